@@ -263,7 +263,10 @@ ipaddr_is_dialable(struct ipaddr addr)
 	    {0xfd, 0x00, 0x00, 0xc1}, /* Oracle */
 	    {0xfd, 0x00, 0xa9, 0xfe, 0xa9, 0xfe}, /* Linode */
 	};
-	/* Scaleway; its network is one that operators like to choose. */
+	/*
+	 * Scaleway: block only this address, because operators often use its
+	 * /64 themselves.
+	 */
 	static const struct ipaddr scaleway = {{0xfd, 0, 0, 0x42, [15] = 0x42}};
 
 	addr = untranslated(addr);

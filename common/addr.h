@@ -92,11 +92,13 @@ bool ipaddr_is_unicast(struct ipaddr addr);
  */
 bool ipaddr_is_dialable(struct ipaddr addr);
 /*
- * Returns the address under which limits count a stranger: for IPv6 its /64,
- * because one host can use all of these addresses.
+ * Returns the address under which rate limits count an unknown source: for IPv6
+ * its /64, because one host can use all of these addresses.
  */
 struct ipaddr ipaddr_site(struct ipaddr addr);
-/* Without the seed, nobody can choose addresses that have the same hash. */
+/*
+ * Keyed hash, so that nobody without the seed can choose colliding addresses.
+ */
 uint32_t ipaddr_hash(struct ipaddr addr, uint64_t seed);
 bool ipaddr_parse(const char *text, struct ipaddr *addr);
 const char *ipaddr_format(struct ipaddr addr, char buf[IPADDR_STRLEN]);

@@ -3,7 +3,7 @@
 
 #include "common/array.h"
 
-#define FIRST 8 /* elements for which a new array has room */
+#define FIRST 8 /* initial capacity, elements */
 
 bool
 array_reserve(void *items, size_t *size, size_t want, size_t elem, size_t max)

@@ -8,9 +8,9 @@
 #include <string.h>
 
 /*
- * Makes room for at least "want" elements in the array "items", which has room
- * for "size" elements, and updates both variables. Returns false, and changes
- * nothing, if out of memory or if "want" is above "max".
+ * Grows the array "items", whose capacity is "size" elements, to hold at least
+ * "want", and updates both variables. Returns false, and changes nothing, if
+ * out of memory or if "want" is above "max".
  */
 #define ARRAY_RESERVE(items, size, want, max) \
 	array_reserve(&(items), &(size), (want), sizeof(*(items)), (max))
@@ -18,8 +18,8 @@
 /*
  * Adds a zeroed element to the n elements of "items", updates both variables,
  * and returns that element. Returns NULL, and changes nothing, if out of memory
- * or if there are "max" elements already. The room follows from n, so nothing
- * else may allocate the array or raise n.
+ * or if there are "max" elements already. The capacity is derived from n, so
+ * nothing else may allocate the array or raise n.
  */
 #define ARRAY_APPEND(items, n, max)       \
 	((__typeof__(items))array_append( \

@@ -28,8 +28,9 @@ static const struct row rows[CAUSE_MAX] = {
 
 /*
  * Control protocol 1 has no numbers for causes. These phrases of its daemons
- * identify the causes on which a client acts; the first match counts. Its
- * clients search for those up to "password" in the sentences of today.
+ * identify the causes on which a client acts; the first match counts. Version 1
+ * clients search our current sentences for the phrases up to "password", so
+ * those must stay in them.
  */
 static const struct {
 	const char *text;

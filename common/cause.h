@@ -82,7 +82,7 @@ const char *reason_text(const struct reason *reason, char buf[CAUSE_TEXT_MAX]);
 const char *reason_join(const struct reason *reason, const char *separator,
     char buf[CAUSE_TEXT_MAX]);
 enum cause_finder cause_finder(enum cause cause);
-/* Returns true for a finding from which pods do not suffer. */
+/* Returns true for a finding of severity "note", which does not harm pods. */
 bool cause_is_note(enum cause cause);
 
 /*

@@ -897,7 +897,7 @@ REFUSAL(545, IPAM_ASSIGNED,
     "host-ranges assigns the addresses; remove that host's lines, or delete "
     "its Node")
 
-/* Results, whatever their cause. */
+/* Symptoms, whatever their cause. */
 FINDING(550, NO_ADDRESS, WARNING, BY_ENGINE, IPAM,
     "a pod got no address, and the next one would get none either: %s",
     "see weavectl status ipam")
@@ -926,7 +926,6 @@ ROW(559, PATH_NAT_EITHER, other, NONE,
     "firewall, may keep the packets out",
     "let one NAT forward weaved's TCP and UDP port to its host")
 
-/* Paths and updates. */
 
 /* State and policies. */
 FINDING(580, STATE_ASIDE, WARNING, BY_PARENT, NONE,

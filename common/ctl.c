@@ -18,7 +18,7 @@ struct ctl_string {
 struct ctl_format {
 	size_t len;
 	struct ctl_string strings[STRINGS_MAX]; /* the last one has size 0 */
-	enum ctl_sender sender; /* only rows have one, and each row needs one */
+	enum ctl_sender sender; /* set for all rows, and only for rows */
 };
 
 #define STRING(type, field) \

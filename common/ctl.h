@@ -294,17 +294,16 @@ struct ctl_process {
 
 /*
  * One row for each lane, in the order of their numbers. A lane is a thread of
- * the engine that carries packets. It is "at work" unless it waits for packets,
- * so also while it waits for a processor or for the engine's lock.
+ * the engine that forwards packets. It is busy unless it waits for packets, so
+ * also while it waits for a CPU or for the engine's lock.
  */
 struct ctl_lane {
-	uint64_t busy; /* time at work since the engine started, microseconds */
+	uint64_t busy; /* busy time since the engine started, microseconds */
 	uint64_t frames_in; /* read from the TAP device */
 	uint64_t frames_out; /* written to the TAP device */
 	uint32_t number; /* from 0 */
 	uint32_t port; /* its source port */
-	uint32_t
-	    load; /* per cent of the last two seconds that it was at work */
+	uint32_t load; /* busy time in the last two seconds, per cent */
 	uint32_t peers; /* established neighbours */
 	/*
 	 * how many of them it reaches only from the mesh's own port, because
@@ -362,7 +361,7 @@ struct ctl_connection {
 	/* 1 if a password is set; otherwise the fields about keys are 0 */
 	uint8_t has_key;
 	uint8_t slot; /* enum ctl_slot: which password authenticated the peer */
-	/* shortest recent round trip, microseconds, or 0 if unknown */
+	/* minimum recent RTT, microseconds, or 0 if unknown */
 	uint32_t rtt;
 	/* why the connection is not established, or empty */
 	char cause[CTL_CAUSE_MAX];
@@ -390,7 +389,7 @@ struct ctl_connection {
 	uint32_t rekey_in;
 };
 
-/* The way that this host's unicast frames take to a peer. */
+/* The path that this host's unicast frames take to a peer. */
 enum ctl_path_kind {
 	CTL_PATH_NONE, /* there is none */
 	CTL_PATH_DIRECT,
@@ -405,13 +404,16 @@ enum ctl_path_kind {
 struct ctl_path {
 	uint64_t peer;
 	uint64_t via; /* the first relay, or 0 */
-	/* of the connection or shortcut, if the peer can use all paths */
+	/*
+	 * counters of the connection or shortcut, if the peer supports all
+	 * paths
+	 */
 	uint64_t bytes_sent;
 	uint64_t bytes_received;
 	uint32_t kind; /* enum ctl_path_kind */
 	uint32_t cause; /* enum cause: why the path is not direct */
 	uint32_t mtu; /* 0 if unknown */
-	uint32_t neighbour; /* 1 if a CTL_CONNECTION tells more */
+	uint32_t neighbour; /* 1 if the peer also has a CTL_CONNECTION */
 	char address[56]; /* where a direct path leads, or empty if unknown */
 	char nickname[64];
 	char via_nickname[64];
@@ -419,13 +421,14 @@ struct ctl_path {
 };
 
 /*
- * What pings have lately measured on the path that a CTL_PATH describes. The
- * rows are sorted by peer. There is no row for a Weave Net host, for weaved
- * before 0.4, or for a relayed peer that got no sealed frames lately.
+ * RTT and loss that pings have recently measured on the path that a CTL_PATH
+ * describes. The rows are sorted by peer. There is no row for a Weave Net host,
+ * for weaved before 0.4, or for a relayed peer that got no sealed frames
+ * recently.
  */
 struct ctl_trip {
 	uint64_t peer;
-	uint32_t rtt; /* smoothed round trip, microseconds */
+	uint32_t rtt; /* smoothed RTT, microseconds */
 	uint32_t loss; /* pings without an answer, per thousand */
 };
 
@@ -451,7 +454,7 @@ struct ctl_settings_text {
 	char text[8000];
 };
 
-/* Tells the daemon how the attachment of a pod has ended. */
+/* Reports the result of attaching a pod to the daemon. */
 struct ctl_attached {
 	char error[CTL_TEXT_MAX]; /* empty after a success */
 };
@@ -473,7 +476,7 @@ struct ctl_software {
 /* This row exists only with the setting host-ranges. */
 struct ctl_ranges {
 	uint32_t count; /* ranges that are in force */
-	uint32_t own; /* those of this host */
+	uint32_t own; /* how many of them belong to this host */
 	char source[CTL_TEXT_MAX]; /* "kubernetes", or the path of the file */
 };
 
@@ -488,7 +491,7 @@ struct ctl_drop {
 	char reason[32];
 };
 
-/* The MTU of a neighbour's new pods, if the neighbour tells it. */
+/* The MTU of a neighbour's new pods, if the neighbour advertises it. */
 struct ctl_peer_mtu {
 	uint64_t peer;
 	uint64_t mtu;
@@ -633,7 +636,7 @@ struct ctl_ip_answer {
 	uint32_t count; /* how many addresses were released or transferred */
 	uint32_t pad2;
 	/*
-	 * after CTL_RMPEER the former owner of the addresses, after CTL_RESET
+	 * after CTL_RMPEER the previous owner of the addresses, after CTL_RESET
 	 * the new one, otherwise 0. If it is 0 after CTL_RESET, no peer has
 	 * confirmed that it got "count" addresses.
 	 */
@@ -685,8 +688,8 @@ struct ctl_ipam_peer {
 
 /* How long ago a peer last left the mesh. */
 struct ctl_absence {
-	uint64_t
-	    peer; /* 0 in the first row: a minimum for peers without a row */
+	/* 0 in the first row, which is a lower bound for peers without a row */
+	uint64_t peer;
 	uint64_t seconds;
 };
 
@@ -734,7 +737,7 @@ struct ctl_bench {
 	uint32_t mbits; /* highest rate, Mbit/s, 1 to CTL_BENCH_MBITS_MAX */
 };
 
-/* Round trips are in microseconds, or 0 without samples. */
+/* RTTs are in microseconds, or 0 without samples. */
 struct ctl_bench_result {
 	uint64_t peer;
 	char nickname[CTL_TEXT_MAX];
@@ -746,8 +749,8 @@ struct ctl_bench_result {
 	uint32_t mbits; /* highest rate that the request allowed, Mbit/s */
 	uint32_t rest_samples;
 	uint32_t rest_median;
-	uint32_t rest_99; /* 99 % of round trips without load are shorter */
-	/* number of round trips measured while the path was fully loaded */
+	uint32_t rest_99; /* 99th percentile of the idle RTT */
+	/* number of RTT samples while the path was fully loaded */
 	uint32_t load_samples;
 	uint32_t load_median;
 	uint32_t load_99;
@@ -773,7 +776,7 @@ struct ctl_expose {
 enum ctl_origin {
 	CTL_ORIGIN_OPERATOR,
 	CTL_ORIGIN_IPAM, /* IPAM has assigned it to this node of Kubernetes */
-	/* assigned like that, but from a former ipalloc-range */
+	/* likewise, but from a previous ipalloc-range */
 	CTL_ORIGIN_FORMER
 };
 
@@ -872,7 +875,7 @@ bool ctl_valid(uint32_t type, const void *data, size_t len);
 /* Returns CTL_BY_NOBODY for a type that is no row. */
 enum ctl_sender ctl_sender(uint32_t type);
 
-/* At ctl_daemon_mac(), a daemon sends back TCP and UDP for this port. */
+/* The daemon echoes TCP and UDP sent to this port at ctl_daemon_mac(). */
 #define CTL_PING_PORT 8080
 
 #endif

@@ -4,12 +4,12 @@
 
 #include <stdint.h>
 
-/* largest file of policies to try, bytes */
+/* maximum size of a policy file for a dry run, bytes */
 #define CTL_FLOWS_FILE_MAX (1u << 20)
 
 enum ctl_flows_action {
 	CTL_FLOWS_LIST,
-	CTL_FLOWS_PART, /* brings a part of the file for CTL_FLOWS_TRY */
+	CTL_FLOWS_PART, /* uploads a part of the file for CTL_FLOWS_TRY */
 	CTL_FLOWS_TRY /* lists the flows that the file would refuse */
 };
 

@@ -48,7 +48,7 @@ struct ctl_netpol {
 	 */
 	uint64_t outdated_since;
 	/*
-	 * Namespaces whose policies need too much room on this host, with ", "
+	 * Namespaces whose policies exceed this host's limits, with ", "
 	 * between their names. Their isolated pods can have no connections.
 	 */
 	char refused[CTL_TEXT_MAX];
@@ -80,7 +80,7 @@ enum ctl_verdict {
 	CTL_VERDICT_ADMITTED, /* allowed: a rule admits the connection */
 	/* refused: no rule admits the connection */
 	CTL_VERDICT_REFUSED,
-	/* refused: the policies of the pod's namespace need too much room */
+	/* refused: the policies of the pod's namespace exceed the limits */
 	CTL_VERDICT_NO_ROOM,
 	CTL_VERDICT_DENIED, /* refused by a rule of a cluster policy */
 	CTL_VERDICT_MAX
@@ -157,7 +157,7 @@ struct ctl_decider {
 };
 
 /*
- * Tells weaved which pod has got or lost an address on this host. weaved
+ * Notifies weaved which pod has got or lost an address on this host. weaved
  * answers when it has changed the rules for network policies accordingly.
  */
 struct ctl_pod {
@@ -195,7 +195,7 @@ struct ctl_guard {
 	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
 };
 
-/* Has the guard apply the ports' records (common/net/port.h) now. */
+/* Asks the guard to apply the port labels (common/net/port.h) now. */
 struct ctl_guard_ask {
 	uint32_t port; /* index of the port to show, or 0 for all */
 };
@@ -212,13 +212,13 @@ enum ctl_port_state {
 /* A port of the bridge. Texts that are not known are empty. */
 struct ctl_port {
 	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
-	uint32_t ago[CTL_REFUSALS]; /* seconds since the last of them */
+	uint32_t ago[CTL_REFUSALS]; /* seconds since the last such frame */
 	uint32_t state; /* enum ctl_port_state */
 	char port[16];
 	char id[CTL_IP_ID_MAX];
 	char name[164]; /* "NAMESPACE/NAME" in Kubernetes */
 	char address[64]; /* the pod's first address */
-	char claimed[64]; /* the last address that it used without right */
+	char claimed[64]; /* the last source address that it spoofed */
 };
 
 #endif

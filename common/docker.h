@@ -4,12 +4,15 @@
 
 #include "common/ctl.h"
 
-#define DOCKER_ID_DIGITS 64 /* of the id of a container or an endpoint */
+#define DOCKER_ID_DIGITS 64 /* length of a container or endpoint id */
 /* The ends of a veth pair have these names, followed by the endpoint's tag. */
 #define DOCKER_PORT_PREFIX "vethwl"
 #define DOCKER_INSIDE_PREFIX "vethwg"
-#define DOCKER_TAG_DIGITS 9 /* the first of the endpoint's id */
-/* Docker names no container to IPAM, so a random number follows this. */
+#define DOCKER_TAG_DIGITS 9 /* leading digits of the endpoint's id */
+/*
+ * Prefix of owner ids in IPAM. A random number follows, because Docker's IPAM
+ * calls do not name the container.
+ */
 #define DOCKER_OWNER_PREFIX "docker/ethwe/"
 
 /*

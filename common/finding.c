@@ -20,7 +20,7 @@ struct entry {
 		NEW,
 		AGAIN
 	} state;
-	bool logged; /* with these details */
+	bool logged; /* logged with these details */
 	bool begun; /* logged with these or earlier details */
 };
 
@@ -74,7 +74,7 @@ log_beginning(struct entry *entry)
 	entry->logged = entry->begun = true;
 }
 
-/* A finding whose details have only changed is not resolved. */
+/* Logs that a finding is resolved, unless only its details have changed. */
 static void
 log_end(const struct entry *old)
 {
@@ -92,7 +92,9 @@ log_end(const struct entry *old)
 	log_info("resolved: %s", reason_text(&old->why, text));
 }
 
-/* Added entries are at the tail, so the ended ones come first. */
+/*
+ * New entries are at the tail, so resolved findings are logged before new ones.
+ */
 void
 finding_commit(struct finding_slot *slot)
 {

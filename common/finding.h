@@ -7,14 +7,16 @@
 
 #include "common/cause.h"
 
-#define FINDINGS_MAX 128 /* of one process; further ones are left out */
+#define FINDINGS_MAX 128 /* per process; further ones are dropped */
 
 /* Each check has one slot, a static variable, for what it found last time. */
 struct finding_slot {
 	bool expected; /* log at the level "info", even a warning */
 };
 
-/* Takes a finding. Layers without a process list theirs to such a function. */
+/*
+ * Callback for a finding. Modules that hold no slot report theirs through it.
+ */
 typedef void finding_take(void *arg, const struct reason *why);
 
 /* Replaces what the slot holds. CAUSE_NONE empties it. */

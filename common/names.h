@@ -5,7 +5,7 @@
 #include "common/ctl.h"
 
 #define NAMES_DOMAIN "weave.local."
-#define NAMES_SIZE 256 /* of a buffer for a name with its last dot, bytes */
+#define NAMES_SIZE 256 /* buffer size for a name with its last dot */
 /* the id of names that belong to no container, as in Weave Net */
 #define NAMES_EXTERN_ID "weave:extern"
 
@@ -33,7 +33,7 @@ struct ctl_name {
 	 * request fails with CAUSE_NAME_ASKER if another host owns it.
 	 */
 	uint32_t asker;
-	/* for CTL_NAME_ADD: 1 if the name goes when no port has its address */
+	/* for CTL_NAME_ADD: 1 removes the name when no port has its address */
 	uint8_t pod;
 	uint8_t local;
 	/*
@@ -41,7 +41,7 @@ struct ctl_name {
 	 * "name"
 	 */
 	uint8_t below;
-	/* 1 for the container's own name, which a reverse look-up gives */
+	/* 1 for the container's own name, which a reverse lookup returns */
 	uint8_t primary;
 	uint8_t pad[4];
 };

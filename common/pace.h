@@ -1,8 +1,8 @@
 /*
- * Rate limits. The state of a limit is one time, "paid", at first 0. Each
- * action moves that time ahead by its cost. An action may begin while "paid" is
- * at most "credit" ahead of the clock, so that a short burst is possible. All
- * values have the unit of "now".
+ * Rate limiters (GCRA). The state of a limiter is one time, "paid", initially
+ * 0. Each action advances that time by its cost. An action may begin while
+ * "paid" is at most "credit" ahead of the clock, so that a short burst is
+ * possible. All values have the unit of "now".
  */
 #ifndef COMMON_PACE_H
 #define COMMON_PACE_H

@@ -1,11 +1,12 @@
 /*
- * The IPv6 addresses of pods. Each is the "twin" of an IPv4 address, which IPAM
- * has made unique: the IPv6 prefix of ipalloc-range, followed by as many low
- * bits of the IPv4 address as fit. With 10.32.0.0/12,fd00:32::/64:
+ * The IPv6 addresses of pods. Each is the mapping of an IPv4 address, which
+ * IPAM has made unique: the IPv6 prefix of ipalloc-range, followed by as many
+ * low bits of the IPv4 address as fit (compare RFC 6052). With
+ * 10.32.0.0/12,fd00:32::/64:
  *
  *	10.40.0.7/12  ->  fd00:32::a28:7/108
  *
- * Only addresses in the IPv4 range have twins.
+ * Only addresses in the IPv4 range have a mapping.
  */
 #ifndef COMMON_TWIN_H
 #define COMMON_TWIN_H
@@ -13,45 +14,57 @@
 #include "common/addr.h"
 #include "common/ipnet.h"
 
-#define TWIN_HIGH_BITS 96 /* bits of a twin before those of the IPv4 address */
+#define TWIN_HIGH_BITS 96 /* bits before the embedded IPv4 address */
 #define TWIN_MTU_MIN 1280 /* below this MTU, a link has no IPv6 */
 #define TWINS_STRLEN (SUBNET_STRLEN + IPNET_STRLEN)
 
-/* Part of messages. If it is zeroed, there are no twins. */
+/*
+ * The mapping's parameters, also sent in messages. All zero if pods have no
+ * IPv6.
+ */
 struct twins {
 	uint32_t range_addr; /* the IPv4 range */
 	uint8_t range_len;
-	/* 1 if IPv4 addresses are mere numbers: interfaces get only twins */
+	/* 1 for IPv6 only: IPv4 addresses are used only inside IPAM */
 	uint8_t only;
-	struct ipnet prefix; /* its family is 0 if there are no twins */
+	struct ipnet prefix; /* its family is 0 if pods have no IPv6 */
 };
 _Static_assert(sizeof(struct twins) == 24, "no padding");
 
-/* Returns true if each address of the range has its own twin, or none has. */
+/*
+ * Returns true if the mapping is off, or gives each address of the range a
+ * distinct IPv6 address.
+ */
 bool twins_valid(const struct twins *twins);
 /* Writes the range as the setting ipalloc-range has it, and returns buf. */
 const char *twins_format(const struct twins *twins, char buf[TWINS_STRLEN]);
 /*
- * Returns the twin of an IPv4 address. Its prefix length is 96 + len, but not
- * shorter than the prefix. Its family is 0 if the address has no twin.
+ * Returns the IPv6 mapping of an IPv4 address. Its prefix length is 96 + len,
+ * but not shorter than the prefix. Its family is 0 if the address has no
+ * mapping.
  */
 struct ipnet twin_of(const struct twins *twins, uint32_t addr, uint8_t len);
-/* Returns the subnet of all twins. Its family is 0 if there are none. */
+/*
+ * Returns the subnet of all mapped addresses. Its family is 0 if there are
+ * none.
+ */
 struct ipnet twins_subnet(const struct twins *twins);
-/* Returns the IPv4 address of a twin, or 0. Fast enough for each frame. */
+/*
+ * Returns the IPv4 address that maps to addr, or 0. Fast enough for each frame.
+ */
 uint32_t twin_ipv4(const struct twins *twins, const uint8_t addr[16]);
 /*
- * If *net is a twin, replaces it by its IPv4 address and returns true.
- * Otherwise does not change it.
+ * If *net is a mapped address, replaces it by its IPv4 address and returns
+ * true. Otherwise does not change it.
  */
 bool twin_undo(const struct twins *twins, struct ipnet *net);
 /*
- * Writes what an interface gets for an IPv4 address: the address, its twin, or
- * both in this order. Returns how many these are.
+ * Writes the addresses that an interface gets for an IPv4 address: the address,
+ * its IPv6 mapping, or both in this order. Returns their number.
  */
 size_t twin_expand(
     const struct twins *twins, uint32_t addr, uint8_t len, struct ipnet out[2]);
-/* Returns the address by which people know addr: with IPv6 alone, its twin. */
+/* Returns addr for display: its IPv6 mapping in an IPv6-only network. */
 struct ipnet twin_shown(const struct twins *twins, uint32_t addr, uint8_t len);
 
 #endif

@@ -16,7 +16,7 @@
 #include "common/encode.h"
 #include "common/imsg.h"
 
-/* How long after connecting we repeat requests to a starting daemon, ms. */
+/* How long after connecting we retry requests to a starting daemon, ms. */
 #define START_MS 5000
 #define PAUSE_MS 50
 
@@ -27,7 +27,7 @@ struct ctlclient {
 	uint32_t version; /* version of the control protocol */
 	uint32_t id; /* id of the current request */
 	enum cause refusal; /* why the daemon refused the request */
-	bool has_rows; /* the caller has got a part of the answer */
+	bool has_rows; /* the caller has received part of the answer */
 	uint64_t repeat_until;
 };
 
@@ -287,8 +287,8 @@ ctlclient_try(const char *path, const char *software, int timeout_ms,
 }
 
 /*
- * Tries older versions of the protocol if the daemon ends the connection,
- * because an older daemon does not know the newer ones.
+ * Falls back to older protocol versions if the daemon closes the connection,
+ * which an older daemon does on a version that it does not know.
  */
 struct ctlclient *
 ctlclient_open(const char *path, const char *software, int timeout_ms,
@@ -358,7 +358,10 @@ ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
 	return result;
 }
 
-/* A starting daemon has done nothing, so any request may be repeated. */
+/*
+ * Retries while the daemon is starting or busy. It has not acted on the request
+ * then, so any request is safe to repeat.
+ */
 int
 ctlclient_ask(struct ctlclient *client, uint32_t type, const void *data,
     size_t len, ctlclient_row row, void *arg, char error[CTLCLIENT_ERROR_MAX])

@@ -179,7 +179,7 @@ find_address(void *arg, const struct ctl_address *row)
 		has->found = true;
 }
 
-/* Succeeds also if id did not have the address. */
+/* Also succeeds if "id" did not own the address. */
 int
 ctlip_release(struct ctlclient *client, const char *id, uint32_t addr,
     char error[CTLCLIENT_ERROR_MAX])

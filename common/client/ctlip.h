@@ -19,7 +19,7 @@
 #define CTLIP_WAIT_MS 30000 /* longest wait for an address */
 
 struct ctlip_status {
-	struct ctl_status status; /* its "bridge" and "tap" are not empty */
+	struct ctl_status status; /* "bridge" and "tap" are never empty */
 	bool has_ipam;
 	struct ctl_ipam ipam;
 	struct twins twins;
@@ -55,8 +55,8 @@ int ctlip_claim(struct ctlclient *client, const char *id, enum ctl_ip_port port,
     const struct ipnet *address, bool running, char error[CTLCLIENT_ERROR_MAX]);
 /*
  * Blocks the address of a new pod until it is known which network policies
- * select the pod. If "open" is true, opens the address instead, because a
- * container outside Kubernetes has got it.
+ * select the pod. If "open" is true, unblocks the address instead, because it
+ * now belongs to a container outside Kubernetes.
  */
 int ctlip_close(struct ctlclient *client, uint32_t addr, bool open,
     char error[CTLCLIENT_ERROR_MAX]);
@@ -64,8 +64,9 @@ int ctlip_close(struct ctlclient *client, uint32_t addr, bool open,
 void ctlip_attached(struct ctlclient *client, const struct ctlip_status *status,
     const char *why);
 /*
- * Has the guard apply the record of the bridge's port with this index. "client"
- * is a struct ctlclient. Returns 1 if the port is guarded, 0 if it is exempt.
+ * Asks the guard to enforce the label (port.h) of the bridge port with this
+ * index. "client" is a struct ctlclient. Returns 1 if the port is guarded, 0 if
+ * it is exempt.
  */
 int ctlip_guard(void *client, int port, char *error, size_t size);
 /*

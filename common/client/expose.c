@@ -39,7 +39,10 @@ ask_known(
 	    client, CTL_SHOW, &show, sizeof(show), note_row, known, error);
 }
 
-/* Tells if a refused CTL_EXPOSE surely left the host without the address. */
+/*
+ * Returns true if CTL_EXPOSE failed in a way that guarantees that the address
+ * was not added to the bridge.
+ */
 static bool
 is_without(const struct ctlclient *client)
 {

@@ -1,8 +1,7 @@
 /*
- * Tells the neighbours to which MAC address an IP address belongs now: by
- * gratuitous ARP (RFC 5227), or by an unsolicited neighbour advertisement (RFC
- * 4861). Otherwise they would send to the former MAC address until their
- * neighbour entry expires.
+ * Announces the new MAC address of an IP address, by gratuitous ARP (RFC 5227)
+ * or an unsolicited neighbour advertisement (RFC 4861). Otherwise neighbours
+ * would send to the old MAC address until their cache entry expires.
  */
 #ifndef COMMON_NET_ANNOUNCE_H
 #define COMMON_NET_ANNOUNCE_H

@@ -10,19 +10,21 @@
 
 #define TYPE(message) (NFNL_SUBSYS_CTNETLINK << 8 | (message))
 #define FILTER_SOURCE 1 /* the kernel's CTA_FILTER_F_CTA_IP_SRC */
-/* Reading this many entries costs less than a second walk of the table. */
+/*
+ * Up to this many entries, one full dump costs less than several filtered ones.
+ */
 #define FEW 1000
 
 struct search {
 	const struct ipnet *addresses;
 	size_t n;
-	bool others; /* the kernel has listed an entry of another address */
+	bool others; /* the dump had an entry of another address */
 };
 
 static struct {
 	bool kept; /* conntrack_open() was called */
 	struct netlink *lister;
-	struct netlink *deleter; /* the first socket is busy with the list */
+	struct netlink *deleter; /* needed because "lister" is in a dump */
 } sockets;
 
 static bool is_from(const struct search *, const struct nlattr *);
@@ -53,8 +55,9 @@ is_from(const struct search *search, const struct nlattr *tuple)
 }
 
 /*
- * Whatever NAT does, the client is the source of the original tuple, and the
- * server is that of the reply.
+ * Deletes the entry if it involves one of the addresses. Regardless of NAT, the
+ * client is the source of the original tuple and the server is the source of
+ * the reply tuple, so comparing sources is enough.
  */
 static void
 check_entry(struct nlmsghdr *hdr, void *arg)
@@ -67,7 +70,7 @@ check_entry(struct nlmsghdr *hdr, void *arg)
 		search->others = true;
 		return;
 	}
-	/* The kernel's description of an entry also names it for deletion. */
+	/* The dumped attributes identify the entry, so send them back. */
 	netlink_request(sockets.deleter,
 	    netlink_message(TYPE(IPCTNL_MSG_CT_DELETE), 0, nlmsg_data(hdr),
 		(size_t)nlmsg_datalen(hdr)));

@@ -1,4 +1,4 @@
-/* Makes the host forget the connections that it tracks for a pod. */
+/* Deletes a pod's entries from the host's conntrack table. */
 #ifndef COMMON_NET_CONNTRACK_H
 #define COMMON_NET_CONNTRACK_H
 
@@ -12,9 +12,9 @@
  */
 void conntrack_open(void);
 /*
- * Deletes the entries of conntrack that have one of these addresses at either
- * end, so that the next pod with the address does not inherit them. Ignores
- * failures, because a kernel need not have conntrack.
+ * Deletes the conntrack entries that have one of these addresses at either end,
+ * so that the next pod with the address does not inherit them. Ignores
+ * failures, because the kernel may lack conntrack.
  */
 void conntrack_forget(const struct ipnet *addresses, size_t n);
 

@@ -1,4 +1,4 @@
-/* Finds out by ARP probes (RFC 5227) whether an address is in use already. */
+/* Address conflict detection by ARP probes (RFC 5227). */
 #ifndef COMMON_NET_DUPLICATE_H
 #define COMMON_NET_DUPLICATE_H
 
@@ -9,8 +9,8 @@
 #include "common/ctl.h"
 
 /*
- * Sends up to "probes" ARP probes, 150 ms apart. Returns 1 and sets "mac" if
- * somebody has answered, 0 if nobody has, and -1 if probing is impossible.
+ * Sends up to "probes" ARP probes, 150 ms apart. Returns 1 and sets "mac" if a
+ * host replies, 0 if none does, and -1 if probing is impossible.
  */
 int duplicate_ask(
     const struct ctl_status *status, uint32_t addr, int probes, uint8_t mac[6]);

@@ -76,7 +76,10 @@ netcheck_configured(struct netlink *netlink, struct subnet range,
 {
 	char why[256];
 
-	/* By IPv6, a route to the whole site may well contain the prefix. */
+	/*
+	 * For IPv6, ignore shorter prefixes: a route to the whole site often
+	 * covers ours.
+	 */
 	if ((twins->only ||
 		netcheck(netlink, range, bridge, why, sizeof(why))) &&
 	    (twins->prefix.family == 0 ||

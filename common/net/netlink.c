@@ -37,7 +37,7 @@ struct netlink {
 	void *arg;
 };
 
-/* Keeps a dump until it is known to be consistent. */
+/* Buffers a dump until it is known to be consistent. */
 struct held {
 	uint8_t *bytes; /* netlink messages, one after the other */
 	size_t len, room;
@@ -156,7 +156,10 @@ netlink_open_protocol(int ns, int protocol)
 	 */
 	setsockopt(nl_socket_get_fd(netlink->sock), SOL_NETLINK,
 	    NETLINK_GET_STRICT_CHK, &on, sizeof(on));
-	/* A refused request must not come back, because it may contain keys. */
+	/*
+	 * Keep the kernel from echoing a failed request, which may contain
+	 * keys.
+	 */
 	setsockopt(nl_socket_get_fd(netlink->sock), SOL_NETLINK,
 	    NETLINK_CAP_ACK, &on, sizeof(on));
 	nl_cb_set(

@@ -18,7 +18,7 @@
 #define NETLINK_NSID_NONE (-1)
 
 struct netlink;
-struct nl_msg; /* of libnl */
+struct nl_msg; /* from libnl */
 
 struct netlink_link {
 	int index;
@@ -68,7 +68,10 @@ struct netlink_route {
  * the caller's own if ns is -1. The caller stays in its own namespace.
  */
 struct netlink *netlink_open(int ns);
-/* The same for another protocol than NETLINK_ROUTE, for netlink_request(). */
+/*
+ * Like netlink_open(), for protocols other than NETLINK_ROUTE. Use it with
+ * netlink_request().
+ */
 struct netlink *netlink_open_protocol(int ns, int protocol);
 void netlink_close(struct netlink *netlink); /* may be NULL */
 
@@ -144,14 +147,14 @@ int netlink_delete_address(
 int netlink_list_addresses(struct netlink *netlink, int nsid, int index,
     void (*found)(void *arg, const struct ipnet *address), void *arg);
 /*
- * Lists the addresses from which this host can send. An IPv6 address is not
- * among them until the kernel has found that no other host has it.
+ * Lists the addresses that this host can use as source. Omits IPv6 addresses
+ * that are still tentative (duplicate address detection).
  */
 int netlink_list_sources(struct netlink *netlink,
     void (*found)(void *arg, const struct ipnet *address), void *arg);
 /*
- * List the IPv4 neighbours that the host knows on a link, and the MACs that a
- * bridge has learnt, each with its port.
+ * These list the IPv4 neighbour entries of a link, and the learnt entries of a
+ * bridge's FDB with their ports.
  */
 int netlink_list_neighbours(struct netlink *netlink, int index,
     void (*found)(void *arg, uint32_t addr, const uint8_t mac[6]), void *arg);

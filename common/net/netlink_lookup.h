@@ -12,7 +12,10 @@
  */
 int netlink_lookup(
     struct netlink *netlink, struct ipaddr to, struct netlink_route *route);
-/* Lists a link's usable addresses, except temporary, old or secondary ones. */
+/*
+ * Lists a link's stable addresses: omits tentative, temporary, deprecated and
+ * secondary ones.
+ */
 int netlink_list_lasting(struct netlink *netlink, int index,
     void (*found)(void *arg, struct ipaddr addr), void *arg);
 

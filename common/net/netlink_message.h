@@ -1,4 +1,4 @@
-/* Requests to the kernel, for the files that make their own messages. */
+/* Helpers for the files that build their own netlink messages. */
 #ifndef COMMON_NET_NETLINK_MESSAGE_H
 #define COMMON_NET_NETLINK_MESSAGE_H
 

@@ -216,7 +216,9 @@ find_port(struct netlink *host, const char *id, struct netlink_link *port)
 	    host, NETLINK_NSID_NONE, victims.indices[0], port);
 }
 
-/* Returns the number of ports, or -1. "adopted" is for find_victims(). */
+/*
+ * Returns the number of ports removed, or -1. See find_victims() for "adopted".
+ */
 static int
 remove_ports(struct netlink *netlink, const char *id, bool adopted, char *error)
 {
@@ -294,7 +296,9 @@ pod_detach(
 	if (netlink == NULL)
 		return pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
-	/* A port that has gone with its namespace leaves its shaper behind. */
+	/*
+	 * A port that vanished with its namespace leaves its ifb device behind.
+	 */
 	if ((result = remove_ports(netlink, id, true, error)) == 0)
 		shaper_sweep(netlink);
 	if (result != -1 && ns != -1)
@@ -316,7 +320,7 @@ pod_choose_mtu(const char *bridge, uint32_t mtu)
 	return mtu;
 }
 
-/* If the pod lacks its link, there is no adopted port to search for. */
+/* A pod without this link has no adopted port, so callers skip that search. */
 static bool
 has_link(struct netlink *inside, const char *ifname)
 {
@@ -401,8 +405,9 @@ set_inside(const struct pod *pod, const char *family, const char *setting,
 }
 
 /*
- * Chooses the MAC address, if there is none yet, instead of reading it from the
- * new interface, because a running pod could change it before that.
+ * Fills in the port label. If no MAC address is given, chooses one here instead
+ * of reading it from the new interface, because a running pod could change it
+ * before we read it.
  */
 static void
 fill_note(const struct pod *pod, struct port_note *note)
@@ -424,7 +429,7 @@ fill_note(const struct pod *pod, struct port_note *note)
 	memcpy(note->name, pod->name, sizeof(note->name));
 }
 
-/* If the guard is off, it is no error that the kernel cannot store the note. */
+/* Writes the port label. A failure is an error only if the guard is on. */
 static int
 write_note(struct netlink *host, const struct pod *pod, int port,
     const struct port_note *note, unsigned parts, char *error)
@@ -465,7 +470,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 		return pod_fail(
 		    error, "the new veth was removed by another program");
 	alias_of(pod->id, alias);
-	/* A pod's router advertisement must not move the host's routes. */
+	/* A pod's router advertisements must not change the host's routes. */
 	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/accept_ra",
 	    port->name);
 	write_sysctl(path, "0");
@@ -485,17 +490,17 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	if ((guarded = ask_guard(pod, port->index, error)) == -1)
 		return -1;
 	/*
-	 * All networks are one Ethernet, so each of a pod's interfaces would
-	 * answer ARP for the addresses of the others.
+	 * All networks share one Ethernet segment, so by default each interface
+	 * of a pod would answer ARP for the addresses of the others.
 	 */
 	set_inside(pod, "ipv4", "arp_ignore", "1");
-	/* A pod that is not guarded could advertise itself as a router. */
+	/* An unguarded pod could advertise itself as a router. */
 	if (guarded || pod->has_twins)
 		set_inside(pod, "ipv6", "accept_ra", "0");
 	/*
-	 * The guard allows only the link-local address that follows from the
-	 * MAC address. That is unique, so spare the mesh the broadcast of
-	 * duplicate address detection.
+	 * The guard allows only the EUI-64 link-local address. That one is
+	 * unique, so skip duplicate address detection, which would be flooded
+	 * through the mesh.
 	 */
 	if (guarded) {
 		set_inside(pod, "ipv6", "addr_gen_mode", "0");
@@ -598,9 +603,9 @@ attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
 		    error, "the pod already has an interface %s", pod->ifname);
 	}
 	/*
-	 * A former pod with these addresses may have vanished without DEL, and
-	 * left its connections. Forget them before make_port(), because its
-	 * changes of nftables would delay this call.
+	 * A previous pod with these addresses may have vanished without DEL and
+	 * left conntrack entries. Delete them before make_port(), because its
+	 * nftables changes would delay this call.
 	 */
 	conntrack_forget(pod->addresses, pod->naddresses);
 	if (make_port(host, pod, links, error) == -1 ||
@@ -784,8 +789,9 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 }
 
 /*
- * If an older release has attached the pod, its note has no addresses. Such a
- * note stays empty until the guard records all addresses that the pod has.
+ * Adds an address to the port label, or removes it. The label of a pod that an
+ * older release attached has no addresses. It stays empty until the guard
+ * records all of the pod's addresses.
  */
 static int
 change_note(struct netlink *host, const struct pod *pod,

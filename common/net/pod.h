@@ -33,7 +33,7 @@ struct pod {
 	int ns; /* descriptor of the pod's network namespace */
 	uint32_t mtu;
 	bool hairpin;
-	bool has_twins; /* weaved gives pods IPv6 addresses and routes */
+	bool has_twins; /* pods also get IPv6 addresses and routes */
 	bool has_mac; /* if false, the MAC address is random or derived */
 	bool derive_mac; /* from the first address; see pod_derived_mac() */
 	uint8_t mac[6];
@@ -41,12 +41,12 @@ struct pod {
 	size_t naddresses;
 	struct netlink_route routes[POD_ROUTES_MAX];
 	size_t nroutes;
-	/* for people and for Kubernetes' annotations; either may be empty */
+	/* for display and for Kubernetes annotations; either may be empty */
 	char namespace[PORT_NAMESPACE_MAX], name[PORT_NAME_MAX];
-	bool exempt; /* the guard shall leave this pod alone */
+	bool exempt; /* exempt this pod from the guard */
 	/*
 	 * NULL if the guard is off. Otherwise called with "daemon" after the
-	 * port's note has changed; see ctlip_guard().
+	 * port label has changed; see ctlip_guard().
 	 */
 	int (*guard)(void *daemon, int port, char *error, size_t size);
 	void *daemon;
@@ -80,8 +80,8 @@ int pod_open_ns(const char *text, char error[POD_ERROR_MAX]);
  */
 uint32_t pod_choose_mtu(const char *bridge, uint32_t mtu);
 /*
- * Returns the MAC address that follows from an IPv4 address. If a new pod gets
- * the addresses of a former one, its neighbours then need not learn anything.
+ * Returns the MAC address derived from an IPv4 address. If a new pod reuses the
+ * address of a deleted one, the neighbours' ARP entries then stay valid.
  */
 static inline uint64_t
 pod_derived_mac(const struct ipnet *address)
@@ -121,8 +121,8 @@ int pod_detach(
 int pod_check(
     const struct pod *pod, struct pod_links *links, char error[POD_ERROR_MAX]);
 /*
- * Tells the guard that the pod has the MAC address pod->mac, which another CNI
- * plugin may have set. On failure returns -1 with the reason in error.
+ * Updates the guard with the pod's MAC address, pod->mac, which another CNI
+ * plugin may have changed. On failure returns -1 with the reason in error.
  */
 int pod_confirm_mac(const struct pod *pod, const struct pod_links *links,
     char error[POD_ERROR_MAX]);
@@ -147,7 +147,7 @@ bool pod_attached(const char *id, int ns, const char *ifname);
 
 /* Returns true if weaved or Weave Net made this link for a pod. */
 bool pod_is_port(const struct netlink_link *link);
-/* Finds out what is at the other end of a pod's port. */
+/* Reads the pod's interface and addresses at the other end of a port. */
 void pod_read(struct netlink *netlink, const struct netlink_link *port,
     struct pod_row *row);
 /*

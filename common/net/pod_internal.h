@@ -1,4 +1,4 @@
-/* What the files behind pod.h share. */
+/* Internal helpers of the files that implement pod.h. */
 #ifndef COMMON_NET_POD_INTERNAL_H
 #define COMMON_NET_POD_INTERNAL_H
 

@@ -38,7 +38,7 @@ static const struct {
     [KEY_ANNOTATED] = {"annotated", PORT_ANNOTATED},
 };
 
-/* The alternative names of one port that make up some parts of its note. */
+/* The altnames that hold the selected parts of one port's label. */
 struct entries {
 	int index;
 	unsigned parts;
@@ -66,7 +66,10 @@ write_prefix(int index, enum key key, char text[ENTRY_MAX])
 	    text, ENTRY_MAX, "weaved.%d.%s=", index, keys[key].name);
 }
 
-/* ip(8) prints these names as they are, so only harmless characters remain. */
+/*
+ * Adds an altname. Replaces unsafe characters, because ip(8) prints altnames
+ * unescaped.
+ */
 static void
 add_entry(struct entries *entries, enum key key, const char *value)
 {
@@ -176,7 +179,7 @@ port_read(struct netlink *netlink, int index, struct port_note *note)
 	return 0;
 }
 
-/* Adds or deletes those of "entries" that "except" lacks, all at once. */
+/* Adds or deletes, in one request, the "entries" that are not in "except". */
 static int
 change_entries(struct netlink *netlink, int type, const struct entries *entries,
     const struct entries *except)
@@ -200,7 +203,7 @@ change_entries(struct netlink *netlink, int type, const struct entries *entries,
 	return netlink_request(netlink, msg);
 }
 
-/* Adds before it deletes, so that a reader never finds a port without MAC. */
+/* Adds before it deletes, so that a reader never sees a label without a MAC. */
 int
 port_write(struct netlink *netlink, int index, const struct port_note *note,
     unsigned parts)
@@ -213,7 +216,7 @@ port_write(struct netlink *netlink, int index, const struct port_note *note,
 		    ipnet_format_address(&note->addresses[i], text));
 	/*
 	 * The kernel stops at the first entry that it refuses. The guard
-	 * regards a note with a MAC address as complete, so write the MAC
+	 * regards a label with a MAC address as complete, so write the MAC
 	 * address after the IP addresses.
 	 */
 	if (note->has_mac)
@@ -239,7 +242,7 @@ port_pin(struct netlink *netlink, int index, bool on)
 	NETLINK_PUT(msg, IFLA_BRPORT_LEARNING, uint8_t, !on);
 	NETLINK_PUT(msg, IFLA_BRPORT_UNICAST_FLOOD, uint8_t, !on);
 	NETLINK_PUT(msg, IFLA_BRPORT_GROUP_FWD_MASK, uint16_t, on ? GROUPS : 0);
-	/* Forget what the pod has made the bridge learn so far. */
+	/* Flush the FDB entries learnt from this port so far. */
 	netlink_put(msg, IFLA_BRPORT_FLUSH, NULL, 0);
 	netlink_end(msg, port);
 	return netlink_request(netlink, msg);

@@ -1,14 +1,15 @@
 /*
- * What a port of the bridge says about its pod, for the guard. The program that
- * attaches a pod writes this note, also while the guard is off, and netcfg
- * enforces it. The kernel keeps it as alternative names of the port
+ * The port label: a description of a pod, stored on its bridge port for the
+ * guard. The program that attaches a pod writes the label, even while the guard
+ * is off, and netcfg enforces it. The kernel stores it as altnames of the port
  * (Linux 5.5):
  *
  *	weaved.17.mac=0a:58:0a:20:00:07
  *	weaved.17.address=10.32.0.7
  *
- * So the note outlives the daemon, ends with the port, and is out of the
- * pod's reach. The number is the port's index, because names must be unique.
+ * So the label outlives the daemon, disappears with the port, and cannot be
+ * changed by the pod. The number is the port's ifindex, because altnames must
+ * be unique.
  *
  * All functions return 0, or -1 with errno.
  */
@@ -26,7 +27,7 @@
 #define PORT_NAMESPACE_MAX 64 /* with NUL */
 #define PORT_NAME_MAX 100 /* with NUL; longer names are cut */
 
-/* The parts of a note that can be written separately. */
+/* The parts of a label that can be written separately. */
 #define PORT_MAC 0x01u
 #define PORT_ADDRESSES 0x02u
 #define PORT_NAMES 0x04u
@@ -39,27 +40,27 @@ struct port_note {
 	struct ipnet addresses[PORT_GRANTS_MAX];
 	size_t naddresses;
 	char namespace[PORT_NAMESPACE_MAX]; /* in Kubernetes, or empty */
-	char name[PORT_NAME_MAX]; /* for people, or empty */
+	char name[PORT_NAME_MAX]; /* for display, or empty */
 	bool exempt; /* the pod was exempted when it was attached */
-	bool annotated; /* the annotation of its namespace exempts it */
+	bool annotated; /* exempted by an annotation of its namespace */
 	bool pinned; /* port_pin() is in effect; this is never written */
 };
 
 int port_read(struct netlink *netlink, int index, struct port_note *note);
-/* Replaces these parts of the port's note, and leaves the others. */
+/* Replaces these parts of the port label, and keeps the others. */
 int port_write(struct netlink *netlink, int index, const struct port_note *note,
     unsigned parts);
 
 /*
- * Pins the port, or undoes that. The bridge learns no MAC addresses from a
- * pinned port, and floods no unicast frames to it. Its frames to
- * 01:80:c2:00:00:0X take the usual way; otherwise they would reach the host
- * without passing any rule.
+ * Pins or unpins the port. The bridge learns no MAC addresses from a pinned
+ * port, and floods no unicast frames to it. The port's frames to
+ * 01:80:c2:00:00:0X are forwarded like any others; otherwise they would reach
+ * the host without passing any rule.
  */
 int port_pin(struct netlink *netlink, int index, bool on);
 /*
- * Adds an entry for the port to the bridge's table of MAC addresses, or removes
- * it. The entry neither expires nor moves to another port.
+ * Adds or removes a static, sticky FDB entry for the port: it neither expires
+ * nor moves to another port.
  */
 int port_fix_mac(
     struct netlink *netlink, int index, const uint8_t mac[6], bool on);

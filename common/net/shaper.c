@@ -16,11 +16,11 @@
 #include "common/net/netlink_message.h"
 #include "common/net/shaper.h"
 
-#define PREFIX "ifbwe" /* the port's index follows */
+#define PREFIX "ifbwe" /* followed by the port's index */
 #define BURSTS_A_SECOND 10
-#define QUEUES_A_SECOND 20 /* a packet waits 50 ms at most, ... */
-#define QUEUE_FRAMES 32 /* ... unless so few frames take longer */
-#define FRAME_EXTRA 18 /* Ethernet header and a tag */
+#define QUEUES_A_SECOND 20 /* queue limit: 50 ms of traffic, ... */
+#define QUEUE_FRAMES 32 /* ... but at least this many frames */
+#define FRAME_EXTRA 18 /* Ethernet header and a VLAN tag */
 #define INGRESS TC_H_MAKE(TC_H_INGRESS, 0)
 
 static struct nl_msg *tc_message(int, struct tcmsg, const char *);
@@ -39,7 +39,10 @@ tc_message(int type, struct tcmsg head, const char *kind)
 	return msg;
 }
 
-/* The bucket must hold a whole frame, or the kernel drops all of that size. */
+/*
+ * Adds a TBF qdisc. Its bucket must hold a whole frame, or the kernel drops all
+ * frames of that size.
+ */
 static int
 add_bucket(
     struct netlink *netlink, int index, uint32_t mtu, struct shaper_limit limit)
@@ -86,7 +89,7 @@ make_ifb(struct netlink *netlink, const char *name)
 	return netlink_request(netlink, msg);
 }
 
-/* Sends all that arrives at the port through the device "ifb". */
+/* Redirects all ingress traffic of the port to the device "ifb". */
 static int
 add_detour(struct netlink *netlink, int port, int ifb)
 {

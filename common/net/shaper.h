@@ -1,8 +1,8 @@
 /*
- * Limits a pod's bandwidth, at its port of the bridge, where the pod cannot
- * undo it. The kernel can only queue what a device sends. So what the pod sends
- * takes a detour through a device of the kind ifb, and then enters the bridge
- * by the pod's port as usual.
+ * Limits a pod's bandwidth at its bridge port, where the pod cannot remove the
+ * limit. A qdisc can only shape what a device transmits. So the pod's outgoing
+ * traffic is redirected through an ifb device, and then enters the bridge by
+ * the pod's port as usual.
  */
 #ifndef COMMON_NET_SHAPER_H
 #define COMMON_NET_SHAPER_H
@@ -24,9 +24,9 @@ int shaper_limit_ingress(struct netlink *netlink,
     const struct netlink_link *port, struct shaper_limit limit);
 int shaper_limit_egress(struct netlink *netlink,
     const struct netlink_link *port, struct shaper_limit limit);
-/* Removes the device of the port with this index, if the port has one. */
+/* Removes the ifb device of the port with this index, if it has one. */
 void shaper_remove(struct netlink *netlink, int port);
-/* Removes the devices of all ports that no longer exist. Lists all links. */
+/* Removes the ifb devices of ports that no longer exist. Lists all links. */
 void shaper_sweep(struct netlink *netlink);
 
 #endif

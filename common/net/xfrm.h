@@ -44,7 +44,7 @@ struct xfrm_sa {
 bool xfrm_open(void);
 /*
  * Installs the guard, which blocks this UDP port. Call this before the VXLAN
- * device exists, and xfrm_stop() after the device has been removed.
+ * device is up, and xfrm_stop() after the device has been removed.
  */
 int xfrm_start(uint16_t port);
 /*

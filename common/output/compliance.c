@@ -76,7 +76,10 @@ count_relayed(const struct report *report)
 					     : 0;
 }
 
-/* An older daemon tells no paths, and seals nothing. */
+/*
+ * Counts the peers whose frames a relay can read. An older daemon reports no
+ * paths and seals nothing, so all its relayed peers count.
+ */
 static uint32_t
 count_readable(const struct report *report)
 {

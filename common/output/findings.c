@@ -82,7 +82,10 @@ tell(struct list *list, enum cause number, const char *fmt, ...)
 	    advice == NULL ? "" : advice);
 }
 
-/* In the daemon's sentences, the advice follows the first semicolon. */
+/*
+ * Reports a finding of the daemon. In its sentence, the advice follows the
+ * first semicolon.
+ */
 static void
 pass_on(struct list *list, bool warning, const struct ctl_cause *row)
 {
@@ -94,7 +97,10 @@ pass_on(struct list *list, bool warning, const struct ctl_cause *row)
 	give(list, row->cause, warning, text, end == NULL ? "" : end + 2);
 }
 
-/* Leaves out findings that only follow from one of the daemon's warnings. */
+/*
+ * Reports the host's findings, except those that only follow from one of the
+ * daemon's warnings.
+ */
 static void
 check_host(struct list *list)
 {
@@ -189,7 +195,7 @@ has_healed(const struct report *report, const struct ctl_connection *row)
 	return false;
 }
 
-/* In Kubernetes, a former peer that we no longer dial is a deleted node. */
+/* In Kubernetes, a previous peer that we no longer dial is a deleted node. */
 static bool
 is_deleted_node(const struct report *report, const struct ctl_connection *row)
 {
@@ -242,7 +248,10 @@ findings_removal(const struct report *report, const struct ctl_ipam_peer *owner,
 	REPORT_FOREACH(other, report, CTL_IPAM_PEER)
 		if (other != owner && strcmp(other->nickname, word) == 0)
 			word = "";
-	/* The peer has chosen its nickname, and a shell reads the advice. */
+	/*
+	 * The advice is pasted into a shell, and the peer chose its nickname.
+	 * Use the peer ID unless the nickname is safe.
+	 */
 	if (!isalnum((unsigned char)word[0]) ||
 	    word[strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789.-")] !=
 		'\0')
@@ -252,8 +261,9 @@ findings_removal(const struct report *report, const struct ctl_ipam_peer *owner,
 }
 
 /*
- * Returns true, with a note, if the connection is missing on purpose. An
- * evicted host cannot prove its peer ID, so its address counts, too.
+ * Returns true, and reports a finding of severity "note", if the peer has left
+ * or was evicted. An evicted host cannot prove its peer ID, so it is also
+ * matched by address.
  */
 static bool
 check_departed(struct list *list)
@@ -283,7 +293,7 @@ check_departed(struct list *list)
 	return false;
 }
 
-/* Judges a connection that is not established. */
+/* Evaluates a connection that is not established. */
 static void
 check_missing(struct list *list)
 {
@@ -299,7 +309,9 @@ check_missing(struct list *list)
 		cause == CAUSE_NEIGHBOUR || has_healed(report, row) ||
 		is_deleted_node(report, row) || check_departed(list)))
 		return;
-	/* A stranger, or an idle peer behind NAT, needs no connection. */
+	/*
+	 * An unknown source, or an idle peer behind NAT, needs no connection.
+	 */
 	if (!row->has_peer && !row->direct &&
 	    cause_topic(cause) == TOPIC_NONE &&
 	    (row->peer == PEERNAME_UNKNOWN || (relayed && findings_idle(path))))
@@ -397,8 +409,8 @@ check_owners(struct list *list)
 }
 
 /*
- * Reports nothing if the ring is lost or has a rival, because all other
- * findings would follow from that.
+ * Checks IPAM. Reports nothing if the ring is lost or in split brain, because
+ * all other findings would follow from that.
  */
 static void
 check_ipam(struct list *list)
@@ -407,7 +419,7 @@ check_ipam(struct list *list)
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
 	const struct ctl_ipam_conflict *conflict;
 	const struct ctl_ring_entry *entry;
-	/* The daemon itself warns of its ranges. */
+	/* With host-ranges, the daemon itself reports such problems. */
 	bool shared = report->rows[CTL_RANGES].count == 0;
 	char text[TEXT_CLEAN_MAX];
 	uint64_t free = 0;
@@ -437,7 +449,10 @@ check_ipam(struct list *list)
 			    text_clean(conflict->text, text));
 }
 
-/* A shared port is only a note, because packets arrive from either port. */
+/*
+ * Checks the lanes. A shared source port has only the severity "note", because
+ * packets arrive from either port.
+ */
 static void
 check_lanes(struct list *list)
 {

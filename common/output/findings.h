@@ -54,7 +54,7 @@ const char *findings_line(
  */
 bool findings_relayed(
     const struct report *report, const struct ctl_path *path, enum cause cause);
-/* Returns true if weaved has not looked for a direct path yet. */
+/* Returns true if weaved has not searched for a direct path yet. */
 bool findings_idle(const struct ctl_path *path);
 /* Returns what to do about a failed connection, or an empty string. */
 const char *findings_advice(

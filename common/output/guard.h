@@ -1,4 +1,7 @@
-/* "weavectl guard": which pods are guarded, and what they have tried. */
+/*
+ * "weavectl guard": which pods are guarded, and which of their frames were
+ * refused.
+ */
 #ifndef COMMON_OUTPUT_GUARD_H
 #define COMMON_OUTPUT_GUARD_H
 

@@ -287,8 +287,8 @@ expand(const struct matrix *matrix, uint32_t from, uint32_t one,
 }
 
 /*
- * Sets relays[i] to the first hop on the way from host "from" to host i, or to
- * MAP_NOBODY if there is no way. Chooses the same way as weaved
+ * Sets relays[i] to the first hop on the path from host "from" to host i, or to
+ * MAP_NOBODY if there is no path. Chooses the same path as weaved
  * (weaved/engine/topology/routes.c): the shortest, and if several are equally
  * short, the one over peers with lower names.
  */

@@ -46,11 +46,12 @@ struct map_host {
 	const struct ctl_connection *connection;
 	/* path of our frames to the host; NULL if the daemon reports none */
 	const struct ctl_path *path;
-	const struct ctl_trip *trip; /* recent figures of that path, or NULL */
-	uint32_t rtt; /* round trip, microseconds, or 0 if unknown */
+	const struct ctl_trip *trip; /* RTT and loss of that path, or NULL */
+	uint32_t rtt; /* RTT, microseconds, or 0 if unknown */
 	const char *address; /* of a connection to the host, or NULL */
 	uint32_t used; /* how many of its addresses in IPAM are assigned */
-	bool counted; /* with host-ranges, only a host itself knows "used" */
+	/* "used" is known; with host-ranges, only for this host */
+	bool counted;
 	uint32_t place; /* position among all hosts sorted by label, from 0 */
 };
 
@@ -58,7 +59,7 @@ struct map_host {
 struct map_gap {
 	uint32_t host;
 	uint32_t other;
-	uint32_t relay; /* the first host on the way from "host" to "other" */
+	uint32_t relay; /* first hop from "host" to "other" */
 };
 
 struct map {
@@ -89,7 +90,7 @@ struct map {
  */
 struct map *map_new(const struct report *report);
 void map_free(struct map *map);
-/* Returns how many hosts this host reaches in the given way. */
+/* Returns how many hosts have this kind of path. */
 size_t map_count(const struct map *map, enum map_way way);
 /*
  * The entries of map->gaps with the same "host" and the same "relay" form a

@@ -5,7 +5,7 @@
 
 static const struct {
 	const char *word;
-	const char *way; /* the relay follows, if there is one */
+	const char *way; /* followed by the relay, if there is one */
 } kinds[CTL_PATH_KINDS] = {
     [CTL_PATH_NONE] = {"none", "no path"},
     [CTL_PATH_DIRECT] = {"direct", "direct"},

@@ -1,4 +1,4 @@
-/* Shows which way this host's frames take to each peer (struct ctl_path). */
+/* Shows which path this host's frames take to each peer (struct ctl_path). */
 #ifndef COMMON_OUTPUT_PATHS_H
 #define COMMON_OUTPUT_PATHS_H
 
@@ -10,7 +10,7 @@
 
 #define OUTPUT_PATH_MAX 1024
 
-/* Returns the path to this peer, or NULL if the daemon has not told it. */
+/* Returns the path to this peer, or NULL if the daemon has not reported it. */
 const struct ctl_path *output_path_find(
     const struct report *report, uint64_t peer);
 size_t output_path_count(const struct report *report, enum ctl_path_kind kind);

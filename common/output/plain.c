@@ -66,7 +66,10 @@ text_guard(const struct report *report, FILE *out)
 		    output_guard_sentence(report, sentence));
 }
 
-/* Policies trust the source addresses, which only the guard checks. */
+/*
+ * Also shows the guard's state, because policies trust source addresses, which
+ * only the guard checks.
+ */
 static void
 text_policies(const struct report *report, FILE *out)
 {

@@ -290,7 +290,10 @@ print_named(const struct report *report, uint32_t place, const char *before,
 			    before, text_clean(row->policy, clean), after);
 }
 
-/* Returns NULL unless a rule with domainNames concerns this place. */
+/*
+ * Returns the rule with domainNames for this end of a connection, or NULL. For
+ * "place", see struct ctl_policy_address.
+ */
 static json_t *
 json_named(const struct report *report, uint32_t place)
 {
@@ -363,7 +366,10 @@ json_clean(const char *text)
 	return json_string(text_clean(text, clean));
 }
 
-/* Returns NULL if no rule of a cluster policy matches at this place. */
+/*
+ * Returns the cluster policy rules that match at this end of a connection, or
+ * NULL.
+ */
 static json_t *
 json_deciders(const struct report *report, uint32_t place)
 {

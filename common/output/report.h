@@ -45,7 +45,7 @@ struct report {
 	uint32_t failing;
 	size_t bytes;
 	struct json_t
-	    *settings; /* the caller's, for the JSON report, or NULL */
+	    *settings; /* caller-owned, for the JSON report, or NULL */
 };
 
 /*

@@ -77,7 +77,9 @@ const char *text_ipam(const struct ctl_ipam *row, char buf[TEXT_IPAM_MAX]);
 /* Writes the trusted subnet with this index. Returns false after the last. */
 bool text_trusted(
     const struct report *report, size_t i, char buf[IPNET_STRLEN]);
-/* Prints all of them in one line, whose label is "width" letters wide. */
+/*
+ * Prints all trusted subnets in one line, whose label is "width" columns wide.
+ */
 void text_trusted_line(const struct report *report, int width, FILE *out);
 const char *text_subnet(const struct ctl_subnet *row, char buf[SUBNET_STRLEN]);
 
