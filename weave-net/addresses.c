@@ -74,7 +74,10 @@ claim(struct call *call, struct result *result, char *why)
 			return ctlclient_fail(why,
 			    "%s is not an address that ipalloc-range provides",
 			    ipnet_format_address(&ip->address, text));
-		/* The runtime may ask for both an address and its twin. */
+		/*
+		 * The runtime may request both an IPv4 address and its IPv6
+		 * mapping.
+		 */
 		while (!ipnet_equal_address(
 		    &result->ips[same].address, &ip->address))
 			same++;

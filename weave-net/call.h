@@ -13,8 +13,7 @@ struct call {
 	struct netconf conf;
 	/* the id that IPAM uses for this request; empty for STATUS and GC */
 	char id[CTL_IP_ID_MAX];
-	enum ctl_ip_port
-	    port; /* weave-ipam alone makes no port on the bridge */
+	enum ctl_ip_port port; /* weave-ipam alone creates no bridge port */
 	struct ctlclient *daemon; /* connection to weaved; NULL if none yet */
 	struct ctlip_status status; /* valid if "daemon" is not NULL */
 };

@@ -91,11 +91,14 @@ init_pod(struct pod *pod, const struct call *call, int ns)
 	    : pod_choose_mtu(pod->bridge, call->status.status.mtu);
 	pod->hairpin = call->conf.hairpin;
 	pod->has_twins = call->status.twins.prefix.family != 0;
-	/* With host-ranges, distant hosts miss a pod's announcement. */
+	/* With host-ranges, a pod's gratuitous ARP does not reach all hosts. */
 	pod->derive_mac = call->status.ranges;
 	pod->has_mac = call->conf.has_mac;
 	memcpy(pod->mac, call->conf.mac, sizeof(pod->mac));
-	/* The plugin "tuning" would set this later, unknown to the guard. */
+	/*
+	 * Set the MAC address now. The "tuning" plugin would set it later,
+	 * without informing the guard.
+	 */
 	if (!pod->has_mac && call->status.guard &&
 	    env_arg(&call->env, "MAC", text, sizeof(text)))
 		pod->has_mac = netconf_parse_mac(text, pod->mac);
@@ -414,7 +417,10 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
 		if (call->conf.prev != NULL)
 			result_add_prev(*output, call->conf.prev);
 	}
-	/* The daemon knows its own refusals; other errors are the pod's. */
+	/*
+	 * Report the result to the daemon, except errors that the daemon itself
+	 * returned, which it already knows.
+	 */
 	if (call->daemon != NULL &&
 	    (status == 0 || error->code == CNI_SETUP ||
 		(call->conf.ipam_type != NULL && error->code != CNI_EXISTS &&
@@ -502,7 +508,7 @@ keep_own(const struct call *call, struct result *prev)
 
 /*
  * Checks only what this plugin made, because other plugins in the list may have
- * changed the rest. If one has changed the MAC address, tells the guard.
+ * changed the rest. If one has changed the MAC address, updates the guard.
  */
 static int
 net_check(struct call *call, json_t **output, struct cni_error *error)

@@ -99,7 +99,10 @@ start(struct child *child, const char *path, struct cni_error *error)
 	    error, CNI_IO, strerror(code), "cannot run %.128s", path);
 }
 
-/* If the plugin stops reading its input, that is not an error. */
+/*
+ * Writes more input to the plugin. It is not an error if the plugin stops
+ * reading.
+ */
 static void
 feed(struct child *child)
 {

@@ -6,7 +6,10 @@
 #include "weave-net/command.h"
 #include "weave-net/netavark.h"
 
-/* podman's own networks have 100, and win if the container has one, too. */
+/*
+ * Metric of our default route. podman's own networks use 100, so their route
+ * wins if the container has both.
+ */
 #define ROUTE_PRIORITY 1000
 
 static int create(json_t *, json_t **, struct cni_error *);
@@ -16,7 +19,10 @@ static int add_name(
 static int add_names(struct call *, json_t *, json_t *, struct cni_error *);
 static json_t *describe(const struct call *, json_t *, json_t *);
 
-/* Turns off podman's own addresses and names, which know only this host. */
+/*
+ * Handles "create". Disables podman's own IPAM and DNS, which know only this
+ * host.
+ */
 static int
 create(json_t *network, json_t **output, struct cni_error *error)
 {
@@ -56,7 +62,9 @@ create(json_t *network, json_t **output, struct cni_error *error)
 	return 0;
 }
 
-/* Fills the call as a runtime of CNI would. It then points into "input". */
+/*
+ * Translates netavark's input into a CNI call, which then points into "input".
+ */
 static int
 translate(json_t *input, const char *netns, struct call *call,
     struct cni_error *error)
@@ -91,7 +99,7 @@ translate(json_t *input, const char *netns, struct call *call,
 	return 0;
 }
 
-/* Leaves out a name that podman allows and the DNS does not. */
+/* Registers a name. Skips names that podman allows but DNS does not. */
 static int
 add_name(struct call *call, const json_t *label, uint32_t addr, bool primary,
     struct cni_error *error)
@@ -109,7 +117,10 @@ add_name(struct call *call, const json_t *label, uint32_t addr, bool primary,
 	return cni_fail(error, CNI_AGAIN, NULL, "%s", why);
 }
 
-/* The names go when IPAM releases the address. */
+/*
+ * Registers the container's name and aliases. They are removed when IPAM
+ * releases the address.
+ */
 static int
 add_names(
     struct call *call, json_t *input, json_t *result, struct cni_error *error)
@@ -181,8 +192,9 @@ netavark_run(const char *command, const char *netns, json_t *input,
 	if (!setup)
 		return 0;
 	/*
-	 * We cannot refuse: podman gives the ports to all networks of the
-	 * container, and does not say whether one of them publishes ports.
+	 * Only warn: podman passes the port mappings to all networks of the
+	 * container, and does not say whether another of them publishes the
+	 * ports.
 	 */
 	if (json_array_size(json_object_get(input, "port_mappings")) > 0)
 		fprintf(stderr,

@@ -49,7 +49,7 @@ struct netconf {
 	struct ipnet gateway; /* family is 0 if there is no gateway */
 	struct netlink_route routes[POD_ROUTES_MAX];
 	size_t nroutes;
-	uint32_t route_priority; /* of the default route we choose, or 0 */
+	uint32_t route_priority; /* metric of our default route, or 0 */
 	/*
 	 * addresses from the capability "ips"; the field "len" of an address is
 	 * 0 if the runtime gave no prefix length for it

@@ -98,7 +98,9 @@ policy_await(const struct call *call, const struct result *result)
 
 	if (!name_pod(call, &pod))
 		return;
-	/* The first address becomes the podIP. The port's note has all. */
+	/*
+	 * Send only the first address, the podIP. The port label has them all.
+	 */
 	for (size_t i = 0; i < result->nips && pod.addr == 0; i++) {
 		struct ipnet four = result->ips[i].address;
 

@@ -24,14 +24,14 @@ int policy_close(const struct call *call, const struct result *result,
 int policy_close_port(
     const struct call *call, int port, struct cni_error *error);
 /*
- * Tells weaved which pod has these addresses, and waits until the policies are
- * in force, but only for some seconds. If that is not enough, the pod starts
- * anyway, and its traffic stays blocked until the policies are in force. Does
- * nothing without CNI_ARGS of Kubernetes.
+ * Notifies weaved which pod has these addresses, and waits a few seconds at
+ * most until the policies are in force. On a timeout, the pod starts anyway,
+ * and its traffic stays blocked until the policies are in force. Does nothing
+ * without Kubernetes' CNI_ARGS.
  */
 void policy_await(const struct call *call, const struct result *result);
 /*
- * Tells weaved to remove the rules for the pod. Call this before the pod's
+ * Asks weaved to remove the rules for the pod. Call this before the pod's
  * addresses are released, because other pods may get them then.
  */
 void policy_forget(const struct call *call);

@@ -1,6 +1,7 @@
 /*
- * The plugin works with IPv4 addresses, which IPAM assigns. At the end, their
- * IPv6 twins (common/twin.h) join them or, with IPv6 alone, replace them.
+ * The plugin works with the IPv4 addresses that IPAM assigns. As the last step,
+ * it adds their IPv6 mappings (common/twin.h) or, in an IPv6-only network,
+ * replaces them with the mappings.
  */
 #ifndef WEAVE_NET_TWINS_H
 #define WEAVE_NET_TWINS_H
@@ -9,8 +10,8 @@
 #include "weave-net/result.h"
 
 /*
- * Adds the twins of the result's addresses, gateways and routes, unless another
- * IPAM plugin made the result.
+ * Adds the IPv6 mappings of the result's addresses, gateways and routes, unless
+ * another IPAM plugin made the result.
  */
 int twins_add(
     const struct call *call, struct result *result, struct cni_error *error);
