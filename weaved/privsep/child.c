@@ -188,7 +188,7 @@ child_handle_file(void *arg, struct imsg *imsg)
 	else if (imsg->hdr.type == IMSG_FILE_END) {
 		file->loaded(file->parts);
 		evbuffer_free(file->parts);
-		/* A file that this child never saves may come again. */
+		/* A file that this child never saves may be sent again. */
 		file->parts = file->saved == NULL ? evbuffer_new() : NULL;
 	} else if (evbuffer_add(file->parts, imsg->data, imsg->len) == -1)
 		fatalx("out of memory");

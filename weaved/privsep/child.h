@@ -51,7 +51,7 @@ struct event_base *child_base(void);
 const struct settings *child_settings(void);
 /* Sets a function to be called after each IMSG_CONF. */
 void child_at_conf(void (*changed)(const struct imsg_conf *conf));
-/* Sets a function that looks for findings at each ping of the parent. */
+/* Sets a function that checks for findings at each ping from the parent. */
 void child_at_ping(void (*look)(void));
 /*
  * Sets a function to be called when the parent has gone, before this process
@@ -83,7 +83,7 @@ void child_distrust(enum proc_id proc);
  */
 void child_on_file(enum state_file which, void (*loaded)(struct evbuffer *file),
     void (*saved)(const char *error));
-/* Has the parent save a file. Wait for saved() before you save it again. */
+/* Asks the parent to save a file. Wait for saved() before you save it again. */
 void child_save(enum state_file which, const uint8_t *data, size_t len);
 
 dispatch_handler child_start, child_configure, child_ping, child_log_level,

@@ -1,7 +1,7 @@
 /*
  * Lets a child process of the daemon, such as the http process, send requests
  * to the control process. The child sends one request at a time and has only
- * the rights that the control process gives it.
+ * the permissions that the control process gives it.
  */
 #ifndef PRIVSEP_CTLPIPE_H
 #define PRIVSEP_CTLPIPE_H
@@ -52,8 +52,8 @@ bool ctlpipe_idle(void);
 /* Sends a request. ops->row() and ops->done() deliver the answer. */
 void ctlpipe_ask(uint32_t type, const void *data, size_t len);
 /*
- * Sends a request that the control process sets aside, so that the pipe stays
- * idle. It does so only with the docker process's requests for addresses.
+ * Sends an asynchronous request, so that the pipe stays free for others. The
+ * control process supports this only for the docker process's address requests.
  * Returns the request's id.
  */
 uint32_t ctlpipe_ask_aside(uint32_t type, const void *data, size_t len);

@@ -168,9 +168,9 @@ pipe_readable(struct pipe *pipe)
 }
 
 /*
- * Sends queued messages. If pipe_send() found no room in the queue, ends the
- * pipe instead. If a write fails, does nothing, because pipe_readable() then
- * sees the end of file and ends the pipe.
+ * Sends queued messages. If the queue overflowed in pipe_send(), ends the pipe
+ * instead. If a write fails, does nothing, because pipe_readable() then sees
+ * the end of file and ends the pipe.
  */
 static void
 pipe_writable(struct pipe *pipe)

@@ -3,7 +3,7 @@
 
 #include "weaved/privsep/landlock.h"
 
-/* system calls; they have these numbers on all processors */
+/* system call numbers, the same on all architectures */
 #define CREATE_RULESET 444
 #define ADD_RULE 445
 #define RESTRICT_SELF 446

@@ -1,6 +1,7 @@
 /*
- * Landlock, by which a process gives up rights for good, also for its children.
- * The numbers are those of the kernel, because older headers lack them.
+ * Landlock, by which a process permanently drops access rights for itself and
+ * its children. The kernel's constants are repeated here, because older headers
+ * lack them.
  */
 #ifndef PRIVSEP_LANDLOCK_H
 #define PRIVSEP_LANDLOCK_H
@@ -15,8 +16,8 @@
 #define LANDLOCK_REMOVE_DIRECTORY 0x10
 #define LANDLOCK_REMOVE_FILE 0x20
 #define LANDLOCK_MAKE_FILE 0x100
-#define LANDLOCK_IOCTL 0x8000 /* of devices */
-#define LANDLOCK_FILES 0xffff /* all of them */
+#define LANDLOCK_IOCTL 0x8000 /* ioctl(2) on devices */
+#define LANDLOCK_FILES 0xffff /* all file rights */
 /* rights to bind and connect TCP sockets */
 #define LANDLOCK_TCP 0x3
 /* rights to reach processes outside the sandbox */

@@ -111,7 +111,7 @@ static const char *const http_calls[] = {CALLS_COMMON,
 
 static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
     "sendto", "ioctl FIONREAD", /* clients */
-    "getsockopt", "ioctl SIOCGIFNAME", /* the interface by which they come */
+    "getsockopt", "ioctl SIOCGIFNAME", /* name of a query's ingress interface */
     "openat", /* resolv.conf(5) */
     "socket IP", "connect", "recvfrom", /* upstream servers */
     "ioctl SIOCGIFINDEX", /* the interface of a link-local server */
@@ -264,9 +264,10 @@ sandbox_uid(uint32_t uid, uint32_t gid)
 }
 
 /*
- * Landlock judges a link by its target. Allows the target's whole directory,
- * because the file may appear later or be replaced. In a top-level directory
- * such as /run, which has much else, allows only the file.
+ * Allows reading a file that may be a symbolic link. Landlock checks the link's
+ * target, so allow the target's whole directory, because the file may appear
+ * later or be replaced. In a top-level directory such as /run, which has much
+ * else, allow only the file.
  */
 static void
 sandbox_follow_link(int rules, const char *file)

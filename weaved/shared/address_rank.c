@@ -4,8 +4,8 @@
 
 /*
  * Without encryption, the operator may rely on frames staying in the network of
- * the given addresses. The address itself cannot show that: a provider's shared
- * network has private addresses, too.
+ * the configured addresses. That an address is private proves nothing, because
+ * a provider's shared network has private addresses, too.
  */
 enum address_rank
 address_rank(enum address_source source, bool encrypted, bool leaves)

@@ -1,4 +1,6 @@
-/* Which of a peer's addresses may carry frames, and which is preferred. */
+/*
+ * Which of a peer's addresses may be used for frames, and which is preferred.
+ */
 #ifndef SHARED_ADDRESS_RANK_H
 #define SHARED_ADDRESS_RANK_H
 
@@ -18,8 +20,9 @@ enum address_rank {
 };
 
 /*
- * "leaves" says that the peer has been reached at a given address, and that
- * this address belongs to another network.
+ * Ranks an address. "leaves" is true if the peer has been reached at a
+ * configured address, and the address being ranked is in another network than
+ * that one.
  */
 enum address_rank address_rank(
     enum address_source source, bool encrypted, bool leaves);

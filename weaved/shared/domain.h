@@ -18,7 +18,10 @@ struct domain_id {
 	uint8_t bytes[12];
 };
 
-/* These patterns, if any policy has them, stand for these addresses. */
+/*
+ * Addresses learnt from a DNS answer, with the hashes of all patterns that
+ * would match its names, whether or not a policy uses them.
+ */
 struct learned {
 	uint32_t ttl; /* s */
 	uint16_t nids, naddrs;

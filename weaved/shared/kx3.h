@@ -148,8 +148,8 @@ struct imsg_reauth_finished {
 };
 
 /*
- * The engine tells the parent whether the peer accepted our confirmation. It
- * does so only if we dialled, because otherwise we send no confirmation.
+ * The engine reports to the parent whether the peer accepted our confirmation.
+ * It does so only if we dialled, because otherwise we send no confirmation.
  */
 struct imsg_reauth_verdict {
 	uint32_t session;

@@ -9,12 +9,14 @@ enum lane_fd {
 	/* UDP socket of the mesh's port, for output without DF */
 	LANE_NODF,
 	/*
-	 * The same for output with DF. It receives the lane's part of all
-	 * input. Both have IP_RECVERR, because either may get an ICMP error.
+	 * Like LANE_NODF, for output with DF. It also receives the lane's share
+	 * of the input. Both have IP_RECVERR, because either may get an ICMP
+	 * error.
 	 */
 	LANE_DF,
 	/*
-	 * The same for the lane's own port, only for output. Lane 0 has none.
+	 * The same pair on the lane's own source port, only for output. Lane 0
+	 * has none.
 	 */
 	LANE_OWN_NODF,
 	LANE_OWN_DF,

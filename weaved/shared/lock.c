@@ -3,7 +3,7 @@
 #include <pthread.h>
 #include <stddef.h>
 
-/* It is held only briefly, so a thread spins a little before it sleeps. */
+/* Adaptive: the lock is held only briefly, so spin a little before sleeping. */
 static pthread_mutex_t mutex = PTHREAD_ADAPTIVE_MUTEX_INITIALIZER_NP;
 static SLIST_HEAD(, lock_call) calls;
 static bool started;

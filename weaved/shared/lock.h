@@ -30,7 +30,7 @@ void lock_release(void);
 
 /*
  * In the loop's thread, makes the call now. In another thread, which must hold
- * the lock, leaves it for the moment when the loop's thread next gets the lock.
+ * the lock, defers the call until the loop's thread next gets the lock.
  */
 void lock_call(struct lock_call *call);
 /* Returns true if calls wait, so that the loop's thread must be woken. */

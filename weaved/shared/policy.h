@@ -13,7 +13,7 @@
  *
  * netcfg reports the ports of the bridge. kube gives a pod's chains to each of
  * the pod's "keys". A key is either a port (POLICY_PORT_KEY) or an IPv4
- * address, which also stands for its twin (common/twin.h).
+ * address, which also stands for its IPv6 mapping (common/twin.h).
  *
  * A change begins with POLICY_BEGIN and ends with POLICY_COMMIT. Only then does
  * netcfg apply the change, and answer with POLICY_RESULT. kube must wait for
@@ -80,9 +80,11 @@ enum policy_type {
 	/* part of a change: struct policy_ranges, cut after the last range */
 	POLICY_RANGES,
 
-	/* from kube, no data: asks for the connections since the last time */
+	/*
+	 * from kube, no data: requests the flow log since the previous request
+	 */
 	POLICY_SEEN_ASK,
-	POLICY_SEEN_STOP, /* from kube, no data: ends their recording */
+	POLICY_SEEN_STOP, /* from kube, no data: stops the flow log */
 	POLICY_SEEN, /* from netcfg, struct policy_seen: a part of the answer */
 	POLICY_SEEN_END, /* from netcfg, struct policy_seen_end */
 
@@ -229,14 +231,14 @@ struct policy_rules {
 #define POLICY_IS_PORT(key) ((key) == POLICY_PORT_KEY(key))
 #define POLICY_ADDRESSES_MAX 16
 
-/* A port of the bridge, with what its note (common/net/port.h) says. */
+/* A port of the bridge, with the contents of its label (common/net/port.h). */
 struct policy_port {
 	uint32_t key;
 	/* the same for all ports into one network namespace, or 0 if unknown */
 	uint32_t sandbox;
 	uint8_t gone; /* 1: the port no longer exists */
 	/*
-	 * 0: the port has no note, so the addresses are those that the pod
+	 * 0: the port has no label, so the addresses are those that the pod
 	 * itself has set. They only help to find the pod.
 	 */
 	uint8_t noted;
@@ -303,8 +305,9 @@ enum policy_seen_kind {
 	POLICY_SEEN_PASSED,
 	POLICY_SEEN_REFUSED,
 	/*
-	 * These packets were not noted. An address that is not a pod's is
-	 * replaced by the address of the other end, and the port is unknown.
+	 * Packets that the flow log could not record. An address that is not a
+	 * pod's is replaced by the address of the other end, and the port is
+	 * unknown.
 	 */
 	POLICY_SEEN_LOST
 };
@@ -316,7 +319,7 @@ struct policy_seen {
 };
 
 struct policy_seen_end {
-	/* packets that were not noted, and whose pods are unknown */
+	/* packets that were not recorded, and whose pods are unknown */
 	uint64_t lost;
 	uint64_t recording; /* 0 if the kernel has refused the table */
 };

@@ -12,7 +12,7 @@
 #include "common/sort.h"
 
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define MULTICAST 0xe0000000 /* no host has an address from here on */
+#define MULTICAST 0xe0000000 /* start of multicast; no host addresses above */
 
 static void note(uint32_t *, uint32_t);
 static uint32_t last_of(struct subnet);
@@ -71,7 +71,10 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 	}
 	if (fields < 1)
 		return true;
-	/* The address 0 stands for IPv6 addresses that are no twins. */
+	/*
+	 * Reject address 0, which stands for IPv6 addresses without an IPv4
+	 * mapping.
+	 */
 	if (!subnet_parse(net, &subnet) || subnet.addr == 0 ||
 	    last_of(subnet) >= MULTICAST) {
 		note(&ranges->malformed, number);
@@ -95,7 +98,7 @@ compare(const void *left, const void *right)
 	return (a->first > b->first) - (a->first < b->first);
 }
 
-/* A line that was pasted twice does not contradict itself. */
+/* Removes duplicate lines, so that they do not count as overlapping. */
 static void
 drop_repeated(struct ranges *ranges)
 {

@@ -11,9 +11,8 @@
 static int write_all(int, const char *, size_t);
 
 /*
- * Writes all bytes to disk. If the disk has room for only a part of them,
- * write(2) succeeds for that part, and reports the error when it is called for
- * the rest.
+ * Writes all bytes to disk. If only a part of them fits, write(2) succeeds for
+ * that part, and reports the error when it is called for the remainder.
  */
 static int
 write_all(int fd, const char *bytes, size_t len)

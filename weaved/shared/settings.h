@@ -122,7 +122,7 @@ struct settings {
 	/* address of the metrics endpoint, which is off if port is 0 */
 	struct endpoint metrics;
 	struct endpoint status;
-	struct endpoint dns; /* of the responder; names are off if port is 0 */
+	struct endpoint dns; /* our DNS server; names are off if port is 0 */
 	struct endpoint dns_upstream; /* port 0: those of resolv.conf(5) */
 	bool kubernetes;
 	/* the API server, "host:port" or "[host]:port"; only with kubernetes */
@@ -131,7 +131,8 @@ struct settings {
 	struct ctl_expose expose;
 	/* connections to local pods keep the client's address */
 	bool no_masq_local;
-	struct ipnet no_masq[SUBNETS_MAX]; /* these see the pods' addresses */
+	/* destinations without masquerading */
+	struct ipnet no_masq[SUBNETS_MAX];
 	size_t nno_masq;
 	/* the operator expects network policies to be enforced */
 	bool expect_npc;
@@ -139,7 +140,7 @@ struct settings {
 	struct ipnet policy_dns[SUBNETS_MAX];
 	size_t npolicy_dns;
 	uint32_t policy_dns_grace; /* added to their TTLs, s */
-	bool flows; /* record who talks to whom */
+	bool flows; /* record flows between pods */
 	bool guard;
 	uint32_t guard_broadcasts; /* frames a second, or 0 for no limit */
 	bool docker;
