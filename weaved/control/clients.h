@@ -1,11 +1,10 @@
 /*
- * The clients of the control socket: their rights, their requests to engine and
- * parent, and the answers.
+ * The clients of the control socket: their permissions, their requests to
+ * engine and parent, and the answers.
  *
  * This code has no event loop. Its owner passes in descriptors, readiness and
- * the time (milliseconds), and carries out the functions of clients_ops. A
- * client that breaks the protocol is disconnected; a client's message can cause
- * nothing worse.
+ * the time (milliseconds), and implements clients_ops. A client that violates
+ * the protocol is disconnected; a client's message can cause nothing worse.
  */
 #ifndef CONTROL_CLIENTS_H
 #define CONTROL_CLIENTS_H
@@ -114,9 +113,9 @@ void clients_writable(struct clients *clients, unsigned slot, uint64_t now);
 uint64_t clients_tick(struct clients *clients, uint64_t now);
 
 /*
- * Pass on the rows and the end of an answer from a server. An answer whose
- * client has gone is dropped. Return false if the message is malformed; its
- * sender must then no longer be trusted.
+ * These forward the rows and the end of a server's answer. An answer whose
+ * client has gone is dropped. They return false if the message is malformed;
+ * the caller must then report a protocol error of its sender.
  */
 bool clients_finding(struct clients *clients, enum clients_server server,
     uint32_t id, const struct reason *why, uint64_t now);

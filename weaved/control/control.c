@@ -1,6 +1,6 @@
 /*
  * The control process: serves local clients on the UNIX socket, checks their
- * rights and relays their requests (common/ctl.h) to the other processes.
+ * permissions and relays their requests (common/ctl.h) to the other processes.
  */
 #include <sys/socket.h>
 
@@ -212,7 +212,7 @@ control_handle_mesh(void *arg, struct imsg *imsg)
 		control_malformed(CLIENTS_ENGINE);
 }
 
-/* Passes the message from the engine to kube, or from kube to the engine. */
+/* Relays flow replicas from the engine to kube, or from kube to the engine. */
 static void
 control_handle_copy(void *arg, struct imsg *imsg)
 {

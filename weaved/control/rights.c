@@ -8,7 +8,7 @@ static request_check check_show, check_target, check_log_level, check_ip,
     check_docker_ip, check_docker_claim, check_endpoint;
 
 /*
- * Who may do what: each request, the clients that may make it, and the process
+ * The permissions: each request, the clients that may make it, and the process
  * that handles it.
  */
 static const struct request_kind kinds[] = {
@@ -146,7 +146,10 @@ check_claim(const void *data)
 	return check_ip(data);
 }
 
-/* The docker process must leave the addresses of all others alone. */
+/*
+ * The docker process may only change addresses that belong to Docker's
+ * containers.
+ */
 static enum cause
 check_docker_ip(const void *data)
 {
@@ -249,7 +252,9 @@ check_name_add(const void *data)
 		return CAUSE_NAME_INCOMPLETE;
 	if (message->id[0] == '\0')
 		return CAUSE_ID_EMPTY;
-	/* Peers take an id that fills the array for one that was cut. */
+	/*
+	 * Reject an ID of the maximum length: peers would drop it as truncated.
+	 */
 	return check_target(message->id) != CAUSE_NONE ||
 		strlen(message->id) == sizeof(message->id) - 1
 	    ? CAUSE_ID_CHARACTERS

@@ -1,9 +1,9 @@
 /*
- * Puts together the status and what "weavectl compliance" tells. The parent,
- * kube and the engine each report only their own part, so the engine, which
- * reads the network, cannot misreport sandboxes, passwords or policies.
+ * Assembles the status and the data of "weavectl compliance". The parent, kube
+ * and the engine each report only their own part, so the engine, which reads
+ * the network, cannot misreport sandboxes, passwords or policies.
  *
- * The last answers of the parent and of kube are kept, so that the status can
+ * The last answers of the parent and of kube are cached, so that the status can
  * be shown while one of them does not answer. Times are in milliseconds.
  */
 #ifndef CONTROL_STATUS_H
@@ -27,25 +27,25 @@ struct status {
 	struct imsg_host_status host;
 	struct {
 		struct status_findings shown;
-		struct status_findings coming; /* of an incomplete answer */
+		struct status_findings coming; /* from an answer in progress */
 	} of_host, of_kube;
 	struct imsg_kube_status kube;
-	/* end of the wait for each process, or 0 if it owes no answer */
+	/* deadline of each process's answer, or 0 if none is pending */
 	uint64_t until[CLIENTS_SERVERS];
 };
 
 typedef void status_emit(void *arg, uint32_t type, const void *row, size_t len);
 
 /*
- * Asks the parent and kube for their parts. Clients share the answers, and a
- * process that still owes one is not asked again.
+ * Requests the parts of the parent and of kube. Clients share the answers, so a
+ * process with a pending answer is not asked again.
  */
 void status_ask(struct status *status, const struct clients_ops *ops, void *arg,
     uint64_t now);
-/* Returns until when to wait for the answers, or 0 if all have come. */
+/* Returns the deadline of the pending answers, or 0 if there are none. */
 uint64_t status_wait(const struct status *status);
 
-/* These take the answers. */
+/* These store the answers. */
 void status_add_finding(struct status *status, enum clients_server server,
     const struct reason *why);
 void status_set_host(
