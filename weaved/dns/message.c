@@ -35,11 +35,11 @@
 #define FIELDS_LEN 10
 #define OPT_LEN 11
 #define PLAIN_ROOM 512 /* longest answer by UDP without EDNS, bytes */
-#define EDNS_ROOM 1232 /* the same with EDNS; this size needs no fragments */
+#define EDNS_ROOM 1232 /* with EDNS; avoids fragmentation */
 #define TTL_S 1
 #define REVERSE ".in-addr.arpa."
 #define LOCALHOST "localhost."
-/* Docker and podman name a container by this much of its id */
+/* length of the short container id in Docker and podman */
 #define SHORT_ID_DIGITS 12
 
 static uint16_t get16(const uint8_t *);
@@ -158,8 +158,9 @@ skip_name(const uint8_t *query, size_t len, size_t at)
 }
 
 /*
- * Looks for the record OPT, also in a query that is refused, because the error
- * must then have one, too (RFC 6891 7). Returns what is wrong with the record.
+ * Parses the OPT record. Does so even for a refused query, because the error
+ * must then have an OPT record, too (RFC 6891 7). Returns the record's error
+ * code.
  */
 static enum dns_code
 read_options(const uint8_t *query, size_t len, struct dns_question *question)
@@ -285,14 +286,14 @@ put_record(uint8_t *at, uint16_t type, const void *data, size_t len)
 }
 
 /*
- * The record SOA tells how long a negative answer is valid (RFC 2308 3). Its
- * name must be the question's name or a parent of it. Outside our domain, only
- * names without dots can be "missing", and their parent is the root.
+ * Writes the SOA record, which gives the TTL of a negative answer (RFC 2308 3).
+ * Its name must be the question's name or a parent of it. Outside our domain,
+ * only names without dots can be "missing", and their parent is the root.
  */
 static uint8_t *
 put_soa(uint8_t *at, const struct dns_question *question, bool missing)
 {
-	/* serial number, refresh, retry, expiry, validity of a denial */
+	/* serial, refresh, retry, expire, negative TTL */
 	const uint32_t numbers[] = {
 	    htonl(1), htonl(3600), htonl(600), htonl(86400), htonl(TTL_S)};
 	uint8_t data[NAMES_SIZE];
@@ -327,10 +328,10 @@ put_answers(uint8_t *at, size_t room, const struct dns_question *question,
 			if ((*n = question->type == TYPE_SOA) == 1)
 				at = put_soa(at, question, false);
 		} else if (!found->below)
-			/* This also denies the names below (RFC 8020). */
+			/* NXDOMAIN also denies all names below (RFC 8020). */
 			*flags |= DNS_NXDOMAIN;
 	} else if (question->kind == DNS_ADDRESS) {
-		/* The question is short, so the longest name has room. */
+		/* A PTR question is short, so even the longest name fits. */
 		if ((*n = (len = write_name(found->name, name)) > 0) == 1)
 			at = put_record(at, TYPE_PTR, name, len);
 		else

@@ -24,7 +24,7 @@ enum dns_code {
 /* What an upstream server's message means for the query. */
 enum dns_verdict {
 	DNS_UNRELATED, /* the message does not answer this query */
-	DNS_TRY_NEXT, /* the server refuses or fails; another one may not */
+	DNS_TRY_NEXT, /* refused or failed; try the next server */
 	DNS_FINAL
 };
 
@@ -33,10 +33,12 @@ enum dns_kind {
 	DNS_NAME, /* a name in NAMES_DOMAIN */
 	/* a name without dots, which is ours if a container has it */
 	DNS_SHORT,
-	/* likewise a name with dots, if the question is for its address */
+	/*
+	 * a dotted name, in an address query; also ours if a container has it
+	 */
 	DNS_DOTTED,
 	DNS_LOCALHOST, /* "localhost" or a name below it (RFC 6761 6.3) */
-	DNS_ADDRESS /* the name of an IPv4 address, which may be a pod's */
+	DNS_ADDRESS /* reverse name of an IPv4 address, maybe a pod's */
 };
 
 struct dns_question {
@@ -46,7 +48,7 @@ struct dns_question {
 	char name[NAMES_SIZE];
 	uint32_t addr; /* for DNS_ADDRESS */
 	uint16_t type;
-	uint16_t room; /* longest answer by UDP, bytes */
+	uint16_t room; /* maximum UDP answer size, bytes */
 	bool in_domain; /* the query itself names NAMES_DOMAIN */
 	bool edns;
 	bool dnssec; /* the query has the flag DO */
@@ -57,14 +59,14 @@ struct dns_question {
 struct dns_found {
 	uint32_t addrs[DNS_ADDRS_MAX];
 	size_t naddrs;
-	char name[NAMES_SIZE]; /* the name that fits the container best */
-	int rank; /* how well "name" fits; higher is better */
-	bool below; /* longer names end in the question's name */
+	char name[NAMES_SIZE]; /* the container's preferred name */
+	int rank; /* rank of "name"; higher is better */
+	bool below; /* names exist below the queried name */
 };
 
-/* Returns false if the message is no query, and so must get no answer. */
+/* Returns false if the message is not a query, and so must not be answered. */
 bool dns_parse(const uint8_t *query, size_t len, struct dns_question *question);
-/* Adds the address of a row of the table, at a random place in the list. */
+/* Inserts the row's address at a random position in the list. */
 void dns_found_add(struct dns_found *found, const struct ctl_name *row);
 /*
  * Writes the answer to a query that dns_parse() has read, and returns its
@@ -73,7 +75,10 @@ void dns_found_add(struct dns_found *found, const struct ctl_name *row);
 size_t dns_answer(const uint8_t *query, const struct dns_question *question,
     enum dns_code code, const struct dns_found *found, bool tcp,
     uint8_t out[DNS_ANSWER_MAX]);
-/* The query must have passed dns_parse() without an error. */
+/*
+ * Classifies an upstream server's answer. The query must have passed
+ * dns_parse() without an error.
+ */
 enum dns_verdict dns_judge(
     const uint8_t *query, size_t query_len, const uint8_t *answer, size_t len);
 

@@ -6,12 +6,12 @@
 #include "weaved/privsep/child.h"
 #include "weaved/dns/reach.h"
 
-#define PATIENCE_MS 1000 /* resolvers ask again after 2 s at the earliest */
-#define UNANSWERED_MAX 512 /* with this many open questions, netcfg is stuck */
+#define PATIENCE_MS 1000 /* resolvers retry after 2 s at the earliest */
+#define UNANSWERED_MAX 512 /* more pending requests mean that netcfg hangs */
 
 struct reach {
 	LIST_ENTRY(reach) entry;
-	uint32_t id; /* of the question, or 0 once done() has been called */
+	uint32_t id; /* request id, or 0 once done() has been called */
 	bool strict;
 	struct event *timer;
 	reach_done *done;
@@ -77,7 +77,7 @@ handle_networks(void *arg, struct imsg *imsg)
 		}
 }
 
-/* Nothing to do, because their timers end the open questions. */
+/* Pending requests need no cleanup here, because their timers end them. */
 static void
 ended(void *arg, enum pipe_end end)
 {

@@ -22,7 +22,7 @@ void reach_connect(int fd);
  */
 struct reach *reach_ask(uint32_t asker, bool strict,
     const struct dns_found *found, reach_done *done, void *arg);
-/* Cancels the question if it is still open. Accepts NULL. */
+/* Cancels the request if it is still pending. Accepts NULL. */
 void reach_free(struct reach *reach);
 
 #endif

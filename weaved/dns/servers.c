@@ -67,8 +67,8 @@ server_answered(struct server *server, uint64_t now)
 }
 
 /*
- * A server that has answered other queries meanwhile keeps its place, because
- * it may know names that the next server does not.
+ * A server that has answered other queries meanwhile keeps its rank, because it
+ * may know names that the next server does not.
  */
 void
 server_failed(struct server *server, uint64_t asked, uint64_t now)

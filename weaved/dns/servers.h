@@ -16,7 +16,7 @@ struct server {
 	struct endpoint at;
 	char zone[IF_NAMESIZE]; /* interface of a link-local address, or "" */
 	uint64_t answered; /* time of the last answer */
-	uint64_t retry; /* 0, or when a silent server gets its place back */
+	uint64_t retry; /* when a silent server regains its rank, or 0 */
 };
 
 struct servers {
@@ -37,7 +37,7 @@ void servers_parse(struct servers *servers, char *text, struct endpoint self);
 struct server *servers_next(
     struct servers *servers, unsigned *tried, uint64_t now);
 void server_answered(struct server *server, uint64_t now);
-/* Notes that a query which was sent at the time "asked" has got no answer. */
+/* Records that the query sent at the time "asked" got no answer. */
 void server_failed(struct server *server, uint64_t asked, uint64_t now);
 
 #endif

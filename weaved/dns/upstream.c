@@ -17,7 +17,9 @@
 #define NEXT_MS 2000 /* wait for a server's answer if there is another server */
 #define LAST_MS 5000 /* wait for the last server's answer */
 
-/* Each attempt has a socket of its own, and so a port that is hard to guess. */
+/*
+ * Each attempt uses its own socket, so that its source port is hard to guess.
+ */
 struct upstream {
 	const uint8_t *query;
 	size_t len;
@@ -189,10 +191,9 @@ failed(evutil_socket_t fd, short what, void *arg)
 }
 
 /*
- * Returns false if the message is no answer to the query. Otherwise "upstream"
+ * Returns false if the message does not answer the query. Otherwise "upstream"
  * and the message may have been freed. Only the last server's refusal is passed
- * on. A server that refuses keeps its place in the order, because it may serve
- * other names.
+ * on. A server that refuses keeps its rank, because it may serve other names.
  */
 static bool
 take_answer(struct upstream *upstream, const uint8_t *answer, size_t len)

@@ -39,8 +39,8 @@ resolver_collect(
 }
 
 /*
- * Looks up one name at a time. If a name server is slow, only the look-ups of
- * other names have to wait, not the engine.
+ * Looks up one name at a time. A slow name server delays only other lookups,
+ * not the engine.
  */
 static void
 resolver_handle_lookup(void *arg, struct imsg *imsg)
