@@ -14,12 +14,12 @@
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"
 
-#define CALL_MS 25000 /* time for an answer; Docker would wait longer */
+#define CALL_MS 25000 /* our timeout for a call; Docker's is longer */
 #define CALLS_MAX 1024 /* unanswered calls; a bridge has no more ports */
 #define RECENT_MAX 256 /* see driver.recent */
 #define GATEWAY "com.docker.network.gateway"
 #define MULTICAST "works.weave.multicast"
-#define ENABLE_IP "com.docker.network.enable_ipv" /* Docker obeys these */
+#define ENABLE_IP "com.docker.network.enable_ipv" /* handled by Docker */
 #define USE_IPAM \
 	"create the network with --ipam-driver weave (in compose: ipam: {driver: weave})"
 
@@ -176,7 +176,7 @@ is_within(struct subnet inner, struct subnet outer)
 	return inner.len >= outer.len && subnet_contains(outer, inner.addr);
 }
 
-/* The request must have been through queue_look_up(). */
+/* queue_look_up() must have filled request->ipam. */
 static bool
 is_default(const struct request *request, struct subnet subnet)
 {
@@ -279,8 +279,9 @@ request_address(struct call *call)
 }
 
 /*
- * The address may still be recorded for a container that ended while no driver
- * ran. Release it, or a container with --ip could never start again.
+ * The address may still be recorded for a container that exited while the
+ * driver was down. Release it, or a container with --ip could never start
+ * again.
  */
 static void
 former_found(struct request *request, const char *error)
@@ -301,7 +302,7 @@ ask_address(struct request *request, const char *error)
 	struct ctl_ip *ip = &request->data.ip;
 	bool claims = call->wanted != 0;
 
-	/* The former owner's address may have been released meanwhile. */
+	/* The previous owner's address may have been released meanwhile. */
 	if (error != NULL && request->cause != CAUSE_ADDRESS_NONE) {
 		finished(request, error);
 		return;
@@ -374,8 +375,8 @@ create_network(struct call *call)
 }
 
 /*
- * Refuses the options of -o that we would not obey. Weave Net's option for
- * multicast is accepted if it asks for what the network gets anyway.
+ * Rejects "-o" options that we do not implement. Weave Net's multicast option
+ * is accepted if it asks for what the network gets anyway.
  */
 static void
 options_checked(struct request *request, const char *error)

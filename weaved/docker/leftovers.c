@@ -43,7 +43,7 @@ leftovers_remove(void)
 	    sizeof(struct ctl_endpoint), listed);
 }
 
-/* Asks again if weaved took longer to start than the request's deadline. */
+/* Retries if the request timed out because weaved was slow to start. */
 static void
 listed(struct request *request, const char *error)
 {

@@ -1,6 +1,7 @@
 /*
- * A container that ends while weaved is stopped leaves its veth pair and its
- * address behind, because Docker gives up calling the driver after a while.
+ * Garbage collection of orphans: a container that exits while weaved is stopped
+ * leaves its veth pair and its address behind, because Docker eventually stops
+ * retrying the driver.
  */
 #ifndef DOCKER_LEFTOVERS_H
 #define DOCKER_LEFTOVERS_H

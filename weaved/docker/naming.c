@@ -28,7 +28,7 @@ static void keep_network(const json_t *, const json_t *);
 static void find_stale(uint32_t, const void *);
 static request_done next_address, owner_found, ask_names, names_found, add_next;
 
-/* Leaves out a name that Docker allows and the DNS does not. */
+/* Adds a name to the list. Skips names that Docker allows but DNS does not. */
 static void
 keep(const char *name, uint32_t addr, bool primary)
 {
@@ -39,7 +39,9 @@ keep(const char *name, uint32_t addr, bool primary)
 	naming.list[naming.n++].primary = primary;
 }
 
-/* Keeps a name, and appends the domain unless the name ends in it. */
+/*
+ * Adds a name to the list, and appends the domain unless the name ends in it.
+ */
 static void
 keep_label(const json_t *label, uint32_t addr, bool primary)
 {
@@ -117,9 +119,9 @@ ask_names(struct request *request, const char *error)
 
 /*
  * A name is stale if the container has been renamed, or if the name is that of
- * an earlier container with this address. A former name that is still an alias
- * is stale, too, and is added again as an alias. Names that an operator has
- * added stay.
+ * an earlier container with this address. A previous name that is still an
+ * alias is stale, too, and is added again as an alias. Names that an operator
+ * has added stay.
  */
 static void
 find_stale(uint32_t type, const void *row)

@@ -5,7 +5,7 @@
 #include "weaved/privsep/ctlpipe.h"
 #include "weaved/docker/queue.h"
 
-#define TICK_MS 200 /* interval for repetitions and for checking deadlines */
+#define TICK_MS 200 /* interval of retries and deadline checks */
 
 TAILQ_HEAD(requests, request);
 
@@ -13,8 +13,8 @@ static struct {
 	struct requests waiting;
 	struct requests paused; /* requests to send again after the next tick */
 	/*
-	 * requests sent to IPAM, which may wait for other hosts before it
-	 * answers
+	 * asynchronous requests to IPAM, which may wait for other hosts before
+	 * it answers
 	 */
 	struct requests aside;
 	struct request *sent; /* any other request that has been sent */

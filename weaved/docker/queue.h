@@ -19,7 +19,7 @@ typedef void request_done(struct request *request, const char *error);
 struct request {
 	TAILQ_ENTRY(request) entry;
 	uint32_t type; /* enum ctl_type */
-	uint32_t id; /* of the message, while IPAM looks for an address */
+	uint32_t id; /* message id while IPAM's answer is pending */
 	union {
 		struct ctl_show show;
 		struct ctl_ip ip;

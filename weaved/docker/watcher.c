@@ -25,11 +25,11 @@ struct container {
 	unsigned tries;
 };
 
-/* A question to Docker. Only one of each kind is open at a time. */
+/* A request to Docker's API. Only one of each kind is pending at a time. */
 struct question {
 	bool asked;
 	struct bufferevent *answer;
-	int status; /* of HTTP, or 0 while the headers are incomplete */
+	int status; /* HTTP status, or 0 until the headers are complete */
 };
 
 static struct {
@@ -108,8 +108,8 @@ enqueue(const char *id, unsigned tries)
 }
 
 /*
- * Asks nothing after the events have ended, because Docker is stopping then,
- * and a new connection would make systemd start it again.
+ * Sends no request after the event stream has ended, because Docker is stopping
+ * then, and a new connection would make systemd start it again.
  */
 static void
 inspect_next(evutil_socket_t fd, short what, void *arg)
@@ -160,8 +160,8 @@ parse(char *text, size_t len)
 }
 
 /*
- * An event of a network names the container among its attributes. The end of a
- * container needs no event, because its names go with its address.
+ * A network event names the container in its attributes. Exits of containers
+ * need no event, because names are removed with their address.
  */
 static void
 take_event(char *line, size_t len)
@@ -175,7 +175,7 @@ take_event(char *line, size_t len)
 	json_decref(event);
 }
 
-/* Ends a question. "error" is NULL if Docker has closed the connection. */
+/* Completes a request. "error" is NULL if Docker has closed the connection. */
 static void
 answered(struct question *question, const char *error)
 {
@@ -210,7 +210,10 @@ answered(struct question *question, const char *error)
 	json_decref(root);
 }
 
-/* Lists the containers only once the events flow, so that none is missed. */
+/*
+ * Lists the containers only after the event stream has started, so that no
+ * container is missed.
+ */
 static void
 readable(struct bufferevent *answer, void *arg)
 {
@@ -276,8 +279,8 @@ watcher_handle_answer(void *arg, struct imsg *imsg)
 }
 
 /*
- * The error 0 means that names are switched off. Then the question stays open,
- * so that we never ask again.
+ * Error 0 means that names are disabled. The request then stays pending, so
+ * that we never send another.
  */
 void
 watcher_handle_failed(void *arg, struct imsg *imsg)

@@ -1,7 +1,7 @@
 /*
- * Follows Docker's events and inspects the containers, because Docker tells
- * the driver no names. The parent writes the requests; this process reads the
- * answers.
+ * Follows Docker's events and inspects the containers, because Docker does not
+ * pass their names to the driver. The parent writes the requests; this process
+ * reads the answers.
  */
 #ifndef DOCKER_WATCHER_H
 #define DOCKER_WATCHER_H
