@@ -239,8 +239,8 @@ answers_serve(size_t i)
 }
 
 /*
- * Asks the engine for the next view that a client waits for. The views take
- * turns, so that no view keeps the others waiting.
+ * Asks the engine for the next view that a client waits for. Views are served
+ * round-robin, so that none starves the others.
  */
 static void
 answers_next(void)
@@ -328,9 +328,9 @@ answers_reply(struct evhttp_request *request, int status, const char *fmt, ...)
 }
 
 /*
- * Drops answers that are too old, and ends requests that have waited too long.
- * A question to the engine stays open even if all requests for it have ended:
- * answers_next() sends the next question only after the engine has answered.
+ * Expires cached answers, and fails HTTP requests that have timed out. A
+ * request to the engine stays pending even if no client waits for it any more:
+ * answers_next() sends the next one only after the engine has answered.
  */
 static void
 answers_tick(evutil_socket_t fd, short what, void *arg)

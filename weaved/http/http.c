@@ -33,10 +33,9 @@
 /* how often to look for connections to close while an endpoint is full, ms */
 #define SWEEP_FULL_MS 50
 /*
- * If an endpoint is full, a connection can be closed before its normal time
- * limit to make room: REQUEST_FULL_MS after it was accepted, if there is no
- * request yet, or REPLY_FULL_MS after the request, if the client has not taken
- * the reply.
+ * If an endpoint is full, a connection can be evicted before its normal
+ * timeout: REQUEST_FULL_MS after it was accepted, if there is no request yet,
+ * or REPLY_FULL_MS after the request, if the client has not read the reply.
  */
 #define REQUEST_FULL_MS 250
 #define REPLY_FULL_MS 5000
@@ -45,15 +44,15 @@
 
 /*
  * A connection. We limit its total time ourselves, because libevent's timeouts
- * start again with each byte. We also limit the number of connections, because
+ * restart with each byte. We also limit the number of connections, because
  * libevent does not. We create the bufferevent and hold a reference to it, so
- * that it stays in memory when libevent frees it. It then has no callbacks any
- * more, which tells us that the connection is over.
+ * that it stays in memory when libevent frees it. Its callbacks are then
+ * cleared, which is how we detect the end of the connection.
  */
 struct connection {
 	struct bufferevent *bev; /* NULL if the entry is free */
 	uint64_t deadline;
-	/* time from which the connection may be closed to make room */
+	/* time from which the connection may be evicted */
 	uint64_t expendable;
 };
 
@@ -158,9 +157,9 @@ connection_end(const struct connection *connection)
 }
 
 /*
- * Closes connections that send no request or do not take their reply, so
- * that they do not keep out other clients. An honest client sends its
- * request at once.
+ * Evicts connections that send no request or do not read their reply, so that
+ * they cannot lock out other clients. A legitimate client sends its request
+ * immediately.
  */
 static void
 http_make_room(struct endpoint_server *endpoint, uint64_t now)
@@ -237,7 +236,7 @@ http_sweep(evutil_socket_t fd, short what, void *arg)
 
 /*
  * Called when libevent has accepted a connection and needs a bufferevent. When
- * the last free place is taken, no more connections are accepted until
+ * the last free slot is taken, no more connections are accepted until
  * http_sweep_endpoint() finds that one has ended.
  */
 static struct bufferevent *

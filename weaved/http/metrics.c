@@ -382,7 +382,7 @@ print_fast_path(const struct report *report, FILE *out)
 		fputs("weaved_fast_path_unusable 0\n", out);
 }
 
-/* "arg" counts the notes and the warnings of each number. */
+/* "arg" holds the counters, by finding number and severity. */
 static void
 count_finding(void *arg, const struct finding *finding)
 {
@@ -638,10 +638,6 @@ print_counters(const struct report *report, FILE *out)
 }
 
 /*
- * Peers.
- */
-
-/*
  * Merges two connections to the same peer into *peer: keeps the state of the
  * better one and adds up the counters.
  */
@@ -768,8 +764,9 @@ print_peer_drops(
 }
 
 /*
- * Peers that are no neighbours get a line only while frames go to them, so that
- * the lines of all hosts together do not grow with the square of the mesh.
+ * A peer that is not a neighbour gets a series only while we send frames to it,
+ * so that the series of all hosts together do not grow with the square of the
+ * mesh size.
  */
 static void
 print_paths(const struct report *report, FILE *out)

@@ -24,7 +24,7 @@
 #define RADIUS_ROOMY 250.0
 #define RADIUS 300.0
 #define EDGE 490.0
-#define BEND 0.35 /* of an arc, relative to its length */
+#define BEND 0.35 /* curvature of an arc, relative to its length */
 #define FONT_MAX 26.0
 #define FONT_WIDTH 0.62 /* width of a letter, relative to the font's height */
 
@@ -194,8 +194,9 @@ radius_of(const struct map *map)
 }
 
 /*
- * Puts this host in the middle, and the others clockwise, from the top. Two
- * others stand above it, because the three would otherwise be in one line.
+ * Puts this host in the middle, and the others clockwise from the top. With
+ * exactly two others, both go above this host, because the three would
+ * otherwise be collinear.
  */
 static struct point *
 place_hosts(const struct map *map)
@@ -236,9 +237,10 @@ draw_arc(FILE *out, const struct map *map, struct point from, struct point to)
 }
 
 /*
- * Draws a line from this host to each host that is connected to it. A host that
- * needs a relay gets an arc to it. Arcs go on from the relay only to a single
- * host, or for this host's own paths; more would make all hosts look relayed.
+ * Draws a line from this host to each directly connected host. A host that
+ * needs a relay gets an arc to that relay. The arc continues from the relay to
+ * the destination only if there is a single destination, or for this host's own
+ * paths; more arcs would make all hosts look relayed.
  */
 static void
 draw_lines(FILE *out, const struct map *map, const struct point *points)

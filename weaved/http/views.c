@@ -104,7 +104,7 @@ view_is_ourself(const struct report *report, const struct ctl_connection *row)
 	return report_cause(report, row) == CAUSE_OURSELF;
 }
 
-/* Returns why this host is not ready whatever its peers do, or NULL. */
+/* Returns a reason for unreadiness that does not depend on peers, or NULL. */
 static const char *
 view_local_fault(const struct report *report)
 {
@@ -129,9 +129,9 @@ view_local_fault(const struct report *report)
 		return "the network policies that isolate pods of this host "
 		       "are not in force";
 	/*
-	 * The change may be the first one to isolate a pod of this host.
-	 * CTL_NETPOL_INCOMPLETE does not count: what is left out can only have
-	 * too few connections, and one such object must not make all hosts
+	 * An unconfirmed change may be the first one to isolate a pod of this
+	 * host. CTL_NETPOL_INCOMPLETE does not count: an omitted object can
+	 * only block too much, and one such object must not make all hosts
 	 * unready.
 	 */
 	if (policies->state == CTL_NETPOL_UNCONFIRMED)
@@ -177,7 +177,10 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 	if (status->connections[CTL_ESTABLISHED] > 0 ||
 	    (status->targets <= ourself && others == 0))
 		return true;
-	/* The chart's ready.sh knows this text, and that it comes last. */
+	/*
+	 * The chart's ready.sh matches this text, and relies on this check
+	 * being the last.
+	 */
 	snprintf(why, READY_WHY_MAX,
 	    "no peer is connected; number of configured peers: %u",
 	    status->targets);
