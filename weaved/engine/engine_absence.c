@@ -1,11 +1,14 @@
-/* Remembers when peers left the mesh, for "rmpeer --unreachable-for". */
+/* Records when each peer left the mesh, for "rmpeer --unreachable-for". */
 #include <sys/param.h>
 
 #include "weaved/engine/engine_internal.h"
 
 #define DEPARTURES_MAX 1024
 
-/* The first entry is for the peer 0: peers without an entry left earlier. */
+/*
+ * The first entry has the peer ID 0 and stands for all peers without an entry:
+ * they left before its time.
+ */
 static struct departure {
 	uint64_t peer;
 	uint64_t at; /* ms; 0 if the entry is free */

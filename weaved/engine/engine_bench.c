@@ -1,6 +1,6 @@
 /*
- * Measurements for clients of the control process, one at a time. Each lasts
- * until the overlay has the result or the client goes away.
+ * Runs benchmarks for clients of the control process, one at a time. Each lasts
+ * until the overlay has the result or the client disconnects.
  */
 #include <sodium.h>
 #include <string.h>

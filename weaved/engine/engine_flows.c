@@ -1,8 +1,8 @@
-/* Passes copies of the record of flows between mesh and control process. */
+/* Passes replicas of flow records between the mesh and the control process. */
 #include "weaved/engine/engine_internal.h"
 #include "weaved/privsep/child.h"
 
-/* most unsent messages; further ones are dropped, and the peer repeats them */
+/* maximum of unsent messages; more are dropped, and the peer resends them */
 #define PENDING_MAX 64
 
 void

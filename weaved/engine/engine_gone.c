@@ -1,26 +1,29 @@
 /*
- * What the status says about hosts that are gone: they were evicted, have left,
- * or had pods. With IPAM, the ring tells who had pods.
+ * Tracks, for the status report, hosts that were evicted, have left, or are
+ * missing although they had pods. With IPAM, the ring shows which hosts had
+ * pods.
  */
 #include "common/array.h"
 #include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/mesh/paths/paths.h"
 
-#define MISSED_MS 3600000 /* so long a host with pods is reported as missing */
+/* how long a host with pods is reported as missing, ms */
+#define MISSED_MS 3600000
 #define MISSED_MAX 5
-#define LEAVING_MS 10000 /* a host that is in the mesh later has returned */
+/* A host that is still in the mesh this long after leaving has rejoined, ms. */
+#define LEAVING_MS 10000
 
 struct other {
 	struct ctl_departed row;
-	uint64_t left; /* when it said so, ms, or 0 */
+	uint64_t left; /* when it announced that it leaves, ms, or 0 */
 	uint64_t present; /* when it was last in the mesh with pods, or 0 */
 };
 
 static struct other *others;
 static size_t nothers;
 
-/* Adds the peer if it is new. Returns NULL if there is no room. */
+/* Returns the peer's entry, and adds one if needed. Returns NULL if full. */
 static struct other *
 find(uint64_t peer)
 {

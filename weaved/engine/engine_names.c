@@ -1,6 +1,6 @@
 /*
- * The names of containers on the event loop of the engine: between the mesh,
- * the file that the parent keeps, and the clients of the control process.
+ * Connects the table of container names to the mesh, to the file that the
+ * parent stores, and to the clients of the control process.
  *
  * The file has a line "ADDRESS pod|kept NAME ID" for each name of this host.
  * The word "primary" follows if it is the container's own name.
@@ -16,9 +16,12 @@
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/names/table.h"
 
-/* Changes share a broadcast, because hosts without names relay few of them. */
+/*
+ * Changes within this many ms are batched into one broadcast, because hosts
+ * without a name table relay only few broadcasts.
+ */
 #define GATHER_MS 50
-#define PORTS_MS 2000 /* time between two looks for the ports of pods */
+#define PORTS_MS 2000 /* interval between checks of the pods' ports, ms */
 #define SWEEP_MS 30000
 
 static struct {
@@ -26,13 +29,15 @@ static struct {
 	uint64_t tell_at; /* when to broadcast our changes, or 0 */
 	uint64_t look_at;
 	uint64_t sweep_at;
-	/* names_changes() of the file on disk, and of the one on its way */
+	/* names_changes() of the saved file, and of the one being saved */
 	uint64_t saved;
 	uint64_t saving;
 	bool is_saving;
 	/* contents of the saved file, and of the one being saved */
 	struct evbuffer *on_disk, *on_way;
-	/* requests that end when a file with so many changes is on disk */
+	/*
+	 * requests that are answered once "saved" has reached their "changes"
+	 */
 	struct {
 		uint32_t id;
 		uint64_t changes;
@@ -41,7 +46,7 @@ static struct {
 	struct log_limit limit;
 } state;
 
-/* Where pass_on() sends: see mesh_names_send(). */
+/* Destination for pass_on(); see mesh_names_send(). */
 struct way {
 	uint64_t source;
 	uint64_t except;
@@ -246,7 +251,7 @@ carry_out(uint32_t type, struct ctl_name *request)
 		if (request->below && whole[0] != '\0')
 			names_lookup_below(
 			    state.table, whole, emit_row, &found);
-		/* Do not deny a name that a peer is about to tell us. */
+		/* Do not deny a name that a peer may be about to send us. */
 		if (!found && mesh_is_rejoining(engine.mesh, proc_now()))
 			return CAUSE_STARTING;
 		break;

@@ -1,4 +1,4 @@
-/* Carries messages between the parent process and the mesh or overlay. */
+/* Passes messages between the parent process and the mesh or overlay. */
 #include <string.h>
 
 #include "common/log.h"
@@ -74,9 +74,9 @@ engine_hear_esp(void *arg, struct imsg *imsg)
 }
 
 /*
- * Strangers and peers can cause any number of messages of some types. If the
- * parent lags behind, we drop messages of these types; a handshake then ends at
- * its deadline.
+ * Sends a message to the parent. Remote hosts, even unauthenticated ones, can
+ * trigger any number of messages of some types. If the parent lags behind, we
+ * drop those; the handshake then times out.
  */
 void
 engine_tell(void *arg, uint32_t type, const void *data, size_t len)

@@ -9,7 +9,8 @@
 #include "common/log.h"
 #include "weaved/engine/engine_internal.h"
 
-#define TOLD_MAX 8 /* most hosts that the status names for one fault */
+/* maximum number of hosts that the status lists for one fault */
+#define TOLD_MAX 8
 #define NICKNAME_SHOWN 64
 
 static struct {

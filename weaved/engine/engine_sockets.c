@@ -186,7 +186,9 @@ engine_turn(void)
 	engine_serve(-1);
 }
 
-/* The packets go first, because the check of the TAP would delay them. */
+/*
+ * Handles packets before checking the TAP, so that the check adds no latency.
+ */
 static void
 engine_serve(int fd)
 {

@@ -100,9 +100,9 @@ sort(struct cipher_packet *packets, size_t n, struct cipher_packet **order)
 }
 
 /*
- * Prepares packets whose texts lie in two places. If the packets are alike, as
- * the frames of one super-frame are, copies only what belongs to the last block
- * of the head. Otherwise copies the texts.
+ * Prepares packets whose plaintext is split between two buffers. If all packets
+ * have the same layout, as the frames of one super-frame do, copies only enough
+ * to complete the last block of the head. Otherwise copies the whole text.
  */
 static void
 gather(struct cipher_packet *const *packets, size_t n)

@@ -1,6 +1,6 @@
 /*
- * Bytes on their way into or out of a connection: appended at the end, consumed
- * at the start. The code that appends bytes must limit their number.
+ * Input or output buffer of a connection: bytes are appended at the end and
+ * consumed at the start. The code that appends must limit the size.
  */
 #ifndef ENGINE_CONNECTION_BUFFER_H
 #define ENGINE_CONNECTION_BUFFER_H

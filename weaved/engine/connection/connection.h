@@ -50,11 +50,15 @@
  * heartbeats of several connections together, and wakes up less often.
  */
 #define CONNECTION_SLACK 1000
-/* ms for which a packet that was routed into the overlay explains a fault */
+/*
+ * For this long, a packet of ours that was routed into the overlay is reported
+ * as the cause of a failure, ms.
+ */
 #define CONNECTION_LOOPED 5000
 #define CONNECTION_LINGER 1000
 #define CONNECTION_PROBE 2000 /* ms within which a peer must answer a probe */
-#define CONNECTION_PROBE_MOVED 1000 /* the same if it calls from elsewhere */
+/* the same, if the peer has connected from another address */
+#define CONNECTION_PROBE_MOVED 1000
 /* longest message body during the handshake, bytes */
 #define CONNECTION_FEATURES_MAX 4096
 /* length of the key by which we recognise our own HELLO, bytes */
@@ -84,8 +88,8 @@ enum connection_state {
 	CONNECTION_WAIT3, /* version 3: waits for the parent process */
 	CONNECTION_FEATURES, /* waits for the peer's features */
 	/*
-	 * the connection waits until we know whether it can replace an older
-	 * one; see duplicates.c
+	 * waits until we know whether it can replace an older connection; see
+	 * competition.c
 	 */
 	CONNECTION_HELD,
 	CONNECTION_UP,
@@ -198,10 +202,10 @@ struct connection {
 	bool partial; /* version 3: both sides accept partial checksums */
 	/*
 	 * tests only: behave like an old weaved, which does not know topology
-	 * news (news.h)
+	 * deltas (news.h)
 	 */
 	bool old_gossip;
-	bool news; /* version 3: both sides understand topology news */
+	bool news; /* version 3: both sides understand topology deltas */
 	/* version 3: keys for UDP, wiped once the overlay has got them */
 	uint8_t udp[2][WIRE_KEY_LEN];
 	struct record record;
@@ -210,7 +214,9 @@ struct connection {
 	struct reauth reauth; /* version 3 */
 	uint64_t reauth_interval;
 	uint32_t session; /* the parent's id for this connection, or 0 */
-	/* rate limit (pace.h) for the peer's messages to our parent process */
+	/*
+	 * rate limiter (pace.h) for the peer's messages to our parent process
+	 */
 	uint64_t messages_paid;
 	/* bytes that the overlay carried before it got the current keys */
 	uint64_t volume;
@@ -243,7 +249,7 @@ struct connection {
 	bool by_tcp; /* announced as established, although UDP does not pass */
 	/* the overlay works, and we have announced the connection */
 	bool established;
-	/* why packets do not pass, as the overlay reports, or CAUSE_NONE */
+	/* why the overlay reports the path as suspect, or CAUSE_NONE */
 	enum cause suspicion;
 	/* value of "suspicion" when we last announced this connection */
 	enum cause suspended;
@@ -265,7 +271,10 @@ struct connection {
 	uint64_t told;
 	/* when to send the whole topology again, even without changes */
 	uint64_t tell;
-	/* rate limit for our answers when the peer asks for topology news */
+	/*
+	 * rate limiter for our answers to the peer's requests for topology
+	 * deltas
+	 */
 	uint64_t answers_paid;
 	/* link in the mesh's list of peers that may have newer records */
 	TAILQ_ENTRY(connection) ahead;
@@ -280,7 +289,7 @@ struct connection {
 	bool told_write;
 	struct gossip_queue queue;
 	size_t queued; /* bytes held by the queue */
-	/* rate limit for gossip that we pass on for the peer */
+	/* rate limiter for gossip that we relay for the peer */
 	uint64_t passed_paid;
 };
 
@@ -329,7 +338,8 @@ struct connection_ops {
 	/* Called when the peer has answered a probe. */
 	void (*answered)(void *arg);
 	/*
-	 * Called when the output buffer has room again, to send what is queued.
+	 * Called when the output buffer has space again, to send what is
+	 * queued.
 	 */
 	void (*drained)(void *arg, struct connection *conn);
 	/*
@@ -419,7 +429,7 @@ void connection_send(
 void connection_probe(struct connection *conn, uint64_t now);
 /* Returns true if the peer has not answered a probe in time. */
 bool connection_silent(const struct connection *conn, uint64_t now);
-/* Returns true while our kernel retransmits and gets no acknowledgement. */
+/* Returns true while our kernel is retransmitting unacknowledged data. */
 bool connection_repeats(const struct connection *conn);
 /* Returns the number of bytes that wait to be written. */
 size_t connection_pending(const struct connection *conn);

@@ -3,7 +3,7 @@
 
 #include "weaved/engine/connection/connection_internal.h"
 
-/* Most bytes that may wait. Such a connection has only short messages. */
+/* Limit of buffered input, bytes. Such a connection has only short messages. */
 #define INPUT_MAX 16384
 
 void

@@ -1,4 +1,4 @@
-/* How a connection and its peer are named in the log. */
+/* Formats a connection and its peer for the log. */
 #include <stdio.h>
 #include <string.h>
 

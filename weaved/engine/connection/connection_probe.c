@@ -21,9 +21,8 @@ connection_probe(struct connection *conn, uint64_t now)
 }
 
 /*
- * Returns true if our kernel has repeated data at least twice, because the
- * peer's kernel has not acknowledged it. A single repetition can be due to a
- * lost packet.
+ * Returns true if our kernel has retransmitted data at least twice without an
+ * acknowledgement. A single retransmission can be due to a lost packet.
  */
 static bool
 is_unacknowledged(const struct connection *conn)

@@ -73,8 +73,8 @@ receive_with_next(struct connection *conn, uint64_t now)
 }
 
 /*
- * Enables the new keys for receiving before it answers, because the peer uses
- * them as soon as it has the answer.
+ * Answers a REKEY. Enables the new keys for receiving first, because the peer
+ * uses them as soon as it has the answer.
  */
 static bool
 answer(struct connection *conn, uint64_t now)

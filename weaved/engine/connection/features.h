@@ -46,7 +46,7 @@ struct features {
 	bool answers;
 	/* the peer passes on congestion marks, and knows SLEEVE_POD_MTU */
 	bool extended;
-	/* the peer answers pings and takes part in surveys of paths */
+	/* the peer answers pings and takes part in path evaluation */
 	bool pings;
 	/* the peer's ipalloc-range; len is 0 if it has none or did not say */
 	struct subnet range;

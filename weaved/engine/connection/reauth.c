@@ -89,8 +89,8 @@ fail(struct reauth *reauth, uint8_t result, bool by_peer, uint64_t now)
 }
 
 /*
- * Tells the peer that the exchange failed, and why. A malformed share or answer
- * is not an honest mistake, so it ends the connection instead.
+ * Notifies the peer that the exchange failed, and why. A malformed share or
+ * answer is a protocol violation, so it ends the connection instead.
  */
 static unsigned
 reject(struct reauth *reauth, enum step step, uint8_t result, uint64_t now)
@@ -107,8 +107,8 @@ reject(struct reauth *reauth, enum step step, uint8_t result, uint64_t now)
 }
 
 /*
- * Gives the data to the parent to check. Meanwhile the peer waits for us, so
- * its silence is no failure.
+ * Passes the data to the parent for verification. Stops the response timer,
+ * because now the peer is waiting for us.
  */
 static unsigned
 pass_on(struct reauth *reauth, const uint8_t *data, size_t len)

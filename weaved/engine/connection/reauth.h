@@ -43,8 +43,9 @@
  */
 #define REAUTH_OVERDUE 150000
 /*
- * A peer's new password may be ours, so WIRE_REVOKED makes us authenticate
- * again. It does that only so often, because each try lets the peer guess.
+ * A peer's new password may be one of ours, so WIRE_REVOKED triggers a
+ * re-authentication. This limits how often, because each attempt gives the peer
+ * one guess at our password.
  */
 #define REAUTH_REVOKED_MAX 3
 

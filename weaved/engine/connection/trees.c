@@ -1,3 +1,5 @@
+/* Red-black trees of connections; see trees.h. */
+
 #include "weaved/engine/connection/trees.h"
 
 RB_GENERATE(connection_tree, connection, entry, connection_compare)

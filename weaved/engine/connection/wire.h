@@ -57,18 +57,21 @@ enum wire_message {
 	 */
 	/* asks whether the peer is alive; the peer answers at once */
 	WIRE_PROBE,
-	WIRE_PROBE_ANSWER, /* tells how many UDP packets have arrived */
+	WIRE_PROBE_ANSWER, /* reports how many UDP packets have arrived */
 	WIRE_COLLISION, /* another host has the receiver's name */
 	WIRE_FULL, /* the sender has reached its connection-limit */
 	/*
-	 * topology news, if both sides have offered them in HELLO
-	 * (docs/protocol.md 10)
+	 * incremental topology updates, if both sides have offered them in
+	 * HELLO (docs/protocol.md 10)
 	 */
 	WIRE_NEWS,
 	/* The messages below find and use other paths (docs/protocol.md 14). */
-	WIRE_SEEN, /* from which address the receiver's UDP packets come */
+	WIRE_SEEN, /* the receiver's reflexive UDP address */
 	WIRE_PUNCH,
-	/* a sleeve datagram; if empty: the sender accepts carried datagrams */
+	/*
+	 * a sleeve datagram sent by TCP; if empty, the sender accepts such
+	 * datagrams
+	 */
 	WIRE_DATAGRAM,
 	WIRE_ADDRESSES, /* the sender's own addresses */
 	WIRE_CHOICE, /* which pair of addresses carries UDP from now on */

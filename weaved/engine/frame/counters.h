@@ -25,7 +25,7 @@ enum overlay_drop {
 	 * UID of another connection.
 	 */
 	DROP_BAD_SPECIAL,
-	/* The packet was marked as congested, but the frame cannot be. */
+	/* The outer packet is marked CE, but the frame is not ECN-capable. */
 	DROP_CONGESTED,
 	DROP_OWN_FRAME, /* the frame claims that it entered the mesh here */
 	DROP_MAC_OURS, /* the source MAC is that of this host's bridge */
@@ -65,10 +65,14 @@ enum overlay_drop {
 	/* we have already answered too many tests of the peer in this second */
 	DROP_CONTROL_RATE,
 	/* Reasons to drop frames under the setting host-ranges: */
-	/* a received frame is not from that peer's addresses to ours */
+	/*
+	 * a received frame's source is outside its peer's ranges, or its
+	 * destination is outside ours
+	 */
 	DROP_NOT_ITS_OWN,
 	DROP_LOCAL_SOURCE, /* a frame from the TAP is not from our addresses */
-	DROP_NO_OWNER, /* no host has the destination, or has proved its key */
+	/* no host owns the destination, or its owner has not proved its key */
+	DROP_NO_OWNER,
 	OVERLAY_DROP_MAX
 };
 

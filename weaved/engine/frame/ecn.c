@@ -39,7 +39,10 @@ ecn_decapsulate(uint8_t *data, size_t len, uint8_t outer)
 	ip[1] ^= (uint8_t)((inner ^ outer) << shift(&inet));
 	if (inet.ipv6)
 		return true;
-	/* RFC 1624, so that a wrong checksum stays wrong. */
+	/*
+	 * Update the checksum incrementally (RFC 1624), so that a wrong
+	 * checksum stays wrong.
+	 */
 	sum = (uint16_t)~inet_get16(ip + IPV4_CHECKSUM) + (0xffffu - inner) +
 	    outer;
 	sum = (sum & 0xffff) + (sum >> 16);

@@ -16,8 +16,9 @@
 /* Returns the field of the frame's IP packet, or ECN_NONE if it has none. */
 uint8_t ecn_get(const uint8_t *data, size_t len);
 /*
- * Passes on to a frame the field of the packet in which it came. Returns false
- * if the frame must be dropped, because it cannot carry the mark ECN_CE.
+ * Copies the ECN field of the outer packet to the frame. Returns false if the
+ * frame must be dropped, because the mark is ECN_CE and the frame is not
+ * ECN-capable.
  */
 bool ecn_decapsulate(uint8_t *data, size_t len, uint8_t outer);
 

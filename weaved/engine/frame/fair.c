@@ -9,7 +9,7 @@
 
 #define FLOWS 1024 /* number of queues, a power of two */
 /*
- * QUANTUM is what a flow may send per turn, in bytes. FRAME_COST is added to
+ * QUANTUM is what a flow may send per round, in bytes. FRAME_COST is added to
  * the length of each frame, for the work that does not depend on the length.
  */
 #define QUANTUM 16384
@@ -188,7 +188,7 @@ flow_add(struct fair *fair, struct waiting *waiting)
 	TAILQ_INSERT_TAIL(&fair->fresh, flow, entry);
 }
 
-/* The flow must have a frame. */
+/* Dequeues the flow's first frame. The flow must not be empty. */
 static struct waiting *
 flow_take(struct fair *fair, struct flow *flow)
 {
@@ -200,7 +200,7 @@ flow_take(struct fair *fair, struct flow *flow)
 	return waiting;
 }
 
-/* Dropping frames to make room for new ones. */
+/* Dropping frames when the queues are full. */
 
 static void
 fair_release(struct fair *fair, struct waiting *waiting)
@@ -231,12 +231,11 @@ fair_longest(struct fair *fair, bool parts)
 }
 
 /*
- * Drops waiting frames to make room for new ones. There is separate room for
- * two kinds of frames: those that were copied, and those that stay in their
- * packet. "parts" is true to make room for the second kind. Finds the flow with
- * the longest queue of that kind and drops an eighth of it at once, so that one
- * search makes room for several frames. Drops from the head of the queue,
- * because TCP notices a loss there soonest. Frames of the other kind that wait
+ * Drops queued frames to free entries for new ones. Copied frames and frames
+ * that stay in their packet have separate limits; "parts" selects the second
+ * kind. Finds the flow with the longest queue of that kind and drops an eighth
+ * of it, so that one search frees several entries. Drops from the head of the
+ * queue, because TCP notices a loss there soonest. Frames of the other kind
  * between the dropped ones are dropped, too.
  */
 static size_t
@@ -313,7 +312,7 @@ fair_empty(const struct fair *fair)
 	return fair->count == 0;
 }
 
-/* Scheduling: the flows take turns. */
+/* Scheduling: deficit round-robin. */
 
 static void
 fair_move(struct flow *flow, struct flow_queue *from, struct flow_queue *to)

@@ -1,9 +1,9 @@
 /*
- * Queues of waiting frames, one per flow, after RFC 8290 but without CoDel.
- * Flows take turns, and a flow that sends less than its share goes first, so
- * that its frames need not wait for the whole window of another flow. The order
- * within a flow is kept. If there are too many frames, the flow with the
- * longest queue loses some.
+ * Fair queueing of frames, one queue per flow, as in RFC 8290 but without
+ * CoDel. Flows are served round-robin, and a flow that sends less than its
+ * share goes first, so that its frames need not wait for the whole window of
+ * another flow. The order within a flow is kept. If there are too many frames,
+ * the flow with the longest queue loses some.
  *
  * The overlay has one instance for frames from the TAP and one for frames to
  * the TAP.
@@ -57,12 +57,12 @@ struct packet *fair_put(struct fair *fair, struct packet *packet,
 /*
  * Queues the frame of len bytes that starts at packet->buf + at, and holds a
  * reference to packet. "partial" is true if the frame may have a partial
- * checksum (partial.h). Returns false if there is no room.
+ * checksum (partial.h). Returns false if the queues are full.
  */
 bool fair_put_part(struct fair *fair, struct packet *packet, size_t at,
     size_t len, bool partial);
 /*
- * Gets the frame whose turn it is, valid until fair_done(). Returns false if no
+ * Gets the next scheduled frame, valid until fair_done(). Returns false if no
  * frame waits.
  */
 bool fair_next(struct fair *fair, struct fair_frame *frame);

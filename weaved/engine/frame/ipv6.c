@@ -22,9 +22,11 @@
 #define FRAGMENT_MORE 1
 #define ICMP_HEADER 8
 
-/* What the extension headers say. Offsets count from the fixed header. */
+/*
+ * Result of parsing the extension headers. Offsets count from the fixed header.
+ */
 struct chain {
-	size_t len; /* of the whole packet */
+	size_t len; /* length of the whole packet */
 	size_t repeated; /* length of the headers that each fragment has */
 	/* offset of the field "next header" in the last of these headers */
 	size_t link;
@@ -88,7 +90,10 @@ read_chain(const struct frame *frame, struct chain *chain)
 	return at <= chain->len;
 }
 
-/* Addresses below 1:: have special meanings, such as "unspecified". */
+/*
+ * Returns true for a unicast address. Those below 1:: have special meanings,
+ * such as "unspecified".
+ */
 static bool
 is_host(const uint8_t *addr)
 {

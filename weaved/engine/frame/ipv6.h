@@ -1,5 +1,5 @@
 /*
- * IPv6 packets that are too large for their way: the error "packet too big"
+ * Handles IPv6 packets that exceed the path MTU: the error "packet too big"
  * (RFC 4443) and fragments (RFC 8200, 4.5). All functions take any frame.
  */
 #ifndef ENGINE_FRAME_IPV6_H

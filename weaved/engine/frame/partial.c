@@ -50,7 +50,10 @@ partial_complete(uint8_t *data, size_t len)
 	    !inet_find_payload(data, len, &inet) ||
 	    !partial_is(data, len, &inet))
 		return;
-	/* The field is part of the sum, because it has the pseudo header's. */
+	/*
+	 * Include the checksum field in the sum, because it holds the sum of
+	 * the pseudo header.
+	 */
 	tcp = data + inet.transport;
 	checksum_put(tcp + inet_checksum_offset(&inet),
 	    checksum_add(0, tcp, len - inet.transport), false);

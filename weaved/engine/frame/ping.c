@@ -9,7 +9,10 @@
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/frame/ping.h"
 
-/* An answer is never a request, so two daemons cannot keep each other busy. */
+/*
+ * Returns true for an echo request, or a request to CTL_PING_PORT. A reply
+ * never matches, so two daemons cannot answer each other for ever.
+ */
 static bool
 asks(uint8_t protocol, const uint8_t *head, uint8_t icmp, uint8_t echo)
 {
@@ -45,7 +48,10 @@ swap_pair(uint8_t *out, const uint8_t *in, size_t at, size_t len)
 	memcpy(out + at + len, in + at, len);
 }
 
-/* Swapped fields change no checksum. For the type, see RFC 1624. */
+/*
+ * Swapping addresses and ports does not change a checksum. The new ICMP type
+ * needs an incremental update (RFC 1624).
+ */
 void
 ping_answer(const struct frame *frame, uint8_t out[PING_MAX])
 {

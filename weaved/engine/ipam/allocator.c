@@ -132,8 +132,8 @@ ipam_has_peers(const struct ipam *ipam)
 
 /*
  * A host without a ring waits only if it may have had a ring before. A host
- * with a damaged file always waits, because it may not know whether it had
- * peers.
+ * with a damaged state file always waits, because it may not know whether it
+ * had peers.
  */
 bool
 ipam_is_listening(const struct ipam *ipam, uint64_t now)
@@ -269,7 +269,7 @@ ipam_peer_text(const struct ipam *ipam, uint64_t peer, char *buf, size_t size)
 	return buf;
 }
 
-/* If there is no room, the nicknames of further peers are ignored. */
+/* Records a peer's nickname. If the table is full, new peers are ignored. */
 static void
 set_nickname(struct ipam *ipam, uint64_t peer, const char *text)
 {
@@ -296,7 +296,10 @@ ipam_set_members(struct ipam *ipam, uint32_t count, uint64_t now)
 	ipam->conf.await = false;
 	if (ipam->conf.count == 0)
 		ipam->conf.count = count;
-	/* The only node of a cluster has nobody to get the ring from. */
+	/*
+	 * The only node of a cluster has no peer from which it could recover
+	 * the ring.
+	 */
 	if (ipam->lost && count == 1 && ipam->conf.nseeds == 0) {
 		ipam->lost = false;
 		ipam->conf.init = IPAM_INIT_CONSENSUS;
@@ -361,7 +364,10 @@ ipam_peer_gone(struct ipam *ipam, uint64_t peer)
 	    (--ipam->nnicknames - i) * sizeof(*ipam->nicknames));
 }
 
-/* The tables in the result belong to ipam, so the caller must not free them. */
+/*
+ * Returns our current state. Its tables belong to ipam, so the caller must not
+ * free them.
+ */
 static struct ipam_state
 state_of(const struct ipam *ipam)
 {
@@ -370,7 +376,10 @@ state_of(const struct ipam *ipam)
 	state.now = ipam->ops->wall(ipam->arg);
 	state.nicknames = ipam->nicknames;
 	state.nnicknames = ipam->nnicknames;
-	/* If saved, an assigned ring would later contradict a shared one. */
+	/*
+	 * Do not save a ring made from host-ranges; it would later contradict a
+	 * shared ring.
+	 */
 	state.has_ring = ipam_has_ring(ipam) && !ipam->conf.assigned;
 	state.has_paxos =
 	    !state.has_ring && ipam->conf.init != IPAM_INIT_OBSERVER;
@@ -466,7 +475,7 @@ ipam_saved(struct ipam *ipam, const char *error, uint64_t now)
 	ipam_settle(ipam, now);
 }
 
-/* Lets other peers see the state, because it is on disk now. */
+/* Makes the state that has just been saved the one that we gossip. */
 static void
 publish(struct ipam *ipam)
 {
@@ -477,9 +486,9 @@ publish(struct ipam *ipam)
 }
 
 /*
- * Reports the absent peers that have lost all their ranges, which only rmpeer
- * and reset cause. Each host sees that in the ring, even a host that was absent
- * itself at that time.
+ * Calls ops->removed for absent peers that have lost all their ranges, which
+ * only rmpeer and reset cause. Every host detects this from the ring, even one
+ * that was offline at the time.
  */
 static void
 tell_removed(struct ipam *ipam)
@@ -528,7 +537,10 @@ ipam_settle(struct ipam *ipam, uint64_t now)
 	if (ipam_has_ring(ipam) && !ipam_is_listening(ipam, now) &&
 	    ring_count_free(&ipam->ring, &ipam->space))
 		ipam_changed(ipam);
-	/* Nobody asks for addresses of an entry that is known to be full. */
+	/*
+	 * Announce that a full entry has free addresses again; peers would not
+	 * ask for them otherwise.
+	 */
 	if (count_full(&ipam->ring) < full)
 		ipam_announce(ipam, ipam->conf.name, true);
 	if (ipam->saving == 0 && ipam->saved != ipam->generation &&
@@ -731,7 +743,7 @@ ipam_receive(struct ipam *ipam, uint64_t source, const uint8_t *data,
 	receive(ipam, source, &state, now);
 	ipam_state_free(&state);
 	/*
-	 * Pass on our own state, not the message that came
+	 * Relay our merged state, not the received message
 	 * (docs/protocol-weave.md 4.2).
 	 */
 	if (source != PEERNAME_UNKNOWN && source != ipam->conf.name)
@@ -794,7 +806,10 @@ receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 		if (source != PEERNAME_UNKNOWN && source != ipam->conf.name)
 			ipam_announce(ipam, source, false);
 	} else if (state->has_paxos) {
-		/* Peers that elect a ring have no ring to wait for. */
+		/*
+		 * Stop waiting for a peer's ring: peers that are still electing
+		 * one have none.
+		 */
 		if (!ipam->conf.damaged)
 			hear(ipam, now);
 		receive_paxos(ipam, &state->paxos, now);

@@ -5,10 +5,10 @@
  * space to peers that ask for it.
  *
  * It uses neither the event loop nor other processes. Times are milliseconds of
- * one monotonic clock. Other peers and clients are told only what is on disk
- * already: each change is passed to ops->save(). Answers, gossip and broadcasts
- * that depend on the change wait for ipam_saved(). The functions in ops must
- * not call functions that change struct ipam.
+ * one monotonic clock. Peers and clients learn only what is already on disk:
+ * each change is passed to ops->save(). Answers, gossip and broadcasts that
+ * depend on the change wait for ipam_saved(). The functions in ops must not
+ * call functions that change struct ipam.
  *
  * If a peer's ring contradicts ours, we keep the connection to that peer. The
  * status shows the conflict, and conflict.c repairs it where that is safe.
@@ -69,10 +69,11 @@ struct ipam_conf {
 	bool assigned;
 	/* the host has rebooted since the stored state was written */
 	bool rebooted;
-	/* the state of an earlier run has been set aside as damaged */
+	/* the state file of an earlier run was quarantined as damaged */
 	bool damaged;
 	bool met; /* this host has been connected to peers before */
-	bool no_arp; /* pods have only the IPv6 twins of their addresses */
+	/* pods have only the IPv6 addresses that embed their IPv4 ones */
+	bool no_arp;
 	/*
 	 * longest wait for a peer's ring after the start, ms. The stored ring
 	 * may be an old copy. A host that never had a peer does not wait.
@@ -118,8 +119,8 @@ struct ipam_ops {
 	/* The same, but false if the peer is kept only for its restart. */
 	bool (*runs)(void *arg, uint64_t peer);
 	/*
-	 * Returns the number of peers that this host was told to dial, without
-	 * those that turned out to be this host itself.
+	 * Returns the number of peers that this host is configured to dial,
+	 * without those that turned out to be this host itself.
 	 */
 	uint32_t (*targets)(void *arg);
 	/*
@@ -136,9 +137,9 @@ struct ipam_ops {
 	/* Returns the time of day, seconds since 1970. */
 	int64_t (*wall)(void *arg);
 	/*
-	 * Asks for a "look": the list of the containers that are still
-	 * attached, with their addresses. The answer comes by ipam_set_ports(),
-	 * with this number, which is not 0.
+	 * Requests a port scan of the bridge: the list of the containers that
+	 * are still attached, with their addresses. The answer comes by
+	 * ipam_set_ports(), with this number, which is not 0.
 	 */
 	void (*look)(void *arg, uint32_t number);
 	/*
@@ -313,8 +314,8 @@ void ipam_rmpeer(
 void ipam_reset(struct ipam *ipam, uint32_t request, uint64_t now);
 /*
  * Call ipam_cancel() when the client of this request is gone, and
- * ipam_cancel_all() when all clients are gone. Both free the addresses that the
- * clients have not been told yet.
+ * ipam_cancel_all() when all clients are gone. Both free the addresses that
+ * have not been sent to the clients yet.
  */
 void ipam_cancel(struct ipam *ipam, uint32_t request, uint64_t now);
 void ipam_cancel_all(struct ipam *ipam, uint64_t now);

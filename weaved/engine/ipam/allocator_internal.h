@@ -8,7 +8,7 @@
  *   transfer.c        rmpeer and reset
  *   ports.c           the addresses that the bridge's ports really have
  *   conflict.c        rings that contradict ours
- *   rival.c           rings with other seeds
+ *   rival.c           split brain: rings with other seeds
  *   duplicates.c      addresses that are in use twice
  *   assigned.c        ranges that the setting host-ranges assigns
  *   allocator_show.c  rows for the control protocol
@@ -43,7 +43,8 @@
 #define RECLAIMS_AT_ONCE 16
 #define DENIALS_MAX 64 /* maximum number of denials that are remembered */
 #define TRANSFER_PEERS_MAX 64 /* most peers that are asked for their rings */
-#define DEFERRED_MAX 64 /* most requests of peers that can wait for a look */
+/* maximum number of peers' requests that wait for a scan of the ports */
+#define DEFERRED_MAX 64
 #define SUSPECTS_MAX 256 /* most addresses that are probed at the same time */
 
 enum request_kind {
@@ -70,8 +71,8 @@ struct request {
 	uint64_t deadline;
 	struct reason reason; /* why the request waits */
 	/*
-	 * number of the look that the request waits for, or 0, and the deadline
-	 * of that wait
+	 * number of the scan (ports.c) that the request waits for, or 0, and
+	 * the deadline of that wait
 	 */
 	uint32_t look;
 	uint64_t look_until;
@@ -205,13 +206,14 @@ struct ipam {
 	size_t nowning;
 
 	struct {
-		uint32_t asked, answered; /* numbers of the last looks */
-		/* number of the last look that began before a release */
+		/* last scan requested; last one completed */
+		uint32_t asked, answered;
+		/* number of the last scan that began before a release */
 		uint32_t released;
-		bool again; /* look once more when the answer has come */
+		bool again; /* scan again when the current scan completes */
 		bool any; /* the bridge has ports of containers */
 		bool foreign; /* it has ports that other programs have made */
-		uint64_t next; /* time of the next look, ms */
+		uint64_t next; /* time of the next scan, ms */
 		struct log_problem log_full;
 	} ports;
 	struct deferred {
@@ -223,7 +225,8 @@ struct ipam {
 	size_t ndeferred;
 	struct transfer transfer;
 	struct {
-		struct ring ring; /* has no entries if there is no rival */
+		/* has no entries unless there is a split brain */
+		struct ring ring;
 		uint64_t peer,
 		    heard; /* the last peer that sent that ring, and when, ms */
 	} rival;
@@ -373,10 +376,10 @@ bool ipam_ask_space(struct ipam *ipam, uint64_t peer, struct ip_range range);
 void donor_receive(
     struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now);
 /*
- * Returns true if a peer's request for exactly this address waits for a look.
+ * Returns true if a peer's request for exactly this address waits for a scan.
  */
 bool donor_is_asked(const struct ipam *ipam, uint32_t addr);
-/* Answers the requests that have waited for the last look. */
+/* Answers the requests that have waited for the last scan. */
 void donor_looked(struct ipam *ipam, uint64_t now);
 /* Denies the requests whose donations could not be saved. */
 void donor_unsaved(struct ipam *ipam);
@@ -400,7 +403,7 @@ void transfer_commit(struct ipam *ipam, uint64_t now);
 
 /* ports.c */
 void ports_start(struct ipam *ipam, uint64_t now);
-/* Starts a look now, or when the running one has ended. */
+/* Starts a scan now, or when the running one has ended. */
 void ports_look(struct ipam *ipam, uint64_t now);
 /* Call this whenever a client gets the owner's address. */
 void ports_expect(
@@ -410,9 +413,9 @@ void ports_expect(
  * it. "wanted" says that somebody needs the address.
  */
 bool ports_may_free(const struct owner *owner, bool wanted, uint64_t now);
-/* Returns true if the last look found the owner's address on a port. */
+/* Returns true if the last scan found the owner's address on a port. */
 bool ports_has(const struct ipam *ipam, const struct owner *owner);
-/* Returns true while the request must wait for one new look. */
+/* Returns true while the request must wait for one new scan. */
 bool ports_await(struct ipam *ipam, struct request *request, uint64_t now);
 uint64_t ports_tick(struct ipam *ipam, uint64_t now);
 
@@ -422,7 +425,7 @@ void rival_meet(
 bool rival_is_known(const struct ipam *ipam, uint64_t now);
 /* Returns true, and sets *why, if this host must not assign addresses. */
 bool rival_wins(const struct ipam *ipam, struct reason *why, uint64_t now);
-/* Adopts the rival ring if it wins and adopting it is safe. */
+/* Adopts the other ring of a split brain if it wins and adopting it is safe. */
 void rival_judge(struct ipam *ipam, uint64_t now);
 
 /* assigned.c */
@@ -433,7 +436,7 @@ size_t assigned_warnings(const struct ipam *ipam, struct reason list[2]);
 
 /* duplicates.c */
 void duplicates_suspect_all(struct ipam *ipam);
-/* Call this after each look. */
+/* Call this after each scan of the ports. */
 void duplicates_looked(struct ipam *ipam);
 void duplicates_tick(struct ipam *ipam, uint64_t now);
 /* Returns true if the address is proven to be in use on another host, too. */

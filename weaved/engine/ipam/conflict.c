@@ -23,9 +23,9 @@
 /* After a change of the ring, we ask for at most this many addresses. */
 #define RECLAIMS_NEW 256
 /*
- * Each address that we get from a peer adds entries to the ring for ever, and a
- * pod can give itself any number of new addresses. So we ask for addresses that
- * no client has requested only while the ring has fewer entries than this.
+ * Each address that we get from a peer adds permanent entries to the ring, and
+ * a pod can give itself any number of new addresses. So we ask for addresses
+ * that no client has requested only while the ring has fewer entries than this.
  */
 #define RECLAIM_ENTRIES (RING_ENTRIES_MAX / 4)
 
@@ -231,7 +231,10 @@ bool
 conflict_merge(
     struct ipam *ipam, uint64_t source, const struct ring *theirs, uint64_t now)
 {
-	/* A relay sends its own ring, with the first sender as source. */
+	/*
+	 * The ring's own "peer" field names its sender. "source" may differ,
+	 * because a relay sends its own ring under the original source.
+	 */
 	const uint64_t keeper = theirs->peer & PEERNAME_MAX;
 	const bool fits = theirs->start == ipam->ring.start &&
 	    theirs->end == ipam->ring.end && ring_check(theirs) == NULL;
@@ -268,7 +271,10 @@ conflict_contested(const struct ipam *ipam, const struct owner *owner)
 	return peer != PEERNAME_UNKNOWN && peer != ipam->conf.name;
 }
 
-/* Returns false if there is no route to the peer that owns the address. */
+/*
+ * Requests a contested address from the peer whose range contains it. Returns
+ * false if there is no route to that peer.
+ */
 static bool
 ask_back(struct ipam *ipam, struct owner *owner)
 {
@@ -300,9 +306,9 @@ conflict_reclaim(struct ipam *ipam)
 }
 
 /*
- * Asks at once, because the new owner of an address may assign it until our
- * request arrives. Retries soon, because the owner's ring often arrives a
- * moment before the route to the owner.
+ * Requests contested addresses immediately, because their new owner may assign
+ * them until our request arrives. Retries soon, because the owner's ring often
+ * arrives a moment before the route to the owner.
  */
 void
 conflict_reclaim_new(struct ipam *ipam, uint64_t now)
@@ -321,7 +327,10 @@ conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 		}
 		if (owner->asked == ring_owner(&ipam->ring, owner->addr))
 			continue;
-		/* The record of a container that is gone needs no address. */
+		/*
+		 * Do not reclaim the address of a container that seems to be
+		 * gone; rescan instead.
+		 */
 		if (owner->attached != ipam->ports.answered &&
 		    !ports_has(ipam, owner) &&
 		    ports_may_free(owner, true, now)) {
@@ -349,9 +358,10 @@ conflict_denied(struct ipam *ipam, uint64_t from, struct ip_range range)
 }
 
 /*
- * A host that returns after rmpeer has put its old address on the bridge. It
- * can do without, unless the address is the gateway of running pods. With
- * host-ranges it must, because no other host accepts that address from it.
+ * Gives up the bridge's own address if it is no longer ours, as when a host
+ * returns after rmpeer. Keeps it while it is the gateway of running pods,
+ * except with host-ranges, where no other host accepts that source address from
+ * us. Returns true if the address was given up.
  */
 static bool
 give_up(struct ipam *ipam, struct owner *owner)
@@ -366,9 +376,10 @@ give_up(struct ipam *ipam, struct owner *owner)
 }
 
 /*
- * An address that was only found on a port may be that of a virtual router or
- * machine, which the operator has reserved on the other host. Then only ARP can
- * tell whether anything is wrong.
+ * Reports a conflict for each address in use here that "from" has refused to
+ * give us. An address that was only found on a port may be that of a virtual
+ * router or machine, which the operator has reserved on the other host. That is
+ * a conflict only if ARP probes show a duplicate.
  */
 void
 conflict_judge(struct ipam *ipam, uint64_t from, uint64_t now)

@@ -1,4 +1,11 @@
-/* Asks other peers for addresses, and gives addresses to those that ask. */
+/*
+ * Asks other peers for addresses, and donates addresses to those that ask.
+ *
+ * A donation is announced only when it is on disk. We donate nothing while we
+ * are leaving, while our ring may be stale after a start, while a transfer is
+ * being committed, or after a failed save. See request.c for the asking side.
+ */
+
 #include "weaved/engine/ipam/allocator_internal.h"
 
 static bool send_range(
@@ -86,7 +93,7 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 
 	/*
 	 * We are leaving. Send no ring, so that the peer does not choose us as
-	 * its heir.
+	 * its successor.
 	 */
 	if (ipam->left || ipam->transfer.from == ipam->conf.name) {
 		deny(ipam, peer, range);
@@ -95,10 +102,10 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 	if (!unsure && saves && donate(ipam, peer, range))
 		return;
 	/*
-	 * Do not deny the request if we have given space to this peer but have
-	 * not told it yet. Once told, it asks again if it needs more space. A
-	 * peer that needs one particular address fails at a denial, so let it
-	 * ask again if we may be able to give that address in a moment.
+	 * Do not deny the request while a donation to this peer waits to be
+	 * saved. When the peer receives it, it asks again if it needs more. A
+	 * denial makes a claim for one particular address fail, so send none if
+	 * we may be able to donate that address in a moment.
 	 */
 	if (saves && unsaved != NULL && unsaved->wanted.end != 0)
 		return;
@@ -108,9 +115,10 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 }
 
 /*
- * We look at the ports first if the container that had the wanted address may
- * be gone, or if a foreign port may have taken an address that seems free. A
- * peer that has to ask a second time gets its answer without the look.
+ * Handles a peer's request for addresses. Scans the ports first if the
+ * container that had the wanted address may be gone, or if a foreign port may
+ * have taken an address that seems free. A repeated request is answered without
+ * waiting for the scan.
  */
 void
 donor_receive(
@@ -171,8 +179,9 @@ donor_looked(struct ipam *ipam, uint64_t now)
 }
 
 /*
- * The donations stay valid, and are announced when the disk works again. That
- * does no harm, because the addresses are free.
+ * After a failed save, sends denials so that the requesting peers ask
+ * elsewhere. The donations stay valid, and are announced when the disk works
+ * again. That does no harm, because the addresses are free.
  */
 void
 donor_unsaved(struct ipam *ipam)

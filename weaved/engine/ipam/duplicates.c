@@ -1,5 +1,5 @@
 /*
- * Notices that an address of this host is in use a second time.
+ * Detects that an address of this host is also in use elsewhere.
  *
  * An address becomes suspect if another host uses it in an ARP message, or if
  * the ring gives it to another peer. That alone proves nothing: a virtual
@@ -58,7 +58,8 @@ duplicates_looked(struct ipam *ipam)
 		if (has && conflict_contested(ipam, owner))
 			suspect(ipam, owner->addr);
 		/*
-		 * An address that moves may be on both ports during one look.
+		 * Count consecutive scans, because an address that is moving
+		 * may be on two ports during one scan.
 		 */
 		owner->twice = has && owner->holders > 1 ? owner->twice + 1 : 0;
 	}

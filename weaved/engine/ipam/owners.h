@@ -41,15 +41,15 @@ struct owner {
 	enum owner_port port;
 
 	/*
-	 * The fields below are not saved. For the numbers of looks see ports.c.
+	 * The fields below are not saved. For the numbers of scans see ports.c.
 	 */
 	uint64_t until; /* the address is kept without a port until then, ms */
-	uint32_t assigned; /* last look that began before a client got it */
-	uint32_t attached; /* last look that found the owner's port */
-	uint32_t listed; /* last look that found the address on any port */
-	uint32_t holders; /* on how many ports that look found it */
-	uint32_t holder; /* position of the last of these ports in that look */
-	uint32_t twice; /* looks in a row that found it on several ports */
+	uint32_t assigned; /* last scan begun before a client got it */
+	uint32_t attached; /* last scan that found the owner's port */
+	uint32_t listed; /* last scan that found the address on any port */
+	uint32_t holders; /* on how many ports that scan found it */
+	uint32_t holder; /* index of the last such port in that scan */
+	uint32_t twice; /* consecutive scans that found it on several ports */
 	/* If another peer's range has the address: */
 	uint64_t asked; /* the peer that we have asked for it, or 0 */
 	bool denied; /* that peer has refused, and its ring is on the way */

@@ -226,7 +226,7 @@ claims_copy(struct paxos_table *table, const struct paxos_claims *theirs)
 }
 
 /*
- * If memory or room runs out, keeps the claims that were merged until then.
+ * If memory runs out or the table fills up, keeps the claims merged so far.
  * They remain true, because hosts never withdraw claims.
  */
 int

@@ -72,10 +72,10 @@ void paxos_free(struct paxos *paxos);
 size_t paxos_quorum(size_t members);
 
 /*
- * Return 1 if something changed that other peers should hear of, 0 if not, and
- * -1 if there is no memory or no room for more hosts, or if the round already
- * has the highest possible number. paxos_propose() and paxos_think() change
- * only our own claims.
+ * Return 1 if something changed that should be gossiped, 0 if not, and -1 if
+ * there is no memory, the table of hosts is full, or the round already has the
+ * highest possible number. paxos_propose() and paxos_think() change only our
+ * own claims.
  */
 int paxos_propose(struct paxos *paxos);
 int paxos_update(struct paxos *paxos, const struct paxos_table *theirs);

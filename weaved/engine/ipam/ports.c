@@ -1,21 +1,22 @@
 /*
- * Compares the recorded addresses with the ports of the bridge. The ports have
- * the last word: an address that a port has is recorded, whatever the state
+ * Reconciles the recorded addresses with the ports of the bridge. The ports are
+ * authoritative: an address that a port has is recorded, whatever the state
  * file said, and the address of a container that is gone is freed. One reading
- * of the ports is called a look. Looks are numbered, because the answer to a
- * look says nothing about addresses that were assigned after it began.
+ * of the ports is called a scan. Scans are numbered, because the result of a
+ * scan says nothing about addresses that were assigned after it began.
  */
 #include <string.h>
 
 #include "common/podid.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
-#define LOOK_MS 10000 /* time between two looks that nobody waits for */
-#define LOOK_SOON_MS 1000 /* a new container has its port after this time */
-#define LOOK_WAIT_MS 2000 /* longest wait of a request for a look */
+#define LOOK_MS 10000 /* interval between periodic scans, ms */
+#define LOOK_SOON_MS 1000 /* delay of the scan for a new container's port, ms */
+/* how long a request waits for a rescan of the bridge ports, ms */
+#define LOOK_WAIT_MS 2000
 /*
- * An address that nobody asks for is freed this long after its port has gone,
- * ms.
+ * Unless a request needs it sooner, an address is freed this long after its
+ * port has gone, ms.
  */
 #define GONE_MS 30000
 /*
@@ -61,7 +62,10 @@ ports_start(struct ipam *ipam, uint64_t now)
 			owner->until = now + ATTACH_MS;
 		if (!ipam->conf.rebooted || owner->port >= OWNER_PORT_SEEN)
 			continue;
-		/* No container has survived the boot. */
+		/*
+		 * The host has rebooted, so no container is still being
+		 * attached.
+		 */
 		owner->port = owner->port == OWNER_PORT_COMING
 		    ? OWNER_PORT_SEEN
 		    : OWNER_PORT_UNKNOWN;
@@ -182,10 +186,10 @@ is_former(const struct owner *owner, const char *id)
 }
 
 /*
- * Notes which records this row of a look confirms. An assigned address lasts as
- * long as the container's port, even if the container takes it off for a while.
- * An address that was only found, such as that of a virtual router, lasts as
- * long as the port has it.
+ * Marks the records that this row of a scan confirms. An assigned address lasts
+ * as long as the container's port, even if the container removes the address
+ * for a while. An address that was only found, such as that of a virtual
+ * router, lasts as long as the port has it.
  */
 static void
 mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
@@ -208,7 +212,10 @@ mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
 	}
 }
 
-/* Returns true if the address in this row needed a new record. */
+/*
+ * Records the address in this row, if it has no valid record. Returns true if a
+ * record was added.
+ */
 static bool
 record(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number,
     uint64_t now)
@@ -219,7 +226,7 @@ record(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number,
 	    (owner->attached == number || owner->assigned >= number ||
 		!is_former(owner, row->id)))
 		return false;
-	/* The container may have been detached while the look was under way. */
+	/* The container may have been detached while the scan was running. */
 	if (owner == NULL && ipam->ports.released >= number && !row->foreign)
 		return false;
 	if (owner != NULL)
@@ -284,9 +291,9 @@ ipam_set_in_use(
 }
 
 /*
- * Returns true if a waiting request, or the default subnet, has no free address
- * here. Then addresses are scarce even if no local client waits: other peers
- * may need some, but do not ask us while our ranges are full.
+ * Returns true if we have no free address for a waiting request, or in the
+ * default subnet. The latter counts even if no local client waits: other peers
+ * may need addresses, but do not ask us while our ranges are full.
  */
 static bool
 is_scarce(const struct ipam *ipam)

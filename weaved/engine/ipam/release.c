@@ -16,7 +16,9 @@ ipam_release(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 	ipam_settle(ipam, now);
 }
 
-/* Copies what decides when an address is freed without a request. */
+/*
+ * Copies the fields that determine when the address is reclaimed automatically.
+ */
 static void
 copy_life(struct owner *to, const struct owner *from)
 {

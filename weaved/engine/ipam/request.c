@@ -1,4 +1,40 @@
-/* Allocates and claims addresses for the clients of this host. */
+/*
+ * Allocates and claims addresses for the clients of this host. release.c and
+ * transfer.c use the same queue. A request is in one of two lists:
+ *
+ *   waiting  Not possible yet; request->reason says why. At its deadline the
+ *            request fails with that reason.
+ *   decided  The change is made in memory. The client is answered when
+ *            request->generation is on disk.
+ *
+ * requests_try() runs after each new request, ring change, scan or denial,
+ * and every IPAM_TICK_MS. It handles releases, then claims, then allocations.
+ * requests_retry() repeats every RETRY_MS those that wait for a route, a scan
+ * of the bridge ports or a peer's first ring. For an allocation:
+ *
+ * 1. Wait while conf.await is set. Unless a port already has the id's address,
+ *    also wait while our ring may be stale after a start or a transfer is
+ *    being committed, and refuse a new address if we lose a split brain.
+ * 2. If the id has an address in the subnet, return that again.
+ * 3. Wait for the first ring, and for conf.settle to pass.
+ * 4. Take a free address of ours. Scan the ports first if any is foreign.
+ * 5. Otherwise scan the ports, which frees addresses of dead containers.
+ * 6. Otherwise ask a peer (donor.c), chosen at random and weighted by its free
+ *    addresses. A donation changes the ring; after a denial we ask the next.
+ * 7. If no peer has any, take the fixed address of a stopped container.
+ *
+ * A claim also obeys rule 1. It succeeds if the id has the address already, or
+ * if the address is free in our ranges or outside the allocation range. It
+ * fails if another id has it; only the record of a nameless port can be taken
+ * over. If a peer owns the address, we ask for it. The claim then fails at a
+ * denial, or after CLAIM_ROUTE_MS without a route.
+ *
+ * Invariant: no client and no peer learns of a change that a crash could undo.
+ * If the save fails or misses the deadline, a decided request is undone and
+ * refused. The exception is the release for a container that is gone, which
+ * succeeds anyway. If the client cancels, its new address is freed again.
+ */
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -249,7 +285,7 @@ pass_on_address(struct ipam *ipam, const struct request *request)
 
 /*
  * Frees the address again if it was assigned only for this request, because the
- * client will not be told about it. A release is not undone.
+ * client will never receive it. A release is not undone.
  */
 static void
 take_back_address(struct ipam *ipam, const struct request *request)
@@ -511,7 +547,10 @@ find_address(struct ipam *ipam, struct request *request, struct round *round,
 {
 	struct ip_range range = ipam_host_addresses(request->subnet);
 
-	/* Behind a foreign port, an address can appear at any time. */
+	/*
+	 * A port that weaved did not create can take an address at any time, so
+	 * rescan first.
+	 */
 	if (ipam->ports.foreign && ports_await(ipam, request, round->now))
 		return false;
 	if (space_allocate(&ipam->space, range, request->owner, addr))
@@ -536,7 +575,10 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 
 	if (is_held(ipam, request, owner, round->now))
 		return;
-	/* An old record must not bring back an address that a peer has now. */
+	/*
+	 * Our record may be stale, and the address is now in a peer's range.
+	 * Rescan before reusing it.
+	 */
 	if (owner != NULL && conflict_contested(ipam, owner) &&
 	    ports_await(ipam, request, round->now))
 		return;
@@ -619,8 +661,9 @@ count_offered(const struct ipam *ipam)
 }
 
 /*
- * The ring does not tell whether a peer's free addresses are in the subnet. So
- * the peers' last refusal holds until they report another number.
+ * The ring does not show whether a peer's free addresses are in the subnet. So
+ * the peers' last denial is assumed to hold until their count of free addresses
+ * changes.
  */
 bool
 ipam_subnet_is_full(const struct ipam *ipam)
@@ -661,7 +704,10 @@ note_failure(
 	ipam->failed.deadline = request->deadline;
 }
 
-/* A subnet other than the default one may never be asked for again. */
+/*
+ * A failure in a subnet other than the default one expires after FAILED_MS,
+ * because that subnet may never be requested again.
+ */
 bool
 requests_would_fail(const struct ipam *ipam, uint64_t now)
 {
@@ -823,8 +869,8 @@ try_claim(struct ipam *ipam, struct request *request, uint64_t now)
 	if (inside && is_held(ipam, request, owner, now))
 		return;
 	/*
-	 * Another container may have had the address, or may have taken it
-	 * since the last look.
+	 * Rescan first: the recorded owner may be gone, or a foreign port may
+	 * have taken the address since the last scan.
 	 */
 	if (inside &&
 	    (owner == NULL ? ipam->ports.foreign
@@ -877,7 +923,7 @@ claim_elsewhere(
 }
 
 /*
- * Called when the peer "from" has told us that it has no free address in this
+ * Called when the peer "from" has reported that it has no free address in this
  * range, which is a single address or a whole subnet. If a waiting request
  * claims an address in this range, and "from" owns that address, the address is
  * in use at that peer, so the request fails. Other requests ask the next peer.

@@ -482,7 +482,7 @@ owns(const struct ring *ring, struct ip_range range)
 	return true;
 }
 
-/* Inserts an entry at index i. The ring must have room for it. */
+/* Inserts an entry at index i. The caller must have reserved the capacity. */
 static void
 insert(struct ring *ring, size_t i, uint32_t token, uint64_t peer)
 {

@@ -1,16 +1,16 @@
 /*
- * Handles a rival: a ring of the same range with other seeds. It arises if a
- * host assigns an address before its first contact with the mesh. Two such
- * rings cannot be merged, so all hosts choose the same winner. A host of the
- * losing ring adopts the winner if no other host depends on it; conflict.c then
- * claims the addresses of its pods. Otherwise that host stops assigning
- * addresses.
+ * Handles a split brain: two rings of the same range with different seeds. It
+ * arises if a host assigns an address before its first contact with the mesh.
+ * Two such rings cannot be merged, so all hosts choose the same winner. A host
+ * of the losing ring adopts the winner if no other host depends on it;
+ * conflict.c then claims the addresses of its pods. Otherwise that host stops
+ * assigning addresses.
  */
 #include <stdlib.h>
 
 #include "weaved/engine/ipam/allocator_internal.h"
 
-/* A rival is forgotten if nobody has sent it for this long, ms. */
+/* The other ring is forgotten if no peer has sent it for this long, ms. */
 #define RIVAL_AGE_MS 300000
 
 /* Rings are compared by these scores, in this order. The higher score wins. */

@@ -111,8 +111,8 @@ list_count(const struct range_list *list, struct ip_range range)
 }
 
 /*
- * Replaces the ranges at the indices from low to high - 1 with n others. There
- * must be room.
+ * Replaces the ranges at the indices from low to high - 1 with n others. The
+ * caller must have reserved the capacity.
  */
 static void
 list_replace(struct range_list *list, size_t low, size_t high,
@@ -218,7 +218,9 @@ hash(const char *name)
 	return result;
 }
 
-/* Returns the index of the address in "released", or their number. */
+/*
+ * Returns the index of the address in "released", or nreleased if it is absent.
+ */
 static size_t
 find_released(const struct space *space, uint32_t addr)
 {
@@ -295,7 +297,10 @@ space_release(struct space *space, uint32_t addr, const char *owner)
 		return false;
 	if (owner == NULL)
 		return true;
-	/* Take out the address itself or, if the list is full, the oldest. */
+	/*
+	 * Remove the address's earlier entry or, if the list is full, the
+	 * oldest entry.
+	 */
 	if (at == SPACE_RELEASED_MAX)
 		at = 0;
 	if (at < space->nreleased)
@@ -376,7 +381,9 @@ space_donate(struct space *space, struct ip_range range, struct ip_range *given)
 	size = given->end - given->start;
 	if (size > list_count(&space->free, range) / 2)
 		given->start += size / 2;
-	/* Reserve room first, so that either both lists change or neither. */
+	/*
+	 * Reserve capacity first, so that either both lists change or neither.
+	 */
 	if (!list_reserve(&space->owned, space->owned.n + 1) ||
 	    !list_remove(&space->free, *given) ||
 	    !list_remove(&space->owned, *given))

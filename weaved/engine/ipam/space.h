@@ -49,7 +49,7 @@ struct space {
 	uint32_t changes; /* number of changes to the list "owned" */
 	struct {
 		uint32_t addr;
-		uint64_t owner; /* hash of its former owner's name */
+		uint64_t owner; /* hash of its previous owner's name */
 	} released[SPACE_RELEASED_MAX]; /* the oldest first */
 	size_t nreleased;
 };

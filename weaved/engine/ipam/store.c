@@ -157,7 +157,10 @@ read_owners(struct store *store, struct cursor *cursor)
 	return NULL;
 }
 
-/* A gossiped state ends with a zero, so it cannot look like PORTS_END. */
+/*
+ * Reads the optional port states that follow the gossiped state. That state
+ * ends with a zero, so it cannot be mistaken for PORTS_END.
+ */
 static void
 read_ports(struct store *store, const uint8_t *state, size_t len)
 {

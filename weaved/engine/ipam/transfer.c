@@ -3,12 +3,12 @@
  * (docs/protocol-weave.md 10.7). The new versions override whatever other peers
  * know about these ranges, so a transfer takes three steps:
  *
- *   asking      get the rings of the peers in reach, because ours may be old
- *   saving      write the new ring to disk; ipam->ring changes only afterwards,
- *               so a transfer that fails has changed nothing
+ *   asking      get the rings of reachable peers, because ours may be old
+ *   saving      write the new ring to disk; ipam->ring changes only
+ *               afterwards, so a transfer that fails has changed nothing
  *   confirming  send the new ring to these peers, and wait for theirs. After
- *               "reset" that shows that the heir has the addresses. After
- *               "rmpeer" it shows whether another peer has taken them, too.
+ *               "reset" that shows that the successor has the addresses.
+ *               After "rmpeer" it shows whether another peer took them, too.
  *
  * During the last two steps this host neither assigns nor donates addresses.
  */
@@ -137,7 +137,10 @@ ask(struct ipam *ipam, uint64_t peer)
 		    (struct transfer_peer){peer};
 }
 
-/* Asks the owners of addresses first, because the heir should be an owner. */
+/*
+ * Asks the peers for their rings, owners of addresses first, because our
+ * successor should be an owner.
+ */
 static void
 ask_all(struct ipam *ipam, uint64_t now)
 {
@@ -149,7 +152,10 @@ ask_all(struct ipam *ipam, uint64_t now)
 		ask(ipam, ipam->nicknames[i].peer);
 }
 
-/* A ring that lacks the transfer was sent before the peer got ours. */
+/*
+ * A ring that does not show the transfer was sent before the peer received
+ * ours, so ask again.
+ */
 void
 transfer_heard(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
 {

@@ -1,9 +1,10 @@
 /*
- * A new connection competes with an old one for a peer's name, or for room
- * below the connection limit. While the new connection waits, the peer of the
- * old one has to show that it is alive. If that peer stays silent, the old
- * connection ends.
+ * Collisions that need a liveness check: a new connection competes with an old
+ * one for a peer's name (rules 6 to 8 in neighbours.c), or for a slot below the
+ * connection limit. The new connection waits while the old one's peer is
+ * probed. If that peer stays silent, the old connection ends.
  */
+
 #include <endian.h>
 #include <string.h>
 
@@ -18,17 +19,19 @@
 #define COLLISION6_LEN 17
 #define LOG_PAUSE 60000 /* ms between two warnings about collisions */
 /*
- * A host is the copy if peers have refused it for at least COPY_AFTER ms. It
- * remembers that for COPY_MEMORY ms, which is enough for the original's reboot.
+ * A host considers itself a clone if peers have refused its name for at least
+ * COPY_AFTER ms. It remembers that for COPY_MEMORY ms, which is enough for the
+ * original to reboot.
  */
 #define COPY_AFTER DIALER_NAME_WAIT
 #define COPY_MEMORY 600000
 /*
- * How long a copy stays away so that the original can connect, ms. A pause of
- * this length also ends a series of refusals, so two hosts do not take turns.
+ * How long a clone stays disconnected so that the original can connect, ms. A
+ * pause of this length also ends a series of refusals, so that the two hosts do
+ * not alternate.
  */
 #define COPY_YIELD 5000
-#define SPARE_TRIES 3 /* how many connections we check to find one to close */
+#define SPARE_TRIES 3 /* maximum of candidates checked for eviction */
 
 static bool must_wait(const struct connection *, uint64_t);
 static size_t known_at(const struct mesh *, const struct connection *);
@@ -105,7 +108,7 @@ competition_replace(struct mesh *mesh, struct connection *conn,
 /*
  * Returns how many other peers are connected to the host at the other end of
  * conn. Counts only those that know that host by the same name and address as
- * we do. If a host and its copy have the same name, we treat the one with more
+ * we do. If a host and its clone have the same name, we treat the one with more
  * such peers as the original. The order in which the two connected to us does
  * not show which is the original, because we may have restarted.
  */
@@ -160,8 +163,9 @@ set_collision(struct mesh *mesh, struct ipaddr first, struct ipaddr second,
 }
 
 /*
- * Records a refusal in favour of the host at addr. A series of refusals counts
- * only while no peer accepts us, because a single peer may be wrong.
+ * Records that a peer refused our name in favour of the host at addr. A series
+ * of refusals counts only while no peer accepts us, because a single peer may
+ * be wrong.
  */
 static void
 note_original(struct mesh *mesh, struct ipaddr addr, uint64_t now)
@@ -178,9 +182,9 @@ note_original(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 }
 
 /*
- * Returns true if we have the name only because the host at addr was away. A
- * single refusal does not count, because the original gets one, too, before its
- * copy yields.
+ * Returns true if we are a clone of the host at addr, and hold the name only
+ * because that host was offline. A single refusal does not count, because the
+ * original gets one, too, before its clone yields.
  */
 static bool
 is_original(const struct mesh *mesh, struct ipaddr addr, uint64_t now)
@@ -190,7 +194,10 @@ is_original(const struct mesh *mesh, struct ipaddr addr, uint64_t now)
 	    now - mesh->original.last < COPY_MEMORY;
 }
 
-/* Leaves the mesh for a while. The caller must end conn. */
+/*
+ * Disconnects from all neighbours for COPY_YIELD ms, so that the original can
+ * take its name back. The caller must end conn.
+ */
 static void
 yield_name(struct mesh *mesh, struct connection *conn,
     const struct reason *reason, uint64_t now)
@@ -280,9 +287,9 @@ competition_spare(const struct mesh *mesh, size_t count)
 }
 
 /*
- * Ends a connection that we can spare, to make room for "conn". Does so only if
- * the peer of "conn" is not in the mesh yet or has few connections. Returns
- * false if no connection was ended.
+ * Evicts a redundant connection in favour of "conn", but only if the peer of
+ * "conn" is not in the mesh yet or has few connections. Returns false if no
+ * connection was ended.
  */
 static bool
 give_up_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
@@ -345,9 +352,9 @@ competition_make_room(struct mesh *mesh, struct connection *conn,
 		return true;
 	}
 	/*
-	 * Looking for a connection to give up takes time. So we look only
-	 * before and after the new connection waits, and not each time when
-	 * another peer has answered.
+	 * Searching for a connection to evict is expensive. So search only
+	 * before and after the new connection waits, not each time that a peer
+	 * answers a probe.
 	 */
 	if (!waited) {
 		if (give_up_for(mesh, conn, now))

@@ -12,10 +12,9 @@
 /* maximum number of accepted connections that are still in the handshake */
 #define HALF_OPEN_MAX 128
 /*
- * To make room, we can close connections that are still in the handshake. If a
- * peer has authenticated from an address lately, we close no connection from
- * that address while at most this many connections from there are in the
- * handshake.
+ * When HALF_OPEN_MAX is reached, we close connections that are still in the
+ * handshake. An address from which a peer has recently authenticated is exempt
+ * while it has at most this many of them.
  */
 #define HALF_OPEN_FRIEND 2
 
@@ -26,7 +25,7 @@ static void half_open_displace(struct mesh *, uint64_t);
 
 /*
  * Returns true if the peer has dialled us and the handshake has not ended yet.
- * Even strangers can open such connections, so we limit how many there are.
+ * Unauthenticated hosts can open such connections, so we limit their number.
  */
 static bool
 half_open(const struct connection *conn)
@@ -61,11 +60,10 @@ half_open_from(const struct mesh *mesh, struct ipaddr addr)
 }
 
 /*
- * Makes room by closing a connection that is still in the handshake. Chooses
- * the address that has most such connections, or among equals the one that
- * tried to connect most often lately, and closes a random one of its
- * connections. An honest peer has only one connection in the handshake, and
- * only for milliseconds.
+ * Evicts a connection that is still in the handshake. Chooses the address that
+ * has most such connections, or among equals the one that tried to connect most
+ * often lately, and closes a random one of its connections. An honest peer has
+ * only one connection in the handshake, and only for milliseconds.
  */
 static void
 half_open_displace(struct mesh *mesh, uint64_t now)
@@ -116,7 +114,10 @@ mesh_accepted(struct mesh *mesh, int fd, struct endpoint local,
 	char at[ENDPOINT_STRLEN];
 	uint32_t suppressed;
 
-	/* Every pod can reach the link-local address of the bridge. */
+	/*
+	 * Refuse link-local connections, because every pod can reach the
+	 * link-local address of the bridge.
+	 */
 	if (ipaddr_needs_zone(remote.addr) || ipaddr_needs_zone(local.addr)) {
 		close(fd);
 		return;

@@ -1,4 +1,6 @@
-/* The mesh's connections: their life, and the callbacks that they make. */
+/*
+ * Creates and deletes the mesh's connections, and implements their callbacks.
+ */
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
- * Carries messages between the kube processes of two nodes, which keep copies
- * of each other's flows. A node's name is its nickname.
+ * Passes messages between the kube processes of two nodes, which store replicas
+ * of each other's flow records. A node's name is its nickname.
  */
 #include <string.h>
 

@@ -1,4 +1,6 @@
-/* What the overlay asks of the mesh, and what it reports. */
+/*
+ * The mesh's functions for the overlay: queries, and reports about connections.
+ */
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*
@@ -67,7 +69,7 @@ mesh_overlay_silent(
 	if (found == NULL)
 		return false;
 	*reached = found->reached;
-	/* otherwise the next answer would look like progress */
+	/* Clear the count, or the next answer would look like progress. */
 	found->reached = 0;
 	connection_probe(found, now);
 	if (found->shortcut)

@@ -5,9 +5,9 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*
- * After a restart, we dial REDIALS_FREE former neighbours at once. We dial the
- * others one by one, REDIALS_PAUSE ms apart, because the parent process limits
- * the rate of key exchanges.
+ * After a restart, we dial REDIALS_FREE previous neighbours immediately. We
+ * dial the others one by one, REDIALS_PAUSE ms apart, because the parent
+ * process limits the rate of key exchanges.
  */
 #define REDIALS_FREE 16
 #define REDIALS_PAUSE 10
@@ -40,9 +40,9 @@ static void hear_exchange(
     struct mesh *, uint32_t, const union heard *, uint64_t);
 
 /*
- * Tells a peer that has dialled us that we have revoked the connection's
- * password. Only that side re-authenticates, so otherwise it would learn this
- * only when the connection ends.
+ * Notifies a peer that has dialled us that we have revoked the connection's
+ * password. Only the dialling side re-authenticates, so otherwise it would
+ * learn this only when the connection ends.
  */
 static void
 tell_revoked(struct mesh *mesh, struct connection *conn)

@@ -5,7 +5,8 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define WARNINGS_MAX 5 /* maximum number of warnings of one kind */
-#define IN_USE 30000 /* so long after its last frame a path is in use, ms */
+/* a path counts as in use for this long after its last frame, ms */
+#define IN_USE 30000
 #define REDIAL_SLACK 15000 /* ms, see refusal_shown() */
 
 struct show {
@@ -71,8 +72,8 @@ state_of(const struct connection *conn, uint64_t now)
 }
 
 /*
- * Failed dials are of no interest while the peer restarts, or if frames reach
- * it directly.
+ * Returns true if a failed dial is not worth showing, because the peer is
+ * restarting or frames reach it directly through a shortcut.
  */
 static bool
 is_needless(const struct mesh *mesh, const struct dialer_row *row)
@@ -147,7 +148,7 @@ age_of(const struct connection *conn, uint64_t then, uint64_t now)
 }
 
 /*
- * Tells whether the password that authenticated the connection is now the
+ * Returns whether the password that authenticated the connection is now the
  * primary one, the secondary one, or no longer accepted.
  */
 static enum ctl_slot
@@ -264,9 +265,9 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 }
 
 /*
- * A host with a wrong password dials again and again, after pauses that grow
- * with the time for which it has failed. If its next dial is overdue, it has
- * stopped.
+ * Returns true if the status should still list this refusal. A host with a
+ * wrong password redials with a backoff that grows with the time for which it
+ * has failed. If its next dial is overdue, it has stopped.
  */
 static bool
 refusal_shown(
@@ -581,8 +582,9 @@ show_losses(const struct show *show)
 }
 
 /*
- * A rotation ends sooner than all connections prove the new password. While
- * this note lasts, clients do not warn of these connections.
+ * A rotation ends before all connections have re-authenticated with the new
+ * password. Reports that as a note, which keeps clients from warning about
+ * these connections.
  */
 static void
 show_proving(const struct show *show)
@@ -686,8 +688,9 @@ show_relayed(const struct show *show)
 }
 
 /*
- * Only a note, because a host without pods needs no addresses. The original
- * Weave routers do not tell us their range.
+ * Reports that a neighbour has an ipalloc-range and we have none. This is only
+ * a note, because a host without pods needs no addresses. Weave Net's routers
+ * do not advertise their range.
  */
 static void
 show_no_range(const struct show *show)

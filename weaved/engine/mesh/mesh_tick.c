@@ -5,8 +5,8 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*
- * ms to wait for more topology news before dialling, because news often comes
- * in groups
+ * ms to wait for more topology updates before dialling, because they often come
+ * in bursts
  */
 #define DIAL_PAUSE 50
 #define USED_PAUSE 30000 /* ms between reports that a neighbour has traffic */
@@ -89,13 +89,19 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 	due = earlier(due, path_tick(&mesh->paths, conn, now));
 	if ((conn->overlay_up || conn->by_tcp) && !conn->established)
 		neighbour_established(mesh, conn, now);
-	/* The overlay never suspects a UDP path that has not worked yet. */
+	/*
+	 * TCP fallback has ended, and UDP has never worked. The overlay reports
+	 * only paths that once worked as suspect, so do it here.
+	 */
 	if (conn->established && !conn->overlay_up && !conn->by_tcp)
 		conn->suspicion = CAUSE_UDP_SENT;
 	if (conn->established &&
 	    (conn->suspicion != CAUSE_NONE || conn->suspended != CAUSE_NONE))
 		neighbour_suspend(mesh, conn, now);
-	/* After a restart, we dial the neighbours with traffic first. */
+	/*
+	 * Report traffic to the parent, so that after a restart we dial the
+	 * active neighbours first.
+	 */
 	if (conn->added && conn->established &&
 	    path_of(conn)->punch.wanted > neighbour_of(conn)->used_due) {
 		neighbour_of(conn)->used_due = now + USED_PAUSE;
@@ -231,7 +237,10 @@ list_held(const struct mesh *mesh, size_t *count)
 	if (held == NULL)
 		return NULL;
 	RB_FOREACH(conn, connection_tree, &tree) {
-		/* A stalled peer may be reachable at other addresses. */
+		/*
+		 * Leave out stalled connections, so that the dialer tries the
+		 * peer's other addresses.
+		 */
 		if (!connection_live(conn) || conn->shortcut ||
 		    path_of(conn)->stalled != 0)
 			continue;

@@ -1,4 +1,7 @@
-/* What the mesh does if the host's own addresses or routes fail it. */
+/*
+ * Handles the loss of a local address, and mesh traffic that the host has
+ * routed into the overlay.
+ */
 #include "weaved/engine/mesh/mesh_internal.h"
 
 void
@@ -22,8 +25,8 @@ mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 }
 
 /*
- * A pod that is not guarded can forge such packets. So they end only a
- * connection whose handshake is running, and only if they have its ports.
+ * An unguarded pod can forge such packets. So they end only a connection that
+ * is still in the handshake, and only if they match its ports.
  */
 bool
 mesh_own_packet(struct mesh *mesh, bool tcp, struct endpoint from,

@@ -100,9 +100,11 @@ restart_hear(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 }
 
 /*
- * Routes must leave a relay immediately. No shortest route passes from us
- * through this peer if we reach all its neighbours directly. In a small mesh
- * gossip costs little, so there we announce every change.
+ * Returns true if our record may keep the connection while its peer restarts.
+ * That is unsafe for a relay, because routes must avoid it immediately. No
+ * shortest route passes from us through this peer if we reach all its
+ * neighbours directly. In a small mesh gossip is cheap, so there we announce
+ * every change.
  */
 static bool
 may_keep(const struct mesh *mesh, const struct connection *conn)
@@ -145,7 +147,7 @@ restart_left(struct mesh *mesh, struct connection *conn, uint64_t now)
 	return awaited->kept;
 }
 
-/* Makes our record show the connection as it really is. */
+/* Stops keeping the old connection, so that our record shows the real state. */
 static void
 withdraw(struct mesh *mesh, struct awaited *awaited, uint64_t now)
 {
@@ -159,7 +161,10 @@ withdraw(struct mesh *mesh, struct awaited *awaited, uint64_t now)
 		topology_disconnect(mesh->topology, awaited->peer);
 		mesh->gc_due = now;
 	} else {
-		/* The peer may have missed news while it was connecting. */
+		/*
+		 * The peer may have missed topology updates while it was
+		 * connecting.
+		 */
 		gossip_news_digest(mesh, conn);
 		if (conn->established)
 			return;
@@ -197,7 +202,10 @@ restart_welcome(struct mesh *mesh, struct connection *conn)
 	connection_send(conn, WIRE_NEWS, body, sizeof(body));
 }
 
-/* Tells each neighbour directly, so that none has to ask for our record. */
+/*
+ * Stops holding back our record. Sends it to each neighbour directly, so that
+ * none has to request it.
+ */
 static void
 end_quiet(struct mesh *mesh, uint64_t now)
 {
@@ -216,7 +224,10 @@ bool
 restart_established(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
 	mesh->restarts.joined = true;
-	/* This neighbour has no route to us without our new record. */
+	/*
+	 * A neighbour that has not kept the old connection has no route to us
+	 * without our new record.
+	 */
 	if (!neighbour_of(conn)->kept_us)
 		end_quiet(mesh, now);
 	return restart_keeps(mesh, conn->features.name);

@@ -14,7 +14,7 @@
 /* A neighbour whose daemon has stopped. */
 struct awaited {
 	uint64_t peer;
-	uint64_t uid; /* of the daemon that has stopped */
+	uint64_t uid; /* UID of the daemon that has stopped */
 	uint64_t until;
 	struct endpoint at;
 	bool kept; /* our record still has the old connection */
@@ -25,7 +25,7 @@ struct restarts {
 	struct awaited awaited[RESTARTS_MAX];
 	size_t count;
 	/* The other fields are about this host's own restart. */
-	uint64_t begun; /* when we dialled our former neighbours */
+	uint64_t begun; /* when we dialled our previous neighbours */
 	bool quiet; /* we hold back our record */
 	bool over; /* it is too late to become quiet */
 	bool joined; /* a connection has been established */

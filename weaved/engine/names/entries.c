@@ -32,7 +32,10 @@ static bool is_word(const char *, size_t);
 static void read_entries(
     struct gob_decoder *, const struct gob_ref *, entries_take *, void *);
 
-/* A text that fills its array is refused, because it may have been cut. */
+/*
+ * Returns true for printable text without spaces. A text that fills its array
+ * is refused, because it may have been truncated.
+ */
 static bool
 is_word(const char *text, size_t size)
 {

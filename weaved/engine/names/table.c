@@ -26,7 +26,7 @@ struct node {
 	bool queued; /* once at most: two equal entries crash Weave Net */
 	bool pod;
 	bool primary; /* only for own entries; see change_own() */
-	bool missed; /* its port, or another host, was missing last time */
+	bool missed; /* its port or its host was missing in the last check */
 };
 SLIST_HEAD(queue, node);
 
@@ -217,8 +217,9 @@ enqueue(struct queue *queue, struct node *node)
 }
 
 /*
- * Weave Net's entries have no field that tells a container's own name from its
- * aliases, so an odd version marks that name.
+ * Raises the version of one of our entries, and queues it for broadcast. Weave
+ * Net's entries have no field that distinguishes a container's own name from
+ * its aliases, so an odd version marks that name.
  */
 static void
 change_own(struct names *names, struct node *node, int64_t tombstone)
@@ -412,7 +413,9 @@ names_list(struct names *names, bool local, names_row *row, void *arg)
 			show(names, node, row, arg);
 }
 
-/* Without memory the message is lost; periodic gossip makes up for it. */
+/*
+ * If memory is short, the message is dropped; periodic gossip makes up for it.
+ */
 static void
 batch_flush(struct batch *batch)
 {
@@ -448,7 +451,10 @@ send_queue(struct queue *queue, names_send *send, void *arg, int64_t wall)
 	batch_flush(&batch);
 }
 
-/* Only this host decides about its names, so it corrects what others say. */
+/*
+ * Merges a peer's copy of one of our own names. We are authoritative for these,
+ * so a differing copy is overridden with a higher version.
+ */
 static void
 merge_own(struct merge *merge, const struct name_entry *theirs)
 {
@@ -544,7 +550,7 @@ names_tell_all(struct names *names, names_send *send, void *arg, int64_t wall)
 	batch_flush(&batch);
 }
 
-/* If this host deletes very many names, their entries go early. */
+/* If this host has deleted very many names, their tombstones expire early. */
 void
 names_sweep(struct names *names, int64_t wall)
 {

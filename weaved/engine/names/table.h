@@ -27,14 +27,16 @@ enum names_verdict {
 	NAMES_MERGED,
 	NAMES_MALFORMED,
 	NAMES_CLOCK, /* ignored, because the sender's clock differs */
-	NAMES_FULL /* merged, but some names had no room */
+	NAMES_FULL /* merged, but some names did not fit */
 };
 
 /* Returns NULL if there is no memory. */
 struct names *names_new(uint64_t self, names_known *known);
 void names_free(struct names *names);
 
-/* Adds a whole name of this host. Returns false if there is no room. */
+/*
+ * Adds a fully qualified name of this host. Returns false if the table is full.
+ */
 bool names_add(struct names *names, const struct ctl_name *name, int64_t wall);
 /* Deletes this host's names that match as CTL_NAME_REMOVE says. */
 void names_remove(
@@ -43,8 +45,8 @@ void names_remove(
 void names_remove_pods(struct names *names, uint32_t addr, int64_t wall);
 /*
  * Deletes the names of pods for which has_port() returns false now and did so
- * in the last call. Once is too little, because the list of ports may be older
- * than the name.
+ * in the last call. One miss is not enough, because the list of ports may be
+ * older than the name.
  */
 void names_check_pods(struct names *names,
     bool (*has_port)(const char *id, uint32_t addr), int64_t wall);

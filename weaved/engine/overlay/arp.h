@@ -36,7 +36,7 @@ struct arp_history {
 bool arp_decode(const struct frame *frame, struct arp_request *request);
 /*
  * Remembers the request. Returns false if the request is a repetition, or if
- * the table has no room.
+ * its slot in the table is taken.
  */
 bool arp_is_first(
     struct arp_history *history, struct arp_request request, uint64_t now);

@@ -14,8 +14,8 @@
 #define RATE_FIRST 1250000 /* first rate under load, bytes per second */
 #define RATE_LEAST 125000
 /*
- * If a round trip under load takes longer than twice the round trip without
- * load plus this many microseconds, frames are waiting in a queue.
+ * If the RTT under load exceeds twice the idle RTT plus this many microseconds,
+ * frames are waiting in a queue.
  */
 #define QUEUE_US 2000
 #define SAMPLES_MAX 16384
@@ -78,9 +78,9 @@ struct bench {
 	uint64_t next_ping; /* ms */
 	uint64_t last_asked; /* us */
 	uint64_t next_decision; /* ms */
-	/* highest round trip since the rate was last decided, microseconds */
+	/* highest RTT since the rate was last decided, microseconds */
 	uint64_t worst_rtt;
-	uint32_t rest_rtt; /* median round trip without load, us */
+	uint32_t rest_rtt; /* median RTT without load, us */
 	struct bench_mark last;
 	struct bench_mark decided;
 	/*
@@ -250,8 +250,8 @@ bench_send(struct bench *bench, size_t len, bool asks, uint64_t now)
 }
 
 /*
- * Raises the rate by half if hardly any frames were lost and the round-trip
- * times show no long queue on the path. Otherwise lowers the rate.
+ * Raises the rate by half if hardly any frames were lost and the RTTs show no
+ * long queue on the path. Otherwise lowers the rate.
  */
 static void
 bench_decide(struct bench *bench, uint64_t now)

@@ -25,9 +25,9 @@
  */
 #define SILENCE_MAX (3 * HEARTBEAT_SLOW + 5000)
 /*
- * After we have told the peer that its heartbeat arrived, we report no other
- * heartbeat for this many ms. The peer's own heartbeats are further apart, so
- * the limit matters only if somebody else sends copies of them.
+ * After we have reported a heartbeat to the peer, we report no other heartbeat
+ * for this many ms. The peer's own heartbeats are further apart, so the limit
+ * matters only if somebody else replays them.
  */
 #define REPORT_PAUSE 400
 #define PATIENCE 60000 /* ms until a path that never worked counts as failed */

@@ -11,7 +11,9 @@
 #include "weaved/engine/frame/ping.h"
 #include "weaved/engine/overlay/bench.h"
 
-/* Bytes that tell frames apart: the headers of Ethernet, and of ARP or IP. */
+/*
+ * Bytes hashed to identify a frame: the Ethernet header, and that of ARP or IP.
+ */
 #define DIGEST_LEN 54
 #define MLD2_REPORT 143 /* type in ICMPv6 */
 
@@ -98,7 +100,10 @@ forward_flood(
 	size_t sent = 0;
 
 	if (forward->sealed_only && !mac_is_group(frame->data)) {
-		/* Try one peer instead; its answer teaches us the MAC. */
+		/*
+		 * Flooding would expose the frame to relays. Send it only to
+		 * the likely owner; its answer teaches us the MAC.
+		 */
 		frame->last = frame->first == forward->ours
 		    ? forward_guess(forward, frame)
 		    : PEERNAME_UNKNOWN;
@@ -234,7 +239,7 @@ forward_answer_ping(
 static uint64_t
 forward_pinged(struct forward *forward, const struct frame *frame)
 {
-	/* The function is its own inverse, except for one bit. */
+	/* ctl_daemon_mac() is its own inverse, except for one bit. */
 	uint64_t peer = ctl_daemon_mac(peername_get(frame->data));
 
 	if (!ping_is_request(frame))
@@ -257,7 +262,10 @@ forward_probe(struct forward *forward, uint32_t addr, uint64_t now)
 	forward_flood(forward, PEERNAME_UNKNOWN, &frame, now);
 }
 
-/* Returns true if the frame answers a probe of ours, and so ends here. */
+/*
+ * Passes ARP messages to duplicate address detection. Returns true if the frame
+ * answers a probe of ours, and so must not be forwarded.
+ */
 static bool
 forward_hear_arp(struct forward *forward, const struct frame *frame)
 {
@@ -321,8 +329,8 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	uint64_t peer;
 
 	/*
-	 * Only peers may send special frames, test frames and carriers. If a
-	 * pod could send such frames, other peers would believe that this
+	 * Only peers may send special frames, test frames and outer frames. If
+	 * a pod could send such frames, other peers would believe that this
 	 * daemon had sent them.
 	 */
 	if (frame->class == FRAME_BAD || frame->class == FRAME_SPECIAL ||
@@ -385,7 +393,10 @@ forward_deliver(
 		forward->ops->bench(forward->arg, frame, now);
 		return;
 	}
-	/* The bridge's own address is our name, and cannot move. */
+	/*
+	 * The bridge's MAC address is our peer ID, so it cannot move to another
+	 * host.
+	 */
 	if (peername_get(src) == forward->ours) {
 		forward->counters->mac_held++;
 		forward_drop(forward, DROP_MAC_OURS);

@@ -25,7 +25,7 @@
  */
 #define FORWARD_UNKNOWN_RATE 50000
 
-/* destination of a carrier: a frame that contains a datagram for a peer */
+/* destination MAC of an outer frame, which contains a datagram for a peer */
 #define FORWARD_CARRIER_MAC 0x02, 'W', 'e', 'a', 'v', 'c'
 
 static inline bool
@@ -55,7 +55,9 @@ struct forward_ops {
 	void (*inject)(void *arg, const struct frame *frame, uint64_t now);
 	/* Handles a test frame that was sent to this host (bench.h). */
 	void (*bench)(void *arg, const struct frame *frame, uint64_t now);
-	/* Handles a carrier for this host that the neighbour has passed on. */
+	/*
+	 * Handles an outer frame for this host that the neighbour has relayed.
+	 */
 	void (*carried)(void *arg, uint64_t neighbour,
 	    const struct frame *frame, uint64_t now);
 };

@@ -1,5 +1,5 @@
 /*
- * A lane carries frames in one thread, with descriptors, buffers and queues of
+ * A lane forwards frames in one thread, with descriptors, buffers and queues of
  * its own. It takes the lock to learn where frames go, and with which keys.
  * With several lanes, the slow work is deferred until the lock is released:
  * encrypting, sending, and writing to the TAP. This file takes and releases the
@@ -31,11 +31,11 @@
  * a buffer, no frame could be sent, not even one that waits in another buffer.
  */
 #define PACKETS_LOCAL_LOW 32
-#define TAP_BATCH 100 /* frames in a turn (docs/protocol-weave.md 7.6) */
+#define TAP_BATCH 100 /* frames per batch (docs/protocol-weave.md 7.6) */
 /*
- * Replaces LANE_TURN_BYTES while short frames of a slow flow overtake other
- * frames, and for BRISK_TIME ms afterwards, so that these short frames wait
- * less.
+ * Low-latency batch size. Replaces LANE_TURN_BYTES while short frames of a slow
+ * flow overtake other frames, and for BRISK_TIME ms afterwards, so that these
+ * short frames wait less.
  */
 #define TURN_BYTES_BRISK (32 * 1024)
 #define BRISK_TIME 100
@@ -217,8 +217,9 @@ handle_local(struct overlay *overlay, struct fair_frame *local, uint64_t now)
 }
 
 /*
- * Reads all frames that the TAP has, because flows can take turns only after
- * their frames are in lane->local. At rest, reads only one. Returns the bytes.
+ * Drains the TAP, because fair queueing works only on frames that are in
+ * lane->local. An idle lane reads only one frame. Returns the number of bytes
+ * read.
  */
 static size_t
 read_tap(struct lane *lane)

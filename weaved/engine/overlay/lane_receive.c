@@ -1,11 +1,11 @@
-/* A lane's way from its UDP socket to the TAP. */
+/* A lane's receive path, from its UDP socket to the TAP. */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include "weaved/engine/overlay/udp.h"
 
 /* Frames that wait for the TAP must leave this many buffers for other uses. */
 #define PACKETS_REMOTE_LOW 64
-#define REMOTE_BATCH 1024 /* frames that a turn takes from lane->remote */
+#define REMOTE_BATCH 1024 /* frames taken from lane->remote per batch */
 /*
  * Number of received frames that are handled at once, as far as possible. If
  * each datagram contains one frame, there are never more.
@@ -107,8 +107,8 @@ lane_inject_deferred(struct lane *lane)
 }
 
 /*
- * A frame outside the packet buffers, such as our own ICMP error, is written at
- * once, because its memory does not last.
+ * A frame outside the packet buffers, such as our own ICMP error, is written
+ * immediately, because its memory is valid only during the call.
  */
 void
 lane_inject(struct lane *lane, const struct frame *frame)
@@ -295,7 +295,10 @@ lane_udp_readable(struct lane *lane, uint64_t now)
 	limit_packets(lane, count);
 	lane_received(lane, count);
 	now = lane_lock(lane, now);
-	/* Errors make receiving fail, or wake us when there is no packet. */
+	/*
+	 * Read the error queue: its entries make receiving fail, or wake us
+	 * when there is no packet.
+	 */
 	if (failed || count == 0)
 		overlay_read_errors(lane->overlay, lane->sockets[LANE_DF].fd,
 		    (struct ipaddr){0}, now);

@@ -98,7 +98,7 @@ overlay_set_mtu(struct overlay *overlay, uint32_t mtu)
 
 	overlay->conf.mtu = mtu;
 	overlay_fast_changed(overlay);
-	/* The next tick tells the peers. */
+	/* Make the next tick send the new MTU to the peers. */
 	overlay->due = 0;
 	OVERLAY_FOREACH(conn, overlay, by_id)
 		conn->due = 0;

@@ -1,5 +1,5 @@
 /*
- * The overlay layer of the engine. It carries Ethernet frames between the TAP
+ * The overlay layer of the engine. It forwards Ethernet frames between the TAP
  * device and the neighbours: forwarding rules (docs/protocol-weave.md 9), the
  * search for overlays that both ends support (3.1) and the sleeve overlay (7).
  *
@@ -54,7 +54,7 @@ struct overlay_conf {
  */
 struct overlay_ops {
 	/*
-	 * What the overlay tells the mesh layer: see mesh_overlay_send(),
+	 * What the overlay reports to the mesh layer: see mesh_overlay_send(),
 	 * mesh_overlay_established(), mesh_overlay_suspect(),
 	 * mesh_overlay_silent() and mesh_overlay_failed().
 	 */
@@ -95,7 +95,7 @@ struct overlay_ops {
 	void (*checked)(struct paths *paths, uint32_t conn, struct ipaddr local,
 	    struct endpoint from, uint8_t number, uint64_t now);
 	void (*refused)(struct paths *paths, struct endpoint to, uint64_t now);
-	/* See clock_us(). If it is NULL, round trips are whole ms. */
+	/* See clock_us(). If it is NULL, RTTs are whole ms. */
 	uint64_t (*clock)(clockid_t clock);
 	/* See mesh_overlay_paused(). */
 	bool (*paused)(const struct mesh *mesh, uint32_t conn);

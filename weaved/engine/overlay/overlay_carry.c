@@ -1,19 +1,20 @@
 /*
- * Carries a connection's encrypted datagrams while UDP does not take them to
- * the peer (docs/protocol.md 14): inside a frame, which other peers relay, or
- * inside a message of the TCP connection. A relay also takes them while UDP is
- * very lossy.
+ * Fallback transports for a connection's encrypted datagrams while UDP does not
+ * reach the peer (docs/protocol.md 14): inside an outer frame, which other
+ * peers relay, or inside a message of the TCP connection. A relay is also used
+ * while UDP is very lossy. The top of mesh/paths/paths.c has the rules for the
+ * choice.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <string.h>
 
-/* MTU that we assume of a path that we cannot test: that of Ethernet. */
+/* MTU assumed for a path that we cannot test, based on Ethernet. */
 #define MTU_ASSUMED 1414
-#define MTU_LEAST 552 /* lowest MTU that we believe of a peer's first hop */
+#define MTU_LEAST 552 /* lowest MTU that we accept for a peer's first hop */
 /* bytes by which a frame grows if it is sealed inside another one */
 #define SEAL_COST (FRAME_ETHERNET + SLEEVE_SEALED_HEADER + SLEEVE_FRAME_HEADER)
-#define MTU_AT 10 /* offset of the sender's MTU in a carrier's header */
+#define MTU_AT 10 /* offset of the sender's MTU in the outer frame */
 #define WANT_PAUSE 1000 /* ms between two reports that frames pass */
 #define DETOUR_IDLE 60000 /* ms without frames that end a detour */
 
@@ -35,8 +36,9 @@ static void send_sealed(
 static void receive(struct overlay_conn *, const uint8_t *, size_t, uint64_t);
 
 /*
- * Returns true if TCP is the better way to a neighbour. It is not if the peer
- * is silent there too, because UDP recovers sooner after an outage.
+ * Returns true if datagrams to this neighbour should use the TCP fallback. They
+ * should not if the peer is silent on TCP too, because UDP recovers sooner
+ * after an outage.
  */
 static bool
 needs_tcp(const struct overlay_conn *conn)
@@ -61,8 +63,9 @@ hop_mtu(const struct overlay_conn *hop)
 }
 
 /*
- * A carrier should fit the first and the last hop, because relays can only
- * fragment it: they cannot tell the pod that its packet is too big.
+ * Returns the MTU for sealed frames. The outer frame should fit the first and
+ * the last hop, because relays can only fragment it: they cannot send the pod
+ * an ICMP error.
  */
 static uint32_t
 sealed_mtu(const struct overlay_conn *conn, const struct overlay_conn *hop)
@@ -80,9 +83,9 @@ may_seal(const struct overlay_conn *conn)
 }
 
 /*
- * Returns the neighbour that gets this connection's carried datagrams, or NULL.
- * If that is the peer itself, they go by TCP. The answer to a ping returns
- * through the relay that the peer measures.
+ * Returns the next hop for this connection's fallback datagrams, or NULL. If
+ * that is the peer itself, they go by TCP. The answer to a ping returns through
+ * the relay that the peer is measuring.
  */
 static struct overlay_conn *
 carrier_of(struct overlay_conn *conn)
@@ -101,9 +104,10 @@ carrier_of(struct overlay_conn *conn)
 }
 
 /*
- * Measures the relayed path while frames take it, and the relays in turn while
- * UDP is lossy. Only pods' frames may cause these pings. A relayed ping is a
- * frame itself, so otherwise pings would cause each other for ever.
+ * Decides whether frames take a detour. Measures the relayed path while frames
+ * take it, and one relay after the other while UDP is lossy. Only pods' frames
+ * may cause these pings. A relayed ping is a frame itself, so otherwise pings
+ * would cause each other for ever.
  */
 static void
 compare_ways(struct overlay_conn *conn, uint64_t now)
@@ -169,7 +173,11 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 	conn = overlay_conn_of_peer(overlay, frame->last);
 	if (conn == NULL && overlay->ops->want != NULL)
 		overlay->ops->want(overlay->conf.paths, frame->last, now);
-	/* An ARP request to the owner of an address is still a broadcast. */
+	/*
+	 * Relays could read this frame. Without host-ranges, sealed-only allows
+	 * that for a broadcast or multicast MAC, which includes an ARP request
+	 * that is routed to one owner.
+	 */
 	if (!may_seal(conn))
 		return overlay->conf.sealed_only &&
 			((frame->data[0] & 1) == 0 || overlay->conf.ranged)
@@ -301,7 +309,10 @@ carry_tick(struct overlay_conn *conn, uint64_t now)
 	if (!conn->carries)
 		return;
 	if (!sleeve_works(conn->sleeve)) {
-		/* Its keys seal frames, or the mesh routes over it. */
+		/*
+		 * UDP is down, but keep the connection: its keys encrypt
+		 * relayed frames, or it is the next hop to the peer.
+		 */
 		if (conn->has_key ||
 		    overlay->ops->next_hop(overlay->mesh, conn->peer) ==
 			conn->peer)
@@ -310,7 +321,10 @@ carry_tick(struct overlay_conn *conn, uint64_t now)
 	}
 	if (now >= conn->want_due + DETOUR_IDLE)
 		conn->detour = false;
-	/* Without further frames, the status would keep the carrier's MTU. */
+	/*
+	 * UDP works, so leave the fallback. If no more frames came, the status
+	 * would keep showing the fallback's MTU.
+	 */
 	sleeve_carry(conn->sleeve, 0, now);
 	if (!endpoint_equal(remote, conn->told)) {
 		conn->told = remote;

@@ -167,7 +167,8 @@ overlay_prepare(
 	conn->due = UINT64_MAX;
 	conn->holder.name = link->peer;
 	/*
-	 * Without encryption, anybody could send as the owner of that host key.
+	 * Accept the host key only with encryption; otherwise anybody could
+	 * send as its owner.
 	 */
 	if (link->has_key)
 		memcpy(conn->holder.key, link->host_key, CTL_HOST_KEY);
@@ -273,8 +274,8 @@ overlay_test(struct overlay *overlay, uint64_t now)
 }
 
 /*
- * The overlay may be in the middle of a turn, so this function does not end the
- * turn.
+ * Does not call overlay_end_turn(), because the overlay may be in the middle of
+ * a batch.
  */
 void
 overlay_test_one(struct overlay *overlay, uint32_t id, uint64_t now)
@@ -392,7 +393,10 @@ on_established(void *arg, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 
-	/* carry_tick() reports a shortcut, when both directions work. */
+	/*
+	 * A shortcut is reported by carry_tick() instead, once both directions
+	 * work.
+	 */
 	if (!conn->shortcut)
 		conn->overlay->ops->established(
 		    conn->overlay->mesh, conn->id, now);

@@ -105,7 +105,7 @@ write_fragments(
 	uint32_t mtu = overlay->conf.mtu;
 	size_t offset = 0, len;
 
-	lane_inject_deferred(overlay->lane); /* to keep the order */
+	lane_inject_deferred(overlay->lane); /* to keep frames in order */
 	frame.data = memcpy(copy, frame.data, frame.len);
 	if (frame.partial)
 		partial_complete(copy, frame.len);

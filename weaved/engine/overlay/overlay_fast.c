@@ -1,9 +1,9 @@
 /*
- * The fast path (weaved/shared/fast.h): keeps the kernel's table equal to what
- * the engine knows of MAC addresses, peers and routes, exchanges heartbeats,
- * and handles the frames that the kernel does not pass.
+ * The fast path (weaved/shared/fast.h): keeps the kernel's table in sync with
+ * the engine's MAC addresses, peers and routes, exchanges heartbeats, and
+ * handles the frames that the kernel does not forward.
  *
- * The kernel passes only frames between this host and its neighbours. The
+ * The kernel forwards only frames between this host and its neighbours. The
  * engine sends all others by sleeve: broadcasts, frames that another peer must
  * relay, and frames to unknown addresses.
  */
@@ -131,8 +131,8 @@ mirror_used(void *arg, const uint8_t *mac)
 /*
  * Updates the kernel's table after a change of routes or short ids. The table
  * maps each MAC address to the short id of a peer. So if a short id has a new
- * owner, all MAC addresses are entered again, because those of the former owner
- * would otherwise lead to the new one.
+ * owner, all MAC addresses are entered again, because those of the previous
+ * owner would otherwise lead to the new one.
  */
 static void
 renew(struct overlay *overlay, uint64_t now)
@@ -208,9 +208,9 @@ overlay_fast_prepare(struct overlay_conn *conn, const struct mesh_link *link)
 }
 
 /*
- * The kernel has one IPsec policy for a pair of addresses. So ESP begins only
- * now: a second connection to the peer, which may yet lose against the first,
- * must not replace that policy.
+ * The kernel has one IPsec policy for a pair of addresses. So ESP starts only
+ * when the connection is confirmed: a second connection to the peer, which may
+ * yet lose the collision, must not replace that policy.
  */
 void
 overlay_fast_confirm(struct overlay_conn *conn, uint64_t now)
@@ -322,7 +322,10 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	    : overlay->conf.mtu;
 	size_t len = FRAME_ETHERNET + (size_t)mtu;
 
-	/* Find out in time whether the daemon or the path has failed. */
+	/*
+	 * Two heartbeats are unconfirmed. Test the sleeve now, to learn in time
+	 * whether the peer's daemon or the path has failed.
+	 */
 	if (conn->fastdp.unreported == 2)
 		sleeve_doubt(conn->sleeve, now);
 	conn->fastdp.narrow = VXLAN_HEADER_LEN + len > UDP_DATA_MAX;

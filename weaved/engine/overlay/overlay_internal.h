@@ -37,7 +37,7 @@
 /* Maximum number of packets that one lane_udp_readable() receives. */
 #define OVERLAY_PACKETS_IN 32
 /*
- * A lane works in turns of at most this many bytes in each direction. A turn
+ * A lane works in batches of at most this many bytes in each direction. A batch
  * takes about a millisecond, so that other flows do not wait long behind a fast
  * one.
  */
@@ -55,7 +55,9 @@
 #define LANE_PACKETS_LOW 8
 #define LANE_PERIOD 2000000 /* time for which a lane's load is shown, us */
 
-/* The address for which a frame was dropped last, to be reported until then. */
+/*
+ * The address for which a frame was last dropped; it is reported until "until".
+ */
 struct range_drop {
 	uint32_t addr;
 	uint64_t until; /* ms */
@@ -85,11 +87,11 @@ struct overlay_conn {
 	bool confirmed;
 	bool shortcut, pings; /* see struct mesh_link */
 	struct range_holder holder;
-	bool offers; /* tell the peer that we accept carried datagrams */
-	bool carries; /* the peer accepts carried datagrams */
-	/* MTU of the peer's first hop, from its last carrier, or 0 */
+	bool offers; /* advertise that we accept fallback datagrams */
+	bool carries; /* the peer accepts fallback datagrams */
+	/* MTU of the peer's first hop, from its last outer frame, or 0 */
 	uint32_t peer_mtu;
-	uint64_t want_due; /* when to tell the mesh again that frames use it */
+	uint64_t want_due; /* when to report again that frames use it */
 	bool detour; /* UDP works, but is so lossy that frames take a relay */
 	uint64_t relay; /* the relay for that, if the peer is a neighbour */
 	struct endpoint told; /* the peer's address when we last reported it */
@@ -183,7 +185,7 @@ struct lane {
 	/* Received frames go to the queue "remote", not directly to the TAP. */
 	bool queueing;
 	/*
-	 * Until this time, ms, the lane sends fewer frames in each turn, so
+	 * Until this time, ms, the lane sends fewer frames in each batch, so
 	 * that other frames do not wait long.
 	 */
 	uint64_t brisk_until;
@@ -245,7 +247,7 @@ struct overlay {
 	/* counts the identifications that we have given to received packets */
 	uint32_t next_ip_id;
 	uint64_t too_big_paid; /* limits our ICMPv6 errors; see common/pace.h */
-	bool unsealing; /* we are handling the contents of a carrier frame */
+	bool unsealing; /* we are handling the contents of an outer frame */
 	uint64_t came_by; /* the relay of that frame, if it may hold a ping */
 	struct mactable *macs;
 	struct {
@@ -290,9 +292,9 @@ void lane_free(struct lane *lane);
 uint64_t lane_lock(struct lane *lane, uint64_t now);
 /* Releases the lock, and does the work that was deferred. */
 void lane_unlock(struct lane *lane, uint64_t now);
-/* Returns true if frames wait for the lane's next turn. */
+/* Returns true if frames wait for the lane's next batch. */
 bool lane_has_work(const struct lane *lane);
-/* Counts a turn. The times are in us. */
+/* Adds a batch to the lane's busy time. The times are in us. */
 void lane_worked(struct lane *lane, uint64_t start, uint64_t end);
 
 /* lane_receive.c */
@@ -352,9 +354,9 @@ const struct fasttable_counts *overlay_fast_counts(struct overlay_conn *conn);
 bool overlay_is_own(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
 /*
- * Handles a received frame that is too large for this host's pods: tells its
- * sender, or writes it in fragments. Returns false if the frame must be written
- * as it is.
+ * Handles a received frame that is too large for this host's pods: sends an
+ * ICMP error, or writes it in fragments. Returns false if the frame must be
+ * written as it is.
  */
 bool overlay_too_large(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
@@ -371,8 +373,8 @@ void ranged_send(void *overlay, struct frame *frame, uint64_t now);
 /* overlay_carry.c */
 /*
  * Returns the connection whose sleeve is to send a frame that the routes give
- * to the neighbour "hop", and sets the way for that sleeve's packets.
- * Returns NULL if sealed-only forbids the frame.
+ * to the neighbour "hop", and selects UDP or a fallback for that sleeve's
+ * packets. Returns NULL if sealed-only forbids the frame.
  */
 struct overlay_conn *carry_choose(
     struct overlay_conn *hop, const struct frame *frame, uint64_t now);
@@ -384,8 +386,8 @@ void carry_receive_frame(
 void carry_receive_message(
     struct overlay_conn *conn, const uint8_t *body, size_t len, uint64_t now);
 /*
- * Returns false if a frame came by a shortcut or in a carrier, but is not from
- * that peer to this host.
+ * Returns false if a frame came by a shortcut or in an outer frame, but is not
+ * from that peer to this host.
  */
 bool carry_accepts(
     struct overlay_conn *conn, const struct frame *frame, uint64_t now);

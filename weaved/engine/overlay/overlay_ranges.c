@@ -1,8 +1,8 @@
 /*
  * With the setting host-ranges, IP addresses decide where a frame goes and
  * whether it is accepted (docs/security.md). A frame is accepted only if it is
- * encrypted with the session keys of its first sender, so relays pass on only
- * carriers.
+ * encrypted with the session keys of its first sender, so relays forward only
+ * the outer frames of sealed datagrams.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -31,7 +31,10 @@ enum aim {
 	AIM_MAC
 };
 
-/* An IPv6 twin is given as its IPv4 address; other IPv6 addresses as 0. */
+/*
+ * Source and destination of a frame. An IPv6 address that embeds an IPv4
+ * address is given as the latter; other IPv6 addresses as 0.
+ */
 struct ends {
 	uint32_t from, to;
 	/* this is a neighbour solicitation from a link-local address */
@@ -88,9 +91,9 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 }
 
 /*
- * The destination's MAC address never makes a frame go to all hosts. Otherwise
- * one false entry in a pod's neighbour table would show that pod's packets to
- * all hosts.
+ * Decides by IP address who gets a frame. A broadcast MAC address is never
+ * enough to send it to all hosts; otherwise one false entry in a pod's
+ * neighbour table would expose that pod's packets to all hosts.
  */
 static inline enum aim
 read_ends(
@@ -199,7 +202,10 @@ send_to(struct overlay_conn *conn, struct frame *frame, uint64_t now)
 		overlay_route_send(conn->overlay, hop, frame, now);
 }
 
-/* Relays cannot vouch for a broadcast, so each host gets its copy from us. */
+/*
+ * Sends each host its own copy of a broadcast, because a relayed copy would not
+ * be authenticated.
+ */
 static void
 send_to_all(struct overlay *overlay, struct frame *frame, uint64_t now)
 {
@@ -236,7 +242,9 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 	struct ends ends = {0};
 	enum aim aim = read_ends(overlay, frame, &ends);
 
-	/* Other hosts would refuse such frames, and warn of us. */
+	/*
+	 * Other hosts would drop such frames, and report us as misconfigured.
+	 */
 	if (aim == AIM_NOBODY ||
 	    !(ends.sourceless || owns(overlay, own, ends.from))) {
 		overlay_drop(overlay, DROP_LOCAL_SOURCE);

@@ -117,7 +117,10 @@ route_inject(void *arg, const struct frame *frame, uint64_t now)
 	if (frame->len <= overlay->conf.mtu + FRAME_ETHERNET ||
 	    !overlay_too_large(overlay, frame, now))
 		lane_inject(overlay->lane, frame);
-	/* Our own frames are in no batch that would be flushed. */
+	/*
+	 * Flush now, because frames that we generate are not part of a received
+	 * batch.
+	 */
 	if (frame->first == overlay->conf.name)
 		coalesce_flush(overlay->lane->coalesce);
 }
@@ -129,7 +132,10 @@ route_bench(void *arg, const struct frame *frame, uint64_t now)
 
 	bench_receive(
 	    overlay->bench, frame->first, frame->data, frame->len, now);
-	/* An answer may let the measurement go on, which lane 0 runs. */
+	/*
+	 * Wake lane 0, which runs the benchmark, because an echo may let it
+	 * continue.
+	 */
 	if (overlay->lane->number != 0 && bench_running(overlay->bench))
 		overlay->ops->wake(overlay->mesh);
 }

@@ -10,7 +10,9 @@
 
 #define WAITING_MAX 96 /* maximum number of packets that wait for a socket */
 #define WAITING_PEER 12 /* maximum number of waiting packets per connection */
-/* places beyond WAITING_MAX, only for packets that keep connections alive */
+/*
+ * extra slots beyond WAITING_MAX, only for packets that keep connections alive
+ */
 #define WAITING_URGENT 8
 #define WAITING_BATCH 16
 #define ERRORS_BATCH 64

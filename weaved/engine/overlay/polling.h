@@ -1,7 +1,8 @@
 /*
- * Decides when a lane polls its descriptors instead of sleeping. Waking a
- * thread takes longer than carrying a small packet, so a request and its answer
- * pass much sooner if the lane stays awake between them. All times are in us.
+ * Busy polling: decides when a lane polls its descriptors instead of sleeping.
+ * Waking a thread takes longer than forwarding a small packet, so a request and
+ * its answer pass much sooner if the lane stays awake between them. All times
+ * are in us.
  */
 #ifndef ENGINE_OVERLAY_POLLING_H
 #define ENGINE_OVERLAY_POLLING_H
@@ -10,9 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Polling begins after this many small turns in quick succession. */
+/* Polling begins after this many small batches in quick succession. */
 #define POLLING_TURNS 8
-#define POLLING_SMALL 2048 /* bytes that a small turn reads at most */
+#define POLLING_SMALL 2048 /* maximum size of a small batch, bytes */
 #define POLLING_SOON 400
 #define POLLING_WAIT 100 /* how long the lane polls for the next packet */
 /* If one poll takes longer, another task has had the processor. */
@@ -21,14 +22,14 @@
 #define POLLING_PAUSE 25000
 #define POLLING_PAUSE_MAX 1600000
 
-/* A lane is at rest after this many small turns without polling. */
+/* A lane is idle after this many small batches without polling. */
 #define POLLING_REST_TURNS 16
 
 /* Begins as all zeros. */
 struct polling {
-	uint64_t last; /* end of the last turn that read something */
-	unsigned turns; /* small turns in a row, at most POLLING_TURNS */
-	unsigned calm; /* turns towards rest, at most POLLING_REST_TURNS */
+	uint64_t last; /* end of the last batch that read something */
+	unsigned turns; /* small batches in a row, at most POLLING_TURNS */
+	unsigned calm; /* batches towards idle, at most POLLING_REST_TURNS */
 	bool waiting; /* the lane has polled since "last" */
 	/* rises with each futile wait, and falls with each successful one */
 	unsigned misses;
@@ -36,14 +37,16 @@ struct polling {
 	uint64_t resume; /* its end */
 };
 
-/* Notes a turn of the lane, and how many bytes it has read. */
+/* Records a batch of the lane, and how many bytes it has read. */
 void polling_turn(
     struct polling *polling, uint64_t start, uint64_t end, size_t bytes);
 /* Returns true if the lane shall poll once more. */
 bool polling_wanted(struct polling *polling, uint64_t now);
-/* Returns true if the lane carries only a small packet now and then. */
+/*
+ * Returns true if the lane is idle: it sees only a small packet now and then.
+ */
 bool polling_at_rest(const struct polling *polling);
-/* Notes how long that poll took. */
+/* Records how long that poll took. */
 void polling_polled(struct polling *polling, uint64_t start, uint64_t end);
 
 #endif

@@ -32,7 +32,7 @@ static void control_add(struct msghdr *, int, int, const void *, size_t);
 static void control_source(struct msghdr *, struct ipaddr);
 static void control_read(struct msghdr *, struct packet *);
 
-/* Appends a control message to msg, which must have room for it. */
+/* Appends a control message to msg, whose buffer must be large enough. */
 static void
 control_add(
     struct msghdr *msg, int level, int type, const void *data, size_t len)
@@ -95,7 +95,10 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 	return sendmsg(fd, &msg, MSG_DONTWAIT) == -1 ? errno : 0;
 }
 
-/* Sets packet->local, ->segment and ->ecn, if the kernel has told them. */
+/*
+ * Sets packet->local, ->segment and ->ecn from the control messages, if
+ * present.
+ */
 static void
 control_read(struct msghdr *msg, struct packet *packet)
 {

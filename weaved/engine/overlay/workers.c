@@ -16,7 +16,10 @@
 #include "weaved/engine/overlay/polling.h"
 #include "weaved/shared/lock.h"
 
-/* Longest polling in one turn, us; the event loop waits while lane 0 polls. */
+/*
+ * Longest busy polling per iteration, us; the event loop waits while lane 0
+ * polls.
+ */
 #define POLL_MAX 1000
 #define READY_MAX (LANE_FDS + 2)
 
@@ -25,9 +28,9 @@
  * another epoll around it. When a task delivers a packet to us, the kernel
  * wakes us with a hint that this task is about to sleep. In the middle of a
  * burst the hint is wrong, but the scheduler believes it and makes us wait for
- * that task's processor. An epoll inside another one does not pass the hint on.
+ * that task's CPU. An epoll inside another one does not pass the hint on.
  *
- * At rest the hint is right, and spares us the time to wake an idle processor.
+ * For an idle lane the hint is right, and saves the time to wake an idle CPU.
  * So a worker then waits for its socket and its TAP directly.
  */
 struct worker {
@@ -36,7 +39,7 @@ struct worker {
 	int outer; /* unused by worker 0, because the event loop waits for it */
 	struct polling polling;
 	bool resting; /* of worker 0: "inner" does not watch socket and TAP */
-	bool writing; /* "inner" watches the socket for room */
+	bool writing; /* "inner" watches the socket for EPOLLOUT */
 };
 
 static struct worker workers[CTL_LANES_MAX];
@@ -46,7 +49,7 @@ static bool may_poll;
 static workers_watch *watch_directly;
 static int miss_fd = -1;
 static int wake_fd = -1; /* eventfd(2) by which the others wake worker 0 */
-static bool woken; /* worker 0 has not had a turn since the last wake-up */
+static bool woken; /* worker 0 has not run since the last wake-up */
 
 static bool watch(int, int, int, uint32_t);
 static uint64_t worker_serve(const struct epoll_event *, int);
@@ -65,9 +68,9 @@ watch(int set, int change, int fd, uint32_t events)
 }
 
 /*
- * Reads the UDP socket first and the TAP device last. If a pod at once answers
- * a packet that came by UDP, the answer is then read in the same turn. Returns
- * the time at the end, us.
+ * Reads the UDP socket first and the TAP device last. If a pod immediately
+ * answers a packet that came by UDP, the answer is then read in the same
+ * iteration. Returns the time at the end, us.
  */
 static uint64_t
 worker_serve(const struct epoll_event *ready, int n)
@@ -102,7 +105,7 @@ worker_serve(const struct epoll_event *ready, int n)
 	return end;
 }
 
-/* Each poll first yields, because the pod may need this processor to answer. */
+/* Each poll first yields, because the pod may need this CPU to answer. */
 static void
 worker_turn(struct epoll_event *ready, int n)
 {
@@ -184,7 +187,10 @@ workers_start(unsigned count, bool poll, workers_watch *directly)
 	for (unsigned i = 1; i < count; i++)
 		if (!worker_spawn(&workers[i]))
 			return -1;
-	/* A new thread makes system calls that the filter will forbid. */
+	/*
+	 * Wait until all threads have started, because that takes system calls
+	 * that the filter will forbid.
+	 */
 	pthread_barrier_wait(&born);
 	return self->inner;
 }

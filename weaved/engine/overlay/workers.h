@@ -31,11 +31,11 @@ bool workers_run(struct overlay *overlay, unsigned number);
 /* Makes lane 0 read the TAP that overlay_set_fast() was given, too. */
 bool workers_watch_miss(int fd);
 /*
- * Lets lane 0 do one turn. "fd" is the readable descriptor of workers_watch,
- * otherwise -1. The lock is released meanwhile.
+ * Runs one iteration of lane 0. "fd" is the readable descriptor of
+ * workers_watch, otherwise -1. The lock is released meanwhile.
  */
 void workers_turn(int fd);
-/* Lets lane 0 do a turn in which it reads whole batches, even at rest. */
+/* Runs an iteration of lane 0 that reads whole batches, even if it is idle. */
 void workers_catch_up(void);
 
 /* See overlay_ops.watch_write and .wake. */

@@ -2,7 +2,7 @@
 
 #include <sys/param.h>
 
-#define TIMEOUT_FIRST 1000 /* ms, while no round trip is known */
+#define TIMEOUT_FIRST 1000 /* ms, while no RTT is known */
 #define TIMEOUT_MAX 8000
 /*
  * After this many ms without an answer, earlier answers say little about the
@@ -17,10 +17,13 @@
 #define PINGS_MANY 64
 /* An outage counts as this many lost pings, so that it is soon forgotten. */
 #define OUTAGE 5
-/* A lasting loss has so many gaps, and one among the last LATELY pings. */
+/*
+ * Loss is persistent if there are GAPS gaps, one of them among the last LATELY
+ * pings.
+ */
 #define GAPS 4
 #define LATELY 20
-#define LOSSY 300 /* a path with this loss is left, per thousand */
+#define LOSSY 300 /* loss at which we leave a path, per thousand */
 #define LOSS_SLACK 130 /* extra loss that a preferred pair may have */
 #define RECOVERED 24 /* answers in a row after which earlier loss is over */
 
@@ -103,7 +106,10 @@ estimate_missing(const struct estimate *estimate)
 	return count;
 }
 
-/* Pings after the last answered one may still be on their way. */
+/*
+ * Pings after the last answered one are not counted, because they may still be
+ * in flight.
+ */
 unsigned
 estimate_loss(const struct estimate *estimate)
 {
@@ -129,10 +135,10 @@ estimate_lossy(const struct estimate *estimate, bool left)
 }
 
 /*
- * Pings see neither bandwidth nor a little loss, so latency never speaks for a
- * relay. Under load, queues do not count, because our frames would fill those
- * of the other path, too. Each limit for returning differs from that for
- * leaving, so that no choice is undone immediately.
+ * Pings show neither bandwidth nor slight loss, so a relay is never chosen for
+ * its latency. Under load, queueing delay is ignored, because our frames would
+ * fill the other path's queues, too. The thresholds for leaving and returning
+ * differ (hysteresis), so that no choice is undone immediately.
  */
 bool
 estimate_better(const struct estimate *other, enum standing standing,

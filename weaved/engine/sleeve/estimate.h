@@ -1,7 +1,7 @@
 /*
- * The round trip and the loss of one path, estimated from pings as in RFC 9002,
- * section 5. Round trips are in microseconds, all other times in ms. A zeroed
- * structure knows nothing.
+ * The RTT and the loss of one path, estimated from pings as in RFC 9002,
+ * section 5. RTTs are in microseconds, all other times in ms. A zeroed
+ * structure has no samples.
  */
 #ifndef ENGINE_SLEEVE_ESTIMATE_H
 #define ENGINE_SLEEVE_ESTIMATE_H
@@ -11,19 +11,19 @@
 
 #include "common/addr.h"
 
-#define ESTIMATE_RECENT 8 /* round trips that count as recent */
-#define ESTIMATE_PINGS 16 /* fewest pings by which a path is judged */
+#define ESTIMATE_RECENT 8 /* RTT samples that count as recent */
+#define ESTIMATE_PINGS 16 /* minimum of pings to evaluate a path */
 #define ESTIMATE_MISSING 3 /* unanswered pings in a row that rule a path out */
 #define ESTIMATE_GAP 2500 /* frames that are further apart are no flow, ms */
-/* Differences of round trips below this do not count, us. */
+/* RTT differences below this are ignored, us. */
 #define ESTIMATE_NEAR 10000
 
 struct estimate {
 	uint32_t smoothed;
 	uint32_t variation;
-	uint32_t lowest; /* of all round trips */
+	uint32_t lowest; /* minimum of all samples */
 	uint32_t recent[ESTIMATE_RECENT];
-	uint32_t samples; /* number of round trips so far */
+	uint32_t samples; /* number of RTT samples so far */
 	uint16_t pings; /* number of the next ping */
 	uint8_t known; /* how many bits of "answered" are valid */
 	uint64_t answered; /* bit 0: the last ping was answered, and so on */
@@ -47,12 +47,12 @@ uint16_t estimate_ping(struct estimate *estimate, uint64_t now);
 /* Call this for the answer to the ping with this number. */
 void estimate_answer(
     struct estimate *estimate, uint16_t number, uint32_t trip, uint64_t now);
-/* Takes the round trip of a ping that does not count towards the loss. */
+/* Adds the RTT of a ping that does not count towards the loss. */
 void estimate_sample(struct estimate *estimate, uint32_t trip, uint64_t now);
 
 /* Returns after how many ms an answer is overdue. */
 uint32_t estimate_timeout(const struct estimate *estimate);
-/* Returns the shortest recent round trip, or 0 if there is none. */
+/* Returns the lowest recent RTT, or 0 if there is none. */
 uint32_t estimate_floor(const struct estimate *estimate);
 /* Returns how many of the latest pings in a row have no answer yet. */
 unsigned estimate_missing(const struct estimate *estimate);
@@ -63,7 +63,10 @@ bool estimate_keeps_losing(const struct estimate *estimate);
 
 /* Returns true if our own frames fill a queue, and so may cause the loss. */
 bool estimate_congested(const struct estimate *estimate, bool loaded);
-/* Returns true if a path loses too much to stay on it, or to return to it. */
+/*
+ * Returns true if a path loses too much to stay on it or, if "left" is set, to
+ * return to it.
+ */
 bool estimate_lossy(const struct estimate *estimate, bool left);
 
 /* What another path is, compared with the direct path in use. */

@@ -16,7 +16,7 @@
 #define HOLE 3
 /*
  * Replaces LOST while the peer's packets arrive by UDP, but nothing comes over
- * TCP. Then TCP is probably late because it has to repeat data, and our packets
+ * TCP. Then TCP is probably late because it is retransmitting, and our packets
  * do reach the peer.
  */
 #define LOST_MUTE 12
@@ -27,7 +27,7 @@
  * assume that the peer's packets get lost.
  */
 #define SILENT 2
-/* The same after this many ms in which only carried frames have come. */
+/* The same after this many ms in which frames have come only by a fallback. */
 #define CARRIED 2500
 
 static void liveness_speaks(struct liveness *);
@@ -91,7 +91,10 @@ liveness_heard(struct liveness *liveness, bool mute, uint64_t reached)
 	liveness->reached = reached;
 }
 
-/* A peer that sends frames also sends tests, and those always go by UDP. */
+/*
+ * A peer that sends frames also sends tests, and those always go by UDP. So
+ * fallback frames without any UDP packet show that UDP is broken.
+ */
 void
 liveness_carried(struct liveness *liveness, uint64_t received, uint64_t now)
 {

@@ -57,8 +57,8 @@ struct liveness {
 	/* number of packets received up to our last heartbeat */
 	uint64_t received;
 	/*
-	 * since when only carried frames have come, and the value of "received"
-	 * at that time
+	 * since when frames have come only by a fallback, and the value of
+	 * "received" at that time
 	 */
 	uint64_t carried, before_carried;
 	uint64_t seen; /* number of packets received up to the last test */

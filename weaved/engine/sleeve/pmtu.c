@@ -26,7 +26,10 @@
  */
 #define STRIKES 7
 #define STRIKE_PAUSE 10 /* ms from a failed try to the next one */
-/* tries of a larger size; they need no escorts, because failing does no harm */
+/*
+ * tries of a larger size; they need no control probes, because failing does no
+ * harm
+ */
 #define GROW_TRIES 2
 #define TIMEOUT_MIN 50 /* ms */
 /* longest wait after a try without a result, in timeouts */
@@ -116,8 +119,8 @@ pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 
 /*
  * Returns the next size that a search tests. A lost test takes seconds, so the
- * likely results come before the bisection: the usual path, the kernel's path
- * MTU, and one byte more than the usual path, whose loss ends the search.
+ * likely results come before the bisection: PATH_USUAL, the kernel's path MTU,
+ * and one byte more than PATH_USUAL, whose loss ends the search.
  */
 static uint32_t
 pmtu_next(const struct pmtu *pmtu)
@@ -275,7 +278,10 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 	if (pmtu->strikes == STRIKES ||
 	    (pmtu->state == PMTU_GROW && pmtu->tries == GROW_TRIES))
 		try.ended = pmtu_verdict(pmtu, false, now);
-	/* No size has passed, so the one that we assumed may be too large. */
+	/*
+	 * No test of this search has passed, so verify the size that we assumed
+	 * to be good.
+	 */
 	if (try.ended && !pmtu->verified)
 		pmtu_check(pmtu, now);
 	if (pmtu->state == PMTU_IDLE)
@@ -290,7 +296,9 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 	return try;
 }
 
-/* The last try keeps its whole timeout, in case the escorts overtook it. */
+/*
+ * The last try keeps its whole timeout, in case the control probes overtook it.
+ */
 void
 pmtu_escort_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now)
 {

@@ -41,8 +41,8 @@ struct pmtu {
 	uint64_t due; /* time of the next test, ms */
 	/* The rest is for pmtu_try(). */
 	uint16_t number; /* of the last try */
-	unsigned escorts; /* how many of its escorts have arrived */
-	unsigned strikes; /* tries of which only the escorts have arrived */
+	unsigned escorts; /* how many of its control probes have arrived */
+	unsigned strikes; /* tries of which only the control probes arrived */
 	unsigned undecided; /* tries since the last strike */
 };
 
@@ -93,12 +93,12 @@ bool pmtu_hole(struct pmtu *pmtu, uint64_t now);
 uint32_t pmtu_tick(struct pmtu *pmtu, uint64_t now, bool *ended);
 /*
  * Returns what to send now. An answer is overdue after "timeout" ms. As in RFC
- * 8899, a lost test alone proves nothing: a try fails only if the small escorts
- * right behind the test all arrive. Together the escorts are as large as the
+ * 8899, a lost test alone proves nothing: a try fails only if the small control
+ * probes right behind the test all arrive. Together they are as large as the
  * test, so a full queue drops one of them, too.
  */
 struct pmtu_try pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now);
-/* Call this when the peer has received an escort of the try "number". */
+/* Call this when the peer has received a control probe of the try "number". */
 void pmtu_escort_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now);
 
 #endif

@@ -41,7 +41,10 @@ static void sleeve_tick_liveness(struct sleeve *, uint64_t);
 static void sleeve_tell_mtu(struct sleeve *, uint64_t);
 static uint64_t min_time(uint64_t, uint64_t);
 
-/* Forgets the MTU. The path has the family of this address. */
+/*
+ * Forgets the MTU. "addr" selects the address family, and so the header
+ * overhead.
+ */
 void
 sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr)
 {
@@ -212,7 +215,10 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 {
 	bool ours = frame->first == sleeve->conf.peer &&
 	    frame->last == sleeve->conf.ours;
-	/* A carried datagram has no source, and must not vouch for UDP. */
+	/*
+	 * A datagram that came by a fallback has no source address, and must
+	 * not count as proof that UDP works.
+	 */
 	bool carried = datagram->from.port == 0;
 	uint8_t mtu[2];
 
@@ -225,9 +231,15 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 	} else if (frame->len == SLEEVE_CHECK_LEN &&
 	    datagram->size ==
 		sleeve_header(sleeve) + SLEEVE_FRAME_HEADER + frame->len) {
-		/* The datagram says nothing about the path in use. */
+		/*
+		 * A check may come on any pair of addresses, so do not count it
+		 * as received on the path in use.
+		 */
 		sleeve->stats.carried++;
-		/* Checks are tiny, so they would revive a filtered path. */
+		/*
+		 * Ignore checks on a path that passes only tiny packets. They
+		 * are tiny too, and would make the path look usable.
+		 */
 		if (sleeve->pings.tiny < SLEEVE_TINY ||
 		    !endpoint_equal(datagram->from, sleeve->conf.remote) ||
 		    !ipaddr_equal(datagram->to, sleeve->conf.local))
@@ -241,8 +253,8 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 	} else {
 		inet_put16(mtu, (uint32_t)(frame->len - FRAME_ETHERNET));
 		/*
-		 * A peer sends a test of this small size when it doubts that
-		 * the path works. So test the path from this end soon, too.
+		 * A peer sends a test of this small size when it suspects that
+		 * the path is broken. So test the path from this end soon, too.
 		 */
 		if (frame->len == LIVENESS_SMALL + FRAME_ETHERNET)
 			sleeve->busy = true;
@@ -453,7 +465,10 @@ sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now)
 	 */
 	if (!sleeve->stack_fragments)
 		sleeve_fragment_test(sleeve, now);
-	/* Forged ICMP errors can lower the MTU in many small steps. */
+	/*
+	 * Limit the log rate, because forged ICMP errors can lower the MTU in
+	 * many small steps.
+	 */
 	if (log_limit_pass(&sleeve->mtu_limit, now, &suppressed))
 		log_info("sleeve: effective MTU towards %s verified at %u",
 		    peername_format(sleeve->conf.peer, peer), sleeve->pmtu.mtu);

@@ -149,7 +149,8 @@ struct sleeve_stats {
 	uint64_t drop[OVERLAY_DROP_MAX]; /* drops, by reason */
 	uint64_t replays;
 	uint64_t bad_packets;
-	uint64_t carried; /* checks, and valid packets that came without UDP */
+	/* checks, and valid packets that came by a fallback */
+	uint64_t carried;
 };
 
 /*
@@ -208,14 +209,14 @@ bool sleeve_settled(const struct sleeve *sleeve);
  * always go by UDP.
  */
 void sleeve_carry(struct sleeve *sleeve, uint32_t mtu, uint64_t now);
-/* Measures the way of ops->carry() by one ping, if the peer answers pings. */
+/* Measures the path of ops->carry() by one ping, if the peer answers pings. */
 void sleeve_ping_carried(struct sleeve *sleeve, uint64_t now);
-/* Forgets what those pings have measured, because the way has changed. */
+/* Forgets what those pings have measured, because the path has changed. */
 void sleeve_forget_carried(struct sleeve *sleeve);
-/* Decrypts in place and handles a datagram that says nothing about UDP. */
+/* Decrypts in place and handles a datagram that came by a relay or by TCP. */
 void sleeve_receive_carried(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now);
-/* Defers ops->failed(), because frames have another way than UDP. */
+/* Defers ops->failed(), because frames use a fallback instead of UDP. */
 void sleeve_keep(struct sleeve *sleeve, uint64_t now);
 /*
  * Sends a check with this number. With -1, sends a heartbeat instead, unless a
@@ -263,7 +264,7 @@ struct endpoint sleeve_remote(const struct sleeve *sleeve);
 const char *sleeve_cipher_name(const struct sleeve *sleeve);
 /* Returns the MTU for frames, or PMTU_UNLIMITED if it is not known yet. */
 uint32_t sleeve_mtu(const struct sleeve *sleeve);
-/* Returns the MTU of the peer's new pods, or 0 if it has not told it. */
+/* Returns the MTU of the peer's new pods, or 0 if it has not sent it. */
 uint32_t sleeve_peer_mtu(const struct sleeve *sleeve);
 /*
  * Returns how many valid packets have come from the peer by UDP. Bad packets

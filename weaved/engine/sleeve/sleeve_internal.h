@@ -21,7 +21,7 @@
 #define SLEEVE_CHECK_LEN (FRAME_ETHERNET + 1) /* see sleeve_punch() */
 #define SLEEVE_TEST_MAX 60000 /* longest frame of a test of the MTU */
 #define SLEEVE_HEARTBEAT 10000 /* ms between heartbeats once established */
-#define SLEEVE_TINY 16 /* value of pings.tiny at which the path is dead */
+#define SLEEVE_TINY 16 /* value of pings.tiny that makes a path suspect */
 
 enum sleeve_path {
 	PATH_NODF,
@@ -36,7 +36,7 @@ struct pings {
 	uint64_t pinged; /* when the last ping was sent */
 	uint64_t heard; /* when the last packet came by UDP */
 	uint64_t received; /* sleeve_received() at that time */
-	uint32_t reported; /* the peer's sleeve_received(), as last told */
+	uint32_t reported; /* the peer's sleeve_received(), as last reported */
 	uint64_t active; /* when a frame was last sent or received */
 	uint64_t burst; /* when frames began after a pause */
 	bool fed; /* a frame has been received since then */
@@ -51,7 +51,7 @@ struct pings {
 	unsigned open;
 	uint64_t doubted;
 	unsigned denials; /* messages since then that confirmed nothing */
-	unsigned recovered; /* confirmed pings since the path counts as dead */
+	unsigned recovered; /* confirmed pings since the path became suspect */
 	/* When we last called ops->silent(), and what that has shown. */
 	uint64_t probed;
 	uint64_t reached;

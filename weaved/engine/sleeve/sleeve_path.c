@@ -1,6 +1,6 @@
 /*
  * The pair of addresses between which a connection's packets go: how heartbeats
- * move it, and what the mesh needs to look for another (docs/protocol.md 14).
+ * move it, and what the mesh needs to search for another (docs/protocol.md 14).
  */
 #include "weaved/engine/sleeve/sleeve_internal.h"
 
@@ -78,7 +78,9 @@ sleeve_punch(struct sleeve *sleeve, struct ipaddr local, struct endpoint to,
 
 	if (!sleeve->confirmed)
 		return;
-	/* Frames that wait must leave from the usual address. */
+	/*
+	 * Flush first, because queued frames must leave from the usual address.
+	 */
 	sleeve_flush(sleeve, now);
 	sleeve->conf.local = local;
 	if (number >= 0)
@@ -107,7 +109,10 @@ sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
 		sleeve->ops->suspect(sleeve->arg, CAUSE_NONE, now);
 }
 
-/* A neighbour's verdict on UDP is kept, because the mesh has announced it. */
+/*
+ * For a neighbour, keeps the state of UDP (established or suspect), because the
+ * mesh has announced it.
+ */
 void
 sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
 {

@@ -1,8 +1,40 @@
 /*
- * Measures the path to a peer that answers pings in UDP (docs/protocol.md 16).
- * The estimate tells how long to wait for an answer, and so whether packets
- * pass and which MTU the path has. liveness.c does that for older peers.
+ * Measures the UDP path to a peer, and detects when it fails (docs/protocol.md
+ * 16). Exactly one of two detectors runs on a connection: this one if the peer
+ * answers pings (conf.pings), otherwise liveness.c, whose tests are answered
+ * over TCP. Both set sleeve->suspicion. The states of a path:
+ *
+ *   new      We send heartbeats. Up follows when the peer reports one, or when
+ *            the mesh chooses a pair of addresses that has passed checks.
+ *   up       sleeve->established is set, and suspicion is CAUSE_NONE.
+ *   suspect  The mesh routes around the path, and the tests continue.
+ *   dead     For SILENCE_MAX ms, no heartbeat or other encrypted packet has
+ *            come by UDP. The connection ends. sleeve_keep() postpones this
+ *            while a fallback needs the connection.
+ *
+ * A ping is confirmed by any answer, or by a message in which the peer's count
+ * of our packets has changed. The rules of this detector:
+ *
+ * 1. Ping every BUSY_PAUSE ms while frames flow, and after a lone frame that
+ *    gets no reply. When idle, ping with the first heartbeat after IDLE_PAUSE
+ *    ms, or when the peer's heartbeats stop.
+ * 2. Repeat an unconfirmed ping after a timeout derived from the RTT. If the
+ *    peer is silent or its count stands still, also probe it over TCP.
+ * 3. The path is suspect after LOST unconfirmed pings, or more on a lossy path.
+ *    While the peer's packets arrive but fewer than two of them report on
+ *    ours, the limit is LOST_UNTOLD.
+ * 4. The cause is CAUSE_SILENT if TCP gets no answer either, CAUSE_UDP_RECEIVED
+ *    if the peer reports there that our packets arrive, else CAUSE_UDP_SENT.
+ * 5. The path is also suspect if SLEEVE_TINY small pings pass while all tests
+ *    of the MTU fail. Then it stays suspect until such a test passes.
+ * 6. A suspect path is pinged every LOST_PAUSE ms, or less often after a long
+ *    idle outage. It is up again after BACK confirmed pings.
+ *
+ * A path that loses only large packets stays up, and pmtu.c searches for a
+ * smaller MTU. This detector drives that by pmtu_try(), and pauses it while the
+ * path is suspect. For liveness.c, sleeve.c uses pmtu_tick() and pmtu_hole().
  */
+
 #include <sys/endian.h>
 #include <sys/param.h>
 
@@ -30,7 +62,7 @@ enum ping_purpose {
 	FOR_ESTIMATE,
 	FOR_DOUBT, /* an answer is overdue, so the receiver should ping, too */
 	FOR_MTU, /* the number is the MTU that the ping tests */
-	FOR_ESCORT, /* see pmtu_try() */
+	FOR_ESCORT, /* control probe, see pmtu_try() */
 	FOR_FRAGMENTS
 };
 
@@ -38,24 +70,32 @@ enum ping_purpose {
 #define BUSY_PAUSE 1000 /* between two pings while frames pass */
 /* after this pause, a ping accompanies the next heartbeat */
 #define IDLE_PAUSE 25000
-#define LOST_PAUSE 500 /* between two pings while the path counts as dead */
-#define ANSWER_WAIT 250 /* the least wait for the first missing answer */
-#define RETRY_PAUSE 150 /* the least wait for each further one */
+#define LOST_PAUSE 500 /* between two pings while the path is suspect */
+#define ANSWER_WAIT 250 /* minimum wait for the first missing answer */
+#define RETRY_PAUSE 150 /* minimum wait for each further one */
 #define TRIP_MAX 60000
-/* Unconfirmed pings until a path without loss counts as dead. */
+/* Unconfirmed pings until a path without loss counts as suspect. */
 #define LOST 12
 /*
  * The same while the peer's packets arrive, but none of them reports on our
  * packets. Either the link is overloaded, or such a report will come soon.
  */
 #define LOST_UNTOLD 100
-/* after this many, an idle path is pinged as rarely as heartbeats are sent */
-#define LOST_LONG 120
-#define RETRIES 2 /* after more, a test of the least MTU precedes each ping */
-#define BACK 3 /* confirmed pings until the path counts as alive again */
 /*
- * Large tests run while large frames are sent: after WIDE_PAUSE, or with the
- * next ping after WIDE_BYTES. So they take little of a slow link.
+ * After this many unconfirmed pings, an idle path is pinged as rarely as
+ * heartbeats are sent.
+ */
+#define LOST_LONG 120
+/*
+ * After more retries of MTU tests, a test of the minimum MTU precedes each
+ * ping.
+ */
+#define RETRIES 2
+#define BACK 3 /* confirmed pings until the path is up again */
+/*
+ * Large tests run only while large frames are sent: after WIDE_PAUSE, or with
+ * the next ping after WIDE_BYTES. So they take little of a slow link's
+ * bandwidth.
  */
 #define WIDE_PAUSE 5000
 #define WIDE_BYTES 262144
@@ -110,7 +150,10 @@ send_ping(struct sleeve *sleeve, bool carried, enum ping_purpose purpose,
 	    carried, head, MAX(len, PING_LEN), now);
 }
 
-/* After a path that passed only tiny packets, the next gets a single chance. */
+/*
+ * Resets the state for a new path. If the previous path passed only tiny
+ * packets, one more such result makes the new path suspect.
+ */
 void
 sleeve_ping_start(struct sleeve *sleeve, uint64_t now)
 {
@@ -157,7 +200,7 @@ sleeve_ping_fragments(struct sleeve *sleeve, uint64_t now)
  * Receiving.
  */
 
-/* Notes that packets pass in both directions. */
+/* Records that packets pass in both directions. */
 static void
 confirm(struct sleeve *sleeve, uint64_t now)
 {
@@ -165,7 +208,7 @@ confirm(struct sleeve *sleeve, uint64_t now)
 
 	if (sleeve->suspicion != CAUSE_NONE && pings->open > 0 &&
 	    pings->tiny < SLEEVE_TINY && ++pings->recovered == BACK) {
-		pings->direct.known = 0; /* the outage is not the path's loss */
+		pings->direct.known = 0; /* do not count the outage as loss */
 		sleeve_suspect(sleeve, CAUSE_NONE, now);
 	}
 	pings->open = pings->denials = 0;
@@ -187,7 +230,7 @@ take_answer(
 		estimate_answer(&pings->carried, number, trip, now);
 		return;
 	}
-	/* The ping may have taken the path that we used before. */
+	/* Ignore the answer to a ping that was sent on the previous path. */
 	if (!sleeve->established || trip / 1000 > now - pings->began + 1)
 		return;
 	confirm(sleeve, now);
@@ -223,8 +266,8 @@ take_answer(
 }
 
 /*
- * Each message tells how many of our packets have arrived. So frames prove that
- * the path works, even if an overloaded link drops most pings.
+ * Each message reports how many of our packets have arrived. So frames prove
+ * that the path works, even if an overloaded link drops most pings.
  */
 bool
 sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
@@ -251,7 +294,8 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		return true;
 	}
 	/*
-	 * Without frames, we would notice late that only one direction fails.
+	 * The peer's pings go unanswered. Ping, too: without frames, we would
+	 * notice late that only one direction fails.
 	 */
 	if (in[AT_PURPOSE] == FOR_DOUBT && !carried &&
 	    sleeve->suspicion == CAUSE_NONE &&
@@ -281,7 +325,10 @@ patience(const struct pings *pings)
 	return LOST + estimate_loss(&pings->direct) / 40;
 }
 
-/* TCP tells whether the peer is there, and which direction of UDP fails. */
+/*
+ * Probes the peer over TCP, to learn whether it is alive and which direction of
+ * UDP fails.
+ */
 static void
 ask_by_tcp(struct sleeve *sleeve, uint64_t now)
 {
@@ -384,7 +431,10 @@ ping_again(struct sleeve *sleeve, uint64_t now)
 	    (pings->denials > 0 || is_deaf(pings, now)))
 		ask_by_tcp(sleeve, now);
 	judge(sleeve, now);
-	/* A NAT may have given us another port. */
+	/*
+	 * Send a heartbeat, so that the peer learns our new port if a NAT has
+	 * changed it.
+	 */
 	if (pings->open == 2)
 		sleeve_send_heartbeat(sleeve, sleeve->conf.remote, 0, now);
 	send_ping(sleeve, false, FOR_DOUBT, 0, 0, now);

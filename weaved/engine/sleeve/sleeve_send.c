@@ -47,7 +47,9 @@ static void sleeve_send_fragments(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_keep_order(struct sleeve *, const struct frame *, uint64_t);
 
-/* Returns true if fragments are known to arrive on the way that frames take. */
+/*
+ * Returns true if fragments are known to arrive on the path that frames take.
+ */
 static bool
 sleeve_has_fragments(const struct sleeve *sleeve)
 {
@@ -136,7 +138,7 @@ sleeve_begin_datagram(
 }
 
 /*
- * Makes room in a datagram for a new frame of len bytes, which has the same
+ * Reserves space in a datagram for a new frame of len bytes, which has the same
  * source and destination peers as "frame". Returns where to write the new
  * frame, or NULL if it was dropped.
  *
@@ -309,8 +311,8 @@ sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
 }
 
 /*
- * Begins the path's next packet. It is carried if it gets no address. Returns
- * NULL if no buffer is free.
+ * Begins a packet with one special frame. Unless the caller sets its address,
+ * it is sent by the fallback. Returns NULL if no buffer is free.
  */
 static struct packet *
 sleeve_put_special(struct sleeve *sleeve, enum sleeve_path path,
@@ -439,9 +441,10 @@ sleeve_refuse_too_big(
 
 /*
  * Handles a frame that is too big and is not IPv4. The sender of an IPv6 packet
- * is told the MTU, unless that is less than IPv6 accepts. Multicasts, and
- * frames without such an answer, go in fragments. The kernel makes these if its
- * fragments are known to arrive; otherwise we fragment IPv6 ourselves.
+ * gets an ICMPv6 error with the MTU, unless that is less than IPv6 accepts.
+ * Multicasts, and frames without such an answer, go in fragments. The kernel
+ * makes these if its fragments are known to arrive; otherwise we fragment IPv6
+ * ourselves.
  */
 static void
 sleeve_send_large(
@@ -452,7 +455,10 @@ sleeve_send_large(
 	    .data = out, .first = frame->last, .last = frame->first};
 	bool group = ipv6_is_multicast(frame);
 
-	/* A flooded unicast's receiver may not be at frame->last. */
+	/*
+	 * Do not answer a flooded unicast, because its receiver may not be at
+	 * frame->last.
+	 */
 	if (group || !frame->broadcast)
 		answer.len = ipv6_too_big(frame, sleeve_mtu(sleeve),
 		    frame->last, &sleeve->too_big_paid, now, out);

@@ -37,12 +37,13 @@
 #define STATE_ESTABLISHED 0x40u
 #define STATE_LENGTH 0x3fu
 /*
- * If more than this many connections in a peer's record have changed, we tell
- * neighbours only that there is a new version of the record. Each of them then
- * asks for what it lacks, and so gets it once and not from all its neighbours.
+ * If more than this many connections in a peer's record have changed, we
+ * announce only that there is a new version of the record. Each neighbour then
+ * asks for what it is missing, and so gets it once and not from all its
+ * neighbours.
  */
 #define CHANGES_MAX 8
-/* Most records of which we note that one neighbour has them and we do not. */
+/* Maximum number of missing records that we remember per neighbour. */
 #define WANTS_MAX 512
 
 _Static_assert(TOPOLOGY_ADDR_MAX - 1 <= STATE_LENGTH, "length of an address");
@@ -397,7 +398,7 @@ take_conn(struct reading *reading, uint64_t last, struct topology_conn *conn)
 
 /*
  * Returns false if we must ask a neighbour for the peer's whole record, because
- * we have only the peer's name, or because the record that we have is in doubt.
+ * we have only the peer's name, or because our copy of the record may be wrong.
  */
 static bool
 is_known(const struct topology_peer *peer)
@@ -415,7 +416,7 @@ is_same(struct topology *topo, const struct topology_peer *peer,
 }
 
 /*
- * Returns true if a record that a neighbour has could be news for us. "entry"
+ * Returns true if a neighbour's record could be newer than ours. "entry"
  * describes this record. "peer" is our own record of the same peer, or NULL.
  */
 static bool
@@ -429,7 +430,7 @@ lacks(struct topology *topo, const struct topology_peer *peer,
 	return entry->uid >= peer->uid && !is_same(topo, peer, entry);
 }
 
-/* Notes that the neighbour has a record that we lack. */
+/* Remembers that the neighbour has a record that we are missing. */
 static void
 want(struct merging *merging, const struct news_entry *entry)
 {
@@ -479,7 +480,7 @@ add_record(struct merging *merging, struct topology_record *record)
 }
 
 /*
- * Makes room for the record's connections. "received" is their number in the
+ * Allocates the record's connections. "received" is their number in the
  * neighbour's message, "old" their number in our own copy of the record. Leaves
  * all of them out if there are more than we can keep, as topology_decode()
  * does.

@@ -1,8 +1,8 @@
 /*
- * Topology news (docs/protocol.md 10): how two weaved hosts tell each other
- * about the topology. Usually, a host sends only what has changed in a record.
- * A host that lacks the rest of the record asks for it. The records and the
- * rules by which they are merged are those of topology.h.
+ * Topology deltas (docs/protocol.md 10): how two weaved hosts exchange the
+ * topology. Usually, a host sends only what has changed in a record. A host
+ * that lacks the rest of the record asks for it. The records and the rules by
+ * which they are merged are those of topology.h.
  */
 #ifndef ENGINE_TOPOLOGY_NEWS_H
 #define ENGINE_TOPOLOGY_NEWS_H
@@ -26,7 +26,7 @@ enum news_kind {
 	NEWS_ASK,
 	NEWS_ANSWER,
 	NEWS_STOP, /* the sender stops, and may be back in a moment */
-	NEWS_WELCOME /* the sender has waited for the receiver */
+	NEWS_WELCOME /* restart ack: the sender has waited for the receiver */
 };
 
 /*

@@ -51,8 +51,8 @@ void routes_tick(struct routes *routes, uint64_t now);
 bool routes_reaches(
     const struct routes *routes, enum routes_graph graph, uint64_t name);
 /*
- * Returns the next hop on the way to the peer "name", or 0 if there is no way
- * or if the peer is this host. Takes O(log n).
+ * Returns the next hop towards the peer "name", or 0 if there is no route or if
+ * the peer is this host. Takes O(log n).
  */
 uint64_t routes_unicast(
     const struct routes *routes, enum routes_graph graph, uint64_t name);

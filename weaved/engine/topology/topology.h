@@ -85,7 +85,7 @@ struct topology_peer {
 	uint64_t edited;
 
 	/*
-	 * The fields below serve to tell a neighbour only the changes of this
+	 * The fields below serve to send a neighbour only the changes of this
 	 * record (news.h). We know all changes since the version "oldest".
 	 */
 	uint64_t oldest;
@@ -158,7 +158,7 @@ void topology_set_nickname(struct topology *topo, const char *nickname);
 /*
  * Makes a peer's record from its features map (docs/protocol-weave.md 1.5),
  * with version 0. If we already know more of this peer than its name, keeps the
- * record that we have. Returns NULL if there is no room.
+ * record that we have. Returns NULL if the peer does not fit.
  */
 const struct topology_peer *topology_add(struct topology *topo, uint64_t name,
     const char *nickname, uint64_t uid, bool has_short_id, uint16_t short_id);
@@ -181,8 +181,8 @@ struct topology_update {
 	uint64_t *outdone;
 	size_t noutdone;
 	/*
-	 * how many peers were left out because there was no room, plus how many
-	 * peers' lists of connections were left out for the same reason
+	 * how many peers were left out because the table was full, plus how
+	 * many peers' lists of connections were left out for the same reason
 	 */
 	size_t left_out;
 	/* number of records with versions that no peer can have */
@@ -205,8 +205,8 @@ bool topology_merge(struct topology *topo, uint64_t from, const uint8_t *data,
 void topology_update_free(struct topology_update *update);
 /*
  * Returns true if this payload has the same bytes as the last one that was
- * merged, and that one brought no news. Merging it again would change nothing.
- * In a quiet mesh, most payloads are like this.
+ * merged, and that one changed nothing. Merging it again would change nothing
+ * either. In a quiet mesh, most payloads are like this.
  */
 bool topology_stale(
     const struct topology *topo, const uint8_t *data, size_t len);
@@ -227,9 +227,9 @@ void topology_hash(uint64_t uid, bool has_short_id,
 /* Returns the hash of a known peer's record. */
 const uint8_t *topology_check(struct topology *topo, uint64_t name);
 /*
- * Notes that our record of this peer may be wrong. When we tell a neighbour
- * which records we have, we then leave out this one, so that the neighbour
- * sends us the whole record.
+ * Marks our record of this peer as possibly wrong. We then leave it out of the
+ * list of records that we send to neighbours, so that they send us the whole
+ * record.
  */
 void topology_doubt(struct topology *topo, uint64_t name);
 
@@ -252,7 +252,7 @@ bool topology_encode(const struct topology *topo, const uint64_t *names,
 bool topology_reaches(struct topology *topo, uint64_t name);
 /*
  * Sets the field "hops" of all peers: the number of connections on the shortest
- * way to the peer, or UINT_MAX if there is no way.
+ * path to the peer, or UINT_MAX if there is none.
  */
 void topology_measure(struct topology *topo);
 /*
@@ -261,9 +261,9 @@ void topology_measure(struct topology *topo);
  */
 bool topology_can_spare(struct topology *topo, uint64_t name);
 /*
- * If the table is full, removes a peer that is not held (see topology_hold()),
- * to make room for a new neighbour, and sets *name to the name of the removed
- * peer. Returns false if none was removed.
+ * If the table is full, evicts a peer that is not held (see topology_hold()) in
+ * favour of a new neighbour, and sets *name to the name of the removed peer.
+ * Returns false if none was removed.
  */
 bool topology_make_room(struct topology *topo, uint64_t *name);
 /*

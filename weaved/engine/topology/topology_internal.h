@@ -26,7 +26,7 @@ struct topology {
 	void *arg;
 	uint64_t owners[SHORT_IDS];
 	uint8_t stale_key[crypto_shorthash_KEYBYTES];
-	/* hash of the last topology message, if it brought no news */
+	/* hash of the last topology message, if it changed nothing */
 	uint8_t stale[crypto_shorthash_BYTES];
 	bool has_stale;
 };
@@ -46,7 +46,7 @@ struct topology_conn *topology_peer_conn(
 
 /* Call this before the peer's record changes. */
 void topology_record_changes(struct topology *topo, struct topology_peer *peer);
-/* Notes a change of our own record and raises its version. */
+/* Records a change of our own record and raises its version. */
 void topology_raise_version(struct topology *topo);
 /*
  * Remembers that the peer's record no longer has a connection to "name".

@@ -90,7 +90,7 @@ meet_self(struct topology *topo, const struct topology_record *record,
 }
 
 /*
- * Defines which of two lists of connections is the greater one. If a peer tells
+ * Defines which of two lists of connections is the greater one. If a peer sends
  * different lists with the same version to different peers, all of them choose
  * the greatest list, and so the same one. Otherwise their routes would differ,
  * and broadcasts could loop.
@@ -273,8 +273,8 @@ conns_date(struct topology_peer *peer, const struct topology_record *record,
 }
 
 /*
- * Prepares the peer for its new record: notes what changes, so that we can tell
- * neighbours only the changes. If the new record is not simply a later version
+ * Prepares the peer for its new record: tracks what changes, so that we can
+ * send neighbours only a delta. If the new record is not simply a later version
  * of the old one, neighbours need the whole new record. This is true even if
  * both records have the same version number, because their contents may differ.
  */

@@ -13,7 +13,7 @@ struct search {
 	 */
 	bool frames;
 	bool met; /* the search has stopped at such a peer */
-	/* peers that were reached, and whose connections we must look at */
+	/* reached peers whose connections are still to be examined */
 	struct topology_peer **work;
 	size_t n;
 	size_t left; /* number of peers that were not reached yet */

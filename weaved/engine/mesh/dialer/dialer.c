@@ -1,3 +1,42 @@
+/*
+ * Decides when to dial each address; dialer.h describes the interface. Each
+ * address and port has one struct attempt, in one of these states:
+ *
+ *   WAITING    not connected; the next dial is due at try_at
+ *   DIALLING   the TCP connect or the handshake is running
+ *   CONNECTED  the connection is in our topology record
+ *   SUSPENDED  a target's address that we need not dial at present
+ *
+ * Each dialer_run() recomputes which addresses are wanted: those of targets and
+ * those from discovery, unless their peer is connected. An unwanted address
+ * that is idle and has no redial pending is suspended if it belongs to a
+ * target, and forgotten otherwise. Targets are dialled first, with at most
+ * DIALER_ATTEMPTS_MAX dials in progress. A failed dial or an ended connection
+ * leads back to WAITING:
+ *
+ * 1. The pause is random, from 0.5 to 1.5 intervals. The interval starts at
+ *    DIALER_FIRST, and grows by half each time up to DIALER_LARGEST.
+ * 2. A connection that has lasted DIALER_RESET_AFTER ms resets the interval and
+ *    is redialled immediately, unless it was evicted at the connection limit.
+ * 3. dialer_redial() dials once, even if the address is not wanted, and lowers
+ *    the interval to DIALER_RETURN. A failure in which a host did answer raises
+ *    it to DIALER_FIRST again.
+ * 4. If our first password is refused, the second is tried immediately. The
+ *    two dials count as one for the backoff.
+ * 5. A name collision causes no backoff; see attempt_await_name().
+ * 6. An address that turns out to be our own (conn->never) is not retried.
+ * 7. If no UDP came on the connection, DIALER_NO_UDP_WAIT is added.
+ * 8. While we have no neighbour, the pause of targets at which nobody answered
+ *    is capped (DIALER_ALONE). dialer_hurry() ends such pauses.
+ * 9. If a target's peer is connected at another address, we dial the target
+ *    only to identify its present peer: after DIALER_LOOK_FIRST ms, and then
+ *    with a pause that doubles up to DIALER_LOOK_LARGEST.
+ *
+ * A dial that is due counts as failed if the connection limit allows none. It
+ * is put off while the same host is connecting to us, and while the host name
+ * from which the address came is resolved again.
+ */
+
 #include <sys/param.h>
 
 #include <stdlib.h>
@@ -7,7 +46,7 @@
 
 #include "weaved/engine/mesh/dialer/dialer_internal.h"
 
-/* least time between two dials of one address by dialer_redial(), ms */
+/* minimum interval between dialer_redial() dials of one address, ms */
 #define REDIAL_PAUSE 10000
 
 static struct attempt *attempt_by_dial(
@@ -128,8 +167,8 @@ attempt_restart(struct attempt *attempt, uint64_t now)
 }
 
 /*
- * Called when the peer at this address, which was connected in another way, no
- * longer is. The time and the cause of an earlier failure are out of date then.
+ * Called when the peer of this address has lost its other connection to us.
+ * Clears the time and cause of the last failure, which are stale by then.
  */
 static void
 attempt_resume(struct attempt *attempt, uint64_t now)
@@ -230,7 +269,9 @@ dialer_met(struct dialer *dialer, uint32_t dial, uint64_t peer)
 		attempt->peer = peer;
 }
 
-/* Call this when a dial is no longer in progress. */
+/*
+ * Updates the counts of dials in progress when a dial has completed or failed.
+ */
 static void
 attempt_answered(struct dialer *dialer, struct attempt *attempt)
 {
@@ -331,8 +372,8 @@ attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 
 /*
  * Plans the next dial after a name collision. The name may become free at any
- * time, and nobody tells us, so the pause does not grow. All addresses share
- * it, because one connection is enough to get back into the mesh.
+ * time without notice, so there is no backoff. All addresses share one
+ * schedule, because one connection is enough to get back into the mesh.
  */
 static void
 attempt_await_name(struct dialer *dialer, struct attempt *attempt, uint64_t now)
@@ -464,12 +505,12 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 }
 
 /*
- * Drops an address that the dialer has, to make room for a new one from the
- * list of discovered addresses. The caller goes through that list, beginning
- * with the most reliable address, and sets "wanted" for each address that it
- * keeps. An address whose "wanted" is still false is therefore less reliable
- * than the new one, or not in the list, and can be dropped. The search for such
- * an address begins at *next.
+ * Evicts an address in favour of a new one from the list of discovered
+ * addresses. The caller goes through that list, beginning with the most
+ * reliable address, and sets "wanted" for each address that it keeps. An
+ * address whose "wanted" is still false is therefore less reliable than the new
+ * one, or not in the list, and can be dropped. The search for such an address
+ * begins at *next.
  */
 static bool
 make_found_room(struct dialer *dialer, struct attempt **next)
@@ -562,7 +603,8 @@ find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 			attempt->once = false;
 		if ((held = peer_held(view, attempt->bound)) != NULL &&
 		    !ipaddr_equal(held->remote.addr, attempt->at.addr))
-			attempt->bound = PEERNAME_UNKNOWN; /* it has moved */
+			/* the peer has moved */
+			attempt->bound = PEERNAME_UNKNOWN;
 		held = peer_held(view, attempt->peer);
 		if (held != NULL)
 			attempt_look(attempt, held, now);
@@ -711,7 +753,10 @@ dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
 	return next;
 }
 
-/* Shortens the pauses of targets that were not reached or not resolved. */
+/*
+ * For a host without neighbours: caps the backoff of targets that were not
+ * reached or not resolved.
+ */
 static void
 keep_trying(struct dialer *dialer, uint64_t now)
 {

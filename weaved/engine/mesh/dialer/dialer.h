@@ -27,8 +27,9 @@
 #define DIALER_RETURN 100
 #define DIALER_LARGEST 360000
 /*
- * Longest pause of a host without a neighbour, whose line may come up at any
- * time, ms: DIALER_ALONE, or DIALER_ALONE_EACH for each target if that is more.
+ * Longest backoff of a host without a neighbour, whose uplink may come up at
+ * any time, ms: DIALER_ALONE, or DIALER_ALONE_EACH for each target if that is
+ * more.
  */
 #define DIALER_ALONE 4000
 #define DIALER_ALONE_EACH 100
@@ -203,7 +204,7 @@ void dialer_resolved(struct dialer *dialer, uint32_t id,
 void dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
     uint32_t wait, uint64_t now);
 
-/* Ends the pauses of targets at whose address nobody has answered. */
+/* Resets the backoff of targets at whose address nobody has answered. */
 void dialer_hurry(struct dialer *dialer, uint64_t now);
 
 /*
@@ -271,7 +272,10 @@ uint64_t dialer_run(
  * dialer_target_add().
  */
 bool dialer_is_target(const struct dialer *dialer, struct endpoint at);
-/* Returns our address towards a target where this peer was, or an unset one. */
+/*
+ * Returns the local address that we used towards a target at which this peer
+ * answered, or an unset address.
+ */
 struct ipaddr dialer_bound(struct dialer *dialer, uint64_t peer);
 void dialer_show(
     const struct dialer *dialer, dialer_emit emit, void *arg, uint64_t now);

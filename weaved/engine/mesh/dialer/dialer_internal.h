@@ -60,8 +60,8 @@ struct attempt {
 	uint32_t dial; /* id of the dial, valid while dialling or connected */
 	uint64_t peer; /* the peer that last answered at this address */
 	/*
-	 * when to dial this address only to see which peer has it now, because
-	 * its former peer is connected at another address; 0 for never
+	 * when to dial this address only to identify its peer, because the
+	 * previous one is connected at another address; 0 for never
 	 */
 	uint64_t look_at;
 	uint64_t look_wait;

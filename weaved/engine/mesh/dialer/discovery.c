@@ -40,9 +40,8 @@
  */
 #define FULL_WAIT 2000
 /*
- * To find out a peer's addresses, we look at its connections. If there are more
- * peers than connection-limit allows, we look at no more than this many
- * connections of each peer.
+ * Maximum number of a peer's connections that we examine to find its addresses.
+ * Applies only if there are more peers than connection-limit allows.
  */
 #define CONNS_LOOKED 4
 #define GOAL_MIN \
@@ -200,7 +199,7 @@ add_placeholder(struct mesh *mesh, const struct topology_peer *peer)
 }
 
 /*
- * If the neighbour is connected to peers for which the topology has no room,
+ * If the neighbour is connected to peers that did not fit into the topology,
  * adds the addresses of these peers to mesh->found.
  */
 static void
@@ -266,7 +265,7 @@ discovery_seek(const struct mesh *mesh)
 }
 
 /*
- * Lists the addresses to dial. The list has limited room, and gossip can also
+ * Lists the addresses to dial. The list has a limited size, and gossip can also
  * contain records of peers that do not exist. Our neighbours do exist, so the
  * addresses in their records come first. The more peers the mesh has, the
  * longer it takes to make the list. So with n peers, makes a new list at most

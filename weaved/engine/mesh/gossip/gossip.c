@@ -122,8 +122,9 @@ item_free(struct gossip_item *item)
 }
 
 /*
- * Topology gossip has only one item, whatever "except" is. So what several
- * neighbours tell us is passed on in one message.
+ * Finds the queued item into which new data can be merged. Topology gossip has
+ * only one item, whatever "except" is, so that updates from several neighbours
+ * are relayed in one message.
  */
 static struct gossip_item *
 item_find(const struct gossip_queue *queue, const struct channel *channel,
@@ -167,7 +168,7 @@ gossip_init(struct gossip *gossip, uint64_t now)
 	gossip->topology.topology = true;
 	/*
 	 * Add the known channels first. Otherwise peers could fill the list
-	 * with channels of other names, and leave no room for these.
+	 * with other names, and crowd these out.
 	 */
 	strlcpy(gossip->channels[gossip->nchannels++].name, IPAM,
 	    sizeof(gossip->channels[0].name));
@@ -439,9 +440,9 @@ gossip_send_all(struct mesh *mesh, struct connection *conn)
 }
 
 /*
- * Sends all that we know to some neighbours, as Weave Net does. Skips a
- * neighbour that was told already if nothing has changed since, because TCP
- * does not lose data.
+ * Periodic gossip: sends the whole topology to some neighbours, as Weave Net
+ * does. Skips a neighbour that already got it if nothing has changed since,
+ * because TCP does not lose data.
  */
 static void
 tell_neighbours(struct mesh *mesh, uint64_t now)

@@ -129,9 +129,9 @@ struct gossip {
 	struct channel channels[GOSSIP_CHANNELS_MAX];
 	size_t nchannels;
 	const struct mesh_names *names; /* NULL if we only pass names on */
-	/* the last routers of Weave Net whose clocks were far from ours */
+	/* the latest Weave Net routers whose clocks were far from ours */
 	uint64_t skewed[GOSSIP_SKEWED_MAX];
-	size_t nskewed; /* counts on; the oldest is overwritten */
+	size_t nskewed; /* total; the oldest is overwritten */
 	struct surrogate *seen;
 	struct gossip_queue deferred;
 	size_t ndeferred;
@@ -139,7 +139,7 @@ struct gossip {
 	uint64_t periodic; /* time of the next periodic gossip */
 	/*
 	 * told[0] is the last message that we encoded in the format of Weave
-	 * Net, told[1] the last one that we encoded as topology news
+	 * Net, told[1] the last one that we encoded as a topology delta
 	 */
 	struct gossip_told told[2];
 
@@ -195,32 +195,37 @@ void gossip_learnt(
 void gossip_routed(struct mesh *mesh);
 /* Sends periodic gossip when it is due. Returns when the next is due. */
 uint64_t gossip_tick(struct mesh *mesh, uint64_t now);
-/* Encodes as much of the connection's queue as its output has room for. */
+/* Encodes as much of the connection's queue as fits into its output buffer. */
 void gossip_drain(void *mesh, struct connection *conn);
 void gossip_queue_free(struct connection *conn);
 
 /* In gossip_dns.c: the channel "nameserver", if this host serves names. */
 void gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
     const struct envelope *env, uint64_t now);
-/* Tells all names to this neighbour or, if conn is NULL, to some neighbours. */
+/* Sends all names to this neighbour or, if conn is NULL, to some neighbours. */
 void gossip_dns_tell(struct mesh *mesh, struct connection *conn);
-/* Returns true if a message with our time would end this connection. */
+/*
+ * Returns true if this peer would close the connection on seeing our timestamp,
+ * because of clock skew.
+ */
 bool gossip_dns_harms(const struct mesh *mesh, const struct connection *conn);
 
 /*
- * In gossip_news.c: what we tell and ask neighbours that understand topology
- * news (docs/protocol.md 10). gossip_news() handles a WIRE_NEWS message without
- * its tag, and returns false if the connection must end.
+ * In gossip_news.c: exchanges topology deltas with the neighbours that
+ * understand them (docs/protocol.md 10). gossip_news() handles a WIRE_NEWS
+ * message without its tag, and returns false if the connection must end.
  */
 bool gossip_news(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, struct reason *reason, uint64_t now);
-/* Tells the neighbour the hash of our records, so that it can ask for news. */
+/*
+ * Sends the neighbour the hash of our records, so that it can request deltas.
+ */
 void gossip_news_digest(struct mesh *mesh, struct connection *conn);
 /* Sends our own record, not only its changes. */
 void gossip_news_self(struct mesh *mesh, struct connection *conn);
 /*
- * If a neighbour seems to know more about the topology than we do, asks it for
- * news. Returns when to call again.
+ * If a neighbour seems to know more about the topology than we do, requests a
+ * delta from it. Returns when to call again.
  */
 uint64_t gossip_news_tick(struct mesh *mesh, uint64_t now);
 

@@ -1,4 +1,7 @@
-/* The channel "nameserver" (docs/protocol-weave.md 11) on a host with names. */
+/*
+ * Gossip channel "nameserver" (docs/protocol-weave.md 11), on a host that
+ * serves DNS names.
+ */
 #include "weaved/engine/mesh/mesh_internal.h"
 
 struct audience {

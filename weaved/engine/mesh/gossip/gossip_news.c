@@ -1,8 +1,9 @@
 /*
- * Topology news for the neighbours that understand them (docs/protocol.md 10).
- * gossip.c decides what is told to whom. If a neighbour knows more than we do,
- * we ask it, and only one neighbour at a time: after a restart all neighbours
- * know the same, and one answer is enough.
+ * Exchanges topology deltas with the neighbours that understand them
+ * (docs/protocol.md 10). gossip.c decides what is sent to whom. If a neighbour
+ * knows more than we do, we request the difference, from only one neighbour at
+ * a time: after a restart all neighbours know the same, and one answer is
+ * enough.
  */
 #include <string.h>
 
@@ -14,9 +15,9 @@
 /* ms after which we ask another neighbour if one does not answer */
 #define ASK_WAIT 500
 /*
- * ms between two questions. We do not ask all neighbours at once, because they
- * usually have the same news, and the first answer contains most of it. A
- * question contains our whole list of records. So the pause is 1 ms for every
+ * ms between two requests. We do not ask all neighbours at once, because they
+ * usually have the same updates, and the first answer contains most of them. A
+ * request contains our whole list of records. So the pause is 1 ms for every
  * five peers if that is longer than ASK_PAUSE.
  */
 #define ASK_PAUSE 50
@@ -44,7 +45,10 @@ static bool answer(
 static bool take_answer(struct mesh *, struct connection *, const uint8_t *,
     size_t, struct reason *, uint64_t);
 
-/* Returns false if there is no memory. */
+/*
+ * Recomputes the hash of our records if the topology has changed. Returns false
+ * if there is no memory.
+ */
 static bool
 update_digest(struct mesh *mesh)
 {
@@ -99,7 +103,7 @@ ask_pause(const struct mesh *mesh)
 	return peers / 5 > ASK_PAUSE ? peers / 5 : ASK_PAUSE;
 }
 
-/* Asks the neighbour for news of peers whose names are above "after". */
+/* Requests deltas for the peers whose names are above "after". */
 static void
 ask(struct mesh *mesh, struct connection *conn, uint64_t after, uint64_t now)
 {
@@ -118,7 +122,7 @@ ask(struct mesh *mesh, struct connection *conn, uint64_t after, uint64_t now)
 	mesh->gossip.ask_again = now + ASK_WAIT;
 }
 
-/* Notes that the neighbour may have newer records than we do. */
+/* Marks the neighbour as possibly having newer records than we do. */
 static void
 set_ahead(struct mesh *mesh, struct connection *conn)
 {
@@ -133,7 +137,10 @@ knows_more(struct mesh *mesh, struct connection *conn)
 {
 	if (conn->state != CONNECTION_UP || conn->doom != CAUSE_NONE)
 		return false;
-	/* In a restart, the lists differ by the record that is held back. */
+	/*
+	 * During a graceful restart, the digests always differ by the record
+	 * that is held back. Ignore that.
+	 */
 	if (restart_keeps(mesh, conn->features.name) ||
 	    (mesh->restarts.quiet && neighbour_of(conn)->kept_us &&
 		conn->record_of->nconns > 0))
@@ -169,7 +176,7 @@ gossip_news_tick(struct mesh *mesh, uint64_t now)
 	if (conn == NULL)
 		return UINT64_MAX;
 	/*
-	 * Ask the neighbours in turn, so that no neighbour can keep us from
+	 * Ask the neighbours round-robin, so that no neighbour can keep us from
 	 * asking the others.
 	 */
 	set_ahead(mesh, conn);
@@ -243,7 +250,7 @@ answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 }
 
 /*
- * Handles the answer to our question. If the answer was too long for a single
+ * Handles the answer to our NEWS_ASK. If the answer was too long for a single
  * message, asks for the rest. When the answer is complete, forgets which
  * records the neighbour had announced before. Some of them may be of no use to
  * us: if we remembered them, we would ask for them again and again.

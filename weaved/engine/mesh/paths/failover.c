@@ -16,14 +16,14 @@
 #define ALARM_PAUSE 5000
 /*
  * A connection that has stalled for this long ends if other hosts reach its
- * peer, so that a shortcut can look for a direct path. That does not apply to
+ * peer, so that a shortcut can search for a direct path. That does not apply to
  * older peers, which would not notice the end.
  */
 #define STALL_MAX 10000
 
 #define STAGGER 100 /* between two dials of one peer */
 /*
- * Pauses between two rounds over all pairs: at first; once the failover is
+ * Pauses between two rounds over all pairs: initially; once the failover is
  * older than HASTE; and while other hosts reach the peer.
  */
 #define PAUSE_FIRST 800
@@ -46,7 +46,10 @@
 /* These two leave most of the parent's limits (parent/dial.h) to the dialer. */
 #define DIALS_MAX 32
 #define DIAL_PAUSE 10
-/* Limit the handshakes at one address, because it may be another host's. */
+/*
+ * Rate limit for handshakes at one address, because it may belong to another
+ * host.
+ */
 #define HANDSHAKE_PAUSE 30000
 #define HANDSHAKE_CREDIT 60000
 
@@ -62,7 +65,8 @@ struct failover {
 	struct addresses to;
 	uint64_t paid[ADDRESSES_MAX]; /* rate limits of handshakes */
 	/*
-	 * For doubtful addresses: when to dial them, and the pause after that.
+	 * For addresses that are probably unreachable: when to dial them, and
+	 * the pause after that.
 	 */
 	uint64_t later[ADDRESSES_MAX];
 	uint32_t pause[ADDRESSES_MAX];
@@ -135,7 +139,10 @@ failover_begin(struct paths *paths, struct connection *conn, uint64_t now)
 	paths->calls->wake(paths->mesh);
 }
 
-/* Probes all neighbours, because idle connections would notice a fault late. */
+/*
+ * Probes all neighbours after a change of the host's network, because idle
+ * connections would notice a fault late.
+ */
 void
 failover_alarm(struct paths *paths, uint64_t now)
 {
@@ -165,8 +172,8 @@ is_relayed(const struct paths *paths, uint64_t peer)
 
 /*
  * Returns true if a stalled connection must end. If the peer has ended its
- * side, it lacks the keys for our sealed frames. If frames go by TCP, no test
- * of UDP would take the connection out of the routes.
+ * side, it no longer has the keys for our sealed frames. If frames use the TCP
+ * fallback, no UDP test would take the connection out of the routes.
  */
 static bool
 must_end(const struct paths *paths, struct connection *conn, uint64_t now)
@@ -365,7 +372,10 @@ failover_dialled(struct paths *paths, uint32_t dial, int fd,
 	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
 		if (failover->id == (dial - DIALER_IDS) / ADDRESSES_MAX)
 			break;
-	/* While a new address is tentative, the source is link-local. */
+	/*
+	 * Drop a connection that is not needed, or whose source is link-local
+	 * because a new address is still tentative.
+	 */
 	if (failover == NULL || is_shaking(paths, failover) ||
 	    (!ipaddr_is_dialable(local.addr) &&
 		ipaddr_is_dialable(failover->to.at[to].addr)) ||

@@ -1,7 +1,7 @@
 /*
- * Keeps the "home" towards each peer: the local address that this host prefers,
- * because it used that address before any fault. If that was the address of the
- * default route, the home follows the default route.
+ * Tracks the preferred source address towards each peer: the local address that
+ * this host used before any fault. If that was the address of the default
+ * route, the preference follows the default route.
  */
 #include "weaved/engine/mesh/paths/paths.h"
 
@@ -32,9 +32,10 @@ address_of(const struct paths *paths, const struct home *home)
 }
 
 /*
- * Restores the home that an earlier connection to the peer had. If the first
- * path is found during a fault, copies the home of another peer that the fault
- * has moved from the default route to "local". Returns false if neither exists.
+ * Restores the preferred source of an earlier connection to the peer. If the
+ * first path is found during a fault, copies the preference of another peer
+ * that the fault has moved from the default route to "local". Returns false if
+ * neither exists.
  */
 static bool
 recall(struct paths *paths, struct connection *conn, struct ipaddr local)
@@ -63,9 +64,11 @@ recall(struct paths *paths, struct connection *conn, struct ipaddr local)
 }
 
 /*
- * A peer whose address has changed still arrives at the same address of ours.
- * So does a node that comes through a cloud's NAT; but in Kubernetes, the
- * targets follow each change.
+ * A connection leaves the configured network if it arrives at another local
+ * address than the target's connection did. A peer whose address has merely
+ * changed still arrives at the same one. So does a node that comes through a
+ * cloud's NAT; but in Kubernetes the targets follow each change, so there every
+ * other address counts as leaving.
  */
 enum address_rank
 home_rank(const struct paths *paths, const struct connection *conn)
@@ -80,7 +83,10 @@ home_rank(const struct paths *paths, const struct connection *conn)
 		(paths->conf->nodes || !ipaddr_equal(local, conn->local.addr)));
 }
 
-/* A connection at a target's address replaces a home that was only found. */
+/*
+ * A connection at a configured target's address replaces a preference that came
+ * from discovery.
+ */
 void
 home_note(struct paths *paths, struct connection *conn, struct ipaddr local)
 {
@@ -111,10 +117,10 @@ home_is_away(
 }
 
 /*
- * If a connection ends without a fault, its home is not saved, so the next
- * connection chooses a new one. If a connection replaces a shortcut, it keeps
- * the shortcut's home. Of two connections between the same hosts, chance
- * decides which one stays, so that one keeps the other's home.
+ * If a connection ends without a fault, its preferred source is not saved, so
+ * the next connection chooses a new one. A connection that replaces a shortcut
+ * inherits the shortcut's preference. So does the survivor of a connection
+ * collision, because chance decides which one survives.
  */
 void
 home_save(struct paths *paths, struct connection *conn)

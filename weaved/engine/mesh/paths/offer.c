@@ -31,8 +31,8 @@ static void ask(struct paths *, uint64_t);
 static bool is_same(const struct addresses *, const struct addresses *);
 
 /*
- * A peer must not make us send where discovery would not dial. Packets to the
- * pods' range would go through the overlay itself.
+ * A peer must not make us send to an address that discovery would not dial.
+ * Packets to the pods' range would go through the overlay itself.
  */
 bool
 offer_allows(const struct paths *paths, struct endpoint at)
@@ -135,8 +135,8 @@ offer_write(const struct addresses *list, uint8_t *body)
 }
 
 /*
- * An older neighbour does not tell us the source address of our packets. But
- * its topology record has our address, and many NATs keep the port.
+ * Guesses our reflexive address for an older neighbour, which does not report
+ * it. Its topology record has our address, and many NATs keep the port.
  */
 static struct endpoint
 guess(const struct paths *paths, const struct connection *conn)
@@ -183,8 +183,8 @@ add_outer(struct paths *paths, struct endpoint at, size_t ports)
 }
 
 /*
- * Behind nested NATs or with several uplinks, neighbours see different
- * addresses. Addresses that they have reported come before those that we guess.
+ * Lists our reflexive addresses. Behind nested NATs or with several uplinks,
+ * neighbours see different ones. Reported addresses come before guessed ones.
  * If two of our addresses pass the same NAT, the second must get another port,
  * so that port says nothing about the NAT.
  */
@@ -202,7 +202,10 @@ list_outer(struct paths *paths)
 			add_outer(paths, guess(paths, conn), 1);
 }
 
-/* Returns false if we may have an IPv4 address that no connection shows. */
+/*
+ * Returns false if we may have a reflexive IPv4 address that no connection
+ * reveals.
+ */
 static bool
 knows_outer(struct paths *paths)
 {
@@ -217,7 +220,10 @@ knows_outer(struct paths *paths)
 	return count == 0;
 }
 
-/* Sends checks from all our IPv4 addresses to some dialled neighbours. */
+/*
+ * Learns our reflexive addresses, by sending checks from all our IPv4 addresses
+ * to some neighbours that we dialled.
+ */
 static void
 ask(struct paths *paths, uint64_t now)
 {

@@ -1,7 +1,41 @@
 /*
- * Decides when a neighbour's frames go by TCP, and tells which way our frames
- * take to each peer.
+ * Chooses the path of our pods' unicast frames to each peer, and reports it for
+ * the status. This file decides for the routes; carry_choose() in
+ * overlay/overlay_carry.c applies the result to each frame. Frames that the
+ * kernel's fast path forwards never get there. The first rule that applies
+ * wins:
+ *
+ * 1. tcp: the peer is its own next hop, accepts datagrams by TCP, and our UDP
+ *    packets do not reach it. They go in WIRE_DATAGRAM messages.
+ * 2. sealed, as a detour: UDP works but is very lossy, and pings show that a
+ *    relay loses much less (estimate_better()).
+ * 3. direct: UDP, if the peer is its own next hop or our shortcut to it works.
+ * 4. sealed: the route leads through a relay, and a connection or shortcut
+ *    gives us keys for the peer. Its datagrams travel inside outer frames.
+ * 5. readable: the same without keys, so each relay decrypts the frames. We
+ *    open a shortcut to get keys. With sealed-only the frames are dropped, and
+ *    the path is shown as blocked.
+ *
+ * Routes use only connections that both ends announce as established, and we
+ * withdraw that when UDP fails (neighbours.c). So a relay is preferred to TCP.
+ * Only if the peer has no route does path_tick() set conn->by_tcp, which
+ * announces the connection again: after TCP_WAIT_NEW ms for a new connection,
+ * otherwise after TCP_WAIT_BROKEN ms. Without any route, the overlay still
+ * tries a direct connection that once worked. by_tcp is cleared when UDP
+ * works, when the route leads through a relay, or when the peer proposes a
+ * relay (WIRE_RELAYS) that we reach by UDP, too.
+ *
+ * What triggers a change:
+ *
+ *   UDP fails or recovers       sleeve_ping.c reports it to the mesh
+ *   UDP is missing              punch.c tries all pairs of addresses
+ *   UDP works, but is slow,     survey.c compares the pairs
+ *     lossy or on a backup
+ *   TCP is not acknowledged     failover.c dials all pairs of addresses
+ *   frames to a non-neighbour   shortcut.c makes a session with it
+ *   frames to a lossy path      overlay_carry.c pings through relays
  */
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,12 +52,12 @@
 #define RELAYS_MAX 8 /* most peer IDs in WIRE_RELAYS */
 #define RELAYS_PAUSE 5000 /* ms between two such messages */
 /*
- * Relays with a round trip below this many microseconds count as equally near.
- * Each doubling of the round trip adds one step of distance.
+ * Relays with an RTT below this many microseconds count as equally near. Each
+ * doubling of the RTT adds one step of distance.
  */
 #define NEAR_RTT 4000
 #define LOOK_PAUSE 5000 /* ms, see path_used() */
-#define TRIP_AGE 120000 /* ms after which a round trip is no longer recent */
+#define TRIP_AGE 120000 /* ms after which an RTT sample is stale */
 #define DETOUR_ODDS 16 /* see path_messenger() */
 
 static bool can_relay(const struct connection *, uint64_t);
@@ -50,8 +84,9 @@ path_measure(const struct paths *paths, const struct connection *conn,
 }
 
 /*
- * Checks at intervals whether a survey is due. While frames flow, also probes,
- * because pings go by UDP and would not show that only TCP has died.
+ * Checks at intervals whether a path evaluation is due. While frames flow, also
+ * probes the TCP connection, because pings go by UDP and would not show that
+ * only TCP has died.
  */
 void
 path_used(struct paths *paths, struct connection *conn, uint64_t now)
@@ -110,8 +145,8 @@ path_set_distance(struct connection *conn, uint32_t trip)
 }
 
 /*
- * Changes the distance only by two steps or more, so that the routes do not
- * flap.
+ * Updates the neighbour's distance from its RTT, but only by two steps or more,
+ * so that the routes do not flap.
  */
 static void
 follow_distance(struct paths *paths, struct connection *conn, uint64_t now)
@@ -132,8 +167,9 @@ follow_distance(struct paths *paths, struct connection *conn, uint64_t now)
 }
 
 /*
- * The topology does not show which connections carry frames by TCP. So only
- * both ends together know whether a relay is the better way.
+ * Sends the peer our candidate relays. The topology does not show which
+ * connections use the TCP fallback, so only both ends together know whether a
+ * relay is the better path.
  */
 static uint64_t
 propose_relays(struct paths *paths, struct connection *conn, uint64_t now)

@@ -1,13 +1,13 @@
 /*
- * How this host finds a way to a peer, and another one when that fails
+ * How this host finds a path to a peer, and another one when that fails
  * (docs/protocol.md 14):
  *
  *   offer.c      the addresses of both hosts
- *   punch.c      which pair of them carries UDP
+ *   punch.c      which pair of them is used for UDP
  *   survey.c     whether another pair is better
  *   home.c       which of our addresses is preferred
  *   failover.c   which pair of them can replace a dead TCP connection
- *   paths.c      which way frames take meanwhile
+ *   paths.c      which path frames take meanwhile, with the rules
  */
 #ifndef ENGINE_MESH_PATHS_PATHS_H
 #define ENGINE_MESH_PATHS_PATHS_H
@@ -29,14 +29,15 @@
  */
 #define ADDRESSES_ASK 128
 /*
- * Round n of a survey has checks with the number SURVEY_ASK + n. The answer is
- * SURVEY_HOME + n if they came to the preferred address, else SURVEY_AWAY + n.
+ * Round n of a path evaluation has checks with the number SURVEY_ASK + n. The
+ * answer is SURVEY_HOME + n if they came to the preferred address, else
+ * SURVEY_AWAY + n.
  */
 #define SURVEY_NUMBERS 16
 #define SURVEY_ASK 64
 #define SURVEY_HOME (SURVEY_ASK + SURVEY_NUMBERS)
 #define SURVEY_AWAY (SURVEY_HOME + SURVEY_NUMBERS)
-#define HOMES_MAX 256 /* homes of ended connections that we remember */
+#define HOMES_MAX 256 /* saved preferences of ended connections */
 #define PUNCH_PAIRS 8 /* most pairs that wait for the peer's choice */
 #define FAILOVERS_MAX 1024 /* beyond this many, the oldest failover ends */
 
@@ -51,7 +52,7 @@ struct addresses {
 struct offer {
 	struct imsg_uplinks uplinks;
 	struct addresses own;
-	struct addresses outer; /* our addresses as seen outside NATs */
+	struct addresses outer; /* our reflexive addresses, outside NATs */
 	/* what neighbours have answered to our checks, for each of "own" */
 	struct endpoint answers[ADDRESSES_OWN];
 	uint64_t ask_due; /* do not ask before this time */
@@ -63,7 +64,7 @@ enum punch_state {
 	PUNCH_QUIET, /* no attempt runs */
 	PUNCH_CLIMBING, /* sends a round whenever the peer has reported one */
 	PUNCH_REPEATING, /* repeats the last round, and waits for the result */
-	PUNCH_MEASURING, /* a survey compares the pairs that were opened */
+	PUNCH_MEASURING, /* the opened pairs are being evaluated */
 	PUNCH_DIRECT /* the last attempt has succeeded */
 };
 
@@ -92,11 +93,12 @@ struct punch {
 	uint64_t due; /* time of the next round, or of the next attempt */
 	/* when to check an older peer for a path without NAT */
 	uint64_t improve;
-	struct survey *survey; /* NULL unless this attempt is a survey */
-	enum punch_state before; /* the state to which the survey returns */
+	/* NULL unless this attempt is a path evaluation */
+	struct survey *survey;
+	enum punch_state before; /* state to restore after the evaluation */
 	bool peer_surveys; /* the peer's round 0 said that its path works */
-	uint64_t surveyed; /* when the last survey ended; 0 if one is due */
-	uint64_t surveys_paid; /* rate limit of surveys */
+	uint64_t surveyed; /* when the last evaluation ended; 0 if one is due */
+	uint64_t surveys_paid; /* rate limit of evaluations */
 	uint64_t wanted; /* when frames last needed a path to the peer, or 0 */
 	uint64_t paid; /* rate limit of attempts (pace.h) */
 	uint64_t uses_paid; /* rate limit of changes of the path */
@@ -108,7 +110,7 @@ struct home {
 	uint64_t peer; /* PEERNAME_UNKNOWN until a path has worked */
 	struct ipaddr addr; /* our address on the first path */
 	struct endpoint remote; /* where the peer could be dialled then */
-	bool usual; /* it was the address of the default route */
+	bool usual; /* "addr" was that of the default route */
 	struct ipaddr used; /* our address on the latest path */
 };
 
@@ -220,8 +222,8 @@ bool offer_read(const struct paths *paths, struct addresses *list, size_t most,
 /* Returns the number of bytes written. */
 size_t offer_write(const struct addresses *list, uint8_t *body);
 /*
- * Updates paths->offer if it is stale, and tells the peers of a change. Returns
- * when to call it again.
+ * Updates paths->offer if it is stale, and advertises any change to the peers.
+ * Returns when to call it again.
  */
 uint64_t offer_tick(struct paths *paths, uint64_t now);
 /* Handles WIRE_SEEN. */
@@ -257,13 +259,13 @@ void punch_refused(struct paths *paths, struct endpoint to, uint64_t now);
 uint64_t punch_tick(struct paths *paths, struct connection *conn, uint64_t now);
 
 /*
- * In survey.c. Returns when the next survey is due. If that time is in the
- * future, call this function again then.
+ * In survey.c. Returns when the next path evaluation is due. If that time is in
+ * the future, call this function again then.
  */
 uint64_t survey_due(struct paths *paths, struct connection *conn, uint64_t now);
 /*
- * Returns NULL for an older peer, or if memory is short. free() ends the
- * survey.
+ * Starts a path evaluation; free() ends it. Returns NULL for an older peer, or
+ * if memory is short.
  */
 struct survey *survey_new(
     struct paths *paths, struct connection *conn, uint64_t now);
@@ -274,8 +276,8 @@ void survey_checked(struct paths *paths, struct connection *conn,
     struct punch_pair pair, uint8_t number, uint64_t now);
 /*
  * For the end that dialled. Returns when to call this function again, or 0 when
- * the survey has ended. Then *pair is the better pair and *number its number,
- * or *number is 0 if the path stays.
+ * the evaluation has ended. Then *pair is the better pair and *number its
+ * number, or *number is 0 if the path stays.
  */
 uint64_t survey_tick(struct paths *paths, struct connection *conn,
     struct punch_pair *pair, uint8_t *number, uint64_t now);
@@ -283,13 +285,16 @@ uint64_t survey_tick(struct paths *paths, struct connection *conn,
 /* In home.c. Call this while a path from our address "local" works. */
 void home_note(
     struct paths *paths, struct connection *conn, struct ipaddr local);
-/* Ranks the addresses of a TCP connection whose peer has told its name. */
+/* Ranks the addresses of a TCP connection whose peer has sent its name. */
 enum address_rank home_rank(
     const struct paths *paths, const struct connection *conn);
 /* Returns true if we have an address that we prefer to "local". */
 bool home_is_away(
     const struct paths *paths, struct connection *conn, struct ipaddr local);
-/* Call this when a connection ends, so that the next one has the same home. */
+/*
+ * Call this when a connection ends, so that the next one prefers the same
+ * source address.
+ */
 void home_save(struct paths *paths, struct connection *conn);
 
 /*
@@ -331,7 +336,7 @@ struct endpoint path_dial_address(
     const struct paths *paths, const struct connection *conn);
 /*
  * Returns a neighbour that could relay to this peer by UDP, or
- * PEERNAME_UNKNOWN. To get all of them in turn, pass the last result as
+ * PEERNAME_UNKNOWN. To iterate over all of them, pass the last result as
  * "after".
  */
 uint64_t paths_relay(struct paths *paths, uint64_t peer, uint64_t after);
@@ -339,14 +344,14 @@ uint64_t paths_relay(struct paths *paths, uint64_t peer, uint64_t after);
 void path_relays(struct paths *paths, struct connection *conn,
     const uint8_t *body, size_t len);
 /*
- * Returns the connection on which a unicast to this peer leaves, or NULL. The
- * unicast came on "from", which is NULL if it is ours.
+ * Returns the next-hop connection for a gossip unicast to this peer, or NULL.
+ * The unicast came on "from", which is NULL if it is ours.
  */
 struct connection *path_messenger(
     const struct paths *paths, uint64_t peer, const struct connection *from);
-/* Tests the connection on which messages to this peer leave. */
+/* Probes the next-hop connection for messages to this peer. */
 void path_doubt(struct paths *paths, uint64_t peer, uint64_t now);
-/* Sets the distance of a neighbour by its round trip, in microseconds. */
+/* Sets the distance of a neighbour from its RTT, in microseconds. */
 void path_set_distance(struct connection *conn, uint32_t trip);
 /* The function "distance" of routes_prefer_near(). */
 uint8_t path_distance(void *paths, uint64_t neighbour);

@@ -1,18 +1,19 @@
 /*
- * Looks for a pair of addresses that carries UDP in both directions, also
- * through NATs and stateful firewalls (docs/protocol.md 14). As in ICE
- * (RFC 8445), both ends send checks on all pairs, and the end that dialled
- * chooses one.
+ * Searches for a pair of addresses that passes UDP in both directions, also
+ * through NATs and stateful firewalls (docs/protocol.md 14). As in ICE (RFC
+ * 8445), both ends send checks on all pairs, and the end that dialled chooses
+ * one.
  *
- * A packet that reaches the peer's NAT before the peer has sent one leaves an
- * entry there. The NAT then gives the peer another port, which our NAT does not
- * know. So both ends send rounds of checks with a growing TTL, and each sends a
- * round only after the other has reported the round before. This opens both
- * NATs before any packet arrives at them from outside. It also finds the
- * shortest path first.
+ * A packet that reaches the peer's NAT before the peer has sent one leaves a
+ * conntrack entry there. The NAT then gives the peer another port, which our
+ * NAT does not know. So both ends send rounds of checks with a growing TTL, and
+ * each sends a round only after the other has reported the round before. This
+ * opens both NATs before any packet arrives at them from outside. It also finds
+ * the shortest path first.
  *
- * An attempt is a survey (survey.c) as long as both ends say that their path
- * works. A survey that finds nothing does not give up that path.
+ * An attempt is a path evaluation (survey.c) as long as both ends report that
+ * their path works. An evaluation that finds nothing does not give up that
+ * path.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -24,7 +25,7 @@
 #define MESSAGE_HEADER 2
 #define ROUND_FAILED 255 /* the sender has given up the attempt or the path */
 #define ROUND_SURVEY 254 /* round 0 of a sender whose path works */
-#define ROUND_SURVEYED 253 /* the sender has ended a survey */
+#define ROUND_SURVEYED 253 /* the sender has ended an evaluation */
 #define OLD_CANDIDATES 4 /* most addresses that a peer without checks accepts */
 
 #define ROUNDS 5
@@ -40,12 +41,12 @@
 #define FIRST_WAIT 1000
 #define QUIET 14000 /* ms from a failure to the next attempt */
 /*
- * A packet that arrives too early leaves a "spoiled" entry in the NAT. Linux
- * keeps it until no packet has used it for 30 s, and refuses these packets by
- * ICMP. So the next attempt, but not the one after it, "spares" the NATs: it
- * leaves out their addresses. A firewall may drop the ICMP error. So every
- * SPARE_EVERY-th attempt spares them too, and so does a neighbour's second one,
- * because its first heartbeats spoil the entry.
+ * A packet that arrives too early leaves a blocking conntrack entry in the NAT.
+ * Linux keeps it until no packet has used it for 30 s, and refuses these
+ * packets by ICMP. So the next attempt, but not the one after it, skips the
+ * NATs' addresses. A firewall may drop the ICMP error. So every SPARE_EVERY-th
+ * attempt skips them too, and so does a neighbour's second one, because its
+ * first heartbeats create such an entry.
  */
 #define SPOILED (3 * QUIET / 2)
 #define SPARE_EVERY 16
@@ -57,7 +58,7 @@
  */
 #define ATTEMPT_PAUSE 5000
 #define ATTEMPT_CREDIT (2 * ATTEMPT_PAUSE)
-#define SURVEY_MAX 40000 /* ms until the dialled end gives a survey up */
+#define SURVEY_MAX 40000 /* ms until the accepting end abandons an evaluation */
 /* ms between two searches for a path without NAT */
 #define IMPROVE_PAUSE 300000
 
@@ -259,8 +260,9 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 }
 
 /*
- * Returns 0 if all addresses have this port, 1 if not, as with the second host
- * behind any NAT, and 2 if one address was seen with several ports.
+ * Rates how much a NAT rewrites ports. Returns 0 if all addresses have this
+ * port, 1 if not, as with the second host behind any NAT, and 2 if one address
+ * was seen with several ports.
  */
 static int
 rate_nat(const struct addresses *seen, uint16_t port)
@@ -304,7 +306,10 @@ punch_is_between_nats(const struct paths *paths, struct connection *conn)
 		conn, punch->chosen.port != 0 ? punch->chosen : conn->remote);
 }
 
-/* The dialled end keeps its pairs, because the peer's choice may follow. */
+/*
+ * Ends a path evaluation. The accepting end keeps its pairs, because the peer's
+ * choice may follow.
+ */
 static void
 end_survey(struct punch *punch, uint64_t now)
 {
@@ -319,8 +324,9 @@ end_survey(struct punch *punch, uint64_t now)
 }
 
 /*
- * A neighbour goes on testing its old path, so that it sees at once when that
- * works again. But between NATs, the tests would keep spoiled entries alive.
+ * Ends a failed attempt. A neighbour goes on testing its old path, so that it
+ * notices immediately when that works again. But not between NATs, where the
+ * tests would keep blocking conntrack entries alive.
  */
 static void
 give_up(
@@ -370,7 +376,10 @@ succeed(struct paths *paths, struct connection *conn, uint64_t now)
 		    connection_format(conn, buf));
 }
 
-/* The rate is limited, because a new path is tested with large packets. */
+/*
+ * Switches UDP to this pair. The rate is limited, because a new path is tested
+ * with large packets.
+ */
 static void
 use(struct paths *paths, struct connection *conn, struct punch_pair pair,
     uint64_t now)
@@ -381,7 +390,10 @@ use(struct paths *paths, struct connection *conn, struct punch_pair pair,
 		&punch->uses_paid, ATTEMPT_PAUSE / 2, ATTEMPT_CREDIT, now))
 		return;
 	succeed(paths, conn, now);
-	/* An even better pair may have come back during the survey. */
+	/*
+	 * Evaluate again: an even better pair may have recovered during the
+	 * last evaluation.
+	 */
 	if (now < punch->surveyed + ATTEMPT_PAUSE)
 		punch->surveyed = 0;
 	punch->chosen = pair.remote;
@@ -460,7 +472,10 @@ take_round(struct paths *paths, struct connection *conn, const uint8_t *body,
 		}
 		punch->reports = offer_read(paths, &punch->targets,
 		    ADDRESSES_MAX, body + MESSAGE_HEADER, len - MESSAGE_HEADER);
-		/* The peer does not know a port that is forwarded to it. */
+		/*
+		 * Also try the address that we dialled: the peer does not know
+		 * of a port that is forwarded to it.
+		 */
 		if (conn->outbound && !conn->shortcut)
 			offer_add(&punch->targets, ADDRESSES_MAX, conn->remote);
 	} else if (body[0] == punch->reports && body[0] < ROUNDS)
@@ -498,8 +513,9 @@ punch_afresh(struct connection *conn)
 }
 
 /*
- * Hosts that talk through NATs, as in a cloud, may also reach each other at
- * their own addresses. Surveys do this for a peer that answers pings.
+ * Checks whether hosts that talk through NATs, as in a cloud, also reach each
+ * other at their own addresses. For a peer that answers pings, path evaluation
+ * does this instead.
  */
 static uint64_t
 improve(struct paths *paths, struct connection *conn, uint64_t now)
@@ -519,9 +535,9 @@ improve(struct paths *paths, struct connection *conn, uint64_t now)
 }
 
 /*
- * Returns true if we should look for the path that we lack. Most attempts wait
- * for frames, so that a mesh at rest sends nothing. Between NATs, a neighbour's
- * attempts take the place of its tests.
+ * Returns true if we should search for the missing path. Most attempts wait for
+ * frames, so that an idle mesh sends nothing. Between NATs, a neighbour's
+ * attempts replace its tests of the old path.
  */
 static bool
 is_needed(const struct paths *paths, struct connection *conn, uint64_t now)
@@ -559,7 +575,9 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 		if ((due = survey_due(paths, conn, now)) > now)
 			return due;
 	}
-	/* Surveys have their own limit, so that they delay no repair. */
+	/*
+	 * Evaluations have their own rate limit, so that they delay no repair.
+	 */
 	if (!lacks_path(conn) && (punch->reports == 0 || punch->peer_surveys)) {
 		if (!pace_take(&punch->surveys_paid, ATTEMPT_PAUSE, 0, now))
 			return punch->surveys_paid;
@@ -582,8 +600,8 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 }
 
 /*
- * Returns when to call this function again, which is "now" if the survey has
- * ended.
+ * Returns when to call this function again, which is "now" if the evaluation
+ * has ended.
  */
 static uint64_t
 tick_survey(struct paths *paths, struct connection *conn, uint64_t now)

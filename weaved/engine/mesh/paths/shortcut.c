@@ -13,8 +13,8 @@
 #define RETRY_FIRST 1000
 #define RETRY_MOST 600000
 /*
- * We begin a handshake every OPEN_PAUSE ms, and OPEN_BURST at once, because the
- * parent refuses more than ten unfinished ones with strangers.
+ * We begin a handshake every OPEN_PAUSE ms, with bursts of OPEN_BURST, because
+ * the parent refuses more than ten unfinished ones with unknown sources.
  */
 #define OPEN_PAUSE UINT64_C(20)
 #define OPEN_BURST 4
@@ -22,8 +22,9 @@
 #define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
 #define DIAL_AGAIN 60000 /* ms between two dials of a direct path */
 #define DIAL_YIELD 1000 /* ms by which the end that opened it dials first */
-#define MEET_LOOK 10000 /* ms between two searches for peers to meet */
-#define MEET_IDLE 20000 /* idle time of a shortcut that only meets a peer, ms */
+#define MEET_LOOK 10000 /* ms between two runs of meet_distant() */
+/* idle timeout of a shortcut that meet_distant() opened, ms */
+#define MEET_IDLE 20000
 #define MEET_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
 
 static struct shortcut *shortcut_get(struct paths *, uint64_t);
@@ -154,9 +155,9 @@ shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
     uint64_t stream, uint64_t now)
 {
 	/*
-	 * The parent limits guesses at the password by address. With the
-	 * relay's address, one bad member could lock out the relay. So each
-	 * peer gets an address in 100::/16, which no host has.
+	 * The parent limits password guesses per address. With the relay's
+	 * address, one bad member could lock out the relay. So each peer gets a
+	 * synthetic address in 100::/16, which no host has.
 	 */
 	struct endpoint remote = {.addr.bytes = {0x01, 0x00}};
 	struct connection *conn;
@@ -181,9 +182,9 @@ shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
 }
 
 /*
- * Opens a shortcut to each peer that was distant in two searches in a row, even
- * without frames. The parent then knows the peer's key, and a rotation of the
- * password waits for the peer while it reboots.
+ * Opens a shortcut to each peer that was not a neighbour in two consecutive
+ * scans, even without frames. The parent then knows the peer's key, and a
+ * rotation of the password waits for the peer while it reboots.
  */
 static void
 meet_distant(struct paths *paths, uint64_t now)
@@ -316,7 +317,10 @@ shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 	paths->shortcuts.open--;
 	if (shortcut == NULL)
 		return;
-	/* A refusal in the handshake tells the peer why it failed. */
+	/*
+	 * Flush pending output, because a refusal in the handshake shows the
+	 * peer why it failed.
+	 */
 	if (connection_pending(conn) > 0)
 		buffer_consume(&conn->out, shortcut_write(paths, conn));
 	if (conn->reason.cause != CAUSE_PATH_CLOSED)
@@ -332,9 +336,10 @@ shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 }
 
 /*
- * A shortcut ends with its last relay, so hosts that reach each other without
- * NAT get a connection. Discovery knows only the addresses that others see. In
- * a crowded mesh, only hosts behind NAT spend a connection on that.
+ * Dials the peer if punching has found a path without NAT, because a shortcut
+ * ends when its last relay is lost. Discovery would not do that, as it knows
+ * only the addresses that others see. In a crowded mesh, only hosts behind NAT
+ * spend a connection on this.
  */
 static void
 dial_direct(struct paths *paths, struct path *path, uint64_t now)

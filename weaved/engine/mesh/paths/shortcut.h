@@ -11,16 +11,16 @@
 #include "weaved/engine/connection/connection.h"
 
 #define SHORTCUT_CHANNEL "weaved-stream"
-#define SHORTCUTS_MAX 256 /* the parent has room for 1024 sessions in all */
+#define SHORTCUTS_MAX 256 /* the parent allows 1024 sessions in all */
 #define SHORTCUT_IDLE 300000 /* ms after its last use that a shortcut ends */
 
 struct paths;
 
-/* What we know about the way to one peer. It outlives the connection. */
+/* State of the shortcut to one peer. It outlives the connection. */
 struct shortcut {
 	RB_ENTRY(shortcut) entry;
 	uint64_t peer;
-	uint64_t uid; /* the peer's UID when we last looked */
+	uint64_t uid; /* the peer's UID at the last check */
 	struct connection *conn; /* NULL if there is none */
 	uint64_t stream; /* random id of the connection's stream */
 	uint32_t sent, received; /* bytes of the stream, modulo 2^32 */
@@ -28,9 +28,9 @@ struct shortcut {
 	uint64_t repeats_paid; /* rate limit for sending these bytes again */
 	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
-	uint64_t meet; /* when the parent must see this peer again */
+	uint64_t meet; /* when the parent needs a new session with this peer */
 	uint64_t dial_due; /* see dial_direct() */
-	bool brief; /* the shortcut is needed only to meet the peer */
+	bool brief; /* needed only to give the parent a session with the peer */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
 	bool frames; /* frames have used the connection, so punch for it */
 	bool second; /* open it with our second password */
@@ -50,7 +50,8 @@ struct shortcuts {
 	struct shortcut_tree tree; /* at most one for each known peer */
 	size_t open; /* how many of them have a connection */
 	size_t waiting; /* how many of them have "waits" set */
-	uint64_t look; /* when to look for peers that we have to meet */
+	/* when to scan for peers that the parent needs a session with */
+	uint64_t look;
 	uint64_t paid; /* rate limit (pace.h) of handshakes that we begin */
 };
 
@@ -98,7 +99,7 @@ void shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now);
 /* A function of struct connection_ops. */
 size_t shortcut_write(void *arg, struct connection *conn);
-/* Tells the peer that this stream has ended, or is unknown. */
+/* Notifies the peer that this stream has ended, or is unknown. */
 void shortcut_send_close(struct paths *paths, uint64_t peer, uint64_t stream);
 /* Asks for lost bytes if an answer is late. Returns when to call it again. */
 uint64_t shortcut_nudge(

@@ -1,6 +1,6 @@
 /*
- * Carries the bytes of a shortcut in gossip unicasts, and repeats those that a
- * relay has lost.
+ * Sends the byte stream of a shortcut in gossip unicasts, and retransmits bytes
+ * that a relay has lost.
  */
 #include <sys/endian.h>
 
@@ -15,7 +15,7 @@
 /* ms without an awaited answer until bytes count as lost */
 #define NUDGE_PAUSE 500
 /*
- * Rate limit (pace.h) for repeating bytes, ms. It is needed because a request
+ * Rate limit (pace.h) for retransmissions, ms. It is needed because a request
  * is much shorter than the bytes that it asks for.
  */
 #define REPEAT_PAUSE 100
@@ -99,7 +99,7 @@ shortcut_write(void *arg, struct connection *conn)
 
 /*
  * Skips the bytes that we have already, and asks for those that are missing. A
- * peer that does not tell its addresses is too old to repeat bytes.
+ * peer that does not advertise its addresses is too old to retransmit.
  */
 static void
 take_bytes(struct paths *paths, struct shortcut *shortcut, uint32_t offset,
@@ -170,8 +170,8 @@ shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
 }
 
 /*
- * If an answer is late, a relay may have died with bytes of either end. An
- * empty piece shows the peer what it has missed.
+ * If an answer is late, a relay may have failed and lost bytes of either end.
+ * An empty piece shows the peer our offset, and so what it has missed.
  */
 uint64_t
 shortcut_nudge(struct paths *paths, struct shortcut *shortcut, uint64_t now)

@@ -1,16 +1,16 @@
 /*
- * Looks for a better pair of addresses while the one in use works
- * (docs/protocol.md 16). An attempt of punch.c opens the other pairs. The end
- * that dialled then times checks on all of them side by side. It moves to a
- * pair that is much better, or back to the preferred one (home.c) once that has
- * worked for a while.
+ * Path evaluation: searches for a better pair of addresses while the one in use
+ * works (docs/protocol.md 16). An attempt of punch.c opens the other pairs. The
+ * end that dialled then measures the RTT of checks on all of them in parallel.
+ * It moves to a pair that is much better, or back to the preferred one (home.c)
+ * once that has worked for a while.
  */
 #include <stdlib.h>
 
 #include "weaved/engine/mesh/paths/paths.h"
 
-/* Pauses between two surveys, ms. */
-#define PAUSE_AWAY 14000 /* while frames take a way that is not preferred */
+/* Pauses between two evaluations, ms. */
+#define PAUSE_AWAY 14000 /* while frames take a backup path */
 #define PAUSE_POOR 30000 /* while they take a slow or lossy one */
 #define PAUSE_LONG 300000 /* without frames, and between NATs */
 /* frames count as flowing until this many ms after the last one */
@@ -19,11 +19,12 @@
 #define ROUND_PAUSE 150 /* ms */
 #define ANSWER_WAIT 1000 /* ms after the last round */
 /*
- * The preferred pair must also pass these rounds, so that frames do not flap.
+ * Hold-down: the preferred pair must also pass these rounds, so that the path
+ * does not flap.
  */
 #define TRIAL_ROUNDS 36
 #define TRIAL_PAUSE 500
-#define TRIAL_MISSING 4 /* unanswered checks in a row that end the trial */
+#define TRIAL_MISSING 4 /* consecutive lost checks that fail the hold-down */
 
 struct candidate {
 	struct punch_pair pair;
@@ -39,7 +40,7 @@ struct survey {
 	unsigned last; /* after this many rounds, we decide */
 	uint64_t sent[SURVEY_NUMBERS]; /* times of the latest rounds */
 	uint64_t due;
-	const struct candidate *trial; /* the preferred pair, if on trial */
+	const struct candidate *trial; /* the preferred pair, if in hold-down */
 };
 
 static struct candidate *find(struct survey *, struct punch_pair);
@@ -68,7 +69,9 @@ survey_due(struct paths *paths, struct connection *conn, uint64_t now)
 	    peer->addresses.count == 0)
 		return UINT64_MAX;
 	if (home_is_away(paths, conn, path.local)) {
-		/* We are not told of arriving frames, so check again. */
+		/*
+		 * Incoming frames do not trigger a call, so poll again later.
+		 */
 		if (now >= punch->surveyed + PAUSE_AWAY &&
 		    now >= path.active + FLOWING &&
 		    now < punch->surveyed + PAUSE_LONG)
