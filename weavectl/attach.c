@@ -297,10 +297,10 @@ begin_attachment(struct request *request)
 }
 
 /*
- * The id under which IPAM lists a pod's addresses contains the number of the
- * pod's namespace. The kernel reuses these numbers, so a former pod may have
- * had the same id. If the new pod has no interface yet, all addresses under its
- * id are left from the former pod. Releases these addresses.
+ * A pod's ID in IPAM contains the inode number of its namespace. The kernel
+ * reuses these numbers, so an earlier pod may have had the same ID. If the new
+ * pod has no interface yet, all addresses under its ID are left from that
+ * earlier pod. Releases these addresses.
  */
 static int
 release_former(struct request *request, char *error)
@@ -362,7 +362,10 @@ assign(struct request *request, const struct wanted *wanted,
 	    address, false, error);
 }
 
-/* IPAM does not know addresses outside its range, or of hosts without it. */
+/*
+ * Fails if another device already uses the address. IPAM cannot detect that for
+ * addresses outside its range, or for hosts that run without IPAM.
+ */
 static int
 check_unused(struct request *request, const struct ipnet *address, char *error)
 {
@@ -435,8 +438,9 @@ obtain_all(struct request *request, char *const *arguments, struct ipnet *list,
 }
 
 /*
- * All lists in this file have IPv4 addresses in place of their twins. Writes
- * what the interface has for them, and returns how many addresses these are.
+ * The lists in this file hold only IPv4 addresses, also where the interface has
+ * the IPv6 address that embeds one. Writes the addresses as they are configured
+ * on the interface, and returns their number.
  */
 static size_t
 expand(const struct request *request, const struct ipnet *list, size_t n,
@@ -453,7 +457,10 @@ expand(const struct request *request, const struct ipnet *list, size_t n,
 	return count;
 }
 
-/* Adds an address and its twin to the pod's interface, or removes them. */
+/*
+ * Adds an IPv4 address and the IPv6 address that embeds it to the pod's
+ * interface, or removes both.
+ */
 static int
 change(struct request *request, const struct ipnet *address, bool adds,
     char *error)
@@ -469,8 +476,8 @@ change(struct request *request, const struct ipnet *address, bool adds,
 }
 
 /*
- * A pod keeps its MAC address even if it gives up the IPv4 address from which
- * that was derived.
+ * Do not derive the MAC address if another pod already has it: a pod keeps its
+ * MAC address after it releases the IPv4 address from which that was derived.
  */
 static void
 avoid_mac(void *arg, const struct pod_row *row)
@@ -504,7 +511,7 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 				break;
 		if (i == n)
 			return 0;
-		/* A new interface does not help if the guard has refused. */
+		/* If the guard refused, a new interface would fail too. */
 		if (errno == E2BIG || errno == EAGAIN)
 			return -1;
 	}
@@ -623,8 +630,8 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 		return -1;
 	/*
 	 * Another weavectl may be attaching the same namespace right now.
-	 * Without this lock, it could mistake our new addresses for those of a
-	 * former namespace with the same number, and release them.
+	 * Without this lock, it could mistake our new addresses for those of an
+	 * earlier namespace with the same number, and release them.
 	 */
 	if (lock(request.pod.ns, LOCK_EX, LOCK_TRIES, error) == -1)
 		result = -1;

@@ -1,3 +1,5 @@
+/* Helpers that all commands use to query weaved and to print results. */
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

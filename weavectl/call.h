@@ -32,24 +32,24 @@ struct call {
 /* Prints an error message as one line on standard error. */
 void complain(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
-/* Copies a peer's name or address. If it is too long, complains. */
+/* Copies a peer's name or address. Prints an error if it is too long. */
 bool call_copy_peer(const char *peer, char *field, size_t size);
 
 /*
- * Connects to weaved, unless there is a connection already, and limits the time
- * that each following request may take. If it fails, complains and returns
+ * Connects to weaved, unless there is a connection already, and sets the
+ * timeout of the following requests. On failure, prints an error and returns
  * NULL. main.c closes the connection after the command.
  */
 struct ctlclient *call_link(struct call *call, int timeout_ms);
 /*
- * Sends a request and adds the rows of the answer to *report. If it fails,
- * complains and returns false.
+ * Sends a request and adds the rows of the answer to *report. On failure,
+ * prints an error and returns false.
  */
 bool call_ask(struct call *call, uint32_t request, const void *data, size_t len,
     struct report *report);
 /*
- * Asks for the IPv6 part of ipalloc-range. If weaved does not tell, the result
- * says that there is none.
+ * Queries the IPv6 part of ipalloc-range. If weaved does not report one, the
+ * result has no IPv6 prefix.
  */
 struct twins call_twins(struct call *call);
 /* Sends a request that is answered without rows. Returns the exit status. */

@@ -1,4 +1,4 @@
-/* "weavectl claim": tells IPAM the addresses of running pods. */
+/* "weavectl claim": registers the addresses of running pods with IPAM. */
 #include <sys/socket.h>
 
 #include <jansson.h>
@@ -44,8 +44,9 @@ keep_pod(void *arg, const struct pod_row *row)
 }
 
 /*
- * Tells the guard the name of a pod that Weave Net or an older weaved attached.
- * Weave Net's ports are named after the beginning of the container's id.
+ * Writes the pod's name into its port label, for the guard, if Weave Net or an
+ * older weaved attached the pod. Weave Net's ports are named after the
+ * beginning of the container's id.
  */
 static void
 name_pod(const struct claim *claim, const struct results_address *row,

@@ -1,8 +1,8 @@
 /*
  * "weavectl claim --weave-net": after a host has moved back from weaved to
- * Weave Net, tells Weave Net's router which pods have which addresses. The
- * router starts from its old database, and would otherwise give these addresses
- * to other pods.
+ * Weave Net, registers the pods' addresses with Weave Net's router. The router
+ * starts from its old database, and would otherwise give these addresses to
+ * other pods.
  */
 #include <sys/socket.h>
 
@@ -20,7 +20,7 @@
 
 #define CONTAINER_MAX 129 /* size of a container's id with NUL, bytes */
 /*
- * room for "-n NAMESPACE NAME", bytes; a namespace has at most 63 characters, a
+ * size of "-n NAMESPACE NAME", bytes; a namespace has at most 63 characters, a
  * pod's name at most 253
  */
 #define NAME_MAX_LEN 322

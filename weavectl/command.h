@@ -61,7 +61,7 @@ struct json_t *settings_json(struct call *call);
 /* doctor/selftest.c */
 command_run selftest_run;
 
-/* watch.c: prints the output of a command again whenever it changes */
+/* refresh.c: prints the output of a command again whenever it changes */
 command_run refresh_run;
 
 /*

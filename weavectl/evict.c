@@ -1,6 +1,6 @@
 /*
- * "weavectl evict": shows the operator which keys would get a new password, and
- * has weaved give it to exactly those.
+ * "weavectl evict": shows the operator which host keys would receive a new
+ * password, and makes weaved send it to exactly those.
  */
 #include <jansson.h>
 #include <stdlib.h>
@@ -14,7 +14,7 @@ enum fate {
 	UNAFFECTED, /* this host, and hosts that were evicted earlier */
 	EVICTED,
 	CHOSEN, /* gets the new password; after the eviction: has it */
-	/* this fate and the next: cut off, and all hosts forget the key */
+	/* this value and the next: cut off, and all hosts forget the key */
 	TOO_NEW,
 	KEYLESS,
 	ABSENT,
@@ -104,9 +104,9 @@ name_hosts(char *const *arg, struct plan *plan)
 }
 
 /*
- * Decides the fate of all other hosts, and completes the request. Hosts that do
- * not fit into the message EVICT get no new password either, so they lose
- * access a little later.
+ * Classifies all other hosts, and completes the request. Hosts that do not fit
+ * into the EVICT message get no new password either, so they lose access a
+ * little later.
  */
 static void
 sort_hosts(struct plan *plan)
@@ -133,7 +133,10 @@ sort_hosts(struct plan *plan)
 			    (uint8_t)(1u << host->slot % 8);
 		for (size_t j = 0; j < request->count; j++)
 			named |= request->names[j] == host->name;
-		/* A thief can hide his key from us, and show it to others. */
+		/*
+		 * Evict keyless hosts too: an attacker can hide a key from this
+		 * host and present it to others.
+		 */
 		if ((*fate == EVICTED || *fate == TOO_NEW ||
 			*fate == KEYLESS) &&
 		    !named && request->count < CTL_EVICT_MAX)
@@ -141,7 +144,7 @@ sort_hosts(struct plan *plan)
 	}
 }
 
-/* Lists the hosts with a fate in this range, unless there are none. */
+/* Lists the hosts classified as "first" to "last", if there are any. */
 static void
 print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
     const char *heading, const char *file)
@@ -253,9 +256,9 @@ print_result(struct plan *plan, bool json)
 
 /*
  * A host without a key was evicted only as a precaution, because it might be
- * the thief's. Remove it from the list of evicted hosts: a Weave Net host never
- * proves the new password to this host, which would then drop its frames for
- * ever.
+ * the attacker's. Remove it from the list of evicted hosts: a Weave Net host
+ * never proves the new password to this host, which would then drop its frames
+ * for ever.
  */
 static void
 forget_keyless(struct call *call, const struct plan *plan)
@@ -278,7 +281,7 @@ carry_out(struct call *call, struct plan *plan)
 {
 	char error[CTLCLIENT_ERROR_MAX];
 
-	/* The daemon may have closed the connection while the operator read. */
+	/* The daemon may have closed the connection during the prompt. */
 	ctlclient_close(call->link);
 	call->link = NULL;
 	if (call_link(call, ROTATE_MESH_SECONDS * 1000) == NULL)

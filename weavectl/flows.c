@@ -1,4 +1,7 @@
-/* Commands that show who talks to whom, and try policies against that. */
+/*
+ * "weavectl flows" lists recorded flows; "weavectl policy try" is a dry run of
+ * policies against them.
+ */
 #include <sys/param.h>
 
 #include <errno.h>
@@ -67,7 +70,7 @@ parse_answer(char *text)
 	return json_pack("{s:s}", "Error", "weaved sent a malformed answer");
 }
 
-/* Complains and returns NULL on failure. */
+/* Sends a request. On failure, prints an error and returns NULL. */
 static json_t *
 ask(struct call *call, const struct ctl_flows *request)
 {
@@ -102,7 +105,10 @@ number(const json_t *object, const char *key)
 	return json_integer_value(json_object_get(object, key));
 }
 
-/* Returns a text of the flow, or the name of one of its ends, cleaned. */
+/*
+ * Returns a string member of the flow, or the name of its client or server,
+ * sanitized for printing.
+ */
 static const char *
 name_of(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
 {
@@ -224,7 +230,7 @@ print_table(const json_t *flows)
 	}
 }
 
-/* Returns true if the answer is incomplete. */
+/* Reports flows that were lost or omitted. Returns true if there are any. */
 static bool
 print_losses(const json_t *answer, const char *prefix, FILE *out)
 {
@@ -291,8 +297,8 @@ flows_show(struct call *call)
 }
 
 /*
- * Sends the file to weaved, which alone parses it. Complains and returns NULL
- * on failure.
+ * Sends the file to weaved; weavectl does not parse it. On failure, prints an
+ * error and returns NULL.
  */
 static json_t *
 send_file(struct call *call, const char *path)
@@ -357,7 +363,10 @@ print_refusal(const json_t *flow)
 	}
 }
 
-/* Returns true if a policy selects nothing. */
+/*
+ * Prints which workloads each policy selects. Returns true if a policy selects
+ * none.
+ */
 static bool
 print_selects(json_t *answer, bool only_doubts, FILE *out)
 {

@@ -50,7 +50,7 @@ hosts_ask(struct call *call, struct report *report)
 		complain("weaved did not report its host key");
 		return false;
 	}
-	/* Peers with which this host has never had a handshake of version 3. */
+	/* Add the peers that never completed a version 3 handshake with us. */
 	REPORT_FOREACH(peer, report, CTL_PEER) {
 		struct ctl_host row = {peer->name, .state = CTL_HOST_KEYLESS};
 		const char *error;
@@ -124,7 +124,7 @@ hosts_age(const struct ctl_host *host)
 	return now > host->since ? (uint64_t)(now - host->since) : 0;
 }
 
-/* Returns NULL if there is no key. */
+/* Returns the host key in base64, or NULL if there is none. */
 static const char *
 key_text(const struct ctl_host *host, char text[CTL_HOST_KEY_STRLEN])
 {

@@ -9,15 +9,15 @@ command_run hosts_show, hosts_range, hosts_forget, evict_run;
 
 /*
  * Fills the report with the status, the peers of the mesh, and a CTL_HOST for
- * each host that is known or in the mesh; this host is first. If that fails,
- * complains and returns false.
+ * each host that is known or in the mesh; this host is first. On failure,
+ * prints an error and returns false.
  */
 bool hosts_ask(struct call *call, struct report *report);
 /* Returns the peer's row if it is in the mesh now, otherwise NULL. */
 const struct ctl_peer *hosts_peer(const struct report *report, uint64_t name);
 /*
- * Finds another host by its peer ID, or by its first or present nickname.
- * Complains and returns NULL unless exactly one fits.
+ * Finds another host by its peer ID, or by its first or current nickname.
+ * Prints an error and returns NULL unless exactly one host matches.
  */
 const struct ctl_host *hosts_find(
     const struct report *report, const char *text);
@@ -28,7 +28,9 @@ void hosts_print(
 uint64_t hosts_age(const struct ctl_host *host);
 /* Parses a time like "7d". The text may be NULL. */
 bool hosts_parse_time(const char *text, uint64_t *seconds);
-/* Asks the operator whether to go on. Complains and returns false if not. */
+/*
+ * Asks the operator to confirm. Prints an error and returns false on refusal.
+ */
 bool hosts_confirm(void);
 
 #endif

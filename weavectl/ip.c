@@ -29,8 +29,8 @@ static int expose(
 static void print_address(struct call *, uint32_t, uint8_t);
 
 /*
- * Parses "a.b.c.d" or "a.b.c.d/len", which may have host bits, or the twin of
- * such an address.
+ * Parses "a.b.c.d" or "a.b.c.d/len", which may have host bits, or the IPv6
+ * address that embeds such an address.
  */
 static bool
 address_parse(struct call *call, const char *text, uint32_t *addr, uint8_t *len)
@@ -69,7 +69,7 @@ parse_where(struct call *call, const char *text, struct ctl_ip *ip)
 	return NULL;
 }
 
-/* If the arguments are wrong, complains and returns false. */
+/* Prints an error and returns false if the arguments are invalid. */
 static bool
 parse_ip(struct call *call, struct ctl_ip *ip)
 {
@@ -252,7 +252,7 @@ ip_hide(struct call *call)
 		complain("%s", error);
 		return EXIT_FAILED;
 	}
-	/* This fails if names are off, and then there are none to remove. */
+	/* Ignore failure: it means that DNS is off, so no names exist. */
 	name.addr = wanted.address.addr;
 	names_ask(call->link, CTL_NAME_REMOVE, &name, NULL, error);
 	return EXIT_DONE;

@@ -57,7 +57,10 @@ leave_rmpeer(struct call *call)
 	return result;
 }
 
-/* Like hosts_ask(), with absences, and a CTL_HOST for each address owner. */
+/*
+ * Like hosts_ask(), but also fetches how long peers have been unreachable, and
+ * adds a CTL_HOST for each peer that owns addresses.
+ */
 static bool
 ask_absent(struct call *call, struct report *report)
 {
@@ -99,7 +102,7 @@ absence_of(const struct report *report, uint64_t peer)
 	return seconds;
 }
 
-/* Returns how many addresses rmpeer would take; none with host-ranges. */
+/* Returns how many addresses rmpeer would take over; 0 with host-ranges. */
 static uint32_t
 addresses_of(const struct report *report, uint64_t peer)
 {
@@ -111,7 +114,10 @@ addresses_of(const struct report *report, uint64_t peer)
 	return 0;
 }
 
-/* An evicted host stays on record. The daemon's records have a serial. */
+/*
+ * Only pinned keys (serial != 0) can be forgotten. The entry of an evicted host
+ * must stay.
+ */
 static bool
 can_forget(const struct ctl_host *host)
 {
@@ -128,7 +134,7 @@ is_absent(
 	    (can_forget(host) || addresses_of(report, host->name) > 0);
 }
 
-/* Returns how many hosts are to be removed. */
+/* Lists the unreachable hosts. Returns how many are to be removed. */
 static size_t
 list_absent(const struct report *report, uint64_t seconds, FILE *out)
 {
@@ -159,7 +165,7 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 	return n;
 }
 
-/* Spares hosts that have returned while the operator read the list. */
+/* Removes the listed hosts, except those that came back during the prompt. */
 static bool
 remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 {
@@ -223,7 +229,7 @@ count_pod(void *arg, const struct pod_row *row)
 {
 	unsigned *pods = arg;
 
-	/* The daemon removes only such ports. */
+	/* Count only pod ports: the daemon removes no others. */
 	*pods += pod_is_port(&row->port);
 }
 
@@ -280,10 +286,9 @@ erase(struct call *call, bool given)
 }
 
 /*
- * First gives the addresses to another peer, and only then tells weaved to
- * erase everything, because weaved ends after that. Signals are blocked
- * meanwhile, because between these steps the pods use addresses that belong to
- * that peer.
+ * Hands the addresses to another peer before it requests the erasure, because
+ * weaved exits after that. Signals are blocked meanwhile, because between these
+ * steps the pods use addresses that belong to that peer.
  */
 int
 leave_reset(struct call *call)

@@ -34,7 +34,7 @@ socket_path(const char *option)
 	return CTL_SOCKET_PATH;
 }
 
-/* If text is not a valid time to wait, complains and returns false. */
+/* Prints an error and returns false if text is not a valid timeout. */
 static bool
 parse_seconds(const char *text, int *seconds)
 {

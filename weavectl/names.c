@@ -8,7 +8,7 @@
 #include "weavectl/names.h"
 #include "weavectl/pods.h"
 
-/* What "dns-add" or "dns-remove" is about. */
+/* The arguments of "dns-add" or "dns-remove". */
 struct change {
 	const char *name;
 	const char *prefix; /* the id as typed, or NULL */
@@ -58,7 +58,7 @@ looks_like_address(const char *word)
 	    word[strspn(word, "0123456789./")] == '\0';
 }
 
-/* If the arguments are wrong, complains and returns false. */
+/* Prints an error and returns false if the arguments are invalid. */
 static bool
 parse_change(const struct call *call, struct change *change)
 {
@@ -92,7 +92,10 @@ parse_change(const struct call *call, struct change *change)
 	return problem == NULL;
 }
 
-/* A container's id may be shortened, as "weavectl ps" does it. */
+/*
+ * Records a container ID that begins with the typed prefix, because "weavectl
+ * ps" prints shortened IDs.
+ */
 static void
 note_id(struct change *change, const char *id)
 {

@@ -1,4 +1,4 @@
-/* The commands for names of containers, and their parts that others use. */
+/* The DNS commands, and helpers that other commands share with them. */
 #ifndef WEAVECTL_NAMES_H
 #define WEAVECTL_NAMES_H
 
@@ -16,8 +16,9 @@ int names_ask(struct ctlclient *client, uint32_t type,
     const struct ctl_name *request, struct report *report,
     char error[CTLCLIENT_ERROR_MAX]);
 /*
- * Writes the whole name to request->name. Fails if the name is invalid or the
- * daemon serves no names, so that a command can stop before any change.
+ * Writes the fully qualified name to request->name. Fails if the name is
+ * invalid or the daemon serves no names, so that a command can stop before any
+ * change.
  */
 int names_prepare(struct ctlclient *client, const char *name,
     struct ctl_name *request, char error[CTLCLIENT_ERROR_MAX]);

@@ -1,4 +1,4 @@
-/* Finds the command that somebody typed. */
+/* Matches the command line against the table of commands. */
 #ifndef WEAVECTL_PARSE_H
 #define WEAVECTL_PARSE_H
 

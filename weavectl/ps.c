@@ -81,7 +81,7 @@ new_row(struct listing *rows, const char *id, const char *netns)
 }
 
 /*
- * The port's note has the argument of "attach", which can also be a pid or a
+ * The port label holds the argument of "attach", which can also be a pid or a
  * path. It counts as a name only if ip(8) knows the pod's namespace by it.
  */
 static void
@@ -197,7 +197,7 @@ has_name(const struct pods_row *row, const struct ctl_name *name)
 	return strcmp(row->id, name->id) == 0;
 }
 
-/* Adds the names that fit into their rows, if the daemon serves names. */
+/* Adds each pod's DNS names to its row, as far as they fit. */
 static void
 keep_names(struct listing *rows, struct ctlclient *client)
 {
@@ -211,7 +211,7 @@ keep_names(struct listing *rows, struct ctlclient *client)
 		size_t len =
 		    (size_t)snprintf(word, sizeof(word), " %s", name->name) - 1;
 
-		word[len] = '\0'; /* the last dot */
+		word[len] = '\0'; /* strip the trailing dot */
 		for (size_t i = 0; i < rows->n; i++) {
 			char *names = rows->list[i].names;
 			const char *last = strrchr(names, ' ');
@@ -324,7 +324,10 @@ print_text(const struct pods_row *row, FILE *out)
 	fprintf(out, "%s\n", text_clean(row->names, clean));
 }
 
-/* Leaves out an address of IPAM if the line of an interface has it, too. */
+/*
+ * Omits a row that comes only from IPAM if the row of an interface has the same
+ * address.
+ */
 static void
 print_table(const struct listing *rows, struct ctlclient *client, FILE *out)
 {

@@ -1,6 +1,6 @@
 /*
- * The results of network plugins, which the container runtime keeps for each
- * running pod. They tell which container has which address.
+ * Reads the cache of CNI results that the container runtime keeps for each
+ * running pod. It shows which container has which address.
  */
 #ifndef WEAVECTL_RESULTS_H
 #define WEAVECTL_RESULTS_H

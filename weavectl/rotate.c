@@ -173,7 +173,7 @@ rotate_parse(const struct command *command, char *const *arguments,
 int
 rotate_run(struct call *call)
 {
-	/* The answers about other hosts have only the names of these hosts. */
+	/* Fetch nicknames too: the rotation's rows have only peer IDs. */
 	const struct ctl_show nicknames = {CTL_SHOW_PEERS};
 	char error[ROTATE_ERROR_MAX];
 	struct ctl_rotate request;

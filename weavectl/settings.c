@@ -14,7 +14,7 @@ take_text(void *out, uint32_t type, const void *row, size_t len)
 	return NULL;
 }
 
-/* The caller frees the text. */
+/* Returns the daemon's settings as YAML, which the caller frees, or NULL. */
 static char *
 ask(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 {
@@ -38,7 +38,10 @@ ask(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 	return NULL;
 }
 
-/* Each value becomes a string, or an array of strings. */
+/*
+ * Converts the YAML to JSON. Each value becomes a string, or an array of
+ * strings.
+ */
 static json_t *
 convert(const char *text)
 {

@@ -14,7 +14,8 @@
 #include "weavectl/doctor/doctor.h"
 #include "weavectl/names.h"
 
-#define GREETING_MS 5000 /* so that a failing control process shows soon */
+/* handshake timeout; short, to detect a failing control process quickly */
+#define GREETING_MS 5000
 
 static bool ask(struct call *, struct report *);
 static bool is_supported(struct call *);
@@ -50,7 +51,9 @@ ask(struct call *call, struct report *report)
 	return false;
 }
 
-/* If the daemon is too old for this command, complains and returns false. */
+/*
+ * Prints an error and returns false if the daemon is too old for this command.
+ */
 static bool
 is_supported(struct call *call)
 {
@@ -86,7 +89,7 @@ show_run(struct call *call)
 	/* A partial answer is no evidence that the mesh works. */
 	if (!done)
 		report.has_status = false;
-	/* These two views have much to say even without the engine. */
+	/* These two views are useful even while the engine is down. */
 	if (done ||
 	    (report.rows[CTL_PROCESS].count > 0 &&
 		(call->command->view == OUTPUT_STATUS ||
@@ -144,7 +147,7 @@ show_doctor(struct call *call)
 	return result;
 }
 
-/* If an argument is wrong, complains and returns false. */
+/* Prints an error and returns false if an argument is invalid. */
 static bool
 parse_bench(char *const *arguments, struct ctl_bench *bench)
 {
@@ -171,7 +174,7 @@ parse_bench(char *const *arguments, struct ctl_bench *bench)
  * weaved finds a peer only by its name or nickname. This function also accepts
  * the other forms that "weavectl doctor" accepts, and replaces them by the
  * peer's name. An unknown peer is no failure here, because weaved reports it
- * later. If weaved does not send its status, complains and returns false.
+ * later. If weaved does not send its status, prints an error and returns false.
  */
 static bool
 find_peer(struct call *call, struct ctl_bench *bench)

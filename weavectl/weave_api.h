@@ -1,7 +1,7 @@
 /*
  * Requests to the HTTP interface of Weave Net's router on this host. After the
- * host has moved back to Weave Net, weavectl tells the router which addresses
- * the running pods have.
+ * host has moved back to Weave Net, weavectl registers the running pods'
+ * addresses with the router.
  */
 #ifndef WEAVECTL_WEAVE_API_H
 #define WEAVECTL_WEAVE_API_H

@@ -58,7 +58,10 @@ _Static_assert(
     sizeof(examinations) / sizeof(examinations[0]) <= DOCTOR_CHECKS_MAX,
     "room for each");
 
-/* A finding about the connection replaces the line of the same name. */
+/*
+ * A finding about the connection replaces the result of the check with the same
+ * name.
+ */
 static void
 adopt(void *arg, const struct finding *finding)
 {
@@ -69,7 +72,10 @@ adopt(void *arg, const struct finding *finding)
 		doctor_adopt(check, finding);
 }
 
-/* If other hosts relay well, a fault of the direct path is only a note. */
+/*
+ * If relaying works, a fault of the direct path is reported as a note, not as a
+ * problem.
+ */
 void
 doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 {
@@ -121,8 +127,9 @@ error_text(int error)
 }
 
 /*
- * Returns true if the absent peer may well be using its addresses: weaved
- * answers there, or most owners of addresses are out of this host's reach.
+ * Returns true if the unreachable peer may still be using its addresses: weaved
+ * answers at its address, or this host cannot reach most peers that own
+ * addresses.
  */
 static bool
 is_cut_off(const struct doctor *doctor)
@@ -198,8 +205,8 @@ relays_suffice(const struct doctor *doctor)
 }
 
 /*
- * Returns true if the peer is a member at an address of a family in which this
- * host has no route, and none of its connections.
+ * Returns true if the peer is in the mesh, but this host has neither a route
+ * nor a connection in the address family of the peer's address.
  */
 static bool
 lacks_family(const struct doctor *doctor)
@@ -417,10 +424,7 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		doctor_say(check, DOCTOR_PROBLEM,
 		    "UDP packets no longer reach the peer, although TCP "
 		    "connects");
-	/*
-	 * The row's counter includes datagrams that came sealed through a
-	 * relay.
-	 */
+	/* packets_received also counts sealed datagrams from a relay. */
 	else if (path_is(doctor, CTL_PATH_SEALED) &&
 	    cause_of(doctor) != CAUSE_UDP_RECEIVED)
 		doctor_say(check, DOCTOR_PROBLEM,
@@ -674,7 +678,7 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	    doctor->report->status.discovery)
 		doctor_advise(check,
 		    "discovery is on, so give this host an address that the peer can reach");
-	/* For a neighbour, the line "udp" has the advice. */
+	/* For a neighbour, the check "udp" already gives the advice. */
 	else if (!doctor->path->neighbour &&
 	    doctor->path->cause != CAUSE_PATH_PROTOCOL)
 		doctor_advise(

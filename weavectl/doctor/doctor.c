@@ -333,7 +333,9 @@ doctor_run(struct report *report, char *const *targets, bool json)
 		doctor_try(&doctor);
 		doctor_examine(&doctor, &checks);
 		doctor_examine_host(report, &checks);
-		/* A person needs no lines about a peer that does not exist. */
+		/*
+		 * On a terminal, print only the first line for an unknown peer.
+		 */
 		if (!json && isatty(STDOUT_FILENO) && doctor.peer == NULL &&
 		    doctor.gone == NULL && !doctor.target &&
 		    !ipaddr_is_set(doctor.at.addr))

@@ -22,7 +22,7 @@
 #define DOCTOR_PARTS \
 	(FINDINGS_PARTS | CTL_SHOW_PEERS | CTL_SHOW_TARGETS | CTL_SHOW_ROUTES)
 #define DOCTOR_PROBE_MS 2000 /* time limit for all tests of one peer, ms */
-/* even a refusal at this port proves that a pod is there */
+/* discard port; even a refusal proves that a pod has the address */
 #define DOCTOR_DISCARD 9
 #define DOCTOR_CHECKS_MAX 32
 #define DOCTOR_TEXT_MAX 1024
@@ -63,15 +63,15 @@ struct doctor_probe {
 	uint32_t path_mtu; /* path MTU that this host's kernel knows, or 0 */
 };
 
-/* The caller sets the addresses, and doctor_ping() the rest. */
+/* A series of pings. The caller sets the addresses, doctor_ping() the rest. */
 struct doctor_pings {
 	struct ipaddr to;
 	struct ipaddr from; /* may be unset */
 	bool answers;
 	int error; /* the last errno, or 0 */
 	unsigned lost; /* per cent */
-	unsigned size; /* of full packets, bytes */
-	bool only_small; /* no full packet was answered */
+	unsigned size; /* size of the full-size pings, bytes */
+	bool only_small; /* no full-size ping was answered */
 };
 
 /* The peer to examine. The pointers point into the report. */
@@ -81,10 +81,10 @@ struct doctor {
 	/* the most useful row about the connection to the peer, or NULL */
 	const struct ctl_connection *connection;
 	const struct ctl_peer *peer; /* the peer in the topology, or NULL */
-	const struct ctl_path *path; /* of our frames to the peer, or NULL */
+	const struct ctl_path *path; /* path to the peer, or NULL */
 	/* the peer if it left the mesh but still owns addresses, or NULL */
 	const struct ctl_ipam_peer *gone;
-	bool target; /* weaved was told to connect to the peer */
+	bool target; /* the peer is one of weaved's targets */
 	/* address to test; its addr is unset if the address is unknown */
 	struct endpoint at;
 	struct doctor_probe probe;
@@ -94,7 +94,7 @@ enum doctor_verdict {
 	DOCTOR_OK,
 	DOCTOR_PROBLEM,
 	DOCTOR_UNKNOWN,
-	DOCTOR_NOTE /* worth knowing, but pods do not suffer */
+	DOCTOR_NOTE /* worth knowing, but harmless to pods */
 };
 
 struct doctor_check {
@@ -145,8 +145,8 @@ void doctor_find_route(struct doctor *doctor);
 /* Returns true if the daemon's host has no default route of either family. */
 bool doctor_lacks_default_route(const struct report *report);
 /*
- * Returns false, and why, if the host has got a route that overlaps
- * ipalloc-range. The daemon looks for such routes only when it starts.
+ * Returns false, with the reason, if a route of the host overlaps
+ * ipalloc-range. The daemon checks for such routes only when it starts.
  */
 bool doctor_range_is_free(
     const struct report *report, char *error, size_t size);
@@ -154,16 +154,19 @@ void doctor_examine(const struct doctor *doctor, struct doctor_checks *checks);
 /* Probes the peer for what the daemon's connection does not already prove. */
 void doctor_try(struct doctor *doctor);
 /*
- * Adds a line for each step on the way to a pod or an outside address, up to
+ * Adds a line for each step on the path to a pod or an outside address, up to
  * the first problem, and sets *at. Returns false if "text" has no address, or
  * names a peer.
  */
 bool doctor_follow(const struct report *report, const char *text,
     struct doctor_checks *checks, struct endpoint *at);
-/* The same from a client to a target, with the client's packets if possible. */
+/*
+ * Like doctor_follow(), from a client to a target. Sends the probes from the
+ * client's namespace if possible.
+ */
 void doctor_follow_both(const struct report *report, char *const texts[2],
     struct doctor_checks *checks, struct endpoint *at);
-/* Appends latency and loss to the path's line, as the status has them. */
+/* Appends RTT and loss to the path's line, as "weavectl status" prints them. */
 void doctor_add_trip(const struct report *report, const struct ctl_path *path,
     struct doctor_check *check);
 /*
@@ -180,7 +183,7 @@ int doctor_host(const struct report *report, bool json);
 void doctor_examine_host(
     const struct report *report, struct doctor_checks *checks);
 
-/* Appends a line. If there is no room, it replaces the last one. */
+/* Appends a line. If the list is full, replaces the last one. */
 struct doctor_check *doctor_add(struct doctor_checks *checks, const char *name);
 void doctor_say(struct doctor_check *check, enum doctor_verdict verdict,
     const char *fmt, ...) __attribute__((format(printf, 3, 4)));
@@ -188,7 +191,7 @@ void doctor_advise(struct doctor_check *check, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 /* Makes the line show this finding. */
 void doctor_adopt(struct doctor_check *check, const struct finding *finding);
-/* The same, if the list of findings has one with this number. */
+/* Like doctor_adopt(), for the finding with this number, if there is one. */
 void doctor_blame(
     const struct report *report, enum cause number, struct doctor_check *check);
 /* "peer" is the peer that the line is about. JSON leaves it out if NULL. */

@@ -1,6 +1,7 @@
 /*
- * "weavectl doctor" without a target: the list of findings, and what probes add
- * to it. If a peer is not connected, lines that only repeat this are left out.
+ * "weavectl doctor" without a target: reports the findings, with the results of
+ * additional probes. For a peer that is not connected, omits the checks that
+ * fail only for that reason.
  */
 #include <jansson.h>
 #include <string.h>
@@ -17,7 +18,8 @@
 struct host {
 	const struct report *report;
 	json_t *json; /* array of the lines, or NULL for text output */
-	struct doctor_checks *checks; /* gets the problems unless it is NULL */
+	/* if not NULL, collects the lines instead of printing them */
+	struct doctor_checks *checks;
 	size_t problems;
 	size_t probes;
 };
@@ -53,7 +55,7 @@ tell_routes(struct host *host)
 		    "or remove that route, because weaved does not start with it");
 		tell(host, "", &check);
 	}
-	/* While a connection has a row, tell_connection() checks its route. */
+	/* If there are connections, tell_connection() checks their routes. */
 	if (host->report->rows[CTL_CONNECTION].count == 0 &&
 	    host->report->status.terminations > 0 &&
 	    doctor_lacks_default_route(host->report)) {
@@ -64,7 +66,9 @@ tell_routes(struct host *host)
 	}
 }
 
-/* Prints a finding about a connection with what the examination adds to it. */
+/*
+ * Reports a finding about a connection, with the results of examining the peer.
+ */
 static void
 tell_connection(struct host *host, const struct ctl_connection *row,
     const struct doctor_check *found)

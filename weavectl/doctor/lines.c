@@ -118,8 +118,8 @@ doctor_text(const struct doctor_checks *checks, FILE *out)
 }
 
 /*
- * Appends the advice to "Text" for this host's warnings and notes, because
- * programs expect it there.
+ * For this host's warnings and notes, appends the advice to "Text", because
+ * existing scripts expect it there.
  */
 json_t *
 doctor_check_json(const char *peer, const struct doctor_check *check)

@@ -1,4 +1,7 @@
-/* Finds a pod's network namespace, of which the kernel tells only a number. */
+/*
+ * Finds a pod's network namespace from its nsid, which is all that netlink
+ * reports.
+ */
 #include <glob.h>
 #include <unistd.h>
 
@@ -27,7 +30,7 @@ doctor_open_ns(struct netlink *netlink, int nsid, const char *hint)
 
 	if (nsid == NETLINK_NSID_NONE)
 		return -1;
-	/* A port's note has underscores in place of slashes. */
+	/* A port label stores a path with underscores in place of slashes. */
 	strlcpy(path, hint, sizeof(path));
 	for (char *at = path; hint[0] == '_' && (at = strchr(at, '_')) != NULL;)
 		*at = '/';

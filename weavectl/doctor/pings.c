@@ -1,4 +1,4 @@
-/* Judges a path by a series of pings, half of them of the full size. */
+/* Measures loss on a path with a series of pings, half of them full-size. */
 #include <sys/endian.h>
 #include <sys/param.h>
 
@@ -15,11 +15,16 @@
 
 #define ECHO_LEN 8
 #define ROUND 100 /* pings in one round, so a count is a percentage */
-#define LOSS_MIN 4 /* fewer lost pings in a round are no problem */
-#define ROUNDS 2 /* the first one may only teach the kernel the path MTU */
+/* minimum number of lost pings in a round that is a problem */
+#define LOSS_MIN 4
+#define ROUNDS 2 /* the first round may serve only for path MTU discovery */
 #define PAUSE_MS 10 /* longest wait for an answer before the next ping */
 #define LATE_MS 1500 /* wait for the last answers of a round */
-#define FIRST_TRIES 30 /* ARP and a sealed path can take some seconds */
+/*
+ * pings until the first answer; ARP and setting up a sealed path can take
+ * seconds
+ */
+#define FIRST_TRIES 30
 #define FIRST_MS 100
 #define FULL_MAX 9000
 
@@ -44,7 +49,10 @@ begin_round(struct series *series)
 	memset(series->answered, 0, sizeof(series->answered));
 }
 
-/* Like TCP, a full packet follows the path MTU, and may not be fragmented. */
+/*
+ * Sends one ping. Like a TCP segment, a full-size ping fills the path MTU and
+ * must not be fragmented.
+ */
 static void
 send_echo(struct series *series, unsigned number, bool full)
 {
@@ -66,7 +74,7 @@ send_echo(struct series *series, unsigned number, bool full)
 		result->error = errno;
 }
 
-/* Waits until the round has so many answers, but at most "ms". */
+/* Waits until the round has "wanted" answers, for at most "ms". */
 static void
 receive(struct series *series, unsigned wanted, unsigned ms)
 {

@@ -100,7 +100,10 @@ open_socket(const struct trial *trial, int type, int protocol)
 	    trial->probe->from, sockaddr_get(&trial->to).addr, type, protocol);
 }
 
-/* A firewall's "reject" looks like a closed port, but refuses pings, too. */
+/*
+ * A firewall's reject rule looks like a closed port, so a refused connection
+ * counts as an answer only if the ping was not rejected too.
+ */
 bool
 doctor_answered(const struct doctor_probe *probe)
 {
@@ -165,7 +168,7 @@ doctor_find_route(struct doctor *doctor)
 	if (doctor_established(doctor) || !ipaddr_is_set(doctor->at.addr) ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return;
-	/* Without the bridge, these are not the routes of the daemon. */
+	/* Without the bridge, we are not in the daemon's network namespace. */
 	if (netlink_get_link(netlink, doctor->report->status.bridge, &link) ==
 	    0) {
 		if (netlink_lookup(netlink, doctor->at.addr, &route) == -1)
@@ -208,7 +211,7 @@ doctor_range_is_free(const struct report *report, char *error, size_t size)
 	if (report->rows[CTL_IPAM].count == 0 ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return true;
-	/* Without the bridge, these are not the routes of the daemon. */
+	/* Without the bridge, we are not in the daemon's network namespace. */
 	is_free = netlink_get_link(netlink, bridge, &link) == -1 ||
 	    netcheck_configured(netlink,
 		(struct subnet){ipam->range_addr, ipam->range_len},
@@ -270,7 +273,7 @@ send_ping(int fd, uint8_t type, size_t len)
 
 	packet[2] = (uint8_t)(sum >> 8);
 	packet[3] = (uint8_t)sum;
-	/* Ignore errors: if nothing is sent, the trial just gets no answer. */
+	/* Ignore errors: if nothing is sent, the probe just gets no answer. */
 	(void)send(fd, packet, len, 0);
 }
 

@@ -16,7 +16,11 @@
 #include "weavectl/pods.h"
 
 #define OWN_NS "/proc/self/ns/net"
-#define CONNECT_S 5 /* the test may directly follow "weavectl connect" */
+/*
+ * wait for pending connections, s; the test may directly follow "weavectl
+ * connect"
+ */
+#define CONNECT_S 5
 
 static bool make_namespace(struct selftest_pod *);
 static bool change(struct call *, command_local *, char **, char *);
@@ -43,7 +47,10 @@ selftest_tell(struct selftest *test, const struct doctor_check *check)
 	return check->verdict != DOCTOR_PROBLEM;
 }
 
-/* The namespace has no name, so it ends with us, even after SIGKILL. */
+/*
+ * Creates an unnamed namespace, which the kernel removes when this process
+ * exits, even after SIGKILL.
+ */
 static bool
 make_namespace(struct selftest_pod *pod)
 {
@@ -85,7 +92,7 @@ detach(struct call *call, struct selftest_pod *pod)
 	return false;
 }
 
-/* Renews the report, after the daemon has tested its connections. */
+/* Refreshes the report, after the daemon has tested its connections. */
 static bool
 ask(struct call *call, struct selftest *test)
 {
@@ -112,8 +119,9 @@ ask(struct call *call, struct selftest *test)
 }
 
 /*
- * The first address of a host without peers makes it the owner of the whole
- * range. It could then no longer join another mesh.
+ * Returns true if the test would initialize IPAM on a host without peers. Its
+ * first allocation makes such a host the owner of the whole range, and it could
+ * then no longer join another mesh.
  */
 static bool
 would_divide(const struct report *report, const json_t *settings)
@@ -194,8 +202,8 @@ is_member(const struct report *report, const struct ctl_connection *failed)
 }
 
 /*
- * A host that is missing from the mesh is a failure. Other warnings only help
- * to explain one.
+ * Reports a warning. A host that is missing from the mesh fails the test; other
+ * warnings are only notes that help to explain a failure.
  */
 static void
 explain(void *arg, const struct finding *finding)
@@ -243,7 +251,10 @@ run(struct call *call, struct selftest *test)
 							  : EXIT_FAILED;
 }
 
-/* A child runs the test, so that we can clean up however it ends. */
+/*
+ * Runs the test in a child process, so that the parent can clean up however the
+ * test ends.
+ */
 int
 selftest_run(struct call *call)
 {

@@ -11,12 +11,12 @@ struct selftest {
 	struct report report;
 	struct selftest_pod {
 		int ns;
-		char path[32]; /* of the namespace */
+		char path[32]; /* path of the namespace */
 		struct ipnet addresses[2]; /* one for each family */
 		size_t naddresses;
 	} pods[2];
 	struct endpoint dns; /* the port is 0 if names are off */
-	char name[32]; /* of the second pod */
+	char name[32]; /* DNS name of the second pod */
 	struct json_t *lines; /* NULL for text output */
 	size_t problems;
 };
@@ -24,9 +24,9 @@ struct selftest {
 /* Prints a line, unless it has no text. Returns false for a problem. */
 bool selftest_tell(struct selftest *test, const struct doctor_check *check);
 /*
- * These try the pods' addresses with this index. selftest_here() returns false
- * if the pods cannot even reach each other. selftest_hosts() uses the address
- * of the second pod, which must have been detached.
+ * Both test the pods' addresses at index "family". selftest_here() returns
+ * false if the pods cannot even reach each other. selftest_hosts() uses the
+ * address of the second pod, which must have been detached.
  */
 bool selftest_here(struct selftest *test, size_t family);
 void selftest_hosts(struct selftest *test, size_t family);

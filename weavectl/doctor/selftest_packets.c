@@ -10,10 +10,11 @@
 #include "weavectl/doctor/selftest.h"
 #include "weavectl/pods.h"
 
-#define TRIES 3 /* of a datagram, a second apart */
-#define CANDIDATES 4 /* addresses of another host that are tried for a pod */
+#define TRIES 3 /* attempts to send a datagram, 1 s apart */
+/* maximum number of addresses to probe in search of a pod on another host */
+#define CANDIDATES 4
 #define ARP_US 200000
-#define PROBLEMS_MAX 8 /* each failing host takes several seconds */
+#define PROBLEMS_MAX 8 /* limit, because each failing host takes seconds */
 
 /* The first pod, while we are in its namespace. */
 struct sender {
@@ -51,7 +52,7 @@ leave(struct sender *pod)
 	netlink_leave(pod->home);
 }
 
-/* Sends a datagram by "fd" until "receiver" can be read. */
+/* Resends a datagram on "fd" until "receiver" is readable. */
 static bool
 deliver(int fd, struct endpoint at, const void *data, size_t len, int receiver)
 {
@@ -80,8 +81,9 @@ serve(int ns, struct endpoint at, int type)
 }
 
 /*
- * Tries TCP and UDP, if pings pass. "receiver" gets the datagram; it is -1 for
- * a daemon, which sends all back. For TCP that is a simultaneous open.
+ * Tests TCP and UDP, if the pings succeeded. "receiver" is the socket that gets
+ * the datagram. It is -1 if the target is a daemon, which reflects all packets;
+ * for TCP, that results in a simultaneous open.
  */
 static void
 try_ports(struct ipaddr to, int receiver, const char *whom,
@@ -146,7 +148,11 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 	selftest_tell(pod->test, &check);
 }
 
-/* Containers without a gateway here reach the name server by another link. */
+/*
+ * Resolves the second pod's name. If the pod has no gateway on this host, sends
+ * the query from the host, because such containers reach the name server over
+ * another interface.
+ */
 static void
 try_dns(struct sender *pod, const struct ipnet *gateway)
 {
@@ -203,8 +209,8 @@ selftest_here(struct selftest *test, size_t family)
 
 /*
  * Pings the daemon of a host, which answers at its own MAC address for any IP
- * address. With host-ranges that must be one of that host. Returns false if it
- * has none.
+ * address. With host-ranges, the IP address must be in a range of that host.
+ * Returns false if the host has no such address.
  */
 static bool
 ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
@@ -237,7 +243,7 @@ ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
 	return true;
 }
 
-/* The datagram makes the kernel ask for the address by ARP. */
+/* Adds a candidate, and sends it a datagram to trigger ARP resolution. */
 static void
 propose(struct sender *pod, struct candidates *list, uint32_t addr)
 {
@@ -256,7 +262,10 @@ propose(struct sender *pod, struct candidates *list, uint32_t addr)
 	close(fd);
 }
 
-/* A host's bridge is no pod; its MAC address is the peer ID. */
+/*
+ * Marks the candidates that answered ARP. The host's bridge (whose MAC address
+ * is the peer ID) and its daemon do not count as pods.
+ */
 static void
 note_present(void *arg, uint32_t addr, const uint8_t mac[6])
 {
@@ -269,8 +278,9 @@ note_present(void *arg, uint32_t addr, const uint8_t mac[6])
 }
 
 /*
- * Only a pod's answer has passed the other host's bridge and firewall. Looks
- * for one among the host's names and its lowest addresses.
+ * Pings a pod of the other host, because only a pod's answer passes that host's
+ * bridge and firewall. Searches for a pod among the host's DNS records and its
+ * lowest addresses.
  */
 static void
 try_pods(struct sender *pod, uint64_t peer, const char *host)
@@ -320,7 +330,10 @@ try_pods(struct sender *pod, uint64_t peer, const char *host)
 	selftest_tell(pod->test, &check);
 }
 
-/* Returns true if a path leads to the peer, which may not answer by design. */
+/*
+ * Returns true if there is a path to the peer, but the peer may run a version
+ * that does not answer these pings.
+ */
 static bool
 may_be_older(const struct report *report, const struct ctl_path *path)
 {
@@ -355,7 +368,7 @@ try_host(struct sender *pod, const struct ctl_path *path)
 		    "either it runs Weave Net or a weaved before 0.5, or the packets are dropped");
 	}
 	try_ports(pings.to, -1, host, &check);
-	/* Network policies may refuse our pod. */
+	/* Skip the pods if network policies might refuse our test pod. */
 	if (selftest_tell(pod->test, &check) &&
 	    report->rows[CTL_NETPOL].count == 0)
 		try_pods(pod, path->peer, host);

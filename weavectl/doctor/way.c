@@ -1,13 +1,13 @@
 /*
- * "weavectl doctor" for pods and outside addresses. It follows the way of their
+ * "weavectl doctor" for pods and outside addresses. It traces the path of their
  * packets, and stops at the first step that fails:
  *
- *	a pod of this host:	address, link, mtu, guard, firewall, answer
- *	a pod of another host:	address, path, mtu, firewall, answer
- *	an outside address:	address, route, forwarding, answer, masquerade
+ *    a pod of this host:     address, link, mtu, guard, firewall, answer
+ *    a pod of another host:  address, path, mtu, firewall, answer
+ *    an outside address:     address, route, forwarding, answer, masquerade
  *
- * If the client is a pod of this host, its own packets decide, and the steps
- * only explain a failure.
+ * If the client is a pod of this host, probes from its namespace decide the
+ * result, and the steps only explain a failure.
  */
 #include <sys/socket.h>
 
@@ -72,11 +72,11 @@ static step step_address, step_twice, step_link, step_path, step_mtu,
     step_guard, step_firewall, step_answer, step_route, step_forwarding,
     step_outside, step_masquerade;
 
-#define HERE 1u /* for pods of this host */
+#define HERE 1u /* step applies to pods of this host */
 #define THERE 2u
 #define OUTSIDE 4u
-#define BY_HOST 8u /* sends from this host, in place of the client */
-#define EXPLAINS 16u /* no problem if the client's packets pass */
+#define BY_HOST 8u /* step probes from the host, not the client */
+#define EXPLAINS 16u /* only a note if the client's probes succeed */
 
 static const struct {
 	const char *name;
@@ -121,7 +121,10 @@ set_address(struct way *way, const struct ipnet *net)
 	ipaddr_format(way->at.addr, way->address);
 }
 
-/* Of a name's addresses, one in a subnet of the client is the best. */
+/*
+ * Returns true if no better address can be found for the name. An address in
+ * one of the client's subnets is preferred.
+ */
 static bool
 is_settled(const struct way *way)
 {
@@ -147,8 +150,8 @@ is_named(const struct way *way, const char *id, const char *name)
 }
 
 /*
- * The port's note has the pod's addresses, even if we may not enter the pod's
- * namespace.
+ * Matches a pod by name or address. If we cannot enter the pod's namespace,
+ * takes its addresses from the port label.
  */
 static void
 match_pod(void *arg, const struct pod_row *pod)
@@ -319,7 +322,9 @@ name_pod(const struct way *way, char buf[TEXT_CLEAN_MAX])
 		if (net.family == AF_INET && row->addr == ipnet_ipv4(&net) &&
 		    (best == NULL || row->primary))
 			best = row;
-	/* A namespace may have been attached by a pid, or by "_its_path". */
+	/*
+	 * Prefer the DNS name if the label has only a pid or a path ("_run_x").
+	 */
 	if (best == NULL ||
 	    (given[0] != '_' && given[strspn(given, "0123456789")] != '\0'))
 		return text_clean(given[0] != '\0' ? given : way->pod.id, buf);
@@ -330,8 +335,8 @@ name_pod(const struct way *way, char buf[TEXT_CLEAN_MAX])
 }
 
 /*
- * A device that is no pod may have the address, so probe it before reporting a
- * problem.
+ * A device other than a pod may have the address, so probe it before reporting
+ * a problem.
  */
 static void
 step_address(struct way *way, struct doctor_check *check)
@@ -535,7 +540,10 @@ say_port(const struct way *way, struct doctor_check *check)
 	}
 }
 
-/* Policies always admit a pod's own node, but may refuse all others. */
+/*
+ * Policies always admit traffic from a pod's own node, but may refuse all other
+ * nodes.
+ */
 static void
 step_answer(struct way *way, struct doctor_check *check)
 {
@@ -662,8 +670,8 @@ step_masquerade(struct way *way, struct doctor_check *check)
 }
 
 /*
- * An unknown address may be meant as a peer. It is taken for one if the port is
- * that of the mesh, if weaved answers there, or if this host has no pod
+ * Returns true if an unknown address should be examined as a peer: if the port
+ * is that of the mesh, if weaved answers there, or if this host has no pod
  * network.
  */
 static bool
@@ -677,7 +685,10 @@ is_meant_as_peer(struct way *way)
 	return way->probe.has_header;
 }
 
-/* Without the bridge, this is not the daemon's network namespace. */
+/*
+ * Resolves the target. Fails without the bridge, because this is then not the
+ * daemon's network namespace.
+ */
 static bool
 open_way(struct way *way, const char *text, bool peers)
 {
@@ -687,7 +698,7 @@ open_way(struct way *way, const char *text, bool peers)
 	    locate(way, text, peers);
 }
 
-/* "result" is that of the client's packets, or NULL. */
+/* Runs the steps. "result" is the outcome of the client's probes, or NULL. */
 static void
 walk(struct way *way, const struct doctor_check *result,
     struct doctor_checks *checks)
@@ -702,7 +713,10 @@ walk(struct way *way, const struct doctor_check *result,
 		unsigned flags = steps[i].flags;
 		bool failed = result == NULL || result->verdict != DOCTOR_OK;
 
-		/* If the client fails outside, this host's packets tell why. */
+		/*
+		 * If the client cannot reach an outside address, probes from
+		 * this host show why.
+		 */
 		if ((flags & target) == 0 ||
 		    ((flags & BY_HOST) && result != NULL &&
 			(way->inside || !failed)))
@@ -731,7 +745,10 @@ doctor_follow(const struct report *report, const char *text,
 	return found;
 }
 
-/* Runs in the client's namespace. Strangers get no series of pings. */
+/*
+ * Probes the target from the client's namespace. Sends the series of pings only
+ * to addresses in the pod network.
+ */
 static void
 try_from(const struct way *client, struct way *way, struct doctor_check *check)
 {
