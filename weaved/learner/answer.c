@@ -7,8 +7,8 @@
 
 #include "weaved/learner/answer.h"
 
-#define CHAIN_MAX 16 /* names from the question to the addresses */
-#define POINTERS_MAX 32 /* in one name */
+#define CHAIN_MAX 16 /* most names in a CNAME chain */
+#define POINTERS_MAX 32 /* compression pointers in one name */
 #define RECORDS_MAX 1024 /* further records of the answer section are ignored */
 #define FLAGS_MASK 0xf80f /* QR, opcode and response code */
 #define FLAGS_GOOD 0x8000
@@ -22,14 +22,14 @@ struct record {
 	char name[DOMAIN_SIZE];
 	uint16_t type; /* 0 unless the class is IN */
 	uint32_t ttl;
-	size_t at, len; /* of its data */
+	size_t at, len; /* offset and length of RDATA */
 };
 
 struct chain {
-	struct cursor first; /* at the answer section */
+	struct cursor first; /* start of the answer section */
 	size_t records;
-	char name[DOMAIN_SIZE]; /* the last one so far */
-	uint32_t ttl; /* the least of its CNAMEs */
+	char name[DOMAIN_SIZE]; /* last name of the chain so far */
+	uint32_t ttl; /* minimum TTL of the CNAME records so far */
 	struct domain_id ids[CHAIN_MAX * DOMAIN_IDS_MAX];
 	size_t nids;
 };
@@ -39,7 +39,10 @@ static bool read_record(struct cursor *, struct record *);
 static void report(const struct chain *, struct learned *, answer_take *);
 static bool follow(struct chain *, answer_take *);
 
-/* Writes "?" for dots and NULs within labels, so that no pattern has those. */
+/*
+ * Reads a possibly compressed name. Replaces dots and NULs within labels by
+ * "?", so that they match no pattern.
+ */
 static bool
 read_name(struct cursor *in, char name[DOMAIN_SIZE])
 {
@@ -81,7 +84,7 @@ read_record(struct cursor *in, struct record *record)
 		return false;
 	fields = in->data + in->at;
 	record->type = be16dec(fields + 2) == ns_c_in ? be16dec(fields) : 0;
-	/* RFC 2181 8 */
+	/* A TTL with the top bit set counts as 0 (RFC 2181 8). */
 	record->ttl = be32dec(fields + 4) > INT32_MAX ? 0 : be32dec(fields + 4);
 	record->len = be16dec(fields + 8);
 	record->at = in->at + NS_RRFIXEDSZ;

@@ -1,7 +1,8 @@
 /*
- * The learner process reads the kernel's copies of DNS answers, for policies
- * with domainNames. The same socket reports the packets that the kernel holds,
- * so netcfg hears of each only after all earlier answers.
+ * The learner process parses the DNS answers that the kernel copies to it, for
+ * policies with domainNames. The same socket reports the packets that the
+ * kernel has queued, so netcfg learns of a queued packet only after all earlier
+ * answers.
  */
 #include <sys/endian.h>
 
@@ -79,7 +80,10 @@ read_message(const struct nlmsghdr *hdr)
 	}
 }
 
-/* While netcfg is busy or absent, the copies wait in the socket. */
+/*
+ * Stops reading while netcfg is busy or absent; the answers then wait in the
+ * socket.
+ */
 static void
 receive(evutil_socket_t fd, short what, void *arg)
 {

@@ -8,7 +8,7 @@
 #include "weaved/learner/replies.h"
 
 #define STREAMS_MAX 128
-#define STREAMS_EACH_MAX 32 /* of one client */
+#define STREAMS_EACH_MAX 32 /* streams of one client */
 #define WINDOW (96 << 10) /* unread bytes of a stream; a message has 64 KiB */
 
 struct ends {
@@ -16,13 +16,13 @@ struct ends {
 };
 
 /*
- * A stream is read only from its SYN on. If we guessed where a message begins,
- * the text of anybody's TXT record could pass for an answer.
+ * A TCP stream is parsed only if its SYN was seen. If we guessed where a
+ * message begins, an attacker's TXT record could be mistaken for an answer.
  */
 static struct stream {
 	struct ends ends;
-	uint64_t used; /* higher if used later; 0 if the slot is free */
-	uint32_t seq; /* of data[0], where a message begins */
+	uint64_t used; /* LRU stamp; 0 if the slot is free */
+	uint32_t seq; /* sequence number of data[0], the start of a message */
 	uint8_t *data, *arrived; /* arrived[i] is 1 if data[i] is known */
 	size_t len, whole; /* "whole" bytes have no gap */
 } streams[STREAMS_MAX];
@@ -42,7 +42,7 @@ stream_clear(struct stream *stream)
 	*stream = (struct stream){0};
 }
 
-/* Returns the stream with these ends, or else the one to replace. */
+/* Returns the stream with these endpoints, or else the one to evict. */
 static struct stream *
 stream_find(const struct ends *ends)
 {
@@ -74,7 +74,10 @@ grow(uint8_t **bytes, size_t had, size_t len)
 	return true;
 }
 
-/* Segments may come twice, overlap, or overtake each other. */
+/*
+ * Stores a segment. Segments may be duplicated, overlap, or arrive out of
+ * order.
+ */
 static bool
 stream_add(struct stream *stream, uint32_t seq, const uint8_t *data, size_t len)
 {
@@ -160,7 +163,7 @@ replies_read(const uint8_t *packet, size_t len, answer_take *take)
 		memcpy(ends.server, packet + 8, 16);
 		memcpy(ends.client, packet + 24, 16);
 	} else {
-		/* Conntrack has joined fragments. */
+		/* Skip fragments; conntrack has normally reassembled them. */
 		protocol = (be16dec(packet + 6) & 0x3fff) == 0 ? packet[9] : 0;
 		at = (size_t)(packet[0] & 0xf) * 4;
 		memcpy(ends.server, packet + 12, 4);
@@ -168,7 +171,10 @@ replies_read(const uint8_t *packet, size_t len, answer_take *take)
 	}
 	if (protocol == IPPROTO_TCP && at + sizeof(struct tcphdr) <= len)
 		read_segment(&ends, packet + at, len - at, take);
-	/* The engine joins datagrams, and a copy lacks their lengths. */
+	/*
+	 * The engine coalesces datagrams, and the copy does not have their
+	 * lengths, so parse one message after another.
+	 */
 	for (at += 8; protocol == IPPROTO_UDP && at < len; at += n)
 		if ((n = answer_read(packet + at, len - at, take)) == 0)
 			break;
