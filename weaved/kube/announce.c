@@ -33,7 +33,7 @@ announce_want(struct announce *announce, const struct nodes *nodes)
 	announce->nwanted = nodes_addrs(nodes, announce->wanted, ANNOUNCE_MAX);
 }
 
-/* Returns NULL if the address is no target. */
+/* Returns the target's "stuck" flag, or NULL if the address is not a target. */
 static bool *
 find_stuck(struct announce *announce, struct ipaddr addr)
 {
@@ -53,8 +53,9 @@ is_stuck(void *announce, struct ipaddr addr)
 }
 
 /*
- * An address with a connection is stuck, too, because nodes in two private
- * networks can have the same address.
+ * An address that is already connected counts as stuck, too: nodes in two
+ * private networks can have the same address, so the connection may lead to
+ * another node.
  */
 void
 announce_row(struct announce *announce, struct nodes *nodes,
@@ -97,8 +98,8 @@ announce_forget(struct announce *announce)
 }
 
 /*
- * Returns removals first, because the daemon may have no room for old and new
- * addresses together.
+ * Returns removals first, because old and new addresses together may exceed the
+ * daemon's limit on targets.
  */
 bool
 announce_next(const struct announce *announce, struct ipaddr *addr, bool *add)

@@ -1,7 +1,6 @@
 /*
- * Decides which node addresses to add to the daemon's targets and which to
- * remove, one at a time, until the daemon has exactly the nodes' addresses.
- * This code does no I/O.
+ * Synchronizes the daemon's targets with the nodes' addresses: yields one
+ * address at a time to add or to remove. This code does no I/O.
  */
 #ifndef KUBE_ANNOUNCE_H
 #define KUBE_ANNOUNCE_H
@@ -15,7 +14,7 @@
 
 /*
  * maximum number of nodes whose addresses we add to the daemon's targets; the
- * daemon has room for 1024 targets
+ * daemon accepts 1024 targets
  */
 #define ANNOUNCE_MAX 1000
 
@@ -39,7 +38,7 @@ void announce_row(struct announce *announce, struct nodes *nodes,
     const struct ctl_connection *row);
 void announce_choose(
     struct announce *announce, struct nodes *nodes, struct nodes_view view);
-/* Notes a target that the daemon already has, from any source. */
+/* Records a target that the daemon already has, from any source. */
 void announce_found(struct announce *announce, struct ipaddr addr);
 /* Forgets which targets the daemon has. */
 void announce_forget(struct announce *announce);
@@ -50,7 +49,7 @@ void announce_forget(struct announce *announce);
 bool announce_next(
     const struct announce *announce, struct ipaddr *addr, bool *add);
 /*
- * Notes that the daemon has added this address to its targets or, if "add" is
+ * Records that the daemon has added this address to its targets or, if "add" is
  * false, removed it from them.
  */
 void announce_told(struct announce *announce, struct ipaddr addr, bool add);

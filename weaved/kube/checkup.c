@@ -11,7 +11,8 @@ static struct {
 	struct local_pods *local_pods;
 	struct watcher *watcher;
 	struct finding_slot family, cidr, elsewhere, unchecked;
-	struct finding_slot no_plugin; /* as each new node for some seconds */
+	/* normal on a new node for some seconds */
+	struct finding_slot no_plugin;
 } checkup = {.no_plugin.expected = true};
 
 static void find_family(const struct node_info *, struct reason *);
@@ -27,8 +28,9 @@ checkup_start(const char *node, void (*settle)(void))
 	checkup.watcher =
 	    feed_new(&local_pods_watch, checkup.local_pods, NULL, NULL, settle);
 	/*
-	 * The first list then comes from the server's cache. An outdated one
-	 * can only cause a warning, which ends when the watch has caught up.
+	 * With a node selector, the first list comes from the server's cache.
+	 * Stale data can only cause a warning, which ends when the watch has
+	 * caught up.
 	 */
 	watcher_select(checkup.watcher, node);
 	return checkup.local_pods;

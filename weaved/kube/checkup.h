@@ -1,6 +1,6 @@
 /*
- * Checks that this node's pods get our network, and that the settings fit what
- * Kubernetes says of the node.
+ * Health checks of this node: its pods must be on our network, and our settings
+ * must match the Node object.
  */
 #ifndef KUBE_CHECKUP_H
 #define KUBE_CHECKUP_H
@@ -15,8 +15,8 @@
  */
 struct local_pods *checkup_start(const char *node, void (*settle)(void));
 /*
- * Updates the findings, and logs what has changed. "own" may be NULL. "up" says
- * whether this host has its overlay address.
+ * Updates the findings, and logs what has changed. "own" is our node, or NULL.
+ * "up" says whether this host has its overlay address.
  */
 void checkup_update(const struct node_info *own, bool up);
 

@@ -9,7 +9,7 @@
 void config_map_start(
     struct api *api, struct membership *membership, void (*settle)(void));
 bool config_map_is_busy(void);
-/* A function of struct membership_ops. */
+/* Implements request() of struct membership_ops. */
 void config_map_request(
     void *arg, const char *method, const char *path, const char *body);
 

@@ -48,7 +48,7 @@ list_end(void *store)
 	exempt.listing = false;
 }
 
-/* Returns NULL unless the object has a name that a namespace can have. */
+/* Returns the namespace's name, or NULL if it is empty or too long. */
 static const char *
 name_of(const json_t *object)
 {

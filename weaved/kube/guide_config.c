@@ -27,7 +27,9 @@ guide_config_fast_path(int fd)
 	return choice;
 }
 
-/* Writes what has no effect in the JSON text "value", or an empty string. */
+/*
+ * Lists in "unused" the settings of the JSON text "value" that have no effect.
+ */
 static void
 list_unused(const json_t *value, char unused[UNUSED_MAX])
 {

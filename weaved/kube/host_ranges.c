@@ -15,8 +15,7 @@ static struct {
 	struct event *timer;
 	char identity[NODE_HOST_MAX];
 	uint64_t name;
-	char
-	    *text; /* what the parent got last, unless it failed to save that */
+	char *text; /* table last sent to the parent, unless saving it failed */
 	bool saving, delivered;
 	struct reason unsaved;
 } table;
@@ -26,7 +25,7 @@ static void saved(const char *);
 static void write_node(const struct node_info *, const char *, void *);
 static void write_table(evutil_socket_t, short, void *);
 
-/* Only the engine needs the former table. */
+/* Ignores the saved table; only the engine needs it. */
 static void
 loaded(struct evbuffer *file)
 {
@@ -72,10 +71,10 @@ host_ranges_identity(void)
 }
 
 /*
- * Another node must not give us its range by publishing our peer ID, because it
- * could take the range back when our pods have addresses in it. And a bad
- * annotation must not cause a malformed line, because all nodes would warn of
- * that.
+ * Writes a node's line of the table. Another node's annotation is ignored if it
+ * has our peer ID: that node could otherwise lend us its range, and withdraw it
+ * once our pods have addresses in it. An invalid annotation is ignored too,
+ * because all nodes would warn about a malformed line.
  */
 static void
 write_node(const struct node_info *node, const char *detail, void *out)
@@ -124,7 +123,7 @@ write_table(evutil_socket_t fd, short what, void *arg)
 		child_save(STATE_FILE_RANGES, (const uint8_t *)text, len);
 }
 
-/* The timer gathers the changes of one turn of the event loop. */
+/* The timer coalesces the changes of one iteration of the event loop. */
 void
 host_ranges_update(void)
 {

@@ -17,7 +17,9 @@ void host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
 const char *host_ranges_identity(void);
 /* Call this when the nodes have changed. */
 void host_ranges_update(void);
-/* Returns true until the engine has got the first table from this process. */
+/*
+ * Returns true until the engine has received the first table from this process.
+ */
 bool host_ranges_pending(void);
 /* Sets *why if the table could not be saved. */
 void host_ranges_warn(struct reason *why);

@@ -8,7 +8,7 @@
 
 #include "common/sockaddr.h"
 
-#define KNOCKS_MAX 64 /* tests in one round */
+#define KNOCKS_MAX 64 /* maximum probes in one round */
 
 static struct round {
 	uint16_t port;

@@ -8,15 +8,20 @@
 #include "common/addr.h"
 
 enum knock {
-	KNOCK_PENDING, /* ask again in the next round */
+	KNOCK_PENDING, /* result comes in the next round */
 	KNOCK_SILENT,
 	KNOCK_REFUSED,
 	KNOCK_OPEN
 };
 
-/* Begins a round of tests of this port, and ends those of the last round. */
+/*
+ * Begins a round of TCP probes of this port, and collects the results of the
+ * previous round.
+ */
 void knock_round(uint16_t port);
-/* Returns the result of the last round. Without one, begins a test. */
+/*
+ * Returns the result from the previous round. If there is none, starts a probe.
+ */
 enum knock knock(struct ipaddr addr);
 
 #endif

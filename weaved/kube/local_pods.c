@@ -9,24 +9,24 @@
 #include "weaved/kube/local_pods.h"
 
 #define NAME_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
-#define PORT_NAME_LEN 99 /* a port's note keeps this much of a pod's name */
+#define PORT_NAME_LEN 99 /* a port label keeps this much of a pod's name */
 #define MISSES_SURE 2
 
 struct local_pod {
 	char name[NAME_LEN];
 	struct ipnet addrs[2];
 	bool listed; /* the list that is being read has this pod */
-	bool sought; /* the present survey has not found its port yet */
-	bool judged; /* it has been part of a whole survey */
-	bool asked; /* it is part of the present survey */
-	unsigned misses; /* surveys in a row without its port */
+	bool sought; /* the current scan has not found its port yet */
+	bool judged; /* it has been part of a complete scan */
+	bool asked; /* it is part of the current scan */
+	unsigned misses; /* consecutive scans without its port */
 };
 
 struct local_pods {
 	char node[NODE_NAME_MAX];
 	struct local_pod *list;
 	size_t n;
-	uint64_t surveyed; /* when the last survey began, or 0 */
+	uint64_t surveyed; /* when the last scan began, or 0 */
 };
 
 static bool pod_name(const json_t *, char[NAME_LEN]);
@@ -85,8 +85,9 @@ pod_name(const json_t *pod, char text[NAME_LEN])
 }
 
 /*
- * After a reboot, a pod keeps the phase Running while it waits for its network.
- * So one of its containers must run, too.
+ * Returns true if the pod runs on our node and needs a port. After a reboot, a
+ * pod keeps the phase Running while it waits for its network, so one of its
+ * containers must be running, too.
  */
 static bool
 pod_runs_at(const json_t *pod, const char *own)
@@ -162,7 +163,9 @@ store_put(void *store, const json_t *pod)
 	    (known = ARRAY_APPEND(
 		 local_pods->list, local_pods->n, LOCAL_PODS_MAX)) == NULL)
 		return WATCH_LEFT_OUT;
-	/* With other addresses, the pod has been attached again. */
+	/*
+	 * Different addresses mean a new attachment, so reset the pod's state.
+	 */
 	if (known->name[0] == '\0' ||
 	    memcmp(known->addrs, new.addrs, sizeof(new.addrs)) != 0)
 		*known = new;

@@ -11,13 +11,13 @@
 #include "common/ctl_policy.h"
 #include "weaved/kube/api/watch.h"
 
-#define LOCAL_PODS_MAX 1024 /* a bridge has room for 1,023 ports */
+#define LOCAL_PODS_MAX 1024 /* a bridge has at most 1,023 ports */
 /*
  * A pod that has just ended is still listed for a moment. So a port must be
- * missing in two surveys, which are at least this far apart.
+ * missing in two scans, which are at least this far apart.
  */
 #define LOCAL_PODS_SOON_MS 5000
-#define LOCAL_PODS_AGAIN_MS 60000 /* interval while no pod is in doubt */
+#define LOCAL_PODS_AGAIN_MS 60000 /* scan interval if no port is missing */
 
 struct local_pods;
 
@@ -27,10 +27,10 @@ extern const struct watch_kind local_pods_watch;
 /* "node" is the name of our own node. Returns NULL if there is no memory. */
 struct local_pods *local_pods_new(const char *node);
 void local_pods_free(struct local_pods *local_pods);
-/* Returns when the bridge's ports must be surveyed, or UINT64_MAX. */
+/* Returns when the bridge's ports must be scanned, or UINT64_MAX. */
 uint64_t local_pods_due(const struct local_pods *local_pods);
 /*
- * A survey: call local_pods_begin() before asking for the ports,
+ * A scan: call local_pods_begin() before requesting the ports,
  * local_pods_port() with each port, and local_pods_end() if the list was
  * complete.
  */

@@ -24,7 +24,7 @@
 #define AGAIN_MS 30000
 /* delay of the next try if IPAM has not divided its range among peers yet */
 #define NOT_READY_MS 15000
-#define INHERIT_MS 60000 /* time for a former cluster's peers to connect */
+#define INHERIT_MS 60000 /* wait for a previous cluster's peers, ms */
 #define FORMER_NODE "former-cluster.invalid"
 
 enum {
@@ -42,7 +42,7 @@ enum membership_state {
 	MEMBERSHIP_CLEARING,
 	MEMBERSHIP_ADDING, /* adds a peer to the cluster's list of peers */
 	MEMBERSHIP_SURVEYING,
-	MEMBERSHIP_NOTING, /* saves a note that we take another peer's ranges */
+	MEMBERSHIP_NOTING, /* writes our takeover annotation */
 	MEMBERSHIP_ASKING, /* asks if the node of the peer in "taking" exists */
 	MEMBERSHIP_TAKING,
 	MEMBERSHIP_REMOVING /* removes the dead peer from the cluster's list */
@@ -67,8 +67,8 @@ struct membership {
 	uint64_t taking; /* peer whose ranges to take, or PEERNAME_UNKNOWN */
 	char taking_node[NODE_NAME_MAX]; /* node of the peer in "taking" */
 	/*
-	 * the peer in "taking" is surely gone: its node has left the cluster,
-	 * or the peer was this host under a former name
+	 * the peer in "taking" is certainly gone: its node has left the
+	 * cluster, or the peer was this host under a previous name
 	 */
 	bool node_is_gone;
 	bool later; /* a peer is gone, but its ranges cannot be taken yet */
@@ -78,7 +78,7 @@ struct membership {
 	 */
 	bool taken;
 	uint64_t inherit_at; /* when list_leftovers() is due, or 0 */
-	size_t at; /* index in "peers" of the next peer to look at */
+	size_t at; /* index in "peers" of the next peer to check */
 	struct log_limit limit;
 };
 
@@ -201,8 +201,8 @@ put_map(struct membership *membership, enum membership_state state, bool good,
 }
 
 /*
- * Returns true if the list of peers has a note by "taker" that it takes over
- * the ranges of "peer".
+ * Returns true if an annotation says that "taker" takes over the ranges of
+ * "peer".
  */
 static bool
 is_noted(const struct peers *peers, uint64_t peer, uint64_t taker)
@@ -216,13 +216,13 @@ is_noted(const struct peers *peers, uint64_t peer, uint64_t taker)
  * Does the next step after the server has sent the ConfigMap, which holds the
  * list of peers.
  *
- * The ConfigMap may have a note that another peer takes over our address
+ * The ConfigMap may have an annotation that another peer takes over our address
  * ranges, because our node seemed to have left the cluster. If this process
- * finds the note before it has joined the list, it gives up the ranges, because
- * the other peer may already have taken them. If the note appears later, this
- * process keeps the ranges and deletes the note. That is safe: before the other
- * peer takes the ranges, it asks the server whether our node exists, and stops
- * because the node does.
+ * finds the annotation before it has joined the list, it gives up the ranges,
+ * because the other peer may already have taken them. If the annotation appears
+ * later, this process keeps the ranges and deletes the annotation. That is
+ * safe: before the other peer takes the ranges, it asks the server whether our
+ * node exists, and stops because the node does.
  */
 static void
 handle_map(struct membership *membership, uint64_t now)
@@ -285,9 +285,9 @@ is_gone(const struct membership *membership, const struct peers_entry *entry)
 }
 
 /*
- * Returns true if another host has noted that it takes over the ranges of
- * "peer". The note does not count if that host is no longer in the cluster's
- * list of peers.
+ * Returns true if another host has a takeover annotation for "peer". The
+ * annotation does not count if that host is no longer in the cluster's list of
+ * peers.
  */
 static bool
 is_left_to_other(const struct membership *membership, uint64_t peer)
@@ -318,8 +318,9 @@ lists_all_nodes(const struct membership *membership)
 }
 
 /*
- * Lists a former cluster's peers under a node that does not exist, so that one
- * host takes each over as usual. Returns true if it has made a request.
+ * Adds the orphaned peers of a previous cluster to the list, under a node name
+ * that does not exist, so that the normal takeover assigns each to one host.
+ * Returns true if it has sent a request.
  */
 static bool
 list_leftovers(struct membership *membership, uint64_t now)
@@ -349,8 +350,8 @@ list_leftovers(struct membership *membership, uint64_t now)
 }
 
 /*
- * Looks for the next peer that is gone. Does nothing if the list of nodes lacks
- * our own node, because that list must then be wrong.
+ * Finds the next peer that is gone. Does nothing if our own node is missing
+ * from the list of nodes, because that list must then be wrong.
  */
 static void
 next_peer(struct membership *membership, uint64_t now)
@@ -430,8 +431,8 @@ handle_nodes(
 
 /*
  * Takes over the ranges of a peer whose node is gone. Each call does the next
- * step: note the takeover in the list of peers, ask the API server once more
- * whether the node exists, take the ranges, remove the peer from the list.
+ * step: write the takeover annotation, ask the API server once more whether the
+ * node exists, take the ranges, remove the peer from the list.
  */
 static void
 take_peer(struct membership *membership, uint64_t now)
@@ -563,7 +564,10 @@ membership_done(struct membership *membership, unsigned status,
 			next_peer(membership, now);
 		break;
 	case MEMBERSHIP_REMOVING:
-		/* The removed peer must not look like a leftover. */
+		/*
+		 * Take a new snapshot, or the removed peer would look like an
+		 * orphan.
+		 */
 		membership->surveyed &= membership->inherit_at == 0;
 		membership->backoff = 0;
 		membership->at = 0;

@@ -1,16 +1,16 @@
 /*
  * Keeps this host in the cluster's list of peers and takes over the address
  * ranges of peers whose node is gone. Before a peer takes over such ranges, it
- * writes a note about that into the list. Only the first peer that does this
- * takes the ranges. A note is void if its writer is not in the list; routers of
- * Weave Net leave such notes behind.
+ * writes a takeover annotation into the ConfigMap. Only the first peer that
+ * does this takes the ranges. An annotation is void if its writer is not in the
+ * list; routers of Weave Net leave such annotations behind.
  *
  * A peer's ranges are taken only if its node is not in the cluster, this host
  * cannot reach the peer, and our own node is in the list of nodes. After
- * writing the note, the taking peer asks the server once more for the node, and
- * gives up if the node is back. If the node comes back only after that, its
- * daemon starts even later. So the daemon finds the note, and starts with no
- * ranges instead of using those that were taken.
+ * writing the annotation, the new owner asks the server once more for the node,
+ * and gives up if the node is back. If the node comes back only after that, its
+ * daemon starts even later. So the daemon finds the annotation, and starts with
+ * no ranges instead of using those that were taken.
  *
  * This code does no I/O: requests go through membership_ops, one at a time.
  * Times are in milliseconds.
@@ -33,15 +33,15 @@ struct membership_ops {
 	void (*request)(
 	    void *arg, const char *method, const char *path, const char *body);
 	/*
-	 * Tells the parent whether this host is in the cluster's list of peers,
-	 * and the result of peers_room(). If "missing" is true,
+	 * Reports to the parent whether this host is in the cluster's list of
+	 * peers, and the result of peers_room(). If "missing" is true,
 	 * membership_cleared() must be called when the parent has answered.
 	 */
 	void (*member)(void *arg, bool missing, const char *uid, uint32_t room);
 	/*
-	 * Asks the engine for its peers and their ranges. When the engine has
-	 * answered, membership_surveyed() must be called. From then on, alive()
-	 * and owns() report what the engine answered.
+	 * Requests a snapshot of the engine's peers and their ranges. When the
+	 * engine has answered, membership_surveyed() must be called. From then
+	 * on, alive() and owns() use that snapshot.
 	 */
 	void (*survey)(void *arg);
 	bool (*alive)(void *arg, uint64_t peer);
@@ -51,7 +51,10 @@ struct membership_ops {
 	 */
 	void (*take)(void *arg, uint64_t peer);
 	uint32_t (*random)(void *arg, uint32_t bound);
-	/* Returns a surveyed owner, or PEERNAME_UNKNOWN after the last. */
+	/*
+	 * Returns an owner from the snapshot, or PEERNAME_UNKNOWN after the
+	 * last.
+	 */
 	uint64_t (*owner)(void *arg, size_t index);
 };
 
@@ -91,7 +94,7 @@ void membership_done(struct membership *membership, unsigned status,
     const char *data, size_t len, const char *error, uint64_t now);
 void membership_cleared(struct membership *membership, uint64_t now);
 /*
- * Call this if our ring is from a former cluster. Its owners that are neither
+ * Call this if our ring is from a previous cluster. Its owners that are neither
  * reachable nor listed are then taken over, once all nodes are in the list.
  */
 void membership_inherit(struct membership *membership, uint64_t now);
@@ -105,8 +108,8 @@ void membership_surveyed(
 void membership_taken(
     struct membership *membership, const char *error, uint64_t now);
 /*
- * Call this when the control process has ended. Gives up a survey or takeover
- * that waits for its answer.
+ * Call this when the control process has ended. Abandons a pending snapshot or
+ * takeover.
  */
 void membership_abort(struct membership *membership, uint64_t now);
 

@@ -19,10 +19,7 @@ struct netcfgpipe_ops {
 	void (*gone)(enum pipe_end end);
 	/* Called for each message that policy_valid() accepts. */
 	void (*answer)(uint32_t type, const void *data);
-	/*
-	 * Called when all messages have been sent, so that there is room for
-	 * more.
-	 */
+	/* Called when the send queue has become empty. */
 	void (*drained)(void);
 };
 

@@ -1,3 +1,37 @@
+/*
+ * Stores the cluster's nodes, and chooses the addresses at which to dial each.
+ *
+ * A node's first address is its InternalIP, or else its ExternalIP; IPv6 counts
+ * only if it has neither in IPv4. That address is preferred, because traffic
+ * between external addresses can be read, and often costs money. But a node in
+ * another private network is reachable only at its other addresses.
+ *
+ * "dialled" is the set of a node's addresses that the daemon has as targets.
+ * nodes_choose() updates it every CHOOSE_MS (kube.c):
+ *
+ *  1. A new node, or one whose addresses have changed, is dialled at its
+ *     first address only.
+ *  2. So is a node that has no other address. Without encryption, so is a
+ *     node that has ever been connected at its first address ("shares"),
+ *     because its frames must not leave that network; see address_rank().
+ *  3. A connected node is dialled only at the address of its connection, or
+ *     at the first address if the connection's is not one of its own.
+ *  4. While a node is connected at another address, the first one is probed
+ *     by TCP. If that accepts the connection, the node returns to it.
+ *  5. A node that is not connected is dialled at its first address, too. If
+ *     that is stuck (announce.c), it is probed, and the node is dialled at
+ *     all addresses once it seems to be in another network:
+ *     a. if the first address has failed for PATIENCE; or earlier
+ *     b. if the probe gets no answer, or connects although the daemon has not
+ *        reached the node there. A refusal suggests a host that is booting.
+ *     Rule b is skipped if "shares" is set, and without encryption also if
+ *     the first address is in our own /24 or /64.
+ *
+ * The pause between two probes is a quarter of the time for which the address
+ * has failed, at most KNOCK_PAUSE_MAX. Our own node, and nodes that cannot run
+ * weaved, are never dialled.
+ */
+
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/tree.h>
@@ -13,9 +47,9 @@
 #define ADDRESSES_MAX 64 /* maximum number of addresses read per node */
 #define DIAL_FIRST 1u /* values of "dialled" in struct node */
 #define DIAL_ALL ((1u << NODE_ADDRS_MAX) - 1)
-/* ms for which we wait for a first address that is probably the right one */
+/* how long to wait for a first address that is probably the right one, ms */
 #define PATIENCE 120000
-#define KNOCK_PAUSE_MAX 300000 /* ms */
+#define KNOCK_PAUSE_MAX 300000 /* longest pause between probes, ms */
 #define CONDITIONS_MAX 64
 #define LABELS_BYTES_MAX 16384 /* longest labels of a node, as JSON */
 #define PAGE_NODES 50 /* nodes in a page of the list; a node has up to 30 KB */
@@ -27,9 +61,9 @@ struct node {
 	uint32_t round;
 	unsigned dialled; /* a bit for each index of node_addr() */
 	bool met; /* connected since the last nodes_choose() */
-	bool shares; /* it has been connected at its first address */
-	uint64_t failed; /* since when that address has led nowhere, ms, or 0 */
-	uint64_t knock_due; /* when to test that address again, ms */
+	bool shares; /* has been connected at its first address */
+	uint64_t failed; /* since when that address fails, ms, or 0 */
+	uint64_t knock_due; /* when to probe that address again, ms */
 };
 
 RB_HEAD(node_tree, node);
@@ -175,7 +209,10 @@ node_addr(const struct node_info *info, size_t index)
 	return index == 0 ? info->addr : info->others[index - 1];
 }
 
-/* Returns NODE_ADDRS_MAX if the node lacks this address. */
+/*
+ * Returns the index of this address, or NODE_ADDRS_MAX if the node does not
+ * have it.
+ */
 static size_t
 node_index(const struct node_info *info, struct ipaddr addr)
 {
@@ -186,7 +223,7 @@ node_index(const struct node_info *info, struct ipaddr addr)
 	return i;
 }
 
-/* Adds the addresses of this type to info->others, as far as there is room. */
+/* Adds the addresses of this type to info->others, until that is full. */
 static void
 node_others(const json_t *status, const char *type, struct node_info *info)
 {
@@ -226,7 +263,7 @@ node_families(const json_t *object, struct node_info *info)
 	info->ipv6 = ipaddr_is_set(node_address(status, "InternalIP", false));
 }
 
-/* weaved runs neither on Windows nor on nodes that stand for a service. */
+/* Returns true for nodes that cannot run weaved: Windows and virtual nodes. */
 static bool
 node_foreign(const json_t *labels)
 {
@@ -307,7 +344,7 @@ node_parse(const json_t *object, struct node_info *info)
 	return true;
 }
 
-/* Returns NULL if there is no memory. */
+/* Returns the node's labels and addresses as JSON, or NULL if out of memory. */
 static char *
 node_detail(const json_t *object)
 {
@@ -562,7 +599,10 @@ nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr)
 	}
 }
 
-/* Tests the first address, ever more rarely so as not to look like a scan. */
+/*
+ * Probes the first address, at growing intervals so that the probes do not look
+ * like a port scan.
+ */
 static enum knock
 node_knock(struct node *node, const struct nodes_view *view)
 {
@@ -581,7 +621,8 @@ node_knock(struct node *node, const struct nodes_view *view)
 /*
  * Returns true if the node seems to be in another network, rather than booting.
  * A host that refuses the connection has probably not started its daemon yet.
- * After our own reboot, only the addresses suggest a shared network.
+ * After our own restart "shares" is unset, so only similar addresses suggest a
+ * shared network.
  */
 static bool
 node_is_elsewhere(struct node *node, const struct node_info *own,

@@ -1,6 +1,7 @@
 /*
  * The nodes of the cluster, with name, address and condition, and the parser
- * for the API server's Node objects. This code does no I/O.
+ * for the API server's Node objects. Also chooses the addresses at which each
+ * node is dialled; nodes.c has the rules. This code does no I/O.
  */
 #ifndef KUBE_NODES_H
 #define KUBE_NODES_H
@@ -20,7 +21,7 @@
 #define NODE_NAME_MAX 254 /* size of a node's name with NUL, bytes */
 #define NODE_ADDRS_MAX 8 /* most addresses at which a node is dialled */
 
-/* tells the address from which programs on the node reach pods */
+/* holds the address from which programs on the node reach pods */
 #define NODE_BRIDGE_ANNOTATION "weaved/bridge-address"
 /* has "NAME KEY" of the node's daemon, for the setting host-ranges */
 #define NODE_HOST_ANNOTATION "weaved/host"
@@ -71,7 +72,7 @@ bool node_parse(const json_t *object, struct node_info *info);
 /* "own" is the name of this node, whose address nodes_addrs() leaves out. */
 struct nodes *nodes_new(const char *own);
 void nodes_free(struct nodes *nodes);
-/* Returns WATCH_LEFT_OUT if there is no room for another node. */
+/* Returns WATCH_LEFT_OUT if the node cannot be stored. */
 enum watch_result nodes_put(struct nodes *nodes, const struct node_info *info);
 void nodes_delete(struct nodes *nodes, const char *name);
 /*
@@ -110,19 +111,15 @@ struct nodes_view {
 	uint64_t now; /* ms */
 	bool encrypted;
 	enum knock (*knock)(struct ipaddr addr);
-	/* Returns true if dialling this address leads nowhere. */
+	/* Returns true if dialling this address does not reach the node. */
 	bool (*stuck)(void *arg, struct ipaddr addr);
 	void *arg;
 };
 
 /*
- * A node is dialled at its first address, because traffic between external
- * addresses can be read, and often costs money. While that address leads
- * nowhere, the node is dialled at all addresses that address_rank() allows.
- * Once connected, it is dialled at the one that works, until the first answers.
- *
- * Call nodes_met() for each connected peer, with its nickname and address. Then
- * call nodes_choose().
+ * Chooses the addresses at which to dial each node; see nodes.c. Call
+ * nodes_met() for each connected peer, with its nickname and address. Then call
+ * nodes_choose().
  */
 void nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr);
 void nodes_choose(struct nodes *nodes, const struct nodes_view *view);

@@ -67,7 +67,10 @@ own_node_due(void)
 	return condition_is_due() ? own_node.condition_at : UINT64_MAX;
 }
 
-/* Once our annotation has shown, it is put again if it gets lost. */
+/*
+ * Once the watch has shown our annotation, forget that we wrote it, so that it
+ * is written again if it is removed.
+ */
 void
 own_node_changed(void)
 {

@@ -14,11 +14,11 @@ void own_node_start(struct api *api, const struct nodes *nodes,
 void own_node_set_bridge(uint32_t bridge);
 /* Call this when the set of nodes may have changed. */
 void own_node_changed(void);
-/* Returns when the Node must be written, or UINT64_MAX if it is right. */
+/* Returns when the Node must be written, or UINT64_MAX if it is up to date. */
 uint64_t own_node_due(void);
 /*
  * Returns true if an attempt to write the Node is due, and delays the next one.
- * The caller then calls own_node_write() if the daemon can carry packets.
+ * The caller then calls own_node_write() if the daemon can forward packets.
  */
 bool own_node_begin(uint64_t now);
 void own_node_write(uint64_t now);

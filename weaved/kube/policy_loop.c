@@ -16,7 +16,7 @@
  */
 #define PENDING_MAX 1000
 
-#define QUESTIONS_MAX 64 /* how many questions can wait; others are refused */
+#define QUESTIONS_MAX 64 /* maximum number of pending requests */
 
 struct questions {
 	uint32_t ids[QUESTIONS_MAX];
@@ -34,11 +34,10 @@ static struct {
 	struct policy_state netcfg; /* the state that netcfg last reported */
 	struct pipe *service; /* pipe to the control process, or NULL */
 	/*
-	 * ids of the questions that netcfg is answering; each asks which
-	 * connections were refused
+	 * IDs of the requests for refused connections that netcfg is answering
 	 */
 	struct questions asked;
-	struct questions waiting; /* ids of questions not sent to netcfg yet */
+	struct questions waiting; /* IDs of requests not sent to netcfg yet */
 	struct ctl_tiers tiers;
 	bool has_tiers;
 } policies;
@@ -254,7 +253,7 @@ service_end(uint32_t id, const struct reason *why)
 		    policies.service, IMSG_END, id, -1, why, sizeof(*why));
 }
 
-/* "arg" points to the id of the question that this row answers. */
+/* "arg" points to the ID of the request that this row answers. */
 static void
 service_row(void *arg, uint32_t type, const void *row, size_t len)
 {

@@ -4,7 +4,7 @@
 #include "common/ctl.h"
 #include "weaved/kube/survey.h"
 
-#define SURVEY_MAX 10000 /* maximum number of peers in a survey of the mesh */
+#define SURVEY_MAX 10000 /* maximum number of peers in a snapshot */
 
 struct names {
 	size_t n;

@@ -1,6 +1,6 @@
 /*
- * Collects, from the rows that the control process sends, which peers the
- * daemon reaches and which peers own addresses.
+ * A snapshot of the peers that the daemon reaches and of the peers that own
+ * addresses, collected from the rows that the control process sends.
  */
 #ifndef KUBE_SURVEY_H
 #define KUBE_SURVEY_H
@@ -12,8 +12,8 @@
 void survey_begin(void);
 void survey_row(uint32_t type, const void *data);
 /*
- * Returns true if the survey lists all peers that this host can reach, and all
- * owners of addresses. Otherwise, peers that it lacks would look gone. "error"
+ * Returns true if the snapshot has all reachable peers and all owners of
+ * addresses. In an incomplete one, the missing peers would look gone. "error"
  * is that of the request, or NULL.
  */
 bool survey_is_whole(const char *error);

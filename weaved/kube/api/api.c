@@ -20,9 +20,9 @@
 #define KEEPALIVE_IDLE 20
 #define KEEPALIVE_INTERVAL 5
 /*
- * After this time without an answer to keepalives or data, the connection is
- * closed, ms. If it were kept for longer, the server would be slow to repeat
- * what it sent meanwhile.
+ * After this time without an acknowledgement of keepalives or data, the
+ * connection is closed, ms. On a connection kept for longer, the server's
+ * retransmission backoff would delay what it sent meanwhile.
  */
 #define UNANSWERED_MS 30000
 #define REFUSAL_MAX 4096 /* bytes kept of a reply whose status is not 2xx */
@@ -380,7 +380,10 @@ write_cb(char *data, size_t size, size_t n, void *arg)
 	return call->ops == NULL ? 0 : len;
 }
 
-/* An empty line ends the header. A watch may send nothing more for minutes. */
+/*
+ * Signals the start of the body at the empty line after the headers, because a
+ * watch may send no data for minutes.
+ */
 static size_t
 header_cb(char *data, size_t size, size_t n, void *arg)
 {
@@ -452,7 +455,7 @@ call_set(struct api_call *call, const char *method, const char *path,
 	SET(CURLOPT_CAPATH, NULL);
 	SET(CURLOPT_SSL_CTX_FUNCTION, trust_cb);
 	SET(CURLOPT_SSL_CTX_DATA, call->api);
-	/* The cache would keep our first CA in use for a day. */
+	/* Disable the CA cache, which would keep an old CA in use for a day. */
 	curl->easy_setopt(call->easy, (CURLoption)CA_CACHE_TIMEOUT, 0L);
 	SET(CURLOPT_NOSIGNAL, 1L);
 	SET(CURLOPT_TIMEOUT, (long)seconds);

@@ -1,6 +1,7 @@
 /*
- * Runs watchers (watch.h) on the event loop. A feed owns the request to the API
- * server and the timer of one watcher, and lasts until the process ends.
+ * Runs watchers (watch.h) on the event loop. Each struct feed owns one
+ * watcher's timer and its request to the API server, and lasts until the
+ * process ends.
  */
 #ifndef KUBE_API_FEED_H
 #define KUBE_API_FEED_H

@@ -1,7 +1,7 @@
 /*
- * Knows only strings, brackets, commas and colons, and leaves the rest of the
- * syntax to the JSON library. A member that is dropped becomes DROPPED, so the
- * commas around it can stay.
+ * The filter recognizes only strings, brackets, commas and colons, and leaves
+ * the rest of the syntax to the JSON library. A member that is dropped becomes
+ * DROPPED, so the commas around it can stay.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -10,11 +10,9 @@
 #include "weaved/kube/api/json_filter.h"
 
 #define DROPPED "\"\":0"
-/*
- * Beyond JSON_FILTER_KEPT_MAX, there is room for small fields and punctuation.
- */
+/* Beyond JSON_FILTER_KEPT_MAX, only small fields and punctuation are kept. */
 #define TEXT_MAX (JSON_FILTER_KEPT_MAX + (1u << 20))
-/* A field up to this size stays, because it may be a pod's node or address. */
+/* A field up to this size is always kept: it may be a pod's node or address. */
 #define SMALL 4096
 #define ITEM_DEPTH 3 /* {"items":[{ */
 #define OBJECT_DEPTH 2 /* {"object":{ */
@@ -105,7 +103,10 @@ field_depth(const struct json_filter *filter)
 	return (filter->list ? ITEM_DEPTH : OBJECT_DEPTH) + 1;
 }
 
-/* Drops the member that begins here in the text, and all that follows of it. */
+/*
+ * Drops the member that begins at offset "start", including its bytes that have
+ * not arrived yet.
+ */
 static bool
 json_filter_drop(struct json_filter *filter, size_t start, size_t depth)
 {
@@ -119,8 +120,8 @@ json_filter_drop(struct json_filter *filter, size_t start, size_t depth)
 }
 
 /*
- * If there is no room, drops the present field, so that the object's name and
- * version can still be read.
+ * Appends a byte. If the buffer is full, drops the current field, so that the
+ * object's name and version can still be read.
  */
 static bool
 json_filter_put(struct json_filter *filter, char c)
@@ -141,7 +142,7 @@ json_filter_put(struct json_filter *filter, char c)
 	return true;
 }
 
-/* Takes a byte of a string, after the opening quote. */
+/* Handles a byte of a string, after the opening quote. */
 static bool
 json_filter_quoted(struct json_filter *filter, char c)
 {
@@ -164,7 +165,7 @@ json_filter_quoted(struct json_filter *filter, char c)
 	return true;
 }
 
-/* Decides about the member whose key and colon are at the end of the text. */
+/* Keeps or drops the member whose key and colon are at the end of the text. */
 static bool
 json_filter_member(struct json_filter *filter)
 {
@@ -186,7 +187,7 @@ json_filter_member(struct json_filter *filter)
 		filter->member = filter->depth;
 	if (found != MATCH_NONE)
 		return true;
-	/* One DROPPED can stand for several members, which is less to parse. */
+	/* Merge consecutive DROPPED members, to leave less to parse. */
 	at = filter->string;
 	if (at > sizeof(DROPPED) &&
 	    memcmp(filter->text + at - sizeof(DROPPED), DROPPED ",",
@@ -210,11 +211,11 @@ json_filter_close(struct json_filter *filter, json_t **json)
 	filter->item = filter->seen = 0;
 	if (filter->depth == 0)
 		return JSON_FILTER_WHOLE;
-	filter->text[filter->len++] = '0'; /* takes the place of the item */
+	filter->text[filter->len++] = '0'; /* placeholder for the item */
 	return JSON_FILTER_ITEM;
 }
 
-/* Takes a byte that is neither white space nor a part of a string. */
+/* Handles a byte that is neither white space nor part of a string. */
 static enum json_filter_result
 json_filter_byte(struct json_filter *filter, char c, json_t **json)
 {
@@ -294,7 +295,9 @@ json_filter_read(struct json_filter *filter, const char **data, const char *end,
 		const char *from = *data;
 		char c;
 
-		/* The code below takes the last byte, and checks the size. */
+		/*
+		 * Leave the last byte to the code below, which checks the size.
+		 */
 		if (filter->drop) {
 			*data = json_filter_skip(filter, from, end - 1);
 			filter->seen += (size_t)(*data - from);

@@ -17,8 +17,7 @@
 #define JSON_FILTER_KEPT_MAX (4u << 20) /* bytes of the fields that we read */
 /* bytes of a whole object; the server accepts 3 MiB, and escapes take 6 each */
 #define JSON_FILTER_OBJECT_MAX (64u << 20)
-#define JSON_FILTER_DEPTH_MAX \
-	16 /* nesting on the way to a field that we read */
+#define JSON_FILTER_DEPTH_MAX 16 /* nesting depth of a field that we read */
 
 enum json_filter_result {
 	JSON_FILTER_MORE, /* all data has been used */

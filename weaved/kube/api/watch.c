@@ -8,7 +8,7 @@
 
 #define BACKOFF_MS 1000
 #define BACKOFF_MAX_MS 30000
-/* the same if nothing answers, because then a try costs the server nothing */
+/* maximum backoff if the server is unreachable; retries cost it nothing */
 #define BACKOFF_AWAY_MS 4000
 #define ABSENT_MS 180000 /* after this long without the server, list again */
 #define STEADY_MS 10000 /* a watch that lasts this long has worked */
@@ -45,14 +45,15 @@ struct watcher {
 	void *news_arg;
 	enum watcher_state state;
 	bool synced; /* a complete list has been read at least once */
-	struct omission omitted; /* of the caller's list */
-	struct omission omitting; /* of the list that is being read */
+	struct omission omitted; /* from the caller's list */
+	struct omission omitting; /* from the list being read */
 	bool freed; /* an object was deleted while the list was incomplete */
 	bool expired; /* the last failure was only an outdated version */
 	/*
-	 * The watch broke or was silent, so etcd may have been restored. The
-	 * server would accept a watch from a version in its future, and send
-	 * nothing. So a list of one item first asks for the server's version.
+	 * The watch broke or was silent, so etcd may have been restored from a
+	 * backup. The server would accept a watch from a version in its future,
+	 * and send nothing. So first request a list of one item, to learn the
+	 * server's version.
 	 */
 	bool doubted;
 	uint64_t begun; /* when the server accepted the present watch, or 0 */
@@ -60,7 +61,7 @@ struct watcher {
 	unsigned lack;
 	bool expected; /* see watcher_expect() */
 	uint64_t lack_since; /* when a series of such answers began, or 0 */
-	uint64_t retry_at; /* while watching: when the watch is too quiet */
+	uint64_t retry_at; /* while watching: the idle timeout */
 	uint64_t heard; /* see watcher_heard(), or 0 before the first tick */
 	uint64_t hold; /* the server allows no request before this time */
 	/* last delay after a failure, ms, or 0 after a success */
@@ -185,7 +186,7 @@ watcher_warn(
 	const struct watch_kind *kind = watcher->kind;
 	char error[WATCH_ERROR_MAX];
 
-	/* A tab would separate the details. */
+	/* Cut at a tab, which is the separator of a reason's details. */
 	strlcpy(error, watcher->error, sizeof(error));
 	error[strcspn(error, "\t")] = '\0';
 	if (stuck->cause == CAUSE_NONE && watcher_stuck(watcher))
@@ -196,7 +197,7 @@ watcher_warn(
 		    kind->plural, watcher->omitted.first, kind->left_out);
 }
 
-/* No node has a name that a URL would need to escape. */
+/* Valid node names need no URL escaping; any other name selects all objects. */
 void
 watcher_select(struct watcher *watcher, const char *node)
 {
@@ -284,8 +285,8 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	}
 	/*
 	 * With version 0 the server answers from its cache, which has an index
-	 * of nodes; otherwise it may read every object from etcd. But the cache
-	 * knows no pages, and may be older than what we have already.
+	 * by node; otherwise it may read every object from etcd. But the cache
+	 * does not paginate, and may be older than what we have already.
 	 */
 	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
 	    watcher->selector, watcher->kind->page,
@@ -326,7 +327,7 @@ watcher_fail(
 		    (unsigned)((watcher->retry_at - now + 999) / 1000));
 }
 
-/* The answer cannot be used, so the whole list is read again. */
+/* Rejects an unusable answer, and schedules a new read of the whole list. */
 static void
 watcher_refuse(struct watcher *watcher, const char *error, uint64_t now)
 {
@@ -336,8 +337,9 @@ watcher_refuse(struct watcher *watcher, const char *error, uint64_t now)
 }
 
 /*
- * The server cannot continue the watch from our version. That is routine,
- * especially after it was away, so the list is read without a long delay.
+ * Handles a resource version from which the server cannot resume the watch.
+ * That is routine, especially after an outage, so the list is read again
+ * without a long delay.
  */
 static void
 watcher_expire(struct watcher *watcher, const char *error, uint64_t now)
@@ -369,8 +371,8 @@ object_name(const json_t *object, char text[NAME_MAX_LEN])
 
 /*
  * Call this when an object has been stored or deleted during a watch. If it is
- * the one that was left out, the list may be complete again. In doubt, only
- * reading it again can tell.
+ * the one that was left out, the list may be complete again. If others were
+ * left out too, only a new read of the list can show that.
  */
 static void
 watcher_forgive(struct watcher *watcher, const json_t *object)
@@ -392,7 +394,7 @@ watcher_forgive(struct watcher *watcher, const json_t *object)
 
 /*
  * Puts an object that the API server has sent into the caller's list. An object
- * that is left out is removed from there, because its old form may allow too
+ * that is left out is removed from there, because its old version may allow too
  * much. Returns true if the list has changed, or if the object was left out.
  */
 static bool
@@ -428,8 +430,8 @@ watcher_put(struct watcher *watcher, const json_t *object)
 }
 
 /*
- * Stores the resource version, a text that only the API server understands.
- * Accepts only letters and digits, because the text becomes part of a URL.
+ * Stores the resource version, which is opaque to clients. Accepts only letters
+ * and digits, because it becomes part of a URL.
  */
 static bool
 version_take(struct watcher *watcher, const json_t *object)
@@ -488,7 +490,7 @@ continue_take(struct watcher *watcher, const json_t *list)
 }
 
 /*
- * Takes an item of a page, or the rest of the page. Accepts null for an empty
+ * Handles an item of a page, or the page's envelope. Accepts null for an empty
  * list of items, because some API servers send that. Returns NULL, or the
  * reason why the list cannot be used.
  */
@@ -614,9 +616,9 @@ watcher_hold(struct watcher *watcher, uint64_t until)
 }
 
 /*
- * Returns true if this answer has made an optional list empty. Nothing else
- * shows that objects were deleted together with their kind while we did not
- * watch.
+ * Returns true if this answer has emptied an optional list. Such an answer is
+ * the only sign that objects were deleted together with their kind while we
+ * were not watching.
  */
 static bool
 watcher_lacks(struct watcher *watcher, unsigned status, uint64_t now)
@@ -669,7 +671,10 @@ watcher_done(
 		else if (json_filter_is_inside(&watcher->filter))
 			watcher_refuse(watcher, no_event, now);
 		else {
-			/* The time is up. If it was short, do not hurry. */
+			/*
+			 * The watch ended normally. If it was short, delay the
+			 * next one.
+			 */
 			if (watcher->freed)
 				watcher->version[0] = '\0';
 			watcher_hear(watcher, now);
@@ -689,7 +694,10 @@ watcher_done(
 		watcher_expire(watcher, error, now);
 		return;
 	}
-	/* During a long absence, a restored server may overtake our version. */
+	/*
+	 * After a long outage, list again: a restored server's version may have
+	 * overtaken ours, which hides the restore.
+	 */
 	if ((listing && !watcher->doubted) || now - watcher->heard > ABSENT_MS)
 		watcher->version[0] = watcher->next[0] = '\0';
 	watcher->doubted = true;

@@ -19,22 +19,19 @@
 #include "common/cause.h"
 
 /*
- * A watch that is silent for this long is begun again, to see whether the
- * server still answers, ms. The server need not send bookmarks.
+ * A watch that is silent for this long is restarted, to check that the server
+ * still answers, ms. The server need not send bookmarks.
  */
 #define WATCH_QUIET_MS 120000
 #define WATCH_SECONDS 300 /* shortest watch that we request, s */
-/*
- * For this many ms, a server that is starting may lack a kind, or deny our
- * right to read it.
- */
+/* How long a starting server may report a kind as missing or forbidden, ms. */
 #define WATCH_LACK_MS 5000
 #define WATCH_ERROR_MAX 256
 
 enum watch_result {
 	WATCH_SAME,
 	WATCH_CHANGED,
-	/* the object is invalid, or there is no room for it */
+	/* the object is invalid, or a limit has been reached */
 	WATCH_LEFT_OUT
 };
 
@@ -47,7 +44,7 @@ struct watch_kind {
 	const char *plural; /* name of the objects, such as "nodes" */
 	const char *const
 	    *fields; /* what put() reads; see json_filter_begin() */
-	const char *left_out; /* tells users the effect of omitting an object */
+	const char *left_out; /* effect of omitting an object, for users */
 	/*
 	 * If objects were left out and others have been deleted since, read the
 	 * list again at the end of the watch. Do not set this for long lists,
@@ -55,9 +52,9 @@ struct watch_kind {
 	 */
 	bool refill;
 	/*
-	 * The list counts as empty if the server lacks the kind, or has never
-	 * let us read it. An answer without "items" also means that the kind is
-	 * missing, except after a good list or watcher_expect().
+	 * The list counts as empty if the server does not have the kind, or has
+	 * never let us read it. An answer without "items" also means that the
+	 * kind is missing, except after a valid list or watcher_expect().
 	 */
 	bool optional;
 	size_t max; /* most objects that we support in the whole list */
@@ -91,7 +88,7 @@ enum watch_news {
 	WATCH_LISTED, /* a list has been read completely */
 	WATCH_PUT, /* an object was added, changed or left out */
 	WATCH_WENT, /* an object was deleted */
-	WATCH_FORBIDDEN /* the server has denied us the right to read */
+	WATCH_FORBIDDEN /* the server has denied permission to read */
 };
 
 typedef void watch_listener(void *arg, enum watch_news news, uint64_t now);
@@ -110,7 +107,7 @@ void watcher_free(struct watcher *watcher);
  * it counts as empty only after WATCH_LACK_MS, as if we had read it before.
  */
 void watcher_expect(struct watcher *watcher);
-/* Sets the function that gets the news, or none if it is NULL. */
+/* Sets the listener for watch events, or removes it if NULL. */
 void watcher_listen(struct watcher *watcher, watch_listener *news, void *arg);
 /*
  * Does what is due. Returns the time of the next call, or UINT64_MAX if there
@@ -158,7 +155,10 @@ bool watcher_complete(const struct watcher *watcher);
 uint64_t watcher_heard(const struct watcher *watcher);
 /* Returns true if an optional list is empty because we may not read it. */
 bool watcher_forbidden(const struct watcher *watcher);
-/* Returns true if the last attempt failed, other than by routine. */
+/*
+ * Returns true if the last attempt failed, unless merely our resource version
+ * had expired.
+ */
 bool watcher_stuck(const struct watcher *watcher);
 /*
  * Warns if the watcher is stuck, and if it has left out an object. Does not

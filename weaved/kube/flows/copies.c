@@ -7,22 +7,22 @@
 #include "weaved/kube/flows/copies.h"
 
 #define KEEPERS 2
-/* after this much silence, another keeper is chosen */
+/* replace a replica node that does not answer for this long */
 #define SILENCE_SECONDS 30
 #define RETRY_SECONDS 3
-#define CHECK_SECONDS \
-	300 /* interval for asking whether a copy is still there */
-/* interval for a new copy if only times have changed */
+#define CHECK_SECONDS 300 /* interval for checking that a replica exists */
+/* interval for replicating if only timestamps have changed */
 #define REFRESH_SECONDS 3600
-#define BYTES_PER_SECOND 20000 /* limits how often a large record is copied */
-/* a copy that nobody has checked for this long may be dropped to make room */
+#define BYTES_PER_SECOND 20000 /* limits how often a large record is sent */
+/* a replica that its owner has not checked for this long may be evicted */
 #define STALE_SECONDS 3600
 #define HOUR_LEN sizeof("2026-12-23T19")
 
 enum kind {
 	/* from the record's owner; the bytes from "offset" on follow */
 	KIND_PART,
-	KIND_HAVE /* from the keeper, which has the bytes before "offset" */
+	/* from the replica node, which has the bytes before "offset" */
+	KIND_HAVE
 };
 
 /* Begins each message. On the wire the fields are big-endian. */
@@ -47,7 +47,7 @@ struct copy {
 
 struct keeper {
 	char node[NODE_NAME_MAX]; /* empty if none is chosen */
-	uint32_t failures; /* keepers before this one that were silent */
+	uint32_t failures; /* previous replica nodes that timed out */
 	size_t has; /* how many bytes of our text it has */
 	int64_t asked; /* when we last sent something */
 	int64_t awaited; /* since when we wait for an answer, or 0 */
@@ -157,7 +157,7 @@ copy_forget(struct copies *copies, struct copy *copy)
 	copies->changes++;
 }
 
-/* Finds or adds a node's copy. Returns NULL if there is no room. */
+/* Finds or adds a node's replica. Returns NULL if the table is full. */
 static struct copy *
 copy_get(struct copies *copies, const char *node)
 {
@@ -176,9 +176,9 @@ copy_get(struct copies *copies, const char *node)
 }
 
 /*
- * Forgets stale copies until a new copy of this node fits beside those of other
- * nodes. The node's former copy is not counted, although it stays until the new
- * one is complete. Returns false if the new copy cannot fit.
+ * Evicts stale replicas until a new replica of this node fits beside those of
+ * other nodes. The node's previous replica is not counted, although it stays
+ * until the new one is complete. Returns false if the new replica cannot fit.
  */
 static bool
 make_room(struct copies *copies, const char *node, size_t size, int64_t now)
@@ -229,7 +229,10 @@ copies_adopt(struct copies *copies, int64_t now)
 	}
 }
 
-/* A keeper that has no room stays silent, so that another one is chosen. */
+/*
+ * Stores a part of a node's record. If it does not fit, sends no answer, so
+ * that the node chooses another replica node.
+ */
 static void
 take_part(struct copies *copies, const char *node, struct header header,
     const uint8_t *bytes, size_t len, int64_t now)
@@ -272,8 +275,9 @@ take_part(struct copies *copies, const char *node, struct header header,
 }
 
 /*
- * An autoscaler often deletes nodes together that it has made together. So the
- * first keeper is a node from an earlier hour, if there is one.
+ * Ranks a node as a candidate for a replica. An autoscaler often deletes nodes
+ * together that it created together, so the first replica goes to a node
+ * created in an earlier hour, if there is one.
  */
 static void
 consider(const struct node_info *node, const char *detail, void *arg)
@@ -293,7 +297,7 @@ consider(const struct node_info *node, const char *detail, void *arg)
 	    strncmp(node->created, choice->own->created, HOUR_LEN - 1) < 0)
 		rank += UINT64_C(1) << 33;
 	if (strcmp(node->name, keeper->node) == 0)
-		rank = 1; /* it has been silent */
+		rank = 1; /* it has timed out */
 	if (rank > choice->best) {
 		choice->best = rank;
 		choice->node = node->name;
@@ -313,8 +317,8 @@ choose(struct copies *copies, struct keeper *keeper)
 }
 
 /*
- * If the keeper has all bytes, the empty part only asks whether that is still
- * so.
+ * Sends the next part. If the replica is complete, the part is empty and only
+ * checks that the replica still exists.
  */
 static void
 send_part(struct copies *copies, struct keeper *keeper, int64_t now)
@@ -397,7 +401,10 @@ copies_hear(struct copies *copies, const char *node, const uint8_t *data,
 	for (size_t i = 0; header.kind == KIND_HAVE && i < KEEPERS; i++) {
 		struct keeper *keeper = &copies->keepers[i];
 
-		/* An answer to a repeated part must not double the traffic. */
+		/*
+		 * Ignore duplicate acknowledgements, which would double the
+		 * traffic.
+		 */
 		if (keeper->awaited == 0 || strcmp(keeper->node, node) != 0 ||
 		    header.digest != copies->ours.digest ||
 		    header.offset > copies->ours.size ||
@@ -416,7 +423,7 @@ copies_changes(const struct copies *copies)
 	return copies->changes;
 }
 
-/* Each copy is a line [NODE, ID, HEARD, SIZE], followed by SIZE bytes. */
+/* Each replica is a line [NODE, ID, HEARD, SIZE], followed by SIZE bytes. */
 void
 copies_save(const struct copies *copies, FILE *file)
 {

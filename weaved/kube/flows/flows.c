@@ -109,7 +109,9 @@ dump(const json_t *object)
 	return NULL;
 }
 
-/* The name comes first, so that the ends of a namespace are neighbours. */
+/*
+ * The key begins with the name, so that the ends of a namespace sort together.
+ */
 static char *
 end_key(const json_t *shown)
 {
@@ -417,8 +419,8 @@ to_fold(struct flows *flows, const struct flow *like)
 
 /*
  * The same connection is never listed both as passed and as refused; the passed
- * flow wins. Returns true if the record already has that flow, so that nothing
- * is left to do.
+ * flow wins. Returns true if the record already has the passed flow, so that
+ * nothing is left to do.
  */
 static bool
 settle_twin(struct flows *flows, struct flow *like)
@@ -439,7 +441,10 @@ settle_twin(struct flows *flows, struct flow *like)
 	return false;
 }
 
-/* Refused flows get only half of the room, so that a scan displaces nothing. */
+/*
+ * Refused flows may use only half of the capacity, so that a port scan cannot
+ * crowd out real flows.
+ */
 void
 flows_put(struct flows *flows, const struct flow *given, bool fold)
 {

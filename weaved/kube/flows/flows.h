@@ -30,7 +30,7 @@
 enum end_kind {
 	END_WORKLOAD,
 	END_NODE,
-	/* one end for all other addresses; the flow has the span */
+	/* one end for all other addresses; the flow has their range */
 	END_ADDRESSES
 };
 
@@ -59,8 +59,8 @@ struct flow {
 		bool passed; /* false if its packets have only been refused */
 	} is;
 	/* Flows that agree in the fields above are a group. */
-	uint16_t port, end_port; /* inclusive; both have been seen */
-	/* addresses of the END_ADDRESSES; both bounds have been seen */
+	uint16_t port, end_port; /* inclusive; both were observed */
+	/* addresses of the END_ADDRESSES; both bounds were observed */
 	struct span span;
 	/* the last connection */
 	struct ipaddr last_addrs[DIRECTIONS];
@@ -88,7 +88,7 @@ struct flows {
 	size_t n;
 	size_t bytes; /* total length of the ends' texts */
 	json_t *used; /* number of flows, by namespace */
-	/* pods that had an address lately, because a job may end quickly */
+	/* pods that recently lost an address, because a job may end quickly */
 	struct {
 		uint32_t addr;
 		bool ours;
@@ -100,17 +100,17 @@ struct flows {
 	size_t nwaiting;
 	/* its keys are addresses for which no pod was listed in time */
 	json_t *unlisted;
-	/* distinguishes this record from former ones of our node, or 0 */
+	/* distinguishes this record from previous ones of our node, or 0 */
 	uint32_t id;
 	int64_t since; /* when the record began */
 	/*
-	 * Packets and connections that found no room. Each member has Lost (a
-	 * number), At (the last time), By (the workload that took the room) and
-	 * Namespaces. If that list is empty, the loss may concern any
-	 * namespace.
+	 * Packets and connections that exceeded a limit and were not recorded.
+	 * Each member has Lost (a number), At (the last time), By (the workload
+	 * that filled the table) and Namespaces. If that list is empty, the
+	 * loss may concern any namespace.
 	 */
 	json_t *losses;
-	/* counts the changes, except those that only renew times */
+	/* counts the changes, except those that only refresh timestamps */
 	uint64_t changes;
 };
 
@@ -120,26 +120,33 @@ struct flows *flows_new(
 void flows_free(struct flows *flows);
 /*
  * Finds or adds an end, and takes a reference to it. Frees "shown" and "pod";
- * "pod" may be NULL. Returns NULL if there is no room.
+ * "pod" may be NULL. Returns NULL if a limit is reached.
  */
 struct end *flows_end(struct flows *flows, json_t *shown, json_t *pod);
 void flows_drop(struct flows *flows, struct end *end);
 /* Adds the flow, or renews one that covers it. Counts a loss if it fails. */
 void flows_put(struct flows *flows, const struct flow *flow, bool fold);
-/* The namespaces and the culprit may be empty. */
+/*
+ * Counts n lost packets or connections. The namespaces and the culprit may be
+ * empty.
+ */
 void flows_lose(struct flows *flows, uint64_t n, const char *client_namespace,
     const char *server_namespace, const char *culprit, int64_t now);
 void flows_expire(struct flows *flows, int64_t now);
 /* Returns the side that has END_ADDRESSES, or DIRECTIONS. */
 enum direction flow_outside(const struct flow *flow);
 
-/* notes.c: finds the ends of the connections that the kernel has seen. */
+/*
+ * notes.c: resolves the ends of a connection from the flow log, and records it.
+ */
 void flows_note(struct flows *flows, const struct policy_denied *connection,
     bool passed, int64_t now);
-/* Counts the packets that the kernel could not note between two addresses. */
+/* Counts the packets between two addresses that the kernel could not log. */
 void flows_note_lost(
     struct flows *flows, const struct policy_denied *connection, int64_t now);
-/* Notes the waiting connections whose pods are known, or whose time is up. */
+/*
+ * Records the waiting connections whose pods are known, or that have timed out.
+ */
 void flows_retry(struct flows *flows, int64_t now);
 /*
  * Returns the namespace whose record may still gain this waiting connection, or
@@ -154,7 +161,7 @@ void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
 void flows_save(struct flows *flows, FILE *file);
 /* Fills an empty record. Returns false if the file is damaged. */
 bool flows_load(struct flows *flows, const char *text, size_t len);
-/* Adds the saved record of a node that no longer has it. */
+/* Merges the saved record of another node that no longer has it. */
 void flows_adopt(
     struct flows *flows, const char *text, size_t len, int64_t now);
 

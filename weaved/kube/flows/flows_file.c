@@ -115,7 +115,10 @@ next_line(struct reader *reader)
 	return json_loadb(line, (size_t)(end - line), 0, NULL);
 }
 
-/* Another node's clock may be ahead, but its flows must expire in time. */
+/*
+ * Clamps a timestamp from another node to the current time: its clock may be
+ * ahead, but its flows must still expire.
+ */
 static bool
 take_time(const struct reader *reader, json_int_t *time)
 {
@@ -193,7 +196,7 @@ load_end(struct reader *reader, json_t *line)
 	return loaded->end != NULL;
 }
 
-/* Sets span and zone of a flow that has END_ADDRESSES. */
+/* Sets the address range and zone of a flow that has END_ADDRESSES. */
 static bool
 load_span(const struct reader *reader, struct flow *flow, bool single,
     const char *const *bounds)

@@ -1,3 +1,33 @@
+/*
+ * Predicts what the policies of a dry run would do to a recorded flow.
+ *
+ * A flow covers too many connections to evaluate them all, so it is sampled.
+ * judge_begin() collects each label, port and address at which any current or
+ * new policy could change its verdict. A flow's samples are the combinations
+ * of: a client pod and a server pod for each distinct pod_signature(), and the
+ * first port and address of each interval between those boundaries.
+ *
+ * Each sample is evaluated with the current policies and, unless they refuse
+ * it, with the new ones. It is "broken" if only the new ones refuse it. For one
+ * pair of pods, try_pods() takes the first rule that applies:
+ *
+ *  1. UNCERTAIN if the flow needs more than SAMPLES_MAX samples.
+ *  2. If no sample is broken:
+ *     UNCERTAIN if the new policies make one depend on DNS answers,
+ *     PASSES if any sample passes now,
+ *     REFUSED_NOW otherwise.
+ *  3. UNCERTAIN if one end is an unknown pod (ZONE_PODS), because the new
+ *     policies may admit it by labels that we do not have.
+ *  4. BREAKS if all samples that pass now are broken.
+ *  5. BREAKS_SOME if a connection that was really observed is broken.
+ *  6. UNCERTAIN otherwise: folding may have added the broken ports or
+ *     addresses to the flow's ranges, although no pod ever used them.
+ *
+ * judge_tried() returns the worst outcome of all pairs, in the order of enum
+ * outcome. BREAKS becomes BREAKS_SOME if another pair passes. The outcome is at
+ * least UNCERTAIN if a workload has more than JUDGE_PODS_MAX kinds of pods.
+ */
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +42,7 @@
 #include "weaved/kube/policy/tiers.h"
 
 #define MARKS_MAX (1u << 21) /* elements in each array of struct judge */
-#define SAMPLES_MAX 16384 /* most connections that are judged for one flow */
+#define SAMPLES_MAX 16384 /* most connections evaluated for one flow */
 
 /* One of the connections that a flow stands for. */
 struct sample {
@@ -24,7 +54,7 @@ struct sample {
 
 enum passage {
 	REFUSED,
-	BY_NAME, /* depends on DNS answers, which the record lacks */
+	BY_NAME, /* depends on DNS answers, which are not recorded */
 	PASSES
 };
 
@@ -225,7 +255,10 @@ is_marked(const struct judge *judge, const struct term *text)
 	return i < judge->ntexts && judge->texts[i] == (uintptr_t)text;
 }
 
-/* Policies treat pods alike if this returns the same term for them. */
+/*
+ * Returns an interned signature of the pod's labels and named ports. All
+ * policies treat pods with the same signature alike.
+ */
 static struct term *
 pod_signature(const struct judge *judge, const struct pod *pod)
 {
@@ -313,7 +346,7 @@ judge_stand_in(struct judge *judge, struct end *end)
 	return end->made = stand_in;
 }
 
-/* Returns NULL unless a rule of a cluster policy has decided. */
+/* Names the cluster policy's rule that decided, or returns NULL if none did. */
 static json_t *
 name_decider(const struct opinion *opinion)
 {
@@ -373,7 +406,7 @@ add_reasons(const struct connection *connection, json_t *reasons)
 }
 
 /*
- * Judges a connection with or without the file's policies. "reasons" may be
+ * Evaluates a connection with or without the file's policies. "reasons" may be
  * NULL; it gets IsolatedBy with the file, and DecidedBy without the file.
  */
 static enum passage
@@ -408,7 +441,10 @@ passes(const struct judge *judge, const struct sample *sample, bool with_file,
 		*party = explain_party(cluster,
 		    kind == END_ADDRESSES ? sample->addr : flow->last_addrs[i]);
 		party->pod = kind != END_ADDRESSES ? &pods[i] : NULL;
-		/* Both addresses of a node admit its bridge. */
+		/*
+		 * An ipBlock with either address of a node admits the node's
+		 * bridge.
+		 */
 		party->bridge = stand_in->addr;
 	}
 	good = verdict_passes(&connection);
@@ -469,8 +505,8 @@ next_port(const struct judge *judge, const struct sample *sample)
 }
 
 /*
- * The same for addresses: advances sample->addr. Returns false at the end of
- * the flow's span.
+ * Like next_port(), for addresses: advances sample->addr. Returns false at the
+ * end of the flow's range.
  */
 static bool
 next_addr(const struct judge *judge, struct sample *sample)
@@ -499,8 +535,8 @@ next_addr(const struct judge *judge, struct sample *sample)
 }
 
 /*
- * Returns true if the file breaks a connection of the flow's ranges that has
- * certainly been seen.
+ * Returns true if the file breaks a connection that was actually observed,
+ * rather than one that merely lies within the flow's ranges.
  */
 static bool
 seen_breaks(const struct judge *judge, struct sample sample)

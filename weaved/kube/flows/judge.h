@@ -1,8 +1,8 @@
 /*
- * Judges flows by the present policies and by tried ones. A flow stands for
- * many connections: between all running pods of its workloads, and with all
- * ports and addresses of its ranges. Of the connections that all policies treat
- * alike, only one is judged.
+ * Evaluates flows against the current policies, and against those of a dry run.
+ * A flow stands for many connections: between all running pods of its
+ * workloads, and with all ports and addresses of its ranges. Of the connections
+ * that all policies treat alike, only one is evaluated.
  */
 #ifndef KUBE_FLOWS_JUDGE_H
 #define KUBE_FLOWS_JUDGE_H
@@ -31,7 +31,7 @@ struct stand_in {
 
 struct judge {
 	struct flows *flows;
-	struct tried *tried; /* NULL if no file is tried */
+	struct tried *tried; /* NULL unless this is a dry run */
 	struct stand_in *stand_ins;
 	/* The values that policies distinguish. Each array is sorted. */
 	uint64_t *texts; /* pointers to the keys and values in selectors */
@@ -57,7 +57,7 @@ void judge_end(struct judge *judge);
 struct stand_in *judge_stand_in(struct judge *judge, struct end *end);
 /*
  * These two need the stand-ins of the flow's ends. judge_present() returns true
- * if the present policies allow the flow's last connection between any pods of
+ * if the current policies allow the flow's last connection between any pods of
  * its ends. It fills in DecidedBy unless "deciders" is NULL. judge_tried()
  * fills in IsolatedBy if the flow breaks.
  */

@@ -17,14 +17,14 @@
 #define WAITING_MAX 4096
 #define UNLISTED_MAX 1024
 
-/* Who has had an address at some time. At most one pointer is not NULL. */
+/* The holder of an address at some time. At most one pointer is not NULL. */
 struct holder {
 	struct end *ended;
 	const struct pod *pod;
 	const struct bridge *node;
 	bool ours; /* it is a pod of our node */
 	bool further;
-	bool open; /* the API server may still list a pod with the address */
+	bool open; /* the API server may yet list a pod with this address */
 };
 
 static size_t find_ended(const struct flows *, uint32_t, int64_t);
@@ -108,7 +108,7 @@ find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
 	return holder;
 }
 
-/* Returns an empty text if the holder is no pod. */
+/* Returns the holder's namespace, or "" if the holder is not a pod. */
 static const char *
 namespace_of(const struct holder *holder)
 {
@@ -117,7 +117,7 @@ namespace_of(const struct holder *holder)
 	return holder->ended != NULL ? holder->ended->namespace : "";
 }
 
-/* Returns a reference, or NULL if there is no room. */
+/* Returns a reference to the holder's end, or NULL if a limit is reached. */
 static struct end *
 end_of(struct flows *flows, const struct holder *holder, struct ipaddr addr,
     enum direction side)
@@ -135,7 +135,7 @@ end_of(struct flows *flows, const struct holder *holder, struct ipaddr addr,
 	if (node == NULL)
 		return flows_end(
 		    flows, json_pack("{s:s}", "Name", "other addresses"), NULL);
-	/* Each node probes its own pods, so one end stands for all nodes. */
+	/* Each kubelet probes its own pods, so one end stands for all nodes. */
 	if (side == EGRESS && node->node == flows->cluster->node)
 		return flows_end(flows,
 		    json_pack("{s:s, s:s}", "Name", "own node", "Node", ""),
@@ -150,8 +150,8 @@ end_of(struct flows *flows, const struct holder *holder, struct ipaddr addr,
 }
 
 /*
- * Returns false, and does nothing, if the connection must wait for the API
- * server to list a pod.
+ * Records a connection. Returns false, and does nothing, if the connection must
+ * wait for the API server to list a pod.
  */
 static bool
 note(struct flows *flows, const struct waiting *seen, bool may_wait)
@@ -254,8 +254,8 @@ flows_retry(struct flows *flows, int64_t now)
 }
 
 /*
- * Does not wait for a pod that has just ended, nor for an address that has
- * waited before and never became a pod's.
+ * Does not count a connection that waits for a pod that has just ended, or for
+ * an address that has timed out before without becoming a pod's.
  */
 const char *
 flows_awaits(const struct flows *flows, const struct waiting *waiting)

@@ -20,14 +20,14 @@
  * weaved.
  */
 #define SAVE_SOON_SECONDS 30
-#define SAVE_SECONDS 3600 /* interval for saving if only times have changed */
+#define SAVE_SECONDS 3600 /* save interval if only timestamps changed */
 #define QUESTIONS_MAX 4
 
 struct question {
 	uint32_t id;
-	char *file; /* the policies to try, or NULL */
+	char *file; /* policies for a dry run, or NULL */
 	size_t len;
-	bool asked; /* netcfg was asked after this question had come */
+	bool asked; /* netcfg was polled after this request arrived */
 };
 
 static struct {
@@ -40,7 +40,7 @@ static struct {
 	struct evbuffer *saved; /* the parent's file; NULL until it has come */
 	struct event *timer;
 	bool connected;
-	bool asking; /* netcfg's answer is on its way */
+	bool asking; /* netcfg's answer is pending */
 	bool stopped; /* netcfg knows that the setting is off */
 	bool saving;
 	int64_t saved_at;
@@ -114,7 +114,7 @@ changes(void)
 	return recorder.flows->changes + copies_changes(recorder.copies);
 }
 
-/* Without a record, saves an empty file. */
+/* Has the parent save the record, or an empty file if there is no record. */
 static void
 save(int64_t now)
 {
@@ -197,7 +197,7 @@ begin(struct cluster *cluster)
 	copies_load(recorder.copies, text, len);
 }
 
-/* Turning the setting off deletes the record. */
+/* Applies the setting "flows". Turning it off deletes the record. */
 static void
 follow_setting(void)
 {
@@ -365,7 +365,7 @@ answer_all(const char *error)
 		answer(&recorder.questions[--recorder.nquestions], error);
 }
 
-/* Returns NULL, or what is wrong. */
+/* Appends a part of the dry run's file. Returns NULL, or an error message. */
 static const char *
 take_part(const struct ctl_flows *request)
 {

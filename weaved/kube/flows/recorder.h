@@ -1,7 +1,7 @@
 /*
- * Keeps the record of flows (flows.h) while the setting "flows" is on:
- * asks netcfg for new connections, has the parent save the record, exchanges
- * copies with other nodes, and answers CTL_FLOWS.
+ * Keeps the record of flows (flows.h) while the setting "flows" is on: polls
+ * netcfg for new connections, has the parent save the record, exchanges
+ * replicas with other nodes, and answers CTL_FLOWS.
  */
 #ifndef KUBE_FLOWS_RECORDER_H
 #define KUBE_FLOWS_RECORDER_H
@@ -20,7 +20,7 @@ void recorder_init(struct pipe *const *control, void (*settle)(void));
 void recorder_start(struct enforcer *enforcer, const struct nodes *nodes);
 /* Call this when netcfg has connected or gone. */
 void recorder_connected(bool connected);
-/* Takes netcfg's POLICY_SEEN and POLICY_SEEN_END. */
+/* Handles netcfg's POLICY_SEEN and POLICY_SEEN_END. */
 void recorder_hear(uint32_t type, const void *data);
 dispatch_handler recorder_handle_request, recorder_handle_copy;
 

@@ -7,7 +7,7 @@
 
 #include "common/twin.h"
 
-#define SPAN_BITS 128 /* of struct ipaddr; an IPv4 address has the last 32 */
+#define SPAN_BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
 #define ZONE_NETWORKS 12
 
 struct span {
@@ -29,9 +29,9 @@ void zones_init(
     struct zones *zones, struct subnet range, const struct twins *twins);
 uint8_t zone_of(const struct zones *zones, struct ipaddr addr);
 
-/* Returns how many leading bits all addresses of the span share. */
+/* Returns how many leading bits all addresses of the range share. */
 int span_length(struct span span);
-/* Returns all addresses of the longest prefix that covers the span. */
+/* Returns all addresses of the longest prefix that covers the range. */
 struct span span_prefix(struct span span);
 /* Writes that prefix as "10.1.0.0/16", and returns buf. */
 const char *span_format(struct span span, char buf[IPNET_STRLEN]);

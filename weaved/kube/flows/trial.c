@@ -351,7 +351,10 @@ trial_fail(const char *error, FILE *out)
 	print_line(json_pack("{s:s}", "Error", error), out);
 }
 
-/* No policy can refuse a pod's own node, so its flows are listed separately. */
+/*
+ * Lists or evaluates one flow. No policy can refuse a pod's own node, so flows
+ * from that node are listed separately.
+ */
 static void
 visit(struct trial *trial, const struct flow *flow)
 {

@@ -1,6 +1,6 @@
 /*
- * Judges the record of flows by the policies in force, and by policies that are
- * only tried. It never changes the cluster, so it cannot affect the rules in
+ * Evaluates the record of flows against the policies in force, or against those
+ * of a dry run. It never changes the cluster, so it cannot affect the rules in
  * force.
  */
 #ifndef KUBE_FLOWS_TRIAL_H

@@ -45,7 +45,10 @@ tried_deletes(const json_t *policy)
 	return has_text(policy, "$patch", "delete");
 }
 
-/* The items of a typed list have no kind. Returns NULL, or what is wrong. */
+/*
+ * Adds an object of the file. The items of a typed list have no kind of their
+ * own. Returns NULL, or an error message.
+ */
 static const char *
 take_object(struct tried *tried, json_t *object, const json_t *list)
 {
@@ -138,7 +141,10 @@ add_present(struct tried *tried, struct namespace *namespace)
 	return true;
 }
 
-/* The copies of the present cluster policies hold no references. */
+/*
+ * Merges the file's cluster policies with shallow copies of the current ones.
+ * The copies hold no references.
+ */
 static const char *
 add_tiers(struct tried *tried)
 {

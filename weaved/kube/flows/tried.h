@@ -1,6 +1,6 @@
 /*
- * The cluster's policies as they would be with a file that is tried. This
- * borrows from the real cluster, which must not change meanwhile.
+ * The cluster's policies as they would be if the file of a dry run were
+ * applied. This borrows from the real cluster, which must not change meanwhile.
  */
 #ifndef KUBE_FLOWS_TRIED_H
 #define KUBE_FLOWS_TRIED_H
@@ -13,7 +13,7 @@ struct tried {
 	struct cluster *real;
 	struct cluster cluster; /* a shallow copy, with tiers of its own */
 	json_t *policies; /* those of the file, by "NAMESPACE/NAME" or "NAME" */
-	size_t left_out; /* number of objects that are no policies */
+	size_t left_out; /* number of objects that are not policies */
 	bool has_tiers; /* the file has a ClusterNetworkPolicy */
 	/* the namespaces of the file's NetworkPolicies */
 	struct namespace namespaces[TRIED_NAMESPACES_MAX];
@@ -22,8 +22,8 @@ struct tried {
 
 /*
  * Reads an object or a List, in JSON. A policy with the member "$patch":
- * "delete" is tried as deleted. "tried" must be zeroed. Returns NULL, or what
- * is wrong; in both cases call tried_clear() afterwards.
+ * "delete" counts as deleted. "tried" must be zeroed. Returns NULL, or an error
+ * message; in both cases call tried_clear() afterwards.
  */
 const char *tried_read(
     struct tried *tried, struct cluster *real, const char *file, size_t len);
@@ -31,7 +31,10 @@ void tried_clear(struct tried *tried);
 bool tried_deletes(const json_t *policy);
 /* Returns NULL if the file has no NetworkPolicy of this namespace. */
 struct namespace *tried_namespace(struct tried *tried, const char *name);
-/* Returns a shallow copy, or an empty namespace if the cluster lacks it. */
+/*
+ * Returns a shallow copy, or an empty namespace if the cluster has none of this
+ * name.
+ */
 struct namespace tried_present(struct cluster *real, struct term *name);
 
 #endif

@@ -7,7 +7,7 @@
 
 /*
  * Labels that change between pods or releases of one workload. Records of
- * weaved 0.3 lack them.
+ * weaved 0.3 omit them.
  */
 static const char *const changing[] = {"pod-template-hash",
     "pod-template-generation", "controller-revision-hash",

@@ -6,7 +6,7 @@
  *
  * A workload is described in JSON: Name ("NAMESPACE/NAME"), Namespace, Labels,
  * and Kind, which is the owner's kind, "Job" or "None". A record of weaved 0.3
- * has no Kind, and goes by labels for all pods.
+ * has no Kind, and groups all pods by labels.
  */
 #ifndef KUBE_FLOWS_WORKLOAD_H
 #define KUBE_FLOWS_WORKLOAD_H
@@ -23,7 +23,7 @@ json_t *workload_sample(const struct pod *pod);
 const char *workload_owner_kind(const json_t *workload);
 /* The pod must be in the workload's namespace. */
 bool workload_has(const json_t *workload, const struct pod *pod);
-/* Removes the workload's labels that the other description lacks. */
+/* Removes the workload's labels that the other description does not have. */
 void workload_keep_shared(json_t *workload, const json_t *other);
 
 #endif

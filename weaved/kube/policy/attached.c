@@ -1,3 +1,38 @@
+/*
+ * Decides which pod owns an address (claims.c) and a bridge port (this file).
+ * The API server lags behind the node: it lists a new pod's address late, and
+ * an ended pod's for too long. So the node's own knowledge has priority.
+ *
+ * Which address does a pod claim? See addr_to_claim().
+ *
+ *  1. None if the pod has finished or uses the host's network.
+ *  2. The one that the plugin bound to it by cluster_place(). But the API
+ *     server's address wins if a port label of that pod has it, too.
+ *  3. Otherwise the API server's, unless the plugin has reported its loss.
+ *
+ * If several pods claim an address, claim_is_better() prefers the one that the
+ * plugin bound, then one that is not being deleted, then the newer one, then
+ * the first by namespace and name.
+ *
+ * Which pod owns a port? attached_bind() takes the first rule that applies. In
+ * rules 4 and 5, a label that names a pod admits only a pod of that name.
+ *
+ *  4. The pod of our node that owns one of the port's addresses.
+ *  5. The pod that rule 4 found for another port into the same sandbox.
+ *  6. The port's previous pod. If the label names no pod, only if that pod
+ *     has finished or is deleted, and claims no address.
+ *  7. The pod of our node that the label names. If it has finished or is
+ *     being deleted, only if the sandbox's ports have its address: otherwise
+ *     the port may belong to a new pod of the same name.
+ *
+ * Whose policies apply to a key? See attached_subject().
+ *
+ *  8. A port's key, and the addresses in its label, follow the port's pod.
+ *     Of two ports with one address, the higher interface index wins.
+ *  9. If the label names a pod but none was found, its keys admit nobody.
+ *  10. Any other address follows the pod that owns it, if that is on our node.
+ */
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,7 +78,9 @@ lists(const struct attached_port *port, uint32_t addr)
 	return false;
 }
 
-/* Returns true if the address is noted at any port into the same sandbox. */
+/*
+ * Returns true if the label of any port into the same sandbox has the address.
+ */
 static bool
 sandbox_lists(const struct cluster *cluster, const struct attached_port *port,
     uint32_t addr)
@@ -59,7 +96,7 @@ sandbox_lists(const struct cluster *cluster, const struct attached_port *port,
 	return false;
 }
 
-/* Returns the port's key for i = 0, then its noted addresses, and then 0. */
+/* Returns the port's key for i = 0, then the addresses of its label, then 0. */
 static uint32_t
 key_at(const struct attached_port *port, size_t i)
 {
@@ -69,7 +106,10 @@ key_at(const struct attached_port *port, size_t i)
 						     : 0;
 }
 
-/* If "again" is true, POLICY_KNOWN will be sent again for the port's keys. */
+/*
+ * Marks the port's keys as changed. If "again" is true, POLICY_KNOWN will be
+ * sent again for them.
+ */
 static void
 touch(struct cluster *cluster, const struct attached_port *port, bool again)
 {
@@ -99,7 +139,7 @@ hold(struct cluster *cluster, struct attached_port *port, struct pod *pod)
 	port->pod = pod;
 }
 
-/* Takes all keys from the port. attached_bind() assigns them again. */
+/* Unbinds all keys from the port. attached_bind() assigns them again. */
 static void
 release(struct cluster *cluster, const struct attached_port *port)
 {
@@ -170,7 +210,11 @@ attached_sweep(struct cluster *cluster)
 			port->old = true;
 }
 
-/* The API server may still give the address to a pod that had it before. */
+/*
+ * Returns our pod that owns one of the port's addresses. The label's name must
+ * match, because the API server may still list the address for its previous
+ * pod.
+ */
 static struct pod *
 pod_by_address(const struct cluster *cluster, const struct attached_port *port)
 {
@@ -200,7 +244,7 @@ pod_otherwise(const struct cluster *cluster, const struct attached_port *port)
 		    other->told.sandbox == port->told.sandbox &&
 		    (!is_named(port) || names(port, other->pod)))
 			return other->pod;
-	/* A pod that runs with another address was never at an unnamed port. */
+	/* A pod that runs with another address cannot own an unnamed port. */
 	if (!is_named(port))
 		return pod != NULL && pod->address == NULL &&
 			(pod->done || pod->deleted)
@@ -216,7 +260,7 @@ pod_otherwise(const struct cluster *cluster, const struct attached_port *port)
 	    : NULL;
 }
 
-/* If an address is noted at two ports, it belongs to the newer one. */
+/* If two port labels have the same address, the newer port owns it. */
 bool
 attached_bind(struct cluster *cluster)
 {

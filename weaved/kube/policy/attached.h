@@ -1,8 +1,9 @@
 /*
  * The ports of our node's bridge, as netcfg reports them, and the pod of each.
- * Policies isolate a pod at all its ports and at all addresses noted there, for
- * as long as the port exists. So a port keeps its pod, with the last labels,
- * after the API server has deleted the pod or has called it finished.
+ * Policies isolate a pod at all its ports and at all addresses in their port
+ * labels, for as long as the port exists. So a port keeps its pod, with the
+ * last labels, after the API server has deleted the pod or has reported it as
+ * finished. attached.c has the rules of ownership.
  */
 #ifndef KUBE_POLICY_ATTACHED_H
 #define KUBE_POLICY_ATTACHED_H
@@ -14,18 +15,18 @@ struct attached_port {
 	TAILQ_ENTRY(attached_port) entry;
 	struct policy_port told;
 	struct pod *pod; /* NULL while no pod is known */
-	bool doubted; /* see attached_doubt() */
+	bool doubted; /* stale; see attached_doubt() */
 	bool old; /* it was there at the last attached_sweep() */
 	/* the API server lists "pod" with one of the port's addresses */
 	bool found;
 };
 
-/* Takes a message POLICY_PORT. Returns false if there is no memory. */
+/* Handles a POLICY_PORT message. Returns false if there is no memory. */
 bool attached_put(struct cluster *cluster, const struct policy_port *told);
 /*
- * Call attached_doubt() when netcfg begins to report all ports, and
- * attached_sweep() when it has finished. That removes the ports that were not
- * reported in between.
+ * Mark and sweep: call attached_doubt() when netcfg begins to report all ports,
+ * and attached_sweep() when it has finished. That removes the ports that were
+ * not reported in between.
  */
 void attached_doubt(struct cluster *cluster);
 void attached_sweep(struct cluster *cluster);
@@ -40,7 +41,7 @@ bool attached_bind(struct cluster *cluster);
  */
 void attached_touch(struct cluster *cluster, const struct namespace *namespace,
     const struct pod *pod);
-/* Returns true if the address is noted at a port that names this pod. */
+/* Returns true if a port label names this pod and has this address. */
 bool attached_has(
     const struct cluster *cluster, const struct pod *pod, uint32_t addr);
 /*

@@ -1,3 +1,8 @@
+/*
+ * Tracks which pods claim an address, and which of them owns it. The rules are
+ * at the top of attached.c.
+ */
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -168,7 +173,10 @@ cluster_missed(const struct cluster *cluster)
 		if (place->unlisted &&
 		    cluster_pod_at(cluster, place->addr) == NULL)
 			return place->pod;
-	/* Nobody waits for a pod that was attached before we connected. */
+	/*
+	 * Also report pods that were attached before we connected; no request
+	 * waits for these.
+	 */
 	TAILQ_FOREACH(port, &cluster->ports, entry)
 		if (port->pod == NULL && port->told.namespace[0] != '\0' &&
 		    port->old) {
@@ -181,9 +189,9 @@ cluster_missed(const struct cluster *cluster)
 
 /*
  * Returns the pod's address, or 0 if it has none. What cluster_place() has
- * noted overrides what the API server says, because the API server learns only
- * later that a pod has got or lost an address. But of several addresses that a
- * pod has, the one in the API server counts, as it does on other nodes.
+ * recorded overrides the API server, which learns only later that a pod has got
+ * or lost an address. But if the pod has several addresses, the one that the
+ * API server lists counts, as it does on other nodes.
  */
 static uint32_t
 addr_to_claim(struct cluster *cluster, struct pod *pod)

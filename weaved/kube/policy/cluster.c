@@ -194,7 +194,7 @@ namespace_find(const struct cluster *cluster, const char *name)
 	return namespace;
 }
 
-/* Finds or adds a namespace. Returns NULL if there is no room. */
+/* Finds or adds a namespace. Returns NULL if a limit is reached. */
 static struct namespace *
 namespace_get(struct cluster *cluster, const char *name)
 {
@@ -217,7 +217,7 @@ namespace_get(struct cluster *cluster, const char *name)
 	return namespace;
 }
 
-/* Frees the namespace if nothing is known of it any more. */
+/* Frees the namespace if it has no labels, pods or policies any more. */
 static void
 namespace_release(struct cluster *cluster, struct namespace *namespace)
 {
@@ -231,7 +231,7 @@ namespace_release(struct cluster *cluster, struct namespace *namespace)
 	free(namespace);
 }
 
-/* Takes over the reference to labels. */
+/* Sets the namespace's labels. Takes over the reference to them. */
 static void
 namespace_label(
     struct cluster *cluster, struct namespace *namespace, struct term *labels)
@@ -306,7 +306,10 @@ pod_new(struct cluster *cluster, struct namespace *namespace, const char *name)
 	return pod;
 }
 
-/* A pod that is still attached lives on, outside the tree, for its ports. */
+/*
+ * Removes a pod. If ports still refer to it, it stays allocated, outside the
+ * tree.
+ */
 static void
 pod_forget(struct cluster *cluster, struct pod *pod)
 {
@@ -393,7 +396,10 @@ pods_put(void *store, const json_t *object)
 	}
 	if (pod->created != parsed.created)
 		pod_renew(pod);
-	/* A short job may get its address listed only when it has ended. */
+	/*
+	 * The API server may list a short job's address only after the job
+	 * ended.
+	 */
 	missed = pod->labels != NULL && pod->addr == 0 && parsed.done &&
 	    parsed.addr != 0 && !pod_is_ours(cluster, pod) &&
 	    cluster_pod_at(cluster, parsed.addr) == NULL;
@@ -603,7 +609,7 @@ policies_put(void *store, const json_t *object)
 	}
 	spec_clear(cluster->terms, &policy->spec);
 	policy->spec = spec;
-	/* The policies may need less room now, so compile.c tries again. */
+	/* The policies may be smaller now, so let compile.c try again. */
 	namespace->refused = false;
 	touch_ours(cluster, namespace);
 	return WATCH_CHANGED;
@@ -627,7 +633,10 @@ policies_remove(void *store, const json_t *object)
 	return true;
 }
 
-/* The policy may isolate any pod of its namespace. */
+/*
+ * Handles a policy that could not be stored. It may isolate any pod of its
+ * namespace, so all of them are isolated.
+ */
 static void
 policies_lack(void *store, const json_t *object)
 {

@@ -1,11 +1,11 @@
 /*
- * What network policies are about: the pods of the whole cluster, the labels of
+ * The cluster's state as network policies need it: all pods, the labels of
  * namespaces, and the policies. Keeps only those parts of an object that matter
  * for policies, some 200 bytes for a pod.
  *
  * Objects come in any order. Several pods can claim one address for a while,
  * because the API server learns late that a pod has ended. The address then
- * belongs to the pod that most probably lives.
+ * belongs to the pod that is most likely alive.
  *
  * Marks the addresses that policies may now treat differently, so that
  * compile.c updates the rules for them.
@@ -61,8 +61,8 @@ struct namespace
 	uint32_t held; /* number of ports (attached.h) that its pods have */
 	uint32_t round;
 	/*
-	 * There was no room for some policies of this namespace. They may
-	 * isolate any of its pods, so all its pods are isolated.
+	 * Some policies of this namespace could not be stored. They may isolate
+	 * any of its pods, so all its pods are isolated.
 	 */
 	bool incomplete;
 	uint32_t incomplete_round; /* round in which that happened last */
@@ -83,9 +83,9 @@ struct pod {
 	struct address *address; /* NULL if no selector can admit the pod */
 	struct term *labels;
 	/*
-	 * The pod's named ports: a term with one TERM_POD_PORT for each port.
-	 * A TERM_POD_PORT has the port's name as its only part, and a struct
-	 * pod_port as its data.
+	 * The pod's named ports: an interned list with one TERM_POD_PORT for
+	 * each port. A TERM_POD_PORT has the port's name as its only part, and
+	 * a struct pod_port as its data.
 	 */
 	struct term *ports;
 	struct term *node; /* name of the pod's node, or empty */
@@ -135,7 +135,7 @@ struct policy {
 	char *name; /* stored behind this structure */
 };
 
-/* What cluster_place() was told of a pod. */
+/* A binding of an address to a pod, as reported to cluster_place(). */
 struct place {
 	TAILQ_ENTRY(place) entry;
 	uint32_t addr;
@@ -144,10 +144,10 @@ struct place {
 	char pod[]; /* the pod as "NAMESPACE/NAME" */
 };
 
-/* A node in one family, see node_addresses.h. */
+/* A node's addresses in one family; see node_addresses.h. */
 struct bridge {
-	struct ipaddr addr; /* of the node */
-	struct ipaddr bridge; /* unset if the node has not told it */
+	struct ipaddr addr; /* the node's own address */
+	struct ipaddr bridge; /* unset if the node has not published it */
 	struct term *node; /* the node's name */
 };
 
@@ -212,19 +212,20 @@ struct pod *cluster_pod(
 /* Returns the pod that has the address, or NULL. */
 struct pod *cluster_pod_at(const struct cluster *cluster, uint32_t addr);
 /*
- * Notes that a pod of our node has got this address, or has lost it, before the
- * API server knows that. Works even if the API server has not told us about the
+ * Records that a pod of our node has got this address, or has lost it, before
+ * the API server knows that. Works even if the API server has not listed the
  * pod yet. Returns false if there is no memory.
  */
 bool cluster_place(struct cluster *cluster, const char *namespace,
     const char *name, uint32_t addr, bool gone);
 /*
- * Call this when a placed pod has waited too long. If the API server has not
- * listed it, notes that and returns its "NAMESPACE/NAME", otherwise NULL.
+ * Call this when the wait for a bound pod has timed out. If the API server has
+ * not listed the pod, records that and returns its "NAMESPACE/NAME", otherwise
+ * NULL.
  */
 const char *cluster_miss(
     struct cluster *cluster, const char *namespace, const char *name);
-/* Returns one such pod that is still there and not listed, or NULL. */
+/* Returns the name of a pod that is still attached but not listed, or NULL. */
 const char *cluster_missed(const struct cluster *cluster);
 struct pod *address_owner(const struct address *address);
 /* Returns the number of the port with this name and protocol, or 0. */

@@ -22,11 +22,11 @@ static const uint32_t room[TABLES] = {
     [TABLE_CHAINS] = POLICY_CHAINS_MAX / 2,
     [TABLE_RULES] = POLICY_TOTAL_RULES_MAX / 2,
 };
-#define SHARE_ALL 65536 /* the value of "share" that allows the whole room */
+#define SHARE_ALL 65536 /* "share" that allows the whole capacity */
 
 /*
  * Our record of a set that the netcfg process has. The set is made from one
- * term: a TERM_PEERS, TERM_NAMED_PORT, TERM_DOMAIN, TERM_NETWORKS,
+ * interned value: a TERM_PEERS, TERM_NAMED_PORT, TERM_DOMAIN, TERM_NETWORKS,
  * TERM_NETWORKS6 or TERM_BRIDGES. The last stands for the bridges that are
  * missing (node_addresses.h) in the networks that are its only part. Its data
  * is the cluster's node_addresses_version, so that a change of the nodes leads
@@ -52,12 +52,12 @@ struct set {
 
 /*
  * Our record of a chain that the netcfg process has. The chain is made from one
- * term, a TERM_CHAIN, whose parts are TERM_ROWs. Each TERM_ROW allows
- * connections with some peers on some ports. It has two parts: a term for the
- * peers, a TERM_BRIDGES or of a kind that a TERM_PEER_LIST can contain, and a
- * term for the ports, of a kind that a TERM_PORT_LIST can contain. A row for
- * strangers has networks as its peers, and as a third part the pods to except.
- * A row for domainNames has a TERM_DOMAIN there.
+ * interned value, a TERM_CHAIN, whose parts are TERM_ROWs. Each TERM_ROW allows
+ * connections with some peers on some ports. It has two parts: the peers, a
+ * TERM_BRIDGES or of a kind that a TERM_PEER_LIST can contain, and the ports,
+ * of a kind that a TERM_PORT_LIST can contain. A row for unknown pods has
+ * networks as its peers, and as a third part the pods to except. A row for
+ * domainNames has a TERM_DOMAIN there.
  *
  * The chain's data is its direction, and one more byte if it is tiered. In a
  * tiered chain the order of rows counts, and a row's data is its row_action.
@@ -278,7 +278,7 @@ members_add(struct compiler *compiler, struct policy_members *members,
 		members_flush(compiler, members);
 }
 
-/* Makes room for this many slots. */
+/* Grows the set to this many slots. */
 static bool
 set_grow(struct set *set, uint32_t slots)
 {
@@ -391,7 +391,10 @@ send_networks(
 	use(compiler, TABLE_MEMBERS, set->n);
 }
 
-/* Most policies name few namespaces, so skip the pods of the others. */
+/*
+ * Adds the matching pods to a set. Most policies name few namespaces, so the
+ * pods of the others are skipped.
+ */
 static void
 set_add_pods(struct compiler *compiler, struct set *set)
 {
@@ -440,8 +443,8 @@ set_fill(struct compiler *compiler, struct set *set)
 }
 
 /*
- * Returns the set for this term and counts one more reference to it. Returns
- * NULL if there is no memory.
+ * Returns a new reference to the set for this interned value, or NULL if there
+ * is no memory.
  */
 static struct set *
 set_get(struct compiler *compiler, struct term *term)
@@ -543,9 +546,10 @@ chain_finish(struct compiler *compiler, struct draft *rows,
 }
 
 /*
- * Returns NULL if the pod is not isolated in this direction. If the namespace
- * is refused for lack of room, a pod under a cluster policy cannot even reach
- * its own node, because it could otherwise escape a Deny of that node.
+ * Returns the pod's TERM_CHAIN, or NULL if the pod is not isolated in this
+ * direction. If the namespace is refused for exceeding its share, a pod under a
+ * cluster policy cannot even reach its own node, because it could otherwise
+ * escape a Deny of that node.
  */
 static struct term *
 chain_term(
@@ -743,9 +747,8 @@ chain_free(struct compiler *compiler, struct chain *chain)
 
 /*
  * If this key belongs to a pod of our node, gives the key the pod's chains, and
- * then tells the netcfg process to stop blocking the key. An address without a
- * port stays blocked if its pod is being deleted, because a new pod may already
- * have it.
+ * then makes netcfg unblock the key. An address without a port stays blocked if
+ * its pod is being deleted, because a new pod may already have it.
  */
 static void
 pod_update(struct compiler *compiler, struct address *address)
@@ -829,7 +832,7 @@ remove_unused(struct compiler *compiler)
 			emit_number(compiler, POLICY_CHAIN_GONE, chain->number);
 			chain_free(compiler, chain);
 		}
-	/* netcfg removes its last sets faster than others. */
+	/* Go backwards: netcfg removes its newest sets fastest. */
 	TAILQ_FOREACH_REVERSE_SAFE(
 	    set, &compiler->sets, set_list, entry, next_set)
 		if (set->refs == 0) {
@@ -878,7 +881,7 @@ fits(const struct compiler *compiler)
 /*
  * Handles changed cluster policies. They may select any pod, and a refused
  * namespace may fit now. Adding the first or removing the last one changes the
- * frame of netcfg's table.
+ * fixed chains of netcfg's table, so all rules are sent again.
  */
 static void
 follow_tiers(struct compiler *compiler)
@@ -898,10 +901,10 @@ follow_tiers(struct compiler *compiler)
 }
 
 /*
- * If there is no room for the change, sends all rules instead, because we count
- * what each namespace needs only then. If there is no room for all rules,
- * reduces the share of a single namespace step by step. So the namespaces that
- * need most are refused, until the others fit.
+ * If the change does not fit, sends all rules instead, because only then is the
+ * use of each namespace counted. If all rules together do not fit, reduces the
+ * share of a single namespace step by step. So the namespaces that need most
+ * are refused, until the others fit.
  */
 uint32_t
 compiler_run(struct compiler *compiler, bool *failed)

@@ -1,10 +1,10 @@
 /*
  * Turns the state of the cluster into the rules that the netcfg process needs
  * for the pods of this node (weaved/shared/policy.h). After a change, sends
- * only what differs. The rules depend only on the present state, not on earlier
+ * only what differs. The rules depend only on the current state, not on earlier
  * ones.
  *
- * netcfg has limited room for rules. If all rules together need more, the
+ * netcfg's tables have a limited capacity. If all rules together exceed it, the
  * namespaces that need most are refused, until the others fit. Isolated pods of
  * a refused namespace can have no connections.
  */

@@ -16,14 +16,14 @@
 #define RETRY_MS 1000
 #define RETRY_MAX_MS 60000
 /*
- * How long the API server must refuse our requests before we tell netcfg that
+ * How long the API server must refuse our requests before we notify netcfg that
  * we have no permission to read the policies, ms. A short refusal does not
  * prove that: while the server starts, it refuses everybody until it has read
  * the roles.
  */
 #define FORBIDDEN_MS 5000
 
-/* A message that waits for room in the pipe. */
+/* A message that is queued because the pipe is full. */
 struct message {
 	TAILQ_ENTRY(message) entry;
 	uint32_t type;
@@ -162,7 +162,9 @@ enforcer_hear_tiers(void *arg, enum watch_news news, uint64_t now)
 		enforcer_hear(arg, news, now);
 }
 
-/* Tells netcfg if the API server keeps us from ever reading the lists. */
+/*
+ * Notifies netcfg if the API server has never permitted us to read the lists.
+ */
 static void
 enforcer_forbid(struct enforcer *enforcer, uint64_t now)
 {
@@ -178,7 +180,7 @@ enforcer_forbid(struct enforcer *enforcer, uint64_t now)
 	while (
 	    list < ENFORCER_LISTS && watcher_synced(enforcer->watchers[list]))
 		list++;
-	/* We may read the pods of our node, but not the others. */
+	/* All lists were read, but only our own node's pods are permitted. */
 	if (list == ENFORCER_LISTS)
 		list = ENFORCER_PODS;
 	enforcer->forbidden = true;
@@ -201,7 +203,7 @@ lists_synced(const struct enforcer *enforcer)
 /*
  * A server that is starting refuses every request. So ask for the cluster
  * policies only when it has sent the other lists. Its first answer can then be
- * believed, and a cluster without such policies need not wait for a second.
+ * trusted, and a cluster without such policies need not wait for a retry.
  */
 static void
 enforcer_watch_tiers(struct enforcer *enforcer)
@@ -231,8 +233,9 @@ enforcer_synced(const struct enforcer *enforcer)
 }
 
 /*
- * The first rules need all pods and nodes that matter, because they replace
- * those of an earlier process, under which our pods have connections.
+ * Chooses which pods to watch, and sets "synced". The first rules need all
+ * relevant pods and nodes, because they replace the rules of an earlier
+ * process, under which our pods have open connections.
  */
 static uint64_t
 enforcer_select(struct enforcer *enforcer, uint64_t now)
@@ -372,7 +375,9 @@ enforcer_result(
 	enforcer->due = now + enforcer->backoff;
 }
 
-/* Notes for which namespaces the last change had no room. */
+/*
+ * Records and logs the namespaces whose rules did not fit in the last change.
+ */
 static void
 enforcer_refuse(struct enforcer *enforcer, uint64_t now)
 {
@@ -487,7 +492,7 @@ wait_expire(struct enforcer *enforcer, struct wait *wait)
 
 /*
  * If a watch fails, or the API server has been silent about one of the lists
- * for too long, notes since when. Returns when to call this again, or
+ * for too long, records since when. Returns when to call this again, or
  * UINT64_MAX if that is not necessary before the next event.
  */
 static uint64_t

@@ -29,7 +29,7 @@
 #define ENFORCE_PLACE_MS 10000
 /*
  * Interval for sending all rules again while a namespace is refused, because
- * there may be enough room for its rules now, ms.
+ * its rules may fit now, ms.
  */
 #define ENFORCE_AGAIN_MS 600000
 /*
@@ -58,7 +58,7 @@ struct enforcer_ops {
 	/*
 	 * Sends a message of weaved/shared/policy.h to netcfg. If too many
 	 * messages are waiting, does nothing and returns false. In this case,
-	 * call enforcer_drained() when there is room again.
+	 * call enforcer_drained() when the queue has emptied.
 	 */
 	bool (*send)(void *arg, uint32_t type, const void *data, size_t len);
 	/*
@@ -102,7 +102,7 @@ void enforcer_port(
 void enforcer_result(struct enforcer *enforcer,
     const struct policy_result *result, uint64_t now);
 /*
- * Notes which pod has got or lost an address on this node. Reports the result
+ * Records which pod has got or lost an address on this node. Reports the result
  * within ENFORCE_PLACE_MS, by calling ops->placed() with the same id.
  */
 void enforcer_place(struct enforcer *enforcer, uint32_t id,
@@ -123,8 +123,8 @@ void enforcer_describe(const struct enforcer *enforcer,
 void enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
     struct reason *ignored, struct reason *unknown);
 /*
- * Counts the cluster policies, and notes if we may not read them or do not
- * understand one. Returns false if their number is not known.
+ * Counts the cluster policies, and reports if we may not read them or if one is
+ * unsupported. Returns false if their number is not known.
  */
 bool enforcer_describe_tiers(const struct enforcer *enforcer,
     struct ctl_tiers *tiers, struct reason *forbidden, struct reason *doubted);

@@ -136,8 +136,8 @@ party_find(const struct cluster *cluster, const char *text, bool ipv6,
 }
 
 /*
- * Takes a DNS name for a server outside the cluster. Its address is unknown, so
- * it gets one that only the widest networks have.
+ * Accepts a DNS name for a server outside the cluster. Its address is unknown,
+ * so it gets a placeholder that only the widest networks contain.
  */
 static bool
 party_name(const char *text, bool ipv6, struct party *party)
@@ -203,8 +203,8 @@ send_deciders(
 		strlcpy(decider.name, term_string(rule->parts[2]),
 		    sizeof(decider.name));
 		/*
-		 * A Deny that only stands for a doubt spares the pod itself and
-		 * its node.
+		 * A Deny that replaces an unsupported rule does not apply to
+		 * the pod itself or its node.
 		 */
 		if (decider.action != CTL_DENY ||
 		    opinion->verdict == VERDICT_DENIED)
@@ -247,8 +247,8 @@ is_tiered(const struct cluster *cluster, const struct pod *pod,
 }
 
 /*
- * Returns what the policies decide, unless they are not in force on our node
- * because they need too much room.
+ * Returns the verdict of the policies, or VERDICT_NO_ROOM if they are not in
+ * force on our node because they exceed netcfg's capacity.
  */
 static struct opinion
 judge(const struct cluster *cluster, const struct connection *connection,
@@ -268,7 +268,7 @@ judge(const struct cluster *cluster, const struct connection *connection,
 	return opinion;
 }
 
-/* "asked" is how the question has named this side. */
+/* "asked" is the name that the request gave for this side. */
 static void
 explain_side(const struct cluster *cluster, const struct connection *connection,
     enum direction direction, const char *asked, explain_row *row, void *arg)

@@ -48,7 +48,7 @@ text_new(struct terms *terms, const char *text)
 	    : term_text(terms, text);
 }
 
-/* Discards the draft and returns a TERM_UNKNOWN instead. */
+/* Discards the builder's contents and returns a TERM_UNKNOWN instead. */
 static struct term *
 unknown_new(struct draft *draft)
 {

@@ -1,6 +1,6 @@
 /*
  * Labels of pods and namespaces, and the selectors that match them. Both are
- * stored as terms (term.h).
+ * interned (term.h).
  */
 #ifndef KUBE_POLICY_LABELS_H
 #define KUBE_POLICY_LABELS_H
@@ -13,13 +13,13 @@
 
 /*
  * Read an object of labels, or a LabelSelector; json may be NULL. If json is
- * invalid, or has more labels than this code keeps, return a term for which
+ * invalid, or has more labels than this code keeps, return a value for which
  * labels_unknown() is true.
  */
 struct term *labels_parse(struct terms *terms, json_t *json);
 struct term *selector_parse(struct terms *terms, json_t *json);
 /*
- * Returns true if the term stands for labels or a selector that labels_parse()
+ * Returns true if the value stands for labels or a selector that labels_parse()
  * or selector_parse() could not read. Then it is unknown whether the labels
  * match the selector, so the caller must assume the answer that refuses more
  * connections.

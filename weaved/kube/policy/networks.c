@@ -8,7 +8,7 @@
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/networks.h"
 
-#define BITS 128 /* of struct ipaddr; an IPv4 address has the last 32 */
+#define BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
 
 static struct ipaddr step(struct ipaddr, int);
 static int compare_ranges(const void *, const void *);
@@ -46,7 +46,7 @@ networks_add(struct draft *draft, struct ipaddr first, struct ipaddr last)
 	draft_add_data(draft, &range, sizeof(range));
 }
 
-/* Sorts the draft's ranges, and joins those that overlap or touch. */
+/* Sorts the builder's ranges, and joins overlapping or adjacent ones. */
 static const struct policy_range *
 merge(struct draft *draft, size_t *kept)
 {

@@ -1,7 +1,7 @@
 /*
- * The addresses of a rule's ipBlocks, as terms. The data of a TERM_NETWORKS
- * (IPv4) or TERM_NETWORKS6 is an array of struct policy_range, in ascending
- * order. Its ranges neither overlap nor touch.
+ * The addresses of a rule's ipBlocks, as interned values. The data of a
+ * TERM_NETWORKS (IPv4) or TERM_NETWORKS6 is an array of struct policy_range, in
+ * ascending order. Its ranges are neither overlapping nor adjacent.
  */
 #ifndef KUBE_POLICY_NETWORKS_H
 #define KUBE_POLICY_NETWORKS_H
@@ -12,7 +12,7 @@
 #include "weaved/kube/policy/term.h"
 #include "weaved/shared/policy.h"
 
-/* Adds the addresses of an ipBlock to the draft for its family. */
+/* Adds the addresses of an ipBlock to the builder for its family. */
 void networks_parse(
     const json_t *block, struct draft *ipv4, struct draft *ipv6);
 void networks_add(struct draft *draft, struct ipaddr first, struct ipaddr last);
@@ -27,7 +27,10 @@ struct term *networks_finish(struct draft *draft, enum term_kind kind);
 /* Returns the ranges, and their number in *n. */
 const struct policy_range *networks_ranges(
     const struct term *networks, size_t *n);
-/* A block admits only its own family, although ::/0 covers all of ipaddr. */
+/*
+ * Returns true if the networks contain the address. Only their own family
+ * matches, although ::/0 numerically covers the IPv4-mapped addresses.
+ */
 bool networks_have(const struct term *networks, struct ipaddr addr);
 
 #endif

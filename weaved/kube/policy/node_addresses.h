@@ -9,7 +9,7 @@
 #include "weaved/kube/policy/cluster.h"
 
 /*
- * Takes over what the nodes say now, or forgets all nodes if "nodes" is NULL.
+ * Copies the nodes' current addresses, or forgets all nodes if "nodes" is NULL.
  * Returns false if there is no memory.
  */
 bool node_addresses_set(struct cluster *cluster, const struct nodes *nodes);

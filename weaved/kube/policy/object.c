@@ -54,7 +54,7 @@ time_parse(const char *text)
 	    minute * 60 + second;
 }
 
-/* Returns an IPv4 address, also for its twin, or 0. */
+/* Returns the IPv4 address that the text has or embeds in IPv6, or 0. */
 static uint32_t
 ip_parse(const struct twins *twins, const json_t *json)
 {

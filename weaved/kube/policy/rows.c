@@ -3,8 +3,8 @@
 #include "weaved/shared/policy.h"
 
 /*
- * Maximum number of rows that we make for one pod. It is larger than the room
- * for rules, because many policies can have the same rows.
+ * Maximum number of rows that we make for one pod. It exceeds netcfg's limit on
+ * rules, because many policies can have the same rows.
  */
 #define ROWS_MAX (4 * POLICY_TOTAL_RULES_MAX)
 
@@ -68,8 +68,8 @@ add_row(const struct term *rule, struct term *peers, struct term *ports,
 }
 
 /*
- * An unknown pod may use a port's name for any number, so a named port matches
- * all ports.
+ * Adds the rows for unknown pods. Such a pod may use a port's name for any
+ * number, so a named port matches all ports.
  */
 static void
 add_strangers(const struct cluster *cluster, const struct term *rule,
@@ -85,7 +85,10 @@ add_strangers(const struct cluster *cluster, const struct term *rule,
 	term_drop(cluster->terms, ports);
 }
 
-/* Only pods have named ports. */
+/*
+ * Adds the rows for domainNames, but none for a named port: only pods have
+ * those.
+ */
 static void
 add_domains(const struct cluster *cluster, const struct term *rule,
     const struct term *domains, struct term *ports, struct draft *rows)

@@ -4,7 +4,7 @@
 
 #include "weaved/kube/policy/cluster.h"
 
-/* Returns true if the term stands for ranges of addresses. */
+/* Returns true if the value stands for ranges of addresses. */
 bool term_is_networks(const struct term *term);
 /*
  * Adds a row for each combination of an entry in the rule's list of peers and

@@ -21,19 +21,20 @@
  * before it lists all pods: at most this long for each node of the cluster, ms.
  */
 #define SCOPE_SPREAD_MS 10
-#define SCOPE_URGENT_MS 1 /* the same if the policy may isolate our pods */
+/* the same limit if the policy may isolate our pods */
+#define SCOPE_URGENT_MS 1
 /* All pods are read for this long after the last policy has gone, ms. */
 #define SCOPE_LINGER_MS 600000
 
 /* Begins as all zeros. */
 struct scope {
-	bool all; /* what the watcher was told last */
+	bool all; /* the watcher is set to read all pods */
 	uint64_t change_at; /* when "all" will change, or 0 */
 };
 
 /*
- * Tells the watcher of pods what to read. "nodes" is the size of the cluster,
- * or 0 if there is no reason to wait. Returns when to call this again.
+ * Sets which pods the watcher reads. "nodes" is the size of the cluster, or 0
+ * if there is no reason to wait. Returns when to call this again.
  */
 uint64_t scope_tick(struct scope *scope, struct cluster *cluster,
     struct watcher *pods, size_t nodes, uint64_t now);

@@ -55,8 +55,8 @@ draft_add_range(struct draft *draft, uint32_t first, uint32_t last)
 }
 
 /*
- * Sorts the ranges in the draft's data, and joins those that overlap or touch
- * each other. Leaves the first range, the protocol, as it is.
+ * Sorts the ranges in the builder's data, and joins overlapping or adjacent
+ * ones. Leaves the first range, the protocol, as it is.
  */
 static void
 draft_merge_ranges(struct draft *draft)
@@ -252,7 +252,7 @@ ports_new(struct terms *terms, uint8_t protocol, uint16_t port)
 
 /*
  * Reads an item of "ports". If it has a port's name, adds that to "list". If it
- * has port numbers, adds them to "numbers", which has one draft for each
+ * has port numbers, adds them to "numbers", which has one builder for each
  * protocol. An invalid item admits nothing.
  */
 static void

@@ -1,26 +1,26 @@
 /*
- * What a NetworkPolicy demands, as terms. A term consists of parts, which are
- * terms themselves, and of data (term.h). If this version does not understand
- * an item of a rule, that item admits nobody.
+ * What a NetworkPolicy demands, as interned values. Each consists of parts,
+ * which are interned too, and of data (term.h). If this version does not
+ * understand an item of a rule, that item admits nobody.
  *
  * TERM_RULES has the rules in their order. A TERM_RULE has two parts:
- *   TERM_PEER_LIST, which has any number of these parts:
- *     TERM_EVERYBODY
- *     TERM_PEERS: any number of TERM_PEER, each with two parts: first the name
- *       of a namespace (TERM_TEXT) or a selector of namespaces, then a selector
- *       of pods; if it has data, unknown labels match
- *     TERM_NETWORKS, TERM_NETWORKS6: see networks.h
- *     TERM_STRANGERS: the addresses of the pods' range that no known pod or
- *       node has; its only part is a TERM_PEERS of all pods
- *     TERM_DOMAINS: a TERM_NETWORKS and a TERM_NETWORKS6 with the addresses
- *       outside the cluster, then a TERM_DOMAIN for each pattern, whose data is
- *       a struct domain_id
- *   TERM_PORT_LIST, which has any number of these parts:
- *     TERM_ANY_PORT: all ports of all protocols, and protocols without ports
- *     TERM_PORTS: data is the protocol as a struct range with two equal values,
- *       then an array of struct range of ports, which is empty for all ports
- *     TERM_NAMED_PORT: its only part is the port's name (TERM_TEXT), data is
- *       the protocol as in TERM_PORTS
+ *    TERM_PEER_LIST, which has any number of these parts:
+ *      TERM_EVERYBODY
+ *      TERM_PEERS: any number of TERM_PEER, each with two parts: first the
+ *        name of a namespace (TERM_TEXT) or a selector of namespaces, then a
+ *        selector of pods; if it has data, unknown labels match
+ *      TERM_NETWORKS, TERM_NETWORKS6: see networks.h
+ *      TERM_STRANGERS: the addresses of the pods' range that no known pod
+ *        or node has; its only part is a TERM_PEERS of all pods
+ *      TERM_DOMAINS: a TERM_NETWORKS and a TERM_NETWORKS6 with the addresses
+ *        outside the cluster, then a TERM_DOMAIN for each pattern, whose
+ *        data is a struct domain_id
+ *    TERM_PORT_LIST, which has any number of these parts:
+ *      TERM_ANY_PORT: all ports of all protocols, and protocols without ports
+ *      TERM_PORTS: data is the protocol as a struct range with two equal
+ *        values, then an array of struct range of ports (empty: all ports)
+ *      TERM_NAMED_PORT: its only part is the port's name (TERM_TEXT), data
+ *        is the protocol as in TERM_PORTS
  */
 #ifndef KUBE_POLICY_SPEC_H
 #define KUBE_POLICY_SPEC_H
@@ -40,7 +40,10 @@ struct range {
 
 #define PORT_NAME_MAX 64 /* size of a port's name with NUL, bytes */
 
-/* Begins the data of a TERM_RULE or TERM_ROW. Without data, they accept. */
+/*
+ * Begins the data of a TERM_RULE or TERM_ROW. A rule or row without data
+ * accepts.
+ */
 struct row_action {
 	uint8_t action; /* enum policy_action */
 	uint8_t lower; /* see struct policy_rule */
@@ -67,8 +70,8 @@ struct spec {
 };
 
 /*
- * Reads the field "spec" of a policy. The term "namespace" is a TERM_TEXT with
- * the name of the policy's namespace. Returns false if there is no memory.
+ * Reads the field "spec" of a policy. "namespace" is a TERM_TEXT with the name
+ * of the policy's namespace. Returns false if there is no memory.
  */
 bool spec_parse(struct terms *terms, struct term *namespace, const json_t *json,
     struct spec *spec);
@@ -89,7 +92,7 @@ uint8_t ports_protocol(const struct term *ports);
 /* Returns the ranges of TERM_PORTS, and their number in *n. */
 const struct range *ports_ranges(const struct term *ports, size_t *n);
 bool ranges_have(const struct range *ranges, size_t n, uint32_t number);
-/* Returns the term of kind TERM_PORTS that has only this port, or all for 0. */
+/* Returns a TERM_PORTS with only this port, or with all ports for 0. */
 struct term *ports_new(struct terms *terms, uint8_t protocol, uint16_t port);
 
 #endif

@@ -91,7 +91,7 @@ terms_grow(struct terms *terms)
 }
 
 /*
- * If the table already has a term that is equal to the new one, frees the new
+ * If the table already has a value that is equal to the new one, frees the new
  * one and returns the other. Otherwise adds the new one and returns it.
  */
 static struct term *
@@ -248,7 +248,7 @@ draft_finish(struct draft *draft, enum term_kind kind)
 		memcpy(term->parts, draft->parts, parts);
 	if (draft->len > 0)
 		memcpy(term->parts + term->nparts, draft->data, draft->len);
-	draft->nparts = 0; /* the parts now belong to the new term */
+	draft->nparts = 0; /* the parts now belong to the new value */
 	draft_discard(draft);
 	return terms_enter(draft->terms, term);
 }

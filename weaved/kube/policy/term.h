@@ -1,10 +1,11 @@
 /*
- * Terms are immutable values, each stored once. A term is a text, or a list of
- * other terms with some data. Equal terms have the same address. So thousands
- * of pods share the same labels, and comparing is cheap.
+ * Interned values: immutable, reference-counted, and each stored once. A value
+ * is a text, or a list of other values with some data. Equal values have the
+ * same address. So thousands of pods share the same labels, and comparing is
+ * cheap.
  *
- * Functions that make a term return NULL if there is no memory, and also if one
- * of the parts is NULL. So only the last result needs a check.
+ * Functions that make a value return NULL if there is no memory, and also if
+ * one of the parts is NULL. So only the last result needs a check.
  */
 #ifndef KUBE_POLICY_TERM_H
 #define KUBE_POLICY_TERM_H
@@ -13,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Terms of different kinds are never equal. */
+/* Values of different kinds are never equal. */
 enum term_kind {
 	TERM_TEXT,
 	/* labels.h */
@@ -52,8 +53,8 @@ enum term_kind {
 };
 
 struct term {
-	struct term *next; /* next term in the same bucket of the hash table */
-	void *made; /* what compile.c has made of this term, or NULL */
+	struct term *next; /* next value in the same hash bucket */
+	void *made; /* what compile.c has made of this value, or NULL */
 	uint32_t hash;
 	uint32_t refs;
 	uint32_t kind; /* enum term_kind */
@@ -66,22 +67,22 @@ struct terms;
 
 /* Returns NULL if there is no memory. */
 struct terms *terms_new(void);
-/* All terms must have been dropped before. */
+/* All references must have been released before. */
 void terms_free(struct terms *terms);
 
-/* Returns a reference, which the caller passes on or drops. */
+/* Returns a reference, which the caller passes on or releases. */
 struct term *term_text(struct terms *terms, const char *text);
-/* Adds a reference to the term and returns the term, which may be NULL. */
+/* Adds a reference to the value, which may be NULL, and returns it. */
 struct term *term_keep(struct term *term);
-/* term may be NULL. */
+/* Releases a reference. The value may be NULL. */
 void term_drop(struct terms *terms, struct term *term);
 const void *term_data(const struct term *term);
 /* Returns the text of a TERM_TEXT. */
 const char *term_string(const struct term *term);
 
 /*
- * Collects the parts and the data of a new term. Before use, "terms" must be
- * set, and the other members must be zero.
+ * A builder: collects the parts and the data of a new value. Before use,
+ * "terms" must be set, and the other members must be zero.
  */
 struct draft {
 	struct terms *terms;
@@ -95,19 +96,19 @@ struct draft {
 };
 
 /*
- * Adds a part to the new term, and takes over the caller's reference to it. If
+ * Adds a part to the new value, and takes over the caller's reference to it. If
  * "part" is NULL, draft_finish() will return NULL.
  */
 void draft_add(struct draft *draft, struct term *part);
 void draft_add_data(struct draft *draft, const void *data, size_t len);
 /*
  * Sorts the parts and removes duplicates. Call this for a list whose order has
- * no meaning, so that lists with the same parts become the same term.
+ * no meaning, so that lists with the same parts become the same value.
  */
 void draft_sort(struct draft *draft);
-/* Empties the draft without making a term. */
+/* Empties the builder without making a value. */
 void draft_discard(struct draft *draft);
-/* Makes the term and empties the draft. */
+/* Interns the value and empties the builder. */
 struct term *draft_finish(struct draft *draft, enum term_kind kind);
 
 #endif

@@ -64,7 +64,10 @@ is_word(const json_t *object, const char *key, const char *word)
 	return text != NULL && strcmp(text, word) == 0;
 }
 
-/* Like selector_parse(), but a missing selector or another key is unknown. */
+/*
+ * Like selector_parse(), but treats a missing selector, or one with an
+ * unexpected key, as unknown.
+ */
 static struct term *
 strict_selector(struct terms *terms, json_t *json)
 {
@@ -209,8 +212,9 @@ networks_list_parse(json_t *list, struct peers *peers)
 }
 
 /*
- * Returns the addresses of a family except those of nodes and pods. The owner
- * of a name must not open these, because Accept overrides later rules.
+ * Returns the addresses of a family except those of nodes and pods. Whoever
+ * controls a DNS name must not be able to admit these, because Accept overrides
+ * later rules.
  */
 static struct term *
 outside_new(struct cluster *cluster, bool ipv6)
@@ -258,7 +262,7 @@ domains_parse(struct cluster *cluster, const json_t *list, struct draft *peers)
 /*
  * Reads "from" or "to" for an Accept, a Deny, or the Deny that follows a Pass.
  * Clears *known unless all of it is understood. On ingress no later rule of the
- * tier can accept a stranger, so a Pass need not deny strangers there.
+ * tier can accept an unknown pod, so a Pass need not deny unknown pods there.
  */
 static struct term *
 peer_list_parse(struct cluster *cluster, const json_t *list,
@@ -377,8 +381,8 @@ rule_new(struct terms *terms, struct term *peers, struct term *ports,
 }
 
 /*
- * A Deny or Pass that is not understood denies everything, as the API demands.
- * Only the pod's node still gets in, for the kubelet's probes.
+ * An unsupported Deny or Pass denies everything, as the API demands. Only the
+ * pod's node is still admitted, for the kubelet's probes.
  */
 static void
 rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
@@ -429,8 +433,8 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 }
 
 /*
- * "placed" is false if the tier or priority is unknown. Then no pod is a sure
- * subject, so the policy can only deny.
+ * Parses the subject. "placed" is false if the tier or priority is unknown.
+ * Then no pod counts as certainly selected, so the policy can only deny.
  */
 static void
 subject_parse(struct terms *terms, const json_t *json, bool placed,

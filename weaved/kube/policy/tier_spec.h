@@ -1,12 +1,12 @@
 /*
- * What a ClusterNetworkPolicy demands, as the terms of spec.h.
+ * What a ClusterNetworkPolicy demands, as the interned values of spec.h.
  *
  * What is unknown must never open anything: the labels of a pod or namespace,
  * or a part of the policy. So Accept and Pass apply only if they certainly
  * match. Deny applies if it may match. Each Pass is followed by such a Deny,
  * for the connections that the Pass might match. So a rule becomes zero, one or
  * two TERM_RULEs. An address of the pods' range that no known pod or node has
- * is called a stranger. It may belong to any pod: as a second address, or
+ * counts as an unknown pod. It may belong to any pod: as a second address, or
  * because the API server does not list the pod.
  */
 #ifndef KUBE_POLICY_TIER_SPEC_H
@@ -17,7 +17,9 @@
 /* The data of a TERM_RULE. Its third part is the rule's name, a TERM_TEXT. */
 struct tier_rule {
 	struct row_action row;
-	/* 1 if the rule applies even if the subject is in doubt */
+	/*
+	 * 1 if the rule also applies to pods that the subject only may select
+	 */
 	uint8_t guards;
 	uint8_t doubt; /* 1 if the rule denies only because a fact is unknown */
 	uint32_t number; /* number of the policy's rule, counted from 1 */
@@ -25,7 +27,7 @@ struct tier_rule {
 
 struct tier_spec {
 	bool baseline; /* true for the tier Baseline, false for Admin */
-	bool doubted; /* a part of the policy is not understood */
+	bool doubted; /* a part of the policy is unsupported */
 	bool names_nodes;
 	bool has_strangers; /* a rule has a TERM_STRANGERS */
 	json_int_t priority;

@@ -1,6 +1,6 @@
 /*
- * The cluster's ClusterNetworkPolicies, in the order in which they judge: the
- * tier Admin before Baseline, then by priority, then by name.
+ * The cluster's ClusterNetworkPolicies, in the order of evaluation: the tier
+ * Admin before Baseline, then by priority, then by name.
  */
 #ifndef KUBE_POLICY_TIERS_H
 #define KUBE_POLICY_TIERS_H
@@ -29,7 +29,7 @@ extern const struct watch_kind tiers_watch;
 bool tiers_set_nodes(struct cluster *cluster, const struct nodes *nodes);
 /*
  * Returns true if the nodes have not been read yet, and a policy names them or
- * would deny their bridges as strangers.
+ * would deny their bridges as unknown pods.
  */
 bool tiers_await_nodes(const struct cluster *cluster);
 /* Returns the name of a policy that is not fully understood, or NULL. */

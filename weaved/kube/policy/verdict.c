@@ -131,8 +131,8 @@ peer_list_has(const struct term *list, const struct party *party,
 }
 
 /*
- * Returns true if the list has a TERM_STRANGERS, and the other end is a
- * stranger.
+ * Returns true if the list has a TERM_STRANGERS, and the other end is an
+ * unknown pod.
  */
 static bool
 has_stranger(const struct term *list, const struct connection *connection,
@@ -226,7 +226,7 @@ may_name(const struct term *rule, const struct connection *connection)
 	return false;
 }
 
-/* Returns what the first matching rule of the tier does, or POLICY_PASS. */
+/* Returns the action of the tier's first matching rule, or POLICY_PASS. */
 static enum policy_action
 judge_tier(const struct connection *connection, enum direction direction,
     bool baseline, struct opinion *opinion)

@@ -1,6 +1,6 @@
 /*
  * Decides from the cluster's state whether network policies allow a connection,
- * so that explain.c can tell users. The compiler, which turns the policies into
+ * so that explain.c can report it. The compiler, which turns the policies into
  * rules for netcfg, uses only policy_isolates() and peers_have().
  */
 #ifndef KUBE_POLICY_VERDICT_H
@@ -42,8 +42,9 @@ enum verdict {
 	/* refused: no rule admits the connection */
 	VERDICT_REFUSED,
 	/*
-	 * refused: the policies of the pod's namespace need too much room;
-	 * verdict_side() does not know that and never returns this value
+	 * refused: the policies of the pod's namespace exceed netcfg's
+	 * capacity; verdict_side() does not know that and never returns this
+	 * value
 	 */
 	VERDICT_NO_ROOM,
 	VERDICT_DENIED /* refused by a rule of a cluster policy */
@@ -73,7 +74,7 @@ struct opinion {
 	struct decider named;
 };
 
-/* Returns the end whose policies for this direction judge the connection. */
+/* Returns the end whose policies for this direction apply to the connection. */
 static inline const struct party *
 verdict_party(const struct connection *connection, enum direction direction)
 {
@@ -98,7 +99,7 @@ const struct decider *verdict_decider(const struct opinion *opinion);
  */
 bool policy_isolates(const struct policy *policy, const struct pod *pod,
     enum direction direction);
-/* Returns true if the pod is among "peers", a term of the kind TERM_PEERS. */
+/* Returns true if the pod is among "peers", a TERM_PEERS. */
 bool peers_have(const struct term *peers, const struct pod *pod);
 /* Returns true if these peers can include pods of this namespace. */
 bool peers_select(const struct term *peers, const struct namespace *namespace);
