@@ -6,8 +6,9 @@
 #include "common/net/netlink.h"
 
 /*
- * Makes the bridge flood multicasts. If it snoops, it forgets the members of a
- * port that is made again, such as the TAP, until a querier next asks for them.
+ * Makes the bridge flood multicasts. With snooping, it forgets the group
+ * members behind a port that is recreated, such as the TAP, until the next
+ * query.
  */
 int bridge_stop_snooping(struct netlink *netlink, int bridge);
 /*

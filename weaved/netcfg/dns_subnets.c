@@ -82,7 +82,7 @@ keep_port(void *arg, const struct netlink_link *link)
 		found->nsids[found->n++] = link->nsid;
 }
 
-/* Fills askers.seen again. Returns false if that is not possible now. */
+/* Rebuilds askers.seen. Returns false if rate-limited, or on failure. */
 static bool
 search(void)
 {
@@ -114,7 +114,10 @@ search(void)
 	return true;
 }
 
-/* Returns false unless the address is still where the last search found it. */
+/*
+ * Writes the networks of the namespace that has this address. Returns false
+ * unless the address is still where the last search found it.
+ */
 static bool
 find(uint32_t addr, struct imsg_dns_networks *answer)
 {

@@ -27,7 +27,7 @@ static int remove_pair(const char *);
 static int make_pair(
     const struct ctl_endpoint *, const char *, const char *, struct reason *);
 
-/* The pair may have disappeared with the container's namespace. */
+/* A missing pair is no error: it disappears with the container's namespace. */
 static int
 remove_pair(const char *name)
 {
@@ -70,7 +70,7 @@ make_pair(const struct ctl_endpoint *endpoint, const char *name,
 	if (netlink_make_veth(netlink, &veth) == -1 ||
 	    netlink_get_link(netlink, name, &port) == -1)
 		return -1;
-	/* Kernels before 5.5 keep no note, but have no guard either. */
+	/* Kernels before 5.5 have no port labels, but no guard either. */
 	if ((port_write(netlink, port.index, &note, ~0u) == -1 &&
 		errno != EOPNOTSUPP) ||
 	    netlink_set_port(netlink, port.index, bridge.index, alias) == -1 ||
@@ -111,8 +111,8 @@ remove_unused(const char *owner, struct reason *why)
 }
 
 /*
- * The inner end of a starting container is on the host, too, but has never been
- * up.
+ * Reports a port whose container has ended. The inner end of a starting
+ * container is on the host, too, but has never been up.
  */
 static void
 tell_ended(void *arg, const struct netlink_link *link)

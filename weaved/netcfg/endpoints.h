@@ -10,8 +10,8 @@
 #include "weaved/privsep/dispatch.h"
 
 /*
- * Carries out a valid IMSG_ENDPOINT, and sends any rows to the pipe. Sets *why
- * to CAUSE_NONE on success. A failure leaves no new pair behind.
+ * Executes a valid IMSG_ENDPOINT, and sends any rows to the pipe. Sets *why to
+ * CAUSE_NONE on success. A failure leaves no new pair behind.
  */
 void endpoints_handle(struct pipe *pipe, const struct imsg *imsg,
     const char *bridge, struct reason *why);

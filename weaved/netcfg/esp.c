@@ -20,7 +20,8 @@ direction(const struct imsg_esp_peer *peer, bool inbound)
 }
 
 /*
- * Adds the new key before it removes the former one, so that no packet is lost.
+ * Adds the new key before it removes the previous one, so that no packet is
+ * lost.
  */
 void
 esp_handle_key(void *arg, struct imsg *imsg)

@@ -1,6 +1,6 @@
 /*
- * Handles what the parent says about ESP on the fast path: installs and removes
- * keys and policies (common/net/xfrm.h).
+ * Handles the parent's messages about ESP on the fast path: installs and
+ * removes keys and policies (common/net/xfrm.h).
  */
 #ifndef NETCFG_ESP_H
 #define NETCFG_ESP_H

@@ -1,3 +1,32 @@
+/*
+ * Retires this host's gateway addresses after ipalloc-range has changed. Pods
+ * that were attached before the change still route through the bridge's old
+ * address, so it must stay until the last of them is gone.
+ *
+ *  1. At startup the parent (parent/exposed.c) loads the saved addresses. One
+ *     that IPAM assigned gets the origin CTL_ORIGIN_FORMER if it is outside
+ *     the pods' subnet or has another prefix length. It stays on the bridge.
+ *  2. IPAM assigns the host an address of the new range, which is added.
+ *  3. netcfg calls former_range_check() whenever it updates its findings, at
+ *     least every LIMITS_LOOK_MS. It warns (CAUSE_FORMER_RANGE) while a pod
+ *     has an address in an old subnet, with that subnet's prefix length. It
+ *     also warns if the pods cannot be listed, so an error removes nothing.
+ *  4. The parent removes the old IPv4 addresses, by IMSG_HIDE, once netcfg's
+ *     findings no longer have that warning and the bridge has the new
+ *     address. It waits for the latter because the two may be the same.
+ *  5. netcfg itself removes an old IPv6 address, as soon as no pod is in its
+ *     subnet. The parent cannot: its state has only IPv4 addresses, from
+ *     which the IPv6 ones are derived with the current prefix. An old one is
+ *     recognized on the bridge by its prefix length and host bits.
+ *
+ * Addresses that the operator has exposed are never removed here.
+ *
+ * in_use_list() searches only IPv4 ranges, and reports an IPv6 address as the
+ * IPv4 address that it embeds. To search an old IPv6 subnet, twins_around()
+ * makes a mapping from that subnet to 0.0.0.0/len. No pod has a real address
+ * there, so every match is an address in the IPv6 subnet.
+ */
+
 #include <string.h>
 
 #include "common/log.h"
@@ -6,12 +35,12 @@
 
 struct former_twin {
 	const struct ctl_expose *of;
-	struct ipnet present; /* the twin that "of" has now, if any */
-	struct ipnet found; /* its family is 0 if there is no former twin */
+	struct ipnet present; /* current IPv6 address for "of", if any */
+	struct ipnet found; /* previous IPv6 address; family 0 if none */
 };
 
 static struct {
-	uint8_t len; /* prefix length of the former range */
+	uint8_t len; /* prefix length of the previous range */
 	bool found;
 } search;
 
@@ -23,8 +52,8 @@ static void check_twin(
     struct in_use, const struct ctl_expose *, struct reason *);
 
 /*
- * The former and the present range may overlap, but then their prefix lengths
- * differ.
+ * Looks for a pod of the previous range. That range may overlap the current
+ * one, but then their prefix lengths differ.
  */
 static void
 note_pod(const struct imsg_in_use *address)
@@ -33,7 +62,7 @@ note_pod(const struct imsg_in_use *address)
 	    strcmp(address->id, CTL_EXPOSE_ID) != 0;
 }
 
-/* Also returns true if the pods cannot be listed. */
+/* Returns true if the range has pods, or if the pods cannot be listed. */
 static bool
 has_pods(struct in_use bridge, struct subnet range)
 {
@@ -58,7 +87,10 @@ twins_around(const struct ipnet *address, uint8_t len)
 	return twins;
 }
 
-/* All twins of an address have the same prefix length and host bits. */
+/*
+ * Finds a previous IPv6 address for "of". Whatever the prefix, it has the same
+ * prefix length and host bits.
+ */
 static void
 note_twin(void *arg, const struct ipnet *address)
 {
@@ -74,7 +106,10 @@ note_twin(void *arg, const struct ipnet *address)
 		twin->found = *address;
 }
 
-/* The state has only IPv4 addresses, so search the bridge for twins. */
+/*
+ * Handles a previous IPv6 address for "of". The saved state has only IPv4
+ * addresses, so it must be searched for on the bridge.
+ */
 static void
 check_twin(
     struct in_use bridge, const struct ctl_expose *of, struct reason *warning)

@@ -5,7 +5,7 @@
 #include "common/cause.h"
 
 /*
- * Sets a warning if the bridge has an address of a former range, and pods of
+ * Sets a warning if the bridge has an address of a previous range, and pods of
  * that range may need it as their gateway. Otherwise clears the warning.
  * Removes an IPv6 address that no pod needs; the parent removes the IPv4 one.
  */

@@ -61,7 +61,10 @@ take(const struct nlmsghdr *message, void *arg)
 		usage->max =
 		    ntohl(number_of(message, CTA_STATS_GLOBAL_MAX_ENTRIES, 0));
 	} else if (number_of(message, NDTA_THRESH3, 0) != 0) {
-		/* The other messages have the settings of single links. */
+		/*
+		 * Only the table's own message has NDTA_THRESH3; the others
+		 * describe single links.
+		 */
 		usage += table->ndtm_family == AF_INET6 ? LIMIT_NEIGHBOURS6
 							: LIMIT_NEIGHBOURS;
 		usage->used = number_of(message, NDTA_CONFIG,
@@ -71,9 +74,7 @@ take(const struct nlmsghdr *message, void *arg)
 	return MNL_CB_OK;
 }
 
-/*
- * The kernel answers within the calls, so the socket is read until it is empty.
- */
+/* The kernel answers synchronously, so the socket is read until it is empty. */
 static void
 ask(struct mnl_socket *socket, uint16_t type, uint16_t flags,
     struct usage *usage)

@@ -31,7 +31,7 @@ struct usage {
  * the limits stay unknown.
  */
 void limits_open(void);
-/* Asks the kernel for "used" and "max" of all limits except LIMIT_PORTS. */
+/* Queries "used" and "max" of all limits except LIMIT_PORTS. */
 void limits_read(struct usage usage[LIMITS]);
 /*
  * Writes a warning or CAUSE_NONE for each limit. A warning

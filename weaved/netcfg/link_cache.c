@@ -8,7 +8,10 @@
 #include "common/array.h"
 #include "weaved/netcfg/link_cache.h"
 
-/* room for the reports about some hundred pods that start together, bytes */
+/*
+ * socket buffer for the notifications of some hundred pods that start together,
+ * bytes
+ */
 #define REPORTS_SIZE (4 << 20)
 
 struct entry {
@@ -84,8 +87,8 @@ keep(void *arg, const struct netlink_link *link)
 }
 
 /*
- * A report only tells which link to read again, because a bridge's reports
- * about its ports lack most fields. The kernel drops reports if the socket's
+ * Uses a notification only to mark its link as stale, because those about
+ * bridge ports omit most fields. The kernel drops notifications if the socket's
  * buffer is full.
  */
 static void
@@ -109,9 +112,9 @@ read_reports(void)
 }
 
 /*
- * The kernel does not report a new alias or note of a link that is down, and a
- * pod's port is down while the plugin writes them. So such a port is always
- * read again.
+ * The kernel does not report a new alias or port label of a link that is down,
+ * and a pod's port is down while the plugin writes them. So such a port is
+ * always read again.
  */
 static int
 read_stale(void)

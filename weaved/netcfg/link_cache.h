@@ -1,7 +1,7 @@
 /*
- * The host's links and the notes at their ports, kept in memory, so that
- * attaching a pod takes no longer on a host with a thousand pods. Only links
- * whose change the kernel has reported are read again.
+ * The host's links and their port labels, kept in memory, so that attaching a
+ * pod takes no longer on a host with a thousand pods. Only links whose change
+ * the kernel has reported are read again.
  */
 #ifndef NETCFG_LINK_CACHE_H
 #define NETCFG_LINK_CACHE_H
@@ -20,10 +20,10 @@ bool link_cache_open(struct netlink *netlink);
 int link_cache_list(
     void (*found)(void *arg, const struct netlink_link *link), void *arg);
 /*
- * Like port_read(), but the note may be as old as the last link_cache_list().
+ * Like port_read(), but the label may be as old as the last link_cache_list().
  */
 int link_cache_note(int index, struct port_note *note);
-/* Makes the next link_cache_list() read all links and notes again. */
+/* Makes the next link_cache_list() read all links and labels again. */
 void link_cache_forget(void);
 
 #endif

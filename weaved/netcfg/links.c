@@ -126,9 +126,9 @@ links_fd(void)
 }
 
 /*
- * Reads little of the kernel's reports, because the kernel drops some when
- * there are many. The caller reads the present state instead. Ignores
- * link-local addresses, because each new port gets one.
+ * Reads only the head of each notification, because the kernel drops some under
+ * load; the caller reads the current state instead. Ignores link-local
+ * addresses, because each new port gets one.
  */
 bool
 links_drain(void)
@@ -295,7 +295,7 @@ set_route_mtu(void)
 {
 	bool needed = !links.ports.weave && links.ports.mtu > links.conf.mtu;
 
-	/* Of several addresses in a subnet, the first stays the source. */
+	/* Go backwards, so that a subnet's first address stays the source. */
 	for (size_t i = links.conf.nexposed;
 	    i > 0 && (needed || links.route_mtu); i--)
 		bridge_set_route_mtu(links.netlink, links.bridge,
@@ -507,9 +507,9 @@ report_new_ports(void)
 	if (link_cache_list(report_new_port, &now) == -1)
 		log_warn_errno("cannot list the network interfaces");
 	/*
-	 * If the new list lacks the bridge itself, the bridge is being deleted.
-	 * In this case keep the old list, because it says which ports must be
-	 * moved to the new bridge.
+	 * If the bridge itself is missing from the new list, it is being
+	 * deleted. In this case keep the old list, because it says which ports
+	 * must be moved to the new bridge.
 	 */
 	if (!ports_have(&now, now.master)) {
 		free(now.list);
@@ -566,7 +566,10 @@ put_address(const struct ctl_expose *address, struct reason *why)
 	struct netlink_link bridge;
 	char text[IPNET_STRLEN];
 
-	/* The twin first: it fails if IPv6 is off, and then nothing is left. */
+	/*
+	 * Add the IPv6 address first: if IPv6 is off, that fails before
+	 * anything has changed.
+	 */
 	while (n-- > 0) {
 		if (netlink_add_address(
 			links.netlink, links.bridge, &nets[n]) == 0)
@@ -577,7 +580,8 @@ put_address(const struct ctl_expose *address, struct reason *why)
 		return false;
 	}
 	/*
-	 * Announce the address, because another host may have had it until now.
+	 * Send a gratuitous ARP: another host may have had the address until
+	 * now.
 	 */
 	if (netlink_get_link(links.netlink, links.conf.bridge, &bridge) == -1 ||
 	    netlink_announce(links.netlink, &bridge) == -1)
@@ -706,7 +710,10 @@ adopt_address(void *arg, const struct ipnet *net)
 }
 
 struct present {
-	/* how many of each exposed address and its twin the bridge has */
+	/*
+	 * for each exposed address: how many of its IPv4 and IPv6 forms the
+	 * bridge has
+	 */
 	size_t count[CTL_EXPOSE_MAX];
 };
 
@@ -836,7 +843,7 @@ note_pod(void *arg, const struct netlink_link *link)
 		add_port(arg, link);
 }
 
-/* The list has the bridge itself, too. */
+/* The list also contains the bridge itself. */
 uint32_t
 links_ports(void)
 {

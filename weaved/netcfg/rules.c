@@ -43,7 +43,10 @@ rules_table(const char *bridge, char buf[RULES_TABLE_MAX])
 	return buf;
 }
 
-/* Ends the chain if "field" is in no-masq-subnets, and the condition holds. */
+/*
+ * Adds rules that return from the chain if "field" is in no-masq-subnets and
+ * the condition holds.
+ */
 static void
 write_exempt(struct nft_batch *batch, const struct rules *rules,
     const char *chain, const char *field, const char *condition)
@@ -73,9 +76,10 @@ write_input(struct nft_batch *batch, const struct rules *rules)
 }
 
 /*
- * Pods must not reach the fast path's port, here or (see write_input()) on this
- * host: with a host's address as its source, their packet would pass for VXLAN
- * of that host. write_postrouting() adds more rules to this chain.
+ * Pods must not reach the fast path's UDP port, on other hosts or (see
+ * write_input()) on this one: masqueraded with a host's address, their packet
+ * would be accepted as VXLAN from that host. write_postrouting() adds more
+ * rules to this chain.
  */
 static void
 write_forward(struct nft_batch *batch, const struct rules *rules)
@@ -88,7 +92,7 @@ write_forward(struct nft_batch *batch, const struct rules *rules)
 
 /*
  * Drops packets from outside the mesh that have a pod's address as their
- * source, because policies and pods believe that address. The host's routes
+ * source, because policies and pods trust that address. The host's routes
  * decide what is outside, so a host that routes a part of the range through
  * another interface still gets packets from there. The hook is not "forward",
  * because IPVS bypasses that. Packets to the host itself are exempt if pods are
@@ -121,7 +125,7 @@ write_sources(struct nft_batch *batch, const struct rules *rules)
 }
 
 /*
- * Keeps the fast path's packets from conntrack. Their source port differs for
+ * Exempts the fast path's packets from conntrack. Their source port differs for
  * each connection of pods, so each would cost two more entries.
  */
 static void
@@ -145,7 +149,7 @@ masquerades(const struct rules *rules)
 	return false;
 }
 
-/* Writes the addresses of this host's pods, or their twins, as a set. */
+/* Writes the IPv4 or IPv6 addresses of this host's pods as a set. */
 static void
 write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 {
@@ -199,8 +203,8 @@ write_masquerade(
 }
 
 /*
- * Packets that the bridge only passes on, as for a pod that routes, keep their
- * source. Unlike routed ones they have no input interface in this hook. Before
+ * Exempts bridged packets from masquerading, such as those for a pod that
+ * routes. Unlike routed ones they have no input interface in this hook. Before
  * Linux 5.5 no packet has one, so there they are masqueraded, too.
  */
 static void

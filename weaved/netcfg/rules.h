@@ -20,7 +20,7 @@ struct rules {
 	const struct ipnet *no_masq; /* subnets that are not masqueraded */
 	size_t nno_masq;
 	struct twins twins;
-	bool masquerade6; /* masquerade twins like their addresses */
+	bool masquerade6; /* masquerade IPv6 like IPv4 */
 	/*
 	 * range whose source addresses may come only from the bridge; len is 0
 	 * for none

@@ -12,10 +12,10 @@
 #include "weaved/netcfg/link_cache.h"
 #include "weaved/weaved.h"
 
-/* Bytes around a pod's packet (docs/protocol-weave.md 7.1). */
+/* Encapsulation overhead, bytes (docs/protocol-weave.md 7.1). */
 #define AROUND_PLAIN 62
 #define AROUND_ENCRYPTED 86
-#define AROUND_IPV6 20 /* more than with IPv4 */
+#define AROUND_IPV6 20 /* additional overhead with IPv6 */
 #define ADDRESSES_MAX 65536
 
 struct addresses {
@@ -53,8 +53,8 @@ add_address(void *arg, const struct ipnet *net)
 }
 
 /*
- * Returns the link's MTU, less what IPv6 costs if peers must use it. Returns 0
- * if the mesh cannot run over the link.
+ * Returns the link's MTU, less the IPv6 overhead if peers must use IPv6.
+ * Returns 0 if the mesh cannot run over the link.
  */
 static uint32_t
 link_room(const struct search *search, const struct netlink_link *link)
@@ -88,7 +88,7 @@ uint32_t
 underlay_mtu(
     struct netlink *netlink, int bridge, struct ipaddr listen, bool encrypted)
 {
-	/* Addresses for documentation show where the default routes lead. */
+	/* Looking up documentation addresses finds the default routes. */
 	const struct ipaddr tries[] = {
 	    listen, IPADDR4(0xcb007101), {{0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
 	uint32_t around = encrypted ? AROUND_ENCRYPTED : AROUND_PLAIN;

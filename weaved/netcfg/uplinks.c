@@ -57,7 +57,7 @@ add_link(void *arg, const struct netlink_link *link)
 static void
 add_links(struct search *search)
 {
-	/* Addresses for documentation show where the default routes lead. */
+	/* Looking up documentation addresses finds the default routes. */
 	const struct ipaddr far[] = {
 	    IPADDR4(0xcb007101), {{0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
 	struct netlink_route route;

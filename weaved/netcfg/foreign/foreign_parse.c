@@ -43,7 +43,9 @@ attributes(const struct nlmsghdr *hdr)
 	return (struct bytes){(const char *)hdr + head, hdr->nlmsg_len - head};
 }
 
-/* Takes the first attribute from the list. Returns false at the list's end. */
+/*
+ * Removes the first attribute from the list. Returns false at the list's end.
+ */
 static bool
 next(struct bytes *list, uint16_t *type, struct bytes *value)
 {
@@ -73,7 +75,7 @@ get(struct bytes list, uint16_t wanted)
 	return (struct bytes){0};
 }
 
-/* Returns UINT32_MAX if the value is no number of 32 bits. */
+/* Returns UINT32_MAX if the value is not a 32-bit number. */
 static uint32_t
 number(struct bytes value)
 {
@@ -84,7 +86,7 @@ number(struct bytes value)
 	return be32toh(n);
 }
 
-/* Returns "" if the value is no string. */
+/* Returns "" if the value is not a string. */
 static const char *
 text(struct bytes value)
 {
@@ -114,8 +116,8 @@ foreign_chain_parse(const struct nlmsghdr *hdr, struct foreign_chain *chain)
 }
 
 /*
- * Reads a comparison with the name of an interface. A name without NUL stands
- * for all names that begin so.
+ * Reads a comparison with the name of an interface. A name without NUL is a
+ * prefix match.
  */
 static enum foreign_link
 read_link(struct bytes cmp, const char *bridge)

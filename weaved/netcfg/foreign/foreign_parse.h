@@ -44,7 +44,7 @@ struct foreign_rule {
 	enum foreign_link in, out;
 	bool state; /* the rule tests conntrack's data with iptables' module */
 	/*
-	 * that test lets replies pass; it lets connections pass that DNAT has
+	 * whether that test accepts replies, and connections that DNAT has
 	 * redirected
 	 */
 	bool replies, redirected;
@@ -54,7 +54,7 @@ struct foreign_rule {
 	char target[FOREIGN_NAME_MAX]; /* the chain to jump to, or "" */
 };
 
-/* These return false if the message lacks the object's names. */
+/* These return false if the object's names are missing from the message. */
 bool foreign_chain_parse(
     const struct nlmsghdr *hdr, struct foreign_chain *chain);
 bool foreign_rule_parse(

@@ -5,7 +5,7 @@
 #include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
-/* We look at this many forward and input chains. A host has a few. */
+/* Maximum number of forward and input chains to check. A host has a few. */
 #define HOOKS_MAX 64
 
 struct hooks {
@@ -125,8 +125,8 @@ note_rule(const struct nlmsghdr *hdr, void *arg)
 }
 
 /*
- * Returns false if the rules changed meanwhile. The kernel then reports that
- * change, and netcfg looks again.
+ * Scans a chain's rules. Returns false if they changed meanwhile; the kernel
+ * then reports that change, and netcfg scans again.
  */
 static bool
 survey(struct survey *result, const char *bridge, uint8_t family,
@@ -259,8 +259,8 @@ foreign_rules_warn(const struct foreign_needs *needs,
 
 /*
  * firewalld rejects packets from the bridge if the bridge was not added to a
- * zone, and the default zone is not "trusted". Returns false if there is no
- * chain that chooses the zone as versions 1, 0 or 2 do.
+ * zone, and the default zone is not "trusted". Returns false if none of the
+ * zone dispatch chains of firewalld 0, 1 or 2 is found.
  */
 static bool
 look_for_firewalld(const char *bridge, struct reason *warning)
@@ -312,7 +312,7 @@ look_for_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 /*
  * kube-proxy has tens of thousands of chains, but few with a hook. So all are
  * listed only if such a chain is new or has changed. Otherwise it is enough to
- * look whether the known ones are still there.
+ * check that the known ones still exist.
  */
 static void
 find_hooks(struct hooks *hooks)
@@ -352,7 +352,10 @@ list_chain(const void *table, const char *chain, struct foreign_walk *walk)
 	    chain, walk_rule, &listing);
 }
 
-/* iptables-nft can read the rule that nft(8) makes for the chain INPUT. */
+/*
+ * For the chain INPUT, the warning suggests an nft(8) command even if
+ * iptables-nft manages the chain, because that can read the resulting rule.
+ */
 void
 foreign_rules_look(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])

@@ -13,7 +13,7 @@
 /* What must be able to pass the host's firewall. */
 struct foreign_needs {
 	const char *bridge;
-	/* pods can reach the host, and other networks by way of the host */
+	/* pods can reach the host, and other networks through the host */
 	bool exposed;
 	/*
 	 * other networks can connect to pods, as the services of a cluster do
@@ -37,7 +37,7 @@ enum foreign_kind {
  */
 void foreign_rules_accept(const struct foreign_needs *needs);
 /*
- * Looks for other programs' rules that block what is needed. Fills the array
+ * Scans for other programs' rules that block what is needed. Fills the array
  * "found", whose index is an enum foreign_kind: each entry describes such a
  * rule, or is CAUSE_NONE if there is none.
  */

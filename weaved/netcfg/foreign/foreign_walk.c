@@ -3,8 +3,8 @@
 #include "weaved/netcfg/foreign/foreign_walk.h"
 
 /* Further jumps are not followed. ufw makes about ten. */
-#define JUMPS_MAX 32 /* from one chain */
-#define CHAINS_MAX 64 /* from one hook */
+#define JUMPS_MAX 32 /* jumps from one chain */
+#define CHAINS_MAX 64 /* chains from one hook */
 
 /*
  * One chain. Its jumps are followed afterwards, because the kernel lists only

@@ -463,7 +463,10 @@ link_of(const char *name, bool negated, const char *bridge)
 	return negated ? LINK_NOT_BRIDGE : LINK_BRIDGE;
 }
 
-/* The chain to which a rule jumps is named by its offset. */
+/*
+ * Converts an entry to a struct foreign_rule. The target of a jump is named by
+ * its offset.
+ */
 static void
 describe(const struct table *table, unsigned offset, struct foreign_rule *rule)
 {

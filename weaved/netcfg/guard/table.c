@@ -5,14 +5,14 @@
 
 #include "weaved/netcfg/guard/table.h"
 
-/* This must follow the C library's headers about networks. */
+/* Must be included after the C library's network headers. */
 #include <linux/netfilter_bridge.h>
 
 #define NOTES_MAX 8192 /* elements of each set that the rules fill */
 #define NOTE_MS 60000 /* life of such an element */
 #define NOTE "timeout 1m"
 #define BURST_SECONDS 5
-#define FRAME_BYTES 1500 /* what one frame of a budget may carry */
+#define FRAME_BYTES 1500 /* bytes that a budget allows per frame */
 
 /*
  * The rules test "ether type", because "meta protocol" is the type of a tagged
@@ -73,7 +73,7 @@ guard_table_name(const char *bridge, char name[GUARD_TABLE_MAX])
 	return name;
 }
 
-/* The mark tells the chain "refuse" under which kind to count the frame. */
+/* The mark selects the counter in the chain "refuse". */
 static void
 refuse(struct nft_batch *batch, const char *chain, const char *condition,
     enum ctl_refusal kind)
@@ -83,7 +83,7 @@ refuse(struct nft_batch *batch, const char *chain, const char *condition,
 }
 
 /*
- * Notes an address that a port has used. One address a second is enough, and
+ * Records an address that a port has used. One address a second is enough, and
  * keeps a single pod from filling the set.
  */
 static void
@@ -107,7 +107,7 @@ add_ipv4(struct nft_batch *batch)
 	refuse(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 9",
 	    CTL_REFUSED_ROUTER);
 	nft_add_rule(batch, "from_ipv4", OWN_IPV4 " accept");
-	/* A client of DHCP has no address yet, and names its MAC address. */
+	/* A DHCP client has no address yet; check its chaddr instead. */
 	nft_add_rule(batch, "from_ipv4",
 	    "ip saddr 0.0.0.0 ip frag-off & 0x3fff == 0 ip protocol 17 "
 	    "th sport 68 th dport 67 iif . @th,288,48 @macs accept");
@@ -124,7 +124,7 @@ add_arp(struct nft_batch *batch)
 	nft_add_chain(batch, "from_arp");
 	nft_add_rule(batch, "from_arp",
 	    "%s iif . arp saddr ether . arp saddr ip @ipv4 accept", ethernet);
-	/* A probe (RFC 5227) changes nobody's table. */
+	/* An ARP probe (RFC 5227) updates no neighbour's cache. */
 	nft_add_rule(batch, "from_arp",
 	    "%s arp operation 1 arp saddr ip 0.0.0.0 "
 	    "iif . arp saddr ether @macs accept",
@@ -150,7 +150,7 @@ add_discovery(struct nft_batch *batch)
 	nft_add_chain(batch, chain);
 	/* Neither in fragments nor behind extension headers (RFC 6980). */
 	refuse(batch, chain, "ip6 nexthdr != 58", CTL_REFUSED_NEIGHBOUR);
-	/* The search for duplicates, without or with a nonce (RFC 7527). */
+	/* Duplicate address detection, with or without a nonce (RFC 7527). */
 	nft_add_rule(batch, chain, "%s ip6 length 24 accept", duplicate);
 	nft_add_rule(batch, chain, "%s ip6 length 32 " OPTION " 0x0e01 accept",
 	    duplicate);
@@ -193,9 +193,9 @@ add_ipv6(struct nft_batch *batch)
 	    "ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0 " OWN_IPV6 " accept");
 	refuse(batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
 	/*
-	 * A pod's kernel may choose such an address (RFC 7217). Nothing shows
-	 * which pod owns it, so it cannot be allowed. But it does not count as
-	 * spoofing.
+	 * A pod's kernel may choose a random link-local address (RFC 7217).
+	 * Nothing shows which pod owns it, so it cannot be allowed. But it does
+	 * not count as spoofing.
 	 */
 	refuse(batch, chain,
 	    RANDOM_SOURCE " iif . ether saddr . ip6 saddr != @ipv6",
@@ -207,7 +207,7 @@ add_ipv6(struct nft_batch *batch)
 	nft_add_rule(
 	    batch, chain, "icmpv6 type { 133, 135, 136 } goto discovery");
 	nft_add_rule(batch, chain, OWN_IPV6 " accept");
-	/* Reports of multicast listeners precede the first address. */
+	/* MLD reports are sent before the pod has an address. */
 	nft_add_rule(batch, chain,
 	    "ip6 saddr :: ip6 nexthdr 0 icmpv6 type { 131, 143 } accept");
 	note_claim(batch, chain, "", "claimed6", "ip6 saddr");
@@ -270,7 +270,9 @@ guard_table_make(struct nft_batch *batch, uint32_t broadcasts)
 	add_ipv6(batch);
 	nft_add_chain(batch, "guarded");
 	refuse(batch, "guarded", "iif . ether saddr != @macs", CTL_REFUSED_MAC);
-	/* This comes first, so that a pod cannot have endless budgets. */
+	/*
+	 * Refuse other EtherTypes first, because each would get its own budget.
+	 */
 	refuse(batch, "guarded", "ether type != { ip, arp, ip6 }",
 	    CTL_REFUSED_PROTOCOL);
 	/* 01:80:c2:00:00:0X is for bridges; see port_pin(). */
@@ -317,7 +319,10 @@ guard_table_change(
     struct nft_batch *batch, int index, const struct port_note *note, bool add)
 {
 	const uint8_t *mac = note->mac;
-	/* the address that the pod's kernel makes (RFC 4291, appendix A) */
+	/*
+	 * the link-local address that the pod's kernel derives from the MAC
+	 * (RFC 4291, appendix A)
+	 */
 	const struct ipnet link_local = {AF_INET6, 128,
 	    {0xfe, 0x80, [8] = mac[0] ^ 0x02, mac[1], mac[2], 0xff, 0xfe,
 		mac[3], mac[4], mac[5]}};

@@ -12,7 +12,7 @@
 
 #define GUARD_TABLE_MAX 32
 
-/* What the kernel has noted about one port in the last minute. */
+/* What the kernel has recorded about one port in the last minute. */
 struct guard_table_ops {
 	void (*refused)(int index, enum ctl_refusal kind, uint64_t frames);
 	/* The port has used this address, which is not its own. */
@@ -28,7 +28,7 @@ void guard_table_make(struct nft_batch *batch, uint32_t broadcasts);
 /* Removes all ports from the table, but keeps its counters and budgets. */
 void guard_table_clear(struct nft_batch *batch);
 /*
- * Guards a port, or undoes that for the same note. If the note has no MAC
+ * Guards a port, or undoes that for the same label. If the label has no MAC
  * address, the port can send nothing.
  */
 void guard_table_change(

@@ -24,8 +24,8 @@
  */
 #define MONITOR_SIZE (8 << 20)
 #define BATCH_MAX (64 << 20) /* maximum size of a transaction, bytes */
-#define FEATURES_MAX 128 /* room for the names of missing features, bytes */
-#define REQUEST_MAX 1024 /* room for a request with two names, bytes */
+#define FEATURES_MAX 128 /* size of the list of missing features, bytes */
+#define REQUEST_MAX 1024 /* size of a request with two names, bytes */
 
 typedef void visitor(const struct nlmsghdr *, void *);
 
@@ -89,7 +89,10 @@ static int report_element(struct nftnl_set_elem *, void *);
 static void note_time(const struct nft_element *, void *);
 static void report_elements(const struct nlmsghdr *, void *);
 
-/* In a user namespace only the option that obeys the host's limit works. */
+/*
+ * In a user namespace the FORCE option fails, so fall back to the one that the
+ * host's limit applies to.
+ */
 static void
 set_buffer(struct mnl_socket *socket, int forced, int limited, int size)
 {
@@ -101,8 +104,8 @@ set_buffer(struct mnl_socket *socket, int forced, int limited, int size)
 
 /*
  * Makes the kernel drop the reports of our own changes. Removing a large table
- * would overflow any buffer, and we would take that for a foreign change. All
- * reports in one datagram come from the same transaction.
+ * would overflow any buffer, and we would mistake that for an external change.
+ * All reports in one datagram come from the same transaction.
  */
 static void
 ignore_own_changes(void)
@@ -240,8 +243,9 @@ nft_note_features(struct nft_batch *batch, const char *text)
 }
 
 /*
- * For a missing feature the kernel says only ENOENT or EOPNOTSUPP. It does have
- * those that an earlier message has used.
+ * Names the kernel options that may be missing. The kernel answers only ENOENT
+ * or EOPNOTSUPP, so list the features that the refused message was the first to
+ * use.
  */
 static void
 name_features(const struct nft_batch *batch, const struct answer *answer,
@@ -341,7 +345,7 @@ nft_same_hooks(void)
 	return same;
 }
 
-/* Asks about a table, or about the object in it that has this name. */
+/* Queries a table, or the object in it that has this name. */
 static struct answer
 ask(uint16_t type, uint16_t flags, uint8_t family, const char *table,
     uint16_t attribute, const char *name, visitor *found, void *arg)

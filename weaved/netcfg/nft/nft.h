@@ -27,7 +27,7 @@
 
 struct nlmsghdr;
 
-#define NFT_FEATURES 12 /* parts of nftables that a kernel may lack */
+#define NFT_FEATURES 12 /* optional kernel features of nftables */
 
 /* The changes of one transaction. Only the functions below use the fields. */
 struct nft_batch {
@@ -60,7 +60,9 @@ struct nft_element {
 	/* The kernel sets these two, in sets that rules update. */
 	uint64_t packets;
 	uint64_t expires; /* ms */
-	/* of a new element, ms, or 0; "expires" says how much is left */
+	/*
+	 * lifetime of a new element, ms, or 0; "expires" is the remaining part
+	 */
 	uint64_t timeout;
 };
 
@@ -100,12 +102,13 @@ void nft_begin(struct nft_batch *batch, uint8_t family, const char *table);
 bool nft_commit(struct nft_batch *batch, struct reason *why);
 void nft_cancel(struct nft_batch *batch);
 
-/* Makes an empty table, in place of the present one if there is one. */
+/* Makes an empty table, replacing any existing one. */
 void nft_replace_table(struct nft_batch *batch);
 /*
- * The same, but other programs can neither change nor remove the table while
- * this process lives, and "flush ruleset" skips it. The table outlives the
- * process. nft_can_own() says whether the kernel can do that (Linux 6.9).
+ * Like nft_replace_table(), but other programs can neither change nor remove
+ * the table while this process lives, and "flush ruleset" skips it. The table
+ * outlives the process. nft_can_own() says whether the kernel can do that
+ * (Linux 6.9).
  */
 void nft_replace_owned_table(struct nft_batch *batch);
 bool nft_can_own(void);

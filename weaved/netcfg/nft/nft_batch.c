@@ -13,16 +13,16 @@
 #include "weaved/netcfg/nft/nft_internal.h"
 
 /*
- * libnftnl does not check for room when it writes a message, so there are
- * always MESSAGE_MAX bytes free. The largest message is one with ELEMENTS_MAX
- * elements, each of less than 500 bytes.
+ * libnftnl does not check the buffer's size when it writes a message, so
+ * MESSAGE_MAX bytes are always kept free. The largest message is one with
+ * ELEMENTS_MAX elements, each of less than 500 bytes.
  */
 #define MESSAGE_MAX 65536
 #define ELEMENTS_MAX 128
-#define NAME_MAX_LEN 127 /* of a comment or a chain in an element, bytes */
-/* NFT_TABLE_F_OWNER and NFT_TABLE_F_PERSIST, which older headers lack */
+#define NAME_MAX_LEN 127 /* longest comment or chain name in an element */
+/* NFT_TABLE_F_OWNER and NFT_TABLE_F_PERSIST, missing in older headers */
 #define TABLE_OWNED (0x2 | 0x4)
-#define TYPE_BITS 6 /* that each part has in the number of a key's type */
+#define TYPE_BITS 6 /* bits per part in a concatenated key's type */
 
 /*
  * The kernel only stores the number of a set's type and its byte order. nft(8)
@@ -81,7 +81,10 @@ have(struct nft_batch *batch, bool allocated)
 	return allocated;
 }
 
-/* Ends the last message. Returns false if the transaction has failed. */
+/*
+ * Ends the last message and grows the buffer for the next. Returns false if the
+ * transaction has failed.
+ */
 static bool
 make_room(struct nft_batch *batch)
 {
@@ -117,7 +120,10 @@ begin_message(struct nft_batch *batch, uint16_t type, uint16_t flags)
 	    batch->family, flags, (uint32_t)batch->last);
 }
 
-/* Must be called before any other message is begun. */
+/*
+ * Writes the pending elements. Must be called before any other message is
+ * begun.
+ */
 static void
 put_elements(struct nft_batch *batch)
 {
@@ -192,7 +198,7 @@ put_named(struct nft_batch *batch, uint16_t type, uint16_t attribute,
 		mnl_attr_put_strz(hdr, attribute, name);
 }
 
-/* The kernel deletes only what is there, so make the table first. */
+/* Deleting a missing table is an error, so create it first. */
 void
 nft_remove_table(struct nft_batch *batch)
 {

@@ -22,7 +22,7 @@ struct copy {
 	struct nft_batch batch;
 	struct set *sets;
 	size_t nsets;
-	struct nft_key *bounds; /* of the intervals in one set */
+	struct nft_key *bounds; /* interval bounds of one set */
 	size_t nbounds;
 };
 
@@ -54,8 +54,8 @@ attribute(const struct nlmsghdr *hdr, uint16_t type)
 }
 
 /*
- * In the kernel's description, each rule that fills a set has a timeout, even
- * if that is 0. The kernel accepts such a rule again only if the set can have
+ * In the kernel's dump, each rule that updates a set has a timeout, even if
+ * that is 0. The kernel accepts such a rule again only if the set supports
  * timeouts.
  */
 static void
@@ -78,7 +78,10 @@ keep_set(struct copy *copy, const struct nlmsghdr *from, struct nlmsghdr *to)
 	mnl_attr_put_u32(to, NFTA_SET_ID, htonl(++copy->batch.nsets));
 }
 
-/* The kernel's messages are shorter than 32 KiB, so they fit. */
+/*
+ * Adds a dumped object to the transaction. The kernel's messages are shorter
+ * than 32 KiB, so they fit.
+ */
 static void
 send_back(const struct nlmsghdr *from, void *arg)
 {
@@ -123,7 +126,7 @@ compare_keys(const void *a, const void *b)
 }
 
 /*
- * The kernel takes intervals only with their start first, but lists them in
+ * The kernel accepts intervals only with their start first, but lists them in
  * another order. Starts and ends alternate, because ours do not overlap. Where
  * two adjoin, the end comes first.
  */

@@ -17,15 +17,15 @@ struct nftnl_rule;
  */
 bool nft_send(const struct nft_batch *batch, size_t len, struct reason *why);
 /*
- * Notes the optional features that the last message needs. "text" is its rule,
- * or its kind of table or hook.
+ * Records the optional features that the last message needs. "text" is its
+ * rule, or its kind of table or hook.
  */
 void nft_note_features(struct nft_batch *batch, const char *text);
 /* Makes the transaction fail, unless it has failed already. */
 void nft_fail(struct nft_batch *batch, const char *what, const char *text);
 /*
- * Begins a message, which has room for 60 KiB of attributes. Returns NULL if
- * the transaction has failed.
+ * Begins a message that can hold 60 KiB of attributes. Returns NULL if the
+ * transaction has failed.
  */
 struct nlmsghdr *nft_put(
     struct nft_batch *batch, uint16_t type, uint16_t flags);

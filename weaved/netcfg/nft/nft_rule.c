@@ -44,7 +44,7 @@ enum form {
 	NATIVE, /* a number in the byte order of the host */
 	FLAGS, /* like NATIVE; matches if any of the given bits is set */
 	ADDRESS,
-	NAME /* of an interface, in quotes */
+	NAME /* an interface name, in quotes */
 };
 
 struct field {
@@ -199,7 +199,7 @@ static bool statement(struct rule *);
 static void put_rule(struct nft_batch *, const char *, uint16_t, const char *,
     va_list) __attribute__((format(printf, 4, 0)));
 
-/* If the text goes on with these whole words, skips them and returns true. */
+/* If the text continues with these whole words, skips them and returns true. */
 static bool
 take(struct rule *rule, const char *words)
 {
@@ -212,7 +212,7 @@ take(struct rule *rule, const char *words)
 	return true;
 }
 
-/* Takes the next word, without a comma at its end. */
+/* Consumes the next word, and strips a trailing comma. */
 static bool
 take_word(struct rule *rule, char word[WORD_MAX])
 {
@@ -225,7 +225,7 @@ take_word(struct rule *rule, char word[WORD_MAX])
 	return true;
 }
 
-/* Takes a number that is followed by this unit, as in "10m". */
+/* Parses a number that is followed by this unit, as in "10m". */
 static bool
 take_number(struct rule *rule, const char *unit, uint32_t *number)
 {
@@ -346,8 +346,9 @@ take_range(struct rule *rule, const struct field *field, struct range *range)
 }
 
 /*
- * Like each small allocation in libnftnl's functions that we cannot check, this
- * fails only if the process has no memory at all. It is then started again.
+ * Exits if out of memory. libnftnl's own small allocations cannot be checked
+ * either; they fail only if the process has no memory at all. The process is
+ * then restarted.
  */
 static struct nftnl_expr *
 new_expr(const char *kind)
@@ -488,7 +489,7 @@ look_up(struct rule *rule, const char *set, bool negated)
 	return expr;
 }
 
-/* Takes "@MAP", and loads the map's value into the register "to". */
+/* Parses "@MAP", and loads the map's value into the register "to". */
 static bool
 look_up_map(struct rule *rule, uint32_t to)
 {
@@ -589,7 +590,7 @@ match_value(
 	return true;
 }
 
-/* Takes what follows "FIELD set". */
+/* Parses what follows "FIELD set". */
 static bool
 assign(struct rule *rule, const struct field *field)
 {
@@ -620,7 +621,7 @@ assign(struct rule *rule, const struct field *field)
 	return field->source == META;
 }
 
-/* Takes a statement that begins with a field. */
+/* Parses a statement that begins with a field. */
 static bool
 match(struct rule *rule)
 {
@@ -659,7 +660,10 @@ match(struct rule *rule)
 	return match_value(rule, field, negated, plain);
 }
 
-/* Takes a counter or a limit. Returns NULL if the text goes on otherwise. */
+/*
+ * Parses a counter or limit statement. Otherwise returns NULL and consumes
+ * nothing.
+ */
 static struct nftnl_expr *
 take_stateful(struct rule *rule)
 {
@@ -692,7 +696,7 @@ take_stateful(struct rule *rule)
 	return expr;
 }
 
-/* Takes what follows "update". */
+/* Parses what follows "update". */
 static bool
 update(struct rule *rule)
 {
@@ -742,7 +746,7 @@ match_states(struct rule *rule, uint16_t states)
 	return true;
 }
 
-/* Takes a number, which is the only attribute of a new expression. */
+/* Parses a number, and adds an expression with that as its only attribute. */
 static bool
 numbered(struct rule *rule, const char *kind, uint16_t attribute)
 {
@@ -754,7 +758,7 @@ numbered(struct rule *rule, const char *kind, uint16_t attribute)
 	return true;
 }
 
-/* Queues by the module for iptables(8), for kernels without NFT_QUEUE. */
+/* Adds the NFQUEUE target of iptables(8), for kernels without NFT_QUEUE. */
 static bool
 xt_queue(struct rule *rule)
 {

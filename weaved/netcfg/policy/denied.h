@@ -10,8 +10,8 @@
 void denied_list(
     const char *table, void (*found)(const struct policy_denied *denied));
 /*
- * The same for any set of connections, whose elements live for "seconds".
- * Returns false if there is no such set.
+ * Like denied_list(), for any set of connections whose elements live for
+ * "seconds". Returns false if there is no such set.
  */
 bool denied_read(const char *table, const char *set, uint32_t seconds,
     void (*found)(const struct policy_denied *denied));

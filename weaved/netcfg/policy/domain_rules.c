@@ -8,15 +8,15 @@
 #include "weaved/privsep/child.h"
 
 #define NAME_SIZE 32
-#define ADDRESSES_MAX 65536 /* in each set */
+#define ADDRESSES_MAX 65536 /* elements in each set */
 #define PODS_MAX 4096
 #define KEPT_MINUTES 7200 /* as long as conntrack keeps an idle connection */
 #define DYNAMIC (NFT_SET_EVAL | NFT_SET_TIMEOUT)
-/* Of each pod: copies, and likewise held packets. */
+/* Rate limit per pod, for copied answers and for queued packets. */
 #define BUDGET "timeout 1m limit rate over 1000/second burst 5000 packets"
 #define COUNT "{ meta protocol timeout 1m counter }"
 #define FIRST "ct status & confirmed == 0"
-/* Labels of a connection. */
+/* Conntrack labels. */
 #define MAY_MATCH "0x20"
 #define WAS_HELD "0x40"
 
@@ -66,7 +66,8 @@ write_limited(struct nft_batch *batch, const char *chain, const char *pod,
 }
 
 /*
- * The queue has no "bypass", which would let packets out while nobody listens.
+ * The queue has no "bypass" flag, which would accept packets while no process
+ * listens.
  */
 static void
 write_shared(struct nft_batch *batch, const char *queue)
@@ -146,7 +147,10 @@ domain_sets(struct nft_batch *batch, const struct domain_id *id, bool add)
 	}
 }
 
-/* Less than a tick of the kernel's clock would mean "for ever". */
+/*
+ * Copies an element. A timeout of less than a jiffy would mean "never expires",
+ * so use at least 20 ms.
+ */
 static void
 inherit(const struct nft_element *element, void *arg)
 {
@@ -200,8 +204,9 @@ domain_accept(struct nft_batch *batch, const char *chain,
 }
 
 /*
- * An element gets an eighth more time, so that most lookups need no
- * transaction. Renewals have their own, which succeeds even in a full set.
+ * An element gets an eighth more time, so that most DNS answers need no
+ * transaction. Renewals have a transaction of their own, which succeeds even if
+ * a set is full.
  */
 bool
 domain_admit(const char *table, const struct domain_id *id,
@@ -231,7 +236,11 @@ domain_admit(const char *table, const struct domain_id *id,
 		if (left == 0)
 			nft_add_element(&added, set, &element);
 		else if (left < ms) {
-			/* It may expire now, and old kernels renew nothing. */
+			/*
+			 * Add, delete, add: the element may expire at any
+			 * moment, and old kernels do not update the timeout of
+			 * an existing one.
+			 */
 			nft_add_element(&renewed, set, &element);
 			nft_delete_element(&renewed, set, &element.key);
 			nft_add_element(&renewed, set, &element);

@@ -13,7 +13,7 @@
 #include "weaved/netcfg/policy/script.h"
 
 #define DOMAIN_CHAIN "answers" /* only tables with such rules have it */
-/* Sets that count for a minute the packets that met a limit. */
+/* Sets that count, for a minute, the packets that exceeded a limit. */
 #define DOMAIN_FULL "names_full"
 #define DOMAIN_FLOOD "names_flood"
 

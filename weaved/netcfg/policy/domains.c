@@ -18,7 +18,7 @@
 #define TTL_MAX 86400 /* s */
 #define HELD_MAX 8192 /* packets; more than the burst of one pod */
 #define WARN_MS 60000 /* how long a loss is reported */
-#define PATIENCE_MS 5000 /* for the parent's socket */
+#define PATIENCE_MS 5000 /* timeout for the parent's socket, ms */
 #define REQUEST_SIZE 128
 
 static struct {
@@ -152,7 +152,10 @@ handle_learned(void *arg, struct imsg *imsg)
 			learner.full_until = proc_now() + WARN_MS;
 }
 
-/* The verdict also covers earlier packets, which a crash may have left. */
+/*
+ * The batch verdict also covers earlier packets, which may be left from a
+ * crash.
+ */
 static void
 handle_held(void *arg, struct imsg *imsg)
 {
@@ -165,7 +168,7 @@ handle_held(void *arg, struct imsg *imsg)
 	send(learner.socket, hdr, hdr->nlmsg_len, 0);
 }
 
-/* EBUSY means that this very socket has the queue. */
+/* EBUSY means that this socket is already bound to the queue. */
 static void
 handle_bound(void *arg, struct imsg *imsg)
 {
@@ -219,7 +222,10 @@ domains_check(void)
 {
 	static struct finding_slot slot;
 
-	/* The parent may be collecting answers that nobody needs. */
+	/*
+	 * Notify the parent once in any case: it may be collecting DNS answers
+	 * that nobody needs.
+	 */
 	if (!learner.told)
 		tell_parent();
 	if (learner.wanted && filter_table() != NULL)

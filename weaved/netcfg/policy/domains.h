@@ -1,6 +1,6 @@
 /*
  * Puts what the learner has read into the sets of domain_rules.h, and has the
- * kernel judge held packets again. Only the rules can accept a packet.
+ * kernel evaluate queued packets again. Only the rules can accept a packet.
  */
 #ifndef DOMAINS_H
 #define DOMAINS_H
@@ -13,7 +13,7 @@ void domains_want(bool wanted);
 /* Takes over fd, a pipe to the learner. */
 void domains_connect(int fd);
 dispatch_handler domains_handle_socket;
-/* Renews the findings, and tries again what has failed. */
+/* Updates the findings, and retries what has failed. */
 void domains_check(void);
 
 #endif

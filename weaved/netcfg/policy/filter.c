@@ -1,3 +1,39 @@
+/*
+ * Keeps the kernel's policy table equal to the mirror (filter.h). script.h
+ * explains how a new table replaces the one in force without a gap.
+ *
+ * The table in force is in one of three states:
+ *
+ *  none       live == -1. Nothing is filtered: policies are off, we may not
+ *             read them, or the kernel refused the first table.
+ *  block-all  "closed" is set. New connections of all pods are refused.
+ *  policies   Built from the mirror, or inherited from an earlier process.
+ *
+ *  1. filter_start() keeps an earlier process's table, or else installs
+ *     block-all. So no pod is open while the policies are unknown.
+ *  2. filter_open() removes block-all, but never a table with policies, if
+ *     the API server does not let us read the policies ("forbidden").
+ *  3. filter_replace() builds a table in the other slot, one transaction per
+ *     step(). "building" is set meanwhile, and the caller must wait.
+ *  4. filter_change() commits a small change to the table in force. It builds
+ *     a new table instead if there is no transaction, if the kernel refuses
+ *     it or refused the last one, or if domainNames come or go.
+ *  5. If a step fails, the table in force stays, and the build starts over
+ *     after RETRY_MS. "building" is clear during that pause.
+ *  6. An external change causes a build after SETTLE_MS, or after DISPUTE_MS
+ *     if the changes repeat. "restoring" only makes finish() log and count
+ *     it. Without a mirror, a removed table is replaced by block-all.
+ *  7. filter_stop() removes all tables.
+ *
+ * Single pods are blocked independently of that state. filter.waiting lists the
+ * keys (addresses and ports) of new pods whose policies are not known yet. The
+ * plugin adds an address, and port_changed() adds each new Kubernetes port. A
+ * key is removed when kube sends POLICY_KNOWN, when its port disappears, or on
+ * request. Every new table blocks the listed keys. If there is no table because
+ * the kernel refused it, a request to block a pod fails, unless "forbidden" is
+ * set.
+ */
+
 #include <errno.h>
 #include <malloc.h>
 #include <stdlib.h>
@@ -29,8 +65,8 @@
  */
 #define DISPUTE_MS 1000
 /*
- * Interval for reading the addresses behind ports that have no note, because no
- * event reports these addresses, ms.
+ * Interval for reading the addresses behind ports that have no label, because
+ * no event reports these addresses, ms.
  */
 #define PORTS_MS 5000
 #define COPY_TRIES 3
@@ -191,7 +227,7 @@ find_waiting(uint32_t addr)
  * If "closed" is true, blocks the key in the table in force and adds it to
  * filter.waiting; otherwise undoes both. If a new table is being built, its
  * last transaction blocks all keys in filter.waiting. Until then, the table in
- * force may still block keys that filter.waiting has lost.
+ * force may still block keys that are no longer in filter.waiting.
  */
 static bool
 set_waiting(uint32_t key, bool closed, struct reason *why)
@@ -227,8 +263,8 @@ set_waiting(uint32_t key, bool closed, struct reason *why)
 }
 
 /*
- * The address may still belong to a port whose removal has not been noticed
- * yet.
+ * Scans the ports first, because the address may still belong to a port whose
+ * removal has not been noticed yet.
  */
 bool
 filter_close(uint32_t addr, bool closed, struct reason *why)
@@ -271,7 +307,7 @@ copy_tables(bool owned, struct reason *why)
 		    why, CAUSE_NFTABLES, "weaved 0.1 made the table");
 		return false;
 	}
-	/* A change to any table interrupts the reading, so try again. */
+	/* A change to any table interrupts the dump, so try again. */
 	for (int i = 0; i < COPY_TRIES && !done; i++)
 		done = nft_copy(
 		    NFPROTO_INET, name(filter.live, table), owned, why);
@@ -370,8 +406,8 @@ write_ports(bool whole)
 }
 
 /*
- * A port that was made while no netcfg ran is not "fresh", but the plugin has
- * asked to block its addresses.
+ * A port that was made while netcfg was not running is not "fresh". It counts
+ * as new nevertheless if the plugin has asked to block one of its addresses.
  */
 static void
 port_changed(const struct policy_port *port, bool fresh)
@@ -417,7 +453,7 @@ filter_stop(const char *bridge)
 {
 	event_del(filter.step);
 	strlcpy(filter.conf.bridge, bridge, sizeof(filter.conf.bridge));
-	/* A table that was only partly built lacks the chain "enforce". */
+	/* A partly built table has no chain "enforce". */
 	for (int i = 0; i < SCRIPT_TABLES; i++)
 		if (has_chain(i, "enforce") || has_chain(i, "refuse"))
 			remove_table(i);
@@ -510,7 +546,10 @@ write_chain(struct nft_batch *batch, size_t *left)
 	}
 }
 
-/* If the kernel lacks a feature, the table gets no rules for domainNames. */
+/*
+ * Probes the kernel's support for domainNames. If a feature is missing, the
+ * table gets no rules for them.
+ */
 static void
 prepare_domains(bool named)
 {
@@ -593,7 +632,7 @@ write_slice(struct nft_batch *batch)
 
 /*
  * Runs the next of the transactions that build the new table. The last of them
- * puts the new table in force. After that, deletes the former table.
+ * puts the new table in force. After that, deletes the previous table.
  */
 static void
 step(evutil_socket_t fd, short what, void *arg)
@@ -643,7 +682,9 @@ finish(int live)
 	filter.closed = filter.building = false;
 	domains_want(filter.conf.queue != NULL);
 	write_ports(true);
-	/* While the former table stays, it refuses what the new one allows. */
+	/*
+	 * Until it is removed, the old table refuses what the new one allows.
+	 */
 	if (!remove_table(!live)) {
 		fail();
 		return;
@@ -656,7 +697,7 @@ finish(int live)
 	filter.restoring = false;
 	reason_set(&filter.problem, CAUSE_NONE);
 	/*
-	 * The former mirror leaves free memory between the used parts of the
+	 * The previous mirror leaves free memory between the used parts of the
 	 * heap. free() does not return such memory to the kernel, so do it
 	 * here.
 	 */

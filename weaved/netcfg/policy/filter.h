@@ -35,8 +35,8 @@ struct filter_ops {
 void filter_init(struct event_base *base, const struct filter_ops *ops);
 /*
  * Begins to enforce policies. Must be called before the bridge is up. Keeps the
- * table of an earlier daemon. If there is none, closes all pods, that is,
- * blocks their new connections, until the first filter_replace().
+ * table of an earlier daemon. If there is none, blocks the new connections of
+ * all pods until the first filter_replace().
  */
 void filter_start(const struct script_conf *conf, struct netlink *netlink);
 /*
@@ -45,7 +45,7 @@ void filter_start(const struct script_conf *conf, struct netlink *netlink);
  */
 void filter_end(void);
 /*
- * Call this when a port of the bridge, or its note, may have changed. Blocks
+ * Call this when a port of the bridge, or its label, may have changed. Blocks
  * each new port of Kubernetes until the kube process has decided about its pod.
  */
 void filter_ports_changed(void);
@@ -66,8 +66,8 @@ void filter_open(void);
  */
 bool filter_busy(void);
 /*
- * Enforces the policies in "mirror" (see mirror.h) in place of the former ones.
- * The mirror then belongs to the filter, which frees it.
+ * Enforces the policies in "mirror" (see mirror.h) in place of the previous
+ * ones. The mirror then belongs to the filter, which frees it.
  */
 void filter_replace(struct mirror *mirror);
 /*
@@ -93,7 +93,7 @@ bool filter_close(uint32_t addr, bool closed, struct reason *why);
 /*
  * Stops blocking this key of a pod, if it was blocked. Writes the changes to
  * "batch", which filter_change() will commit. If "batch" is NULL, writes none,
- * because a new table will replace the present one.
+ * because a new table will replace the current one.
  */
 void filter_known(uint32_t addr, struct nft_batch *batch);
 

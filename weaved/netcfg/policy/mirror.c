@@ -63,9 +63,9 @@ find(const void *list, size_t n, size_t size, uint32_t number, size_t *place)
 }
 
 /*
- * Returns the list with room for "more" additional elements, or NULL if there
- * is no memory. Lists grow by only an eighth, so that little memory is left
- * unused.
+ * Returns the list with capacity for "more" additional elements, or NULL if
+ * there is no memory. Lists grow by only an eighth, so that little memory is
+ * left unused.
  */
 static void *
 make_room(void *list, size_t *room, size_t n, size_t more, size_t size)
@@ -105,7 +105,7 @@ mirror_member(const struct mirror_set *set, size_t i)
 	return member;
 }
 
-/* Returns the place of the first member that is not below this key. */
+/* Returns the index of the first member that is not below this key. */
 static size_t
 find_key(const struct mirror_set *set, uint64_t wanted)
 {
@@ -207,7 +207,7 @@ remove_set(struct mirror *mirror, uint32_t number)
 }
 
 /*
- * Adds all members in the message to the set, or none if there is no room or
+ * Adds all members in the message to the set, or none if a limit is reached or
  * fits() refuses one of them.
  */
 static int

@@ -57,8 +57,8 @@ void mirror_free(struct mirror *mirror);
 /*
  * Applies a message that has one of the types from POLICY_SET to POLICY_POD, or
  * POLICY_RANGES. policy_valid() must have accepted the message. Returns 0 on
- * success. Otherwise changes nothing and returns an errno: ENOSPC or ENOMEM if
- * there is no room, and EINVAL if the message contradicts what the mirror has.
+ * success. Otherwise changes nothing and returns an errno: ENOSPC at a limit,
+ * ENOMEM, or EINVAL if the message contradicts what the mirror has.
  */
 int mirror_apply(struct mirror *mirror, uint32_t type, const void *data);
 /* These return NULL if there is no such object. */

@@ -95,7 +95,7 @@ find_port(const struct scan *scan, int index)
 							    : NULL;
 }
 
-/* Keeps an IPv4 address. An IPv6 twin counts as its IPv4 address. */
+/* Stores an IPv4 address. An IPv6 address counts as the one that it embeds. */
 static void
 keep_address(void *arg, const struct ipnet *address)
 {
@@ -116,7 +116,7 @@ keep_address(void *arg, const struct ipnet *address)
 
 /*
  * Fills in port->told. A pod with NET_ADMIN can choose the addresses of its
- * end, so they are read only if the note has none, and only once.
+ * end, so they are read only if the port label has none, and only once.
  *
  * Returns false for a new port whose pod has no address yet: it must be able to
  * ask for one by DHCP, and no container runs in it yet.
@@ -247,7 +247,10 @@ write_own(struct nft_batch *batch, const char *chain, const char *port,
 	    port, address);
 }
 
-/* The rules must name our ports, because they see the frames of all bridges. */
+/*
+ * The rules must match on our ports, because they see the frames of all
+ * bridges.
+ */
 static void
 write_rules(struct nft_batch *batch, const struct script_conf *conf)
 {
@@ -284,8 +287,8 @@ write_rules(struct nft_batch *batch, const struct script_conf *conf)
 	write_own(batch, "frames", "oif", "daddr");
 	nft_add_rule(batch, "frames", NOT_IP " goto not_ip");
 	/*
-	 * The sender has not been judged yet, because the packet is addressed
-	 * to the host.
+	 * This frame's sender was not checked, because its IP destination is
+	 * this host. It must not be bridged to a pod.
 	 */
 	nft_add_rule(batch, "frames", SCRIPT_IS_FROM " drop");
 	nft_add_rule(batch, "frames", "meta priority set oif map @receiver");
@@ -370,8 +373,9 @@ add_own(struct entry *entry, struct policy_pod port, struct policy_pod address)
 }
 
 /*
- * The entry must be zeroed. A pod sends from each of its addresses through any
- * of its ports, and answers ARP for them there, too.
+ * The entry must be zeroed. It includes the addresses of the pod's other ports,
+ * because a pod sends from each of its addresses through any of its ports, and
+ * answers ARP for them there.
  */
 static void
 fill_entry(

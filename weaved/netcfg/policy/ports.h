@@ -6,8 +6,8 @@
  * only the table of script.c can see connections, and it cannot see ports. Most
  * packets have an address for which that table has the port's chains anyway.
  * Each other packet of an isolated port gets the port's key as its priority,
- * and is judged by that: broadcasts, and packets with link-local, further or
- * false addresses. Frames that are neither IP nor ARP are dropped.
+ * and is evaluated by that: broadcasts, and packets with link-local, additional
+ * or spoofed addresses. Frames that are neither IP nor ARP are dropped.
  */
 #ifndef POLICY_PORTS_H
 #define POLICY_PORTS_H

@@ -1,8 +1,7 @@
 /*
- * Handles the pipe from the kube process, which tells this process, netcfg,
- * which connections the network policies allow. The messages are described in
- * weaved/shared/policy.h. A change takes effect only when all its messages have
- * come.
+ * Handles the pipe on which the kube process sends netcfg the rules of the
+ * network policies. The messages are described in weaved/shared/policy.h. A
+ * change takes effect only when all its messages have come.
  */
 #ifndef POLICY_REQUESTS_H
 #define POLICY_REQUESTS_H
@@ -16,16 +15,16 @@
  * if there is no memory.
  */
 bool requests_init(struct event_base *base, void (*changed)(void));
-/* Takes over fd, a pipe to the kube process, in place of the former pipe. */
+/* Takes over fd, a pipe to the kube process, in place of the previous pipe. */
 void requests_connect(int fd);
 /*
- * Call this when policies are off. Closes the pipe if it has brought policies;
- * the parent restarts that kube process.
+ * Call this when policies are off. Closes the pipe if it has delivered
+ * policies; the parent restarts that kube process.
  */
 void requests_stop(void);
 /*
- * Tells the kube process whether packets between pods of this host bypass the
- * firewall rules.
+ * Reports to the kube process whether packets between pods of this host bypass
+ * the firewall rules.
  */
 void requests_set_bypassed(bool bypassed);
 

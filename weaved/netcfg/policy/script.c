@@ -1,3 +1,42 @@
+/*
+ * Generates the nftables ruleset for network policies. If pod 10.32.0.7 admits
+ * only TCP port 80 from the pods in set 1, the core of the table is:
+ *
+ *    map ingress   { 10.32.0.7 : jump c1 }
+ *    chain enforce { hook postrouting priority 95
+ *                    ct state invalid,related,untracked jump stateless
+ *                    jump wait
+ *                    ct original ip saddr vmap @egress
+ *                    ct reply ip saddr vmap @ingress
+ *                    meta priority != 0 jump ports }
+ *    chain c1      { meta l4proto 6 ct original ip saddr @s1
+ *                        ct reply proto-src 80 return
+ *                    goto refuse }
+ *
+ * A pod's chain allows a packet by "return", so that both the client's and the
+ * server's chain see it. Every packet is checked, not only the first of a
+ * connection. A bridged packet takes these steps:
+ *
+ *  1. Bridge prerouting, "senders" (ports.c). If an isolated port sends from
+ *     an address that is not its own, the priority becomes the port's key.
+ *  2. br_netfilter runs conntrack and DNAT. Our chain "senders" then checks
+ *     a packet that has such a priority against that port's chains.
+ *  3. Bridge forward, "frames" (ports.c). As in step 1, for the output port
+ *     and the destination address.
+ *  4. Postrouting, "enforce", before SNAT. "stateless" accepts related and
+ *     local packets, and drops others of isolated pods. "wait" refuses new
+ *     pods. Then come the client's egress chain, the server's ingress chain,
+ *     and in "ports" the chains of the port that step 3 marked.
+ *  5. If no rule of a pod's chain matches, "refuse" still allows packets from
+ *     this host, neighbour discovery, and a pod's connections to itself.
+ *  6. "deny" records the packet and drops it. But if a DNS answer could make
+ *     a domainNames rule match, it first queues a connection's first packet
+ *     once, until the learner has read all earlier answers (domain_rules.h).
+ *
+ * A packet that is routed to the bridge skips step 3; see write_routed(). One
+ * for this host is checked only under cluster policies, in the chain "node".
+ */
+
 #include <sys/utsname.h>
 
 #include <netinet/in.h>
@@ -11,7 +50,7 @@
 #define WITH_PORTS "{ tcp, udp, sctp }"
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
 #define DENIED_MAX 2048 /* number of refused connections that are remembered */
-#define NAME_SIZE 24 /* of a set or chain, bytes */
+#define NAME_SIZE 24 /* size of a set's or chain's name, bytes */
 
 /* The forms in which a set can have a pod's key. */
 enum form {
@@ -226,10 +265,10 @@ write_stateless(struct nft_batch *batch, enum form form)
 }
 
 /*
- * Judges a packet by the port whose key is in the packet's priority. The pod at
- * that port is the client if it sends in the original direction or receives in
- * the other one. If a program sets such a priority itself, it only causes one
- * more check.
+ * Evaluates a packet by the port whose key is in the packet's priority. The pod
+ * at that port is the client if it sends in the original direction or receives
+ * in the other one. If a program sets such a priority itself, it only causes
+ * one more check.
  */
 static void
 write_ports(struct nft_batch *batch)
@@ -252,9 +291,9 @@ write_ports(struct nft_batch *batch)
 
 /*
  * The bridge chooses the port for a routed packet only after our last hook. If
- * the route leads by way of an isolated pod, that pod's chain decides. Other
- * packets get SCRIPT_ROUTED, and then reach an isolated pod only by an address
- * that the maps know as the pod's.
+ * the next hop is an isolated pod, that pod's chain decides. Other packets get
+ * SCRIPT_ROUTED, and then reach an isolated pod only by an address that the
+ * maps know as the pod's.
  */
 static void
 write_routed(struct nft_batch *batch, const struct script_conf *conf)
@@ -275,7 +314,7 @@ write_routed(struct nft_batch *batch, const struct script_conf *conf)
 
 /*
  * The chains of pods, "c1" and so on, end by going to the chain "refuse". Every
- * pod may talk to its own host, and to itself by way of a service. The chain
+ * pod may talk to its own host, and to itself through a Service. The chain
  * "refuse" lets these packets pass, unless their source address is not the
  * sender's own, and leaves all others to "deny". The chain "stateless" is for
  * packets that are not part of a connection.
@@ -360,7 +399,7 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 	    script_knows_iif() ? "iif != 0" : "fib saddr type != local",
 	    conf->bridge);
 	/*
-	 * Routing overwrites the priority, so judge the sender before routing.
+	 * Routing overwrites the priority, so check the sender before routing.
 	 * A packet to the host keeps its priority, because IPVS may pass it on.
 	 */
 	nft_add_hook(batch, "senders", "filter", NF_INET_PRE_ROUTING, PRIORITY);
@@ -369,8 +408,9 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 }
 
 /*
- * A frame to another pod can have the node's address, too. It has no incoming
- * interface when it is judged.
+ * Exempts packets to this host. "iif != 0" excludes a frame that has the node's
+ * address but is bridged to another pod: it has no input interface in
+ * postrouting.
  */
 void
 script_spare_node(struct nft_batch *batch)
@@ -580,8 +620,8 @@ rule_has_form(const struct script_conf *conf, const struct mirror *mirror,
 /*
  * The rules of a tiered chain keep their order. Others are inserted at the
  * start of the chain, because its last rule refuses all other packets. Rules
- * without a set take the least time. They are inserted last, so that they stand
- * before the others and packets meet them first.
+ * without a set take the least time. They are inserted last, so that they are
+ * evaluated first.
  */
 void
 script_rules(struct nft_batch *batch, const struct script_conf *conf,
@@ -611,8 +651,8 @@ script_rules(struct nft_batch *batch, const struct script_conf *conf,
 }
 
 /*
- * No set has link-local addresses, so without further rules these would get
- * around every Deny.
+ * A tiered chain denies link-local addresses first: no set contains them, so
+ * they would bypass every Deny.
  */
 void
 script_chain(struct nft_batch *batch, uint32_t chain, bool tiered)

@@ -2,10 +2,10 @@
  * Writes the rules of network policies into a transaction. The kube process
  * supplies only numbers for them, and policy_valid() has checked these.
  *
- * Two tables take turns: while one is in force, its successor is built in small
- * transactions. The last of these adds the chain "enforce", and then the former
- * table is removed. Until the removal, both tables judge each packet, so there
- * is no moment without rules.
+ * Two tables alternate: while one is in force, its successor is built in small
+ * transactions. The last of these adds the chain "enforce", and then the
+ * previous table is removed. Until the removal, both tables evaluate each
+ * packet, so there is no moment without rules.
  */
 #ifndef POLICY_SCRIPT_H
 #define POLICY_SCRIPT_H
@@ -25,10 +25,11 @@
 #define SCRIPT_NODE "node" /* the chain of script_enforce_node() */
 
 /*
- * The priorities by which this table and that of ports.h talk about a packet.
- * A packet on its way to a port has the port's key as its priority. A packet
- * from a port has the key with the bit SCRIPT_FROM. SCRIPT_ROUTED is for a
- * packet that the host routes to the bridge, to a port that is not known yet.
+ * Values of "meta priority" by which this table and that of ports.h pass on
+ * information about a packet. A packet to a port has the port's key as its
+ * priority. A packet from a port has the key with the bit SCRIPT_FROM.
+ * SCRIPT_ROUTED is for a packet that the host routes to the bridge, to a port
+ * that is not known yet.
  */
 #define SCRIPT_FROM 0x08000000u
 #define SCRIPT_IS_FROM "meta priority & 0xf8000000 == 0xe8000000"
@@ -39,9 +40,9 @@ struct script_conf {
 	char bridge[16];
 	struct twins twins;
 	bool owned; /* see nft_replace_owned_table() */
-	/* an older weaved made the table, which knows no ports */
+	/* an older weaved made the table, without rules for ports */
 	bool older;
-	/* the statement that holds a packet; NULL leaves out domainNames */
+	/* the statement that queues a packet; NULL leaves out domainNames */
 	const char *queue;
 };
 

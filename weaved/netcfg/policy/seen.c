@@ -5,7 +5,7 @@
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/seen.h"
 
-#define PRIORITY 96 /* just after the policies, so only allowed packets count */
+#define PRIORITY 96 /* after the policies, so only allowed packets count */
 #define SEEN_MAX 16384 /* most elements in "seen", for each family */
 /* the same for "spare", which is used when "seen" is full */
 #define SPARE_MAX 8192
@@ -21,7 +21,7 @@
 
 static struct {
 	bool made; /* this process has made the table */
-	bool told; /* this kube process has had an answer */
+	bool told; /* the kube process has received an answer */
 	uint64_t read_at; /* ms */
 	uint64_t lost; /* the kernel's count of lost packets at that time */
 	/* the answer that is being made */
@@ -58,7 +58,10 @@ table_name(const char *bridge, char name[SCRIPT_TABLE_MAX])
 	return name;
 }
 
-/* The key has two addresses and "rest", or one address if that is NULL. */
+/*
+ * Adds a set whose key has two addresses and "rest", or one address if "rest"
+ * is NULL.
+ */
 static void
 add_set(struct nft_batch *batch, const char *set, const struct family *family,
     const char *rest, uint32_t size)
@@ -73,10 +76,10 @@ add_set(struct nft_batch *batch, const char *set, const struct family *family,
 }
 
 /*
- * A packet meets only the first rule, unless the set "seen" is full. Then each
+ * A packet passes only the first rule, unless the set "seen" is full. Then each
  * address gets a share of the set "spare", so that one pod cannot hide the
- * flows of all others. The set "losers" has the pods whose packets found no
- * room. It does not name other addresses, because these would fill it.
+ * flows of all others. The set "losers" has the pods whose packets could not be
+ * logged. It does not name other addresses, because these would fill it.
  */
 static void
 write_family(
@@ -119,8 +122,8 @@ write_family(
 }
 
 /*
- * The rules note the same addresses that policies judge. TCP counts only once
- * it is established, so that a port scan leaves nothing.
+ * The rules log the same addresses that policies evaluate. TCP counts only once
+ * it is established, so that a port scan leaves no entries.
  */
 static bool
 make_table(const struct script_conf *conf)
@@ -155,7 +158,9 @@ make_table(const struct script_conf *conf)
 	nft_add_rule(
 	    &batch, "arriving", "iifname \"%s\" goto pods", conf->bridge);
 
-	/* An expired counter takes up room until the kernel has removed it. */
+	/*
+	 * An expired counter occupies a slot until the kernel has removed it.
+	 */
 	nft_add_set(
 	    &batch, "lost", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
 	nft_add_set(
@@ -273,7 +278,7 @@ seen_report(
 		end.lost++;
 	seen.lost = lost;
 	seen.read_at = now;
-	/* A table of an earlier process is made again, to own it. */
+	/* Recreate a table of an earlier process, so that we own it. */
 	if (!there || !seen.made)
 		seen.made = make_table(conf);
 	end.recording = seen.made;

@@ -1,6 +1,6 @@
 /*
- * A table in which the kernel notes who talks to whom, for the record of flows.
- * It drops nothing.
+ * The flow log: a table in which the kernel records which addresses talk to
+ * each other, for the record of flows. It drops nothing.
  */
 #ifndef POLICY_SEEN_H
 #define POLICY_SEEN_H
