@@ -100,6 +100,13 @@ enum connection_state {
 	CONNECTION_STATE_MAX
 };
 
+/* What the peer's topology record says about an established connection. */
+enum peer_view {
+	PEER_VIEW_PENDING, /* not yet announced as established */
+	PEER_VIEW_ESTABLISHED,
+	PEER_VIEW_WITHDRAWN /* was announced as established, but no longer is */
+};
+
 struct handshake3;
 struct topology_peer;
 
@@ -259,10 +266,7 @@ struct connection {
 	const struct topology_peer *record_of;
 	/* value of record_of->edited when neighbour_heed() was last called */
 	uint64_t heeded;
-	/* the peer has announced the connection as established */
-	bool believed;
-	/* the peer no longer announces the connection as established */
-	bool doubted;
+	enum peer_view peer_view;
 	bool trusted;
 	/*
 	 * value of topology_changes() when we last sent the peer our whole

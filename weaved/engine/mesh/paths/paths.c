@@ -116,7 +116,8 @@ can_relay(const struct connection *conn, uint64_t peer)
 	    topology_conn_find(conn->record_of, peer);
 
 	return conn->overlay_up && conn->suspicion == CAUSE_NONE &&
-	    !conn->doubted && on != NULL && on->established;
+	    conn->peer_view != PEER_VIEW_WITHDRAWN && on != NULL &&
+	    on->established;
 }
 
 uint64_t
