@@ -2,11 +2,11 @@
  * Keeps the kernel's policy table equal to the mirror (filter.h). script.h
  * explains how a new table replaces the one in force without a gap.
  *
- * The table in force is in one of three states:
+ * The table in force is in one of three states (enum table_state):
  *
- *  none       live == -1. Nothing is filtered: policies are off, we may not
- *             read them, or the kernel refused the first table.
- *  block-all  "closed" is set. New connections of all pods are refused.
+ *  none       Nothing is filtered: policies are off, we may not read them, or
+ *             the kernel refused the first table.
+ *  block-all  New connections of all pods are refused.
  *  policies   Built from the mirror, or inherited from an earlier process.
  *
  *  1. filter_start() keeps an earlier process's table, or else installs
@@ -75,6 +75,12 @@
 #define WAITING_MAX 2048
 #define WAITS UINT32_MAX /* chain number of a pod that waits */
 
+enum table_state {
+	TABLE_NONE,
+	TABLE_BLOCK_ALL,
+	TABLE_POLICIES
+};
+
 /* How far a new table is built: the next transaction continues from here. */
 struct place {
 	enum {
@@ -96,8 +102,8 @@ static struct {
 	struct netlink *netlink;
 	struct event *ports; /* timer that calls look_at_ports() */
 	struct mirror *mirror; /* NULL before the first filter_replace() */
-	int live; /* number of the nft table in force, or -1 if there is none */
-	bool closed; /* the table in force blocks all pods */
+	enum table_state state;
+	int live; /* slot of the table in force; unused in TABLE_NONE */
 	bool forbidden; /* we may not read policies, so pods are open */
 	bool building; /* a new table is being built beside the one in force */
 	struct place place;
@@ -117,7 +123,7 @@ static const char *name(int, char[SCRIPT_TABLE_MAX]);
 static void begin(struct nft_batch *, int);
 static bool remove_table(int);
 static bool has_chain(int, const char *);
-static void close_pods(void);
+static void block_all_pods(void);
 static bool copy_tables(bool, struct reason *);
 static void take_over(void);
 static void note_waiting(const struct nft_element *, void *);
@@ -140,7 +146,6 @@ void
 filter_init(struct event_base *base, const struct filter_ops *ops)
 {
 	filter.ops = ops;
-	filter.live = -1;
 	filter.step = timer_new(base, step, NULL);
 	filter.ports = timer_new(base, look_at_ports, NULL);
 }
@@ -179,16 +184,17 @@ has_chain(int table, const char *chain)
 }
 
 static void
-close_pods(void)
+block_all_pods(void)
 {
 	struct nft_batch batch;
 
 	begin(&batch, 0);
 	script_closed(&batch, filter.conf.bridge);
-	filter.closed = nft_commit(&batch, &filter.problem);
-	filter.live = filter.closed ? 0 : -1;
+	filter.state =
+	    nft_commit(&batch, &filter.problem) ? TABLE_BLOCK_ALL : TABLE_NONE;
+	filter.live = 0;
 	filter.live_conf.owned = false;
-	if (filter.closed)
+	if (filter.state == TABLE_BLOCK_ALL)
 		log_info(
 		    "new connections of pods are refused until the network "
 		    "policies are known");
@@ -224,13 +230,13 @@ find_waiting(uint32_t addr)
 }
 
 /*
- * If "closed" is true, blocks the key in the table in force and adds it to
+ * If "block" is true, blocks the key in the table in force and adds it to
  * filter.waiting; otherwise undoes both. If a new table is being built, its
  * last transaction blocks all keys in filter.waiting. Until then, the table in
  * force may still block keys that are no longer in filter.waiting.
  */
 static bool
-set_waiting(uint32_t key, bool closed, struct reason *why)
+set_waiting(uint32_t key, bool block, struct reason *why)
 {
 	const bool outdated =
 	    filter.building || filter.problem.cause != CAUSE_NONE;
@@ -238,24 +244,24 @@ set_waiting(uint32_t key, bool closed, struct reason *why)
 	struct nft_batch batch;
 
 	reason_set(why, CAUSE_NONE);
-	if ((filter.live == -1 && !filter.building) ||
-	    closed == (i < filter.nwaiting))
+	if ((filter.state == TABLE_NONE && !filter.building) ||
+	    block == (i < filter.nwaiting))
 		return true;
-	if (closed &&
+	if (block &&
 	    filter.nwaiting >=
 		WAITING_MAX + (POLICY_IS_PORT(key) ? POD_PORTS_MAX : 0)) {
 		reason_set(why, CAUSE_NO_MEMORY);
 		return false;
 	}
-	if (filter.live != -1 && !filter.closed) {
+	if (filter.state == TABLE_POLICIES) {
 		begin(&batch, filter.live);
-		script_waiting(&batch, &filter.live_conf, key, closed,
-		    closed ? filter.nwaiting > 0
-			   : outdated || filter.nwaiting > 1);
+		script_waiting(&batch, &filter.live_conf, key, block,
+		    block ? filter.nwaiting > 0
+			  : outdated || filter.nwaiting > 1);
 		if (!nft_commit(&batch, why))
 			return false;
 	}
-	if (closed)
+	if (block)
 		filter.waiting[filter.nwaiting++] = key;
 	else
 		filter.waiting[i] = filter.waiting[--filter.nwaiting];
@@ -267,17 +273,25 @@ set_waiting(uint32_t key, bool closed, struct reason *why)
  * removal has not been noticed yet.
  */
 bool
-filter_close(uint32_t addr, bool closed, struct reason *why)
+filter_block_pod(uint32_t addr, struct reason *why)
 {
 	filter_ports_changed();
 	/* Without any table, nothing would protect the new pod. */
-	if (closed && filter.live == -1 && !filter.forbidden &&
+	if (filter.state == TABLE_NONE && !filter.forbidden &&
 	    filter.problem.cause != CAUSE_NONE) {
 		*why = filter.problem;
 		return false;
 	}
 	reason_set(why, CAUSE_NONE);
-	return POLICY_IS_PORT(addr) || set_waiting(addr, closed, why);
+	return POLICY_IS_PORT(addr) || set_waiting(addr, true, why);
+}
+
+bool
+filter_unblock_pod(uint32_t addr, struct reason *why)
+{
+	filter_ports_changed();
+	reason_set(why, CAUSE_NONE);
+	return POLICY_IS_PORT(addr) || set_waiting(addr, false, why);
 }
 
 void
@@ -355,13 +369,17 @@ filter_start(const struct script_conf *conf, struct netlink *netlink)
 	filter.live_conf.owned = false;
 	filter.netlink = netlink;
 	for (int i = 0; i < SCRIPT_TABLES; i++)
-		if (has_chain(i, "enforce"))
+		if (has_chain(i, "enforce")) {
 			filter.live = i;
-	if (filter.live == -1)
-		close_pods();
-	else if (!(filter.closed = has_chain(filter.live, "closed")))
+			filter.state = has_chain(i, "closed") ? TABLE_BLOCK_ALL
+							      : TABLE_POLICIES;
+		}
+	if (filter.state == TABLE_NONE)
+		block_all_pods();
+	else if (filter.state == TABLE_POLICIES)
 		take_over();
-	domains_want(filter.live != -1 && has_chain(filter.live, DOMAIN_CHAIN));
+	domains_want(
+	    filter.state != TABLE_NONE && has_chain(filter.live, DOMAIN_CHAIN));
 	filter_ports_changed();
 	if (filter.mirror != NULL)
 		build_after(0);
@@ -372,7 +390,7 @@ void
 filter_end(void)
 {
 	if (!filter.conf.owned || filter.conf.bridge[0] == '\0' ||
-	    filter.live == -1 || filter.closed)
+	    filter.state != TABLE_POLICIES)
 		return;
 	/* The other table may be partly built. */
 	remove_table(!filter.live);
@@ -384,9 +402,9 @@ chains_of(uint32_t key)
 {
 	const struct policy_pod *pod;
 
-	if (filter.live != -1 && find_waiting(key) < filter.nwaiting)
+	if (filter.state != TABLE_NONE && find_waiting(key) < filter.nwaiting)
 		return (struct policy_pod){key, WAITS, WAITS};
-	if (filter.live == -1 || filter.mirror == NULL)
+	if (filter.state == TABLE_NONE || filter.mirror == NULL)
 		return (struct policy_pod){0};
 	pod = mirror_pod(filter.mirror, key);
 	return pod != NULL ? *pod : (struct policy_pod){key};
@@ -398,7 +416,7 @@ write_ports(bool whole)
 {
 	const struct reason before = *ports_problem();
 
-	if (filter.live_conf.older && !filter.closed && filter.live != -1)
+	if (filter.live_conf.older && filter.state == TABLE_POLICIES)
 		return;
 	ports_write(&filter.conf, chains_of, whole);
 	if (memcmp(&before, ports_problem(), sizeof(before)) != 0)
@@ -464,9 +482,9 @@ filter_stop(const char *bridge)
 	mirror_free(filter.mirror);
 	filter.mirror = NULL;
 	filter.conf.bridge[0] = '\0';
-	filter.live = -1;
+	filter.state = TABLE_NONE;
 	filter.nwaiting = 0;
-	filter.closed = filter.building = false;
+	filter.building = false;
 	reason_set(&filter.problem, CAUSE_NONE);
 	filter.ops->changed();
 }
@@ -475,10 +493,9 @@ void
 filter_open(void)
 {
 	filter.forbidden = filter.mirror == NULL;
-	if (!filter.closed || !remove_table(filter.live))
+	if (filter.state != TABLE_BLOCK_ALL || !remove_table(filter.live))
 		return;
-	filter.live = -1;
-	filter.closed = false;
+	filter.state = TABLE_NONE;
 	if (filter.mirror == NULL) {
 		/* Cancel step(), which would block the pods again. */
 		event_del(filter.step);
@@ -637,22 +654,21 @@ write_slice(struct nft_batch *batch)
 static void
 step(evutil_socket_t fd, short what, void *arg)
 {
-	int next = filter.live == 0 ? 1 : 0;
+	int next = filter.state == TABLE_NONE ? 0 : !filter.live;
 	struct nft_batch batch;
 
 	filter.building = true;
 	if (filter.mirror == NULL) {
 		/*
 		 * There are no policies yet from which to build a table. Until
-		 * they come, the previous daemon's table stays in force. If
-		 * there was none, close_pods() has made a table that blocks new
-		 * connections of all pods. If another program has removed the
-		 * table in force, call close_pods() now, so that the pods do
-		 * not stay open.
+		 * they come, the previous daemon's table or the block-all table
+		 * stays in force. If another program has removed that table,
+		 * block all pods now, so that they do not stay open.
 		 */
 		filter.building = false;
-		if (!has_chain(filter.live, "enforce"))
-			close_pods();
+		if (filter.state == TABLE_NONE ||
+		    !has_chain(filter.live, "enforce"))
+			block_all_pods();
 		ports_inherit(filter.conf.bridge);
 		write_ports(false);
 		/*
@@ -679,7 +695,8 @@ finish(int live)
 		filter.blocked += denied_count(filter_table(), "blocked");
 	filter.live = live;
 	filter.live_conf = filter.conf;
-	filter.closed = filter.building = false;
+	filter.state = TABLE_POLICIES;
+	filter.building = false;
 	domains_want(filter.conf.queue != NULL);
 	write_ports(true);
 	/*
@@ -769,8 +786,7 @@ filter_table(void)
 {
 	static char table[SCRIPT_TABLE_MAX];
 
-	return filter.live == -1 || filter.closed ? NULL
-						  : name(filter.live, table);
+	return filter.state == TABLE_POLICIES ? name(filter.live, table) : NULL;
 }
 
 const struct script_conf *
@@ -791,7 +807,7 @@ filter_disturbed(bool seen)
 {
 	uint64_t now = proc_now();
 
-	if (filter.conf.bridge[0] == '\0' || filter.live == -1)
+	if (filter.conf.bridge[0] == '\0' || filter.state == TABLE_NONE)
 		return;
 	/* Other programs cannot change owned tables. */
 	if (!seen && filter.live_conf.owned)
@@ -808,11 +824,11 @@ filter_disturbed(bool seen)
 void
 filter_state(struct policy_state *state)
 {
-	state->enforced = filter.mirror != NULL && filter.live != -1 &&
+	state->enforced = filter.mirror != NULL && filter.state != TABLE_NONE &&
 	    filter.problem.cause == CAUSE_NONE;
-	state->closed = filter.closed;
+	state->closed = filter.state == TABLE_BLOCK_ALL;
 	state->tiered =
-	    filter.live != -1 && has_chain(filter.live, SCRIPT_NODE);
+	    filter.state != TABLE_NONE && has_chain(filter.live, SCRIPT_NODE);
 	state->refused = filter.refused;
 	state->restored = filter.restored;
 	state->blocked = filter.blocked;

@@ -84,12 +84,17 @@ void filter_change(struct nft_batch *batch);
 
 /*
  * Blocks the address of a new pod until the kube process has decided which
- * policies apply to the pod. If "closed" is false, opens the address instead,
- * because no pod of Kubernetes has it any more. On failure, returns false with
- * the reason in "why". If there is no table, and none is being built, does
- * nothing and returns true.
+ * policies apply to the pod. On failure, returns false with the reason in
+ * "why". Does nothing and returns true if policies are off, or if filter_open()
+ * has left no table and none is being built.
  */
-bool filter_close(uint32_t addr, bool closed, struct reason *why);
+bool filter_block_pod(uint32_t addr, struct reason *why);
+
+/*
+ * Unblocks an address that no pod of Kubernetes has any more. On failure,
+ * returns false with the reason in "why".
+ */
+bool filter_unblock_pod(uint32_t addr, struct reason *why);
 /*
  * Stops blocking this key of a pod, if it was blocked. Writes the changes to
  * "batch", which filter_change() will commit. If "batch" is NULL, writes none,
