@@ -13,7 +13,7 @@ static int name_group(const char **, uint8_t *);
 static int name_groups(const char **, uint8_t *, int);
 static bool decimal_parse(const char **, uint32_t, uint32_t *);
 static bool quad_parse(const char **, uint32_t *);
-static struct ipaddr untranslated(struct ipaddr);
+static struct ipaddr nat64_extract(struct ipaddr);
 static uint32_t subnet_mask(uint8_t);
 
 static int
@@ -234,7 +234,7 @@ ipaddr_needs_zone(struct ipaddr addr)
 
 /* If NAT64 translates this address to an IPv4 address, returns that one. */
 static struct ipaddr
-untranslated(struct ipaddr addr)
+nat64_extract(struct ipaddr addr)
 {
 	static const uint8_t nat64[IPV4_AT] = {0, 0x64, 0xff, 0x9b};
 	struct ipaddr four = IPADDR4(0);
@@ -246,7 +246,7 @@ untranslated(struct ipaddr addr)
 bool
 ipaddr_is_unicast(struct ipaddr addr)
 {
-	addr = untranslated(addr);
+	addr = nat64_extract(addr);
 	if (ipaddr_is_ipv4(addr))
 		return addr.bytes[IPV4_AT] != 0 && addr.bytes[IPV4_AT] < 224;
 	return ipaddr_is_loopback(addr) ||
@@ -269,7 +269,7 @@ ipaddr_is_dialable(struct ipaddr addr)
 	 */
 	static const struct ipaddr scaleway = {{0xfd, 0, 0, 0x42, [15] = 0x42}};
 
-	addr = untranslated(addr);
+	addr = nat64_extract(addr);
 	for (size_t i = 0; i < sizeof(clouds) / sizeof(clouds[0]); i++)
 		if (memcmp(addr.bytes, clouds[i], SITE_LEN) == 0)
 			return false;
@@ -279,9 +279,9 @@ ipaddr_is_dialable(struct ipaddr addr)
 }
 
 struct ipaddr
-ipaddr_site(struct ipaddr addr)
+ipaddr_limit_key(struct ipaddr addr)
 {
-	if (!ipaddr_is_ipv4(untranslated(addr)))
+	if (!ipaddr_is_ipv4(nat64_extract(addr)))
 		memset(addr.bytes + SITE_LEN, 0, sizeof(addr.bytes) - SITE_LEN);
 	return addr;
 }

@@ -95,7 +95,7 @@ bool ipaddr_is_dialable(struct ipaddr addr);
  * Returns the address under which rate limits count an unknown source: for IPv6
  * its /64, because one host can use all of these addresses.
  */
-struct ipaddr ipaddr_site(struct ipaddr addr);
+struct ipaddr ipaddr_limit_key(struct ipaddr addr);
 /*
  * Keyed hash, so that nobody without the seed can choose colliding addresses.
  */

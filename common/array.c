@@ -8,7 +8,7 @@
 bool
 array_reserve(void *items, size_t *size, size_t want, size_t elem, size_t max)
 {
-	size_t room = *size < FIRST ? FIRST : *size;
+	size_t capacity = *size < FIRST ? FIRST : *size;
 	void *array;
 
 	if (want > max || want > SIZE_MAX / 2)
@@ -16,12 +16,12 @@ array_reserve(void *items, size_t *size, size_t want, size_t elem, size_t max)
 	memcpy(&array, items, sizeof(array));
 	if (want <= *size && array != NULL)
 		return true;
-	while (room < want)
-		room *= 2;
-	if ((array = reallocarray(array, room, elem)) == NULL)
+	while (capacity < want)
+		capacity *= 2;
+	if ((array = reallocarray(array, capacity, elem)) == NULL)
 		return false;
 	memcpy(items, &array, sizeof(array));
-	*size = room;
+	*size = capacity;
 	return true;
 }
 

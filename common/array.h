@@ -29,11 +29,12 @@
  * Returns the index of the first of the n sorted numbers that is at least
  * "key", or n if there is none. The numbers are uint32_t or uint64_t.
  */
-#define ARRAY_PLACE(items, n, key) \
-	array_place((items), (n), sizeof(*(items)), 0, sizeof(*(items)), (key))
+#define ARRAY_LOWER_BOUND(items, n, key) \
+	array_lower_bound(               \
+	    (items), (n), sizeof(*(items)), 0, sizeof(*(items)), (key))
 /* The same for structures that are sorted by such a member. */
-#define ARRAY_PLACE_BY(items, n, member, key)                                \
-	array_place((items), (n), sizeof(*(items)),                          \
+#define ARRAY_LOWER_BOUND_BY(items, n, member, key)                          \
+	array_lower_bound((items), (n), sizeof(*(items)),                    \
 	    offsetof(__typeof__(*(items)), member), sizeof((items)->member), \
 	    (key))
 
@@ -44,7 +45,7 @@ void *array_append(void *items, size_t *n, size_t elem, size_t max);
 
 /* Each element has its number in "width" bytes at "offset". */
 static inline size_t
-array_place(const void *items, size_t n, size_t elem, size_t offset,
+array_lower_bound(const void *items, size_t n, size_t elem, size_t offset,
     size_t width, uint64_t key)
 {
 	size_t low = 0, high = n;

@@ -95,18 +95,18 @@ reason_set_detail(struct reason *reason, enum cause cause, const char *fmt, ...)
 const char *
 cause_print(const char *sentence, const char *detail, char buf[CAUSE_TEXT_MAX])
 {
-	const char *place, *next;
+	const char *pos, *next;
 	size_t used, len;
 
 	buf[0] = '\0';
-	for (place = strstr(sentence, "%s"); place != NULL; place = next) {
-		next = strstr(place + 2, "%s");
+	for (pos = strstr(sentence, "%s"); pos != NULL; pos = next) {
+		next = strstr(pos + 2, "%s");
 		len = next == NULL ? strlen(detail) : strcspn(detail, "\t");
 		used = strlen(buf);
 		snprintf(buf + used, CAUSE_TEXT_MAX - used, "%.*s%.*s",
-		    (int)(place - sentence), sentence, (int)len, detail);
+		    (int)(pos - sentence), sentence, (int)len, detail);
 		detail += len + (detail[len] == '\t');
-		sentence = place + 2;
+		sentence = pos + 2;
 	}
 	strlcat(buf, sentence, CAUSE_TEXT_MAX);
 	return buf;
@@ -145,7 +145,7 @@ cause_is_note(enum cause cause)
 }
 
 enum cause
-cause_find1(const char *text)
+cause_from_v1_text(const char *text)
 {
 	if (text[0] == '\0')
 		return CAUSE_NONE;

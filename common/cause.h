@@ -104,7 +104,7 @@ const char *cause_advice(enum cause cause);
  * Returns the cause of a sentence from a daemon of control protocol 1, or
  * CAUSE_OTHER if no client acts on that cause.
  */
-enum cause cause_find1(const char *text);
+enum cause cause_from_v1_text(const char *text);
 
 /*
  * Writes the sentence to buf, with detail in place of its %s, and returns buf.

@@ -169,7 +169,7 @@ ROW(70, UDP_RECEIVED, overlay, UDP,
 ROW(71, SILENT, timeout, CONNECTION,
     "the peer no longer answers",
     "check that its host is up and that there is a route")
-ROW(72, ROOM, limit, NONE,
+ROW(72, CAPACITY, limit, NONE,
     "ended to make room for a host with fewer connections; other hosts now "
     "relay the traffic to this peer", "")
 ROW(73, FAMILY, other, CONNECTION,

@@ -70,7 +70,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	    STRING(ctl_connection, cipher), STRING(ctl_connection, exchange)},
 	CTL_BY_ENGINE},
     [CTL_PEER_MTU] = {sizeof(struct ctl_peer_mtu), {{0, 0}}, CTL_BY_ENGINE},
-    [CTL_TRIP] = {sizeof(struct ctl_trip), {{0, 0}}, CTL_BY_ENGINE},
+    [CTL_RTT] = {sizeof(struct ctl_rtt), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_ABSENCE] = {sizeof(struct ctl_absence), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_RANGES] = {sizeof(struct ctl_ranges), {STRING(ctl_ranges, source)},
 	CTL_BY_ENGINE},
@@ -119,8 +119,8 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	CTL_BY_PARENT},
     [CTL_EXPLAIN] = {sizeof(struct ctl_explain),
 	{STRING(ctl_explain, client), STRING(ctl_explain, server)}},
-    [CTL_OPINION] = {sizeof(struct ctl_opinion),
-	{STRING(ctl_opinion, object), STRING(ctl_opinion, policy)},
+    [CTL_END_VERDICT] = {sizeof(struct ctl_end_verdict),
+	{STRING(ctl_end_verdict, object), STRING(ctl_end_verdict, policy)},
 	CTL_BY_KUBE},
     [CTL_SELECTING] = {sizeof(struct ctl_selecting),
 	{STRING(ctl_selecting, policy)}, CTL_BY_KUBE},
@@ -134,7 +134,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	{STRING(ctl_decider, policy), STRING(ctl_decider, name)}, CTL_BY_KUBE},
     [CTL_DOMAIN_RULE] = {sizeof(struct ctl_decider),
 	{STRING(ctl_decider, policy), STRING(ctl_decider, name)}, CTL_BY_KUBE},
-    [CTL_TWINS] = {sizeof(struct twins), {{0, 0}}, CTL_BY_CONTROL},
+    [CTL_IP6MAP] = {sizeof(struct ip6map), {{0, 0}}, CTL_BY_CONTROL},
     [CTL_GUARD] = {sizeof(struct ctl_guard_ask), {{0, 0}}},
     [CTL_ENDPOINT] = {sizeof(struct ctl_endpoint),
 	{STRING(ctl_endpoint, owner), STRING(ctl_endpoint, tag)}},
@@ -202,7 +202,7 @@ ctl_valid(uint32_t type, const void *data, size_t len)
 {
 	const struct ctl_format *format;
 	const struct ctl_string *string;
-	struct twins twins;
+	struct ip6map ip6map;
 
 	if (type >= CTL_TYPE_MAX ||
 	    (type > CTL_END && ctl_sender(type) == CTL_BY_NOBODY))
@@ -219,8 +219,8 @@ ctl_valid(uint32_t type, const void *data, size_t len)
 		if (memchr((const char *)data + string->offset, '\0',
 			string->size) == NULL)
 			return false;
-	if (type != CTL_TWINS)
+	if (type != CTL_IP6MAP)
 		return true;
-	memcpy(&twins, data, sizeof(twins));
-	return twins_valid(&twins);
+	memcpy(&ip6map, data, sizeof(ip6map));
+	return ip6map_valid(&ip6map);
 }

@@ -56,7 +56,8 @@ enum ctl_type {
 	 * not belong to Kubernetes.
 	 */
 	CTL_POD_CLOSE,
-	CTL_EXPLAIN, /* struct ctl_explain; root only; answer: CTL_OPINION */
+	/* struct ctl_explain; root only; answer: CTL_END_VERDICT */
+	CTL_EXPLAIN,
 	CTL_POD, /* struct ctl_pod; root only */
 	CTL_DENIED, /* no data; root only; answer: CTL_DENIAL */
 	/* struct ctl_guard_ask; root only; version 3; answer: CTL_PORT */
@@ -106,7 +107,8 @@ enum ctl_type {
 	CTL_SECURITY, /* struct ctl_security: part of CTL_SHOW_SECURITY */
 	CTL_PASSWORD, /* struct ctl_password: part of CTL_SHOW_SECURITY */
 	CTL_ALGORITHM, /* struct ctl_algorithm: part of CTL_SHOW_SECURITY */
-	CTL_OPINION, /* struct ctl_opinion: one for each end of a connection */
+	/* struct ctl_end_verdict: one for each end of a connection */
+	CTL_END_VERDICT,
 	/*
 	 * struct ctl_selecting: a policy that isolates the pod at one end of
 	 * the connection
@@ -116,7 +118,7 @@ enum ctl_type {
 	CTL_NETPOL, /* struct ctl_netpol: part of CTL_SHOW_STATUS */
 	/* Rows of the types below need control protocol 3. */
 	CTL_SUBNET6, /* struct ipnet: one trusted IPv6 subnet */
-	CTL_TWINS, /* struct twins: the IPv6 range of pods, if there is one */
+	CTL_IP6MAP, /* struct ip6map: the IPv6 range of pods, if there is one */
 	CTL_GUARD_STATE, /* struct ctl_guard: part of CTL_SHOW_STATUS */
 	CTL_PORT, /* struct ctl_port */
 	CTL_PATH, /* struct ctl_path: part of CTL_SHOW_CONNECTIONS */
@@ -130,7 +132,7 @@ enum ctl_type {
 	CTL_TIERS, /* struct ctl_tiers: part of CTL_SHOW_STATUS */
 	CTL_DECIDER, /* struct ctl_decider */
 	/* Rows of the types below need control protocol 5 or later. */
-	CTL_TRIP, /* struct ctl_trip: part of CTL_SHOW_CONNECTIONS */
+	CTL_RTT, /* struct ctl_rtt: part of CTL_SHOW_CONNECTIONS */
 	CTL_RANGES, /* struct ctl_ranges: part of CTL_SHOW_STATUS */
 	CTL_ABSENCE, /* struct ctl_absence: part of CTL_SHOW_RING */
 	CTL_SETTINGS_TEXT, /* struct ctl_settings_text */
@@ -238,7 +240,8 @@ enum ctl_slot {
 	CTL_SLOT_UNKNOWN,
 	CTL_SLOT_PRIMARY, /* the password with which this host dials */
 	CTL_SLOT_SECONDARY, /* the other password, accepted during a rotation */
-	CTL_SLOT_FORMER, /* a revoked password: the connection will end soon */
+	/* a revoked password: the connection will end soon */
+	CTL_SLOT_PREVIOUS,
 	CTL_SLOT_MAX
 };
 
@@ -426,7 +429,7 @@ struct ctl_path {
  * for weaved before 0.4, or for a relayed peer that got no sealed frames
  * recently.
  */
-struct ctl_trip {
+struct ctl_rtt {
 	uint64_t peer;
 	uint32_t rtt; /* smoothed RTT, microseconds */
 	uint32_t loss; /* pings without an answer, per thousand */
@@ -747,9 +750,9 @@ struct ctl_bench_result {
 	uint32_t frame; /* size of a test frame, bytes */
 	uint32_t seconds;
 	uint32_t mbits; /* highest rate that the request allowed, Mbit/s */
-	uint32_t rest_samples;
-	uint32_t rest_median;
-	uint32_t rest_99; /* 99th percentile of the idle RTT */
+	uint32_t idle_samples;
+	uint32_t idle_median;
+	uint32_t idle_99; /* 99th percentile of the idle RTT */
 	/* number of RTT samples while the path was fully loaded */
 	uint32_t load_samples;
 	uint32_t load_median;
@@ -777,7 +780,7 @@ enum ctl_origin {
 	CTL_ORIGIN_OPERATOR,
 	CTL_ORIGIN_IPAM, /* IPAM has assigned it to this node of Kubernetes */
 	/* likewise, but from a previous ipalloc-range */
-	CTL_ORIGIN_FORMER
+	CTL_ORIGIN_PREVIOUS
 };
 
 struct ctl_pod_close {

@@ -86,7 +86,7 @@ enum ctl_verdict {
 	CTL_VERDICT_MAX
 };
 
-struct ctl_opinion {
+struct ctl_end_verdict {
 	uint32_t ingress; /* 0: the client's egress, 1: the server's ingress */
 	uint32_t verdict; /* enum ctl_verdict */
 	/*
@@ -124,11 +124,11 @@ struct ctl_denial {
 
 /*
  * The address of one end of an IPv6 connection, in place of that in its
- * CTL_OPINION or CTL_DENIAL. "place" is twice the number of the connection in
- * the answer, counted from 0, plus 1 for its server.
+ * CTL_END_VERDICT or CTL_DENIAL. "position" is twice the number of the
+ * connection in the answer, counted from 0, plus 1 for its server.
  */
 struct ctl_policy_address {
-	uint32_t place;
+	uint32_t position;
 	uint8_t addr[16];
 };
 
@@ -146,11 +146,12 @@ enum ctl_action {
 
 /* The rule that matches a connection in one tier of the cluster policies. */
 struct ctl_decider {
-	uint32_t place; /* as in struct ctl_policy_address */
+	uint32_t position; /* as in struct ctl_policy_address */
 	uint32_t rule; /* counted from 1 */
 	uint8_t baseline; /* 1 for the tier Baseline, 0 for Admin */
 	uint8_t action; /* enum ctl_action */
-	uint8_t doubt; /* 1 if the rule denies only because a fact is unknown */
+	uint8_t
+	    uncertain; /* 1 if the rule denies only because a fact is unknown */
 	uint8_t pad;
 	char policy[256];
 	char name[104]; /* of the rule, or empty */

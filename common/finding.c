@@ -59,12 +59,12 @@ finding_add(void *slot, const struct reason *why)
 static void
 log_beginning(struct entry *entry)
 {
-	static uint64_t paid[CAUSE_MAX];
+	static uint64_t ratelimit[CAUSE_MAX];
 	enum cause cause = entry->why.cause;
 	char text[CAUSE_TEXT_MAX];
 
 	if (muted || entry->logged ||
-	    !pace_take(&paid[cause], LOG_EVERY_MS,
+	    !ratelimit_take(&ratelimit[cause], LOG_EVERY_MS,
 		(LOG_BURST - 1) * LOG_EVERY_MS, clock_ms(CLOCK_MONOTONIC)))
 		return;
 	log_line(cause_is_note(cause) || entry->slot->expected

@@ -1,7 +1,8 @@
 /*
- * Rate limiters (GCRA). The state of a limiter is one time, "paid", initially
+ * Rate limiters (GCRA). The state of a limiter is one time, "ratelimit",
+ * initially
  * 0. Each action advances that time by its cost. An action may begin while
- * "paid" is at most "credit" ahead of the clock, so that a short burst is
+ * "ratelimit" is at most "credit" ahead of the clock, so that a short burst is
  * possible. All values have the unit of "now".
  */
 #ifndef COMMON_PACE_H
@@ -12,25 +13,26 @@
 
 /* Returns how long the next action must wait, 0 if it may begin now. */
 static inline uint64_t
-pace_wait(uint64_t paid, uint64_t credit, uint64_t now)
+ratelimit_wait(uint64_t ratelimit, uint64_t credit, uint64_t now)
 {
-	return paid > now + credit ? paid - credit - now : 0;
+	return ratelimit > now + credit ? ratelimit - credit - now : 0;
 }
 
 /* Counts an action that began at "now". */
 static inline void
-pace_spend(uint64_t *paid, uint64_t cost, uint64_t now)
+ratelimit_spend(uint64_t *ratelimit, uint64_t cost, uint64_t now)
 {
-	*paid = (*paid > now ? *paid : now) + cost;
+	*ratelimit = (*ratelimit > now ? *ratelimit : now) + cost;
 }
 
 /* Counts an action and returns true if it may begin now. */
 static inline bool
-pace_take(uint64_t *paid, uint64_t cost, uint64_t credit, uint64_t now)
+ratelimit_take(
+    uint64_t *ratelimit, uint64_t cost, uint64_t credit, uint64_t now)
 {
-	if (pace_wait(*paid, credit, now) > 0)
+	if (ratelimit_wait(*ratelimit, credit, now) > 0)
 		return false;
-	pace_spend(paid, cost, now);
+	ratelimit_spend(ratelimit, cost, now);
 	return true;
 }
 

@@ -6,7 +6,7 @@
 
 #include "common/twin.h"
 
-#define LOW_AT (TWIN_HIGH_BITS / 8)
+#define LOW_AT (IP6MAP_PREFIX_BITS / 8)
 
 static uint32_t low_word(const struct ipnet *);
 
@@ -20,98 +20,99 @@ low_word(const struct ipnet *net)
 }
 
 bool
-twins_valid(const struct twins *twins)
+ip6map_valid(const struct ip6map *ip6map)
 {
-	const struct ipnet *prefix = &twins->prefix;
+	const struct ipnet *prefix = &ip6map->prefix;
 
 	if (prefix->family == 0)
-		return twins->only == 0;
-	return prefix->family == AF_INET6 && twins->only <= 1 &&
-	    twins->range_len > 0 && twins->range_len < 32 &&
-	    twins->range_addr << twins->range_len == 0 && prefix->len > 0 &&
-	    prefix->len <= TWIN_HIGH_BITS + twins->range_len &&
+		return ip6map->only == 0;
+	return prefix->family == AF_INET6 && ip6map->only <= 1 &&
+	    ip6map->range_len > 0 && ip6map->range_len < 32 &&
+	    ip6map->range_addr << ip6map->range_len == 0 && prefix->len > 0 &&
+	    prefix->len <= IP6MAP_PREFIX_BITS + ip6map->range_len &&
 	    !ipnet_has_host_bits(prefix);
 }
 
 const char *
-twins_format(const struct twins *twins, char buf[TWINS_STRLEN])
+ip6map_format(const struct ip6map *ip6map, char buf[IP6MAP_STRLEN])
 {
-	const struct subnet range = {twins->range_addr, twins->range_len};
+	const struct subnet range = {ip6map->range_addr, ip6map->range_len};
 	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
 
-	snprintf(buf, TWINS_STRLEN, "%s%s%s",
-	    twins->only ? "" : subnet_format(range, four),
-	    twins->only ? "" : ",", ipnet_format(&twins->prefix, six));
+	snprintf(buf, IP6MAP_STRLEN, "%s%s%s",
+	    ip6map->only ? "" : subnet_format(range, four),
+	    ip6map->only ? "" : ",", ipnet_format(&ip6map->prefix, six));
 	return buf;
 }
 
 struct ipnet
-twin_of(const struct twins *twins, uint32_t addr, uint8_t len)
+ip6_embed(const struct ip6map *ip6map, uint32_t addr, uint8_t len)
 {
-	const struct subnet range = {twins->range_addr, twins->range_len};
-	struct ipnet twin = twins->prefix;
+	const struct subnet range = {ip6map->range_addr, ip6map->range_len};
+	struct ipnet addr6 = ip6map->prefix;
 	uint32_t low;
 
-	if (twin.family == 0 || !subnet_contains(range, addr))
+	if (addr6.family == 0 || !subnet_contains(range, addr))
 		return (struct ipnet){0};
-	if (twin.len > TWIN_HIGH_BITS)
-		addr &= UINT32_MAX >> (twin.len - TWIN_HIGH_BITS);
-	low = htobe32(low_word(&twin) | addr);
-	memcpy(twin.bytes + LOW_AT, &low, sizeof(low));
-	if (twin.len < TWIN_HIGH_BITS + len)
-		twin.len = (uint8_t)(TWIN_HIGH_BITS + len);
-	return twin;
+	if (addr6.len > IP6MAP_PREFIX_BITS)
+		addr &= UINT32_MAX >> (addr6.len - IP6MAP_PREFIX_BITS);
+	low = htobe32(low_word(&addr6) | addr);
+	memcpy(addr6.bytes + LOW_AT, &low, sizeof(low));
+	if (addr6.len < IP6MAP_PREFIX_BITS + len)
+		addr6.len = (uint8_t)(IP6MAP_PREFIX_BITS + len);
+	return addr6;
 }
 
 struct ipnet
-twins_subnet(const struct twins *twins)
+ip6map_subnet(const struct ip6map *ip6map)
 {
-	return twin_of(twins, twins->range_addr, twins->range_len);
+	return ip6_embed(ip6map, ip6map->range_addr, ip6map->range_len);
 }
 
 uint32_t
-twin_ipv4(const struct twins *twins, const uint8_t addr[16])
+ip6_extract(const struct ip6map *ip6map, const uint8_t addr[16])
 {
-	const struct ipnet *prefix = &twins->prefix;
-	uint32_t first = twins->range_addr, low;
+	const struct ipnet *prefix = &ip6map->prefix;
+	uint32_t first = ip6map->range_addr, low;
 
 	if (prefix->family == 0 || memcmp(addr, prefix->bytes, LOW_AT) != 0)
 		return 0;
-	if (prefix->len > TWIN_HIGH_BITS)
-		first &= UINT32_MAX >> (prefix->len - TWIN_HIGH_BITS);
+	if (prefix->len > IP6MAP_PREFIX_BITS)
+		first &= UINT32_MAX >> (prefix->len - IP6MAP_PREFIX_BITS);
 	memcpy(&low, addr + LOW_AT, sizeof(low));
 	low = be32toh(low) ^ (low_word(prefix) | first);
-	return low >> (32 - twins->range_len) == 0 ? twins->range_addr | low
-						   : 0;
+	return low >> (32 - ip6map->range_len) == 0 ? ip6map->range_addr | low
+						    : 0;
 }
 
 bool
-twin_undo(const struct twins *twins, struct ipnet *net)
+ip6_unmap(const struct ip6map *ip6map, struct ipnet *net)
 {
-	uint32_t addr = twin_ipv4(twins, net->bytes);
+	uint32_t addr = ip6_extract(ip6map, net->bytes);
 
 	if (net->family != AF_INET6 || addr == 0)
 		return false;
 	*net = ipnet_from_ipv4(addr,
-	    net->len > TWIN_HIGH_BITS ? (uint8_t)(net->len - TWIN_HIGH_BITS)
-				      : twins->range_len);
+	    net->len > IP6MAP_PREFIX_BITS
+		? (uint8_t)(net->len - IP6MAP_PREFIX_BITS)
+		: ip6map->range_len);
 	return true;
 }
 
 size_t
-twin_expand(
-    const struct twins *twins, uint32_t addr, uint8_t len, struct ipnet out[2])
+ip6map_expand(const struct ip6map *ip6map, uint32_t addr, uint8_t len,
+    struct ipnet out[2])
 {
-	out[0] = twin_shown(twins, addr, len);
-	out[1] = twin_of(twins, addr, len);
+	out[0] = ip6map_display_addr(ip6map, addr, len);
+	out[1] = ip6_embed(ip6map, addr, len);
 	return out[0].family == AF_INET && out[1].family != 0 ? 2 : 1;
 }
 
 struct ipnet
-twin_shown(const struct twins *twins, uint32_t addr, uint8_t len)
+ip6map_display_addr(const struct ip6map *ip6map, uint32_t addr, uint8_t len)
 {
-	const struct ipnet twin = twin_of(twins, addr, len);
+	const struct ipnet addr6 = ip6_embed(ip6map, addr, len);
 
-	return twins->only && twin.family != 0 ? twin
-					       : ipnet_from_ipv4(addr, len);
+	return ip6map->only && addr6.family != 0 ? addr6
+						 : ipnet_from_ipv4(addr, len);
 }

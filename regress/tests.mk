@@ -97,9 +97,9 @@ $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 	  $(OUT)/obj/regress/lib/fakes/fake_mesh.o
 
 # These fuzzers replace the functions by which their parser gets its input.
-WRAP_exempt = feed_new netcfgpipe_send
+WRAP_exempt = watch_loop_new netcfgpipe_send
 WRAP_legacy = open getsockopt setsockopt
-WRAP_port = netlink_ask netlink_request
+WRAP_port = netlink_query netlink_request
 WRAP_weave_api = connect send
 $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)

@@ -16,7 +16,7 @@ struct garbage {
 
 struct owned {
 	const char *id;
-	const struct twins *twins;
+	const struct ip6map *ip6map;
 	const struct result *prev;
 	bool has[POD_ADDRESSES_MAX];
 };
@@ -36,7 +36,7 @@ require_ipam(struct call *call, struct cni_error *error)
 {
 	char why[CAUSE_TEXT_MAX];
 
-	if (call_ask_daemon(call, error) == -1)
+	if (call_daemon(call, error) == -1)
 		return -1;
 	if (call->status.has_ipam)
 		return 0;
@@ -70,7 +70,7 @@ claim(struct call *call, struct result *result, char *why)
 
 		ip->address = conf->ips[i];
 		if (ip->address.family == AF_INET6 &&
-		    !twin_undo(&call->status.twins, &ip->address))
+		    !ip6_unmap(&call->status.ip6map, &ip->address))
 			return ctlclient_fail(why,
 			    "%s is not an address that ipalloc-range provides",
 			    ipnet_format_address(&ip->address, text));
@@ -195,7 +195,7 @@ addresses_del(struct call *call, struct cni_error *error)
 
 	if (call->conf.ipam_type != NULL)
 		return delegate(call, COMMAND_DEL, error);
-	if (call_ask_daemon(call, error) == -1)
+	if (call_daemon(call, error) == -1)
 		return -1;
 	policy_forget(call);
 	/*
@@ -222,7 +222,7 @@ match_owned(void *arg, const struct ctl_address *row)
 	for (size_t i = 0; i < owned->prev->nips; i++) {
 		struct ipnet four = owned->prev->ips[i].address;
 
-		twin_undo(owned->twins, &four);
+		ip6_unmap(owned->ip6map, &four);
 		if (four.family == AF_INET && ipnet_ipv4(&four) == row->addr)
 			owned->has[i] = true;
 	}
@@ -233,7 +233,7 @@ addresses_check(
     struct call *call, const struct result *prev, struct cni_error *error)
 {
 	struct owned owned = {
-	    .id = call->id, .twins = &call->status.twins, .prev = prev};
+	    .id = call->id, .ip6map = &call->status.ip6map, .prev = prev};
 	char why[CTLCLIENT_ERROR_MAX], text[IPNET_STRLEN];
 
 	if (call->conf.ipam_type != NULL)
@@ -358,7 +358,7 @@ addresses_gc(struct call *call, struct cni_error *error)
 
 	if (call->conf.ipam_type != NULL)
 		return delegate(call, COMMAND_GC, error);
-	if (call_ask_daemon(call, error) == -1)
+	if (call_daemon(call, error) == -1)
 		return -1;
 	if (!call->status.has_ipam)
 		return 0;

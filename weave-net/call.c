@@ -41,7 +41,7 @@ connect_daemon(struct call *call, const char *path, char *why)
 }
 
 int
-call_ask_daemon(struct call *call, struct cni_error *error)
+call_daemon(struct call *call, struct cni_error *error)
 {
 	char why[CTLCLIENT_ERROR_MAX];
 	const char *path = CTL_SOCKET_PATH;

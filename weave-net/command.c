@@ -90,7 +90,7 @@ init_pod(struct pod *pod, const struct call *call, int ns)
 	    ? call->conf.mtu
 	    : pod_choose_mtu(pod->bridge, call->status.status.mtu);
 	pod->hairpin = call->conf.hairpin;
-	pod->has_twins = call->status.twins.prefix.family != 0;
+	pod->has_ip6map = call->status.ip6map.prefix.family != 0;
 	/* With host-ranges, a pod's gratuitous ARP does not reach all hosts. */
 	pod->derive_mac = call->status.ranges;
 	pod->has_mac = call->conf.has_mac;
@@ -160,7 +160,7 @@ find_gateway(const struct call *call, const struct ipnet *pod,
 	if (n == -1)
 		return cni_fail(error, CNI_SETUP, NULL, "%s", why);
 	for (int i = 0; i < n && call->conf.ipam_type == NULL; i++)
-		twin_undo(&call->status.twins, &list[i]);
+		ip6_unmap(&call->status.ip6map, &list[i]);
 	for (int i = n - 1; i >= 0; i--)
 		if (list[i].family == pod->family &&
 		    rate_gateway(pod, &list[i]) >= *rate) {
@@ -347,7 +347,7 @@ make(const struct call *call, struct pod *pod, struct pod_links *links,
 	char why[POD_ERROR_MAX];
 
 	if (complete_routes(call, result, error) == -1 ||
-	    twins_add(call, result, error) == -1)
+	    ip6map_add(call, result, error) == -1)
 		return -1;
 	for (size_t i = 0; i < result->nips; i++)
 		pod->addresses[pod->naddresses++] = result->ips[i].address;
@@ -358,7 +358,7 @@ make(const struct call *call, struct pod *pod, struct pod_links *links,
 			return -1;
 	} else if (pod_configure(pod, links, why) == -1)
 		return cni_fail(error, CNI_SETUP, NULL, "%s", why);
-	if (policy_close_port(call, links->port.index, error) == -1)
+	if (policy_block_port(call, links->port.index, error) == -1)
 		return -1;
 	add_interfaces(call, result, links);
 	return shape(&call->conf, links, error);
@@ -386,7 +386,7 @@ add(struct call *call, int ns, struct result *result, json_t **held,
 	if (call->conf.ipam_type != NULL && attach(&pod, &links, error) == -1)
 		return -1;
 	if ((status = addresses_add(call, result, held, error)) == 0 &&
-	    ((status = policy_close(call, result, error)) == -1 ||
+	    ((status = policy_block(call, result, error)) == -1 ||
 		(status = make(call, &pod, &links, result, error)) == -1))
 		addresses_del(call, &ignored);
 	/*
@@ -410,7 +410,7 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
 		return -1;
 	if (open_ns(call, &ns, error) == -1)
 		return -1;
-	if ((status = call_ask_daemon(call, error)) == 0 &&
+	if ((status = call_daemon(call, error)) == 0 &&
 	    (status = add(call, ns, &result, &held, error)) == 0) {
 		policy_await(call, &result);
 		*output = result_build(&result, call->conf.version);
@@ -462,7 +462,7 @@ net_del(struct call *call, json_t **output, struct cni_error *error)
 		close(ns);
 	if (status == -1 || delegated)
 		return status;
-	if (call_ask_daemon(call, error) == 0)
+	if (call_daemon(call, error) == 0)
 		return addresses_del(call, error);
 	if (error->code != CNI_AGAIN)
 		return -1;
@@ -521,8 +521,7 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 	int ns, status;
 
 	if (parse_prev(call, &prev, error) == -1 ||
-	    call_ask_daemon(call, error) == -1 ||
-	    open_ns(call, &ns, error) == -1)
+	    call_daemon(call, error) == -1 || open_ns(call, &ns, error) == -1)
 		return -1;
 	init_pod(&pod, call, ns);
 	/*
@@ -556,7 +555,7 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 static int
 net_status(struct call *call, json_t **output, struct cni_error *error)
 {
-	if (call_ask_daemon(call, error) == -1) {
+	if (call_daemon(call, error) == -1) {
 		if (error->code == CNI_AGAIN)
 			error->code = CNI_LIMITED;
 		return -1;
@@ -598,7 +597,7 @@ ipam_add(struct call *call, json_t **output, struct cni_error *error)
 	json_t *held;
 	int status = addresses_add(call, &result, &held, error);
 
-	if (status == 0 && (status = twins_add(call, &result, error)) == 0)
+	if (status == 0 && (status = ip6map_add(call, &result, error)) == 0)
 		*output = result_build(&result, call->conf.version);
 	json_decref(held);
 	return status;

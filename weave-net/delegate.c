@@ -32,9 +32,9 @@ extern char **environ;
 static int find(const char *, const char *, char[PATH_MAX]);
 static int start(struct child *, const char *, struct cni_error *);
 static void close_end(int *);
-static void feed(struct child *);
+static void write_stdin(struct child *);
 static int drain(struct child *);
-static int talk(struct child *);
+static int exchange_io(struct child *);
 static bool wait_until_ended(const struct child *);
 static int finish(struct child *, int);
 static int failed(const struct netconf *, json_t *, int, struct cni_error *);
@@ -104,7 +104,7 @@ start(struct child *child, const char *path, struct cni_error *error)
  * reading.
  */
 static void
-feed(struct child *child)
+write_stdin(struct child *child)
 {
 	ssize_t n = write(child->in, child->text, child->left);
 
@@ -131,7 +131,7 @@ drain(struct child *child)
 
 /* Returns -1 if the plugin took too long or printed too much. */
 static int
-talk(struct child *child)
+exchange_io(struct child *child)
 {
 	struct pollfd fds[2];
 	uint64_t now;
@@ -144,7 +144,7 @@ talk(struct child *child)
 		if (poll(fds, 2, (int)(child->end - now)) == -1)
 			continue;
 		if (fds[1].fd != -1 && fds[1].revents != 0)
-			feed(child);
+			write_stdin(child);
 		if (fds[0].revents != 0 && drain(child) == -1)
 			return -1;
 	}
@@ -241,7 +241,7 @@ delegate_run(const struct cni_env *env, const struct netconf *conf,
 		free(child.output);
 		return -1;
 	}
-	status = finish(&child, talk(&child));
+	status = finish(&child, exchange_io(&child));
 	if (child.len > 0)
 		*output = json_loadb(child.output, child.len, 0, NULL);
 	free(input);

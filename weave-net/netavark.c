@@ -110,8 +110,8 @@ add_name(struct call *call, const json_t *label, uint32_t addr, bool primary,
 	strlcpy(name.id, call->id, sizeof(name.id));
 	if (!json_is_string(label) ||
 	    !names_complete_label(json_string_value(label), name.name) ||
-	    ctlclient_ask(call->daemon, CTL_NAME_ADD, &name, sizeof(name), NULL,
-		NULL, why) == 0 ||
+	    ctlclient_query(call->daemon, CTL_NAME_ADD, &name, sizeof(name),
+		NULL, NULL, why) == 0 ||
 	    ctlclient_refusal(call->daemon) == CAUSE_NAMES_OFF)
 		return 0;
 	return cni_fail(error, CNI_AGAIN, NULL, "%s", why);

@@ -16,7 +16,7 @@ struct owned {
 };
 
 static bool name_pod(const struct call *, struct ctl_pod *);
-static void tell(const struct call *, struct ctl_pod *, uint32_t, int);
+static void notify_daemon(const struct call *, struct ctl_pod *, uint32_t, int);
 static void match_owned(void *, const struct ctl_address *);
 
 /*
@@ -36,7 +36,7 @@ name_pod(const struct call *call, struct ctl_pod *pod)
 }
 
 int
-policy_close(const struct call *call, const struct result *result,
+policy_block(const struct call *call, const struct result *result,
     struct cni_error *error)
 {
 	char why[CTLCLIENT_ERROR_MAX];
@@ -47,7 +47,7 @@ policy_close(const struct call *call, const struct result *result,
 		const struct ipnet *address = &result->ips[i].address;
 
 		if (address->family == AF_INET &&
-		    ctlip_close(
+		    ctlip_block(
 			call->daemon, ipnet_ipv4(address), !named, why) == -1)
 			return cni_fail(error, CNI_AGAIN, NULL,
 			    "unable to apply network policies: %s", why);
@@ -57,7 +57,7 @@ policy_close(const struct call *call, const struct result *result,
 
 /* If the guard is on, attaching the pod has sent this request already. */
 int
-policy_close_port(const struct call *call, int port, struct cni_error *error)
+policy_block_port(const struct call *call, int port, struct cni_error *error)
 {
 	char why[CTLCLIENT_ERROR_MAX];
 
@@ -75,7 +75,8 @@ policy_close_port(const struct call *call, int port, struct cni_error *error)
  * call->daemon. If the request fails, a new pod stays blocked.
  */
 static void
-tell(const struct call *call, struct ctl_pod *pod, uint32_t addr, int ms)
+notify_daemon(
+    const struct call *call, struct ctl_pod *pod, uint32_t addr, int ms)
 {
 	const char *path = call->env.control != NULL ? call->env.control
 	    : call->conf.control != NULL             ? call->conf.control
@@ -86,7 +87,7 @@ tell(const struct call *call, struct ctl_pod *pod, uint32_t addr, int ms)
 
 	pod->addr = addr;
 	if (daemon != NULL)
-		ctlclient_ask(
+		ctlclient_query(
 		    daemon, CTL_POD, pod, sizeof(*pod), NULL, NULL, why);
 	ctlclient_close(daemon);
 }
@@ -104,10 +105,10 @@ policy_await(const struct call *call, const struct result *result)
 	for (size_t i = 0; i < result->nips && pod.addr == 0; i++) {
 		struct ipnet four = result->ips[i].address;
 
-		if (call->status.twins.only)
-			twin_undo(&call->status.twins, &four);
+		if (call->status.ip6map.only)
+			ip6_unmap(&call->status.ip6map, &four);
 		if (four.family == AF_INET)
-			tell(call, &pod, ipnet_ipv4(&four), ADD_MS);
+			notify_daemon(call, &pod, ipnet_ipv4(&four), ADD_MS);
 	}
 }
 
@@ -132,5 +133,5 @@ policy_forget(const struct call *call)
 	ctlip_list(call->daemon, match_owned, &owned, why);
 	pod.gone = 1;
 	for (size_t i = 0; i < owned.n; i++)
-		tell(call, &pod, owned.list[i], DEL_MS);
+		notify_daemon(call, &pod, owned.list[i], DEL_MS);
 }

@@ -15,13 +15,13 @@
  * In this case, unblocks its addresses, which may still be blocked from the
  * time when another pod had them. Returns -1 and sets "error" on failure.
  */
-int policy_close(const struct call *call, const struct result *result,
+int policy_block(const struct call *call, const struct result *result,
     struct cni_error *error);
 /*
  * Makes weaved block the pod's new port in the same way, whatever addresses its
  * packets have. Returns -1 and sets "error" on failure.
  */
-int policy_close_port(
+int policy_block_port(
     const struct call *call, int port, struct cni_error *error);
 /*
  * Notifies weaved which pod has these addresses, and waits a few seconds at

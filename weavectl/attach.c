@@ -46,7 +46,7 @@ struct wanted {
 /* The addresses that IPAM has assigned to one id. */
 struct owned {
 	const char *id;
-	const struct twins *twins;
+	const struct ip6map *ip6map;
 	struct ipnet list[POD_ADDRESSES_MAX];
 	size_t n;
 };
@@ -159,7 +159,7 @@ open_request(struct request *request, char *const *arguments, char *error)
 	pod->ifname = PODS_IFNAME;
 	pod->mtu = pod_choose_mtu(pod->bridge, request->status.status.mtu);
 	pod->hairpin = wants_hairpin();
-	pod->has_twins = request->status.twins.prefix.family != 0;
+	pod->has_ip6map = request->status.ip6map.prefix.family != 0;
 	name = arguments[0];
 	if (strncmp(name, PODS_NAMED, strlen(PODS_NAMED)) == 0)
 		name += strlen(PODS_NAMED);
@@ -191,7 +191,7 @@ parse_wanted(const struct request *request, const char *text,
 		    "%.64s needs a prefix length, as in %.64s/12", text, text);
 	if (!ipnet_parse(rest, &wanted->address) ||
 	    (wanted->address.family != AF_INET &&
-		!twin_undo(&request->status.twins, &wanted->address)) ||
+		!ip6_unmap(&request->status.ip6map, &wanted->address)) ||
 	    wanted->address.len == 0 ||
 	    (wanted->net && ipnet_has_host_bits(&wanted->address)))
 		return ctlclient_fail(error,
@@ -303,7 +303,7 @@ begin_attachment(struct request *request)
  * earlier pod. Releases these addresses.
  */
 static int
-release_former(struct request *request, char *error)
+release_old(struct request *request, char *error)
 {
 	struct owned owned = {.id = request->id};
 
@@ -325,7 +325,7 @@ static int
 adopt(struct request *request, char *error)
 {
 	struct owned inside = {
-	    .id = request->id, .twins = &request->status.twins};
+	    .id = request->id, .ip6map = &request->status.ip6map};
 	char ignored[CTLCLIENT_ERROR_MAX];
 	int result;
 
@@ -370,7 +370,7 @@ static int
 check_unused(struct request *request, const struct ipnet *address, char *error)
 {
 	struct owned inside = {
-	    .id = request->id, .twins = &request->status.twins};
+	    .id = request->id, .ip6map = &request->status.ip6map};
 
 	if (pod_list(NULL, keep_inside, &inside, error) == -1)
 		return -1;
@@ -394,7 +394,7 @@ obtain(struct request *request, const struct wanted *wanted,
 	    (!wanted->net && check_unused(request, address, error) == -1))
 		return -1;
 	return request->status.has_ipam
-	    ? ctlip_close(request->client, ipnet_ipv4(address), true, error)
+	    ? ctlip_block(request->client, ipnet_ipv4(address), true, error)
 	    : 0;
 }
 
@@ -450,7 +450,7 @@ expand(const struct request *request, const struct ipnet *list, size_t n,
 
 	for (size_t i = 0; i < n; i++)
 		if (list[i].family == AF_INET)
-			count += twin_expand(&request->status.twins,
+			count += ip6map_expand(&request->status.ip6map,
 			    ipnet_ipv4(&list[i]), list[i].len, out + count);
 		else
 			out[count++] = list[i];
@@ -527,7 +527,7 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 		return ctlclient_fail(error, "too many addresses");
 	memcpy(pod->addresses, all, sizeof(pod->addresses));
 	pod->routes[0] = (struct netlink_route){.dst = multicast, .scope = -1};
-	pod->nroutes = !request->status.twins.only;
+	pod->nroutes = !request->status.ip6map.only;
 	pod->derive_mac = request->status.ranges;
 	if (pod->derive_mac)
 		pod_list(NULL, avoid_mac, pod, error);
@@ -604,7 +604,7 @@ add_name(struct request *request, struct ctl_name *name,
 		if (list[i].family != AF_INET)
 			continue;
 		name->addr = ipnet_ipv4(&list[i]);
-		if (names_ask(
+		if (names_query(
 			request->client, CTL_NAME_ADD, name, NULL, error) == -1)
 			return -1;
 	}
@@ -637,7 +637,7 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 		result = -1;
 	else if (request.status.has_ipam) {
 		host = begin_attachment(&request);
-		if (release_former(&request, error) == -1 ||
+		if (release_old(&request, error) == -1 ||
 		    adopt(&request, error) == -1 ||
 		    ctlip_list(client, keep_owned, &before, error) == -1)
 			result = -1;
@@ -683,7 +683,7 @@ keep_inside(void *arg, const struct pod_row *row)
 	for (size_t i = 0; i < row->naddresses; i++) {
 		struct ipnet address = row->addresses[i];
 
-		twin_undo(owned->twins, &address);
+		ip6_unmap(owned->ip6map, &address);
 		if (!is_in(owned->list, owned->n, &address) &&
 		    owned->n < POD_ADDRESSES_MAX)
 			owned->list[owned->n++] = address;
@@ -694,7 +694,7 @@ static int
 detach_some(struct request *request, char *const *arguments, char *error)
 {
 	struct owned owned = {
-	    .id = request->id, .twins = &request->status.twins};
+	    .id = request->id, .ip6map = &request->status.ip6map};
 	struct ipnet gone[POD_ADDRESSES_MAX] = {{0}};
 	struct wanted wanted;
 	size_t n = 0;
@@ -729,7 +729,7 @@ static int
 detach_all(struct request *request, char *error)
 {
 	struct owned owned = {
-	    .id = request->id, .twins = &request->status.twins};
+	    .id = request->id, .ip6map = &request->status.ip6map};
 
 	if (request->status.has_ipam &&
 	    ctlip_list(request->client, keep_owned, &owned, error) == -1)

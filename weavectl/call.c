@@ -11,7 +11,7 @@
 #include "weavectl/command.h"
 
 void
-complain(const char *fmt, ...)
+print_error(const char *fmt, ...)
 {
 	va_list ap;
 
@@ -27,12 +27,12 @@ call_copy_peer(const char *peer, char *field, size_t size)
 {
 	if (strlcpy(field, peer, size) < size)
 		return true;
-	complain("the peer's name or address is too long: %.32s...", peer);
+	print_error("the peer's name or address is too long: %.32s...", peer);
 	return false;
 }
 
 struct ctlclient *
-call_link(struct call *call, int timeout_ms)
+call_connect(struct call *call, int timeout_ms)
 {
 	char error[CTLCLIENT_ERROR_MAX];
 
@@ -40,43 +40,44 @@ call_link(struct call *call, int timeout_ms)
 		ctlclient_set_timeout(call->link, timeout_ms);
 	else if ((call->link = ctlclient_open(call->path, "weavectl " VERSION,
 		      timeout_ms, error)) == NULL)
-		complain("%s", error);
+		print_error("%s", error);
 	return call->link;
 }
 
 bool
-call_ask(struct call *call, uint32_t request, const void *data, size_t len,
+call_query(struct call *call, uint32_t request, const void *data, size_t len,
     struct report *report)
 {
 	char error[CTLCLIENT_ERROR_MAX];
 
-	if (call->link == NULL && call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call->link == NULL &&
+	    call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return false;
-	if (ctlclient_ask(call->link, request, data, len,
+	if (ctlclient_query(call->link, request, data, len,
 		report == NULL ? NULL : report_add, report, error) == 0)
 		return true;
-	complain("%s", error);
+	print_error("%s", error);
 	return false;
 }
 
-struct twins
-call_twins(struct call *call)
+struct ip6map
+call_ip6map(struct call *call)
 {
 	char ignored[CTLCLIENT_ERROR_MAX];
 	struct ctlip_status status = {0};
 
 	if (call->link == NULL)
-		call_link(call, CTLCLIENT_TIMEOUT_MS);
+		call_connect(call, CTLCLIENT_TIMEOUT_MS);
 	if (call->link != NULL)
 		ctlip_status(call->link, &status, ignored);
-	return status.twins;
+	return status.ip6map;
 }
 
 int
-call_act(struct call *call, uint32_t request, const void *data, size_t len)
+call_command(struct call *call, uint32_t request, const void *data, size_t len)
 {
-	return call_ask(call, request, data, len, NULL) ? EXIT_DONE
-							: EXIT_FAILED;
+	return call_query(call, request, data, len, NULL) ? EXIT_DONE
+							  : EXIT_FAILED;
 }
 
 int
@@ -84,12 +85,12 @@ call_local(struct call *call)
 {
 	char error[CTLCLIENT_ERROR_MAX];
 
-	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
 	if (call->command->local(
 		call->link, call->arguments, call->json, stdout, error) == 0)
 		return EXIT_DONE;
-	complain("%s", error);
+	print_error("%s", error);
 	return EXIT_FAILED;
 }
 
@@ -100,7 +101,7 @@ call_name_pods(struct call *call, struct report *report)
 	const struct ctl_guard_ask all = {0};
 
 	if (call->terminal && ctlclient_version(call->link) >= 3)
-		ctlclient_ask(call->link, CTL_GUARD, &all, sizeof(all),
+		ctlclient_query(call->link, CTL_GUARD, &all, sizeof(all),
 		    report_add, report, ignored);
 }
 

@@ -30,7 +30,7 @@ struct call {
 };
 
 /* Prints an error message as one line on standard error. */
-void complain(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+void print_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 /* Copies a peer's name or address. Prints an error if it is too long. */
 bool call_copy_peer(const char *peer, char *field, size_t size);
@@ -40,20 +40,21 @@ bool call_copy_peer(const char *peer, char *field, size_t size);
  * timeout of the following requests. On failure, prints an error and returns
  * NULL. main.c closes the connection after the command.
  */
-struct ctlclient *call_link(struct call *call, int timeout_ms);
+struct ctlclient *call_connect(struct call *call, int timeout_ms);
 /*
  * Sends a request and adds the rows of the answer to *report. On failure,
  * prints an error and returns false.
  */
-bool call_ask(struct call *call, uint32_t request, const void *data, size_t len,
-    struct report *report);
+bool call_query(struct call *call, uint32_t request, const void *data,
+    size_t len, struct report *report);
 /*
  * Queries the IPv6 part of ipalloc-range. If weaved does not report one, the
  * result has no IPv6 prefix.
  */
-struct twins call_twins(struct call *call);
+struct ip6map call_ip6map(struct call *call);
 /* Sends a request that is answered without rows. Returns the exit status. */
-int call_act(struct call *call, uint32_t request, const void *data, size_t len);
+int call_command(
+    struct call *call, uint32_t request, const void *data, size_t len);
 /*
  * Runs command->local, in which weavectl does the work itself and asks weaved
  * only for addresses. Returns the exit status.

@@ -12,7 +12,7 @@ change_targets(struct call *call)
 
 		if (!call_copy_peer(
 			*peer, target.address, sizeof(target.address)) ||
-		    call_act(call, call->command->request, &target,
+		    call_command(call, call->command->request, &target,
 			sizeof(target)) != EXIT_DONE)
 			result = EXIT_FAILED;
 	}
@@ -22,7 +22,7 @@ change_targets(struct call *call)
 int
 change_reload(struct call *call)
 {
-	return call_act(call, CTL_RELOAD, NULL, 0);
+	return call_command(call, CTL_RELOAD, NULL, 0);
 }
 
 int
@@ -32,8 +32,9 @@ change_log_level(struct call *call)
 	const struct ctl_log_level message = {(uint32_t)level};
 
 	if (level != -1)
-		return call_act(call, CTL_LOG_LEVEL, &message, sizeof(message));
-	complain(
+		return call_command(
+		    call, CTL_LOG_LEVEL, &message, sizeof(message));
+	print_error(
 	    "unknown log level %.32s; use one of: debug, info, warning, error",
 	    call->arguments[0]);
 	return EXIT_USAGE;

@@ -17,7 +17,7 @@
 struct claim {
 	struct ctlclient *link;
 	struct subnet range;
-	const struct twins *twins;
+	const struct ip6map *ip6map;
 	FILE *out;
 	json_t *list; /* array for JSON output, or NULL for text output */
 	bool failed;
@@ -52,22 +52,22 @@ static void
 name_pod(const struct claim *claim, const struct results_address *row,
     const char *id)
 {
-	struct port_note note = {0};
+	struct port_label label = {0};
 	char weave[IF_NAMESIZE] = POD_PORT_PREFIX;
 
 	if (row->pod_namespace == NULL || row->pod_name == NULL)
 		return;
 	strlcat(weave, row->container, sizeof(weave));
-	strlcpy(note.namespace, row->pod_namespace, sizeof(note.namespace));
-	strlcpy(note.name, row->pod_name, sizeof(note.name));
+	strlcpy(label.namespace, row->pod_namespace, sizeof(label.namespace));
+	strlcpy(label.name, row->pod_name, sizeof(label.name));
 	for (size_t i = 0; i < claim->npods; i++) {
 		const struct pod_row *pod = &claim->pods[i];
 
 		if (strcmp(pod->id, id) == 0 ||
 		    (pod->port.alias[0] == '\0' &&
 			strcmp(pod->port.name, weave) == 0))
-			port_write(
-			    claim->netlink, pod->port.index, &note, PORT_NAMES);
+			port_write(claim->netlink, pod->port.index, &label,
+			    PORT_NAMES);
 	}
 }
 
@@ -78,8 +78,8 @@ claim_address(void *arg, const struct results_address *row)
 	struct ipnet four = row->address, *address = &four;
 	struct claim *claim = arg;
 
-	if (claim->twins->only)
-		twin_undo(claim->twins, address);
+	if (claim->ip6map->only)
+		ip6_unmap(claim->ip6map, address);
 	if (podid_make(row->network, row->ifname, row->container, id) == -1)
 		return;
 	name_pod(claim, row, id);
@@ -116,7 +116,7 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 		return -1;
 	if (!status.has_ipam)
 		return ctlclient_refuse(error, REASON(IPAM_OFF));
-	claim.twins = &status.twins;
+	claim.ip6map = &status.ip6map;
 	claim.range.addr = status.ipam.range_addr;
 	claim.range.len = status.ipam.range_len;
 	claim.list = json ? json_array() : NULL;

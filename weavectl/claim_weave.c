@@ -143,21 +143,22 @@ take(struct claim *claim, const struct pod_address *pod, const char *owner)
 
 	ipnet_format_address(&pod->address, address);
 	if (strcmp(owner, CTL_EXPOSE_ID) == 0) {
-		complain("this host and a pod both have the address %s; delete "
-			 "that pod: %s",
+		print_error(
+		    "this host and a pod both have the address %s; delete "
+		    "that pod: %s",
 		    address, text_clean(pod->name, first));
 		return false;
 	}
 	if (other != NULL) {
-		complain("two pods have the address %s; delete one of them: "
-			 "%s, or %s",
+		print_error("two pods have the address %s; delete one of them: "
+			    "%s, or %s",
 		    address, text_clean(pod->name, first),
 		    text_clean(other, second));
 		return false;
 	}
 	if (weave_api_release(&claim->api, owner, address, error) == 0)
 		return true;
-	complain("cannot assign %s in Weave Net: %s", address, error);
+	print_error("cannot assign %s in Weave Net: %s", address, error);
 	return false;
 }
 
@@ -174,7 +175,7 @@ claim_one(struct claim *claim, const struct pod_address *pod)
 	ipnet_format(&pod->address, address);
 	if (weave_api_claim(&claim->api, pod->container, address, error) == 0)
 		return true;
-	complain("cannot assign %s in Weave Net: %s", address, error);
+	print_error("cannot assign %s in Weave Net: %s", address, error);
 	return false;
 }
 
@@ -204,19 +205,20 @@ claim_weave(struct call *call)
 	int result = EXIT_FAILED, found;
 
 	if (claim.netlink == NULL)
-		complain(
+		print_error(
 		    "cannot read the network interfaces: %s", strerror(errno));
 	else if (weave_api_open(&claim.api, call->seconds, error) == -1 ||
 	    (found = results_read(call->arguments[0], keep, &claim, error)) ==
 		-1 ||
 	    weave_api_list(&claim.api, &claim.owned, error) == -1)
-		complain("%s", error);
+		print_error("%s", error);
 	else if (claim.problem != NULL)
-		complain("%s", claim.problem);
+		print_error("%s", claim.problem);
 	else if (found == 0)
-		complain("found no CNI results, in which the container runtime "
-			 "saves the addresses of pods; name their directory as "
-			 "an argument");
+		print_error(
+		    "found no CNI results, in which the container runtime "
+		    "saves the addresses of pods; name their directory as "
+		    "an argument");
 	else {
 		result = EXIT_DONE;
 		claim.done = call->json ? json_array() : NULL;

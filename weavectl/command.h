@@ -84,7 +84,7 @@ command_run ip_run, ip_expose, ip_hide, ip_netcheck;
  * *answer with zeros. If the request fails, prints the reason and returns
  * false.
  */
-bool ip_ask(struct call *call, uint32_t request, const void *data, size_t len,
+bool ip_query(struct call *call, uint32_t request, const void *data, size_t len,
     struct ctl_ip_answer *answer);
 
 /* policy.c: what network policies and the guard do */

@@ -110,7 +110,7 @@ static const struct command commands[] = {
     {"policy explain", "POD POD[:PORT[/PROTOCOL]]",
 	"say what network policies allow between two pods, and why",
 	"shop/web shop/db:5432", policy_explain, CTL_EXPLAIN, 0,
-	OUTPUT_OPINIONS},
+	OUTPUT_VERDICTS},
     {"policy denied", NULL, "show connections refused by network policies", "",
 	policy_denied, CTL_DENIED, 0, OUTPUT_DENIALS},
     {"policy try", "-f FILE", "show which flows these policies would refuse",

@@ -14,7 +14,7 @@
 
 #define SCHEME "unix://"
 #define REQUEST "GET %s HTTP/1.0\r\nHost: docker\r\n\r\n"
-#define PATIENCE_S 5
+#define TIMEOUT_S 5
 #define ANSWER_MAX (4u << 20) /* bytes */
 #define WHY \
 	"each start of Docker will wait a minute or more for weaved's driver"
@@ -23,7 +23,7 @@
 static int open_docker(const char *);
 static json_t *ask_docker(const char *);
 static bool is_ours(const json_t *);
-static const char *word_for(const json_t *);
+static const char *shell_safe_name(const json_t *);
 
 /*
  * Connects to Docker and sends the request. Returns -1 on failure, and without
@@ -33,7 +33,7 @@ static const char *word_for(const json_t *);
 static int
 open_docker(const char *path)
 {
-	const struct timeval patience = {PATIENCE_S};
+	const struct timeval timeout = {TIMEOUT_S};
 	struct sockaddr_un sun = {AF_UNIX, "/run/docker.sock"};
 	const char *host = getenv("DOCKER_HOST");
 	char request[128];
@@ -47,8 +47,8 @@ open_docker(const char *path)
 		return -1;
 	if ((fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) == -1)
 		return -1;
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
 	if (connect(fd, (const struct sockaddr *)&sun, sizeof(sun)) == 0 &&
 	    send(fd, request, strlen(request), MSG_NOSIGNAL) != -1)
 		return fd;
@@ -90,7 +90,7 @@ is_ours(const json_t *object)
  * Returns NULL if neither is safe.
  */
 static const char *
-word_for(const json_t *network)
+shell_safe_name(const json_t *network)
 {
 	for (int i = 0; i < 2; i++) {
 		const char *word = json_string_value(
@@ -110,20 +110,20 @@ docker_networks_warn(void)
 	size_t i, n = 0;
 
 	if (!json_is_array(networks))
-		complain(
+		print_error(
 		    "if Docker has networks of the driver weave, " WHY
 		    "; find them with: docker network ls -f driver=weave -f driver=weavemesh");
 	json_array_foreach(networks, i, network) {
 		if ((!is_ours(network) &&
 			!is_ours(json_object_get(network, "IPAM"))) ||
-		    word_for(network) == NULL)
+		    shell_safe_name(network) == NULL)
 			continue;
 		if (n++ == 0)
 			fputs("weavectl: " WHY
 			      " until its networks are gone; remove "
 			      "their containers, and run: docker network rm",
 			    stderr);
-		fprintf(stderr, " %s", word_for(network));
+		fprintf(stderr, " %s", shell_safe_name(network));
 	}
 	if (n > 0)
 		fputc('\n', stderr);

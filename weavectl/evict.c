@@ -10,7 +10,7 @@
 #include "weavectl/hosts.h"
 #include "weavectl/rotate.h"
 
-enum fate {
+enum departure_reason {
 	UNAFFECTED, /* this host, and hosts that were evicted earlier */
 	EVICTED,
 	CHOSEN, /* gets the new password; after the eviction: has it */
@@ -33,7 +33,7 @@ struct plan {
 	struct report report;
 	const struct ctl_host *hosts;
 	size_t n;
-	enum fate *fates; /* one for each host */
+	enum departure_reason *fates; /* one for each host */
 	bool *finished; /* for each host: it has confirmed the new password */
 	bool yes;
 	uint64_t known_for; /* seconds */
@@ -43,14 +43,15 @@ struct plan {
 static bool parse_options(char *const *, struct plan *);
 static bool name_hosts(char *const *, struct plan *);
 static void sort_hosts(struct plan *);
-static void print_group(const struct plan *, enum fate, enum fate, FILE *,
-    const char *, const char *);
+static void print_group(const struct plan *, enum departure_reason,
+    enum departure_reason, FILE *, const char *, const char *);
 static bool confirm(const struct plan *, FILE *);
 static const char *take_row(void *, uint32_t, const void *, size_t);
-static json_t *names_json(const struct plan *, enum fate, enum fate);
+static json_t *names_json(
+    const struct plan *, enum departure_reason, enum departure_reason);
 static void print_result(struct plan *, bool);
 static void forget_keyless(struct call *, const struct plan *);
-static bool carry_out(struct call *, struct plan *);
+static bool execute(struct call *, struct plan *);
 
 static bool
 parse_options(char *const *arg, struct plan *plan)
@@ -63,16 +64,17 @@ parse_options(char *const *arg, struct plan *plan)
 		else if (strcmp(*arg, "--known-for") == 0) {
 			if (hosts_parse_time(*++arg, &plan->known_for))
 				continue;
-			complain("evict: --known-for needs a time such as 7d, "
-				 "12h, 30m or 90s");
+			print_error(
+			    "evict: --known-for needs a time such as 7d, "
+			    "12h, 30m or 90s");
 			return false;
 		} else if (**arg == '-') {
-			complain("evict: unexpected argument: %.100s", *arg);
+			print_error("evict: unexpected argument: %.100s", *arg);
 			return false;
 		} else
 			peers++;
 	if (peers == 0 || peers > CTL_EVICT_MAX)
-		complain("evict: give 1 to %d peers", CTL_EVICT_MAX);
+		print_error("evict: give 1 to %d peers", CTL_EVICT_MAX);
 	return peers > 0 && peers <= CTL_EVICT_MAX;
 }
 
@@ -117,18 +119,19 @@ sort_hosts(struct plan *plan)
 	for (size_t i = 1; i < plan->n; i++) {
 		const struct ctl_host *host = &plan->hosts[i];
 		bool present = hosts_peer(&plan->report, host->name) != NULL;
-		enum fate *fate = &plan->fates[i];
+		enum departure_reason *departure_reason = &plan->fates[i];
 		bool named = false;
 
-		if (*fate == EVICTED || host->state == CTL_HOST_EVICTED)
+		if (*departure_reason == EVICTED ||
+		    host->state == CTL_HOST_EVICTED)
 			;
 		else if (host->state < CTL_HOST_UNSEEN)
-			*fate = present ? KEYLESS : ABSENT;
+			*departure_reason = present ? KEYLESS : ABSENT;
 		else if (hosts_age(host) < plan->known_for)
-			*fate = TOO_NEW;
+			*departure_reason = TOO_NEW;
 		else
-			*fate = present ? CHOSEN : ABSENT;
-		if (*fate == CHOSEN && host->slot < CTL_HOSTS_MAX)
+			*departure_reason = present ? CHOSEN : ABSENT;
+		if (*departure_reason == CHOSEN && host->slot < CTL_HOSTS_MAX)
 			request->chosen[host->slot / 8] |=
 			    (uint8_t)(1u << host->slot % 8);
 		for (size_t j = 0; j < request->count; j++)
@@ -137,8 +140,9 @@ sort_hosts(struct plan *plan)
 		 * Evict keyless hosts too: an attacker can hide a key from this
 		 * host and present it to others.
 		 */
-		if ((*fate == EVICTED || *fate == TOO_NEW ||
-			*fate == KEYLESS) &&
+		if ((*departure_reason == EVICTED ||
+			*departure_reason == TOO_NEW ||
+			*departure_reason == KEYLESS) &&
 		    !named && request->count < CTL_EVICT_MAX)
 			request->names[request->count++] = host->name;
 	}
@@ -146,13 +150,14 @@ sort_hosts(struct plan *plan)
 
 /* Lists the hosts classified as "first" to "last", if there are any. */
 static void
-print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
-    const char *heading, const char *file)
+print_group(const struct plan *plan, enum departure_reason first,
+    enum departure_reason last, FILE *out, const char *heading,
+    const char *file)
 {
 	for (size_t i = 1; i < plan->n; i++) {
-		enum fate fate = plan->fates[i];
+		enum departure_reason departure_reason = plan->fates[i];
 
-		if (fate < first || fate > last)
+		if (departure_reason < first || departure_reason > last)
 			continue;
 		if (heading != NULL)
 			fprintf(out,
@@ -161,9 +166,9 @@ print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
 		heading = NULL;
 		fputs("  ", out);
 		hosts_print(&plan->report, &plan->hosts[i], out);
-		if (reasons[fate] != NULL)
-			fprintf(out, " - %s", reasons[fate]);
-		else if (fate == CHOSEN &&
+		if (reasons[departure_reason] != NULL)
+			fprintf(out, " - %s", reasons[departure_reason]);
+		else if (departure_reason == CHOSEN &&
 		    plan->hosts[i].state >= CTL_HOST_OTHER)
 			fputs(" - only if it shows this key again", out);
 		fputc('\n', out);
@@ -199,7 +204,8 @@ take_row(void *arg, uint32_t type, const void *data, size_t len)
 }
 
 static json_t *
-names_json(const struct plan *plan, enum fate first, enum fate last)
+names_json(const struct plan *plan, enum departure_reason first,
+    enum departure_reason last)
 {
 	char name[PEERNAME_STRLEN];
 	json_t *list = json_array();
@@ -269,26 +275,26 @@ forget_keyless(struct call *call, const struct plan *plan)
 		const struct ctl_hosts request = {plan->hosts[i].name};
 
 		if (plan->fates[i] == KEYLESS &&
-		    ctlclient_ask(call->link, CTL_HOSTS, &request,
+		    ctlclient_query(call->link, CTL_HOSTS, &request,
 			sizeof(request), NULL, NULL, error) != 0 &&
 		    ctlclient_refusal(call->link) != CAUSE_HOST_UNKNOWN)
-			complain("%s", error);
+			print_error("%s", error);
 	}
 }
 
 static bool
-carry_out(struct call *call, struct plan *plan)
+execute(struct call *call, struct plan *plan)
 {
 	char error[CTLCLIENT_ERROR_MAX];
 
 	/* The daemon may have closed the connection during the prompt. */
 	ctlclient_close(call->link);
 	call->link = NULL;
-	if (call_link(call, ROTATE_MESH_SECONDS * 1000) == NULL)
+	if (call_connect(call, ROTATE_MESH_SECONDS * 1000) == NULL)
 		return false;
 	fputs("evicting; this takes a minute if a host does not answer\n",
 	    stderr);
-	if (ctlclient_ask(call->link, CTL_EVICT, &plan->request,
+	if (ctlclient_query(call->link, CTL_EVICT, &plan->request,
 		sizeof(plan->request), take_row, plan, error) == 0) {
 		forget_keyless(call, plan);
 		print_result(plan, call->json);
@@ -297,8 +303,8 @@ carry_out(struct call *call, struct plan *plan)
 	if (ctlclient_refusal(call->link) == CAUSE_MESH_FORCE &&
 	    strrchr(error, ';') != NULL)
 		*strrchr(error, ';') = '\0'; /* evict has no --force */
-	complain("%s", error);
-	complain(
+	print_error("%s", error);
+	print_error(
 	    "the eviction is not finished; repeat the command, and add any "
 	    "host that cannot take part");
 	return false;
@@ -313,22 +319,22 @@ evict_run(struct call *call)
 	if (!parse_options(call->arguments, &plan))
 		return EXIT_USAGE;
 	/* The empty request only asks whether this host can evict. */
-	done = call_ask(call, CTL_EVICT, &plan.request, sizeof(plan.request),
+	done = call_query(call, CTL_EVICT, &plan.request, sizeof(plan.request),
 		   NULL) &&
-	    hosts_ask(call, &plan.report);
+	    hosts_query(call, &plan.report);
 	plan.hosts = plan.report.rows[CTL_HOST].data;
 	plan.n = plan.report.rows[CTL_HOST].count;
 	plan.fates = calloc(plan.n + 1, sizeof(*plan.fates));
 	plan.finished = calloc(plan.n + 1, sizeof(*plan.finished));
 	if (plan.fates == NULL || plan.finished == NULL) {
-		complain("out of memory");
+		print_error("out of memory");
 		done = false;
 	}
 	done = done && name_hosts(call->arguments, &plan);
 	if (done)
 		sort_hosts(&plan);
 	done = done && confirm(&plan, call->json ? stderr : stdout) &&
-	    carry_out(call, &plan);
+	    execute(call, &plan);
 	free(plan.fates);
 	free(plan.finished);
 	report_free(&plan.report);

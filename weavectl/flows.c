@@ -17,7 +17,7 @@
 #define PORT_TEXT_MAX 32
 #define NAMES_SHOWN 8
 #define EXIT_WOULD_REFUSE 1
-#define EXIT_CANNOT_TELL 2
+#define EXIT_UNCERTAIN 2
 
 static const char *take_text(void *, uint32_t, const void *, size_t);
 static json_t *parse_answer(char *);
@@ -28,7 +28,7 @@ static bool touches(const json_t *, const char *);
 static void keep_namespace(json_t *, const char *, const char *);
 static const char *port_of(const json_t *, char[PORT_TEXT_MAX]);
 static void print_flow(const json_t *, FILE *);
-static void print_deciders(const json_t *);
+static void print_deciding_rules(const json_t *);
 static void print_table(const json_t *);
 static bool print_losses(const json_t *, const char *, FILE *);
 static json_t *send_file(struct call *, const char *);
@@ -82,11 +82,11 @@ ask(struct call *call, const struct ctl_flows *request)
 	FILE *file;
 	bool done;
 
-	if (call_link(call, ANSWER_MS) == NULL)
+	if (call_connect(call, ANSWER_MS) == NULL)
 		return NULL;
 	file = open_memstream(&text, &len);
 	done = file != NULL &&
-	    ctlclient_ask(call->link, CTL_FLOWS, request, sizeof(*request),
+	    ctlclient_query(call->link, CTL_FLOWS, request, sizeof(*request),
 		take_text, file, why) == 0;
 	if (file != NULL && fclose(file) == 0 && done &&
 	    (answer = parse_answer(text)) != NULL)
@@ -94,7 +94,7 @@ ask(struct call *call, const struct ctl_flows *request)
 	free(text);
 	if (error == NULL)
 		return answer;
-	complain("%s", text_clean(error, clean));
+	print_error("%s", text_clean(error, clean));
 	json_decref(answer);
 	return NULL;
 }
@@ -184,7 +184,7 @@ print_flow(const json_t *flow, FILE *out)
 
 /* Prints the deciding rules at the end of a flow's line. */
 static void
-print_deciders(const json_t *deciders)
+print_deciding_rules(const json_t *deciders)
 {
 	char text[TEXT_CLEAN_MAX];
 	const char *before = " by ";
@@ -226,7 +226,7 @@ print_table(const json_t *flows)
 		    port_of(flow, port), age,
 		    json_is_true(json_object_get(flow, "Allowed")) ? "allowed"
 								   : "refused");
-		print_deciders(json_object_get(flow, "DecidedBy"));
+		print_deciding_rules(json_object_get(flow, "DecidedBy"));
 	}
 }
 
@@ -270,7 +270,7 @@ flows_show(struct call *call)
 
 	if (arguments[0] != NULL &&
 	    (strcmp(arguments[0], "-n") != 0 || arguments[1] == NULL)) {
-		complain("flows: usage: weavectl flows [-n NAMESPACE]");
+		print_error("flows: usage: weavectl flows [-n NAMESPACE]");
 		return EXIT_USAGE;
 	}
 	if ((answer = ask(call, &request)) == NULL)
@@ -320,7 +320,7 @@ send_file(struct call *call, const char *path)
 			break;
 	}
 	if (file == NULL || ferror(file)) {
-		complain("cannot read %.256s: %s", path, strerror(errno));
+		print_error("cannot read %.256s: %s", path, strerror(errno));
 		json_decref(answer);
 		answer = NULL;
 	}
@@ -368,7 +368,7 @@ print_refusal(const json_t *flow)
  * none.
  */
 static bool
-print_selects(json_t *answer, bool only_doubts, FILE *out)
+print_selects(json_t *answer, bool only_uncertain, FILE *out)
 {
 	char text[TEXT_CLEAN_MAX];
 	const json_t *names, *name;
@@ -379,7 +379,7 @@ print_selects(json_t *answer, bool only_doubts, FILE *out)
 	json_object_foreach(json_object_get(answer, "Selects"), policy, names) {
 		const bool none = json_array_size(names) == 0;
 
-		if (!none && only_doubts)
+		if (!none && only_uncertain)
 			continue;
 		fprintf(out, "%-14s%s selects%s",
 		    none ? "cannot tell" : "policy", text_clean(policy, text),
@@ -391,7 +391,7 @@ print_selects(json_t *answer, bool only_doubts, FILE *out)
 		fputs(i > NAMES_SHOWN ? " and more\n" : "\n", out);
 		idle |= none;
 	}
-	if (number(answer, "LeftOut") > 0 && !only_doubts)
+	if (number(answer, "LeftOut") > 0 && !only_uncertain)
 		fprintf(out,
 		    "left out      %lld objects that are no policies\n",
 		    (long long)number(answer, "LeftOut"));
@@ -402,17 +402,17 @@ print_selects(json_t *answer, bool only_doubts, FILE *out)
 static int
 conclude(json_t *answer, FILE *out)
 {
-	bool doubt = print_selects(answer, out == stderr, out);
+	bool uncertain = print_selects(answer, out == stderr, out);
 	char clean[TEXT_CLEAN_MAX];
 	const char *namespace;
 	const json_t *flows, *flow;
 	size_t i;
 
-	doubt |= print_losses(answer, "cannot tell   ", out);
+	uncertain |= print_losses(answer, "cannot tell   ", out);
 	if (number(answer, "Passing") == 0 &&
 	    json_object_size(json_object_get(answer, "Namespaces")) == 0) {
 		fputs("cannot tell   no flow has been recorded\n", out);
-		doubt = true;
+		uncertain = true;
 	}
 	json_object_foreach(
 	    json_object_get(answer, "Namespaces"), namespace, flows)
@@ -420,7 +420,7 @@ conclude(json_t *answer, FILE *out)
 			fprintf(out,
 			    "cannot tell   no flow of the namespace %s has been recorded\n",
 			    text_clean(namespace, clean));
-			doubt = true;
+			uncertain = true;
 		}
 	if (number(answer, "Waiting") > 0)
 		fputs(
@@ -435,10 +435,11 @@ conclude(json_t *answer, FILE *out)
 		print_flow(flow, out);
 		fputc('\n', out);
 	}
-	doubt |= number(answer, "Waiting") + number(answer, "Uncertain") > 0;
+	uncertain |=
+	    number(answer, "Waiting") + number(answer, "Uncertain") > 0;
 	if (json_array_size(json_object_get(answer, "Flows")) > 0)
 		return EXIT_WOULD_REFUSE;
-	return doubt ? EXIT_CANNOT_TELL : EXIT_DONE;
+	return uncertain ? EXIT_UNCERTAIN : EXIT_DONE;
 }
 
 int
@@ -451,11 +452,11 @@ flows_try(struct call *call)
 	size_t i;
 
 	if (strcmp(call->arguments[0], "-f") != 0) {
-		complain("policy try: usage: weavectl policy try -f FILE");
+		print_error("policy try: usage: weavectl policy try -f FILE");
 		return EXIT_USAGE;
 	}
 	if ((answer = send_file(call, call->arguments[1])) == NULL)
-		return EXIT_CANNOT_TELL;
+		return EXIT_UNCERTAIN;
 	flows = json_object_get(answer, "Flows");
 	if (call->json) {
 		json_dumpf(answer, stdout, JSON_INDENT(2));

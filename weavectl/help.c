@@ -57,7 +57,7 @@ help_show(char *const *args)
 		    command->example[0] != '\0' ? " " : "", command->example);
 	} else if ((command = parse_group(args[0], &len)) == NULL) {
 		parse_command(args, &rest, error);
-		complain("%s", error);
+		print_error("%s", error);
 		return EXIT_USAGE;
 	}
 	for (size_t i = 0; (other = command_at(i)) != NULL; i++)

@@ -33,21 +33,21 @@ compare(const void *a, const void *b)
 }
 
 bool
-hosts_ask(struct call *call, struct report *report)
+hosts_query(struct call *call, struct report *report)
 {
 	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_MESH};
 	struct rows *rows = &report->rows[CTL_HOST];
 	const struct ctl_host *host;
 	const struct ctl_peer *peer;
 
-	if (!call_ask(call, CTL_SHOW, &show, sizeof(show), report))
+	if (!call_query(call, CTL_SHOW, &show, sizeof(show), report))
 		return false;
 	for (struct ctl_hosts page = {0}; page.from < CTL_HOSTS_MAX;
 	    page.from += CTL_HOSTS_PAGE)
-		if (!call_ask(call, CTL_HOSTS, &page, sizeof(page), report))
+		if (!call_query(call, CTL_HOSTS, &page, sizeof(page), report))
 			return false;
 	if (rows->count == 0) {
-		complain("weaved did not report its host key");
+		print_error("weaved did not report its host key");
 		return false;
 	}
 	/* Add the peers that never completed a version 3 handshake with us. */
@@ -62,7 +62,7 @@ hosts_ask(struct call *call, struct report *report)
 		if (row.name != 0 &&
 		    (error = report_add(report, CTL_HOST, &row, sizeof(row))) !=
 			NULL) {
-			complain("%s", error);
+			print_error("%s", error);
 			return false;
 		}
 	}
@@ -104,13 +104,14 @@ hosts_find(const struct report *report, const char *text)
 			n++;
 		}
 	if (n == 0)
-		complain("no host is called %.100s; see weavectl hosts", text);
+		print_error(
+		    "no host is called %.100s; see weavectl hosts", text);
 	else if (n > 1)
-		complain("%zu hosts are called %.100s; give the name that "
-			 "weavectl hosts shows, such as 8a:3e:00:00:00:04",
+		print_error("%zu hosts are called %.100s; give the name that "
+			    "weavectl hosts shows, such as 8a:3e:00:00:00:04",
 		    n, text);
 	else if (found->state == CTL_HOST_OWN)
-		complain("%.100s is this host", text);
+		print_error("%.100s is this host", text);
 	else
 		return found;
 	return NULL;
@@ -207,7 +208,7 @@ int
 hosts_show(struct call *call)
 {
 	struct report report = {0};
-	bool done = hosts_ask(call, &report);
+	bool done = hosts_query(call, &report);
 	json_t *list = done && call->json ? json_array() : NULL;
 	const struct ctl_host *host;
 
@@ -239,15 +240,15 @@ hosts_range(struct call *call)
 
 	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (!subnet_parse(*arg, &subnet)) {
-			complain("%.64s is not an IPv4 subnet (example: "
-				 "10.32.1.0/24)",
+			print_error("%.64s is not an IPv4 subnet (example: "
+				    "10.32.1.0/24)",
 			    *arg);
 			return EXIT_USAGE;
 		}
-	done = hosts_ask(call, &report);
+	done = hosts_query(call, &report);
 	own = report.rows[CTL_HOST].data;
 	if (done && !(done = key_text(own, key) != NULL))
-		complain("this host has no key; it needs a password");
+		print_error("this host has no key; it needs a password");
 	for (char *const *arg = call->arguments; done && *arg != NULL; arg++)
 		printf("%s %s %s # %s\n", *arg,
 		    peername_format(own->name, name), key,
@@ -260,12 +261,13 @@ int
 hosts_forget(struct call *call)
 {
 	struct report report = {0};
-	bool listed = hosts_ask(call, &report), done = listed;
+	bool listed = hosts_query(call, &report), done = listed;
 	const struct ctl_host *host;
 
 	for (char *const *arg = call->arguments; listed && *arg != NULL; arg++)
 		if ((host = hosts_find(&report, *arg)) == NULL ||
-		    !call_ask(call, CTL_HOSTS, &(struct ctl_hosts){host->name},
+		    !call_query(call, CTL_HOSTS,
+			&(struct ctl_hosts){host->name},
 			sizeof(struct ctl_hosts), NULL))
 			done = false;
 	report_free(&report);
@@ -297,6 +299,6 @@ hosts_confirm(void)
 	    (strcasecmp(answer, "y\n") == 0 ||
 		strcasecmp(answer, "yes\n") == 0))
 		return true;
-	complain("nothing was changed");
+	print_error("nothing was changed");
 	return false;
 }

@@ -12,7 +12,7 @@ command_run hosts_show, hosts_range, hosts_forget, evict_run;
  * each host that is known or in the mesh; this host is first. On failure,
  * prints an error and returns false.
  */
-bool hosts_ask(struct call *call, struct report *report);
+bool hosts_query(struct call *call, struct report *report);
 /* Returns the peer's row if it is in the mesh now, otherwise NULL. */
 const struct ctl_peer *hosts_peer(const struct report *report, uint64_t name);
 /*

@@ -19,7 +19,8 @@ struct exposure {
 };
 
 static bool address_parse(struct call *, const char *, uint32_t *, uint8_t *);
-static const char *parse_where(struct call *, const char *, struct ctl_ip *);
+static const char *parse_ip_argument(
+    struct call *, const char *, struct ctl_ip *);
 static bool parse_ip(struct call *, struct ctl_ip *);
 static const char *parse_exposed(
     struct call *, const char *, struct exposure *);
@@ -36,15 +37,15 @@ static bool
 address_parse(struct call *call, const char *text, uint32_t *addr, uint8_t *len)
 {
 	bool bare = strchr(text, '/') == NULL;
-	struct twins twins;
+	struct ip6map ip6map;
 	struct ipnet net;
 
 	if (!(bare ? ipnet_parse_address : ipnet_parse)(text, &net) ||
 	    net.len == 0)
 		return false;
 	if (net.family == AF_INET6) {
-		twins = call_twins(call);
-		if (!twin_undo(&twins, &net))
+		ip6map = call_ip6map(call);
+		if (!ip6_unmap(&ip6map, &net))
 			return false;
 	}
 	*addr = ipnet_ipv4(&net);
@@ -54,7 +55,7 @@ address_parse(struct call *call, const char *text, uint32_t *addr, uint8_t *len)
 
 /* Parses the address. Returns NULL, or the reason if it is wrong. */
 static const char *
-parse_where(struct call *call, const char *text, struct ctl_ip *ip)
+parse_ip_argument(struct call *call, const char *text, struct ctl_ip *ip)
 {
 	uint32_t request = call->command->request;
 
@@ -81,18 +82,18 @@ parse_ip(struct call *call, struct ctl_ip *ip)
 	if (strlcpy(ip->id, text, sizeof(ip->id)) >= sizeof(ip->id))
 		error = "is too long for an id";
 	else if ((text = call->arguments[1]) != NULL)
-		error = parse_where(call, text, ip);
+		error = parse_ip_argument(call, text, ip);
 	if (error != NULL)
-		complain("%s: %.32s %s", call->command->words, text, error);
+		print_error("%s: %.32s %s", call->command->words, text, error);
 	return error == NULL;
 }
 
 bool
-ip_ask(struct call *call, uint32_t request, const void *data, size_t len,
+ip_query(struct call *call, uint32_t request, const void *data, size_t len,
     struct ctl_ip_answer *answer)
 {
 	struct report report = {0};
-	bool done = call_ask(call, request, data, len, &report);
+	bool done = call_query(call, request, data, len, &report);
 	const struct ctl_ip_answer *row = report.rows[CTL_IP_ANSWER].data;
 
 	memset(answer, 0, sizeof(*answer));
@@ -105,10 +106,10 @@ ip_ask(struct call *call, uint32_t request, const void *data, size_t len,
 static void
 print_address(struct call *call, uint32_t addr, uint8_t len)
 {
-	const struct twins twins = call_twins(call);
+	const struct ip6map ip6map = call_ip6map(call);
 	char text[IPNET_STRLEN];
 	struct ipnet nets[2];
-	size_t n = twin_expand(&twins, addr, len, nets);
+	size_t n = ip6map_expand(&ip6map, addr, len, nets);
 
 	printf(call->json ? "{\"Address\": \"%s\"" : "%s",
 	    ipnet_format(&nets[0], text));
@@ -130,8 +131,8 @@ ip_run(struct call *call)
 	 * Wait a little longer than weaved does, so that weaved can still say
 	 * why the request failed.
 	 */
-	if (call_link(call, (int)ip.wait + CTLCLIENT_TIMEOUT_MS) == NULL ||
-	    !ip_ask(call, call->command->request, &ip, sizeof(ip), &answer))
+	if (call_connect(call, (int)ip.wait + CTLCLIENT_TIMEOUT_MS) == NULL ||
+	    !ip_query(call, call->command->request, &ip, sizeof(ip), &answer))
 		return EXIT_FAILED;
 	if (call->command->request == CTL_IP_ALLOCATE)
 		print_address(call, answer.addr, answer.len);
@@ -175,7 +176,7 @@ parse_expose(struct call *call, struct exposure *wanted)
 		else if (exposes && strcmp(*word, "-h") == 0 && word[1] != NULL)
 			wanted->name = *++word;
 		else if ((error = parse_exposed(call, *word, wanted)) != NULL) {
-			complain(
+			print_error(
 			    "%s: %.32s %s", call->command->words, *word, error);
 			return false;
 		}
@@ -213,7 +214,7 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 	name.addr = got->addr;
 	return wanted->name == NULL
 	    ? 0
-	    : names_ask(call->link, CTL_NAME_ADD, &name, NULL, error);
+	    : names_query(call->link, CTL_NAME_ADD, &name, NULL, error);
 }
 
 int
@@ -225,11 +226,11 @@ ip_expose(struct call *call)
 
 	if (!parse_expose(call, &wanted))
 		return EXIT_USAGE;
-	if (call_link(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
+	if (call_connect(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
 	    NULL)
 		return EXIT_FAILED;
 	if (expose(call, &wanted, &got, error) == -1) {
-		complain("%s", error);
+		print_error("%s", error);
 		return EXIT_FAILED;
 	}
 	print_address(call, got.addr, got.len);
@@ -245,16 +246,16 @@ ip_hide(struct call *call)
 
 	if (!parse_expose(call, &wanted))
 		return EXIT_USAGE;
-	if (call_link(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
+	if (call_connect(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
 	    NULL)
 		return EXIT_FAILED;
 	if (expose_hide(call->link, wanted.address.addr, error) == -1) {
-		complain("%s", error);
+		print_error("%s", error);
 		return EXIT_FAILED;
 	}
 	/* Ignore failure: it means that DNS is off, so no names exist. */
 	name.addr = wanted.address.addr;
-	names_ask(call->link, CTL_NAME_REMOVE, &name, NULL, error);
+	names_query(call->link, CTL_NAME_REMOVE, &name, NULL, error);
 	return EXIT_DONE;
 }
 
@@ -267,19 +268,19 @@ ip_netcheck(struct call *call)
 	bool is_free;
 
 	if (!subnet_parse(call->arguments[0], &range) || range.len == 0) {
-		complain("%.32s is not an IPv4 subnet, or has host bits set "
-			 "(example: 10.32.0.0/12)",
+		print_error("%.32s is not an IPv4 subnet, or has host bits set "
+			    "(example: 10.32.0.0/12)",
 		    call->arguments[0]);
 		return EXIT_USAGE;
 	}
 	if ((netlink = netlink_open(-1)) == NULL) {
-		complain("cannot read routes");
+		print_error("cannot read routes");
 		return EXIT_FAILED;
 	}
 	is_free =
 	    netcheck(netlink, range, NETCHECK_BRIDGE, error, sizeof(error));
 	netlink_close(netlink);
 	if (!is_free)
-		complain("%s", error);
+		print_error("%s", error);
 	return is_free ? EXIT_DONE : EXIT_FAILED;
 }

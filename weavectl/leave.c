@@ -33,9 +33,9 @@ take_over(struct call *call, const char *peer)
 	struct ctl_ip_answer answer;
 
 	if (!call_copy_peer(peer, target.address, sizeof(target.address)) ||
-	    call_link(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
+	    call_connect(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
 		NULL ||
-	    !ip_ask(call, CTL_RMPEER, &target, sizeof(target), &answer))
+	    !ip_query(call, CTL_RMPEER, &target, sizeof(target), &answer))
 		return false;
 	if (!call->json)
 		printf("%u IPs taken over from %s\n", answer.count,
@@ -58,8 +58,8 @@ leave_rmpeer(struct call *call)
 }
 
 /*
- * Like hosts_ask(), but also fetches how long peers have been unreachable, and
- * adds a CTL_HOST for each peer that owns addresses.
+ * Like hosts_query(), but also fetches how long peers have been unreachable,
+ * and adds a CTL_HOST for each peer that owns addresses.
  */
 static bool
 ask_absent(struct call *call, struct report *report)
@@ -69,8 +69,8 @@ ask_absent(struct call *call, struct report *report)
 	const struct ctl_host *host;
 	const char *error = NULL;
 
-	if (!hosts_ask(call, report) ||
-	    !call_ask(call, CTL_SHOW, &show, sizeof(show), report))
+	if (!hosts_query(call, report) ||
+	    !call_query(call, CTL_SHOW, &show, sizeof(show), report))
 		return false;
 	if (report->rows[CTL_ABSENCE].count == 0)
 		error =
@@ -86,7 +86,7 @@ ask_absent(struct call *call, struct report *report)
 			error = report_add(report, CTL_HOST, &row, sizeof(row));
 	}
 	if (error != NULL)
-		complain("%s", error);
+		print_error("%s", error);
 	return error == NULL;
 }
 
@@ -185,12 +185,13 @@ remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 			continue;
 		peername_format(host->name, name);
 		if (!is_absent(&now, host, seconds))
-			complain("%s is skipped, because it may have returned",
+			print_error(
+			    "%s is skipped, because it may have returned",
 			    name);
 		else if ((addresses_of(&now, host->name) == 0 ||
 			     take_over(call, name)) &&
 		    (!can_forget(host) ||
-			call_ask(call, CTL_HOSTS, &key, sizeof(key), NULL)))
+			call_query(call, CTL_HOSTS, &key, sizeof(key), NULL)))
 			continue;
 		done = false;
 	}
@@ -212,8 +213,9 @@ prune(struct call *call)
 			valid = strcmp(*arg, "--unreachable-for") == 0 &&
 			    hosts_parse_time(*++arg, &seconds);
 	if (!valid || seconds == UINT64_MAX) {
-		complain("rmpeer: give either peers, or --unreachable-for with "
-			 "a time such as 7d, 12h, 30m or 90s");
+		print_error(
+		    "rmpeer: give either peers, or --unreachable-for with "
+		    "a time such as 7d, 12h, 30m or 90s");
 		return EXIT_USAGE;
 	}
 	done = ask_absent(call, &report) &&
@@ -241,10 +243,10 @@ give_addresses(struct call *call, const struct report *report)
 	char name[PEERNAME_STRLEN];
 
 	if (ipam->state != CTL_IPAM_LEFT &&
-	    !ip_ask(call, CTL_RESET, NULL, 0, &answer))
+	    !ip_query(call, CTL_RESET, NULL, 0, &answer))
 		return EXIT_FAILED;
 	if (answer.peer == 0 && answer.count > 0)
-		complain(
+		print_error(
 		    "no other host has confirmed that it got the %u "
 		    "addresses of this host; on one of them, run: weavectl "
 		    "rmpeer %s",
@@ -265,7 +267,7 @@ erase(struct call *call, bool given)
 	char error[CTLCLIENT_ERROR_MAX];
 	enum cause cause;
 
-	for (int i = 1; ctlclient_ask(call->link, CTL_ERASE, NULL, 0, NULL,
+	for (int i = 1; ctlclient_query(call->link, CTL_ERASE, NULL, 0, NULL,
 			    NULL, error) == -1;
 	    i++) {
 		cause = ctlclient_refusal(call->link);
@@ -275,9 +277,9 @@ erase(struct call *call, bool given)
 			sleep(1);
 			continue;
 		}
-		complain("%s", error);
+		print_error("%s", error);
 		if (given)
-			complain(
+			print_error(
 			    "other hosts may now assign the addresses of this "
 			    "host's pods; run weavectl reset again");
 		return EXIT_FAILED;
@@ -302,8 +304,8 @@ leave_reset(struct call *call)
 	unsigned pods = 0;
 	sigset_t signals;
 
-	if (call_link(call, RESET_SECONDS * 1000) != NULL &&
-	    call_ask(call, CTL_SHOW, &show, sizeof(show), &report)) {
+	if (call_connect(call, RESET_SECONDS * 1000) != NULL &&
+	    call_query(call, CTL_SHOW, &show, sizeof(show), &report)) {
 		REPORT_FOREACH(process, &report, CTL_PROCESS)
 			if (strcmp(process->name, "docker") == 0)
 				docker_networks_warn();
@@ -325,7 +327,7 @@ leave_reset(struct call *call)
 			       "the state of weaved\n",
 			    report.status.bridge, pods, report.status.tap);
 		if (result == EXIT_DONE && !call->json && fflush(stdout) == 0)
-			complain(
+			print_error(
 			    "this host rejoins the mesh when weaved starts "
 			    "again, as at the next boot; to prevent that, "
 			    "run: systemctl disable weaved");

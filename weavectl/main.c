@@ -42,7 +42,7 @@ parse_seconds(const char *text, int *seconds)
 
 	*seconds = (int)strtonum(text, 1, CTL_IP_WAIT_MAX / 1000, &error);
 	if (error != NULL)
-		complain("-w %.32s: seconds from 1 to %d", text,
+		print_error("-w %.32s: seconds from 1 to %d", text,
 		    CTL_IP_WAIT_MAX / 1000);
 	return error == NULL;
 }
@@ -80,7 +80,7 @@ run(char **args, struct call *call)
 	call->terminal = !call->json && isatty(STDOUT_FILENO);
 	call->command = parse_command(args, &call->arguments, error);
 	if (call->command == NULL) {
-		complain("%s", error);
+		print_error("%s", error);
 		return EXIT_USAGE;
 	}
 	result = call->command->run(call);

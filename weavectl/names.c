@@ -21,15 +21,15 @@ struct change {
 
 static bool looks_like_address(const char *);
 static bool parse_change(const struct call *, struct change *);
-static void note_id(struct change *, const char *);
-static void note_owner(void *, const struct ctl_address *);
-static void note_address(void *, const struct ctl_address *);
+static void id_cb(struct change *, const char *);
+static void owner_cb(void *, const struct ctl_address *);
+static void address_cb(void *, const struct ctl_address *);
 static int find_container(struct ctlclient *, struct change *, char *);
 static int apply_change(struct call *, struct change *, char *);
 static int ask_rows(struct call *, const struct ctl_name *, struct report *);
 
 int
-names_ask(struct ctlclient *client, uint32_t type,
+names_query(struct ctlclient *client, uint32_t type,
     const struct ctl_name *request, struct report *report,
     char error[CTLCLIENT_ERROR_MAX])
 {
@@ -37,7 +37,7 @@ names_ask(struct ctlclient *client, uint32_t type,
 		return ctlclient_fail(error,
 		    "the running weaved is older than weavectl and has no "
 		    "names; restart it");
-	return ctlclient_ask(client, type, request, sizeof(*request),
+	return ctlclient_query(client, type, request, sizeof(*request),
 	    report == NULL ? NULL : report_add, report, error);
 }
 
@@ -47,7 +47,7 @@ names_prepare(struct ctlclient *client, const char *name,
 {
 	if (!names_complete(name, request->name))
 		return ctlclient_refuse(error, REASON(NAME_SYNTAX));
-	return names_ask(
+	return names_query(
 	    client, CTL_NAME_LOOKUP, &(struct ctl_name){0}, NULL, error);
 }
 
@@ -87,8 +87,9 @@ parse_change(const struct call *call, struct change *change)
 	    (adds || change->name == NULL))
 		problem = "ADDRESS or ID is missing";
 	if (problem != NULL)
-		complain("%s: %s; usage: weavectl %s %s", call->command->words,
-		    problem, call->command->words, call->command->argument);
+		print_error("%s: %s; usage: weavectl %s %s",
+		    call->command->words, problem, call->command->words,
+		    call->command->argument);
 	return problem == NULL;
 }
 
@@ -97,7 +98,7 @@ parse_change(const struct call *call, struct change *change)
  * ps" prints shortened IDs.
  */
 static void
-note_id(struct change *change, const char *id)
+id_cb(struct change *change, const char *id)
 {
 	if (strlen(id) != TEXT_CONTAINER_LEN ||
 	    strncmp(id, change->prefix, strlen(change->prefix)) != 0)
@@ -108,13 +109,13 @@ note_id(struct change *change, const char *id)
 }
 
 static void
-note_owner(void *change, const struct ctl_address *row)
+owner_cb(void *change, const struct ctl_address *row)
 {
-	note_id(change, row->id);
+	id_cb(change, row->id);
 }
 
 static void
-note_address(void *arg, const struct ctl_address *row)
+address_cb(void *arg, const struct ctl_address *row)
 {
 	struct change *change = arg;
 
@@ -127,14 +128,14 @@ static int
 find_container(struct ctlclient *client, struct change *change, char *error)
 {
 	struct report report = {0};
-	int result = names_ask(client, CTL_NAME_LIST,
+	int result = names_query(client, CTL_NAME_LIST,
 	    &(struct ctl_name){.local = 1}, &report, error);
 	const struct ctl_name *rows = report.rows[CTL_NAME].data;
 
 	for (size_t i = 0; i < report.rows[CTL_NAME].count; i++)
-		note_id(change, rows[i].id);
+		id_cb(change, rows[i].id);
 	report_free(&report);
-	if (result == -1 || ctlip_list(client, note_owner, change, error) == -1)
+	if (result == -1 || ctlip_list(client, owner_cb, change, error) == -1)
 		return -1;
 	if (change->ambiguous)
 		return ctlclient_fail(error,
@@ -161,9 +162,9 @@ apply_change(struct call *call, struct change *change, char *error)
 		return -1;
 	strlcpy(request.id, change->id, sizeof(request.id));
 	if (type == CTL_NAME_REMOVE && !change->typed)
-		return names_ask(call->link, type, &request, NULL, error);
+		return names_query(call->link, type, &request, NULL, error);
 	if (!change->typed &&
-	    ctlip_list(call->link, note_address, change, error) == -1)
+	    ctlip_list(call->link, address_cb, change, error) == -1)
 		return -1;
 	if (change->naddrs == 0)
 		return ctlclient_fail(error,
@@ -174,7 +175,7 @@ apply_change(struct call *call, struct change *change, char *error)
 		strlcpy(request.id, NAMES_EXTERN_ID, sizeof(request.id));
 	for (size_t i = 0; i < change->naddrs; i++) {
 		request.addr = change->addrs[i];
-		if (names_ask(call->link, type, &request, NULL, error) == -1)
+		if (names_query(call->link, type, &request, NULL, error) == -1)
 			return -1;
 	}
 	return 0;
@@ -188,11 +189,11 @@ names_change(struct call *call)
 
 	if (!parse_change(call, &change))
 		return EXIT_USAGE;
-	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
 	if (apply_change(call, &change, error) == 0)
 		return EXIT_DONE;
-	complain("%s", error);
+	print_error("%s", error);
 	return EXIT_FAILED;
 }
 
@@ -206,11 +207,11 @@ ask_rows(
 	const struct ctl_name *row;
 	json_t *list;
 
-	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
-	if (names_ask(call->link, call->command->request, request, report,
+	if (names_query(call->link, call->command->request, request, report,
 		error) == -1) {
-		complain("%s", error);
+		print_error("%s", error);
 		return EXIT_FAILED;
 	}
 	if (!call->json)
@@ -259,7 +260,7 @@ names_status(struct call *call)
 	FILE *out = NULL;
 
 	if (result == EXIT_DONE && call->terminal &&
-	    call_ask(call, CTL_SHOW, &show, sizeof(show), &report)) {
+	    call_query(call, CTL_SHOW, &show, sizeof(show), &report)) {
 		call_name_pods(call, &report);
 		out = table_begin(&table, "NAME\tADDRESS\tPOD\tHOST", stdout);
 	}

@@ -12,7 +12,7 @@ command_run names_change, names_find, names_status;
  * Makes a request of common/names.h. Fails with a clear reason if the daemon is
  * too old for it.
  */
-int names_ask(struct ctlclient *client, uint32_t type,
+int names_query(struct ctlclient *client, uint32_t type,
     const struct ctl_name *request, struct report *report,
     char error[CTLCLIENT_ERROR_MAX]);
 /*

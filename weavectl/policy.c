@@ -68,12 +68,12 @@ policy_explain(struct call *call)
 		return EXIT_USAGE;
 	if ((port = cut_port(question.server)) != NULL &&
 	    !parse_port(port, &question)) {
-		complain(
+		print_error(
 		    "%.32s is not a port; write it as 80 or as 80/udp", port);
 		return EXIT_USAGE;
 	}
 	done =
-	    call_ask(call, CTL_EXPLAIN, &question, sizeof(question), &report);
+	    call_query(call, CTL_EXPLAIN, &question, sizeof(question), &report);
 	if (done)
 		call_print(call, &report, stdout);
 	report_free(&report);
@@ -84,7 +84,7 @@ int
 policy_denied(struct call *call)
 {
 	struct report report = {.now = time(NULL)};
-	bool done = call_ask(call, CTL_DENIED, NULL, 0, &report);
+	bool done = call_query(call, CTL_DENIED, NULL, 0, &report);
 
 	if (done)
 		call_print(call, &report, stdout);
@@ -99,10 +99,10 @@ policy_guard(struct call *call)
 	struct report report = {.now = time(NULL)};
 	const struct ctl_guard_ask all = {0};
 	/* An older daemon would not understand the request. */
-	bool done = call_link(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
+	bool done = call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
 	    (ctlclient_version(call->link) < 3 ||
-		call_ask(call, CTL_GUARD, &all, sizeof(all), &report)) &&
-	    call_ask(call, CTL_SHOW, &show, sizeof(show), &report);
+		call_query(call, CTL_GUARD, &all, sizeof(all), &report)) &&
+	    call_query(call, CTL_SHOW, &show, sizeof(show), &report);
 
 	if (done)
 		call_print(call, &report, stdout);

@@ -21,7 +21,7 @@ struct listing {
 	size_t n;
 	bool full;
 	char *const *ids;
-	const struct twins *twins;
+	const struct ip6map *ip6map;
 };
 
 static bool is_asked(char *const *, const char *, const char *);
@@ -88,7 +88,7 @@ static void
 read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
 {
 	char path[sizeof(PODS_NAMED) + PORT_NAME_MAX];
-	struct port_note note;
+	struct port_label label;
 	struct netlink *netlink;
 	struct stat st;
 
@@ -96,12 +96,12 @@ read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
 	if (strncmp(pod->id, PODID_NETNS, strlen(PODID_NETNS)) != 0 ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return;
-	if (port_read(netlink, pod->port.index, &note) == 0) {
-		snprintf(path, sizeof(path), PODS_NAMED "%s", note.name);
+	if (port_read(netlink, pod->port.index, &label) == 0) {
+		snprintf(path, sizeof(path), PODS_NAMED "%s", label.name);
 		if (stat(path, &st) == 0 &&
 		    st.st_ino ==
 			strtoull(pod->id + strlen(PODID_NETNS), NULL, 10))
-			strlcpy(name, note.name, PORT_NAME_MAX);
+			strlcpy(name, label.name, PORT_NAME_MAX);
 	}
 	netlink_close(netlink);
 }
@@ -160,7 +160,7 @@ keep_allocated(void *arg, const struct ctl_address *from)
 	if (row == NULL && (row = new_row(rows, from->id, "")) == NULL)
 		return;
 	if (row->naddresses + 2 <= POD_ADDRESSES_MAX)
-		row->naddresses += twin_expand(rows->twins, from->addr,
+		row->naddresses += ip6map_expand(rows->ip6map, from->addr,
 		    from->len, row->addresses + row->naddresses);
 }
 
@@ -205,7 +205,7 @@ keep_names(struct listing *rows, struct ctlclient *client)
 	struct report report = {0};
 	const struct ctl_name *name;
 
-	names_ask(client, CTL_NAME_LIST, &(struct ctl_name){.local = 1},
+	names_query(client, CTL_NAME_LIST, &(struct ctl_name){.local = 1},
 	    &report, ignored);
 	REPORT_FOREACH(name, &report, CTL_NAME) {
 		size_t len =
@@ -231,7 +231,7 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
     char error[CTLCLIENT_ERROR_MAX])
 {
 	struct ctlip_status status;
-	struct listing rows = {.ids = ids, .twins = &status.twins};
+	struct listing rows = {.ids = ids, .ip6map = &status.ip6map};
 	int result = -1;
 
 	if (pods_check_root(error) == -1 ||

@@ -13,7 +13,7 @@
 
 #define WATCH_MS 2000 /* pause between two requests to weaved, ms */
 
-static char *look(struct call *, char[CTLCLIENT_ERROR_MAX]);
+static char *poll_status(struct call *, char[CTLCLIENT_ERROR_MAX]);
 static void redraw(const char *, const char *);
 static bool show(const struct call *, const char *);
 
@@ -23,7 +23,7 @@ static bool show(const struct call *, const char *);
  * connects again.
  */
 static char *
-look(struct call *call, char error[CTLCLIENT_ERROR_MAX])
+poll_status(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 {
 	struct report report = {.now = time(NULL)};
 	char *text = NULL;
@@ -39,7 +39,7 @@ look(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 		call->link = ctlclient_open(call->path, "weavectl " VERSION,
 		    CTLCLIENT_TIMEOUT_MS, error);
 	if (call->link != NULL &&
-	    ctlclient_ask(call->link, CTL_SHOW,
+	    ctlclient_query(call->link, CTL_SHOW,
 		&(struct ctl_show){call_parts(call)}, sizeof(struct ctl_show),
 		report_add, &report, error) == 0) {
 		if ((out = open_memstream(&text, &len)) != NULL) {
@@ -105,9 +105,9 @@ refresh_run(struct call *call)
 	bool failed = false;
 
 	for (;; poll(NULL, 0, WATCH_MS)) {
-		if ((text = look(call, error)) == NULL) {
+		if ((text = poll_status(call, error)) == NULL) {
 			if (!failed)
-				complain("%s", error);
+				print_error("%s", error);
 			if (last == NULL)
 				return EXIT_FAILED;
 			failed = true;

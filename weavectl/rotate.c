@@ -187,18 +187,18 @@ rotate_run(struct call *call)
 		      "answer\n",
 		    stderr);
 	if (result != EXIT_DONE)
-		complain("%s", error);
-	else if (call_link(call,
+		print_error("%s", error);
+	else if (call_connect(call,
 		     (request.mesh ? ROTATE_MESH_SECONDS : ROTATE_SECONDS) *
 			 1000) == NULL)
 		result = EXIT_FAILED;
 	else if ((request.mesh &&
-		     ctlclient_ask(call->link, CTL_SHOW, &nicknames,
+		     ctlclient_query(call->link, CTL_SHOW, &nicknames,
 			 sizeof(nicknames), report_add, &report,
 			 error) == -1) ||
-	    ctlclient_ask(call->link, CTL_ROTATE, &request, sizeof(request),
+	    ctlclient_query(call->link, CTL_ROTATE, &request, sizeof(request),
 		rotate_row, &report, error) == -1) {
-		complain("%s", error);
+		print_error("%s", error);
 		result = EXIT_FAILED;
 	} else
 		call_print(call, &report, stdout);

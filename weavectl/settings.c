@@ -30,7 +30,7 @@ ask(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 	ctlclient_refuse(error, REASON(NO_MEMORY));
 	if ((out = open_memstream(&text, &len)) == NULL)
 		return NULL;
-	result = ctlclient_ask(
+	result = ctlclient_query(
 	    call->link, CTL_SETTINGS, NULL, 0, take_text, out, error);
 	if (fclose(out) == 0 && result == 0)
 		return text;
@@ -96,10 +96,10 @@ settings_show(struct call *call)
 {
 	char error[CTLCLIENT_ERROR_MAX], *text;
 
-	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
 	if ((text = ask(call, error)) == NULL) {
-		complain("%s", error);
+		print_error("%s", error);
 		return EXIT_FAILED;
 	}
 	if (call->json)

@@ -15,7 +15,7 @@
 #include "weavectl/names.h"
 
 /* handshake timeout; short, to detect a failing control process quickly */
-#define GREETING_MS 5000
+#define HELLO_MS 5000
 
 static bool ask(struct call *, struct report *);
 static bool is_supported(struct call *);
@@ -28,26 +28,26 @@ ask(struct call *call, struct report *report)
 {
 	struct ctl_show request;
 
-	if (call_link(call, GREETING_MS) == NULL ||
-	    call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL ||
+	if (call_connect(call, HELLO_MS) == NULL ||
+	    call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL ||
 	    !is_supported(call))
 		return false;
 	request.parts = call_parts(call);
 	if (call->command->run == show_doctor &&
 	    ctlclient_version(call->link) != CTL_VERSION_OLD)
 		request.parts |= CTL_SHOW_TEST;
-	if (!call_ask(call, CTL_SHOW, &request, sizeof(request), report))
+	if (!call_query(call, CTL_SHOW, &request, sizeof(request), report))
 		return false;
 	if ((request.parts & (CTL_SHOW_STATUS | CTL_SHOW_ADDRESSES)) ==
 	    CTL_SHOW_ADDRESSES) {
-		const struct twins twins = call_twins(call);
+		const struct ip6map ip6map = call_ip6map(call);
 
-		report_add(report, CTL_TWINS, &twins, sizeof(twins));
+		report_add(report, CTL_IP6MAP, &ip6map, sizeof(ip6map));
 		call_name_pods(call, report);
 	}
 	if ((request.parts & CTL_SHOW_STATUS) == 0 || report->has_status)
 		return true;
-	complain("weaved did not send its status");
+	print_error("weaved did not send its status");
 	return false;
 }
 
@@ -59,12 +59,12 @@ is_supported(struct call *call)
 {
 	if ((call->command->parts & ~CTL_SHOW_ALL) == 0)
 		return true;
-	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return false;
 	if (ctlclient_version(call->link) != CTL_VERSION_OLD)
 		return true;
-	complain("the running weaved is older than weavectl and cannot show "
-		 "this; restart it");
+	print_error("the running weaved is older than weavectl and cannot show "
+		    "this; restart it");
 	return false;
 }
 
@@ -115,7 +115,7 @@ explain_absence(void)
 	if (geteuid() == 0 &&
 	    posix_spawnp(&pid, name, NULL, NULL, arguments, environ) == 0 &&
 	    waitpid(pid, &status, 0) == pid && status == 0)
-		complain(
+		print_error(
 		    "the configuration is valid; start weaved or, if it has "
 		    "ended, see its log");
 }
@@ -129,8 +129,8 @@ show_doctor(struct call *call)
 
 	if (ask(call, &report)) {
 		if (call->arguments[0] != NULL &&
-		    names_ask(call->link, CTL_NAME_LIST, &(struct ctl_name){0},
-			&report, ignored) == -1)
+		    names_query(call->link, CTL_NAME_LIST,
+			&(struct ctl_name){0}, &report, ignored) == -1)
 			docker_networks_name(&report);
 		report_sort(&report);
 		/* This host's pods can have another MTU than configured. */
@@ -164,7 +164,7 @@ parse_bench(char *const *arguments, struct ctl_bench *bench)
 		bench->mbits = (uint32_t)strtonum(
 		    *arguments, 1, CTL_BENCH_MBITS_MAX, &error);
 	if (error != NULL)
-		complain("%.32s is %s (1 to %u seconds, 1 to %u Mbit/s)",
+		print_error("%.32s is %s (1 to %u seconds, 1 to %u Mbit/s)",
 		    *arguments, error, CTL_BENCH_SECONDS_MAX,
 		    CTL_BENCH_MBITS_MAX);
 	return error == NULL;
@@ -202,10 +202,10 @@ show_bench(struct call *call)
 	if (!parse_bench(call->arguments, &bench))
 		return EXIT_USAGE;
 	if (!find_peer(call, &bench) ||
-	    call_link(call, CTLCLIENT_TIMEOUT_MS + (int)bench.seconds * 1000) ==
-		NULL)
+	    call_connect(
+		call, CTLCLIENT_TIMEOUT_MS + (int)bench.seconds * 1000) == NULL)
 		return EXIT_FAILED;
-	done = call_ask(call, CTL_BENCH, &bench, sizeof(bench), &report);
+	done = call_query(call, CTL_BENCH, &bench, sizeof(bench), &report);
 	if (done)
 		call_print(call, &report, stdout);
 	report_free(&report);

@@ -50,12 +50,12 @@ connect_to(const struct weave_api *api)
 static char *
 read_all(int s)
 {
-	size_t len = 0, room = 0;
+	size_t len = 0, capacity = 0;
 	char *text = NULL;
 	ssize_t n = 1;
 
-	while (n > 0 && ARRAY_RESERVE(text, room, len + 2, ANSWER_MAX + 1))
-		if ((n = read(s, text + len, room - len - 1)) > 0)
+	while (n > 0 && ARRAY_RESERVE(text, capacity, len + 2, ANSWER_MAX + 1))
+		if ((n = read(s, text + len, capacity - len - 1)) > 0)
 			len += (size_t)n;
 	if (n == 0 && text != NULL) {
 		text[len] = '\0';

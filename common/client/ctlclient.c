@@ -41,7 +41,7 @@ static int ctlclient_hello(struct ctlclient *, uint32_t, bool *, char *);
 static struct ctlclient *ctlclient_try(
     const char *, const char *, int, uint32_t, bool *, char *);
 static int ctlclient_failed(struct ctlclient *, const struct imsg *, char *);
-static bool ctlclient_explained(struct ctlclient *, const struct imsg *);
+static bool ctlclient_take_cause(struct ctlclient *, const struct imsg *);
 static int ctlclient_ask_once(struct ctlclient *, uint32_t, const void *,
     size_t, ctlclient_row, void *, char *);
 
@@ -220,7 +220,7 @@ ctlclient_failed(struct ctlclient *client, const struct imsg *imsg, char *error)
 	if (end->status == 0)
 		return 0;
 	if (client->refusal == CAUSE_NONE)
-		client->refusal = cause_find1(end->text);
+		client->refusal = cause_from_v1_text(end->text);
 	encode_text(clean, sizeof(clean), end->text,
 	    VIS_CSTYLE | VIS_NL | VIS_TAB | VIS_NOSLASH);
 	return ctlclient_fail(error, "%s", clean);
@@ -312,7 +312,7 @@ ctlclient_open(const char *path, const char *software, int timeout_ms,
  * row.
  */
 static bool
-ctlclient_explained(struct ctlclient *client, const struct imsg *imsg)
+ctlclient_take_cause(struct ctlclient *client, const struct imsg *imsg)
 {
 	const struct ctl_cause *cause = imsg->data;
 
@@ -341,7 +341,7 @@ ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
 		if (end)
 			result = ctlclient_failed(client, &imsg, error);
 		else if (imsg.hdr.type >= CTL_TYPE_MAX ||
-		    ctlclient_explained(client, &imsg))
+		    ctlclient_take_cause(client, &imsg))
 			;
 		else if (imsg.hdr.id != client->id || imsg.hdr.type < CTL_END ||
 		    row == NULL)
@@ -363,7 +363,7 @@ ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
  * then, so any request is safe to repeat.
  */
 int
-ctlclient_ask(struct ctlclient *client, uint32_t type, const void *data,
+ctlclient_query(struct ctlclient *client, uint32_t type, const void *data,
     size_t len, ctlclient_row row, void *arg, char error[CTLCLIENT_ERROR_MAX])
 {
 	const uint64_t end =

@@ -44,7 +44,7 @@ void ctlclient_set_timeout(struct ctlclient *client, int timeout_ms);
  * -1 with the reason in "error". If the daemon refused the request, this is the
  * reason that the daemon gave.
  */
-int ctlclient_ask(struct ctlclient *client, uint32_t type, const void *data,
+int ctlclient_query(struct ctlclient *client, uint32_t type, const void *data,
     size_t len, ctlclient_row row, void *arg, char error[CTLCLIENT_ERROR_MAX]);
 /* Returns why the daemon refused the last request, or CAUSE_NONE. */
 enum cause ctlclient_refusal(const struct ctlclient *client);

@@ -35,8 +35,8 @@ take_status(void *arg, uint32_t type, const void *row, size_t len)
 
 	if (type == CTL_STATUS)
 		memcpy(&status->status, row, len);
-	else if (type == CTL_TWINS)
-		memcpy(&status->twins, row, len);
+	else if (type == CTL_IP6MAP)
+		memcpy(&status->ip6map, row, len);
 	else if (type == CTL_NETPOL)
 		status->policies = true;
 	else if (type == CTL_CAUSE)
@@ -59,7 +59,7 @@ ctlip_status(struct ctlclient *client, struct ctlip_status *status,
 	const struct ctl_show show = {.parts = CTL_SHOW_STATUS};
 
 	memset(status, 0, sizeof(*status));
-	if (ctlclient_ask(client, CTL_SHOW, &show, sizeof(show), take_status,
+	if (ctlclient_query(client, CTL_SHOW, &show, sizeof(show), take_status,
 		status, error) == -1)
 		return -1;
 	if (status->status.bridge[0] != '\0' && status->status.mtu != 0)
@@ -81,7 +81,7 @@ take_answer(void *arg, uint32_t type, const void *row, size_t len)
 }
 
 int
-ctlip_ask(struct ctlclient *client, uint32_t type, struct ctl_ip ip,
+ctlip_query(struct ctlclient *client, uint32_t type, struct ctl_ip ip,
     const char *id, struct ctl_ip_answer *row, char error[CTLCLIENT_ERROR_MAX])
 {
 	struct answer answer = {0};
@@ -92,7 +92,7 @@ ctlip_ask(struct ctlclient *client, uint32_t type, struct ctl_ip ip,
 		return ctlclient_fail(error, "the id is too long");
 	/* Wait longer than the daemon, so that its error message arrives. */
 	ctlclient_set_timeout(client, (int)ip.wait + CTLCLIENT_TIMEOUT_MS);
-	if (ctlclient_ask(client, type, &ip, sizeof(ip), take_answer, &answer,
+	if (ctlclient_query(client, type, &ip, sizeof(ip), take_answer, &answer,
 		error) == -1)
 		return -1;
 	if (!answer.has)
@@ -110,7 +110,7 @@ ctlip_allocate(struct ctlclient *client, const char *id, enum ctl_ip_port port,
 	    .addr = subnet.addr, .len = subnet.len, .port = port};
 	struct ctl_ip_answer row = {0};
 
-	if (ctlip_ask(client, CTL_IP_ALLOCATE, ip, id, &row, error) == -1)
+	if (ctlip_query(client, CTL_IP_ALLOCATE, ip, id, &row, error) == -1)
 		return -1;
 	if (row.addr == 0 || row.len == 0 || row.len > 32)
 		return ctlclient_fail(error,
@@ -130,18 +130,18 @@ ctlip_claim(struct ctlclient *client, const char *id, enum ctl_ip_port port,
 	    .port = port};
 	struct ctl_ip_answer row;
 
-	return ctlip_ask(client, CTL_IP_CLAIM, ip, id, &row, error);
+	return ctlip_query(client, CTL_IP_CLAIM, ip, id, &row, error);
 }
 
 int
-ctlip_close(struct ctlclient *client, uint32_t addr, bool open,
+ctlip_block(struct ctlclient *client, uint32_t addr, bool open,
     char error[CTLCLIENT_ERROR_MAX])
 {
 	const struct ctl_pod_close message = {addr, open};
 
 	return ctlclient_version(client) == CTL_VERSION_OLD
 	    ? 0
-	    : ctlclient_ask(client, CTL_POD_CLOSE, &message, sizeof(message),
+	    : ctlclient_query(client, CTL_POD_CLOSE, &message, sizeof(message),
 		  NULL, NULL, error);
 }
 
@@ -162,7 +162,7 @@ ctlip_guard(void *client, int port, char *error, size_t size)
 	char why[CTLCLIENT_ERROR_MAX];
 	int guarded = 0;
 
-	if (ctlclient_ask(client, CTL_GUARD, &ask, sizeof(ask), take_port,
+	if (ctlclient_query(client, CTL_GUARD, &ask, sizeof(ask), take_port,
 		&guarded, why) == 0)
 		return guarded;
 	strlcpy(error, why, size);
@@ -189,7 +189,7 @@ ctlip_release(struct ctlclient *client, const char *id, uint32_t addr,
 	char ignored[CTLCLIENT_ERROR_MAX];
 	struct ctl_ip_answer row;
 
-	if (ctlip_ask(client, CTL_IP_RELEASE, ip, id, &row, error) == 0 ||
+	if (ctlip_query(client, CTL_IP_RELEASE, ip, id, &row, error) == 0 ||
 	    (ctlip_list(client, find_address, &has, ignored) == 0 &&
 		!has.found))
 		return 0;
@@ -241,7 +241,7 @@ ctlip_list(struct ctlclient *client,
 	const struct ctl_show show = {.parts = CTL_SHOW_ADDRESSES};
 	struct list list = {found, arg};
 
-	return ctlclient_ask(
+	return ctlclient_query(
 	    client, CTL_SHOW, &show, sizeof(show), take_address, &list, error);
 }
 
@@ -256,6 +256,6 @@ ctlip_attached(struct ctlclient *client, const struct ctlip_status *status,
 		strlcpy(message.error, why, sizeof(message.error));
 	if ((why != NULL || status->unattached) &&
 	    ctlclient_version(client) >= CTL_VERSION_SETTINGS)
-		ctlclient_ask(client, CTL_ATTACHED, &message, sizeof(message),
+		ctlclient_query(client, CTL_ATTACHED, &message, sizeof(message),
 		    NULL, NULL, ignored);
 }

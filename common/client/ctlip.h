@@ -22,7 +22,7 @@ struct ctlip_status {
 	struct ctl_status status; /* "bridge" and "tap" are never empty */
 	bool has_ipam;
 	struct ctl_ipam ipam;
-	struct twins twins;
+	struct ip6map ip6map;
 	bool policies; /* weaved enforces network policies */
 	bool guard; /* the setting "guard" is on */
 	bool ranges; /* the setting "host-ranges" is on */
@@ -34,7 +34,7 @@ struct ctlip_status {
  * place of ip.id. ip.wait is the longest time to wait, ms; 0 stands for
  * CTLIP_WAIT_MS.
  */
-int ctlip_ask(struct ctlclient *client, uint32_t type, struct ctl_ip ip,
+int ctlip_query(struct ctlclient *client, uint32_t type, struct ctl_ip ip,
     const char *id, struct ctl_ip_answer *answer,
     char error[CTLCLIENT_ERROR_MAX]);
 int ctlip_status(struct ctlclient *client, struct ctlip_status *status,
@@ -58,7 +58,7 @@ int ctlip_claim(struct ctlclient *client, const char *id, enum ctl_ip_port port,
  * select the pod. If "open" is true, unblocks the address instead, because it
  * now belongs to a container outside Kubernetes.
  */
-int ctlip_close(struct ctlclient *client, uint32_t addr, bool open,
+int ctlip_block(struct ctlclient *client, uint32_t addr, bool open,
     char error[CTLCLIENT_ERROR_MAX]);
 /* Reports why a pod could not be attached, or a success if "why" is NULL. */
 void ctlip_attached(struct ctlclient *client, const struct ctlip_status *status,

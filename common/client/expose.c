@@ -8,12 +8,12 @@ struct known {
 	bool ours; /* IPAM has assigned addr to this host */
 };
 
-static int ask_known(struct ctlclient *, uint32_t, struct known *, char *);
-static bool is_without(const struct ctlclient *);
-static const char *note_row(void *, uint32_t, const void *, size_t);
+static int query_ipam(struct ctlclient *, uint32_t, struct known *, char *);
+static bool is_surely_unexposed(const struct ctlclient *);
+static const char *row_cb(void *, uint32_t, const void *, size_t);
 
 static const char *
-note_row(void *arg, uint32_t type, const void *row, size_t len)
+row_cb(void *arg, uint32_t type, const void *row, size_t len)
 {
 	const struct ctl_address *address = row;
 	struct known *known = arg;
@@ -28,15 +28,15 @@ note_row(void *arg, uint32_t type, const void *row, size_t len)
 }
 
 static int
-ask_known(
+query_ipam(
     struct ctlclient *client, uint32_t addr, struct known *known, char *error)
 {
 	const struct ctl_show show = {CTL_SHOW_IPAM | CTL_SHOW_ADDRESSES};
 
 	memset(known, 0, sizeof(*known));
 	known->addr = addr;
-	return ctlclient_ask(
-	    client, CTL_SHOW, &show, sizeof(show), note_row, known, error);
+	return ctlclient_query(
+	    client, CTL_SHOW, &show, sizeof(show), row_cb, known, error);
 }
 
 /*
@@ -44,7 +44,7 @@ ask_known(
  * was not added to the bridge.
  */
 static bool
-is_without(const struct ctlclient *client)
+is_surely_unexposed(const struct ctlclient *client)
 {
 	enum cause cause = ctlclient_refusal(client);
 
@@ -68,10 +68,10 @@ expose_host(struct ctlclient *client, const struct ctl_expose *wanted,
 	struct known known;
 
 	if (wanted->addr != 0 &&
-	    ask_known(client, wanted->addr, &known, error) == -1)
+	    query_ipam(client, wanted->addr, &known, error) == -1)
 		return -1;
 	if ((wanted->addr == 0 || known.ipam) &&
-	    ctlip_ask(client,
+	    ctlip_query(client,
 		wanted->addr == 0 ? CTL_IP_ALLOCATE : CTL_IP_CLAIM, ip,
 		CTL_EXPOSE_ID, &answer, error) == -1)
 		return -1;
@@ -80,21 +80,22 @@ expose_host(struct ctlclient *client, const struct ctl_expose *wanted,
 	got->len = answer.len;
 	ip.addr = got->addr;
 	ip.len = got->len;
-	if (ctlclient_ask(client, CTL_EXPOSE, got, sizeof(*got), NULL, NULL,
+	if (ctlclient_query(client, CTL_EXPOSE, got, sizeof(*got), NULL, NULL,
 		error) == -1) {
 		/* An allocated address is kept: the next call gets it again. */
 		if (wanted->addr != 0 && known.ipam && !known.ours &&
-		    is_without(client))
-			ctlip_ask(client, CTL_IP_RELEASE, ip, CTL_EXPOSE_ID,
+		    is_surely_unexposed(client))
+			ctlip_query(client, CTL_IP_RELEASE, ip, CTL_EXPOSE_ID,
 			    &answer, ignored);
 		return -1;
 	}
 	if (wanted->addr != 0 && !known.ipam)
 		return 0;
-	if (ctlip_ask(
+	if (ctlip_query(
 		client, CTL_IP_CLAIM, ip, CTL_EXPOSE_ID, &answer, error) == 0)
 		return 0;
-	ctlclient_ask(client, CTL_HIDE, got, sizeof(*got), NULL, NULL, ignored);
+	ctlclient_query(
+	    client, CTL_HIDE, got, sizeof(*got), NULL, NULL, ignored);
 	return -1;
 }
 
@@ -111,16 +112,16 @@ expose_hide(
 	    .addr = addr, .len = addr != 0 ? 32 : 0};
 	struct known known;
 
-	if (ctlclient_ask(client, CTL_HIDE, &hide, sizeof(hide), NULL, NULL,
+	if (ctlclient_query(client, CTL_HIDE, &hide, sizeof(hide), NULL, NULL,
 		error) == -1 ||
-	    ask_known(client, addr, &known, error) == -1)
+	    query_ipam(client, addr, &known, error) == -1)
 		return -1;
 	if (!known.ours)
 		return 0;
 	if (ctlip_release(client, CTL_EXPOSE_ID, addr, error) == -1)
 		return -1;
-	return ctlclient_ask(client, CTL_HIDE, &hide, sizeof(hide), NULL, NULL,
-		   error) == 0 ||
+	return ctlclient_query(client, CTL_HIDE, &hide, sizeof(hide), NULL,
+		   NULL, error) == 0 ||
 		ctlclient_refusal(client) == CAUSE_NOT_EXPOSED
 	    ? 0
 	    : -1;

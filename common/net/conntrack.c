@@ -13,7 +13,7 @@
 /*
  * Up to this many entries, one full dump costs less than several filtered ones.
  */
-#define FEW 1000
+#define FULL_DUMP_MAX 1000
 
 struct search {
 	const struct ipnet *addresses;
@@ -29,7 +29,7 @@ static struct {
 
 static bool is_from(const struct search *, const struct nlattr *);
 static void check_entry(struct nlmsghdr *, void *);
-static void note_count(struct nlmsghdr *, void *);
+static void count_cb(struct nlmsghdr *, void *);
 static void walk(struct search *, uint8_t, const struct ipnet *, bool);
 static void forget(struct search *);
 
@@ -77,7 +77,7 @@ check_entry(struct nlmsghdr *hdr, void *arg)
 }
 
 static void
-note_count(struct nlmsghdr *hdr, void *arg)
+count_cb(struct nlmsghdr *hdr, void *arg)
 {
 	struct nlattr *count = nlmsg_find_attr(
 	    hdr, sizeof(struct nfgenmsg), CTA_STATS_GLOBAL_ENTRIES);
@@ -113,7 +113,7 @@ walk(struct search *search, uint8_t family, const struct ipnet *source,
 		    uint32_t, FILTER_SOURCE);
 		netlink_end(msg, filter);
 	}
-	netlink_ask(sockets.lister, msg, check_entry, search);
+	netlink_query(sockets.lister, msg, check_entry, search);
 }
 
 /*
@@ -128,10 +128,10 @@ forget(struct search *search)
 	uint32_t count = 1;
 	bool ipv6 = false;
 
-	netlink_ask(sockets.lister,
-	    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET_STATS), 0, all), note_count,
+	netlink_query(sockets.lister,
+	    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET_STATS), 0, all), count_cb,
 	    &count);
-	if (count <= FEW) {
+	if (count <= FULL_DUMP_MAX) {
 		if (count > 0)
 			walk(search, AF_UNSPEC, NULL, false);
 		return;

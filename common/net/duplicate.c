@@ -67,7 +67,7 @@ probe(int fd, const struct netlink_link *bridge, uint32_t addr, uint8_t *mac)
 }
 
 int
-duplicate_ask(
+acd_probe(
     const struct ctl_status *status, uint32_t addr, int probes, uint8_t mac[6])
 {
 	struct netlink_link bridge;
@@ -90,7 +90,7 @@ duplicate_find(
 	char address[IPV4_STRLEN], owner[PEERNAME_STRLEN];
 	uint8_t mac[ETH_ALEN];
 
-	if (status->peers <= 1 || duplicate_ask(status, addr, PROBES, mac) != 1)
+	if (status->peers <= 1 || acd_probe(status, addr, PROBES, mac) != 1)
 		return false;
 	snprintf(error, size,
 	    "%s is in use in the mesh, by the MAC address %s; remove it "

@@ -12,7 +12,7 @@
  * Sends up to "probes" ARP probes, 150 ms apart. Returns 1 and sets "mac" if a
  * host replies, 0 if none does, and -1 if probing is impossible.
  */
-int duplicate_ask(
+int acd_probe(
     const struct ctl_status *status, uint32_t addr, int probes, uint8_t mac[6]);
 /*
  * Returns true, with a message in "error", if somebody behind the daemon's

@@ -19,12 +19,12 @@ struct search {
 	struct ipnet route;
 };
 
-static void look(void *, const struct netlink_route *);
+static void route_cb(void *, const struct netlink_route *);
 static bool is_free(
     struct netlink *, struct ipnet, uint8_t, const char *, char *, size_t);
 
 static void
-look(void *arg, const struct netlink_route *route)
+route_cb(void *arg, const struct netlink_route *route)
 {
 	struct search *search = arg;
 
@@ -49,7 +49,7 @@ is_free(struct netlink *netlink, struct ipnet range, uint8_t shortest,
 
 	if (netlink_get_link(netlink, bridge, &link) == 0)
 		search.bridge = link.index;
-	if (netlink_list_routes(netlink, look, &search) == -1) {
+	if (netlink_list_routes(netlink, route_cb, &search) == -1) {
 		snprintf(error, size, "cannot read the routes of this host: %s",
 		    strerror(errno));
 		return false;
@@ -72,7 +72,7 @@ netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
 
 bool
 netcheck_configured(struct netlink *netlink, struct subnet range,
-    const struct twins *twins, const char *bridge, char *error, size_t size)
+    const struct ip6map *ip6map, const char *bridge, char *error, size_t size)
 {
 	char why[256];
 
@@ -80,11 +80,11 @@ netcheck_configured(struct netlink *netlink, struct subnet range,
 	 * For IPv6, ignore shorter prefixes: a route to the whole site often
 	 * covers ours.
 	 */
-	if ((twins->only ||
+	if ((ip6map->only ||
 		netcheck(netlink, range, bridge, why, sizeof(why))) &&
-	    (twins->prefix.family == 0 ||
-		is_free(netlink, twins_subnet(twins), twins->prefix.len, bridge,
-		    why, sizeof(why))))
+	    (ip6map->prefix.family == 0 ||
+		is_free(netlink, ip6map_subnet(ip6map), ip6map->prefix.len,
+		    bridge, why, sizeof(why))))
 		return true;
 	snprintf(error, size,
 	    "ipalloc-range: %s; use another range, the same on all hosts", why);

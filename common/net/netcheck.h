@@ -27,6 +27,6 @@ bool netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
  * "ipalloc-range". The error names this key and asks for another range.
  */
 bool netcheck_configured(struct netlink *netlink, struct subnet range,
-    const struct twins *twins, const char *bridge, char *error, size_t size);
+    const struct ip6map *ip6map, const char *bridge, char *error, size_t size);
 
 #endif

@@ -38,9 +38,9 @@ struct netlink {
 };
 
 /* Buffers a dump until it is known to be consistent. */
-struct held {
+struct dump_buffer {
 	uint8_t *bytes; /* netlink messages, one after the other */
-	size_t len, room;
+	size_t len, capacity;
 	bool full;
 };
 
@@ -51,29 +51,29 @@ static int handle_valid(struct nl_msg *, void *);
 static int handle_done(struct nl_msg *, void *);
 static int handle_error(struct sockaddr_nl *, struct nlmsgerr *, void *);
 static void hold(struct nlmsghdr *, void *);
-static int request_whole(
-    struct netlink *, struct nl_msg *, netlink_parse, void *, struct held *);
+static int dump_consistent(struct netlink *, struct nl_msg *, netlink_parse,
+    void *, struct dump_buffer *);
 
 int
 netlink_enter(int ns)
 {
-	int home;
+	int host_ns;
 
-	home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
-	if (home == -1)
+	host_ns = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+	if (host_ns == -1)
 		return -1;
 	if (setns(ns, CLONE_NEWNET) == -1) {
 		int error = errno;
 
-		close(home);
+		close(host_ns);
 		errno = error;
 		return -1;
 	}
-	return home;
+	return host_ns;
 }
 
 void
-netlink_leave(int home)
+netlink_leave(int host_ns)
 {
 	int error = errno;
 
@@ -81,9 +81,9 @@ netlink_leave(int home)
 	 * End the process if this thread cannot return to its own network
 	 * namespace. Otherwise it would change links in the wrong one.
 	 */
-	if (setns(home, CLONE_NEWNET) == -1)
+	if (setns(host_ns, CLONE_NEWNET) == -1)
 		abort();
-	close(home);
+	close(host_ns);
 	errno = error;
 }
 
@@ -94,14 +94,14 @@ netlink_leave(int home)
 int
 netlink_socket(int ns, int domain, int type, int protocol)
 {
-	int home, fd;
+	int host_ns, fd;
 
 	if (ns == -1)
 		return socket(domain, type | SOCK_CLOEXEC, protocol);
-	if ((home = netlink_enter(ns)) == -1)
+	if ((host_ns = netlink_enter(ns)) == -1)
 		return -1;
 	fd = socket(domain, type | SOCK_CLOEXEC, protocol);
-	netlink_leave(home);
+	netlink_leave(host_ns);
 	return fd;
 }
 
@@ -293,7 +293,7 @@ netlink_end(struct nl_msg *msg, struct nlattr *nest)
 }
 
 int
-netlink_ask(
+netlink_query(
     struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
 {
 	int error = 0;
@@ -325,42 +325,42 @@ netlink_ask(
 int
 netlink_request(struct netlink *netlink, struct nl_msg *msg)
 {
-	return netlink_ask(netlink, msg, NULL, NULL);
+	return netlink_query(netlink, msg, NULL, NULL);
 }
 
 static void
 hold(struct nlmsghdr *hdr, void *arg)
 {
 	size_t len = (size_t)NLMSG_ALIGN(hdr->nlmsg_len);
-	struct held *held = arg;
+	struct dump_buffer *dump_buffer = arg;
 
-	if (!ARRAY_RESERVE(
-		held->bytes, held->room, held->len + len, DUMP_MAX)) {
-		held->full = true;
+	if (!ARRAY_RESERVE(dump_buffer->bytes, dump_buffer->capacity,
+		dump_buffer->len + len, DUMP_MAX)) {
+		dump_buffer->full = true;
 		return;
 	}
-	memset(held->bytes + held->len, 0, len);
-	memcpy(held->bytes + held->len, hdr, hdr->nlmsg_len);
-	held->len += len;
+	memset(dump_buffer->bytes + dump_buffer->len, 0, len);
+	memcpy(dump_buffer->bytes + dump_buffer->len, hdr, hdr->nlmsg_len);
+	dump_buffer->len += len;
 }
 
 /*
  * Repeats a dump until nothing was added or removed while the kernel sent it,
  * because otherwise entries could be missing or doubled. The entries are
- * collected in "held", which is emptied before each attempt. Frees msg.
+ * collected in "dump_buffer", which is emptied before each attempt. Frees msg.
  */
 static int
-request_whole(struct netlink *netlink, struct nl_msg *msg, netlink_parse parse,
-    void *arg, struct held *held)
+dump_consistent(struct netlink *netlink, struct nl_msg *msg,
+    netlink_parse parse, void *arg, struct dump_buffer *dump_buffer)
 {
 	int result = -1;
 
 	for (int i = 0; i < DUMP_TRIES; i++) {
-		if (held != NULL)
-			held->len = 0;
+		if (dump_buffer != NULL)
+			dump_buffer->len = 0;
 		if (msg != NULL)
 			nlmsg_get(msg);
-		result = netlink_ask(netlink, msg, parse, arg);
+		result = netlink_query(netlink, msg, parse, arg);
 		if (result == -1 || !netlink->interrupted)
 			break;
 		errno = EAGAIN;
@@ -371,30 +371,31 @@ request_whole(struct netlink *netlink, struct nl_msg *msg, netlink_parse parse,
 }
 
 int
-netlink_dump_again(
+netlink_dump_unbuffered(
     struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
 {
-	return request_whole(netlink, msg, parse, arg, NULL);
+	return dump_consistent(netlink, msg, parse, arg, NULL);
 }
 
 int
 netlink_dump(
     struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
 {
-	struct held held = {0};
-	int result = request_whole(netlink, msg, hold, &held, &held);
+	struct dump_buffer dump_buffer = {0};
+	int result =
+	    dump_consistent(netlink, msg, hold, &dump_buffer, &dump_buffer);
 
-	if (result == 0 && held.full) {
+	if (result == 0 && dump_buffer.full) {
 		errno = ENOMEM;
 		result = -1;
 	}
-	for (size_t at = 0; result == 0 && at < held.len;) {
-		struct nlmsghdr *hdr = (void *)(held.bytes + at);
+	for (size_t at = 0; result == 0 && at < dump_buffer.len;) {
+		struct nlmsghdr *hdr = (void *)(dump_buffer.bytes + at);
 
 		parse(hdr, arg);
 		at += (size_t)NLMSG_ALIGN(hdr->nlmsg_len);
 	}
-	free(held.bytes);
+	free(dump_buffer.bytes);
 	return result;
 }
 

@@ -80,7 +80,7 @@ void netlink_close(struct netlink *netlink); /* may be NULL */
  * netlink_leave() moves it back, or -1 with errno.
  */
 int netlink_enter(int ns);
-void netlink_leave(int home);
+void netlink_leave(int host_ns);
 /*
  * Makes a socket in the namespace ns, or in the caller's if ns is -1. type is
  * SOCK_RAW or the like.
@@ -158,7 +158,7 @@ int netlink_list_sources(struct netlink *netlink,
  */
 int netlink_list_neighbours(struct netlink *netlink, int index,
     void (*found)(void *arg, uint32_t addr, const uint8_t mac[6]), void *arg);
-int netlink_list_learnt(struct netlink *netlink, int bridge,
+int netlink_list_fdb(struct netlink *netlink, int bridge,
     void (*found)(void *arg, const uint8_t mac[6], int port), void *arg);
 /* Makes or replaces a permanent entry of the neighbour table. */
 int netlink_set_neighbour(struct netlink *netlink, int index,

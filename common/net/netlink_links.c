@@ -103,7 +103,7 @@ request_link(
     struct netlink *netlink, struct nl_msg *msg, struct netlink_link *link)
 {
 	link->index = 0;
-	if (netlink_ask(netlink, msg, parse_link, link) == -1)
+	if (netlink_query(netlink, msg, parse_link, link) == -1)
 		return -1;
 	if (link->index != 0)
 		return 0;
@@ -154,7 +154,7 @@ netlink_get_nsid(struct netlink *netlink, int ns, int *nsid)
 
 	*nsid = NETLINK_NSID_NONE;
 	NETLINK_PUT(msg, NETNSA_FD, uint32_t, ns);
-	return netlink_ask(netlink, msg, parse_nsid, nsid);
+	return netlink_query(netlink, msg, parse_nsid, nsid);
 }
 
 int
@@ -263,7 +263,7 @@ netlink_set_up(struct netlink *netlink, int index)
 	    .ifi_flags = IFF_UP,
 	    .ifi_change = IFF_UP};
 
-	return netlink_ask(
+	return netlink_query(
 	    netlink, NETLINK_MESSAGE(RTM_NEWLINK, 0, head), NULL, NULL);
 }
 
@@ -308,6 +308,6 @@ netlink_announce(struct netlink *netlink, const struct netlink_link *link)
 int
 netlink_delete_link(struct netlink *netlink, int index)
 {
-	return netlink_ask(netlink,
+	return netlink_query(netlink,
 	    netlink_link_message(RTM_DELLINK, AF_UNSPEC, index), NULL, NULL);
 }

@@ -7,7 +7,7 @@
 
 #include "common/net/netlink_message.h"
 
-struct lasting {
+struct stable {
 	int index;
 	void (*found)(void *, struct ipaddr);
 	void *arg;
@@ -46,38 +46,38 @@ netlink_lookup(
 
 	memset(route, 0, sizeof(*route));
 	netlink_put(msg, RTA_DST, to.bytes + sizeof(to.bytes) - len, len);
-	return netlink_ask(netlink, msg, parse_found, route);
+	return netlink_query(netlink, msg, parse_found, route);
 }
 
 /* IFA_F_SECONDARY is also the flag of temporary IPv6 addresses. */
 static void
-parse_lasting(struct nlmsghdr *hdr, void *arg)
+parse_stable(struct nlmsghdr *hdr, void *arg)
 {
 	const struct ifaddrmsg *head = nlmsg_data(hdr);
-	const struct lasting *lasting = arg;
+	const struct stable *stable = arg;
 	struct nlattr *in[IFA_MAX + 1], *address;
 	struct ipaddr addr = IPADDR4(0);
 	int len = head->ifa_family == AF_INET ? 4 : 16;
 
 	if (hdr->nlmsg_type != RTM_NEWADDR ||
 	    nlmsg_parse(hdr, sizeof(*head), in, IFA_MAX, NULL) != 0 ||
-	    (int)head->ifa_index != lasting->index ||
+	    (int)head->ifa_index != stable->index ||
 	    (head->ifa_flags &
 		(IFA_F_TENTATIVE | IFA_F_DEPRECATED | IFA_F_SECONDARY)) != 0)
 		return;
 	address = in[IFA_LOCAL] != NULL ? in[IFA_LOCAL] : in[IFA_ADDRESS];
 	if (nla_memcpy(addr.bytes + sizeof(addr.bytes) - len, address, len) ==
 	    len)
-		lasting->found(lasting->arg, addr);
+		stable->found(stable->arg, addr);
 }
 
 int
-netlink_list_lasting(struct netlink *netlink, int index,
+netlink_list_stable(struct netlink *netlink, int index,
     void (*found)(void *, struct ipaddr), void *arg)
 {
 	const struct ifaddrmsg head = {.ifa_index = (unsigned)index};
 
 	return netlink_dump(netlink,
-	    NETLINK_MESSAGE(RTM_GETADDR, NLM_F_DUMP, head), parse_lasting,
-	    &(struct lasting){index, found, arg});
+	    NETLINK_MESSAGE(RTM_GETADDR, NLM_F_DUMP, head), parse_stable,
+	    &(struct stable){index, found, arg});
 }

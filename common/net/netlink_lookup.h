@@ -16,7 +16,7 @@ int netlink_lookup(
  * Lists a link's stable addresses: omits tentative, temporary, deprecated and
  * secondary ones.
  */
-int netlink_list_lasting(struct netlink *netlink, int index,
+int netlink_list_stable(struct netlink *netlink, int index,
     void (*found)(void *arg, struct ipaddr addr), void *arg);
 
 #endif

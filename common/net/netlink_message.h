@@ -22,7 +22,7 @@ struct nl_msg *netlink_new_link(const char *name, unsigned flags);
 
 /*
  * These add attributes to a message, which may be NULL. If one of them fails,
- * the message remembers the failure, and netlink_ask() refuses to send it.
+ * the message remembers the failure, and netlink_query() refuses to send it.
  */
 void netlink_put(struct nl_msg *msg, int type, const void *data, size_t len);
 void netlink_put_string(struct nl_msg *msg, int type, const char *text);
@@ -37,16 +37,16 @@ void netlink_end(struct nl_msg *msg, struct nlattr *nest);
  * to acknowledge each request, so that there always is an answer. Frees msg.
  * Fails with ENOMEM if msg is NULL or an attribute is missing from it.
  */
-int netlink_ask(struct netlink *netlink, struct nl_msg *msg,
+int netlink_query(struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg);
-/* Like netlink_ask(), but calls parse() only for a consistent list. */
+/* Like netlink_query(), but calls parse() only for a consistent list. */
 int netlink_dump(struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg);
 /*
  * Like netlink_dump(), for a list that is too long to buffer. If the list
  * changes during the dump, parse() gets the entries a second time.
  */
-int netlink_dump_again(struct netlink *netlink, struct nl_msg *msg,
+int netlink_dump_unbuffered(struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg);
 
 #endif

@@ -70,7 +70,7 @@ parse_learnt(struct nlmsghdr *hdr, void *arg)
 }
 
 int
-netlink_list_learnt(struct netlink *netlink, int bridge,
+netlink_list_fdb(struct netlink *netlink, int bridge,
     void (*found)(void *, const uint8_t[6], int), void *arg)
 {
 	const struct ndmsg head = {.ndm_family = AF_BRIDGE};

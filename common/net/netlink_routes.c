@@ -94,7 +94,7 @@ netlink_list_routes(struct netlink *netlink,
 	const struct rtmsg head = {.rtm_family = AF_UNSPEC};
 	struct list list = {.found = found, .arg = arg};
 
-	return netlink_dump_again(netlink,
+	return netlink_dump_unbuffered(netlink,
 	    NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head), parse_route,
 	    &list);
 }

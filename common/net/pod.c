@@ -29,7 +29,7 @@ _Static_assert(sizeof(POD_ALIAS_PREFIX) + CTL_IP_ID_MAX <= NETLINK_ALIAS_MAX,
  * Links to be removed. They are collected first, because they cannot be removed
  * while they are being listed.
  */
-struct victims {
+struct stale_ports {
 	const char *id;
 	int indices[NAMES_MAX];
 	size_t n;
@@ -44,21 +44,21 @@ struct wanted {
 static void alias_of(const char *, char[NETLINK_ALIAS_MAX]);
 static void port_name(const char *, uint8_t, char[IF_NAMESIZE]);
 static bool is_port_of(const struct netlink_link *, const char *);
-static void find_victim(void *, const struct netlink_link *);
-static int find_victims(struct netlink *, struct victims *, bool);
+static void match_stale_port(void *, const struct netlink_link *);
+static int find_stale_ports(struct netlink *, struct stale_ports *, bool);
 static int find_port(struct netlink *, const char *, struct netlink_link *);
 static int remove_ports(struct netlink *, const char *, bool, char *);
-static bool is_weaves(
+static bool is_weave_net_link(
     struct netlink *, int, const struct netlink_link *, struct netlink_link *);
 static int remove_inside(struct netlink *, int, const char *, char *);
 static bool has_link(struct netlink *, const char *);
 static int make_pair(
     struct netlink *, const struct pod *, const uint8_t[6], char *);
-static int write_note(struct netlink *, const struct pod *, int,
-    const struct port_note *, unsigned, char *);
+static int write_label(struct netlink *, const struct pod *, int,
+    const struct port_label *, unsigned, char *);
 static int ask_guard(const struct pod *, int, char *);
-static void fill_note(const struct pod *, struct port_note *);
-static int change_note(
+static void fill_label(const struct pod *, struct port_label *);
+static int change_label(
     struct netlink *, const struct pod *, const struct ipnet *, bool, char *);
 static int make_port(
     struct netlink *, const struct pod *, struct pod_links *, char *);
@@ -173,12 +173,12 @@ is_port_of(const struct netlink_link *link, const char *id)
 }
 
 static void
-find_victim(void *arg, const struct netlink_link *link)
+match_stale_port(void *arg, const struct netlink_link *link)
 {
-	struct victims *victims = arg;
+	struct stale_ports *stale_ports = arg;
 
-	if (victims->n < NAMES_MAX && is_port_of(link, victims->id))
-		victims->indices[victims->n++] = link->index;
+	if (stale_ports->n < NAMES_MAX && is_port_of(link, stale_ports->id))
+		stale_ports->indices[stale_ports->n++] = link->index;
 }
 
 /*
@@ -188,60 +188,64 @@ find_victim(void *arg, const struct netlink_link *link)
  * no port was found by name.
  */
 static int
-find_victims(struct netlink *host, struct victims *victims, bool adopted)
+find_stale_ports(
+    struct netlink *host, struct stale_ports *stale_ports, bool adopted)
 {
 	struct netlink_link link;
 	char name[IF_NAMESIZE];
 
 	for (uint8_t i = 0; i < NAMES_MAX; i++) {
-		port_name(victims->id, i, name);
+		port_name(stale_ports->id, i, name);
 		if (netlink_get_link(host, name, &link) == 0)
-			find_victim(victims, &link);
+			match_stale_port(stale_ports, &link);
 		else if (errno != ENODEV)
 			return -1;
 	}
-	return victims->n == 0 && adopted
-	    ? netlink_list_links(host, find_victim, victims)
+	return stale_ports->n == 0 && adopted
+	    ? netlink_list_links(host, match_stale_port, stale_ports)
 	    : 0;
 }
 
 static int
 find_port(struct netlink *host, const char *id, struct netlink_link *port)
 {
-	struct victims victims = {.id = id};
+	struct stale_ports stale_ports = {.id = id};
 
-	if (find_victims(host, &victims, true) == -1 || victims.n != 1)
+	if (find_stale_ports(host, &stale_ports, true) == -1 ||
+	    stale_ports.n != 1)
 		return -1;
 	return netlink_get_link_of(
-	    host, NETLINK_NSID_NONE, victims.indices[0], port);
+	    host, NETLINK_NSID_NONE, stale_ports.indices[0], port);
 }
 
 /*
- * Returns the number of ports removed, or -1. See find_victims() for "adopted".
+ * Returns the number of ports removed, or -1. See find_stale_ports() for
+ * "adopted".
  */
 static int
 remove_ports(struct netlink *netlink, const char *id, bool adopted, char *error)
 {
-	struct victims victims = {.id = id};
+	struct stale_ports stale_ports = {.id = id};
 
-	if (find_victims(netlink, &victims, adopted) == -1)
+	if (find_stale_ports(netlink, &stale_ports, adopted) == -1)
 		return pod_fail(error, "cannot list the network interfaces: %s",
 		    strerror(errno));
-	for (size_t i = 0; i < victims.n; i++) {
-		struct port_note note;
+	for (size_t i = 0; i < stale_ports.n; i++) {
+		struct port_label label;
 
-		if (port_read(netlink, victims.indices[i], &note) == -1)
-			note.naddresses = 0;
+		if (port_read(netlink, stale_ports.indices[i], &label) == -1)
+			label.naddresses = 0;
 		/* The link may have disappeared with the pod's namespace. */
-		if (netlink_delete_link(netlink, victims.indices[i]) == -1 &&
+		if (netlink_delete_link(netlink, stale_ports.indices[i]) ==
+			-1 &&
 		    errno != ENODEV)
 			return pod_fail(error,
 			    "cannot remove the veth of %s: %s", id,
 			    strerror(errno));
-		shaper_remove(netlink, victims.indices[i]);
-		conntrack_forget(note.addresses, note.naddresses);
+		shaper_remove(netlink, stale_ports.indices[i]);
+		conntrack_forget(label.addresses, label.naddresses);
 	}
-	return (int)victims.n;
+	return (int)stale_ports.n;
 }
 
 /*
@@ -252,7 +256,7 @@ remove_ports(struct netlink *netlink, const char *id, bool adopted, char *error)
  * other: the port's other end must also be in the pod's namespace.
  */
 static bool
-is_weaves(struct netlink *host, int ns, const struct netlink_link *link,
+is_weave_net_link(struct netlink *host, int ns, const struct netlink_link *link,
     struct netlink_link *port)
 {
 	int nsid;
@@ -278,7 +282,7 @@ remove_inside(struct netlink *host, int ns, const char *ifname, char *error)
 		return pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	if (netlink_get_link(inside, ifname, &link) == 0 &&
-	    is_weaves(host, ns, &link, &port) &&
+	    is_weave_net_link(host, ns, &link, &port) &&
 	    netlink_delete_link(host, port.index) == -1 && errno != ENODEV)
 		result = pod_fail(
 		    error, "cannot remove %s: %s", port.name, strerror(errno));
@@ -332,16 +336,16 @@ has_link(struct netlink *inside, const char *ifname)
 bool
 pod_attached(const char *id, int ns, const char *ifname)
 {
-	struct victims victims = {.id = id};
+	struct stale_ports stale_ports = {.id = id};
 	struct netlink *netlink = netlink_open(-1);
 	struct netlink *inside = ns == -1 ? NULL : netlink_open(ns);
 
 	if (netlink != NULL)
-		find_victims(netlink, &victims,
+		find_stale_ports(netlink, &stale_ports,
 		    inside == NULL || has_link(inside, ifname));
 	netlink_close(inside);
 	netlink_close(netlink);
-	return victims.n > 0;
+	return stale_ports.n > 0;
 }
 
 /*
@@ -394,14 +398,14 @@ set_inside(const struct pod *pod, const char *family, const char *setting,
     const char *value)
 {
 	char path[128];
-	int home;
+	int host_ns;
 
 	snprintf(path, sizeof(path), "/proc/sys/net/%s/conf/%s/%s", family,
 	    pod->ifname, setting);
-	if ((home = netlink_enter(pod->ns)) == -1)
+	if ((host_ns = netlink_enter(pod->ns)) == -1)
 		return;
 	write_sysctl(path, value);
-	netlink_leave(home);
+	netlink_leave(host_ns);
 }
 
 /*
@@ -410,31 +414,31 @@ set_inside(const struct pod *pod, const char *family, const char *setting,
  * before we read it.
  */
 static void
-fill_note(const struct pod *pod, struct port_note *note)
+fill_label(const struct pod *pod, struct port_label *label)
 {
-	*note = (struct port_note){.has_mac = true,
+	*label = (struct port_label){.has_mac = true,
 	    .naddresses = pod->naddresses,
 	    .exempt = pod->exempt};
-	memcpy(note->mac, pod->mac, sizeof(note->mac));
+	memcpy(label->mac, pod->mac, sizeof(label->mac));
 	if (!pod->has_mac && pod->derive_mac && pod->naddresses > 0 &&
 	    pod->addresses[0].family == AF_INET)
-		peername_put(pod_derived_mac(&pod->addresses[0]), note->mac);
+		peername_put(pod_derived_mac(&pod->addresses[0]), label->mac);
 	else if (!pod->has_mac) {
-		arc4random_buf(note->mac, sizeof(note->mac));
-		note->mac[0] =
-		    (note->mac[0] & 0xfc) | 0x02; /* unicast, local */
+		arc4random_buf(label->mac, sizeof(label->mac));
+		label->mac[0] =
+		    (label->mac[0] & 0xfc) | 0x02; /* unicast, local */
 	}
-	memcpy(note->addresses, pod->addresses, sizeof(note->addresses));
-	memcpy(note->namespace, pod->namespace, sizeof(note->namespace));
-	memcpy(note->name, pod->name, sizeof(note->name));
+	memcpy(label->addresses, pod->addresses, sizeof(label->addresses));
+	memcpy(label->namespace, pod->namespace, sizeof(label->namespace));
+	memcpy(label->name, pod->name, sizeof(label->name));
 }
 
 /* Writes the port label. A failure is an error only if the guard is on. */
 static int
-write_note(struct netlink *host, const struct pod *pod, int port,
-    const struct port_note *note, unsigned parts, char *error)
+write_label(struct netlink *host, const struct pod *pod, int port,
+    const struct port_label *label, unsigned parts, char *error)
 {
-	if (port_write(host, port, note, parts) == 0 || pod->guard == NULL)
+	if (port_write(host, port, label, parts) == 0 || pod->guard == NULL)
 		return 0;
 	return pod_fail(error,
 	    "cannot note the pod's addresses for the guard, which needs Linux 5.5: %s",
@@ -460,11 +464,11 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 {
 	char alias[NETLINK_ALIAS_MAX], path[128];
 	const struct netlink_link *port = &links->port;
-	struct port_note note;
+	struct port_label label;
 	int guarded;
 
-	fill_note(pod, &note);
-	if (make_pair(host, pod, note.mac, error) == -1)
+	fill_label(pod, &label);
+	if (make_pair(host, pod, label.mac, error) == -1)
 		return -1;
 	if (find_port(host, pod->id, &links->port) == -1)
 		return pod_fail(
@@ -474,7 +478,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/accept_ra",
 	    port->name);
 	write_sysctl(path, "0");
-	if (write_note(host, pod, port->index, &note, ~0u, error) == -1)
+	if (write_label(host, pod, port->index, &label, ~0u, error) == -1)
 		return -1;
 	if (netlink_set_port(host, port->index, links->bridge.index, alias) ==
 	    -1)
@@ -495,7 +499,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	 */
 	set_inside(pod, "ipv4", "arp_ignore", "1");
 	/* An unguarded pod could advertise itself as a router. */
-	if (guarded || pod->has_twins)
+	if (guarded || pod->has_ip6map)
 		set_inside(pod, "ipv6", "accept_ra", "0");
 	/*
 	 * The guard allows only the EUI-64 link-local address. That one is
@@ -568,16 +572,16 @@ pod_configure(
 {
 	struct netlink *host = netlink_open(-1);
 	struct netlink *inside = netlink_open(pod->ns);
-	struct port_note note;
+	struct port_label label;
 	int result = -1;
 
-	fill_note(pod, &note);
+	fill_label(pod, &label);
 	conntrack_forget(pod->addresses, pod->naddresses);
 	if (host == NULL || inside == NULL)
 		pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
-	else if (write_note(host, pod, links->port.index, &note, PORT_ADDRESSES,
-		     error) == 0 &&
+	else if (write_label(host, pod, links->port.index, &label,
+		     PORT_ADDRESSES, error) == 0 &&
 	    ask_guard(pod, links->port.index, error) != -1 &&
 	    (result = make_inside(inside, pod, links, error)) == 0)
 		announce_addresses(inside, pod->ns, &links->inside,
@@ -750,12 +754,12 @@ pod_confirm_mac(const struct pod *pod, const struct pod_links *links,
 {
 	struct netlink *host = netlink_open(-1);
 	int port = links->port.index, result = 0;
-	struct port_note note;
+	struct port_label label;
 
-	if (host != NULL && port_read(host, port, &note) == 0 && note.has_mac &&
-	    pod->has_mac) {
-		memcpy(note.mac, pod->mac, sizeof(note.mac));
-		result = write_note(host, pod, port, &note, PORT_MAC, error);
+	if (host != NULL && port_read(host, port, &label) == 0 &&
+	    label.has_mac && pod->has_mac) {
+		memcpy(label.mac, pod->mac, sizeof(label.mac));
+		result = write_label(host, pod, port, &label, PORT_MAC, error);
 	}
 	netlink_close(host);
 	return result == -1 || ask_guard(pod, port, error) == -1 ? -1 : 0;
@@ -774,7 +778,7 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 		result = pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	else if (netlink_get_link(inside, pod->ifname, &link) == 0 &&
-	    is_weaves(host, pod->ns, &link, &port)) {
+	    is_weave_net_link(host, pod->ns, &link, &port)) {
 		alias_of(pod->id, alias);
 		result = 1;
 		if (netlink_set_port(host, port.index, port.master, alias) ==
@@ -794,11 +798,11 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
  * records all of the pod's addresses.
  */
 static int
-change_note(struct netlink *host, const struct pod *pod,
+change_label(struct netlink *host, const struct pod *pod,
     const struct ipnet *address, bool add, char *error)
 {
 	const unsigned parts = PORT_ADDRESSES | PORT_EXEMPT;
-	struct port_note old, new;
+	struct port_label old, new;
 	struct netlink_link port;
 
 	if (find_port(host, pod->id, &port) == -1 ||
@@ -810,15 +814,15 @@ change_note(struct netlink *host, const struct pod *pod,
 	for (size_t i = 0; i < old.naddresses; i++)
 		if (!ipnet_equal_address(&old.addresses[i], address))
 			new.addresses[new.naddresses++] = old.addresses[i];
-	if (add && old.has_mac && new.naddresses < PORT_GRANTS_MAX)
+	if (add && old.has_mac && new.naddresses < PORT_LABEL_ADDRS_MAX)
 		new.addresses[new.naddresses++] = *address;
 	else if (add && old.has_mac && pod->guard != NULL && !new.exempt) {
 		errno = E2BIG;
 		return pod_fail(error,
 		    "a guarded pod can have only %d addresses",
-		    PORT_GRANTS_MAX);
+		    PORT_LABEL_ADDRS_MAX);
 	}
-	if (write_note(host, pod, port.index, &new, parts, error) == 0 &&
+	if (write_label(host, pod, port.index, &new, parts, error) == 0 &&
 	    ask_guard(pod, port.index, error) != -1)
 		return 0;
 	port_write(host, port.index, &old, parts);
@@ -848,7 +852,7 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	else if (netlink_get_link(inside, pod->ifname, &link) == -1)
 		result =
 		    pod_fail(error, "the pod has no interface %s", pod->ifname);
-	else if (change_note(host, pod, address, add, error) == -1)
+	else if (change_label(host, pod, address, add, error) == -1)
 		result = -1;
 	else if (add && netlink_add_address(inside, link.index, address) == -1)
 		result = pod_fail(error, "cannot give %s the address %s: %s",

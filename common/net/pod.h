@@ -15,7 +15,7 @@
 #include "common/net/netlink.h"
 #include "common/net/port.h"
 
-#define POD_ADDRESSES_MAX PORT_GRANTS_MAX
+#define POD_ADDRESSES_MAX PORT_LABEL_ADDRS_MAX
 #define POD_ROUTES_MAX 64
 #define POD_PORTS_MAX 1023 /* the kernel's limit for the ports of a bridge */
 #define POD_ERROR_MAX 512
@@ -33,7 +33,7 @@ struct pod {
 	int ns; /* descriptor of the pod's network namespace */
 	uint32_t mtu;
 	bool hairpin;
-	bool has_twins; /* pods also get IPv6 addresses and routes */
+	bool has_ip6map; /* pods also get IPv6 addresses and routes */
 	bool has_mac; /* if false, the MAC address is random or derived */
 	bool derive_mac; /* from the first address; see pod_derived_mac() */
 	uint8_t mac[6];

@@ -14,7 +14,7 @@
 #define ENTRY_MAX 128 /* the kernel's ALTIFNAMSIZ */
 #define ENTRIES_MAX 64
 /* a bit for each 01:80:c2:00:00:0X but 01, which the bridge always drops */
-#define GROUPS 0xfffd
+#define GROUP_FWD_MASK 0xfffd
 
 enum key {
 	KEY_MAC,
@@ -143,38 +143,38 @@ parse_entries(struct nlmsghdr *hdr, void *arg)
 static int
 read_entries(struct netlink *netlink, struct entries *entries)
 {
-	return netlink_ask(netlink,
+	return netlink_query(netlink,
 	    netlink_link_message(RTM_GETLINK, AF_UNSPEC, entries->index),
 	    parse_entries, entries);
 }
 
 int
-port_read(struct netlink *netlink, int index, struct port_note *note)
+port_read(struct netlink *netlink, int index, struct port_label *label)
 {
 	struct entries entries = {.index = index, .parts = ~0u};
 	uint64_t mac;
 
-	memset(note, 0, sizeof(*note));
+	memset(label, 0, sizeof(*label));
 	if (read_entries(netlink, &entries) == -1)
 		return -1;
-	note->pinned = entries.pinned;
+	label->pinned = entries.pinned;
 	for (size_t i = 0; i < entries.n; i++) {
 		const char *value = strchr(entries.list[i].text, '=') + 1;
 		enum key key = entries.list[i].key;
 
 		if (key == KEY_MAC && peername_parse(value, &mac)) {
-			note->has_mac = true;
-			peername_put(mac, note->mac);
+			label->has_mac = true;
+			peername_put(mac, label->mac);
 		} else if (key == KEY_ADDRESS &&
-		    note->naddresses < PORT_GRANTS_MAX)
-			note->naddresses += ipnet_parse_address(
-			    value, &note->addresses[note->naddresses]);
+		    label->naddresses < PORT_LABEL_ADDRS_MAX)
+			label->naddresses += ipnet_parse_address(
+			    value, &label->addresses[label->naddresses]);
 		else if (key == KEY_NAMESPACE)
-			strlcpy(note->namespace, value, PORT_NAMESPACE_MAX);
+			strlcpy(label->namespace, value, PORT_NAMESPACE_MAX);
 		else if (key == KEY_NAME)
-			strlcpy(note->name, value, PORT_NAME_MAX);
-		note->exempt |= key == KEY_EXEMPT;
-		note->annotated |= key == KEY_ANNOTATED;
+			strlcpy(label->name, value, PORT_NAME_MAX);
+		label->exempt |= key == KEY_EXEMPT;
+		label->annotated |= key == KEY_ANNOTATED;
 	}
 	return 0;
 }
@@ -205,27 +205,27 @@ change_entries(struct netlink *netlink, int type, const struct entries *entries,
 
 /* Adds before it deletes, so that a reader never sees a label without a MAC. */
 int
-port_write(struct netlink *netlink, int index, const struct port_note *note,
+port_write(struct netlink *netlink, int index, const struct port_label *label,
     unsigned parts)
 {
 	struct entries old = {.index = index, .parts = parts}, new = old;
 	char text[IPNET_STRLEN];
 
-	for (size_t i = 0; i < note->naddresses; i++)
+	for (size_t i = 0; i < label->naddresses; i++)
 		add_entry(&new, KEY_ADDRESS,
-		    ipnet_format_address(&note->addresses[i], text));
+		    ipnet_format_address(&label->addresses[i], text));
 	/*
 	 * The kernel stops at the first entry that it refuses. The guard
 	 * regards a label with a MAC address as complete, so write the MAC
 	 * address after the IP addresses.
 	 */
-	if (note->has_mac)
+	if (label->has_mac)
 		add_entry(&new, KEY_MAC,
-		    peername_format(peername_get(note->mac), text));
-	add_entry(&new, KEY_NAMESPACE, note->namespace);
-	add_entry(&new, KEY_NAME, note->name);
-	add_entry(&new, KEY_EXEMPT, note->exempt ? "yes" : "");
-	add_entry(&new, KEY_ANNOTATED, note->annotated ? "yes" : "");
+		    peername_format(peername_get(label->mac), text));
+	add_entry(&new, KEY_NAMESPACE, label->namespace);
+	add_entry(&new, KEY_NAME, label->name);
+	add_entry(&new, KEY_EXEMPT, label->exempt ? "yes" : "");
+	add_entry(&new, KEY_ANNOTATED, label->annotated ? "yes" : "");
 	if (read_entries(netlink, &old) == -1 ||
 	    change_entries(netlink, RTM_NEWLINKPROP, &new, &old) == -1)
 		return -1;
@@ -241,7 +241,8 @@ port_pin(struct netlink *netlink, int index, bool on)
 
 	NETLINK_PUT(msg, IFLA_BRPORT_LEARNING, uint8_t, !on);
 	NETLINK_PUT(msg, IFLA_BRPORT_UNICAST_FLOOD, uint8_t, !on);
-	NETLINK_PUT(msg, IFLA_BRPORT_GROUP_FWD_MASK, uint16_t, on ? GROUPS : 0);
+	NETLINK_PUT(
+	    msg, IFLA_BRPORT_GROUP_FWD_MASK, uint16_t, on ? GROUP_FWD_MASK : 0);
 	/* Flush the FDB entries learnt from this port so far. */
 	netlink_put(msg, IFLA_BRPORT_FLUSH, NULL, 0);
 	netlink_end(msg, port);
@@ -249,7 +250,8 @@ port_pin(struct netlink *netlink, int index, bool on)
 }
 
 int
-port_fix_mac(struct netlink *netlink, int index, const uint8_t mac[6], bool on)
+port_set_static_fdb(
+    struct netlink *netlink, int index, const uint8_t mac[6], bool on)
 {
 	const struct ndmsg head = {.ndm_family = AF_BRIDGE,
 	    .ndm_ifindex = index,

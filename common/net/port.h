@@ -23,7 +23,7 @@
 #include "common/ipnet.h"
 #include "common/net/netlink.h"
 
-#define PORT_GRANTS_MAX 16
+#define PORT_LABEL_ADDRS_MAX 16
 #define PORT_NAMESPACE_MAX 64 /* with NUL */
 #define PORT_NAME_MAX 100 /* with NUL; longer names are cut */
 
@@ -34,10 +34,10 @@
 #define PORT_EXEMPT 0x08u
 #define PORT_ANNOTATED 0x10u
 
-struct port_note {
+struct port_label {
 	bool has_mac; /* if false, the addresses are not known either */
 	uint8_t mac[6];
-	struct ipnet addresses[PORT_GRANTS_MAX];
+	struct ipnet addresses[PORT_LABEL_ADDRS_MAX];
 	size_t naddresses;
 	char namespace[PORT_NAMESPACE_MAX]; /* in Kubernetes, or empty */
 	char name[PORT_NAME_MAX]; /* for display, or empty */
@@ -46,10 +46,10 @@ struct port_note {
 	bool pinned; /* port_pin() is in effect; this is never written */
 };
 
-int port_read(struct netlink *netlink, int index, struct port_note *note);
+int port_read(struct netlink *netlink, int index, struct port_label *label);
 /* Replaces these parts of the port label, and keeps the others. */
-int port_write(struct netlink *netlink, int index, const struct port_note *note,
-    unsigned parts);
+int port_write(struct netlink *netlink, int index,
+    const struct port_label *label, unsigned parts);
 
 /*
  * Pins or unpins the port. The bridge learns no MAC addresses from a pinned
@@ -62,7 +62,7 @@ int port_pin(struct netlink *netlink, int index, bool on);
  * Adds or removes a static, sticky FDB entry for the port: it neither expires
  * nor moves to another port.
  */
-int port_fix_mac(
+int port_set_static_fdb(
     struct netlink *netlink, int index, const uint8_t mac[6], bool on);
 
 #endif

@@ -24,9 +24,9 @@
 #define INGRESS TC_H_MAKE(TC_H_INGRESS, 0)
 
 static struct nl_msg *tc_message(int, struct tcmsg, const char *);
-static int add_bucket(struct netlink *, int, uint32_t, struct shaper_limit);
+static int add_tbf(struct netlink *, int, uint32_t, struct shaper_limit);
 static int make_ifb(struct netlink *, const char *);
-static int add_detour(struct netlink *, int, int);
+static int add_redirect(struct netlink *, int, int);
 static void sweep_link(void *, const struct netlink_link *);
 
 static struct nl_msg *
@@ -44,7 +44,7 @@ tc_message(int type, struct tcmsg head, const char *kind)
  * frames of that size.
  */
 static int
-add_bucket(
+add_tbf(
     struct netlink *netlink, int index, uint32_t mtu, struct shaper_limit limit)
 {
 	const uint64_t rate = MAX(limit.rate / 8, 1), frame = mtu + FRAME_EXTRA;
@@ -75,7 +75,7 @@ shaper_limit_ingress(struct netlink *netlink, const struct netlink_link *port,
 {
 	return limit.rate == 0
 	    ? 0
-	    : add_bucket(netlink, port->index, port->mtu, limit);
+	    : add_tbf(netlink, port->index, port->mtu, limit);
 }
 
 static int
@@ -91,7 +91,7 @@ make_ifb(struct netlink *netlink, const char *name)
 
 /* Redirects all ingress traffic of the port to the device "ifb". */
 static int
-add_detour(struct netlink *netlink, int port, int ifb)
+add_redirect(struct netlink *netlink, int port, int ifb)
 {
 	const struct tc_u32_sel all = {.flags = TC_U32_TERMINAL};
 	const struct tc_mirred redirect = {.action = TC_ACT_STOLEN,
@@ -135,9 +135,9 @@ shaper_limit_egress(struct netlink *netlink, const struct netlink_link *port,
 	snprintf(name, sizeof(name), PREFIX "%u", (unsigned)port->index);
 	if (make_ifb(netlink, name) == -1 ||
 	    netlink_get_link(netlink, name, &ifb) == -1 ||
-	    add_bucket(netlink, ifb.index, port->mtu, limit) == -1)
+	    add_tbf(netlink, ifb.index, port->mtu, limit) == -1)
 		return -1;
-	return add_detour(netlink, port->index, ifb.index);
+	return add_redirect(netlink, port->index, ifb.index);
 }
 
 void

@@ -34,13 +34,16 @@ struct summary {
 	const struct ctl_connection *shown[CAUSE_MAX];
 };
 
-static void give(struct list *, enum cause, bool, const char *, const char *);
-static void tell(struct list *, enum cause, const char *, ...)
+static void emit_finding(
+    struct list *, enum cause, bool, const char *, const char *);
+static void add_finding(struct list *, enum cause, const char *, ...)
     __attribute__((format(printf, 3, 4)));
-static void pass_on(struct list *, bool, const struct ctl_cause *);
+static void report_daemon_finding(
+    struct list *, bool, const struct ctl_cause *);
 static void check_host(struct list *);
-static bool is_mistake(enum cause);
-static bool has_healed(const struct report *, const struct ctl_connection *);
+static bool is_misconfiguration(enum cause);
+static bool has_reconnected(
+    const struct report *, const struct ctl_connection *);
 static bool is_deleted_node(
     const struct report *, const struct ctl_connection *);
 static bool check_departed(struct list *);
@@ -56,8 +59,8 @@ static void check_mtu(struct list *);
 static findings_take count, merge;
 
 static void
-give(struct list *list, enum cause number, bool warning, const char *text,
-    const char *advice)
+emit_finding(struct list *list, enum cause number, bool warning,
+    const char *text, const char *advice)
 {
 	list->warnings += warning;
 	list->take(list->arg,
@@ -67,7 +70,7 @@ give(struct list *list, enum cause number, bool warning, const char *text,
 
 /* Adds a FINDING() of cause_table.h. Tabs separate the texts for its %s. */
 static void
-tell(struct list *list, enum cause number, const char *fmt, ...)
+add_finding(struct list *list, enum cause number, const char *fmt, ...)
 {
 	struct reason reason = {.cause = number};
 	char text[CAUSE_TEXT_MAX], *advice = text;
@@ -78,8 +81,8 @@ tell(struct list *list, enum cause number, const char *fmt, ...)
 	va_end(ap);
 	reason_join(&reason, "\n", text);
 	strsep(&advice, "\n");
-	give(list, number, !cause_is_note(number) && !list->relayed, text,
-	    advice == NULL ? "" : advice);
+	emit_finding(list, number, !cause_is_note(number) && !list->relayed,
+	    text, advice == NULL ? "" : advice);
 }
 
 /*
@@ -87,14 +90,16 @@ tell(struct list *list, enum cause number, const char *fmt, ...)
  * first semicolon.
  */
 static void
-pass_on(struct list *list, bool warning, const struct ctl_cause *row)
+report_daemon_finding(
+    struct list *list, bool warning, const struct ctl_cause *row)
 {
 	char text[TEXT_CLEAN_MAX], *end;
 
 	text_clean(row->text, text);
 	if ((end = strstr(text, "; ")) != NULL)
 		*end = '\0';
-	give(list, row->cause, warning, text, end == NULL ? "" : end + 2);
+	emit_finding(
+	    list, row->cause, warning, text, end == NULL ? "" : end + 2);
 }
 
 /*
@@ -113,26 +118,26 @@ check_host(struct list *list)
 	const struct ctl_cause *row;
 
 	REPORT_FOREACH(row, report, REPORT_WARNINGS)
-		pass_on(list, true, row);
+		report_daemon_finding(list, true, row);
 	if (fault)
 		return;
 	if (!report->has_status)
-		tell(list, CAUSE_NO_STATUS, "%s", "");
+		add_finding(list, CAUSE_NO_STATUS, "%s", "");
 	else if (report->status.tap[0] == '\0')
-		tell(list, CAUSE_NO_TAP, "%s", "");
+		add_finding(list, CAUSE_NO_TAP, "%s", "");
 	REPORT_FOREACH(process, report, CTL_PROCESS)
 		if (strcmp(process->sandbox, CTL_STARTING) == 0)
-			tell(list, CAUSE_PROCESS_STARTING, "%s",
+			add_finding(list, CAUSE_PROCESS_STARTING, "%s",
 			    text_clean(process->name, clean));
 	if (guard != NULL && guard->on && !guard->in_force &&
 	    report_warning(report, CAUSE_GUARD_FAILED) == NULL)
-		tell(list, CAUSE_GUARD_PENDING, "%s", "");
+		add_finding(list, CAUSE_GUARD_PENDING, "%s", "");
 	if (policies != NULL &&
 	    (policies->state != CTL_NETPOL_ENFORCED ||
 		policies->outdated_since != 0) &&
 	    report_warning(report, CAUSE_POLICIES_BYPASSED) == NULL &&
 	    report_warning(report, CAUSE_POLICIES_REFUSED) == NULL)
-		tell(list, CAUSE_POLICIES_STATE, "%s",
+		add_finding(list, CAUSE_POLICIES_STATE, "%s",
 		    output_policies_sentence(policies, sentence));
 }
 
@@ -148,7 +153,7 @@ findings_idle(const struct ctl_path *path)
  * another path works.
  */
 static bool
-is_mistake(enum cause cause)
+is_misconfiguration(enum cause cause)
 {
 	return cause_topic(cause) != TOPIC_NONE &&
 	    cause_topic(cause) != TOPIC_UDP && cause != CAUSE_SILENT &&
@@ -159,7 +164,8 @@ bool
 findings_relayed(
     const struct report *report, const struct ctl_path *path, enum cause cause)
 {
-	if (path == NULL || path->kind == CTL_PATH_NONE || is_mistake(cause))
+	if (path == NULL || path->kind == CTL_PATH_NONE ||
+	    is_misconfiguration(cause))
 		return false;
 	if (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_TCP)
 		return !path->neighbour;
@@ -174,9 +180,9 @@ findings_relayed(
  * if it is newer than the working connection.
  */
 static bool
-has_healed(const struct report *report, const struct ctl_connection *row)
+has_reconnected(const struct report *report, const struct ctl_connection *row)
 {
-	bool mistake = is_mistake(report_cause(report, row));
+	bool mistake = is_misconfiguration(report_cause(report, row));
 	const struct ctl_connection *other;
 	char host[ENDPOINT_STRLEN];
 	struct endpoint at;
@@ -221,7 +227,7 @@ findings_advice(
 }
 
 const char *
-findings_fate(const struct report *report, uint64_t peer)
+findings_departure_reason(const struct report *report, uint64_t peer)
 {
 	const struct ctl_departed *row;
 
@@ -280,11 +286,11 @@ check_departed(struct list *list)
 		if ((nameless ? memcmp(gone->addr, at.addr.bytes,
 				    sizeof(gone->addr)) != 0
 			      : gone->peer != row->peer) ||
-		    (!gone->evicted && is_mistake(cause)))
+		    (!gone->evicted && is_misconfiguration(cause)))
 			continue;
-		tell(list, CAUSE_DEPARTED, "%.100s\t%s\t%s",
+		add_finding(list, CAUSE_DEPARTED, "%.100s\t%s\t%s",
 		    text_peer(gone->peer, gone->nickname, name),
-		    findings_fate(list->report, gone->peer),
+		    findings_departure_reason(list->report, gone->peer),
 		    row->direct
 			? "to stop dialling it, use weavectl forget, and remove it from the setting peers"
 			: "");
@@ -306,7 +312,7 @@ check_missing(struct list *list)
 
 	if (!row->has_peer &&
 	    (cause == CAUSE_OURSELF || cause == CAUSE_DUPLICATE ||
-		cause == CAUSE_NEIGHBOUR || has_healed(report, row) ||
+		cause == CAUSE_NEIGHBOUR || has_reconnected(report, row) ||
 		is_deleted_node(report, row) || check_departed(list)))
 		return;
 	/*
@@ -321,7 +327,7 @@ check_missing(struct list *list)
 	if (findings_advice(report, cause, advice)[0] == '\0')
 		strlcpy(advice, "run weavectl doctor", sizeof(advice));
 	list->relayed = relayed;
-	tell(list, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
+	add_finding(list, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
 	    text_state(row->state), text_age(row->age, age),
 	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, clean),
 	    advice);
@@ -331,8 +337,8 @@ check_missing(struct list *list)
 unsigned
 findings_least_mtu(const struct report *report)
 {
-	return report_twins(report)->prefix.family != 0 ? TWIN_MTU_MIN
-							: MTU_MIN;
+	return report_ip6map(report)->prefix.family != 0 ? IP6_MTU_MIN
+							 : MTU_MIN;
 }
 
 static void
@@ -349,14 +355,14 @@ check_connection(struct list *list)
 	}
 	if (row->mtu != 0 && row->mtu < pods && pods != MTU_WEAVE &&
 	    pods > least)
-		tell(list, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu, pods,
-		    MAX(row->mtu, least));
-	if (row->has_key && row->slot == CTL_SLOT_FORMER &&
+		add_finding(list, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu,
+		    pods, MAX(row->mtu, least));
+	if (row->has_key && row->slot == CTL_SLOT_PREVIOUS &&
 	    !report_has_note(list->report, CAUSE_PASSWORD_PROVING))
-		tell(list, CAUSE_PASSWORD_FORMER, "%s", "");
+		add_finding(list, CAUSE_PASSWORD_FORMER, "%s", "");
 	if (row->has_key && row->rekey_in != CTL_RETRY_NEVER &&
 	    row->key_age >= KEY_OLD)
-		tell(list, CAUSE_KEYS_OLD, "%s\t%s",
+		add_finding(list, CAUSE_KEYS_OLD, "%s\t%s",
 		    text_age(row->key_age, age),
 		    row->outbound ? "this host" : "the peer");
 }
@@ -382,7 +388,8 @@ check_mesh(struct list *list)
 		check_connection(list);
 	list->row = NULL;
 	if (n > 0 && list->warnings == before)
-		tell(list, CAUSE_NO_PATH, "%zu host%s", n, n == 1 ? "" : "s");
+		add_finding(
+		    list, CAUSE_NO_PATH, "%zu host%s", n, n == 1 ? "" : "s");
 }
 
 static void
@@ -390,21 +397,24 @@ check_owners(struct list *list)
 {
 	char name[TEXT_PEER_MAX], advice[TEXT_CLEAN_MAX];
 	const struct ctl_ipam_peer *peer;
-	const char *fate;
+	const char *departure_reason;
 	unsigned gone = 0;
 
 	REPORT_FOREACH(peer, list->report, CTL_IPAM_PEER) {
 		if (peer->self || peer->reachable || peer->addresses == 0)
 			continue;
-		if ((fate = findings_fate(list->report, peer->peer)) == NULL)
+		if ((departure_reason = findings_departure_reason(
+			 list->report, peer->peer)) == NULL)
 			gone++;
 		else
-			tell(list, CAUSE_DEPARTED_OWNER, "%.100s\t%s\t%.300s",
-			    text_peer(peer->peer, peer->nickname, name), fate,
+			add_finding(list, CAUSE_DEPARTED_OWNER,
+			    "%.100s\t%s\t%.300s",
+			    text_peer(peer->peer, peer->nickname, name),
+			    departure_reason,
 			    findings_removal(list->report, peer, advice));
 	}
 	if (gone > 0)
-		tell(list, CAUSE_OWNERS_GONE, "%u\t%s", gone,
+		add_finding(list, CAUSE_OWNERS_GONE, "%u\t%s", gone,
 		    gone == 1 ? "host owns" : "hosts own");
 }
 
@@ -430,22 +440,22 @@ check_ipam(struct list *list)
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		free += entry->free;
 	if (ipam->save_error[0] != '\0')
-		tell(list, CAUSE_IPAM_UNSAVED, "%.300s",
+		add_finding(list, CAUSE_IPAM_UNSAVED, "%.300s",
 		    text_clean(ipam->save_error, text));
 	else if (shared && report->rows[CTL_RING_ENTRY].count > 0 &&
 	    free <= NEVER_USED)
-		tell(list, CAUSE_RANGE_FULL, "%s",
+		add_finding(list, CAUSE_RANGE_FULL, "%s",
 		    text_subnet(
 			&(struct ctl_subnet){ipam->range_addr, ipam->range_len},
 			text));
 	else if (shared && report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
 	    (ipam->state > CTL_IPAM_READY ||
 		(ipam->state != CTL_IPAM_READY && ipam->pending_allocates > 0)))
-		tell(list, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
+		add_finding(list, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
 	check_owners(list);
 	REPORT_FOREACH(conflict, report, CTL_IPAM_CONFLICT)
 		if (conflict->last < CONFLICT_NEW)
-			tell(list, CAUSE_IPAM_CONFLICT, "%.400s",
+			add_finding(list, CAUSE_IPAM_CONFLICT, "%.400s",
 			    text_clean(conflict->text, text));
 }
 
@@ -475,10 +485,10 @@ check_lanes(struct list *list)
 		    "; if cores are idle, set workers above %zu and restart",
 		    lanes);
 	if (full > 0)
-		tell(list, CAUSE_LANE_BUSY, "%u\t%u\t%s\t%s", busiest->number,
-		    busiest->load, others, more);
+		add_finding(list, CAUSE_LANE_BUSY, "%u\t%u\t%s\t%s",
+		    busiest->number, busiest->load, others, more);
 	if (worst != NULL)
-		tell(list, CAUSE_LANES_SHARE, "%u\t%u\t%u\t%u",
+		add_finding(list, CAUSE_LANES_SHARE, "%u\t%u\t%u\t%u",
 		    list->report->status.port, worst->shared, worst->peers,
 		    worst->port);
 }
@@ -499,27 +509,28 @@ static void
 check_mtu(struct list *list)
 {
 	uint32_t pods = list->report->status.mtu, least = pods;
-	const struct ctl_peer_mtu *told, *other = NULL;
+	const struct ctl_peer_mtu *advertised, *other = NULL;
 	const struct ctl_connection *row;
 	char name[TEXT_PEER_MAX];
 	uint32_t fits = UINT16_MAX;
 	size_t differ = 0;
 
-	REPORT_FOREACH(told, list->report, CTL_PEER_MTU) {
-		if (told->mtu != pods && differ++ == 0)
-			other = told;
-		least = (uint32_t)MIN(least, told->mtu);
+	REPORT_FOREACH(advertised, list->report, CTL_PEER_MTU) {
+		if (advertised->mtu != pods && differ++ == 0)
+			other = advertised;
+		least = (uint32_t)MIN(least, advertised->mtu);
 	}
 	if (other != NULL && pods != MTU_WEAVE)
-		tell(list, CAUSE_MTU_DIFFERS, "%u\t%u\t%.300s%s\t%u", pods,
-		    (unsigned)other->mtu,
+		add_finding(list, CAUSE_MTU_DIFFERS, "%u\t%u\t%.300s%s\t%u",
+		    pods, (unsigned)other->mtu,
 		    name_peer(list->report, other->peer, name),
 		    differ > 1 ? ", and more hosts differ" : "", least);
 	REPORT_FOREACH(row, list->report, CTL_CONNECTION)
 		if (row->state == CTL_ESTABLISHED)
 			fits = MIN(fits, row->mtu);
 	if (fits != UINT16_MAX && fits > pods && fits >= pods + pods / 4)
-		tell(list, CAUSE_MTU_SMALL, "%u\t%u\t%u", fits, pods, fits);
+		add_finding(
+		    list, CAUSE_MTU_SMALL, "%u\t%u\t%u", fits, pods, fits);
 }
 
 size_t
@@ -534,7 +545,7 @@ findings_list(const struct report *report, findings_take *take, void *arg)
 	check_lanes(&list);
 	check_mtu(&list);
 	REPORT_FOREACH(note, report, REPORT_NOTES)
-		pass_on(&list, false, note);
+		report_daemon_finding(&list, false, note);
 	return list.warnings;
 }
 

@@ -60,7 +60,8 @@ bool findings_idle(const struct ctl_path *path);
 const char *findings_advice(
     const struct report *report, enum cause cause, char buf[CAUSE_TEXT_MAX]);
 /* Returns "was evicted", "has left the mesh", or NULL. */
-const char *findings_fate(const struct report *report, uint64_t peer);
+const char *findings_departure_reason(
+    const struct report *report, uint64_t peer);
 /* Returns how to free the addresses of a host that is gone. */
 const char *findings_removal(const struct report *report,
     const struct ctl_ipam_peer *owner, char buf[TEXT_CLEAN_MAX]);

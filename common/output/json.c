@@ -34,7 +34,7 @@ static json_t *json_broadcast(const struct report *, uint32_t);
 static json_t *json_root(const struct report *, json_t *, json_t *);
 static json_t *json_pending(const struct report *, bool);
 static json_t *json_ipam_object(const struct report *, bool);
-static json_t *json_round_trip(uint32_t, uint32_t, uint32_t);
+static json_t *json_rtt(uint32_t, uint32_t, uint32_t);
 static json_t *json_key(const struct ctl_connection *);
 
 static json_view *const views[OUTPUT_VIEWS] = {
@@ -51,7 +51,7 @@ static json_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_MESH] = output_mesh_json,
     [OUTPUT_COMPLIANCE] = output_compliance_json,
     [OUTPUT_POLICIES] = json_policies,
-    [OUTPUT_OPINIONS] = output_opinions_json,
+    [OUTPUT_VERDICTS] = output_verdicts_json,
     [OUTPUT_GUARD] = output_guard_json,
     [OUTPUT_DENIALS] = output_denials_json,
 };
@@ -538,7 +538,8 @@ json_address(const struct report *report, const void *data)
 	const struct ctl_address *row = data;
 	char first[IPNET_STRLEN], second[IPNET_STRLEN];
 	struct ipnet nets[2];
-	size_t n = twin_expand(report_twins(report), row->addr, row->len, nets);
+	size_t n =
+	    ip6map_expand(report_ip6map(report), row->addr, row->len, nets);
 
 	return json_pack("{s:o, s:s, s:s*}", "ID", json_text(row->id),
 	    "Address", ipnet_format(&nets[0], first), "Address6",
@@ -578,7 +579,7 @@ static json_t *
 json_ipam_object(const struct report *report, bool ring)
 {
 	char state[TEXT_IPAM_MAX], range[SUBNET_STRLEN], subnet[SUBNET_STRLEN];
-	const struct ipnet *prefix = &report_twins(report)->prefix;
+	const struct ipnet *prefix = &report_ip6map(report)->prefix;
 	char range6[IPNET_STRLEN];
 	const struct ctl_ipam *row = report->rows[CTL_IPAM].data;
 
@@ -624,7 +625,7 @@ json_addresses(const struct report *report)
 }
 
 static json_t *
-json_round_trip(uint32_t samples, uint32_t median, uint32_t most)
+json_rtt(uint32_t samples, uint32_t median, uint32_t most)
 {
 	return json_pack("{s:o, s:o, s:o}", "Samples", json_number(samples),
 	    "Median", json_number(median), "Percentile99", json_number(most));
@@ -645,9 +646,9 @@ json_bench(const struct report *report)
 	    "BitsPerSecond", json_number(row->throughput), "Sent",
 	    json_number(row->sent), "Received", json_number(row->received),
 	    "RestMicroseconds",
-	    json_round_trip(row->rest_samples, row->rest_median, row->rest_99),
+	    json_rtt(row->idle_samples, row->idle_median, row->idle_99),
 	    "LoadMicroseconds",
-	    json_round_trip(row->load_samples, row->load_median, row->load_99));
+	    json_rtt(row->load_samples, row->load_median, row->load_99));
 }
 
 /* All ages and delays are in seconds. */

@@ -12,7 +12,7 @@ output_keys_slot(const struct ctl_connection *row)
 	    [CTL_SLOT_UNKNOWN] = "unknown",
 	    [CTL_SLOT_PRIMARY] = "primary",
 	    [CTL_SLOT_SECONDARY] = "secondary",
-	    [CTL_SLOT_FORMER] = "former",
+	    [CTL_SLOT_PREVIOUS] = "former",
 	};
 
 	return row->slot < CTL_SLOT_MAX ? names[row->slot] : "unknown";

@@ -44,7 +44,7 @@ static uint32_t first_bit(size_t, uint64_t);
 static size_t expand(const struct matrix *, uint32_t, uint32_t, uint32_t *,
     uint64_t *, uint64_t *);
 static bool find_relays(const struct matrix *, uint32_t, uint32_t *);
-static bool find_ways(struct map *, const struct matrix *, uint32_t *);
+static bool find_paths(struct map *, const struct matrix *, uint32_t *);
 static struct map_host *find_any(const struct map *, uint64_t);
 static void add_figures(struct map *, const struct report *);
 static bool add_gaps(struct map *, const struct matrix *, uint32_t *);
@@ -115,7 +115,7 @@ add_gone(struct map *map, const struct report *report)
 		host = &map->hosts[map->count++];
 		host->name = peer->peer;
 		host->nickname = peer->nickname;
-		host->way = MAP_GONE;
+		host->reach = MAP_GONE;
 		host->relay = MAP_NOBODY;
 		host->addresses = peer->addresses;
 	}
@@ -182,7 +182,7 @@ add_labels(struct map *map)
 	qsort_r(map->order, map->count, sizeof(*map->order), compare_labels,
 	    map->hosts);
 	for (uint32_t i = 0; i < map->count; i++)
-		map->hosts[map->order[i]].place = i;
+		map->hosts[map->order[i]].position = i;
 	return true;
 }
 
@@ -329,7 +329,7 @@ find_relays(const struct matrix *matrix, uint32_t from, uint32_t *relays)
  * pairs of hosts, and the pairs without a direct connection.
  */
 static bool
-find_ways(struct map *map, const struct matrix *matrix, uint32_t *relays)
+find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
 {
 	uint64_t ends = 0;
 
@@ -340,19 +340,19 @@ find_ways(struct map *map, const struct matrix *matrix, uint32_t *relays)
 	for (uint32_t i = 0; i < matrix->hosts; i++) {
 		struct map_host *host = &map->hosts[i];
 
-		host->way = i == map->self    ? MAP_SELF
+		host->reach = i == map->self  ? MAP_SELF
 		    : relays[i] == MAP_NOBODY ? MAP_GONE
 		    : relays[i] == i          ? MAP_DIRECT
 					      : MAP_RELAYED;
-		if (host->way == MAP_RELAYED)
+		if (host->reach == MAP_RELAYED)
 			host->relay = relays[i];
-		map->reached += host->way != MAP_GONE;
+		map->reached += host->reach != MAP_GONE;
 	}
 	for (uint32_t i = 0; i < matrix->hosts; i++) {
 		const uint64_t *row = matrix_row(matrix, i);
 		uint32_t degree = 0;
 
-		if (map->hosts[i].way == MAP_GONE)
+		if (map->hosts[i].reach == MAP_GONE)
 			continue;
 		for (size_t w = 0; w < matrix->words; w++)
 			degree += (uint32_t)__builtin_popcountll(row[w]);
@@ -383,7 +383,7 @@ add_figures(struct map *map, const struct report *report)
 {
 	const struct ctl_ring_entry *entry;
 	const struct ctl_connection *row;
-	const struct ctl_trip *trip;
+	const struct ctl_rtt *rtt_stats;
 	struct map_host *host;
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
@@ -394,12 +394,12 @@ add_figures(struct map *map, const struct report *report)
 		host->address = row->address;
 		if (row->has_peer)
 			host->connection = row;
-		host->rtt = host->way == MAP_DIRECT ? row->rtt : 0;
+		host->rtt = host->reach == MAP_DIRECT ? row->rtt : 0;
 	}
-	REPORT_FOREACH(trip, report, CTL_TRIP)
-		if ((host = find_any(map, trip->peer)) != NULL) {
-			host->trip = trip;
-			host->rtt = trip->rtt;
+	REPORT_FOREACH(rtt_stats, report, CTL_RTT)
+		if ((host = find_any(map, rtt_stats->peer)) != NULL) {
+			host->rtt_stats = rtt_stats;
+			host->rtt = rtt_stats->rtt;
 		}
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		if ((host = find_any(map, entry->peer)) != NULL &&
@@ -435,7 +435,9 @@ compare_gaps(const void *left, const void *right, void *arg)
 
 	if (a->relay != b->relay)
 		return a->relay < b->relay ? -1 : 1;
-	return map->hosts[a->other].place < map->hosts[b->other].place ? -1 : 1;
+	return map->hosts[a->other].position < map->hosts[b->other].position
+	    ? -1
+	    : 1;
 }
 
 /*
@@ -450,7 +452,7 @@ add_gaps_of(struct map *map, const struct matrix *matrix, uint32_t host,
 
 	for (uint32_t i = 0; i < matrix->hosts && map->ngaps < MAP_GAPS_MAX;
 	    i++)
-		if (map->hosts[i].way != MAP_GONE && !has_bit(listed, i) &&
+		if (map->hosts[i].reach != MAP_GONE && !has_bit(listed, i) &&
 		    relays[i] != i)
 			map->gaps[map->ngaps++] =
 			    (struct map_gap){host, i, relays[i]};
@@ -465,11 +467,11 @@ add_gaps(struct map *map, const struct matrix *matrix, uint32_t *relays)
 	struct ranked *ranked = calloc(matrix->hosts + 1, sizeof(*ranked));
 	uint64_t *listed = calloc(matrix->words, sizeof(*listed));
 	size_t n = 0,
-	       room = map->missing < MAP_GAPS_MAX ? (size_t)map->missing
-						  : MAP_GAPS_MAX;
+	       capacity = map->missing < MAP_GAPS_MAX ? (size_t)map->missing
+						      : MAP_GAPS_MAX;
 	bool done = ranked != NULL && listed != NULL;
 
-	map->gaps = calloc(room + 1, sizeof(*map->gaps));
+	map->gaps = calloc(capacity + 1, sizeof(*map->gaps));
 	done = done && map->gaps != NULL;
 	for (uint32_t i = 0; done && i < matrix->hosts; i++)
 		if (map->hosts[i].gaps > 0)
@@ -477,7 +479,7 @@ add_gaps(struct map *map, const struct matrix *matrix, uint32_t *relays)
 			    i, map->hosts[i].gaps, i == map->self};
 	if (n > 0)
 		qsort(ranked, n, sizeof(*ranked), compare_ranked);
-	for (size_t i = 0; done && i < n && map->ngaps < room; i++) {
+	for (size_t i = 0; done && i < n && map->ngaps < capacity; i++) {
 		set_bit(listed, ranked[i].host);
 		done = find_relays(matrix, ranked[i].host, relays);
 		if (done)
@@ -502,7 +504,7 @@ map_new(const struct report *report)
 		relays = calloc(map->count + 1, sizeof(*relays));
 		done = relays != NULL && add_labels(map) &&
 		    matrix_fill(&matrix, map, report) &&
-		    find_ways(map, &matrix, relays) &&
+		    find_paths(map, &matrix, relays) &&
 		    add_gaps(map, &matrix, relays);
 	}
 	if (done)
@@ -529,12 +531,12 @@ map_free(struct map *map)
 }
 
 size_t
-map_count(const struct map *map, enum map_way way)
+map_count(const struct map *map, enum map_reach reach)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < map->count; i++)
-		n += map->hosts[i].way == way;
+		n += map->hosts[i].reach == reach;
 	return n;
 }
 

@@ -18,7 +18,7 @@
 #define MAP_NOBODY UINT32_MAX
 
 /* How packets from this host reach another host. */
-enum map_way {
+enum map_reach {
 	MAP_SELF,
 	MAP_DIRECT,
 	MAP_RELAYED,
@@ -37,7 +37,7 @@ struct map_host {
 	 */
 	char *label;
 	const char *nickname;
-	enum map_way way;
+	enum map_reach reach;
 	uint32_t relay; /* the host that relays for us, if MAP_RELAYED */
 	/* number of other hosts to which the host has no direct connection */
 	uint32_t gaps;
@@ -46,13 +46,15 @@ struct map_host {
 	const struct ctl_connection *connection;
 	/* path of our frames to the host; NULL if the daemon reports none */
 	const struct ctl_path *path;
-	const struct ctl_trip *trip; /* RTT and loss of that path, or NULL */
+	const struct ctl_rtt
+	    *rtt_stats; /* RTT and loss of that path, or NULL */
 	uint32_t rtt; /* RTT, microseconds, or 0 if unknown */
 	const char *address; /* of a connection to the host, or NULL */
 	uint32_t used; /* how many of its addresses in IPAM are assigned */
 	/* "used" is known; with host-ranges, only for this host */
 	bool counted;
-	uint32_t place; /* position among all hosts sorted by label, from 0 */
+	uint32_t
+	    position; /* position among all hosts sorted by label, from 0 */
 };
 
 /* Two hosts that are not connected directly. Each field is a host's index. */
@@ -91,7 +93,7 @@ struct map {
 struct map *map_new(const struct report *report);
 void map_free(struct map *map);
 /* Returns how many hosts have this kind of path. */
-size_t map_count(const struct map *map, enum map_way way);
+size_t map_count(const struct map *map, enum map_reach reach);
 /*
  * The entries of map->gaps with the same "host" and the same "relay" form a
  * group. Returns the index after the last entry of the group that begins at the

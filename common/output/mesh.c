@@ -90,7 +90,7 @@ text_gone(const struct map *map, FILE *out)
 	for (size_t i = 0; i < map->count && lines < LINES_MAX; i++) {
 		const struct map_host *host = &map->hosts[map->order[i]];
 
-		if (host->way != MAP_GONE)
+		if (host->reach != MAP_GONE)
 			continue;
 		fprintf(out, "  %s", host->label);
 		if (host->addresses > 0)
@@ -133,15 +133,15 @@ text_failed(const struct report *report, FILE *out)
 }
 
 const char *
-output_mesh_way(const struct map *map, const struct map_host *host,
+output_mesh_path(const struct map *map, const struct map_host *host,
     char buf[OUTPUT_PATH_MAX])
 {
 	if (host->path != NULL && host->path->kind != CTL_PATH_NONE)
-		return output_path_way(host->path, buf);
-	if (host->way != MAP_RELAYED)
-		return host->way == MAP_SELF  ? "this host"
-		    : host->way == MAP_DIRECT ? "direct"
-					      : "gone";
+		return output_path_summary(host->path, buf);
+	if (host->reach != MAP_RELAYED)
+		return host->reach == MAP_SELF  ? "this host"
+		    : host->reach == MAP_DIRECT ? "direct"
+						: "gone";
 	snprintf(buf, OUTPUT_PATH_MAX, "relayed by %s",
 	    map->hosts[host->relay].label);
 	return buf;
@@ -160,10 +160,10 @@ output_mesh_figures(const struct map_host *host)
 	    (host->address != NULL && endpoint_parse(host->address, &at)))
 		ipaddr_format(at.addr, figures.address);
 	if (host->rtt != 0)
-		text_delay(host->rtt, figures.trip);
-	if (host->trip != NULL)
+		text_delay(host->rtt, figures.rtt);
+	if (host->rtt_stats != NULL)
 		snprintf(figures.loss, sizeof(figures.loss), "%g%%",
-		    host->trip->loss / 10.0);
+		    host->rtt_stats->loss / 10.0);
 	if (row != NULL) {
 		text_bytes(row->bytes_sent, figures.sent);
 		text_bytes(row->bytes_received, figures.received);
@@ -186,14 +186,14 @@ widen(int width, const char *text)
 static bool
 is_peer(const struct map_host *host)
 {
-	return host->way == MAP_DIRECT || host->way == MAP_RELAYED;
+	return host->reach == MAP_DIRECT || host->reach == MAP_RELAYED;
 }
 
 /* Sorts by name, so that no line moves while somebody watches. */
 static void
 text_peers(const struct map *map, bool steady, FILE *out)
 {
-	int names = widen(0, "Peer"), ways = widen(0, "Path");
+	int names = widen(0, "Peer"), path_width = widen(0, "Path");
 	char buf[OUTPUT_PATH_MAX];
 
 	if (map->reached < 2)
@@ -202,9 +202,10 @@ text_peers(const struct map *map, bool steady, FILE *out)
 		if (!is_peer(&map->hosts[i]))
 			continue;
 		names = widen(names, map->hosts[i].label);
-		ways = widen(ways, output_mesh_way(map, &map->hosts[i], buf));
+		path_width = widen(
+		    path_width, output_mesh_path(map, &map->hosts[i], buf));
 	}
-	fprintf(out, "\n%-*s  %-*s%s\n", names, "Peer", steady ? 0 : ways,
+	fprintf(out, "\n%-*s  %-*s%s\n", names, "Peer", steady ? 0 : path_width,
 	    "Path", steady ? "" : "  Round trip      Sent  Received");
 	for (size_t i = 0; i < map->count; i++) {
 		const struct map_host *host = &map->hosts[map->order[i]];
@@ -213,9 +214,9 @@ text_peers(const struct map *map, bool steady, FILE *out)
 		if (!is_peer(host))
 			continue;
 		fprintf(out, "%-*s  %-*s", names, host->label,
-		    steady ? 0 : ways, output_mesh_way(map, host, buf));
+		    steady ? 0 : path_width, output_mesh_path(map, host, buf));
 		if (!steady)
-			fprintf(out, "  %10s  %8s  %8s", figures.trip,
+			fprintf(out, "  %10s  %8s  %8s", figures.rtt,
 			    figures.sent, figures.received);
 		fputc('\n', out);
 	}
@@ -261,7 +262,7 @@ json_name_of(const struct map *map, uint32_t host)
 static json_t *
 json_host(const struct map *map, const struct map_host *host)
 {
-	static const char *const ways[] = {
+	static const char *const path_width[] = {
 	    [MAP_SELF] = "self",
 	    [MAP_DIRECT] = "direct",
 	    [MAP_RELAYED] = "relayed",
@@ -272,11 +273,12 @@ json_host(const struct map *map, const struct map_host *host)
 	return json_pack("{s:o, s:s, s:s, s:o, s:o, s:o, s:I, s:I, s:o*}",
 	    "Name", json_name_of(map, (uint32_t)(host - map->hosts)),
 	    "NickName", text_clean(host->nickname, nickname), "Way",
-	    ways[host->way], "Relay", json_name_of(map, host->relay),
+	    path_width[host->reach], "Relay", json_name_of(map, host->relay),
 	    "RoundTripMicroseconds",
 	    host->rtt == 0 ? json_null() : json_integer(host->rtt),
 	    "LossPerThousand",
-	    host->trip == NULL ? json_null() : json_integer(host->trip->loss),
+	    host->rtt_stats == NULL ? json_null()
+				    : json_integer(host->rtt_stats->loss),
 	    "UnconnectedTo", (json_int_t)host->gaps, "IPs",
 	    (json_int_t)host->addresses, "Path", output_path_json(host->path));
 }

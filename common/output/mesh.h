@@ -11,7 +11,7 @@
 /* What this host has measured of another one. Unknown figures are "-". */
 struct mesh_figures {
 	char address[IPADDR_STRLEN];
-	char trip[TEXT_DELAY_MAX];
+	char rtt[TEXT_DELAY_MAX];
 	char loss[TEXT_BYTES_MAX];
 	char sent[TEXT_BYTES_MAX];
 	char received[TEXT_BYTES_MAX];
@@ -28,7 +28,7 @@ struct json_t *output_mesh_json(const struct report *report);
  */
 void output_mesh_head(const struct map *map, FILE *out);
 /* Returns the path to a host, such as "direct" or "sealed through host2". */
-const char *output_mesh_way(const struct map *map, const struct map_host *host,
+const char *output_mesh_path(const struct map *map, const struct map_host *host,
     char buf[OUTPUT_PATH_MAX]);
 struct mesh_figures output_mesh_figures(const struct map_host *host);
 /*

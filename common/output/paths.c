@@ -5,7 +5,7 @@
 
 static const struct {
 	const char *word;
-	const char *way; /* followed by the relay, if there is one */
+	const char *via; /* followed by the relay, if there is one */
 } kinds[CTL_PATH_KINDS] = {
     [CTL_PATH_NONE] = {"none", "no path"},
     [CTL_PATH_DIRECT] = {"direct", "direct"},
@@ -61,11 +61,11 @@ output_path_word(uint32_t kind)
 }
 
 const char *
-output_path_way(const struct ctl_path *path, char buf[OUTPUT_PATH_MAX])
+output_path_summary(const struct ctl_path *path, char buf[OUTPUT_PATH_MAX])
 {
 	char via[TEXT_PEER_MAX];
 
-	strlcpy(buf, kinds[known_kind(path->kind)].way, OUTPUT_PATH_MAX);
+	strlcpy(buf, kinds[known_kind(path->kind)].via, OUTPUT_PATH_MAX);
 	if (path->kind == CTL_PATH_SEALED || path->kind == CTL_PATH_READABLE)
 		strlcat(buf, text_label(path->via, path->via_nickname, via),
 		    OUTPUT_PATH_MAX);

@@ -17,7 +17,7 @@ size_t output_path_count(const struct report *report, enum ctl_path_kind kind);
 /* Returns "none", "direct", "sealed", "readable", "tcp" or "blocked". */
 const char *output_path_word(uint32_t kind);
 /* Returns a text like "sealed through host1", without the reason. */
-const char *output_path_way(
+const char *output_path_summary(
     const struct ctl_path *path, char buf[OUTPUT_PATH_MAX]);
 /* Prints the lines of "status connections" for peers that are no neighbours. */
 void output_paths_distant(const struct report *report, FILE *out);

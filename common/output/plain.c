@@ -23,7 +23,7 @@ static text_view text_guard, text_lanes, text_policies, text_status,
 static findings_take text_finding;
 static void text_status_connections(const struct ctl_status *, FILE *);
 static void text_status_peers(const struct ctl_status *, FILE *);
-static void text_round_trip(FILE *, const char *, uint32_t, uint32_t, uint32_t);
+static void text_rtt(FILE *, const char *, uint32_t, uint32_t, uint32_t);
 
 static text_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_STATUS] = text_status,
@@ -38,7 +38,7 @@ static text_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_MESH] = output_mesh_text,
     [OUTPUT_COMPLIANCE] = output_compliance_text,
     [OUTPUT_POLICIES] = text_policies,
-    [OUTPUT_OPINIONS] = output_opinions_text,
+    [OUTPUT_VERDICTS] = output_verdicts_text,
     [OUTPUT_GUARD] = output_guard_text,
     [OUTPUT_DENIALS] = output_denials_text,
 };
@@ -165,9 +165,9 @@ output_details(const struct report *report, bool notes, FILE *out)
 static void
 text_status_ipam(const struct report *report, FILE *out)
 {
-	char state[TEXT_IPAM_MAX], subnet[TWINS_STRLEN];
+	char state[TEXT_IPAM_MAX], subnet[IP6MAP_STRLEN];
 	const struct ctl_ipam *row = report->rows[CTL_IPAM].data;
-	const struct twins *twins = report_twins(report);
+	const struct ip6map *ip6map = report_ip6map(report);
 	struct ipnet net;
 
 	if (row == NULL)
@@ -177,9 +177,9 @@ text_status_ipam(const struct report *report, FILE *out)
 	text_line(out, "Status", "%s", text_ipam(row, state));
 	net = ipnet_from_ipv4(row->range_addr, row->range_len);
 	text_line(out, "Range", "%s",
-	    twins->prefix.family == 0 ? ipnet_format(&net, subnet)
-				      : twins_format(twins, subnet));
-	net = twin_shown(twins, row->subnet_addr, row->subnet_len);
+	    ip6map->prefix.family == 0 ? ipnet_format(&net, subnet)
+				       : ip6map_format(ip6map, subnet));
+	net = ip6map_display_addr(ip6map, row->subnet_addr, row->subnet_len);
 	text_line(out, "DefaultSubnet", "%s", ipnet_format(&net, subnet));
 }
 
@@ -229,8 +229,8 @@ text_addresses(const struct report *report, FILE *out)
 	struct ipnet nets[2];
 
 	REPORT_FOREACH(row, report, CTL_ADDRESS) {
-		size_t n = twin_expand(
-		    report_twins(report), row->addr, row->len, nets);
+		size_t n = ip6map_expand(
+		    report_ip6map(report), row->addr, row->len, nets);
 
 		for (size_t i = 0; i < n; i++)
 			fprintf(out, "%-18s %s\n", ipnet_format(&nets[i], text),
@@ -301,7 +301,7 @@ static void
 text_connections(const struct report *report, FILE *out)
 {
 	const struct ctl_connection *row;
-	char address[TEXT_CLEAN_MAX], info[TEXT_INFO_MAX], way[OUTPUT_PATH_MAX];
+	char address[TEXT_CLEAN_MAX], info[TEXT_INFO_MAX], via[OUTPUT_PATH_MAX];
 	const struct ctl_path *path;
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
@@ -312,7 +312,7 @@ text_connections(const struct report *report, FILE *out)
 		path =
 		    row->has_peer ? output_path_find(report, row->peer) : NULL;
 		if (path != NULL && path->kind > CTL_PATH_DIRECT)
-			fprintf(out, ", %s", output_path_way(path, way));
+			fprintf(out, ", %s", output_path_summary(path, via));
 		fputc('\n', out);
 	}
 	output_paths_distant(report, out);
@@ -352,7 +352,7 @@ text_targets(const struct report *report, FILE *out)
 }
 
 static void
-text_round_trip(FILE *out, const char *label, uint32_t samples, uint32_t median,
+text_rtt(FILE *out, const char *label, uint32_t samples, uint32_t median,
     uint32_t most)
 {
 	if (samples == 0)
@@ -383,10 +383,10 @@ text_bench(const struct report *report, FILE *out)
 	text_line(out, "Lost", "%llu of %llu (%.3f%%)",
 	    (unsigned long long)lost, (unsigned long long)row->sent,
 	    row->sent == 0 ? 0 : (double)lost * 100 / (double)row->sent);
-	text_round_trip(out, "RestRoundTrip", row->rest_samples,
-	    row->rest_median, row->rest_99);
-	text_round_trip(out, "LoadRoundTrip", row->load_samples,
-	    row->load_median, row->load_99);
+	text_rtt(out, "RestRoundTrip", row->idle_samples, row->idle_median,
+	    row->idle_99);
+	text_rtt(out, "LoadRoundTrip", row->load_samples, row->load_median,
+	    row->load_99);
 }
 
 static void

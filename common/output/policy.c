@@ -13,19 +13,20 @@ static bool allowed(const struct report *);
 static const char *address_of(
     const struct report *, uint32_t, uint32_t, char[IPADDR_STRLEN]);
 static void describe_end(
-    const struct report *, const struct ctl_opinion *, char *, size_t);
+    const struct report *, const struct ctl_end_verdict *, char *, size_t);
 static void print_selecting(
-    const struct report *, const struct ctl_opinion *, FILE *);
+    const struct report *, const struct ctl_end_verdict *, FILE *);
 static void print_decider(const struct ctl_decider *, FILE *);
 static json_t *json_deciders(const struct report *, uint32_t);
-static void print_named(
+static void print_domain_rule(
     const struct report *, uint32_t, const char *, const char *, FILE *);
-static json_t *json_named(const struct report *, uint32_t);
+static json_t *json_domain_rule(const struct report *, uint32_t);
 static json_t *json_names(const char *);
 static json_t *json_clean(const char *);
 static const char *protocol_name(uint8_t);
 static const char *refused_by(const struct ctl_denial *);
-static json_t *json_opinion(const struct report *, const struct ctl_opinion *);
+static json_t *json_verdict(
+    const struct report *, const struct ctl_end_verdict *);
 
 static const struct {
 	const char *word; /* the verdict in JSON */
@@ -198,9 +199,9 @@ output_policies_json(const struct report *report)
 static bool
 allowed(const struct report *report)
 {
-	const struct ctl_opinion *row;
+	const struct ctl_end_verdict *row;
 
-	REPORT_FOREACH(row, report, CTL_OPINION)
+	REPORT_FOREACH(row, report, CTL_END_VERDICT)
 		if (row->verdict >= CTL_VERDICT_REFUSED)
 			return false;
 	return true;
@@ -208,14 +209,14 @@ allowed(const struct report *report)
 
 /* Writes an end's IPv6 address if the report has one, otherwise "ipv4". */
 static const char *
-address_of(const struct report *report, uint32_t place, uint32_t ipv4,
+address_of(const struct report *report, uint32_t position, uint32_t ipv4,
     char buf[IPADDR_STRLEN])
 {
 	const struct ctl_policy_address *row;
 	struct ipaddr addr;
 
 	REPORT_FOREACH(row, report, CTL_POLICY_ADDRESS)
-		if (row->place == place) {
+		if (row->position == position) {
 			memcpy(addr.bytes, row->addr, sizeof(addr.bytes));
 			return ipaddr_format(addr, buf);
 		}
@@ -224,7 +225,7 @@ address_of(const struct report *report, uint32_t place, uint32_t ipv4,
 
 /* Writes "NAMESPACE/NAME (ADDRESS)" for a pod, otherwise only the address. */
 static void
-describe_end(const struct report *report, const struct ctl_opinion *row,
+describe_end(const struct report *report, const struct ctl_end_verdict *row,
     char *text, size_t size)
 {
 	char addr[IPADDR_STRLEN], clean[TEXT_CLEAN_MAX];
@@ -242,15 +243,15 @@ describe_end(const struct report *report, const struct ctl_opinion *row,
 }
 
 static void
-print_selecting(
-    const struct report *report, const struct ctl_opinion *opinion, FILE *out)
+print_selecting(const struct report *report,
+    const struct ctl_end_verdict *verdict, FILE *out)
 {
 	const struct ctl_selecting *row;
 	char clean[TEXT_CLEAN_MAX];
 	bool any = false;
 
 	REPORT_FOREACH(row, report, CTL_SELECTING) {
-		if (row->ingress != opinion->ingress)
+		if (row->ingress != verdict->ingress)
 			continue;
 		fprintf(out, "%s%s", any ? ", " : "    isolated by ",
 		    text_clean(row->policy, clean));
@@ -265,26 +266,26 @@ print_decider(const struct ctl_decider *row, FILE *out)
 {
 	char clean[TEXT_CLEAN_MAX];
 
-	fprintf(out, "%s rule %u", row->place % 2 ? "ingress" : "egress",
+	fprintf(out, "%s rule %u", row->position % 2 ? "ingress" : "egress",
 	    row->rule);
 	if (row->name[0] != '\0')
 		fprintf(out, " (%s)", text_clean(row->name, clean));
 	fprintf(out, " of the cluster policy %s, tier %s%s",
 	    text_clean(row->policy, clean),
 	    row->baseline ? "Baseline" : "Admin",
-	    row->doubt ? ", because the rule or labels are not understood"
-		       : "");
+	    row->uncertain ? ", because the rule or labels are not understood"
+			   : "");
 }
 
 static void
-print_named(const struct report *report, uint32_t place, const char *before,
-    const char *after, FILE *out)
+print_domain_rule(const struct report *report, uint32_t position,
+    const char *before, const char *after, FILE *out)
 {
 	const struct ctl_decider *row;
 	char clean[TEXT_CLEAN_MAX];
 
 	REPORT_FOREACH(row, report, CTL_DOMAIN_RULE)
-		if (row->place == place && row->doubt)
+		if (row->position == position && row->uncertain)
 			fprintf(out,
 			    "    %s the domainNames of the cluster policy %s%s\n",
 			    before, text_clean(row->policy, clean), after);
@@ -292,30 +293,30 @@ print_named(const struct report *report, uint32_t place, const char *before,
 
 /*
  * Returns the rule with domainNames for this end of a connection, or NULL. For
- * "place", see struct ctl_policy_address.
+ * "position", see struct ctl_policy_address.
  */
 static json_t *
-json_named(const struct report *report, uint32_t place)
+json_domain_rule(const struct report *report, uint32_t position)
 {
 	const struct ctl_decider *row;
 
 	REPORT_FOREACH(row, report, CTL_DOMAIN_RULE)
-		if (row->place == place)
+		if (row->position == position)
 			return json_pack("{s:o, s:i, s:b}", "Policy",
 			    json_clean(row->policy), "Rule", (int)row->rule,
-			    "InDoubt", row->doubt);
+			    "InDoubt", row->uncertain);
 	return NULL;
 }
 
 void
-output_opinions_text(const struct report *report, FILE *out)
+output_verdicts_text(const struct report *report, FILE *out)
 {
 	char end[TEXT_CLEAN_MAX + 64], clean[TEXT_CLEAN_MAX];
 	const struct ctl_decider *decider;
-	const struct ctl_opinion *row;
+	const struct ctl_end_verdict *row;
 
 	fprintf(out, "%s\n", allowed(report) ? "allowed" : "refused");
-	REPORT_FOREACH(row, report, CTL_OPINION) {
+	REPORT_FOREACH(row, report, CTL_END_VERDICT) {
 		bool named = false;
 
 		describe_end(report, row, end, sizeof(end));
@@ -327,7 +328,7 @@ output_opinions_text(const struct report *report, FILE *out)
 		    report->rows[CTL_DOMAIN_RULE].count == 0)
 			fputs("; for a service, name one of its pods", out);
 		REPORT_FOREACH(decider, report, CTL_DECIDER)
-			if (decider->place == row->ingress &&
+			if (decider->position == row->ingress &&
 			    decider->action != CTL_PASS) {
 				fputs(" by ", out);
 				print_decider(decider, out);
@@ -339,14 +340,14 @@ output_opinions_text(const struct report *report, FILE *out)
 			    text_clean(row->policy, clean));
 		fputc('\n', out);
 		REPORT_FOREACH(decider, report, CTL_DECIDER)
-			if (decider->place == row->ingress &&
+			if (decider->position == row->ingress &&
 			    decider->action == CTL_PASS) {
 				fputs("    passed on by ", out);
 				print_decider(decider, out);
 				fputc('\n', out);
 			}
 		print_selecting(report, row, out);
-		print_named(report, row->ingress,
+		print_domain_rule(report, row->ingress,
 		    "but allowed while DNS gives this address for",
 		    "; ask with the server's name", out);
 		if (!row->ingress && row->addr == 0 &&
@@ -371,13 +372,13 @@ json_clean(const char *text)
  * NULL.
  */
 static json_t *
-json_deciders(const struct report *report, uint32_t place)
+json_deciders(const struct report *report, uint32_t position)
 {
 	const struct ctl_decider *row;
 	json_t *list = NULL;
 
 	REPORT_FOREACH(row, report, CTL_DECIDER) {
-		if (row->place != place)
+		if (row->position != position)
 			continue;
 		if (list == NULL)
 			list = json_array();
@@ -389,43 +390,43 @@ json_deciders(const struct report *report, uint32_t place)
 			row->action == CTL_ACCEPT     ? "Accept"
 			    : row->action == CTL_PASS ? "Pass"
 						      : "Deny",
-			"InDoubt", row->doubt));
+			"InDoubt", row->uncertain));
 	}
 	return list;
 }
 
 static json_t *
-json_opinion(const struct report *report, const struct ctl_opinion *opinion)
+json_verdict(const struct report *report, const struct ctl_end_verdict *verdict)
 {
 	json_t *selecting = json_array();
 	const struct ctl_selecting *row;
 	char addr[IPADDR_STRLEN];
 
-	address_of(report, opinion->ingress, opinion->addr, addr);
+	address_of(report, verdict->ingress, verdict->addr, addr);
 	REPORT_FOREACH(row, report, CTL_SELECTING)
-		if (row->ingress == opinion->ingress)
+		if (row->ingress == verdict->ingress)
 			json_array_append_new(
 			    selecting, json_clean(row->policy));
 	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o, s:o*, s:o*}", "Name",
-	    json_clean(opinion->object), "Address",
+	    json_clean(verdict->object), "Address",
 	    strcmp(addr, NO_ADDRESS) == 0 ? "" : addr, "Verdict",
-	    opinion->verdict < CTL_VERDICT_MAX ? verdicts[opinion->verdict].word
+	    verdict->verdict < CTL_VERDICT_MAX ? verdicts[verdict->verdict].word
 					       : "refused",
-	    "Policy", json_clean(opinion->policy), "Rule", (int)opinion->rule,
+	    "Policy", json_clean(verdict->policy), "Rule", (int)verdict->rule,
 	    "IsolatedBy", selecting, "ClusterRules",
-	    json_deciders(report, opinion->ingress), "DomainRule",
-	    json_named(report, opinion->ingress));
+	    json_deciders(report, verdict->ingress), "DomainRule",
+	    json_domain_rule(report, verdict->ingress));
 }
 
 json_t *
-output_opinions_json(const struct report *report)
+output_verdicts_json(const struct report *report)
 {
 	json_t *root = json_pack("{s:b}", "Allowed", allowed(report));
-	const struct ctl_opinion *row;
+	const struct ctl_end_verdict *row;
 
-	REPORT_FOREACH(row, report, CTL_OPINION)
+	REPORT_FOREACH(row, report, CTL_END_VERDICT)
 		json_object_set_new(root, row->ingress ? "Server" : "Client",
-		    json_opinion(report, row));
+		    json_verdict(report, row));
 	return root;
 }
 
@@ -473,13 +474,13 @@ output_denials_text(const struct report *report, FILE *out)
 		    row->packets == 1 ? "" : "s", text_age(row->ago, age),
 		    refused_by(row));
 		REPORT_FOREACH(decider, report, CTL_DECIDER)
-			if (decider->place / 2 == number &&
+			if (decider->position / 2 == number &&
 			    decider->action == CTL_DENY) {
 				fputs("    denied by ", out);
 				print_decider(decider, out);
 				fputc('\n', out);
 			}
-		print_named(report, 2 * number,
+		print_domain_rule(report, 2 * number,
 		    "no current answer of policy-dns had this address for",
 		    "; if the client caches addresses, raise policy-dns-grace",
 		    out);
@@ -493,11 +494,11 @@ output_denials_json(const struct report *report)
 	char client[IPADDR_STRLEN], server[IPADDR_STRLEN];
 	const struct ctl_denial *row;
 	json_t *rows = json_array();
-	uint32_t place = 0;
+	uint32_t position = 0;
 
 	REPORT_FOREACH(row, report, CTL_DENIAL) {
-		address_of(report, place++, row->client_addr, client);
-		address_of(report, place++, row->server_addr, server);
+		address_of(report, position++, row->client_addr, client);
+		address_of(report, position++, row->server_addr, server);
 		json_array_append_new(rows,
 		    json_pack(
 			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b, s:o*, s:o*, s:o*}",
@@ -510,9 +511,11 @@ output_denials_json(const struct report *report)
 			row->refused_by & CTL_REFUSED_BY_EGRESS,
 			"RefusedByIngress",
 			row->refused_by & CTL_REFUSED_BY_INGRESS,
-			"EgressClusterRules", json_deciders(report, place - 2),
-			"IngressClusterRules", json_deciders(report, place - 1),
-			"DomainRule", json_named(report, place - 2)));
+			"EgressClusterRules",
+			json_deciders(report, position - 2),
+			"IngressClusterRules",
+			json_deciders(report, position - 1), "DomainRule",
+			json_domain_rule(report, position - 2)));
 	}
 	return rows;
 }

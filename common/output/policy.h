@@ -29,8 +29,8 @@ const char *output_policies_sentence(
 /*
  * Show the answer to CTL_EXPLAIN: whether policies allow a connection, and why.
  */
-void output_opinions_text(const struct report *report, FILE *out);
-struct json_t *output_opinions_json(const struct report *report);
+void output_verdicts_text(const struct report *report, FILE *out);
+struct json_t *output_verdicts_json(const struct report *report);
 
 /* Show the answer to CTL_DENIED: connections that were refused lately. */
 void output_denials_text(const struct report *report, FILE *out);

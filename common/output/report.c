@@ -36,7 +36,7 @@ rows_add(struct rows *rows, const void *row, size_t len)
 static const char *
 add_warning(struct report *report, const char *text)
 {
-	struct ctl_cause warning = {.cause = cause_find1(text)};
+	struct ctl_cause warning = {.cause = cause_from_v1_text(text)};
 
 	strlcpy(warning.text, text, sizeof(warning.text));
 	return text[0] == '\0' ||
@@ -140,7 +140,7 @@ report_add(void *arg, uint32_t type, const void *row, size_t len)
 	 * so they identify the cause.
 	 */
 	if (type == CTL_CONNECTION) {
-		uint32_t number = cause_find1(
+		uint32_t number = cause_from_v1_text(
 		    (const char *)row + offsetof(struct ctl_connection, cause));
 
 		if (!rows_add(&report->causes, &number, sizeof(number)))
@@ -340,12 +340,12 @@ report_nickname(const struct report *report, uint64_t name)
 	return "";
 }
 
-const struct twins *
-report_twins(const struct report *report)
+const struct ip6map *
+report_ip6map(const struct report *report)
 {
-	static const struct twins none;
+	static const struct ip6map none;
 
-	return report->rows[CTL_TWINS].count == 0
+	return report->rows[CTL_IP6MAP].count == 0
 	    ? &none
-	    : report->rows[CTL_TWINS].data;
+	    : report->rows[CTL_IP6MAP].data;
 }

@@ -65,7 +65,7 @@ void report_sort(struct report *report);
 const struct ctl_peer_connection *report_peer_connections(
     const struct report *report, size_t peer, size_t *count);
 /* Returns the IPv6 part of ipalloc-range, which is zeroed if there is none. */
-const struct twins *report_twins(const struct report *report);
+const struct ip6map *report_ip6map(const struct report *report);
 /* Returns why a connection of this report is not established. */
 enum cause report_cause(
     const struct report *report, const struct ctl_connection *row);

@@ -52,7 +52,7 @@ show_hosts(const struct report *report, FILE *out)
 {
 	struct map *map = map_new(report);
 	char buf[OUTPUT_PATH_MAX];
-	const char *way;
+	const char *via;
 	struct table table;
 
 	if (map == NULL || map->count < 2) {
@@ -66,17 +66,17 @@ show_hosts(const struct report *report, FILE *out)
 		const struct map_host *host = &map->hosts[map->order[i]];
 		struct mesh_figures figures = output_mesh_figures(host);
 
-		if (host->way == MAP_SELF)
+		if (host->reach == MAP_SELF)
 			continue;
 		fprintf(out, "%s\t%s\t", host->label, figures.address);
-		way = output_mesh_way(map, host, buf);
-		if (strcmp(way, "direct") == 0)
-			fputs(way, out);
+		via = output_mesh_path(map, host, buf);
+		if (strcmp(via, "direct") == 0)
+			fputs(via, out);
 		else
 			table_paint(
-			    host->way == MAP_GONE ? TABLE_RED : TABLE_YELLOW,
-			    way, out);
-		fprintf(out, "\t%s\t%s\t%s\t%s\n", figures.trip, figures.loss,
+			    host->reach == MAP_GONE ? TABLE_RED : TABLE_YELLOW,
+			    via, out);
+		fprintf(out, "\t%s\t%s\t%s\t%s\n", figures.rtt, figures.loss,
 		    figures.sent, figures.received);
 	}
 	table_end(&table);
@@ -123,7 +123,7 @@ show_connections(const struct report *report, FILE *out)
 {
 	const struct ctl_connection *row;
 	const struct ctl_path *path;
-	char way[OUTPUT_PATH_MAX];
+	char via[OUTPUT_PATH_MAX];
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
 		path = output_path_find(report, row->peer);
@@ -147,14 +147,15 @@ show_connections(const struct report *report, FILE *out)
 			fprintf(out, ", next try in %s", AGE(row->retry_in));
 		if (row->has_peer && path != NULL &&
 		    path->kind > CTL_PATH_DIRECT)
-			fprintf(out, ", %s", output_path_way(path, way));
+			fprintf(out, ", %s", output_path_summary(path, via));
 		fputc('\n', out);
 	}
 	REPORT_FOREACH(path, report, CTL_PATH)
 		if (!path->neighbour && path->kind != CTL_PATH_NONE)
 			fprintf(out, "%s\t-- %s\tnone\t-\t%s%s%s\n",
 			    LABEL(path->peer, path->nickname),
-			    CLEAN(path->address), output_path_way(path, way),
+			    CLEAN(path->address),
+			    output_path_summary(path, via),
 			    path->why[0] == '\0' ? "" : ": ", CLEAN(path->why));
 }
 
@@ -233,8 +234,8 @@ show_addresses(const struct report *report, FILE *out)
 	struct ipnet nets[2];
 
 	REPORT_FOREACH(row, report, CTL_ADDRESS) {
-		size_t n = twin_expand(
-		    report_twins(report), row->addr, row->len, nets);
+		size_t n = ip6map_expand(
+		    report_ip6map(report), row->addr, row->len, nets);
 
 		for (size_t i = 0; i < n; i++)
 			fprintf(out, "%s\t%s\n", ipnet_format(&nets[i], text),

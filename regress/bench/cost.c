@@ -60,7 +60,7 @@ now_ns(void)
 static int
 space_socket(const char *space, int type, const struct sockaddr_in *address)
 {
-	const struct timeval patience = {.tv_sec = 10};
+	const struct timeval timeout = {.tv_sec = 10};
 	char path[256];
 	int there, fd, on = 1;
 
@@ -71,7 +71,7 @@ space_socket(const char *space, int type, const struct sockaddr_in *address)
 		err(1, "socket in %s", space);
 	close(there);
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
 	if (address != NULL &&
 	    bind(fd, (const struct sockaddr *)address, sizeof(*address)) == -1)
 		err(1, "bind");

@@ -52,7 +52,7 @@
 #include "common/log.h"
 #include "regress/lib/fakes/simulator.h"
 
-#define PATIENCE 600000 /* ms until we no longer expect a mesh to form */
+#define TIMEOUT 600000 /* ms until we no longer expect a mesh to form */
 #define STEP 100 /* ms between two looks at the mesh */
 #define MINUTE 60000
 #define TARGETS 3 /* number of hosts that each host is told to dial */
@@ -62,7 +62,7 @@
 
 enum phase {
 	FORM,
-	REST,
+	IDLE,
 	RESTART,
 	JOIN,
 	HEAL,
@@ -86,7 +86,7 @@ struct bench {
 	size_t hosts; /* without those that join later */
 	uint64_t began; /* when the current phase of the benchmark began, ms */
 	size_t memory; /* used before the hosts were made, bytes */
-	struct sim_cost rest; /* costs of a minute with the mesh at rest */
+	struct sim_cost idle; /* costs of a minute with the mesh at rest */
 };
 
 static size_t
@@ -147,16 +147,16 @@ report(struct bench *bench, enum phase phase, uint64_t formed, size_t first)
 	double minutes = (double)(bench->sim.now - bench->began) / MINUTE;
 	double used = (double)(memory_used() - bench->memory);
 
-	if (phase > REST) {
-		cost.cpu -= bench->rest.cpu * minutes;
-		cost.turns -= bench->rest.turns * minutes;
-		cost.messages -= bench->rest.messages * minutes;
-		cost.bytes -= bench->rest.bytes * minutes;
+	if (phase > IDLE) {
+		cost.cpu -= bench->idle.cpu * minutes;
+		cost.batches -= bench->idle.batches * minutes;
+		cost.messages -= bench->idle.messages * minutes;
+		cost.bytes -= bench->idle.bytes * minutes;
 	}
 	printf("%5zu %-7s %7.1f%c %8.1f %8.1f %8.0f %8.0f %8.0f %7.1f %6.1f "
 	       "%5.2f\n",
 	    bench->hosts, names[phase], (double)formed / 1000,
-	    formed > PATIENCE ? '!' : ' ', cost.cpu, cost.most, cost.turns,
+	    formed > TIMEOUT ? '!' : ' ', cost.cpu, cost.most, cost.batches,
 	    cost.messages, cost.bytes / 1000,
 	    used / 1e6 / (double)bench->sim.count, cost.neighbours,
 	    distance(bench));
@@ -167,7 +167,7 @@ report(struct bench *bench, enum phase phase, uint64_t formed, size_t first)
 static uint64_t
 wait_formed(struct bench *bench, uint64_t from)
 {
-	while (!sim_is_formed(&bench->sim) && bench->sim.now - from <= PATIENCE)
+	while (!sim_is_formed(&bench->sim) && bench->sim.now - from <= TIMEOUT)
 		step(bench, STEP);
 	return bench->sim.now - from;
 }
@@ -193,17 +193,17 @@ form(struct bench *bench)
 }
 
 static void
-rest(struct bench *bench)
+idle(struct bench *bench)
 {
 	step(bench, MINUTE);
 	begin(bench);
 	step(bench, 2 * MINUTE);
-	bench->rest = sim_cost(&bench->sim, bench->hosts);
-	bench->rest.cpu /= 2;
-	bench->rest.turns /= 2;
-	bench->rest.messages /= 2;
-	bench->rest.bytes /= 2;
-	report(bench, REST, 0, bench->hosts);
+	bench->idle = sim_cost(&bench->sim, bench->hosts);
+	bench->idle.cpu /= 2;
+	bench->idle.batches /= 2;
+	bench->idle.messages /= 2;
+	bench->idle.bytes /= 2;
+	report(bench, IDLE, 0, bench->hosts);
 }
 
 static void
@@ -249,7 +249,7 @@ static void
 run(size_t hosts, const struct options *options)
 {
 	static void (*const phases[PHASES])(struct bench *) = {
-	    form, rest, restart, join, heal};
+	    form, idle, restart, join, heal};
 	struct bench bench = {
 	    .options = options, .hosts = hosts, .memory = memory_used()};
 	size_t all = hosts + JOINING;

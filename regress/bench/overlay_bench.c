@@ -49,7 +49,7 @@
 #define SUPERS 4 /* number of super-frames in a round */
 #define ROUNDS 1000
 #define WIRE_MAX 64
-#define GREETING 60 /* length of a broadcast from the receiving pod */
+#define HELLO 60 /* length of a broadcast from the receiving pod */
 
 /* What one system call has sent, kept until the other overlay receives it. */
 struct sent {
@@ -181,9 +181,9 @@ readv(int fd, const struct iovec *iov, int count)
 	if (fd == nodes[1].tap && greets) {
 		greets = false;
 		memset(iov[0].iov_base, 0, sizeof(header));
-		memset(iov[1].iov_base, 0xff, GREETING);
+		memset(iov[1].iov_base, 0xff, HELLO);
 		memcpy((uint8_t *)iov[1].iov_base + 6, super, 6);
-		return (ssize_t)(sizeof(header) + GREETING);
+		return (ssize_t)(sizeof(header) + HELLO);
 	}
 	if (fd != nodes[0].tap || supers == 0) {
 		errno = EAGAIN;
@@ -257,7 +257,7 @@ static const struct overlay_ops ops = {
     .broadcast_hops = on_broadcast_hops,
     .trusts = on_trusts,
     .watch_write = fake_mesh_watch_write,
-    .give_way = fake_mesh_give_way,
+    .yield = fake_mesh_yield,
 };
 
 static int

@@ -43,7 +43,7 @@
  * size of the receive buffer, bytes; large, so that late packets are not lost
  */
 #define ECHO_BUFFER (8 << 20)
-#define SETTLE 200000000 /* time to wait for the last packets, ns */
+#define FLUSH 200000000 /* time to wait for the last packets, ns */
 #define REQUESTS_MAX 200000 /* in a second */
 #define NS 1000000000ull
 
@@ -54,7 +54,7 @@ struct run {
 	atomic_ullong received;
 	atomic_bool stop;
 	uint32_t *rtt; /* round-trip times of received packets, ns */
-	size_t room;
+	size_t capacity;
 };
 
 static uint64_t clock_ns(void);
@@ -99,30 +99,30 @@ static int
 space_socket(
     const char *space, const char *address, int type, bool bound, int buffer)
 {
-	struct timeval patience = {0, 100000};
+	struct timeval timeout = {0, 100000};
 	struct sockaddr_in sin = {AF_INET, htons(PORT)};
-	int fd, home, there, on = 1;
+	int fd, host_ns, there, on = 1;
 	char path[256];
 
 	snprintf(path, sizeof(path), "/run/netns/%s", space);
-	if ((home = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC)) == -1 ||
+	if ((host_ns = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC)) == -1 ||
 	    (there = open(path, O_RDONLY | O_CLOEXEC)) == -1)
 		err(1, "%s", path);
 	if (setns(there, CLONE_NEWNET) == -1 ||
 	    (fd = socket(AF_INET, type, 0)) == -1 ||
-	    setns(home, CLONE_NEWNET) == -1)
+	    setns(host_ns, CLONE_NEWNET) == -1)
 		err(1, "socket in %s", space);
-	close(home);
+	close(host_ns);
 	close(there);
 	if (buffer != 0)
 		setsockopt(
 		    fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer, sizeof(buffer));
 	if (type == SOCK_STREAM) {
-		patience.tv_sec = 5;
+		timeout.tv_sec = 5;
 		setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	}
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
 	if (inet_pton(AF_INET, address, &sin.sin_addr) != 1)
 		errx(1, "no address: %s", address);
 	if (bound && bind(fd, (struct sockaddr *)&sin, sizeof(sin)) == -1)
@@ -216,7 +216,7 @@ rate_run(struct run *run, double packets, double *loss)
 	run->stop = false;
 	run_thread(&thread, rate_receive, run, false);
 	sent = rate_send(run, packets);
-	sleep_ns(SETTLE);
+	sleep_ns(FLUSH);
 	run->stop = true;
 	pthread_join(thread, NULL);
 	*loss = sent == 0 ? 1 : 1 - (double)run->received / (double)sent;
@@ -278,7 +278,7 @@ echo_receive(void *arg)
 	while (!run->stop)
 		if (recv(run->from, &stamp, sizeof(stamp), 0) ==
 			sizeof(stamp) &&
-		    run->received < run->room)
+		    run->received < run->capacity)
 			run->rtt[run->received++] =
 			    (uint32_t)(clock_ns() - stamp);
 	return NULL;
@@ -290,14 +290,14 @@ echo_send(struct run *run)
 	uint64_t start = clock_ns(), due, now;
 	struct timespec ts;
 
-	for (size_t i = 0; i < run->room; i++) {
+	for (size_t i = 0; i < run->capacity; i++) {
 		due = start + i * NS / run->number;
 		ts = (struct timespec){(time_t)(due / NS), (long)(due % NS)};
 		clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &ts, NULL);
 		now = clock_ns();
 		send(run->from, &now, sizeof(now), MSG_DONTWAIT);
 	}
-	return run->room;
+	return run->capacity;
 }
 
 static int
@@ -316,14 +316,14 @@ echo(struct run *run)
 	uint64_t sent;
 	size_t n, at50, at99;
 
-	run->room = (size_t)run->ms * run->number / 1000;
-	if ((run->rtt = calloc(run->room, sizeof(*run->rtt))) == NULL)
+	run->capacity = (size_t)run->ms * run->number / 1000;
+	if ((run->rtt = calloc(run->capacity, sizeof(*run->rtt))) == NULL)
 		err(1, NULL);
 	run_thread(&there, echo_return, run, true);
 	run_thread(&here, echo_receive, run, true);
 	sched_setscheduler(0, SCHED_FIFO, &param);
 	sent = echo_send(run);
-	sleep_ns(SETTLE);
+	sleep_ns(FLUSH);
 	run->stop = true;
 	pthread_join(there, NULL);
 	pthread_join(here, NULL);
@@ -360,8 +360,8 @@ request(struct run *run)
 	pthread_t there;
 	size_t n = 0;
 
-	run->room = (size_t)run->ms * REQUESTS_MAX / 1000;
-	if ((run->rtt = calloc(run->room, sizeof(*run->rtt))) == NULL)
+	run->capacity = (size_t)run->ms * REQUESTS_MAX / 1000;
+	if ((run->rtt = calloc(run->capacity, sizeof(*run->rtt))) == NULL)
 		err(1, NULL);
 	run_thread(&there, request_answer, run, false);
 	do {
@@ -372,7 +372,7 @@ request(struct run *run)
 			errx(1, "no answer");
 		now = clock_ns();
 		run->rtt[n++] = (uint32_t)(now - sent);
-	} while (now < end && n < run->room);
+	} while (now < end && n < run->capacity);
 	close(run->from);
 	pthread_join(there, NULL);
 	qsort(run->rtt, n, sizeof(*run->rtt), rtt_compare);

@@ -41,7 +41,7 @@ static const struct overlay_ops ops = {
     .broadcast_hops = on_broadcast_hops,
     .want = on_want,
     .watch_write = fake_mesh_watch_write,
-    .give_way = fake_mesh_give_way,
+    .yield = fake_mesh_yield,
 };
 
 static void
@@ -79,7 +79,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	join(overlay, 1, false);
 	join(overlay, 3, true);
 	overlay_control(overlay, 1, WIRE_DATAGRAM, copy, len, 10);
-	if (overlay_heard(overlay, 1) != 0 || overlay_heard(overlay, 3) != 0)
+	if (overlay_rx_count(overlay, 1) != 0 ||
+	    overlay_rx_count(overlay, 3) != 0)
 		abort();
 	overlay_stop(overlay, 1);
 	overlay_stop(overlay, 3);

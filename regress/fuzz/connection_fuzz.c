@@ -42,7 +42,7 @@ op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 }
 
 static void
-op_tell(void *arg, uint32_t type, const void *data, size_t len)
+op_send_parent(void *arg, uint32_t type, const void *data, size_t len)
 {
 	const union parent_request *is = data;
 	struct fake *fake = arg;
@@ -87,7 +87,7 @@ op_stop(struct overlay *overlay, uint32_t conn)
 }
 
 static uint64_t
-op_heard(struct overlay *overlay, uint32_t conn)
+op_rx_count(struct overlay *overlay, uint32_t conn)
 {
 	return 1;
 }
@@ -104,12 +104,12 @@ op_describe(struct overlay *overlay, uint32_t conn, struct ctl_connection *row)
 
 static const struct mesh_ops ops = {
     .watch = op_watch,
-    .services.tell = op_tell,
+    .services.send_parent = op_send_parent,
     .overlay_prepare = op_prepare,
     .overlay_confirm = op_confirm,
     .overlay_control = op_control,
     .overlay_stop = op_stop,
-    .overlay_heard = op_heard,
+    .overlay_rx_count = op_rx_count,
     .overlay_describe = op_describe,
     .overlay_peers_gone = op_peers_gone,
 };
@@ -149,9 +149,10 @@ answer(struct fake *fake, uint64_t now)
 	struct imsg_kx3_finished finished = {.conn = fake->conn};
 
 	if (fake->starts)
-		mesh_hear(fake->mesh, IMSG_KX3_STARTED, &started, now);
+		mesh_handle_parent(fake->mesh, IMSG_KX3_STARTED, &started, now);
 	if (fake->finishes)
-		mesh_hear(fake->mesh, IMSG_KX3_FINISHED, &finished, now);
+		mesh_handle_parent(
+		    fake->mesh, IMSG_KX3_FINISHED, &finished, now);
 	fake->starts = fake->finishes = false;
 }
 

@@ -31,7 +31,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	for (int tcp = 0; tcp < 2; tcp++) {
 		n = dns_answer(data, &question, question.error,
 		    question.error == DNS_NOERROR ? &found : NULL, tcp, answer);
-		if (n > (tcp ? sizeof(answer) : question.room) ||
+		if (n > (tcp ? sizeof(answer) : question.udp_max) ||
 		    dns_parse(answer, n, &again))
 			abort();
 	}

@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
 static struct {
 	struct watcher *watcher;
-	void (*settle)(void);
+	void (*reconcile)(void);
 	bool getting;
 	uint64_t now;
 } it = {.now = 1};
@@ -41,12 +41,12 @@ on_random(void *arg, uint32_t bound)
 }
 
 struct watcher *
-__wrap_feed_new(const struct watch_kind *kind, void *store,
-    watch_listener *news, void *arg, void (*settle)(void))
+__wrap_watch_loop_new(const struct watch_kind *kind, void *store,
+    watch_listener *on_event, void *arg, void (*reconcile)(void))
 {
 	static const struct watcher_ops ops = {on_get, on_cancel, on_random};
 
-	it.settle = settle;
+	it.reconcile = reconcile;
 	return it.watcher = watcher_new(kind, store, &ops, NULL);
 }
 
@@ -55,12 +55,12 @@ void
 __wrap_netcfgpipe_send(uint32_t type, const void *data, size_t len)
 {
 	const struct policy_exempt *list = data;
-	const size_t room = sizeof(list->namespaces[0]);
+	const size_t capacity = sizeof(list->namespaces[0]);
 
 	if (type != POLICY_EXEMPT || list->n > EXEMPT_MAX)
 		abort();
 	for (size_t i = 0; i < list->n; i++) {
-		if (strnlen(list->namespaces[i], room) % room == 0)
+		if (strnlen(list->namespaces[i], capacity) % capacity == 0)
 			abort();
 		for (size_t j = 0; j < i; j++)
 			if (strcmp(list->namespaces[i], list->namespaces[j]) ==
@@ -76,12 +76,12 @@ answer(const uint8_t *data, size_t len, unsigned status)
 		watcher_tick(it.watcher, it.now += 600000);
 	if (it.getting)
 		watcher_data(it.watcher, data, len, it.now);
-	it.settle();
+	it.reconcile();
 	if (!it.getting)
 		return;
 	it.getting = false;
 	watcher_done(it.watcher, status, status == 200 ? NULL : "gone", it.now);
-	it.settle();
+	it.reconcile();
 }
 
 int

@@ -29,7 +29,7 @@ try(struct flows *flows, const char *file, size_t size)
 	size_t len;
 	FILE *out = open_memstream(&text, &len);
 
-	trial_run(flows, file, size, NOW, out);
+	flow_query_run(flows, file, size, NOW, out);
 	require(fclose(out) == 0);
 	for (rest = text; (line = strsep(&rest, "\n")), rest != NULL;) {
 		json_t *object = json_loads(line, 0, NULL);
@@ -61,21 +61,21 @@ discard(void *arg, const char *node, const uint8_t *data, size_t len)
 
 /* The input is also a file with copies, and two messages of another node. */
 static void
-keep_copies(struct flows *flows, const uint8_t *data, size_t size)
+keep_replicas(struct flows *flows, const uint8_t *data, size_t size)
 {
 	struct nodes *nodes = nodes_new("here");
-	struct copies *copies = copies_new(flows, nodes, discard, NULL);
+	struct replicas *replicas = replicas_new(flows, nodes, discard, NULL);
 
 	nodes_put(nodes, &(struct node_info){"here"});
 	nodes_put(nodes, &(struct node_info){"there"});
 	nodes_end(nodes);
-	copies_load(copies, (const char *)data, size);
-	copies_tick(copies, NOW);
-	copies_hear(copies, "there", data, size / 2, NOW);
-	copies_hear(copies, "there", data + size / 2, size - size / 2, NOW);
+	replicas_load(replicas, (const char *)data, size);
+	replicas_tick(replicas, NOW);
+	replicas_recv(replicas, "there", data, size / 2, NOW);
+	replicas_recv(replicas, "there", data + size / 2, size - size / 2, NOW);
 	nodes_delete(nodes, "there");
-	copies_adopt(copies, NOW);
-	copies_free(copies);
+	replicas_adopt(replicas, NOW);
+	replicas_free(replicas);
 	nodes_free(nodes);
 }
 
@@ -96,7 +96,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		flows_expire(flows, NOW);
 	}
 	flows_adopt(flows, text, len, NOW);
-	keep_copies(flows, data, size);
+	keep_replicas(flows, data, size);
 	try(flows, NULL, 0);
 	flows_free(flows);
 	cluster_free(cluster);

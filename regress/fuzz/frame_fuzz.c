@@ -30,9 +30,9 @@ cut_ipv6(const struct frame *frame, uint32_t mtu)
 {
 	uint8_t answer[IPV6_TOO_BIG_MAX], *out = malloc(FRAME_ETHERNET + mtu);
 	size_t offset = 0, before = 0, len;
-	uint64_t paid = 0;
+	uint64_t ratelimit = 0;
 
-	if (ipv6_too_big(frame, mtu, 2, &paid, 0, answer) > sizeof(answer))
+	if (ipv6_too_big(frame, mtu, 2, &ratelimit, 0, answer) > sizeof(answer))
 		abort();
 	if (out == NULL)
 		return;

@@ -79,9 +79,9 @@ evict(const uint8_t *data, size_t size)
 		eviction_hash(&body, hash);
 		crypto_sign_detached(body.password + EVICT_SIGNATURE, NULL,
 		    hash, sizeof(hash), secret);
-	} else if (!known_hosts_closed()) {
+	} else if (!known_hosts_pinned_only()) {
 		eviction_receive(&from, &body);
-		if (known_hosts_closed())
+		if (known_hosts_pinned_only())
 			abort();
 	}
 	eviction_receive(&from, &body);
@@ -91,7 +91,7 @@ evict(const uint8_t *data, size_t size)
 static uint64_t
 digest(void)
 {
-	uint64_t sum = known_hosts_closed();
+	uint64_t sum = known_hosts_pinned_only();
 
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
 		const struct ctl_host *host = known_hosts_at(i);

@@ -79,7 +79,7 @@ op_random(void *arg, uint32_t bound)
 }
 
 static void
-op_look(void *arg, uint32_t number)
+op_scan(void *arg, uint32_t number)
 {
 }
 
@@ -100,7 +100,7 @@ op_wall(void *arg)
 }
 
 static const struct ipam_ops ops = {op_unicast, op_broadcast, op_known,
-    op_known, op_targets, op_save, op_answer, op_random, op_wall, op_look,
+    op_known, op_targets, op_save, op_answer, op_random, op_wall, op_scan,
     .removed = op_removed, .probe = op_probe};
 
 static void

@@ -38,7 +38,7 @@ static struct {
 	/* a request for the ConfigMap is waiting for the server's answer */
 	bool asking;
 	bool missing;
-	bool surveying;
+	bool snapshotting;
 	bool taking;
 	uint64_t now;
 } it;
@@ -67,10 +67,10 @@ on_cancel(void *arg)
 }
 
 static void
-on_news(void *arg, enum watch_news news, uint64_t now)
+on_event(void *arg, enum watch_event on_event, uint64_t now)
 {
 	require(nodes_count(it.nodes) <= NODES_MAX);
-	require(news == WATCH_FORBIDDEN || watcher_synced(it.watcher));
+	require(on_event == WATCH_FORBIDDEN || watcher_synced(it.watcher));
 }
 
 static uint32_t
@@ -95,16 +95,16 @@ on_request(void *arg, const char *method, const char *path, const char *body)
 }
 
 static void
-on_member(void *arg, bool missing, const char *uid, uint32_t room)
+on_member(void *arg, bool missing, const char *uid, uint32_t capacity)
 {
 	require(strlen(uid) < KUBE_LIST_MAX);
 	it.missing = missing;
 }
 
 static void
-on_survey(void *arg)
+on_peer_snapshot(void *arg)
 {
-	it.surveying = true;
+	it.snapshotting = true;
 }
 
 static bool
@@ -129,8 +129,8 @@ on_take(void *arg, uint64_t peer)
 }
 
 static const struct watcher_ops watcher_ops = {on_get, on_cancel, on_random};
-static const struct membership_ops membership_ops = {
-    on_request, on_member, on_survey, on_alive, on_owns, on_take, on_random};
+static const struct membership_ops membership_ops = {on_request, on_member,
+    on_peer_snapshot, on_alive, on_owns, on_take, on_random};
 
 /* Answers the waiting request, as the control process would. */
 static void
@@ -139,9 +139,9 @@ control(unsigned what)
 	if (it.missing) {
 		it.missing = false;
 		membership_cleared(it.membership, it.now);
-	} else if (it.surveying) {
-		it.surveying = false;
-		membership_surveyed(it.membership, what & 1, it.now);
+	} else if (it.snapshotting) {
+		it.snapshotting = false;
+		membership_snapshot_done(it.membership, what & 1, it.now);
 	} else if (it.taking) {
 		it.taking = false;
 		membership_taken(it.membership, what & 1 ? NULL : "no", it.now);
@@ -212,18 +212,18 @@ step(enum kind kind, const uint8_t *data, size_t len)
 static void
 announced(void)
 {
-	static struct announce announce;
+	static struct sync_targets sync_targets;
 	struct ipaddr addr;
 	unsigned n = 0;
 	bool add;
 
-	announce_forget(&announce);
-	announce_found(&announce, ipaddr_from_ipv4(0x0a000001));
-	announce_want(&announce, it.nodes);
-	while (announce_next(&announce, &addr, &add)) {
-		require(n++ <= ANNOUNCE_MAX + 1);
+	sync_targets_forget(&sync_targets);
+	sync_targets_found(&sync_targets, ipaddr_from_ipv4(0x0a000001));
+	sync_targets_want(&sync_targets, it.nodes);
+	while (sync_targets_next(&sync_targets, &addr, &add)) {
+		require(n++ <= SYNC_TARGETS_MAX + 1);
 		require(!add || ipaddr_is_unicast(addr));
-		announce_told(&announce, addr, add);
+		sync_targets_applied(&sync_targets, addr, add);
 	}
 }
 
@@ -248,7 +248,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	it.now = 1;
 	it.nodes = nodes_new("own");
 	it.watcher = watcher_new(&nodes_watch, it.nodes, &watcher_ops, NULL);
-	watcher_listen(it.watcher, on_news, NULL);
+	watcher_listen(it.watcher, on_event, NULL);
 	it.membership =
 	    membership_new(it.nodes, OWN, "own", &membership_ops, NULL);
 	require(

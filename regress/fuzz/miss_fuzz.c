@@ -75,7 +75,7 @@ static const struct overlay_ops ops = {
     .short_id_owner = on_short_id_owner,
     .routes_version = fake_mesh_routes_version,
     .watch_write = fake_mesh_watch_write,
-    .give_way = fake_mesh_give_way,
+    .yield = fake_mesh_yield,
 };
 
 /*

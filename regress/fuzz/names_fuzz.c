@@ -40,9 +40,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	names_receive(names, data, len, check, NULL, wall);
 	names_receive(names, data, len, check, names, wall);
 	names_sweep(names, wall);
-	names_tell_news(names, check, NULL, wall);
+	names_send_dirty(names, check, NULL, wall);
 	names_sweep(names, wall + 3600);
-	names_tell_all(names, check, NULL, wall);
+	names_send_all(names, check, NULL, wall);
 	names_free(names);
 	return 0;
 }

@@ -25,7 +25,7 @@ command_run(enum program program, struct call *call, json_t **output,
 }
 
 int
-ctlclient_ask(struct ctlclient *client, uint32_t type, const void *data,
+ctlclient_query(struct ctlclient *client, uint32_t type, const void *data,
     size_t len, ctlclient_row row, void *arg, char error[CTLCLIENT_ERROR_MAX])
 {
 	const struct ctl_name *name = data;

@@ -21,15 +21,15 @@ static void
 merge(struct topology *topo, const uint8_t *data, size_t len)
 {
 	struct topology_update update;
-	struct news_wants wants = {0};
+	struct delta_wants wants = {0};
 	char cause[128];
 
-	if (news_merge(topo, NAME + 1, data, len, &update, &wants, cause,
+	if (delta_merge(topo, NAME + 1, data, len, &update, &wants, cause,
 		sizeof(cause)))
 		topology_update_free(&update);
-	news_wants_any(topo, &wants);
-	news_wants_free(&wants);
-	topology_settle_short_id(topo);
+	delta_wants_any(topo, &wants);
+	delta_wants_free(&wants);
+	topology_resolve_short_id(topo);
 }
 
 /* Tells topo of a peer with some connections. */
@@ -45,14 +45,14 @@ introduce(struct topology *topo, uint64_t name)
 	for (uint64_t i = 0; i < 9; i++)
 		topology_connect(peer, NAME + i, "1.2.3.4:5", true);
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	if (news_encode(peer, &name, 1, &from, true, &enc))
+	if (delta_encode(peer, &name, 1, &from, true, &enc))
 		merge(topo, enc.data, enc.len);
 	gob_encode_free(&enc);
 	topology_free(peer);
 }
 
 static void
-tell(struct topology *topo)
+notify(struct topology *topo)
 {
 	struct gob_encoder enc;
 	uint64_t *names;
@@ -61,7 +61,7 @@ tell(struct topology *topo)
 	names = topology_names(topo, &count);
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
 	if (names != NULL)
-		news_encode(topo, names, count, &from, false, &enc);
+		delta_encode(topo, names, count, &from, false, &enc);
 	gob_encode_free(&enc);
 	free(names);
 }
@@ -80,9 +80,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	merge(topo, data, len);
 	topology_tick(topo, 60000);
 	merge(topo, data, len);
-	tell(topo);
+	notify(topo);
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	news_answer(topo, data, len, &after, &enc);
+	delta_answer(topo, data, len, &after, &enc);
 	gob_encode_free(&enc);
 	topology_free(topo);
 	return 0;

@@ -30,7 +30,7 @@ static struct packet_pool *pool;
 static size_t sent;
 
 static void
-on_carry(void *arg, struct packet *packet, uint64_t now)
+on_fallback(void *arg, struct packet *packet, uint64_t now)
 {
 	sent += packet->len;
 	packet_put(pool, packet);
@@ -42,7 +42,7 @@ on_send(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
 {
 	if (!endpoint_equal(packet->to, remote))
 		abort();
-	on_carry(arg, packet, now);
+	on_fallback(arg, packet, now);
 }
 
 static void
@@ -75,7 +75,7 @@ on_clock(void *arg, uint64_t now)
 }
 
 static const struct sleeve_ops ops = {.send = on_send,
-    .carry = on_carry,
+    .send_fallback = on_fallback,
     .control = on_control,
     .established = on_established,
     .suspect = on_cause,
@@ -98,7 +98,7 @@ receive(struct sleeve *sleeve, const uint8_t *step, uint64_t now)
 	be64enc(fields + FIELDS, UID + (step[0] & 8));
 	sent = 0;
 	if (step[0] & 1)
-		sleeve_receive_carried(sleeve, &datagram, now);
+		sleeve_receive_fallback(sleeve, &datagram, now);
 	else
 		sleeve_receive(sleeve, &datagram, 1, &opening, now);
 	/* The answer to a ping is no larger than the ping. */
@@ -109,13 +109,13 @@ receive(struct sleeve *sleeve, const uint8_t *step, uint64_t now)
 static void
 check(const struct sleeve *sleeve, uint64_t now)
 {
-	struct estimates ways;
+	struct estimates paths;
 
-	sleeve_estimates(sleeve, &ways, now);
-	if (estimate_loss(&ways.direct) > 1000 ||
-	    estimate_loss(&ways.carried) > 1000 ||
-	    ways.direct.smoothed > 61000000 ||
-	    estimate_floor(&ways.direct) < ways.direct.lowest ||
+	sleeve_estimates(sleeve, &paths, now);
+	if (estimate_loss(&paths.direct) > 1000 ||
+	    estimate_loss(&paths.fallback) > 1000 ||
+	    paths.direct.smoothed > 61000000 ||
+	    estimate_floor(&paths.direct) < paths.direct.lowest ||
 	    sleeve_mtu(sleeve) < 490 || sleeve_mtu(sleeve) > 1438)
 		abort();
 }
@@ -148,7 +148,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		if (data[0] & 2) {
 			sleeve_port_use(sleeve, 1);
 			sleeve_send(sleeve, &frame, now);
-			sleeve_ping_carried(sleeve, now);
+			sleeve_ping_fallback(sleeve, now);
 		}
 		if (data[0] & 4)
 			sleeve_test(sleeve, now);

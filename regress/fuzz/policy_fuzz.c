@@ -94,7 +94,7 @@ ask(void)
 
 /* A pod that is missing twice gets a warning, whose detail is plain text. */
 static void
-survey(void)
+peer_snapshot(void)
 {
 	static const struct ctl_port ports[] = {
 	    {.name = "a/a"}, {.address = "10.32.0.2"}};
@@ -158,8 +158,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	require(
 	    it.cluster != NULL && it.nodes != NULL && it.local_pods != NULL);
 	require(tiers_set_nodes(it.cluster, it.nodes));
-	it.cluster->twins =
-	    (struct twins){0x0a200000, 12, 0, {AF_INET6, 64, {0xfd}}};
+	it.cluster->ip6map =
+	    (struct ip6map){0x0a200000, 12, 0, {AF_INET6, 64, {0xfd}}};
 	it.compiler = compiler_new(it.cluster, on_send, NULL);
 	require(it.compiler != NULL);
 	it.begun = false;
@@ -174,7 +174,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	compile();
 	ask();
-	survey();
+	peer_snapshot();
 	isolated = compiler_isolated(it.compiler);
 	compiler_restart(it.compiler);
 	compile();

@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 static struct nl_msg *link_row;
 
 int
-__wrap_netlink_ask(struct netlink *netlink, struct nl_msg *msg,
+__wrap_netlink_query(struct netlink *netlink, struct nl_msg *msg,
     void (*row)(struct nlmsghdr *, void *), void *arg)
 {
 	nlmsg_free(msg);
@@ -49,7 +49,7 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct ifinfomsg head = {.ifi_index = INDEX};
-	struct port_note record;
+	struct port_label record;
 	struct nlattr *names;
 
 	link_row = nlmsg_alloc_size(60000);
@@ -63,7 +63,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	nla_nest_end(link_row, names);
 	if (port_read(NULL, INDEX, &record) == -1 ||
-	    record.naddresses > PORT_GRANTS_MAX)
+	    record.naddresses > PORT_LABEL_ADDRS_MAX)
 		abort();
 	check_name(record.namespace, sizeof(record.namespace));
 	check_name(record.name, sizeof(record.name));

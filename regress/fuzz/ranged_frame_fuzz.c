@@ -18,7 +18,7 @@ begin(void)
 	static const struct overlay_ops ops = {.next_hop = fake_mesh_next_hop};
 	struct overlay_conf conf = {.name = 1,
 	    .mtu = 1376,
-	    .twins = {0x0a200000, 12},
+	    .ip6map = {0x0a200000, 12},
 	    .ranged = true,
 	    .host_key = {1}};
 	const struct mesh_link link = {.peer = 3,
@@ -30,7 +30,7 @@ begin(void)
 	struct ranges table = {calloc(2, sizeof(struct range)), 2};
 	struct overlay *overlay;
 
-	ipnet_parse("fd00:32::/64", &conf.twins.prefix);
+	ipnet_parse("fd00:32::/64", &conf.ip6map.prefix);
 	if (table.list == NULL || sodium_init() == -1 ||
 	    (overlay = overlay_new(&conf, &ops, NULL, 0)) == NULL ||
 	    overlay_prepare(overlay, 3, &link) != CAUSE_NONE)
@@ -68,7 +68,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	if (frame.class < FRAME_IPV4)
 		return 0;
 	if (ranged_accepts(overlay_conn_find(overlay, 3), &frame, 0) &&
-	    !forward_is_carrier(&frame) && !bench_is_frame(data, len) &&
+	    !forward_is_outer_frame(&frame) && !bench_is_frame(data, len) &&
 	    be32dec(data + source_at(data)) >> 8 != 0x0a2003 &&
 	    /* neighbour discovery from a link-local address */
 	    (source_at(data) != 34 || be16dec(data + 22) != 0xfe80 ||

@@ -122,10 +122,10 @@ static const struct rotation_ops ops = {
 static void
 box(const uint8_t *data, size_t len)
 {
-	struct session session = {.id = 1, .has_former = true};
+	struct session session = {.id = 1, .has_previous = true};
 	struct session_body body;
 
-	session.former_count = 1;
+	session.previous_count = 1;
 	if (session_open(&session, data, len, &body))
 		abort(); /* the input cannot contain a valid tag */
 }

@@ -8,7 +8,7 @@
  * 	2	frames go to the peer
  * 	3	so many seconds pass
  * 	4	a check comes on that shortcut: its source, and its number
- * 	5	the body of WIRE_SEEN
+ * 	5	the body of WIRE_REFLEXIVE
  * 	6	the body of WIRE_RELAYS
  * 	7	the peer answers pings, and the path works; or else it fails
  * 	8	so many times 10 ms pass
@@ -27,7 +27,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
 static void
-op_tell(void *arg, uint32_t type, const void *data, size_t len)
+op_send_parent(void *arg, uint32_t type, const void *data, size_t len)
 {
 }
 
@@ -40,7 +40,7 @@ op_control(struct overlay *overlay, uint32_t conn, uint8_t tag,
 }
 
 static uint64_t
-op_heard(struct overlay *overlay, uint32_t conn)
+op_rx_count(struct overlay *overlay, uint32_t conn)
 {
 	return 1;
 }
@@ -83,9 +83,9 @@ op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
 }
 
 static const struct mesh_ops ops = {
-    .services.tell = op_tell,
+    .services.send_parent = op_send_parent,
     .overlay_control = op_control,
-    .overlay_heard = op_heard,
+    .overlay_rx_count = op_rx_count,
     .overlay_measure = op_measure,
     .overlay_punch = op_punch,
     .overlay_use_path = op_use_path,
@@ -127,7 +127,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		 (struct endpoint){0}, true, now)) == NULL)
 		abort();
 	mesh_set_range(mesh, (struct subnet){RANGE, 12}, (struct ipnet){0});
-	mesh_hear(mesh, IMSG_UPLINKS, &(struct imsg_uplinks){{OURS}}, now);
+	mesh_handle_parent(
+	    mesh, IMSG_UPLINKS, &(struct imsg_uplinks){{OURS}}, now);
 	done.conn->deadline = UINT64_MAX;
 	done.conn->outbound = size % 2 == 0;
 	path_of(done.conn)->shortcut = &done;
@@ -143,7 +144,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		else if (data[0] % 9 == 3)
 			now += data[1] * UINT64_C(1000);
 		else if (data[0] % 9 == 5)
-			offer_seen(&mesh->paths, done.conn, data + 2, data[1]);
+			offer_recv_reflexive(
+			    &mesh->paths, done.conn, data + 2, data[1]);
 		else if (data[0] % 9 == 6)
 			path_relays(&mesh->paths, done.conn, data + 2, data[1]);
 		else if (data[0] % 9 == 7)

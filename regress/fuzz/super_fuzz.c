@@ -89,7 +89,7 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 {
 	memcpy(buffer, frame->data, frame->len);
 	if (frame->partial)
-		partial_complete(buffer, frame->len);
+		csum_partial_complete(buffer, frame->len);
 	frames_add(&got, buffer, frame->len);
 }
 

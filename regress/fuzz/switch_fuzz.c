@@ -45,7 +45,7 @@ static const struct overlay_ops ops = {
     .next_hop = fake_mesh_next_hop,
     .broadcast_hops = on_broadcast_hops,
     .watch_write = fake_mesh_watch_write,
-    .give_way = fake_mesh_give_way,
+    .yield = fake_mesh_yield,
 };
 
 int

@@ -28,7 +28,7 @@ merge(struct topology *topo, const uint8_t *data, size_t len)
 		topo, NEIGHBOUR, data, len, &update, cause, sizeof(cause)))
 		return;
 	topology_update_free(&update);
-	topology_settle_short_id(topo);
+	topology_resolve_short_id(topo);
 }
 
 static void

@@ -67,7 +67,7 @@ as_stream(struct evbuffer *stream)
 	    asked.error == DNS_NOERROR &&
 	    (answer = next_message(stream, &len)) != NULL) {
 		/* Whatever passes as a result has the same question. */
-		if (dns_judge(query, query_len, answer, len) == DNS_FINAL &&
+		if (dns_classify(query, query_len, answer, len) == DNS_FINAL &&
 		    (answer[3] & 0xf) != DNS_FORMERR) {
 			answer[2] = 0;
 			require(memcmp(query, answer, 2) == 0 &&

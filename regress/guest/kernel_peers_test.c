@@ -6,11 +6,11 @@ TEST_WITH(measured, "require.progs", "ethtool iperf3 jq wg")
 {
 	struct net *net = net_new(NET_PLAIN);
 
-	if (net_try(net->home,
+	if (net_try(net->host_ns,
 		"[ $(\"$WEAVED_SRCDIR\"/regress/bench/kernel_peers.sh | wc -l) = 2 ]") !=
 	    0)
 		atf_tc_skip("this kernel lacks WireGuard or ESP");
-	net_run(net->home,
+	net_run(net->host_ns,
 	    "\"$WEAVED_SRCDIR\"/regress/bench/measure.sh \"$WEAVED_BUILDDIR\" "
 	    "1 1 tcp1 wireguard-kernel weaved-esp >figures && cat figures && "
 	    "grep -q '^wireguard-kernel tcp1 ' figures && "

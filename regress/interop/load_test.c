@@ -29,7 +29,7 @@ static const char *const errors[] = {"truncated", "unknown_name", "bad_packet",
 static uint64_t load_errors(struct host *);
 static bool load_once(struct pod *, struct pod *, unsigned, const char *);
 static void load_run(struct pod *, struct pod *, unsigned);
-static void load_both_ways(enum net_cipher);
+static void load_both_directions(enum net_cipher);
 
 static uint64_t
 load_errors(struct host *host)
@@ -98,7 +98,7 @@ load_run(struct pod *server, struct pod *client, unsigned seconds)
 }
 
 static void
-load_both_ways(enum net_cipher cipher)
+load_both_directions(enum net_cipher cipher)
 {
 	const char *text = getenv("SOAK_SECONDS");
 	unsigned seconds = text != NULL ? (unsigned)atoi(text) : SECONDS;
@@ -135,10 +135,10 @@ load_both_ways(enum net_cipher cipher)
 
 TEST(both_ways)
 {
-	load_both_ways(NET_ENCRYPTED);
+	load_both_directions(NET_ENCRYPTED);
 }
 
 TEST(both_ways_plain)
 {
-	load_both_ways(NET_PLAIN);
+	load_both_directions(NET_PLAIN);
 }

@@ -106,17 +106,18 @@ mesh_directions(enum net_cipher cipher)
 
 /*
  * Tests discovery. At first, the hosts know only the address of host number
- * "told", which runs Weave Net in one test and weaved in the other.
+ * "last_sent", which runs Weave Net in one test and weaved in the other.
  */
 static void
-mesh_discovers(size_t told)
+mesh_discovers(size_t last_sent)
 {
 	struct net *net = mesh_new(NET_ENCRYPTED, false);
 	size_t i;
 
 	for (i = 0; i < 3; i++)
-		if (i != told)
-			host_peer(&net->hosts[i], net->hosts[told].address);
+		if (i != last_sent)
+			host_peer(
+			    &net->hosts[i], net->hosts[last_sent].address);
 	for (i = 0; i < 3; i++)
 		host_start(&net->hosts[i]);
 	for (i = 0; i < 3; i++)

@@ -264,7 +264,8 @@ static void
 taken_over(size_t gone)
 {
 	struct net *net = mesh(2, 2, "consensus=4");
-	struct host *dead = &net->hosts[gone], *heir = &net->hosts[3 - gone];
+	struct host *dead = &net->hosts[gone],
+		    *successor = &net->hosts[3 - gone];
 
 	NET_WAIT(allocate(&net->hosts[1], "x") != 0);
 	/*
@@ -272,13 +273,14 @@ taken_over(size_t gone)
 	 * it gets a range from another host when it allocates an address.
 	 */
 	NET_WAIT(allocate(dead, "y") != 0);
-	NET_WAIT(owned(heir, dead) > 0 && agree(net));
+	NET_WAIT(owned(successor, dead) > 0 && agree(net));
 	host_kill(dead, SIGKILL);
-	NET_WAIT(remove_peer(heir, dead));
+	NET_WAIT(remove_peer(successor, dead));
 	NET_WAIT_LONG(90,
 	    owned(&net->hosts[1], dead) == 0 &&
 		owned(&net->hosts[2], dead) == 0);
-	NET_WAIT(owned(&net->hosts[1], heir) == owned(&net->hosts[2], heir));
+	NET_WAIT(owned(&net->hosts[1], successor) ==
+	    owned(&net->hosts[2], successor));
 	ATF_CHECK(host_connected(&net->hosts[1], &net->hosts[2]));
 	net_check(net);
 }

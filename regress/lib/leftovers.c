@@ -14,7 +14,7 @@ static uint32_t random_number(void);
 static void random_bytes(void *, size_t);
 static void *call(void *);
 
-const uint8_t leftovers_random[32] = "random once, known ever after";
+const uint8_t residue_random[32] = "random once, known ever after";
 static _Alignas(64) uint8_t stack[STACK_LEN];
 
 static const char *
@@ -39,11 +39,11 @@ random_bytes(void *bytes, size_t len)
 {
 	for (size_t i = 0; i < len; i++)
 		((uint8_t *)bytes)[i] =
-		    leftovers_random[i % sizeof(leftovers_random)];
+		    residue_random[i % sizeof(residue_random)];
 }
 
 void
-leftovers_init(void)
+residue_init(void)
 {
 	static struct randombytes_implementation known = {
 	    .implementation_name = random_name,
@@ -57,21 +57,21 @@ leftovers_init(void)
 
 /*
  * When the thread ends, the C library writes to the top of the stack. The array
- * "room" keeps those writes away from the part that the function used, so that
- * they cannot overwrite a secret that the test must find.
+ * "capacity" keeps those writes away from the part that the function used, so
+ * that they cannot overwrite a secret that the test must find.
  */
 static void *
 call(void *function)
 {
-	uint8_t room[4096];
+	uint8_t capacity[4096];
 
-	explicit_bzero(room, sizeof(room));
+	explicit_bzero(capacity, sizeof(capacity));
 	(*(void (**)(void))function)();
 	return NULL;
 }
 
 void
-leftovers_run(void (*function)(void))
+residue_run(void (*function)(void))
 {
 	pthread_attr_t attr;
 	pthread_t thread;
@@ -85,7 +85,7 @@ leftovers_run(void (*function)(void))
 }
 
 size_t
-leftovers_count(const void *bytes, size_t len)
+residue_count(const void *bytes, size_t len)
 {
 	const uint8_t *p = stack, *end = stack + sizeof(stack);
 	size_t n = 0;
@@ -96,15 +96,15 @@ leftovers_count(const void *bytes, size_t len)
 }
 
 void
-leftovers_check(const char *what, const void *secret)
+residue_check(const char *what, const void *secret)
 {
 	ATF_REQUIRE_MSG(!sodium_is_zero(secret, PART), "no %s", what);
 	ATF_CHECK_EQ_MSG(
-	    0, leftovers_count(secret, PART), "%s is left on the stack", what);
+	    0, residue_count(secret, PART), "%s is left on the stack", what);
 }
 
 struct spawn *
-leftovers_child(void)
+residue_child(void)
 {
 	static const struct spawn_conf conf;
 	static const struct spawn_ops ops;

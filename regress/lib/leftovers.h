@@ -9,28 +9,28 @@
 #include <stdint.h>
 
 /*
- * After leftovers_init() the random generator returns only these bytes, over
+ * After residue_init() the random generator returns only these bytes, over
  * and over.
  */
-extern const uint8_t leftovers_random[32];
+extern const uint8_t residue_random[32];
 
 /* Must be called instead of sodium_init(). */
-void leftovers_init(void);
-void leftovers_run(void (*function)(void));
+void residue_init(void);
+void residue_run(void (*function)(void));
 /*
- * Returns how often these bytes occur on the stack of the last leftovers_run().
+ * Returns how often these bytes occur on the stack of the last residue_run().
  */
-size_t leftovers_count(const void *bytes, size_t len);
+size_t residue_count(const void *bytes, size_t len);
 /*
  * Fails the test if the first 16 bytes of secret are on the stack of the last
- * leftovers_run(). Even such a part of a secret must not be left there.
+ * residue_run(). Even such a part of a secret must not be left there.
  */
-void leftovers_check(const char *what, const void *secret);
+void residue_check(const char *what, const void *secret);
 
 /*
  * Returns a child process that was never started. Messages that the parent
  * sends to it are dropped.
  */
-struct spawn *leftovers_child(void);
+struct spawn *residue_child(void);
 
 #endif

@@ -73,7 +73,7 @@ TEST(confined)
 	ATF_CHECK(strcmp(value, "/") != 0);
 	snprintf(command, sizeof(command),
 	    "test -z \"$(ls -A /proc/%d/root/)\"", (int)pid);
-	net_run(pair.net->home, "%s", command);
+	net_run(pair.net->host_ns, "%s", command);
 	NET_WAIT(process_descriptors(pid, "socket:") == 3);
 	ATF_CHECK_EQ(0, process_descriptors(pid, "/dev/net/tun"));
 	ATF_CHECK_EQ(
@@ -136,7 +136,8 @@ TEST(distrusts_nobody)
 	pid_t control = host_process(pair.b, "control");
 	struct takeover it = takeover_begin(host_process(pair.b, "http"));
 
-	takeover_send(it.parent, IMSG_DISTRUST, &message, sizeof(message));
+	takeover_send(
+	    it.parent, IMSG_PROTOCOL_ERROR, &message, sizeof(message));
 	NET_WAIT(http_replaced(pair.b, it.pid));
 	takeover_end(&it);
 	ATF_CHECK_EQ(control, host_process(pair.b, "control"));

@@ -53,7 +53,7 @@ static const struct {
 	 * if true, the reader reports a bad sender to the parent, otherwise it
 	 * exits
 	 */
-	bool tells;
+	bool notifies;
 } links[] = {
     {"engine", PROC_CONTROL, {IMSG_SHOW, sizeof(struct ctl_show)}, false, true},
     {"control", PROC_ENGINE, {IMSG_END, sizeof(struct reason)}, false, true},
@@ -64,7 +64,7 @@ static const struct {
     {"dns", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false, true},
     {"dns", PROC_NETCFG, {IMSG_DNS_NETWORKS, sizeof(struct imsg_dns_networks)},
 	false, true},
-    {"netcfg", PROC_DNS, {IMSG_DNS_ASKER, sizeof(uint32_t)}, false, true},
+    {"netcfg", PROC_DNS, {IMSG_DNS_CLIENT, sizeof(uint32_t)}, false, true},
     {"docker", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false,
 	true},
     {"kube", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false, true},
@@ -346,7 +346,7 @@ TEST(strangers_are_not_accused)
 		struct imsg_pipe message = {cases[i].proc};
 
 		takeover_send(
-		    it.parent, IMSG_DISTRUST, &message, sizeof(message));
+		    it.parent, IMSG_PROTOCOL_ERROR, &message, sizeof(message));
 		NET_WAIT(replaced(pair.a, cases[i].accuser, it.pid));
 		takeover_end(&it);
 		ATF_CHECK_EQ(accused, host_process(pair.a, cases[i].accused));
@@ -438,7 +438,7 @@ child_accuses(struct imsgbuf *parent, enum proc_id proc)
 	struct imsg imsg;
 
 	while (message.proc == PROC_MAX && takeover_get(parent, &imsg)) {
-		if (imsg.hdr.type == IMSG_DISTRUST)
+		if (imsg.hdr.type == IMSG_PROTOCOL_ERROR)
 			memcpy(&message, imsg.data, sizeof(message));
 		imsg_free(&imsg);
 	}
@@ -469,14 +469,14 @@ TEST(links_distrust)
 				takeover_send(
 				    sibling, CTL_HELLO, &hello, sizeof(hello));
 			bad_send(sibling, (enum bad)bad, links[i].known);
-			ATF_CHECK_EQ_MSG(links[i].tells,
+			ATF_CHECK_EQ_MSG(links[i].notifies,
 			    child_accuses(parent, links[i].sender),
 			    "%s, case %d of process %d", links[i].reader, bad,
 			    links[i].sender);
 			imsgbuf_free(parent);
 			status = child_status(pid);
 			ATF_CHECK_MSG(WIFEXITED(status) &&
-				WEXITSTATUS(status) == !links[i].tells,
+				WEXITSTATUS(status) == !links[i].notifies,
 			    "%s, case %d: status %#x", links[i].reader, bad,
 			    (unsigned)status);
 			imsgbuf_free(sibling);

@@ -99,9 +99,9 @@ static size_t nused[PROC_MAX];
 
 static pid_t trace_begin(struct host *, const char *);
 static void trace_end(pid_t);
-static void note_processes(struct host *);
+static void record_processes(struct host *);
 static void read_trace(const char *);
-static void note_call(pid_t, const char *);
+static void record_call(pid_t, const char *);
 static bool is_used(enum proc_id, const char *);
 static bool is_rare(const char *, const char *);
 static void restart(struct host *, const char *);
@@ -161,7 +161,7 @@ trace_end(pid_t pid)
  * after the process has ended.
  */
 static void
-note_processes(struct host *host)
+record_processes(struct host *host)
 {
 	for (uint32_t proc = PROC_ENGINE; proc < PROC_MAX; proc++) {
 		const char *name = proc_name((enum proc_id)proc);
@@ -186,7 +186,7 @@ restart(struct host *host, const char *name)
 }
 
 static void
-note_call(pid_t pid, const char *call)
+record_call(pid_t pid, const char *call)
 {
 	for (size_t i = 0; i < nprocesses; i++)
 		for (uint32_t proc = PROC_ENGINE; proc < PROC_MAX; proc++)
@@ -227,7 +227,7 @@ read_trace(const char *path)
 	ATF_REQUIRE(f != NULL);
 	while (fgets(line, sizeof(line), f) != NULL) {
 		if (sscanf(line, "%d %23[a-z0-9_](", &pid, call) == 2)
-			note_call(pid, call);
+			record_call(pid, call);
 		/*
 		 * The kernel itself may lack the other calls. The filter cannot
 		 * check the flags of clone3(2), so threads come from clone(2).
@@ -284,7 +284,7 @@ static void
 live(struct pair *pair)
 {
 	static char out[1 << 18];
-	struct host *stranger;
+	struct host *unknown_src;
 
 	pair_require(pair);
 	ATF_CHECK(pod_exchanges_tcp(pair->x, pair->y, 1 << 20));
@@ -303,10 +303,11 @@ live(struct pair *pair)
 	kill(host_process(pair->b, "engine"), SIGKILL);
 	pair_require(pair);
 	/* Add a peer that is refused. */
-	stranger = net_host(pair->net);
-	snprintf(stranger->password, sizeof(stranger->password), "another");
-	host_start(stranger);
-	snprintf(out, sizeof(out), "connect %s", stranger->address);
+	unknown_src = net_host(pair->net);
+	snprintf(
+	    unknown_src->password, sizeof(unknown_src->password), "another");
+	host_start(unknown_src);
+	snprintf(out, sizeof(out), "connect %s", unknown_src->address);
 	host_ctl(pair->a, out, sizeof(out), out);
 	NET_WAIT(host_has_cause(pair->a, CAUSE_PASSWORD));
 }
@@ -327,7 +328,7 @@ TEST_WITH(all, "require.progs", "strace")
 	pair_start(&pair, PAIR_MTU);
 	snprintf(path, sizeof(path), "%s/trace", pair.net->directory);
 	tracer = trace_begin(pair.a, path);
-	note_processes(pair.a);
+	record_processes(pair.a);
 	live(&pair);
 	/*
 	 * Restart each process, so that strace records it from the first call
@@ -336,7 +337,7 @@ TEST_WITH(all, "require.progs", "strace")
 	for (uint32_t proc = PROC_ENGINE; proc < PROC_MAX; proc++)
 		restart(pair.a, proc_name((enum proc_id)proc));
 	pair_require(&pair);
-	note_processes(pair.a);
+	record_processes(pair.a);
 	clients(&pair);
 	host_stop(pair.a);
 	trace_end(tracer);

@@ -33,7 +33,7 @@ static void examine_offered(
     const struct doctor *, const char *, struct doctor_check *);
 static bool is_cut_off(const struct doctor *);
 static bool relays_suffice(const struct doctor *);
-static bool lacks_family(const struct doctor *);
+static bool family_is_missing(const struct doctor *);
 static unsigned path_needed(const struct doctor *);
 static void examine_relay(const struct doctor *, struct doctor_check *);
 
@@ -69,7 +69,7 @@ adopt(void *arg, const struct finding *finding)
 
 	if (finding->number != CAUSE_NOT_ESTABLISHED &&
 	    strcmp(finding->subject, check->name) == 0)
-		doctor_adopt(check, finding);
+		doctor_set_finding(check, finding);
 }
 
 /*
@@ -139,8 +139,8 @@ is_cut_off(const struct doctor *doctor)
 	size_t absent = 0;
 
 	REPORT_FOREACH(row, report, CTL_IPAM_PEER)
-		absent +=
-		    !row->reachable && findings_fate(report, row->peer) == NULL;
+		absent += !row->reachable &&
+		    findings_departure_reason(report, row->peer) == NULL;
 	return doctor->probe.has_header ||
 	    absent >= report->rows[CTL_PEER].count;
 }
@@ -156,21 +156,21 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 	else
 		endpoint_format(doctor->at, at);
 	if (doctor->peer != NULL)
-		doctor_say(check, DOCTOR_OK, "%s at %s",
+		doctor_set_result(check, DOCTOR_OK, "%s at %s",
 		    text_peer(doctor->peer->name, doctor->peer->nickname, peer),
 		    at);
 	else if (doctor->gone != NULL) {
-		const char *fate =
-		    findings_fate(doctor->report, doctor->gone->peer);
+		const char *departure_reason = findings_departure_reason(
+		    doctor->report, doctor->gone->peer);
 
 		text_peer(doctor->gone->peer, doctor->gone->nickname, peer);
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s at %s %s, but still owns %u addresses", peer, at,
-		    fate != NULL             ? fate
+		    departure_reason != NULL ? departure_reason
 			: is_cut_off(doctor) ? "is unreachable"
 					     : "is gone",
 		    doctor->gone->addresses);
-		if (fate == NULL && is_cut_off(doctor))
+		if (departure_reason == NULL && is_cut_off(doctor))
 			doctor_advise(check,
 			    "either it is down, or this host is cut off from it; check the connection first");
 		else
@@ -178,14 +178,15 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 			    findings_removal(
 				doctor->report, doctor->gone, clean));
 	} else if (doctor->target)
-		doctor_say(check, DOCTOR_OK, "%s, which this host dials", at);
+		doctor_set_result(
+		    check, DOCTOR_OK, "%s, which this host dials", at);
 	else if (ipaddr_is_set(doctor->at.addr)) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "this host knows no peer at %s and does not dial it", at);
 		doctor_advise(check, "weavectl connect %s",
 		    text_clean(doctor->text, clean));
 	} else {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s is neither a known peer nor an address",
 		    text_clean(doctor->text, clean));
 		doctor_advise(check, "weavectl status peers lists all peers");
@@ -209,7 +210,7 @@ relays_suffice(const struct doctor *doctor)
  * nor a connection in the address family of the peer's address.
  */
 static bool
-lacks_family(const struct doctor *doctor)
+family_is_missing(const struct doctor *doctor)
 {
 	const struct ctl_connection *row;
 
@@ -231,30 +232,31 @@ examine_connection(const struct doctor *doctor,
 {
 	char cause[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], retry[TEXT_AGE_MAX];
 
-	if (lacks_family(doctor)) {
-		doctor_say(check, DOCTOR_OK,
+	if (family_is_missing(doctor)) {
+		doctor_set_result(check, DOCTOR_OK,
 		    "not connected directly, because the hosts have no common "
 		    "address family; other hosts relay");
 		return;
 	}
 	if (doctor_punched(doctor) && !doctor->target) {
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "none is needed, because frames take a direct path");
 		return;
 	}
-	if (doctor_distant(doctor) && !relays_suffice(doctor)) {
-		doctor_say(check, DOCTOR_OK,
+	if (doctor_is_on_demand(doctor) && !relays_suffice(doctor)) {
+		doctor_set_result(check, DOCTOR_OK,
 		    "none is needed, because other hosts relay the messages");
 		return;
 	}
-	if ((row == NULL || doctor_distant(doctor)) && relays_suffice(doctor)) {
-		doctor_say(check, DOCTOR_OK,
+	if ((row == NULL || doctor_is_on_demand(doctor)) &&
+	    relays_suffice(doctor)) {
+		doctor_set_result(check, DOCTOR_OK,
 		    "not connected directly, because the mesh has more hosts "
 		    "than connection-limit allows");
 		return;
 	}
 	if (row == NULL) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "not connected, and this host does not dial the peer");
 		if (!doctor->report->status.discovery && !doctor->target)
 			doctor_advise(check,
@@ -263,11 +265,11 @@ examine_connection(const struct doctor *doctor,
 		return;
 	}
 	if (row->state == CTL_ESTABLISHED) {
-		doctor_say(check, DOCTOR_OK, "established %s ago",
+		doctor_set_result(check, DOCTOR_OK, "established %s ago",
 		    text_age(row->age, age));
 		return;
 	}
-	doctor_say(check, DOCTOR_PROBLEM, "%s for %s%s%s",
+	doctor_set_result(check, DOCTOR_PROBLEM, "%s for %s%s%s",
 	    text_state(row->state), text_age(row->age, age),
 	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, cause));
 	if (cause_topic(cause_of(doctor)) == TOPIC_CONNECTION)
@@ -289,43 +291,46 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 
 	ipaddr_format(doctor->at.addr, at);
 	if (probe->bridged.family != 0) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "the route %s leads to %s through the overlay itself",
 		    ipnet_format(&probe->bridged, route), at);
 		doctor_advise(check, "%s", cause_advice(CAUSE_THROUGH_OVERLAY));
 		return;
 	}
 	if (!ipaddr_is_set(doctor->at.addr))
-		doctor_say(check, DOCTOR_UNKNOWN, "no address is known");
-	else if (lacks_family(doctor))
-		doctor_say(
+		doctor_set_result(check, DOCTOR_UNKNOWN, "no address is known");
+	else if (family_is_missing(doctor))
+		doctor_set_result(
 		    check, DOCTOR_UNKNOWN, "this host has no route to %s", at);
 	else if (probe->no_route || probe->tcp_error == ENETUNREACH) {
-		doctor_say(
+		doctor_set_result(
 		    check, DOCTOR_PROBLEM, "there is no route to %s", at);
 		doctor_advise(check,
 		    "check that this host has an address and a route: ip route get %s",
 		    at);
 	} else if (probe->has_echo)
-		doctor_say(check, DOCTOR_OK, "%s answers a ping in %u.%u ms",
-		    at, probe->echo / 1000, probe->echo % 1000 / 100);
+		doctor_set_result(check, DOCTOR_OK,
+		    "%s answers a ping in %u.%u ms", at, probe->echo / 1000,
+		    probe->echo % 1000 / 100);
 	else if (cause_of(doctor) == CAUSE_SILENT)
-		doctor_say(check, DOCTOR_PROBLEM, "%s no longer answers", at);
+		doctor_set_result(
+		    check, DOCTOR_PROBLEM, "%s no longer answers", at);
 	else if (doctor_established(doctor) || doctor_pending(doctor))
-		doctor_say(check, DOCTOR_OK, "%s is connected%s", at,
+		doctor_set_result(check, DOCTOR_OK, "%s is connected%s", at,
 		    probe->tried_icmp ? " (no answer to a ping)" : "");
 	else if (probe->tried_ports &&
 	    (probe->tcp_error == 0 || probe->tcp_error == ECONNREFUSED))
-		doctor_say(check, DOCTOR_OK, "%s answers TCP%s", at,
+		doctor_set_result(check, DOCTOR_OK, "%s answers TCP%s", at,
 		    probe->tried_icmp ? " (but no ping)" : "");
 	else if (!probe->tried_ports)
-		doctor_say(check, DOCTOR_UNKNOWN, "%s was not tried", at);
-	else if (doctor_distant(doctor))
-		doctor_say(check, DOCTOR_UNKNOWN,
+		doctor_set_result(
+		    check, DOCTOR_UNKNOWN, "%s was not tried", at);
+	else if (doctor_is_on_demand(doctor))
+		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s: %s; the peer may be behind NAT or a firewall", at,
 		    error_text(probe->tcp_error));
 	else {
-		doctor_say(check, DOCTOR_PROBLEM, "%s: %s", at,
+		doctor_set_result(check, DOCTOR_PROBLEM, "%s: %s", at,
 		    error_text(probe->tcp_error));
 		doctor_advise(check,
 		    "check that the host is up, the address is right and there "
@@ -342,29 +347,29 @@ examine_tcp(const struct doctor *doctor, const struct ctl_connection *row,
 	unsigned port = doctor->at.port;
 
 	if (cause_of(doctor) == CAUSE_SILENT)
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "connected, but the peer sends nothing");
 	else if (doctor_established(doctor) || doctor_pending(doctor))
-		doctor_say(check, DOCTOR_OK, "connected: %s dialled",
+		doctor_set_result(check, DOCTOR_OK, "connected: %s dialled",
 		    row->outbound ? "this host" : "the peer");
-	else if (!probe->tried_ports || lacks_family(doctor) ||
+	else if (!probe->tried_ports || family_is_missing(doctor) ||
 	    probe->tcp_error == ENETUNREACH)
-		doctor_say(check, DOCTOR_UNKNOWN, "not tried");
-	else if (doctor_distant(doctor) && !probe->has_header)
-		doctor_say(check, DOCTOR_UNKNOWN,
+		doctor_set_result(check, DOCTOR_UNKNOWN, "not tried");
+	else if (doctor_is_on_demand(doctor) && !probe->has_header)
+		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "the peer does not answer at port %u; it may be behind NAT or a firewall",
 		    port);
 	else if (probe->other_service) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "port %u answers, but neither weaved nor a Weave Net "
 		    "router listens there",
 		    port);
 		doctor_advise(check,
 		    "compare the setting port in weaved.conf on both hosts");
 	} else if (probe->tcp_error == 0)
-		doctor_say(check, DOCTOR_OK, "port %u answers", port);
+		doctor_set_result(check, DOCTOR_OK, "port %u answers", port);
 	else {
-		doctor_say(check, DOCTOR_PROBLEM, "port %u: %s", port,
+		doctor_set_result(check, DOCTOR_PROBLEM, "port %u: %s", port,
 		    error_text(probe->tcp_error));
 		doctor_advise(check,
 		    probe->tcp_error == ECONNREFUSED
@@ -389,53 +394,54 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 	    (!doctor->probe.tried_ports || doctor->probe.tcp_error == 0);
 
 	if (doctor_punched(doctor)) {
-		doctor_say(check, DOCTOR_OK, "packets arrive");
+		doctor_set_result(check, DOCTOR_OK, "packets arrive");
 		return;
 	}
 	if (doctor_established(doctor) && !path_is(doctor, CTL_PATH_TCP)) {
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "packets arrive: %llu sent, %llu received",
 		    (unsigned long long)row->packets_sent,
 		    (unsigned long long)row->packets_received);
 		return;
 	}
 	if (cause_of(doctor) == CAUSE_SILENT) {
-		doctor_say(
+		doctor_set_result(
 		    check, DOCTOR_UNKNOWN, "the peer does not answer at all");
 		return;
 	}
-	if (doctor_distant(doctor)) {
-		doctor_say(check, DOCTOR_UNKNOWN, "see the line path");
+	if (doctor_is_on_demand(doctor)) {
+		doctor_set_result(check, DOCTOR_UNKNOWN, "see the line path");
 		return;
 	}
 	if (!silent && !doctor_pending(doctor) &&
 	    !path_is(doctor, CTL_PATH_TCP) &&
 	    doctor->probe.udp_error != ECONNREFUSED) {
-		doctor_say(check, DOCTOR_UNKNOWN,
+		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "port %u can be tested only after TCP connects", port);
 		return;
 	}
 	if (path_is(doctor, CTL_PATH_TCP))
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "UDP packets do not pass, so frames go by TCP");
 	else if (doctor->probe.udp_error == ECONNREFUSED)
-		doctor_say(check, DOCTOR_PROBLEM, "port %u is closed", port);
+		doctor_set_result(
+		    check, DOCTOR_PROBLEM, "port %u is closed", port);
 	else if (cause_of(doctor) == CAUSE_UDP_SENT)
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "UDP packets no longer reach the peer, although TCP "
 		    "connects");
 	/* packets_received also counts sealed datagrams from a relay. */
 	else if (path_is(doctor, CTL_PATH_SEALED) &&
 	    cause_of(doctor) != CAUSE_UDP_RECEIVED)
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "UDP packets do not pass in one direction or in both, so frames go through a relay");
 	else if (doctor_pending(doctor) && row->packets_received > 0 &&
 	    cause_of(doctor) != CAUSE_UDP_RECEIVED)
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "packets from the peer arrive, but those of this host do "
 		    "not reach it");
 	else
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "no UDP packet from the peer arrives, although TCP connects");
 	doctor_advise(check,
 	    "allow UDP port %u in both directions in firewalls and NAT", port);
@@ -451,21 +457,21 @@ examine_versions(const struct doctor *doctor, const struct ctl_connection *row,
 	snprintf(ours, sizeof(ours), "%u-%u", status->protocol_min,
 	    status->protocol_max);
 	if (row != NULL && row->version != 0)
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "version %u (this host supports %s)%s", row->version, ours,
 		    row->weaved ? "" : "; the peer is a Weave Net router");
 	else if (cause_of(doctor) == CAUSE_DOWNGRADE) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "both hosts support protocol version 3, but their "
 		    "handshake used version 2");
 		findings_advice(doctor->report, CAUSE_DOWNGRADE, check->advice);
 	} else if (doctor->probe.has_header)
 		examine_offered(doctor, ours, check);
 	else if (cause_topic(cause_of(doctor)) == TOPIC_VERSIONS)
-		doctor_say(
+		doctor_set_result(
 		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
 	else
-		doctor_say(check, DOCTOR_UNKNOWN,
+		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "this host supports versions %s, those of the peer are "
 		    "unknown",
 		    ours);
@@ -480,12 +486,12 @@ examine_offered(
 
 	if (probe->version_max >= status->protocol_min &&
 	    probe->version_min <= status->protocol_max) {
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "the peer supports %u-%u, this host %s", probe->version_min,
 		    probe->version_max, ours);
 		return;
 	}
-	doctor_say(check, DOCTOR_PROBLEM,
+	doctor_set_result(check, DOCTOR_PROBLEM,
 	    "incompatible: the peer supports %u-%u, this host %s",
 	    probe->version_min, probe->version_max, ours);
 	doctor_advise(check,
@@ -500,23 +506,23 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
 	bool up = doctor_established(doctor) || doctor_pending(doctor);
 
 	if (up && !row->has_key)
-		doctor_say(
+		doctor_set_result(
 		    check, DOCTOR_OK, "no password is set on either host");
 	else if (up)
-		doctor_say(check, DOCTOR_OK, "accepted %s ago%s%s%s",
+		doctor_set_result(check, DOCTOR_OK, "accepted %s ago%s%s%s",
 		    text_age(row->auth_age, age),
 		    row->slot == CTL_SLOT_UNKNOWN ? "" : " (",
 		    row->slot == CTL_SLOT_UNKNOWN ? "" : output_keys_slot(row),
 		    row->slot == CTL_SLOT_UNKNOWN ? "" : ")");
 	else if (cause_topic(cause_of(doctor)) == TOPIC_PASSWORD) {
-		doctor_say(
+		doctor_set_result(
 		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
 		findings_advice(
 		    doctor->report, cause_of(doctor), check->advice);
 	} else if (doctor_punched(doctor) || path_is(doctor, CTL_PATH_SEALED))
-		doctor_say(check, DOCTOR_OK, "accepted through a relay");
+		doctor_set_result(check, DOCTOR_OK, "accepted through a relay");
 	else
-		doctor_say(check, DOCTOR_UNKNOWN, "not checked yet");
+		doctor_set_result(check, DOCTOR_UNKNOWN, "not checked yet");
 }
 
 /*
@@ -542,86 +548,86 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
 {
 	unsigned pods = doctor->report->status.mtu, theirs = pods;
 	unsigned least = findings_least_mtu(doctor->report);
-	const struct ctl_peer_mtu *told;
+	const struct ctl_peer_mtu *advertised;
 
-	REPORT_FOREACH(told, doctor->report, CTL_PEER_MTU)
-		if (row != NULL && told->peer == row->peer)
-			theirs = (unsigned)told->mtu;
+	REPORT_FOREACH(advertised, doctor->report, CTL_PEER_MTU)
+		if (row != NULL && advertised->peer == row->peer)
+			theirs = (unsigned)advertised->mtu;
 	if (row == NULL || !doctor_established(doctor) || row->mtu == 0) {
 		if (doctor->probe.path_mtu != 0)
-			doctor_say(check, DOCTOR_UNKNOWN,
+			doctor_set_result(check, DOCTOR_UNKNOWN,
 			    "measured only while the peer is connected; the "
 			    "route allows %u",
 			    doctor->probe.path_mtu);
 		else
-			doctor_say(check, DOCTOR_UNKNOWN,
+			doctor_set_result(check, DOCTOR_UNKNOWN,
 			    "measured only while the peer is connected");
 	} else if (row->mtu >= pods && theirs != pods)
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u here but %u there, so "
 		    "larger packets are fragmented or refused",
 		    row->mtu, pods, theirs);
 	else if (row->mtu >= pods)
-		doctor_say(check, DOCTOR_OK, "the path allows %u, pods use %u",
-		    row->mtu, pods);
+		doctor_set_result(check, DOCTOR_OK,
+		    "the path allows %u, pods use %u", row->mtu, pods);
 	else if (pods == POD_MTU_WEAVE)
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u, as Weave Net has set it, "
 		    "so larger packets are fragmented or refused",
 		    row->mtu, pods);
 	else
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u, the least that is possible%s, "
 		    "so larger packets are fragmented or refused",
-		    row->mtu, pods, least == TWIN_MTU_MIN ? " with IPv6" : "");
+		    row->mtu, pods, least == IP6_MTU_MIN ? " with IPv6" : "");
 }
 
 static void
 examine_path(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
-	char overlay[TEXT_CLEAN_MAX], way[OUTPUT_PATH_MAX];
+	char overlay[TEXT_CLEAN_MAX], via[OUTPUT_PATH_MAX];
 
 	if (doctor_punched(doctor))
-		doctor_say(check, DOCTOR_OK, "direct to %s, MTU %u",
+		doctor_set_result(check, DOCTOR_OK, "direct to %s, MTU %u",
 		    text_clean(doctor->path->address, overlay),
 		    doctor->path->mtu);
 	else if (path_is(doctor, CTL_PATH_TCP))
-		doctor_say(
+		doctor_set_result(
 		    check, DOCTOR_OK, "direct, but by TCP, which is slow");
 	else if (!doctor_established(doctor))
 		examine_relay(doctor, check);
 	else if (doctor->path != NULL && !path_is(doctor, CTL_PATH_DIRECT))
-		doctor_say(check,
+		doctor_set_result(check,
 		    path_is(doctor, CTL_PATH_NONE) ||
 			    path_is(doctor, CTL_PATH_BLOCKED)
 			? DOCTOR_PROBLEM
 			: DOCTOR_OK,
-		    "%s; %s", output_path_way(doctor->path, way),
+		    "%s; %s", output_path_summary(doctor->path, via),
 		    text_clean(doctor->path->why, overlay));
 	else
-		doctor_say(check, DOCTOR_OK, "direct, overlay %s%s",
+		doctor_set_result(check, DOCTOR_OK, "direct, overlay %s%s",
 		    text_clean(row->overlay, overlay),
 		    row->trusted ? ", not encrypted (trusted-subnets)" : "");
-	doctor_add_trip(doctor->report, doctor->path, check);
+	doctor_add_rtt(doctor->report, doctor->path, check);
 }
 
 void
-doctor_add_trip(const struct report *report, const struct ctl_path *path,
+doctor_add_rtt(const struct report *report, const struct ctl_path *path,
     struct doctor_check *check)
 {
 	char delay[TEXT_DELAY_MAX], name[PEERNAME_STRLEN];
 	size_t len = strlen(check->text);
 	const struct ctl_cause *warning;
-	const struct ctl_trip *trip;
+	const struct ctl_rtt *rtt;
 
 	if (path == NULL)
 		return;
-	REPORT_FOREACH(trip, report, CTL_TRIP)
-		if (trip->peer == path->peer)
+	REPORT_FOREACH(rtt, report, CTL_RTT)
+		if (rtt->peer == path->peer)
 			snprintf(check->text + len, sizeof(check->text) - len,
 			    "; round trip %s, loss %u %%",
-			    text_delay(trip->rtt, delay), trip->loss / 10);
+			    text_delay(rtt->rtt, delay), rtt->loss / 10);
 	REPORT_FOREACH(warning, report, REPORT_WARNINGS)
 		if (warning->cause == CAUSE_PATH_LOSES &&
 		    strstr(warning->text, peername_format(path->peer, name)) !=
@@ -651,19 +657,19 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	    (doctor->path->via != 0 || path_is(doctor, CTL_PATH_NONE)))
 		via = doctor->path->via;
 	if (via == 0) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "there is none, so packets for the peer's pods are "
 		    "dropped");
 		return;
 	}
 	text_peer(via, report_nickname(doctor->report, via), relay);
-	if (relays_suffice(doctor) || lacks_family(doctor))
+	if (relays_suffice(doctor) || family_is_missing(doctor))
 		verdict = DOCTOR_OK;
-	else if (doctor_distant(doctor) && findings_idle(doctor->path))
+	else if (doctor_is_on_demand(doctor) && findings_idle(doctor->path))
 		verdict = DOCTOR_UNKNOWN;
 	if (path_is(doctor, CTL_PATH_BLOCKED))
 		verdict = DOCTOR_PROBLEM;
-	doctor_say(check, verdict,
+	doctor_set_result(check, verdict,
 	    "relayed by %s, because there is no direct connection", relay);
 	if (doctor->path == NULL)
 		return;
@@ -694,20 +700,21 @@ examine_clock(const struct doctor *doctor, const struct ctl_connection *row,
 	int32_t apart = clock < 0 ? -clock : clock;
 
 	if (!doctor->probe.tried_icmp)
-		doctor_say(check, DOCTOR_UNKNOWN, "%s",
+		doctor_set_result(check, DOCTOR_UNKNOWN, "%s",
 		    !ipaddr_is_set(doctor->at.addr) ? "no address is known"
-			: doctor->probe.lacks_raw
+			: doctor->probe.no_cap_net_raw
 			? "not checked; this needs CAP_NET_RAW"
 			: "not checked; run as root");
 	else if (!doctor->probe.has_clock)
-		doctor_say(check, DOCTOR_UNKNOWN,
+		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "the peer does not answer ICMP timestamps");
 	else if (apart < CLOCK_APART)
-		doctor_say(
+		doctor_set_result(
 		    check, DOCTOR_OK, "less than %d s apart", apart / 1000 + 1);
 	else {
-		doctor_say(check, DOCTOR_PROBLEM, "the peer's clock is %d s %s",
-		    apart / 1000, clock < 0 ? "behind" : "ahead");
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "the peer's clock is %d s %s", apart / 1000,
+		    clock < 0 ? "behind" : "ahead");
 		doctor_advise(check,
 		    "run a time service, so that the times in both logs match");
 	}
@@ -720,16 +727,16 @@ examine_keys(const struct doctor *doctor, const struct ctl_connection *row,
 	char age[TEXT_AGE_MAX];
 
 	if (doctor_punched(doctor) || path_is(doctor, CTL_PATH_SEALED))
-		doctor_say(check, DOCTOR_OK, "agreed from end to end");
+		doctor_set_result(check, DOCTOR_OK, "agreed from end to end");
 	else if (!doctor_established(doctor))
-		doctor_say(check, DOCTOR_UNKNOWN, "none yet");
+		doctor_set_result(check, DOCTOR_UNKNOWN, "none yet");
 	else if (!row->has_key)
-		doctor_say(check, DOCTOR_OK, "none: no password is set");
+		doctor_set_result(check, DOCTOR_OK, "none: no password is set");
 	else if (row->rekey_in == CTL_RETRY_NEVER)
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "%s old; protocol version %u cannot renew them",
 		    text_age(row->key_age, age), row->version);
 	else
-		doctor_say(check, DOCTOR_OK, "%s old, epoch %u",
+		doctor_set_result(check, DOCTOR_OK, "%s old, epoch %u",
 		    text_age(row->key_age, age), row->epoch);
 }

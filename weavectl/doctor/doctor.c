@@ -14,14 +14,14 @@
 static enum cause find_peer(struct doctor *);
 static void find_gone(struct doctor *);
 static void find_address(struct doctor *);
-static bool look_up(const char *, struct endpoint *);
+static bool resolve_target(const char *, struct endpoint *);
 static bool is_target(const struct doctor *);
 static bool row_fits(const struct doctor *, const struct ctl_connection *);
 static int row_rank(const struct ctl_connection *);
 static bool row_better(
     const struct ctl_connection *, const struct ctl_connection *);
 static void find_connection(struct doctor *);
-static bool address_told(struct doctor *);
+static bool advertised_address(struct doctor *);
 static bool find_peer_at(struct doctor *);
 
 bool
@@ -83,7 +83,7 @@ find_gone(struct doctor *doctor)
  * because the daemon does so only for its own targets.
  */
 static bool
-look_up(const char *text, struct endpoint *at)
+resolve_target(const char *text, struct endpoint *at)
 {
 	const struct addrinfo four = {.ai_family = AF_INET};
 	const char *colon = strrchr(text, ':');
@@ -114,7 +114,7 @@ look_up(const char *text, struct endpoint *at)
  * because this host can probably reach it there, too.
  */
 static bool
-address_told(struct doctor *doctor)
+advertised_address(struct doctor *doctor)
 {
 	const struct ctl_peer_connection *row;
 	struct endpoint at;
@@ -139,18 +139,18 @@ address_told(struct doctor *doctor)
 static bool
 find_peer_at(struct doctor *doctor)
 {
-	const struct ctl_peer_connection *told;
+	const struct ctl_peer_connection *advertised;
 	const struct ctl_peer *peer;
 	uint64_t name = PEERNAME_UNKNOWN;
 	struct endpoint at;
 
-	REPORT_FOREACH(told, doctor->report, CTL_PEER_CONNECTION) {
-		if (!endpoint_parse(told->address, &at) ||
+	REPORT_FOREACH(advertised, doctor->report, CTL_PEER_CONNECTION) {
+		if (!endpoint_parse(advertised->address, &at) ||
 		    !ipaddr_equal(at.addr, doctor->at.addr))
 			continue;
-		if (name != PEERNAME_UNKNOWN && name != told->peer)
+		if (name != PEERNAME_UNKNOWN && name != advertised->peer)
 			return false;
-		name = told->peer;
+		name = advertised->peer;
 	}
 	REPORT_FOREACH(peer, doctor->report, CTL_PEER)
 		if (peer->name == name && !peer->self)
@@ -169,9 +169,9 @@ find_address(struct doctor *doctor)
 		doctor->at.addr = at.addr;
 		if (doctor->connection->outbound && at.port != 0)
 			doctor->at.port = at.port;
-	} else if (!ipaddr_is_set(doctor->at.addr) && !address_told(doctor) &&
-	    !peername_parse(doctor->text, &name))
-		look_up(doctor->text, &doctor->at);
+	} else if (!ipaddr_is_set(doctor->at.addr) &&
+	    !advertised_address(doctor) && !peername_parse(doctor->text, &name))
+		resolve_target(doctor->text, &doctor->at);
 	if (doctor->at.port == 0)
 		doctor->at.port = doctor->report->status.port;
 }
@@ -258,7 +258,7 @@ doctor_find(
 	if ((cause = find_peer(doctor)) != CAUSE_NONE)
 		return cause;
 	if (doctor->peer != NULL)
-		address_told(doctor);
+		advertised_address(doctor);
 	else if (!endpoint_parse(text, &doctor->at))
 		find_gone(doctor);
 	find_connection(doctor);
@@ -288,7 +288,7 @@ doctor_punched(const struct doctor *doctor)
 }
 
 bool
-doctor_distant(const struct doctor *doctor)
+doctor_is_on_demand(const struct doctor *doctor)
 {
 	const struct ctl_path *path = doctor->path;
 	enum cause_topic topic = doctor->connection == NULL
@@ -321,8 +321,8 @@ doctor_run(struct report *report, char *const *targets, bool json)
 	struct reason why;
 
 	if (targets[1] != NULL)
-		doctor_follow_both(report, targets, &checks, &doctor.at);
-	else if (!doctor_follow(report, *targets, &checks, &doctor.at)) {
+		doctor_trace_from(report, targets, &checks, &doctor.at);
+	else if (!doctor_trace(report, *targets, &checks, &doctor.at)) {
 		reason_set_detail(&why, doctor_find(report, *targets, &doctor),
 		    "%s", *targets);
 		if (why.cause != CAUSE_NONE) {
@@ -345,5 +345,5 @@ doctor_run(struct report *report, char *const *targets, bool json)
 		doctor_json(&doctor, &checks, stdout);
 	else
 		doctor_text(&checks, stdout);
-	return doctor_ill(&checks);
+	return doctor_has_problem(&checks);
 }

@@ -51,7 +51,9 @@ struct doctor_probe {
 	 */
 	int udp_error;
 	bool tried_icmp;
-	bool lacks_raw; /* run as root, but CAP_NET_RAW for pings is missing */
+	/* run as root, but CAP_NET_RAW for pings is missing */
+	bool
+	    no_cap_net_raw;
 	bool rejected; /* a firewall has refused the ping */
 	bool has_echo;
 	uint32_t echo; /* time until the ping was answered, us */
@@ -128,7 +130,7 @@ void doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe);
 /* Returns true if the probed machine itself has answered in some way. */
 bool doctor_answered(const struct doctor_probe *probe);
 void doctor_ping(struct doctor_pings *result);
-void doctor_judge_pings(const struct doctor_pings *pings, const char *whom,
+void doctor_evaluate_pings(const struct doctor_pings *pings, const char *whom,
     struct doctor_check *check);
 /* Makes a socket of the family of "to". Binds it to "from", if that is set. */
 int doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol);
@@ -143,7 +145,7 @@ uint32_t doctor_path_mtu(struct endpoint at);
 /* Sets doctor->probe.bridged and .no_route. */
 void doctor_find_route(struct doctor *doctor);
 /* Returns true if the daemon's host has no default route of either family. */
-bool doctor_lacks_default_route(const struct report *report);
+bool doctor_no_default_route(const struct report *report);
 /*
  * Returns false, with the reason, if a route of the host overlaps
  * ipalloc-range. The daemon checks for such routes only when it starts.
@@ -158,16 +160,16 @@ void doctor_try(struct doctor *doctor);
  * the first problem, and sets *at. Returns false if "text" has no address, or
  * names a peer.
  */
-bool doctor_follow(const struct report *report, const char *text,
+bool doctor_trace(const struct report *report, const char *text,
     struct doctor_checks *checks, struct endpoint *at);
 /*
- * Like doctor_follow(), from a client to a target. Sends the probes from the
+ * Like doctor_trace(), from a client to a target. Sends the probes from the
  * client's namespace if possible.
  */
-void doctor_follow_both(const struct report *report, char *const texts[2],
+void doctor_trace_from(const struct report *report, char *const texts[2],
     struct doctor_checks *checks, struct endpoint *at);
 /* Appends RTT and loss to the path's line, as "weavectl status" prints them. */
-void doctor_add_trip(const struct report *report, const struct ctl_path *path,
+void doctor_add_rtt(const struct report *report, const struct ctl_path *path,
     struct doctor_check *check);
 /*
  * Examines one peer, or one or two pods, and prints the result. Returns the
@@ -185,21 +187,24 @@ void doctor_examine_host(
 
 /* Appends a line. If the list is full, replaces the last one. */
 struct doctor_check *doctor_add(struct doctor_checks *checks, const char *name);
-void doctor_say(struct doctor_check *check, enum doctor_verdict verdict,
+void doctor_set_result(struct doctor_check *check, enum doctor_verdict verdict,
     const char *fmt, ...) __attribute__((format(printf, 3, 4)));
 void doctor_advise(struct doctor_check *check, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 /* Makes the line show this finding. */
-void doctor_adopt(struct doctor_check *check, const struct finding *finding);
-/* Like doctor_adopt(), for the finding with this number, if there is one. */
-void doctor_blame(
+void doctor_set_finding(
+    struct doctor_check *check, const struct finding *finding);
+/*
+ * Like doctor_set_finding(), for the finding with this number, if there is one.
+ */
+void doctor_report_finding(
     const struct report *report, enum cause number, struct doctor_check *check);
 /* "peer" is the peer that the line is about. JSON leaves it out if NULL. */
 void doctor_line(const char *peer, const struct doctor_check *check, FILE *out);
 struct json_t *doctor_check_json(
     const char *peer, const struct doctor_check *check);
 /* Returns true if any check found a problem. */
-bool doctor_ill(const struct doctor_checks *checks);
+bool doctor_has_problem(const struct doctor_checks *checks);
 void doctor_text(const struct doctor_checks *checks, FILE *out);
 void doctor_json(
     const struct doctor *doctor, const struct doctor_checks *checks, FILE *out);
@@ -217,6 +222,6 @@ bool doctor_punched(const struct doctor *doctor);
  * for a connection, and weaved looks for a direct path when pods need that
  * path. Behind NAT, dialling such a peer always fails.
  */
-bool doctor_distant(const struct doctor *doctor);
+bool doctor_is_on_demand(const struct doctor *doctor);
 
 #endif

@@ -24,15 +24,15 @@ struct host {
 	size_t probes;
 };
 
-static void tell(struct host *, const char *, const struct doctor_check *);
-static void tell_routes(struct host *);
-static void tell_connection(
+static void report(struct host *, const char *, const struct doctor_check *);
+static void report_routes(struct host *);
+static void report_connection(
     struct host *, const struct ctl_connection *, const struct doctor_check *);
-static findings_take tell_finding;
+static findings_take report_finding;
 
 /* "peer" names the peer that the line is about, or is empty. */
 static void
-tell(struct host *host, const char *peer, const struct doctor_check *check)
+report(struct host *host, const char *peer, const struct doctor_check *check)
 {
 	host->problems += check->verdict == DOCTOR_PROBLEM;
 	if (host->checks != NULL)
@@ -45,7 +45,7 @@ tell(struct host *host, const char *peer, const struct doctor_check *check)
 }
 
 static void
-tell_routes(struct host *host)
+report_routes(struct host *host)
 {
 	struct doctor_check check = {"route", DOCTOR_PROBLEM};
 
@@ -53,16 +53,16 @@ tell_routes(struct host *host)
 		host->report, check.text, sizeof(check.text))) {
 		doctor_advise(&check,
 		    "or remove that route, because weaved does not start with it");
-		tell(host, "", &check);
+		report(host, "", &check);
 	}
-	/* If there are connections, tell_connection() checks their routes. */
+	/* If there are connections, report_connection() checks their routes. */
 	if (host->report->rows[CTL_CONNECTION].count == 0 &&
 	    host->report->status.terminations > 0 &&
-	    doctor_lacks_default_route(host->report)) {
-		doctor_say(&check, DOCTOR_PROBLEM,
+	    doctor_no_default_route(host->report)) {
+		doctor_set_result(&check, DOCTOR_PROBLEM,
 		    "this host has lost all its connections, perhaps because it has no default route");
 		doctor_advise(&check, "check ip route");
-		tell(host, "", &check);
+		report(host, "", &check);
 	}
 }
 
@@ -70,7 +70,7 @@ tell_routes(struct host *host)
  * Reports a finding about a connection, with the results of examining the peer.
  */
 static void
-tell_connection(struct host *host, const struct ctl_connection *row,
+report_connection(struct host *host, const struct ctl_connection *row,
     const struct doctor_check *found)
 {
 	char name[PEERNAME_STRLEN], peer[TEXT_PEER_MAX + TEXT_CLEAN_MAX + 4];
@@ -85,7 +85,7 @@ tell_connection(struct host *host, const struct ctl_connection *row,
 	    &doctor);
 	strlcpy(peer, text_clean(row->address, address), sizeof(peer));
 	if (doctor.connection != row || found->number == CAUSE_DEPARTED) {
-		tell(host, peer, found);
+		report(host, peer, found);
 		return;
 	}
 	if (doctor.peer != NULL)
@@ -98,7 +98,7 @@ tell_connection(struct host *host, const struct ctl_connection *row,
 	 * may be at fault. In other cases, such as a wrong password, the result
 	 * would only confuse.
 	 */
-	if (missing && row->outbound != 0 && !doctor_distant(&doctor) &&
+	if (missing && row->outbound != 0 && !doctor_is_on_demand(&doctor) &&
 	    ipaddr_is_set(doctor.at.addr) &&
 	    (topic == TOPIC_NONE || topic == TOPIC_UDP) &&
 	    host->probes++ < PROBES_MAX)
@@ -112,14 +112,14 @@ tell_connection(struct host *host, const struct ctl_connection *row,
 		if (strcmp(check->name, found->name) == 0) {
 			check->number = found->number;
 			if (missing)
-				doctor_say(
+				doctor_set_result(
 				    check, found->verdict, "%s", found->text);
 		} else if (!missing || check->advice[0] == '\0' ||
 		    check->verdict == DOCTOR_UNKNOWN ||
 		    strcmp(check->name, "peer") == 0)
 			continue;
 		check->verdict = found->verdict;
-		tell(host, peer, check);
+		report(host, peer, check);
 	}
 }
 
@@ -128,7 +128,7 @@ tell_connection(struct host *host, const struct ctl_connection *row,
  * peers.
  */
 static void
-tell_finding(void *arg, const struct finding *finding)
+report_finding(void *arg, const struct finding *finding)
 {
 	struct host *host = arg;
 	struct doctor_check check = {finding->subject};
@@ -140,11 +140,11 @@ tell_finding(void *arg, const struct finding *finding)
 		finding->number == CAUSE_NO_PATH ||
 		finding->number == CAUSE_OWNERS_GONE))
 		return;
-	doctor_adopt(&check, finding);
+	doctor_set_finding(&check, finding);
 	if (finding->row == NULL)
-		tell(host, "", &check);
+		report(host, "", &check);
 	else
-		tell_connection(host, finding->row, &check);
+		report_connection(host, finding->row, &check);
 }
 
 void
@@ -152,10 +152,10 @@ doctor_examine_host(const struct report *report, struct doctor_checks *checks)
 {
 	struct host host = {.report = report, .checks = checks};
 
-	findings_list(report, tell_finding, &host);
-	tell_routes(&host);
+	findings_list(report, report_finding, &host);
+	report_routes(&host);
 	if (host.problems == 0)
-		doctor_say(doctor_add(checks, "host"), DOCTOR_OK,
+		doctor_set_result(doctor_add(checks, "host"), DOCTOR_OK,
 		    "no problem on this host");
 }
 
@@ -166,9 +166,9 @@ doctor_host(const struct report *report, bool json)
 	    .report = report, .json = json ? json_array() : NULL};
 	struct doctor_check well = {"host"};
 
-	findings_list(report, tell_finding, &host);
-	tell_routes(&host);
-	doctor_say(&well, DOCTOR_OK, "no problem found; %s",
+	findings_list(report, report_finding, &host);
+	report_routes(&host);
+	doctor_set_result(&well, DOCTOR_OK, "no problem found; %s",
 	    findings_ok(report, (char[TEXT_TIME_MAX]){0}));
 	if (json)
 		output_json_print(json_pack("{s:n, s:s, s:o}", "Peer", "Result",

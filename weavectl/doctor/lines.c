@@ -26,7 +26,7 @@ doctor_add(struct doctor_checks *checks, const char *name)
 }
 
 void
-doctor_say(struct doctor_check *check, enum doctor_verdict verdict,
+doctor_set_result(struct doctor_check *check, enum doctor_verdict verdict,
     const char *fmt, ...)
 {
 	va_list ap;
@@ -48,9 +48,10 @@ doctor_advise(struct doctor_check *check, const char *fmt, ...)
 }
 
 void
-doctor_adopt(struct doctor_check *check, const struct finding *finding)
+doctor_set_finding(struct doctor_check *check, const struct finding *finding)
 {
-	doctor_say(check, finding->warning ? DOCTOR_PROBLEM : DOCTOR_NOTE, "%s",
+	doctor_set_result(check,
+	    finding->warning ? DOCTOR_PROBLEM : DOCTOR_NOTE, "%s",
 	    finding->text);
 	doctor_advise(check, "%s", finding->advice);
 	check->number = finding->number;
@@ -62,11 +63,11 @@ adopt_wanted(void *arg, const struct finding *finding)
 	struct doctor_check *check = arg;
 
 	if (finding->number == check->number)
-		doctor_adopt(check, finding);
+		doctor_set_finding(check, finding);
 }
 
 void
-doctor_blame(
+doctor_report_finding(
     const struct report *report, enum cause number, struct doctor_check *check)
 {
 	struct doctor_check found = {check->name, .number = number};
@@ -77,7 +78,7 @@ doctor_blame(
 }
 
 bool
-doctor_ill(const struct doctor_checks *checks)
+doctor_has_problem(const struct doctor_checks *checks)
 {
 	for (size_t i = 0; i < checks->count; i++)
 		if (checks->list[i].verdict == DOCTOR_PROBLEM)
@@ -158,7 +159,7 @@ doctor_json(
 		ipaddr_is_set(doctor->at.addr)
 		    ? endpoint_format(doctor->at, address)
 		    : NULL,
-		"Result", doctor_ill(checks) ? "problem" : "ok", "Checks",
-		list),
+		"Result", doctor_has_problem(checks) ? "problem" : "ok",
+		"Checks", list),
 	    out);
 }

@@ -143,27 +143,28 @@ doctor_ping(struct doctor_pings *result)
 }
 
 void
-doctor_judge_pings(const struct doctor_pings *pings, const char *whom,
+doctor_evaluate_pings(const struct doctor_pings *pings, const char *whom,
     struct doctor_check *check)
 {
 	if (!pings->answers) {
-		doctor_say(check, DOCTOR_PROBLEM, "%s does not answer%s%s",
-		    whom, pings->error == 0 ? "" : ": ",
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "%s does not answer%s%s", whom,
+		    pings->error == 0 ? "" : ": ",
 		    pings->error == 0 ? "" : strerror(pings->error));
 		doctor_advise(check,
 		    "look for a firewall rule (nft list ruleset; iptables-save), or a link that is down");
 	} else if (pings->only_small) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s answers small packets, but none of %u bytes", whom,
 		    pings->size);
 		doctor_advise(check,
 		    "look for a link with a smaller MTU, or a firewall rule about sizes");
 	} else if (pings->lost >= LOSS_MIN) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%u %% of the pings to %s are lost", pings->lost, whom);
 		doctor_advise(check,
 		    "look for a faulty or overloaded link, or a rate limit in a firewall");
 	} else
-		doctor_say(check, DOCTOR_OK,
+		doctor_set_result(check, DOCTOR_OK,
 		    "%s answers a ping, also of %u bytes", whom, pings->size);
 }

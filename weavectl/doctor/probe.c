@@ -33,7 +33,7 @@ enum {
 	WAITS
 };
 
-struct trial {
+struct attempt {
 	union sockaddr_ip to;
 	socklen_t to_len;
 	struct pollfd waits[WAITS]; /* an fd is -1 once its test is over */
@@ -45,19 +45,19 @@ struct trial {
 	struct doctor_probe *probe;
 };
 
-static void over(struct trial *, int);
-static int open_socket(const struct trial *, int, int);
-static void begin_tcp(struct trial *);
-static void begin_udp(struct trial *);
+static void end_test(struct attempt *, int);
+static int open_socket(const struct attempt *, int, int);
+static void begin_tcp(struct attempt *);
+static void begin_udp(struct attempt *);
 static void find_default(void *, const struct netlink_route *);
-static void begin_icmp(struct trial *);
+static void begin_icmp(struct attempt *);
 static void send_ping(int, uint8_t, size_t);
-static void on_tcp(struct trial *);
-static void on_header(struct trial *);
-static void on_udp(struct trial *);
-static void on_icmp(struct trial *);
+static void on_tcp(struct attempt *);
+static void on_header(struct attempt *);
+static void on_udp(struct attempt *);
+static void on_icmp(struct attempt *);
 static void take_stamp(struct doctor_probe *, const uint8_t *);
-static bool settled(const struct trial *);
+static bool is_done(const struct attempt *);
 
 uint16_t
 doctor_checksum(const uint8_t *data, size_t len)
@@ -72,11 +72,11 @@ doctor_checksum(const uint8_t *data, size_t len)
 }
 
 static void
-over(struct trial *trial, int wait)
+end_test(struct attempt *attempt, int wait)
 {
-	if (trial->waits[wait].fd != -1)
-		close(trial->waits[wait].fd);
-	trial->waits[wait].fd = -1;
+	if (attempt->waits[wait].fd != -1)
+		close(attempt->waits[wait].fd);
+	attempt->waits[wait].fd = -1;
 }
 
 int
@@ -94,10 +94,10 @@ doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol)
 }
 
 static int
-open_socket(const struct trial *trial, int type, int protocol)
+open_socket(const struct attempt *attempt, int type, int protocol)
 {
-	return doctor_socket(
-	    trial->probe->from, sockaddr_get(&trial->to).addr, type, protocol);
+	return doctor_socket(attempt->probe->from,
+	    sockaddr_get(&attempt->to).addr, type, protocol);
 }
 
 /*
@@ -123,18 +123,18 @@ doctor_address(const struct ipnet *net)
 }
 
 static void
-begin_tcp(struct trial *trial)
+begin_tcp(struct attempt *attempt)
 {
-	struct pollfd *wait = &trial->waits[WAIT_TCP];
+	struct pollfd *wait = &attempt->waits[WAIT_TCP];
 
-	trial->probe->tcp_error = ETIMEDOUT;
-	wait->fd = open_socket(trial, SOCK_STREAM, 0);
+	attempt->probe->tcp_error = ETIMEDOUT;
+	wait->fd = open_socket(attempt, SOCK_STREAM, 0);
 	wait->events = POLLOUT;
 	if (wait->fd == -1 ||
-	    (connect(wait->fd, &trial->to.sa, trial->to_len) == -1 &&
+	    (connect(wait->fd, &attempt->to.sa, attempt->to_len) == -1 &&
 		errno != EINPROGRESS)) {
-		trial->probe->tcp_error = errno;
-		over(trial, WAIT_TCP);
+		attempt->probe->tcp_error = errno;
+		end_test(attempt, WAIT_TCP);
 	}
 }
 
@@ -144,17 +144,17 @@ begin_tcp(struct trial *trial)
  * message.
  */
 static void
-begin_udp(struct trial *trial)
+begin_udp(struct attempt *attempt)
 {
-	struct pollfd *wait = &trial->waits[WAIT_UDP];
+	struct pollfd *wait = &attempt->waits[WAIT_UDP];
 
-	wait->fd = open_socket(trial, SOCK_DGRAM, 0);
+	wait->fd = open_socket(attempt, SOCK_DGRAM, 0);
 	wait->events = POLLIN;
 	if (wait->fd == -1 ||
-	    connect(wait->fd, &trial->to.sa, trial->to_len) == -1 ||
+	    connect(wait->fd, &attempt->to.sa, attempt->to_len) == -1 ||
 	    send(wait->fd, NULL, 0, 0) == -1) {
-		trial->probe->udp_error = errno;
-		over(trial, WAIT_UDP);
+		attempt->probe->udp_error = errno;
+		end_test(attempt, WAIT_UDP);
 	}
 }
 
@@ -186,7 +186,7 @@ find_default(void *found, const struct netlink_route *route)
 }
 
 bool
-doctor_lacks_default_route(const struct report *report)
+doctor_no_default_route(const struct report *report)
 {
 	struct netlink *netlink = netlink_open(-1);
 	struct netlink_link link;
@@ -215,7 +215,7 @@ doctor_range_is_free(const struct report *report, char *error, size_t size)
 	is_free = netlink_get_link(netlink, bridge, &link) == -1 ||
 	    netcheck_configured(netlink,
 		(struct subnet){ipam->range_addr, ipam->range_len},
-		report_twins(report), bridge, error, size);
+		report_ip6map(report), bridge, error, size);
 	netlink_close(netlink);
 	return is_free;
 }
@@ -243,24 +243,24 @@ doctor_path_mtu(struct endpoint at)
  * requests. IPv6 has no such requests, and the kernel computes its checksum.
  */
 static void
-begin_icmp(struct trial *trial)
+begin_icmp(struct attempt *attempt)
 {
-	struct pollfd *wait = &trial->waits[WAIT_ICMP];
+	struct pollfd *wait = &attempt->waits[WAIT_ICMP];
 
 	wait->fd = open_socket(
-	    trial, SOCK_RAW, trial->ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
+	    attempt, SOCK_RAW, attempt->ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
 	wait->events = POLLIN;
-	trial->probe->tried_icmp = wait->fd != -1;
-	trial->probe->lacks_raw = wait->fd == -1 && geteuid() == 0;
+	attempt->probe->tried_icmp = wait->fd != -1;
+	attempt->probe->no_cap_net_raw = wait->fd == -1 && geteuid() == 0;
 	if (wait->fd == -1 ||
-	    connect(wait->fd, &trial->to.sa, trial->to_len) == -1) {
-		over(trial, WAIT_ICMP);
+	    connect(wait->fd, &attempt->to.sa, attempt->to_len) == -1) {
+		end_test(attempt, WAIT_ICMP);
 		return;
 	}
-	trial->sent = clock_us(CLOCK_MONOTONIC);
+	attempt->sent = clock_us(CLOCK_MONOTONIC);
 	send_ping(
-	    wait->fd, trial->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO, ECHO_LEN);
-	if (!trial->ipv6)
+	    wait->fd, attempt->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO, ECHO_LEN);
+	if (!attempt->ipv6)
 		send_ping(wait->fd, ICMP_TSTAMP, STAMP_LEN);
 }
 
@@ -278,28 +278,28 @@ send_ping(int fd, uint8_t type, size_t len)
 }
 
 static void
-on_tcp(struct trial *trial)
+on_tcp(struct attempt *attempt)
 {
-	struct pollfd *wait = &trial->waits[WAIT_TCP];
+	struct pollfd *wait = &attempt->waits[WAIT_TCP];
 	socklen_t len = sizeof(int);
 	int error = 0;
 	ssize_t n;
 
-	if (!trial->connected) {
+	if (!attempt->connected) {
 		getsockopt(wait->fd, SOL_SOCKET, SO_ERROR, &error, &len);
-		trial->probe->tcp_error = error;
-		trial->connected = error == 0;
+		attempt->probe->tcp_error = error;
+		attempt->connected = error == 0;
 		wait->events = POLLIN;
-		if (!trial->connected || trial->probe->any_service)
-			over(trial, WAIT_TCP);
+		if (!attempt->connected || attempt->probe->any_service)
+			end_test(attempt, WAIT_TCP);
 		return;
 	}
-	n = recv(wait->fd, trial->header + trial->got,
-	    sizeof(trial->header) - trial->got, 0);
+	n = recv(wait->fd, attempt->header + attempt->got,
+	    sizeof(attempt->header) - attempt->got, 0);
 	if (n > 0)
-		trial->got += (size_t)n;
-	if (n <= 0 || trial->got == sizeof(trial->header))
-		on_header(trial);
+		attempt->got += (size_t)n;
+	if (n <= 0 || attempt->got == sizeof(attempt->header))
+		on_header(attempt);
 }
 
 /*
@@ -307,59 +307,59 @@ on_tcp(struct trial *trial)
  * connection.
  */
 static void
-on_header(struct trial *trial)
+on_header(struct attempt *attempt)
 {
-	struct doctor_probe *probe = trial->probe;
+	struct doctor_probe *probe = attempt->probe;
 
-	probe->other_service = trial->got > 0;
-	if (trial->got == sizeof(trial->header) &&
-	    memcmp(trial->header, "weave", 5) == 0) {
+	probe->other_service = attempt->got > 0;
+	if (attempt->got == sizeof(attempt->header) &&
+	    memcmp(attempt->header, "weave", 5) == 0) {
 		probe->other_service = false;
 		probe->has_header = true;
-		probe->version_min = trial->header[5];
-		probe->version_max = trial->header[6];
+		probe->version_min = attempt->header[5];
+		probe->version_max = attempt->header[6];
 	}
-	over(trial, WAIT_TCP);
+	end_test(attempt, WAIT_TCP);
 }
 
 static void
-on_udp(struct trial *trial)
+on_udp(struct attempt *attempt)
 {
 	socklen_t len = sizeof(int);
 
-	getsockopt(trial->waits[WAIT_UDP].fd, SOL_SOCKET, SO_ERROR,
-	    &trial->probe->udp_error, &len);
-	over(trial, WAIT_UDP);
+	getsockopt(attempt->waits[WAIT_UDP].fd, SOL_SOCKET, SO_ERROR,
+	    &attempt->probe->udp_error, &len);
+	end_test(attempt, WAIT_UDP);
 }
 
 static void
-on_icmp(struct trial *trial)
+on_icmp(struct attempt *attempt)
 {
-	struct doctor_probe *probe = trial->probe;
+	struct doctor_probe *probe = attempt->probe;
 	uint8_t packet[256];
 	size_t header;
 	ssize_t n;
 
-	n = recv(trial->waits[WAIT_ICMP].fd, packet, sizeof(packet), 0);
+	n = recv(attempt->waits[WAIT_ICMP].fd, packet, sizeof(packet), 0);
 	probe->rejected |= n == -1 && errno == ECONNREFUSED;
 	/* A raw socket of IPv6 does not return the IP header. */
-	header = n < ECHO_LEN || trial->ipv6 ? 0 : (packet[0] & 0xfu) * 4u;
+	header = n < ECHO_LEN || attempt->ipv6 ? 0 : (packet[0] & 0xfu) * 4u;
 	if (n == -1 || (size_t)n < header + ECHO_LEN ||
 	    packet[header + 4] != IDENTIFIER >> 8 ||
 	    packet[header + 5] != (IDENTIFIER & 0xff))
 		return;
 	if (packet[header] ==
-		(trial->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) &&
+		(attempt->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) &&
 	    !probe->has_echo) {
 		probe->has_echo = true;
 		probe->echo =
-		    (uint32_t)(clock_us(CLOCK_MONOTONIC) - trial->sent);
+		    (uint32_t)(clock_us(CLOCK_MONOTONIC) - attempt->sent);
 	} else if (packet[header] == ICMP_TSTAMPREPLY &&
 	    (size_t)n >= header + STAMP_LEN)
 		take_stamp(probe, packet + header + STAMP_LEN - 4);
 	if (probe->has_echo &&
-	    (probe->has_clock || trial->ipv6 || probe->any_service))
-		over(trial, WAIT_ICMP);
+	    (probe->has_clock || attempt->ipv6 || probe->any_service))
+		end_test(attempt, WAIT_ICMP);
 }
 
 /*
@@ -394,38 +394,39 @@ take_stamp(struct doctor_probe *probe, const uint8_t *p)
  * than for the other tests.
  */
 static bool
-settled(const struct trial *trial)
+is_done(const struct attempt *attempt)
 {
-	return trial->waits[WAIT_TCP].fd == -1 &&
-	    trial->waits[WAIT_ICMP].fd == -1;
+	return attempt->waits[WAIT_TCP].fd == -1 &&
+	    attempt->waits[WAIT_ICMP].fd == -1;
 }
 
 void
 doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe)
 {
-	static void (*const ready[WAITS])(struct trial *) = {
+	static void (*const ready[WAITS])(struct attempt *) = {
 	    on_tcp, on_icmp, on_udp};
 	uint64_t end = clock_us(CLOCK_MONOTONIC) +
 	    DOCTOR_PROBE_MS * UINT64_C(1000),
 		 now;
-	struct trial trial = {.ipv6 = !ipaddr_is_ipv4(at.addr), .probe = probe};
+	struct attempt attempt = {
+	    .ipv6 = !ipaddr_is_ipv4(at.addr), .probe = probe};
 
-	trial.to_len = sockaddr_put(at, &trial.to);
+	attempt.to_len = sockaddr_put(at, &attempt.to);
 	for (int i = 0; i < WAITS; i++)
-		trial.waits[i].fd = -1;
+		attempt.waits[i].fd = -1;
 	probe->tried_ports = ports;
 	probe->path_mtu = doctor_path_mtu(at);
-	begin_icmp(&trial);
+	begin_icmp(&attempt);
 	if (ports) {
-		begin_tcp(&trial);
-		begin_udp(&trial);
+		begin_tcp(&attempt);
+		begin_udp(&attempt);
 	}
-	while (!settled(&trial) && (now = clock_us(CLOCK_MONOTONIC)) < end &&
-	    poll(trial.waits, WAITS, (int)((end - now) / 1000) + 1) >= 0)
+	while (!is_done(&attempt) && (now = clock_us(CLOCK_MONOTONIC)) < end &&
+	    poll(attempt.waits, WAITS, (int)((end - now) / 1000) + 1) >= 0)
 		for (int i = 0; i < WAITS; i++)
-			if (trial.waits[i].fd != -1 &&
-			    trial.waits[i].revents != 0)
-				ready[i](&trial);
+			if (attempt.waits[i].fd != -1 &&
+			    attempt.waits[i].revents != 0)
+				ready[i](&attempt);
 	for (int i = 0; i < WAITS; i++)
-		over(&trial, i);
+		end_test(&attempt, i);
 }

@@ -26,14 +26,14 @@ static bool make_namespace(struct selftest_pod *);
 static bool change(struct call *, command_local *, char **, char *);
 static bool detach(struct call *, struct selftest_pod *);
 static bool ask(struct call *, struct selftest *);
-static bool would_divide(const struct report *, const json_t *);
+static bool would_seed_ring(const struct report *, const json_t *);
 static bool attach_both(struct call *, struct selftest *);
 static bool is_member(const struct report *, const struct ctl_connection *);
 static findings_take explain;
 static int run(struct call *, struct selftest *);
 
 bool
-selftest_tell(struct selftest *test, const struct doctor_check *check)
+selftest_report(struct selftest *test, const struct doctor_check *check)
 {
 	test->problems += check->verdict == DOCTOR_PROBLEM;
 	if (check->text[0] == '\0')
@@ -54,13 +54,13 @@ selftest_tell(struct selftest *test, const struct doctor_check *check)
 static bool
 make_namespace(struct selftest_pod *pod)
 {
-	int home = open(OWN_NS, O_RDONLY | O_CLOEXEC);
+	int host_ns = open(OWN_NS, O_RDONLY | O_CLOEXEC);
 
-	if (home == -1 || unshare(CLONE_NEWNET) == -1)
+	if (host_ns == -1 || unshare(CLONE_NEWNET) == -1)
 		return false;
 	pod->ns = open(OWN_NS, O_RDONLY | O_CLOEXEC);
 	snprintf(pod->path, sizeof(pod->path), "/proc/self/fd/%d", pod->ns);
-	netlink_leave(home);
+	netlink_leave(host_ns);
 	return pod->ns != -1;
 }
 
@@ -88,7 +88,7 @@ detach(struct call *call, struct selftest_pod *pod)
 
 	if (change(call, pods_detach, (char *[]){pod->path, NULL}, text))
 		return true;
-	complain("cannot release the address of a temporary pod: %s", text);
+	print_error("cannot release the address of a temporary pod: %s", text);
 	return false;
 }
 
@@ -103,7 +103,7 @@ ask(struct call *call, struct selftest *test)
 	for (int i = 1;; i++) {
 		report_free(report);
 		*report = (struct report){.now = time(NULL)};
-		if (!call_ask(call, CTL_SHOW, &show, sizeof(show), report))
+		if (!call_query(call, CTL_SHOW, &show, sizeof(show), report))
 			return false;
 		if (i == CONNECT_S ||
 		    report->status.connections[CTL_CONNECTING] +
@@ -112,7 +112,7 @@ ask(struct call *call, struct selftest *test)
 			break;
 		sleep(1);
 	}
-	names_ask(
+	names_query(
 	    call->link, CTL_NAME_LIST, &(struct ctl_name){0}, report, ignored);
 	report_sort(report);
 	return true;
@@ -124,7 +124,7 @@ ask(struct call *call, struct selftest *test)
  * then no longer join another mesh.
  */
 static bool
-would_divide(const struct report *report, const json_t *settings)
+would_seed_ring(const struct report *report, const json_t *settings)
 {
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
 	const char *init =
@@ -133,7 +133,7 @@ would_divide(const struct report *report, const json_t *settings)
 	return ipam->state == CTL_IPAM_IDLE && report->status.peers == 1 &&
 	    report->status.targets == 0 &&
 	    report->rows[CTL_RANGES].count == 0 &&
-	    !report_twins(report)->only && init != NULL &&
+	    !report_ip6map(report)->only && init != NULL &&
 	    strcmp(init, "consensus") == 0;
 }
 
@@ -146,7 +146,7 @@ attach_both(struct call *call, struct selftest *test)
 	const char *dns = json_string_value(json_object_get(settings, "dns"));
 	const char *fixed = test->report.rows[CTL_IPAM].count == 0
 	    ? ", a fixed one, because there is no ipalloc-range"
-	    : would_divide(&test->report, settings)
+	    : would_seed_ring(&test->report, settings)
 	    ? ", a fixed one, because this host has not joined a mesh yet"
 	    : "";
 	struct doctor_check check = {"address"};
@@ -168,20 +168,20 @@ attach_both(struct call *call, struct selftest *test)
 		if (!change(call, pods_attach,
 			i == 1 && test->dns.port != 0 ? words : words + 2,
 			text)) {
-			doctor_say(&check, DOCTOR_PROBLEM,
+			doctor_set_result(&check, DOCTOR_PROBLEM,
 			    "cannot attach a pod: %s", text);
 			break;
 		}
 		text[strcspn(text, "\n")] = '\0';
 		if (i == 0)
-			doctor_say(&check, DOCTOR_OK,
+			doctor_set_result(&check, DOCTOR_OK,
 			    "a new pod has got the address %s%s", text, fixed);
 		while (rest != NULL && pod->naddresses < 2 &&
 		    ipnet_parse(
 			strsep(&rest, " "), &pod->addresses[pod->naddresses]))
 			pod->naddresses++;
 	}
-	return selftest_tell(test, &check);
+	return selftest_report(test, &check);
 }
 
 /* Returns true if the failed connection leads to a host of the mesh. */
@@ -219,11 +219,11 @@ explain(void *arg, const struct finding *finding)
 
 	if (!finding->warning)
 		return;
-	doctor_adopt(&check, finding);
-	doctor_say(&check, missing ? DOCTOR_PROBLEM : DOCTOR_NOTE, "%s%s%s",
-	    row == NULL ? "" : text_clean(row->address, clean),
+	doctor_set_finding(&check, finding);
+	doctor_set_result(&check, missing ? DOCTOR_PROBLEM : DOCTOR_NOTE,
+	    "%s%s%s", row == NULL ? "" : text_clean(row->address, clean),
 	    row == NULL ? "" : ": ", finding->text);
-	selftest_tell(test, &check);
+	selftest_report(test, &check);
 }
 
 static int
@@ -236,7 +236,7 @@ run(struct call *call, struct selftest *test)
 	test->lines = call->json ? json_array() : NULL;
 	well = attach_both(call, test);
 	for (size_t i = 0; well && i < test->pods[0].naddresses; i++)
-		well = selftest_here(test, i);
+		well = selftest_local(test, i);
 	if (well && !detach(call, &test->pods[1]))
 		test->problems++;
 	for (size_t i = 0; well && i < test->pods[0].naddresses; i++)
@@ -266,13 +266,13 @@ selftest_run(struct call *call)
 	pid_t child;
 
 	if (pods_check_root(error) == -1) {
-		complain("%s", error);
+		print_error("%s", error);
 		return EXIT_FAILED;
 	}
-	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
 	if (ctlclient_version(call->link) < CTL_VERSION_SETTINGS) {
-		complain(
+		print_error(
 		    "the running weaved is too old for this test; restart it");
 		return EXIT_FAILED;
 	}
@@ -283,7 +283,7 @@ selftest_run(struct call *call)
 	signal(SIGCHLD, SIG_DFL);
 	if (!make_namespace(&test.pods[0]) || !make_namespace(&test.pods[1]) ||
 	    (child = fork()) == -1) {
-		complain(
+		print_error(
 		    "cannot make a temporary pod: %s; in Kubernetes, run kubectl weave test",
 		    strerror(errno));
 		return EXIT_FAILED;
@@ -297,7 +297,7 @@ selftest_run(struct call *call)
 	while (waitpid(child, &status, WNOHANG) == 0)
 		if (sigwait(&signals, &got) == 0 && got != SIGCHLD)
 			kill(child, SIGKILL);
-	return call_link(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
+	return call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
 		detach(call, &test.pods[0]) && detach(call, &test.pods[1]) &&
 		status == 0
 	    ? EXIT_DONE

@@ -22,13 +22,13 @@ struct selftest {
 };
 
 /* Prints a line, unless it has no text. Returns false for a problem. */
-bool selftest_tell(struct selftest *test, const struct doctor_check *check);
+bool selftest_report(struct selftest *test, const struct doctor_check *check);
 /*
- * Both test the pods' addresses at index "family". selftest_here() returns
+ * Both test the pods' addresses at index "family". selftest_local() returns
  * false if the pods cannot even reach each other. selftest_hosts() uses the
  * address of the second pod, which must have been detached.
  */
-bool selftest_here(struct selftest *test, size_t family);
+bool selftest_local(struct selftest *test, size_t family);
 void selftest_hosts(struct selftest *test, size_t family);
 
 #endif

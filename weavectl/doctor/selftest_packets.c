@@ -20,7 +20,7 @@
 struct sender {
 	struct selftest *test;
 	const struct ipnet *own, *second;
-	int home;
+	int host_ns;
 	struct netlink *netlink;
 	struct netlink_link link;
 };
@@ -39,7 +39,7 @@ enter(struct selftest *test, size_t family)
 	struct sender pod = {test, &test->pods[0].addresses[family],
 	    &test->pods[1].addresses[family], netlink_enter(test->pods[0].ns)};
 
-	if (pod.home == -1 || (pod.netlink = netlink_open(-1)) == NULL ||
+	if (pod.host_ns == -1 || (pod.netlink = netlink_open(-1)) == NULL ||
 	    netlink_get_link(pod.netlink, PODS_IFNAME, &pod.link) == -1)
 		err(1, "cannot use the temporary pod");
 	return pod;
@@ -49,7 +49,7 @@ static void
 leave(struct sender *pod)
 {
 	netlink_close(pod->netlink);
-	netlink_leave(pod->home);
+	netlink_leave(pod->host_ns);
 }
 
 /* Resends a datagram on "fd" until "receiver" is readable. */
@@ -99,7 +99,7 @@ try_ports(struct ipaddr to, int receiver, const char *whom,
 	fd = doctor_socket((struct ipaddr){0}, to, SOCK_DGRAM, 0);
 	if (probe.tcp_error != 0 ||
 	    !deliver(fd, at, "", 1, receiver == -1 ? fd : receiver)) {
-		doctor_say(check, DOCTOR_PROBLEM,
+		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s answers a ping, but no %s passes at port %d", whom,
 		    probe.tcp_error != 0 ? "TCP" : "UDP", CTL_PING_PORT);
 		doctor_advise(check,
@@ -119,11 +119,11 @@ try_neighbour(struct sender *pod)
 	struct doctor_pings pings = {at.addr};
 
 	doctor_ping(&pings);
-	doctor_judge_pings(&pings, whom, &check);
+	doctor_evaluate_pings(&pings, whom, &check);
 	try_ports(at.addr, udp, whom, &check);
 	close(tcp);
 	close(udp);
-	return selftest_tell(pod->test, &check);
+	return selftest_report(pod->test, &check);
 }
 
 static void
@@ -139,13 +139,13 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 
 		check.advice[0] = '\0';
 		doctor_ping(&pings);
-		doctor_judge_pings(
+		doctor_evaluate_pings(
 		    &pings, ipaddr_format(pings.to, name), &check);
 		netlink_add_route(pod->netlink,
 		    &(struct netlink_route){
 			{gateway->family}, *gateway, pod->link.index, -1});
 	}
-	selftest_tell(pod->test, &check);
+	selftest_report(pod->test, &check);
 }
 
 /*
@@ -164,7 +164,7 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	bool routed = gateway != NULL && gateway->family == AF_INET &&
 	    !ipaddr_is_loopback(test->dns.addr);
 	int fd =
-	    netlink_socket(routed ? -1 : pod->home, AF_INET, SOCK_DGRAM, 0);
+	    netlink_socket(routed ? -1 : pod->host_ns, AF_INET, SOCK_DGRAM, 0);
 	struct doctor_check check = {"dns"};
 	struct endpoint at = test->dns;
 	char text[ENDPOINT_STRLEN];
@@ -176,7 +176,7 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	found = deliver(fd, at, packet, (size_t)(end - packet), fd) &&
 	    recv(fd, packet, sizeof(packet), MSG_DONTWAIT) >= 12 &&
 	    (packet[3] & 0xf) == 0;
-	doctor_say(&check, found ? DOCTOR_OK : DOCTOR_PROBLEM,
+	doctor_set_result(&check, found ? DOCTOR_OK : DOCTOR_PROBLEM,
 	    "%s %s the second pod's name for %s", endpoint_format(at, text),
 	    found ? "resolves" : "does not resolve",
 	    routed ? "the first pod" : "this host");
@@ -184,11 +184,11 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 		doctor_advise(&check,
 		    "either weaved does not listen there, or a firewall blocks the port");
 	close(fd);
-	selftest_tell(test, &check);
+	selftest_report(test, &check);
 }
 
 bool
-selftest_here(struct selftest *test, size_t family)
+selftest_local(struct selftest *test, size_t family)
 {
 	struct ipnet own[POD_ADDRESSES_MAX], *gateway = NULL;
 	char ignored[POD_ERROR_MAX];
@@ -228,7 +228,7 @@ ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
 		if (route.dst.family == 0 && entry->peer == peer)
 			route.dst = pod->own->family == AF_INET
 			    ? ipnet_from_ipv4(addr, 32)
-			    : twin_of(report_twins(report), addr, 32);
+			    : ip6_embed(report_ip6map(report), addr, 32);
 	}
 	if (route.dst.family == 0)
 		return false;
@@ -245,7 +245,7 @@ ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
 
 /* Adds a candidate, and sends it a datagram to trigger ARP resolution. */
 static void
-propose(struct sender *pod, struct candidates *list, uint32_t addr)
+add_candidate(struct sender *pod, struct candidates *list, uint32_t addr)
 {
 	const struct endpoint at = {ipaddr_from_ipv4(addr), DOCTOR_DISCARD};
 	union sockaddr_ip to;
@@ -267,7 +267,7 @@ propose(struct sender *pod, struct candidates *list, uint32_t addr)
  * is the peer ID) and its daemon do not count as pods.
  */
 static void
-note_present(void *arg, uint32_t addr, const uint8_t mac[6])
+present_cb(void *arg, uint32_t addr, const uint8_t mac[6])
 {
 	struct candidates *list = arg;
 
@@ -294,16 +294,16 @@ try_pods(struct sender *pod, uint64_t peer, const char *host)
 
 	REPORT_FOREACH(row, report, CTL_NAME)
 		if (row->peer == peer && row->primary)
-			propose(pod, &list, row->addr);
+			add_candidate(pod, &list, row->addr);
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		for (uint32_t i = 0;
 		    entry->peer == peer && i < entry->size && i < CANDIDATES;
 		    i++)
-			propose(pod, &list, entry->token + i);
+			add_candidate(pod, &list, entry->token + i);
 	if (list.n > 0)
 		usleep(ARP_US);
 	netlink_list_neighbours(
-	    pod->netlink, pod->link.index, note_present, &list);
+	    pod->netlink, pod->link.index, present_cb, &list);
 	for (size_t i = 0; i < list.n && check.verdict != DOCTOR_OK; i++) {
 		struct doctor_pings pings = {ipaddr_from_ipv4(list.addrs[i])};
 		struct doctor_probe probe = {.any_service = true};
@@ -314,20 +314,20 @@ try_pods(struct sender *pod, uint64_t peer, const char *host)
 		    ipv4_format(list.addrs[i], text), host);
 		check.advice[0] = '\0';
 		doctor_ping(&pings);
-		doctor_judge_pings(&pings, name, &check);
+		doctor_evaluate_pings(&pings, name, &check);
 		if (pings.answers)
 			continue;
 		doctor_probe(
 		    (struct endpoint){pings.to, DOCTOR_DISCARD}, true, &probe);
 		probe.rejected |= pings.error == ECONNREFUSED;
 		if (doctor_answered(&probe))
-			doctor_say(&check, DOCTOR_UNKNOWN,
+			doctor_set_result(&check, DOCTOR_UNKNOWN,
 			    "%s answers TCP, but no ping", name);
 		doctor_advise(&check,
 		    "either its host's firewall blocks pods, or its own firewall or routes; run weavectl test on %s",
 		    host);
 	}
-	selftest_tell(pod->test, &check);
+	selftest_report(pod->test, &check);
 }
 
 /*
@@ -358,7 +358,7 @@ try_host(struct sender *pod, const struct ctl_path *path)
 	text_label(path->peer, path->nickname, host);
 	if (!ping_daemon(pod, path->peer, &pings))
 		return;
-	doctor_judge_pings(&pings, host, &check);
+	doctor_evaluate_pings(&pings, host, &check);
 	if (check.verdict != DOCTOR_OK)
 		doctor_advise(&check, "run weavectl doctor %s",
 		    peername_format(path->peer, name));
@@ -369,7 +369,7 @@ try_host(struct sender *pod, const struct ctl_path *path)
 	}
 	try_ports(pings.to, -1, host, &check);
 	/* Skip the pods if network policies might refuse our test pod. */
-	if (selftest_tell(pod->test, &check) &&
+	if (selftest_report(pod->test, &check) &&
 	    report->rows[CTL_NETPOL].count == 0)
 		try_pods(pod, path->peer, host);
 }
@@ -383,14 +383,14 @@ selftest_hosts(struct selftest *test, size_t family)
 	const struct ctl_path *path;
 
 	ping_daemon(&pod, test->report.status.name, &pings);
-	doctor_judge_pings(&pings, "weaved on this host", &check);
+	doctor_evaluate_pings(&pings, "weaved on this host", &check);
 	try_ports(pings.to, -1, "weaved on this host", &check);
-	if (selftest_tell(test, &check))
+	if (selftest_report(test, &check))
 		REPORT_FOREACH(path, &test->report, CTL_PATH)
 			if (test->problems < PROBLEMS_MAX)
 				try_host(&pod, path);
 	if (test->report.rows[CTL_PATH].count == 0 && family == 0)
-		selftest_tell(test,
+		selftest_report(test,
 		    &(struct doctor_check){"peer", DOCTOR_NOTE,
 			"there is no other host in the mesh"});
 	leave(&pod);

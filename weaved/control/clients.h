@@ -74,7 +74,7 @@ struct clients_ops {
 	 * Reports one of our own processes that made a forbidden request or
 	 * does not read its answers.
 	 */
-	void (*distrust)(void *arg, enum clients_who who);
+	void (*protocol_error)(void *arg, enum clients_who who);
 	/*
 	 * Sends one of the messages in weaved.h to the process that "server"
 	 * stands for. Returns false if that process is busy or not running.

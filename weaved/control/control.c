@@ -27,15 +27,15 @@ static dispatch_handler control_handle_pipe, control_handle_service,
 static void control_malformed(enum clients_server);
 static void control_connect(enum clients_server, int);
 static void control_server_ended(void *, enum pipe_end);
-static void control_distrust(void *, enum clients_who);
+static void control_protocol_error(void *, enum clients_who);
 static void control_watch(void *, unsigned, int, bool, bool);
 static bool control_ask(
     void *, enum clients_server, uint32_t, uint32_t, const void *, size_t);
 static void control_accept(evutil_socket_t, short, void *);
 static void control_ready(evutil_socket_t, short, void *);
 static void control_tick(evutil_socket_t, short, void *);
-static void control_settle(void);
-static void control_last(void);
+static void control_flush(void);
+static void control_flush_at_exit(void);
 
 static struct {
 	struct clients *clients;
@@ -98,7 +98,7 @@ static const enum clients_who processes[PROC_MAX] = {
 
 static const struct clients_ops clients_ops = {
     .watch = control_watch,
-    .distrust = control_distrust,
+    .protocol_error = control_protocol_error,
     .ask = control_ask,
 };
 
@@ -110,7 +110,7 @@ control_handle_pipe(void *arg, struct imsg *imsg)
 	if (message->proc < PROC_MAX && processes[message->proc] != 0) {
 		clients_set_process(control.clients, imsg_take_fd(imsg),
 		    processes[message->proc], proc_now());
-		control_settle();
+		control_flush();
 		return;
 	}
 	if (message->proc != PROC_ENGINE && message->proc != PROC_NETCFG)
@@ -141,7 +141,7 @@ control_connect(enum clients_server server, int fd)
 	if (control.servers[server] == NULL)
 		fatal("cannot use the pipe to another process of weaved");
 	clients_server_gone(control.clients, server, proc_now());
-	control_settle();
+	control_flush();
 }
 
 static void
@@ -155,7 +155,7 @@ control_handle_socket(void *arg, struct imsg *imsg)
 		fatal("cannot use the control socket");
 	control.listen =
 	    watch_new(child_base(), fd, EV_READ, control_accept, NULL);
-	control_settle();
+	control_flush();
 }
 
 static void
@@ -176,7 +176,7 @@ control_handle_end(void *arg, struct imsg *imsg)
 	if (!clients_end(control.clients, server, imsg->hdr.id, imsg->data,
 		imsg->len, proc_now()))
 		control_malformed(server);
-	control_settle();
+	control_flush();
 }
 
 static void
@@ -193,7 +193,7 @@ static void
 control_handle_host(void *arg, struct imsg *imsg)
 {
 	status_set_host(clients_status(control.clients), imsg->data);
-	control_settle();
+	control_flush();
 }
 
 static void
@@ -201,7 +201,7 @@ control_handle_kube(void *arg, struct imsg *imsg)
 {
 	if (!status_set_kube(clients_status(control.clients), imsg->data))
 		control_malformed(CLIENTS_POLICIES);
-	control_settle();
+	control_flush();
 }
 
 static void
@@ -237,19 +237,19 @@ control_server_ended(void *arg, enum pipe_end end)
 	enum clients_server server = (enum clients_server)(uintptr_t)arg;
 
 	if (end == PIPE_BROKEN)
-		child_distrust(servers[server].proc);
+		child_protocol_error(servers[server].proc);
 	pipe_free(control.servers[server]);
 	control.servers[server] = NULL;
 	clients_server_gone(control.clients, server, proc_now());
-	control_settle();
+	control_flush();
 }
 
 static void
-control_distrust(void *arg, enum clients_who who)
+control_protocol_error(void *arg, enum clients_who who)
 {
 	for (enum proc_id i = 0; i < PROC_MAX; i++)
 		if (processes[i] == who)
-			child_distrust(i);
+			child_protocol_error(i);
 }
 
 static void
@@ -306,7 +306,7 @@ control_accept(evutil_socket_t listener, short what, void *arg)
 		close(fd);
 	else
 		clients_accepted(control.clients, fd, cred.uid, proc_now());
-	control_settle();
+	control_flush();
 }
 
 static void
@@ -318,13 +318,13 @@ control_ready(evutil_socket_t fd, short what, void *arg)
 		clients_readable(control.clients, slot, proc_now());
 	if (what & EV_WRITE)
 		clients_writable(control.clients, slot, proc_now());
-	control_settle();
+	control_flush();
 }
 
 static void
 control_tick(evutil_socket_t fd, short what, void *arg)
 {
-	control_settle();
+	control_flush();
 }
 
 /*
@@ -332,7 +332,7 @@ control_tick(evutil_socket_t fd, short what, void *arg)
  * decides whether to accept new ones, and sets the timer.
  */
 static void
-control_settle(void)
+control_flush(void)
 {
 	uint64_t now = proc_now();
 	uint64_t next = clients_tick(control.clients, now);
@@ -357,7 +357,7 @@ control_settle(void)
  * that requested CTL_ERASE learns that everything has been removed.
  */
 static void
-control_last(void)
+control_flush_at_exit(void)
 {
 	for (unsigned slot = 0; slot < CLIENTS_MAX; slot++)
 		clients_writable(control.clients, slot, proc_now());
@@ -372,6 +372,6 @@ control_main(void)
 	control.timer = timer_new(child_base(), control_tick, NULL);
 	if (control.clients == NULL)
 		fatal("control: cannot start");
-	child_at_end(control_last);
+	child_at_end(control_flush_at_exit);
 	child_run();
 }

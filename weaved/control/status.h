@@ -40,8 +40,8 @@ typedef void status_emit(void *arg, uint32_t type, const void *row, size_t len);
  * Requests the parts of the parent and of kube. Clients share the answers, so a
  * process with a pending answer is not asked again.
  */
-void status_ask(struct status *status, const struct clients_ops *ops, void *arg,
-    uint64_t now);
+void status_query(struct status *status, const struct clients_ops *ops,
+    void *arg, uint64_t now);
 /* Returns the deadline of the pending answers, or 0 if there are none. */
 uint64_t status_wait(const struct status *status);
 

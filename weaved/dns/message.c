@@ -34,8 +34,8 @@
 /* length of a record's fields between its name and its data, bytes */
 #define FIELDS_LEN 10
 #define OPT_LEN 11
-#define PLAIN_ROOM 512 /* longest answer by UDP without EDNS, bytes */
-#define EDNS_ROOM 1232 /* with EDNS; avoids fragmentation */
+#define PLAIN_UDP_MAX 512 /* longest answer by UDP without EDNS, bytes */
+#define EDNS_UDP_MAX 1232 /* with EDNS; avoids fragmentation */
 #define TTL_S 1
 #define REVERSE ".in-addr.arpa."
 #define LOCALHOST "localhost."
@@ -181,8 +181,9 @@ read_options(const uint8_t *query, size_t len, struct dns_question *question)
 			else if (query[at + 5] != 0)
 				error = DNS_BADVERS;
 			question->edns = true;
-			question->room = MIN(
-			    MAX(get16(query + at + 2), PLAIN_ROOM), EDNS_ROOM);
+			question->udp_max =
+			    MIN(MAX(get16(query + at + 2), PLAIN_UDP_MAX),
+				EDNS_UDP_MAX);
 			question->dnssec =
 			    (get16(query + at + 6) & OPT_DNSSEC) != 0;
 		}
@@ -199,8 +200,8 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 	enum dns_code options;
 	size_t name_len;
 
-	*question =
-	    (struct dns_question){.room = PLAIN_ROOM, .end = DNS_HEADER_LEN};
+	*question = (struct dns_question){
+	    .udp_max = PLAIN_UDP_MAX, .end = DNS_HEADER_LEN};
 	if (len < DNS_HEADER_LEN || (get16(query + 2) & FLAG_ANSWER) != 0)
 		return false;
 	options = read_options(query, len, question);
@@ -310,7 +311,7 @@ put_soa(uint8_t *at, const struct dns_question *question, bool missing)
 
 /* Writes and counts the records that answer the question, and adds flags. */
 static uint8_t *
-put_answers(uint8_t *at, size_t room, const struct dns_question *question,
+put_answers(uint8_t *at, size_t capacity, const struct dns_question *question,
     const struct dns_found *found, size_t *n, unsigned *flags)
 {
 	const bool ipv4 =
@@ -337,7 +338,8 @@ put_answers(uint8_t *at, size_t room, const struct dns_question *question,
 		else
 			*flags |= DNS_SERVFAIL;
 	} else if (ipv4) {
-		for (; *n < MIN(found->naddrs, room / (RECORD_LEN + 4)); ++*n)
+		for (; *n < MIN(found->naddrs, capacity / (RECORD_LEN + 4));
+		    ++*n)
 			at = put_record(at, TYPE_A,
 			    &(uint32_t){htonl(found->addrs[*n])}, 4);
 		if (*n < found->naddrs)
@@ -351,8 +353,8 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
     enum dns_code code, const struct dns_found *found, bool tcp,
     uint8_t out[DNS_ANSWER_MAX])
 {
-	size_t room = (tcp ? DNS_ANSWER_MAX : question->room) - question->end -
-	    (question->edns ? OPT_LEN : 0);
+	size_t capacity = (tcp ? DNS_ANSWER_MAX : question->udp_max) -
+	    question->end - (question->edns ? OPT_LEN : 0);
 	unsigned flags = FLAG_ANSWER | FLAG_CAN_RECURSE |
 	    (get16(query + 2) & (FLAG_OPCODE | FLAG_RECURSE | FLAG_UNCHECKED));
 	uint8_t *at = out + question->end;
@@ -364,7 +366,7 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 		flags |= code & FLAG_CODE;
 	else {
 		flags |= FLAG_AUTHORITY;
-		at = put_answers(at, room, question, found, &n, &flags);
+		at = put_answers(at, capacity, question, found, &n, &flags);
 		negative = n == 0 && (flags & FLAG_CODE) != DNS_SERVFAIL;
 	}
 	if (negative)
@@ -374,7 +376,7 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	put16(put16(put16(out + 6, n), negative), question->edns);
 	if (question->edns) {
 		memset(at, 0, OPT_LEN);
-		put16(put16(at + 1, TYPE_OPT), EDNS_ROOM);
+		put16(put16(at + 1, TYPE_OPT), EDNS_UDP_MAX);
 		at[5] = (uint8_t)(code >> 4);
 		put16(at + 7, question->dnssec ? OPT_DNSSEC : 0);
 		at += OPT_LEN;
@@ -387,7 +389,7 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
  * (RFC 5452 9.1). Some servers leave the question out of an error.
  */
 enum dns_verdict
-dns_judge(
+dns_classify(
     const uint8_t *query, size_t query_len, const uint8_t *answer, size_t len)
 {
 	size_t end = DNS_HEADER_LEN +

@@ -48,7 +48,7 @@ struct dns_question {
 	char name[NAMES_SIZE];
 	uint32_t addr; /* for DNS_ADDRESS */
 	uint16_t type;
-	uint16_t room; /* maximum UDP answer size, bytes */
+	uint16_t udp_max; /* maximum UDP answer size, bytes */
 	bool in_domain; /* the query itself names NAMES_DOMAIN */
 	bool edns;
 	bool dnssec; /* the query has the flag DO */
@@ -79,7 +79,7 @@ size_t dns_answer(const uint8_t *query, const struct dns_question *question,
  * Classifies an upstream server's answer. The query must have passed
  * dns_parse() without an error.
  */
-enum dns_verdict dns_judge(
+enum dns_verdict dns_classify(
     const uint8_t *query, size_t query_len, const uint8_t *answer, size_t len);
 
 #endif

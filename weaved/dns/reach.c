@@ -6,28 +6,29 @@
 #include "weaved/privsep/child.h"
 #include "weaved/dns/reach.h"
 
-#define PATIENCE_MS 1000 /* resolvers retry after 2 s at the earliest */
+#define TIMEOUT_MS 1000 /* resolvers retry after 2 s at the earliest */
 #define UNANSWERED_MAX 512 /* more pending requests mean that netcfg hangs */
 
-struct reach {
-	LIST_ENTRY(reach) entry;
+struct addr_filter {
+	LIST_ENTRY(addr_filter) entry;
 	uint32_t id; /* request id, or 0 once done() has been called */
 	bool strict;
 	struct event *timer;
-	reach_done *done;
+	addr_filter_done *done;
 	void *arg;
 	struct dns_found found;
 };
 
 static struct {
 	struct pipe *pipe;
-	LIST_HEAD(, reach) all;
+	LIST_HEAD(, addr_filter) all;
 	uint32_t last_id;
 	size_t unanswered;
 } state;
 
 static void finish(evutil_socket_t, short, void *);
-static void keep_reachable(struct reach *, const struct imsg_dns_networks *);
+static void keep_reachable(
+    struct addr_filter *, const struct imsg_dns_networks *);
 static dispatch_handler handle_networks;
 static void ended(void *, enum pipe_end);
 
@@ -38,17 +39,18 @@ static const struct dispatch_entry table[] = {
 static void
 finish(evutil_socket_t fd, short what, void *arg)
 {
-	struct reach *reach = arg;
+	struct addr_filter *addr_filter = arg;
 
-	reach->id = 0;
-	event_del(reach->timer);
-	reach->done(reach->arg, &reach->found);
+	addr_filter->id = 0;
+	event_del(addr_filter->timer);
+	addr_filter->done(addr_filter->arg, &addr_filter->found);
 }
 
 static void
-keep_reachable(struct reach *reach, const struct imsg_dns_networks *networks)
+keep_reachable(
+    struct addr_filter *addr_filter, const struct imsg_dns_networks *networks)
 {
-	struct dns_found *found = &reach->found;
+	struct dns_found *found = &addr_filter->found;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < found->naddrs; i++)
@@ -59,20 +61,20 @@ keep_reachable(struct reach *reach, const struct imsg_dns_networks *networks)
 				found->addrs[kept++] = found->addrs[i];
 				break;
 			}
-	if (kept > 0 || (reach->strict && networks->n > 0))
+	if (kept > 0 || (addr_filter->strict && networks->n > 0))
 		found->naddrs = kept;
 }
 
 static void
 handle_networks(void *arg, struct imsg *imsg)
 {
-	struct reach *reach;
+	struct addr_filter *addr_filter;
 
 	state.unanswered -= state.unanswered > 0;
-	LIST_FOREACH(reach, &state.all, entry)
-		if (reach->id != 0 && reach->id == imsg->hdr.id) {
-			keep_reachable(reach, imsg->data);
-			finish(-1, 0, reach);
+	LIST_FOREACH(addr_filter, &state.all, entry)
+		if (addr_filter->id != 0 && addr_filter->id == imsg->hdr.id) {
+			keep_reachable(addr_filter, imsg->data);
+			finish(-1, 0, addr_filter);
 			return;
 		}
 }
@@ -82,13 +84,13 @@ static void
 ended(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
-		child_distrust(PROC_NETCFG);
+		child_protocol_error(PROC_NETCFG);
 	pipe_free(state.pipe);
 	state.pipe = NULL;
 }
 
 void
-reach_connect(int fd)
+addr_filter_connect(int fd)
 {
 	pipe_free(state.pipe);
 	state.unanswered = 0;
@@ -98,37 +100,37 @@ reach_connect(int fd)
 		fatal("cannot use the pipe to the netcfg process");
 }
 
-struct reach *
-reach_ask(uint32_t asker, bool strict, const struct dns_found *found,
-    reach_done *done, void *arg)
+struct addr_filter *
+addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
+    addr_filter_done *done, void *arg)
 {
-	struct reach *reach;
+	struct addr_filter *addr_filter;
 
 	if (state.pipe == NULL || state.unanswered == UNANSWERED_MAX ||
-	    (reach = malloc(sizeof(*reach))) == NULL)
+	    (addr_filter = malloc(sizeof(*addr_filter))) == NULL)
 		return NULL;
 	if (++state.last_id == 0)
 		state.last_id = 1;
-	*reach = (struct reach){.id = state.last_id,
+	*addr_filter = (struct addr_filter){.id = state.last_id,
 	    .strict = strict,
-	    .timer = timer_new(child_base(), finish, reach),
+	    .timer = timer_new(child_base(), finish, addr_filter),
 	    .done = done,
 	    .arg = arg,
 	    .found = *found};
-	LIST_INSERT_HEAD(&state.all, reach, entry);
-	event_after(reach->timer, PATIENCE_MS);
-	pipe_send(
-	    state.pipe, IMSG_DNS_ASKER, reach->id, -1, &asker, sizeof(asker));
+	LIST_INSERT_HEAD(&state.all, addr_filter, entry);
+	event_after(addr_filter->timer, TIMEOUT_MS);
+	pipe_send(state.pipe, IMSG_DNS_CLIENT, addr_filter->id, -1, &asker,
+	    sizeof(asker));
 	state.unanswered++;
-	return reach;
+	return addr_filter;
 }
 
 void
-reach_free(struct reach *reach)
+addr_filter_free(struct addr_filter *addr_filter)
 {
-	if (reach == NULL)
+	if (addr_filter == NULL)
 		return;
-	LIST_REMOVE(reach, entry);
-	event_free(reach->timer);
-	free(reach);
+	LIST_REMOVE(addr_filter, entry);
+	event_free(addr_filter->timer);
+	free(addr_filter);
 }

@@ -24,7 +24,7 @@ parse_line(char *line, struct server *server)
 void
 servers_parse(struct servers *servers, char *text, struct endpoint self)
 {
-	struct server server, *place;
+	struct server server, *slot;
 	char *line;
 
 	servers->n = 0;
@@ -33,10 +33,10 @@ servers_parse(struct servers *servers, char *text, struct endpoint self)
 		if (!parse_line(line, &server) ||
 		    endpoint_equal(server.at, self))
 			continue;
-		place = &servers->list[servers->n++];
-		if (!endpoint_equal(place->at, server.at) ||
-		    strcmp(place->zone, server.zone) != 0)
-			*place = server;
+		slot = &servers->list[servers->n++];
+		if (!endpoint_equal(slot->at, server.at) ||
+		    strcmp(slot->zone, server.zone) != 0)
+			*slot = server;
 	}
 }
 

@@ -39,7 +39,7 @@ static struct endpoint own; /* the address at which this process answers */
 static uint64_t read_at; /* when to read RESOLV_CONF again, ms */
 
 static void read_servers(void);
-static void hang_up(struct upstream *);
+static void close_socket(struct upstream *);
 static uint32_t zone_index(int, const char *);
 static bool send_query(struct upstream *);
 static bool ask_next(struct upstream *);
@@ -105,7 +105,7 @@ read_servers(void)
 }
 
 static void
-hang_up(struct upstream *upstream)
+close_socket(struct upstream *upstream)
 {
 	if (upstream->datagram != NULL) {
 		int fd = event_get_fd(upstream->datagram);
@@ -170,7 +170,7 @@ ask_next(struct upstream *upstream)
 	upstream->asked = proc_now();
 	while ((upstream->server = servers_next(
 		    &servers, &upstream->tried, upstream->asked)) != NULL) {
-		hang_up(upstream);
+		close_socket(upstream);
 		if (send_query(upstream))
 			return event_after(upstream->timer,
 				   upstream->tried + 1 < 1u << servers.n
@@ -199,7 +199,7 @@ static bool
 take_answer(struct upstream *upstream, const uint8_t *answer, size_t len)
 {
 	enum dns_verdict verdict =
-	    dns_judge(upstream->query, upstream->len, answer, len);
+	    dns_classify(upstream->query, upstream->len, answer, len);
 
 	if (verdict == DNS_UNRELATED)
 		return false;
@@ -243,7 +243,7 @@ stream_ended(struct bufferevent *stream, short what, void *arg)
 }
 
 struct upstream *
-upstream_ask(
+upstream_query(
     const uint8_t *query, size_t len, bool tcp, upstream_done *done, void *arg)
 {
 	struct upstream *upstream = malloc(sizeof(*upstream));
@@ -265,7 +265,7 @@ upstream_free(struct upstream *upstream)
 {
 	if (upstream == NULL)
 		return;
-	hang_up(upstream);
+	close_socket(upstream);
 	event_free(upstream->timer);
 	free(upstream);
 }

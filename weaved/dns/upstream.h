@@ -22,7 +22,7 @@ void upstream_init(struct endpoint fixed, struct endpoint self);
  * upstream_free(), which done() may call. Returns NULL if no server can be
  * asked.
  */
-struct upstream *upstream_ask(
+struct upstream *upstream_query(
     const uint8_t *query, size_t len, bool tcp, upstream_done *done, void *arg);
 void upstream_free(struct upstream *upstream);
 

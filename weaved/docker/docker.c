@@ -70,6 +70,6 @@ docker_main(void)
 	evhttp_set_gencb(server, driver_call, NULL);
 	queue_init();
 	watcher_init();
-	leftovers_remove();
+	orphans_remove();
 	child_run();
 }

@@ -45,7 +45,7 @@ typedef void call_handler(struct call *);
 
 static call_handler activate, request_pool, request_address, release_address,
     create_network, create_endpoint, delete_endpoint, join;
-static request_done pool_checked, former_found, ask_address, address_granted,
+static request_done pool_checked, old_found, ask_address, address_granted,
     owner_found, options_checked, address_checked, mac_reserved, endpoint_made,
     finished;
 static const char *text_of(const json_t *, const char *);
@@ -176,7 +176,7 @@ is_within(struct subnet inner, struct subnet outer)
 	return inner.len >= outer.len && subnet_contains(outer, inner.addr);
 }
 
-/* queue_look_up() must have filled request->ipam. */
+/* queue_lookup() must have filled request->ipam. */
 static bool
 is_default(const struct request *request, struct subnet subnet)
 {
@@ -202,7 +202,7 @@ request_pool(struct call *call)
 		refuse(call,
 		    "weaved's driver has no options for IPAM; leave out --ipam-opt");
 	else
-		queue_look_up(&call->request, 0, pool_checked);
+		queue_lookup(&call->request, 0, pool_checked);
 }
 
 /*
@@ -275,7 +275,7 @@ request_address(struct call *call)
 		    "%s is the subnet's own or its broadcast address; choose another",
 		    wanted);
 	else
-		queue_look_up(&call->request, call->wanted, former_found);
+		queue_lookup(&call->request, call->wanted, old_found);
 }
 
 /*
@@ -284,7 +284,7 @@ request_address(struct call *call)
  * again.
  */
 static void
-former_found(struct request *request, const char *error)
+old_found(struct request *request, const char *error)
 {
 	const char *id = request->address.id;
 
@@ -345,7 +345,7 @@ release_address(struct call *call)
 	    !subnet_has_host(call->subnet, addr))
 		finished(&call->request, NULL);
 	else
-		queue_look_up(&call->request, addr, owner_found);
+		queue_lookup(&call->request, addr, owner_found);
 }
 
 /*
@@ -371,7 +371,7 @@ create_network(struct call *call)
 	if (strncmp(text_of(pool, "AddressSpace"), "weave", 5) != 0)
 		refuse(call, "addresses must come from weaved; " USE_IPAM);
 	else
-		queue_look_up(&call->request, 0, options_checked);
+		queue_lookup(&call->request, 0, options_checked);
 }
 
 /*
@@ -443,7 +443,7 @@ create_endpoint(struct call *call)
 	addr = ipnet_ipv4(&address);
 	ipnet_clear_host_bits(&address);
 	call->subnet = (struct subnet){ipnet_ipv4(&address), address.len};
-	queue_look_up(&call->request, addr, address_checked);
+	queue_lookup(&call->request, addr, address_checked);
 }
 
 /*

@@ -14,7 +14,7 @@ static struct {
 	struct ctl_port *list; /* the pairs that are yet to be removed */
 	size_t n, size;
 	size_t released;
-} leftovers;
+} orphans;
 
 static void keep(uint32_t, const void *);
 static request_done listed, tried;
@@ -26,21 +26,19 @@ keep(uint32_t type, const void *row)
 	const struct ctl_port *port = row;
 
 	if (type == CTL_PORT &&
-	    ARRAY_RESERVE(
-		leftovers.list, leftovers.size, leftovers.n + 1, SIZE_MAX))
-		leftovers.list[leftovers.n++] = *port;
+	    ARRAY_RESERVE(orphans.list, orphans.size, orphans.n + 1, SIZE_MAX))
+		orphans.list[orphans.n++] = *port;
 }
 
 void
-leftovers_remove(void)
+orphans_remove(void)
 {
-	leftovers.n = 0;
-	leftovers.request =
-	    (struct request){.deadline = proc_now() + REQUEST_MS,
-		.row = keep,
-		.data.endpoint = {.owner = ""}};
-	queue_send(&leftovers.request, CTL_ENDPOINT,
-	    sizeof(struct ctl_endpoint), listed);
+	orphans.n = 0;
+	orphans.request = (struct request){.deadline = proc_now() + REQUEST_MS,
+	    .row = keep,
+	    .data.endpoint = {.owner = ""}};
+	queue_send(&orphans.request, CTL_ENDPOINT, sizeof(struct ctl_endpoint),
+	    listed);
 }
 
 /* Retries if the request timed out because weaved was slow to start. */
@@ -48,7 +46,7 @@ static void
 listed(struct request *request, const char *error)
 {
 	if (error != NULL && proc_now() >= request->deadline)
-		leftovers_remove();
+		orphans_remove();
 	else
 		try_next();
 }
@@ -56,22 +54,22 @@ listed(struct request *request, const char *error)
 static void
 tried(struct request *request, const char *error)
 {
-	leftovers.released += error == NULL;
+	orphans.released += error == NULL;
 	try_next();
 }
 
 static void
 try_next(void)
 {
-	if (leftovers.n > 0) {
-		leftovers.request.deadline = proc_now() + REQUEST_MS;
-		queue_release(&leftovers.request,
-		    leftovers.list[--leftovers.n].id, tried);
+	if (orphans.n > 0) {
+		orphans.request.deadline = proc_now() + REQUEST_MS;
+		queue_release(
+		    &orphans.request, orphans.list[--orphans.n].id, tried);
 		return;
 	}
-	if (leftovers.released > 0)
+	if (orphans.released > 0)
 		log_info(
 		    "released the addresses of %zu containers that ended while the driver was stopped",
-		    leftovers.released);
-	free(leftovers.list);
+		    orphans.released);
+	free(orphans.list);
 }

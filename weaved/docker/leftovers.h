@@ -7,6 +7,6 @@
 #define DOCKER_LEFTOVERS_H
 
 /* Begins to remove these pairs and to release their addresses. */
-void leftovers_remove(void);
+void orphans_remove(void);
 
 #endif

@@ -20,7 +20,7 @@ static struct {
 	size_t n, next;
 	struct ctl_name stale; /* a name to remove, unless its addr is 0 */
 	void (*done)(const char *);
-} naming;
+} dns_register;
 
 static void keep(const char *, uint32_t, bool);
 static void keep_label(const json_t *, uint32_t, bool);
@@ -32,11 +32,11 @@ static request_done next_address, owner_found, ask_names, names_found, add_next;
 static void
 keep(const char *name, uint32_t addr, bool primary)
 {
-	if (naming.n == NAMES_MAX ||
-	    !names_complete(name, naming.list[naming.n].name))
+	if (dns_register.n == NAMES_MAX ||
+	    !names_complete(name, dns_register.list[dns_register.n].name))
 		return;
-	naming.list[naming.n].addr = addr;
-	naming.list[naming.n++].primary = primary;
+	dns_register.list[dns_register.n].addr = addr;
+	dns_register.list[dns_register.n++].primary = primary;
 }
 
 /*
@@ -83,11 +83,11 @@ keep_network(const json_t *description, const json_t *network)
 static void
 next_address(struct request *request, const char *error)
 {
-	if (error != NULL || naming.next == naming.n)
-		naming.done(error);
+	if (error != NULL || dns_register.next == dns_register.n)
+		dns_register.done(error);
 	else
-		queue_look_up(
-		    request, naming.list[naming.next].addr, owner_found);
+		queue_lookup(request, dns_register.list[dns_register.next].addr,
+		    owner_found);
 }
 
 /* Skips an address that another driver has given the container. */
@@ -98,9 +98,9 @@ owner_found(struct request *request, const char *error)
 		ask_names(request, error);
 		return;
 	}
-	while (naming.next < naming.n &&
-	    naming.list[naming.next].addr == request->address.addr)
-		naming.next++;
+	while (dns_register.next < dns_register.n &&
+	    dns_register.list[dns_register.next].addr == request->address.addr)
+		dns_register.next++;
 	next_address(request, error);
 }
 
@@ -108,10 +108,10 @@ static void
 ask_names(struct request *request, const char *error)
 {
 	if (error != NULL) {
-		naming.done(error);
+		dns_register.done(error);
 		return;
 	}
-	naming.stale.addr = 0;
+	dns_register.stale.addr = 0;
 	request->data.name = (struct ctl_name){.addr = request->address.addr};
 	queue_send(
 	    request, CTL_NAME_LOOKUP, sizeof(struct ctl_name), names_found);
@@ -131,23 +131,23 @@ find_stale(uint32_t type, const void *row)
 	if (type != CTL_NAME || !name->local || !name->pod ||
 	    !docker_is_id(name->id, DOCKER_ID_DIGITS))
 		return;
-	for (size_t i = 0; i < naming.n; i++)
-		if (naming.list[i].addr == name->addr &&
-		    strcasecmp(naming.list[i].name, name->name) == 0 &&
-		    strcmp(naming.id, name->id) == 0 &&
-		    (naming.list[i].primary || !name->primary))
+	for (size_t i = 0; i < dns_register.n; i++)
+		if (dns_register.list[i].addr == name->addr &&
+		    strcasecmp(dns_register.list[i].name, name->name) == 0 &&
+		    strcmp(dns_register.id, name->id) == 0 &&
+		    (dns_register.list[i].primary || !name->primary))
 			return;
-	naming.stale = *name;
+	dns_register.stale = *name;
 }
 
 static void
 names_found(struct request *request, const char *error)
 {
-	if (error != NULL || naming.stale.addr == 0) {
+	if (error != NULL || dns_register.stale.addr == 0) {
 		add_next(request, error);
 		return;
 	}
-	request->data.name = naming.stale;
+	request->data.name = dns_register.stale;
 	queue_send(
 	    request, CTL_NAME_REMOVE, sizeof(struct ctl_name), ask_names);
 }
@@ -157,22 +157,23 @@ add_next(struct request *request, const char *error)
 {
 	struct ctl_name *name = &request->data.name;
 
-	if (error != NULL || naming.next == naming.n ||
-	    naming.list[naming.next].addr != request->address.addr) {
+	if (error != NULL || dns_register.next == dns_register.n ||
+	    dns_register.list[dns_register.next].addr !=
+		request->address.addr) {
 		next_address(request, error);
 		return;
 	}
 	*name = (struct ctl_name){.addr = request->address.addr,
 	    .pod = 1,
-	    .primary = naming.list[naming.next].primary};
-	strlcpy(name->id, naming.id, sizeof(name->id));
-	strlcpy(
-	    name->name, naming.list[naming.next++].name, sizeof(name->name));
+	    .primary = dns_register.list[dns_register.next].primary};
+	strlcpy(name->id, dns_register.id, sizeof(name->id));
+	strlcpy(name->name, dns_register.list[dns_register.next++].name,
+	    sizeof(name->name));
 	queue_send(request, CTL_NAME_ADD, sizeof(*name), add_next);
 }
 
 void
-naming_register(
+dns_register_container(
     const char *id, const json_t *description, void (*done)(const char *))
 {
 	json_t *networks = json_object_get(
@@ -180,19 +181,19 @@ naming_register(
 	const json_t *state = json_object_get(description, "State"), *network;
 	const char *key;
 
-	naming.request = (struct request){
+	dns_register.request = (struct request){
 	    .deadline = proc_now() + REGISTER_MS, .row = find_stale};
-	strlcpy(naming.id, id, sizeof(naming.id));
-	naming.n = naming.next = 0;
-	naming.done = done;
+	strlcpy(dns_register.id, id, sizeof(dns_register.id));
+	dns_register.n = dns_register.next = 0;
+	dns_register.done = done;
 	/* A stopped container's description may still have its last address. */
 	if (json_is_false(json_object_get(state, "Running")))
 		networks = NULL;
 	json_object_foreach(networks, key, network) {
 		keep_network(description, network);
 	}
-	if (naming.n == NAMES_MAX)
+	if (dns_register.n == NAMES_MAX)
 		log_warn("container %.12s gets only its first %d names", id,
 		    NAMES_MAX);
-	next_address(&naming.request, NULL);
+	next_address(&dns_register.request, NULL);
 }

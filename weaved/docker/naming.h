@@ -12,7 +12,7 @@
  * for these addresses. "description" is NULL if the container is gone. Calls
  * done() with NULL or an error; the next registration must wait for that.
  */
-void naming_register(
+void dns_register_container(
     const char *id, const json_t *description, void (*done)(const char *error));
 
 #endif

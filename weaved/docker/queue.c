@@ -16,7 +16,7 @@ static struct {
 	 * asynchronous requests to IPAM, which may wait for other hosts before
 	 * it answers
 	 */
-	struct requests aside;
+	struct requests async;
 	struct request *sent; /* any other request that has been sent */
 	struct event *timer;
 } queue;
@@ -28,7 +28,7 @@ static bool must_repeat(const struct request *, const char *);
 static void end(struct request *, const char *);
 static void sent_row(uint32_t, const void *, size_t);
 static void sent_done(const char *);
-static bool aside_answer(uint32_t, uint32_t, const void *);
+static bool async_answer(uint32_t, uint32_t, const void *);
 static void control_gone(enum pipe_end);
 static request_done pair_removed;
 
@@ -36,11 +36,11 @@ void
 queue_init(void)
 {
 	static const struct ctlpipe_ops ops = {"weaved docker", send_next,
-	    control_gone, sent_row, sent_done, aside_answer};
+	    control_gone, sent_row, sent_done, async_answer};
 
 	TAILQ_INIT(&queue.waiting);
 	TAILQ_INIT(&queue.paused);
-	TAILQ_INIT(&queue.aside);
+	TAILQ_INIT(&queue.async);
 	queue.timer = timer_new(child_base(), tick, NULL);
 	ctlpipe_init(&ops);
 }
@@ -62,12 +62,12 @@ send_next(void)
 			request->data.ip.wait =
 			    (uint32_t)(request->deadline - now);
 		if (asks_ipam) {
-			request->id = ctlpipe_ask_aside(
+			request->id = ctlpipe_query_async(
 			    request->type, &request->data, request->len);
-			TAILQ_INSERT_TAIL(&queue.aside, request, entry);
+			TAILQ_INSERT_TAIL(&queue.async, request, entry);
 		} else {
 			queue.sent = request;
-			ctlpipe_ask(
+			ctlpipe_query(
 			    request->type, &request->data, request->len);
 		}
 	}
@@ -156,18 +156,18 @@ sent_done(const char *error)
 }
 
 static bool
-aside_answer(uint32_t id, uint32_t type, const void *data)
+async_answer(uint32_t id, uint32_t type, const void *data)
 {
 	const struct ctl_end *result = data;
 	struct request *request;
 
-	TAILQ_FOREACH(request, &queue.aside, entry)
+	TAILQ_FOREACH(request, &queue.async, entry)
 		if (request->id == id)
 			break;
 	if (request == NULL)
 		return false;
 	if (type == CTL_END) {
-		TAILQ_REMOVE(&queue.aside, request, entry);
+		TAILQ_REMOVE(&queue.async, request, entry);
 		end(request, result->status == 0 ? NULL : result->text);
 	} else
 		take(request, type, data);
@@ -178,11 +178,11 @@ static void
 control_gone(enum pipe_end how)
 {
 	if (how == PIPE_BROKEN)
-		child_distrust(PROC_CONTROL);
+		child_protocol_error(PROC_CONTROL);
 	if (queue.sent != NULL)
 		TAILQ_INSERT_TAIL(&queue.paused, queue.sent, entry);
 	queue.sent = NULL;
-	TAILQ_CONCAT(&queue.paused, &queue.aside, entry);
+	TAILQ_CONCAT(&queue.paused, &queue.async, entry);
 	send_next();
 }
 
@@ -198,7 +198,7 @@ queue_send(
 }
 
 void
-queue_look_up(struct request *request, uint32_t addr, request_done *done)
+queue_lookup(struct request *request, uint32_t addr, request_done *done)
 {
 	request->ipam = (struct ctl_ipam){0};
 	request->address = (struct ctl_address){.addr = addr};

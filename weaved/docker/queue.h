@@ -38,7 +38,7 @@ struct request {
 	enum cause cause; /* why the request has failed */
 	struct ctl_ipam ipam;
 	/*
-	 * The result of queue_look_up(): "id" is empty unless a container of
+	 * The result of queue_lookup(): "id" is empty unless a container of
 	 * Docker has the address. A granted address is in "addr".
 	 */
 	struct ctl_address address;
@@ -52,7 +52,7 @@ void queue_init(void);
 void queue_send(
     struct request *request, uint32_t type, size_t len, request_done *done);
 /* Fills request->ipam and, unless addr is 0, request->address. */
-void queue_look_up(struct request *request, uint32_t addr, request_done *done);
+void queue_lookup(struct request *request, uint32_t addr, request_done *done);
 /*
  * Removes the veth pair of this owner, and releases the owner's addresses.
  * Fails if a container still has the pair.

@@ -41,7 +41,7 @@ static struct {
 	struct log_limit limit;
 } watcher;
 
-static void complain(const char *, const char *);
+static void print_error(const char *, const char *);
 static void ask(enum docker_question, const char *);
 static void enqueue(const char *, unsigned);
 static void inspect_next(evutil_socket_t, short, void *);
@@ -61,7 +61,7 @@ watcher_init(void)
 }
 
 static void
-complain(const char *what, const char *why)
+print_error(const char *what, const char *why)
 {
 	uint32_t suppressed;
 
@@ -96,7 +96,7 @@ enqueue(const char *id, unsigned tries)
 		return;
 	if (watcher.nwaiting == WAITING_MAX ||
 	    (container = calloc(1, sizeof(*container))) == NULL) {
-		complain("keep up with Docker", "too many events");
+		print_error("keep up with Docker", "too many events");
 		return;
 	}
 	strlcpy(container->id, id, sizeof(container->id));
@@ -133,7 +133,7 @@ inspected(const char *error)
 	if (again)
 		enqueue(container->id, container->tries + 1);
 	else if (error != NULL)
-		complain("register a container", error);
+		print_error("register a container", error);
 	/* Pause only if the next container has failed before, too. */
 	event_after(watcher.timer,
 	    again && TAILQ_FIRST(&watcher.waiting) != NULL &&
@@ -197,11 +197,12 @@ answered(struct question *question, const char *error)
 		bufferevent_free(question->answer);
 	*question = (struct question){0};
 	if (one && error == NULL)
-		naming_register(watcher.current->id, root, inspected);
+		dns_register_container(watcher.current->id, root, inspected);
 	else if (one)
 		inspected(error);
 	else if (error != NULL)
-		complain(list ? "list them" : "follow Docker's events", error);
+		print_error(
+		    list ? "list them" : "follow Docker's events", error);
 	else
 		json_array_foreach(root, i, item) {
 			enqueue(

@@ -15,7 +15,7 @@ static struct departure {
 } departures[DEPARTURES_MAX];
 
 void
-engine_absence_note(uint64_t peer, uint64_t now)
+engine_last_seen_record(uint64_t peer, uint64_t now)
 {
 	struct departure *oldest = &departures[1];
 
@@ -32,7 +32,7 @@ engine_absence_note(uint64_t peer, uint64_t now)
 }
 
 void
-engine_absence_show(uint32_t parts, uint64_t now)
+engine_last_seen_show(uint32_t parts, uint64_t now)
 {
 	for (size_t i = 0; (parts & CTL_SHOW_RING) && i < DEPARTURES_MAX &&
 	    departures[i].at != 0;

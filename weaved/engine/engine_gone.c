@@ -20,8 +20,8 @@ struct other {
 	uint64_t present; /* when it was last in the mesh with pods, or 0 */
 };
 
-static struct other *others;
-static size_t nothers;
+static struct other *gone_hosts;
+static size_t ngone_hosts;
 
 /* Returns the peer's entry, and adds one if needed. Returns NULL if full. */
 static struct other *
@@ -29,10 +29,11 @@ find(uint64_t peer)
 {
 	struct other *other;
 
-	for (size_t i = 0; i < nothers; i++)
-		if (others[i].row.peer == peer)
-			return &others[i];
-	if ((other = ARRAY_APPEND(others, nothers, MESH_PEERS_MAX)) == NULL)
+	for (size_t i = 0; i < ngone_hosts; i++)
+		if (gone_hosts[i].row.peer == peer)
+			return &gone_hosts[i];
+	if ((other = ARRAY_APPEND(gone_hosts, ngone_hosts, MESH_PEERS_MAX)) ==
+	    NULL)
 		return NULL;
 	*other = (struct other){{peer}};
 	path_print_nickname(mesh_paths(engine_mesh()), peer,
@@ -41,7 +42,7 @@ find(uint64_t peer)
 }
 
 static void
-note_address(void *arg, uint32_t type, const void *data, size_t len)
+record_address(void *arg, uint32_t type, const void *data, size_t len)
 {
 	const struct ctl_connection *row = data;
 	struct ctl_departed *departed = arg;
@@ -61,10 +62,10 @@ engine_gone_evicted(void *arg, struct imsg *imsg)
 	if (other != NULL) {
 		other->row.evicted = message->evicted;
 		other->present = 0;
-		mesh_show(engine.mesh, CTL_SHOW_CONNECTIONS, note_address,
+		mesh_show(engine.mesh, CTL_SHOW_CONNECTIONS, record_address,
 		    &other->row, proc_now());
 	}
-	engine_hear(arg, imsg);
+	engine_recv(arg, imsg);
 }
 
 void
@@ -77,7 +78,7 @@ engine_gone_left(void *arg, struct imsg *imsg)
 }
 
 void
-engine_gone_note_pod(uint64_t peer)
+engine_gone_record_pod(uint64_t peer)
 {
 	struct other *other = find(peer);
 
@@ -86,14 +87,14 @@ engine_gone_note_pod(uint64_t peer)
 }
 
 void
-engine_gone_look(uint64_t now)
+engine_gone_findings(uint64_t now)
 {
 	static struct finding_slot missing;
 	char name[PEERNAME_STRLEN];
 	struct reason why;
 
-	for (size_t i = nothers, n = 0; i-- > 0;) {
-		struct other *other = &others[i];
+	for (size_t i = ngone_hosts, n = 0; i-- > 0;) {
+		struct other *other = &gone_hosts[i];
 		bool known = mesh_peer_known(engine.mesh, other->row.peer);
 
 		if (known && now > other->left + LEAVING_MS)
@@ -101,7 +102,7 @@ engine_gone_look(uint64_t now)
 		if (other->row.evicted || other->left != 0)
 			continue;
 		if (other->present == 0 || now > other->present + MISSED_MS)
-			*other = others[--nothers];
+			*other = gone_hosts[--ngone_hosts];
 		else if (known)
 			other->present = now;
 		else if (n++ < MISSED_MAX) {
@@ -117,8 +118,9 @@ engine_gone_look(uint64_t now)
 void
 engine_gone_show(uint32_t parts)
 {
-	for (size_t i = 0; (parts & CTL_SHOW_CONNECTIONS) && i < nothers; i++)
-		if (others[i].row.evicted || others[i].left != 0)
-			engine_emit(NULL, CTL_DEPARTED, &others[i].row,
-			    sizeof(others[i].row));
+	for (size_t i = 0; (parts & CTL_SHOW_CONNECTIONS) && i < ngone_hosts;
+	    i++)
+		if (gone_hosts[i].row.evicted || gone_hosts[i].left != 0)
+			engine_emit(NULL, CTL_DEPARTED, &gone_hosts[i].row,
+			    sizeof(gone_hosts[i].row));
 }

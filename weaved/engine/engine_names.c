@@ -26,15 +26,15 @@
 
 static struct {
 	struct names *table; /* NULL without the setting "dns" */
-	uint64_t tell_at; /* when to broadcast our changes, or 0 */
-	uint64_t look_at;
+	uint64_t broadcast_at; /* when to broadcast our changes, or 0 */
+	uint64_t scan_at;
 	uint64_t sweep_at;
 	/* names_changes() of the saved file, and of the one being saved */
 	uint64_t saved;
 	uint64_t saving;
 	bool is_saving;
 	/* contents of the saved file, and of the one being saved */
-	struct evbuffer *on_disk, *on_way;
+	struct evbuffer *on_disk, *being_saved;
 	/*
 	 * requests that are answered once "saved" has reached their "changes"
 	 */
@@ -46,24 +46,24 @@ static struct {
 	struct log_limit limit;
 } state;
 
-/* Destination for pass_on(); see mesh_names_send(). */
-struct way {
+/* Destination for forward_names(); see mesh_names_send(). */
+struct destination {
 	uint64_t source;
 	uint64_t except;
 };
 
 static bool is_known(uint64_t);
-static names_send pass_on;
-static void channel_tell(names_send *, void *);
+static names_send forward_names;
+static void channel_send(names_send *, void *);
 static bool channel_receive(
     uint64_t, uint64_t, const uint8_t *, size_t, uint64_t);
 static void load_line(const char *);
 static void load(void);
 static names_row save_row, emit_row;
 static void save(void);
-static enum cause carry_out(uint32_t, struct ctl_name *);
+static enum cause run_request(uint32_t, struct ctl_name *);
 
-static const struct mesh_names channel = {channel_tell, channel_receive};
+static const struct mesh_names channel = {channel_send, channel_receive};
 
 static bool
 is_known(uint64_t peer)
@@ -73,17 +73,18 @@ is_known(uint64_t peer)
 }
 
 static void
-pass_on(void *arg, const uint8_t *data, size_t len)
+forward_names(void *arg, const uint8_t *data, size_t len)
 {
-	const struct way *way = arg;
+	const struct destination *destination = arg;
 
-	mesh_names_send(engine.mesh, way->source, way->except, data, len);
+	mesh_names_send(
+	    engine.mesh, destination->source, destination->except, data, len);
 }
 
 static void
-channel_tell(names_send *send, void *arg)
+channel_send(names_send *send, void *arg)
 {
-	names_tell_all(state.table, send, arg, time(NULL));
+	names_send_all(state.table, send, arg, time(NULL));
 }
 
 static bool
@@ -94,9 +95,9 @@ channel_receive(uint64_t source, uint64_t neighbour, const uint8_t *data,
 	    [NAMES_MALFORMED] = "their message is malformed",
 	    [NAMES_CLOCK] = "the clocks differ by more than 15 minutes",
 	    [NAMES_FULL] = "the mesh has too many names"};
-	struct way way = {source, neighbour};
-	enum names_verdict verdict =
-	    names_receive(state.table, data, len, pass_on, &way, time(NULL));
+	struct destination destination = {source, neighbour};
+	enum names_verdict verdict = names_receive(
+	    state.table, data, len, forward_names, &destination, time(NULL));
 	char name[PEERNAME_STRLEN];
 	uint32_t suppressed;
 
@@ -184,7 +185,7 @@ save(void)
 	    evbuffer_get_length(file) > 0)
 		fatalx("no memory for names");
 	child_save(STATE_FILE_NAMES, data, evbuffer_get_length(file));
-	state.on_way = file;
+	state.being_saved = file;
 	state.saving = names_changes(state.table);
 	state.is_saving = true;
 }
@@ -199,14 +200,14 @@ engine_names_saved(const char *error)
 	if (error != NULL) {
 		reason_set_detail(&why, CAUSE_NAMES_UNSAVED, "%s", error);
 		log_warn("cannot save the names: %s", why.detail);
-		evbuffer_free(state.on_way);
+		evbuffer_free(state.being_saved);
 		/* The waiting requests fail, so undo their changes. */
 		if (state.nwaiting > 0)
 			load();
 	} else {
 		state.saved = state.saving;
 		evbuffer_free(state.on_disk);
-		state.on_disk = state.on_way;
+		state.on_disk = state.being_saved;
 	}
 	for (size_t i = 0; i < state.nwaiting; i++)
 		if (state.waiting[i].changes <= state.saving)
@@ -225,7 +226,7 @@ emit_row(void *found, const struct ctl_name *row)
 }
 
 static enum cause
-carry_out(uint32_t type, struct ctl_name *request)
+run_request(uint32_t type, struct ctl_name *request)
 {
 	uint64_t owner = engine_ipam_owner(request->asker);
 	char whole[NAMES_SIZE] = "";
@@ -276,7 +277,7 @@ engine_names_handle_request(void *arg, struct imsg *imsg)
 	    state.nwaiting == sizeof(state.waiting) / sizeof(state.waiting[0]))
 		why.cause = CAUSE_ENGINE_BUSY;
 	else
-		why.cause = carry_out(type, imsg->data);
+		why.cause = run_request(type, imsg->data);
 	if (why.cause != CAUSE_NONE || !changes ||
 	    state.saved == names_changes(state.table)) {
 		engine_end(imsg->hdr.id, &why);
@@ -324,28 +325,29 @@ engine_names_show(uint32_t parts)
 uint64_t
 engine_names_tick(uint64_t now)
 {
-	struct way way = {engine.conf.name, PEERNAME_UNKNOWN};
+	struct destination destination = {engine.conf.name, PEERNAME_UNKNOWN};
 
 	if (state.table == NULL)
 		return UINT64_MAX;
 	if (!state.is_saving &&
 	    (state.nwaiting > 0 || state.saving != names_changes(state.table)))
 		save();
-	if (now >= state.look_at) {
-		state.look_at = now + PORTS_MS;
+	if (now >= state.scan_at) {
+		state.scan_at = now + PORTS_MS;
 		if (names_has_pods(state.table))
-			child_send(IMSG_IPAM_LOOK, 0, NULL, 0);
+			child_send(IMSG_IPAM_SCAN, 0, NULL, 0);
 	}
 	if (now >= state.sweep_at) {
 		state.sweep_at = now + SWEEP_MS;
 		names_sweep(state.table, time(NULL));
 	}
-	if (state.tell_at == 0 && names_has_news(state.table))
-		state.tell_at = now + GATHER_MS;
-	if (state.tell_at != 0 && now >= state.tell_at) {
-		state.tell_at = 0;
-		names_tell_news(state.table, pass_on, &way, time(NULL));
+	if (state.broadcast_at == 0 && names_is_dirty(state.table))
+		state.broadcast_at = now + GATHER_MS;
+	if (state.broadcast_at != 0 && now >= state.broadcast_at) {
+		state.broadcast_at = 0;
+		names_send_dirty(
+		    state.table, forward_names, &destination, time(NULL));
 	}
-	return state.tell_at != 0 ? MIN(state.tell_at, state.look_at)
-				  : state.look_at;
+	return state.broadcast_at != 0 ? MIN(state.broadcast_at, state.scan_at)
+				       : state.scan_at;
 }

@@ -5,7 +5,7 @@
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/overlay/workers.h"
 
-static void overlay_op_give_way(struct mesh *);
+static void overlay_op_yield(struct mesh *);
 
 const struct overlay_ops engine_overlay_ops = {
     .control = mesh_overlay_send,
@@ -14,7 +14,7 @@ const struct overlay_ops engine_overlay_ops = {
     .silent = mesh_overlay_silent,
     .paused = mesh_overlay_paused,
     .failed = mesh_overlay_failed,
-    .peer_known = mesh_carries,
+    .peer_known = mesh_has_fallback,
     .next_hop = mesh_next_hop,
     .broadcast_hops = mesh_broadcast_hops,
     .address_owner = engine_ipam_owner,
@@ -30,16 +30,16 @@ const struct overlay_ops engine_overlay_ops = {
     .short_id = mesh_short_id,
     .short_id_owner = mesh_short_id_owner,
     .routes_version = mesh_routes_version,
-    .tell = engine_tell,
+    .send_parent = engine_send_parent,
     .reauth = mesh_reauth,
     .watch_write = workers_watch_write,
-    .give_way = overlay_op_give_way,
+    .yield = overlay_op_yield,
     .urgent = mesh_urgent,
     .wake = workers_wake,
 };
 
 static void
-overlay_op_give_way(struct mesh *mesh)
+overlay_op_yield(struct mesh *mesh)
 {
 	sched_yield();
 }

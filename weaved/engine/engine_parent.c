@@ -47,15 +47,16 @@ engine_handle_peers(void *arg, struct imsg *imsg)
 }
 
 void
-engine_hear(void *arg, struct imsg *imsg)
+engine_recv(void *arg, struct imsg *imsg)
 {
-	mesh_hear(engine_mesh(), imsg->hdr.type, imsg->data, proc_now());
+	mesh_handle_parent(
+	    engine_mesh(), imsg->hdr.type, imsg->data, proc_now());
 	engine_tick();
 }
 
 /* The message is untrusted, because the resolver talks to name servers. */
 void
-engine_hear_resolved(void *arg, struct imsg *imsg)
+engine_recv_resolved(void *arg, struct imsg *imsg)
 {
 	struct imsg_resolved *message = imsg->data;
 
@@ -63,13 +64,14 @@ engine_hear_resolved(void *arg, struct imsg *imsg)
 	if (message->naddrs > MESH_TARGET_ADDRS_MAX)
 		fatal_bug("the parent process sent invalid addresses of a host "
 			  "name");
-	engine_hear(arg, imsg);
+	engine_recv(arg, imsg);
 }
 
 void
-engine_hear_esp(void *arg, struct imsg *imsg)
+engine_recv_esp(void *arg, struct imsg *imsg)
 {
-	overlay_hear(engine.overlay, imsg->hdr.type, imsg->data, proc_now());
+	overlay_handle_parent(
+	    engine.overlay, imsg->hdr.type, imsg->data, proc_now());
 	engine_tick();
 }
 
@@ -79,9 +81,9 @@ engine_hear_esp(void *arg, struct imsg *imsg)
  * drop those; the handshake then times out.
  */
 void
-engine_tell(void *arg, uint32_t type, const void *data, size_t len)
+engine_send_parent(void *arg, uint32_t type, const void *data, size_t len)
 {
-	if (!child_is_ahead() ||
+	if (!child_is_congested() ||
 	    (type != IMSG_KX2_START && type != IMSG_KX3_START &&
 		type != IMSG_PARENT_MESSAGE && type != IMSG_ESP_MESSAGE))
 		child_send(type, 0, data, len);

@@ -10,19 +10,19 @@
 #include "weaved/engine/engine_internal.h"
 
 /* maximum number of hosts that the status lists for one fault */
-#define TOLD_MAX 8
+#define REPORTED_MAX 8
 #define NICKNAME_SHOWN 64
 
 static struct {
 	struct ranges table; /* the overlay frees its list */
 	uint32_t own; /* how many ranges this host has */
 	bool too_many; /* the last text was refused */
-	uint8_t told[CAUSE_MAX];
+	uint8_t reported[CAUSE_MAX];
 	struct finding_slot found;
 } ranges;
 
 static bool is_ours(const struct range *);
-static overlay_ranges_tell tell;
+static overlay_ranges_cb report_fault;
 
 static bool
 is_ours(const struct range *range)
@@ -63,16 +63,16 @@ engine_ranges_load(struct evbuffer *file)
 }
 
 static void
-tell(enum cause cause, uint64_t peer, uint32_t addr)
+report_fault(enum cause cause, uint64_t peer, uint32_t addr)
 {
 	const char *source = engine.message.set.host_ranges;
 	char nickname[NICKNAME_SHOWN], name[PEERNAME_STRLEN];
 	char host[NICKNAME_SHOWN + PEERNAME_STRLEN + 2], text[IPV4_STRLEN];
 	struct reason why;
 
-	if (ranges.told[cause] == TOLD_MAX)
+	if (ranges.reported[cause] == REPORTED_MAX)
 		return;
-	ranges.told[cause]++;
+	ranges.reported[cause]++;
 	path_print_nickname(
 	    mesh_paths(engine.mesh), peer, nickname, sizeof(nickname));
 	snprintf(host, sizeof(host), "%s(%s)", peername_format(peer, name),
@@ -103,7 +103,7 @@ engine_ranges_show(uint32_t parts)
 }
 
 void
-engine_ranges_look(uint64_t now)
+engine_ranges_findings(uint64_t now)
 {
 	const char *source = engine.message.set.host_ranges;
 	struct reason why;
@@ -124,7 +124,7 @@ engine_ranges_look(uint64_t now)
 			     : "the file ranges in the state directory");
 	if (ranges.table.overlapping != 0)
 		finding_add(&ranges.found, &why);
-	memset(ranges.told, 0, sizeof(ranges.told));
-	overlay_ranges_problems(engine.overlay, tell, now);
+	memset(ranges.reported, 0, sizeof(ranges.reported));
+	overlay_ranges_problems(engine.overlay, report_fault, now);
 	finding_commit(&ranges.found);
 }

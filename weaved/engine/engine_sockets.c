@@ -55,7 +55,8 @@ engine_start_workers(const struct imsg_start *start)
 		fatalx("cannot start %u workers: %s; raise the limit on "
 		       "processes, or set workers to 1",
 		    engine.lanes, strerror(errno));
-	event_add(engine_event(fd, EV_READ | EV_PERSIST, engine_turn), NULL);
+	event_add(
+	    engine_event(fd, EV_READ | EV_PERSIST, engine_run_lane), NULL);
 }
 
 void
@@ -181,7 +182,7 @@ engine_watch_lane(int udp, int tap, bool on)
 }
 
 void
-engine_turn(void)
+engine_run_lane(void)
 {
 	engine_serve(-1);
 }
@@ -192,7 +193,7 @@ engine_turn(void)
 static void
 engine_serve(int fd)
 {
-	workers_turn(fd);
+	workers_run_batch(fd);
 	if (engine.tap_fd != -1)
 		engine_check_tap(proc_now());
 	engine_tick();

@@ -55,13 +55,13 @@ static void control_gone(enum pipe_end);
 static void control_row(uint32_t, const void *, size_t);
 static void control_done(const char *);
 static void answers_next(void);
-static void answers_keep(size_t, int, const char *, char *, size_t);
+static void answers_cache(size_t, int, const char *, char *, size_t);
 static void answers_print(size_t);
 static void answers_fail(size_t, const char *);
 static void answers_drop(struct answer *);
 static void answers_free_text(const void *, size_t, void *);
 static void answers_serve(size_t);
-static void answers_give(
+static void answers_send(
     struct evhttp_request *, const char *, int, struct evbuffer *);
 static void answers_tick(evutil_socket_t, short, void *);
 static void answers_wait(void);
@@ -137,7 +137,7 @@ answers_free_text(const void *data, size_t len, void *text)
 
 /* Takes over the buffer "text", which is freed when the answer is dropped. */
 static void
-answers_keep(
+answers_cache(
     size_t i, int status, const char *content_type, char *text, size_t len)
 {
 	struct answer *answer = &state.answers[i];
@@ -172,7 +172,7 @@ answers_print(size_t i)
 	status = view_print(&views[i], &state.report, out);
 	if (fclose(out) != 0)
 		fatal("no memory for an answer");
-	answers_keep(i, status, views[i].content_type, text, len);
+	answers_cache(i, status, views[i].content_type, text, len);
 }
 
 static void
@@ -183,7 +183,7 @@ answers_fail(size_t i, const char *why)
 
 	if (len == -1)
 		fatal("no memory for an answer");
-	answers_keep(i, HTTP_SERVUNAVAIL, TEXT, text, (size_t)len);
+	answers_cache(i, HTTP_SERVUNAVAIL, TEXT, text, (size_t)len);
 }
 
 static void
@@ -199,7 +199,7 @@ answers_drop(struct answer *answer)
  * libevent would do neither.
  */
 static void
-answers_give(struct evhttp_request *request, const char *type, int status,
+answers_send(struct evhttp_request *request, const char *type, int status,
     struct evbuffer *body)
 {
 	struct evkeyvalq *headers = evhttp_request_get_output_headers(request);
@@ -232,7 +232,7 @@ answers_serve(size_t i)
 
 	while ((waiter = TAILQ_FIRST(&answer->waiters)) != NULL) {
 		TAILQ_REMOVE(&answer->waiters, waiter, entry);
-		answers_give(waiter->request, answer->content_type,
+		answers_send(waiter->request, answer->content_type,
 		    answer->status, answer->body);
 		free(waiter);
 	}
@@ -255,20 +255,20 @@ answers_next(void)
 			continue;
 		state.asked = last;
 		show.parts = views[last].parts;
-		ctlpipe_ask(CTL_SHOW, &show, sizeof(show));
+		ctlpipe_query(CTL_SHOW, &show, sizeof(show));
 	}
 	answers_wait();
 }
 
 void
-answers_ask(const struct view *view, struct evhttp_request *request)
+answers_query(const struct view *view, struct evhttp_request *request)
 {
 	size_t i = (size_t)(view - views);
 	struct answer *answer = &state.answers[i];
 	struct waiter *waiter;
 
 	if (answer->body != NULL && proc_now() < answer->until) {
-		answers_give(request, answer->content_type, answer->status,
+		answers_send(request, answer->content_type, answer->status,
 		    answer->body);
 		return;
 	}
@@ -307,7 +307,7 @@ answers_links(struct evhttp_request *request)
 		if (views[i].metrics)
 			evbuffer_add_printf(body, "<p><a href=\"%s\">%s</a>\n",
 			    views[i].path + 1, views[i].path);
-	answers_give(request, "text/html; charset=utf-8", HTTP_OK, body);
+	answers_send(request, "text/html; charset=utf-8", HTTP_OK, body);
 	evbuffer_free(body);
 }
 
@@ -323,7 +323,7 @@ answers_reply(struct evhttp_request *request, int status, const char *fmt, ...)
 	evbuffer_add_vprintf(body, fmt, ap);
 	va_end(ap);
 	evbuffer_add(body, "\n", 1);
-	answers_give(request, TEXT, status, body);
+	answers_send(request, TEXT, status, body);
 	evbuffer_free(body);
 }
 

@@ -17,10 +17,10 @@
 /* Call this after child_init(). */
 void answers_init(void);
 /*
- * answers_ask() answers a request, at once or later. If the client goes away
+ * answers_query() answers a request, at once or later. If the client goes away
  * first, call answers_forget().
  */
-void answers_ask(const struct view *view, struct evhttp_request *request);
+void answers_query(const struct view *view, struct evhttp_request *request);
 void answers_forget(const struct evhttp_request *request);
 /* Replies with links to all pages of the metrics endpoint. */
 void answers_links(struct evhttp_request *request);

@@ -53,7 +53,7 @@ struct connection {
 	struct bufferevent *bev; /* NULL if the entry is free */
 	uint64_t deadline;
 	/* time from which the connection may be evicted */
-	uint64_t expendable;
+	uint64_t evictable_at;
 };
 
 struct endpoint_server {
@@ -75,7 +75,7 @@ static struct bufferevent *http_accepted(struct event_base *, void *);
 static bool connection_is_over(const struct connection *);
 static void connection_end(const struct connection *);
 static bool http_sweep_endpoint(struct endpoint_server *);
-static void http_make_room(struct endpoint_server *, uint64_t);
+static void http_evict_client(struct endpoint_server *, uint64_t);
 static void http_sweep(evutil_socket_t, short, void *);
 static void http_gone(struct evhttp_connection *, void *);
 static void http_request(struct evhttp_request *, void *);
@@ -162,7 +162,7 @@ connection_end(const struct connection *connection)
  * immediately.
  */
 static void
-http_make_room(struct endpoint_server *endpoint, uint64_t now)
+http_evict_client(struct endpoint_server *endpoint, uint64_t now)
 {
 	for (unsigned n = 0; n < EVICT_MAX; n++) {
 		struct connection *oldest = NULL;
@@ -170,15 +170,15 @@ http_make_room(struct endpoint_server *endpoint, uint64_t now)
 		for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
 			struct connection *one = &endpoint->connections[i];
 
-			if (one->expendable <= now &&
+			if (one->evictable_at <= now &&
 			    (oldest == NULL ||
-				one->expendable < oldest->expendable))
+				one->evictable_at < oldest->evictable_at))
 				oldest = one;
 		}
 		if (oldest == NULL)
 			return;
 		connection_end(oldest);
-		oldest->expendable = UINT64_MAX;
+		oldest->evictable_at = UINT64_MAX;
 	}
 }
 
@@ -205,7 +205,7 @@ http_sweep_endpoint(struct endpoint_server *endpoint)
 			connection_end(connection);
 	}
 	if (full)
-		http_make_room(endpoint, now);
+		http_evict_client(endpoint, now);
 	if (endpoint->bound == NULL)
 		return full;
 	if (full)
@@ -243,35 +243,34 @@ static struct bufferevent *
 http_accepted(struct event_base *base, void *arg)
 {
 	struct endpoint_server *endpoint = arg;
-	struct connection *place = NULL;
-	size_t free_places = 0;
+	struct connection *slot = NULL;
+	size_t free_slots = 0;
 
 	http_sweep_endpoint(endpoint);
 	for (size_t i = 0; i < CONNECTIONS_MAX; i++)
 		if (endpoint->connections[i].bev == NULL) {
-			place = &endpoint->connections[i];
-			free_places++;
+			slot = &endpoint->connections[i];
+			free_slots++;
 		}
-	if (place == NULL)
+	if (slot == NULL)
 		fatalx("too many connections");
-	place->bev = bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
-	if (place->bev == NULL)
+	slot->bev = bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
+	if (slot->bev == NULL)
 		fatal("no memory for a connection");
-	bufferevent_incref(place->bev);
+	bufferevent_incref(slot->bev);
 	/*
 	 * While libevent sends a reply, it still reads what the client sends,
 	 * and stores it for later. Limit how much it stores.
 	 */
-	bufferevent_setwatermark(
-	    place->bev, EV_READ, 0, HEADERS_MAX + BODY_MAX);
-	place->deadline = proc_now() + REQUEST_MS;
-	place->expendable = proc_now() + REQUEST_FULL_MS;
-	if (free_places == 1)
+	bufferevent_setwatermark(slot->bev, EV_READ, 0, HEADERS_MAX + BODY_MAX);
+	slot->deadline = proc_now() + REQUEST_MS;
+	slot->evictable_at = proc_now() + REQUEST_FULL_MS;
+	if (free_slots == 1)
 		evconnlistener_disable(
 		    evhttp_bound_socket_get_listener(endpoint->bound));
-	if (free_places == 1 || !event_pending(server.sweep, EV_TIMEOUT, NULL))
+	if (free_slots == 1 || !event_pending(server.sweep, EV_TIMEOUT, NULL))
 		event_after(server.sweep, SWEEP_FULL_MS);
-	return place->bev;
+	return slot->bev;
 }
 
 static void
@@ -301,7 +300,7 @@ http_request(struct evhttp_request *request, void *arg)
 		    evhttp_connection_get_bufferevent(connection)) {
 			endpoint->connections[i].deadline =
 			    proc_now() + REPLY_MS;
-			endpoint->connections[i].expendable =
+			endpoint->connections[i].evictable_at =
 			    proc_now() + REPLY_FULL_MS;
 		}
 	if (view == NULL && !links)
@@ -324,7 +323,7 @@ http_request(struct evhttp_request *request, void *arg)
 			    evhttp_request_get_output_headers(request),
 			    "Refresh", view->refresh);
 		evhttp_connection_set_closecb(connection, http_gone, request);
-		answers_ask(view, request);
+		answers_query(view, request);
 	}
 }
 

@@ -38,10 +38,10 @@ struct point {
 
 static void put(FILE *, const char *);
 static void put_short(FILE *, const char *, size_t);
-static const char *way_class(const struct map_host *);
-static void put_way(FILE *, const struct map *, const struct map_host *);
+static const char *path_class(const struct map_host *);
+static void put_path(FILE *, const struct map *, const struct map_host *);
 static double radius_of(const struct map *);
-static struct point *place_hosts(const struct map *);
+static struct point *layout_hosts(const struct map *);
 static void draw_arc(FILE *, const struct map *, struct point, struct point);
 static void draw_lines(FILE *, const struct map *, const struct point *);
 static void draw_mark(FILE *, const struct map_host *);
@@ -167,7 +167,7 @@ put_short(FILE *out, const char *text, size_t most)
 }
 
 static const char *
-way_class(const struct map_host *host)
+path_class(const struct map_host *host)
 {
 	static const char *const classes[] = {
 	    [MAP_SELF] = "self",
@@ -176,15 +176,15 @@ way_class(const struct map_host *host)
 	    [MAP_GONE] = "gone",
 	};
 
-	return classes[host->way];
+	return classes[host->reach];
 }
 
 static void
-put_way(FILE *out, const struct map *map, const struct map_host *host)
+put_path(FILE *out, const struct map *map, const struct map_host *host)
 {
-	char way[OUTPUT_PATH_MAX];
+	char path[OUTPUT_PATH_MAX];
 
-	put(out, output_mesh_way(map, host, way));
+	put(out, output_mesh_path(map, host, path));
 }
 
 static double
@@ -199,7 +199,7 @@ radius_of(const struct map *map)
  * otherwise be collinear.
  */
 static struct point *
-place_hosts(const struct map *map)
+layout_hosts(const struct map *map)
 {
 	struct point *points = calloc(map->count + 1, sizeof(*points));
 	size_t others = map->count - (map->self != MAP_NOBODY), n = 0;
@@ -254,7 +254,7 @@ draw_lines(FILE *out, const struct map *map, const struct point *points)
 
 	fputs("<path d=\"", out);
 	for (size_t i = 0; i < map->count; i++)
-		if (map->hosts[i].way == MAP_DIRECT)
+		if (map->hosts[i].reach == MAP_DIRECT)
 			fprintf(out, "M%.0f %.0fL%.0f %.0f",
 			    points[i].x * begin, points[i].y * begin,
 			    points[i].x, points[i].y);
@@ -277,7 +277,7 @@ draw_lines(FILE *out, const struct map *map, const struct point *points)
 static void
 draw_mark(FILE *out, const struct map_host *host)
 {
-	switch (host->way) {
+	switch (host->reach) {
 	case MAP_SELF:
 		fputs("<circle r=\"16\"/>", out);
 		break;
@@ -306,12 +306,12 @@ draw_label(FILE *out, const struct map *map, const struct map_host *host,
 
 	if (roomy || font > FONT_MAX)
 		font = FONT_MAX;
-	if (fabs(at.x) < 1 && (roomy || host->way == MAP_SELF)) {
+	if (fabs(at.x) < 1 && (roomy || host->reach == MAP_SELF)) {
 		anchor = "middle";
 		x = 0;
 		y = at.y < 0 ? -50 : 46;
 	}
-	if (host->way == MAP_SELF)
+	if (host->reach == MAP_SELF)
 		font = FONT_MAX;
 	else if (!roomy)
 		y = font / 3;
@@ -319,22 +319,22 @@ draw_label(FILE *out, const struct map *map, const struct map_host *host,
 	    "<text font-size=\"%.0f\" text-anchor=\"%s\" x=\"%.0f\" "
 	    "y=\"%.0f\"",
 	    font, anchor, left ? -x : x, y);
-	if (!roomy && host->way != MAP_SELF)
+	if (!roomy && host->reach != MAP_SELF)
 		fprintf(out, " transform=\"rotate(%.1f)\"",
 		    at.angle + (left ? 180 : 0));
 	fputc('>', out);
 	put_short(out, host->label,
 	    (size_t)((EDGE - radius_of(map) - 20) / (font * FONT_WIDTH)));
-	if (roomy && host->way != MAP_SELF) {
+	if (roomy && host->reach != MAP_SELF) {
 		fprintf(out, "<tspan class=\"more\" x=\"%.0f\" dy=\"1.2em\">",
 		    left ? -x : x);
-		if (host->way == MAP_DIRECT)
+		if (host->reach == MAP_DIRECT)
 			fputs(text_delay(host->rtt, delay), out);
-		else if (host->path != NULL && host->way == MAP_RELAYED &&
+		else if (host->path != NULL && host->reach == MAP_RELAYED &&
 		    host->path->kind != CTL_PATH_READABLE)
 			fputs(output_path_word(host->path->kind), out);
 		else
-			fputs(way_class(host), out);
+			fputs(path_class(host), out);
 		fputs("</tspan>", out);
 	}
 	fputs("</text>", out);
@@ -348,10 +348,10 @@ draw_host(FILE *out, const struct map *map, const struct map_host *host,
 	fprintf(out,
 	    "<a href=\"#h%zu\" class=\"%s\"><g transform=\"translate(%.1f "
 	    "%.1f)\"><title>",
-	    (size_t)(host - map->hosts), way_class(host), at.x, at.y);
+	    (size_t)(host - map->hosts), path_class(host), at.x, at.y);
 	put(out, host->label);
 	fputs(": ", out);
-	put_way(out, map, host);
+	put_path(out, map, host);
 	fputs("</title>", out);
 	draw_mark(out, host);
 	draw_label(out, map, host, at);
@@ -362,7 +362,7 @@ draw_host(FILE *out, const struct map *map, const struct map_host *host,
 static void
 draw(FILE *out, const struct map *map)
 {
-	struct point *points = place_hosts(map);
+	struct point *points = layout_hosts(map);
 	bool many = map->count > ROOMY + 1;
 	int height = many ? 1000 : 680;
 
@@ -375,9 +375,9 @@ draw(FILE *out, const struct map *map)
 	    height / 2, map->count <= 3 ? height / 2 + 70 : height,
 	    many ? " class=\"many\"" : "");
 	draw_lines(out, map, points);
-	for (int way = MAP_SELF; way <= MAP_GONE; way++)
+	for (int path = MAP_SELF; path <= MAP_GONE; path++)
 		for (size_t i = 0; i < map->count; i++)
-			if (map->hosts[i].way == (enum map_way)way)
+			if (map->hosts[i].reach == (enum map_reach)path)
 				draw_host(out, map, &map->hosts[i], points[i]);
 	fputs("</svg>\n", out);
 	free(points);
@@ -434,27 +434,27 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 	const struct ctl_connection *row = host->connection;
 	struct mesh_figures figures = output_mesh_figures(host);
 	char name[PEERNAME_STRLEN], pods[16] = "-";
-	const char *const cells[] = {figures.address, pods, figures.trip,
+	const char *const cells[] = {figures.address, pods, figures.rtt,
 	    figures.loss, figures.sent, figures.received};
 	const char *why =
-	    host->way == MAP_RELAYED && row != NULL && row->cause[0] != '\0'
+	    host->reach == MAP_RELAYED && row != NULL && row->cause[0] != '\0'
 	    ? row->cause
 	    : host->path != NULL ? host->path->why
 				 : "";
 
 	fprintf(out, "<tr id=\"h%zu\" class=\"%s\" title=\"%s\"><td>",
-	    (size_t)(host - map->hosts), way_class(host),
+	    (size_t)(host - map->hosts), path_class(host),
 	    peername_format(host->name, name));
 	put(out, host->label);
 	fputs("<td>", out);
-	put_way(out, map, host);
+	put_path(out, map, host);
 	if (host->counted)
 		snprintf(pods, sizeof(pods), "%u", host->used);
 	for (size_t i = 0; i < sizeof(cells) / sizeof(cells[0]); i++)
 		fprintf(out, "<td class=\"number\">%s", cells[i]);
-	if (host->way == MAP_GONE && host->addresses > 0)
+	if (host->reach == MAP_GONE && host->addresses > 0)
 		fprintf(out, WHY "still owns %u addresses", host->addresses);
-	else if (host->way != MAP_GONE && why[0] != '\0') {
+	else if (host->reach != MAP_GONE && why[0] != '\0') {
 		fputs(WHY, out);
 		put(out, why);
 	}
@@ -469,9 +469,10 @@ list_hosts(FILE *out, const struct map *map)
 	    "<h2>Hosts</h2>\n<table id=\"hosts\"><tr><th>Host<th>Connection"
 	    "<th>Address<th title=\"addresses in use, with those of the host itself\">Pods<th>Round trip<th>Loss<th>Sent<th>Received\n",
 	    out);
-	for (int way = MAP_GONE; way >= MAP_SELF; way--)
+	for (int path = MAP_GONE; path >= MAP_SELF; path--)
 		for (size_t i = 0; i < map->count; i++)
-			if (map->hosts[map->order[i]].way == (enum map_way)way)
+			if (map->hosts[map->order[i]].reach ==
+			    (enum map_reach)path)
 				list_host(out, map, &map->hosts[map->order[i]]);
 	fputs("</table>\n", out);
 }

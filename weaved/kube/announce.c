@@ -4,15 +4,15 @@
 
 #define STUCK_S 3 /* seconds of dialling until an address counts as stuck */
 
-static size_t place(const struct ipaddr *, size_t, struct ipaddr);
-static bool *find_stuck(struct announce *, struct ipaddr);
+static size_t index_of(const struct ipaddr *, size_t, struct ipaddr);
+static bool *find_stuck(struct sync_targets *, struct ipaddr);
 static bool is_stuck(void *, struct ipaddr);
 
 /*
  * Returns the index of addr in a sorted array, or the index where it belongs.
  */
 static size_t
-place(const struct ipaddr *list, size_t n, struct ipaddr addr)
+index_of(const struct ipaddr *list, size_t n, struct ipaddr addr)
 {
 	size_t low = 0;
 
@@ -28,26 +28,29 @@ place(const struct ipaddr *list, size_t n, struct ipaddr addr)
 }
 
 void
-announce_want(struct announce *announce, const struct nodes *nodes)
+sync_targets_want(struct sync_targets *sync_targets, const struct nodes *nodes)
 {
-	announce->nwanted = nodes_addrs(nodes, announce->wanted, ANNOUNCE_MAX);
+	sync_targets->nwanted =
+	    nodes_addrs(nodes, sync_targets->wanted, SYNC_TARGETS_MAX);
 }
 
 /* Returns the target's "stuck" flag, or NULL if the address is not a target. */
 static bool *
-find_stuck(struct announce *announce, struct ipaddr addr)
+find_stuck(struct sync_targets *sync_targets, struct ipaddr addr)
 {
-	size_t at = place(announce->told, announce->ntold, addr);
+	size_t at =
+	    index_of(sync_targets->applied, sync_targets->napplied, addr);
 
-	return at < announce->ntold && ipaddr_equal(announce->told[at], addr)
-	    ? &announce->stuck[at]
+	return at < sync_targets->napplied &&
+		ipaddr_equal(sync_targets->applied[at], addr)
+	    ? &sync_targets->stuck[at]
 	    : NULL;
 }
 
 static bool
-is_stuck(void *announce, struct ipaddr addr)
+is_stuck(void *sync_targets, struct ipaddr addr)
 {
-	const bool *stuck = find_stuck(announce, addr);
+	const bool *stuck = find_stuck(sync_targets, addr);
 
 	return stuck != NULL && *stuck;
 }
@@ -58,7 +61,7 @@ is_stuck(void *announce, struct ipaddr addr)
  * another node.
  */
 void
-announce_row(struct announce *announce, struct nodes *nodes,
+sync_targets_row(struct sync_targets *sync_targets, struct nodes *nodes,
     const struct ctl_connection *row)
 {
 	struct endpoint at;
@@ -67,34 +70,34 @@ announce_row(struct announce *announce, struct nodes *nodes,
 	if (!endpoint_parse(row->address, &at))
 		return;
 	if (row->has_peer)
-		nodes_met(nodes, row->nickname, at.addr);
+		nodes_connected(nodes, row->nickname, at.addr);
 	if (row->age >= STUCK_S &&
-	    (stuck = find_stuck(announce, at.addr)) != NULL)
+	    (stuck = find_stuck(sync_targets, at.addr)) != NULL)
 		*stuck = true;
 }
 
 void
-announce_choose(
-    struct announce *announce, struct nodes *nodes, struct nodes_view view)
+sync_targets_choose(struct sync_targets *sync_targets, struct nodes *nodes,
+    struct nodes_view view)
 {
 	view.stuck = is_stuck;
-	view.arg = announce;
+	view.arg = sync_targets;
 	nodes_choose(nodes, &view);
-	memset(announce->stuck, 0, sizeof(announce->stuck));
-	announce_want(announce, nodes);
+	memset(sync_targets->stuck, 0, sizeof(sync_targets->stuck));
+	sync_targets_want(sync_targets, nodes);
 }
 
 void
-announce_found(struct announce *announce, struct ipaddr addr)
+sync_targets_found(struct sync_targets *sync_targets, struct ipaddr addr)
 {
-	if (announce->ntold < 2 * ANNOUNCE_MAX)
-		announce_told(announce, addr, true);
+	if (sync_targets->napplied < 2 * SYNC_TARGETS_MAX)
+		sync_targets_applied(sync_targets, addr, true);
 }
 
 void
-announce_forget(struct announce *announce)
+sync_targets_forget(struct sync_targets *sync_targets)
 {
-	announce->ntold = 0;
+	sync_targets->napplied = 0;
 }
 
 /*
@@ -102,22 +105,26 @@ announce_forget(struct announce *announce)
  * daemon's limit on targets.
  */
 bool
-announce_next(const struct announce *announce, struct ipaddr *addr, bool *add)
+sync_targets_next(
+    const struct sync_targets *sync_targets, struct ipaddr *addr, bool *add)
 {
-	const struct ipaddr *told = announce->told, *wanted = announce->wanted;
+	const struct ipaddr *applied = sync_targets->applied,
+			    *wanted = sync_targets->wanted;
 	size_t at;
 
-	for (size_t i = 0; i < announce->ntold; i++) {
-		at = place(wanted, announce->nwanted, told[i]);
-		if (at < announce->nwanted && ipaddr_equal(wanted[at], told[i]))
+	for (size_t i = 0; i < sync_targets->napplied; i++) {
+		at = index_of(wanted, sync_targets->nwanted, applied[i]);
+		if (at < sync_targets->nwanted &&
+		    ipaddr_equal(wanted[at], applied[i]))
 			continue;
-		*addr = told[i];
+		*addr = applied[i];
 		*add = false;
 		return true;
 	}
-	for (size_t i = 0; i < announce->nwanted; i++) {
-		at = place(told, announce->ntold, wanted[i]);
-		if (at < announce->ntold && ipaddr_equal(told[at], wanted[i]))
+	for (size_t i = 0; i < sync_targets->nwanted; i++) {
+		at = index_of(applied, sync_targets->napplied, wanted[i]);
+		if (at < sync_targets->napplied &&
+		    ipaddr_equal(applied[at], wanted[i]))
 			continue;
 		*addr = wanted[i];
 		*add = true;
@@ -127,22 +134,24 @@ announce_next(const struct announce *announce, struct ipaddr *addr, bool *add)
 }
 
 void
-announce_told(struct announce *announce, struct ipaddr addr, bool add)
+sync_targets_applied(
+    struct sync_targets *sync_targets, struct ipaddr addr, bool add)
 {
-	size_t at = place(announce->told, announce->ntold, addr);
-	bool there =
-	    at < announce->ntold && ipaddr_equal(announce->told[at], addr);
-	struct ipaddr *slot = announce->told + at;
-	size_t behind = (announce->ntold - at) * sizeof(*slot);
+	size_t at =
+	    index_of(sync_targets->applied, sync_targets->napplied, addr);
+	bool there = at < sync_targets->napplied &&
+	    ipaddr_equal(sync_targets->applied[at], addr);
+	struct ipaddr *slot = sync_targets->applied + at;
+	size_t behind = (sync_targets->napplied - at) * sizeof(*slot);
 
 	if (add == there)
 		return;
 	if (add) {
 		memmove(slot + 1, slot, behind);
 		*slot = addr;
-		announce->ntold++;
+		sync_targets->napplied++;
 	} else {
 		memmove(slot, slot + 1, behind - sizeof(*slot));
-		announce->ntold--;
+		sync_targets->napplied--;
 	}
 }

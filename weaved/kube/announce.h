@@ -16,42 +16,49 @@
  * maximum number of nodes whose addresses we add to the daemon's targets; the
  * daemon accepts 1024 targets
  */
-#define ANNOUNCE_MAX 1000
+#define SYNC_TARGETS_MAX 1000
 
-struct announce {
-	struct ipaddr wanted[ANNOUNCE_MAX]; /* the nodes' addresses, sorted */
+struct sync_targets {
+	struct ipaddr
+	    wanted[SYNC_TARGETS_MAX]; /* the nodes' addresses, sorted */
 	size_t nwanted;
-	struct ipaddr told[2 * ANNOUNCE_MAX]; /* daemon's targets, sorted */
-	size_t ntold;
-	/* for each address in "told": dialling it will find no further node */
-	bool stuck[2 * ANNOUNCE_MAX];
+	struct ipaddr
+	    applied[2 * SYNC_TARGETS_MAX]; /* daemon's targets, sorted */
+	size_t napplied;
+	/*
+	 * for each address in "applied": dialling it will find no further node
+	 */
+	bool stuck[2 * SYNC_TARGETS_MAX];
 };
 
 /* Sets the nodes whose addresses the daemon should have as targets. */
-void announce_want(struct announce *announce, const struct nodes *nodes);
+void sync_targets_want(
+    struct sync_targets *sync_targets, const struct nodes *nodes);
 /*
- * Give announce_row() each row of the daemon's connections. announce_choose()
- * then decides at which addresses to dial each node; see nodes_choose(). The
- * targets must not change between these calls. view.stuck need not be set.
+ * Give sync_targets_row() each row of the daemon's connections.
+ * sync_targets_choose() then decides at which addresses to dial each node; see
+ * nodes_choose(). The targets must not change between these calls. view.stuck
+ * need not be set.
  */
-void announce_row(struct announce *announce, struct nodes *nodes,
+void sync_targets_row(struct sync_targets *sync_targets, struct nodes *nodes,
     const struct ctl_connection *row);
-void announce_choose(
-    struct announce *announce, struct nodes *nodes, struct nodes_view view);
+void sync_targets_choose(struct sync_targets *sync_targets, struct nodes *nodes,
+    struct nodes_view view);
 /* Records a target that the daemon already has, from any source. */
-void announce_found(struct announce *announce, struct ipaddr addr);
+void sync_targets_found(struct sync_targets *sync_targets, struct ipaddr addr);
 /* Forgets which targets the daemon has. */
-void announce_forget(struct announce *announce);
+void sync_targets_forget(struct sync_targets *sync_targets);
 /*
  * Finds the next address to add or to remove. Returns false if nothing is left
  * to do.
  */
-bool announce_next(
-    const struct announce *announce, struct ipaddr *addr, bool *add);
+bool sync_targets_next(
+    const struct sync_targets *sync_targets, struct ipaddr *addr, bool *add);
 /*
  * Records that the daemon has added this address to its targets or, if "add" is
  * false, removed it from them.
  */
-void announce_told(struct announce *announce, struct ipaddr addr, bool add);
+void sync_targets_applied(
+    struct sync_targets *sync_targets, struct ipaddr addr, bool add);
 
 #endif

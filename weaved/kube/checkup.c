@@ -13,27 +13,27 @@ static struct {
 	struct finding_slot family, cidr, elsewhere, unchecked;
 	/* normal on a new node for some seconds */
 	struct finding_slot no_plugin;
-} checkup = {.no_plugin.expected = true};
+} node_health = {.no_plugin.expected = true};
 
 static void find_family(const struct node_info *, struct reason *);
 static void find_pod_cidr(const struct node_info *, struct reason *);
 
 struct local_pods *
-checkup_start(const char *node, void (*settle)(void))
+node_health_start(const char *node, void (*reconcile)(void))
 {
 	if (!node_name_valid(node))
 		return NULL;
-	if ((checkup.local_pods = local_pods_new(node)) == NULL)
+	if ((node_health.local_pods = local_pods_new(node)) == NULL)
 		fatalx("no memory for the pods of this node");
-	checkup.watcher =
-	    feed_new(&local_pods_watch, checkup.local_pods, NULL, NULL, settle);
+	node_health.watcher = watch_loop_new(
+	    &local_pods_watch, node_health.local_pods, NULL, NULL, reconcile);
 	/*
 	 * With a node selector, the first list comes from the server's cache.
 	 * Stale data can only cause a warning, which ends when the watch has
 	 * caught up.
 	 */
-	watcher_select(checkup.watcher, node);
-	return checkup.local_pods;
+	watcher_select(node_health.watcher, node);
+	return node_health.local_pods;
 }
 
 /* Finds an address family that the node has, but pods do not get. */
@@ -44,13 +44,13 @@ find_family(const struct node_info *own, struct reason *why)
 	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
 
 	subnet_format(set->ipalloc_range, four);
-	if (own->ipv6 && set->twins.prefix.family == 0)
+	if (own->ipv6 && set->ip6map.prefix.family == 0)
 		reason_set_detail(why, CAUSE_CLUSTER_FAMILY,
 		    "IPv6\t%s%sfd00:32::/64", own->ipv4 ? four : "",
 		    own->ipv4 ? "," : "");
-	else if (own->ipv4 && set->twins.only)
+	else if (own->ipv4 && set->ip6map.only)
 		reason_set_detail(why, CAUSE_CLUSTER_FAMILY, "IPv4\t%s,%s",
-		    four, ipnet_format(&set->twins.prefix, six));
+		    four, ipnet_format(&set->ip6map.prefix, six));
 }
 
 /*
@@ -65,12 +65,13 @@ find_pod_cidr(const struct node_info *own, struct reason *why)
 	const struct settings *set = child_settings();
 	char theirs[IPNET_STRLEN], text[IPNET_STRLEN];
 	struct ipnet ours[2];
-	size_t n = twin_expand(
-	    &set->twins, set->ipalloc_range.addr, set->ipalloc_range.len, ours);
+	size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
+	    set->ipalloc_range.len, ours);
 
 	for (size_t i = 0; i < n && why->cause == CAUSE_NONE; i++) {
 		bool six = ours[i].family == AF_INET6;
-		const struct ipnet *range = six ? &set->twins.prefix : &ours[i];
+		const struct ipnet *range =
+		    six ? &set->ip6map.prefix : &ours[i];
 		struct ipnet near = *range;
 
 		if (six && near.len > 48)
@@ -85,7 +86,7 @@ find_pod_cidr(const struct node_info *own, struct reason *why)
 }
 
 void
-checkup_update(const struct node_info *own, bool up)
+node_health_update(const struct node_info *own, bool up)
 {
 	struct reason family = {0}, cidr = {0}, pods = {0};
 
@@ -93,16 +94,17 @@ checkup_update(const struct node_info *own, bool up)
 		find_family(own, &family);
 		find_pod_cidr(own, &cidr);
 	}
-	if (checkup.local_pods != NULL)
-		local_pods_warn(checkup.local_pods, &pods);
-	finding_set(&checkup.family, &family);
-	finding_set(&checkup.cidr, &cidr);
-	finding_set(&checkup.elsewhere, &pods);
-	finding_set(&checkup.unchecked,
-	    checkup.watcher != NULL && watcher_forbidden(checkup.watcher)
+	if (node_health.local_pods != NULL)
+		local_pods_warn(node_health.local_pods, &pods);
+	finding_set(&node_health.family, &family);
+	finding_set(&node_health.cidr, &cidr);
+	finding_set(&node_health.elsewhere, &pods);
+	finding_set(&node_health.unchecked,
+	    node_health.watcher != NULL &&
+		    watcher_forbidden(node_health.watcher)
 		? REASON(PODS_UNCHECKED)
 		: REASON(NONE));
-	finding_set(&checkup.no_plugin,
+	finding_set(&node_health.no_plugin,
 	    up && own != NULL && own->no_plugin ? REASON(NO_PLUGIN)
 						: REASON(NONE));
 }

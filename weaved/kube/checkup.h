@@ -10,14 +10,14 @@
 #include "weaved/weaved.h"
 
 /*
- * Starts to watch the pods of our node; see feed_new() for settle(). Returns
- * them, or NULL if no node can have this name.
+ * Starts to watch the pods of our node; see watch_loop_new() for reconcile().
+ * Returns them, or NULL if no node can have this name.
  */
-struct local_pods *checkup_start(const char *node, void (*settle)(void));
+struct local_pods *node_health_start(const char *node, void (*reconcile)(void));
 /*
  * Updates the findings, and logs what has changed. "own" is our node, or NULL.
  * "up" says whether this host has its overlay address.
  */
-void checkup_update(const struct node_info *own, bool up);
+void node_health_update(const struct node_info *own, bool up);
 
 #endif

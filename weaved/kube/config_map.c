@@ -7,7 +7,7 @@
 static struct {
 	struct api *api;
 	struct membership *membership;
-	void (*settle)(void);
+	void (*reconcile)(void);
 	struct api_call *call; /* request in progress, or NULL */
 	struct answer answer; /* stored until it is complete */
 } map;
@@ -19,11 +19,11 @@ static const struct api_ops map_answer = {map_answer_data, map_answer_done};
 
 void
 config_map_start(
-    struct api *api, struct membership *membership, void (*settle)(void))
+    struct api *api, struct membership *membership, void (*reconcile)(void))
 {
 	map.api = api;
 	map.membership = membership;
-	map.settle = settle;
+	map.reconcile = reconcile;
 }
 
 bool
@@ -63,5 +63,5 @@ map_answer_done(void *arg, unsigned status, unsigned wait, const char *error)
 	membership_done(map.membership, status, answer_text(&answer),
 	    answer.len, error, proc_now());
 	answer_clear(&answer);
-	map.settle();
+	map.reconcile();
 }

@@ -5,9 +5,9 @@
 #include "weaved/kube/api/api.h"
 #include "weaved/kube/membership.h"
 
-/* settle() is called after each answer. */
+/* reconcile() is called after each answer. */
 void config_map_start(
-    struct api *api, struct membership *membership, void (*settle)(void));
+    struct api *api, struct membership *membership, void (*reconcile)(void));
 bool config_map_is_busy(void);
 /* Implements request() of struct membership_ops. */
 void config_map_request(

@@ -8,9 +8,9 @@
 
 static struct {
 	struct watcher *watcher; /* NULL until the guard is on */
-	struct policy_exempt list, told;
+	struct policy_exempt list, last_sent;
 	bool listing; /* "list" is being read again, and is incomplete */
-	bool has_told;
+	bool has_sent;
 } exempt;
 
 static void list_begin(void *);
@@ -18,7 +18,7 @@ static void list_end(void *);
 static const char *name_of(const json_t *);
 static enum watch_result list_put(void *, const json_t *);
 static bool list_remove(void *, const json_t *);
-static void exempt_settle(void);
+static void exempt_reconcile(void);
 
 static const struct watch_kind kind = {
     .path = "/api/v1/namespaces",
@@ -100,15 +100,17 @@ list_remove(void *store, const json_t *object)
 }
 
 static void
-exempt_settle(void)
+exempt_reconcile(void)
 {
 	if (!watcher_synced(exempt.watcher) || exempt.listing ||
-	    (exempt.has_told &&
-		memcmp(&exempt.list, &exempt.told, sizeof(exempt.list)) == 0))
+	    (exempt.has_sent &&
+		memcmp(&exempt.list, &exempt.last_sent, sizeof(exempt.list)) ==
+		    0))
 		return;
-	exempt.told = exempt.list;
-	exempt.has_told = true;
-	netcfgpipe_send(POLICY_EXEMPT, &exempt.told, sizeof(exempt.told));
+	exempt.last_sent = exempt.list;
+	exempt.has_sent = true;
+	netcfgpipe_send(
+	    POLICY_EXEMPT, &exempt.last_sent, sizeof(exempt.last_sent));
 }
 
 void
@@ -116,13 +118,13 @@ exempt_start(void)
 {
 	if (exempt.watcher == NULL)
 		exempt.watcher =
-		    feed_new(&kind, NULL, NULL, NULL, exempt_settle);
+		    watch_loop_new(&kind, NULL, NULL, NULL, exempt_reconcile);
 }
 
 void
 exempt_repeat(void)
 {
-	exempt.has_told = false;
+	exempt.has_sent = false;
 	if (exempt.watcher != NULL)
-		exempt_settle();
+		exempt_reconcile();
 }

@@ -11,7 +11,7 @@
 static void list_unused(const json_t *, char[UNUSED_MAX]);
 
 enum conf_fast_path
-guide_config_fast_path(int fd)
+legacy_config_fast_path(int fd)
 {
 	char text[KUBE_CONFIG_MAX + 1];
 	ssize_t len = pread(fd, text, sizeof(text), 0);
@@ -55,19 +55,19 @@ list_unused(const json_t *value, char unused[UNUSED_MAX])
 }
 
 void
-guide_config_tell(const json_t *map)
+legacy_config_log(const json_t *map)
 {
-	static char told[UNUSED_MAX];
+	static char logged[UNUSED_MAX];
 	const json_t *value =
 	    json_object_get(json_object_get(map, "data"), "weave-net-config");
 	char unused[UNUSED_MAX] = "";
 
 	if (json_is_string(value))
 		list_unused(value, unused);
-	if (unused[0] != '\0' && strcmp(unused, told) != 0)
+	if (unused[0] != '\0' && strcmp(unused, logged) != 0)
 		log_warn("ConfigMap weave-net, weave-net-config: weaved does "
 			 "not use %s; it takes only \"fastdp\": true or false "
 			 "from there, when it starts",
 		    unused);
-	strlcpy(told, unused, sizeof(told));
+	strlcpy(logged, unused, sizeof(logged));
 }

@@ -11,11 +11,11 @@
 #include "weaved/weaved.h"
 
 /* Reads the file. Returns CONF_FAST_AUTO if its text makes no choice. */
-enum conf_fast_path guide_config_fast_path(int fd);
+enum conf_fast_path legacy_config_fast_path(int fd);
 /*
  * Logs which settings in the ConfigMap "map" have no effect, unless the
  * previous call logged the same.
  */
-void guide_config_tell(const json_t *map);
+void legacy_config_log(const json_t *map);
 
 #endif

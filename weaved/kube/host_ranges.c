@@ -11,7 +11,7 @@
 
 static struct {
 	const struct nodes *nodes; /* NULL without the setting */
-	void (*settle)(void);
+	void (*reconcile)(void);
 	struct event *timer;
 	char identity[NODE_HOST_MAX];
 	uint64_t name;
@@ -44,17 +44,17 @@ saved(const char *error)
 		table.text = NULL;
 	}
 	event_after(table.timer, error == NULL ? 0 : RETRY_MS);
-	table.settle();
+	table.reconcile();
 }
 
 void
 host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
-    void (*settle)(void))
+    void (*reconcile)(void))
 {
 	char name[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
 
 	table.nodes = nodes;
-	table.settle = settle;
+	table.reconcile = reconcile;
 	table.timer = timer_new(child_base(), write_table, NULL);
 	table.name = conf->name;
 	snprintf(table.identity, sizeof(table.identity), "%s %s",

@@ -10,9 +10,9 @@
 #include "weaved/kube/nodes.h"
 #include "weaved/weaved.h"
 
-/* settle() is called after each answer of the parent. */
+/* reconcile() is called after each answer of the parent. */
 void host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
-    void (*settle)(void));
+    void (*reconcile)(void));
 /* Returns the value for our annotation, which is empty without that setting. */
 const char *host_ranges_identity(void);
 /* Call this when the nodes have changed. */

@@ -8,7 +8,7 @@
 
 #include "common/sockaddr.h"
 
-#define KNOCKS_MAX 64 /* maximum probes in one round */
+#define TCP_PROBES_MAX 64 /* maximum probes in one round */
 
 static struct round {
 	uint16_t port;
@@ -16,8 +16,8 @@ static struct round {
 	struct test {
 		struct ipaddr addr;
 		int fd; /* -1 if the result is known */
-		enum knock result;
-	} tests[KNOCKS_MAX];
+		enum tcp_probe result;
+	} tests[TCP_PROBES_MAX];
 } running, ended;
 
 static void finish(struct test *, int);
@@ -25,15 +25,15 @@ static void finish(struct test *, int);
 static void
 finish(struct test *test, int error)
 {
-	test->result = error == 0   ? KNOCK_OPEN
-	    : error == ECONNREFUSED ? KNOCK_REFUSED
-				    : KNOCK_SILENT;
+	test->result = error == 0   ? TCP_PROBE_OPEN
+	    : error == ECONNREFUSED ? TCP_PROBE_REFUSED
+				    : TCP_PROBE_SILENT;
 	close(test->fd);
 	test->fd = -1;
 }
 
 void
-knock_round(uint16_t port)
+tcp_probe_round(uint16_t port)
 {
 	for (size_t i = 0; i < running.count; i++) {
 		struct pollfd done = {running.tests[i].fd, POLLOUT};
@@ -50,8 +50,8 @@ knock_round(uint16_t port)
 	running = (struct round){port};
 }
 
-enum knock
-knock(struct ipaddr addr)
+enum tcp_probe
+tcp_probe(struct ipaddr addr)
 {
 	struct test *test = running.tests + running.count;
 	union sockaddr_ip to;
@@ -61,15 +61,15 @@ knock(struct ipaddr addr)
 	for (size_t i = 0; i < ended.count; i++)
 		if (ipaddr_equal(ended.tests[i].addr, addr))
 			return ended.tests[i].result;
-	if (running.count == KNOCKS_MAX)
-		return KNOCK_PENDING;
+	if (running.count == TCP_PROBES_MAX)
+		return TCP_PROBE_PENDING;
 	running.count++;
 	*test = (struct test){addr,
 	    socket(
 		to.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
-	    KNOCK_SILENT};
+	    TCP_PROBE_SILENT};
 	if (test->fd != -1 && connect(test->fd, &to.sa, len) == -1 &&
 	    errno != EINPROGRESS)
 		finish(test, errno);
-	return KNOCK_PENDING;
+	return TCP_PROBE_PENDING;
 }

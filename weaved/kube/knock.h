@@ -7,21 +7,21 @@
 
 #include "common/addr.h"
 
-enum knock {
-	KNOCK_PENDING, /* result comes in the next round */
-	KNOCK_SILENT,
-	KNOCK_REFUSED,
-	KNOCK_OPEN
+enum tcp_probe {
+	TCP_PROBE_PENDING, /* result comes in the next round */
+	TCP_PROBE_SILENT,
+	TCP_PROBE_REFUSED,
+	TCP_PROBE_OPEN
 };
 
 /*
  * Begins a round of TCP probes of this port, and collects the results of the
  * previous round.
  */
-void knock_round(uint16_t port);
+void tcp_probe_round(uint16_t port);
 /*
  * Returns the result from the previous round. If there is none, starts a probe.
  */
-enum knock knock(struct ipaddr addr);
+enum tcp_probe tcp_probe(struct ipaddr addr);
 
 #endif

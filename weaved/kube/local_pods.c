@@ -10,14 +10,14 @@
 
 #define NAME_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
 #define PORT_NAME_LEN 99 /* a port label keeps this much of a pod's name */
-#define MISSES_SURE 2
+#define MISSES_TO_WARN 2
 
 struct local_pod {
 	char name[NAME_LEN];
 	struct ipnet addrs[2];
 	bool listed; /* the list that is being read has this pod */
 	bool sought; /* the current scan has not found its port yet */
-	bool judged; /* it has been part of a complete scan */
+	bool evaluated; /* it has been part of a complete scan */
 	bool asked; /* it is part of the current scan */
 	unsigned misses; /* consecutive scans without its port */
 };
@@ -26,7 +26,7 @@ struct local_pods {
 	char node[NODE_NAME_MAX];
 	struct local_pod *list;
 	size_t n;
-	uint64_t surveyed; /* when the last scan began, or 0 */
+	uint64_t scan_began; /* when the last scan began, or 0 */
 };
 
 static bool pod_name(const json_t *, char[NAME_LEN]);
@@ -36,7 +36,7 @@ static void store_begin(void *);
 static void store_end(void *);
 static enum watch_result store_put(void *, const json_t *);
 static bool store_remove(void *, const json_t *);
-static bool is_behind(const struct local_pod *, const struct ctl_port *);
+static bool is_at_port(const struct local_pod *, const struct ctl_port *);
 
 const struct watch_kind local_pods_watch = {
     .path = "/api/v1/pods",
@@ -191,17 +191,18 @@ uint64_t
 local_pods_due(const struct local_pods *local_pods)
 {
 	for (size_t i = 0; i < local_pods->n; i++)
-		if (!local_pods->list[i].judged ||
-		    local_pods->list[i].misses % MISSES_SURE != 0)
-			return local_pods->surveyed + LOCAL_PODS_SOON_MS;
-	return local_pods->n == 0 ? UINT64_MAX
-				  : local_pods->surveyed + LOCAL_PODS_AGAIN_MS;
+		if (!local_pods->list[i].evaluated ||
+		    local_pods->list[i].misses % MISSES_TO_WARN != 0)
+			return local_pods->scan_began + LOCAL_PODS_SOON_MS;
+	return local_pods->n == 0
+	    ? UINT64_MAX
+	    : local_pods->scan_began + LOCAL_PODS_AGAIN_MS;
 }
 
 void
 local_pods_begin(struct local_pods *local_pods, uint64_t now)
 {
-	local_pods->surveyed = now;
+	local_pods->scan_began = now;
 	for (size_t i = 0; i < local_pods->n; i++)
 		local_pods->list[i].asked = local_pods->list[i].sought = true;
 }
@@ -212,7 +213,7 @@ local_pods_begin(struct local_pods *local_pods, uint64_t now)
  * network may assign the same addresses as we do.
  */
 static bool
-is_behind(const struct local_pod *pod, const struct ctl_port *port)
+is_at_port(const struct local_pod *pod, const struct ctl_port *port)
 {
 	struct ipnet addr;
 
@@ -229,7 +230,7 @@ local_pods_port(struct local_pods *local_pods, const struct ctl_port *port)
 {
 	for (size_t i = 0; i < local_pods->n; i++)
 		if (local_pods->list[i].sought &&
-		    is_behind(&local_pods->list[i], port))
+		    is_at_port(&local_pods->list[i], port))
 			local_pods->list[i].sought = false;
 }
 
@@ -241,10 +242,10 @@ local_pods_end(struct local_pods *local_pods)
 
 		if (!pod->asked)
 			continue;
-		pod->judged = true;
+		pod->evaluated = true;
 		if (!pod->sought)
 			pod->misses = 0;
-		else if (pod->misses < MISSES_SURE)
+		else if (pod->misses < MISSES_TO_WARN)
 			pod->misses++;
 	}
 }
@@ -257,7 +258,7 @@ local_pods_warn(const struct local_pods *local_pods, struct reason *warning)
 	size_t n = 0;
 
 	for (size_t i = 0; i < local_pods->n; i++)
-		if (local_pods->list[i].misses == MISSES_SURE && n++ == 0)
+		if (local_pods->list[i].misses == MISSES_TO_WARN && n++ == 0)
 			first = &local_pods->list[i];
 	reason_set(warning, CAUSE_NONE);
 	if (first == NULL)

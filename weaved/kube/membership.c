@@ -18,14 +18,14 @@
 #define BACKOFF_MAX_MS 60000
 /* longest delay of the next try if another peer changed the ConfigMap */
 #define CONFLICT_MS 2000
-#define HURRY_MS 5000
+#define SOON_MS 5000
 #define PERIOD_MS 600000
 /* delay of the next try if a peer's ranges cannot be taken yet */
 #define AGAIN_MS 30000
 /* delay of the next try if IPAM has not divided its range among peers yet */
 #define NOT_READY_MS 15000
 #define INHERIT_MS 60000 /* wait for a previous cluster's peers, ms */
-#define FORMER_NODE "former-cluster.invalid"
+#define OLD_NODE "former-cluster.invalid"
 
 enum {
 	HTTP_OK = 200,
@@ -41,8 +41,8 @@ enum membership_state {
 	/* the parent gives up our ranges if other peers have taken them */
 	MEMBERSHIP_CLEARING,
 	MEMBERSHIP_ADDING, /* adds a peer to the cluster's list of peers */
-	MEMBERSHIP_SURVEYING,
-	MEMBERSHIP_NOTING, /* writes our takeover annotation */
+	MEMBERSHIP_SNAPSHOTTING,
+	MEMBERSHIP_ANNOTATING, /* writes our takeover annotation */
 	MEMBERSHIP_ASKING, /* asks if the node of the peer in "taking" exists */
 	MEMBERSHIP_TAKING,
 	MEMBERSHIP_REMOVING /* removes the dead peer from the cluster's list */
@@ -63,7 +63,7 @@ struct membership {
 	bool cleared;
 	/* this process has made sure that this host is in the list of peers */
 	bool joined;
-	bool surveyed; /* the engine has reported all peers in this pass */
+	bool snapshot_done; /* the engine has reported all peers in this pass */
 	uint64_t taking; /* peer whose ranges to take, or PEERNAME_UNKNOWN */
 	char taking_node[NODE_NAME_MAX]; /* node of the peer in "taking" */
 	/*
@@ -77,7 +77,7 @@ struct membership {
 	 * must now remove that peer from the cluster's list
 	 */
 	bool taken;
-	uint64_t inherit_at; /* when list_leftovers() is due, or 0 */
+	uint64_t inherit_at; /* when list_orphans() is due, or 0 */
 	size_t at; /* index in "peers" of the next peer to check */
 	struct log_limit limit;
 };
@@ -89,10 +89,10 @@ static void put_map(struct membership *, enum membership_state, bool, uint64_t);
 static void handle_map(struct membership *, uint64_t);
 static bool is_gone(const struct membership *, const struct peers_entry *);
 static bool lists_all_nodes(const struct membership *);
-static bool list_leftovers(struct membership *, uint64_t);
+static bool list_orphans(struct membership *, uint64_t);
 static void next_peer(struct membership *, uint64_t);
 static void take_peer(struct membership *, uint64_t);
-static bool is_noted(const struct peers *, uint64_t, uint64_t);
+static bool is_annotated(const struct peers *, uint64_t, uint64_t);
 static bool is_left_to_other(const struct membership *, uint64_t);
 static void ask_node(struct membership *);
 static void handle_nodes(struct membership *, const char *, size_t, uint64_t);
@@ -157,7 +157,7 @@ membership_tick(struct membership *membership, bool complete, uint64_t now)
 {
 	membership->complete = complete;
 	if (membership->state == MEMBERSHIP_IDLE && membership->due <= now) {
-		membership->surveyed = membership->later = false;
+		membership->snapshot_done = membership->later = false;
 		membership->at = 0;
 		read_map(membership);
 	}
@@ -170,9 +170,9 @@ membership_tick(struct membership *membership, bool complete, uint64_t now)
 }
 
 void
-membership_hurry(struct membership *membership, uint64_t now)
+membership_check_soon(struct membership *membership, uint64_t now)
 {
-	uint64_t due = now + membership->ops->random(membership->arg, HURRY_MS);
+	uint64_t due = now + membership->ops->random(membership->arg, SOON_MS);
 
 	if (due < membership->due && due >= membership->hold)
 		membership->due = due;
@@ -201,15 +201,15 @@ put_map(struct membership *membership, enum membership_state state, bool good,
 }
 
 /*
- * Returns true if an annotation says that "taker" takes over the ranges of
+ * Returns true if an annotation says that "new_owner" takes over the ranges of
  * "peer".
  */
 static bool
-is_noted(const struct peers *peers, uint64_t peer, uint64_t taker)
+is_annotated(const struct peers *peers, uint64_t peer, uint64_t new_owner)
 {
 	uint64_t found;
 
-	return peers_taker(peers, peer, &found) && found == taker;
+	return peers_new_owner(peers, peer, &found) && found == new_owner;
 }
 
 /*
@@ -229,26 +229,27 @@ handle_map(struct membership *membership, uint64_t now)
 {
 	struct peers *peers = &membership->peers;
 	char uid[KUBE_LIST_MAX];
-	uint64_t taker;
-	bool noted = peers_taker(peers, membership->peer, &taker) &&
-	    taker != membership->peer;
+	uint64_t new_owner;
+	bool annotated = peers_new_owner(peers, membership->peer, &new_owner) &&
+	    new_owner != membership->peer;
 
 	peers_uid(peers, uid);
 	if (membership->taking != PEERNAME_UNKNOWN && membership->taken &&
-	    is_noted(peers, membership->taking, membership->peer)) {
+	    is_annotated(peers, membership->taking, membership->peer)) {
 		put_map(membership, MEMBERSHIP_REMOVING,
 		    peers_remove(peers, membership->taking), now);
 		return;
 	}
 	if ((!peers_has_peer(peers, membership->peer) ||
-		(noted && !membership->joined)) &&
+		(annotated && !membership->joined)) &&
 	    !membership->cleared) {
 		membership->state = MEMBERSHIP_CLEARING;
 		membership->ops->member(
-		    membership->arg, true, uid, peers_room(peers));
+		    membership->arg, true, uid, peers_capacity(peers));
 		return;
 	}
-	if (noted || !peers_has(peers, membership->peer, membership->node)) {
+	if (annotated ||
+	    !peers_has(peers, membership->peer, membership->node)) {
 		put_map(membership, MEMBERSHIP_ADDING,
 		    peers_remove(peers, membership->peer) &&
 			peers_add(peers, membership->peer, membership->node),
@@ -258,7 +259,8 @@ handle_map(struct membership *membership, uint64_t now)
 	membership->cleared = false;
 	membership->joined = true;
 	membership->backoff = 0;
-	membership->ops->member(membership->arg, false, uid, peers_room(peers));
+	membership->ops->member(
+	    membership->arg, false, uid, peers_capacity(peers));
 	next_peer(membership, now);
 }
 
@@ -292,11 +294,11 @@ is_gone(const struct membership *membership, const struct peers_entry *entry)
 static bool
 is_left_to_other(const struct membership *membership, uint64_t peer)
 {
-	uint64_t taker;
+	uint64_t new_owner;
 
-	return peers_taker(&membership->peers, peer, &taker) &&
-	    taker != membership->peer &&
-	    peers_has_peer(&membership->peers, taker);
+	return peers_new_owner(&membership->peers, peer, &new_owner) &&
+	    new_owner != membership->peer &&
+	    peers_has_peer(&membership->peers, new_owner);
 }
 
 void
@@ -323,7 +325,7 @@ lists_all_nodes(const struct membership *membership)
  * Returns true if it has sent a request.
  */
 static bool
-list_leftovers(struct membership *membership, uint64_t now)
+list_orphans(struct membership *membership, uint64_t now)
 {
 	const struct membership_ops *ops = membership->ops;
 	struct peers *peers = &membership->peers;
@@ -332,9 +334,9 @@ list_leftovers(struct membership *membership, uint64_t now)
 	if (membership->inherit_at == 0 || now < membership->inherit_at ||
 	    !lists_all_nodes(membership))
 		return false;
-	if (!membership->surveyed) {
-		membership->state = MEMBERSHIP_SURVEYING;
-		ops->survey(membership->arg);
+	if (!membership->snapshot_done) {
+		membership->state = MEMBERSHIP_SNAPSHOTTING;
+		ops->peer_snapshot(membership->arg);
 		return true;
 	}
 	for (size_t i = 0;
@@ -342,7 +344,7 @@ list_leftovers(struct membership *membership, uint64_t now)
 		if (!peers_has_peer(peers, peer) &&
 		    !ops->alive(membership->arg, peer)) {
 			put_map(membership, MEMBERSHIP_ADDING,
-			    peers_add(peers, peer, FORMER_NODE), now);
+			    peers_add(peers, peer, OLD_NODE), now);
 			return true;
 		}
 	membership->inherit_at = 0;
@@ -369,9 +371,9 @@ next_peer(struct membership *membership, uint64_t now)
 		if (!peers_get(peers, membership->at, &entry) ||
 		    !is_gone(membership, &entry))
 			continue;
-		if (!membership->surveyed) {
-			membership->state = MEMBERSHIP_SURVEYING;
-			membership->ops->survey(membership->arg);
+		if (!membership->snapshot_done) {
+			membership->state = MEMBERSHIP_SNAPSHOTTING;
+			membership->ops->peer_snapshot(membership->arg);
 			return;
 		}
 		if (membership->ops->alive(membership->arg, entry.peer) ||
@@ -387,7 +389,7 @@ next_peer(struct membership *membership, uint64_t now)
 		take_peer(membership, now);
 		return;
 	}
-	if (list_leftovers(membership, now))
+	if (list_orphans(membership, now))
 		return;
 	period = membership->later || membership->inherit_at != 0 ? AGAIN_MS
 								  : PERIOD_MS;
@@ -440,9 +442,9 @@ take_peer(struct membership *membership, uint64_t now)
 	struct peers *peers = &membership->peers;
 	char name[PEERNAME_STRLEN];
 
-	if (!is_noted(peers, membership->taking, membership->peer)) {
-		put_map(membership, MEMBERSHIP_NOTING,
-		    peers_set_taker(
+	if (!is_annotated(peers, membership->taking, membership->peer)) {
+		put_map(membership, MEMBERSHIP_ANNOTATING,
+		    peers_set_new_owner(
 			peers, membership->taking, membership->peer),
 		    now);
 		return;
@@ -468,15 +470,16 @@ take_peer(struct membership *membership, uint64_t now)
 }
 
 void
-membership_surveyed(struct membership *membership, bool ready, uint64_t now)
+membership_snapshot_done(
+    struct membership *membership, bool ready, uint64_t now)
 {
-	if (membership->state != MEMBERSHIP_SURVEYING)
+	if (membership->state != MEMBERSHIP_SNAPSHOTTING)
 		return;
 	if (!ready) {
 		wait_until(membership, now + NOT_READY_MS);
 		return;
 	}
-	membership->surveyed = true;
+	membership->snapshot_done = true;
 	next_peer(membership, now);
 }
 
@@ -496,7 +499,7 @@ membership_taken(struct membership *membership, const char *error, uint64_t now)
 void
 membership_abort(struct membership *membership, uint64_t now)
 {
-	if (membership->state == MEMBERSHIP_SURVEYING ||
+	if (membership->state == MEMBERSHIP_SNAPSHOTTING ||
 	    membership->state == MEMBERSHIP_TAKING)
 		wait_until(membership, now + BACKOFF_MS);
 }
@@ -553,9 +556,9 @@ membership_done(struct membership *membership, unsigned status,
 		    now);
 		return;
 	}
-	guide_config_tell(membership->peers.map);
+	legacy_config_log(membership->peers.map);
 	switch (was) {
-	case MEMBERSHIP_NOTING:
+	case MEMBERSHIP_ANNOTATING:
 		/* If the peer has come back meanwhile, it keeps its ranges. */
 		if (!membership->ops->alive(
 			membership->arg, membership->taking))
@@ -568,7 +571,7 @@ membership_done(struct membership *membership, unsigned status,
 		 * Take a new snapshot, or the removed peer would look like an
 		 * orphan.
 		 */
-		membership->surveyed &= membership->inherit_at == 0;
+		membership->snapshot_done &= membership->inherit_at == 0;
 		membership->backoff = 0;
 		membership->at = 0;
 		next_peer(membership, now);

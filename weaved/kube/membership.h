@@ -34,16 +34,17 @@ struct membership_ops {
 	    void *arg, const char *method, const char *path, const char *body);
 	/*
 	 * Reports to the parent whether this host is in the cluster's list of
-	 * peers, and the result of peers_room(). If "missing" is true,
+	 * peers, and the result of peers_capacity(). If "missing" is true,
 	 * membership_cleared() must be called when the parent has answered.
 	 */
-	void (*member)(void *arg, bool missing, const char *uid, uint32_t room);
+	void (*member)(
+	    void *arg, bool missing, const char *uid, uint32_t capacity);
 	/*
 	 * Requests a snapshot of the engine's peers and their ranges. When the
-	 * engine has answered, membership_surveyed() must be called. From then
-	 * on, alive() and owns() use that snapshot.
+	 * engine has answered, membership_snapshot_done() must be called. From
+	 * then on, alive() and owns() use that snapshot.
 	 */
-	void (*survey)(void *arg);
+	void (*peer_snapshot)(void *arg);
 	bool (*alive)(void *arg, uint64_t peer);
 	bool (*owns)(void *arg, uint64_t peer);
 	/*
@@ -79,7 +80,7 @@ uint64_t membership_tick(
  * within five seconds, after a random delay, so that the peers do not all ask
  * at once.
  */
-void membership_hurry(struct membership *membership, uint64_t now);
+void membership_check_soon(struct membership *membership, uint64_t now);
 /*
  * If the server refused the request and named the earliest time for the next
  * one, call this before membership_done().
@@ -99,10 +100,10 @@ void membership_cleared(struct membership *membership, uint64_t now);
  */
 void membership_inherit(struct membership *membership, uint64_t now);
 /*
- * Call this when the engine has answered the op survey(). "ready" is true
- * if the answer is complete and says who owns which addresses.
+ * Call this when the engine has answered the op peer_snapshot(). "ready" is
+ * true if the answer is complete and says who owns which addresses.
  */
-void membership_surveyed(
+void membership_snapshot_done(
     struct membership *membership, bool ready, uint64_t now);
 /* "error" says why the ranges were not taken, or is NULL if they were. */
 void membership_taken(

@@ -17,8 +17,9 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_STATE, struct policy_state, netcfgpipe_handle),
     DISPATCH(POLICY_DENIED, struct policy_denied, netcfgpipe_handle),
     DISPATCH_EMPTY(POLICY_DENIED_END, netcfgpipe_handle),
-    DISPATCH(POLICY_SEEN, struct policy_seen, netcfgpipe_handle),
-    DISPATCH(POLICY_SEEN_END, struct policy_seen_end, netcfgpipe_handle),
+    DISPATCH(POLICY_FLOW_LOG, struct policy_flow_log, netcfgpipe_handle),
+    DISPATCH(
+	POLICY_FLOW_LOG_END, struct policy_flow_log_end, netcfgpipe_handle),
 };
 
 void

@@ -21,15 +21,15 @@
  *  5. A node that is not connected is dialled at its first address, too. If
  *     that is stuck (announce.c), it is probed, and the node is dialled at
  *     all addresses once it seems to be in another network:
- *     a. if the first address has failed for PATIENCE; or earlier
+ *     a. if the first address has failed for TIMEOUT; or earlier
  *     b. if the probe gets no answer, or connects although the daemon has not
  *        reached the node there. A refusal suggests a host that is booting.
  *     Rule b is skipped if "shares" is set, and without encryption also if
  *     the first address is in our own /24 or /64.
  *
  * The pause between two probes is a quarter of the time for which the address
- * has failed, at most KNOCK_PAUSE_MAX. Our own node, and nodes that cannot run
- * weaved, are never dialled.
+ * has failed, at most TCP_PROBE_PAUSE_MAX. Our own node, and nodes that cannot
+ * run weaved, are never dialled.
  */
 
 #include <sys/param.h>
@@ -48,8 +48,8 @@
 #define DIAL_FIRST 1u /* values of "dialled" in struct node */
 #define DIAL_ALL ((1u << NODE_ADDRS_MAX) - 1)
 /* how long to wait for a first address that is probably the right one, ms */
-#define PATIENCE 120000
-#define KNOCK_PAUSE_MAX 300000 /* longest pause between probes, ms */
+#define TIMEOUT 120000
+#define TCP_PROBE_PAUSE_MAX 300000 /* longest pause between probes, ms */
 #define CONDITIONS_MAX 64
 #define LABELS_BYTES_MAX 16384 /* longest labels of a node, as JSON */
 #define PAGE_NODES 50 /* nodes in a page of the list; a node has up to 30 KB */
@@ -60,10 +60,10 @@ struct node {
 	char *detail; /* see nodes_each(), or NULL */
 	uint32_t round;
 	unsigned dialled; /* a bit for each index of node_addr() */
-	bool met; /* connected since the last nodes_choose() */
+	bool connected; /* connected since the last nodes_choose() */
 	bool shares; /* has been connected at its first address */
 	uint64_t failed; /* since when that address fails, ms, or 0 */
-	uint64_t knock_due; /* when to probe that address again, ms */
+	uint64_t tcp_probe_due; /* when to probe that address again, ms */
 };
 
 RB_HEAD(node_tree, node);
@@ -91,8 +91,8 @@ static char *node_detail(const json_t *);
 static void node_forget(struct nodes *, struct node *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
-static enum knock node_knock(struct node *, const struct nodes_view *);
-static bool node_is_elsewhere(
+static enum tcp_probe node_tcp_probe(struct node *, const struct nodes_view *);
+static bool node_is_in_other_network(
     struct node *, const struct node_info *, const struct nodes_view *);
 static void store_begin(void *);
 static void store_end(void *);
@@ -454,7 +454,7 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 	}
 	if (!ipaddr_equal(node->info.addr, info->addr)) {
 		node->shares = false;
-		node->failed = node->knock_due = 0;
+		node->failed = node->tcp_probe_due = 0;
 	}
 	node->info = *info;
 	node->round = nodes->round;
@@ -583,7 +583,7 @@ nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
 }
 
 void
-nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr)
+nodes_connected(struct nodes *nodes, const char *name, struct ipaddr addr)
 {
 	struct node *node = nodes_find(nodes, name);
 	size_t index;
@@ -592,10 +592,10 @@ nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr)
 		return;
 	index = node_index(&node->info, addr);
 	node->dialled = index < NODE_ADDRS_MAX ? 1u << index : DIAL_FIRST;
-	node->met = true;
+	node->connected = true;
 	if (index == 0) {
 		node->shares = true;
-		node->failed = node->knock_due = 0;
+		node->failed = node->tcp_probe_due = 0;
 	}
 }
 
@@ -603,18 +603,18 @@ nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr)
  * Probes the first address, at growing intervals so that the probes do not look
  * like a port scan.
  */
-static enum knock
-node_knock(struct node *node, const struct nodes_view *view)
+static enum tcp_probe
+node_tcp_probe(struct node *node, const struct nodes_view *view)
 {
-	enum knock result = KNOCK_PENDING;
+	enum tcp_probe result = TCP_PROBE_PENDING;
 
 	if (node->failed == 0)
 		node->failed = view->now;
-	if (view->now >= node->knock_due)
-		result = view->knock(node->info.addr);
-	if (result != KNOCK_PENDING)
-		node->knock_due = view->now +
-		    MIN((view->now - node->failed) / 4, KNOCK_PAUSE_MAX);
+	if (view->now >= node->tcp_probe_due)
+		result = view->tcp_probe(node->info.addr);
+	if (result != TCP_PROBE_PENDING)
+		node->tcp_probe_due = view->now +
+		    MIN((view->now - node->failed) / 4, TCP_PROBE_PAUSE_MAX);
 	return result;
 }
 
@@ -625,18 +625,18 @@ node_knock(struct node *node, const struct nodes_view *view)
  * shared network.
  */
 static bool
-node_is_elsewhere(struct node *node, const struct node_info *own,
+node_is_in_other_network(struct node *node, const struct node_info *own,
     const struct nodes_view *view)
 {
-	enum knock result = node_knock(node, view);
+	enum tcp_probe result = node_tcp_probe(node, view);
 
-	if (view->now >= node->failed + PATIENCE)
+	if (view->now >= node->failed + TIMEOUT)
 		return true;
 	if (node->shares ||
 	    (!view->encrypted && own != NULL &&
 		address_is_near(own->addr, node->info.addr)))
 		return false;
-	return result == KNOCK_SILENT || result == KNOCK_OPEN;
+	return result == TCP_PROBE_SILENT || result == TCP_PROBE_OPEN;
 }
 
 void
@@ -649,16 +649,16 @@ nodes_choose(struct nodes *nodes, const struct nodes_view *view)
 		if (!ipaddr_is_set(node->info.others[0]) ||
 		    address_rank(ADDRESS_FOUND, view->encrypted,
 			node->shares) == RANK_FORBIDDEN ||
-		    (node->met && node->dialled != DIAL_FIRST &&
-			node_knock(node, view) == KNOCK_OPEN))
+		    (node->connected && node->dialled != DIAL_FIRST &&
+			node_tcp_probe(node, view) == TCP_PROBE_OPEN))
 			node->dialled = DIAL_FIRST;
-		else if (!node->met && node->dialled != DIAL_ALL)
+		else if (!node->connected && node->dialled != DIAL_ALL)
 			node->dialled |=
 			    view->stuck(view->arg, node->info.addr) &&
-				node_is_elsewhere(node, own, view)
+				node_is_in_other_network(node, own, view)
 			    ? DIAL_ALL
 			    : DIAL_FIRST;
-		node->met = false;
+		node->connected = false;
 	}
 }
 

@@ -110,7 +110,7 @@ size_t nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max);
 struct nodes_view {
 	uint64_t now; /* ms */
 	bool encrypted;
-	enum knock (*knock)(struct ipaddr addr);
+	enum tcp_probe (*tcp_probe)(struct ipaddr addr);
 	/* Returns true if dialling this address does not reach the node. */
 	bool (*stuck)(void *arg, struct ipaddr addr);
 	void *arg;
@@ -118,10 +118,10 @@ struct nodes_view {
 
 /*
  * Chooses the addresses at which to dial each node; see nodes.c. Call
- * nodes_met() for each connected peer, with its nickname and address. Then call
- * nodes_choose().
+ * nodes_connected() for each connected peer, with its nickname and address.
+ * Then call nodes_choose().
  */
-void nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr);
+void nodes_connected(struct nodes *nodes, const char *name, struct ipaddr addr);
 void nodes_choose(struct nodes *nodes, const struct nodes_view *view);
 /* Returns true if a node has been seen with more than one address. */
 bool nodes_have_choice(const struct nodes *nodes);

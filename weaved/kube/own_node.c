@@ -17,7 +17,7 @@ static struct {
 	struct api *api;
 	const struct nodes *nodes;
 	const char *name;
-	void (*settle)(void);
+	void (*reconcile)(void);
 	struct api_call *condition;
 	uint64_t condition_at;
 	uint32_t bridge; /* the host's overlay address, or 0 */
@@ -37,12 +37,12 @@ static const struct api_ops condition_answer = {
 
 void
 own_node_start(struct api *api, const struct nodes *nodes, const char *name,
-    void (*settle)(void))
+    void (*reconcile)(void))
 {
 	own_node.api = api;
 	own_node.nodes = nodes;
 	own_node.name = name;
-	own_node.settle = settle;
+	own_node.reconcile = reconcile;
 }
 
 void
@@ -174,5 +174,5 @@ condition_answer_done(
 		log_warn(
 		    "node %s: cannot set the condition NetworkUnavailable: %s",
 		    own_node.name, error);
-	own_node.settle();
+	own_node.reconcile();
 }

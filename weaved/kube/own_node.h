@@ -8,9 +8,9 @@
 #include "weaved/kube/api/api.h"
 #include "weaved/kube/nodes.h"
 
-/* settle() is called after each answer of the API server. */
+/* reconcile() is called after each answer of the API server. */
 void own_node_start(struct api *api, const struct nodes *nodes,
-    const char *name, void (*settle)(void));
+    const char *name, void (*reconcile)(void));
 void own_node_set_bridge(uint32_t bridge);
 /* Call this when the set of nodes may have changed. */
 void own_node_changed(void);

@@ -9,7 +9,7 @@
 #define KEY_MAX (sizeof(PREFIX) + PEERNAME_STRLEN)
 
 static json_t *annotations(const struct peers *);
-static void taker_key(uint64_t, char[KEY_MAX]);
+static void new_owner_key(uint64_t, char[KEY_MAX]);
 static bool entry_is(const json_t *, uint64_t);
 static bool store(struct peers *);
 
@@ -21,7 +21,7 @@ annotations(const struct peers *peers)
 }
 
 static void
-taker_key(uint64_t peer, char key[KEY_MAX])
+new_owner_key(uint64_t peer, char key[KEY_MAX])
 {
 	char name[PEERNAME_STRLEN];
 
@@ -101,18 +101,18 @@ peers_count(const struct peers *peers)
  * to a multiple of 100, so that the result seldom changes.
  */
 uint32_t
-peers_room(const struct peers *peers)
+peers_capacity(const struct peers *peers)
 {
 	const char *key;
 	json_t *value;
-	size_t size = 0, room;
+	size_t size = 0, capacity;
 
 	json_object_foreach(annotations(peers), key, value)
 		size += strlen(key) + json_string_length(value);
-	if (size <= PEERS_NOTES_MAX / 4 * 3)
+	if (size <= PEERS_ANNOTATIONS_MAX / 4 * 3)
 		return 0;
-	room = peers_count(peers) * PEERS_NOTES_MAX / size;
-	return room < 100 ? 1 : (uint32_t)(room - room % 100);
+	capacity = peers_count(peers) * PEERS_ANNOTATIONS_MAX / size;
+	return capacity < 100 ? 1 : (uint32_t)(capacity - capacity % 100);
 }
 
 bool
@@ -162,20 +162,20 @@ peers_has_peer(const struct peers *peers, uint64_t peer)
 }
 
 bool
-peers_taker(const struct peers *peers, uint64_t peer, uint64_t *taker)
+peers_new_owner(const struct peers *peers, uint64_t peer, uint64_t *new_owner)
 {
 	char key[KEY_MAX];
 	const char *text;
 
-	taker_key(peer, key);
+	new_owner_key(peer, key);
 	text = json_string_value(json_object_get(annotations(peers), key));
 	if (text == NULL)
 		return false;
 	/*
 	 * An unreadable name still means that some peer has claimed the ranges.
 	 */
-	if (!peername_parse(text, taker))
-		*taker = PEERNAME_UNKNOWN;
+	if (!peername_parse(text, new_owner))
+		*new_owner = PEERNAME_UNKNOWN;
 	return true;
 }
 
@@ -214,31 +214,31 @@ peers_add(struct peers *peers, uint64_t peer, const char *node)
 }
 
 bool
-peers_set_taker(struct peers *peers, uint64_t peer, uint64_t taker)
+peers_set_new_owner(struct peers *peers, uint64_t peer, uint64_t new_owner)
 {
 	char key[KEY_MAX], name[PEERNAME_STRLEN];
 
-	taker_key(peer, key);
+	new_owner_key(peer, key);
 	return json_object_set_new(annotations(peers), key,
-		   json_string(peername_format(taker, name))) == 0;
+		   json_string(peername_format(new_owner, name))) == 0;
 }
 
 bool
 peers_remove(struct peers *peers, uint64_t peer)
 {
-	json_t *notes = annotations(peers), *value;
+	json_t *object = annotations(peers), *value;
 	char key[KEY_MAX], name[PEERNAME_STRLEN];
 	const char *at;
 	void *next;
 
-	taker_key(peer, key);
-	json_object_del(notes, key);
+	new_owner_key(peer, key);
+	json_object_del(object, key);
 	peername_format(peer, name);
-	json_object_foreach_safe(notes, next, at,
+	json_object_foreach_safe(object, next, at,
 	    value) if (strncmp(at, PREFIX, sizeof(PREFIX) - 1) == 0 &&
 	    json_is_string(value) &&
 	    strcmp(json_string_value(value), name) == 0)
-	    json_object_del(notes, at);
+	    json_object_del(object, at);
 	for (size_t i = json_array_size(peers->list); i-- > 0;)
 		if (entry_is(json_array_get(peers->list, i), peer))
 			json_array_remove(peers->list, i);

@@ -25,7 +25,8 @@
  * Kubernetes allows, because JSON takes more space than the data itself
  */
 #define PEERS_MAP_MAX (2u << 20)
-#define PEERS_NOTES_MAX (256u << 10) /* bytes of all annotations together */
+#define PEERS_ANNOTATIONS_MAX \
+	(256u << 10) /* bytes of all annotations together */
 
 struct peers {
 	json_t *map; /* the whole ConfigMap as JSON */
@@ -51,7 +52,7 @@ size_t peers_count(const struct peers *peers);
  * soon be full. Returns 0 as long as the ConfigMap's annotations, which contain
  * the list, take at most three quarters of the space that Kubernetes allows.
  */
-uint32_t peers_room(const struct peers *peers);
+uint32_t peers_capacity(const struct peers *peers);
 /*
  * Returns false if the entry cannot be read. Such an entry stays in the list.
  */
@@ -65,14 +66,16 @@ bool peers_has_peer(const struct peers *peers, uint64_t peer);
  * Finds the peer that takes over the ranges of the given peer, according to the
  * ConfigMap. Returns false if there is none.
  */
-bool peers_taker(const struct peers *peers, uint64_t peer, uint64_t *taker);
+bool peers_new_owner(
+    const struct peers *peers, uint64_t peer, uint64_t *new_owner);
 
 /*
  * Change the ConfigMap in memory; peers_format() then returns what to PUT.
  * Return false if there is no memory.
  */
 bool peers_add(struct peers *peers, uint64_t peer, const char *node);
-bool peers_set_taker(struct peers *peers, uint64_t peer, uint64_t taker);
+bool peers_set_new_owner(
+    struct peers *peers, uint64_t peer, uint64_t new_owner);
 /*
  * Removes the peer from the list. Also removes the annotations that say who
  * takes over the peer's ranges, and whose ranges the peer takes over.

@@ -45,14 +45,14 @@ static struct {
 static dispatch_handler handle_status, handle_explain, handle_pod,
     handle_denied;
 
-static void policies_settle(void);
-static void policies_look(void);
+static void policies_reconcile(void);
+static void policies_check(void);
 static finding_take send_finding;
 static void policies_timer(evutil_socket_t, short, void *);
 static struct watcher *list_watch(
     void *, const struct watch_kind *, void *, watch_listener *, void *);
 static bool netcfg_send(void *, uint32_t, const void *, size_t);
-static void pod_placed(void *, uint32_t, bool);
+static void pod_bound(void *, uint32_t, bool);
 static void no_memory(void *);
 static void service_ended(void *, enum pipe_end);
 static void service_row(void *, uint32_t, const void *, size_t);
@@ -67,7 +67,7 @@ static void netcfg_drained(void);
 static const struct enforcer_ops enforcer_ops = {
     .watch = list_watch,
     .send = netcfg_send,
-    .placed = pod_placed,
+    .bound = pod_bound,
     .no_memory = no_memory,
 };
 
@@ -90,10 +90,10 @@ void
 policies_init(void (*warn)(struct reason *, struct reason *))
 {
 	policies.warn = warn;
-	child_at_ping(policies_look);
+	child_at_ping(policies_check);
 	policies.timer = timer_new(child_base(), policies_timer, NULL);
 	netcfgpipe_init(&netcfgpipe_ops);
-	recorder_init(&policies.service, policies_settle);
+	recorder_init(&policies.service, policies_reconcile);
 }
 
 void
@@ -104,7 +104,7 @@ policies_start(
 	if ((policies.enforcer = enforcer_new(node, &enforcer_ops, NULL)) ==
 	    NULL)
 		no_memory(NULL);
-	enforcer_cluster(policies.enforcer)->twins = set->twins;
+	enforcer_cluster(policies.enforcer)->ip6map = set->ip6map;
 	enforcer_cluster(policies.enforcer)->range = set->ipalloc_range;
 	recorder_start(policies.enforcer, nodes);
 	policies_nodes_changed();
@@ -126,7 +126,7 @@ policies_are_on(void)
 
 /* Does the work that is due, and sets the timer for the rest. */
 static void
-policies_settle(void)
+policies_reconcile(void)
 {
 	uint64_t now = proc_now(), next;
 
@@ -145,7 +145,7 @@ policies_settle(void)
 static void
 policies_timer(evutil_socket_t fd, short what, void *arg)
 {
-	policies_settle();
+	policies_reconcile();
 }
 
 static void
@@ -156,9 +156,10 @@ no_memory(void *arg)
 
 static struct watcher *
 list_watch(void *arg, const struct watch_kind *kind, void *store,
-    watch_listener *news, void *news_arg)
+    watch_listener *on_event, void *event_arg)
 {
-	return feed_new(kind, store, news, news_arg, policies_settle);
+	return watch_loop_new(
+	    kind, store, on_event, event_arg, policies_reconcile);
 }
 
 static bool
@@ -180,7 +181,7 @@ netcfg_gone(enum pipe_end end)
 		enforcer_disconnected(policies.enforcer);
 	if (end == PIPE_BROKEN) {
 		log_error("the process netcfg sent an invalid message");
-		child_distrust(PROC_NETCFG);
+		child_protocol_error(PROC_NETCFG);
 	}
 }
 
@@ -206,9 +207,9 @@ netcfg_answer(uint32_t type, const void *data)
 		denied_row(data);
 	else if (type == POLICY_DENIED_END)
 		denied_end(REASON(NONE));
-	else if (type == POLICY_SEEN || type == POLICY_SEEN_END)
-		recorder_hear(type, data);
-	policies_settle();
+	else if (type == POLICY_FLOW_LOG || type == POLICY_FLOW_LOG_END)
+		recorder_recv(type, data);
+	policies_reconcile();
 }
 
 static void
@@ -241,7 +242,7 @@ service_ended(void *arg, enum pipe_end end)
 	policies.service = NULL;
 	if (end == PIPE_BROKEN) {
 		log_error("the control process sent an invalid question");
-		child_distrust(PROC_CONTROL);
+		child_protocol_error(PROC_CONTROL);
 	}
 }
 
@@ -275,10 +276,10 @@ handle_status(void *arg, struct imsg *imsg)
 	}};
 	uint32_t *state = &status.policies.state;
 
-	policies_settle();
+	policies_reconcile();
 	if (policies.enforcer != NULL)
 		enforcer_describe(policies.enforcer, netcfg, &status.policies);
-	policies_look();
+	policies_check();
 	status.has_tiers = policies.has_tiers;
 	status.tiers = policies.tiers;
 	finding_each(send_finding, NULL);
@@ -310,12 +311,12 @@ handle_pod(void *arg, struct imsg *imsg)
 		service_end(imsg->hdr.id, REASON(NO_KUBE));
 		return;
 	}
-	enforcer_place(policies.enforcer, imsg->hdr.id, imsg->data, proc_now());
-	policies_settle();
+	enforcer_bind(policies.enforcer, imsg->hdr.id, imsg->data, proc_now());
+	policies_reconcile();
 }
 
 static void
-pod_placed(void *arg, uint32_t id, bool done)
+pod_bound(void *arg, uint32_t id, bool done)
 {
 	service_end(id, done ? REASON(NONE) : REASON(POLICIES_READING));
 }
@@ -378,22 +379,22 @@ denied_end(const struct reason *why)
 }
 
 static void
-policies_look(void)
+policies_check(void)
 {
 	static struct finding_slot slot;
-	struct reason forbidden = {0}, doubted = {0};
+	struct reason forbidden = {0}, unsupported = {0};
 	struct reason stuck = {0}, ignored = {0}, unknown = {0};
 
 	if (policies.enforcer != NULL) {
-		policies.has_tiers = enforcer_describe_tiers(
-		    policies.enforcer, &policies.tiers, &forbidden, &doubted);
+		policies.has_tiers = enforcer_describe_tiers(policies.enforcer,
+		    &policies.tiers, &forbidden, &unsupported);
 		enforcer_warn(policies.enforcer, &stuck, &ignored, &unknown);
 	}
 	policies.warn(&stuck, &ignored);
 	finding_add(&slot, &stuck);
 	finding_add(&slot, &ignored);
 	finding_add(&slot, &unknown);
-	finding_add(&slot, &doubted);
+	finding_add(&slot, &unsupported);
 	finding_add(&slot, &forbidden);
 	finding_commit(&slot);
 }

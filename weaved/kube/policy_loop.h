@@ -12,7 +12,7 @@ struct settings;
 
 /*
  * Call this before child_run(), which receives the pipe to the netcfg process.
- * warn() reports failures of the other watches, like feeds_warn().
+ * warn() reports failures of the other watches, like watch_loops_warn().
  */
 void policies_init(void (*warn)(struct reason *stuck, struct reason *ignored));
 /*

@@ -9,17 +9,17 @@
 #include <stddef.h>
 #include <stdint.h>
 
-void survey_begin(void);
-void survey_row(uint32_t type, const void *data);
+void peer_snapshot_begin(void);
+void peer_snapshot_row(uint32_t type, const void *data);
 /*
  * Returns true if the snapshot has all reachable peers and all owners of
  * addresses. In an incomplete one, the missing peers would look gone. "error"
  * is that of the request, or NULL.
  */
-bool survey_is_whole(const char *error);
+bool peer_snapshot_is_whole(const char *error);
 /* Functions of struct membership_ops. */
-bool survey_has_peer(void *arg, uint64_t peer);
-bool survey_has_owner(void *arg, uint64_t peer);
-uint64_t survey_owner(void *arg, size_t index);
+bool peer_snapshot_has_peer(void *arg, uint64_t peer);
+bool peer_snapshot_has_owner(void *arg, uint64_t peer);
+uint64_t peer_snapshot_owner(void *arg, size_t index);
 
 #endif

@@ -39,7 +39,7 @@ static struct {
 		int nsid;
 	} *seen;
 	size_t nseen, size;
-	uint64_t paid;
+	uint64_t ratelimit;
 } askers;
 
 static void keep_address(void *, const struct ipnet *);
@@ -51,7 +51,7 @@ static dispatch_handler handle_asker;
 static void ended(void *, enum pipe_end);
 
 static const struct dispatch_entry table[] = {
-    DISPATCH(IMSG_DNS_ASKER, uint32_t, handle_asker),
+    DISPATCH(IMSG_DNS_CLIENT, uint32_t, handle_asker),
 };
 
 static void
@@ -91,7 +91,7 @@ search(void)
 	struct reading reading;
 	struct search found = {0};
 
-	if (pace_wait(askers.paid, SEARCH_CREDIT_US, begun) > 0 ||
+	if (ratelimit_wait(askers.ratelimit, SEARCH_CREDIT_US, begun) > 0 ||
 	    netlink_get_link(
 		links_netlink(), child_settings()->bridge, &bridge) == -1)
 		return false;
@@ -109,7 +109,7 @@ search(void)
 			askers.seen[askers.nseen++].nsid = found.nsids[i];
 		}
 	}
-	pace_spend(&askers.paid,
+	ratelimit_spend(&askers.ratelimit,
 	    SEARCH_SHARE * (clock_us(CLOCK_MONOTONIC) - begun), begun);
 	return true;
 }
@@ -155,7 +155,7 @@ static void
 ended(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
-		child_distrust(PROC_DNS);
+		child_protocol_error(PROC_DNS);
 	pipe_free(askers.pipe);
 	askers.pipe = NULL;
 }

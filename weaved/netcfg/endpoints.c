@@ -22,7 +22,7 @@ struct asker {
 
 static void match_owner(void *, const struct netlink_link *);
 static void remove_unused(const char *, struct reason *);
-static void tell_ended(void *, const struct netlink_link *);
+static void notify_ended(void *, const struct netlink_link *);
 static int remove_pair(const char *);
 static int make_pair(
     const struct ctl_endpoint *, const char *, const char *, struct reason *);
@@ -45,7 +45,7 @@ static int
 make_pair(const struct ctl_endpoint *endpoint, const char *name,
     const char *bridge_name, struct reason *why)
 {
-	struct port_note note = {.has_mac = true,
+	struct port_label label = {.has_mac = true,
 	    .addresses = {ipnet_from_ipv4(endpoint->addr, 32)},
 	    .naddresses = 1};
 	char inside[IF_NAMESIZE], alias[NETLINK_ALIAS_MAX];
@@ -61,7 +61,7 @@ make_pair(const struct ctl_endpoint *endpoint, const char *name,
 	snprintf(
 	    inside, sizeof(inside), DOCKER_INSIDE_PREFIX "%s", endpoint->tag);
 	snprintf(alias, sizeof(alias), POD_ALIAS_PREFIX "%s", endpoint->owner);
-	memcpy(note.mac, endpoint->mac, sizeof(note.mac));
+	memcpy(label.mac, endpoint->mac, sizeof(label.mac));
 	if (netlink_get_link(netlink, bridge_name, &bridge) == -1)
 		return -1;
 	/* See pod_choose_mtu(). */
@@ -71,12 +71,12 @@ make_pair(const struct ctl_endpoint *endpoint, const char *name,
 	    netlink_get_link(netlink, name, &port) == -1)
 		return -1;
 	/* Kernels before 5.5 have no port labels, but no guard either. */
-	if ((port_write(netlink, port.index, &note, ~0u) == -1 &&
+	if ((port_write(netlink, port.index, &label, ~0u) == -1 &&
 		errno != EOPNOTSUPP) ||
 	    netlink_set_port(netlink, port.index, bridge.index, alias) == -1 ||
 	    !guard_admit(port.index, why))
 		return -1;
-	conntrack_forget(note.addresses, note.naddresses);
+	conntrack_forget(label.addresses, label.naddresses);
 	return netlink_set_up(netlink, port.index);
 }
 
@@ -115,7 +115,7 @@ remove_unused(const char *owner, struct reason *why)
  * container is on the host, too, but has never been up.
  */
 static void
-tell_ended(void *arg, const struct netlink_link *link)
+notify_ended(void *arg, const struct netlink_link *link)
 {
 	const struct asker *asker = arg;
 	struct ctl_port row = {0};
@@ -139,7 +139,7 @@ endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
 		if (endpoint->owner[0] != '\0')
 			remove_unused(endpoint->owner, why);
 		else if (netlink_list_links(
-			     links_netlink(), tell_ended, &asker) == -1)
+			     links_netlink(), notify_ended, &asker) == -1)
 			reason_set_detail(
 			    why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return;

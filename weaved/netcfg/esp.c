@@ -38,7 +38,7 @@ esp_handle_key(void *arg, struct imsg *imsg)
 	if (xfrm_add(&sa) == -1)
 		answer.error = (uint32_t)errno;
 	explicit_bzero(sa.key, sizeof(sa.key));
-	remove_keys(&sa.peer, &key->former, 1, false);
+	remove_keys(&sa.peer, &key->old_spi, 1, false);
 	child_send(IMSG_ESP_INSTALLED, 0, &answer, sizeof(answer));
 }
 

@@ -127,8 +127,8 @@ report_address(void *arg, const struct ipnet *net)
 	struct scan *scan = arg;
 	struct ipnet four = *net;
 
-	if (scan->in_use->twins->only)
-		twin_undo(scan->in_use->twins, &four);
+	if (scan->in_use->ip6map->only)
+		ip6_unmap(scan->in_use->ip6map, &four);
 	if (four.family == AF_INET)
 		report(scan, ipnet_ipv4(&four), four.len);
 }
@@ -195,7 +195,7 @@ report_learnt_addresses(struct scan *scan)
 {
 	const struct in_use *in_use = scan->in_use;
 
-	if (netlink_list_learnt(
+	if (netlink_list_fdb(
 		in_use->netlink, in_use->bridge, keep_learnt, scan) == -1 ||
 	    (scan->nlearnt > 0 &&
 		netlink_list_neighbours(in_use->netlink, in_use->bridge,

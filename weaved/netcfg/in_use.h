@@ -16,7 +16,7 @@ struct in_use {
 	int bridge; /* interface index of the bridge */
 	const char *tap; /* name of the TAP, the one port that has no pod */
 	struct subnet range; /* only addresses in this range are listed */
-	const struct twins *twins;
+	const struct ip6map *ip6map;
 	bool quiet; /* do not log problems, because they were logged before */
 	void (*found)(const struct imsg_in_use *address);
 };

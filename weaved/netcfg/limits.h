@@ -10,7 +10,7 @@
 
 #include "weaved/weaved.h"
 
-#define LIMITS_LOOK_MS 5000 /* the kernel reports no changes of these numbers */
+#define LIMITS_POLL_MS 5000 /* the kernel reports no changes of these numbers */
 
 enum limit {
 	LIMIT_PORTS,

@@ -16,9 +16,9 @@
 
 struct entry {
 	bool stale; /* the link must be read again */
-	bool has_note;
+	bool has_label;
 	struct netlink_link link;
-	struct port_note note;
+	struct port_label label;
 };
 
 static struct {
@@ -26,7 +26,7 @@ static struct {
 	int reports;
 	bool complete; /* no link is missing from the list */
 	struct entry *list; /* by ascending index */
-	size_t n, room;
+	size_t n, capacity;
 } kept;
 
 static struct entry *find(int, bool);
@@ -60,14 +60,14 @@ link_cache_forget(void)
 static struct entry *
 find(int index, bool add)
 {
-	size_t at =
-	    ARRAY_PLACE_BY(kept.list, kept.n, link.index, (uint32_t)index);
+	size_t at = ARRAY_LOWER_BOUND_BY(
+	    kept.list, kept.n, link.index, (uint32_t)index);
 
 	if (at < kept.n && kept.list[at].link.index == index)
 		return &kept.list[at];
 	if (!add)
 		return NULL;
-	if (!ARRAY_RESERVE(kept.list, kept.room, kept.n + 1, SIZE_MAX)) {
+	if (!ARRAY_RESERVE(kept.list, kept.capacity, kept.n + 1, SIZE_MAX)) {
 		link_cache_forget();
 		return NULL;
 	}
@@ -166,19 +166,19 @@ link_cache_list(void (*found)(void *, const struct netlink_link *), void *arg)
 }
 
 int
-link_cache_note(int index, struct port_note *note)
+link_cache_label(int index, struct port_label *label)
 {
 	struct entry *entry = find(index, false);
 
-	if (entry != NULL && entry->has_note) {
-		memcpy(note, &entry->note, sizeof(*note));
+	if (entry != NULL && entry->has_label) {
+		memcpy(label, &entry->label, sizeof(*label));
 		return 0;
 	}
-	if (port_read(kept.netlink, index, note) == -1)
+	if (port_read(kept.netlink, index, label) == -1)
 		return -1;
 	if (entry != NULL) {
-		memcpy(&entry->note, note, sizeof(*note));
-		entry->has_note = true;
+		memcpy(&entry->label, label, sizeof(*label));
+		entry->has_label = true;
 	}
 	return 0;
 }

@@ -22,7 +22,7 @@ int link_cache_list(
 /*
  * Like port_read(), but the label may be as old as the last link_cache_list().
  */
-int link_cache_note(int index, struct port_note *note);
+int link_cache_label(int index, struct port_label *label);
 /* Makes the next link_cache_list() read all links and labels again. */
 void link_cache_forget(void);
 

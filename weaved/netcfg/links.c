@@ -40,10 +40,10 @@ struct ports {
 	bool weave; /* the MTU of some pod is POD_MTU_WEAVE */
 };
 
-#define LEFTOVERS_MAX 4
+#define ORPHANS_MAX 4
 
-struct leftovers {
-	struct netlink_link links[LEFTOVERS_MAX];
+struct orphans {
+	struct netlink_link links[ORPHANS_MAX];
 	size_t n;
 };
 
@@ -65,8 +65,8 @@ static bool is_bridge(const struct netlink_link *, char *);
 static bool adopt_bridge(char *);
 static bool is_still_up(const struct netlink_link *);
 static bool is_orphan(const struct netlink_link *);
-static void note_orphan(void *, const struct netlink_link *);
-static void note_taken(void *, const struct netlink_link *);
+static void orphan_cb(void *, const struct netlink_link *);
+static void taken_cb(void *, const struct netlink_link *);
 static void move_ports(const struct ports *);
 static bool has_mac(const struct netlink_link *);
 static bool set_mac(const struct netlink_link *, char *);
@@ -80,11 +80,11 @@ static struct ctl_expose *find_exposed(const struct ctl_expose *);
 static bool put_address(const struct ctl_expose *, struct reason *);
 static bool drop_address(const struct ctl_expose *, struct reason *);
 static void adopt_address(void *, const struct ipnet *);
-static void note_address(void *, const struct ipnet *);
+static void address_cb(void *, const struct ipnet *);
 static bool restore_addresses(char *);
-static void note_leftover(void *, const struct netlink_link *);
-static void clear_leftovers(void);
-static void note_pod(void *, const struct netlink_link *);
+static void old_address_cb(void *, const struct netlink_link *);
+static void clear_orphans(void);
+static void pod_cb(void *, const struct netlink_link *);
 static bool ports_have(const struct ports *, int);
 static const struct bridge_port *find_port(const struct ports *, int);
 
@@ -201,7 +201,7 @@ is_orphan(const struct netlink_link *link)
  * Hairpin mode is assumed, because it is the default.
  */
 static void
-note_orphan(void *arg, const struct netlink_link *link)
+orphan_cb(void *arg, const struct netlink_link *link)
 {
 	struct netlink_link orphan = *link;
 
@@ -216,7 +216,7 @@ note_orphan(void *arg, const struct netlink_link *link)
  * listed: if they are taken out, they stay out.
  */
 static void
-note_taken(void *taken, const struct netlink_link *listed)
+taken_cb(void *taken, const struct netlink_link *listed)
 {
 	const struct bridge_port *port;
 	struct netlink_link link;
@@ -312,9 +312,9 @@ choose_mtu(void)
 	    (mtu = underlay_mtu(links.netlink, links.bridge, links.conf.listen,
 		 links.conf.encrypted)) != 0)
 		links.conf.mtu = mtu;
-	if (links.conf.twins.prefix.family != 0 &&
-	    links.conf.mtu < TWIN_MTU_MIN)
-		links.conf.mtu = TWIN_MTU_MIN;
+	if (links.conf.ip6map.prefix.family != 0 &&
+	    links.conf.mtu < IP6_MTU_MIN)
+		links.conf.mtu = IP6_MTU_MIN;
 }
 
 uint32_t
@@ -338,7 +338,7 @@ adopt_bridge(char *error)
 {
 	const char *name = links.conf.bridge;
 	struct netlink_link bridge;
-	struct ports former = {0};
+	struct ports old_ports = {0};
 	uint8_t mac[PEERNAME_LEN];
 	bool is_new, done;
 
@@ -360,12 +360,12 @@ adopt_bridge(char *error)
 	is_new = bridge.index != links.bridge;
 	links.bridge = bridge.index;
 	if (is_new) {
-		former = links.ports;
+		old_ports = links.ports;
 		links.ports = (struct ports){0};
 	} else
-		link_cache_list(note_taken, &former);
+		link_cache_list(taken_cb, &old_ports);
 	if (!links.set_up)
-		link_cache_list(note_orphan, &former);
+		link_cache_list(orphan_cb, &old_ports);
 	if ((is_new || !links.set_up) &&
 	    bridge_stop_snooping(links.netlink, bridge.index) == -1)
 		log_warn_errno(
@@ -376,8 +376,8 @@ adopt_bridge(char *error)
 		   bridge.mtu == bridge_mtu()) ||
 	    (set_mac(&bridge, error) && set_bridge_mtu(&bridge, error));
 	if (done)
-		move_ports(&former);
-	free(former.list);
+		move_ports(&old_ports);
+	free(old_ports.list);
 	return done;
 }
 
@@ -462,7 +462,7 @@ static const struct bridge_port *
 find_port(const struct ports *ports, int index)
 {
 	size_t at =
-	    ARRAY_PLACE_BY(ports->list, ports->n, index, (uint32_t)index);
+	    ARRAY_LOWER_BOUND_BY(ports->list, ports->n, index, (uint32_t)index);
 
 	return at < ports->n && ports->list[at].index == index
 	    ? &ports->list[at]
@@ -526,43 +526,43 @@ report_new_ports(void)
  * deleted, the kernel deletes the other, too.
  */
 static void
-note_leftover(void *arg, const struct netlink_link *link)
+old_address_cb(void *arg, const struct netlink_link *link)
 {
-	struct leftovers *leftovers = arg;
+	struct orphans *orphans = arg;
 
 	if ((link->master == links.bridge || link->master == 0) &&
-	    leftovers->n < LEFTOVERS_MAX &&
+	    orphans->n < ORPHANS_MAX &&
 	    (strcmp(link->name, "vethwe-bridge") == 0 ||
 		strcmp(link->name, "vethwedu") == 0))
-		leftovers->links[leftovers->n++] = *link;
+		orphans->links[orphans->n++] = *link;
 }
 
 static void
-clear_leftovers(void)
+clear_orphans(void)
 {
-	struct leftovers leftovers = {0};
+	struct orphans orphans = {0};
 
-	link_cache_list(note_leftover, &leftovers);
-	for (size_t i = 0; i < leftovers.n; i++)
+	link_cache_list(old_address_cb, &orphans);
+	for (size_t i = 0; i < orphans.n; i++)
 		if (netlink_delete_link(
-			links.netlink, leftovers.links[i].index) == 0)
+			links.netlink, orphans.links[i].index) == 0)
 			log_info(
 			    "removed the interface %s, which Weave Net had "
 			    "left behind",
-			    leftovers.links[i].name);
+			    orphans.links[i].name);
 		else
 			log_warn_errno(
 			    "cannot remove the interface %s, which Weave Net "
 			    "left behind",
-			    leftovers.links[i].name);
+			    orphans.links[i].name);
 }
 
 static bool
 put_address(const struct ctl_expose *address, struct reason *why)
 {
 	struct ipnet nets[2];
-	size_t n =
-	    twin_expand(&links.conf.twins, address->addr, address->len, nets);
+	size_t n = ip6map_expand(
+	    &links.conf.ip6map, address->addr, address->len, nets);
 	struct netlink_link bridge;
 	char text[IPNET_STRLEN];
 
@@ -596,8 +596,8 @@ static bool
 drop_address(const struct ctl_expose *address, struct reason *why)
 {
 	struct ipnet nets[2];
-	size_t n =
-	    twin_expand(&links.conf.twins, address->addr, address->len, nets);
+	size_t n = ip6map_expand(
+	    &links.conf.ip6map, address->addr, address->len, nets);
 	char text[IPNET_STRLEN];
 
 	while (n-- > 0) {
@@ -696,7 +696,7 @@ adopt_address(void *arg, const struct ipnet *net)
 	struct ctl_expose address = {0};
 	struct ipnet four = *net;
 
-	twin_undo(&links.conf.twins, &four);
+	ip6_unmap(&links.conf.ip6map, &four);
 	if (four.family != AF_INET)
 		return;
 	address.addr = ipnet_ipv4(&four);
@@ -718,15 +718,15 @@ struct present {
 };
 
 static void
-note_address(void *arg, const struct ipnet *net)
+address_cb(void *arg, const struct ipnet *net)
 {
 	struct present *present = arg;
 	struct ipnet nets[2];
 
 	for (size_t i = 0; i < links.conf.nexposed; i++) {
 		const struct ctl_expose *exposed = &links.conf.exposed[i];
-		size_t n = twin_expand(
-		    &links.conf.twins, exposed->addr, exposed->len, nets);
+		size_t n = ip6map_expand(
+		    &links.conf.ip6map, exposed->addr, exposed->len, nets);
 
 		while (n-- > 0)
 			present->count[i] +=
@@ -742,13 +742,13 @@ restore_addresses(char *error)
 	struct reason why;
 
 	if (netlink_list_addresses(links.netlink, NETLINK_NSID_NONE,
-		links.bridge, note_address, &present) == -1)
+		links.bridge, address_cb, &present) == -1)
 		return fail(error, "cannot list the addresses of %s: %s",
 		    links.conf.bridge, strerror(errno));
 	for (size_t i = 0; i < links.conf.nexposed; i++) {
 		if (present.count[i] ==
-		    twin_expand(
-			&links.conf.twins, links.conf.exposed[i].addr, 0, nets))
+		    ip6map_expand(&links.conf.ip6map,
+			links.conf.exposed[i].addr, 0, nets))
 			continue;
 		if (!put_address(&links.conf.exposed[i], &why)) {
 			reason_text(&why, error);
@@ -784,11 +784,11 @@ links_setup(char error[CTL_CAUSE_MAX])
 {
 	if ((links.conf.range.len > 0 &&
 		!netcheck_configured(links.netlink, links.conf.range,
-		    &links.conf.twins, links.conf.bridge, error,
+		    &links.conf.ip6map, links.conf.bridge, error,
 		    CTL_CAUSE_MAX)) ||
 	    !adopt_bridge(error))
 		return false;
-	clear_leftovers();
+	clear_orphans();
 	report_new_ports();
 	if (!attach_tap(error))
 		return false;
@@ -808,7 +808,7 @@ links_describe(struct in_use *in_use)
 	*in_use = (struct in_use){.netlink = links.netlink,
 	    .bridge = links.bridge,
 	    .tap = links.conf.tap,
-	    .twins = &links.conf.twins};
+	    .ip6map = &links.conf.ip6map};
 	return links.set_up;
 }
 
@@ -817,7 +817,7 @@ links_in_use(
     struct subnet range, bool quiet, void (*found)(const struct imsg_in_use *))
 {
 	const struct in_use in_use = {links.netlink, links.bridge,
-	    links.conf.tap, range, &links.conf.twins, quiet, found};
+	    links.conf.tap, range, &links.conf.ip6map, quiet, found};
 
 	return links.set_up && in_use_list(&in_use);
 }
@@ -835,7 +835,7 @@ links_foreign_changed(void)
  * whose names begin with "vethwe".
  */
 static void
-note_pod(void *arg, const struct netlink_link *link)
+pod_cb(void *arg, const struct netlink_link *link)
 {
 	if (link->master == links.bridge && strcmp(link->kind, "veth") == 0 &&
 	    (pod_is_port(link) ||
@@ -857,7 +857,7 @@ links_erase(struct reason *why)
 
 	links.set_up = false;
 	reason_set(why, CAUSE_NONE);
-	if (link_cache_list(note_pod, &pods) == -1) {
+	if (link_cache_list(pod_cb, &pods) == -1) {
 		reason_set_detail(why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return false;
 	}

@@ -31,7 +31,7 @@ struct links_conf {
 	 * IPAM's range, to check for overlapping routes; len is 0 for no check
 	 */
 	struct subnet range;
-	struct twins twins;
+	struct ip6map ip6map;
 	bool adopt; /* expose the addresses that the bridge already has */
 	/* called once for the bridge and for each of its ports */
 	void (*found)(int index);

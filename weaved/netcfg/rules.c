@@ -102,8 +102,8 @@ static void
 write_sources(struct nft_batch *batch, const struct rules *rules)
 {
 	struct ipnet nets[2];
-	size_t n = twin_expand(
-	    &rules->twins, rules->protected.addr, rules->protected.len, nets);
+	size_t n = ip6map_expand(
+	    &rules->ip6map, rules->protected.addr, rules->protected.len, nets);
 	char net[IPNET_STRLEN];
 
 	nft_add_hook(
@@ -165,7 +165,7 @@ write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 
 		for (size_t j = 0; j < 2; j++) {
 			const struct ipnet net = ipv6
-			    ? twin_of(&rules->twins, ends[j], 32)
+			    ? ip6_embed(&rules->ip6map, ends[j], 32)
 			    : ipnet_from_ipv4(ends[j], 32);
 
 			nft_key_add(&keys[j], net.bytes, ipv6 ? 16 : 4);
@@ -234,7 +234,7 @@ write_bridged(struct nft_batch *batch, const char *bridge)
 static void
 write_postrouting(struct nft_batch *batch, const struct rules *rules)
 {
-	const struct twins *twins = &rules->twins;
+	const struct ip6map *ip6map = &rules->ip6map;
 	char outward[64], inward[64];
 
 	nft_add_hook(
@@ -247,15 +247,15 @@ write_postrouting(struct nft_batch *batch, const struct rules *rules)
 	write_exempt(batch, rules, "forward", "daddr", "");
 	write_exempt(batch, rules, "postrouting", "daddr", outward);
 	write_exempt(batch, rules, "postrouting", "saddr", inward);
-	if (rules->local->on && !twins->only)
+	if (rules->local->on && !ip6map->only)
 		write_local(batch, rules, false);
-	if (rules->local->on && twins->prefix.family != 0)
+	if (rules->local->on && ip6map->prefix.family != 0)
 		write_local(batch, rules, true);
 	for (size_t i = 0; i < rules->nexposed; i++) {
 		const struct ctl_expose *exposed = &rules->exposed[i];
 		struct ipnet nets[2];
 		size_t n =
-		    twin_expand(twins, exposed->addr, exposed->len, nets);
+		    ip6map_expand(ip6map, exposed->addr, exposed->len, nets);
 
 		for (size_t j = 0; j < n && !exposed->no_masquerade; j++) {
 			ipnet_clear_host_bits(&nets[j]);

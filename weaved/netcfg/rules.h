@@ -19,7 +19,7 @@ struct rules {
 	const struct imsg_owned_ranges *local;
 	const struct ipnet *no_masq; /* subnets that are not masqueraded */
 	size_t nno_masq;
-	struct twins twins;
+	struct ip6map ip6map;
 	bool masquerade6; /* masquerade IPv6 like IPv4 */
 	/*
 	 * range whose source addresses may come only from the bridge; len is 0

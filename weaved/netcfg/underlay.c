@@ -13,9 +13,9 @@
 #include "weaved/weaved.h"
 
 /* Encapsulation overhead, bytes (docs/protocol-weave.md 7.1). */
-#define AROUND_PLAIN 62
-#define AROUND_ENCRYPTED 86
-#define AROUND_IPV6 20 /* additional overhead with IPv6 */
+#define OVERHEAD_PLAIN 62
+#define OVERHEAD_ENCRYPTED 86
+#define OVERHEAD_IPV6 20 /* additional overhead with IPv6 */
 #define ADDRESSES_MAX 65536
 
 struct addresses {
@@ -28,7 +28,9 @@ struct search {
 	struct netlink *netlink;
 	int bridge;
 	bool ipv6; /* the daemon listens on an address of IPv6 */
-	uint32_t room; /* smallest result of link_room() so far, or 0 */
+	/* smallest result of link_payload_mtu() so far, or 0 */
+	uint32_t
+	    payload_mtu;
 };
 
 static struct addresses known; /* sorted */
@@ -57,10 +59,10 @@ add_address(void *arg, const struct ipnet *net)
  * Returns 0 if the mesh cannot run over the link.
  */
 static uint32_t
-link_room(const struct search *search, const struct netlink_link *link)
+link_payload_mtu(const struct search *search, const struct netlink_link *link)
 {
 	struct addresses addresses = {0};
-	uint32_t room = link->mtu - AROUND_IPV6;
+	uint32_t payload_mtu = link->mtu - OVERHEAD_IPV6;
 
 	if ((link->flags & (IFF_UP | IFF_LOOPBACK)) != IFF_UP ||
 	    link->master == search->bridge || link->index == search->bridge)
@@ -69,19 +71,20 @@ link_room(const struct search *search, const struct netlink_link *link)
 	    add_address, &addresses);
 	for (size_t i = 0; i < addresses.n; i++)
 		if (ipaddr_is_ipv4(addresses.list[i]) && !search->ipv6)
-			room = link->mtu;
+			payload_mtu = link->mtu;
 	free(addresses.list);
-	return addresses.n == 0 ? 0 : room;
+	return addresses.n == 0 ? 0 : payload_mtu;
 }
 
 static void
-note_link(void *arg, const struct netlink_link *link)
+link_cb(void *arg, const struct netlink_link *link)
 {
 	struct search *search = arg;
-	uint32_t room = link_room(search, link);
+	uint32_t payload_mtu = link_payload_mtu(search, link);
 
-	if (room != 0 && (search->room == 0 || room < search->room))
-		search->room = room;
+	if (payload_mtu != 0 &&
+	    (search->payload_mtu == 0 || payload_mtu < search->payload_mtu))
+		search->payload_mtu = payload_mtu;
 }
 
 uint32_t
@@ -91,23 +94,23 @@ underlay_mtu(
 	/* Looking up documentation addresses finds the default routes. */
 	const struct ipaddr tries[] = {
 	    listen, IPADDR4(0xcb007101), {{0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
-	uint32_t around = encrypted ? AROUND_ENCRYPTED : AROUND_PLAIN;
+	uint32_t around = encrypted ? OVERHEAD_ENCRYPTED : OVERHEAD_PLAIN;
 	struct search search = {netlink, bridge,
 	    ipaddr_is_set(listen) && !ipaddr_is_ipv4(listen), 0};
 	struct netlink_route route;
 	struct netlink_link link;
 
-	for (size_t i = 0; i < 3 && search.room == 0; i++)
+	for (size_t i = 0; i < 3 && search.payload_mtu == 0; i++)
 		if (ipaddr_is_dialable(tries[i]) &&
 		    netlink_lookup(netlink, tries[i], &route) == 0 &&
 		    netlink_get_link_of(
 			netlink, NETLINK_NSID_NONE, route.index, &link) == 0)
-			note_link(&search, &link);
-	if (search.room == 0)
-		link_cache_list(note_link, &search);
-	if (search.room == 0)
+			link_cb(&search, &link);
+	if (search.payload_mtu == 0)
+		link_cache_list(link_cb, &search);
+	if (search.payload_mtu == 0)
 		return 0;
-	return MIN(MAX(search.room, MTU_MIN + around) - around, MTU_MAX);
+	return MIN(MAX(search.payload_mtu, MTU_MIN + around) - around, MTU_MAX);
 }
 
 static int

@@ -50,7 +50,7 @@ add_link(void *arg, const struct netlink_link *link)
 	if (search->routed ||
 	    (link->master == 0 && strcmp(link->kind, "bridge") != 0 &&
 		strcmp(link->kind, "dummy") != 0))
-		netlink_list_lasting(
+		netlink_list_stable(
 		    search->netlink, link->index, add_address, search);
 }
 
@@ -76,7 +76,7 @@ add_links(struct search *search)
 void
 uplinks_report(struct netlink *netlink)
 {
-	static struct imsg_uplinks told;
+	static struct imsg_uplinks last_sent;
 	const struct settings *set = child_settings();
 	struct search search = {netlink,
 	    set->listen.automatic ? set->encryption != CONF_ENCRYPTION_NONE
@@ -86,7 +86,7 @@ uplinks_report(struct netlink *netlink)
 		search.found.addrs[0] = set->listen.addr;
 	else
 		add_links(&search);
-	if (memcmp(&search.found, &told, sizeof(told)) != 0)
-		child_send(IMSG_UPLINKS, 0, &search.found, sizeof(told));
-	told = search.found;
+	if (memcmp(&search.found, &last_sent, sizeof(last_sent)) != 0)
+		child_send(IMSG_UPLINKS, 0, &search.found, sizeof(last_sent));
+	last_sent = search.found;
 }

@@ -49,19 +49,19 @@ static const char *const calls[] = {
 
 static char text[CTL_TEXT_MAX];
 
-static void allow_beside(int, const char *, uint64_t);
+static void allow_in_dirname(int, const char *, uint64_t);
 static bool limit_files(const struct conf *, const char *const *);
 static bool allow_calls(scmp_filter_ctx, const char *const *);
 static bool limit_calls(void);
 
 /* Grants Landlock access rights in the directory that contains this path. */
 static void
-allow_beside(int rules, const char *path, uint64_t rights)
+allow_in_dirname(int rules, const char *path, uint64_t allowed)
 {
 	char copy[PATH_MAX];
 
 	strlcpy(copy, path, sizeof(copy));
-	landlock_allow(rules, dirname(copy), rights);
+	landlock_allow(rules, dirname(copy), allowed);
 }
 
 /*
@@ -71,7 +71,7 @@ allow_beside(int rules, const char *path, uint64_t rights)
 static bool
 limit_files(const struct conf *conf, const char *const *passwords)
 {
-	int rules = landlock_deny((struct landlock_rights){
+	int rules = landlock_deny((struct landlock_access){
 	    .files = LANDLOCK_FILES & ~(LANDLOCK_READ | LANDLOCK_IOCTL),
 	    .outside = LANDLOCK_SIGNAL});
 	char loader[PATH_MAX];
@@ -81,10 +81,11 @@ limit_files(const struct conf *conf, const char *const *passwords)
 		return false;
 	landlock_allow(rules, conf->state_directory, REPLACE);
 	/* A reset removes the state directory once it is empty. */
-	allow_beside(rules, conf->state_directory, LANDLOCK_REMOVE_DIRECTORY);
-	allow_beside(rules, conf->control_socket, REPLACE);
+	allow_in_dirname(
+	    rules, conf->state_directory, LANDLOCK_REMOVE_DIRECTORY);
+	allow_in_dirname(rules, conf->control_socket, REPLACE);
 	for (; *passwords != NULL; passwords++)
-		allow_beside(rules, *passwords, REPLACE);
+		allow_in_dirname(rules, *passwords, REPLACE);
 	landlock_allow(rules, "/dev/null", LANDLOCK_WRITE);
 	landlock_allow(rules, "/dev/net/tun", LANDLOCK_WRITE);
 	/*
@@ -100,7 +101,7 @@ limit_files(const struct conf *conf, const char *const *passwords)
 	 */
 	if (dladdr((void *)getauxval(AT_BASE), &info) != 0 &&
 	    realpath(info.dli_fname, loader) != NULL)
-		allow_beside(rules, loader, LANDLOCK_EXECUTE);
+		allow_in_dirname(rules, loader, LANDLOCK_EXECUTE);
 	return landlock_enforce(rules) == 0;
 }
 
@@ -150,7 +151,7 @@ bool
 confine_parent(const struct conf *conf, const char *const *passwords)
 {
 	int landlock = landlock_version();
-	char note[32] = "";
+	char detail[32] = "";
 	bool files, seccomp;
 
 	/* Landlock and seccomp both need no_new_privs. */
@@ -158,8 +159,8 @@ confine_parent(const struct conf *conf, const char *const *passwords)
 	files = landlock == 0 || limit_files(conf, passwords);
 	seccomp = limit_calls();
 	if (files && landlock > 0)
-		snprintf(note, sizeof(note), ", landlock %d", landlock);
-	snprintf(text, sizeof(text), "root, six capabilities%s%s%s%s%s", note,
+		snprintf(detail, sizeof(detail), ", landlock %d", landlock);
+	snprintf(text, sizeof(text), "root, six capabilities%s%s%s%s%s", detail,
 	    seccomp ? ", seccomp" : "",
 	    files && seccomp ? "" : "; missing:", files ? "" : " landlock",
 	    seccomp ? "" : " seccomp");

@@ -112,7 +112,7 @@ parent_handle_forget(void *arg, struct imsg *imsg)
 		return;
 	parent_send_target_end(target->id);
 	targets_remove(&parent.targets, target);
-	parent.gave_up_peer = true;
+	parent.removed_target = true;
 	parent_answer(imsg, REASON(NONE));
 }
 

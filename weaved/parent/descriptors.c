@@ -100,7 +100,7 @@ descriptors_setup_stream(int fd)
 }
 
 bool
-descriptors_be_patient(int *tries, int most)
+descriptors_wait_retry(int *tries, int most)
 {
 	const struct timespec pause = {.tv_nsec = BUSY_PAUSE};
 
@@ -130,7 +130,7 @@ descriptors_bind(int fd, struct endpoint at)
 	int tries = 0;
 
 	while (bind(fd, &name.sa, len) == -1)
-		if (!descriptors_be_patient(&tries,
+		if (!descriptors_wait_retry(&tries,
 			errno == EADDRINUSE ? BUSY_TRIES
 			    : errno == EADDRNOTAVAIL && ipaddr_is_ipv6(at.addr)
 			    ? ADDRESS_TRIES
@@ -145,8 +145,9 @@ descriptors_open_tcp(struct endpoint at, char *error)
 	int fd, on = 1, tries = 0;
 
 	/* descriptors_bind() waits only for IPv6 addresses. */
-	while (ipaddr_is_ipv4(at.addr) && descriptors_lacks_address(at.addr) &&
-	    descriptors_be_patient(&tries, ADDRESS_TRIES))
+	while (ipaddr_is_ipv4(at.addr) &&
+	    descriptors_address_is_missing(at.addr) &&
+	    descriptors_wait_retry(&tries, ADDRESS_TRIES))
 		;
 	fd = descriptors_socket(at, SOCK_STREAM);
 	if (fd == -1)
@@ -229,16 +230,16 @@ descriptors_open_dns(struct descriptors *fds, struct endpoint at)
 }
 
 bool
-descriptors_lacks_address(struct ipaddr addr)
+descriptors_address_is_missing(struct ipaddr addr)
 {
 	const struct endpoint at = {addr, 0};
 	int fd = descriptors_socket(at, SOCK_DGRAM);
-	bool lacks = fd != -1 && descriptors_bind(fd, at) == -1 &&
+	bool missing = fd != -1 && descriptors_bind(fd, at) == -1 &&
 	    errno == EADDRNOTAVAIL;
 
 	if (fd != -1)
 		close(fd);
-	return lacks;
+	return missing;
 }
 
 /*
@@ -326,15 +327,15 @@ static int
 descriptors_make_udp(struct endpoint at, int discover, bool own, char *error)
 {
 	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
-	struct sock_fprog deaf = {1, &drop};
+	struct sock_fprog rx_silent = {1, &drop};
 	int buffer = UDP_BUFFER, fd, on = 1, errors = !own;
 
 	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
 	if ((own &&
-		setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &deaf,
-		    sizeof(deaf)) == -1) ||
+		setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &rx_silent,
+		    sizeof(rx_silent)) == -1) ||
 	    setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover,
 		sizeof(discover)) == -1 ||
 	    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == -1 ||

@@ -43,7 +43,7 @@ int descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
  */
 void descriptors_open_dns(struct descriptors *fds, struct endpoint at);
 /* Returns true if no interface of this host has the address. */
-bool descriptors_lacks_address(struct ipaddr addr);
+bool descriptors_address_is_missing(struct ipaddr addr);
 /* Makes the TAP device. netcfg sets it up. */
 int descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX]);

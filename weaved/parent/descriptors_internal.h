@@ -14,6 +14,6 @@ int descriptors_fail(char *error, const char *what, const char *name);
  * use. The children of a daemon that was just killed hold its sockets and
  * devices a little longer. Returns false after "most" tries.
  */
-bool descriptors_be_patient(int *tries, int most);
+bool descriptors_wait_retry(int *tries, int most);
 
 #endif

@@ -52,7 +52,7 @@ descriptors_open_unix(
 	strlcpy(sun.sun_path, path, sizeof(sun.sun_path));
 	while (descriptors_unlink_stale(&sun) == -1)
 		if (errno != EADDRINUSE ||
-		    !descriptors_be_patient(&tries, BUSY_TRIES))
+		    !descriptors_wait_retry(&tries, BUSY_TRIES))
 			return descriptors_fail(error, key, path);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd == -1)

@@ -100,7 +100,7 @@ descriptors_open_queue(const char *name, int flags, char *error)
 	strlcpy(ifr.ifr_name, name, sizeof(ifr.ifr_name));
 	while (ioctl(fd, TUNSETIFF, &ifr) == -1)
 		if ((errno != EBUSY && errno != EINVAL) ||
-		    !descriptors_be_patient(&tries, BUSY_TRIES)) {
+		    !descriptors_wait_retry(&tries, BUSY_TRIES)) {
 			descriptors_fail(error, "TAP", name);
 			close(fd);
 			return -1;

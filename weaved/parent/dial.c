@@ -72,19 +72,19 @@ dial_fail(struct connector *connector, uint32_t id, int error)
 
 /* Returns a socket that is connecting, or -1 with errno. */
 static int
-dial_connect(const struct connector *connector, const struct imsg_dial *wish)
+dial_connect(const struct connector *connector, const struct imsg_dial *request)
 {
 	struct ipaddr source =
-	    !ipaddr_is_set(connector->source) && ipaddr_is_set(wish->from)
-	    ? wish->from
+	    !ipaddr_is_set(connector->source) && ipaddr_is_set(request->from)
+	    ? request->from
 	    : connector->source;
 	union sockaddr_ip from, name;
 	socklen_t from_len = sockaddr_put((struct endpoint){source, 0}, &from);
-	socklen_t len = sockaddr_put(wish->to, &name);
-	int fd, lasting = IPV6_PREFER_SRC_PUBLIC;
+	socklen_t len = sockaddr_put(request->to, &name);
+	int fd, stable = IPV6_PREFER_SRC_PUBLIC;
 
 	if (ipaddr_is_ipv4(connector->source) !=
-		ipaddr_is_ipv4(wish->to.addr) &&
+		ipaddr_is_ipv4(request->to.addr) &&
 	    !ipaddr_equal(connector->source, (struct ipaddr){0})) {
 		errno = EAFNOSUPPORT;
 		return -1;
@@ -99,8 +99,8 @@ dial_connect(const struct connector *connector, const struct imsg_dial *wish)
 	 * ones.
 	 */
 	if (name.sa.sa_family == AF_INET6)
-		setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting,
-		    sizeof(lasting));
+		setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &stable,
+		    sizeof(stable));
 	if ((ipaddr_is_set(source) && bind(fd, &from.sa, from_len) == -1) ||
 	    (connect(fd, &name.sa, len) == -1 && errno != EINPROGRESS)) {
 		int saved_errno = errno;
@@ -113,17 +113,17 @@ dial_connect(const struct connector *connector, const struct imsg_dial *wish)
 }
 
 void
-dial_start(struct connector *connector, const struct imsg_dial *wish,
+dial_start(struct connector *connector, const struct imsg_dial *request,
     bool given, uint64_t now)
 {
-	const struct timeval timeout = wish->brief
+	const struct timeval timeout = request->brief
 	    ? (struct timeval){1, 500000}
 	    : (struct timeval){DIAL_TIMEOUT_S, 0};
-	uint32_t id = wish->dial;
+	uint32_t id = request->dial;
 	struct dial *dial;
 
-	if (wish->to.port == 0 ||
-	    (!given && !ipaddr_is_dialable(wish->to.addr))) {
+	if (request->to.port == 0 ||
+	    (!given && !ipaddr_is_dialable(request->to.addr))) {
 		dial_fail(connector, id, EPERM);
 		return;
 	}
@@ -139,7 +139,7 @@ dial_start(struct connector *connector, const struct imsg_dial *wish,
 	dial->id = id;
 	LIST_INSERT_HEAD(&connector->dials, dial, entry);
 	connector->ndials++;
-	if ((dial->fd = dial_connect(connector, wish)) == -1 ||
+	if ((dial->fd = dial_connect(connector, request)) == -1 ||
 	    (dial->event = event_new(connector->base, dial->fd, EV_WRITE,
 		 dial_finished, dial)) == NULL ||
 	    event_add(dial->event, &timeout) == -1) {

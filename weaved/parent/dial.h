@@ -42,7 +42,7 @@ struct connector *dial_new(
  * the result, perhaps before this function returns. The error is EPERM if the
  * address is not allowed, and EAGAIN if there are too many attempts.
  */
-void dial_start(struct connector *connector, const struct imsg_dial *wish,
+void dial_start(struct connector *connector, const struct imsg_dial *request,
     bool given, uint64_t now);
 /* Ends all attempts without calling done(), because the engine has ended. */
 void dial_cancel_all(struct connector *connector);

@@ -11,7 +11,7 @@ parent_handle_dial(void *arg, struct imsg *imsg)
 	const struct imsg_dial *message = imsg->data;
 
 	dial_start(parent.connector, message,
-	    targets_gave(&parent.targets, message->to.addr), proc_now());
+	    targets_have_addr(&parent.targets, message->to.addr), proc_now());
 }
 
 void
@@ -89,7 +89,7 @@ parent_handle_resolved(void *arg, struct imsg *imsg)
 	 */
 	spawn_handle_ping(arg, NULL);
 	if (message->naddrs > TARGETS_ADDRS_MAX) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	message->error[sizeof(message->error) - 1] = '\0';

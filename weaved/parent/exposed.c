@@ -29,7 +29,7 @@ static struct {
 	/* address from IPAM for this host; own.addr is 0 if there is none */
 	struct ctl_expose own;
 	bool hidden; /* the operator has removed the address in "own" */
-	bool former_unused; /* no pod needs an address of the old range */
+	bool old_unused; /* no pod needs an address of the old range */
 } host;
 
 static bool save(void);
@@ -37,7 +37,7 @@ static struct ctl_expose *find(uint32_t);
 static void forget(uint32_t);
 static void keep(const struct ctl_expose *);
 static void expose_own(void);
-static void hide_former(void);
+static void hide_old(void);
 static void hide_lost(void);
 
 void
@@ -55,7 +55,7 @@ exposed_load(void)
 	    at < host.now.exposed + host.now.n; at++)
 		if (at->origin == CTL_ORIGIN_IPAM && pods.len != 0 &&
 		    (at->len != pods.len || !subnet_contains(pods, at->addr)))
-			at->origin = CTL_ORIGIN_FORMER;
+			at->origin = CTL_ORIGIN_PREVIOUS;
 	if (parent.conf->set.expose.addr != 0)
 		keep(&parent.conf->set.expose);
 }
@@ -142,7 +142,7 @@ expose_own(void)
 		(present->origin != CTL_ORIGIN_IPAM &&
 		    !present->no_masquerade)) &&
 	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
-		parent_ask_netcfg(IMSG_EXPOSE, &host.own);
+		parent_request_netcfg(IMSG_EXPOSE, &host.own);
 }
 
 /*
@@ -150,24 +150,24 @@ expose_own(void)
  * address, because that may be the same one.
  */
 static void
-hide_former(void)
+hide_old(void)
 {
 	const struct ctl_expose *own = find(host.own.addr);
 
-	if (!host.former_unused || own == NULL ||
-	    own->origin == CTL_ORIGIN_FORMER)
+	if (!host.old_unused || own == NULL ||
+	    own->origin == CTL_ORIGIN_PREVIOUS)
 		return;
-	host.former_unused = false;
+	host.old_unused = false;
 	for (size_t i = 0; i < host.now.n; i++)
-		if (host.now.exposed[i].origin == CTL_ORIGIN_FORMER)
-			parent_ask_netcfg(IMSG_HIDE, &host.now.exposed[i]);
+		if (host.now.exposed[i].origin == CTL_ORIGIN_PREVIOUS)
+			parent_request_netcfg(IMSG_HIDE, &host.now.exposed[i]);
 }
 
 void
-exposed_note_former(bool used)
+exposed_handle_old_range(bool used)
 {
-	host.former_unused = !used;
-	hide_former();
+	host.old_unused = !used;
+	hide_old();
 }
 
 /*
@@ -186,7 +186,7 @@ hide_lost(void)
 		if (subnet_contains(
 			conf->set.ipalloc_range, host.now.exposed[i].addr) &&
 		    host.now.exposed[i].addr != conf->set.expose.addr)
-			parent_ask_netcfg(IMSG_HIDE, &host.now.exposed[i]);
+			parent_request_netcfg(IMSG_HIDE, &host.now.exposed[i]);
 }
 
 void
@@ -205,7 +205,7 @@ parent_handle_ipam_hide(void *arg, struct imsg *imsg)
 	if (find(address.addr) != NULL &&
 	    address.addr != parent.conf->set.expose.addr &&
 	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
-		parent_ask_netcfg(IMSG_HIDE, &address);
+		parent_request_netcfg(IMSG_HIDE, &address);
 }
 
 void
@@ -215,7 +215,7 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
 
 	if (!parent.conf->set.kubernetes || !ctl_expose_ok(address) ||
 	    !subnet_contains(parent.conf->set.ipalloc_range, address->addr)) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	if (!host.hidden)
@@ -223,7 +223,7 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
 		    .len = address->len,
 		    .origin = CTL_ORIGIN_IPAM};
 	expose_own();
-	exposed_tell_kube();
+	exposed_notify_kube();
 }
 
 /*
@@ -234,7 +234,7 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
  * until the operator has removed that address.
  */
 void
-exposed_tell_kube(void)
+exposed_notify_kube(void)
 {
 	const struct conf *conf = parent.conf;
 	const uint32_t addr =
@@ -256,7 +256,7 @@ parent_handle_netcfg_adopted(void *arg, struct imsg *imsg)
 
 	memcpy(&adopted, imsg->data, sizeof(adopted));
 	if (!host.adopt || !ctl_expose_ok(&adopted)) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	keep(&adopted);
@@ -287,7 +287,7 @@ exposed_configured(void)
 	parent_watch_host(host.now.n > 0);
 	hide_lost();
 	expose_own();
-	exposed_tell_kube();
+	exposed_notify_kube();
 }
 
 void
@@ -322,6 +322,6 @@ exposed_answered(const struct netcfg_request *request, struct reason *why)
 			: "this host uses the address %s to reach pods",
 		    ipv4_format(addr, text));
 	if (done)
-		hide_former();
-	exposed_tell_kube();
+		hide_old();
+	exposed_notify_kube();
 }

@@ -23,7 +23,7 @@ static struct file {
 	struct spawn *owner;
 	uint8_t *data; /* what the owner has sent so far */
 	size_t len;
-	size_t room;
+	size_t capacity;
 	bool whole; /* the owner waits until we have saved the data */
 	bool discard;
 } files[STATE_FILES];
@@ -36,10 +36,11 @@ static struct file {
  */
 static struct {
 	struct event *timer;
-	uint64_t paid; /* rate limit (pace.h): a save costs twice its time */
-} turn;
+	uint64_t
+	    ratelimit; /* rate limit (pace.h): a save costs twice its time */
+} save_limit;
 
-static bool ipam_aside; /* IPAM's file was quarantined as damaged */
+static bool ipam_quarantined; /* IPAM's file was quarantined as damaged */
 
 /* The text of host-ranges that is in force, for each new engine. */
 static struct {
@@ -54,7 +55,7 @@ static struct {
 static void send_parts(
     struct spawn *, enum state_file, const uint8_t *, size_t);
 static void set_ranges(uint8_t *, size_t);
-static void set_ipam_aside(void);
+static void quarantine_ipam(void);
 static void save(evutil_socket_t, short, void *);
 
 static void
@@ -106,7 +107,7 @@ bool
 files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 {
 	const char *file = conf->set.host_ranges;
-	struct ranges table, former;
+	struct ranges table, old;
 	char *text;
 
 	free(ranges.next);
@@ -117,7 +118,7 @@ files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 	if (conf_file_read(
 		file, RANGES_FILE_MAX, &text, &ranges.next_len, error) != 0)
 		return false;
-	ranges_parse(&former, (const char *)ranges.data, ranges.len);
+	ranges_parse(&old, (const char *)ranges.data, ranges.len);
 	if (!ranges_parse(&table, text, ranges.next_len))
 		snprintf(error, CONF_ERROR_MAX, "%s: more than %d ranges", file,
 		    RANGES_MAX);
@@ -130,14 +131,14 @@ files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 		snprintf(error, CONF_ERROR_MAX,
 		    "%s: the subnet in line %u overlaps that of another line",
 		    file, table.overlapping);
-	else if (table.n == 0 && former.n > 0)
+	else if (table.n == 0 && old.n > 0)
 		snprintf(error, CONF_ERROR_MAX,
 		    "%s: has no ranges, which would cut all pods off", file);
 	else
 		ranges.next = text;
 	if (ranges.next == NULL)
 		free(text);
-	free(former.list);
+	free(old.list);
 	free(table.list);
 	return ranges.next != NULL;
 }
@@ -192,12 +193,12 @@ files_load(struct spawn *child, enum state_file which)
 }
 
 static void
-set_ipam_aside(void)
+quarantine_ipam(void)
 {
 	const char *directory = parent.conf->state_directory;
 
-	ipam_aside = true;
-	if (state_set_ipam_aside(parent.state) == -1)
+	ipam_quarantined = true;
+	if (state_quarantine_ipam(parent.state) == -1)
 		log_warn_errno(
 		    "IPAM: cannot rename the damaged file %s/ipam", directory);
 	else
@@ -212,7 +213,7 @@ files_start_engine(struct spawn *engine)
 {
 	const struct settings *set = &parent.conf->set;
 
-	ipam_aside = false;
+	ipam_quarantined = false;
 	if (set->ipalloc_range.len != 0) {
 		in_use_send(engine);
 		if (!files_load(engine, STATE_FILE_IPAM))
@@ -226,11 +227,11 @@ files_start_engine(struct spawn *engine)
 }
 
 void
-files_handle_met(void *engine, struct imsg *imsg)
+files_handle_had_peers(void *engine, struct imsg *imsg)
 {
 	static struct log_problem problem;
 
-	if (state_save_met(parent.state) == -1)
+	if (state_save_had_peers(parent.state) == -1)
 		log_problem(&problem,
 		    "cannot note that this host has peers: %s",
 		    strerror(errno));
@@ -239,10 +240,10 @@ files_handle_met(void *engine, struct imsg *imsg)
 void
 files_handle_damaged(void *engine, struct imsg *imsg)
 {
-	if (ipam_aside)
-		spawn_distrust(engine);
+	if (ipam_quarantined)
+		spawn_protocol_error(engine);
 	else
-		set_ipam_aside();
+		quarantine_ipam();
 }
 
 void
@@ -268,20 +269,21 @@ files_handle(void *child, struct imsg *imsg)
 	    imsg->hdr.id < STATE_FILES ? &files[imsg->hdr.id] : NULL;
 
 	if (file == NULL || file->owner != child || file->whole)
-		spawn_distrust(child);
+		spawn_protocol_error(child);
 	else if (imsg->hdr.type != IMSG_FILE_PART) {
 		file->whole = true;
-		if (turn.timer == NULL)
-			turn.timer = timer_new(parent.base, save, NULL);
-		event_after(turn.timer,
-		    pace_wait(turn.paid, SAVE_BURST_MS, proc_now()));
-	} else if (ARRAY_RESERVE(file->data, file->room, file->len + imsg->len,
-		       STATE_FILE_MAX)) {
+		if (save_limit.timer == NULL)
+			save_limit.timer = timer_new(parent.base, save, NULL);
+		event_after(save_limit.timer,
+		    ratelimit_wait(
+			save_limit.ratelimit, SAVE_BURST_MS, proc_now()));
+	} else if (ARRAY_RESERVE(file->data, file->capacity,
+		       file->len + imsg->len, STATE_FILE_MAX)) {
 		memcpy(file->data + file->len, imsg->data, imsg->len);
 		file->len += imsg->len;
 	} else {
 		log_error("the state is too large to be saved");
-		spawn_distrust(child);
+		spawn_protocol_error(child);
 	}
 }
 
@@ -304,7 +306,8 @@ save(evutil_socket_t fd, short what, void *arg)
 		else
 			free(file->data);
 		*file = (struct file){file->owner, .discard = file->discard};
-		pace_spend(&turn.paid, 2 * (proc_now() - begun + 1), begun);
+		ratelimit_spend(
+		    &save_limit.ratelimit, 2 * (proc_now() - begun + 1), begun);
 		spawn_send(file->owner, IMSG_FILE_SAVED, i, -1, &message,
 		    sizeof(message));
 	}

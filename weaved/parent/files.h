@@ -39,7 +39,7 @@ void files_discard(enum state_file which);
 dispatch_handler files_handle;
 /* For IMSG_IPAM_DAMAGED, which each engine may send once. */
 dispatch_handler files_handle_damaged;
-dispatch_handler files_handle_met;
+dispatch_handler files_handle_had_peers;
 /* Returns true if the host-ranges file differs from the text in force. */
 bool files_ranges_differ(void);
 

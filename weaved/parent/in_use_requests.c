@@ -60,7 +60,7 @@ ask(void)
 }
 
 void
-in_use_ask(void)
+in_use_query(void)
 {
 	request.wanted = true;
 	request.next = 0;
@@ -73,7 +73,7 @@ in_use_ask(void)
  * the engine will.
  */
 void
-parent_handle_ipam_look(void *arg, struct imsg *imsg)
+parent_handle_ipam_scan(void *arg, struct imsg *imsg)
 {
 	if (imsg->hdr.id != 0)
 		request.next = imsg->hdr.id;
@@ -100,7 +100,7 @@ void
 in_use_netcfg_ready(void)
 {
 	if (request.wanted && request.asked == 0)
-		in_use_ask();
+		in_use_query();
 	else if (request.next != 0 && request.asked == 0)
 		ask();
 }
@@ -124,7 +124,7 @@ parent_handle_in_use(void *arg, struct imsg *imsg)
 	if (request.asked == 0 || request.n == IN_USE_MAX ||
 	    address->len > 32 ||
 	    memchr(address->id, '\0', sizeof(address->id)) == NULL)
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 	else if (!keep(address))
 		fatalx("no memory for addresses in use");
 }
@@ -136,7 +136,7 @@ parent_handle_netcfg_scanned(void *arg, struct imsg *imsg)
 	const struct imsg_scanned *message = imsg->data;
 
 	if (request.asked == 0) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	request.again = true;

@@ -68,13 +68,13 @@ make_name(void)
 }
 
 void
-parent_warn_aside(void)
+parent_warn_quarantine(void)
 {
 	static struct finding_slot slot;
 	const char *dir = parent.conf->state_directory;
 	struct reason why = {0};
 
-	if (state_has_aside(parent.state))
+	if (state_has_quarantine(parent.state))
 		reason_set_detail(
 		    &why, CAUSE_STATE_ASIDE, "%s\t%s\t%s", dir, dir, dir);
 	finding_set(&slot, &why);
@@ -103,13 +103,13 @@ parent_choose_name(char error[CONF_ERROR_MAX])
 	if (copied)
 		log_warn("%s has changed, so this machine is a copy of %s",
 		    PRODUCT_UUID, peername_format(kept, text));
-	if (copied && state_set_aside(parent.state) == -1) {
+	if (copied && state_quarantine(parent.state) == -1) {
 		snprintf(error, CONF_ERROR_MAX,
 		    "state-directory %s: cannot set another machine's files aside: %s",
 		    parent.conf->state_directory, strerror(errno));
 		return false;
 	}
-	parent_warn_aside();
+	parent_warn_quarantine();
 	if (parent.name != kept &&
 	    state_save_name(parent.state, parent.name) == -1)
 		log_warn_errno("cannot save the peer name");

@@ -23,10 +23,10 @@
 #define SPAWN_LOOKUP_TICKS 90
 /*
  * A child is in a crash loop if this many instances in a row lived less than
- * SPAWN_YOUNG_MS.
+ * SPAWN_SHORT_LIFE_MS.
  */
 #define SPAWN_DEATHS 3
-#define SPAWN_YOUNG_MS 120000
+#define SPAWN_SHORT_LIFE_MS 120000
 #define SPAWN_FILES_MAX 8192 /* maximum number of descriptors in a child */
 /*
  * Limits on a child's log lines: how many at once (a large mesh logs many when
@@ -49,10 +49,10 @@ struct spawn {
 	bool ready;
 	/* the child has been ready at least once since the parent started */
 	bool was_ready;
-	bool hopeless; /* the child exited before it was ever ready */
+	bool failed_at_start; /* the child exited before it was ever ready */
 	bool stopped;
 	/* the child was killed because it sent an invalid message */
-	bool distrusted;
+	bool protocol_error;
 	uint32_t restarts;
 	/*
 	 * Ticks of "ping" since the child last answered. Counting ticks instead
@@ -169,7 +169,7 @@ spawn_start(struct spawn *spawn)
 		return -1;
 	}
 	spawn->pid = pid;
-	spawn->ready = spawn->distrusted = false;
+	spawn->ready = spawn->protocol_error = false;
 	spawn->ticks = 0;
 	event_after(spawn->ping, SPAWN_PING_MS);
 	spawn->pipe = pipe_new(spawn->base, pair[0], spawn->ops->table,
@@ -193,7 +193,7 @@ spawn_pipe_ended(void *arg, enum pipe_end end)
 	struct spawn *spawn = arg;
 
 	if (end == PIPE_BROKEN)
-		spawn_distrust(spawn);
+		spawn_protocol_error(spawn);
 	else
 		spawn_kill(spawn);
 }
@@ -217,11 +217,11 @@ spawn_renew(struct spawn *spawn)
  * messages from it.
  */
 void
-spawn_distrust(struct spawn *spawn)
+spawn_protocol_error(struct spawn *spawn)
 {
-	if (spawn->pid == 0 || spawn->distrusted)
+	if (spawn->pid == 0 || spawn->protocol_error)
 		return;
-	spawn->distrusted = true;
+	spawn->protocol_error = true;
 	log_error("the %s process sent an invalid message; restarting it",
 	    proc_name(spawn->proc));
 	spawn_kill(spawn);
@@ -248,8 +248,9 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 		log_error("the %s process exited with status %d", name,
 		    WEXITSTATUS(status));
 	spawn->lived = proc_now() - spawn->started;
-	spawn->deaths = spawn->lived < SPAWN_YOUNG_MS ? spawn->deaths + 1 : 1;
-	spawn->hopeless = !spawn->was_ready && WIFEXITED(status);
+	spawn->deaths =
+	    spawn->lived < SPAWN_SHORT_LIFE_MS ? spawn->deaths + 1 : 1;
+	spawn->failed_at_start = !spawn->was_ready && WIFEXITED(status);
 	spawn->ops->gone(spawn);
 	if (spawn->stopped)
 		return true;
@@ -308,9 +309,9 @@ spawn_running(const struct spawn *spawn)
 }
 
 bool
-spawn_hopeless(const struct spawn *spawn)
+spawn_failed_at_start(const struct spawn *spawn)
 {
-	return spawn->hopeless;
+	return spawn->failed_at_start;
 }
 
 bool
@@ -450,7 +451,7 @@ spawn_handle_ready(void *arg, struct imsg *imsg)
 
 	ready->sandbox[sizeof(ready->sandbox) - 1] = '\0';
 	if (spawn->ready) {
-		spawn_distrust(spawn);
+		spawn_protocol_error(spawn);
 		return;
 	}
 	spawn->ready = spawn->was_ready = true;

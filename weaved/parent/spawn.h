@@ -64,7 +64,7 @@ bool spawn_reap(struct spawn *spawn, pid_t pid, int status);
 /* Ends the child by closing its pipe, and does not restart it. */
 void spawn_stop(struct spawn *spawn);
 /* Kills a child that sent an invalid message. A new one is started. */
-void spawn_distrust(struct spawn *spawn);
+void spawn_protocol_error(struct spawn *spawn);
 void spawn_kill(struct spawn *spawn);
 /* Restarts a child deliberately, not because of a fault. */
 void spawn_renew(struct spawn *spawn);
@@ -73,7 +73,7 @@ bool spawn_running(const struct spawn *spawn);
  * Returns true if the child exited before it was ever ready. In that case a new
  * child would fail, too.
  */
-bool spawn_hopeless(const struct spawn *spawn);
+bool spawn_failed_at_start(const struct spawn *spawn);
 bool spawn_was_ready(const struct spawn *spawn);
 
 /* Returns the pipe to the child, or NULL if the child is not ready. */

@@ -99,8 +99,8 @@ check_password(enum password_kind kind, bool reloaded)
 	    keyring_slot(keyring, 1).serial;
 	reloaded |= serials != compared[kind];
 	compared[kind] = serials;
-	path = keyring_place(keyring)->path;
-	if (keyring_place(keyring)->origin == PASSWORD_ENVIRONMENT ||
+	path = keyring_source(keyring)->path;
+	if (keyring_source(keyring)->origin == PASSWORD_ENVIRONMENT ||
 	    !is_due(&files[kind], path, reloaded))
 		return;
 	if ((password = password_read(path, error)) == NULL)

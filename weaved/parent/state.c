@@ -29,8 +29,8 @@
 #define STATE_ROTATION_HARDENED "rotation-hardened"
 #define STATE_MEMBERS "members"
 #define STATE_IPAM "ipam"
-#define STATE_IPAM_ASIDE "ipam.damaged"
-#define STATE_MET "had-peers"
+#define STATE_IPAM_DAMAGED "ipam.damaged"
+#define STATE_HAD_PEERS "had-peers"
 #define STATE_NAMES "dns-names"
 #define STATE_FLOWS "flows"
 #define STATE_RANGES "ranges"
@@ -38,7 +38,7 @@
 #define STATE_HOST_KEY "host-key"
 #define STATE_HOSTS "hosts"
 #define STATE_EVICTIONS "evictions"
-#define STATE_ORIGINAL "original" /* directory; see state_set_aside() */
+#define STATE_ORIGINAL "original" /* directory; see state_quarantine() */
 
 #define STATE_NO_MASQUERADE "no-masquerade"
 #define STATE_FROM_IPAM "ipam"
@@ -253,7 +253,7 @@ state_save_machine(
 }
 
 bool
-state_has_aside(const struct state *state)
+state_has_quarantine(const struct state *state)
 {
 	return state_has(state, STATE_ORIGINAL "/" STATE_NAME);
 }
@@ -263,16 +263,16 @@ state_has_aside(const struct state *state)
  * move.
  */
 int
-state_set_aside(const struct state *state)
+state_quarantine(const struct state *state)
 {
-	static const char *const names[] = {STATE_IPAM, STATE_IPAM_ASIDE,
+	static const char *const names[] = {STATE_IPAM, STATE_IPAM_DAMAGED,
 	    STATE_LIST, STATE_NAMES, STATE_EXPOSED, STATE_HOST_KEY, STATE_NAME};
 	const int dir = state->dir;
 	char path[64];
 
 	snprintf(path, sizeof(path), STATE_ORIGINAL ".%012llx",
 	    (unsigned long long)state_load_name(state));
-	if ((state_has_aside(state) &&
+	if ((state_has_quarantine(state) &&
 		renameat(dir, STATE_ORIGINAL, dir, path) == -1) ||
 	    (mkdirat(dir, STATE_ORIGINAL, 0700) == -1 && errno != EEXIST))
 		return -1;
@@ -328,7 +328,8 @@ state_host_seed(const struct state *state, uint64_t name,
 	    : memcmp(check, file.check, sizeof(check)) == 0;
 	*lost = result == 0 && !whole &&
 	    (fd != -1 ||
-		(state_has(state, STATE_HOSTS) && !state_has_aside(state)));
+		(state_has(state, STATE_HOSTS) &&
+		    !state_has_quarantine(state)));
 	if (result == 0 && (!whole || peername_get(file.bytes) != name)) {
 		randombytes_buf(file.bytes, sizeof(file.bytes));
 		peername_put(name, file.bytes);
@@ -579,15 +580,15 @@ state_load_members(const struct state *state, struct state_member *members)
 {
 	FILE *file = state_read(state, STATE_MEMBERS);
 	char name[PEERNAME_STRLEN];
-	long long met;
+	long long last_peer_time;
 	size_t n = 0;
 
 	if (file == NULL)
 		return 0;
 	while (n < ROTATION_PEERS_MAX &&
-	    fscanf(file, "%17s %lld", name, &met) == 2)
+	    fscanf(file, "%17s %lld", name, &last_peer_time) == 2)
 		if (peername_parse(name, &members[n].name))
-			members[n++].met = (time_t)met;
+			members[n++].last_peer_time = (time_t)last_peer_time;
 	fclose(file);
 	return n;
 }
@@ -602,7 +603,7 @@ state_save_members(
 	for (size_t i = 0; i < n; i++)
 		len += (size_t)snprintf(text + len, sizeof(text) - len,
 		    "%s %lld\n", peername_format(members[i].name, name),
-		    (long long)members[i].met);
+		    (long long)members[i].last_peer_time);
 	return replace_file(state->dir, STATE_MEMBERS, text, len);
 }
 
@@ -662,17 +663,17 @@ state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 	conf->rebooted = exists && clock_gettime(CLOCK_REALTIME, &now) == 0 &&
 	    clock_gettime(CLOCK_BOOTTIME, &up) == 0 &&
 	    st.st_mtime < now.tv_sec - up.tv_sec;
-	conf->met = state_has(state, STATE_MET);
-	conf->copied = exists ? st.st_ctime > st.st_mtime + 1 : conf->met;
-	conf->damaged = state_has(state, STATE_IPAM_ASIDE);
+	conf->had_peers = state_has(state, STATE_HAD_PEERS);
+	conf->copied = exists ? st.st_ctime > st.st_mtime + 1 : conf->had_peers;
+	conf->damaged = state_has(state, STATE_IPAM_DAMAGED);
 }
 
 int
-state_save_met(const struct state *state)
+state_save_had_peers(const struct state *state)
 {
-	return state_has(state, STATE_MET)
+	return state_has(state, STATE_HAD_PEERS)
 	    ? 0
-	    : replace_file(state->dir, STATE_MET, "", 0);
+	    : replace_file(state->dir, STATE_HAD_PEERS, "", 0);
 }
 
 int
@@ -706,9 +707,9 @@ state_save_list(const struct state *state, const char *uid)
 }
 
 int
-state_set_ipam_aside(const struct state *state)
+state_quarantine_ipam(const struct state *state)
 {
-	if (renameat(state->dir, STATE_IPAM, state->dir, STATE_IPAM_ASIDE) ==
+	if (renameat(state->dir, STATE_IPAM, state->dir, STATE_IPAM_DAMAGED) ==
 	    -1)
 		return -1;
 	return fsync(state->dir);
@@ -720,9 +721,9 @@ state_erase(struct state *state, const char *directory)
 	static const char *const names[] = {STATE_NAME, STATE_MACHINE,
 	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
 	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
-	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_MET, STATE_LIST, STATE_NAMES,
-	    STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS, STATE_SECRET,
-	    STATE_LOCK};
+	    STATE_IPAM, STATE_IPAM_DAMAGED, STATE_HAD_PEERS, STATE_LIST,
+	    STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS,
+	    STATE_SECRET, STATE_LOCK};
 	char temporary[64];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

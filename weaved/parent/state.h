@@ -54,8 +54,8 @@ int state_save_machine(
  * into the directory "original", after renaming an earlier such directory.
  * Returns 0, or -1 with errno.
  */
-int state_set_aside(const struct state *state);
-bool state_has_aside(const struct state *state);
+int state_quarantine(const struct state *state);
+bool state_has_quarantine(const struct state *state);
 /*
  * Gets random bytes that stay the same until the state is erased. Returns -1
  * with errno if they cannot be kept.
@@ -126,7 +126,7 @@ int state_save_rotation(const struct state *state, bool hardened,
  */
 struct state_member {
 	uint64_t name;
-	time_t met;
+	time_t last_peer_time;
 };
 /*
  * Loads at most ROTATION_PEERS_MAX peers. Returns their number, which
@@ -148,7 +148,7 @@ bool state_has_ipam(const struct state *state);
 /* Sets the fields rebooted, copied, damaged and met. */
 void state_describe_ipam(const struct state *state, struct imsg_conf *conf);
 /* Records that this host has had peers. Returns 0, or -1 with errno. */
-int state_save_met(const struct state *state);
+int state_save_had_peers(const struct state *state);
 /*
  * Returns 0 when the state is on disk, or -1 with errno; in that case, the old
  * file is still there.
@@ -163,7 +163,7 @@ int state_save_file(const struct state *state, enum state_file which,
 void state_load_list(const struct state *state, char *uid, size_t size);
 int state_save_list(const struct state *state, const char *uid);
 /* Renames the file with IPAM's state to ipam.damaged. */
-int state_set_ipam_aside(const struct state *state);
+int state_quarantine_ipam(const struct state *state);
 
 /*
  * Removes all files, and the directory too if nothing else is in it. Nothing

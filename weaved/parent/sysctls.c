@@ -27,7 +27,7 @@
  * interval for reading these settings of the kernel, s; the kernel does not
  * report when they change
  */
-#define LOOK_S 5
+#define POLL_S 5
 
 static struct {
 	/*
@@ -46,9 +46,9 @@ static struct {
 
 static bool is_on(const char *, bool);
 static bool switch_on(const char *);
-static void look_for_bypass(void);
-static void look_for_legacy(void);
-static void look(evutil_socket_t, short, void *);
+static void detect_bypass(void);
+static void detect_legacy(void);
+static void poll_cb(evutil_socket_t, short, void *);
 
 static bool
 is_on(const char *path, bool missing)
@@ -89,7 +89,7 @@ switch_on(const char *path)
  * packets between two pods of this host.
  */
 static void
-look_for_bypass(void)
+detect_bypass(void)
 {
 	static struct finding_slot bypass;
 	bool wanted = settings_want_policies(&parent.conf->set);
@@ -118,35 +118,36 @@ parent_send_bypassed(void)
  * querying the table would create it.
  */
 static void
-look_for_legacy(void)
+detect_legacy(void)
 {
 	struct spawn *netcfg = parent.procs[PROC_NETCFG];
 	char names[256] = "";
-	static bool told;
+	static bool warned;
 	int fd;
 
-	if (told || spawn_pipe(netcfg) == NULL ||
+	if (warned || spawn_pipe(netcfg) == NULL ||
 	    (fd = open(LEGACY_TABLES, O_RDONLY | O_CLOEXEC)) == -1)
 		return;
-	told = read(fd, names, sizeof(names) - 1) > 0 &&
+	warned = read(fd, names, sizeof(names) - 1) > 0 &&
 	    strstr(names, "filter\n") != NULL;
 	close(fd);
-	if (told && (fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) != -1)
+	if (warned &&
+	    (fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) != -1)
 		spawn_send(netcfg, IMSG_NETCFG_LEGACY, 0, fd, NULL, 0);
 }
 
 static void
-look(evutil_socket_t fd, short what, void *arg)
+poll_cb(evutil_socket_t fd, short what, void *arg)
 {
 	static struct finding_slot read_only, forwarding, forwarding6,
 	    not_bridged, drop;
-	const struct twins *twins = &parent.conf->set.twins;
-	const struct timeval later = {LOOK_S, 0};
+	const struct ip6map *ip6map = &parent.conf->set.ip6map;
+	const struct timeval later = {POLL_S, 0};
 	struct reason warning = {0};
 
 	evtimer_add(sysctls.timer, &later);
-	look_for_bypass();
-	look_for_legacy();
+	detect_bypass();
+	detect_legacy();
 	if (parent.engine_started)
 		parent_warn_stale(false);
 	if (state_is_read_only(parent.state))
@@ -154,11 +155,11 @@ look(evutil_socket_t fd, short what, void *arg)
 		    parent.conf->state_directory);
 	finding_set(&read_only, &warning);
 	reason_set(&warning, CAUSE_NONE);
-	if (sysctls.exposed && !twins->only && !is_on(FORWARDING, true))
+	if (sysctls.exposed && !ip6map->only && !is_on(FORWARDING, true))
 		reason_set_detail(&warning, CAUSE_NO_FORWARDING, FORWARDING);
 	finding_set(&forwarding, &warning);
 	finding_set(&forwarding6,
-	    sysctls.exposed && twins->prefix.family != 0 &&
+	    sysctls.exposed && ip6map->prefix.family != 0 &&
 		    !is_on(FORWARDING6, true)
 		? REASON(NO_FORWARDING6)
 		: REASON(NONE));
@@ -172,11 +173,11 @@ look(evutil_socket_t fd, short what, void *arg)
 }
 
 void
-parent_note_drop(const struct reason *drop)
+parent_record_drop(const struct reason *drop)
 {
 	sysctls.drop = *drop;
 	if (sysctls.timer != NULL)
-		look(-1, 0, NULL);
+		poll_cb(-1, 0, NULL);
 }
 
 void
@@ -184,8 +185,8 @@ parent_watch_host(bool exposed)
 {
 	sysctls.exposed = exposed;
 	if (sysctls.timer == NULL)
-		sysctls.timer = timer_new(parent.base, look, NULL);
-	look(-1, 0, NULL);
+		sysctls.timer = timer_new(parent.base, poll_cb, NULL);
+	poll_cb(-1, 0, NULL);
 }
 
 /* Keeps a pod's router advertisement from changing the host's routes. */

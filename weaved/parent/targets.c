@@ -68,7 +68,7 @@ targets_set_addrs(struct target *target, const struct ipaddr *addrs, size_t n)
 }
 
 bool
-targets_gave(const struct targets *targets, struct ipaddr addr)
+targets_have_addr(const struct targets *targets, struct ipaddr addr)
 {
 	struct target *target;
 

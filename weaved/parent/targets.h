@@ -44,6 +44,6 @@ struct target *targets_find_id(const struct targets *targets, uint32_t id);
 void targets_set_addrs(
     struct target *target, const struct ipaddr *addrs, size_t n);
 /* Returns true if a target has this address, either directly or by its name. */
-bool targets_gave(const struct targets *targets, struct ipaddr addr);
+bool targets_have_addr(const struct targets *targets, struct ipaddr addr);
 
 #endif

@@ -19,7 +19,7 @@ static struct {
 	struct event_base *base;
 	struct pipe *pipe;
 	void (*last)(void);
-	void (*look)(void);
+	void (*callback)(void);
 	void (*prepare)(const struct imsg_start *);
 	const struct imsg_start *start; /* valid during child_start() */
 	bool started;
@@ -82,7 +82,7 @@ child_log(void *arg, enum log_level level, const char *line)
 	uint32_t number = level;
 	size_t len = strnlen(line, LOG_LINE_MAX - 1);
 
-	if (child_is_ahead())
+	if (child_is_congested())
 		return;
 	memcpy(data, &number, sizeof(number));
 	memcpy(data + sizeof(number), line, len);
@@ -153,7 +153,7 @@ child_prepare(void)
 }
 
 bool
-child_is_ahead(void)
+child_is_congested(void)
 {
 	return pipe_pending(child.pipe) > PENDING_MAX;
 }
@@ -204,11 +204,11 @@ child_save(enum state_file which, const uint8_t *data, size_t len)
 }
 
 void
-child_distrust(enum proc_id proc)
+child_protocol_error(enum proc_id proc)
 {
 	struct imsg_pipe message = {.proc = proc};
 
-	child_send(IMSG_DISTRUST, 0, &message, sizeof(message));
+	child_send(IMSG_PROTOCOL_ERROR, 0, &message, sizeof(message));
 }
 
 void
@@ -251,17 +251,17 @@ child_at_conf(void (*changed)(const struct imsg_conf *))
 }
 
 void
-child_at_ping(void (*look)(void))
+child_at_ping(void (*callback)(void))
 {
-	child.look = look;
+	child.callback = callback;
 }
 
 void
 child_ping(void *arg, struct imsg *imsg)
 {
 	child_send(IMSG_PING, 0, NULL, 0);
-	if (child.look != NULL)
-		child.look();
+	if (child.callback != NULL)
+		child.callback();
 }
 
 void

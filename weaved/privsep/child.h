@@ -52,7 +52,7 @@ const struct settings *child_settings(void);
 /* Sets a function to be called after each IMSG_CONF. */
 void child_at_conf(void (*changed)(const struct imsg_conf *conf));
 /* Sets a function that checks for findings at each ping from the parent. */
-void child_at_ping(void (*look)(void));
+void child_at_ping(void (*callback)(void));
 /*
  * Sets a function to be called when the parent has gone, before this process
  * exits.
@@ -67,14 +67,14 @@ void child_before_filter(void (*prepare)(const struct imsg_start *start));
  * Returns true if many messages to the parent still wait to be sent. Callers
  * then drop their message if it is less important.
  */
-bool child_is_ahead(void);
+bool child_is_congested(void);
 /* Sends a message to the parent. */
 void child_send(uint32_t type, uint32_t id, const void *data, size_t len);
 /*
  * Reports that another child sent an invalid message to this one, so that the
  * parent restarts that other child.
  */
-void child_distrust(enum proc_id proc);
+void child_protocol_error(enum proc_id proc);
 
 /*
  * Sets the functions for one of this child's files. loaded() is called once,

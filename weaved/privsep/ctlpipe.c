@@ -73,8 +73,8 @@ ctlpipe_handle(void *arg, struct imsg *imsg)
 		client.hello = true;
 		client.ops->ready();
 	} else if (client.id == 0 || imsg->hdr.id != client.id) {
-		if (client.ops->aside == NULL ||
-		    !client.ops->aside(
+		if (client.ops->async == NULL ||
+		    !client.ops->async(
 			imsg->hdr.id, imsg->hdr.type, imsg->data))
 			ctlpipe_ended(NULL, PIPE_BROKEN);
 	} else if (imsg->hdr.type == CTL_END) {
@@ -93,7 +93,7 @@ ctlpipe_idle(void)
 }
 
 void
-ctlpipe_ask(uint32_t type, const void *data, size_t len)
+ctlpipe_query(uint32_t type, const void *data, size_t len)
 {
 	if (++client.last_id == 0)
 		client.last_id = 1;
@@ -102,9 +102,9 @@ ctlpipe_ask(uint32_t type, const void *data, size_t len)
 }
 
 uint32_t
-ctlpipe_ask_aside(uint32_t type, const void *data, size_t len)
+ctlpipe_query_async(uint32_t type, const void *data, size_t len)
 {
-	ctlpipe_ask(type, data, len);
+	ctlpipe_query(type, data, len);
 	client.id = 0;
 	return client.last_id;
 }

@@ -31,9 +31,9 @@ struct ctlpipe_ops {
 	void (*done)(const char *error);
 	/*
 	 * May be NULL. Gets the rows and the CTL_END of each request of
-	 * ctlpipe_ask_aside(). Returns false if no such request has this id.
+	 * ctlpipe_query_async(). Returns false if no such request has this id.
 	 */
-	bool (*aside)(uint32_t id, uint32_t type, const void *data);
+	bool (*async)(uint32_t id, uint32_t type, const void *data);
 };
 
 /*
@@ -50,12 +50,12 @@ void ctlpipe_connect(int fd);
  */
 bool ctlpipe_idle(void);
 /* Sends a request. ops->row() and ops->done() deliver the answer. */
-void ctlpipe_ask(uint32_t type, const void *data, size_t len);
+void ctlpipe_query(uint32_t type, const void *data, size_t len);
 /*
  * Sends an asynchronous request, so that the pipe stays free for others. The
  * control process supports this only for the docker process's address requests.
  * Returns the request's id.
  */
-uint32_t ctlpipe_ask_aside(uint32_t type, const void *data, size_t len);
+uint32_t ctlpipe_query_async(uint32_t type, const void *data, size_t len);
 
 #endif

@@ -20,18 +20,18 @@ landlock_version(void)
 }
 
 int
-landlock_deny(struct landlock_rights rights)
+landlock_deny(struct landlock_access allowed)
 {
 	static const uint64_t known[] = {
 	    0, 0x1fff, 0x3fff, 0x7fff, 0x7fff, LANDLOCK_FILES};
 	int version = landlock_version();
 
-	rights.files &= known[version < 5 ? version : 5];
+	allowed.files &= known[version < 5 ? version : 5];
 	if (version < 4)
-		rights.network = 0;
+		allowed.network = 0;
 	if (version < 6)
-		rights.outside = 0;
-	return (int)syscall(CREATE_RULESET, &rights, sizeof(rights), 0);
+		allowed.outside = 0;
+	return (int)syscall(CREATE_RULESET, &allowed, sizeof(allowed), 0);
 }
 
 void

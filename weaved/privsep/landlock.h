@@ -24,7 +24,7 @@
 #define LANDLOCK_ABSTRACT_SOCKET 0x1
 #define LANDLOCK_SIGNAL 0x2
 
-struct landlock_rights {
+struct landlock_access {
 	uint64_t files;
 	uint64_t network;
 	uint64_t outside;
@@ -36,7 +36,7 @@ int landlock_version(void);
  * Begins a set of rules that denies those of these rights that the kernel
  * knows. Returns its descriptor, or -1.
  */
-int landlock_deny(struct landlock_rights rights);
+int landlock_deny(struct landlock_access allowed);
 /* Allows rights to a file, or below a directory, if that exists. */
 void landlock_allow(int rules, const char *path, uint64_t files);
 /* Puts the rules in force and closes them. Returns -1 on failure. */

@@ -125,7 +125,7 @@ struct sandbox_profile {
 	/* directories that Landlock lets the process read */
 	const char *const *readable;
 	uint64_t caps; /* the capabilities that the process keeps */
-	const char *caps_note;
+	const char *caps_detail;
 	bool connects; /* Landlock lets the process connect by TCP */
 };
 
@@ -176,7 +176,7 @@ static bool sandbox_seccomp(const struct sandbox_profile *);
 static bool sandbox_add_calls(scmp_filter_ctx, const char *const *);
 static int sandbox_add_call(scmp_filter_ctx, const char *);
 static void sandbox_limit(int, rlim_t);
-static void sandbox_note(char[CTL_TEXT_MAX], const char *);
+static void sandbox_add_detail(char[CTL_TEXT_MAX], const char *);
 
 const char *const *
 sandbox_allowed(enum proc_id proc)
@@ -306,7 +306,7 @@ sandbox_landlock(const struct sandbox_profile *profile)
 
 	if (version == 0)
 		return 0;
-	rules = landlock_deny((struct landlock_rights){LANDLOCK_FILES,
+	rules = landlock_deny((struct landlock_access){LANDLOCK_FILES,
 	    profile->connects ? 0 : LANDLOCK_TCP,
 	    LANDLOCK_ABSTRACT_SOCKET | LANDLOCK_SIGNAL});
 	if (rules == -1)
@@ -404,7 +404,7 @@ sandbox_seccomp(const struct sandbox_profile *profile)
 }
 
 static void
-sandbox_note(char text[CTL_TEXT_MAX], const char *what)
+sandbox_add_detail(char text[CTL_TEXT_MAX], const char *what)
 {
 	if (text[0] != '\0')
 		strlcat(text, ", ", CTL_TEXT_MAX);
@@ -416,28 +416,29 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
     uint32_t gid, void (*prepare)(void), char text[CTL_TEXT_MAX])
 {
 	const struct sandbox_profile *profile = &profiles[proc];
-	char missing[CTL_TEXT_MAX] = "", note[64];
+	char missing[CTL_TEXT_MAX] = "", detail[64];
 	int landlock;
 
 	text[0] = '\0';
 	if (profile->empty_root)
-		sandbox_note(sandbox_root() ? text : missing, "empty root");
+		sandbox_add_detail(
+		    sandbox_root() ? text : missing, "empty root");
 	if (!sandbox_caps_bounding(0))
-		sandbox_note(missing, "bounding set");
+		sandbox_add_detail(missing, "bounding set");
 	/*
 	 * Keep the permitted capabilities across the change of uid;
 	 * sandbox_caps_set() then reduces them to the profile's.
 	 */
 	prctl(PR_SET_KEEPCAPS, profile->caps != 0);
-	snprintf(note, sizeof(note), "uid %u", uid);
-	sandbox_note(sandbox_uid(uid, gid) ? text : missing, note);
+	snprintf(detail, sizeof(detail), "uid %u", uid);
+	sandbox_add_detail(sandbox_uid(uid, gid) ? text : missing, detail);
 	prctl(PR_SET_KEEPCAPS, 0);
-	sandbox_note(
+	sandbox_add_detail(
 	    sandbox_caps_set(profile->caps) && sandbox_caps_are(profile->caps)
 		? text
 		: missing,
-	    profile->caps_note);
-	sandbox_note(
+	    profile->caps_detail);
+	sandbox_add_detail(
 	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 ? text : missing,
 	    "no new privileges");
 	prctl(PR_SET_DUMPABLE, 0);
@@ -445,14 +446,15 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 	sandbox_limit(RLIMIT_CORE, 0);
 	sandbox_limit(RLIMIT_FSIZE, 0);
 	if ((landlock = sandbox_landlock(profile)) > 0) {
-		snprintf(note, sizeof(note), "landlock %d", landlock);
-		sandbox_note(text, note);
+		snprintf(detail, sizeof(detail), "landlock %d", landlock);
+		sandbox_add_detail(text, detail);
 	} else if (landlock == -1 || policy == SANDBOX_STRICT)
-		sandbox_note(missing, "landlock");
+		sandbox_add_detail(missing, "landlock");
 	if (prepare != NULL)
 		prepare();
 	sandbox_limit(RLIMIT_NPROC, 0);
-	sandbox_note(sandbox_seccomp(profile) ? text : missing, "seccomp");
+	sandbox_add_detail(
+	    sandbox_seccomp(profile) ? text : missing, "seccomp");
 	if (missing[0] == '\0')
 		return true;
 	if (policy == SANDBOX_BEST_EFFORT) {

@@ -8,12 +8,12 @@
  * a provider's shared network has private addresses, too.
  */
 enum address_rank
-address_rank(enum address_source source, bool encrypted, bool leaves)
+address_rank(enum address_source source, bool encrypted, bool other_network)
 {
 	if (source == ADDRESS_GIVEN)
 		return RANK_PREFERRED;
-	return encrypted || (source == ADDRESS_FOUND && !leaves)
-	    ? RANK_SPARE
+	return encrypted || (source == ADDRESS_FOUND && !other_network)
+	    ? RANK_BACKUP
 	    : RANK_FORBIDDEN;
 }
 

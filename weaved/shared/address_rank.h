@@ -15,17 +15,17 @@ enum address_source {
 
 enum address_rank {
 	RANK_FORBIDDEN,
-	RANK_SPARE,
+	RANK_BACKUP,
 	RANK_PREFERRED
 };
 
 /*
- * Ranks an address. "leaves" is true if the peer has been reached at a
+ * Ranks an address. "other_network" is true if the peer has been reached at a
  * configured address, and the address being ranked is in another network than
  * that one.
  */
 enum address_rank address_rank(
-    enum address_source source, bool encrypted, bool leaves);
+    enum address_source source, bool encrypted, bool other_network);
 bool address_is_private(struct ipaddr addr);
 /* Returns true for two addresses of one /24 or /64, which suggests one LAN. */
 bool address_is_near(struct ipaddr a, struct ipaddr b);

@@ -22,7 +22,7 @@
 /* Flags. All other bits are sent as 0, and ignored by the receiver. */
 #define HELLO_AEGIS 0x01u /* this side can encrypt packets with AEGIS-256 */
 /* this side understands topology deltas (docs/protocol.md 10) */
-#define HELLO_NEWS 0x02u
+#define HELLO_DELTA 0x02u
 /* this side accepts frames with partial checksums (docs/protocol.md 5) */
 #define HELLO_PARTIAL 0x04u
 #define HELLO_KEY 0x08u /* the tail begins with the public key of this host */

@@ -126,7 +126,7 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	const struct policy_number *number = data;
 	const struct policy_set *set = data;
 	const struct policy_pod *pod = data;
-	const struct policy_seen *seen = data;
+	const struct policy_flow_log *flow_log = data;
 
 	switch (type) {
 	case POLICY_BEGIN:
@@ -160,12 +160,13 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		return len == sizeof(struct policy_state);
 	case POLICY_DENIED:
 		return len == sizeof(struct policy_denied);
-	case POLICY_SEEN:
-		return len == sizeof(*seen) && seen->n <= POLICY_SEEN_MAX;
-	case POLICY_SEEN_END:
-		return len == sizeof(struct policy_seen_end);
-	case POLICY_SEEN_ASK:
-	case POLICY_SEEN_STOP:
+	case POLICY_FLOW_LOG:
+		return len == sizeof(*flow_log) &&
+		    flow_log->n <= POLICY_FLOW_LOG_MAX;
+	case POLICY_FLOW_LOG_END:
+		return len == sizeof(struct policy_flow_log_end);
+	case POLICY_FLOW_LOG_REQUEST:
+	case POLICY_FLOW_LOG_STOP:
 	case POLICY_FORBIDDEN:
 	case POLICY_DENIED_ASK:
 	case POLICY_DENIED_END:

@@ -83,10 +83,11 @@ enum policy_type {
 	/*
 	 * from kube, no data: requests the flow log since the previous request
 	 */
-	POLICY_SEEN_ASK,
-	POLICY_SEEN_STOP, /* from kube, no data: stops the flow log */
-	POLICY_SEEN, /* from netcfg, struct policy_seen: a part of the answer */
-	POLICY_SEEN_END, /* from netcfg, struct policy_seen_end */
+	POLICY_FLOW_LOG_REQUEST,
+	POLICY_FLOW_LOG_STOP, /* from kube, no data: stops the flow log */
+	/* from netcfg, struct policy_flow_log: a part of the answer */
+	POLICY_FLOW_LOG,
+	POLICY_FLOW_LOG_END, /* from netcfg, struct policy_flow_log_end */
 
 	POLICY_TYPE_MAX
 };
@@ -241,7 +242,7 @@ struct policy_port {
 	 * 0: the port has no label, so the addresses are those that the pod
 	 * itself has set. They only help to find the pod.
 	 */
-	uint8_t noted;
+	uint8_t labelled;
 	uint16_t n;
 	uint32_t addrs[POLICY_ADDRESSES_MAX];
 	char namespace[64]; /* empty unless the port was made for Kubernetes */
@@ -299,26 +300,26 @@ struct policy_denied {
 	uint64_t packets;
 };
 
-#define POLICY_SEEN_MAX 256
+#define POLICY_FLOW_LOG_MAX 256
 
-enum policy_seen_kind {
-	POLICY_SEEN_PASSED,
-	POLICY_SEEN_REFUSED,
+enum policy_flow_log_kind {
+	POLICY_FLOW_LOG_PASSED,
+	POLICY_FLOW_LOG_REFUSED,
 	/*
 	 * Packets that the flow log could not record. An address that is not a
 	 * pod's is replaced by the address of the other end, and the port is
 	 * unknown.
 	 */
-	POLICY_SEEN_LOST
+	POLICY_FLOW_LOG_LOST
 };
 
-struct policy_seen {
+struct policy_flow_log {
 	uint32_t n;
-	uint32_t kind; /* enum policy_seen_kind */
-	struct policy_denied list[POLICY_SEEN_MAX];
+	uint32_t kind; /* enum policy_flow_log_kind */
+	struct policy_denied list[POLICY_FLOW_LOG_MAX];
 };
 
-struct policy_seen_end {
+struct policy_flow_log_end {
 	/* packets that were not recorded, and whose pods are unknown */
 	uint64_t lost;
 	uint64_t recording; /* 0 if the kernel has refused the table */

@@ -14,7 +14,7 @@
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define MULTICAST 0xe0000000 /* start of multicast; no host addresses above */
 
-static void note(uint32_t *, uint32_t);
+static void record(uint32_t *, uint32_t);
 static uint32_t last_of(struct subnet);
 static bool parse_owner(const char *, const char *, struct range *);
 static bool add_line(struct ranges *, const char *, size_t, uint32_t);
@@ -23,7 +23,7 @@ static void drop_repeated(struct ranges *);
 static void keep_disjoint(struct ranges *);
 
 static void
-note(uint32_t *first, uint32_t line)
+record(uint32_t *first, uint32_t line)
 {
 	if (*first == 0 || line < *first)
 		*first = line;
@@ -66,7 +66,7 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 	snprintf(line, sizeof(line), "%.*s", (int)MIN(len, sizeof(line)), text);
 	fields = sscanf(line, "%31s %31s %63s %c", net, name, key, &more);
 	if (strlen(line) != len) { /* it is too long, or has a NUL */
-		note(&ranges->malformed, number);
+		record(&ranges->malformed, number);
 		fields = MIN(fields, 1);
 	}
 	if (fields < 1)
@@ -77,7 +77,7 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 	 */
 	if (!subnet_parse(net, &subnet) || subnet.addr == 0 ||
 	    last_of(subnet) >= MULTICAST) {
-		note(&ranges->malformed, number);
+		record(&ranges->malformed, number);
 		return true;
 	}
 	if ((range = ARRAY_APPEND(ranges->list, ranges->n, RANGES_MAX)) == NULL)
@@ -86,7 +86,7 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 	range->last = last_of(subnet);
 	range->line = number;
 	if (fields > 1 && (fields != 3 || !parse_owner(name, key, range)))
-		note(&ranges->malformed, number);
+		record(&ranges->malformed, number);
 	return true;
 }
 
@@ -125,7 +125,7 @@ keep_disjoint(struct ranges *ranges)
 		if (range.first <= taken ||
 		    (i + 1 < ranges->n &&
 			ranges->list[i + 1].first <= range.last))
-			note(&ranges->overlapping, range.line);
+			record(&ranges->overlapping, range.line);
 		else if (range.peer != PEERNAME_UNKNOWN)
 			ranges->list[kept++] = range;
 		taken = MAX(taken, range.last);
@@ -164,7 +164,7 @@ ranges_parse(struct ranges *ranges, const char *text, size_t len)
 const struct range *
 ranges_find(const struct ranges *ranges, uint32_t addr)
 {
-	size_t i = ARRAY_PLACE_BY(ranges->list, ranges->n, last, addr);
+	size_t i = ARRAY_LOWER_BOUND_BY(ranges->list, ranges->n, last, addr);
 
 	return i < ranges->n && ranges->list[i].first <= addr ? &ranges->list[i]
 							      : NULL;

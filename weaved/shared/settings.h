@@ -100,7 +100,7 @@ struct settings {
 	struct ipnet trusted[SUBNETS_MAX];
 	size_t ntrusted;
 	struct subnet ipalloc_range; /* len is 0 if IPAM is off */
-	struct twins twins; /* the IPv6 part of ipalloc-range */
+	struct ip6map ip6map; /* the IPv6 part of ipalloc-range */
 	bool masquerade_ipv6;
 	/* default subnet for pods; len is 0 if it is all of ipalloc-range */
 	struct subnet ipalloc_subnet;

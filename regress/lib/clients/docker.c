@@ -54,7 +54,7 @@ docker_begin(struct host *host, const char *method, const char *body)
 	    host->number == 2 ? "docker/plugins/weavemesh.sock"
 			      : "docker/plugins/weave.sock");
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	const struct timeval patience = {60L * net_slowness()};
+	const struct timeval timeout = {60L * net_slowness()};
 	char text[2048];
 
 	snprintf(text, sizeof(text),
@@ -62,7 +62,7 @@ docker_begin(struct host *host, const char *method, const char *body)
 	    method, strlen(body), body);
 	for (char *c = text; (c = strchr(c, '\'')) != NULL;)
 		*c = '"';
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
 	if (connect(fd, (struct sockaddr *)&sun, sizeof(sun)) == 0)
 		send(fd, text, strlen(text), MSG_NOSIGNAL);
 	return fd;
@@ -223,7 +223,7 @@ docker_send_event(const struct host *host, const char *text)
 
 /* Describes the container, and sends the event unless "action" is NULL. */
 static void
-tell(const struct container *container, const char *action)
+notify(const struct container *container, const char *action)
 {
 	json_t *networks = json_object(), *root;
 	char event[512], *text;
@@ -314,7 +314,7 @@ container_connect(struct container *container, size_t i)
 	    in->endpoint, net_path(container->ns), i);
 	net_run(container->ns, "ip address add %s%s dev ethwe%zu", in->address,
 	    len, i);
-	tell(container, "connect");
+	notify(container, "connect");
 	return true;
 }
 
@@ -328,7 +328,7 @@ container_disconnect(struct container *container, size_t i)
 	net_run(container->ns, "ip link set ethwe%zu netns %s name vethwg%09d",
 	    i, net_path(container->host->ns), in->endpoint);
 	give_back(container->host, in);
-	tell(container, NULL);
+	notify(container, NULL);
 }
 
 bool
@@ -345,7 +345,7 @@ container_start(struct container *container)
 			return false;
 		}
 	container->running = true;
-	tell(container, "start");
+	notify(container, "start");
 	return true;
 }
 
@@ -361,7 +361,7 @@ void
 container_rename(struct container *container, const char *name)
 {
 	strlcpy(container->name, name, sizeof(container->name));
-	tell(container, "rename");
+	notify(container, "rename");
 }
 
 void

@@ -391,7 +391,7 @@ member_rekey(struct member *member)
 	struct rekey *rekey = &member->rekey;
 	size_t len;
 
-	rekey_ask(rekey, ask);
+	rekey_request(rekey, ask);
 	member_send(member, WIRE_REKEY, ask, sizeof(ask));
 	len = member_receive(member, WIRE_REKEY_OK, answer);
 	ATF_REQUIRE(rekey_complete(rekey, answer, len, done, net_now()));

@@ -44,7 +44,7 @@ web_connect(struct host *host, const char *address)
 }
 
 const struct web *
-web_ask(struct host *host, const char *address, const char *request)
+web_request(struct host *host, const char *address, const char *request)
 {
 	static struct web web;
 	const unsigned limit = ACK_S * 1000;
@@ -81,7 +81,7 @@ web_get(struct host *host, const char *address, const char *path)
 
 	snprintf(request, sizeof(request),
 	    "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n", path, address);
-	return web_ask(host, address, request);
+	return web_request(host, address, request);
 }
 
 bool

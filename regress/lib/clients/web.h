@@ -25,7 +25,7 @@ int web_connect(struct host *host, const char *address);
  * Sends a complete request and reads the reply until the server closes the
  * connection. The result is static.
  */
-const struct web *web_ask(
+const struct web *web_request(
     struct host *host, const char *address, const char *request);
 const struct web *web_get(
     struct host *host, const char *address, const char *path);

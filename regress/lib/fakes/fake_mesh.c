@@ -48,6 +48,6 @@ fake_mesh_watch_write(struct mesh *mesh, int fd, bool on)
 }
 
 void
-fake_mesh_give_way(struct mesh *mesh)
+fake_mesh_yield(struct mesh *mesh)
 {
 }

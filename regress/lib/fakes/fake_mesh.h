@@ -19,6 +19,6 @@ uint64_t fake_mesh_next_hop(const struct mesh *mesh, uint64_t peer);
 uint32_t fake_mesh_short_id(const struct mesh *mesh, uint64_t peer);
 uint64_t fake_mesh_routes_version(const struct mesh *mesh);
 void fake_mesh_watch_write(struct mesh *mesh, int fd, bool on);
-void fake_mesh_give_way(struct mesh *mesh);
+void fake_mesh_yield(struct mesh *mesh);
 
 #endif

@@ -161,9 +161,9 @@ op_wall(void *arg)
 }
 
 static void
-op_look(void *arg, uint32_t number)
+op_scan(void *arg, uint32_t number)
 {
-	((struct ipam_node *)arg)->looking = number;
+	((struct ipam_node *)arg)->scanning = number;
 }
 
 static void
@@ -194,11 +194,11 @@ op_probe(void *arg, uint32_t addr)
 		if (other != node && !reaches(node, other))
 			continue;
 		if (other != node)
-			ipam_hear_arp(
+			ipam_recv_arp(
 			    other->ipam, addr, 0, node->conf.name, false);
 		for (size_t i = 0; i < other->nports; i++)
 			if (other->ports[i].addr == addr)
-				ipam_hear_arp(node->ipam, addr, i,
+				ipam_recv_arp(node->ipam, addr, i,
 				    other->conf.name, true);
 	}
 }
@@ -213,7 +213,7 @@ static const struct ipam_ops ops = {
     .answer = op_answer,
     .random = op_random,
     .wall = op_wall,
-    .look = op_look,
+    .scan = op_scan,
     .released = op_released,
     .removed = op_removed,
     .hide = op_hide,
@@ -260,7 +260,7 @@ ipams_start(struct ipams *ipams, size_t i)
 	node->ipam = ipam_new(&node->conf, &ops, node, node->disk,
 	    node->disk_len, &node->damaged, ipams->now);
 	ATF_REQUIRE(node->ipam != NULL);
-	node->looking = 0;
+	node->scanning = 0;
 	ipam_set_in_use(node->ipam, node->ports, node->nports, ipams->now);
 	ipam_tick(node->ipam, ipams->now);
 	/* As after every new connection, both ends send gossip. */
@@ -276,7 +276,7 @@ ipams_start_all(struct ipams *ipams)
 {
 	for (size_t i = 0; i < ipams->n; i++)
 		ipams_start(ipams, i);
-	ipams_settle(ipams);
+	ipams_converge(ipams);
 }
 
 void
@@ -354,20 +354,20 @@ ipams_write(struct ipams *ipams, size_t i)
 }
 
 static bool
-answer_look(struct ipams *ipams, struct ipam_node *node)
+answer_scan(struct ipams *ipams, struct ipam_node *node)
 {
-	uint32_t number = node->looking;
+	uint32_t number = node->scanning;
 
 	if (number == 0 || node->ipam == NULL)
 		return false;
-	node->looking = 0;
+	node->scanning = 0;
 	ipam_set_ports(
 	    node->ipam, number, node->ports, node->nports, ipams->now);
 	return true;
 }
 
 void
-ipams_settle(struct ipams *ipams)
+ipams_converge(struct ipams *ipams)
 {
 	bool busy;
 
@@ -375,7 +375,7 @@ ipams_settle(struct ipams *ipams)
 		busy = ipams_deliver(ipams);
 		for (size_t i = 0; i < ipams->n; i++) {
 			busy |= ipams_write(ipams, i);
-			busy |= answer_look(ipams, &ipams->nodes[i]);
+			busy |= answer_scan(ipams, &ipams->nodes[i]);
 		}
 	} while (busy);
 }
@@ -394,7 +394,7 @@ ipams_run(struct ipams *ipams, uint64_t ms)
 			if (ipams->now / 1000 % 30 == i)
 				ipams_gossip(ipams, i);
 		}
-		ipams_settle(ipams);
+		ipams_converge(ipams);
 	}
 }
 
@@ -413,7 +413,7 @@ ipams_wait(struct ipams *ipams, size_t i, uint32_t request)
 {
 	size_t slot = request % IPAMS_ANSWERS_MAX;
 
-	ipams_settle(ipams);
+	ipams_converge(ipams);
 	for (int s = 0; s < 61; s++)
 		if (ipams_answer(ipams, i, request) == NULL)
 			ipams_run(ipams, 1000);

@@ -31,7 +31,7 @@ struct ipam_node {
 	size_t write_len;
 	bool disk_full;
 	/* number of a look that "ports" has yet to answer, or 0 */
-	uint32_t looking;
+	uint32_t scanning;
 	struct ipam_in_use ports[IPAMS_PORTS_MAX];
 	size_t nports;
 	uint32_t targets;
@@ -104,7 +104,7 @@ void ipams_gossip(struct ipams *ipams, size_t i);
  * Delivers messages, completes disk writes and answers the nodes' questions
  * about ports of the bridge, until there is nothing left to do.
  */
-void ipams_settle(struct ipams *ipams);
+void ipams_converge(struct ipams *ipams);
 /*
  * Lets this much time pass. Meanwhile, calls ipam_tick() every second, lets the
  * nodes send gossip periodically, delivers messages and completes disk writes.

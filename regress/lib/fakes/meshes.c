@@ -36,22 +36,22 @@ static void
 op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 {
 	struct node *node = arg;
-	struct watch_fd *watch, *place = NULL;
+	struct watch_fd *watch, *pos = NULL;
 
 	for (watch = node->watches; watch < node->watches + MESHES_WATCHES_MAX;
 	    watch++) {
 		if (watch->fd == -1) {
-			place = place == NULL ? watch : place;
+			pos = pos == NULL ? watch : pos;
 		} else if (watch->conn == conn) {
-			place = watch;
+			pos = watch;
 			break;
 		}
 	}
-	ATF_REQUIRE(place != NULL);
-	place->conn = conn;
-	place->fd = read || write ? fd : -1;
-	place->read = read;
-	place->write = write;
+	ATF_REQUIRE(pos != NULL);
+	pos->conn = conn;
+	pos->fd = read || write ? fd : -1;
+	pos->read = read;
+	pos->write = write;
 }
 
 static void
@@ -69,7 +69,7 @@ task_new(struct node *node, uint32_t type, const void *data, size_t len)
 }
 
 static void
-op_tell(void *arg, uint32_t type, const void *data, size_t len)
+op_send_parent(void *arg, uint32_t type, const void *data, size_t len)
 {
 	const union parent_request *is = data;
 	struct node *node = arg;
@@ -137,7 +137,7 @@ op_confirm(struct overlay *overlay, uint32_t conn, uint64_t now)
 		    node->mesh, conn, WIRE_DATAGRAM, NULL, 0, now);
 		return;
 	}
-	if (node->deaf_overlay)
+	if (node->rx_silent_overlay)
 		return;
 	mesh_overlay_send(node->mesh, conn, 7, body, sizeof(body), now);
 	mesh_overlay_established(node->mesh, conn, now);
@@ -217,7 +217,7 @@ op_volume(struct overlay *overlay, uint32_t conn)
 }
 
 static bool
-op_settled(struct overlay *overlay, uint32_t conn)
+op_key_confirmed(struct overlay *overlay, uint32_t conn)
 {
 	const struct node *node = (void *)overlay;
 
@@ -225,7 +225,7 @@ op_settled(struct overlay *overlay, uint32_t conn)
 }
 
 static uint64_t
-op_heard(struct overlay *overlay, uint32_t conn)
+op_rx_count(struct overlay *overlay, uint32_t conn)
 {
 	const struct node *node = (void *)overlay;
 
@@ -264,7 +264,7 @@ op_nothing(struct overlay *overlay, uint32_t conn, uint64_t now)
 
 static const struct mesh_ops ops = {
     .watch = op_watch,
-    .services.tell = op_tell,
+    .services.send_parent = op_send_parent,
     .overlay_prepare = op_prepare,
     .overlay_confirm = op_confirm,
     .overlay_control = op_control,
@@ -273,8 +273,8 @@ static const struct mesh_ops ops = {
     .services.overlay_switch = op_switch,
     .services.overlay_hold = op_hold,
     .services.overlay_volume = op_volume,
-    .services.overlay_settled = op_settled,
-    .overlay_heard = op_heard,
+    .services.overlay_key_confirmed = op_key_confirmed,
+    .overlay_rx_count = op_rx_count,
     .overlay_describe = op_describe,
     .overlay_punch = op_punch,
     .overlay_use_path = op_use_path,
@@ -403,7 +403,8 @@ node_set_passwords(struct node *node)
 		return;
 	memcpy(known.version2, serials, sizeof(known.version2));
 	memcpy(known.version3, serials, sizeof(known.version3));
-	mesh_hear(node->mesh, IMSG_PASSWORDS, &known, node->meshes->now);
+	mesh_handle_parent(
+	    node->mesh, IMSG_PASSWORDS, &known, node->meshes->now);
 }
 
 void
@@ -426,14 +427,14 @@ node_stop(struct meshes *meshes, size_t index)
 void
 node_password_gone(struct meshes *meshes, size_t index, uint32_t serial)
 {
-	NODE_HEAR(meshes, index, IMSG_PASSWORD_GONE,
+	NODE_RECV(meshes, index, IMSG_PASSWORD_GONE,
 	    (struct imsg_password_gone){serial});
 }
 
 void
 node_reauth_all(struct meshes *meshes, size_t index)
 {
-	mesh_hear(
+	mesh_handle_parent(
 	    meshes->nodes[index].mesh, IMSG_REAUTH_ALL, NULL, meshes->now);
 }
 
@@ -443,7 +444,7 @@ node_target(struct meshes *meshes, size_t index, size_t to)
 	struct imsg_target target = {(uint32_t)to + 1};
 
 	ipv4_format(meshes->nodes[to].addr, target.text);
-	NODE_HEAR(meshes, index, IMSG_TARGET_ADD, target);
+	NODE_RECV(meshes, index, IMSG_TARGET_ADD, target);
 }
 
 static void
@@ -560,32 +561,34 @@ do_task(struct node *node, uint32_t type, const union parent_request *is)
 		break;
 	case IMSG_KX2_START:
 		answer.started2 = kx2_start(node, &is->IMSG_KX2_START);
-		mesh_hear(node->mesh, IMSG_KX2_STARTED, &answer, now);
+		mesh_handle_parent(node->mesh, IMSG_KX2_STARTED, &answer, now);
 		break;
 	case IMSG_KX2_FINISH:
 		answer.finished2 = kx2_finish(node, &is->IMSG_KX2_FINISH);
-		mesh_hear(node->mesh, IMSG_KX2_FINISHED, &answer, now);
+		mesh_handle_parent(node->mesh, IMSG_KX2_FINISHED, &answer, now);
 		break;
 	case IMSG_KX3_START:
 		kx3_start(node->kx3, &is->IMSG_KX3_START,
 		    ipaddr_ipv4(is->IMSG_KX3_START.addr) == node->known, now,
 		    &answer.started3);
-		mesh_hear(node->mesh, IMSG_KX3_STARTED, &answer, now);
+		mesh_handle_parent(node->mesh, IMSG_KX3_STARTED, &answer, now);
 		break;
 	case IMSG_KX3_FINISH:
 		kx3_finish(
 		    node->kx3, &is->IMSG_KX3_FINISH, now, &answer.finished3);
-		mesh_hear(node->mesh, IMSG_KX3_FINISHED, &answer, now);
+		mesh_handle_parent(node->mesh, IMSG_KX3_FINISHED, &answer, now);
 		break;
 	case IMSG_REAUTH_START:
 		kx3_reauth_start(
 		    node->kx3, &is->IMSG_REAUTH_START, now, &answer.restarted);
-		mesh_hear(node->mesh, IMSG_REAUTH_STARTED, &answer, now);
+		mesh_handle_parent(
+		    node->mesh, IMSG_REAUTH_STARTED, &answer, now);
 		break;
 	case IMSG_REAUTH_FINISH:
 		kx3_reauth_finish(node->kx3, &is->IMSG_REAUTH_FINISH, now,
 		    &answer.refinished);
-		mesh_hear(node->mesh, IMSG_REAUTH_FINISHED, &answer, now);
+		mesh_handle_parent(
+		    node->mesh, IMSG_REAUTH_FINISHED, &answer, now);
 		break;
 	default:
 		atf_tc_fail("the mesh sent request %u", type);

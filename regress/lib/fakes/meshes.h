@@ -40,7 +40,9 @@ struct node {
 	/* X25519 secret to use, or NULL for a random one */
 	const uint8_t *secret;
 	char overlays[64];
-	bool deaf_overlay; /* the node's overlays never become established */
+	/* the node's overlays never become established */
+	bool
+	    rx_silent_overlay;
 	struct watch_fd {
 		uint32_t conn;
 		int fd; /* -1 if the entry is free */
@@ -59,9 +61,9 @@ struct node {
 	bool partial; /* ... and its last connection has partial checksums */
 	/* UDP keys last given to the overlay */
 	uint8_t udp_keys[2][WIRE_KEY_LEN];
-	/* what the fake overlay answers to overlay_volume, overlay_heard */
+	/* what the fake overlay answers to overlay_volume, overlay_rx_count */
 	uint64_t volume, received;
-	bool unsettled; /* makes the fake overlay_settled return false */
+	bool unsettled; /* makes the fake overlay_key_confirmed return false */
 	/* number of calls of overlay_punch, and the first of them */
 	size_t punches;
 	struct {
@@ -124,8 +126,8 @@ void node_set_passwords(struct node *node);
  */
 uint32_t node_serial(const char *password);
 /* Gives a node a message of its parent. */
-#define NODE_HEAR(meshes, index, type, ...) \
-	mesh_hear(                          \
+#define NODE_RECV(meshes, index, type, ...) \
+	mesh_handle_parent(                 \
 	    (meshes)->nodes[index].mesh, type, &(__VA_ARGS__), (meshes)->now)
 void node_password_gone(struct meshes *meshes, size_t index, uint32_t serial);
 void node_reauth_all(struct meshes *meshes, size_t index);

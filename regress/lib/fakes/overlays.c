@@ -38,7 +38,7 @@ static size_t on_broadcast_hops(
     const struct mesh *, uint64_t, const uint64_t **);
 static bool on_trusts(const struct mesh *, struct ipaddr);
 static void on_watch_write(struct mesh *, int, bool);
-static void on_give_way(struct mesh *);
+static void on_yield(struct mesh *);
 
 static const struct overlay_ops ops = {
     .control = on_control,
@@ -51,7 +51,7 @@ static const struct overlay_ops ops = {
     .broadcast_hops = on_broadcast_hops,
     .trusts = on_trusts,
     .watch_write = on_watch_write,
-    .give_way = on_give_way,
+    .yield = on_yield,
 };
 
 /* These functions stand in for the mesh. */
@@ -95,7 +95,7 @@ on_silent(struct mesh *mesh, uint32_t conn, uint64_t *reached, uint64_t now)
 	const struct node *node = (const void *)mesh;
 
 	*reached =
-	    overlay_heard(world.nodes[conn].overlay, (uint32_t)node->number);
+	    overlay_rx_count(world.nodes[conn].overlay, (uint32_t)node->number);
 	return world.tcp_stuck;
 }
 
@@ -146,7 +146,7 @@ on_broadcast_hops(
 static bool
 on_trusts(const struct mesh *mesh, struct ipaddr addr)
 {
-	return ipaddr_ipv4(addr) != STRANGER;
+	return ipaddr_ipv4(addr) != UNKNOWN_SRC;
 }
 
 static void
@@ -159,11 +159,11 @@ on_watch_write(struct mesh *mesh, int fd, bool on)
 }
 
 static void
-on_give_way(struct mesh *mesh)
+on_yield(struct mesh *mesh)
 {
 	struct node *node = (void *)mesh;
 
-	node->gave_way++;
+	node->yielded++;
 }
 
 /* Functions that set up and run the simulated network. */
@@ -227,8 +227,8 @@ node_start(int number)
 	conf.sealed_only = (world.sealed_only && number == 1) || conf.ranged;
 	conf.host_key[0] = (uint8_t)number;
 	if (conf.ranged) {
-		conf.twins = (struct twins){0x0a200000, 12};
-		ipnet_parse("fd00:32::/64", &conf.twins.prefix);
+		conf.ip6map = (struct ip6map){0x0a200000, 12};
+		ipnet_parse("fd00:32::/64", &conf.ip6map.prefix);
 	}
 	node->overlay = overlay_new(&conf, &ops, (void *)node, world.now);
 	ATF_REQUIRE(node->overlay != NULL);
@@ -291,12 +291,12 @@ world_connect(int a, int b, bool encrypted, const struct endpoint *through)
 			&link) == CAUSE_NONE);
 	/* Node a's first heartbeat arrives before node b is ready. */
 	overlay_confirm(world.nodes[a].overlay, (uint32_t)b, world.now);
-	settle();
+	converge();
 	overlay_confirm(world.nodes[b].overlay, (uint32_t)a, world.now);
 }
 
 static bool
-settle_node(struct node *node)
+converge_node(struct node *node)
 {
 	struct pollfd fds[2] = {{.fd = node->df, .events = POLLIN},
 	    {.fd = node->tap, .events = POLLIN}};
@@ -311,7 +311,7 @@ settle_node(struct node *node)
 }
 
 static bool
-settle_proxy(int side)
+converge_proxy(int side)
 {
 	static uint8_t buf[65536];
 	struct sockaddr_in from = {0}, to;
@@ -323,7 +323,7 @@ settle_proxy(int side)
 	if (n == -1)
 		return false;
 	if (side == 0 && from.sin_port == htons(PORT))
-		world.seen = from;
+		world.last_seen = from;
 	if (side == 0 && world.nrecord < RECORD_MAX) {
 		world.record[world.nrecord].data = malloc((size_t)n);
 		memcpy(world.record[world.nrecord].data, buf, (size_t)n);
@@ -332,14 +332,14 @@ settle_proxy(int side)
 	if ((size_t)n > world.hole || world.mute ||
 	    (world.no_heartbeats && n == HEARTBEAT))
 		return true;
-	to = side == 0 ? address(LOOPBACK + 2, PORT) : world.seen;
+	to = side == 0 ? address(LOOPBACK + 2, PORT) : world.last_seen;
 	sendto(world.proxy[1 - side], buf, (size_t)n, 0, (struct sockaddr *)&to,
 	    sizeof(to));
 	return true;
 }
 
 static bool
-settle_control(void)
+converge_control(void)
 {
 	struct message m;
 
@@ -352,16 +352,16 @@ settle_control(void)
 }
 
 void
-settle(void)
+converge(void)
 {
 	bool more;
 
 	do {
-		more = settle_control();
+		more = converge_control();
 		for (int i = 1; i <= NODES; i++)
-			more |= settle_node(&world.nodes[i]);
+			more |= converge_node(&world.nodes[i]);
 		for (int i = 0; i < 2; i++)
-			more |= world.proxy[i] != -1 && settle_proxy(i);
+			more |= world.proxy[i] != -1 && converge_proxy(i);
 	} while (more);
 }
 
@@ -387,12 +387,12 @@ run_for(uint64_t ms)
 			if (due < next)
 				next = due;
 		}
-		settle();
+		converge();
 		world.now = next > world.now ? next : world.now + 1;
 	}
 	for (int i = 1; i <= NODES; i++)
 		overlay_tick(world.nodes[i].overlay, world.now);
-	settle();
+	converge();
 }
 
 bool
@@ -561,17 +561,17 @@ mtu_found(void)
 }
 
 void
-pods_meet(void)
+pods_exchange_arp(void)
 {
 	uint8_t frame[2000];
 	size_t len;
 
 	len = make_ipv4(frame, 1, 0, 40, false);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	len = make_ipv4(frame, 2, 1, 40, false);
 	tap_send(2, frame, len);
-	settle();
+	converge();
 	tap_drain();
 }
 
@@ -588,7 +588,7 @@ super_start(bool encrypted, const struct endpoint *through)
 	ATF_REQUIRE(run_until(both_established, 400));
 	ATF_REQUIRE(run_until(mtu_found, 5000));
 	run_for(1000);
-	pods_meet();
+	pods_exchange_arp();
 	tap_drain();
 }
 

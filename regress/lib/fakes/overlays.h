@@ -28,7 +28,7 @@
 #define NAME(node) (UINT64_C(0x0a0000000000) + (uint64_t)(node))
 #define LOOPBACK 0x7f000000u
 #define PROXY (LOOPBACK + 9)
-#define STRANGER (LOOPBACK + 66)
+#define UNKNOWN_SRC (LOOPBACK + 66)
 #define RECORD_MAX 4096
 #define HEARTBEAT (30 + 14 + 22) /* bytes in the packet of a heartbeat */
 #define OFFLOADS                                            \
@@ -54,7 +54,7 @@ struct node {
 	uint64_t due;
 	/* descriptor to watch for writing, or -1 if there is none */
 	int watched;
-	unsigned gave_way;
+	unsigned yielded;
 	bool established[NODES + 1];
 	enum cause suspect;
 	enum cause failed;
@@ -75,7 +75,7 @@ struct world {
 	bool line;
 	/*
 	 * unencrypted connections accept packets only from trusted addresses;
-	 * all addresses are trusted except STRANGER
+	 * all addresses are trusted except UNKNOWN_SRC
 	 */
 	bool trusted;
 	/* TCP frames may have partial checksums on encrypted connections */
@@ -95,7 +95,8 @@ struct world {
 	bool mute;
 	bool no_heartbeats; /* the proxy drops encrypted heartbeats */
 	bool tcp_stuck; /* control messages wait in the queue */
-	struct sockaddr_in seen; /* address of node 1 as the proxy sees it */
+	struct sockaddr_in
+	    last_seen; /* address of node 1 as the proxy sees it */
 	struct {
 		uint8_t *data;
 		size_t len;
@@ -125,7 +126,7 @@ void world_connect(
 void proxy_start(void);
 void super_start(bool encrypted, const struct endpoint *through);
 /* Runs until nothing more happens at the current time. */
-void settle(void);
+void converge(void);
 /*
  * Does what the event loop does when frames wait and no descriptor is readable.
  */
@@ -158,6 +159,6 @@ void tap_drain(void);
  * Makes the pods of nodes 1 and 2 exchange frames, so that both nodes know both
  * MACs.
  */
-void pods_meet(void);
+void pods_exchange_arp(void);
 
 #endif

@@ -54,8 +54,8 @@ setup(void)
 	known_hosts_start();
 	passwords_start(&read);
 	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
-	parent.procs[PROC_ENGINE] = leftovers_child();
-	parent.procs[PROC_CONTROL] = leftovers_child();
+	parent.procs[PROC_ENGINE] = residue_child();
+	parent.procs[PROC_CONTROL] = residue_child();
 	rotation_driver_start();
 }
 

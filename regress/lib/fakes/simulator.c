@@ -101,10 +101,10 @@ cpu_ns(void)
 }
 
 static void
-heap_put(struct sim *sim, size_t place, struct sim_host *host)
+heap_put(struct sim *sim, size_t pos, struct sim_host *host)
 {
-	sim->heap[place] = host;
-	host->place = place;
+	sim->heap[pos] = host;
+	host->pos = pos;
 }
 
 /*
@@ -115,23 +115,23 @@ static void
 host_due(struct sim_host *host, uint64_t at)
 {
 	struct sim *sim = host->sim;
-	size_t place = host->place, child;
+	size_t pos = host->pos, child;
 
 	host->due = at;
-	while (place > 0 && sim->heap[(place - 1) / 2]->due > at) {
-		heap_put(sim, place, sim->heap[(place - 1) / 2]);
-		place = (place - 1) / 2;
+	while (pos > 0 && sim->heap[(pos - 1) / 2]->due > at) {
+		heap_put(sim, pos, sim->heap[(pos - 1) / 2]);
+		pos = (pos - 1) / 2;
 	}
-	while ((child = place * 2 + 1) < sim->count) {
+	while ((child = pos * 2 + 1) < sim->count) {
 		if (child + 1 < sim->count &&
 		    sim->heap[child + 1]->due < sim->heap[child]->due)
 			child++;
 		if (sim->heap[child]->due >= at)
 			break;
-		heap_put(sim, place, sim->heap[child]);
-		place = child;
+		heap_put(sim, pos, sim->heap[child]);
+		pos = child;
 	}
-	heap_put(sim, place, host);
+	heap_put(sim, pos, host);
 }
 
 static void
@@ -180,7 +180,7 @@ op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 }
 
 static void
-op_tell(void *arg, uint32_t type, const void *data, size_t len)
+op_send_parent(void *arg, uint32_t type, const void *data, size_t len)
 {
 	const union parent_request *is = data;
 	const struct imsg_kx3_start *start = data;
@@ -273,7 +273,7 @@ op_volume(struct overlay *overlay, uint32_t conn)
 }
 
 static bool
-op_settled(struct overlay *overlay, uint32_t conn)
+op_key_confirmed(struct overlay *overlay, uint32_t conn)
 {
 	return true;
 }
@@ -290,7 +290,7 @@ op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
 
 static const struct mesh_ops ops = {
     .watch = op_watch,
-    .services.tell = op_tell,
+    .services.send_parent = op_send_parent,
     .overlay_prepare = op_prepare,
     .overlay_confirm = op_confirm,
     .overlay_control = op_control,
@@ -299,8 +299,8 @@ static const struct mesh_ops ops = {
     .services.overlay_switch = op_switch,
     .services.overlay_hold = op_stop,
     .services.overlay_volume = op_volume,
-    .services.overlay_settled = op_settled,
-    .overlay_heard = op_volume,
+    .services.overlay_key_confirmed = op_key_confirmed,
+    .overlay_rx_count = op_volume,
     .overlay_test = op_switch,
     .overlay_describe = op_describe,
     .overlay_peers_gone = op_peers_gone,
@@ -401,7 +401,8 @@ do_start(struct sim_host *host, const struct sim_task *task)
 		started.len = task->outbound ? KX3_SHARE_LEN
 					     : 1 + KX3_SHARE_LEN + KX3_TAG_LEN;
 	}
-	mesh_hear(host->mesh, IMSG_KX3_STARTED, &started, host->sim->now);
+	mesh_handle_parent(
+	    host->mesh, IMSG_KX3_STARTED, &started, host->sim->now);
 }
 
 static void
@@ -425,7 +426,7 @@ do_finish(struct sim_host *host, const struct sim_task *task)
 		    finished.result == KX3_DONE, now);
 	}
 	finished.session = ++host->last_session;
-	mesh_hear(host->mesh, IMSG_KX3_FINISHED, &finished, now);
+	mesh_handle_parent(host->mesh, IMSG_KX3_FINISHED, &finished, now);
 }
 
 static void
@@ -434,7 +435,8 @@ do_reauth_start(struct sim_host *host, const struct sim_task *task)
 	struct imsg_reauth_started started = {
 	    .conn = task->id, .handle = 1, .count = task->count};
 
-	mesh_hear(host->mesh, IMSG_REAUTH_STARTED, &started, host->sim->now);
+	mesh_handle_parent(
+	    host->mesh, IMSG_REAUTH_STARTED, &started, host->sim->now);
 }
 
 static void
@@ -442,7 +444,8 @@ do_reauth_finish(struct sim_host *host, const struct sim_task *task)
 {
 	struct imsg_reauth_finished finished = {.conn = task->id, .serial = 1};
 
-	mesh_hear(host->mesh, IMSG_REAUTH_FINISHED, &finished, host->sim->now);
+	mesh_handle_parent(
+	    host->mesh, IMSG_REAUTH_FINISHED, &finished, host->sim->now);
 }
 
 static void
@@ -545,7 +548,8 @@ sim_start(struct sim *sim, size_t index)
 	for (size_t i = 0; i < host->ntargets; i++) {
 		ipv4_format(sim->hosts[host->targets[i]].addr, target.text);
 		target.target++;
-		mesh_hear(host->mesh, IMSG_TARGET_ADD, &target, sim->now);
+		mesh_handle_parent(
+		    host->mesh, IMSG_TARGET_ADD, &target, sim->now);
 	}
 	host_due(host, sim->now);
 }
@@ -574,7 +578,7 @@ sim_stop(struct sim *sim, size_t index)
 static uint64_t
 host_tick(struct sim_host *host)
 {
-	host->turns++;
+	host->batches++;
 	return mesh_tick(host->mesh, host->sim->now);
 }
 
@@ -737,7 +741,7 @@ void
 sim_reset(struct sim *sim)
 {
 	for (size_t i = 0; i < sim->count; i++) {
-		sim->hosts[i].cpu = sim->hosts[i].turns = 0;
+		sim->hosts[i].cpu = sim->hosts[i].batches = 0;
 		memset(&sim->hosts[i].streams.sent, 0,
 		    sizeof(struct stream_count));
 		memset(&sim->hosts[i].streams.received, 0,
@@ -760,13 +764,13 @@ sim_cost(const struct sim *sim, size_t first)
 		sum.cpu += (double)host->cpu / 1e6;
 		if ((double)host->cpu / 1e6 > sum.most)
 			sum.most = (double)host->cpu / 1e6;
-		sum.turns += (double)host->turns;
+		sum.batches += (double)host->batches;
 		sum.messages += (double)host->streams.sent.messages;
 		sum.bytes += (double)host->streams.sent.bytes;
 		sum.neighbours += host->up;
 	}
 	sum.cpu /= n;
-	sum.turns /= n;
+	sum.batches /= n;
 	sum.messages /= n;
 	sum.bytes /= n;
 	sum.neighbours /= n;

@@ -33,7 +33,7 @@ static bool host_set_machine(const char *);
 static void host_exec(struct host *, const char **) __attribute__((noreturn));
 static bool host_answers(struct host *);
 static bool is_crash(int);
-static bool tells_of_crash(const char *);
+static bool reports_crash(const char *);
 static size_t host_read_log(struct host *, char *, size_t);
 static size_t count_rows(json_t *, const char *, const struct host *);
 static bool connected_to_all(struct host *);
@@ -293,7 +293,7 @@ is_crash(int signal)
 }
 
 static bool
-tells_of_crash(const char *line)
+reports_crash(const char *line)
 {
 	const char *killed = strstr(line, "process was killed by signal ");
 	int signal;
@@ -318,7 +318,7 @@ host_crashed(struct host *host)
 	if (host->kind == HOST_WEAVER || (f = fopen(host->log, "re")) == NULL)
 		return host->crashed;
 	while (shown < CRASH_LINES && getline(&line, &size, f) != -1) {
-		if (shown == 0 && !tells_of_crash(line))
+		if (shown == 0 && !reports_crash(line))
 			continue;
 		if (shown++ == 0)
 			fprintf(stderr, "--- crash on host%d\n", host->number);

@@ -117,8 +117,8 @@ net_new(enum net_cipher cipher)
 	net_owner = getpid();
 	on_exit(net_clean, net);
 	signal(SIGPIPE, SIG_IGN);
-	net->home = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
-	ATF_REQUIRE(net->home != -1);
+	net->host_ns = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+	ATF_REQUIRE(net->host_ns != -1);
 	net->underlay = net_namespace(net);
 	net_run(net->underlay,
 	    "ip link add under type bridge && "
@@ -240,7 +240,7 @@ net_enter(int ns)
 void
 net_leave(struct net *net)
 {
-	net_enter(net->home);
+	net_enter(net->host_ns);
 }
 
 pid_t
@@ -512,7 +512,7 @@ net_pod(struct host *host, int mtu)
 static void
 record_pod(const struct pod *pod)
 {
-	struct port_note record = {.has_mac = true, .naddresses = 1};
+	struct port_label record = {.has_mac = true, .naddresses = 1};
 	struct netlink *netlink;
 	struct netlink_link port;
 	char name[IF_NAMESIZE];

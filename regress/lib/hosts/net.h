@@ -89,7 +89,7 @@ struct pod {
 
 struct net {
 	enum net_cipher cipher;
-	int home; /* network namespace of the test itself */
+	int host_ns; /* network namespace of the test itself */
 	int underlay;
 	char directory[96];
 	struct host hosts[NET_HOSTS_MAX];

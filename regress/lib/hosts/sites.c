@@ -23,7 +23,7 @@
 /* Shared with the talking process. */
 struct talk {
 	atomic_bool on;
-	_Atomic uint64_t heard, since, longest;
+	_Atomic uint64_t last_rx, since, longest;
 	_Atomic uint64_t delays[TALK_DELAYS];
 	unsigned count;
 };
@@ -310,7 +310,7 @@ take_datagrams(int s, size_t to)
 		since = atomic_exchange(&talk->since, now);
 		if (now > since + talk->longest)
 			talk->longest = now - since;
-		talk->heard = now;
+		talk->last_rx = now;
 	}
 }
 
@@ -370,9 +370,9 @@ sites_talk(const struct host *a, const struct host *b)
 }
 
 uint64_t
-sites_heard(const struct host *from, const struct host *to)
+sites_received(const struct host *from, const struct host *to)
 {
-	return talk_of(from, to)->heard;
+	return talk_of(from, to)->last_rx;
 }
 
 uint64_t

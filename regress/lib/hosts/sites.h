@@ -83,7 +83,7 @@ struct pod *sites_pod(const struct host *host);
  */
 void sites_talk(const struct host *a, const struct host *b);
 /* Returns when the last of them arrived (net_now()), or 0. */
-uint64_t sites_heard(const struct host *from, const struct host *to);
+uint64_t sites_received(const struct host *from, const struct host *to);
 /* Returns the longest time without one since the last call, ms. */
 uint64_t sites_silence(const struct host *from, const struct host *to);
 /* Returns the least delay of the last five datagrams, ms. */

@@ -37,7 +37,7 @@
  */
 #define HOPS_MAX 20
 
-static struct twins twins;
+static struct ip6map ip6map;
 static struct node nodes[ENFORCED_NODES_MAX];
 static int nnodes;
 static struct station stations[STATIONS_MAX];
@@ -48,7 +48,7 @@ static struct {
 } listeners[LISTENERS_MAX];
 static size_t nlisteners;
 
-static void add_twin(const struct station *, const char *);
+static void add_ip6(const struct station *, const char *);
 static void guard_pod(
     struct nft_batch *, struct netlink *, const struct station *);
 static void ignore(void);
@@ -62,35 +62,35 @@ static void attempt_begin(struct net *, struct attempt *);
 static void attempt_check(struct attempt *, short);
 static void serve(size_t);
 
-const struct twins *
+const struct ip6map *
 nodes_use_ipv6(void)
 {
-	twins = (struct twins){0x0a200000, 12};
-	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &twins.prefix));
-	return &twins;
+	ip6map = (struct ip6map){0x0a200000, 12};
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &ip6map.prefix));
+	return &ip6map;
 }
 
 struct ipaddr
-station_twin(uint32_t addr)
+station_ip6(uint32_t addr)
 {
-	struct ipaddr twin = ipaddr_from_ipv4(addr);
+	struct ipaddr addr6 = ipaddr_from_ipv4(addr);
 
-	memcpy(twin.bytes, twins.prefix.bytes, 12);
-	return twin;
+	memcpy(addr6.bytes, ip6map.prefix.bytes, 12);
+	return addr6;
 }
 
 static void
-add_twin(const struct station *station, const char *link)
+add_ip6(const struct station *station, const char *link)
 {
 	char text[IPADDR_STRLEN];
 
-	if (twins.prefix.family != 0)
+	if (ip6map.prefix.family != 0)
 		net_run(station->ns,
 		    "sysctl -qw net.ipv6.conf.%s.accept_dad=0 "
 		    "net.ipv6.conf.%s.disable_ipv6=0 net.ipv6.conf.lo.disable_ipv6=0 && "
 		    "ip address add %s/108 dev %s nodad",
-		    link, link,
-		    ipaddr_format(station_twin(station->addr), text), link);
+		    link, link, ipaddr_format(station_ip6(station->addr), text),
+		    link);
 }
 
 struct node *
@@ -110,8 +110,8 @@ node_new(struct net *net)
 	    "net.bridge.bridge-nf-call-iptables=1 "
 	    "net.bridge.bridge-nf-call-ip6tables=1",
 	    nnodes);
-	add_twin(&node->self, BRIDGE);
-	if (twins.prefix.family != 0)
+	add_ip6(&node->self, BRIDGE);
+	if (ip6map.prefix.family != 0)
 		net_run(
 		    node->self.ns, "sysctl -qw net.ipv6.conf.all.forwarding=1");
 	if (nnodes == 1)
@@ -149,8 +149,8 @@ node_pod(struct node *node)
 	net_enter(node->self.ns);
 	pod->port = (int)if_nametoindex(name);
 	net_leave(node->net);
-	add_twin(pod, "eth0");
-	if (twins.prefix.family != 0)
+	add_ip6(pod, "eth0");
+	if (ip6map.prefix.family != 0)
 		net_run(pod->ns, "ip route add default via fd00:32::a20:%xfe",
 		    node->number);
 	return pod;
@@ -161,10 +161,10 @@ static void
 guard_pod(
     struct nft_batch *batch, struct netlink *host, const struct station *pod)
 {
-	struct port_note record = {.has_mac = true,
+	struct port_label record = {.has_mac = true,
 	    .addresses = {ipnet_from_ipv4(pod->addr, 32),
-		twin_of(&twins, pod->addr, 32)},
-	    .naddresses = twins.prefix.family != 0 ? 2 : 1};
+		ip6_embed(&ip6map, pod->addr, 32)},
+	    .naddresses = ip6map.prefix.family != 0 ? 2 : 1};
 	struct netlink *inside = netlink_open(pod->ns);
 	struct netlink_link link;
 
@@ -173,7 +173,7 @@ guard_pod(
 	netlink_close(inside);
 	memcpy(record.mac, link.mac, sizeof(record.mac));
 	guard_table_change(batch, link.peer, &record, true);
-	ATF_REQUIRE(port_fix_mac(host, link.peer, link.mac, true) == 0 &&
+	ATF_REQUIRE(port_set_static_fdb(host, link.peer, link.mac, true) == 0 &&
 	    port_pin(host, link.peer, true) == 0);
 }
 
@@ -208,16 +208,16 @@ nodes_guard(void)
 static void
 rules_changed(evutil_socket_t fd, short what, void *arg)
 {
-	char names[SCRIPT_SLOTS][SCRIPT_TABLE_MAX];
-	const char *tables[SCRIPT_SLOTS];
-	unsigned disturbed;
+	char names[RULESET_SLOTS][RULESET_TABLE_MAX];
+	const char *tables[RULESET_SLOTS];
+	unsigned external_change;
 	bool lost = false;
 
-	for (unsigned i = 0; i < SCRIPT_SLOTS; i++)
-		tables[i] = script_table_name(BRIDGE, i, names[i]);
-	disturbed = nft_disturbed(tables, SCRIPT_SLOTS, &lost);
-	if (disturbed != 0 || lost)
-		filter_disturbed(disturbed != 0);
+	for (unsigned i = 0; i < RULESET_SLOTS; i++)
+		tables[i] = ruleset_table_name(BRIDGE, i, names[i]);
+	external_change = nft_external_changes(tables, RULESET_SLOTS, &lost);
+	if (external_change != 0 || lost)
+		ruleset_sync_external_change(external_change != 0);
 }
 
 static void
@@ -228,20 +228,20 @@ ignore(void)
 static void
 stop(evutil_socket_t fd, short what, void *arg)
 {
-	filter_end();
+	ruleset_sync_end();
 	_exit(0);
 }
 
 static void
 ports_changed(evutil_socket_t fd, short what, void *arg)
 {
-	filter_ports_changed();
+	ruleset_sync_ports_changed();
 }
 
 static void
 enforce(struct node *node, int fd)
 {
-	const struct script_conf conf = {BRIDGE, twins, node->owns};
+	const struct ruleset_conf conf = {BRIDGE, ip6map, node->owns};
 	struct event_base *base;
 	struct event *rules;
 
@@ -253,13 +253,13 @@ enforce(struct node *node, int fd)
 	if (base == NULL || !nft_open() || !requests_init(base, ignore) ||
 	    (rules = event_new(base, nft_fd(), EV_READ | EV_PERSIST,
 		 rules_changed, NULL)) == NULL ||
-	    (!node->deaf && event_add(rules, NULL) == -1))
+	    (!node->rx_silent && event_add(rules, NULL) == -1))
 		_exit(1);
 	event_add(evsignal_new(base, SIGTERM, stop, NULL), NULL);
 	event_add(evsignal_new(base, SIGUSR1, ports_changed, NULL), NULL);
 	if (!link_cache_open(netlink_open(-1)))
 		_exit(1);
-	filter_start(&conf, netlink_open(-1));
+	ruleset_sync_start(&conf, netlink_open(-1));
 	requests_connect(fd);
 	event_base_dispatch(base);
 	_exit(1);
@@ -374,7 +374,7 @@ node_read(struct node *node)
 }
 
 void
-node_ask_denied(struct node *node)
+node_request_denied(struct node *node)
 {
 	uint32_t type = 0;
 	struct imsg imsg;
@@ -453,13 +453,13 @@ sockaddr(struct ipaddr addr, uint16_t port)
 }
 
 void
-station_listen(struct net *net, const struct station *party, uint16_t port)
+station_listen(struct net *net, const struct station *conn_end, uint16_t port)
 {
 	const struct sockaddr_in6 sin = sockaddr((struct ipaddr){0}, port);
 	int s, on = 1;
 
 	for (int udp = 0; udp < 2; udp++) {
-		s = traffic_socket(net, party->ns, AF_INET6,
+		s = traffic_socket(net, conn_end->ns, AF_INET6,
 		    (udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_NONBLOCK, 0);
 		setsockopt(s, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 		ATF_REQUIRE(
@@ -495,7 +495,7 @@ static void
 attempt_begin(struct net *net, struct attempt *attempt)
 {
 	const struct sockaddr_in6 sin =
-	    sockaddr(attempt->ipv6 ? station_twin(attempt->addr)
+	    sockaddr(attempt->ipv6 ? station_ip6(attempt->addr)
 				   : ipaddr_from_ipv4(attempt->addr),
 		attempt->port);
 	const struct linger reset = {1, 0};
@@ -619,7 +619,7 @@ stations_await(struct net *net, uint16_t port)
 			    .port = port,
 			    .allowed = true};
 	ATF_REQUIRE_EQ(0, attempts_run(net, attempts, n));
-	if (twins.prefix.family == 0)
+	if (ip6map.prefix.family == 0)
 		return;
 	for (size_t i = 0; i < n; i++)
 		attempts[i].ipv6 = true;

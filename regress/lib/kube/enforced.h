@@ -41,7 +41,7 @@ struct node {
 	 * the process that plays netcfg does not notice when other programs
 	 * change its rules
 	 */
-	bool deaf;
+	bool rx_silent;
 	bool owns; /* that process owns its tables, as on Linux 6.9 and later */
 	/*
 	 * pipe to the process that plays netcfg; the test plays the kube
@@ -70,9 +70,9 @@ struct attempt {
 };
 
 /* Call this before the first node_new(). Returns the nodes' setting. */
-const struct twins *nodes_use_ipv6(void);
+const struct ip6map *nodes_use_ipv6(void);
 /* Returns the twin of any address, also of one outside the range. */
-struct ipaddr station_twin(uint32_t addr);
+struct ipaddr station_ip6(uint32_t addr);
 /* Makes a node, connected to the first one. */
 struct node *node_new(struct net *net);
 struct station *node_pod(struct node *node);
@@ -101,7 +101,7 @@ void node_begin(struct node *node, bool whole);
 uint32_t node_commit(struct node *node);
 /* Reads the messages that have arrived from netcfg. */
 void node_read(struct node *node);
-void node_ask_denied(struct node *node);
+void node_request_denied(struct node *node);
 
 /* These call node_send() with a message made from their arguments. */
 void node_set(struct node *node, uint32_t set, enum policy_kind kind);
@@ -116,7 +116,7 @@ void node_known(struct node *node, uint32_t key);
 
 /* Answers TCP and UDP on this port from now on. */
 void station_listen(
-    struct net *net, const struct station *party, uint16_t port);
+    struct net *net, const struct station *conn_end, uint16_t port);
 /*
  * Waits until all nodes and pods, which must listen on this port, can reach
  * each other. Otherwise a new link that is not up yet would look like a

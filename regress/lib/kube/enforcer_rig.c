@@ -10,7 +10,7 @@ static void rig_get(void *, const char *, unsigned);
 static void rig_cancel(void *);
 static uint32_t rig_random(void *, uint32_t);
 static bool rig_send(void *, uint32_t, const void *, size_t);
-static void rig_placed(void *, uint32_t, bool);
+static void rig_bound(void *, uint32_t, bool);
 static void rig_no_memory(void *);
 
 /* "arg" is the list's entry in rig.path. */
@@ -40,14 +40,14 @@ rig_random(void *arg, uint32_t bound)
 
 struct watcher *
 rig_watch(void *arg, const struct watch_kind *kind, void *store,
-    watch_listener *news, void *news_arg)
+    watch_listener *on_event, void *event_arg)
 {
 	static const struct watcher_ops ops = {rig_get, rig_cancel, rig_random};
 	struct watcher *watcher =
 	    watcher_new(kind, store, &ops, rig.path[rig.nwatchers]);
 
 	ATF_REQUIRE(watcher != NULL);
-	watcher_listen(watcher, news, news_arg);
+	watcher_listen(watcher, on_event, event_arg);
 	rig.watchers[rig.nwatchers++] = watcher;
 	if (!kind->optional)
 		watcher_tick(watcher, rig.now);
@@ -67,17 +67,17 @@ rig_send(void *arg, uint32_t type, const void *data, size_t len)
 	}
 	rig.messages++;
 	ATF_REQUIRE_EQ(0, rig.serial);
-	told_take(rig.told, type, data, len);
+	fake_netcfg_take(rig.applied, type, data, len);
 	if (type == POLICY_COMMIT)
 		rig.serial = serial->serial;
 	return true;
 }
 
 static void
-rig_placed(void *arg, uint32_t id, bool done)
+rig_bound(void *arg, uint32_t id, bool done)
 {
-	rig.placed = id;
-	rig.placed_done = done;
+	rig.bound = id;
+	rig.bound_done = done;
 }
 
 static void
@@ -87,7 +87,7 @@ rig_no_memory(void *arg)
 }
 
 static const struct enforcer_ops ops = {
-    rig_watch, rig_send, rig_placed, rig_no_memory};
+    rig_watch, rig_send, rig_bound, rig_no_memory};
 
 void
 rig_begin(void)
@@ -96,7 +96,7 @@ rig_begin(void)
 	memset(&rig, 0, sizeof(rig));
 	rig.now = 1000;
 	rig.netcfg.enforced = 1;
-	rig.told = told_new();
+	rig.applied = fake_netcfg_new();
 	rig.enforcer = enforcer_new("here", &ops, NULL);
 	ATF_REQUIRE(rig.enforcer != NULL);
 	enforcer_connected(rig.enforcer, rig.now);
@@ -110,7 +110,7 @@ rig_end(void)
 	enforcer_free(rig.enforcer);
 	for (size_t i = 0; i < rig.nwatchers; i++)
 		watcher_free(rig.watchers[i]);
-	told_free(rig.told);
+	fake_netcfg_free(rig.applied);
 }
 
 uint64_t
@@ -185,7 +185,7 @@ rig_read_lists(void)
 	    LIST(POD("a", "10.32.0.1") "," POD("b", "10.32.0.2")));
 	rig_pass(100);
 	ATF_REQUIRE(rig.serial != 0);
-	ATF_CHECK_EQ(2, told_pods(rig.told));
+	ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 }
 
 enum ctl_netpol_state

@@ -23,7 +23,7 @@ struct rig {
 	struct watcher *watchers[ENFORCER_LISTS + 1]; /* the last: TIERS */
 	bool has_tiers; /* otherwise the server lacks their kind */
 	size_t nwatchers;
-	struct told *told;
+	struct fake_netcfg *applied;
 	uint64_t now;
 	char path[ENFORCER_LISTS + 1][512]; /* of the request, or empty */
 	bool cancelled; /* a watcher needs another tick */
@@ -31,8 +31,8 @@ struct rig {
 	uint32_t serial; /* serial of a change that netcfg must answer, or 0 */
 	unsigned forbidden;
 	bool full; /* the pipe to netcfg has no room */
-	uint32_t placed;
-	bool placed_done;
+	uint32_t bound;
+	bool bound_done;
 	struct policy_state netcfg; /* as netcfg last reported it */
 };
 
@@ -40,7 +40,7 @@ extern struct rig rig;
 
 /* Makes the next watcher, as enforcer_ops does. */
 struct watcher *rig_watch(void *arg, const struct watch_kind *kind, void *store,
-    watch_listener *news, void *news_arg);
+    watch_listener *on_event, void *event_arg);
 void rig_begin(void);
 void rig_end(void);
 /* Does what is due, and returns when more is due. */

@@ -15,7 +15,7 @@ struct set {
 	uint32_t kind;
 	struct policy_member *members;
 	size_t n;
-	size_t room;
+	size_t capacity;
 };
 
 struct chain {
@@ -26,7 +26,7 @@ struct chain {
 	size_t n;
 };
 
-struct told {
+struct fake_netcfg {
 	bool begun;
 	uint32_t serial;
 	uint32_t done;
@@ -40,52 +40,52 @@ struct told {
 	size_t nknown;
 };
 
-static void forget(struct told *);
-static struct set *set_at(struct told *, uint32_t);
+static void forget(struct fake_netcfg *);
+static struct set *set_at(struct fake_netcfg *, uint32_t);
 static bool member_equal(
     const struct policy_member *, const struct policy_member *);
-static void take_members(struct told *, const struct policy_members *);
-static void take_rules(struct told *, const struct policy_rules *);
-static void take_pod(struct told *, const struct policy_pod *);
-static void chain_gone(struct told *, uint32_t);
-static void set_gone(struct told *, uint32_t);
-static void commit(struct told *);
+static void take_members(struct fake_netcfg *, const struct policy_members *);
+static void take_rules(struct fake_netcfg *, const struct policy_rules *);
+static void take_pod(struct fake_netcfg *, const struct policy_pod *);
+static void chain_gone(struct fake_netcfg *, uint32_t);
+static void set_gone(struct fake_netcfg *, uint32_t);
+static void commit(struct fake_netcfg *);
 static bool set_has(const struct set *, uint32_t, uint16_t);
-static bool rule_admits(const struct told *, const struct policy_rule *,
+static bool rule_admits(const struct fake_netcfg *, const struct policy_rule *,
     uint32_t, uint32_t, uint8_t, uint16_t);
 
-struct told *
-told_new(void)
+struct fake_netcfg *
+fake_netcfg_new(void)
 {
-	struct told *told = calloc(1, sizeof(*told));
+	struct fake_netcfg *applied = calloc(1, sizeof(*applied));
 
-	ATF_REQUIRE(told != NULL);
-	return told;
+	ATF_REQUIRE(applied != NULL);
+	return applied;
 }
 
 static void
-forget(struct told *told)
+forget(struct fake_netcfg *applied)
 {
 	for (size_t i = 0; i < NUMBERS_MAX; i++) {
-		free(told->sets[i].members);
-		free(told->chains[i].rules);
+		free(applied->sets[i].members);
+		free(applied->chains[i].rules);
 	}
-	memset(told, 0, sizeof(*told));
+	memset(applied, 0, sizeof(*applied));
 }
 
 void
-told_free(struct told *told)
+fake_netcfg_free(struct fake_netcfg *applied)
 {
-	forget(told);
-	free(told);
+	forget(applied);
+	free(applied);
 }
 
 static struct set *
-set_at(struct told *told, uint32_t number)
+set_at(struct fake_netcfg *applied, uint32_t number)
 {
 	ATF_REQUIRE(number > 0 && number < NUMBERS_MAX);
-	ATF_REQUIRE_MSG(told->sets[number].exists, "no set %u", number);
-	return &told->sets[number];
+	ATF_REQUIRE_MSG(applied->sets[number].exists, "no set %u", number);
+	return &applied->sets[number];
 }
 
 static bool
@@ -95,9 +95,9 @@ member_equal(const struct policy_member *a, const struct policy_member *b)
 }
 
 static void
-take_members(struct told *told, const struct policy_members *message)
+take_members(struct fake_netcfg *applied, const struct policy_members *message)
 {
-	struct set *set = set_at(told, message->set);
+	struct set *set = set_at(applied, message->set);
 	size_t at;
 
 	ATF_REQUIRE(
@@ -121,10 +121,11 @@ take_members(struct told *told, const struct policy_members *message)
 		ATF_REQUIRE_MSG(at == set->n, "it is in the set already");
 		ATF_REQUIRE(set->kind != POLICY_NETWORKS || set->n == 0 ||
 		    set->members[set->n - 1].last + 1 < member->first);
-		if (set->n == set->room) {
-			set->room = set->room == 0 ? 16 : 2 * set->room;
+		if (set->n == set->capacity) {
+			set->capacity =
+			    set->capacity == 0 ? 16 : 2 * set->capacity;
 			set->members = reallocarray(
-			    set->members, set->room, sizeof(*member));
+			    set->members, set->capacity, sizeof(*member));
 			ATF_REQUIRE(set->members != NULL);
 		}
 		set->members[set->n++] = *member;
@@ -132,15 +133,15 @@ take_members(struct told *told, const struct policy_members *message)
 }
 
 static void
-take_rules(struct told *told, const struct policy_rules *message)
+take_rules(struct fake_netcfg *applied, const struct policy_rules *message)
 {
 	struct chain *chain;
 
 	ATF_REQUIRE(message->chain > 0 && message->chain < NUMBERS_MAX);
-	chain = &told->chains[message->chain];
+	chain = &applied->chains[message->chain];
 	if (!chain->exists) {
-		ATF_REQUIRE(message->chain > told->last_chain);
-		told->last_chain = message->chain;
+		ATF_REQUIRE(message->chain > applied->last_chain);
+		applied->last_chain = message->chain;
 		chain->exists = true;
 		chain->egress = message->egress;
 	}
@@ -149,10 +150,10 @@ take_rules(struct told *told, const struct policy_rules *message)
 		const struct policy_rule *rule = &message->rules[i];
 
 		if (rule->peers != 0)
-			ATF_REQUIRE(set_at(told, rule->peers)->kind !=
+			ATF_REQUIRE(set_at(applied, rule->peers)->kind !=
 			    POLICY_ADDRESS_PORTS);
 		if (rule->servers != 0)
-			ATF_REQUIRE(set_at(told, rule->servers)->kind ==
+			ATF_REQUIRE(set_at(applied, rule->servers)->kind ==
 			    POLICY_ADDRESS_PORTS);
 	}
 	chain->rules = reallocarray(
@@ -164,7 +165,7 @@ take_rules(struct told *told, const struct policy_rules *message)
 }
 
 static void
-take_pod(struct told *told, const struct policy_pod *message)
+take_pod(struct fake_netcfg *applied, const struct policy_pod *message)
 {
 	const uint32_t chains[] = {message->ingress, message->egress};
 	size_t at = 0;
@@ -172,57 +173,59 @@ take_pod(struct told *told, const struct policy_pod *message)
 	for (size_t i = 0; i < 2; i++)
 		ATF_REQUIRE(chains[i] == 0 ||
 		    (chains[i] < NUMBERS_MAX &&
-			told->chains[chains[i]].exists &&
-			told->chains[chains[i]].egress == i));
-	while (at < told->npods && told->pods[at].addr != message->addr)
+			applied->chains[chains[i]].exists &&
+			applied->chains[chains[i]].egress == i));
+	while (at < applied->npods && applied->pods[at].addr != message->addr)
 		at++;
 	ATF_REQUIRE(at < PODS_MAX);
 	if (message->ingress == 0 && message->egress == 0) {
-		ATF_REQUIRE_MSG(at < told->npods, "the pod is not isolated");
-		told->pods[at] = told->pods[--told->npods];
+		ATF_REQUIRE_MSG(at < applied->npods, "the pod is not isolated");
+		applied->pods[at] = applied->pods[--applied->npods];
 		return;
 	}
-	told->pods[at] = *message;
-	told->npods += at == told->npods;
+	applied->pods[at] = *message;
+	applied->npods += at == applied->npods;
 }
 
 static void
-chain_gone(struct told *told, uint32_t number)
+chain_gone(struct fake_netcfg *applied, uint32_t number)
 {
-	ATF_REQUIRE(number < NUMBERS_MAX && told->chains[number].exists);
-	for (size_t i = 0; i < told->npods; i++)
-		ATF_REQUIRE(told->pods[i].ingress != number &&
-		    told->pods[i].egress != number);
-	free(told->chains[number].rules);
-	memset(&told->chains[number], 0, sizeof(told->chains[number]));
+	ATF_REQUIRE(number < NUMBERS_MAX && applied->chains[number].exists);
+	for (size_t i = 0; i < applied->npods; i++)
+		ATF_REQUIRE(applied->pods[i].ingress != number &&
+		    applied->pods[i].egress != number);
+	free(applied->chains[number].rules);
+	memset(&applied->chains[number], 0, sizeof(applied->chains[number]));
 }
 
 static void
-set_gone(struct told *told, uint32_t number)
+set_gone(struct fake_netcfg *applied, uint32_t number)
 {
-	struct set *set = set_at(told, number);
+	struct set *set = set_at(applied, number);
 
-	for (size_t i = 0; i <= told->last_chain; i++)
-		for (size_t j = 0; j < told->chains[i].n; j++)
-			ATF_REQUIRE(told->chains[i].rules[j].peers != number &&
-			    told->chains[i].rules[j].servers != number);
+	for (size_t i = 0; i <= applied->last_chain; i++)
+		for (size_t j = 0; j < applied->chains[i].n; j++)
+			ATF_REQUIRE(
+			    applied->chains[i].rules[j].peers != number &&
+			    applied->chains[i].rules[j].servers != number);
 	free(set->members);
 	memset(set, 0, sizeof(*set));
 }
 
 static void
-commit(struct told *told)
+commit(struct fake_netcfg *applied)
 {
 	for (size_t i = 0; i < NUMBERS_MAX; i++) {
-		told->sets[i].filled = told->sets[i].exists;
-		told->chains[i].done = told->chains[i].exists;
+		applied->sets[i].filled = applied->sets[i].exists;
+		applied->chains[i].done = applied->chains[i].exists;
 	}
-	told->begun = false;
-	told->done = told->serial;
+	applied->begun = false;
+	applied->done = applied->serial;
 }
 
 void
-told_take(struct told *told, uint32_t type, const void *data, size_t len)
+fake_netcfg_take(
+    struct fake_netcfg *applied, uint32_t type, const void *data, size_t len)
 {
 	const struct policy_number *number = data;
 	const struct policy_serial *serial = data;
@@ -230,45 +233,45 @@ told_take(struct told *told, uint32_t type, const void *data, size_t len)
 	const struct policy_set *set = data;
 
 	ATF_REQUIRE(policy_valid(type, data, len));
-	ATF_REQUIRE(told->begun || type == POLICY_BEGIN);
+	ATF_REQUIRE(applied->begun || type == POLICY_BEGIN);
 	switch (type) {
 	case POLICY_BEGIN:
 		if (begin->whole)
-			forget(told);
+			forget(applied);
 		else
-			ATF_REQUIRE(told->done != 0 && !told->begun);
-		told->begun = true;
-		told->serial = begin->serial;
+			ATF_REQUIRE(applied->done != 0 && !applied->begun);
+		applied->begun = true;
+		applied->serial = begin->serial;
 		break;
 	case POLICY_SET:
 		ATF_REQUIRE(
-		    set->set > told->last_set && set->set < NUMBERS_MAX);
-		told->last_set = set->set;
-		told->sets[set->set].exists = true;
-		told->sets[set->set].kind = set->kind;
+		    set->set > applied->last_set && set->set < NUMBERS_MAX);
+		applied->last_set = set->set;
+		applied->sets[set->set].exists = true;
+		applied->sets[set->set].kind = set->kind;
 		break;
 	case POLICY_SET_GONE:
-		set_gone(told, number->number);
+		set_gone(applied, number->number);
 		break;
 	case POLICY_MEMBERS:
-		take_members(told, data);
+		take_members(applied, data);
 		break;
 	case POLICY_RULES:
-		take_rules(told, data);
+		take_rules(applied, data);
 		break;
 	case POLICY_CHAIN_GONE:
-		chain_gone(told, number->number);
+		chain_gone(applied, number->number);
 		break;
 	case POLICY_POD:
-		take_pod(told, data);
+		take_pod(applied, data);
 		break;
 	case POLICY_KNOWN:
-		ATF_REQUIRE(told->nknown < NUMBERS_MAX);
-		told->known[told->nknown++] = number->number;
+		ATF_REQUIRE(applied->nknown < NUMBERS_MAX);
+		applied->known[applied->nknown++] = number->number;
 		break;
 	case POLICY_COMMIT:
-		ATF_REQUIRE_EQ(told->serial, serial->serial);
-		commit(told);
+		ATF_REQUIRE_EQ(applied->serial, serial->serial);
+		commit(applied);
 		break;
 	default:
 		atf_tc_fail("unexpected message %u", type);
@@ -288,15 +291,15 @@ set_has(const struct set *set, uint32_t addr, uint16_t port)
 }
 
 static bool
-rule_admits(const struct told *told, const struct policy_rule *rule,
+rule_admits(const struct fake_netcfg *applied, const struct policy_rule *rule,
     uint32_t peer, uint32_t server, uint8_t protocol, uint16_t port)
 {
 	if (rule->protocol != 0 && rule->protocol != protocol)
 		return false;
-	if (rule->peers != 0 && !set_has(&told->sets[rule->peers], peer, 0))
+	if (rule->peers != 0 && !set_has(&applied->sets[rule->peers], peer, 0))
 		return false;
 	if (rule->servers != 0 &&
-	    !set_has(&told->sets[rule->servers], server, port))
+	    !set_has(&applied->sets[rule->servers], server, port))
 		return false;
 	for (size_t i = 0; i < rule->nports; i++)
 		if (rule->ports[i].first <= port && rule->ports[i].last >= port)
@@ -305,72 +308,73 @@ rule_admits(const struct told *told, const struct policy_rule *rule,
 }
 
 bool
-told_admits(const struct told *told, bool egress, uint32_t client,
-    uint32_t server, uint8_t protocol, uint16_t port)
+fake_netcfg_admits(const struct fake_netcfg *applied, bool egress,
+    uint32_t client, uint32_t server, uint8_t protocol, uint16_t port)
 {
-	const struct chain *chain = &told->chains[0];
+	const struct chain *chain = &applied->chains[0];
 
-	for (size_t i = 0; i < told->npods; i++)
-		if (told->pods[i].addr == (egress ? client : server))
-			chain = &told->chains[egress ? told->pods[i].egress
-						     : told->pods[i].ingress];
+	for (size_t i = 0; i < applied->npods; i++)
+		if (applied->pods[i].addr == (egress ? client : server))
+			chain =
+			    &applied->chains[egress ? applied->pods[i].egress
+						    : applied->pods[i].ingress];
 	if (!chain->exists)
 		return true;
 	for (size_t i = 0; i < chain->n; i++)
-		if (rule_admits(told, &chain->rules[i],
+		if (rule_admits(applied, &chain->rules[i],
 			egress ? server : client, server, protocol, port))
 			return true;
 	return false;
 }
 
 size_t
-told_known(const struct told *told, uint32_t addr)
+fake_netcfg_known(const struct fake_netcfg *applied, uint32_t addr)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < told->nknown; i++)
-		n += told->known[i] == addr;
+	for (size_t i = 0; i < applied->nknown; i++)
+		n += applied->known[i] == addr;
 	return n;
 }
 
 uint32_t
-told_serial(const struct told *told)
+fake_netcfg_serial(const struct fake_netcfg *applied)
 {
-	return told->done;
+	return applied->done;
 }
 
 size_t
-told_members(const struct told *told)
+fake_netcfg_members(const struct fake_netcfg *applied)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < NUMBERS_MAX; i++)
-		n += told->sets[i].n;
+		n += applied->sets[i].n;
 	return n;
 }
 
 size_t
-told_sets(const struct told *told)
+fake_netcfg_sets(const struct fake_netcfg *applied)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < NUMBERS_MAX; i++)
-		n += told->sets[i].exists;
+		n += applied->sets[i].exists;
 	return n;
 }
 
 size_t
-told_chains(const struct told *told)
+fake_netcfg_chains(const struct fake_netcfg *applied)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < NUMBERS_MAX; i++)
-		n += told->chains[i].exists;
+		n += applied->chains[i].exists;
 	return n;
 }
 
 size_t
-told_pods(const struct told *told)
+fake_netcfg_pods(const struct fake_netcfg *applied)
 {
-	return told->npods;
+	return applied->npods;
 }

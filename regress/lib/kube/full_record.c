@@ -42,7 +42,7 @@ full_record_try_ms(void)
 			"ingress"));
 	}
 	for (uint32_t i = 0; i < FLOWS_MAX; i++)
-		flows_note(flows,
+		flows_resolve(flows,
 		    &(struct policy_denied){
 			ipaddr_from_ipv4(0x0a200100 + i / 64),
 			ipaddr_from_ipv4(
@@ -51,7 +51,7 @@ full_record_try_ms(void)
 		    true, 1);
 	ATF_REQUIRE_EQ(FLOWS_MAX, flows->n);
 	took = (double)clock_ms(CLOCK_MONOTONIC);
-	trial_run(flows, file, sizeof(file) - 1, 1, out);
+	flow_query_run(flows, file, sizeof(file) - 1, 1, out);
 	took = (double)clock_ms(CLOCK_MONOTONIC) - took;
 	fclose(out);
 	flows_free(flows);

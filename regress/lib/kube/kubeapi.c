@@ -786,7 +786,7 @@ kubeapi_expire_token(struct kubeapi *api, const char *token)
 }
 
 void
-kubeapi_spoil_ca(struct kubeapi *api)
+kubeapi_corrupt_ca(struct kubeapi *api)
 {
 	char ca[KUBEAPI_CA_MAX];
 

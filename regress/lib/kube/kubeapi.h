@@ -95,7 +95,7 @@ void kubeapi_expire_token(struct kubeapi *api, const char *token);
  * Puts another CA into the service account, one that did not sign the server's
  * certificate.
  */
-void kubeapi_spoil_ca(struct kubeapi *api);
+void kubeapi_corrupt_ca(struct kubeapi *api);
 /* Gives server and service account a new CA, and ends all connections. */
 void kubeapi_renew_ca(struct kubeapi *api);
 /* Returns the pods, namespaces and network policies of the server. */

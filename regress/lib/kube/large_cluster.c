@@ -103,7 +103,7 @@ large_cluster_make(unsigned policies, const uint32_t addrs[2])
 void
 large_cluster_port(const struct policy_port *port)
 {
-	ATF_REQUIRE(attached_put(cluster, port));
+	ATF_REQUIRE(pod_ports_put(cluster, port));
 }
 
 bool

@@ -46,7 +46,7 @@ static struct change {
 static size_t nchanges;
 
 static void apply(struct cluster *, struct change);
-static void tell_nodes(const struct watch_kind *, json_t *, bool);
+static void send_nodes(const struct watch_kind *, json_t *, bool);
 static json_t *pod_object(size_t, unsigned, const char *);
 static void put(const struct watch_kind *, json_t *);
 static json_t *object(const char *, unsigned);
@@ -55,7 +55,7 @@ static void put_pod(size_t);
 static void put_policy(void);
 static void put_tiered(void);
 static void put_node(size_t);
-static struct party party(uint32_t);
+static struct conn_end conn_end(uint32_t);
 
 static void
 apply(struct cluster *cluster, struct change change)
@@ -70,7 +70,7 @@ apply(struct cluster *cluster, struct change change)
 
 /* Changes each node's copy of the cluster. Takes over "json". */
 static void
-tell_nodes(const struct watch_kind *kind, json_t *json, bool removed)
+send_nodes(const struct watch_kind *kind, json_t *json, bool removed)
 {
 	struct change *change = ARRAY_APPEND(changes, nchanges, SIZE_MAX);
 
@@ -85,7 +85,7 @@ static void
 put(const struct watch_kind *kind, json_t *json)
 {
 	apply(ideal, (struct change){kind, json});
-	tell_nodes(kind, json, false);
+	send_nodes(kind, json, false);
 }
 
 static json_t *
@@ -150,13 +150,13 @@ random_cluster_stage(size_t i, enum random_stage stage)
 		json_object_set_new(status, "phase", json_string("Succeeded"));
 	else if (stage != RANDOM_RUNNING)
 		json_object_del(status, "podIP");
-	tell_nodes(&pods_watch, pod, stage == RANDOM_DELETED);
+	send_nodes(&pods_watch, pod, stage == RANDOM_DELETED);
 }
 
 void
 random_cluster_port(unsigned node, const struct policy_port *port)
 {
-	ATF_REQUIRE(attached_put(nodes[node].cluster, port));
+	ATF_REQUIRE(pod_ports_put(nodes[node].cluster, port));
 }
 
 void
@@ -166,7 +166,7 @@ random_cluster_restart(unsigned node)
 	cluster_free(nodes[node].cluster);
 	nodes[node].compiler = NULL;
 	ATF_REQUIRE((nodes[node].cluster = cluster_new(names[node])) != NULL);
-	nodes[node].cluster->twins = ideal->twins;
+	nodes[node].cluster->ip6map = ideal->ip6map;
 	for (size_t i = 0; i < nchanges; i++)
 		apply(nodes[node].cluster, changes[i]);
 }
@@ -182,8 +182,9 @@ bool
 random_cluster_admits(
     size_t i, bool egress, struct ipaddr peer, uint8_t protocol, uint16_t port)
 {
-	struct party own = {cluster_pod_at(ideal, pods[i].addr), pods[i].addr};
-	struct party other = explain_party(nodes[0].cluster, peer);
+	struct conn_end own = {
+	    cluster_pod_at(ideal, pods[i].addr), pods[i].addr};
+	struct conn_end other = explain_conn_end(nodes[0].cluster, peer);
 	struct connection connection;
 
 	/* Each copy of the cluster has its own terms. */
@@ -212,7 +213,7 @@ put_policy(void)
 
 	if (random_pick(4) == 0) {
 		policies_watch.remove(ideal, policy);
-		tell_nodes(&policies_watch, policy, true);
+		send_nodes(&policies_watch, policy, true);
 		return;
 	}
 	json_object_set_new(policy, "spec", random_spec());
@@ -232,7 +233,7 @@ put_tiered(void)
 
 	if (random_pick(3) == 0) {
 		tiers_watch.remove(ideal, policy);
-		tell_nodes(&tiers_watch, policy, true);
+		send_nodes(&tiers_watch, policy, true);
 		return;
 	}
 	json_object_set_new(policy, "spec", random_tier_spec());
@@ -243,7 +244,7 @@ put_tiered(void)
 static void
 put_node(size_t i)
 {
-	const struct ipnet twin = twin_of(&ideal->twins, pods[i].addr, 32);
+	const struct ipnet addr6 = ip6_embed(&ideal->ip6map, pods[i].addr, 32);
 	json_t *node = object("", pods[i].node);
 	char four[IPV4_STRLEN], six[IPNET_STRLEN];
 
@@ -251,7 +252,8 @@ put_node(size_t i)
 	    json_pack("{s:[{s:s, s:s}, {s:s, s:s}]}", "addresses", "type",
 		"InternalIP", "address", ipv4_format(pods[i].addr, four),
 		"type", "InternalIP", "address",
-		twin.family == 0 ? "name" : ipnet_format_address(&twin, six)));
+		addr6.family == 0 ? "name"
+				  : ipnet_format_address(&addr6, six)));
 	nodes_watch.put(listed, node);
 	json_decref(node);
 	for (int j = 0; j < RANDOM_NODES; j++)
@@ -260,15 +262,15 @@ put_node(size_t i)
 }
 
 void
-random_cluster_make(uint32_t seed, const struct twins *twins)
+random_cluster_make(uint32_t seed, const struct ip6map *ip6map)
 {
 	random_seed(seed);
 	npods = 0;
 	ATF_REQUIRE((ideal = cluster_new("")) != NULL);
-	ideal->twins = *twins;
+	ideal->ip6map = *ip6map;
 	for (int i = 0; i < RANDOM_NODES; i++) {
 		ATF_REQUIRE((nodes[i].cluster = cluster_new(names[i])) != NULL);
-		nodes[i].cluster->twins = *twins;
+		nodes[i].cluster->ip6map = *ip6map;
 		nodes[i].cluster->range = (struct subnet){0x0a200000, 22};
 		nodes[i].compiler = NULL;
 	}
@@ -329,8 +331,8 @@ random_cluster_send(unsigned node,
  * pods that use their node's network, because cluster_pod_at() does not find
  * them.
  */
-static struct party
-party(uint32_t addr)
+static struct conn_end
+conn_end(uint32_t addr)
 {
 	const struct cluster *cluster = nodes[0].cluster;
 	char name[16];
@@ -338,26 +340,26 @@ party(uint32_t addr)
 	for (size_t i = 0; i < npods; i++)
 		if (pods[i].addr == addr && pods[i].host_network) {
 			snprintf(name, sizeof(name), "%zu", i);
-			return (struct party){
+			return (struct conn_end){
 			    cluster_pod(cluster, namespaces[i % 3], name),
 			    addr};
 		}
-	return (struct party){cluster_pod_at(cluster, addr), addr};
+	return (struct conn_end){cluster_pod_at(cluster, addr), addr};
 }
 
 bool
 random_cluster_passes(
     uint32_t client, uint32_t server, uint16_t port, bool udp, bool ipv6)
 {
-	const struct twins *twins = &nodes[0].cluster->twins;
-	struct connection connection = {party(client), party(server),
+	const struct ip6map *ip6map = &nodes[0].cluster->ip6map;
+	struct connection connection = {conn_end(client), conn_end(server),
 	    udp ? IPPROTO_UDP : IPPROTO_TCP, port};
 
 	if (ipv6) {
 		memcpy(&connection.client.ipv6,
-		    twin_of(twins, client, 32).bytes, 16);
+		    ip6_embed(ip6map, client, 32).bytes, 16);
 		memcpy(&connection.server.ipv6,
-		    twin_of(twins, server, 32).bytes, 16);
+		    ip6_embed(ip6map, server, 32).bytes, 16);
 	}
 	return verdict_passes(&connection);
 }

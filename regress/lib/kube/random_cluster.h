@@ -17,7 +17,7 @@
 /* From now on, clusters also get ClusterNetworkPolicies, and nodes for them. */
 void random_cluster_use_tiers(void);
 /* Makes namespaces and policies. The same seed leads to the same ones. */
-void random_cluster_make(uint32_t seed, const struct twins *twins);
+void random_cluster_make(uint32_t seed, const struct ip6map *ip6map);
 /* Changes labels and policies. */
 void random_cluster_change(void);
 /*

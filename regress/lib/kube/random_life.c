@@ -38,7 +38,7 @@ struct life {
 
 static struct {
 	struct net *net;
-	struct twins twins;
+	struct ip6map ip6map;
 	struct node *nodes[RANDOM_NODES];
 	struct tap bridges[RANDOM_NODES];
 	struct netlink *netlinks[RANDOM_NODES];
@@ -52,12 +52,12 @@ static struct {
 static uint32_t ipv4_of(size_t, enum kind);
 static struct ipaddr address_of(size_t, enum kind, bool);
 static void take_port(struct node *, const struct policy_port *);
-static void note(struct port_note *, size_t, enum kind);
+static void remember(struct port_label *, size_t, enum kind);
 static void await_port(size_t, int, bool);
 static void add_link(size_t, size_t);
 static void attach(size_t);
 static void write_guard(unsigned);
-static void tell_ports(unsigned);
+static void send_ports(unsigned);
 static void restart_kube(unsigned);
 static void age(size_t);
 static void probe_once(uint32_t);
@@ -78,7 +78,7 @@ address_of(size_t i, enum kind kind, bool ipv6)
 {
 	if (ipv6 && kind == LINK_LOCAL)
 		return (struct ipaddr){{0xfe, 0x80, [15] = (uint8_t)(i + 1)}};
-	return ipv6 ? station_twin(ipv4_of(i, kind))
+	return ipv6 ? station_ip6(ipv4_of(i, kind))
 		    : ipaddr_from_ipv4(ipv4_of(i, kind));
 }
 
@@ -93,12 +93,12 @@ take_port(struct node *node, const struct policy_port *port)
 }
 
 static void
-note(struct port_note *record, size_t i, enum kind kind)
+remember(struct port_label *record, size_t i, enum kind kind)
 {
 	record->addresses[record->naddresses++] =
 	    ipnet_from_ipv4(ipv4_of(i, kind), 12);
 	record->addresses[record->naddresses++] =
-	    twin_of(&it.twins, ipv4_of(i, kind), 12);
+	    ip6_embed(&it.ip6map, ipv4_of(i, kind), 12);
 }
 
 static void
@@ -108,7 +108,8 @@ await_port(size_t i, int index, bool gone)
 	const struct policy_port *port = &it.reported[i % 2][index];
 
 	kill(node->pid, SIGUSR1);
-	NET_WAIT((node_ask_denied(node), port->key != 0 && port->gone == gone));
+	NET_WAIT(
+	    (node_request_denied(node), port->key != 0 && port->gone == gone));
 }
 
 /* Does what the plugin does. A link always has the same MAC address. */
@@ -118,7 +119,7 @@ add_link(size_t i, size_t link)
 	struct life *pod = &it.pods[i];
 	struct netlink *host = it.netlinks[i % 2],
 		       *inside = netlink_open(pod->ns);
-	struct port_note record = {
+	struct port_label record = {
 	    true, {2, 0, 0, 0, (uint8_t)i, (uint8_t)link}};
 	char name[IF_NAMESIZE], peer[IF_NAMESIZE];
 	struct netlink_link port, bridge, end;
@@ -129,9 +130,9 @@ add_link(size_t i, size_t link)
 	    record.namespace, sizeof(record.namespace), "%c", "xyz"[i % 3]);
 	snprintf(record.name, sizeof(record.name), "%zu", i);
 	if (link == 0)
-		note(&record, i, OWN);
+		remember(&record, i, OWN);
 	if (pod->second && link + 1 == pod->nlinks)
-		note(&record, i, SECOND);
+		remember(&record, i, SECOND);
 	ATF_REQUIRE(netlink_make_veth(host,
 			&(struct netlink_veth){.name = name,
 			    .peer = peer,
@@ -194,13 +195,13 @@ write_guard(unsigned node)
 	guard_table_make(&batch, 0);
 	for (size_t i = node; it.guarded[node] && i < PODS; i += 2)
 		for (size_t j = 0; j < it.pods[i].nlinks; j++) {
-			struct port_note record = {true};
+			struct port_label record = {true};
 
 			memcpy(record.mac, it.pods[i].links[j].mac,
 			    sizeof(record.mac));
-			note(&record, i, OWN);
+			remember(&record, i, OWN);
 			if (it.pods[i].second)
-				note(&record, i, SECOND);
+				remember(&record, i, SECOND);
 			guard_table_change(
 			    &batch, it.pods[i].ports[j], &record, true);
 		}
@@ -208,7 +209,7 @@ write_guard(unsigned node)
 }
 
 static void
-tell_ports(unsigned node)
+send_ports(unsigned node)
 {
 	for (size_t i = 0; i < 4096; i++)
 		if (it.reported[node][i].key != 0)
@@ -219,7 +220,7 @@ static void
 restart_kube(unsigned node)
 {
 	random_cluster_restart(node);
-	tell_ports(node);
+	send_ports(node);
 	for (size_t i = node; i < PODS; i += 2)
 		it.pods[i].lost |= it.pods[i].stage >= RANDOM_DELETED;
 }
@@ -306,7 +307,7 @@ step(uint32_t seed)
 	else if (what == 1) {
 		node_cease(it.nodes[node]);
 		node_enforce(it.nodes[node]);
-		node_ask_denied(it.nodes[node]);
+		node_request_denied(it.nodes[node]);
 		/* The old rules hold until kube sends all again. */
 		for (int i = 0; i < PROBES; i++)
 			probe_once(seed);
@@ -326,7 +327,7 @@ make_net(void)
 	char one[IPADDR_STRLEN], two[IPADDR_STRLEN], three[IPADDR_STRLEN];
 
 	it.net = net_new(NET_PLAIN);
-	it.twins = *nodes_use_ipv6();
+	it.ip6map = *nodes_use_ipv6();
 	for (unsigned i = 0; i < RANDOM_NODES; i++) {
 		struct node *node = it.nodes[i] = node_new(it.net);
 
@@ -366,10 +367,10 @@ random_life_run(uint32_t first, unsigned seeds)
 {
 	make_net();
 	for (uint32_t seed = first; seed < first + seeds; seed++) {
-		random_cluster_make(seed, &it.twins);
+		random_cluster_make(seed, &it.ip6map);
 		for (unsigned i = 0; i < RANDOM_NODES; i++) {
-			tell_ports(i);
-			node_ask_denied(it.nodes[i]);
+			send_ports(i);
+			node_request_denied(it.nodes[i]);
 		}
 		for (size_t i = 0; i < PODS; i++) {
 			random_cluster_add(ipv4_of(i, OWN), i % 2, false);

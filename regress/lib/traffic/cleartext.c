@@ -44,7 +44,7 @@ static struct watch the_watch;
 
 static void refresh_run(int, struct watch_shared *) __attribute__((noreturn));
 static bool watch_ignores(const struct watch_shared *, const uint8_t *, size_t);
-static void watch_note(struct watch_shared *, const uint8_t *, size_t);
+static void watch_record(struct watch_shared *, const uint8_t *, size_t);
 
 struct watch *
 watch_start(struct net *net)
@@ -86,7 +86,7 @@ refresh_run(int s, struct watch_shared *shared)
 		}
 		if (memmem(buf, (size_t)n, WATCH_MARKER, WATCH_MARKER_LEN) &&
 		    !watch_ignores(shared, buf, (size_t)n))
-			watch_note(shared, buf, (size_t)n);
+			watch_record(shared, buf, (size_t)n);
 		atomic_fetch_add(&shared->packets, 1);
 	}
 }
@@ -114,7 +114,7 @@ watch_ignores(const struct watch_shared *shared, const uint8_t *frame, size_t n)
 }
 
 static void
-watch_note(struct watch_shared *shared, const uint8_t *frame, size_t len)
+watch_record(struct watch_shared *shared, const uint8_t *frame, size_t len)
 {
 	const uint8_t *ip = frame + ETH_HLEN;
 

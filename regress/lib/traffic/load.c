@@ -19,7 +19,7 @@
 #define TICK_US 4000
 #define FLOWS_A_TICK 8
 #define BURST 3 /* datagrams that a flow sends at once */
-#define PATIENCE 300 /* ms until a flow takes its datagrams for lost */
+#define TIMEOUT 300 /* ms until a flow takes its datagrams for lost */
 #define PASS_MAX 10000 /* ms for all flows to pass, on a busy machine */
 #define NUMBERS (1 << 16) /* datagrams in a flow: enough for ten minutes */
 #define STREAM_WINDOW 32768 /* bytes */
@@ -77,7 +77,7 @@ flow_send(struct load *load, size_t i, uint64_t now)
 {
 	struct flow *flow = &load->flows[i];
 	int count =
-	    flow->next == flow->sent ? BURST : now > flow->sent_at + PATIENCE;
+	    flow->next == flow->sent ? BURST : now > flow->sent_at + TIMEOUT;
 	uint8_t buf[1024];
 
 	for (; count > 0 && flow->sent < NUMBERS; count--) {

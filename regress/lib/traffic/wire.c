@@ -53,38 +53,38 @@ finds_neighbours(const uint8_t *frame, size_t len)
 }
 
 static void
-take(struct direction *way, const uint8_t *data, size_t len,
+take(struct direction *direction, const uint8_t *data, size_t len,
     struct wire_shape shape)
 {
 	uint64_t now = clock_us(CLOCK_MONOTONIC);
 	struct delayed *frame;
 
-	way->busy = MAX(way->busy, now);
+	direction->busy = MAX(direction->busy, now);
 	if (!finds_neighbours(data, len) &&
 	    ((unsigned)lrand48() % 100 < shape.loss ||
-		way->busy - now > shape.queue * UINT64_C(1000)))
+		direction->busy - now > shape.queue * UINT64_C(1000)))
 		return;
 	if (shape.rate != 0)
-		way->busy += len * 8000 / shape.rate;
+		direction->busy += len * 8000 / shape.rate;
 	if ((frame = malloc(sizeof(*frame) + len)) == NULL)
 		err(1, "wire");
-	frame->due = way->busy + shape.delay * UINT64_C(1000);
+	frame->due = direction->busy + shape.delay * UINT64_C(1000);
 	frame->len = len;
 	memcpy(frame->data, data, len);
-	STAILQ_INSERT_TAIL(&way->frames, frame, entry);
+	STAILQ_INSERT_TAIL(&direction->frames, frame, entry);
 }
 
 /* Returns how many us the next frame still has to wait. */
 static uint64_t
-deliver(struct direction *way, int tap)
+deliver(struct direction *direction, int tap)
 {
 	uint64_t now = clock_us(CLOCK_MONOTONIC);
 	struct delayed *frame;
 
-	while ((frame = STAILQ_FIRST(&way->frames)) != NULL) {
+	while ((frame = STAILQ_FIRST(&direction->frames)) != NULL) {
 		if (frame->due > now)
 			return frame->due - now;
-		STAILQ_REMOVE_HEAD(&way->frames, entry);
+		STAILQ_REMOVE_HEAD(&direction->frames, entry);
 		/* A device that is down refuses the frame. */
 		(void)!write(tap, frame->data, frame->len);
 		free(frame);
@@ -96,8 +96,9 @@ void
 wire_run(const int taps[2], const volatile struct wire_shape *shape)
 {
 	struct pollfd fds[2] = {{taps[0], POLLIN}, {taps[1], POLLIN}};
-	struct direction ways[2] = {{STAILQ_HEAD_INITIALIZER(ways[0].frames)},
-	    {STAILQ_HEAD_INITIALIZER(ways[1].frames)}};
+	struct direction directions[2] = {
+	    {STAILQ_HEAD_INITIALIZER(directions[0].frames)},
+	    {STAILQ_HEAD_INITIALIZER(directions[1].frames)}};
 	uint8_t data[FRAME_MAX];
 	uint64_t wait, next;
 	ssize_t len;
@@ -108,8 +109,8 @@ wire_run(const int taps[2], const volatile struct wire_shape *shape)
 			if (fds[i].revents & POLLERR)
 				_exit(0); /* the device has been deleted */
 			while ((len = read(taps[i], data, sizeof(data))) >= 14)
-				take(&ways[i], data, (size_t)len, *shape);
-			next = deliver(&ways[i], taps[!i]);
+				take(&directions[i], data, (size_t)len, *shape);
+			next = deliver(&directions[i], taps[!i]);
 			wait = MIN(wait, next);
 		}
 		ppoll(fds, 2, &(struct timespec){0, (long)wait * 1000}, NULL);

@@ -30,7 +30,7 @@ warning(const struct foreign_needs *needs, const char *rules)
 	struct reason found[FOREIGN_KINDS];
 
 	net_run(ns, "nft 'flush ruleset; %s'", rules);
-	foreign_rules_look(needs, found);
+	foreign_rules_scan(needs, found);
 	return found[FOREIGN_DROP].cause;
 }
 

@@ -14,7 +14,7 @@
 
 #define HTTP "127.0.0.1:6782"
 
-static const char *lacking;
+static const char *missing;
 
 /* Misspells one name in libmnl's requests, so that the kernel lacks it. */
 ssize_t
@@ -23,9 +23,9 @@ sendto(int fd, const void *data, size_t len, int flags, __CONST_SOCKADDR_ARG to,
 {
 	char *name;
 
-	while (lacking != NULL &&
-	    (name = memmem((void *)(uintptr_t)data, len, lacking,
-		 strlen(lacking) + 1)) != NULL)
+	while (missing != NULL &&
+	    (name = memmem((void *)(uintptr_t)data, len, missing,
+		 strlen(missing) + 1)) != NULL)
 		name[0] = 'z';
 	return syscall(SYS_sendto, fd, data, len, flags, to.__sockaddr__, size);
 }
@@ -46,7 +46,7 @@ TEST(named)
 	ATF_REQUIRE(nft_open());
 	net_leave(net);
 	for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
-		lacking = parts[i][0];
+		missing = parts[i][0];
 		nft_begin(&batch, NFPROTO_INET, "t");
 		nft_replace_table(&batch);
 		nft_add_hook(&batch, "a", "filter", NF_INET_FORWARD, 0);

@@ -142,7 +142,7 @@ TEST(reclaimed_once)
 {
 	struct kube_net it = kube_net_new(3);
 	struct host *a, *b, *c;
-	size_t takers;
+	size_t new_owners;
 
 	a = &it.net->hosts[1];
 	b = &it.net->hosts[2];
@@ -167,9 +167,9 @@ TEST(reclaimed_once)
 	host_kill(c, SIGKILL);
 	NET_WAIT_LONG(200, !kubeapi_has_peer(it.api, c->name, NULL));
 	NET_WAIT(owned(a, c) <= 0 && owned(b, c) <= 0);
-	takers = kube_count_log(a, "taking over its addresses") +
+	new_owners = kube_count_log(a, "taking over its addresses") +
 	    kube_count_log(b, "taking over its addresses");
-	ATF_CHECK_EQ(1, takers);
+	ATF_CHECK_EQ(1, new_owners);
 	/*
 	 * Before one of the hosts took over the addresses of node c, it asked
 	 * the API server whether that node still exists.
@@ -300,7 +300,7 @@ TEST(list_is_nearly_full)
 {
 	struct kube_net it = kube_net_new(1);
 	const char *text = cause_words(CAUSE_PEERS_FULL);
-	static char filler[PEERS_NOTES_MAX / 5 * 4];
+	static char filler[PEERS_ANNOTATIONS_MAX / 5 * 4];
 	struct host *host = &it.net->hosts[1];
 
 	memset(filler, 'x', sizeof(filler) - 1);
@@ -391,7 +391,7 @@ TEST(running_pods_are_claimed)
 	    "\"ifName\":\"eth0\",\"networkName\":\"weave\",\"result\":"
 	    "{\"cniVersion\":\"0.3.0\",\"ips\":[{\"version\":\"4\","
 	    "\"address\":\"%s\"}]}}";
-	static const char *const places[] = {"results", "cache/results"};
+	static const char *const bindings[] = {"results", "cache/results"};
 	char text[1024], line[256];
 	struct host *host = &it.net->hosts[1];
 
@@ -427,7 +427,7 @@ TEST(running_pods_are_claimed)
 		    "mkdir -p /var/lib/cni/%s; "
 		    "mount --bind %s /var/lib/cni/%s; %s -s %s/ctl claim' | "
 		    "grep -q 'kubelet 10.32.0.77$'",
-		    places[i], host->directory, places[i],
+		    bindings[i], host->directory, bindings[i],
 		    net_program("weavectl"), host->directory);
 	/*
 	 * weavectl must refuse a directory with too many files. If it ignored

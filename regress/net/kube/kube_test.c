@@ -256,7 +256,7 @@ TEST(wrong_ca_is_refused)
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
 
-	kubeapi_spoil_ca(it.api);
+	kubeapi_corrupt_ca(it.api);
 	host_start(host);
 	NET_WAIT(host_log_has(host, "SSL certificate problem"));
 	ATF_CHECK_EQ(0, kubeapi_get(it.api, KUBEAPI_CONNECTIONS));
@@ -495,8 +495,8 @@ TEST(distrusts_control_alone)
 		NET_WAIT(host_process(host, "kube") > 0);
 		kube = takeover_begin(host_process(host, "kube"));
 		message.proc = procs[i];
-		takeover_send(
-		    kube.parent, IMSG_DISTRUST, &message, sizeof(message));
+		takeover_send(kube.parent, IMSG_PROTOCOL_ERROR, &message,
+		    sizeof(message));
 		NET_WAIT(host_process(host, "kube") != kube.pid);
 		takeover_end(&kube);
 	}

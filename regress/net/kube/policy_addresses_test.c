@@ -145,7 +145,7 @@ TEST(registered_anew)
 }
 
 static void
-twins(const char *range)
+ip6map(const char *range)
 {
 	char web[64], db[64], other[64], text[256];
 	int web_ns, other_ns;
@@ -180,14 +180,14 @@ twins(const char *range)
 
 TEST(both_families)
 {
-	twins("10.32.0.0/24,fd00:32::/64");
+	ip6map("10.32.0.0/24,fd00:32::/64");
 	ATF_CHECK(says("policy explain shop/other shop/db",
 	    "refused\n  from shop/other (10.32."));
 }
 
 TEST(ipv6_alone)
 {
-	twins("fd00:32::/64");
+	ip6map("fd00:32::/64");
 	ATF_CHECK(says("policy explain shop/other shop/db",
 	    "allowed\n  from shop/other (fd00:32::"));
 }

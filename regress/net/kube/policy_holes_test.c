@@ -103,7 +103,7 @@ send_from(const struct station *pod, const char *source, const char *text,
 
 	ATF_REQUIRE(ipaddr_parse(text, &addr));
 	own = ipaddr_is_ipv4(addr) ? ipaddr_from_ipv4(pod->addr)
-				   : station_twin(pod->addr);
+				   : station_ip6(pod->addr);
 	ATF_REQUIRE(source == NULL || ipaddr_parse(source, &own));
 	memcpy(&to.sin6_addr, &addr, sizeof(addr));
 	memcpy(&from.sin6_addr, &own, sizeof(own));
@@ -148,7 +148,7 @@ TEST(groups)
 /* A pod cannot choose the rules for its broadcasts by changing its address. */
 TEST(renumbered)
 {
-	struct port_note record = {.naddresses = 1};
+	struct port_label record = {.naddresses = 1};
 	struct netlink *netlink;
 	struct netlink_link port;
 	int s;
@@ -206,7 +206,7 @@ TEST(frames)
 		const char *tags;
 		size_t len;
 		uint32_t to; /* 0 for the pod's address */
-	} ways[] = {{"", 0}, {"\x81\0\0\0", 4}, {"\x81\0\xa0\0", 4},
+	} directions[] = {{"", 0}, {"\x81\0\0\0", 4}, {"\x81\0\xa0\0", 4},
 	    {"\x88\xa8\0\0", 4}, {"\x88\xa8\0\0\x81\0\0\0", 8},
 	    {"", 0, 0xffffffff}, {"", 0, 0x0a2fffff}, {"", 0, 0xe0000001}};
 	int s;
@@ -220,10 +220,11 @@ TEST(frames)
 			node_enforce(one);
 			admit(d);
 		}
-		for (size_t i = 0; i < 2 * COUNT(ways); i++) {
+		for (size_t i = 0; i < 2 * COUNT(directions); i++) {
 			send_frame(i % 2 ? c : b,
-			    ways[i / 2].to ? ways[i / 2].to : a->addr,
-			    ways[i / 2].tags, ways[i / 2].len);
+			    directions[i / 2].to ? directions[i / 2].to
+						 : a->addr,
+			    directions[i / 2].tags, directions[i / 2].len);
 			ATF_CHECK_EQ_MSG(!isolated, traffic_drain(s), "%d, %zu",
 			    isolated, i);
 		}
@@ -454,7 +455,7 @@ TEST(inherited)
 		else
 			node_finish(one);
 		node_enforce(one);
-		node_ask_denied(one);
+		node_request_denied(one);
 		net_run(one->self.ns,
 		    "nft flush ruleset && " LIST_RULES " | diff before -");
 		require_isolated(s);

@@ -58,14 +58,14 @@ far(int n)
 static int
 open_at(int ns, int type, const char *address, const char *port)
 {
-	const struct timeval patience = {30};
+	const struct timeval timeout = {30};
 	struct addrinfo *at;
 	int s;
 
 	ATF_REQUIRE(getaddrinfo(address, port,
 			&(struct addrinfo){AI_NUMERICHOST}, &at) == 0);
 	s = traffic_socket(host->net, ns, at->ai_family, type, 0);
-	setsockopt(s, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	setsockopt(s, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
 	ATF_REQUIRE((ns == web->ns ? connect : bind)(
 			s, at->ai_addr, at->ai_addrlen) == 0);
 	ATF_REQUIRE(ns == web->ns || type == SOCK_DGRAM || listen(s, 1) == 0);
@@ -99,7 +99,7 @@ compose(const char *name, uint16_t ttl, const char *address)
 }
 
 static void
-look_up(const char *name, uint16_t ttl, const char *address)
+lookup(const char *name, uint16_t ttl, const char *address)
 {
 	compose(name, ttl, address);
 	deliver(name_server, SERVICE, 1);
@@ -114,7 +114,7 @@ arrives(int ms)
 
 /* Sends a single datagram, and returns its socket. */
 static int
-knock(const char *address)
+tcp_probe(const char *address)
 {
 	const int s = open_at(web->ns, SOCK_DGRAM, address, "443");
 
@@ -122,8 +122,8 @@ knock(const char *address)
 	return s;
 }
 
-#define PASSES(address) (close(knock(address)), arrives(30000))
-#define REFUSED(address) (close(knock(address)), !arrives(400))
+#define PASSES(address) (close(tcp_probe(address)), arrives(30000))
+#define REFUSED(address) (close(tcp_probe(address)), !arrives(400))
 #define WARNS(cause) says("status", cause_words(CAUSE_DOMAINS_##cause))
 
 static json_t *
@@ -230,10 +230,10 @@ answers(bool ipv6)
 
 	begin(ipv6);
 	for (int i = 1000; i < 1200; i++) {
-		look_up(GOOD, 600, far(i));
+		lookup(GOOD, 600, far(i));
 		ATF_REQUIRE(PASSES(far(i)));
 	}
-	look_up("good.test", 600, far(1));
+	lookup("good.test", 600, far(1));
 	compose(GOOD, 600, far(1));
 	deliver(name_server, UNTRUSTED, 1);
 	ATF_CHECK(REFUSED(far(1)));
@@ -280,9 +280,9 @@ TEST(answers6)
 TEST(inside)
 {
 	begin(false);
-	look_up(GOOD, 600, "169.254.7.7");
-	look_up(GOOD, 600, dns->address);
-	look_up(GOOD, 600, outside->address);
+	lookup(GOOD, 600, "169.254.7.7");
+	lookup(GOOD, 600, dns->address);
+	lookup(GOOD, 600, outside->address);
 	ATF_CHECK(PASSES(outside->address));
 	net_run(host->ns,
 	    "nft -j list ruleset >/dev/null && nft list ruleset >rules && "
@@ -302,16 +302,16 @@ lifetimes(bool ipv6)
 	begin(ipv6);
 	net_run(
 	    host->ns, "sysctl -qw net.netfilter.nf_conntrack_udp_timeout=600");
-	look_up(GOOD, 2, far(1));
-	look_up(GOOD, 600, far(1));
-	look_up(GOOD, 0, far(1));
-	look_up(GOOD, 2, far(2));
-	open = knock(far(2));
+	lookup(GOOD, 2, far(1));
+	lookup(GOOD, 600, far(1));
+	lookup(GOOD, 0, far(1));
+	lookup(GOOD, 2, far(2));
+	open = tcp_probe(far(2));
 	ATF_REQUIRE(arrives(30000));
 	NET_WAIT(REFUSED(far(2)));
 	for (int i = 0; i < 2; i++) {
 		host_stop(host);
-		look_up(GOOD, 600, far(3));
+		lookup(GOOD, 600, far(3));
 		ATF_CHECK(REFUSED(far(3)));
 		host_start(host);
 		NET_WAIT(is_learning());
@@ -321,13 +321,13 @@ lifetimes(bool ipv6)
 	/* Nothing is lost while the learner hangs, and then dies. */
 	ATF_REQUIRE((learner = host_process(host, "learner")) > 0);
 	kill(learner, SIGSTOP);
-	look_up(GOOD, 600, far(4));
+	lookup(GOOD, 600, far(4));
 	ATF_CHECK(REFUSED(far(4)) && PASSES(far(1)));
 	kill(learner, SIGKILL);
 	ATF_CHECK(arrives(30000));
 	objects_put(objects, TIERS, policy("*.new.test"));
 	NET_WAIT(send(open, "x", 1, 0) == 1 && !arrives(400));
-	look_up("a.new.test", 600, far(5));
+	lookup("a.new.test", 600, far(5));
 	ATF_CHECK(PASSES(far(5)) && REFUSED(far(1)));
 	objects_put(objects, TIERS, policy("no pattern"));
 	NET_WAIT(host_process(host, "learner") == 0);
@@ -349,7 +349,7 @@ TEST(lifetimes6)
 TEST(diagnosis)
 {
 	begin(false);
-	look_up(GOOD, 600, far(1));
+	lookup(GOOD, 600, far(1));
 	ATF_CHECK(PASSES(far(1)) && REFUSED(far(2)));
 	ATF_CHECK(says("policy explain shop/web " GOOD ":443/udp",
 	    "allowed by egress rule 1"));
@@ -397,7 +397,7 @@ TEST(warnings)
 	NET_WAIT(WARNS(KERNEL) && WARNS(NO_SERVER));
 	close(queue);
 	NET_WAIT(!WARNS(KERNEL));
-	look_up(GOOD, 600, far(1));
+	lookup(GOOD, 600, far(1));
 	ATF_CHECK(REFUSED(far(1)));
 }
 
@@ -409,7 +409,7 @@ TEST(refused)
 	table_own(host->net, host->ns, "inet weaved-test-of-names");
 	host_start(host);
 	NET_WAIT(WARNS(KERNEL) && says("policy", "Status: in force\n"));
-	look_up(GOOD, 600, far(1));
+	lookup(GOOD, 600, far(1));
 	ATF_CHECK(REFUSED(far(1)));
 	NET_WAIT(host_process(host, "learner") == 0);
 }
@@ -418,7 +418,7 @@ TEST(refused)
 TEST(back_to_73c48ae5)
 {
 	begin(false);
-	look_up(GOOD, 600, far(1));
+	lookup(GOOD, 600, far(1));
 	ATF_CHECK(PASSES(far(1)));
 	host_stop(host);
 	for (size_t i = host->noptions; i-- > 0;)

@@ -19,11 +19,11 @@ static struct scene it;
 static struct tap a, b, c, node, far, uplink;
 
 static void
-start(bool guarded, bool twins)
+start(bool guarded, bool ip6map)
 {
 	int outside;
 
-	if (twins)
+	if (ip6map)
 		nodes_use_ipv6();
 	it = scene_make(guarded);
 	outside = net_namespace(it.net);
@@ -330,7 +330,7 @@ TEST(own_choice)
 static bool b_is_reported;
 
 static void
-note_port(struct node *from, const struct policy_port *port)
+record_port(struct node *from, const struct policy_port *port)
 {
 	b_is_reported |= port->key == POLICY_PORT_KEY(it.b->port);
 }
@@ -338,7 +338,7 @@ note_port(struct node *from, const struct policy_port *port)
 /* While the IPAM plugin "dhcp" asks for a pod's address, no policy holds. */
 TEST(no_address_yet)
 {
-	struct port_note record = {
+	struct port_label record = {
 	    .has_mac = true, .namespace = "x", .name = "new"};
 	struct netlink *netlink;
 
@@ -348,9 +348,9 @@ TEST(no_address_yet)
 	for (; record.naddresses < 2; record.naddresses++) {
 		record.addresses[0] = ipnet_from_ipv4(it.b->addr, 12);
 		ATF_REQUIRE(port_write(netlink, it.b->port, &record, ~0u) == 0);
-		it.one->on_port = note_port;
+		it.one->on_port = record_port;
 		node_enforce(it.one);
-		node_ask_denied(it.one);
+		node_request_denied(it.one);
 		ATF_CHECK_EQ(record.naddresses == 1, b_is_reported);
 		node_cease(it.one);
 	}

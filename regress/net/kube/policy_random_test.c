@@ -23,7 +23,7 @@
 
 static struct {
 	struct net *net;
-	struct twins twins;
+	struct ip6map ip6map;
 	struct node *nodes[NODES];
 	struct station *pods[PODS];
 	bool tiers;
@@ -46,7 +46,7 @@ make_services(bool ipv6)
 		len += (size_t)snprintf(text + len, sizeof(text) - len,
 		    "%s%s%u : %s", i > 0 ? ", " : "",
 		    ipv6 ? "fd00:32::a60:" : "10.96.0.", i + 1,
-		    ipaddr_format(ipv6 ? station_twin(it.pods[i]->addr)
+		    ipaddr_format(ipv6 ? station_ip6(it.pods[i]->addr)
 				       : ipaddr_from_ipv4(it.pods[i]->addr),
 			addrs[i]));
 	for (int i = 0; i < NODES; i++) {
@@ -83,7 +83,7 @@ make_net(bool guarded)
 			station_listen(it.net, it.pods[i], port);
 	}
 	make_services(false);
-	if (it.twins.prefix.family != 0)
+	if (it.ip6map.prefix.family != 0)
 		make_services(true);
 	if (guarded)
 		nodes_guard();
@@ -95,7 +95,7 @@ make_net(bool guarded)
 static void
 make_cluster(uint32_t seed)
 {
-	random_cluster_make(seed, &it.twins);
+	random_cluster_make(seed, &it.ip6map);
 	for (unsigned i = 0; i < PODS; i++)
 		/*
 		 * With tiers, a pod is often one that the cluster does not
@@ -118,14 +118,14 @@ enforce(void)
 
 /* Adds an attempt from each pod to each node. Returns their number. */
 static size_t
-to_nodes(struct attempt *attempts, int turn)
+to_nodes(struct attempt *attempts, int batch)
 {
 	for (int i = 0; i < PODS * NODES; i++) {
 		struct attempt *to = &attempts[i];
 
 		*to = (struct attempt){it.pods[i / NODES],
-		    it.nodes[i % NODES]->self.addr, 80, .udp = turn % 2 == 1,
-		    .ipv6 = it.twins.prefix.family != 0 && turn / 2 % 2 == 1};
+		    it.nodes[i % NODES]->self.addr, 80, .udp = batch % 2 == 1,
+		    .ipv6 = it.ip6map.prefix.family != 0 && batch / 2 % 2 == 1};
 		to->allowed = random_cluster_passes(
 		    to->from->addr, to->addr, 80, to->udp, to->ipv6);
 	}
@@ -144,10 +144,10 @@ compare(uint32_t seed)
 {
 	static struct attempt
 	    attempts[(PODS + NODES) * PODS * PORTS * 2 + PODS * NODES];
-	static int turn;
+	static int batch;
 	size_t n = 0, allowed = 0;
 
-	turn++;
+	batch++;
 	for (int i = 0; i < PODS + NODES; i++)
 		for (int j = 0; j < PODS * PORTS * 2; j++) {
 			const struct station *client =
@@ -155,9 +155,9 @@ compare(uint32_t seed)
 			int server = j / 2 / PORTS;
 			uint16_t port = (uint16_t)(80 + j / 2 % PORTS);
 			bool udp = j % 2 == 1;
-			bool ipv6 = it.twins.prefix.family != 0 &&
-			    (i + turn / 2) % 2 == 1;
-			bool service = (i + j + turn) % 2 == 1;
+			bool ipv6 = it.ip6map.prefix.family != 0 &&
+			    (i + batch / 2) % 2 == 1;
+			bool service = (i + j + batch) % 2 == 1;
 
 			attempts[n++] = (struct attempt){.from = client,
 			    .addr = service ? SERVICES + 1 + (uint32_t)server
@@ -171,7 +171,7 @@ compare(uint32_t seed)
 			allowed += attempts[n - 1].allowed;
 		}
 	if (it.tiers)
-		n += to_nodes(attempts + n, turn);
+		n += to_nodes(attempts + n, batch);
 	if (attempts_run(it.net, attempts, n) > 0)
 		for (size_t i = 0; i < n; i++)
 			if (attempts[i].done != attempts[i].allowed)
@@ -216,13 +216,13 @@ TEST(kernel_agrees)
 
 TEST(both_families)
 {
-	it.twins = *nodes_use_ipv6();
+	it.ip6map = *nodes_use_ipv6();
 	run(1 + SEEDS, false);
 }
 
 TEST(guarded)
 {
-	it.twins = *nodes_use_ipv6();
+	it.ip6map = *nodes_use_ipv6();
 	run(1 + 2 * SEEDS, true);
 }
 
@@ -235,7 +235,7 @@ TEST(life)
 
 TEST(tiers)
 {
-	it.twins = *nodes_use_ipv6();
+	it.ip6map = *nodes_use_ipv6();
 	it.tiers = true;
 	random_cluster_use_tiers();
 	run(1 + 3 * SEEDS, true);

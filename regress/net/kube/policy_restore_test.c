@@ -142,7 +142,7 @@ TEST(disputed)
 /*
  * Removes the rules that block new connections of all pods, waits until netcfg
  * has restored them, and removes them again. This time netcfg waits for
- * DISPUTE_MS, one second, before it restores them.
+ * REPAIR_HOLDOFF_MS, one second, before it restores them.
  */
 static void
 flush_closed(struct scene *it)
@@ -214,7 +214,7 @@ TEST(forbidden)
 	node_isolate(it.one, it.b->addr, 1, 0);
 	ATF_REQUIRE_EQ(0, node_commit(it.one));
 	node_send(it.one, POLICY_FORBIDDEN, NULL, 0);
-	node_ask_denied(it.one);
+	node_request_denied(it.one);
 	scene_require(&it, it.a, it.b, PORT, false);
 }
 
@@ -227,7 +227,7 @@ TEST(refused)
 {
 	struct scene it = scene_new();
 
-	it.one->deaf = true;
+	it.one->rx_silent = true;
 	scene_start(&it);
 	node_begin(it.one, false);
 	node_chain(it.one, 1, false, NULL, 0);
@@ -342,7 +342,7 @@ TEST(not_removed)
 	struct scene it = scene_new();
 	FILE *owner;
 
-	it.one->deaf = true;
+	it.one->rx_silent = true;
 	scene_start(&it);
 	owner = table_own(
 	    it.net, it.one->self.ns, "inet weaved-weave-network-policy-2");

@@ -114,10 +114,10 @@ TEST(denied)
 
 	scene_start(&it);
 	scene_isolate(&it);
-	node_ask_denied(it.one);
+	node_request_denied(it.one);
 	ATF_CHECK_EQ(0, it.one->ndenied);
 	scene_require(&it, it.c, it.a, PORT, false);
-	node_ask_denied(it.one);
+	node_request_denied(it.one);
 	ATF_REQUIRE_EQ_MSG(2, it.one->ndenied, "%zu", it.one->ndenied);
 	for (size_t i = 0; i < 2; i++) {
 		ATF_CHECK_EQ(it.c->addr, ipaddr_ipv4(it.one->denied[i].client));

@@ -28,7 +28,7 @@
 #define PORT 7777
 #define STREAM_PORT 7007
 #define STREAM (4 << 20) /* bytes of TCP that are timed together */
-#define TURNS 15
+#define BATCHES 15
 
 static struct node *node;
 static struct station *pods[2];
@@ -170,7 +170,7 @@ measure(unsigned policies)
 	node_enforce(node);
 	large_cluster_make(policies, addrs);
 	node->on_port = take_port;
-	node_ask_denied(node);
+	node_request_denied(node);
 	first = enforce();
 	for (unsigned i = 0; i < CHANGES; i++) {
 		/*
@@ -224,14 +224,15 @@ TEST(flows)
 	/* With this label, the policies admit the first pod to STREAM_PORT. */
 	large_cluster_relabel(0, 3);
 	node->on_port = take_port;
-	node_ask_denied(node);
+	node_request_denied(node);
 	enforce();
-	for (int i = 0; i < 2 * TURNS; i++) {
+	for (int i = 0; i < 2 * BATCHES; i++) {
 		const char *name = i % 2 ? "flows-on" : "flows-off";
 
-		node_send(
-		    node, i % 2 ? POLICY_SEEN_ASK : POLICY_SEEN_STOP, NULL, 0);
-		node_ask_denied(node);
+		node_send(node,
+		    i % 2 ? POLICY_FLOW_LOG_REQUEST : POLICY_FLOW_LOG_STOP,
+		    NULL, 0);
+		node_request_denied(node);
 		printf("%s packet %.0f\n", name, packet_ns(ROUNDS / 10));
 		printf("%s stream %.0f\n", name, stream_rate(ROUNDS / 50));
 	}

@@ -23,7 +23,7 @@
 #define WORKLOADS 6
 #define NODE WORKLOADS /* a party that is any node */
 #define OUTSIDE (NODE + 1)
-#define PARTIES (OUTSIDE + 1)
+#define ENDPOINTS (OUTSIDE + 1)
 #define NODES 3
 #define PORTS 2 /* 80 and 81 */
 #define ACTORS_MAX 24
@@ -56,7 +56,7 @@ static struct workload {
 /* A pod, a node or the outside. */
 static struct actor {
 	bool alive;
-	unsigned party;
+	unsigned conn_end;
 	struct host *host;
 	int ns, sockets[PORTS];
 	char name[24], address[16];
@@ -64,7 +64,7 @@ static struct actor {
 } actors[ACTORS_MAX];
 
 /* For each client, server and port. */
-typedef bool matrix[PARTIES][PARTIES][PORTS];
+typedef bool matrix[ENDPOINTS][ENDPOINTS][PORTS];
 
 static matrix drawn;
 static struct net *net;
@@ -78,13 +78,13 @@ static unsigned serial;
 		if ((it)->alive)
 
 static struct actor *
-add_actor(unsigned party, struct host *host, int ns, const char *address)
+add_actor(unsigned conn_end, struct host *host, int ns, const char *address)
 {
 	struct actor *actor = actors;
 
 	while (actor->alive)
 		ATF_REQUIRE(++actor < actors + ACTORS_MAX);
-	*actor = (struct actor){true, party, host, ns};
+	*actor = (struct actor){true, conn_end, host, ns};
 	strlcpy(actor->address, address, sizeof(actor->address));
 	for (int i = 0; i < PORTS; i++) {
 		const struct sockaddr_in any = {
@@ -100,24 +100,24 @@ add_actor(unsigned party, struct host *host, int ns, const char *address)
 }
 
 static unsigned
-count_actors(unsigned party)
+count_actors(unsigned conn_end)
 {
 	unsigned n = 0;
 
 	EACH_ACTOR(actor)
-		n += actor->party == party;
+		n += actor->conn_end == conn_end;
 	return n;
 }
 
 static struct actor *
-pick_actor(unsigned party)
+pick_actor(unsigned conn_end)
 {
-	unsigned n = random_pick(count_actors(party));
+	unsigned n = random_pick(count_actors(conn_end));
 
 	EACH_ACTOR(actor)
-		if (actor->party == party && n-- == 0)
+		if (actor->conn_end == conn_end && n-- == 0)
 			return actor;
-	atf_tc_fail("party %u has no actor", party);
+	atf_tc_fail("party %u has no actor", conn_end);
 }
 
 static json_t *
@@ -185,7 +185,7 @@ metadata_of(const struct workload *it, const char *name)
 }
 
 static const struct cni_answer *
-call_cni(const char *command, unsigned party, struct host *host, int ns,
+call_cni(const char *command, unsigned conn_end, struct host *host, int ns,
     const char *name)
 {
 	char args[128];
@@ -193,7 +193,7 @@ call_cni(const char *command, unsigned party, struct host *host, int ns,
 
 	snprintf(args, sizeof(args),
 	    "CNI_ARGS=K8S_POD_NAMESPACE=%s;K8S_POD_NAME=%s",
-	    workloads[party].namespace, name);
+	    workloads[conn_end].namespace, name);
 	answer = cni_run(&(struct cni_call){host, .command = command, name,
 	    "eth0", cni_netns(ns), CNI_CONF, {args}});
 	ATF_REQUIRE_MSG(answer->status == 0, "%s: %s", command, answer->msg);
@@ -201,26 +201,27 @@ call_cni(const char *command, unsigned party, struct host *host, int ns,
 }
 
 static void
-add_pod(unsigned party, struct host *host)
+add_pod(unsigned conn_end, struct host *host)
 {
 	const int ns = net_namespace(net);
 	char name[24], address[16];
 	struct actor *actor;
 	json_t *pod;
 
-	snprintf(name, sizeof(name), "%s-%u", workloads[party].name, ++serial);
+	snprintf(
+	    name, sizeof(name), "%s-%u", workloads[conn_end].name, ++serial);
 	pod = json_pack("{s:s, s:o, s:{s:o}}", "kind", "Pod", "metadata",
-	    metadata_of(&workloads[party], name), "spec", "nodeName",
+	    metadata_of(&workloads[conn_end], name), "spec", "nodeName",
 	    json_sprintf("host%d", host->number));
 	objects_put(kubeapi_objects(api), "pods", json_deep_copy(pod));
 	ATF_REQUIRE(
-	    sscanf(cni_text(call_cni("ADD", party, host, ns, name)->root,
+	    sscanf(cni_text(call_cni("ADD", conn_end, host, ns, name)->root,
 		       "ips.0.address"),
 		"%15[^/]", address) == 1);
 	json_object_set_new(
 	    pod, "status", json_pack("{s:s}", "podIP", address));
 	objects_put(kubeapi_objects(api), "pods", json_deep_copy(pod));
-	actor = add_actor(party, host, ns, address);
+	actor = add_actor(conn_end, host, ns, address);
 	strlcpy(actor->name, name, sizeof(actor->name));
 	actor->pod = pod;
 }
@@ -228,9 +229,9 @@ add_pod(unsigned party, struct host *host)
 static void
 remove_pod(struct actor *actor)
 {
-	call_cni("DEL", actor->party, actor->host, actor->ns, actor->name);
+	call_cni("DEL", actor->conn_end, actor->host, actor->ns, actor->name);
 	objects_delete(kubeapi_objects(api), "pods",
-	    workloads[actor->party].namespace, actor->name);
+	    workloads[actor->conn_end].namespace, actor->name);
 	actor->alive = false;
 }
 
@@ -238,7 +239,7 @@ static void
 move_pod(struct actor *actor)
 {
 	remove_pod(actor);
-	add_pod(actor->party, pick_actor(NODE)->host);
+	add_pod(actor->conn_end, pick_actor(NODE)->host);
 }
 
 static void
@@ -255,7 +256,7 @@ add_node(void)
 	net_run(host->ns,
 	    "sysctl -qw net.ipv4.ip_forward=1 && ip route add " FAR
 	    " via 10.77.0.1");
-	net_run(net->home,
+	net_run(net->host_ns,
 	    "cd %s && printf '#!/bin/sh\\nexec %s -s %s/ctl \"$@\"\\n' >%s && chmod +x %s",
 	    net->directory, net_program("weavectl"), host->directory,
 	    node->name, node->name);
@@ -267,7 +268,7 @@ static void
 await_nodes(void)
 {
 	EACH_ACTOR(node)
-		if (node->party == NODE)
+		if (node->conn_end == NODE)
 			NET_WAIT(kubeapi_has_bridge(api, node->name) &&
 			    host_ctl(node->host, output, sizeof(output),
 				"flows") == 0);
@@ -299,7 +300,7 @@ replace_node(struct actor *node, bool await_copy)
 		}
 	if (marked)
 		NET_WAIT_LONG(120,
-		    net_try(net->home,
+		    net_try(net->host_ns,
 			"find %s -path %s -prune -o -name flows -print | "
 			"xargs grep -q ,17,%d, /dev/null",
 			net->directory, node->host->directory, MARK) == 0);
@@ -336,7 +337,7 @@ run(const char *command)
 
 	EACH_ACTOR(it) {
 		json_array_append(objects, it->pod);
-		if (it->party != NODE)
+		if (it->conn_end != NODE)
 			continue;
 		json_array_append_new(nodes,
 		    json_pack("{s:{s:s}, s:{s:[{s:s, s:s}]}}", "metadata",
@@ -355,7 +356,7 @@ run(const char *command)
 	dump("nodes.json", json_pack("{s:o}", "items", nodes));
 	dump("daemons.json", json_pack("{s:o}", "items", daemons));
 	dump("objects.json", objects);
-	status = net_try(net->home,
+	status = net_try(net->host_ns,
 	    "cd %s && export CLUSTER=$PWD PATH=$PWD:$PATH && weave() { %s \"$@\"; } && { %s; } >output",
 	    net->directory, net_program("kubectl-weave"), command);
 	snprintf(path, sizeof(path), "%s/output", net->directory);
@@ -405,9 +406,9 @@ apply_file(const char *name)
 
 /* Policies say nothing about the pairs for which this is false. */
 static bool
-is_judged(const struct actor *from, const struct actor *to)
+is_evaluated(const struct actor *from, const struct actor *to)
 {
-	if (from->party == to->party || from->party == OUTSIDE ||
+	if (from->conn_end == to->conn_end || from->conn_end == OUTSIDE ||
 	    (from->pod == NULL && to->pod == NULL))
 		return false;
 	return from->host != to->host || (from->pod != NULL && to->pod != NULL);
@@ -428,7 +429,7 @@ kernel_agrees(matrix broken)
 	for (unsigned port = 0; port < PORTS; port++)
 		EACH_ACTOR(client)
 			EACH_ACTOR(server)
-				if (is_judged(client, server))
+				if (is_evaluated(client, server))
 					send_to(
 					    client, server->address, 80 + port);
 	/* No event tells that a datagram has been refused. */
@@ -441,16 +442,18 @@ kernel_agrees(matrix broken)
 		EACH_ACTOR(client)
 			EACH_ACTOR(server) {
 				const bool wanted =
-				    drawn[client->party][server->party][port];
+				    drawn[client->conn_end][server->conn_end]
+					 [port];
 				const bool got = came[client - actors]
 						     [server - actors][port];
 
-				if (!is_judged(client, server) || got == wanted)
+				if (!is_evaluated(client, server) ||
+				    got == wanted)
 					continue;
-				missing[client->party][server->party][port] =
-				    true;
+				missing[client->conn_end][server->conn_end]
+				       [port] = true;
 				if (got ||
-				    !broken[client->party][server->party]
+				    !broken[client->conn_end][server->conn_end]
 					   [port]) {
 					printf("%s to %s:%u %s\n", client->name,
 					    server->name, 80 + port,
@@ -473,9 +476,9 @@ arrives(const struct actor *from, const struct actor *to, unsigned port)
 static void
 draw_traffic(void)
 {
-	for (unsigned i = 0; i < OUTSIDE * PARTIES * PORTS; i++) {
-		const unsigned from = i % OUTSIDE, to = i / OUTSIDE % PARTIES,
-			       port = i / OUTSIDE / PARTIES;
+	for (unsigned i = 0; i < OUTSIDE * ENDPOINTS * PORTS; i++) {
+		const unsigned from = i % OUTSIDE, to = i / OUTSIDE % ENDPOINTS,
+			       port = i / OUTSIDE / ENDPOINTS;
 		const struct actor *client = pick_actor(from),
 				   *server = pick_actor(to);
 
@@ -490,36 +493,37 @@ draw_traffic(void)
 static void
 change_cluster(void)
 {
-	const unsigned party = random_pick(WORKLOADS), n = count_actors(party);
+	const unsigned conn_end = random_pick(WORKLOADS),
+		       n = count_actors(conn_end);
 
 	switch (random_pick(3)) {
 	case 0:
 		/* A release may also stop halfway. */
-		workloads[party].release++;
+		workloads[conn_end].release++;
 		for (unsigned i = 0; i < n; i++)
-			move_pod(pick_actor(party));
+			move_pod(pick_actor(conn_end));
 		break;
 	case 1:
 		if (n < 3)
-			add_pod(party, pick_actor(NODE)->host);
+			add_pod(conn_end, pick_actor(NODE)->host);
 		else
-			remove_pod(pick_actor(party));
+			remove_pod(pick_actor(conn_end));
 		break;
 	default:
-		move_pod(pick_actor(party));
+		move_pod(pick_actor(conn_end));
 	}
 }
 
 /* Returns a selector for a workload's chart, or for the release of one pod. */
 static json_t *
-draw_selector(unsigned party)
+draw_selector(unsigned conn_end)
 {
-	const char *key =
-	    random_pick(2) ? workloads[party].stamp : "app.kubernetes.io/name";
+	const char *key = random_pick(2) ? workloads[conn_end].stamp
+					 : "app.kubernetes.io/name";
 
 	return json_pack("{s:{s:O}}", "matchLabels", key,
 	    json_object_get(
-		cni_get(pick_actor(party)->pod, "metadata.labels"), key));
+		cni_get(pick_actor(conn_end)->pod, "metadata.labels"), key));
 }
 
 /*
@@ -529,15 +533,15 @@ draw_selector(unsigned party)
 static json_t *
 draw_file(json_t **before, bool *delete)
 {
-	const unsigned party = random_pick(WORKLOADS), what = random_pick(4);
+	const unsigned conn_end = random_pick(WORKLOADS), what = random_pick(4);
 	const bool ingress = random_pick(2);
 	json_t *file, *rules, *peer;
 	char key[64];
 	size_t i;
 
 	snprintf(key, sizeof(key), "%s/suggested-%s-%s",
-	    workloads[party].namespace, kinds[workloads[party].kind],
-	    workloads[party].name);
+	    workloads[conn_end].namespace, kinds[workloads[conn_end].kind],
+	    workloads[conn_end].name);
 	for (i = 0; key[i] != '\0'; i++)
 		key[i] = (char)tolower(key[i]);
 	*delete = what == 0;
@@ -548,7 +552,7 @@ draw_file(json_t **before, bool *delete)
 		    "apiVersion", "policy.networking.k8s.io/v1alpha2", "kind",
 		    "ClusterNetworkPolicy", "metadata", "name", "tried", "spec",
 		    "tier", "Admin", "priority", 1, "subject", "pods",
-		    "namespaceSelector", "podSelector", draw_selector(party),
+		    "namespaceSelector", "podSelector", draw_selector(conn_end),
 		    ingress ? "ingress" : "egress", "action", "Deny",
 		    ingress ? "from" : "to", "pods", "namespaceSelector",
 		    "podSelector", draw_selector(random_pick(WORKLOADS)));
@@ -571,15 +575,15 @@ draw_file(json_t **before, bool *delete)
 					    : json_object_get(file, "spec"),
 					"podSelector"),
 			"matchLabels"),
-		    json_pack("{s:O}", workloads[party].stamp,
-			json_object_get(
-			    cni_get(pick_actor(party)->pod, "metadata.labels"),
-			    workloads[party].stamp)));
+		    json_pack("{s:O}", workloads[conn_end].stamp,
+			json_object_get(cni_get(pick_actor(conn_end)->pod,
+					    "metadata.labels"),
+			    workloads[conn_end].stamp)));
 	return file;
 }
 
 static unsigned
-party_named(const char *name)
+conn_end_named(const char *name)
 {
 	/* A flow has the bare address if its host did not know the node yet. */
 	if (strncmp(name, "node ", 5) == 0 || strncmp(name, "10.77.", 6) == 0)
@@ -612,8 +616,8 @@ try_file(void)
 		const long port = strtol(strchr(line, ':') + 1, NULL, 10);
 
 		if (port != MARK)
-			broken[party_named(line + strlen("would refuse  "))]
-			      [party_named(strstr(line, " to ") + 4)]
+			broken[conn_end_named(line + strlen("would refuse  "))]
+			      [conn_end_named(strstr(line, " to ") + 4)]
 			      [port - 80] = true;
 	}
 	apply(file, delete);
@@ -635,7 +639,7 @@ begin(void)
 	policies = json_object();
 	objects_define_tiers(kubeapi_objects(api), true);
 	net_run(first->ns, "ip address add " FAR "/32 dev lo");
-	net_run(net->home,
+	net_run(net->host_ns,
 	    "ln -s $WEAVED_SRCDIR/regress/etc/flows_kubectl.sh %s/kubectl",
 	    net->directory);
 	strlcpy(add_actor(OUTSIDE, first, first->ns, FAR)->name, FAR,
@@ -679,7 +683,7 @@ story(uint32_t seed)
 		"spec: {podSelector: {}, policyTypes: [Ingress, Egress]}}\"; done >deny.yaml"));
 	apply_file("all.yaml");
 	EACH_ACTOR(node)
-		if (node->party == NODE)
+		if (node->conn_end == NODE)
 			NET_WAIT(host_ctl(node->host, output, sizeof(output),
 				     "policy") == 0 &&
 			    strstr(output, "Policies: 6,") != NULL);

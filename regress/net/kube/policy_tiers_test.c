@@ -82,7 +82,7 @@ change(const struct watch_kind *kind, json_t *object, bool removed)
 		else
 			ATF_REQUIRE(kind->put(it.clusters[i], object) !=
 			    WATCH_LEFT_OUT);
-		ATF_REQUIRE(tiers_doubted(it.clusters[i]) == NULL);
+		ATF_REQUIRE(tiers_unsupported(it.clusters[i]) == NULL);
 		if (compiler_run(it.compilers[i], &failed) != 0)
 			ATF_REQUIRE_EQ(0, node_commit(it.nodes[i]));
 	}
@@ -225,12 +225,12 @@ sctp_arrives(const struct attempt *attempt, const struct station *server)
 }
 
 static void
-note_row(void *arg, uint32_t type, const void *row, size_t len)
+record_row(void *arg, uint32_t type, const void *row, size_t len)
 {
-	const struct ctl_opinion *opinion = row;
+	const struct ctl_end_verdict *side = row;
 
 	it.allowed &=
-	    type != CTL_OPINION || opinion->verdict < CTL_VERDICT_REFUSED;
+	    type != CTL_END_VERDICT || side->verdict < CTL_VERDICT_REFUSED;
 }
 
 static void
@@ -264,7 +264,7 @@ probe(const json_t *step, const char *test, size_t number)
 	else
 		attempts_run(it.net, &attempt, 1);
 	it.allowed = true;
-	explain(it.clusters[0], &question, note_row, NULL, &why);
+	explain(it.clusters[0], &question, record_row, NULL, &why);
 	ATF_REQUIRE_EQ(CAUSE_NONE, why.cause);
 	ATF_REQUIRE_MSG(
 	    attempt.done == attempt.allowed && it.allowed == attempt.allowed,

@@ -452,7 +452,7 @@ TEST(saved)
 }
 
 /* Prints the flows without what time and version change. */
-#define LASTING                                                        \
+#define STABLE                                                         \
 	"%s -s %s/ctl -j flows | jq -S '[.Flows[] | del(.SecondsAgo, " \
 	".FirstSecondsAgo)] | sort'"
 
@@ -472,13 +472,13 @@ upgraded(const char *commit)
 	    net_try(host->ns,
 		"grep -qs ,1099, $(find %s -name flows) /dev/null",
 		host->directory) == 0);
-	net_run(host->ns, LASTING " >%s/before", net_program("weavectl"),
+	net_run(host->ns, STABLE " >%s/before", net_program("weavectl"),
 	    host->directory, host->directory);
 	host_stop(host);
 	net_run(host->ns, "nft delete table " TABLE);
 	host_start(host);
 	NET_WAIT(says("flows", "1099/udp"));
-	net_run(host->ns, LASTING " | diff %s/before -",
-	    net_program("weavectl"), host->directory, host->directory);
+	net_run(host->ns, STABLE " | diff %s/before -", net_program("weavectl"),
+	    host->directory, host->directory);
 }
 RELEASES_SINCE_0_3(RELEASE_CASE, upgraded)

@@ -100,7 +100,7 @@ warns(struct host *host, enum cause cause)
 TEST(rollout)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
-	struct host *stranger;
+	struct host *unknown_pod;
 
 	for (size_t i = 0; i < 3; i++)
 		host_start(node(net));
@@ -126,10 +126,10 @@ TEST(rollout)
 	}
 	ATF_CHECK(net_full_mesh(net));
 	ATF_CHECK(net_pings_all(net));
-	stranger = node(net);
-	host_start(stranger);
-	NET_WAIT(host_has_cause(stranger, CAUSE_PASSWORD));
-	ATF_CHECK_EQ(0, host_connections(stranger, "established", NULL));
+	unknown_pod = node(net);
+	host_start(unknown_pod);
+	NET_WAIT(host_has_cause(unknown_pod, CAUSE_PASSWORD));
+	ATF_CHECK_EQ(0, host_connections(unknown_pod, "established", NULL));
 	net_check(net);
 }
 
@@ -214,7 +214,7 @@ TEST(finished)
 TEST(literal)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
-	struct host *a = node(net), *b = node(net), *stranger;
+	struct host *a = node(net), *b = node(net), *unknown_pod;
 
 	host_start(a);
 	host_start(b);
@@ -229,12 +229,12 @@ TEST(literal)
 		ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));
 		ATF_CHECK(strstr(out, "kubectl weave rotate-key") != NULL);
 	}
-	stranger = node(net);
-	strlcpy(stranger->password, LITERAL, sizeof(stranger->password));
-	host_start(stranger);
-	ATF_CHECK(warns(stranger, CAUSE_PASSWORD_PUBLIC));
-	NET_WAIT(host_has_cause(stranger, CAUSE_PASSWORD));
-	host_stop(stranger);
+	unknown_pod = node(net);
+	strlcpy(unknown_pod->password, LITERAL, sizeof(unknown_pod->password));
+	host_start(unknown_pod);
+	ATF_CHECK(warns(unknown_pod, CAUSE_PASSWORD_PUBLIC));
+	NET_WAIT(host_has_cause(unknown_pod, CAUSE_PASSWORD));
+	host_stop(unknown_pod);
 	/* The right command continues the rotation. */
 	restart(a, NEW);
 	NET_WAIT(host_connected(a, b));

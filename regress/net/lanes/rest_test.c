@@ -17,9 +17,9 @@
 #define BURST 100
 
 static void
-come_to_rest(struct pair *pair)
+become_idle(struct pair *pair)
 {
-	for (int i = 0; i < 2 * POLLING_REST_TURNS; i++) {
+	for (int i = 0; i < 2 * BUSY_POLL_IDLE_BATCHES; i++) {
 		NET_WAIT(pod_pings(pair->x, pair->y, 56));
 		net_pause();
 	}
@@ -35,7 +35,7 @@ require_burst(struct pair *pair, struct host *host)
 	pid_t engine = host_process(host, "engine");
 	size_t got = 0;
 
-	come_to_rest(pair);
+	become_idle(pair);
 	ATF_REQUIRE(engine > 0 && kill(engine, SIGSTOP) == 0);
 	for (int i = 0; i < BURST; i++)
 		sendto(out, "x", 1, 0, (struct sockaddr *)&to, sizeof(to));
@@ -46,7 +46,7 @@ require_burst(struct pair *pair, struct host *host)
 }
 
 static void
-leaves_rest(int workers)
+leaves_idle(int workers)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -56,12 +56,12 @@ leaves_rest(int workers)
 	require_burst(&pair, pair.a);
 	require_burst(&pair, pair.b);
 
-	come_to_rest(&pair);
+	become_idle(&pair);
 	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 4000000));
 	/* The frames would also arrive if UDP got stuck. */
 	ATF_CHECK(!host_log_has(pair.a, "frames go by TCP"));
 
-	come_to_rest(&pair);
+	become_idle(&pair);
 	net_run(pair.a->ns, "ip link delete weave-tap");
 	NET_WAIT(host_log_has(pair.a, "weave-tap was removed"));
 	pair_require(&pair);
@@ -70,10 +70,10 @@ leaves_rest(int workers)
 
 TEST(one_worker)
 {
-	leaves_rest(1);
+	leaves_idle(1);
 }
 
 TEST(four_workers)
 {
-	leaves_rest(4);
+	leaves_idle(4);
 }

@@ -24,7 +24,7 @@
 #define STEP_US 5000
 
 static void crash_say(int, const struct pod *, uint64_t);
-static bool crash_heard(int, uint64_t);
+static bool crash_received(int, uint64_t);
 static uint64_t crash_silence(struct pod *, struct pod *, uint64_t);
 static void crash_gone(const pid_t *, size_t);
 
@@ -45,7 +45,7 @@ crash_say(int s, const struct pod *to, uint64_t now)
 
 /* Returns true if a datagram has arrived that was sent after this time. */
 static bool
-crash_heard(int s, uint64_t after)
+crash_received(int s, uint64_t after)
 {
 	uint8_t buf[256];
 	uint64_t said;
@@ -67,19 +67,19 @@ static uint64_t
 crash_silence(struct pod *x, struct pod *y, uint64_t then)
 {
 	uint64_t limit = net_now() + 30000;
-	bool x_hears = false, y_hears = false;
+	bool x_receives = false, y_receives = false;
 	int xs, ys;
 
 	xs = traffic_udp(x, TRAFFIC_PORT);
 	ys = traffic_udp(y, TRAFFIC_PORT);
-	while (net_now() < limit && !(x_hears && y_hears)) {
+	while (net_now() < limit && !(x_receives && y_receives)) {
 		crash_say(xs, y, net_now());
 		crash_say(ys, x, net_now());
 		usleep(STEP_US);
-		x_hears = x_hears || crash_heard(xs, then);
-		y_hears = y_hears || crash_heard(ys, then);
+		x_receives = x_receives || crash_received(xs, then);
+		y_receives = y_receives || crash_received(ys, then);
 	}
-	ATF_REQUIRE(x_hears && y_hears);
+	ATF_REQUIRE(x_receives && y_receives);
 	close(xs);
 	close(ys);
 	return net_now() - then;

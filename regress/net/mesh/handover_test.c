@@ -246,7 +246,7 @@ send_byte(char byte, uid_t uid)
 	int fd = socket(AF_UNIX, SOCK_STREAM, 0);
 
 	ATF_REQUIRE(chdir(old->directory) == 0);
-	strlcpy(sun.sun_path, "ctl" KEEPER_SOCKET, sizeof(sun.sun_path));
+	strlcpy(sun.sun_path, "ctl" SUPERVISOR_SOCKET, sizeof(sun.sun_path));
 	ATF_REQUIRE(chmod(".", 0755) == 0);
 	ATF_REQUIRE(seteuid(uid) == 0);
 	ATF_REQUIRE(connect(fd, (struct sockaddr *)&sun, sizeof(sun)) == 0);
@@ -269,15 +269,15 @@ TEST(requests)
 	begin(NET_PLAIN);
 	/* This one asks, and has ended before it is heard. */
 	kill(old->pid, SIGSTOP);
-	close(send_byte(KEEPER_ASK, 0));
+	close(send_byte(SUPERVISOR_REQUEST, 0));
 	kill(old->pid, SIGCONT);
-	fd = send_byte(KEEPER_ASK, 65534);
+	fd = send_byte(SUPERVISOR_REQUEST, 65534);
 	NET_WAIT(is_closed(fd));
 	fd = send_byte('?', 0);
 	NET_WAIT(is_closed(fd));
 	ATF_CHECK(!host_log_has(old, "stepping aside"));
 	/* This one asks, but never takes the lock. */
-	fd = send_byte(KEEPER_ASK, 0);
+	fd = send_byte(SUPERVISOR_REQUEST, 0);
 	NET_WAIT(host_log_has(old, "runs again"));
 	require_runs(old);
 }
@@ -295,7 +295,7 @@ TEST(restarts_aside)
 	NET_WAIT(process_children(old->pid, children) == 1);
 	ATF_CHECK(is(old, "aside"));
 	/* The old keeper gets the lock, so this one must ask again. */
-	fd = send_byte(KEEPER_ASK, 0);
+	fd = send_byte(SUPERVISOR_REQUEST, 0);
 	NET_WAIT(is_closed(fd));
 	require_runs(old);
 }
@@ -305,7 +305,7 @@ TEST(restarts_aside)
  * log. The survivor is the old daemon of the next round.
  */
 static void
-kill_at_each_step(bool kill_old, bool kill_keeper)
+kill_at_each_step(bool kill_old, bool kill_supervisor)
 {
 	static const struct {
 		bool of_old;
@@ -335,7 +335,8 @@ kill_at_each_step(bool kill_old, bool kill_keeper)
 			    net_now() - begun < 60000, "no %s", steps[i].text);
 			usleep(500);
 		}
-		n = kill_keeper ? 0 : process_children(victim->pid, children);
+		n = kill_supervisor ? 0
+				    : process_children(victim->pid, children);
 		if (n == 0)
 			kill(victim->pid, SIGKILL);
 		while (n > 0)
@@ -353,10 +354,10 @@ kill_at_each_step(bool kill_old, bool kill_keeper)
 	net_check(pair.net);
 }
 
-#define KILL_CASE(name, kill_old, kill_keeper)            \
-	TEST(name)                                        \
-	{                                                 \
-		kill_at_each_step(kill_old, kill_keeper); \
+#define KILL_CASE(name, kill_old, kill_supervisor)            \
+	TEST(name)                                            \
+	{                                                     \
+		kill_at_each_step(kill_old, kill_supervisor); \
 	}
 
 KILL_CASE(kill_old_keeper, true, true)
@@ -380,7 +381,7 @@ TEST(after_release)
 
 /* An update from a release, a failed one, and a rollback. */
 static void
-both_ways(const char *release)
+both_directions(const char *release)
 {
 	begin(NET_ENCRYPTED);
 	host_stop(old);
@@ -401,4 +402,4 @@ both_ways(const char *release)
 	require_runs(new);
 	net_check(pair.net);
 }
-RELEASES_SINCE_0_4(RELEASE_CASE, both_ways)
+RELEASES_SINCE_0_4(RELEASE_CASE, both_directions)

@@ -23,7 +23,7 @@
 #define HOSTS_FULL 200 /* RESIDENT_MAX is the limit with this many hosts */
 #define ROUTER "10.77.255.254"
 #define RESIDENT_MAX (64 * 1024) /* memory of all processes together, KiB */
-#define SETTLE 60 /* seconds we give all hosts to learn of the newest one */
+#define FLUSH 60 /* seconds we give all hosts to learn of the newest one */
 #define IDLE 60
 /*
  * An idle engine with 100 peers may use this fraction of a core:
@@ -90,7 +90,7 @@ large_idle(struct host *host, size_t peers)
 {
 	uint64_t start, before, used, took;
 
-	sleep(SETTLE);
+	sleep(FLUSH);
 	start = net_now();
 	before = large_time(host);
 	sleep(IDLE);

@@ -5,7 +5,7 @@
  *
  *  - while a path exists, no pod is silent for more than SILENCE,
  *  - the best kind of path is in use BEST after each change,
- *  - after SETTLED no direct path is much slower than the fastest, each has
+ *  - after STABLE no direct path is much slower than the fastest, each has
  *    the right MTU, and hosts are back on the uplinks that they used at first,
  *  - where the direct path is clean, no other host gets the pods' packets,
  *  - a clean path that never failed is left only for a much faster one, and
@@ -32,7 +32,7 @@
 #define SEEDS 2 /* the public hosts */
 #define SILENCE 5000 /* ms, but see most_silence() */
 #define BEST 30000 /* ms */
-#define SETTLED 60000 /* ms */
+#define STABLE 60000 /* ms */
 #define NOISE 40 /* ms that this machine may add to the delay of a path */
 #define RECENT 4000 /* ms; less than DWELL */
 #define NEVER 100000 /* the delay of a path that does not exist, ms */
@@ -52,15 +52,15 @@ struct fault {
 };
 
 /* The links that a direct path uses at both ends, and its family. */
-struct way {
+struct path {
 	int links[2]; /* 0 unless the path is direct */
 	size_t six;
 };
 
 /* What has become of the path between two hosts. */
 struct history {
-	struct way first; /* the way before any fault, if there was one */
-	struct way last;
+	struct path first; /* the way before any fault, if there was one */
+	struct path last;
 	unsigned links; /* bit N: the path has ever used uplink N */
 	bool connected; /* it began as a connection, not as a shortcut */
 	bool failed;
@@ -78,7 +78,7 @@ static struct host *hosts;
 static struct fault faults[FAULTS_MAX];
 static size_t nfaults;
 static unsigned short state[3];
-static uint64_t patience, started;
+static uint64_t timeout, started;
 static bool reaches[HOSTS][HOSTS], narrow[HOSTS];
 static unsigned narrow_links, nchanges; /* bit N: uplink N is narrow */
 static struct history histories[HOSTS][HOSTS];
@@ -187,10 +187,10 @@ shape_of(int link)
 }
 
 static unsigned
-delay_of(struct way way)
+delay_of(struct path path)
 {
-	return shape_of(way.links[0]).delay +
-	    (way.links[0] == VPN ? 0 : shape_of(way.links[1]).delay);
+	return shape_of(path.links[0]).delay +
+	    (path.links[0] == VPN ? 0 : shape_of(path.links[1]).delay);
 }
 
 static bool
@@ -214,7 +214,7 @@ least_delay(size_t a, size_t b, bool udp)
 				    passes(x, y, six, udp) &&
 				    can_punch(x->access[six], y->access[six]))
 					least = MIN(least,
-					    delay_of((struct way){
+					    delay_of((struct path){
 						{x->number, y->number}}));
 	return least;
 }
@@ -368,7 +368,7 @@ check_silence(uint64_t *longest)
 				continue;
 			if (silence > *longest)
 				*longest = silence;
-			if (timed && silence > patience * allowed_silence(a, b))
+			if (timed && silence > timeout * allowed_silence(a, b))
 				atf_tc_fail(
 				    "%.1f s: host%zu has not heard host%zu for %u ms",
 				    seconds(), b + 1, a + 1, (unsigned)silence);
@@ -388,23 +388,23 @@ link_at(const char *address)
 	    : (int)strtol(strchr(strchr(address, '.') + 1, '.') + 1, NULL, 10);
 }
 
-static struct way
-way_of(size_t a, size_t b)
+static struct path
+path_of(size_t a, size_t b)
 {
-	struct way way = {
+	struct path path = {
 	    {link_at(paths[b][a].address), link_at(paths[a][b].address)},
 	    paths[a][b].address[0] == '['};
 
 	/* The two ends may be in the middle of a move. */
-	if (way.links[0] == 0 || way.links[1] == 0 ||
-	    (way.links[0] == VPN) != (way.links[1] == VPN) ||
-	    way.six != (paths[b][a].address[0] == '['))
-		return (struct way){0};
-	return way;
+	if (path.links[0] == 0 || path.links[1] == 0 ||
+	    (path.links[0] == VPN) != (path.links[1] == VPN) ||
+	    path.six != (paths[b][a].address[0] == '['))
+		return (struct path){0};
+	return path;
 }
 
 static bool
-same_links(struct way x, struct way y)
+same_links(struct path x, struct path y)
 {
 	return x.links[0] == y.links[0] && x.links[1] == y.links[1];
 }
@@ -416,28 +416,28 @@ is_faster(unsigned delay, unsigned than)
 }
 
 static int
-mtu_of(struct way way)
+mtu_of(struct path path)
 {
-	int mtu = way.links[0] == VPN ? VPN_MTU : 1500;
+	int mtu = path.links[0] == VPN ? VPN_MTU : 1500;
 
-	if (way.links[0] != VPN &&
-	    (narrow_links & (1u << way.links[0] | 1u << way.links[1])))
+	if (path.links[0] != VPN &&
+	    (narrow_links & (1u << path.links[0] | 1u << path.links[1])))
 		mtu = NARROW;
-	return mtu - (way.six ? 106 : 86);
+	return mtu - (path.six ? 106 : 86);
 }
 
 /* Returns true if the first way works, and is not slower than the present. */
 static bool
-should_return(const struct history *history, struct way way)
+should_return(const struct history *history, struct path path)
 {
 	const int *links = history->first.links;
 
 	return links[0] != 0 && links[0] != VPN &&
-	    !same_links(way, history->first) &&
+	    !same_links(path, history->first) &&
 	    passes(&sites->uplinks[links[0] - 1], &sites->uplinks[links[1] - 1],
 		history->first.six, true) &&
 	    shape_of(links[0]).loss + shape_of(links[1]).loss == 0 &&
-	    delay_of(history->first) <= delay_of(way);
+	    delay_of(history->first) <= delay_of(path);
 }
 
 /*
@@ -451,16 +451,16 @@ unsettled(size_t a, size_t b)
 	unsigned best = direct != NEVER && paths[a][b].cause != CAUSE_PATH_SLOW
 	    ? direct
 	    : 2 * relay_delay(a, b);
-	struct way way = way_of(a, b);
+	struct path path = path_of(a, b);
 
 	/* A busy machine delays some pair at most times, but none for long. */
-	if (sites_delay(&hosts[a], &hosts[b]) <= 2 * best + NOISE * patience)
+	if (sites_delay(&hosts[a], &hosts[b]) <= 2 * best + NOISE * timeout)
 		histories[a][b].fast = net_now();
 	if (timed && net_now() > histories[a][b].fast + RECENT)
 		return "is much slower than the best";
-	if (way.links[0] != 0 && paths[a][b].mtu != mtu_of(way))
+	if (path.links[0] != 0 && paths[a][b].mtu != mtu_of(path))
 		return "has the wrong MTU";
-	if (way.links[0] != 0 && should_return(&histories[a][b], way))
+	if (path.links[0] != 0 && should_return(&histories[a][b], path))
 		return "has not returned";
 	return NULL;
 }
@@ -470,7 +470,7 @@ unsettled(size_t a, size_t b)
  * tell that it is connected to the same peer at another address.
  */
 static bool
-may_lack_target(size_t a)
+may_missing_target(size_t a)
 {
 	for (size_t i = 0; i < sites->count; i++)
 		for (size_t seed = 0; seed < SEEDS && seed < a; seed++)
@@ -489,7 +489,7 @@ may_lack_target(size_t a)
 static void
 expect_warnings(size_t a, bool must[CAUSE_MAX], bool may[CAUSE_MAX])
 {
-	may[CAUSE_NOT_ESTABLISHED] = may_lack_target(a);
+	may[CAUSE_NOT_ESTABLISHED] = may_missing_target(a);
 	for (size_t b = 0; b < HOSTS; b++) {
 		const struct site_path *path = &paths[a][b];
 
@@ -543,31 +543,31 @@ static void
 check_history(size_t a, size_t b)
 {
 	struct history *history = &histories[a][b];
-	struct way way = way_of(a, b), last = history->last;
+	struct path path = path_of(a, b), last = history->last;
 
 	/* A new connection takes the place of a shortcut. */
 	if (!history->failed && last.links[0] != 0 && !history->connected &&
-	    (!same_links(way, last) || way.six != last.six))
+	    (!same_links(path, last) || path.six != last.six))
 		history->failed =
 		    host_connections(&hosts[a], "established", &hosts[b]) +
 			host_connections(&hosts[a], "pending", &hosts[b]) >
 		    0;
 	if (!history->failed && last.links[0] != 0 &&
 	    shape_of(last.links[0]).loss + shape_of(last.links[1]).loss == 0 &&
-	    (way.links[0] == 0
+	    (path.links[0] == 0
 		    ? strcmp(paths[a][b].kind, "direct") != 0
-		    : (!same_links(way, last) || way.six != last.six) &&
-			!is_faster(delay_of(way), delay_of(last))))
+		    : (!same_links(path, last) || path.six != last.six) &&
+			!is_faster(delay_of(path), delay_of(last))))
 		atf_tc_fail("%.1f s: host%zu has left its path to host%zu for "
 			    "\"%s\" %s",
 		    seconds(), a + 1, b + 1, paths[a][b].kind,
 		    paths[a][b].address);
-	if (way.links[0] == 0)
+	if (path.links[0] == 0)
 		return;
-	history->last = way;
-	history->links |= 1u << way.links[0] | 1u << way.links[1];
+	history->last = path;
+	history->links |= 1u << path.links[0] | 1u << path.links[1];
 	if (nchanges == 0) {
-		history->first = way;
+		history->first = path;
 		history->connected = host_connected(&hosts[a], &hosts[b]);
 	}
 }
@@ -577,7 +577,7 @@ check_history(size_t a, size_t b)
  * "out", or 0 if they are.
  */
 static uint64_t
-judge_paths(bool settling)
+evaluate_paths(bool settling)
 {
 	uint64_t limit = 0;
 	const char *wrong;
@@ -595,7 +595,7 @@ judge_paths(bool settling)
 				wrong = "is not of the best kind";
 				limit = BEST;
 			} else if ((wrong = unsettled(a, b)) != NULL)
-				limit = SETTLED;
+				limit = STABLE;
 			else
 				continue;
 			snprintf(out, sizeof(out),
@@ -608,7 +608,7 @@ judge_paths(bool settling)
 		}
 	for (size_t a = 0; a < HOSTS && limit == 0; a++)
 		if (!warns_rightly(a))
-			limit = SETTLED;
+			limit = STABLE;
 	return limit;
 }
 
@@ -685,12 +685,12 @@ watch(uint64_t dwell)
 	do {
 		usleep(500000);
 		check_silence(&longest);
-		limit = judge_paths(nchanges == 0);
+		limit = evaluate_paths(nchanges == 0);
 		/* At first the status may still show the earlier paths. */
 		if (limit == 0 && net_now() - changed >= dwell)
 			best = net_now();
 		if (limit != 0 &&
-		    net_now() - changed > (timed ? limit : SETTLED) * patience)
+		    net_now() - changed > (timed ? limit : STABLE) * timeout)
 			atf_tc_fail("%.1f s: %s", seconds(), out);
 	} while (best == 0);
 	printf("\tlongest silence %u ms, best paths within %u ms\n",
@@ -724,7 +724,7 @@ draw_fault(void)
 }
 
 static void
-note_fault(unsigned links)
+record_fault(unsigned links)
 {
 	for (size_t a = 0; a < HOSTS; a++)
 		for (size_t b = 0; b < HOSTS; b++)
@@ -739,7 +739,7 @@ change_vpn(void)
 	printf("%.1f s: VPN of host%zu and host%zu, %u ms: %s\n", seconds(),
 	    vpn.ends[0] + 1, vpn.ends[1] + 1, vpn.shape->delay,
 	    vpn.up ? "up" : "down");
-	note_fault(1u << VPN);
+	record_fault(1u << VPN);
 	for (size_t i = 0; i < 2; i++)
 		sites_vpn_up(&hosts[vpn.ends[i]], vpn.up);
 }
@@ -753,7 +753,7 @@ change_uplink(void)
 
 	faults[i] = repair ? faults[--nfaults] : fault;
 	nfaults += !repair;
-	note_fault(1u << fault.uplink->number);
+	record_fault(1u << fault.uplink->number);
 	printf("%.1f s: %s of uplink %d (host%d): IPv4 %u, IPv6 %u, cut %#x\n",
 	    seconds(), repair ? "repair" : "fault", fault.uplink->number,
 	    fault.uplink->host->number, fault.faults[0], fault.faults[1],
@@ -769,11 +769,11 @@ change_uplink(void)
 }
 
 static bool
-all_heard(void)
+all_received(void)
 {
 	for (size_t a = 0; a < HOSTS; a++)
 		for (size_t b = 0; b < HOSTS; b++)
-			if (a != b && sites_heard(&hosts[a], &hosts[b]) == 0)
+			if (a != b && sites_received(&hosts[a], &hosts[b]) == 0)
 				return false;
 	return true;
 }
@@ -790,7 +790,7 @@ TEST(random)
 	printf("SOAK_SEED=%u\n", seed);
 	memcpy(state + 1, &seed, sizeof(seed));
 	timed = length > 0;
-	patience = (length > 0 ? 1 : BUSY) * (uint64_t)net_slowness();
+	timeout = (length > 0 ? 1 : BUSY) * (uint64_t)net_slowness();
 	draw_network();
 	sites_start();
 	started = net_now();
@@ -798,12 +798,12 @@ TEST(random)
 		for (size_t b = 0; b < HOSTS; b++)
 			if (a < b)
 				sites_talk(&hosts[a], &hosts[b]);
-	NET_WAIT(all_heard());
+	NET_WAIT(all_received());
 	for (size_t seed_host = 0; seed_host < SEEDS; seed_host++)
 		NET_WAIT(host_connections(&hosts[seed_host], "established",
 			     NULL) == HOSTS - 1);
 	watch(length > 0 ? 3 * DWELL : 0);
-	judge_paths(false);
+	evaluate_paths(false);
 	while (length > 0 ? seconds() < length : nchanges < 2) {
 		nchanges++;
 		if (vpn.shape != NULL && draw(5) == 0)

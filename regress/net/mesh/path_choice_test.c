@@ -57,7 +57,7 @@ await_datagrams(struct host *a, struct host *b)
 {
 	uint64_t fault = net_now() + 300, silence;
 
-	NET_WAIT(sites_heard(a, b) > fault && sites_heard(b, a) > fault);
+	NET_WAIT(sites_received(a, b) > fault && sites_received(b, a) > fault);
 	silence = sites_silence(a, b);
 	printf("silent for %u ms\n", (unsigned)silence);
 }

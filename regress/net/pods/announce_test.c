@@ -23,12 +23,12 @@
 static int
 new_namespace(void)
 {
-	int home = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC), ns;
+	int host_ns = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC), ns;
 
-	ATF_REQUIRE(home != -1 && unshare(CLONE_NEWNET) == 0);
+	ATF_REQUIRE(host_ns != -1 && unshare(CLONE_NEWNET) == 0);
 	ns = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
-	ATF_REQUIRE(ns != -1 && setns(home, CLONE_NEWNET) == 0);
-	close(home);
+	ATF_REQUIRE(ns != -1 && setns(host_ns, CLONE_NEWNET) == 0);
+	close(host_ns);
 	return ns;
 }
 
@@ -36,11 +36,11 @@ new_namespace(void)
 static bool
 try(int ns, const char *command)
 {
-	int home = netlink_enter(ns), status;
+	int host_ns = netlink_enter(ns), status;
 
-	ATF_REQUIRE(home != -1);
+	ATF_REQUIRE(host_ns != -1);
 	status = system(command);
-	netlink_leave(home);
+	netlink_leave(host_ns);
 	return status == 0;
 }
 
@@ -72,12 +72,12 @@ attach(int host, int ns, const char *id, const char *ipv4, const char *ipv6,
 	    .mtu = 1376,
 	    .naddresses = 2};
 	char error[POD_ERROR_MAX];
-	int home = netlink_enter(host);
+	int host_ns = netlink_enter(host);
 
-	ATF_REQUIRE(home != -1 && ipnet_parse(ipv4, &pod.addresses[0]) &&
+	ATF_REQUIRE(host_ns != -1 && ipnet_parse(ipv4, &pod.addresses[0]) &&
 	    ipnet_parse(ipv6, &pod.addresses[1]));
 	ATF_REQUIRE_MSG(pod_attach(&pod, links, error) == 0, "%s", error);
-	netlink_leave(home);
+	netlink_leave(host_ns);
 }
 
 /*
@@ -120,7 +120,7 @@ TEST(reused_address)
 static size_t
 attach_cost(int host)
 {
-	int ns = new_namespace(), home = netlink_enter(host);
+	int ns = new_namespace(), host_ns = netlink_enter(host);
 	char error[POD_ERROR_MAX];
 	struct pod_links links;
 
@@ -129,7 +129,7 @@ attach_cost(int host)
 	attach(host, ns, "one", IPV4 "/24", IPV6 "/64", &links);
 	ATF_REQUIRE(pod_attached("one", ns, "eth0"));
 	ATF_REQUIRE_EQ(0, pod_detach("one", ns, "eth0", error));
-	netlink_leave(home);
+	netlink_leave(host_ns);
 	return received_take();
 }
 

@@ -26,7 +26,7 @@
 struct wanted {
 	const char *name;
 	struct netlink_link link;
-	struct port_note record;
+	struct port_label record;
 };
 
 static void
@@ -37,14 +37,14 @@ match(void *arg, const struct netlink_link *link)
 	if (strcmp(link->name, wanted->name) == 0)
 		wanted->link = *link;
 	ATF_REQUIRE_EQ(0,
-	    link_cache_note(link->index,
+	    link_cache_label(link->index,
 		link->index == wanted->link.index ? &wanted->record
-						  : &(struct port_note){0}));
+						  : &(struct port_label){0}));
 }
 
 /* Asks for all records, as netcfg does. The index is 0 if the link is gone. */
 static struct wanted
-look(const char *name)
+scan(const char *name)
 {
 	struct wanted wanted = {name};
 
@@ -66,30 +66,30 @@ TEST(kept_links)
 	ATF_REQUIRE(link_cache_open(netlink_open(-1)));
 	net_leave(net);
 	received_take();
-	ATF_CHECK_EQ(99, look("one").link.index);
+	ATF_CHECK_EQ(99, scan("one").link.index);
 	all = received_take();
 
 	/* The kernel does not report this, because the port is down. */
 	net_run(ns, "ip link property add dev one altname weaved.99.name=one");
-	ATF_CHECK_STREQ("one", look("one").record.name);
+	ATF_CHECK_STREQ("one", scan("one").record.name);
 	net_run(ns, "ip link set one up");
-	look("one");
+	scan("one");
 	net_run(
 	    ns, "ip link property add dev one altname weaved.99.exempt=yes");
 	received_take();
-	ATF_CHECK(look("one").record.exempt);
+	ATF_CHECK(scan("one").record.exempt);
 	ATF_CHECK(received_take() < all / 10);
 
 	/* No report shows this either, so it takes a full reading. */
 	net_run(ns, "ip link set veth0 alias unreported");
-	ATF_CHECK_STREQ("", look("veth0").link.alias);
+	ATF_CHECK_STREQ("", scan("veth0").link.alias);
 	link_cache_forget();
-	ATF_CHECK_STREQ("unreported", look("veth0").link.alias);
+	ATF_CHECK_STREQ("unreported", scan("veth0").link.alias);
 
 	net_run(
 	    ns, "ip link del one && ip link add name two index 98 type veth");
-	ATF_CHECK_EQ(0, look("one").link.index);
-	ATF_CHECK_EQ(98, look("two").link.index);
+	ATF_CHECK_EQ(0, scan("one").link.index);
+	ATF_CHECK_EQ(98, scan("two").link.index);
 }
 
 /* The kernel drops the report that a pod's port has left the bridge. */

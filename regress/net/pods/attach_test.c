@@ -305,7 +305,7 @@ TEST(addresses)
 		pause();
 	}
 	NET_WAIT(
-	    net_try(net->home, "test $(stat -Lc %%i /proc/%d/ns/net) = %llu",
+	    net_try(net->host_ns, "test $(stat -Lc %%i /proc/%d/ns/net) = %llu",
 		(int)pid, number_of(other)) == 0);
 	expect(host, 0, "10.32.0.", "attach %d", (int)pid);
 	net_run(other, "ip link show ethwe >/dev/null");
@@ -314,7 +314,7 @@ TEST(addresses)
 	 * it is released.
 	 */
 	kill(pid, SIGKILL);
-	NET_WAIT(net_try(net->home,
+	NET_WAIT(net_try(net->host_ns,
 		     "kill -0 %d 2>/dev/null; "
 		     "test ! -e /proc/%d/ns/net",
 		     (int)pid, (int)pid) == 0);

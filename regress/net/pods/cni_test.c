@@ -364,7 +364,7 @@ TEST(check)
 {
 	static const struct {
 		bool host;
-		const char *spoil;
+		const char *corrupt;
 		const char *text;
 	} cases[] = {
 	    {false, "ip link del eth0",
@@ -402,7 +402,7 @@ TEST(check)
 		free(prev);
 		call.conf = conf_of("1.0.0", conf);
 		require_ok(&call);
-		net_run(cases[i].host ? host->ns : ns, "%s", cases[i].spoil);
+		net_run(cases[i].host ? host->ns : ns, "%s", cases[i].corrupt);
 		refused(&call, 102, cases[i].text);
 	}
 	/*

@@ -10,7 +10,7 @@
 #define ALL "10.32.0.0/24"
 
 static bool
-tells(struct host *host, const char *command, const char *text)
+reports(struct host *host, const char *command, const char *text)
 {
 	static char output[65536];
 
@@ -60,8 +60,8 @@ TEST(kinds)
 
 	docker_send_event(host, "nonsense");
 	start(&db, host, "first", ALL, "10.32.0.1");
-	NET_WAIT(tells(host, "dns-lookup first", "10.32.0.1"));
-	ATF_REQUIRE(tells(host, "expose 10.32.0.200/24", ""));
+	NET_WAIT(reports(host, "dns-lookup first", "10.32.0.1"));
+	ATF_REQUIRE(reports(host, "expose 10.32.0.200/24", ""));
 	pretend(host, DOCKER_LOCKED, "{}");
 	pretend(host, db.number,
 	    "{\"Name\":\"/re.named\",\"Config\":{\"Env\":[\"\\u0000\"],\"Hostname\":"
@@ -70,12 +70,14 @@ TEST(kinds)
 	    "[\"foreign\"]},\"other\":{\"IPAddress\":\"10.32.0.200\",\"Aliases\":"
 	    "[\"foreign\"]},\"weave\":{\"IPAddress\":\"10.32.0.1\",\"Aliases\":"
 	    "[7,\"no good\",\"service\"]}}}}");
-	NET_WAIT(tells(host, "dns-lookup service", "10.32.0.1"));
-	ATF_CHECK(tells(host, "dns-lookup re.named.weave.local", "10.32.0.1"));
-	ATF_CHECK(tells(host, "dns-lookup node", "10.32.0.1"));
-	ATF_CHECK(tells(host, "dns-lookup node.shop.weave.local", "10.32.0.1"));
-	ATF_CHECK(!tells(host, "status dns", "first"));
-	ATF_CHECK(!tells(host, "status dns", "foreign"));
+	NET_WAIT(reports(host, "dns-lookup service", "10.32.0.1"));
+	ATF_CHECK(
+	    reports(host, "dns-lookup re.named.weave.local", "10.32.0.1"));
+	ATF_CHECK(reports(host, "dns-lookup node", "10.32.0.1"));
+	ATF_CHECK(
+	    reports(host, "dns-lookup node.shop.weave.local", "10.32.0.1"));
+	ATF_CHECK(!reports(host, "status dns", "first"));
+	ATF_CHECK(!reports(host, "status dns", "foreign"));
 }
 
 /* A name lives as long as its container has the address. */
@@ -89,29 +91,29 @@ TEST(lifetime)
 	char text[256];
 
 	start(&db, host, "db", ALL, "10.32.0.7");
-	NET_WAIT(tells(host, "dns-lookup db", "10.32.0.7"));
-	ATF_REQUIRE(tells(host, "dns-add 10.32.0.7 -h manual", ""));
+	NET_WAIT(reports(host, "dns-lookup db", "10.32.0.7"));
+	ATF_REQUIRE(reports(host, "dns-add 10.32.0.7 -h manual", ""));
 	container_stop(&db);
-	ATF_CHECK(!tells(host, "dns-lookup db", "10.32.0.7"));
+	ATF_CHECK(!reports(host, "dns-lookup db", "10.32.0.7"));
 	start(&shop, host, "shop", ALL, "10.32.0.7");
-	NET_WAIT(tells(host, "dns-lookup shop", "10.32.0.7"));
+	NET_WAIT(reports(host, "dns-lookup shop", "10.32.0.7"));
 
 	/* A stopped container's description still has the address. */
 	snprintf(text, sizeof(text), gone, "false");
 	pretend(host, 500, text);
 	start(&last, host, "last", ALL, "");
-	NET_WAIT(tells(host, "dns-lookup last", "10.32.0."));
-	ATF_CHECK(!tells(host, "status dns", "gone"));
+	NET_WAIT(reports(host, "dns-lookup last", "10.32.0."));
+	ATF_CHECK(!reports(host, "status dns", "gone"));
 
 	/* An outdated description is read just before a container starts. */
 	snprintf(text, sizeof(text), gone, "true");
 	pretend(host, 500, text);
-	NET_WAIT(tells(host, "dns-lookup gone", "10.32.0.7"));
+	NET_WAIT(reports(host, "dns-lookup gone", "10.32.0.7"));
 	docker_describe(host, 500, NULL);
 	container_rename(&shop, "shop");
-	NET_WAIT(tells(host, "dns-lookup shop", "10.32.0.7"));
-	ATF_CHECK(!tells(host, "status dns", "gone"));
-	ATF_CHECK(tells(host, "dns-lookup manual", "10.32.0.7"));
+	NET_WAIT(reports(host, "dns-lookup shop", "10.32.0.7"));
+	ATF_CHECK(!reports(host, "status dns", "gone"));
+	ATF_CHECK(reports(host, "dns-lookup manual", "10.32.0.7"));
 }
 
 TEST(restarts)
@@ -120,16 +122,16 @@ TEST(restarts)
 	struct container web;
 
 	start(&web, host, "blue", ALL, "10.32.0.7");
-	NET_WAIT(tells(host, "dns-lookup blue", "10.32.0.7"));
+	NET_WAIT(reports(host, "dns-lookup blue", "10.32.0.7"));
 	docker_start(host);
 	container_rename(&web, "green");
-	NET_WAIT(tells(host, "dns-lookup green", "10.32.0.7"));
-	ATF_CHECK(!tells(host, "status dns", "blue"));
+	NET_WAIT(reports(host, "dns-lookup green", "10.32.0.7"));
+	ATF_CHECK(!reports(host, "status dns", "blue"));
 	host_stop(host);
 	container_rename(&web, "red");
 	host_start(host);
-	NET_WAIT(tells(host, "dns-lookup red", "10.32.0.7"));
-	ATF_CHECK(!tells(host, "status dns", "green"));
+	NET_WAIT(reports(host, "dns-lookup red", "10.32.0.7"));
+	ATF_CHECK(!reports(host, "status dns", "green"));
 }
 
 /* Gives the container Docker's second interface, as port N of its bridge. */
@@ -144,7 +146,7 @@ add_gateway(const struct container *container, int n)
 }
 
 static bool
-is_told(
+is_sent(
     const struct container *container, const char *options, const char *answer)
 {
 	return net_try(container->ns,
@@ -166,32 +168,32 @@ TEST(networks)
 	start(&back, host, "api", "10.32.0.32/28", "10.32.0.33");
 	start(&proxy, host, "proxy", "10.32.0.16/28", "");
 	start(&db, host, "db", "10.32.0.32/28", "");
-	NET_WAIT(tells(host, "dns-lookup db", "10.32.0."));
+	NET_WAIT(reports(host, "dns-lookup db", "10.32.0."));
 	add_gateway(&proxy, 1);
-	NET_WAIT(is_told(&proxy, "", "10.32.0.17"));
-	NET_WAIT(is_told(&proxy, "+tcp", "10.32.0.17"));
+	NET_WAIT(is_sent(&proxy, "", "10.32.0.17"));
+	NET_WAIT(is_sent(&proxy, "+tcp", "10.32.0.17"));
 
 	/* A name with dots hides the outside one only in its own network. */
 	ATF_REQUIRE(
-	    tells(host, "dns-add 10.32.0.18 -h in.test.weave.local", ""));
+	    reports(host, "dns-add 10.32.0.18 -h in.test.weave.local", ""));
 	ATF_REQUIRE(
-	    tells(host, "dns-add 10.32.0.34 -h out.test.weave.local", ""));
-	NET_WAIT(is_told(&proxy, "out.test in.test", "10.32.0.17 10.32.0.18"));
+	    reports(host, "dns-add 10.32.0.34 -h out.test.weave.local", ""));
+	NET_WAIT(is_sent(&proxy, "out.test in.test", "10.32.0.17 10.32.0.18"));
 
 	/* Another container gets the same address on Docker's bridge. */
 	net_run(host->ns,
 	    "ip link delete gw1 && ip neighbour flush dev docker_gwbridge");
 	add_gateway(&db, 2);
-	NET_WAIT(is_told(&db, "", "10.32.0.33"));
+	NET_WAIT(is_sent(&db, "", "10.32.0.33"));
 	ATF_REQUIRE((netcfg = host_process(host, "netcfg")) > 0);
 	kill(netcfg, SIGSTOP);
-	ATF_CHECK(is_told(&db, "", both));
+	ATF_CHECK(is_sent(&db, "", both));
 	kill(netcfg, SIGCONT);
 
 	container_disconnect(&db, 0);
 	strlcpy(db.in[0].subnet, "10.32.0.48/28", sizeof(db.in[0].subnet));
 	ATF_REQUIRE(container_connect(&db, 0));
-	ATF_CHECK(is_told(&db, "", both));
+	ATF_CHECK(is_sent(&db, "", both));
 }
 
 TEST(long_answer)
@@ -204,7 +206,7 @@ TEST(long_answer)
 	start(&web, host, "web", ALL, "");
 	NET_WAIT(host_log_has(host, "Docker's answer is too long"));
 	container_rename(&web, "shop");
-	NET_WAIT(tells(host, "dns-lookup shop", "10.32.0."));
+	NET_WAIT(reports(host, "dns-lookup shop", "10.32.0."));
 }
 
 /* All hosts give the container's own name, also after a restart of its host. */

@@ -65,7 +65,7 @@ stop(struct pod *pod)
 }
 
 static bool
-tells(struct host *host, const char *command, const char *text)
+reports(struct host *host, const char *command, const char *text)
 {
 	static char output[65536];
 
@@ -130,7 +130,7 @@ TEST(connections)
 	struct pod *x, *y;
 
 	host_start(host);
-	ATF_REQUIRE(tells(host, "expose 10.32.0.200/24", ""));
+	ATF_REQUIRE(reports(host, "expose 10.32.0.200/24", ""));
 	x = run(host, 1, "10.32.0.1");
 	y = run(host, 2, "10.32.0.2");
 	for (int i = 0; i < 2; i++) {
@@ -231,7 +231,7 @@ TEST(refusals)
 	struct stat st;
 
 	host_start(host);
-	ATF_REQUIRE(tells(host, "expose 10.32.0.200/24", ""));
+	ATF_REQUIRE(reports(host, "expose 10.32.0.200/24", ""));
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
 		DOCKER_HAS(docker_call(host, cases[i][0], "%s", cases[i][1]),
 		    cases[i][2]);
@@ -361,7 +361,7 @@ TEST(waiting)
 		    docker_begin(a, "IpamDriver.RequestAddress",
 			"{'PoolID':'weave-10.32.0.128/25-10.32.0.128/25'}"),
 		    POLLIN};
-	NET_WAIT(tells(a, "-j status ipam", "\"PendingAllocates\": 12"));
+	NET_WAIT(reports(a, "-j status ipam", "\"PendingAllocates\": 12"));
 	container_stop(&other);
 	ATF_REQUIRE(container_start(&other));
 	/* The requests also outlast the processes on their way. */
@@ -371,14 +371,14 @@ TEST(waiting)
 		ATF_REQUIRE(pid > 0 && kill(pid, SIGKILL) == 0);
 		ATF_REQUIRE(start(&other, a, ALL, ""));
 		NET_WAIT(
-		    tells(a, "-j status ipam", "\"PendingAllocates\": 12"));
+		    reports(a, "-j status ipam", "\"PendingAllocates\": 12"));
 	}
 	ATF_CHECK_EQ(0, poll(calls, 12, 0));
 	host_start(b);
 	for (size_t i = 0; i < 12; i++)
 		DOCKER_HAS(
 		    docker_finish(calls[i].fd), "{\"Address\":\"10.32.0.");
-	ATF_CHECK(tells(a, "-j status ipam", "\"PendingAllocates\": 0"));
+	ATF_CHECK(reports(a, "-j status ipam", "\"PendingAllocates\": 0"));
 }
 
 /*
@@ -409,8 +409,8 @@ TEST(leftovers)
 	net_run(host->ns,
 	    "awk '/^voluntary_ctxt/ {print; exit $2 > 100}' /proc/%d/status",
 	    (int)host_process(host, "docker"));
-	ATF_CHECK(!tells(host, "report", "\"10.32.0.1/24"));
-	ATF_CHECK(tells(host, "report", "\"10.32.0.4/24"));
+	ATF_CHECK(!reports(host, "report", "\"10.32.0.1/24"));
+	ATF_CHECK(reports(host, "report", "\"10.32.0.4/24"));
 	net_run(host->ns, "test $(ip -o link | grep -c ': vethwl') = 2");
 }
 

@@ -620,7 +620,7 @@ TEST(flushed)
 {
 	struct pair pair = start();
 	struct host *outside = net_host(pair.net);
-	static const char *const ways[] = {"flush ruleset",
+	static const char *const directions[] = {"flush ruleset",
 	    "delete table " TABLE, "flush table " TABLE,
 	    "flush chain " TABLE " postrouting"};
 	size_t i;
@@ -633,8 +633,8 @@ TEST(flushed)
 	 */
 	NET_WAIT(pings(pair.x->ns, outside->address));
 	ATF_CHECK(!host_log_has(pair.a, "another program changed"));
-	for (i = 0; i < sizeof(ways) / sizeof(ways[0]); i++) {
-		net_run(pair.a->ns, "nft %s", ways[i]);
+	for (i = 0; i < sizeof(directions) / sizeof(directions[0]); i++) {
+		net_run(pair.a->ns, "nft %s", directions[i]);
 		NET_WAIT(has_table(pair.a, "masquerade"));
 		NET_WAIT(has_table(pair.a, "nd-router-advert"));
 		NET_WAIT(pings(pair.x->ns, outside->address));

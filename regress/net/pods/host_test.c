@@ -131,16 +131,16 @@ TEST(advertisement)
 TEST(read_only)
 {
 	struct pair pair = start();
-	int home = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
+	int host_ns = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
 
-	ATF_REQUIRE(home != -1 && unshare(CLONE_NEWNS) == 0);
+	ATF_REQUIRE(host_ns != -1 && unshare(CLONE_NEWNS) == 0);
 	ATF_REQUIRE(mount("", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	ATF_REQUIRE(mount("/proc/sys", "/proc/sys", NULL, MS_BIND, NULL) == 0);
 	ATF_REQUIRE(mount(NULL, "/proc/sys", NULL,
 			MS_BIND | MS_REMOUNT | MS_RDONLY, NULL) == 0);
 	host_start(pair.a);
 	host_start(pair.b);
-	ATF_REQUIRE(setns(home, CLONE_NEWNS) == 0);
+	ATF_REQUIRE(setns(host_ns, CLONE_NEWNS) == 0);
 	start_pods(&pair);
 	net_run(
 	    pair.a->ns, "grep -qx 1 /proc/sys/net/ipv6/conf/weave/accept_ra");

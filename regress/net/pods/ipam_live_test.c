@@ -171,7 +171,7 @@ live_weaved(struct asker *asker, uint32_t type, const char *id, uint32_t addr,
 		    path, "test", WAIT_MS + 2000, asker->last_error);
 	if ((asker->reached = asker->link != NULL) == false)
 		return false;
-	done = ctlclient_ask(asker->link, type, &ip, sizeof(ip), live_row,
+	done = ctlclient_query(asker->link, type, &ip, sizeof(ip), live_row,
 		   answer, asker->last_error) == 0;
 	refusal = ctlclient_refusal(asker->link);
 	if (!done && (refusal == CAUSE_NONE || refusal == CAUSE_STARTING)) {
@@ -317,7 +317,7 @@ live_remove(struct host *host, const struct host *gone)
  * addresses, and a new host replaces it.
  */
 static void
-live_replace(struct net *net, size_t gone, size_t heir)
+live_replace(struct net *net, size_t gone, size_t successor)
 {
 	struct asker *asker = &askers[gone];
 	struct host *host = &net->hosts[gone];
@@ -327,7 +327,7 @@ live_replace(struct net *net, size_t gone, size_t heir)
 	host_kill(host, SIGKILL);
 	for (size_t i = 0; i < IDS; i++)
 		live_drop(asker, i);
-	NET_WAIT_LONG(120, live_remove(&net->hosts[heir], host));
+	NET_WAIT_LONG(120, live_remove(&net->hosts[successor], host));
 	net_run(host->ns, "rm -rf %s/*.db %s/state", host->directory,
 	    host->directory);
 	snprintf(host->name, sizeof(host->name), "5e:00:00:00:00:%02x",

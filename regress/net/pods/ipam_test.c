@@ -247,7 +247,7 @@ TEST(damaged)
 }
 
 static bool
-notes_range(struct host *host)
+records_range(struct host *host)
 {
 	return host_ctl(host, output, sizeof(output), "status") == 0 &&
 	    strstr(output, cause_words(CAUSE_NO_RANGE)) != NULL;
@@ -278,8 +278,8 @@ TEST(relayed)
 	NET_WAIT(allocate(b, "y") != 0);
 	NET_WAIT(owned(a, b) == 128 && owned(b, a) == 128);
 	/* The host in the middle may have forgotten to set the range. */
-	ATF_CHECK(notes_range(m));
-	ATF_CHECK(!notes_range(a));
+	ATF_CHECK(records_range(m));
+	ATF_CHECK(!records_range(a));
 	net_check(net);
 }
 

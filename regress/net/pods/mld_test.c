@@ -3,7 +3,7 @@
 #include "regress/lib/test.h"
 
 static bool
-has_heard(const struct pod *pod, const char *chain)
+has_received(const struct pod *pod, const char *chain)
 {
 	return net_try(pod->ns,
 		   "nft list chain netdev t %s | grep -q 'packets [1-9]'",
@@ -29,6 +29,6 @@ TEST(solicited_node)
 	NET_WAIT(net_try(pair.y->ns, "ping -c 1 -W 1 fe80::1%%eth0") == 0);
 	/* This report has a solicited-node group first, and must pass. */
 	net_run(pair.x->ns, "ip address add ff05::7/128 dev eth0 autojoin");
-	NET_WAIT(has_heard(pair.y, "far"));
-	ATF_CHECK(!has_heard(pair.y, "near"));
+	NET_WAIT(has_received(pair.y, "far"));
+	ATF_CHECK(!has_received(pair.y, "near"));
 }

@@ -28,7 +28,7 @@
 ssize_t recvmsg(int, struct msghdr *, int);
 
 /* make recvmsg() mark this many more dumps as interrupted */
-static unsigned spoil;
+static unsigned corrupt;
 static bool refuse; /* make recvmsg() report that no address can be deleted */
 
 struct counted {
@@ -57,10 +57,10 @@ recvmsg(int fd, struct msghdr *msg, int flags)
 	if (refuse && hdr->nlmsg_type == NLMSG_ERROR &&
 	    error->msg.nlmsg_type == RTM_DELADDR)
 		error->error = -EBUSY;
-	if (spoil == 0 || hdr->nlmsg_type != RTM_NEWLINK ||
+	if (corrupt == 0 || hdr->nlmsg_type != RTM_NEWLINK ||
 	    (hdr->nlmsg_flags & NLM_F_MULTI) == 0)
 		return n;
-	spoil--;
+	corrupt--;
 	hdr->nlmsg_type = RTM_NEWADDR;
 	hdr->nlmsg_flags |= NLM_F_DUMP_INTR;
 	return n;
@@ -101,17 +101,17 @@ TEST(interrupted)
 	struct netlink *netlink = start();
 	struct counted counted = {0};
 
-	spoil = 2;
+	corrupt = 2;
 	ATF_REQUIRE(netlink_list_links(netlink, count, &counted) == 0);
-	ATF_CHECK_EQ(0, spoil);
+	ATF_CHECK_EQ(0, corrupt);
 	ATF_CHECK_EQ(LINKS, counted.links);
 	ATF_CHECK_EQ(1, counted.loopbacks);
 	/* After several interrupted dumps, netlink_list_links() gives up. */
-	spoil = UINT32_MAX;
+	corrupt = UINT32_MAX;
 	ATF_CHECK(netlink_list_links(netlink, count, &counted) == -1);
 	ATF_CHECK_EQ(EAGAIN, errno);
 	ATF_CHECK_EQ(LINKS, counted.links);
-	spoil = 0;
+	corrupt = 0;
 	ATF_CHECK(netlink_list_links(netlink, count, &counted) == 0);
 	ATF_CHECK_EQ(2 * LINKS, counted.links);
 	netlink_close(netlink);

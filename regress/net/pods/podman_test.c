@@ -104,7 +104,7 @@ TEST_WITH(
 	char command[4096] = "";
 	size_t len = 0;
 
-	if (net_try(net->home, "podman -v | grep -q 'version [34]'") != 0)
+	if (net_try(net->host_ns, "podman -v | grep -q 'version [34]'") != 0)
 		atf_tc_skip("podman has no CNI since version 5");
 	for (size_t i = 0; i < HOSTS; i++) {
 		struct host *host = net_host(net);
@@ -125,7 +125,7 @@ TEST_WITH(
 	    "r=0; for p in $p0 $p1 $p2; do wait $p || r=1; done; "
 	    "[ $r = 0 ] || cat %s/?/life.log; exit $r",
 	    net->directory);
-	net_run(net->home, "%s", command);
+	net_run(net->host_ns, "%s", command);
 	/* Deleting the containers leaves no address and no link. */
 	for (size_t i = 0; i < HOSTS; i++) {
 		struct host *host = &net->hosts[i];

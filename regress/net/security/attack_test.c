@@ -33,7 +33,8 @@
 #define SOURCES 200
 #define SOURCE_FIRST 30 /* the first source address is 10.77.0.30 */
 #define AGAIN_MS 1000 /* ms until the attacker replaces a closed connection */
-#define PER_TURN 20 /* maximum number of new connections per turn of the loop */
+#define PER_BATCH \
+	20 /* maximum number of new connections per turn of the loop */
 #define TRIALS 3
 #define RSS_MAX 32768 /* allowed total growth of the daemon's memory, KiB */
 #define OLD_INTRO (7 + 1 + 32)
@@ -54,7 +55,7 @@ struct slot {
 };
 
 /* What the attacking process reports. */
-struct told {
+struct last_sent {
 	uint64_t opened;
 	uint64_t closed;
 	uint64_t most; /* highest number of bytes received on one connection */
@@ -70,7 +71,7 @@ struct attack {
 	struct host *from;
 	enum step step;
 	pid_t pid;
-	struct told *told; /* results, in shared memory */
+	struct last_sent *last_sent; /* results, in shared memory */
 };
 
 static size_t attack_frame(uint8_t *, size_t, uint8_t *);
@@ -85,7 +86,7 @@ static uint64_t rss_of(struct host *);
 static uint64_t in_after(struct host *, struct host *);
 static uint64_t back_after(struct host *, struct host *);
 static void stall_at(enum step, const char *);
-static void knock(uint32_t);
+static void tcp_probe(uint32_t);
 
 static const char victim[] = "10.77.0.1";
 
@@ -165,18 +166,18 @@ attack_slot(const struct attack *attack, struct slot *slot, struct pollfd *wait,
 			n = send(wait->fd, buf, len, MSG_NOSIGNAL);
 		slot->sent = true;
 		wait->events = POLLIN;
-		attack->told->opened++;
+		attack->last_sent->opened++;
 	} else if (wait->revents != 0) {
 		n = recv(wait->fd, buf, sizeof(buf), 0);
 		slot->got += n > 0 ? (size_t)n : 0;
 	}
 	if (n > 0)
 		return;
-	if (slot->got > attack->told->most)
-		attack->told->most = slot->got;
-	attack->told->sealed +=
+	if (slot->got > attack->last_sent->most)
+		attack->last_sent->most = slot->got;
+	attack->last_sent->sealed +=
 	    attack->step == STEP_OLD && slot->got > OLD_INTRO;
-	attack->told->closed++;
+	attack->last_sent->closed++;
 	close(wait->fd);
 	wait->fd = -1;
 	slot->again = now + AGAIN_MS;
@@ -196,7 +197,7 @@ attack_loop(const struct attack *attack)
 		uint64_t now = net_now();
 		int begun = 0;
 
-		for (size_t i = 0; i < CONNECTIONS && begun < PER_TURN; i++) {
+		for (size_t i = 0; i < CONNECTIONS && begun < PER_BATCH; i++) {
 			if (waits[i].fd != -1 || now < slots[i].again)
 				continue;
 			slots[i] = (struct slot){0};
@@ -218,12 +219,12 @@ attack_begin(struct host *from, enum step step)
 {
 	struct attack attack = {.from = from, .step = step};
 
-	attack.told = mmap(NULL, sizeof(*attack.told), PROT_READ | PROT_WRITE,
-	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	ATF_REQUIRE(attack.told != MAP_FAILED);
+	attack.last_sent = mmap(NULL, sizeof(*attack.last_sent),
+	    PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	ATF_REQUIRE(attack.last_sent != MAP_FAILED);
 	if ((attack.pid = net_fork()) == 0)
 		attack_loop(&attack);
-	NET_WAIT_LONG(120, attack.told->opened >= CONNECTIONS);
+	NET_WAIT_LONG(120, attack.last_sent->opened >= CONNECTIONS);
 	return attack;
 }
 
@@ -304,12 +305,13 @@ stall_at(enum step step, const char *protocol)
 	       "%llu KiB more, %llu connections "
 	       "of which %llu closed, at most %llu bytes got\n",
 	    step, (unsigned long long)most, (unsigned long long)first,
-	    (unsigned long long)rss, (unsigned long long)attack.told->opened,
-	    (unsigned long long)attack.told->closed,
-	    (unsigned long long)attack.told->most);
+	    (unsigned long long)rss,
+	    (unsigned long long)attack.last_sent->opened,
+	    (unsigned long long)attack.last_sent->closed,
+	    (unsigned long long)attack.last_sent->most);
 	ATF_CHECK_MSG(process_fits(rss, RSS_MAX), "memory grew by %llu KiB",
 	    (unsigned long long)rss);
-	ATF_CHECK_EQ(0, attack.told->sealed);
+	ATF_CHECK_EQ(0, attack.last_sent->sealed);
 	if (getenv("SOAK_SECONDS") != NULL)
 		ATF_CHECK_MSG(most < 1000, "back after %llu ms",
 		    (unsigned long long)most);
@@ -331,7 +333,7 @@ STALL_CASE(stalled_old, STEP_OLD, "mixed")
  * engine has read it.
  */
 static void
-knock(uint32_t number)
+tcp_probe(uint32_t number)
 {
 	struct sockaddr_in sin = {.sin_family = AF_INET,
 	    .sin_addr.s_addr = htonl(0x7f010000 + number)};
@@ -366,7 +368,7 @@ TEST(parent_is_slow)
 	ATF_REQUIRE(kill(a->pid, SIGSTOP) == 0);
 	net_enter(a->ns);
 	for (uint32_t i = 0; i < IMSG_QUEUE_MAX; i++)
-		knock(i);
+		tcp_probe(i);
 	net_leave(net);
 	ATF_REQUIRE(kill(a->pid, SIGCONT) == 0);
 	in_after(b, a);

@@ -130,7 +130,7 @@ TEST(reinstalled)
 	host_option(&h[2], "strict-keys", "yes");
 	start_all();
 	host_stop(&h[3]);
-	net_run(net->home, "rm -r %s/state", h[3].directory);
+	net_run(net->host_ns, "rm -r %s/state", h[3].directory);
 	host_peer(&h[3], h[2].address);
 	host_start(&h[3]);
 	NET_WAIT(host_connected(&h[1], &h[3]));
@@ -429,7 +429,7 @@ return_and_reload(void)
 	host_start(&h[3]);
 	NET_WAIT(host_connected(&h[3], &h[2]));
 	net_run(
-	    net->home, "cp %s/password %s/", h[1].directory, h[3].directory);
+	    net->host_ns, "cp %s/password %s/", h[1].directory, h[3].directory);
 	SUCCEEDS(&h[3], "reload");
 	SUCCEEDS(&h[1], "connect 10.77.0.3");
 	NET_WAIT(host_connected(&h[3], &h[1]));
@@ -503,7 +503,7 @@ TEST(old_relay)
 	host_start_release(&h[3], "cbfe96fc");
 	NET_WAIT(host_connected(&h[3], &h[2]));
 	net_run(
-	    net->home, "cp %s/password %s/", h[1].directory, h[3].directory);
+	    net->host_ns, "cp %s/password %s/", h[1].directory, h[3].directory);
 	SUCCEEDS(&h[3], "reload");
 	third = net_pod(&h[3], PAIR_MTU);
 	/* The list outlasts the engine. */
@@ -554,8 +554,8 @@ TEST(damaged_key)
 	start_all();
 	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
 		host_stop(&h[1]);
-		net_run(
-		    net->home, "cd %s/state && %s", h[1].directory, faults[i]);
+		net_run(net->host_ns, "cd %s/state && %s", h[1].directory,
+		    faults[i]);
 		host_start(&h[1]);
 		ATF_CHECK_MSG(
 		    warns(&h[1], CAUSE_OWN_KEY_LOST), "%s", faults[i]);
@@ -564,7 +564,8 @@ TEST(damaged_key)
 	SUCCEEDS(&h[1], "hosts");
 	ATF_REQUIRE_EQ(1, sscanf(out, "this host %*s %63s", before));
 	host_stop(&h[1]);
-	net_run(net->home, "truncate -s 38 %s/state/host-key", h[1].directory);
+	net_run(
+	    net->host_ns, "truncate -s 38 %s/state/host-key", h[1].directory);
 	host_start(&h[1]);
 	ATF_CHECK(!warns(&h[1], CAUSE_OWN_KEY_LOST));
 	SUCCEEDS(&h[1], "hosts");

@@ -23,7 +23,7 @@
 #define FRAMES 20000
 #define BATCH 50
 #define OBSERVERS 4
-#define PARTIES 4 /* the sender, the two other pods, and nobody */
+#define ENDPOINTS 4 /* the sender, the two other pods, and nobody */
 /*
  * Tells our frames from those of the kernels. It is in the TTL, the flow label
  * or ARP's target MAC address. Receivers do not see tags, so the mark has them.
@@ -46,10 +46,10 @@ struct frame {
 	uint8_t mark;
 };
 
-static struct party {
+static struct endpoint {
 	uint8_t mac[6], ipv4[4], ipv6[16];
-} parties[PARTIES];
-static const struct party *const own = &parties[0];
+} endpoints[ENDPOINTS];
+static const struct endpoint *const own = &endpoints[0];
 static const uint8_t zeros[16], ones[6] = {255, 255, 255, 255, 255, 255};
 static uint64_t state;
 static size_t forged, honest[KINDS];
@@ -66,10 +66,10 @@ pick(uint32_t n)
 	    sizeof((const uint32_t[]){__VA_ARGS__}) / sizeof(uint32_t))])
 
 /* Mostly the sender, so that many frames lie in one field only. */
-static const struct party *
+static const struct endpoint *
 somebody(void)
 {
-	return pick(4) > 0 ? own : &parties[pick(PARTIES)];
+	return pick(4) > 0 ? own : &endpoints[pick(ENDPOINTS)];
 }
 
 static uint8_t *
@@ -108,7 +108,7 @@ put_ipv4(struct frame *frame)
 	uint8_t *ip = put(frame, zeros, 12), *body;
 
 	put(frame, pick(8) == 0 ? zeros : somebody()->ipv4, 4);
-	put(frame, pick(2) == 0 ? ones : parties[1 + pick(2)].ipv4, 4);
+	put(frame, pick(2) == 0 ? ones : endpoints[1 + pick(2)].ipv4, 4);
 	put(frame, zeros, options);
 	body = put(frame, NULL, 48);
 	ip[0] = (uint8_t)(0x45 + options / 4);
@@ -136,7 +136,7 @@ put_arp(struct frame *frame)
 	put(frame, somebody()->mac, 6);
 	put(frame, pick(8) == 0 ? zeros : somebody()->ipv4, 4);
 	memset(put(frame, zeros, 6), frame->mark, 6);
-	put(frame, parties[pick(PARTIES)].ipv4, 4);
+	put(frame, endpoints[pick(ENDPOINTS)].ipv4, 4);
 }
 
 static void
@@ -155,7 +155,7 @@ put_icmpv6(struct frame *frame, const uint8_t *ip)
 	if (icmp[0] == 136)
 		icmp[4] = 0x20; /* override */
 	if (icmp[0] == 137)
-		put(frame, parties[PARTIES - 1].ipv6, 16);
+		put(frame, endpoints[ENDPOINTS - 1].ipv6, 16);
 	for (uint32_t n = ONE_OF(0, 1, 1, 1, 2); n > 0; n--) {
 		put16(frame, ONE_OF(0x0101, 0x0201, 0x0e01));
 		put(frame, somebody()->mac, 6);
@@ -173,7 +173,7 @@ put_ipv6(struct frame *frame)
 	uint8_t *ip = put(frame, zeros, 8), *next = ip + 6, *header;
 
 	put(frame, pick(8) == 0 ? zeros : somebody()->ipv6, 16);
-	put(frame, pick(2) == 0 ? all : parties[1 + pick(2)].ipv6, 16);
+	put(frame, pick(2) == 0 ? all : endpoints[1 + pick(2)].ipv6, 16);
 	for (uint32_t n = ONE_OF(0, 0, 0, 0, 1, 1, 2, 3); n > 0; n--) {
 		*next = (uint8_t)ONE_OF(0, 43, 44, 44, 60);
 		header = put(frame, zeros, 8);
@@ -207,7 +207,7 @@ make_frame(struct frame *frame)
 	*frame = (struct frame){.mark = tags > 0 ? MARK_TAGGED : MARK};
 	put(frame,
 	    pick(2) == 0 ? groups[ONE_OF(0, 0, 1, 1, 2, 3)]
-			 : parties[1 + pick(3)].mac,
+			 : endpoints[1 + pick(3)].mac,
 	    6);
 	put(frame, pick(16) == 0 ? NULL : somebody()->mac, 6);
 	frame->data[6] &= 0xfe;
@@ -293,7 +293,7 @@ honest_ipv6(const uint8_t *ip, enum kind *kind)
 }
 
 static void
-judge(const uint8_t *data, size_t len)
+evaluate(const uint8_t *data, size_t len)
 {
 	uint16_t type = be16dec(data + 12);
 	enum kind kind = type == ETH_P_IP ? KIND_IPV4
@@ -329,7 +329,7 @@ observe(int fd)
 		if (mark_of(data) == MARK_LAST)
 			return true;
 		if (mark_of(data) != 0)
-			judge(data, (size_t)len);
+			evaluate(data, (size_t)len);
 	}
 	return false;
 }
@@ -365,7 +365,7 @@ open_link(struct net *net, int ns, const char *name)
 }
 
 static void
-add_party(size_t i, struct host *host)
+add_endpoint(size_t i, struct host *host)
 {
 	char name[8], ipv6[32], keys[256];
 	struct pod *pod;
@@ -381,9 +381,9 @@ add_party(size_t i, struct host *host)
 	net_run(pod->ns,
 	    "sysctl -qw net.ipv6.conf.eth0.accept_ra=1 "
 	    "net.ipv4.conf.eth0.arp_accept=1");
-	memcpy(parties[i].mac, pod->mac, 6);
-	inet_pton(AF_INET, pod->address, parties[i].ipv4);
-	inet_pton(AF_INET6, ipv6, parties[i].ipv6);
+	memcpy(endpoints[i].mac, pod->mac, 6);
+	inet_pton(AF_INET, pod->address, endpoints[i].ipv4);
+	inet_pton(AF_INET6, ipv6, endpoints[i].ipv6);
 }
 
 /* Nobody has learnt anything of the sender but its own addresses. */
@@ -427,8 +427,8 @@ run(enum net_cipher cipher, const char *guard, size_t frames)
 	if (cipher == NET_PLAIN)
 		host_await_fast(&net->hosts[0]);
 	for (size_t i = 0; i < 3; i++)
-		add_party(i, &net->hosts[i / 2]);
-	parties[3] = (struct party){
+		add_endpoint(i, &net->hosts[i / 2]);
+	endpoints[3] = (struct endpoint){
 	    {2, 0, 0, 0, 0, 9}, {10, 32, 0, 9}, {0xfe, 0x80, [15] = 9}};
 	NET_WAIT(net_pings_all(net));
 	out = open_link(net, net->pods[0].ns, "eth0");

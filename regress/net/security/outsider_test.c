@@ -17,11 +17,11 @@
 
 #define RANGE "10.32.0.0/24,fd00:32::/64"
 #define POD "10.32.0.99"
-#define TWIN "fd00:32::" POD
+#define IP6 "fd00:32::" POD
 
 static struct host *host, *outsider;
 static struct pod *db;
-static char db_twin[64];
+static char db_ip6[64];
 
 /* The caller sets further options of the host, and then calls start(). */
 static void
@@ -49,7 +49,7 @@ start(void)
 {
 	host_start(host);
 	db = guarded_pod(host, "shop", "db", "");
-	snprintf(db_twin, sizeof(db_twin), "fd00:32::a20:%x",
+	snprintf(db_ip6, sizeof(db_ip6), "fd00:32::a20:%x",
 	    ntohl(inet_addr(db->address)) & 0xff);
 }
 
@@ -102,15 +102,15 @@ TEST(guard)
 	make();
 	start();
 	ATF_CHECK(!arrives(POD, db->address, db->ns));
-	ATF_CHECK(!arrives(TWIN, db_twin, db->ns));
+	ATF_CHECK(!arrives(IP6, db_ip6, db->ns));
 	ATF_CHECK(!arrives(POD, host->address, host->ns));
-	ATF_CHECK(!arrives(TWIN, "fd77::1", host->ns));
+	ATF_CHECK(!arrives(IP6, "fd77::1", host->ns));
 	/* The host routes a part of the range to the outsider on purpose. */
 	net_run(host->ns,
 	    "ip route add 10.32.0.96/28 via 10.77.0.2 && "
 	    "ip route add fd00:32::10.32.0.96/124 via fd77::2");
 	ATF_CHECK(arrives(POD, db->address, db->ns));
-	ATF_CHECK(arrives(TWIN, db_twin, db->ns));
+	ATF_CHECK(arrives(IP6, db_ip6, db->ns));
 	ATF_CHECK(!arrives("10.32.0.95", db->address, db->ns));
 }
 
@@ -139,15 +139,15 @@ TEST(not_masqueraded)
 	make();
 	host_option(host, "masquerade-ipv6", "no");
 	start();
-	ATF_CHECK(arrives(TWIN, "fd77::1", host->ns));
-	ATF_CHECK(!arrives(TWIN, db_twin, db->ns));
+	ATF_CHECK(arrives(IP6, "fd77::1", host->ns));
+	ATF_CHECK(!arrives(IP6, db_ip6, db->ns));
 	ATF_CHECK(!arrives(POD, host->address, host->ns));
 	/* The host publishes a port of the pod. */
 	net_run(host->ns,
 	    "nft 'table ip6 port { chain c { type nat hook prerouting "
 	    "priority dstnat; udp dport %d dnat to %s; }; }'",
-	    TRAFFIC_PORT, db_twin);
-	ATF_CHECK(!arrives(TWIN, "fd77::1", db->ns));
+	    TRAFFIC_PORT, db_ip6);
+	ATF_CHECK(!arrives(IP6, "fd77::1", db->ns));
 }
 
 TEST(unprotected)
@@ -156,5 +156,5 @@ TEST(unprotected)
 	host_option(host, "guard", "no");
 	start();
 	ATF_CHECK(arrives(POD, db->address, db->ns));
-	ATF_CHECK(arrives(TWIN, db_twin, db->ns));
+	ATF_CHECK(arrives(IP6, db_ip6, db->ns));
 }

@@ -158,7 +158,7 @@ TEST(by_hand)
 {
 	static const char *const steps[] = {"stage", "commit", "finish"};
 	struct net *net = net_new(NET_ENCRYPTED);
-	struct host *stranger;
+	struct host *unknown_src;
 	struct pod *pods[3];
 
 	start_mesh(net, pods);
@@ -182,15 +182,15 @@ TEST(by_hand)
 	require(&net->hosts[0], "status");
 	ATF_CHECK(strstr(out, "FormerSessions: end in") != NULL);
 	/* The old password is no longer accepted. */
-	stranger = net_host(net);
-	host_peer(stranger, net->hosts[0].address);
-	host_start(stranger);
-	NET_WAIT(host_has_cause(stranger, CAUSE_PASSWORD));
+	unknown_src = net_host(net);
+	host_peer(unknown_src, net->hosts[0].address);
+	host_start(unknown_src);
+	NET_WAIT(host_has_cause(unknown_src, CAUSE_PASSWORD));
 	NET_WAIT(host_has_cause(&net->hosts[0], CAUSE_PASSWORD));
-	ATF_CHECK_EQ(0, host_connections(stranger, "established", NULL));
-	host_stop(stranger);
-	snprintf(stranger->password, sizeof(stranger->password), NEW);
-	host_start(stranger);
+	ATF_CHECK_EQ(0, host_connections(unknown_src, "established", NULL));
+	host_stop(unknown_src);
+	snprintf(unknown_src->password, sizeof(unknown_src->password), NEW);
+	host_start(unknown_src);
 	NET_WAIT(net_full_mesh(net));
 	net_check(net);
 }

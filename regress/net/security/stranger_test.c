@@ -47,7 +47,7 @@ struct talk {
 
 struct stage {
 	struct net *net;
-	struct host *daemon, *stranger;
+	struct host *daemon, *unknown_src;
 };
 
 /*
@@ -65,10 +65,10 @@ stage_new(const char *protocol)
 
 	ATF_REQUIRE(sodium_init() != -1);
 	stage.daemon = net_host(stage.net);
-	stage.stranger = net_host(stage.net);
+	stage.unknown_src = net_host(stage.net);
 	host_option(stage.daemon, "protocol", "%s", protocol);
 	for (int i = 0; i < SOURCES; i++)
-		net_run(stage.stranger->ns,
+		net_run(stage.unknown_src->ns,
 		    "ip address add 10.77.0.%d/24 dev u0", FIRST + i);
 	return stage;
 }
@@ -121,7 +121,7 @@ dial(struct stage *stage, int try)
 	int s;
 
 	s = traffic_socket(
-	    stage->net, stage->stranger->ns, AF_INET, SOCK_STREAM, 0);
+	    stage->net, stage->unknown_src->ns, AF_INET, SOCK_STREAM, 0);
 	from.sin_addr.s_addr =
 	    htonl(0x0a4d0000 + FIRST + (uint32_t)(try % SOURCES));
 	ATF_REQUIRE_EQ(1, inet_aton(stage->daemon->address, &to.sin_addr));
@@ -301,7 +301,7 @@ serve_all(struct stage *stage, int tries, reply_fn reply, size_t most)
 
 	memset(talks, 0, sizeof(talks));
 	wait.fd = traffic_socket(
-	    stage->net, stage->stranger->ns, AF_INET, SOCK_STREAM, 0);
+	    stage->net, stage->unknown_src->ns, AF_INET, SOCK_STREAM, 0);
 	ATF_REQUIRE_EQ(0, bind(wait.fd, (struct sockaddr *)&any, sizeof(any)));
 	ATF_REQUIRE_EQ(0, listen(wait.fd, 128));
 	host_start(stage->daemon);

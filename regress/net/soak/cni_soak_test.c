@@ -40,11 +40,11 @@ static void start(struct net *);
 static struct cni_call call_of(const struct slot *, const char *);
 static void kill_daemon(struct host *);
 static void operate(struct slot *);
-static void note(struct slot *, const char *, const struct cni_answer *);
+static void remember(struct slot *, const char *, const struct cni_answer *);
 static void require_unique(const struct slot *);
 static void clear(struct slot *);
 static char *state_of(struct host *);
-static char *state_settled(struct host *, const char *);
+static char *state_stable(struct host *, const char *);
 static bool has_members(const struct host *);
 static size_t addresses(struct host *);
 
@@ -105,7 +105,7 @@ require_unique(const struct slot *slot)
 }
 
 static void
-note(struct slot *slot, const char *command, const struct cni_answer *got)
+remember(struct slot *slot, const char *command, const struct cni_answer *got)
 {
 	bool add = strcmp(command, "ADD") == 0;
 
@@ -143,7 +143,7 @@ operate(struct slot *slot)
 		usleep((useconds_t)random() % 20000);
 		kill_daemon(slot->host);
 	}
-	note(slot, command, cni_wait(pid));
+	remember(slot, command, cni_wait(pid));
 	if (host_ended(slot->host) != -1)
 		host_start(slot->host);
 }
@@ -202,7 +202,7 @@ state_of(struct host *host)
  * state that it found last.
  */
 static char *
-state_settled(struct host *host, const char *expected)
+state_stable(struct host *host, const char *expected)
 {
 	uint64_t end = net_now() + 60000;
 	char *text = state_of(host);
@@ -260,7 +260,7 @@ TEST_WITH(leaks, "timeout", "3600")
 	}
 	for (size_t i = 0; i < HOSTS; i++) {
 		ATF_CHECK_EQ(0, addresses(&net->hosts[i]));
-		after = state_settled(&net->hosts[i], before[i]);
+		after = state_stable(&net->hosts[i], before[i]);
 		ATF_CHECK_STREQ(before[i], after);
 		free(before[i]);
 		free(after);

@@ -53,7 +53,7 @@
  */
 #define LATE 400
 #define LARGE 1300 /* length of every fourth packet, bytes */
-#define NOTED 700 /* shortest silence that is recorded, ms */
+#define RECORDED 700 /* shortest silence that is recorded, ms */
 #define GAPS_MAX 8192
 #define WINDOWS_MAX 8192
 #define KINDS_MAX 24 /* must exceed the number of kinds of faults */
@@ -114,7 +114,7 @@ static uint64_t started;
  * A fault that lasts for a while. In that time the ROAMING sites may move to
  * the host with the fault, so the test treats them as affected, too.
  */
-static struct lasting {
+static struct stable {
 	struct window *window;
 	uint64_t end;
 	void (*stop)(void);
@@ -125,8 +125,8 @@ static double run_time(uint64_t);
 static struct window *begin_fault(const char *, unsigned, unsigned);
 static void end_fault(struct window *);
 static unsigned sites_of(size_t);
-static void last_for(struct lasting *, struct window *, void (*)(void));
-static bool stop_due(struct lasting *, uint64_t);
+static void last_for(struct stable *, struct window *, void (*)(void));
+static bool stop_due(struct stable *, uint64_t);
 static void ctl(struct host *, const char *);
 static void add_pod(size_t);
 static void delete_pod(size_t);
@@ -155,9 +155,9 @@ static uint64_t longest(const struct gap *, const struct window **);
 static int compare_windows(const void *, const void *);
 static void add_late(void);
 static void print_gap(const struct gap *, uint64_t, const char *);
-static size_t judge(void);
+static size_t evaluate(void);
 static void require_well(struct host *);
-static bool all_heard(uint64_t);
+static bool all_received(uint64_t);
 static void begin(void);
 static void require_clean(size_t);
 
@@ -200,7 +200,7 @@ sites_of(size_t i)
 }
 
 static void
-last_for(struct lasting *fault, struct window *window, void (*stop)(void))
+last_for(struct stable *fault, struct window *window, void (*stop)(void))
 {
 	fault->window = window;
 	fault->end = net_now() + 5000 + (uint64_t)random() % 20000;
@@ -209,7 +209,7 @@ last_for(struct lasting *fault, struct window *window, void (*stop)(void))
 
 /* Ends the fault if its time is over. Returns true if the fault continues. */
 static bool
-stop_due(struct lasting *fault, uint64_t now)
+stop_due(struct stable *fault, uint64_t now)
 {
 	if (fault->stop == NULL || now < fault->end)
 		return fault->stop != NULL;
@@ -550,7 +550,7 @@ receive(int s, uint64_t now)
 		    packet.large > 1)
 			continue;
 		last = &shared->last[packet.from][packet.to][packet.large];
-		if (now - *last > NOTED && shared->ngaps < GAPS_MAX)
+		if (now - *last > RECORDED && shared->ngaps < GAPS_MAX)
 			shared->gaps[shared->ngaps++] =
 			    (struct gap){packet, *last, now};
 		*last = now;
@@ -681,7 +681,7 @@ print_gap(const struct gap *gap, uint64_t ms, const char *after)
  * and returns how many there are.
  */
 static size_t
-judge(void)
+evaluate(void)
 {
 	struct {
 		const char *name;
@@ -740,7 +740,7 @@ require_well(struct host *host)
 }
 
 static bool
-all_heard(uint64_t since)
+all_received(uint64_t since)
 {
 	for (size_t i = 0; i < HOSTS; i++)
 		for (size_t j = 0; j < SITES; j++)
@@ -793,7 +793,7 @@ begin(void)
 	pod_move(&machine, &net->hosts[0]);
 	shared->addresses[MACHINE] = inet_addr(machine.address);
 	traffic_begin();
-	NET_WAIT(all_heard(net_now() - SILENCE / 2));
+	NET_WAIT(all_received(net_now() - SILENCE / 2));
 }
 
 /*
@@ -856,9 +856,9 @@ TEST_WITH(unnoticed, "timeout", "3600")
 	for (size_t i = 1; i < HOSTS; i++) {
 		set_address(i, 0);
 		now = net_now();
-		NET_WAIT(all_heard(now));
+		NET_WAIT(all_received(now));
 	}
-	ATF_CHECK_EQ(0, judge());
+	ATF_CHECK_EQ(0, evaluate());
 	net_run(machine.ns, "ip link delete eth0");
 	for (size_t i = 0; i < HOSTS; i++)
 		require_well(&net->hosts[i]);

@@ -351,7 +351,7 @@ lose_control(struct host *host)
  * seconds.
  */
 static void
-wait_for_rest(void)
+wait_for_idle(void)
 {
 	uint64_t got = 0, last = net_now();
 
@@ -385,7 +385,7 @@ stream(struct pair *pair, uint64_t seconds, uint64_t rate)
 		if (there.sent >= due && back.sent >= due)
 			usleep(300);
 	}
-	wait_for_rest();
+	wait_for_idle();
 	after = drops(pair);
 	lost = there.sent - there.got + back.sent - back.got;
 	printf("in %lu s sent %lu and %lu, refused at once %lu and %lu times, "

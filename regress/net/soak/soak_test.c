@@ -15,7 +15,7 @@
 
 #define HOSTS 5
 #define SECONDS 30
-#define SETTLED 60 /* seconds after which memory may no longer grow */
+#define STABLE 60 /* seconds after which memory may no longer grow */
 /*
  * how much the memory of a process may grow during the test, KiB; it grows a
  * little even without a leak, when a page is used for the first time
@@ -172,8 +172,8 @@ TEST(churn)
 	srandom((unsigned)getpid());
 	net = soak_start();
 	soak_mesh(net);
-	soak_until(net,
-	    begin + 1000 * (seconds > 2 * SETTLED ? SETTLED : seconds / 2));
+	soak_until(
+	    net, begin + 1000 * (seconds > 2 * STABLE ? STABLE : seconds / 2));
 	soak_measure(&net->hosts[0], sizes);
 	soak_until(net, begin + 1000 * seconds);
 	soak_compare(&net->hosts[0], sizes);

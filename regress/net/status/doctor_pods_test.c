@@ -122,14 +122,14 @@ TEST(well)
 
 TEST(ipv6)
 {
-	char twin[64];
+	char addr6[64];
 	unsigned b[4];
 
 	begin("10.32.0.0/16,fd00:32::/64");
 	sscanf(it.y->address, "%u.%u.%u.%u", &b[0], &b[1], &b[2], &b[3]);
-	snprintf(twin, sizeof(twin), "fd00:32::%x:%x", b[0] << 8 | b[1],
+	snprintf(addr6, sizeof(addr6), "fd00:32::%x:%x", b[0] << 8 | b[1],
 	    b[2] << 8 | b[3]);
-	WELL(it.a, twin);
+	WELL(it.a, addr6);
 	ATF_CHECK(strstr(out, "belongs to host2\n") != NULL);
 }
 

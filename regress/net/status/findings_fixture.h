@@ -57,8 +57,8 @@ static struct kubeapi *api;
 static char out[1 << 16];
 
 static void
-ask(struct host *host, const char *command, const char *list, const char *key,
-    char found[CAUSE_MAX])
+request(struct host *host, const char *command, const char *list,
+    const char *key, char found[CAUSE_MAX])
 {
 	json_t *root, *row;
 	size_t i;
@@ -89,11 +89,11 @@ all_show(struct host *host, enum cause cause, char severity)
 	bool warned;
 	char letter;
 
-	ask(host, "-j status", "Findings", "Severity", status);
+	request(host, "-j status", "Findings", "Severity", status);
 	warned = memchr(status, WARNING, CAUSE_MAX) != NULL;
 	if (status[cause] != severity || (severity == 0 && warned))
 		return false;
-	ask(host, "-j doctor", "Checks", "Result", doctor);
+	request(host, "-j doctor", "Checks", "Result", doctor);
 	web = web_get(host, HTTP, "/metrics");
 	for (const char *at = web->body; (at = strchr(at, '\n')) != NULL;)
 		if (sscanf(++at, "weaved_findings{number=\"%u\",severity=\"%c",

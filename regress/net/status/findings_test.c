@@ -78,7 +78,7 @@ peer_has_other_password(bool on)
 
 /* The daemon lists other failures for two minutes, longer than we wait. */
 static void
-stranger_has_other_password(bool on)
+unknown_src_has_other_password(bool on)
 {
 	if (!on) {
 		host_stop(b);
@@ -134,7 +134,7 @@ weak_password(bool on)
 }
 
 static void
-stray_blank(bool on)
+whitespace_blank(bool on)
 {
 	strlcpy(a->password, on ? NET_PASSWORD " " : NET_PASSWORD,
 	    sizeof(a->password));
@@ -151,7 +151,7 @@ public_password(bool on)
 static void
 eviction_fails(bool on)
 {
-	net_run(net->home, "%s %s/password.next", on ? "mkdir" : "rmdir",
+	net_run(net->host_ns, "%s %s/password.next", on ? "mkdir" : "rmdir",
 	    b->directory);
 	NET_WAIT(!on ||
 	    (host_ctl(a, out, sizeof(out), "status peers") == 0 &&
@@ -169,7 +169,7 @@ peer_is_reinstalled(bool on)
 		return;
 	}
 	host_stop(b);
-	net_run(net->home, "rm -r %s/state", b->directory);
+	net_run(net->host_ns, "rm -r %s/state", b->directory);
 	host_start(b);
 }
 
@@ -293,7 +293,7 @@ disk_is_full(bool on)
 }
 
 static void
-former_range(bool on)
+old_range(bool on)
 {
 	static int pod;
 
@@ -389,7 +389,7 @@ far_host_is_old(bool on)
 }
 
 static void
-far_host_lacks_udp(bool on)
+far_host_missing_udp(bool on)
 {
 	host_stop(c);
 	if (on) {
@@ -619,12 +619,12 @@ attachment_fails(bool on)
 #define CONF(text) {"echo '" text "' >conf", ": >conf"}
 /* Only a reads the changed file of host-ranges. */
 /* A reload refuses such a file, so the daemon must start with it. */
-#define SPOIL(command) \
+#define CORRUPT(command) \
 	{"cp ../ranges good && " command, "cp good ../ranges"}, .stopped = true
 #define EDIT(command)                                              \
 	{"cp ../ranges good && " command " && { ctl reload; :; }", \
 	    "cp good ../ranges && ctl reload"}
-#define STRAY(ping)                          \
+#define WHITESPACE(ping)                     \
 	{"ctl expose 10.32.1.1/16 && " ping, \
 	    "ctl hosts range 192.168.5.0/24 >>../ranges && ctl reload"}
 #define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
@@ -680,7 +680,7 @@ static const struct fault faults[] = {
 	    "policy drop; iifname lo accept; };")},
     {"other_range", CAUSE_OTHER_RANGE, PAIR, RANGE " ipalloc-init=observer",
 	.change = peer_has_other_range},
-    {"stray_blank", CAUSE_PASSWORD_STRAY, ALONE, .change = stray_blank,
+    {"stray_blank", CAUSE_PASSWORD_STRAY, ALONE, .change = whitespace_blank,
 	.stopped = true},
     {"peer_list_full", CAUSE_PEERS_FULL, NODE, .change = peer_list_is_full,
 	.stopped = true},
@@ -751,8 +751,8 @@ static const struct fault faults[] = {
     {"peer_password", CAUSE_NOT_ESTABLISHED, PAIR,
 	.change = peer_has_other_password},
     {"stranger_password", CAUSE_NOT_ESTABLISHED, ALONE,
-	.change = stranger_has_other_password},
-    {"no_path_be8d0bc", CAUSE_NO_PATH, LINE, .change = far_host_lacks_udp},
+	.change = unknown_src_has_other_password},
+    {"no_path_be8d0bc", CAUSE_NO_PATH, LINE, .change = far_host_missing_udp},
     {"path_narrow", CAUSE_PATH_NARROW, PAIR, .change = network_is_narrow},
     {"password_changes", CAUSE_PASSWORD_FORMER, PAIR,
 	.change = we_change_password},
@@ -810,7 +810,7 @@ static const struct fault faults[] = {
     {"restart_due", CAUSE_RESTART_DUE, ALONE, .shell = CONF("port: 7000")},
     {"reload_due", CAUSE_RELOAD_DUE, ALONE, .shell = CONF("discovery: no")},
     {"conf_broken", CAUSE_CONF_BROKEN, ALONE, .shell = CONF("mtu: large")},
-    {"former_range", CAUSE_FORMER_RANGE, NODE, .change = former_range},
+    {"former_range", CAUSE_FORMER_RANGE, NODE, .change = old_range},
     {"own_key_lost", CAUSE_OWN_KEY_LOST, ALONE,
 	.shell = {"cp -p state/host-key key && truncate -s 20 state/host-key",
 	    "cp -p key state/host-key"}, .stopped = true},
@@ -838,13 +838,13 @@ static const struct fault faults[] = {
 	.shell = {"ctl hosts range 10.32.7.0/24 >>../ranges", "ctl reload"}},
     {"ranges_unread", CAUSE_RANGES_UNREAD, RANGES, .shell = EDIT("rm ../ranges")},
     {"ranges_too_many", CAUSE_RANGES_TOO_MANY, RANGES,
-	.shell = SPOIL("awk 'NR == 1 { for (i = 0; i < 17000; i++) "
+	.shell = CORRUPT("awk 'NR == 1 { for (i = 0; i < 17000; i++) "
 	    "print \"10.99.\" int(i / 256) \".\" i % 256 \"/32\", $2, $3 }' "
 	    "good >>../ranges")},
     {"ranges_malformed", CAUSE_RANGES_MALFORMED, RANGES,
-	.shell = SPOIL("echo nonsense >>../ranges")},
+	.shell = CORRUPT("echo nonsense >>../ranges")},
     {"ranges_overlap", CAUSE_RANGES_OVERLAP, RANGES,
-	.shell = SPOIL("echo 10.32.2.0/25 >>../ranges")},
+	.shell = CORRUPT("echo 10.32.2.0/25 >>../ranges")},
     {"ranges_none", CAUSE_RANGES_NONE, RANGES,
 	.shell = EDIT("sed -i 1d ../ranges")},
     {"no_pod_cidr", CAUSE_RANGES_NO_POD_CIDR, NODE, "host-ranges=kubernetes",
@@ -865,11 +865,11 @@ static const struct fault faults[] = {
     {"ranges_unlisted", CAUSE_RANGES_UNLISTED, RANGES,
 	.shell = EDIT("sed -i 2d ../ranges"), .note = true},
     {"ranges_no_owner", CAUSE_RANGES_NO_OWNER, RANGES,
-	.shell = STRAY("ip route add 192.168.5.0/24 dev weave && "
+	.shell = WHITESPACE("ip route add 192.168.5.0/24 dev weave && "
 	    "ip neigh add 192.168.5.1 lladdr 02:00:00:00:00:09 dev weave && "
 	    "! ping -qc 1 -W 1 192.168.5.1"), .note = true},
     {"ranges_local_source", CAUSE_RANGES_LOCAL_SOURCE, RANGES,
-	.shell = STRAY("ip address add 192.168.5.1/24 dev weave && "
+	.shell = WHITESPACE("ip address add 192.168.5.1/24 dev weave && "
 	    "! ping -qc 1 -W 1 192.168.5.2"), .note = true},
 };
 

@@ -76,7 +76,7 @@ keep_killing(const struct host *host, const char *name)
 
 /* Checks all that can work without the failing process. */
 static void
-check_told(struct host *host, const char *name, const char *text)
+check_sent(struct host *host, const char *name, const char *text)
 {
 	bool policies =
 	    strcmp(name, "kube") == 0 || strcmp(name, "netcfg") == 0;
@@ -126,7 +126,7 @@ fail(const char *name, bool dying)
 		NET_WAIT(says(host, "doctor", text));
 		NET_WAIT(page_says(host, "/readyz", 503, text));
 	} else if (!dying || strcmp(name, "engine") != 0)
-		check_told(host, name, text);
+		check_sent(host, name, text);
 	else {
 		NET_WAIT(says(host, "doctor", text));
 		NET_WAIT(page_says(host, "/readyz", 503, text));

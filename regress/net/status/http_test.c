@@ -70,7 +70,7 @@ static void
 http_refused(
     struct host *host, const char *request, int status, const char *header)
 {
-	const struct web *web = web_ask(host, STATUS, request);
+	const struct web *web = web_request(host, STATUS, request);
 
 	ATF_CHECK_EQ_MSG(
 	    status, web->status, "%s: %d %s", request, web->status, web->buf);
@@ -133,7 +133,7 @@ TEST(refusals)
 	http_refused(pair.b, "BREW /status HTTP/1.1\r\n\r\n", 501, "");
 	http_refused(pair.b, "nonsense\r\n\r\n", 400, "");
 	/* HEAD is answered like GET, but without the body. */
-	web = web_ask(pair.b, STATUS, "HEAD /healthz HTTP/1.1\r\n\r\n");
+	web = web_request(pair.b, STATUS, "HEAD /healthz HTTP/1.1\r\n\r\n");
 	ATF_CHECK_EQ(200, web->status);
 	ATF_CHECK(strstr(web->header, "Content-Length: 3\r\n") != NULL);
 	ATF_CHECK_STREQ("", web->body);
@@ -144,7 +144,7 @@ TEST(refusals)
 	strcpy(large, "GET /status HTTP/1.1\r\nX: ");
 	memset(large + strlen(large), 'x', 16000);
 	strcat(large, "\r\n\r\n");
-	ATF_CHECK(web_ask(pair.b, STATUS, large)->status != 200);
+	ATF_CHECK(web_request(pair.b, STATUS, large)->status != 200);
 	/* The metrics endpoint serves only metrics and health checks. */
 	ATF_CHECK_EQ(200, web_get(pair.b, METRICS, "/metrics")->status);
 	ATF_CHECK_EQ(200, web_get(pair.b, METRICS, "/healthz")->status);

@@ -26,7 +26,7 @@ static void check_layout(const char *, int, int);
 static void check_lines(void);
 static void check_picture(struct host *, struct report *, const char *, int);
 static void star(struct report *, size_t, size_t);
-static const char *way(struct host *, const struct host *);
+static const char *path(struct host *, const struct host *);
 static bool file_has(const char *, const char *);
 
 /* Makes the http process serve the report at this address of the host. */
@@ -264,7 +264,7 @@ star(struct report *report, size_t hosts, size_t hub)
 		    peer.name, .addresses = 256, .reachable = 1};
 		const struct ctl_ring_entry entry = {
 		    peer.name, .size = 256, .free = 256 - 7 * i};
-		const struct ctl_trip trip = {
+		const struct ctl_rtt rtt = {
 		    peer.name, 150 * i, direct ? 0 : 12};
 
 		snprintf(peer.nickname, sizeof(peer.nickname), "host%u", i);
@@ -279,7 +279,7 @@ star(struct report *report, size_t hosts, size_t hub)
 		sample_add(report, CTL_RING_ENTRY, &entry, sizeof(entry));
 		if (i == 1)
 			continue;
-		sample_add(report, CTL_TRIP, &trip, sizeof(trip));
+		sample_add(report, CTL_RTT, &rtt, sizeof(rtt));
 		if (direct)
 			sample_add(report, CTL_CONNECTION, &row, sizeof(row));
 		else
@@ -327,7 +327,7 @@ TEST_WITH(browser, "require.progs", BROWSER)
  * or "" if it does not list the second.
  */
 static const char *
-way(struct host *a, const struct host *other)
+path(struct host *a, const struct host *other)
 {
 	static char text[32];
 	json_t *mesh = host_show(a, "status mesh"), *host;
@@ -377,9 +377,9 @@ TEST(live)
 	net_cut(a, c);
 	for (size_t i = 0; i < 3; i++)
 		host_start(&net->hosts[i]);
-	NET_WAIT(strcmp(way(a, c), "relayed") == 0);
-	ATF_CHECK_STREQ("direct", way(a, b));
-	ATF_CHECK_STREQ("direct", way(b, c));
+	NET_WAIT(strcmp(path(a, c), "relayed") == 0);
+	ATF_CHECK_STREQ("direct", path(a, b));
+	ATF_CHECK_STREQ("direct", path(b, c));
 	snprintf(socket, sizeof(socket), "%s/ctl", a->directory);
 	if (net_fork() == 0) {
 		if (freopen("watched", "w", stdout) != NULL)

@@ -193,7 +193,8 @@ prometheus_query(struct host *host, const char *expr)
 	for (; *expr != '\0'; expr++)
 		to += sprintf(to, "%%%02x", (unsigned char)*expr);
 	sprintf(to, " HTTP/1.0\r\n\r\n");
-	answer = json_loads(web_ask(host, PROMETHEUS, request)->body, 0, NULL);
+	answer =
+	    json_loads(web_request(host, PROMETHEUS, request)->body, 0, NULL);
 	result = json_object_get(json_object_get(answer, "data"), "result");
 	json_incref(result);
 	json_decref(answer);

@@ -19,7 +19,7 @@
 #define PARALLEL 4 /* draws mostly wait */
 
 struct outcome {
-	bool judged, flows, passes, status_ok;
+	bool evaluated, flows, passes, status_ok;
 };
 
 static struct net *net;
@@ -232,7 +232,7 @@ draw(unsigned seed, struct outcome *outcome)
 		outcome->flows = flows();
 	} while (outcome->flows != before);
 	outcome->status_ok = says_ok(&net->hosts[0]) && says_ok(&net->hosts[1]);
-	outcome->judged = true;
+	outcome->evaluated = true;
 	printf("draw %u: traffic %d, verdict %d, status %d; %s, host%d: %s\n",
 	    seed, outcome->flows, outcome->passes, outcome->status_ok,
 	    net->cipher == NET_PLAIN ? "plain" : "encrypted", which + 1, fault);
@@ -262,7 +262,7 @@ TEST(random)
 		}
 	}
 	for (unsigned i = 0; i < n; i++) {
-		if (!all[i].judged)
+		if (!all[i].evaluated)
 			continue;
 		broken += !all[i].flows;
 		right += all[i].passes == all[i].flows;

@@ -75,11 +75,11 @@ fair_start(struct fair *fair)
 }
 
 /*
- * Sends packets as fast as the kernel accepts them or, if "paced" is true,
- * BATCH packets every 10 ms.
+ * Sends packets as fast as the kernel accepts them or, if "ratelimited" is
+ * true, BATCH packets every 10 ms.
  */
 static void
-flood_send(struct pod *from, struct pod *to, size_t size, bool paced)
+flood_send(struct pod *from, struct pod *to, size_t size, bool ratelimited)
 {
 	struct sockaddr_in sin = {
 	    .sin_family = AF_INET, .sin_port = htons(TRAFFIC_PORT)};
@@ -91,18 +91,18 @@ flood_send(struct pod *from, struct pod *to, size_t size, bool paced)
 	for (unsigned i = 1;; i++) {
 		sendto(
 		    s, packet, size, 0, (struct sockaddr *)&sin, sizeof(sin));
-		if (paced && i % BATCH == 0)
+		if (ratelimited && i % BATCH == 0)
 			usleep(10000);
 	}
 }
 
 static pid_t
-flood_start(struct pod *from, struct pod *to, size_t size, bool paced)
+flood_start(struct pod *from, struct pod *to, size_t size, bool ratelimited)
 {
 	pid_t pid = net_fork();
 
 	if (pid == 0)
-		flood_send(from, to, size, paced);
+		flood_send(from, to, size, ratelimited);
 	return pid;
 }
 

@@ -42,7 +42,7 @@ TEST(reserve)
 TEST(place)
 {
 	static const uint32_t narrow[] = {2, 4, 4, 6, UINT32_MAX};
-	static const size_t places[] = {0, 0, 0, 1, 1, 3, 3, 4};
+	static const size_t slots[] = {0, 0, 0, 1, 1, 3, 3, 4};
 	static const struct {
 		uint8_t other;
 		uint64_t key;
@@ -50,10 +50,10 @@ TEST(place)
 	const uint64_t *none = NULL;
 
 	for (size_t key = 0; key < 8; key++)
-		ATF_CHECK_EQ(ARRAY_PLACE(narrow, 5, key), places[key]);
-	ATF_CHECK_EQ(ARRAY_PLACE(narrow, 5, UINT32_MAX), 4);
-	ATF_CHECK_EQ(ARRAY_PLACE(narrow, 5, 1ULL << 32), 5);
-	ATF_CHECK_EQ(ARRAY_PLACE_BY(wide, 3, key, 2), 1);
-	ATF_CHECK_EQ(ARRAY_PLACE_BY(wide, 3, key, (1ULL << 32) + 1), 2);
-	ATF_CHECK_EQ(ARRAY_PLACE(none, 0, 1), 0);
+		ATF_CHECK_EQ(ARRAY_LOWER_BOUND(narrow, 5, key), slots[key]);
+	ATF_CHECK_EQ(ARRAY_LOWER_BOUND(narrow, 5, UINT32_MAX), 4);
+	ATF_CHECK_EQ(ARRAY_LOWER_BOUND(narrow, 5, 1ULL << 32), 5);
+	ATF_CHECK_EQ(ARRAY_LOWER_BOUND_BY(wide, 3, key, 2), 1);
+	ATF_CHECK_EQ(ARRAY_LOWER_BOUND_BY(wide, 3, key, (1ULL << 32) + 1), 2);
+	ATF_CHECK_EQ(ARRAY_LOWER_BOUND(none, 0, 1), 0);
 }

@@ -67,8 +67,8 @@ TEST(old_daemon)
 	    {CAUSE_OTHER, "connect: no route to host"}, {CAUSE_NONE, ""}};
 
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
-		ATF_CHECK_EQ_MSG(known[i].cause, cause_find1(known[i].text),
-		    "%s", known[i].text);
+		ATF_CHECK_EQ_MSG(known[i].cause,
+		    cause_from_v1_text(known[i].text), "%s", known[i].text);
 }
 
 /* Tabs separate details. The last detail may contain tabs itself. */

@@ -4,17 +4,17 @@
 #include "common/encode.h"
 #include "regress/lib/test.h"
 
-#define ROOM 16
+#define CAPACITY 16
 
 TEST(ends_within)
 {
 	static const char *const texts[] = {
 	    "a", "\1", "\xe4", "\xc3\xa4", "\n", "\\"};
-	char text[2 * ROOM + 1], out[ROOM + 1];
+	char text[2 * CAPACITY + 1], out[CAPACITY + 1];
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
-		for (size_t n = 0; n <= ROOM; n++)
-			for (size_t size = 1; size <= ROOM; size++) {
+		for (size_t n = 0; n <= CAPACITY; n++)
+			for (size_t size = 1; size <= CAPACITY; size++) {
 				text[0] = '\0';
 				for (size_t j = 0; j < n; j++)
 					strlcat(text, texts[i], sizeof(text));

@@ -43,7 +43,7 @@ struct world {
 		bool write;
 	} slots[CLIENTS_SLOTS];
 	/* how often one of our own processes was reported as untrustworthy */
-	unsigned distrusted;
+	unsigned protocol_error;
 };
 
 struct peer {
@@ -53,10 +53,10 @@ struct peer {
 
 static void world_open(struct world *);
 static void world_watch(void *, unsigned, int, bool, bool);
-static bool world_ask(
+static bool world_request(
     void *, enum clients_server, uint32_t, uint32_t, const void *, size_t);
 static void world_run(struct world *);
-static void world_distrust(void *, enum clients_who);
+static void world_protocol_error(void *, enum clients_who);
 static struct peer peer_new(struct world *, uid_t);
 static struct peer peer_hello(struct world *, struct peer);
 static struct peer peer_hello_version(struct world *, struct peer, uint32_t);
@@ -68,8 +68,9 @@ static bool peer_closed(struct peer *);
 static void peer_expect_end(
     struct world *, struct peer *, uint32_t, enum cause);
 
-static const struct clients_ops ops = {
-    .watch = world_watch, .distrust = world_distrust, .ask = world_ask};
+static const struct clients_ops ops = {.watch = world_watch,
+    .protocol_error = world_protocol_error,
+    .ask = world_request};
 static const struct ctl_show show = {.parts = CTL_SHOW_TARGETS};
 
 static void
@@ -93,15 +94,15 @@ world_watch(void *arg, unsigned slot, int fd, bool read, bool write)
 }
 
 static void
-world_distrust(void *arg, enum clients_who who)
+world_protocol_error(void *arg, enum clients_who who)
 {
 	struct world *world = arg;
 
-	world->distrusted++;
+	world->protocol_error++;
 }
 
 static bool
-world_ask(void *arg, enum clients_server server, uint32_t type, uint32_t id,
+world_request(void *arg, enum clients_server server, uint32_t type, uint32_t id,
     const void *data, size_t len)
 {
 	struct world *world = arg;

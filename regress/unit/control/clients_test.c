@@ -465,7 +465,7 @@ TEST(http_place)
 	first = process_ready(&world, CLIENTS_HTTP);
 	second = process_ready(&world, CLIENTS_HTTP);
 	ATF_CHECK(peer_closed(&first));
-	ATF_CHECK_EQ(0, world.distrusted);
+	ATF_CHECK_EQ(0, world.protocol_error);
 	peer_send(&second, CTL_SHOW, 7, &show, sizeof(show));
 	world_run(&world);
 	ATF_REQUIRE_EQ(1, world.nasked);

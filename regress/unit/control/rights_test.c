@@ -121,7 +121,7 @@ TEST(refused)
  * disconnected.
  */
 static void
-process_rights(enum clients_who who, const uint32_t *allowed, size_t n)
+process_permissions(enum clients_who who, const uint32_t *allowed, size_t n)
 {
 	const struct ctl_target target = {"host1"};
 
@@ -145,7 +145,7 @@ process_rights(enum clients_who who, const uint32_t *allowed, size_t n)
 			peer_send(&peer, type, 1, &target, sizeof(target));
 		world_run(&world);
 		ATF_CHECK_EQ_MSG(
-		    may ? 0 : 1, world.distrusted, "type %u", type);
+		    may ? 0 : 1, world.protocol_error, "type %u", type);
 		ATF_CHECK_EQ_MSG(may ? 1 : 0, world.nasked, "type %u", type);
 		ATF_CHECK_EQ(may, !peer_closed(&peer));
 		clients_free(world.clients);
@@ -157,7 +157,7 @@ TEST(http)
 {
 	static const uint32_t allowed[] = {CTL_SHOW};
 
-	process_rights(CLIENTS_HTTP, allowed, 1);
+	process_permissions(CLIENTS_HTTP, allowed, 1);
 }
 
 TEST(kube)
@@ -165,7 +165,7 @@ TEST(kube)
 	static const uint32_t allowed[] = {
 	    CTL_SHOW, CTL_CONNECT, CTL_FORGET, CTL_RMPEER, CTL_GUARD};
 
-	process_rights(CLIENTS_KUBE, allowed, 5);
+	process_permissions(CLIENTS_KUBE, allowed, 5);
 }
 
 /*

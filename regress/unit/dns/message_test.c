@@ -98,7 +98,7 @@ TEST(answers)
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
 		ATF_CHECK_EQ_MSG(cases[i].verdict,
-		    dns_judge(BYTES("id\1\0" ONE QUESTION), cases[i].answer,
+		    dns_classify(BYTES("id\1\0" ONE QUESTION), cases[i].answer,
 			cases[i].len),
 		    "case %zu", i);
 }

@@ -40,7 +40,7 @@ warning(void)
 
 /* Surveys a bridge with one port, when that is due. Returns the warning. */
 static const char *
-survey(const char *name, const char *address)
+scan(const char *name, const char *address)
 {
 	struct ctl_port port = {0};
 
@@ -80,21 +80,21 @@ TEST(need_no_port)
 TEST(missing_twice)
 {
 	put("a", "{}");
-	ATF_CHECK_STREQ("", survey("", ""));
+	ATF_CHECK_STREQ("", scan("", ""));
 	ATF_CHECK_EQ(now + LOCAL_PODS_SOON_MS, local_pods_due(local_pods));
-	ATF_CHECK_STREQ("", survey("x/a", ""));
+	ATF_CHECK_STREQ("", scan("x/a", ""));
 	ATF_CHECK_EQ(now + LOCAL_PODS_AGAIN_MS, local_pods_due(local_pods));
-	ATF_CHECK_STREQ("", survey("", "10.32.0.7"));
-	ATF_CHECK_STREQ("", survey("x/ab", "10.32.0.7"));
-	ATF_CHECK_STREQ("x/a (fd00::7)", survey("", "10.32.0.8"));
+	ATF_CHECK_STREQ("", scan("", "10.32.0.7"));
+	ATF_CHECK_STREQ("", scan("x/ab", "10.32.0.7"));
+	ATF_CHECK_STREQ("x/a (fd00::7)", scan("", "10.32.0.8"));
 	ATF_CHECK_EQ(now + LOCAL_PODS_AGAIN_MS, local_pods_due(local_pods));
 	/* A pod that comes during a survey is no part of it. */
 	local_pods_begin(local_pods, now);
 	put("b", "{}");
 	local_pods_end(local_pods);
 	ATF_CHECK_EQ(now + LOCAL_PODS_SOON_MS, local_pods_due(local_pods));
-	ATF_CHECK_STREQ("x/a (fd00::7)", survey("", ""));
-	ATF_CHECK_STREQ("x/a (fd00::7) and 1 more", survey("", ""));
+	ATF_CHECK_STREQ("x/a (fd00::7)", scan("", ""));
+	ATF_CHECK_STREQ("x/a (fd00::7) and 1 more", scan("", ""));
 	/* With another address, the pod may be on our network now. */
 	put("a", "{\"status\":{\"podIPs\":[{\"ip\":\"10.32.0.9\"}]}}");
 	ATF_CHECK_STREQ("x/b (fd00::7)", warning());
@@ -111,8 +111,8 @@ TEST(limits)
 	memset(name, 'n', sizeof(name) - 1);
 	snprintf(cut, sizeof(cut), "x/%.99s", name);
 	put(name, "{}");
-	survey(cut, "");
-	ATF_CHECK_STREQ("", survey(cut, ""));
+	scan(cut, "");
+	ATF_CHECK_STREQ("", scan(cut, ""));
 	ATF_CHECK_EQ(WATCH_LEFT_OUT, put("a\tb", "{}"));
 	for (unsigned i = 1; i <= LOCAL_PODS_MAX; i++) {
 		snprintf(name, sizeof(name), "p%u", i);

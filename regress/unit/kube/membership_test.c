@@ -25,7 +25,7 @@ enum wait {
 	WAIT_NONE,
 	WAIT_REQUEST,
 	WAIT_CLEARED,
-	WAIT_SURVEY,
+	WAIT_PEER_SNAPSHOT,
 	WAIT_TAKEN
 };
 
@@ -61,7 +61,7 @@ static struct {
 	uint32_t seed;
 	unsigned takes;
 	unsigned conflicts;
-	unsigned void_notes;
+	unsigned void_annotations;
 } w;
 
 static uint32_t
@@ -97,7 +97,7 @@ op_request(void *arg, const char *method, const char *path, const char *body)
  * its addresses, so it discards them. Otherwise it joins IPAM.
  */
 static void
-op_member(void *arg, bool missing, const char *uid, uint32_t room)
+op_member(void *arg, bool missing, const char *uid, uint32_t capacity)
 {
 	struct member *m = arg;
 
@@ -112,12 +112,12 @@ op_member(void *arg, bool missing, const char *uid, uint32_t room)
 }
 
 static void
-op_survey(void *arg)
+op_peer_snapshot(void *arg)
 {
 	struct member *m = arg;
 
 	ATF_REQUIRE(m->wait == WAIT_NONE);
-	m->wait = WAIT_SURVEY;
+	m->wait = WAIT_PEER_SNAPSHOT;
 }
 
 /* Even a running peer can be unreachable for a while. */
@@ -161,8 +161,8 @@ op_owner(void *arg, size_t index)
 	return PEERNAME_UNKNOWN;
 }
 
-static const struct membership_ops ops = {op_request, op_member, op_survey,
-    op_alive, op_owns, op_take, op_random, op_owner};
+static const struct membership_ops ops = {op_request, op_member,
+    op_peer_snapshot, op_alive, op_owns, op_take, op_random, op_owner};
 
 static void
 member_forget(struct member *m)
@@ -208,7 +208,7 @@ member_sync(struct member *m)
 	}
 	nodes_end(m->nodes);
 	if (m->membership != NULL)
-		membership_hurry(m->membership, w.now);
+		membership_check_soon(m->membership, w.now);
 }
 
 static const char *
@@ -258,11 +258,11 @@ serve_node(const struct member *m)
  * m as the one that takes over the other member's ranges.
  */
 static void
-require_noted(const struct member *m)
+require_annotated(const struct member *m)
 {
 	struct peers old = {0}, new = {0};
 	char *text = json_dumps(w.map, 0);
-	uint64_t taker;
+	uint64_t new_owner;
 
 	ATF_REQUIRE(peers_parse(&old, text, strlen(text)));
 	ATF_REQUIRE(peers_parse(&new, m->body, strlen(m->body)));
@@ -271,7 +271,8 @@ require_noted(const struct member *m)
 
 		if (peers_has_peer(&old, peer) && !peers_has_peer(&new, peer))
 			ATF_REQUIRE_MSG(
-			    peers_taker(&old, peer, &taker) && taker == m->peer,
+			    peers_new_owner(&old, peer, &new_owner) &&
+				new_owner == m->peer,
 			    "%s removes n%u from the list", m->name, i);
 	}
 	peers_clear(&old);
@@ -306,7 +307,7 @@ serve(const struct member *m)
 		json_decref(map);
 		return 409;
 	}
-	require_noted(m);
+	require_annotated(m);
 	map_store(map);
 	return 200;
 }
@@ -374,9 +375,9 @@ member_answer(struct member *m, bool lost)
 		m->cleared = !m->joined;
 		membership_cleared(m->membership, w.now);
 		break;
-	case WAIT_SURVEY:
+	case WAIT_PEER_SNAPSHOT:
 		member_forget(m);
-		membership_surveyed(m->membership, !lost, w.now);
+		membership_snapshot_done(m->membership, !lost, w.now);
 		break;
 	case WAIT_TAKEN:
 		answer_take(m, lost);
@@ -407,18 +408,18 @@ member_step(struct member *m, bool lossy)
  * the other members must ignore the annotation.
  */
 static void
-leave_void_note(const struct member *m)
+leave_void_annotation(const struct member *m)
 {
 	struct peers peers = {0};
 	char *text = json_dumps(w.map, 0);
-	uint64_t taker;
+	uint64_t new_owner;
 
 	if (text != NULL && peers_parse(&peers, text, strlen(text)) &&
 	    peers_has_peer(&peers, m->peer) &&
-	    !peers_taker(&peers, m->peer, &taker)) {
-		ATF_REQUIRE(peers_set_taker(&peers, m->peer, GONE_ROUTER));
+	    !peers_new_owner(&peers, m->peer, &new_owner)) {
+		ATF_REQUIRE(peers_set_new_owner(&peers, m->peer, GONE_ROUTER));
 		map_store(json_incref(peers.map));
-		w.void_notes++;
+		w.void_annotations++;
 	}
 	peers_clear(&peers);
 	free(text);
@@ -466,12 +467,12 @@ upheaval(void)
 		}
 		break;
 	case 4:
-		leave_void_note(m);
+		leave_void_annotation(m);
 		break;
 	default:
 		if (m->membership != NULL)
 			membership_abort(m->membership, w.now);
-		if (m->wait == WAIT_SURVEY || m->wait == WAIT_TAKEN)
+		if (m->wait == WAIT_PEER_SNAPSHOT || m->wait == WAIT_TAKEN)
 			member_forget(m);
 		break;
 	}
@@ -519,11 +520,11 @@ world_end(void)
  * member has returned.
  */
 static bool
-world_is_settled(void)
+world_is_stable(void)
 {
 	struct peers peers = {0};
 	char *text = json_dumps(w.map, 0);
-	uint64_t taker;
+	uint64_t new_owner;
 	bool good;
 
 	good = text != NULL && peers_parse(&peers, text, strlen(text));
@@ -532,7 +533,8 @@ world_is_settled(void)
 
 		good = peers_has_peer(&peers, m->peer) == m->alive &&
 		    peers_has(&peers, m->peer, m->name) == m->alive &&
-		    (m->alive || !peers_taker(&peers, m->peer, &taker)) &&
+		    (m->alive ||
+			!peers_new_owner(&peers, m->peer, &new_owner)) &&
 		    (w.owner[i] == NOBODY || w.members[w.owner[i]].alive);
 	}
 	peers_clear(&peers);
@@ -560,7 +562,7 @@ world_calm(void)
 		w.members[i].in_cluster = w.members[i].alive;
 	for (unsigned i = 0; i < NODES; i++)
 		member_sync(&w.members[i]);
-	for (unsigned i = 0; i < CALM_STEPS && !world_is_settled(); i++) {
+	for (unsigned i = 0; i < CALM_STEPS && !world_is_stable(); i++) {
 		w.now += dice(1000);
 		member_step(&w.members[dice(NODES)], false);
 	}
@@ -568,7 +570,7 @@ world_calm(void)
 
 TEST(taken_once)
 {
-	unsigned takes = 0, conflicts = 0, void_notes = 0;
+	unsigned takes = 0, conflicts = 0, void_annotations = 0;
 
 	log_set_level(LOGLEVEL_ERROR);
 	for (uint32_t run = 0; run < RUNS; run++) {
@@ -580,17 +582,17 @@ TEST(taken_once)
 			member_step(&w.members[dice(NODES)], true);
 		}
 		world_calm();
-		ATF_REQUIRE_MSG(world_is_settled(), "run %u", run);
+		ATF_REQUIRE_MSG(world_is_stable(), "run %u", run);
 		takes += w.takes;
 		conflicts += w.conflicts;
-		void_notes += w.void_notes;
+		void_annotations += w.void_annotations;
 		world_end();
 	}
 	printf("%u takes, %u conflicts, %u void notes\n", takes, conflicts,
-	    void_notes);
+	    void_annotations);
 	ATF_CHECK(takes > RUNS / 2);
 	ATF_CHECK(conflicts > RUNS);
-	ATF_CHECK(void_notes > RUNS);
+	ATF_CHECK(void_annotations > RUNS);
 }
 
 /*
@@ -609,7 +611,7 @@ TEST(server_asks_to_wait)
 	member_forget(m);
 	membership_hold(m->membership, w.now + 20000);
 	membership_done(m->membership, 429, NULL, 0, "refused", w.now);
-	membership_hurry(m->membership, w.now);
+	membership_check_soon(m->membership, w.now);
 	due = membership_tick(m->membership, true, w.now);
 	ATF_CHECK(due >= w.now + 20000 && due < w.now + 21000);
 	world_end();
@@ -644,7 +646,7 @@ TEST(former_cluster)
 		member_up(&w.members[2]);
 		world_run();
 		ATF_CHECK_EQ(inherited ? 2 : 0, w.takes);
-		ATF_CHECK_EQ(inherited, world_is_settled());
+		ATF_CHECK_EQ(inherited, world_is_stable());
 		world_end();
 	}
 }

@@ -220,14 +220,14 @@ TEST(set_is_bounded)
  * it has made.
  */
 static size_t
-tell(struct announce *announce, size_t max)
+notify(struct sync_targets *sync_targets, size_t max)
 {
 	size_t n = 0;
 	struct ipaddr addr;
 	bool add;
 
-	while (n < max && announce_next(announce, &addr, &add)) {
-		announce_told(announce, addr, add);
+	while (n < max && sync_targets_next(sync_targets, &addr, &add)) {
+		sync_targets_applied(sync_targets, addr, add);
 		n++;
 	}
 	return n;
@@ -235,7 +235,7 @@ tell(struct announce *announce, size_t max)
 
 TEST(announced)
 {
-	static struct announce announce;
+	static struct sync_targets sync_targets;
 	struct nodes *nodes = nodes_new("own");
 	struct node_info info;
 	struct ipaddr addr;
@@ -245,25 +245,25 @@ TEST(announced)
 		info = info_of(i, ADDR(10, 0, 0, i));
 		nodes_put(nodes, &info);
 	}
-	announce_want(&announce, nodes);
-	ATF_CHECK_EQ(3, tell(&announce, 100));
+	sync_targets_want(&sync_targets, nodes);
+	ATF_CHECK_EQ(3, notify(&sync_targets, 100));
 	/* If one address replaces another, the old one is removed first. */
 	info = info_of(2, ADDR(10, 0, 0, 9));
 	nodes_put(nodes, &info);
-	announce_want(&announce, nodes);
-	ATF_REQUIRE(announce_next(&announce, &addr, &add));
+	sync_targets_want(&sync_targets, nodes);
+	ATF_REQUIRE(sync_targets_next(&sync_targets, &addr, &add));
 	ATF_CHECK(!add);
 	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addr));
-	ATF_CHECK_EQ(2, tell(&announce, 100));
+	ATF_CHECK_EQ(2, notify(&sync_targets, 100));
 	/*
 	 * When the kube process is started again, it asks which addresses the
 	 * daemon dials, and removes those that no node has any more.
 	 */
-	announce_forget(&announce);
-	announce_found(&announce, ipaddr_from_ipv4(ADDR(10, 0, 0, 1)));
-	announce_found(&announce, ipaddr_from_ipv4(ADDR(10, 7, 7, 7)));
-	ATF_CHECK_EQ(3, tell(&announce, 100));
-	ATF_CHECK_EQ(0, tell(&announce, 100));
+	sync_targets_forget(&sync_targets);
+	sync_targets_found(&sync_targets, ipaddr_from_ipv4(ADDR(10, 0, 0, 1)));
+	sync_targets_found(&sync_targets, ipaddr_from_ipv4(ADDR(10, 7, 7, 7)));
+	ATF_CHECK_EQ(3, notify(&sync_targets, 100));
+	ATF_CHECK_EQ(0, notify(&sync_targets, 100));
 	nodes_free(nodes);
 }
 
@@ -273,7 +273,7 @@ TEST(announced)
  */
 TEST(announce_is_bounded)
 {
-	static struct announce announce;
+	static struct sync_targets sync_targets;
 	struct nodes *nodes = nodes_new("own");
 	struct node_info info;
 
@@ -281,14 +281,14 @@ TEST(announce_is_bounded)
 		info = info_of(i, ADDR(10, 0, i / 250, i % 250 + 1));
 		nodes_put(nodes, &info);
 	}
-	for (uint32_t i = 0; i < 5 * ANNOUNCE_MAX; i++)
-		announce_found(
-		    &announce, ipaddr_from_ipv4(ADDR(11, 0, 0, 0) + i));
-	ATF_CHECK_EQ(2 * ANNOUNCE_MAX, announce.ntold);
-	announce_want(&announce, nodes);
-	ATF_CHECK_EQ(ANNOUNCE_MAX, announce.nwanted);
-	ATF_CHECK_EQ(3 * ANNOUNCE_MAX, tell(&announce, 100000));
-	ATF_CHECK_EQ(ANNOUNCE_MAX, announce.ntold);
+	for (uint32_t i = 0; i < 5 * SYNC_TARGETS_MAX; i++)
+		sync_targets_found(
+		    &sync_targets, ipaddr_from_ipv4(ADDR(11, 0, 0, 0) + i));
+	ATF_CHECK_EQ(2 * SYNC_TARGETS_MAX, sync_targets.napplied);
+	sync_targets_want(&sync_targets, nodes);
+	ATF_CHECK_EQ(SYNC_TARGETS_MAX, sync_targets.nwanted);
+	ATF_CHECK_EQ(3 * SYNC_TARGETS_MAX, notify(&sync_targets, 100000));
+	ATF_CHECK_EQ(SYNC_TARGETS_MAX, sync_targets.napplied);
 	nodes_free(nodes);
 }
 
@@ -307,17 +307,17 @@ TEST(ipv6)
 	ATF_CHECK_STREQ("fd00::1", ipaddr_format(info.addr, text));
 }
 
-static enum knock answer;
-static unsigned knocks;
+static enum tcp_probe answer;
+static unsigned tcp_probes;
 
-static enum knock
-fake_knock(struct ipaddr addr)
+static enum tcp_probe
+fake_tcp_probe(struct ipaddr addr)
 {
-	knocks++;
+	tcp_probes++;
 	return answer;
 }
 
-static struct nodes_view view = {1000, true, fake_knock};
+static struct nodes_view view = {1000, true, fake_tcp_probe};
 
 /*
  * Shows kube a connection with this peer, or without a nickname a failed one.
@@ -325,9 +325,9 @@ static struct nodes_view view = {1000, true, fake_knock};
  */
 static const char *
 choose(struct nodes *nodes, const char *address, const char *nickname,
-    uint32_t age, enum knock result)
+    uint32_t age, enum tcp_probe result)
 {
-	static struct announce announce;
+	static struct sync_targets sync_targets;
 	static char targets[256];
 	struct ctl_connection row = {.has_peer = *nickname != '\0', .age = age};
 	char text[IPADDR_STRLEN];
@@ -336,13 +336,13 @@ choose(struct nodes *nodes, const char *address, const char *nickname,
 	strlcpy(row.nickname, nickname, sizeof(row.nickname));
 	answer = result;
 	view.now += age * UINT64_C(1000);
-	announce_row(&announce, nodes, &row);
-	announce_choose(&announce, nodes, view);
-	tell(&announce, 100);
+	sync_targets_row(&sync_targets, nodes, &row);
+	sync_targets_choose(&sync_targets, nodes, view);
+	notify(&sync_targets, 100);
 	targets[0] = '\0';
-	for (size_t i = 0; i < announce.ntold; i++) {
+	for (size_t i = 0; i < sync_targets.napplied; i++) {
 		strlcat(targets, " ", sizeof(targets));
-		strlcat(targets, ipaddr_format(announce.told[i], text),
+		strlcat(targets, ipaddr_format(sync_targets.applied[i], text),
 		    sizeof(targets));
 	}
 	return targets;
@@ -366,21 +366,25 @@ TEST(choice)
 	ATF_CHECK(!nodes_have_choice(nodes));
 	nodes_put(nodes, &info);
 	ATF_CHECK(nodes_have_choice(nodes));
-	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "", 0, KNOCK_SILENT));
-	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "", 1, KNOCK_SILENT));
 	ATF_CHECK_STREQ(
-	    first, choose(nodes, "10.0.0.1", "", 60, KNOCK_REFUSED));
-	ATF_CHECK_STREQ(all, choose(nodes, "10.0.0.1", "", 600, KNOCK_REFUSED));
+	    first, choose(nodes, "10.0.0.1", "", 0, TCP_PROBE_SILENT));
 	ATF_CHECK_STREQ(
-	    " 192.0.2.1", choose(nodes, "192.0.2.1", "a", 0, KNOCK_SILENT));
+	    first, choose(nodes, "10.0.0.1", "", 1, TCP_PROBE_SILENT));
+	ATF_CHECK_STREQ(
+	    first, choose(nodes, "10.0.0.1", "", 60, TCP_PROBE_REFUSED));
+	ATF_CHECK_STREQ(
+	    all, choose(nodes, "10.0.0.1", "", 600, TCP_PROBE_REFUSED));
+	ATF_CHECK_STREQ(
+	    " 192.0.2.1", choose(nodes, "192.0.2.1", "a", 0, TCP_PROBE_SILENT));
 	/* The address that has worked stays while the node is away. */
 	nodes_put(nodes, &info);
 	ATF_CHECK_STREQ(" 10.0.0.1 192.0.2.1",
-	    choose(nodes, "192.0.2.1", "", 0, KNOCK_SILENT));
+	    choose(nodes, "192.0.2.1", "", 0, TCP_PROBE_SILENT));
 	ATF_CHECK_STREQ(
-	    first, choose(nodes, "203.0.113.9", "a", 0, KNOCK_SILENT));
+	    first, choose(nodes, "203.0.113.9", "a", 0, TCP_PROBE_SILENT));
 	/* In our network, another node has the same internal address. */
-	ATF_CHECK_STREQ(all, choose(nodes, "10.0.0.1", "b", 9, KNOCK_SILENT));
+	ATF_CHECK_STREQ(
+	    all, choose(nodes, "10.0.0.1", "b", 9, TCP_PROBE_SILENT));
 
 	/* Further addresses take no room from another node. */
 	info = info_of(1, ADDR(10, 0, 0, 2));
@@ -405,7 +409,7 @@ two_nodes(uint32_t own, bool encrypted)
 	info = info_of(1, ADDR(10, 0, 0, 1));
 	ipaddr_parse(OUTER, &info.others[0]);
 	nodes_put(nodes, &info);
-	choose(nodes, INNER, "", 0, KNOCK_SILENT);
+	choose(nodes, INNER, "", 0, TCP_PROBE_SILENT);
 	return nodes;
 }
 
@@ -414,12 +418,12 @@ TEST(peer_reboots)
 	for (int encrypted = 0; encrypted < 2; encrypted++) {
 		struct nodes *nodes = two_nodes(ADDR(10, 0, 7, 1), encrypted);
 
-		choose(nodes, INNER, "n1", 4, KNOCK_OPEN);
+		choose(nodes, INNER, "n1", 4, TCP_PROBE_OPEN);
 		for (int i = 0; i < 25; i++)
 			ATF_REQUIRE_STREQ(" " INNER,
-			    choose(nodes, INNER, "", 4, KNOCK_SILENT));
+			    choose(nodes, INNER, "", 4, TCP_PROBE_SILENT));
 		ATF_CHECK_STREQ(encrypted ? " " INNER " " OUTER : " " INNER,
-		    choose(nodes, INNER, "", 3600, KNOCK_SILENT));
+		    choose(nodes, INNER, "", 3600, TCP_PROBE_SILENT));
 		nodes_free(nodes);
 	}
 }
@@ -431,14 +435,15 @@ TEST(waits_and_returns)
 
 	for (int i = 0; i < 25; i++)
 		ATF_REQUIRE_STREQ(
-		    " " INNER, choose(nodes, INNER, "", 4, KNOCK_SILENT));
-	ATF_CHECK_STREQ(
-	    " " INNER " " OUTER, choose(nodes, INNER, "", 30, KNOCK_SILENT));
-	knocks = 0;
+		    " " INNER, choose(nodes, INNER, "", 4, TCP_PROBE_SILENT));
+	ATF_CHECK_STREQ(" " INNER " " OUTER,
+	    choose(nodes, INNER, "", 30, TCP_PROBE_SILENT));
+	tcp_probes = 0;
 	for (int i = 0; i < 900; i++)
 		ATF_REQUIRE_STREQ(
-		    " " OUTER, choose(nodes, OUTER, "n1", 4, KNOCK_SILENT));
-	ATF_CHECK(knocks < 25);
-	ATF_CHECK_STREQ(" " INNER, choose(nodes, OUTER, "n1", 300, KNOCK_OPEN));
+		    " " OUTER, choose(nodes, OUTER, "n1", 4, TCP_PROBE_SILENT));
+	ATF_CHECK(tcp_probes < 25);
+	ATF_CHECK_STREQ(
+	    " " INNER, choose(nodes, OUTER, "n1", 300, TCP_PROBE_OPEN));
 	nodes_free(nodes);
 }

@@ -198,7 +198,7 @@ TEST(too_many)
 TEST(notes)
 {
 	struct peers peers = {0};
-	uint64_t taker = 0;
+	uint64_t new_owner = 0;
 
 	ATF_REQUIRE(parse(&peers,
 	    "{\"metadata\":{\"annotations\":{"
@@ -211,15 +211,15 @@ TEST(notes)
 	 * An unreadable annotation still means that somebody is taking over the
 	 * peer's addresses.
 	 */
-	ATF_CHECK(peers_taker(&peers, P1, &taker));
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, taker);
-	ATF_CHECK(!peers_taker(&peers, P2, &taker));
-	ATF_CHECK(peers_taker(&peers, P3, &taker));
-	ATF_CHECK_EQ(P1, taker);
-	ATF_CHECK(peers_set_taker(&peers, P2, P3));
+	ATF_CHECK(peers_new_owner(&peers, P1, &new_owner));
+	ATF_CHECK_EQ(PEERNAME_UNKNOWN, new_owner);
+	ATF_CHECK(!peers_new_owner(&peers, P2, &new_owner));
+	ATF_CHECK(peers_new_owner(&peers, P3, &new_owner));
+	ATF_CHECK_EQ(P1, new_owner);
+	ATF_CHECK(peers_set_new_owner(&peers, P2, P3));
 	again(&peers);
-	ATF_CHECK(peers_taker(&peers, P2, &taker));
-	ATF_CHECK_EQ(P3, taker);
+	ATF_CHECK(peers_new_owner(&peers, P2, &new_owner));
+	ATF_CHECK_EQ(P3, new_owner);
 	/*
 	 * Removing P1 also removes two annotations: the one that says who takes
 	 * over P1's ranges, and the one that says that P1 takes over P3's.
@@ -227,9 +227,9 @@ TEST(notes)
 	 */
 	ATF_CHECK(peers_remove(&peers, P1));
 	again(&peers);
-	ATF_CHECK(!peers_taker(&peers, P1, &taker));
-	ATF_CHECK(!peers_taker(&peers, P3, &taker));
-	ATF_CHECK(peers_taker(&peers, P2, &taker));
+	ATF_CHECK(!peers_new_owner(&peers, P1, &new_owner));
+	ATF_CHECK(!peers_new_owner(&peers, P3, &new_owner));
+	ATF_CHECK(peers_new_owner(&peers, P2, &new_owner));
 	ATF_CHECK_STREQ("8a:00:00:00:00:01",
 	    json_string_value(json_object_get(
 		json_object_get(
@@ -242,9 +242,9 @@ TEST(notes)
 }
 
 /*
- * Until the annotations are nearly full, peers_room() returns 0, which means
- * that there is enough room. From then on, it returns about how many peers the
- * list can hold in total.
+ * Until the annotations are nearly full, peers_capacity() returns 0, which
+ * means that there is enough room. From then on, it returns about how many
+ * peers the list can hold in total.
  */
 TEST(room)
 {
@@ -252,7 +252,7 @@ TEST(room)
 	char name[201];
 
 	require_list(&peers, "{}");
-	ATF_CHECK_EQ(0, peers_room(&peers));
+	ATF_CHECK_EQ(0, peers_capacity(&peers));
 	memset(name, 'n', sizeof(name) - 1);
 	name[sizeof(name) - 1] = '\0';
 	/*
@@ -262,10 +262,10 @@ TEST(room)
 	 */
 	for (unsigned i = 0; i < 700; i++)
 		ATF_REQUIRE(peers_add(&peers, P1 + i, name));
-	ATF_CHECK_EQ(0, peers_room(&peers));
+	ATF_CHECK_EQ(0, peers_capacity(&peers));
 	for (unsigned i = 700; i < 900; i++)
 		ATF_REQUIRE(peers_add(&peers, P1 + i, name));
-	ATF_CHECK_EQ(1000, peers_room(&peers));
+	ATF_CHECK_EQ(1000, peers_capacity(&peers));
 	peers_clear(&peers);
 }
 

@@ -39,40 +39,40 @@ leave_something(void)
 {
 	uint8_t hash[crypto_hash_sha512_BYTES];
 
-	crypto_hash_sha512(hash, leftovers_random, sizeof(leftovers_random));
+	crypto_hash_sha512(hash, residue_random, sizeof(residue_random));
 	memcpy(out, hash, sizeof(out));
 }
 
 TEST(what_is_left_is_found)
 {
-	leftovers_init();
-	leftovers_run(leave_something);
-	ATF_CHECK_EQ(1, leftovers_count(out, sizeof(out)));
+	residue_init();
+	residue_run(leave_something);
+	ATF_CHECK_EQ(1, residue_count(out, sizeof(out)));
 }
 
 static void
 derive(void)
 {
-	hkdf_sha256(out, HKDF_KEY_LEN, leftovers_random,
-	    sizeof(leftovers_random), NULL, 0, NULL, 0);
+	hkdf_sha256(out, HKDF_KEY_LEN, residue_random, sizeof(residue_random),
+	    NULL, 0, NULL, 0);
 }
 
 TEST(hkdf)
 {
 	uint8_t key[HKDF_KEY_LEN];
 
-	leftovers_init();
-	hkdf_extract(key, leftovers_random, sizeof(leftovers_random), NULL, 0);
-	leftovers_run(derive);
-	leftovers_check("the extracted key", key);
-	leftovers_check("the derived key", out);
+	residue_init();
+	hkdf_extract(key, residue_random, sizeof(residue_random), NULL, 0);
+	residue_run(derive);
+	residue_check("the extracted key", key);
+	residue_check("the derived key", out);
 }
 
 static void
 stretch(void)
 {
-	const struct kdf_input input = {.password = leftovers_random,
-	    .password_len = sizeof(leftovers_random),
+	const struct kdf_input input = {.password = residue_random,
+	    .password_len = sizeof(residue_random),
 	    .salt = (const uint8_t *)"salt",
 	    .salt_len = 4,
 	    .rounds = 10,
@@ -88,13 +88,13 @@ TEST(stretched)
 {
 	uint32_t words[8];
 
-	leftovers_init();
-	leftovers_run(stretch);
-	leftovers_check("the stretched password", out);
+	residue_init();
+	residue_run(stretch);
+	residue_check("the stretched password", out);
 	memcpy(words, out, sizeof(words));
 	for (size_t i = 0; i < 8; i++)
 		words[i] = __builtin_bswap32(words[i]);
-	leftovers_check("the words of the stretched password", words);
+	residue_check("the words of the stretched password", words);
 }
 
 static const struct cpace_bytes none = {NULL, 0};
@@ -103,8 +103,7 @@ static uint8_t share[CPACE_LEN];
 static void
 make_generator(void)
 {
-	const struct cpace_bytes prs = {
-	    leftovers_random, sizeof(leftovers_random)};
+	const struct cpace_bytes prs = {residue_random, sizeof(residue_random)};
 
 	cpace_generator(out, prs, none, none);
 }
@@ -115,7 +114,7 @@ make_isk(void)
 	const struct cpace_transcript transcript = {
 	    none, share, none, share, none};
 
-	cpace_session(out, leftovers_random, share, &transcript);
+	cpace_session(out, residue_random, share, &transcript);
 }
 
 TEST(cpace)
@@ -124,22 +123,22 @@ TEST(cpace)
 	uint8_t hash[crypto_hash_sha512_BYTES], k[CPACE_LEN];
 	crypto_hash_sha512_state state;
 
-	leftovers_init();
+	residue_init();
 	crypto_hash_sha512_init(&state);
 	cpace_hash(&state, "CPaceRistretto255", 17);
-	cpace_hash(&state, leftovers_random, sizeof(leftovers_random));
+	cpace_hash(&state, residue_random, sizeof(residue_random));
 	cpace_hash(&state, padding, sizeof(padding));
 	cpace_hash(&state, NULL, 0);
 	cpace_hash(&state, NULL, 0);
 	crypto_hash_sha512_final(&state, hash);
-	leftovers_run(make_generator);
-	leftovers_check("what the generator is made of", hash);
+	residue_run(make_generator);
+	residue_check("what the generator is made of", hash);
 	crypto_core_ristretto255_from_hash(share, hash);
 	ATF_REQUIRE(memcmp(share, out, sizeof(share)) == 0);
-	ATF_REQUIRE(cpace_share(k, leftovers_random, share));
-	leftovers_run(make_isk);
-	leftovers_check("K", k);
-	leftovers_check("ISK", out);
+	ATF_REQUIRE(cpace_share(k, residue_random, share));
+	residue_run(make_isk);
+	residue_check("K", k);
+	residue_check("ISK", out);
 }
 
 /*
@@ -183,7 +182,7 @@ static void
 run_derive(void)
 {
 	kx2_derive_session(
-	    leftovers_random, run.finish.key, password, password->newline, out);
+	    residue_random, run.finish.key, password, password->newline, out);
 }
 
 static void
@@ -209,25 +208,25 @@ TEST(keys_of_version_2)
 {
 	struct password_slot slots[PASSWORD_SLOTS] = {{NULL, 1}};
 
-	leftovers_init();
+	residue_init();
 	set_password();
 	slots[0].password = password;
 	ATF_REQUIRE((parent.kx2 = kx2_new()) != NULL);
 	ATF_REQUIRE((parent.kx3 = kx3_new(1, "weave")) != NULL);
 	ATF_REQUIRE(kx2_set_passwords(parent.kx2, slots));
-	parent.procs[PROC_ENGINE] = leftovers_child();
+	parent.procs[PROC_ENGINE] = residue_child();
 	run_begin();
-	leftovers_run(run_derive);
+	residue_run(run_derive);
 	ATF_REQUIRE(memcmp(run.session, out, KX2_LEN) == 0);
-	leftovers_check("the shared secret", run.shared);
+	residue_check("the shared secret", run.shared);
 	memset(out, 0, sizeof(out));
-	leftovers_run(run_finish);
+	residue_run(run_finish);
 	ATF_REQUIRE(memcmp(run.session, out, KX2_LEN) == 0);
-	leftovers_check("the peer's frame", features + OPENED_LEFT);
+	residue_check("the peer's frame", features + OPENED_LEFT);
 	run_begin();
-	leftovers_run(run_handle_finish);
+	residue_run(run_handle_finish);
 	ATF_REQUIRE_EQ(0, kx2_handles(parent.kx2));
-	leftovers_check("the session key", run.session);
+	residue_check("the session key", run.session);
 }
 
 static void
@@ -268,26 +267,26 @@ TEST(passwords)
 	bool seen['z' + 1] = {false};
 	int fd;
 
-	leftovers_init();
-	leftovers_run(generate);
+	residue_init();
+	residue_run(generate);
 	ATF_REQUIRE(password != NULL);
-	leftovers_check("what a password is made of", leftovers_random);
-	leftovers_check("a new password", password->bytes);
+	residue_check("what a password is made of", residue_random);
+	residue_check("a new password", password->bytes);
 	password_free(password);
 	set_password();
 	for (const char *c = TEXT; *c != '\0'; c++)
 		seen[(unsigned char)*c] = true;
-	leftovers_run(estimate);
-	leftovers_check("which letters it has", seen + 'a');
+	residue_run(estimate);
+	residue_check("which letters it has", seen + 'a');
 	ATF_REQUIRE((fd = open("file", O_WRONLY | O_CREAT, 0600)) != -1);
 	ATF_REQUIRE(write(fd, "x", 1) == 1);
 	close(fd);
-	leftovers_run(write_file);
+	residue_run(write_file);
 	ATF_REQUIRE(access("file.next", F_OK) == 0);
-	leftovers_check("a password that was written", TEXT);
-	parent.procs[PROC_CONTROL] = leftovers_child();
-	leftovers_run(ask_rotation);
-	leftovers_check("a password that control sent", TEXT);
+	residue_check("a password that was written", TEXT);
+	parent.procs[PROC_CONTROL] = residue_child();
+	residue_run(ask_rotation);
+	residue_check("a password that control sent", TEXT);
 }
 
 static struct session from = {.outbound = true}, to;
@@ -308,11 +307,11 @@ open_message(void)
 
 TEST(messages)
 {
-	leftovers_init();
-	leftovers_run(seal);
-	leftovers_check("a password that was sent", TEXT);
+	residue_init();
+	residue_run(seal);
+	residue_check("a password that was sent", TEXT);
 	memset(&body, 0, sizeof(body));
-	leftovers_run(open_message);
+	residue_run(open_message);
 	ATF_REQUIRE_STREQ(TEXT, (const char *)body.password);
-	leftovers_check("a password that came", TEXT);
+	residue_check("a password that came", TEXT);
 }

@@ -119,12 +119,12 @@ TEST(distrusted_once)
 
 	ATF_REQUIRE(spawn_start(spawn) == 0);
 	for (int i = 0; i < FLOOD; i++)
-		spawn_distrust(spawn);
+		spawn_protocol_error(spawn);
 	ATF_CHECK_EQ(1, lines);
 	reap(spawn);
 	lines = 0;
 	for (int i = 0; i < FLOOD; i++)
-		spawn_distrust(spawn);
+		spawn_protocol_error(spawn);
 	ATF_CHECK_EQ(0, lines);
 }
 

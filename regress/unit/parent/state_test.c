@@ -147,7 +147,7 @@ TEST(members_are_kept)
 	    "00:00:00:00:00:04:05 6\n");
 	ATF_CHECK_EQ(2, state_load_members(state, got));
 	ATF_CHECK_EQ(3, got[1].name);
-	ATF_CHECK_EQ(9, got[1].met);
+	ATF_CHECK_EQ(9, got[1].last_peer_time);
 }
 
 TEST(one_daemon_each)
@@ -197,7 +197,7 @@ TEST(erased)
 	ATF_REQUIRE(state_save_list(state, "1") == 0);
 	ATF_REQUIRE(state_save_file(
 			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
-	ATF_REQUIRE(state_set_ipam_aside(state) == 0);
+	ATF_REQUIRE(state_quarantine_ipam(state) == 0);
 	ATF_REQUIRE(state_save_file(
 			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
 	state_erase(state, "a/b");

@@ -44,8 +44,9 @@ TEST(lengths)
 	ATF_CHECK(valid_only_with(POLICY_DENIED, &denied, sizeof(denied)));
 	for (uint32_t type = 0; type <= POLICY_TYPE_MAX; type++) {
 		bool empty = type == POLICY_FORBIDDEN ||
-		    type == POLICY_SEEN_ASK || type == POLICY_SEEN_STOP ||
-		    type == POLICY_DENIED_ASK || type == POLICY_DENIED_END;
+		    type == POLICY_FLOW_LOG_REQUEST ||
+		    type == POLICY_FLOW_LOG_STOP || type == POLICY_DENIED_ASK ||
+		    type == POLICY_DENIED_END;
 
 		ATF_CHECK_EQ_MSG(
 		    empty, policy_valid(type, zeros, 0), "type %u", type);

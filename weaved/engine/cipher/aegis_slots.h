@@ -255,7 +255,7 @@ last_block(struct state state[WAYS], uint8_t *const texts[WIDTH],
  * accesses depend only on the packets' lengths, never on their contents.
  */
 INLINE void
-ragged_block(struct state state[WAYS], uint8_t *const texts[WIDTH],
+partial_block(struct state state[WAYS], uint8_t *const texts[WIDTH],
     const size_t lens[WIDTH], size_t offset, int ways, bool open)
 {
 	uint8_t part[WIDTH][BLOCK] = {0}, *at[WIDTH];
@@ -361,7 +361,8 @@ run(const struct cipher_key *key, struct cipher_packet *const *packets,
 		last_block(state, texts, ends, len, ways, open);
 	else
 		for (size_t i = whole; i < end; i++)
-			ragged_block(state, texts, lens, i * BLOCK, ways, open);
+			partial_block(
+			    state, texts, lens, i * BLOCK, ways, open);
 	finish(state, bits, results, ways);
 }
 

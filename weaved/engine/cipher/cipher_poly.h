@@ -99,7 +99,7 @@ poly_store(struct poly_words words, uint8_t at[PACKETS][POLY_BLOCK])
  * work depends only on the lengths, never on the content.
  */
 INLINE void
-poly_block_ragged(
+poly_block_partial(
     struct poly *poly, const struct cipher_auth *const slots[PACKETS], size_t i)
 {
 	uint8_t blocks[PACKETS][POLY_BLOCK] = {0};
@@ -203,7 +203,7 @@ poly_auth(struct cipher_auth *const *packets, size_t n)
 		poly_block(&poly, poly_load(texts, i * POLY_BLOCK),
 		    (pairs){0} + POLY_WHOLE);
 	for (size_t i = common; i < end; i++)
-		poly_block_ragged(&poly, slots, i);
+		poly_block_partial(&poly, slots, i);
 	poly_store(poly_finish(&poly, poly_load(keys, POLY_BLOCK)), tags);
 	for (size_t i = 0; i < n; i++)
 		memcpy(packets[i]->tag, tags[i], POLY_BLOCK);

@@ -120,14 +120,14 @@ struct connection {
 	RB_ENTRY(connection) by_peer;
 	uint32_t id;
 	int fd;
-	bool shortcut; /* no socket: see ops->write() and connection_feed() */
+	bool shortcut; /* no socket: see ops->write() and connection_input() */
 	/* link in the mesh's tree, which is sorted by the time "due" */
 	RB_ENTRY(connection) by_due;
 	uint64_t due; /* when to call connection_tick() */
 	enum connection_state state;
 	const struct connection_ops *ops;
 	void *arg;
-	const struct connection_services *services;
+	const struct connection_env *services;
 	void *services_arg;
 	struct overlay *overlay;
 	bool outbound;
@@ -138,7 +138,7 @@ struct connection {
 	 * address that we dialled. If that peer is a neighbour already, the
 	 * connection ends before we send our features.
 	 */
-	bool look;
+	bool identify_only;
 	/*
 	 * key by which we recognise our own HELLO message; points to
 	 * mesh->nonce_key
@@ -212,7 +212,7 @@ struct connection {
 	 * deltas (news.h)
 	 */
 	bool old_gossip;
-	bool news; /* version 3: both sides understand topology deltas */
+	bool has_delta; /* version 3: both sides understand topology deltas */
 	/* version 3: keys for UDP, wiped once the overlay has got them */
 	uint8_t udp[2][WIRE_KEY_LEN];
 	struct record record;
@@ -224,7 +224,7 @@ struct connection {
 	/*
 	 * rate limiter (pace.h) for the peer's messages to our parent process
 	 */
-	uint64_t messages_paid;
+	uint64_t messages_ratelimit;
 	/* bytes that the overlay carried before it got the current keys */
 	uint64_t volume;
 	bool held; /* the overlay sends nothing, because its keys are too old */
@@ -237,7 +237,7 @@ struct connection {
 	 * if not CAUSE_NONE, the next connection_tick() ends the connection for
 	 * this cause
 	 */
-	enum cause doom;
+	enum cause close_cause;
 	bool never; /* do not dial this address again */
 
 	/*
@@ -264,22 +264,25 @@ struct connection {
 	uint64_t looped_until; /* see CONNECTION_LOOPED */
 	/* the peer's topology record, valid while "added" is set */
 	const struct topology_peer *record_of;
-	/* value of record_of->edited when neighbour_heed() was last called */
-	uint64_t heeded;
+	/*
+	 * value of record_of->edited when neighbour_update_from_peer() was last
+	 * called
+	 */
+	uint64_t peer_edits_applied;
 	enum peer_view peer_view;
 	bool trusted;
 	/*
 	 * value of topology_changes() when we last sent the peer our whole
 	 * topology
 	 */
-	uint64_t told;
+	uint64_t topology_sent;
 	/* when to send the whole topology again, even without changes */
-	uint64_t tell;
+	uint64_t topology_due;
 	/*
 	 * rate limiter for our answers to the peer's requests for topology
 	 * deltas
 	 */
-	uint64_t answers_paid;
+	uint64_t answers_ratelimit;
 	/* link in the mesh's list of peers that may have newer records */
 	TAILQ_ENTRY(connection) ahead;
 	bool is_ahead; /* the connection is in that list */
@@ -289,12 +292,12 @@ struct connection {
 	TAILQ_ENTRY(connection) output;
 	bool has_output; /* the connection is in the output list */
 	/* the flags "read" and "write" of the last call of mesh_ops.watch() */
-	bool told_read;
-	bool told_write;
+	bool watching_read;
+	bool watching_write;
 	struct gossip_queue queue;
 	size_t queued; /* bytes held by the queue */
 	/* rate limiter for gossip that we relay for the peer */
-	uint64_t passed_paid;
+	uint64_t relay_ratelimit;
 };
 
 struct connection_ops {
@@ -309,7 +312,7 @@ struct connection_ops {
 	 * has the address that we dialled. Reports that peer, and returns true
 	 * if it is already a neighbour.
 	 */
-	bool (*seen)(void *arg, struct connection *conn, uint64_t peer);
+	bool (*identified)(void *arg, struct connection *conn, uint64_t peer);
 	/*
 	 * Writes our features for this peer. Returns their length, or 0 on
 	 * failure.
@@ -365,12 +368,12 @@ void connection_close(struct connection *conn);
 void connection_readable(struct connection *conn, uint64_t now);
 void connection_writable(struct connection *conn, uint64_t now);
 /* Handles bytes that have come for a shortcut. */
-void connection_feed(
+void connection_input(
     struct connection *conn, const uint8_t *data, size_t len, uint64_t now);
 /*
  * Does what is due, such as sending a heartbeat. Ends the connection if it has
- * missed a deadline or connection_doom() was called. Returns when to call
- * again.
+ * missed a deadline or connection_close_later() was called. Returns when to
+ * call again.
  */
 uint64_t connection_tick(struct connection *conn, uint64_t now);
 
@@ -417,11 +420,11 @@ const char *connection_format(
 /* Returns true if the connection has not ended. */
 bool connection_live(const struct connection *conn);
 /* Returns true until the handshake is complete. */
-bool connection_shaking(const struct connection *conn);
+bool connection_in_handshake(const struct connection *conn);
 /*
  * Queues one message for the peer; len is at most WIRE_BODY_MAX - 1. If the
  * peer is too slow, or there is no memory, the connection will end; see
- * connection_doom().
+ * connection_close_later().
  */
 void connection_send(
     struct connection *conn, uint8_t tag, const uint8_t *body, size_t len);
@@ -434,14 +437,14 @@ void connection_probe(struct connection *conn, uint64_t now);
 /* Returns true if the peer has not answered a probe in time. */
 bool connection_silent(const struct connection *conn, uint64_t now);
 /* Returns true while our kernel is retransmitting unacknowledged data. */
-bool connection_repeats(const struct connection *conn);
+bool connection_retransmits(const struct connection *conn);
 /* Returns the number of bytes that wait to be written. */
 size_t connection_pending(const struct connection *conn);
 /*
  * Ends the connection at the next connection_tick(). Can be called from
  * anywhere.
  */
-void connection_doom(struct connection *conn, enum cause cause);
+void connection_close_later(struct connection *conn, enum cause cause);
 /*
  * Ends the connection now. Must not be called from the connection's own
  * callbacks.

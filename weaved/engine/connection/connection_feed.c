@@ -7,7 +7,7 @@
 #define INPUT_MAX 16384
 
 void
-connection_feed(
+connection_input(
     struct connection *conn, const uint8_t *data, size_t len, uint64_t now)
 {
 	if (len == 0 || !connection_live(conn))

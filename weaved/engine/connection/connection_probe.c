@@ -43,7 +43,7 @@ connection_silent(const struct connection *conn, uint64_t now)
 
 /* Without a route, the kernel counts retransmissions as window probes. */
 bool
-connection_repeats(const struct connection *conn)
+connection_retransmits(const struct connection *conn)
 {
 	struct tcp_info info = {0};
 	socklen_t len = sizeof(info);

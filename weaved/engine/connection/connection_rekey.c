@@ -3,7 +3,7 @@
 #include "weaved/engine/connection/connection_internal.h"
 
 #define VOLUME_POLL 5000 /* ms between two checks of the traffic volume */
-#define SETTLE_POLL 10
+#define CONFIRM_POLL 10
 
 static bool answer(struct connection *, uint64_t);
 static void receive_with_next(struct connection *, uint64_t);
@@ -36,7 +36,7 @@ connection_rekey_message(
  * Returns true if new keys can be installed now. Installing them deletes the
  * keys of two epochs ago, but packets encrypted with those old keys may still
  * wait in the socket. So we first wait until a packet with the current keys has
- * been read, because then no such old packet is left. We wait for REKEY_SETTLE
+ * been read, because then no such old packet is left. We wait for REKEY_CONFIRM
  * ms at most.
  */
 static bool
@@ -46,8 +46,8 @@ may_change(struct connection *conn, uint64_t now)
 
 	if (conn->rekey.waits == 0)
 		conn->rekey.waits = at;
-	if (at < conn->rekey.waits + REKEY_SETTLE &&
-	    !conn->services->overlay_settled(conn->overlay, conn->id))
+	if (at < conn->rekey.waits + REKEY_CONFIRM &&
+	    !conn->services->overlay_key_confirmed(conn->overlay, conn->id))
 		return false;
 	conn->rekey.waits = 0;
 	return true;
@@ -58,7 +58,7 @@ take_rekey(
     struct connection *conn, const uint8_t *body, size_t len, uint64_t now)
 {
 	if (reauth_running(&conn->reauth) ||
-	    !rekey_hear(&conn->rekey, body, len))
+	    !rekey_recv(&conn->rekey, body, len))
 		return false;
 	return !may_change(conn, now) || answer(conn, now);
 }
@@ -157,7 +157,7 @@ connection_rekey_tick(struct connection *conn, uint64_t now)
 	if (conn->version != WIRE_VERSION_NEW)
 		return UINT64_MAX;
 	if (age >= REKEY_CLOSE) {
-		connection_doom(conn, CAUSE_REKEY);
+		connection_close_later(conn, CAUSE_REKEY);
 		return now;
 	}
 	if (age >= REKEY_HOLD && !conn->held) {
@@ -169,11 +169,11 @@ connection_rekey_tick(struct connection *conn, uint64_t now)
 	}
 	if (!conn->held)
 		next = earlier(next, now + REKEY_HOLD - age);
-	if (rekey->state == REKEY_HEARD) {
+	if (rekey->state == REKEY_RECEIVED) {
 		if (!may_change(conn, now))
-			return earlier(next, now + SETTLE_POLL);
+			return earlier(next, now + CONFIRM_POLL);
 		if (!answer(conn, now))
-			connection_doom(conn, CAUSE_KEY_REKEY);
+			connection_close_later(conn, CAUSE_KEY_REKEY);
 		return now;
 	}
 	if (!conn->outbound || rekey->state != REKEY_IDLE ||
@@ -183,8 +183,8 @@ connection_rekey_tick(struct connection *conn, uint64_t now)
 		uint8_t body[REKEY_BODY_LEN];
 
 		if (!may_change(conn, now))
-			return earlier(next, now + SETTLE_POLL);
-		rekey_ask(rekey, body);
+			return earlier(next, now + CONFIRM_POLL);
+		rekey_request(rekey, body);
 		connection_send(conn, WIRE_REKEY, body, sizeof(body));
 		return next;
 	}

@@ -18,7 +18,7 @@ static unsigned send_step(
     struct reauth *, enum step, const uint8_t *, size_t, uint64_t);
 static unsigned fail(struct reauth *, uint8_t, bool, uint64_t);
 static unsigned reject(struct reauth *, enum step, uint8_t, uint64_t);
-static unsigned pass_on(struct reauth *, const uint8_t *, size_t);
+static unsigned pass_to_parent(struct reauth *, const uint8_t *, size_t);
 static unsigned take_share(struct reauth *, uint32_t, const uint8_t *, size_t);
 static unsigned take_answer(struct reauth *, const uint8_t *, size_t, uint64_t);
 static unsigned take_confirm(
@@ -111,7 +111,7 @@ reject(struct reauth *reauth, enum step step, uint8_t result, uint64_t now)
  * because now the peer is waiting for us.
  */
 static unsigned
-pass_on(struct reauth *reauth, const uint8_t *data, size_t len)
+pass_to_parent(struct reauth *reauth, const uint8_t *data, size_t len)
 {
 	memcpy(reauth->body, data, len);
 	reauth->len = len;
@@ -184,7 +184,7 @@ take_answer(
 		return fail(reauth, data[1], true, now);
 	if (len <= KX3_CONFIRM_LEN || len > KX3_ANSWER_MAX)
 		return REAUTH_CLOSE;
-	return pass_on(reauth, data, len);
+	return pass_to_parent(reauth, data, len);
 }
 
 static unsigned
@@ -197,7 +197,7 @@ take_confirm(
 		return fail(reauth, data[1], true, now);
 	if (len != KX3_CONFIRM_LEN)
 		return REAUTH_CLOSE;
-	return pass_on(reauth, data, len);
+	return pass_to_parent(reauth, data, len);
 }
 
 static unsigned
@@ -209,7 +209,7 @@ take_result(
 	if (!reauth->outbound || reauth->state != REAUTH_VERDICT || len != 1)
 		return REAUTH_CLOSE;
 	if (data[0] != KX3_DONE)
-		return REAUTH_TELL | fail(reauth, data[0], true, now);
+		return REAUTH_NOTIFY | fail(reauth, data[0], true, now);
 	reauth->state = REAUTH_IDLE;
 	reauth->silent = 0;
 	reauth->result = KX3_DONE;
@@ -220,7 +220,7 @@ take_result(
 	/* The peer may soon accept our first password, too. */
 	if (reauth->second && reauth->due > now + REAUTH_RETRY)
 		reauth->due = now + REAUTH_RETRY;
-	return REAUTH_TELL | REAUTH_DONE;
+	return REAUTH_NOTIFY | REAUTH_DONE;
 }
 
 /*

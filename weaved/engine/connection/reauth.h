@@ -66,7 +66,7 @@ enum reauth_state {
 #define REAUTH_ASK_FINISH 0x02u
 #define REAUTH_SEND 0x04u /* send reauth->body to the peer */
 /* tell the parent the peer's verdict, which is in reauth->result */
-#define REAUTH_TELL 0x08u
+#define REAUTH_NOTIFY 0x08u
 #define REAUTH_DONE 0x10u /* use reauth->key in the next rekeying */
 #define REAUTH_FAILED 0x20u /* reauth->result and reauth->by_peer say why */
 #define REAUTH_CLOSE 0x40u /* close the connection: the peer broke the rules */

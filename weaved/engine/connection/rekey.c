@@ -115,7 +115,7 @@ make_next(struct rekey *rekey, const uint8_t *secret, const uint8_t *peer,
 }
 
 void
-rekey_ask(struct rekey *rekey, uint8_t body[REKEY_BODY_LEN])
+rekey_request(struct rekey *rekey, uint8_t body[REKEY_BODY_LEN])
 {
 	make_pair(rekey->secret, rekey->public_key);
 	put_epoch(body, rekey->epoch + 1);
@@ -124,13 +124,13 @@ rekey_ask(struct rekey *rekey, uint8_t body[REKEY_BODY_LEN])
 }
 
 bool
-rekey_hear(struct rekey *rekey, const uint8_t *body, size_t len)
+rekey_recv(struct rekey *rekey, const uint8_t *body, size_t len)
 {
 	if (rekey->outbound || rekey->state != REKEY_IDLE ||
 	    len != REKEY_BODY_LEN || !is_next(rekey, body))
 		return false;
 	memcpy(rekey->public_key, body + EPOCH_LEN, REKEY_KEY_LEN);
-	rekey->state = REKEY_HEARD;
+	rekey->state = REKEY_RECEIVED;
 	return true;
 }
 

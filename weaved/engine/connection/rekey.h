@@ -37,12 +37,13 @@
 /* age of the keys at which the connection ends, ms */
 #define REKEY_CLOSE 240000
 /* longest wait for packets with the old keys during a rekeying, ms */
-#define REKEY_SETTLE 10000
+#define REKEY_CONFIRM 10000
 
 enum rekey_state {
 	REKEY_IDLE,
 	REKEY_ASKED, /* we dialled and wait for REKEY_OK */
-	REKEY_HEARD, /* the peer dialled; we have not answered its REKEY yet */
+	/* the peer dialled; we have not answered its REKEY yet */
+	REKEY_RECEIVED,
 	REKEY_ANSWERED /* the peer dialled; we wait for its REKEY_DONE */
 };
 
@@ -91,12 +92,12 @@ void rekey_init(struct rekey *rekey, bool outbound, bool aegis,
 void rekey_wipe(struct rekey *rekey);
 
 /* The dialling side, in state IDLE, writes a REKEY message. */
-void rekey_ask(struct rekey *rekey, uint8_t body[REKEY_BODY_LEN]);
+void rekey_request(struct rekey *rekey, uint8_t body[REKEY_BODY_LEN]);
 /*
  * The accepting side reads the REKEY message. Like the next three functions,
  * this returns false if the connection must be closed.
  */
-bool rekey_hear(struct rekey *rekey, const uint8_t *body, size_t len);
+bool rekey_recv(struct rekey *rekey, const uint8_t *body, size_t len);
 /*
  * The accepting side, in state HEARD, writes a REKEY_OK message to "answer" and
  * the new keys to rekey->next.

@@ -64,9 +64,9 @@ enum wire_message {
 	 * incremental topology updates, if both sides have offered them in
 	 * HELLO (docs/protocol.md 10)
 	 */
-	WIRE_NEWS,
+	WIRE_DELTA,
 	/* The messages below find and use other paths (docs/protocol.md 14). */
-	WIRE_SEEN, /* the receiver's reflexive UDP address */
+	WIRE_REFLEXIVE, /* the receiver's reflexive UDP address */
 	WIRE_PUNCH,
 	/*
 	 * a sleeve datagram sent by TCP; if empty, the sender accepts such

@@ -334,7 +334,7 @@ flow_seal(struct flow *flow)
 		transport[13] |= flow->psh;
 	else
 		inet_put16(transport + 4, len);
-	partial_put(flow->headers, inet->transport + len, inet);
+	csum_partial_put(flow->headers, inet->transport + len, inet);
 }
 
 /*
@@ -420,7 +420,7 @@ coalesce_put(
 		coalesce_write_one(coalesce, &c);
 		return;
 	}
-	c.partial = partial && partial_is(data, len, &c.inet);
+	c.partial = partial && csum_partial_is(data, len, &c.inet);
 	joins = candidate_joins(&c);
 	i = coalesce_find(coalesce, &c);
 	known = i < coalesce->used;

@@ -48,15 +48,15 @@ struct flow {
 
 TAILQ_HEAD(flow_queue, flow);
 
-struct fair {
+struct fq {
 	struct packet_pool *pool;
 	uint64_t seed;
 	struct waiting_queue free_copies, free_parts;
-	/* Frames that fair_next() returned, kept until fair_done(). */
+	/* Frames that fq_next() returned, kept until fq_done(). */
 	struct waiting_queue given;
 	size_t count;
 	struct flow_queue fresh, old;
-	struct flow *turn; /* the flow whose frame fair_next() returned last */
+	struct flow *current; /* the flow whose frame fq_next() returned last */
 	struct flow flows[FLOWS];
 	uint8_t *bytes; /* buffers for copied frames */
 	struct waiting frames[];
@@ -64,57 +64,56 @@ struct fair {
 
 static uint64_t mix(uint64_t, const uint8_t *, size_t);
 static uint64_t hash_ip(uint64_t, const uint8_t *, size_t, const struct inet *);
-static struct flow *flow_of(struct fair *, const uint8_t *, size_t);
-static struct waiting *flow_take(struct fair *, struct flow *);
-static void flow_add(struct fair *, struct waiting *);
-static void fair_release(struct fair *, struct waiting *);
-static struct flow *fair_longest(struct fair *, bool);
-static size_t fair_make_room(struct fair *, bool);
-static struct waiting *fair_get(struct fair *, bool, uint64_t *);
-static void fair_move(struct flow *, struct flow_queue *, struct flow_queue *);
+static struct flow *flow_of(struct fq *, const uint8_t *, size_t);
+static struct waiting *flow_take(struct fq *, struct flow *);
+static void flow_add(struct fq *, struct waiting *);
+static void fq_release(struct fq *, struct waiting *);
+static struct flow *fq_longest(struct fq *, bool);
+static size_t fq_drop_longest(struct fq *, bool);
+static struct waiting *fq_get(struct fq *, bool, uint64_t *);
+static void fq_move(struct flow *, struct flow_queue *, struct flow_queue *);
 
-struct fair *
-fair_new(struct packet_pool *pool, size_t copies, size_t parts, uint64_t seed)
+struct fq *
+fq_new(struct packet_pool *pool, size_t copies, size_t parts, uint64_t seed)
 {
-	struct fair *fair = calloc(
-	    1, sizeof(*fair) + (copies + parts) * sizeof(fair->frames[0]));
+	struct fq *fq =
+	    calloc(1, sizeof(*fq) + (copies + parts) * sizeof(fq->frames[0]));
 
-	if (fair == NULL)
+	if (fq == NULL)
 		return NULL;
-	fair->pool = pool;
-	fair->seed = seed;
-	TAILQ_INIT(&fair->free_copies);
-	TAILQ_INIT(&fair->free_parts);
-	TAILQ_INIT(&fair->given);
-	TAILQ_INIT(&fair->fresh);
-	TAILQ_INIT(&fair->old);
+	fq->pool = pool;
+	fq->seed = seed;
+	TAILQ_INIT(&fq->free_copies);
+	TAILQ_INIT(&fq->free_parts);
+	TAILQ_INIT(&fq->given);
+	TAILQ_INIT(&fq->fresh);
+	TAILQ_INIT(&fq->old);
 	for (size_t i = 0; i < FLOWS; i++)
-		TAILQ_INIT(&fair->flows[i].frames);
-	if (copies > 0 &&
-	    (fair->bytes = calloc(copies, FAIR_COPY_MAX)) == NULL) {
-		free(fair);
+		TAILQ_INIT(&fq->flows[i].frames);
+	if (copies > 0 && (fq->bytes = calloc(copies, FQ_COPY_MAX)) == NULL) {
+		free(fq);
 		return NULL;
 	}
 	for (size_t i = 0; i < copies + parts; i++) {
 		if (i < copies)
-			fair->frames[i].copy = fair->bytes + i * FAIR_COPY_MAX;
-		fair_release(fair, &fair->frames[i]);
+			fq->frames[i].copy = fq->bytes + i * FQ_COPY_MAX;
+		fq_release(fq, &fq->frames[i]);
 	}
-	return fair;
+	return fq;
 }
 
 void
-fair_free(struct fair *fair)
+fq_free(struct fq *fq)
 {
-	struct fair_frame frame;
+	struct fq_frame frame;
 
-	if (fair == NULL)
+	if (fq == NULL)
 		return;
-	while (fair_next(fair, &frame))
+	while (fq_next(fq, &frame))
 		;
-	fair_done(fair);
-	free(fair->bytes);
-	free(fair);
+	fq_done(fq);
+	free(fq->bytes);
+	free(fq);
 }
 
 /*
@@ -161,70 +160,70 @@ hash_ip(uint64_t key, const uint8_t *data, size_t len, const struct inet *inet)
 }
 
 static struct flow *
-flow_of(struct fair *fair, const uint8_t *data, size_t len)
+flow_of(struct fq *fq, const uint8_t *data, size_t len)
 {
 	struct inet inet;
-	uint64_t key = fair->seed;
+	uint64_t key = fq->seed;
 
 	if (inet_find_ip(data, len, &inet))
 		key = hash_ip(key, data, len, &inet);
 	else if (len >= ADDRESSES)
 		key = mix(key, data, ADDRESSES);
-	return &fair->flows[key % FLOWS];
+	return &fq->flows[key % FLOWS];
 }
 
 static void
-flow_add(struct fair *fair, struct waiting *waiting)
+flow_add(struct fq *fq, struct waiting *waiting)
 {
-	struct flow *flow = flow_of(fair, waiting->data, waiting->len);
+	struct flow *flow = flow_of(fq, waiting->data, waiting->len);
 
 	TAILQ_INSERT_TAIL(&flow->frames, waiting, entry);
 	flow->cost[waiting->copy == NULL] += waiting->len + FRAME_COST;
-	fair->count++;
+	fq->count++;
 	if (flow->active)
 		return;
 	flow->active = true;
 	flow->deficit = QUANTUM;
-	TAILQ_INSERT_TAIL(&fair->fresh, flow, entry);
+	TAILQ_INSERT_TAIL(&fq->fresh, flow, entry);
 }
 
 /* Dequeues the flow's first frame. The flow must not be empty. */
 static struct waiting *
-flow_take(struct fair *fair, struct flow *flow)
+flow_take(struct fq *fq, struct flow *flow)
 {
 	struct waiting *waiting = TAILQ_FIRST(&flow->frames);
 
 	TAILQ_REMOVE(&flow->frames, waiting, entry);
 	flow->cost[waiting->copy == NULL] -= waiting->len + FRAME_COST;
-	fair->count--;
+	fq->count--;
 	return waiting;
 }
 
 /* Dropping frames when the queues are full. */
 
 static void
-fair_release(struct fair *fair, struct waiting *waiting)
+fq_release(struct fq *fq, struct waiting *waiting)
 {
-	packet_put(fair->pool, waiting->packet);
+	packet_put(fq->pool, waiting->packet);
 	waiting->packet = NULL;
 	/*
 	 * The entry used last is reused first, because it is still in
 	 * the cache.
 	 */
 	TAILQ_INSERT_HEAD(
-	    waiting->copy != NULL ? &fair->free_copies : &fair->free_parts,
-	    waiting, entry);
+	    waiting->copy != NULL ? &fq->free_copies : &fq->free_parts, waiting,
+	    entry);
 }
 
 static struct flow *
-fair_longest(struct fair *fair, bool parts)
+fq_longest(struct fq *fq, bool parts)
 {
 	struct flow *flow, *longest = NULL;
 
-	TAILQ_FOREACH(flow, &fair->fresh, entry)
+	TAILQ_FOREACH(flow, &fq->fresh, entry)
 		if (longest == NULL || flow->cost[parts] > longest->cost[parts])
 			longest = flow;
-	TAILQ_FOREACH(flow, &fair->old, entry)
+	TAILQ_FOREACH(flow, &fq->old, entry)
 		if (longest == NULL || flow->cost[parts] > longest->cost[parts])
 			longest = flow;
 	return longest;
@@ -239,38 +238,38 @@ fair_longest(struct fair *fair, bool parts)
  * between the dropped ones are dropped, too.
  */
 static size_t
-fair_make_room(struct fair *fair, bool parts)
+fq_drop_longest(struct fq *fq, bool parts)
 {
-	struct flow *flow = fair_longest(fair, parts);
+	struct flow *flow = fq_longest(fq, parts);
 	size_t most = flow->cost[parts] - flow->cost[parts] / 8 - 1;
 	size_t dropped = 0;
 
 	while (flow->cost[parts] > most) {
-		fair_release(fair, flow_take(fair, flow));
+		fq_release(fq, flow_take(fq, flow));
 		dropped++;
 	}
 	return dropped;
 }
 
 static struct waiting *
-fair_get(struct fair *fair, bool parts, uint64_t *dropped)
+fq_get(struct fq *fq, bool parts, uint64_t *dropped)
 {
 	struct waiting_queue *queue =
-	    parts ? &fair->free_parts : &fair->free_copies;
+	    parts ? &fq->free_parts : &fq->free_copies;
 	struct waiting *waiting;
 
 	while ((waiting = TAILQ_FIRST(queue)) == NULL)
-		*dropped += fair_make_room(fair, parts);
+		*dropped += fq_drop_longest(fq, parts);
 	TAILQ_REMOVE(queue, waiting, entry);
 	return waiting;
 }
 
 struct packet *
-fair_put(struct fair *fair, struct packet *packet,
+fq_put(struct fq *fq, struct packet *packet,
     const struct virtio_net_hdr *header, uint64_t *dropped)
 {
-	bool copied = packet->len <= FAIR_COPY_MAX;
-	struct waiting *waiting = fair_get(fair, !copied, dropped);
+	bool copied = packet->len <= FQ_COPY_MAX;
+	struct waiting *waiting = fq_get(fq, !copied, dropped);
 
 	waiting->header = *header;
 	waiting->partial = false;
@@ -281,101 +280,101 @@ fair_put(struct fair *fair, struct packet *packet,
 		waiting->data = waiting->copy;
 	} else {
 		waiting->packet = packet;
-		packet = packet_get(fair->pool);
+		packet = packet_get(fq->pool);
 	}
-	flow_add(fair, waiting);
+	flow_add(fq, waiting);
 	return packet;
 }
 
 bool
-fair_put_part(struct fair *fair, struct packet *packet, size_t at, size_t len,
-    bool partial)
+fq_put_part(
+    struct fq *fq, struct packet *packet, size_t at, size_t len, bool partial)
 {
-	struct waiting *waiting = TAILQ_FIRST(&fair->free_parts);
+	struct waiting *waiting = TAILQ_FIRST(&fq->free_parts);
 
 	if (waiting == NULL)
 		return false;
-	TAILQ_REMOVE(&fair->free_parts, waiting, entry);
+	TAILQ_REMOVE(&fq->free_parts, waiting, entry);
 	packet->holders++;
 	waiting->header = (struct virtio_net_hdr){0};
 	waiting->packet = packet;
 	waiting->data = packet->buf + at;
 	waiting->len = len;
 	waiting->partial = partial;
-	flow_add(fair, waiting);
+	flow_add(fq, waiting);
 	return true;
 }
 
 bool
-fair_empty(const struct fair *fair)
+fq_empty(const struct fq *fq)
 {
-	return fair->count == 0;
+	return fq->count == 0;
 }
 
 /* Scheduling: deficit round-robin. */
 
 static void
-fair_move(struct flow *flow, struct flow_queue *from, struct flow_queue *to)
+fq_move(struct flow *flow, struct flow_queue *from, struct flow_queue *to)
 {
 	TAILQ_REMOVE(from, flow, entry);
 	TAILQ_INSERT_TAIL(to, flow, entry);
 }
 
 bool
-fair_next(struct fair *fair, struct fair_frame *frame)
+fq_next(struct fq *fq, struct fq_frame *frame)
 {
 	struct flow_queue *list;
 	struct waiting *waiting;
 	struct flow *flow;
 
 	for (;;) {
-		list = TAILQ_EMPTY(&fair->fresh) ? &fair->old : &fair->fresh;
+		list = TAILQ_EMPTY(&fq->fresh) ? &fq->old : &fq->fresh;
 		flow = TAILQ_FIRST(list);
 		if (flow == NULL)
 			return false;
 		if (flow->deficit <= 0) {
 			flow->deficit += QUANTUM;
-			fair_move(flow, list, &fair->old);
+			fq_move(flow, list, &fq->old);
 		} else if (!TAILQ_EMPTY(&flow->frames)) {
 			break;
-		} else if (list == &fair->fresh && !TAILQ_EMPTY(&fair->old)) {
+		} else if (list == &fq->fresh && !TAILQ_EMPTY(&fq->old)) {
 			/*
 			 * Move the idle flow to the old flows. If the flow were
 			 * removed now, its next frame would make it a fresh
 			 * flow, which is served first.
 			 */
-			fair_move(flow, list, &fair->old);
+			fq_move(flow, list, &fq->old);
 		} else {
 			TAILQ_REMOVE(list, flow, entry);
 			flow->active = false;
 		}
 	}
-	waiting = flow_take(fair, flow);
-	TAILQ_INSERT_TAIL(&fair->given, waiting, entry);
+	waiting = flow_take(fq, flow);
+	TAILQ_INSERT_TAIL(&fq->given, waiting, entry);
 	flow->deficit -= (long)(waiting->len + FRAME_COST);
-	fair->turn = flow;
-	*frame = (struct fair_frame){.header = waiting->header,
+	fq->current = flow;
+	*frame = (struct fq_frame){.header = waiting->header,
 	    .data = waiting->data,
 	    .len = waiting->len,
 	    .partial = waiting->partial,
-	    .overtakes = waiting->len <= FAIR_COPY_MAX &&
-		list == &fair->fresh && !TAILQ_EMPTY(&fair->old)};
+	    .overtakes = waiting->len <= FQ_COPY_MAX && list == &fq->fresh &&
+		!TAILQ_EMPTY(&fq->old)};
 	return true;
 }
 
 void
-fair_charge(struct fair *fair, size_t bytes)
+fq_charge(struct fq *fq, size_t bytes)
 {
-	fair->turn->deficit -= (long)bytes;
+	fq->current->deficit -= (long)bytes;
 }
 
 void
-fair_done(struct fair *fair)
+fq_done(struct fq *fq)
 {
 	struct waiting *waiting;
 
-	while ((waiting = TAILQ_FIRST(&fair->given)) != NULL) {
-		TAILQ_REMOVE(&fair->given, waiting, entry);
-		fair_release(fair, waiting);
+	while ((waiting = TAILQ_FIRST(&fq->given)) != NULL) {
+		TAILQ_REMOVE(&fq->given, waiting, entry);
+		fq_release(fq, waiting);
 	}
 }

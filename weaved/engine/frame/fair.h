@@ -22,17 +22,17 @@
  * longest frame that is copied into a queue, bytes; a longer frame waits in the
  * packet buffer in which it arrived
  */
-#define FAIR_COPY_MAX 2048
+#define FQ_COPY_MAX 2048
 
-struct fair;
+struct fq;
 
-struct fair_frame {
+struct fq_frame {
 	struct virtio_net_hdr header;
 	uint8_t *data;
 	size_t len;
 	/* The frame is short, and its flow sends less than the others. */
 	bool overtakes;
-	bool partial; /* as passed to fair_put_part(), otherwise false */
+	bool partial; /* as passed to fq_put_part(), otherwise false */
 };
 
 /*
@@ -41,38 +41,38 @@ struct fair_frame {
  * buffers. The pool must exist longer than the queues. "seed" decides which
  * flows share a queue.
  */
-struct fair *fair_new(
+struct fq *fq_new(
     struct packet_pool *pool, size_t copies, size_t parts, uint64_t seed);
-/* Does nothing if "fair" is NULL. */
-void fair_free(struct fair *fair);
+/* Does nothing if "fq" is NULL. */
+void fq_free(struct fq *fq);
 
 /*
  * Queues the frame that *packet contains. Returns a packet for the next frame:
  * the same one if the frame was copied, else a new one, or NULL if the pool has
  * none. If frames had to be dropped, adds their number to *dropped. Do not call
- * this between fair_next() and fair_done().
+ * this between fq_next() and fq_done().
  */
-struct packet *fair_put(struct fair *fair, struct packet *packet,
+struct packet *fq_put(struct fq *fq, struct packet *packet,
     const struct virtio_net_hdr *header, uint64_t *dropped);
 /*
  * Queues the frame of len bytes that starts at packet->buf + at, and holds a
  * reference to packet. "partial" is true if the frame may have a partial
  * checksum (partial.h). Returns false if the queues are full.
  */
-bool fair_put_part(struct fair *fair, struct packet *packet, size_t at,
-    size_t len, bool partial);
+bool fq_put_part(
+    struct fq *fq, struct packet *packet, size_t at, size_t len, bool partial);
 /*
- * Gets the next scheduled frame, valid until fair_done(). Returns false if no
+ * Gets the next scheduled frame, valid until fq_done(). Returns false if no
  * frame waits.
  */
-bool fair_next(struct fair *fair, struct fair_frame *frame);
+bool fq_next(struct fq *fq, struct fq_frame *frame);
 /*
- * Call this before fair_done() if the frame that fair_next() returned has
+ * Call this before fq_done() if the frame that fq_next() returned has
  * caused additional work. The frame's flow is then treated as if it had sent
  * this many more bytes.
  */
-void fair_charge(struct fair *fair, size_t bytes);
-void fair_done(struct fair *fair);
-bool fair_empty(const struct fair *fair);
+void fq_charge(struct fq *fq, size_t bytes);
+void fq_done(struct fq *fq);
+bool fq_empty(const struct fq *fq);
 
 #endif

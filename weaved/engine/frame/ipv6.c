@@ -110,7 +110,7 @@ ipv6_is_multicast(const struct frame *frame)
 
 size_t
 ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
-    uint64_t *paid, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX])
+    uint64_t *ratelimit, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX])
 {
 	const uint8_t *from = find_ip(frame);
 	uint8_t *ip = out + FRAME_ETHERNET, *icmp = ip + INET_IPV6;
@@ -123,7 +123,7 @@ ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
 	    !is_host(from + SOURCE) ||
 	    !(group ||
 		(is_host(from + DESTINATION) && (frame->data[0] & 1) == 0)) ||
-	    !pace_take(paid, IPV6_ERROR_PAUSE,
+	    !ratelimit_take(ratelimit, IPV6_ERROR_PAUSE,
 		(uint64_t)(IPV6_ERROR_BURST - 1) * IPV6_ERROR_PAUSE, now))
 		return 0;
 	len = MIN(ICMP_HEADER + chain.len, IPV6_MTU_MIN - INET_IPV6);

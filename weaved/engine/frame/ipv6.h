@@ -21,7 +21,7 @@ bool ipv6_is_multicast(const struct frame *frame);
  * forbids an answer, or if the rate limit *paid (common/pace.h) is used up.
  */
 size_t ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
-    uint64_t *paid, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX]);
+    uint64_t *ratelimit, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX]);
 
 /*
  * Only a packet's source should fragment it. But IPv6 lets no source go below

@@ -95,7 +95,7 @@ void packet_sent(struct packet *packet, unsigned count);
 
 /* Returns how many bytes can still be appended. */
 static inline size_t
-packet_room(const struct packet *packet)
+packet_tailroom(const struct packet *packet)
 {
 	return (size_t)(packet->buf + sizeof(packet->buf) - packet->data) -
 	    packet->len;
@@ -111,7 +111,7 @@ packet_append(struct packet *packet, size_t len)
 {
 	uint8_t *end = packet->data + packet->len;
 
-	if (packet_room(packet) < len)
+	if (packet_tailroom(packet) < len)
 		return NULL;
 	packet->len += len;
 	return end;

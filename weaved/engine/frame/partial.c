@@ -15,24 +15,24 @@ pseudo_sum(const uint8_t *data, size_t len, const struct inet *inet)
 }
 
 bool
-partial_possible(const struct inet *inet)
+csum_partial_possible(const struct inet *inet)
 {
 	return inet->protocol == INET_TCP && inet->ip == FRAME_ETHERNET &&
 	    inet->transport == inet->ip + (inet->ipv6 ? INET_IPV6 : INET_IPV4);
 }
 
 bool
-partial_is(const uint8_t *data, size_t len, const struct inet *inet)
+csum_partial_is(const uint8_t *data, size_t len, const struct inet *inet)
 {
 	uint16_t sum = pseudo_sum(data, len, inet);
 
-	return partial_possible(inet) &&
+	return csum_partial_possible(inet) &&
 	    memcmp(data + inet->transport + inet_checksum_offset(inet), &sum,
 		sizeof(sum)) == 0;
 }
 
 void
-partial_put(uint8_t *data, size_t len, const struct inet *inet)
+csum_partial_put(uint8_t *data, size_t len, const struct inet *inet)
 {
 	uint16_t sum = pseudo_sum(data, len, inet);
 
@@ -41,14 +41,14 @@ partial_put(uint8_t *data, size_t len, const struct inet *inet)
 }
 
 void
-partial_complete(uint8_t *data, size_t len)
+csum_partial_complete(uint8_t *data, size_t len)
 {
 	struct inet inet;
 	uint8_t *tcp;
 
 	if (!inet_find_whole(data, len, &inet) || inet.protocol != INET_TCP ||
 	    !inet_find_payload(data, len, &inet) ||
-	    !partial_is(data, len, &inet))
+	    !csum_partial_is(data, len, &inet))
 		return;
 	/*
 	 * Include the checksum field in the sum, because it holds the sum of

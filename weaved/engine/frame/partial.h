@@ -23,18 +23,18 @@
  * Returns true if a frame with these headers may have a partial checksum: it
  * must be TCP, without VLAN tags, IP options or extension headers.
  */
-bool partial_possible(const struct inet *inet);
+bool csum_partial_possible(const struct inet *inet);
 /*
  * Returns true if the frame has a partial checksum. "len" is the length of the
  * whole frame. inet_find_payload() must have found its headers.
  */
-bool partial_is(const uint8_t *data, size_t len, const struct inet *inet);
+bool csum_partial_is(const uint8_t *data, size_t len, const struct inet *inet);
 /*
  * Writes the sum of the pseudo header into the checksum field, also for UDP.
  * Needs only the headers, but "len" is again the length of the whole frame.
  */
-void partial_put(uint8_t *data, size_t len, const struct inet *inet);
+void csum_partial_put(uint8_t *data, size_t len, const struct inet *inet);
 /* Completes the checksum if it is partial. */
-void partial_complete(uint8_t *data, size_t len);
+void csum_partial_complete(uint8_t *data, size_t len);
 
 #endif

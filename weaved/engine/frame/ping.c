@@ -14,7 +14,7 @@
  * never matches, so two daemons cannot answer each other for ever.
  */
 static bool
-asks(uint8_t protocol, const uint8_t *head, uint8_t icmp, uint8_t echo)
+is_request(uint8_t protocol, const uint8_t *head, uint8_t icmp, uint8_t echo)
 {
 	if (protocol == IPPROTO_TCP || protocol == IPPROTO_UDP)
 		return be16dec(head + 2) == CTL_PING_PORT &&
@@ -34,10 +34,12 @@ ping_is_request(const struct frame *frame)
 	    (frame->data[FRAME_MAC] & 1) != 0)
 		return false;
 	if (frame->class == FRAME_IPV4)
-		return asks(ip[9], ip + header, IPPROTO_ICMP, ICMP_ECHO) &&
+		return is_request(
+			   ip[9], ip + header, IPPROTO_ICMP, ICMP_ECHO) &&
 		    (be16dec(ip + 6) & ~IP_DF) == 0 && frame_answerable(frame);
 	return be16dec(ip - 2) == ETHERTYPE_IPV6 &&
-	    asks(ip[6], ip + header, IPPROTO_ICMPV6, ICMP6_ECHO_REQUEST) &&
+	    is_request(
+		ip[6], ip + header, IPPROTO_ICMPV6, ICMP6_ECHO_REQUEST) &&
 	    ip[8] != 0xff && ip[24] != 0xff;
 }
 

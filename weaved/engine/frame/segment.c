@@ -181,7 +181,7 @@ const uint8_t *
 segment_write_headers(const struct segments *segments, size_t i, uint8_t *out)
 {
 	segment_headers(segments, i, out);
-	partial_put(out, segment_len(segments, i), &segments->inet);
+	csum_partial_put(out, segment_len(segments, i), &segments->inet);
 	return segments->data + segments->inet.payload + i * segments->size;
 }
 

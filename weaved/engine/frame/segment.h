@@ -44,8 +44,8 @@ size_t segment_total(const struct segments *segments);
 void segment_write(const struct segments *segments, size_t i, uint8_t *out);
 /*
  * Writes only the headers of frame i, with a partial checksum (partial.h).
- * Returns its payload, which is part of segments->data. partial_possible() must
- * be true for segments->inet.
+ * Returns its payload, which is part of segments->data. csum_partial_possible()
+ * must be true for segments->inet.
  */
 const uint8_t *segment_write_headers(
     const struct segments *segments, size_t i, uint8_t *out);

@@ -18,7 +18,7 @@ static struct ipam_state state_of(const struct ipam *);
 static bool encode_state(const struct ipam_state *, struct gob_encoder *);
 static void save(struct ipam *);
 static void publish(struct ipam *);
-static void tell_removed(struct ipam *);
+static void send_removed(struct ipam *);
 static size_t count_full(const struct ring *);
 static void flush(struct ipam *);
 static void propose(struct ipam *, uint64_t);
@@ -27,7 +27,7 @@ static void create_ring(struct ipam *, const uint64_t *, size_t, uint64_t);
 static void set_nickname(struct ipam *, uint64_t, const char *);
 static int name_compare(const void *, const void *);
 static void prune_nicknames(struct ipam *);
-static void hear(struct ipam *, uint64_t);
+static void handle_message(struct ipam *, uint64_t);
 static bool receive(
     struct ipam *, uint64_t, const struct ipam_state *, uint64_t);
 static void receive_paxos(struct ipam *, const struct paxos_table *, uint64_t);
@@ -76,16 +76,16 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 		load(ipam, stored, len, damaged);
 	ipam->conf.damaged |= *damaged != NULL;
 	ipam->lost |= ipam->conf.damaged && !ipam_has_ring(ipam) &&
-	    (conf->met || conf->nseeds > 1);
+	    (conf->had_peers || conf->nseeds > 1);
 	if (ipam->lost)
 		ipam->conf.init = IPAM_INIT_OBSERVER;
 	ipam->owning = ring_owners(&ipam->ring, &ipam->nowning);
 	ports_start(ipam, now);
 	set_nickname(ipam, conf->name, conf->nickname);
 	state = state_of(ipam);
-	ipam->heard = conf->assigned;
+	ipam->has_peer_ring = conf->host_ranges;
 	if (!encode_state(&state, &ipam->published) ||
-	    (conf->assigned && !ipam_assign(ipam, NULL, 0, now))) {
+	    (conf->host_ranges && !ipam_assign(ipam, NULL, 0, now))) {
 		ipam_free(ipam);
 		return NULL;
 	}
@@ -102,7 +102,7 @@ ipam_free(struct ipam *ipam)
 	requests_free(ipam);
 	ring_free(&ipam->ring);
 	space_free(&ipam->space);
-	ring_free(&ipam->rival.ring);
+	ring_free(&ipam->split_brain.ring);
 	free(ipam->owning);
 	paxos_free(&ipam->paxos);
 	owners_free(&ipam->owners);
@@ -126,7 +126,7 @@ is_shared(const struct ring *ring)
 bool
 ipam_has_peers(const struct ipam *ipam)
 {
-	return ipam->conf.met || ipam->nnicknames > 1 ||
+	return ipam->conf.had_peers || ipam->nnicknames > 1 ||
 	    is_shared(&ipam->ring) || ipam->ops->targets(ipam->arg) > 0;
 }
 
@@ -136,18 +136,19 @@ ipam_has_peers(const struct ipam *ipam)
  * had peers.
  */
 bool
-ipam_is_listening(const struct ipam *ipam, uint64_t now)
+ipam_awaits_ring(const struct ipam *ipam, uint64_t now)
 {
-	return !ipam->heard &&
+	return !ipam->has_peer_ring &&
 	    (ipam->refused || now < ipam->started + ipam->conf.listen) &&
 	    (ipam->conf.damaged ||
-		(ipam_has_ring(ipam) ? ipam_has_peers(ipam) : ipam->conf.met));
+		(ipam_has_ring(ipam) ? ipam_has_peers(ipam)
+				     : ipam->conf.had_peers));
 }
 
 bool
-ipam_has_heard(const struct ipam *ipam)
+ipam_has_peer_ring(const struct ipam *ipam)
 {
-	return ipam->heard;
+	return ipam->has_peer_ring;
 }
 
 void
@@ -157,11 +158,11 @@ ipam_set_refused(struct ipam *ipam, bool refused)
 }
 
 static void
-hear(struct ipam *ipam, uint64_t now)
+handle_message(struct ipam *ipam, uint64_t now)
 {
-	if (ipam_is_listening(ipam, now))
-		ipam->next_tick = ipam->settled_at = now + ipam->conf.settle;
-	ipam->heard = true;
+	if (ipam_awaits_ring(ipam, now))
+		ipam->next_tick = ipam->hold_until = now + ipam->conf.hold_time;
+	ipam->has_peer_ring = true;
 }
 
 static void
@@ -251,7 +252,7 @@ const char *
 ipam_nickname(const struct ipam *ipam, uint64_t peer)
 {
 	size_t i =
-	    ARRAY_PLACE_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
+	    ARRAY_LOWER_BOUND_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 
 	return i < ipam->nnicknames && ipam->nicknames[i].peer == peer
 	    ? ipam->nicknames[i].text
@@ -274,7 +275,7 @@ static void
 set_nickname(struct ipam *ipam, uint64_t peer, const char *text)
 {
 	size_t i =
-	    ARRAY_PLACE_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
+	    ARRAY_LOWER_BOUND_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 	struct ipam_nickname *nicknames;
 
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer) {
@@ -305,7 +306,7 @@ ipam_set_members(struct ipam *ipam, uint32_t count, uint64_t now)
 		ipam->conf.init = IPAM_INIT_CONSENSUS;
 	}
 	requests_try(ipam, now);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 void
@@ -316,7 +317,7 @@ ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now)
 	strlcpy(ipam->conf.nickname, nickname, sizeof(ipam->conf.nickname));
 	set_nickname(ipam, ipam->conf.name, nickname);
 	ipam_changed(ipam);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 static int
@@ -355,7 +356,7 @@ void
 ipam_peer_gone(struct ipam *ipam, uint64_t peer)
 {
 	size_t i =
-	    ARRAY_PLACE_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
+	    ARRAY_LOWER_BOUND_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer ||
 	    peer == ipam->conf.name || ring_count_owned(&ipam->ring, peer) > 0)
@@ -380,7 +381,7 @@ state_of(const struct ipam *ipam)
 	 * Do not save a ring made from host-ranges; it would later contradict a
 	 * shared ring.
 	 */
-	state.has_ring = ipam_has_ring(ipam) && !ipam->conf.assigned;
+	state.has_ring = ipam_has_ring(ipam) && !ipam->conf.host_ranges;
 	state.has_paxos =
 	    !state.has_ring && ipam->conf.init != IPAM_INIT_OBSERVER;
 	if (state.has_ring)
@@ -469,10 +470,10 @@ ipam_saved(struct ipam *ipam, const char *error, uint64_t now)
 		ipam->saved = ipam->saving;
 		publish(ipam);
 		transfer_commit(ipam, now);
-		tell_removed(ipam);
+		send_removed(ipam);
 	}
 	ipam->saving = 0;
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 /* Makes the state that has just been saved the one that we gossip. */
@@ -491,7 +492,7 @@ publish(struct ipam *ipam)
  * that was offline at the time.
  */
 static void
-tell_removed(struct ipam *ipam)
+send_removed(struct ipam *ipam)
 {
 	size_t n;
 	uint64_t *owners = ring_owners(&ipam->ring, &n);
@@ -524,7 +525,7 @@ count_full(const struct ring *ring)
 }
 
 void
-ipam_settle(struct ipam *ipam, uint64_t now)
+ipam_commit(struct ipam *ipam, uint64_t now)
 {
 	size_t full = count_full(&ipam->ring);
 
@@ -534,7 +535,7 @@ ipam_settle(struct ipam *ipam, uint64_t now)
 	 * old copy of the ring could then override the entries of peers to
 	 * which we have given addresses since.
 	 */
-	if (ipam_has_ring(ipam) && !ipam_is_listening(ipam, now) &&
+	if (ipam_has_ring(ipam) && !ipam_awaits_ring(ipam, now) &&
 	    ring_count_free(&ipam->ring, &ipam->space))
 		ipam_changed(ipam);
 	/*
@@ -628,9 +629,9 @@ void
 ipam_ring_changed(struct ipam *ipam, uint64_t now)
 {
 	/* After the first division, tick at once to claim what we use. */
-	if (ipam->paxos.known.n > 1 && ipam->conf.settle > 0) {
+	if (ipam->paxos.known.n > 1 && ipam->conf.hold_time > 0) {
 		ipam->next_tick = now;
-		ipam->settled_at = now + ipam->conf.settle;
+		ipam->hold_until = now + ipam->conf.hold_time;
 	}
 	ipam->establishing = ipam->lost = false;
 	ipam->changed_at = now;
@@ -654,7 +655,7 @@ ipam_establish(struct ipam *ipam, uint64_t now)
 	uint32_t members = ipam->conf.count;
 
 	if (ipam_has_ring(ipam) || ipam->establishing || ipam->left ||
-	    ipam_is_listening(ipam, now))
+	    ipam_awaits_ring(ipam, now))
 		return;
 	ipam->establishing = true;
 	if (members == 0)
@@ -748,7 +749,7 @@ ipam_receive(struct ipam *ipam, uint64_t source, const uint8_t *data,
 	 */
 	if (source != PEERNAME_UNKNOWN && source != ipam->conf.name)
 		ipam_announce(ipam, source, true);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 void
@@ -770,8 +771,8 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 		break;
 	case IPAM_RING_UPDATE:
 		if (receive(ipam, source, &unicast.state, now)) {
-			transfer_heard(ipam, source, &unicast.state.ring);
-			conflict_judge(ipam, source, now);
+			transfer_received(ipam, source, &unicast.state.ring);
+			conflict_evaluate(ipam, source, now);
 		}
 		break;
 	case IPAM_SPACE_DENIED:
@@ -781,7 +782,7 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 		break;
 	}
 	ipam_unicast_free(&unicast);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 /*
@@ -799,7 +800,7 @@ receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 	if (state->has_ring) {
 		if (state->ring.nentries == 0)
 			return false;
-		hear(ipam, now);
+		handle_message(ipam, now);
 		return conflict_merge(ipam, source, &state->ring, now);
 	}
 	if (ipam_has_ring(ipam)) {
@@ -811,7 +812,7 @@ receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 		 * one have none.
 		 */
 		if (!ipam->conf.damaged)
-			hear(ipam, now);
+			handle_message(ipam, now);
 		receive_paxos(ipam, &state->paxos, now);
 	} else if (source != PEERNAME_UNKNOWN &&
 	    ipam->conf.init == IPAM_INIT_CONSENSUS)
@@ -845,11 +846,11 @@ ipam_tick(struct ipam *ipam, uint64_t now)
 	uint64_t next, retry;
 
 	if (now >= ipam->next_tick) {
-		ipam->next_tick = now < ipam->settled_at ? ipam->settled_at
+		ipam->next_tick = now < ipam->hold_until ? ipam->hold_until
 							 : now + IPAM_TICK_MS;
 		if (ipam->establishing && !ipam_has_ring(ipam))
 			propose(ipam, now);
-		rival_judge(ipam, now);
+		split_brain_evaluate(ipam, now);
 		ipam->ndenials = 0;
 		requests_try(ipam, now);
 		conflict_reclaim(ipam);
@@ -861,7 +862,7 @@ ipam_tick(struct ipam *ipam, uint64_t now)
 	}
 	retry = requests_retry(ipam, now);
 	next = requests_tick(ipam, now);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 	next = MIN(MIN(next, retry), MIN(ipam->next_tick, ipam->reclaim_at));
 	retry = ports_tick(ipam, now);
 	return MIN(next, MIN(retry, transfer_due(ipam)));

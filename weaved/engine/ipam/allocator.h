@@ -66,12 +66,12 @@ struct ipam_conf {
 	uint32_t count;
 	bool await; /* assign no addresses before ipam_set_members() */
 	/* share no ring; ipam_assign() says who has which range */
-	bool assigned;
+	bool host_ranges;
 	/* the host has rebooted since the stored state was written */
 	bool rebooted;
 	/* the state file of an earlier run was quarantined as damaged */
 	bool damaged;
-	bool met; /* this host has been connected to peers before */
+	bool had_peers; /* this host has been connected to peers before */
 	/* pods have only the IPv6 addresses that embed their IPv4 ones */
 	bool no_arp;
 	/*
@@ -84,7 +84,7 @@ struct ipam_conf {
 	 * first contact with a peer, ms; meanwhile the other peers claim the
 	 * addresses that they already use
 	 */
-	uint32_t settle;
+	uint32_t hold_time;
 	uint64_t seeds[IPAM_SEEDS_MAX];
 	size_t nseeds;
 };
@@ -141,7 +141,7 @@ struct ipam_ops {
 	 * are still attached, with their addresses. The answer comes by
 	 * ipam_set_ports(), with this number, which is not 0.
 	 */
-	void (*look)(void *arg, uint32_t number);
+	void (*scan)(void *arg, uint32_t number);
 	/*
 	 * A client has released this address of "id". "shared" is true for an
 	 * address outside the IP allocation range that has further owners.
@@ -156,7 +156,7 @@ struct ipam_ops {
 	bool (*hide)(void *arg, uint32_t addr);
 	/*
 	 * Sends an ARP probe for the address to the bridge and to all peers.
-	 * The answers come by ipam_hear_arp().
+	 * The answers come by ipam_recv_arp().
 	 */
 	void (*probe)(void *arg, uint32_t addr);
 };
@@ -179,7 +179,7 @@ void ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now);
 void ipam_set_members(struct ipam *ipam, uint32_t count, uint64_t now);
 
 /* Returns true if a peer's ring has come since the start, or none is needed. */
-bool ipam_has_heard(const struct ipam *ipam);
+bool ipam_has_peer_ring(const struct ipam *ipam);
 /*
  * While a peer answers but refuses our password, this host is not alone, so
  * conf.listen does not end the wait for a ring.
@@ -192,8 +192,8 @@ struct ipam_share {
 };
 
 /*
- * For conf.assigned: replaces the ranges of all hosts. They are ascending and
- * disjoint. Returns false if out of memory. Call ipam_tick() afterwards.
+ * For conf.host_ranges: replaces the ranges of all hosts. They are ascending
+ * and disjoint. Returns false if out of memory. Call ipam_tick() afterwards.
  */
 bool ipam_assign(
     struct ipam *ipam, const struct ipam_share *list, size_t n, uint64_t now);
@@ -215,7 +215,7 @@ struct ipam_in_use {
  * range.
  *
  * Call ipam_set_in_use() before the first ipam_tick(). Call ipam_set_ports()
- * with the result of ops->look; it also frees the addresses of containers that
+ * with the result of ops->scan; it also frees the addresses of containers that
  * are gone.
  */
 void ipam_set_in_use(
@@ -229,7 +229,7 @@ void ipam_foreign_ports(struct ipam *ipam, uint64_t now);
  * answered ops->probe. Call it with "answer" false for other ARP messages of
  * other peers that use or probe the address. Calls none of the ops.
  */
-void ipam_hear_arp(
+void ipam_recv_arp(
     struct ipam *ipam, uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
 
 /* Tells IPAM the result of ops->save. error is NULL if the data is on disk. */

@@ -74,8 +74,8 @@ struct request {
 	 * number of the scan (ports.c) that the request waits for, or 0, and
 	 * the deadline of that wait
 	 */
-	uint32_t look;
-	uint64_t look_until;
+	uint32_t scan;
+	uint64_t scan_until;
 	uint64_t peer; /* for a transfer: the peer that loses its ranges */
 
 	/* The fields below are set when the request is decided. */
@@ -185,7 +185,7 @@ struct ipam {
 	} failed;
 	uint64_t free_when_full; /* see ipam_subnet_is_full() */
 	uint64_t next_tick;
-	uint64_t settled_at; /* when conf.settle has passed */
+	uint64_t hold_until; /* when conf.settle has passed */
 	/* when requests_retry() is due; UINT64_MAX if it has nothing to do */
 	uint64_t retry_at;
 	uint32_t reclaim; /* index of the next address for conflict_reclaim() */
@@ -194,7 +194,7 @@ struct ipam {
 	uint64_t changed_at; /* when the ring last changed, ms */
 	uint64_t started; /* ms */
 	bool refused; /* see ipam_set_refused() */
-	bool heard; /* a peer's ring has come since the start */
+	bool has_peer_ring; /* a peer's ring has come since the start */
 	/*
 	 * this host was a member of a mesh, and has lost its copy of the ring
 	 */
@@ -219,7 +219,7 @@ struct ipam {
 	struct deferred {
 		uint64_t peer;
 		struct ip_range range;
-		uint32_t look;
+		uint32_t scan;
 		uint64_t since; /* ms */
 	} deferred[DEFERRED_MAX];
 	size_t ndeferred;
@@ -227,9 +227,10 @@ struct ipam {
 	struct {
 		/* has no entries unless there is a split brain */
 		struct ring ring;
+		/* the last peer that sent that ring, and when, ms */
 		uint64_t peer,
-		    heard; /* the last peer that sent that ring, and when, ms */
-	} rival;
+		    has_peer_ring;
+	} split_brain;
 	struct suspect suspects[SUSPECTS_MAX];
 	size_t nsuspects;
 	uint64_t next_probe; /* earliest time for the next probes, ms */
@@ -285,7 +286,7 @@ bool ipam_has_ring(const struct ipam *ipam);
 /* Returns true if this host has, or has had, any peer. */
 bool ipam_has_peers(const struct ipam *ipam);
 /* Returns true while this host waits for a peer's ring after its start. */
-bool ipam_is_listening(const struct ipam *ipam, uint64_t now);
+bool ipam_awaits_ring(const struct ipam *ipam, uint64_t now);
 /* Removes the record, and frees its address unless that has another owner. */
 void ipam_forget(struct ipam *ipam, struct owner *owner);
 void ipam_changed(struct ipam *ipam);
@@ -293,7 +294,7 @@ void ipam_changed(struct ipam *ipam);
  * Call this after every change. It starts to save the state. It also sends the
  * gossip and the answers that had to wait until an earlier change was on disk.
  */
-void ipam_settle(struct ipam *ipam, uint64_t now);
+void ipam_commit(struct ipam *ipam, uint64_t now);
 /*
  * Copies our ranges from ipam->ring to ipam->space. Returns false if out of
  * memory.
@@ -372,15 +373,16 @@ void release_undo(struct ipam *ipam, struct request *request);
 void release_done(struct ipam *ipam, const struct request *request);
 
 /* donor.c */
-bool ipam_ask_space(struct ipam *ipam, uint64_t peer, struct ip_range range);
+bool ipam_request_space(
+    struct ipam *ipam, uint64_t peer, struct ip_range range);
 void donor_receive(
     struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now);
 /*
  * Returns true if a peer's request for exactly this address waits for a scan.
  */
-bool donor_is_asked(const struct ipam *ipam, uint32_t addr);
+bool donor_has_request(const struct ipam *ipam, uint32_t addr);
 /* Answers the requests that have waited for the last scan. */
-void donor_looked(struct ipam *ipam, uint64_t now);
+void donor_scanned(struct ipam *ipam, uint64_t now);
 /* Denies the requests whose donations could not be saved. */
 void donor_unsaved(struct ipam *ipam);
 
@@ -391,7 +393,7 @@ uint64_t transfer_due(const struct ipam *ipam);
 /*
  * Call this with each ring of our mesh that a peer has sent to us by unicast.
  */
-void transfer_heard(
+void transfer_received(
     struct ipam *ipam, uint64_t peer, const struct ring *theirs);
 /*
  * Call this when a save has ended. Returns false if that save had a transfer
@@ -404,7 +406,7 @@ void transfer_commit(struct ipam *ipam, uint64_t now);
 /* ports.c */
 void ports_start(struct ipam *ipam, uint64_t now);
 /* Starts a scan now, or when the running one has ended. */
-void ports_look(struct ipam *ipam, uint64_t now);
+void ports_scan(struct ipam *ipam, uint64_t now);
 /* Call this whenever a client gets the owner's address. */
 void ports_expect(
     struct ipam *ipam, struct owner *owner, enum owner_port port, uint64_t now);
@@ -420,24 +422,25 @@ bool ports_await(struct ipam *ipam, struct request *request, uint64_t now);
 uint64_t ports_tick(struct ipam *ipam, uint64_t now);
 
 /* rival.c */
-void rival_meet(
+void split_brain_record(
     struct ipam *ipam, uint64_t peer, const struct ring *theirs, uint64_t now);
-bool rival_is_known(const struct ipam *ipam, uint64_t now);
+bool split_brain_is_known(const struct ipam *ipam, uint64_t now);
 /* Returns true, and sets *why, if this host must not assign addresses. */
-bool rival_wins(const struct ipam *ipam, struct reason *why, uint64_t now);
+bool split_brain_lost(
+    const struct ipam *ipam, struct reason *why, uint64_t now);
 /* Adopts the other ring of a split brain if it wins and adopting it is safe. */
-void rival_judge(struct ipam *ipam, uint64_t now);
+void split_brain_evaluate(struct ipam *ipam, uint64_t now);
 
 /* assigned.c */
 /* Returns true if this host has ranges, but none with this address of pods. */
-bool assigned_is_outside(const struct ipam *ipam, uint32_t addr);
+bool host_ranges_is_outside(const struct ipam *ipam, uint32_t addr);
 /* Returns how many warnings it has written. */
-size_t assigned_warnings(const struct ipam *ipam, struct reason list[2]);
+size_t host_ranges_warnings(const struct ipam *ipam, struct reason list[2]);
 
 /* duplicates.c */
 void duplicates_suspect_all(struct ipam *ipam);
 /* Call this after each scan of the ports. */
-void duplicates_looked(struct ipam *ipam);
+void duplicates_scanned(struct ipam *ipam);
 void duplicates_tick(struct ipam *ipam, uint64_t now);
 /* Returns true if the address is proven to be in use on another host, too. */
 bool duplicates_has(const struct ipam *ipam, uint32_t addr);
@@ -446,7 +449,7 @@ size_t duplicates_list(
     const struct ipam *ipam, struct reason *list, size_t max);
 
 /* conflict.c */
-void conflict_note(struct ipam *ipam, uint64_t peer, uint64_t now,
+void conflict_record(struct ipam *ipam, uint64_t peer, uint64_t now,
     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 /*
  * Merges a peer's ring into ours. If the two contradict each other, records
@@ -466,10 +469,10 @@ void conflict_reclaim(struct ipam *ipam);
 void conflict_reclaim_new(struct ipam *ipam, uint64_t now);
 /*
  * A peer's denial is followed by its ring. Call conflict_denied() for the first
- * and conflict_judge() for the second. If the peer still owns an address that
- * is in use here, that is a conflict.
+ * and conflict_evaluate() for the second. If the peer still owns an address
+ * that is in use here, that is a conflict.
  */
 void conflict_denied(struct ipam *ipam, uint64_t from, struct ip_range range);
-void conflict_judge(struct ipam *ipam, uint64_t from, uint64_t now);
+void conflict_evaluate(struct ipam *ipam, uint64_t from, uint64_t now);
 
 #endif

@@ -146,14 +146,14 @@ ipam_findings(
 	size_t n = duplicates_list(ipam, list, DUPLICATES_SHOWN);
 	char subnet[SUBNET_STRLEN], text[CAUSE_TEXT_MAX];
 
-	n += assigned_warnings(ipam, list + n);
+	n += host_ranges_warnings(ipam, list + n);
 	if (ipam->lost)
 		reason_set(&list[n++], CAUSE_IPAM_LOST);
-	else if (ipam->refused && ipam_is_listening(ipam, now))
+	else if (ipam->refused && ipam_awaits_ring(ipam, now))
 		reason_set(&list[n++], CAUSE_IPAM_SHUT_OUT);
-	else if (!ipam->left && rival_wins(ipam, &list[n], now))
+	else if (!ipam->left && split_brain_lost(ipam, &list[n], now))
 		n++;
-	else if (!ipam->left && !ipam->conf.assigned &&
+	else if (!ipam->left && !ipam->conf.host_ranges &&
 	    ipam->conf.subnet.len > ipam->conf.range.len &&
 	    ipam_subnet_is_full(ipam))
 		reason_set_detail(&list[n++], CAUSE_SUBNET_FULL, "%s",

@@ -47,15 +47,15 @@ ipam_assign(
 }
 
 bool
-assigned_is_outside(const struct ipam *ipam, uint32_t addr)
+host_ranges_is_outside(const struct ipam *ipam, uint32_t addr)
 {
-	return ipam->conf.assigned && ipam->space.owned.n > 0 &&
+	return ipam->conf.host_ranges && ipam->space.owned.n > 0 &&
 	    addr >= ipam->universe.start && addr < ipam->universe.end &&
 	    ring_owner(&ipam->ring, addr) != ipam->conf.name;
 }
 
 size_t
-assigned_warnings(const struct ipam *ipam, struct reason list[2])
+host_ranges_warnings(const struct ipam *ipam, struct reason list[2])
 {
 	char addr[IPV4_STRLEN];
 	struct owner *owner;
@@ -63,10 +63,10 @@ assigned_warnings(const struct ipam *ipam, struct reason list[2])
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL && n == 0;
 	    owner = owners_next(owner, NULL))
-		if (assigned_is_outside(ipam, owner->addr))
+		if (host_ranges_is_outside(ipam, owner->addr))
 			reason_set_detail(&list[n++], CAUSE_RANGES_OUTSIDE,
 			    "%s", ipv4_format(owner->addr, addr));
-	if (ipam->conf.assigned && ipam->space.owned.n > 0 &&
+	if (ipam->conf.host_ranges && ipam->space.owned.n > 0 &&
 	    space_count_free(
 		&ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0)
 		reason_set(&list[n++], CAUSE_RANGES_FULL);

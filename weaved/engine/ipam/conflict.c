@@ -30,15 +30,15 @@
 #define RECLAIM_ENTRIES (RING_ENTRIES_MAX / 4)
 
 static struct conflict *conflict_slot(struct ipam *, const char *, uint64_t);
-static bool merge_giving_way(struct ipam *, const struct ring *, bool *);
+static bool merge_yielding(struct ipam *, const struct ring *, bool *);
 static bool break_ties(struct ring *, const struct ring *);
 static bool restore_last_range(struct ring *, const struct ring *);
 static void drop_last_range(const struct ring *, struct ring *);
 static const char *range_text(const struct ring *, char[RANGE_TEXT]);
-static void note_ring(
+static void record_ring(
     struct ipam *, uint64_t, const struct ring *, const char *, uint64_t);
-static bool ask_back(struct ipam *, struct owner *);
-static bool give_up(struct ipam *, struct owner *);
+static bool request_back(struct ipam *, struct owner *);
+static bool drop_bridge_address(struct ipam *, struct owner *);
 
 static struct conflict *
 conflict_slot(struct ipam *ipam, const char *text, uint64_t now)
@@ -60,7 +60,7 @@ conflict_slot(struct ipam *ipam, const char *text, uint64_t now)
 }
 
 void
-conflict_note(
+conflict_record(
     struct ipam *ipam, uint64_t peer, uint64_t now, const char *fmt, ...)
 {
 	struct conflict *conflict;
@@ -172,7 +172,7 @@ drop_last_range(const struct ring *ours, struct ring *theirs)
  * use on this host.
  */
 static bool
-merge_giving_way(struct ipam *ipam, const struct ring *theirs, bool *changed)
+merge_yielding(struct ipam *ipam, const struct ring *theirs, bool *changed)
 {
 	static const struct space unused;
 	struct ring ours, other;
@@ -211,20 +211,20 @@ range_text(const struct ring *ring, char buf[RANGE_TEXT])
 }
 
 static void
-note_ring(struct ipam *ipam, uint64_t who, const struct ring *theirs,
+record_ring(struct ipam *ipam, uint64_t who, const struct ring *theirs,
     const char *why, uint64_t now)
 {
 	char peer[IPAM_PEER_TEXT], received[RANGE_TEXT], own[RANGE_TEXT];
 
 	ipam_peer_text(ipam, who, peer, sizeof(peer));
 	if (theirs->start != ipam->ring.start || theirs->end != ipam->ring.end)
-		conflict_note(ipam, who, now,
+		conflict_record(ipam, who, now,
 		    "Incompatible IP allocation ranges (received: %s, ours: "
 		    "%s) from %s",
 		    range_text(theirs, received), range_text(&ipam->ring, own),
 		    peer);
 	else
-		conflict_note(ipam, who, now, "%s, says %s", why, peer);
+		conflict_record(ipam, who, now, "%s, says %s", why, peer);
 }
 
 bool
@@ -235,27 +235,28 @@ conflict_merge(
 	 * The ring's own "peer" field names its sender. "source" may differ,
 	 * because a relay sends its own ring under the original source.
 	 */
-	const uint64_t keeper = theirs->peer & PEERNAME_MAX;
+	const uint64_t sender = theirs->peer & PEERNAME_MAX;
 	const bool fits = theirs->start == ipam->ring.start &&
 	    theirs->end == ipam->ring.end && ring_check(theirs) == NULL;
-	const bool rival = fits && ring_seeds_differ(&ipam->ring, theirs);
-	const bool tied = fits && !rival && break_ties(&ipam->ring, theirs);
+	const bool split_brain = fits && ring_seeds_differ(&ipam->ring, theirs);
+	const bool tied =
+	    fits && !split_brain && break_ties(&ipam->ring, theirs);
 	bool changed;
 	const char *error =
 	    ring_merge(&ipam->ring, theirs, &ipam->space, &changed);
 	bool merged = error == NULL;
 
 	if (!merged)
-		note_ring(ipam, source == PEERNAME_UNKNOWN ? keeper : source,
+		record_ring(ipam, source == PEERNAME_UNKNOWN ? sender : source,
 		    theirs, error, now);
-	if (rival)
-		rival_meet(ipam, keeper, theirs, now);
+	if (split_brain)
+		split_brain_record(ipam, sender, theirs, now);
 	else if (!merged && fits && ipam_has_ring(ipam)) {
-		merged = merge_giving_way(ipam, theirs, &changed);
+		merged = merge_yielding(ipam, theirs, &changed);
 		ipam->counters.repairs += changed;
 	}
-	if (merged && keeper == ipam->rival.peer)
-		ring_free(&ipam->rival.ring);
+	if (merged && sender == ipam->split_brain.peer)
+		ring_free(&ipam->split_brain.ring);
 	if (changed || tied)
 		ipam_ring_changed(ipam, now);
 	if (tied)
@@ -276,13 +277,13 @@ conflict_contested(const struct ipam *ipam, const struct owner *owner)
  * false if there is no route to that peer.
  */
 static bool
-ask_back(struct ipam *ipam, struct owner *owner)
+request_back(struct ipam *ipam, struct owner *owner)
 {
 	owner->asked = ring_owner(&ipam->ring, owner->addr);
 	return ipam->left ||
 	    (owner->port == OWNER_PORT_FOUND &&
 		ipam->ring.nentries >= RECLAIM_ENTRIES) ||
-	    ipam_ask_space(ipam, owner->asked,
+	    ipam_request_space(ipam, owner->asked,
 		(struct ip_range){owner->addr, owner->addr + 1});
 }
 
@@ -300,7 +301,7 @@ conflict_reclaim(struct ipam *ipam)
 			ipam->reclaim = index;
 			return;
 		}
-		ask_back(ipam, owner);
+		request_back(ipam, owner);
 	}
 	ipam->reclaim = 0;
 }
@@ -316,8 +317,8 @@ conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 	struct owner *owner = owners_first(&ipam->owners, CTL_EXPOSE_ID);
 	size_t asked = 0;
 
-	if (owner != NULL && assigned_is_outside(ipam, owner->addr))
-		give_up(ipam, owner);
+	if (owner != NULL && host_ranges_is_outside(ipam, owner->addr))
+		drop_bridge_address(ipam, owner);
 	for (owner = owners_first(&ipam->owners, NULL);
 	    owner != NULL && asked < RECLAIMS_NEW;
 	    owner = owners_next(owner, NULL)) {
@@ -339,7 +340,7 @@ conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 			continue;
 		}
 		asked++;
-		if (ask_back(ipam, owner))
+		if (request_back(ipam, owner))
 			continue;
 		owner->asked = PEERNAME_UNKNOWN;
 		if (now < ipam->changed_at + IPAM_TICK_MS)
@@ -364,10 +365,10 @@ conflict_denied(struct ipam *ipam, uint64_t from, struct ip_range range)
  * us. Returns true if the address was given up.
  */
 static bool
-give_up(struct ipam *ipam, struct owner *owner)
+drop_bridge_address(struct ipam *ipam, struct owner *owner)
 {
 	if (strcmp(owner->id, CTL_EXPOSE_ID) != 0 ||
-	    (ipam->ports.any && !ipam->conf.assigned) ||
+	    (ipam->ports.any && !ipam->conf.host_ranges) ||
 	    !ipam->ops->hide(ipam->arg, owner->addr))
 		return false;
 	ipam->ports.released = ipam->ports.asked;
@@ -382,7 +383,7 @@ give_up(struct ipam *ipam, struct owner *owner)
  * a conflict only if ARP probes show a duplicate.
  */
 void
-conflict_judge(struct ipam *ipam, uint64_t from, uint64_t now)
+conflict_evaluate(struct ipam *ipam, uint64_t from, uint64_t now)
 {
 	char addr[IPV4_STRLEN], peer[IPAM_PEER_TEXT];
 	struct owner *owner, *next;
@@ -394,11 +395,11 @@ conflict_judge(struct ipam *ipam, uint64_t from, uint64_t now)
 			continue;
 		owner->denied = false;
 		if (ring_owner(&ipam->ring, owner->addr) != from ||
-		    give_up(ipam, owner) ||
+		    drop_bridge_address(ipam, owner) ||
 		    (owner->port == OWNER_PORT_FOUND && !ipam->conf.no_arp &&
 			!duplicates_has(ipam, owner->addr)))
 			continue;
-		conflict_note(ipam, from, now,
+		conflict_record(ipam, from, now,
 		    "%s is in use here by %s and belongs to %s",
 		    ipv4_format(owner->addr, addr), owner->id,
 		    ipam_peer_text(ipam, from, peer, sizeof(peer)));

@@ -32,7 +32,7 @@ send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
 }
 
 bool
-ipam_ask_space(struct ipam *ipam, uint64_t peer, struct ip_range range)
+ipam_request_space(struct ipam *ipam, uint64_t peer, struct ip_range range)
 {
 	if (!send_range(ipam, peer, IPAM_SPACE_REQUEST, range))
 		return false;
@@ -86,7 +86,7 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 static void
 answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 {
-	const bool unsure = ipam_is_listening(ipam, now) ||
+	const bool unsure = ipam_awaits_ring(ipam, now) ||
 	    ipam->transfer.step > TRANSFER_ASKING;
 	const bool saves = ipam->save_error[0] == '\0';
 	const struct announcement *unsaved = unsaved_for(ipam, peer);
@@ -149,11 +149,11 @@ donor_receive(
 	}
 	ipam->deferred[ipam->ndeferred++] =
 	    (struct deferred){peer, range, ipam->ports.asked + 1, now};
-	ports_look(ipam, now);
+	ports_scan(ipam, now);
 }
 
 bool
-donor_is_asked(const struct ipam *ipam, uint32_t addr)
+donor_has_request(const struct ipam *ipam, uint32_t addr)
 {
 	for (size_t i = 0; i < ipam->ndeferred; i++)
 		if (ipam->deferred[i].range.start == addr &&
@@ -163,14 +163,14 @@ donor_is_asked(const struct ipam *ipam, uint32_t addr)
 }
 
 void
-donor_looked(struct ipam *ipam, uint64_t now)
+donor_scanned(struct ipam *ipam, uint64_t now)
 {
 	size_t kept = 0;
 
 	for (size_t i = 0; i < ipam->ndeferred; i++) {
 		const struct deferred one = ipam->deferred[i];
 
-		if (one.look > ipam->ports.answered)
+		if (one.scan > ipam->ports.answered)
 			ipam->deferred[kept++] = one;
 		else
 			answer(ipam, one.peer, one.range, now);

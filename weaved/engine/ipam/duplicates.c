@@ -16,7 +16,7 @@
 
 static struct suspect *find(struct ipam *, uint32_t);
 static void suspect(struct ipam *, uint32_t);
-static bool judge(struct ipam *, struct suspect *);
+static bool evaluate(struct ipam *, struct suspect *);
 static void describe(
     const struct ipam *, const struct suspect *, struct reason *);
 
@@ -47,7 +47,7 @@ duplicates_suspect_all(struct ipam *ipam)
 }
 
 void
-duplicates_looked(struct ipam *ipam)
+duplicates_scanned(struct ipam *ipam)
 {
 	struct owner *owner;
 
@@ -66,7 +66,7 @@ duplicates_looked(struct ipam *ipam)
 }
 
 void
-ipam_hear_arp(
+ipam_recv_arp(
     struct ipam *ipam, uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
 {
 	struct suspect *one;
@@ -102,7 +102,7 @@ describe(const struct ipam *ipam, const struct suspect *one, struct reason *why)
  * Counts the answers to the last probe. Returns false if the address is fine.
  */
 static bool
-judge(struct ipam *ipam, struct suspect *one)
+evaluate(struct ipam *ipam, struct suspect *one)
 {
 	if (!one->probed)
 		return true;
@@ -123,7 +123,7 @@ duplicates_tick(struct ipam *ipam, uint64_t now)
 		return;
 	ipam->next_probe = now + IPAM_TICK_MS / 2;
 	for (size_t i = 0; i < ipam->nsuspects; i++)
-		if (judge(ipam, &ipam->suspects[i]))
+		if (evaluate(ipam, &ipam->suspects[i]))
 			ipam->suspects[kept++] = ipam->suspects[i];
 	ipam->nsuspects = kept;
 	for (size_t i = 0; i < kept; i++) {

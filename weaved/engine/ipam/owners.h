@@ -44,7 +44,7 @@ struct owner {
 	 * The fields below are not saved. For the numbers of scans see ports.c.
 	 */
 	uint64_t until; /* the address is kept without a port until then, ms */
-	uint32_t assigned; /* last scan begun before a client got it */
+	uint32_t host_ranges; /* last scan begun before a client got it */
 	uint32_t attached; /* last scan that found the owner's port */
 	uint32_t listed; /* last scan that found the address on any port */
 	uint32_t holders; /* on how many ports that scan found it */

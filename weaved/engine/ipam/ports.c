@@ -10,10 +10,10 @@
 #include "common/podid.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
-#define LOOK_MS 10000 /* interval between periodic scans, ms */
-#define LOOK_SOON_MS 1000 /* delay of the scan for a new container's port, ms */
+#define SCAN_MS 10000 /* interval between periodic scans, ms */
+#define SCAN_SOON_MS 1000 /* delay of the scan for a new container's port, ms */
 /* how long a request waits for a rescan of the bridge ports, ms */
-#define LOOK_WAIT_MS 2000
+#define SCAN_WAIT_MS 2000
 /*
  * Unless a request needs it sooner, an address is freed this long after its
  * port has gone, ms.
@@ -27,14 +27,14 @@
 #define ATTACH_MS 300000
 
 static bool is_port_id(const char *);
-static void look(struct ipam *, uint64_t);
-static bool is_former(const struct owner *, const char *);
+static void scan(struct ipam *, uint64_t);
+static bool is_old(const struct owner *, const char *);
 static void mark(struct ipam *, const struct ipam_in_use *, uint32_t);
 static bool record(
     struct ipam *, const struct ipam_in_use *, uint32_t, uint64_t);
 static void compare(
     struct ipam *, const struct ipam_in_use *, size_t, uint32_t, uint64_t);
-static bool is_scarce(const struct ipam *);
+static bool is_exhausted(const struct ipam *);
 static bool is_wanted(const struct ipam *, const struct owner *);
 static void free_gone(struct ipam *, uint64_t);
 
@@ -54,7 +54,7 @@ ports_start(struct ipam *ipam, uint64_t now)
 {
 	struct owner *owner;
 
-	ipam->ports.next = now + LOOK_MS;
+	ipam->ports.next = now + SCAN_MS;
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
 	    owner = owners_next(owner, NULL)) {
 		owner->until = now + GONE_MS;
@@ -82,10 +82,10 @@ ports_expect(
 		ipam_changed(ipam);
 	owner->port = port;
 	ipam->ports.any |= port == OWNER_PORT_COMING;
-	owner->assigned = ipam->ports.asked;
+	owner->host_ranges = ipam->ports.asked;
 	owner->until = now + ATTACH_MS;
-	if (ipam->ports.next > now + LOOK_SOON_MS)
-		ipam->ports.next = now + LOOK_SOON_MS;
+	if (ipam->ports.next > now + SCAN_SOON_MS)
+		ipam->ports.next = now + SCAN_SOON_MS;
 }
 
 bool
@@ -113,18 +113,18 @@ ports_has(const struct ipam *ipam, const struct owner *owner)
 }
 
 static void
-look(struct ipam *ipam, uint64_t now)
+scan(struct ipam *ipam, uint64_t now)
 {
 	ipam->ports.again = false;
-	ipam->ports.next = now + LOOK_MS;
-	ipam->ops->look(ipam->arg, ++ipam->ports.asked);
+	ipam->ports.next = now + SCAN_MS;
+	ipam->ops->scan(ipam->arg, ++ipam->ports.asked);
 }
 
 void
-ports_look(struct ipam *ipam, uint64_t now)
+ports_scan(struct ipam *ipam, uint64_t now)
 {
 	if (ipam->ports.asked == ipam->ports.answered)
-		look(ipam, now);
+		scan(ipam, now);
 	else
 		ipam->ports.again = true;
 }
@@ -133,26 +133,26 @@ void
 ipam_foreign_ports(struct ipam *ipam, uint64_t now)
 {
 	ipam->ports.foreign = true;
-	ports_look(ipam, now);
+	ports_scan(ipam, now);
 }
 
 uint64_t
 ports_tick(struct ipam *ipam, uint64_t now)
 {
 	if (now >= ipam->ports.next)
-		look(ipam, now);
+		scan(ipam, now);
 	return ipam->ports.next;
 }
 
 bool
 ports_await(struct ipam *ipam, struct request *request, uint64_t now)
 {
-	if (request->look == 0) {
-		request->look = ipam->ports.asked + 1;
-		request->look_until = now + LOOK_WAIT_MS;
-		ports_look(ipam, now);
+	if (request->scan == 0) {
+		request->scan = ipam->ports.asked + 1;
+		request->scan_until = now + SCAN_WAIT_MS;
+		ports_scan(ipam, now);
 	}
-	if (ipam->ports.answered >= request->look || now >= request->look_until)
+	if (ipam->ports.answered >= request->scan || now >= request->scan_until)
 		return false;
 	reason_set(&request->reason, CAUSE_IPAM_RECLAIM);
 	return true;
@@ -167,7 +167,7 @@ ports_await(struct ipam *ipam, struct request *request, uint64_t now)
  * the owner: Weave Net names its ports after the beginning of that id.
  */
 static bool
-is_former(const struct owner *owner, const char *id)
+is_old(const struct owner *owner, const char *id)
 {
 	static const char prefix[] = CTL_PORT_ID "vethwepl";
 	const size_t len = sizeof(prefix) - 1;
@@ -202,7 +202,8 @@ mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
 		    owner->addr != row->addr)
 			continue;
 		owner->attached = number;
-		if (owner->assigned >= number || !podid_is_container(owner->id))
+		if (owner->host_ranges >= number ||
+		    !podid_is_container(owner->id))
 			continue;
 		/* A change from OWNER_PORT_COMING can be saved later. */
 		if (owner->port == OWNER_PORT_UNKNOWN)
@@ -223,8 +224,8 @@ record(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number,
 	struct owner *owner = owners_find_addr(&ipam->owners, row->addr);
 
 	if (owner != NULL &&
-	    (owner->attached == number || owner->assigned >= number ||
-		!is_former(owner, row->id)))
+	    (owner->attached == number || owner->host_ranges >= number ||
+		!is_old(owner, row->id)))
 		return false;
 	/* The container may have been detached while the scan was running. */
 	if (owner == NULL && ipam->ports.released >= number && !row->foreign)
@@ -296,7 +297,7 @@ ipam_set_in_use(
  * may need addresses, but do not ask us while our ranges are full.
  */
 static bool
-is_scarce(const struct ipam *ipam)
+is_exhausted(const struct ipam *ipam)
 {
 	const struct request *request;
 
@@ -320,7 +321,7 @@ is_wanted(const struct ipam *ipam, const struct owner *owner)
 		if (request->kind == REQUEST_CLAIM &&
 		    request->addr == owner->addr)
 			return true;
-	return donor_is_asked(ipam, owner->addr) ||
+	return donor_has_request(ipam, owner->addr) ||
 	    conflict_contested(ipam, owner);
 }
 
@@ -328,7 +329,7 @@ static void
 free_gone(struct ipam *ipam, uint64_t now)
 {
 	const uint32_t number = ipam->ports.answered;
-	const bool scarce = is_scarce(ipam);
+	const bool exhausted = is_exhausted(ipam);
 	struct owner *owner, *next;
 	uint32_t count = 0;
 
@@ -338,9 +339,9 @@ free_gone(struct ipam *ipam, uint64_t now)
 		if (owner->attached == number || owner->listed == number) {
 			if (owner->port >= OWNER_PORT_SEEN)
 				owner->until = now + GONE_MS;
-		} else if (owner->assigned < number &&
+		} else if (owner->host_ranges < number &&
 		    ports_may_free(
-			owner, scarce || is_wanted(ipam, owner), now)) {
+			owner, exhausted || is_wanted(ipam, owner), now)) {
 			ipam_forget(ipam, owner);
 			count++;
 		}
@@ -360,11 +361,11 @@ ipam_set_ports(struct ipam *ipam, uint32_t number,
 		return;
 	compare(ipam, list, n, number, now);
 	free_gone(ipam, now);
-	donor_looked(ipam, now);
-	duplicates_looked(ipam);
+	donor_scanned(ipam, now);
+	duplicates_scanned(ipam);
 	conflict_reclaim_new(ipam, now);
 	if (ipam->ports.again)
-		ports_look(ipam, now);
+		ports_scan(ipam, now);
 	requests_try(ipam, now);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }

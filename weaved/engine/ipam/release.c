@@ -13,14 +13,14 @@ ipam_release(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 	request->asker = asker;
 	request->addr = addr;
 	requests_try(ipam, now);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 /*
  * Copies the fields that determine when the address is reclaimed automatically.
  */
 static void
-copy_life(struct owner *to, const struct owner *from)
+copy_lifetime(struct owner *to, const struct owner *from)
 {
 	to->kept = from->kept;
 	to->port = from->port;
@@ -58,7 +58,7 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 		if (owners_add(
 			&request->released, id, owner->addr, owner->len)) {
 			copy = owners_find(&request->released, id, owner->addr);
-			copy_life(copy, owner);
+			copy_lifetime(copy, owner);
 		}
 		ipam_forget(ipam, owner);
 		ipam->ports.released = ipam->ports.asked;
@@ -84,7 +84,7 @@ release_undo(struct ipam *ipam, struct request *request)
 		owners_add(&ipam->owners, owner->id, owner->addr, owner->len);
 		back = owners_find(&ipam->owners, owner->id, owner->addr);
 		if (back != NULL)
-			copy_life(back, owner);
+			copy_lifetime(back, owner);
 		ipam_changed(ipam);
 	}
 	owners_free(&request->released);

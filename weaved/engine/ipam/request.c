@@ -70,7 +70,7 @@ struct round {
 };
 
 static void request_free(struct ipam *, struct requests *, struct request *);
-static bool is_held(
+static bool ring_blocks_request(
     struct ipam *, struct request *, const struct owner *, uint64_t);
 static void finish(struct ipam *, struct request *, const struct reason *);
 static struct ip_range subnet_range(struct subnet);
@@ -84,7 +84,7 @@ static void find_space(struct ipam *, struct request *, struct round *);
 static void ask_owners(struct ipam *, struct subnet, struct reason *);
 static bool covers(const struct ring *, size_t, struct ip_range);
 static uint64_t count_reachable(const struct ipam *, struct subnet);
-static void note_failure(
+static void record_failure(
     struct ipam *, const struct request *, const struct reason *);
 static uint64_t count_offered(const struct ipam *);
 static bool has_denied(const struct ipam *, uint64_t, struct ip_range);
@@ -96,7 +96,7 @@ static bool rename_port(struct ipam *, struct request *, struct owner *);
 static void claim_elsewhere(
     struct ipam *, struct request *, uint64_t, uint64_t);
 static void record_claim(struct ipam *, struct request *, bool, uint64_t);
-static bool pass_on_address(struct ipam *, const struct request *);
+static bool hand_over_address(struct ipam *, const struct request *);
 static void take_back_address(struct ipam *, const struct request *);
 
 static struct ip_range
@@ -176,7 +176,7 @@ void
 request_fail(
     struct ipam *ipam, struct request *request, const struct reason *why)
 {
-	note_failure(ipam, request, why);
+	record_failure(ipam, request, why);
 	request_refuse(ipam, request->id, why);
 	request_free(ipam, &ipam->waiting, request);
 }
@@ -268,7 +268,7 @@ requests_saved(struct ipam *ipam)
  * returns true.
  */
 static bool
-pass_on_address(struct ipam *ipam, const struct request *request)
+hand_over_address(struct ipam *ipam, const struct request *request)
 {
 	struct request *other;
 
@@ -295,7 +295,7 @@ take_back_address(struct ipam *ipam, const struct request *request)
 	release_done(ipam, request);
 	owner = owners_find(&ipam->owners, request->owner, request->addr);
 	if (!request->fresh || request->kind == REQUEST_RELEASE ||
-	    owner == NULL || pass_on_address(ipam, request))
+	    owner == NULL || hand_over_address(ipam, request))
 		return;
 	owners_remove(&ipam->owners, owner);
 	if (owners_find_addr(&ipam->owners, request->addr) == NULL)
@@ -342,7 +342,7 @@ ipam_cancel(struct ipam *ipam, uint32_t id, uint64_t now)
 
 	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next)
 		if (request->id == id) {
-			note_failure(ipam, request, &request->reason);
+			record_failure(ipam, request, &request->reason);
 			request_free(ipam, &ipam->waiting, request);
 		}
 	TAILQ_FOREACH_SAFE(request, &ipam->decided, entry, next) {
@@ -351,7 +351,7 @@ ipam_cancel(struct ipam *ipam, uint32_t id, uint64_t now)
 		take_back_address(ipam, request);
 		request_free(ipam, &ipam->decided, request);
 	}
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 void
@@ -365,7 +365,7 @@ ipam_cancel_all(struct ipam *ipam, uint64_t now)
 		take_back_address(ipam, request);
 		request_free(ipam, &ipam->decided, request);
 	}
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 uint64_t
@@ -478,16 +478,16 @@ waiting_for_ring(struct ipam *ipam, struct request *request)
  * has been refused and freed. "owner" is the record of the address, or NULL.
  */
 static bool
-is_held(struct ipam *ipam, struct request *request, const struct owner *owner,
-    uint64_t now)
+ring_blocks_request(struct ipam *ipam, struct request *request,
+    const struct owner *owner, uint64_t now)
 {
 	struct reason why;
 
 	if (owner != NULL && ports_has(ipam, owner))
 		return false;
-	if (owner == NULL && rival_wins(ipam, &why, now))
+	if (owner == NULL && split_brain_lost(ipam, &why, now))
 		request_fail(ipam, request, &why);
-	else if (!ipam->lost && ipam_is_listening(ipam, now))
+	else if (!ipam->lost && ipam_awaits_ring(ipam, now))
 		reason_set(&request->reason,
 		    ipam->refused ? CAUSE_IPAM_SHUT_OUT : CAUSE_IPAM_LISTENING);
 	else if (ipam->transfer.step > TRANSFER_ASKING)
@@ -522,7 +522,7 @@ ipam_allocate(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 	request->asker = asker;
 	ipam->ndenials = 0;
 	requests_try(ipam, now);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 static const struct owner *
@@ -573,7 +573,7 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 	const struct owner *owner = owned_in(ipam, request->owner, range);
 	uint32_t addr;
 
-	if (is_held(ipam, request, owner, round->now))
+	if (ring_blocks_request(ipam, request, owner, round->now))
 		return;
 	/*
 	 * Our record may be stale, and the address is now in a peer's range.
@@ -585,7 +585,7 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 	if (owner != NULL)
 		request_decide(ipam, request, owner->addr, request->subnet.len,
 		    false, round->now);
-	else if (!ipam_has_ring(ipam) || round->now < ipam->settled_at)
+	else if (!ipam_has_ring(ipam) || round->now < ipam->hold_until)
 		waiting_for_ring(ipam, request);
 	else if (!find_address(ipam, request, round, &addr))
 		return;
@@ -693,7 +693,7 @@ count_reachable(const struct ipam *ipam, struct subnet subnet)
 }
 
 static void
-note_failure(
+record_failure(
     struct ipam *ipam, const struct request *request, const struct reason *why)
 {
 	if (request->kind != REQUEST_ALLOCATE)
@@ -718,7 +718,7 @@ requests_would_fail(const struct ipam *ipam, uint64_t now)
 		 subnet.len != ipam->conf.subnet.len) &&
 		now > ipam->failed.deadline + FAILED_MS))
 		return false;
-	return ipam->conf.await || ipam_is_listening(ipam, now) ||
+	return ipam->conf.await || ipam_awaits_ring(ipam, now) ||
 	    (space_count_free(&ipam->space, ipam_host_addresses(subnet)) == 0 &&
 		count_reachable(ipam, subnet) <= ipam->failed.reachable);
 }
@@ -774,7 +774,7 @@ ask_owners(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 	size_t n;
 
 	subnet_format(subnet, text);
-	if (ipam->conf.assigned) {
+	if (ipam->conf.host_ranges) {
 		reason_set_detail(reason, CAUSE_IPAM_FULL,
 		    "the part of %s that host-ranges gives this host", text);
 		return;
@@ -793,7 +793,8 @@ ask_owners(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 	for (size_t i = 0; i < n; i++) {
 		if (i > 0 && list[i].peer == list[i - 1].peer)
 			continue;
-		if (!ipam_ask_space(ipam, list[i].peer, subnet_range(subnet)))
+		if (!ipam_request_space(
+			ipam, list[i].peer, subnet_range(subnet)))
 			continue;
 		reason_set_detail(reason, CAUSE_IPAM_ASKED, "%s\t%s", text,
 		    ipam_peer_text(ipam, list[i].peer, peer, sizeof(peer)));
@@ -816,7 +817,7 @@ ipam_claim(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 	request->addr = addr;
 	request->len = len;
 	requests_try(ipam, now);
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 /*
@@ -866,7 +867,7 @@ try_claim(struct ipam *ipam, struct request *request, uint64_t now)
 
 	owner = inside ? owners_find_addr(&ipam->owners, addr)
 		       : owners_find(&ipam->owners, request->owner, addr);
-	if (inside && is_held(ipam, request, owner, now))
+	if (inside && ring_blocks_request(ipam, request, owner, now))
 		return;
 	/*
 	 * Rescan first: the recorded owner may be gone, or a foreign port may
@@ -903,12 +904,12 @@ claim_elsewhere(
 	struct ip_range range = {request->addr, request->addr + 1};
 	char text[IPAM_PEER_TEXT];
 
-	if (ipam->conf.assigned) {
+	if (ipam->conf.host_ranges) {
 		request_fail(ipam, request, REASON(ADDRESS_NOT_ASSIGNED));
 		return;
 	}
 	ipam_peer_text(ipam, peer, text, sizeof(text));
-	if (ipam_ask_space(ipam, peer, range)) {
+	if (ipam_request_space(ipam, peer, range)) {
 		request->lost = 0;
 		reason_set_detail(
 		    &request->reason, CAUSE_ADDRESS_ASKED, "%s", text);

@@ -11,7 +11,7 @@
 #include "weaved/engine/ipam/allocator_internal.h"
 
 /* The other ring is forgotten if no peer has sent it for this long, ms. */
-#define RIVAL_AGE_MS 300000
+#define SPLIT_BRAIN_AGE_MS 300000
 
 /* Rings are compared by these scores, in this order. The higher score wins. */
 enum {
@@ -60,40 +60,40 @@ seeds_before(const struct ring *a, const struct ring *b)
 }
 
 bool
-rival_is_known(const struct ipam *ipam, uint64_t now)
+split_brain_is_known(const struct ipam *ipam, uint64_t now)
 {
-	return ipam->rival.ring.nentries > 0 &&
-	    now - ipam->rival.heard < RIVAL_AGE_MS;
+	return ipam->split_brain.ring.nentries > 0 &&
+	    now - ipam->split_brain.has_peer_ring < SPLIT_BRAIN_AGE_MS;
 }
 
 bool
-rival_wins(const struct ipam *ipam, struct reason *why, uint64_t now)
+split_brain_lost(const struct ipam *ipam, struct reason *why, uint64_t now)
 {
 	size_t ours[SCORES], theirs[SCORES], i = 0;
 	char peer[IPAM_PEER_TEXT];
 
-	if (!rival_is_known(ipam, now))
+	if (!split_brain_is_known(ipam, now))
 		return false;
 	score(ipam, &ipam->ring, ours);
-	score(ipam, &ipam->rival.ring, theirs);
+	score(ipam, &ipam->split_brain.ring, theirs);
 	while (i < SCORES && ours[i] == theirs[i])
 		i++;
 	if (i < SCORES ? ours[i] > theirs[i]
-		       : !seeds_before(&ipam->rival.ring, &ipam->ring))
+		       : !seeds_before(&ipam->split_brain.ring, &ipam->ring))
 		return false;
 	reason_set_detail(why, CAUSE_IPAM_RIVAL, "%.96s",
-	    ipam_peer_text(ipam, ipam->rival.peer, peer, sizeof(peer)));
+	    ipam_peer_text(ipam, ipam->split_brain.peer, peer, sizeof(peer)));
 	return true;
 }
 
 void
-rival_judge(struct ipam *ipam, uint64_t now)
+split_brain_evaluate(struct ipam *ipam, uint64_t now)
 {
 	struct reason why;
 	uint32_t owned;
 
 	if (ipam->transfer.step != TRANSFER_IDLE || ipam->left ||
-	    !rival_wins(ipam, &why, now))
+	    !split_brain_lost(ipam, &why, now))
 		return;
 	owned = ring_count_owned(&ipam->ring, ipam->conf.name);
 	if (owned != 0 && owned != ipam->universe.end - ipam->universe.start)
@@ -101,25 +101,25 @@ rival_judge(struct ipam *ipam, uint64_t now)
 	log_warn("IPAM: this host had divided the addresses apart from the "
 		 "mesh, and now uses the mesh's division");
 	ring_free(&ipam->ring);
-	ipam->ring = ipam->rival.ring;
+	ipam->ring = ipam->split_brain.ring;
 	ipam->ring.peer = ipam->conf.name;
-	ipam->rival.ring = (struct ring){0};
+	ipam->split_brain.ring = (struct ring){0};
 	ipam->counters.repairs++;
 	ipam_ring_changed(ipam, now);
 	ipam_announce(ipam, ipam->conf.name, true);
 }
 
 void
-rival_meet(
+split_brain_record(
     struct ipam *ipam, uint64_t peer, const struct ring *theirs, uint64_t now)
 {
-	const bool first = !rival_is_known(ipam, now);
+	const bool first = !split_brain_is_known(ipam, now);
 
-	ring_free(&ipam->rival.ring);
-	ring_copy(&ipam->rival.ring, theirs);
-	ipam->rival.peer = peer;
-	ipam->rival.heard = now;
+	ring_free(&ipam->split_brain.ring);
+	ring_copy(&ipam->split_brain.ring, theirs);
+	ipam->split_brain.peer = peer;
+	ipam->split_brain.has_peer_ring = now;
 	if (first)
 		duplicates_suspect_all(ipam);
-	rival_judge(ipam, now);
+	split_brain_evaluate(ipam, now);
 }

@@ -83,7 +83,7 @@ list_subtract(struct range_list *out, const struct range_list *a,
 static size_t
 list_find(const struct range_list *list, uint32_t addr)
 {
-	return ARRAY_PLACE_BY(list->items, list->n, end, addr + 1ULL);
+	return ARRAY_LOWER_BOUND_BY(list->items, list->n, end, addr + 1ULL);
 }
 
 static bool

@@ -72,7 +72,7 @@ put_owners(struct gob_encoder *enc, const struct store *store)
 uint8_t *
 store_encode(const struct store *store, size_t *len)
 {
-	static const uint8_t room[HASH_LEN];
+	static const uint8_t zero_hash[HASH_LEN];
 	struct gob_encoder enc, state;
 
 	gob_encode_init(&enc, STORE_MAX);
@@ -83,7 +83,7 @@ store_encode(const struct store *store, size_t *len)
 		put(&state, owner->port, 1);
 	gob_encode_raw(&state, PORTS_END, PORTS_END_LEN);
 	gob_encode_raw(&enc, MAGIC, MAGIC_LEN);
-	gob_encode_raw(&enc, room, sizeof(room));
+	gob_encode_raw(&enc, zero_hash, sizeof(zero_hash));
 	put(&enc, store->name, 8);
 	put(&enc, store->range.start, 4);
 	put(&enc, store->range.end, 4);

@@ -25,10 +25,10 @@
 
 static enum cause find_peer(const struct ipam *, const char *, uint64_t *);
 static enum cause check_removal(const struct ipam *, uint64_t);
-static bool send_question(struct ipam *, uint64_t);
+static bool request_ring(struct ipam *, uint64_t);
 static void ask(struct ipam *, uint64_t);
 static void ask_all(struct ipam *, uint64_t);
-static uint64_t choose_heir(const struct ipam *);
+static uint64_t choose_successor(const struct ipam *);
 static uint64_t waits_until(const struct transfer *);
 static void finish(struct ipam *, uint64_t, uint32_t);
 static void leave(struct ipam *);
@@ -81,8 +81,8 @@ ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
 	uint64_t peer = PEERNAME_UNKNOWN;
 
 	reason_set(&why,
-	    ipam->conf.assigned ? CAUSE_IPAM_ASSIGNED
-				: find_peer(ipam, text, &peer));
+	    ipam->conf.host_ranges ? CAUSE_IPAM_ASSIGNED
+				   : find_peer(ipam, text, &peer));
 	if (why.cause == CAUSE_NONE)
 		why.cause = check_removal(ipam, peer);
 	if (why.cause != CAUSE_NONE) {
@@ -92,7 +92,7 @@ ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
 	request = request_new(ipam, REQUEST_TRANSFER, id, "-", now + 60000);
 	if (request != NULL)
 		request->peer = peer;
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 void
@@ -103,7 +103,7 @@ ipam_reset(struct ipam *ipam, uint32_t id, uint64_t now)
 
 	if (request != NULL)
 		request->peer = ipam->conf.name;
-	ipam_settle(ipam, now);
+	ipam_commit(ipam, now);
 }
 
 /*
@@ -112,13 +112,13 @@ ipam_reset(struct ipam *ipam, uint32_t id, uint64_t now)
  * ring.
  */
 static bool
-send_question(struct ipam *ipam, uint64_t peer)
+request_ring(struct ipam *ipam, uint64_t peer)
 {
 	const uint32_t end = ipam->universe.end;
 
 	if (ipam->transfer.step == TRANSFER_CONFIRMING)
 		ipam_send_state(ipam, peer);
-	return ipam_ask_space(ipam, peer, (struct ip_range){end, end + 1});
+	return ipam_request_space(ipam, peer, (struct ip_range){end, end + 1});
 }
 
 static void
@@ -132,7 +132,7 @@ ask(struct ipam *ipam, uint64_t peer)
 	if (transfer->npeers == TRANSFER_PEERS_MAX || peer == ipam->conf.name ||
 	    !ipam->ops->runs(ipam->arg, peer))
 		return;
-	if (send_question(ipam, peer))
+	if (request_ring(ipam, peer))
 		transfer->peers[transfer->npeers++] =
 		    (struct transfer_peer){peer};
 }
@@ -157,7 +157,7 @@ ask_all(struct ipam *ipam, uint64_t now)
  * ours, so ask again.
  */
 void
-transfer_heard(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
+transfer_received(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
 {
 	struct transfer *transfer = &ipam->transfer;
 
@@ -170,14 +170,14 @@ transfer_heard(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
 		    ring_count_owned(theirs, transfer->from) == 0;
 		if (!one->answered && one->repeats < REPEATS_MAX) {
 			one->repeats++;
-			send_question(ipam, peer);
+			request_ring(ipam, peer);
 		}
 	}
 }
 
 /* Returns the first peer that has answered, or PEERNAME_UNKNOWN. */
 static uint64_t
-choose_heir(const struct ipam *ipam)
+choose_successor(const struct ipam *ipam)
 {
 	for (size_t i = 0; i < ipam->transfer.npeers; i++)
 		if (ipam->transfer.peers[i].answered)
@@ -221,13 +221,13 @@ begin_saving(struct ipam *ipam)
 	struct transfer *transfer = &ipam->transfer;
 	const bool leaves = transfer->from == ipam->conf.name;
 
-	transfer->to = leaves ? choose_heir(ipam) : ipam->conf.name;
+	transfer->to = leaves ? choose_successor(ipam) : ipam->conf.name;
 	transfer->count = ring_count_owned(&ipam->ring, transfer->from);
 	if (leaves &&
 	    (transfer->to == PEERNAME_UNKNOWN || transfer->count == 0)) {
 		leave(ipam);
 		finish(ipam, PEERNAME_UNKNOWN,
-		    ipam_has_peers(ipam) && !ipam->conf.assigned
+		    ipam_has_peers(ipam) && !ipam->conf.host_ranges
 			? transfer->count
 			: 0);
 	} else if (transfer->count == 0)
@@ -293,7 +293,8 @@ conclude(struct ipam *ipam)
 	const uint32_t owned = ring_count_owned(&ipam->ring, ipam->conf.name);
 
 	if (transfer->from == ipam->conf.name)
-		finish(ipam, owned == 0 ? choose_heir(ipam) : PEERNAME_UNKNOWN,
+		finish(ipam,
+		    owned == 0 ? choose_successor(ipam) : PEERNAME_UNKNOWN,
 		    transfer->count);
 	else
 		finish(ipam, transfer->from,
@@ -325,7 +326,7 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 		 * A host that has just started cannot tell which peer is gone.
 		 */
 		if (request->peer != ipam->conf.name &&
-		    ipam_is_listening(ipam, now)) {
+		    ipam_awaits_ring(ipam, now)) {
 			reason_set(&request->reason,
 			    ipam->refused ? CAUSE_IPAM_SHUT_OUT
 					  : CAUSE_IPAM_LISTENING);

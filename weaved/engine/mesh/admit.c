@@ -2,35 +2,36 @@
 
 #include "weaved/engine/mesh/admit.h"
 
-static size_t set_of(const struct admit *, struct ipaddr);
-static struct admit_source *source_find(struct admit *, struct ipaddr);
-static uint64_t tried_by(const struct admit_source *, uint64_t);
+static size_t set_of(const struct accept_limit *, struct ipaddr);
+static struct accept_limit_source *source_find(
+    struct accept_limit *, struct ipaddr);
+static uint64_t attempts_of(const struct accept_limit_source *, uint64_t);
 
 void
-admit_init(struct admit *admit, uint64_t seed)
+accept_limit_init(struct accept_limit *accept_limit, uint64_t seed)
 {
-	memset(admit, 0, sizeof(*admit));
-	admit->seed = seed;
+	memset(accept_limit, 0, sizeof(*accept_limit));
+	accept_limit->seed = seed;
 }
 
 static size_t
-set_of(const struct admit *admit, struct ipaddr addr)
+set_of(const struct accept_limit *accept_limit, struct ipaddr addr)
 {
-	return ipaddr_hash(addr, admit->seed) % ADMIT_SETS;
+	return ipaddr_hash(addr, accept_limit->seed) % ACCEPT_LIMIT_SETS;
 }
 
 /*
  * Returns the entry of addr. If there is none, makes one. It replaces the entry
  * that has been idle for the longest time in the set to which addr belongs.
  */
-static struct admit_source *
-source_find(struct admit *admit, struct ipaddr addr)
+static struct accept_limit_source *
+source_find(struct accept_limit *accept_limit, struct ipaddr addr)
 {
-	struct admit_source *set, *oldest;
+	struct accept_limit_source *set, *oldest;
 
-	set = admit->sources[set_of(admit, addr)];
+	set = accept_limit->sources[set_of(accept_limit, addr)];
 	oldest = &set[0];
-	for (size_t i = 0; i < ADMIT_WAYS; i++) {
+	for (size_t i = 0; i < ACCEPT_LIMIT_WAYS; i++) {
 		if (ipaddr_equal(set[i].addr, addr))
 			return &set[i];
 		if (set[i].busy < oldest->busy)
@@ -42,64 +43,71 @@ source_find(struct admit *admit, struct ipaddr addr)
 }
 
 static uint64_t
-tried_by(const struct admit_source *source, uint64_t now)
+attempts_of(const struct accept_limit_source *source, uint64_t now)
 {
-	uint64_t halvings = (now - source->at) / ADMIT_HALF;
+	uint64_t halvings = (now - source->at) / ACCEPT_LIMIT_HALF;
 
-	return halvings < 64 ? source->tried >> halvings : 0;
+	return halvings < 64 ? source->attempts >> halvings : 0;
 }
 
 uint64_t
-admit_tried(const struct admit *admit, struct ipaddr addr, uint64_t now)
+accept_limit_attempts(
+    const struct accept_limit *accept_limit, struct ipaddr addr, uint64_t now)
 {
-	const struct admit_source *set = admit->sources[set_of(admit, addr)];
+	const struct accept_limit_source *set =
+	    accept_limit->sources[set_of(accept_limit, addr)];
 
-	for (size_t i = 0; i < ADMIT_WAYS; i++)
+	for (size_t i = 0; i < ACCEPT_LIMIT_WAYS; i++)
 		if (ipaddr_equal(set[i].addr, addr))
-			return tried_by(&set[i], now);
+			return attempts_of(&set[i], now);
 	return 0;
 }
 
 bool
-admit_allow(struct admit *admit, struct ipaddr addr, uint64_t now)
+accept_limit_allow(
+    struct accept_limit *accept_limit, struct ipaddr addr, uint64_t now)
 {
-	struct admit_source *source = source_find(admit, addr);
+	struct accept_limit_source *source = source_find(accept_limit, addr);
 
-	if (now - source->at >= ADMIT_HALF) {
-		source->tried = tried_by(source, now);
+	if (now - source->at >= ACCEPT_LIMIT_HALF) {
+		source->attempts = attempts_of(source, now);
 		source->at = now;
 	}
-	source->tried++;
+	source->attempts++;
 	if (source->busy < now)
 		source->busy = now;
-	if (source->busy - now > (ADMIT_BURST - 1) * ADMIT_INTERVAL)
+	if (source->busy - now >
+	    (ACCEPT_LIMIT_BURST - 1) * ACCEPT_LIMIT_INTERVAL)
 		return false;
-	source->busy += ADMIT_INTERVAL;
+	source->busy += ACCEPT_LIMIT_INTERVAL;
 	return true;
 }
 
 void
-admit_befriend(struct admit *admit, struct ipaddr addr, uint64_t now)
+accept_limit_add_known(
+    struct accept_limit *accept_limit, struct ipaddr addr, uint64_t now)
 {
-	struct admit_friend *oldest = admit->friends;
+	struct accept_limit_known_src *oldest = accept_limit->known_srcs;
 
-	for (size_t i = 0; i < ADMIT_FRIENDS; i++) {
-		if (ipaddr_equal(admit->friends[i].addr, addr)) {
-			oldest = &admit->friends[i];
+	for (size_t i = 0; i < ACCEPT_LIMIT_KNOWN_SRCS; i++) {
+		if (ipaddr_equal(accept_limit->known_srcs[i].addr, addr)) {
+			oldest = &accept_limit->known_srcs[i];
 			break;
 		}
-		if (admit->friends[i].seen < oldest->seen)
-			oldest = &admit->friends[i];
+		if (accept_limit->known_srcs[i].seen < oldest->seen)
+			oldest = &accept_limit->known_srcs[i];
 	}
 	oldest->addr = addr;
 	oldest->seen = now;
 }
 
 bool
-admit_is_friend(const struct admit *admit, struct ipaddr addr, uint64_t now)
+accept_limit_is_known_src(
+    const struct accept_limit *accept_limit, struct ipaddr addr, uint64_t now)
 {
-	for (size_t i = 0; i < ADMIT_FRIENDS; i++)
-		if (ipaddr_equal(admit->friends[i].addr, addr))
-			return now - admit->friends[i].seen <= ADMIT_FRIEND;
+	for (size_t i = 0; i < ACCEPT_LIMIT_KNOWN_SRCS; i++)
+		if (ipaddr_equal(accept_limit->known_srcs[i].addr, addr))
+			return now - accept_limit->known_srcs[i].seen <=
+			    ACCEPT_LIMIT_KNOWN_SRC;
 	return false;
 }

@@ -20,30 +20,30 @@
 #define LOG_PAUSE 60000 /* ms between two warnings about collisions */
 /*
  * A host considers itself a clone if peers have refused its name for at least
- * COPY_AFTER ms. It remembers that for COPY_MEMORY ms, which is enough for the
- * original to reboot.
+ * CLONE_AFTER ms. It remembers that for CLONE_MEMORY ms, which is enough for
+ * the original to reboot.
  */
-#define COPY_AFTER DIALER_NAME_WAIT
-#define COPY_MEMORY 600000
+#define CLONE_AFTER DIALER_NAME_WAIT
+#define CLONE_MEMORY 600000
 /*
  * How long a clone stays disconnected so that the original can connect, ms. A
  * pause of this length also ends a series of refusals, so that the two hosts do
  * not alternate.
  */
-#define COPY_YIELD 5000
-#define SPARE_TRIES 3 /* maximum of candidates checked for eviction */
+#define CLONE_YIELD 5000
+#define EVICT_TRIES 3 /* maximum of candidates checked for eviction */
 
 static bool must_wait(const struct connection *, uint64_t);
-static size_t known_at(const struct mesh *, const struct connection *);
+static size_t count_witnesses(const struct mesh *, const struct connection *);
 static void send_collision(struct connection *, bool, struct ipaddr);
 static void set_collision(
     struct mesh *, struct ipaddr, struct ipaddr, struct reason *, uint64_t);
-static void note_original(struct mesh *, struct ipaddr, uint64_t);
+static void record_original(struct mesh *, struct ipaddr, uint64_t);
 static bool is_original(const struct mesh *, struct ipaddr, uint64_t);
 static void yield_name(
     struct mesh *, struct connection *, const struct reason *, uint64_t);
 static struct connection *find_silent(const struct mesh *, uint64_t);
-static bool give_up_for(struct mesh *, const struct connection *, uint64_t);
+static bool evict_for(struct mesh *, const struct connection *, uint64_t);
 static bool any_probed(const struct mesh *);
 
 /*
@@ -57,7 +57,7 @@ must_wait(const struct connection *conn, uint64_t now)
 }
 
 void
-competition_changed(void *arg)
+collision_changed(void *arg)
 {
 	struct mesh *mesh = arg;
 	struct connection *conn;
@@ -68,7 +68,7 @@ competition_changed(void *arg)
 }
 
 bool
-competition_replace(struct mesh *mesh, struct connection *conn,
+collision_replace(struct mesh *mesh, struct connection *conn,
     struct connection *old, struct reason *reason, uint64_t now)
 {
 	if (conn->state != CONNECTION_HELD)
@@ -90,7 +90,7 @@ competition_replace(struct mesh *mesh, struct connection *conn,
 	}
 	if (conn->features.uid == old->features.uid)
 		return false;
-	if (known_at(mesh, conn) > known_at(mesh, old)) {
+	if (count_witnesses(mesh, conn) > count_witnesses(mesh, old)) {
 		set_collision(
 		    mesh, conn->remote.addr, old->remote.addr, reason, now);
 		send_collision(conn, true, old->remote.addr);
@@ -113,7 +113,7 @@ competition_replace(struct mesh *mesh, struct connection *conn,
  * not show which is the original, because we may have restarted.
  */
 static size_t
-known_at(const struct mesh *mesh, const struct connection *conn)
+count_witnesses(const struct mesh *mesh, const struct connection *conn)
 {
 	const struct topology_peer *peer;
 	struct endpoint at;
@@ -168,11 +168,12 @@ set_collision(struct mesh *mesh, struct ipaddr first, struct ipaddr second,
  * be wrong.
  */
 static void
-note_original(struct mesh *mesh, struct ipaddr addr, uint64_t now)
+record_original(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 {
 	struct connection *conn;
 
-	if (mesh->original.last == 0 || now - mesh->original.last >= COPY_YIELD)
+	if (mesh->original.last == 0 ||
+	    now - mesh->original.last >= CLONE_YIELD)
 		mesh->original.first = now;
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
 		if (conn->established)
@@ -190,12 +191,12 @@ static bool
 is_original(const struct mesh *mesh, struct ipaddr addr, uint64_t now)
 {
 	return ipaddr_equal(addr, mesh->original.addr) &&
-	    mesh->original.last - mesh->original.first >= COPY_AFTER &&
-	    now - mesh->original.last < COPY_MEMORY;
+	    mesh->original.last - mesh->original.first >= CLONE_AFTER &&
+	    now - mesh->original.last < CLONE_MEMORY;
 }
 
 /*
- * Disconnects from all neighbours for COPY_YIELD ms, so that the original can
+ * Disconnects from all neighbours for CLONE_YIELD ms, so that the original can
  * take its name back. The caller must end conn.
  */
 static void
@@ -204,7 +205,7 @@ yield_name(struct mesh *mesh, struct connection *conn,
 {
 	struct connection *other, *next;
 
-	mesh->original.yield_until = now + COPY_YIELD;
+	mesh->original.yield_until = now + CLONE_YIELD;
 	mesh->original.reason = *reason;
 	RB_FOREACH_SAFE(other, neighbour_tree, &mesh->neighbours, next)
 		if (other != conn)
@@ -212,7 +213,7 @@ yield_name(struct mesh *mesh, struct connection *conn,
 }
 
 bool
-competition_collided(struct mesh *mesh, struct connection *conn,
+collision_duplicate_id(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, struct reason *reason, uint64_t now)
 {
 	struct ipaddr other = IPADDR4(0);
@@ -223,7 +224,7 @@ competition_collided(struct mesh *mesh, struct connection *conn,
 	if (body[0] == 0 || is_original(mesh, other, now)) {
 		set_collision(mesh, other, conn->local.addr, reason, now);
 		if (body[0] == 0)
-			note_original(mesh, other, now);
+			record_original(mesh, other, now);
 		else
 			yield_name(mesh, conn, reason, now);
 		return false;
@@ -251,7 +252,7 @@ find_silent(const struct mesh *mesh, uint64_t now)
 }
 
 bool
-competition_full(const struct mesh *mesh, uint64_t now)
+collision_at_limit(const struct mesh *mesh, uint64_t now)
 {
 	size_t held = mesh->nneighbours, limit = discovery_limit(mesh);
 
@@ -260,13 +261,13 @@ competition_full(const struct mesh *mesh, uint64_t now)
 }
 
 struct connection *
-competition_spare(const struct mesh *mesh, size_t count)
+collision_find_evictable(const struct mesh *mesh, size_t count)
 {
 	struct neighbour_tree tree = mesh->neighbours;
 	struct connection *conn, *best;
 	size_t n, most, below = SIZE_MAX;
 
-	for (unsigned i = 0; i < SPARE_TRIES; i++) {
+	for (unsigned i = 0; i < EVICT_TRIES; i++) {
 		best = NULL;
 		most = count + 2;
 		RB_FOREACH(conn, neighbour_tree, &tree) {
@@ -279,7 +280,7 @@ competition_spare(const struct mesh *mesh, size_t count)
 			}
 		}
 		if (best == NULL ||
-		    topology_can_spare(mesh->topology, best->features.name))
+		    topology_is_redundant(mesh->topology, best->features.name))
 			return best;
 		below = most;
 	}
@@ -292,26 +293,26 @@ competition_spare(const struct mesh *mesh, size_t count)
  * connection was ended.
  */
 static bool
-give_up_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
+evict_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 {
 	uint32_t limit = htobe32((uint32_t)discovery_limit(mesh));
 	const struct topology_peer *peer =
 	    topology_find(mesh->topology, conn->features.name);
 	size_t count = peer == NULL ? 0 : peer->nconns;
-	struct connection *spare;
+	struct connection *evictable;
 
 	if (mesh->nneighbours > discovery_limit(mesh))
 		return false;
 	if (!topology_reaches(mesh->topology, conn->features.name))
 		count = 0;
 	if (count >= discovery_goal(mesh) ||
-	    (spare = competition_spare(mesh, count)) == NULL)
+	    (evictable = collision_find_evictable(mesh, count)) == NULL)
 		return false;
-	if (spare->features.answers)
-		connection_send(
-		    spare, WIRE_FULL, (const uint8_t *)&limit, sizeof(limit));
-	connection_writable(spare, now);
-	connection_end(spare, CAUSE_ROOM, now);
+	if (evictable->features.answers)
+		connection_send(evictable, WIRE_FULL, (const uint8_t *)&limit,
+		    sizeof(limit));
+	connection_writable(evictable, now);
+	connection_end(evictable, CAUSE_ROOM, now);
 	return true;
 }
 
@@ -337,7 +338,7 @@ any_probed(const struct mesh *mesh)
 }
 
 bool
-competition_make_room(struct mesh *mesh, struct connection *conn,
+collision_evict(struct mesh *mesh, struct connection *conn,
     struct reason *reason, uint64_t now)
 {
 	size_t held = mesh->nneighbours, most = discovery_limit(mesh);
@@ -357,7 +358,7 @@ competition_make_room(struct mesh *mesh, struct connection *conn,
 	 * answers a probe.
 	 */
 	if (!waited) {
-		if (give_up_for(mesh, conn, now))
+		if (evict_for(mesh, conn, now))
 			return true;
 		mesh_probe(mesh, now);
 	}
@@ -365,7 +366,7 @@ competition_make_room(struct mesh *mesh, struct connection *conn,
 		reason_set(reason, CAUSE_NONE);
 		return false;
 	}
-	if (waited && give_up_for(mesh, conn, now))
+	if (waited && evict_for(mesh, conn, now))
 		return true;
 	reason_set_detail(reason, CAUSE_LIMIT, "%u", (uint32_t)most);
 	if (conn->features.answers)
@@ -375,7 +376,7 @@ competition_make_room(struct mesh *mesh, struct connection *conn,
 }
 
 bool
-competition_refused(const struct connection *conn, const uint8_t *body,
+collision_refused(const struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason)
 {
 	uint32_t limit;

@@ -16,7 +16,7 @@
  * handshake. An address from which a peer has recently authenticated is exempt
  * while it has at most this many of them.
  */
-#define HALF_OPEN_FRIEND 2
+#define HALF_OPEN_KNOWN_SRC 2
 
 static bool half_open(const struct connection *);
 static size_t half_open_count(const struct mesh *);
@@ -77,12 +77,13 @@ half_open_displace(struct mesh *mesh, uint64_t now)
 			continue;
 		count = half_open_from(mesh, neighbour_of(conn)->source);
 		/* Keep connections from addresses that authenticated lately. */
-		if (count <= HALF_OPEN_FRIEND &&
-		    admit_is_friend(&mesh->admit, conn->remote.addr, now))
+		if (count <= HALF_OPEN_KNOWN_SRC &&
+		    accept_limit_is_known_src(
+			&mesh->accept_limit, conn->remote.addr, now))
 			continue;
 		count = count << 32 |
-		    (uint32_t)admit_tried(
-			&mesh->admit, neighbour_of(conn)->source, now);
+		    (uint32_t)accept_limit_attempts(
+			&mesh->accept_limit, neighbour_of(conn)->source, now);
 		if (count < most)
 			continue;
 		if (count > most)
@@ -123,9 +124,9 @@ mesh_accepted(struct mesh *mesh, int fd, struct endpoint local,
 		return;
 	}
 	if (!dialer_knows(mesh->dialer, source) &&
-	    !admit_is_friend(&mesh->admit, source, now))
-		source = ipaddr_site(source);
-	if (!admit_allow(&mesh->admit, source, now)) {
+	    !accept_limit_is_known_src(&mesh->accept_limit, source, now))
+		source = ipaddr_limit_key(source);
+	if (!accept_limit_allow(&mesh->accept_limit, source, now)) {
 		mesh->refused++;
 		if (log_limit_pass(&mesh->log_refused, now, &suppressed))
 			log_warn("->[%s] refused: too many connections (%u "

@@ -10,9 +10,9 @@
 
 #include "weaved/engine/mesh/mesh_internal.h"
 
-static void tell_watch(struct mesh *, struct connection *, bool, bool);
+static void update_watch(struct mesh *, struct connection *, bool, bool);
 static void on_watch(void *, struct connection *, bool, bool);
-static bool on_seen(void *, struct connection *, uint64_t);
+static bool on_identified(void *, struct connection *, uint64_t);
 static bool on_message(void *, struct connection *, const uint8_t *, size_t,
     struct reason *, uint64_t);
 static bool on_shortcut_message(void *, struct connection *, const uint8_t *,
@@ -24,13 +24,13 @@ static void on_reauthenticated(
 static const struct connection_ops connection_ops = {
     .changed = mesh_connection_changed,
     .watch = on_watch,
-    .seen = on_seen,
+    .identified = on_identified,
     .features = neighbour_features,
     .join = neighbour_join,
     .message = on_message,
     .rekeyed = on_rekeyed,
     .reauthenticated = on_reauthenticated,
-    .answered = competition_changed,
+    .answered = collision_changed,
     .drained = gossip_drain,
     .ended = neighbour_leave,
 };
@@ -44,7 +44,7 @@ static const struct connection_ops shortcut_ops = {
     .message = on_shortcut_message,
     .rekeyed = on_rekeyed,
     .reauthenticated = on_reauthenticated,
-    .answered = competition_changed,
+    .answered = collision_changed,
     .drained = gossip_drain,
     .ended = shortcut_ended,
 };
@@ -68,7 +68,7 @@ mesh_connection_changed(void *arg, struct connection *conn)
 }
 
 struct connection *
-mesh_connection_touch(struct mesh *mesh, uint32_t id)
+mesh_connection_mark_dirty(struct mesh *mesh, uint32_t id)
 {
 	struct connection *conn = connection_find(&mesh->connections, id);
 
@@ -145,7 +145,7 @@ mesh_connection_delete(struct mesh *mesh, struct connection *conn)
 		TAILQ_REMOVE(&mesh->ahead, conn, ahead);
 	if (!conn->shortcut)
 		mesh->ops->watch(mesh->arg, conn->id, conn->fd, false, false);
-	free(path_of(conn)->punch.survey);
+	free(path_of(conn)->punch.path_eval);
 	gossip_queue_free(conn);
 	connection_close(conn);
 	free(conn);
@@ -154,7 +154,7 @@ mesh_connection_delete(struct mesh *mesh, struct connection *conn)
 void
 mesh_readable(struct mesh *mesh, uint32_t conn, uint64_t now)
 {
-	struct connection *found = mesh_connection_touch(mesh, conn);
+	struct connection *found = mesh_connection_mark_dirty(mesh, conn);
 
 	if (found != NULL)
 		connection_readable(found, now);
@@ -163,7 +163,7 @@ mesh_readable(struct mesh *mesh, uint32_t conn, uint64_t now)
 void
 mesh_writable(struct mesh *mesh, uint32_t conn, uint64_t now)
 {
-	struct connection *found = mesh_connection_touch(mesh, conn);
+	struct connection *found = mesh_connection_mark_dirty(mesh, conn);
 
 	if (found != NULL)
 		connection_writable(found, now);
@@ -190,13 +190,13 @@ mesh_set_slept(struct mesh *mesh, uint64_t slept)
 }
 
 static void
-tell_watch(struct mesh *mesh, struct connection *conn, bool read, bool write)
+update_watch(struct mesh *mesh, struct connection *conn, bool read, bool write)
 {
 	if (conn->shortcut ||
-	    (read == conn->told_read && write == conn->told_write))
+	    (read == conn->watching_read && write == conn->watching_write))
 		return;
-	conn->told_read = read;
-	conn->told_write = write;
+	conn->watching_read = read;
+	conn->watching_write = write;
 	mesh->ops->watch(mesh->arg, conn->id, conn->fd, read, write);
 }
 
@@ -206,14 +206,14 @@ on_watch(void *arg, struct connection *conn, bool read, bool write)
 	struct mesh *mesh = arg;
 
 	if (write && (conn->state == CONNECTION_UP || conn->shortcut) &&
-	    !conn->told_write) {
+	    !conn->watching_write) {
 		write = false;
 		if (!conn->has_output)
 			TAILQ_INSERT_TAIL(&mesh->output, conn, output);
 		conn->has_output = true;
 		mesh->urgent |= !mesh->ticking;
 	}
-	tell_watch(mesh, conn, read, write);
+	update_watch(mesh, conn, read, write);
 }
 
 void
@@ -226,16 +226,16 @@ mesh_write_output(struct mesh *mesh, uint64_t now)
 		conn->has_output = false;
 		connection_writable(conn, now);
 		if (conn->state == CONNECTION_UP && conn->watch_write)
-			tell_watch(mesh, conn, conn->watch_read, true);
+			update_watch(mesh, conn, conn->watch_read, true);
 	}
 }
 
 static bool
-on_seen(void *arg, struct connection *conn, uint64_t peer)
+on_identified(void *arg, struct connection *conn, uint64_t peer)
 {
 	struct mesh *mesh = arg;
 
-	dialer_met(mesh->dialer, conn->dial, peer);
+	dialer_peer_answered(mesh->dialer, conn->dial, peer);
 	return mesh_connection_to(mesh, peer) != NULL;
 }
 
@@ -250,7 +250,7 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	case WIRE_DATAGRAM:
 		if (conn->version != WIRE_VERSION_NEW)
 			return true;
-		path_of(conn)->carries = true;
+		path_of(conn)->has_fallback = true;
 		__attribute__((fallthrough));
 	case WIRE_ESTABLISHED:
 	case WIRE_FRAGMENTATION:
@@ -259,11 +259,11 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		mesh->ops->overlay_control(
 		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
 		return true;
-	case WIRE_SEEN:
-		offer_seen(&mesh->paths, conn, body + 1, len - 1);
+	case WIRE_REFLEXIVE:
+		offer_recv_reflexive(&mesh->paths, conn, body + 1, len - 1);
 		return true;
 	case WIRE_ADDRESSES:
-		offer_told(&mesh->paths, conn, body + 1, len - 1);
+		offer_recv(&mesh->paths, conn, body + 1, len - 1);
 		return true;
 	case WIRE_RELAYS:
 		path_relays(&mesh->paths, conn, body + 1, len - 1);
@@ -282,12 +282,12 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	case WIRE_GOSSIP_UNICAST:
 	case WIRE_GOSSIP_BROADCAST:
 		return gossip_receive(mesh, conn, body, len, reason, now);
-	case WIRE_NEWS:
-		return !conn->news ||
-		    gossip_news(mesh, conn, body + 1, len - 1, reason, now);
+	case WIRE_DELTA:
+		return !conn->has_delta ||
+		    gossip_delta(mesh, conn, body + 1, len - 1, reason, now);
 	case WIRE_PROBE:
-		received =
-		    htobe64(mesh->ops->overlay_heard(mesh->overlay, conn->id));
+		received = htobe64(
+		    mesh->ops->overlay_rx_count(mesh->overlay, conn->id));
 		connection_send(conn, WIRE_PROBE_ANSWER,
 		    (const uint8_t *)&received, sizeof(received));
 		return true;
@@ -298,10 +298,10 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		}
 		return true;
 	case WIRE_COLLISION:
-		return competition_collided(
+		return collision_duplicate_id(
 		    mesh, conn, body + 1, len - 1, reason, now);
 	case WIRE_FULL:
-		return competition_refused(conn, body + 1, len - 1, reason);
+		return collision_refused(conn, body + 1, len - 1, reason);
 	default:
 		return true;
 	}

@@ -19,7 +19,7 @@ void
 mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
     const uint8_t *body, size_t len, uint64_t now)
 {
-	struct connection *found = mesh_connection_touch(mesh, conn);
+	struct connection *found = mesh_connection_mark_dirty(mesh, conn);
 	bool datagram = tag == WIRE_DATAGRAM && len > 0;
 
 	if (found == NULL)
@@ -38,7 +38,7 @@ mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
 void
 mesh_overlay_established(struct mesh *mesh, uint32_t conn, uint64_t now)
 {
-	struct connection *found = mesh_connection_touch(mesh, conn);
+	struct connection *found = mesh_connection_mark_dirty(mesh, conn);
 
 	if (found == NULL)
 		return;
@@ -52,7 +52,7 @@ mesh_overlay_suspect(
 {
 	struct connection *found;
 
-	found = mesh_connection_touch(mesh, conn);
+	found = mesh_connection_mark_dirty(mesh, conn);
 	if (found == NULL)
 		return;
 	found->suspicion = cause != CAUSE_NONE && now < found->looped_until
@@ -64,7 +64,7 @@ bool
 mesh_overlay_silent(
     struct mesh *mesh, uint32_t conn, uint64_t *reached, uint64_t now)
 {
-	struct connection *found = mesh_connection_touch(mesh, conn);
+	struct connection *found = mesh_connection_mark_dirty(mesh, conn);
 
 	if (found == NULL)
 		return false;
@@ -73,7 +73,7 @@ mesh_overlay_silent(
 	found->reached = 0;
 	connection_probe(found, now);
 	if (found->shortcut)
-		path_doubt(&mesh->paths, found->features.name, now);
+		path_probe(&mesh->paths, found->features.name, now);
 	return connection_silent(found, now + CONNECTION_PROBE - SILENT);
 }
 
@@ -83,17 +83,18 @@ mesh_overlay_paused(const struct mesh *mesh, uint32_t conn)
 	struct connection *found = connection_find(&mesh->connections, conn);
 
 	return found != NULL && found->probed != 0 &&
-	    found->suspicion != CAUSE_UDP_SENT && !connection_repeats(found);
+	    found->suspicion != CAUSE_UDP_SENT &&
+	    !connection_retransmits(found);
 }
 
 void
 mesh_overlay_failed(
     struct mesh *mesh, uint32_t conn, enum cause cause, uint64_t now)
 {
-	struct connection *found = mesh_connection_touch(mesh, conn);
+	struct connection *found = mesh_connection_mark_dirty(mesh, conn);
 
 	if (found != NULL)
-		connection_doom(found, cause);
+		connection_close_later(found, cause);
 }
 
 bool
@@ -103,7 +104,7 @@ mesh_peer_known(const struct mesh *mesh, uint64_t peer)
 }
 
 bool
-mesh_carries(const struct mesh *mesh, uint64_t peer)
+mesh_has_fallback(const struct mesh *mesh, uint64_t peer)
 {
 	return mesh_peer_known(mesh, peer) &&
 	    !nameset_has(&mesh->evicted_peers, peer);

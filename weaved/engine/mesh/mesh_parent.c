@@ -12,11 +12,11 @@
 #define REDIALS_FREE 16
 #define REDIALS_PAUSE 10
 
-union heard {
+union parent_msg {
 	struct imsg_target target;
 	struct imsg_target_id target_id;
 	struct imsg_resolved resolved;
-	struct imsg_neighbour former;
+	struct imsg_neighbour old;
 	struct imsg_host_address address;
 	struct imsg_uplinks uplinks;
 	struct imsg_passwords passwords;
@@ -33,11 +33,11 @@ union heard {
 	struct imsg_reauth_finished refinished;
 };
 
-static void tell_revoked(struct mesh *, struct connection *);
-static void hear_dialling(
-    struct mesh *, uint32_t, const union heard *, uint64_t);
-static void hear_exchange(
-    struct mesh *, uint32_t, const union heard *, uint64_t);
+static void notify_revoked(struct mesh *, struct connection *);
+static void handle_dialling(
+    struct mesh *, uint32_t, const union parent_msg *, uint64_t);
+static void handle_exchange(
+    struct mesh *, uint32_t, const union parent_msg *, uint64_t);
 
 /*
  * Notifies a peer that has dialled us that we have revoked the connection's
@@ -45,7 +45,7 @@ static void hear_exchange(
  * learn this only when the connection ends.
  */
 static void
-tell_revoked(struct mesh *mesh, struct connection *conn)
+notify_revoked(struct mesh *mesh, struct connection *conn)
 {
 	const uint32_t *serials = mesh->passwords.version3;
 
@@ -60,7 +60,7 @@ tell_revoked(struct mesh *mesh, struct connection *conn)
 void
 mesh_reauth(struct mesh *mesh, uint32_t id, uint64_t now)
 {
-	struct connection *conn = mesh_connection_touch(mesh, id);
+	struct connection *conn = mesh_connection_mark_dirty(mesh, id);
 
 	if (conn != NULL && conn->state == CONNECTION_UP &&
 	    conn->version == WIRE_VERSION_NEW)
@@ -87,22 +87,23 @@ mesh_each_peer(const struct mesh *mesh,
 }
 
 static void
-hear_dialling(
-    struct mesh *mesh, uint32_t type, const union heard *heard, uint64_t now)
+handle_dialling(struct mesh *mesh, uint32_t type,
+    const union parent_msg *parent_msg, uint64_t now)
 {
-	const struct imsg_resolved *found = &heard->resolved;
+	const struct imsg_resolved *found = &parent_msg->resolved;
 
 	mesh_wake(mesh);
 	switch (type) {
 	case IMSG_TARGET_ADD:
-		if (dialer_target_add(mesh->dialer, heard->target.target,
-			heard->target.text, now) == -1)
+		if (dialer_target_add(mesh->dialer, parent_msg->target.target,
+			parent_msg->target.text, now) == -1)
 			log_warn("cannot dial %s, because this host already "
 				 "dials the maximum number of peers",
-			    heard->target.text);
+			    parent_msg->target.text);
 		break;
 	case IMSG_TARGET_REMOVE:
-		dialer_target_remove(mesh->dialer, heard->target_id.target);
+		dialer_target_remove(
+		    mesh->dialer, parent_msg->target_id.target);
 		failovers_cancel(&mesh->paths);
 		break;
 	case IMSG_RESOLVED:
@@ -112,9 +113,10 @@ hear_dialling(
 		break;
 	default: /* IMSG_REDIAL */
 		if (mesh->conf.encrypted)
-			admit_befriend(
-			    &mesh->admit, heard->former.at.addr, now);
-		dialer_redial(mesh->dialer, heard->former.at, PEERNAME_UNKNOWN,
+			accept_limit_add_known(
+			    &mesh->accept_limit, parent_msg->old.at.addr, now);
+		dialer_redial(mesh->dialer, parent_msg->old.at,
+		    PEERNAME_UNKNOWN,
 		    mesh->redials < REDIALS_FREE
 			? 0
 			: (mesh->redials - REDIALS_FREE) * REDIALS_PAUSE,
@@ -130,62 +132,68 @@ hear_dialling(
  * it, lets the parent free the handle or session.
  */
 static void
-hear_exchange(
-    struct mesh *mesh, uint32_t type, const union heard *heard, uint64_t now)
+handle_exchange(struct mesh *mesh, uint32_t type,
+    const union parent_msg *parent_msg, uint64_t now)
 {
-	struct connection *conn = mesh_connection_touch(mesh, heard->conn);
+	struct connection *conn =
+	    mesh_connection_mark_dirty(mesh, parent_msg->conn);
 	uint32_t handle = 0;
 
 	switch (type) {
 	case IMSG_KX2_STARTED:
 		if (conn != NULL && conn->state == CONNECTION_KEY)
-			connection_kx_started(conn, heard->started2.handle,
-			    heard->started2.key, heard->started2.refusal, now);
-		else if (heard->started2.refusal == CAUSE_NONE)
-			MESH_TELL(mesh, IMSG_KX2_CANCEL,
-			    (struct imsg_kx2_cancel){heard->started2.handle});
+			connection_kx_started(conn, parent_msg->started2.handle,
+			    parent_msg->started2.key,
+			    parent_msg->started2.refusal, now);
+		else if (parent_msg->started2.refusal == CAUSE_NONE)
+			MESH_RESEND(mesh, IMSG_KX2_CANCEL,
+			    (struct imsg_kx2_cancel){
+				parent_msg->started2.handle});
 		break;
 	case IMSG_KX2_FINISHED:
 		if (conn == NULL)
 			break;
-		conn->serial = heard->finished2.serial;
-		connection_kx_finished(
-		    conn, heard->finished2.key, heard->finished2.refusal, now);
+		conn->serial = parent_msg->finished2.serial;
+		connection_kx_finished(conn, parent_msg->finished2.key,
+		    parent_msg->finished2.refusal, now);
 		break;
 	case IMSG_KX3_STARTED:
 		if (conn == NULL ||
-		    !connection_kx3_started(conn, &heard->started3, now))
-			handle = heard->started3.handle;
+		    !connection_kx3_started(conn, &parent_msg->started3, now))
+			handle = parent_msg->started3.handle;
 		break;
 	case IMSG_KX3_FINISHED:
 		if (conn != NULL)
-			conn->serial = heard->finished3.serial;
+			conn->serial = parent_msg->finished3.serial;
 		if ((conn == NULL ||
 			!connection_kx3_finished(
-			    conn, &heard->finished3, now)) &&
-		    heard->finished3.session != 0)
-			MESH_TELL(mesh, IMSG_SESSION_END,
-			    (struct imsg_session){heard->finished3.session});
+			    conn, &parent_msg->finished3, now)) &&
+		    parent_msg->finished3.session != 0)
+			MESH_RESEND(mesh, IMSG_SESSION_END,
+			    (struct imsg_session){
+				parent_msg->finished3.session});
 		break;
 	case IMSG_REAUTH_STARTED:
 		if (conn == NULL ||
-		    !connection_reauth_started(conn, &heard->restarted, now))
-			handle = heard->restarted.handle;
+		    !connection_reauth_started(
+			conn, &parent_msg->restarted, now))
+			handle = parent_msg->restarted.handle;
 		break;
 	default: /* IMSG_REAUTH_FINISHED */
 		if (conn != NULL)
 			connection_reauth_finished(
-			    conn, &heard->refinished, now);
+			    conn, &parent_msg->refinished, now);
 	}
 	if (handle != 0)
-		MESH_TELL(
+		MESH_RESEND(
 		    mesh, IMSG_KX3_CANCEL, (struct imsg_kx3_cancel){handle});
 }
 
 void
-mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
+mesh_handle_parent(
+    struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 {
-	const union heard *heard = data;
+	const union parent_msg *parent_msg = data;
 	struct connection *conn;
 
 	switch (type) {
@@ -193,43 +201,44 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 	case IMSG_TARGET_REMOVE:
 	case IMSG_RESOLVED:
 	case IMSG_REDIAL:
-		hear_dialling(mesh, type, heard, now);
+		handle_dialling(mesh, type, parent_msg, now);
 		break;
 	case IMSG_HOST_ADDRESS:
-		if (heard->address.gone)
-			mesh_address_lost(mesh, heard->address.addr, now);
+		if (parent_msg->address.gone)
+			mesh_address_lost(mesh, parent_msg->address.addr, now);
 		break;
 	case IMSG_UPLINKS:
-		mesh->paths.offer.uplinks = heard->uplinks;
+		mesh->paths.offer.uplinks = parent_msg->uplinks;
 		mesh->paths.offer.stale = mesh->urgent = true;
 		failover_alarm(&mesh->paths, now);
 		break;
 	case IMSG_PASSWORDS:
 		if (mesh->passwords.version3[1] != 0)
 			mesh->proofs_due = now + 2 * (uint64_t)REAUTH_JITTER;
-		mesh->passwords = heard->passwords;
+		mesh->passwords = parent_msg->passwords;
 		RB_FOREACH(conn, connection_tree, &mesh->connections)
-			tell_revoked(mesh, conn);
+			notify_revoked(mesh, conn);
 		break;
 	case IMSG_PASSWORD_GONE:
 		RB_FOREACH(conn, connection_tree, &mesh->connections)
 			if (conn->serial != 0 &&
-			    conn->serial == heard->gone.serial)
-				connection_doom(conn, CAUSE_RETIRED);
+			    conn->serial == parent_msg->gone.serial)
+				connection_close_later(conn, CAUSE_RETIRED);
 		mesh->urgent = true;
 		break;
 	case IMSG_SESSION_REFUSED:
 		RB_FOREACH(conn, connection_tree, &mesh->connections)
-			if (heard->refused.session != 0
-				? conn->session == heard->refused.session
+			if (parent_msg->refused.session != 0
+				? conn->session == parent_msg->refused.session
 				: conn->version == WIRE_VERSION_OLD)
-				connection_doom(conn, CAUSE_HOST_KEY);
+				connection_close_later(conn, CAUSE_HOST_KEY);
 		mesh->urgent = true;
 		break;
 	case IMSG_EVICTED:
-		nameset_remove(&mesh->evicted_peers, heard->evicted.peer);
-		if (heard->evicted.evicted)
-			nameset_add(&mesh->evicted_peers, heard->evicted.peer);
+		nameset_remove(&mesh->evicted_peers, parent_msg->evicted.peer);
+		if (parent_msg->evicted.evicted)
+			nameset_add(
+			    &mesh->evicted_peers, parent_msg->evicted.peer);
 		mesh->urgent = true;
 		break;
 	case IMSG_REAUTH_ALL:
@@ -240,13 +249,14 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 		RB_FOREACH(conn, connection_tree, &mesh->connections)
 			if (conn->state == CONNECTION_UP &&
 			    conn->session != 0 &&
-			    conn->session == heard->message.session &&
-			    heard->message.len <= KX3_MESSAGE_MAX)
+			    conn->session == parent_msg->message.session &&
+			    parent_msg->message.len <= KX3_MESSAGE_MAX)
 				connection_send(conn, WIRE_PARENT,
-				    heard->message.bytes, heard->message.len);
+				    parent_msg->message.bytes,
+				    parent_msg->message.len);
 		mesh->urgent = true;
 		break;
 	default:
-		hear_exchange(mesh, type, heard, now);
+		handle_exchange(mesh, type, parent_msg, now);
 	}
 }

@@ -163,7 +163,7 @@ slot_of(const struct mesh *mesh, const struct connection *conn)
 	if (conn->serial == serials[0])
 		return CTL_SLOT_PRIMARY;
 	return conn->serial == serials[1] ? CTL_SLOT_SECONDARY
-					  : CTL_SLOT_FORMER;
+					  : CTL_SLOT_PREVIOUS;
 }
 
 /*
@@ -308,7 +308,7 @@ show_paths(const struct show *show)
 {
 	const struct topology_peer *peer;
 	struct ctl_path row;
-	struct ctl_trip trip;
+	struct ctl_rtt rtt;
 
 	for (peer = topology_first(show->mesh->topology); peer != NULL;
 	    peer = topology_next(peer)) {
@@ -316,9 +316,9 @@ show_paths(const struct show *show)
 			continue;
 		path_describe(&show->mesh->paths, peer->name, &row);
 		show->emit(show->arg, CTL_PATH, &row, sizeof(row));
-		if (path_describe_trip(
-			&show->mesh->paths, &row, &trip, show->now))
-			show->emit(show->arg, CTL_TRIP, &trip, sizeof(trip));
+		if (path_describe_rtt(
+			&show->mesh->paths, &row, &rtt, show->now))
+			show->emit(show->arg, CTL_RTT, &rtt, sizeof(rtt));
 	}
 }
 
@@ -572,7 +572,7 @@ show_losses(const struct show *show)
 		path_describe(paths, conn->features.name, &path);
 		if (!estimate_keeps_losing(path.kind == CTL_PATH_DIRECT
 			    ? &both.direct
-			    : &both.carried) ||
+			    : &both.fallback) ||
 		    n++ >= WARNINGS_MAX)
 			continue;
 		reason_set_detail(&warning, CAUSE_PATH_LOSES, "%s(%s)",
@@ -594,7 +594,7 @@ show_proving(const struct show *show)
 	bool waits = false;
 
 	RB_FOREACH(conn, neighbour_tree, &tree) {
-		if (slot_of(show->mesh, conn) != CTL_SLOT_FORMER)
+		if (slot_of(show->mesh, conn) != CTL_SLOT_PREVIOUS)
 			continue;
 		if (conn->reauth.result == KX3_PASSWORD ||
 		    conn->version != WIRE_VERSION_NEW)
@@ -645,7 +645,7 @@ has_other_password(const struct mesh *mesh, const struct connection *conn,
 	char nickname[64];
 
 	if (!conn->added || (conn->reauth.result != KX3_PASSWORD && !revoked) ||
-	    slot_of(mesh, conn) == CTL_SLOT_FORMER)
+	    slot_of(mesh, conn) == CTL_SLOT_PREVIOUS)
 		return false;
 	connection_print(nickname, sizeof(nickname), conn->features.nickname);
 	reason_set_detail(warning, CAUSE_REAUTH_REFUSED, "%s", nickname);

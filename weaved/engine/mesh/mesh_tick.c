@@ -105,7 +105,7 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (conn->added && conn->established &&
 	    path_of(conn)->punch.wanted > neighbour_of(conn)->used_due) {
 		neighbour_of(conn)->used_due = now + USED_PAUSE;
-		MESH_TELL(mesh, IMSG_NEIGHBOUR,
+		MESH_RESEND(mesh, IMSG_NEIGHBOUR,
 		    (struct imsg_neighbour){
 			path_dial_address(&mesh->paths, conn), 1});
 	}
@@ -168,7 +168,7 @@ tick_collect(struct mesh *mesh, uint64_t now)
 			log_info("Removed unreachable peer %s (and %zu others)",
 			    peername_format(removed[0], name), n - 1);
 		mesh_routes_changed(mesh, now);
-		if (topology_settle_short_id(mesh->topology))
+		if (topology_resolve_short_id(mesh->topology))
 			mesh_announce(mesh, PEERNAME_UNKNOWN, now);
 	}
 	free(removed);
@@ -204,8 +204,8 @@ tick_routes(struct mesh *mesh, uint64_t now)
 	gossip_routed(mesh);
 	shortcuts_routed(&mesh->paths);
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
-		neighbour_heed(mesh, conn, now);
-		if (path_lacks_udp(conn))
+		neighbour_update_from_peer(mesh, conn, now);
+		if (path_udp_is_down(conn))
 			mesh_connection_changed(mesh, conn);
 	}
 	return UINT64_MAX;
@@ -219,7 +219,7 @@ tick_update(struct mesh *mesh, uint64_t now)
 	if (now < mesh->update_due)
 		return mesh->update_due;
 	mesh->update_due = 0;
-	pace_spend(&mesh->update_paid, MESH_UPDATE_PAUSE, now);
+	ratelimit_spend(&mesh->update_ratelimit, MESH_UPDATE_PAUSE, now);
 	gossip_send_names(mesh, &mesh->update, PEERNAME_UNKNOWN);
 	nameset_free(&mesh->update);
 	return UINT64_MAX;
@@ -262,12 +262,12 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	struct dialer_held *held;
 	uint64_t list_due;
 
-	if (now < mesh->dial_next && !mesh->dial_news)
+	if (now < mesh->dial_next && !mesh->redial_count)
 		return mesh->dial_next;
 	if (mesh->dial_last != 0 && now < mesh->dial_last + DIAL_PAUSE &&
 	    now < mesh->dial_next)
 		return earlier(mesh->dial_next, mesh->dial_last + DIAL_PAUSE);
-	mesh->dial_news = false;
+	mesh->redial_count = false;
 	mesh->dial_last = now;
 	held = list_held(mesh, &view.nheld);
 	list_due = discovery_list(mesh, now);
@@ -276,8 +276,8 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	view.found = mesh->found;
 	view.nfound = mesh->nfound;
 	view.seek = discovery_seek(mesh);
-	view.full = competition_full(mesh, now);
-	view.spare = view.full && competition_spare(mesh, 0) != NULL;
+	view.full = collision_at_limit(mesh, now);
+	view.may_evict = view.full && collision_find_evictable(mesh, 0) != NULL;
 	mesh->dial_next =
 	    earlier(dialer_run(mesh->dialer, &view, now), list_due);
 	free(held);

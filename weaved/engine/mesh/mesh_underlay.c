@@ -45,7 +45,7 @@ mesh_own_packet(struct mesh *mesh, bool tcp, struct endpoint from,
 		own = true;
 		conn->looped_until = now + CONNECTION_LOOPED;
 		if (tcp && !conn->added)
-			connection_doom(conn, CAUSE_THROUGH_OVERLAY);
+			connection_close_later(conn, CAUSE_THROUGH_OVERLAY);
 	}
 	return own;
 }

@@ -7,20 +7,20 @@
 #define QUIET 3000 /* longest time that we hold back our own record */
 #define REJOIN 2000 /* see mesh_is_rejoining() */
 
-/* flags in NEWS_WELCOME */
-#define WELCOME_KEPT 0x01
-#define WELCOME_TCP 0x02
+/* flags in DELTA_RESTART_ACK */
+#define RESTART_ACK_KEPT 0x01
+#define RESTART_ACK_TCP 0x02
 
-static size_t place_of(const struct mesh *, uint64_t);
+static size_t index_of(const struct mesh *, uint64_t);
 static struct awaited *find(struct mesh *, uint64_t);
 static bool may_keep(const struct mesh *, const struct connection *);
 static void withdraw(struct mesh *, struct awaited *, uint64_t);
 static void end_quiet(struct mesh *, uint64_t);
-static bool has_all_back(struct mesh *);
+static bool all_peers_are_back(struct mesh *);
 
 /* Returns restarts.count if we do not wait for this peer. */
 static size_t
-place_of(const struct mesh *mesh, uint64_t peer)
+index_of(const struct mesh *mesh, uint64_t peer)
 {
 	size_t i = 0;
 
@@ -34,21 +34,21 @@ static struct awaited *
 find(struct mesh *mesh, uint64_t peer)
 {
 	return mesh_awaits(mesh, peer)
-	    ? &mesh->restarts.awaited[place_of(mesh, peer)]
+	    ? &mesh->restarts.awaited[index_of(mesh, peer)]
 	    : NULL;
 }
 
 bool
 mesh_awaits(const struct mesh *mesh, uint64_t peer)
 {
-	return place_of(mesh, peer) < mesh->restarts.count;
+	return index_of(mesh, peer) < mesh->restarts.count;
 }
 
 bool
 restart_keeps(const struct mesh *mesh, uint64_t peer)
 {
 	return mesh_awaits(mesh, peer) &&
-	    mesh->restarts.awaited[place_of(mesh, peer)].kept;
+	    mesh->restarts.awaited[index_of(mesh, peer)].kept;
 }
 
 bool
@@ -73,26 +73,26 @@ mesh_announce_stop(struct mesh *mesh, uint64_t now)
 
 	mesh->ticking = true;
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
-		if (conn->news)
+		if (conn->has_delta)
 			connection_send(
-			    conn, WIRE_NEWS, &(uint8_t){NEWS_STOP}, 1);
+			    conn, WIRE_DELTA, &(uint8_t){DELTA_STOP}, 1);
 	mesh_write_output(mesh, now);
 	mesh->ticking = false;
 }
 
 void
-restart_hear(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+restart_recv(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	if (body[0] == NEWS_STOP) {
+	if (body[0] == DELTA_STOP) {
 		neighbour_of(conn)->stops_until =
 		    now + GRACE + discovery_spread(mesh);
 		return;
 	}
 	if (len < 2)
 		return;
-	path_of(conn)->was_tcp = (body[1] & WELCOME_TCP) != 0;
-	neighbour_of(conn)->kept_us = (body[1] & WELCOME_KEPT) != 0;
+	path_of(conn)->was_tcp = (body[1] & RESTART_ACK_TCP) != 0;
+	neighbour_of(conn)->kept_us = (body[1] & RESTART_ACK_KEPT) != 0;
 	if (neighbour_of(conn)->kept_us && mesh->redials > 0 &&
 	    !mesh->restarts.over)
 		mesh->restarts.quiet = true;
@@ -165,7 +165,7 @@ withdraw(struct mesh *mesh, struct awaited *awaited, uint64_t now)
 		 * The peer may have missed topology updates while it was
 		 * connecting.
 		 */
-		gossip_news_digest(mesh, conn);
+		gossip_delta_digest(mesh, conn);
 		if (conn->established)
 			return;
 		topology_establish(mesh->topology, awaited->peer, false);
@@ -182,24 +182,24 @@ restart_joins(struct mesh *mesh, struct connection *conn, uint64_t now)
 
 	if (awaited == NULL)
 		return false;
-	if (!conn->news ||
+	if (!conn->has_delta ||
 	    !endpoint_equal(awaited->at, path_dial_address(&mesh->paths, conn)))
 		withdraw(mesh, awaited, now);
 	return awaited->kept;
 }
 
 void
-restart_welcome(struct mesh *mesh, struct connection *conn)
+restart_send_ack(struct mesh *mesh, struct connection *conn)
 {
 	const struct awaited *awaited = find(mesh, conn->features.name);
-	uint8_t body[2] = {NEWS_WELCOME};
+	uint8_t body[2] = {DELTA_RESTART_ACK};
 
-	if (awaited == NULL || !conn->news)
+	if (awaited == NULL || !conn->has_delta)
 		return;
 	path_of(conn)->was_tcp = awaited->by_tcp;
-	body[1] = (awaited->kept ? WELCOME_KEPT : 0) |
-	    (awaited->by_tcp ? WELCOME_TCP : 0);
-	connection_send(conn, WIRE_NEWS, body, sizeof(body));
+	body[1] = (awaited->kept ? RESTART_ACK_KEPT : 0) |
+	    (awaited->by_tcp ? RESTART_ACK_TCP : 0);
+	connection_send(conn, WIRE_DELTA, body, sizeof(body));
 }
 
 /*
@@ -234,7 +234,7 @@ restart_established(struct mesh *mesh, struct connection *conn, uint64_t now)
 }
 
 static bool
-has_all_back(struct mesh *mesh)
+all_peers_are_back(struct mesh *mesh)
 {
 	struct connection *conn;
 	size_t count = 0;
@@ -250,7 +250,7 @@ restart_tick(struct mesh *mesh, uint64_t now)
 	struct restarts *restarts = &mesh->restarts;
 	uint64_t next = restarts->begun + QUIET + discovery_spread(mesh);
 
-	if (restarts->quiet && (now >= next || has_all_back(mesh)))
+	if (restarts->quiet && (now >= next || all_peers_are_back(mesh)))
 		end_quiet(mesh, now);
 	if (!restarts->quiet)
 		next = UINT64_MAX;

@@ -31,8 +31,8 @@ struct restarts {
 	bool joined; /* a connection has been established */
 };
 
-/* Handles NEWS_STOP or NEWS_WELCOME, whose kind is the first byte. */
-void restart_hear(struct mesh *mesh, struct connection *conn,
+/* Handles DELTA_STOP or DELTA_RESTART_ACK, whose kind is the first byte. */
+void restart_recv(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, uint64_t now);
 /*
  * Call these when a connection ends, is to be added, and is established. They
@@ -42,8 +42,8 @@ bool restart_left(struct mesh *mesh, struct connection *conn, uint64_t now);
 bool restart_joins(struct mesh *mesh, struct connection *conn, uint64_t now);
 bool restart_established(
     struct mesh *mesh, struct connection *conn, uint64_t now);
-/* Sends NEWS_WELCOME if we have waited for this neighbour. */
-void restart_welcome(struct mesh *mesh, struct connection *conn);
+/* Sends DELTA_RESTART_ACK if we have waited for this neighbour. */
+void restart_send_ack(struct mesh *mesh, struct connection *conn);
 /* Returns true if our record keeps the connection to a restarting peer. */
 bool restart_keeps(const struct mesh *mesh, uint64_t peer);
 uint64_t restart_tick(struct mesh *mesh, uint64_t now);

@@ -37,7 +37,7 @@ struct names {
 	RB_HEAD(addr_tree, node) by_addr;
 	RB_HEAD(ending_tree, node) by_ending;
 	LIST_HEAD(, node) own;
-	struct queue news; /* own entries to broadcast */
+	struct queue dirty; /* own entries to broadcast */
 	size_t nown; /* with deleted entries, like nothers */
 	size_t nothers;
 	size_t nlive; /* own entries that are not deleted */
@@ -227,7 +227,7 @@ change_own(struct names *names, struct node *node, int64_t tombstone)
 	set_tombstone(names, node, tombstone);
 	node->entry.version +=
 	    (node->entry.version & 1) == node->primary ? 2 : 1;
-	enqueue(&names->news, node);
+	enqueue(&names->dirty, node);
 }
 
 /*
@@ -527,19 +527,19 @@ names_receive(struct names *names, const uint8_t *data, size_t len,
 }
 
 bool
-names_has_news(const struct names *names)
+names_is_dirty(const struct names *names)
 {
-	return !SLIST_EMPTY(&names->news);
+	return !SLIST_EMPTY(&names->dirty);
 }
 
 void
-names_tell_news(struct names *names, names_send *send, void *arg, int64_t wall)
+names_send_dirty(struct names *names, names_send *send, void *arg, int64_t wall)
 {
-	send_queue(&names->news, send, arg, wall);
+	send_queue(&names->dirty, send, arg, wall);
 }
 
 void
-names_tell_all(struct names *names, names_send *send, void *arg, int64_t wall)
+names_send_all(struct names *names, names_send *send, void *arg, int64_t wall)
 {
 	struct batch batch = {.send = send, .arg = arg, .wall = wall};
 	struct node *node;

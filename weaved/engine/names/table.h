@@ -68,12 +68,12 @@ void names_list(struct names *names, bool local, names_row *row, void *arg);
 /* Merges a peer's message, and calls pass() with the entries that were new. */
 enum names_verdict names_receive(struct names *names, const uint8_t *data,
     size_t len, names_send *pass, void *arg, int64_t wall);
-/* Returns true if names_tell_news() has something to send. */
-bool names_has_news(const struct names *names);
+/* Returns true if names_send_dirty() has something to send. */
+bool names_is_dirty(const struct names *names);
 /* Sends this host's entries that have changed since the last call. */
-void names_tell_news(
+void names_send_dirty(
     struct names *names, names_send *send, void *arg, int64_t wall);
-void names_tell_all(
+void names_send_all(
     struct names *names, names_send *send, void *arg, int64_t wall);
 /*
  * Forgets entries that were deleted long ago, and those whose host is unknown

@@ -25,7 +25,7 @@ struct bench_session {
 	uint64_t peer;
 	uint64_t session;
 	/* when the last frame came, ms; 0 if this entry is free */
-	uint64_t seen;
+	uint64_t last_seen;
 	uint64_t frames;
 	uint64_t bytes;
 };
@@ -80,7 +80,7 @@ struct bench {
 	uint64_t next_decision; /* ms */
 	/* highest RTT since the rate was last decided, microseconds */
 	uint64_t worst_rtt;
-	uint32_t rest_rtt; /* median RTT without load, us */
+	uint32_t idle_rtt; /* median RTT without load, us */
 	struct bench_mark last;
 	struct bench_mark decided;
 	/*
@@ -89,7 +89,7 @@ struct bench {
 	 */
 	struct bench_mark half_mark;
 	struct bench_mark stop_mark;
-	struct bench_samples rest;
+	struct bench_samples idle;
 	struct bench_samples loaded;
 	uint8_t out[BENCH_FRAME_MAX];
 };
@@ -217,10 +217,10 @@ bench_start(struct bench *bench, uint64_t peer, uint64_t session, size_t len,
 	bench->last_asked = 0;
 	bench->next_decision = bench->load + DECIDE_MS;
 	bench->worst_rtt = 0;
-	bench->rest_rtt = 0;
+	bench->idle_rtt = 0;
 	bench->last = bench->decided = (struct bench_mark){0};
 	bench->half_mark = bench->stop_mark = (struct bench_mark){0};
-	bench->rest.count = bench->loaded.count = 0;
+	bench->idle.count = bench->loaded.count = 0;
 	return true;
 }
 
@@ -264,7 +264,7 @@ bench_decide(struct bench *bench, uint64_t now)
 		return;
 	bench->next_decision = now + DECIDE_MS;
 	if (lost || sent == 0 ||
-	    bench->worst_rtt > (uint64_t)bench->rest_rtt * 2 + QUEUE_US)
+	    bench->worst_rtt > (uint64_t)bench->idle_rtt * 2 + QUEUE_US)
 		bench->rate = bench->rate * 7 / 10;
 	else
 		bench->rate = bench->rate * 3 / 2;
@@ -287,8 +287,8 @@ bench_load(struct bench *bench, uint64_t now)
 		 clock = bench->ops->clock(bench->arg);
 	bool asks;
 
-	if (bench->rest_rtt == 0)
-		bench->rest_rtt = samples_part(&bench->rest, 50);
+	if (bench->idle_rtt == 0)
+		bench->idle_rtt = samples_part(&bench->idle, 50);
 	bench_decide(bench, now);
 	bench->tokens += (now - bench->last_filled) * bench->rate;
 	bench->last_filled = now;
@@ -336,7 +336,7 @@ bench_echoed(struct bench *bench, const struct bench_frame *frame, uint64_t now)
 	uint64_t clock = bench->ops->clock(bench->arg);
 	uint64_t us = clock - frame->stamp;
 	struct bench_samples *samples =
-	    now < bench->load ? &bench->rest : &bench->loaded;
+	    now < bench->load ? &bench->idle : &bench->loaded;
 
 	if (!bench->running || frame->session != bench->session ||
 	    frame->sequence >= bench->sequence ||
@@ -386,9 +386,10 @@ bench_session(
 	for (size_t i = 0; i < BENCH_SESSIONS; i++) {
 		struct bench_session *s = &bench->sessions[i];
 
-		if (s->seen != 0 && s->peer == peer && s->session == session)
+		if (s->last_seen != 0 && s->peer == peer &&
+		    s->session == session)
 			return s;
-		if (s->seen == 0 || now - s->seen > SESSION_IDLE_MS)
+		if (s->last_seen == 0 || now - s->last_seen > SESSION_IDLE_MS)
 			found = s;
 	}
 	if (found != NULL)
@@ -408,7 +409,7 @@ bench_data(struct bench *bench, uint64_t peer, const struct bench_frame *frame,
 
 	if (session == NULL)
 		return;
-	session->seen = now;
+	session->last_seen = now;
 	session->frames++;
 	session->bytes += len;
 	if (!frame->asks || !bench_may_echo(bench, now))
@@ -477,10 +478,10 @@ bench_result(struct bench *bench, struct ctl_bench_result *row)
 	if (to->at > from->at)
 		row->throughput = (to->bytes - from->bytes) * 8 * 1000000 /
 		    (to->at - from->at);
-	row->rest_samples = (uint32_t)bench->rest.count;
+	row->idle_samples = (uint32_t)bench->idle.count;
 	row->load_samples = (uint32_t)bench->loaded.count;
-	row->rest_median = samples_part(&bench->rest, 50);
-	row->rest_99 = samples_part(&bench->rest, 99);
+	row->idle_median = samples_part(&bench->idle, 50);
+	row->idle_99 = samples_part(&bench->idle, 99);
 	row->load_median = samples_part(&bench->loaded, 50);
 	row->load_99 = samples_part(&bench->loaded, 99);
 	return true;

@@ -30,9 +30,9 @@
  * matters only if somebody else replays them.
  */
 #define REPORT_PAUSE 400
-#define PATIENCE 60000 /* ms until a path that never worked counts as failed */
-#define REST_HEARTBEATS 12
-#define REST_BYTES 512 /* a frame of this size fits every path, bytes */
+#define TIMEOUT 60000 /* ms until a path that never worked counts as failed */
+#define IDLE_HEARTBEATS 12
+#define IDLE_BYTES 512 /* a frame of this size fits every path, bytes */
 
 static uint64_t interval(const struct fastdp *);
 
@@ -40,13 +40,13 @@ void
 fastdp_start(struct fastdp *fastdp, uint64_t now)
 {
 	*fastdp = (struct fastdp){
-	    .on = true, .wait_until = now + PATIENCE, .heartbeat_due = now};
+	    .on = true, .wait_until = now + TIMEOUT, .heartbeat_due = now};
 }
 
 bool
-fastdp_heard(struct fastdp *fastdp, uint64_t now)
+fastdp_recv_heartbeat(struct fastdp *fastdp, uint64_t now)
 {
-	fastdp->heard_until = now + SILENCE_MAX;
+	fastdp->rx_valid_until = now + SILENCE_MAX;
 	if (now < fastdp->answer_due)
 		return false;
 	fastdp->answer_due = now + REPORT_PAUSE;
@@ -59,7 +59,7 @@ fastdp_reported(struct fastdp *fastdp, uint64_t now)
 	if (fastdp->reports < 2)
 		fastdp->reports++;
 	fastdp->unreported = 0;
-	if (fastdp->heard_until != 0)
+	if (fastdp->rx_valid_until != 0)
 		fastdp->wait_until = now;
 	fastdp->heartbeat_due = now + HEARTBEAT_SLOW;
 }
@@ -87,26 +87,27 @@ fastdp_tick(struct fastdp *fastdp, uint64_t now, uint64_t *due)
 		fastdp->heartbeat_due = now + interval(fastdp);
 	}
 	*due = fastdp->heartbeat_due;
-	if (fastdp->heard_until > now && fastdp->heard_until < *due)
-		*due = fastdp->heard_until;
+	if (fastdp->rx_valid_until > now && fastdp->rx_valid_until < *due)
+		*due = fastdp->rx_valid_until;
 	return send;
 }
 
 bool
-fastdp_rests(struct fastdp *fastdp, uint64_t bytes, uint64_t now)
+fastdp_is_idle(struct fastdp *fastdp, uint64_t bytes, uint64_t now)
 {
-	if (bytes - fastdp->bytes > REST_BYTES || fastdp->unreported > 1 ||
+	if (bytes - fastdp->bytes > IDLE_BYTES || fastdp->unreported > 1 ||
 	    !fastdp_works(fastdp, now))
 		fastdp->rested = 0;
 	fastdp->bytes = bytes;
-	return fastdp->rested++ >= REST_HEARTBEATS;
+	return fastdp->rested++ >= IDLE_HEARTBEATS;
 }
 
 bool
 fastdp_works(const struct fastdp *fastdp, uint64_t now)
 {
-	return fastdp->reports > 0 && !fastdp->narrow && !fastdp->blocked &&
-	    now < fastdp->heard_until && fastdp->unreported < LOST_MAX;
+	return fastdp->reports > 0 && !fastdp->mtu_exceeded &&
+	    !fastdp->blocked && now < fastdp->rx_valid_until &&
+	    fastdp->unreported < LOST_MAX;
 }
 
 bool

@@ -14,14 +14,14 @@
 #include <stdint.h>
 
 /* Tag of the control message that confirms a heartbeat. It has no body. */
-#define FASTDP_HEARD 0
+#define FASTDP_RECEIVED 0
 /* Tag of the control message by which the parents of both hosts set up ESP. */
 #define FASTDP_ESP 1
 
 struct fastdp {
 	bool on; /* both ends support the fast path */
 	/* the last heartbeat was too large to be sent on this path */
-	bool narrow;
+	bool mtu_exceeded;
 	/*
 	 * IPsec policies or a firewall of this host refused the last heartbeat
 	 */
@@ -43,8 +43,8 @@ struct fastdp {
 	 * the peer's last heartbeat counts as recent until this time, ms; 0 if
 	 * no heartbeat has come
 	 */
-	uint64_t heard_until;
-	uint64_t bytes; /* see fastdp_rests() */
+	uint64_t rx_valid_until;
+	uint64_t bytes; /* see fastdp_is_idle() */
 	unsigned rested; /* heartbeats since the last large frames */
 	uint64_t answer_due; /* earliest time of our next report, ms */
 };
@@ -52,10 +52,12 @@ struct fastdp {
 void fastdp_start(struct fastdp *fastdp, uint64_t now);
 /*
  * Handles a heartbeat of the peer. Returns true if the caller must report this
- * heartbeat to the peer (FASTDP_HEARD).
+ * heartbeat to the peer (FASTDP_RECEIVED).
  */
-bool fastdp_heard(struct fastdp *fastdp, uint64_t now);
-/* Handles the peer's report (FASTDP_HEARD) that our heartbeat has arrived. */
+bool fastdp_recv_heartbeat(struct fastdp *fastdp, uint64_t now);
+/*
+ * Handles the peer's report (FASTDP_RECEIVED) that our heartbeat has arrived.
+ */
 void fastdp_reported(struct fastdp *fastdp, uint64_t now);
 /*
  * Returns true if a heartbeat is due now. Sets *due to the time of the next
@@ -67,7 +69,7 @@ bool fastdp_tick(struct fastdp *fastdp, uint64_t now, uint64_t *due);
  * Returns true if a small heartbeat is enough, because the path works and no
  * large frame has been sent for minutes.
  */
-bool fastdp_rests(struct fastdp *fastdp, uint64_t bytes, uint64_t now);
+bool fastdp_is_idle(struct fastdp *fastdp, uint64_t bytes, uint64_t now);
 /* Returns true while frames of all sizes pass in both directions. */
 bool fastdp_works(const struct fastdp *fastdp, uint64_t now);
 /*

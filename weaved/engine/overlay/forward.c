@@ -33,7 +33,7 @@ static bool forward_knows(struct forward *, uint64_t);
 static bool forward_answer_ping(
     struct forward *, const struct frame *, uint64_t);
 static uint64_t forward_pinged(struct forward *, const struct frame *);
-static bool forward_hear_arp(struct forward *, const struct frame *);
+static bool forward_recv_arp(struct forward *, const struct frame *);
 static bool mac_is_group(const uint8_t *);
 static bool joins_solicited_node(const struct frame *);
 
@@ -79,7 +79,7 @@ forward_guess(struct forward *forward, const struct frame *frame)
 	else if (type == ETHERTYPE_ARP && frame->len >= FRAME_ETHERNET + 28)
 		addr = be32dec(packet + 24);
 	else if (type == ETHERTYPE_IPV6 && frame->len >= FRAME_ETHERNET + 40)
-		addr = twin_ipv4(&forward->twins, packet + 24);
+		addr = ip6_extract(&forward->ip6map, packet + 24);
 	if (addr == 0)
 		return PEERNAME_UNKNOWN;
 	return forward->ops->address_owner(forward->arg, addr);
@@ -267,16 +267,16 @@ forward_probe(struct forward *forward, uint32_t addr, uint64_t now)
  * answers a probe of ours, and so must not be forwarded.
  */
 static bool
-forward_hear_arp(struct forward *forward, const struct frame *frame)
+forward_recv_arp(struct forward *forward, const struct frame *frame)
 {
 	uint32_t addr = arp_claimed(frame);
 	bool answer;
 
-	if (addr == 0 || forward->hear_arp == NULL)
+	if (addr == 0 || forward->recv_arp == NULL)
 		return false;
 	answer = peername_get(frame->data) == ctl_daemon_mac(forward->ours);
 	if (answer || frame->first != forward->ours)
-		forward->hear_arp(addr, peername_get(frame->data + FRAME_MAC),
+		forward->recv_arp(addr, peername_get(frame->data + FRAME_MAC),
 		    frame->first, answer);
 	return answer;
 }
@@ -334,7 +334,7 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	 * daemon had sent them.
 	 */
 	if (frame->class == FRAME_BAD || frame->class == FRAME_SPECIAL ||
-	    mac_is_group(src) || forward_is_carrier(frame) ||
+	    mac_is_group(src) || forward_is_outer_frame(frame) ||
 	    bench_is_frame(frame->data, frame->len)) {
 		forward_drop(forward, DROP_LOCAL_BAD);
 		return;
@@ -346,7 +346,7 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	}
 	frame->first = forward->ours;
 	forward_learn(forward, frame, now);
-	if (forward_hear_arp(forward, frame) ||
+	if (forward_recv_arp(forward, frame) ||
 	    forward_answer_ping(forward, frame, now))
 		return;
 	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0 ||
@@ -385,8 +385,8 @@ forward_deliver(
 		forward_drop(forward, DROP_OWN_FRAME);
 		return;
 	}
-	if (forward_is_carrier(frame)) {
-		forward->ops->carried(forward->arg, from, frame, now);
+	if (forward_is_outer_frame(frame)) {
+		forward->ops->fallback(forward->arg, from, frame, now);
 		return;
 	}
 	if (bench_is_frame(frame->data, frame->len)) {
@@ -402,7 +402,7 @@ forward_deliver(
 		forward_drop(forward, DROP_MAC_OURS);
 		return;
 	}
-	if (forward_hear_arp(forward, frame) ||
+	if (forward_recv_arp(forward, frame) ||
 	    forward_answer_ping(forward, frame, now))
 		return;
 	if (!mac_is_group(src))

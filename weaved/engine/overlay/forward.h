@@ -26,12 +26,12 @@
 #define FORWARD_UNKNOWN_RATE 50000
 
 /* destination MAC of an outer frame, which contains a datagram for a peer */
-#define FORWARD_CARRIER_MAC 0x02, 'W', 'e', 'a', 'v', 'c'
+#define FORWARD_OUTER_FRAME_MAC 0x02, 'W', 'e', 'a', 'v', 'c'
 
 static inline bool
-forward_is_carrier(const struct frame *frame)
+forward_is_outer_frame(const struct frame *frame)
 {
-	static const uint8_t mac[] = {FORWARD_CARRIER_MAC};
+	static const uint8_t mac[] = {FORWARD_OUTER_FRAME_MAC};
 
 	return memcmp(frame->data, mac, sizeof(mac)) == 0;
 }
@@ -58,14 +58,14 @@ struct forward_ops {
 	/*
 	 * Handles an outer frame for this host that the neighbour has relayed.
 	 */
-	void (*carried)(void *arg, uint64_t neighbour,
+	void (*fallback)(void *arg, uint64_t neighbour,
 	    const struct frame *frame, uint64_t now);
 };
 
 struct forward {
 	uint64_t ours;
 	bool sealed_only; /* flood no unicast frame */
-	struct twins twins;
+	struct ip6map ip6map;
 	struct mactable *macs;
 	struct overlay_counters *counters;
 	const struct forward_ops *ops;
@@ -75,7 +75,7 @@ struct forward {
 	 * address "mac" at "peer". Called with "answer" false for each other
 	 * ARP message of a peer, with the address that it uses or probes.
 	 */
-	void (*hear_arp)(
+	void (*recv_arp)(
 	    uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
 	/*
 	 * Unless NULL, gets each frame from the TAP, and chooses its peers.

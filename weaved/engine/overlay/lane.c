@@ -33,17 +33,17 @@
 #define PACKETS_LOCAL_LOW 32
 #define TAP_BATCH 100 /* frames per batch (docs/protocol-weave.md 7.6) */
 /*
- * Low-latency batch size. Replaces LANE_TURN_BYTES while short frames of a slow
- * flow overtake other frames, and for BRISK_TIME ms afterwards, so that these
- * short frames wait less.
+ * Low-latency batch size. Replaces LANE_BATCH_BYTES while short frames of a
+ * slow flow overtake other frames, and for LOW_LATENCY_TIME ms afterwards, so
+ * that these short frames wait less.
  */
-#define TURN_BYTES_BRISK (32 * 1024)
-#define BRISK_TIME 100
+#define BATCH_BYTES_LOW_LATENCY (32 * 1024)
+#define LOW_LATENCY_TIME 100
 #define TAP_READS 256
 #define TAP_READ_BYTES (1024 * 1024)
 
 static void leave(struct lane *, uint64_t);
-static size_t handle_local(struct overlay *, struct fair_frame *, uint64_t);
+static size_t handle_local(struct overlay *, struct fq_frame *, uint64_t);
 static size_t read_tap(struct lane *);
 static void serve_local(struct lane *, uint64_t);
 
@@ -70,9 +70,9 @@ lane_new(struct overlay *overlay, unsigned number)
 		overlay_socket_init(&lane->sockets[i], (enum lane_fd)i);
 	randombytes_buf(&seed, sizeof(seed));
 	if ((lane->pool = packet_pool_new(PACKETS)) == NULL ||
-	    (lane->local = fair_new(
+	    (lane->local = fq_new(
 		 lane->pool, LOCAL_COPIES, LOCAL_PARTS, seed)) == NULL ||
-	    (lane->remote = fair_new(lane->pool, 0, REMOTE_PARTS, seed)) ==
+	    (lane->remote = fq_new(lane->pool, 0, REMOTE_PARTS, seed)) ==
 		NULL ||
 	    (lane->coalesce = coalesce_new(&joining)) == NULL) {
 		lane_free(lane);
@@ -97,8 +97,8 @@ lane_free(struct lane *lane)
 	if (lane->tap_out.fd != -1)
 		close(lane->tap_out.fd);
 	coalesce_free(lane->coalesce);
-	fair_free(lane->local);
-	fair_free(lane->remote);
+	fq_free(lane->local);
+	fq_free(lane->remote);
 	packet_pool_free(lane->pool);
 	free(lane);
 }
@@ -106,7 +106,7 @@ lane_free(struct lane *lane)
 bool
 lane_has_work(const struct lane *lane)
 {
-	return !fair_empty(lane->local) || !fair_empty(lane->remote);
+	return !fq_empty(lane->local) || !fq_empty(lane->remote);
 }
 
 void
@@ -149,7 +149,7 @@ leave(struct lane *lane, uint64_t now)
 {
 	struct overlay *overlay = lane->overlay;
 
-	overlay_end_turn(overlay, now);
+	overlay_end_batch(overlay, now);
 	if (lane->number != 0 &&
 	    (overlay->due < overlay->promised || lock_calls_wait() ||
 		overlay->ops->urgent(overlay->mesh)))
@@ -186,7 +186,7 @@ lane_unlock(struct lane *lane, uint64_t now)
  * flooded frame is copied for several neighbours.
  */
 static size_t
-handle_local(struct overlay *overlay, struct fair_frame *local, uint64_t now)
+handle_local(struct overlay *overlay, struct fq_frame *local, uint64_t now)
 {
 	const struct virtio_net_hdr *header = &local->header;
 	struct frame frame = {.data = local->data, .len = local->len};
@@ -241,8 +241,8 @@ read_tap(struct lane *lane)
 			break;
 		bytes += lane->reading->len;
 		lane->reading =
-		    fair_put(lane->local, lane->reading, &header, &dropped);
-		if (lane->at_rest)
+		    fq_put(lane->local, lane->reading, &header, &dropped);
+		if (lane->idle)
 			break;
 	}
 	if (dropped != 0)
@@ -256,25 +256,25 @@ static void
 serve_local(struct lane *lane, uint64_t now)
 {
 	size_t bytes = 0, made,
-	       most =
-		   now < lane->brisk_until ? TURN_BYTES_BRISK : LANE_TURN_BYTES;
-	struct fair_frame frame;
+	       most = now < lane->low_latency_until ? BATCH_BYTES_LOW_LATENCY
+						    : LANE_BATCH_BYTES;
+	struct fq_frame frame;
 
 	now = lane_lock(lane, now);
 	for (int i = 0;
-	    i < TAP_BATCH && bytes < most && fair_next(lane->local, &frame);
+	    i < TAP_BATCH && bytes < most && fq_next(lane->local, &frame);
 	    i++) {
 		if (frame.overtakes)
-			lane->brisk_until = now + BRISK_TIME;
+			lane->low_latency_until = now + LOW_LATENCY_TIME;
 		lane->tap_frames_in++;
 		made = handle_local(lane->overlay, &frame, now);
-		fair_charge(lane->local, made - frame.len);
+		fq_charge(lane->local, made - frame.len);
 		bytes += made;
 	}
-	overlay_end_turn(lane->overlay, now);
+	overlay_end_batch(lane->overlay, now);
 	lane_unlock(lane, now);
 	/* Encryption reads the frames, so release them afterwards. */
-	fair_done(lane->local);
+	fq_done(lane->local);
 }
 
 size_t
@@ -282,7 +282,7 @@ lane_tap_readable(struct lane *lane, uint64_t now)
 {
 	size_t bytes = read_tap(lane);
 
-	if (!fair_empty(lane->local))
+	if (!fq_empty(lane->local))
 		serve_local(lane, now);
 	return bytes;
 }

@@ -13,11 +13,11 @@
 #define FRAMES_IN (OVERLAY_PACKETS_IN * PACKET_DATAGRAMS)
 #define ERRORS_IN 32 /* errors after which we stop receiving for now */
 /*
- * After we have filled this many buffers in pods' sockets, give_way() lets the
+ * After we have filled this many buffers in pods' sockets, yield() lets the
  * pods run, so that they can read. Otherwise a socket of the kernel's default
  * size would overflow after little more than 200 buffers.
  */
-#define GIVE_WAY_BUFFERS 32
+#define YIELD_BUFFERS 32
 
 static size_t buffers_of(const struct virtio_net_hdr *, size_t);
 static void inject(struct lane *, const struct lane_incoming *);
@@ -59,29 +59,29 @@ lane_write(void *arg, const struct iovec *iov, int count, size_t frames)
 	else
 		lane->tap_frames_out += frames;
 	lane->written += buffers_of(iov[0].iov_base, frames);
-	if (lane->written >= GIVE_WAY_BUFFERS) {
+	if (lane->written >= YIELD_BUFFERS) {
 		lane->written = 0;
-		lane->overlay->ops->give_way(lane->overlay->mesh);
+		lane->overlay->ops->yield(lane->overlay->mesh);
 	}
 }
 
 void
 lane_deliver(struct lane *lane)
 {
-	struct fair_frame frame;
+	struct fq_frame frame;
 	size_t bytes = 0;
 
-	if (fair_empty(lane->remote))
+	if (fq_empty(lane->remote))
 		return;
-	for (int i = 0; i < REMOTE_BATCH && bytes < LANE_TURN_BYTES &&
-	    fair_next(lane->remote, &frame);
+	for (int i = 0; i < REMOTE_BATCH && bytes < LANE_BATCH_BYTES &&
+	    fq_next(lane->remote, &frame);
 	    i++) {
 		bytes += frame.len;
 		coalesce_put(
 		    lane->coalesce, frame.data, frame.len, frame.partial);
 	}
 	coalesce_flush(lane->coalesce);
-	fair_done(lane->remote);
+	fq_done(lane->remote);
 }
 
 static void
@@ -92,7 +92,7 @@ inject(struct lane *lane, const struct lane_incoming *frame)
 		    lane->coalesce, frame->data, frame->len, frame->partial);
 		return;
 	}
-	while (!fair_put_part(lane->remote, frame->packet,
+	while (!fq_put_part(lane->remote, frame->packet,
 	    (size_t)(frame->data - frame->packet->buf), frame->len,
 	    frame->partial))
 		lane_deliver(lane);
@@ -160,7 +160,7 @@ receive_batch(struct lane *lane, uint64_t now)
 		sleeve_receive(
 		    conn->sleeve, lane->batch, count, &lane->opening, now);
 		lane->frames_in += overlay->forward.copies;
-		overlay_conn_touch(conn);
+		overlay_conn_mark_dirty(conn);
 	}
 	lane_unlock(lane, now);
 }
@@ -228,7 +228,7 @@ receive_all(struct lane *lane, size_t *count, size_t *bytes)
 		}
 		*bytes += lane->in[*count]->len;
 		++*count;
-		if (lane->at_rest)
+		if (lane->idle)
 			break;
 	}
 	return errors != 0;
@@ -287,7 +287,7 @@ lane_udp_readable(struct lane *lane, uint64_t now)
 	size_t count, bytes;
 	bool failed = receive_all(lane, &count, &bytes);
 
-	lane->queueing = bytes > LANE_TURN_BYTES || !fair_empty(lane->remote);
+	lane->queueing = bytes > LANE_BATCH_BYTES || !fq_empty(lane->remote);
 	lane->frames_in = 0;
 	for (size_t i = 0; i < count; i++)
 		receive_packet(lane, lane->in[i], lane->from[i], now);
@@ -302,7 +302,7 @@ lane_udp_readable(struct lane *lane, uint64_t now)
 	if (failed || count == 0)
 		overlay_read_errors(lane->overlay, lane->sockets[LANE_DF].fd,
 		    (struct ipaddr){0}, now);
-	overlay_end_turn(lane->overlay, now);
+	overlay_end_batch(lane->overlay, now);
 	lane_unlock(lane, now);
 	return bytes;
 }

@@ -17,7 +17,7 @@ struct mac_entry {
 	TAILQ_ENTRY(mac_entry) age;
 	uint8_t mac[6];
 	uint64_t peer;
-	uint64_t seen;
+	uint64_t last_seen;
 	uint64_t spent; /* when its credit is full again, us */
 	bool left_out; /* the mirror could not take the MAC */
 };
@@ -54,9 +54,9 @@ static bool mac_expired(
     const struct mactable *, const struct mac_entry *, uint64_t);
 static void mac_put(const struct mactable *, struct mac_entry *);
 static void mac_remove(struct mactable *, struct mac_entry *);
-static void mac_make_room(struct mactable *);
+static void mac_evict(struct mactable *);
 static void mac_insert(struct mactable *, const uint8_t *, uint64_t, uint64_t);
-static void mac_touch(struct mactable *, struct mac_entry *, uint64_t);
+static void mac_refresh(struct mactable *, struct mac_entry *, uint64_t);
 static int peer_compare(const void *, const void *);
 
 struct mactable *
@@ -112,7 +112,7 @@ mactable_renew_mirror(struct mactable *table)
 	struct mac_entry *entry;
 
 	TAILQ_FOREACH(entry, &table->used, age) {
-		entry->seen = mac_used(table, entry);
+		entry->last_seen = mac_used(table, entry);
 		mac_put(table, entry);
 	}
 }
@@ -161,7 +161,7 @@ mac_used(const struct mactable *table, const struct mac_entry *entry)
 
 	if (table->mirror != NULL)
 		used = table->mirror->used(table->mirror_arg, entry->mac);
-	return used > entry->seen ? used : entry->seen;
+	return used > entry->last_seen ? used : entry->last_seen;
 }
 
 /*
@@ -172,7 +172,7 @@ static bool
 mac_expired(
     const struct mactable *table, const struct mac_entry *entry, uint64_t now)
 {
-	return entry->seen + MACTABLE_AGE <= now &&
+	return entry->last_seen + MACTABLE_AGE <= now &&
 	    mac_used(table, entry) + MACTABLE_AGE <= now;
 }
 
@@ -204,7 +204,7 @@ mac_remove(struct mactable *table, struct mac_entry *entry)
  * used.
  */
 static void
-mac_make_room(struct mactable *table)
+mac_evict(struct mactable *table)
 {
 	struct mac_entry *entry;
 	uint64_t used;
@@ -212,8 +212,8 @@ mac_make_room(struct mactable *table)
 	if (!TAILQ_EMPTY(&table->free))
 		return;
 	while ((entry = TAILQ_FIRST(&table->used)) != NULL &&
-	    (used = mac_used(table, entry)) > entry->seen)
-		mac_touch(table, entry, used);
+	    (used = mac_used(table, entry)) > entry->last_seen)
+		mac_refresh(table, entry, used);
 	if (entry != NULL)
 		mac_remove(table, entry);
 }
@@ -224,14 +224,14 @@ mac_insert(
 {
 	struct mac_entry *entry;
 
-	mac_make_room(table);
+	mac_evict(table);
 	entry = TAILQ_FIRST(&table->free);
 	if (entry == NULL)
 		return;
 	TAILQ_REMOVE(&table->free, entry, age);
 	memcpy(entry->mac, mac, 6);
 	entry->peer = peer;
-	entry->seen = now;
+	entry->last_seen = now;
 	entry->spent = 0;
 	LIST_INSERT_HEAD(mac_chain(table, mac), entry, chain);
 	TAILQ_INSERT_TAIL(&table->used, entry, age);
@@ -239,9 +239,9 @@ mac_insert(
 }
 
 static void
-mac_touch(struct mactable *table, struct mac_entry *entry, uint64_t now)
+mac_refresh(struct mactable *table, struct mac_entry *entry, uint64_t now)
 {
-	entry->seen = now;
+	entry->last_seen = now;
 	TAILQ_REMOVE(&table->used, entry, age);
 	TAILQ_INSERT_TAIL(&table->used, entry, age);
 }
@@ -259,7 +259,7 @@ mactable_learn(
 	}
 	before =
 	    mac_expired(table, entry, now) ? PEERNAME_UNKNOWN : entry->peer;
-	mac_touch(table, entry, now);
+	mac_refresh(table, entry, now);
 	if (entry->peer != peer) {
 		entry->peer = peer;
 		mac_put(table, entry);
@@ -320,11 +320,11 @@ mactable_sweep(struct mactable *table, uint64_t now)
 	struct mac_entry *entry;
 
 	while ((entry = TAILQ_FIRST(&table->used)) != NULL &&
-	    entry->seen + MACTABLE_AGE <= now) {
+	    entry->last_seen + MACTABLE_AGE <= now) {
 		if (mac_expired(table, entry, now))
 			mac_remove(table, entry);
 		else
-			mac_touch(table, entry, mac_used(table, entry));
+			mac_refresh(table, entry, mac_used(table, entry));
 	}
 	TAILQ_FOREACH(entry, &table->used, age)
 		if (entry->left_out)
@@ -334,7 +334,7 @@ mactable_sweep(struct mactable *table, uint64_t now)
 void
 mactable_walk(const struct mactable *table, uint64_t now,
     void (*visit)(
-	void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen),
+	void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen),
     void *arg)
 {
 	const struct mac_entry *entry;

@@ -73,12 +73,12 @@ void mactable_remove_peers(
  */
 void mactable_sweep(struct mactable *table, uint64_t now);
 /*
- * Calls visit() for each entry that has not expired. "seen" is the time when
- * the entry was last used, ms.
+ * Calls visit() for each entry that has not expired. "last_seen" is the time
+ * when the entry was last used, ms.
  */
 void mactable_walk(const struct mactable *table, uint64_t now,
     void (*visit)(
-	void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen),
+	void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen),
     void *arg);
 
 #endif

@@ -25,7 +25,7 @@ overlay_new(const struct overlay_conf *conf, const struct overlay_ops *ops,
 	overlay->mesh = mesh;
 	overlay->due = overlay->promised = UINT64_MAX;
 	overlay->sweep_due = now + SWEEP_INTERVAL;
-	TAILQ_INIT(&overlay->touched);
+	TAILQ_INIT(&overlay->dirty);
 	for (unsigned i = 0; i <= conf->threads && made; i++)
 		made = (overlay->lanes[i] = lane_new(overlay, i)) != NULL;
 	overlay->macs = mactable_new(MACS_MAX);
@@ -38,11 +38,11 @@ overlay_new(const struct overlay_conf *conf, const struct overlay_ops *ops,
 	overlay->pool = overlay->lane->pool;
 	overlay->forward = (struct forward){.ours = conf->name,
 	    .sealed_only = conf->sealed_only,
-	    .twins = conf->twins,
+	    .ip6map = conf->ip6map,
 	    .macs = overlay->macs,
 	    .counters = &overlay->counters,
 	    .ops = &overlay_forward_ops,
-	    .hear_arp = ops->arp,
+	    .recv_arp = ops->arp,
 	    .choose = conf->ranged ? ranged_send : NULL,
 	    .arg = overlay};
 	return overlay;
@@ -118,7 +118,7 @@ overlay_drop(struct overlay *overlay, enum overlay_drop drop)
 
 /*
  * Packets that result from one event, such as a readable descriptor, are
- * collected, and overlay_end_turn() sends them together. If packet buffers run
+ * collected, and overlay_end_batch() sends them together. If packet buffers run
  * short before that, overlay_flush() sends what has been collected so far.
  */
 
@@ -127,21 +127,21 @@ overlay_flush(struct overlay *overlay, uint64_t now)
 {
 	struct overlay_conn *conn;
 
-	TAILQ_FOREACH(conn, &overlay->touched, touched)
+	TAILQ_FOREACH(conn, &overlay->dirty, dirty)
 		sleeve_flush(conn->sleeve, now);
 }
 
 void
-overlay_end_turn(struct overlay *overlay, uint64_t now)
+overlay_end_batch(struct overlay *overlay, uint64_t now)
 {
 	struct overlay_conn *conn;
 	uint64_t due;
 
-	while ((conn = TAILQ_FIRST(&overlay->touched)) != NULL) {
-		TAILQ_REMOVE(&overlay->touched, conn, touched);
-		conn->is_touched = false;
+	while ((conn = TAILQ_FIRST(&overlay->dirty)) != NULL) {
+		TAILQ_REMOVE(&overlay->dirty, conn, dirty);
+		conn->is_dirty = false;
 		sleeve_flush(conn->sleeve, now);
-		carry_tick(conn, now);
+		fallback_tick(conn, now);
 		conn->due = sleeve_tick(conn->sleeve, now);
 		due = overlay_fast_tick(conn, now);
 		if (due < conn->due)
@@ -166,14 +166,14 @@ overlay_tick(struct overlay *overlay, uint64_t now)
 		overlay->due = UINT64_MAX;
 		OVERLAY_FOREACH(conn, overlay, by_id) {
 			if (conn->due <= now + SLEEVE_SLACK)
-				overlay_conn_touch(conn);
+				overlay_conn_mark_dirty(conn);
 			else if (conn->due < overlay->due)
 				overlay->due = conn->due;
 		}
-		overlay_end_turn(overlay, now);
+		overlay_end_batch(overlay, now);
 	}
 	next = bench_tick(overlay->bench, now);
-	overlay_end_turn(overlay, now);
+	overlay_end_batch(overlay, now);
 	overlay->promised = overlay->due;
 	if (lane_has_work(overlay->lane))
 		return now;

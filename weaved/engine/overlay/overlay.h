@@ -42,7 +42,7 @@ struct overlay_conf {
 	bool fast_always;
 	unsigned threads; /* number of lanes besides lane 0 */
 	bool sealed_only; /* give relays no unicast frame that they can read */
-	struct twins twins;
+	struct ip6map ip6map;
 	bool ranged; /* see overlay_set_ranges(); needs sealed_only */
 	uint8_t host_key[CTL_HOST_KEY]; /* this host's public key */
 	struct paths *paths; /* for the functions of overlay_ops that take it */
@@ -50,7 +50,7 @@ struct overlay_conf {
 
 /*
  * The argument "mesh" of the functions is the one given to overlay_new(). Any
- * lane may call them, and holds the lock for all except give_way().
+ * lane may call them, and holds the lock for all except yield().
  */
 struct overlay_ops {
 	/*
@@ -80,7 +80,7 @@ struct overlay_ops {
 	 * PEERNAME_UNKNOWN. May be NULL.
 	 */
 	uint64_t (*address_owner)(uint32_t addr);
-	/* See forward.hear_arp. May be NULL. */
+	/* See forward.recv_arp. May be NULL. */
 	void (*arp)(uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
 	/* See mesh_own_packet(). May be NULL. */
 	bool (*own_packet)(struct mesh *mesh, bool tcp, struct endpoint from,
@@ -110,9 +110,11 @@ struct overlay_ops {
 	uint64_t (*routes_version)(const struct mesh *mesh);
 	/*
 	 * Sends a request to the parent, which sets up ESP for the fast path
-	 * (parent/exchange/esp_peers.h). Its answers go to overlay_hear().
+	 * (parent/exchange/esp_peers.h). Its answers go to
+	 * overlay_handle_parent().
 	 */
-	void (*tell)(void *mesh, uint32_t type, const void *data, size_t len);
+	void (*send_parent)(
+	    void *mesh, uint32_t type, const void *data, size_t len);
 	/* See mesh_reauth(). Gives the connection new keys for ESP, too. */
 	void (*reauth)(struct mesh *mesh, uint32_t conn, uint64_t now);
 	/*
@@ -126,7 +128,7 @@ struct overlay_ops {
 	 * yield the processor, so that receivers on the same processor run
 	 * before their socket buffers overflow.
 	 */
-	void (*give_way)(struct mesh *mesh);
+	void (*yield)(struct mesh *mesh);
 	/*
 	 * Only for conf.threads: see mesh_urgent(). wake() must make the thread
 	 * of lane 0 call mesh_tick() and overlay_tick() soon.
@@ -154,7 +156,7 @@ void overlay_set_fd(
 bool overlay_set_fast(struct overlay *overlay, int table, int miss);
 void overlay_use_fast(struct overlay *overlay, bool on);
 /* Takes IMSG_ESP_MESSAGE or IMSG_ESP_READY. */
-void overlay_hear(
+void overlay_handle_parent(
     struct overlay *overlay, uint32_t type, const void *data, uint64_t now);
 /*
  * Sets *why to the reason why a neighbour that supports the fast path does not
@@ -175,8 +177,8 @@ void overlay_rekey(struct overlay *overlay, uint32_t conn,
 void overlay_switch(struct overlay *overlay, uint32_t conn, uint64_t now);
 void overlay_hold(struct overlay *overlay, uint32_t conn);
 uint64_t overlay_volume(struct overlay *overlay, uint32_t conn);
-bool overlay_settled(struct overlay *overlay, uint32_t conn);
-uint64_t overlay_heard(struct overlay *overlay, uint32_t conn);
+bool overlay_key_confirmed(struct overlay *overlay, uint32_t conn);
+uint64_t overlay_rx_count(struct overlay *overlay, uint32_t conn);
 void overlay_describe(
     struct overlay *overlay, uint32_t conn, struct ctl_connection *row);
 bool overlay_measure(struct overlay *overlay, uint32_t conn,
@@ -198,13 +200,13 @@ void overlay_peers_gone(
  */
 void overlay_set_ranges(struct overlay *overlay, const struct ranges *table);
 /*
- * Calls tell() for each host that does not fit that table, and for addresses
- * whose frames were dropped lately. "addr" is 0 if no address is concerned.
+ * Calls send_parent() for each host that does not fit that table, and for
+ * addresses whose frames were dropped lately. "addr" is 0 if no address is
+ * concerned.
  */
-typedef void overlay_ranges_tell(
-    enum cause cause, uint64_t host, uint32_t addr);
+typedef void overlay_ranges_cb(enum cause cause, uint64_t host, uint32_t addr);
 void overlay_ranges_problems(
-    struct overlay *overlay, overlay_ranges_tell *tell, uint64_t now);
+    struct overlay *overlay, overlay_ranges_cb *send_parent, uint64_t now);
 
 /* Changes conf.mtu, also for present connections. */
 void overlay_set_mtu(struct overlay *overlay, uint32_t mtu);

@@ -21,16 +21,16 @@
 _Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
 
 static const uint8_t header[FRAME_ETHERNET] = {
-    FORWARD_CARRIER_MAC, 0x02, 'W', 'e', 'a', 0, 0, 0x88, 0xb5};
+    FORWARD_OUTER_FRAME_MAC, 0x02, 'W', 'e', 'a', 0, 0, 0x88, 0xb5};
 
 static bool needs_tcp(const struct overlay_conn *);
 static uint32_t hop_mtu(const struct overlay_conn *);
 static uint32_t sealed_mtu(
     const struct overlay_conn *, const struct overlay_conn *);
 static bool may_seal(const struct overlay_conn *);
-static struct overlay_conn *carrier_of(struct overlay_conn *);
-static void compare_ways(struct overlay_conn *, uint64_t);
-static void note_use(struct overlay_conn *, uint64_t);
+static struct overlay_conn *outer_frame_of(struct overlay_conn *);
+static void compare_paths(struct overlay_conn *, uint64_t);
+static void record_use(struct overlay_conn *, uint64_t);
 static void send_sealed(
     struct overlay_conn *, struct overlay_conn *, struct packet *, uint64_t);
 static void receive(struct overlay_conn *, const uint8_t *, size_t, uint64_t);
@@ -43,7 +43,7 @@ static void receive(struct overlay_conn *, const uint8_t *, size_t, uint64_t);
 static bool
 needs_tcp(const struct overlay_conn *conn)
 {
-	return conn->carries && !conn->shortcut &&
+	return conn->accepts_fallback && !conn->shortcut &&
 	    (!sleeve_established(conn->sleeve) ||
 		sleeve_remote(conn->sleeve).port == 0 ||
 		sleeve_suspicion(conn->sleeve) == CAUSE_UDP_SENT);
@@ -79,7 +79,7 @@ sealed_mtu(const struct overlay_conn *conn, const struct overlay_conn *hop)
 static bool
 may_seal(const struct overlay_conn *conn)
 {
-	return conn != NULL && conn->carries && conn->has_key;
+	return conn != NULL && conn->accepts_fallback && conn->has_key;
 }
 
 /*
@@ -88,7 +88,7 @@ may_seal(const struct overlay_conn *conn)
  * the relay that the peer is measuring.
  */
 static struct overlay_conn *
-carrier_of(struct overlay_conn *conn)
+outer_frame_of(struct overlay_conn *conn)
 {
 	struct overlay *overlay = conn->overlay;
 	struct overlay_conn *relay,
@@ -110,48 +110,50 @@ carrier_of(struct overlay_conn *conn)
  * would cause each other for ever.
  */
 static void
-compare_ways(struct overlay_conn *conn, uint64_t now)
+compare_paths(struct overlay_conn *conn, uint64_t now)
 {
 	bool works = sleeve_works(conn->sleeve), lossy;
 	struct overlay *overlay = conn->overlay;
-	struct estimates ways;
+	struct estimates paths;
 	struct overlay_conn *hop;
 
-	if (!conn->carries || !sleeve_estimates(conn->sleeve, &ways, now))
+	if (!conn->accepts_fallback ||
+	    !sleeve_estimates(conn->sleeve, &paths, now))
 		return;
 	lossy = works && conn->has_key && conn->fast_id == FAST_IDS &&
-	    estimate_lossy(&ways.direct, true);
-	conn->detour = lossy && carrier_of(conn) != conn &&
-	    estimate_better(&ways.carried,
-		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &ways.direct,
-		ways.loaded);
+	    estimate_lossy(&paths.direct, true);
+	conn->detour = lossy && outer_frame_of(conn) != conn &&
+	    estimate_better(&paths.fallback,
+		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &paths.direct,
+		paths.loaded);
 	if (works && !conn->detour &&
-	    (!lossy || carrier_of(conn) == conn ||
-		estimate_missing(&ways.carried) >= ESTIMATE_MISSING ||
-		estimate_loss(&ways.carried) >
-		    estimate_loss(&ways.direct) / 4)) {
-		sleeve_forget_carried(conn->sleeve);
+	    (!lossy || outer_frame_of(conn) == conn ||
+		estimate_missing(&paths.fallback) >= ESTIMATE_MISSING ||
+		estimate_loss(&paths.fallback) >
+		    estimate_loss(&paths.direct) / 4)) {
+		sleeve_forget_fallback(conn->sleeve);
 		if (!lossy)
 			return;
 		conn->relay = overlay->ops->relay(
 		    overlay->conf.paths, conn->peer, conn->relay);
 	}
-	if ((hop = carrier_of(conn)) != NULL && (!works || hop != conn))
-		sleeve_ping_carried(conn->sleeve, now);
+	if ((hop = outer_frame_of(conn)) != NULL && (!works || hop != conn))
+		sleeve_ping_fallback(conn->sleeve, now);
 }
 
 static void
-note_use(struct overlay_conn *conn, uint64_t now)
+record_use(struct overlay_conn *conn, uint64_t now)
 {
 	if (now < conn->want_due || conn->overlay->ops->want == NULL)
 		return;
 	conn->want_due = now + WANT_PAUSE;
 	conn->overlay->ops->want(conn->overlay->conf.paths, conn->peer, now);
-	compare_ways(conn, now);
+	compare_paths(conn, now);
 }
 
 struct overlay_conn *
-carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
+fallback_choose(
+    struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = hop->overlay;
 	struct overlay_conn *conn;
@@ -160,14 +162,15 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 	    (!frame->broadcast || overlay->conf.ranged);
 
 	if (own && frame->last == hop->peer) {
-		note_use(hop, now);
-		if (hop->detour && (conn = carrier_of(hop)) != hop &&
+		record_use(hop, now);
+		if (hop->detour && (conn = outer_frame_of(hop)) != hop &&
 		    conn != NULL) {
-			sleeve_carry(hop->sleeve, sealed_mtu(hop, conn), now);
+			sleeve_set_fallback(
+			    hop->sleeve, sealed_mtu(hop, conn), now);
 			return hop;
 		}
 	}
-	sleeve_carry(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
+	sleeve_set_fallback(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
 	if (!own || frame->last == hop->peer)
 		return hop;
 	conn = overlay_conn_of_peer(overlay, frame->last);
@@ -183,8 +186,8 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 			((frame->data[0] & 1) == 0 || overlay->conf.ranged)
 		    ? NULL
 		    : hop;
-	note_use(conn, now);
-	sleeve_carry(conn->sleeve,
+	record_use(conn, now);
+	sleeve_set_fallback(conn->sleeve,
 	    conn->shortcut && !conn->detour && sleeve_works(conn->sleeve)
 		? 0
 		: sealed_mtu(conn, hop),
@@ -206,21 +209,21 @@ send_sealed(struct overlay_conn *conn, struct overlay_conn *hop,
 	    .first = conn->overlay->conf.name,
 	    .last = conn->peer};
 
-	sleeve_carry(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
+	sleeve_set_fallback(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
 	memcpy(data, header, sizeof(header));
 	data[MTU_AT] = (uint8_t)(hop_mtu(hop) >> 8);
 	data[MTU_AT + 1] = (uint8_t)hop_mtu(hop);
 	frame_decode(&frame);
 	sleeve_send(hop->sleeve, &frame, now);
-	overlay_conn_touch(hop);
+	overlay_conn_mark_dirty(hop);
 }
 
 void
-carry_send(void *arg, struct packet *packet, uint64_t now)
+fallback_send(void *arg, struct packet *packet, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 	struct overlay *overlay = conn->overlay;
-	struct overlay_conn *hop = carrier_of(conn);
+	struct overlay_conn *hop = outer_frame_of(conn);
 
 	for (; packet->next < packet->count; packet_sent(packet, 1)) {
 		if (hop == conn && !conn->shortcut)
@@ -245,13 +248,13 @@ receive(
 	uint64_t name;
 
 	if (sleeve_datagram_name(&datagram, &name) && name == conn->peer)
-		sleeve_receive_carried(conn->sleeve, &datagram, now);
+		sleeve_receive_fallback(conn->sleeve, &datagram, now);
 	else
 		overlay_drop(conn->overlay, DROP_UNKNOWN_NAME);
 }
 
 void
-carry_receive_frame(
+fallback_receive_frame(
     void *arg, uint64_t neighbour, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = arg;
@@ -276,11 +279,11 @@ carry_receive_frame(
 }
 
 void
-carry_receive_message(
+fallback_receive_message(
     struct overlay_conn *conn, const uint8_t *body, size_t len, uint64_t now)
 {
 	if (len == 0)
-		conn->carries = true;
+		conn->accepts_fallback = true;
 	else if (!conn->shortcut && len <= UINT16_MAX) {
 		receive(conn, body, len, now);
 		coalesce_flush(conn->overlay->lane->coalesce);
@@ -288,25 +291,25 @@ carry_receive_message(
 }
 
 bool
-carry_accepts(
+fallback_accepts(
     struct overlay_conn *conn, const struct frame *frame, uint64_t now)
 {
 	if (!conn->shortcut && !conn->overlay->unsealing)
 		return true;
 	conn->overlay->came_by = PEERNAME_UNKNOWN;
-	note_use(conn, now);
+	record_use(conn, now);
 	return frame->first == conn->peer &&
 	    frame->last == conn->overlay->conf.name;
 }
 
 void
-carry_tick(struct overlay_conn *conn, uint64_t now)
+fallback_tick(struct overlay_conn *conn, uint64_t now)
 {
 	struct overlay *overlay = conn->overlay;
 	struct endpoint remote = sleeve_remote(conn->sleeve);
-	uint8_t seen[ENDPOINT_LEN];
+	uint8_t last_seen[ENDPOINT_LEN];
 
-	if (!conn->carries)
+	if (!conn->accepts_fallback)
 		return;
 	if (!sleeve_works(conn->sleeve)) {
 		/*
@@ -325,15 +328,15 @@ carry_tick(struct overlay_conn *conn, uint64_t now)
 	 * UDP works, so leave the fallback. If no more frames came, the status
 	 * would keep showing the fallback's MTU.
 	 */
-	sleeve_carry(conn->sleeve, 0, now);
-	if (!endpoint_equal(remote, conn->told)) {
-		conn->told = remote;
-		endpoint_put(remote, seen);
+	sleeve_set_fallback(conn->sleeve, 0, now);
+	if (!endpoint_equal(remote, conn->last_reported)) {
+		conn->last_reported = remote;
+		endpoint_put(remote, last_seen);
 		if (conn->shortcut)
 			overlay->ops->established(overlay->mesh, conn->id, now);
 		else
 			overlay->ops->control(overlay->mesh, conn->id,
-			    WIRE_SEEN, seen, sizeof(seen), now);
+			    WIRE_REFLEXIVE, last_seen, sizeof(last_seen), now);
 	}
 }
 
@@ -356,8 +359,8 @@ overlay_use_path(struct overlay *overlay, uint32_t id, struct ipaddr local,
 	if (conn == NULL)
 		return;
 	sleeve_use_path(conn->sleeve, local, remote, now);
-	overlay_conn_touch(conn);
-	overlay_end_turn(overlay, now);
+	overlay_conn_mark_dirty(conn);
+	overlay_end_batch(overlay, now);
 }
 
 void
@@ -367,7 +370,7 @@ overlay_forget_path(struct overlay *overlay, uint32_t id, uint64_t now)
 
 	if (conn == NULL)
 		return;
-	conn->told = (struct endpoint){0};
+	conn->last_reported = (struct endpoint){0};
 	sleeve_forget_path(conn->sleeve, now);
 }
 
@@ -382,7 +385,7 @@ overlay_describe_path(
 		return;
 	hop = overlay_conn_of_peer(
 	    overlay, overlay_route_next_hop(overlay, conn->peer));
-	relay = conn->detour ? carrier_of(conn) : NULL;
+	relay = conn->detour ? outer_frame_of(conn) : NULL;
 	row->bytes_sent = sleeve_stats(conn->sleeve)->bytes_sent;
 	row->bytes_received = sleeve_stats(conn->sleeve)->bytes_received;
 	if (hop == conn && needs_tcp(conn)) {

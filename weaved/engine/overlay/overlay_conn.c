@@ -23,7 +23,7 @@ static void on_answer(void *, struct frame *, uint64_t);
 const struct sleeve_ops overlay_sleeve_ops = {
     .send = overlay_socket_send,
     .defer = overlay_socket_defer,
-    .carry = carry_send,
+    .send_fallback = fallback_send,
     .control = on_control,
     .established = on_established,
     .suspect = on_suspect,
@@ -75,12 +75,12 @@ overlay_conn_of_peer(struct overlay *overlay, uint64_t peer)
 }
 
 void
-overlay_conn_touch(struct overlay_conn *conn)
+overlay_conn_mark_dirty(struct overlay_conn *conn)
 {
-	if (conn->is_touched)
+	if (conn->is_dirty)
 		return;
-	conn->is_touched = true;
-	TAILQ_INSERT_TAIL(&conn->overlay->touched, conn, touched);
+	conn->is_dirty = true;
+	TAILQ_INSERT_TAIL(&conn->overlay->dirty, conn, dirty);
 }
 
 void
@@ -89,11 +89,11 @@ overlay_conn_free(struct overlay_conn *conn)
 	LIST_REMOVE(conn, by_id);
 	if (conn->confirmed)
 		LIST_REMOVE(conn, by_peer);
-	if (conn->is_touched)
-		TAILQ_REMOVE(&conn->overlay->touched, conn, touched);
+	if (conn->is_dirty)
+		TAILQ_REMOVE(&conn->overlay->dirty, conn, dirty);
 	overlay_fast_stop(conn);
 	if (conn->esp && conn->confirmed)
-		conn->overlay->ops->tell(conn->overlay->mesh,
+		conn->overlay->ops->send_parent(conn->overlay->mesh,
 		    TO_PARENT(IMSG_ESP_END, (struct imsg_esp_conn){conn->id}));
 	sleeve_free(conn->sleeve);
 	freezero(conn, sizeof(*conn));
@@ -192,8 +192,8 @@ overlay_confirm(struct overlay *overlay, uint32_t id, uint64_t now)
 		overlay->ops->control(
 		    overlay->mesh, id, WIRE_DATAGRAM, NULL, 0, now);
 	overlay_fast_confirm(conn, now);
-	overlay_conn_touch(conn);
-	overlay_end_turn(overlay, now);
+	overlay_conn_mark_dirty(conn);
+	overlay_end_batch(overlay, now);
 }
 
 void
@@ -206,7 +206,7 @@ overlay_control(struct overlay *overlay, uint32_t id, uint8_t tag,
 	if (conn == NULL)
 		return;
 	if (tag == WIRE_DATAGRAM)
-		carry_receive_message(conn, body, len, now);
+		fallback_receive_message(conn, body, len, now);
 	else if (!switch_decode(&conn->sw, tag, body, len, &message))
 		overlay_drop(overlay, DROP_BAD_CONTROL);
 	else if (message.kind == OVERLAY_FASTDP)
@@ -214,8 +214,8 @@ overlay_control(struct overlay *overlay, uint32_t id, uint8_t tag,
 	else
 		sleeve_control(
 		    conn->sleeve, message.tag, message.body, message.len, now);
-	overlay_conn_touch(conn);
-	overlay_end_turn(overlay, now);
+	overlay_conn_mark_dirty(conn);
+	overlay_end_batch(overlay, now);
 }
 
 void
@@ -236,8 +236,8 @@ overlay_rekey(struct overlay *overlay, uint32_t id,
 	if (conn == NULL)
 		return;
 	sleeve_rekey(conn->sleeve, keys, now);
-	overlay_conn_touch(conn);
-	overlay_end_turn(overlay, now);
+	overlay_conn_mark_dirty(conn);
+	overlay_end_batch(overlay, now);
 }
 
 void
@@ -248,8 +248,8 @@ overlay_switch(struct overlay *overlay, uint32_t id, uint64_t now)
 	if (conn == NULL)
 		return;
 	sleeve_switch(conn->sleeve, now);
-	overlay_conn_touch(conn);
-	overlay_end_turn(overlay, now);
+	overlay_conn_mark_dirty(conn);
+	overlay_end_batch(overlay, now);
 }
 
 void
@@ -268,14 +268,14 @@ overlay_test(struct overlay *overlay, uint64_t now)
 
 	OVERLAY_FOREACH(conn, overlay, by_id) {
 		sleeve_test(conn->sleeve, now);
-		overlay_conn_touch(conn);
+		overlay_conn_mark_dirty(conn);
 	}
-	overlay_end_turn(overlay, now);
+	overlay_end_batch(overlay, now);
 }
 
 /*
- * Does not call overlay_end_turn(), because the overlay may be in the middle of
- * a batch.
+ * Does not call overlay_end_batch(), because the overlay may be in the middle
+ * of a batch.
  */
 void
 overlay_test_one(struct overlay *overlay, uint32_t id, uint64_t now)
@@ -284,8 +284,8 @@ overlay_test_one(struct overlay *overlay, uint32_t id, uint64_t now)
 
 	if (conn == NULL)
 		return;
-	sleeve_doubt(conn->sleeve, now);
-	overlay_conn_touch(conn);
+	sleeve_probe_small(conn->sleeve, now);
+	overlay_conn_mark_dirty(conn);
 }
 
 bool
@@ -312,15 +312,15 @@ overlay_volume(struct overlay *overlay, uint32_t id)
 }
 
 bool
-overlay_settled(struct overlay *overlay, uint32_t id)
+overlay_key_confirmed(struct overlay *overlay, uint32_t id)
 {
 	const struct overlay_conn *conn = overlay_conn_find(overlay, id);
 
-	return conn == NULL || sleeve_settled(conn->sleeve);
+	return conn == NULL || sleeve_key_confirmed(conn->sleeve);
 }
 
 uint64_t
-overlay_heard(struct overlay *overlay, uint32_t id)
+overlay_rx_count(struct overlay *overlay, uint32_t id)
 {
 	const struct overlay_conn *conn = overlay_conn_find(overlay, id);
 
@@ -394,8 +394,8 @@ on_established(void *arg, uint64_t now)
 	struct overlay_conn *conn = arg;
 
 	/*
-	 * A shortcut is reported by carry_tick() instead, once both directions
-	 * work.
+	 * A shortcut is reported by fallback_tick() instead, once both
+	 * directions work.
 	 */
 	if (!conn->shortcut)
 		conn->overlay->ops->established(
@@ -435,7 +435,7 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 	conn->overlay->lane->frames_in++;
 	if (conn->overlay->conf.ranged && !ranged_accepts(conn, frame, now))
 		overlay_drop(conn->overlay, DROP_NOT_ITS_OWN);
-	else if (carry_accepts(conn, frame, now))
+	else if (fallback_accepts(conn, frame, now))
 		forward_remote(&conn->overlay->forward, conn->peer, frame, now);
 	else
 		overlay_drop(conn->overlay, DROP_UNKNOWN_PEER);

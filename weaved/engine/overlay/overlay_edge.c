@@ -87,8 +87,8 @@ refuse(struct overlay *overlay, const struct frame *frame, uint64_t now)
 	if (frame->df && frame_answerable(frame))
 		error.len = frame_too_big(frame, mtu, out);
 	else
-		error.len = ipv6_too_big(
-		    frame, mtu, error.first, &overlay->too_big_paid, now, out);
+		error.len = ipv6_too_big(frame, mtu, error.first,
+		    &overlay->too_big_ratelimit, now, out);
 	if (error.len == 0)
 		return false;
 	frame_decode(&error);
@@ -108,7 +108,7 @@ write_fragments(
 	lane_inject_deferred(overlay->lane); /* to keep frames in order */
 	frame.data = memcpy(copy, frame.data, frame.len);
 	if (frame.partial)
-		partial_complete(copy, frame.len);
+		csum_partial_complete(copy, frame.len);
 	if (frame.df)
 		frame_clear_df(copy, (uint16_t)id);
 	while ((len = frame.class == FRAME_IPV4

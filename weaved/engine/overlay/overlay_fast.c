@@ -218,7 +218,7 @@ overlay_fast_confirm(struct overlay_conn *conn, uint64_t now)
 	struct overlay *overlay = conn->overlay;
 
 	if (conn->esp)
-		overlay->ops->tell(
+		overlay->ops->send_parent(
 		    overlay->mesh, TO_PARENT(IMSG_ESP_START, conn->esp_start));
 	else if (conn->fast_ready)
 		fastdp_start(&conn->fastdp, now);
@@ -226,7 +226,7 @@ overlay_fast_confirm(struct overlay_conn *conn, uint64_t now)
 }
 
 void
-overlay_hear(
+overlay_handle_parent(
     struct overlay *overlay, uint32_t type, const void *data, uint64_t now)
 {
 	/* both messages begin with this structure */
@@ -246,8 +246,8 @@ overlay_hear(
 	conn->fast_ready = true;
 	if (!conn->fastdp.on)
 		fastdp_start(&conn->fastdp, now);
-	overlay_conn_touch(conn);
-	overlay_end_turn(overlay, now);
+	overlay_conn_mark_dirty(conn);
+	overlay_end_batch(overlay, now);
 }
 
 /*
@@ -316,7 +316,7 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	struct packet *packet;
 	uint8_t *frame;
 	uint32_t mtu = conn->pings &&
-		fastdp_rests(
+		fastdp_is_idle(
 		    &conn->fastdp, overlay_fast_counts(conn)->bytes_sent, now)
 	    ? VXLAN_MTU_MIN
 	    : overlay->conf.mtu;
@@ -327,9 +327,9 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	 * whether the peer's daemon or the path has failed.
 	 */
 	if (conn->fastdp.unreported == 2)
-		sleeve_doubt(conn->sleeve, now);
-	conn->fastdp.narrow = VXLAN_HEADER_LEN + len > UDP_DATA_MAX;
-	if (conn->fastdp.narrow || to >= FAST_IDS || from >= FAST_IDS ||
+		sleeve_probe_small(conn->sleeve, now);
+	conn->fastdp.mtu_exceeded = VXLAN_HEADER_LEN + len > UDP_DATA_MAX;
+	if (conn->fastdp.mtu_exceeded || to >= FAST_IDS || from >= FAST_IDS ||
 	    !overlay->fast->on || (packet = packet_get(overlay->pool)) == NULL)
 		return;
 	vxlan_put_header(packet_append(packet, VXLAN_HEADER_LEN),
@@ -341,7 +341,7 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	packet->to = conn->fast_remote;
 	packet->local = conn->fast_local;
 	overlay_socket_send(conn, true, packet, &result, now);
-	conn->fastdp.narrow = result.error == EMSGSIZE;
+	conn->fastdp.mtu_exceeded = result.error == EMSGSIZE;
 	conn->fastdp.blocked = result.error == EPERM;
 }
 
@@ -354,7 +354,7 @@ explain(const struct overlay_conn *conn, struct reason *why)
 	peername_format(conn->peer, peer);
 	if (overlay->ops->short_id(overlay->mesh, conn->peer) >= FAST_IDS)
 		reason_set_detail(why, CAUSE_FAST_ID, "%s", peer);
-	else if (conn->fastdp.narrow)
+	else if (conn->fastdp.mtu_exceeded)
 		reason_set_detail(why, CAUSE_FAST_NARROW, "%u\t%s",
 		    overlay->conf.mtu + VXLAN_AROUND, peer);
 	else
@@ -445,12 +445,12 @@ overlay_fast_control(struct overlay_conn *conn,
 {
 	struct imsg_esp_message esp = {.conn = conn->id};
 
-	if (conn->fastdp.on && message->tag == FASTDP_HEARD)
+	if (conn->fastdp.on && message->tag == FASTDP_RECEIVED)
 		fastdp_reported(&conn->fastdp, now);
 	else if (conn->esp && message->tag == FASTDP_ESP &&
 	    message->len == sizeof(esp.body)) {
 		memcpy(esp.body, message->body, sizeof(esp.body));
-		conn->overlay->ops->tell(
+		conn->overlay->ops->send_parent(
 		    conn->overlay->mesh, TO_PARENT(IMSG_ESP_MESSAGE, esp));
 	} else
 		overlay_drop(conn->overlay, DROP_BAD_CONTROL);
@@ -489,7 +489,7 @@ static void
 take_heartbeat(struct overlay_conn *conn, const struct packet *packet,
     uint32_t from, uint64_t now)
 {
-	const struct overlay_message report = {OVERLAY_FASTDP, FASTDP_HEARD};
+	const struct overlay_message report = {OVERLAY_FASTDP, FASTDP_RECEIVED};
 
 	if (!vxlan_check_heartbeat(packet->data, packet->len, conn->uid)) {
 		overlay_drop(conn->overlay, DROP_BAD_SPECIAL);
@@ -499,9 +499,9 @@ take_heartbeat(struct overlay_conn *conn, const struct packet *packet,
 		conn->fast_remote.addr = ipaddr_from_ipv4(from);
 		conn->fast_works = false;
 	}
-	if (fastdp_heard(&conn->fastdp, now))
+	if (fastdp_recv_heartbeat(&conn->fastdp, now))
 		overlay_conn_control(conn, &report, now);
-	overlay_conn_touch(conn);
+	overlay_conn_mark_dirty(conn);
 }
 
 static void
@@ -563,14 +563,14 @@ lane_miss_readable(struct lane *lane, uint64_t now)
 	struct virtio_net_hdr header;
 	size_t count = 0;
 
-	lane->queueing = !fair_empty(lane->remote);
+	lane->queueing = !fq_empty(lane->remote);
 	while (count < OVERLAY_PACKETS_IN &&
 	    tap_read(&tap, lane->in[count], &header) == 1)
 		count++;
 	now = lane_lock(lane, now);
 	for (size_t i = 0; i < count; i++)
 		take_miss(overlay, lane->in[i], now);
-	overlay_end_turn(overlay, now);
+	overlay_end_batch(overlay, now);
 	lane_unlock(lane, now);
 	lane_received(lane, count);
 }

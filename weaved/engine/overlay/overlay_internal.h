@@ -41,7 +41,7 @@
  * takes about a millisecond, so that other flows do not wait long behind a fast
  * one.
  */
-#define LANE_TURN_BYTES (1024 * 1024)
+#define LANE_BATCH_BYTES (1024 * 1024)
 /*
  * How many packets and frames a lane collects while it holds the lock. If there
  * are more, the lane sends or writes them without releasing the lock.
@@ -77,8 +77,8 @@ struct overlay_conn {
 	LIST_ENTRY(overlay_conn) by_id;
 	/* linked only while "confirmed" is true */
 	LIST_ENTRY(overlay_conn) by_peer;
-	/* linked only while "is_touched" is true */
-	TAILQ_ENTRY(overlay_conn) touched;
+	/* linked only while "is_dirty" is true */
+	TAILQ_ENTRY(overlay_conn) dirty;
 	struct overlay *overlay;
 	uint32_t id;
 	uint64_t peer;
@@ -88,14 +88,15 @@ struct overlay_conn {
 	bool shortcut, pings; /* see struct mesh_link */
 	struct range_holder holder;
 	bool offers; /* advertise that we accept fallback datagrams */
-	bool carries; /* the peer accepts fallback datagrams */
+	bool accepts_fallback; /* the peer accepts fallback datagrams */
 	/* MTU of the peer's first hop, from its last outer frame, or 0 */
 	uint32_t peer_mtu;
 	uint64_t want_due; /* when to report again that frames use it */
 	bool detour; /* UDP works, but is so lossy that frames take a relay */
 	uint64_t relay; /* the relay for that, if the peer is a neighbour */
-	struct endpoint told; /* the peer's address when we last reported it */
-	bool is_touched;
+	struct endpoint
+	    last_reported; /* the peer's address when we last reported it */
+	bool is_dirty;
 	uint64_t due;
 	/* number of this connection's packets that wait for a socket */
 	unsigned waiting;
@@ -180,21 +181,21 @@ struct lane {
 	struct overlay_socket sockets[LANE_SOCKETS];
 	struct tap tap;
 	struct tap tap_out;
-	struct fair *local; /* frames from the TAP that wait to be sent */
-	struct fair *remote; /* received frames that wait for the TAP */
+	struct fq *local; /* frames from the TAP that wait to be sent */
+	struct fq *remote; /* received frames that wait for the TAP */
 	/* Received frames go to the queue "remote", not directly to the TAP. */
 	bool queueing;
 	/*
 	 * Until this time, ms, the lane sends fewer frames in each batch, so
 	 * that other frames do not wait long.
 	 */
-	uint64_t brisk_until;
+	uint64_t low_latency_until;
 	struct packet *reading; /* buffer for the next frame from the TAP */
 	/* Joins frames before they are written to the TAP. */
 	struct coalesce *coalesce;
 	/*
 	 * The frames that we write to the TAP fill buffers in the sockets of
-	 * pods. This is how many buffers they have filled since ops->give_way()
+	 * pods. This is how many buffers they have filled since ops->yield()
 	 * last let the pods run, so that they could empty their sockets.
 	 */
 	size_t written;
@@ -204,8 +205,10 @@ struct lane {
 	struct endpoint from[OVERLAY_PACKETS_IN];
 	/* how many packets the next lane_udp_readable() may receive */
 	size_t most_in;
-	/* see polling_at_rest(); send each packet on before reading another */
-	bool at_rest;
+	/*
+	 * see busy_poll_is_idle(); send each packet on before reading another
+	 */
+	bool idle;
 	/* frames that this lane_udp_readable() has received or copied */
 	size_t frames_in;
 	/* Datagrams from one sender, collected to be decrypted together. */
@@ -238,15 +241,16 @@ struct overlay {
 	struct mesh *mesh;
 	struct conn_list by_id[OVERLAY_BUCKETS];
 	struct conn_list by_peer[OVERLAY_BUCKETS];
-	/* Connections that overlay_end_turn() will flush and tick. */
-	struct conn_queue touched;
+	/* Connections that overlay_end_batch() will flush and tick. */
+	struct conn_queue dirty;
 	struct lane *lanes[CTL_LANES_MAX];
 	/* The lane whose thread holds the lock, and its pool. */
 	struct lane *lane;
 	struct packet_pool *pool;
 	/* counts the identifications that we have given to received packets */
 	uint32_t next_ip_id;
-	uint64_t too_big_paid; /* limits our ICMPv6 errors; see common/pace.h */
+	uint64_t
+	    too_big_ratelimit; /* limits our ICMPv6 errors; see common/pace.h */
 	bool unsealing; /* we are handling the contents of an outer frame */
 	uint64_t came_by; /* the relay of that frame, if it may hold a ping */
 	struct mactable *macs;
@@ -276,10 +280,10 @@ extern const struct bench_ops overlay_bench_ops;
 void overlay_drop(struct overlay *overlay, enum overlay_drop drop);
 /*
  * Both functions send the packets that the connections have collected.
- * overlay_end_turn() also runs the connections' timers.
+ * overlay_end_batch() also runs the connections' timers.
  */
 void overlay_flush(struct overlay *overlay, uint64_t now);
-void overlay_end_turn(struct overlay *overlay, uint64_t now);
+void overlay_end_batch(struct overlay *overlay, uint64_t now);
 
 /* lane.c */
 /* Returns NULL if out of memory. */
@@ -316,10 +320,10 @@ struct overlay_conn *overlay_conn_find(struct overlay *overlay, uint32_t id);
 struct overlay_conn *overlay_conn_of_peer(
     struct overlay *overlay, uint64_t peer);
 /*
- * Makes overlay_end_turn() send the packets that the connection has collected,
+ * Makes overlay_end_batch() send the packets that the connection has collected,
  * and run the connection's timers.
  */
-void overlay_conn_touch(struct overlay_conn *conn);
+void overlay_conn_mark_dirty(struct overlay_conn *conn);
 void overlay_conn_free(struct overlay_conn *conn);
 /* Sends a control message by TCP. */
 void overlay_conn_control(struct overlay_conn *conn,
@@ -376,23 +380,23 @@ void ranged_send(void *overlay, struct frame *frame, uint64_t now);
  * to the neighbour "hop", and selects UDP or a fallback for that sleeve's
  * packets. Returns NULL if sealed-only forbids the frame.
  */
-struct overlay_conn *carry_choose(
+struct overlay_conn *fallback_choose(
     struct overlay_conn *hop, const struct frame *frame, uint64_t now);
-/* See sleeve_ops.carry and forward_ops.carried. */
-void carry_send(void *conn, struct packet *packet, uint64_t now);
-void carry_receive_frame(
+/* See sleeve_ops.carry and forward_ops.fallback. */
+void fallback_send(void *conn, struct packet *packet, uint64_t now);
+void fallback_receive_frame(
     void *overlay, uint64_t neighbour, const struct frame *frame, uint64_t now);
 /* Handles the body of WIRE_DATAGRAM. */
-void carry_receive_message(
+void fallback_receive_message(
     struct overlay_conn *conn, const uint8_t *body, size_t len, uint64_t now);
 /*
  * Returns false if a frame came by a shortcut or in an outer frame, but is not
  * from that peer to this host.
  */
-bool carry_accepts(
+bool fallback_accepts(
     struct overlay_conn *conn, const struct frame *frame, uint64_t now);
 /* Call this before sleeve_tick(). */
-void carry_tick(struct overlay_conn *conn, uint64_t now);
+void fallback_tick(struct overlay_conn *conn, uint64_t now);
 
 /* overlay_socket.c */
 void overlay_socket_init(struct overlay_socket *sock, enum lane_fd kind);

@@ -24,11 +24,11 @@
 
 /* The kind of receiver that a frame has. */
 enum aim {
-	AIM_NOBODY,
-	AIM_OWNER, /* the owner of the address "to" */
-	AIM_ALL,
+	DEST_NONE,
+	DEST_OWNER, /* the owner of the address "to" */
+	DEST_ALL,
 	/* the host of the MAC address, for a link-local destination */
-	AIM_MAC
+	DEST_MAC
 };
 
 /*
@@ -62,32 +62,32 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
     struct ends *ends)
 {
 	const uint8_t *source = ip + 8, *destination = ip + 24, *icmp = ip + 40;
-	enum aim aim = destination[0] == 0xff ? AIM_ALL : AIM_OWNER;
+	enum aim aim = destination[0] == 0xff ? DEST_ALL : DEST_OWNER;
 	uint32_t target;
 
-	ends->from = twin_ipv4(&overlay->conf.twins, source);
-	ends->to = twin_ipv4(&overlay->conf.twins, destination);
+	ends->from = ip6_extract(&overlay->conf.ip6map, source);
+	ends->to = ip6_extract(&overlay->conf.ip6map, destination);
 	if (ip[7] != DISCOVERY_HOPS || ip[6] == IPPROTO_TCP ||
 	    ip[6] == IPPROTO_UDP)
 		return aim;
 	/* Other headers could hide neighbour discovery. */
 	if (ip[6] != IPPROTO_ICMPV6 || len == INET_IPV6)
-		return AIM_NOBODY;
+		return DEST_NONE;
 	if (icmp[0] < ND_ROUTER_SOLICIT || icmp[0] > ND_REDIRECT)
 		return aim;
 	if (len < INET_IPV6 + DISCOVERY_LEN)
-		return AIM_NOBODY;
-	target = twin_ipv4(&overlay->conf.twins, icmp + 8);
+		return DEST_NONE;
+	target = ip6_extract(&overlay->conf.ip6map, icmp + 8);
 	if (icmp[0] == ND_NEIGHBOR_SOLICIT) {
 		ends->sourceless = is_link_local(source);
 		ends->to = target;
-		return AIM_OWNER;
+		return DEST_OWNER;
 	}
 	if (icmp[0] != ND_NEIGHBOR_ADVERT ||
 	    (ends->from != target && !is_link_local(source)))
-		return AIM_NOBODY;
+		return DEST_NONE;
 	ends->from = target;
-	return is_link_local(destination) ? AIM_MAC : aim;
+	return is_link_local(destination) ? DEST_MAC : aim;
 }
 
 /*
@@ -107,15 +107,15 @@ read_ends(
 	if (frame->class == FRAME_IPV4) {
 		ends->from = be32dec(packet + 12);
 		ends->to = be32dec(packet + 16);
-		return ends->to >> 29 == 7 ? AIM_ALL : AIM_OWNER;
+		return ends->to >> 29 == 7 ? DEST_ALL : DEST_OWNER;
 	}
 	if (len >= INET_IPV6 && be16dec(packet - 2) == ETHERTYPE_IPV6)
 		return read_ipv6(overlay, packet, len, ends);
 	if (frame->len < ARP_LEN || memcmp(packet - 2, arp, sizeof(arp)) != 0)
-		return AIM_NOBODY;
+		return DEST_NONE;
 	ends->from = be32dec(packet + 14);
 	ends->to = be32dec(packet + 24);
-	return ends->from == ends->to ? AIM_ALL : AIM_OWNER;
+	return ends->from == ends->to ? DEST_ALL : DEST_OWNER;
 }
 
 static inline bool
@@ -174,15 +174,15 @@ ranged_accepts(
 	 */
 	if (frame->first == overlay->conf.name)
 		return false;
-	if (forward_is_carrier(frame))
+	if (forward_is_outer_frame(frame))
 		return true;
 	if (frame->first != conn->peer || frame->last != overlay->conf.name)
 		return false;
-	if ((aim = read_ends(overlay, frame, &ends)) == AIM_NOBODY)
+	if ((aim = read_ends(overlay, frame, &ends)) == DEST_NONE)
 		return bench_is_frame(frame->data, frame->len);
 	if (ends.sourceless ? conn->holder.range != NULL
 			    : owns(overlay, &conn->holder, ends.from))
-		return aim != AIM_OWNER ||
+		return aim != DEST_OWNER ||
 		    owns(overlay, &overlay->ranged.own, ends.to);
 	if (ends.from != 0)
 		conn->holder.dropped =
@@ -245,19 +245,19 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 	/*
 	 * Other hosts would drop such frames, and report us as misconfigured.
 	 */
-	if (aim == AIM_NOBODY ||
+	if (aim == DEST_NONE ||
 	    !(ends.sourceless || owns(overlay, own, ends.from))) {
 		overlay_drop(overlay, DROP_LOCAL_SOURCE);
-		if (ends.from != 0 && aim != AIM_NOBODY)
+		if (ends.from != 0 && aim != DEST_NONE)
 			own->dropped =
 			    (struct range_drop){ends.from, now + RECENT};
 		return;
 	}
-	if (aim == AIM_ALL) {
+	if (aim == DEST_ALL) {
 		send_to_all(overlay, frame, now);
 		return;
 	}
-	if (aim == AIM_MAC)
+	if (aim == DEST_MAC)
 		peer = mactable_lookup(overlay->macs, frame->data, now);
 	else if ((range = ranges_find(&overlay->ranged.table, ends.to)) != NULL)
 		peer = range->peer;
@@ -277,7 +277,7 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 
 void
 overlay_ranges_problems(
-    struct overlay *overlay, overlay_ranges_tell *tell, uint64_t now)
+    struct overlay *overlay, overlay_ranges_cb *report, uint64_t now)
 {
 	struct range_holder *host = &overlay->ranged.own;
 	const struct range_drop *drop = &overlay->ranged.ownerless;
@@ -285,22 +285,24 @@ overlay_ranges_problems(
 
 	if (now < drop->until &&
 	    ranges_find(&overlay->ranged.table, drop->addr) == NULL)
-		tell(CAUSE_RANGES_NO_OWNER, host->name, drop->addr);
+		report(CAUSE_RANGES_NO_OWNER, host->name, drop->addr);
 	if (host->range == NULL)
-		tell(host->listed ? CAUSE_RANGES_OTHER_KEY : CAUSE_RANGES_NONE,
+		report(
+		    host->listed ? CAUSE_RANGES_OTHER_KEY : CAUSE_RANGES_NONE,
 		    host->name, 0);
 	else if (now < host->dropped.until &&
 	    !owns(overlay, host, host->dropped.addr))
-		tell(CAUSE_RANGES_LOCAL_SOURCE, host->name, host->dropped.addr);
+		report(
+		    CAUSE_RANGES_LOCAL_SOURCE, host->name, host->dropped.addr);
 	OVERLAY_FOREACH(conn, overlay, by_peer) {
 		host = &conn->holder;
 		if (host->range == NULL && host->listed)
-			tell(CAUSE_RANGES_OTHER_KEY, host->name, 0);
+			report(CAUSE_RANGES_OTHER_KEY, host->name, 0);
 		else if (now < host->dropped.until &&
 		    !owns(overlay, host, host->dropped.addr))
-			tell(CAUSE_RANGES_SOURCE, host->name,
+			report(CAUSE_RANGES_SOURCE, host->name,
 			    host->dropped.addr);
 		else if (host->range == NULL)
-			tell(CAUSE_RANGES_UNLISTED, host->name, 0);
+			report(CAUSE_RANGES_UNLISTED, host->name, 0);
 	}
 }

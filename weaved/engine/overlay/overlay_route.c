@@ -17,7 +17,7 @@ const struct forward_ops overlay_forward_ops = {
     .send_unrouted = route_send_unrouted,
     .inject = route_inject,
     .bench = route_bench,
-    .carried = carry_receive_frame,
+    .fallback = fallback_receive_frame,
 };
 
 static bool
@@ -101,12 +101,12 @@ overlay_route_send(
 	}
 	if (packet_pool_left(overlay->pool) < LANE_PACKETS_LOW)
 		overlay_flush(overlay, now);
-	if ((conn = carry_choose(conn, frame, now)) == NULL) {
+	if ((conn = fallback_choose(conn, frame, now)) == NULL) {
 		overlay_drop(overlay, DROP_READABLE);
 		return;
 	}
 	sleeve_send(conn->sleeve, frame, now);
-	overlay_conn_touch(conn);
+	overlay_conn_mark_dirty(conn);
 }
 
 static void

@@ -21,11 +21,11 @@ static void show_counter(const struct show_arg *, const char *, uint64_t);
 static void show_counters(const struct overlay *, const struct show_arg *);
 
 static void
-show_mac(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
+show_mac(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen)
 {
 	const struct show_arg *show = arg;
 	struct ctl_mac row = {
-	    .peer = peer, .age = (uint32_t)((show->now - seen) / 1000)};
+	    .peer = peer, .age = (uint32_t)((show->now - last_seen) / 1000)};
 
 	memcpy(row.mac, mac, sizeof(row.mac));
 	show->emit(show->arg, CTL_MAC, &row, sizeof(row));
@@ -33,7 +33,7 @@ show_mac(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
 
 /* Each MAC address of another peer counts as one flow. */
 static void
-count_flow(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
+count_flow(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen)
 {
 	struct flows *flows = arg;
 

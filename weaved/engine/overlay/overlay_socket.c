@@ -156,7 +156,7 @@ lane_udp_writable(struct lane *lane, int fd, uint64_t now)
 	overlay->counters.drop[DROP_SEND_ERROR] += result.failed;
 	if (sock->count == 0)
 		overlay->ops->watch_write(overlay->mesh, fd, false);
-	overlay_end_turn(overlay, now);
+	overlay_end_batch(overlay, now);
 	lane_unlock(lane, now);
 }
 
@@ -170,7 +170,7 @@ socket_path_mtu(struct overlay *overlay, struct udp_error error, uint64_t now)
 			sleeve_remote(conn->sleeve).addr, error.to.addr))
 			continue;
 		sleeve_path_mtu(conn->sleeve, error.path_mtu, now);
-		overlay_conn_touch(conn);
+		overlay_conn_mark_dirty(conn);
 	}
 }
 
@@ -200,7 +200,7 @@ lane_udp_errors(struct lane *lane, int fd, uint64_t now)
 {
 	now = lane_lock(lane, now);
 	overlay_read_errors(lane->overlay, fd, (struct ipaddr){0}, now);
-	overlay_end_turn(lane->overlay, now);
+	overlay_end_batch(lane->overlay, now);
 	lane_unlock(lane, now);
 }
 
@@ -446,7 +446,7 @@ overlay_socket_finish(struct lane *lane, uint64_t now)
 		else {
 			socket_submit(
 			    overlay, out->sock, out->packet, &result, now);
-			overlay_conn_touch(conn);
+			overlay_conn_mark_dirty(conn);
 		}
 		if (conn != NULL)
 			sleeve_sent(conn->sleeve, out->sock->df, count,

@@ -4,60 +4,60 @@
 
 #define MISSES_MAX 16
 
-static void rest(struct polling *, uint64_t);
+static void idle(struct busy_poll *, uint64_t);
 
 static void
-rest(struct polling *polling, uint64_t now)
+idle(struct busy_poll *busy_poll, uint64_t now)
 {
-	polling->pause = now < polling->resume + polling->pause
-	    ? MIN(2 * polling->pause, POLLING_PAUSE_MAX)
-	    : POLLING_PAUSE;
-	polling->resume = now + polling->pause;
-	polling->misses = 0;
-	polling->waiting = false;
+	busy_poll->pause = now < busy_poll->resume + busy_poll->pause
+	    ? MIN(2 * busy_poll->pause, BUSY_POLL_PAUSE_MAX)
+	    : BUSY_POLL_PAUSE;
+	busy_poll->resume = now + busy_poll->pause;
+	busy_poll->misses = 0;
+	busy_poll->waiting = false;
 }
 
 void
-polling_turn(
-    struct polling *polling, uint64_t start, uint64_t end, size_t bytes)
+busy_poll_batch(
+    struct busy_poll *busy_poll, uint64_t start, uint64_t end, size_t bytes)
 {
 	if (bytes == 0)
 		return;
-	if (polling->waiting && start <= polling->last + POLLING_WAIT)
-		polling->misses -= MIN(polling->misses, 2);
-	else if (polling->waiting && ++polling->misses == MISSES_MAX)
-		rest(polling, end);
-	if (bytes > POLLING_SMALL || start > polling->last + POLLING_SOON)
-		polling->turns = 0;
-	else if (polling->turns < POLLING_TURNS)
-		polling->turns++;
-	if (bytes > POLLING_SMALL || polling->turns == POLLING_TURNS)
-		polling->calm = 0;
-	else if (polling->calm < POLLING_REST_TURNS)
-		polling->calm++;
-	polling->waiting = false;
-	polling->last = end;
+	if (busy_poll->waiting && start <= busy_poll->last + BUSY_POLL_WAIT)
+		busy_poll->misses -= MIN(busy_poll->misses, 2);
+	else if (busy_poll->waiting && ++busy_poll->misses == MISSES_MAX)
+		idle(busy_poll, end);
+	if (bytes > BUSY_POLL_SMALL || start > busy_poll->last + BUSY_POLL_SOON)
+		busy_poll->batches = 0;
+	else if (busy_poll->batches < BUSY_POLL_BATCHES)
+		busy_poll->batches++;
+	if (bytes > BUSY_POLL_SMALL || busy_poll->batches == BUSY_POLL_BATCHES)
+		busy_poll->calm = 0;
+	else if (busy_poll->calm < BUSY_POLL_IDLE_BATCHES)
+		busy_poll->calm++;
+	busy_poll->waiting = false;
+	busy_poll->last = end;
 }
 
 bool
-polling_wanted(struct polling *polling, uint64_t now)
+busy_poll_wanted(struct busy_poll *busy_poll, uint64_t now)
 {
-	bool wanted = polling->turns == POLLING_TURNS &&
-	    now < polling->last + POLLING_WAIT && now >= polling->resume;
+	bool wanted = busy_poll->batches == BUSY_POLL_BATCHES &&
+	    now < busy_poll->last + BUSY_POLL_WAIT && now >= busy_poll->resume;
 
-	polling->waiting |= wanted;
+	busy_poll->waiting |= wanted;
 	return wanted;
 }
 
 bool
-polling_at_rest(const struct polling *polling)
+busy_poll_is_idle(const struct busy_poll *busy_poll)
 {
-	return polling->calm == POLLING_REST_TURNS;
+	return busy_poll->calm == BUSY_POLL_IDLE_BATCHES;
 }
 
 void
-polling_polled(struct polling *polling, uint64_t start, uint64_t end)
+busy_poll_polled(struct busy_poll *busy_poll, uint64_t start, uint64_t end)
 {
-	if (end - start > POLLING_LOST)
-		rest(polling, end);
+	if (end - start > BUSY_POLL_LOST)
+		idle(busy_poll, end);
 }

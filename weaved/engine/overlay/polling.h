@@ -12,24 +12,26 @@
 #include <stdint.h>
 
 /* Polling begins after this many small batches in quick succession. */
-#define POLLING_TURNS 8
-#define POLLING_SMALL 2048 /* maximum size of a small batch, bytes */
-#define POLLING_SOON 400
-#define POLLING_WAIT 100 /* how long the lane polls for the next packet */
+#define BUSY_POLL_BATCHES 8
+#define BUSY_POLL_SMALL 2048 /* maximum size of a small batch, bytes */
+#define BUSY_POLL_SOON 400
+#define BUSY_POLL_WAIT 100 /* how long the lane polls for the next packet */
 /* If one poll takes longer, another task has had the processor. */
-#define POLLING_LOST 1000
+#define BUSY_POLL_LOST 1000
 /* Pause after polling was futile. It doubles each time that happens again. */
-#define POLLING_PAUSE 25000
-#define POLLING_PAUSE_MAX 1600000
+#define BUSY_POLL_PAUSE 25000
+#define BUSY_POLL_PAUSE_MAX 1600000
 
 /* A lane is idle after this many small batches without polling. */
-#define POLLING_REST_TURNS 16
+#define BUSY_POLL_IDLE_BATCHES 16
 
 /* Begins as all zeros. */
-struct polling {
+struct busy_poll {
 	uint64_t last; /* end of the last batch that read something */
-	unsigned turns; /* small batches in a row, at most POLLING_TURNS */
-	unsigned calm; /* batches towards idle, at most POLLING_REST_TURNS */
+	unsigned
+	    batches; /* small batches in a row, at most BUSY_POLL_BATCHES */
+	unsigned
+	    calm; /* batches towards idle, at most BUSY_POLL_IDLE_BATCHES */
 	bool waiting; /* the lane has polled since "last" */
 	/* rises with each futile wait, and falls with each successful one */
 	unsigned misses;
@@ -38,15 +40,16 @@ struct polling {
 };
 
 /* Records a batch of the lane, and how many bytes it has read. */
-void polling_turn(
-    struct polling *polling, uint64_t start, uint64_t end, size_t bytes);
+void busy_poll_batch(
+    struct busy_poll *busy_poll, uint64_t start, uint64_t end, size_t bytes);
 /* Returns true if the lane shall poll once more. */
-bool polling_wanted(struct polling *polling, uint64_t now);
+bool busy_poll_wanted(struct busy_poll *busy_poll, uint64_t now);
 /*
  * Returns true if the lane is idle: it sees only a small packet now and then.
  */
-bool polling_at_rest(const struct polling *polling);
+bool busy_poll_is_idle(const struct busy_poll *busy_poll);
 /* Records how long that poll took. */
-void polling_polled(struct polling *polling, uint64_t start, uint64_t end);
+void busy_poll_polled(
+    struct busy_poll *busy_poll, uint64_t start, uint64_t end);
 
 #endif

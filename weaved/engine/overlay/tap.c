@@ -14,7 +14,7 @@ tap_read(
 
 	packet_reset(packet);
 	memset(header, 0, sizeof(*header));
-	iov[1] = (struct iovec){packet->data, packet_room(packet)};
+	iov[1] = (struct iovec){packet->data, packet_tailroom(packet)};
 	n = tap->header ? readv(tap->fd, iov, 2)
 			: read(tap->fd, iov[1].iov_base, iov[1].iov_len);
 	if (n > 0) {

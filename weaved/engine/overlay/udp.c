@@ -149,7 +149,7 @@ udp_receive(int fd, struct packet *packet, struct endpoint *from)
 	ssize_t n;
 
 	packet_reset(packet);
-	iov = (struct iovec){packet->data, packet_room(packet)};
+	iov = (struct iovec){packet->data, packet_tailroom(packet)};
 	n = recvmsg(fd, &msg, MSG_DONTWAIT);
 	if (n == -1)
 		return errno == EAGAIN || errno == EINTR ? 0 : -1;

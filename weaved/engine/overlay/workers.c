@@ -37,14 +37,14 @@ struct worker {
 	struct lane *lane; /* NULL until workers_run() */
 	int inner;
 	int outer; /* unused by worker 0, because the event loop waits for it */
-	struct polling polling;
-	bool resting; /* of worker 0: "inner" does not watch socket and TAP */
+	struct busy_poll busy_poll;
+	bool idle; /* of worker 0: "inner" does not watch socket and TAP */
 	bool writing; /* "inner" watches the socket for EPOLLOUT */
 };
 
 static struct worker workers[CTL_LANES_MAX];
 static _Thread_local struct worker *self;
-static pthread_barrier_t born;
+static pthread_barrier_t all_started;
 static bool may_poll;
 static workers_watch *watch_directly;
 static int miss_fd = -1;
@@ -53,9 +53,9 @@ static bool woken; /* worker 0 has not run since the last wake-up */
 
 static bool watch(int, int, int, uint32_t);
 static uint64_t worker_serve(const struct epoll_event *, int);
-static void worker_turn(struct epoll_event *, int);
+static void worker_run_batch(struct epoll_event *, int);
 static void watch_socket(void);
-static void set_resting(bool);
+static void set_idle(bool);
 static void *worker_main(void *);
 static bool worker_spawn(struct worker *);
 
@@ -100,24 +100,25 @@ worker_serve(const struct epoll_event *ready, int n)
 	bytes += lane_tap_readable(lane, now);
 	end = clock_us(CLOCK_MONOTONIC);
 	lane_worked(lane, start, end);
-	polling_turn(&self->polling, start, end, bytes);
-	lane->at_rest = polling_at_rest(&self->polling);
+	busy_poll_batch(&self->busy_poll, start, end, bytes);
+	lane->idle = busy_poll_is_idle(&self->busy_poll);
 	return end;
 }
 
 /* Each poll first yields, because the pod may need this CPU to answer. */
 static void
-worker_turn(struct epoll_event *ready, int n)
+worker_run_batch(struct epoll_event *ready, int n)
 {
 	uint64_t now = worker_serve(ready, n), until = now + POLL_MAX, before;
 
-	while (may_poll && !self->resting && now < until &&
-	    !lane_has_work(self->lane) && polling_wanted(&self->polling, now)) {
+	while (may_poll && !self->idle && now < until &&
+	    !lane_has_work(self->lane) &&
+	    busy_poll_wanted(&self->busy_poll, now)) {
 		sched_yield();
 		n = epoll_wait(self->inner, ready, READY_MAX, 0);
 		before = now;
 		now = clock_us(CLOCK_MONOTONIC);
-		polling_polled(&self->polling, before, now);
+		busy_poll_polled(&self->busy_poll, before, now);
 		if (n > 0)
 			now = worker_serve(ready, n);
 	}
@@ -133,7 +134,7 @@ worker_main(void *arg)
 	snprintf(
 	    name, sizeof(name), "weaved: lane %u", (unsigned)(self - workers));
 	prctl(PR_SET_NAME, name);
-	pthread_barrier_wait(&born);
+	pthread_barrier_wait(&all_started);
 	/*
 	 * No event comes before workers_run(). Taking the lock makes the writes
 	 * of that function visible to this thread.
@@ -145,11 +146,11 @@ worker_main(void *arg)
 	for (;;) {
 		int timeout = lane_has_work(self->lane) ? 0 : -1;
 
-		if (timeout == -1 && !self->lane->at_rest) {
+		if (timeout == -1 && !self->lane->idle) {
 			epoll_wait(self->outer, &event, 1, -1);
 			timeout = 0;
 		}
-		worker_turn(
+		worker_run_batch(
 		    ready, epoll_wait(self->inner, ready, READY_MAX, timeout));
 	}
 	return NULL;
@@ -183,7 +184,7 @@ workers_start(unsigned count, bool poll, workers_watch *directly)
 	/* To manage further heaps, malloc(3) would open files. */
 	mallopt(M_ARENA_MAX, 1);
 	lock_start();
-	pthread_barrier_init(&born, NULL, count);
+	pthread_barrier_init(&all_started, NULL, count);
 	for (unsigned i = 1; i < count; i++)
 		if (!worker_spawn(&workers[i]))
 			return -1;
@@ -191,7 +192,7 @@ workers_start(unsigned count, bool poll, workers_watch *directly)
 	 * Wait until all threads have started, because that takes system calls
 	 * that the filter will forbid.
 	 */
-	pthread_barrier_wait(&born);
+	pthread_barrier_wait(&all_started);
 	return self->inner;
 }
 
@@ -225,35 +226,35 @@ static void
 watch_socket(void)
 {
 	watch(self->inner, EPOLL_CTL_MOD, self->lane->sockets[LANE_DF].fd,
-	    (self->resting ? 0 : EPOLLIN) | (self->writing ? EPOLLOUT : 0));
+	    (self->idle ? 0 : EPOLLIN) | (self->writing ? EPOLLOUT : 0));
 }
 
 /* Moves the socket and the TAP of worker 0 to the event loop, or back. */
 static void
-set_resting(bool resting)
+set_idle(bool idle)
 {
-	self->resting = resting;
+	self->idle = idle;
 	watch_socket();
-	watch(self->inner, EPOLL_CTL_MOD, self->lane->tap.fd,
-	    resting ? 0 : EPOLLIN);
+	watch(
+	    self->inner, EPOLL_CTL_MOD, self->lane->tap.fd, idle ? 0 : EPOLLIN);
 	watch_directly(
-	    self->lane->sockets[LANE_DF].fd, self->lane->tap.fd, resting);
+	    self->lane->sockets[LANE_DF].fd, self->lane->tap.fd, idle);
 }
 
 void
-workers_turn(int fd)
+workers_run_batch(int fd)
 {
 	struct epoll_event ready[READY_MAX] = {{EPOLLIN, {.fd = fd}}};
 
 	if (self->lane == NULL)
 		return;
 	lock_release();
-	worker_turn(
+	worker_run_batch(
 	    ready, fd != -1 ? 1 : epoll_wait(self->inner, ready, READY_MAX, 0));
 	lock_take();
 	woken = false;
-	if (self->resting != self->lane->at_rest)
-		set_resting(!self->resting);
+	if (self->idle != self->lane->idle)
+		set_idle(!self->idle);
 }
 
 void
@@ -261,8 +262,8 @@ workers_catch_up(void)
 {
 	if (self->lane == NULL)
 		return;
-	self->lane->at_rest = false;
-	workers_turn(self->lane->sockets[LANE_DF].fd);
+	self->lane->idle = false;
+	workers_run_batch(self->lane->sockets[LANE_DF].fd);
 }
 
 void

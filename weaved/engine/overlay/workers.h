@@ -12,15 +12,16 @@
 
 /*
  * Makes the event loop begin or end watching the socket and the TAP of lane 0.
- * While it watches them, it calls workers_turn() with the one that is readable.
+ * While it watches them, it calls workers_run_batch() with the one that is
+ * readable.
  */
 typedef void workers_watch(int udp, int tap, bool on);
 
 /*
  * Prepares "count" workers, which wait for workers_run(). Call this in a
  * callback of the event loop, before the system call filter is installed.
- * Returns a descriptor that is readable when workers_turn() is due, or -1 with
- * errno. "poll" allows the workers to poll; see polling.h.
+ * Returns a descriptor that is readable when workers_run_batch() is due, or -1
+ * with errno. "poll" allows the workers to poll; see polling.h.
  */
 int workers_start(unsigned count, bool poll, workers_watch *directly);
 /*
@@ -34,7 +35,7 @@ bool workers_watch_miss(int fd);
  * Runs one iteration of lane 0. "fd" is the readable descriptor of
  * workers_watch, otherwise -1. The lock is released meanwhile.
  */
-void workers_turn(int fd);
+void workers_run_batch(int fd);
 /* Runs an iteration of lane 0 that reads whole batches, even if it is idle. */
 void workers_catch_up(void);
 

@@ -38,7 +38,7 @@ estimate_ping(struct estimate *estimate, uint64_t now)
 
 void
 estimate_answer(
-    struct estimate *estimate, uint16_t number, uint32_t trip, uint64_t now)
+    struct estimate *estimate, uint16_t number, uint32_t rtt, uint64_t now)
 {
 	uint16_t age = (uint16_t)(estimate->pings - 1 - number);
 
@@ -49,29 +49,29 @@ estimate_answer(
 		estimate->known =
 		    (uint8_t)MIN(estimate->known, age + 1 + OUTAGE);
 	estimate->answered |= UINT64_C(1) << age;
-	estimate_sample(estimate, trip, now);
+	estimate_sample(estimate, rtt, now);
 }
 
 void
-estimate_sample(struct estimate *estimate, uint32_t trip, uint64_t now)
+estimate_sample(struct estimate *estimate, uint32_t rtt, uint64_t now)
 {
 	uint64_t error;
 
-	trip = MAX(trip, 1);
+	rtt = MAX(rtt, 1);
 	if (estimate->samples == 0) {
-		estimate->smoothed = estimate->lowest = trip;
-		estimate->variation = trip / 2;
+		estimate->smoothed = estimate->lowest = rtt;
+		estimate->variation = rtt / 2;
 	} else {
-		error = MAX(trip, estimate->smoothed) -
-		    MIN(trip, estimate->smoothed);
+		error =
+		    MAX(rtt, estimate->smoothed) - MIN(rtt, estimate->smoothed);
 		estimate->variation =
 		    (uint32_t)((estimate->variation * UINT64_C(3) + error) / 4);
 		estimate->smoothed = now >= estimate->sampled + STALE
-		    ? trip
-		    : (uint32_t)((estimate->smoothed * UINT64_C(7) + trip) / 8);
-		estimate->lowest = MIN(estimate->lowest, trip);
+		    ? rtt
+		    : (uint32_t)((estimate->smoothed * UINT64_C(7) + rtt) / 8);
+		estimate->lowest = MIN(estimate->lowest, rtt);
 	}
-	estimate->recent[estimate->samples++ % ESTIMATE_RECENT] = trip;
+	estimate->recent[estimate->samples++ % ESTIMATE_RECENT] = rtt;
 	estimate->sampled = now;
 }
 
@@ -145,7 +145,7 @@ estimate_better(const struct estimate *other, enum standing standing,
     const struct estimate *used, bool loaded)
 {
 	uint64_t latest = other->recent[(other->samples - 1) % ESTIMATE_RECENT];
-	uint64_t trip = loaded ? used->lowest : estimate_floor(used);
+	uint64_t rtt = loaded ? used->lowest : estimate_floor(used);
 	unsigned loss = estimate_loss(other), before = estimate_loss(used);
 	bool left = standing == OTHER_DETOUR;
 
@@ -157,10 +157,9 @@ estimate_better(const struct estimate *other, enum standing standing,
 		return true;
 	if (standing == OTHER_PREFERRED)
 		return loss <= before + LOSS_SLACK &&
-		    estimate_floor(other) <=
-		    (2 * trip + ESTIMATE_NEAR) * 9 / 10;
+		    estimate_floor(other) <= (2 * rtt + ESTIMATE_NEAR) * 9 / 10;
 	return standing == OTHER_PAIR && loss <= before &&
-	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < trip;
+	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < rtt;
 }
 
 bool

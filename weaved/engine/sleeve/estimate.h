@@ -35,7 +35,7 @@ struct estimates {
 	struct estimate direct; /* by UDP, between these two addresses */
 	struct ipaddr local;
 	struct endpoint remote;
-	struct estimate carried; /* through a relay, or by TCP */
+	struct estimate fallback; /* through a relay, or by TCP */
 	uint64_t active; /* when frames last flowed, rather than came singly */
 	bool loaded; /* our own frames may fill the path's queues */
 	/* packets have just passed, and the path is not suspected */
@@ -46,9 +46,9 @@ struct estimates {
 uint16_t estimate_ping(struct estimate *estimate, uint64_t now);
 /* Call this for the answer to the ping with this number. */
 void estimate_answer(
-    struct estimate *estimate, uint16_t number, uint32_t trip, uint64_t now);
+    struct estimate *estimate, uint16_t number, uint32_t rtt, uint64_t now);
 /* Adds the RTT of a ping that does not count towards the loss. */
-void estimate_sample(struct estimate *estimate, uint32_t trip, uint64_t now);
+void estimate_sample(struct estimate *estimate, uint32_t rtt, uint64_t now);
 
 /* Returns after how many ms an answer is overdue. */
 uint32_t estimate_timeout(const struct estimate *estimate);

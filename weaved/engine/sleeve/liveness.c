@@ -28,10 +28,10 @@
  */
 #define SILENT 2
 /* The same after this many ms in which frames have come only by a fallback. */
-#define CARRIED 2500
+#define FALLBACK 2500
 
 static void liveness_speaks(struct liveness *);
-static void liveness_judge(struct liveness *, uint64_t, bool);
+static void liveness_evaluate(struct liveness *, uint64_t, bool);
 
 void
 liveness_start(struct liveness *liveness, uint64_t now)
@@ -69,7 +69,7 @@ liveness_speaks(struct liveness *liveness)
 }
 
 void
-liveness_heard(struct liveness *liveness, bool mute, uint64_t reached)
+liveness_small_acked(struct liveness *liveness, bool mute, uint64_t reached)
 {
 	if (mute) {
 		liveness->mute = true;
@@ -96,12 +96,12 @@ liveness_heard(struct liveness *liveness, bool mute, uint64_t reached)
  * fallback frames without any UDP packet show that UDP is broken.
  */
 void
-liveness_carried(struct liveness *liveness, uint64_t received, uint64_t now)
+liveness_fallback(struct liveness *liveness, uint64_t received, uint64_t now)
 {
-	if (liveness->carried == 0 || received != liveness->before_carried) {
-		liveness->before_carried = received;
-		liveness->carried = now;
-	} else if (now >= liveness->carried + CARRIED) {
+	if (liveness->fallback == 0 || received != liveness->before_fallback) {
+		liveness->before_fallback = received;
+		liveness->fallback = now;
+	} else if (now >= liveness->fallback + FALLBACK) {
 		liveness->silent = SILENT;
 		liveness->received = received;
 	}
@@ -122,10 +122,10 @@ liveness_answered(struct liveness *liveness, bool large, uint64_t now)
 }
 
 void
-liveness_ask(struct liveness *liveness, uint64_t received, uint64_t now)
+liveness_probe_now(struct liveness *liveness, uint64_t received, uint64_t now)
 {
 	liveness->asked = true;
-	liveness->heard = received;
+	liveness->rx_at_probe = received;
 	/* Any local user may request tests at any time, so limit their rate. */
 	liveness->due = now < liveness->tested + ANSWER_WAIT
 	    ? liveness->tested + ANSWER_WAIT
@@ -133,10 +133,10 @@ liveness_ask(struct liveness *liveness, uint64_t received, uint64_t now)
 }
 
 bool
-liveness_told(const struct liveness *liveness, uint64_t received)
+liveness_has_result(const struct liveness *liveness, uint64_t received)
 {
 	return liveness->cause != CAUSE_NONE ||
-	    (!liveness->asked && received != liveness->heard);
+	    (!liveness->asked && received != liveness->rx_at_probe);
 }
 
 /*
@@ -144,11 +144,11 @@ liveness_told(const struct liveness *liveness, uint64_t received)
  * is true if the peer's time to answer the last test has passed.
  */
 static void
-liveness_judge(struct liveness *liveness, uint64_t received, bool over)
+liveness_evaluate(struct liveness *liveness, uint64_t received, bool over)
 {
 	bool silent =
 	    liveness->silent >= SILENT && received == liveness->received;
-	bool late = liveness->mute && received != liveness->seen;
+	bool late = liveness->mute && received != liveness->rx_at_test;
 
 	if (over && liveness->small >= (late ? LOST_MUTE : LOST)) {
 		liveness->lost = true;
@@ -174,10 +174,10 @@ liveness_tick(struct liveness *liveness, bool busy, bool large,
 		liveness->due = liveness->tested + BUSY_INTERVAL;
 	if (!large)
 		liveness->large = 0;
-	liveness_judge(liveness, received, now >= liveness->due);
+	liveness_evaluate(liveness, received, now >= liveness->due);
 	if (now < liveness->due)
 		return work;
-	liveness->seen = received;
+	liveness->rx_at_test = received;
 	work.hole = liveness->large >= HOLE && liveness->small == 0;
 	if (work.hole)
 		liveness->large = 0;

@@ -34,10 +34,10 @@ struct liveness {
 	 */
 	enum cause cause;
 	bool lost; /* our packets count as lost */
-	bool mute; /* see liveness_heard() */
+	bool mute; /* see liveness_small_acked() */
 	/*
-	 * value of "reached" in the last call of liveness_heard(), or 0 if it
-	 * is too old
+	 * value of "reached" in the last call of liveness_small_acked(), or 0
+	 * if it is too old
 	 */
 	uint64_t reached;
 	/* small tests sent since the peer last answered a test of any size */
@@ -60,15 +60,16 @@ struct liveness {
 	 * since when frames have come only by a fallback, and the value of
 	 * "received" at that time
 	 */
-	uint64_t carried, before_carried;
-	uint64_t seen; /* number of packets received up to the last test */
+	uint64_t fallback, before_fallback;
+	uint64_t
+	    rx_at_test; /* number of packets received up to the last test */
 	/*
-	 * true from liveness_ask() until the peer answers a test of the MTU in
-	 * use
+	 * true from liveness_probe_now() until the peer answers a test of the
+	 * MTU in use
 	 */
 	bool asked;
-	/* number of packets received before liveness_ask() was called */
-	uint64_t heard;
+	/* number of packets received before liveness_probe_now() was called */
+	uint64_t rx_at_probe;
 };
 
 /* What liveness_tick() asks its caller to do. */
@@ -88,7 +89,7 @@ void liveness_start(struct liveness *liveness, uint64_t now);
 void liveness_heartbeat(
     struct liveness *liveness, uint64_t received, uint64_t now);
 /* Call this for each datagram that has come by a relay or by TCP. */
-void liveness_carried(
+void liveness_fallback(
     struct liveness *liveness, uint64_t received, uint64_t now);
 /*
  * Call this when the peer has answered a test. "large" says that the test was
@@ -100,14 +101,16 @@ void liveness_answered(struct liveness *liveness, bool large, uint64_t now);
  * answered anything over TCP for a while. "reached" is how many of our packets
  * had reached the peer if it has said so since the last call, else 0.
  */
-void liveness_heard(struct liveness *liveness, bool mute, uint64_t reached);
+void liveness_small_acked(
+    struct liveness *liveness, bool mute, uint64_t reached);
 /*
  * Sends a large and a small test now. If the peer runs weaved, the small test
  * makes it test the path in the other direction, too.
  */
-void liveness_ask(struct liveness *liveness, uint64_t received, uint64_t now);
-/* Returns true if the tests that liveness_ask() started have a result. */
-bool liveness_told(const struct liveness *liveness, uint64_t received);
+void liveness_probe_now(
+    struct liveness *liveness, uint64_t received, uint64_t now);
+/* Returns true if the tests that liveness_probe_now() started have a result. */
+bool liveness_has_result(const struct liveness *liveness, uint64_t received);
 /*
  * Returns the tests to send now. "busy" must be true if we have sent frames
  * since the last test. "large" must be true if a test packet can be as large as

@@ -34,11 +34,11 @@
 #define TIMEOUT_MIN 50 /* ms */
 /* longest wait after a try without a result, in timeouts */
 #define BACK_OFF_MAX 8
-#define ESCORT_MAX 480 /* fits PATH_SURE */
+#define CONTROL_PROBE_MAX 480 /* fits PATH_SURE */
 
 static uint32_t pmtu_payload_at(const struct pmtu *, uint32_t);
 static void pmtu_test(struct pmtu *, enum pmtu_state, uint32_t, uint64_t);
-static void pmtu_rest(struct pmtu *, uint64_t);
+static void pmtu_idle(struct pmtu *, uint64_t);
 static uint32_t pmtu_next(const struct pmtu *);
 static bool pmtu_search_on(struct pmtu *, uint64_t);
 static void pmtu_check_done(struct pmtu *, uint64_t);
@@ -88,7 +88,7 @@ pmtu_test(
 }
 
 static void
-pmtu_rest(struct pmtu *pmtu, uint64_t now)
+pmtu_idle(struct pmtu *pmtu, uint64_t now)
 {
 	pmtu->state = PMTU_IDLE;
 	pmtu->due = pmtu->path > pmtu->mtu + pmtu->overhead
@@ -144,7 +144,7 @@ pmtu_search_on(struct pmtu *pmtu, uint64_t now)
 	if (pmtu->good + 1 >= pmtu->bad ||
 	    pmtu->good + pmtu->overhead >= pmtu->path) {
 		pmtu->mtu = pmtu->good;
-		pmtu_rest(pmtu, now);
+		pmtu_idle(pmtu, now);
 		return true;
 	}
 	pmtu_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
@@ -160,7 +160,7 @@ pmtu_search_on(struct pmtu *pmtu, uint64_t now)
 static void
 pmtu_check_done(struct pmtu *pmtu, uint64_t now)
 {
-	pmtu_rest(pmtu, now);
+	pmtu_idle(pmtu, now);
 	if (pmtu->path > pmtu->mtu + pmtu->overhead)
 		pmtu_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
 }
@@ -175,7 +175,7 @@ pmtu_check_failed(struct pmtu *pmtu, uint64_t now)
 	uint32_t good = pmtu->mtu > ASSUMED_GOOD ? ASSUMED_GOOD
 						 : PATH_SURE - pmtu->overhead;
 
-	pmtu_rest(pmtu, now);
+	pmtu_idle(pmtu, now);
 	if (pmtu->mtu <= good)
 		return false;
 	pmtu->good = good;
@@ -203,7 +203,7 @@ pmtu_verdict(struct pmtu *pmtu, bool good, uint64_t now)
 		return false;
 	case PMTU_GROW:
 		if (!good) {
-			pmtu_rest(pmtu, now);
+			pmtu_idle(pmtu, now);
 			return false;
 		}
 		pmtu->bad = pmtu->path - pmtu->overhead + 1;
@@ -230,7 +230,7 @@ pmtu_acknowledged(struct pmtu *pmtu, uint32_t mtu, uint64_t now)
 }
 
 bool
-pmtu_settled(const struct pmtu *pmtu)
+pmtu_is_done(const struct pmtu *pmtu)
 {
 	return pmtu->state == PMTU_IDLE && pmtu->mtu != PMTU_UNLIMITED;
 }
@@ -238,14 +238,14 @@ pmtu_settled(const struct pmtu *pmtu)
 void
 pmtu_check(struct pmtu *pmtu, uint64_t now)
 {
-	if (pmtu_settled(pmtu))
+	if (pmtu_is_done(pmtu))
 		pmtu_test(pmtu, PMTU_CHECK, pmtu->mtu, now);
 }
 
 bool
 pmtu_hole(struct pmtu *pmtu, uint64_t now)
 {
-	return pmtu_settled(pmtu) && pmtu_check_failed(pmtu, now);
+	return pmtu_is_done(pmtu) && pmtu_check_failed(pmtu, now);
 }
 
 uint32_t
@@ -288,9 +288,10 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 		return try;
 	try.mtu = pmtu->candidate;
 	if (pmtu->tries++ > 0 && pmtu->state != PMTU_GROW)
-		try.escort = MIN(try.mtu / PMTU_ESCORTS + 1, ESCORT_MAX);
+		try.control_probe =
+		    MIN(try.mtu / PMTU_CONTROL_PROBES + 1, CONTROL_PROBE_MAX);
 	try.number = ++pmtu->number;
-	pmtu->escorts = 0;
+	pmtu->control_probes = 0;
 	pmtu->undecided = MIN(pmtu->undecided + 1, BACK_OFF_MAX);
 	pmtu->due = now + (uint64_t)MAX(timeout, TIMEOUT_MIN) * pmtu->undecided;
 	return try;
@@ -300,10 +301,10 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
  * The last try keeps its whole timeout, in case the control probes overtook it.
  */
 void
-pmtu_escort_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now)
+pmtu_control_probe_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now)
 {
 	if (pmtu->state == PMTU_IDLE || number != pmtu->number ||
-	    ++pmtu->escorts != PMTU_ESCORTS)
+	    ++pmtu->control_probes != PMTU_CONTROL_PROBES)
 		return;
 	pmtu->undecided = 0;
 	if (++pmtu->strikes < STRIKES)

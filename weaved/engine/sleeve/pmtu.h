@@ -17,7 +17,7 @@
 #define PMTU_UNLIMITED 65535 /* MTU in use before the first discovery */
 /* size of an IP packet that every host accepts, bytes (RFC 791, 3.1) */
 #define PATH_SURE 576
-#define PMTU_ESCORTS 3 /* see pmtu_try() */
+#define PMTU_CONTROL_PROBES 3 /* see pmtu_try() */
 
 enum pmtu_state {
 	PMTU_IDLE,
@@ -41,7 +41,8 @@ struct pmtu {
 	uint64_t due; /* time of the next test, ms */
 	/* The rest is for pmtu_try(). */
 	uint16_t number; /* of the last try */
-	unsigned escorts; /* how many of its control probes have arrived */
+	unsigned
+	    control_probes; /* how many of its control probes have arrived */
 	unsigned strikes; /* tries of which only the control probes arrived */
 	unsigned undecided; /* tries since the last strike */
 };
@@ -49,7 +50,9 @@ struct pmtu {
 /* What pmtu_try() asks its caller to send. */
 struct pmtu_try {
 	uint32_t mtu; /* a test of this MTU, unless it is 0 */
-	uint32_t escort; /* then PMTU_ESCORTS of this size, unless it is 0 */
+	/* then PMTU_CONTROL_PROBES of this size, unless it is 0 */
+	uint32_t
+	    control_probe;
 	uint16_t number;
 	bool ended; /* a search has ended because its last test failed */
 };
@@ -78,7 +81,7 @@ bool pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now);
  */
 bool pmtu_acknowledged(struct pmtu *pmtu, uint32_t mtu, uint64_t now);
 /* Returns true if an MTU has been found and no test is running. */
-bool pmtu_settled(const struct pmtu *pmtu);
+bool pmtu_is_done(const struct pmtu *pmtu);
 /* Starts a test of the MTU in use, and then of a larger one. */
 void pmtu_check(struct pmtu *pmtu, uint64_t now);
 /*
@@ -99,6 +102,7 @@ uint32_t pmtu_tick(struct pmtu *pmtu, uint64_t now, bool *ended);
  */
 struct pmtu_try pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now);
 /* Call this when the peer has received a control probe of the try "number". */
-void pmtu_escort_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now);
+void pmtu_control_probe_arrived(
+    struct pmtu *pmtu, uint16_t number, uint64_t now);
 
 #endif

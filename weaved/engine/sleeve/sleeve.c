@@ -30,15 +30,15 @@ static void sleeve_answer(
     struct sleeve *, uint8_t, const uint8_t *, size_t, uint64_t);
 static void sleeve_special(struct sleeve *, const struct sleeve_frame *,
     const struct sleeve_datagram *, uint64_t);
-static void sleeve_heartbeat_heard(struct sleeve *, const struct sleeve_frame *,
-    const struct sleeve_datagram *, uint64_t);
+static void sleeve_heartbeat_received(struct sleeve *,
+    const struct sleeve_frame *, const struct sleeve_datagram *, uint64_t);
 static bool sleeve_accept(struct sleeve *, enum sleeve_opened);
 static void sleeve_receive_one(
     struct sleeve *, struct sleeve_datagram *, uint64_t);
 static void sleeve_test_answered(struct sleeve *, uint32_t, uint64_t);
 static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
 static void sleeve_tick_liveness(struct sleeve *, uint64_t);
-static void sleeve_tell_mtu(struct sleeve *, uint64_t);
+static void sleeve_advertise_mtu(struct sleeve *, uint64_t);
 static uint64_t min_time(uint64_t, uint64_t);
 
 /*
@@ -194,8 +194,9 @@ sleeve_answer(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 }
 
 static void
-sleeve_heartbeat_heard(struct sleeve *sleeve, const struct sleeve_frame *frame,
-    const struct sleeve_datagram *datagram, uint64_t now)
+sleeve_heartbeat_received(struct sleeve *sleeve,
+    const struct sleeve_frame *frame, const struct sleeve_datagram *datagram,
+    uint64_t now)
 {
 	if (be64dec(frame->data + FRAME_ETHERNET) != sleeve->conf.uid ||
 	    !sleeve_follow(sleeve, datagram->to, datagram->from, now)) {
@@ -203,9 +204,9 @@ sleeve_heartbeat_heard(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		return;
 	}
 	sleeve->silence_due = now + SILENCE_MAX;
-	if (sleeve->heard)
+	if (sleeve->has_rx)
 		return;
-	sleeve->heard = true;
+	sleeve->has_rx = true;
 	sleeve->ops->control(sleeve->arg, SLEEVE_ESTABLISHED, NULL, 0, now);
 }
 
@@ -219,15 +220,15 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 	 * A datagram that came by a fallback has no source address, and must
 	 * not count as proof that UDP works.
 	 */
-	bool carried = datagram->from.port == 0;
+	bool fallback = datagram->from.port == 0;
 	uint8_t mtu[2];
 
-	if (ours && sleeve_ping_receive(sleeve, frame, carried, now))
+	if (ours && sleeve_ping_receive(sleeve, frame, fallback, now))
 		return;
-	if (!ours || carried) {
+	if (!ours || fallback) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 	} else if (frame->len == HEARTBEAT_LEN) {
-		sleeve_heartbeat_heard(sleeve, frame, datagram, now);
+		sleeve_heartbeat_received(sleeve, frame, datagram, now);
 	} else if (frame->len == SLEEVE_CHECK_LEN &&
 	    datagram->size ==
 		sleeve_header(sleeve) + SLEEVE_FRAME_HEADER + frame->len) {
@@ -235,7 +236,7 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		 * A check may come on any pair of addresses, so do not count it
 		 * as received on the path in use.
 		 */
-		sleeve->stats.carried++;
+		sleeve->stats.fallback++;
 		/*
 		 * Ignore checks on a path that passes only tiny packets. They
 		 * are tiny too, and would make the path look usable.
@@ -345,14 +346,14 @@ sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
 		 * If packets come too fast for us, heartbeats get lost, too.
 		 * Any other encrypted packet also shows that the peer is alive.
 		 */
-		if (sleeve->conf.has_key && sleeve->heard)
+		if (sleeve->conf.has_key && sleeve->has_rx)
 			sleeve->silence_due = now + SILENCE_MAX;
 		sleeve_receive_one(sleeve, &datagrams[i], now);
 	}
 }
 
 void
-sleeve_receive_carried(
+sleeve_receive_fallback(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now)
 {
 	uint64_t by_udp = sleeve_received(sleeve);
@@ -373,8 +374,8 @@ sleeve_receive_carried(
 	datagram->from = (struct endpoint){0};
 	sleeve_receive_one(sleeve, datagram, now);
 	/* A malformed datagram has been counted as bad instead. */
-	sleeve->stats.carried += sleeve_received(sleeve) - by_udp;
-	liveness_carried(&sleeve->liveness, by_udp, now);
+	sleeve->stats.fallback += sleeve_received(sleeve) - by_udp;
+	liveness_fallback(&sleeve->liveness, by_udp, now);
 }
 
 /*
@@ -420,7 +421,7 @@ sleeve_suspect(struct sleeve *sleeve, enum cause cause, uint64_t now)
  * because the reaction sends large test packets.
  */
 void
-sleeve_peer_hears(struct sleeve *sleeve, uint64_t now)
+sleeve_peer_receives(struct sleeve *sleeve, uint64_t now)
 {
 	if (sleeve->established)
 		return;
@@ -441,7 +442,7 @@ sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 	if (!sleeve->confirmed || sleeve->failed) {
 		sleeve_drop(sleeve, DROP_BAD_CONTROL);
 	} else if (tag == SLEEVE_ESTABLISHED) {
-		sleeve_peer_hears(sleeve, now);
+		sleeve_peer_receives(sleeve, now);
 	} else if (tag == SLEEVE_FRAGMENTED) {
 		sleeve->stack_fragments = true;
 	} else if (tag == SLEEVE_POD_MTU && len >= 2) {
@@ -507,7 +508,7 @@ sleeve_tick_pmtu(struct sleeve *sleeve, uint64_t now)
 uint64_t
 sleeve_received(const struct sleeve *sleeve)
 {
-	return sleeve->stats.packets_received - sleeve->stats.carried -
+	return sleeve->stats.packets_received - sleeve->stats.fallback -
 	    sleeve->stats.bad_packets - sleeve->stats.replays;
 }
 
@@ -517,7 +518,7 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 {
 	struct liveness_work work =
 	    liveness_tick(&sleeve->liveness, sleeve->busy,
-		pmtu_settled(&sleeve->pmtu), sleeve_received(sleeve), now);
+		pmtu_is_done(&sleeve->pmtu), sleeve_received(sleeve), now);
 	uint64_t reached = 0;
 	bool mute;
 
@@ -532,7 +533,7 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 		sleeve_send_special(sleeve, PATH_DF, NULL,
 		    LIVENESS_SMALL + FRAME_ETHERNET, now);
 		mute = sleeve->ops->silent(sleeve->arg, &reached, now);
-		liveness_heard(&sleeve->liveness, mute, reached);
+		liveness_small_acked(&sleeve->liveness, mute, reached);
 	}
 	if (work.large || work.small) {
 		/*
@@ -548,14 +549,15 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 }
 
 static void
-sleeve_tell_mtu(struct sleeve *sleeve, uint64_t now)
+sleeve_advertise_mtu(struct sleeve *sleeve, uint64_t now)
 {
 	uint8_t body[2];
 
-	if (!sleeve->conf.extended || sleeve->told_mtu == *sleeve->conf.pod_mtu)
+	if (!sleeve->conf.extended ||
+	    sleeve->advertised_mtu == *sleeve->conf.pod_mtu)
 		return;
-	sleeve->told_mtu = *sleeve->conf.pod_mtu;
-	inet_put16(body, sleeve->told_mtu);
+	sleeve->advertised_mtu = *sleeve->conf.pod_mtu;
+	inet_put16(body, sleeve->advertised_mtu);
 	sleeve->ops->control(
 	    sleeve->arg, SLEEVE_POD_MTU, body, sizeof(body), now);
 }
@@ -595,10 +597,10 @@ sleeve_hold(struct sleeve *sleeve)
 }
 
 bool
-sleeve_settled(const struct sleeve *sleeve)
+sleeve_key_confirmed(const struct sleeve *sleeve)
 {
-	return !sleeve->conf.has_key || !sleeve->heard ||
-	    sleeve_cipher_settled(&sleeve->cipher);
+	return !sleeve->conf.has_key || !sleeve->has_rx ||
+	    sleeve_cipher_confirmed(&sleeve->cipher);
 }
 
 uint64_t
@@ -615,8 +617,8 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 	}
 	due = min_time(
 	    sleeve->silence_due, sleeve_cipher_tick(&sleeve->cipher, now));
-	if (sleeve->established || sleeve->stats.carried > 0)
-		sleeve_tell_mtu(sleeve, now);
+	if (sleeve->established || sleeve->stats.fallback > 0)
+		sleeve_advertise_mtu(sleeve, now);
 	if (!ipaddr_is_set(sleeve->conf.remote.addr))
 		return due;
 	if (sleeve->heartbeat_due <=
@@ -647,7 +649,7 @@ sleeve_established(const struct sleeve *sleeve)
 bool
 sleeve_works(const struct sleeve *sleeve)
 {
-	return sleeve->established && sleeve->heard &&
+	return sleeve->established && sleeve->has_rx &&
 	    sleeve->suspicion == CAUSE_NONE;
 }
 
@@ -661,15 +663,16 @@ void
 sleeve_test(struct sleeve *sleeve, uint64_t now)
 {
 	sleeve->pings.asked_wide = true;
-	sleeve_doubt(sleeve, now);
+	sleeve_probe_small(sleeve, now);
 }
 
 void
-sleeve_doubt(struct sleeve *sleeve, uint64_t now)
+sleeve_probe_small(struct sleeve *sleeve, uint64_t now)
 {
 	sleeve->pings.asked = true;
 	if (sleeve->established)
-		liveness_ask(&sleeve->liveness, sleeve_received(sleeve), now);
+		liveness_probe_now(
+		    &sleeve->liveness, sleeve_received(sleeve), now);
 }
 
 bool
@@ -679,8 +682,8 @@ sleeve_tested(const struct sleeve *sleeve)
 		return true;
 	if (sleeve->conf.pings)
 		return sleeve_ping_tested(sleeve);
-	return pmtu_settled(&sleeve->pmtu) &&
-	    liveness_told(&sleeve->liveness, sleeve_received(sleeve));
+	return pmtu_is_done(&sleeve->pmtu) &&
+	    liveness_has_result(&sleeve->liveness, sleeve_received(sleeve));
 }
 
 struct endpoint
@@ -698,8 +701,8 @@ sleeve_cipher_name(const struct sleeve *sleeve)
 uint32_t
 sleeve_mtu(const struct sleeve *sleeve)
 {
-	return sleeve->carrier_mtu != 0 ? sleeve->carrier_mtu
-					: sleeve->pmtu.mtu;
+	return sleeve->fallback_mtu != 0 ? sleeve->fallback_mtu
+					 : sleeve->pmtu.mtu;
 }
 
 uint32_t

@@ -96,8 +96,11 @@ struct sleeve_ops {
 	 */
 	bool (*defer)(void *arg, bool df, struct packet *packet,
 	    const struct sleeve_sealing *sealing, uint64_t now);
-	/* Like send(), for packets with frames while sleeve_carry() is on. */
-	void (*carry)(void *arg, struct packet *packet, uint64_t now);
+	/*
+	 * Like send(), for packets with frames while sleeve_set_fallback() is
+	 * on.
+	 */
+	void (*send_fallback)(void *arg, struct packet *packet, uint64_t now);
 	void (*control)(void *arg, uint8_t tag, const uint8_t *body, size_t len,
 	    uint64_t now);
 	void (*established)(void *arg, uint64_t now);
@@ -150,7 +153,7 @@ struct sleeve_stats {
 	uint64_t replays;
 	uint64_t bad_packets;
 	/* checks, and valid packets that came by a fallback */
-	uint64_t carried;
+	uint64_t fallback;
 };
 
 /*
@@ -201,20 +204,23 @@ void sleeve_rekey(
 void sleeve_switch(struct sleeve *sleeve, uint64_t now);
 void sleeve_hold(struct sleeve *sleeve);
 /* Returns false while the peer still sends packets with the previous keys. */
-bool sleeve_settled(const struct sleeve *sleeve);
+bool sleeve_key_confirmed(const struct sleeve *sleeve);
 
 /*
- * Gives packets with frames to ops->carry() from now on, and limits the frames
- * to this MTU. If mtu is 0, sends them by UDP again. Heartbeats and tests
- * always go by UDP.
+ * Gives packets with frames to ops->send_fallback() from now on, and limits the
+ * frames to this MTU. If mtu is 0, sends them by UDP again. Heartbeats and
+ * tests always go by UDP.
  */
-void sleeve_carry(struct sleeve *sleeve, uint32_t mtu, uint64_t now);
-/* Measures the path of ops->carry() by one ping, if the peer answers pings. */
-void sleeve_ping_carried(struct sleeve *sleeve, uint64_t now);
+void sleeve_set_fallback(struct sleeve *sleeve, uint32_t mtu, uint64_t now);
+/*
+ * Measures the path of ops->send_fallback() by one ping, if the peer answers
+ * pings.
+ */
+void sleeve_ping_fallback(struct sleeve *sleeve, uint64_t now);
 /* Forgets what those pings have measured, because the path has changed. */
-void sleeve_forget_carried(struct sleeve *sleeve);
+void sleeve_forget_fallback(struct sleeve *sleeve);
 /* Decrypts in place and handles a datagram that came by a relay or by TCP. */
-void sleeve_receive_carried(
+void sleeve_receive_fallback(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now);
 /* Defers ops->failed(), because frames use a fallback instead of UDP. */
 void sleeve_keep(struct sleeve *sleeve, uint64_t now);
@@ -251,7 +257,7 @@ bool sleeve_established(const struct sleeve *sleeve);
 void sleeve_test(struct sleeve *sleeve, uint64_t now);
 bool sleeve_tested(const struct sleeve *sleeve);
 /* Like sleeve_test(), but leaves out the large packets if it can. */
-void sleeve_doubt(struct sleeve *sleeve, uint64_t now);
+void sleeve_probe_small(struct sleeve *sleeve, uint64_t now);
 /* Returns false if the peer answers no pings, so that nothing is measured. */
 bool sleeve_estimates(
     const struct sleeve *sleeve, struct estimates *estimates, uint64_t now);

@@ -26,7 +26,7 @@ static void epoch_wipe(struct sleeve_epoch *);
 static void epoch_set_keys(const struct sleeve_cipher *, struct sleeve_epoch *,
     const uint8_t[2][CIPHER_KEY_LEN]);
 static void epoch_stop_receiving(struct sleeve_cipher *, struct sleeve_epoch *);
-static void epoch_heard(
+static void epoch_received(
     struct sleeve_cipher *, struct sleeve_epoch *, uint64_t);
 static void make_key(struct cipher_key *, const uint8_t[CIPHER_KEY_LEN], bool,
     uint32_t, bool, bool);
@@ -91,7 +91,7 @@ sleeve_cipher_init2(struct sleeve_cipher *cipher, bool outbound,
 
 	memset(cipher, 0, sizeof(*cipher));
 	cipher->version = 2;
-	epoch->sends = epoch->receives = epoch->heard = true;
+	epoch->sends = epoch->receives = epoch->has_rx = true;
 	epoch->expires = UINT64_MAX;
 	for (int df = 0; df < 2; df++) {
 		cipher_key_init(&epoch->send_keys[df], key, outbound);
@@ -108,7 +108,7 @@ sleeve_cipher_init3(struct sleeve_cipher *cipher, bool outbound, bool aegis,
 	cipher->outbound = outbound;
 	cipher->aegis = aegis;
 	epoch_set_keys(cipher, &cipher->epochs[0], keys);
-	cipher->epochs[0].heard = true;
+	cipher->epochs[0].has_rx = true;
 }
 
 void
@@ -267,7 +267,7 @@ accept_one(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
 		return SLEEVE_BAD;
 	if (!replay_check(&epoch->replay[df], counter))
 		return SLEEVE_REPLAYED;
-	epoch_heard(cipher, epoch, now);
+	epoch_received(cipher, epoch, now);
 	return SLEEVE_OPENED;
 }
 
@@ -277,19 +277,19 @@ accept_one(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
  * old keys expire a little later, because some packets may arrive late.
  */
 static void
-epoch_heard(
+epoch_received(
     struct sleeve_cipher *cipher, struct sleeve_epoch *epoch, uint64_t now)
 {
 	struct sleeve_epoch *old = epoch_at(cipher, epoch->number + 1);
 
-	if (epoch->heard)
+	if (epoch->has_rx)
 		return;
-	epoch->heard = true;
+	epoch->has_rx = true;
 	if (epoch->number != cipher->newest)
 		return;
 	sleeve_cipher_switch(cipher);
-	if (old->receives && old->expires > now + SLEEVE_EPOCH_HEARD)
-		old->expires = now + SLEEVE_EPOCH_HEARD;
+	if (old->receives && old->expires > now + SLEEVE_EPOCH_RECEIVED)
+		old->expires = now + SLEEVE_EPOCH_RECEIVED;
 }
 
 void
@@ -330,9 +330,9 @@ sleeve_cipher_switch(struct sleeve_cipher *cipher)
 }
 
 bool
-sleeve_cipher_settled(const struct sleeve_cipher *cipher)
+sleeve_cipher_confirmed(const struct sleeve_cipher *cipher)
 {
-	return cipher->epochs[cipher->newest & 1].heard;
+	return cipher->epochs[cipher->newest & 1].has_rx;
 }
 
 static void

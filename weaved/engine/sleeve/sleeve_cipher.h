@@ -19,10 +19,10 @@
 #include "weaved/engine/sleeve/sleeve_packet.h"
 
 /*
- * Old keys expire SLEEVE_EPOCH_HEARD ms after the first packet under new keys,
- * and at the latest SLEEVE_EPOCH_MOST ms after the new keys were set.
+ * Old keys expire SLEEVE_EPOCH_RECEIVED ms after the first packet under new
+ * keys, and at the latest SLEEVE_EPOCH_MOST ms after the new keys were set.
  */
-#define SLEEVE_EPOCH_HEARD 10000
+#define SLEEVE_EPOCH_RECEIVED 10000
 #define SLEEVE_EPOCH_MOST 60000
 /* maximum number of packets under one key */
 #define SLEEVE_COUNTER_MAX (UINT64_C(1) << 40)
@@ -30,7 +30,7 @@
 struct sleeve_epoch {
 	bool sends; /* the keys for sending are set */
 	bool receives; /* the keys for receiving are set */
-	bool heard; /* a packet of this epoch was decrypted */
+	bool has_rx; /* a packet of this epoch was decrypted */
 	uint32_t number;
 	/* [0] for packets without DF, [1] with DF */
 	struct cipher_key send_keys[2];
@@ -129,7 +129,7 @@ void sleeve_cipher_switch(struct sleeve_cipher *cipher);
  * Returns true once a packet of the newest epoch was decrypted. The peer then
  * sends no more packets of older epochs.
  */
-bool sleeve_cipher_settled(const struct sleeve_cipher *cipher);
+bool sleeve_cipher_confirmed(const struct sleeve_cipher *cipher);
 /* Wipes expired keys. Returns when to call again, or UINT64_MAX for never. */
 uint64_t sleeve_cipher_tick(struct sleeve_cipher *cipher, uint64_t now);
 /*

@@ -31,10 +31,10 @@ enum sleeve_path {
 
 /* The state of sleeve_ping.c. Times are in ms. */
 struct pings {
-	struct estimate direct, carried;
+	struct estimate direct, fallback;
 	uint64_t began; /* since when this pair of addresses is in use */
 	uint64_t pinged; /* when the last ping was sent */
-	uint64_t heard; /* when the last packet came by UDP */
+	uint64_t has_rx; /* when the last packet came by UDP */
 	uint64_t received; /* sleeve_received() at that time */
 	uint32_t reported; /* the peer's sleeve_received(), as last reported */
 	uint64_t active; /* when a frame was last sent or received */
@@ -49,7 +49,7 @@ struct pings {
 	 * them was sent
 	 */
 	unsigned open;
-	uint64_t doubted;
+	uint64_t probed_at;
 	unsigned denials; /* messages since then that confirmed nothing */
 	unsigned recovered; /* confirmed pings since the path became suspect */
 	/* When we last called ops->silent(), and what that has shown. */
@@ -59,7 +59,8 @@ struct pings {
 	unsigned retries; /* of tests of the MTU, since one has passed */
 	unsigned tiny; /* small pings that have passed meanwhile */
 
-	uint64_t bulky; /* when a large packet with frames was last sent */
+	uint64_t
+	    last_large_tx; /* when a large packet with frames was last sent */
 	uint64_t widened; /* when the large tests last ran */
 	uint64_t bytes_widened; /* stats.bytes_sent at that time */
 	uint64_t counted; /* when the next two were copied from "stats" */
@@ -75,7 +76,7 @@ struct sleeve {
 	struct overlay_counters *counters;
 
 	bool confirmed;
-	bool heard; /* a heartbeat of the peer has arrived */
+	bool has_rx; /* a heartbeat of the peer has arrived */
 	bool established;
 	bool failed;
 	/* The peer got the last fragmentation test, so fragments arrive. */
@@ -92,7 +93,8 @@ struct sleeve {
 	enum sleeve_path last_ipv4_path;
 	/* counts the identifications that we have given to pods' packets */
 	uint32_t next_ip_id;
-	uint64_t too_big_paid; /* limits our ICMPv6 errors; see common/pace.h */
+	uint64_t
+	    too_big_ratelimit; /* limits our ICMPv6 errors; see common/pace.h */
 
 	/* number of heartbeats sent since sleeve_confirm() */
 	unsigned heartbeats;
@@ -100,8 +102,8 @@ struct sleeve {
 	uint64_t silence_due;
 	uint64_t probe_due;
 	struct pmtu pmtu;
-	uint32_t carrier_mtu; /* see sleeve_carry() */
-	uint32_t told_mtu; /* what we last sent as SLEEVE_POD_MTU */
+	uint32_t fallback_mtu; /* see sleeve_set_fallback() */
+	uint32_t advertised_mtu; /* what we last sent as SLEEVE_POD_MTU */
 	uint32_t peer_mtu; /* what the peer last sent as SLEEVE_POD_MTU */
 	enum cause suspicion; /* see ops->suspect() */
 	struct pings pings; /* if conf.pings is set */
@@ -113,7 +115,7 @@ struct sleeve {
 	/* No test from the mesh's port was answered since the last round. */
 	bool unanswered;
 	bool busy; /* frames were sent since the last test of the path */
-	bool bulky; /* one of the packets with these frames was large */
+	bool last_large_tx; /* one of the packets with these frames was large */
 	bool fed; /* frames were received since then */
 	/*
 	 * start of the one-second interval in which "answers" counts our
@@ -132,7 +134,7 @@ void sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr);
 void sleeve_send_heartbeat(
     struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now);
 void sleeve_heartbeat(struct sleeve *sleeve, uint64_t now);
-void sleeve_peer_hears(struct sleeve *sleeve, uint64_t now);
+void sleeve_peer_receives(struct sleeve *sleeve, uint64_t now);
 void sleeve_probe(struct sleeve *sleeve, uint64_t now);
 void sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now);
 /* Sets sleeve->suspicion, and reports a change. */
@@ -144,7 +146,7 @@ void sleeve_start_tests(struct sleeve *sleeve, uint64_t now);
 void sleeve_ping_start(struct sleeve *sleeve, uint64_t now);
 /* Handles a special frame. Returns false if it is no ping and no answer. */
 bool sleeve_ping_receive(struct sleeve *sleeve,
-    const struct sleeve_frame *frame, bool carried, uint64_t now);
+    const struct sleeve_frame *frame, bool fallback, uint64_t now);
 /* Call this with each heartbeat of an established connection. */
 void sleeve_ping_idle(struct sleeve *sleeve, uint64_t now);
 /* Tests whether fragments arrive. */
@@ -177,7 +179,7 @@ void sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
  * zeros, by UDP or by ops->carry().
  */
 void sleeve_send_padded(struct sleeve *sleeve, enum sleeve_path path,
-    bool carried, const uint8_t *head, size_t head_len, size_t len,
+    bool fallback, const uint8_t *head, size_t head_len, size_t len,
     uint64_t now);
 /*
  * Sends len zeros as a special frame with DF, from this lane's own port. The

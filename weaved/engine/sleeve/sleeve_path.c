@@ -86,7 +86,7 @@ sleeve_punch(struct sleeve *sleeve, struct ipaddr local, struct endpoint to,
 	if (number >= 0)
 		sleeve_send_special_to(
 		    sleeve, PATH_DF, to, ttl, check, sizeof(check), now);
-	else if (!sleeve->heard)
+	else if (!sleeve->has_rx)
 		sleeve_send_heartbeat(sleeve, to, ttl, now);
 	sleeve->conf.local = usual;
 }
@@ -100,11 +100,11 @@ sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
 	sleeve_flush(sleeve, now);
 	sleeve_set_path(sleeve, local, remote, now);
 	sleeve_reset_mtu(sleeve, remote.addr);
-	sleeve->conf.chosen = sleeve->heard = true;
+	sleeve->conf.chosen = sleeve->has_rx = true;
 	sleeve->established = false;
 	sleeve_keep(sleeve, now);
 	sleeve_heartbeat(sleeve, now);
-	sleeve_peer_hears(sleeve, now);
+	sleeve_peer_receives(sleeve, now);
 	if (suspected)
 		sleeve->ops->suspect(sleeve->arg, CAUSE_NONE, now);
 }
@@ -122,7 +122,7 @@ sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
 	if (!sleeve->conf.shortcut)
 		return;
 	sleeve->conf.local = (struct ipaddr){0};
-	sleeve->heard = sleeve->established = sleeve->stack_fragments = false;
+	sleeve->has_rx = sleeve->established = sleeve->stack_fragments = false;
 	sleeve->conf.chosen = false;
 	sleeve->heartbeats = 0;
 	sleeve->probe_due = UINT64_MAX;

@@ -22,7 +22,7 @@
  *    peer is silent or its count stands still, also probe it over TCP.
  * 3. The path is suspect after LOST unconfirmed pings, or more on a lossy path.
  *    While the peer's packets arrive but fewer than two of them report on
- *    ours, the limit is LOST_UNTOLD.
+ *    ours, the limit is LOST_UNREPORTED.
  * 4. The cause is CAUSE_SILENT if TCP gets no answer either, CAUSE_UDP_RECEIVED
  *    if the peer reports there that our packets arrive, else CAUSE_UDP_SENT.
  * 5. The path is also suspect if SLEEVE_TINY small pings pass while all tests
@@ -60,9 +60,9 @@ enum ping_kind {
 
 enum ping_purpose {
 	FOR_ESTIMATE,
-	FOR_DOUBT, /* an answer is overdue, so the receiver should ping, too */
+	FOR_PROBE, /* an answer is overdue, so the receiver should ping, too */
 	FOR_MTU, /* the number is the MTU that the ping tests */
-	FOR_ESCORT, /* control probe, see pmtu_try() */
+	FOR_CONTROL_PROBE, /* control probe, see pmtu_try() */
 	FOR_FRAGMENTS
 };
 
@@ -73,14 +73,14 @@ enum ping_purpose {
 #define LOST_PAUSE 500 /* between two pings while the path is suspect */
 #define ANSWER_WAIT 250 /* minimum wait for the first missing answer */
 #define RETRY_PAUSE 150 /* minimum wait for each further one */
-#define TRIP_MAX 60000
+#define RTT_MAX 60000
 /* Unconfirmed pings until a path without loss counts as suspect. */
 #define LOST 12
 /*
  * The same while the peer's packets arrive, but none of them reports on our
  * packets. Either the link is overloaded, or such a report will come soon.
  */
-#define LOST_UNTOLD 100
+#define LOST_UNREPORTED 100
 /*
  * After this many unconfirmed pings, an idle path is pinged as rarely as
  * heartbeats are sent.
@@ -100,7 +100,7 @@ enum ping_purpose {
 #define WIDE_PAUSE 5000
 #define WIDE_BYTES 262144
 /* time without large frames after which we stop raising the MTU */
-#define REST 300000
+#define IDLE 300000
 #define LOAD_RATE 32 /* rate from which frames may fill a queue, bytes per ms */
 #define LOAD_MEMORY 10000
 
@@ -111,11 +111,11 @@ static void send_ping(
     struct sleeve *, bool, enum ping_purpose, uint32_t, size_t, uint64_t);
 static void confirm(struct sleeve *, uint64_t);
 static void take_answer(struct sleeve *, const uint8_t *, bool, uint64_t);
-static bool is_deaf(const struct pings *, uint64_t);
-static unsigned patience(const struct pings *);
+static bool is_rx_silent(const struct pings *, uint64_t);
+static unsigned timeout(const struct pings *);
 static void ask_by_tcp(struct sleeve *, uint64_t);
-static void judge(struct sleeve *, uint64_t);
-static void note_load(struct sleeve *, uint64_t);
+static void evaluate(struct sleeve *, uint64_t);
+static void record_load(struct sleeve *, uint64_t);
 static void ping_anew(struct sleeve *, uint64_t);
 static void ping_again(struct sleeve *, uint64_t);
 static uint64_t ping_due(const struct sleeve *);
@@ -129,16 +129,16 @@ microseconds(struct sleeve *sleeve, uint64_t now)
 
 /* Completes a ping or an answer, and sends it as a frame of len bytes. */
 static void
-send_message(struct sleeve *sleeve, enum sleeve_path path, bool carried,
+send_message(struct sleeve *sleeve, enum sleeve_path path, bool fallback,
     uint8_t *head, size_t len, uint64_t now)
 {
 	be32enc(head + AT_RECEIVED, (uint32_t)sleeve_received(sleeve));
 	be64enc(head + AT_UID, sleeve->conf.uid);
-	sleeve_send_padded(sleeve, path, carried, head, PING_LEN, len, now);
+	sleeve_send_padded(sleeve, path, fallback, head, PING_LEN, len, now);
 }
 
 static void
-send_ping(struct sleeve *sleeve, bool carried, enum ping_purpose purpose,
+send_ping(struct sleeve *sleeve, bool fallback, enum ping_purpose purpose,
     uint32_t number, size_t len, uint64_t now)
 {
 	uint8_t head[PING_LEN] = {
@@ -147,7 +147,7 @@ send_ping(struct sleeve *sleeve, bool carried, enum ping_purpose purpose,
 	be16enc(head + AT_NUMBER, (uint16_t)number);
 	be32enc(head + AT_TIME, microseconds(sleeve, now));
 	send_message(sleeve, purpose == FOR_FRAGMENTS ? PATH_NODF : PATH_DF,
-	    carried, head, MAX(len, PING_LEN), now);
+	    fallback, head, MAX(len, PING_LEN), now);
 }
 
 /*
@@ -159,32 +159,32 @@ sleeve_ping_start(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 
-	*pings = (struct pings){.carried = pings->carried,
+	*pings = (struct pings){.fallback = pings->fallback,
 	    .active = pings->active,
 	    .retries = pings->retries,
 	    .tiny = MIN(pings->tiny, SLEEVE_TINY - 1),
 	    .began = now,
-	    .heard = now,
-	    .bulky = now,
+	    .has_rx = now,
+	    .last_large_tx = now,
 	    .widened = now,
 	    .reported = pings->reported,
 	    .asked = true};
 }
 
 void
-sleeve_ping_carried(struct sleeve *sleeve, uint64_t now)
+sleeve_ping_fallback(struct sleeve *sleeve, uint64_t now)
 {
 	if (sleeve->conf.pings && sleeve->confirmed)
 		send_ping(sleeve, true, FOR_ESTIMATE,
-		    estimate_ping(&sleeve->pings.carried, now), 0, now);
+		    estimate_ping(&sleeve->pings.fallback, now), 0, now);
 }
 
 /* The pings keep their numbering, so that late answers are ignored. */
 void
-sleeve_forget_carried(struct sleeve *sleeve)
+sleeve_forget_fallback(struct sleeve *sleeve)
 {
-	sleeve->pings.carried =
-	    (struct estimate){.pings = sleeve->pings.carried.pings};
+	sleeve->pings.fallback =
+	    (struct estimate){.pings = sleeve->pings.fallback.pings};
 }
 
 /* Two fragments are enough to see whether the path drops them. */
@@ -218,26 +218,26 @@ confirm(struct sleeve *sleeve, uint64_t now)
 
 static void
 take_answer(
-    struct sleeve *sleeve, const uint8_t *answer, bool carried, uint64_t now)
+    struct sleeve *sleeve, const uint8_t *answer, bool fallback, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
-	uint32_t trip = microseconds(sleeve, now) - be32dec(answer + AT_TIME);
+	uint32_t rtt = microseconds(sleeve, now) - be32dec(answer + AT_TIME);
 	uint16_t number = be16dec(answer + AT_NUMBER);
 
-	if (trip / 1000 > TRIP_MAX)
+	if (rtt / 1000 > RTT_MAX)
 		return;
-	if (carried) {
-		estimate_answer(&pings->carried, number, trip, now);
+	if (fallback) {
+		estimate_answer(&pings->fallback, number, rtt, now);
 		return;
 	}
 	/* Ignore the answer to a ping that was sent on the previous path. */
-	if (!sleeve->established || trip / 1000 > now - pings->began + 1)
+	if (!sleeve->established || rtt / 1000 > now - pings->began + 1)
 		return;
 	confirm(sleeve, now);
 	sleeve->unanswered = false;
 	switch (answer[AT_PURPOSE]) {
 	case FOR_ESTIMATE:
-		estimate_answer(&pings->direct, number, trip, now);
+		estimate_answer(&pings->direct, number, rtt, now);
 		if (pings->retries <= RETRIES ||
 		    estimate_congested(
 			&pings->direct, now < pings->loaded_until))
@@ -248,16 +248,16 @@ take_answer(
 			sleeve_suspect(sleeve, CAUSE_UDP_SENT, now);
 		}
 		break;
-	case FOR_DOUBT:
-		estimate_sample(&pings->direct, trip, now);
+	case FOR_PROBE:
+		estimate_sample(&pings->direct, rtt, now);
 		break;
 	case FOR_MTU:
 		pings->retries = pings->tiny = 0;
 		if (pmtu_acknowledged(&sleeve->pmtu, number, now))
 			sleeve_mtu_changed(sleeve, now);
 		break;
-	case FOR_ESCORT:
-		pmtu_escort_arrived(&sleeve->pmtu, number, now);
+	case FOR_CONTROL_PROBE:
+		pmtu_control_probe_arrived(&sleeve->pmtu, number, now);
 		break;
 	case FOR_FRAGMENTS:
 		sleeve->stack_fragments = true;
@@ -271,7 +271,7 @@ take_answer(
  */
 bool
 sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
-    bool carried, uint64_t now)
+    bool fallback, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 	const uint8_t *in = frame->data;
@@ -284,25 +284,25 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 		return true;
 	}
-	if (!carried && be32dec(in + AT_RECEIVED) != pings->reported) {
+	if (!fallback && be32dec(in + AT_RECEIVED) != pings->reported) {
 		pings->reported = be32dec(in + AT_RECEIVED);
 		confirm(sleeve, now);
-	} else if (!carried && pings->open > 0)
+	} else if (!fallback && pings->open > 0)
 		pings->denials++;
 	if (in[AT_KIND] == KIND_ANSWER) {
-		take_answer(sleeve, in, carried, now);
+		take_answer(sleeve, in, fallback, now);
 		return true;
 	}
 	/*
 	 * The peer's pings go unanswered. Ping, too: without frames, we would
 	 * notice late that only one direction fails.
 	 */
-	if (in[AT_PURPOSE] == FOR_DOUBT && !carried &&
+	if (in[AT_PURPOSE] == FOR_PROBE && !fallback &&
 	    sleeve->suspicion == CAUSE_NONE &&
 	    now >= pings->pinged + BUSY_PAUSE)
 		pings->asked = true;
 	memcpy(answer + AT_PURPOSE, in + AT_PURPOSE, AT_RECEIVED - AT_PURPOSE);
-	send_message(sleeve, PATH_DF, carried, answer, PING_LEN, now);
+	send_message(sleeve, PATH_DF, fallback, answer, PING_LEN, now);
 	return true;
 }
 
@@ -313,14 +313,14 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
  * first unconfirmed ping.
  */
 static bool
-is_deaf(const struct pings *pings, uint64_t now)
+is_rx_silent(const struct pings *pings, uint64_t now)
 {
-	return 2 * pings->heard <= pings->doubted + now;
+	return 2 * pings->has_rx <= pings->probed_at + now;
 }
 
 /* Returns how many pings in a row are too many to be lost by chance. */
 static unsigned
-patience(const struct pings *pings)
+timeout(const struct pings *pings)
 {
 	return LOST + estimate_loss(&pings->direct) / 40;
 }
@@ -344,7 +344,7 @@ ask_by_tcp(struct sleeve *sleeve, uint64_t now)
 		pings->open = MIN(pings->open, LOST - BACK);
 	pings->mute = mute;
 	/* The first count may date from before the unconfirmed pings. */
-	if (reached != 0 && pings->probed > pings->doubted) {
+	if (reached != 0 && pings->probed > pings->probed_at) {
 		pings->reaches =
 		    pings->reached != 0 && reached != pings->reached;
 		pings->reached = reached;
@@ -353,13 +353,13 @@ ask_by_tcp(struct sleeve *sleeve, uint64_t now)
 }
 
 static void
-judge(struct sleeve *sleeve, uint64_t now)
+evaluate(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 
-	if (pings->open < patience(pings) ||
-	    (pings->open < LOST_UNTOLD && pings->denials < 2 &&
-		!is_deaf(pings, now)))
+	if (pings->open < timeout(pings) ||
+	    (pings->open < LOST_UNREPORTED && pings->denials < 2 &&
+		!is_rx_silent(pings, now)))
 		return;
 	pings->recovered = 0;
 	sleeve_suspect(sleeve,
@@ -370,7 +370,7 @@ judge(struct sleeve *sleeve, uint64_t now)
 }
 
 static void
-note_load(struct sleeve *sleeve, uint64_t now)
+record_load(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 	const struct sleeve_stats *stats = &sleeve->stats;
@@ -395,11 +395,11 @@ ping_anew(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 	uint64_t bytes = sleeve->stats.bytes_sent - pings->bytes_widened;
-	bool wide = pings->bulky > pings->widened &&
+	bool wide = pings->last_large_tx > pings->widened &&
 	    (now >= pings->widened + WIDE_PAUSE || bytes >= WIDE_BYTES);
 
-	note_load(sleeve, now);
-	pings->doubted = now;
+	record_load(sleeve, now);
+	pings->probed_at = now;
 	if (pings->retries > RETRIES)
 		send_ping(sleeve, false, FOR_MTU, 0,
 		    FRAME_ETHERNET +
@@ -428,16 +428,16 @@ ping_again(struct sleeve *sleeve, uint64_t now)
 	struct pings *pings = &sleeve->pings;
 
 	if (now >= pings->probed + LOST_PAUSE &&
-	    (pings->denials > 0 || is_deaf(pings, now)))
+	    (pings->denials > 0 || is_rx_silent(pings, now)))
 		ask_by_tcp(sleeve, now);
-	judge(sleeve, now);
+	evaluate(sleeve, now);
 	/*
 	 * Send a heartbeat, so that the peer learns our new port if a NAT has
 	 * changed it.
 	 */
 	if (pings->open == 2)
 		sleeve_send_heartbeat(sleeve, sleeve->conf.remote, 0, now);
-	send_ping(sleeve, false, FOR_DOUBT, 0, 0, now);
+	send_ping(sleeve, false, FOR_PROBE, 0, 0, now);
 }
 
 static uint64_t
@@ -473,7 +473,7 @@ sleeve_ping_idle(struct sleeve *sleeve, uint64_t now)
 	struct pings *pings = &sleeve->pings;
 
 	pings->asked |= now >= pings->pinged + IDLE_PAUSE ||
-	    now > pings->heard + SLEEVE_HEARTBEAT;
+	    now > pings->has_rx + SLEEVE_HEARTBEAT;
 }
 
 static uint64_t
@@ -487,22 +487,23 @@ tick_mtu(struct sleeve *sleeve, uint64_t now)
 	if (now < pmtu->due)
 		return pmtu->due;
 	if (sleeve->suspicion != CAUSE_NONE ||
-	    (pmtu->state == PMTU_IDLE && now >= pings->bulky + REST))
+	    (pmtu->state == PMTU_IDLE && now >= pings->last_large_tx + IDLE))
 		return UINT64_MAX;
 	try = pmtu_try(pmtu, estimate_timeout(&pings->direct), now);
 	if (checking && pmtu->state == PMTU_SEARCH) {
 		sleeve->counters->mtu_searches++;
 		sleeve->stack_fragments = false;
 	}
-	pings->retries += try.escort != 0;
+	pings->retries += try.control_probe != 0;
 	if (try.ended)
 		sleeve_mtu_changed(sleeve, now);
 	if (try.mtu != 0)
 		send_ping(sleeve, false, FOR_MTU, try.mtu,
 		    try.mtu + FRAME_ETHERNET, now);
-	for (unsigned i = 0; i < PMTU_ESCORTS && try.escort != 0; i++)
-		send_ping(sleeve, false, FOR_ESCORT, try.number,
-		    try.escort + FRAME_ETHERNET, now);
+	for (unsigned i = 0; i < PMTU_CONTROL_PROBES && try.control_probe != 0;
+	    i++)
+		send_ping(sleeve, false, FOR_CONTROL_PROBE, try.number,
+		    try.control_probe + FRAME_ETHERNET, now);
 	return pmtu->due;
 }
 
@@ -513,7 +514,7 @@ sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 	uint64_t received = sleeve_received(sleeve), due, mtu_due;
 
 	if (received != pings->received)
-		pings->heard = now;
+		pings->has_rx = now;
 	if (sleeve->busy || sleeve->fed) {
 		if (now >= pings->active + ESTIMATE_GAP) {
 			pings->burst = now;
@@ -523,10 +524,10 @@ sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 		pings->fed |= sleeve->fed;
 		pings->active = now;
 	}
-	if (sleeve->bulky)
-		pings->bulky = now;
+	if (sleeve->last_large_tx)
+		pings->last_large_tx = now;
 	pings->received = received;
-	sleeve->busy = sleeve->fed = sleeve->bulky = false;
+	sleeve->busy = sleeve->fed = sleeve->last_large_tx = false;
 	if (!sleeve->established)
 		return UINT64_MAX;
 	if (now >= (due = ping_due(sleeve))) {
@@ -549,7 +550,7 @@ sleeve_ping_tested(const struct sleeve *sleeve)
 	return sleeve->suspicion != CAUSE_NONE ||
 	    !ipaddr_is_set(sleeve->conf.remote.addr) ||
 	    (!sleeve->pings.asked_wide && sleeve->pings.open == 0 &&
-		pmtu_settled(&sleeve->pmtu));
+		pmtu_is_done(&sleeve->pmtu));
 }
 
 bool
@@ -561,11 +562,11 @@ sleeve_estimates(
 	*estimates = (struct estimates){.direct = pings->direct,
 	    .local = sleeve->conf.local,
 	    .remote = sleeve->conf.remote,
-	    .carried = pings->carried,
+	    .fallback = pings->fallback,
 	    .active = pings->flowed,
 	    .loaded = now < pings->loaded_until,
 	    .lively = sleeve_works(sleeve) && pings->denials < 2 &&
-		now < pings->heard + BUSY_PAUSE +
+		now < pings->has_rx + BUSY_PAUSE +
 			MAX(estimate_timeout(&pings->direct), ANSWER_WAIT)};
 	return sleeve->conf.pings;
 }

@@ -12,7 +12,7 @@
 
 #define AGGREGATE_MAX 100 /* maximum number of frames in a datagram */
 #define NONDF_PAYLOAD_MAX 65507
-#define BULKY 512 /* a packet with more bytes might not fit every path */
+#define LARGE_PACKET 512 /* a packet with more bytes might not fit every path */
 
 static bool sleeve_has_fragments(const struct sleeve *);
 static bool sleeve_fits_pods(
@@ -53,7 +53,7 @@ static void sleeve_keep_order(struct sleeve *, const struct frame *, uint64_t);
 static bool
 sleeve_has_fragments(const struct sleeve *sleeve)
 {
-	return sleeve->stack_fragments && sleeve->carrier_mtu == 0;
+	return sleeve->stack_fragments && sleeve->fallback_mtu == 0;
 }
 
 /*
@@ -123,7 +123,8 @@ sleeve_begin_datagram(
 	struct packet *packet = sleeve->path[path].packet;
 
 	if (packet != NULL &&
-	    (packet->count == PACKET_DATAGRAMS || packet_room(packet) < size))
+	    (packet->count == PACKET_DATAGRAMS ||
+		packet_tailroom(packet) < size))
 		sleeve_flush_path(sleeve, path, now);
 	packet = sleeve->path[path].packet;
 	if (packet == NULL)
@@ -151,11 +152,11 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 {
 	size_t need = SLEEVE_FRAME_HEADER + len;
 	size_t header = sleeve_header(sleeve);
-	size_t payload = sleeve->carrier_mtu == 0 ? pmtu_payload(&sleeve->pmtu)
-						  : header +
-		SLEEVE_FRAME_HEADER + FRAME_ETHERNET + sleeve->carrier_mtu;
+	size_t payload = sleeve->fallback_mtu == 0 ? pmtu_payload(&sleeve->pmtu)
+						   : header +
+		SLEEVE_FRAME_HEADER + FRAME_ETHERNET + sleeve->fallback_mtu;
 	size_t most = path == PATH_DF ? payload : NONDF_PAYLOAD_MAX;
-	size_t shared = sleeve->carrier_mtu == 0
+	size_t shared = sleeve->fallback_mtu == 0
 	    ? pmtu_sure_payload(&sleeve->pmtu)
 	    : payload;
 	size_t size = header + need > shared ? header + need : shared;
@@ -203,7 +204,7 @@ sleeve_put_segments(struct sleeve *sleeve, enum sleeve_path path,
 {
 	const struct segments *segments = frame->segments;
 	bool partial =
-	    sleeve->conf.partial && partial_possible(&segments->inet);
+	    sleeve->conf.partial && csum_partial_possible(&segments->inet);
 	size_t count = segment_count(segments);
 
 	for (size_t i = 0; i < count; i++) {
@@ -232,7 +233,7 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 	struct packet *packet = sleeve->path[path].packet;
 	struct sleeve_result result = {0};
 	struct sleeve_sealing sealing;
-	bool df = path == PATH_DF, has_key = sleeve->conf.has_key, carried;
+	bool df = path == PATH_DF, has_key = sleeve->conf.has_key, fallback;
 	unsigned count;
 	size_t len;
 
@@ -251,12 +252,12 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 	}
 	if (!packet->urgent) {
 		packet->to = sleeve->conf.remote;
-		sleeve->bulky |= len > BULKY;
+		sleeve->last_large_tx |= len > LARGE_PACKET;
 	}
 	packet->local = sleeve->conf.local;
-	carried =
-	    packet->urgent ? packet->to.port == 0 : sleeve->carrier_mtu != 0;
-	if (!carried && !packet->urgent && sleeve->ops->defer != NULL &&
+	fallback =
+	    packet->urgent ? packet->to.port == 0 : sleeve->fallback_mtu != 0;
+	if (!fallback && !packet->urgent && sleeve->ops->defer != NULL &&
 	    sleeve->ops->defer(
 		sleeve->arg, df, packet, has_key ? &sealing : NULL, now)) {
 		cipher_key_wipe(&sealing.key);
@@ -264,8 +265,8 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 	}
 	if (has_key)
 		sleeve_cipher_seal(&sealing, packet, sleeve->conf.ours);
-	if (carried)
-		sleeve->ops->carry(sleeve->arg, packet, now);
+	if (fallback)
+		sleeve->ops->send_fallback(sleeve->arg, packet, now);
 	else
 		sleeve->ops->send(sleeve->arg, df, packet, &result, now);
 	sleeve_sent(sleeve, df, count, len, &result, now);
@@ -294,12 +295,12 @@ sleeve_flush(struct sleeve *sleeve, uint64_t now)
 }
 
 void
-sleeve_carry(struct sleeve *sleeve, uint32_t mtu, uint64_t now)
+sleeve_set_fallback(struct sleeve *sleeve, uint32_t mtu, uint64_t now)
 {
-	if (mtu == sleeve->carrier_mtu)
+	if (mtu == sleeve->fallback_mtu)
 		return;
 	sleeve_flush(sleeve, now);
-	sleeve->carrier_mtu = mtu;
+	sleeve->fallback_mtu = mtu;
 }
 
 void
@@ -356,16 +357,16 @@ sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
 }
 
 void
-sleeve_send_padded(struct sleeve *sleeve, enum sleeve_path path, bool carried,
+sleeve_send_padded(struct sleeve *sleeve, enum sleeve_path path, bool fallback,
     const uint8_t *head, size_t head_len, size_t len, uint64_t now)
 {
 	struct packet *packet;
 
-	if ((!carried && sleeve->conf.remote.port == 0) ||
+	if ((!fallback && sleeve->conf.remote.port == 0) ||
 	    (packet = sleeve_put_special(sleeve, path, NULL, len, now)) == NULL)
 		return;
 	memcpy(packet->data + packet->len - len, head, head_len);
-	packet->to = carried ? (struct endpoint){0} : sleeve->conf.remote;
+	packet->to = fallback ? (struct endpoint){0} : sleeve->conf.remote;
 	sleeve_flush_path(sleeve, path, now);
 }
 
@@ -461,7 +462,7 @@ sleeve_send_large(
 	 */
 	if (group || !frame->broadcast)
 		answer.len = ipv6_too_big(frame, sleeve_mtu(sleeve),
-		    frame->last, &sleeve->too_big_paid, now, out);
+		    frame->last, &sleeve->too_big_ratelimit, now, out);
 	if (answer.len != 0) {
 		frame_decode(&answer);
 		sleeve->ops->answer(sleeve->arg, &answer, now);
@@ -517,7 +518,7 @@ sleeve_send_completed(
 		return;
 	}
 	memcpy(packet->data, frame->data, frame->len);
-	partial_complete(packet->data, frame->len);
+	csum_partial_complete(packet->data, frame->len);
 	completed.data = packet->data;
 	completed.partial = false;
 	sleeve_send(sleeve, &completed, now);
@@ -621,7 +622,7 @@ sleeve_send(struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 	}
 	sleeve_keep_order(sleeve, frame, now);
 	if (!sleeve->confirmed ||
-	    (sleeve->carrier_mtu == 0 &&
+	    (sleeve->fallback_mtu == 0 &&
 		!ipaddr_is_set(sleeve->conf.remote.addr)))
 		sleeve_drop(sleeve, DROP_NO_ADDRESS);
 	else if (frame->segments != NULL)

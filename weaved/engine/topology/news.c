@@ -74,7 +74,7 @@ struct merging {
 	struct topology_record *records;
 	size_t count;
 	size_t nconns; /* number of connections in all records */
-	struct news_wants *wants;
+	struct delta_wants *wants;
 };
 
 static void put_uint(struct gob_encoder *, uint64_t, size_t);
@@ -98,15 +98,15 @@ static enum form form_of(const struct topology_peer *, uint64_t);
 static const uint8_t *take(struct reading *, size_t);
 static uint64_t take_uint(struct reading *, size_t);
 static uint64_t take_next_name(struct reading *, uint64_t);
-static bool take_entry(struct reading *, struct news_entry *);
+static bool take_entry(struct reading *, struct delta_entry *);
 static void take_conn(struct reading *, uint64_t, struct topology_conn *);
 
 static bool is_known(const struct topology_peer *);
-static bool is_same(
-    struct topology *, const struct topology_peer *, const struct news_entry *);
-static bool lacks(
-    struct topology *, const struct topology_peer *, const struct news_entry *);
-static void want(struct merging *, const struct news_entry *);
+static bool is_same(struct topology *, const struct topology_peer *,
+    const struct delta_entry *);
+static bool is_missing(struct topology *, const struct topology_peer *,
+    const struct delta_entry *);
+static void want(struct merging *, const struct delta_entry *);
 static bool add_record(struct merging *, struct topology_record *);
 static bool conns_new(
     struct merging *, struct topology_record *, size_t, size_t);
@@ -115,12 +115,12 @@ static void merge_whole(
 static void copy_conns(struct topology_record *, const struct topology_peer *,
     struct reading *, uint64_t *, size_t *, uint64_t);
 static void merge_changes(struct merging *, struct reading *,
-    const struct news_entry *, struct topology_record *);
+    const struct delta_entry *, struct topology_record *);
 static void merge_contents(
-    struct merging *, struct reading *, const struct news_entry *);
-static void merge_record(struct merging *, const struct news_entry *);
+    struct merging *, struct reading *, const struct delta_entry *);
+static void merge_record(struct merging *, const struct delta_entry *);
 static bool answer_peer(struct topology *, const struct topology_peer *,
-    const struct news_entry *, struct gob_encoder *);
+    const struct delta_entry *, struct gob_encoder *);
 
 static void
 put_uint(struct gob_encoder *enc, uint64_t value, size_t len)
@@ -281,7 +281,7 @@ form_of(const struct topology_peer *peer, uint64_t since)
 }
 
 bool
-news_encode(struct topology *topo, const uint64_t *names, size_t count,
+delta_encode(struct topology *topo, const uint64_t *names, size_t count,
     size_t *from, bool whole, struct gob_encoder *enc)
 {
 	const struct topology_peer *peer;
@@ -295,7 +295,7 @@ news_encode(struct topology *topo, const uint64_t *names, size_t count,
 			continue;
 		before = enc->len;
 		since =
-		    peer->settled > peer->oldest ? peer->settled : peer->oldest;
+		    peer->stable > peer->oldest ? peer->stable : peer->oldest;
 		form = whole ? FORM_WHOLE : form_of(peer, since);
 		if (!whole &&
 		    (form == FORM_WHOLE
@@ -354,7 +354,7 @@ take_next_name(struct reading *reading, uint64_t last)
 
 /* Reads the next entry of a list or record. Returns false at the end. */
 static bool
-take_entry(struct reading *reading, struct news_entry *entry)
+take_entry(struct reading *reading, struct delta_entry *entry)
 {
 	const uint8_t *check;
 
@@ -403,13 +403,13 @@ take_conn(struct reading *reading, uint64_t last, struct topology_conn *conn)
 static bool
 is_known(const struct topology_peer *peer)
 {
-	return !peer->fresh && !peer->doubted &&
+	return !peer->fresh && !peer->stale &&
 	    (peer->uid != 0 || peer->version != 0 || peer->nconns != 0);
 }
 
 static bool
 is_same(struct topology *topo, const struct topology_peer *peer,
-    const struct news_entry *entry)
+    const struct delta_entry *entry)
 {
 	return peer->version == entry->version && peer->uid == entry->uid &&
 	    memcmp(check_of(topo, peer), entry->check, TOPOLOGY_CHECK_LEN) == 0;
@@ -420,8 +420,8 @@ is_same(struct topology *topo, const struct topology_peer *peer,
  * describes this record. "peer" is our own record of the same peer, or NULL.
  */
 static bool
-lacks(struct topology *topo, const struct topology_peer *peer,
-    const struct news_entry *entry)
+is_missing(struct topology *topo, const struct topology_peer *peer,
+    const struct delta_entry *entry)
 {
 	if (peer == NULL || !is_known(peer))
 		return true;
@@ -432,9 +432,9 @@ lacks(struct topology *topo, const struct topology_peer *peer,
 
 /* Remembers that the neighbour has a record that we are missing. */
 static void
-want(struct merging *merging, const struct news_entry *entry)
+want(struct merging *merging, const struct delta_entry *entry)
 {
-	struct news_wants *wants = merging->wants;
+	struct delta_wants *wants = merging->wants;
 
 	if (ARRAY_RESERVE(
 		wants->list, wants->size, wants->count + 1, WANTS_MAX))
@@ -444,20 +444,20 @@ want(struct merging *merging, const struct news_entry *entry)
 }
 
 bool
-news_wants_any(struct topology *topo, struct news_wants *wants)
+delta_wants_any(struct topology *topo, struct delta_wants *wants)
 {
-	const struct news_entry *entry;
+	const struct delta_entry *entry;
 
 	for (; wants->count > 0; wants->count--) {
 		entry = &wants->list[wants->count - 1];
-		if (lacks(topo, topology_find(topo, entry->name), entry))
+		if (is_missing(topo, topology_find(topo, entry->name), entry))
 			return true;
 	}
 	return wants->more;
 }
 
 void
-news_wants_free(struct news_wants *wants)
+delta_wants_free(struct delta_wants *wants)
 {
 	free(wants->list);
 	memset(wants, 0, sizeof(*wants));
@@ -551,7 +551,7 @@ copy_conns(struct topology_record *record, const struct topology_peer *peer,
  */
 static void
 merge_changes(struct merging *merging, struct reading *in,
-    const struct news_entry *entry, struct topology_record *record)
+    const struct delta_entry *entry, struct topology_record *record)
 {
 	const struct topology_peer *peer =
 	    topology_find(merging->topo, record->name);
@@ -595,13 +595,13 @@ merge_changes(struct merging *merging, struct reading *in,
 		add_record(merging, record);
 		return;
 	}
-	topology_doubt(merging->topo, record->name);
+	topology_mark_stale(merging->topo, record->name);
 	want(merging, entry);
 }
 
 static void
-merge_contents(
-    struct merging *merging, struct reading *in, const struct news_entry *entry)
+merge_contents(struct merging *merging, struct reading *in,
+    const struct delta_entry *entry)
 {
 	struct topology_record record = {
 	    .name = entry->name, .uid = entry->uid, .version = entry->version};
@@ -624,7 +624,7 @@ merge_contents(
  * record, shows this, we need not read the record's contents.
  */
 static void
-merge_record(struct merging *merging, const struct news_entry *entry)
+merge_record(struct merging *merging, const struct delta_entry *entry)
 {
 	struct topology_record header = {
 	    .name = entry->name, .uid = entry->uid, .version = entry->version};
@@ -639,7 +639,7 @@ merge_record(struct merging *merging, const struct news_entry *entry)
 	if (peer == topology_self(merging->topo) &&
 	    (entry->version != peer->version || entry->uid != peer->uid)) {
 		add_record(merging, &header);
-	} else if (lacks(merging->topo, peer, entry)) {
+	} else if (is_missing(merging->topo, peer, entry)) {
 		if (len > 0)
 			merge_contents(merging, &contents, entry);
 		else
@@ -663,15 +663,15 @@ merge_record(struct merging *merging, const struct news_entry *entry)
 }
 
 bool
-news_merge(struct topology *topo, uint64_t from, const uint8_t *data,
-    size_t len, struct topology_update *update, struct news_wants *wants,
+delta_merge(struct topology *topo, uint64_t from, const uint8_t *data,
+    size_t len, struct topology_update *update, struct delta_wants *wants,
     char *cause, size_t size)
 {
 	struct merging merging = {.in = {.p = data, .end = data + len},
 	    .topo = topo,
 	    .from = from,
 	    .wants = wants};
-	struct news_entry entry = {0};
+	struct delta_entry entry = {0};
 	bool ok;
 
 	memset(update, 0, sizeof(*update));
@@ -689,7 +689,7 @@ news_merge(struct topology *topo, uint64_t from, const uint8_t *data,
 }
 
 bool
-news_list(struct topology *topo, struct gob_encoder *enc)
+delta_list(struct topology *topo, struct gob_encoder *enc)
 {
 	const struct topology_peer *peer;
 
@@ -708,7 +708,7 @@ news_list(struct topology *topo, struct gob_encoder *enc)
  */
 static bool
 answer_peer(struct topology *topo, const struct topology_peer *peer,
-    const struct news_entry *entry, struct gob_encoder *enc)
+    const struct delta_entry *entry, struct gob_encoder *enc)
 {
 	enum form form = FORM_WHOLE;
 
@@ -730,12 +730,12 @@ answer_peer(struct topology *topo, const struct topology_peer *peer,
 }
 
 bool
-news_answer(struct topology *topo, const uint8_t *list, size_t len,
+delta_answer(struct topology *topo, const uint8_t *list, size_t len,
     uint64_t *after, struct gob_encoder *enc)
 {
 	struct reading in = {.p = list, .end = list + len};
 	const struct topology_peer *peer;
-	struct news_entry entry = {0};
+	struct delta_entry entry = {0};
 	size_t start = enc->len, before;
 	uint64_t last = *after;
 	bool more = take_entry(&in, &entry);

@@ -537,10 +537,11 @@ broadcast_fill(struct routes *routes, const struct graph *graph,
 void
 routes_tick(struct routes *routes, uint64_t now)
 {
-	uint64_t paid = (now - routes->now) * SEARCH_RATE;
+	uint64_t ratelimit = (now - routes->now) * SEARCH_RATE;
 
 	routes->now = now;
-	routes->searched -= paid < routes->searched ? paid : routes->searched;
+	routes->searched -=
+	    ratelimit < routes->searched ? ratelimit : routes->searched;
 }
 
 size_t

@@ -8,7 +8,7 @@
 
 #define SHORT_ID_DRAWS 10
 /* ms until a new record has reached nearly all peers */
-#define SETTLED 2000
+#define STABLE_MS 2000
 
 static void gone_forget(struct topology_peer *, size_t);
 static bool short_id_draw(struct topology *, uint16_t *);
@@ -156,7 +156,7 @@ topology_changes(const struct topology *topo)
 struct topology_conn *
 topology_peer_conn(const struct topology_peer *peer, uint64_t name)
 {
-	size_t i = ARRAY_PLACE_BY(peer->conns, peer->nconns, peer, name);
+	size_t i = ARRAY_LOWER_BOUND_BY(peer->conns, peer->nconns, peer, name);
 
 	if (i == peer->nconns || peer->conns[i].peer != name)
 		return NULL;
@@ -180,12 +180,13 @@ topology_record_changes(struct topology *topo, struct topology_peer *peer)
 {
 	peer->edited = ++topo->changes;
 	peer->checked = false;
-	if (topo->now < peer->turn)
+	if (topo->now < peer->stable_at)
 		return;
-	peer->settled =
-	    topo->now < peer->turn + SETTLED ? peer->settling : peer->version;
-	peer->settling = peer->version;
-	peer->turn = topo->now + SETTLED;
+	peer->stable = topo->now < peer->stable_at + STABLE_MS
+	    ? peer->next_stable
+	    : peer->version;
+	peer->next_stable = peer->version;
+	peer->stable_at = topo->now + STABLE_MS;
 }
 
 void
@@ -220,7 +221,7 @@ topology_gone_add(struct topology_peer *peer, uint64_t name, uint64_t version)
 	}
 	if (peer->ngone == TOPOLOGY_GONE_MAX) {
 		while (old < peer->ngone &&
-		    peer->gone[old].version <= peer->settled)
+		    peer->gone[old].version <= peer->stable)
 			old++;
 		gone_forget(peer, old > 0 ? old : TOPOLOGY_GONE_MAX / 2);
 	}
@@ -246,7 +247,7 @@ topology_connect(
 	if (conns == NULL)
 		return false;
 	self->conns = conns;
-	i = ARRAY_PLACE_BY(self->conns, self->nconns, peer, peer);
+	i = ARRAY_LOWER_BOUND_BY(self->conns, self->nconns, peer, peer);
 	memmove(conns + i + 1, conns + i, (self->nconns - i) * sizeof(*conns));
 	memset(&conns[i], 0, sizeof(conns[i]));
 	conns[i].peer = peer;
@@ -396,7 +397,7 @@ short_id_draw(struct topology *topo, uint16_t *id)
 }
 
 bool
-topology_settle_short_id(struct topology *topo)
+topology_resolve_short_id(struct topology *topo)
 {
 	struct topology_peer *self = topo->self;
 	uint16_t id = 0;
@@ -442,13 +443,13 @@ topology_check(struct topology *topo, uint64_t name)
 }
 
 void
-topology_doubt(struct topology *topo, uint64_t name)
+topology_mark_stale(struct topology *topo, uint64_t name)
 {
 	struct topology_peer *peer = topology_peer_find(topo, name);
 
-	if (peer == NULL || peer->doubted)
+	if (peer == NULL || peer->stale)
 		return;
-	peer->doubted = true;
+	peer->stale = true;
 	topo->changes++;
 }
 
@@ -472,7 +473,7 @@ topology_names(const struct topology *topo, size_t *count)
  * from joining by filling the table with invented ones.
  */
 bool
-topology_make_room(struct topology *topo, uint64_t *name)
+topology_evict(struct topology *topo, uint64_t *name)
 {
 	struct topology_peer *peer, *victim = NULL;
 	uint32_t seen = 0;

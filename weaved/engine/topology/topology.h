@@ -94,12 +94,12 @@ struct topology_peer {
 	size_t ngone;
 	/*
 	 * Versions that this record had some seconds ago. Nearly all peers have
-	 * received the version "settled" or a later one. After the time "turn",
-	 * the same is true of the version "settling".
+	 * received the version "stable" or a later one. After the time
+	 * "stable_at", the same is true of the version "next_stable".
 	 */
-	uint64_t settled;
-	uint64_t settling;
-	uint64_t turn;
+	uint64_t stable;
+	uint64_t next_stable;
+	uint64_t stable_at;
 	/* hash of the record, perhaps outdated; topology_check() updates it */
 	uint8_t check[TOPOLOGY_CHECK_LEN];
 	bool checked; /* the field "check" is up to date */
@@ -107,7 +107,7 @@ struct topology_peer {
 	 * a neighbour sent changes that did not fit our record of this peer, so
 	 * we must get the whole record
 	 */
-	bool doubted;
+	bool stale;
 };
 
 struct topology;
@@ -124,7 +124,7 @@ struct topology *topology_new(uint64_t name, const char *nickname, uint64_t uid,
 void topology_free(struct topology *topo);
 
 /*
- * A pointer to a peer stays valid until topology_make_room() or
+ * A pointer to a peer stays valid until topology_evict() or
  * topology_collect() removes that peer.
  */
 const struct topology_peer *topology_self(const struct topology *topo);
@@ -231,7 +231,7 @@ const uint8_t *topology_check(struct topology *topo, uint64_t name);
  * list of records that we send to neighbours, so that they send us the whole
  * record.
  */
-void topology_doubt(struct topology *topo, uint64_t name);
+void topology_mark_stale(struct topology *topo, uint64_t name);
 
 /*
  * Returns an array of all names in ascending order, or NULL if there is no
@@ -259,13 +259,13 @@ void topology_measure(struct topology *topo);
  * Returns true if frames could reach this neighbour through others, without our
  * own connection to it.
  */
-bool topology_can_spare(struct topology *topo, uint64_t name);
+bool topology_is_redundant(struct topology *topo, uint64_t name);
 /*
  * If the table is full, evicts a peer that is not held (see topology_hold()) in
  * favour of a new neighbour, and sets *name to the name of the removed peer.
  * Returns false if none was removed.
  */
-bool topology_make_room(struct topology *topo, uint64_t *name);
+bool topology_evict(struct topology *topo, uint64_t *name);
 /*
  * Removes peers that are neither reachable nor held (see topology_hold()), and
  * returns their number. Sets *removed to an array of their names, which the
@@ -281,7 +281,7 @@ uint64_t topology_short_id_owner(
  * none. Returns true if our id has changed; the caller must then announce us.
  * Call this after topology_merge(), topology_add() or topology_collect().
  */
-bool topology_settle_short_id(struct topology *topo);
+bool topology_resolve_short_id(struct topology *topo);
 
 /* One decoded peer. Public for tests and fuzzing. */
 struct topology_record {

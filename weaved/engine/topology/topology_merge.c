@@ -36,7 +36,7 @@ struct merge {
 	bool contested;
 };
 
-static void meet_self(struct topology *, const struct topology_record *,
+static void handle_own_record(struct topology *, const struct topology_record *,
     struct topology_update *);
 static int conns_compare(
     const struct topology_conn *, size_t, const struct topology_conn *, size_t);
@@ -70,7 +70,7 @@ static const char *merge_records(struct merge *, struct topology_update *);
  * version.
  */
 static void
-meet_self(struct topology *topo, const struct topology_record *record,
+handle_own_record(struct topology *topo, const struct topology_record *record,
     struct topology_update *update)
 {
 	if (record->version < topo->self->version ||
@@ -338,14 +338,14 @@ merge_apply(struct merge *merge, struct topology_update *update)
 		if (peer == NULL) /* the name is 0, or the table is full */
 			continue;
 		update->named[update->nnamed++] = record->name;
-		if (peer->doubted && !record->derived) {
-			peer->doubted = false;
+		if (peer->stale && !record->derived) {
+			peer->stale = false;
 			merge->topo->changes++;
 		}
 		if (far_ahead(peer->version, record->version))
 			merge->contested = true;
 		if (peer == merge->topo->self) {
-			meet_self(merge->topo, record, update);
+			handle_own_record(merge->topo, record, update);
 		} else if (record->left_out ||
 		    merge->topo->nedges - peer->nconns + record->nconns >
 			TOPOLOGY_EDGES_MAX) {

@@ -12,7 +12,7 @@ struct search {
 	 * to which this host has such a connection
 	 */
 	bool frames;
-	bool met; /* the search has stopped at such a peer */
+	bool found; /* the search has stopped at such a peer */
 	/* reached peers whose connections are still to be examined */
 	struct topology_peer **work;
 	size_t n;
@@ -74,7 +74,7 @@ reach(struct search *search, const struct topology_peer *peer,
 	far->search = search->topo->searches;
 	search->work[search->n++] = far;
 	search->left--;
-	search->met = search->frames && is_near(search->topo, far);
+	search->found = search->frames && is_near(search->topo, far);
 }
 
 /* Fills the list search->rest. Returns false if there is no memory. */
@@ -109,16 +109,16 @@ search_expand(struct search *search, const struct topology_peer *peer)
 	size_t n = 0;
 
 	for (size_t i = 0;
-	    i < peer->nconns && !search->met && search->left > peer->nconns;
+	    i < peer->nconns && !search->found && search->left > peer->nconns;
 	    i++)
 		if ((far = topology_peer_find(
 			 search->topo, peer->conns[i].peer)) != NULL)
 			reach(search, peer, &peer->conns[i], far);
-	if (search->met || search->left > peer->nconns)
+	if (search->found || search->left > peer->nconns)
 		return true;
 	if (!search_list_rest(search))
 		return false;
-	for (size_t i = 0; i < search->nrest && !search->met; i++) {
+	for (size_t i = 0; i < search->nrest && !search->found; i++) {
 		far = search->rest[i];
 		if (!is_reached(search, far) &&
 		    (conn = topology_conn_find(peer, far->name)) != NULL)
@@ -146,7 +146,7 @@ search_run(struct search *search, struct topology_peer *from)
 	search->left = search->topo->npeers - 1;
 	from->search = ++search->topo->searches;
 	search->work[search->n++] = from;
-	while (ok && search->n > 0 && search->left > 0 && !search->met)
+	while (ok && search->n > 0 && search->left > 0 && !search->found)
 		ok = search_expand(search, search->work[--search->n]);
 	free(search->work);
 	free(search->rest);
@@ -166,7 +166,8 @@ topology_reaches(struct topology *topo, uint64_t name)
 
 	if (peer == NULL || peer == topo->self)
 		return peer != NULL;
-	return is_near(topo, peer) || (search_run(&search, peer) && search.met);
+	return is_near(topo, peer) ||
+	    (search_run(&search, peer) && search.found);
 }
 
 void
@@ -197,7 +198,7 @@ topology_measure(struct topology *topo)
 }
 
 bool
-topology_can_spare(struct topology *topo, uint64_t name)
+topology_is_redundant(struct topology *topo, uint64_t name)
 {
 	struct topology_conn *conn = topology_peer_conn(topo->self, name);
 	bool reaches;

@@ -131,7 +131,7 @@ api_set_addresses(struct api *api, const struct ipaddr *addrs, size_t n)
 }
 
 bool
-api_lacks_address(const struct api *api)
+api_is_unresolved(const struct api *api)
 {
 	return api->is_name && api->resolved[0] == '\0';
 }
@@ -213,7 +213,7 @@ api_has_account(const struct api *api)
 bool
 api_ready(const struct api *api)
 {
-	return api_has_account(api) && !api_lacks_address(api);
+	return api_has_account(api) && !api_is_unresolved(api);
 }
 
 /*

@@ -53,7 +53,7 @@ void api_set_server(struct api *api, const char *host, uint16_t port);
 /* If the server has a name, sets the addresses that the name stands for. */
 void api_set_addresses(struct api *api, const struct ipaddr *addrs, size_t n);
 /* Returns true if the server has a name, and its addresses are unknown. */
-bool api_lacks_address(const struct api *api);
+bool api_is_unresolved(const struct api *api);
 /*
  * Read the service account's files. If the content is invalid, return false
  * with a message in "error".

@@ -7,94 +7,94 @@
 #include "weaved/privsep/child.h"
 #include "weaved/kube/api/feed.h"
 
-struct feed {
-	TAILQ_ENTRY(feed) entry;
+struct loop {
+	TAILQ_ENTRY(loop) entry;
 	struct watcher *watcher;
 	struct api_call *call; /* request in progress, or NULL */
 	struct event *timer;
-	void (*settle)(void);
+	void (*reconcile)(void);
 };
 
 static struct api *server;
-static TAILQ_HEAD(, feed) feeds = TAILQ_HEAD_INITIALIZER(feeds);
+static TAILQ_HEAD(, loop) loops = TAILQ_HEAD_INITIALIZER(loops);
 
-static void feed_get(void *, const char *, unsigned);
-static void feed_cancel(void *);
-static void feed_data(void *, const void *, size_t);
-static void feed_done(void *, unsigned, unsigned, const char *);
-static void feed_timer(evutil_socket_t, short, void *);
+static void watch_loop_get(void *, const char *, unsigned);
+static void watch_loop_cancel(void *);
+static void watch_loop_data(void *, const void *, size_t);
+static void watch_loop_done(void *, unsigned, unsigned, const char *);
+static void watch_loop_timer(evutil_socket_t, short, void *);
 
 void
-feeds_init(struct api *api)
+watch_loops_init(struct api *api)
 {
 	server = api;
 }
 
 struct watcher *
-feed_new(const struct watch_kind *kind, void *store, watch_listener *news,
-    void *arg, void (*settle)(void))
+watch_loop_new(const struct watch_kind *kind, void *store,
+    watch_listener *on_event, void *arg, void (*reconcile)(void))
 {
 	static const struct watcher_ops ops = {
-	    feed_get, feed_cancel, feed_random};
-	struct feed *feed = calloc(1, sizeof(*feed));
+	    watch_loop_get, watch_loop_cancel, watch_loop_random};
+	struct loop *loop = calloc(1, sizeof(*loop));
 
-	if (feed == NULL ||
-	    (feed->watcher = watcher_new(kind, store, &ops, feed)) == NULL)
+	if (loop == NULL ||
+	    (loop->watcher = watcher_new(kind, store, &ops, loop)) == NULL)
 		fatalx("cannot watch %s: out of memory", kind->plural);
-	watcher_listen(feed->watcher, news, arg);
-	feed->timer = timer_new(child_base(), feed_timer, feed);
-	feed->settle = settle;
-	TAILQ_INSERT_TAIL(&feeds, feed, entry);
-	event_active(feed->timer, EV_TIMEOUT, 0);
-	return feed->watcher;
+	watcher_listen(loop->watcher, on_event, arg);
+	loop->timer = timer_new(child_base(), watch_loop_timer, loop);
+	loop->reconcile = reconcile;
+	TAILQ_INSERT_TAIL(&loops, loop, entry);
+	event_active(loop->timer, EV_TIMEOUT, 0);
+	return loop->watcher;
 }
 
 void
-feeds_wake(void)
+watch_loops_wake(void)
 {
-	struct feed *feed;
+	struct loop *loop;
 
-	TAILQ_FOREACH(feed, &feeds, entry)
-		event_active(feed->timer, EV_TIMEOUT, 0);
+	TAILQ_FOREACH(loop, &loops, entry)
+		event_active(loop->timer, EV_TIMEOUT, 0);
 }
 
 void
-feeds_warn(struct reason *stuck, struct reason *ignored)
+watch_loops_warn(struct reason *stuck, struct reason *ignored)
 {
-	struct feed *feed;
+	struct loop *loop;
 
-	TAILQ_FOREACH(feed, &feeds, entry)
-		watcher_warn(feed->watcher, stuck, ignored);
+	TAILQ_FOREACH(loop, &loops, entry)
+		watcher_warn(loop->watcher, stuck, ignored);
 }
 
 uint32_t
-feed_random(void *arg, uint32_t bound)
+watch_loop_random(void *arg, uint32_t bound)
 {
 	return bound == 0 ? 0 : randombytes_uniform(bound);
 }
 
 static void
-feed_get(void *arg, const char *path, unsigned seconds)
+watch_loop_get(void *arg, const char *path, unsigned seconds)
 {
-	static const struct api_ops ops = {feed_data, feed_done};
+	static const struct api_ops ops = {watch_loop_data, watch_loop_done};
 	char error[API_ERROR_MAX];
-	struct feed *feed = arg;
+	struct loop *loop = arg;
 
-	feed->call = api_start(
-	    server, "GET", path, NULL, NULL, seconds, &ops, feed, error);
-	if (feed->call == NULL)
-		watcher_done(feed->watcher, 0, error, proc_now());
+	loop->call = api_start(
+	    server, "GET", path, NULL, NULL, seconds, &ops, loop, error);
+	if (loop->call == NULL)
+		watcher_done(loop->watcher, 0, error, proc_now());
 }
 
 static void
-feed_cancel(void *arg)
+watch_loop_cancel(void *arg)
 {
-	struct feed *feed = arg;
+	struct loop *loop = arg;
 
-	if (feed->call != NULL)
-		api_cancel(server, feed->call);
-	feed->call = NULL;
-	event_active(feed->timer, EV_TIMEOUT, 0);
+	if (loop->call != NULL)
+		api_cancel(server, loop->call);
+	loop->call = NULL;
+	event_active(loop->timer, EV_TIMEOUT, 0);
 }
 
 /*
@@ -102,36 +102,36 @@ feed_cancel(void *arg)
  * before this callback returns. So the timer does that.
  */
 static void
-feed_data(void *arg, const void *data, size_t len)
+watch_loop_data(void *arg, const void *data, size_t len)
 {
-	struct feed *feed = arg;
+	struct loop *loop = arg;
 
-	watcher_data(feed->watcher, data, len, proc_now());
-	event_active(feed->timer, EV_TIMEOUT, 0);
+	watcher_data(loop->watcher, data, len, proc_now());
+	event_active(loop->timer, EV_TIMEOUT, 0);
 }
 
 static void
-feed_done(void *arg, unsigned status, unsigned wait, const char *error)
+watch_loop_done(void *arg, unsigned status, unsigned wait, const char *error)
 {
-	struct feed *feed = arg;
+	struct loop *loop = arg;
 	uint64_t now = proc_now();
 
-	feed->call = NULL;
-	watcher_hold(feed->watcher, now + wait * UINT64_C(1000));
-	watcher_done(feed->watcher, status, error, now);
-	event_active(feed->timer, EV_TIMEOUT, 0);
+	loop->call = NULL;
+	watcher_hold(loop->watcher, now + wait * UINT64_C(1000));
+	watcher_done(loop->watcher, status, error, now);
+	event_active(loop->timer, EV_TIMEOUT, 0);
 }
 
 static void
-feed_timer(evutil_socket_t fd, short what, void *arg)
+watch_loop_timer(evutil_socket_t fd, short what, void *arg)
 {
 	uint64_t now = proc_now(), next;
-	struct feed *feed = arg;
+	struct loop *loop = arg;
 
 	if (!api_ready(server))
 		return;
-	if ((next = watcher_tick(feed->watcher, now)) != UINT64_MAX &&
-	    event_after(feed->timer, next <= now ? 1 : next - now) == -1)
+	if ((next = watcher_tick(loop->watcher, now)) != UINT64_MAX &&
+	    event_after(loop->timer, next <= now ? 1 : next - now) == -1)
 		fatal("cannot set a timer");
-	feed->settle();
+	loop->reconcile();
 }

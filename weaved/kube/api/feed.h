@@ -9,19 +9,19 @@
 #include "weaved/kube/api/api.h"
 #include "weaved/kube/api/watch.h"
 
-void feeds_init(struct api *api);
+void watch_loops_init(struct api *api);
 /*
- * Starts to keep "store" up to date. news() may be NULL; it must not start a
- * request, because libcurl may be running. settle() may, and is called after
- * each part of an answer and each timeout.
+ * Starts to keep "store" up to date. on_event() may be NULL; it must not start
+ * a request, because libcurl may be running. reconcile() may, and is called
+ * after each part of an answer and each timeout.
  */
-struct watcher *feed_new(const struct watch_kind *kind, void *store,
-    watch_listener *news, void *arg, void (*settle)(void));
+struct watcher *watch_loop_new(const struct watch_kind *kind, void *store,
+    watch_listener *on_event, void *arg, void (*reconcile)(void));
 /* Call this when api_ready() may have become true. */
-void feeds_wake(void);
+void watch_loops_wake(void);
 /* Calls watcher_warn() for each feed, the oldest first. */
-void feeds_warn(struct reason *stuck, struct reason *ignored);
+void watch_loops_warn(struct reason *stuck, struct reason *ignored);
 /* Returns a random number below "bound", or 0 for 0. Ignores "arg". */
-uint32_t feed_random(void *arg, uint32_t bound);
+uint32_t watch_loop_random(void *arg, uint32_t bound);
 
 #endif

@@ -19,7 +19,7 @@
 
 enum match {
 	MATCH_NONE,
-	MATCH_WAY, /* the path leads to a field that is kept */
+	MATCH_PREFIX, /* the path leads to a field that is kept */
 	MATCH_FIELD
 };
 
@@ -75,7 +75,7 @@ match(const char *const *fields, const char *path)
 		if ((*fields)[len] == '\0')
 			return MATCH_FIELD;
 		if ((*fields)[len] == '.')
-			return MATCH_WAY;
+			return MATCH_PREFIX;
 	}
 	return MATCH_NONE;
 }
@@ -91,7 +91,7 @@ json_filter_match(const struct json_filter *filter)
 		return match(envelope, path);
 	path += strlen(root);
 	if (*path == '\0')
-		return MATCH_WAY;
+		return MATCH_PREFIX;
 	found = match(identity, path);
 	return found != MATCH_NONE ? found : match(filter->fields, path);
 }
@@ -113,7 +113,8 @@ json_filter_drop(struct json_filter *filter, size_t start, size_t depth)
 	filter->len = start + strlen(DROPPED);
 	filter->member = depth;
 	filter->drop = true;
-	if (!ARRAY_RESERVE(filter->text, filter->room, filter->len, TEXT_MAX))
+	if (!ARRAY_RESERVE(
+		filter->text, filter->capacity, filter->len, TEXT_MAX))
 		return false;
 	memcpy(filter->text + start, DROPPED, filter->len - start);
 	return true;
@@ -134,9 +135,9 @@ json_filter_put(struct json_filter *filter, char c)
 		return json_filter_drop(
 		    filter, filter->field, field_depth(filter));
 	}
-	if (filter->len == filter->room &&
+	if (filter->len == filter->capacity &&
 	    !ARRAY_RESERVE(
-		filter->text, filter->room, filter->len + 1, TEXT_MAX))
+		filter->text, filter->capacity, filter->len + 1, TEXT_MAX))
 		return false;
 	filter->text[filter->len++] = c;
 	return true;

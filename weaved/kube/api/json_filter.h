@@ -36,7 +36,7 @@ struct json_filter {
 	bool list;
 	char *text; /* the JSON that is kept */
 	size_t len;
-	size_t room;
+	size_t capacity;
 	size_t seen; /* bytes since the last item or event */
 	size_t depth;
 	/* depth of the member that is dropped or kept as a whole, or 0 */

@@ -9,7 +9,7 @@
 #define BACKOFF_MS 1000
 #define BACKOFF_MAX_MS 30000
 /* maximum backoff if the server is unreachable; retries cost it nothing */
-#define BACKOFF_AWAY_MS 4000
+#define BACKOFF_UNREACHABLE_MS 4000
 #define ABSENT_MS 180000 /* after this long without the server, list again */
 #define STEADY_MS 10000 /* a watch that lasts this long has worked */
 #define NAME_MAX_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
@@ -41,8 +41,8 @@ struct watcher {
 	void *store;
 	const struct watcher_ops *ops;
 	void *arg;
-	watch_listener *news;
-	void *news_arg;
+	watch_listener *on_event;
+	void *event_arg;
 	enum watcher_state state;
 	bool synced; /* a complete list has been read at least once */
 	struct omission omitted; /* from the caller's list */
@@ -55,14 +55,15 @@ struct watcher {
 	 * and send nothing. So first request a list of one item, to learn the
 	 * server's version.
 	 */
-	bool doubted;
+	bool stale;
 	uint64_t begun; /* when the server accepted the present watch, or 0 */
 	/* HTTP status because of which the list counts as empty, or 0 */
-	unsigned lack;
+	unsigned absent_status;
 	bool expected; /* see watcher_expect() */
-	uint64_t lack_since; /* when a series of such answers began, or 0 */
+	uint64_t absent_since; /* when a series of such answers began, or 0 */
 	uint64_t retry_at; /* while watching: the idle timeout */
-	uint64_t heard; /* see watcher_heard(), or 0 before the first tick */
+	uint64_t
+	    last_rx; /* see watcher_last_rx(), or 0 before the first tick */
 	uint64_t hold; /* the server allows no request before this time */
 	/* last delay after a failure, ms, or 0 after a success */
 	uint64_t backoff;
@@ -85,14 +86,14 @@ struct watcher {
 	char error[WATCH_ERROR_MAX];
 };
 
-static void watcher_tell(struct watcher *, enum watch_news, uint64_t);
+static void watcher_notify(struct watcher *, enum watch_event, uint64_t);
 static void watcher_get(struct watcher *, uint64_t);
 static void watcher_fail(struct watcher *, const char *, uint64_t, uint64_t);
 static void watcher_refuse(struct watcher *, const char *, uint64_t);
 static void watcher_expire(struct watcher *, const char *, uint64_t);
-static void watcher_hear(struct watcher *, uint64_t);
+static void watcher_recv(struct watcher *, uint64_t);
 static void object_name(const json_t *, char[NAME_MAX_LEN]);
-static void watcher_forgive(struct watcher *, const json_t *);
+static void watcher_clear_omitted(struct watcher *, const json_t *);
 static bool watcher_put(struct watcher *, const json_t *);
 static bool version_take(struct watcher *, const json_t *);
 static const char *version_check(struct watcher *, const json_t *);
@@ -100,7 +101,7 @@ static bool continue_take(struct watcher *, const json_t *);
 static const char *list_take(
     struct watcher *, enum json_filter_result, const json_t *);
 static void list_done(struct watcher *, uint64_t);
-static bool watcher_lacks(struct watcher *, unsigned, uint64_t);
+static bool watcher_skip(struct watcher *, unsigned, uint64_t);
 static const char *event_take(struct watcher *, const json_t *, uint64_t);
 
 static const char no_list[] = "the API server's answer is not a list";
@@ -142,17 +143,17 @@ watcher_expect(struct watcher *watcher)
 }
 
 void
-watcher_listen(struct watcher *watcher, watch_listener *news, void *arg)
+watcher_listen(struct watcher *watcher, watch_listener *on_event, void *arg)
 {
-	watcher->news = news;
-	watcher->news_arg = arg;
+	watcher->on_event = on_event;
+	watcher->event_arg = arg;
 }
 
 static void
-watcher_tell(struct watcher *watcher, enum watch_news news, uint64_t now)
+watcher_notify(struct watcher *watcher, enum watch_event on_event, uint64_t now)
 {
-	if (watcher->news != NULL)
-		watcher->news(watcher->news_arg, news, now);
+	if (watcher->on_event != NULL)
+		watcher->on_event(watcher->event_arg, on_event, now);
 }
 
 bool
@@ -170,7 +171,7 @@ watcher_synced(const struct watcher *watcher)
 bool
 watcher_forbidden(const struct watcher *watcher)
 {
-	return watcher->lack == HTTP_FORBIDDEN;
+	return watcher->absent_status == HTTP_FORBIDDEN;
 }
 
 bool
@@ -223,20 +224,20 @@ watcher_has_one_node(const struct watcher *watcher)
 }
 
 uint64_t
-watcher_heard(const struct watcher *watcher)
+watcher_last_rx(const struct watcher *watcher)
 {
-	return watcher->heard;
+	return watcher->last_rx;
 }
 
 uint64_t
 watcher_tick(struct watcher *watcher, uint64_t now)
 {
-	if (watcher->heard == 0)
-		watcher->heard = now;
+	if (watcher->last_rx == 0)
+		watcher->last_rx = now;
 	if (watcher->state != WATCH_LISTING && watcher->retry_at <= now) {
 		if (watcher->state == WATCH_WATCHING) {
 			watcher->ops->cancel(watcher->arg);
-			watcher->doubted = true;
+			watcher->stale = true;
 		}
 		watcher_get(watcher, now);
 	}
@@ -251,12 +252,12 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
 	unsigned seconds;
 
-	watcher->doubted &= !list;
+	watcher->stale &= !list;
 	json_filter_begin(
-	    &watcher->filter, watcher->kind->fields, list || watcher->doubted);
+	    &watcher->filter, watcher->kind->fields, list || watcher->stale);
 	watcher->paged = false;
 	watcher->begun = 0;
-	if (watcher->doubted) {
+	if (watcher->stale) {
 		watcher->state = WATCH_LISTING;
 		watcher->listed = 0;
 		snprintf(path, sizeof(path), "%s?limit=1", watcher->kind->path);
@@ -350,9 +351,9 @@ watcher_expire(struct watcher *watcher, const char *error, uint64_t now)
 }
 
 static void
-watcher_hear(struct watcher *watcher, uint64_t now)
+watcher_recv(struct watcher *watcher, uint64_t now)
 {
-	watcher->heard = now;
+	watcher->last_rx = now;
 	watcher->retry_at = now + WATCH_QUIET_MS;
 	watcher->error[0] = '\0';
 }
@@ -375,7 +376,7 @@ object_name(const json_t *object, char text[NAME_MAX_LEN])
  * left out too, only a new read of the list can show that.
  */
 static void
-watcher_forgive(struct watcher *watcher, const json_t *object)
+watcher_clear_omitted(struct watcher *watcher, const json_t *object)
 {
 	char name[NAME_MAX_LEN];
 
@@ -412,12 +413,12 @@ watcher_put(struct watcher *watcher, const json_t *object)
 
 	if (result != WATCH_LEFT_OUT) {
 		if (!listing)
-			watcher_forgive(watcher, object);
+			watcher_clear_omitted(watcher, object);
 		return result == WATCH_CHANGED;
 	}
 	kind->remove(watcher->store, object);
-	if (kind->lacks != NULL)
-		kind->lacks(watcher->store, object);
+	if (kind->skipped != NULL)
+		kind->skipped(watcher->store, object);
 	object_name(object, name);
 	if (omitted->first[0] == '\0')
 		strlcpy(omitted->first, name, sizeof(omitted->first));
@@ -506,11 +507,11 @@ list_take(
 	if (++watcher->listed > 4 * watcher->kind->max)
 		return "the API server's list is far longer than weaved supports";
 	if (part == JSON_FILTER_ITEM) {
-		if (!watcher->doubted)
+		if (!watcher->stale)
 			watcher_put(watcher, json);
 		return NULL;
 	}
-	if (watcher->doubted)
+	if (watcher->stale)
 		return version_check(watcher, json);
 	if (watcher->kind->optional && !watcher->expected &&
 	    json_is_object(json) && items == NULL)
@@ -527,16 +528,16 @@ list_done(struct watcher *watcher, uint64_t now)
 		watcher_refuse(watcher, no_list, now);
 		return;
 	}
-	if (watcher->doubted)
-		watcher->doubted = false;
+	if (watcher->stale)
+		watcher->stale = false;
 	else if (watcher->next[0] == '\0') {
 		watcher->kind->end(watcher->store);
 		watcher->omitted = watcher->omitting;
-		watcher_hear(watcher, now);
+		watcher_recv(watcher, now);
 		watcher->backoff = 0;
 		watcher->synced = true;
 		watcher->selected = watcher->selector[0] != '\0';
-		watcher_tell(watcher, WATCH_LISTED, now);
+		watcher_notify(watcher, WATCH_LISTED, now);
 	}
 	watcher->state = WATCH_WAITING;
 	watcher->retry_at = now;
@@ -561,13 +562,13 @@ event_take(struct watcher *watcher, const json_t *event, uint64_t now)
 	if (strcmp(type, "DELETED") == 0) {
 		watcher->freed |=
 		    !watcher_complete(watcher) && watcher->kind->refill;
-		watcher_forgive(watcher, object);
+		watcher_clear_omitted(watcher, object);
 		if (watcher->kind->remove(watcher->store, object))
-			watcher_tell(watcher, WATCH_WENT, now);
+			watcher_notify(watcher, WATCH_WENT, now);
 	} else if ((strcmp(type, "ADDED") == 0 ||
 		       strcmp(type, "MODIFIED") == 0) &&
 	    watcher_put(watcher, object))
-		watcher_tell(watcher, WATCH_PUT, now);
+		watcher_notify(watcher, WATCH_PUT, now);
 	watcher->backoff = 0;
 	return NULL; /* A BOOKMARK changes only the version. */
 }
@@ -585,7 +586,7 @@ watcher_data(
 		return;
 	if (!listing && watcher->begun == 0) {
 		watcher->begun = now;
-		watcher_hear(watcher, now);
+		watcher_recv(watcher, now);
 	}
 	while (error == NULL && (listing || watcher->version[0] != '\0') &&
 	    (part = json_filter_read(&watcher->filter, &next, end, &json)) !=
@@ -596,17 +597,17 @@ watcher_data(
 			      : event_take(watcher, json, now);
 		json_decref(json);
 		if (!listing && error == NULL)
-			watcher_hear(watcher, now);
+			watcher_recv(watcher, now);
 	}
 	if (error == discarded || error == gone_back)
 		watcher_expire(watcher, error, now);
 	else if (error == other_kind) {
 		watcher->ops->cancel(watcher->arg);
-		watcher_lacks(watcher, HTTP_NOT_FOUND, now);
+		watcher_skip(watcher, HTTP_NOT_FOUND, now);
 	} else if (error != NULL)
 		watcher_refuse(watcher, error, now);
 	else if (!listing && watcher->version[0] == '\0')
-		watcher->retry_at = now; /* see watcher_forgive() */
+		watcher->retry_at = now; /* see watcher_clear_omitted() */
 }
 
 void
@@ -621,32 +622,32 @@ watcher_hold(struct watcher *watcher, uint64_t until)
  * were not watching.
  */
 static bool
-watcher_lacks(struct watcher *watcher, unsigned status, uint64_t now)
+watcher_skip(struct watcher *watcher, unsigned status, uint64_t now)
 {
 	const bool forbidden = status == HTTP_FORBIDDEN &&
 	    (!watcher->synced || !watcher->expected);
 
 	if (!watcher->kind->optional ||
 	    (status != HTTP_NOT_FOUND && !forbidden)) {
-		watcher->lack_since = 0;
+		watcher->absent_since = 0;
 		if (status == HTTP_OK)
-			watcher->lack = 0;
+			watcher->absent_status = 0;
 		return false;
 	}
 	watcher->version[0] = watcher->next[0] = '\0';
-	if (watcher->lack_since == 0)
-		watcher->lack_since = now;
-	if (watcher->expected && now - watcher->lack_since < WATCH_LACK_MS)
+	if (watcher->absent_since == 0)
+		watcher->absent_since = now;
+	if (watcher->expected && now - watcher->absent_since < WATCH_ABSENT_MS)
 		return false;
-	watcher->lack = status;
+	watcher->absent_status = status;
 	watcher->expected = false;
 	watcher->kind->begin(watcher->store);
 	watcher->kind->end(watcher->store);
 	watcher->omitted = (struct omission){0};
 	watcher->synced = true;
-	watcher->heard = now;
+	watcher->last_rx = now;
 	watcher_fail(watcher, "", BACKOFF_MAX_MS, now);
-	watcher_tell(watcher, WATCH_LISTED, now);
+	watcher_notify(watcher, WATCH_LISTED, now);
 	return true;
 }
 
@@ -662,7 +663,7 @@ watcher_done(
 		return;
 	if (steady)
 		watcher->backoff = 0;
-	if (watcher_lacks(watcher, status, now))
+	if (watcher_skip(watcher, status, now))
 		return;
 	if (status == HTTP_OK && error == NULL) {
 		watcher->expected = true;
@@ -677,7 +678,7 @@ watcher_done(
 			 */
 			if (watcher->freed)
 				watcher->version[0] = '\0';
-			watcher_hear(watcher, now);
+			watcher_recv(watcher, now);
 			watcher->state = WATCH_WAITING;
 			watcher->retry_at = steady ? now
 						   : now + BACKOFF_MS +
@@ -698,13 +699,13 @@ watcher_done(
 	 * After a long outage, list again: a restored server's version may have
 	 * overtaken ours, which hides the restore.
 	 */
-	if ((listing && !watcher->doubted) || now - watcher->heard > ABSENT_MS)
+	if ((listing && !watcher->stale) || now - watcher->last_rx > ABSENT_MS)
 		watcher->version[0] = watcher->next[0] = '\0';
-	watcher->doubted = true;
+	watcher->stale = true;
 	watcher_fail(watcher, error,
-	    status == 0 && watcher->filter.seen == 0 ? BACKOFF_AWAY_MS
+	    status == 0 && watcher->filter.seen == 0 ? BACKOFF_UNREACHABLE_MS
 						     : BACKOFF_MAX_MS,
 	    now);
 	if (status == HTTP_FORBIDDEN)
-		watcher_tell(watcher, WATCH_FORBIDDEN, now);
+		watcher_notify(watcher, WATCH_FORBIDDEN, now);
 }

@@ -25,7 +25,7 @@
 #define WATCH_QUIET_MS 120000
 #define WATCH_SECONDS 300 /* shortest watch that we request, s */
 /* How long a starting server may report a kind as missing or forbidden, ms. */
-#define WATCH_LACK_MS 5000
+#define WATCH_ABSENT_MS 5000
 #define WATCH_ERROR_MAX 256
 
 enum watch_result {
@@ -69,7 +69,7 @@ struct watch_kind {
 	/* Returns false if the object is invalid. */
 	bool (*remove)(void *store, const json_t *object);
 	/* If not NULL, called after an object was left out and removed. */
-	void (*lacks)(void *store, const json_t *object);
+	void (*skipped)(void *store, const json_t *object);
 };
 
 struct watcher_ops {
@@ -84,14 +84,14 @@ struct watcher_ops {
 	uint32_t (*random)(void *arg, uint32_t bound);
 };
 
-enum watch_news {
+enum watch_event {
 	WATCH_LISTED, /* a list has been read completely */
 	WATCH_PUT, /* an object was added, changed or left out */
 	WATCH_WENT, /* an object was deleted */
 	WATCH_FORBIDDEN /* the server has denied permission to read */
 };
 
-typedef void watch_listener(void *arg, enum watch_news news, uint64_t now);
+typedef void watch_listener(void *arg, enum watch_event event, uint64_t now);
 
 struct watcher;
 
@@ -104,11 +104,11 @@ struct watcher *watcher_new(const struct watch_kind *kind, void *store,
 void watcher_free(struct watcher *watcher);
 /*
  * Call this before the first request if an optional list has had objects. Then
- * it counts as empty only after WATCH_LACK_MS, as if we had read it before.
+ * it counts as empty only after WATCH_ABSENT_MS, as if we had read it before.
  */
 void watcher_expect(struct watcher *watcher);
 /* Sets the listener for watch events, or removes it if NULL. */
-void watcher_listen(struct watcher *watcher, watch_listener *news, void *arg);
+void watcher_listen(struct watcher *watcher, watch_listener *event, void *arg);
 /*
  * Does what is due. Returns the time of the next call, or UINT64_MAX if there
  * is nothing to do before the next answer.
@@ -152,7 +152,7 @@ bool watcher_complete(const struct watcher *watcher);
  * the server has sent none of these yet, returns when watcher_tick() was first
  * called.
  */
-uint64_t watcher_heard(const struct watcher *watcher);
+uint64_t watcher_last_rx(const struct watcher *watcher);
 /* Returns true if an optional list is empty because we may not read it. */
 bool watcher_forbidden(const struct watcher *watcher);
 /*

@@ -6,7 +6,7 @@
 
 #include "weaved/kube/flows/copies.h"
 
-#define KEEPERS 2
+#define REPLICA_NODES 2
 /* replace a replica node that does not answer for this long */
 #define SILENCE_SECONDS 30
 #define RETRY_SECONDS 3
@@ -42,10 +42,10 @@ struct text {
 struct copy {
 	char node[NODE_NAME_MAX];
 	struct text whole, coming;
-	int64_t heard;
+	int64_t last_rx;
 };
 
-struct keeper {
+struct replica_node {
 	char node[NODE_NAME_MAX]; /* empty if none is chosen */
 	uint32_t failures; /* previous replica nodes that timed out */
 	size_t has; /* how many bytes of our text it has */
@@ -53,43 +53,43 @@ struct keeper {
 	int64_t awaited; /* since when we wait for an answer, or 0 */
 };
 
-struct copies {
+struct replicas {
 	struct flows *flows;
 	const struct nodes *nodes;
-	copies_send *send;
+	replicas_send *send;
 	void *arg;
 	struct text ours;
 	uint64_t ours_changes; /* flows->changes when "ours" was made */
 	int64_t ours_at;
-	struct keeper keepers[KEEPERS];
-	struct copy list[COPIES_MAX];
+	struct replica_node replica_nodes[REPLICA_NODES];
+	struct copy list[REPLICAS_MAX];
 	size_t n;
 	size_t bytes; /* total size of the texts in the list */
 	uint64_t changes;
 };
 
 struct choice {
-	const struct copies *copies;
-	const struct keeper *keeper;
+	const struct replicas *replicas;
+	const struct replica_node *replica_node;
 	const struct node_info *own;
 	uint64_t best;
 	const char *node;
 };
 
 static uint32_t digest(uint32_t, const void *, size_t);
-static void tell(
-    struct copies *, const char *, struct header, const char *, size_t);
-static void text_clear(struct copies *, struct text *);
-static void copy_forget(struct copies *, struct copy *);
-static struct copy *copy_get(struct copies *, const char *);
-static bool make_room(struct copies *, const char *, size_t, int64_t);
-static void adopt(struct copies *, struct copy *, int64_t);
-static void take_part(struct copies *, const char *, struct header,
+static void send_changes(
+    struct replicas *, const char *, struct header, const char *, size_t);
+static void text_clear(struct replicas *, struct text *);
+static void copy_forget(struct replicas *, struct copy *);
+static struct copy *copy_get(struct replicas *, const char *);
+static bool make_space(struct replicas *, const char *, size_t, int64_t);
+static void adopt(struct replicas *, struct copy *, int64_t);
+static void take_part(struct replicas *, const char *, struct header,
     const uint8_t *, size_t, int64_t);
-static void consider(const struct node_info *, const char *, void *);
-static void choose(struct copies *, struct keeper *);
-static void send_part(struct copies *, struct keeper *, int64_t);
-static void renew_ours(struct copies *, int64_t);
+static void rank_candidate(const struct node_info *, const char *, void *);
+static void choose(struct replicas *, struct replica_node *);
+static void send_part(struct replicas *, struct replica_node *, int64_t);
+static void renew_ours(struct replicas *, int64_t);
 
 /* FNV-1a */
 static uint32_t
@@ -100,78 +100,79 @@ digest(uint32_t hash, const void *data, size_t len)
 	return hash;
 }
 
-struct copies *
-copies_new(struct flows *flows, const struct nodes *nodes, copies_send *send,
-    void *arg)
+struct replicas *
+replicas_new(struct flows *flows, const struct nodes *nodes,
+    replicas_send *send, void *arg)
 {
-	struct copies *copies = calloc(1, sizeof(*copies));
+	struct replicas *replicas = calloc(1, sizeof(*replicas));
 
-	if (copies == NULL)
+	if (replicas == NULL)
 		return NULL;
-	copies->flows = flows;
-	copies->nodes = nodes;
-	copies->send = send;
-	copies->arg = arg;
-	return copies;
+	replicas->flows = flows;
+	replicas->nodes = nodes;
+	replicas->send = send;
+	replicas->arg = arg;
+	return replicas;
 }
 
 void
-copies_free(struct copies *copies)
+replicas_free(struct replicas *replicas)
 {
-	if (copies == NULL)
+	if (replicas == NULL)
 		return;
-	while (copies->n > 0)
-		copy_forget(copies, &copies->list[0]);
-	free(copies->ours.bytes);
-	free(copies);
+	while (replicas->n > 0)
+		copy_forget(replicas, &replicas->list[0]);
+	free(replicas->ours.bytes);
+	free(replicas);
 }
 
 static void
-tell(struct copies *copies, const char *node, struct header header,
+send_changes(struct replicas *replicas, const char *node, struct header header,
     const char *bytes, size_t len)
 {
-	uint8_t message[COPIES_MESSAGE_MAX];
+	uint8_t message[REPLICAS_MESSAGE_MAX];
 
 	header = (struct header){htobe32(header.kind), htobe32(header.id),
 	    htobe32(header.digest), htobe32(header.size),
 	    htobe32(header.offset)};
 	memcpy(message, &header, sizeof(header));
 	memcpy(message + sizeof(header), bytes, len);
-	copies->send(copies->arg, node, message, sizeof(header) + len);
+	replicas->send(replicas->arg, node, message, sizeof(header) + len);
 }
 
 static void
-text_clear(struct copies *copies, struct text *text)
+text_clear(struct replicas *replicas, struct text *text)
 {
-	copies->bytes -= text->size;
+	replicas->bytes -= text->size;
 	free(text->bytes);
 	*text = (struct text){0};
 }
 
 static void
-copy_forget(struct copies *copies, struct copy *copy)
+copy_forget(struct replicas *replicas, struct copy *copy)
 {
-	text_clear(copies, &copy->whole);
-	text_clear(copies, &copy->coming);
-	*copy = copies->list[--copies->n];
-	copies->changes++;
+	text_clear(replicas, &copy->whole);
+	text_clear(replicas, &copy->coming);
+	*copy = replicas->list[--replicas->n];
+	replicas->changes++;
 }
 
 /* Finds or adds a node's replica. Returns NULL if the table is full. */
 static struct copy *
-copy_get(struct copies *copies, const char *node)
+copy_get(struct replicas *replicas, const char *node)
 {
-	struct copy *copy = copies->list;
+	struct copy *copy = replicas->list;
 
-	while (copy < copies->list + copies->n && strcmp(copy->node, node) != 0)
+	while (copy < replicas->list + replicas->n &&
+	    strcmp(copy->node, node) != 0)
 		copy++;
-	if (copy < copies->list + copies->n)
+	if (copy < replicas->list + replicas->n)
 		return copy;
-	if (copies->n == COPIES_MAX)
+	if (replicas->n == REPLICAS_MAX)
 		return NULL;
 	*copy = (struct copy){0};
 	strlcpy(copy->node, node, sizeof(copy->node));
-	copies->n++;
+	replicas->n++;
 	return copy;
 }
 
@@ -181,51 +182,53 @@ copy_get(struct copies *copies, const char *node)
  * until the new one is complete. Returns false if the new replica cannot fit.
  */
 static bool
-make_room(struct copies *copies, const char *node, size_t size, int64_t now)
+make_space(
+    struct replicas *replicas, const char *node, size_t size, int64_t now)
 {
 	for (;;) {
 		struct copy *stalest = NULL;
-		size_t n = 0, bytes = copies->bytes;
+		size_t n = 0, bytes = replicas->bytes;
 
-		for (size_t i = 0; i < copies->n; i++) {
-			struct copy *copy = &copies->list[i];
+		for (size_t i = 0; i < replicas->n; i++) {
+			struct copy *copy = &replicas->list[i];
 
 			if (strcmp(copy->node, node) == 0) {
 				bytes -= copy->whole.size + copy->coming.size;
 				continue;
 			}
 			n++;
-			if (stalest == NULL || copy->heard < stalest->heard)
+			if (stalest == NULL || copy->last_rx < stalest->last_rx)
 				stalest = copy;
 		}
-		if (n < COPIES_MAX && bytes + size <= COPIES_BYTES_MAX)
+		if (n < REPLICAS_MAX && bytes + size <= REPLICAS_BYTES_MAX)
 			return true;
-		if (size > COPIES_BYTES_MAX || stalest == NULL ||
-		    now - stalest->heard < STALE_SECONDS)
+		if (size > REPLICAS_BYTES_MAX || stalest == NULL ||
+		    now - stalest->last_rx < STALE_SECONDS)
 			return false;
-		copy_forget(copies, stalest);
+		copy_forget(replicas, stalest);
 	}
 }
 
 static void
-adopt(struct copies *copies, struct copy *copy, int64_t now)
+adopt(struct replicas *replicas, struct copy *copy, int64_t now)
 {
 	if (copy->whole.bytes != NULL)
 		flows_adopt(
-		    copies->flows, copy->whole.bytes, copy->whole.len, now);
+		    replicas->flows, copy->whole.bytes, copy->whole.len, now);
 }
 
 void
-copies_adopt(struct copies *copies, int64_t now)
+replicas_adopt(struct replicas *replicas, int64_t now)
 {
-	for (size_t i = copies->n; nodes_listed(copies->nodes) && i-- > 0;) {
-		struct copy *copy = &copies->list[i];
+	for (size_t i = replicas->n;
+	    nodes_listed(replicas->nodes) && i-- > 0;) {
+		struct copy *copy = &replicas->list[i];
 
-		if (!nodes_has(copies->nodes, copy->node))
-			adopt(copies, copy, now);
-		else if (now - copy->heard <= FLOWS_KEEP_SECONDS)
+		if (!nodes_has(replicas->nodes, copy->node))
+			adopt(replicas, copy, now);
+		else if (now - copy->last_rx <= FLOWS_KEEP_SECONDS)
 			continue;
-		copy_forget(copies, copy);
+		copy_forget(replicas, copy);
 	}
 }
 
@@ -234,28 +237,28 @@ copies_adopt(struct copies *copies, int64_t now)
  * that the node chooses another replica node.
  */
 static void
-take_part(struct copies *copies, const char *node, struct header header,
+take_part(struct replicas *replicas, const char *node, struct header header,
     const uint8_t *bytes, size_t len, int64_t now)
 {
 	struct copy *copy;
 	struct text *text;
 
-	if (header.size == 0 || !nodes_has(copies->nodes, node) ||
-	    !make_room(copies, node, header.size, now) ||
-	    (copy = copy_get(copies, node)) == NULL)
+	if (header.size == 0 || !nodes_has(replicas->nodes, node) ||
+	    !make_space(replicas, node, header.size, now) ||
+	    (copy = copy_get(replicas, node)) == NULL)
 		return;
-	copy->heard = now;
+	copy->last_rx = now;
 	text = copy->whole.digest == header.digest &&
 		copy->whole.size == header.size
 	    ? &copy->whole
 	    : &copy->coming;
 	if (text->digest != header.digest || text->size != header.size) {
-		text_clear(copies, text);
+		text_clear(replicas, text);
 		if ((text->bytes = malloc(header.size)) == NULL)
 			return;
 		text->id = header.id;
 		text->digest = header.digest;
-		copies->bytes += text->size = header.size;
+		replicas->bytes += text->size = header.size;
 	}
 	if (header.offset == text->len && len <= text->size - text->len) {
 		memcpy(text->bytes + text->len, bytes, len);
@@ -265,13 +268,13 @@ take_part(struct copies *copies, const char *node, struct header header,
 	header.offset = (uint32_t)text->len;
 	if (text == &copy->coming && text->len == text->size) {
 		if (text->id != copy->whole.id)
-			adopt(copies, copy, now);
-		text_clear(copies, &copy->whole);
+			adopt(replicas, copy, now);
+		text_clear(replicas, &copy->whole);
 		copy->whole = *text;
 		*text = (struct text){0};
-		copies->changes++;
+		replicas->changes++;
 	}
-	tell(copies, node, header, "", 0);
+	send_changes(replicas, node, header, "", 0);
 }
 
 /*
@@ -280,23 +283,26 @@ take_part(struct copies *copies, const char *node, struct header header,
  * created in an earlier hour, if there is one.
  */
 static void
-consider(const struct node_info *node, const char *detail, void *arg)
+rank_candidate(const struct node_info *node, const char *detail, void *arg)
 {
 	struct choice *choice = arg;
-	const struct keeper *keeper = choice->keeper;
-	const struct keeper *keepers = choice->copies->keepers;
-	uint64_t rank = digest(digest(choice->copies->flows->id, node->name,
-				   strlen(node->name)),
-			    &keeper->failures, sizeof(keeper->failures)) +
+	const struct replica_node *replica_node = choice->replica_node;
+	const struct replica_node *replica_nodes =
+	    choice->replicas->replica_nodes;
+	uint64_t rank =
+	    digest(digest(choice->replicas->flows->id, node->name,
+		       strlen(node->name)),
+		&replica_node->failures, sizeof(replica_node->failures)) +
 	    UINT64_C(1);
 
 	if (node->foreign || strcmp(node->name, choice->own->name) == 0 ||
-	    strcmp(node->name, keepers[keeper == keepers].node) == 0)
+	    strcmp(node->name,
+		replica_nodes[replica_node == replica_nodes].node) == 0)
 		return;
-	if (keeper == keepers && keeper->failures % 2 == 0 &&
+	if (replica_node == replica_nodes && replica_node->failures % 2 == 0 &&
 	    strncmp(node->created, choice->own->created, HOUR_LEN - 1) < 0)
 		rank += UINT64_C(1) << 33;
-	if (strcmp(node->name, keeper->node) == 0)
+	if (strcmp(node->name, replica_node->node) == 0)
 		rank = 1; /* it has timed out */
 	if (rank > choice->best) {
 		choice->best = rank;
@@ -305,15 +311,16 @@ consider(const struct node_info *node, const char *detail, void *arg)
 }
 
 static void
-choose(struct copies *copies, struct keeper *keeper)
+choose(struct replicas *replicas, struct replica_node *replica_node)
 {
 	struct choice choice = {
-	    copies, keeper, nodes_own(copies->nodes), .node = ""};
+	    replicas, replica_node, nodes_own(replicas->nodes), .node = ""};
 
 	if (choice.own != NULL)
-		nodes_each(copies->nodes, consider, &choice);
-	*keeper = (struct keeper){.failures = keeper->failures};
-	strlcpy(keeper->node, choice.node, sizeof(keeper->node));
+		nodes_each(replicas->nodes, rank_candidate, &choice);
+	*replica_node =
+	    (struct replica_node){.failures = replica_node->failures};
+	strlcpy(replica_node->node, choice.node, sizeof(replica_node->node));
 }
 
 /*
@@ -321,70 +328,74 @@ choose(struct copies *copies, struct keeper *keeper)
  * checks that the replica still exists.
  */
 static void
-send_part(struct copies *copies, struct keeper *keeper, int64_t now)
+send_part(
+    struct replicas *replicas, struct replica_node *replica_node, int64_t now)
 {
-	const struct text *ours = &copies->ours;
+	const struct text *ours = &replicas->ours;
 
-	keeper->asked = now;
-	if (keeper->awaited == 0)
-		keeper->awaited = now;
-	tell(copies, keeper->node,
+	replica_node->asked = now;
+	if (replica_node->awaited == 0)
+		replica_node->awaited = now;
+	send_changes(replicas, replica_node->node,
 	    (struct header){KIND_PART, ours->id, ours->digest,
-		(uint32_t)ours->size, (uint32_t)keeper->has},
-	    ours->bytes + keeper->has,
-	    MIN(ours->size - keeper->has,
-		COPIES_MESSAGE_MAX - sizeof(struct header)));
+		(uint32_t)ours->size, (uint32_t)replica_node->has},
+	    ours->bytes + replica_node->has,
+	    MIN(ours->size - replica_node->has,
+		REPLICAS_MESSAGE_MAX - sizeof(struct header)));
 }
 
 static void
-renew_ours(struct copies *copies, int64_t now)
+renew_ours(struct replicas *replicas, int64_t now)
 {
-	struct text text = {copies->flows->id};
+	struct text text = {replicas->flows->id};
 	FILE *file;
 
-	if (copies->ours.bytes != NULL &&
-	    llabs(now - copies->ours_at) <
-		(copies->ours_changes != copies->flows->changes
-			? (int64_t)copies->ours.size / BYTES_PER_SECOND
+	if (replicas->ours.bytes != NULL &&
+	    llabs(now - replicas->ours_at) <
+		(replicas->ours_changes != replicas->flows->changes
+			? (int64_t)replicas->ours.size / BYTES_PER_SECOND
 			: REFRESH_SECONDS))
 		return;
 	if ((file = open_memstream(&text.bytes, &text.size)) == NULL)
 		return;
-	flows_save(copies->flows, file);
+	flows_save(replicas->flows, file);
 	if (fclose(file) != 0) {
 		free(text.bytes);
 		return;
 	}
 	text.digest = digest(0, text.bytes, text.size);
-	free(copies->ours.bytes);
-	copies->ours = text;
-	copies->ours_at = now;
-	copies->ours_changes = copies->flows->changes;
-	for (size_t i = 0; i < KEEPERS; i++)
-		copies->keepers[i].has = copies->keepers[i].asked = 0;
+	free(replicas->ours.bytes);
+	replicas->ours = text;
+	replicas->ours_at = now;
+	replicas->ours_changes = replicas->flows->changes;
+	for (size_t i = 0; i < REPLICA_NODES; i++)
+		replicas->replica_nodes[i].has =
+		    replicas->replica_nodes[i].asked = 0;
 }
 
 void
-copies_tick(struct copies *copies, int64_t now)
+replicas_tick(struct replicas *replicas, int64_t now)
 {
-	renew_ours(copies, now);
-	for (size_t i = 0; copies->ours.bytes != NULL && i < KEEPERS; i++) {
-		struct keeper *keeper = &copies->keepers[i];
-		const bool silent = keeper->awaited != 0 &&
-		    llabs(now - keeper->awaited) >= SILENCE_SECONDS;
+	renew_ours(replicas, now);
+	for (size_t i = 0; replicas->ours.bytes != NULL && i < REPLICA_NODES;
+	    i++) {
+		struct replica_node *replica_node = &replicas->replica_nodes[i];
+		const bool silent = replica_node->awaited != 0 &&
+		    llabs(now - replica_node->awaited) >= SILENCE_SECONDS;
 
-		keeper->failures += silent;
-		if (silent || !nodes_has(copies->nodes, keeper->node))
-			choose(copies, keeper);
-		if (keeper->node[0] != '\0' &&
-		    llabs(now - keeper->asked) >=
-			(keeper->awaited != 0 ? RETRY_SECONDS : CHECK_SECONDS))
-			send_part(copies, keeper, now);
+		replica_node->failures += silent;
+		if (silent || !nodes_has(replicas->nodes, replica_node->node))
+			choose(replicas, replica_node);
+		if (replica_node->node[0] != '\0' &&
+		    llabs(now - replica_node->asked) >=
+			(replica_node->awaited != 0 ? RETRY_SECONDS
+						    : CHECK_SECONDS))
+			send_part(replicas, replica_node, now);
 	}
 }
 
 void
-copies_hear(struct copies *copies, const char *node, const uint8_t *data,
+replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
     size_t len, int64_t now)
 {
 	struct header header;
@@ -396,54 +407,55 @@ copies_hear(struct copies *copies, const char *node, const uint8_t *data,
 	    be32toh(header.digest), be32toh(header.size),
 	    be32toh(header.offset)};
 	if (header.kind == KIND_PART)
-		take_part(copies, node, header, data + sizeof(header),
+		take_part(replicas, node, header, data + sizeof(header),
 		    len - sizeof(header), now);
-	for (size_t i = 0; header.kind == KIND_HAVE && i < KEEPERS; i++) {
-		struct keeper *keeper = &copies->keepers[i];
+	for (size_t i = 0; header.kind == KIND_HAVE && i < REPLICA_NODES; i++) {
+		struct replica_node *replica_node = &replicas->replica_nodes[i];
 
 		/*
 		 * Ignore duplicate acknowledgements, which would double the
 		 * traffic.
 		 */
-		if (keeper->awaited == 0 || strcmp(keeper->node, node) != 0 ||
-		    header.digest != copies->ours.digest ||
-		    header.offset > copies->ours.size ||
-		    (header.offset == keeper->has &&
-			header.offset < copies->ours.size))
+		if (replica_node->awaited == 0 ||
+		    strcmp(replica_node->node, node) != 0 ||
+		    header.digest != replicas->ours.digest ||
+		    header.offset > replicas->ours.size ||
+		    (header.offset == replica_node->has &&
+			header.offset < replicas->ours.size))
 			continue;
-		keeper->awaited = 0;
-		if ((keeper->has = header.offset) < copies->ours.size)
-			send_part(copies, keeper, now);
+		replica_node->awaited = 0;
+		if ((replica_node->has = header.offset) < replicas->ours.size)
+			send_part(replicas, replica_node, now);
 	}
 }
 
 uint64_t
-copies_changes(const struct copies *copies)
+replicas_changes(const struct replicas *replicas)
 {
-	return copies->changes;
+	return replicas->changes;
 }
 
 /* Each replica is a line [NODE, ID, HEARD, SIZE], followed by SIZE bytes. */
 void
-copies_save(const struct copies *copies, FILE *file)
+replicas_save(const struct replicas *replicas, FILE *file)
 {
-	for (size_t i = 0; i < copies->n; i++) {
-		const struct copy *copy = &copies->list[i];
+	for (size_t i = 0; i < replicas->n; i++) {
+		const struct copy *copy = &replicas->list[i];
 
 		if (copy->whole.bytes == NULL)
 			continue;
 		fprintf(file, "[\"%s\",%u,%lld,%zu]\n", copy->node,
-		    copy->whole.id, (long long)copy->heard, copy->whole.size);
+		    copy->whole.id, (long long)copy->last_rx, copy->whole.size);
 		fwrite(copy->whole.bytes, 1, copy->whole.size, file);
 	}
 }
 
 void
-copies_load(struct copies *copies, const char *file, size_t len)
+replicas_load(struct replicas *replicas, const char *file, size_t len)
 {
 	const char *at = len > 0 ? memmem(file, len, "\n{}\n", 4) : NULL, *end;
 	const char *node;
-	json_int_t id, heard, size;
+	json_int_t id, last_rx, size;
 	struct copy *copy;
 
 	for (at = at != NULL ? at + 4 : NULL; at != NULL &&
@@ -451,20 +463,20 @@ copies_load(struct copies *copies, const char *file, size_t len)
 		json_t *line = json_loadb(at, (size_t)(end++ - at), 0, NULL);
 
 		at = NULL;
-		if (json_unpack(line, "[sIII]", &node, &id, &heard, &size) ==
+		if (json_unpack(line, "[sIII]", &node, &id, &last_rx, &size) ==
 			0 &&
-		    node_name_valid(node) && heard > 0 && size > 0 &&
+		    node_name_valid(node) && last_rx > 0 && size > 0 &&
 		    size <= file + len - end &&
-		    copies->bytes + (size_t)size <= COPIES_BYTES_MAX &&
-		    (copy = copy_get(copies, node)) != NULL &&
+		    replicas->bytes + (size_t)size <= REPLICAS_BYTES_MAX &&
+		    (copy = copy_get(replicas, node)) != NULL &&
 		    copy->whole.bytes == NULL &&
 		    (copy->whole.bytes = malloc((size_t)size)) != NULL) {
 			copy->whole = (struct text){(uint32_t)id,
 			    digest(0, end, (size_t)size), (size_t)size,
 			    (size_t)size,
 			    memcpy(copy->whole.bytes, end, (size_t)size)};
-			copy->heard = heard;
-			copies->bytes += (size_t)size;
+			copy->last_rx = last_rx;
+			replicas->bytes += (size_t)size;
 			at = end + size;
 		}
 		json_decref(line);

@@ -20,7 +20,7 @@ static char *end_key(const json_t *);
 static size_t end_size(const struct end *);
 static void end_clear(struct end *);
 static void keep_shared_labels(struct end *, json_t *, const struct end *);
-static const char *causer(const struct flow *);
+static const char *quota_namespace(const struct flow *);
 static bool count(struct flows *, const struct flow *, int, json_int_t);
 static void lose_flow(struct flows *, const struct flow *);
 static struct flow *in_group(struct flow *, const struct flow *);
@@ -31,7 +31,7 @@ static void widen(struct flows *, struct flow *, const struct flow *);
 static int distance(const struct flow *, const struct flow *);
 static struct flow *closest(struct flow *, size_t);
 static struct flow *to_fold(struct flows *, const struct flow *);
-static bool settle_twin(struct flows *, struct flow *);
+static bool merge_opposite_verdict(struct flows *, struct flow *);
 
 RB_GENERATE(end_tree, end, entry, end_compare)
 RB_GENERATE(flow_tree, flow, entry, flow_compare)
@@ -61,7 +61,7 @@ flow_compare(const struct flow *a, const struct flow *b)
 	if ((order = group_compare(a, b)) != 0 ||
 	    (order = a->port - b->port) != 0)
 		return order;
-	return ipaddr_compare(a->span.low, b->span.low);
+	return ipaddr_compare(a->addr_range.low, b->addr_range.low);
 }
 
 struct flows *
@@ -77,7 +77,7 @@ flows_new(struct cluster *cluster, struct subnet range, int64_t now)
 	}
 	flows->cluster = cluster;
 	flows->since = now;
-	zones_init(&flows->zones, range, &cluster->twins);
+	zones_init(&flows->zones, range, &cluster->ip6map);
 	return flows;
 }
 
@@ -248,7 +248,7 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
 
 /* Returns the namespace against whose quota the flow counts. */
 static const char *
-causer(const struct flow *flow)
+quota_namespace(const struct flow *flow)
 {
 	return flow
 	    ->ends[flow->ends[EGRESS]->kind == END_WORKLOAD ? EGRESS : INGRESS]
@@ -262,7 +262,7 @@ causer(const struct flow *flow)
 static bool
 count(struct flows *flows, const struct flow *flow, int n, json_int_t most)
 {
-	const char *namespace = causer(flow);
+	const char *namespace = quota_namespace(flow);
 	const json_int_t used =
 	    json_integer_value(json_object_get(flows->used, namespace)) + n;
 
@@ -287,7 +287,7 @@ lose_flow(struct flows *flows, const struct flow *flow)
 		if (end->kind == END_WORKLOAD &&
 		    (most == NULL || end->refs > most->refs) &&
 		    (flows->n >= FLOWS_MAX ||
-			strcmp(end->namespace, causer(flow)) == 0))
+			strcmp(end->namespace, quota_namespace(flow)) == 0))
 			most = end;
 	shown = most != NULL ? json_loads(most->shown, 0, NULL) : NULL;
 	flows_lose(flows, 1, flow->ends[EGRESS]->namespace,
@@ -348,16 +348,17 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 
 	wide.port = MIN(flow->port, like->port);
 	wide.end_port = MAX(flow->end_port, like->end_port);
-	wide.span = span_join(flow->span, like->span);
+	wide.addr_range = addr_range_join(flow->addr_range, like->addr_range);
 	renew(&wide, like);
 	flows->changes += wide.port != flow->port ||
 	    wide.end_port != flow->end_port ||
-	    !span_covers(flow->span, wide.span);
+	    !addr_range_covers(flow->addr_range, wide.addr_range);
 	if (flow_compare(&wide, flow) == 0) {
 		*flow = wide;
 	} else if ((other = RB_FIND(flow_tree, &flows->all, &wide)) != NULL) {
 		other->end_port = MAX(other->end_port, wide.end_port);
-		other->span = span_join(other->span, wide.span);
+		other->addr_range =
+		    addr_range_join(other->addr_range, wide.addr_range);
 		renew(other, &wide);
 		flow_free(flows, flow);
 	} else {
@@ -375,7 +376,8 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 static int
 distance(const struct flow *a, const struct flow *b)
 {
-	const int bits = SPAN_BITS - span_length(span_join(a->span, b->span));
+	const int bits = ADDR_RANGE_BITS -
+	    addr_range_length(addr_range_join(a->addr_range, b->addr_range));
 
 	if (b->port <= a->end_port)
 		return bits;
@@ -423,21 +425,21 @@ to_fold(struct flows *flows, const struct flow *like)
  * nothing is left to do.
  */
 static bool
-settle_twin(struct flows *flows, struct flow *like)
+merge_opposite_verdict(struct flows *flows, struct flow *like)
 {
-	struct flow key = *like, *twin;
+	struct flow key = *like, *addr6;
 
 	key.is.passed = !like->is.passed;
-	if ((twin = RB_FIND(flow_tree, &flows->all, &key)) == NULL ||
-	    twin->end_port != like->end_port ||
-	    !ipaddr_equal(twin->span.high, like->span.high))
+	if ((addr6 = RB_FIND(flow_tree, &flows->all, &key)) == NULL ||
+	    addr6->end_port != like->end_port ||
+	    !ipaddr_equal(addr6->addr_range.high, like->addr_range.high))
 		return false;
-	if (twin->is.passed) {
-		renew(twin, like);
+	if (addr6->is.passed) {
+		renew(addr6, like);
 		return true;
 	}
-	renew(like, twin);
-	flow_free(flows, twin);
+	renew(like, addr6);
+	flow_free(flows, addr6);
 	return false;
 }
 
@@ -451,13 +453,14 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 	const int part = given->is.passed ? 1 : 2;
 	struct flow like = *given, *flow, *next, gone;
 
-	if (settle_twin(flows, &like))
+	if (merge_opposite_verdict(flows, &like))
 		return;
 	if ((flow = RB_FIND(flow_tree, &flows->all, &like)) == NULL && fold)
 		for (flow = group_first(flows, &like); flow != NULL &&
 		    (flow->port > like.port || flow->end_port < like.end_port ||
-			span_length(span_join(flow->span, like.span)) <
-			    span_length(flow->span));)
+			addr_range_length(addr_range_join(
+			    flow->addr_range, like.addr_range)) <
+			    addr_range_length(flow->addr_range));)
 			flow = GROUP_NEXT(flow);
 	if (flow != NULL) {
 		widen(flows, flow, &like);

@@ -61,7 +61,7 @@ struct flow {
 	/* Flows that agree in the fields above are a group. */
 	uint16_t port, end_port; /* inclusive; both were observed */
 	/* addresses of the END_ADDRESSES; both bounds were observed */
-	struct span span;
+	struct addr_range addr_range;
 	/* the last connection */
 	struct ipaddr last_addrs[DIRECTIONS];
 	uint16_t last_port;
@@ -139,10 +139,10 @@ enum direction flow_outside(const struct flow *flow);
 /*
  * notes.c: resolves the ends of a connection from the flow log, and records it.
  */
-void flows_note(struct flows *flows, const struct policy_denied *connection,
+void flows_resolve(struct flows *flows, const struct policy_denied *connection,
     bool passed, int64_t now);
 /* Counts the packets between two addresses that the kernel could not log. */
-void flows_note_lost(
+void flows_count_lost(
     struct flows *flows, const struct policy_denied *connection, int64_t now);
 /*
  * Records the waiting connections whose pods are known, or that have timed out.

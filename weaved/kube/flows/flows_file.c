@@ -45,7 +45,7 @@ static bool take_time(const struct reader *, json_int_t *);
 static bool load_losses(struct reader *, json_t *);
 static bool load_header(struct reader *, json_t *, json_int_t *);
 static bool load_end(struct reader *, json_t *);
-static bool load_span(
+static bool load_addr_range(
     const struct reader *, struct flow *, bool, const char *const *);
 static bool load_flow(struct reader *, json_t *);
 static bool load(struct reader *);
@@ -53,7 +53,7 @@ static bool load(struct reader *);
 static void
 save_flow(const struct flow *flow, FILE *file)
 {
-	const bool spans =
+	const bool addr_ranges =
 	    flow_outside(flow) != DIRECTIONS && flow->is.zone != ZONE_ANY;
 	char texts[4][IPADDR_STRLEN];
 
@@ -66,8 +66,8 @@ save_flow(const struct flow *flow, FILE *file)
 	    ipaddr_format(flow->last_addrs[EGRESS], texts[0]),
 	    ipaddr_format(flow->last_addrs[INGRESS], texts[1]), flow->end_port,
 	    flow->last_port, flow->is.own_node,
-	    spans ? ipaddr_format(flow->span.low, texts[2]) : "",
-	    spans ? ipaddr_format(flow->span.high, texts[3]) : "");
+	    addr_ranges ? ipaddr_format(flow->addr_range.low, texts[2]) : "",
+	    addr_ranges ? ipaddr_format(flow->addr_range.high, texts[3]) : "");
 }
 
 void
@@ -185,7 +185,7 @@ load_end(struct reader *reader, json_t *line)
 	    !json_is_object(pod))
 		return false;
 	loaded->our_node = node != NULL &&
-	    strcmp(node, term_string(reader->flows->cluster->node)) == 0;
+	    strcmp(node, intern_string(reader->flows->cluster->node)) == 0;
 	loaded->address =
 	    node == NULL && json_object_get(shown, "Address") != NULL;
 	loaded->end = flows_end(reader->flows,
@@ -198,25 +198,26 @@ load_end(struct reader *reader, json_t *line)
 
 /* Sets the address range and zone of a flow that has END_ADDRESSES. */
 static bool
-load_span(const struct reader *reader, struct flow *flow, bool single,
+load_addr_range(const struct reader *reader, struct flow *flow, bool single,
     const char *const *bounds)
 {
 	const struct ipaddr last = flow->last_addrs[flow_outside(flow)];
-	struct span *span = &flow->span;
+	struct addr_range *addr_range = &flow->addr_range;
 
-	*span = (struct span){last, last};
+	*addr_range = (struct addr_range){last, last};
 	flow->is.zone = zone_of(&reader->flows->zones, last);
 	if (bounds[0][0] != '\0')
-		return ipaddr_parse(bounds[0], &span->low) &&
-		    ipaddr_parse(bounds[1], &span->high) &&
-		    span_covers(*span, (struct span){last, last});
+		return ipaddr_parse(bounds[0], &addr_range->low) &&
+		    ipaddr_parse(bounds[1], &addr_range->high) &&
+		    addr_range_covers(
+			*addr_range, (struct addr_range){last, last});
 	if (single)
 		return true;
 	flow->is.zone = ZONE_ANY;
-	*span = (struct span){IPADDR4(1), IPADDR4(UINT32_MAX)};
+	*addr_range = (struct addr_range){IPADDR4(1), IPADDR4(UINT32_MAX)};
 	if (flow->is.ipv6) {
-		span->low = (struct ipaddr){{1}};
-		memset(&span->high, UINT8_MAX, sizeof(span->high));
+		addr_range->low = (struct ipaddr){{1}};
+		memset(&addr_range->high, UINT8_MAX, sizeof(addr_range->high));
 	}
 	return true;
 }
@@ -258,7 +259,7 @@ load_flow(struct reader *reader, json_t *line)
 	flow.last = last;
 	if (flow.end_port < flow.port ||
 	    ((outside = flow_outside(&flow)) != DIRECTIONS &&
-		!load_span(
+		!load_addr_range(
 		    reader, &flow, reader->ends[at[outside]].address, bounds)))
 		return false;
 	flows_put(reader->flows, &flow, reader->now != 0);

@@ -2,8 +2,8 @@
  * Predicts what the policies of a dry run would do to a recorded flow.
  *
  * A flow covers too many connections to evaluate them all, so it is sampled.
- * judge_begin() collects each label, port and address at which any current or
- * new policy could change its verdict. A flow's samples are the combinations
+ * evaluator_begin() collects each label, port and address at which any current
+ * or new policy could change its verdict. A flow's samples are the combinations
  * of: a client pod and a server pod for each distinct pod_signature(), and the
  * first port and address of each interval between those boundaries.
  *
@@ -23,9 +23,10 @@
  *  6. UNCERTAIN otherwise: folding may have added the broken ports or
  *     addresses to the flow's ranges, although no pod ever used them.
  *
- * judge_tried() returns the worst outcome of all pairs, in the order of enum
- * outcome. BREAKS becomes BREAKS_SOME if another pair passes. The outcome is at
- * least UNCERTAIN if a workload has more than JUDGE_PODS_MAX kinds of pods.
+ * evaluate_dry_run() returns the worst outcome of all pairs, in the order of
+ * enum outcome. BREAKS becomes BREAKS_SOME if another pair passes. The outcome
+ * is at least UNCERTAIN if a workload has more than EVALUATOR_PODS_MAX kinds of
+ * pods.
  */
 
 #include <stdlib.h>
@@ -41,7 +42,7 @@
 #include "weaved/kube/policy/object.h"
 #include "weaved/kube/policy/tiers.h"
 
-#define MARKS_MAX (1u << 21) /* elements in each array of struct judge */
+#define MARKS_MAX (1u << 21) /* elements in each array of struct evaluator */
 #define SAMPLES_MAX 16384 /* most connections evaluated for one flow */
 
 /* One of the connections that a flow stands for. */
@@ -59,7 +60,7 @@ enum passage {
 };
 
 struct tally {
-	size_t judged, passing, broken, named;
+	size_t evaluated, passing, broken, named;
 	json_t *reasons; /* why the first broken sample is refused */
 };
 
@@ -68,36 +69,37 @@ static int compare_ports(const void *, const void *);
 static int compare_addrs(const void *, const void *);
 static void sort_marks(
     void *, size_t *, size_t, int (*)(const void *, const void *));
-static void mark_span(struct judge *, struct span);
-static void mark_term(struct judge *, const struct term *);
-static void mark_namespace(struct judge *, struct namespace *);
-static void mark_tiers(struct judge *, const struct cluster *);
-static bool is_marked(const struct judge *, const struct term *);
-static struct term *pod_signature(const struct judge *, const struct pod *);
-static void find_pods(const struct judge *, struct stand_in *);
-static json_t *name_decider(const struct opinion *);
+static void mark_addr_range(struct evaluator *, struct addr_range);
+static void mark_intern(struct evaluator *, const struct intern *);
+static void mark_namespace(struct evaluator *, struct namespace *);
+static void mark_tiers(struct evaluator *, const struct cluster *);
+static bool is_marked(const struct evaluator *, const struct intern *);
+static struct intern *pod_signature(
+    const struct evaluator *, const struct pod *);
+static void find_pods(const struct evaluator *, struct stand_in *);
+static json_t *name_decider(const struct side *);
 static void add_deciders(const struct connection *, bool, json_t *);
 static void add_reasons(const struct connection *, json_t *);
 static enum passage passes(
-    const struct judge *, const struct sample *, bool, json_t *);
+    const struct evaluator *, const struct sample *, bool, json_t *);
 static void try_sample(
-    const struct judge *, const struct sample *, struct tally *);
-static uint32_t next_port(const struct judge *, const struct sample *);
-static bool next_addr(const struct judge *, struct sample *);
-static bool seen_breaks(const struct judge *, struct sample);
+    const struct evaluator *, const struct sample *, struct tally *);
+static uint32_t next_port(const struct evaluator *, const struct sample *);
+static bool next_addr(const struct evaluator *, struct sample *);
+static bool seen_breaks(const struct evaluator *, struct sample);
 static enum outcome try_pods(
-    const struct judge *, struct sample, struct tally *);
+    const struct evaluator *, struct sample, struct tally *);
 static bool choose_pods(struct sample *, size_t);
 static struct sample last_sample(const struct flow *);
 
-#define MARK(judge, array, value)                                  \
-	do {                                                       \
-		__typeof__((judge)->array) slot = ARRAY_APPEND(    \
-		    (judge)->array, (judge)->n##array, MARKS_MAX); \
-		if (slot != NULL)                                  \
-			*slot = (value);                           \
-		else                                               \
-			(judge)->failed = true;                    \
+#define MARK(evaluator, array, value)                                      \
+	do {                                                               \
+		__typeof__((evaluator)->array) slot = ARRAY_APPEND(        \
+		    (evaluator)->array, (evaluator)->n##array, MARKS_MAX); \
+		if (slot != NULL)                                          \
+			*slot = (value);                                   \
+		else                                                       \
+			(evaluator)->failed = true;                        \
 	} while (0)
 
 static int
@@ -139,179 +141,183 @@ sort_marks(void *marks, size_t *n, size_t size,
 }
 
 static void
-mark_span(struct judge *judge, struct span span)
+mark_addr_range(struct evaluator *evaluator, struct addr_range addr_range)
 {
-	MARK(judge, addrs, span.low);
-	MARK(judge, addrs, span_next(span.high));
+	MARK(evaluator, addrs, addr_range.low);
+	MARK(evaluator, addrs, addr_range_next(addr_range.high));
 }
 
 static void
-mark_term(struct judge *judge, const struct term *term)
+mark_intern(struct evaluator *evaluator, const struct intern *intern)
 {
 	const struct policy_range *networks;
 	const struct range *ports;
 	size_t n;
 
-	if (term->kind == TERM_TEXT) {
-		MARK(judge, texts, (uintptr_t)term);
-	} else if (term->kind == TERM_PORTS) {
-		for (ports = ports_ranges(term, &n); n > 0; n--, ports++) {
-			MARK(judge, ports, ports->first);
-			MARK(judge, ports, ports->last + 1);
+	if (intern->kind == INTERN_TEXT) {
+		MARK(evaluator, texts, (uintptr_t)intern);
+	} else if (intern->kind == INTERN_PORTS) {
+		for (ports = ports_ranges(intern, &n); n > 0; n--, ports++) {
+			MARK(evaluator, ports, ports->first);
+			MARK(evaluator, ports, ports->last + 1);
 		}
-	} else if (term->kind == TERM_NETWORKS || term->kind == TERM_NETWORKS6)
-		for (networks = networks_ranges(term, &n); n-- > 0;)
-			mark_span(judge,
-			    (struct span){networks[n].first, networks[n].last});
-	for (uint32_t i = 0; i < term->nparts; i++)
-		mark_term(judge, term->parts[i]);
+	} else if (intern->kind == INTERN_NETWORKS ||
+	    intern->kind == INTERN_NETWORKS6)
+		for (networks = networks_ranges(intern, &n); n-- > 0;)
+			mark_addr_range(evaluator,
+			    (struct addr_range){
+				networks[n].first, networks[n].last});
+	for (uint32_t i = 0; i < intern->nparts; i++)
+		mark_intern(evaluator, intern->parts[i]);
 }
 
 static void
-mark_namespace(struct judge *judge, struct namespace *namespace)
+mark_namespace(struct evaluator *evaluator, struct namespace *namespace)
 {
 	struct policy *policy;
 
 	RB_FOREACH(policy, policy_tree, &namespace->policies) {
-		mark_term(judge, policy->spec.pods);
+		mark_intern(evaluator, policy->spec.pods);
 		for (enum direction i = 0; i < DIRECTIONS; i++)
-			mark_term(judge, policy->spec.rules[i]);
+			mark_intern(evaluator, policy->spec.rules[i]);
 	}
 }
 
 static void
-mark_tiers(struct judge *judge, const struct cluster *cluster)
+mark_tiers(struct evaluator *evaluator, const struct cluster *cluster)
 {
 	const struct tiered *policy;
 
 	TAILQ_FOREACH(policy, &cluster->tiers, entry) {
-		mark_term(judge, policy->spec.sure);
-		mark_term(judge, policy->spec.maybe);
+		mark_intern(evaluator, policy->spec.sure);
+		mark_intern(evaluator, policy->spec.maybe);
 		for (enum direction i = 0; i < DIRECTIONS; i++)
-			mark_term(judge, policy->spec.rules[i]);
+			mark_intern(evaluator, policy->spec.rules[i]);
 	}
 }
 
 bool
-judge_begin(struct judge *judge, struct flows *flows, struct tried *tried)
+evaluator_begin(
+    struct evaluator *evaluator, struct flows *flows, struct dry_run *dry_run)
 {
-	struct terms *terms = flows->cluster->terms;
+	struct interns *interns = flows->cluster->interns;
 	struct namespace namespace;
 	const char *marked = "";
-	struct term *name;
+	struct intern *name;
 	struct end *end;
 
-	*judge = (struct judge){flows, tried};
+	*evaluator = (struct evaluator){flows, dry_run};
 	RB_FOREACH(end, end_tree, &flows->ends) {
 		end->made = NULL;
 		if (strcmp(end->namespace, marked) == 0)
 			continue;
-		if ((name = term_text(terms, marked = end->namespace)) == NULL)
+		if ((name = intern_text(interns, marked = end->namespace)) ==
+		    NULL)
 			return false;
-		namespace = tried_present(flows->cluster, name);
-		mark_namespace(judge, &namespace);
-		term_drop(terms, name);
+		namespace = dry_run_present(flows->cluster, name);
+		mark_namespace(evaluator, &namespace);
+		intern_unref(interns, name);
 	}
-	mark_tiers(judge, flows->cluster);
-	for (size_t i = 0; tried != NULL && i < tried->nnamespaces; i++)
-		mark_namespace(judge, &tried->namespaces[i]);
-	if (tried != NULL && tried->has_tiers)
-		mark_tiers(judge, &tried->cluster);
+	mark_tiers(evaluator, flows->cluster);
+	for (size_t i = 0; dry_run != NULL && i < dry_run->nnamespaces; i++)
+		mark_namespace(evaluator, &dry_run->namespaces[i]);
+	if (dry_run != NULL && dry_run->has_tiers)
+		mark_tiers(evaluator, &dry_run->cluster);
 	for (size_t i = 0; i < ZONE_NETWORKS; i++)
-		mark_span(judge, flows->zones.networks[i]);
-	sort_marks(
-	    judge->texts, &judge->ntexts, sizeof(*judge->texts), compare_texts);
-	sort_marks(
-	    judge->ports, &judge->nports, sizeof(*judge->ports), compare_ports);
-	sort_marks(
-	    judge->addrs, &judge->naddrs, sizeof(*judge->addrs), compare_addrs);
-	return !judge->failed;
+		mark_addr_range(evaluator, flows->zones.networks[i]);
+	sort_marks(evaluator->texts, &evaluator->ntexts,
+	    sizeof(*evaluator->texts), compare_texts);
+	sort_marks(evaluator->ports, &evaluator->nports,
+	    sizeof(*evaluator->ports), compare_ports);
+	sort_marks(evaluator->addrs, &evaluator->naddrs,
+	    sizeof(*evaluator->addrs), compare_addrs);
+	return !evaluator->failed;
 }
 
 void
-judge_end(struct judge *judge)
+evaluator_end(struct evaluator *evaluator)
 {
-	struct terms *terms = judge->flows->cluster->terms;
+	struct interns *interns = evaluator->flows->cluster->interns;
 	struct stand_in *stand_in;
 
-	while ((stand_in = judge->stand_ins) != NULL) {
-		judge->stand_ins = stand_in->next;
-		pod_clear(terms, &stand_in->last);
-		term_drop(terms, stand_in->namespaces[0].name);
+	while ((stand_in = evaluator->stand_ins) != NULL) {
+		evaluator->stand_ins = stand_in->next;
+		pod_clear(interns, &stand_in->last);
+		intern_unref(interns, stand_in->namespaces[0].name);
 		json_decref(stand_in->shown);
 		free(stand_in);
 	}
-	free(judge->texts);
-	free(judge->ports);
-	free(judge->addrs);
+	free(evaluator->texts);
+	free(evaluator->ports);
+	free(evaluator->addrs);
 }
 
 static bool
-is_marked(const struct judge *judge, const struct term *text)
+is_marked(const struct evaluator *evaluator, const struct intern *text)
 {
-	const size_t i =
-	    ARRAY_PLACE(judge->texts, judge->ntexts, (uintptr_t)text);
+	const size_t i = ARRAY_LOWER_BOUND(
+	    evaluator->texts, evaluator->ntexts, (uintptr_t)text);
 
-	return i < judge->ntexts && judge->texts[i] == (uintptr_t)text;
+	return i < evaluator->ntexts && evaluator->texts[i] == (uintptr_t)text;
 }
 
 /*
  * Returns an interned signature of the pod's labels and named ports. All
  * policies treat pods with the same signature alike.
  */
-static struct term *
-pod_signature(const struct judge *judge, const struct pod *pod)
+static struct intern *
+pod_signature(const struct evaluator *evaluator, const struct pod *pod)
 {
-	struct draft draft = {judge->flows->cluster->terms};
+	struct builder builder = {evaluator->flows->cluster->interns};
 
-	draft_add(&draft, term_keep(pod->ports));
+	builder_add(&builder, intern_ref(pod->ports));
 	if (labels_unknown(pod->labels))
-		draft_add(&draft, term_keep(pod->labels));
+		builder_add(&builder, intern_ref(pod->labels));
 	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
-		struct term *label = pod->labels->parts[i];
+		struct intern *label = pod->labels->parts[i];
 
-		if (is_marked(judge, label->parts[0]))
-			draft_add(&draft,
-			    term_keep(is_marked(judge, label->parts[1])
+		if (is_marked(evaluator, label->parts[0]))
+			builder_add(&builder,
+			    intern_ref(is_marked(evaluator, label->parts[1])
 				    ? label
 				    : label->parts[0]));
 	}
-	draft_sort(&draft);
-	return draft_finish(&draft, TERM_VALUES);
+	builder_sort(&builder);
+	return builder_finish(&builder, INTERN_VALUES);
 }
 
 static void
-find_pods(const struct judge *judge, struct stand_in *stand_in)
+find_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
 {
-	struct terms *terms = judge->flows->cluster->terms;
-	struct term *known[JUDGE_PODS_MAX], *signature;
+	struct interns *interns = evaluator->flows->cluster->interns;
+	struct intern *known[EVALUATOR_PODS_MAX], *signature;
 	struct pod *pod;
 	size_t n = 0, i;
 
 	RB_FOREACH(pod, pod_tree, &stand_in->namespaces[0].pods) {
 		if (pod->address == NULL || !workload_has(stand_in->shown, pod))
 			continue;
-		signature = pod_signature(judge, pod);
+		signature = pod_signature(evaluator, pod);
 		for (i = 0; i < n && known[i] != signature;)
 			i++;
-		stand_in->more |= signature == NULL || i == JUDGE_PODS_MAX;
+		stand_in->more |= signature == NULL || i == EVALUATOR_PODS_MAX;
 		if (i < n || stand_in->more) {
-			term_drop(terms, signature);
+			intern_unref(interns, signature);
 			continue;
 		}
 		known[n] = signature;
 		stand_in->pods[n++] = pod;
 	}
 	for (stand_in->npods = n; n > 0;)
-		term_drop(terms, known[--n]);
+		intern_unref(interns, known[--n]);
 }
 
 struct stand_in *
-judge_stand_in(struct judge *judge, struct end *end)
+evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 {
-	struct cluster *cluster = judge->flows->cluster;
+	struct cluster *cluster = evaluator->flows->cluster;
 	struct stand_in *stand_in = end->made;
-	const struct namespace *tried;
+	const struct namespace *dry_run;
 	struct namespace *namespaces;
 	const char *addr;
 	json_t *json;
@@ -320,27 +326,27 @@ judge_stand_in(struct judge *judge, struct end *end)
 	if (stand_in != NULL ||
 	    (stand_in = calloc(1, sizeof(*stand_in))) == NULL)
 		return stand_in;
-	stand_in->next = judge->stand_ins;
-	judge->stand_ins = stand_in;
+	stand_in->next = evaluator->stand_ins;
+	evaluator->stand_ins = stand_in;
 	namespaces = stand_in->namespaces;
 	json = json_loads(end->pod, 0, NULL);
 	good = json != NULL && pod_parse(cluster, json, &stand_in->last);
 	json_decref(json);
 	stand_in->shown = json_loads(end->shown, 0, NULL);
-	namespaces[0].name = term_text(cluster->terms, end->namespace);
+	namespaces[0].name = intern_text(cluster->interns, end->namespace);
 	if (!good || stand_in->shown == NULL || namespaces[0].name == NULL)
 		return NULL;
-	namespaces[0] = tried_present(cluster, namespaces[0].name);
+	namespaces[0] = dry_run_present(cluster, namespaces[0].name);
 	stand_in->last.namespace = &namespaces[0];
-	if (judge->tried != NULL) {
-		tried = tried_namespace(judge->tried, end->namespace);
-		namespaces[1] = tried != NULL ? *tried : namespaces[0];
-		namespaces[1].cluster = &judge->tried->cluster;
+	if (evaluator->dry_run != NULL) {
+		dry_run = dry_run_namespace(evaluator->dry_run, end->namespace);
+		namespaces[1] = dry_run != NULL ? *dry_run : namespaces[0];
+		namespaces[1].cluster = &evaluator->dry_run->cluster;
 	}
 	addr = json_string_value(json_object_get(stand_in->shown, "Address"));
 	if (addr != NULL)
 		ipaddr_parse(addr, &stand_in->addr);
-	find_pods(judge, stand_in);
+	find_pods(evaluator, stand_in);
 	if (stand_in->npods == 0)
 		stand_in->pods[stand_in->npods++] = &stand_in->last;
 	return end->made = stand_in;
@@ -348,9 +354,9 @@ judge_stand_in(struct judge *judge, struct end *end)
 
 /* Names the cluster policy's rule that decided, or returns NULL if none did. */
 static json_t *
-name_decider(const struct opinion *opinion)
+name_decider(const struct side *side)
 {
-	const struct decider *last = verdict_decider(opinion);
+	const struct decider *last = verdict_decider(side);
 
 	if (last == NULL)
 		return NULL;
@@ -364,11 +370,11 @@ add_deciders(
     const struct connection *connection, bool allowed, json_t *deciders)
 {
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct opinion opinion = verdict_side(connection, i);
+		const struct side side = verdict_side(connection, i);
 		json_t *name;
 
-		if ((opinion.verdict < VERDICT_REFUSED) == allowed &&
-		    (name = name_decider(&opinion)) != NULL)
+		if ((side.verdict < VERDICT_REFUSED) == allowed &&
+		    (name = name_decider(&side)) != NULL)
 			json_object_set_new(deciders,
 			    i == INGRESS ? "Ingress" : "Egress", name);
 	}
@@ -382,23 +388,23 @@ static void
 add_reasons(const struct connection *connection, json_t *reasons)
 {
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct pod *pod = verdict_party(connection, i)->pod;
-		const struct opinion opinion = verdict_side(connection, i);
-		const bool denied = opinion.verdict == VERDICT_DENIED;
+		const struct pod *pod = verdict_conn_end(connection, i)->pod;
+		const struct side side = verdict_side(connection, i);
+		const bool denied = side.verdict == VERDICT_DENIED;
 		struct policy *policy;
 		json_t *names;
 
-		if (pod == NULL || opinion.verdict < VERDICT_REFUSED)
+		if (pod == NULL || side.verdict < VERDICT_REFUSED)
 			continue;
 		names = json_array();
 		if (denied)
-			json_array_append_new(names, name_decider(&opinion));
+			json_array_append_new(names, name_decider(&side));
 		RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
 			if (!denied && json_array_size(names) < 8 &&
 			    policy_isolates(policy, pod, i))
 				json_array_append_new(names,
 				    json_sprintf("%s/%s",
-					term_string(pod->namespace->name),
+					intern_string(pod->namespace->name),
 					policy->name));
 		json_object_set_new(
 		    reasons, i == INGRESS ? "Ingress" : "Egress", names);
@@ -410,11 +416,11 @@ add_reasons(const struct connection *connection, json_t *reasons)
  * NULL; it gets IsolatedBy with the file, and DecidedBy without the file.
  */
 static enum passage
-passes(const struct judge *judge, const struct sample *sample, bool with_file,
-    json_t *reasons)
+passes(const struct evaluator *evaluator, const struct sample *sample,
+    bool with_file, json_t *reasons)
 {
 	static struct address claimed;
-	const struct cluster *cluster = judge->flows->cluster;
+	const struct cluster *cluster = evaluator->flows->cluster;
 	const struct flow *flow = sample->flow;
 	struct connection connection = {
 	    .protocol = flow->is.protocol, .port = sample->port};
@@ -423,7 +429,7 @@ passes(const struct judge *judge, const struct sample *sample, bool with_file,
 	bool good;
 
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		struct party *party =
+		struct conn_end *conn_end =
 		    i == INGRESS ? &connection.server : &connection.client;
 		struct stand_in *stand_in = flow->ends[i]->made;
 		const enum end_kind kind = flow->ends[i]->kind;
@@ -438,14 +444,14 @@ passes(const struct judge *judge, const struct sample *sample, bool with_file,
 		    ? &claimed
 		    : NULL;
 		pods[i].held = 1;
-		*party = explain_party(cluster,
+		*conn_end = explain_conn_end(cluster,
 		    kind == END_ADDRESSES ? sample->addr : flow->last_addrs[i]);
-		party->pod = kind != END_ADDRESSES ? &pods[i] : NULL;
+		conn_end->pod = kind != END_ADDRESSES ? &pods[i] : NULL;
 		/*
 		 * An ipBlock with either address of a node admits the node's
 		 * bridge.
 		 */
-		party->bridge = stand_in->addr;
+		conn_end->bridge = stand_in->addr;
 	}
 	good = verdict_passes(&connection);
 	if (!good && flow->is.passed)
@@ -466,35 +472,36 @@ passes(const struct judge *judge, const struct sample *sample, bool with_file,
 }
 
 static void
-try_sample(
-    const struct judge *judge, const struct sample *sample, struct tally *tally)
+try_sample(const struct evaluator *evaluator, const struct sample *sample,
+    struct tally *tally)
 {
-	const enum passage now = passes(judge, sample, false, NULL);
+	const enum passage now = passes(evaluator, sample, false, NULL);
 	enum passage then;
 
-	tally->judged++;
+	tally->evaluated++;
 	if (now == REFUSED)
 		return;
 	tally->passing++;
-	then = passes(judge, sample, true,
+	then = passes(evaluator, sample, true,
 	    json_object_size(tally->reasons) == 0 ? tally->reasons : NULL);
 	tally->broken += then == REFUSED;
 	/* No NetworkPolicy can refuse what the tier Admin accepts. */
 	tally->named +=
-	    then == BY_NAME && (now == PASSES || judge->tried->has_tiers);
+	    then == BY_NAME && (now == PASSES || evaluator->dry_run->has_tiers);
 }
 
 /* Returns the next higher port that a policy may treat differently. */
 static uint32_t
-next_port(const struct judge *judge, const struct sample *sample)
+next_port(const struct evaluator *evaluator, const struct sample *sample)
 {
-	const struct term *named = sample->pods[INGRESS]->ports;
-	const size_t at =
-	    ARRAY_PLACE(judge->ports, judge->nports, sample->port + 1u);
-	uint32_t next = at < judge->nports ? judge->ports[at] : UINT32_MAX;
+	const struct intern *named = sample->pods[INGRESS]->ports;
+	const size_t at = ARRAY_LOWER_BOUND(
+	    evaluator->ports, evaluator->nports, sample->port + 1u);
+	uint32_t next =
+	    at < evaluator->nports ? evaluator->ports[at] : UINT32_MAX;
 
 	for (uint32_t i = 0; i < named->nparts; i++) {
-		const struct pod_port *number = term_data(named->parts[i]);
+		const struct pod_port *number = intern_data(named->parts[i]);
 		const uint32_t port =
 		    number->port + (number->port == sample->port);
 
@@ -509,26 +516,26 @@ next_port(const struct judge *judge, const struct sample *sample)
  * end of the flow's range.
  */
 static bool
-next_addr(const struct judge *judge, struct sample *sample)
+next_addr(const struct evaluator *evaluator, struct sample *sample)
 {
 	const struct flow *flow = sample->flow;
-	size_t low = 0, high = judge->naddrs;
+	size_t low = 0, high = evaluator->naddrs;
 
 	while (low < high) {
 		const size_t middle = low + (high - low) / 2;
 
-		if (ipaddr_compare(judge->addrs[middle], sample->addr) <= 0)
+		if (ipaddr_compare(evaluator->addrs[middle], sample->addr) <= 0)
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	for (; low < judge->naddrs &&
-	    ipaddr_compare(judge->addrs[low], flow->span.high) <= 0;
+	for (; low < evaluator->naddrs &&
+	    ipaddr_compare(evaluator->addrs[low], flow->addr_range.high) <= 0;
 	    low++) {
-		sample->addr = judge->addrs[low];
+		sample->addr = evaluator->addrs[low];
 		if (flow->is.zone == ZONE_ANY ||
 		    flow->is.zone ==
-			zone_of(&judge->flows->zones, sample->addr))
+			zone_of(&evaluator->flows->zones, sample->addr))
 			return true;
 	}
 	return false;
@@ -539,41 +546,43 @@ next_addr(const struct judge *judge, struct sample *sample)
  * rather than one that merely lies within the flow's ranges.
  */
 static bool
-seen_breaks(const struct judge *judge, struct sample sample)
+seen_breaks(const struct evaluator *evaluator, struct sample sample)
 {
 	const struct flow *flow = sample.flow;
 	struct tally tally = {0};
 
-	try_sample(judge, &sample, &tally);
+	try_sample(evaluator, &sample, &tally);
 	if (flow->is.zone == ZONE_ANY ||
 	    (flow->port != flow->end_port &&
-		!ipaddr_equal(flow->span.low, flow->span.high)))
+		!ipaddr_equal(flow->addr_range.low, flow->addr_range.high)))
 		return tally.broken > 0;
 	for (int i = 0; i < 2; i++) {
-		sample.addr = i == 0 ? flow->span.low : flow->span.high;
+		sample.addr =
+		    i == 0 ? flow->addr_range.low : flow->addr_range.high;
 		sample.port = i == 0 ? flow->port : flow->end_port;
-		try_sample(judge, &sample, &tally);
+		try_sample(evaluator, &sample, &tally);
 	}
 	return tally.broken > 0;
 }
 
 /* Tries all ports and addresses of a flow between the sample's two pods. */
 static enum outcome
-try_pods(const struct judge *judge, struct sample last, struct tally *tally)
+try_pods(
+    const struct evaluator *evaluator, struct sample last, struct tally *tally)
 {
 	const struct flow *flow = last.flow;
 	struct sample sample = last;
 
 	tally->passing = tally->broken = tally->named = 0;
 	for (uint32_t port = flow->port; port <= flow->end_port;
-	    port = next_port(judge, &sample)) {
+	    port = next_port(evaluator, &sample)) {
 		sample.port = (uint16_t)port;
-		sample.addr = flow->span.low;
+		sample.addr = flow->addr_range.low;
 		do {
-			if (tally->judged == SAMPLES_MAX)
+			if (tally->evaluated == SAMPLES_MAX)
 				return OUTCOME_UNCERTAIN;
-			try_sample(judge, &sample, tally);
-		} while (next_addr(judge, &sample));
+			try_sample(evaluator, &sample, tally);
+		} while (next_addr(evaluator, &sample));
 	}
 	if (tally->broken == 0 && tally->named > 0)
 		return OUTCOME_UNCERTAIN;
@@ -585,8 +594,8 @@ try_pods(const struct judge *judge, struct sample last, struct tally *tally)
 		return OUTCOME_UNCERTAIN;
 	if (tally->broken == tally->passing)
 		return OUTCOME_BREAKS;
-	return seen_breaks(judge, last) ? OUTCOME_BREAKS_SOME
-					: OUTCOME_UNCERTAIN;
+	return seen_breaks(evaluator, last) ? OUTCOME_BREAKS_SOME
+					    : OUTCOME_UNCERTAIN;
 }
 
 /* Chooses the pair of pods with this number. Returns false after the last. */
@@ -609,26 +618,27 @@ last_sample(const struct flow *flow)
 
 	return (struct sample){flow,
 	    .addr = outside != DIRECTIONS ? flow->last_addrs[outside]
-					  : flow->span.low,
+					  : flow->addr_range.low,
 	    flow->last_port};
 }
 
 bool
-judge_present(
-    const struct judge *judge, const struct flow *flow, json_t *deciders)
+evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
+    json_t *deciders)
 {
 	struct sample sample = last_sample(flow);
 
 	for (size_t i = 0; choose_pods(&sample, i); i++) {
 		json_object_clear(deciders);
-		if (passes(judge, &sample, false, deciders) != REFUSED)
+		if (passes(evaluator, &sample, false, deciders) != REFUSED)
 			return true;
 	}
 	return false;
 }
 
 enum outcome
-judge_tried(const struct judge *judge, const struct flow *flow, json_t *reasons)
+evaluate_dry_run(
+    const struct evaluator *evaluator, const struct flow *flow, json_t *reasons)
 {
 	const struct stand_in *client = flow->ends[EGRESS]->made,
 			      *server = flow->ends[INGRESS]->made;
@@ -639,7 +649,8 @@ judge_tried(const struct judge *judge, const struct flow *flow, json_t *reasons)
 	bool spared = false;
 
 	for (size_t i = 0; choose_pods(&sample, i); i++) {
-		const enum outcome outcome = try_pods(judge, sample, &tally);
+		const enum outcome outcome =
+		    try_pods(evaluator, sample, &tally);
 
 		spared |= outcome == OUTCOME_PASSES;
 		worst = outcome > worst ? outcome : worst;

@@ -11,7 +11,7 @@
 #include "weaved/kube/flows/tried.h"
 
 /* most pods of a workload that policies may treat differently */
-#define JUDGE_PODS_MAX 16
+#define EVALUATOR_PODS_MAX 16
 
 /* The pods that represent an end of a flow. The end's "made" points to this. */
 struct stand_in {
@@ -21,7 +21,7 @@ struct stand_in {
 	 * the running pods that policies treat differently, or only "last" if
 	 * none runs
 	 */
-	const struct pod *pods[JUDGE_PODS_MAX];
+	const struct pod *pods[EVALUATOR_PODS_MAX];
 	size_t npods;
 	bool more; /* there are more pods that differ */
 	struct pod last; /* the workload's last pod in the record */
@@ -29,9 +29,9 @@ struct stand_in {
 	struct stand_in *next;
 };
 
-struct judge {
+struct evaluator {
 	struct flows *flows;
-	struct tried *tried; /* NULL unless this is a dry run */
+	struct dry_run *dry_run; /* NULL unless this is a dry run */
 	struct stand_in *stand_ins;
 	/* The values that policies distinguish. Each array is sorted. */
 	uint64_t *texts; /* pointers to the keys and values in selectors */
@@ -50,20 +50,22 @@ enum outcome {
 	OUTCOME_BREAKS
 };
 
-/* Returns false if there is no memory. Call judge_end() in both cases. */
-bool judge_begin(struct judge *judge, struct flows *flows, struct tried *tried);
-void judge_end(struct judge *judge);
+/* Returns false if there is no memory. Call evaluator_end() in both cases. */
+bool evaluator_begin(
+    struct evaluator *evaluator, struct flows *flows, struct dry_run *dry_run);
+void evaluator_end(struct evaluator *evaluator);
 /* Returns NULL if there is no memory. */
-struct stand_in *judge_stand_in(struct judge *judge, struct end *end);
+struct stand_in *evaluator_stand_in(
+    struct evaluator *evaluator, struct end *end);
 /*
- * These two need the stand-ins of the flow's ends. judge_present() returns true
- * if the current policies allow the flow's last connection between any pods of
- * its ends. It fills in DecidedBy unless "deciders" is NULL. judge_tried()
- * fills in IsolatedBy if the flow breaks.
+ * These two need the stand-ins of the flow's ends. evaluate_present() returns
+ * true if the current policies allow the flow's last connection between any
+ * pods of its ends. It fills in DecidedBy unless "deciders" is NULL.
+ * evaluate_dry_run() fills in IsolatedBy if the flow breaks.
  */
-bool judge_present(
-    const struct judge *judge, const struct flow *flow, json_t *deciders);
-enum outcome judge_tried(
-    const struct judge *judge, const struct flow *flow, json_t *reasons);
+bool evaluate_present(const struct evaluator *evaluator,
+    const struct flow *flow, json_t *deciders);
+enum outcome evaluate_dry_run(const struct evaluator *evaluator,
+    const struct flow *flow, json_t *reasons);
 
 #endif

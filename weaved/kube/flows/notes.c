@@ -33,7 +33,7 @@ static struct holder find_holder(const struct flows *, struct ipaddr, int64_t);
 static const char *namespace_of(const struct holder *);
 static struct end *end_of(
     struct flows *, const struct holder *, struct ipaddr, enum direction);
-static bool note(struct flows *, const struct waiting *, bool);
+static bool resolve(struct flows *, const struct waiting *, bool);
 
 void
 flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now)
@@ -83,13 +83,13 @@ find_node(const struct cluster *cluster, struct ipaddr addr)
 static struct holder
 find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
 {
-	const uint32_t four = explain_party(flows->cluster, addr).addr;
+	const uint32_t four = explain_conn_end(flows->cluster, addr).addr;
 	const struct address *key = address_find(flows->cluster, four);
 	struct holder holder = {0};
 	size_t i;
 
 	holder.ours = key != NULL && !POLICY_IS_PORT(four) &&
-	    attached_subject(flows->cluster, key, &holder.pod);
+	    pod_ports_subject(flows->cluster, key, &holder.pod);
 	if (holder.pod == NULL &&
 	    (holder.node = find_node(flows->cluster, addr)) != NULL)
 		return holder;
@@ -113,7 +113,7 @@ static const char *
 namespace_of(const struct holder *holder)
 {
 	if (holder->pod != NULL)
-		return term_string(holder->pod->namespace->name);
+		return intern_string(holder->pod->namespace->name);
 	return holder->ended != NULL ? holder->ended->namespace : "";
 }
 
@@ -143,7 +143,7 @@ end_of(struct flows *flows, const struct holder *holder, struct ipaddr addr,
 	/* An ipBlock with a node's address admits the node's bridge, too. */
 	return flows_end(flows,
 	    json_pack("{s:s+, s:s, s:s}", "Name", "node ",
-		term_string(node->node), "Node", term_string(node->node),
+		intern_string(node->node), "Node", intern_string(node->node),
 		"Address",
 		ipaddr_format(side == EGRESS ? node->addr : addr, text)),
 	    NULL);
@@ -154,19 +154,19 @@ end_of(struct flows *flows, const struct holder *holder, struct ipaddr addr,
  * wait for the API server to list a pod.
  */
 static bool
-note(struct flows *flows, const struct waiting *seen, bool may_wait)
+resolve(struct flows *flows, const struct waiting *logged, bool may_wait)
 {
-	const struct policy_denied *connection = &seen->connection;
+	const struct policy_denied *connection = &logged->connection;
 	struct flow flow = {
 	    .is = {connection->protocol, ipaddr_is_ipv6(connection->server),
-		.passed = seen->passed},
+		.passed = logged->passed},
 	    .last_addrs = {
 		[EGRESS] = connection->client, [INGRESS] = connection->server}};
 	struct holder holders[DIRECTIONS];
 	char text[IPADDR_STRLEN];
 
 	flow.port = flow.end_port = flow.last_port = connection->port;
-	flow.first = flow.last = seen->at - connection->ago;
+	flow.first = flow.last = logged->at - connection->ago;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		holders[i] = find_holder(flows, flow.last_addrs[i], flow.last);
 		if (holders[i].open && may_wait)
@@ -183,7 +183,7 @@ note(struct flows *flows, const struct waiting *seen, bool may_wait)
 		    holders[i].node->node == flows->cluster->node;
 		if (flow.ends[i] == NULL || flow.ends[i]->kind != END_ADDRESSES)
 			continue;
-		flow.span = (struct span){addr, addr};
+		flow.addr_range = (struct addr_range){addr, addr};
 		flow.is.zone = zone_of(&flows->zones, addr);
 		if (flow.is.zone != ZONE_PODS)
 			continue;
@@ -194,7 +194,7 @@ note(struct flows *flows, const struct waiting *seen, bool may_wait)
 	}
 	if (flow.ends[EGRESS] != NULL && flow.ends[INGRESS] != NULL)
 		flows_put(flows, &flow, true);
-	else if (seen->passed)
+	else if (logged->passed)
 		flows_lose(flows, 1, namespace_of(&holders[EGRESS]),
 		    namespace_of(&holders[INGRESS]), "", flow.last);
 	flows_drop(flows, flow.ends[EGRESS]);
@@ -203,24 +203,24 @@ note(struct flows *flows, const struct waiting *seen, bool may_wait)
 }
 
 void
-flows_note(struct flows *flows, const struct policy_denied *connection,
+flows_resolve(struct flows *flows, const struct policy_denied *connection,
     bool passed, int64_t now)
 {
-	const struct waiting seen = {*connection, passed, now};
+	const struct waiting logged = {*connection, passed, now};
 	struct waiting *waiting;
 
 	if (ipaddr_equal(connection->client, connection->server) ||
-	    note(flows, &seen, connection->ago < FLOWS_WAIT_SECONDS))
+	    resolve(flows, &logged, connection->ago < FLOWS_WAIT_SECONDS))
 		return;
 	if ((waiting = ARRAY_APPEND(flows->waiting, flows->nwaiting,
 		 passed ? WAITING_MAX : WAITING_MAX / 2)) != NULL)
-		*waiting = seen;
+		*waiting = logged;
 	else
-		note(flows, &seen, false);
+		resolve(flows, &logged, false);
 }
 
 void
-flows_note_lost(
+flows_count_lost(
     struct flows *flows, const struct policy_denied *connection, int64_t now)
 {
 	const int64_t at = now - connection->ago;
@@ -244,7 +244,7 @@ flows_retry(struct flows *flows, int64_t now)
 	size_t n = 0;
 
 	for (size_t i = 0; i < flows->nwaiting; i++)
-		if (!note(flows, &flows->waiting[i],
+		if (!resolve(flows, &flows->waiting[i],
 			llabs(now - flows->waiting[i].at) < FLOWS_WAIT_SECONDS))
 			flows->waiting[n++] = flows->waiting[i];
 	if ((flows->nwaiting = n) == 0) {

@@ -32,11 +32,11 @@ struct question {
 
 static struct {
 	struct pipe *const *control;
-	void (*settle)(void);
+	void (*reconcile)(void);
 	struct enforcer *enforcer;
 	const struct nodes *nodes;
 	struct flows *flows; /* NULL while the setting is off */
-	struct copies *copies; /* likewise */
+	struct replicas *replicas; /* likewise */
 	struct evbuffer *saved; /* the parent's file; NULL until it has come */
 	struct event *timer;
 	bool connected;
@@ -58,7 +58,7 @@ static void loaded(struct evbuffer *);
 static void saved(const char *);
 static uint64_t changes(void);
 static void save(int64_t);
-static copies_send send_copy;
+static replicas_send send_copy;
 static void begin(struct cluster *);
 static void pod_ends(const struct pod *);
 static void follow_setting(void);
@@ -70,9 +70,9 @@ static void answer_all(const char *);
 static const char *take_part(const struct ctl_flows *);
 
 void
-recorder_init(struct pipe *const *control, void (*settle)(void))
+recorder_init(struct pipe *const *control, void (*reconcile)(void))
 {
-	recorder.settle = settle;
+	recorder.reconcile = reconcile;
 	recorder.control = control;
 	recorder.timer = timer_new(child_base(), tick, NULL);
 	child_on_file(STATE_FILE_FLOWS, loaded, saved);
@@ -111,7 +111,7 @@ saved(const char *error)
 static uint64_t
 changes(void)
 {
-	return recorder.flows->changes + copies_changes(recorder.copies);
+	return recorder.flows->changes + replicas_changes(recorder.replicas);
 }
 
 /* Has the parent save the record, or an empty file if there is no record. */
@@ -126,7 +126,7 @@ save(int64_t now)
 		return;
 	if (recorder.flows != NULL) {
 		flows_save(recorder.flows, file);
-		copies_save(recorder.copies, file);
+		replicas_save(recorder.replicas, file);
 		recorder.saved_changes = changes();
 	}
 	if (fclose(file) == 0) {
@@ -144,7 +144,7 @@ pod_ends(const struct pod *pod)
 }
 
 _Static_assert(
-    sizeof(((struct imsg_flows_copy *)0)->data) == COPIES_MESSAGE_MAX,
+    sizeof(((struct imsg_flows_copy *)0)->data) == REPLICAS_MESSAGE_MAX,
     "a message fits");
 
 static void
@@ -166,8 +166,8 @@ recorder_handle_copy(void *arg, struct imsg *imsg)
 	struct imsg_flows_copy *message = imsg->data;
 
 	message->node[sizeof(message->node) - 1] = '\0';
-	if (recorder.copies != NULL && message->len <= sizeof(message->data))
-		copies_hear(recorder.copies, message->node, message->data,
+	if (recorder.replicas != NULL && message->len <= sizeof(message->data))
+		replicas_recv(recorder.replicas, message->node, message->data,
 		    message->len, time(NULL));
 }
 
@@ -187,14 +187,14 @@ begin(struct cluster *cluster)
 		flows = flows_new(cluster, range, time(NULL));
 	}
 	if ((recorder.flows = flows) == NULL ||
-	    (recorder.copies =
-		    copies_new(flows, recorder.nodes, send_copy, NULL)) == NULL)
+	    (recorder.replicas = replicas_new(
+		 flows, recorder.nodes, send_copy, NULL)) == NULL)
 		fatalx("no memory for the record of flows");
 	if (flows->id == 0)
 		flows->id = 1 + randombytes_uniform(UINT32_MAX);
 	flows->changes++;
 	recorder.saved_changes = 0;
-	copies_load(recorder.copies, text, len);
+	replicas_load(recorder.replicas, text, len);
 }
 
 /* Applies the setting "flows". Turning it off deletes the record. */
@@ -206,9 +206,9 @@ follow_setting(void)
 	const bool on = child_settings()->flows;
 
 	if (!on && !recorder.saving && (recorder.flows != NULL || len > 0)) {
-		copies_free(recorder.copies);
+		replicas_free(recorder.replicas);
 		flows_free(recorder.flows);
-		recorder.copies = NULL;
+		recorder.replicas = NULL;
 		recorder.flows = NULL;
 		save(time(NULL));
 	}
@@ -218,7 +218,7 @@ follow_setting(void)
 	cluster->unclaims = recorder.flows != NULL ? pod_ends : NULL;
 	if (cluster->wants_all != on) {
 		cluster->wants_all = on;
-		recorder.settle();
+		recorder.reconcile();
 	}
 }
 
@@ -236,13 +236,13 @@ ask(void)
 		return;
 	if (recorder.flows == NULL) {
 		if (!recorder.stopped)
-			netcfgpipe_send(POLICY_SEEN_STOP, NULL, 0);
+			netcfgpipe_send(POLICY_FLOW_LOG_STOP, NULL, 0);
 		recorder.stopped = true;
 		return;
 	}
 	if (!knows_pods())
 		return;
-	netcfgpipe_send(POLICY_SEEN_ASK, NULL, 0);
+	netcfgpipe_send(POLICY_FLOW_LOG_REQUEST, NULL, 0);
 	recorder.asking = true;
 	recorder.stopped = false;
 	for (size_t i = 0; i < recorder.nquestions; i++)
@@ -287,21 +287,22 @@ recorder_connected(bool connected)
 }
 
 void
-recorder_hear(uint32_t type, const void *data)
+recorder_recv(uint32_t type, const void *data)
 {
-	const struct policy_seen_end *end = data;
-	const struct policy_seen *seen = data;
+	const struct policy_flow_log_end *end = data;
+	const struct policy_flow_log *logged = data;
 	const int64_t now = time(NULL);
 	size_t n = 0;
 
-	if (type == POLICY_SEEN) {
-		for (size_t i = 0; recorder.flows != NULL && i < seen->n; i++)
-			if (seen->kind == POLICY_SEEN_LOST)
-				flows_note_lost(
-				    recorder.flows, &seen->list[i], now);
+	if (type == POLICY_FLOW_LOG) {
+		for (size_t i = 0; recorder.flows != NULL && i < logged->n; i++)
+			if (logged->kind == POLICY_FLOW_LOG_LOST)
+				flows_count_lost(
+				    recorder.flows, &logged->list[i], now);
 			else
-				flows_note(recorder.flows, &seen->list[i],
-				    seen->kind == POLICY_SEEN_PASSED, now);
+				flows_resolve(recorder.flows, &logged->list[i],
+				    logged->kind == POLICY_FLOW_LOG_PASSED,
+				    now);
 		return;
 	}
 	recorder.asking = false;
@@ -313,8 +314,8 @@ recorder_hear(uint32_t type, const void *data)
 	}
 	flows_lose(recorder.flows, MIN(end->lost, UINT32_MAX), "", "", "", now);
 	flows_retry(recorder.flows, now);
-	copies_adopt(recorder.copies, now);
-	copies_tick(recorder.copies, now);
+	replicas_adopt(recorder.replicas, now);
+	replicas_tick(recorder.replicas, now);
 	for (size_t i = 0; i < recorder.nquestions; i++)
 		if (recorder.questions[i].asked)
 			answer(&recorder.questions[i], NULL);
@@ -336,9 +337,9 @@ answer(struct question *question, const char *error)
 	if (control != NULL && pipe_pending(control) > IMSG_QUEUE_MAX / 4)
 		error = "weaved is busy with another request; try again";
 	if (good && error != NULL)
-		trial_fail(error, out);
+		flow_query_fail(error, out);
 	else if (good)
-		trial_run(recorder.flows, question->file, question->len,
+		flow_query_run(recorder.flows, question->file, question->len,
 		    time(NULL), out);
 	good = good && fclose(out) == 0;
 	for (size_t at = 0; good && at < len;

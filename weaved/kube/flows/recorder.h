@@ -13,15 +13,15 @@
 
 /*
  * "control" points to the pipe on which requests come, which may be NULL.
- * "settle" is called when the enforcer has new work.
+ * "reconcile" is called when the enforcer has new work.
  */
-void recorder_init(struct pipe *const *control, void (*settle)(void));
+void recorder_init(struct pipe *const *control, void (*reconcile)(void));
 /* Call this if network policies are on. */
 void recorder_start(struct enforcer *enforcer, const struct nodes *nodes);
 /* Call this when netcfg has connected or gone. */
 void recorder_connected(bool connected);
-/* Handles netcfg's POLICY_SEEN and POLICY_SEEN_END. */
-void recorder_hear(uint32_t type, const void *data);
+/* Handles netcfg's POLICY_FLOW_LOG and POLICY_FLOW_LOG_END. */
+void recorder_recv(uint32_t type, const void *data);
 dispatch_handler recorder_handle_request, recorder_handle_copy;
 
 #endif

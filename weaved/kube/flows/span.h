@@ -7,10 +7,10 @@
 
 #include "common/twin.h"
 
-#define SPAN_BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
+#define ADDR_RANGE_BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
 #define ZONE_NETWORKS 12
 
-struct span {
+struct addr_range {
 	struct ipaddr low, high; /* inclusive */
 };
 
@@ -22,22 +22,23 @@ enum zone {
 
 /* All zones but ZONE_PUBLIC. The first two are the pods' ranges, or unset. */
 struct zones {
-	struct span networks[ZONE_NETWORKS];
+	struct addr_range networks[ZONE_NETWORKS];
 };
 
 void zones_init(
-    struct zones *zones, struct subnet range, const struct twins *twins);
+    struct zones *zones, struct subnet range, const struct ip6map *ip6map);
 uint8_t zone_of(const struct zones *zones, struct ipaddr addr);
 
 /* Returns how many leading bits all addresses of the range share. */
-int span_length(struct span span);
+int addr_range_length(struct addr_range addr_range);
 /* Returns all addresses of the longest prefix that covers the range. */
-struct span span_prefix(struct span span);
+struct addr_range addr_range_prefix(struct addr_range addr_range);
 /* Writes that prefix as "10.1.0.0/16", and returns buf. */
-const char *span_format(struct span span, char buf[IPNET_STRLEN]);
-struct span span_join(struct span a, struct span b);
-bool span_covers(struct span outer, struct span inner);
+const char *addr_range_format(
+    struct addr_range addr_range, char buf[IPNET_STRLEN]);
+struct addr_range addr_range_join(struct addr_range a, struct addr_range b);
+bool addr_range_covers(struct addr_range outer, struct addr_range inner);
 /* Returns the address after this one. The last one is followed by ::. */
-struct ipaddr span_next(struct ipaddr addr);
+struct ipaddr addr_range_next(struct ipaddr addr);
 
 #endif

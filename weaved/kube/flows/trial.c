@@ -14,17 +14,17 @@
 
 #define NAMES_MAX 32 /* most entries in the lists of Selects and Doubts */
 
-struct trial {
+struct query {
 	struct flows *flows;
-	struct tried *tried; /* NULL if the flows are only listed */
-	struct judge judge;
+	struct dry_run *dry_run; /* NULL if the flows are only listed */
+	struct evaluator evaluator;
 	int64_t now;
 	uint64_t until; /* ms */
 	FILE *out;
 	json_int_t passing, uncertain, omitted;
 	/* the file's namespaces, each with its number of flows that pass now */
 	json_t *namespaces;
-	json_t *doubts, *from_own_node;
+	json_t *uncertain_flows, *from_own_node;
 	size_t bytes; /* approximate length of from_own_node */
 };
 
@@ -36,21 +36,21 @@ struct selecting {
 };
 
 static void print_line(json_t *, FILE *);
-static bool is_late(const struct trial *);
-static bool concerns(const struct trial *, const char *);
-static json_t *show_addresses(const struct trial *, const struct flow *);
-static json_t *show_end(const struct trial *, const struct flow *, int);
-static json_t *show_flow(const struct trial *, const struct flow *, bool);
-static void list_flow(struct trial *, const struct flow *);
-static void try_flow(struct trial *, const struct flow *);
+static bool is_late(const struct query *);
+static bool concerns(const struct query *, const char *);
+static json_t *show_addresses(const struct query *, const struct flow *);
+static json_t *show_end(const struct query *, const struct flow *, int);
+static json_t *show_flow(const struct query *, const struct flow *, bool);
+static void list_flow(struct query *, const struct flow *);
+static void try_flow(struct query *, const struct flow *);
 static bool selects(const struct selecting *, const struct pod *);
 static void select_running(struct selecting *, struct namespace *);
-static json_t *list_selected(struct trial *, const char *, const json_t *);
-static json_t *list_selects(struct trial *);
-static void add_losses(const struct trial *, json_t *);
-static json_t *summary(struct trial *);
-static void visit(struct trial *, const struct flow *);
-static void answer(struct flows *, struct tried *, int64_t, FILE *);
+static json_t *list_selected(struct query *, const char *, const json_t *);
+static json_t *list_selects(struct query *);
+static void add_losses(const struct query *, json_t *);
+static json_t *summary(struct query *);
+static void visit(struct query *, const struct flow *);
+static void answer(struct flows *, struct dry_run *, int64_t, FILE *);
 
 /* Prints the object as one line, and frees it. */
 static void
@@ -62,16 +62,16 @@ print_line(json_t *object, FILE *out)
 }
 
 static bool
-is_late(const struct trial *trial)
+is_late(const struct query *query)
 {
-	return clock_ms(CLOCK_MONOTONIC) > trial->until;
+	return clock_ms(CLOCK_MONOTONIC) > query->until;
 }
 
 static bool
-concerns(const struct trial *trial, const char *namespace)
+concerns(const struct query *query, const char *namespace)
 {
-	return trial->tried == NULL || trial->tried->has_tiers ||
-	    json_object_get(trial->namespaces, namespace) != NULL;
+	return query->dry_run == NULL || query->dry_run->has_tiers ||
+	    json_object_get(query->namespaces, namespace) != NULL;
 }
 
 /*
@@ -79,26 +79,29 @@ concerns(const struct trial *trial, const char *namespace)
  * addresses are not part of the flow.
  */
 static json_t *
-show_addresses(const struct trial *trial, const struct flow *flow)
+show_addresses(const struct query *query, const struct flow *flow)
 {
-	const struct zones *zones = &trial->flows->zones;
-	const bool single = ipaddr_equal(flow->span.low, flow->span.high);
+	const struct zones *zones = &query->flows->zones;
+	const bool single =
+	    ipaddr_equal(flow->addr_range.low, flow->addr_range.high);
 	const bool unlisted = flow->is.zone == ZONE_PODS;
 	char text[IPNET_STRLEN], other[IPNET_STRLEN];
 	json_t *except = json_array();
 
 	if (single)
-		ipaddr_format(flow->span.low, text);
+		ipaddr_format(flow->addr_range.low, text);
 	else
-		span_format(flow->span, text);
+		addr_range_format(flow->addr_range, text);
 	for (size_t i = 0; !single && i < ZONE_NETWORKS; i++)
 		if (ipaddr_is_set(zones->networks[i].high) &&
 		    zone_of(zones, zones->networks[i].high) != flow->is.zone &&
-		    span_length(zones->networks[i]) > span_length(flow->span) &&
-		    span_covers(span_prefix(flow->span), zones->networks[i]))
+		    addr_range_length(zones->networks[i]) >
+			addr_range_length(flow->addr_range) &&
+		    addr_range_covers(addr_range_prefix(flow->addr_range),
+			zones->networks[i]))
 			json_array_append_new(except,
 			    json_string(
-				span_format(zones->networks[i], other)));
+				addr_range_format(zones->networks[i], other)));
 	if (json_array_size(except) == 0) {
 		json_decref(except);
 		except = NULL;
@@ -110,75 +113,76 @@ show_addresses(const struct trial *trial, const struct flow *flow)
 }
 
 static json_t *
-show_end(const struct trial *trial, const struct flow *flow, int side)
+show_end(const struct query *query, const struct flow *flow, int side)
 {
 	const struct stand_in *stand_in = flow->ends[side]->made;
 
 	if (flow->ends[side]->kind == END_ADDRESSES &&
 	    flow->is.zone != ZONE_ANY)
-		return show_addresses(trial, flow);
+		return show_addresses(query, flow);
 	return json_incref(stand_in->shown);
 }
 
 static json_t *
-show_flow(const struct trial *trial, const struct flow *flow, bool allowed)
+show_flow(const struct query *query, const struct flow *flow, bool allowed)
 {
 	return json_pack("{s:o, s:o, s:i, s:o*, s:s, s:b, s:I, s:I, s:b, s:b}",
-	    "Client", show_end(trial, flow, EGRESS), "Server",
-	    show_end(trial, flow, INGRESS), "Port", flow->port, "EndPort",
+	    "Client", show_end(query, flow, EGRESS), "Server",
+	    show_end(query, flow, INGRESS), "Port", flow->port, "EndPort",
 	    flow->end_port != flow->port ? json_integer(flow->end_port) : NULL,
 	    "Protocol",
 	    flow->is.protocol == IPPROTO_TCP       ? "tcp"
 		: flow->is.protocol == IPPROTO_UDP ? "udp"
 						   : "sctp",
 	    "IPv6", flow->is.ipv6, "FirstSecondsAgo",
-	    (json_int_t)MAX(trial->now - flow->first, 0), "SecondsAgo",
-	    (json_int_t)MAX(trial->now - flow->last, 0), "Passed",
+	    (json_int_t)MAX(query->now - flow->first, 0), "SecondsAgo",
+	    (json_int_t)MAX(query->now - flow->last, 0), "Passed",
 	    flow->is.passed, "Allowed", allowed);
 }
 
 static void
-list_flow(struct trial *trial, const struct flow *flow)
+list_flow(struct query *query, const struct flow *flow)
 {
 	json_t *deciders = json_object();
-	const bool allowed = judge_present(&trial->judge, flow, deciders);
-	json_t *line = show_flow(trial, flow, allowed);
+	const bool allowed =
+	    evaluate_present(&query->evaluator, flow, deciders);
+	json_t *line = show_flow(query, flow, allowed);
 
-	trial->passing += allowed && flow->is.passed;
+	query->passing += allowed && flow->is.passed;
 	if (json_object_size(deciders) > 0)
 		json_object_set(line, "DecidedBy", deciders);
 	json_decref(deciders);
-	print_line(line, trial->out);
+	print_line(line, query->out);
 }
 
 static void
-try_flow(struct trial *trial, const struct flow *flow)
+try_flow(struct query *query, const struct flow *flow)
 {
 	const char *client = flow->ends[EGRESS]->namespace,
 		   *server = flow->ends[INGRESS]->namespace;
 	json_t *reasons = json_object(), *line, *count;
 	enum outcome outcome = OUTCOME_REFUSED_NOW;
 
-	if (concerns(trial, client) || concerns(trial, server))
-		outcome = judge_tried(&trial->judge, flow, reasons);
-	else if (judge_present(&trial->judge, flow, NULL))
+	if (concerns(query, client) || concerns(query, server))
+		outcome = evaluate_dry_run(&query->evaluator, flow, reasons);
+	else if (evaluate_present(&query->evaluator, flow, NULL))
 		outcome = OUTCOME_PASSES;
-	trial->passing += outcome != OUTCOME_REFUSED_NOW;
+	query->passing += outcome != OUTCOME_REFUSED_NOW;
 	for (int i = strcmp(client, server) == 0;
 	    outcome != OUTCOME_REFUSED_NOW && i < 2; i++) {
 		count = json_object_get(
-		    trial->namespaces, i == 0 ? client : server);
+		    query->namespaces, i == 0 ? client : server);
 		json_integer_set(count, json_integer_value(count) + 1);
 	}
-	if (outcome == OUTCOME_UNCERTAIN && trial->uncertain++ < NAMES_MAX)
+	if (outcome == OUTCOME_UNCERTAIN && query->uncertain++ < NAMES_MAX)
 		json_array_append_new(
-		    trial->doubts, show_flow(trial, flow, true));
+		    query->uncertain_flows, show_flow(query, flow, true));
 	if (outcome >= OUTCOME_BREAKS_SOME) {
-		line = show_flow(trial, flow, true);
+		line = show_flow(query, flow, true);
 		json_object_set(line, "IsolatedBy", reasons);
 		if (outcome == OUTCOME_BREAKS_SOME)
 			json_object_set(line, "Partly", json_true());
-		print_line(line, trial->out);
+		print_line(line, query->out);
 	}
 	json_decref(reasons);
 }
@@ -198,7 +202,7 @@ selects(const struct selecting *it, const struct pod *pod)
 static void
 select_running(struct selecting *it, struct namespace *namespace)
 {
-	const struct term *last = NULL;
+	const struct intern *last = NULL;
 	struct pod *pod;
 	json_t *shown;
 
@@ -217,7 +221,7 @@ select_running(struct selecting *it, struct namespace *namespace)
 
 /* Names the running and the recorded workloads that a policy selects. */
 static json_t *
-list_selected(struct trial *trial, const char *key, const json_t *object)
+list_selected(struct query *query, const char *key, const json_t *object)
 {
 	struct selecting it = {.names = json_object()};
 	json_t *list = json_array(), *value;
@@ -226,21 +230,21 @@ list_selected(struct trial *trial, const char *key, const json_t *object)
 	const char *name;
 
 	if ((name = strchr(key, '/')) == NULL) {
-		TAILQ_FOREACH(it.tiered, &trial->tried->cluster.tiers, entry)
+		TAILQ_FOREACH(it.tiered, &query->dry_run->cluster.tiers, entry)
 			if (strcmp(it.tiered->name, key) == 0)
 				break;
 		RB_FOREACH(namespace, namespace_tree,
-		    &trial->flows->cluster->namespaces)
+		    &query->flows->cluster->namespaces)
 			select_running(&it, namespace);
 	} else {
-		namespace = tried_namespace(
-		    trial->tried, object_name(object, "namespace"));
+		namespace = dry_run_namespace(
+		    query->dry_run, object_name(object, "namespace"));
 		RB_FOREACH(policy, policy_tree, &namespace->policies)
 			if (strcmp(policy->name, name + 1) == 0)
 				it.policy = policy;
 		select_running(&it, namespace);
 	}
-	for (const struct stand_in *stand_in = trial->judge.stand_ins;
+	for (const struct stand_in *stand_in = query->evaluator.stand_ins;
 	    stand_in != NULL; stand_in = stand_in->next)
 		if (stand_in->pods[0] == &stand_in->last &&
 		    json_object_get(stand_in->shown, "Namespace") != NULL &&
@@ -256,40 +260,40 @@ list_selected(struct trial *trial, const char *key, const json_t *object)
 }
 
 static json_t *
-list_selects(struct trial *trial)
+list_selects(struct query *query)
 {
 	json_t *all = json_object();
 	const json_t *object;
 	const char *key;
 
-	json_object_foreach(trial->tried->policies, key, object)
-		if (is_late(trial))
-			trial->omitted++;
-		else if (!tried_deletes(object))
+	json_object_foreach(query->dry_run->policies, key, object)
+		if (is_late(query))
+			query->omitted++;
+		else if (!dry_run_deletes(object))
 			json_object_set_new(
-			    all, key, list_selected(trial, key, object));
+			    all, key, list_selected(query, key, object));
 	return all;
 }
 
 /* Adds the losses that concern the question, and their sum. */
 static void
-add_losses(const struct trial *trial, json_t *summary)
+add_losses(const struct query *query, json_t *summary)
 {
 	json_t *list = json_array(), *loss, *namespaces, *namespace;
 	json_int_t sum = 0, last = 0, ago;
 	const char *key;
 	size_t i;
 
-	json_object_foreach(trial->flows->losses, key, loss) {
+	json_object_foreach(query->flows->losses, key, loss) {
 		bool counts;
 
 		namespaces = json_object_get(loss, "Namespaces");
 		counts = json_array_size(namespaces) == 0;
 		json_array_foreach(namespaces, i, namespace)
-			counts |= concerns(trial, json_string_value(namespace));
+			counts |= concerns(query, json_string_value(namespace));
 		if (!counts)
 			continue;
-		ago = trial->now -
+		ago = query->now -
 		    json_integer_value(json_object_get(loss, "At"));
 		ago = MAX(ago, 0);
 		last = sum == 0 ? ago : MIN(last, ago);
@@ -305,48 +309,48 @@ add_losses(const struct trial *trial, json_t *summary)
 }
 
 static json_t *
-summary(struct trial *trial)
+summary(struct query *query)
 {
-	const struct flows *flows = trial->flows;
-	json_t *selected = trial->tried != NULL ? list_selects(trial) : NULL;
+	const struct flows *flows = query->flows;
+	json_t *selected = query->dry_run != NULL ? list_selects(query) : NULL;
 	json_t *line = json_pack("{s:I, s:I, s:I, s:I}", "RecordedSeconds",
-	    (json_int_t)MAX(trial->now - flows->since, 0), "Passing",
-	    trial->passing, "Uncertain", trial->uncertain, "Omitted",
-	    trial->omitted);
+	    (json_int_t)MAX(query->now - flows->since, 0), "Passing",
+	    query->passing, "Uncertain", query->uncertain, "Omitted",
+	    query->omitted);
 	json_t *more, *ranges;
 	json_int_t waiting = 0;
 	char text[IPNET_STRLEN];
 
-	add_losses(trial, line);
-	if (trial->tried != NULL) {
+	add_losses(query, line);
+	if (query->dry_run != NULL) {
 		for (size_t i = 0; i < flows->nwaiting; i++) {
 			const char *namespace =
 			    flows_awaits(flows, &flows->waiting[i]);
 
 			waiting +=
-			    namespace != NULL && concerns(trial, namespace);
+			    namespace != NULL && concerns(query, namespace);
 		}
 		more = json_pack("{s:o, s:O, s:I, s:I}", "Selects", selected,
-		    "Doubts", trial->doubts, "Waiting", waiting, "LeftOut",
-		    (json_int_t)trial->tried->left_out);
+		    "Doubts", query->uncertain_flows, "Waiting", waiting,
+		    "LeftOut", (json_int_t)query->dry_run->left_out);
 	} else {
 		ranges = json_array();
 		for (size_t i = 0; i < 2; i++)
 			if (ipaddr_is_set(flows->zones.networks[i].high))
 				json_array_append_new(ranges,
-				    json_string(span_format(
+				    json_string(addr_range_format(
 					flows->zones.networks[i], text)));
 		more = json_pack("{s:O, s:o}", "FromOwnNode",
-		    trial->from_own_node, "PodRanges", ranges);
+		    query->from_own_node, "PodRanges", ranges);
 	}
-	json_object_set(line, "Namespaces", trial->namespaces);
+	json_object_set(line, "Namespaces", query->namespaces);
 	json_object_update(line, more);
 	json_decref(more);
 	return line;
 }
 
 void
-trial_fail(const char *error, FILE *out)
+flow_query_fail(const char *error, FILE *out)
 {
 	print_line(json_pack("{s:s}", "Error", error), out);
 }
@@ -356,62 +360,65 @@ trial_fail(const char *error, FILE *out)
  * from that node are listed separately.
  */
 static void
-visit(struct trial *trial, const struct flow *flow)
+visit(struct query *query, const struct flow *flow)
 {
-	if ((size_t)ftell(trial->out) + trial->bytes > TRIAL_BYTES_MAX ||
-	    is_late(trial) ||
-	    judge_stand_in(&trial->judge, flow->ends[EGRESS]) == NULL ||
-	    judge_stand_in(&trial->judge, flow->ends[INGRESS]) == NULL) {
-		trial->omitted++;
+	if ((size_t)ftell(query->out) + query->bytes > FLOW_QUERY_BYTES_MAX ||
+	    is_late(query) ||
+	    evaluator_stand_in(&query->evaluator, flow->ends[EGRESS]) == NULL ||
+	    evaluator_stand_in(&query->evaluator, flow->ends[INGRESS]) ==
+		NULL) {
+		query->omitted++;
 	} else if (flow->is.own_node && flow->ends[EGRESS]->kind == END_NODE) {
-		if (trial->tried != NULL || !flow->is.passed)
+		if (query->dry_run != NULL || !flow->is.passed)
 			return;
 		json_array_append_new(
-		    trial->from_own_node, show_flow(trial, flow, true));
-		trial->bytes += strlen(flow->ends[INGRESS]->shown) + 200;
-	} else if (trial->tried == NULL)
-		list_flow(trial, flow);
+		    query->from_own_node, show_flow(query, flow, true));
+		query->bytes += strlen(flow->ends[INGRESS]->shown) + 200;
+	} else if (query->dry_run == NULL)
+		list_flow(query, flow);
 	else if (flow->is.passed)
-		try_flow(trial, flow);
+		try_flow(query, flow);
 }
 
 static void
-answer(struct flows *flows, struct tried *tried, int64_t now, FILE *out)
+answer(struct flows *flows, struct dry_run *dry_run, int64_t now, FILE *out)
 {
-	struct trial trial = {flows, tried, .now = now,
-	    clock_ms(CLOCK_MONOTONIC) + TRIAL_MS, out,
+	struct query query = {flows, dry_run, .now = now,
+	    clock_ms(CLOCK_MONOTONIC) + FLOW_QUERY_MS, out,
 	    .namespaces = json_object(), json_array(), json_array()};
 	struct flow *flow;
 
-	for (size_t i = 0; tried != NULL && i < tried->nnamespaces; i++)
-		json_object_set_new(trial.namespaces,
-		    term_string(tried->namespaces[i].name), json_integer(0));
-	if (judge_begin(&trial.judge, flows, tried)) {
+	for (size_t i = 0; dry_run != NULL && i < dry_run->nnamespaces; i++)
+		json_object_set_new(query.namespaces,
+		    intern_string(dry_run->namespaces[i].name),
+		    json_integer(0));
+	if (evaluator_begin(&query.evaluator, flows, dry_run)) {
 		RB_FOREACH(flow, flow_tree, &flows->all)
-			visit(&trial, flow);
-		print_line(summary(&trial), out);
+			visit(&query, flow);
+		print_line(summary(&query), out);
 	} else
-		trial_fail("no memory", out);
-	judge_end(&trial.judge);
-	json_decref(trial.namespaces);
-	json_decref(trial.doubts);
-	json_decref(trial.from_own_node);
+		flow_query_fail("no memory", out);
+	evaluator_end(&query.evaluator);
+	json_decref(query.namespaces);
+	json_decref(query.uncertain_flows);
+	json_decref(query.from_own_node);
 }
 
 void
-trial_run(
+flow_query_run(
     struct flows *flows, const char *file, size_t len, int64_t now, FILE *out)
 {
-	struct tried *tried = file != NULL ? calloc(1, sizeof(*tried)) : NULL;
+	struct dry_run *dry_run =
+	    file != NULL ? calloc(1, sizeof(*dry_run)) : NULL;
 	const char *error = file != NULL ? "no memory" : NULL;
 
-	if (tried != NULL)
-		error = tried_read(tried, flows->cluster, file, len);
+	if (dry_run != NULL)
+		error = dry_run_read(dry_run, flows->cluster, file, len);
 	if (error != NULL)
-		trial_fail(error, out);
+		flow_query_fail(error, out);
 	else
-		answer(flows, tried, now, out);
-	if (tried != NULL)
-		tried_clear(tried);
-	free(tried);
+		answer(flows, dry_run, now, out);
+	if (dry_run != NULL)
+		dry_run_clear(dry_run);
+	free(dry_run);
 }

@@ -8,12 +8,12 @@
 #define NO_MEMORY "no memory"
 
 static bool has_text(const json_t *, const char *, const char *);
-static const char *take_object(struct tried *, json_t *, const json_t *);
-static const char *add_policy(struct tried *, const json_t *);
-static bool add_present(struct tried *, struct namespace *);
-static const char *add_tiers(struct tried *);
+static const char *take_object(struct dry_run *, json_t *, const json_t *);
+static const char *add_policy(struct dry_run *, const json_t *);
+static bool add_present(struct dry_run *, struct namespace *);
+static const char *add_tiers(struct dry_run *);
 
-struct namespace tried_present(struct cluster *real, struct term *name)
+struct namespace dry_run_present(struct cluster *real, struct intern *name)
 {
 	struct namespace key = {.cluster = real, .name = name};
 	const struct namespace *found =
@@ -23,11 +23,12 @@ struct namespace tried_present(struct cluster *real, struct term *name)
 }
 
 struct namespace *
-tried_namespace(struct tried *tried, const char *name)
+dry_run_namespace(struct dry_run *dry_run, const char *name)
 {
-	for (size_t i = 0; i < tried->nnamespaces; i++)
-		if (strcmp(term_string(tried->namespaces[i].name), name) == 0)
-			return &tried->namespaces[i];
+	for (size_t i = 0; i < dry_run->nnamespaces; i++)
+		if (strcmp(intern_string(dry_run->namespaces[i].name), name) ==
+		    0)
+			return &dry_run->namespaces[i];
 	return NULL;
 }
 
@@ -40,7 +41,7 @@ has_text(const json_t *object, const char *key, const char *text)
 }
 
 bool
-tried_deletes(const json_t *policy)
+dry_run_deletes(const json_t *policy)
 {
 	return has_text(policy, "$patch", "delete");
 }
@@ -50,7 +51,7 @@ tried_deletes(const json_t *policy)
  * own. Returns NULL, or an error message.
  */
 static const char *
-take_object(struct tried *tried, json_t *object, const json_t *list)
+take_object(struct dry_run *dry_run, json_t *object, const json_t *list)
 {
 	const bool typed = json_object_get(object, "kind") == NULL;
 	const json_t *type = typed ? list : object;
@@ -66,52 +67,52 @@ take_object(struct tried *tried, json_t *object, const json_t *list)
 	    (!has_text(
 		 type, "kind", typed ? "NetworkPolicyList" : "NetworkPolicy") ||
 		!has_text(type, "apiVersion", "networking.k8s.io/v1"))) {
-		tried->left_out++;
+		dry_run->left_out++;
 		return json_object_get(object, "items") != NULL
 		    ? "the file has a list inside a list"
 		    : NULL;
 	}
 	if (in == NULL || name == NULL)
 		return "each policy needs a name, and a NetworkPolicy needs a namespace";
-	if (!tried_deletes(object) &&
+	if (!dry_run_deletes(object) &&
 	    !json_is_object(json_object_get(object, "spec")))
 		return "each policy needs a spec";
 	snprintf(key, sizeof(key), "%s%s%s", in, tiered ? "" : "/", name);
-	if (json_object_get(tried->policies, key) != NULL)
+	if (json_object_get(dry_run->policies, key) != NULL)
 		return "the file has two policies with the same name";
-	if (json_object_set(tried->policies, key, object) == -1)
+	if (json_object_set(dry_run->policies, key, object) == -1)
 		return NO_MEMORY;
-	tried->has_tiers |= tiered;
-	return tiered ? NULL : add_policy(tried, object);
+	dry_run->has_tiers |= tiered;
+	return tiered ? NULL : add_policy(dry_run, object);
 }
 
 static const char *
-add_policy(struct tried *tried, const json_t *object)
+add_policy(struct dry_run *dry_run, const json_t *object)
 {
 	const char *in = object_name(object, "namespace");
 	const char *name = object_name(object, "name");
-	struct namespace *namespace = tried_namespace(tried, in);
-	struct terms *terms = tried->real->terms;
+	struct namespace *namespace = dry_run_namespace(dry_run, in);
+	struct interns *interns = dry_run->real->interns;
 	struct policy *policy;
-	struct term *term;
+	struct intern *intern;
 
 	if (namespace == NULL) {
-		if (tried->nnamespaces == TRIED_NAMESPACES_MAX ||
-		    (term = term_text(terms, in)) == NULL)
+		if (dry_run->nnamespaces == DRY_RUN_NAMESPACES_MAX ||
+		    (intern = intern_text(interns, in)) == NULL)
 			return "the file has policies of more than 100 namespaces";
-		namespace = &tried->namespaces[tried->nnamespaces++];
-		*namespace = tried_present(tried->real, term);
-		namespace->cluster = &tried->cluster;
+		namespace = &dry_run->namespaces[dry_run->nnamespaces++];
+		*namespace = dry_run_present(dry_run->real, intern);
+		namespace->cluster = &dry_run->cluster;
 		RB_INIT(&namespace->policies);
 	}
-	if (tried_deletes(object))
+	if (dry_run_deletes(object))
 		return NULL;
 	if ((policy = calloc(1, sizeof(*policy) + strlen(name) + 1)) == NULL)
 		return NO_MEMORY;
 	policy->name = memcpy(policy + 1, name, strlen(name));
 	policy->namespace = namespace;
 	RB_INSERT(policy_tree, &namespace->policies, policy);
-	return spec_parse(terms, namespace->name,
+	return spec_parse(interns, namespace->name,
 		   json_object_get(object, "spec"), &policy->spec)
 	    ? NULL
 	    : NO_MEMORY;
@@ -119,23 +120,24 @@ add_policy(struct tried *tried, const json_t *object)
 
 /* Adds copies of the present policies, except those that the file names. */
 static bool
-add_present(struct tried *tried, struct namespace *namespace)
+add_present(struct dry_run *dry_run, struct namespace *namespace)
 {
-	struct namespace present = tried_present(tried->real, namespace->name);
+	struct namespace present =
+	    dry_run_present(dry_run->real, namespace->name);
 	struct policy *policy, *copy;
 	char key[2 * NODE_NAME_MAX];
 
 	RB_FOREACH(policy, policy_tree, &present.policies) {
 		snprintf(key, sizeof(key), "%s/%s",
-		    term_string(namespace->name), policy->name);
-		if (json_object_get(tried->policies, key) != NULL)
+		    intern_string(namespace->name), policy->name);
+		if (json_object_get(dry_run->policies, key) != NULL)
 			continue;
 		if ((copy = malloc(sizeof(*copy))) == NULL)
 			return false;
 		*copy = *policy;
-		term_keep(copy->spec.pods);
+		intern_ref(copy->spec.pods);
 		for (enum direction i = 0; i < DIRECTIONS; i++)
-			term_keep(copy->spec.rules[i]);
+			intern_ref(copy->spec.rules[i]);
 		RB_INSERT(policy_tree, &namespace->policies, copy);
 	}
 	return true;
@@ -146,17 +148,17 @@ add_present(struct tried *tried, struct namespace *namespace)
  * The copies hold no references.
  */
 static const char *
-add_tiers(struct tried *tried)
+add_tiers(struct dry_run *dry_run)
 {
-	struct cluster *cluster = &tried->cluster;
+	struct cluster *cluster = &dry_run->cluster;
 	struct tiered *policy, *copy;
 	const json_t *object;
 	const char *key;
 
-	TAILQ_FOREACH(policy, &tried->real->tiers, entry) {
+	TAILQ_FOREACH(policy, &dry_run->real->tiers, entry) {
 		const size_t size = sizeof(*policy) + strlen(policy->name) + 1;
 
-		if (json_object_get(tried->policies, policy->name) != NULL) {
+		if (json_object_get(dry_run->policies, policy->name) != NULL) {
 			cluster->ntiered[policy->spec.baseline]--;
 			continue;
 		}
@@ -165,67 +167,67 @@ add_tiers(struct tried *tried)
 		memcpy(copy, policy, size);
 		TAILQ_INSERT_TAIL(&cluster->tiers, copy, entry);
 	}
-	json_object_foreach(tried->policies, key, object)
-		if (strchr(key, '/') == NULL && !tried_deletes(object) &&
+	json_object_foreach(dry_run->policies, key, object)
+		if (strchr(key, '/') == NULL && !dry_run_deletes(object) &&
 		    tiers_watch.put(cluster, object) == WATCH_LEFT_OUT)
 			return "the cluster would have more than 1,000 ClusterNetworkPolicies";
 	return NULL;
 }
 
 const char *
-tried_read(
-    struct tried *tried, struct cluster *real, const char *file, size_t len)
+dry_run_read(
+    struct dry_run *dry_run, struct cluster *real, const char *file, size_t len)
 {
 	json_t *root = json_loadb(file, len, JSON_REJECT_DUPLICATES, NULL);
 	const json_t *items = json_object_get(root, "items");
 	const char *error = NULL;
 
-	tried->real = real;
-	tried->cluster = *real;
-	TAILQ_INIT(&tried->cluster.tiers);
-	term_keep(tried->cluster.node_peers);
-	tried->policies = json_object();
+	dry_run->real = real;
+	dry_run->cluster = *real;
+	TAILQ_INIT(&dry_run->cluster.tiers);
+	intern_ref(dry_run->cluster.node_peers);
+	dry_run->policies = json_object();
 	if (root == NULL)
 		return "the file is no JSON; kubectl weave policy try also takes YAML";
 	if (items == NULL)
-		error = take_object(tried, root, NULL);
+		error = take_object(dry_run, root, NULL);
 	for (size_t i = 0; error == NULL && i < json_array_size(items); i++)
-		error = take_object(tried, json_array_get(items, i), root);
+		error = take_object(dry_run, json_array_get(items, i), root);
 	json_decref(root);
-	for (size_t i = 0; error == NULL && i < tried->nnamespaces; i++)
-		if (!add_present(tried, &tried->namespaces[i]))
+	for (size_t i = 0; error == NULL && i < dry_run->nnamespaces; i++)
+		if (!add_present(dry_run, &dry_run->namespaces[i]))
 			error = NO_MEMORY;
-	if (error == NULL && json_object_size(tried->policies) == 0)
+	if (error == NULL && json_object_size(dry_run->policies) == 0)
 		return "the file has no NetworkPolicy or ClusterNetworkPolicy";
-	return error != NULL ? error : add_tiers(tried);
+	return error != NULL ? error : add_tiers(dry_run);
 }
 
 void
-tried_clear(struct tried *tried)
+dry_run_clear(struct dry_run *dry_run)
 {
-	struct terms *terms = tried->real->terms;
+	struct interns *interns = dry_run->real->interns;
 	struct tiered *tiered;
 	struct policy *policy;
 	const json_t *object;
 	const char *key;
 
-	json_object_foreach(tried->policies, key, object)
+	json_object_foreach(dry_run->policies, key, object)
 		if (strchr(key, '/') == NULL)
-			tiers_watch.remove(&tried->cluster, object);
-	json_decref(tried->policies);
-	while ((tiered = TAILQ_FIRST(&tried->cluster.tiers)) != NULL) {
-		TAILQ_REMOVE(&tried->cluster.tiers, tiered, entry);
+			tiers_watch.remove(&dry_run->cluster, object);
+	json_decref(dry_run->policies);
+	while ((tiered = TAILQ_FIRST(&dry_run->cluster.tiers)) != NULL) {
+		TAILQ_REMOVE(&dry_run->cluster.tiers, tiered, entry);
 		free(tiered);
 	}
-	term_drop(terms, tried->cluster.node_peers);
-	for (size_t i = 0; i < tried->nnamespaces; i++) {
-		struct namespace *namespace = &tried->namespaces[i];
+	intern_unref(interns, dry_run->cluster.node_peers);
+	for (size_t i = 0; i < dry_run->nnamespaces; i++) {
+		struct namespace *namespace = &dry_run->namespaces[i];
 
 		while ((policy = RB_ROOT(&namespace->policies)) != NULL) {
 			RB_REMOVE(policy_tree, &namespace->policies, policy);
-			spec_clear(terms, &policy->spec);
+			spec_clear(interns, &policy->spec);
 			free(policy);
 		}
-		term_drop(terms, namespace->name);
+		intern_unref(interns, namespace->name);
 	}
 }

@@ -38,24 +38,24 @@ is_changing(const char *key)
 static const char *
 label_text(const struct pod *pod, uint32_t label, int part)
 {
-	return term_string(pod->labels->parts[label]->parts[part]);
+	return intern_string(pod->labels->parts[label]->parts[part]);
 }
 
 static json_t *
-name_by_labels(const struct pod *pod, json_t *lasting, const char *job)
+name_by_labels(const struct pod *pod, json_t *stable, const char *job)
 {
-	const char *namespace = term_string(pod->namespace->name);
+	const char *namespace = intern_string(pod->namespace->name);
 	const char *part = json_string_value(
-	    json_object_get(lasting, "app.kubernetes.io/component"));
+	    json_object_get(stable, "app.kubernetes.io/component"));
 	const char *key, *first = NULL;
 	json_t *value;
 
 	for (size_t i = 0; naming[i] != NULL; i++)
-		if ((value = json_object_get(lasting, naming[i])) != NULL)
+		if ((value = json_object_get(stable, naming[i])) != NULL)
 			return json_sprintf("%s/%s%s%s", namespace,
 			    json_string_value(value), part != NULL ? "-" : "",
 			    part != NULL ? part : "");
-	json_object_foreach(lasting, key, value)
+	json_object_foreach(stable, key, value)
 		if (first == NULL || strcmp(key, first) < 0)
 			first = key;
 	if (first == NULL && job != NULL)
@@ -63,15 +63,15 @@ name_by_labels(const struct pod *pod, json_t *lasting, const char *job)
 	return first == NULL
 	    ? json_sprintf("%s/%s", namespace, pod->name)
 	    : json_sprintf("%s/%s=%s", namespace, first,
-		  json_string_value(json_object_get(lasting, first)));
+		  json_string_value(json_object_get(stable, first)));
 }
 
 json_t *
 workload_describe(const struct pod *pod)
 {
-	const char *namespace = term_string(pod->namespace->name);
+	const char *namespace = intern_string(pod->namespace->name);
 	const char *job = NULL, *owner, *slash;
-	json_t *lasting = json_object();
+	json_t *stable = json_object();
 
 	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
 		const char *key = label_text(pod, i, 0);
@@ -80,16 +80,16 @@ workload_describe(const struct pod *pod)
 			job = label_text(pod, i, 1);
 		if (!is_changing(key))
 			json_object_set_new(
-			    lasting, key, json_string(label_text(pod, i, 1)));
+			    stable, key, json_string(label_text(pod, i, 1)));
 	}
 	if (pod->owner == NULL)
 		return json_pack("{s:o, s:s, s:s, s:o}", "Name",
-		    name_by_labels(pod, lasting, job), "Namespace", namespace,
-		    "Kind", job != NULL ? "Job" : "None", "Labels", lasting);
-	slash = strchr(owner = term_string(pod->owner), '/');
+		    name_by_labels(pod, stable, job), "Namespace", namespace,
+		    "Kind", job != NULL ? "Job" : "None", "Labels", stable);
+	slash = strchr(owner = intern_string(pod->owner), '/');
 	return json_pack("{s:s+, s:s, s:s%, s:o}", "Name", namespace, slash,
 	    "Namespace", namespace, "Kind", owner, (size_t)(slash - owner),
-	    "Labels", lasting);
+	    "Labels", stable);
 }
 
 static json_t *
@@ -98,12 +98,12 @@ named_ports(const struct pod *pod)
 	json_t *ports = json_array();
 
 	for (uint32_t i = 0; i < pod->ports->nparts; i++) {
-		const struct term *port = pod->ports->parts[i];
-		const struct pod_port *number = term_data(port);
+		const struct intern *port = pod->ports->parts[i];
+		const struct pod_port *number = intern_data(port);
 
 		json_array_append_new(ports,
 		    json_pack("{s:s, s:i, s:s}", "name",
-			term_string(port->parts[0]), "containerPort",
+			intern_string(port->parts[0]), "containerPort",
 			(int)number->port, "protocol",
 			number->protocol == IPPROTO_TCP       ? "TCP"
 			    : number->protocol == IPPROTO_UDP ? "UDP"
@@ -147,8 +147,9 @@ workload_has(const json_t *workload, const struct pod *pod)
 
 	if (kind != NULL)
 		return pod->owner != NULL && name != NULL &&
-		    strncmp(term_string(pod->owner), kind, strlen(kind)) == 0 &&
-		    strcmp(term_string(pod->owner) + strlen(kind), name) == 0;
+		    strncmp(intern_string(pod->owner), kind, strlen(kind)) ==
+		    0 &&
+		    strcmp(intern_string(pod->owner) + strlen(kind), name) == 0;
 	if (pod->owner != NULL && json_object_get(workload, "Kind") != NULL)
 		return false;
 	for (uint32_t i = 0; i < pod->labels->nparts; i++) {

@@ -6,7 +6,7 @@
  * Which address does a pod claim? See addr_to_claim().
  *
  *  1. None if the pod has finished or uses the host's network.
- *  2. The one that the plugin bound to it by cluster_place(). But the API
+ *  2. The one that the plugin bound to it by cluster_bind(). But the API
  *     server's address wins if a port label of that pod has it, too.
  *  3. Otherwise the API server's, unless the plugin has reported its loss.
  *
@@ -14,7 +14,7 @@
  * plugin bound, then one that is not being deleted, then the newer one, then
  * the first by namespace and name.
  *
- * Which pod owns a port? attached_bind() takes the first rule that applies. In
+ * Which pod owns a port? pod_ports_bind() takes the first rule that applies. In
  * rules 4 and 5, a label that names a pod admits only a pod of that name.
  *
  *  4. The pod of our node that owns one of the port's addresses.
@@ -25,7 +25,7 @@
  *     being deleted, only if the sandbox's ports have its address: otherwise
  *     the port may belong to a new pod of the same name.
  *
- * Whose policies apply to a key? See attached_subject().
+ * Whose policies apply to a key? See pod_ports_subject().
  *
  *  8. A port's key, and the addresses in its label, follow the port's pod.
  *     Of two ports with one address, the higher interface index wins.
@@ -45,35 +45,35 @@ static bool lists(const struct attached_port *, uint32_t);
 static bool sandbox_lists(
     const struct cluster *, const struct attached_port *, uint32_t);
 static uint32_t key_at(const struct attached_port *, size_t);
-static void touch(struct cluster *, const struct attached_port *, bool);
+static void mark_dirty(struct cluster *, const struct attached_port *, bool);
 static void hold(struct cluster *, struct attached_port *, struct pod *);
 static void release(struct cluster *, const struct attached_port *);
 static void forget(struct cluster *, struct attached_port *);
 static struct pod *pod_by_address(
     const struct cluster *, const struct attached_port *);
-static struct pod *pod_otherwise(
+static struct pod *pod_by_fallback(
     const struct cluster *, const struct attached_port *);
 
 static bool
 is_named(const struct attached_port *port)
 {
-	return port->told.namespace[0] != '\0';
+	return port->reported.namespace[0] != '\0';
 }
 
 static bool
 names(const struct attached_port *port, const struct pod *pod)
 {
-	return strcmp(port->told.namespace,
-		   term_string(pod->namespace->name)) == 0 &&
-	    strncmp(port->told.name, pod->name, sizeof(port->told.name) - 1) ==
-	    0;
+	return strcmp(port->reported.namespace,
+		   intern_string(pod->namespace->name)) == 0 &&
+	    strncmp(port->reported.name, pod->name,
+		sizeof(port->reported.name) - 1) == 0;
 }
 
 static bool
 lists(const struct attached_port *port, uint32_t addr)
 {
-	for (size_t i = 0; i < port->told.n; i++)
-		if (port->told.addrs[i] == addr)
+	for (size_t i = 0; i < port->reported.n; i++)
+		if (port->reported.addrs[i] == addr)
 			return true;
 	return false;
 }
@@ -87,11 +87,11 @@ sandbox_lists(const struct cluster *cluster, const struct attached_port *port,
 {
 	const struct attached_port *other;
 
-	if (port->told.sandbox == 0)
+	if (port->reported.sandbox == 0)
 		return lists(port, addr);
 	TAILQ_FOREACH(other, &cluster->ports, entry)
-		if (other->told.sandbox == port->told.sandbox &&
-		    other->told.noted && lists(other, addr))
+		if (other->reported.sandbox == port->reported.sandbox &&
+		    other->reported.labelled && lists(other, addr))
 			return true;
 	return false;
 }
@@ -101,9 +101,10 @@ static uint32_t
 key_at(const struct attached_port *port, size_t i)
 {
 	if (i == 0)
-		return port->told.key;
-	return port->told.noted && i <= port->told.n ? port->told.addrs[i - 1]
-						     : 0;
+		return port->reported.key;
+	return port->reported.labelled && i <= port->reported.n
+	    ? port->reported.addrs[i - 1]
+	    : 0;
 }
 
 /*
@@ -111,14 +112,15 @@ key_at(const struct attached_port *port, size_t i)
  * sent again for them.
  */
 static void
-touch(struct cluster *cluster, const struct attached_port *port, bool again)
+mark_dirty(
+    struct cluster *cluster, const struct attached_port *port, bool again)
 {
 	for (size_t i = 0; key_at(port, i) != 0; i++) {
 		struct address *key = address_find(cluster, key_at(port, i));
 
 		if (key == NULL || key->port != port)
 			continue;
-		address_touch(cluster, key);
+		address_mark_dirty(cluster, key);
 		if (again)
 			key->known = NULL;
 	}
@@ -129,7 +131,7 @@ hold(struct cluster *cluster, struct attached_port *port, struct pod *pod)
 {
 	if (pod == port->pod)
 		return;
-	touch(cluster, port, true);
+	mark_dirty(cluster, port, true);
 	if (pod != NULL) {
 		pod->held++;
 		pod->namespace->held++;
@@ -139,11 +141,11 @@ hold(struct cluster *cluster, struct attached_port *port, struct pod *pod)
 	port->pod = pod;
 }
 
-/* Unbinds all keys from the port. attached_bind() assigns them again. */
+/* Unbinds all keys from the port. pod_ports_bind() assigns them again. */
 static void
 release(struct cluster *cluster, const struct attached_port *port)
 {
-	touch(cluster, port, true);
+	mark_dirty(cluster, port, true);
 	for (size_t i = 0; key_at(port, i) != 0; i++) {
 		struct address *key = address_find(cluster, key_at(port, i));
 
@@ -163,48 +165,48 @@ forget(struct cluster *cluster, struct attached_port *port)
 }
 
 bool
-attached_put(struct cluster *cluster, const struct policy_port *told)
+pod_ports_put(struct cluster *cluster, const struct policy_port *reported)
 {
 	struct attached_port *port;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
-		if (port->told.key == told->key)
+		if (port->reported.key == reported->key)
 			break;
-	if (told->gone) {
+	if (reported->gone) {
 		if (port != NULL)
 			forget(cluster, port);
 		return true;
 	}
 	if (port != NULL)
 		release(cluster, port);
-	else if (cluster->nports == PLACES_MAX ||
+	else if (cluster->nports == BINDINGS_MAX ||
 	    (port = calloc(1, sizeof(*port))) == NULL)
 		return false;
 	else {
 		TAILQ_INSERT_HEAD(&cluster->ports, port, entry);
 		cluster->nports++;
 	}
-	port->told = *told;
-	port->doubted = false;
+	port->reported = *reported;
+	port->stale = false;
 	return true;
 }
 
 void
-attached_doubt(struct cluster *cluster)
+pod_ports_mark_stale(struct cluster *cluster)
 {
 	struct attached_port *port;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
-		port->doubted = true;
+		port->stale = true;
 }
 
 void
-attached_sweep(struct cluster *cluster)
+pod_ports_sweep(struct cluster *cluster)
 {
 	struct attached_port *port, *next;
 
 	TAILQ_FOREACH_SAFE(port, &cluster->ports, entry, next)
-		if (port->doubted)
+		if (port->stale)
 			forget(cluster, port);
 		else
 			port->old = true;
@@ -218,8 +220,9 @@ attached_sweep(struct cluster *cluster)
 static struct pod *
 pod_by_address(const struct cluster *cluster, const struct attached_port *port)
 {
-	for (size_t i = 0; i < port->told.n; i++) {
-		struct pod *pod = cluster_pod_at(cluster, port->told.addrs[i]);
+	for (size_t i = 0; i < port->reported.n; i++) {
+		struct pod *pod =
+		    cluster_pod_at(cluster, port->reported.addrs[i]);
 
 		if (pod != NULL && pod_is_ours(cluster, pod) &&
 		    (!is_named(port) || names(port, pod)))
@@ -234,14 +237,14 @@ pod_by_address(const struct cluster *cluster, const struct attached_port *port)
  * one that is ending.
  */
 static struct pod *
-pod_otherwise(const struct cluster *cluster, const struct attached_port *port)
+pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
 {
 	const struct attached_port *other;
 	struct pod *pod = port->pod;
 
 	TAILQ_FOREACH(other, &cluster->ports, entry)
-		if (other->found && port->told.sandbox != 0 &&
-		    other->told.sandbox == port->told.sandbox &&
+		if (other->found && port->reported.sandbox != 0 &&
+		    other->reported.sandbox == port->reported.sandbox &&
 		    (!is_named(port) || names(port, other->pod)))
 			return other->pod;
 	/* A pod that runs with another address cannot own an unnamed port. */
@@ -252,7 +255,8 @@ pod_otherwise(const struct cluster *cluster, const struct attached_port *port)
 		    : NULL;
 	if (pod != NULL)
 		return pod;
-	pod = cluster_pod(cluster, port->told.namespace, port->told.name);
+	pod =
+	    cluster_pod(cluster, port->reported.namespace, port->reported.name);
 	return pod != NULL && pod_is_ours(cluster, pod) &&
 		((!pod->leaving && !pod->done) ||
 		    sandbox_lists(cluster, port, pod->addr))
@@ -262,7 +266,7 @@ pod_otherwise(const struct cluster *cluster, const struct attached_port *port)
 
 /* If two port labels have the same address, the newer port owns it. */
 bool
-attached_bind(struct cluster *cluster)
+pod_ports_bind(struct cluster *cluster)
 {
 	struct address *key;
 	struct attached_port *port;
@@ -274,24 +278,24 @@ attached_bind(struct cluster *cluster)
 			hold(cluster, port, pod);
 	TAILQ_FOREACH(port, &cluster->ports, entry) {
 		if (!port->found)
-			hold(cluster, port, pod_otherwise(cluster, port));
+			hold(cluster, port, pod_by_fallback(cluster, port));
 		for (size_t i = 0; key_at(port, i) != 0; i++) {
 			if ((key = address_get(cluster, key_at(port, i))) ==
 			    NULL)
 				return false;
 			if (key->port != NULL &&
-			    key->port->told.key >= port->told.key)
+			    key->port->reported.key >= port->reported.key)
 				continue;
 			key->port = port;
 			key->known = NULL;
-			address_touch(cluster, key);
+			address_mark_dirty(cluster, key);
 		}
 	}
 	return true;
 }
 
 void
-attached_touch(struct cluster *cluster, const struct namespace *namespace,
+pod_ports_mark_dirty(struct cluster *cluster, const struct namespace *namespace,
     const struct pod *pod)
 {
 	const struct attached_port *port;
@@ -302,24 +306,25 @@ attached_touch(struct cluster *cluster, const struct namespace *namespace,
 		if (namespace == NULL ||
 		    (port->pod != NULL && port->pod->namespace == namespace &&
 			(pod == NULL || port->pod == pod)))
-			touch(cluster, port, false);
+			mark_dirty(cluster, port, false);
 }
 
 bool
-attached_has(
+pod_ports_has(
     const struct cluster *cluster, const struct pod *pod, uint32_t addr)
 {
 	const struct attached_port *port;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
-		if (port->told.noted && lists(port, addr) && names(port, pod))
+		if (port->reported.labelled && lists(port, addr) &&
+		    names(port, pod))
 			return true;
 	return false;
 }
 
 /* An address without a port belongs to the pod that claims it. */
 bool
-attached_subject(const struct cluster *cluster, const struct address *key,
+pod_ports_subject(const struct cluster *cluster, const struct address *key,
     const struct pod **pod)
 {
 	if (key->port != NULL &&

@@ -13,42 +13,42 @@
 
 struct attached_port {
 	TAILQ_ENTRY(attached_port) entry;
-	struct policy_port told;
+	struct policy_port reported;
 	struct pod *pod; /* NULL while no pod is known */
-	bool doubted; /* stale; see attached_doubt() */
-	bool old; /* it was there at the last attached_sweep() */
+	bool stale; /* stale; see pod_ports_mark_stale() */
+	bool old; /* it was there at the last pod_ports_sweep() */
 	/* the API server lists "pod" with one of the port's addresses */
 	bool found;
 };
 
 /* Handles a POLICY_PORT message. Returns false if there is no memory. */
-bool attached_put(struct cluster *cluster, const struct policy_port *told);
+bool pod_ports_put(struct cluster *cluster, const struct policy_port *reported);
 /*
- * Mark and sweep: call attached_doubt() when netcfg begins to report all ports,
- * and attached_sweep() when it has finished. That removes the ports that were
- * not reported in between.
+ * Mark and sweep: call pod_ports_mark_stale() when netcfg begins to report all
+ * ports, and pod_ports_sweep() when it has finished. That removes the ports
+ * that were not reported in between.
  */
-void attached_doubt(struct cluster *cluster);
-void attached_sweep(struct cluster *cluster);
+void pod_ports_mark_stale(struct cluster *cluster);
+void pod_ports_sweep(struct cluster *cluster);
 /*
  * Finds the pod of each port, and marks the keys whose pod has changed. Returns
  * false if there is no memory.
  */
-bool attached_bind(struct cluster *cluster);
+bool pod_ports_bind(struct cluster *cluster);
 /*
  * Marks the keys of all ports as changed, or only those of the pods in this
  * namespace, or of this pod.
  */
-void attached_touch(struct cluster *cluster, const struct namespace *namespace,
-    const struct pod *pod);
+void pod_ports_mark_dirty(struct cluster *cluster,
+    const struct namespace *namespace, const struct pod *pod);
 /* Returns true if a port label names this pod and has this address. */
-bool attached_has(
+bool pod_ports_has(
     const struct cluster *cluster, const struct pod *pod, uint32_t addr);
 /*
  * Returns true if the key belongs to a pod of our node, and sets *pod to that
  * pod. *pod is NULL for a pod that the API server does not list.
  */
-bool attached_subject(const struct cluster *cluster, const struct address *key,
+bool pod_ports_subject(const struct cluster *cluster, const struct address *key,
     const struct pod **pod);
 
 #endif

@@ -12,7 +12,8 @@
 
 static int address_compare(const struct address *, const struct address *);
 static bool slot_take(struct cluster *, struct address *);
-static struct place *place_find(struct cluster *, const char *, const char *);
+static struct binding *binding_find(
+    struct cluster *, const char *, const char *);
 static uint32_t addr_to_claim(struct cluster *, struct pod *);
 static bool claim_is_better(const struct pod *, const struct pod *);
 
@@ -26,7 +27,7 @@ address_compare(const struct address *a, const struct address *b)
 }
 
 void
-address_touch(struct cluster *cluster, struct address *address)
+address_mark_dirty(struct cluster *cluster, struct address *address)
 {
 	if (address == NULL || address->changed)
 		return;
@@ -36,7 +37,7 @@ address_touch(struct cluster *cluster, struct address *address)
 }
 
 void
-cluster_settle(struct cluster *cluster)
+cluster_clear_dirty(struct cluster *cluster)
 {
 	struct address *address;
 
@@ -58,18 +59,18 @@ static bool
 slot_take(struct cluster *cluster, struct address *address)
 {
 	uint32_t slot = cluster->first_free;
-	uint32_t room = cluster->nslots == 0 ? 256 : cluster->nslots * 2;
+	uint32_t capacity = cluster->nslots == 0 ? 256 : cluster->nslots * 2;
 	struct address **slots;
 
 	while (slot < cluster->nslots && cluster->slots[slot] != NULL)
 		slot++;
 	if (slot == cluster->nslots) {
 		slots = recallocarray(
-		    cluster->slots, cluster->nslots, room, sizeof(void *));
+		    cluster->slots, cluster->nslots, capacity, sizeof(void *));
 		if (slots == NULL)
 			return false;
 		cluster->slots = slots;
-		cluster->nslots = room;
+		cluster->nslots = capacity;
 	}
 	cluster->slots[slot] = address;
 	cluster->first_free = slot + 1;
@@ -94,54 +95,54 @@ address_get(struct cluster *cluster, uint32_t addr)
 	return address;
 }
 
-static struct place *
-place_find(struct cluster *cluster, const char *namespace, const char *name)
+static struct binding *
+binding_find(struct cluster *cluster, const char *namespace, const char *name)
 {
 	size_t len = strlen(namespace);
-	struct place *place;
+	struct binding *binding;
 
-	TAILQ_FOREACH(place, &cluster->places, entry)
-		if (strncmp(place->pod, namespace, len) == 0 &&
-		    place->pod[len] == '/' &&
-		    strcmp(place->pod + len + 1, name) == 0)
-			return place;
+	TAILQ_FOREACH(binding, &cluster->bindings, entry)
+		if (strncmp(binding->pod, namespace, len) == 0 &&
+		    binding->pod[len] == '/' &&
+		    strcmp(binding->pod + len + 1, name) == 0)
+			return binding;
 	return NULL;
 }
 
 void
-place_forget(struct cluster *cluster, struct place *place)
+binding_forget(struct cluster *cluster, struct binding *binding)
 {
-	TAILQ_REMOVE(&cluster->places, place, entry);
+	TAILQ_REMOVE(&cluster->bindings, binding, entry);
 	cluster->nplaces--;
-	free(place);
+	free(binding);
 }
 
 /*
- * If there are too many entries in cluster->places, the oldest one is removed,
- * because its pod has most likely gone.
+ * If there are too many entries in cluster->bindings, the oldest one is
+ * removed, because its pod has most likely gone.
  */
 bool
-cluster_place(struct cluster *cluster, const char *namespace, const char *name,
+cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
     uint32_t addr, bool gone)
 {
 	size_t size = strlen(namespace) + strlen(name) + 2;
-	struct place *place = place_find(cluster, namespace, name);
+	struct binding *binding = binding_find(cluster, namespace, name);
 	struct pod *pod = cluster_pod(cluster, namespace, name);
 
 	/* Ignore the loss of an address if the pod already has another one. */
-	if (gone && place != NULL && !place->gone && place->addr != addr)
+	if (gone && binding != NULL && !binding->gone && binding->addr != addr)
 		return true;
-	if (place != NULL)
-		place_forget(cluster, place);
-	if (cluster->nplaces == PLACES_MAX)
-		place_forget(cluster, TAILQ_FIRST(&cluster->places));
-	if ((place = malloc(sizeof(*place) + size)) == NULL)
+	if (binding != NULL)
+		binding_forget(cluster, binding);
+	if (cluster->nplaces == BINDINGS_MAX)
+		binding_forget(cluster, TAILQ_FIRST(&cluster->bindings));
+	if ((binding = malloc(sizeof(*binding) + size)) == NULL)
 		return false;
-	place->addr = addr;
-	place->gone = gone;
-	place->unlisted = false;
-	snprintf(place->pod, size, "%s/%s", namespace, name);
-	TAILQ_INSERT_TAIL(&cluster->places, place, entry);
+	binding->addr = addr;
+	binding->gone = gone;
+	binding->unlisted = false;
+	snprintf(binding->pod, size, "%s/%s", namespace, name);
+	TAILQ_INSERT_TAIL(&cluster->bindings, binding, entry);
 	cluster->nplaces++;
 	if (pod == NULL)
 		return true;
@@ -153,42 +154,42 @@ cluster_place(struct cluster *cluster, const char *namespace, const char *name,
 const char *
 cluster_miss(struct cluster *cluster, const char *namespace, const char *name)
 {
-	struct place *place = place_find(cluster, namespace, name);
+	struct binding *binding = binding_find(cluster, namespace, name);
 
-	if (place == NULL || place->gone ||
+	if (binding == NULL || binding->gone ||
 	    cluster_pod(cluster, namespace, name) != NULL)
 		return NULL;
-	place->unlisted = true;
-	return place->pod;
+	binding->unlisted = true;
+	return binding->pod;
 }
 
 const char *
 cluster_missed(const struct cluster *cluster)
 {
 	static char name[sizeof(struct policy_port)];
-	const struct place *place;
+	const struct binding *binding;
 	const struct attached_port *port;
 
-	TAILQ_FOREACH(place, &cluster->places, entry)
-		if (place->unlisted &&
-		    cluster_pod_at(cluster, place->addr) == NULL)
-			return place->pod;
+	TAILQ_FOREACH(binding, &cluster->bindings, entry)
+		if (binding->unlisted &&
+		    cluster_pod_at(cluster, binding->addr) == NULL)
+			return binding->pod;
 	/*
 	 * Also report pods that were attached before we connected; no request
 	 * waits for these.
 	 */
 	TAILQ_FOREACH(port, &cluster->ports, entry)
-		if (port->pod == NULL && port->told.namespace[0] != '\0' &&
+		if (port->pod == NULL && port->reported.namespace[0] != '\0' &&
 		    port->old) {
 			snprintf(name, sizeof(name), "%s/%s",
-			    port->told.namespace, port->told.name);
+			    port->reported.namespace, port->reported.name);
 			return name;
 		}
 	return NULL;
 }
 
 /*
- * Returns the pod's address, or 0 if it has none. What cluster_place() has
+ * Returns the pod's address, or 0 if it has none. What cluster_bind() has
  * recorded overrides the API server, which learns only later that a pod has got
  * or lost an address. But if the pod has several addresses, the one that the
  * API server lists counts, as it does on other nodes.
@@ -196,18 +197,18 @@ cluster_missed(const struct cluster *cluster)
 static uint32_t
 addr_to_claim(struct cluster *cluster, struct pod *pod)
 {
-	struct place *place = NULL;
+	struct binding *binding = NULL;
 
 	if (pod_is_ours(cluster, pod) && cluster->nplaces > 0)
-		place = place_find(
-		    cluster, term_string(pod->namespace->name), pod->name);
-	if (place != NULL)
-		place->unlisted = false;
-	pod->placed = place != NULL && !place->gone;
-	if (pod->placed)
-		return attached_has(cluster, pod, pod->addr) ? pod->addr
-							     : place->addr;
-	return place != NULL && place->addr == pod->addr ? 0 : pod->addr;
+		binding = binding_find(
+		    cluster, intern_string(pod->namespace->name), pod->name);
+	if (binding != NULL)
+		binding->unlisted = false;
+	pod->bound = binding != NULL && !binding->gone;
+	if (pod->bound)
+		return pod_ports_has(cluster, pod, pod->addr) ? pod->addr
+							      : binding->addr;
+	return binding != NULL && binding->addr == pod->addr ? 0 : pod->addr;
 }
 
 bool
@@ -221,7 +222,7 @@ pod_claim(struct cluster *cluster, struct pod *pod)
 		return false;
 	pod->next_claim = pod->address->claims;
 	pod->address->claims = pod;
-	address_touch(cluster, pod->address);
+	address_mark_dirty(cluster, pod->address);
 	return true;
 }
 
@@ -238,19 +239,20 @@ pod_unclaim(struct cluster *cluster, struct pod *pod)
 	while (*link != pod)
 		link = &(*link)->next_claim;
 	*link = pod->next_claim;
-	address_touch(cluster, pod->address);
+	address_mark_dirty(cluster, pod->address);
 	pod->address = NULL;
 }
 
 void
 pod_unplace(struct cluster *cluster, const struct pod *pod)
 {
-	struct place *place = !pod->placed
+	struct binding *binding = !pod->bound
 	    ? NULL
-	    : place_find(cluster, term_string(pod->namespace->name), pod->name);
+	    : binding_find(
+		  cluster, intern_string(pod->namespace->name), pod->name);
 
-	if (place != NULL && pod->addr != 0 && pod_addr(pod) == pod->addr)
-		place_forget(cluster, place);
+	if (binding != NULL && pod->addr != 0 && pod_addr(pod) == pod->addr)
+		binding_forget(cluster, binding);
 }
 
 void
@@ -270,14 +272,14 @@ claim_is_better(const struct pod *a, const struct pod *b)
 {
 	int order;
 
-	if (a->placed != b->placed)
-		return a->placed;
+	if (a->bound != b->bound)
+		return a->bound;
 	if (a->leaving != b->leaving)
 		return b->leaving;
 	if (a->created != b->created)
 		return a->created > b->created;
-	order = strcmp(
-	    term_string(a->namespace->name), term_string(b->namespace->name));
+	order = strcmp(intern_string(a->namespace->name),
+	    intern_string(b->namespace->name));
 	return order != 0 ? order < 0 : strcmp(a->name, b->name) < 0;
 }
 

@@ -11,8 +11,8 @@ struct address *address_find(const struct cluster *cluster, uint32_t addr);
 /* Finds or adds an address. Returns NULL if there is no memory. */
 struct address *address_get(struct cluster *cluster, uint32_t addr);
 /* Adds the address to cluster->changed, unless it is NULL. */
-void address_touch(struct cluster *cluster, struct address *address);
-void place_forget(struct cluster *cluster, struct place *place);
+void address_mark_dirty(struct cluster *cluster, struct address *address);
+void binding_forget(struct cluster *cluster, struct binding *binding);
 /*
  * Adds the pod to those that claim its address, if it has an address of its
  * own. Returns false if there is no memory.

@@ -19,12 +19,12 @@ static int pod_compare(const struct pod *, const struct pod *);
 static int policy_compare(const struct policy *, const struct policy *);
 static int namespace_compare(
     const struct namespace *, const struct namespace *);
-static void touch_ours(struct cluster *, struct namespace *);
+static void mark_ours_dirty(struct cluster *, struct namespace *);
 static struct namespace *namespace_find(const struct cluster *, const char *);
 static struct namespace *namespace_get(struct cluster *, const char *);
 static void namespace_release(struct cluster *, struct namespace *);
 static void namespace_label(
-    struct cluster *, struct namespace *, struct term *);
+    struct cluster *, struct namespace *, struct intern *);
 static void pod_forget(struct cluster *, struct pod *);
 static struct policy *policy_find(struct namespace *, const char *);
 static struct policy *policy_new(
@@ -35,7 +35,7 @@ static void pods_begin(void *);
 static void pods_end(void *);
 static enum watch_result pods_put(void *, const json_t *);
 static bool pods_remove(void *, const json_t *);
-static void pods_lack(void *, const json_t *);
+static void pods_skipped(void *, const json_t *);
 static void namespaces_begin(void *);
 static void namespaces_end(void *);
 static enum watch_result namespaces_put(void *, const json_t *);
@@ -44,7 +44,7 @@ static void policies_begin(void *);
 static void policies_end(void *);
 static enum watch_result policies_put(void *, const json_t *);
 static bool policies_remove(void *, const json_t *);
-static void policies_lack(void *, const json_t *);
+static void policies_skipped(void *, const json_t *);
 
 const struct watch_kind pods_watch = {
     .path = "/api/v1/pods",
@@ -58,7 +58,7 @@ const struct watch_kind pods_watch = {
     .end = pods_end,
     .put = pods_put,
     .remove = pods_remove,
-    .lacks = pods_lack,
+    .skipped = pods_skipped,
 };
 
 const struct watch_kind namespaces_watch = {
@@ -87,7 +87,7 @@ const struct watch_kind policies_watch = {
     .end = policies_end,
     .put = policies_put,
     .remove = policies_remove,
-    .lacks = policies_lack,
+    .skipped = policies_skipped,
 };
 
 RB_GENERATE(pod_tree, pod, entry, pod_compare)
@@ -109,7 +109,7 @@ policy_compare(const struct policy *a, const struct policy *b)
 static int
 namespace_compare(const struct namespace *a, const struct namespace *b)
 {
-	return strcmp(term_string(a->name), term_string(b->name));
+	return strcmp(intern_string(a->name), intern_string(b->name));
 }
 
 struct cluster *
@@ -119,15 +119,15 @@ cluster_new(const char *node)
 
 	if (cluster == NULL)
 		return NULL;
-	if ((cluster->terms = terms_new()) == NULL ||
-	    (cluster->node = term_text(cluster->terms, node)) == NULL) {
-		terms_free(cluster->terms);
+	if ((cluster->interns = interns_new()) == NULL ||
+	    (cluster->node = intern_text(cluster->interns, node)) == NULL) {
+		interns_free(cluster->interns);
 		free(cluster);
 		return NULL;
 	}
 	RB_INIT(&cluster->namespaces);
 	RB_INIT(&cluster->addresses);
-	TAILQ_INIT(&cluster->places);
+	TAILQ_INIT(&cluster->bindings);
 	TAILQ_INIT(&cluster->tiers);
 	TAILQ_INIT(&cluster->ports);
 	return cluster;
@@ -139,8 +139,8 @@ cluster_free(struct cluster *cluster)
 	if (cluster == NULL)
 		return;
 	node_addresses_set(cluster, NULL);
-	attached_doubt(cluster);
-	attached_sweep(cluster);
+	pod_ports_mark_stale(cluster);
+	pod_ports_sweep(cluster);
 	/* An empty list removes all stored objects of its kind. */
 	tiers_watch.begin(cluster);
 	tiers_watch.end(cluster);
@@ -151,34 +151,34 @@ cluster_free(struct cluster *cluster)
 	pods_end(cluster);
 	namespaces_begin(cluster);
 	namespaces_end(cluster);
-	cluster_settle(cluster);
-	while (!TAILQ_EMPTY(&cluster->places))
-		place_forget(cluster, TAILQ_FIRST(&cluster->places));
-	term_drop(cluster->terms, cluster->node);
-	terms_free(cluster->terms);
+	cluster_clear_dirty(cluster);
+	while (!TAILQ_EMPTY(&cluster->bindings))
+		binding_forget(cluster, TAILQ_FIRST(&cluster->bindings));
+	intern_unref(cluster->interns, cluster->node);
+	interns_free(cluster->interns);
 	free(cluster->slots);
 	free(cluster);
 }
 
 static void
-touch_ours(struct cluster *cluster, struct namespace *namespace)
+mark_ours_dirty(struct cluster *cluster, struct namespace *namespace)
 {
 	struct pod *pod;
 
 	RB_FOREACH(pod, pod_tree, &namespace->pods)
 		if (pod_is_ours(cluster, pod))
-			address_touch(cluster, pod->address);
-	attached_touch(cluster, namespace, NULL);
+			address_mark_dirty(cluster, pod->address);
+	pod_ports_mark_dirty(cluster, namespace, NULL);
 }
 
 void
-cluster_touch_ours(struct cluster *cluster)
+cluster_mark_ours_dirty(struct cluster *cluster)
 {
 	struct namespace *namespace;
 
 	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces)
-		touch_ours(cluster, namespace);
-	attached_touch(cluster, NULL, NULL);
+		mark_ours_dirty(cluster, namespace);
+	pod_ports_mark_dirty(cluster, NULL, NULL);
 }
 
 static struct namespace *
@@ -188,7 +188,7 @@ namespace_find(const struct cluster *cluster, const char *name)
 	int order;
 
 	while (namespace != NULL &&
-	    (order = strcmp(name, term_string(namespace->name))) != 0)
+	    (order = strcmp(name, intern_string(namespace->name))) != 0)
 	namespace =
 	    order < 0 ? RB_LEFT(namespace, entry) : RB_RIGHT(namespace, entry);
 	return namespace;
@@ -205,7 +205,7 @@ namespace_get(struct cluster *cluster, const char *name)
 	if (cluster->nnamespaces == NAMESPACES_MAX ||
 	    (namespace = calloc(1, sizeof(*namespace))) == NULL)
 		return NULL;
-	if ((namespace->name = term_text(cluster->terms, name)) == NULL) {
+	if ((namespace->name = intern_text(cluster->interns, name)) == NULL) {
 		free(namespace);
 		return NULL;
 	}
@@ -227,23 +227,23 @@ namespace_release(struct cluster *cluster, struct namespace *namespace)
 		return;
 	RB_REMOVE(namespace_tree, &cluster->namespaces, namespace);
 	cluster->nnamespaces--;
-	term_drop(cluster->terms, namespace->name);
+	intern_unref(cluster->interns, namespace->name);
 	free(namespace);
 }
 
 /* Sets the namespace's labels. Takes over the reference to them. */
 static void
 namespace_label(
-    struct cluster *cluster, struct namespace *namespace, struct term *labels)
+    struct cluster *cluster, struct namespace *namespace, struct intern *labels)
 {
 	struct pod *pod;
 
 	if (namespace->labels != labels) {
 		RB_FOREACH(pod, pod_tree, &namespace->pods)
-			address_touch(cluster, pod->address);
-		attached_touch(cluster, namespace, NULL);
+			address_mark_dirty(cluster, pod->address);
+		pod_ports_mark_dirty(cluster, namespace, NULL);
 	}
-	term_drop(cluster->terms, namespace->labels);
+	intern_unref(cluster->interns, namespace->labels);
 	namespace->labels = labels;
 }
 
@@ -277,11 +277,11 @@ pod_is_ours(const struct cluster *cluster, const struct pod *pod)
  * counts, as in Kubernetes.
  */
 uint16_t
-pod_port(const struct pod *pod, const struct term *named_port)
+pod_port(const struct pod *pod, const struct intern *named_port)
 {
 	for (uint32_t i = 0; i < pod->ports->nparts; i++) {
-		const struct term *port = pod->ports->parts[i];
-		const struct pod_port *number = term_data(port);
+		const struct intern *port = pod->ports->parts[i];
+		const struct pod_port *number = intern_data(port);
 
 		if (port->parts[0] == named_port->parts[0] &&
 		    number->protocol == ports_protocol(named_port))
@@ -320,7 +320,7 @@ pod_forget(struct cluster *cluster, struct pod *pod)
 	cluster->npods--;
 	if ((pod->deleted = pod->held > 0))
 		return;
-	pod_clear(cluster->terms, pod);
+	pod_clear(cluster->interns, pod);
 	free(pod);
 }
 
@@ -330,7 +330,7 @@ pod_release(struct cluster *cluster, struct pod *pod)
 	struct namespace *namespace = pod->namespace;
 
 	if (--pod->held == 0 && pod->deleted) {
-		pod_clear(cluster->terms, pod);
+		pod_clear(cluster->interns, pod);
 		free(pod);
 	}
 	namespace->held--;
@@ -385,13 +385,13 @@ pods_put(void *store, const json_t *object)
 	if (!good ||
 	    (pod == NULL &&
 		(pod = pod_new(cluster, namespace, name)) == NULL)) {
-		pod_clear(cluster->terms, &parsed);
+		pod_clear(cluster->interns, &parsed);
 		namespace_release(cluster, namespace);
 		return WATCH_LEFT_OUT;
 	}
 	pod->round = cluster->pods_round;
 	if (pod_equal(pod, &parsed)) {
-		pod_clear(cluster->terms, &parsed);
+		pod_clear(cluster->interns, &parsed);
 		return WATCH_SAME;
 	}
 	if (pod->created != parsed.created)
@@ -404,7 +404,7 @@ pods_put(void *store, const json_t *object)
 	    parsed.addr != 0 && !pod_is_ours(cluster, pod) &&
 	    cluster_pod_at(cluster, parsed.addr) == NULL;
 	pod_unclaim(cluster, pod);
-	pod_clear(cluster->terms, pod);
+	pod_clear(cluster->interns, pod);
 	pod->labels = parsed.labels;
 	pod->ports = parsed.ports;
 	pod->node = parsed.node;
@@ -417,7 +417,7 @@ pods_put(void *store, const json_t *object)
 	if (missed && !pod->host_network && cluster->unclaims != NULL)
 		cluster->unclaims(pod);
 	if (pod->held > 0)
-		attached_touch(cluster, namespace, pod);
+		pod_ports_mark_dirty(cluster, namespace, pod);
 	return pod_claim(cluster, pod) ? WATCH_CHANGED : WATCH_LEFT_OUT;
 }
 
@@ -441,7 +441,7 @@ pods_remove(void *store, const json_t *object)
 
 /* Keeps the pod with unknown labels, so that it does not escape policies. */
 static void
-pods_lack(void *store, const json_t *object)
+pods_skipped(void *store, const json_t *object)
 {
 	json_t *copy = json_deep_copy(object);
 
@@ -478,12 +478,12 @@ namespaces_put(void *store, const json_t *object)
 	struct cluster *cluster = store;
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
-	struct term *labels;
+	struct intern *labels;
 	bool same;
 
 	if (name == NULL || (namespace = namespace_get(cluster, name)) == NULL)
 		return WATCH_LEFT_OUT;
-	labels = labels_parse(cluster->terms,
+	labels = labels_parse(cluster->interns,
 	    json_object_get(json_object_get(object, "metadata"), "labels"));
 	if (labels == NULL) {
 		namespace_release(cluster, namespace);
@@ -544,11 +544,11 @@ static void
 policy_forget(struct cluster *cluster, struct policy *policy)
 {
 	policy->namespace->refused = false;
-	touch_ours(cluster, policy->namespace);
+	mark_ours_dirty(cluster, policy->namespace);
 	RB_REMOVE(policy_tree, &policy->namespace->policies, policy);
 	cluster->npolicies--;
 	policy->namespace->npolicies--;
-	spec_clear(cluster->terms, &policy->spec);
+	spec_clear(cluster->interns, &policy->spec);
 	free(policy);
 }
 
@@ -575,7 +575,7 @@ policies_end(void *store)
 		if (namespace->incomplete &&
 		    namespace->incomplete_round != cluster->policies_round) {
 			namespace->incomplete = false;
-			touch_ours(cluster, namespace);
+			mark_ours_dirty(cluster, namespace);
 		}
 		namespace_release(cluster, namespace);
 	}
@@ -594,24 +594,24 @@ policies_put(void *store, const json_t *object)
 	if (in == NULL || name == NULL ||
 	    (namespace = namespace_get(cluster, in)) == NULL)
 		return WATCH_LEFT_OUT;
-	if (!spec_parse(cluster->terms, namespace->name,
+	if (!spec_parse(cluster->interns, namespace->name,
 		json_object_get(object, "spec"), &spec) ||
 	    ((policy = policy_find(namespace, name)) == NULL &&
 		(policy = policy_new(cluster, namespace, name)) == NULL)) {
-		spec_clear(cluster->terms, &spec);
-		policies_lack(store, object);
+		spec_clear(cluster->interns, &spec);
+		policies_skipped(store, object);
 		return WATCH_LEFT_OUT;
 	}
 	policy->round = cluster->policies_round;
 	if (spec_equal(&policy->spec, &spec)) {
-		spec_clear(cluster->terms, &spec);
+		spec_clear(cluster->interns, &spec);
 		return WATCH_SAME;
 	}
-	spec_clear(cluster->terms, &policy->spec);
+	spec_clear(cluster->interns, &policy->spec);
 	policy->spec = spec;
 	/* The policies may be smaller now, so let compile.c try again. */
 	namespace->refused = false;
-	touch_ours(cluster, namespace);
+	mark_ours_dirty(cluster, namespace);
 	return WATCH_CHANGED;
 }
 
@@ -638,7 +638,7 @@ policies_remove(void *store, const json_t *object)
  * namespace, so all of them are isolated.
  */
 static void
-policies_lack(void *store, const json_t *object)
+policies_skipped(void *store, const json_t *object)
 {
 	struct cluster *cluster = store;
 	const char *in = object_name(object, "namespace");
@@ -649,5 +649,5 @@ policies_lack(void *store, const json_t *object)
 		return;
 	namespace->incomplete = true;
 	namespace->incomplete_round = cluster->policies_round;
-	touch_ours(cluster, namespace);
+	mark_ours_dirty(cluster, namespace);
 }

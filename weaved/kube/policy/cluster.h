@@ -29,7 +29,7 @@
 #define NAMESPACES_MAX 10000
 #define POLICIES_MAX 50000
 #define POLICIES_EACH_MAX 10000 /* policies in one namespace */
-#define PLACES_MAX 4096 /* maximum number of pods on our node */
+#define BINDINGS_MAX 4096 /* maximum number of pods on our node */
 
 /* The tables of netcfg whose size is limited, see weaved/shared/policy.h. */
 enum table {
@@ -52,9 +52,9 @@ struct namespace
 {
 	RB_ENTRY(namespace) entry;
 	const struct cluster *cluster;
-	struct term *name;
+	struct intern *name;
 	/* NULL while the namespace is known only from its pods and policies */
-	struct term *labels;
+	struct intern *labels;
 	struct pod_tree pods;
 	struct policy_tree policies;
 	uint32_t npolicies;
@@ -81,15 +81,15 @@ struct pod {
 	struct namespace *namespace;
 	struct pod *next_claim; /* next pod that claims the same address */
 	struct address *address; /* NULL if no selector can admit the pod */
-	struct term *labels;
+	struct intern *labels;
 	/*
-	 * The pod's named ports: an interned list with one TERM_POD_PORT for
-	 * each port. A TERM_POD_PORT has the port's name as its only part, and
-	 * a struct pod_port as its data.
+	 * The pod's named ports: an interned list with one INTERN_POD_PORT for
+	 * each port. A INTERN_POD_PORT has the port's name as its only part,
+	 * and a struct pod_port as its data.
 	 */
-	struct term *ports;
-	struct term *node; /* name of the pod's node, or empty */
-	struct term *owner; /* such as "Deployment/web", or NULL */
+	struct intern *ports;
+	struct intern *node; /* name of the pod's node, or empty */
+	struct intern *owner; /* such as "Deployment/web", or NULL */
 	uint32_t addr; /* address according to the API server, or 0 */
 	uint32_t created; /* time of creation; larger for newer pods */
 	uint32_t round;
@@ -99,7 +99,7 @@ struct pod {
 	bool host_network;
 	bool done; /* the pod's phase is Succeeded or Failed */
 	bool leaving; /* the pod is being deleted */
-	bool placed; /* cluster_place() has given the pod its address */
+	bool bound; /* cluster_bind() has given the pod its address */
 	char *name; /* stored behind this structure */
 };
 
@@ -110,7 +110,7 @@ struct pod_port {
 
 /*
  * An address that a pod claims, or a key (weaved/shared/policy.h) of a port.
- * When it is neither any more, the next cluster_settle() deletes it.
+ * When it is neither any more, the next cluster_clear_dirty() deletes it.
  */
 struct address {
 	RB_ENTRY(address) entry;
@@ -135,9 +135,9 @@ struct policy {
 	char *name; /* stored behind this structure */
 };
 
-/* A binding of an address to a pod, as reported to cluster_place(). */
-struct place {
-	TAILQ_ENTRY(place) entry;
+/* A binding of an address to a pod, as reported to cluster_bind(). */
+struct binding {
+	TAILQ_ENTRY(binding) entry;
 	uint32_t addr;
 	bool gone;
 	bool unlisted; /* see cluster_miss() */
@@ -148,7 +148,7 @@ struct place {
 struct bridge {
 	struct ipaddr addr; /* the node's own address */
 	struct ipaddr bridge; /* unset if the node has not published it */
-	struct term *node; /* the node's name */
+	struct intern *node; /* the node's name */
 };
 
 RB_HEAD(namespace_tree, namespace);
@@ -158,15 +158,16 @@ RB_PROTOTYPE(policy_tree, policy, entry, policy_compare)
 RB_PROTOTYPE(namespace_tree, namespace, entry, namespace_compare)
 
 struct cluster {
-	struct terms *terms;
-	struct term *node; /* name of our own node */
-	struct twins twins; /* must be set before the first pod comes */
+	struct interns *interns;
+	struct intern *node; /* name of our own node */
+	struct ip6map ip6map; /* must be set before the first pod comes */
 	struct subnet range; /* ipalloc-range; its len is 0 if there is none */
 	/*
-	 * The range without the nodes' addresses, as TERM_NETWORKS and
-	 * TERM_NETWORKS6. Each is NULL if pods have no address of that family.
+	 * The range without the nodes' addresses, as INTERN_NETWORKS and
+	 * INTERN_NETWORKS6. Each is NULL if pods have no address of that
+	 * family.
 	 */
-	struct term *for_pods[2];
+	struct intern *for_pods[2];
 	struct bridge *bridges; /* sorted by the node's address */
 	size_t nbridges;
 	uint32_t node_addresses_version; /* counts their changes */
@@ -178,7 +179,8 @@ struct cluster {
 	TAILQ_HEAD(, attached_port) ports; /* see attached.h */
 	size_t nports;
 	struct address *changed; /* head of the list linked by next_changed */
-	TAILQ_HEAD(, place) places; /* in the order in which they were added */
+	TAILQ_HEAD(, binding)
+	bindings; /* in the order in which they were added */
 	TAILQ_HEAD(, tiered) tiers; /* see tiers.h */
 	/* number of policies in the tiers Admin and Baseline */
 	size_t ntiered[2];
@@ -186,7 +188,7 @@ struct cluster {
 	/* the tiers have changed since compile.c last read them */
 	bool tiers_changed;
 	const struct nodes *nodes; /* NULL until they have been read */
-	struct term *node_peers; /* made of "nodes" when needed, or NULL */
+	struct intern *node_peers; /* made of "nodes" when needed, or NULL */
 	size_t nplaces;
 	size_t npods;
 	bool only_ours; /* the pods of other nodes are missing; see scope.h */
@@ -216,7 +218,7 @@ struct pod *cluster_pod_at(const struct cluster *cluster, uint32_t addr);
  * the API server knows that. Works even if the API server has not listed the
  * pod yet. Returns false if there is no memory.
  */
-bool cluster_place(struct cluster *cluster, const char *namespace,
+bool cluster_bind(struct cluster *cluster, const char *namespace,
     const char *name, uint32_t addr, bool gone);
 /*
  * Call this when the wait for a bound pod has timed out. If the API server has
@@ -229,7 +231,7 @@ const char *cluster_miss(
 const char *cluster_missed(const struct cluster *cluster);
 struct pod *address_owner(const struct address *address);
 /* Returns the number of the port with this name and protocol, or 0. */
-uint16_t pod_port(const struct pod *pod, const struct term *named_port);
+uint16_t pod_port(const struct pod *pod, const struct intern *named_port);
 /* Returns the address that the pod has, or 0. */
 uint32_t pod_addr(const struct pod *pod);
 bool pod_is_ours(const struct cluster *cluster, const struct pod *pod);
@@ -237,10 +239,10 @@ bool pod_is_ours(const struct cluster *cluster, const struct pod *pod);
 void pod_release(struct cluster *cluster, struct pod *pod);
 
 /* Marks the addresses of our own node's pods as changed. */
-void cluster_touch_ours(struct cluster *cluster);
+void cluster_mark_ours_dirty(struct cluster *cluster);
 /*
  * Marks all addresses as unchanged, and removes those that no pod has any more.
  */
-void cluster_settle(struct cluster *cluster);
+void cluster_clear_dirty(struct cluster *cluster);
 
 #endif

@@ -16,7 +16,7 @@
  * The most that all rules together may take up in each table of netcfg. netcfg
  * accepts twice as much, because a change adds rules before it removes others.
  */
-static const uint32_t room[TABLES] = {
+static const uint32_t capacity[TABLES] = {
     [TABLE_SETS] = POLICY_SETS_MAX / 2,
     [TABLE_MEMBERS] = POLICY_TOTAL_MEMBERS_MAX / 2,
     [TABLE_CHAINS] = POLICY_CHAINS_MAX / 2,
@@ -26,45 +26,45 @@ static const uint32_t room[TABLES] = {
 
 /*
  * Our record of a set that the netcfg process has. The set is made from one
- * interned value: a TERM_PEERS, TERM_NAMED_PORT, TERM_DOMAIN, TERM_NETWORKS,
- * TERM_NETWORKS6 or TERM_BRIDGES. The last stands for the bridges that are
- * missing (node_addresses.h) in the networks that are its only part. Its data
- * is the cluster's node_addresses_version, so that a change of the nodes leads
- * to a new set.
+ * interned value: a INTERN_PEERS, INTERN_NAMED_PORT, INTERN_DOMAIN,
+ * INTERN_NETWORKS, INTERN_NETWORKS6 or INTERN_BRIDGES. The last stands for the
+ * bridges that are missing (node_addresses.h) in the networks that are its only
+ * part. Its data is the cluster's node_addresses_version, so that a change of
+ * the nodes leads to a new set.
  */
 struct set {
 	TAILQ_ENTRY(set) entry;
-	struct term *term;
+	struct intern *intern;
 	uint32_t number;
 	uint32_t refs; /* how many TERM_ROWs in chains use the set */
 	uint32_t n; /* number of members */
 	/*
-	 * The addresses that netcfg has in this set. If "term" is a
-	 * TERM_NAMED_PORT, "ports" has the port of each address, or 0 if the
+	 * The addresses that netcfg has in this set. If "intern" is a
+	 * INTERN_NAMED_PORT, "ports" has the port of each address, or 0 if the
 	 * address is not in the set. Otherwise, "bits" has a bit for each
 	 * address, which is 1 if the address is in the set. The index of an
 	 * address in "ports" or "bits" is the field "slot" of struct address.
 	 */
 	uint8_t *bits;
 	uint16_t *ports;
-	uint32_t room; /* how many slots fit into "bits" or "ports" */
+	uint32_t capacity; /* how many slots fit into "bits" or "ports" */
 };
 
 /*
  * Our record of a chain that the netcfg process has. The chain is made from one
- * interned value, a TERM_CHAIN, whose parts are TERM_ROWs. Each TERM_ROW allows
- * connections with some peers on some ports. It has two parts: the peers, a
- * TERM_BRIDGES or of a kind that a TERM_PEER_LIST can contain, and the ports,
- * of a kind that a TERM_PORT_LIST can contain. A row for unknown pods has
- * networks as its peers, and as a third part the pods to except. A row for
- * domainNames has a TERM_DOMAIN there.
+ * interned value, a INTERN_CHAIN, whose parts are TERM_ROWs. Each INTERN_ROW
+ * allows connections with some peers on some ports. It has two parts: the
+ * peers, a INTERN_BRIDGES or of a kind that a INTERN_PEER_LIST can contain, and
+ * the ports, of a kind that a INTERN_PORT_LIST can contain. A row for unknown
+ * pods has networks as its peers, and as a third part the pods to except. A row
+ * for domainNames has a INTERN_DOMAIN there.
  *
  * The chain's data is its direction, and one more byte if it is tiered. In a
  * tiered chain the order of rows counts, and a row's data is its row_action.
  */
 struct chain {
 	TAILQ_ENTRY(chain) entry;
-	struct term *term;
+	struct intern *intern;
 	uint32_t number;
 	uint32_t refs; /* number of pods that use the chain */
 	uint32_t n; /* number of rules */
@@ -92,7 +92,7 @@ struct compiler {
 	 * the namespace for whose pod rules are being added, or NULL if its use
 	 * is not counted, because only what has changed is sent
 	 */
-	struct namespace *payer;
+	struct namespace *charged;
 	struct policy_members added;
 	struct policy_members removed;
 	struct policy_ranges ranges;
@@ -110,34 +110,35 @@ static void members_add(
 static bool set_grow(struct set *, uint32_t);
 static uint16_t set_want(const struct set *, const struct address *);
 static uint16_t set_has(const struct set *, uint32_t);
-static void set_note(struct set *, uint32_t, uint16_t);
+static void set_record(struct set *, uint32_t, uint16_t);
 static void set_update(struct compiler *, struct set *, const struct address *);
-static void send_networks(struct compiler *, struct set *, const struct term *);
+static void send_networks(
+    struct compiler *, struct set *, const struct intern *);
 static void set_add_pods(struct compiler *, struct set *);
 static void set_fill(struct compiler *, struct set *);
-static struct set *set_get(struct compiler *, struct term *);
+static struct set *set_get(struct compiler *, struct intern *);
 static void set_free(struct compiler *, struct set *);
-static bool is_set(const struct term *);
-static void add_rule(struct compiler *, const struct pod *, const struct term *,
-    enum direction, struct draft *);
-static void add_last(struct draft *, enum policy_action, bool);
+static bool is_set(const struct intern *);
+static void add_rule(struct compiler *, const struct pod *,
+    const struct intern *, enum direction, struct builder *);
+static void add_last(struct builder *, enum policy_action, bool);
 static bool add_tier(struct compiler *, const struct pod *, enum direction,
-    bool, struct draft *);
-static struct term *chain_finish(
-    struct compiler *, struct draft *, enum direction, bool);
-static struct term *chain_term(
+    bool, struct builder *);
+static struct intern *chain_finish(
+    struct compiler *, struct builder *, enum direction, bool);
+static struct intern *chain_intern(
     struct compiler *, const struct pod *, enum direction);
 static void rules_flush(struct compiler *);
 static void rules_add(struct compiler *, const struct policy_rule *);
-static bool has_domains(const struct term *);
-static void row_send(struct compiler *, const struct term *);
+static bool has_domains(const struct intern *);
+static void row_send(struct compiler *, const struct intern *);
 static struct chain *chain_get(
     struct compiler *, const struct pod *, enum direction);
 static void chain_free(struct compiler *, struct chain *);
 static void pod_update(struct compiler *, struct address *);
 static void pod_send(
     struct compiler *, struct address *, struct chain *const[DIRECTIONS]);
-static void namespace_shed(struct compiler *, struct namespace *);
+static void namespace_drop_rules(struct compiler *, struct namespace *);
 static void remove_unused(struct compiler *);
 static void forget_use(struct compiler *);
 static void follow_tiers(struct compiler *);
@@ -238,17 +239,17 @@ emit_number(struct compiler *compiler, uint32_t type, uint32_t number)
 static void
 use(struct compiler *compiler, enum table table, uint32_t n)
 {
-	struct namespace *payer = compiler->payer;
+	struct namespace *charged = compiler->charged;
 
 	compiler->used[table] += n;
-	if (compiler->used[table] > 2 * room[table])
+	if (compiler->used[table] > 2 * capacity[table])
 		compiler->full = true;
-	if (payer == NULL)
+	if (charged == NULL)
 		return;
-	payer->used[table] += n;
-	if (payer->used[table] >
-	    (uint64_t)room[table] * compiler->share / SHARE_ALL)
-		payer->refused = true;
+	charged->used[table] += n;
+	if (charged->used[table] >
+	    (uint64_t)capacity[table] * compiler->share / SHARE_ALL)
+		charged->refused = true;
 }
 
 /* Returns true if it is useless to add more rules for the present pod. */
@@ -256,7 +257,7 @@ static bool
 stopped(const struct compiler *compiler)
 {
 	return compiler->failed || compiler->full ||
-	    (compiler->payer != NULL && compiler->payer->refused);
+	    (compiler->charged != NULL && compiler->charged->refused);
 }
 
 static void
@@ -284,21 +285,21 @@ set_grow(struct set *set, uint32_t slots)
 {
 	void *moved;
 
-	if (slots <= set->room)
+	if (slots <= set->capacity)
 		return true;
-	if (set->term->kind == TERM_NAMED_PORT) {
+	if (set->intern->kind == INTERN_NAMED_PORT) {
 		moved = recallocarray(
-		    set->ports, set->room, slots, sizeof(*set->ports));
+		    set->ports, set->capacity, slots, sizeof(*set->ports));
 		if (moved != NULL)
 			set->ports = moved;
 	} else {
 		moved = recallocarray(
-		    set->bits, (set->room + 7) / 8, (slots + 7) / 8, 1);
+		    set->bits, (set->capacity + 7) / 8, (slots + 7) / 8, 1);
 		if (moved != NULL)
 			set->bits = moved;
 	}
 	if (moved != NULL)
-		set->room = slots;
+		set->capacity = slots;
 	return moved != NULL;
 }
 
@@ -314,24 +315,25 @@ set_want(const struct set *set, const struct address *address)
 
 	if (pod == NULL)
 		return 0;
-	return set->term->kind == TERM_NAMED_PORT ? pod_port(pod, set->term)
-						  : peers_have(set->term, pod);
+	return set->intern->kind == INTERN_NAMED_PORT
+	    ? pod_port(pod, set->intern)
+	    : peers_have(set->intern, pod);
 }
 
 static uint16_t
 set_has(const struct set *set, uint32_t slot)
 {
-	return set->term->kind == TERM_NAMED_PORT
+	return set->intern->kind == INTERN_NAMED_PORT
 	    ? set->ports[slot]
 	    : set->bits[slot / 8] >> slot % 8 & 1;
 }
 
 static void
-set_note(struct set *set, uint32_t slot, uint16_t value)
+set_record(struct set *set, uint32_t slot, uint16_t value)
 {
 	uint8_t bit = (uint8_t)(1u << slot % 8);
 
-	if (set->term->kind == TERM_NAMED_PORT)
+	if (set->intern->kind == INTERN_NAMED_PORT)
 		set->ports[slot] = value;
 	else if (value != 0)
 		set->bits[slot / 8] |= bit;
@@ -343,7 +345,7 @@ static void
 set_update(
     struct compiler *compiler, struct set *set, const struct address *address)
 {
-	bool named = set->term->kind == TERM_NAMED_PORT;
+	bool named = set->intern->kind == INTERN_NAMED_PORT;
 	uint16_t want = set_want(set, address);
 	uint16_t has = set_has(set, address->slot);
 
@@ -361,14 +363,14 @@ set_update(
 		use(compiler, TABLE_MEMBERS, 1);
 		set->n++;
 	}
-	set_note(set, address->slot, want);
+	set_record(set, address->slot, want);
 }
 
 static void
 send_networks(
-    struct compiler *compiler, struct set *set, const struct term *networks)
+    struct compiler *compiler, struct set *set, const struct intern *networks)
 {
-	const bool ipv4 = networks->kind == TERM_NETWORKS;
+	const bool ipv4 = networks->kind == INTERN_NETWORKS;
 	const struct policy_set message = {
 	    set->number, ipv4 ? POLICY_NETWORKS : POLICY_NETWORKS6};
 	struct policy_ranges *part = &compiler->ranges;
@@ -402,8 +404,8 @@ set_add_pods(struct compiler *compiler, struct set *set)
 	struct pod *pod;
 
 	RB_FOREACH(namespace, namespace_tree, &compiler->cluster->namespaces) {
-		if (set->term->kind == TERM_PEERS &&
-		    !peers_select(set->term, namespace))
+		if (set->intern->kind == INTERN_PEERS &&
+		    !peers_select(set->intern, namespace))
 			continue;
 		RB_FOREACH(pod, pod_tree, &namespace->pods)
 			if (pod->address != NULL)
@@ -417,24 +419,24 @@ set_fill(struct compiler *compiler, struct set *set)
 {
 	const struct cluster *cluster = compiler->cluster;
 	struct policy_set message = {set->number, POLICY_ADDRESSES};
-	struct term *networks;
+	struct intern *networks;
 
 	compiler->added.set = set->number;
-	if (term_is_networks(set->term)) {
-		networks = set->term->kind == TERM_BRIDGES
-		    ? node_addresses_missing(cluster, set->term->parts[0])
-		    : term_keep(set->term);
+	if (intern_is_networks(set->intern)) {
+		networks = set->intern->kind == INTERN_BRIDGES
+		    ? node_addresses_missing(cluster, set->intern->parts[0])
+		    : intern_ref(set->intern);
 		if (networks != NULL)
 			send_networks(compiler, set, networks);
 		compiler->failed |= networks == NULL;
-		term_drop(cluster->terms, networks);
-	} else if (set->term->kind == TERM_DOMAIN) {
+		intern_unref(cluster->interns, networks);
+	} else if (set->intern->kind == INTERN_DOMAIN) {
 		message.kind = POLICY_DOMAIN;
-		memcpy(&message.domain, term_data(set->term),
+		memcpy(&message.domain, intern_data(set->intern),
 		    sizeof(message.domain));
 		emit(compiler, POLICY_SET, &message, sizeof(message));
 	} else {
-		if (set->term->kind == TERM_NAMED_PORT)
+		if (set->intern->kind == INTERN_NAMED_PORT)
 			message.kind = POLICY_ADDRESS_PORTS;
 		emit(compiler, POLICY_SET, &message, sizeof(message));
 		set_add_pods(compiler, set);
@@ -447,21 +449,21 @@ set_fill(struct compiler *compiler, struct set *set)
  * is no memory.
  */
 static struct set *
-set_get(struct compiler *compiler, struct term *term)
+set_get(struct compiler *compiler, struct intern *intern)
 {
-	struct set *set = term->made;
+	struct set *set = intern->made;
 
 	if (set == NULL) {
 		if ((set = calloc(1, sizeof(*set))) == NULL)
 			return NULL;
-		set->term = term_keep(term);
-		if (!term_is_networks(term) &&
+		set->intern = intern_ref(intern);
+		if (!intern_is_networks(intern) &&
 		    !set_grow(set, compiler->cluster->nslots)) {
-			term_drop(compiler->cluster->terms, term);
+			intern_unref(compiler->cluster->interns, intern);
 			free(set);
 			return NULL;
 		}
-		term->made = set;
+		intern->made = set;
 		set->number = ++compiler->last_set;
 		TAILQ_INSERT_TAIL(&compiler->sets, set, entry);
 		use(compiler, TABLE_SETS, 1);
@@ -477,53 +479,54 @@ set_free(struct compiler *compiler, struct set *set)
 	TAILQ_REMOVE(&compiler->sets, set, entry);
 	compiler->used[TABLE_SETS]--;
 	compiler->used[TABLE_MEMBERS] -= set->n;
-	set->term->made = NULL;
-	term_drop(compiler->cluster->terms, set->term);
+	set->intern->made = NULL;
+	intern_unref(compiler->cluster->interns, set->intern);
 	free(set->bits);
 	free(set->ports);
 	free(set);
 }
 
 static bool
-is_set(const struct term *term)
+is_set(const struct intern *intern)
 {
-	return term->kind == TERM_PEERS || term->kind == TERM_NAMED_PORT ||
-	    term->kind == TERM_DOMAIN || term_is_networks(term);
+	return intern->kind == INTERN_PEERS ||
+	    intern->kind == INTERN_NAMED_PORT ||
+	    intern->kind == INTERN_DOMAIN || intern_is_networks(intern);
 }
 
 static void
 add_rule(struct compiler *compiler, const struct pod *pod,
-    const struct term *rule, enum direction direction, struct draft *rows)
+    const struct intern *rule, enum direction direction, struct builder *rows)
 {
 	if (stopped(compiler) ||
 	    rows_add(compiler->cluster, pod, rule, direction, rows))
 		return;
-	if (compiler->payer != NULL)
-		compiler->payer->refused = true;
+	if (compiler->charged != NULL)
+		compiler->charged->refused = true;
 	else
 		compiler->full = true;
 }
 
 /* Adds the row that ends one of the two lists of a tiered chain. */
 static void
-add_last(struct draft *rows, enum policy_action action, bool lower)
+add_last(struct builder *rows, enum policy_action action, bool lower)
 {
-	struct draft row = {rows->terms}, empty = {rows->terms};
+	struct builder row = {rows->interns}, empty = {rows->interns};
 
-	draft_add(&row, draft_finish(&empty, TERM_EVERYBODY));
-	draft_add(&row, draft_finish(&empty, TERM_ANY_PORT));
-	draft_add_data(&row, &(struct row_action){action, lower},
+	builder_add(&row, builder_finish(&empty, INTERN_EVERYBODY));
+	builder_add(&row, builder_finish(&empty, INTERN_ANY_PORT));
+	builder_add_data(&row, &(struct row_action){action, lower},
 	    sizeof(struct row_action));
-	draft_add(rows, draft_finish(&row, TERM_ROW));
+	builder_add(rows, builder_finish(&row, INTERN_ROW));
 }
 
 /* Returns true if a rule of this tier applies to the pod. */
 static bool
 add_tier(struct compiler *compiler, const struct pod *pod,
-    enum direction direction, bool baseline, struct draft *rows)
+    enum direction direction, bool baseline, struct builder *rows)
 {
 	struct tier_walk walk = {compiler->cluster, pod, direction, baseline};
-	const struct term *rule;
+	const struct intern *rule;
 	bool any = false;
 
 	for (; (rule = tiers_next(&walk)) != NULL; any = true)
@@ -532,35 +535,35 @@ add_tier(struct compiler *compiler, const struct pod *pod,
 	return any;
 }
 
-static struct term *
-chain_finish(struct compiler *compiler, struct draft *rows,
+static struct intern *
+chain_finish(struct compiler *compiler, struct builder *rows,
     enum direction direction, bool tiered)
 {
 	const uint8_t data[2] = {direction == EGRESS};
-	struct term *term;
+	struct intern *intern;
 
-	draft_add_data(rows, data, 1 + tiered);
-	term = draft_finish(rows, TERM_CHAIN);
-	compiler->failed |= term == NULL;
-	return term;
+	builder_add_data(rows, data, 1 + tiered);
+	intern = builder_finish(rows, INTERN_CHAIN);
+	compiler->failed |= intern == NULL;
+	return intern;
 }
 
 /*
- * Returns the pod's TERM_CHAIN, or NULL if the pod is not isolated in this
+ * Returns the pod's INTERN_CHAIN, or NULL if the pod is not isolated in this
  * direction. If the namespace is refused for exceeding its share, a pod under a
  * cluster policy cannot even reach its own node, because it could otherwise
  * escape a Deny of that node.
  */
-static struct term *
-chain_term(
+static struct intern *
+chain_intern(
     struct compiler *compiler, const struct pod *pod, enum direction direction)
 {
-	struct draft rows = {compiler->cluster->terms};
+	struct builder rows = {compiler->cluster->interns};
 	bool isolated = pod->namespace->incomplete, tiered;
 	struct policy *policy;
 
 	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
-		const struct term *rules = policy->spec.rules[direction];
+		const struct intern *rules = policy->spec.rules[direction];
 
 		if (!policy_isolates(policy, pod, direction))
 			continue;
@@ -571,7 +574,7 @@ chain_term(
 			add_rule(
 			    compiler, pod, rules->parts[i], direction, &rows);
 	}
-	draft_sort(&rows);
+	builder_sort(&rows);
 	tiered = add_tier(compiler, pod, direction, false, &rows);
 	if (!isolated)
 		tiered |= add_tier(compiler, pod, direction, true, &rows);
@@ -605,14 +608,14 @@ rules_add(struct compiler *compiler, const struct policy_rule *rule)
 }
 
 /*
- * Sends the netcfg process the rule for one TERM_ROW (see struct chain), or
+ * Sends the netcfg process the rule for one INTERN_ROW (see struct chain), or
  * several rules if the row has more ranges of ports than one rule can have.
  */
 static void
-row_send(struct compiler *compiler, const struct term *row)
+row_send(struct compiler *compiler, const struct intern *row)
 {
-	const struct term *peers = row->parts[0], *ports = row->parts[1];
-	const struct row_action *does = term_data(row);
+	const struct intern *peers = row->parts[0], *ports = row->parts[1];
+	const struct row_action *does = intern_data(row);
 	struct policy_rule rule = {
 	    .action = row->len > 0 ? does->action : POLICY_ACCEPT,
 	    .lower = row->len > 0 ? does->lower : compiler->rules.tiered};
@@ -626,18 +629,18 @@ row_send(struct compiler *compiler, const struct term *row)
 	}
 	if (row->nparts > 2) {
 		set = row->parts[2]->made;
-		if (set->term->kind == TERM_DOMAIN)
+		if (set->intern->kind == INTERN_DOMAIN)
 			rule.domain = set->number;
 		else
 			rule.except = set->number;
 	}
-	if (ports->kind != TERM_ANY_PORT)
+	if (ports->kind != INTERN_ANY_PORT)
 		rule.protocol = ports_protocol(ports);
 	if (is_set(ports)) {
 		set = ports->made;
 		rule.servers = set->number;
 	}
-	if (ports->kind == TERM_PORTS)
+	if (ports->kind == INTERN_PORTS)
 		ranges = ports_ranges(ports, &n);
 	for (size_t i = 0; i < n; i++) {
 		if (rule.nports == POLICY_PORTS_MAX) {
@@ -652,11 +655,11 @@ row_send(struct compiler *compiler, const struct term *row)
 }
 
 static bool
-has_domains(const struct term *chain)
+has_domains(const struct intern *chain)
 {
 	for (uint32_t i = 0; i < chain->nparts; i++)
 		if (chain->parts[i]->nparts > 2 &&
-		    chain->parts[i]->parts[2]->kind == TERM_DOMAIN)
+		    chain->parts[i]->parts[2]->kind == INTERN_DOMAIN)
 			return true;
 	return false;
 }
@@ -671,52 +674,54 @@ static struct chain *
 chain_get(
     struct compiler *compiler, const struct pod *pod, enum direction direction)
 {
-	struct terms *terms = compiler->cluster->terms;
-	struct term *term = pod != NULL
-	    ? chain_term(compiler, pod, direction)
-	    : chain_finish(compiler, &(struct draft){terms}, direction, false);
+	struct interns *interns = compiler->cluster->interns;
+	struct intern *intern = pod != NULL
+	    ? chain_intern(compiler, pod, direction)
+	    : chain_finish(
+		  compiler, &(struct builder){interns}, direction, false);
 	struct chain *chain;
 	uint32_t rules;
 
-	if (term == NULL)
+	if (intern == NULL)
 		return NULL;
-	if (term->made != NULL) {
-		chain = term->made;
-		term_drop(terms, term);
+	if (intern->made != NULL) {
+		chain = intern->made;
+		intern_unref(interns, intern);
 		return chain;
 	}
 	if ((chain = calloc(1, sizeof(*chain))) == NULL) {
-		term_drop(terms, term);
+		intern_unref(interns, intern);
 		compiler->failed = true;
 		return NULL;
 	}
-	chain->term = term;
+	chain->intern = intern;
 	chain->number = ++compiler->last_chain;
-	term->made = chain;
+	intern->made = chain;
 	TAILQ_INSERT_TAIL(&compiler->chains, chain, entry);
 	use(compiler, TABLE_CHAINS, 1);
 	/*
 	 * chain_free() drops a reference to each set that exists, so count them
 	 * even if the chain is given up.
 	 */
-	for (uint32_t i = 0; i < term->nparts; i++)
-		for (uint32_t j = 0; j < term->parts[i]->nparts; j++)
-			if (is_set(term->parts[i]->parts[j]) &&
-			    (term->parts[i]->parts[j]->made != NULL ||
+	for (uint32_t i = 0; i < intern->nparts; i++)
+		for (uint32_t j = 0; j < intern->parts[i]->nparts; j++)
+			if (is_set(intern->parts[i]->parts[j]) &&
+			    (intern->parts[i]->parts[j]->made != NULL ||
 				!stopped(compiler)) &&
-			    set_get(compiler, term->parts[i]->parts[j]) == NULL)
+			    set_get(compiler, intern->parts[i]->parts[j]) ==
+				NULL)
 				compiler->failed = true;
 	if (compiler->failed)
 		return chain;
 	compiler->rules.chain = chain->number;
 	compiler->rules.egress = direction == EGRESS;
-	compiler->rules.tiered = term->len > 1;
+	compiler->rules.tiered = intern->len > 1;
 	rules = compiler->used[TABLE_RULES];
-	if (has_domains(term))
+	if (has_domains(intern))
 		rules_add(
 		    compiler, &(struct policy_rule){.action = POLICY_LEARN});
-	for (uint32_t i = 0; i < term->nparts && !stopped(compiler); i++)
-		row_send(compiler, term->parts[i]);
+	for (uint32_t i = 0; i < intern->nparts && !stopped(compiler); i++)
+		row_send(compiler, intern->parts[i]);
 	chain->n = compiler->used[TABLE_RULES] - rules;
 	rules_flush(compiler);
 	return chain;
@@ -729,19 +734,19 @@ chain_get(
 static void
 chain_free(struct compiler *compiler, struct chain *chain)
 {
-	const struct term *term = chain->term;
+	const struct intern *intern = chain->intern;
 	struct set *set;
 
-	for (uint32_t i = 0; i < term->nparts; i++)
-		for (uint32_t j = 0; j < term->parts[i]->nparts; j++)
-			if (is_set(term->parts[i]->parts[j]) &&
-			    (set = term->parts[i]->parts[j]->made) != NULL)
+	for (uint32_t i = 0; i < intern->nparts; i++)
+		for (uint32_t j = 0; j < intern->parts[i]->nparts; j++)
+			if (is_set(intern->parts[i]->parts[j]) &&
+			    (set = intern->parts[i]->parts[j]->made) != NULL)
 				set->refs--;
 	TAILQ_REMOVE(&compiler->chains, chain, entry);
 	compiler->used[TABLE_CHAINS]--;
 	compiler->used[TABLE_RULES] -= chain->n;
-	chain->term->made = NULL;
-	term_drop(compiler->cluster->terms, chain->term);
+	chain->intern->made = NULL;
+	intern_unref(compiler->cluster->interns, chain->intern);
 	free(chain);
 }
 
@@ -755,19 +760,19 @@ pod_update(struct compiler *compiler, struct address *address)
 {
 	const struct pod *pod;
 	struct chain *chains[DIRECTIONS] = {0};
-	struct namespace *payer = NULL;
-	bool ours = attached_subject(compiler->cluster, address, &pod);
+	struct namespace *charged = NULL;
+	bool ours = pod_ports_subject(compiler->cluster, address, &pod);
 
 	if (ours && pod != NULL && compiler->whole && !pod->namespace->refused)
-		payer = pod->namespace;
-	compiler->payer = payer;
+		charged = pod->namespace;
+	compiler->charged = charged;
 	for (enum direction i = 0; i < DIRECTIONS && ours; i++)
 		chains[i] = chain_get(compiler, pod, i);
-	compiler->payer = NULL;
+	compiler->charged = NULL;
 	if (compiler->failed || compiler->full)
 		return;
-	if (payer != NULL && payer->refused) {
-		namespace_shed(compiler, payer);
+	if (charged != NULL && charged->refused) {
+		namespace_drop_rules(compiler, charged);
 		return;
 	}
 	if (memcmp(chains, address->chains, sizeof(chains)) != 0)
@@ -808,14 +813,14 @@ pod_send(struct compiler *compiler, struct address *address,
  * isolated, but get chains without rules.
  */
 static void
-namespace_shed(struct compiler *compiler, struct namespace *namespace)
+namespace_drop_rules(struct compiler *compiler, struct namespace *namespace)
 {
 	const struct cluster *cluster = compiler->cluster;
 	const struct pod *pod;
 
 	for (struct address *key = cluster->changed; key != NULL;
 	    key = key->next_changed)
-		if (attached_subject(cluster, key, &pod) && pod != NULL &&
+		if (pod_ports_subject(cluster, key, &pod) && pod != NULL &&
 		    pod->namespace == namespace)
 			pod_update(compiler, key);
 	remove_unused(compiler);
@@ -852,7 +857,7 @@ compiler_refused(const struct compiler *compiler, char *names, size_t size)
 			continue;
 		if (names[0] != '\0')
 			strlcat(names, ", ", size);
-		strlcat(names, term_string(namespace->name), size);
+		strlcat(names, intern_string(namespace->name), size);
 	}
 	return names;
 }
@@ -873,7 +878,7 @@ static bool
 fits(const struct compiler *compiler)
 {
 	for (enum table i = 0; i < TABLES; i++)
-		if (compiler->used[i] > room[i])
+		if (compiler->used[i] > capacity[i])
 			return false;
 	return !compiler->full;
 }
@@ -897,7 +902,7 @@ follow_tiers(struct compiler *compiler)
 	compiler->tiered = !TAILQ_EMPTY(&cluster->tiers);
 	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces)
 	namespace->refused = false;
-	cluster_touch_ours(cluster);
+	cluster_mark_ours_dirty(cluster);
 }
 
 /*
@@ -935,17 +940,18 @@ run(struct compiler *compiler)
 	struct address *address;
 	struct set *set;
 
-	if ((compiler->failed = !attached_bind(cluster)))
+	if ((compiler->failed = !pod_ports_bind(cluster)))
 		return 0;
 	if (compiler->whole) {
 		begin(compiler);
 		forget_use(compiler);
-		cluster_touch_ours(cluster);
+		cluster_mark_ours_dirty(cluster);
 	}
 	compiler->removed.gone = 1;
 	TAILQ_FOREACH(set, &compiler->sets, entry) {
-		if (cluster->changed == NULL || term_is_networks(set->term) ||
-		    set->term->kind == TERM_DOMAIN)
+		if (cluster->changed == NULL ||
+		    intern_is_networks(set->intern) ||
+		    set->intern->kind == INTERN_DOMAIN)
 			continue;
 		if (!set_grow(set, cluster->nslots)) {
 			compiler->failed = true;
@@ -967,7 +973,7 @@ run(struct compiler *compiler)
 	remove_unused(compiler);
 	if (!fits(compiler))
 		return 0;
-	cluster_settle(cluster);
+	cluster_clear_dirty(cluster);
 	if (!compiler->begun)
 		return 0;
 	message.serial = compiler->serial;

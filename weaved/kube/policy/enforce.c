@@ -75,14 +75,14 @@ struct enforcer {
 	/* when policies last changed in the kernel, seconds since 1970, or 0 */
 	uint64_t changed;
 	uint64_t outdated_since; /* see struct ctl_netpol */
-	uint64_t heard; /* outdated_since as a time of proc_now(), ms */
+	uint64_t last_rx; /* outdated_since as a time of proc_now(), ms */
 	struct log_problem refusal;
 	char refused[CTL_TEXT_MAX]; /* see struct ctl_netpol */
 	uint64_t again_at; /* see ENFORCE_AGAIN_MS, or UINT64_MAX */
 	struct log_problem no_room;
 };
 
-static watch_listener enforcer_hear, enforcer_hear_tiers;
+static watch_listener enforcer_recv, enforcer_recv_tiers;
 static void enforcer_forbid(struct enforcer *, uint64_t);
 static bool lists_synced(const struct enforcer *);
 static void enforcer_watch_tiers(struct enforcer *);
@@ -94,7 +94,7 @@ static void wait_expire(struct enforcer *, struct wait *);
 static void enforcer_run(struct enforcer *, uint64_t);
 static void enforcer_refuse(struct enforcer *, uint64_t);
 static uint64_t enforcer_select(struct enforcer *, uint64_t);
-static uint64_t enforcer_listen(struct enforcer *, uint64_t);
+static uint64_t enforcer_check_outdated(struct enforcer *, uint64_t);
 
 static const struct watch_kind *const kinds[ENFORCER_LISTS] = {
     [ENFORCER_PODS] = &pods_watch,
@@ -124,7 +124,7 @@ enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 	}
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
 		enforcer->watchers[i] = ops->watch(
-		    arg, kinds[i], enforcer->cluster, enforcer_hear, enforcer);
+		    arg, kinds[i], enforcer->cluster, enforcer_recv, enforcer);
 	enforcer->nwatchers = ENFORCER_LISTS;
 	enforcer_select(enforcer, 0);
 	return enforcer;
@@ -144,11 +144,11 @@ enforcer_free(struct enforcer *enforcer)
 }
 
 static void
-enforcer_hear(void *arg, enum watch_news news, uint64_t now)
+enforcer_recv(void *arg, enum watch_event event, uint64_t now)
 {
 	struct enforcer *enforcer = arg;
 
-	if (news == WATCH_FORBIDDEN)
+	if (event == WATCH_FORBIDDEN)
 		enforcer_forbid(enforcer, now);
 	else if (enforcer->due == UINT64_MAX)
 		enforcer->due = now + ENFORCE_GATHER_MS;
@@ -156,10 +156,10 @@ enforcer_hear(void *arg, enum watch_news news, uint64_t now)
 
 /* NetworkPolicies stay on even if we may not read the cluster policies. */
 static void
-enforcer_hear_tiers(void *arg, enum watch_news news, uint64_t now)
+enforcer_recv_tiers(void *arg, enum watch_event event, uint64_t now)
 {
-	if (news != WATCH_FORBIDDEN)
-		enforcer_hear(arg, news, now);
+	if (event != WATCH_FORBIDDEN)
+		enforcer_recv(arg, event, now);
 }
 
 /*
@@ -197,7 +197,7 @@ lists_synced(const struct enforcer *enforcer)
 	for (size_t i = 0; i < ENFORCER_LISTS; i++)
 		if (!watcher_synced(enforcer->watchers[i]))
 			return false;
-	return !scope_is_short(enforcer->cluster);
+	return !scope_is_incomplete(enforcer->cluster);
 }
 
 /*
@@ -214,7 +214,7 @@ enforcer_watch_tiers(struct enforcer *enforcer)
 	    !lists_synced(enforcer))
 		return;
 	watcher = enforcer->ops->watch(enforcer->arg, &tiers_watch,
-	    enforcer->cluster, enforcer_hear_tiers, enforcer);
+	    enforcer->cluster, enforcer_recv_tiers, enforcer);
 	enforcer->watchers[enforcer->nwatchers++] = watcher;
 	if (enforcer->expects_tiers)
 		watcher_expect(watcher);
@@ -312,7 +312,7 @@ enforcer_connected(struct enforcer *enforcer, uint64_t now)
 {
 	enforcer_forget(enforcer);
 	compiler_restart(enforcer->compiler);
-	attached_sweep(enforcer->cluster);
+	pod_ports_sweep(enforcer->cluster);
 	enforcer->connected = true;
 	enforcer->forbidden = false;
 	enforcer->refused_since = 0;
@@ -324,7 +324,7 @@ enforcer_disconnected(struct enforcer *enforcer)
 {
 	enforcer_forget(enforcer);
 	compiler_restart(enforcer->compiler);
-	attached_doubt(enforcer->cluster);
+	pod_ports_mark_stale(enforcer->cluster);
 	enforcer->connected = false;
 	enforcer->unconfirmed = true;
 }
@@ -333,7 +333,7 @@ void
 enforcer_port(
     struct enforcer *enforcer, const struct policy_port *port, uint64_t now)
 {
-	if (!attached_put(enforcer->cluster, port))
+	if (!pod_ports_put(enforcer->cluster, port))
 		enforcer->ops->no_memory(enforcer->arg);
 	if (enforcer->backoff == 0 || enforcer->due == UINT64_MAX)
 		enforcer->due = now;
@@ -419,13 +419,13 @@ enforcer_run(struct enforcer *enforcer, uint64_t now)
 }
 
 void
-enforcer_place(struct enforcer *enforcer, uint32_t id,
-    const struct ctl_pod *pod, uint64_t now)
+enforcer_bind(struct enforcer *enforcer, uint32_t id, const struct ctl_pod *pod,
+    uint64_t now)
 {
 	struct wait *wait = calloc(1, sizeof(*wait));
 
 	if (wait == NULL ||
-	    !cluster_place(enforcer->cluster, pod->namespace, pod->name,
+	    !cluster_bind(enforcer->cluster, pod->namespace, pod->name,
 		pod->addr, pod->gone != 0)) {
 		free(wait);
 		enforcer->ops->no_memory(enforcer->arg);
@@ -437,12 +437,12 @@ enforcer_place(struct enforcer *enforcer, uint32_t id,
 	 */
 	if (enforcer->forbidden && !enforcer_synced(enforcer)) {
 		free(wait);
-		enforcer->ops->placed(enforcer->arg, id, false);
+		enforcer->ops->bound(enforcer->arg, id, false);
 		return;
 	}
 	wait->id = id;
 	wait->pod = *pod;
-	wait->until = now + ENFORCE_PLACE_MS;
+	wait->until = now + ENFORCE_BIND_MS;
 	TAILQ_INSERT_TAIL(&enforcer->waits, wait, entry);
 	/*
 	 * Send the pod's rules at once. But if the kernel refused the last
@@ -462,7 +462,7 @@ static bool
 wait_ready(const struct enforcer *enforcer, const struct wait *wait)
 {
 	return wait->pod.gone ||
-	    (!scope_is_short(enforcer->cluster) &&
+	    (!scope_is_incomplete(enforcer->cluster) &&
 		cluster_pod(enforcer->cluster, wait->pod.namespace,
 		    wait->pod.name) != NULL);
 }
@@ -470,7 +470,7 @@ wait_ready(const struct enforcer *enforcer, const struct wait *wait)
 static void
 wait_end(struct enforcer *enforcer, struct wait *wait, bool done)
 {
-	enforcer->ops->placed(enforcer->arg, wait->id, done);
+	enforcer->ops->bound(enforcer->arg, wait->id, done);
 	TAILQ_REMOVE(&enforcer->waits, wait, entry);
 	free(wait);
 }
@@ -496,27 +496,27 @@ wait_expire(struct enforcer *enforcer, struct wait *wait)
  * UINT64_MAX if that is not necessary before the next event.
  */
 static uint64_t
-enforcer_listen(struct enforcer *enforcer, uint64_t now)
+enforcer_check_outdated(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t heard = now;
+	uint64_t last_rx = now;
 	bool stuck = false;
 
 	for (size_t i = 0; i < enforcer->nwatchers; i++) {
 		const struct watcher *watcher = enforcer->watchers[i];
 
-		if (watcher_heard(watcher) != 0 &&
-		    watcher_heard(watcher) < heard)
-			heard = watcher_heard(watcher);
+		if (watcher_last_rx(watcher) != 0 &&
+		    watcher_last_rx(watcher) < last_rx)
+			last_rx = watcher_last_rx(watcher);
 		stuck |= watcher_stuck(watcher);
 	}
-	if (!stuck && now - heard < ENFORCE_SILENT_MS) {
+	if (!stuck && now - last_rx < ENFORCE_SILENT_MS) {
 		enforcer->outdated_since = 0;
-		return heard + ENFORCE_SILENT_MS;
+		return last_rx + ENFORCE_SILENT_MS;
 	}
-	if (enforcer->outdated_since == 0 || enforcer->heard != heard)
+	if (enforcer->outdated_since == 0 || enforcer->last_rx != last_rx)
 		enforcer->outdated_since =
-		    (uint64_t)time(NULL) - (now - heard) / 1000;
-	enforcer->heard = heard;
+		    (uint64_t)time(NULL) - (now - last_rx) / 1000;
+	enforcer->last_rx = last_rx;
 	return UINT64_MAX;
 }
 
@@ -532,7 +532,7 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	if (wait != NULL && wait->until < next)
 		next = wait->until;
 	enforcer_watch_tiers(enforcer);
-	if ((due = enforcer_listen(enforcer, now)) < next)
+	if ((due = enforcer_check_outdated(enforcer, now)) < next)
 		next = due;
 	if (enforcer->serial != 0 && now - enforcer->sent >= ENFORCE_CONFIRM_MS)
 		enforcer->unconfirmed = true;
@@ -541,7 +541,7 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	 * because netcfg will first get all rules.
 	 */
 	if (!enforcer->connected || !enforcer_synced(enforcer)) {
-		cluster_settle(enforcer->cluster);
+		cluster_clear_dirty(enforcer->cluster);
 		return next;
 	}
 	if (enforcer->serial != 0)
@@ -569,7 +569,7 @@ enforcer_set_nodes(
 		enforcer->ops->no_memory(enforcer->arg);
 	if (enforcer->cluster->changed != NULL ||
 	    enforcer->cluster->tiers_changed)
-		enforcer_hear(enforcer, WATCH_PUT, now);
+		enforcer_recv(enforcer, WATCH_PUT, now);
 }
 
 /*
@@ -583,7 +583,8 @@ enforcer_describe(const struct enforcer *enforcer,
 	const struct cluster *cluster = enforcer->cluster;
 	bool refused = enforcer->backoff != 0 ||
 	    (netcfg->refused > 0 && !netcfg->enforced);
-	bool complete = !scope_is_short(cluster) && !tiers_await_nodes(cluster);
+	bool complete =
+	    !scope_is_incomplete(cluster) && !tiers_await_nodes(cluster);
 
 	for (size_t i = 0; i < enforcer->nwatchers; i++)
 		complete &= watcher_complete(enforcer->watchers[i]);
@@ -621,10 +622,11 @@ enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
 
 bool
 enforcer_describe_tiers(const struct enforcer *enforcer,
-    struct ctl_tiers *tiers, struct reason *forbidden, struct reason *doubted)
+    struct ctl_tiers *tiers, struct reason *forbidden,
+    struct reason *unsupported)
 {
 	const struct cluster *cluster = enforcer->cluster;
-	const char *name = tiers_doubted(cluster);
+	const char *name = tiers_unsupported(cluster);
 
 	if (!enforcer_synced(enforcer))
 		return false;
@@ -633,7 +635,7 @@ enforcer_describe_tiers(const struct enforcer *enforcer,
 		return false;
 	}
 	if (name != NULL)
-		reason_set_detail(doubted, CAUSE_TIERS_DOUBTED, "%s", name);
+		reason_set_detail(unsupported, CAUSE_TIERS_DOUBTED, "%s", name);
 	*tiers = (struct ctl_tiers){
 	    (uint32_t)cluster->ntiered[0], (uint32_t)cluster->ntiered[1]};
 	return true;

@@ -26,7 +26,7 @@
  */
 #define ENFORCE_GATHER_MS 20
 #define ENFORCE_CONFIRM_MS 2000 /* a change counts as unconfirmed after this */
-#define ENFORCE_PLACE_MS 10000
+#define ENFORCE_BIND_MS 10000
 /*
  * Interval for sending all rules again while a namespace is refused, because
  * its rules may fit now, ms.
@@ -48,13 +48,14 @@ enum enforcer_list {
 
 struct enforcer_ops {
 	/*
-	 * Returns a watcher for this kind and store, whose listener is news().
-	 * The caller runs it, and calls enforcer_tick() after each of its
-	 * events. enforcer_new() asks in the order of enum enforcer_list; the
-	 * cluster policies follow when these lists have been read.
+	 * Returns a watcher for this kind and store, whose listener is
+	 * on_event(). The caller runs it, and calls enforcer_tick() after each
+	 * of its events. enforcer_new() asks in the order of enum
+	 * enforcer_list; the cluster policies follow when these lists have been
+	 * read.
 	 */
 	struct watcher *(*watch)(void *arg, const struct watch_kind *kind,
-	    void *store, watch_listener *news, void *news_arg);
+	    void *store, watch_listener *on_event, void *event_arg);
 	/*
 	 * Sends a message of weaved/shared/policy.h to netcfg. If too many
 	 * messages are waiting, does nothing and returns false. In this case,
@@ -62,10 +63,10 @@ struct enforcer_ops {
 	 */
 	bool (*send)(void *arg, uint32_t type, const void *data, size_t len);
 	/*
-	 * Answers enforcer_place(). done is true if the pod's policies are in
+	 * Answers enforcer_bind(). done is true if the pod's policies are in
 	 * force, and false if that took too long.
 	 */
-	void (*placed)(void *arg, uint32_t id, bool done);
+	void (*bound)(void *arg, uint32_t id, bool done);
 	/*
 	 * Called if there is no memory for a change. Must end the process,
 	 * because the netcfg process may have received only a part of the
@@ -103,9 +104,9 @@ void enforcer_result(struct enforcer *enforcer,
     const struct policy_result *result, uint64_t now);
 /*
  * Records which pod has got or lost an address on this node. Reports the result
- * within ENFORCE_PLACE_MS, by calling ops->placed() with the same id.
+ * within ENFORCE_BIND_MS, by calling ops->bound() with the same id.
  */
-void enforcer_place(struct enforcer *enforcer, uint32_t id,
+void enforcer_bind(struct enforcer *enforcer, uint32_t id,
     const struct ctl_pod *pod, uint64_t now);
 /*
  * Does what is due. Returns when to call this again, or UINT64_MAX if there is
@@ -127,7 +128,8 @@ void enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
  * unsupported. Returns false if their number is not known.
  */
 bool enforcer_describe_tiers(const struct enforcer *enforcer,
-    struct ctl_tiers *tiers, struct reason *forbidden, struct reason *doubted);
+    struct ctl_tiers *tiers, struct reason *forbidden,
+    struct reason *unsupported);
 /* Returns true once all lists of objects have been read from the API server. */
 bool enforcer_synced(const struct enforcer *enforcer);
 struct cluster *enforcer_cluster(const struct enforcer *enforcer);

@@ -13,21 +13,21 @@
 #define SELECTING_MAX 256 /* maximum number of isolating policies to list */
 
 static const struct pod *pod_of_node(
-    const struct cluster *, uint32_t, const struct term *);
-static bool party_find(const struct cluster *, const char *, bool,
-    struct party *, struct reason *);
-static bool party_name(const char *, bool, struct party *);
-static void send_named(const struct connection *, const struct opinion *,
-    uint32_t, explain_row *, void *);
-static void send_address(const struct party *, uint32_t, explain_row *, void *);
-static void send_deciders(
-    const struct opinion *, uint32_t, explain_row *, void *);
+    const struct cluster *, uint32_t, const struct intern *);
+static bool conn_end_find(const struct cluster *, const char *, bool,
+    struct conn_end *, struct reason *);
+static bool conn_end_name(const char *, bool, struct conn_end *);
+static void send_named(const struct connection *, const struct side *, uint32_t,
+    explain_row *, void *);
+static void send_address(
+    const struct conn_end *, uint32_t, explain_row *, void *);
+static void send_deciders(const struct side *, uint32_t, explain_row *, void *);
 static bool is_tiered(const struct cluster *, const struct pod *,
-    enum direction, const struct opinion *);
-static bool is_group(struct ipaddr);
-static void describe(const struct party *, char[CTL_OBJECT_MAX]);
+    enum direction, const struct side *);
+static bool is_multicast_or_broadcast(struct ipaddr);
+static void describe(const struct conn_end *, char[CTL_OBJECT_MAX]);
 static void describe_policy(const struct policy *, char[CTL_OBJECT_MAX]);
-static struct opinion judge(
+static struct side evaluate(
     const struct cluster *, const struct connection *, enum direction);
 static void explain_side(const struct cluster *, const struct connection *,
     enum direction, const char *, explain_row *, void *);
@@ -50,7 +50,7 @@ static const enum ctl_verdict verdicts[] = {
  */
 static const struct pod *
 pod_of_node(
-    const struct cluster *cluster, uint32_t addr, const struct term *node)
+    const struct cluster *cluster, uint32_t addr, const struct intern *node)
 {
 	struct namespace_tree namespaces = cluster->namespaces;
 	struct namespace *namespace;
@@ -65,23 +65,23 @@ pod_of_node(
 	return NULL;
 }
 
-struct party
-explain_party(const struct cluster *cluster, struct ipaddr addr)
+struct conn_end
+explain_conn_end(const struct cluster *cluster, struct ipaddr addr)
 {
 	const struct bridge *node = node_addresses_find(cluster, addr);
-	struct party party = {.addr = ipaddr_ipv4(addr)};
+	struct conn_end conn_end = {.addr = ipaddr_ipv4(addr)};
 	struct ipnet net = {AF_INET6, 128};
 
 	if (ipaddr_is_ipv6(addr)) {
-		party.ipv6 = addr;
+		conn_end.ipv6 = addr;
 		memcpy(net.bytes, addr.bytes, sizeof(net.bytes));
-		if (twin_undo(&cluster->twins, &net))
-			party.addr = ipnet_ipv4(&net);
+		if (ip6_unmap(&cluster->ip6map, &net))
+			conn_end.addr = ipnet_ipv4(&net);
 	}
-	party.pod = cluster_pod_at(cluster, party.addr);
+	conn_end.pod = cluster_pod_at(cluster, conn_end.addr);
 	if (node != NULL)
-		party.bridge = node->bridge;
-	return party;
+		conn_end.bridge = node->bridge;
+	return conn_end;
 }
 
 /*
@@ -90,8 +90,8 @@ explain_party(const struct cluster *cluster, struct ipaddr addr)
  * that "ipv6" says.
  */
 static bool
-party_find(const struct cluster *cluster, const char *text, bool ipv6,
-    struct party *party, struct reason *why)
+conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
+    struct conn_end *conn_end, struct reason *why)
 {
 	const char *slash = strchr(text, '/');
 	char namespace[CTL_OBJECT_MAX];
@@ -102,36 +102,36 @@ party_find(const struct cluster *cluster, const char *text, bool ipv6,
 	if (slash == NULL) {
 		if (!ipaddr_parse(text, &addr) ||
 		    ipaddr_is_ipv4(addr) == ipv6 ||
-		    (ipv6 && cluster->twins.prefix.family == 0)) {
+		    (ipv6 && cluster->ip6map.prefix.family == 0)) {
 			reason_set(why, CAUSE_POD_SYNTAX);
 			return false;
 		}
-		*party = explain_party(cluster, addr);
+		*conn_end = explain_conn_end(cluster, addr);
 		node = node_addresses_find(cluster, addr);
-		if (party->pod == NULL)
-			party->pod = pod_of_node(cluster, party->addr,
+		if (conn_end->pod == NULL)
+			conn_end->pod = pod_of_node(cluster, conn_end->addr,
 			    node != NULL ? node->node : NULL);
 		return true;
 	}
 	snprintf(
 	    namespace, sizeof(namespace), "%.*s", (int)(slash - text), text);
 	if ((pod = cluster_pod(cluster, namespace, slash + 1)) == NULL) {
-		*party = (struct party){0};
+		*conn_end = (struct conn_end){0};
 		reason_set_detail(why, CAUSE_NO_POD, "%s", text);
 		return cluster->only_ours;
 	}
-	*party = (struct party){pod, pod_addr(pod)};
+	*conn_end = (struct conn_end){pod, pod_addr(pod)};
 	node = pod->host_network
 	    ? node_addresses_find_node(cluster, pod->node, ipv6)
 	    : NULL;
 	if (node != NULL)
-		party->bridge = node->bridge;
+		conn_end->bridge = node->bridge;
 	if (ipv6 && node != NULL)
-		party->ipv6 = node->addr;
+		conn_end->ipv6 = node->addr;
 	else if (ipv6)
-		memcpy(party->ipv6.bytes,
-		    twin_of(&cluster->twins, party->addr, 32).bytes,
-		    sizeof(party->ipv6.bytes));
+		memcpy(conn_end->ipv6.bytes,
+		    ip6_embed(&cluster->ip6map, conn_end->addr, 32).bytes,
+		    sizeof(conn_end->ipv6.bytes));
 	return true;
 }
 
@@ -140,109 +140,110 @@ party_find(const struct cluster *cluster, const char *text, bool ipv6,
  * so it gets a placeholder that only the widest networks contain.
  */
 static bool
-party_name(const char *text, bool ipv6, struct party *party)
+conn_end_name(const char *text, bool ipv6, struct conn_end *conn_end)
 {
 	struct domain_id id;
 
-	*party = (struct party){.ipv6 = {{ipv6 ? 0x20 : 0}}, .name = text};
+	*conn_end =
+	    (struct conn_end){.ipv6 = {{ipv6 ? 0x20 : 0}}, .name = text};
 	return strchr(text, '.') != NULL &&
 	    text[strspn(text, "0123456789.")] != '\0' &&
 	    domain_parse(text, &id);
 }
 
 static void
-send_named(const struct connection *connection, const struct opinion *opinion,
-    uint32_t place, explain_row *row, void *arg)
+send_named(const struct connection *connection, const struct side *side,
+    uint32_t position, explain_row *row, void *arg)
 {
-	const struct term *rule = opinion->named.rule;
-	struct ctl_decider decider = {place, .action = CTL_ACCEPT};
+	const struct intern *rule = side->named.rule;
+	struct ctl_decider decider = {position, .action = CTL_ACCEPT};
 
 	if (rule == NULL ||
 	    (connection->server.name == NULL &&
-		opinion->verdict < VERDICT_REFUSED))
+		side->verdict < VERDICT_REFUSED))
 		return;
 	decider.rule = tier_rule(rule)->number;
-	decider.doubt = connection->server.name == NULL;
-	strlcpy(decider.policy, opinion->named.policy->name,
-	    sizeof(decider.policy));
+	decider.uncertain = connection->server.name == NULL;
 	strlcpy(
-	    decider.name, term_string(rule->parts[2]), sizeof(decider.name));
+	    decider.policy, side->named.policy->name, sizeof(decider.policy));
+	strlcpy(
+	    decider.name, intern_string(rule->parts[2]), sizeof(decider.name));
 	row(arg, CTL_DOMAIN_RULE, &decider, sizeof(decider));
 }
 
-/* "place" is explained in struct ctl_policy_address. */
+/* "position" is explained in struct ctl_policy_address. */
 static void
-send_address(
-    const struct party *party, uint32_t place, explain_row *row, void *arg)
+send_address(const struct conn_end *conn_end, uint32_t position,
+    explain_row *row, void *arg)
 {
-	struct ctl_policy_address address = {place};
+	struct ctl_policy_address address = {position};
 
-	memcpy(address.addr, party->ipv6.bytes, sizeof(address.addr));
-	if (ipaddr_is_set(party->ipv6) && party->name == NULL)
+	memcpy(address.addr, conn_end->ipv6.bytes, sizeof(address.addr));
+	if (ipaddr_is_set(conn_end->ipv6) && conn_end->name == NULL)
 		row(arg, CTL_POLICY_ADDRESS, &address, sizeof(address));
 }
 
 static void
 send_deciders(
-    const struct opinion *opinion, uint32_t place, explain_row *row, void *arg)
+    const struct side *side, uint32_t position, explain_row *row, void *arg)
 {
 	for (size_t i = 0; i < 2; i++) {
-		const struct term *rule = opinion->tiers[i].rule;
-		struct ctl_decider decider = {place, .baseline = (uint8_t)i};
+		const struct intern *rule = side->tiers[i].rule;
+		struct ctl_decider decider = {position, .baseline = (uint8_t)i};
 
 		if (rule == NULL)
 			continue;
 		decider.rule = tier_rule(rule)->number;
-		decider.doubt = tier_rule(rule)->doubt;
+		decider.uncertain = tier_rule(rule)->uncertain;
 		decider.action = tier_rule(rule)->row.action == POLICY_ACCEPT
 		    ? CTL_ACCEPT
 		    : tier_rule(rule)->row.action == POLICY_PASS ? CTL_PASS
 								 : CTL_DENY;
-		strlcpy(decider.policy, opinion->tiers[i].policy->name,
+		strlcpy(decider.policy, side->tiers[i].policy->name,
 		    sizeof(decider.policy));
-		strlcpy(decider.name, term_string(rule->parts[2]),
+		strlcpy(decider.name, intern_string(rule->parts[2]),
 		    sizeof(decider.name));
 		/*
 		 * A Deny that replaces an unsupported rule does not apply to
 		 * the pod itself or its node.
 		 */
 		if (decider.action != CTL_DENY ||
-		    opinion->verdict == VERDICT_DENIED)
+		    side->verdict == VERDICT_DENIED)
 			row(arg, CTL_DECIDER, &decider, sizeof(decider));
 	}
 }
 
 static void
-describe(const struct party *party, char text[CTL_OBJECT_MAX])
+describe(const struct conn_end *conn_end, char text[CTL_OBJECT_MAX])
 {
-	const struct pod *pod = party->pod;
+	const struct pod *pod = conn_end->pod;
 
-	if (party->name != NULL)
-		strlcpy(text, party->name, CTL_OBJECT_MAX);
+	if (conn_end->name != NULL)
+		strlcpy(text, conn_end->name, CTL_OBJECT_MAX);
 	else if (pod == NULL)
-		ipaddr_format(party_address(party), text);
+		ipaddr_format(conn_end_address(conn_end), text);
 	else
 		snprintf(text, CTL_OBJECT_MAX, "%s/%s",
-		    term_string(pod->namespace->name), pod->name);
+		    intern_string(pod->namespace->name), pod->name);
 }
 
 static void
 describe_policy(const struct policy *policy, char text[CTL_OBJECT_MAX])
 {
 	snprintf(text, CTL_OBJECT_MAX, "%s/%s",
-	    term_string(policy->namespace->name), policy->name);
+	    intern_string(policy->namespace->name), policy->name);
 }
 
 /* Returns true if compile.c gives the pod a tiered chain. */
 static bool
 is_tiered(const struct cluster *cluster, const struct pod *pod,
-    enum direction direction, const struct opinion *opinion)
+    enum direction direction, const struct side *side)
 {
 	struct tier_walk admin = {cluster, pod, direction, false},
 			 baseline = {cluster, pod, direction, true};
 
 	return tiers_next(&admin) != NULL ||
-	    (opinion->verdict == VERDICT_NO_POLICY &&
+	    (side->verdict == VERDICT_NO_POLICY &&
 		tiers_next(&baseline) != NULL);
 }
 
@@ -250,22 +251,22 @@ is_tiered(const struct cluster *cluster, const struct pod *pod,
  * Returns the verdict of the policies, or VERDICT_NO_ROOM if they are not in
  * force on our node because they exceed netcfg's capacity.
  */
-static struct opinion
-judge(const struct cluster *cluster, const struct connection *connection,
+static struct side
+evaluate(const struct cluster *cluster, const struct connection *connection,
     enum direction direction)
 {
-	const struct pod *pod = verdict_party(connection, direction)->pod;
-	struct opinion opinion = verdict_side(connection, direction);
+	const struct pod *pod = verdict_conn_end(connection, direction)->pod;
+	struct side side = verdict_side(connection, direction);
 
-	if (pod == NULL || opinion.verdict < VERDICT_NO_POLICY ||
-	    opinion.verdict >= VERDICT_REFUSED || !pod->namespace->refused ||
+	if (pod == NULL || side.verdict < VERDICT_NO_POLICY ||
+	    side.verdict >= VERDICT_REFUSED || !pod->namespace->refused ||
 	    !pod_is_ours(cluster, pod))
-		return opinion;
-	if (opinion.verdict == VERDICT_ADMITTED ||
-	    (is_tiered(cluster, pod, direction, &opinion) &&
-		(direction == EGRESS || opinion.verdict == VERDICT_NO_POLICY)))
-		return (struct opinion){VERDICT_NO_ROOM};
-	return opinion;
+		return side;
+	if (side.verdict == VERDICT_ADMITTED ||
+	    (is_tiered(cluster, pod, direction, &side) &&
+		(direction == EGRESS || side.verdict == VERDICT_NO_POLICY)))
+		return (struct side){VERDICT_NO_ROOM};
+	return side;
 }
 
 /* "asked" is the name that the request gave for this side. */
@@ -273,42 +274,43 @@ static void
 explain_side(const struct cluster *cluster, const struct connection *connection,
     enum direction direction, const char *asked, explain_row *row, void *arg)
 {
-	const struct party *party = verdict_party(connection, direction);
-	struct opinion opinion = judge(cluster, connection, direction);
-	struct ctl_opinion answer = {
+	const struct conn_end *conn_end =
+	    verdict_conn_end(connection, direction);
+	struct side side = evaluate(cluster, connection, direction);
+	struct ctl_end_verdict answer = {
 	    .ingress = direction == INGRESS,
-	    .verdict = verdicts[opinion.verdict],
-	    .rule = opinion.rule,
-	    .addr = party->addr,
+	    .verdict = verdicts[side.verdict],
+	    .rule = side.rule,
+	    .addr = conn_end->addr,
 	};
-	const struct decider *last = verdict_decider(&opinion);
+	const struct decider *last = verdict_decider(&side);
 	struct ctl_selecting selecting = {.ingress = direction == INGRESS};
 	struct policy *policy;
 	size_t n = 0;
 
-	describe(party, answer.object);
+	describe(conn_end, answer.object);
 	/* Without policies, the pods of other nodes are not known. */
-	if (party->pod == NULL && cluster->only_ours) {
+	if (conn_end->pod == NULL && cluster->only_ours) {
 		answer.verdict = CTL_VERDICT_NO_POLICY;
 		if (strchr(asked, '/') != NULL)
 			strlcpy(answer.object, asked, sizeof(answer.object));
 	}
-	if (opinion.policy != NULL)
-		describe_policy(opinion.policy, answer.policy);
+	if (side.policy != NULL)
+		describe_policy(side.policy, answer.policy);
 	else if (last != NULL) {
 		strlcpy(
 		    answer.policy, last->policy->name, sizeof(answer.policy));
 		answer.rule = tier_rule(last->rule)->number;
 	}
-	row(arg, CTL_OPINION, &answer, sizeof(answer));
-	send_address(party, direction == INGRESS, row, arg);
-	send_named(connection, &opinion, 0, row, arg);
-	send_deciders(&opinion, direction == INGRESS, row, arg);
-	if (party->pod == NULL || opinion.verdict == VERDICT_NO_POD ||
-	    opinion.verdict == VERDICT_HOST_NETWORK)
+	row(arg, CTL_END_VERDICT, &answer, sizeof(answer));
+	send_address(conn_end, direction == INGRESS, row, arg);
+	send_named(connection, &side, 0, row, arg);
+	send_deciders(&side, direction == INGRESS, row, arg);
+	if (conn_end->pod == NULL || side.verdict == VERDICT_NO_POD ||
+	    side.verdict == VERDICT_HOST_NETWORK)
 		return;
-	RB_FOREACH(policy, policy_tree, &party->pod->namespace->policies)
-		if (policy_isolates(policy, party->pod, direction) &&
+	RB_FOREACH(policy, policy_tree, &conn_end->pod->namespace->policies)
+		if (policy_isolates(policy, conn_end->pod, direction) &&
 		    n++ < SELECTING_MAX) {
 			describe_policy(policy, selecting.policy);
 			row(arg, CTL_SELECTING, &selecting, sizeof(selecting));
@@ -325,16 +327,16 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	const bool ipv6 = ipaddr_parse(question->client, &addr) ||
 		ipaddr_parse(question->server, &addr)
 	    ? ipaddr_is_ipv6(addr)
-	    : cluster->twins.only;
+	    : cluster->ip6map.only;
 
-	if (scope_is_short(cluster)) {
+	if (scope_is_incomplete(cluster)) {
 		reason_set(why, CAUSE_POLICIES_READING);
 		return;
 	}
-	if (!party_find(
+	if (!conn_end_find(
 		cluster, question->client, ipv6, &connection.client, why) ||
-	    (!party_name(question->server, ipv6, &connection.server) &&
-		!party_find(
+	    (!conn_end_name(question->server, ipv6, &connection.server) &&
+		!conn_end_find(
 		    cluster, question->server, ipv6, &connection.server, why)))
 		return;
 	if (verdict_side(&connection, EGRESS).needs_port ||
@@ -349,7 +351,7 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 
 /* Returns true if this looks like a multicast or broadcast address. */
 static bool
-is_group(struct ipaddr addr)
+is_multicast_or_broadcast(struct ipaddr addr)
 {
 	return !ipaddr_is_unicast(addr) || (ipaddr_ipv4(addr) & 0xff) == 0xff;
 }
@@ -360,11 +362,11 @@ explain_denial(const struct cluster *cluster,
     void *arg)
 {
 	const struct connection connection = {
-	    explain_party(cluster, denied->client),
-	    explain_party(cluster, denied->server), denied->protocol,
+	    explain_conn_end(cluster, denied->client),
+	    explain_conn_end(cluster, denied->server), denied->protocol,
 	    denied->port};
-	const struct opinion egress = judge(cluster, &connection, EGRESS);
-	const struct opinion ingress = judge(cluster, &connection, INGRESS);
+	const struct side egress = evaluate(cluster, &connection, EGRESS);
+	const struct side ingress = evaluate(cluster, &connection, INGRESS);
 	struct ctl_denial answer = {
 	    .packets = denied->packets,
 	    .client_addr = connection.client.addr,
@@ -378,7 +380,8 @@ explain_denial(const struct cluster *cluster,
 	describe(&connection.server, answer.server);
 	if (egress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_EGRESS;
-	else if (connection.server.pod == NULL && is_group(denied->server))
+	else if (connection.server.pod == NULL &&
+	    is_multicast_or_broadcast(denied->server))
 		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
 	if (ingress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_INGRESS;

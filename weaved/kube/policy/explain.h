@@ -26,6 +26,7 @@ void explain_denial(const struct cluster *cluster,
     const struct policy_denied *denied, uint32_t number, explain_row *row,
     void *arg);
 /* Returns the end of a connection that has this address. */
-struct party explain_party(const struct cluster *cluster, struct ipaddr addr);
+struct conn_end explain_conn_end(
+    const struct cluster *cluster, struct ipaddr addr);
 
 #endif

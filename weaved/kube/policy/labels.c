@@ -7,8 +7,8 @@
 
 /*
  * The operators in the requirements of a label selector, such as "In". A
- * TERM_REQUIREMENT stores its operator as one byte of data, and has two parts:
- * the label's key and a TERM_VALUES.
+ * INTERN_REQUIREMENT stores its operator as one byte of data, and has two
+ * parts: the label's key and a INTERN_VALUES.
  */
 enum relation {
 	IN,
@@ -22,12 +22,13 @@ static const char *const relations[RELATIONS] = {
     "In", "NotIn", "Exists", "DoesNotExist"};
 
 static bool is_or_absent(const json_t *, json_type);
-static struct term *text_new(struct terms *, const char *);
-static struct term *unknown_new(struct draft *);
-static struct term *requirement_new(
-    struct terms *, const char *, uint8_t, struct term *);
-static struct term *expression_parse(struct terms *, const json_t *, bool *);
-static bool requirement_holds(const struct term *, const struct term *);
+static struct intern *text_new(struct interns *, const char *);
+static struct intern *unknown_new(struct builder *);
+static struct intern *requirement_new(
+    struct interns *, const char *, uint8_t, struct intern *);
+static struct intern *expression_parse(
+    struct interns *, const json_t *, bool *);
+static bool requirement_holds(const struct intern *, const struct intern *);
 
 /*
  * Returns true if the value has this type or is missing. In the objects of
@@ -40,69 +41,70 @@ is_or_absent(const json_t *json, json_type type)
 }
 
 /* Returns NULL if the text is missing or too long, or if there is no memory. */
-static struct term *
-text_new(struct terms *terms, const char *text)
+static struct intern *
+text_new(struct interns *interns, const char *text)
 {
 	return text == NULL || strlen(text) >= TEXT_MAX
 	    ? NULL
-	    : term_text(terms, text);
+	    : intern_text(interns, text);
 }
 
-/* Discards the builder's contents and returns a TERM_UNKNOWN instead. */
-static struct term *
-unknown_new(struct draft *draft)
+/* Discards the builder's contents and returns a INTERN_UNKNOWN instead. */
+static struct intern *
+unknown_new(struct builder *builder)
 {
-	draft_discard(draft);
-	return draft_finish(draft, TERM_UNKNOWN);
+	builder_discard(builder);
+	return builder_finish(builder, INTERN_UNKNOWN);
 }
 
 bool
-labels_unknown(const struct term *term)
+labels_unknown(const struct intern *intern)
 {
-	return term->kind == TERM_UNKNOWN;
+	return intern->kind == INTERN_UNKNOWN;
 }
 
-struct term *
-labels_parse(struct terms *terms, json_t *json)
+struct intern *
+labels_parse(struct interns *interns, json_t *json)
 {
-	struct draft all = {terms};
+	struct builder all = {interns};
 	const char *key;
 	json_t *value;
 
 	json_object_foreach(json, key, value) {
-		struct draft label = {terms};
+		struct builder label = {interns};
 
-		draft_add(&label, text_new(terms, key));
-		draft_add(&label, text_new(terms, json_string_value(value)));
-		draft_add(&all, draft_finish(&label, TERM_LABEL));
+		builder_add(&label, text_new(interns, key));
+		builder_add(
+		    &label, text_new(interns, json_string_value(value)));
+		builder_add(&all, builder_finish(&label, INTERN_LABEL));
 	}
 	if (all.failed || all.nparts > LABELS_MAX ||
 	    !is_or_absent(json, JSON_OBJECT))
 		return unknown_new(&all);
-	draft_sort(&all);
-	return draft_finish(&all, TERM_LABELS);
+	builder_sort(&all);
+	return builder_finish(&all, INTERN_LABELS);
 }
 
 /* Takes over the caller's reference to "values". */
-static struct term *
-requirement_new(
-    struct terms *terms, const char *key, uint8_t relation, struct term *values)
+static struct intern *
+requirement_new(struct interns *interns, const char *key, uint8_t relation,
+    struct intern *values)
 {
-	struct draft draft = {terms};
+	struct builder builder = {interns};
 
-	draft_add(&draft, text_new(terms, key));
-	draft_add(&draft, values);
-	draft_add_data(&draft, &relation, sizeof(relation));
-	return draft_finish(&draft, TERM_REQUIREMENT);
+	builder_add(&builder, text_new(interns, key));
+	builder_add(&builder, values);
+	builder_add_data(&builder, &relation, sizeof(relation));
+	return builder_finish(&builder, INTERN_REQUIREMENT);
 }
 
 /* Sets *known to false if this code does not understand the expression. */
-static struct term *
-expression_parse(struct terms *terms, const json_t *json, bool *known)
+static struct intern *
+expression_parse(struct interns *interns, const json_t *json, bool *known)
 {
 	const char *name = json_string_value(json_object_get(json, "operator"));
 	const json_t *list = json_object_get(json, "values");
-	struct draft values = {terms};
+	struct builder values = {interns};
 	uint8_t relation = 0;
 
 	while (relation < RELATIONS &&
@@ -110,8 +112,8 @@ expression_parse(struct terms *terms, const json_t *json, bool *known)
 		relation++;
 	if (relation == IN || relation == NOT_IN)
 		for (size_t i = 0; i < json_array_size(list); i++)
-			draft_add(&values,
-			    text_new(terms,
+			builder_add(&values,
+			    text_new(interns,
 				json_string_value(json_array_get(list, i))));
 	/*
 	 * The API server refuses the operators "In" and "NotIn" without values.
@@ -119,45 +121,46 @@ expression_parse(struct terms *terms, const json_t *json, bool *known)
 	 */
 	if (relation == RELATIONS || (relation <= NOT_IN && values.nparts == 0))
 		*known = false;
-	draft_sort(&values);
-	return requirement_new(terms,
+	builder_sort(&values);
+	return requirement_new(interns,
 	    json_string_value(json_object_get(json, "key")), relation,
-	    draft_finish(&values, TERM_VALUES));
+	    builder_finish(&values, INTERN_VALUES));
 }
 
-struct term *
-selector_parse(struct terms *terms, json_t *json)
+struct intern *
+selector_parse(struct interns *interns, json_t *json)
 {
 	json_t *labels = json_object_get(json, "matchLabels"), *value;
 	const json_t *list = json_object_get(json, "matchExpressions");
-	struct draft all = {terms};
+	struct builder all = {interns};
 	const char *key;
 	bool known = is_or_absent(json, JSON_OBJECT) &&
 	    is_or_absent(labels, JSON_OBJECT) && is_or_absent(list, JSON_ARRAY);
 
 	json_object_foreach(labels, key, value) {
-		struct draft values = {terms};
+		struct builder values = {interns};
 
-		draft_add(&values, text_new(terms, json_string_value(value)));
-		draft_add(&all,
-		    requirement_new(
-			terms, key, IN, draft_finish(&values, TERM_VALUES)));
+		builder_add(
+		    &values, text_new(interns, json_string_value(value)));
+		builder_add(&all,
+		    requirement_new(interns, key, IN,
+			builder_finish(&values, INTERN_VALUES)));
 	}
 	for (size_t i = 0; i < json_array_size(list); i++)
-		draft_add(&all,
-		    expression_parse(terms, json_array_get(list, i), &known));
+		builder_add(&all,
+		    expression_parse(interns, json_array_get(list, i), &known));
 	if (!known || all.failed || all.nparts > LABELS_MAX)
 		return unknown_new(&all);
-	draft_sort(&all);
-	return draft_finish(&all, TERM_SELECTOR);
+	builder_sort(&all);
+	return builder_finish(&all, INTERN_SELECTOR);
 }
 
 static bool
-requirement_holds(const struct term *requirement, const struct term *labels)
+requirement_holds(const struct intern *requirement, const struct intern *labels)
 {
-	const struct term *key = requirement->parts[0];
-	const struct term *values = requirement->parts[1], *value = NULL;
-	uint8_t relation = *(const uint8_t *)term_data(requirement);
+	const struct intern *key = requirement->parts[0];
+	const struct intern *values = requirement->parts[1], *value = NULL;
+	uint8_t relation = *(const uint8_t *)intern_data(requirement);
 	bool listed = false;
 
 	for (uint32_t i = 0; i < labels->nparts && value == NULL; i++)
@@ -178,7 +181,7 @@ requirement_holds(const struct term *requirement, const struct term *labels)
 }
 
 bool
-selector_matches(const struct term *selector, const struct term *labels)
+selector_matches(const struct intern *selector, const struct intern *labels)
 {
 	if (labels_unknown(selector) || labels_unknown(labels))
 		return false;

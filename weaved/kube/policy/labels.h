@@ -16,19 +16,20 @@
  * invalid, or has more labels than this code keeps, return a value for which
  * labels_unknown() is true.
  */
-struct term *labels_parse(struct terms *terms, json_t *json);
-struct term *selector_parse(struct terms *terms, json_t *json);
+struct intern *labels_parse(struct interns *interns, json_t *json);
+struct intern *selector_parse(struct interns *interns, json_t *json);
 /*
  * Returns true if the value stands for labels or a selector that labels_parse()
  * or selector_parse() could not read. Then it is unknown whether the labels
  * match the selector, so the caller must assume the answer that refuses more
  * connections.
  */
-bool labels_unknown(const struct term *term);
+bool labels_unknown(const struct intern *intern);
 /*
  * Returns true if the labels fulfil all conditions of the selector. Returns
  * false if labels_unknown() is true for the selector or for the labels.
  */
-bool selector_matches(const struct term *selector, const struct term *labels);
+bool selector_matches(
+    const struct intern *selector, const struct intern *labels);
 
 #endif

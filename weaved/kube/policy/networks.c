@@ -13,9 +13,9 @@
 static struct ipaddr step(struct ipaddr, int);
 static int compare_ranges(const void *, const void *);
 static int compare_address(const void *, const void *);
-static const struct policy_range *merge(struct draft *, size_t *);
+static const struct policy_range *merge(struct builder *, size_t *);
 static void widen(struct policy_range *, int);
-static void subtract(struct draft *, struct policy_range, struct draft *);
+static void subtract(struct builder *, struct policy_range, struct builder *);
 static bool cidr_parse(const json_t *, struct policy_range *);
 
 /* Returns the next address if "by" is 1, or the previous one if it is -1. */
@@ -39,19 +39,19 @@ compare_ranges(const void *left, const void *right)
 }
 
 void
-networks_add(struct draft *draft, struct ipaddr first, struct ipaddr last)
+networks_add(struct builder *builder, struct ipaddr first, struct ipaddr last)
 {
 	const struct policy_range range = {first, last};
 
-	draft_add_data(draft, &range, sizeof(range));
+	builder_add_data(builder, &range, sizeof(range));
 }
 
 /* Sorts the builder's ranges, and joins overlapping or adjacent ones. */
 static const struct policy_range *
-merge(struct draft *draft, size_t *kept)
+merge(struct builder *builder, size_t *kept)
 {
-	struct policy_range *ranges = (void *)draft->data, *last = NULL;
-	const size_t n = draft->len / sizeof(*ranges);
+	struct policy_range *ranges = (void *)builder->data, *last = NULL;
+	const size_t n = builder->len / sizeof(*ranges);
 
 	sort_array(ranges, n, sizeof(*ranges), compare_ranges);
 	*kept = 0;
@@ -63,17 +63,17 @@ merge(struct draft *draft, size_t *kept)
 			*last = ranges[i];
 		} else if (ipaddr_compare(ranges[i].last, last->last) > 0)
 			last->last = ranges[i].last;
-	draft->len = *kept * sizeof(*ranges);
+	builder->len = *kept * sizeof(*ranges);
 	return ranges;
 }
 
-struct term *
-networks_finish(struct draft *draft, enum term_kind kind)
+struct intern *
+networks_finish(struct builder *builder, enum intern_kind kind)
 {
 	size_t n;
 
-	merge(draft, &n);
-	return draft_finish(draft, kind);
+	merge(builder, &n);
+	return builder_finish(builder, kind);
 }
 
 /* Makes the range the network of its first address, with this prefix length. */
@@ -88,7 +88,8 @@ widen(struct policy_range *range, int len)
 }
 
 static void
-subtract(struct draft *networks, struct policy_range rest, struct draft *except)
+subtract(
+    struct builder *networks, struct policy_range rest, struct builder *except)
 {
 	size_t n;
 	const struct policy_range *holes = merge(except, &n);
@@ -140,10 +141,10 @@ cidr_parse(const json_t *json, struct policy_range *range)
  * the block is added.
  */
 void
-networks_parse(const json_t *block, struct draft *ipv4, struct draft *ipv6)
+networks_parse(const json_t *block, struct builder *ipv4, struct builder *ipv6)
 {
 	const json_t *list = json_object_get(block, "except");
-	struct draft except = {ipv4->terms}, *networks;
+	struct builder except = {ipv4->interns}, *networks;
 	struct policy_range rest, range;
 	bool left;
 
@@ -160,12 +161,12 @@ networks_parse(const json_t *block, struct draft *ipv4, struct draft *ipv6)
 	if (left)
 		subtract(networks, rest, &except);
 	networks->failed |= except.failed;
-	draft_discard(&except);
+	builder_discard(&except);
 }
 
 void
 networks_add_except(
-    struct draft *draft, const struct ipnet *net, struct draft *except)
+    struct builder *builder, const struct ipnet *net, struct builder *except)
 {
 	struct policy_range range = {0};
 	int len = net->len;
@@ -177,16 +178,16 @@ networks_add_except(
 		memcpy(
 		    range.first.bytes, net->bytes, sizeof(range.first.bytes));
 	widen(&range, len);
-	subtract(draft, range, except);
-	draft->failed |= except->failed;
-	draft_discard(except);
+	subtract(builder, range, except);
+	builder->failed |= except->failed;
+	builder_discard(except);
 }
 
 const struct policy_range *
-networks_ranges(const struct term *networks, size_t *n)
+networks_ranges(const struct intern *networks, size_t *n)
 {
 	*n = networks->len / sizeof(struct policy_range);
-	return term_data(networks);
+	return intern_data(networks);
 }
 
 static int
@@ -201,11 +202,11 @@ compare_address(const void *key, const void *member)
 }
 
 bool
-networks_have(const struct term *networks, struct ipaddr addr)
+networks_have(const struct intern *networks, struct ipaddr addr)
 {
 	size_t n;
 	const struct policy_range *ranges = networks_ranges(networks, &n);
 
-	return ipaddr_is_ipv4(addr) == (networks->kind == TERM_NETWORKS) &&
+	return ipaddr_is_ipv4(addr) == (networks->kind == INTERN_NETWORKS) &&
 	    bsearch(&addr, ranges, n, sizeof(*ranges), compare_address) != NULL;
 }

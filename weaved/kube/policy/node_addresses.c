@@ -9,15 +9,15 @@ struct filling {
 	struct cluster *cluster;
 	struct bridge *list;
 	size_t n;
-	struct draft taken[2]; /* the nodes' addresses, by IPv4 and IPv6 */
+	struct builder taken[2]; /* the nodes' addresses, by IPv4 and IPv6 */
 	bool failed;
 };
 
 static void add_node(const struct node_info *, const char *, void *);
 static int compare_bridges(const void *, const void *);
 static void free_list(struct cluster *, struct bridge *, size_t);
-static bool set_for_pods(struct cluster *, struct draft *, bool, bool);
-static bool is_missing(const struct bridge *, const struct term *);
+static bool set_for_pods(struct cluster *, struct builder *, bool, bool);
+static bool is_missing(const struct bridge *, const struct intern *);
 
 /* Adds an entry for each family in which the node has an address. */
 static void
@@ -25,11 +25,12 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 {
 	struct filling *filling = arg;
 	struct cluster *cluster = filling->cluster;
-	const struct ipnet twin = twin_of(&cluster->twins, info->bridge, 32);
+	const struct ipnet addr6 =
+	    ip6_embed(&cluster->ip6map, info->bridge, 32);
 	struct bridge both[] = {
 	    {info->addr, ipaddr_from_ipv4(info->bridge)}, {info->addr6}};
 
-	memcpy(both[1].bridge.bytes, twin.bytes, sizeof(twin.bytes));
+	memcpy(both[1].bridge.bytes, addr6.bytes, sizeof(addr6.bytes));
 	for (int i = 0; i < 2; i++) {
 		networks_add(&filling->taken[i], both[i].addr, both[i].addr);
 		networks_add(
@@ -37,7 +38,7 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 		if (i == 0 ? !ipaddr_is_ipv4(info->addr)
 			   : !ipaddr_is_set(info->addr6))
 			continue;
-		both[i].node = term_text(cluster->terms, info->name);
+		both[i].node = intern_text(cluster->interns, info->name);
 		filling->failed |= both[i].node == NULL;
 		filling->list[filling->n++] = both[i];
 	}
@@ -55,41 +56,41 @@ static void
 free_list(struct cluster *cluster, struct bridge *list, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
-		term_drop(cluster->terms, list[i].node);
+		intern_unref(cluster->interns, list[i].node);
 	free(list);
 }
 
 /* Sets cluster->for_pods for one family, and empties "taken". */
 static bool
 set_for_pods(
-    struct cluster *cluster, struct draft *taken, bool ipv6, bool wanted)
+    struct cluster *cluster, struct builder *taken, bool ipv6, bool wanted)
 {
 	const struct ipnet net = ipv6
-	    ? twins_subnet(&cluster->twins)
+	    ? ip6map_subnet(&cluster->ip6map)
 	    : ipnet_from_ipv4(cluster->range.addr, cluster->range.len);
-	struct draft rest = {cluster->terms};
-	struct term *term = NULL;
+	struct builder rest = {cluster->interns};
+	struct intern *intern = NULL;
 
 	wanted &= cluster->range.len != 0 &&
-	    (ipv6 ? net.family != 0 : !cluster->twins.only);
+	    (ipv6 ? net.family != 0 : !cluster->ip6map.only);
 	if (wanted) {
 		networks_add_except(&rest, &net, taken);
-		term = networks_finish(
-		    &rest, ipv6 ? TERM_NETWORKS6 : TERM_NETWORKS);
+		intern = networks_finish(
+		    &rest, ipv6 ? INTERN_NETWORKS6 : INTERN_NETWORKS);
 	}
-	draft_discard(taken);
-	if (term != cluster->for_pods[ipv6])
-		cluster_touch_ours(cluster);
-	term_drop(cluster->terms, cluster->for_pods[ipv6]);
-	cluster->for_pods[ipv6] = term;
-	return !wanted || term != NULL;
+	builder_discard(taken);
+	if (intern != cluster->for_pods[ipv6])
+		cluster_mark_ours_dirty(cluster);
+	intern_unref(cluster->interns, cluster->for_pods[ipv6]);
+	cluster->for_pods[ipv6] = intern;
+	return !wanted || intern != NULL;
 }
 
 bool
 node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 {
 	struct filling new = {
-	    cluster, .taken = {{cluster->terms}, {cluster->terms}}};
+	    cluster, .taken = {{cluster->interns}, {cluster->interns}}};
 
 	if (nodes != NULL && nodes_count(nodes) > 0) {
 		new.list = calloc(2 * nodes_count(nodes), sizeof(*new.list));
@@ -103,7 +104,7 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 		memcmp(new.list, cluster->bridges, new.n * sizeof(*new.list)) !=
 		    0)) {
 		cluster->node_addresses_version++;
-		cluster_touch_ours(cluster);
+		cluster_mark_ours_dirty(cluster);
 	}
 	free_list(cluster, cluster->bridges, cluster->nbridges);
 	cluster->bridges = new.list;
@@ -127,7 +128,7 @@ node_addresses_find(const struct cluster *cluster, struct ipaddr addr)
 
 const struct bridge *
 node_addresses_find_node(
-    const struct cluster *cluster, const struct term *node, bool ipv6)
+    const struct cluster *cluster, const struct intern *node, bool ipv6)
 {
 	for (size_t i = 0; i < cluster->nbridges; i++)
 		if (cluster->bridges[i].node == node &&
@@ -137,7 +138,7 @@ node_addresses_find_node(
 }
 
 static bool
-is_missing(const struct bridge *entry, const struct term *networks)
+is_missing(const struct bridge *entry, const struct intern *networks)
 {
 	return networks_have(networks, entry->addr) &&
 	    ipaddr_is_set(entry->bridge) &&
@@ -146,7 +147,7 @@ is_missing(const struct bridge *entry, const struct term *networks)
 
 bool
 node_addresses_are_missing(
-    const struct cluster *cluster, const struct term *networks)
+    const struct cluster *cluster, const struct intern *networks)
 {
 	size_t n, low = 0, high = cluster->nbridges;
 	const struct policy_range *ranges = networks_ranges(networks, &n);
@@ -169,17 +170,17 @@ node_addresses_are_missing(
 	return false;
 }
 
-struct term *
+struct intern *
 node_addresses_missing(
-    const struct cluster *cluster, const struct term *networks)
+    const struct cluster *cluster, const struct intern *networks)
 {
-	struct draft draft = {cluster->terms};
+	struct builder builder = {cluster->interns};
 
 	for (size_t i = 0; i < cluster->nbridges; i++) {
 		const struct bridge *entry = &cluster->bridges[i];
 
 		if (is_missing(entry, networks))
-			networks_add(&draft, entry->bridge, entry->bridge);
+			networks_add(&builder, entry->bridge, entry->bridge);
 	}
-	return networks_finish(&draft, networks->kind);
+	return networks_finish(&builder, networks->kind);
 }

@@ -18,15 +18,15 @@ const struct bridge *node_addresses_find(
     const struct cluster *cluster, struct ipaddr addr);
 /* Returns the node with this name in one family, or NULL. */
 const struct bridge *node_addresses_find_node(
-    const struct cluster *cluster, const struct term *node, bool ipv6);
+    const struct cluster *cluster, const struct intern *node, bool ipv6);
 /* Returns true if these networks have a node, but not its bridge. */
 bool node_addresses_are_missing(
-    const struct cluster *cluster, const struct term *networks);
+    const struct cluster *cluster, const struct intern *networks);
 /*
  * Returns networks of the same kind that consist of these missing bridges, or
  * NULL if there is no memory.
  */
-struct term *node_addresses_missing(
-    const struct cluster *cluster, const struct term *networks);
+struct intern *node_addresses_missing(
+    const struct cluster *cluster, const struct intern *networks);
 
 #endif

@@ -9,11 +9,11 @@
 #define CRON_DIGITS 8 /* a CronJob appends the minutes since 1970 */
 
 static uint32_t time_parse(const char *);
-static uint32_t ip_parse(const struct twins *, const json_t *);
-static uint32_t addr_parse(const struct twins *, const json_t *);
-static void pod_ports(struct terms *, const json_t *, bool, struct draft *);
+static uint32_t ip_parse(const struct ip6map *, const json_t *);
+static uint32_t addr_parse(const struct ip6map *, const json_t *);
+static void pod_ports(struct interns *, const json_t *, bool, struct builder *);
 static int stem_without(const char *, const json_t *, const char *);
-static struct term *owner_parse(struct terms *, const json_t *);
+static struct intern *owner_parse(struct interns *, const json_t *);
 
 const char *const namespace_fields[] = {"metadata.labels", NULL};
 const char *const policy_fields[] = {"spec.podSelector", "spec.policyTypes",
@@ -56,7 +56,7 @@ time_parse(const char *text)
 
 /* Returns the IPv4 address that the text has or embeds in IPv6, or 0. */
 static uint32_t
-ip_parse(const struct twins *twins, const json_t *json)
+ip_parse(const struct ip6map *ip6map, const json_t *json)
 {
 	const char *text = json_string_value(json);
 	struct ipnet net;
@@ -66,21 +66,21 @@ ip_parse(const struct twins *twins, const json_t *json)
 		return 0;
 	if (kube_ipv4_parse(text, '\0', &addr))
 		return addr;
-	return ipnet_parse_address(text, &net) && twin_undo(twins, &net)
+	return ipnet_parse_address(text, &net) && ip6_unmap(ip6map, &net)
 	    ? ipnet_ipv4(&net)
 	    : 0;
 }
 
 /* Returns the pod's IPv4 address, or 0 if it has none yet. */
 static uint32_t
-addr_parse(const struct twins *twins, const json_t *status)
+addr_parse(const struct ip6map *ip6map, const json_t *status)
 {
 	const json_t *list = json_object_get(status, "podIPs");
-	uint32_t addr = ip_parse(twins, json_object_get(status, "podIP"));
+	uint32_t addr = ip_parse(ip6map, json_object_get(status, "podIP"));
 
 	for (size_t i = 0; addr == 0 && i < json_array_size(list); i++)
 		addr = ip_parse(
-		    twins, json_object_get(json_array_get(list, i), "ip"));
+		    ip6map, json_object_get(json_array_get(list, i), "ip"));
 	return addr;
 }
 
@@ -89,8 +89,8 @@ addr_parse(const struct twins *twins, const json_t *status)
  * those that end before the pod's other containers start.
  */
 static void
-pod_ports(struct terms *terms, const json_t *containers, bool init,
-    struct draft *ports)
+pod_ports(struct interns *interns, const json_t *containers, bool init,
+    struct builder *ports)
 {
 	for (size_t i = 0; i < json_array_size(containers); i++) {
 		const json_t *container = json_array_get(containers, i);
@@ -109,14 +109,15 @@ pod_ports(struct terms *terms, const json_t *containers, bool init,
 			    json_object_get(item, "containerPort"));
 			struct pod_port port = {(uint32_t)number,
 			    protocol_parse(json_object_get(item, "protocol"))};
-			struct draft draft = {terms};
+			struct builder builder = {interns};
 
 			if (name == NULL || number < 1 || number > UINT16_MAX ||
 			    port.protocol == 0 || ports->nparts == PORTS_MAX)
 				continue;
-			draft_add(&draft, term_text(terms, name));
-			draft_add_data(&draft, &port, sizeof(port));
-			draft_add(ports, draft_finish(&draft, TERM_POD_PORT));
+			builder_add(&builder, intern_text(interns, name));
+			builder_add_data(&builder, &port, sizeof(port));
+			builder_add(
+			    ports, builder_finish(&builder, INTERN_POD_PORT));
 		}
 	}
 }
@@ -154,8 +155,8 @@ stem_without(const char *name, const json_t *meta, const char *label)
  * owner, because each run may have another name. Pods without a controller
  * belong together if they have the same generateName.
  */
-static struct term *
-owner_parse(struct terms *terms, const json_t *meta)
+static struct intern *
+owner_parse(struct interns *interns, const json_t *meta)
 {
 	const json_t *owners = json_object_get(meta, "ownerReferences"), *owner;
 	const char *kind = "Pod";
@@ -190,7 +191,7 @@ owner_parse(struct terms *terms, const json_t *meta)
 	if (len == 0)
 		len = (int)strlen(name) - (name[strlen(name) - 1] == '-');
 	snprintf(text, sizeof(text), "%s/%.*s", kind, len, name);
-	return term_text(terms, text);
+	return intern_text(interns, text);
 }
 
 bool
@@ -201,20 +202,20 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 	const json_t *status = json_object_get(object, "status");
 	const char *phase = json_string_value(json_object_get(status, "phase"));
 	const char *node = json_string_value(json_object_get(spec, "nodeName"));
-	struct draft ports = {cluster->terms};
+	struct builder ports = {cluster->interns};
 
-	pod_ports(
-	    cluster->terms, json_object_get(spec, "containers"), false, &ports);
-	pod_ports(cluster->terms, json_object_get(spec, "initContainers"), true,
+	pod_ports(cluster->interns, json_object_get(spec, "containers"), false,
 	    &ports);
+	pod_ports(cluster->interns, json_object_get(spec, "initContainers"),
+	    true, &ports);
 	*pod = (struct pod){
 	    .labels =
-		labels_parse(cluster->terms, json_object_get(meta, "labels")),
-	    .ports = draft_finish(&ports, TERM_POD_PORTS),
-	    .node = term_text(cluster->terms,
+		labels_parse(cluster->interns, json_object_get(meta, "labels")),
+	    .ports = builder_finish(&ports, INTERN_POD_PORTS),
+	    .node = intern_text(cluster->interns,
 		node != NULL && node_name_valid(node) ? node : ""),
-	    .owner = owner_parse(cluster->terms, meta),
-	    .addr = addr_parse(&cluster->twins, status),
+	    .owner = owner_parse(cluster->interns, meta),
+	    .addr = addr_parse(&cluster->ip6map, status),
 	    .created = time_parse(
 		json_string_value(json_object_get(meta, "creationTimestamp"))),
 	    .host_network = json_is_true(json_object_get(spec, "hostNetwork")),
@@ -228,12 +229,12 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 }
 
 void
-pod_clear(struct terms *terms, struct pod *pod)
+pod_clear(struct interns *interns, struct pod *pod)
 {
-	term_drop(terms, pod->labels);
-	term_drop(terms, pod->ports);
-	term_drop(terms, pod->node);
-	term_drop(terms, pod->owner);
+	intern_unref(interns, pod->labels);
+	intern_unref(interns, pod->ports);
+	intern_unref(interns, pod->node);
+	intern_unref(interns, pod->owner);
 }
 
 bool

@@ -24,7 +24,7 @@ extern const char *const pod_fields[], *const namespace_fields[],
  */
 bool pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod);
 /* Releases what pod_parse() has filled in, also after it failed. */
-void pod_clear(struct terms *terms, struct pod *pod);
+void pod_clear(struct interns *interns, struct pod *pod);
 bool pod_equal(const struct pod *a, const struct pod *b);
 
 #endif

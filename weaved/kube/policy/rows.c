@@ -8,63 +8,63 @@
  */
 #define ROWS_MAX (4 * POLICY_TOTAL_RULES_MAX)
 
-static void list_peers(const struct cluster *, const struct term *,
-    enum direction, struct draft *);
-static void add_row(const struct term *, struct term *, struct term *,
-    struct term *, struct draft *);
-static void add_strangers(const struct cluster *, const struct term *,
-    const struct term *, struct term *, struct draft *);
-static void add_domains(const struct cluster *, const struct term *,
-    const struct term *, struct term *, struct draft *);
+static void list_peers(const struct cluster *, const struct intern *,
+    enum direction, struct builder *);
+static void add_row(const struct intern *, struct intern *, struct intern *,
+    struct intern *, struct builder *);
+static void add_unknown_pods(const struct cluster *, const struct intern *,
+    const struct intern *, struct intern *, struct builder *);
+static void add_domains(const struct cluster *, const struct intern *,
+    const struct intern *, struct intern *, struct builder *);
 
 bool
-term_is_networks(const struct term *term)
+intern_is_networks(const struct intern *intern)
 {
-	return term->kind == TERM_NETWORKS || term->kind == TERM_NETWORKS6 ||
-	    term->kind == TERM_BRIDGES;
+	return intern->kind == INTERN_NETWORKS ||
+	    intern->kind == INTERN_NETWORKS6 || intern->kind == INTERN_BRIDGES;
 }
 
 /*
- * Adds to "peers" the parts of a TERM_PEER_LIST that need rows, and the bridges
- * that they admit.
+ * Adds to "peers" the parts of a INTERN_PEER_LIST that need rows, and the
+ * bridges that they admit.
  */
 static void
-list_peers(const struct cluster *cluster, const struct term *list,
-    enum direction direction, struct draft *peers)
+list_peers(const struct cluster *cluster, const struct intern *list,
+    enum direction direction, struct builder *peers)
 {
 	for (uint32_t i = 0; i < list->nparts; i++) {
-		struct term *part = list->parts[i];
-		struct draft bridges = {cluster->terms};
+		struct intern *part = list->parts[i];
+		struct builder bridges = {cluster->interns};
 
-		if (part->kind == TERM_NETWORKS6 &&
-		    cluster->twins.prefix.family == 0)
+		if (part->kind == INTERN_NETWORKS6 &&
+		    cluster->ip6map.prefix.family == 0)
 			continue;
-		draft_add(peers, term_keep(part));
-		if (direction == EGRESS || !term_is_networks(part) ||
+		builder_add(peers, intern_ref(part));
+		if (direction == EGRESS || !intern_is_networks(part) ||
 		    !node_addresses_are_missing(cluster, part))
 			continue;
-		draft_add(&bridges, term_keep(part));
-		draft_add_data(&bridges, &cluster->node_addresses_version,
+		builder_add(&bridges, intern_ref(part));
+		builder_add_data(&bridges, &cluster->node_addresses_version,
 		    sizeof(cluster->node_addresses_version));
-		draft_add(peers, draft_finish(&bridges, TERM_BRIDGES));
+		builder_add(peers, builder_finish(&bridges, INTERN_BRIDGES));
 	}
 }
 
-/* "except" may be NULL, or a TERM_DOMAIN. */
+/* "except" may be NULL, or a INTERN_DOMAIN. */
 static void
-add_row(const struct term *rule, struct term *peers, struct term *ports,
-    struct term *except, struct draft *rows)
+add_row(const struct intern *rule, struct intern *peers, struct intern *ports,
+    struct intern *except, struct builder *rows)
 {
-	struct draft row = {rows->terms};
+	struct builder row = {rows->interns};
 
-	draft_add(&row, term_keep(peers));
-	draft_add(&row, term_keep(ports));
+	builder_add(&row, intern_ref(peers));
+	builder_add(&row, intern_ref(ports));
 	if (except != NULL)
-		draft_add(&row, term_keep(except));
+		builder_add(&row, intern_ref(except));
 	if (rule->len > 0)
-		draft_add_data(
-		    &row, term_data(rule), sizeof(struct row_action));
-	draft_add(rows, draft_finish(&row, TERM_ROW));
+		builder_add_data(
+		    &row, intern_data(rule), sizeof(struct row_action));
+	builder_add(rows, builder_finish(&row, INTERN_ROW));
 }
 
 /*
@@ -72,17 +72,18 @@ add_row(const struct term *rule, struct term *peers, struct term *ports,
  * number, so a named port matches all ports.
  */
 static void
-add_strangers(const struct cluster *cluster, const struct term *rule,
-    const struct term *strangers, struct term *ports, struct draft *rows)
+add_unknown_pods(const struct cluster *cluster, const struct intern *rule,
+    const struct intern *unknown_pods, struct intern *ports,
+    struct builder *rows)
 {
-	ports = ports != NULL && ports->kind == TERM_NAMED_PORT
-	    ? ports_new(cluster->terms, ports_protocol(ports), 0)
-	    : term_keep(ports);
+	ports = ports != NULL && ports->kind == INTERN_NAMED_PORT
+	    ? ports_new(cluster->interns, ports_protocol(ports), 0)
+	    : intern_ref(ports);
 	for (int i = 0; i < 2; i++)
 		if (cluster->for_pods[i] != NULL)
 			add_row(rule, cluster->for_pods[i], ports,
-			    strangers->parts[0], rows);
-	term_drop(cluster->terms, ports);
+			    unknown_pods->parts[0], rows);
+	intern_unref(cluster->interns, ports);
 }
 
 /*
@@ -90,51 +91,51 @@ add_strangers(const struct cluster *cluster, const struct term *rule,
  * those.
  */
 static void
-add_domains(const struct cluster *cluster, const struct term *rule,
-    const struct term *domains, struct term *ports, struct draft *rows)
+add_domains(const struct cluster *cluster, const struct intern *rule,
+    const struct intern *domains, struct intern *ports, struct builder *rows)
 {
-	if (ports != NULL && ports->kind == TERM_NAMED_PORT)
+	if (ports != NULL && ports->kind == INTERN_NAMED_PORT)
 		return;
 	for (uint32_t i = 2; i < domains->nparts; i++)
-		for (int j = 0; j <= (cluster->twins.prefix.family != 0); j++)
+		for (int j = 0; j <= (cluster->ip6map.prefix.family != 0); j++)
 			add_row(rule, domains->parts[j], ports,
 			    domains->parts[i], rows);
 }
 
 bool
 rows_add(const struct cluster *cluster, const struct pod *pod,
-    const struct term *rule, enum direction direction, struct draft *rows)
+    const struct intern *rule, enum direction direction, struct builder *rows)
 {
-	const struct term *ports = rule->parts[1];
-	struct terms *terms = cluster->terms;
-	struct draft peers = {terms};
+	const struct intern *ports = rule->parts[1];
+	struct interns *interns = cluster->interns;
+	struct builder peers = {interns};
 	uint32_t i;
 
 	list_peers(cluster, rule->parts[0], direction, &peers);
 	for (i = 0; i < ports->nparts && rows->nparts <= ROWS_MAX; i++) {
-		struct term *part = term_keep(ports->parts[i]);
+		struct intern *part = intern_ref(ports->parts[i]);
 
-		if (direction == INGRESS && part->kind == TERM_NAMED_PORT) {
+		if (direction == INGRESS && part->kind == INTERN_NAMED_PORT) {
 			uint16_t port = pod_port(pod, part);
 			uint8_t protocol = ports_protocol(part);
 
-			term_drop(terms, part);
+			intern_unref(interns, part);
 			if (port == 0)
 				continue;
-			part = ports_new(terms, protocol, port);
+			part = ports_new(interns, protocol, port);
 		}
 		for (uint32_t j = 0; j < peers.nparts; j++)
-			if (peers.parts[j]->kind == TERM_STRANGERS)
-				add_strangers(
+			if (peers.parts[j]->kind == INTERN_UNKNOWN_PODS)
+				add_unknown_pods(
 				    cluster, rule, peers.parts[j], part, rows);
-			else if (peers.parts[j]->kind == TERM_DOMAINS)
+			else if (peers.parts[j]->kind == INTERN_DOMAINS)
 				add_domains(
 				    cluster, rule, peers.parts[j], part, rows);
 			else
 				add_row(rule, peers.parts[j], part, NULL, rows);
-		term_drop(terms, part);
+		intern_unref(interns, part);
 	}
 	rows->failed |= peers.failed;
-	draft_discard(&peers);
+	builder_discard(&peers);
 	return i == ports->nparts;
 }

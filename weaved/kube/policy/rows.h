@@ -5,7 +5,7 @@
 #include "weaved/kube/policy/cluster.h"
 
 /* Returns true if the value stands for ranges of addresses. */
-bool term_is_networks(const struct term *term);
+bool intern_is_networks(const struct intern *intern);
 /*
  * Adds a row for each combination of an entry in the rule's list of peers and
  * one in its list of ports. For ingress, this pod is the server, so a named
@@ -13,6 +13,6 @@ bool term_is_networks(const struct term *term);
  * many rows.
  */
 bool rows_add(const struct cluster *cluster, const struct pod *pod,
-    const struct term *rule, enum direction direction, struct draft *rows);
+    const struct intern *rule, enum direction direction, struct builder *rows);
 
 #endif

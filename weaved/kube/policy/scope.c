@@ -5,7 +5,7 @@
 #include "common/log.h"
 
 static bool needs_all(const struct cluster *);
-static bool is_concerned(struct cluster *);
+static bool may_isolate_our_pods(struct cluster *);
 
 /* Returns true if rules can depend on the pods of other nodes. */
 static bool
@@ -16,7 +16,7 @@ needs_all(const struct cluster *cluster)
 
 /* Returns true if a policy may apply to one of the known pods. */
 static bool
-is_concerned(struct cluster *cluster)
+may_isolate_our_pods(struct cluster *cluster)
 {
 	struct namespace *namespace;
 
@@ -27,7 +27,7 @@ is_concerned(struct cluster *cluster)
 }
 
 bool
-scope_is_short(const struct cluster *cluster)
+scope_is_incomplete(const struct cluster *cluster)
 {
 	return cluster->only_ours && needs_all(cluster);
 }
@@ -43,8 +43,8 @@ scope_tick(struct scope *scope, struct cluster *cluster, struct watcher *pods,
 	else if (scope->change_at == 0)
 		scope->change_at = now +
 		    randombytes_uniform((uint32_t)nodes *
-			(is_concerned(cluster) ? SCOPE_URGENT_MS
-					       : SCOPE_SPREAD_MS));
+			(may_isolate_our_pods(cluster) ? SCOPE_URGENT_MS
+						       : SCOPE_SPREAD_MS));
 	if (scope->change_at != 0 && scope->change_at <= now) {
 		scope->change_at = 0;
 		scope->all = !scope->all;
@@ -56,7 +56,7 @@ scope_tick(struct scope *scope, struct cluster *cluster, struct watcher *pods,
 			: "there is no network policy any more; reading only "
 			  "the pods of this node");
 	}
-	watcher_select(pods, scope->all ? NULL : term_string(cluster->node));
+	watcher_select(pods, scope->all ? NULL : intern_string(cluster->node));
 	cluster->only_ours = watcher_has_one_node(pods);
 	return scope->change_at != 0 ? scope->change_at : UINT64_MAX;
 }

@@ -39,6 +39,6 @@ struct scope {
 uint64_t scope_tick(struct scope *scope, struct cluster *cluster,
     struct watcher *pods, size_t nodes, uint64_t now);
 /* Returns true if pods that are needed have not been read yet. */
-bool scope_is_short(const struct cluster *cluster);
+bool scope_is_incomplete(const struct cluster *cluster);
 
 #endif

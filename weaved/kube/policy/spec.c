@@ -25,18 +25,19 @@ static const char *const fields[] = {"ingress", "egress"};
 static const char *const peer_fields[] = {"from", "to"};
 
 static int compare_ranges(const void *, const void *);
-static void draft_add_range(struct draft *, uint32_t, uint32_t);
-static void draft_merge_ranges(struct draft *);
-static struct term *namespaces_parse(struct terms *, struct term *, json_t *);
+static void builder_add_range(struct builder *, uint32_t, uint32_t);
+static void builder_merge_ranges(struct builder *);
+static struct intern *namespaces_parse(
+    struct interns *, struct intern *, json_t *);
 static void peer_parse(
-    struct terms *, struct term *, const json_t *, struct draft *);
-static void group_peers(struct draft *, struct draft *);
-static struct term *constant(struct terms *, enum term_kind);
+    struct interns *, struct intern *, const json_t *, struct builder *);
+static void group_peers(struct builder *, struct builder *);
+static struct intern *constant(struct interns *, enum intern_kind);
 static bool is_given(const json_t *, const char *);
-static void port_parse(const json_t *, struct draft *, struct draft *);
+static void port_parse(const json_t *, struct builder *, struct builder *);
 static bool policy_type(const json_t *, enum direction);
-static struct term *rules_parse(
-    struct terms *, struct term *, const json_t *, enum direction);
+static struct intern *rules_parse(
+    struct interns *, struct intern *, const json_t *, enum direction);
 
 static int
 compare_ranges(const void *a, const void *b)
@@ -47,11 +48,11 @@ compare_ranges(const void *a, const void *b)
 }
 
 static void
-draft_add_range(struct draft *draft, uint32_t first, uint32_t last)
+builder_add_range(struct builder *builder, uint32_t first, uint32_t last)
 {
 	const struct range range = {first, last};
 
-	draft_add_data(draft, &range, sizeof(range));
+	builder_add_data(builder, &range, sizeof(range));
 }
 
 /*
@@ -59,10 +60,10 @@ draft_add_range(struct draft *draft, uint32_t first, uint32_t last)
  * ones. Leaves the first range, the protocol, as it is.
  */
 static void
-draft_merge_ranges(struct draft *draft)
+builder_merge_ranges(struct builder *builder)
 {
-	struct range *ranges = (struct range *)(void *)draft->data;
-	size_t n = draft->len / sizeof(*ranges), kept = 1;
+	struct range *ranges = (struct range *)(void *)builder->data;
+	size_t n = builder->len / sizeof(*ranges), kept = 1;
 
 	if (n <= 1)
 		return;
@@ -74,7 +75,7 @@ draft_merge_ranges(struct draft *draft)
 				ranges[kept - 1].last = ranges[i].last;
 		} else
 			ranges[kept++] = ranges[i];
-	draft->len = kept * sizeof(*ranges);
+	builder->len = kept * sizeof(*ranges);
 }
 
 bool
@@ -100,40 +101,42 @@ ranges_have(const struct range *ranges, size_t n, uint32_t number)
  * Parses a "namespaceSelector". If there is none, returns "namespace", the name
  * of the policy's own namespace.
  */
-static struct term *
-namespaces_parse(struct terms *terms, struct term *namespace, json_t *json)
+static struct intern *
+namespaces_parse(
+    struct interns *interns, struct intern *namespace, json_t *json)
 {
-	return json == NULL || json_is_null(json) ? term_keep(namespace)
-						  : selector_parse(terms, json);
+	return json == NULL || json_is_null(json)
+	    ? intern_ref(namespace)
+	    : selector_parse(interns, json);
 }
 
 /* Parses an item of "from" or "to" that selects pods. Adds it to "peers". */
 static void
-peer_parse(struct terms *terms, struct term *namespace, const json_t *item,
-    struct draft *peers)
+peer_parse(struct interns *interns, struct intern *namespace,
+    const json_t *item, struct builder *peers)
 {
 	json_t *pods = json_object_get(item, "podSelector");
-	struct draft draft = {terms};
-	struct term *peer;
+	struct builder builder = {interns};
+	struct intern *peer;
 
-	draft_add(&draft,
-	    namespaces_parse(
-		terms, namespace, json_object_get(item, "namespaceSelector")));
-	draft_add(&draft, selector_parse(terms, pods));
-	peer = draft_finish(&draft, TERM_PEER);
+	builder_add(&builder,
+	    namespaces_parse(interns, namespace,
+		json_object_get(item, "namespaceSelector")));
+	builder_add(&builder, selector_parse(interns, pods));
+	peer = builder_finish(&builder, INTERN_PEER);
 	if (peer != NULL &&
 	    (labels_unknown(peer->parts[0]) || labels_unknown(peer->parts[1])))
-		term_drop(terms, peer);
+		intern_unref(interns, peer);
 	else
-		draft_add(peers, peer);
+		builder_add(peers, peer);
 }
 
-static struct term *
-constant(struct terms *terms, enum term_kind kind)
+static struct intern *
+constant(struct interns *interns, enum intern_kind kind)
 {
-	struct draft draft = {terms};
+	struct builder builder = {interns};
 
-	return draft_finish(&draft, kind);
+	return builder_finish(&builder, kind);
 }
 
 static bool
@@ -146,69 +149,70 @@ is_given(const json_t *item, const char *field)
 
 /*
  * Groups the peers of a rule: the items of its "from" or "to" that select pods.
- * Each group is a TERM_PEERS, for which netcfg gets a set of addresses. A peer
- * with a selector of namespaces is a group of its own, because policies in many
- * namespaces can share its set. The other peers select pods of the policy's own
- * namespace, so policies in other namespaces have no use for a set of these
- * pods. These other peers form one group together.
+ * Each group is a INTERN_PEERS, for which netcfg gets a set of addresses. A
+ * peer with a selector of namespaces is a group of its own, because policies in
+ * many namespaces can share its set. The other peers select pods of the
+ * policy's own namespace, so policies in other namespaces have no use for a set
+ * of these pods. These other peers form one group together.
  *
  * If a rule has more than SHARED_MAX peers, it gets only one group, with all of
  * them, because each group makes the list of rules longer.
  */
 static void
-group_peers(struct draft *peers, struct draft *all)
+group_peers(struct builder *peers, struct builder *all)
 {
-	struct draft rest = {peers->terms};
+	struct builder rest = {peers->interns};
 	bool many = peers->nparts > SHARED_MAX;
 
 	for (size_t i = 0; i < peers->nparts; i++) {
-		struct term *peer = peers->parts[i];
-		struct draft alone = {peers->terms};
+		struct intern *peer = peers->parts[i];
+		struct builder alone = {peers->interns};
 
-		if (many || peer->parts[0]->kind == TERM_TEXT) {
-			draft_add(&rest, term_keep(peer));
+		if (many || peer->parts[0]->kind == INTERN_TEXT) {
+			builder_add(&rest, intern_ref(peer));
 			continue;
 		}
-		draft_add(&alone, term_keep(peer));
-		draft_add(all, draft_finish(&alone, TERM_PEERS));
+		builder_add(&alone, intern_ref(peer));
+		builder_add(all, builder_finish(&alone, INTERN_PEERS));
 	}
 	if (rest.nparts > 0)
-		draft_add(all, draft_finish(&rest, TERM_PEERS));
+		builder_add(all, builder_finish(&rest, INTERN_PEERS));
 	all->failed |= peers->failed || rest.failed;
-	draft_discard(peers);
+	builder_discard(peers);
 }
 
 /*
  * Reads the list "from" or "to" of a rule. If the list is missing or empty, the
  * rule applies to everybody.
  */
-struct term *
-spec_peers(struct terms *terms, struct term *namespace, const json_t *list)
+struct intern *
+spec_peers(
+    struct interns *interns, struct intern *namespace, const json_t *list)
 {
-	struct draft all = {terms}, peers = {terms}, ipv4 = {terms},
-		     ipv6 = {terms};
+	struct builder all = {interns}, peers = {interns}, ipv4 = {interns},
+		       ipv6 = {interns};
 
 	if (list == NULL || json_is_null(list) ||
 	    (json_is_array(list) && json_array_size(list) == 0))
-		draft_add(&all, constant(terms, TERM_EVERYBODY));
+		builder_add(&all, constant(interns, INTERN_EVERYBODY));
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *item = json_array_get(list, i);
 		bool selects = is_given(item, "podSelector") ||
 		    is_given(item, "namespaceSelector");
 
 		if (selects && !is_given(item, "ipBlock"))
-			peer_parse(terms, namespace, item, &peers);
+			peer_parse(interns, namespace, item, &peers);
 		else if (!selects)
 			networks_parse(
 			    json_object_get(item, "ipBlock"), &ipv4, &ipv6);
 	}
-	draft_sort(&peers);
+	builder_sort(&peers);
 	group_peers(&peers, &all);
 	if (ipv4.len > 0 || ipv4.failed)
-		draft_add(&all, networks_finish(&ipv4, TERM_NETWORKS));
+		builder_add(&all, networks_finish(&ipv4, INTERN_NETWORKS));
 	if (ipv6.len > 0 || ipv6.failed)
-		draft_add(&all, networks_finish(&ipv6, TERM_NETWORKS6));
-	return draft_finish(&all, TERM_PEER_LIST);
+		builder_add(&all, networks_finish(&ipv6, INTERN_NETWORKS6));
+	return builder_finish(&all, INTERN_PEER_LIST);
 }
 
 uint8_t
@@ -225,29 +229,29 @@ protocol_parse(const json_t *name)
 }
 
 uint8_t
-ports_protocol(const struct term *ports)
+ports_protocol(const struct intern *ports)
 {
-	const struct range *data = term_data(ports);
+	const struct range *data = intern_data(ports);
 
 	return (uint8_t)data->first;
 }
 
 const struct range *
-ports_ranges(const struct term *ports, size_t *n)
+ports_ranges(const struct intern *ports, size_t *n)
 {
 	*n = ports->len / sizeof(struct range) - 1;
-	return (const struct range *)term_data(ports) + 1;
+	return (const struct range *)intern_data(ports) + 1;
 }
 
-struct term *
-ports_new(struct terms *terms, uint8_t protocol, uint16_t port)
+struct intern *
+ports_new(struct interns *interns, uint8_t protocol, uint16_t port)
 {
-	struct draft draft = {terms};
+	struct builder builder = {interns};
 
-	draft_add_range(&draft, protocol, protocol);
+	builder_add_range(&builder, protocol, protocol);
 	if (port != 0)
-		draft_add_range(&draft, port, port);
-	return draft_finish(&draft, TERM_PORTS);
+		builder_add_range(&builder, port, port);
+	return builder_finish(&builder, INTERN_PORTS);
 }
 
 /*
@@ -256,21 +260,21 @@ ports_new(struct terms *terms, uint8_t protocol, uint16_t port)
  * protocol. An invalid item admits nothing.
  */
 static void
-port_parse(const json_t *item, struct draft *list, struct draft *numbers)
+port_parse(const json_t *item, struct builder *list, struct builder *numbers)
 {
 	uint8_t protocol = protocol_parse(json_object_get(item, "protocol"));
 	const json_t *port = json_object_get(item, "port");
 	json_int_t first = 0, last = PORT_MAX;
-	struct draft named = {list->terms};
+	struct builder named = {list->interns};
 
 	if (protocol == 0 || !json_is_object(item))
 		return;
 	if (json_is_string(port) && !is_given(item, "endPort") &&
 	    json_string_length(port) < PORT_NAME_MAX) {
-		draft_add(
-		    &named, term_text(list->terms, json_string_value(port)));
-		draft_add_range(&named, protocol, protocol);
-		draft_add(list, draft_finish(&named, TERM_NAMED_PORT));
+		builder_add(&named,
+		    intern_text(list->interns, json_string_value(port)));
+		builder_add_range(&named, protocol, protocol);
+		builder_add(list, builder_finish(&named, INTERN_NAMED_PORT));
 		return;
 	}
 	if (json_is_integer(port)) {
@@ -284,63 +288,63 @@ port_parse(const json_t *item, struct draft *list, struct draft *numbers)
 		return;
 	for (size_t i = 0; i < NPROTOCOLS; i++)
 		if (protocols[i].number == protocol)
-			draft_add_range(
+			builder_add_range(
 			    &numbers[i], (uint32_t)first, (uint32_t)last);
 }
 
 /* Reads "ports". Without items, it means every port and protocol. */
-struct term *
-spec_ports(struct terms *terms, const json_t *json)
+struct intern *
+spec_ports(struct interns *interns, const json_t *json)
 {
-	struct draft list = {terms}, numbers[NPROTOCOLS];
+	struct builder list = {interns}, numbers[NPROTOCOLS];
 	const struct range *all;
 
 	if (json == NULL || json_is_null(json) ||
 	    (json_is_array(json) && json_array_size(json) == 0))
-		draft_add(&list, constant(terms, TERM_ANY_PORT));
+		builder_add(&list, constant(interns, INTERN_ANY_PORT));
 	for (size_t i = 0; i < NPROTOCOLS; i++) {
-		numbers[i] = (struct draft){terms};
-		draft_add_range(
+		numbers[i] = (struct builder){interns};
+		builder_add_range(
 		    &numbers[i], protocols[i].number, protocols[i].number);
 	}
 	for (size_t i = 0; i < json_array_size(json); i++)
 		port_parse(json_array_get(json, i), &list, numbers);
 	for (size_t i = 0; i < NPROTOCOLS; i++) {
-		draft_merge_ranges(&numbers[i]);
+		builder_merge_ranges(&numbers[i]);
 		if (numbers[i].failed || numbers[i].len <= sizeof(*all)) {
 			list.failed |= numbers[i].failed;
-			draft_discard(&numbers[i]);
+			builder_discard(&numbers[i]);
 			continue;
 		}
 		all = (const struct range *)(const void *)numbers[i].data + 1;
 		if (all->first == 0 && all->last == PORT_MAX)
 			numbers[i].len = sizeof(*all);
-		draft_add(&list, draft_finish(&numbers[i], TERM_PORTS));
+		builder_add(&list, builder_finish(&numbers[i], INTERN_PORTS));
 	}
-	draft_sort(&list);
-	return draft_finish(&list, TERM_PORT_LIST);
+	builder_sort(&list);
+	return builder_finish(&list, INTERN_PORT_LIST);
 }
 
-static struct term *
-rules_parse(struct terms *terms, struct term *namespace, const json_t *list,
-    enum direction direction)
+static struct intern *
+rules_parse(struct interns *interns, struct intern *namespace,
+    const json_t *list, enum direction direction)
 {
-	struct draft rules = {terms};
+	struct builder rules = {interns};
 
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *item = json_array_get(list, i);
-		struct draft rule = {terms};
+		struct builder rule = {interns};
 
 		if (!json_is_object(item))
 			continue;
-		draft_add(&rule,
-		    spec_peers(terms, namespace,
+		builder_add(&rule,
+		    spec_peers(interns, namespace,
 			json_object_get(item, peer_fields[direction])));
-		draft_add(
-		    &rule, spec_ports(terms, json_object_get(item, "ports")));
-		draft_add(&rules, draft_finish(&rule, TERM_RULE));
+		builder_add(
+		    &rule, spec_ports(interns, json_object_get(item, "ports")));
+		builder_add(&rules, builder_finish(&rule, INTERN_RULE));
 	}
-	return draft_finish(&rules, TERM_RULES);
+	return builder_finish(&rules, INTERN_RULES);
 }
 
 /* Returns true if the policy isolates pods in this direction. */
@@ -362,32 +366,32 @@ policy_type(const json_t *json, enum direction direction)
 }
 
 bool
-spec_parse(struct terms *terms, struct term *namespace, const json_t *json,
-    struct spec *spec)
+spec_parse(struct interns *interns, struct intern *namespace,
+    const json_t *json, struct spec *spec)
 {
 	bool good;
 
 	spec->pods =
-	    selector_parse(terms, json_object_get(json, "podSelector"));
+	    selector_parse(interns, json_object_get(json, "podSelector"));
 	good = spec->pods != NULL;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		spec->isolates[i] = policy_type(json, i);
-		spec->rules[i] = rules_parse(terms, namespace,
+		spec->rules[i] = rules_parse(interns, namespace,
 		    spec->isolates[i] ? json_object_get(json, fields[i]) : NULL,
 		    i);
 		good = good && spec->rules[i] != NULL;
 	}
 	if (!good)
-		spec_clear(terms, spec);
+		spec_clear(interns, spec);
 	return good;
 }
 
 void
-spec_clear(struct terms *terms, struct spec *spec)
+spec_clear(struct interns *interns, struct spec *spec)
 {
-	term_drop(terms, spec->pods);
+	intern_unref(interns, spec->pods);
 	for (enum direction i = 0; i < DIRECTIONS; i++)
-		term_drop(terms, spec->rules[i]);
+		intern_unref(interns, spec->rules[i]);
 	*spec = (struct spec){0};
 }
 

@@ -3,24 +3,25 @@
  * which are interned too, and of data (term.h). If this version does not
  * understand an item of a rule, that item admits nobody.
  *
- * TERM_RULES has the rules in their order. A TERM_RULE has two parts:
- *    TERM_PEER_LIST, which has any number of these parts:
- *      TERM_EVERYBODY
- *      TERM_PEERS: any number of TERM_PEER, each with two parts: first the
- *        name of a namespace (TERM_TEXT) or a selector of namespaces, then a
+ * INTERN_RULES has the rules in their order. A INTERN_RULE has two parts:
+ *    INTERN_PEER_LIST, which has any number of these parts:
+ *      INTERN_EVERYBODY
+ *      INTERN_PEERS: any number of INTERN_PEER, each with two parts: first the
+ *        name of a namespace (INTERN_TEXT) or a selector of namespaces, then a
  *        selector of pods; if it has data, unknown labels match
- *      TERM_NETWORKS, TERM_NETWORKS6: see networks.h
- *      TERM_STRANGERS: the addresses of the pods' range that no known pod
- *        or node has; its only part is a TERM_PEERS of all pods
- *      TERM_DOMAINS: a TERM_NETWORKS and a TERM_NETWORKS6 with the addresses
- *        outside the cluster, then a TERM_DOMAIN for each pattern, whose
+ *      INTERN_NETWORKS, INTERN_NETWORKS6: see networks.h
+ *      INTERN_UNKNOWN_PODS: the addresses of the pods' range that no known pod
+ *        or node has; its only part is a INTERN_PEERS of all pods
+ *      INTERN_DOMAINS: a INTERN_NETWORKS and a INTERN_NETWORKS6 with the
+ *      addresses
+ *        outside the cluster, then a INTERN_DOMAIN for each pattern, whose
  *        data is a struct domain_id
- *    TERM_PORT_LIST, which has any number of these parts:
- *      TERM_ANY_PORT: all ports of all protocols, and protocols without ports
- *      TERM_PORTS: data is the protocol as a struct range with two equal
+ *    INTERN_PORT_LIST, which has any number of these parts:
+ *      INTERN_ANY_PORT: all ports of all protocols, and protocols without ports
+ *      INTERN_PORTS: data is the protocol as a struct range with two equal
  *        values, then an array of struct range of ports (empty: all ports)
- *      TERM_NAMED_PORT: its only part is the port's name (TERM_TEXT), data
- *        is the protocol as in TERM_PORTS
+ *      INTERN_NAMED_PORT: its only part is the port's name (INTERN_TEXT), data
+ *        is the protocol as in INTERN_PORTS
  */
 #ifndef KUBE_POLICY_SPEC_H
 #define KUBE_POLICY_SPEC_H
@@ -41,7 +42,7 @@ struct range {
 #define PORT_NAME_MAX 64 /* size of a port's name with NUL, bytes */
 
 /*
- * Begins the data of a TERM_RULE or TERM_ROW. A rule or row without data
+ * Begins the data of a INTERN_RULE or INTERN_ROW. A rule or row without data
  * accepts.
  */
 struct row_action {
@@ -60,39 +61,40 @@ struct spec {
 	 * selector of the pods to isolate; if this code does not understand the
 	 * selector, all pods of the namespace are isolated
 	 */
-	struct term *pods;
+	struct intern *pods;
 	bool isolates[DIRECTIONS];
 	/*
-	 * one TERM_RULES for each direction; it has no parts if isolates[] is
+	 * one INTERN_RULES for each direction; it has no parts if isolates[] is
 	 * false for that direction
 	 */
-	struct term *rules[DIRECTIONS];
+	struct intern *rules[DIRECTIONS];
 };
 
 /*
- * Reads the field "spec" of a policy. "namespace" is a TERM_TEXT with the name
- * of the policy's namespace. Returns false if there is no memory.
+ * Reads the field "spec" of a policy. "namespace" is a INTERN_TEXT with the
+ * name of the policy's namespace. Returns false if there is no memory.
  */
-bool spec_parse(struct terms *terms, struct term *namespace, const json_t *json,
-    struct spec *spec);
-void spec_clear(struct terms *terms, struct spec *spec);
+bool spec_parse(struct interns *interns, struct intern *namespace,
+    const json_t *json, struct spec *spec);
+void spec_clear(struct interns *interns, struct spec *spec);
 bool spec_equal(const struct spec *a, const struct spec *b);
 /* Read the lists "from" or "to", and "ports". NULL means all of them. */
-struct term *spec_peers(
-    struct terms *terms, struct term *namespace, const json_t *list);
-struct term *spec_ports(struct terms *terms, const json_t *json);
+struct intern *spec_peers(
+    struct interns *interns, struct intern *namespace, const json_t *list);
+struct intern *spec_ports(struct interns *interns, const json_t *json);
 
 /*
  * Returns the number of the protocol with this name, or 0 if the name is
  * unknown. If the name is missing, returns IPPROTO_TCP.
  */
 uint8_t protocol_parse(const json_t *name);
-/* Returns the protocol of TERM_PORTS or TERM_NAMED_PORT. */
-uint8_t ports_protocol(const struct term *ports);
-/* Returns the ranges of TERM_PORTS, and their number in *n. */
-const struct range *ports_ranges(const struct term *ports, size_t *n);
+/* Returns the protocol of INTERN_PORTS or INTERN_NAMED_PORT. */
+uint8_t ports_protocol(const struct intern *ports);
+/* Returns the ranges of INTERN_PORTS, and their number in *n. */
+const struct range *ports_ranges(const struct intern *ports, size_t *n);
 bool ranges_have(const struct range *ranges, size_t n, uint32_t number);
-/* Returns a TERM_PORTS with only this port, or with all ports for 0. */
-struct term *ports_new(struct terms *terms, uint8_t protocol, uint16_t port);
+/* Returns a INTERN_PORTS with only this port, or with all ports for 0. */
+struct intern *ports_new(
+    struct interns *interns, uint8_t protocol, uint16_t port);
 
 #endif

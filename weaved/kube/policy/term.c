@@ -7,63 +7,63 @@
 
 #define BUCKETS_MIN 256 /* least number of buckets; must be a power of two */
 
-struct terms {
-	struct term **buckets;
+struct interns {
+	struct intern **buckets;
 	size_t nbuckets;
 	size_t count;
 	/* secret key, so that nobody can choose labels with equal hashes */
 	uint8_t key[crypto_shorthash_KEYBYTES];
 };
 
-static size_t content_len(const struct term *);
-static uint32_t content_hash(const struct terms *, const struct term *);
-static void terms_grow(struct terms *);
-static struct term *terms_enter(struct terms *, struct term *);
+static size_t content_len(const struct intern *);
+static uint32_t content_hash(const struct interns *, const struct intern *);
+static void interns_grow(struct interns *);
+static struct intern *interns_enter(struct interns *, struct intern *);
 static int compare_parts(const void *, const void *);
 
-struct terms *
-terms_new(void)
+struct interns *
+interns_new(void)
 {
-	struct terms *terms = calloc(1, sizeof(*terms));
+	struct interns *interns = calloc(1, sizeof(*interns));
 
-	if (terms == NULL)
+	if (interns == NULL)
 		return NULL;
-	terms->nbuckets = BUCKETS_MIN;
-	terms->buckets = calloc(terms->nbuckets, sizeof(void *));
-	if (terms->buckets == NULL) {
-		free(terms);
+	interns->nbuckets = BUCKETS_MIN;
+	interns->buckets = calloc(interns->nbuckets, sizeof(void *));
+	if (interns->buckets == NULL) {
+		free(interns);
 		return NULL;
 	}
-	randombytes_buf(terms->key, sizeof(terms->key));
-	return terms;
+	randombytes_buf(interns->key, sizeof(interns->key));
+	return interns;
 }
 
 void
-terms_free(struct terms *terms)
+interns_free(struct interns *interns)
 {
-	if (terms == NULL)
+	if (interns == NULL)
 		return;
-	free(terms->buckets);
-	free(terms);
+	free(interns->buckets);
+	free(interns);
 }
 
 /* Returns how many bytes the array "parts" and the data after it take. */
 static size_t
-content_len(const struct term *term)
+content_len(const struct intern *intern)
 {
-	return term->nparts * sizeof(void *) + term->len;
+	return intern->nparts * sizeof(void *) + intern->len;
 }
 
 static uint32_t
-content_hash(const struct terms *terms, const struct term *term)
+content_hash(const struct interns *interns, const struct intern *intern)
 {
 	uint8_t hash[crypto_shorthash_BYTES];
 	uint32_t number;
 
-	crypto_shorthash(
-	    hash, (const uint8_t *)term->parts, content_len(term), terms->key);
+	crypto_shorthash(hash, (const uint8_t *)intern->parts,
+	    content_len(intern), interns->key);
 	memcpy(&number, hash, sizeof(number));
-	return number ^ term->kind;
+	return number ^ intern->kind;
 }
 
 /*
@@ -71,126 +71,126 @@ content_hash(const struct terms *terms, const struct term *term)
  * is, which only makes it slower.
  */
 static void
-terms_grow(struct terms *terms)
+interns_grow(struct interns *interns)
 {
-	size_t n = terms->nbuckets * 2;
-	struct term **buckets = calloc(n, sizeof(void *));
-	struct term *term;
+	size_t n = interns->nbuckets * 2;
+	struct intern **buckets = calloc(n, sizeof(void *));
+	struct intern *intern;
 
 	if (buckets == NULL)
 		return;
-	for (size_t i = 0; i < terms->nbuckets; i++)
-		while ((term = terms->buckets[i]) != NULL) {
-			terms->buckets[i] = term->next;
-			term->next = buckets[term->hash & (n - 1)];
-			buckets[term->hash & (n - 1)] = term;
+	for (size_t i = 0; i < interns->nbuckets; i++)
+		while ((intern = interns->buckets[i]) != NULL) {
+			interns->buckets[i] = intern->next;
+			intern->next = buckets[intern->hash & (n - 1)];
+			buckets[intern->hash & (n - 1)] = intern;
 		}
-	free(terms->buckets);
-	terms->buckets = buckets;
-	terms->nbuckets = n;
+	free(interns->buckets);
+	interns->buckets = buckets;
+	interns->nbuckets = n;
 }
 
 /*
  * If the table already has a value that is equal to the new one, frees the new
  * one and returns the other. Otherwise adds the new one and returns it.
  */
-static struct term *
-terms_enter(struct terms *terms, struct term *new)
+static struct intern *
+interns_enter(struct interns *interns, struct intern *new)
 {
-	struct term **bucket, *term;
+	struct intern **bucket, *intern;
 
-	new->hash = content_hash(terms, new);
-	bucket = &terms->buckets[new->hash &(terms->nbuckets - 1)];
-	for (term = *bucket; term != NULL; term = term->next)
-		if (term->hash == new->hash && term->kind == new->kind &&
-		    term->nparts == new->nparts &&
-		    term->len ==
+	new->hash = content_hash(interns, new);
+	bucket = &interns->buckets[new->hash &(interns->nbuckets - 1)];
+	for (intern = *bucket; intern != NULL; intern = intern->next)
+		if (intern->hash == new->hash && intern->kind == new->kind &&
+		    intern->nparts == new->nparts &&
+		    intern->len ==
 			new->len &&memcmp(
-			    term->parts, new->parts, content_len(new)) == 0)
+			    intern->parts, new->parts, content_len(new)) == 0)
 			break;
-	if (term != NULL) {
+	if (intern != NULL) {
 		for (uint32_t i = 0; i < new->nparts; i++)
-			term_drop(terms, new->parts[i]);
+			intern_unref(interns, new->parts[i]);
 		free(new);
-		return term_keep(term);
+		return intern_ref(intern);
 	}
 	new->refs = 1;
 	new->next = *bucket;
 	*bucket = new;
-	if (++terms->count > terms->nbuckets)
-		terms_grow(terms);
+	if (++interns->count > interns->nbuckets)
+		interns_grow(interns);
 	return new;
 }
 
-struct term *
-term_text(struct terms *terms, const char *text)
+struct intern *
+intern_text(struct interns *interns, const char *text)
 {
-	struct draft draft = {terms};
+	struct builder builder = {interns};
 
-	draft_add_data(&draft, text, strlen(text) + 1);
-	return draft_finish(&draft, TERM_TEXT);
+	builder_add_data(&builder, text, strlen(text) + 1);
+	return builder_finish(&builder, INTERN_TEXT);
 }
 
-struct term *
-term_keep(struct term *term)
+struct intern *
+intern_ref(struct intern *intern)
 {
-	if (term != NULL)
-		term->refs++;
-	return term;
+	if (intern != NULL)
+		intern->refs++;
+	return intern;
 }
 
 void
-term_drop(struct terms *terms, struct term *term)
+intern_unref(struct interns *interns, struct intern *intern)
 {
-	struct term **link;
+	struct intern **link;
 
-	if (term == NULL || --term->refs > 0)
+	if (intern == NULL || --intern->refs > 0)
 		return;
-	link = &terms->buckets[term->hash & (terms->nbuckets - 1)];
-	while (*link != term)
+	link = &interns->buckets[intern->hash & (interns->nbuckets - 1)];
+	while (*link != intern)
 		link = &(*link)->next;
-	*link = term->next;
-	terms->count--;
-	for (uint32_t i = 0; i < term->nparts; i++)
-		term_drop(terms, term->parts[i]);
-	free(term);
+	*link = intern->next;
+	interns->count--;
+	for (uint32_t i = 0; i < intern->nparts; i++)
+		intern_unref(interns, intern->parts[i]);
+	free(intern);
 }
 
 const void *
-term_data(const struct term *term)
+intern_data(const struct intern *intern)
 {
-	return term->parts + term->nparts;
+	return intern->parts + intern->nparts;
 }
 
 const char *
-term_string(const struct term *term)
+intern_string(const struct intern *intern)
 {
-	return term_data(term);
+	return intern_data(intern);
 }
 
 void
-draft_add(struct draft *draft, struct term *part)
+builder_add(struct builder *builder, struct intern *part)
 {
 	if (part == NULL ||
-	    !array_reserve(&draft->parts, &draft->parts_room, draft->nparts + 1,
-		sizeof(void *), SIZE_MAX)) {
-		term_drop(draft->terms, part);
-		draft->failed = true;
+	    !array_reserve(&builder->parts, &builder->parts_capacity,
+		builder->nparts + 1, sizeof(void *), SIZE_MAX)) {
+		intern_unref(builder->interns, part);
+		builder->failed = true;
 		return;
 	}
-	draft->parts[draft->nparts++] = part;
+	builder->parts[builder->nparts++] = part;
 }
 
 void
-draft_add_data(struct draft *draft, const void *data, size_t len)
+builder_add_data(struct builder *builder, const void *data, size_t len)
 {
-	if (!ARRAY_RESERVE(
-		draft->data, draft->data_room, draft->len + len, SIZE_MAX)) {
-		draft->failed = true;
+	if (!ARRAY_RESERVE(builder->data, builder->data_capacity,
+		builder->len + len, SIZE_MAX)) {
+		builder->failed = true;
 		return;
 	}
-	memcpy(draft->data + draft->len, data, len);
-	draft->len += len;
+	memcpy(builder->data + builder->len, data, len);
+	builder->len += len;
 }
 
 static int
@@ -204,51 +204,52 @@ compare_parts(const void *a, const void *b)
 }
 
 void
-draft_sort(struct draft *draft)
+builder_sort(struct builder *builder)
 {
 	size_t kept = 0;
 
-	if (draft->nparts < 2)
+	if (builder->nparts < 2)
 		return;
-	qsort(draft->parts, draft->nparts, sizeof(void *), compare_parts);
-	for (size_t i = 0; i < draft->nparts; i++)
-		if (kept > 0 && draft->parts[kept - 1] == draft->parts[i])
-			term_drop(draft->terms, draft->parts[i]);
+	qsort(builder->parts, builder->nparts, sizeof(void *), compare_parts);
+	for (size_t i = 0; i < builder->nparts; i++)
+		if (kept > 0 && builder->parts[kept - 1] == builder->parts[i])
+			intern_unref(builder->interns, builder->parts[i]);
 		else
-			draft->parts[kept++] = draft->parts[i];
-	draft->nparts = kept;
+			builder->parts[kept++] = builder->parts[i];
+	builder->nparts = kept;
 }
 
 void
-draft_discard(struct draft *draft)
+builder_discard(struct builder *builder)
 {
-	for (size_t i = 0; i < draft->nparts; i++)
-		term_drop(draft->terms, draft->parts[i]);
-	free(draft->parts);
-	free(draft->data);
-	*draft = (struct draft){draft->terms};
+	for (size_t i = 0; i < builder->nparts; i++)
+		intern_unref(builder->interns, builder->parts[i]);
+	free(builder->parts);
+	free(builder->data);
+	*builder = (struct builder){builder->interns};
 }
 
-struct term *
-draft_finish(struct draft *draft, enum term_kind kind)
+struct intern *
+builder_finish(struct builder *builder, enum intern_kind kind)
 {
-	size_t parts = draft->nparts * sizeof(void *);
-	struct term *term = NULL;
+	size_t parts = builder->nparts * sizeof(void *);
+	struct intern *intern = NULL;
 
-	if (!draft->failed)
-		term = calloc(1, sizeof(*term) + parts + draft->len);
-	if (term == NULL) {
-		draft_discard(draft);
+	if (!builder->failed)
+		intern = calloc(1, sizeof(*intern) + parts + builder->len);
+	if (intern == NULL) {
+		builder_discard(builder);
 		return NULL;
 	}
-	term->kind = kind;
-	term->nparts = (uint32_t)draft->nparts;
-	term->len = draft->len;
+	intern->kind = kind;
+	intern->nparts = (uint32_t)builder->nparts;
+	intern->len = builder->len;
 	if (parts > 0)
-		memcpy(term->parts, draft->parts, parts);
-	if (draft->len > 0)
-		memcpy(term->parts + term->nparts, draft->data, draft->len);
-	draft->nparts = 0; /* the parts now belong to the new value */
-	draft_discard(draft);
-	return terms_enter(draft->terms, term);
+		memcpy(intern->parts, builder->parts, parts);
+	if (builder->len > 0)
+		memcpy(intern->parts + intern->nparts, builder->data,
+		    builder->len);
+	builder->nparts = 0; /* the parts now belong to the new value */
+	builder_discard(builder);
+	return interns_enter(builder->interns, intern);
 }

@@ -15,100 +15,100 @@
 #include <stdint.h>
 
 /* Values of different kinds are never equal. */
-enum term_kind {
-	TERM_TEXT,
+enum intern_kind {
+	INTERN_TEXT,
 	/* labels.h */
-	TERM_LABEL,
-	TERM_LABELS,
-	TERM_VALUES,
-	TERM_REQUIREMENT,
-	TERM_SELECTOR,
-	TERM_UNKNOWN,
+	INTERN_LABEL,
+	INTERN_LABELS,
+	INTERN_VALUES,
+	INTERN_REQUIREMENT,
+	INTERN_SELECTOR,
+	INTERN_UNKNOWN,
 	/* spec.h */
-	TERM_ANY_PORT,
-	TERM_PORTS,
-	TERM_NAMED_PORT,
-	TERM_PORT_LIST,
-	TERM_EVERYBODY,
-	TERM_PEER,
-	TERM_PEERS,
-	TERM_NETWORKS,
-	TERM_NETWORKS6,
-	TERM_STRANGERS,
-	TERM_DOMAIN,
-	TERM_DOMAINS,
-	TERM_PEER_LIST,
-	TERM_RULE,
-	TERM_RULES,
+	INTERN_ANY_PORT,
+	INTERN_PORTS,
+	INTERN_NAMED_PORT,
+	INTERN_PORT_LIST,
+	INTERN_EVERYBODY,
+	INTERN_PEER,
+	INTERN_PEERS,
+	INTERN_NETWORKS,
+	INTERN_NETWORKS6,
+	INTERN_UNKNOWN_PODS,
+	INTERN_DOMAIN,
+	INTERN_DOMAINS,
+	INTERN_PEER_LIST,
+	INTERN_RULE,
+	INTERN_RULES,
 	/* cluster.h */
-	TERM_POD_PORT,
-	TERM_POD_PORTS,
+	INTERN_POD_PORT,
+	INTERN_POD_PORTS,
 	/* tier_spec.c */
-	TERM_NODE,
-	TERM_NODES,
+	INTERN_NODE,
+	INTERN_NODES,
 	/* compile.c */
-	TERM_BRIDGES,
-	TERM_ROW,
-	TERM_CHAIN
+	INTERN_BRIDGES,
+	INTERN_ROW,
+	INTERN_CHAIN
 };
 
-struct term {
-	struct term *next; /* next value in the same hash bucket */
+struct intern {
+	struct intern *next; /* next value in the same hash bucket */
 	void *made; /* what compile.c has made of this value, or NULL */
 	uint32_t hash;
 	uint32_t refs;
-	uint32_t kind; /* enum term_kind */
+	uint32_t kind; /* enum intern_kind */
 	uint32_t nparts;
 	size_t len;
-	struct term *parts[]; /* after the parts come len bytes of data */
+	struct intern *parts[]; /* after the parts come len bytes of data */
 };
 
-struct terms;
+struct interns;
 
 /* Returns NULL if there is no memory. */
-struct terms *terms_new(void);
+struct interns *interns_new(void);
 /* All references must have been released before. */
-void terms_free(struct terms *terms);
+void interns_free(struct interns *interns);
 
 /* Returns a reference, which the caller passes on or releases. */
-struct term *term_text(struct terms *terms, const char *text);
+struct intern *intern_text(struct interns *interns, const char *text);
 /* Adds a reference to the value, which may be NULL, and returns it. */
-struct term *term_keep(struct term *term);
+struct intern *intern_ref(struct intern *intern);
 /* Releases a reference. The value may be NULL. */
-void term_drop(struct terms *terms, struct term *term);
-const void *term_data(const struct term *term);
-/* Returns the text of a TERM_TEXT. */
-const char *term_string(const struct term *term);
+void intern_unref(struct interns *interns, struct intern *intern);
+const void *intern_data(const struct intern *intern);
+/* Returns the text of a INTERN_TEXT. */
+const char *intern_string(const struct intern *intern);
 
 /*
  * A builder: collects the parts and the data of a new value. Before use,
- * "terms" must be set, and the other members must be zero.
+ * "interns" must be set, and the other members must be zero.
  */
-struct draft {
-	struct terms *terms;
-	struct term **parts;
+struct builder {
+	struct interns *interns;
+	struct intern **parts;
 	size_t nparts;
-	size_t parts_room;
+	size_t parts_capacity;
 	uint8_t *data;
 	size_t len;
-	size_t data_room;
+	size_t data_capacity;
 	bool failed;
 };
 
 /*
  * Adds a part to the new value, and takes over the caller's reference to it. If
- * "part" is NULL, draft_finish() will return NULL.
+ * "part" is NULL, builder_finish() will return NULL.
  */
-void draft_add(struct draft *draft, struct term *part);
-void draft_add_data(struct draft *draft, const void *data, size_t len);
+void builder_add(struct builder *builder, struct intern *part);
+void builder_add_data(struct builder *builder, const void *data, size_t len);
 /*
  * Sorts the parts and removes duplicates. Call this for a list whose order has
  * no meaning, so that lists with the same parts become the same value.
  */
-void draft_sort(struct draft *draft);
+void builder_sort(struct builder *builder);
 /* Empties the builder without making a value. */
-void draft_discard(struct draft *draft);
+void builder_discard(struct builder *builder);
 /* Interns the value and empties the builder. */
-struct term *draft_finish(struct draft *draft, enum term_kind kind);
+struct intern *builder_finish(struct builder *builder, enum intern_kind kind);
 
 #endif

@@ -11,36 +11,36 @@
 
 /* The peers of a rule, or the subject. */
 struct peers {
-	struct draft pods, ipv4, ipv6;
+	struct builder pods, ipv4, ipv6;
 	bool maybe; /* include those whose labels are unknown */
 };
 
 struct node_list {
 	const struct cluster *cluster;
-	struct draft draft;
+	struct builder builder;
 };
 
 static bool has_only(const json_t *, const char *const *);
 static bool is_word(const json_t *, const char *, const char *);
-static struct term *strict_selector(struct terms *, json_t *);
+static struct intern *strict_selector(struct interns *, json_t *);
 static bool pods_parse(const json_t *, struct peers *);
-static struct term *pods_finish(struct peers *);
-static struct term *strangers_new(struct terms *);
+static struct intern *pods_finish(struct peers *);
+static struct intern *unknown_pods_new(struct interns *);
 static void add_node(const struct node_info *, const char *, void *);
 static bool nodes_parse(struct cluster *, json_t *, struct peers *);
 static bool networks_list_parse(json_t *, struct peers *);
-static struct term *outside_new(struct cluster *, bool);
-static bool domains_parse(struct cluster *, const json_t *, struct draft *);
-static struct term *peer_list_parse(struct cluster *, const json_t *,
+static struct intern *outside_new(struct cluster *, bool);
+static bool domains_parse(struct cluster *, const json_t *, struct builder *);
+static struct intern *peer_list_parse(struct cluster *, const json_t *,
     enum direction, enum policy_action, struct tier_spec *, bool *);
 static bool protocol_translate(json_t *, json_t *);
-static struct term *protocols_parse(struct terms *, json_t *, bool *);
-static struct term *rule_new(struct terms *, struct term *, struct term *,
-    const json_t *, struct tier_rule);
+static struct intern *protocols_parse(struct interns *, json_t *, bool *);
+static struct intern *rule_new(struct interns *, struct intern *,
+    struct intern *, const json_t *, struct tier_rule);
 static void rule_parse(struct cluster *, json_t *, enum direction, uint32_t,
-    struct tier_spec *, struct draft *);
+    struct tier_spec *, struct builder *);
 static void subject_parse(
-    struct terms *, const json_t *, bool, struct tier_spec *);
+    struct interns *, const json_t *, bool, struct tier_spec *);
 
 /* Returns true for an object with no other keys than these. */
 static bool
@@ -68,10 +68,10 @@ is_word(const json_t *object, const char *key, const char *word)
  * Like selector_parse(), but treats a missing selector, or one with an
  * unexpected key, as unknown.
  */
-static struct term *
-strict_selector(struct terms *terms, json_t *json)
+static struct intern *
+strict_selector(struct interns *interns, json_t *json)
 {
-	return selector_parse(terms,
+	return selector_parse(interns,
 	    HAS_ONLY(json, "matchLabels", "matchExpressions") ? json
 							      : json_false());
 }
@@ -82,9 +82,9 @@ pods_parse(const json_t *item, struct peers *peers)
 {
 	json_t *pods = json_object_get(item, "pods");
 	json_t *namespaces = json_object_get(pods, "namespaceSelector");
-	struct terms *terms = peers->pods.terms;
-	struct draft draft = {terms};
-	struct term *peer;
+	struct interns *interns = peers->pods.interns;
+	struct builder builder = {interns};
+	struct intern *peer;
 
 	if (json_object_size(item) != 1 ||
 	    (pods != NULL &&
@@ -92,72 +92,73 @@ pods_parse(const json_t *item, struct peers *peers)
 		return false;
 	if (pods == NULL)
 		namespaces = json_object_get(item, "namespaces");
-	draft_add(&draft,
+	builder_add(&builder,
 	    pods != NULL && namespaces == NULL
-		? selector_parse(terms, NULL)
-		: strict_selector(terms, namespaces));
-	draft_add(&draft,
-	    pods == NULL
-		? selector_parse(terms, NULL)
-		: strict_selector(terms, json_object_get(pods, "podSelector")));
-	peer = draft_finish(&draft, TERM_PEER);
+		? selector_parse(interns, NULL)
+		: strict_selector(interns, namespaces));
+	builder_add(&builder,
+	    pods == NULL ? selector_parse(interns, NULL)
+			 : strict_selector(
+			       interns, json_object_get(pods, "podSelector")));
+	peer = builder_finish(&builder, INTERN_PEER);
 	if (peer != NULL &&
 	    (labels_unknown(peer->parts[0]) ||
 		labels_unknown(peer->parts[1]))) {
-		term_drop(terms, peer);
+		intern_unref(interns, peer);
 		return false;
 	}
-	draft_add(&peers->pods, peer);
+	builder_add(&peers->pods, peer);
 	return true;
 }
 
-static struct term *
+static struct intern *
 pods_finish(struct peers *peers)
 {
-	draft_sort(&peers->pods);
+	builder_sort(&peers->pods);
 	if (peers->maybe)
-		draft_add_data(&peers->pods, "?", 1);
-	return draft_finish(&peers->pods, TERM_PEERS);
+		builder_add_data(&peers->pods, "?", 1);
+	return builder_finish(&peers->pods, INTERN_PEERS);
 }
 
-static struct term *
-strangers_new(struct terms *terms)
+static struct intern *
+unknown_pods_new(struct interns *interns)
 {
-	struct peers all = {{terms}, .maybe = true};
-	struct draft peer = {terms}, strangers = {terms};
+	struct peers all = {{interns}, .maybe = true};
+	struct builder peer = {interns}, unknown_pods = {interns};
 
-	draft_add(&peer, selector_parse(terms, NULL));
-	draft_add(&peer, selector_parse(terms, NULL));
-	draft_add(&all.pods, draft_finish(&peer, TERM_PEER));
-	draft_add(&strangers, pods_finish(&all));
-	return draft_finish(&strangers, TERM_STRANGERS);
+	builder_add(&peer, selector_parse(interns, NULL));
+	builder_add(&peer, selector_parse(interns, NULL));
+	builder_add(&all.pods, builder_finish(&peer, INTERN_PEER));
+	builder_add(&unknown_pods, pods_finish(&all));
+	return builder_finish(&unknown_pods, INTERN_UNKNOWN_PODS);
 }
 
 /*
- * Adds a TERM_NODE. The node's address in the overlay counts, too, because pods
- * can reach the node's programs there.
+ * Adds a INTERN_NODE. The node's address in the overlay counts, too, because
+ * pods can reach the node's programs there.
  */
 static void
 add_node(const struct node_info *info, const char *detail, void *arg)
 {
 	json_t *json = json_loads(detail, 0, NULL), *entry;
 	struct node_list *list = arg;
-	struct draft node = {list->draft.terms};
-	struct ipnet twin = twin_of(&list->cluster->twins, info->bridge, 32);
+	struct builder node = {list->builder.interns};
+	struct ipnet addr6 =
+	    ip6_embed(&list->cluster->ip6map, info->bridge, 32);
 	struct ipaddr addr = ipaddr_from_ipv4(info->bridge);
 	size_t i;
 
-	draft_add(
-	    &node, labels_parse(node.terms, json_object_get(json, "labels")));
+	builder_add(
+	    &node, labels_parse(node.interns, json_object_get(json, "labels")));
 	if (info->bridge != 0)
-		draft_add_data(&node, &addr, sizeof(addr));
-	if (info->bridge != 0 && twin.family != 0)
-		draft_add_data(&node, twin.bytes, sizeof(addr));
+		builder_add_data(&node, &addr, sizeof(addr));
+	if (info->bridge != 0 && addr6.family != 0)
+		builder_add_data(&node, addr6.bytes, sizeof(addr));
 	json_array_foreach(json_object_get(json, "addresses"), i, entry)
 		if (ipaddr_parse(json_string_value(entry), &addr))
-			draft_add_data(&node, &addr, sizeof(addr));
+			builder_add_data(&node, &addr, sizeof(addr));
 	node.failed |= json == NULL;
-	draft_add(&list->draft, draft_finish(&node, TERM_NODE));
+	builder_add(&list->builder, builder_finish(&node, INTERN_NODE));
 	json_decref(json);
 }
 
@@ -165,20 +166,21 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 static bool
 nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 {
-	struct term *selector = strict_selector(cluster->terms, json);
-	struct node_list list = {cluster, {cluster->terms}};
+	struct intern *selector = strict_selector(cluster->interns, json);
+	struct node_list list = {cluster, {cluster->interns}};
 	const bool known = selector == NULL || !labels_unknown(selector);
 
 	if (cluster->node_peers == NULL) {
 		if (cluster->nodes != NULL)
 			nodes_each(cluster->nodes, add_node, &list);
-		cluster->node_peers = draft_finish(&list.draft, TERM_NODES);
+		cluster->node_peers =
+		    builder_finish(&list.builder, INTERN_NODES);
 	}
 	peers->ipv4.failed |= selector == NULL || cluster->node_peers == NULL;
 	for (uint32_t i = 0;
 	    !peers->ipv4.failed && i < cluster->node_peers->nparts; i++) {
-		const struct term *node = cluster->node_peers->parts[i];
-		const struct ipaddr *addrs = term_data(node);
+		const struct intern *node = cluster->node_peers->parts[i];
+		const struct ipaddr *addrs = intern_data(node);
 
 		if (selector->nparts > 0 &&
 		    !(labels_unknown(node->parts[0])
@@ -190,7 +192,7 @@ nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 							      : &peers->ipv6,
 			    addrs[j], addrs[j]);
 	}
-	term_drop(cluster->terms, selector);
+	intern_unref(cluster->interns, selector);
 	return known;
 }
 
@@ -216,46 +218,49 @@ networks_list_parse(json_t *list, struct peers *peers)
  * controls a DNS name must not be able to admit these, because Accept overrides
  * later rules.
  */
-static struct term *
+static struct intern *
 outside_new(struct cluster *cluster, bool ipv6)
 {
-	struct terms *terms = cluster->terms;
+	struct interns *interns = cluster->interns;
 	const struct ipnet pods = ipv6
-	    ? twins_subnet(&cluster->twins)
+	    ? ip6map_subnet(&cluster->ip6map)
 	    : ipnet_from_ipv4(cluster->range.addr, cluster->range.len);
-	struct peers nodes = {{terms}, {terms}, {terms}};
-	struct draft rest = {terms}, *inside = ipv6 ? &nodes.ipv6 : &nodes.ipv4;
+	struct peers nodes = {{interns}, {interns}, {interns}};
+	struct builder rest = {interns},
+		       *inside = ipv6 ? &nodes.ipv6 : &nodes.ipv4;
 	json_t *all = json_object();
 
 	rest.failed = !nodes_parse(cluster, all, &nodes);
 	if (pods.family != 0 && cluster->range.len != 0)
-		networks_add_except(inside, &pods, &(struct draft){terms});
+		networks_add_except(inside, &pods, &(struct builder){interns});
 	rest.failed |= nodes.ipv4.failed || nodes.ipv6.failed;
 	networks_add_except(
 	    &rest, &(struct ipnet){ipv6 ? AF_INET6 : AF_INET}, inside);
-	draft_discard(&nodes.ipv4);
-	draft_discard(&nodes.ipv6);
+	builder_discard(&nodes.ipv4);
+	builder_discard(&nodes.ipv6);
 	json_decref(all);
-	return networks_finish(&rest, ipv6 ? TERM_NETWORKS6 : TERM_NETWORKS);
+	return networks_finish(
+	    &rest, ipv6 ? INTERN_NETWORKS6 : INTERN_NETWORKS);
 }
 
-/* Adds a TERM_DOMAINS. Returns false unless all patterns are understood. */
+/* Adds a INTERN_DOMAINS. Returns false unless all patterns are understood. */
 static bool
-domains_parse(struct cluster *cluster, const json_t *list, struct draft *peers)
+domains_parse(
+    struct cluster *cluster, const json_t *list, struct builder *peers)
 {
-	struct draft domains = {cluster->terms}, one = {cluster->terms};
+	struct builder domains = {cluster->interns}, one = {cluster->interns};
 	struct domain_id id;
 	size_t i;
 
-	draft_add(&domains, outside_new(cluster, false));
-	draft_add(&domains, outside_new(cluster, true));
+	builder_add(&domains, outside_new(cluster, false));
+	builder_add(&domains, outside_new(cluster, true));
 	for (i = 0;
 	    domain_parse(json_string_value(json_array_get(list, i)), &id);
 	    i++) {
-		draft_add_data(&one, &id, sizeof(id));
-		draft_add(&domains, draft_finish(&one, TERM_DOMAIN));
+		builder_add_data(&one, &id, sizeof(id));
+		builder_add(&domains, builder_finish(&one, INTERN_DOMAIN));
 	}
-	draft_add(peers, draft_finish(&domains, TERM_DOMAINS));
+	builder_add(peers, builder_finish(&domains, INTERN_DOMAINS));
 	return i > 0 && i == json_array_size(list);
 }
 
@@ -264,15 +269,15 @@ domains_parse(struct cluster *cluster, const json_t *list, struct draft *peers)
  * Clears *known unless all of it is understood. On ingress no later rule of the
  * tier can accept an unknown pod, so a Pass need not deny unknown pods there.
  */
-static struct term *
+static struct intern *
 peer_list_parse(struct cluster *cluster, const json_t *list,
     enum direction direction, enum policy_action action, struct tier_spec *spec,
     bool *known)
 {
-	struct terms *terms = cluster->terms;
+	struct interns *interns = cluster->interns;
 	struct peers peers = {
-	    {terms}, {terms}, {terms}, action != POLICY_ACCEPT};
-	struct draft all = {terms};
+	    {interns}, {interns}, {interns}, action != POLICY_ACCEPT};
+	struct builder all = {interns};
 	json_t *value;
 
 	*known &= json_array_size(list) > 0;
@@ -299,16 +304,18 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 	if (peers.pods.nparts > 0 &&
 	    (action == POLICY_DENY ||
 		(action == POLICY_PASS && direction == EGRESS))) {
-		draft_add(&all, strangers_new(terms));
-		spec->has_strangers = true;
+		builder_add(&all, unknown_pods_new(interns));
+		spec->has_unknown_pods = true;
 	}
 	if (peers.pods.nparts > 0 || peers.pods.failed)
-		draft_add(&all, pods_finish(&peers));
+		builder_add(&all, pods_finish(&peers));
 	if (peers.ipv4.len > 0 || peers.ipv4.failed)
-		draft_add(&all, networks_finish(&peers.ipv4, TERM_NETWORKS));
+		builder_add(
+		    &all, networks_finish(&peers.ipv4, INTERN_NETWORKS));
 	if (peers.ipv6.len > 0 || peers.ipv6.failed)
-		draft_add(&all, networks_finish(&peers.ipv6, TERM_NETWORKS6));
-	return draft_finish(&all, TERM_PEER_LIST);
+		builder_add(
+		    &all, networks_finish(&peers.ipv6, INTERN_NETWORKS6));
+	return builder_finish(&all, INTERN_PEER_LIST);
 }
 
 /*
@@ -349,35 +356,35 @@ protocol_translate(json_t *item, json_t *ports)
 	return json_array_size(ports) > before;
 }
 
-static struct term *
-protocols_parse(struct terms *terms, json_t *list, bool *known)
+static struct intern *
+protocols_parse(struct interns *interns, json_t *list, bool *known)
 {
 	json_t *ports = json_array();
-	struct term *term;
+	struct intern *intern;
 
 	*known &= list == NULL || json_is_null(list) || json_is_array(list);
 	for (size_t i = 0; i < json_array_size(list); i++)
 		*known &= protocol_translate(json_array_get(list, i), ports);
-	term = spec_ports(terms, ports);
+	intern = spec_ports(interns, ports);
 	json_decref(ports);
-	return term;
+	return intern;
 }
 
 /* Takes over the references to "peers" and "ports". */
-static struct term *
-rule_new(struct terms *terms, struct term *peers, struct term *ports,
+static struct intern *
+rule_new(struct interns *interns, struct intern *peers, struct intern *ports,
     const json_t *json, struct tier_rule data)
 {
 	const char *given = json_string_value(json_object_get(json, "name"));
-	struct draft rule = {terms};
+	struct builder rule = {interns};
 	char name[RULE_NAME_MAX];
 
 	strlcpy(name, given == NULL ? "" : given, sizeof(name));
-	draft_add(&rule, peers);
-	draft_add(&rule, ports);
-	draft_add(&rule, term_text(terms, name));
-	draft_add_data(&rule, &data, sizeof(data));
-	return draft_finish(&rule, TERM_RULE);
+	builder_add(&rule, peers);
+	builder_add(&rule, ports);
+	builder_add(&rule, intern_text(interns, name));
+	builder_add_data(&rule, &data, sizeof(data));
+	return builder_finish(&rule, INTERN_RULE);
 }
 
 /*
@@ -386,7 +393,7 @@ rule_new(struct terms *terms, struct term *peers, struct term *ports,
  */
 static void
 rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
-    uint32_t number, struct tier_spec *spec, struct draft *rules)
+    uint32_t number, struct tier_spec *spec, struct builder *rules)
 {
 	const char *field = direction == INGRESS ? "from" : "to";
 	const json_t *list = json_object_get(json, field);
@@ -395,19 +402,19 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	const bool deny = is_word(json, "action", "Deny");
 	bool known = (accept || pass || deny) &&
 	    HAS_ONLY(json, "name", "action", "protocols", field);
-	struct terms *terms = cluster->terms;
-	struct term *ports =
-	    protocols_parse(terms, json_object_get(json, "protocols"), &known);
-	struct term *peers = peer_list_parse(cluster, list, direction,
+	struct interns *interns = cluster->interns;
+	struct intern *ports = protocols_parse(
+	    interns, json_object_get(json, "protocols"), &known);
+	struct intern *peers = peer_list_parse(cluster, list, direction,
 	    deny ? POLICY_DENY : POLICY_ACCEPT, spec, &known);
 	struct tier_rule data = {
 	    {POLICY_DENY, spec->baseline}, 1, !known || pass, number};
 
 	for (uint32_t i = 0; pass && peers != NULL && i < peers->nparts; i++)
-		known &= peers->parts[i]->kind != TERM_DOMAINS;
+		known &= peers->parts[i]->kind != INTERN_DOMAINS;
 	if (known && !deny) {
-		draft_add(rules,
-		    rule_new(terms, peers, term_keep(ports), json,
+		builder_add(rules,
+		    rule_new(interns, peers, intern_ref(ports), json,
 			(struct tier_rule){
 			    {accept ? POLICY_ACCEPT : POLICY_PASS,
 				spec->baseline},
@@ -417,39 +424,39 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 				     POLICY_PASS, spec, &known);
 	}
 	if (known && !accept) {
-		draft_add(rules, rule_new(terms, peers, ports, json, data));
+		builder_add(rules, rule_new(interns, peers, ports, json, data));
 		return;
 	}
-	term_drop(terms, peers);
-	term_drop(terms, ports);
-	spec->doubted |= !known;
+	intern_unref(interns, peers);
+	intern_unref(interns, ports);
+	spec->unsupported |= !known;
 	if (accept)
 		return;
 	if (direction == INGRESS)
 		data.row.action = POLICY_REFUSE;
-	draft_add(rules,
-	    rule_new(terms, spec_peers(terms, NULL, NULL),
-		spec_ports(terms, NULL), json, data));
+	builder_add(rules,
+	    rule_new(interns, spec_peers(interns, NULL, NULL),
+		spec_ports(interns, NULL), json, data));
 }
 
 /*
- * Parses the subject. "placed" is false if the tier or priority is unknown.
+ * Parses the subject. "bound" is false if the tier or priority is unknown.
  * Then no pod counts as certainly selected, so the policy can only deny.
  */
 static void
-subject_parse(struct terms *terms, const json_t *json, bool placed,
+subject_parse(struct interns *interns, const json_t *json, bool bound,
     struct tier_spec *spec)
 {
-	struct peers sure = {{terms}}, maybe = {{terms}, .maybe = true};
+	struct peers sure = {{interns}}, maybe = {{interns}, .maybe = true};
 	json_t *all = json_pack("{s:{}}", "namespaces");
 
 	if (!pods_parse(json, &maybe)) {
 		maybe.pods.failed |= !pods_parse(all, &maybe);
-		placed = false;
+		bound = false;
 	}
-	if (placed)
+	if (bound)
 		pods_parse(json, &sure);
-	spec->doubted |= !placed;
+	spec->unsupported |= !bound;
 	spec->sure = pods_finish(&sure);
 	spec->maybe = pods_finish(&maybe);
 	json_decref(all);
@@ -461,38 +468,38 @@ tier_spec_parse(struct cluster *cluster, json_t *json, struct tier_spec *spec)
 {
 	const json_t *priority = json_object_get(json, "priority");
 	const bool baseline = is_word(json, "tier", "Baseline");
-	const bool placed = json_is_integer(priority) &&
+	const bool bound = json_is_integer(priority) &&
 	    (baseline || is_word(json, "tier", "Admin"));
 	bool good;
 
 	*spec = (struct tier_spec){.baseline = baseline,
-	    .priority = placed ? json_integer_value(priority) : -1};
+	    .priority = bound ? json_integer_value(priority) : -1};
 	subject_parse(
-	    cluster->terms, json_object_get(json, "subject"), placed, spec);
+	    cluster->interns, json_object_get(json, "subject"), bound, spec);
 	good = spec->sure != NULL && spec->maybe != NULL;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		json_t *list =
 		    json_object_get(json, i == INGRESS ? "ingress" : "egress");
-		struct draft rules = {cluster->terms};
+		struct builder rules = {cluster->interns};
 
 		if (list != NULL && !json_is_null(list) && !json_is_array(list))
 			rule_parse(cluster, NULL, i, 1, spec, &rules);
 		for (uint32_t j = 0; j < json_array_size(list); j++)
 			rule_parse(cluster, json_array_get(list, j), i, j + 1,
 			    spec, &rules);
-		spec->rules[i] = draft_finish(&rules, TERM_RULES);
+		spec->rules[i] = builder_finish(&rules, INTERN_RULES);
 		good &= spec->rules[i] != NULL;
 	}
 	if (!good)
-		tier_spec_clear(cluster->terms, spec);
+		tier_spec_clear(cluster->interns, spec);
 	return good;
 }
 
 void
-tier_spec_clear(struct terms *terms, struct tier_spec *spec)
+tier_spec_clear(struct interns *interns, struct tier_spec *spec)
 {
-	term_drop(terms, spec->sure);
-	term_drop(terms, spec->maybe);
+	intern_unref(interns, spec->sure);
+	intern_unref(interns, spec->maybe);
 	for (enum direction i = 0; i < DIRECTIONS; i++)
-		term_drop(terms, spec->rules[i]);
+		intern_unref(interns, spec->rules[i]);
 }

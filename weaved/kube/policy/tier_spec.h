@@ -14,37 +14,42 @@
 
 #include "weaved/kube/policy/cluster.h"
 
-/* The data of a TERM_RULE. Its third part is the rule's name, a TERM_TEXT. */
+/*
+ * The data of a INTERN_RULE. Its third part is the rule's name, a INTERN_TEXT.
+ */
 struct tier_rule {
 	struct row_action row;
 	/*
 	 * 1 if the rule also applies to pods that the subject only may select
 	 */
 	uint8_t guards;
-	uint8_t doubt; /* 1 if the rule denies only because a fact is unknown */
+	uint8_t
+	    uncertain; /* 1 if the rule denies only because a fact is unknown */
 	uint32_t number; /* number of the policy's rule, counted from 1 */
 };
 
 struct tier_spec {
 	bool baseline; /* true for the tier Baseline, false for Admin */
-	bool doubted; /* a part of the policy is unsupported */
+	bool unsupported; /* a part of the policy is unsupported */
 	bool names_nodes;
-	bool has_strangers; /* a rule has a TERM_STRANGERS */
+	bool has_unknown_pods; /* a rule has a INTERN_UNKNOWN_PODS */
 	json_int_t priority;
-	/* TERM_PEERS: the pods that the subject selects, certainly or maybe */
-	struct term *sure, *maybe;
-	struct term *rules[DIRECTIONS]; /* TERM_RULES */
+	/*
+	 * INTERN_PEERS: the pods that the subject selects, certainly or maybe
+	 */
+	struct intern *sure, *maybe;
+	struct intern *rules[DIRECTIONS]; /* INTERN_RULES */
 };
 
 /* Reads the field "spec". Returns false if there is no memory. */
 bool tier_spec_parse(
     struct cluster *cluster, json_t *json, struct tier_spec *spec);
-void tier_spec_clear(struct terms *terms, struct tier_spec *spec);
+void tier_spec_clear(struct interns *interns, struct tier_spec *spec);
 
 static inline const struct tier_rule *
-tier_rule(const struct term *rule)
+tier_rule(const struct intern *rule)
 {
-	return term_data(rule);
+	return intern_data(rule);
 }
 
 #endif

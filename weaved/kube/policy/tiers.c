@@ -47,7 +47,7 @@ forget(struct cluster *cluster, struct tiered *policy)
 	TAILQ_REMOVE(&cluster->tiers, policy, entry);
 	cluster->ntiered[policy->spec.baseline]--;
 	cluster->tiers_changed = true;
-	tier_spec_clear(cluster->terms, &policy->spec);
+	tier_spec_clear(cluster->interns, &policy->spec);
 	json_decref(policy->json);
 	free(policy);
 }
@@ -140,7 +140,7 @@ tiers_set_nodes(struct cluster *cluster, const struct nodes *nodes)
 	struct tiered *policy;
 	struct tier_spec spec;
 
-	term_drop(cluster->terms, cluster->node_peers);
+	intern_unref(cluster->interns, cluster->node_peers);
 	cluster->node_peers = NULL;
 	cluster->nodes = nodes;
 	TAILQ_FOREACH(policy, &cluster->tiers, entry) {
@@ -150,7 +150,7 @@ tiers_set_nodes(struct cluster *cluster, const struct nodes *nodes)
 			return false;
 		cluster->tiers_changed |=
 		    spec.rules[EGRESS] != policy->spec.rules[EGRESS];
-		tier_spec_clear(cluster->terms, &policy->spec);
+		tier_spec_clear(cluster->interns, &policy->spec);
 		policy->spec = spec;
 	}
 	return true;
@@ -165,26 +165,26 @@ tiers_await_nodes(const struct cluster *cluster)
 		return false;
 	TAILQ_FOREACH(policy, &cluster->tiers, entry)
 		if (policy->json != NULL ||
-		    (policy->spec.has_strangers && cluster->range.len != 0))
+		    (policy->spec.has_unknown_pods && cluster->range.len != 0))
 			return true;
 	return false;
 }
 
 const char *
-tiers_doubted(const struct cluster *cluster)
+tiers_unsupported(const struct cluster *cluster)
 {
 	const struct tiered *policy;
 
 	TAILQ_FOREACH(policy, &cluster->tiers, entry)
-		if (policy->spec.doubted)
+		if (policy->spec.unsupported)
 			return policy->name;
 	return NULL;
 }
 
-const struct term *
+const struct intern *
 tiers_next(struct tier_walk *walk)
 {
-	const struct term *rules, *rule;
+	const struct intern *rules, *rule;
 
 	if (walk->policy == NULL)
 		walk->policy = TAILQ_FIRST(&walk->cluster->tiers);

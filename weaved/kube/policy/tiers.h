@@ -33,7 +33,7 @@ bool tiers_set_nodes(struct cluster *cluster, const struct nodes *nodes);
  */
 bool tiers_await_nodes(const struct cluster *cluster);
 /* Returns the name of a policy that is not fully understood, or NULL. */
-const char *tiers_doubted(const struct cluster *cluster);
+const char *tiers_unsupported(const struct cluster *cluster);
 
 /* Visits the rules of one tier that apply to a pod, in their order. */
 struct tier_walk {
@@ -48,7 +48,7 @@ struct tier_walk {
 	bool sure; /* that policy certainly selects the pod */
 };
 
-/* Returns the next TERM_RULE. After NULL, the walk is over. */
-const struct term *tiers_next(struct tier_walk *walk);
+/* Returns the next INTERN_RULE. After NULL, the walk is over. */
+const struct intern *tiers_next(struct tier_walk *walk);
 
 #endif

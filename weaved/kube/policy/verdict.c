@@ -3,22 +3,22 @@
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
-static bool may_match(const struct term *, const struct term *, bool);
-static bool peer_selects(const struct term *, const struct namespace *, bool);
-static bool peer_is(const struct term *, const struct pod *, bool);
+static bool may_match(const struct intern *, const struct intern *, bool);
+static bool peer_selects(const struct intern *, const struct namespace *, bool);
+static bool peer_is(const struct intern *, const struct pod *, bool);
 static bool peer_list_has(
-    const struct term *, const struct party *, enum direction);
-static bool domains_have(const struct term *, const char *);
-static bool may_name(const struct term *, const struct connection *);
-static bool has_stranger(
-    const struct term *, const struct connection *, enum direction);
-static bool port_admits(const struct term *, const struct connection *, bool);
+    const struct intern *, const struct conn_end *, enum direction);
+static bool domains_have(const struct intern *, const char *);
+static bool may_name(const struct intern *, const struct connection *);
+static bool has_unknown_pod(
+    const struct intern *, const struct connection *, enum direction);
+static bool port_admits(const struct intern *, const struct connection *, bool);
 static bool rule_admits(
-    const struct term *, const struct connection *, enum direction);
-static enum policy_action judge_tier(
-    const struct connection *, enum direction, bool, struct opinion *);
-static void judge_namespace(
-    const struct connection *, enum direction, struct opinion *);
+    const struct intern *, const struct connection *, enum direction);
+static enum policy_action evaluate_tier(
+    const struct connection *, enum direction, bool, struct side *);
+static void evaluate_namespace(
+    const struct connection *, enum direction, struct side *);
 
 /*
  * A policy whose selector is not understood isolates all pods of its namespace.
@@ -37,7 +37,8 @@ policy_isolates(const struct policy *policy, const struct pod *pod,
  * "maybe" is true. "labels" is NULL for a namespace that we have not seen yet.
  */
 static bool
-may_match(const struct term *selector, const struct term *labels, bool maybe)
+may_match(
+    const struct intern *selector, const struct intern *labels, bool maybe)
 {
 	if (selector->nparts == 0)
 		return true;
@@ -48,17 +49,17 @@ may_match(const struct term *selector, const struct term *labels, bool maybe)
 
 static bool
 peer_selects(
-    const struct term *peer, const struct namespace *namespace, bool maybe)
+    const struct intern *peer, const struct namespace *namespace, bool maybe)
 {
-	const struct term *namespaces = peer->parts[0];
+	const struct intern *namespaces = peer->parts[0];
 
-	if (namespaces->kind == TERM_TEXT)
+	if (namespaces->kind == INTERN_TEXT)
 		return namespaces == namespace->name;
 	return may_match(namespaces, namespace->labels, maybe);
 }
 
 bool
-peers_select(const struct term *peers, const struct namespace *namespace)
+peers_select(const struct intern *peers, const struct namespace *namespace)
 {
 	for (uint32_t i = 0; i < peers->nparts; i++)
 		if (peer_selects(peers->parts[i], namespace, peers->len > 0))
@@ -67,14 +68,14 @@ peers_select(const struct term *peers, const struct namespace *namespace)
 }
 
 static bool
-peer_is(const struct term *peer, const struct pod *pod, bool maybe)
+peer_is(const struct intern *peer, const struct pod *pod, bool maybe)
 {
 	return peer_selects(peer, pod->namespace, maybe) &&
 	    may_match(peer->parts[1], pod->labels, maybe);
 }
 
 bool
-peers_have(const struct term *peers, const struct pod *pod)
+peers_have(const struct intern *peers, const struct pod *pod)
 {
 	for (uint32_t i = 0; i < peers->nparts; i++)
 		if (peer_is(peers->parts[i], pod, peers->len > 0))
@@ -83,73 +84,78 @@ peers_have(const struct term *peers, const struct pod *pod)
 }
 
 struct ipaddr
-party_address(const struct party *party)
+conn_end_address(const struct conn_end *conn_end)
 {
-	return ipaddr_is_set(party->ipv6) ? party->ipv6
-					  : ipaddr_from_ipv4(party->addr);
+	return ipaddr_is_set(conn_end->ipv6) ? conn_end->ipv6
+					     : ipaddr_from_ipv4(conn_end->addr);
 }
 
 static bool
-domains_have(const struct term *domains, const char *name)
+domains_have(const struct intern *domains, const char *name)
 {
 	struct domain_id ids[DOMAIN_IDS_MAX];
 
 	for (size_t n = domain_patterns(name, ids); n-- > 0;)
 		for (uint32_t i = 2; i < domains->nparts; i++)
-			if (memcmp(term_data(domains->parts[i]), &ids[n],
+			if (memcmp(intern_data(domains->parts[i]), &ids[n],
 				sizeof(*ids)) == 0)
 				return true;
 	return false;
 }
 
 static bool
-peer_list_has(const struct term *list, const struct party *party,
+peer_list_has(const struct intern *list, const struct conn_end *conn_end,
     enum direction direction)
 {
 	for (uint32_t i = 0; i < list->nparts; i++) {
-		const struct term *part = list->parts[i];
+		const struct intern *part = list->parts[i];
 
-		if (part->kind == TERM_EVERYBODY)
+		if (part->kind == INTERN_EVERYBODY)
 			return true;
-		if (part->kind == TERM_DOMAINS && party->name != NULL &&
-		    domains_have(part, party->name))
+		if (part->kind == INTERN_DOMAINS && conn_end->name != NULL &&
+		    domains_have(part, conn_end->name))
 			return true;
-		if (part->kind == TERM_STRANGERS || part->kind == TERM_DOMAINS)
+		if (part->kind == INTERN_UNKNOWN_PODS ||
+		    part->kind == INTERN_DOMAINS)
 			continue;
-		if (part->kind == TERM_PEERS) {
-			if (party->pod != NULL && party->pod->address != NULL &&
-			    peers_have(part, party->pod))
+		if (part->kind == INTERN_PEERS) {
+			if (conn_end->pod != NULL &&
+			    conn_end->pod->address != NULL &&
+			    peers_have(part, conn_end->pod))
 				return true;
 			continue;
 		}
-		if (networks_have(part, party_address(party)) ||
-		    (direction == INGRESS && ipaddr_is_set(party->bridge) &&
-			networks_have(part, party->bridge)))
+		if (networks_have(part, conn_end_address(conn_end)) ||
+		    (direction == INGRESS && ipaddr_is_set(conn_end->bridge) &&
+			networks_have(part, conn_end->bridge)))
 			return true;
 	}
 	return false;
 }
 
 /*
- * Returns true if the list has a TERM_STRANGERS, and the other end is an
+ * Returns true if the list has a INTERN_UNKNOWN_PODS, and the other end is an
  * unknown pod.
  */
 static bool
-has_stranger(const struct term *list, const struct connection *connection,
+has_unknown_pod(const struct intern *list, const struct connection *connection,
     enum direction direction)
 {
-	const struct party *party = verdict_party(connection, !direction);
-	const struct term *range =
-	    verdict_party(connection, direction)
-		->pod->namespace->cluster->for_pods[ipaddr_is_set(party->ipv6)];
+	const struct conn_end *conn_end =
+	    verdict_conn_end(connection, !direction);
+	const struct intern *range =
+	    verdict_conn_end(connection, direction)
+		->pod->namespace->cluster
+		->for_pods[ipaddr_is_set(conn_end->ipv6)];
 
 	if (range == NULL ||
-	    (party->pod != NULL &&
-		(party->pod->address != NULL || party->pod->host_network)))
+	    (conn_end->pod != NULL &&
+		(conn_end->pod->address != NULL ||
+		    conn_end->pod->host_network)))
 		return false;
 	for (uint32_t i = 0; i < list->nparts; i++)
-		if (list->parts[i]->kind == TERM_STRANGERS)
-			return networks_have(range, party_address(party));
+		if (list->parts[i]->kind == INTERN_UNKNOWN_PODS)
+			return networks_have(range, conn_end_address(conn_end));
 	return false;
 }
 
@@ -158,21 +164,21 @@ has_stranger(const struct term *list, const struct connection *connection,
  * number.
  */
 static bool
-port_admits(
-    const struct term *ports, const struct connection *connection, bool unknown)
+port_admits(const struct intern *ports, const struct connection *connection,
+    bool unknown)
 {
 	const struct range *ranges;
 	uint16_t port;
 	size_t n;
 
-	if (ports->kind == TERM_ANY_PORT)
+	if (ports->kind == INTERN_ANY_PORT)
 		return true;
 	if (connection->protocol != 0 &&
 	    connection->protocol != ports_protocol(ports))
 		return false;
-	if (ports->kind == TERM_NAMED_PORT && unknown)
+	if (ports->kind == INTERN_NAMED_PORT && unknown)
 		return true;
-	if (ports->kind == TERM_NAMED_PORT) {
+	if (ports->kind == INTERN_NAMED_PORT) {
 		port = connection->server.pod == NULL ||
 			connection->server.pod->host_network
 		    ? 0
@@ -186,32 +192,33 @@ port_admits(
 }
 
 static bool
-rule_admits(const struct term *rule, const struct connection *connection,
+rule_admits(const struct intern *rule, const struct connection *connection,
     enum direction direction)
 {
-	const struct term *ports = rule->parts[1];
-	bool stranger = has_stranger(rule->parts[0], connection, direction);
+	const struct intern *ports = rule->parts[1];
+	bool unknown_pod =
+	    has_unknown_pod(rule->parts[0], connection, direction);
 
-	if (!stranger &&
+	if (!unknown_pod &&
 	    !peer_list_has(rule->parts[0],
-		verdict_party(connection, !direction), direction))
+		verdict_conn_end(connection, !direction), direction))
 		return false;
 	for (uint32_t i = 0; i < ports->nparts; i++)
 		if (port_admits(ports->parts[i], connection,
-			stranger && direction == EGRESS))
+			unknown_pod && direction == EGRESS))
 			return true;
 	return false;
 }
 
 /* Returns true if a DNS answer could make the rule match. */
 static bool
-may_name(const struct term *rule, const struct connection *connection)
+may_name(const struct intern *rule, const struct connection *connection)
 {
-	const struct term *peers = rule->parts[0], *ports = rule->parts[1];
-	const struct ipaddr addr = party_address(&connection->server);
+	const struct intern *peers = rule->parts[0], *ports = rule->parts[1];
+	const struct ipaddr addr = conn_end_address(&connection->server);
 
 	for (uint32_t i = 0; i < peers->nparts; i++) {
-		if (peers->parts[i]->kind != TERM_DOMAINS)
+		if (peers->parts[i]->kind != INTERN_DOMAINS)
 			continue;
 		if (connection->server.name != NULL)
 			return true;
@@ -228,22 +235,22 @@ may_name(const struct term *rule, const struct connection *connection)
 
 /* Returns the action of the tier's first matching rule, or POLICY_PASS. */
 static enum policy_action
-judge_tier(const struct connection *connection, enum direction direction,
-    bool baseline, struct opinion *opinion)
+evaluate_tier(const struct connection *connection, enum direction direction,
+    bool baseline, struct side *side)
 {
-	const struct pod *pod = verdict_party(connection, direction)->pod;
+	const struct pod *pod = verdict_conn_end(connection, direction)->pod;
 	struct tier_walk walk = {
 	    pod->namespace->cluster, pod, direction, baseline};
-	const struct term *rule;
+	const struct intern *rule;
 
 	while ((rule = tiers_next(&walk)) != NULL) {
-		if (opinion->named.rule == NULL && may_name(rule, connection))
-			opinion->named = (struct decider){walk.policy, rule};
+		if (side->named.rule == NULL && may_name(rule, connection))
+			side->named = (struct decider){walk.policy, rule};
 		if (!rule_admits(rule, connection, direction))
 			continue;
-		opinion->tiers[baseline] = (struct decider){walk.policy, rule};
-		opinion->needs_port |= connection->port == 0 &&
-		    rule->parts[1]->parts[0]->kind != TERM_ANY_PORT &&
+		side->tiers[baseline] = (struct decider){walk.policy, rule};
+		side->needs_port |= connection->port == 0 &&
+		    rule->parts[1]->parts[0]->kind != INTERN_ANY_PORT &&
 		    tier_rule(rule)->row.action != POLICY_ACCEPT;
 		return tier_rule(rule)->row.action;
 	}
@@ -251,64 +258,64 @@ judge_tier(const struct connection *connection, enum direction direction,
 }
 
 static void
-judge_namespace(const struct connection *connection, enum direction direction,
-    struct opinion *opinion)
+evaluate_namespace(const struct connection *connection,
+    enum direction direction, struct side *side)
 {
-	const struct pod *pod = verdict_party(connection, direction)->pod;
+	const struct pod *pod = verdict_conn_end(connection, direction)->pod;
 	struct policy *policy;
 
 	if (pod->namespace->incomplete)
-		opinion->verdict = VERDICT_REFUSED;
+		side->verdict = VERDICT_REFUSED;
 	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
-		const struct term *rules = policy->spec.rules[direction];
+		const struct intern *rules = policy->spec.rules[direction];
 
 		if (!policy_isolates(policy, pod, direction))
 			continue;
-		opinion->verdict = VERDICT_REFUSED;
+		side->verdict = VERDICT_REFUSED;
 		for (uint32_t i = 0; i < rules->nparts; i++) {
 			if (!rule_admits(
 				rules->parts[i], connection, direction))
 				continue;
-			opinion->verdict = VERDICT_ADMITTED;
-			opinion->policy = policy;
-			opinion->rule = i + 1;
+			side->verdict = VERDICT_ADMITTED;
+			side->policy = policy;
+			side->rule = i + 1;
 			return;
 		}
 	}
 }
 
-struct opinion
+struct side
 verdict_side(const struct connection *connection, enum direction direction)
 {
-	const struct party *own = verdict_party(connection, direction);
-	const struct party *other = verdict_party(connection, !direction);
+	const struct conn_end *own = verdict_conn_end(connection, direction);
+	const struct conn_end *other = verdict_conn_end(connection, !direction);
 	const struct pod *pod = own->pod;
-	struct opinion opinion = {VERDICT_NO_POLICY};
+	struct side side = {VERDICT_NO_POLICY};
 	enum policy_action action;
 
 	if (pod == NULL ||
 	    (pod->address == NULL && pod->held == 0 && !pod->host_network))
-		return (struct opinion){VERDICT_NO_POD};
+		return (struct side){VERDICT_NO_POD};
 	if (pod->host_network)
-		return (struct opinion){VERDICT_HOST_NETWORK};
-	if ((action = judge_tier(connection, direction, false, &opinion)) ==
+		return (struct side){VERDICT_HOST_NETWORK};
+	if ((action = evaluate_tier(connection, direction, false, &side)) ==
 	    POLICY_PASS) {
-		judge_namespace(connection, direction, &opinion);
-		if (opinion.verdict == VERDICT_NO_POLICY)
+		evaluate_namespace(connection, direction, &side);
+		if (side.verdict == VERDICT_NO_POLICY)
 			action =
-			    judge_tier(connection, direction, true, &opinion);
+			    evaluate_tier(connection, direction, true, &side);
 	}
 	if (action != POLICY_PASS)
-		opinion.verdict =
+		side.verdict =
 		    action == POLICY_ACCEPT ? VERDICT_ADMITTED : VERDICT_DENIED;
-	if (opinion.verdict != VERDICT_REFUSED && action != POLICY_REFUSE)
-		return opinion;
+	if (side.verdict != VERDICT_REFUSED && action != POLICY_REFUSE)
+		return side;
 	if (other->addr == own->addr)
-		opinion.verdict = VERDICT_ITSELF;
+		side.verdict = VERDICT_ITSELF;
 	else if (other->pod != NULL && other->pod->host_network &&
 	    other->pod->node == pod->node)
-		opinion.verdict = VERDICT_OWN_NODE;
-	return opinion;
+		side.verdict = VERDICT_OWN_NODE;
+	return side;
 }
 
 bool
@@ -319,14 +326,13 @@ verdict_passes(const struct connection *connection)
 }
 
 const struct decider *
-verdict_decider(const struct opinion *opinion)
+verdict_decider(const struct side *side)
 {
-	const struct decider *last =
-	    &opinion->tiers[opinion->tiers[1].rule != NULL];
+	const struct decider *last = &side->tiers[side->tiers[1].rule != NULL];
 
-	return last->rule != NULL && opinion->policy == NULL &&
-		(opinion->verdict == VERDICT_ADMITTED ||
-		    opinion->verdict == VERDICT_DENIED)
+	return last->rule != NULL && side->policy == NULL &&
+		(side->verdict == VERDICT_ADMITTED ||
+		    side->verdict == VERDICT_DENIED)
 	    ? last
 	    : NULL;
 }

@@ -12,7 +12,7 @@
 #include "weaved/kube/policy/cluster.h"
 
 /* One end of a connection. */
-struct party {
+struct conn_end {
 	const struct pod *pod; /* NULL if this end is not a pod */
 	uint32_t addr; /* its IPv4 address, or 0 */
 	struct ipaddr ipv6; /* its address if the connection uses IPv6 */
@@ -21,8 +21,8 @@ struct party {
 };
 
 struct connection {
-	struct party client;
-	struct party server;
+	struct conn_end client;
+	struct conn_end server;
 	/*
 	 * number of the protocol, such as IPPROTO_TCP; if "port" is 0, this can
 	 * also be 0, which means any protocol
@@ -53,11 +53,11 @@ enum verdict {
 /* A rule of a cluster policy (tiers.h). Both are NULL if there is none. */
 struct decider {
 	const struct tiered *policy;
-	const struct term *rule;
+	const struct intern *rule;
 };
 
 /* What the policies decide at one end of a connection, and why. */
-struct opinion {
+struct side {
 	enum verdict verdict;
 	/* the policy that admits the connection, or NULL */
 	const struct policy *policy;
@@ -75,23 +75,23 @@ struct opinion {
 };
 
 /* Returns the end whose policies for this direction apply to the connection. */
-static inline const struct party *
-verdict_party(const struct connection *connection, enum direction direction)
+static inline const struct conn_end *
+verdict_conn_end(const struct connection *connection, enum direction direction)
 {
 	return direction == INGRESS ? &connection->server : &connection->client;
 }
 
 /* Returns the address that this end has in the connection. */
-struct ipaddr party_address(const struct party *party);
+struct ipaddr conn_end_address(const struct conn_end *conn_end);
 /*
  * Returns what the policies decide at one end of the connection: at the client
  * if the direction is EGRESS, at the server if it is INGRESS.
  */
-struct opinion verdict_side(
+struct side verdict_side(
     const struct connection *connection, enum direction direction);
 bool verdict_passes(const struct connection *connection);
 /* Returns the rule of a cluster policy that has decided, or NULL. */
-const struct decider *verdict_decider(const struct opinion *opinion);
+const struct decider *verdict_decider(const struct side *side);
 
 /*
  * Returns true if the policy isolates the pod in this direction. The pod must
@@ -99,9 +99,10 @@ const struct decider *verdict_decider(const struct opinion *opinion);
  */
 bool policy_isolates(const struct policy *policy, const struct pod *pod,
     enum direction direction);
-/* Returns true if the pod is among "peers", a TERM_PEERS. */
-bool peers_have(const struct term *peers, const struct pod *pod);
+/* Returns true if the pod is among "peers", a INTERN_PEERS. */
+bool peers_have(const struct intern *peers, const struct pod *pod);
 /* Returns true if these peers can include pods of this namespace. */
-bool peers_select(const struct term *peers, const struct namespace *namespace);
+bool peers_select(
+    const struct intern *peers, const struct namespace *namespace);
 
 #endif

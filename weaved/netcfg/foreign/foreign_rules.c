@@ -15,7 +15,7 @@ struct hooks {
 };
 
 /* What the rules of one chain do with packets of the bridge. */
-struct survey {
+struct scan {
 	const char *bridge;
 	/* a rule without further conditions accepts: */
 	bool from; /* all packets from the bridge */
@@ -44,26 +44,26 @@ struct removal {
 	void (*each_chain)(struct nft_batch *, const char *);
 };
 
-static bool is_word(const char *);
-static void note_hook(const struct nlmsghdr *, void *);
-static void note_rule(const struct nlmsghdr *, void *);
-static bool survey(
-    struct survey *, const char *, uint8_t, const char *, const char *);
+static bool is_shell_safe(const char *);
+static void hook_cb(const struct nlmsghdr *, void *);
+static void rule_cb(const struct nlmsghdr *, void *);
+static bool scan(
+    struct scan *, const char *, uint8_t, const char *, const char *);
 static void accept_in(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
-static bool look_for_firewalld(const char *, struct reason *);
-static void look_for_weave(const char *, struct reason[FOREIGN_KINDS]);
+static bool detect_firewalld(const char *, struct reason *);
+static void detect_weave(const char *, struct reason[FOREIGN_KINDS]);
 static void find_hooks(struct hooks *);
 static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
-static bool must_go(const struct foreign_rule *, bool);
+static bool must_remove(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
 static void remove_chain(const struct nlmsghdr *, void *);
 static bool remove_from(uint8_t, const char *, const char *, bool);
 
 /* Returns true if the name has no character that a shell or nft interprets. */
 static bool
-is_word(const char *name)
+is_shell_safe(const char *name)
 {
 	static const char letters[] = "abcdefghijklmnopqrstuvwxyz"
 				      "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
@@ -75,11 +75,11 @@ bool
 foreign_rules_is_weave(const char *name)
 {
 	return strncmp(name, "WEAVE", 5) == 0 &&
-	    (name[5] == '\0' || name[5] == '-') && is_word(name);
+	    (name[5] == '\0' || name[5] == '-') && is_shell_safe(name);
 }
 
 static void
-note_hook(const struct nlmsghdr *hdr, void *arg)
+hook_cb(const struct nlmsghdr *hdr, void *arg)
 {
 	struct hooks *hooks = arg;
 	struct foreign_chain chain;
@@ -98,29 +98,29 @@ note_hook(const struct nlmsghdr *hdr, void *arg)
  * before version 1.0 of firewalld. The rule for the default zone is the last.
  */
 static void
-note_rule(const struct nlmsghdr *hdr, void *arg)
+rule_cb(const struct nlmsghdr *hdr, void *arg)
 {
-	struct survey *survey = arg;
+	struct scan *scan = arg;
 	struct foreign_rule rule;
 
-	if (!foreign_rule_parse(hdr, survey->bridge, &rule))
+	if (!foreign_rule_parse(hdr, scan->bridge, &rule))
 		return;
-	survey->to_weave |= foreign_rules_is_weave(rule.target);
+	scan->to_weave |= foreign_rules_is_weave(rule.target);
 	if (rule.verdict == VERDICT_ACCEPT && !rule.more) {
 		if (rule.in == LINK_BRIDGE && rule.out == LINK_ANY)
-			survey->from |= !rule.state;
+			scan->from |= !rule.state;
 		if (rule.in == LINK_ANY && rule.out == LINK_BRIDGE) {
-			survey->to |= !rule.state;
-			survey->replies |= !rule.state || rule.replies;
-			survey->published |= !rule.state || rule.redirected;
+			scan->to |= !rule.state;
+			scan->replies |= !rule.state || rule.replies;
+			scan->published |= !rule.state || rule.redirected;
 		}
 	}
 	if (strncmp(rule.target, "filter_FWD", 10) == 0 &&
 	    strncmp(rule.target, "filter_FWD_policy_", 18) != 0 &&
-	    survey->zone[0] == '\0' &&
+	    scan->zone[0] == '\0' &&
 	    (rule.in == LINK_BRIDGE || (rule.in == LINK_ANY && !rule.more))) {
-		memcpy(survey->zone, rule.target, sizeof(survey->zone));
-		survey->own_zone = rule.in == LINK_BRIDGE;
+		memcpy(scan->zone, rule.target, sizeof(scan->zone));
+		scan->own_zone = rule.in == LINK_BRIDGE;
 	}
 }
 
@@ -129,12 +129,11 @@ note_rule(const struct nlmsghdr *hdr, void *arg)
  * then reports that change, and netcfg scans again.
  */
 static bool
-survey(struct survey *result, const char *bridge, uint8_t family,
-    const char *table, const char *chain)
+scan(struct scan *result, const char *bridge, uint8_t family, const char *table,
+    const char *chain)
 {
-	*result = (struct survey){bridge};
-	return nft_dump(
-	    NFT_MSG_GETRULE, family, table, chain, note_rule, result);
+	*result = (struct scan){bridge};
+	return nft_dump(NFT_MSG_GETRULE, family, table, chain, rule_cb, result);
 }
 
 /*
@@ -150,13 +149,13 @@ accept_in(const struct foreign_needs *needs, uint8_t family)
 	struct hooks hooks = {needs};
 	char said[CAUSE_TEXT_MAX];
 	struct nft_batch batch;
-	struct survey has;
+	struct scan has;
 	struct reason why;
 	bool to, replies, published;
 
-	nft_get_chain(family, "filter", "FORWARD", note_hook, &hooks);
+	nft_get_chain(family, "filter", "FORWARD", hook_cb, &hooks);
 	if (hooks.n == 0 || !hooks.chains[0].drops ||
-	    !survey(&has, needs->bridge, family, "filter", "FORWARD"))
+	    !scan(&has, needs->bridge, family, "filter", "FORWARD"))
 		return;
 	to = needs->inbound && !has.to;
 	replies = !needs->inbound && needs->exposed && !has.replies;
@@ -215,7 +214,7 @@ foreign_rules_warn(const struct foreign_needs *needs,
     struct reason found[FOREIGN_KINDS])
 {
 	const bool forward = chain->hook == NF_INET_FORWARD;
-	const bool by_rule = passes & PASSES_NO_MORE;
+	const bool by_rule = passes & PASSES_DROPS_OTHERS;
 	/* An appended rule would come after the one that drops. */
 	const char *add = by_rule ? "-I" : "-A";
 	const unsigned needed = (forward ? PASSES_BRIDGED : 0) |
@@ -228,8 +227,8 @@ foreign_rules_warn(const struct foreign_needs *needs,
 	char where[160], insert[160];
 
 	if (!(chain->drops || by_rule) || (passes & needed) == needed ||
-	    warning->cause != CAUSE_NONE || !is_word(chain->table) ||
-	    !is_word(chain->name))
+	    warning->cause != CAUSE_NONE || !is_shell_safe(chain->table) ||
+	    !is_shell_safe(chain->name))
 		return;
 	snprintf(where, sizeof(where), "%.64s of table %s %.64s", chain->name,
 	    family, chain->table);
@@ -263,14 +262,14 @@ foreign_rules_warn(const struct foreign_needs *needs,
  * zone dispatch chains of firewalld 0, 1 or 2 is found.
  */
 static bool
-look_for_firewalld(const char *bridge, struct reason *warning)
+detect_firewalld(const char *bridge, struct reason *warning)
 {
 	static const char *const chains[] = {"filter_FORWARD_ZONES",
 	    "filter_FORWARD_IN_ZONES", "filter_FORWARD_POLICIES"};
-	struct survey has;
+	struct scan has;
 
 	for (size_t i = 0; i < sizeof(chains) / sizeof(chains[0]); i++) {
-		survey(&has, bridge, NFPROTO_INET, "firewalld", chains[i]);
+		scan(&has, bridge, NFPROTO_INET, "firewalld", chains[i]);
 		if (has.zone[0] == '\0')
 			continue;
 		if (!has.own_zone &&
@@ -283,29 +282,29 @@ look_for_firewalld(const char *bridge, struct reason *warning)
 }
 
 static void
-look_for_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
+detect_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 {
 	static const struct {
 		enum foreign_kind which;
 		enum cause cause;
 		const char *table, *chain;
-	} places[] = {
+	} chains[] = {
 	    {FOREIGN_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "FORWARD"},
 	    {FOREIGN_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "INPUT"},
 	    {FOREIGN_WEAVE_NAT, CAUSE_WEAVE_NAT, "nat", "POSTROUTING"},
 	};
-	struct survey has;
+	struct scan has;
 
-	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
-		survey(&has, bridge, NFPROTO_IPV4, places[i].table,
-		    places[i].chain);
+	for (size_t i = 0; i < sizeof(chains) / sizeof(chains[0]); i++) {
+		scan(&has, bridge, NFPROTO_IPV4, chains[i].table,
+		    chains[i].chain);
 		if (has.to_weave)
-			reason_set_detail(&found[places[i].which],
-			    places[i].cause,
+			reason_set_detail(&found[chains[i].which],
+			    chains[i].cause,
 			    "iptables -t %s -S | sed -n '/-[io] "
 			    "weave \\|-j WEAVE/{s/\\\\//g;s/^-A/-D/p}' | xargs "
 			    "-rL1 iptables -t %s",
-			    places[i].table, places[i].table);
+			    chains[i].table, chains[i].table);
 	}
 }
 
@@ -324,10 +323,10 @@ find_hooks(struct hooks *hooks)
 		for (size_t i = 0; i < known.n; i++)
 			nft_get_chain(known.chains[i].family,
 			    known.chains[i].table, known.chains[i].name,
-			    note_hook, hooks);
+			    hook_cb, hooks);
 	else {
 		complete = nft_dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, NULL,
-		    NULL, note_hook, hooks);
+		    NULL, hook_cb, hooks);
 		known = *hooks;
 	}
 }
@@ -357,14 +356,14 @@ list_chain(const void *table, const char *chain, struct foreign_walk *walk)
  * iptables-nft manages the chain, because that can read the resulting rule.
  */
 void
-foreign_rules_look(
+foreign_rules_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
 	struct hooks hooks = {needs};
 	bool zones;
 
 	memset(found, 0, FOREIGN_KINDS * sizeof(found[0]));
-	zones = look_for_firewalld(needs->bridge, &found[FOREIGN_DROP]);
+	zones = detect_firewalld(needs->bridge, &found[FOREIGN_DROP]);
 	find_hooks(&hooks);
 	for (size_t i = 0; i < hooks.n; i++) {
 		const struct foreign_chain *chain = &hooks.chains[i];
@@ -379,11 +378,11 @@ foreign_rules_look(
 		    chain->hook == NF_INET_FORWARD ? program_for(chain) : NULL,
 		    found);
 	}
-	look_for_weave(needs->bridge, found);
+	detect_weave(needs->bridge, found);
 }
 
 static bool
-must_go(const struct foreign_rule *rule, bool all)
+must_remove(const struct foreign_rule *rule, bool all)
 {
 	bool forward = strcmp(rule->chain, "FORWARD") == 0;
 
@@ -407,7 +406,7 @@ remove_rule(const struct nlmsghdr *hdr, void *arg)
 	struct foreign_rule rule;
 
 	if (foreign_rule_parse(hdr, removal->bridge, &rule) &&
-	    must_go(&rule, removal->all)) {
+	    must_remove(&rule, removal->all)) {
 		nft_delete_rule(&removal->batch, rule.chain, rule.handle);
 		removal->found = true;
 	}

@@ -41,7 +41,7 @@ void foreign_rules_accept(const struct foreign_needs *needs);
  * "found", whose index is an enum foreign_kind: each entry describes such a
  * rule, or is CAUSE_NONE if there is none.
  */
-void foreign_rules_look(
+void foreign_rules_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS]);
 /*
  * Removes from the tables filter, nat and mangle Weave Net's chains, the rules

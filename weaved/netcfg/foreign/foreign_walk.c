@@ -64,7 +64,7 @@ foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 	case VERDICT_DROP:
 	case VERDICT_REJECT:
 		if (always && !walk->returns)
-			walk->passes |= PASSES_NO_MORE;
+			walk->passes |= PASSES_DROPS_OTHERS;
 		break;
 	case VERDICT_RETURN:
 		walk->returns |= !rule->state;
@@ -99,9 +99,9 @@ follow(foreign_lister *list, const void *table, const char *chain,
 
 		below |=
 		    follow(list, table, jump->chain, jump->from_bridge, chains);
-		if (jump->always && (below & PASSES_NO_MORE))
+		if (jump->always && (below & PASSES_DROPS_OTHERS))
 			return jump->before | below;
-		below &= ~(unsigned)PASSES_NO_MORE;
+		below &= ~(unsigned)PASSES_DROPS_OTHERS;
 	}
 	return walk.passes | below;
 }

@@ -61,7 +61,7 @@ static bool is_jump(const struct table *, struct ipt_entry *, unsigned);
 static bool drops_by_default(const struct table *, unsigned);
 static bool is_about(const struct table *, const struct ipt_entry *);
 static bool has_only_output(const struct table *, const struct ipt_entry *);
-static bool must_go(const struct table *, const struct rule *);
+static bool must_remove(const struct table *, const struct rule *);
 static bool read_table(struct table *, const char *);
 static bool list_rules(struct table *);
 static bool mark_rules(struct table *);
@@ -144,7 +144,8 @@ chain_of(struct ipt_entry *entry)
 static struct rule *
 find_rule(const struct table *table, unsigned offset)
 {
-	size_t i = ARRAY_PLACE_BY(table->rules, table->nrules, offset, offset);
+	size_t i =
+	    ARRAY_LOWER_BOUND_BY(table->rules, table->nrules, offset, offset);
 
 	return i < table->nrules && table->rules[i].offset == offset
 	    ? &table->rules[i]
@@ -209,7 +210,7 @@ has_only_output(const struct table *table, const struct ipt_entry *entry)
  * its own chains have not accepted.
  */
 static bool
-must_go(const struct table *table, const struct rule *rule)
+must_remove(const struct table *table, const struct rule *rule)
 {
 	struct ipt_entry *entry = entry_at(table, rule->offset);
 	bool forward = is_in(table, rule, NF_INET_FORWARD);
@@ -296,8 +297,8 @@ mark_rules(struct table *table)
 		found |= weave;
 	}
 	for (size_t i = 0; (found || table->all) && i < table->nrules; i++) {
-		table->rules[i].gone =
-		    table->rules[i].weave || must_go(table, &table->rules[i]);
+		table->rules[i].gone = table->rules[i].weave ||
+		    must_remove(table, &table->rules[i]);
 		marked |= table->rules[i].gone;
 	}
 	return marked;
@@ -523,7 +524,7 @@ list_chain(const void *arg, const char *chain, struct foreign_walk *walk)
 }
 
 bool
-legacy_look(
+legacy_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
 	struct foreign_chain chain = {

@@ -32,7 +32,7 @@ bool legacy_remove_weave(const char *bridge, bool all);
  * Adds a warning to "found" if the chain FORWARD drops what is needed. Returns
  * true if the host has this chain; the kernel reports no changes of it.
  */
-bool legacy_look(
+bool legacy_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS]);
 
 #endif

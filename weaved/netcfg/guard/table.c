@@ -8,9 +8,9 @@
 /* Must be included after the C library's network headers. */
 #include <linux/netfilter_bridge.h>
 
-#define NOTES_MAX 8192 /* elements of each set that the rules fill */
-#define NOTE_MS 60000 /* life of such an element */
-#define NOTE "timeout 1m"
+#define RECORDS_MAX 8192 /* elements of each set that the rules fill */
+#define RECORD_MS 60000 /* life of such an element */
+#define RECORD "timeout 1m"
 #define BURST_SECONDS 5
 #define FRAME_BYTES 1500 /* bytes that a budget allows per frame */
 
@@ -18,8 +18,8 @@
  * The rules test "ether type", because "meta protocol" is the type of a tagged
  * frame's contents.
  */
-#define TO_ONE "@ll,0,8 & 0x01 == 0x00"
-#define TO_GROUP "@ll,0,8 & 0x01 == 0x01"
+#define TO_UNICAST "@ll,0,8 & 0x01 == 0x00"
+#define TO_MULTICAST "@ll,0,8 & 0x01 == 0x01"
 #define OWN_IPV4 "iif . ether saddr . ip saddr @ipv4"
 #define OWN_IPV6 "iif . ether saddr . ip6 saddr @ipv6"
 /* fields of neighbour discovery that directly follows the IPv6 header */
@@ -32,7 +32,7 @@
 
 static void refuse(
     struct nft_batch *, const char *, const char *, enum ctl_refusal);
-static void note_claim(
+static void record_claim(
     struct nft_batch *, const char *, const char *, const char *, const char *);
 static void add_ipv4(struct nft_batch *);
 static void add_arp(struct nft_batch *);
@@ -57,7 +57,7 @@ static const struct {
 	{"ipv4", "iface_index . ether_addr . ipv4_addr"},
 	{"ipv6", "iface_index . ether_addr . ipv6_addr"},
 },
-  noted[] = {
+  recorded[] = {
       {"refused", "iface_index . mark"},
       {"noting", "iface_index"},
       {"claimed4", "iface_index . ipv4_addr"},
@@ -87,13 +87,13 @@ refuse(struct nft_batch *batch, const char *chain, const char *condition,
  * keeps a single pod from filling the set.
  */
 static void
-note_claim(struct nft_batch *batch, const char *chain, const char *condition,
+record_claim(struct nft_batch *batch, const char *chain, const char *condition,
     const char *set, const char *field)
 {
 	nft_add_rule(batch, chain,
-	    "%s%supdate @noting { iif " NOTE
+	    "%s%supdate @noting { iif " RECORD
 	    " limit rate 1/second burst 2 packets } "
-	    "update @%s { iif . %s " NOTE " }",
+	    "update @%s { iif . %s " RECORD " }",
 	    condition, condition[0] != '\0' ? " " : "", set, field);
 }
 
@@ -111,7 +111,7 @@ add_ipv4(struct nft_batch *batch)
 	nft_add_rule(batch, "from_ipv4",
 	    "ip saddr 0.0.0.0 ip frag-off & 0x3fff == 0 ip protocol 17 "
 	    "th sport 68 th dport 67 iif . @th,288,48 @macs accept");
-	note_claim(batch, "from_ipv4", "", "claimed4", "ip saddr");
+	record_claim(batch, "from_ipv4", "", "claimed4", "ip saddr");
 	refuse(batch, "from_ipv4", "", CTL_REFUSED_ADDRESS);
 }
 
@@ -129,7 +129,7 @@ add_arp(struct nft_batch *batch)
 	    "%s arp operation 1 arp saddr ip 0.0.0.0 "
 	    "iif . arp saddr ether @macs accept",
 	    ethernet);
-	note_claim(batch, "from_arp", "", "claimed4", "arp saddr ip");
+	record_claim(batch, "from_arp", "", "claimed4", "arp saddr ip");
 	refuse(batch, "from_arp", "", CTL_REFUSED_NEIGHBOUR);
 }
 
@@ -154,7 +154,7 @@ add_discovery(struct nft_batch *batch)
 	nft_add_rule(batch, chain, "%s ip6 length 24 accept", duplicate);
 	nft_add_rule(batch, chain, "%s ip6 length 32 " OPTION " 0x0e01 accept",
 	    duplicate);
-	note_claim(batch, chain, false_target, "claimed6", TARGET);
+	record_claim(batch, chain, false_target, "claimed6", TARGET);
 	refuse(batch, chain, false_target, CTL_REFUSED_NEIGHBOUR);
 	refuse(batch, chain, "iif . ether saddr . ip6 saddr != @ipv6",
 	    CTL_REFUSED_NEIGHBOUR);
@@ -210,7 +210,7 @@ add_ipv6(struct nft_batch *batch)
 	/* MLD reports are sent before the pod has an address. */
 	nft_add_rule(batch, chain,
 	    "ip6 saddr :: ip6 nexthdr 0 icmpv6 type { 131, 143 } accept");
-	note_claim(batch, chain, "", "claimed6", "ip6 saddr");
+	record_claim(batch, chain, "", "claimed6", "ip6 saddr");
 	refuse(batch, chain, "", CTL_REFUSED_ADDRESS);
 }
 
@@ -225,13 +225,13 @@ add_budget(struct nft_batch *batch, uint32_t frames)
 	char over[256];
 
 	snprintf(over, sizeof(over),
-	    TO_GROUP " update @frames { iif . ether type " NOTE
-		     " limit rate over %u/second burst %u packets }",
+	    TO_MULTICAST " update @frames { iif . ether type " RECORD
+			 " limit rate over %u/second burst %u packets }",
 	    frames, frames * BURST_SECONDS);
 	refuse(batch, "guarded", over, CTL_REFUSED_BROADCAST);
 	snprintf(over, sizeof(over),
-	    TO_GROUP " update @bytes { iif . ether type " NOTE
-		     " limit rate over %u bytes/second burst %u bytes }",
+	    TO_MULTICAST " update @bytes { iif . ether type " RECORD
+			 " limit rate over %u bytes/second burst %u bytes }",
 	    bytes, bytes * BURST_SECONDS + UINT16_MAX);
 	refuse(batch, "guarded", over, CTL_REFUSED_BROADCAST);
 }
@@ -243,10 +243,11 @@ add_hook(struct nft_batch *batch)
 	nft_add_hook(batch, "sources", "filter", NF_BR_PRE_ROUTING,
 	    NF_BR_PRI_NAT_DST_BRIDGED);
 	nft_add_rule(batch, "sources",
-	    "ether type ip ip protocol != 1 " TO_ONE " " OWN_IPV4 " accept");
+	    "ether type ip ip protocol != 1 " TO_UNICAST " " OWN_IPV4
+	    " accept");
 	nft_add_rule(batch, "sources", "iif != @ports accept");
 	nft_add_rule(batch, "sources",
-	    "ether type ip6 ip6 nexthdr { 6, 17 } " TO_ONE " " OWN_IPV6
+	    "ether type ip6 ip6 nexthdr { 6, 17 } " TO_UNICAST " " OWN_IPV6
 	    " accept");
 	nft_add_rule(batch, "sources", "goto guarded");
 }
@@ -257,12 +258,12 @@ guard_table_make(struct nft_batch *batch, uint32_t broadcasts)
 	nft_replace_table(batch);
 	for (size_t i = 0; i < sizeof(granted) / sizeof(granted[0]); i++)
 		nft_add_set(batch, granted[i].name, granted[i].type, 0, 0);
-	for (size_t i = 0; i < sizeof(noted) / sizeof(noted[0]); i++)
-		nft_add_set(batch, noted[i].name, noted[i].type,
-		    NFT_SET_EVAL | NFT_SET_TIMEOUT, NOTES_MAX);
+	for (size_t i = 0; i < sizeof(recorded) / sizeof(recorded[0]); i++)
+		nft_add_set(batch, recorded[i].name, recorded[i].type,
+		    NFT_SET_EVAL | NFT_SET_TIMEOUT, RECORDS_MAX);
 	nft_add_chain(batch, "refuse");
 	nft_add_rule(batch, "refuse",
-	    "update @refused { iif . meta mark " NOTE " counter }");
+	    "update @refused { iif . meta mark " RECORD " counter }");
 	nft_add_rule(batch, "refuse", "drop");
 	add_ipv4(batch);
 	add_arp(batch);
@@ -315,10 +316,10 @@ write_address(struct nft_batch *batch, struct nft_element element,
 }
 
 void
-guard_table_change(
-    struct nft_batch *batch, int index, const struct port_note *note, bool add)
+guard_table_change(struct nft_batch *batch, int index,
+    const struct port_label *label, bool add)
 {
-	const uint8_t *mac = note->mac;
+	const uint8_t *mac = label->mac;
 	/*
 	 * the link-local address that the pod's kernel derives from the MAC
 	 * (RFC 4291, appendix A)
@@ -330,13 +331,13 @@ guard_table_change(
 
 	nft_key_add(&element.key, &index, sizeof(index));
 	write_element(batch, "ports", &element, add);
-	if (!note->has_mac)
+	if (!label->has_mac)
 		return;
-	nft_key_add(&element.key, mac, sizeof(note->mac));
+	nft_key_add(&element.key, mac, sizeof(label->mac));
 	write_element(batch, "macs", &element, add);
 	write_address(batch, element, &link_local, add);
-	for (size_t i = 0; i < note->naddresses; i++)
-		write_address(batch, element, &note->addresses[i], add);
+	for (size_t i = 0; i < label->naddresses; i++)
+		write_address(batch, element, &label->addresses[i], add);
 }
 
 static void
@@ -361,7 +362,7 @@ read_claimed(const struct nft_element *element, void *arg)
 	memcpy(&index, element->key.data, sizeof(index));
 	memcpy(address.bytes, element->key.data + sizeof(index),
 	    ipnet_size(&address));
-	ops->claimed(index, &address, NOTE_MS - element->expires);
+	ops->claimed(index, &address, RECORD_MS - element->expires);
 }
 
 bool

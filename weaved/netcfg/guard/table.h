@@ -31,8 +31,8 @@ void guard_table_clear(struct nft_batch *batch);
  * Guards a port, or undoes that for the same label. If the label has no MAC
  * address, the port can send nothing.
  */
-void guard_table_change(
-    struct nft_batch *batch, int index, const struct port_note *note, bool add);
+void guard_table_change(struct nft_batch *batch, int index,
+    const struct port_label *label, bool add);
 /* Returns false if the table is missing. */
 bool guard_table_read(const char *table, const struct guard_table_ops *ops);
 

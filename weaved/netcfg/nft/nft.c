@@ -43,7 +43,7 @@ struct answer {
 struct watch {
 	const char *const *tables;
 	size_t n;
-	unsigned disturbed;
+	unsigned external_change;
 };
 
 struct element_visitor {
@@ -77,16 +77,16 @@ static struct {
 static void set_buffer(struct mnl_socket *, int, int, int);
 static void ignore_own_changes(void);
 static bool receive(struct mnl_socket *, visitor *, void *);
-static void note_answer(const struct nlmsghdr *, void *);
-static void talk(const void *, size_t, struct answer *);
+static void answer_cb(const struct nlmsghdr *, void *);
+static void transact(const void *, size_t, struct answer *);
 static const char *table_of(const struct nlmsghdr *);
 static void name_features(
     const struct nft_batch *, const struct answer *, char[FEATURES_MAX]);
-static void note_change(const struct nlmsghdr *, void *);
+static void change_cb(const struct nlmsghdr *, void *);
 static struct answer ask(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
     const char *, visitor *, void *);
 static int report_element(struct nftnl_set_elem *, void *);
-static void note_time(const struct nft_element *, void *);
+static void time_cb(const struct nft_element *, void *);
 static void report_elements(const struct nlmsghdr *, void *);
 
 /*
@@ -182,7 +182,7 @@ receive(struct mnl_socket *socket, visitor *found, void *arg)
 }
 
 static void
-note_answer(const struct nlmsghdr *hdr, void *arg)
+answer_cb(const struct nlmsghdr *hdr, void *arg)
 {
 	struct answer *answer = arg;
 	const int *error = mnl_nlmsg_get_payload(hdr);
@@ -205,11 +205,11 @@ note_answer(const struct nlmsghdr *hdr, void *arg)
  * and writes the next part of a list during each call that receives a part.
  */
 static void
-talk(const void *request, size_t len, struct answer *answer)
+transact(const void *request, size_t len, struct answer *answer)
 {
 	if (mnl_socket_sendto(nft.socket, request, len) == -1)
 		answer->error = errno;
-	if (!receive(nft.socket, note_answer, answer) && answer->error == 0)
+	if (!receive(nft.socket, answer_cb, answer) && answer->error == 0)
 		answer->error = ENOBUFS;
 	if (answer->error != 0)
 		answer->ended = false;
@@ -234,7 +234,7 @@ table_of(const struct nlmsghdr *hdr)
 }
 
 void
-nft_note_features(struct nft_batch *batch, const char *text)
+nft_record_features(struct nft_batch *batch, const char *text)
 {
 	for (size_t i = 0; i < NFT_FEATURES; i++)
 		if (batch->first_use[i] == 0 &&
@@ -289,7 +289,7 @@ nft_send(const struct nft_batch *batch, size_t len, struct reason *why)
 		reason_set(why, CAUSE_NO_NFTABLES);
 		return false;
 	}
-	talk(batch->messages, len, &answer);
+	transact(batch->messages, len, &answer);
 	if (answer.ended)
 		return true;
 	hdr = (const void *)(batch->messages + answer.refused);
@@ -305,7 +305,7 @@ nft_send(const struct nft_batch *batch, size_t len, struct reason *why)
 }
 
 static void
-note_change(const struct nlmsghdr *hdr, void *arg)
+change_cb(const struct nlmsghdr *hdr, void *arg)
 {
 	struct watch *watch = arg;
 	const char *table;
@@ -319,19 +319,19 @@ note_change(const struct nlmsghdr *hdr, void *arg)
 		nft.same_hooks = false;
 	for (size_t i = 0; i < watch->n; i++)
 		if (strcmp(table, watch->tables[i]) == 0)
-			watch->disturbed |= 1U << i;
+			watch->external_change |= 1U << i;
 }
 
 unsigned
-nft_disturbed(const char *const *tables, size_t n, bool *lost)
+nft_external_changes(const char *const *tables, size_t n, bool *lost)
 {
 	struct watch watch = {tables, n};
 
-	if (!receive(nft.monitor, note_change, &watch)) {
+	if (!receive(nft.monitor, change_cb, &watch)) {
 		*lost = true;
 		nft.same_hooks = false;
 	}
-	return watch.disturbed;
+	return watch.external_change;
 }
 
 bool
@@ -361,7 +361,7 @@ ask(uint16_t type, uint16_t flags, uint8_t family, const char *table,
 		    hdr, sizeof(buf), NFTA_TABLE_NAME, table)) &&
 	    (name == NULL ||
 		mnl_attr_put_strz_check(hdr, sizeof(buf), attribute, name)))
-		talk(hdr, hdr->nlmsg_len, &answer);
+		transact(hdr, hdr->nlmsg_len, &answer);
 	return answer;
 }
 
@@ -453,7 +453,7 @@ nft_has_set(uint8_t family, const char *table, const char *set)
 }
 
 static void
-note_time(const struct nft_element *element, void *left)
+time_cb(const struct nft_element *element, void *left)
 {
 	*(uint64_t *)left = element->expires + 1;
 }
@@ -468,7 +468,7 @@ nft_time_left(uint8_t family, const char *table, const char *set,
 	struct nlmsghdr *hdr =
 	    nftnl_nlmsg_build_hdr(buf, NFT_MSG_GETSETELEM, family, 0, 0);
 	uint64_t left = 0;
-	struct element_visitor visit = {note_time, &left};
+	struct element_visitor visit = {time_cb, &left};
 	struct nlattr *nests[3];
 
 	mnl_attr_put_strz(hdr, NFTA_SET_ELEM_LIST_TABLE, table);
@@ -478,6 +478,7 @@ nft_time_left(uint8_t family, const char *table, const char *set,
 	mnl_attr_put(hdr, NFTA_DATA_VALUE, key->len, key->data);
 	for (size_t i = 0; i < 3; i++)
 		mnl_attr_nest_end(hdr, nests[i]);
-	talk(hdr, hdr->nlmsg_len, &(struct answer){report_elements, &visit});
+	transact(
+	    hdr, hdr->nlmsg_len, &(struct answer){report_elements, &visit});
 	return left;
 }

@@ -34,7 +34,7 @@ struct nft_batch {
 	uint8_t family;
 	char table[NFT_TABLE_MAXNAMELEN];
 	char *messages;
-	size_t len, room;
+	size_t len, capacity;
 	size_t last; /* offset of the last message */
 	/* elements that wait to be written as one message, or NULL */
 	struct nftnl_set *elements;
@@ -82,11 +82,11 @@ int nft_fd(void);
  * if the kernel dropped messages, because there were too many; any table may
  * have changed then.
  */
-unsigned nft_disturbed(const char *const *tables, size_t n, bool *lost);
+unsigned nft_external_changes(const char *const *tables, size_t n, bool *lost);
 /*
  * Returns true if, since the last call, no other program has added or changed a
  * chain with a hook. Deletions do not count. Returns false if that is unknown,
- * because nft_disturbed() has not read all reports.
+ * because nft_external_changes() has not read all reports.
  */
 bool nft_same_hooks(void);
 

@@ -55,7 +55,7 @@ static const struct type types[] = {
 };
 
 static bool have(struct nft_batch *, bool);
-static bool make_room(struct nft_batch *);
+static bool reserve(struct nft_batch *);
 static struct nlmsghdr *begin_message(struct nft_batch *, uint16_t, uint16_t);
 static void put_elements(struct nft_batch *);
 static void put_named(struct nft_batch *, uint16_t, uint16_t, const char *);
@@ -86,9 +86,9 @@ have(struct nft_batch *batch, bool allocated)
  * transaction has failed.
  */
 static bool
-make_room(struct nft_batch *batch)
+reserve(struct nft_batch *batch)
 {
-	size_t room;
+	size_t capacity;
 	char *messages;
 
 	if (batch->failure.cause != CAUSE_NONE)
@@ -99,13 +99,14 @@ make_room(struct nft_batch *batch)
 
 		batch->len = batch->last + last->nlmsg_len;
 	}
-	if (batch->room - batch->len >= MESSAGE_MAX)
+	if (batch->capacity - batch->len >= MESSAGE_MAX)
 		return true;
-	room = 2 * batch->len + MESSAGE_MAX + MESSAGE_MAX / 8;
-	if (!have(batch, (messages = realloc(batch->messages, room)) != NULL))
+	capacity = 2 * batch->len + MESSAGE_MAX + MESSAGE_MAX / 8;
+	if (!have(
+		batch, (messages = realloc(batch->messages, capacity)) != NULL))
 		return false;
 	batch->messages = messages;
-	batch->room = room;
+	batch->capacity = capacity;
 	return true;
 }
 
@@ -113,7 +114,7 @@ make_room(struct nft_batch *batch)
 static struct nlmsghdr *
 begin_message(struct nft_batch *batch, uint16_t type, uint16_t flags)
 {
-	if (!make_room(batch))
+	if (!reserve(batch))
 		return NULL;
 	batch->last = batch->len;
 	return nftnl_nlmsg_build_hdr(batch->messages + batch->last, type,
@@ -146,7 +147,7 @@ nft_begin(struct nft_batch *batch, uint8_t family, const char *table)
 	memset(batch, 0, sizeof(*batch));
 	batch->family = family;
 	strlcpy(batch->table, table, sizeof(batch->table));
-	if (make_room(batch))
+	if (reserve(batch))
 		nftnl_batch_begin(batch->messages, 0);
 }
 
@@ -165,7 +166,7 @@ nft_commit(struct nft_batch *batch, struct reason *why)
 	bool done = false;
 
 	put_elements(batch);
-	if (!make_room(batch))
+	if (!reserve(batch))
 		*why = batch->failure;
 	else if (batch->last == 0)
 		done = true;
@@ -203,7 +204,7 @@ void
 nft_remove_table(struct nft_batch *batch)
 {
 	put_named(batch, NFT_MSG_NEWTABLE, 0, NULL);
-	nft_note_features(batch,
+	nft_record_features(batch,
 	    batch->family == NFPROTO_BRIDGE ? "bridge table" : "inet table");
 	put_named(batch, NFT_MSG_DELTABLE, 0, NULL);
 }
@@ -260,7 +261,7 @@ nft_add_hook(struct nft_batch *batch, const char *name, const char *type,
 		    (void *)(batch->messages + batch->last), chain);
 	nftnl_chain_free(chain);
 	if (strcmp(type, "nat") == 0)
-		nft_note_features(batch, "nat hook");
+		nft_record_features(batch, "nat hook");
 }
 
 void
@@ -334,7 +335,7 @@ read_type(const char **text, struct type *type)
 static bool
 describe_set(struct nftnl_set *set, const char *text, uint32_t flags)
 {
-	struct nftnl_udata_buf *notes;
+	struct nftnl_udata_buf *udata;
 	struct type key, value = {0};
 	bool done;
 
@@ -351,16 +352,16 @@ describe_set(struct nftnl_set *set, const char *text, uint32_t flags)
 		flags |= NFT_SET_MAP;
 	}
 	nftnl_set_set_u32(set, NFTNL_SET_FLAGS, flags);
-	if (*text != '\0' || (notes = nftnl_udata_buf_alloc(32)) == NULL)
+	if (*text != '\0' || (udata = nftnl_udata_buf_alloc(32)) == NULL)
 		return false;
-	nftnl_udata_put_u32(notes, NFTNL_UDATA_SET_KEYBYTEORDER, key.order);
+	nftnl_udata_put_u32(udata, NFTNL_UDATA_SET_KEYBYTEORDER, key.order);
 	if (flags & NFT_SET_MAP)
 		nftnl_udata_put_u32(
-		    notes, NFTNL_UDATA_SET_DATABYTEORDER, value.order);
+		    udata, NFTNL_UDATA_SET_DATABYTEORDER, value.order);
 	done =
 	    nftnl_set_set_data(set, NFTNL_SET_USERDATA,
-		nftnl_udata_buf_data(notes), nftnl_udata_buf_len(notes)) == 0;
-	nftnl_udata_buf_free(notes);
+		nftnl_udata_buf_data(udata), nftnl_udata_buf_len(udata)) == 0;
+	nftnl_udata_buf_free(udata);
 	return done;
 }
 
@@ -468,7 +469,7 @@ nft_add_element(
 {
 	struct nftnl_set_elem *elem =
 	    new_element(batch, NFT_MSG_NEWSETELEM, set, &element->key, false);
-	char note[2 + NAME_MAX_LEN + 1] = {NFT_COMMENT};
+	char comment[2 + NAME_MAX_LEN + 1] = {NFT_COMMENT};
 
 	if (elem == NULL)
 		return;
@@ -492,12 +493,12 @@ nft_add_element(
 	if (element->comment != NULL) {
 		uint32_t len;
 
-		strlcpy(note + 2, element->comment, sizeof(note) - 2);
-		len = (uint32_t)strlen(note + 2) + 1;
-		note[1] = (char)len;
+		strlcpy(comment + 2, element->comment, sizeof(comment) - 2);
+		len = (uint32_t)strlen(comment + 2) + 1;
+		comment[1] = (char)len;
 		have(batch,
 		    nftnl_set_elem_set(
-			elem, NFTNL_SET_ELEM_USERDATA, note, 2 + len) == 0);
+			elem, NFTNL_SET_ELEM_USERDATA, comment, 2 + len) == 0);
 	}
 }
 

@@ -20,7 +20,7 @@ bool nft_send(const struct nft_batch *batch, size_t len, struct reason *why);
  * Records the optional features that the last message needs. "text" is its
  * rule, or its kind of table or hook.
  */
-void nft_note_features(struct nft_batch *batch, const char *text);
+void nft_record_features(struct nft_batch *batch, const char *text);
 /* Makes the transaction fail, unless it has failed already. */
 void nft_fail(struct nft_batch *batch, const char *what, const char *text);
 /*

@@ -182,8 +182,8 @@ static void mask(struct rule *, const struct nft_key *);
 static void load_field(struct rule *, const struct field *, uint32_t);
 static void load_meta(struct rule *, uint32_t);
 static void load(struct rule *, const struct key *);
-static struct nftnl_expr *look_up(struct rule *, const char *, bool);
-static bool look_up_map(struct rule *, uint32_t);
+static struct nftnl_expr *lookup(struct rule *, const char *, bool);
+static bool lookup_map(struct rule *, uint32_t);
 static bool match_list(struct rule *, const struct field *, bool);
 static bool match_prefix(struct rule *, const struct field *, bool);
 static bool match_value(struct rule *, const struct field *, bool, bool);
@@ -477,7 +477,7 @@ load(struct rule *rule, const struct key *key)
 }
 
 static struct nftnl_expr *
-look_up(struct rule *rule, const char *set, bool negated)
+lookup(struct rule *rule, const char *set, bool negated)
 {
 	struct nftnl_expr *expr = add(rule, "lookup");
 
@@ -491,14 +491,14 @@ look_up(struct rule *rule, const char *set, bool negated)
 
 /* Parses "@MAP", and loads the map's value into the register "to". */
 static bool
-look_up_map(struct rule *rule, uint32_t to)
+lookup_map(struct rule *rule, uint32_t to)
 {
 	char word[WORD_MAX];
 
 	if (!take_word(rule, word) || word[0] != '@')
 		return false;
 	nftnl_expr_set_u32(
-	    look_up(rule, word + 1, false), NFTNL_EXPR_LOOKUP_DREG, to);
+	    lookup(rule, word + 1, false), NFTNL_EXPR_LOOKUP_DREG, to);
 	return true;
 }
 
@@ -527,7 +527,7 @@ match_list(struct rule *rule, const struct field *field, bool negated)
 		else
 			nft_add_element(rule->batch, NFT_ANONYMOUS,
 			    &(struct nft_element){list[i].first});
-	nftnl_expr_set_u32(look_up(rule, NFT_ANONYMOUS, negated),
+	nftnl_expr_set_u32(lookup(rule, NFT_ANONYMOUS, negated),
 	    NFTNL_EXPR_LOOKUP_SET_ID, rule->batch->nsets);
 	return true;
 }
@@ -600,7 +600,7 @@ assign(struct rule *rule, const struct field *field)
 
 	if (take_key(rule, &key)) {
 		load(rule, &key);
-		if (!take(rule, "map") || !look_up_map(rule, REGISTER))
+		if (!take(rule, "map") || !lookup_map(rule, REGISTER))
 			return false;
 	} else if (take_range(rule, field, &range)) {
 		expr = add(rule, "immediate");
@@ -637,7 +637,7 @@ match(struct rule *rule)
 		return assign(rule, field);
 	load(rule, &key);
 	if (take(rule, "vmap"))
-		return look_up_map(rule, NFT_REG_VERDICT);
+		return lookup_map(rule, NFT_REG_VERDICT);
 	if (key.n == 1 && take(rule, "&")) {
 		if (!take_range(rule, field, &bits))
 			return false;
@@ -647,7 +647,7 @@ match(struct rule *rule)
 	if ((negated = take(rule, "!=")) || take(rule, "=="))
 		plain = false;
 	if (rule->rest[0] == '@' && take_word(rule, word)) {
-		look_up(rule, word + 1, negated);
+		lookup(rule, word + 1, negated);
 		return true;
 	}
 	if (key.n > 1)
@@ -845,7 +845,7 @@ put_rule(struct nft_batch *batch, const char *chain, uint16_t flags,
 		nft_fail(batch, "cannot translate this rule", text);
 	nft_put_rule(
 	    batch, NFT_MSG_NEWRULE, NLM_F_CREATE | flags, chain, rule.made);
-	nft_note_features(batch, text);
+	nft_record_features(batch, text);
 }
 
 void

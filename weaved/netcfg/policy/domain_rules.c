@@ -20,7 +20,7 @@
 #define MAY_MATCH "0x20"
 #define WAS_HELD "0x40"
 
-struct heir {
+struct successor {
 	struct nft_batch *batch;
 	bool kept;
 	char set[NAME_SIZE];
@@ -104,7 +104,7 @@ domain_probe(struct reason *why)
 
 /* NodeLocal DNSCache answers from this host, without connection tracking. */
 void
-domain_frame(struct nft_batch *batch, const struct script_conf *conf)
+domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	const struct settings *set = child_settings();
 	char net[IPNET_STRLEN];
@@ -121,7 +121,7 @@ domain_frame(struct nft_batch *batch, const struct script_conf *conf)
 		const bool ipv6 = set->policy_dns[i].family == AF_INET6;
 		const char *ip = families[ipv6].ip;
 
-		if (ipv6 && conf->twins.prefix.family == 0)
+		if (ipv6 && conf->ip6map.prefix.family == 0)
 			continue;
 		ipnet_format(&set->policy_dns[i], net);
 		nft_add_rule(batch, DOMAIN_CHAIN,
@@ -154,13 +154,13 @@ domain_sets(struct nft_batch *batch, const struct domain_id *id, bool add)
 static void
 inherit(const struct nft_element *element, void *arg)
 {
-	const struct heir *heir = arg;
+	const struct successor *successor = arg;
 	struct nft_element copy = {
 	    element->key, .expires = MAX(element->expires, 20)};
 
 	copy.timeout =
-	    MAX(copy.expires, heir->kept * UINT64_C(60000) * KEPT_MINUTES);
-	nft_add_element(heir->batch, heir->set, &copy);
+	    MAX(copy.expires, successor->kept * UINT64_C(60000) * KEPT_MINUTES);
+	nft_add_element(successor->batch, successor->set, &copy);
 }
 
 void
@@ -168,10 +168,11 @@ domain_inherit(
     struct nft_batch *batch, const char *table, const struct domain_id *id)
 {
 	for (int i = 0; i < 4; i++) {
-		struct heir heir = {batch, i / 2};
+		struct successor successor = {batch, i / 2};
 
 		nft_each_element(NFPROTO_INET, table,
-		    set_name(id, heir.kept, i % 2, heir.set), inherit, &heir);
+		    set_name(id, successor.kept, i % 2, successor.set), inherit,
+		    &successor);
 	}
 }
 

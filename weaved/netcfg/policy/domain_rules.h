@@ -17,10 +17,10 @@
 #define DOMAIN_FULL "names_full"
 #define DOMAIN_FLOOD "names_flood"
 
-/* Returns the value for script_conf.queue, or NULL and the reason. */
+/* Returns the value for ruleset_conf.queue, or NULL and the reason. */
 const char *domain_probe(struct reason *why);
-/* Adds what all patterns share to the table of script_table(). */
-void domain_frame(struct nft_batch *batch, const struct script_conf *conf);
+/* Adds what all patterns share to the table of ruleset_table(). */
+void domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf);
 void domain_sets(struct nft_batch *batch, const struct domain_id *id, bool add);
 /* Adds the elements that a pattern has in another table. */
 void domain_inherit(

@@ -18,19 +18,19 @@
 #define TTL_MAX 86400 /* s */
 #define HELD_MAX 8192 /* packets; more than the burst of one pod */
 #define WARN_MS 60000 /* how long a loss is reported */
-#define PATIENCE_MS 5000 /* timeout for the parent's socket, ms */
+#define TIMEOUT_MS 5000 /* timeout for the parent's socket, ms */
 #define REQUEST_SIZE 128
 
 static struct {
 	int socket; /* only the learner reads from it */
 	struct pipe *pipe;
-	bool told, wanted, bound;
+	bool requested, wanted, bound;
 	uint32_t error; /* errno of binding the queue */
 	uint64_t asked_at, full_until, lost_until; /* ms */
 } learner = {-1};
 
 static void set_socket(int);
-static void tell_parent(void);
+static void notify_parent(void);
 static struct nlmsghdr *begin_request(uint16_t);
 static void bind_queue(void);
 static void learner_ended(void *, enum pipe_end);
@@ -58,9 +58,9 @@ set_socket(int fd)
 }
 
 static void
-tell_parent(void)
+notify_parent(void)
 {
-	learner.told = true;
+	learner.requested = true;
 	child_send(
 	    IMSG_LEARN, 0, &(uint32_t){learner.wanted}, sizeof(uint32_t));
 }
@@ -73,7 +73,7 @@ domains_want(bool wanted)
 	learner.wanted = wanted;
 	learner.asked_at = proc_now();
 	set_socket(-1);
-	tell_parent();
+	notify_parent();
 }
 
 static struct nlmsghdr *
@@ -120,7 +120,7 @@ static void
 learner_ended(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
-		child_distrust(PROC_LEARNER);
+		child_protocol_error(PROC_LEARNER);
 	pipe_free(learner.pipe);
 	learner.pipe = NULL;
 }
@@ -146,9 +146,10 @@ handle_learned(void *arg, struct imsg *imsg)
 		learner_ended(NULL, PIPE_BROKEN);
 		return;
 	}
-	for (size_t i = 0; i < learned->nids && filter_table() != NULL; i++)
-		if (!domain_admit(filter_table(), &learned->ids[i], learned,
-			1000 * seconds))
+	for (size_t i = 0; i < learned->nids && ruleset_sync_table() != NULL;
+	    i++)
+		if (!domain_admit(ruleset_sync_table(), &learned->ids[i],
+			learned, 1000 * seconds))
 			learner.full_until = proc_now() + WARN_MS;
 }
 
@@ -192,11 +193,11 @@ check(struct finding_slot *slot, const char *live)
 	    (now < learner.lost_until);
 	struct reason why = {0};
 
-	if (learner.socket == -1 && now > learner.asked_at + PATIENCE_MS) {
+	if (learner.socket == -1 && now > learner.asked_at + TIMEOUT_MS) {
 		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
 		    "the nflog groups %d and %d are taken, or CONFIG_NETFILTER_NETLINK_LOG is missing",
 		    DOMAIN_GROUP, DOMAIN_GROUP + 1);
-		tell_parent();
+		notify_parent();
 	} else if (learner.error != 0)
 		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
 		    "nfqueue %d is taken, or CONFIG_NETFILTER_NETLINK_QUEUE is missing",
@@ -226,9 +227,9 @@ domains_check(void)
 	 * Notify the parent once in any case: it may be collecting DNS answers
 	 * that nobody needs.
 	 */
-	if (!learner.told)
-		tell_parent();
-	if (learner.wanted && filter_table() != NULL)
-		check(&slot, filter_table());
+	if (!learner.requested)
+		notify_parent();
+	if (learner.wanted && ruleset_sync_table() != NULL)
+		check(&slot, ruleset_sync_table());
 	finding_commit(&slot);
 }

@@ -11,7 +11,7 @@
  * and the index at which to insert such an element.
  */
 static bool find(const void *, size_t, size_t, uint32_t, size_t *);
-static void *make_room(void *, size_t *, size_t, size_t, size_t);
+static void *reserve(void *, size_t *, size_t, size_t, size_t);
 static uint64_t key(uint32_t, const struct policy_member *);
 static size_t find_key(const struct mirror_set *, uint64_t);
 static bool fits(const struct mirror_set *, uint64_t);
@@ -27,7 +27,7 @@ static bool rule_fits(const struct mirror *, const struct policy_rule *);
 static void count_refs(struct mirror *, const struct policy_rule *, int);
 static int add_rules(struct mirror *, const struct policy_rules *);
 static int remove_chain(struct mirror *, uint32_t);
-static bool goes_to(const struct mirror *, uint32_t, uint32_t);
+static bool is_chain_for(const struct mirror *, uint32_t, uint32_t);
 static int change_pod(struct mirror *, const struct policy_pod *);
 
 struct mirror *
@@ -54,11 +54,11 @@ mirror_free(struct mirror *mirror)
 }
 
 static bool
-find(const void *list, size_t n, size_t size, uint32_t number, size_t *place)
+find(const void *list, size_t n, size_t size, uint32_t number, size_t *pos)
 {
-	*place = array_place(list, n, size, 0, sizeof(number), number);
-	return *place < n &&
-	    memcmp((const uint8_t *)list + *place * size, &number,
+	*pos = array_lower_bound(list, n, size, 0, sizeof(number), number);
+	return *pos < n &&
+	    memcmp((const uint8_t *)list + *pos * size, &number,
 		sizeof(number)) == 0;
 }
 
@@ -68,19 +68,19 @@ find(const void *list, size_t n, size_t size, uint32_t number, size_t *place)
  * left unused.
  */
 static void *
-make_room(void *list, size_t *room, size_t n, size_t more, size_t size)
+reserve(void *list, size_t *capacity, size_t n, size_t more, size_t size)
 {
 	size_t want = n + more;
 	void *grown;
 
-	if (want <= *room)
+	if (want <= *capacity)
 		return list;
-	if (want < *room + *room / 8)
-		want = *room + *room / 8;
+	if (want < *capacity + *capacity / 8)
+		want = *capacity + *capacity / 8;
 	if (want < 4)
 		want = 4;
 	if ((grown = reallocarray(list, want, size)) != NULL)
-		*room = want;
+		*capacity = want;
 	return grown;
 }
 
@@ -112,7 +112,7 @@ find_key(const struct mirror_set *set, uint64_t wanted)
 	/* Most members are added in ascending order. */
 	if (set->n == 0 || set->members[set->n - 1] < wanted)
 		return set->n;
-	return ARRAY_PLACE(set->members, set->n, wanted);
+	return ARRAY_LOWER_BOUND(set->members, set->n, wanted);
 }
 
 /* Returns true if the member is not in the set and overlaps no range there. */
@@ -171,8 +171,8 @@ add_set(struct mirror *mirror, const struct policy_set *message)
 		return EINVAL;
 	if (mirror->nsets == POLICY_SETS_MAX)
 		return ENOSPC;
-	sets = make_room(
-	    mirror->sets, &mirror->sets_room, mirror->nsets, 1, sizeof(*sets));
+	sets = reserve(mirror->sets, &mirror->sets_capacity, mirror->nsets, 1,
+	    sizeof(*sets));
 	if (sets == NULL)
 		return ENOMEM;
 	mirror->sets = sets;
@@ -220,8 +220,8 @@ add_members(struct mirror *mirror, struct mirror_set *set,
 
 	if (mirror->members + message->n > POLICY_TOTAL_MEMBERS_MAX)
 		return ENOSPC;
-	members = make_room(
-	    set->members, &set->room, set->n, message->n, sizeof(*members));
+	members = reserve(
+	    set->members, &set->capacity, set->n, message->n, sizeof(*members));
 	if (members == NULL)
 		return ENOMEM;
 	set->members = members;
@@ -306,8 +306,8 @@ add_ranges(struct mirror *mirror, const struct policy_ranges *message)
 		return EINVAL;
 	if (mirror->members + message->n > POLICY_TOTAL_MEMBERS_MAX)
 		return ENOSPC;
-	ranges = make_room(
-	    set->ranges, &set->room, set->n, message->n, sizeof(*ranges));
+	ranges = reserve(
+	    set->ranges, &set->capacity, set->n, message->n, sizeof(*ranges));
 	if (ranges == NULL)
 		return ENOMEM;
 	set->ranges = ranges;
@@ -374,7 +374,7 @@ add_rules(struct mirror *mirror, const struct policy_rules *message)
 	if (mirror->rules + message->n > POLICY_TOTAL_RULES_MAX ||
 	    (!known && mirror->nchains == POLICY_CHAINS_MAX))
 		return ENOSPC;
-	chains = make_room(mirror->chains, &mirror->chains_room,
+	chains = reserve(mirror->chains, &mirror->chains_capacity,
 	    mirror->nchains, 1, sizeof(*chains));
 	if (chains == NULL)
 		return ENOMEM;
@@ -427,7 +427,7 @@ remove_chain(struct mirror *mirror, uint32_t number)
 
 /* Returns true if "number" is 0 or the number of a chain for this direction. */
 static bool
-goes_to(const struct mirror *mirror, uint32_t number, uint32_t egress)
+is_chain_for(const struct mirror *mirror, uint32_t number, uint32_t egress)
 {
 	const struct mirror_chain *chain = mirror_chain(mirror, number);
 
@@ -442,8 +442,8 @@ change_pod(struct mirror *mirror, const struct policy_pod *message)
 	size_t i;
 
 	known = find(pods, mirror->npods, sizeof(*pods), message->addr, &i);
-	if (!goes_to(mirror, message->ingress, 0) ||
-	    !goes_to(mirror, message->egress, 1) || (!known && !isolated))
+	if (!is_chain_for(mirror, message->ingress, 0) ||
+	    !is_chain_for(mirror, message->egress, 1) || (!known && !isolated))
 		return EINVAL;
 	if (!isolated) {
 		memmove(&pods[i], &pods[i + 1],
@@ -453,8 +453,8 @@ change_pod(struct mirror *mirror, const struct policy_pod *message)
 	if (!known) {
 		if (mirror->npods == POLICY_PODS_MAX)
 			return ENOSPC;
-		pods = make_room(
-		    pods, &mirror->pods_room, mirror->npods, 1, sizeof(*pods));
+		pods = reserve(pods, &mirror->pods_capacity, mirror->npods, 1,
+		    sizeof(*pods));
 		if (pods == NULL)
 			return ENOMEM;
 		mirror->pods = pods;

@@ -18,7 +18,7 @@ struct mirror_set {
 	uint32_t kind; /* enum policy_kind */
 	size_t refs; /* how often rules refer to the set */
 	size_t n;
-	size_t room;
+	size_t capacity;
 	/*
 	 * Members in ascending order. The upper half of a member is an address.
 	 * The lower half depends on "kind": the last address of the range that
@@ -49,7 +49,7 @@ struct mirror {
 	size_t members; /* number of members in all sets together */
 	size_t rules; /* number of rules in all chains together */
 	size_t domains; /* number of sets of the kind POLICY_DOMAIN */
-	size_t sets_room, chains_room, pods_room;
+	size_t sets_capacity, chains_capacity, pods_capacity;
 };
 
 struct mirror *mirror_new(void);

@@ -30,13 +30,13 @@ struct entry {
 struct isolated_port {
 	int index;
 	int peer, nsid; /* the other end, see struct netlink_link */
-	struct policy_port told;
+	struct policy_port reported;
 	/* the next port into the same namespace; they form a ring */
 	size_t sibling;
 };
 
 struct scan {
-	const struct script_conf *conf;
+	const struct ruleset_conf *conf;
 	int bridge;
 	struct isolated_port *ports; /* by ascending index */
 	size_t n;
@@ -60,12 +60,12 @@ static bool read_port(struct netlink *, struct scan *, struct isolated_port *);
 static void link_siblings(struct scan *);
 static void write_own(
     struct nft_batch *, const char *, const char *, const char *);
-static void write_rules(struct nft_batch *, const struct script_conf *);
+static void write_rules(struct nft_batch *, const struct ruleset_conf *);
 static void write_element(
     struct nft_batch *, const char *, struct nft_element, bool);
-static void write_entry(
-    struct nft_batch *, const struct script_conf *, const struct entry *, bool);
-static void write_missing(struct nft_batch *, const struct script_conf *,
+static void write_entry(struct nft_batch *, const struct ruleset_conf *,
+    const struct entry *, bool);
+static void write_missing(struct nft_batch *, const struct ruleset_conf *,
     const struct entry *, size_t, const struct entry *, size_t, bool);
 static void add_own(struct entry *, struct policy_pod, struct policy_pod);
 static void fill_entry(
@@ -89,7 +89,8 @@ keep_port(void *arg, const struct netlink_link *link)
 static const struct isolated_port *
 find_port(const struct scan *scan, int index)
 {
-	size_t i = ARRAY_PLACE_BY(scan->ports, scan->n, index, (uint32_t)index);
+	size_t i =
+	    ARRAY_LOWER_BOUND_BY(scan->ports, scan->n, index, (uint32_t)index);
 
 	return i < scan->n && scan->ports[i].index == index ? &scan->ports[i]
 							    : NULL;
@@ -104,7 +105,7 @@ keep_address(void *arg, const struct ipnet *address)
 	struct ipnet net = *address;
 	uint32_t addr;
 
-	twin_undo(&scan->conf->twins, &net);
+	ip6_unmap(&scan->conf->ip6map, &net);
 	addr = net.family == AF_INET ? ipnet_ipv4(&net) : 0;
 	for (size_t i = 0; i < port->n; i++)
 		if (port->addrs[i] == addr)
@@ -115,7 +116,7 @@ keep_address(void *arg, const struct ipnet *address)
 }
 
 /*
- * Fills in port->told. A pod with NET_ADMIN can choose the addresses of its
+ * Fills in port->reported. A pod with NET_ADMIN can choose the addresses of its
  * end, so they are read only if the port label has none, and only once.
  *
  * Returns false for a new port whose pod has no address yet: it must be able to
@@ -126,28 +127,31 @@ read_port(
     struct netlink *netlink, struct scan *scan, struct isolated_port *port)
 {
 	const struct isolated_port *known = find_port(&table.last, port->index);
-	struct policy_port *told = scan->port = &port->told;
-	struct port_note note;
+	struct policy_port *reported = scan->port = &port->reported;
+	struct port_label label;
 
-	if (link_cache_note(port->index, &note) == -1) {
+	if (link_cache_label(port->index, &label) == -1) {
 		if (known != NULL)
-			*told = known->told;
+			*reported = known->reported;
 		return known != NULL;
 	}
-	told->key = POLICY_PORT_KEY(port->index);
-	told->sandbox = (uint32_t)(port->nsid - NETLINK_NSID_NONE);
-	told->noted = note.naddresses > 0;
-	strlcpy(told->namespace, note.namespace, sizeof(told->namespace));
-	strlcpy(told->name, note.name, sizeof(told->name));
-	for (size_t i = 0; i < note.naddresses; i++)
-		keep_address(scan, &note.addresses[i]);
-	if (told->noted)
+	reported->key = POLICY_PORT_KEY(port->index);
+	reported->sandbox = (uint32_t)(port->nsid - NETLINK_NSID_NONE);
+	reported->labelled = label.naddresses > 0;
+	strlcpy(
+	    reported->namespace, label.namespace, sizeof(reported->namespace));
+	strlcpy(reported->name, label.name, sizeof(reported->name));
+	for (size_t i = 0; i < label.naddresses; i++)
+		keep_address(scan, &label.addresses[i]);
+	if (reported->labelled)
 		return true;
-	if (known == NULL && note.has_mac && note.namespace[0] != '\0')
+	if (known == NULL && label.has_mac && label.namespace[0] != '\0')
 		return false;
-	if (known != NULL && !known->told.noted && known->told.n > 0) {
-		told->n = known->told.n;
-		memcpy(told->addrs, known->told.addrs, sizeof(told->addrs));
+	if (known != NULL && !known->reported.labelled &&
+	    known->reported.n > 0) {
+		reported->n = known->reported.n;
+		memcpy(reported->addrs, known->reported.addrs,
+		    sizeof(reported->addrs));
 	} else
 		netlink_list_addresses(
 		    netlink, port->nsid, port->peer, keep_address, scan);
@@ -164,11 +168,11 @@ link_siblings(struct scan *scan)
 	uint16_t last[POD_PORTS_MAX + 1] = {0};
 
 	for (size_t i = 0; i < scan->n; i++) {
-		const uint32_t sandbox = scan->ports[i].told.sandbox;
+		const uint32_t sandbox = scan->ports[i].reported.sandbox;
 		uint16_t *slot = &last[sandbox % (POD_PORTS_MAX + 1)];
 		size_t j = sandbox == 0 ? 0 : *slot;
 
-		while (j > 0 && scan->ports[j - 1].told.sandbox != sandbox)
+		while (j > 0 && scan->ports[j - 1].reported.sandbox != sandbox)
 			j--;
 		scan->ports[i].sibling = j > 0 ? scan->ports[j - 1].sibling : i;
 		if (j > 0)
@@ -178,7 +182,7 @@ link_siblings(struct scan *scan)
 }
 
 bool
-ports_scan(struct netlink *netlink, const struct script_conf *conf,
+ports_scan(struct netlink *netlink, const struct ruleset_conf *conf,
     ports_listener *changed)
 {
 	struct scan scan = {conf}, before = table.last;
@@ -201,16 +205,16 @@ ports_scan(struct netlink *netlink, const struct script_conf *conf,
 	table.last = scan;
 	for (size_t i = 0; i < before.n; i++)
 		if (find_port(&scan, before.ports[i].index) == NULL) {
-			before.ports[i].told.gone = 1;
-			changed(&before.ports[i].told, false);
+			before.ports[i].reported.gone = 1;
+			changed(&before.ports[i].reported, false);
 		}
 	for (size_t i = 0; i < scan.n; i++) {
-		const struct policy_port *told = &scan.ports[i].told;
+		const struct policy_port *reported = &scan.ports[i].reported;
 
 		known = find_port(&before, scan.ports[i].index);
 		if (known == NULL ||
-		    memcmp(&known->told, told, sizeof(*told)) != 0)
-			changed(told, known == NULL && table.scanned);
+		    memcmp(&known->reported, reported, sizeof(*reported)) != 0)
+			changed(reported, known == NULL && table.scanned);
 	}
 	free(before.ports);
 	table.scanned = true;
@@ -221,14 +225,14 @@ void
 ports_list(void (*found)(const struct policy_port *))
 {
 	for (size_t i = 0; i < table.last.n; i++)
-		found(&table.last.ports[i].told);
+		found(&table.last.ports[i].reported);
 }
 
 bool
 ports_have(uint32_t key)
 {
 	for (size_t i = 0; i < table.last.n; i++)
-		if (table.last.ports[i].told.key == key)
+		if (table.last.ports[i].reported.key == key)
 			return true;
 	return false;
 }
@@ -252,9 +256,9 @@ write_own(struct nft_batch *batch, const char *chain, const char *port,
  * bridges.
  */
 static void
-write_rules(struct nft_batch *batch, const struct script_conf *conf)
+write_rules(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
-	script_replace(batch, conf);
+	ruleset_replace(batch, conf);
 	nft_add_set(batch, "ports", "iface_index", 0, 0);
 	nft_add_set(batch, "ingress", "iface_index", 0, 0);
 	nft_add_set(batch, "egress", "iface_index", 0, 0);
@@ -290,12 +294,12 @@ write_rules(struct nft_batch *batch, const struct script_conf *conf)
 	 * This frame's sender was not checked, because its IP destination is
 	 * this host. It must not be bridged to a pod.
 	 */
-	nft_add_rule(batch, "frames", SCRIPT_IS_FROM " drop");
+	nft_add_rule(batch, "frames", RULESET_IS_FROM " drop");
 	nft_add_rule(batch, "frames", "meta priority set oif map @receiver");
 
 	nft_add_hook(batch, "routed", "filter", NF_BR_LOCAL_OUT, PRIORITY);
 	nft_add_rule(
-	    batch, "routed", "meta priority != " SCRIPT_ROUTED " accept");
+	    batch, "routed", "meta priority != " RULESET_ROUTED " accept");
 	nft_add_rule(batch, "routed", "meta priority set 0");
 	write_own(batch, "routed", "oif", "daddr");
 	nft_add_rule(batch, "routed", "oif @ingress drop");
@@ -312,26 +316,26 @@ write_element(struct nft_batch *batch, const char *set,
 }
 
 static void
-write_entry(struct nft_batch *batch, const struct script_conf *conf,
+write_entry(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct entry *entry, bool add)
 {
 	const uint32_t to = POLICY_PORT_KEY(entry->index);
-	const uint32_t from = to | SCRIPT_FROM;
+	const uint32_t from = to | RULESET_FROM;
 	struct nft_element port = {0}, own;
 
 	nft_key_add(&port.key, &entry->index, sizeof(entry->index));
 	write_element(batch, "ports", port, add);
 	for (size_t i = 0; i < entry->nown; i++) {
-		const struct ipnet twin =
-		    twin_of(&conf->twins, entry->own[i], 32);
+		const struct ipnet addr6 =
+		    ip6_embed(&conf->ip6map, entry->own[i], 32);
 		const uint32_t addr = htonl(entry->own[i]);
 
 		own = port;
 		nft_key_add(&own.key, &addr, sizeof(addr));
 		write_element(batch, "own", own, add);
 		own = port;
-		nft_key_add(&own.key, twin.bytes, sizeof(twin.bytes));
-		if (twin.family != 0)
+		nft_key_add(&own.key, addr6.bytes, sizeof(addr6.bytes));
+		if (addr6.family != 0)
 			write_element(batch, "own6", own, add);
 	}
 	if (entry->ingress)
@@ -348,7 +352,7 @@ write_entry(struct nft_batch *batch, const struct script_conf *conf,
 
 /* Adds or deletes those of the n entries that are not among the m others. */
 static void
-write_missing(struct nft_batch *batch, const struct script_conf *conf,
+write_missing(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct entry *entries, size_t n, const struct entry *others, size_t m,
     bool add)
 {
@@ -381,22 +385,22 @@ static void
 fill_entry(
     struct entry *entry, const struct isolated_port *port, ports_chains *chains)
 {
-	const struct policy_pod pod = chains(port->told.key);
+	const struct policy_pod pod = chains(port->reported.key);
 	const struct isolated_port *from = port;
 
 	entry->index = port->index;
 	entry->ingress = pod.ingress != 0;
 	entry->egress = pod.egress != 0;
 	do {
-		for (size_t i = 0; i < from->told.n; i++)
-			add_own(entry, pod, chains(from->told.addrs[i]));
+		for (size_t i = 0; i < from->reported.n; i++)
+			add_own(entry, pod, chains(from->reported.addrs[i]));
 	} while ((from = &table.last.ports[from->sibling]) != port);
 }
 
 void
-ports_write(const struct script_conf *conf, ports_chains *chains, bool whole)
+ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 {
-	char name[SCRIPT_TABLE_MAX], text[CAUSE_TEXT_MAX];
+	char name[RULESET_TABLE_MAX], text[CAUSE_TEXT_MAX];
 	const size_t n = table.last.n;
 	struct entry *entries = calloc(n + 1, sizeof(*entries));
 	struct nft_batch batch;
@@ -406,7 +410,7 @@ ports_write(const struct script_conf *conf, ports_chains *chains, bool whole)
 		fatal("no memory for the ports of the bridge");
 	for (size_t i = 0; i < n; i++)
 		fill_entry(&entries[i], &table.last.ports[i], chains);
-	script_table_name(conf->bridge, SCRIPT_PORTS, name);
+	ruleset_table_name(conf->bridge, RULESET_PORTS, name);
 	if (table.made && !whole) {
 		nft_begin(&batch, NFPROTO_BRIDGE, name);
 		write_missing(
@@ -433,9 +437,9 @@ ports_write(const struct script_conf *conf, ports_chains *chains, bool whole)
 void
 ports_inherit(const char *bridge)
 {
-	char name[SCRIPT_TABLE_MAX];
+	char name[RULESET_TABLE_MAX];
 
-	script_table_name(bridge, SCRIPT_PORTS, name);
+	ruleset_table_name(bridge, RULESET_PORTS, name);
 	table.made = nft_has_chain(NFPROTO_BRIDGE, name, "senders");
 }
 
@@ -448,14 +452,14 @@ ports_problem(void)
 void
 ports_remove(const char *bridge)
 {
-	char name[SCRIPT_TABLE_MAX];
+	char name[RULESET_TABLE_MAX];
 	struct nft_batch batch;
 	struct reason why;
 
 	free(table.last.ports);
 	free(table.entries);
 	memset(&table, 0, sizeof(table));
-	script_table_name(bridge, SCRIPT_PORTS, name);
+	ruleset_table_name(bridge, RULESET_PORTS, name);
 	if (!nft_has_chain(NFPROTO_BRIDGE, name, "frames"))
 		return;
 	nft_begin(&batch, NFPROTO_BRIDGE, name);

@@ -30,7 +30,7 @@ typedef struct policy_pod ports_chains(uint32_t key);
  * Reads the ports, and calls changed() for each that has come, changed or gone.
  * Returns false if they cannot be read.
  */
-bool ports_scan(struct netlink *netlink, const struct script_conf *conf,
+bool ports_scan(struct netlink *netlink, const struct ruleset_conf *conf,
     ports_listener *changed);
 /* Calls found() for each port of the last scan. */
 void ports_list(void (*found)(const struct policy_port *));
@@ -40,7 +40,7 @@ bool ports_have(uint32_t key);
  * true or the kernel refuses them.
  */
 void ports_write(
-    const struct script_conf *conf, ports_chains *chains, bool whole);
+    const struct ruleset_conf *conf, ports_chains *chains, bool whole);
 /*
  * If the kernel has a table of an earlier process, makes ports_write() add to
  * it. Otherwise ports_write() will make a new one.

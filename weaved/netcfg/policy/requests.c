@@ -18,7 +18,7 @@
  * larger change a new table is built step by step, so that netcfg can answer
  * other requests meanwhile.
  */
-#define SCRIPT_MAX 5000
+#define RULESET_MAX 5000
 #define STAGED_MAX (16u << 20) /* maximum size of one change, bytes */
 #define COUNT_MS 10000 /* interval for reports of refused packets, ms */
 
@@ -62,7 +62,7 @@ static struct {
 	struct mirror *next;
 	/* the waiting messages, each as a "struct staged" and then its data */
 	uint8_t *staged;
-	size_t len, room;
+	size_t len, capacity;
 	size_t lines; /* number of set members and rules in waiting messages */
 } kube;
 
@@ -80,7 +80,7 @@ static void send_port(const struct policy_port *);
 static void send_state(void);
 static void count(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
-    handle_forbidden, handle_denied_ask, handle_exempt, handle_seen;
+    handle_forbidden, handle_denied_ask, handle_exempt, handle_flow_log;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_BEGIN, struct policy_begin, handle_begin),
@@ -96,11 +96,12 @@ static const struct dispatch_entry table[] = {
     DISPATCH_EMPTY(POLICY_FORBIDDEN, handle_forbidden),
     DISPATCH_EMPTY(POLICY_DENIED_ASK, handle_denied_ask),
     DISPATCH(POLICY_EXEMPT, struct policy_exempt, handle_exempt),
-    DISPATCH_EMPTY(POLICY_SEEN_ASK, handle_seen),
-    DISPATCH_EMPTY(POLICY_SEEN_STOP, handle_seen),
+    DISPATCH_EMPTY(POLICY_FLOW_LOG_REQUEST, handle_flow_log),
+    DISPATCH_EMPTY(POLICY_FLOW_LOG_STOP, handle_flow_log),
 };
 
-static const struct filter_ops ops = {filter_idle, filter_changed, send_port};
+static const struct ruleset_sync_ops ops = {
+    filter_idle, filter_changed, send_port};
 
 bool
 requests_init(struct event_base *base, void (*changed)(void))
@@ -108,7 +109,7 @@ requests_init(struct event_base *base, void (*changed)(void))
 	kube.base = base;
 	kube.changed = changed;
 	kube.count = event_new(base, -1, EV_PERSIST, count, NULL);
-	filter_init(base, &ops);
+	ruleset_sync_init(base, &ops);
 	return kube.count != NULL;
 }
 
@@ -121,7 +122,7 @@ requests_connect(int fd)
 	if (kube.pipe == NULL)
 		fatal("cannot use the pipe to the kube process");
 	event_after(kube.count, COUNT_MS);
-	seen_repeat();
+	flow_log_repeat();
 	ports_list(send_port);
 	send_state();
 }
@@ -149,7 +150,7 @@ kube_ended(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN) {
 		log_error("the process kube sent an invalid message");
-		child_distrust(PROC_KUBE);
+		child_protocol_error(PROC_KUBE);
 	}
 	event_del(kube.count);
 	pipe_free(kube.pipe);
@@ -165,7 +166,7 @@ forget_change(void)
 	free(kube.staged);
 	kube.next = NULL;
 	kube.staged = NULL;
-	kube.len = kube.room = kube.lines = 0;
+	kube.len = kube.capacity = kube.lines = 0;
 	kube.progress = CHANGE_NONE;
 	kube.refusal = 0;
 }
@@ -217,9 +218,9 @@ stage(const struct imsg *imsg)
 
 	if (kube.len + len > STAGED_MAX)
 		return ENOSPC;
-	if (kube.len + len > kube.room) {
-		kube.room = kube.len + len + kube.len / 2;
-		if ((staged = realloc(kube.staged, kube.room)) == NULL)
+	if (kube.len + len > kube.capacity) {
+		kube.capacity = kube.len + len + kube.len / 2;
+		if ((staged = realloc(kube.staged, kube.capacity)) == NULL)
 			return ENOMEM;
 		kube.staged = staged;
 	}
@@ -255,7 +256,7 @@ handle_commit(void *arg, struct imsg *imsg)
 		imsg))
 		return;
 	kube.progress = CHANGE_WAITS;
-	if (!filter_busy())
+	if (!ruleset_sync_busy())
 		commit();
 }
 
@@ -266,7 +267,7 @@ handle_commit(void *arg, struct imsg *imsg)
 static int
 apply_staged(struct nft_batch *batch)
 {
-	struct mirror *mirror = filter_mirror();
+	struct mirror *mirror = ruleset_sync_mirror();
 	struct staged head;
 	int error = 0;
 
@@ -277,12 +278,12 @@ apply_staged(struct nft_batch *batch)
 
 		memcpy(&head, kube.staged + at, sizeof(head));
 		if (head.type == POLICY_KNOWN) {
-			filter_known(known->number, batch);
+			ruleset_sync_known(known->number, batch);
 			continue;
 		}
 		if (batch != NULL)
-			script_change(
-			    batch, filter_conf(), mirror, head.type, data);
+			ruleset_change(batch, ruleset_sync_conf(), mirror,
+			    head.type, data);
 		error = mirror_apply(mirror, head.type, data);
 	}
 	return error;
@@ -307,12 +308,12 @@ commit(void)
 	if (next != NULL) {
 		kube.next = NULL;
 		apply_staged(NULL);
-		filter_replace(next);
+		ruleset_sync_replace(next);
 		return;
 	}
-	if (kube.lines <= SCRIPT_MAX && filter_table() != NULL) {
+	if (kube.lines <= RULESET_MAX && ruleset_sync_table() != NULL) {
 		batch = &changes;
-		nft_begin(batch, NFPROTO_INET, filter_table());
+		nft_begin(batch, NFPROTO_INET, ruleset_sync_table());
 	}
 	kube.refusal = apply_staged(batch);
 	if (batch != NULL && kube.refusal != 0) {
@@ -321,7 +322,7 @@ commit(void)
 	}
 	if (kube.refusal == EINVAL)
 		kube_ended(NULL, PIPE_BROKEN);
-	filter_change(batch);
+	ruleset_sync_change(batch);
 }
 
 static void
@@ -369,7 +370,7 @@ send_state(void)
 
 	if (kube.pipe == NULL)
 		return;
-	filter_state(&state);
+	ruleset_sync_state(&state);
 	kube.blocked = state.blocked;
 	pipe_send(kube.pipe, POLICY_STATE, 0, -1, &state, sizeof(state));
 }
@@ -379,7 +380,7 @@ count(evutil_socket_t fd, short what, void *arg)
 {
 	struct policy_state state;
 
-	filter_state(&state);
+	ruleset_sync_state(&state);
 	if (state.blocked != kube.blocked)
 		send_state();
 }
@@ -388,7 +389,7 @@ static void
 handle_forbidden(void *arg, struct imsg *imsg)
 {
 	if (check(true, imsg))
-		filter_open();
+		ruleset_sync_open();
 }
 
 static void
@@ -402,8 +403,8 @@ handle_denied_ask(void *arg, struct imsg *imsg)
 {
 	if (!check(true, imsg))
 		return;
-	if (filter_table() != NULL)
-		denied_list(filter_table(), report_denied);
+	if (ruleset_sync_table() != NULL)
+		denied_list(ruleset_sync_table(), report_denied);
 	pipe_send(kube.pipe, POLICY_DENIED_END, 0, -1, NULL, 0);
 }
 
@@ -415,15 +416,16 @@ handle_exempt(void *arg, struct imsg *imsg)
 }
 
 static void
-handle_seen(void *arg, struct imsg *imsg)
+handle_flow_log(void *arg, struct imsg *imsg)
 {
-	const struct script_conf *conf = filter_conf();
-	const struct policy_seen_end off = {0};
+	const struct ruleset_conf *conf = ruleset_sync_conf();
+	const struct policy_flow_log_end off = {0};
 
-	if (imsg->hdr.type == POLICY_SEEN_STOP)
-		seen_remove(conf->bridge);
+	if (imsg->hdr.type == POLICY_FLOW_LOG_STOP)
+		flow_log_remove(conf->bridge);
 	else if (conf->bridge[0] != '\0')
-		seen_report(kube.pipe, conf, filter_table());
+		flow_log_report(kube.pipe, conf, ruleset_sync_table());
 	else
-		pipe_send(kube.pipe, POLICY_SEEN_END, 0, -1, &off, sizeof(off));
+		pipe_send(
+		    kube.pipe, POLICY_FLOW_LOG_END, 0, -1, &off, sizeof(off));
 }

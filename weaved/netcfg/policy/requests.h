@@ -11,8 +11,8 @@
 
 /*
  * Must be called once, before the other functions. The callback "changed"
- * reports that the result of filter_problem() may have changed. Returns false
- * if there is no memory.
+ * reports that the result of ruleset_sync_problem() may have changed. Returns
+ * false if there is no memory.
  */
 bool requests_init(struct event_base *base, void (*changed)(void));
 /* Takes over fd, a pipe to the kube process, in place of the previous pipe. */

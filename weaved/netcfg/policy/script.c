@@ -55,7 +55,7 @@
 /* The forms in which a set can have a pod's key. */
 enum form {
 	FORM_IPV4,
-	FORM_TWIN,
+	FORM_IP6,
 	FORM_TO, /* the priority of a packet to a port */
 	FORM_FROM, /* the priority of a packet from a port */
 	FORMS
@@ -73,11 +73,11 @@ static const struct {
     {"_from", "classid"},
 };
 
-static bool has_form(const struct script_conf *, enum form);
+static bool has_form(const struct ruleset_conf *, enum form);
 static bool key_of(
-    const struct script_conf *, enum form, uint32_t, struct nft_key *);
+    const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
 static bool pod_key(
-    const struct script_conf *, enum form, uint32_t, struct nft_key *);
+    const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
 static const char *named(const char *, enum form, char[NAME_SIZE]);
 static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
 static const char *chain_name(uint32_t, char[NAME_SIZE]);
@@ -87,63 +87,65 @@ static void write_refuse(struct nft_batch *, enum form);
 static void write_neighbours(struct nft_batch *, const char *, const char *);
 static void write_stateless(struct nft_batch *, enum form);
 static void write_ports(struct nft_batch *);
-static void write_routed(struct nft_batch *, const struct script_conf *);
-static bool set_has_form(const struct script_conf *, uint32_t, enum form);
-static void write_member(struct nft_batch *, const struct script_conf *,
+static void write_routed(struct nft_batch *, const struct ruleset_conf *);
+static bool set_has_form(const struct ruleset_conf *, uint32_t, enum form);
+static void write_member(struct nft_batch *, const struct ruleset_conf *,
     const struct mirror_set *, enum form, struct policy_member, bool);
-static void write_range(struct nft_batch *, const struct script_conf *,
+static void write_range(struct nft_batch *, const struct ruleset_conf *,
     uint32_t, const struct policy_range *);
 static void write_rule(struct nft_batch *, const struct mirror *,
     const struct mirror_chain *, const struct policy_rule *, enum form);
-static bool rule_has_form(const struct script_conf *, const struct mirror *,
+static bool rule_has_form(const struct ruleset_conf *, const struct mirror *,
     const struct policy_rule *, enum form);
 static void write_element(
     struct nft_batch *, const char *, enum form, struct nft_key, bool);
 static void write_entry(struct nft_batch *, const char *, enum form,
     struct nft_key, uint32_t, uint32_t);
-static void change_set(struct nft_batch *, const struct script_conf *,
+static void change_set(struct nft_batch *, const struct ruleset_conf *,
     const struct mirror_set *, const struct policy_members *);
 
 const char *
-script_table_name(const char *bridge, unsigned slot, char buf[SCRIPT_TABLE_MAX])
+ruleset_table_name(
+    const char *bridge, unsigned slot, char buf[RULESET_TABLE_MAX])
 {
-	if (slot == SCRIPT_PORTS)
+	if (slot == RULESET_PORTS)
 		snprintf(
-		    buf, SCRIPT_TABLE_MAX, "weaved-%s-network-ports", bridge);
+		    buf, RULESET_TABLE_MAX, "weaved-%s-network-ports", bridge);
 	else
-		snprintf(buf, SCRIPT_TABLE_MAX, "weaved-%s-network-policy-%u",
+		snprintf(buf, RULESET_TABLE_MAX, "weaved-%s-network-policy-%u",
 		    bridge, slot + 1);
 	return buf;
 }
 
 static bool
-has_form(const struct script_conf *conf, enum form form)
+has_form(const struct ruleset_conf *conf, enum form form)
 {
 	return form == FORM_IPV4 ||
-	    (form == FORM_TWIN ? conf->twins.prefix.family != 0 : !conf->older);
+	    (form == FORM_IP6 ? conf->ip6map.prefix.family != 0 : !conf->older);
 }
 
 /* Returns false if the pod's key does not have this form. */
 static bool
-key_of(const struct script_conf *conf, enum form form, uint32_t addr,
+key_of(const struct ruleset_conf *conf, enum form form, uint32_t addr,
     struct nft_key *key)
 {
-	const uint32_t priority = form == FORM_FROM ? addr | SCRIPT_FROM : addr;
-	struct ipnet twin;
+	const uint32_t priority =
+	    form == FORM_FROM ? addr | RULESET_FROM : addr;
+	struct ipnet addr6;
 
 	*key = (struct nft_key){0};
 	if (form == FORM_IPV4)
 		*key = nft_ipv4(addr);
 	else if (form >= FAMILIES)
 		nft_key_add(key, &priority, sizeof(priority));
-	else if ((twin = twin_of(&conf->twins, addr, 32)).family != 0)
-		nft_key_add(key, twin.bytes, sizeof(twin.bytes));
+	else if ((addr6 = ip6_embed(&conf->ip6map, addr, 32)).family != 0)
+		nft_key_add(key, addr6.bytes, sizeof(addr6.bytes));
 	return key->len > 0 && has_form(conf, form);
 }
 
 /* Like key_of(), but a port has only the forms of ports, and vice versa. */
 static bool
-pod_key(const struct script_conf *conf, enum form form, uint32_t addr,
+pod_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
     struct nft_key *key)
 {
 	return POLICY_IS_PORT(addr) == (form >= FAMILIES) &&
@@ -180,7 +182,7 @@ lower_name(uint32_t number, char buf[NAME_SIZE])
 }
 
 bool
-script_knows_iif(void)
+ruleset_knows_iif(void)
 {
 	struct utsname kernel;
 
@@ -188,7 +190,7 @@ script_knows_iif(void)
 }
 
 void
-script_replace(struct nft_batch *batch, const struct script_conf *conf)
+ruleset_replace(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	if (conf->owned)
 		nft_replace_owned_table(batch);
@@ -292,15 +294,15 @@ write_ports(struct nft_batch *batch)
 /*
  * The bridge chooses the port for a routed packet only after our last hook. If
  * the next hop is an isolated pod, that pod's chain decides. Other packets get
- * SCRIPT_ROUTED, and then reach an isolated pod only by an address that the
+ * RULESET_ROUTED, and then reach an isolated pod only by an address that the
  * maps know as the pod's.
  */
 static void
-write_routed(struct nft_batch *batch, const struct script_conf *conf)
+write_routed(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	nft_add_chain(batch, "routed");
 	nft_add_rule(batch, "routed", "ct direction != original return");
-	nft_add_rule(batch, "routed", "meta priority set " SCRIPT_ROUTED);
+	nft_add_rule(batch, "routed", "meta priority set " RULESET_ROUTED);
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	    form++) {
 		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
@@ -320,9 +322,9 @@ write_routed(struct nft_batch *batch, const struct script_conf *conf)
  * packets that are not part of a connection.
  */
 void
-script_table(struct nft_batch *batch, const struct script_conf *conf)
+ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
-	script_replace(batch, conf);
+	ruleset_replace(batch, conf);
 	for (enum form form = 0; form < FORMS; form++)
 		if (has_form(conf, form))
 			write_sets(batch, form);
@@ -330,7 +332,7 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
 
 	nft_add_chain(batch, "deny");
 	nft_add_chain(batch, "refuse");
-	nft_add_rule(batch, "refuse", SCRIPT_IS_FROM " goto deny");
+	nft_add_rule(batch, "refuse", RULESET_IS_FROM " goto deny");
 	nft_add_rule(batch, "refuse", "fib saddr type local return");
 	write_neighbours(batch, "refuse", "return");
 	nft_add_chain(batch, "stateless");
@@ -368,11 +370,11 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
  * rules applies at once to existing connections, too.
  */
 void
-script_enforce(struct nft_batch *batch, const struct script_conf *conf)
+ruleset_enforce(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
-	const bool twins = has_form(conf, FORM_TWIN);
+	const bool ip6map = has_form(conf, FORM_IP6);
 
-	if (twins) {
+	if (ip6map) {
 		nft_add_chain(batch, "twins");
 		nft_add_rule(
 		    batch, "twins", "ct original ip6 saddr vmap @egress_6");
@@ -386,17 +388,17 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_rule(batch, "enforce", "jump wait");
 	nft_add_rule(batch, "enforce", "ct original ip saddr vmap @egress");
 	nft_add_rule(batch, "enforce", "ct reply ip saddr vmap @ingress");
-	if (twins)
+	if (ip6map)
 		nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump twins");
 	nft_add_rule(batch, "enforce", "meta priority != 0 jump ports");
 	/*
 	 * Only routed packets have an incoming interface here. If the kernel
 	 * does not report the interface, bridged packets take the chain
 	 * "routed", too. They do not pass the rule of ports.c that reads
-	 * SCRIPT_ROUTED.
+	 * RULESET_ROUTED.
 	 */
 	nft_add_rule(batch, "enforce", "%s oifname \"%s\" jump routed",
-	    script_knows_iif() ? "iif != 0" : "fib saddr type != local",
+	    ruleset_knows_iif() ? "iif != 0" : "fib saddr type != local",
 	    conf->bridge);
 	/*
 	 * Routing overwrites the priority, so check the sender before routing.
@@ -404,7 +406,7 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 	 */
 	nft_add_hook(batch, "senders", "filter", NF_INET_PRE_ROUTING, PRIORITY);
 	nft_add_rule(batch, "senders",
-	    SCRIPT_IS_FROM " fib daddr type != local jump sent");
+	    RULESET_IS_FROM " fib daddr type != local jump sent");
 }
 
 /*
@@ -413,7 +415,7 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
  * postrouting.
  */
 void
-script_spare_node(struct nft_batch *batch)
+ruleset_exempt_node(struct nft_batch *batch)
 {
 	nft_insert_rule(
 	    batch, "refuse", "iif != 0 fib daddr type local return");
@@ -421,27 +423,27 @@ script_spare_node(struct nft_batch *batch)
 
 /* Packets to this host do not pass the hook of the chain "enforce". */
 void
-script_enforce_node(struct nft_batch *batch, const struct script_conf *conf)
+ruleset_enforce_node(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
-	nft_add_hook(batch, SCRIPT_NODE, "filter", NF_INET_LOCAL_IN,
-	    SCRIPT_PRIORITY_INPUT);
+	nft_add_hook(batch, RULESET_NODE, "filter", NF_INET_LOCAL_IN,
+	    RULESET_PRIORITY_INPUT);
 	nft_add_rule(
-	    batch, SCRIPT_NODE, "iifname != \"%s\" accept", conf->bridge);
-	nft_add_rule(batch, SCRIPT_NODE, "ct state related accept");
-	nft_add_rule(batch, SCRIPT_NODE, "ct direction != original accept");
-	write_neighbours(batch, SCRIPT_NODE, "accept");
+	    batch, RULESET_NODE, "iifname != \"%s\" accept", conf->bridge);
+	nft_add_rule(batch, RULESET_NODE, "ct state related accept");
+	nft_add_rule(batch, RULESET_NODE, "ct direction != original accept");
+	write_neighbours(batch, RULESET_NODE, "accept");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	    form++) {
 		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
 
-		nft_add_rule(batch, SCRIPT_NODE,
+		nft_add_rule(batch, RULESET_NODE,
 		    "ct original %s saddr @waiting%s goto deny", ip, suffix);
-		nft_add_rule(batch, SCRIPT_NODE,
+		nft_add_rule(batch, RULESET_NODE,
 		    "ct original %s saddr vmap @egress%s", ip, suffix);
 	}
 	nft_add_rule(
-	    batch, SCRIPT_NODE, "meta priority @waiting_from goto deny");
-	nft_add_rule(batch, SCRIPT_NODE, "meta priority vmap @egress_from");
+	    batch, RULESET_NODE, "meta priority @waiting_from goto deny");
+	nft_add_rule(batch, RULESET_NODE, "meta priority vmap @egress_from");
 }
 
 /*
@@ -449,7 +451,7 @@ script_enforce_node(struct nft_batch *batch, const struct script_conf *conf)
  * operator goes back to one.
  */
 void
-script_closed(struct nft_batch *batch, const char *bridge)
+ruleset_block_all(struct nft_batch *batch, const char *bridge)
 {
 	nft_replace_table(batch);
 	nft_add_chain(batch, "closed");
@@ -466,14 +468,14 @@ script_closed(struct nft_batch *batch, const char *bridge)
 
 /* A set of networks has only its own family. */
 static bool
-set_has_form(const struct script_conf *conf, uint32_t kind, enum form form)
+set_has_form(const struct ruleset_conf *conf, uint32_t kind, enum form form)
 {
 	return has_form(conf, form) && kind != POLICY_DOMAIN &&
 	    kind != (form == FORM_IPV4 ? POLICY_NETWORKS6 : POLICY_NETWORKS);
 }
 
 void
-script_set(struct nft_batch *batch, const struct script_conf *conf,
+ruleset_set(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct policy_set *set)
 {
 	const bool ranges =
@@ -493,7 +495,7 @@ script_set(struct nft_batch *batch, const struct script_conf *conf,
 
 /* A set of networks never loses members. */
 static void
-write_member(struct nft_batch *batch, const struct script_conf *conf,
+write_member(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror_set *set, enum form form, struct policy_member member,
     bool add)
 {
@@ -517,7 +519,7 @@ write_member(struct nft_batch *batch, const struct script_conf *conf,
 }
 
 static void
-write_range(struct nft_batch *batch, const struct script_conf *conf,
+write_range(struct nft_batch *batch, const struct ruleset_conf *conf,
     uint32_t set, const struct policy_range *range)
 {
 	struct nft_key first = {0}, last = {0};
@@ -525,13 +527,13 @@ write_range(struct nft_batch *batch, const struct script_conf *conf,
 
 	nft_key_add(&first, &range->first, sizeof(range->first));
 	nft_key_add(&last, &range->last, sizeof(range->last));
-	if (has_form(conf, FORM_TWIN))
+	if (has_form(conf, FORM_IP6))
 		nft_add_range(
-		    batch, set_name(set, FORM_TWIN, name), &first, &last);
+		    batch, set_name(set, FORM_IP6, name), &first, &last);
 }
 
 void
-script_members(struct nft_batch *batch, const struct script_conf *conf,
+ruleset_members(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror_set *set, size_t from, size_t end)
 {
 	if (set->kind == POLICY_NETWORKS6) {
@@ -595,7 +597,7 @@ write_rule(struct nft_batch *batch, const struct mirror *mirror,
 		domain_learn(batch, name);
 	else if (domain != NULL)
 		domain_accept(
-		    batch, name, &domain->domain, form == FORM_TWIN, match);
+		    batch, name, &domain->domain, form == FORM_IP6, match);
 	else
 		(chain->tiered ? nft_add_rule : nft_insert_rule)(
 		    batch, name, "%s%s", match, verdict);
@@ -603,7 +605,7 @@ write_rule(struct nft_batch *batch, const struct mirror *mirror,
 
 /* A rule without a set applies to both families, and is written only once. */
 static bool
-rule_has_form(const struct script_conf *conf, const struct mirror *mirror,
+rule_has_form(const struct ruleset_conf *conf, const struct mirror *mirror,
     const struct policy_rule *rule, enum form form)
 {
 	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
@@ -624,7 +626,7 @@ rule_has_form(const struct script_conf *conf, const struct mirror *mirror,
  * evaluated first.
  */
 void
-script_rules(struct nft_batch *batch, const struct script_conf *conf,
+ruleset_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
     size_t end)
 {
@@ -655,7 +657,7 @@ script_rules(struct nft_batch *batch, const struct script_conf *conf,
  * they would bypass every Deny.
  */
 void
-script_chain(struct nft_batch *batch, uint32_t chain, bool tiered)
+ruleset_chain(struct nft_batch *batch, uint32_t chain, bool tiered)
 {
 	char name[NAME_SIZE];
 
@@ -703,7 +705,7 @@ write_entry(struct nft_batch *batch, const char *map, enum form form,
 }
 
 void
-script_pod(struct nft_batch *batch, const struct script_conf *conf,
+ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct policy_pod *before, const struct policy_pod *after)
 {
 	static const struct policy_pod none;
@@ -734,7 +736,7 @@ script_pod(struct nft_batch *batch, const struct script_conf *conf,
  * empty, so that packets pass it quickly.
  */
 void
-script_waiting(struct nft_batch *batch, const struct script_conf *conf,
+ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
     uint32_t addr, bool closed, bool others)
 {
 	char name[NAME_SIZE];
@@ -767,7 +769,7 @@ script_waiting(struct nft_batch *batch, const struct script_conf *conf,
 
 /* Changes these members of the set, or deletes it if "members" is NULL. */
 static void
-change_set(struct nft_batch *batch, const struct script_conf *conf,
+change_set(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror_set *set, const struct policy_members *members)
 {
 	char name[NAME_SIZE];
@@ -786,7 +788,7 @@ change_set(struct nft_batch *batch, const struct script_conf *conf,
 }
 
 void
-script_change(struct nft_batch *batch, const struct script_conf *conf,
+ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror *mirror, uint32_t type, const void *data)
 {
 	const struct policy_members *members = data;
@@ -800,7 +802,7 @@ script_change(struct nft_batch *batch, const struct script_conf *conf,
 
 	switch (type) {
 	case POLICY_SET:
-		script_set(batch, conf, data);
+		ruleset_set(batch, conf, data);
 		break;
 	case POLICY_SET_GONE:
 		change_set(
@@ -817,11 +819,11 @@ script_change(struct nft_batch *batch, const struct script_conf *conf,
 		break;
 	case POLICY_RULES:
 		if (mirror_chain(mirror, rules->chain) == NULL)
-			script_chain(batch, rules->chain, rules->tiered);
+			ruleset_chain(batch, rules->chain, rules->tiered);
 		chain = (struct mirror_chain){rules->chain, rules->egress,
 		    rules->n, (struct policy_rule *)(uintptr_t)rules->rules,
 		    rules->tiered};
-		script_rules(batch, conf, mirror, &chain, 0, rules->n);
+		ruleset_rules(batch, conf, mirror, &chain, 0, rules->n);
 		break;
 	case POLICY_CHAIN_GONE:
 		gone = mirror_chain(mirror, number->number);
@@ -831,7 +833,7 @@ script_change(struct nft_batch *batch, const struct script_conf *conf,
 			    batch, lower_name(number->number, name));
 		break;
 	default:
-		script_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);
+		ruleset_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);
 		break;
 	}
 }

@@ -16,29 +16,29 @@
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/mirror.h"
 
-#define SCRIPT_TABLES 2
-#define SCRIPT_PORTS SCRIPT_TABLES /* the slot of the table in ports.h */
-#define SCRIPT_SLOTS (SCRIPT_PORTS + 1)
-#define SCRIPT_TABLE_MAX 48
+#define RULESET_TABLES 2
+#define RULESET_PORTS RULESET_TABLES /* the slot of the table in ports.h */
+#define RULESET_SLOTS (RULESET_PORTS + 1)
+#define RULESET_TABLE_MAX 48
 /* priority of input hooks: after IPVS has taken the packets for its Services */
-#define SCRIPT_PRIORITY_INPUT 200
-#define SCRIPT_NODE "node" /* the chain of script_enforce_node() */
+#define RULESET_PRIORITY_INPUT 200
+#define RULESET_NODE "node" /* the chain of ruleset_enforce_node() */
 
 /*
  * Values of "meta priority" by which this table and that of ports.h pass on
  * information about a packet. A packet to a port has the port's key as its
- * priority. A packet from a port has the key with the bit SCRIPT_FROM.
- * SCRIPT_ROUTED is for a packet that the host routes to the bridge, to a port
+ * priority. A packet from a port has the key with the bit RULESET_FROM.
+ * RULESET_ROUTED is for a packet that the host routes to the bridge, to a port
  * that is not known yet.
  */
-#define SCRIPT_FROM 0x08000000u
-#define SCRIPT_IS_FROM "meta priority & 0xf8000000 == 0xe8000000"
-#define SCRIPT_ROUTED "0xf0000000"
+#define RULESET_FROM 0x08000000u
+#define RULESET_IS_FROM "meta priority & 0xf8000000 == 0xe8000000"
+#define RULESET_ROUTED "0xf0000000"
 
 /* What a table is made for. */
-struct script_conf {
+struct ruleset_conf {
 	char bridge[16];
-	struct twins twins;
+	struct ip6map ip6map;
 	bool owned; /* see nft_replace_owned_table() */
 	/* an older weaved made the table, without rules for ports */
 	bool older;
@@ -52,52 +52,52 @@ struct script_conf {
  * never writes such a name, because its names end in the name of a bridge,
  * which has at most 11 bytes.
  */
-const char *script_table_name(
-    const char *bridge, unsigned slot, char buf[SCRIPT_TABLE_MAX]);
+const char *ruleset_table_name(
+    const char *bridge, unsigned slot, char buf[RULESET_TABLE_MAX]);
 /* Before Linux 5.5, no packet has an incoming interface after routing. */
-bool script_knows_iif(void);
+bool ruleset_knows_iif(void);
 /* Makes the table without any contents. */
-void script_replace(struct nft_batch *batch, const struct script_conf *conf);
+void ruleset_replace(struct nft_batch *batch, const struct ruleset_conf *conf);
 /* Makes the table with empty sets and maps, without the chain "enforce". */
-void script_table(struct nft_batch *batch, const struct script_conf *conf);
+void ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf);
 /* Puts the table in force. */
-void script_enforce(struct nft_batch *batch, const struct script_conf *conf);
+void ruleset_enforce(struct nft_batch *batch, const struct ruleset_conf *conf);
 /*
  * Only a cluster policy can keep a pod from its own node. For a table with such
- * policies, call these after script_table() and after script_enforce().
+ * policies, call these after ruleset_table() and after ruleset_enforce().
  */
-void script_spare_node(struct nft_batch *batch);
-void script_enforce_node(
-    struct nft_batch *batch, const struct script_conf *conf);
+void ruleset_exempt_node(struct nft_batch *batch);
+void ruleset_enforce_node(
+    struct nft_batch *batch, const struct ruleset_conf *conf);
 /*
  * Makes a table that refuses all new connections of pods on the bridge, except
  * those between a pod and this host.
  */
-void script_closed(struct nft_batch *batch, const char *bridge);
+void ruleset_block_all(struct nft_batch *batch, const char *bridge);
 
-void script_set(struct nft_batch *batch, const struct script_conf *conf,
+void ruleset_set(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct policy_set *set);
 /* Writes the set's members with the indexes "from" to "end" - 1. */
-void script_members(struct nft_batch *batch, const struct script_conf *conf,
+void ruleset_members(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror_set *set, size_t from, size_t end);
 /*
  * Makes a chain that lets a pod talk only with its own host and with itself,
- * until script_rules() adds rules to the chain. A tiered chain must get all its
- * rules before it is used.
+ * until ruleset_rules() adds rules to the chain. A tiered chain must get all
+ * its rules before it is used.
  */
-void script_chain(struct nft_batch *batch, uint32_t chain, bool tiered);
+void ruleset_chain(struct nft_batch *batch, uint32_t chain, bool tiered);
 /* Adds the rules with the indexes "from" to "end" - 1 to the chain. */
-void script_rules(struct nft_batch *batch, const struct script_conf *conf,
+void ruleset_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
     size_t end);
 /* Changes the entries of a key. "before" is NULL if the table has none yet. */
-void script_pod(struct nft_batch *batch, const struct script_conf *conf,
+void ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct policy_pod *before, const struct policy_pod *after);
 /*
  * Blocks the connections of a new pod by one of its keys, or ends this block if
  * "closed" is false. "others" is true if the table blocks other keys, too.
  */
-void script_waiting(struct nft_batch *batch, const struct script_conf *conf,
+void ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
     uint32_t addr, bool closed, bool others);
 
 /*
@@ -105,7 +105,7 @@ void script_waiting(struct nft_batch *batch, const struct script_conf *conf,
  * the mirror contained before the message, so call this before mirror_apply()
  * with the same message.
  */
-void script_change(struct nft_batch *batch, const struct script_conf *conf,
+void ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror *mirror, uint32_t type, const void *data);
 
 #endif

@@ -6,9 +6,9 @@
 #include "weaved/netcfg/policy/seen.h"
 
 #define PRIORITY 96 /* after the policies, so only allowed packets count */
-#define SEEN_MAX 16384 /* most elements in "seen", for each family */
-/* the same for "spare", which is used when "seen" is full */
-#define SPARE_MAX 8192
+#define FLOW_LOG_MAX 16384 /* most elements in "flow_log", for each family */
+/* the same for "spare", which is used when "flow_log" is full */
+#define OVERFLOW_MAX 8192
 /*
  * How fast one address may fill "spare". A server gets more, because it has
  * many clients.
@@ -17,11 +17,11 @@
 #define SERVER_LIMIT "limit rate over 16/second burst 1024 packets"
 #define LOSERS_MAX 4096
 /* lifetime of an element after its last packet; "1m" in the rules */
-#define SEEN_SECONDS 60
+#define FLOW_LOG_SECONDS 60
 
 static struct {
 	bool made; /* this process has made the table */
-	bool told; /* the kube process has received an answer */
+	bool has_reported; /* the kube process has received an answer */
 	uint64_t read_at; /* ms */
 	uint64_t lost; /* the kernel's count of lost packets at that time */
 	/* the answer that is being made */
@@ -29,20 +29,20 @@ static struct {
 	uint32_t newer; /* report only elements newer than this, s */
 	uint64_t losers; /* pairs of pods that have lost packets */
 	uint64_t share; /* the packets that count for each of them */
-	struct policy_seen part;
-} seen;
+	struct policy_flow_log part;
+} flow_log;
 
 /* Each set exists for both families, with a suffix to its name. */
 static const struct family {
 	const char *suffix, *ip, *type;
 } families[] = {{"", "ip", "ipv4_addr"}, {"_6", "ip6", "ipv6_addr"}};
 
-static const char *table_name(const char *, char[SCRIPT_TABLE_MAX]);
+static const char *table_name(const char *, char[RULESET_TABLE_MAX]);
 static void add_set(struct nft_batch *, const char *, const struct family *,
     const char *, uint32_t);
 static void write_family(
     struct nft_batch *, const struct family *, const char *);
-static bool make_table(const struct script_conf *);
+static bool make_table(const struct ruleset_conf *);
 static void flush(void);
 static void add(const struct policy_denied *);
 static void count_loser(const struct policy_denied *);
@@ -52,9 +52,9 @@ static bool read_sets(
 static uint64_t report_losses(const char *, uint64_t);
 
 static const char *
-table_name(const char *bridge, char name[SCRIPT_TABLE_MAX])
+table_name(const char *bridge, char name[RULESET_TABLE_MAX])
 {
-	snprintf(name, SCRIPT_TABLE_MAX, "weaved-%s-network-flows", bridge);
+	snprintf(name, RULESET_TABLE_MAX, "weaved-%s-network-flows", bridge);
 	return name;
 }
 
@@ -76,8 +76,8 @@ add_set(struct nft_batch *batch, const char *set, const struct family *family,
 }
 
 /*
- * A packet passes only the first rule, unless the set "seen" is full. Then each
- * address gets a share of the set "spare", so that one pod cannot hide the
+ * A packet passes only the first rule, unless the set "flow_log" is full. Then
+ * each address gets a share of the set "spare", so that one pod cannot hide the
  * flows of all others. The set "losers" has the pods whose packets could not be
  * logged. It does not name other addresses, because these would fill it.
  */
@@ -92,8 +92,10 @@ write_family(
 	snprintf(server, sizeof(server), "ct reply %s saddr", family->ip);
 	snprintf(key, sizeof(key),
 	    "%s . %s . meta l4proto . ct reply proto-src", client, server);
-	add_set(batch, "seen", family, "inet_proto . inet_service", SEEN_MAX);
-	add_set(batch, "spare", family, "inet_proto . inet_service", SPARE_MAX);
+	add_set(
+	    batch, "seen", family, "inet_proto . inet_service", FLOW_LOG_MAX);
+	add_set(
+	    batch, "spare", family, "inet_proto . inet_service", OVERFLOW_MAX);
 	add_set(batch, "losers", family, "inet_proto . inet_proto", LOSERS_MAX);
 	add_set(batch, "clients", family, NULL, LOSERS_MAX);
 	add_set(batch, "servers", family, NULL, LOSERS_MAX);
@@ -116,7 +118,7 @@ write_family(
 		    client, i == 1 ? "!=" : "==", range, server,
 		    i == 2 ? "!=" : "==", range, s, i == 1 ? server : client,
 		    i == 2 ? client : server);
-	if (!script_knows_iif())
+	if (!ruleset_knows_iif())
 		nft_add_rule(
 		    batch, "passing", "%s %s goto pods", client, range);
 }
@@ -126,17 +128,17 @@ write_family(
  * it is established, so that a port scan leaves no entries.
  */
 static bool
-make_table(const struct script_conf *conf)
+make_table(const struct ruleset_conf *conf)
 {
 	const struct subnet range = child_settings()->ipalloc_range;
-	const struct ipnet twins = twins_subnet(&conf->twins);
+	const struct ipnet ip6map = ip6map_subnet(&conf->ip6map);
 	char text[IPNET_STRLEN];
 	struct nft_batch batch;
 	struct reason why;
-	char table[SCRIPT_TABLE_MAX];
+	char table[RULESET_TABLE_MAX];
 
 	nft_begin(&batch, NFPROTO_INET, table_name(conf->bridge, table));
-	script_replace(&batch, conf);
+	ruleset_replace(&batch, conf);
 	nft_add_chain(&batch, "note");
 	nft_add_chain(&batch, "full");
 	nft_add_chain(&batch, "lose");
@@ -150,11 +152,11 @@ make_table(const struct script_conf *conf)
 	    &batch, "passing", "filter", NF_INET_POST_ROUTING, PRIORITY);
 	nft_add_rule(
 	    &batch, "passing", "oifname \"%s\" goto pods", conf->bridge);
-	if (script_knows_iif())
+	if (ruleset_knows_iif())
 		nft_add_rule(&batch, "passing", "iifname \"%s\" goto pods",
 		    conf->bridge);
 	nft_add_hook(&batch, "arriving", "filter", NF_INET_LOCAL_IN,
-	    SCRIPT_PRIORITY_INPUT + 1);
+	    RULESET_PRIORITY_INPUT + 1);
 	nft_add_rule(
 	    &batch, "arriving", "iifname \"%s\" goto pods", conf->bridge);
 
@@ -169,7 +171,7 @@ make_table(const struct script_conf *conf)
 	    "update @lost { meta protocol timeout 1m counter }");
 	write_family(&batch, &families[0], subnet_format(range, text));
 	write_family(&batch, &families[1],
-	    twins.family != 0 ? ipnet_format(&twins, text) : "::/128");
+	    ip6map.family != 0 ? ipnet_format(&ip6map, text) : "::/128");
 	nft_add_rule(&batch, "note", "goto full");
 	nft_add_rule(&batch, "full", "goto lose");
 	nft_add_rule(&batch, "lose",
@@ -180,26 +182,26 @@ make_table(const struct script_conf *conf)
 static void
 flush(void)
 {
-	if (seen.part.n > 0)
-		pipe_send(seen.kube, POLICY_SEEN, 0, -1, &seen.part,
-		    sizeof(seen.part));
-	seen.part.n = 0;
+	if (flow_log.part.n > 0)
+		pipe_send(flow_log.kube, POLICY_FLOW_LOG, 0, -1, &flow_log.part,
+		    sizeof(flow_log.part));
+	flow_log.part.n = 0;
 }
 
 static void
 add(const struct policy_denied *connection)
 {
-	if (connection->ago > seen.newer)
+	if (connection->ago > flow_log.newer)
 		return;
-	seen.part.list[seen.part.n++] = *connection;
-	if (seen.part.n == POLICY_SEEN_MAX)
+	flow_log.part.list[flow_log.part.n++] = *connection;
+	if (flow_log.part.n == POLICY_FLOW_LOG_MAX)
 		flush();
 }
 
 static void
 count_loser(const struct policy_denied *pair)
 {
-	seen.losers += pair->ago <= seen.newer;
+	flow_log.losers += pair->ago <= flow_log.newer;
 }
 
 static void
@@ -207,7 +209,7 @@ add_loser(const struct policy_denied *pair)
 {
 	struct policy_denied counted = *pair;
 
-	counted.packets = seen.share;
+	counted.packets = flow_log.share;
 	add(&counted);
 }
 
@@ -218,8 +220,8 @@ read_sets(const char *table, const char *set,
 	char name[16];
 
 	snprintf(name, sizeof(name), "%s%s", set, families[1].suffix);
-	return denied_read(table, set, SEEN_SECONDS, found) &&
-	    denied_read(table, name, SEEN_SECONDS, found);
+	return denied_read(table, set, FLOW_LOG_SECONDS, found) &&
+	    denied_read(table, name, FLOW_LOG_SECONDS, found);
 }
 
 /*
@@ -231,12 +233,12 @@ report_losses(const char *table, uint64_t lost)
 {
 	if (lost == 0 || denied_count(table, "unnamed") > 0)
 		return lost;
-	seen.losers = 0;
+	flow_log.losers = 0;
 	read_sets(table, "losers", count_loser);
-	if (seen.losers == 0)
+	if (flow_log.losers == 0)
 		return lost;
-	seen.share = lost / seen.losers;
-	seen.part.kind = POLICY_SEEN_LOST;
+	flow_log.share = lost / flow_log.losers;
+	flow_log.part.kind = POLICY_FLOW_LOG_LOST;
 	read_sets(table, "losers", add_loser);
 	flush();
 	return 0;
@@ -248,58 +250,59 @@ report_losses(const char *table, uint64_t lost)
  * not have been saved.
  */
 void
-seen_report(
-    struct pipe *kube, const struct script_conf *conf, const char *policies)
+flow_log_report(
+    struct pipe *kube, const struct ruleset_conf *conf, const char *policies)
 {
-	struct policy_seen_end end = {0};
-	char table[SCRIPT_TABLE_MAX];
+	struct policy_flow_log_end end = {0};
+	char table[RULESET_TABLE_MAX];
 	uint64_t lost, now = proc_now();
 	bool there;
 
 	table_name(conf->bridge, table);
-	seen.kube = kube;
-	seen.newer = seen.told ? (uint32_t)((now - seen.read_at) / 1000 + 1)
-			       : SEEN_SECONDS;
-	seen.told = true;
-	seen.part.kind = POLICY_SEEN_PASSED;
+	flow_log.kube = kube;
+	flow_log.newer = flow_log.has_reported
+	    ? (uint32_t)((now - flow_log.read_at) / 1000 + 1)
+	    : FLOW_LOG_SECONDS;
+	flow_log.has_reported = true;
+	flow_log.part.kind = POLICY_FLOW_LOG_PASSED;
 	there = read_sets(table, "seen", add);
 	read_sets(table, "spare", add);
 	flush();
-	seen.part.kind = POLICY_SEEN_REFUSED;
+	flow_log.part.kind = POLICY_FLOW_LOG_REFUSED;
 	if (policies != NULL)
 		denied_list(policies, add);
 	flush();
 	lost = there ? denied_count(table, "lost") : 0;
-	end.lost =
-	    report_losses(table, lost - (lost >= seen.lost ? seen.lost : 0));
+	end.lost = report_losses(
+	    table, lost - (lost >= flow_log.lost ? flow_log.lost : 0));
 	/* The table was removed, or its elements have expired unread. */
-	if (seen.made &&
-	    (!there || now - seen.read_at > SEEN_SECONDS * 1000ULL))
+	if (flow_log.made &&
+	    (!there || now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL))
 		end.lost++;
-	seen.lost = lost;
-	seen.read_at = now;
+	flow_log.lost = lost;
+	flow_log.read_at = now;
 	/* Recreate a table of an earlier process, so that we own it. */
-	if (!there || !seen.made)
-		seen.made = make_table(conf);
-	end.recording = seen.made;
-	pipe_send(kube, POLICY_SEEN_END, 0, -1, &end, sizeof(end));
+	if (!there || !flow_log.made)
+		flow_log.made = make_table(conf);
+	end.recording = flow_log.made;
+	pipe_send(kube, POLICY_FLOW_LOG_END, 0, -1, &end, sizeof(end));
 }
 
 void
-seen_repeat(void)
+flow_log_repeat(void)
 {
-	seen.told = false;
-	seen.lost = 0;
+	flow_log.has_reported = false;
+	flow_log.lost = 0;
 }
 
 void
-seen_remove(const char *bridge)
+flow_log_remove(const char *bridge)
 {
-	char table[SCRIPT_TABLE_MAX];
+	char table[RULESET_TABLE_MAX];
 	struct nft_batch batch;
 	struct reason why;
 
-	seen.made = false;
+	flow_log.made = false;
 	if (!nft_has_chain(NFPROTO_INET, table_name(bridge, table), "note"))
 		return;
 	nft_begin(&batch, NFPROTO_INET, table);

@@ -9,14 +9,14 @@
 #include "weaved/netcfg/policy/script.h"
 
 /*
- * Answers POLICY_SEEN_ASK with the connections that have had a packet since the
- * last call, and makes the table if it is missing. "policies" is the table of
- * script.h in force, for the refused connections, or NULL.
+ * Answers POLICY_FLOW_LOG_REQUEST with the connections that have had a packet
+ * since the last call, and makes the table if it is missing. "policies" is the
+ * table of script.h in force, for the refused connections, or NULL.
  */
-void seen_report(
-    struct pipe *kube, const struct script_conf *conf, const char *policies);
+void flow_log_report(
+    struct pipe *kube, const struct ruleset_conf *conf, const char *policies);
 /* Makes the next answer include the whole table, for a new kube process. */
-void seen_repeat(void);
-void seen_remove(const char *bridge);
+void flow_log_repeat(void);
+void flow_log_remove(const char *bridge);
 
 #endif

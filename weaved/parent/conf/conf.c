@@ -134,7 +134,7 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 		    "strict-keys needs protocol: hardened, "
 		    "because only that protocol proves the keys of hosts");
 	if (conf->set.docker &&
-	    (conf->set.ipalloc_range.len == 0 || conf->set.twins.only))
+	    (conf->set.ipalloc_range.len == 0 || conf->set.ip6map.only))
 		return conf_error(error,
 		    "docker: containers need addresses; set ipalloc-range to an "
 		    "IPv4 range, such as 10.32.0.0/12");

@@ -86,11 +86,11 @@ int conf_print(const struct conf *conf, FILE *out);
  */
 bool conf_check_peer(const char *text, char error[CONF_ERROR_MAX]);
 /*
- * Calls note() for each variable of Weave Net, and for each flag in EXTRA_ARGS,
- * that is set but has no effect in weaved.
+ * Calls on_ignored() for each variable of Weave Net, and for each flag in
+ * EXTRA_ARGS, that is set but has no effect in weaved.
  */
 void conf_environment_idle(
-    const struct conf_source *source, void (*note)(const char *name));
+    const struct conf_source *source, void (*on_ignored)(const char *name));
 /*
  * Returns the name of the first key that differs, or NULL. Compares the keys
  * that a reload cannot change if "fixed" is true, and otherwise the others.

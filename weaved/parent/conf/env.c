@@ -135,10 +135,10 @@ static const struct setting flags[] = {
 
 /* State while reading the arguments in EXTRA_ARGS. */
 struct arguments {
-	/* configuration to fill in, or NULL to call only note() */
+	/* configuration to fill in, or NULL to call only on_ignored() */
 	struct conf *conf;
 	/* called for each flag that has no effect, or NULL */
-	void (*note)(const char *);
+	void (*on_ignored)(const char *);
 	char *rest;
 	char cause[CONF_CAUSE_MAX];
 };
@@ -261,9 +261,9 @@ arguments_flag(struct arguments *args, const char *name, const char *value)
 	if (value == NULL)
 		return conf_cause(
 		    args->cause, "--%s: a value is missing", flag->name);
-	if (args->note != NULL && setting_key(flag) == NULL) {
+	if (args->on_ignored != NULL && setting_key(flag) == NULL) {
 		snprintf(idle, sizeof(idle), "EXTRA_ARGS --%s", flag->name);
-		args->note(idle);
+		args->on_ignored(idle);
 	}
 	if (setting_apply(flag, args->conf, value, ",", cause))
 		return true;
@@ -330,13 +330,13 @@ conf_environment_read(struct conf *conf, const struct conf_source *source,
 
 void
 conf_environment_idle(
-    const struct conf_source *source, void (*note)(const char *name))
+    const struct conf_source *source, void (*on_ignored)(const char *name))
 {
-	struct arguments args = {.note = note};
+	struct arguments args = {.on_ignored = on_ignored};
 
 	for (size_t i = 0; i < COUNT(variables); i++)
 		if (setting_key(&variables[i]) == NULL &&
 		    conf_environment_get(source, variables[i].name) != NULL)
-			note(variables[i].name);
+			on_ignored(variables[i].name);
 	arguments_read(&args, source, "EXTRA_ARGS");
 }

@@ -117,7 +117,7 @@ extern const struct conf_type conf_type_peers;
 extern const struct conf_type conf_type_subnets;
 /* for fields of type struct subnet; len is 0 if the value is empty */
 extern const struct conf_type conf_type_subnet;
-/* for ipalloc-range, which also sets conf->set.twins */
+/* for ipalloc-range, which also sets conf->set.ip6map */
 extern const struct conf_type conf_type_range;
 /* for fields of type struct conf_ipalloc_init */
 extern const struct conf_type conf_type_init;

@@ -30,7 +30,7 @@ static bool subnet_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
 static void subnet_print(
     const struct conf_key *, const struct conf *, size_t, FILE *);
-static bool prefix_read(struct twins *, const char *, char[CONF_CAUSE_MAX]);
+static bool prefix_read(struct ip6map *, const char *, char[CONF_CAUSE_MAX]);
 static bool range_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
 static void range_print(
@@ -134,13 +134,13 @@ subnet_print(
  * is one.
  */
 static bool
-prefix_read(struct twins *twins, const char *text, char cause[CONF_CAUSE_MAX])
+prefix_read(struct ip6map *ip6map, const char *text, char cause[CONF_CAUSE_MAX])
 {
-	const struct ipnet *prefix = &twins->prefix;
-	int most = TWIN_HIGH_BITS +
-	    (twins->range_len == 0 ? RANGE_MAX : twins->range_len);
+	const struct ipnet *prefix = &ip6map->prefix;
+	int most = IP6MAP_PREFIX_BITS +
+	    (ip6map->range_len == 0 ? RANGE_MAX : ip6map->range_len);
 
-	if (!conf_net_parse(text, &twins->prefix, cause))
+	if (!conf_net_parse(text, &ip6map->prefix, cause))
 		return false;
 	if (prefix->bytes[0] == 0 || prefix->bytes[0] >= 0xfe)
 		return conf_cause(
@@ -149,12 +149,12 @@ prefix_read(struct twins *twins, const char *text, char cause[CONF_CAUSE_MAX])
 		return conf_cause(cause,
 		    "%s is too small: the prefix length must be at most %d",
 		    text, most);
-	if (twins->range_len != 0)
+	if (ip6map->range_len != 0)
 		return true;
-	twins->only = 1;
-	twins->range_addr = NUMBERS_ADDR;
-	twins->range_len = prefix->len > TWIN_HIGH_BITS + NUMBERS_LEN
-	    ? (uint8_t)(prefix->len - TWIN_HIGH_BITS)
+	ip6map->only = 1;
+	ip6map->range_addr = NUMBERS_ADDR;
+	ip6map->range_len = prefix->len > IP6MAP_PREFIX_BITS + NUMBERS_LEN
+	    ? (uint8_t)(prefix->len - IP6MAP_PREFIX_BITS)
 	    : NUMBERS_LEN;
 	return true;
 }
@@ -166,7 +166,7 @@ range_read(const struct conf_key *key, struct conf *conf, const char *text,
 {
 	char copy[3 * IPNET_STRLEN], *rest = copy, *item;
 	const char *parts[2] = {"", ""}; /* IPv4, IPv6 */
-	struct twins twins = {0};
+	struct ip6map ip6map = {0};
 	bool good = strlcpy(copy, text, sizeof(copy)) < sizeof(copy);
 
 	while (good && text[0] != '\0' &&
@@ -184,14 +184,14 @@ range_read(const struct conf_key *key, struct conf *conf, const char *text,
 	if (!subnet_read(key, conf, parts[0], cause))
 		return false;
 	if (parts[1][0] != '\0') {
-		twins.range_addr = conf->set.ipalloc_range.addr;
-		twins.range_len = conf->set.ipalloc_range.len;
-		if (!prefix_read(&twins, parts[1], cause))
+		ip6map.range_addr = conf->set.ipalloc_range.addr;
+		ip6map.range_len = conf->set.ipalloc_range.len;
+		if (!prefix_read(&ip6map, parts[1], cause))
 			return false;
 		conf->set.ipalloc_range =
-		    (struct subnet){twins.range_addr, twins.range_len};
+		    (struct subnet){ip6map.range_addr, ip6map.range_len};
 	}
-	conf->set.twins = twins;
+	conf->set.ip6map = ip6map;
 	return true;
 }
 
@@ -199,12 +199,12 @@ static void
 range_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
-	char text[TWINS_STRLEN];
+	char text[IP6MAP_STRLEN];
 
-	if (conf->set.twins.prefix.family == 0)
+	if (conf->set.ip6map.prefix.family == 0)
 		subnet_print(key, conf, item, out);
 	else
-		fprintf(out, "\"%s\"", twins_format(&conf->set.twins, text));
+		fprintf(out, "\"%s\"", ip6map_format(&conf->set.ip6map, text));
 }
 
 static bool
@@ -300,11 +300,11 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 {
 	char subnet[SUBNET_STRLEN], range[SUBNET_STRLEN];
 
-	if (conf->set.twins.prefix.family != 0 &&
-	    conf->set.mtu != CONF_MTU_AUTO && conf->set.mtu < TWIN_MTU_MIN)
+	if (conf->set.ip6map.prefix.family != 0 &&
+	    conf->set.mtu != CONF_MTU_AUTO && conf->set.mtu < IP6_MTU_MIN)
 		return conf_error(error,
 		    "mtu: pods need at least %d for the IPv6 subnet of ipalloc-range",
-		    TWIN_MTU_MIN);
+		    IP6_MTU_MIN);
 	if (conf->set.ipalloc_subnet.len == 0)
 		return 0;
 	if (conf->set.ipalloc_range.len == 0)
@@ -338,7 +338,7 @@ conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX])
 		need = "encryption of all packets; remove trusted-subnets";
 	else if (set->fast_path == CONF_FAST_YES)
 		need = "to check each packet; remove fast-path: yes";
-	else if (set->ipalloc_range.len == 0 || set->twins.only)
+	else if (set->ipalloc_range.len == 0 || set->ip6map.only)
 		need = "an IPv4 subnet in ipalloc-range";
 	else if (settings_have_pod_cidrs(set) && !set->kubernetes)
 		need = "kubernetes: yes, or the path of a file";

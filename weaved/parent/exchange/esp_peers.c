@@ -99,7 +99,7 @@ install(struct esp_peers *peers, struct esp_peer *peer, bool inbound,
 	struct imsg_esp_key key = {.peer = ends(peers, peer),
 	    .inbound = inbound,
 	    .spi = message->spi,
-	    .former = inbound ? peer->in[1] : peer->out,
+	    .old_spi = inbound ? peer->in[1] : peer->out,
 	    .life = session == NULL ? 0 : KEY_LIFE};
 	struct esp_key derived;
 

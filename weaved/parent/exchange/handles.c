@@ -7,7 +7,7 @@ static struct handle *handle_by_id(const struct handles *, uint32_t);
 static void handle_wipe(const struct handles *, struct handle *);
 static void handles_expire(struct handles *, uint64_t);
 static size_t handles_unfinished(const struct handles *, struct ipaddr);
-static struct handle *handles_place(struct handles *, const struct handle *);
+static struct handle *handles_slot(struct handles *, const struct handle *);
 
 bool
 handles_init(struct handles *handles, size_t size)
@@ -15,10 +15,10 @@ handles_init(struct handles *handles, size_t size)
 	uint64_t seed;
 
 	handles->size = size;
-	handles->places = sodium_allocarray(HANDLES_MAX, size);
-	if (handles->places == NULL)
+	handles->slots = sodium_allocarray(HANDLES_MAX, size);
+	if (handles->slots == NULL)
 		return false;
-	sodium_memzero(handles->places, HANDLES_MAX * size);
+	sodium_memzero(handles->slots, HANDLES_MAX * size);
 	randombytes_buf(&seed, sizeof(seed));
 	penalty_init(&handles->penalty, seed);
 	return true;
@@ -27,13 +27,13 @@ handles_init(struct handles *handles, size_t size)
 void
 handles_free(struct handles *handles)
 {
-	sodium_free(handles->places);
+	sodium_free(handles->slots);
 }
 
 static struct handle *
 handle_at(const struct handles *handles, size_t i)
 {
-	return (struct handle *)(void *)(handles->places + i * handles->size);
+	return (struct handle *)(void *)(handles->slots + i * handles->size);
 }
 
 static struct handle *
@@ -88,13 +88,13 @@ handles_unfinished(const struct handles *handles, struct ipaddr addr)
  * sources evict only unknown sources, and known ones only known ones.
  */
 static struct handle *
-handles_place(struct handles *handles, const struct handle *run)
+handles_slot(struct handles *handles, const struct handle *run)
 {
 	size_t first = run->outbound ? HANDLES_INBOUND_MAX
-	    : run->stranger          ? 0
-				     : HANDLES_STRANGERS_MAX;
+	    : run->unknown_src       ? 0
+				     : HANDLES_UNKNOWN_SRCS_MAX;
 	size_t end = run->outbound ? HANDLES_MAX
-	    : run->stranger        ? HANDLES_STRANGERS_MAX
+	    : run->unknown_src     ? HANDLES_UNKNOWN_SRCS_MAX
 				   : HANDLES_INBOUND_MAX;
 	struct handle *victim;
 
@@ -115,17 +115,18 @@ handles_start(struct handles *handles, const struct kx_remote *remote,
 {
 	struct handle run = {.addr = remote->addr,
 	    .outbound = remote->outbound,
-	    .stranger = penalty_is_stranger(&handles->penalty, remote->addr,
-		remote->outbound, remote->known, now),
+	    .unknown_src = penalty_is_unknown_src(&handles->penalty,
+		remote->addr, remote->outbound, remote->known, now),
 	    .started = now};
 	enum penalty_verdict verdict = PENALTY_NONE;
-	struct handle *place;
+	struct handle *slot;
 
-	run.source =
-	    run.stranger && !run.outbound ? ipaddr_site(run.addr) : run.addr;
+	run.source = run.unknown_src && !run.outbound
+	    ? ipaddr_limit_key(run.addr)
+	    : run.addr;
 	handles_expire(handles, now);
 	*refused = PENALTY_ALL;
-	if (!penalty_may_start(&handles->penalty, run.stranger, now) ||
+	if (!penalty_may_start(&handles->penalty, run.unknown_src, now) ||
 	    (!run.outbound &&
 		handles_unfinished(handles, run.source) >= HANDLES_SOURCE_MAX))
 		return NULL;
@@ -135,13 +136,13 @@ handles_start(struct handles *handles, const struct kx_remote *remote,
 		*refused = verdict;
 		return NULL;
 	}
-	if ((place = handles_place(handles, &run)) == NULL)
+	if ((slot = handles_slot(handles, &run)) == NULL)
 		return NULL;
 	do
 		run.id = randombytes_random();
 	while (run.id == 0 || handle_by_id(handles, run.id) != NULL);
-	*place = run;
-	return place;
+	*slot = run;
+	return slot;
 }
 
 void *
@@ -155,7 +156,7 @@ enum penalty_verdict
 handles_charge(struct handles *handles, struct handle *handle, uint64_t now)
 {
 	enum penalty_verdict verdict = penalty_charge(&handles->penalty,
-	    handle->source, handle->outbound, handle->stranger, now);
+	    handle->source, handle->outbound, handle->unknown_src, now);
 
 	handle->charged = verdict == PENALTY_NONE;
 	return verdict;
@@ -166,8 +167,8 @@ handles_end(struct handles *handles, struct handle *handle, bool succeeded,
     uint64_t now)
 {
 	if (succeeded && handle->charged)
-		penalty_take_back(&handles->penalty, handle->source,
-		    handle->addr, handle->outbound, now);
+		penalty_refund(&handles->penalty, handle->source, handle->addr,
+		    handle->outbound, now);
 	handle_wipe(handles, handle);
 }
 

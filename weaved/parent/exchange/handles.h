@@ -19,11 +19,11 @@
 /*
  * The HANDLES_MAX slots for exchanges are divided among three groups: peers
  * that we dial, known sources that dial us, and unknown sources that dial us
- * (penalty_is_stranger()). So no group can use up the slots of another.
+ * (penalty_is_unknown_src()). So no group can use up the slots of another.
  */
 #define HANDLES_OUTBOUND_MAX (HANDLES_MAX / 4)
 #define HANDLES_INBOUND_MAX (HANDLES_MAX - HANDLES_OUTBOUND_MAX)
-#define HANDLES_STRANGERS_MAX (HANDLES_INBOUND_MAX / 2)
+#define HANDLES_UNKNOWN_SRCS_MAX (HANDLES_INBOUND_MAX / 2)
 /* maximum number of unfinished exchanges with one address that dialled us */
 #define HANDLES_SOURCE_MAX 2
 
@@ -40,13 +40,13 @@ struct handle {
 	struct ipaddr addr;
 	struct ipaddr source; /* address to which the limits charge it */
 	bool outbound;
-	bool stranger;
+	bool unknown_src;
 	bool charged; /* the exchange counts as failed until it succeeds */
 	uint64_t started; /* ms */
 };
 
 struct handles {
-	uint8_t *places; /* locked memory for HANDLES_MAX exchanges */
+	uint8_t *slots; /* locked memory for HANDLES_MAX exchanges */
 	size_t size; /* memory of one exchange, bytes */
 	struct penalty penalty;
 };

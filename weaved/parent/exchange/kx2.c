@@ -61,7 +61,7 @@ kx2_set_passwords(
 				    slots[i].password)) != NULL &&
 			    done;
 	}
-	penalty_forgive(&keys->handles.penalty, slots[1].password != NULL);
+	penalty_reset(&keys->handles.penalty, slots[1].password != NULL);
 	return done;
 }
 

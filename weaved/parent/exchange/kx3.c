@@ -97,7 +97,7 @@ kx3_set_slots(struct kx3 *kx3, const uint8_t *primary, const uint8_t *secondary)
 		if (prs[i] != NULL)
 			memcpy(kx3->secrets->prs[i], prs[i], KX3_PRS_LEN);
 	}
-	penalty_forgive(&kx3->handles.penalty, secondary != NULL);
+	penalty_reset(&kx3->handles.penalty, secondary != NULL);
 }
 
 void

@@ -77,17 +77,17 @@ kx3_reauth_start(struct kx3 *kx3, const struct imsg_reauth_start *start,
 	memset(started, 0, sizeof(*started));
 	started->conn = start->conn;
 	started->result = KX3_MALFORMED;
-	if (session == NULL || session->tried == UINT32_MAX)
+	if (session == NULL || session->last_attempt == UINT32_MAX)
 		return;
 	if (session->outbound)
-		count = session->tried + 1;
-	else if (count <= session->tried)
+		count = session->last_attempt + 1;
+	else if (count <= session->last_attempt)
 		return;
 	if (!session_may_reauth(session, now)) {
 		started->result = KX3_BUSY;
 		return;
 	}
-	session->tried = started->count = count;
+	session->last_attempt = started->count = count;
 	run_of(kx3, session, count, start->share, &run);
 	run.slot = start->secondary != 0 && kx3->secrets->has[1];
 	started->result = kx3_run_begin(kx3, &run, now, &opening);

@@ -14,7 +14,7 @@ static struct penalty_source *source_find(
     struct penalty *, struct ipaddr, bool);
 static struct penalty_source *source_get(
     struct penalty *, struct ipaddr, bool, uint64_t);
-static bool source_is_friend(const struct penalty_source *, uint64_t);
+static bool source_is_known(const struct penalty_source *, uint64_t);
 static bool source_is_older(
     const struct penalty_source *, const struct penalty_source *, uint64_t);
 static uint64_t source_wait(const struct penalty_source *, uint64_t);
@@ -57,13 +57,14 @@ source_find(struct penalty *penalty, struct ipaddr addr, bool outbound)
 }
 
 /*
- * Returns true if this address has proved in the last PENALTY_FRIEND ms that it
- * has a password.
+ * Returns true if this address has proved in the last PENALTY_KNOWN_SRC ms that
+ * it has a password.
  */
 static bool
-source_is_friend(const struct penalty_source *source, uint64_t now)
+source_is_known(const struct penalty_source *source, uint64_t now)
 {
-	return source->success != 0 && now - source->success <= PENALTY_FRIEND;
+	return source->success != 0 &&
+	    now - source->success <= PENALTY_KNOWN_SRC;
 }
 
 /*
@@ -75,8 +76,8 @@ static bool
 source_is_older(const struct penalty_source *a, const struct penalty_source *b,
     uint64_t now)
 {
-	if (source_is_friend(a, now) != source_is_friend(b, now))
-		return source_is_friend(b, now);
+	if (source_is_known(a, now) != source_is_known(b, now))
+		return source_is_known(b, now);
 	return source_used(a) < source_used(b);
 }
 
@@ -101,37 +102,38 @@ source_get(
 }
 
 bool
-penalty_is_stranger(struct penalty *penalty, struct ipaddr addr, bool outbound,
-    bool known, uint64_t now)
+penalty_is_unknown_src(struct penalty *penalty, struct ipaddr addr,
+    bool outbound, bool known, uint64_t now)
 {
 	const struct penalty_source *source =
 	    source_find(penalty, addr, outbound);
 
-	return !known && (source == NULL || !source_is_friend(source, now));
+	return !known && (source == NULL || !source_is_known(source, now));
 }
 
 bool
-penalty_may_start(struct penalty *penalty, bool stranger, uint64_t now)
+penalty_may_start(struct penalty *penalty, bool unknown_src, uint64_t now)
 {
 	if (now - penalty->window >= 1000) {
 		penalty->window = now;
-		penalty->starts = penalty->stranger_starts = 0;
+		penalty->starts = penalty->unknown_src_starts = 0;
 	}
 	if (penalty->starts >= PENALTY_STARTS ||
-	    (stranger && penalty->stranger_starts >= PENALTY_STARTS / 2)) {
+	    (unknown_src &&
+		penalty->unknown_src_starts >= PENALTY_STARTS / 2)) {
 		penalty->throttled++;
 		return false;
 	}
 	penalty->starts++;
-	penalty->stranger_starts += stranger;
+	penalty->unknown_src_starts += unknown_src;
 	return true;
 }
 
 static uint64_t
 source_wait(const struct penalty_source *source, uint64_t now)
 {
-	uint64_t most =
-	    source_is_friend(source, now) ? PENALTY_FRIEND_MOST : PENALTY_MOST;
+	uint64_t most = source_is_known(source, now) ? PENALTY_KNOWN_SRC_MOST
+						     : PENALTY_MOST;
 	uint64_t wait = PENALTY_FIRST;
 
 	if (source->failures < PENALTY_FREE)
@@ -146,7 +148,7 @@ source_wait(const struct penalty_source *source, uint64_t now)
 
 enum penalty_verdict
 penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
-    bool stranger, uint64_t now)
+    bool unknown_src, uint64_t now)
 {
 	struct penalty_source *source =
 	    source_get(penalty, addr, outbound, now);
@@ -158,7 +160,7 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 	 * Unknown sources that keep failing must leave part of PENALTY_RATE to
 	 * new ones.
 	 */
-	if (stranger)
+	if (unknown_src)
 		most = source->failures > 0 ? BURST / 4 : BURST / 2;
 	if (source->failures > 0 &&
 	    now - source->failed < source_wait(source, now))
@@ -178,7 +180,7 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 }
 
 void
-penalty_take_back(struct penalty *penalty, struct ipaddr charged,
+penalty_refund(struct penalty *penalty, struct ipaddr charged,
     struct ipaddr addr, bool outbound, uint64_t now)
 {
 	struct penalty_source *source =
@@ -195,7 +197,7 @@ penalty_take_back(struct penalty *penalty, struct ipaddr charged,
 }
 
 void
-penalty_forgive(struct penalty *penalty, bool two)
+penalty_reset(struct penalty *penalty, bool two)
 {
 	penalty->two = two;
 	for (size_t i = 0; i < PENALTY_SETS; i++)

@@ -14,8 +14,8 @@
  * it gets only one guess each time that we dial it.
  *
  * A source is known if it is a target or has authenticated recently. An unknown
- * source that dials us by IPv6 is counted by its /64, see ipaddr_site(). Its
- * success is recorded under its whole address, and refunds only its own
+ * source that dials us by IPv6 is counted by its /64, see ipaddr_limit_key().
+ * Its success is recorded under its whole address, and refunds only its own
  * failure. So one host with a wrong password cannot lock out the known hosts of
  * its network, and they do not earn it new guesses.
  *
@@ -37,16 +37,16 @@
 #define PENALTY_MOST 600000 /* longest time that an address has to wait, ms */
 /*
  * longest time to wait, ms, for an address that has completed a key exchange in
- * the last PENALTY_FRIEND ms
+ * the last PENALTY_KNOWN_SRC ms
  */
-#define PENALTY_FRIEND_MOST 60000
+#define PENALTY_KNOWN_SRC_MOST 60000
 /* an address's failures are forgotten this many ms after the last failure */
 #define PENALTY_FORGET 3600000
 /*
  * how long an address counts as a known source after a successful key exchange,
  * ms
  */
-#define PENALTY_FRIEND 86400000
+#define PENALTY_KNOWN_SRC 86400000
 /*
  * how many key exchanges may begin in a second; at most half of them may be
  * with unknown sources
@@ -74,12 +74,12 @@ struct penalty {
 	uint64_t busy;
 	/*
 	 * "starts" is the number of key exchanges that have begun since the
-	 * time "window". "stranger_starts" is how many of them were with
+	 * time "window". "unknown_src_starts" is how many of them were with
 	 * unknown sources. Both are reset after a second.
 	 */
 	uint64_t window;
 	uint32_t starts;
-	uint32_t stranger_starts;
+	uint32_t unknown_src_starts;
 	/*
 	 * how many key exchanges were refused because all addresses together
 	 * had begun too many, or had failed too often
@@ -105,17 +105,17 @@ enum penalty_verdict {
 void penalty_init(struct penalty *penalty, uint64_t seed);
 /*
  * Returns true if addr is an unknown source: not one of our targets ("known" is
- * false), and without a successful key exchange in the last PENALTY_FRIEND ms.
- * If "outbound" is true, only key exchanges for which we dialled addr count,
- * otherwise only those for which addr dialled us.
+ * false), and without a successful key exchange in the last PENALTY_KNOWN_SRC
+ * ms. If "outbound" is true, only key exchanges for which we dialled addr
+ * count, otherwise only those for which addr dialled us.
  */
-bool penalty_is_stranger(struct penalty *penalty, struct ipaddr addr,
+bool penalty_is_unknown_src(struct penalty *penalty, struct ipaddr addr,
     bool outbound, bool known, uint64_t now);
 /*
  * Returns true if one more key exchange may begin, and counts it. Returns false
  * if too many have begun in this second.
  */
-bool penalty_may_start(struct penalty *penalty, bool stranger, uint64_t now);
+bool penalty_may_start(struct penalty *penalty, bool unknown_src, uint64_t now);
 /*
  * If the address need not wait, returns PENALTY_NONE. From then on, the key
  * exchange with this address counts as failed until it succeeds. An unknown
@@ -123,18 +123,18 @@ bool penalty_may_start(struct penalty *penalty, bool stranger, uint64_t now);
  * half of PENALTY_RATE, or a quarter of it if that source has failed before.
  */
 enum penalty_verdict penalty_charge(struct penalty *penalty, struct ipaddr addr,
-    bool outbound, bool stranger, uint64_t now);
+    bool outbound, bool unknown_src, uint64_t now);
 /*
  * Call this when a key exchange with addr has succeeded. Refunds the failure
  * that penalty_charge() counted for "charged" when the exchange began, and
  * cancels the wait that this failure started.
  */
-void penalty_take_back(struct penalty *penalty, struct ipaddr charged,
+void penalty_refund(struct penalty *penalty, struct ipaddr charged,
     struct ipaddr addr, bool outbound, uint64_t now);
 /*
  * Forgets all failures, because the passwords have changed. "two" says whether
  * two passwords are accepted now.
  */
-void penalty_forgive(struct penalty *penalty, bool two);
+void penalty_reset(struct penalty *penalty, bool two);
 
 #endif

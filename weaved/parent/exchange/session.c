@@ -108,10 +108,10 @@ void
 session_renew(struct session *session, const struct session_keys *keys,
     uint32_t count, uint64_t now)
 {
-	session->has_former = true;
-	session->former_count = session->count;
-	session->former_expected = session->expected;
-	memcpy(session->former, session->keys.parent[session->outbound],
+	session->has_previous = true;
+	session->previous_count = session->count;
+	session->previous_expected = session->expected;
+	memcpy(session->previous, session->keys.parent[session->outbound],
 	    SESSION_KEY_LEN);
 	session->keys = *keys;
 	session->count = count;
@@ -237,16 +237,16 @@ begin_second(struct session *session, uint64_t now)
 	if (now - session->window < 1000)
 		return;
 	session->window = now;
-	session->heard = session->reauths = 0;
+	session->rx_count = session->reauths = 0;
 }
 
 bool
-session_may_speak(struct session *session, uint64_t now)
+session_may_receive(struct session *session, uint64_t now)
 {
 	begin_second(session, now);
-	if (session->heard == SESSION_RATE)
+	if (session->rx_count == SESSION_RATE)
 		return false;
-	session->heard++;
+	session->rx_count++;
 	return true;
 }
 
@@ -272,9 +272,9 @@ key_for(struct session *session, uint32_t count, uint64_t **expected)
 		*expected = &session->expected;
 		return session->keys.parent[session->outbound];
 	}
-	*expected = &session->former_expected;
-	return session->has_former && count == session->former_count
-	    ? session->former
+	*expected = &session->previous_expected;
+	return session->has_previous && count == session->previous_count
+	    ? session->previous
 	    : NULL;
 }
 
@@ -304,10 +304,10 @@ session_open(struct session *session, const uint8_t *message, size_t len,
 		 * The previous key is no longer needed: messages arrive in
 		 * order, and this one used a newer key.
 		 */
-		if (key != session->former) {
-			session->has_former = false;
+		if (key != session->previous) {
+			session->has_previous = false;
 			sodium_memzero(
-			    session->former, sizeof(session->former));
+			    session->previous, sizeof(session->previous));
 		}
 		ok = decode(text, body);
 	}

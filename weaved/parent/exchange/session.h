@@ -69,7 +69,7 @@ struct session {
 	bool up;
 	uint8_t th[KX3_HASH_LEN]; /* transcript hash of the handshake */
 	/* number of the last re-authentication that has begun */
-	uint32_t tried;
+	uint32_t last_attempt;
 	/*
 	 * number of the re-authentication that made the keys, or 0 if the
 	 * handshake made them
@@ -77,9 +77,9 @@ struct session {
 	uint32_t count;
 	uint64_t sent; /* number of messages sent under the current keys */
 	uint64_t expected; /* lowest counter that the next message may have */
-	/* start of the one-second period that "heard" and "reauths" cover */
+	/* start of the one-second period that "rx_count" and "reauths" cover */
 	uint64_t window;
-	uint32_t heard; /* number of messages received in this second */
+	uint32_t rx_count; /* number of messages received in this second */
 	/* number of re-authentications begun in this second */
 	uint32_t reauths;
 	struct session_keys keys;
@@ -87,10 +87,10 @@ struct session {
 	 * The previous key, for messages that were in flight when the keys were
 	 * replaced.
 	 */
-	bool has_former;
-	uint32_t former_count;
-	uint64_t former_expected;
-	uint8_t former[SESSION_KEY_LEN];
+	bool has_previous;
+	uint32_t previous_count;
+	uint64_t previous_expected;
+	uint8_t previous[SESSION_KEY_LEN];
 	/*
 	 * New keys that wait for the peer's verdict on a re-authentication.
 	 * next_count is the number of that re-authentication, or 0 if there are
@@ -154,7 +154,7 @@ bool session_seal(struct session *session, const struct session_body *body,
  * false if there were too many in this second. Messages are limited because
  * each can make us write to disk and to the log.
  */
-bool session_may_speak(struct session *session, uint64_t now);
+bool session_may_receive(struct session *session, uint64_t now);
 /*
  * Counts one more re-authentication. Returns false if too many have begun in
  * this second. Without this limit for each session, one peer could use up the

@@ -20,7 +20,7 @@
 #define ANSWER_MS 2000 /* timeout for the other supervisor's next byte */
 #define STOP_MS 2000 /* a parent that takes longer to end is killed */
 #define CHECK_MS 250 /* interval of a new daemon's health checks */
-#define TRIAL_MS 5000 /* how long a new daemon may be unhealthy */
+#define PROBATION_MS 5000 /* how long a new daemon may be unhealthy */
 #define CONNECT_MS 10000 /* extra time at its start while peers connect */
 /*
  * Delay before we request the hand-over, ms. The container runtime is still
@@ -34,13 +34,13 @@ enum role {
 	ROLE_STARTING,
 	ROLE_WAITING, /* waits for the exit of a daemon that cannot hand over */
 	ROLE_ACTIVE,
-	ROLE_ASIDE,
+	ROLE_STANDBY,
 	/* a supervisor with this record has exited while it was active */
 	ROLE_FAILED,
 	ROLES
 };
 
-struct kept {
+struct supervised {
 	pid_t pid; /* 0 if there is no such parent */
 	int fd;
 	int status; /* exit status of the parent */
@@ -57,34 +57,37 @@ static struct {
 	int record;
 	int signals;
 	int listener;
-	int former; /* connection to the previous supervisor */
+	int predecessor; /* connection to the previous supervisor */
 	int next; /* connection from the supervisor that succeeds us */
-	struct kept running, spare;
-} keeper = {
-    .listener = -1, .former = -1, .next = -1, .running.fd = -1, .spare.fd = -1};
+	struct supervised running, successor;
+} supervisor = {.listener = -1,
+    .predecessor = -1,
+    .next = -1,
+    .running.fd = -1,
+    .successor.fd = -1};
 
-static void shut(int *);
-static bool say(int, enum keeper_message);
-static int hear(int);
+static void close_fd(int *);
+static bool send_byte(int, enum supervisor_message);
+static int handle_message(int);
 static void set_role(enum role);
 static enum role open_record(const char *);
-static void note_end(struct kept *, pid_t, int);
+static void record_end(struct supervised *, pid_t, int);
 static void reap(void);
-static void stop(struct kept *);
+static void stop(struct supervised *);
 static void leave(int) __attribute__((noreturn));
 static void handle_signal(void);
 static int await(int, int, int);
-static void fork_spare(void);
-static void prepare_spare(void);
+static void fork_successor(void);
+static void prepare_successor(void);
 static void ask(void);
 static void acquire(void);
 static void start(void);
 static bool accept_request(void);
 static void serve(void);
-static void step_aside(void);
+static void become_standby(void);
 
 static void
-shut(int *fd)
+close_fd(int *fd)
 {
 	if (*fd != -1)
 		close(*fd);
@@ -92,7 +95,7 @@ shut(int *fd)
 }
 
 static bool
-say(int fd, enum keeper_message message)
+send_byte(int fd, enum supervisor_message message)
 {
 	return send(fd, &(char){(char)message}, 1,
 		   MSG_NOSIGNAL | MSG_DONTWAIT) == 1;
@@ -100,7 +103,7 @@ say(int fd, enum keeper_message message)
 
 /* Returns the byte that has arrived, or -1. */
 static int
-hear(int fd)
+handle_message(int fd)
 {
 	unsigned char byte;
 
@@ -110,8 +113,8 @@ hear(int fd)
 static void
 set_role(enum role role)
 {
-	keeper.role = role;
-	if (pwrite(keeper.record, roles[role], ROLE_LEN, 0) != ROLE_LEN)
+	supervisor.role = role;
+	if (pwrite(supervisor.record, roles[role], ROLE_LEN, 0) != ROLE_LEN)
 		log_warn_errno("cannot write the file in WEAVED_HANDOVER");
 }
 
@@ -124,28 +127,29 @@ open_record(const char *path)
 {
 	char text[ROLE_LEN + 1] = "";
 
-	keeper.record =
+	supervisor.record =
 	    open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (keeper.record == -1 || read(keeper.record, text, ROLE_LEN) == -1)
+	if (supervisor.record == -1 ||
+	    read(supervisor.record, text, ROLE_LEN) == -1)
 		fatal("WEAVED_HANDOVER: %s", path);
 	if (strcmp(text, roles[ROLE_ACTIVE]) == 0 ||
 	    strcmp(text, roles[ROLE_FAILED]) == 0)
 		return ROLE_FAILED;
-	return strcmp(text, roles[ROLE_ASIDE]) == 0 ? ROLE_ASIDE
-						    : ROLE_STARTING;
+	return strcmp(text, roles[ROLE_STANDBY]) == 0 ? ROLE_STANDBY
+						      : ROLE_STARTING;
 }
 
 static void
-note_end(struct kept *kept, pid_t pid, int status)
+record_end(struct supervised *supervised, pid_t pid, int status)
 {
-	if (pid != kept->pid)
+	if (pid != supervised->pid)
 		return;
 	if (WIFSIGNALED(status))
 		log_error("the parent process was killed by signal %d (%s)",
 		    WTERMSIG(status), strsignal(WTERMSIG(status)));
-	kept->pid = 0;
-	kept->status = WIFEXITED(status) ? WEXITSTATUS(status) : 1;
-	shut(&kept->fd);
+	supervised->pid = 0;
+	supervised->status = WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+	close_fd(&supervised->fd);
 }
 
 /*
@@ -159,8 +163,8 @@ reap(void)
 	pid_t pid;
 
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-		note_end(&keeper.running, pid, status);
-		note_end(&keeper.spare, pid, status);
+		record_end(&supervisor.running, pid, status);
+		record_end(&supervisor.successor, pid, status);
 	}
 }
 
@@ -169,14 +173,14 @@ reap(void)
  * that.
  */
 static void
-stop(struct kept *kept)
+stop(struct supervised *supervised)
 {
 	const uint64_t end = clock_ms(CLOCK_MONOTONIC) + STOP_MS;
 
-	shut(&kept->fd);
-	for (; kept->pid != 0; reap()) {
+	close_fd(&supervised->fd);
+	for (; supervised->pid != 0; reap()) {
 		if (clock_ms(CLOCK_MONOTONIC) > end)
-			kill(kept->pid, SIGKILL);
+			kill(supervised->pid, SIGKILL);
 		poll(NULL, 0, 1);
 	}
 }
@@ -185,13 +189,13 @@ stop(struct kept *kept)
 static void
 leave(int status)
 {
-	if (keeper.role == ROLE_ACTIVE)
+	if (supervisor.role == ROLE_ACTIVE)
 		set_role(ROLE_FAILED);
-	stop(&keeper.running);
-	if (keeper.spare.pid != 0)
-		kill(keeper.spare.pid, SIGKILL);
-	if (keeper.listener != -1)
-		unlink(keeper.path);
+	stop(&supervisor.running);
+	if (supervisor.successor.pid != 0)
+		kill(supervisor.successor.pid, SIGKILL);
+	if (supervisor.listener != -1)
+		unlink(supervisor.path);
 	exit(status);
 }
 
@@ -200,14 +204,14 @@ handle_signal(void)
 {
 	struct signalfd_siginfo info;
 
-	if (read(keeper.signals, &info, sizeof(info)) != sizeof(info))
+	if (read(supervisor.signals, &info, sizeof(info)) != sizeof(info))
 		return;
 	if (info.ssi_signo == SIGCHLD)
 		reap();
 	else if (info.ssi_signo != SIGHUP)
 		leave(0);
-	else if (keeper.running.pid != 0)
-		kill(keeper.running.pid, SIGHUP);
+	else if (supervisor.running.pid != 0)
+		kill(supervisor.running.pid, SIGHUP);
 }
 
 /*
@@ -218,10 +222,11 @@ handle_signal(void)
 static int
 await(int a, int b, int ms)
 {
-	const struct kept *needed =
-	    keeper.role == ROLE_ACTIVE ? &keeper.running : &keeper.spare;
+	const struct supervised *needed = supervisor.role == ROLE_ACTIVE
+	    ? &supervisor.running
+	    : &supervisor.successor;
 	struct pollfd fds[] = {
-	    {keeper.signals, POLLIN}, {a, POLLIN}, {b, POLLIN}};
+	    {supervisor.signals, POLLIN}, {a, POLLIN}, {b, POLLIN}};
 
 	if (needed->pid == 0)
 		leave(needed->status);
@@ -232,41 +237,43 @@ await(int a, int b, int ms)
 }
 
 static void
-fork_spare(void)
+fork_successor(void)
 {
 	sigset_t none;
 	int pair[2];
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == -1 ||
-	    (keeper.spare.pid = fork()) == -1) {
+	    (supervisor.successor.pid = fork()) == -1) {
 		log_warn_errno("cannot start a parent process");
-		keeper.spare = (struct kept){.fd = -1, .status = 1};
+		supervisor.successor =
+		    (struct supervised){.fd = -1, .status = 1};
 		return;
 	}
-	if (keeper.spare.pid != 0) {
+	if (supervisor.successor.pid != 0) {
 		close(pair[1]);
-		keeper.spare.fd = pair[0];
+		supervisor.successor.fd = pair[0];
 		return;
 	}
 	close(pair[0]);
-	shut(&keeper.record);
-	shut(&keeper.signals);
-	shut(&keeper.listener);
-	shut(&keeper.former);
-	shut(&keeper.next);
-	shut(&keeper.running.fd);
+	close_fd(&supervisor.record);
+	close_fd(&supervisor.signals);
+	close_fd(&supervisor.listener);
+	close_fd(&supervisor.predecessor);
+	close_fd(&supervisor.next);
+	close_fd(&supervisor.running.fd);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
-	exit(keeper.run(pair[1]));
+	exit(supervisor.run(pair[1]));
 }
 
 /* Returns when the backup parent is prepared, or has exited. */
 static void
-prepare_spare(void)
+prepare_successor(void)
 {
-	say(keeper.spare.fd, KEEPER_PREPARE);
-	while (keeper.spare.pid != 0 && hear(keeper.spare.fd) != KEEPER_PREPARE)
-		await(keeper.spare.fd, -1, -1);
+	send_byte(supervisor.successor.fd, SUPERVISOR_PREPARE);
+	while (supervisor.successor.pid != 0 &&
+	    handle_message(supervisor.successor.fd) != SUPERVISOR_PREPARE)
+		await(supervisor.successor.fd, -1, -1);
 }
 
 static void
@@ -274,17 +281,18 @@ ask(void)
 {
 	struct sockaddr_un sun = {.sun_family = AF_UNIX};
 
-	strlcpy(sun.sun_path, keeper.path, sizeof(sun.sun_path));
-	keeper.former =
+	strlcpy(sun.sun_path, supervisor.path, sizeof(sun.sun_path));
+	supervisor.predecessor =
 	    socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (connect(keeper.former, (struct sockaddr *)&sun, sizeof(sun)) == 0 &&
-	    say(keeper.former, KEEPER_ASK)) {
+	if (connect(supervisor.predecessor, (struct sockaddr *)&sun,
+		sizeof(sun)) == 0 &&
+	    send_byte(supervisor.predecessor, SUPERVISOR_REQUEST)) {
 		log_info("asking the running weaved to step aside");
 		set_role(ROLE_STARTING);
 		return;
 	}
-	shut(&keeper.former);
-	if (keeper.role == ROLE_WAITING)
+	close_fd(&supervisor.predecessor);
+	if (supervisor.role == ROLE_WAITING)
 		return;
 	log_info("the running weaved cannot step aside; waiting until it ends");
 	set_role(ROLE_WAITING);
@@ -294,19 +302,20 @@ ask(void)
 static void
 acquire(void)
 {
-	const bool asks = keeper.role == ROLE_STARTING;
+	const bool asks = supervisor.role == ROLE_STARTING;
 
-	if (keeper.role == ROLE_FAILED)
+	if (supervisor.role == ROLE_FAILED)
 		log_warn("another weaved runs, and this one does not take over "
 			 "again, because it has failed before; see its earlier "
 			 "log, and replace its pod for another attempt");
 	do {
-		if (asks && keeper.former == -1 && keeper.spare.pid != 0)
+		if (asks && supervisor.predecessor == -1 &&
+		    supervisor.successor.pid != 0)
 			ask();
-		if (await(keeper.former, -1, LOCK_MS) != -1)
-			shut(&keeper.former);
-	} while (!state_lock(keeper.state));
-	say(keeper.former, KEEPER_TOOK);
+		if (await(supervisor.predecessor, -1, LOCK_MS) != -1)
+			close_fd(&supervisor.predecessor);
+	} while (!state_lock(supervisor.state));
+	send_byte(supervisor.predecessor, SUPERVISOR_TOOK);
 }
 
 static void
@@ -314,16 +323,16 @@ start(void)
 {
 	char error[CONF_ERROR_MAX];
 
-	if (keeper.role == ROLE_ASIDE)
+	if (supervisor.role == ROLE_STANDBY)
 		log_warn("the other weaved has ended, so this one runs again");
 	set_role(ROLE_ACTIVE);
-	keeper.running = keeper.spare;
-	keeper.spare = (struct kept){.fd = -1};
-	say(keeper.running.fd, KEEPER_START);
-	shut(&keeper.next);
+	supervisor.running = supervisor.successor;
+	supervisor.successor = (struct supervised){.fd = -1};
+	send_byte(supervisor.running.fd, SUPERVISOR_START);
+	close_fd(&supervisor.next);
 	if (descriptors_make_root(error) == -1 ||
-	    (keeper.listener = descriptors_open_unix(
-		 keeper.path, 0, "socket", error)) == -1)
+	    (supervisor.listener = descriptors_open_unix(
+		 supervisor.path, 0, "socket", error)) == -1)
 		log_warn("no other weaved can take over: %s", error);
 }
 
@@ -337,19 +346,20 @@ accept_request(void)
 	struct ucred client;
 	socklen_t len = sizeof(client);
 
-	keeper.next = accept4(keeper.listener, NULL, NULL, SOCK_CLOEXEC);
-	if (getsockopt(keeper.next, SOL_SOCKET, SO_PEERCRED, &client, &len) ==
-		0 &&
-	    client.uid == 0 && await(keeper.next, -1, ANSWER_MS) != -1 &&
-	    hear(keeper.next) == KEEPER_ASK) {
-		if (keeper.spare.pid == 0)
-			fork_spare();
-		prepare_spare();
+	supervisor.next =
+	    accept4(supervisor.listener, NULL, NULL, SOCK_CLOEXEC);
+	if (getsockopt(
+		supervisor.next, SOL_SOCKET, SO_PEERCRED, &client, &len) == 0 &&
+	    client.uid == 0 && await(supervisor.next, -1, ANSWER_MS) != -1 &&
+	    handle_message(supervisor.next) == SUPERVISOR_REQUEST) {
+		if (supervisor.successor.pid == 0)
+			fork_successor();
+		prepare_successor();
 		/* The other supervisor may have exited meanwhile. */
-		if (await(keeper.next, -1, 0) == -1)
+		if (await(supervisor.next, -1, 0) == -1)
 			return true;
 	}
-	shut(&keeper.next);
+	close_fd(&supervisor.next);
 	return false;
 }
 
@@ -367,13 +377,13 @@ serve(void)
 	int fd, answer;
 
 	for (;;) {
-		fd = await(keeper.listener, keeper.former,
-		    keeper.former == -1 ? -1 : CHECK_MS);
-		if (fd != -1 && fd == keeper.former)
-			shut(&keeper.former);
+		fd = await(supervisor.listener, supervisor.predecessor,
+		    supervisor.predecessor == -1 ? -1 : CHECK_MS);
+		if (fd != -1 && fd == supervisor.predecessor)
+			close_fd(&supervisor.predecessor);
 		else if (fd != -1 && accept_request())
 			return;
-		if (keeper.former == -1)
+		if (supervisor.predecessor == -1)
 			continue;
 		/*
 		 * The readiness probe measures from the record's last change,
@@ -382,18 +392,18 @@ serve(void)
 		if (!has_worked)
 			set_role(ROLE_ACTIVE);
 		now = clock_ms(CLOCK_MONOTONIC);
-		while ((answer = hear(keeper.running.fd)) != -1) {
-			has_worked |= answer == KEEPER_WORKS;
-			if (answer == KEEPER_WORKS ||
+		while ((answer = handle_message(supervisor.running.fd)) != -1) {
+			has_worked |= answer == SUPERVISOR_WORKS;
+			if (answer == SUPERVISOR_WORKS ||
 			    (!has_worked && now < begun + CONNECT_MS))
 				worked = now;
 		}
-		if (now - worked > TRIAL_MS) {
+		if (now - worked > PROBATION_MS) {
 			log_error("this weaved does not work, so it gives the "
 				  "host back to the one that ran before");
 			leave(1);
 		}
-		say(keeper.running.fd, KEEPER_WORKS);
+		send_byte(supervisor.running.fd, SUPERVISOR_WORKS);
 	}
 }
 
@@ -403,32 +413,32 @@ serve(void)
  * and reaches the supervisor that has the lock.
  */
 static void
-step_aside(void)
+become_standby(void)
 {
-	struct pollfd next = {keeper.next, POLLIN};
+	struct pollfd next = {supervisor.next, POLLIN};
 
 	log_info("stepping aside for another weaved");
-	set_role(ROLE_ASIDE);
-	shut(&keeper.listener);
-	shut(&keeper.former);
-	stop(&keeper.running);
-	state_unlock(keeper.state);
+	set_role(ROLE_STANDBY);
+	close_fd(&supervisor.listener);
+	close_fd(&supervisor.predecessor);
+	stop(&supervisor.running);
+	state_unlock(supervisor.state);
 	poll(&next, 1, ANSWER_MS);
-	if (hear(keeper.next) != KEEPER_TOOK)
-		shut(&keeper.next);
+	if (handle_message(supervisor.next) != SUPERVISOR_TOOK)
+		close_fd(&supervisor.next);
 }
 
 void
-keeper_run(const char *record, const struct conf *conf, struct state *state,
+supervisor_run(const char *record, const struct conf *conf, struct state *state,
     int (*run)(int))
 {
 	sigset_t signals;
 
-	keeper.state = state;
-	keeper.run = run;
-	snprintf(keeper.path, sizeof(keeper.path), "%s" KEEPER_SOCKET,
-	    conf->control_socket);
-	if (strlen(keeper.path) >= sizeof(keeper.path) / 2)
+	supervisor.state = state;
+	supervisor.run = run;
+	snprintf(supervisor.path, sizeof(supervisor.path),
+	    "%s" SUPERVISOR_SOCKET, conf->control_socket);
+	if (strlen(supervisor.path) >= sizeof(supervisor.path) / 2)
 		fatalx("control-socket: the path is too long for a hand-over");
 	set_role(open_record(record));
 	sigemptyset(&signals);
@@ -437,19 +447,19 @@ keeper_run(const char *record, const struct conf *conf, struct state *state,
 	sigaddset(&signals, SIGINT);
 	sigaddset(&signals, SIGTERM);
 	if (sigprocmask(SIG_BLOCK, &signals, NULL) == -1 ||
-	    (keeper.signals = signalfd(-1, &signals, SFD_CLOEXEC)) == -1)
+	    (supervisor.signals = signalfd(-1, &signals, SFD_CLOEXEC)) == -1)
 		fatal("cannot wait for signals");
-	fork_spare();
+	fork_successor();
 	if (!state_lock(state)) {
-		prepare_spare();
-		if (keeper.role == ROLE_STARTING)
+		prepare_successor();
+		if (supervisor.role == ROLE_STARTING)
 			await(-1, -1, QUIET_MS);
 		acquire();
 	}
 	for (;;) {
 		start();
 		serve();
-		step_aside();
+		become_standby();
 		acquire();
 	}
 }

@@ -7,11 +7,11 @@
  *
  *	old supervisor                      new supervisor
  *	                                    prepares a parent
- *	                   <-- KEEPER_ASK --
+ *	                   <-- SUPERVISOR_REQUEST --
  *	prepares a backup parent
  *	stops its running parent
  *	unlocks the state directory         locks the state directory
- *	                   <-- KEEPER_TOOK --
+ *	                   <-- SUPERVISOR_TOOK --
  *	waits for the lock,                 starts its parent; exits if that
  *	and then starts the backup parent   fails while the old one waits
  *
@@ -25,20 +25,21 @@
 #include "weaved/parent/conf/conf.h"
 #include "weaved/parent/state.h"
 
-#define KEEPER_SOCKET ".handover" /* suffix of the control socket's path */
+#define SUPERVISOR_SOCKET ".handover" /* suffix of the control socket's path */
 
-enum keeper_message {
+enum supervisor_message {
 	/* from the new supervisor to the old one */
-	KEEPER_ASK = 'a',
-	KEEPER_TOOK = 't',
+	SUPERVISOR_REQUEST = 'a',
+	SUPERVISOR_TOOK = 't',
 	/* from a supervisor to its parent process, which echoes the byte */
-	KEEPER_PREPARE = 'p', /* do the slow setup that needs no lock */
-	KEEPER_WORKS = 'w', /* health check; echoed only if healthy */
+	SUPERVISOR_PREPARE = 'p', /* do the slow setup that needs no lock */
+	SUPERVISOR_WORKS = 'w', /* health check; echoed only if healthy */
 	/*
-	 * answer to KEEPER_WORKS: healthy, but too few peers are connected yet
+	 * answer to SUPERVISOR_WORKS: healthy, but too few peers are connected
+	 * yet
 	 */
-	KEEPER_CONNECTS = 'c',
-	KEEPER_START = 's' /* has no answer */
+	SUPERVISOR_CONNECTS = 'c',
+	SUPERVISOR_START = 's' /* has no answer */
 };
 
 /*
@@ -47,7 +48,7 @@ enum keeper_message {
  * parent process begins in run(), which gets its socket to the supervisor and
  * returns the exit status.
  */
-void keeper_run(const char *record, const struct conf *conf,
+void supervisor_run(const char *record, const struct conf *conf,
     struct state *state, int (*run)(int)) __attribute__((noreturn));
 
 #endif

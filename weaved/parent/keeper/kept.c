@@ -17,16 +17,16 @@ static bool has_most_neighbours(void);
 static void answer(evutil_socket_t, short, void *);
 
 bool
-kept_await_start(int keeper, bool (*prepare)(void))
+kept_await_start(int supervisor, bool (*prepare)(void))
 {
 	char byte;
 
-	while (recv(keeper, &byte, 1, 0) == 1) {
-		if (byte == KEEPER_START)
+	while (recv(supervisor, &byte, 1, 0) == 1) {
+		if (byte == SUPERVISOR_START)
 			return true;
 		if (!prepare())
 			break;
-		send(keeper, &byte, 1, MSG_NOSIGNAL);
+		send(supervisor, &byte, 1, MSG_NOSIGNAL);
 	}
 	return false;
 }
@@ -59,25 +59,25 @@ has_most_neighbours(void)
 }
 
 static void
-answer(evutil_socket_t keeper, short what, void *arg)
+answer(evutil_socket_t supervisor, short what, void *arg)
 {
 	char byte;
 
-	if (recv(keeper, &byte, 1, MSG_DONTWAIT) != 1) {
+	if (recv(supervisor, &byte, 1, MSG_DONTWAIT) != 1) {
 		event_del(event_base_get_running_event(parent.base));
 		parent_stop();
 		return;
 	}
-	byte = has_most_neighbours() ? KEEPER_WORKS : KEEPER_CONNECTS;
+	byte = has_most_neighbours() ? SUPERVISOR_WORKS : SUPERVISOR_CONNECTS;
 	if (is_healthy() &&
-	    (byte == KEEPER_WORKS || parent.had_session ||
+	    (byte == SUPERVISOR_WORKS || parent.had_session ||
 		parent.nneighbours > 0))
-		send(keeper, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+		send(supervisor, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
 void
-kept_watch(int keeper)
+kept_watch(int supervisor)
 {
 	started = proc_now();
-	watch_new(parent.base, keeper, EV_READ, answer, NULL);
+	watch_new(parent.base, supervisor, EV_READ, answer, NULL);
 }

@@ -56,7 +56,7 @@ void
 parent_handle_esp_start(void *arg, struct imsg *imsg)
 {
 	if (!esp_peers_start(peers, imsg->data))
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 }
 
 void

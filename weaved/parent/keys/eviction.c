@@ -7,9 +7,9 @@
  *    state    while                           who may connect (version 3)
  *    normal   no password is marked           all with an accepted password
  *    stolen   we accept a marked password     only with their pinned key
- *             (known_hosts_closed(); saved)
+ *             (known_hosts_pinned_only(); saved)
  *    grace    STOLEN_GRACE (15 s) after we    as in "normal", but a revoked
- *             gave it up (hosts.closing)      password needs the pinned key
+ *             gave it up (hosts.in_grace)      password needs the pinned key
  *
  * In every state, strict-keys also refuses a peer that lacks its pinned key. At
  * the end of "grace", all sessions with a revoked password are closed.
@@ -54,11 +54,11 @@
 
 #define BUSY_MS 100 /* wait while a change of our password is not in use yet */
 /*
- * A host stores more evictions (KEPT_MAX) than it sends to peers (TOLD_MAX).
+ * A host stores more evictions (KEPT_MAX) than it sends to peers (SENT_MAX).
  * Otherwise it could forget one that a peer still sends, and treat it as new.
  */
 #define KEPT_MAX 16
-#define TOLD_MAX 4
+#define SENT_MAX 4
 #define RELAY_MS 60000 /* see may_relay() */
 
 _Static_assert(
@@ -98,11 +98,11 @@ static struct chosen *chosen_of(const struct session *);
 static void send_as(
     struct session *, const struct session_body *, enum evict_step);
 static bool is_signed(const struct session_body *);
-static struct session_body recall(size_t);
+static struct session_body stored_eviction(size_t);
 static bool is_kept(const struct session_body *);
 static void keep(const struct session_body *);
 static bool evict_names(const struct session_body *, bool, bool);
-static void pass_on(const struct session_body *, enum evict_step);
+static void flood(const struct session_body *, enum evict_step);
 static void obey(const struct session_body *, bool);
 static bool has_other_password(void);
 static bool give_up_others(size_t, const struct marks *);
@@ -157,7 +157,7 @@ is_signed(const struct session_body *body)
 }
 
 static struct session_body
-recall(size_t index)
+stored_eviction(size_t index)
 {
 	struct session_body body = {.kind = ROTATE_MESH_EVICT,
 	    .len = be16dec(eviction.kept[index].len)};
@@ -176,7 +176,7 @@ eviction_start(void)
 	for (size_t i = 0; file != NULL && i < KEPT_MAX &&
 	    fread(&eviction.kept[n], sizeof(struct kept), 1, file) == 1;
 	    i++) {
-		body = recall(n);
+		body = stored_eviction(n);
 		if (is_signed(&body))
 			n++;
 		else if (body.len != 0)
@@ -224,7 +224,7 @@ static bool
 evict_names(const struct session_body *body, bool own, bool late)
 {
 	char text[PEERNAME_STRLEN];
-	bool news = false;
+	bool changed = false;
 
 	for (size_t at = EVICT_NAMES; at < body->len; at += PEERNAME_LEN) {
 		uint64_t name = peername_get(body->password + at);
@@ -233,15 +233,15 @@ evict_names(const struct session_body *body, bool own, bool late)
 			sessions_of_peer(parent.sessions, name) != NULL) &&
 		    known_hosts_evict(name, own)) {
 			log_warn("%s is evicted", peername_format(name, text));
-			news = true;
+			changed = true;
 		}
 	}
 	known_hosts_save();
-	return news;
+	return changed;
 }
 
 static void
-pass_on(const struct session_body *body, enum evict_step step)
+flood(const struct session_body *body, enum evict_step step)
 {
 	struct session *session = NULL;
 
@@ -257,15 +257,15 @@ pass_on(const struct session_body *body, enum evict_step step)
 static void
 obey(const struct session_body *body, bool own)
 {
-	bool news =
+	bool changed =
 	    known_hosts_mark((const void *)(body->password + EVICT_MARKS));
 
-	news |= evict_names(body, own, false);
+	changed |= evict_names(body, own, false);
 	keep(body);
-	if (!news)
+	if (!changed)
 		return;
 	known_hosts_sweep();
-	pass_on(body, EVICT_PASSED);
+	flood(body, EVICT_PASSED);
 }
 
 /* Returns true, and warns, if version 2 has a password of its own here. */
@@ -308,7 +308,7 @@ give_up_others(size_t slot, const struct marks *marks)
 /*
  * Rate limit for forwarding evictions that change nothing here, but may matter
  * to a host behind this one. If more than KEPT_MAX of them circulated, they
- * would always look new and never stop. So forward at most TOLD_MAX in
+ * would always look new and never stop. So forward at most SENT_MAX in
  * RELAY_MS.
  */
 static bool
@@ -320,7 +320,7 @@ may_relay(void)
 		until = proc_now() + RELAY_MS;
 		count = 0;
 	}
-	return count++ < TOLD_MAX;
+	return count++ < SENT_MAX;
 }
 
 /*
@@ -336,9 +336,10 @@ catch_up(const struct session_body *body, size_t slot)
 {
 	const struct marks *marks =
 	    (const void *)(body->password + EVICT_MARKS);
-	bool news = !is_kept(body), obeyed = !news && known_hosts_closed();
+	bool changed = !is_kept(body),
+	     obeyed = !changed && known_hosts_pinned_only();
 
-	if (!news && !known_hosts_accept_any(marks))
+	if (!changed && !known_hosts_accept_any(marks))
 		return true;
 	if (!give_up_others(slot, marks)) {
 		known_hosts_mark(marks);
@@ -354,20 +355,20 @@ catch_up(const struct session_body *body, size_t slot)
 		has_other_password();
 		known_hosts_end_revoked();
 	}
-	if (!news)
+	if (!changed)
 		return true;
 	/*
 	 * After a restore from backup, even an eviction that we led is new to
 	 * us.
 	 */
-	news = parent.conf->set.mesh_rotation &&
+	changed = parent.conf->set.mesh_rotation &&
 	    (known_hosts_pinned(body->password) ||
 		memcmp(body->password, kx3_host_key(parent.kx3), KX3_KEY_LEN) ==
 		    0) &&
 	    evict_names(body, false, true);
 	keep(body);
-	if (news || may_relay())
-		pass_on(body, EVICT_OVER);
+	if (changed || may_relay())
+		flood(body, EVICT_OVER);
 	return true;
 }
 
@@ -410,14 +411,15 @@ eviction_receive(struct session *from, const struct session_body *body)
 }
 
 void
-eviction_greet(struct session *session)
+eviction_on_connect(struct session *session)
 {
-	for (size_t i = TOLD_MAX; i-- > 0;) {
-		const struct session_body body = recall(i);
+	for (size_t i = SENT_MAX; i-- > 0;) {
+		const struct session_body body = stored_eviction(i);
 
 		if (body.len != 0)
 			send_as(session, &body,
-			    known_hosts_closed() ? EVICT_PASSED : EVICT_OVER);
+			    known_hosts_pinned_only() ? EVICT_PASSED
+						      : EVICT_OVER);
 	}
 }
 
@@ -468,7 +470,8 @@ eviction_may_send(struct session *to, const struct session_body *body)
  * EVICT.
  */
 bool
-eviction_may_take(const struct session *from, const struct session_body *body)
+eviction_may_receive(
+    const struct session *from, const struct session_body *body)
 {
 	const struct chosen *chosen = chosen_of(from);
 

@@ -32,7 +32,7 @@ void eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN]);
 /* Handles an EVICT, which may be forged or repeated. */
 void eviction_receive(struct session *from, const struct session_body *body);
 /* Sends the latest evictions to a peer that has just proved a password. */
-void eviction_greet(struct session *session);
+void eviction_on_connect(struct session *session);
 
 /* Returns true while this host leads an eviction. */
 bool eviction_leading(void);
@@ -42,7 +42,7 @@ bool eviction_prepares(void);
 size_t eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX]);
 /* These two return false if an eviction forbids this message of a rotation. */
 bool eviction_may_send(struct session *to, const struct session_body *body);
-bool eviction_may_take(
+bool eviction_may_receive(
     const struct session *from, const struct session_body *body);
 /* Call this when we stop leading. Returns true if the eviction goes on. */
 bool eviction_continues(enum cause cause);

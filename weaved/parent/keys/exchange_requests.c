@@ -52,7 +52,7 @@ parent_handle_kx2_start(void *arg, struct imsg *imsg)
 
 	remote.addr = message->addr;
 	remote.outbound = message->outbound != 0;
-	remote.known = targets_gave(&parent.targets, message->addr);
+	remote.known = targets_have_addr(&parent.targets, message->addr);
 	answer.conn = message->conn;
 	answer.refusal = kx2_start(
 	    parent.kx2, proc_now(), &remote, &answer.handle, answer.key);
@@ -69,7 +69,7 @@ parent_handle_kx2_finish(void *arg, struct imsg *imsg)
 	struct kx2_peer peer = {0};
 
 	if (message->frame_len > sizeof(message->frame)) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	peer.key = message->key;
@@ -83,7 +83,7 @@ parent_handle_kx2_finish(void *arg, struct imsg *imsg)
 	 * Protocol version 2 cannot prove a host key, so refuse it during an
 	 * eviction.
 	 */
-	if (known_hosts_closed())
+	if (known_hosts_pinned_only())
 		answer = (struct imsg_kx2_finished){
 		    .conn = message->conn, .refusal = CAUSE_HOST_KEY};
 	if (answer.refusal == CAUSE_NONE && peer.frame != NULL)
@@ -108,8 +108,9 @@ parent_handle_kx3_start(void *arg, struct imsg *imsg)
 	struct imsg_kx3_started started;
 	const struct imsg_kx3_start *start = imsg->data;
 
-	kx3_start(parent.kx3, start, targets_gave(&parent.targets, start->addr),
-	    proc_now(), &started);
+	kx3_start(parent.kx3, start,
+	    targets_have_addr(&parent.targets, start->addr), proc_now(),
+	    &started);
 	spawn_send(arg, IMSG_KX3_STARTED, 0, -1, &started, sizeof(started));
 	report_refusals();
 }
@@ -122,7 +123,7 @@ parent_handle_kx3_finish(void *arg, struct imsg *imsg)
 	struct session *session;
 
 	if (finish->len > sizeof(finish->frame)) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	kx3_finish(parent.kx3, finish, proc_now(), &finished);
@@ -153,25 +154,25 @@ parent_handle_kx3_cancel(void *arg, struct imsg *imsg)
 void
 parent_handle_session_up(void *arg, struct imsg *imsg)
 {
-	struct session *session, *former;
+	struct session *session, *old;
 	const struct imsg_session *message = imsg->data;
 
 	parent.had_session = true;
 	session = sessions_find(parent.sessions, message->session);
 	if (session == NULL)
 		return;
-	former = sessions_of_peer(parent.sessions, session->peer);
-	if (former != NULL)
-		former->up = false;
+	old = sessions_of_peer(parent.sessions, session->peer);
+	if (old != NULL)
+		old->up = false;
 	session->up = true;
 	/* An eviction may have begun since the handshake. */
 	if (!known_hosts_admit(session, message->nickname)) {
 		known_hosts_sweep();
 		return;
 	}
-	eviction_greet(session);
-	rotation_driver_meet(session);
-	members_greet(session);
+	eviction_on_connect(session);
+	rotation_driver_peer_up(session);
+	members_on_connect(session);
 }
 
 void
@@ -187,7 +188,7 @@ parent_handle_session_end(void *arg, struct imsg *imsg)
 	up = session->up;
 	session->up = false;
 	if (up)
-		rotation_driver_meet(session);
+		rotation_driver_peer_up(session);
 	session_end(session);
 }
 
@@ -207,8 +208,8 @@ renewed(const struct session *session)
 {
 	if (session == NULL || !session->up)
 		return;
-	eviction_greet(sessions_find(parent.sessions, session->id));
-	rotation_driver_meet(session);
+	eviction_on_connect(sessions_find(parent.sessions, session->id));
+	rotation_driver_peer_up(session);
 	parent_renew_esp(session);
 }
 
@@ -220,7 +221,7 @@ parent_handle_reauth_finish(void *arg, struct imsg *imsg)
 	const struct imsg_kx3_finish *finish = imsg->data;
 
 	if (finish->len > sizeof(finish->frame)) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	session = kx3_reauth_finish(parent.kx3, finish, proc_now(), &finished);
@@ -249,12 +250,12 @@ parent_handle_message(void *arg, struct imsg *imsg)
 	struct session *session;
 
 	if (message->len > sizeof(message->bytes)) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	session = sessions_find(parent.sessions, message->session);
 	if (session == NULL || !session->up ||
-	    !session_may_speak(session, proc_now()) ||
+	    !session_may_receive(session, proc_now()) ||
 	    !session_open(session, message->bytes, message->len, &body))
 		return;
 	rotation_driver_receive(session, &body);

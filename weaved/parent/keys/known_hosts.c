@@ -32,7 +32,7 @@ static struct {
 	time_t booted; /* time of the boot, by the clock at our last check */
 	struct marks stolen;
 	bool changed; /* since the last save */
-	bool closing; /* STOLEN_GRACE is running */
+	bool in_grace; /* STOLEN_GRACE is running */
 	struct event *save, *grace, *clock;
 } hosts;
 static const uint8_t no_key[KX3_KEY_LEN];
@@ -100,19 +100,19 @@ known_hosts_announce(void)
 static struct ctl_host *
 add(uint64_t name)
 {
-	struct ctl_host *place = find(0);
-	bool full = place == NULL;
+	struct ctl_host *slot = find(0);
+	bool full = slot == NULL;
 
 	for (size_t i = 0; full && i < CTL_HOSTS_MAX; i++)
-		if ((place == NULL || hosts.all[i].since < place->since) &&
+		if ((slot == NULL || hosts.all[i].since < slot->since) &&
 		    !(parent.conf->set.strict_keys && has_pin(&hosts.all[i])) &&
 		    !members_has(hosts.all[i].name))
-			place = &hosts.all[i];
-	if (place == NULL)
+			slot = &hosts.all[i];
+	if (slot == NULL)
 		return NULL;
-	announce(place, false);
-	*place = (struct ctl_host){.name = name};
-	return place;
+	announce(slot, false);
+	*slot = (struct ctl_host){.name = name};
+	return slot;
 }
 
 /*
@@ -124,7 +124,8 @@ add(uint64_t name)
 static void
 follow_clock(void)
 {
-	time_t now = time(NULL), booted = now - (time_t)(former_now() / 1000);
+	time_t now = time(NULL),
+	       booted = now - (time_t)(prev_password_now() / 1000);
 	time_t step = booted - hosts.booted;
 
 	if (step > -CLOCK_STEP && step < CLOCK_STEP)
@@ -188,14 +189,14 @@ on_timer(evutil_socket_t fd, short what, void *grace)
 	known_hosts_save();
 	if (grace == NULL)
 		return;
-	hosts.closing = false;
+	hosts.in_grace = false;
 	refuse_revoked();
 	/*
 	 * A host that was left out may have connected before the eviction
 	 * ended, so resend the evictions to all peers.
 	 */
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
-		eviction_greet(session);
+		eviction_on_connect(session);
 }
 
 static void
@@ -203,7 +204,7 @@ begin_grace(void)
 {
 	if (hosts.grace == NULL)
 		hosts.grace = timer_new(parent.base, on_timer, &hosts);
-	hosts.closing = true;
+	hosts.in_grace = true;
 	event_after(hosts.grace, STOLEN_GRACE);
 }
 
@@ -324,7 +325,7 @@ known_hosts_save(void)
 		return true;
 	if ((out = open_memstream(&text, &len)) == NULL)
 		return false;
-	if (known_hosts_closed())
+	if (known_hosts_pinned_only())
 		fprintf(out, "stolen %s\n",
 		    sodium_bin2hex(hex, sizeof(hex),
 			(const uint8_t *)&hosts.stolen, sizeof(hosts.stolen)));
@@ -412,8 +413,8 @@ known_hosts_admit(const struct session *session, const char *nickname)
 	 * mark was removed.
 	 */
 	if (state != CTL_HOST_SAME &&
-	    (known_hosts_closed() ||
-		(hosts.closing && !passwords_accepts(session->keys.serial))))
+	    (known_hosts_pinned_only() ||
+		(hosts.in_grace && !passwords_accepts(session->keys.serial))))
 		return false;
 	if (session->peer == 0 ||
 	    (host == NULL && (host = add(session->peer)) == NULL))
@@ -459,7 +460,7 @@ refuse(struct session *session)
 	if (session == NULL)
 		return;
 	session->up = false;
-	rotation_driver_meet(session);
+	rotation_driver_peer_up(session);
 	session_end(session);
 }
 
@@ -471,7 +472,7 @@ known_hosts_sweep(void)
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
 		if (!known_hosts_admit(session, NULL))
 			refuse(session);
-	if (known_hosts_closed() && parent.engine_started)
+	if (known_hosts_pinned_only() && parent.engine_started)
 		refuse(NULL);
 }
 
@@ -497,7 +498,7 @@ known_hosts_may_lead(const uint8_t key[KX3_KEY_LEN])
 }
 
 bool
-known_hosts_note(uint64_t name)
+known_hosts_record(uint64_t name)
 {
 	struct ctl_host *host = find(name);
 
@@ -517,7 +518,7 @@ known_hosts_left(const struct session *session)
 	 * Keep the pin during an eviction. Otherwise the peer could stay
 	 * connected and escape it.
 	 */
-	if (host == NULL || known_hosts_closed() ||
+	if (host == NULL || known_hosts_pinned_only() ||
 	    (has_pin(host) && !known_hosts_proved(session)))
 		return;
 	*host = (struct ctl_host){0};
@@ -526,13 +527,13 @@ known_hosts_left(const struct session *session)
 }
 
 bool
-known_hosts_evict(uint64_t name, bool note)
+known_hosts_evict(uint64_t name, bool record)
 {
 	struct ctl_host *host = find(name);
 	bool had = has_pin(host);
 
 	if (name == 0 || (host != NULL && host->state == CTL_HOST_EVICTED) ||
-	    (host == NULL && (!note || (host = add(name)) == NULL)))
+	    (host == NULL && (!record || (host = add(name)) == NULL)))
 		return false;
 	pin(host, no_key);
 	host->state = CTL_HOST_EVICTED;
@@ -540,7 +541,7 @@ known_hosts_evict(uint64_t name, bool note)
 	warn_of_keys(host);
 	/* Later rotations must not wait for this peer. */
 	members_left(name);
-	members_meet(name, false);
+	members_peer_up(name, false);
 	return had;
 }
 
@@ -577,23 +578,23 @@ known_hosts_mark(const struct marks *marks)
 	static struct finding_slot unfinished;
 	struct marks stolen = {0};
 	uint8_t mark[KX3_MARK_LEN];
-	bool news = false;
+	bool changed = false;
 
 	for (size_t i = 0; i < KX3_SLOTS_MAX; i++)
 		if (kx3_mark(parent.kx3, i, mark) &&
 		    (has_mark(marks, mark) || has_mark(&hosts.stolen, mark))) {
-			news |= !has_mark(&hosts.stolen, mark);
+			changed |= !has_mark(&hosts.stolen, mark);
 			memcpy(stolen.of[i], mark, sizeof(mark));
 		}
 	hosts.stolen = stolen;
-	hosts.changed |= news;
+	hosts.changed |= changed;
 	finding_set(&unfinished,
-	    known_hosts_closed() ? REASON(PASSWORD_STOLEN) : REASON(NONE));
-	return news;
+	    known_hosts_pinned_only() ? REASON(PASSWORD_STOLEN) : REASON(NONE));
+	return changed;
 }
 
 bool
-known_hosts_closed(void)
+known_hosts_pinned_only(void)
 {
 	return !sodium_is_zero(
 	    (const uint8_t *)&hosts.stolen, sizeof(hosts.stolen));
@@ -602,11 +603,11 @@ known_hosts_closed(void)
 void
 known_hosts_passwords_changed(void)
 {
-	if (!known_hosts_closed())
+	if (!known_hosts_pinned_only())
 		return;
 	/* This keeps only the marks of passwords that we still accept. */
 	known_hosts_mark(&(struct marks){0});
-	if (known_hosts_closed())
+	if (known_hosts_pinned_only())
 		return;
 	hosts.changed = true;
 	known_hosts_save();
@@ -632,7 +633,7 @@ forget(uint64_t name, struct reason *why)
 		return;
 	}
 	before = *host;
-	if (session != NULL && !known_hosts_closed())
+	if (session != NULL && !known_hosts_pinned_only())
 		pin(host, session->key);
 	else
 		*host = (struct ctl_host){0};
@@ -649,7 +650,7 @@ forget(uint64_t name, struct reason *why)
 	known_hosts_sweep();
 	if (session == NULL) {
 		members_left(name);
-		members_meet(name, false);
+		members_peer_up(name, false);
 	}
 }
 

@@ -51,14 +51,15 @@ bool known_hosts_may_lead(const uint8_t key[KX3_KEY_LEN]);
  * Records a peer that we know only from other hosts' reports, so that an
  * eviction lists it as cut off. Returns false if that peer is evicted.
  */
-bool known_hosts_note(uint64_t name);
+bool known_hosts_record(uint64_t name);
 /* Forgets a peer that has announced that it leaves the mesh permanently. */
 void known_hosts_left(const struct session *session);
 /*
- * Removes a peer's pin, and returns true if it had one. With "note", also lists
- * an unknown peer as evicted, so that the operator can repeat the command.
+ * Removes a peer's pin, and returns true if it had one. With "record", also
+ * lists an unknown peer as evicted, so that the operator can repeat the
+ * command.
  */
-bool known_hosts_evict(uint64_t name, bool note);
+bool known_hosts_evict(uint64_t name, bool record);
 
 /* Returns true if we accept one of these passwords. */
 bool known_hosts_accept_any(const struct marks *marks);
@@ -72,7 +73,7 @@ bool known_hosts_is_stolen(size_t slot, const struct marks *marks);
  * ours.
  */
 bool known_hosts_mark(const struct marks *marks);
-bool known_hosts_closed(void);
+bool known_hosts_pinned_only(void);
 /* Call this when the accepted passwords have changed. */
 void known_hosts_passwords_changed(void);
 

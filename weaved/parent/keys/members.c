@@ -33,19 +33,21 @@
 struct known {
 	uint64_t name;
 	/* when the session with the peer last came up or ended, or 0 */
-	time_t met;
+	time_t last_peer_time;
 	bool up; /* the peer is a neighbour now */
 	/*
 	 * the peer has announced that it leaves the mesh permanently; reset
 	 * when the engine's list no longer has it, because it may come back
 	 */
 	bool left;
-	bool parted; /* like "left", but only the peer's return resets it */
+	/* like "left", but only the peer's return resets it */
+	bool
+	    left_until_return;
 	/*
 	 * its last session was a shortcut, whose end does not show that the
 	 * peer is gone
 	 */
-	bool distant;
+	bool via_shortcut;
 	/* the peer is in the engine's list, and is no router of Weave Net */
 	bool listed;
 	/* the peer is in the engine's list, and is a router of Weave Net */
@@ -75,7 +77,8 @@ members_start(void)
 	size_t n = state_load_members(parent.state, saved);
 
 	for (size_t i = 0; i < n; i++)
-		known_find(saved[i].name)->met = saved[i].met;
+		known_find(saved[i].name)->last_peer_time =
+		    saved[i].last_peer_time;
 	members.keep = timer_new(parent.base, on_keep, NULL);
 }
 
@@ -99,7 +102,7 @@ known_matters_less(const struct known *a, const struct known *b)
 		return b->up;
 	if (a->listed != b->listed)
 		return b->listed;
-	return a->met < b->met;
+	return a->last_peer_time < b->last_peer_time;
 }
 
 static struct known *
@@ -123,16 +126,17 @@ known_find(uint64_t name)
 static bool
 is_remembered(const struct known *known, time_t now)
 {
-	return known->met != 0 && now - known->met < REMEMBERED;
+	return known->last_peer_time != 0 &&
+	    now - known->last_peer_time < REMEMBERED;
 }
 
 /*
  * Saves which peers were connected recently, and when each of them was last
- * connected. If "settled" is true, we trust this host's clock. Then a time that
+ * connected. If "stable" is true, we trust this host's clock. Then a time that
  * lies in the future must be wrong, and the present time replaces it.
  */
 static void
-keep_known(bool settled)
+keep_known(bool stable)
 {
 	struct state_member saved[ROTATION_PEERS_MAX];
 	time_t now = time(NULL);
@@ -141,11 +145,11 @@ keep_known(bool settled)
 	for (size_t i = 0; i < members.nknown; i++) {
 		struct known *known = &members.known[i];
 
-		if (known->up || (settled && known->met > now))
-			known->met = now;
+		if (known->up || (stable && known->last_peer_time > now))
+			known->last_peer_time = now;
 		if (is_remembered(known, now))
-			saved[n++] =
-			    (struct state_member){known->name, known->met};
+			saved[n++] = (struct state_member){
+			    known->name, known->last_peer_time};
 	}
 	if (state_save_members(parent.state, saved, n) == -1)
 		log_warn_errno("cannot save the list of the mesh's peers");
@@ -174,7 +178,7 @@ members_handle_part(void *arg, struct imsg *imsg)
 	struct known *known;
 
 	if (message->n > IMSG_PEERS_MAX) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	for (size_t i = 0; i < message->n; i++) {
@@ -217,14 +221,14 @@ members_engine_gone(void)
 }
 
 void
-members_meet(uint64_t name, bool up)
+members_peer_up(uint64_t name, bool up)
 {
 	struct known *known = known_find(name);
 
 	known->up = up;
 	known->left &= !up;
-	known->parted &= !up;
-	known->met = known->left ? 0 : time(NULL);
+	known->left_until_return &= !up;
+	known->last_peer_time = known->left ? 0 : time(NULL);
 	keep_soon();
 }
 
@@ -233,7 +237,7 @@ members_left(uint64_t name)
 {
 	struct known *known = known_find(name);
 
-	known->left = known->parted = true;
+	known->left = known->left_until_return = true;
 	known->listed = false;
 }
 
@@ -241,11 +245,11 @@ members_left(uint64_t name)
  * Recognises a shortcut by its address, which the engine takes from 100::/16.
  */
 void
-members_greet(struct session *session)
+members_on_connect(struct session *session)
 {
-	known_find(session->peer)->distant =
+	known_find(session->peer)->via_shortcut =
 	    be16dec(session->addr.bytes) == 0x0100;
-	members_tell(session);
+	members_send(session);
 }
 
 /*
@@ -253,7 +257,7 @@ members_greet(struct session *session)
  * to each other.
  */
 void
-members_tell(struct session *to)
+members_send(struct session *to)
 {
 	struct session_body body = {.kind = ROTATE_MESH_MISSING};
 	time_t now = time(NULL);
@@ -263,13 +267,14 @@ members_tell(struct session *to)
 		const struct known *known = &members.known[i];
 		uint8_t *entry = body.password + body.len;
 
-		if (known->up || known->distant || known->name == to->peer ||
-		    !is_remembered(known, now))
+		if (known->up || known->via_shortcut ||
+		    known->name == to->peer || !is_remembered(known, now))
 			continue;
 		peername_put(known->name, entry);
 		be16enc(entry + PEERNAME_LEN,
-		    known->met < now ? (uint16_t)((now - known->met) / 60 + 1)
-				     : 1);
+		    known->last_peer_time < now
+			? (uint16_t)((now - known->last_peer_time) / 60 + 1)
+			: 1);
 		body.len += MISSING_LEN;
 	}
 	if (body.len > 0)
@@ -281,7 +286,7 @@ members_tell(struct session *to)
  * never restores a host that has left.
  */
 void
-members_hear(const struct session_body *missing)
+members_recv(const struct session_body *missing)
 {
 	for (size_t at = 0; at + MISSING_LEN <= missing->len &&
 	    members.nknown < ROTATION_PEERS_MAX;
@@ -292,10 +297,11 @@ members_hear(const struct session_body *missing)
 		struct known *known;
 
 		if (name == 0 || name == parent.name || age >= REMEMBERED ||
-		    (known = known_find(name))->parted ||
-		    known->met >= time(NULL) - age || !known_hosts_note(name))
+		    (known = known_find(name))->left_until_return ||
+		    known->last_peer_time >= time(NULL) - age ||
+		    !known_hosts_record(name))
 			continue;
-		known->met = time(NULL) - age;
+		known->last_peer_time = time(NULL) - age;
 		keep_soon();
 	}
 }

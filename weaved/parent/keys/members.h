@@ -17,14 +17,14 @@ dispatch_handler members_handle_part;
 void members_end_list(void);
 void members_engine_gone(void);
 /* Records that a session with the peer is up, or has ended. */
-void members_meet(uint64_t name, bool up);
+void members_peer_up(uint64_t name, bool up);
 /* Records that the peer has announced that it leaves the mesh permanently. */
 void members_left(uint64_t name);
-/* Call this when a session has come up; it calls members_tell(). */
-void members_greet(struct session *session);
+/* Call this when a session has come up; it calls members_send(). */
+void members_on_connect(struct session *session);
 /* Sends the message MISSING, unless no neighbour is absent. */
-void members_tell(struct session *to);
-void members_hear(const struct session_body *missing);
+void members_send(struct session *to);
+void members_recv(const struct session_body *missing);
 bool members_has(uint64_t name);
 /* Lists the members, with Weave Net's routers if "weave" is true. */
 size_t members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave);

@@ -15,7 +15,7 @@ static struct {
 	/* NULL if that password is not needed */
 	struct keyring *keyring[PASSWORD_KINDS];
 	/* saves passwords for the next daemon, or NULL if none are saved */
-	struct former *former[PASSWORD_KINDS];
+	struct prev_password_file *previous[PASSWORD_KINDS];
 	/* serial of the last password that a peer has accepted, or 0 */
 	uint32_t accepted[PASSWORD_KINDS];
 	/*
@@ -45,7 +45,7 @@ static struct {
 static bool needs_common(const struct conf *);
 static bool needs_hardened(const struct conf *);
 static struct keyring *version3(void);
-static uint64_t written_at(const struct password_place *);
+static uint64_t written_at(const struct password_source *);
 static void recall(struct passwords_read *, enum password_kind);
 static void keep(enum password_kind);
 static void apply(void);
@@ -78,7 +78,7 @@ bool
 passwords_read(const struct conf *conf, struct passwords_read *read,
     char error[CONF_ERROR_MAX])
 {
-	struct password_place *place = &read->place[PASSWORD_HARDENED];
+	struct password_source *source = &read->source[PASSWORD_HARDENED];
 	const char *variable = conf->set.kubernetes
 	    ? "create the Secret that the manifest names for WEAVE_PASSWORD"
 	    : "set WEAVE_PASSWORD";
@@ -86,7 +86,7 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 	memset(read, 0, sizeof(*read));
 	if (needs_common(conf) &&
 	    (read->password[PASSWORD_COMMON] = password_load(
-		 conf, &read->place[PASSWORD_COMMON], error)) == NULL) {
+		 conf, &read->source[PASSWORD_COMMON], error)) == NULL) {
 		if (error[0] == '\0')
 			snprintf(error, CONF_ERROR_MAX,
 			    "no password: write one to %s (mode 0600), %s, or "
@@ -96,9 +96,9 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 	}
 	if (!needs_hardened(conf))
 		return true;
-	place->origin = PASSWORD_FILE;
-	strlcpy(place->path, conf->password_hardened, sizeof(place->path));
-	read->password[PASSWORD_HARDENED] = password_read(place->path, error);
+	source->origin = PASSWORD_FILE;
+	strlcpy(source->path, conf->password_hardened, sizeof(source->path));
+	read->password[PASSWORD_HARDENED] = password_read(source->path, error);
 	if (read->password[PASSWORD_HARDENED] != NULL)
 		return true;
 	passwords_unread(read);
@@ -106,18 +106,18 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 }
 
 static void
-note_stray(const struct password *password, const struct password_place *place,
-    struct reason *warning)
+record_whitespace(const struct password *password,
+    const struct password_source *source, struct reason *warning)
 {
 	char text[PASSWORD_WARNING_MAX];
 	const char *advice;
 
 	if (password == NULL || warning->cause == CAUSE_PASSWORD_PUBLIC)
 		return;
-	if ((advice = password_public(password)) != NULL)
+	if ((advice = password_is_placeholder(password)) != NULL)
 		reason_set_detail(warning, CAUSE_PASSWORD_PUBLIC, "%.80s\t%s",
-		    place->path, advice);
-	else if (password_has_stray(password, place, text))
+		    source->path, advice);
+	else if (password_has_whitespace(password, source, text))
 		reason_set_detail(warning, CAUSE_PASSWORD_STRAY, "%s", text);
 }
 
@@ -127,32 +127,34 @@ note_stray(const struct password *password, const struct password_place *place,
  */
 static bool
 is_refused(const struct passwords_read *read, size_t kind,
-    const struct password *former, struct reason *warning)
+    const struct password *previous, struct reason *warning)
 {
-	const char *advice = password_public(read->password[kind]);
+	const char *advice = password_is_placeholder(read->password[kind]);
 
-	if (advice == NULL || former == NULL || password_public(former) != NULL)
+	if (advice == NULL || previous == NULL ||
+	    password_is_placeholder(previous) != NULL)
 		return false;
 	reason_set_detail(warning, CAUSE_PASSWORD_KEPT, "%.80s\t%s",
-	    read->place[kind].path, advice);
+	    read->source[kind].path, advice);
 	return true;
 }
 
 void
-passwords_read_stray(const struct passwords_read *read, struct reason *warning)
+passwords_read_whitespace(
+    const struct passwords_read *read, struct reason *warning)
 {
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
-		note_stray(read->password[i], &read->place[i], warning);
+		record_whitespace(read->password[i], &read->source[i], warning);
 }
 
 void
-passwords_stray(struct reason *warning)
+passwords_whitespace(struct reason *warning)
 {
 	for (int i = 0; i < PASSWORD_KINDS; i++)
 		if (passwords.keyring[i] != NULL)
-			note_stray(
+			record_whitespace(
 			    keyring_slot(passwords.keyring[i], 0).password,
-			    keyring_place(passwords.keyring[i]), warning);
+			    keyring_source(passwords.keyring[i]), warning);
 	if (passwords.kept.cause != CAUSE_NONE)
 		*warning = passwords.kept;
 }
@@ -176,13 +178,14 @@ passwords_keep(const struct conf *conf, const struct state *state)
 	if (state_secret(state, secret, sizeof(secret)) == 0) {
 		stretch_keep(conf->control_socket, secret);
 		for (size_t i = 0; i < PASSWORD_KINDS; i++)
-			passwords.former[i] = former_new(conf->control_socket,
-			    secret, i == PASSWORD_HARDENED);
+			passwords.previous[i] =
+			    prev_password_new(conf->control_socket, secret,
+				i == PASSWORD_HARDENED);
 	}
 	explicit_bzero(secret, sizeof(secret));
 	if (!wanted || conf->set.encryption == CONF_ENCRYPTION_NONE)
 		passwords_forget();
-	else if (passwords.former[PASSWORD_COMMON] == NULL)
+	else if (passwords.previous[PASSWORD_COMMON] == NULL)
 		log_warn(
 		    "the directory of %s is not a tmpfs, so weaved does not "
 		    "save its password there; after a restart with a new "
@@ -194,9 +197,9 @@ void
 passwords_forget(void)
 {
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		former_remove(passwords.former[i]);
-		former_free(passwords.former[i]);
-		passwords.former[i] = NULL;
+		prev_password_remove(passwords.previous[i]);
+		prev_password_free(passwords.previous[i]);
+		passwords.previous[i] = NULL;
 	}
 }
 
@@ -208,20 +211,20 @@ passwords_forget(void)
 static void
 recall(struct passwords_read *read, enum password_kind kind)
 {
-	struct former_entry entries[FORMER_MAX];
+	struct prev_password_entry entries[PREV_PASSWORDS_MAX];
 	const struct password *old, *last;
 	struct password **password = &read->password[kind];
 	bool known;
 
-	former_load(passwords.former[kind], entries);
+	prev_password_load(passwords.previous[kind], entries);
 	last = entries[entries[0].password == NULL].password;
 	if (is_refused(read, kind, last, &passwords.kept))
 		**password = *last;
-	passwords.keyring[kind] = keyring_new(&read->place[kind], *password);
+	passwords.keyring[kind] = keyring_new(&read->source[kind], *password);
 	if (passwords.keyring[kind] == NULL)
 		fatalx("no memory for the password");
-	old = former_choose(
-	    entries, *password, former_now(), &passwords.ends[kind], &known);
+	old = prev_password_choose(entries, *password, prev_password_now(),
+	    &passwords.ends[kind], &known);
 	if (known)
 		passwords.accepted[kind] =
 		    keyring_slot(passwords.keyring[kind], 0).serial;
@@ -230,7 +233,7 @@ recall(struct passwords_read *read, enum password_kind kind)
 			 "until all peers have the new one, for at most %u "
 			 "h",
 		    (unsigned)(passwords_old_left(kind) / 3600000 + 1));
-	for (size_t i = 0; i < FORMER_MAX; i++)
+	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
 		password_free(entries[i].password);
 }
 
@@ -242,11 +245,11 @@ recall(struct passwords_read *read, enum password_kind kind)
 static void
 keep(enum password_kind kind)
 {
-	struct former_entry entries[FORMER_MAX] = {{NULL, 0}};
+	struct prev_password_entry entries[PREV_PASSWORDS_MAX] = {{NULL, 0}};
 	struct keyring *keyring = passwords.keyring[kind];
 	const struct password *old;
 
-	if (keyring == NULL || passwords.former[kind] == NULL)
+	if (keyring == NULL || passwords.previous[kind] == NULL)
 		return;
 	if (passwords.accepted[kind] == keyring_slot(keyring, 0).serial)
 		entries[0].password = password_copy(
@@ -256,8 +259,8 @@ keep(enum password_kind kind)
 		if (keyring_from_start(keyring))
 			entries[1].ends = passwords.ends[kind];
 	}
-	former_save(passwords.former[kind], entries);
-	for (size_t i = 0; i < FORMER_MAX; i++)
+	prev_password_save(passwords.previous[kind], entries);
+	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
 		password_free(entries[i].password);
 }
 
@@ -275,7 +278,7 @@ passwords_accepted(uint32_t serial)
 uint64_t
 passwords_old_left(enum password_kind kind)
 {
-	uint64_t now = former_now(), ends = passwords.ends[kind];
+	uint64_t now = prev_password_now(), ends = passwords.ends[kind];
 
 	return ends > now ? ends - now : 0;
 }
@@ -309,7 +312,7 @@ passwords_reload(
 			continue;
 		next[i] = keyring_copy(passwords.keyring[i], why);
 		done = next[i] != NULL &&
-		    keyring_reload(next[i], &read->place[i], read->password[i],
+		    keyring_reload(next[i], &read->source[i], read->password[i],
 			automatic, proc_now(), why);
 	}
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
@@ -339,7 +342,7 @@ passwords_free(void)
 		event_free(passwords.expiry);
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		keyring_free(passwords.keyring[i]);
-		former_free(passwords.former[i]);
+		prev_password_free(passwords.previous[i]);
 	}
 	memset(&passwords, 0, sizeof(passwords));
 	stretch_free();
@@ -368,13 +371,13 @@ void
 passwords_files(const char *paths[PASSWORD_KINDS + 1])
 {
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		const struct password_place *place;
+		const struct password_source *source;
 
 		if (passwords.keyring[i] == NULL)
 			continue;
-		place = keyring_place(passwords.keyring[i]);
-		if (place->origin == PASSWORD_FILE)
-			*paths++ = place->path;
+		source = keyring_source(passwords.keyring[i]);
+		if (source->origin == PASSWORD_FILE)
+			*paths++ = source->path;
 	}
 	*paths = NULL;
 }
@@ -384,7 +387,7 @@ passwords_source(void)
 {
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
 		if (passwords.keyring[i] != NULL)
-			return keyring_place(passwords.keyring[i])->path;
+			return keyring_source(passwords.keyring[i])->path;
 	return "";
 }
 
@@ -394,12 +397,12 @@ passwords_source(void)
  * start of the service, whatever the password's age is.
  */
 static uint64_t
-written_at(const struct password_place *place)
+written_at(const struct password_source *source)
 {
 	struct stat st;
 
-	return place->origin == PASSWORD_FILE && stat(place->path, &st) == 0 &&
-		st.st_mtime > 0
+	return source->origin == PASSWORD_FILE &&
+		stat(source->path, &st) == 0 && st.st_mtime > 0
 	    ? (uint64_t)st.st_mtime
 	    : 0;
 }
@@ -412,7 +415,7 @@ passwords_describe(enum password_kind kind, struct ctl_password *row)
 		return;
 	row->written = passwords.written[kind];
 	row->hardened = kind == PASSWORD_HARDENED;
-	strlcpy(row->source, keyring_place(passwords.keyring[kind])->path,
+	strlcpy(row->source, keyring_source(passwords.keyring[kind])->path,
 	    sizeof(row->source));
 }
 
@@ -434,7 +437,7 @@ apply(void)
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
 		passwords.written[i] = passwords.keyring[i] == NULL
 		    ? 0
-		    : written_at(keyring_place(passwords.keyring[i]));
+		    : written_at(keyring_source(passwords.keyring[i]));
 		/*
 		 * Replace the saved passwords, so that the next daemon does not
 		 * accept one that was revoked.
@@ -562,7 +565,8 @@ passwords_change(enum password_kind kind, enum ctl_rotate_action action,
 	struct keyring *keyring = passwords.keyring[kind];
 	bool done;
 
-	if (action == CTL_ROTATE_STAGE && password_public(password) != NULL) {
+	if (action == CTL_ROTATE_STAGE &&
+	    password_is_placeholder(password) != NULL) {
 		reason_set(why, CAUSE_ROTATION_PUBLIC);
 		return false;
 	}
@@ -587,7 +591,7 @@ passwords_answer_row(uint32_t id, enum password_kind kind)
 	keyring_describe(passwords.keyring[kind], proc_now(), &row);
 	row.hardened = kind == PASSWORD_HARDENED;
 	if (keyring_from_start(passwords.keyring[kind])) {
-		strlcpy(row.other, former_path(passwords.former[kind]),
+		strlcpy(row.other, prev_password_path(passwords.previous[kind]),
 		    sizeof(row.other));
 		row.expires =
 		    (uint32_t)((passwords_old_left(kind) + KEYRING_GRACE) /

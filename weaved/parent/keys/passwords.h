@@ -25,7 +25,7 @@ enum password_kind {
  */
 struct passwords_read {
 	struct password *password[PASSWORD_KINDS];
-	struct password_place place[PASSWORD_KINDS];
+	struct password_source source[PASSWORD_KINDS];
 };
 
 /*
@@ -38,12 +38,12 @@ bool passwords_read(const struct conf *conf, struct passwords_read *read,
 /*
  * Sets *warning if a password looks like a mistake: it is a well-known
  * placeholder, or begins or ends with whitespace that an editor left.
- * passwords_read_stray() checks those that were just read, passwords_stray()
- * those in use.
+ * passwords_read_whitespace() checks those that were just read,
+ * passwords_whitespace() those in use.
  */
-void passwords_read_stray(
+void passwords_read_whitespace(
     const struct passwords_read *read, struct reason *warning);
-void passwords_stray(struct reason *warning);
+void passwords_whitespace(struct reason *warning);
 void passwords_unread(struct passwords_read *read);
 
 /*

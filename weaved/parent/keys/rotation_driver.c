@@ -384,9 +384,9 @@ view(void)
 }
 
 void
-rotation_driver_meet(const struct session *session)
+rotation_driver_peer_up(const struct session *session)
 {
-	members_meet(session->peer, session->up);
+	members_peer_up(session->peer, session->up);
 	if (session->up)
 		passwords_accepted(session->keys.serial);
 	view();
@@ -440,18 +440,18 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 			eviction_receive(from, body);
 	} else if (body->kind == ROTATE_MESH_MISSING) {
 		if (!is_revoked(from))
-			members_hear(body);
+			members_recv(body);
 		view();
 	} else if (body->kind <= ROTATE_MESH_RELEASE &&
 	    !known_hosts_may_lead(from->key))
 		rotation_driver_send(from, &no);
-	else if (eviction_may_take(from, body)) {
+	else if (eviction_may_receive(from, body)) {
 		/*
 		 * Send our list of absent hosts first; the leader must know
 		 * them before it has our state.
 		 */
 		if (body->kind == ROTATE_MESH_ASK)
-			members_tell(from);
+			members_send(from);
 		rotation_receive(
 		    rotation, from->peer, is_revoked(from), body, proc_now());
 	}
@@ -493,7 +493,7 @@ refusal(const struct ctl_rotate *message)
 	    (rotation_leading(driver.rotation[driver.leading]) ||
 		eviction_leading()))
 		return CAUSE_MESH_LEADING;
-	if (message->mesh && known_hosts_closed() &&
+	if (message->mesh && known_hosts_pinned_only() &&
 	    message->action != CTL_ROTATE_STATUS &&
 	    message->action != CTL_ROTATE_ABORT)
 		return CAUSE_EVICT_UNFINISHED;

@@ -18,7 +18,7 @@ void rotation_driver_configure(void);
 void rotation_driver_engine_gone(void);
 void rotation_driver_control_gone(void);
 /* Called when a session has come up, was re-authenticated, or is to end. */
-void rotation_driver_meet(const struct session *session);
+void rotation_driver_peer_up(const struct session *session);
 /* Handles a message from the peer's parent. */
 void rotation_driver_receive(struct session *from, struct session_body *body);
 /*

@@ -10,13 +10,13 @@
  * Two passwords are saved: the last one in use, and the one before it. After a
  * restart with a new password, the daemon also accepts one of these two. It
  * prefers the older one, because some hosts may know no other. But if the older
- * one expires within FORMER_LEAST ms, perhaps before all hosts have restarted,
- * the daemon chooses the newer one.
+ * one expires within PREV_PASSWORD_TTL_MIN ms, perhaps before all hosts have
+ * restarted, the daemon chooses the newer one.
  */
-#define FORMER_LEAST 3600000
+#define PREV_PASSWORD_TTL_MIN 3600000
 #define LABEL "weaved former password"
 
-struct former {
+struct prev_password_file {
 	struct memfile *file;
 	uint8_t key[crypto_secretbox_KEYBYTES];
 };
@@ -32,7 +32,7 @@ struct text {
 		uint32_t len;
 		uint32_t newline;
 		char bytes[PASSWORD_MAX];
-	} entries[FORMER_MAX];
+	} entries[PREV_PASSWORDS_MAX];
 };
 
 struct box {
@@ -41,36 +41,36 @@ struct box {
 };
 
 static struct password *take(const struct text *, size_t);
-static bool is_better(
-    const struct former_entry *, const struct former_entry *, uint64_t);
+static bool is_better(const struct prev_password_entry *,
+    const struct prev_password_entry *, uint64_t);
 
-struct former *
-former_new(const char *control_socket, const uint8_t secret[MEMFILE_SECRET_LEN],
-    bool hardened)
+struct prev_password_file *
+prev_password_new(const char *control_socket,
+    const uint8_t secret[MEMFILE_SECRET_LEN], bool hardened)
 {
 	const uint8_t label[] = LABEL;
-	struct former *former = calloc(1, sizeof(*former));
+	struct prev_password_file *previous = calloc(1, sizeof(*previous));
 
-	if (former == NULL)
+	if (previous == NULL)
 		return NULL;
-	former->file =
+	previous->file =
 	    memfile_new(control_socket, hardened ? ".hardened" : ".password");
-	if (former->file == NULL) {
-		former_free(former);
+	if (previous->file == NULL) {
+		prev_password_free(previous);
 		return NULL;
 	}
-	crypto_generichash(former->key, sizeof(former->key), label,
+	crypto_generichash(previous->key, sizeof(previous->key), label,
 	    sizeof(label), secret, MEMFILE_SECRET_LEN);
-	return former;
+	return previous;
 }
 
 void
-former_free(struct former *former)
+prev_password_free(struct prev_password_file *previous)
 {
-	if (former == NULL)
+	if (previous == NULL)
 		return;
-	memfile_free(former->file);
-	freezero(former, sizeof(*former));
+	memfile_free(previous->file);
+	freezero(previous, sizeof(*previous));
 }
 
 static struct password *
@@ -89,37 +89,37 @@ take(const struct text *text, size_t i)
 }
 
 void
-former_load(
-    const struct former *former, struct former_entry entries[FORMER_MAX])
+prev_password_load(const struct prev_password_file *previous,
+    struct prev_password_entry entries[PREV_PASSWORDS_MAX])
 {
 	struct text *text;
 	struct box box;
 
-	memset(entries, 0, FORMER_MAX * sizeof(*entries));
-	if (former == NULL ||
-	    memfile_read(former->file, &box, sizeof(box)) != sizeof(box) ||
+	memset(entries, 0, PREV_PASSWORDS_MAX * sizeof(*entries));
+	if (previous == NULL ||
+	    memfile_read(previous->file, &box, sizeof(box)) != sizeof(box) ||
 	    (text = sodium_malloc(sizeof(*text))) == NULL)
 		return;
 	if (crypto_secretbox_open_easy((uint8_t *)text, box.sealed,
-		sizeof(box.sealed), box.nonce, former->key) == 0)
-		for (size_t i = 0; i < FORMER_MAX; i++)
-			entries[i] = (struct former_entry){
+		sizeof(box.sealed), box.nonce, previous->key) == 0)
+		for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
+			entries[i] = (struct prev_password_entry){
 			    take(text, i), text->entries[i].ends};
 	sodium_free(text);
 }
 
 void
-former_save(
-    const struct former *former, const struct former_entry entries[FORMER_MAX])
+prev_password_save(const struct prev_password_file *previous,
+    const struct prev_password_entry entries[PREV_PASSWORDS_MAX])
 {
 	struct text *text;
 	struct box box;
 	bool any = false;
 
-	if (former == NULL || (text = sodium_malloc(sizeof(*text))) == NULL)
+	if (previous == NULL || (text = sodium_malloc(sizeof(*text))) == NULL)
 		return;
 	sodium_memzero(text, sizeof(*text));
-	for (size_t i = 0; i < FORMER_MAX; i++) {
+	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++) {
 		const struct password *password = entries[i].password;
 
 		if (password == NULL)
@@ -132,31 +132,31 @@ former_save(
 	}
 	randombytes_buf(box.nonce, sizeof(box.nonce));
 	crypto_secretbox_easy(box.sealed, (const uint8_t *)text, sizeof(*text),
-	    box.nonce, former->key);
+	    box.nonce, previous->key);
 	sodium_free(text);
 	if (!any)
-		former_remove(former);
-	else if (!memfile_write(former->file, &box, sizeof(box))) {
-		log_warn_errno("cannot write %s", memfile_path(former->file));
-		former_remove(former);
+		prev_password_remove(previous);
+	else if (!memfile_write(previous->file, &box, sizeof(box))) {
+		log_warn_errno("cannot write %s", memfile_path(previous->file));
+		prev_password_remove(previous);
 	}
 }
 
 const char *
-former_path(const struct former *former)
+prev_password_path(const struct prev_password_file *previous)
 {
-	return former == NULL ? "" : memfile_path(former->file);
+	return previous == NULL ? "" : memfile_path(previous->file);
 }
 
 void
-former_remove(const struct former *former)
+prev_password_remove(const struct prev_password_file *previous)
 {
-	if (former != NULL)
-		memfile_remove(former->file);
+	if (previous != NULL)
+		memfile_remove(previous->file);
 }
 
 uint64_t
-former_now(void)
+prev_password_now(void)
 {
 	struct timespec ts;
 
@@ -170,23 +170,24 @@ former_now(void)
  * and all other hosts still accept it, too.
  */
 static bool
-is_better(const struct former_entry *entry, const struct former_entry *best,
-    uint64_t now)
+is_better(const struct prev_password_entry *entry,
+    const struct prev_password_entry *best, uint64_t now)
 {
 	if (entry->ends == 0)
 		return best == NULL;
 	return entry->ends > now &&
-	    (best == NULL || entry->ends - now > FORMER_LEAST);
+	    (best == NULL || entry->ends - now > PREV_PASSWORD_TTL_MIN);
 }
 
 const struct password *
-former_choose(const struct former_entry entries[FORMER_MAX],
+prev_password_choose(
+    const struct prev_password_entry entries[PREV_PASSWORDS_MAX],
     const struct password *first, uint64_t now, uint64_t *ends, bool *known)
 {
-	const struct former_entry *best = NULL;
+	const struct prev_password_entry *best = NULL;
 
 	*known = false;
-	for (size_t i = 0; i < FORMER_MAX; i++) {
+	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++) {
 		if (entries[i].password == NULL)
 			continue;
 		if (password_equal(entries[i].password, first))
@@ -196,6 +197,6 @@ former_choose(const struct former_entry entries[FORMER_MAX],
 	}
 	if (best == NULL)
 		return NULL;
-	*ends = best->ends != 0 ? best->ends : now + FORMER_MOST;
+	*ends = best->ends != 0 ? best->ends : now + PREV_PASSWORD_TTL_MAX;
 	return best->password;
 }

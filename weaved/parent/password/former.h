@@ -21,14 +21,14 @@
  * hours and 50 minutes. Its last sessions end ten minutes later
  * (KEYRING_GRACE), which is 24 hours after the restart.
  */
-#define FORMER_MOST 85800000
+#define PREV_PASSWORD_TTL_MAX 85800000
 /* maximum number of saved passwords: the one in use, and the one before it */
-#define FORMER_MAX 2
+#define PREV_PASSWORDS_MAX 2
 
-struct former;
+struct prev_password_file;
 
 /* A saved password. A new one is saved only after a peer has accepted it. */
-struct former_entry {
+struct prev_password_entry {
 	struct password *password; /* NULL if there is none */
 	/*
 	 * when this host stops accepting the password, or 0 for the password in
@@ -43,27 +43,27 @@ struct former_entry {
  * NULL if the control socket's directory is not on a file system in memory,
  * such as tmpfs. All functions accept NULL.
  */
-struct former *former_new(const char *control_socket,
+struct prev_password_file *prev_password_new(const char *control_socket,
     const uint8_t secret[MEMFILE_SECRET_LEN], bool hardened);
-void former_free(struct former *former);
+void prev_password_free(struct prev_password_file *previous);
 /* The caller must free the passwords. */
-void former_load(
-    const struct former *former, struct former_entry entries[FORMER_MAX]);
+void prev_password_load(const struct prev_password_file *previous,
+    struct prev_password_entry entries[PREV_PASSWORDS_MAX]);
 /* Replaces the file, or removes it if there is no password to save. */
-void former_save(
-    const struct former *former, const struct former_entry entries[FORMER_MAX]);
-void former_remove(const struct former *former);
-const char *former_path(const struct former *former);
+void prev_password_save(const struct prev_password_file *previous,
+    const struct prev_password_entry entries[PREV_PASSWORDS_MAX]);
+void prev_password_remove(const struct prev_password_file *previous);
+const char *prev_password_path(const struct prev_password_file *previous);
 
-uint64_t former_now(void);
+uint64_t prev_password_now(void);
 /*
  * The daemon was started with the password "first". Returns the previous
  * password that the daemon accepts as well, and sets *ends to the time when the
  * daemon must stop accepting it. Returns NULL if there is no such password.
  * Sets *known to true if peers have accepted "first" before.
  */
-const struct password *former_choose(
-    const struct former_entry entries[FORMER_MAX], const struct password *first,
-    uint64_t now, uint64_t *ends, bool *known);
+const struct password *prev_password_choose(
+    const struct prev_password_entry entries[PREV_PASSWORDS_MAX],
+    const struct password *first, uint64_t now, uint64_t *ends, bool *known);
 
 #endif

@@ -67,15 +67,15 @@ keyring_serial_of(struct keyring *keyring, const struct password *password)
 }
 
 bool
-keyring_is_held(const struct password_place *place)
+keyring_is_read_only(const struct password_source *source)
 {
-	return place->origin != PASSWORD_FILE ||
-	    !password_files_writable(place->path);
+	return source->origin != PASSWORD_FILE ||
+	    !password_files_writable(source->path);
 }
 
 /* Returns the step and the passwords that the files show. */
 struct found
-keyring_files_say(const struct password_files *files)
+keyring_files_state(const struct password_files *files)
 {
 	const struct password *now = files->file[PASSWORD_NOW];
 	const struct password *next =
@@ -93,17 +93,17 @@ keyring_files_say(const struct password_files *files)
 }
 
 struct keyring *
-keyring_new(const struct password_place *place, struct password *password)
+keyring_new(const struct password_source *source, struct password *password)
 {
 	struct keyring *keyring = calloc(1, sizeof(*keyring));
 
 	if (keyring == NULL)
 		return NULL;
-	keyring->place = *place;
-	keyring->held = keyring_is_held(place);
+	keyring->source = *source;
+	keyring->held = keyring_is_read_only(source);
 	keyring->password[0] = password;
 	keyring->serial[0] = next_serial();
-	if (place->origin == PASSWORD_FILE)
+	if (source->origin == PASSWORD_FILE)
 		recover(keyring);
 	return keyring;
 }
@@ -131,24 +131,24 @@ recover(struct keyring *keyring)
 	struct reason why;
 	struct found found;
 
-	if (!password_files_open(&files, keyring->place.path, &why)) {
+	if (!password_files_open(&files, keyring->source.path, &why)) {
 		log_warn("password rotation: %s", reason_text(&why, text));
 		return;
 	}
 	if (!keyring->held && !password_files_clean(&files, &why))
 		log_warn("password rotation: %s", reason_text(&why, text));
-	found = keyring_files_say(&files);
+	found = keyring_files_state(&files);
 	if (found.step == CTL_ROTATION_BEFORE &&
 	    files.file[PASSWORD_NEXT] != NULL &&
 	    files.file[PASSWORD_PREV] != NULL)
 		log_warn("password rotation: %s.next and %s.prev both exist, "
 			 "but no rotation needs them; remove both files",
-		    keyring->place.path, keyring->place.path);
+		    keyring->source.path, keyring->source.path);
 	if (!password_equal(found.first, keyring->password[0]))
 		log_warn(
 		    "password rotation: %s changed while weaved started; run "
 		    "weavectl reload",
-		    keyring->place.path);
+		    keyring->source.path);
 	else if (found.step != CTL_ROTATION_BEFORE &&
 	    keyring_set_second(keyring, found.second, &why)) {
 		keyring->step = found.step;
@@ -207,10 +207,10 @@ keyring_slot(const struct keyring *keyring, size_t index)
 		  keyring->password[index], keyring->serial[index]};
 }
 
-const struct password_place *
-keyring_place(const struct keyring *keyring)
+const struct password_source *
+keyring_source(const struct keyring *keyring)
 {
-	return &keyring->place;
+	return &keyring->source;
 }
 
 /*
@@ -226,15 +226,15 @@ keyring_place(const struct keyring *keyring)
  * then remain in use, so at least four are free for the next two steps.
  */
 void
-keyring_drop(struct keyring *keyring, size_t index, uint64_t now)
+keyring_revoke(struct keyring *keyring, size_t index, uint64_t now)
 {
-	struct drop *each, *place = &keyring->drops[0], *first = NULL;
+	struct drop *each, *source = &keyring->drops[0], *first = NULL;
 	size_t waiting = 0;
 
 	for (size_t i = 0; i < DROPS_MAX; i++) {
 		each = &keyring->drops[i];
 		if (each->serial == 0)
-			place = each;
+			source = each;
 		else if (each->at > now) {
 			waiting++;
 			if (first == NULL || each->at < first->at)
@@ -243,9 +243,9 @@ keyring_drop(struct keyring *keyring, size_t index, uint64_t now)
 	}
 	if (waiting == DROPS_WAITING)
 		first->at = now;
-	place->serial = keyring->serial[index];
-	place->at = now + KEYRING_GRACE;
-	make_mark(keyring->password[index], place->mark);
+	source->serial = keyring->serial[index];
+	source->at = now + KEYRING_GRACE;
+	make_mark(keyring->password[index], source->mark);
 	password_free(keyring->password[index]);
 	keyring->password[index] = NULL;
 	keyring->serial[index] = 0;
@@ -265,17 +265,17 @@ keyring_set_second(struct keyring *keyring, const struct password *password,
 bool
 keyring_may_generate(const struct keyring *keyring, struct reason *why)
 {
-	return !keyring_is_held(&keyring->place) ||
-	    fail(why, CAUSE_PASSWORD_GENERATED, keyring->place.path);
+	return !keyring_is_read_only(&keyring->source) ||
+	    fail(why, CAUSE_PASSWORD_GENERATED, keyring->source.path);
 }
 
 static bool
 may_stage(const struct keyring *keyring, const struct password *password,
     bool generated, struct reason *why)
 {
-	const char *path = keyring->place.path;
+	const char *path = keyring->source.path;
 
-	if (keyring->place.origin == PASSWORD_ENVIRONMENT)
+	if (keyring->source.origin == PASSWORD_ENVIRONMENT)
 		return fail(why, CAUSE_PASSWORD_ENVIRONMENT, path);
 	if (generated && !keyring_may_generate(keyring, why))
 		return false;
@@ -295,7 +295,7 @@ keyring_stage(struct keyring *keyring, const struct password *password,
 {
 	/* Check again whether we can write to the password's file. */
 	if (keyring->step == CTL_ROTATION_BEFORE)
-		keyring->held = keyring_is_held(&keyring->place);
+		keyring->held = keyring_is_read_only(&keyring->source);
 	if (!may_stage(keyring, password, generated, why))
 		return false;
 	if (!keyring->held && !with_files(keyring, stage_files, password, why))
@@ -319,7 +319,7 @@ with_files(const struct keyring *keyring, files_step *step,
 	struct password_files files;
 	bool done;
 
-	if (!password_files_open(&files, keyring->place.path, why))
+	if (!password_files_open(&files, keyring->source.path, why))
 		return false;
 	done = step(keyring, &files, other, why);
 	password_files_close(&files);
@@ -330,7 +330,7 @@ static bool
 stage_files(const struct keyring *keyring, struct password_files *files,
     const struct password *new, struct reason *why)
 {
-	const char *path = keyring->place.path;
+	const char *path = keyring->source.path;
 
 	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
 		return fail(why, CAUSE_PASSWORD_NOT_USED, path);
@@ -390,7 +390,7 @@ static bool
 commit_files(const struct keyring *keyring, struct password_files *files,
     const struct password *new, struct reason *why)
 {
-	const char *path = keyring->place.path;
+	const char *path = keyring->source.path;
 
 	if (password_equal(files->file[PASSWORD_NOW], new))
 		return true;
@@ -411,7 +411,7 @@ keyring_abort(struct keyring *keyring, uint64_t now, struct reason *why)
 		    !with_files(
 			keyring, unstage_files, keyring->password[1], why))
 			return false;
-		keyring_drop(keyring, 1, now);
+		keyring_revoke(keyring, 1, now);
 		keyring->step = CTL_ROTATION_BEFORE;
 		log_info("password rotation aborted: the new password is "
 			 "forgotten");
@@ -442,7 +442,8 @@ unstage_files(const struct keyring *keyring, struct password_files *files,
     const struct password *new, struct reason *why)
 {
 	if (password_equal(files->file[PASSWORD_NOW], new))
-		return fail(why, CAUSE_ROTATION_COMMITTED, keyring->place.path);
+		return fail(
+		    why, CAUSE_ROTATION_COMMITTED, keyring->source.path);
 	return !password_equal(files->file[PASSWORD_NEXT], new) ||
 	    password_files_remove(files, PASSWORD_NEXT, why);
 }
@@ -451,7 +452,7 @@ static bool
 undo_files(const struct keyring *keyring, struct password_files *files,
     const struct password *old, struct reason *why)
 {
-	const char *path = keyring->place.path;
+	const char *path = keyring->source.path;
 
 	if (password_equal(files->file[PASSWORD_NOW], old))
 		return true;
@@ -467,7 +468,7 @@ undo_files(const struct keyring *keyring, struct password_files *files,
 void
 keyring_give_up_old(struct keyring *keyring, uint64_t now)
 {
-	keyring_drop(keyring, 1, now);
+	keyring_revoke(keyring, 1, now);
 	keyring->step = CTL_ROTATION_BEFORE;
 	keyring->from_start = false;
 }
@@ -509,17 +510,17 @@ source_holds_new(const struct keyring *keyring, struct reason *why)
 	if (keyring->from_start)
 		return true;
 	reason_set(why, CAUSE_ROTATION);
-	source = password_read(keyring->place.path, why->detail);
+	source = password_read(keyring->source.path, why->detail);
 	if (source == NULL)
 		return false;
 	same = password_equal(source, keyring->password[0]);
 	password_free(source);
 	return same ||
 	    fail(why,
-		keyring->place.origin == PASSWORD_CREDENTIAL
+		keyring->source.origin == PASSWORD_CREDENTIAL
 		    ? CAUSE_PASSWORD_CREDENTIAL
 		    : CAUSE_PASSWORD_OLD,
-		keyring->place.path);
+		keyring->source.path);
 }
 
 static bool
@@ -527,7 +528,7 @@ finish_files(const struct keyring *keyring, struct password_files *files,
     const struct password *old, struct reason *why)
 {
 	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
-		return fail(why, CAUSE_PASSWORD_NOT_NEW, keyring->place.path);
+		return fail(why, CAUSE_PASSWORD_NOT_NEW, keyring->source.path);
 	return !password_equal(files->file[PASSWORD_PREV], old) ||
 	    password_files_remove(files, PASSWORD_PREV, why);
 }
@@ -570,10 +571,10 @@ keyring_describe(
 	row->held = keyring->held;
 	if (next != KEYRING_NEVER && next > now)
 		row->expires = (uint32_t)((next - now + 999) / 1000);
-	strlcpy(row->source, keyring->place.path, sizeof(row->source));
+	strlcpy(row->source, keyring->source.path, sizeof(row->source));
 	if (keyring->held || keyring->step == CTL_ROTATION_BEFORE)
 		return;
-	password_files_path(keyring->place.path,
+	password_files_path(keyring->source.path,
 	    keyring->step == CTL_ROTATION_STAGED ? PASSWORD_NEXT
 						 : PASSWORD_PREV,
 	    path, sizeof(path));

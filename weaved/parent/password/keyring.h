@@ -43,7 +43,7 @@ struct keyring;
  * is no memory.
  */
 struct keyring *keyring_new(
-    const struct password_place *place, struct password *password);
+    const struct password_source *source, struct password *password);
 /* Wipes the passwords. */
 void keyring_free(struct keyring *keyring);
 /*
@@ -68,7 +68,7 @@ const char *keyring_step_text(enum ctl_rotation_step step);
  * accepted (index 1).
  */
 struct password_slot keyring_slot(const struct keyring *keyring, size_t index);
-const struct password_place *keyring_place(const struct keyring *keyring);
+const struct password_source *keyring_source(const struct keyring *keyring);
 
 /*
  * The steps of a rotation. A step that fails returns false with the reason in
@@ -107,9 +107,9 @@ bool keyring_may_generate(const struct keyring *keyring, struct reason *why);
  * dialled with before, until keyring_finish(). Otherwise, that password is
  * revoked now.
  */
-bool keyring_reload(struct keyring *keyring, const struct password_place *place,
-    const struct password *password, bool automatic, uint64_t now,
-    struct reason *why);
+bool keyring_reload(struct keyring *keyring,
+    const struct password_source *source, const struct password *password,
+    bool automatic, uint64_t now, struct reason *why);
 /*
  * To keep the rotation unchanged if keyring_reload() fails, make a copy of it
  * and reload the copy. After success, call keyring_take_over(), which replaces

@@ -29,7 +29,7 @@ struct drop {
 };
 
 struct keyring {
-	struct password_place place;
+	struct password_source source;
 	/* the password's source is read-only, so rotate only in memory */
 	bool held;
 	/* the rotation began when the daemon started with a new password */
@@ -53,9 +53,9 @@ struct found {
 
 uint32_t keyring_serial_of(
     struct keyring *keyring, const struct password *password);
-bool keyring_is_held(const struct password_place *place);
-struct found keyring_files_say(const struct password_files *files);
-void keyring_drop(struct keyring *keyring, size_t index, uint64_t now);
+bool keyring_is_read_only(const struct password_source *source);
+struct found keyring_files_state(const struct password_files *files);
+void keyring_revoke(struct keyring *keyring, size_t index, uint64_t now);
 void keyring_give_up_old(struct keyring *keyring, uint64_t now);
 bool keyring_set_second(struct keyring *keyring,
     const struct password *password, struct reason *why);

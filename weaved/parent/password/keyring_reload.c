@@ -9,16 +9,16 @@ static void leave_start(
     struct keyring *, const struct password *, bool, uint64_t);
 static bool is_ours(const struct keyring *, const struct password *);
 static bool reload_files(struct keyring *, bool, uint64_t, struct reason *);
-static bool was_put_in_place(
+static bool was_installed(
     const struct keyring *, const struct password_files *);
-static bool commit_put_in_place(
+static bool commit_installed(
     struct keyring *, struct password_files *, struct reason *);
 static bool reload_held(
     struct keyring *, const struct password *, bool, uint64_t, struct reason *);
 static bool may_replace(const struct keyring *, bool, struct reason *);
 static bool replace(
     struct keyring *, const struct password *, uint64_t, struct reason *);
-static bool replace_slowly(
+static bool replace_gracefully(
     struct keyring *, const struct password *, uint64_t, struct reason *);
 static bool adopt(
     struct keyring *, const struct found *, uint64_t, struct reason *);
@@ -47,33 +47,33 @@ leave_start(struct keyring *keyring, const struct password *password,
 }
 
 bool
-keyring_reload(struct keyring *keyring, const struct password_place *place,
+keyring_reload(struct keyring *keyring, const struct password_source *source,
     const struct password *password, bool automatic, uint64_t now,
     struct reason *why)
 {
-	bool moved = place->origin != keyring->place.origin ||
-	    strcmp(place->path, keyring->place.path) != 0;
-	struct password_place before = keyring->place;
+	bool moved = source->origin != keyring->source.origin ||
+	    strcmp(source->path, keyring->source.path) != 0;
+	struct password_source before = keyring->source;
 	bool held = keyring->held, done;
 
 	if (keyring->from_start &&
 	    !password_equal(password, keyring->password[0]))
 		leave_start(keyring, password, automatic, now);
 	if (moved && keyring->step != CTL_ROTATION_BEFORE)
-		return fail(why, CAUSE_PASSWORD_MOVED, place->path);
-	keyring->place = *place;
+		return fail(why, CAUSE_PASSWORD_MOVED, source->path);
+	keyring->source = *source;
 	/*
 	 * keyring->held says that passwords are rotated only in memory. Do not
 	 * change it during a rotation, because a rotation that began in memory
 	 * cannot be continued from the files.
 	 */
 	if (keyring->step == CTL_ROTATION_BEFORE)
-		keyring->held = keyring_is_held(place);
+		keyring->held = keyring_is_read_only(source);
 	done = keyring->held
 	    ? reload_held(keyring, password, automatic, now, why)
 	    : reload_files(keyring, automatic, now, why);
 	if (!done) {
-		keyring->place = before;
+		keyring->source = before;
 		keyring->held = held;
 	}
 	return done;
@@ -94,12 +94,12 @@ reload_files(
 	struct found found;
 	bool done;
 
-	if (!password_files_open(&files, keyring->place.path, why))
+	if (!password_files_open(&files, keyring->source.path, why))
 		return false;
-	found = keyring_files_say(&files);
+	found = keyring_files_state(&files);
 	if (keyring->step == CTL_ROTATION_STAGED &&
-	    was_put_in_place(keyring, &files))
-		done = commit_put_in_place(keyring, &files, why);
+	    was_installed(keyring, &files))
+		done = commit_installed(keyring, &files, why);
 	else if (is_ours(keyring, found.first) ||
 	    (found.step != CTL_ROTATION_BEFORE &&
 		keyring->step == CTL_ROTATION_BEFORE))
@@ -111,7 +111,7 @@ reload_files(
 	else
 		done = password_files_write(
 			   &files, PASSWORD_PREV, keyring->password[0], why) &&
-		    replace_slowly(keyring, found.first, now, why);
+		    replace_gracefully(keyring, found.first, now, why);
 	password_files_close(&files);
 	return done;
 }
@@ -122,8 +122,7 @@ reload_files(
  * is the other way round.
  */
 static bool
-was_put_in_place(
-    const struct keyring *keyring, const struct password_files *files)
+was_installed(const struct keyring *keyring, const struct password_files *files)
 {
 	return files->file[PASSWORD_PREV] == NULL &&
 	    password_equal(files->file[PASSWORD_NOW], keyring->password[1]) &&
@@ -131,7 +130,7 @@ was_put_in_place(
 }
 
 static bool
-commit_put_in_place(
+commit_installed(
     struct keyring *keyring, struct password_files *files, struct reason *why)
 {
 	if (!password_files_write(
@@ -162,7 +161,7 @@ reload_held(struct keyring *keyring, const struct password *password,
 		return true;
 	if (!may_replace(keyring, automatic, why))
 		return false;
-	return automatic ? replace_slowly(keyring, password, now, why)
+	return automatic ? replace_gracefully(keyring, password, now, why)
 			 : replace(keyring, password, now, why);
 }
 
@@ -180,7 +179,7 @@ may_replace(const struct keyring *keyring, bool automatic, struct reason *why)
 	    keyring->step == CTL_ROTATION_COMMITTED && !keyring->held
 		? CAUSE_PASSWORD_THIRD_PREV
 		: CAUSE_PASSWORD_THIRD,
-	    keyring->place.path);
+	    keyring->source.path);
 }
 
 static bool
@@ -190,7 +189,7 @@ replace(struct keyring *keyring, const struct password *password, uint64_t now,
 	if (!keyring_set_second(keyring, password, why))
 		return false;
 	swap(keyring);
-	keyring_drop(keyring, 1, now);
+	keyring_revoke(keyring, 1, now);
 	return true;
 }
 
@@ -200,7 +199,7 @@ replace(struct keyring *keyring, const struct password *password, uint64_t now,
  * finished, revokes that rotation's old password.
  */
 static bool
-replace_slowly(struct keyring *keyring, const struct password *password,
+replace_gracefully(struct keyring *keyring, const struct password *password,
     uint64_t now, struct reason *why)
 {
 	struct password *copy = password_copy(password);
@@ -208,7 +207,7 @@ replace_slowly(struct keyring *keyring, const struct password *password,
 	if (copy == NULL)
 		return fail(why, CAUSE_ROTATION_MEMORY, "");
 	if (keyring->step == CTL_ROTATION_COMMITTED)
-		keyring_drop(keyring, 1, now);
+		keyring_revoke(keyring, 1, now);
 	keyring->password[1] = copy;
 	keyring->serial[1] = keyring_serial_of(keyring, copy);
 	swap(keyring);
@@ -246,7 +245,7 @@ adopt(struct keyring *keyring, const struct found *found, uint64_t now,
 		uint32_t old = keyring->serial[j];
 
 		if (old != 0 && old != serial[0] && old != serial[1])
-			keyring_drop(keyring, j, now);
+			keyring_revoke(keyring, j, now);
 		password_free(keyring->password[j]);
 	}
 	memcpy(keyring->password, copy, sizeof(copy));

@@ -13,15 +13,15 @@
 
 static struct password *password_check_file(int, const char *, char *);
 static bool password_candidate(
-    const struct conf *, size_t, struct password_place *, bool *);
+    const struct conf *, size_t, struct password_source *, bool *);
 static struct password *password_take_environment(
-    struct password_place *, char *);
+    struct password_source *, char *);
 static void password_error(char *, const char *, const char *);
-static const char *stray_first(const struct password *);
-static const char *stray_byte(char);
+static const char *whitespace_first(const struct password *);
+static const char *whitespace_byte(char);
 
 #define GENERATED_LEN 32
-#define STRAY_REMOVE                                                    \
+#define WHITESPACE_REMOVE                                               \
 	"sed -i 's/^\\xef\\xbb\\xbf//; s/^[ \\t]*//; s/[ \\t\\r]*$//; " \
 	"/^$/d' "
 
@@ -182,47 +182,47 @@ password_read(const char *path, char error[CONF_ERROR_MAX])
  */
 static bool
 password_candidate(const struct conf *conf, size_t rank,
-    struct password_place *place, bool *must)
+    struct password_source *source, bool *must)
 {
 	const char *directory = getenv("CREDENTIALS_DIRECTORY");
-	char *path = place->path;
+	char *path = source->path;
 
 	*must = true;
 	path[0] = '\0';
-	place->origin = PASSWORD_FILE;
+	source->origin = PASSWORD_FILE;
 	if (rank == 0 && conf->password_file_option)
-		strlcpy(path, conf->password_file, sizeof(place->path));
+		strlcpy(path, conf->password_file, sizeof(source->path));
 	else if (rank == 1 && directory != NULL && directory[0] != '\0') {
 		*must = false;
-		place->origin = PASSWORD_CREDENTIAL;
-		snprintf(path, sizeof(place->path), "%s/password", directory);
+		source->origin = PASSWORD_CREDENTIAL;
+		snprintf(path, sizeof(source->path), "%s/password", directory);
 	} else if (rank == 2 && conf->password_file != NULL &&
 	    !conf->password_file_option)
-		strlcpy(path, conf->password_file, sizeof(place->path));
+		strlcpy(path, conf->password_file, sizeof(source->path));
 	else if (rank == 3) {
 		*must = false;
-		strlcpy(path, PASSWORD_PATH, sizeof(place->path));
+		strlcpy(path, PASSWORD_PATH, sizeof(source->path));
 	}
 	return path[0] != '\0';
 }
 
 static struct password *
-password_take_environment(struct password_place *place, char *error)
+password_take_environment(struct password_source *source, char *error)
 {
-	place->origin = PASSWORD_ENVIRONMENT;
-	strlcpy(place->path, "WEAVE_PASSWORD", sizeof(place->path));
+	source->origin = PASSWORD_ENVIRONMENT;
+	strlcpy(source->path, "WEAVE_PASSWORD", sizeof(source->path));
 	if (from_environment->len == 0)
-		password_error(error, place->path, "has only a newline");
+		password_error(error, source->path, "has only a newline");
 	else if (from_environment->len > PASSWORD_MAX)
 		password_error(
-		    error, place->path, "password is longer than 1024 bytes");
+		    error, source->path, "password is longer than 1024 bytes");
 	else
 		return password_copy(from_environment);
 	return NULL;
 }
 
 struct password *
-password_load(const struct conf *conf, struct password_place *place,
+password_load(const struct conf *conf, struct password_source *source,
     char error[CONF_ERROR_MAX])
 {
 	bool must;
@@ -230,28 +230,29 @@ password_load(const struct conf *conf, struct password_place *place,
 	error[0] = '\0';
 	for (size_t rank = 0; rank <= 3; rank++) {
 		if (rank == 1 && from_environment != NULL)
-			return password_take_environment(place, error);
-		if (!password_candidate(conf, rank, place, &must))
+			return password_take_environment(source, error);
+		if (!password_candidate(conf, rank, source, &must))
 			continue;
-		if (!must && access(place->path, F_OK) == -1 && errno == ENOENT)
+		if (!must && access(source->path, F_OK) == -1 &&
+		    errno == ENOENT)
 			continue;
-		return password_read(place->path, error);
+		return password_read(source->path, error);
 	}
-	place->origin = PASSWORD_NONE;
+	source->origin = PASSWORD_NONE;
 	return NULL;
 }
 
 bool
 password_exists(const struct conf *conf)
 {
-	struct password_place place;
+	struct password_source source;
 	bool must;
 
 	if (from_environment != NULL)
 		return true;
 	for (size_t rank = 0; rank <= 3; rank++)
-		if (password_candidate(conf, rank, &place, &must) &&
-		    access(place.path, F_OK) == 0)
+		if (password_candidate(conf, rank, &source, &must) &&
+		    access(source.path, F_OK) == 0)
 			return true;
 	return false;
 }
@@ -266,17 +267,17 @@ password_equal(const struct password *a, const struct password *b)
 }
 
 static const char *
-stray_first(const struct password *password)
+whitespace_first(const struct password *password)
 {
 	const char *bytes = password->bytes;
 
 	if (password->len >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0)
 		return "a byte-order mark";
-	return stray_byte(bytes[0]);
+	return whitespace_byte(bytes[0]);
 }
 
 static const char *
-stray_byte(char byte)
+whitespace_byte(char byte)
 {
 	switch (byte) {
 	case '\r':
@@ -292,24 +293,24 @@ stray_byte(char byte)
 }
 
 bool
-password_has_stray(const struct password *password,
-    const struct password_place *place, char warning[PASSWORD_WARNING_MAX])
+password_has_whitespace(const struct password *password,
+    const struct password_source *source, char warning[PASSWORD_WARNING_MAX])
 {
-	const char *first = stray_first(password);
-	const char *last = stray_byte(password->bytes[password->len - 1]);
+	const char *first = whitespace_first(password);
+	const char *last = whitespace_byte(password->bytes[password->len - 1]);
 
 	if (first == NULL && last == NULL)
 		return false;
 	snprintf(warning, PASSWORD_WARNING_MAX,
 	    "%s: the password %s%s%s%s%s, which counts as part of the "
 	    "password; to correct this on every host: ",
-	    place->path, first == NULL ? "" : "begins with ",
+	    source->path, first == NULL ? "" : "begins with ",
 	    first == NULL ? "" : first,
 	    first == NULL || last == NULL ? "" : " and ",
 	    last == NULL ? "" : "ends with ", last == NULL ? "" : last);
-	if (place->origin == PASSWORD_FILE) {
-		strlcat(warning, STRAY_REMOVE, PASSWORD_WARNING_MAX);
-		strlcat(warning, place->path, PASSWORD_WARNING_MAX);
+	if (source->origin == PASSWORD_FILE) {
+		strlcat(warning, WHITESPACE_REMOVE, PASSWORD_WARNING_MAX);
+		strlcat(warning, source->path, PASSWORD_WARNING_MAX);
 	} else
 		strlcat(
 		    warning, "set the password again", PASSWORD_WARNING_MAX);

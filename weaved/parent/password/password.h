@@ -46,7 +46,7 @@ struct password_slot {
 };
 
 /* Where a password comes from. */
-struct password_place {
+struct password_source {
 	enum password_origin origin;
 	/* path of the file, or name of the environment variable */
 	char path[PATH_MAX];
@@ -63,7 +63,7 @@ void password_init(void);
  * returns NULL with the reason in error. password_free() wipes the password.
  */
 struct password *password_load(const struct conf *conf,
-    struct password_place *place, char error[CONF_ERROR_MAX]);
+    struct password_source *source, char error[CONF_ERROR_MAX]);
 /*
  * Reads the password from a file. If the file has no usable password, returns
  * NULL with the reason in error.
@@ -89,8 +89,8 @@ bool password_equal(const struct password *a, const struct password *b);
  * Returns true and a warning if the password begins or ends with something that
  * an editor may have left there, such as a carriage return.
  */
-bool password_has_stray(const struct password *password,
-    const struct password_place *place, char warning[PASSWORD_WARNING_MAX]);
+bool password_has_whitespace(const struct password *password,
+    const struct password_source *source, char warning[PASSWORD_WARNING_MAX]);
 /* Returns a rough upper estimate of the password's strength, in bits. */
 unsigned int password_bits(const struct password *password);
 

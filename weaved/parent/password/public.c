@@ -32,7 +32,7 @@ static const struct {
 #define PUBLIC_MAX 200
 
 const char *
-password_public(const struct password *password)
+password_is_placeholder(const struct password *password)
 {
 	const char *advice = NULL;
 	struct password *text; /* NUL-terminated copy */

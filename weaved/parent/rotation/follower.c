@@ -27,7 +27,7 @@ static void keep(struct rotation *);
 static bool change(struct rotation *, enum ctl_rotate_action);
 static void count_finished(struct rotation_saved *);
 static bool follows(struct rotation *, uint64_t, bool, uint64_t);
-static bool insists(const struct rotation *, uint64_t);
+static bool keeps_lead(const struct rotation *, uint64_t);
 static void name_leader(const struct rotation *, uint64_t,
     const struct session_body *, struct session_body *);
 static bool began_by_hand(const struct rotation *);
@@ -119,7 +119,7 @@ count_finished(struct rotation_saved *record)
 }
 
 void
-rotation_settle(struct rotation *rotation)
+rotation_reconcile(struct rotation *rotation)
 {
 	struct rotation_saved *record = &rotation->record;
 
@@ -169,7 +169,7 @@ follows(struct rotation *rotation, uint64_t peer, bool revoked, uint64_t now)
  * the lower peer ID continues.
  */
 static bool
-insists(const struct rotation *rotation, uint64_t peer)
+keeps_lead(const struct rotation *rotation, uint64_t peer)
 {
 	return rotation->phase != PHASE_NONE &&
 	    rotation->goal != CTL_ROTATE_STATUS && peer != rotation->name &&
@@ -188,7 +188,7 @@ name_leader(const struct rotation *rotation, uint64_t peer,
 	    rotation->leader == rotation->name ? 0 : rotation->leader;
 
 	memcpy(out->password, body->password, RUN_LEN);
-	peername_put(insists(rotation, peer) ? rotation->name : leader,
+	peername_put(keeps_lead(rotation, peer) ? rotation->name : leader,
 	    out->password + RUN_LEN);
 	out->len = REFUSAL_LEN;
 }
@@ -249,7 +249,7 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 		done = record->finishing ||
 		    rotation->ops->change(rotation->arg, CTL_ROTATE_STAGE,
 			body->password, body->len);
-		rotation_settle(rotation);
+		rotation_reconcile(rotation);
 		return done ? 0 : ROTATE_MESH_FAILED;
 	}
 	if (step == CTL_ROTATION_BEFORE || same(body->rotation, record->id))
@@ -272,7 +272,7 @@ obey_finish(struct rotation *rotation)
 	rotation->record.finishing = true;
 	keep(rotation);
 	if (change(rotation, CTL_ROTATE_FINISH)) {
-		rotation_settle(rotation);
+		rotation_reconcile(rotation);
 		return 0;
 	}
 	rotation->record.finishing = false;
@@ -306,7 +306,7 @@ obey(struct rotation *rotation, const struct session_body *body)
 		     step == CTL_ROTATION_COMMITTED) ||
 	    (body->kind == ROTATE_MESH_UNSTAGE && step == CTL_ROTATION_STAGED))
 		done = change(rotation, CTL_ROTATE_ABORT);
-	rotation_settle(rotation);
+	rotation_reconcile(rotation);
 	return done ? 0 : ROTATE_MESH_FAILED;
 }
 
@@ -357,7 +357,7 @@ rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
 	}
 	if (step_of(rotation) == ROTATION_CHANGING)
 		return false;
-	rotation_settle(rotation);
+	rotation_reconcile(rotation);
 	/*
 	 * A peer can become our leader by sending ROTATE_MESH_ASK. All other
 	 * messages here are commands, which we obey only if their sender is our
@@ -365,7 +365,8 @@ rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
 	 */
 	if (body->kind != ROTATE_MESH_ASK && rotation->leader != peer)
 		refusal = ROTATE_MESH_LED;
-	else if ((body->kind == ROTATE_MESH_ASK && insists(rotation, peer)) ||
+	else if ((body->kind == ROTATE_MESH_ASK &&
+		     keeps_lead(rotation, peer)) ||
 	    !follows(rotation, peer, revoked, now))
 		refusal = ROTATE_MESH_LED;
 	else if (body->kind != ROTATE_MESH_ASK)

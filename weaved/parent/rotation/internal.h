@@ -30,7 +30,7 @@ struct member {
 	bool up;
 	bool was_up; /* value of "up" before the host list was last updated */
 	bool skipped; /* the rotation continues without this host (--force) */
-	uint8_t turns; /* how often the host has changed its answer */
+	uint8_t changes; /* how often the host has changed its answer */
 	/*
 	 * the host has reported its state and accepts us as leader; its last
 	 * such answer came at the time "answered_at"
@@ -68,7 +68,7 @@ struct rotation {
 	enum phase phase;
 	enum ctl_rotate_action goal;
 	bool force;
-	bool blind; /* the other hosts are not known yet */
+	bool awaits_view; /* the other hosts are not known yet */
 	bool granted; /* all hosts have accepted us as leader at least once */
 	bool finished; /* this host has finished the rotation that it leads */
 	bool acted; /* this host has sent a command as leader */
@@ -106,7 +106,7 @@ bool rotation_has_password(const struct rotation *rotation, size_t slot,
  * Corrects the record after a crash, or after steps that were taken by hand. If
  * the record and the password files differ, the files are right.
  */
-void rotation_settle(struct rotation *rotation);
+void rotation_reconcile(struct rotation *rotation);
 /*
  * Handles a message from a leader. Returns true if it has written an answer to
  * *out. Returns false if the message needs no answer, or if this host cannot

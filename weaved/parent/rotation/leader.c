@@ -53,7 +53,7 @@
  * How often a host may change its answer during a rotation. Three changes are
  * normal, one for each step; a host that restarts needs more.
  */
-#define TURNS_MAX 16
+#define CHANGES_MAX 16
 /* maximum length of the text that names missing hosts, bytes */
 #define MISSING_MAX 471
 
@@ -77,7 +77,7 @@ static void decide_abort(struct rotation *, enum ctl_rotation_step, uint64_t);
 static bool join_rotation(struct rotation *);
 static bool choose_rotation(struct rotation *);
 static void act(struct rotation *, enum rotation_kind, uint64_t);
-static void late(struct rotation *, uint64_t);
+static void on_deadline(struct rotation *, uint64_t);
 static void stop(struct rotation *, const struct reason *, const char *);
 static void stop_for(struct rotation *, const struct member *, enum cause);
 static size_t put_name(char *, size_t, uint64_t, size_t);
@@ -108,7 +108,7 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 	if (rotation->phase == PHASE_NONE || member == NULL)
 		return;
 	if (body->kind == ROTATE_MESH_REFUSE) {
-		member->turns += rotation->phase == PHASE_ACTING;
+		member->changes += rotation->phase == PHASE_ACTING;
 		member->answered = false;
 		member->refused =
 		    body->step > 0 && body->step < ROTATE_MESH_REFUSAL_MAX
@@ -127,7 +127,7 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 	if (!member->answered || member->step != body->step)
 		rotation->ops->progress(
 		    &(struct ctl_rotation_node){peer, body->step, 1});
-	member->turns +=
+	member->changes +=
 	    member->step != body->step || !same(member->id, body->rotation);
 	member->answered = true;
 	member->answered_at = now;
@@ -259,10 +259,10 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 	reason_set(why, cause);
 	if (cause != CAUSE_NONE)
 		return false;
-	rotation_settle(rotation);
+	rotation_reconcile(rotation);
 	rotation->goal = goal;
 	rotation->force = force;
-	rotation->blind = rotation->granted = rotation->acted = false;
+	rotation->awaits_view = rotation->granted = rotation->acted = false;
 	memcpy(rotation->id, rotation->record.id, sizeof(rotation->id));
 	rotation->generation = rotation->record.generation;
 	/*
@@ -303,7 +303,7 @@ rotation_yield(
 void
 rotation_wait_view(struct rotation *rotation)
 {
-	rotation->blind = true;
+	rotation->awaits_view = true;
 }
 
 /*
@@ -318,7 +318,7 @@ rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
 
 	if (rotation->phase == PHASE_NONE)
 		return;
-	rotation->blind = false;
+	rotation->awaits_view = false;
 	for (size_t i = 1; i < rotation->nmembers; i++) {
 		rotation->members[i].was_up = rotation->members[i].up;
 		rotation->members[i].up = false;
@@ -373,7 +373,7 @@ fault(const struct rotation *rotation, const struct member *member)
 	 * Do not wait for a host that keeps changing its answer, because it
 	 * could delay the rotation for ever.
 	 */
-	if (member->turns > TURNS_MAX)
+	if (member->changes > CHANGES_MAX)
 		return CAUSE_MESH_TURNS;
 	if (!counts(rotation, member))
 		return CAUSE_NONE;
@@ -409,7 +409,7 @@ rotation_drive(struct rotation *rotation, uint64_t now)
 		 */
 		if (!rotation->force || i == 0 ||
 		    (member->refused != ROTATE_MESH_FAILED &&
-			member->turns <= TURNS_MAX)) {
+			member->changes <= CHANGES_MAX)) {
 			stop_for(rotation, member, why);
 			return;
 		}
@@ -438,10 +438,10 @@ drive_asking(struct rotation *rotation, uint64_t now)
 			continue;
 		complete = complete && is_fresh(member, now);
 	}
-	if (complete && !rotation->blind)
+	if (complete && !rotation->awaits_view)
 		decide(rotation, now);
 	else if (now >= rotation->deadline)
-		late(rotation, now);
+		on_deadline(rotation, now);
 }
 
 static void
@@ -478,7 +478,7 @@ drive_acting(struct rotation *rotation, uint64_t now)
 	if (complete)
 		ask(rotation, now);
 	else if (now >= rotation->deadline)
-		late(rotation, now);
+		on_deadline(rotation, now);
 }
 
 /*
@@ -688,7 +688,7 @@ act(struct rotation *rotation, enum rotation_kind command, uint64_t now)
  * them, or continues without them if --force was given.
  */
 static void
-late(struct rotation *rotation, uint64_t now)
+on_deadline(struct rotation *rotation, uint64_t now)
 {
 	bool acting = rotation->phase == PHASE_ACTING,
 	     force_helps = !rotation->force;
@@ -724,7 +724,7 @@ late(struct rotation *rotation, uint64_t now)
 	    force_helps ? CAUSE_MESH_FORCE : CAUSE_MESH_MISSING, "%s", text);
 	if (count > 0)
 		stop(rotation, &why, "");
-	else if (!acting && rotation->blind)
+	else if (!acting && rotation->awaits_view)
 		stop(rotation, REASON(MESH_BLIND), "");
 	else
 		ask(rotation, now);

@@ -109,7 +109,7 @@ ask(const struct imsg_docker_ask *message)
 }
 
 void
-parent_handle_docker_ask(void *arg, struct imsg *imsg)
+parent_handle_docker_request(void *arg, struct imsg *imsg)
 {
 	const struct imsg_docker_ask *message = imsg->data;
 	struct pipe *pipe = spawn_pipe(arg);
@@ -120,7 +120,7 @@ parent_handle_docker_ask(void *arg, struct imsg *imsg)
 	    message->question >= DOCKER_QUESTIONS ||
 	    (message->question == DOCKER_INSPECT &&
 		!docker_is_id(message->container, DOCKER_ID_DIGITS))) {
-		spawn_distrust(arg);
+		spawn_protocol_error(arg);
 		return;
 	}
 	/* If DNS names are off, the child needs no data from Docker. */

@@ -14,10 +14,10 @@
 
 #include <linux/netfilter/nfnetlink_log.h>
 
-static int copies = -1;
+static int answers_fd = -1;
 
 static bool bind_group(uint16_t);
-static void close_copies(void);
+static void close_answers(void);
 
 static bool
 bind_group(uint16_t group)
@@ -34,58 +34,58 @@ bind_group(uint16_t group)
 	mnl_attr_put_u8(hdr, NFULA_CFG_CMD, NFULNL_CFG_CMD_BIND);
 	mnl_attr_put(hdr, NFULA_CFG_MODE, sizeof(mode), &mode);
 	mnl_attr_put_u32(hdr, NFULA_CFG_QTHRESH, htonl(1));
-	return send(copies, hdr, hdr->nlmsg_len, 0) != -1 &&
-	    (recv(copies, hdr, sizeof(*hdr), MSG_PEEK) == -1 ||
+	return send(answers_fd, hdr, hdr->nlmsg_len, 0) != -1 &&
+	    (recv(answers_fd, hdr, sizeof(*hdr), MSG_PEEK) == -1 ||
 		hdr->nlmsg_type != NLMSG_ERROR);
 }
 
 static void
-close_copies(void)
+close_answers(void)
 {
-	if (copies != -1)
-		close(copies);
-	copies = -1;
+	if (answers_fd != -1)
+		close(answers_fd);
+	answers_fd = -1;
 }
 
 /* In a hand-over, the old daemon still holds one of the two nflog groups. */
 void
-learning_open(void)
+learner_open(void)
 {
-	const int room = 8 << 20;
+	const int capacity = 8 << 20;
 
-	for (uint16_t i = 0; i < 2 && copies == -1; i++) {
-		copies = socket(AF_NETLINK,
+	for (uint16_t i = 0; i < 2 && answers_fd == -1; i++) {
+		answers_fd = socket(AF_NETLINK,
 		    SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
-		if (copies == -1)
+		if (answers_fd == -1)
 			return;
-		if (setsockopt(copies, SOL_SOCKET, SO_RCVBUFFORCE, &room,
-			sizeof(room)) == -1)
-			setsockopt(
-			    copies, SOL_SOCKET, SO_RCVBUF, &room, sizeof(room));
+		if (setsockopt(answers_fd, SOL_SOCKET, SO_RCVBUFFORCE,
+			&capacity, sizeof(capacity)) == -1)
+			setsockopt(answers_fd, SOL_SOCKET, SO_RCVBUF, &capacity,
+			    sizeof(capacity));
 		if (!bind_group(DOMAIN_GROUP + i))
-			close_copies();
+			close_answers();
 	}
 }
 
 void
-learning_send_socket(struct spawn *child)
+learner_send_socket(struct spawn *child)
 {
-	spawn_send(child, IMSG_LEARN_SOCKET, 0, dup(copies), NULL, 0);
+	spawn_send(child, IMSG_LEARN_SOCKET, 0, dup(answers_fd), NULL, 0);
 }
 
 void
-learning_handle(void *arg, struct imsg *imsg)
+learner_handle(void *arg, struct imsg *imsg)
 {
 	struct spawn *learner = parent.procs[PROC_LEARNER];
 	const uint32_t *wanted = imsg->data;
 
 	if (*wanted)
-		learning_open();
+		learner_open();
 	else
-		close_copies();
-	parent.learning = copies != -1;
-	if (parent.learning) {
-		learning_send_socket(arg);
+		close_answers();
+	parent.learner = answers_fd != -1;
+	if (parent.learner) {
+		learner_send_socket(arg);
 		spawn_start_or_retry(learner);
 	} else {
 		spawn_stop(learner);

@@ -7,33 +7,33 @@
 #include "common/log.h"
 #include "weaved/parent/parent_internal.h"
 
-#define LOOK_S 5
+#define POLL_S 5
 
 static struct event *timer;
 /* the number of log lines, as last reported to the engine */
-static uint64_t told;
+static uint64_t last_sent;
 
-static void look(evutil_socket_t, short, void *);
+static void poll_cb(evutil_socket_t, short, void *);
 
 static void
-look(evutil_socket_t fd, short what, void *arg)
+poll_cb(evutil_socket_t fd, short what, void *arg)
 {
-	const struct timeval later = {LOOK_S, 0};
+	const struct timeval later = {POLL_S, 0};
 	const struct imsg_log_lines message = {log_lines()};
 
 	evtimer_add(timer, &later);
-	if (!parent.engine_started || message.count == told)
+	if (!parent.engine_started || message.count == last_sent)
 		return;
-	told = message.count;
+	last_sent = message.count;
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_LOG_LINES, 0, -1, &message,
 	    sizeof(message));
 }
 
 void
-parent_keep_state_line(void)
+parent_keep_status_log(void)
 {
 	if (timer != NULL)
 		return;
-	timer = timer_new(parent.base, look, NULL);
-	look(-1, 0, NULL);
+	timer = timer_new(parent.base, poll_cb, NULL);
+	poll_cb(-1, 0, NULL);
 }

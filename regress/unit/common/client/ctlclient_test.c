@@ -22,7 +22,7 @@
 
 #define CLIENT_SOFTWARE "weavectl " VERSION
 #define SOCKET "ctl.sock"
-#define PATIENCE_MS 10000
+#define TIMEOUT_MS 10000
 #define SHORT_MS 1000
 
 typedef void (*serve)(int fd);
@@ -32,7 +32,7 @@ static pid_t daemon_start(serve);
 static void daemon_stop(pid_t);
 static void put(int, uint32_t, uint32_t, const void *, size_t);
 static uint32_t take(int);
-static uint32_t greet(int);
+static uint32_t on_connect(int);
 static void check_open(serve, int, const char *);
 static void check_ask(serve, int, const char *);
 
@@ -110,7 +110,7 @@ take(int fd)
 
 /* Exchanges hellos, waits for a request and returns its id. */
 static uint32_t
-greet(int fd)
+on_connect(int fd)
 {
 	const struct ctl_hello hello = {.version = CTL_VERSION};
 
@@ -192,7 +192,7 @@ static void
 serve_middle(int fd)
 {
 	const struct ctl_target row = {"host"};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_TARGET, id, &row, sizeof(row));
 }
@@ -200,7 +200,7 @@ serve_middle(int fd)
 static void
 serve_half(int fd)
 {
-	const struct imsg_hdr hdr = {CTL_TARGET, IMSG_MAX, greet(fd), 0};
+	const struct imsg_hdr hdr = {CTL_TARGET, IMSG_MAX, on_connect(fd), 0};
 
 	if (write(fd, &hdr, sizeof(hdr)) == -1)
 		_exit(0);
@@ -210,7 +210,7 @@ static void
 serve_endless(int fd)
 {
 	const struct ctl_connection row = {.state = CTL_FAILED};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	for (;;)
 		put(fd, CTL_CONNECTION, id, &row, sizeof(row));
@@ -220,7 +220,7 @@ static void
 serve_trickle(int fd)
 {
 	const struct ctl_subnet row = {0, 0};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	for (;;) {
 		put(fd, CTL_SUBNET, id, &row, sizeof(row));
@@ -232,7 +232,7 @@ static void
 serve_order(int fd)
 {
 	const struct ctl_peer_connection row = {.peer = 1};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_PEER_CONNECTION, id, &row, sizeof(row));
 	take(fd);
@@ -242,7 +242,7 @@ static void
 serve_not_asked(int fd)
 {
 	const struct ctl_target row = {"host"};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_TARGET, id + 1, &row, sizeof(row));
 	take(fd);
@@ -252,7 +252,7 @@ static void
 serve_size(int fd)
 {
 	const struct ctl_status row = {.peers = 1};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_STATUS, id, &row, sizeof(row) - 1);
 	take(fd);
@@ -262,7 +262,7 @@ static void
 serve_unterminated(int fd)
 {
 	struct ctl_target row;
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	memset(&row, 'a', sizeof(row));
 	put(fd, CTL_TARGET, id, &row, sizeof(row));
@@ -273,7 +273,7 @@ static void
 serve_refusal(int fd)
 {
 	const struct ctl_end end = {1, "permission \033[2Jdenied"};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_END, id, &end, sizeof(end));
 	take(fd);
@@ -284,7 +284,7 @@ static void
 serve_refusal1(int fd)
 {
 	const struct ctl_end end = {1, "10.32.0.1/12 is not exposed"};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_END, id, &end, sizeof(end));
 	take(fd);
@@ -296,7 +296,7 @@ serve_refusal2(int fd)
 	const struct ctl_cause cause = {
 	    CAUSE_NOT_EXPOSED, CTL_END, "new words"};
 	const struct ctl_end end = {1, "new words"};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_CAUSE, id, &cause, sizeof(cause));
 	put(fd, CTL_END, id, &end, sizeof(end));
@@ -308,7 +308,7 @@ serve_answer(int fd)
 {
 	const struct ctl_target row = {"host"};
 	const struct ctl_end end = {0};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_TARGET, id, &row, sizeof(row));
 	/* The client must skip this row of a later release. */
@@ -331,7 +331,7 @@ check_open(serve function, int timeout, const char *text)
 	daemon_stop(pid);
 }
 
-/* Requires that ctlclient_ask() fails with this text. */
+/* Requires that ctlclient_query() fails with this text. */
 static void
 check_ask(serve function, int timeout, const char *text)
 {
@@ -344,7 +344,7 @@ check_ask(serve function, int timeout, const char *text)
 	link = ctlclient_open(SOCKET, CLIENT_SOFTWARE, timeout, error);
 	ATF_REQUIRE_MSG(link != NULL, "%s", error);
 	ATF_CHECK_EQ(-1,
-	    ctlclient_ask(link, CTL_SHOW, &show, sizeof(show), report_add,
+	    ctlclient_query(link, CTL_SHOW, &show, sizeof(show), report_add,
 		&report, error));
 	ATF_CHECK_STREQ(text, error);
 	report_free(&report);
@@ -358,7 +358,7 @@ serve_starting(int fd)
 	const struct ctl_cause busy = {
 	    .of = CTL_END, .cause = CAUSE_ENGINE_BUSY};
 	const struct ctl_end first = {1, "first"}, second = {1, "second"};
-	uint32_t id = greet(fd);
+	uint32_t id = on_connect(fd);
 
 	put(fd, CTL_CAUSE, id, &busy, sizeof(busy));
 	put(fd, CTL_END, id, &first, sizeof(first));
@@ -367,7 +367,7 @@ serve_starting(int fd)
 
 TEST(starting)
 {
-	check_ask(serve_starting, PATIENCE_MS, "second");
+	check_ask(serve_starting, TIMEOUT_MS, "second");
 }
 
 TEST(nobody)
@@ -405,10 +405,10 @@ TEST_WITH(no_rights, "require.user", "root")
 
 TEST(version)
 {
-	check_open(serve_other_version, PATIENCE_MS,
+	check_open(serve_other_version, TIMEOUT_MS,
 	    "the client speaks "
 	    "control protocol 1, weaved 9.0 speaks 3");
-	check_open(serve_other_hello, PATIENCE_MS,
+	check_open(serve_other_hello, TIMEOUT_MS,
 	    "weaved speaks control "
 	    "protocol 7, weavectl " VERSION " speaks 6; upgrade the older one");
 }
@@ -421,10 +421,10 @@ TEST(old_daemon)
 	pid_t pid = daemon_start(serve_old);
 	struct ctlclient *link;
 
-	link = ctlclient_open(SOCKET, CLIENT_SOFTWARE, PATIENCE_MS, error);
+	link = ctlclient_open(SOCKET, CLIENT_SOFTWARE, TIMEOUT_MS, error);
 	ATF_REQUIRE_MSG(link != NULL, "%s", error);
 	ATF_REQUIRE_EQ(0,
-	    ctlclient_ask(link, CTL_SHOW, &show, sizeof(show), report_add,
+	    ctlclient_query(link, CTL_SHOW, &show, sizeof(show), report_add,
 		&report, error));
 	ATF_REQUIRE_EQ(1, report.rows[CTL_CONNECTION].count);
 	ATF_CHECK_EQ(CAUSE_LIMIT,
@@ -472,11 +472,11 @@ TEST(refusal)
 	for (size_t i = 0; i < 2; i++) {
 		pid = daemon_start(daemons[i]);
 		link =
-		    ctlclient_open(SOCKET, CLIENT_SOFTWARE, PATIENCE_MS, error);
+		    ctlclient_open(SOCKET, CLIENT_SOFTWARE, TIMEOUT_MS, error);
 		ATF_REQUIRE_MSG(link != NULL, "%s", error);
 		ATF_CHECK_EQ(CAUSE_NONE, ctlclient_refusal(link));
 		ATF_CHECK_EQ(-1,
-		    ctlclient_ask(
+		    ctlclient_query(
 			link, CTL_RELOAD, NULL, 0, NULL, NULL, error));
 		ATF_CHECK_EQ(CAUSE_NOT_EXPOSED, ctlclient_refusal(link));
 		ctlclient_close(link);
@@ -486,9 +486,9 @@ TEST(refusal)
 
 TEST(closed)
 {
-	check_open(serve_close, PATIENCE_MS, "weaved closed the connection");
-	check_ask(serve_middle, PATIENCE_MS, "weaved closed the connection");
-	check_ask(serve_half, PATIENCE_MS, "weaved closed the connection");
+	check_open(serve_close, TIMEOUT_MS, "weaved closed the connection");
+	check_ask(serve_middle, TIMEOUT_MS, "weaved closed the connection");
+	check_ask(serve_half, TIMEOUT_MS, "weaved closed the connection");
 }
 
 TEST(malformed)
@@ -496,11 +496,11 @@ TEST(malformed)
 	static const char text[] =
 	    "weaved sent a malformed answer; if it was upgraded, restart it";
 
-	check_open(serve_garbage, PATIENCE_MS, text);
-	check_ask(serve_size, PATIENCE_MS, text);
-	check_ask(serve_unterminated, PATIENCE_MS, text);
-	check_ask(serve_order, PATIENCE_MS, "weaved sent a malformed answer");
-	check_ask(serve_not_asked, PATIENCE_MS,
+	check_open(serve_garbage, TIMEOUT_MS, text);
+	check_ask(serve_size, TIMEOUT_MS, text);
+	check_ask(serve_unterminated, TIMEOUT_MS, text);
+	check_ask(serve_order, TIMEOUT_MS, "weaved sent a malformed answer");
+	check_ask(serve_not_asked, TIMEOUT_MS,
 	    "weaved sent an unexpected answer; if it was upgraded, restart it");
 }
 
@@ -542,7 +542,7 @@ TEST(crowd)
 
 TEST(refused)
 {
-	check_ask(serve_refusal, PATIENCE_MS, "permission ^[[2Jdenied");
+	check_ask(serve_refusal, TIMEOUT_MS, "permission ^[[2Jdenied");
 }
 
 TEST(answer)
@@ -554,9 +554,9 @@ TEST(answer)
 	struct ctlclient *link;
 
 	ATF_REQUIRE((link = ctlclient_open(
-			 SOCKET, CLIENT_SOFTWARE, PATIENCE_MS, error)) != NULL);
+			 SOCKET, CLIENT_SOFTWARE, TIMEOUT_MS, error)) != NULL);
 	ATF_CHECK_EQ(0,
-	    ctlclient_ask(link, CTL_SHOW, &show, sizeof(show), report_add,
+	    ctlclient_query(link, CTL_SHOW, &show, sizeof(show), report_add,
 		&report, error));
 	ATF_CHECK_EQ(2, report.rows[CTL_TARGET].count);
 	ATF_CHECK_EQ(2 * sizeof(struct ctl_target), report.bytes);

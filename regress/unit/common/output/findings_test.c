@@ -179,7 +179,7 @@ TEST(connected)
 	WARNS(KEYS_OLD);
 	UP(.has_key = 1, .key_age = 180, .rekey_in = CTL_RETRY_NEVER);
 	WELL();
-	UP(.has_key = 1, .slot = CTL_SLOT_FORMER);
+	UP(.has_key = 1, .slot = CTL_SLOT_PREVIOUS);
 	WARNS(PASSWORD_FORMER);
 }
 

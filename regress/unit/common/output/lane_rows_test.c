@@ -135,7 +135,7 @@ TEST(limit)
 	doctor_examine_host(&report, &checks);
 	ATF_REQUIRE_EQ(1, checks.count);
 	ATF_CHECK_STREQ("lanes", checks.list[0].name);
-	ATF_CHECK(doctor_ill(&checks));
+	ATF_CHECK(doctor_has_problem(&checks));
 
 	/* Several lanes get one line. More workers are not possible here. */
 	lanes = lanes_new(CTL_LANES_MAX);

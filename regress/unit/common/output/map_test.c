@@ -74,10 +74,10 @@ check_routes(const struct map *map, json_t *routes, uint64_t from)
 		const struct map_host *host = &map->hosts[i];
 		uint64_t via = hop(routes, host->name);
 
-		ATF_CHECK_EQ(via == host->name, host->way == MAP_DIRECT);
-		if (host->way == MAP_RELAYED)
+		ATF_CHECK_EQ(via == host->name, host->reach == MAP_DIRECT);
+		if (host->reach == MAP_RELAYED)
 			ATF_CHECK_EQ(via, map->hosts[host->relay].name);
-		if (host->way == MAP_GONE)
+		if (host->reach == MAP_GONE)
 			ATF_CHECK_EQ(PEERNAME_UNKNOWN, via);
 	}
 }
@@ -149,7 +149,7 @@ TEST(one_sided)
 	sample_add(&report, CTL_NEIGHBOURS, &liar, sizeof(liar));
 	ATF_REQUIRE((map = map_new(&report)) != NULL);
 	ATF_CHECK_EQ(1, map->missing);
-	ATF_CHECK_EQ(MAP_RELAYED, map->hosts[find(map, SAMPLE_NAME(3))].way);
+	ATF_CHECK_EQ(MAP_RELAYED, map->hosts[find(map, SAMPLE_NAME(3))].reach);
 	map_free(map);
 	report_free(&report);
 }
@@ -157,14 +157,14 @@ TEST(one_sided)
 /* Peers with the same nickname, or none, are told apart by their names. */
 TEST(labels)
 {
-	const struct ctl_peer twin = {
+	const struct ctl_peer addr6 = {
 	    .name = SAMPLE_NAME(8), .nickname = "host2"};
 	const struct ctl_peer nameless = {.name = SAMPLE_NAME(9)};
 	struct report report = {.now = 0};
 	struct map *map;
 
 	sample_report(&report, 3);
-	sample_add(&report, CTL_PEER, &twin, sizeof(twin));
+	sample_add(&report, CTL_PEER, &addr6, sizeof(addr6));
 	sample_add(&report, CTL_PEER, &nameless, sizeof(nameless));
 	ATF_REQUIRE((map = map_new(&report)) != NULL);
 	ATF_CHECK_STREQ("host1", map->hosts[0].label);

@@ -414,15 +414,15 @@ TEST(policies)
 
 TEST(policy_answers)
 {
-	const struct ctl_opinion client = {.verdict = CTL_VERDICT_ADMITTED,
+	const struct ctl_end_verdict client = {.verdict = CTL_VERDICT_ADMITTED,
 	    .rule = 2,
 	    .addr = 0x0a200003,
 	    .object = "shop/web",
 	    .policy = "shop/out"};
-	const struct ctl_opinion server = {.ingress = 1,
+	const struct ctl_end_verdict server = {.ingress = 1,
 	    .verdict = CTL_VERDICT_REFUSED,
 	    .object = "shop/db\x1b[2J"};
-	const struct ctl_opinion service = {.ingress = 1,
+	const struct ctl_end_verdict service = {.ingress = 1,
 	    .verdict = CTL_VERDICT_NO_POD,
 	    .addr = 0x0a600001,
 	    .object = "10.96.0.1"};
@@ -440,20 +440,20 @@ TEST(policy_answers)
 	struct ctl_denial once = denial;
 	struct report report = {.now = 0};
 
-	ADD(&report, CTL_OPINION, client);
-	ADD(&report, CTL_OPINION, server);
+	ADD(&report, CTL_END_VERDICT, client);
+	ADD(&report, CTL_END_VERDICT, server);
 	for (size_t i = 0; i < 3; i++)
 		ADD(&report, CTL_SELECTING, selecting[i]);
 	ADD(&report, CTL_DENIAL, denial);
 	once.packets = 1;
 	ADD(&report, CTL_DENIAL, once);
-	check(output_text, OUTPUT_OPINIONS, &report, "explain.txt");
-	check(output_json, OUTPUT_OPINIONS, &report, "explain.json");
+	check(output_text, OUTPUT_VERDICTS, &report, "explain.txt");
+	check(output_json, OUTPUT_VERDICTS, &report, "explain.json");
 	check(output_text, OUTPUT_DENIALS, &report, "denied.txt");
 	check(output_json, OUTPUT_DENIALS, &report, "denied.json");
 	report_free(&report);
-	ADD(&report, CTL_OPINION, service);
-	check(output_text, OUTPUT_OPINIONS, &report, "explain-service.txt");
+	ADD(&report, CTL_END_VERDICT, service);
+	check(output_text, OUTPUT_VERDICTS, &report, "explain-service.txt");
 	report_free(&report);
 }
 
@@ -467,9 +467,9 @@ TEST(bench)
 	    .frame = 1390,
 	    .seconds = 5,
 	    .mbits = 1000,
-	    .rest_samples = 100,
-	    .rest_median = 210,
-	    .rest_99 = 400};
+	    .idle_samples = 100,
+	    .idle_median = 210,
+	    .idle_99 = 400};
 	struct report report = {.now = 0};
 
 	ADD(&report, CTL_BENCH_RESULT, row);

@@ -39,7 +39,7 @@ TEST(views)
 	sample_report(&report, 3);
 	ADD(CTL_PEER_CONNECTION, ctl_peer_connection, SAMPLE_NAME(2),
 	    "a\tb\033[2J", "10.0.0.2:6783", 1, 1);
-	ADD(CTL_TRIP, ctl_trip, SAMPLE_NAME(2), 280000, 25);
+	ADD(CTL_RTT, ctl_rtt, SAMPLE_NAME(2), 280000, 25);
 	ADD(CTL_PATH, ctl_path, SAMPLE_NAME(3), SAMPLE_NAME(2),
 	    .kind = CTL_PATH_SEALED, .nickname = "host3",
 	    .via_nickname = "host2");

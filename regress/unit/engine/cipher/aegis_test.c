@@ -445,7 +445,7 @@ scrub_thread(void *arg)
 }
 
 static void
-scrub_look(const struct plain_aegis *state)
+scrub_scan(const struct plain_aegis *state)
 {
 	for (int i = 0; i < 6; i++)
 		scrub_found += memmem(scrub_stack, SCRUB_STACK, state->s[i],
@@ -483,7 +483,7 @@ TEST(scrubbed)
 		ATF_REQUIRE_EQ(0, pthread_join(thread, NULL));
 		scrub_found = 0;
 		scrub_stack = stack;
-		plain_aegis_watch = scrub_look;
+		plain_aegis_watch = scrub_scan;
 		bench_expect(bench);
 		plain_aegis_watch = NULL;
 		for (int i = 0; i < 2; i++)

@@ -18,7 +18,7 @@
 #include "weaved/shared/hello.h"
 #include "weaved/parent/exchange/kx3.h"
 
-#define STRANGER (MESHES_NET + 50)
+#define UNKNOWN_SRC (MESHES_NET + 50)
 
 static struct meshes net;
 
@@ -283,7 +283,7 @@ man_between(const char *a, const char *b)
 	node_target(&net, 0, 3);
 	meshes_run(&net, 0);
 	man.a = net.raw_accepted;
-	man.b = node_raw(&net, 1, STRANGER);
+	man.b = node_raw(&net, 1, UNKNOWN_SRC);
 	meshes_run(&net, 0);
 	return man;
 }
@@ -534,7 +534,7 @@ TEST(offer_cleared)
 			ATF_REQUIRE(len > 0);
 			if (i == which % 2) {
 				ATF_CHECK_EQ(
-				    HELLO_AEGIS | HELLO_NEWS | HELLO_PARTIAL,
+				    HELLO_AEGIS | HELLO_DELTA | HELLO_PARTIAL,
 				    *flag);
 				*flag &= (uint8_t)~offer;
 			}
@@ -560,7 +560,7 @@ old_member(uint8_t key[32])
 	uint8_t intro[40] = "weave\2\2\1", got[40], text[FEATURES_MAX];
 	uint8_t secret[32], box[WIRE_LENGTH_LEN + WIRE_TAG + FEATURES_MAX];
 	crypto_hash_sha256_state hash;
-	int fd = node_raw(&net, 1, STRANGER);
+	int fd = node_raw(&net, 1, UNKNOWN_SRC);
 	size_t len;
 
 	randombytes_buf(secret, sizeof(secret));
@@ -620,12 +620,12 @@ TEST(reflected)
 }
 
 static int
-stranger_hello(uint64_t name, uint8_t *answer, size_t *len)
+unknown_src_hello(uint64_t name, uint8_t *answer, size_t *len)
 {
 	uint8_t frame[WIRE_LENGTH_LEN + HELLO_LEN],
 	    nonce[HELLO_NONCE_LEN] = {0};
 	uint8_t header[WIRE_HEADER_LEN];
-	int fd = node_raw(&net, 1, STRANGER);
+	int fd = node_raw(&net, 1, UNKNOWN_SRC);
 
 	ATF_REQUIRE(raw_read(&net, fd, header, sizeof(header)));
 	wire_header_put(header, 3, 3);
@@ -646,7 +646,7 @@ TEST(own_name)
 
 	start("hardened", "hardened");
 	node_start(&net, 1);
-	fd = stranger_hello(net.nodes[1].conf.name, answer, &len);
+	fd = unknown_src_hello(net.nodes[1].conf.name, answer, &len);
 	ATF_REQUIRE_EQ(6, take_frame(fd, answer, sizeof(answer)));
 	ATF_CHECK(memcmp(answer, "\0\0\0\2\xff\4", 6) == 0);
 	ATF_CHECK(raw_closed(&net, fd));
@@ -666,7 +666,7 @@ TEST(refused_shares)
 
 		start("hardened", "hardened");
 		node_start(&net, 1);
-		fd = stranger_hello(0x0b0000000001, answer, &len);
+		fd = unknown_src_hello(0x0b0000000001, answer, &len);
 		memset(share, i == 0 ? 0 : 0xff, sizeof(share));
 		wire_length_put(32, share);
 		raw_write(fd, share, sizeof(share));
@@ -685,7 +685,7 @@ TEST(long_frames)
 
 	start("hardened", "hardened");
 	node_start(&net, 1);
-	fd = node_raw(&net, 1, STRANGER);
+	fd = node_raw(&net, 1, UNKNOWN_SRC);
 	ATF_REQUIRE(raw_read(&net, fd, header, sizeof(header)));
 	raw_write(fd, header, sizeof(header));
 	wire_length_put(HELLO_MAX + 1, length);
@@ -709,7 +709,7 @@ TEST(penalty)
 	start("hardened", "hardened");
 	node_start(&net, 1);
 	for (int i = 0; i < 6; i++) {
-		int fd = stranger_hello(0x0b0000000001, frame, &len);
+		int fd = unknown_src_hello(0x0b0000000001, frame, &len);
 
 		randombytes_buf(g, sizeof(g));
 		wire_length_put(32, share);
@@ -749,7 +749,7 @@ stall(int *fds, size_t count, int steps)
 
 	for (size_t i = 0; i < count; i++) {
 		fds[i] = node_raw(
-		    &net, 1, STRANGER + 1 + (uint32_t)(i % (count / 10)));
+		    &net, 1, UNKNOWN_SRC + 1 + (uint32_t)(i % (count / 10)));
 		wire_header_put(header, 3, 3);
 		if (steps > 0)
 			raw_write(fds[i], header, sizeof(header));
@@ -816,7 +816,7 @@ static bool
 asks_on(struct mesh *mesh, struct connection *conn, uint64_t after, size_t len)
 {
 	uint8_t record[PEERNAME_LEN + 8 + 8 + TOPOLOGY_CHECK_LEN + 4] = {0};
-	uint8_t head[1 + PEERNAME_LEN] = {NEWS_ANSWER};
+	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REPLY};
 	struct gob_encoder enc;
 	struct reason reason;
 
@@ -830,7 +830,7 @@ asks_on(struct mesh *mesh, struct connection *conn, uint64_t after, size_t len)
 	mesh->gossip.asked = conn->id;
 	mesh->gossip.asked_after = 0;
 	ATF_REQUIRE(
-	    gossip_news(mesh, conn, enc.data, enc.len, &reason, net.now));
+	    gossip_delta(mesh, conn, enc.data, enc.len, &reason, net.now));
 	gob_encode_free(&enc);
 	return mesh->gossip.asked_after == after;
 }
@@ -848,7 +848,7 @@ TEST(short_answer_is_complete)
 	go();
 	mesh = net.nodes[0].mesh;
 	conn = mesh_connection_to(mesh, net.nodes[1].conf.name);
-	ATF_REQUIRE(conn != NULL && conn->news);
+	ATF_REQUIRE(conn != NULL && conn->has_delta);
 	ATF_CHECK(!asks_on(mesh, conn, 77, 0));
 	ATF_CHECK(asks_on(mesh, conn, 77, TOPOLOGY_UPDATE_MAX - 20000));
 	meshes_free(&net);

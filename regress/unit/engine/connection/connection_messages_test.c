@@ -81,7 +81,7 @@ TEST(heartbeats)
 	int fd;
 
 	meshes_init(&net);
-	net.nodes[1].deaf_overlay = true;
+	net.nodes[1].rx_silent_overlay = true;
 	node_start(&net, 1);
 	fd = node_join_raw(&net, 1, 1);
 	for (i = 0; i < 10; i++) {

@@ -34,7 +34,7 @@
 #define TRIES 2000
 #define HARDENED_TRIES 250
 /* the stranger's address in the first try; each try uses the next address */
-#define STRANGER (MESHES_NET + 1000)
+#define UNKNOWN_SRC (MESHES_NET + 1000)
 #define NAME UINT64_C(0x0b0000000001)
 #define WORDS (sizeof(words) / sizeof(words[0]))
 #define REAL 2 /* index of the real password in words[] */
@@ -97,7 +97,7 @@ wrong_word(int try)
 static int
 dial(int try)
 {
-	return node_raw(&net, 1, STRANGER + (uint32_t)try);
+	return node_raw(&net, 1, UNKNOWN_SRC + (uint32_t)try);
 }
 
 /*
@@ -110,13 +110,13 @@ listen_for(int try)
 	struct mesh *mesh = net.nodes[0].mesh;
 	struct imsg_target target = {1};
 
-	net.raw_listen = STRANGER + (uint32_t)try;
+	net.raw_listen = UNKNOWN_SRC + (uint32_t)try;
 	net.raw_accepted = -1;
 	ipv4_format(net.raw_listen, target.text);
-	mesh_hear(mesh, IMSG_TARGET_ADD, &target, net.now);
+	mesh_handle_parent(mesh, IMSG_TARGET_ADD, &target, net.now);
 	meshes_run(&net, 100);
 	/* so that the node does not dial again */
-	mesh_hear(
+	mesh_handle_parent(
 	    mesh, IMSG_TARGET_REMOVE, &(struct imsg_target_id){1}, net.now);
 	ATF_REQUIRE(net.raw_accepted != -1);
 	return net.raw_accepted;
@@ -124,7 +124,7 @@ listen_for(int try)
 
 /* Lets this much time pass and reads everything that has arrived. */
 static size_t
-hear(int fd, uint8_t *buf, size_t size, uint64_t ms)
+receive(int fd, uint8_t *buf, size_t size, uint64_t ms)
 {
 	ssize_t n;
 	size_t len = 0;
@@ -370,7 +370,7 @@ run_confirm(struct run *run, uint8_t *buf, size_t size)
 		point, run->scalar[0], slot_share(run, 0)));
 	tag_of(run, 0, point, "i", confirm + 1);
 	give(run->fd, confirm, sizeof(confirm));
-	len = hear(run->fd, buf, size, 200);
+	len = receive(run->fd, buf, size, 200);
 	close(run->fd);
 	return len;
 }
@@ -437,7 +437,7 @@ run_listen(struct run *run, int try, size_t first, size_t second, uint8_t *buf,
 		tag_of(run, i, point, "r", slot_share(run, i) + KX3_SHARE_LEN);
 	}
 	give(run->fd, run->answer, sizeof(run->answer));
-	size = hear(run->fd, buf, size, 200);
+	size = receive(run->fd, buf, size, 200);
 	close(run->fd);
 	return size;
 }
@@ -498,13 +498,13 @@ old_intro(int fd, int kind, uint8_t secret[32])
  */
 static size_t
 old_crack(
-    const uint8_t *heard, size_t len, bool outbound, const uint8_t secret[32])
+    const uint8_t *last_rx, size_t len, bool outbound, const uint8_t secret[32])
 {
-	const uint8_t *box = heard + OLD_INTRO + WIRE_LENGTH_LEN;
+	const uint8_t *box = last_rx + OLD_INTRO + WIRE_LENGTH_LEN;
 	uint8_t shared[32], key[32], nonce[24] = {0}, text[4096];
 	crypto_hash_sha256_state hash;
 
-	ATF_REQUIRE_EQ(0, crypto_box_beforenm(shared, heard + 8, secret));
+	ATF_REQUIRE_EQ(0, crypto_box_beforenm(shared, last_rx + 8, secret));
 	nonce[0] = outbound ? 0xc0 : 0x40;
 	for (size_t i = 0; i < WORDS; i++) {
 		crypto_hash_sha256_init(&hash);
@@ -536,7 +536,7 @@ TEST(dials_mixed)
 		meshes_run(&net, 12000);
 		for (int i = 0; i < BATCH; i++) {
 			ATF_REQUIRE_EQ(
-			    OLD_INTRO, hear(fds[i], buf, sizeof(buf), 0));
+			    OLD_INTRO, receive(fds[i], buf, sizeof(buf), 0));
 			ATF_REQUIRE_EQ(0, recv(fds[i], buf, 1, MSG_DONTWAIT));
 			close(fds[i]);
 		}
@@ -553,7 +553,7 @@ TEST(listens_mixed)
 	for (int try = 0; try < tries; try++) {
 		fd = listen_for(try);
 		old_intro(fd, try, secret);
-		ATF_REQUIRE_EQ(OLD_INTRO, hear(fd, buf, sizeof(buf), 12000));
+		ATF_REQUIRE_EQ(OLD_INTRO, receive(fd, buf, sizeof(buf), 12000));
 		ATF_REQUIRE_EQ(0, recv(fd, buf, 1, MSG_DONTWAIT));
 		close(fd);
 	}
@@ -573,13 +573,13 @@ TEST(weave_is_weak)
 	begin("weave", "weave");
 	fd = dial(0);
 	old_intro(fd, 0, secret);
-	len = hear(fd, buf, sizeof(buf), 100);
+	len = receive(fd, buf, sizeof(buf), 100);
 	ATF_REQUIRE(len > OLD_INTRO + WIRE_LENGTH_LEN);
 	ATF_CHECK_EQ(REAL, old_crack(buf, len, false, secret));
 	close(fd);
 	fd = listen_for(0);
 	old_intro(fd, 0, secret);
-	len = hear(fd, buf, sizeof(buf), 100);
+	len = receive(fd, buf, sizeof(buf), 100);
 	ATF_REQUIRE(len > OLD_INTRO + WIRE_LENGTH_LEN);
 	ATF_CHECK_EQ(REAL, old_crack(buf, len, true, secret));
 	close(fd);

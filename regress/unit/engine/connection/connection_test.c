@@ -74,7 +74,7 @@ play_outbound(const char *transcript, const char *password)
 	setup(0, password, "private_a");
 	net.raw_listen = MESHES_NET + 50;
 	net.raw_accepted = -1;
-	NODE_HEAR(
+	NODE_RECV(
 	    &net, 0, IMSG_TARGET_ADD, (struct imsg_target){1, "10.0.0.50"});
 	meshes_run(&net, 0);
 	ATF_REQUIRE(net.raw_accepted != -1);

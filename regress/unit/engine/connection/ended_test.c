@@ -491,7 +491,7 @@ TEST(password_slots)
 	expect_slot(0, CTL_SLOT_PRIMARY);
 	expect_slot(1, CTL_SLOT_PRIMARY);
 	set_passwords(0, "newer", NULL);
-	expect_slot(0, CTL_SLOT_FORMER);
+	expect_slot(0, CTL_SLOT_PREVIOUS);
 	expect_slot(1, CTL_SLOT_PRIMARY);
 	meshes_free(&net);
 }

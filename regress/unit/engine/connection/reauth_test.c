@@ -112,7 +112,7 @@ expected(bool dialled, enum reauth_state state, enum input input)
 		return !dialled && waiting ? REAUTH_FAILED : REAUTH_CLOSE;
 	case GOT_RESULT:
 		return dialled && state == REAUTH_VERDICT
-		    ? REAUTH_TELL | REAUTH_DONE
+		    ? REAUTH_NOTIFY | REAUTH_DONE
 		    : REAUTH_CLOSE;
 	case STARTED:
 		return state == REAUTH_STARTING ? REAUTH_SEND : 0;
@@ -486,7 +486,7 @@ parent_send(size_t index, uint32_t session, const uint8_t *bytes, uint32_t len)
 	struct imsg_parent_message message = {session, len};
 
 	memcpy(message.bytes, bytes, len);
-	NODE_HEAR(&net, index, IMSG_PARENT_MESSAGE, message);
+	NODE_RECV(&net, index, IMSG_PARENT_MESSAGE, message);
 }
 
 /*
@@ -568,8 +568,8 @@ TEST(strengthens)
 		ATF_CHECK_EQ(5, a.due);
 		if (what == 0)
 			rekey_strengthen(&b, ra, 5);
-		rekey_ask(&a, ask);
-		ATF_REQUIRE(rekey_hear(&b, ask, sizeof(ask)));
+		rekey_request(&a, ask);
+		ATF_REQUIRE(rekey_recv(&b, ask, sizeof(ask)));
 		ATF_REQUIRE(rekey_answer(&b, answer, 1));
 		ATF_REQUIRE(
 		    rekey_complete(&a, answer, sizeof(answer), done, 1));

@@ -62,10 +62,10 @@ rounds(bool aegis)
 	setup(aegis);
 	for (uint32_t epoch = 1; epoch < 300; epoch++) {
 		memcpy(old, a.chain, sizeof(old));
-		rekey_ask(&a, ask);
+		rekey_request(&a, ask);
 		memcpy(secret, a.secret, sizeof(secret));
 		ATF_CHECK_EQ(epoch, (uint32_t)(ask[2] << 8 | ask[3]));
-		ATF_REQUIRE(rekey_hear(&b, ask, sizeof(ask)));
+		ATF_REQUIRE(rekey_recv(&b, ask, sizeof(ask)));
 		ATF_REQUIRE(rekey_answer(&b, answer, 2000));
 		ATF_REQUIRE(
 		    rekey_complete(&a, answer, sizeof(answer), done, 2000));
@@ -100,33 +100,33 @@ TEST(refusals)
 	 */
 	ATF_CHECK(!rekey_done(&b, (const uint8_t *)"\0\0\0\1", 4));
 	ATF_CHECK(!rekey_complete(&a, answer, sizeof(answer), done, 1));
-	rekey_ask(&a, ask);
-	ATF_CHECK(!rekey_hear(&a, ask, sizeof(ask)));
+	rekey_request(&a, ask);
+	ATF_CHECK(!rekey_recv(&a, ask, sizeof(ask)));
 	/*
 	 * A wrong length, a wrong epoch and a public key that gives a zero
 	 * secret are refused.
 	 */
-	ATF_CHECK(!rekey_hear(&b, ask, sizeof(ask) - 1));
+	ATF_CHECK(!rekey_recv(&b, ask, sizeof(ask) - 1));
 	memcpy(other, ask, sizeof(other));
 	other[3] = 2;
-	ATF_CHECK(!rekey_hear(&b, other, sizeof(other)));
+	ATF_CHECK(!rekey_recv(&b, other, sizeof(other)));
 	memset(other, 0, sizeof(other));
 	other[3] = 1;
-	ATF_CHECK(rekey_hear(&b, other, sizeof(other)));
+	ATF_CHECK(rekey_recv(&b, other, sizeof(other)));
 	ATF_CHECK(!rekey_answer(&b, answer, 1));
 	setup(false);
-	rekey_ask(&a, ask);
-	ATF_REQUIRE(rekey_hear(&b, ask, sizeof(ask)));
-	ATF_CHECK(!rekey_hear(&b, ask, sizeof(ask)));
+	rekey_request(&a, ask);
+	ATF_REQUIRE(rekey_recv(&b, ask, sizeof(ask)));
+	ATF_CHECK(!rekey_recv(&b, ask, sizeof(ask)));
 	ATF_REQUIRE(rekey_answer(&b, answer, 1));
 	/* While a request is in progress, a second one is refused. */
-	ATF_CHECK(!rekey_hear(&b, ask, sizeof(ask)));
+	ATF_CHECK(!rekey_recv(&b, ask, sizeof(ask)));
 	memset(other, 0, sizeof(other));
 	other[3] = 1;
 	ATF_CHECK(!rekey_complete(&a, other, sizeof(other), done, 1));
 	setup(false);
-	rekey_ask(&a, ask);
-	ATF_REQUIRE(rekey_hear(&b, ask, sizeof(ask)));
+	rekey_request(&a, ask);
+	ATF_REQUIRE(rekey_recv(&b, ask, sizeof(ask)));
 	ATF_REQUIRE(rekey_answer(&b, answer, 1));
 	ATF_REQUIRE(rekey_complete(&a, answer, sizeof(answer), done, 1));
 	ATF_CHECK(!rekey_complete(&a, answer, sizeof(answer), done, 1));
@@ -286,12 +286,12 @@ waits(size_t who)
 	net.nodes[who].unsettled = true;
 	meshes_run(&net, 118000);
 	ATF_CHECK_EQ(0, net.nodes[0].rekeys);
-	meshes_run(&net, REKEY_SETTLE - 1000);
+	meshes_run(&net, REKEY_CONFIRM - 1000);
 	ATF_CHECK_EQ(0, net.nodes[0].rekeys);
 	ATF_CHECK_EQ(0, net.nodes[1].rekeys);
 	/*
-	 * After REKEY_SETTLE the nodes rekey, even if packets with the previous
-	 * keys still arrive.
+	 * After REKEY_CONFIRM the nodes rekey, even if packets with the
+	 * previous keys still arrive.
 	 */
 	meshes_run(&net, 7000);
 	ATF_CHECK_EQ(1, net.nodes[0].rekeys);

@@ -153,7 +153,7 @@ put_partial(const struct inet_frame *frame)
 	in->len = len;
 	memcpy(in->data, data, len);
 	memcpy(in->partial, data, len);
-	partial_put(in->partial, len, &inet);
+	csum_partial_put(in->partial, len, &inet);
 	coalesce_put(world.coalesce, in->partial, len, true);
 }
 
@@ -258,7 +258,7 @@ TEST(not_partial)
 	struct inet inet;
 
 	ATF_REQUIRE(inet_find_whole(data, len, &inet));
-	partial_put(data, len, &inet);
+	csum_partial_put(data, len, &inet);
 	start(true, true);
 	put_raw(data, len);
 	ATF_CHECK_EQ(0, world.completed);

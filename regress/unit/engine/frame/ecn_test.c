@@ -61,8 +61,8 @@ static struct packet_pool *pool;
 
 /* Appends the packet's ECN field to the string "arg", as a digit. */
 static void
-note(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
-    uint64_t now)
+remember(void *arg, bool df, struct packet *packet,
+    struct sleeve_result *result, uint64_t now)
 {
 	((char *)arg)[strlen(arg)] = (char)('0' + packet->ecn);
 	packet_put(pool, packet);
@@ -71,7 +71,7 @@ note(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
 /* A peer that would lose the marks gets no packet that may be marked. */
 TEST(sent)
 {
-	static const struct sleeve_ops ops = {.send = note};
+	static const struct sleeve_ops ops = {.send = remember};
 	static const uint32_t mtu = 1376;
 	struct overlay_counters counters = {0};
 

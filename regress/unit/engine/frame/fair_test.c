@@ -18,7 +18,7 @@
 
 static struct {
 	struct packet_pool *pool;
-	struct fair *fair;
+	struct fq *fq;
 	struct packet *packet;
 	size_t packets; /* size of the pool, packets */
 	uint64_t dropped;
@@ -41,16 +41,16 @@ start(void)
 	world.packets = PARTS + 1;
 	world.pool = packet_pool_new(world.packets);
 	ATF_REQUIRE(world.pool != NULL);
-	world.fair = fair_new(world.pool, COPIES, PARTS, SEED);
-	ATF_REQUIRE(world.fair != NULL);
+	world.fq = fq_new(world.pool, COPIES, PARTS, SEED);
+	ATF_REQUIRE(world.fq != NULL);
 	world.packet = packet_get(world.pool);
-	ATF_REQUIRE(fair_empty(world.fair));
+	ATF_REQUIRE(fq_empty(world.fq));
 }
 
 static void
 stop(void)
 {
-	fair_free(world.fair);
+	fq_free(world.fq);
 	packet_put(world.pool, world.packet);
 	ATF_CHECK_EQ(world.packets, packet_pool_left(world.pool));
 	packet_pool_free(world.pool);
@@ -69,8 +69,7 @@ put(const struct inet_frame *frame)
 	packet_reset(world.packet);
 	world.packet->len = inet_frame_make(data, frame);
 	memcpy(world.packet->data, data, world.packet->len);
-	world.packet =
-	    fair_put(world.fair, world.packet, &header, &world.dropped);
+	world.packet = fq_put(world.fq, world.packet, &header, &world.dropped);
 	ATF_REQUIRE(world.packet != NULL);
 }
 
@@ -81,10 +80,10 @@ put(const struct inet_frame *frame)
 static bool
 next(struct inet_frame *frame)
 {
-	struct fair_frame got;
+	struct fq_frame got;
 	const uint8_t *transport;
 
-	if (!fair_next(world.fair, &got))
+	if (!fq_next(world.fq, &got))
 		return false;
 	memset(frame, 0, sizeof(*frame));
 	transport = got.data + 14 + 20;
@@ -94,7 +93,7 @@ next(struct inet_frame *frame)
 	frame->payload = got.len;
 	if ((got.data[14 + 6] & 0x3f) == 0)
 		ATF_CHECK(inet_frame_valid(got.data, got.len));
-	fair_done(world.fair);
+	fq_done(world.fq);
 	return true;
 }
 
@@ -129,7 +128,7 @@ TEST(order)
 	while (next(&got))
 		ATF_CHECK_EQ(expected++, got.seq);
 	ATF_CHECK_EQ(60, expected);
-	ATF_CHECK(fair_empty(world.fair));
+	ATF_CHECK(fq_empty(world.fq));
 	stop();
 }
 
@@ -180,7 +179,7 @@ TEST(shares)
 }
 
 /*
- * fair_charge() adds the cost of work that a frame causes elsewhere. A flow
+ * fq_charge() adds the cost of work that a frame causes elsewhere. A flow
  * whose frames cost ten times as much gets a tenth of the turns.
  */
 TEST(charged)
@@ -197,7 +196,7 @@ TEST(charged)
 	while (others < 250) {
 		ATF_REQUIRE(next(&got));
 		if (got.port == 2) {
-			fair_charge(world.fair, 9 * 2400);
+			fq_charge(world.fq, 9 * 2400);
 			mine++;
 		} else
 			others++;
@@ -259,12 +258,12 @@ TEST(room_of_its_kind)
 }
 
 /*
- * A packet is returned to the pool only after fair_done() was called for the
+ * A packet is returned to the pool only after fq_done() was called for the
  * last frame inside it.
  */
 TEST(parts)
 {
-	struct fair_frame got;
+	struct fq_frame got;
 	struct packet *packet;
 	size_t left;
 
@@ -278,20 +277,20 @@ TEST(parts)
 	for (size_t i = 0; i < PARTS; i++) {
 		packet->buf[100 * i + 50] = (uint8_t)i;
 		ATF_REQUIRE(
-		    fair_put_part(world.fair, packet, 100 * i, 60, i % 2 != 0));
+		    fq_put_part(world.fq, packet, 100 * i, 60, i % 2 != 0));
 	}
-	ATF_CHECK(!fair_put_part(world.fair, packet, 0, 60, false));
+	ATF_CHECK(!fq_put_part(world.fq, packet, 0, 60, false));
 	packet_put(world.pool, packet);
 	for (size_t i = 0; i < PARTS; i++) {
 		ATF_CHECK_EQ(left, packet_pool_left(world.pool));
-		ATF_REQUIRE(fair_next(world.fair, &got));
+		ATF_REQUIRE(fq_next(world.fq, &got));
 		ATF_CHECK_EQ(60, got.len);
 		ATF_CHECK_EQ(i, got.data[50]);
 		ATF_CHECK_EQ(i % 2 != 0, got.partial);
 		ATF_CHECK_EQ(0, got.header.gso_type);
 	}
 	ATF_CHECK_EQ(left, packet_pool_left(world.pool));
-	fair_done(world.fair);
+	fq_done(world.fq);
 	ATF_CHECK_EQ(left + 1, packet_pool_left(world.pool));
 	stop();
 }
@@ -307,7 +306,7 @@ TEST(returned)
 TEST(not_ip)
 {
 	struct virtio_net_hdr header = {0};
-	struct fair_frame got;
+	struct fq_frame got;
 
 	start();
 	for (size_t len = 0; len < 60; len++) {
@@ -317,11 +316,11 @@ TEST(not_ip)
 		world.packet->data[13] = 0;
 		world.packet->len = len;
 		world.packet =
-		    fair_put(world.fair, world.packet, &header, &world.dropped);
+		    fq_put(world.fq, world.packet, &header, &world.dropped);
 	}
 	for (size_t n = 0; n < 60; n++)
-		ATF_REQUIRE(fair_next(world.fair, &got));
-	ATF_CHECK(!fair_next(world.fair, &got));
-	fair_done(world.fair);
+		ATF_REQUIRE(fq_next(world.fq, &got));
+	ATF_CHECK(!fq_next(world.fq, &got));
+	fq_done(world.fq);
 	stop();
 }

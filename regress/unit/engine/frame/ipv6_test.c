@@ -120,12 +120,12 @@ TEST(errors)
 
 TEST(rate)
 {
-	uint64_t paid = 0;
+	uint64_t ratelimit = 0;
 	size_t count = 0;
 
 	MAKE(IPPROTO_UDP, "");
 	for (uint64_t us = 0; us < 1000000; us += 100)
-		count += ipv6_too_big(&frame, 1300, NAME, &paid,
+		count += ipv6_too_big(&frame, 1300, NAME, &ratelimit,
 			     5000 + us / 1000, out) != 0;
 	ATF_CHECK_EQ_MSG(
 	    IPV6_ERROR_BURST + 999 / IPV6_ERROR_PAUSE, count, "%zu", count);

@@ -55,14 +55,14 @@ check_partial(const struct segments *segments, size_t i)
 	size_t len = segment_len(segments, i);
 	size_t headers = segments->inet.payload;
 
-	if (!partial_possible(&segments->inet))
+	if (!csum_partial_possible(&segments->inet))
 		return;
 	memcpy(out + headers, segment_write_headers(segments, i, out),
 	    len - headers);
-	ATF_CHECK(partial_is(out, len, &segments->inet));
-	partial_complete(out, len);
+	ATF_CHECK(csum_partial_is(out, len, &segments->inet));
+	csum_partial_complete(out, len);
 	ATF_CHECK_EQ_MSG(0, memcmp(got, out, len), "frame %zu", i);
-	partial_complete(out, len);
+	csum_partial_complete(out, len);
 	ATF_CHECK_EQ_MSG(0, memcmp(got, out, len), "frame %zu again", i);
 }
 
@@ -138,8 +138,9 @@ TEST(tcp)
  * a super-frame is cut into must still have the right checksum.
  */
 /*
- * partial_complete() changes nothing but a partial TCP checksum: not the fields
- * of other frames that look like one, nor bytes after a truncated header.
+ * csum_partial_complete() changes nothing but a partial TCP checksum: not the
+ * fields of other frames that look like one, nor bytes after a truncated
+ * header.
  */
 TEST(partial_others)
 {
@@ -161,13 +162,13 @@ TEST(partial_others)
 		if (kind == 3 || kind == 5)
 			cut = 50; /* ends in the TCP header */
 		inet_put_length(super, &inet, len - cut - inet.transport);
-		partial_put(super, len - cut, &inet);
+		csum_partial_put(super, len - cut, &inet);
 		if (kind == 2)
 			inet_put_length(super, &inet, len - 1 - inet.transport);
 		if (kind == 4)
 			super[23] = 50; /* ESP */
 		memcpy(want, super, len);
-		partial_complete(super, len - cut);
+		csum_partial_complete(super, len - cut);
 		ATF_CHECK_EQ_MSG(
 		    kind == 0, memcmp(want, super, len) != 0, "kind %d", kind);
 	}

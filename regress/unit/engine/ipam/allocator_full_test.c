@@ -19,7 +19,7 @@ allocate(size_t host, const char *id, struct subnet subnet)
 	net.nodes[host].answers[request].request = 0;
 	ipam_allocate(net.nodes[host].ipam, request, IPAM_POD, id, subnet,
 	    net.now + 60000, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	answer = ipams_answer(&net, host, request);
 	ipam_cancel(net.nodes[host].ipam, request, net.now);
 	return answer == NULL ? 0 : answer->addr;
@@ -49,7 +49,7 @@ pass_around(const char *text, unsigned size)
 		for (unsigned i = 0; i < 30; i++) {
 			snprintf(id, sizeof(id), "c%u", i);
 			ATF_REQUIRE(ipams_release(&net, i % HOSTS, id));
-			ipams_settle(&net);
+			ipams_converge(&net);
 			ATF_REQUIRE_EQ_MSG(addresses[i],
 			    allocate((i + 1) % HOSTS, id, subnet), "%s", id);
 		}

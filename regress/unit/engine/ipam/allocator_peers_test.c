@@ -92,7 +92,7 @@ TEST(relay)
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
 	net.nodes[1].group = 1;
 	ipams_start(&net, 1);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	data = ipam_gossip(net.nodes[0].ipam, &len);
 	ipam_receive(
 	    net.nodes[1].ipam, net.nodes[0].conf.name, data, len, net.now);
@@ -100,7 +100,7 @@ TEST(relay)
 	ipams_write(&net, 1);
 	ATF_CHECK_EQ(1, net.nodes[1].relays);
 	ipam_receive(net.nodes[1].ipam, PEERNAME_UNKNOWN, data, len, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK_EQ(1, net.nodes[1].relays);
 	ipams_free(&net);
 }
@@ -126,7 +126,7 @@ TEST(route_comes_late)
 	ipam = net.nodes[1].ipam;
 	data = ipam_gossip(net.nodes[0].ipam, &len);
 	ipam_receive(ipam, net.nodes[0].conf.name, data, len, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ipam_allocate(ipam, 1, IPAM_POD, "y", (struct subnet){0},
 	    net.now + 30000, net.now);
 	ipam_claim(
@@ -139,7 +139,7 @@ TEST(route_comes_late)
 	ATF_CHECK(ipams_answer(&net, 1, 2) == NULL);
 	net.nodes[1].group = 0;
 	ipam_tick(ipam, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK(ipams_answer(&net, 1, 1) != NULL);
 	ATF_CHECK(ipams_answer(&net, 1, 2) != NULL);
 	ipams_free(&net);
@@ -174,7 +174,7 @@ TEST(removed_alive)
 	ATF_REQUIRE(x != 0 && y != 0);
 	net.nodes[1].group = 1;
 	ipam_rmpeer(net.nodes[0].ipam, 1, "host2", net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK_EQ(256, ipams_owned(&net, 0, 0));
 	twice = x;
 	ATF_REQUIRE(ipams_claim(&net, 0, "other", twice));
@@ -218,7 +218,7 @@ TEST(removed_twice)
 	net.nodes[1].group = 1;
 	ipam_rmpeer(net.nodes[0].ipam, 1, "host3", net.now);
 	ipam_rmpeer(net.nodes[1].ipam, 1, "host3", net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	a = A(192);
 	b = A(193);
 	ATF_REQUIRE(ipams_claim(&net, 0, "a", a));

@@ -172,7 +172,7 @@ make_whole(size_t but)
 	for (int round = 0; round < 2; round++) {
 		for (size_t i = 0; i < NODES; i++)
 			ipams_gossip(&net, i);
-		ipams_settle(&net);
+		ipams_converge(&net);
 	}
 }
 

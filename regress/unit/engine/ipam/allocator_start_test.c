@@ -103,7 +103,7 @@ TEST(former_member)
 			node->conf.name += 0x100;
 		else
 			node->disk[60] ^= 1;
-		node->conf.met = true;
+		node->conf.had_peers = true;
 		node->group = 1;
 		for (int start = 0; start < 2; start++) {
 			ipams_kill(&net, 0);
@@ -181,7 +181,7 @@ TEST(no_donation_from_old_ring)
 	ATF_CHECK_EQ(1, ipams_counter(&net, 0, "ipam.denials_sent"));
 	net.nodes[0].group = 0;
 	ipams_gossip(&net, 1);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK_EQ(1, ask_for(A(1), A(100)));
 	ipams_free(&net);
 }

@@ -55,7 +55,7 @@ allocate_by_hand(const char *id)
 
 	ipam_allocate(node->ipam, 1, IPAM_BY_HAND, id, (struct subnet){0},
 	    net.now + 1000, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_REQUIRE(ipams_answer(&net, 0, 1) != NULL);
 	return ipams_answer(&net, 0, 1)->addr;
 }
@@ -149,7 +149,7 @@ TEST(quorum)
 	 * and another node gives it some.
 	 */
 	ipams_start(&net, 2);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK_EQ(0, ipams_owned(&net, 2, 2));
 	ATF_CHECK(ipams_allocate(&net, 2, "y") != 0);
 	ATF_CHECK(ipams_owned(&net, 2, 2) > 0);
@@ -242,7 +242,7 @@ TEST(observer)
 	ATF_CHECK_EQ(CTL_IPAM_PRIMING, ipams_status(&net, 2).state);
 	ipams_start(&net, 0);
 	ipams_start(&net, 1);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK(ipams_allocate(&net, 2, "x") != 0);
 	ATF_CHECK_EQ(256,
 	    ipams_owned(&net, 0, 0) + ipams_owned(&net, 0, 1) +
@@ -296,14 +296,14 @@ TEST(waits_for_release)
 		snprintf(id, sizeof(id), "c%u", request);
 		ipam_allocate(net.nodes[0].ipam, request, IPAM_POD, id, small,
 		    net.now + 60000, net.now);
-		ipams_settle(&net);
+		ipams_converge(&net);
 	}
 	ATF_CHECK_EQ(A(1), ipams_answer(&net, 0, 1)->addr);
 	ATF_CHECK_EQ(A(2), ipams_answer(&net, 0, 2)->addr);
 	ATF_CHECK(ipams_answer(&net, 0, 3) == NULL);
 	ATF_CHECK_EQ(CTL_IPAM_WAITING, ipams_status(&net, 0).state);
 	ATF_CHECK(ipams_release(&net, 0, "c1"));
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK_EQ(A(1), ipams_answer(&net, 0, 3)->addr);
 	ipams_free(&net);
 }
@@ -489,7 +489,7 @@ TEST(restart_in_election)
 	net.nodes[2].group = 1;
 	ipams_start(&net, 0);
 	ipams_start(&net, 1);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	/* Node 0 learns the result of the election, but node 1 does not. */
 	ipam_allocate(net.nodes[0].ipam, 1, IPAM_POD, "x", none,
 	    net.now + 60000, net.now);
@@ -594,7 +594,7 @@ TEST(cancelled)
 	ipam_allocate(net.nodes[0].ipam, 1, IPAM_POD, "y", none,
 	    net.now + 60000, net.now);
 	ipam_cancel(net.nodes[0].ipam, 1, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK(ipams_answer(&net, 0, 1) == NULL);
 	ATF_CHECK_EQ(1, ipams_status(&net, 0).active);
 	ATF_CHECK_EQ(A(2), ipams_allocate(&net, 0, "z"));
@@ -617,7 +617,7 @@ TEST(cancelled_of_two)
 	ipam_allocate(
 	    node->ipam, 2, IPAM_POD, "y", none, net.now + 60000, net.now);
 	ipam_cancel(node->ipam, 1, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_REQUIRE(ipams_answer(&net, 0, 2) != NULL);
 	ATF_CHECK_EQ(A(2), ipams_answer(&net, 0, 2)->addr);
 	ATF_CHECK_EQ(A(3), ipams_allocate(&net, 0, "z"));
@@ -631,7 +631,7 @@ TEST(cancelled_of_two)
 	net.now += 1000;
 	ipam_tick(node->ipam, net.now);
 	ATF_CHECK(node->answers[3].refusal.cause != CAUSE_NONE);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_REQUIRE(ipams_answer(&net, 0, 4) != NULL);
 	ATF_CHECK_EQ(A(9), ipams_answer(&net, 0, 4)->addr);
 	ATF_CHECK(!ipams_claim(&net, 0, "v", A(9)));
@@ -642,7 +642,7 @@ TEST(cancelled_of_two)
 	    node->ipam, 6, IPAM_POD, "u", none, net.now + 60000, net.now);
 	ipam_cancel(node->ipam, 5, net.now);
 	ipam_cancel(node->ipam, 6, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK_EQ(A(4), ipams_allocate(&net, 0, "t"));
 	ipams_free(&net);
 }
@@ -663,7 +663,7 @@ TEST(released_meanwhile)
 	ipam_release(node->ipam, 2, IPAM_POD, "y", 0, net.now);
 	ipam_allocate(
 	    node->ipam, 3, IPAM_POD, "z", none, net.now + 60000, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_CHECK_EQ(CAUSE_ADDRESS_RELEASED, node->answers[1].refusal.cause);
 	ATF_CHECK_EQ(1, ipams_answer(&net, 0, 2)->count);
 	ATF_CHECK_EQ(A(3), ipams_answer(&net, 0, 3)->addr);
@@ -698,7 +698,7 @@ TEST(denied_by_another)
 	ipam_receive_unicast(net.nodes[0].ipam, net.nodes[1].conf.name,
 	    enc.data, enc.len, net.now);
 	gob_encode_free(&enc);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ATF_REQUIRE(ipams_answer(&net, 0, 1) != NULL);
 	ATF_CHECK_EQ(CAUSE_NONE, net.nodes[0].answers[1].refusal.cause);
 	ATF_CHECK_EQ(A(200), ipams_answer(&net, 0, 1)->addr);

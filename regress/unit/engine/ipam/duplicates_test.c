@@ -39,7 +39,7 @@ TEST(moves)
 	ATF_REQUIRE(ipams_claim(&net, 0, "router", A(9)));
 	for (size_t move = 0; move < 6; move++) {
 		ipams_plug(&net, move % 2, "port:vrrp", A(9));
-		ipam_hear_arp(net.nodes[!(move % 2)].ipam, A(9), 1,
+		ipam_recv_arp(net.nodes[!(move % 2)].ipam, A(9), 1,
 		    net.nodes[move % 2].conf.name, false);
 		for (int second = 0; second < 60; second++) {
 			if (second == 5)

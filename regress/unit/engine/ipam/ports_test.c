@@ -44,7 +44,7 @@ TEST(foreign)
 	ipams_start_seeded(&net, 2);
 	ipams_plug(&net, 0, "port:lxc", 0);
 	ipam_foreign_ports(net.nodes[0].ipam, net.now);
-	ipams_settle(&net);
+	ipams_converge(&net);
 	net.nodes[0].ports[0].addr = A(1);
 	ATF_CHECK_EQ(A(2), ipams_allocate(&net, 0, "x"));
 	ipams_plug(&net, 0, "port:lxc", A(3));
@@ -143,8 +143,8 @@ TEST(late_answer)
 	ipams_pod(&net, 0, "weave/eth0/b");
 	memcpy(old, node->ports, sizeof(old));
 	ipam_tick(node->ipam, net.now += 2000);
-	ATF_REQUIRE((number = node->looking) != 0);
-	node->looking = 0;
+	ATF_REQUIRE((number = node->scanning) != 0);
+	node->scanning = 0;
 	node->nports = 0;
 	ATF_REQUIRE(ipams_release(&net, 0, "weave/eth0/a"));
 	ATF_REQUIRE(ipams_release(&net, 0, "weave/eth0/b"));

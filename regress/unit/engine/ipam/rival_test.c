@@ -15,14 +15,14 @@ static struct ipams net;
  * connects them.
  */
 static void
-meet(size_t n, size_t split)
+peer_up(size_t n, size_t split)
 {
 	ipams_init(&net, n, 1);
 	for (size_t i = 0; i < n; i++) {
 		net.nodes[i].conf.count = 1;
 		net.nodes[i].group = i >= split;
 		ipams_start(&net, i);
-		ipams_settle(&net);
+		ipams_converge(&net);
 		ATF_REQUIRE(ipams_pod(&net, i, "weave/eth0/a") != 0);
 	}
 	ipams_pod(&net, n - 1, "weave/eth0/b");
@@ -39,7 +39,7 @@ TEST(single)
 	for (size_t split = 1; split < 3; split++) {
 		size_t single = split == 1 ? 0 : 2;
 
-		meet(3, split);
+		peer_up(3, split);
 		ATF_CHECK(ipams_agree(&net));
 		ATF_CHECK_EQ(split - 1, ipams_owned(&net, 1, single));
 		ATF_CHECK_EQ(
@@ -53,7 +53,7 @@ TEST(single)
 
 TEST(smaller_stops)
 {
-	meet(5, 2);
+	peer_up(5, 2);
 	for (size_t i = 0; i < 5; i++) {
 		ATF_CHECK_EQ(i < 2, ipams_warnings(&net, i, CAUSE_IPAM_RIVAL));
 		ATF_CHECK_EQ(i < 2, ipams_allocate(&net, i, "x") == 0);
@@ -72,7 +72,7 @@ TEST(smaller_stops)
 
 TEST(equal)
 {
-	meet(4, 2);
+	peer_up(4, 2);
 	for (size_t i = 0; i < 4; i++)
 		ATF_CHECK_EQ(i >= 2, ipams_warnings(&net, i, CAUSE_IPAM_RIVAL));
 	ipams_free(&net);

@@ -166,10 +166,10 @@ TEST(nickname)
 	ipam_set_nickname(net.nodes[1].ipam, "host3", net.now);
 	ipam_set_nickname(net.nodes[3].ipam, "host3", net.now);
 	for (size_t i = 1; i < 4; i++) {
-		ipams_settle(&net);
+		ipams_converge(&net);
 		ipams_gossip(&net, i);
 	}
-	ipams_settle(&net);
+	ipams_converge(&net);
 	ipams_kill(&net, 2);
 	net.nodes[3].group = 1;
 	ATF_CHECK(!rmpeer(0, "host3"));

@@ -35,7 +35,8 @@ begin(bool refused)
 	for (size_t i = 0; i < MESHES_MAX; i++)
 		net.nodes[i].conf.discovery = false;
 	net.nodes[2].conf.name = net.nodes[1].conf.name;
-	net.nodes[2].deaf_overlay = net.nodes[3].deaf_overlay = refused;
+	net.nodes[2].rx_silent_overlay = net.nodes[3].rx_silent_overlay =
+	    refused;
 	net.nodes[0].conf.limit = 1;
 	for (size_t i = 0; i < MESHES_MAX; i++)
 		node_start(&net, i);
@@ -128,7 +129,7 @@ TEST(name_becomes_free)
 {
 	begin(true);
 	node_target(&net, 1, 3);
-	net.nodes[3].deaf_overlay = false;
+	net.nodes[3].rx_silent_overlay = false;
 	meshes_run(&net, 100);
 	node_target(&net, 2, 0);
 	node_target(&net, 2, 3);
@@ -136,7 +137,7 @@ TEST(name_becomes_free)
 	ATF_REQUIRE(node_has_cause(&net, 2, CAUSE_NAME_TWICE));
 	ATF_CHECK(net.nodes[2].dials <= 2 + 200);
 	ATF_CHECK_EQ(0, node_counter(&net, 1, "mesh.terminations"));
-	net.nodes[2].deaf_overlay = false;
+	net.nodes[2].rx_silent_overlay = false;
 	node_stop(&net, 1);
 	meshes_run(&net, 2100);
 	ATF_CHECK(node_rows(&net, 2, CTL_ESTABLISHED) > 0);
@@ -157,11 +158,11 @@ TEST(original_returns)
 	node_target(&net, 2, 0);
 	meshes_run(&net, 3000);
 	for (unsigned i = 0; i < 2; i++) {
-		net.nodes[2].deaf_overlay = false;
+		net.nodes[2].rx_silent_overlay = false;
 		node_stop(&net, 1);
 		meshes_run(&net, 20000);
 		ATF_REQUIRE_EQ(1, node_rows(&net, 2, CTL_ESTABLISHED));
-		net.nodes[2].deaf_overlay = true;
+		net.nodes[2].rx_silent_overlay = true;
 		net.nodes[1].uid += 100;
 		node_start(&net, 1);
 		node_target(&net, 1, 0);
@@ -184,7 +185,7 @@ TEST(member_keeps_name)
 	begin(false);
 	node_target(&net, 2, 3);
 	meshes_run(&net, 100);
-	net.nodes[1].deaf_overlay = net.nodes[2].deaf_overlay = true;
+	net.nodes[1].rx_silent_overlay = net.nodes[2].rx_silent_overlay = true;
 	node_target(&net, 1, 3);
 	node_target(&net, 2, 0);
 	meshes_run(&net, 30000);

@@ -13,21 +13,21 @@
 
 #define SMALL 16
 #define LARGE 32
-#define PATIENCE 60000 /* longest time that a mesh may take to form, ms */
+#define TIMEOUT 60000 /* longest time that a mesh may take to form, ms */
 #define MINUTE 60000
 #define PEERS 1000
 #define MEMORY_MAX (128u << 20) /* bytes */
 
 struct costs {
 	struct sim_cost form;
-	struct sim_cost rest; /* what two minutes without changes cost */
+	struct sim_cost idle; /* what two minutes without changes cost */
 	struct sim_cost restart; /* what one host's restart costs the others */
 };
 
 static void
 wait_formed(struct sim *sim)
 {
-	uint64_t end = sim->now + PATIENCE;
+	uint64_t end = sim->now + TIMEOUT;
 
 	while (!sim_is_formed(sim)) {
 		ATF_REQUIRE_MSG(sim->now < end, "the mesh does not form");
@@ -61,7 +61,7 @@ measure(size_t hosts)
 	sim_run(&sim, MINUTE);
 	sim_reset(&sim);
 	sim_run(&sim, 2 * MINUTE);
-	costs.rest = sim_cost(&sim, hosts);
+	costs.idle = sim_cost(&sim, hosts);
 	sim_reset(&sim);
 	sim_stop(&sim, hosts - 1);
 	sim_run(&sim, 1000);
@@ -99,7 +99,7 @@ TEST(costs)
 	struct costs small = measure(SMALL), large = measure(LARGE);
 
 	compare("forming", small.form, large.form);
-	compare("at rest", small.rest, large.rest);
+	compare("at rest", small.idle, large.idle);
 	compare("restart of a host", small.restart, large.restart);
 	/* A host passes on in one message what several neighbours told it. */
 	ATF_CHECK(large.form.messages < 15 * LARGE);

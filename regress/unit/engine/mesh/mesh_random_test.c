@@ -18,7 +18,7 @@
  * after a long outage
  */
 #define REDIALLED 600000
-#define TOLD 3000
+#define SENT 3000
 
 static struct meshes net;
 static uint64_t state, uid, slept;
@@ -172,7 +172,7 @@ knows(size_t a, size_t b)
 }
 
 static bool
-told(void)
+last_sent(void)
 {
 	for (size_t a = 0; a < MESHES_MAX; a++)
 		for (size_t b = 0; b < MESHES_MAX; b++)
@@ -196,7 +196,7 @@ comes_true(bool (*condition)(void), uint64_t within)
 }
 
 static void
-tell(unsigned seed)
+notify(unsigned seed)
 {
 	static const char *protocols[] = {"weave", "mixed", "hardened"};
 	uint32_t kind;
@@ -220,7 +220,7 @@ tell(unsigned seed)
 	calm();
 	ATF_REQUIRE_MSG(
 	    comes_true(linked, REDIALLED), "seed %u: not connected", seed);
-	ATF_CHECK_MSG(comes_true(told, TOLD), "seed %u: not told", seed);
+	ATF_CHECK_MSG(comes_true(last_sent, SENT), "seed %u: not told", seed);
 	meshes_free(&net);
 }
 
@@ -228,5 +228,5 @@ TEST(whole_again)
 {
 	randombytes_set_implementation(&seeded_random);
 	for (unsigned seed = 1; seed <= STORIES; seed++)
-		tell(seed);
+		notify(seed);
 }

@@ -133,9 +133,9 @@ TEST(both_dial_by_port)
 	unsigned stopped, dials;
 
 	meshes_start(&net, 2, "s3cr3t");
-	NODE_HEAR(
+	NODE_RECV(
 	    &net, 0, IMSG_TARGET_ADD, (struct imsg_target){1, "10.0.0.2:6783"});
-	NODE_HEAR(
+	NODE_RECV(
 	    &net, 1, IMSG_TARGET_ADD, (struct imsg_target){1, "10.0.0.1:6783"});
 	meshes_run(&net, 5000);
 	ATF_CHECK(meshes_full(&net, 2));
@@ -334,7 +334,7 @@ TEST(restart_with_other_uid)
 	net.nodes[0].uid = 77777;
 	node_start(&net, 0);
 	at.addr = ipaddr_from_ipv4(net.nodes[1].addr);
-	NODE_HEAR(&net, 0, IMSG_REDIAL, (struct imsg_neighbour){at});
+	NODE_RECV(&net, 0, IMSG_REDIAL, (struct imsg_neighbour){at});
 	meshes_run(&net, 3000);
 	ATF_CHECK(meshes_full(&net, 3));
 	meshes_free(&net);

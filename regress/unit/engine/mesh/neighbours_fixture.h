@@ -66,7 +66,7 @@ raw_envelope(int fd, struct envelope env, const char *channel)
  * comes from the peer named RAW_NAME + "number". Frees topo.
  */
 static void
-raw_tell(int fd, uint8_t number, struct topology *topo)
+raw_send(int fd, uint8_t number, struct topology *topo)
 {
 	uint64_t name;
 	struct gob_encoder enc;
@@ -99,7 +99,7 @@ raw_record(int fd, uint64_t name, uint64_t first, size_t count)
 	ATF_REQUIRE(topo != NULL);
 	for (size_t i = 0; i < count; i++)
 		ATF_REQUIRE(topology_connect(topo, first + i, "", true));
-	raw_tell(fd, 1, topo);
+	raw_send(fd, 1, topo);
 }
 
 #endif

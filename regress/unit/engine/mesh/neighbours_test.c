@@ -146,14 +146,14 @@ TEST(invented_addresses)
 			    j % 256);
 			topology_connect(topo, far + i * 1000 + j, at, true);
 		}
-		raw_tell(a, 1, topo);
+		raw_send(a, 1, topo);
 	}
 	raw_record(a, RAW_NAME + 1, 1, 9);
 	meshes_run(&net, 3000);
 	topo = topology_new(RAW_NAME + 2, "honest", 5, no_choice, NULL);
 	topology_connect(topo, net.nodes[0].conf.name, "", true);
 	topology_connect(topo, far, "10.0.0.77:6783", true);
-	raw_tell(b, 2, topo);
+	raw_send(b, 2, topo);
 	meshes_run(&net, 60000);
 	ATF_CHECK(net.raw_accepted != -1);
 	close(a);
@@ -327,7 +327,7 @@ TEST(half_open_flood)
  */
 TEST(half_open_friend)
 {
-	int fds[400], friend, stranger;
+	int fds[400], known_src, unknown_src;
 	uint8_t header[7];
 	size_t i;
 
@@ -337,20 +337,20 @@ TEST(half_open_friend)
 	ATF_REQUIRE(meshes_full(&net, 2));
 	node_stop(&net, 1);
 	meshes_run(&net, 1000);
-	friend = node_raw(&net, 0, net.nodes[1].addr);
-	stranger = node_raw(&net, 0, MESHES_NET + 99);
-	ATF_REQUIRE(raw_read(&net, friend, header, sizeof(header)));
-	ATF_REQUIRE(raw_read(&net, stranger, header, sizeof(header)));
+	known_src = node_raw(&net, 0, net.nodes[1].addr);
+	unknown_src = node_raw(&net, 0, MESHES_NET + 99);
+	ATF_REQUIRE(raw_read(&net, known_src, header, sizeof(header)));
+	ATF_REQUIRE(raw_read(&net, unknown_src, header, sizeof(header)));
 	for (i = 0; i < 400; i++) {
 		fds[i] = node_raw(&net, 0, MESHES_NET + 100 + (uint32_t)i);
 		meshes_run(&net, 1);
 		if (i >= 200)
 			close(fds[i - 200]);
 	}
-	ATF_CHECK_EQ(-1, recv(friend, header, 1, MSG_DONTWAIT));
+	ATF_CHECK_EQ(-1, recv(known_src, header, 1, MSG_DONTWAIT));
 	for (i = 200; i < 400; i++)
 		close(fds[i]);
-	close(friend);
-	close(stranger);
+	close(known_src);
+	close(unknown_src);
 	meshes_free(&net);
 }

@@ -36,12 +36,13 @@ stop_last(bool discovery, bool announced)
 static void
 start_last(size_t redials)
 {
-	struct imsg_neighbour former = {.at.port = first->conf.port};
+	struct imsg_neighbour old = {.at.port = first->conf.port};
 
 	sim_start(&sim, LAST);
 	for (size_t i = 0; i < redials; i++) {
-		former.at.addr = ipaddr_from_ipv4(sim.hosts[i].addr);
-		mesh_hear(sim.hosts[LAST].mesh, IMSG_REDIAL, &former, sim.now);
+		old.at.addr = ipaddr_from_ipv4(sim.hosts[i].addr);
+		mesh_handle_parent(
+		    sim.hosts[LAST].mesh, IMSG_REDIAL, &old, sim.now);
 	}
 }
 
@@ -118,7 +119,7 @@ TEST(relay)
 TEST(evicted)
 {
 	stop_last(true, true);
-	mesh_hear(first, IMSG_EVICTED,
+	mesh_handle_parent(first, IMSG_EVICTED,
 	    &(struct imsg_evicted){.peer = name, .evicted = 1}, sim.now);
 	mesh_tick(first, sim.now);
 	ATF_CHECK(!mesh_awaits(first, name));

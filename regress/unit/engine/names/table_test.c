@@ -21,18 +21,18 @@ is_known(uint64_t peer)
 }
 
 static void
-note_entry(void *arg, const struct name_entry *entry)
+record_entry(void *arg, const struct name_entry *entry)
 {
 	sent = *entry;
 	nsent++;
 }
 
 static void
-note_message(void *arg, const uint8_t *data, size_t len)
+record_message(void *arg, const uint8_t *data, size_t len)
 {
 	int64_t timestamp;
 
-	ATF_REQUIRE(entries_decode(data, len, &timestamp, note_entry, NULL));
+	ATF_REQUIRE(entries_decode(data, len, &timestamp, record_entry, NULL));
 }
 
 static void
@@ -52,7 +52,7 @@ found(struct names *names)
 
 /* The message has the entry twice. */
 static enum names_verdict
-hear(struct names *names, const struct name_entry *entry, int64_t timestamp)
+receive(struct names *names, const struct name_entry *entry, int64_t timestamp)
 {
 	const struct name_entry *list[] = {entry, entry};
 	struct gob_encoder enc;
@@ -61,9 +61,9 @@ hear(struct names *names, const struct name_entry *entry, int64_t timestamp)
 	nsent = 0;
 	ATF_REQUIRE(entries_encode(&enc, timestamp, list, 2));
 	verdict =
-	    names_receive(names, enc.data, enc.len, note_message, NULL, WALL);
+	    names_receive(names, enc.data, enc.len, record_message, NULL, WALL);
 	gob_encode_free(&enc);
-	names_tell_news(names, note_message, NULL, WALL);
+	names_send_dirty(names, record_message, NULL, WALL);
 	return verdict;
 }
 
@@ -79,12 +79,12 @@ TEST(merge)
 	struct name_entry entry = {"id", NAME, OTHER, 7};
 
 	ATF_CHECK_EQ(
-	    NAMES_CLOCK, hear(names, &entry, WALL + NAMES_CLOCK_S + 1));
+	    NAMES_CLOCK, receive(names, &entry, WALL + NAMES_CLOCK_S + 1));
 	ATF_CHECK_EQ(0, found(names));
 	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
 		entry.version = steps[i].version;
 		entry.tombstone = steps[i].tombstone;
-		ATF_CHECK_EQ(NAMES_MERGED, hear(names, &entry, WALL));
+		ATF_CHECK_EQ(NAMES_MERGED, receive(names, &entry, WALL));
 		ATF_CHECK_EQ_MSG(steps[i].passed, nsent, "step %zu", i);
 		ATF_CHECK_EQ_MSG(steps[i].found, found(names), "step %zu", i);
 	}
@@ -96,13 +96,13 @@ TEST(corrections)
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, SELF, 7, 5};
 
-	hear(names, &entry, WALL);
+	receive(names, &entry, WALL);
 	ATF_CHECK(nsent == 1 && sent.version == 6 && sent.tombstone == WALL);
 	ATF_CHECK_EQ(0, found(names));
 	names_add(names, &(struct ctl_name){"id", NAME, .addr = 7}, WALL);
 	entry.version = 50;
 	entry.tombstone = WALL;
-	hear(names, &entry, WALL);
+	receive(names, &entry, WALL);
 	ATF_CHECK(nsent == 1 && sent.version == 52 && sent.tombstone == 0);
 	ATF_CHECK_EQ(1, found(names));
 	names_free(names);
@@ -117,7 +117,7 @@ TEST(highest_version)
 
 	for (int bit = 62; bit >= 0; bit--) {
 		entry.version += INT64_C(1) << bit;
-		hear(names, &entry, WALL);
+		receive(names, &entry, WALL);
 		if (nsent == 0)
 			entry.version -= INT64_C(1) << bit;
 	}
@@ -126,7 +126,7 @@ TEST(highest_version)
 	entry.tombstone = WALL;
 	ATF_REQUIRE(entries_encode(
 	    &enc, WALL, (const struct name_entry *[]){&entry}, 1));
-	names_receive(names, enc.data, enc.len, note_message, NULL, WALL + 1);
+	names_receive(names, enc.data, enc.len, record_message, NULL, WALL + 1);
 	gob_encode_free(&enc);
 	ATF_CHECK_EQ(0, found(names));
 	names_free(names);
@@ -137,7 +137,7 @@ TEST(unknown_host)
 	struct names *names = names_new(SELF, is_known);
 
 	other_is_known = false;
-	hear(names, &(struct name_entry){"id", NAME, OTHER, 7}, WALL);
+	receive(names, &(struct name_entry){"id", NAME, OTHER, 7}, WALL);
 	for (size_t sweeps = 1; sweeps <= 2; sweeps++) {
 		other_is_known = false;
 		ATF_CHECK_EQ(0, found(names));
@@ -155,18 +155,18 @@ TEST(limits)
 	struct ctl_name own = {"id", NAME};
 
 	for (entry.addr = 1; entry.addr <= NAMES_OTHERS_MAX; entry.addr++)
-		ATF_REQUIRE_EQ(NAMES_MERGED, hear(names, &entry, WALL));
-	ATF_CHECK_EQ(NAMES_FULL, hear(names, &entry, WALL));
+		ATF_REQUIRE_EQ(NAMES_MERGED, receive(names, &entry, WALL));
+	ATF_CHECK_EQ(NAMES_FULL, receive(names, &entry, WALL));
 	for (own.addr = 1; own.addr <= NAMES_OWN_MAX; own.addr++)
 		ATF_REQUIRE(names_add(names, &own, WALL));
 	ATF_CHECK(!names_add(names, &own, WALL));
 	ATF_CHECK_EQ(NAMES_FOUND_MAX, found(names));
 	names_remove(names, &(struct ctl_name){.addr = 1}, WALL);
 	ATF_CHECK(names_add(names, &own, WALL));
-	names_tell_news(names, note_message, NULL, WALL);
+	names_send_dirty(names, record_message, NULL, WALL);
 	names_sweep(names, WALL + 3600);
 	nsent = 0;
-	names_tell_all(names, note_message, NULL, WALL);
+	names_send_all(names, record_message, NULL, WALL);
 	ATF_CHECK_EQ(NAMES_OTHERS_MAX + NAMES_OWN_MAX, nsent);
 	names_free(names);
 }
@@ -180,11 +180,11 @@ TEST(primary)
 
 	for (; name.primary < 2; name.primary++) {
 		names_add(names, &name, WALL);
-		names_tell_news(names, note_message, NULL, WALL);
+		names_send_dirty(names, record_message, NULL, WALL);
 		ATF_CHECK_EQ(name.primary, sent.version & 1);
 		for (int ahead = 1; ahead <= 2; ahead++) {
 			entry.version = sent.version + ahead;
-			hear(names, &entry, WALL);
+			receive(names, &entry, WALL);
 			ATF_CHECK(sent.version > entry.version);
 			ATF_CHECK_EQ(name.primary, sent.version & 1);
 		}

@@ -22,13 +22,13 @@ struct flying {
 };
 
 /*
- * A simulated path that carries room_max frames each millisecond and loses the
- * others.
+ * A simulated path that carries capacity_max frames each millisecond and loses
+ * the others.
  */
 struct path {
 	uint64_t us;
-	unsigned room; /* how many more frames fit into this millisecond */
-	unsigned room_max;
+	unsigned capacity; /* how many more frames fit into this millisecond */
+	unsigned capacity_max;
 	bool busy;
 	uint64_t sent; /* bytes sent to PEER_B */
 	size_t first;
@@ -55,9 +55,9 @@ path_put(struct path *path, uint64_t from, const uint8_t *data, size_t len)
 	struct flying *slot =
 	    &path->flying[(path->first + path->count) % PATH_MAX_FRAMES];
 
-	if (path->room == 0 || path->count == PATH_MAX_FRAMES)
+	if (path->capacity == 0 || path->count == PATH_MAX_FRAMES)
 		return;
-	path->room--;
+	path->capacity--;
 	path->count++;
 	slot->arrives = path->us + 400;
 	slot->from = from;
@@ -88,13 +88,13 @@ path_clock(void *arg)
 }
 
 static struct path *
-path_new(unsigned room)
+path_new(unsigned capacity)
 {
 	struct path *path = calloc(1, sizeof(*path));
 
 	ATF_REQUIRE(path != NULL);
 	path->us = 5000000;
-	path->room_max = room;
+	path->capacity_max = capacity;
 	path->a = bench_new(&ops, path);
 	path->b = bench_new(&ops, path);
 	ATF_REQUIRE(path->a != NULL && path->b != NULL);
@@ -117,7 +117,7 @@ path_step(struct path *path)
 	uint64_t now = path->us / 1000;
 
 	if (path->us % 1000 == 0)
-		path->room = path->room_max;
+		path->capacity = path->capacity_max;
 	while (path->count > 0 &&
 	    (frame = &path->flying[path->first])->arrives <= path->us) {
 		struct flying copy = *frame;
@@ -211,9 +211,9 @@ TEST(wide)
 	ATF_CHECK_MSG(row.throughput > 45000000 && row.throughput <= 51000000,
 	    "%llu", (unsigned long long)row.throughput);
 	ATF_CHECK_EQ(FRAME, row.frame);
-	ATF_CHECK(row.rest_samples >= 30);
+	ATF_CHECK(row.idle_samples >= 30);
 	ATF_CHECK(row.load_samples >= 100);
-	ATF_CHECK(row.rest_median >= 800 && row.rest_99 <= 1100);
+	ATF_CHECK(row.idle_median >= 800 && row.idle_99 <= 1100);
 	ATF_CHECK(path->sent <= UINT64_C(50000000) / 8 * 2 + 100000);
 	path_free(path);
 }
@@ -284,7 +284,7 @@ TEST(bounded_answers)
 	struct bench_frame frame = {.kind = BENCH_DATA, .asks = true};
 	uint8_t bytes[BENCH_FRAME_MIN];
 
-	path->room = PATH_MAX_FRAMES;
+	path->capacity = PATH_MAX_FRAMES;
 	for (int i = 0; i < 3 * BENCH_ECHOES; i++) {
 		bench_encode(&frame, bytes);
 		bench_receive(path->b, PEER_A, bytes, sizeof(bytes), 5000);
@@ -333,6 +333,6 @@ TEST(forged_echoes)
 	bench_tick(path->a, now + 2000);
 	ATF_REQUIRE(bench_result(path->a, &row));
 	ATF_CHECK_EQ(0, row.sent);
-	ATF_CHECK_EQ(0, row.rest_samples);
+	ATF_CHECK_EQ(0, row.idle_samples);
 	path_free(path);
 }

@@ -33,7 +33,7 @@ table_new(void)
 
 /* Returns the short id that the kernel finds for the address, or -1. */
 static int
-look_up(const struct fast *fast, const uint8_t mac[6])
+lookup(const struct fast *fast, const uint8_t mac[6])
 {
 	uint64_t number = 0;
 
@@ -54,14 +54,14 @@ TEST(table)
 	struct fast *fast = table_new();
 	uint8_t mac[6] = {2, 0, 0, 0, 0, 1};
 
-	ATF_CHECK_EQ(-1, look_up(fast, mac));
+	ATF_CHECK_EQ(-1, lookup(fast, mac));
 	ATF_CHECK(fasttable_put(fast, mac, 7));
-	ATF_CHECK_EQ(7, look_up(fast, mac));
+	ATF_CHECK_EQ(7, lookup(fast, mac));
 	ATF_CHECK(fasttable_put(fast, mac, 4095));
-	ATF_CHECK_EQ(4095, look_up(fast, mac));
+	ATF_CHECK_EQ(4095, lookup(fast, mac));
 	ATF_CHECK_EQ(0, fasttable_used(fast, mac));
 	fasttable_remove(fast, mac);
-	ATF_CHECK_EQ(-1, look_up(fast, mac));
+	ATF_CHECK_EQ(-1, lookup(fast, mac));
 	fasttable_close(fast);
 }
 
@@ -79,8 +79,7 @@ TEST(full)
 		bool put = fasttable_put(fast, mac, i % FAST_IDS);
 
 		left_out += !put;
-		ATF_CHECK_EQ(
-		    put ? (int)(i % FAST_IDS) : -1, look_up(fast, mac));
+		ATF_CHECK_EQ(put ? (int)(i % FAST_IDS) : -1, lookup(fast, mac));
 	}
 	ATF_CHECK_MSG(left_out < FAST_SLOTS / 4, "%u", left_out);
 	fasttable_close(fast);
@@ -173,12 +172,12 @@ TEST(full_for_a_while)
 	for (uint32_t i = 0; i < FAST_WAYS; i++)
 		host.fast->macs[(slot + i) % FAST_SLOTS].entry = (i + 1) << 16;
 	pod_sends(mac);
-	ATF_CHECK_EQ(-1, look_up(host.fast, mac));
+	ATF_CHECK_EQ(-1, lookup(host.fast, mac));
 	overlay_tick(host.overlay, MINUTE);
-	ATF_CHECK_EQ(-1, look_up(host.fast, mac));
+	ATF_CHECK_EQ(-1, lookup(host.fast, mac));
 	host.fast->macs[slot].entry = 0;
 	overlay_tick(host.overlay, 2 * MINUTE);
-	ATF_CHECK_EQ(7, look_up(host.fast, mac));
+	ATF_CHECK_EQ(7, lookup(host.fast, mac));
 }
 
 /*
@@ -193,10 +192,10 @@ TEST(short_id_returns)
 	host_start();
 	set_short_id(8);
 	pod_sends(mac);
-	ATF_CHECK_EQ(-1, look_up(host.fast, mac));
+	ATF_CHECK_EQ(-1, lookup(host.fast, mac));
 	set_short_id(7);
 	overlay_tick(host.overlay, MINUTE);
-	ATF_CHECK_EQ(7, look_up(host.fast, mac));
+	ATF_CHECK_EQ(7, lookup(host.fast, mac));
 }
 
 TEST(hops)
@@ -311,8 +310,8 @@ TEST(path)
 	ATF_CHECK(!fastdp_tick(&fastdp, now + 499, &due));
 	fastdp_reported(&fastdp, now);
 	ATF_CHECK(!fastdp_works(&fastdp, now));
-	ATF_CHECK(fastdp_heard(&fastdp, now));
-	ATF_CHECK(!fastdp_heard(&fastdp, now + 1));
+	ATF_CHECK(fastdp_recv_heartbeat(&fastdp, now));
+	ATF_CHECK(!fastdp_recv_heartbeat(&fastdp, now + 1));
 	ATF_CHECK(fastdp_works(&fastdp, now));
 	ATF_CHECK(!fastdp_tick(&fastdp, now + 8999, &due));
 	ATF_CHECK_EQ(now + 10000, due);
@@ -323,13 +322,13 @@ TEST(path)
 	 * report no later ones. The fast path works without further reports.
 	 */
 	for (int i = 0; i < 10; i++, now += 10000) {
-		fastdp_heard(&fastdp, now);
+		fastdp_recv_heartbeat(&fastdp, now);
 		fastdp_tick(&fastdp, now, &due);
 	}
 	ATF_CHECK(fastdp_works(&fastdp, now));
 	now += 40000;
 	ATF_CHECK(!fastdp_works(&fastdp, now));
-	fastdp_heard(&fastdp, now);
+	fastdp_recv_heartbeat(&fastdp, now);
 	ATF_CHECK(fastdp_works(&fastdp, now));
 
 	/*
@@ -345,10 +344,10 @@ TEST(path)
 		now = due;
 	}
 	ATF_CHECK(!fastdp_works(&fastdp, now - 10000));
-	fastdp_heard(&fastdp, now);
+	fastdp_recv_heartbeat(&fastdp, now);
 	fastdp_reported(&fastdp, now);
 	ATF_CHECK(fastdp_works(&fastdp, now));
-	fastdp.narrow = true;
+	fastdp.mtu_exceeded = true;
 	ATF_CHECK(!fastdp_works(&fastdp, now));
 }
 
@@ -363,8 +362,8 @@ TEST(rests)
 	for (unsigned i = 0; i < 300; i++, now += 10000) {
 		ATF_REQUIRE(fastdp_tick(&path, now, &due));
 		bytes += i == 100 ? 1400 : 100;
-		large += !fastdp_rests(&path, bytes, now);
-		fastdp_heard(&path, now);
+		large += !fastdp_is_idle(&path, bytes, now);
+		fastdp_recv_heartbeat(&path, now);
 		if (i != 200)
 			fastdp_reported(&path, now);
 	}

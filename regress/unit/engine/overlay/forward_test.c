@@ -14,7 +14,7 @@
 #define OTHER 2
 #define THIRD 3
 
-struct seen {
+struct last_seen {
 	unsigned sent;
 	uint64_t last; /* neighbour that got the latest frame */
 	unsigned unrouted;
@@ -73,28 +73,28 @@ static void
 seen_send(
     void *arg, uint64_t neighbour, const struct frame *frame, uint64_t now)
 {
-	((struct seen *)arg)->sent++;
-	((struct seen *)arg)->last = neighbour;
+	((struct last_seen *)arg)->sent++;
+	((struct last_seen *)arg)->last = neighbour;
 }
 
 static void
 seen_send_unrouted(void *arg, struct frame *frame, uint64_t now)
 {
 	ATF_CHECK_EQ(OURS, frame->first);
-	((struct seen *)arg)->unrouted++;
+	((struct last_seen *)arg)->unrouted++;
 }
 
 static void
 seen_inject(void *arg, const struct frame *frame, uint64_t now)
 {
-	((struct seen *)arg)->injected++;
+	((struct last_seen *)arg)->injected++;
 }
 
 static void
 seen_bench(void *arg, const struct frame *frame, uint64_t now)
 {
 	ATF_CHECK_EQ(OTHER, frame->first);
-	((struct seen *)arg)->test_frames++;
+	((struct last_seen *)arg)->test_frames++;
 }
 
 static struct frame
@@ -111,12 +111,12 @@ bench_frame(uint8_t bytes[BENCH_FRAME_MIN])
 TEST(test_frames)
 {
 	struct overlay_counters counters = {0};
-	struct seen seen = {0};
+	struct last_seen last_seen = {0};
 	struct forward forward = {.ours = OURS,
 	    .macs = mactable_new(16),
 	    .counters = &counters,
 	    .ops = &ops,
-	    .arg = &seen};
+	    .arg = &last_seen};
 	uint8_t bytes[BENCH_FRAME_MIN];
 	struct frame frame = bench_frame(bytes);
 	uint64_t owner;
@@ -124,31 +124,31 @@ TEST(test_frames)
 	ATF_REQUIRE(forward.macs != NULL);
 	forward_local(&forward, &frame, 1000);
 	ATF_CHECK_EQ(1, counters.drop[DROP_LOCAL_BAD]);
-	ATF_CHECK_EQ(0, seen.sent);
+	ATF_CHECK_EQ(0, last_seen.sent);
 
 	frame.first = OTHER;
 	frame.last = OURS;
 	forward_remote(&forward, OTHER, &frame, 1000);
-	ATF_CHECK_EQ(1, seen.test_frames);
+	ATF_CHECK_EQ(1, last_seen.test_frames);
 	owner = mactable_lookup(forward.macs, bytes + FRAME_MAC, 1000);
 	ATF_CHECK_EQ(PEERNAME_UNKNOWN, owner);
 
 	/* A test frame for another peer is forwarded like any frame. */
 	frame.last = THIRD;
 	forward_remote(&forward, OTHER, &frame, 1000);
-	ATF_CHECK_EQ(1, seen.sent);
+	ATF_CHECK_EQ(1, last_seen.sent);
 
 	/* A frame that claims to come from this host is dropped. */
 	frame.first = frame.last = OURS;
 	forward_remote(&forward, OTHER, &frame, 1000);
 	ATF_CHECK_EQ(1, counters.drop[DROP_OWN_FRAME]);
-	ATF_CHECK_EQ(1, seen.test_frames);
-	ATF_CHECK_EQ(0, seen.injected);
+	ATF_CHECK_EQ(1, last_seen.test_frames);
+	ATF_CHECK_EQ(0, last_seen.injected);
 	mactable_free(forward.macs);
 }
 
 static struct overlay_counters counted;
-static struct seen saw;
+static struct last_seen saw;
 static struct forward host = {
     .ours = OURS, .counters = &counted, .ops = &ops, .arg = &saw};
 
@@ -292,36 +292,36 @@ TEST(sealed_only)
 	    {{0x33, 0x33, [6] = 4, [12] = 0x86, 0xdd}, 2}, /* multicast */
 	};
 	struct overlay_counters counters = {0};
-	struct seen seen;
+	struct last_seen last_seen;
 	static struct forward forward;
 	uint8_t bytes[60];
 	struct frame frame;
 
 	forward = (struct forward){.ours = OURS,
 	    .sealed_only = true,
-	    .twins = {0x0a000000, 16},
+	    .ip6map = {0x0a000000, 16},
 	    .macs = mactable_new(16),
 	    .counters = &counters,
 	    .ops = &ops,
-	    .arg = &seen};
-	ATF_REQUIRE(ipnet_parse("fd00::/64", &forward.twins.prefix));
+	    .arg = &last_seen};
+	ATF_REQUIRE(ipnet_parse("fd00::/64", &forward.ip6map.prefix));
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		seen = (struct seen){0};
+		last_seen = (struct last_seen){0};
 		memcpy(bytes, cases[i].bytes, sizeof(bytes));
 		frame = (struct frame){.data = bytes, .len = sizeof(bytes)};
 		frame_decode(&frame);
 		forward_local(&forward, &frame, 1000);
-		ATF_CHECK_EQ_MSG(cases[i].sent, seen.sent, "case %zu", i);
-		ATF_CHECK(seen.sent == 0 || seen.last == THIRD);
+		ATF_CHECK_EQ_MSG(cases[i].sent, last_seen.sent, "case %zu", i);
+		ATF_CHECK(last_seen.sent == 0 || last_seen.last == THIRD);
 	}
 	/* Nor is a frame flooded that another host has sealed for us. */
-	seen = (struct seen){0};
+	last_seen = (struct last_seen){0};
 	memcpy(bytes, cases[0].bytes, sizeof(bytes));
 	frame = (struct frame){
 	    .data = bytes, .len = sizeof(bytes), .first = OTHER, .last = OURS};
 	frame_decode(&frame);
 	forward_remote(&forward, OTHER, &frame, 1000);
-	ATF_CHECK(seen.injected == 1 && seen.sent == 0);
+	ATF_CHECK(last_seen.injected == 1 && last_seen.sent == 0);
 	mactable_free(forward.macs);
 }
 
@@ -329,14 +329,14 @@ static struct {
 	uint32_t addr;
 	uint64_t peer;
 	bool answer;
-} heard;
+} last_rx;
 
 static void
-hear_arp(uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
+recv_arp(uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
 {
-	heard.addr = addr;
-	heard.peer = peer;
-	heard.answer = answer;
+	last_rx.addr = addr;
+	last_rx.peer = peer;
+	last_rx.answer = answer;
 }
 
 /*
@@ -346,16 +346,16 @@ TEST(probe)
 {
 	uint8_t bytes[60] = {0};
 
-	host.hear_arp = hear_arp;
+	host.recv_arp = recv_arp;
 	arp_encode_probe(bytes, UINT64_C(0x020000000009), 0x0a000307);
 	give(OURS, bytes, 1000);
-	ATF_CHECK_EQ(0, heard.addr);
+	ATF_CHECK_EQ(0, last_rx.addr);
 	bytes[11]++;
 	give(OTHER, bytes, 1000);
-	ATF_CHECK(heard.addr == 0x0a000307 && !heard.answer);
+	ATF_CHECK(last_rx.addr == 0x0a000307 && !last_rx.answer);
 	ATF_CHECK_EQ(1, saw.injected);
 
-	saw = (struct seen){0};
+	saw = (struct last_seen){0};
 	forward_probe(&host, 0x0a000105, 1000);
 	ATF_CHECK(saw.injected == 1 && saw.sent == 2);
 	peername_put(UINT64_C(0xfeffff000000) | OURS, bytes);
@@ -363,8 +363,8 @@ TEST(probe)
 	inet_put32(bytes + 28, 0x0a000105);
 	for (uint64_t peer = OURS; peer <= OTHER; peer++) {
 		give(peer, bytes, 2000);
-		ATF_CHECK(heard.addr == 0x0a000105 && heard.answer);
-		ATF_CHECK_EQ(peer, heard.peer);
+		ATF_CHECK(last_rx.addr == 0x0a000105 && last_rx.answer);
+		ATF_CHECK_EQ(peer, last_rx.peer);
 	}
 	ATF_CHECK(saw.injected == 1 && saw.sent == 2);
 }

@@ -111,7 +111,7 @@ fill_remote(void)
 	size_t len = inet_frame_make(super, &whole);
 
 	memcpy(super, (uint8_t[]){2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2}, 12);
-	for (int turn = 0; turn < 40; turn++) {
+	for (int batch = 0; batch < 40; batch++) {
 		for (int i = 0; i < 32; i++) {
 			tap_send_super(2, &header, super, len);
 			lane_tap_readable(world.nodes[2].lane, world.now);
@@ -155,12 +155,12 @@ OVERLAY_TEST(bounded_turn, "no turn is longer than 100 frames of the TAP")
 	world_connect(1, 2, true, NULL);
 	ATF_REQUIRE(run_until(both_established, 400));
 	run_for(5000);
-	pods_meet();
+	pods_exchange_arp();
 	len = make_ipv4(frame, 1, 2, 60, true);
 	for (int i = 0; i < 150; i++)
 		tap_send(1, frame, len);
 	lane_tap_readable(world.nodes[1].lane, world.now);
-	ATF_CHECK_EQ(0, world.nodes[1].gave_way);
+	ATF_CHECK_EQ(0, world.nodes[1].yielded);
 	ATF_CHECK_EQ(100 + 1, counter(1, "overlay.tap.frames_in"));
 	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_EQ(150 + 1, counter(1, "overlay.tap.frames_in"));
@@ -177,7 +177,7 @@ OVERLAY_TEST(brisk_turn, "turns are short while a sparse flow passes others")
 	world_connect(1, 2, true, NULL);
 	ATF_REQUIRE(run_until(both_established, 400));
 	run_for(5000);
-	pods_meet();
+	pods_exchange_arp();
 	len = make_ipv4(bulk, 1, 2, 1300, true);
 	ATF_REQUIRE_EQ(0,
 	    setsockopt(world.nodes[1].tap_far, SOL_SOCKET, SO_SNDBUFFORCE,
@@ -208,16 +208,16 @@ OVERLAY_TEST(gives_way, "receivers of many frames get a turn among them")
 	world_connect(1, 2, true, NULL);
 	ATF_REQUIRE(run_until(both_established, 400));
 	run_for(5000);
-	pods_meet();
+	pods_exchange_arp();
 	len = make_ipv4(frame, 1, 2, 60, true);
 	for (int i = 0; i < 150; i++)
 		tap_send(1, frame, len);
 	lane_tap_readable(world.nodes[1].lane, world.now);
 	lane_tap_readable(world.nodes[1].lane, world.now);
-	node->gave_way = 0;
-	settle();
+	node->yielded = 0;
+	converge();
 	ATF_CHECK_EQ(150 + 1, counter(2, "overlay.tap.frames_out"));
-	ATF_CHECK(node->gave_way >= 2 && node->gave_way <= 5);
+	ATF_CHECK(node->yielded >= 2 && node->yielded <= 5);
 }
 
 /* Returns true if one of the next "few" frames belongs to the sparse flow. */
@@ -245,7 +245,7 @@ OVERLAY_TEST(sparse_local, "a flow does not wait for another one's window")
 	world_connect(1, 2, true, NULL);
 	ATF_REQUIRE(run_until(both_established, 400));
 	run_for(5000);
-	pods_meet();
+	pods_exchange_arp();
 	len = make_ipv4(frame, 1, 2, 60, true);
 	for (int i = 0; i < 180; i++)
 		tap_send(1, frame, len);
@@ -279,7 +279,7 @@ OVERLAY_TEST(sparse_remote, "nor where the frames arrive")
 	world_connect(1, 2, true, NULL);
 	ATF_REQUIRE(run_until(both_established, 400));
 	run_for(5000);
-	pods_meet();
+	pods_exchange_arp();
 	for (int i = 0; i < 1200; i++) {
 		len = make_ipv4(frame, i == 1199 ? 3 : 1, 2, 1300, true);
 		tap_send(1, frame, len);

@@ -10,7 +10,7 @@ static const uint8_t mac_b[6] = {2, 0, 0, 0, 0, 2};
 static void count_visit(void *, const uint8_t[6], uint64_t, uint64_t);
 
 static void
-count_visit(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
+count_visit(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen)
 {
 	(*(unsigned *)arg)++;
 }

@@ -27,7 +27,7 @@ arrives(int a, int b, int node)
 
 	tap_drain();
 	tap_send(a, frame, len);
-	settle();
+	converge();
 	return tap_get(node, got, sizeof(got)) == len;
 }
 

@@ -34,7 +34,7 @@ static struct {
 	uint8_t received[FASTDP_ESP_LEN]; /* last message of the peer */
 	uint8_t sent[SWITCH_BODY_MAX + 2]; /* last message to the peer */
 	size_t sent_len;
-} told;
+} last_reported;
 
 static int device; /* what is written here, the kernel leaves to the engine */
 static int refusal; /* errno with which the kernel refuses packets, or 0 */
@@ -51,35 +51,35 @@ static void
 on_control(struct mesh *mesh, uint32_t conn, uint8_t tag, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	memcpy(told.sent, body, len);
-	told.sent_len = len;
+	memcpy(last_reported.sent, body, len);
+	last_reported.sent_len = len;
 }
 
 static void
-on_tell(void *mesh, uint32_t type, const void *data, size_t len)
+on_send(void *mesh, uint32_t type, const void *data, size_t len)
 {
 	const union parent_request *is = data;
 
 	if (type == IMSG_ESP_START) {
 		ATF_CHECK_EQ(CONN, is->IMSG_ESP_START.conn);
-		told.started++;
+		last_reported.started++;
 	} else if (type == IMSG_ESP_MESSAGE) {
-		memcpy(
-		    told.received, is->IMSG_ESP_MESSAGE.body, FASTDP_ESP_LEN);
-		told.messages++;
+		memcpy(last_reported.received, is->IMSG_ESP_MESSAGE.body,
+		    FASTDP_ESP_LEN);
+		last_reported.messages++;
 	} else if (type == IMSG_ESP_END)
-		told.ended++;
+		last_reported.ended++;
 }
 
 /* Gives the overlay a message of the parent; "body" may be NULL. */
 static void
-hear(struct overlay *overlay, uint32_t type, const uint8_t *body)
+receive(struct overlay *overlay, uint32_t type, const uint8_t *body)
 {
 	struct imsg_esp_message message = {CONN};
 
 	if (body != NULL)
 		memcpy(message.body, body, sizeof(message.body));
-	overlay_hear(overlay, type, &message, 0);
+	overlay_handle_parent(overlay, type, &message, 0);
 }
 
 static uint64_t
@@ -92,7 +92,7 @@ static void
 on_reauth(struct mesh *mesh, uint32_t conn, uint64_t now)
 {
 	ATF_CHECK_EQ(CONN, conn);
-	told.reauths++;
+	last_reported.reauths++;
 }
 
 static const struct overlay_ops ops = {
@@ -103,7 +103,7 @@ static const struct overlay_ops ops = {
     .short_id = fake_mesh_short_id,
     .short_id_owner = on_short_id_owner,
     .routes_version = fake_mesh_routes_version,
-    .tell = on_tell,
+    .send_parent = on_send,
     .reauth = on_reauth,
 };
 
@@ -146,13 +146,14 @@ link_to(const char *overlays)
 static bool
 asks(struct overlay *overlay, const struct mesh_link *link)
 {
-	unsigned started = told.started, ended = told.ended;
+	unsigned started = last_reported.started, ended = last_reported.ended;
 
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, link));
 	overlay_confirm(overlay, CONN, 0);
 	overlay_stop(overlay, CONN);
-	ATF_CHECK_EQ(told.started - started, told.ended - ended);
-	return told.started != started;
+	ATF_CHECK_EQ(
+	    last_reported.started - started, last_reported.ended - ended);
+	return last_reported.started != started;
 }
 
 TEST(whom)
@@ -186,25 +187,26 @@ TEST(messages)
 
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, &link));
 	overlay_confirm(overlay, CONN, 0);
-	hear(overlay, IMSG_ESP_MESSAGE, message + 2);
-	ATF_CHECK_EQ(sizeof(message), told.sent_len);
-	ATF_CHECK(memcmp(message, told.sent, sizeof(message)) == 0);
+	receive(overlay, IMSG_ESP_MESSAGE, message + 2);
+	ATF_CHECK_EQ(sizeof(message), last_reported.sent_len);
+	ATF_CHECK(memcmp(message, last_reported.sent, sizeof(message)) == 0);
 
 	overlay_control(
 	    overlay, CONN, SWITCH_TAG, message, sizeof(message) - 1, 0);
-	ATF_CHECK_EQ_MSG(0, told.messages, "too short");
+	ATF_CHECK_EQ_MSG(0, last_reported.messages, "too short");
 	overlay_control(overlay, CONN, SWITCH_TAG, message, sizeof(message), 0);
-	ATF_CHECK_EQ(1, told.messages);
-	ATF_CHECK(memcmp(message + 2, told.received, FASTDP_ESP_LEN) == 0);
+	ATF_CHECK_EQ(1, last_reported.messages);
+	ATF_CHECK(
+	    memcmp(message + 2, last_reported.received, FASTDP_ESP_LEN) == 0);
 
 	/*
 	 * If the connection has ended before the parent answers, the answers
 	 * have no effect.
 	 */
 	overlay_stop(overlay, CONN);
-	hear(overlay, IMSG_ESP_MESSAGE, message + 2);
-	hear(overlay, IMSG_ESP_READY, NULL);
-	ATF_CHECK_EQ(1, told.ended);
+	receive(overlay, IMSG_ESP_MESSAGE, message + 2);
+	receive(overlay, IMSG_ESP_READY, NULL);
+	ATF_CHECK_EQ(1, last_reported.ended);
 	overlay_free(overlay);
 }
 
@@ -218,7 +220,7 @@ silence_of(const struct mesh_link *link)
 	overlay_use_fast(overlay, true);
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, link));
 	overlay_confirm(overlay, CONN, 0);
-	hear(overlay, IMSG_ESP_READY, NULL);
+	receive(overlay, IMSG_ESP_READY, NULL);
 	overlay_fast_problem(overlay, &why, 0);
 	ATF_CHECK_EQ(CAUSE_NONE, why.cause);
 	overlay_tick(overlay, FAILS);
@@ -240,7 +242,7 @@ TEST(silence)
 
 /* The kernel hands a heartbeat of the peer to the engine. */
 static void
-hear_heartbeat(struct overlay *overlay, uint64_t now)
+recv_heartbeat(struct overlay *overlay, uint64_t now)
 {
 	const struct fast_miss head = {.vni = htonl(vxlan_vni(OURS, PEER)),
 	    .from = htonl(INADDR_LOOPBACK)};
@@ -266,16 +268,16 @@ is_fast(struct overlay *overlay)
 static struct overlay *
 overlay_on_fast_path(void)
 {
-	const uint8_t report[] = {0, FASTDP_HEARD};
+	const uint8_t report[] = {0, FASTDP_RECEIVED};
 	const struct mesh_link link = link_to("fastdp sleeve");
 	struct overlay *overlay = overlay_with_fast(false);
 
 	overlay_use_fast(overlay, true);
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, &link));
 	overlay_confirm(overlay, CONN, 0);
-	hear(overlay, IMSG_ESP_READY, NULL);
+	receive(overlay, IMSG_ESP_READY, NULL);
 	overlay_tick(overlay, 0);
-	hear_heartbeat(overlay, 0);
+	recv_heartbeat(overlay, 0);
 	overlay_control(overlay, CONN, SWITCH_TAG, report, sizeof(report), 0);
 	ATF_REQUIRE(is_fast(overlay));
 	return overlay;
@@ -291,10 +293,10 @@ TEST(refused)
 	struct overlay *overlay = overlay_on_fast_path();
 
 	refusal = EPERM;
-	hear_heartbeat(overlay, 10000);
+	recv_heartbeat(overlay, 10000);
 	ATF_CHECK(!is_fast(overlay));
 	refusal = 0;
-	hear_heartbeat(overlay, 20000);
+	recv_heartbeat(overlay, 20000);
 	ATF_CHECK(is_fast(overlay));
 	overlay_free(overlay);
 }
@@ -320,16 +322,16 @@ TEST(lost_keys)
 		now += 10000;
 		overlay_tick(overlay, now);
 		ATF_CHECK(!is_fast(overlay));
-		ATF_CHECK_EQ(i, told.reauths);
+		ATF_CHECK_EQ(i, last_reported.reauths);
 		for (int n = 0; n < 2; n++) {
 			ATF_REQUIRE_EQ(sizeof(packet),
 			    write(pair[1], packet, sizeof(packet)));
 			lane_udp_readable(overlay_lane(overlay, 0), now);
-			ATF_CHECK_EQ(i + 1, told.reauths);
+			ATF_CHECK_EQ(i + 1, last_reported.reauths);
 		}
 		refusal = 0;
 		now += 10000;
-		hear_heartbeat(overlay, now);
+		recv_heartbeat(overlay, now);
 		ATF_CHECK(is_fast(overlay));
 	}
 	overlay_free(overlay);
@@ -346,6 +348,7 @@ TEST(loser)
 
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN + 1, &link));
 	overlay_stop(overlay, CONN + 1);
-	ATF_CHECK(told.started == 1 && told.ended == 0 && is_fast(overlay));
+	ATF_CHECK(last_reported.started == 1 && last_reported.ended == 0 &&
+	    is_fast(overlay));
 	overlay_free(overlay);
 }

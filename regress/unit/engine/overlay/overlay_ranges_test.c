@@ -150,7 +150,7 @@ bad_host_gets(const struct frame *got)
 {
 	struct reading is = read_frame(got->data, got->len);
 
-	ATF_REQUIRE_MSG(forward_is_carrier(got) || is.to == bad ||
+	ATF_REQUIRE_MSG(forward_is_outer_frame(got) || is.to == bad ||
 		(is.to == ALL && !impostor) ||
 		(is.advert && is.to == LINK_LOCAL),
 	    "the bad host got a frame for %d", is.to);
@@ -226,9 +226,9 @@ make(enum kind kind, int from, int to)
 
 /* Returns the new length of the frame. */
 static size_t
-spoil(void)
+corrupt(void)
 {
-	static const uint8_t carrier[] = {FORWARD_CARRIER_MAC};
+	static const uint8_t outer_frame[] = {FORWARD_OUTER_FRAME_MAC};
 	static const uint8_t extensions[] = {0, 44, 60};
 	uint8_t *p = frame + FRAME_ETHERNET;
 
@@ -249,7 +249,7 @@ spoil(void)
 		memset(frame, 0xff, FRAME_MAC);
 		break;
 	case 4:
-		memcpy(frame, carrier, sizeof(carrier));
+		memcpy(frame, outer_frame, sizeof(outer_frame));
 		break;
 	case 5:
 		frame[12 + draw(66)] = (uint8_t)draw(256);
@@ -272,27 +272,27 @@ forge(size_t len)
 	    NAME(draw(2) == 0 ? peer : 1 + (int)draw(NODES))};
 
 	frame_decode(&forged);
-	sleeve_carry(conn->sleeve,
+	sleeve_set_fallback(conn->sleeve,
 	    overlay_route_next_hop(overlay, conn->peer) != conn->peer &&
 		    draw(2) == 0
 		? 1300
 		: 0,
 	    world.now);
 	sleeve_send(conn->sleeve, &forged, world.now);
-	overlay_conn_touch(conn);
-	overlay_end_turn(overlay, world.now);
+	overlay_conn_mark_dirty(conn);
+	overlay_end_batch(overlay, world.now);
 }
 
 /* Returns a bit for each host at which the frame has arrived. */
 static unsigned
-judge(int sender)
+evaluate(int sender)
 {
 	uint8_t got[2000];
 	unsigned hosts = 0;
 	struct reading is;
 	size_t len;
 
-	settle();
+	converge();
 	for (int i = 1; i <= NODES; i++)
 		while ((len = tap_get(i, got, sizeof(got))) != 0) {
 			hosts |= 1u << i;
@@ -364,16 +364,16 @@ play(int who, bool line, bool other_key)
 		if (from != bad && round > ROUNDS / 10 && draw(4) == 0) {
 			make(draw(KINDS), from, to);
 			tap_send(from, frame, LEN);
-			ATF_REQUIRE_EQ(
-			    impostor && to == bad ? 0 : 1u << to, judge(from));
+			ATF_REQUIRE_EQ(impostor && to == bad ? 0 : 1u << to,
+			    evaluate(from));
 			continue;
 		}
 		make(draw(KINDS), draw(2) == 0 ? from : 0, 0);
 		if (from == bad)
-			forge(spoil());
+			forge(corrupt());
 		else
-			tap_send(from, frame, spoil());
-		judge(from);
+			tap_send(from, frame, corrupt());
+		evaluate(from);
 	}
 	printf("%u frames arrived, %u did not\n", arrived, refused);
 	ATF_CHECK(arrived > ROUNDS / 10 && refused > ROUNDS / 10);
@@ -413,13 +413,13 @@ accepts(int first, int last)
 /* The model misses these checks, because the next host makes up for them. */
 OVERLAY_TEST(first_host, "a wrong frame ends at the first honest host")
 {
-	static const uint8_t carrier[] = {FORWARD_CARRIER_MAC};
+	static const uint8_t outer_frame[] = {FORWARD_OUTER_FRAME_MAC};
 
 	bad = 2;
 	begin();
 	make(IPV4, 2, 1);
 	ATF_CHECK(accepts(2, 1) && !accepts(3, 1) && !accepts(2, 3));
-	memcpy(frame, carrier, sizeof(carrier));
+	memcpy(frame, outer_frame, sizeof(outer_frame));
 	ATF_CHECK(accepts(2, 3) && accepts(3, 1) && !accepts(1, 3));
 	/* A router answers from its link-local address. */
 	make(ADVERT, 2, 1);
@@ -427,7 +427,7 @@ OVERLAY_TEST(first_host, "a wrong frame ends at the first honest host")
 	ATF_CHECK(accepts(2, 1));
 	make(IPV4, 2, 3);
 	tap_send(1, frame, LEN);
-	ATF_CHECK_EQ(0, judge(1));
+	ATF_CHECK_EQ(0, evaluate(1));
 	ATF_CHECK_EQ(1, counter(1, "overlay.drop.local_source"));
 	ATF_CHECK_EQ(0, counter(3, "overlay.drop.not_its_own"));
 }

@@ -111,7 +111,7 @@ OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
 	    .remote = {IPADDR4(0x0a000002), PORT}};
 	struct node *node = &world.nodes[1];
 	uint8_t frame[2000];
-	unsigned seen = 0;
+	unsigned last_seen = 0;
 	uint64_t before = 0;
 	int tun, size = 1;
 	size_t len;
@@ -133,11 +133,11 @@ OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
 	 * counts the datagrams from turn 1 on.
 	 */
 	len = make_ipv4(frame, 1, 0, 1200, true);
-	for (int turn = 0; turn < 41; turn++) {
+	for (int batch = 0; batch < 41; batch++) {
 		for (int i = 0; i < 50; i++)
 			tap_send(1, frame, len);
 		lane_tap_readable(node->lane, world.now);
-		if (turn == 0)
+		if (batch == 0)
 			before = describe(1, 2).packets_sent;
 		else
 			ATF_CHECK_EQ(node->df, node->watched);
@@ -153,12 +153,12 @@ OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
 		    {.fd = node->df, .events = POLLOUT}};
 
 		ATF_REQUIRE(poll(fds, 2, 10000) > 0);
-		seen += slow_link_read(tun);
+		last_seen += slow_link_read(tun);
 		if ((fds[1].revents & POLLOUT) != 0)
 			lane_udp_writable(node->lane, node->df, world.now);
 	}
-	seen += slow_link_read(tun);
-	ATF_CHECK_EQ(describe(1, 2).packets_sent, seen);
+	last_seen += slow_link_read(tun);
+	ATF_CHECK_EQ(describe(1, 2).packets_sent, last_seen);
 	close(tun);
 }
 
@@ -354,7 +354,7 @@ OVERLAY_TEST(every_error, "errors are read, whichever socket gets them")
 		    sendto(fds.lanes[0][LANE_DF], "", 1, 0,
 			(struct sockaddr *)&closed, sizeof(closed)));
 		ATF_REQUIRE_EQ(1, poll(&ready, 1, 10000));
-		workers_turn(-1);
+		workers_run_batch(-1);
 		ATF_REQUIRE_EQ(port, refusals);
 		/* The socket is watched even after it has been full. */
 		if (port == 20) {

@@ -56,7 +56,7 @@ super_check(const struct inet_frame *whole, uint16_t size, size_t writes)
 	uint8_t *p = got;
 
 	tap_send_super(1, &header, super, len);
-	settle();
+	converge();
 	count = tap_get_cut(2, got, lens, &n);
 	ATF_CHECK_EQ_MSG(writes, n, "%zu writes, want %zu", n, writes);
 	ATF_REQUIRE(segment_init(&segments, super, len, &header));
@@ -121,9 +121,9 @@ line_start(bool first, const struct endpoint *through, bool second)
 	ATF_REQUIRE(run_until(both_established, 400));
 	run_for(5000);
 	ATF_REQUIRE(world.nodes[3].established[2]);
-	pods_meet();
+	pods_exchange_arp();
 	tap_send(3, frame, make_ipv4(frame, 3, 0, 40, false));
-	settle();
+	converge();
 	tap_drain();
 }
 
@@ -144,7 +144,7 @@ OVERLAY_TEST(partial_relayed, "a middle node completes partial checksums")
 		if (broadcast != 0)
 			memset(super, 0xff, 6);
 		tap_send_super(1, &header, super, len);
-		settle();
+		converge();
 		for (int node = 3; node >= 2; node--) {
 			uint8_t *p = got;
 
@@ -176,7 +176,7 @@ OVERLAY_TEST(
 	line_start(true, &proxy_endpoint, true);
 	memcpy(super, (uint8_t[]){2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 3}, 12);
 	tap_send_super(3, &header, super, len);
-	settle();
+	converge();
 	ATF_REQUIRE_EQ(10, tap_get_cut(1, got, lens, &writes));
 	ATF_REQUIRE(segment_init(&segments, super, len, &header));
 	for (size_t i = 0; i < 5; i++, p += first + rest) {
@@ -203,7 +203,7 @@ OVERLAY_TEST(super_too_big, "answered with DF, else cut or fragmented")
 	header = inet_frame_header(&whole, 1400);
 	len = inet_frame_make(super, &whole);
 	tap_send_super(1, &header, super, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
 	ATF_REQUIRE_EQ(1, tap_get_cut(1, got, lens, &writes));
 	ATF_CHECK_EQ(1, got[23]); /* ICMP */
@@ -219,7 +219,7 @@ OVERLAY_TEST(super_too_big, "answered with DF, else cut or fragmented")
 	whole.fragment = 0;
 	len = inet_frame_make(super, &whole);
 	tap_send_super(1, &header, super, len);
-	settle();
+	converge();
 	count = tap_get_cut(2, got, lens, &writes);
 	ATF_CHECK_EQ(11, count);
 	for (size_t i = 0; i < count; p += lens[i++]) {
@@ -235,7 +235,7 @@ OVERLAY_TEST(super_too_big, "answered with DF, else cut or fragmented")
 	header = inet_frame_header(&whole, 1400);
 	len = inet_frame_make(super, &whole);
 	tap_send_super(1, &header, super, len);
-	settle();
+	converge();
 	ATF_REQUIRE_EQ(20, tap_get_cut(2, got, lens, &writes));
 
 	/* A broadcast is fragmented even with the flag "don't fragment". */
@@ -243,7 +243,7 @@ OVERLAY_TEST(super_too_big, "answered with DF, else cut or fragmented")
 	len = inet_frame_make(super, &whole);
 	memset(super, 0xff, 6);
 	tap_send_super(1, &header, super, len);
-	settle();
+	converge();
 	ATF_REQUIRE_EQ(20, tap_get_cut(2, got, lens, &writes));
 	ATF_CHECK_EQ(0, tap_get(1, got, sizeof(got)));
 }
@@ -258,7 +258,7 @@ OVERLAY_TEST(super_flood, "a super-frame to everybody")
 	super_start(true, NULL);
 	memset(super, 0xff, 6);
 	tap_send_super(1, &header, super, len);
-	settle();
+	converge();
 	for (int node = 2; node <= 3; node++) {
 		ATF_REQUIRE_EQ(10, tap_get_cut(node, got, lens, &writes));
 		ATF_CHECK_EQ(1, writes);
@@ -279,7 +279,7 @@ OVERLAY_TEST(super_refused, "headers that no kernel writes")
 	header = (struct virtio_net_hdr){
 	    .flags = VIRTIO_NET_HDR_F_NEEDS_CSUM, .csum_start = 213};
 	tap_send_super(1, &header, frame, 214);
-	settle();
+	converge();
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
 	ATF_CHECK_EQ(before + 2, counter(1, "overlay.drop.local_bad"));
 }

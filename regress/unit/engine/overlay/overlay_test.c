@@ -65,7 +65,7 @@ takes(uint64_t first, uint64_t last)
 	uint8_t frame[200];
 
 	send_frame(LOOPBACK + 2, first, last);
-	settle();
+	converge();
 	return tap_get(2, frame, sizeof(frame)) != 0 ||
 	    overlay->counters.relayed != relayed;
 }

@@ -4,10 +4,10 @@
 #include "weaved/engine/overlay/polling.h"
 
 #define SECOND 1000000
-#define TURN 10 /* how long a turn takes, us */
+#define BATCH 10 /* how long a turn takes, us */
 
 struct lane {
-	struct polling polling;
+	struct busy_poll busy_poll;
 	uint64_t now;
 	uint64_t poll; /* how long one poll takes, us */
 	uint64_t polled; /* time spent on that */
@@ -25,9 +25,9 @@ run(struct lane *lane, unsigned seconds, uint64_t gap, size_t bytes)
 		const uint64_t arrival = lane->now + gap;
 
 		while (lane->now < arrival &&
-		    polling_wanted(&lane->polling, lane->now)) {
-			polling_polled(
-			    &lane->polling, lane->now, lane->now + lane->poll);
+		    busy_poll_wanted(&lane->busy_poll, lane->now)) {
+			busy_poll_polled(&lane->busy_poll, lane->now,
+			    lane->now + lane->poll);
 			lane->now += lane->poll;
 			lane->polled += lane->poll;
 		}
@@ -35,9 +35,9 @@ run(struct lane *lane, unsigned seconds, uint64_t gap, size_t bytes)
 			lane->awake++;
 		else
 			lane->now = arrival;
-		polling_turn(
-		    &lane->polling, lane->now, lane->now + TURN, bytes);
-		lane->now += TURN;
+		busy_poll_batch(
+		    &lane->busy_poll, lane->now, lane->now + BATCH, bytes);
+		lane->now += BATCH;
 		lane->packets++;
 	}
 }
@@ -47,19 +47,19 @@ TEST(requests)
 	struct lane lane = {.now = SECOND, .poll = 2};
 
 	run(&lane, 1, 40, 150);
-	ATF_CHECK(lane.awake >= lane.packets - POLLING_TURNS - 1);
+	ATF_CHECK(lane.awake >= lane.packets - BUSY_POLL_BATCHES - 1);
 	/* When the packets end, so does the polling. */
 	run(&lane, 1, SECOND, 150);
-	ATF_CHECK(lane.polled <= POLLING_WAIT);
+	ATF_CHECK(lane.polled <= BUSY_POLL_WAIT);
 }
 
 TEST(never)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
-	run(&lane, 1, POLLING_SOON + 1, 150);
+	run(&lane, 1, BUSY_POLL_SOON + 1, 150);
 	ATF_CHECK_EQ(0, lane.polled);
-	run(&lane, 1, 40, POLLING_SMALL + 1);
+	run(&lane, 1, 40, BUSY_POLL_SMALL + 1);
 	ATF_CHECK_EQ(0, lane.polled);
 	run(&lane, 1, 40, 0);
 	ATF_CHECK_EQ(0, lane.polled);
@@ -71,14 +71,15 @@ TEST(at_rest)
 	struct lane lane = {.now = SECOND, .poll = 2};
 
 	run(&lane, 1, 5000, 150);
-	ATF_CHECK(polling_at_rest(&lane.polling));
-	polling_turn(&lane.polling, lane.now, lane.now, POLLING_SMALL + 1);
-	ATF_CHECK(!polling_at_rest(&lane.polling));
+	ATF_CHECK(busy_poll_is_idle(&lane.busy_poll));
+	busy_poll_batch(
+	    &lane.busy_poll, lane.now, lane.now, BUSY_POLL_SMALL + 1);
+	ATF_CHECK(!busy_poll_is_idle(&lane.busy_poll));
 	run(&lane, 1, 5000, 150);
-	ATF_CHECK(polling_at_rest(&lane.polling));
-	for (int i = 0; i < POLLING_TURNS; i++)
-		polling_turn(&lane.polling, lane.now, lane.now, 150);
-	ATF_CHECK(!polling_at_rest(&lane.polling));
+	ATF_CHECK(busy_poll_is_idle(&lane.busy_poll));
+	for (int i = 0; i < BUSY_POLL_BATCHES; i++)
+		busy_poll_batch(&lane.busy_poll, lane.now, lane.now, 150);
+	ATF_CHECK(!busy_poll_is_idle(&lane.busy_poll));
 }
 
 /* Each packet comes too late for the wait, but soon enough to start another. */
@@ -86,7 +87,7 @@ TEST(in_vain)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
-	run(&lane, 10, 2 * POLLING_WAIT, 150);
+	run(&lane, 10, 2 * BUSY_POLL_WAIT, 150);
 	ATF_CHECK(lane.polled > 0 && lane.polled < 10 * SECOND / 200);
 	run(&lane, 2, 40, 150);
 	run(&lane, 1, 40, 150);
@@ -103,7 +104,7 @@ TEST(busy_core)
 	lane.poll = 2;
 	run(&lane, 4, 40, 150);
 	/* After a calm time, one such poll causes only a short pause. */
-	polling_polled(&lane.polling, lane.now - 4000, lane.now);
+	busy_poll_polled(&lane.busy_poll, lane.now - 4000, lane.now);
 	run(&lane, 1, 40, 150);
 	ATF_CHECK(lane.awake > lane.packets * 9 / 10);
 }

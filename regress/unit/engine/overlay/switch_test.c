@@ -41,16 +41,16 @@ TEST(lists)
 TEST(both)
 {
 	struct overlay_switch sw = make("fastdp sleeve", "sleeve fastdp");
-	struct overlay_message heard = {OVERLAY_FASTDP, 0, NULL, 0};
+	struct overlay_message last_rx = {OVERLAY_FASTDP, 0, NULL, 0};
 	uint8_t payload[SWITCH_BODY_MAX + 2], outer;
 	struct overlay_message m;
 	size_t len;
 
 	ATF_CHECK(switch_has(&sw, OVERLAY_FASTDP));
-	ATF_REQUIRE(switch_encode(&sw, &heard, &outer, payload, &len));
+	ATF_REQUIRE(switch_encode(&sw, &last_rx, &outer, payload, &len));
 	ATF_CHECK(outer == 7 && len == 2 && memcmp(payload, "\0\0", 2) == 0);
-	heard = (struct overlay_message){OVERLAY_SLEEVE, 1, NULL, 0};
-	ATF_REQUIRE(switch_encode(&sw, &heard, &outer, payload, &len));
+	last_rx = (struct overlay_message){OVERLAY_SLEEVE, 1, NULL, 0};
+	ATF_REQUIRE(switch_encode(&sw, &last_rx, &outer, payload, &len));
 	ATF_CHECK(outer == 7 && len == 2 && memcmp(payload, "\1\1", 2) == 0);
 	ATF_REQUIRE(
 	    switch_decode(&sw, 7, (const uint8_t *)"\1\3\x05\x9e", 4, &m));
@@ -63,13 +63,13 @@ TEST(both)
 TEST(encode)
 {
 	struct overlay_switch sw = make("sleeve", "fastdp sleeve");
-	struct overlay_message heard = {OVERLAY_SLEEVE, 1, NULL, 0};
+	struct overlay_message last_rx = {OVERLAY_SLEEVE, 1, NULL, 0};
 	struct overlay_message mtu = {
 	    OVERLAY_SLEEVE, 3, (const uint8_t *)"\x05\x9e", 2};
 	uint8_t payload[SWITCH_BODY_MAX + 2], outer;
 	size_t len;
 
-	ATF_REQUIRE(switch_encode(&sw, &heard, &outer, payload, &len));
+	ATF_REQUIRE(switch_encode(&sw, &last_rx, &outer, payload, &len));
 	ATF_CHECK_EQ(7, outer);
 	ATF_CHECK(len == 2 && memcmp(payload, "\0\1", 2) == 0);
 	ATF_REQUIRE(switch_encode(&sw, &mtu, &outer, payload, &len));
@@ -82,7 +82,7 @@ TEST(encode)
 	 * sent (docs/protocol-weave.md 13).
 	 */
 	sw.count = 0;
-	ATF_CHECK(!switch_encode(&sw, &heard, &outer, payload, &len));
+	ATF_CHECK(!switch_encode(&sw, &last_rx, &outer, payload, &len));
 }
 
 TEST(decode)

@@ -36,13 +36,13 @@ TEST(heavy_loss)
 
 /* Adds pings with this round trip, ms. Every "each"-th is lost, with 0 none. */
 static void
-measure(struct estimate *path, unsigned pings, uint32_t trip, unsigned each)
+measure(struct estimate *path, unsigned pings, uint32_t rtt, unsigned each)
 {
 	for (unsigned i = 0; i < pings; i++) {
 		uint16_t number = estimate_ping(path, now);
 
 		if (each == 0 || i % each != 0)
-			estimate_answer(path, number, trip * 1000, now);
+			estimate_answer(path, number, rtt * 1000, now);
 	}
 }
 

@@ -21,7 +21,7 @@ static struct {
 	/* since when the peer has answered nothing over TCP, or 0 */
 	uint64_t mute;
 	uint64_t reached; /* how many packets have reached the peer */
-	bool blamed; /* UDP counted as broken in at least one direction */
+	bool failed; /* UDP counted as broken in at least one direction */
 	unsigned tests;
 	unsigned holes;
 } path;
@@ -61,11 +61,11 @@ path_run(uint64_t time)
 		    &path.liveness, path.busy, true, path.received, path.now);
 		path.holes += work.hole;
 		path.tests += work.large + work.small;
-		path.blamed = path.blamed ||
+		path.failed = path.failed ||
 		    path.liveness.cause == CAUSE_UDP_SENT ||
 		    path.liveness.cause == CAUSE_UDP_RECEIVED;
 		if (work.small)
-			liveness_heard(&path.liveness,
+			liveness_small_acked(&path.liveness,
 			    path.mute != 0 && path.now - path.mute >= 1000,
 			    path.reached);
 		if (work.large && path.most >= 2 && path.mute == 0)
@@ -149,7 +149,7 @@ TEST(quiet)
 		path.talks = false;
 		path_run(30000);
 	}
-	ATF_CHECK(!path.blamed);
+	ATF_CHECK(!path.failed);
 }
 
 TEST(hole)
@@ -180,7 +180,7 @@ TEST(tcp_late)
 	ATF_CHECK(path_until(CAUSE_SILENT, 8000));
 	path.mute = 0;
 	ATF_CHECK(path_until(CAUSE_NONE, 2500));
-	ATF_CHECK(!path.blamed);
+	ATF_CHECK(!path.failed);
 }
 
 /* A hanging peer is reported as quickly as an outage, but UDP is not blamed. */
@@ -200,7 +200,7 @@ TEST(hangs)
 	path.silent = false;
 	path.most = 2;
 	ATF_CHECK(path_until(CAUSE_NONE, 2500));
-	ATF_CHECK(!path.blamed);
+	ATF_CHECK(!path.failed);
 	/* After an outage of everything, only TCP works again. */
 	path.mute = path.now;
 	path.silent = true;
@@ -230,12 +230,12 @@ TEST(queue)
 }
 
 static bool
-path_told(uint64_t limit)
+path_sent(uint64_t limit)
 {
-	liveness_ask(&path.liveness, path.received, path.now);
+	liveness_probe_now(&path.liveness, path.received, path.now);
 	for (uint64_t end = path.now + limit; path.now < end;) {
 		path_run(20);
-		if (liveness_told(&path.liveness, path.received))
+		if (liveness_has_result(&path.liveness, path.received))
 			return true;
 	}
 	return false;
@@ -246,16 +246,16 @@ TEST(asked)
 	path_start();
 	path_run(15000);
 	path.received++;
-	ATF_CHECK(!path_told(3000));
+	ATF_CHECK(!path_sent(3000));
 	path.answers = true;
-	ATF_CHECK(path_told(600));
+	ATF_CHECK(path_sent(600));
 	ATF_CHECK_EQ(CAUSE_NONE, path.liveness.cause);
 	path.tests = 0;
 	for (int i = 0; i < 100; i++)
-		path_told(20);
+		path_sent(20);
 	ATF_CHECK(path.tests <= 2 * 5);
 	path.most = 0;
-	ATF_CHECK(path_told(3000));
+	ATF_CHECK(path_sent(3000));
 	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.liveness.cause);
 }
 
@@ -292,9 +292,9 @@ TEST(carried)
 {
 	path_start();
 	for (int i = 0; i < 16; i++) {
-		ATF_REQUIRE(!path.blamed);
+		ATF_REQUIRE(!path.failed);
 		path.received += i < 12 && i % 2 == 0;
-		liveness_carried(&path.liveness, path.received, path.now);
+		liveness_fallback(&path.liveness, path.received, path.now);
 		path_run(500);
 	}
 	ATF_CHECK_EQ(CAUSE_UDP_RECEIVED, path.liveness.cause);

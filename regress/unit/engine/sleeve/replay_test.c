@@ -37,11 +37,11 @@ TEST(vectors)
 TEST(never_twice)
 {
 	struct replay replay = {0};
-	uint8_t *seen = calloc(1, 6 * HALF);
+	uint8_t *last_seen = calloc(1, 6 * HALF);
 	uint64_t base = 0, seq;
 	unsigned accepted = 0;
 
-	ATF_REQUIRE(seen != NULL);
+	ATF_REQUIRE(last_seen != NULL);
 	srandom(1);
 	for (int i = 0; i < 1000000; i++) {
 		base += (uint64_t)random() % 8;
@@ -50,14 +50,14 @@ TEST(never_twice)
 			seq = base;
 		if (!replay_check(&replay, seq))
 			continue;
-		ATF_REQUIRE_EQ_MSG(0, seen[seq], "%d", i);
-		seen[seq] = 1;
+		ATF_REQUIRE_EQ_MSG(0, last_seen[seq], "%d", i);
+		last_seen[seq] = 1;
 		accepted++;
 	}
 	ATF_CHECK(accepted > 400000);
 	ATF_CHECK(replay.window >= 3);
 	replay_clear(&replay);
-	free(seen);
+	free(last_seen);
 }
 
 /* Each sequence number within the window is accepted once, in any order. */

@@ -324,15 +324,15 @@ CIPHERS_TC(old_keys_go)
 }
 
 /*
- * After new keys are installed, sleeve_cipher_settled() returns false until a
+ * After new keys are installed, sleeve_cipher_confirmed() returns false until a
  * packet encrypted with them has arrived.
  */
-CIPHERS_TC(settled)
+CIPHERS_TC(stable)
 {
 	struct datagram old, fresh;
 
 	setup();
-	ATF_CHECK(sleeve_cipher_settled(&b));
+	ATF_CHECK(sleeve_cipher_confirmed(&b));
 	old = seal(&a, true);
 	next_keys();
 	sleeve_cipher_expect(&b, keys, 0);
@@ -340,9 +340,9 @@ CIPHERS_TC(settled)
 	sleeve_cipher_switch(&a);
 	fresh = seal(&a, true);
 	ATF_CHECK_EQ(SLEEVE_OPENED, open_at(&b, &old, 0));
-	ATF_CHECK(!sleeve_cipher_settled(&b));
+	ATF_CHECK(!sleeve_cipher_confirmed(&b));
 	ATF_CHECK_EQ(SLEEVE_OPENED, open_at(&b, &fresh, 0));
-	ATF_CHECK(sleeve_cipher_settled(&b));
+	ATF_CHECK(sleeve_cipher_confirmed(&b));
 	teardown();
 }
 

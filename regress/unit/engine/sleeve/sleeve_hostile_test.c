@@ -27,7 +27,7 @@ OVERLAY_TEST(replay, "nothing sent twice is delivered or moves the address")
 	for (int i = 0; i < 50; i++) {
 		len = make_ipv4(frame, 1, 0, 200, i % 2 == 0);
 		tap_send(1, frame, len);
-		settle();
+		converge();
 	}
 	tap_drain();
 	before = world.nrecord;
@@ -35,7 +35,7 @@ OVERLAY_TEST(replay, "nothing sent twice is delivered or moves the address")
 	for (size_t i = 0; i < before; i++) {
 		sendto(attacker, world.record[i].data, world.record[i].len, 0,
 		    (struct sockaddr *)&to, sizeof(to));
-		settle();
+		converge();
 	}
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
 	/*
@@ -60,7 +60,7 @@ send_clear(const uint8_t *frame, size_t len)
 {
 	struct packet *packet = calloc(1, sizeof(*packet));
 	struct sockaddr_in to = address(LOOPBACK + 2, PORT);
-	int attacker = udp_socket(STRANGER, 6666, IP_PMTUDISC_DONT);
+	int attacker = udp_socket(UNKNOWN_SRC, 6666, IP_PMTUDISC_DONT);
 
 	packet_reset(packet);
 	ATF_REQUIRE(sleeve_packet_begin(packet, false));
@@ -69,7 +69,7 @@ send_clear(const uint8_t *frame, size_t len)
 	sleeve_packet_plain(packet, NAME(1));
 	sendto(attacker, packet->data, packet->len, 0, (struct sockaddr *)&to,
 	    sizeof(to));
-	settle();
+	converge();
 	close(attacker);
 	free(packet);
 }
@@ -102,7 +102,7 @@ OVERLAY_TEST(cleartext_trusted, "where it is trusted, only from there")
 	run_for(5000);
 	len = make_ipv4(frame, 1, 0, 200, true);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
 	send_clear(frame, len);
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
@@ -136,7 +136,7 @@ OVERLAY_TEST(hostile, "garbage on the socket and in control messages")
 		len = randombytes_uniform(i % 3 == 0 ? 40 : sizeof(junk));
 		sendto(
 		    attacker, junk, len, 0, (struct sockaddr *)&to, sizeof(to));
-		settle();
+		converge();
 		overlay_control(world.nodes[2].overlay, i % 4, junk[0],
 		    junk + 1, len % 8, world.now);
 	}
@@ -144,7 +144,7 @@ OVERLAY_TEST(hostile, "garbage on the socket and in control messages")
 	ATF_CHECK(describe(2, 1).bad_packets > 9000);
 	len = make_ipv4(junk, 1, 0, 100, false);
 	tap_send(1, junk, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
 	close(attacker);
 }

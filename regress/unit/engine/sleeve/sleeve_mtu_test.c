@@ -38,10 +38,10 @@ OVERLAY_TEST(silent_hole, "search to 1238 behind a hole at 1300")
 	 * The proxy drops that packet, because it is longer than world.hole. So
 	 * the overlay fragments the pods' packets itself.
 	 */
-	pods_meet();
+	pods_exchange_arp();
 	len = make_ipv4(frame, 1, 2, 1376, false);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	while ((len = tap_get(2, got, sizeof(got))) != 0) {
 		ATF_CHECK(len <= 1238 + FRAME_ETHERNET);
 		whole += len - FRAME_ETHERNET - 20;
@@ -56,7 +56,7 @@ OVERLAY_TEST(silent_hole, "search to 1238 behind a hole at 1300")
 	 */
 	len = make_ipv4(frame, 1, 2, 1376, true);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
 	ATF_REQUIRE_EQ(
 	    FRAME_ETHERNET + 20 + 8 + 28, tap_get(1, got, sizeof(got)));
@@ -66,7 +66,7 @@ OVERLAY_TEST(silent_hole, "search to 1238 behind a hole at 1300")
 	len = make_ipv4(frame, 1, 0, 1376, true);
 	for (uint8_t id = 0; id < 2; id++) {
 		tap_send(1, frame, len);
-		settle();
+		converge();
 		ATF_CHECK_EQ(0, tap_get(1, got, sizeof(got)));
 		ATF_CHECK_EQ(
 		    FRAME_ETHERNET + 20 + 1216, tap_get(2, got, sizeof(got)));
@@ -89,7 +89,7 @@ OVERLAY_TEST(huge_broadcast, "is dropped if no datagram can hold it")
 	make_ipv4(frame, 1, 0, 100, false);
 	frame[12] = 0x88;
 	tap_send(1, frame, sizeof(frame));
-	settle();
+	converge();
 	ATF_CHECK_EQ(1, drops(1, NAME(2), "too_big_broadcast").count);
 }
 
@@ -124,7 +124,7 @@ OVERLAY_TEST(hole_comes_and_goes, "found in seconds, its end in half a minute")
 	ATF_REQUIRE(above_hole());
 	world.hole = 1300 - 28;
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_CHECK(run_until(fits_hole, 4000));
 	ATF_CHECK(run_until(below_hole, 30000));
 	run_for(100000);
@@ -175,10 +175,10 @@ OVERLAY_TEST(narrow_path, "frames that fit the path arrive during the search")
 	for (int i = 0; i < 60; i++) {
 		size_t len = make_ipv4(frame, 1, 2, 1300, i % 2 == 0);
 
-		pods_meet();
+		pods_exchange_arp();
 		for (int j = 0; j < 3; j++)
 			tap_send(1, frame, len);
-		settle();
+		converge();
 		for (int j = 0; j < 3; j++)
 			ATF_REQUIRE_EQ(len, tap_get(2, frame, sizeof(frame)));
 		run_for(100);
@@ -223,7 +223,7 @@ TEST(search_jumbo)
 		ATF_CHECK_EQ(8914, pmtu.mtu);
 		pmtu_acknowledged(&pmtu, pmtu_tick(&pmtu, 0, &ended), 0);
 	}
-	ATF_CHECK(pmtu_settled(&pmtu));
+	ATF_CHECK(pmtu_is_done(&pmtu));
 	ATF_CHECK_EQ(8914, pmtu.mtu);
 	ATF_CHECK_EQ(9000 - 28, pmtu_sure_payload(&pmtu));
 }
@@ -380,7 +380,7 @@ TEST(search_small_hole)
 	pmtu_init(&pmtu, 28, 58);
 	ATF_REQUIRE(pmtu_path(&pmtu, 1500, now));
 	for (int searches = 0; searches < 2; searches++) {
-		while (!pmtu_settled(&pmtu)) {
+		while (!pmtu_is_done(&pmtu)) {
 			now = pmtu.due;
 			mtu = pmtu_tick(&pmtu, now, &ended);
 			if (mtu != 0 && mtu <= 600 - 86)

@@ -26,12 +26,12 @@ OVERLAY_TEST(udp_stops, "noticed in seconds where frames are sent")
 	proxy_start();
 	world_connect(1, 2, true, &proxy_endpoint);
 	ATF_REQUIRE(run_until(both_established, 400));
-	pods_meet();
+	pods_exchange_arp();
 	run_for(60000);
 	ATF_REQUIRE(trusted_again());
 	world.mute = true;
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_CHECK(run_until(suspect, 4500));
 	run_for(20000);
 	ATF_CHECK(world.nodes[2].suspect != CAUSE_NONE);
@@ -43,7 +43,7 @@ OVERLAY_TEST(udp_stops, "noticed in seconds where frames are sent")
 }
 
 static bool
-doubted(void)
+probed_at(void)
 {
 	return world.nodes[1].suspect != CAUSE_NONE;
 }
@@ -56,17 +56,17 @@ OVERLAY_TEST(tcp_late, "no reason to avoid a path on which packets arrive")
 	world_start();
 	world_connect(1, 2, true, NULL);
 	ATF_REQUIRE(run_until(both_established, 400));
-	pods_meet();
+	pods_exchange_arp();
 	run_for(5000);
 	world.tcp_stuck = true;
 	for (int i = 0; i < 50; i++) {
 		tap_send(1, frame, make_ipv4(frame, 1, 2, 100, true));
 		tap_send(2, frame, make_ipv4(frame, 2, 1, 100, true));
-		settle();
-		ATF_CHECK(!run_until(doubted, 100));
+		converge();
+		ATF_CHECK(!run_until(probed_at, 100));
 	}
 	world.tcp_stuck = false;
-	ATF_CHECK(!run_until(doubted, 5000));
+	ATF_CHECK(!run_until(probed_at, 5000));
 }
 
 /* A peer that hangs answers neither UDP nor TCP. */
@@ -78,12 +78,12 @@ OVERLAY_TEST(peer_hangs, "not mistaken for a path that loses UDP packets")
 	proxy_start();
 	world_connect(1, 2, true, &proxy_endpoint);
 	ATF_REQUIRE(run_until(both_established, 400));
-	pods_meet();
+	pods_exchange_arp();
 	run_for(5000);
 	world.mute = world.tcp_stuck = true;
 	tap_send(1, frame, make_ipv4(frame, 1, 2, 100, true));
-	settle();
-	ATF_CHECK(run_until(doubted, 4500));
+	converge();
+	ATF_CHECK(run_until(probed_at, 4500));
 	ATF_CHECK_EQ(CAUSE_SILENT, world.nodes[1].suspect);
 	world.mute = world.tcp_stuck = false;
 	ATF_CHECK(run_until(trusted_again, 3000));
@@ -104,16 +104,16 @@ OVERLAY_TEST(nat_change, "a heartbeat from elsewhere moves the address")
 	proxy_start();
 	world_connect(1, 2, true, &proxy_endpoint);
 	ATF_REQUIRE(run_until(both_established, 400));
-	pods_meet();
+	pods_exchange_arp();
 	close(world.proxy[1]);
 	world.proxy[1] = udp_socket(PROXY, 7002, IP_PMTUDISC_DONT);
 	len = make_ipv4(frame, 2, 1, 100, true);
 	tap_send(2, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(0, tap_get(1, got, sizeof(got)));
 	ATF_REQUIRE(run_until(peer_moved, 20000));
 	tap_send(2, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(len, tap_get(1, got, sizeof(got)));
 }
 
@@ -130,7 +130,7 @@ OVERLAY_TEST(lost_heartbeats, "other packets show that the peer is alive")
 	world_connect(1, 2, true, &proxy_endpoint);
 	ATF_REQUIRE(run_until(both_established, 400));
 	run_for(5000);
-	pods_meet();
+	pods_exchange_arp();
 	world.no_heartbeats = true;
 	for (int i = 0; i < 20; i++) {
 		tap_send(1, frame, make_ipv4(frame, 1, 2, 100, true));

@@ -277,7 +277,7 @@ TEST(buffers)
 	ATF_CHECK(packet_get(pool) == NULL);
 	ATF_CHECK(packet_pull(packet, 1) == NULL);
 	ATF_CHECK(packet_append(packet, PACKET_DATA_MAX) != NULL);
-	ATF_CHECK_EQ(0, packet_room(packet));
+	ATF_CHECK_EQ(0, packet_tailroom(packet));
 	ATF_CHECK(packet_append(packet, 1) == NULL);
 	ATF_CHECK(sleeve_packet_add(packet, 1, 2, 0) == NULL);
 	ATF_CHECK(!sleeve_packet_begin(packet, true));

@@ -514,7 +514,7 @@ TEST(moves)
 {
 	begin();
 	b->delay = 900;
-	sleeve_doubt(a->sleeve, now);
+	sleeve_probe_small(a->sleeve, now);
 	run(600);
 	a->loss = 100;
 	sleeve_use_path(a->sleeve, address(a).addr, address(b), now);

@@ -42,7 +42,7 @@ OVERLAY_TEST(frames, "flooding, learning, unicast, sizes, no cleartext")
 	for (size_t size = 28; size <= 1376; size += 61) {
 		len = make_ipv4(frame, 1, 0, size, size % 2 == 0);
 		tap_send(1, frame, len);
-		settle();
+		converge();
 		ATF_REQUIRE_EQ(len, tap_get(2, got, sizeof(got)));
 		ATF_CHECK_EQ(0, memcmp(frame, got, len));
 		for (size_t i = 0; i < world.nrecord && size > 60; i++)
@@ -55,7 +55,7 @@ OVERLAY_TEST(frames, "flooding, learning, unicast, sizes, no cleartext")
 	 */
 	len = make_ipv4(frame, 2, 1, 100, true);
 	tap_send(2, frame, len);
-	settle();
+	converge();
 	ATF_REQUIRE_EQ(len, tap_get(1, got, sizeof(got)));
 	/*
 	 * A frame between two pods of the same bridge is not sent to other
@@ -63,7 +63,7 @@ OVERLAY_TEST(frames, "flooding, learning, unicast, sizes, no cleartext")
 	 */
 	len = make_ipv4(frame, 3, 1, 100, true);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
 	ATF_CHECK_EQ(1, counter(1, "overlay.drop.local_local"));
 	/*
@@ -72,7 +72,7 @@ OVERLAY_TEST(frames, "flooding, learning, unicast, sizes, no cleartext")
 	 */
 	memset(frame, 0, 22);
 	tap_send(1, frame, 22);
-	settle();
+	converge();
 	ATF_CHECK_EQ(1, counter(1, "overlay.drop.local_bad"));
 	ATF_CHECK_EQ(0, counter(2, "overlay.drop.bad_special"));
 }
@@ -88,7 +88,7 @@ OVERLAY_TEST(stack_fragments, "a trusted stack fragments what has no DF")
 	run_for(5000);
 	len = make_ipv4(frame, 1, 0, 1480, false);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_REQUIRE_EQ(len, tap_get(2, got, sizeof(got)));
 	ATF_CHECK_EQ(0, memcmp(frame, got, len));
 	/*
@@ -97,14 +97,14 @@ OVERLAY_TEST(stack_fragments, "a trusted stack fragments what has no DF")
 	 */
 	len = make_ipv4(frame, 1, 0, 1480, true);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_REQUIRE_EQ(len, tap_get(2, got, sizeof(got)));
 	ATF_CHECK_EQ(0, tap_get(1, got, sizeof(got)));
 	/* Frames that are not IPv4 arrive as well. */
 	frame[12] = 0x86;
 	frame[13] = 0xdd;
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
 }
 
@@ -126,7 +126,7 @@ OVERLAY_TEST(order, "frames with and without DF do not overtake each other")
 		len = make_ipv4(frame, 1, 0, 100 + i, i % 4 < 2);
 		tap_send(1, frame, len);
 	}
-	settle();
+	converge();
 	for (size_t i = 0; i < 12; i++)
 		ATF_CHECK_EQ(
 		    FRAME_ETHERNET + 100 + i, tap_get(2, got, sizeof(got)));
@@ -145,14 +145,14 @@ OVERLAY_TEST(aggregation, "frames of one turn share a datagram")
 	/* A test packet is sent together with the first frame after a pause. */
 	len = make_ipv4(frame, 1, 0, 100, true);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	tap_drain();
 	before = describe(1, 2).packets_sent;
 	for (int i = 0; i < 5; i++)
 		tap_send(1, frame, len);
 	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_EQ(before + 1, describe(1, 2).packets_sent);
-	settle();
+	converge();
 	for (int i = 0; i < 5; i++)
 		ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
 	/* Three frames of 1000 bytes do not fit into one datagram. */
@@ -160,7 +160,7 @@ OVERLAY_TEST(aggregation, "frames of one turn share a datagram")
 	len = make_ipv4(frame, 1, 0, 1000, true);
 	for (int i = 0; i < 3; i++)
 		tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(before + 3, describe(1, 2).packets_sent);
 	for (int i = 0; i < 3; i++)
 		ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
@@ -181,7 +181,7 @@ OVERLAY_TEST(line, "a middle node relays unicast and floods")
 
 	len = make_ipv4(frame, 1, 0, 300, false);
 	tap_send(1, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
 	ATF_CHECK_EQ(len, tap_get(3, got, sizeof(got)));
 	ATF_CHECK_EQ(0, tap_get(1, got, sizeof(got)));
@@ -189,7 +189,7 @@ OVERLAY_TEST(line, "a middle node relays unicast and floods")
 
 	len = make_ipv4(frame, 3, 1, 300, true);
 	tap_send(3, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(len, tap_get(1, got, sizeof(got)));
 	ATF_CHECK_EQ(0, memcmp(frame, got, len));
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
@@ -202,10 +202,10 @@ OVERLAY_TEST(line, "a middle node relays unicast and floods")
 	 */
 	len = make_ipv4(frame, 3, 0, 60, false);
 	tap_send(3, frame, len);
-	settle();
+	converge();
 	tap_drain();
 	tap_send(2, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(1, counter(2, "overlay.drop.local_conflict"));
 	/*
 	 * If the frame comes much later, all nodes accept that the pod has
@@ -213,7 +213,7 @@ OVERLAY_TEST(line, "a middle node relays unicast and floods")
 	 */
 	run_for(1000);
 	tap_send(2, frame, len);
-	settle();
+	converge();
 	ATF_CHECK_EQ(1, counter(2, "overlay.drop.local_conflict"));
 	for (int i = 1; i <= NODES; i++)
 		ATF_CHECK_EQ(1, counter(i, "overlay.mac.moves"));

@@ -96,24 +96,24 @@ gossip(const struct topology *from, struct topology *to, const uint64_t *names,
 
 /* Returns true if the receiver must ask for what it missed. */
 static bool
-take_news(struct topology *to, uint64_t from, const struct gob_encoder *enc)
+take_delta(struct topology *to, uint64_t from, const struct gob_encoder *enc)
 {
 	struct topology_update update;
-	struct news_wants wants = {0};
+	struct delta_wants wants = {0};
 	char cause[128];
 	bool behind;
 
-	ATF_REQUIRE_MSG(news_merge(to, from, enc->data, enc->len, &update,
+	ATF_REQUIRE_MSG(delta_merge(to, from, enc->data, enc->len, &update,
 			    &wants, cause, sizeof(cause)),
 	    "%s", cause);
 	topology_update_free(&update);
-	behind = news_wants_any(to, &wants);
-	news_wants_free(&wants);
+	behind = delta_wants_any(to, &wants);
+	delta_wants_free(&wants);
 	return behind;
 }
 
 static bool
-news(struct topology *from, struct topology *to, const uint64_t *names,
+delta(struct topology *from, struct topology *to, const uint64_t *names,
     size_t n, size_t *bytes)
 {
 	struct gob_encoder enc;
@@ -121,9 +121,9 @@ news(struct topology *from, struct topology *to, const uint64_t *names,
 	bool behind;
 
 	gob_encode_init(&enc, 2 * TOPOLOGY_UPDATE_MAX);
-	ATF_REQUIRE(news_encode(from, names, n, &at, false, &enc));
+	ATF_REQUIRE(delta_encode(from, names, n, &at, false, &enc));
 	ATF_REQUIRE_EQ(n, at);
-	behind = take_news(to, topology_self(from)->name, &enc);
+	behind = take_delta(to, topology_self(from)->name, &enc);
 	*bytes += enc.len;
 	gob_encode_free(&enc);
 	return behind;
@@ -137,10 +137,10 @@ ask(struct topology *from, struct topology *to)
 
 	gob_encode_init(&list, TOPOLOGY_UPDATE_MAX);
 	gob_encode_init(&answer, 2 * TOPOLOGY_UPDATE_MAX);
-	ATF_REQUIRE(news_list(from, &list));
-	ATF_REQUIRE(news_answer(to, list.data, list.len, &after, &answer));
+	ATF_REQUIRE(delta_list(from, &list));
+	ATF_REQUIRE(delta_answer(to, list.data, list.len, &after, &answer));
 	ATF_CHECK_EQ(0, after);
-	ATF_CHECK(!take_news(from, topology_self(to)->name, &answer));
+	ATF_CHECK(!take_delta(from, topology_self(to)->name, &answer));
 	gob_encode_free(&list);
 	gob_encode_free(&answer);
 }
@@ -213,7 +213,7 @@ compare(const struct topology *a, const struct topology *b)
  * "plain" and "brief" still know the same.
  */
 static void
-tell(struct topology *hub, struct topology *plain, struct topology *brief,
+notify(struct topology *hub, struct topology *plain, struct topology *brief,
     size_t *bytes, unsigned *asked)
 {
 	uint64_t names[NODES + 1], *all;
@@ -223,7 +223,7 @@ tell(struct topology *hub, struct topology *plain, struct topology *brief,
 		if (chance(NULL, 3) > 0)
 			names[n++] = NAME + i;
 	gossip(hub, plain, names, n);
-	if (!news(hub, brief, names, n, bytes))
+	if (!delta(hub, brief, names, n, bytes))
 		return;
 	(*asked)++;
 	ask(brief, hub);
@@ -259,7 +259,7 @@ TEST(same_as_gossip)
 			name = NAME + at;
 			gossip(nodes[at], hub, &name, 1);
 			if (chance(NULL, 2) == 0)
-				tell(hub, plain, brief, &bytes, &asked);
+				notify(hub, plain, brief, &bytes, &asked);
 			compare(plain, brief);
 			check_short_ids(brief);
 		}
@@ -287,7 +287,7 @@ TEST(short_messages)
 	for (uint64_t i = 1; i <= 300; i++)
 		ATF_REQUIRE(
 		    topology_connect(node, NAME + i, "1.2.3.4:5", true));
-	ATF_CHECK(news(node, other, &name, 1, &bytes));
+	ATF_CHECK(delta(node, other, &name, 1, &bytes));
 	ATF_CHECK_MSG(bytes < 100, "%zu", bytes);
 	ask(other, node);
 	compare_peers(topology_self(node), topology_find(other, NAME));
@@ -295,7 +295,7 @@ TEST(short_messages)
 	topology_tick(node, 60000);
 	ATF_REQUIRE(topology_establish(node, NAME + 7, true));
 	ATF_REQUIRE(topology_disconnect(node, NAME + 9));
-	ATF_CHECK(!news(node, other, &name, 1, &bytes));
+	ATF_CHECK(!delta(node, other, &name, 1, &bytes));
 	ATF_CHECK_MSG(bytes < 100, "%zu", bytes);
 	compare_peers(topology_self(node), topology_find(other, NAME));
 	topology_free(node);
@@ -323,11 +323,11 @@ TEST(long_answer)
 	do {
 		gob_encode_init(&list, TOPOLOGY_UPDATE_MAX);
 		gob_encode_init(&answer, 2 * TOPOLOGY_UPDATE_MAX);
-		ATF_REQUIRE(news_list(other, &list));
+		ATF_REQUIRE(delta_list(other, &list));
 		ATF_REQUIRE(
-		    news_answer(hub, list.data, list.len, &after, &answer));
+		    delta_answer(hub, list.data, list.len, &after, &answer));
 		ATF_CHECK(answer.len <= TOPOLOGY_UPDATE_MAX);
-		ATF_CHECK(!take_news(other, 1, &answer));
+		ATF_CHECK(!take_delta(other, 1, &answer));
 		gob_encode_free(&list);
 		gob_encode_free(&answer);
 		ATF_REQUIRE(++messages < 10);
@@ -359,7 +359,7 @@ TEST(documented)
 
 	for (uint64_t i = 0; i < 9; i++)
 		topology_connect(node, NAME + i, "1.2.3.4:5", true);
-	ATF_REQUIRE(news(node, other, &name, 1, &bytes));
+	ATF_REQUIRE(delta(node, other, &name, 1, &bytes));
 	ask(other, node);
 	snprintf(path, sizeof(path), "%s/regress/fuzz/corpus/news/changes",
 	    getenv("WEAVED_SRCDIR"));
@@ -367,7 +367,7 @@ TEST(documented)
 	gob_encode_init(&enc, sizeof(data));
 	gob_encode_raw(&enc, data, fread(data, 1, sizeof(data), file));
 	fclose(file);
-	ATF_CHECK(!take_news(other, name, &enc));
+	ATF_CHECK(!take_delta(other, name, &enc));
 	gob_encode_free(&enc);
 	peer = topology_find(other, name);
 	ATF_CHECK_EQ(12, peer->version);
@@ -388,21 +388,21 @@ TEST(malformed)
 	struct topology_update update;
 	struct gob_encoder enc;
 	size_t from = 0, len;
-	struct news_wants wants = {0};
+	struct delta_wants wants = {0};
 	char cause[128];
 
 	topology_connect(node, NAME + 1, "1.2.3.4:5", true);
 	topology_connect(node, NAME + 2, "1.2.3.4:5", true);
 	gob_encode_init(&enc, TOPOLOGY_UPDATE_MAX);
-	ATF_REQUIRE(news_encode(node, &name, 1, &from, true, &enc));
+	ATF_REQUIRE(delta_encode(node, &name, 1, &from, true, &enc));
 	for (len = 1; len < enc.len; len++)
-		ATF_CHECK(!news_merge(other, NAME, enc.data, len, &update,
+		ATF_CHECK(!delta_merge(other, NAME, enc.data, len, &update,
 		    &wants, cause, sizeof(cause)));
 	ATF_CHECK_STREQ("bad topology news: unexpected end", cause);
 	/* The same record twice */
 	from = 0;
-	ATF_REQUIRE(news_encode(node, &name, 1, &from, true, &enc));
-	ATF_CHECK(!news_merge(other, NAME, enc.data, enc.len, &update, &wants,
+	ATF_REQUIRE(delta_encode(node, &name, 1, &from, true, &enc));
+	ATF_CHECK(!delta_merge(other, NAME, enc.data, enc.len, &update, &wants,
 	    cause, sizeof(cause)));
 	ATF_CHECK_STREQ("bad topology news: names out of order", cause);
 	ATF_CHECK_EQ(1, topology_count(other));
@@ -416,7 +416,7 @@ TEST(too_many_records)
 {
 	struct topology *other = node_new(0x98, "", 2);
 	struct topology_update update;
-	struct news_wants wants = {0};
+	struct delta_wants wants = {0};
 	struct gob_encoder enc;
 	uint8_t record[PEERNAME_LEN + 8 + 8 + TOPOLOGY_CHECK_LEN + 4 + 6] = {0};
 	char cause[128];
@@ -429,7 +429,7 @@ TEST(too_many_records)
 		gob_encode_raw(&enc, record, sizeof(record));
 	}
 	ATF_REQUIRE(!enc.failed);
-	ATF_REQUIRE_MSG(news_merge(other, NAME, enc.data, enc.len, &update,
+	ATF_REQUIRE_MSG(delta_merge(other, NAME, enc.data, enc.len, &update,
 			    &wants, cause, sizeof(cause)),
 	    "%s", cause);
 	ATF_CHECK_EQ(TOPOLOGY_PEERS_MAX, topology_count(other));

@@ -21,7 +21,7 @@
 
 enum kind {
 	GOSSIP,
-	NEWS,
+	DELTA,
 	QUESTION
 };
 
@@ -36,7 +36,7 @@ static struct topology *nodes[NODES];
 static struct message waiting[WAITING_MAX];
 static size_t nwaiting;
 static uint64_t state, now;
-static bool with_news; /* some of the messages are topology news */
+static bool with_delta; /* some of the messages are topology news */
 
 static uint32_t
 chance(void *arg, uint32_t bound)
@@ -62,14 +62,14 @@ static void
 post(struct topology *from, size_t to, const uint64_t *names, size_t n)
 {
 	struct nameset sorted = {0};
-	enum kind kind = with_news && chance(NULL, 3) > 0 ? NEWS : GOSSIP;
+	enum kind kind = with_delta && chance(NULL, 3) > 0 ? DELTA : GOSSIP;
 	struct message *message =
 	    message_new(kind, topology_self(from)->name, to);
 	size_t at = 0;
 
 	nameset_add_all(&sorted, names, n);
-	if (kind == NEWS)
-		ATF_REQUIRE(news_encode(from, sorted.names, sorted.count, &at,
+	if (kind == DELTA)
+		ATF_REQUIRE(delta_encode(from, sorted.names, sorted.count, &at,
 		    false, &message->enc));
 	else
 		ATF_REQUIRE(
@@ -82,21 +82,22 @@ ask(size_t from, size_t to)
 {
 	struct message *message = message_new(QUESTION, NAME + from, to);
 
-	ATF_REQUIRE(news_list(nodes[from], &message->enc));
+	ATF_REQUIRE(delta_list(nodes[from], &message->enc));
 }
 
 static void
 answer(size_t from, size_t to, const uint8_t *list, size_t len)
 {
-	struct message *message = message_new(NEWS, NAME + from, to);
+	struct message *message = message_new(DELTA, NAME + from, to);
 	uint64_t after = 0;
 
-	ATF_REQUIRE(news_answer(nodes[from], list, len, &after, &message->enc));
+	ATF_REQUIRE(
+	    delta_answer(nodes[from], list, len, &after, &message->enc));
 	ATF_REQUIRE_EQ(0, after);
 }
 
 static void
-tell_all(size_t from, const uint64_t *names, size_t n)
+send_all(size_t from, const uint64_t *names, size_t n)
 {
 	for (size_t i = 0; i < NODES; i++)
 		if (i != from)
@@ -110,20 +111,20 @@ take(enum kind kind, size_t to, uint64_t from, const uint8_t *data, size_t len)
 	struct topology *topo = nodes[to];
 	struct topology_update update;
 	uint64_t names[2 * NODES + 8];
-	struct news_wants wants = {0};
+	struct delta_wants wants = {0};
 	size_t n = 0;
 	char cause[128];
 
-	if (kind == NEWS)
-		ATF_REQUIRE(news_merge(topo, from, data, len, &update, &wants,
+	if (kind == DELTA)
+		ATF_REQUIRE(delta_merge(topo, from, data, len, &update, &wants,
 		    cause, sizeof(cause)));
 	else
 		ATF_REQUIRE(topology_merge(
 		    topo, from, data, len, &update, cause, sizeof(cause)));
 	if (wants.count > 0 && from < NAME + NODES)
 		ask(to, from - NAME);
-	news_wants_free(&wants);
-	if (topology_settle_short_id(topo) || update.self_raised ||
+	delta_wants_free(&wants);
+	if (topology_resolve_short_id(topo) || update.self_raised ||
 	    update.noutdone > 0)
 		names[n++] = topology_self(topo)->name;
 	ATF_REQUIRE(update.nfresh + update.noutdone < NODES + 4);
@@ -133,7 +134,7 @@ take(enum kind kind, size_t to, uint64_t from, const uint8_t *data, size_t len)
 		names[n++] = update.outdone[i];
 	topology_update_free(&update);
 	if (n > 0)
-		tell_all(to, names, n);
+		send_all(to, names, n);
 }
 
 static void
@@ -213,14 +214,14 @@ lie_far(void)
 
 /* Each node sends its records to all others, as real nodes do every 30 s. */
 static void
-tell_everything(void)
+send_everything(void)
 {
 	uint64_t names[NODES + 1];
 
 	for (size_t i = 0; i <= NODES; i++)
 		names[i] = NAME + i;
 	for (size_t i = 0; i < NODES; i++)
-		tell_all(i, names, NODES + 1);
+		send_all(i, names, NODES + 1);
 }
 
 /*
@@ -257,7 +258,7 @@ start(void)
 	}
 	for (size_t i = 0; i < NODES; i++) {
 		name = NAME + i;
-		tell_all(i, &name, 1);
+		send_all(i, &name, 1);
 	}
 }
 
@@ -303,10 +304,10 @@ run(void)
 				fall_silent(seed);
 		}
 		fall_silent(seed);
-		if (with_news)
+		if (with_delta)
 			ask_everything();
 		else
-			tell_everything();
+			send_everything();
 		fall_silent(seed);
 		for (uint64_t i = 0; i <= NODES; i++)
 			compare(seed, NAME + i);
@@ -322,6 +323,6 @@ TEST(silent)
 
 TEST(silent_with_news)
 {
-	with_news = true;
+	with_delta = true;
 	run();
 }

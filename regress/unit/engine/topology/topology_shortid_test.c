@@ -38,7 +38,7 @@ TEST(collisions)
 		}
 		ATF_CHECK_EQ_MSG(
 		    topology_short_id_owner(topo, id), owner, "step %zu", i);
-		ATF_CHECK(!topology_settle_short_id(topo));
+		ATF_CHECK(!topology_resolve_short_id(topo));
 	}
 	topology_free(topo);
 	json_decref(file);
@@ -54,11 +54,11 @@ TEST(displaced)
 	ATF_REQUIRE(topo != NULL);
 	ATF_CHECK_EQ(topology_self(topo)->short_id, 7);
 	ATF_REQUIRE(topology_add(topo, 11, "", 2, true, 7) != NULL);
-	ATF_CHECK(!topology_settle_short_id(topo));
+	ATF_CHECK(!topology_resolve_short_id(topo));
 	ATF_REQUIRE(topology_add(topo, 9, "", 2, true, 7) != NULL);
 	version = topology_self(topo)->version;
 	next = 7;
-	ATF_CHECK(topology_settle_short_id(topo));
+	ATF_CHECK(topology_resolve_short_id(topo));
 	ATF_CHECK_EQ(topology_self(topo)->short_id, 8);
 	ATF_CHECK_EQ(topology_self(topo)->version, version + 1);
 	ATF_CHECK_EQ(topology_short_id_owner(topo, 8), 10);
@@ -81,15 +81,15 @@ TEST(exhausted)
 				topo, i + 1, "", 2, true, (uint16_t)i) != NULL);
 		ATF_REQUIRE(topology_hold(topo, i + 1));
 	}
-	topology_settle_short_id(topo);
+	topology_resolve_short_id(topo);
 	ATF_CHECK_EQ(topology_self(topo)->short_id, SHORT_IDS - 1);
-	ATF_CHECK(!topology_settle_short_id(topo));
+	ATF_CHECK(!topology_resolve_short_id(topo));
 	topology_release(topo, 5);
 	ATF_REQUIRE_EQ(topology_collect(topo, &removed), 1);
 	free(removed);
 	ATF_REQUIRE(
 	    topology_add(topo, SHORT_IDS, "", 2, true, SHORT_IDS - 1) != NULL);
-	ATF_CHECK(topology_settle_short_id(topo));
+	ATF_CHECK(topology_resolve_short_id(topo));
 	ATF_CHECK_EQ(topology_self(topo)->short_id, 4);
 	topology_free(topo);
 }

@@ -266,7 +266,7 @@ TEST(hostile_version_after_no_uid)
  * true if it was accepted.
  */
 static bool
-told_by(struct topology *topo, uint64_t from, uint64_t version)
+sent_by(struct topology *topo, uint64_t from, uint64_t version)
 {
 	struct topology_update update = {0};
 	char cause[128];
@@ -296,21 +296,21 @@ TEST(first_heard_lie)
 	const uint64_t lie = UINT64_C(1) << 62;
 	struct topology *topo = lonely();
 
-	ATF_CHECK(told_by(topo, other, lie));
+	ATF_CHECK(sent_by(topo, other, lie));
 	for (int i = 0; i < 2; i++)
-		ATF_CHECK(!told_by(topo, other, 8));
-	ATF_CHECK(told_by(topo, owner, 8));
+		ATF_CHECK(!sent_by(topo, other, 8));
+	ATF_CHECK(sent_by(topo, owner, 8));
 	ATF_CHECK_EQ(topology_find(topo, owner)->version, 8);
-	ATF_CHECK(!told_by(topo, other, lie));
+	ATF_CHECK(!sent_by(topo, other, lie));
 	/* an old record that arrives late */
-	ATF_CHECK(!told_by(topo, owner, 7));
-	ATF_CHECK(told_by(topo, other, 9));
+	ATF_CHECK(!sent_by(topo, owner, 7));
+	ATF_CHECK(sent_by(topo, other, 9));
 	/*
 	 * The peer "owner" is an original Weave router. It has accepted the
 	 * false record about itself, and continues from that record's version.
 	 */
-	ATF_CHECK(told_by(topo, owner, lie + 1));
-	ATF_CHECK(!told_by(topo, owner, UINT64_MAX));
+	ATF_CHECK(sent_by(topo, owner, lie + 1));
+	ATF_CHECK(!sent_by(topo, owner, UINT64_MAX));
 	topology_free(topo);
 }
 
@@ -335,16 +335,16 @@ TEST(evicted)
 	struct topology *topo = lonely();
 	uint64_t gone = 0;
 
-	ATF_CHECK(!topology_make_room(topo, &gone));
+	ATF_CHECK(!topology_evict(topo, &gone));
 	merge_peers(topo, TOPOLOGY_PEERS_MAX - 1);
 	for (uint64_t i = 0; i < TOPOLOGY_PEERS_MAX - 1; i++)
 		ATF_REQUIRE(i == 77 || topology_hold(topo, 0x100 + i));
 	ATF_CHECK(topology_add(topo, neighbour, "", 1, false, 0) == NULL);
-	ATF_CHECK(topology_make_room(topo, &gone));
+	ATF_CHECK(topology_evict(topo, &gone));
 	ATF_CHECK_EQ(0x100 + 77, gone);
 	ATF_CHECK(topology_add(topo, neighbour, "", 1, false, 0) != NULL);
 	ATF_REQUIRE(topology_hold(topo, neighbour));
-	ATF_CHECK(!topology_make_room(topo, &gone));
+	ATF_CHECK(!topology_evict(topo, &gone));
 	topology_free(topo);
 }
 
@@ -554,7 +554,7 @@ is_stale(struct topology *topo, uint64_t version)
 }
 
 static void
-tell(struct topology *topo, uint64_t version)
+notify(struct topology *topo, uint64_t version)
 {
 	struct topology_update update;
 	char cause[128];
@@ -576,15 +576,15 @@ TEST(stale)
 	struct topology *topo = lonely();
 	uint64_t *removed;
 
-	tell(topo, 5);
+	notify(topo, 5);
 	ATF_CHECK(!is_stale(topo, 5));
-	tell(topo, 5);
+	notify(topo, 5);
 	ATF_CHECK(is_stale(topo, 5));
 	ATF_CHECK(!is_stale(topo, 6));
-	tell(topo, 6);
+	notify(topo, 6);
 	ATF_CHECK(!is_stale(topo, 5));
 	ATF_CHECK(!is_stale(topo, 6));
-	tell(topo, 6);
+	notify(topo, 6);
 	ATF_CHECK(is_stale(topo, 6));
 	ATF_REQUIRE_EQ(topology_collect(topo, &removed), 1);
 	free(removed);
@@ -698,10 +698,10 @@ TEST(detours)
 	ATF_CHECK_EQ(1, topology_find(topo, 4)->hops);
 	ATF_CHECK_EQ(2, topology_find(topo, 3)->hops);
 	ATF_CHECK_EQ(UINT_MAX, topology_find(topo, 6)->hops);
-	ATF_CHECK(topology_can_spare(topo, 1));
-	ATF_CHECK(topology_can_spare(topo, 4));
-	ATF_CHECK(!topology_can_spare(topo, 5));
-	ATF_CHECK(!topology_can_spare(topo, 2));
+	ATF_CHECK(topology_is_redundant(topo, 1));
+	ATF_CHECK(topology_is_redundant(topo, 4));
+	ATF_CHECK(!topology_is_redundant(topo, 5));
+	ATF_CHECK(!topology_is_redundant(topo, 2));
 	ATF_CHECK(topology_reaches(topo, 5));
 	topology_free(topo);
 }

@@ -57,11 +57,11 @@ it_cancel(void *arg)
 }
 
 static void
-it_news(void *arg, enum watch_news news, uint64_t now)
+it_event(void *arg, enum watch_event on_event, uint64_t now)
 {
-	it.synced += news == WATCH_LISTED;
-	it.changed += news == WATCH_PUT || news == WATCH_WENT;
-	it.went += news == WATCH_WENT;
+	it.synced += on_event == WATCH_LISTED;
+	it.changed += on_event == WATCH_PUT || on_event == WATCH_WENT;
+	it.went += on_event == WATCH_WENT;
 }
 
 static uint32_t
@@ -80,7 +80,7 @@ begin(void)
 	it.nodes = nodes_new("own");
 	it.watcher = watcher_new(&nodes_watch, it.nodes, &ops, NULL);
 	ATF_REQUIRE(it.nodes != NULL && it.watcher != NULL);
-	watcher_listen(it.watcher, it_news, NULL);
+	watcher_listen(it.watcher, it_event, NULL);
 	it.now = 1;
 }
 

@@ -18,12 +18,12 @@ static struct member {
 	struct nodes *nodes;
 	struct cluster *cluster;
 	struct flows *flows;
-	struct copies *copies;
+	struct replicas *replicas;
 } members[NODES];
 
 static struct {
 	struct member *from, *to;
-	uint8_t data[COPIES_MESSAGE_MAX];
+	uint8_t data[REPLICAS_MESSAGE_MAX];
 	size_t len;
 } queue[QUEUE_MAX];
 
@@ -47,8 +47,8 @@ pass(int seconds)
 	for (; seconds > 0; seconds -= 10, now += 10)
 		for (struct member *it = members; it < members + NODES; it++) {
 			if (!it->mute) {
-				copies_adopt(it->copies, now);
-				copies_tick(it->copies, now);
+				replicas_adopt(it->replicas, now);
+				replicas_tick(it->replicas, now);
 			}
 			while (delivered < sent) {
 				const size_t i = delivered++ % QUEUE_MAX;
@@ -56,7 +56,7 @@ pass(int seconds)
 				if (!queue[i].to->mute &&
 				    (lose_each == 0 ||
 					delivered % lose_each != 0))
-					copies_hear(queue[i].to->copies,
+					replicas_recv(queue[i].to->replicas,
 					    queue[i].from->name, queue[i].data,
 					    queue[i].len, now);
 			}
@@ -69,11 +69,11 @@ start(struct member *it)
 {
 	static uint32_t ids;
 
-	copies_free(it->copies);
+	replicas_free(it->replicas);
 	flows_free(it->flows);
 	it->flows = flows_new(it->cluster, (struct subnet){0}, now);
 	it->flows->id = ++ids;
-	it->copies = copies_new(it->flows, it->nodes, enqueue, it);
+	it->replicas = replicas_new(it->flows, it->nodes, enqueue, it);
 }
 
 /* The first node is a day older than the others. */
@@ -102,7 +102,7 @@ static void
 end(void)
 {
 	for (struct member *it = members; it < members + NODES; it++) {
-		copies_free(it->copies);
+		replicas_free(it->replicas);
 		flows_free(it->flows);
 		cluster_free(it->cluster);
 		nodes_free(it->nodes);
@@ -216,7 +216,7 @@ TEST(reinstalled)
 /* A keeper has its copies after a restart, or is given them again. */
 TEST(restart)
 {
-	struct member *keeper = &members[0];
+	struct member *replica_node = &members[0];
 	size_t len;
 	char *text;
 	FILE *file;
@@ -224,20 +224,20 @@ TEST(restart)
 	begin();
 	record(&members[1], 3);
 	pass(10);
-	start(keeper);
+	start(replica_node);
 	pass(310);
 	ATF_REQUIRE((file = open_memstream(&text, &len)) != NULL);
-	flows_save(keeper->flows, file);
-	copies_save(keeper->copies, file);
+	flows_save(replica_node->flows, file);
+	replicas_save(replica_node->replicas, file);
 	fclose(file);
 	delete (&members[1]);
 	for (size_t cut = len % 11; cut <= len; cut += 11) {
-		start(keeper);
-		copies_load(keeper->copies, text, cut);
-		copies_adopt(keeper->copies, now);
-		ATF_REQUIRE(keeper->flows->n % 3 == 0);
+		start(replica_node);
+		replicas_load(replica_node->replicas, text, cut);
+		replicas_adopt(replica_node->replicas, now);
+		ATF_REQUIRE(replica_node->flows->n % 3 == 0);
 	}
-	ATF_CHECK_EQ(3, keeper->flows->n);
+	ATF_CHECK_EQ(3, replica_node->flows->n);
 	ATF_CHECK(flows_load(members[2].flows, text, len));
 	free(text);
 	end();
@@ -249,8 +249,8 @@ answers(const char *node, uint32_t size, size_t len)
 {
 	const uint32_t message[16] = {0, 1, size, htonl(size)};
 
-	copies_hear(
-	    members[0].copies, node, (const uint8_t *)message, len, now);
+	replicas_recv(
+	    members[0].replicas, node, (const uint8_t *)message, len, now);
 	return delivered < sent && ++delivered;
 }
 
@@ -260,17 +260,17 @@ TEST(limits)
 	ATF_CHECK(!answers("1", 10, 19));
 	ATF_CHECK(!answers("1", 0, 20));
 	ATF_CHECK(!answers("9", 10, 20));
-	ATF_CHECK(!answers("1", COPIES_BYTES_MAX + 1, 20));
+	ATF_CHECK(!answers("1", REPLICAS_BYTES_MAX + 1, 20));
 	ATF_CHECK(answers("1", 10, 64));
 	/* The part was too long, so the answer has the offset 0. */
 	ATF_CHECK_EQ(0, queue[(sent - 1) % QUEUE_MAX].data[19]);
-	ATF_CHECK(answers("1", COPIES_BYTES_MAX, 20));
+	ATF_CHECK(answers("1", REPLICAS_BYTES_MAX, 20));
 	ATF_CHECK(!answers("2", 10, 30));
 	now += 3600;
 	ATF_CHECK(answers("2", 10, 30));
 	/* A copy that is nonsense counts as a loss. */
 	delete (&members[2]);
-	copies_adopt(members[0].copies, now);
+	replicas_adopt(members[0].replicas, now);
 	ATF_CHECK_EQ(1, json_object_size(members[0].flows->losses));
 	end();
 }

@@ -87,9 +87,10 @@ end(void)
 }
 
 static void
-note(uint32_t client, uint32_t server, unsigned port, bool passed, int64_t at)
+remember(
+    uint32_t client, uint32_t server, unsigned port, bool passed, int64_t at)
 {
-	flows_note(flows,
+	flows_resolve(flows,
 	    &(struct policy_denied){ipaddr_from_ipv4(client),
 		ipaddr_from_ipv4(server), 0, (uint16_t)port, IPPROTO_TCP},
 	    passed, at);
@@ -104,7 +105,7 @@ count(const char *file, const char *wanted)
 
 	free(text);
 	ATF_REQUIRE((out = open_memstream(&text, &len)) != NULL);
-	trial_run(flows, file != NULL ? quoted(file) : NULL,
+	flow_query_run(flows, file != NULL ? quoted(file) : NULL,
 	    file != NULL ? strlen(file) : 0, NOW, out);
 	fclose(out);
 	wanted = quoted(wanted);
@@ -172,7 +173,7 @@ TEST(controllers)
 	    "Job/once-fghij", "{'app': 'once', 'job-name': 'once-fghij'}", 17);
 	put_owned("Node/here", "{'app': 'static'}", 18);
 	for (unsigned n = 10; n <= 18; n++)
-		note(ADDR(n), ADDR(2), 80, true, NOW);
+		remember(ADDR(n), ADDR(2), 80, true, NOW);
 	ATF_CHECK_EQ(6, flows->n);
 	ATF_CHECK_EQ(1,
 	    count(NULL,
@@ -200,7 +201,7 @@ TEST(releases)
 
 	begin();
 	put_owned("StatefulSet/shop", "{'v': '1'}", 10);
-	note(ADDR(10), ADDR(2), 80, true, NOW);
+	remember(ADDR(10), ADDR(2), 80, true, NOW);
 	ATF_CHECK_STREQ("refused", verdict(second));
 	put_owned("StatefulSet/shop", "{'v': '2'}", 11);
 	ATF_CHECK_STREQ("partly", verdict(second));
@@ -208,7 +209,7 @@ TEST(releases)
 	ATF_CHECK_STREQ("harmless", verdict(second));
 	/* A present policy by version leaves no doubt, even with many pods. */
 	put(&policies_watch, parsed(second));
-	for (unsigned n = 12; n < 12 + 2 * JUDGE_PODS_MAX; n++) {
+	for (unsigned n = 12; n < 12 + 2 * EVALUATOR_PODS_MAX; n++) {
 		char labels[32];
 
 		snprintf(labels, sizeof(labels), "{'v': '%u'}", n);
@@ -229,9 +230,9 @@ TEST(late_pods)
 	static const char inside[] = FROM("{'podSelector': {}}");
 
 	begin();
-	note(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
 	for (unsigned n = 7; n <= 9; n++)
-		note(ADDR(n), ADDR(2), 80, true, NOW - 5);
+		remember(ADDR(n), ADDR(2), 80, true, NOW - 5);
 	flows_retry(flows, NOW);
 	ATF_CHECK_EQ(1, count(inside, "'Waiting':3"));
 	ATF_CHECK_EQ(1, count(POLICY("y", "{}"), "'Waiting':0"));
@@ -250,7 +251,7 @@ TEST(late_pods)
 	ATF_CHECK_EQ(1, count(NULL, "'unknown pod 10.32.0.9'"));
 	ATF_CHECK_STREQ("cannot tell", verdict(inside));
 	/* A container outside Kubernetes goes on talking. */
-	note(ADDR(9), ADDR(2), 80, true, NOW);
+	remember(ADDR(9), ADDR(2), 80, true, NOW);
 	ATF_CHECK_STREQ("harmless", verdict(BLOCK("'10.32.0.0/24'")));
 	end();
 }
@@ -266,12 +267,12 @@ TEST(own_node)
 	nodes_put(nodes, &(struct node_info){"here", IPADDR4(OUTSIDE(1))});
 	nodes_put(nodes, &(struct node_info){"there", IPADDR4(OUTSIDE(2))});
 	ATF_REQUIRE(node_addresses_set(cluster, nodes));
-	note(OUTSIDE(1), ADDR(1), 9443, true, NOW);
-	note(ADDR(1), OUTSIDE(1), 6443, true, NOW);
+	remember(OUTSIDE(1), ADDR(1), 9443, true, NOW);
+	remember(ADDR(1), OUTSIDE(1), 6443, true, NOW);
 	ATF_CHECK_EQ(1, count(NULL, "'FromOwnNode':[{'Client'"));
 	ATF_CHECK_EQ(1, count(NULL, "'Passing':1,"));
 	ATF_CHECK_STREQ("harmless", verdict(closed));
-	note(ADDR(1), OUTSIDE(2), 6443, true, NOW);
+	remember(ADDR(1), OUTSIDE(2), 6443, true, NOW);
 	ATF_CHECK_EQ(1, count(closed, "IsolatedBy"));
 	nodes_free(nodes);
 	end();
@@ -289,7 +290,7 @@ TEST(selects)
 	ATF_CHECK_EQ(1, count(DENY, "'Selects':{'x/p':['x/db','x/web']}"));
 	ATF_CHECK_EQ(1, count(job, "'Selects':{'x/p':[]}"));
 	put_pod("x", "job", "job", 4);
-	note(ADDR(4), ADDR(2), 80, true, NOW);
+	remember(ADDR(4), ADDR(2), 80, true, NOW);
 	pods_watch.remove(cluster, gone);
 	json_decref(gone);
 	ATF_CHECK_EQ(1, count(job, "'Selects':{'x/p':['x/job']}"));
@@ -309,14 +310,14 @@ TEST(workloads)
 {
 	begin();
 	put_pod("x", "web-2", "web", 3);
-	note(ADDR(1), ADDR(2), 80, true, NOW);
-	note(ADDR(3), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(3), ADDR(2), 80, true, NOW);
 	ATF_CHECK_EQ(1, count(NULL, "'Client'"));
 	/* A job has ended, and the next pod has its address already. */
 	put_pod("x", "job", "job", 4);
 	put_pod("x", "job", "job", 0);
 	put_pod("x", "next", "next", 4);
-	note(ADDR(4), ADDR(2), 80, true, NOW - 5);
+	remember(ADDR(4), ADDR(2), 80, true, NOW - 5);
 	ATF_CHECK_EQ(1, count(NULL, "x/job"));
 	ATF_CHECK_EQ(0, count(NULL, "x/next"));
 	ATF_CHECK_EQ(2, count(POLICY("x", "{'podSelector': {}}"), "'Client'"));
@@ -342,7 +343,7 @@ TEST(cron_job)
 			"labels", "job-name", jobs[i], "spec", "nodeName",
 			"here", "status", "podIP",
 			json_sprintf("10.32.0.%u", 10 + i)));
-		note(ADDR(10 + i), ADDR(2), 80, true, NOW);
+		remember(ADDR(10 + i), ADDR(2), 80, true, NOW);
 	}
 	ATF_CHECK_EQ(3, flows->n);
 	ATF_CHECK_EQ(1, count(NULL, "'x/backup'"));
@@ -359,7 +360,7 @@ TEST(present_policies)
 	    NULL);
 
 	begin();
-	note(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
 	put(&policies_watch, json_incref(open));
 	ATF_CHECK_EQ(1, count(POLICY("x", "{'podSelector': {}}"), "'Client'"));
 	json_object_set_new(
@@ -388,7 +389,7 @@ put_tiered(const char *tier, const char *action)
 TEST(tiers)
 {
 	begin();
-	note(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
 	ATF_CHECK_EQ(0, count(NULL, "DecidedBy"));
 	put_tiered("Admin", "Pass");
 	ATF_CHECK_EQ(0, count(NULL, "DecidedBy"));
@@ -420,7 +421,7 @@ TEST(tiers)
 TEST(tried_tiers)
 {
 	begin();
-	note(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
 	ATF_CHECK_EQ(1,
 	    count(
 		DENYING("new", "2"), "['rule 1 of ClusterNetworkPolicy new']"));
@@ -440,7 +441,7 @@ TEST(deletion)
 	json_t *deny = parsed(DENY);
 
 	begin();
-	note(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
 	put(&policies_watch, parsed(FROM("{'podSelector': {}}")));
 	ATF_CHECK_STREQ("harmless", verdict(without_p));
 	json_object_set_new(
@@ -459,9 +460,9 @@ TEST(many_addresses)
 {
 	begin();
 	for (unsigned i = 0; i < 1000; i++) {
-		note(IP(192, 168, 0, 0) + i * 61, ADDR(1), 80, true, NOW);
-		note(IP(203, 0, 113, 0) + i % 200, ADDR(1), 80, true, NOW);
-		note(IP(198, 18, 0, 0) + i, ADDR(1), 80, true, NOW);
+		remember(IP(192, 168, 0, 0) + i * 61, ADDR(1), 80, true, NOW);
+		remember(IP(203, 0, 113, 0) + i % 200, ADDR(1), 80, true, NOW);
+		remember(IP(198, 18, 0, 0) + i, ADDR(1), 80, true, NOW);
 	}
 	ATF_CHECK(flows->n <= 2 * (size_t)FLOWS_ADDRESSES_MAX);
 	ATF_CHECK_STREQ("harmless",
@@ -493,7 +494,7 @@ TEST(internet)
 		addr = addr * 1664525 + 1013904223;
 		if (zone_of(&flows->zones, ipaddr_from_ipv4(addr)) ==
 		    ZONE_PUBLIC)
-			note(addr, ADDR(1),
+			remember(addr, ADDR(1),
 			    i < 2000 ? 443 : 1024 + addr % 60000, true, NOW);
 	}
 	ATF_CHECK_EQ(FLOWS_GROUP_MAX, flows->n);
@@ -505,7 +506,7 @@ TEST(internet)
 	ATF_CHECK(
 	    strcmp("harmless",
 		verdict(BLOCK("'0.0.0.0/0', 'except': ['8.0.0.0/8']"))) != 0);
-	note(IP(172, 16, 0, 1), ADDR(1), 443, true, NOW);
+	remember(IP(172, 16, 0, 1), ADDR(1), 443, true, NOW);
 	ATF_CHECK_STREQ("refused",
 	    verdict(BLOCK("'0.0.0.0/0', 'except': ['172.16.0.0/12']")));
 	end();
@@ -518,10 +519,10 @@ TEST(many_ports)
 	    "{'podSelector': {}, 'ingress': [{'ports': [{'port': 80}, {'port': 443}, " list \
 	    "]}]}")
 	begin();
-	note(ADDR(1), ADDR(2), 80, true, NOW);
-	note(ADDR(1), ADDR(2), 443, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 443, true, NOW);
 	for (unsigned i = 0; i < 5000; i++)
-		note(ADDR(1), ADDR(2), 30000 + i * 7919 % 30000, true, NOW);
+		remember(ADDR(1), ADDR(2), 30000 + i * 7919 % 30000, true, NOW);
 	ATF_CHECK_EQ(FLOWS_GROUP_MAX, flows->n);
 	ATF_CHECK_STREQ(
 	    "harmless", verdict(PORTS("{'port': 30000, 'endPort': 60000}")));
@@ -538,10 +539,10 @@ TEST(refused_addresses)
 {
 	begin();
 	for (unsigned i = 0; i < 100; i++)
-		note(OUTSIDE(256 + i), ADDR(1), 80, false, NOW);
-	note(OUTSIDE(1), ADDR(1), 80, false, NOW);
-	note(OUTSIDE(1), ADDR(1), 80, true, NOW);
-	note(OUTSIDE(1), ADDR(1), 80, false, NOW);
+		remember(OUTSIDE(256 + i), ADDR(1), 80, false, NOW);
+	remember(OUTSIDE(1), ADDR(1), 80, false, NOW);
+	remember(OUTSIDE(1), ADDR(1), 80, true, NOW);
+	remember(OUTSIDE(1), ADDR(1), 80, false, NOW);
 	ATF_CHECK_EQ(1, count(NULL, "'198.18.0.1'"));
 	ATF_CHECK_STREQ("refused", verdict(DENY));
 	ATF_CHECK_STREQ("harmless", verdict(BLOCK("'198.18.0.0/24'")));
@@ -557,17 +558,17 @@ TEST(scan)
 	put_pod("a", "scanner", "scanner", 3);
 	put_pod("a", "quiet", "quiet", 4);
 	put_pod("c", "far", "far", 5);
-	note(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
 	for (unsigned i = 0; i < FLOWS_EACH_MAX / FLOWS_GROUP_MAX; i++) {
 		snprintf(name, sizeof(name), "w%u", i);
 		put_pod("b", name, name, 10 + i);
 		for (unsigned port = 1; port <= FLOWS_GROUP_MAX; port++)
-			note(ADDR(3), ADDR(10 + i), port, true, NOW);
+			remember(ADDR(3), ADDR(10 + i), port, true, NOW);
 	}
 	ATF_CHECK_EQ(1 + FLOWS_EACH_MAX, flows->n);
-	note(ADDR(4), ADDR(2), 80, false, NOW);
+	remember(ADDR(4), ADDR(2), 80, false, NOW);
 	ATF_CHECK_EQ(0, json_object_size(flows->losses));
-	note(ADDR(4), ADDR(5), 80, true, NOW);
+	remember(ADDR(4), ADDR(5), 80, true, NOW);
 	ATF_CHECK_STREQ("harmless", verdict(FROM("{'podSelector': {}}")));
 	ATF_CHECK_EQ(1,
 	    count(
@@ -604,11 +605,11 @@ TEST(too_large)
 	begin();
 	put_labelled("large", 3, 7000);
 	put_labelled("too-large", 4, 9000);
-	note(ADDR(3), ADDR(2), 1, true, NOW);
-	note(ADDR(4), ADDR(2), 1, true, NOW);
+	remember(ADDR(3), ADDR(2), 1, true, NOW);
+	remember(ADDR(4), ADDR(2), 1, true, NOW);
 	ATF_CHECK_EQ(1, count(NULL, "'Omitted':0,'Lost':1"));
 	for (struct flow flow = *RB_ROOT(&flows->all);
-	    (flow.end_port = ++flow.port) < TRIAL_BYTES_MAX / 6000;)
+	    (flow.end_port = ++flow.port) < FLOW_QUERY_BYTES_MAX / 6000;)
 		flows_put(flows, &flow, false);
 	ATF_CHECK_EQ(0, count(NULL, "'Omitted':0"));
 	end();
@@ -621,11 +622,11 @@ TEST(file)
 	FILE *out;
 
 	begin();
-	note(ADDR(1), ADDR(2), 80, true, NOW);
+	remember(ADDR(1), ADDR(2), 80, true, NOW);
 	for (unsigned i = 0; i < 20; i++)
-		note(ADDR(1), OUTSIDE(i), 443, i > 0, NOW - i);
+		remember(ADDR(1), OUTSIDE(i), 443, i > 0, NOW - i);
 	for (unsigned i = 0; i <= FLOWS_GROUP_MAX; i++)
-		note(ADDR(2), ADDR(1), 1000 + i, true, NOW);
+		remember(ADDR(2), ADDR(1), 1000 + i, true, NOW);
 	flows_lose(flows, 3, "x", "y", "x/web", NOW);
 	ATF_REQUIRE((out = open_memstream(&first, &len)) != NULL);
 	flows_save(flows, out);
@@ -673,7 +674,7 @@ TEST(older_file)
 	ATF_CHECK_STREQ("harmless", verdict(BLOCK("'0.0.0.0/0'")));
 	ATF_CHECK_STREQ("cannot tell", verdict(BLOCK("'198.18.0.0/15'")));
 	/* The same pods go on with the same flow. */
-	note(OUTSIDE(9), ADDR(1), 80, true, NOW);
+	remember(OUTSIDE(9), ADDR(1), 80, true, NOW);
 	ATF_CHECK_EQ(3, flows->n);
 	end();
 }

@@ -24,12 +24,12 @@ enum rules {
 
 static struct cluster *cluster;
 static struct compiler *compiler;
-static struct told *told;
+static struct fake_netcfg *applied;
 
 static void
 take(void *arg, uint32_t type, const void *data, size_t len)
 {
-	told_take(told, type, data, len);
+	fake_netcfg_take(applied, type, data, len);
 }
 
 static void
@@ -71,7 +71,7 @@ put_port(int index, const char *name, unsigned n, bool gone)
 	    port.namespace, name != NULL ? "x" : "", sizeof(port.namespace));
 	strlcpy(port.name, name != NULL ? name : "", sizeof(port.name));
 	ATF_REQUIRE(policy_valid(POLICY_PORT, &port, sizeof(port)));
-	ATF_REQUIRE(attached_put(cluster, &port));
+	ATF_REQUIRE(pod_ports_put(cluster, &port));
 }
 
 static enum rules
@@ -81,9 +81,11 @@ rules_of(uint32_t key)
 
 	compiler_run(compiler, &failed);
 	ATF_REQUIRE(!failed);
-	return told_admits(told, false, 1, key, IPPROTO_TCP, 81) ? OPEN
-	    : told_admits(told, false, 1, key, IPPROTO_TCP, 80)  ? SHUT
-								 : CLOSED;
+	return fake_netcfg_admits(applied, false, 1, key, IPPROTO_TCP, 81)
+	    ? OPEN
+	    : fake_netcfg_admits(applied, false, 1, key, IPPROTO_TCP, 80)
+	    ? SHUT
+	    : CLOSED;
 }
 
 static void
@@ -92,7 +94,7 @@ begin(void)
 	log_set_level(LOGLEVEL_ERROR);
 	ATF_REQUIRE((cluster = cluster_new("here")) != NULL);
 	ATF_REQUIRE((compiler = compiler_new(cluster, take, NULL)) != NULL);
-	told = told_new();
+	applied = fake_netcfg_new();
 	put(&namespaces_watch, json_pack("{s:{s:s}}", "metadata", "name", "x"));
 	put(&policies_watch,
 	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}, s:[{s:[{s:i}]}]}}",
@@ -106,7 +108,7 @@ end(void)
 {
 	compiler_free(compiler);
 	cluster_free(cluster);
-	told_free(told);
+	fake_netcfg_free(applied);
 }
 
 /* A pod that is ending keeps its rules, but does not lend them to a new one. */
@@ -118,12 +120,12 @@ TEST(leaving)
 	put_port(2, "a", 2, false);
 	ATF_CHECK_EQ(OPEN, rules_of(KEY(1)));
 	ATF_CHECK_EQ(CLOSED, rules_of(KEY(2)));
-	ATF_CHECK_EQ(0, told_known(told, KEY(2)));
+	ATF_CHECK_EQ(0, fake_netcfg_known(applied, KEY(2)));
 	delete (&pods_watch, "a");
 	put_pod("a", "shut", 0, false);
 	ATF_CHECK_EQ(OPEN, rules_of(KEY(1)));
 	ATF_CHECK_EQ(SHUT, rules_of(KEY(2)));
-	ATF_CHECK_EQ(1, told_known(told, KEY(2)));
+	ATF_CHECK_EQ(1, fake_netcfg_known(applied, KEY(2)));
 	end();
 }
 
@@ -147,7 +149,7 @@ TEST(finished_at_start)
 		"shut", "spec", "nodeName", "here", "status", "phase",
 		"Succeeded", "podIP", "10.32.0.1"));
 	for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++)
-		ATF_REQUIRE(attached_put(cluster, &ports[i]));
+		ATF_REQUIRE(pod_ports_put(cluster, &ports[i]));
 	ATF_CHECK_EQ(SHUT, rules_of(KEY(1)));
 	ATF_CHECK_EQ(SHUT, rules_of(KEY(2)));
 	ATF_CHECK_EQ(CLOSED, rules_of(KEY(3)));
@@ -158,7 +160,7 @@ TEST(finished_at_start)
 TEST(same_name)
 {
 	begin();
-	ATF_REQUIRE(cluster_place(cluster, "x", "a", ADDR(1), false));
+	ATF_REQUIRE(cluster_bind(cluster, "x", "a", ADDR(1), false));
 	put_pod("a", "shut", 1, false);
 	put_port(1, "a", 1, false);
 	ATF_CHECK_EQ(SHUT, rules_of(ADDR(1)));
@@ -198,7 +200,7 @@ TEST(no_record)
 	put_pod("a", "shut", 1, false);
 	put_pod("b", "free", 2, false);
 	put_port(1, NULL, 1, false);
-	ATF_REQUIRE(attached_put(cluster, &port));
+	ATF_REQUIRE(pod_ports_put(cluster, &port));
 	ATF_CHECK_EQ(SHUT, rules_of(ADDR(1)));
 	delete (&pods_watch, "a");
 	ATF_CHECK_EQ(SHUT, rules_of(KEY(1)));
@@ -214,7 +216,7 @@ TEST(long_name)
 	begin();
 	put_pod(name, "shut", 0, false);
 	put_port(1, name, 1, false);
-	ATF_REQUIRE(cluster_place(cluster, "x", name, ADDR(1), false));
+	ATF_REQUIRE(cluster_bind(cluster, "x", name, ADDR(1), false));
 	ATF_CHECK_EQ(SHUT, rules_of(KEY(1)));
 	end();
 }
@@ -233,12 +235,13 @@ TEST(namespace_deleted)
 	ATF_CHECK_EQ(OPEN, rules_of(KEY(1)));
 	ATF_CHECK_EQ(1, cluster->nnamespaces);
 	/* The port goes while netcfg restarts. */
-	attached_doubt(cluster);
-	attached_sweep(cluster);
+	pod_ports_mark_stale(cluster);
+	pod_ports_sweep(cluster);
 	ATF_CHECK_EQ(OPEN, rules_of(KEY(1)));
 	ATF_CHECK_EQ(0, cluster->nnamespaces);
 	ATF_CHECK(RB_EMPTY(&cluster->addresses));
-	ATF_CHECK_EQ(0, told_pods(told) + told_chains(told));
+	ATF_CHECK_EQ(
+	    0, fake_netcfg_pods(applied) + fake_netcfg_chains(applied));
 	end();
 }
 

@@ -21,7 +21,7 @@
 static struct {
 	struct cluster *cluster;
 	struct compiler *compiler;
-	struct told *told;
+	struct fake_netcfg *applied;
 	struct mirror *mirror; /* has the limits of netcfg */
 } it;
 
@@ -30,7 +30,7 @@ it_send(void *arg, uint32_t type, const void *data, size_t len)
 {
 	const struct policy_begin *change = data;
 
-	told_take(it.told, type, data, len);
+	fake_netcfg_take(it.applied, type, data, len);
 	if (type == POLICY_BEGIN && change->whole) {
 		mirror_free(it.mirror);
 		it.mirror = mirror_new();
@@ -46,7 +46,7 @@ begin(void)
 	it.cluster = cluster_new("here");
 	ATF_REQUIRE(it.cluster != NULL);
 	it.compiler = compiler_new(it.cluster, it_send, NULL);
-	it.told = told_new();
+	it.applied = fake_netcfg_new();
 	ATF_REQUIRE(it.compiler != NULL);
 }
 
@@ -55,7 +55,7 @@ end(void)
 {
 	compiler_free(it.compiler);
 	cluster_free(it.cluster);
-	told_free(it.told);
+	fake_netcfg_free(it.applied);
 	mirror_free(it.mirror);
 	it.mirror = NULL;
 }
@@ -129,24 +129,24 @@ compile(void)
 }
 
 /* Reads "namespace/name" or an address. */
-static struct party
-party(const char *text)
+static struct conn_end
+conn_end(const char *text)
 {
-	struct party party = {0};
+	struct conn_end conn_end = {0};
 	char namespace[64];
 	const char *slash = strchr(text, '/');
 
 	if (slash == NULL) {
-		ATF_REQUIRE(ipv4_parse(text, &party.addr));
-		party.pod = cluster_pod_at(it.cluster, party.addr);
-		return party;
+		ATF_REQUIRE(ipv4_parse(text, &conn_end.addr));
+		conn_end.pod = cluster_pod_at(it.cluster, conn_end.addr);
+		return conn_end;
 	}
 	snprintf(
 	    namespace, sizeof(namespace), "%.*s", (int)(slash - text), text);
-	party.pod = cluster_pod(it.cluster, namespace, slash + 1);
-	ATF_REQUIRE_MSG(party.pod != NULL, "no pod %s", text);
-	party.addr = party.pod->addr;
-	return party;
+	conn_end.pod = cluster_pod(it.cluster, namespace, slash + 1);
+	ATF_REQUIRE_MSG(conn_end.pod != NULL, "no pod %s", text);
+	conn_end.addr = conn_end.pod->addr;
+	return conn_end;
 }
 
 /*
@@ -159,7 +159,7 @@ passes(const char *text)
 {
 	char copy[256], *server, *port, *protocol;
 	struct connection connection = {.protocol = IPPROTO_TCP};
-	bool told[DIRECTIONS];
+	bool applied[DIRECTIONS];
 
 	strlcpy(copy, text, sizeof(copy));
 	server = strchr(copy, '>');
@@ -173,12 +173,12 @@ passes(const char *text)
 						    : IPPROTO_ICMP;
 	}
 	connection.port = (uint16_t)atoi(port);
-	connection.client = party(copy);
-	connection.server = party(server);
+	connection.client = conn_end(copy);
+	connection.server = conn_end(server);
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		enum verdict verdict = verdict_side(&connection, i).verdict;
 
-		told[i] = told_admits(it.told, i == EGRESS,
+		applied[i] = fake_netcfg_admits(it.applied, i == EGRESS,
 		    connection.client.addr, connection.server.addr,
 		    connection.protocol, connection.port);
 		/*
@@ -186,10 +186,10 @@ passes(const char *text)
 		 * with its own node, although no rule admits them.
 		 */
 		if (verdict == VERDICT_ITSELF || verdict == VERDICT_OWN_NODE)
-			told[i] = true;
-		ATF_CHECK_MSG(told[i] == (verdict != VERDICT_REFUSED),
+			applied[i] = true;
+		ATF_CHECK_MSG(applied[i] == (verdict != VERDICT_REFUSED),
 		    "%s: %s: netcfg was told %d", text,
-		    i == EGRESS ? "egress" : "ingress", told[i]);
+		    i == EGRESS ? "egress" : "ingress", applied[i]);
 	}
 	return verdict_passes(&connection);
 }
@@ -238,23 +238,23 @@ make_world(void)
 	}
 }
 
-static struct ctl_opinion opinions[DIRECTIONS];
+static struct ctl_end_verdict end_verdicts[DIRECTIONS];
 static size_t selecting;
 
 static void
 on_row(void *arg, uint32_t type, const void *row, size_t len)
 {
-	const struct ctl_opinion *opinion = row;
+	const struct ctl_end_verdict *side = row;
 
 	ATF_REQUIRE(ctl_valid(type, row, len));
 	if (type == CTL_SELECTING)
 		selecting++;
 	else
-		opinions[opinion->ingress ? INGRESS : EGRESS] = *opinion;
+		end_verdicts[side->ingress ? INGRESS : EGRESS] = *side;
 }
 
 static enum cause
-ask(const char *client, const char *server)
+request(const char *client, const char *server)
 {
 	struct ctl_explain question = {.port = 80, .protocol = IPPROTO_TCP};
 	struct reason why;

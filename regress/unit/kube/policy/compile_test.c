@@ -6,10 +6,10 @@
 
 /* Returns true if netcfg lets the client connect to the server. */
 static bool
-told(const char *client, const char *server)
+applied(const char *client, const char *server)
 {
-	return told_admits(it.told, false, party(client).addr,
-	    party(server).addr, IPPROTO_TCP, 80);
+	return fake_netcfg_admits(it.applied, false, conn_end(client).addr,
+	    conn_end(server).addr, IPPROTO_TCP, 80);
 }
 
 /* netcfg is told only what changes for the pods on this node. */
@@ -22,28 +22,28 @@ TEST(small_changes)
 	put_policy(
 	    "x", "p", "'ingress': [{'from': [{'namespaceSelector': {}}]}]");
 	compile();
-	ATF_CHECK_EQ(1, told_sets(it.told));
-	ATF_CHECK_EQ(1, told_chains(it.told));
-	ATF_CHECK_EQ(3, told_pods(it.told));
-	before = told_serial(it.told);
+	ATF_CHECK_EQ(1, fake_netcfg_sets(it.applied));
+	ATF_CHECK_EQ(1, fake_netcfg_chains(it.applied));
+	ATF_CHECK_EQ(3, fake_netcfg_pods(it.applied));
+	before = fake_netcfg_serial(it.applied);
 	/* Changes that have no effect on this node's pods are not sent. */
 	put_pod("x", "a", "10.32.0.1", "'app': 'a', 'other': 'label'", "");
 	put_policy(
 	    "x", "same", "'ingress': [{'from': [{'namespaceSelector': {}}]}]");
 	put_namespace("q", "");
 	compile();
-	ATF_CHECK_EQ(before, told_serial(it.told));
+	ATF_CHECK_EQ(before, fake_netcfg_serial(it.applied));
 	/* Policies share sets of addresses, even across namespaces. */
 	put_policy("y", "p",
 	    "'ingress': [{'from': [{'namespaceSelector': {}}], 'ports': [{"
 	    "'port': 1}]}]");
 	compile();
-	ATF_CHECK_EQ(1, told_sets(it.told));
-	ATF_CHECK_EQ(2, told_chains(it.told));
+	ATF_CHECK_EQ(1, fake_netcfg_sets(it.applied));
+	ATF_CHECK_EQ(2, fake_netcfg_chains(it.applied));
 	compiler_restart(it.compiler);
 	compile();
-	ATF_CHECK_EQ(1, told_sets(it.told));
-	ATF_CHECK_EQ(6, told_pods(it.told));
+	ATF_CHECK_EQ(1, fake_netcfg_sets(it.applied));
+	ATF_CHECK_EQ(6, fake_netcfg_pods(it.applied));
 	end();
 }
 
@@ -152,16 +152,18 @@ TEST(no_room)
 	for (int i = 0; i < 2; i++) {
 		compile();
 		ATF_CHECK_STREQ("z", compiler_refused(it.compiler, names, 64));
-		ATF_CHECK(!told("9.0.0.3", "z/a"));
-		ATF_CHECK(!told("9.0.0.3", "z/b"));
-		ATF_CHECK(told("9.0.0.1", "x/a"));
-		ATF_CHECK(told("9.39.15.2", "y/a"));
-		ATF_CHECK(!told("9.0.0.2", "x/a"));
-		ATF_CHECK_EQ(CAUSE_NONE, ask("9.0.0.3", "z/a"));
-		ATF_CHECK_EQ(CTL_VERDICT_NO_ROOM, opinions[INGRESS].verdict);
-		ATF_CHECK_STREQ("", opinions[INGRESS].policy);
-		ATF_CHECK_EQ(CAUSE_NONE, ask("9.0.0.1", "x/a"));
-		ATF_CHECK_EQ(CTL_VERDICT_ADMITTED, opinions[INGRESS].verdict);
+		ATF_CHECK(!applied("9.0.0.3", "z/a"));
+		ATF_CHECK(!applied("9.0.0.3", "z/b"));
+		ATF_CHECK(applied("9.0.0.1", "x/a"));
+		ATF_CHECK(applied("9.39.15.2", "y/a"));
+		ATF_CHECK(!applied("9.0.0.2", "x/a"));
+		ATF_CHECK_EQ(CAUSE_NONE, request("9.0.0.3", "z/a"));
+		ATF_CHECK_EQ(
+		    CTL_VERDICT_NO_ROOM, end_verdicts[INGRESS].verdict);
+		ATF_CHECK_STREQ("", end_verdicts[INGRESS].policy);
+		ATF_CHECK_EQ(CAUSE_NONE, request("9.0.0.1", "x/a"));
+		ATF_CHECK_EQ(
+		    CTL_VERDICT_ADMITTED, end_verdicts[INGRESS].verdict);
 		/* The result is the same if all is sent again. */
 		compiler_restart(it.compiler);
 	}
@@ -171,28 +173,28 @@ TEST(no_room)
 	    "'ingress': [{'from': [{'ipBlock': {'cidr':"
 	    "'9.0.0.2/32'}}]}]");
 	compile();
-	ATF_CHECK(told("9.0.0.2", "x/a"));
-	ATF_CHECK(!told("9.0.0.1", "x/a"));
+	ATF_CHECK(applied("9.0.0.2", "x/a"));
+	ATF_CHECK(!applied("9.0.0.1", "x/a"));
 	/* Each of the two fits, but not both, so the larger one is refused. */
 	put_large_policy("z", 9000);
 	compile();
 	ATF_CHECK_STREQ("y", compiler_refused(it.compiler, names, 64));
-	ATF_CHECK(!told("9.0.0.2", "y/a"));
-	ATF_CHECK(told("9.0.0.3", "z/a"));
-	ATF_CHECK(told("9.0.0.2", "x/a"));
+	ATF_CHECK(!applied("9.0.0.2", "y/a"));
+	ATF_CHECK(applied("9.0.0.3", "z/a"));
+	ATF_CHECK(applied("9.0.0.2", "x/a"));
 	put_large_policy("z", 3000);
 	compile();
-	ATF_CHECK(told("9.0.0.3", "z/a"));
-	ATF_CHECK(!told("9.0.0.2", "z/a"));
+	ATF_CHECK(applied("9.0.0.3", "z/a"));
+	ATF_CHECK(!applied("9.0.0.2", "z/a"));
 	/* The other namespace gets its room when all is sent again. */
 	compiler_restart(it.compiler);
 	compile();
 	ATF_CHECK_STREQ("", compiler_refused(it.compiler, names, 64));
-	ATF_CHECK(told("9.0.0.2", "y/a"));
+	ATF_CHECK(applied("9.0.0.2", "y/a"));
 	put_many_rows("z");
 	compile();
 	ATF_CHECK_STREQ("z", compiler_refused(it.compiler, names, 64));
-	ATF_CHECK(told("9.0.0.2", "y/a"));
+	ATF_CHECK(applied("9.0.0.2", "y/a"));
 	end();
 }
 
@@ -338,16 +340,17 @@ compare(unsigned seed)
 			const struct pod *own = d == EGRESS
 			    ? connection.client.pod
 			    : connection.server.pod;
-			bool told, want;
+			bool applied, want;
 
 			if (own == NULL || client == server)
 				continue;
-			told = told_admits(it.told, d == EGRESS, addrs[0],
-			    addrs[1], connection.protocol, connection.port);
+			applied = fake_netcfg_admits(it.applied, d == EGRESS,
+			    addrs[0], addrs[1], connection.protocol,
+			    connection.port);
 			want = !pod_is_ours(it.cluster, own) ||
 			    verdict_side(&connection, d).verdict !=
 				VERDICT_REFUSED;
-			ATF_REQUIRE_MSG(told == want,
+			ATF_REQUIRE_MSG(applied == want,
 			    "seed %u: %s of %u > %u:%u/%u", seed,
 			    d == EGRESS ? "egress" : "ingress", client, server,
 			    connection.port, connection.protocol);
@@ -374,18 +377,18 @@ TEST(random_changes)
 			compare(seed);
 		}
 		/* If netcfg restarts, it is sent the same rules again. */
-		sets = told_sets(it.told);
-		chains = told_chains(it.told);
-		pods = told_pods(it.told);
-		members = told_members(it.told);
+		sets = fake_netcfg_sets(it.applied);
+		chains = fake_netcfg_chains(it.applied);
+		pods = fake_netcfg_pods(it.applied);
+		members = fake_netcfg_members(it.applied);
 		compiler_restart(it.compiler);
 		compile();
 		compare(seed);
-		ATF_CHECK_EQ(sets, told_sets(it.told));
-		ATF_CHECK_EQ(chains, told_chains(it.told));
-		ATF_CHECK_EQ(pods, told_pods(it.told));
+		ATF_CHECK_EQ(sets, fake_netcfg_sets(it.applied));
+		ATF_CHECK_EQ(chains, fake_netcfg_chains(it.applied));
+		ATF_CHECK_EQ(pods, fake_netcfg_pods(it.applied));
 		ATF_CHECK_EQ(pods, compiler_isolated(it.compiler));
-		ATF_CHECK_EQ(members, told_members(it.told));
+		ATF_CHECK_EQ(members, fake_netcfg_members(it.applied));
 		end();
 	}
 }

@@ -29,7 +29,7 @@ TEST(changes)
 	ATF_CHECK_EQ(0, rig.serial);
 	rig_pass(ENFORCE_GATHER_MS / 2);
 	ATF_CHECK(rig.serial != 0);
-	ATF_CHECK_EQ(2, told_pods(rig.told));
+	ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 	/* The next change waits until netcfg has answered. */
 	before = rig.messages;
 	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
@@ -37,7 +37,7 @@ TEST(changes)
 	ATF_CHECK_EQ(before, rig.messages);
 	rig_result(0);
 	rig_pass(1);
-	ATF_CHECK_EQ(0, told_pods(rig.told));
+	ATF_CHECK_EQ(0, fake_netcfg_pods(rig.applied));
 	rig_result(0);
 	/* If a list is read again, objects that it lacks are removed. */
 	rig_event(ENFORCER_POLICIES, EVENT("ADDED", POLICY("q")));
@@ -47,7 +47,7 @@ TEST(changes)
 	rig_pass(2000);
 	rig_answer(ENFORCER_PODS, 200, LIST(POD("d", "10.32.0.4")));
 	rig_pass(100);
-	ATF_CHECK_EQ(1, told_pods(rig.told));
+	ATF_CHECK_EQ(1, fake_netcfg_pods(rig.applied));
 	rig_end();
 }
 
@@ -107,12 +107,12 @@ TEST(refused)
 		rig_result(ENOSPC);
 		ATF_CHECK_EQ(CTL_NETPOL_REFUSED, rig_state());
 		/* A new pod must not make the next attempt come earlier. */
-		enforcer_place(rig.enforcer, 1, &pod, rig.now);
+		enforcer_bind(rig.enforcer, 1, &pod, rig.now);
 		rig_pass((delay > 60000 ? 60000 : delay) - 10);
 		ATF_CHECK_EQ(0, rig.serial);
 		rig_pass(20);
 		ATF_REQUIRE(rig.serial != 0);
-		ATF_CHECK_EQ(2, told_pods(rig.told));
+		ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 	}
 	rig_result(0);
 	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
@@ -151,7 +151,7 @@ TEST(netcfg_restarts)
 	rig.full = false;
 	enforcer_drained(rig.enforcer);
 	ATF_CHECK(rig.serial != 0);
-	ATF_CHECK_EQ(1, told_pods(rig.told));
+	ATF_CHECK_EQ(1, fake_netcfg_pods(rig.applied));
 	rig_end();
 }
 
@@ -179,14 +179,14 @@ TEST(forbidden)
 	ATF_CHECK_EQ(1, rig.forbidden);
 	ATF_CHECK_EQ(CTL_NETPOL_FORBIDDEN, rig_state());
 	/*
-	 * The answer to enforcer_place() normally waits until the rules for the
+	 * The answer to enforcer_bind() normally waits until the rules for the
 	 * new pod are in force. But the kube process cannot read the policies,
 	 * so there will be no rules. The answer must come at once, and say that
 	 * no rules are in force.
 	 */
-	enforcer_place(rig.enforcer, 7, &pod, rig.now);
-	ATF_CHECK_EQ(7, rig.placed);
-	ATF_CHECK(!rig.placed_done);
+	enforcer_bind(rig.enforcer, 7, &pod, rig.now);
+	ATF_CHECK_EQ(7, rig.bound);
+	ATF_CHECK(!rig.bound_done);
 	rig_read_lists();
 	rig_result(0);
 	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
@@ -197,7 +197,7 @@ TEST(forbidden)
 	rig_answer(ENFORCER_PODS, 403, "");
 	rig_pass(60000);
 	ATF_CHECK_EQ(1, rig.forbidden);
-	ATF_CHECK_EQ(2, told_pods(rig.told));
+	ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 	rig_end();
 }
 
@@ -213,33 +213,33 @@ TEST(pod_is_awaited)
 	rig_begin();
 	rig_read_lists();
 	rig_result(0);
-	enforcer_place(rig.enforcer, 7, &pod, rig.now);
+	enforcer_bind(rig.enforcer, 7, &pod, rig.now);
 	rig_pass(100);
-	ATF_CHECK_EQ(0, rig.placed);
+	ATF_CHECK_EQ(0, rig.bound);
 	rig_event(ENFORCER_PODS, EVENT("ADDED", POD("new", "")));
 	rig_pass(100);
-	ATF_CHECK_EQ(3, told_pods(rig.told));
-	ATF_CHECK_EQ_MSG(0, rig.placed, "netcfg has not answered yet");
+	ATF_CHECK_EQ(3, fake_netcfg_pods(rig.applied));
+	ATF_CHECK_EQ_MSG(0, rig.bound, "netcfg has not answered yet");
 	rig_result(0);
-	ATF_CHECK_EQ(7, rig.placed);
-	ATF_CHECK(rig.placed_done);
+	ATF_CHECK_EQ(7, rig.bound);
+	ATF_CHECK(rig.bound_done);
 	pod.gone = 1;
-	enforcer_place(rig.enforcer, 8, &pod, rig.now);
+	enforcer_bind(rig.enforcer, 8, &pod, rig.now);
 	rig_pass(100);
 	rig_result(0);
-	ATF_CHECK_EQ(8, rig.placed);
-	ATF_CHECK_EQ(2, told_pods(rig.told));
+	ATF_CHECK_EQ(8, rig.bound);
+	ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 	/* The pod is gone already, so there is nothing to change. */
-	enforcer_place(rig.enforcer, 9, &pod, rig.now);
+	enforcer_bind(rig.enforcer, 9, &pod, rig.now);
 	rig_pass(100);
-	ATF_CHECK_EQ(9, rig.placed);
+	ATF_CHECK_EQ(9, rig.bound);
 	/* The API server never reports this pod. */
 	strlcpy(pod.name, "never", sizeof(pod.name));
 	pod.gone = 0;
-	enforcer_place(rig.enforcer, 10, &pod, rig.now);
-	rig_pass(ENFORCE_PLACE_MS + 1);
-	ATF_CHECK_EQ(10, rig.placed);
-	ATF_CHECK(!rig.placed_done);
+	enforcer_bind(rig.enforcer, 10, &pod, rig.now);
+	rig_pass(ENFORCE_BIND_MS + 1);
+	ATF_CHECK_EQ(10, rig.bound);
+	ATF_CHECK(!rig.bound_done);
 	rig_end();
 }
 
@@ -373,14 +373,14 @@ TEST(unlisted)
 	rig_read_lists();
 	rig_result(0);
 	for (pod.gone = 0; pod.gone < 2; pod.gone++) {
-		enforcer_place(rig.enforcer, 1, &pod, rig.now);
+		enforcer_bind(rig.enforcer, 1, &pod, rig.now);
 		ATF_CHECK_STREQ("", unknown_pod());
-		rig_pass(ENFORCE_PLACE_MS);
+		rig_pass(ENFORCE_BIND_MS);
 		ATF_CHECK_STREQ(pod.gone ? "" : "x/static", unknown_pod());
 	}
 	pod.gone = 0;
-	enforcer_place(rig.enforcer, 1, &pod, rig.now);
-	rig_pass(ENFORCE_PLACE_MS);
+	enforcer_bind(rig.enforcer, 1, &pod, rig.now);
+	rig_pass(ENFORCE_BIND_MS);
 	rig_event(ENFORCER_PODS, EVENT("ADDED", POD("static", "")));
 	rig_event(ENFORCER_PODS, EVENT("DELETED", POD("static", "")));
 	ATF_CHECK_STREQ("", unknown_pod());
@@ -406,7 +406,7 @@ TEST(huge_policy)
 	rig_event(ENFORCER_POLICIES, filler);
 	rig_event(ENFORCER_POLICIES, "]}}}\n");
 	rig_pass(100);
-	ATF_CHECK_EQ(2, told_pods(rig.told));
+	ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 	ATF_CHECK_EQ(CTL_NETPOL_INCOMPLETE, rig_state());
 	enforcer_warn(rig.enforcer, &stuck, &ignored, &unknown);
 	ATF_CHECK(strstr(ignored.detail, "\tx/p\t") != NULL);
@@ -416,7 +416,7 @@ TEST(huge_policy)
 	rig_pass(100);
 	rig_answer(ENFORCER_POLICIES, 200, LIST(""));
 	rig_pass(100);
-	ATF_CHECK_EQ(0, told_pods(rig.told));
+	ATF_CHECK_EQ(0, fake_netcfg_pods(rig.applied));
 	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
 	rig_end();
 }
@@ -438,7 +438,7 @@ TEST(huge_pod)
 		rig_event(ENFORCER_PODS,
 		    "\"}],\"nodeName\":\"here\"},\"status\":{\"podIP\":\"10.32.0.1\"}}}\n");
 		rig_pass(100);
-		ATF_CHECK_EQ(2, told_pods(rig.told));
+		ATF_CHECK_EQ(2, fake_netcfg_pods(rig.applied));
 		if (rig.serial != 0)
 			rig_result(0);
 		ATF_CHECK(less > 0 || rig_state() == CTL_NETPOL_INCOMPLETE);

@@ -35,24 +35,24 @@ TEST(scope)
 
 	rig_event(ENFORCER_POLICIES, EVENT("ADDED", POLICY("p")));
 	rig_pass(100);
-	ATF_CHECK_EQ(1, told_pods(rig.told));
+	ATF_CHECK_EQ(1, fake_netcfg_pods(rig.applied));
 	rig_result(0);
 	ATF_CHECK(!asks_for_ours() && rig_state() == CTL_NETPOL_INCOMPLETE);
 	ATF_CHECK(strstr(rig.path[ENFORCER_PODS], "resourceVersion") == NULL);
 	/* A new pod's containers would not reach their peers yet. */
-	enforcer_place(rig.enforcer, 7,
+	enforcer_bind(rig.enforcer, 7,
 	    &(struct ctl_pod){
 		.namespace = "x", .name = "a", .addr = 0x0a200001},
 	    rig.now);
 	rig_pass(100);
 	if (rig.serial != 0)
 		rig_result(0);
-	ATF_CHECK_EQ(0, rig.placed);
+	ATF_CHECK_EQ(0, rig.bound);
 	rig_answer(ENFORCER_PODS, 200, ours);
 	rig_pass(100);
 	if (rig.serial != 0)
 		rig_result(0);
-	ATF_CHECK(rig.placed == 7 && rig_state() == CTL_NETPOL_ENFORCED);
+	ATF_CHECK(rig.bound == 7 && rig_state() == CTL_NETPOL_ENFORCED);
 
 	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
 	rig_pass(100);
@@ -65,7 +65,7 @@ TEST(scope)
 	/* A policy comes while the shorter list is on its way. */
 	rig_event(ENFORCER_POLICIES, EVENT("ADDED", POLICY("q")));
 	rig_pass(100);
-	ATF_CHECK(!asks_for_ours() && told_pods(rig.told) == 1);
+	ATF_CHECK(!asks_for_ours() && fake_netcfg_pods(rig.applied) == 1);
 	rig_end();
 }
 
@@ -159,7 +159,7 @@ answer_tiers(unsigned status, const char *text)
 	rig_pass(100);
 	if (rig.serial != 0)
 		rig_result(0);
-	return told_pods(rig.told);
+	return fake_netcfg_pods(rig.applied);
 }
 
 /* The kind comes later, a server denies it by mistake, and then it goes. */
@@ -175,7 +175,7 @@ TEST(tiers_come_and_go)
 	for (int i = 0; i < 2; i++) {
 		ATF_CHECK_EQ(1, answer_tiers(404, ""));
 		ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
-		rig_pass(WATCH_LACK_MS);
+		rig_pass(WATCH_ABSENT_MS);
 	}
 	/* Losing the right does not remove them. */
 	for (int i = 0; i < 6; i++)
@@ -183,7 +183,7 @@ TEST(tiers_come_and_go)
 	ATF_CHECK(rig_outdated_since() != 0);
 	ATF_CHECK_EQ(1, answer_tiers(404, ""));
 	for (since = rig.now; answer_tiers(404, "") == 1;)
-		ATF_REQUIRE(rig.now < since + WATCH_LACK_MS);
+		ATF_REQUIRE(rig.now < since + WATCH_ABSENT_MS);
 	ATF_CHECK_EQ(0, rig_outdated_since());
 	rig_end();
 }
@@ -197,8 +197,8 @@ TEST(tiers_expected)
 		begin_tiers(true);
 		for (since = rig.now; rig.messages == 0;
 		    answer_tiers(status, ""))
-			ATF_REQUIRE(rig.now < since + 3 * WATCH_LACK_MS);
-		ATF_CHECK(rig.now >= since + WATCH_LACK_MS);
+			ATF_REQUIRE(rig.now < since + 3 * WATCH_ABSENT_MS);
+		ATF_CHECK(rig.now >= since + WATCH_ABSENT_MS);
 		rig_end();
 	}
 }
@@ -238,7 +238,7 @@ TEST(tiers_await_pods)
 	ATF_CHECK(!asks_for_ours() && rig.messages == 0);
 	rig_answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
 	rig_pass(100);
-	ATF_CHECK_EQ(1, told_pods(rig.told));
+	ATF_CHECK_EQ(1, fake_netcfg_pods(rig.applied));
 	rig_end();
 }
 
@@ -254,7 +254,7 @@ TEST(tiers_await_nodes)
 	nodes_end(nodes);
 	enforcer_set_nodes(rig.enforcer, nodes, rig.now);
 	rig_pass(100);
-	ATF_CHECK_EQ(1, told_pods(rig.told));
+	ATF_CHECK_EQ(1, fake_netcfg_pods(rig.applied));
 	rig_end();
 	nodes_free(nodes);
 }

@@ -71,19 +71,19 @@ begin(void)
 }
 
 static struct {
-	struct ctl_opinion opinions[2];
+	struct ctl_end_verdict end_verdicts[2];
 	struct ctl_decider last;
 	struct reason why;
 } said;
 
 static void
-note_row(void *arg, uint32_t type, const void *row, size_t len)
+record_row(void *arg, uint32_t type, const void *row, size_t len)
 {
-	const struct ctl_opinion *opinion = row;
+	const struct ctl_end_verdict *side = row;
 
 	ATF_REQUIRE(ctl_valid(type, row, len));
-	if (type == CTL_OPINION)
-		said.opinions[opinion->ingress] = *opinion;
+	if (type == CTL_END_VERDICT)
+		said.end_verdicts[side->ingress] = *side;
 	else if (type == CTL_DECIDER)
 		memcpy(&said.last, row, len);
 }
@@ -97,8 +97,8 @@ ask(const char *server, uint16_t port)
 
 	memset(&said, 0, sizeof(said));
 	strlcpy(question.server, server, sizeof(question.server));
-	explain(cluster, &question, note_row, NULL, &said.why);
-	return (enum ctl_verdict)said.opinions[0].verdict;
+	explain(cluster, &question, record_row, NULL, &said.why);
+	return (enum ctl_verdict)said.end_verdicts[0].verdict;
 }
 
 /* Returns the name of the policy that decides. */
@@ -106,7 +106,7 @@ static const char *
 decides(enum ctl_verdict verdict)
 {
 	ATF_CHECK_EQ(verdict, ask("y/b", 80));
-	return said.opinions[0].policy;
+	return said.end_verdicts[0].policy;
 }
 
 TEST(order)
@@ -129,7 +129,7 @@ TEST(order)
 	ATF_CHECK_STREQ("x/p", decides(CTL_VERDICT_ADMITTED));
 	ATF_CHECK(said.last.action == CTL_PASS && said.last.rule == 2);
 	ATF_CHECK_STREQ("on", said.last.name);
-	ATF_CHECK(tiers_doubted(cluster) == NULL);
+	ATF_CHECK(tiers_unsupported(cluster) == NULL);
 }
 
 /* Each of these is the rest of a rule, after its action. */
@@ -173,17 +173,17 @@ TEST(unknown_rules)
 		ATF_CHECK_MSG(ask("y/b", 80) ==
 			    (i % 3 == 0 ? CTL_VERDICT_NO_POLICY
 					: CTL_VERDICT_DENIED) &&
-			tiers_doubted(cluster) != NULL,
+			tiers_unsupported(cluster) != NULL,
 		    "%s", rule);
 	}
 	put_policy(
 	    "p", "Admin", 1, ALL, RULE("Log", "{'networks':['10.9.0.0/16']}"));
 	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("192.0.2.1", 80));
-	ATF_CHECK(said.last.doubt);
+	ATF_CHECK(said.last.uncertain);
 	put(&tiers_watch, cluster,
 	    "{'metadata':{'name':'p'},'spec':{'tier':'Admin','priority':1,'subject':" ALL
 	    ",'ingress':[{'action':'Accept','from':[{'networks':['0.0.0.0/0']}]}]}}");
-	ATF_CHECK(tiers_doubted(cluster) != NULL);
+	ATF_CHECK(tiers_unsupported(cluster) != NULL);
 	/* The kubelet's probes go on, although everybody else is denied. */
 	put(&tiers_watch, cluster,
 	    "{'metadata':{'name':'p'},'spec':{'tier':'Admin','priority':1,'subject':" ALL
@@ -191,10 +191,10 @@ TEST(unknown_rules)
 	put(&pods_watch, cluster,
 	    "{'metadata':{'namespace':'x','name':'node'},'spec':{'nodeName':'here','hostNetwork':true},'status':{'podIP':'10.77.0.1'}}");
 	ask("y/b", 80);
-	ATF_CHECK_EQ(CTL_VERDICT_DENIED, said.opinions[1].verdict);
-	explain(cluster, &(struct ctl_explain){"x/node", "y/b"}, note_row, NULL,
-	    &said.why);
-	ATF_CHECK_EQ(CTL_VERDICT_OWN_NODE, said.opinions[1].verdict);
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, said.end_verdicts[1].verdict);
+	explain(cluster, &(struct ctl_explain){"x/node", "y/b"}, record_row,
+	    NULL, &said.why);
+	ATF_CHECK_EQ(CTL_VERDICT_OWN_NODE, said.end_verdicts[1].verdict);
 }
 
 #define LABELLED "{'pods':{'podSelector':{'matchLabels':{'k':'v'}}}}"
@@ -202,7 +202,7 @@ TEST(unknown_rules)
 
 /* A policy that may apply accepts nothing, and denies in place of a Pass. */
 static void
-check_doubt(const char *tier, const char *subject, const char *peer)
+check_probe(const char *tier, const char *subject, const char *peer)
 {
 	static const char *const actions[] = {"Accept", "Deny", "Pass"};
 	char rule[256];
@@ -221,22 +221,22 @@ check_doubt(const char *tier, const char *subject, const char *peer)
 TEST(unknown_subjects_and_labels)
 {
 	begin();
-	check_doubt("Admin", "{'serviceAccounts':{}}", ALL);
-	check_doubt("Platform", ALL, ALL);
-	ATF_CHECK_STREQ("p", tiers_doubted(cluster));
+	check_probe("Admin", "{'serviceAccounts':{}}", ALL);
+	check_probe("Platform", ALL, ALL);
+	ATF_CHECK_STREQ("p", tiers_unsupported(cluster));
 	put(&tiers_watch, cluster,
 	    "{'metadata':{'name':'p'},'spec':{'tier':'Admin','subject':" ALL
 	    ",'egress':[" RULE("Accept", ALL) "]}}");
 	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("y/b", 80));
 	put_pod("x", "a", 1, "false");
-	check_doubt("Admin", LABELLED, ALL);
+	check_probe("Admin", LABELLED, ALL);
 	put_pod("y", "b", 2, "false");
-	check_doubt("Baseline", ALL, LABELLED);
+	check_probe("Baseline", ALL, LABELLED);
 	put(&namespaces_watch, cluster, "{'metadata':{'name':'y','labels':7}}");
-	check_doubt("Admin", ALL, OWNED);
+	check_probe("Admin", ALL, OWNED);
 	namespaces_watch.begin(cluster);
 	namespaces_watch.end(cluster);
-	check_doubt("Admin", OWNED, ALL);
+	check_probe("Admin", OWNED, ALL);
 }
 
 static void
@@ -278,8 +278,8 @@ TEST(nodes_ipv6)
 	struct nodes *nodes = nodes_new("here");
 
 	begin();
-	cluster->twins = (struct twins){0x0a200000, 12};
-	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &cluster->twins.prefix));
+	cluster->ip6map = (struct ip6map){0x0a200000, 12};
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &cluster->ip6map.prefix));
 	put_policy("p", "Admin", 1, ALL,
 	    RULE("Deny", "{'nodes':{'matchLabels':{'k':'v'}}}"));
 	put_node(nodes, "{'k':'v'}");
@@ -316,7 +316,7 @@ TEST(too_many)
 static struct policy_rules egress;
 
 static void
-note_rules(void *arg, uint32_t type, const void *data, size_t len)
+record_rules(void *arg, uint32_t type, const void *data, size_t len)
 {
 	const struct policy_rules *rules = data;
 
@@ -346,7 +346,7 @@ TEST(no_room)
 	    "x", "name", "large", "spec", "egress", rules);
 	policies_watch.put(cluster, policy);
 	json_decref(policy);
-	compiler = compiler_new(cluster, note_rules, NULL);
+	compiler = compiler_new(cluster, record_rules, NULL);
 	ATF_REQUIRE(compiler_run(compiler, &failed) != 0);
 	ATF_CHECK_STREQ("x", compiler_refused(compiler, names, sizeof(names)));
 	ATF_CHECK(egress.tiered && egress.n == 1);
@@ -371,8 +371,8 @@ TEST(strangers)
 
 	begin();
 	cluster->range = (struct subnet){0x0a200000, 12};
-	cluster->twins = (struct twins){0x0a200000, 12};
-	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &cluster->twins.prefix));
+	cluster->ip6map = (struct ip6map){0x0a200000, 12};
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &cluster->ip6map.prefix));
 	put_policy("p", "Admin", 1, ALL,
 	    RULE("Deny", "{'namespaces':{'matchLabels':{'k':'v'}}}"));
 	ATF_CHECK_MSG(tiers_await_nodes(cluster), "their bridges are unknown");
@@ -409,11 +409,11 @@ TEST(domain_names)
 #define NAMES "{'domainNames':['*.a.org']}"
 	begin();
 	put_policy("p", "Admin", 1, ALL, RULE("Accept", NAMES));
-	ATF_CHECK(tiers_doubted(cluster) == NULL);
+	ATF_CHECK(tiers_unsupported(cluster) == NULL);
 	ATF_CHECK_EQ(CTL_VERDICT_ADMITTED, ask("x.a.org", 80));
 	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("a.org", 80));
 	put_policy("p", "Baseline", 1, ALL, RULE("Accept", NAMES));
-	ATF_CHECK(tiers_doubted(cluster) != NULL);
+	ATF_CHECK(tiers_unsupported(cluster) != NULL);
 	put_policy("p", "Admin", 1, ALL, RULE("Pass", NAMES));
 	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("x.a.org", 80));
 	put_policy("p", "Admin", 1, ALL, RULE("Deny", NAMES));

@@ -177,9 +177,9 @@ TEST(each_field)
 	compile();
 	check("no policy", "y/a>x/a:80 9.9.9.9>x/a:80 x/a>y/a:80", true);
 	ATF_CHECK_EQ(0, compiler_isolated(it.compiler));
-	ATF_CHECK_EQ(0, told_sets(it.told));
-	ATF_CHECK_EQ(0, told_chains(it.told));
-	ATF_CHECK_EQ(0, told_pods(it.told));
+	ATF_CHECK_EQ(0, fake_netcfg_sets(it.applied));
+	ATF_CHECK_EQ(0, fake_netcfg_chains(it.applied));
+	ATF_CHECK_EQ(0, fake_netcfg_pods(it.applied));
 	end();
 }
 
@@ -353,45 +353,45 @@ TEST(placed)
 	 * address.
 	 */
 	put_pod_like("one", "", "", pending);
-	ATF_REQUIRE(cluster_place(it.cluster, "x", "one", addr, false));
+	ATF_REQUIRE(cluster_bind(it.cluster, "x", "one", addr, false));
 	compile();
-	ATF_CHECK_EQ(1, told_known(it.told, addr));
+	ATF_CHECK_EQ(1, fake_netcfg_known(it.applied, addr));
 	check("isolated at once", "9.9.9.9>10.32.0.9:1", false);
 	put_pod_like("one", "", "", "'podIP': '10.32.0.9'");
 	compile();
-	ATF_CHECK_EQ(1, told_known(it.told, addr));
+	ATF_CHECK_EQ(1, fake_netcfg_known(it.applied, addr));
 	/* The pod has lost the address, but the API server still reports it. */
-	ATF_REQUIRE(cluster_place(it.cluster, "x", "one", addr, true));
+	ATF_REQUIRE(cluster_bind(it.cluster, "x", "one", addr, true));
 	compile();
 	ATF_CHECK(cluster_pod_at(it.cluster, addr) == NULL);
 	put_pod_like(
 	    "one", ", 'deletionTimestamp': 'now'", "", "'podIP': '10.32.0.9'");
 	ATF_CHECK(cluster_pod_at(it.cluster, addr) == NULL);
-	ATF_REQUIRE(cluster_place(it.cluster, "x", "two", addr, false));
+	ATF_REQUIRE(cluster_bind(it.cluster, "x", "two", addr, false));
 	compile();
-	ATF_CHECK_EQ(1, told_known(it.told, addr));
+	ATF_CHECK_EQ(1, fake_netcfg_known(it.applied, addr));
 	put_pod_like("two", "", "", pending);
 	compile();
-	ATF_CHECK_EQ(2, told_known(it.told, addr));
+	ATF_CHECK_EQ(2, fake_netcfg_known(it.applied, addr));
 	ATF_CHECK_STREQ("two", cluster_pod_at(it.cluster, addr)->name);
 	/* The same pod is started again with the same address. */
-	ATF_REQUIRE(cluster_place(it.cluster, "x", "two", addr, false));
+	ATF_REQUIRE(cluster_bind(it.cluster, "x", "two", addr, false));
 	compile();
-	ATF_CHECK_EQ(3, told_known(it.told, addr));
+	ATF_CHECK_EQ(3, fake_netcfg_known(it.applied, addr));
 	/*
 	 * The host reports late that the pod has lost another address, which it
 	 * had before. The pod keeps its present address.
 	 */
-	ATF_REQUIRE(cluster_place(it.cluster, "x", "two", addr + 1, true));
+	ATF_REQUIRE(cluster_bind(it.cluster, "x", "two", addr + 1, true));
 	compile();
 	ATF_CHECK_STREQ("two", cluster_pod_at(it.cluster, addr)->name);
-	for (unsigned i = 0; i < PLACES_MAX + 10; i++) {
+	for (unsigned i = 0; i < BINDINGS_MAX + 10; i++) {
 		char name[16];
 
 		snprintf(name, sizeof(name), "p%u", i);
-		ATF_REQUIRE(cluster_place(it.cluster, "x", name, i, false));
+		ATF_REQUIRE(cluster_bind(it.cluster, "x", name, i, false));
 	}
-	ATF_CHECK_EQ(PLACES_MAX, it.cluster->nplaces);
+	ATF_CHECK_EQ(BINDINGS_MAX, it.cluster->nplaces);
 	end();
 }
 
@@ -406,23 +406,23 @@ TEST(explained)
 	put_policy("x", "open",
 	    "'ingress': [{'ports': [{'port': 1}]}, {'from':"
 	    "[{'podSelector': {}}]}]");
-	ATF_CHECK_EQ(CAUSE_NONE, ask("x/a", "x/b"));
-	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, opinions[EGRESS].verdict);
-	ATF_CHECK_EQ(CTL_VERDICT_ADMITTED, opinions[INGRESS].verdict);
-	ATF_CHECK_EQ(2, opinions[INGRESS].rule);
-	ATF_CHECK_STREQ("x/open", opinions[INGRESS].policy);
-	ATF_CHECK_STREQ("x/b", opinions[INGRESS].object);
+	ATF_CHECK_EQ(CAUSE_NONE, request("x/a", "x/b"));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, end_verdicts[EGRESS].verdict);
+	ATF_CHECK_EQ(CTL_VERDICT_ADMITTED, end_verdicts[INGRESS].verdict);
+	ATF_CHECK_EQ(2, end_verdicts[INGRESS].rule);
+	ATF_CHECK_STREQ("x/open", end_verdicts[INGRESS].policy);
+	ATF_CHECK_STREQ("x/b", end_verdicts[INGRESS].object);
 	ATF_CHECK_EQ(2, selecting);
-	ATF_CHECK_EQ(CAUSE_NONE, ask("10.32.1.1", "x/b"));
-	ATF_CHECK_STREQ("y/a", opinions[EGRESS].object);
-	ATF_CHECK_EQ(CTL_VERDICT_REFUSED, opinions[INGRESS].verdict);
-	ATF_CHECK_EQ(CAUSE_NONE, ask("9.9.9.9", "x/b"));
-	ATF_CHECK_STREQ("9.9.9.9", opinions[EGRESS].object);
-	ATF_CHECK_EQ(CTL_VERDICT_NO_POD, opinions[EGRESS].verdict);
-	ATF_CHECK_EQ(CAUSE_NONE, ask("192.0.2.1", "x/b"));
-	ATF_CHECK_EQ(CTL_VERDICT_OWN_NODE, opinions[INGRESS].verdict);
-	ATF_CHECK_EQ(CAUSE_NO_POD, ask("x/a", "x/none"));
-	ATF_CHECK_EQ(CAUSE_NO_POD, ask("none/a", "x/a"));
-	ATF_CHECK_EQ(CAUSE_POD_SYNTAX, ask("a", "x/a"));
+	ATF_CHECK_EQ(CAUSE_NONE, request("10.32.1.1", "x/b"));
+	ATF_CHECK_STREQ("y/a", end_verdicts[EGRESS].object);
+	ATF_CHECK_EQ(CTL_VERDICT_REFUSED, end_verdicts[INGRESS].verdict);
+	ATF_CHECK_EQ(CAUSE_NONE, request("9.9.9.9", "x/b"));
+	ATF_CHECK_STREQ("9.9.9.9", end_verdicts[EGRESS].object);
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POD, end_verdicts[EGRESS].verdict);
+	ATF_CHECK_EQ(CAUSE_NONE, request("192.0.2.1", "x/b"));
+	ATF_CHECK_EQ(CTL_VERDICT_OWN_NODE, end_verdicts[INGRESS].verdict);
+	ATF_CHECK_EQ(CAUSE_NO_POD, request("x/a", "x/none"));
+	ATF_CHECK_EQ(CAUSE_NO_POD, request("none/a", "x/a"));
+	ATF_CHECK_EQ(CAUSE_POD_SYNTAX, request("a", "x/a"));
 	end();
 }

@@ -223,8 +223,8 @@ TEST(renewal)
 		 * previous key for receiving stays, and only the one before it
 		 * is removed.
 		 */
-		ATF_CHECK_EQ(out[n - 1], sides[0].keys[0].former);
-		ATF_CHECK_EQ(n < 2 ? 0 : in[n - 2], sides[0].keys[1].former);
+		ATF_CHECK_EQ(out[n - 1], sides[0].keys[0].old_spi);
+		ATF_CHECK_EQ(n < 2 ? 0 : in[n - 2], sides[0].keys[1].old_spi);
 	}
 	current = &sides[0];
 	esp_peers_clear(current->peers);
@@ -248,7 +248,7 @@ TEST(taken_spi)
 	answer(0, true, EEXIST);
 	ATF_CHECK_EQ(0, sides[0].messages);
 	ATF_CHECK(sides[0].keys[1].spi != taken);
-	ATF_CHECK_EQ(0, sides[0].keys[1].former);
+	ATF_CHECK_EQ(0, sides[0].keys[1].old_spi);
 	answer(0, true, 0);
 	ATF_CHECK_EQ(1, sides[0].messages);
 	current = &sides[0];

@@ -314,21 +314,21 @@ TEST(strangers_displace_no_friend)
 	uint32_t charged = 0;
 
 	penalty_init(&penalty, 12345);
-	penalty_take_back(
+	penalty_refund(
 	    &penalty, ipaddr_from_ipv4(1), ipaddr_from_ipv4(1), false, now);
 	for (uint32_t addr = 2; charged < 10 * PENALTY_SETS * PENALTY_WAYS;
 	    addr++) {
 		now += 1000 / PENALTY_RATE;
 		charged +=
 		    penalty_charge(&penalty, ipaddr_from_ipv4(addr), false,
-			penalty_is_stranger(&penalty, ipaddr_from_ipv4(addr),
+			penalty_is_unknown_src(&penalty, ipaddr_from_ipv4(addr),
 			    false, false, now),
 			now) == PENALTY_NONE;
 	}
-	ATF_CHECK(!penalty_is_stranger(
+	ATF_CHECK(!penalty_is_unknown_src(
 	    &penalty, ipaddr_from_ipv4(1), false, false, now));
-	now += PENALTY_FRIEND;
-	ATF_CHECK(penalty_is_stranger(
+	now += PENALTY_KNOWN_SRC;
+	ATF_CHECK(penalty_is_unknown_src(
 	    &penalty, ipaddr_from_ipv4(1), false, false, now));
 }
 
@@ -585,7 +585,7 @@ TEST(lost_runs)
 		ATF_REQUIRE(prove(keys, now, handle, false, ours, "s3cr3t") ==
 		    CAUSE_NONE);
 	}
-	for (int i = 0; i < 12; i++, now += PENALTY_FRIEND_MOST) {
+	for (int i = 0; i < 12; i++, now += PENALTY_KNOWN_SRC_MOST) {
 		ATF_REQUIRE(admit(keys, now, 1, &handle, ours) == CAUSE_NONE);
 		kx2_cancel(keys, handle);
 	}
@@ -593,8 +593,8 @@ TEST(lost_runs)
 	 * For a day after a success, a peer never has to wait longer than a
 	 * minute. When that day is over, failures can make it wait longer.
 	 */
-	now += PENALTY_FRIEND;
-	for (int i = 0; i < 12; i++, now += PENALTY_FRIEND_MOST)
+	now += PENALTY_KNOWN_SRC;
+	for (int i = 0; i < 12; i++, now += PENALTY_KNOWN_SRC_MOST)
 		if (admit(keys, now, 1, &handle, ours) != CAUSE_NONE)
 			break;
 	ATF_CHECK_EQ(CAUSE_FAILURES, admit(keys, now, 1, &handle, ours));

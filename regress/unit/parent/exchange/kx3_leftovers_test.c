@@ -54,8 +54,8 @@ setup(void)
 {
 	static struct conf conf = {.set.mesh = "weave"};
 
-	leftovers_init();
-	engine = leftovers_child();
+	residue_init();
+	engine = residue_child();
 	parent.name = 1;
 	parent.conf = &conf;
 	ATF_REQUIRE(parent_start_exchanges());
@@ -81,9 +81,9 @@ make_secrets(void)
 	cpace_generator(secret.generator,
 	    (struct cpace_bytes){prs, sizeof(prs)},
 	    (struct cpace_bytes){it.run.channel, it.run.channel_len}, sid);
-	cpace_share(secret.share, leftovers_random, secret.generator);
-	cpace_share(secret.k, leftovers_random, secret.share);
-	cpace_session(secret.isk, leftovers_random, secret.share, &transcript);
+	cpace_share(secret.share, residue_random, secret.generator);
+	cpace_share(secret.k, residue_random, secret.share);
+	cpace_session(secret.isk, residue_random, secret.share, &transcript);
 	hkdf_extract(secret.prk, secret.isk, sizeof(secret.isk), it.run.sid,
 	    sizeof(it.run.sid));
 	memcpy(shares + 1, secret.share, CPACE_LEN);
@@ -101,18 +101,18 @@ make_secrets(void)
 static void
 check_secrets(void)
 {
-	leftovers_check("PRS", prs);
-	leftovers_check("the scalar", leftovers_random);
-	leftovers_check("the generator", secret.generator);
-	leftovers_check("K", secret.k);
-	leftovers_check("ISK", secret.isk);
-	leftovers_check("prk", secret.prk);
-	leftovers_check("the key of the dialler's tag", secret.confirm[0]);
-	leftovers_check("the key of the other's tag", secret.confirm[1]);
-	leftovers_check("the first link of the chain", secret.rekey);
-	leftovers_check("what is mixed into the chain", secret.reauth);
-	leftovers_check("the key of ESP", secret.session.esp);
-	leftovers_check("a key between parents", secret.session.parent[0]);
+	residue_check("PRS", prs);
+	residue_check("the scalar", residue_random);
+	residue_check("the generator", secret.generator);
+	residue_check("K", secret.k);
+	residue_check("ISK", secret.isk);
+	residue_check("prk", secret.prk);
+	residue_check("the key of the dialler's tag", secret.confirm[0]);
+	residue_check("the key of the other's tag", secret.confirm[1]);
+	residue_check("the first link of the chain", secret.rekey);
+	residue_check("what is mixed into the chain", secret.reauth);
+	residue_check("the key of ESP", secret.session.esp);
+	residue_check("a key between parents", secret.session.parent[0]);
 }
 
 static void
@@ -170,13 +170,13 @@ static void
 exchange_shares(void)
 {
 	it.run.remote.outbound = true;
-	leftovers_run(begin);
+	residue_run(begin);
 	ATF_REQUIRE_EQ(KX3_DONE, it.result);
 	ATF_REQUIRE(memcmp(secret.share, it.opening.frame, KX3_SHARE_LEN) == 0);
 	check_secrets();
 	it.finish.handle = it.opening.handle;
 	it.run.remote.outbound = false;
-	leftovers_run(begin);
+	residue_run(begin);
 	ATF_REQUIRE_EQ(KX3_DONE, it.result);
 	check_secrets();
 	it.finish.len = it.opening.len;
@@ -190,7 +190,7 @@ static void
 exchange_tags(void)
 {
 	exchange_shares();
-	leftovers_run(end);
+	residue_run(end);
 	ATF_REQUIRE_EQ(KX3_DONE, it.result);
 	ATF_REQUIRE(memcmp(secret.prk, it.outcome.prk, HKDF_KEY_LEN) == 0);
 	check_secrets();
@@ -203,11 +203,11 @@ TEST(handshake)
 {
 	setup();
 	exchange_tags();
-	leftovers_run(finish);
+	residue_run(finish);
 	ATF_REQUIRE_EQ(KX3_DONE, it.result);
 	check_secrets();
 	exchange_tags();
-	leftovers_run(handle_finish);
+	residue_run(handle_finish);
 	check_secrets();
 	ATF_CHECK_EQ(0, kx3_handles(parent.kx3));
 }
@@ -221,15 +221,15 @@ TEST(wrong_tags)
 	exchange_shares();
 	memcpy(tag, it.finish.frame + 1 + KX3_SHARE_LEN, sizeof(tag));
 	it.finish.frame[1 + KX3_SHARE_LEN] ^= 1;
-	leftovers_run(end);
+	residue_run(end);
 	ATF_REQUIRE_EQ(KX3_PASSWORD, it.result);
-	leftovers_check("the tag of who was dialled", tag);
+	residue_check("the tag of who was dialled", tag);
 	exchange_tags();
 	memcpy(tag, it.finish.frame + 1, sizeof(tag));
 	it.finish.frame[1] ^= 1;
-	leftovers_run(end);
+	residue_run(end);
 	ATF_REQUIRE_EQ(KX3_PASSWORD, it.result);
-	leftovers_check("the tag of who dialled", tag);
+	residue_check("the tag of who dialled", tag);
 }
 
 TEST(reauthentication)
@@ -241,15 +241,15 @@ TEST(reauthentication)
 	ATF_REQUIRE(session != NULL);
 	it.run.session = session->id;
 	exchange_tags();
-	leftovers_run(finish_again);
+	residue_run(finish_again);
 	ATF_REQUIRE_EQ(KX3_DONE, it.result);
 	check_secrets();
 	exchange_tags();
-	leftovers_run(handle_finish_again);
+	residue_run(handle_finish_again);
 	check_secrets();
 	exchange_tags();
 	session_end(session);
-	leftovers_run(finish_again);
+	residue_run(finish_again);
 	ATF_REQUIRE_EQ(KX3_EXPIRED, it.result);
 	check_secrets();
 }
@@ -259,7 +259,7 @@ use_host_key(void)
 {
 	static uint8_t signature[KX3_SIGNATURE_LEN], mark[KX3_MARK_LEN];
 
-	kx3_set_host_key(parent.kx3, leftovers_random);
+	kx3_set_host_key(parent.kx3, residue_random);
 	kx3_sign(parent.kx3, it.run.sid, signature);
 	kx3_mark(parent.kx3, 0, mark);
 }
@@ -267,15 +267,15 @@ use_host_key(void)
 TEST(host_key)
 {
 	setup();
-	leftovers_run(use_host_key);
+	residue_run(use_host_key);
 	check_secrets();
 	/* The first byte is changed when the key is used. */
-	leftovers_check("the private key", parent.kx3->secrets->x25519 + 1);
+	residue_check("the private key", parent.kx3->secrets->x25519 + 1);
 	memcpy(it.run.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
 	it.run.remote.outbound = true;
-	leftovers_run(begin);
+	residue_run(begin);
 	ATF_REQUIRE_EQ(KX3_DONE, it.result);
-	leftovers_check("the private key", parent.kx3->secrets->x25519 + 1);
-	leftovers_check("ss",
+	residue_check("the private key", parent.kx3->secrets->x25519 + 1);
+	residue_check("ss",
 	    kx3_exchange(parent.kx3, it.opening.handle, false, proc_now())->ss);
 }

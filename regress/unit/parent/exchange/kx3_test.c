@@ -453,12 +453,12 @@ TEST(unfinished)
 		ATF_CHECK_EQ(i < 2 ? KX3_DONE : KX3_BUSY, (int)started.result);
 	}
 	now += 60000;
-	for (int stranger = 1; stranger >= 0; stranger--)
+	for (int unknown_src = 1; unknown_src >= 0; unknown_src--)
 		for (int i = 0; i < 100; i++) {
 			start.addr =
 			    ipaddr_from_ipv4(ipaddr_ipv4(start.addr) + 1);
-			kx3_start(b, &start, !stranger, now, &started);
-			done[stranger] += started.result == KX3_DONE;
+			kx3_start(b, &start, !unknown_src, now, &started);
+			done[unknown_src] += started.result == KX3_DONE;
 		}
 	ATF_CHECK_EQ(10, done[1]);
 	ATF_CHECK_EQ(10, done[0]);

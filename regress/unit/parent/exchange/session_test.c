@@ -435,7 +435,7 @@ TEST(renewed_under_messages)
 	 * old keys is accepted.
 	 */
 	ATF_CHECK(!session_open(at_b, old, sizeof(old), &got));
-	ATF_CHECK(sodium_is_zero(at_b->former, sizeof(at_b->former)));
+	ATF_CHECK(sodium_is_zero(at_b->previous, sizeof(at_b->previous)));
 	teardown();
 }
 
@@ -573,7 +573,7 @@ TEST(bound)
 		if (what == 1)
 			at_b->peer++;
 		if (what == 2)
-			at_a->tried = 4;
+			at_a->last_attempt = 4;
 		reauth_shares(&run);
 		ATF_REQUIRE_EQ(KX3_DONE, run.started[1].result);
 		if (what == 2) /* reauthentication numbers may have gaps */

@@ -13,7 +13,7 @@ static void
 write_off(uint64_t name)
 {
 	members_left(NAME(name));
-	members_meet(NAME(name), false);
+	members_peer_up(NAME(name), false);
 }
 
 static void
@@ -112,10 +112,10 @@ TEST(forged)
 	conf.set.mesh_rotation = true;
 	make_key(2, conf.set.leaders[conf.set.nleaders++]);
 	say(leader, evict(3, 2));
-	ATF_CHECK(!known_hosts_closed() && pinned(2) && pinned(3));
+	ATF_CHECK(!known_hosts_pinned_only() && pinned(2) && pinned(3));
 	ATF_CHECK_EQ_MSG(0, leader->sent, "nothing was passed on");
 	say(leader, evict(2, 3));
-	ATF_CHECK(known_hosts_closed() && pinned(2) && !pinned(3));
+	ATF_CHECK(known_hosts_pinned_only() && pinned(2) && !pinned(3));
 }
 
 TEST(obeys)
@@ -149,14 +149,14 @@ TEST(obeys)
 	take(CTL_ROTATE_STAGE);
 	say(leader, body); /* must not mark the new password */
 	take(CTL_ROTATE_COMMIT);
-	ATF_CHECK(known_hosts_closed());
+	ATF_CHECK(known_hosts_pinned_only());
 	take(CTL_ROTATE_FINISH);
-	ATF_CHECK(!known_hosts_closed());
+	ATF_CHECK(!known_hosts_pinned_only());
 	/* This handshake began while the stolen password was accepted. */
 	ATF_CHECK(!admits(6, 6));
 	thief = join(3, 3); /* recovered, and given the new password */
 	say(thief, body);
-	ATF_CHECK(thief->id != 0 && !known_hosts_closed());
+	ATF_CHECK(thief->id != 0 && !known_hosts_pinned_only());
 	ATF_CHECK_EQ_MSG(1, thief->sent, "greeted, but nothing is passed on");
 	/* The sessions of the stolen password end long before ten minutes. */
 	ATF_CHECK(late->id != 0);
@@ -206,7 +206,7 @@ TEST(two_passwords)
 	body = evict(2, 3);
 	body.step = EVICT_LEADING;
 	say(leader, body);
-	ATF_CHECK(known_hosts_closed());
+	ATF_CHECK(known_hosts_pinned_only());
 	ATF_CHECK_EQ_MSG(1, leader->sent, "passed on, but not answered");
 }
 
@@ -231,10 +231,10 @@ TEST(only_chosen)
 	conf.set.kubernetes = false;
 	request.serial ^= UINT64_C(1) << 63;
 	eviction_handle(NULL, &imsg);
-	ATF_CHECK(!eviction_leading() && !known_hosts_closed());
+	ATF_CHECK(!eviction_leading() && !known_hosts_pinned_only());
 	request.serial ^= UINT64_C(1) << 63;
 	eviction_handle(NULL, &imsg);
-	ATF_REQUIRE(eviction_leading() && known_hosts_closed());
+	ATF_REQUIRE(eviction_leading() && known_hosts_pinned_only());
 	ATF_CHECK(eviction_view(peers) == 1 && peers[0].name == NAME(2));
 	good->sent = 0;
 	rotation_driver_handle_peers_end(NULL, NULL);
@@ -246,11 +246,11 @@ TEST(only_chosen)
 	ATF_CHECK(!eviction_may_send(spared, &stage));
 	ATF_CHECK(!eviction_may_send(late, &stage));
 	/* A host's answers count only after it has obeyed. */
-	ATF_CHECK(!eviction_may_take(good, &state));
+	ATF_CHECK(!eviction_may_receive(good, &state));
 }
 
 static void
-settle(void)
+flush(void)
 {
 	while (passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
@@ -273,7 +273,7 @@ copy_password(void)
 	write_file(path, "the password after the eviction\n");
 	ATF_REQUIRE(passwords_read(&conf, &read, error));
 	ATF_REQUIRE(passwords_reload(&read, &conf, &why));
-	settle();
+	flush();
 }
 
 /* Returns what a member tells of an eviction that has marked our password. */
@@ -310,7 +310,7 @@ join_second(uint64_t name)
 static void
 returns(void)
 {
-	struct session *thief, *twin, *member, *other, *recovered;
+	struct session *thief, *addr6, *member, *other, *recovered;
 	struct session_body body;
 
 	setup();
@@ -320,25 +320,25 @@ returns(void)
 	body.len += PEERNAME_LEN;
 	sign(&body, 2);
 	thief = join(3, 3);
-	twin = join(4, 4);
+	addr6 = join(4, 4);
 	copy_password();
 	member = join(5, 5);
 	other = join(6, 6);
 	recovered = join(7, 7);
-	ATF_CHECK(thief->id != 0 && twin->id != 0);
+	ATF_CHECK(thief->id != 0 && addr6->id != 0);
 	say(member, body);
-	ATF_CHECK(thief->id == 0 && twin->id == 0 && is_evicted(3));
+	ATF_CHECK(thief->id == 0 && addr6->id == 0 && is_evicted(3));
 	ATF_CHECK(member->id != 0 && recovered->id != 0 && pinned(7));
 	ATF_CHECK_MSG(!admits(8, 8), "a handshake with the stolen password");
-	settle();
-	ATF_CHECK(step() == CTL_ROTATION_BEFORE && !known_hosts_closed());
+	flush();
+	ATF_CHECK(step() == CTL_ROTATION_BEFORE && !known_hosts_pinned_only());
 	/* It tells others once, and each peer that connects after a restart. */
 	say(member, body);
 	ATF_CHECK_EQ(1, other->sent);
 	eviction_start();
 	write_off(4);
 	ATF_CHECK_EQ(1, join(9, 9)->sent);
-	eviction_greet(other);
+	eviction_on_connect(other);
 	ATF_CHECK_EQ(2, other->sent);
 	/* An eviction that it knows does not cut a later rotation short. */
 	take(CTL_ROTATE_STAGE);
@@ -372,7 +372,7 @@ TEST(returns_staged)
 	/* Only its operator may change the password of such a host. */
 	conf.set.mesh_rotation = false;
 	say(member, body);
-	ATF_CHECK(step() == CTL_ROTATION_STAGED && known_hosts_closed());
+	ATF_CHECK(step() == CTL_ROTATION_STAGED && known_hosts_pinned_only());
 	conf.set.mesh_rotation = true;
 	say(member, body);
 	ATF_CHECK(step() == CTL_ROTATION_BEFORE && thief->id == 0);
@@ -441,7 +441,7 @@ TEST(over_refused)
 	/* He replays a real one, by a password that it has marked. */
 	take(CTL_ROTATE_ABORT);
 	say(join(3, 3), real);
-	ATF_CHECK(known_hosts_closed() && step() == CTL_ROTATION_STAGED);
+	ATF_CHECK(known_hosts_pinned_only() && step() == CTL_ROTATION_STAGED);
 	/* A peer that has missed this eviction tells of an earlier one. */
 	take(CTL_ROTATE_COMMIT);
 	body = evict(2, 5);
@@ -494,7 +494,7 @@ static bool
 begins(struct ctl_evict *request)
 {
 	eviction_handle(NULL, &(struct imsg){.data = request});
-	return known_hosts_closed();
+	return known_hosts_pinned_only();
 }
 
 /* Each of these keeps an eviction from marking anything. */
@@ -526,7 +526,7 @@ TEST(refused)
 	password_free(next);
 	ATF_CHECK_MSG(
 	    !begins(&request), "the staged password would be unmarked");
-	settle();
+	flush();
 	ATF_REQUIRE(begins(&request));
 	/* A second command must wait for the first. */
 	request.names[0] = NAME(4);
@@ -575,7 +575,7 @@ TEST(gives_up)
 		rotation_driver_handle_peers_end(NULL, NULL);
 		event_base_loop(parent.base, EVLOOP_ONCE);
 	}
-	ATF_CHECK(known_hosts_closed() && !admits(3, 3));
+	ATF_CHECK(known_hosts_pinned_only() && !admits(3, 3));
 	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, step());
 }
 

@@ -72,7 +72,7 @@ TEST(damaged)
 	    hex, hex, hex);
 	write_file("state/hosts", text);
 	known_hosts_start();
-	ATF_CHECK(pinned(2) && !known_hosts_closed());
+	ATF_CHECK(pinned(2) && !known_hosts_pinned_only());
 	ATF_CHECK_STREQ("good", known_hosts_at(0)->nickname);
 	ATF_CHECK_EQ(0, known_hosts_at(1)->name);
 }

@@ -45,7 +45,7 @@ TEST(missing)
 	ATF_CHECK(!members_has(NAME(1)));
 	ATF_CHECK_EQ_MSG(0, known_hosts_at(3)->name, "nothing more is listed");
 	/* Invented names push no real one out. */
-	members_meet(NAME(9), false);
+	members_peer_up(NAME(9), false);
 	for (uint64_t i = 0; i < 2 * ROTATION_PEERS_MAX; i++)
 		say(peer, misses(100 + i, 0));
 	ATF_CHECK(members_has(NAME(9)));
@@ -61,7 +61,7 @@ TEST(missing_told)
 	leader = join(2, 2);
 	distant = join(3, 3);
 	distant->addr.bytes[0] = 1;
-	members_greet(distant);
+	members_on_connect(distant);
 	leave(distant);
 	say(leader, ask);
 	ATF_CHECK_EQ_MSG(1, leader->sent, "STATE");
@@ -71,6 +71,6 @@ TEST(missing_told)
 	ATF_CHECK_EQ(1, join(5, 5)->sent);
 	/* One message has room for 64 of them. */
 	for (uint64_t i = 0; i < 100; i++)
-		members_meet(NAME(100 + i), false);
+		members_peer_up(NAME(100 + i), false);
 	ATF_CHECK_EQ(1, join(6, 6)->sent);
 }

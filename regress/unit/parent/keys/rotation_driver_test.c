@@ -33,14 +33,14 @@
 
 static void setup(void);
 static void setup_after(const char *, uint64_t);
-static struct former *former_of(const struct conf *);
+static struct prev_password_file *previous_of(const struct conf *);
 static void keep_old(const struct conf *, const char *, uint64_t);
 static void say(void);
 static void say_body(enum rotation_kind, const char *, size_t);
 static void begin(void);
 static void list(void);
 static void loop(void);
-static void tell(void (*)(void *, struct imsg *), const struct session *);
+static void notify(void (*)(void *, struct imsg *), const struct session *);
 static void count(void *, enum log_level, const char *);
 static void step(enum ctl_rotate_action);
 static bool is_left(size_t, const char *);
@@ -57,13 +57,13 @@ setup(void)
 	setup_after(NULL, 0);
 }
 
-static struct former *
-former_of(const struct conf *conf)
+static struct prev_password_file *
+previous_of(const struct conf *conf)
 {
 	uint8_t secret[MEMFILE_SECRET_LEN];
 
 	ATF_REQUIRE_EQ(0, state_secret(parent.state, secret, sizeof(secret)));
-	return former_new(conf->control_socket, secret, false);
+	return prev_password_new(conf->control_socket, secret, false);
 }
 
 /*
@@ -73,20 +73,20 @@ former_of(const struct conf *conf)
 static void
 keep_old(const struct conf *conf, const char *old, uint64_t left)
 {
-	struct former_entry entries[FORMER_MAX] = {{NULL, 0}};
-	struct former *former;
+	struct prev_password_entry entries[PREV_PASSWORDS_MAX] = {{NULL, 0}};
+	struct prev_password_file *previous;
 
 	ATF_REQUIRE(mkdir("run", 0755) == 0);
 	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0);
 	ATF_REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	ATF_REQUIRE(mount("tmpfs", "run", "tmpfs", 0, NULL) == 0);
-	former = former_of(conf);
+	previous = previous_of(conf);
 	ATF_REQUIRE((entries[0].password = password_new()) != NULL);
 	entries[0].password->len = strlen(old);
 	strlcpy(entries[0].password->bytes, old, PASSWORD_MAX);
-	entries[0].ends = former_now() + left;
-	former_save(former, entries);
-	former_free(former);
+	entries[0].ends = prev_password_now() + left;
+	prev_password_save(previous, entries);
+	prev_password_free(previous);
 }
 
 /*
@@ -112,7 +112,7 @@ setup_after(const char *old, uint64_t left)
 
 	ATF_REQUIRE(fd != -1 && write(fd, OLD, strlen(OLD)) > 0);
 	close(fd);
-	leftovers_init();
+	residue_init();
 	TAILQ_INIT(&parent.targets);
 	parent.conf = &conf;
 	parent.name = 1;
@@ -127,8 +127,8 @@ setup_after(const char *old, uint64_t left)
 	passwords_start(&read);
 	keyring = passwords_keyring(PASSWORD_COMMON);
 	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
-	parent.procs[PROC_ENGINE] = leftovers_child();
-	parent.procs[PROC_CONTROL] = leftovers_child();
+	parent.procs[PROC_ENGINE] = residue_child();
+	parent.procs[PROC_CONTROL] = residue_child();
 	rotation_driver_start();
 	ATF_REQUIRE((session = sessions_add(parent.sessions)) != NULL);
 	session->peer = PEER;
@@ -154,7 +154,7 @@ say_body(enum rotation_kind kind, const char *text, size_t len)
 	body.kind = (uint8_t)kind;
 	body.len = (uint16_t)len;
 	memcpy(body.password, text, len);
-	leftovers_run(say);
+	residue_run(say);
 }
 
 TEST(led)
@@ -165,7 +165,7 @@ TEST(led)
 	say_body(ROTATE_MESH_ASK, "its run.", 8);
 	say_body(ROTATE_MESH_STAGE, NEW, strlen(NEW));
 	ATF_REQUIRE(access("password.next", F_OK) == 0);
-	leftovers_check("a password that was staged", NEW);
+	residue_check("a password that was staged", NEW);
 }
 
 static void
@@ -201,7 +201,7 @@ loop(void)
  * or ended.
  */
 static void
-tell(void (*handler)(void *, struct imsg *), const struct session *of)
+notify(void (*handler)(void *, struct imsg *), const struct session *of)
 {
 	struct imsg_session message = {of->id};
 	struct imsg imsg = {.data = &message, .len = sizeof(message)};
@@ -212,17 +212,17 @@ tell(void (*handler)(void *, struct imsg *), const struct session *of)
 TEST(leads)
 {
 	setup();
-	tell(parent_handle_session_up, session);
-	leftovers_run(begin);
-	leftovers_check("a password to be staged", NEW);
-	leftovers_run(list);
+	notify(parent_handle_session_up, session);
+	residue_run(begin);
+	residue_check("a password to be staged", NEW);
+	residue_run(list);
 	ATF_REQUIRE_EQ(1, session->sent);
 	/* The rotation's id is the first random value that the node drew. */
-	say_body(ROTATE_MESH_STATE, (const char *)leftovers_random, 8);
-	leftovers_check("a password that is staged here", NEW);
+	say_body(ROTATE_MESH_STATE, (const char *)residue_random, 8);
+	residue_check("a password that is staged here", NEW);
 	ATF_REQUIRE(access("password.next", F_OK) == 0);
-	leftovers_run(loop);
-	leftovers_check("a password that was sent", NEW);
+	residue_run(loop);
+	residue_check("a password that was sent", NEW);
 }
 
 /*
@@ -233,7 +233,7 @@ TEST(revoked)
 {
 	setup();
 	session->keys.serial = GIVEN_UP;
-	tell(parent_handle_session_up, session);
+	notify(parent_handle_session_up, session);
 	memset(body.rotation, 'r', sizeof(body.rotation));
 	body.generation = 1;
 	say_body(ROTATE_MESH_ASK, "its run.", 8);
@@ -244,7 +244,7 @@ TEST(revoked)
 	begin();
 	list();
 	memset(&body, 0, sizeof(body));
-	say_body(ROTATE_MESH_STATE, (const char *)leftovers_random, 8);
+	say_body(ROTATE_MESH_STATE, (const char *)residue_random, 8);
 	ATF_REQUIRE(access("password.next", F_OK) == 0);
 	while (passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
@@ -271,7 +271,7 @@ TEST(finished)
 	uint64_t sent;
 
 	setup();
-	tell(parent_handle_session_up, session);
+	notify(parent_handle_session_up, session);
 	memset(body.rotation, 'r', sizeof(body.rotation));
 	body.generation = 1;
 	say_body(ROTATE_MESH_ASK, "its run.", 8);
@@ -299,14 +299,14 @@ TEST(finished)
 TEST(crowd)
 {
 	setup();
-	tell(parent_handle_session_up, session);
+	notify(parent_handle_session_up, session);
 	for (uint64_t i = 1; i <= ROTATION_PEERS_MAX; i++) {
 		struct session *other = sessions_add(parent.sessions);
 
 		ATF_REQUIRE(other != NULL);
 		other->peer = PEER + i;
-		tell(parent_handle_session_up, other);
-		tell(parent_handle_session_end, other);
+		notify(parent_handle_session_up, other);
+		notify(parent_handle_session_end, other);
 	}
 	begin();
 	list();
@@ -319,18 +319,19 @@ TEST(crowd)
  */
 TEST(remembered)
 {
-	struct state_member member = {.name = PEER + 1, .met = time(NULL)};
+	struct state_member member = {
+	    .name = PEER + 1, .last_peer_time = time(NULL)};
 
 	setup();
 	ATF_REQUIRE_EQ(0, state_save_members(parent.state, &member, 1));
 	rotation_driver_free();
 	rotation_driver_start();
-	tell(parent_handle_session_up, session);
+	notify(parent_handle_session_up, session);
 	begin();
 	list();
 	ATF_REQUIRE_EQ_MSG(2, session->sent, "MISSING and ASK");
 	memset(&body, 0, sizeof(body));
-	say_body(ROTATE_MESH_STATE, (const char *)leftovers_random, 8);
+	say_body(ROTATE_MESH_STATE, (const char *)residue_random, 8);
 	ATF_CHECK(access("password.next", F_OK) != 0);
 }
 
@@ -346,7 +347,7 @@ TEST(generated)
 	struct imsg imsg = {.data = &message, .len = sizeof(message)};
 
 	setup();
-	tell(parent_handle_session_up, session);
+	notify(parent_handle_session_up, session);
 	for (uint64_t led = 0; led < 2; led++) {
 		if (led == 1) {
 			ATF_REQUIRE_EQ(0, unlink("password"));
@@ -381,11 +382,11 @@ TEST(led_by)
 
 	setup();
 	log_init(count, NULL);
-	tell(parent_handle_session_up, session);
+	notify(parent_handle_session_up, session);
 	begin();
 	members_handle_part(NULL, &imsg);
 	list();
-	memcpy(refusal, leftovers_random, 8);
+	memcpy(refusal, residue_random, 8);
 	peername_put(PEER, refusal + 8);
 	body.step = ROTATE_MESH_LED;
 	say_body(ROTATE_MESH_REFUSE, (const char *)refusal, sizeof(refusal));
@@ -420,7 +421,7 @@ TEST(flood)
 TEST_WITH(old_ends, "require.user", "root")
 {
 	setup_after("the one of the last daemon", 500);
-	tell(parent_handle_session_up, session);
+	notify(parent_handle_session_up, session);
 	while (keyring_step(keyring) != CTL_ROTATION_BEFORE ||
 	    passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
@@ -437,8 +438,8 @@ TEST_WITH(old_is_needed, "require.user", "root")
 	ATF_REQUIRE((second = sessions_add(parent.sessions)) != NULL);
 	second->peer = PEER + 1;
 	second->keys.serial = FIRST + 1;
-	tell(parent_handle_session_up, session);
-	tell(parent_handle_session_up, second);
+	notify(parent_handle_session_up, session);
+	notify(parent_handle_session_up, second);
 	list();
 	ATF_CHECK(keyring_from_start(keyring));
 	second->keys.serial = FIRST;
@@ -469,11 +470,11 @@ step(enum ctl_rotate_action action)
 static bool
 is_left(size_t i, const char *text)
 {
-	struct former *former = former_of(parent.conf);
-	struct former_entry entries[FORMER_MAX];
+	struct prev_password_file *previous = previous_of(parent.conf);
+	struct prev_password_entry entries[PREV_PASSWORDS_MAX];
 
-	former_load(former, entries);
-	former_free(former);
+	prev_password_load(previous, entries);
+	prev_password_free(previous);
 	return text == NULL || entries[i].password == NULL
 	    ? text == NULL && entries[i].password == NULL
 	    : entries[i].password->len == strlen(text) &&
@@ -495,7 +496,7 @@ TEST_WITH(rotation_is_left, "require.user", "root")
 	int fd;
 
 	setup_after("the one of the last daemon", 3600000);
-	tell(parent_handle_session_up, session);
+	notify(parent_handle_session_up, session);
 	list();
 	ATF_REQUIRE(!keyring_from_start(keyring));
 	ATF_REQUIRE(rename("password", "target") == 0);

@@ -22,9 +22,9 @@
 #define NOW (100 * HOUR)
 
 static struct password *password_from(const char *);
-static struct former *setup(void);
-static void save(struct former *);
-static bool finds(struct former *);
+static struct prev_password_file *setup(void);
+static void save(struct prev_password_file *);
+static bool finds(struct prev_password_file *);
 static const char *choose(
     const char *, uint64_t, const char *, uint64_t, const char *);
 
@@ -44,37 +44,37 @@ password_from(const char *text)
 }
 
 /* Mounts a file system in memory, which disappears when this process ends. */
-static struct former *
+static struct prev_password_file *
 setup(void)
 {
-	struct former *former;
+	struct prev_password_file *previous;
 
 	ATF_REQUIRE(sodium_init() != -1);
 	ATF_REQUIRE(mkdir("run", 0755) == 0);
 	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0);
 	ATF_REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	ATF_REQUIRE(mount("tmpfs", "run", "tmpfs", 0, NULL) == 0);
-	former = former_new(SOCKET, secret, false);
-	ATF_REQUIRE(former != NULL);
-	return former;
+	previous = prev_password_new(SOCKET, secret, false);
+	ATF_REQUIRE(previous != NULL);
+	return previous;
 }
 
 static void
-save(struct former *former)
+save(struct prev_password_file *previous)
 {
-	const struct former_entry entries[FORMER_MAX] = {
+	const struct prev_password_entry entries[PREV_PASSWORDS_MAX] = {
 	    {password_from("the present one"), 0},
 	    {password_from("the old one"), 7}};
 
-	former_save(former, entries);
+	prev_password_save(previous, entries);
 }
 
 static bool
-finds(struct former *former)
+finds(struct prev_password_file *previous)
 {
-	struct former_entry entries[FORMER_MAX];
+	struct prev_password_entry entries[PREV_PASSWORDS_MAX];
 
-	former_load(former, entries);
+	prev_password_load(previous, entries);
 	if (entries[0].password == NULL)
 		return false;
 	ATF_CHECK(password_equal(
@@ -88,16 +88,16 @@ finds(struct former *former)
 
 TEST_WITH(kept, "require.user", "root")
 {
-	const struct former_entry none[FORMER_MAX] = {{NULL, 0}};
-	struct former *former = setup(), *other;
+	const struct prev_password_entry none[PREV_PASSWORDS_MAX] = {{NULL, 0}};
+	struct prev_password_file *previous = setup(), *other;
 	char bytes[8192];
 	struct stat st;
 	ssize_t len;
 	int fd;
 
-	ATF_CHECK(!finds(former));
-	save(former);
-	ATF_CHECK(finds(former));
+	ATF_CHECK(!finds(previous));
+	save(previous);
+	ATF_CHECK(finds(previous));
 	ATF_REQUIRE(stat(FILE_PATH, &st) == 0);
 	ATF_CHECK_EQ(0600, st.st_mode & 07777);
 	fd = open(FILE_PATH, O_RDWR);
@@ -110,27 +110,27 @@ TEST_WITH(kept, "require.user", "root")
 	 * if somebody renames the file to the name that is used for the
 	 * passwords of the option password-hardened.
 	 */
-	ATF_CHECK(!finds(other = former_new(SOCKET, another, false)));
-	former_free(other);
+	ATF_CHECK(!finds(other = prev_password_new(SOCKET, another, false)));
+	prev_password_free(other);
 	ATF_REQUIRE(rename(FILE_PATH, "run/weaved.sock.hardened") == 0);
-	ATF_CHECK(!finds(other = former_new(SOCKET, another, true)));
-	former_free(other);
-	save(former);
+	ATF_CHECK(!finds(other = prev_password_new(SOCKET, another, true)));
+	prev_password_free(other);
+	save(previous);
 	/* A file that others can read, or a damaged one, is not used. */
 	ATF_REQUIRE(chmod(FILE_PATH, 0644) == 0);
-	ATF_CHECK(!finds(former));
+	ATF_CHECK(!finds(previous));
 	ATF_REQUIRE(chmod(FILE_PATH, 0600) == 0);
-	ATF_CHECK(finds(former));
+	ATF_CHECK(finds(previous));
 	ATF_REQUIRE(truncate(FILE_PATH, len - 1) == 0);
-	ATF_CHECK(!finds(former));
-	save(former);
+	ATF_CHECK(!finds(previous));
+	save(previous);
 	close(fd);
 	fd = open(FILE_PATH, O_RDWR);
 	ATF_REQUIRE(pwrite(fd, "damaged", 7, len / 2) == 7);
-	ATF_CHECK(!finds(former));
-	former_save(former, none);
+	ATF_CHECK(!finds(previous));
+	prev_password_save(previous, none);
 	ATF_CHECK(stat(FILE_PATH, &st) == -1);
-	former_free(former);
+	prev_password_free(previous);
 }
 
 /*
@@ -143,15 +143,15 @@ static const char *
 choose(const char *present, uint64_t ends, const char *old, uint64_t old_ends,
     const char *first)
 {
-	const struct former_entry entries[FORMER_MAX] = {
+	const struct prev_password_entry entries[PREV_PASSWORDS_MAX] = {
 	    {present == NULL ? NULL : password_from(present), ends},
 	    {old == NULL ? NULL : password_from(old), old_ends}};
 	static char text[64];
 	const struct password *chosen;
 	bool known;
 
-	chosen =
-	    former_choose(entries, password_from(first), NOW, &ends, &known);
+	chosen = prev_password_choose(
+	    entries, password_from(first), NOW, &ends, &known);
 	if (chosen == NULL)
 		snprintf(text, sizeof(text), "none%s", known ? " known" : "");
 	else

@@ -166,17 +166,17 @@ has(const struct keyring *keyring, size_t index, const char *text)
 static struct keyring *
 start(enum password_origin origin)
 {
-	struct password_place place = {.origin = origin};
+	struct password_source from = {.origin = origin};
 	char error[CONF_ERROR_MAX];
 	struct password *password;
 	struct keyring *keyring;
 
 	ATF_REQUIRE(sodium_init() >= 0);
-	ATF_REQUIRE(realpath(".", place.path) != NULL);
-	strlcat(place.path, "/password", sizeof(place.path));
-	password = password_read(place.path, error);
+	ATF_REQUIRE(realpath(".", from.path) != NULL);
+	strlcat(from.path, "/password", sizeof(from.path));
+	password = password_read(from.path, error);
 	ATF_REQUIRE_MSG(password != NULL, "%s", error);
-	ATF_REQUIRE((keyring = keyring_new(&place, password)) != NULL);
+	ATF_REQUIRE((keyring = keyring_new(&from, password)) != NULL);
 	return keyring;
 }
 
@@ -241,12 +241,12 @@ static bool
 reload(struct keyring *keyring, bool automatic, struct reason *why)
 {
 	struct password *password =
-	    password_read(keyring_place(keyring)->path, why->detail);
-	struct password_place place = *keyring_place(keyring);
+	    password_read(keyring_source(keyring)->path, why->detail);
+	struct password_source from = *keyring_source(keyring);
 	bool done;
 
 	ATF_REQUIRE_MSG(password != NULL, "%s", why->detail);
-	done = keyring_reload(keyring, &place, password, automatic, 0, why);
+	done = keyring_reload(keyring, &from, password, automatic, 0, why);
 	password_free(password);
 	return done;
 }

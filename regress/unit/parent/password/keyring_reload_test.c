@@ -213,7 +213,7 @@ TEST(comes_back)
 TEST(many_drops)
 {
 	char text[16];
-	uint32_t serial, given_up = 0, heard[32] = {0};
+	uint32_t serial, given_up = 0, rx_count[32] = {0};
 	struct keyring *keyring;
 	size_t n = 0;
 
@@ -226,14 +226,14 @@ TEST(many_drops)
 		given_up += keyring_slot(keyring, 1).serial;
 		require_finish(keyring);
 		while ((serial = keyring_expire(keyring, 0)) != 0)
-			heard[n++] = serial;
+			rx_count[n++] = serial;
 	}
 	ATF_CHECK(n > 0 && n < 20);
 	while ((serial = keyring_expire(keyring, KEYRING_GRACE)) != 0)
-		heard[n++] = serial;
+		rx_count[n++] = serial;
 	ATF_CHECK_EQ(20, n);
 	for (size_t i = 0; i < n; i++)
-		given_up -= heard[i];
+		given_up -= rx_count[i];
 	ATF_CHECK_EQ(0, given_up);
 	keyring_free(keyring);
 }
@@ -244,7 +244,7 @@ TEST(many_drops)
  */
 TEST(moved_in_vain)
 {
-	struct password_place place = {
+	struct password_source from = {
 	    .origin = PASSWORD_FILE, .path = "elsewhere"};
 	struct password *password = password_from(NEW);
 	struct reason why;
@@ -254,8 +254,8 @@ TEST(moved_in_vain)
 	keyring = start(PASSWORD_FILE);
 	write_file("elsewhere", NEW);
 	write_file("elsewhere.next", "");
-	ATF_CHECK(!keyring_reload(keyring, &place, password, false, 0, &why));
-	ATF_CHECK(strstr(keyring_place(keyring)->path, "elsewhere") == NULL);
+	ATF_CHECK(!keyring_reload(keyring, &from, password, false, 0, &why));
+	ATF_CHECK(strstr(keyring_source(keyring)->path, "elsewhere") == NULL);
 	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
 	require_stage(keyring, THIRD);
 	check_files(OLD, THIRD, NULL);

@@ -700,7 +700,7 @@ TEST(describe)
 	keyring = start(PASSWORD_FILE);
 	keyring_describe(keyring, 0, &row);
 	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, row.step);
-	ATF_CHECK_STREQ(keyring_place(keyring)->path, row.source);
+	ATF_CHECK_STREQ(keyring_source(keyring)->path, row.source);
 	ATF_CHECK_STREQ("", row.other);
 	require_stage(keyring, NEW);
 	keyring_describe(keyring, 0, &row);

@@ -27,12 +27,12 @@ load(char *file, bool option, char *source, char *error)
 {
 	struct conf conf = {
 	    .password_file = file, .password_file_option = option};
-	struct password_place place;
+	struct password_source from;
 	struct password *password;
 
 	ATF_REQUIRE(sodium_init() >= 0);
-	password = password_load(&conf, &place, error);
-	strlcpy(source, place.path, sizeof(place.path));
+	password = password_load(&conf, &from, error);
+	strlcpy(source, from.path, sizeof(from.path));
 	return password;
 }
 
@@ -160,7 +160,7 @@ TEST(stray_ends)
 		"carriage return,"},
 	};
 	char warning[PASSWORD_WARNING_MAX], error[CONF_ERROR_MAX];
-	struct password_place place = {.origin = PASSWORD_FILE};
+	struct password_source from = {.origin = PASSWORD_FILE};
 
 	ATF_REQUIRE(sodium_init() >= 0);
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -169,16 +169,16 @@ TEST(stray_ends)
 		    make_file("password", content, strlen(content), 0600);
 		struct password *password = password_read(path, error);
 
-		strlcpy(place.path, path, sizeof(place.path));
+		strlcpy(from.path, path, sizeof(from.path));
 		ATF_REQUIRE_MSG(password != NULL, "%s", error);
-		ATF_REQUIRE(password_has_stray(password, &place, warning));
+		ATF_REQUIRE(password_has_whitespace(password, &from, warning));
 		ATF_CHECK_MSG(strstr(warning, cases[i].named) != NULL,
 		    "\"%s\" lacks \"%s\"", warning, cases[i].named);
 		ATF_CHECK(strstr(warning, "s3cr3t") == NULL);
 		password_free(password);
 		ATF_REQUIRE_EQ(0, system(strstr(warning, "sed -i")));
 		ATF_REQUIRE((password = password_read(path, error)) != NULL);
-		ATF_CHECK(!password_has_stray(password, &place, warning));
+		ATF_CHECK(!password_has_whitespace(password, &from, warning));
 		ATF_CHECK_EQ(6, password->len);
 		password_free(password);
 		free(path);
@@ -255,7 +255,7 @@ is_public(const char *text)
 	bool is;
 
 	password->bytes[password->len] = '\n'; /* as read from a file */
-	is = password_public(password) != NULL;
+	is = password_is_placeholder(password) != NULL;
 	password_free(password);
 	return is;
 }

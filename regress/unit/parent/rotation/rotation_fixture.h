@@ -332,7 +332,7 @@ check(uint64_t seed)
 }
 
 static void
-settle_node(int i, uint64_t seed)
+flush_node(int i, uint64_t seed)
 {
 	struct sim_node *node = &nodes[i];
 
@@ -376,7 +376,7 @@ deliver(uint64_t seed)
 			continue;
 		rotation_receive(nodes[copy.to].rotation, nodes[copy.from].name,
 		    false, &copy.body, now);
-		settle_node(copy.to, seed);
+		flush_node(copy.to, seed);
 	}
 }
 
@@ -390,13 +390,13 @@ run_step(uint64_t seed)
 	 */
 	deliver(seed);
 	for (int i = 0; i < NODES; i++) {
-		settle_node(i, seed);
+		flush_node(i, seed);
 		if (nodes[i].rotation != NULL && now % 500 == 0)
 			view(i);
-		settle_node(i, seed);
+		flush_node(i, seed);
 		if (nodes[i].rotation != NULL)
 			rotation_tick(nodes[i].rotation, now);
-		settle_node(i, seed);
+		flush_node(i, seed);
 	}
 }
 
@@ -413,7 +413,7 @@ lead(int i, enum ctl_rotate_action goal, uint8_t password, bool force)
 		sizeof(bytes), force, now, &nodes[i].why);
 	if (begun)
 		view(i);
-	settle_node(i, 0);
+	flush_node(i, 0);
 	return begun;
 }
 

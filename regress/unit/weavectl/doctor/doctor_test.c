@@ -360,7 +360,7 @@ TEST(mtu_of_weave_net)
 /* With IPv6 in pods, the daemon refuses an MTU below 1280. */
 TEST(mtu_with_ipv6)
 {
-	const struct twins twins = {.prefix.family = AF_INET6};
+	const struct ip6map ip6map = {.prefix.family = AF_INET6};
 	struct ctl_connection row = established();
 	struct doctor_checks checks;
 	struct report report;
@@ -368,7 +368,7 @@ TEST(mtu_with_ipv6)
 
 	row.mtu = 1174;
 	report = report_of(&row);
-	ADD(&report, CTL_TWINS, twins);
+	ADD(&report, CTL_IP6MAP, ip6map);
 	doctor = find(&report, "host2");
 	doctor_examine(&doctor, &checks);
 	ATF_CHECK(strstr(checks.list[7].advice, "set mtu: 1280") != NULL);
@@ -427,7 +427,8 @@ TEST(idle_peer)
 		ADD(&report, CTL_PATH, path);
 		doctor = find(&report, "8a:3e:00:00:00:03");
 		doctor_examine(&doctor, &checks);
-		ATF_CHECK_EQ_MSG(i == 2, doctor_ill(&checks), "case %d", i);
+		ATF_CHECK_EQ_MSG(
+		    i == 2, doctor_has_problem(&checks), "case %d", i);
 		report_free(&report);
 	}
 }

@@ -15,22 +15,23 @@
  * leads back to WAITING:
  *
  * 1. The pause is random, from 0.5 to 1.5 intervals. The interval starts at
- *    DIALER_FIRST, and grows by half each time up to DIALER_LARGEST.
+ *    DIALER_BACKOFF_FIRST, and grows by half each time up to
+ *    DIALER_BACKOFF_MAX.
  * 2. A connection that has lasted DIALER_RESET_AFTER ms resets the interval and
  *    is redialled immediately, unless it was evicted at the connection limit.
  * 3. dialer_redial() dials once, even if the address is not wanted, and lowers
- *    the interval to DIALER_RETURN. A failure in which a host did answer raises
- *    it to DIALER_FIRST again.
+ *    the interval to DIALER_BACKOFF_RECONNECT. A failure in which a host did
+ *    answer raises it to DIALER_BACKOFF_FIRST again.
  * 4. If our first password is refused, the second is tried immediately. The
  *    two dials count as one for the backoff.
  * 5. A name collision causes no backoff; see attempt_await_name().
  * 6. An address that turns out to be our own (conn->never) is not retried.
  * 7. If no UDP came on the connection, DIALER_NO_UDP_WAIT is added.
  * 8. While we have no neighbour, the pause of targets at which nobody answered
- *    is capped (DIALER_ALONE). dialer_hurry() ends such pauses.
+ *    is capped (DIALER_ALONE). dialer_reset_backoff() ends such pauses.
  * 9. If a target's peer is connected at another address, we dial the target
- *    only to identify its present peer: after DIALER_LOOK_FIRST ms, and then
- *    with a pause that doubles up to DIALER_LOOK_LARGEST.
+ *    only to identify its present peer: after DIALER_IDENTIFY_FIRST ms, and
+ *    then with a pause that doubles up to DIALER_IDENTIFY_LARGEST.
  *
  * A dial that is due counts as failed if the connection limit allows none. It
  * is put off while the same host is connecting to us, and while the host name
@@ -63,7 +64,7 @@ static bool attempt_ready(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static void attempt_dial(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
-static void attempt_look(
+static void attempt_identify(
     struct attempt *attempt, const struct dialer_held *held, uint64_t now);
 static uint64_t attempt_time(const struct attempt *attempt);
 static bool nobody_answered(const struct reason *reason);
@@ -73,7 +74,7 @@ static void attempt_await_name(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static bool attempt_due(struct dialer *dialer, struct attempt *attempt,
     const struct dialer_view *view, uint64_t now);
-static bool make_found_room(struct dialer *dialer, struct attempt **next);
+static bool evict_found(struct dialer *dialer, struct attempt **next);
 static void want_found(struct dialer *dialer, const struct dialer_found *found,
     struct attempt **next, uint64_t now);
 static void find_wanted(
@@ -82,8 +83,8 @@ static const struct dialer_held *peer_held(
     const struct dialer_view *view, uint64_t peer);
 static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
     bool targeted, uint64_t now);
-static void keep_trying(struct dialer *dialer, uint64_t now);
-static void settle_unwanted(struct dialer *dialer);
+static void cap_backoff(struct dialer *dialer, uint64_t now);
+static void drop_unwanted(struct dialer *dialer);
 static bool is_held(const struct dialer_view *, struct ipaddr, bool);
 static void want_target(struct dialer *dialer, struct dialer_target *target,
     const struct dialer_view *view, uint64_t now);
@@ -163,7 +164,7 @@ static void
 attempt_restart(struct attempt *attempt, uint64_t now)
 {
 	attempt->try_at = now;
-	attempt->interval = DIALER_FIRST;
+	attempt->interval = DIALER_BACKOFF_FIRST;
 }
 
 /*
@@ -204,8 +205,8 @@ dialer_back_off(uint64_t *interval, uint64_t now)
 
 	at = now + *interval / 2 + randombytes_uniform((uint32_t)*interval);
 	*interval = *interval * 3 / 2;
-	if (*interval > DIALER_LARGEST)
-		*interval = DIALER_LARGEST;
+	if (*interval > DIALER_BACKOFF_MAX)
+		*interval = DIALER_BACKOFF_MAX;
 	return at;
 }
 
@@ -227,11 +228,11 @@ dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
 	attempt->once_peer = peer;
 	attempt->once_next = now + REDIAL_PAUSE;
 	attempt->try_at = now + wait;
-	attempt->interval = DIALER_RETURN;
+	attempt->interval = DIALER_BACKOFF_RECONNECT;
 }
 
 void
-dialer_hurry(struct dialer *dialer, uint64_t now)
+dialer_reset_backoff(struct dialer *dialer, uint64_t now)
 {
 	struct attempt *attempt;
 
@@ -261,7 +262,7 @@ dialer_may_introduce(const struct dialer *dialer, uint32_t dial)
 }
 
 void
-dialer_met(struct dialer *dialer, uint32_t dial, uint64_t peer)
+dialer_peer_answered(struct dialer *dialer, uint32_t dial, uint64_t peer)
 {
 	struct attempt *attempt = attempt_by_dial(dialer, dial);
 
@@ -290,16 +291,16 @@ dialer_connected(struct dialer *dialer, uint32_t dial)
 	attempt_answered(dialer, attempt);
 	attempt->state = ATTEMPT_CONNECTED;
 	attempt->second = false;
-	attempt->look_at = 0;
+	attempt->identify_at = 0;
 }
 
 bool
-dialer_looks(const struct dialer *dialer, struct endpoint at)
+dialer_is_identifying(const struct dialer *dialer, struct endpoint at)
 {
 	const struct attempt *attempt = dialer_attempt_at(dialer, at);
 
 	return attempt != NULL && attempt->state == ATTEMPT_DIALLING &&
-	    attempt->look_at != 0;
+	    attempt->identify_at != 0;
 }
 
 /*
@@ -308,7 +309,7 @@ dialer_looks(const struct dialer *dialer, struct endpoint at)
  * address now.
  */
 static void
-attempt_look(
+attempt_identify(
     struct attempt *attempt, const struct dialer_held *held, uint64_t now)
 {
 	if (attempt->state == ATTEMPT_DIALLING)
@@ -317,18 +318,19 @@ attempt_look(
 	    attempt->try_at == DIALER_NEVER ||
 	    ipaddr_equal(held->remote.addr, attempt->at.addr)) {
 		attempt->wanted = false;
-		attempt->look_at = 0;
-	} else if (attempt->look_at == 0) {
-		attempt->look_wait = DIALER_LOOK_FIRST;
-		attempt->look_at = now + attempt->look_wait;
+		attempt->identify_at = 0;
+	} else if (attempt->identify_at == 0) {
+		attempt->identify_wait = DIALER_IDENTIFY_FIRST;
+		attempt->identify_at = now + attempt->identify_wait;
 	}
 }
 
 static uint64_t
 attempt_time(const struct attempt *attempt)
 {
-	return attempt->look_at != 0 && !attempt->once ? attempt->look_at
-						       : attempt->try_at;
+	return attempt->identify_at != 0 && !attempt->once
+	    ? attempt->identify_at
+	    : attempt->try_at;
 }
 
 /*
@@ -345,16 +347,17 @@ nobody_answered(const struct reason *reason)
 static void
 attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 {
-	if (attempt->interval < DIALER_FIRST && !nobody_answered(reason))
-		attempt->interval = DIALER_FIRST;
+	if (attempt->interval < DIALER_BACKOFF_FIRST &&
+	    !nobody_answered(reason))
+		attempt->interval = DIALER_BACKOFF_FIRST;
 	if (attempt->state == ATTEMPT_CONNECTED)
 		attempt->since = now;
 	attempt->reason = *reason;
-	if (attempt->look_at != 0) {
-		attempt->look_wait *= 2;
-		if (attempt->look_wait > DIALER_LOOK_LARGEST)
-			attempt->look_wait = DIALER_LOOK_LARGEST;
-		attempt->look_at = now + attempt->look_wait;
+	if (attempt->identify_at != 0) {
+		attempt->identify_wait *= 2;
+		if (attempt->identify_wait > DIALER_IDENTIFY_LARGEST)
+			attempt->identify_wait = DIALER_IDENTIFY_LARGEST;
+		attempt->identify_at = now + attempt->identify_wait;
 	} else if (attempt->second && attempt->state == ATTEMPT_DIALLING)
 		attempt->try_at =
 		    attempt->retry_at > now ? attempt->retry_at : now;
@@ -513,7 +516,7 @@ want_target(struct dialer *dialer, struct dialer_target *target,
  * begins at *next.
  */
 static bool
-make_found_room(struct dialer *dialer, struct attempt **next)
+evict_found(struct dialer *dialer, struct attempt **next)
 {
 	struct attempt *attempt;
 
@@ -541,14 +544,14 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 
 	if (!ipaddr_is_dialable(found->at.addr) || found->at.port == 0)
 		return;
-	if (found->wait == DIALER_REST) {
+	if (found->wait == DIALER_IDLE) {
 		if (attempt != NULL)
 			attempt->wanted = false;
 		return;
 	}
 	if (attempt == NULL) {
 		if (dialer->nattempts >= DIALER_FOUND_MAX &&
-		    !make_found_room(dialer, next))
+		    !evict_found(dialer, next))
 			return;
 		attempt = attempt_want(dialer, found->at, now);
 		if (attempt == NULL)
@@ -607,16 +610,16 @@ find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 			attempt->bound = PEERNAME_UNKNOWN;
 		held = peer_held(view, attempt->peer);
 		if (held != NULL)
-			attempt_look(attempt, held, now);
-		else if (attempt->look_at != 0) {
-			attempt->look_at = 0;
+			attempt_identify(attempt, held, now);
+		else if (attempt->identify_at != 0) {
+			attempt->identify_at = 0;
 			attempt_resume(attempt, now);
 		}
 	}
 }
 
 static void
-settle_unwanted(struct dialer *dialer)
+drop_unwanted(struct dialer *dialer)
 {
 	struct attempt *attempt, *next;
 
@@ -642,7 +645,7 @@ attempt_ready(struct dialer *dialer, struct attempt *attempt, uint64_t now)
 	if (attempt->known || attempt->once || attempt->owner == NULL ||
 	    now <= attempt->owner->usable_until)
 		return true;
-	dialer_look_up(dialer, attempt->owner, now);
+	dialer_lookup(dialer, attempt->owner, now);
 	return false;
 }
 
@@ -679,7 +682,7 @@ attempt_yields(
 		attempt->try_at = now + DIALER_YIELD;
 		return true;
 	}
-	if (attempt->yields == DIALER_YIELDS_MAX || attempt->look_at != 0)
+	if (attempt->yields == DIALER_YIELDS_MAX || attempt->identify_at != 0)
 		return false;
 	for (size_t i = 0; i < view->nheld; i++) {
 		if (view->held[i].outbound ||
@@ -703,7 +706,7 @@ attempt_due(struct dialer *dialer, struct attempt *attempt,
 {
 	struct reason reason;
 
-	if (view->full && !(view->spare && attempt->targeted)) {
+	if (view->full && !(view->may_evict && attempt->targeted)) {
 		reason_set_detail(&reason, CAUSE_LIMIT, "%u", view->limit);
 		attempt->once = false;
 		if (attempt->targeted)
@@ -758,7 +761,7 @@ dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
  * reached or not resolved.
  */
 static void
-keep_trying(struct dialer *dialer, uint64_t now)
+cap_backoff(struct dialer *dialer, uint64_t now)
 {
 	uint32_t most =
 	    (uint32_t)MAX(DIALER_ALONE, dialer->ntargets * DIALER_ALONE_EACH);
@@ -784,10 +787,10 @@ dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 	uint64_t at, next;
 
 	find_wanted(dialer, view, now);
-	settle_unwanted(dialer);
+	drop_unwanted(dialer);
 	if (view->alone)
-		keep_trying(dialer, now);
-	next = dialer_look_up_new(dialer, now);
+		cap_backoff(dialer, now);
+	next = dialer_lookup_new(dialer, now);
 	at = dial_due(dialer, view, true, now);
 	if (at < next)
 		next = at;

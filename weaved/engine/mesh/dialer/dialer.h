@@ -18,14 +18,14 @@
 #include "common/cause.h"
 #include "common/ctl.h"
 
-#define DIALER_FIRST 2000 /* first retry interval, ms */
+#define DIALER_BACKOFF_FIRST 2000 /* first retry interval, ms */
 /*
  * First retry interval of a peer that was connected, ms. It is short, because
  * the peer may only be restarting. If the peer does not know our address, it
  * cannot dial us, so only we can restore the connection.
  */
-#define DIALER_RETURN 100
-#define DIALER_LARGEST 360000
+#define DIALER_BACKOFF_RECONNECT 100
+#define DIALER_BACKOFF_MAX 360000
 /*
  * Longest backoff of a host without a neighbour, whose uplink may come up at
  * any time, ms: DIALER_ALONE, or DIALER_ALONE_EACH for each target if that is
@@ -46,8 +46,8 @@
  * which peer has it now. These are the first and the longest wait before such a
  * dial, ms.
  */
-#define DIALER_LOOK_FIRST 300000
-#define DIALER_LOOK_LARGEST 3600000
+#define DIALER_IDENTIFY_FIRST 300000
+#define DIALER_IDENTIFY_LARGEST 3600000
 /*
  * If a host is connecting to us from an address that we want to dial, we put
  * off our dial by DIALER_YIELD ms, at most DIALER_YIELDS_MAX times.
@@ -109,14 +109,14 @@ struct dialer_held {
 };
 
 /* the value of "wait" for an address that is not to be dialled */
-#define DIALER_REST UINT32_MAX
+#define DIALER_IDLE UINT32_MAX
 
 /* An address at which others reach a peer, so we may reach it there too. */
 struct dialer_found {
 	struct endpoint at;
 	uint64_t peer; /* or PEERNAME_UNKNOWN */
 	/*
-	 * ms to wait before the first dial. DIALER_REST means that we have
+	 * ms to wait before the first dial. DIALER_IDLE means that we have
 	 * enough connections: the address is then not dialled, even if it
 	 * belongs to a target.
 	 */
@@ -140,7 +140,7 @@ struct dialer_view {
 	 * a target may be dialled although the limit is reached, because
 	 * we can give up another connection for it
 	 */
-	bool spare;
+	bool may_evict;
 	bool alone; /* this host has no neighbour */
 };
 
@@ -205,7 +205,7 @@ void dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
     uint32_t wait, uint64_t now);
 
 /* Resets the backoff of targets at whose address nobody has answered. */
-void dialer_hurry(struct dialer *dialer, uint64_t now);
+void dialer_reset_backoff(struct dialer *dialer, uint64_t now);
 
 /*
  * Finds the address of a dial in progress. Returns false if there is no such
@@ -224,13 +224,13 @@ bool dialer_may_introduce(const struct dialer *dialer, uint32_t dial);
  * address belongs to a target, but the peer is now connected at another
  * address, we sometimes dial the target's address to see which peer has it now.
  */
-void dialer_met(struct dialer *dialer, uint32_t dial, uint64_t peer);
+void dialer_peer_answered(struct dialer *dialer, uint32_t dial, uint64_t peer);
 /*
  * Returns true if we are dialling this address only to see which peer has it
  * now, because the peer that last answered there is connected at another
  * address. The dial must not disturb that connection.
  */
-bool dialer_looks(const struct dialer *dialer, struct endpoint at);
+bool dialer_is_identifying(const struct dialer *dialer, struct endpoint at);
 /*
  * Call this when the connection made for this dial was added to our topology
  * record.

@@ -63,8 +63,8 @@ struct attempt {
 	 * when to dial this address only to identify its peer, because the
 	 * previous one is connected at another address; 0 for never
 	 */
-	uint64_t look_at;
-	uint64_t look_wait;
+	uint64_t identify_at;
+	uint64_t identify_wait;
 	uint64_t bound; /* the last established peer, and our address then */
 	struct ipaddr local;
 	/* accept the peer that answers, even if the topology lacks it */
@@ -130,12 +130,12 @@ uint64_t dialer_back_off(uint64_t *interval, uint64_t now);
 /* In dialer_targets.c. */
 void dialer_targets_free(struct dialer *dialer);
 /* Looks up the host name of a target, unless that is in progress. */
-void dialer_look_up(
+void dialer_lookup(
     struct dialer *dialer, struct dialer_target *target, uint64_t now);
 /*
  * Looks up the names of the targets that have no address yet. Returns when
  * to call again.
  */
-uint64_t dialer_look_up_new(struct dialer *dialer, uint64_t now);
+uint64_t dialer_lookup_new(struct dialer *dialer, uint64_t now);
 
 #endif

@@ -81,7 +81,7 @@ dialer_target_add(
 	struct dialer_target fresh = {.id = id,
 	    .restart = true,
 	    .try_at = now,
-	    .interval = DIALER_FIRST,
+	    .interval = DIALER_BACKOFF_FIRST,
 	    .since = now};
 
 	if (!target_parse(&fresh, text))
@@ -181,7 +181,7 @@ dialer_resolved(struct dialer *dialer, uint32_t id, const struct ipaddr *addrs,
 		target->try_at = dialer_back_off(&target->interval, now);
 	} else {
 		target->error[0] = '\0';
-		target->interval = DIALER_FIRST;
+		target->interval = DIALER_BACKOFF_FIRST;
 		if (naddrs > MESH_TARGET_ADDRS_MAX)
 			naddrs = MESH_TARGET_ADDRS_MAX;
 		memcpy(target->addrs, addrs, naddrs * sizeof(*addrs));
@@ -202,8 +202,7 @@ dialer_resolved(struct dialer *dialer, uint32_t id, const struct ipaddr *addrs,
 }
 
 void
-dialer_look_up(
-    struct dialer *dialer, struct dialer_target *target, uint64_t now)
+dialer_lookup(struct dialer *dialer, struct dialer_target *target, uint64_t now)
 {
 	if (target->resolving && now < target->asked_at + DIALER_RESOLVE)
 		return;
@@ -219,13 +218,13 @@ target_tick(struct dialer *dialer, struct dialer_target *target, uint64_t now)
 	if (target->host[0] == '\0' || target->naddrs > 0)
 		return DIALER_NEVER;
 	if (target->try_at <= now)
-		dialer_look_up(dialer, target, now);
+		dialer_lookup(dialer, target, now);
 	return target->resolving ? target->asked_at + DIALER_RESOLVE
 				 : target->try_at;
 }
 
 uint64_t
-dialer_look_up_new(struct dialer *dialer, uint64_t now)
+dialer_lookup_new(struct dialer *dialer, uint64_t now)
 {
 	struct dialer_target *target;
 	uint64_t at, next = DIALER_NEVER;

@@ -43,7 +43,7 @@
  * Maximum number of a peer's connections that we examine to find its addresses.
  * Applies only if there are more peers than connection-limit allows.
  */
-#define CONNS_LOOKED 4
+#define CONNS_SCANNED 4
 #define GOAL_MIN \
 	4 /* lowest discovery_goal(), unless connection-limit is lower */
 
@@ -117,7 +117,7 @@ wait_for(const struct mesh *mesh, const struct topology_peer *peer)
 
 	if (discovery_seek(mesh) == 0 ||
 	    (has_enough(mesh) && !is_far(mesh, peer)))
-		return DIALER_REST;
+		return DIALER_IDLE;
 	if (discovery_is_crowded(mesh))
 		return peer->nconns < discovery_limit(mesh) ? wait
 							    : wait + FULL_WAIT;
@@ -145,7 +145,7 @@ add(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 	found->at = at;
 	found->peer = conn->peer;
 	found->wait = wait;
-	if (ipaddr_is_ipv6(at.addr) && wait != DIALER_REST)
+	if (ipaddr_is_ipv6(at.addr) && wait != DIALER_IDLE)
 		found->wait += discovery_spread(mesh) + DIALER_IPV6_WAIT;
 	mesh->nfound++;
 }
@@ -160,7 +160,7 @@ static void
 add_peer(struct mesh *mesh, const struct topology_peer *peer, bool neighbours)
 {
 	bool any = discovery_is_crowded(mesh);
-	size_t most = any ? CONNS_LOOKED : peer->nconns;
+	size_t most = any ? CONNS_SCANNED : peer->nconns;
 	uint32_t wait = wait_for(mesh, peer);
 
 	for (size_t i = 0; i < peer->nconns && i < most; i++) {

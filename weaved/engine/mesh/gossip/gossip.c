@@ -54,8 +54,8 @@ static void receive_other(struct mesh *, struct connection *, struct channel *,
     const struct envelope *, uint64_t);
 static bool send_envelope(struct connection *, const struct gossip_item *,
     uint64_t, const uint8_t *, size_t);
-static void told_forget(struct gossip_told *);
-static const struct gossip_told *tell(
+static void encoded_forget(struct gossip_encoded *);
+static const struct gossip_encoded *encode_topology(
     struct mesh *, const struct nameset *, bool);
 static bool send_names(
     struct mesh *, struct connection *, struct gossip_item *);
@@ -190,8 +190,8 @@ gossip_free(struct gossip *gossip)
 		item_free(item);
 	}
 	surrogate_free(gossip->seen);
-	told_forget(&gossip->told[false]);
-	told_forget(&gossip->told[true]);
+	encoded_forget(&gossip->encoded[false]);
+	encoded_forget(&gossip->encoded[true]);
 }
 
 void
@@ -204,7 +204,7 @@ gossip_queue_free(struct connection *conn)
 		item_free(item);
 	}
 	conn->queued = 0;
-	news_wants_free(&neighbour_of(conn)->wants);
+	delta_wants_free(&neighbour_of(conn)->wants);
 }
 
 /*
@@ -239,7 +239,7 @@ channel_find(struct mesh *mesh, const char *name)
  * all output buffers together. Small messages are exempt from that limit.
  */
 static bool
-has_room(const struct mesh *mesh, const struct connection *to, size_t len)
+has_space(const struct mesh *mesh, const struct connection *to, size_t len)
 {
 	struct connection_tree tree = mesh->connections;
 	struct connection *conn;
@@ -262,10 +262,10 @@ enqueue(struct mesh *mesh, struct connection *conn, struct channel *channel,
 
 	if (!connection_live(conn) ||
 	    (channel == &mesh->gossip.channels[GOSSIP_NAMES] &&
-		gossip_dns_harms(mesh, conn)))
+		gossip_dns_is_skewed(mesh, conn)))
 		return;
 	if (payload->blob != NULL &&
-	    !has_room(mesh, conn, payload->blob->len)) {
+	    !has_space(mesh, conn, payload->blob->len)) {
 		mesh->gossip_dropped++;
 		return;
 	}
@@ -279,7 +279,7 @@ enqueue(struct mesh *mesh, struct connection *conn, struct channel *channel,
 	}
 	conn->queued += item_add(item, payload);
 	if (conn->queued > GOSSIP_QUEUE_MAX) {
-		connection_doom(conn, CAUSE_SLOW_GOSSIP);
+		connection_close_later(conn, CAUSE_SLOW_GOSSIP);
 		mesh->urgent = true;
 	}
 	gossip_drain(mesh, conn);
@@ -411,8 +411,8 @@ gossip_send_self(struct mesh *mesh, struct connection *conn)
 {
 	const struct payload payload = {.names = &mesh->conf.name, .nnames = 1};
 
-	if (conn->news)
-		gossip_news_self(mesh, conn);
+	if (conn->has_delta)
+		gossip_delta_self(mesh, conn);
 	else
 		enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP, 0,
 		    &payload);
@@ -424,8 +424,8 @@ gossip_send_all(struct mesh *mesh, struct connection *conn)
 	struct payload payload = {0};
 	uint64_t *names = NULL;
 
-	if (conn->news)
-		gossip_news_digest(mesh, conn);
+	if (conn->has_delta)
+		gossip_delta_digest(mesh, conn);
 	else
 		names = topology_names(mesh->topology, &payload.nnames);
 	payload.names = names;
@@ -433,7 +433,7 @@ gossip_send_all(struct mesh *mesh, struct connection *conn)
 		enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP, 0,
 		    &payload);
 	free(names);
-	gossip_dns_tell(mesh, conn);
+	gossip_dns_send(mesh, conn);
 	if (mesh->gossip.local.local)
 		enqueue(mesh, conn, &mesh->gossip.local, WIRE_GOSSIP, 0,
 		    &(struct payload){0});
@@ -445,7 +445,7 @@ gossip_send_all(struct mesh *mesh, struct connection *conn)
  * because TCP does not lose data.
  */
 static void
-tell_neighbours(struct mesh *mesh, uint64_t now)
+send_to_neighbours(struct mesh *mesh, uint64_t now)
 {
 	uint64_t changes = topology_changes(mesh->topology);
 	struct payload payload;
@@ -462,12 +462,14 @@ tell_neighbours(struct mesh *mesh, uint64_t now)
 	while (n-- > 0) {
 		struct connection *conn = mesh_connection_to(mesh, hops[n]);
 
-		if (conn == NULL || (conn->told == changes && now < conn->tell))
+		if (conn == NULL ||
+		    (conn->topology_sent == changes &&
+			now < conn->topology_due))
 			continue;
-		conn->told = changes;
-		conn->tell = now + GOSSIP_REPEAT;
-		if (conn->news)
-			gossip_news_digest(mesh, conn);
+		conn->topology_sent = changes;
+		conn->topology_due = now + GOSSIP_REPEAT;
+		if (conn->has_delta)
+			gossip_delta_digest(mesh, conn);
 		else
 			enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP,
 			    0, &payload);
@@ -478,14 +480,14 @@ tell_neighbours(struct mesh *mesh, uint64_t now)
 uint64_t
 gossip_tick(struct mesh *mesh, uint64_t now)
 {
-	uint64_t next = gossip_news_tick(mesh, now);
+	uint64_t next = gossip_delta_tick(mesh, now);
 
-	told_forget(&mesh->gossip.told[false]);
-	told_forget(&mesh->gossip.told[true]);
+	encoded_forget(&mesh->gossip.encoded[false]);
+	encoded_forget(&mesh->gossip.encoded[true]);
 	if (now >= mesh->gossip.periodic) {
 		mesh->gossip.periodic = now + GOSSIP_INTERVAL;
-		tell_neighbours(mesh, now);
-		gossip_dns_tell(mesh, NULL);
+		send_to_neighbours(mesh, now);
+		gossip_dns_send(mesh, NULL);
 		if (mesh->gossip.local.local)
 			pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP, 0, 0,
 			    &(struct payload){0});
@@ -532,7 +534,7 @@ gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
 	struct gob_encoder enc;
 	bool ok;
 
-	if ((conn = path_messenger(&mesh->paths, peer, NULL)) == NULL)
+	if ((conn = path_next_hop_conn(&mesh->paths, peer, NULL)) == NULL)
 		return false;
 	strlcpy(env.channel, channel, sizeof(env.channel));
 	ok = envelope_encode(&enc, &env);
@@ -602,10 +604,10 @@ gossip_learnt(
 		    update->left_out);
 	if (update->nfresh > 0) {
 		mesh_routes_changed(mesh, now);
-		mesh->dial_news |=
+		mesh->redial_count |=
 		    mesh->nneighbours + 1 < topology_count(mesh->topology);
 	}
-	if (topology_settle_short_id(mesh->topology) || update->self_raised)
+	if (topology_resolve_short_id(mesh->topology) || update->self_raised)
 		mesh_announce(mesh, PEERNAME_UNKNOWN, now);
 	/*
 	 * These peers have restarted, but their new records have lower versions
@@ -652,7 +654,8 @@ receive_other(struct mesh *mesh, struct connection *conn,
 	struct payload payload = {0};
 	bool broadcast = env->tag == WIRE_GOSSIP_BROADCAST;
 
-	if (pace_wait(conn->passed_paid, GOSSIP_PASS_CREDIT, now) > 0) {
+	if (ratelimit_wait(conn->relay_ratelimit, GOSSIP_PASS_CREDIT, now) >
+	    0) {
 		mesh->gossip_dropped++;
 		return;
 	}
@@ -660,7 +663,7 @@ receive_other(struct mesh *mesh, struct connection *conn,
 		broadcast ? env->source : PEERNAME_UNKNOWN, env->data, env->len,
 		now))
 		return;
-	pace_spend(&conn->passed_paid, GOSSIP_PASS_PAUSE, now);
+	ratelimit_spend(&conn->relay_ratelimit, GOSSIP_PASS_PAUSE, now);
 	payload.blob = blob_new(env->data, env->len);
 	if (payload.blob == NULL)
 		return;
@@ -694,7 +697,7 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 {
 	const struct gossip *gossip = &mesh->gossip;
 	struct connection *next =
-	    path_messenger(&mesh->paths, env->destination, conn);
+	    path_next_hop_conn(&mesh->paths, env->destination, conn);
 	const char *why = "this host has no route to that peer";
 	char name[PEERNAME_STRLEN];
 	uint32_t suppressed;
@@ -752,7 +755,8 @@ gossip_drain(void *mesh, struct connection *conn)
 	struct gossip_item *item;
 	bool done;
 
-	while (conn->state == CONNECTION_UP && conn->doom == CAUSE_NONE &&
+	while (conn->state == CONNECTION_UP &&
+	    conn->close_cause == CAUSE_NONE &&
 	    connection_pending(conn) < CONNECTION_OUTPUT_LOW &&
 	    (item = next_item(conn)) != NULL) {
 		if (item->channel->topology)
@@ -787,13 +791,13 @@ send_envelope(struct connection *conn, const struct gossip_item *item,
 }
 
 static void
-told_forget(struct gossip_told *told)
+encoded_forget(struct gossip_encoded *encoded)
 {
-	if (told->changes == 0)
+	if (encoded->changes == 0)
 		return;
-	nameset_free(&told->names);
-	gob_encode_free(&told->enc);
-	memset(told, 0, sizeof(*told));
+	nameset_free(&encoded->names);
+	gob_encode_free(&encoded->enc);
+	memset(encoded, 0, sizeof(*encoded));
 }
 
 /*
@@ -801,33 +805,33 @@ told_forget(struct gossip_told *told)
  * last message was about the same peers, and the topology has not changed
  * since, returns that message again. Returns NULL if there is no memory.
  */
-static const struct gossip_told *
-tell(struct mesh *mesh, const struct nameset *names, bool news)
+static const struct gossip_encoded *
+encode_topology(struct mesh *mesh, const struct nameset *names, bool delta)
 {
-	struct gossip_told *told = &mesh->gossip.told[news];
-	uint8_t kind = NEWS_RECORDS;
+	struct gossip_encoded *encoded = &mesh->gossip.encoded[delta];
+	uint8_t kind = DELTA_RECORDS;
 	bool ok;
 
-	if (told->changes == topology_changes(mesh->topology) &&
-	    names->count > 0 && told->names.count == names->count &&
-	    memcmp(told->names.names, names->names,
+	if (encoded->changes == topology_changes(mesh->topology) &&
+	    names->count > 0 && encoded->names.count == names->count &&
+	    memcmp(encoded->names.names, names->names,
 		names->count * sizeof(*names->names)) == 0)
-		return told;
-	told_forget(told);
-	gob_encode_init(&told->enc, WIRE_BODY_MAX);
-	if (news) {
-		gob_encode_raw(&told->enc, &kind, sizeof(kind));
-		ok = news_encode(mesh->topology, names->names, names->count,
-		    &told->done, false, &told->enc);
+		return encoded;
+	encoded_forget(encoded);
+	gob_encode_init(&encoded->enc, WIRE_BODY_MAX);
+	if (delta) {
+		gob_encode_raw(&encoded->enc, &kind, sizeof(kind));
+		ok = delta_encode(mesh->topology, names->names, names->count,
+		    &encoded->done, false, &encoded->enc);
 	} else {
 		ok = topology_encode(mesh->topology, names->names, names->count,
-		    &told->done, &told->enc);
+		    &encoded->done, &encoded->enc);
 	}
-	nameset_add_all(&told->names, names->names, names->count);
-	told->changes = topology_changes(mesh->topology);
-	if (ok && told->names.count == names->count)
-		return told;
-	told_forget(told);
+	nameset_add_all(&encoded->names, names->names, names->count);
+	encoded->changes = topology_changes(mesh->topology);
+	if (ok && encoded->names.count == names->count)
+		return encoded;
+	encoded_forget(encoded);
 	return NULL;
 }
 
@@ -838,15 +842,17 @@ tell(struct mesh *mesh, const struct nameset *names, bool news)
 static bool
 send_names(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
 {
-	bool news = conn->news && item->tag == WIRE_GOSSIP;
-	const struct gossip_told *told = tell(mesh, &item->names, news);
-	size_t done = told == NULL ? item->names.count : told->done;
+	bool delta = conn->has_delta && item->tag == WIRE_GOSSIP;
+	const struct gossip_encoded *encoded =
+	    encode_topology(mesh, &item->names, delta);
+	size_t done = encoded == NULL ? item->names.count : encoded->done;
 
-	if (told != NULL && news)
-		connection_send(conn, WIRE_NEWS, told->enc.data, told->enc.len);
-	else if (told != NULL)
-		send_envelope(
-		    conn, item, mesh->conf.name, told->enc.data, told->enc.len);
+	if (encoded != NULL && delta)
+		connection_send(
+		    conn, WIRE_DELTA, encoded->enc.data, encoded->enc.len);
+	else if (encoded != NULL)
+		send_envelope(conn, item, mesh->conf.name, encoded->enc.data,
+		    encoded->enc.len);
 	nameset_drop(&item->names, done);
 	conn->queued -= done * sizeof(uint64_t);
 	return item->names.count == 0;

@@ -96,7 +96,7 @@ struct gossip_item {
  * An encoded topology message. We keep the last one in each format, because
  * several neighbours get the same message.
  */
-struct gossip_told {
+struct gossip_encoded {
 	struct nameset names; /* peers whose records we wanted to encode */
 	/*
 	 * value of topology_changes() when we encoded the message, or 0 if
@@ -141,13 +141,13 @@ struct gossip {
 	 * told[0] is the last message that we encoded in the format of Weave
 	 * Net, told[1] the last one that we encoded as a topology delta
 	 */
-	struct gossip_told told[2];
+	struct gossip_encoded encoded[2];
 
 	/*
 	 * hash of our list of records, as it was when topology_changes()
 	 * returned "digest_changes"
 	 */
-	uint8_t digest[NEWS_DIGEST_LEN];
+	uint8_t digest[DELTA_DIGEST_LEN];
 	uint64_t digest_changes;
 	/* the connection on which we last asked for records, and when */
 	uint32_t asked;
@@ -203,30 +203,31 @@ void gossip_queue_free(struct connection *conn);
 void gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
     const struct envelope *env, uint64_t now);
 /* Sends all names to this neighbour or, if conn is NULL, to some neighbours. */
-void gossip_dns_tell(struct mesh *mesh, struct connection *conn);
+void gossip_dns_send(struct mesh *mesh, struct connection *conn);
 /*
  * Returns true if this peer would close the connection on seeing our timestamp,
  * because of clock skew.
  */
-bool gossip_dns_harms(const struct mesh *mesh, const struct connection *conn);
+bool gossip_dns_is_skewed(
+    const struct mesh *mesh, const struct connection *conn);
 
 /*
  * In gossip_news.c: exchanges topology deltas with the neighbours that
- * understand them (docs/protocol.md 10). gossip_news() handles a WIRE_NEWS
+ * understand them (docs/protocol.md 10). gossip_delta() handles a WIRE_DELTA
  * message without its tag, and returns false if the connection must end.
  */
-bool gossip_news(struct mesh *mesh, struct connection *conn,
+bool gossip_delta(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, struct reason *reason, uint64_t now);
 /*
  * Sends the neighbour the hash of our records, so that it can request deltas.
  */
-void gossip_news_digest(struct mesh *mesh, struct connection *conn);
+void gossip_delta_digest(struct mesh *mesh, struct connection *conn);
 /* Sends our own record, not only its changes. */
-void gossip_news_self(struct mesh *mesh, struct connection *conn);
+void gossip_delta_self(struct mesh *mesh, struct connection *conn);
 /*
  * If a neighbour seems to know more about the topology than we do, requests a
  * delta from it. Returns when to call again.
  */
-uint64_t gossip_news_tick(struct mesh *mesh, uint64_t now);
+uint64_t gossip_delta_tick(struct mesh *mesh, uint64_t now);
 
 #endif

@@ -9,7 +9,7 @@ struct audience {
 	struct connection *conn;
 };
 
-static void tell(void *, const uint8_t *, size_t);
+static void send_names(void *, const uint8_t *, size_t);
 
 void
 mesh_names_open(struct mesh *mesh, const struct mesh_names *names)
@@ -26,7 +26,7 @@ mesh_names_send(struct mesh *mesh, uint64_t source, uint64_t except,
 }
 
 static void
-tell(void *arg, const uint8_t *data, size_t len)
+send_names(void *arg, const uint8_t *data, size_t len)
 {
 	const struct audience *to = arg;
 
@@ -35,14 +35,15 @@ tell(void *arg, const uint8_t *data, size_t len)
 }
 
 void
-gossip_dns_tell(struct mesh *mesh, struct connection *conn)
+gossip_dns_send(struct mesh *mesh, struct connection *conn)
 {
 	if (mesh->gossip.names != NULL)
-		mesh->gossip.names->tell(tell, &(struct audience){mesh, conn});
+		mesh->gossip.names->send_all(
+		    send_names, &(struct audience){mesh, conn});
 }
 
 bool
-gossip_dns_harms(const struct mesh *mesh, const struct connection *conn)
+gossip_dns_is_skewed(const struct mesh *mesh, const struct connection *conn)
 {
 	for (size_t i = 0; i < GOSSIP_SKEWED_MAX; i++)
 		if (mesh->gossip.skewed[i] == conn->features.name)
@@ -65,6 +66,6 @@ gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
 			if (gossip->skewed[i] == peer)
 				gossip->skewed[i] = PEERNAME_UNKNOWN;
 	} else if (conn->features.software[0] == '\0' &&
-	    !gossip_dns_harms(mesh, conn))
+	    !gossip_dns_is_skewed(mesh, conn))
 		gossip->skewed[gossip->nskewed++ % GOSSIP_SKEWED_MAX] = peer;
 }

@@ -60,7 +60,7 @@ update_digest(struct mesh *mesh)
 	if (gossip->digest_changes == changes)
 		return true;
 	gob_encode_init(&enc, WIRE_BODY_MAX);
-	ok = news_list(mesh->topology, &enc);
+	ok = delta_list(mesh->topology, &enc);
 	if (ok) {
 		crypto_generichash(gossip->digest, sizeof(gossip->digest),
 		    enc.data, enc.len, NULL, 0);
@@ -71,27 +71,28 @@ update_digest(struct mesh *mesh)
 }
 
 void
-gossip_news_digest(struct mesh *mesh, struct connection *conn)
+gossip_delta_digest(struct mesh *mesh, struct connection *conn)
 {
-	uint8_t body[1 + NEWS_DIGEST_LEN] = {NEWS_DIGEST};
+	uint8_t body[1 + DELTA_DIGEST_LEN] = {DELTA_DIGEST};
 
 	if (!update_digest(mesh))
 		return;
-	memcpy(body + 1, mesh->gossip.digest, NEWS_DIGEST_LEN);
-	connection_send(conn, WIRE_NEWS, body, sizeof(body));
+	memcpy(body + 1, mesh->gossip.digest, DELTA_DIGEST_LEN);
+	connection_send(conn, WIRE_DELTA, body, sizeof(body));
 }
 
 void
-gossip_news_self(struct mesh *mesh, struct connection *conn)
+gossip_delta_self(struct mesh *mesh, struct connection *conn)
 {
-	uint8_t kind = NEWS_RECORDS;
+	uint8_t kind = DELTA_RECORDS;
 	struct gob_encoder enc;
 	size_t from = 0;
 
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	gob_encode_raw(&enc, &kind, sizeof(kind));
-	if (news_encode(mesh->topology, &mesh->conf.name, 1, &from, true, &enc))
-		connection_send(conn, WIRE_NEWS, enc.data, enc.len);
+	if (delta_encode(
+		mesh->topology, &mesh->conf.name, 1, &from, true, &enc))
+		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
 	gob_encode_free(&enc);
 }
 
@@ -107,14 +108,14 @@ ask_pause(const struct mesh *mesh)
 static void
 ask(struct mesh *mesh, struct connection *conn, uint64_t after, uint64_t now)
 {
-	uint8_t head[1 + PEERNAME_LEN] = {NEWS_ASK};
+	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REQUEST};
 	struct gob_encoder enc;
 
 	peername_put(after, head + 1);
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	gob_encode_raw(&enc, head, sizeof(head));
-	if (news_list(mesh->topology, &enc))
-		connection_send(conn, WIRE_NEWS, enc.data, enc.len);
+	if (delta_list(mesh->topology, &enc))
+		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
 	gob_encode_free(&enc);
 	mesh->gossip.asked = conn->id;
 	mesh->gossip.asked_at = now;
@@ -135,7 +136,7 @@ set_ahead(struct mesh *mesh, struct connection *conn)
 static bool
 knows_more(struct mesh *mesh, struct connection *conn)
 {
-	if (conn->state != CONNECTION_UP || conn->doom != CAUSE_NONE)
+	if (conn->state != CONNECTION_UP || conn->close_cause != CAUSE_NONE)
 		return false;
 	/*
 	 * During a graceful restart, the digests always differ by the record
@@ -147,17 +148,17 @@ knows_more(struct mesh *mesh, struct connection *conn)
 		neighbour_of(conn)->has_digest = false;
 	if (neighbour_of(conn)->has_digest && update_digest(mesh) &&
 	    memcmp(neighbour_of(conn)->digest, mesh->gossip.digest,
-		NEWS_DIGEST_LEN) == 0)
+		DELTA_DIGEST_LEN) == 0)
 		neighbour_of(conn)->has_digest = false;
 	if (neighbour_of(conn)->has_digest ||
-	    news_wants_any(mesh->topology, &neighbour_of(conn)->wants))
+	    delta_wants_any(mesh->topology, &neighbour_of(conn)->wants))
 		return true;
-	news_wants_free(&neighbour_of(conn)->wants);
+	delta_wants_free(&neighbour_of(conn)->wants);
 	return false;
 }
 
 uint64_t
-gossip_news_tick(struct mesh *mesh, uint64_t now)
+gossip_delta_tick(struct mesh *mesh, uint64_t now)
 {
 	struct gossip *gossip = &mesh->gossip;
 	struct connection *conn;
@@ -192,8 +193,8 @@ take_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
 	struct nameset names;
 
 	reason_set(reason, CAUSE_BAD_TOPOLOGY);
-	if (!news_merge(mesh->topology, conn->features.name, data, len, &update,
-		&neighbour_of(conn)->wants, reason->detail,
+	if (!delta_merge(mesh->topology, conn->features.name, data, len,
+		&update, &neighbour_of(conn)->wants, reason->detail,
 		sizeof(reason->detail)))
 		return false;
 	if (neighbour_of(conn)->wants.list != NULL)
@@ -211,22 +212,22 @@ static void
 take_digest(struct mesh *mesh, struct connection *conn, const uint8_t *digest,
     size_t len)
 {
-	if (len != NEWS_DIGEST_LEN)
+	if (len != DELTA_DIGEST_LEN)
 		return;
 	neighbour_of(conn)->has_digest = true;
-	memcpy(neighbour_of(conn)->digest, digest, NEWS_DIGEST_LEN);
+	memcpy(neighbour_of(conn)->digest, digest, DELTA_DIGEST_LEN);
 	set_ahead(mesh, conn);
 }
 
 /*
- * Answers the neighbour's message NEWS_ASK. Ignores it if the neighbour asks
- * too often or does not read the answers.
+ * Answers the neighbour's message DELTA_REQUEST. Ignores it if the neighbour
+ * asks too often or does not read the answers.
  */
 static bool
 answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	uint8_t head[1 + PEERNAME_LEN] = {NEWS_ANSWER};
+	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REPLY};
 	struct gob_encoder enc;
 	uint64_t after;
 	bool ok;
@@ -234,24 +235,25 @@ answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	if (len < PEERNAME_LEN)
 		return false;
 	if (connection_pending(conn) > GOSSIP_PASS_OUTPUT ||
-	    !pace_take(&conn->answers_paid, ANSWER_PAUSE, ANSWER_CREDIT, now))
+	    !ratelimit_take(
+		&conn->answers_ratelimit, ANSWER_PAUSE, ANSWER_CREDIT, now))
 		return true;
 	after = peername_get(body);
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	gob_encode_raw(&enc, head, sizeof(head));
-	ok = news_answer(mesh->topology, body + PEERNAME_LEN,
+	ok = delta_answer(mesh->topology, body + PEERNAME_LEN,
 	    len - PEERNAME_LEN, &after, &enc);
 	if (ok) {
 		peername_put(after, enc.data + 1);
-		connection_send(conn, WIRE_NEWS, enc.data, enc.len);
+		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
 	}
 	gob_encode_free(&enc);
 	return ok;
 }
 
 /*
- * Handles the answer to our NEWS_ASK. If the answer was too long for a single
- * message, asks for the rest. When the answer is complete, forgets which
+ * Handles the answer to our DELTA_REQUEST. If the answer was too long for a
+ * single message, asks for the rest. When the answer is complete, forgets which
  * records the neighbour had announced before. Some of them may be of no use to
  * us: if we remembered them, we would ask for them again and again.
  */
@@ -266,7 +268,7 @@ take_answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	after = peername_get(body);
 	if (after == PEERNAME_UNKNOWN) {
 		neighbour_of(conn)->has_digest = false;
-		news_wants_free(&neighbour_of(conn)->wants);
+		delta_wants_free(&neighbour_of(conn)->wants);
 	}
 	if (!take_records(mesh, conn, body + PEERNAME_LEN, len - PEERNAME_LEN,
 		reason, now))
@@ -280,25 +282,25 @@ take_answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 }
 
 bool
-gossip_news(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+gossip_delta(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason, uint64_t now)
 {
 	reason_set(reason, CAUSE_BAD_TOPOLOGY);
 	if (len == 0)
 		return false;
 	switch (body[0]) {
-	case NEWS_RECORDS:
+	case DELTA_RECORDS:
 		return take_records(mesh, conn, body + 1, len - 1, reason, now);
-	case NEWS_DIGEST:
+	case DELTA_DIGEST:
 		take_digest(mesh, conn, body + 1, len - 1);
 		return true;
-	case NEWS_ASK:
+	case DELTA_REQUEST:
 		return answer(mesh, conn, body + 1, len - 1, now);
-	case NEWS_ANSWER:
+	case DELTA_REPLY:
 		return take_answer(mesh, conn, body + 1, len - 1, reason, now);
-	case NEWS_STOP:
-	case NEWS_WELCOME:
-		restart_hear(mesh, conn, body, len, now);
+	case DELTA_STOP:
+	case DELTA_RESTART_ACK:
+		restart_recv(mesh, conn, body, len, now);
 		return true;
 	default:
 		return true;

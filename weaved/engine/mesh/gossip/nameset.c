@@ -7,7 +7,7 @@
 void
 nameset_add(struct nameset *set, uint64_t name)
 {
-	size_t at = ARRAY_PLACE(set->names, set->count, name);
+	size_t at = ARRAY_LOWER_BOUND(set->names, set->count, name);
 
 	if ((at < set->count && set->names[at] == name) ||
 	    !ARRAY_RESERVE(set->names, set->size, set->count + 1, SIZE_MAX))
@@ -28,7 +28,7 @@ nameset_add_all(struct nameset *set, const uint64_t *names, size_t count)
 void
 nameset_remove(struct nameset *set, uint64_t name)
 {
-	size_t at = ARRAY_PLACE(set->names, set->count, name);
+	size_t at = ARRAY_LOWER_BOUND(set->names, set->count, name);
 
 	if (nameset_has(set, name))
 		memmove(set->names + at, set->names + at + 1,

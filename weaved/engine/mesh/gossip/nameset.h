@@ -28,7 +28,7 @@ void nameset_free(struct nameset *set);
 static inline bool
 nameset_has(const struct nameset *set, uint64_t name)
 {
-	size_t at = ARRAY_PLACE(set->names, set->count, name);
+	size_t at = ARRAY_LOWER_BOUND(set->names, set->count, name);
 
 	return at < set->count && set->names[at] == name;
 }

@@ -24,7 +24,7 @@
 #define STAGGER 100 /* between two dials of one peer */
 /*
  * Pauses between two rounds over all pairs: initially; once the failover is
- * older than HASTE; and while other hosts reach the peer.
+ * older than FAST_RETRY_AGE; and while other hosts reach the peer.
  */
 #define PAUSE_FIRST 800
 #define PAUSE_LATER 2500
@@ -33,14 +33,14 @@
  * An address that has never answered is dialled again after this pause. The
  * pause triples each time, so that the dials do not look like a port scan.
  */
-#define PAUSE_DOUBTFUL 1000
-#define PAUSE_DOUBTFUL_MAX 600000
+#define PAUSE_AMBIGUOUS 1000
+#define PAUSE_AMBIGUOUS_MAX 600000
 /*
  * While UDP passes between the same addresses, TCP counts as late rather than
  * dead for this long.
  */
 #define STALL_LOSSY 30000
-#define HASTE 60000
+#define FAST_RETRY_AGE 60000
 /* a failover ends at this age, unless we have no neighbour */
 #define LIFE 600000
 /* These two leave most of the parent's limits (parent/dial.h) to the dialer. */
@@ -63,7 +63,7 @@ struct failover {
 	uint64_t began;
 	uint64_t due;
 	struct addresses to;
-	uint64_t paid[ADDRESSES_MAX]; /* rate limits of handshakes */
+	uint64_t ratelimit[ADDRESSES_MAX]; /* rate limits of handshakes */
 	/*
 	 * For addresses that are probably unreachable: when to dial them, and
 	 * the pause after that.
@@ -78,8 +78,8 @@ struct failover {
 static void failover_free(struct paths *, struct failover *);
 static bool is_relayed(const struct paths *, uint64_t);
 static bool is_over(const struct paths *, const struct failover *, uint64_t);
-static bool is_shaking(const struct paths *, const struct failover *);
-static bool is_only_late(
+static bool in_handshake(const struct paths *, const struct failover *);
+static bool is_lossy_not_dead(
     const struct paths *, const struct connection *, uint64_t);
 static void begin_round(struct failover *, uint64_t);
 static bool must_end(const struct paths *, struct connection *, uint64_t);
@@ -99,7 +99,7 @@ failover_free(struct paths *paths, struct failover *failover)
 void
 failover_begin(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	const struct addresses *told = &path_of(conn)->addresses;
+	const struct addresses *advertised = &path_of(conn)->addresses;
 	struct failover *failover, *oldest = NULL;
 	size_t count = 0;
 
@@ -121,18 +121,18 @@ failover_begin(struct paths *paths, struct connection *conn, uint64_t now)
 	 * A peer that has dialled us through its NAT will dial again, so we
 	 * dial it rarely.
 	 */
-	if (!conn->outbound && told->count > 0 &&
-	    !offer_has(told, conn->remote.addr))
-		failover->pause[0] = PAUSE_DOUBTFUL;
-	for (size_t i = 0; i < told->count; i++) {
+	if (!conn->outbound && advertised->count > 0 &&
+	    !offer_has(advertised, conn->remote.addr))
+		failover->pause[0] = PAUSE_AMBIGUOUS;
+	for (size_t i = 0; i < advertised->count; i++) {
 		size_t n = failover->to.count;
 
-		offer_add(&failover->to, ADDRESSES_MAX, told->at[i]);
+		offer_add(&failover->to, ADDRESSES_MAX, advertised->at[i]);
 		if (failover->to.count == n ||
-		    !offer_is_doubtful(paths, conn, told->at[i]))
+		    !offer_is_ambiguous(paths, conn, advertised->at[i]))
 			continue;
-		failover->pause[n] = PAUSE_DOUBTFUL;
-		if (offer_is_hidden(paths, conn, told->at[i]))
+		failover->pause[n] = PAUSE_AMBIGUOUS;
+		if (offer_is_hidden(paths, conn, advertised->at[i]))
 			failover->later[n] = UINT64_MAX;
 	}
 	TAILQ_INSERT_HEAD(&paths->failovers.list, failover, entry);
@@ -149,8 +149,8 @@ failover_alarm(struct paths *paths, uint64_t now)
 	struct connection *conn;
 	struct failover *failover;
 
-	if (!pace_take(
-		&paths->failovers.alarm_paid, ALARM_PAUSE, ALARM_PAUSE, now))
+	if (!ratelimit_take(&paths->failovers.alarm_ratelimit, ALARM_PAUSE,
+		ALARM_PAUSE, now))
 		return;
 	RB_FOREACH(conn, neighbour_tree, paths->neighbours) {
 		connection_probe(conn, now);
@@ -158,7 +158,7 @@ failover_alarm(struct paths *paths, uint64_t now)
 	}
 	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
 		failover->due = now;
-	dialer_hurry(paths->dialer, now);
+	dialer_reset_backoff(paths->dialer, now);
 	paths->calls->wake(paths->mesh);
 }
 
@@ -180,17 +180,17 @@ must_end(const struct paths *paths, struct connection *conn, uint64_t now)
 {
 	const struct path *peer = path_of(conn);
 
-	if (!peer->carries)
+	if (!peer->has_fallback)
 		return false;
 	return topology_conn_find(conn->record_of, paths->conf->name) == NULL ||
 	    (conn->by_tcp && connection_silent(conn, now)) ||
-	    (peer->tells && now >= peer->stalled + STALL_MAX &&
+	    (peer->sends_addresses && now >= peer->stalled + STALL_MAX &&
 		is_relayed(paths, conn->features.name));
 }
 
 /* Returns true if the link loses or delays packets, but is not dead. */
 static bool
-is_only_late(
+is_lossy_not_dead(
     const struct paths *paths, const struct connection *conn, uint64_t now)
 {
 	struct estimates path;
@@ -210,8 +210,8 @@ failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 	if (conn->probed != 0 && peer->stalled == 0 &&
 	    now + CONNECTION_PROBE < conn->probed + STALL)
 		return conn->probed + STALL - CONNECTION_PROBE;
-	stalled = conn->probed != 0 && connection_repeats(conn) &&
-	    !is_only_late(paths, conn, now);
+	stalled = conn->probed != 0 && connection_retransmits(conn) &&
+	    !is_lossy_not_dead(paths, conn, now);
 	if (stalled != (peer->stalled != 0))
 		paths->calls->wake(paths->mesh);
 	if (!stalled) {
@@ -223,7 +223,7 @@ failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 		failover_alarm(paths, now);
 		paths->calls->stalled(paths->mesh);
 	} else if (must_end(paths, conn, now))
-		connection_doom(conn, CAUSE_SILENT);
+		connection_close_later(conn, CAUSE_SILENT);
 	if (conn->probed == 0)
 		return UINT64_MAX;
 	return now + (now < conn->probed ? 1 : 5) * WATCH_PAUSE;
@@ -242,12 +242,12 @@ is_over(
 }
 
 static bool
-is_shaking(const struct paths *paths, const struct failover *failover)
+in_handshake(const struct paths *paths, const struct failover *failover)
 {
 	const struct connection *conn =
 	    connection_find(paths->connections, failover->conn);
 
-	return conn != NULL && connection_shaking(conn);
+	return conn != NULL && connection_in_handshake(conn);
 }
 
 /* Returns true if the kernel might not choose "from" to reach "to". */
@@ -271,7 +271,7 @@ begin_round(struct failover *failover, uint64_t now)
 			continue;
 		failover->round |= (uint16_t)(1u << i);
 		failover->later[i] = now + failover->pause[i];
-		if (failover->pause[i] < PAUSE_DOUBTFUL_MAX)
+		if (failover->pause[i] < PAUSE_AMBIGUOUS_MAX)
 			failover->pause[i] *= 3;
 	}
 }
@@ -300,7 +300,8 @@ next_pair(const struct paths *paths, struct failover *failover,
 			dial->from = own->at[from - 1].addr;
 		if ((failover->round >> to & 1) != 0 &&
 		    (to == 0 || offer_allows(paths, dial->to)) &&
-		    pace_wait(failover->paid[to], HANDSHAKE_CREDIT, now) == 0 &&
+		    ratelimit_wait(
+			failover->ratelimit[to], HANDSHAKE_CREDIT, now) == 0 &&
 		    (from == 0 ||
 			is_alternative(own, dial->from, dial->to.addr)))
 			return true;
@@ -315,19 +316,20 @@ dial_next(struct paths *paths, struct failover *failover, uint64_t now)
 	struct imsg_dial dial;
 
 	failover->due = now + STAGGER;
-	if (is_shaking(paths, failover))
+	if (in_handshake(paths, failover))
 		return;
 	if (next_pair(paths, failover, &dial, now)) {
 		paths->failovers.dialling++;
-		pace_spend(&paths->failovers.paid, DIAL_PAUSE, now);
-		paths->ops->services.tell(
+		ratelimit_spend(&paths->failovers.ratelimit, DIAL_PAUSE, now);
+		paths->ops->services.send_parent(
 		    paths->arg, TO_PARENT(IMSG_DIAL, dial));
 	} else if (is_relayed(paths, failover->peer) &&
 	    now >= failover->began + STALL_MAX)
 		failover->due = now + PAUSE_RELAYED;
 	else
 		failover->due = now +
-		    (now < failover->began + HASTE ? PAUSE_FIRST : PAUSE_LATER);
+		    (now < failover->began + FAST_RETRY_AGE ? PAUSE_FIRST
+							    : PAUSE_LATER);
 }
 
 uint64_t
@@ -345,7 +347,8 @@ failovers_tick(struct paths *paths, uint64_t now)
 			continue;
 		}
 		if (failover->due <= now && all->dialling < DIALS_MAX &&
-		    pace_wait(all->paid, DIALS_MAX * DIAL_PAUSE, now) == 0) {
+		    ratelimit_wait(
+			all->ratelimit, DIALS_MAX * DIAL_PAUSE, now) == 0) {
 			dial_next(paths, failover, now);
 			TAILQ_REMOVE(&all->list, failover, entry);
 			TAILQ_INSERT_TAIL(&all->list, failover, entry);
@@ -376,7 +379,7 @@ failover_dialled(struct paths *paths, uint32_t dial, int fd,
 	 * Drop a connection that is not needed, or whose source is link-local
 	 * because a new address is still tentative.
 	 */
-	if (failover == NULL || is_shaking(paths, failover) ||
+	if (failover == NULL || in_handshake(paths, failover) ||
 	    (!ipaddr_is_dialable(local.addr) &&
 		ipaddr_is_dialable(failover->to.at[to].addr)) ||
 	    is_over(paths, failover, now)) {
@@ -388,7 +391,7 @@ failover_dialled(struct paths *paths, uint32_t dial, int fd,
 	if (conn == NULL)
 		return true;
 	failover->conn = conn->id;
-	pace_spend(&failover->paid[to], HANDSHAKE_PAUSE, now);
+	ratelimit_spend(&failover->ratelimit[to], HANDSHAKE_PAUSE, now);
 	path_of(conn)->successor = failover->peer;
 	connection_start(conn, now);
 	return true;
@@ -401,7 +404,7 @@ failover_dialled(struct paths *paths, uint32_t dial, int fd,
  * replace the dead one.
  */
 void
-failover_met(struct paths *paths, const struct connection *conn)
+failover_peer_up(struct paths *paths, const struct connection *conn)
 {
 	struct failover *failover;
 
@@ -411,7 +414,7 @@ failover_met(struct paths *paths, const struct connection *conn)
 			continue;
 		for (size_t i = 0; i < failover->to.count; i++)
 			if (endpoint_equal(failover->to.at[i], conn->remote))
-				failover->paid[i] = 0;
+				failover->ratelimit[i] = 0;
 	}
 }
 

@@ -5,16 +5,18 @@
  */
 #include "weaved/engine/mesh/paths/paths.h"
 
-static struct ipaddr usual_address(const struct paths *, struct ipaddr);
-static struct ipaddr address_of(const struct paths *, const struct home *);
-static bool recall(struct paths *, struct connection *, struct ipaddr);
+static struct ipaddr default_route_src(const struct paths *, struct ipaddr);
+static struct ipaddr address_of(
+    const struct paths *, const struct preferred_src *);
+static bool restore_preference(
+    struct paths *, struct connection *, struct ipaddr);
 
 /*
  * Returns the default route's source address in the family of "like", or "like"
  * itself if there is none.
  */
 static struct ipaddr
-usual_address(const struct paths *paths, struct ipaddr like)
+default_route_src(const struct paths *paths, struct ipaddr like)
 {
 	const struct ipaddr *addrs = paths->offer.uplinks.addrs;
 
@@ -26,9 +28,11 @@ usual_address(const struct paths *paths, struct ipaddr like)
 }
 
 static struct ipaddr
-address_of(const struct paths *paths, const struct home *home)
+address_of(const struct paths *paths, const struct preferred_src *preferred_src)
 {
-	return home->usual ? usual_address(paths, home->addr) : home->addr;
+	return preferred_src->usual
+	    ? default_route_src(paths, preferred_src->addr)
+	    : preferred_src->addr;
 }
 
 /*
@@ -38,25 +42,26 @@ address_of(const struct paths *paths, const struct home *home)
  * neither exists.
  */
 static bool
-recall(struct paths *paths, struct connection *conn, struct ipaddr local)
+restore_preference(
+    struct paths *paths, struct connection *conn, struct ipaddr local)
 {
-	struct home *home = &path_of(conn)->home;
-	const struct home *theirs;
+	struct preferred_src *preferred_src = &path_of(conn)->preferred_src;
+	const struct preferred_src *theirs;
 	struct connection *other;
 
 	for (size_t i = 0; i < HOMES_MAX; i++)
 		if (paths->homes.saved[i].peer == conn->features.name) {
-			*home = paths->homes.saved[i];
+			*preferred_src = paths->homes.saved[i];
 			paths->homes.saved[i].peer = PEERNAME_UNKNOWN;
 			return true;
 		}
 	RB_FOREACH(other, neighbour_tree, paths->neighbours) {
-		theirs = &path_of(other)->home;
+		theirs = &path_of(other)->preferred_src;
 		if (theirs->usual && ipaddr_equal(theirs->used, local) &&
 		    ipaddr_is_ipv4(theirs->addr) == ipaddr_is_ipv4(local) &&
-		    home_is_away(paths, other, local)) {
-			*home = *theirs;
-			home->remote = path_dial_address(paths, conn);
+		    preferred_src_is_backup(paths, other, local)) {
+			*preferred_src = *theirs;
+			preferred_src->remote = path_dial_address(paths, conn);
 			return true;
 		}
 	}
@@ -71,7 +76,7 @@ recall(struct paths *paths, struct connection *conn, struct ipaddr local)
  * other address counts as leaving.
  */
 enum address_rank
-home_rank(const struct paths *paths, const struct connection *conn)
+preferred_src_rank(const struct paths *paths, const struct connection *conn)
 {
 	struct ipaddr local = dialer_bound(paths->dialer, conn->features.name);
 	bool given =
@@ -88,32 +93,36 @@ home_rank(const struct paths *paths, const struct connection *conn)
  * from discovery.
  */
 void
-home_note(struct paths *paths, struct connection *conn, struct ipaddr local)
+preferred_src_record(
+    struct paths *paths, struct connection *conn, struct ipaddr local)
 {
-	struct home *home = &path_of(conn)->home;
+	struct preferred_src *preferred_src = &path_of(conn)->preferred_src;
 	struct ipaddr first = conn->shortcut ? local : conn->local.addr;
 	struct endpoint remote = path_dial_address(paths, conn);
 
-	if ((home->peer == PEERNAME_UNKNOWN && !recall(paths, conn, first)) ||
+	if ((preferred_src->peer == PEERNAME_UNKNOWN &&
+		!restore_preference(paths, conn, first)) ||
 	    (dialer_is_target(paths->dialer, remote) &&
-		!dialer_is_target(paths->dialer, home->remote))) {
-		home->remote = remote;
-		home->addr = first;
-		home->usual = ipaddr_equal(first, usual_address(paths, first));
+		!dialer_is_target(paths->dialer, preferred_src->remote))) {
+		preferred_src->remote = remote;
+		preferred_src->addr = first;
+		preferred_src->usual =
+		    ipaddr_equal(first, default_route_src(paths, first));
 	}
-	home->peer = conn->features.name;
-	home->used = local;
+	preferred_src->peer = conn->features.name;
+	preferred_src->used = local;
 }
 
 bool
-home_is_away(
+preferred_src_is_backup(
     const struct paths *paths, struct connection *conn, struct ipaddr local)
 {
-	const struct home *home = &path_of(conn)->home;
-	struct ipaddr addr = address_of(paths, home);
+	const struct preferred_src *preferred_src =
+	    &path_of(conn)->preferred_src;
+	struct ipaddr addr = address_of(paths, preferred_src);
 
-	return home->peer != PEERNAME_UNKNOWN && !ipaddr_equal(local, addr) &&
-	    offer_has(&paths->offer.own, addr);
+	return preferred_src->peer != PEERNAME_UNKNOWN &&
+	    !ipaddr_equal(local, addr) && offer_has(&paths->offer.own, addr);
 }
 
 /*
@@ -123,17 +132,20 @@ home_is_away(
  * collision, because chance decides which one survives.
  */
 void
-home_save(struct paths *paths, struct connection *conn)
+preferred_src_save(struct paths *paths, struct connection *conn)
 {
-	const struct home *home = &path_of(conn)->home;
+	const struct preferred_src *preferred_src =
+	    &path_of(conn)->preferred_src;
 	const struct connection *next =
-	    connection_to(paths->neighbours, home->peer);
+	    connection_to(paths->neighbours, preferred_src->peer);
 
-	if (home->peer != PEERNAME_UNKNOWN &&
+	if (preferred_src->peer != PEERNAME_UNKNOWN &&
 	    ((conn->shortcut && next != NULL) || conn->probed != 0 ||
 		conn->suspicion != CAUSE_NONE || conn->lost ||
 		conn->reason.cause == CAUSE_ADDRESS_LOST ||
 		conn->reason.cause == CAUSE_DUPLICATE ||
-		!ipaddr_equal(home->used, address_of(paths, home))))
-		paths->homes.saved[paths->homes.next++ % HOMES_MAX] = *home;
+		!ipaddr_equal(
+		    preferred_src->used, address_of(paths, preferred_src))))
+		paths->homes.saved[paths->homes.next++ % HOMES_MAX] =
+		    *preferred_src;
 }

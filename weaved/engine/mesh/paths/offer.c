@@ -22,7 +22,8 @@
 #define ASK_NEIGHBOURS 2
 
 static size_t count_of(const struct addresses *, struct ipaddr);
-static struct endpoint guess(const struct paths *, const struct connection *);
+static struct endpoint guess_reflexive(
+    const struct paths *, const struct connection *);
 static void list_own(struct paths *, struct addresses *);
 static void add_outer(struct paths *, struct endpoint, size_t);
 static void list_outer(struct paths *);
@@ -61,7 +62,7 @@ offer_has(const struct addresses *list, struct ipaddr addr)
 }
 
 bool
-offer_is_doubtful(
+offer_is_ambiguous(
     const struct paths *paths, struct connection *conn, struct endpoint at)
 {
 	const struct path *peer = path_of(conn);
@@ -89,7 +90,7 @@ offer_is_hidden(
 	for (size_t i = 0; i < own->count; i++)
 		inside |= address_is_private(own->at[i].addr) &&
 		    ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(at.addr);
-	return offer_is_doubtful(paths, conn, at) &&
+	return offer_is_ambiguous(paths, conn, at) &&
 	    paths->offer.outer.count == 0 && (!inside || behind_nat);
 }
 
@@ -139,7 +140,7 @@ offer_write(const struct addresses *list, uint8_t *body)
  * it. Its topology record has our address, and many NATs keep the port.
  */
 static struct endpoint
-guess(const struct paths *paths, const struct connection *conn)
+guess_reflexive(const struct paths *paths, const struct connection *conn)
 {
 	const struct topology_conn *back =
 	    topology_conn_find(conn->record_of, paths->conf->name);
@@ -194,12 +195,12 @@ list_outer(struct paths *paths)
 	struct connection *conn;
 
 	RB_FOREACH(conn, neighbour_tree, paths->neighbours)
-		add_outer(paths, path_of(conn)->seen, OUTER_PORTS);
+		add_outer(paths, path_of(conn)->reflexive, OUTER_PORTS);
 	for (size_t i = 0; i < ADDRESSES_OWN; i++)
 		add_outer(paths, paths->offer.answers[i], 1);
 	RB_FOREACH(conn, neighbour_tree, paths->neighbours)
-		if (path_of(conn)->seen.port == 0)
-			add_outer(paths, guess(paths, conn), 1);
+		if (path_of(conn)->reflexive.port == 0)
+			add_outer(paths, guess_reflexive(paths, conn), 1);
 }
 
 /*
@@ -215,7 +216,7 @@ knows_outer(struct paths *paths)
 	for (size_t i = 0; i < paths->offer.own.count; i++)
 		count += ipaddr_is_ipv4(paths->offer.own.at[i].addr);
 	RB_FOREACH(conn, neighbour_tree, paths->neighbours)
-		if (count == 1 && ipaddr_is_ipv4(path_of(conn)->seen.addr))
+		if (count == 1 && ipaddr_is_ipv4(path_of(conn)->reflexive.addr))
 			return true;
 	return count == 0;
 }
@@ -265,8 +266,8 @@ offer_tick(struct paths *paths, uint64_t now)
 
 	if (!offer->stale)
 		return UINT64_MAX;
-	if (pace_wait(offer->paid, CHANGE_CREDIT, now) > 0)
-		return offer->paid - CHANGE_CREDIT;
+	if (ratelimit_wait(offer->ratelimit, CHANGE_CREDIT, now) > 0)
+		return offer->ratelimit - CHANGE_CREDIT;
 	before = *offer;
 	offer->stale = false;
 	offer->own.count = offer->outer.count = 0;
@@ -279,30 +280,30 @@ offer_tick(struct paths *paths, uint64_t now)
 	if (is_same(&offer->own, &before.own) &&
 	    is_same(&offer->outer, &before.outer))
 		return UINT64_MAX;
-	pace_spend(&offer->paid, CHANGE_PAUSE, now);
+	ratelimit_spend(&offer->ratelimit, CHANGE_PAUSE, now);
 	RB_FOREACH(conn, connection_tree, paths->connections) {
 		if (conn->state != CONNECTION_UP)
 			continue;
-		offer_tell(paths, conn);
-		punch_afresh(conn);
+		offer_send(paths, conn);
+		punch_reset(conn);
 		paths->calls->changed(paths->mesh, conn);
 	}
 	return UINT64_MAX;
 }
 
 void
-offer_seen(struct paths *paths, struct connection *conn, const uint8_t *body,
-    size_t len)
+offer_recv_reflexive(struct paths *paths, struct connection *conn,
+    const uint8_t *body, size_t len)
 {
 	if (len == ENDPOINT_LEN)
-		path_of(conn)->seen = endpoint_get(body);
+		path_of(conn)->reflexive = endpoint_get(body);
 	else if (len == ENDPOINT_LEN + 1 && body[ENDPOINT_LEN] < ADDRESSES_OWN)
 		paths->offer.answers[body[ENDPOINT_LEN]] = endpoint_get(body);
 	paths->offer.stale = true;
 }
 
 void
-offer_tell(struct paths *paths, struct connection *conn)
+offer_send(struct paths *paths, struct connection *conn)
 {
 	uint8_t body[ADDRESSES_OWN * ENDPOINT_LEN];
 
@@ -312,14 +313,14 @@ offer_tell(struct paths *paths, struct connection *conn)
 }
 
 void
-offer_told(struct paths *paths, struct connection *conn, const uint8_t *body,
+offer_recv(struct paths *paths, struct connection *conn, const uint8_t *body,
     size_t len)
 {
 	struct path *peer = path_of(conn);
 
 	if (!offer_read(paths, &peer->addresses, ADDRESSES_OWN, body, len))
 		return;
-	peer->tells = true;
+	peer->sends_addresses = true;
 	peer->reached = 0;
-	punch_afresh(conn);
+	punch_reset(conn);
 }

@@ -1,6 +1,6 @@
 /*
  * Chooses the path of our pods' unicast frames to each peer, and reports it for
- * the status. This file decides for the routes; carry_choose() in
+ * the status. This file decides for the routes; fallback_choose() in
  * overlay/overlay_carry.c applies the result to each frame. Frames that the
  * kernel's fast path forwards never get there. The first rule that applies
  * wins:
@@ -56,9 +56,9 @@
  * doubling of the RTT adds one step of distance.
  */
 #define NEAR_RTT 4000
-#define LOOK_PAUSE 5000 /* ms, see path_used() */
-#define TRIP_AGE 120000 /* ms after which an RTT sample is stale */
-#define DETOUR_ODDS 16 /* see path_messenger() */
+#define CHECK_PAUSE 5000 /* ms, see path_used() */
+#define RTT_AGE 120000 /* ms after which an RTT sample is stale */
+#define DETOUR_ODDS 16 /* see path_next_hop_conn() */
 
 static bool can_relay(const struct connection *, uint64_t);
 static uint64_t propose_relays(struct paths *, struct connection *, uint64_t);
@@ -68,9 +68,9 @@ static enum cause why_not_direct(
     const struct paths *, struct connection *, const struct shortcut *);
 
 bool
-path_lacks_udp(struct connection *conn)
+path_udp_is_down(struct connection *conn)
 {
-	return conn->added && path_of(conn)->carries &&
+	return conn->added && path_of(conn)->has_fallback &&
 	    (!conn->overlay_up || conn->suspicion == CAUSE_UDP_SENT ||
 		conn->suspicion == CAUSE_UDP_RECEIVED);
 }
@@ -92,16 +92,16 @@ void
 path_used(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	struct path *peer = path_of(conn);
-	bool look = conn->features.pings && now >= peer->look_due;
+	bool check_due = conn->features.pings && now >= peer->check_due;
 	bool flows = now < peer->punch.wanted + ESTIMATE_GAP;
 
 	peer->punch.wanted = now;
-	if (look && flows)
-		peer->look_due = now + LOOK_PAUSE;
-	if (look && flows && conn->added &&
-	    now + CONNECTION_SILENCE >= conn->deadline + LOOK_PAUSE)
+	if (check_due && flows)
+		peer->check_due = now + CHECK_PAUSE;
+	if (check_due && flows && conn->added &&
+	    now + CONNECTION_SILENCE >= conn->deadline + CHECK_PAUSE)
 		connection_probe(conn, now);
-	if (look || !conn->overlay_up || conn->suspicion != CAUSE_NONE)
+	if (check_due || !conn->overlay_up || conn->suspicion != CAUSE_NONE)
 		paths->calls->changed(paths->mesh, conn);
 }
 
@@ -138,10 +138,10 @@ paths_relay(struct paths *paths, uint64_t peer, uint64_t after)
 }
 
 void
-path_set_distance(struct connection *conn, uint32_t trip)
+path_set_distance(struct connection *conn, uint32_t rtt)
 {
 	path_of(conn)->distance = 0;
-	for (; trip >= NEAR_RTT; trip /= 2)
+	for (; rtt >= NEAR_RTT; rtt /= 2)
 		path_of(conn)->distance++;
 }
 
@@ -187,7 +187,7 @@ propose_relays(struct paths *paths, struct connection *conn, uint64_t now)
 			peername_put(relay->features.name, body + len);
 			len += PEERNAME_LEN;
 		}
-	if (len > 0 && path_of(conn)->tells)
+	if (len > 0 && path_of(conn)->sends_addresses)
 		connection_send(conn, WIRE_RELAYS, body, len);
 	return path_of(conn)->relays_due = now + RELAYS_PAUSE;
 }
@@ -217,7 +217,7 @@ path_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	uint64_t hop = paths->calls->next_hop(paths->mesh, conn->features.name);
 	char buf[CONNECTION_STRLEN];
 
-	if (!path_lacks_udp(conn)) {
+	if (!path_udp_is_down(conn)) {
 		if (conn->by_tcp && conn->suspicion == CAUSE_NONE)
 			log_info("%s: UDP packets pass, so frames leave TCP",
 			    connection_format(conn, buf));
@@ -249,7 +249,7 @@ path_tick(struct paths *paths, struct connection *conn, uint64_t now)
  * detour, which breaks every loop.
  */
 struct connection *
-path_messenger(
+path_next_hop_conn(
     const struct paths *paths, uint64_t peer, const struct connection *from)
 {
 	struct connection *conn = connection_to(paths->neighbours, peer),
@@ -271,9 +271,9 @@ path_messenger(
 }
 
 void
-path_doubt(struct paths *paths, uint64_t peer, uint64_t now)
+path_probe(struct paths *paths, uint64_t peer, uint64_t now)
 {
-	struct connection *conn = path_messenger(paths, peer, NULL);
+	struct connection *conn = path_next_hop_conn(paths, peer, NULL);
 
 	if (conn == NULL)
 		return;
@@ -337,7 +337,7 @@ path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 	row->kind = row->via == peer ? CTL_PATH_DIRECT
 	    : row->via != 0          ? CTL_PATH_READABLE
 				     : CTL_PATH_NONE;
-	if (conn != NULL && path_of(conn)->carries)
+	if (conn != NULL && path_of(conn)->has_fallback)
 		paths->ops->overlay_describe_path(
 		    paths->overlay, conn->id, row);
 	/* Even if our frames pass by UDP, those of the peer do not. */
@@ -349,7 +349,7 @@ path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 	 */
 	if (row->kind == CTL_PATH_READABLE && paths->conf->sealed_only)
 		row->kind = conn == NULL && shortcut != NULL &&
-			shortcut->meet != 0 && shortcut->ended == CAUSE_NONE
+			shortcut->visit != 0 && shortcut->ended == CAUSE_NONE
 		    ? CTL_PATH_SEALED
 		    : CTL_PATH_BLOCKED;
 	if (row->kind == CTL_PATH_DIRECT || row->via == peer)
@@ -364,8 +364,8 @@ path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 }
 
 bool
-path_describe_trip(const struct paths *paths, const struct ctl_path *path,
-    struct ctl_trip *row, uint64_t now)
+path_describe_rtt(const struct paths *paths, const struct ctl_path *path,
+    struct ctl_rtt *row, uint64_t now)
 {
 	const struct connection *conn = connection_of(paths, path->peer);
 	const struct estimate *estimate;
@@ -373,10 +373,11 @@ path_describe_trip(const struct paths *paths, const struct ctl_path *path,
 
 	if (conn == NULL || !path_measure(paths, conn, &both, now))
 		return false;
-	estimate = path->kind == CTL_PATH_DIRECT ? &both.direct : &both.carried;
-	*row = (struct ctl_trip){
+	estimate =
+	    path->kind == CTL_PATH_DIRECT ? &both.direct : &both.fallback;
+	*row = (struct ctl_rtt){
 	    path->peer, estimate->smoothed, estimate_loss(estimate)};
-	return estimate->samples > 0 && now < estimate->sampled + TRIP_AGE;
+	return estimate->samples > 0 && now < estimate->sampled + RTT_AGE;
 }
 
 struct endpoint

@@ -29,19 +29,19 @@
  */
 #define ADDRESSES_ASK 128
 /*
- * Round n of a path evaluation has checks with the number SURVEY_ASK + n. The
- * answer is SURVEY_HOME + n if they came to the preferred address, else
- * SURVEY_AWAY + n.
+ * Round n of a path evaluation has checks with the number PATH_EVAL_ASK + n.
+ * The answer is PATH_EVAL_PREFERRED + n if they came to the preferred address,
+ * else PATH_EVAL_BACKUP + n.
  */
-#define SURVEY_NUMBERS 16
-#define SURVEY_ASK 64
-#define SURVEY_HOME (SURVEY_ASK + SURVEY_NUMBERS)
-#define SURVEY_AWAY (SURVEY_HOME + SURVEY_NUMBERS)
+#define PATH_EVAL_NUMBERS 16
+#define PATH_EVAL_ASK 64
+#define PATH_EVAL_PREFERRED (PATH_EVAL_ASK + PATH_EVAL_NUMBERS)
+#define PATH_EVAL_BACKUP (PATH_EVAL_PREFERRED + PATH_EVAL_NUMBERS)
 #define HOMES_MAX 256 /* saved preferences of ended connections */
 #define PUNCH_PAIRS 8 /* most pairs that wait for the peer's choice */
 #define FAILOVERS_MAX 1024 /* beyond this many, the oldest failover ends */
 
-struct survey;
+struct path_eval;
 
 struct addresses {
 	size_t count;
@@ -57,7 +57,7 @@ struct offer {
 	struct endpoint answers[ADDRESSES_OWN];
 	uint64_t ask_due; /* do not ask before this time */
 	bool stale; /* both lists must be made again */
-	uint64_t paid; /* rate limit of changes */
+	uint64_t ratelimit; /* rate limit of changes */
 };
 
 enum punch_state {
@@ -79,7 +79,7 @@ struct punch {
 	unsigned reports; /* PUNCH messages of the peer in this attempt */
 	bool sparing; /* this attempt leaves out the addresses of NATs */
 	/* attempts leave out the addresses of NATs until this time */
-	uint64_t spoiled;
+	uint64_t skip_nat_until;
 	struct addresses targets; /* what the peer offers in this attempt */
 	/*
 	 * If the peer dialled: the pairs on which its checks arrived.
@@ -94,19 +94,21 @@ struct punch {
 	/* when to check an older peer for a path without NAT */
 	uint64_t improve;
 	/* NULL unless this attempt is a path evaluation */
-	struct survey *survey;
+	struct path_eval *path_eval;
 	enum punch_state before; /* state to restore after the evaluation */
-	bool peer_surveys; /* the peer's round 0 said that its path works */
-	uint64_t surveyed; /* when the last evaluation ended; 0 if one is due */
-	uint64_t surveys_paid; /* rate limit of evaluations */
+	bool peer_evaluates; /* the peer's round 0 said that its path works */
+	/* when the last evaluation ended; 0 if one is due */
+	uint64_t
+	    path_eval_ended;
+	uint64_t path_evals_ratelimit; /* rate limit of evaluations */
 	uint64_t wanted; /* when frames last needed a path to the peer, or 0 */
-	uint64_t paid; /* rate limit of attempts (pace.h) */
-	uint64_t uses_paid; /* rate limit of changes of the path */
+	uint64_t ratelimit; /* rate limit of attempts (pace.h) */
+	uint64_t uses_ratelimit; /* rate limit of changes of the path */
 	unsigned misses; /* attempts that have failed in a row */
 	enum cause missed; /* why the last of them failed */
 };
 
-struct home {
+struct preferred_src {
 	uint64_t peer; /* PEERNAME_UNKNOWN until a path has worked */
 	struct ipaddr addr; /* our address on the first path */
 	struct endpoint remote; /* where the peer could be dialled then */
@@ -115,7 +117,7 @@ struct home {
 };
 
 struct homes {
-	struct home saved[HOMES_MAX];
+	struct preferred_src saved[HOMES_MAX];
 	size_t next;
 };
 
@@ -124,23 +126,24 @@ struct failovers {
 	TAILQ_HEAD(, failover) list;
 	uint32_t last_id;
 	unsigned dialling;
-	uint64_t paid; /* rate limit of dials */
-	uint64_t alarm_paid; /* rate limit of failover_alarm() */
+	uint64_t ratelimit; /* rate limit of dials */
+	uint64_t alarm_ratelimit; /* rate limit of failover_alarm() */
 };
 
 /* A connection, and what is known about the paths to its peer. */
 struct path {
 	struct connection conn; /* must be first, see path_of() */
 	struct paths *paths;
-	bool carries; /* the peer has sent WIRE_DATAGRAM */
-	struct endpoint seen; /* its last WIRE_SEEN; port 0 if there was none */
-	bool tells; /* the peer has sent WIRE_ADDRESSES */
+	bool has_fallback; /* the peer has sent WIRE_DATAGRAM */
+	struct endpoint
+	    reflexive; /* its last WIRE_REFLEXIVE; port 0 if there was none */
+	bool sends_addresses; /* the peer has sent WIRE_ADDRESSES */
 	struct addresses addresses; /* the peer's addresses that we may use */
 	uint8_t reached; /* bit n: a check has come from addresses.at[n] */
 	struct punch punch;
-	struct home home;
+	struct preferred_src preferred_src;
 	uint64_t probe_due; /* when frames that go by TCP next cause a probe */
-	uint64_t look_due; /* see path_used() */
+	uint64_t check_due; /* see path_used() */
 	uint64_t relays_due; /* when to send WIRE_RELAYS again */
 	uint8_t distance; /* see routes_prefer_near() */
 	/* since when the peer's kernel has not acknowledged, or 0 */
@@ -202,7 +205,7 @@ bool offer_has(const struct addresses *list, struct ipaddr addr);
  * packet has come from it. It then probably leads to another network's host, or
  * nowhere.
  */
-bool offer_is_doubtful(
+bool offer_is_ambiguous(
     const struct paths *paths, struct connection *conn, struct endpoint at);
 /*
  * Returns true if "at" is doubtful and almost certainly unreachable: this host
@@ -226,12 +229,12 @@ size_t offer_write(const struct addresses *list, uint8_t *body);
  * Returns when to call it again.
  */
 uint64_t offer_tick(struct paths *paths, uint64_t now);
-/* Handles WIRE_SEEN. */
-void offer_seen(struct paths *paths, struct connection *conn,
+/* Handles WIRE_REFLEXIVE. */
+void offer_recv_reflexive(struct paths *paths, struct connection *conn,
     const uint8_t *body, size_t len);
 /* Send and receive WIRE_ADDRESSES. */
-void offer_tell(struct paths *paths, struct connection *conn);
-void offer_told(struct paths *paths, struct connection *conn,
+void offer_send(struct paths *paths, struct connection *conn);
+void offer_recv(struct paths *paths, struct connection *conn,
     const uint8_t *body, size_t len);
 
 /* In punch.c. Handles WIRE_PUNCH and WIRE_CHOICE, with their tags. */
@@ -246,7 +249,7 @@ bool punch_pair_equal(struct punch_pair a, struct punch_pair b);
 /* Returns true if NATs hide both ends of the path that we last used. */
 bool punch_is_between_nats(const struct paths *paths, struct connection *conn);
 /* Call this when an address of either host has changed. */
-void punch_afresh(struct connection *conn);
+void punch_reset(struct connection *conn);
 /* Returns true if the shortcut to this peer may send UDP to this address. */
 bool punch_may_answer(
     const struct paths *paths, uint64_t peer, struct endpoint from);
@@ -262,40 +265,42 @@ uint64_t punch_tick(struct paths *paths, struct connection *conn, uint64_t now);
  * In survey.c. Returns when the next path evaluation is due. If that time is in
  * the future, call this function again then.
  */
-uint64_t survey_due(struct paths *paths, struct connection *conn, uint64_t now);
+uint64_t path_eval_due(
+    struct paths *paths, struct connection *conn, uint64_t now);
 /*
  * Starts a path evaluation; free() ends it. Returns NULL for an older peer, or
  * if memory is short.
  */
-struct survey *survey_new(
+struct path_eval *path_eval_new(
     struct paths *paths, struct connection *conn, uint64_t now);
 /* Adds a pair to which the peer has given this number. */
-void survey_add(struct survey *survey, struct punch_pair pair, uint8_t number);
-/* Handles a check with a number from SURVEY_ASK up to ADDRESSES_ASK. */
-void survey_checked(struct paths *paths, struct connection *conn,
+void path_eval_add(
+    struct path_eval *path_eval, struct punch_pair pair, uint8_t number);
+/* Handles a check with a number from PATH_EVAL_ASK up to ADDRESSES_ASK. */
+void path_eval_checked(struct paths *paths, struct connection *conn,
     struct punch_pair pair, uint8_t number, uint64_t now);
 /*
  * For the end that dialled. Returns when to call this function again, or 0 when
  * the evaluation has ended. Then *pair is the better pair and *number its
  * number, or *number is 0 if the path stays.
  */
-uint64_t survey_tick(struct paths *paths, struct connection *conn,
+uint64_t path_eval_tick(struct paths *paths, struct connection *conn,
     struct punch_pair *pair, uint8_t *number, uint64_t now);
 
 /* In home.c. Call this while a path from our address "local" works. */
-void home_note(
+void preferred_src_record(
     struct paths *paths, struct connection *conn, struct ipaddr local);
 /* Ranks the addresses of a TCP connection whose peer has sent its name. */
-enum address_rank home_rank(
+enum address_rank preferred_src_rank(
     const struct paths *paths, const struct connection *conn);
 /* Returns true if we have an address that we prefer to "local". */
-bool home_is_away(
+bool preferred_src_is_backup(
     const struct paths *paths, struct connection *conn, struct ipaddr local);
 /*
  * Call this when a connection ends, so that the next one prefers the same
  * source address.
  */
-void home_save(struct paths *paths, struct connection *conn);
+void preferred_src_save(struct paths *paths, struct connection *conn);
 
 /*
  * In failover.c. Dials the peer of this connection until a connection to it
@@ -312,7 +317,7 @@ uint64_t failover_watch(
     struct paths *paths, struct connection *conn, uint64_t now);
 uint64_t failovers_tick(struct paths *paths, uint64_t now);
 /* Call this for a new connection to a peer that has one already. */
-void failover_met(struct paths *paths, const struct connection *conn);
+void failover_peer_up(struct paths *paths, const struct connection *conn);
 /* Returns true if a failover avoids this address (offer_is_hidden()). */
 bool failover_avoids(
     const struct paths *paths, uint64_t peer, struct ipaddr addr);
@@ -320,11 +325,11 @@ bool failover_avoids(
 void failovers_cancel(struct paths *paths);
 
 /*
- * In paths.c. path_lacks_udp() returns true for a neighbour whose frames could
- * go by TCP, and cannot go by UDP. path_tick() sets conn->by_tcp, and returns
- * when to call it again; also call it after the routes have changed.
+ * In paths.c. path_udp_is_down() returns true for a neighbour whose frames
+ * could go by TCP, and cannot go by UDP. path_tick() sets conn->by_tcp, and
+ * returns when to call it again; also call it after the routes have changed.
  */
-bool path_lacks_udp(struct connection *conn);
+bool path_udp_is_down(struct connection *conn);
 uint64_t path_tick(struct paths *paths, struct connection *conn, uint64_t now);
 /* Returns false if the peer is too old, so that nothing is measured. */
 bool path_measure(const struct paths *paths, const struct connection *conn,
@@ -347,12 +352,12 @@ void path_relays(struct paths *paths, struct connection *conn,
  * Returns the next-hop connection for a gossip unicast to this peer, or NULL.
  * The unicast came on "from", which is NULL if it is ours.
  */
-struct connection *path_messenger(
+struct connection *path_next_hop_conn(
     const struct paths *paths, uint64_t peer, const struct connection *from);
 /* Probes the next-hop connection for messages to this peer. */
-void path_doubt(struct paths *paths, uint64_t peer, uint64_t now);
+void path_probe(struct paths *paths, uint64_t peer, uint64_t now);
 /* Sets the distance of a neighbour from its RTT, in microseconds. */
-void path_set_distance(struct connection *conn, uint32_t trip);
+void path_set_distance(struct connection *conn, uint32_t rtt);
 /* The function "distance" of routes_prefer_near(). */
 uint8_t path_distance(void *paths, uint64_t neighbour);
 /* Writes the peer's nickname, safe to print, or an empty text if unknown. */
@@ -361,7 +366,7 @@ void path_print_nickname(
 void path_describe(
     const struct paths *paths, uint64_t peer, struct ctl_path *row);
 /* Returns false if that path has not been measured lately. */
-bool path_describe_trip(const struct paths *paths, const struct ctl_path *path,
-    struct ctl_trip *row, uint64_t now);
+bool path_describe_rtt(const struct paths *paths, const struct ctl_path *path,
+    struct ctl_rtt *row, uint64_t now);
 
 #endif

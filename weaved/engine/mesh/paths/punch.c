@@ -24,8 +24,8 @@
 /* WIRE_PUNCH: round(1) count(1) count * (address(16) port(2)) */
 #define MESSAGE_HEADER 2
 #define ROUND_FAILED 255 /* the sender has given up the attempt or the path */
-#define ROUND_SURVEY 254 /* round 0 of a sender whose path works */
-#define ROUND_SURVEYED 253 /* the sender has ended an evaluation */
+#define ROUND_PATH_EVAL 254 /* round 0 of a sender whose path works */
+#define ROUND_PATH_EVAL_DONE 253 /* the sender has ended an evaluation */
 #define OLD_CANDIDATES 4 /* most addresses that a peer without checks accepts */
 
 #define ROUNDS 5
@@ -44,12 +44,12 @@
  * A packet that arrives too early leaves a blocking conntrack entry in the NAT.
  * Linux keeps it until no packet has used it for 30 s, and refuses these
  * packets by ICMP. So the next attempt, but not the one after it, skips the
- * NATs' addresses. A firewall may drop the ICMP error. So every SPARE_EVERY-th
+ * NATs' addresses. A firewall may drop the ICMP error. So every BACKUP_EVERY-th
  * attempt skips them too, and so does a neighbour's second one, because its
  * first heartbeats create such an entry.
  */
-#define SPOILED (3 * QUIET / 2)
-#define SPARE_EVERY 16
+#define SKIP_NAT_MS (3 * QUIET / 2)
+#define BACKUP_EVERY 16
 /* pause instead of these rules for a peer without checks, ms */
 #define QUIET_OLD 35000
 /*
@@ -58,14 +58,15 @@
  */
 #define ATTEMPT_PAUSE 5000
 #define ATTEMPT_CREDIT (2 * ATTEMPT_PAUSE)
-#define SURVEY_MAX 40000 /* ms until the accepting end abandons an evaluation */
+#define PATH_EVAL_MAX \
+	40000 /* ms until the accepting end abandons an evaluation */
 /* ms between two searches for a path without NAT */
 #define IMPROVE_PAUSE 300000
 
 static const uint8_t ttls[ROUNDS] = {2, 3, 4, 5, 64};
 
 static bool is_running(const struct punch *);
-static bool lacks_path(struct connection *);
+static bool has_no_path(struct connection *);
 static bool is_outer(struct connection *, struct endpoint);
 static void report(struct connection *, unsigned, const struct addresses *);
 static void send_checks(
@@ -73,7 +74,7 @@ static void send_checks(
 static void send_round(struct paths *, struct connection *, uint64_t);
 static int rate_nat(const struct addresses *, uint16_t);
 static enum cause diagnose(const struct paths *, const struct punch *);
-static void end_survey(struct punch *, uint64_t);
+static void end_path_eval(struct punch *, uint64_t);
 static void give_up(struct paths *, struct connection *, enum cause, uint64_t);
 static void succeed(struct paths *, struct connection *, uint64_t);
 static void use(
@@ -81,9 +82,9 @@ static void use(
 static void begin(struct paths *, struct connection *, bool, uint64_t);
 static void take_round(
     struct paths *, struct connection *, const uint8_t *, size_t, uint64_t);
-static uint64_t improve(struct paths *, struct connection *, uint64_t);
+static uint64_t try_without_nat(struct paths *, struct connection *, uint64_t);
 static bool is_needed(const struct paths *, struct connection *, uint64_t);
-static uint64_t tick_survey(struct paths *, struct connection *, uint64_t);
+static uint64_t tick_path_eval(struct paths *, struct connection *, uint64_t);
 static uint64_t begin_when_due(struct paths *, struct connection *, uint64_t);
 
 /*
@@ -94,7 +95,8 @@ static uint64_t begin_when_due(struct paths *, struct connection *, uint64_t);
 bool
 punch_has_checks(struct connection *conn)
 {
-	return path_of(conn)->tells && path_of(conn)->carries && !conn->trusted;
+	return path_of(conn)->sends_addresses && path_of(conn)->has_fallback &&
+	    !conn->trusted;
 }
 
 static bool
@@ -111,11 +113,11 @@ punch_pair_equal(struct punch_pair a, struct punch_pair b)
 }
 
 static bool
-lacks_path(struct connection *conn)
+has_no_path(struct connection *conn)
 {
 	if (conn->shortcut)
 		return !conn->overlay_up || conn->suspicion != CAUSE_NONE;
-	return path_lacks_udp(conn);
+	return path_udp_is_down(conn);
 }
 
 /* Returns true if this address of the peer is that of a NAT. */
@@ -147,7 +149,7 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 {
 	struct connection *conn = connection_find(paths->connections, id);
 	const struct punch_pair pair = {local, from};
-	uint8_t seen[ENDPOINT_LEN + 1];
+	uint8_t reflexive[ENDPOINT_LEN + 1];
 	struct path *peer;
 	struct punch *punch;
 	size_t i = 0;
@@ -162,18 +164,19 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 		if (ipaddr_equal(peer->addresses.at[j].addr, from.addr))
 			peer->reached |= (uint8_t)(1u << j);
 	if (number >= ADDRESSES_ASK) {
-		endpoint_put(from, seen);
-		seen[ENDPOINT_LEN] = number - ADDRESSES_ASK;
-		connection_send(conn, WIRE_SEEN, seen, sizeof(seen));
+		endpoint_put(from, reflexive);
+		reflexive[ENDPOINT_LEN] = number - ADDRESSES_ASK;
+		connection_send(
+		    conn, WIRE_REFLEXIVE, reflexive, sizeof(reflexive));
 		return;
 	}
-	if (number >= SURVEY_ASK) {
-		survey_checked(paths, conn, pair, number, now);
+	if (number >= PATH_EVAL_ASK) {
+		path_eval_checked(paths, conn, pair, number, now);
 		return;
 	}
 	if (conn->outbound && number != 0) {
-		if (punch->survey != NULL)
-			survey_add(punch->survey, pair, number);
+		if (punch->path_eval != NULL)
+			path_eval_add(punch->path_eval, pair, number);
 		if (punch->npairs > 0)
 			return;
 		punch->pairs[punch->npairs++] = pair;
@@ -202,7 +205,7 @@ punch_refused(struct paths *paths, struct endpoint to, uint64_t now)
 	RB_FOREACH(conn, connection_tree, paths->connections) {
 		punch = &path_of(conn)->punch;
 		if (offer_has(&punch->targets, to.addr) && is_outer(conn, to))
-			punch->spoiled = now + SPOILED;
+			punch->skip_nat_until = now + SKIP_NAT_MS;
 	}
 }
 
@@ -246,7 +249,7 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 		struct endpoint to = punch->targets.at[i];
 
 		if (!(punch->sparing && is_outer(conn, to)) &&
-		    !(punch->survey != NULL &&
+		    !(punch->path_eval != NULL &&
 			offer_is_hidden(paths, conn, to)))
 			send_checks(paths, conn, to, ttl, now);
 	}
@@ -265,15 +268,16 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
  * was seen with several ports.
  */
 static int
-rate_nat(const struct addresses *seen, uint16_t port)
+rate_nat(const struct addresses *reflexive, uint16_t port)
 {
 	int rating = 0;
 
-	for (size_t i = 0; i < seen->count; i++) {
-		rating |= seen->at[i].port != port;
+	for (size_t i = 0; i < reflexive->count; i++) {
+		rating |= reflexive->at[i].port != port;
 		for (size_t j = 0; j < i; j++)
-			if (ipaddr_equal(seen->at[i].addr, seen->at[j].addr) &&
-			    seen->at[i].port != seen->at[j].port)
+			if (ipaddr_equal(
+				reflexive->at[i].addr, reflexive->at[j].addr) &&
+			    reflexive->at[i].port != reflexive->at[j].port)
 				return 2;
 	}
 	return rating;
@@ -311,16 +315,16 @@ punch_is_between_nats(const struct paths *paths, struct connection *conn)
  * choice may follow.
  */
 static void
-end_survey(struct punch *punch, uint64_t now)
+end_path_eval(struct punch *punch, uint64_t now)
 {
-	if (punch->survey == NULL)
+	if (punch->path_eval == NULL)
 		return;
-	free(punch->survey);
-	punch->survey = NULL;
+	free(punch->path_eval);
+	punch->path_eval = NULL;
 	punch->state = punch->before;
 	punch->reports = 0;
 	punch->due = 0;
-	punch->surveyed = now;
+	punch->path_eval_ended = now;
 }
 
 /*
@@ -337,7 +341,7 @@ give_up(
 	struct reason reason;
 	uint32_t suppressed;
 
-	end_survey(punch, now);
+	end_path_eval(punch, now);
 	reason_set(&reason, why);
 	if (conn->shortcut && (why != punch->missed || punch->misses == 0) &&
 	    log_limit_pass(&paths->log_punches, now, &suppressed))
@@ -354,7 +358,7 @@ give_up(
 	if (conn->shortcut) {
 		conn->overlay_up = false;
 		conn->suspicion = CAUSE_NONE;
-	} else if (!lacks_path(conn) || !punch_is_between_nats(paths, conn))
+	} else if (!has_no_path(conn) || !punch_is_between_nats(paths, conn))
 		return;
 	paths->ops->overlay_forget_path(paths->overlay, conn->id, now);
 }
@@ -366,7 +370,7 @@ succeed(struct paths *paths, struct connection *conn, uint64_t now)
 	char buf[CONNECTION_STRLEN];
 	uint32_t suppressed;
 
-	end_survey(punch, now);
+	end_path_eval(punch, now);
 	punch->state = PUNCH_DIRECT;
 	punch->reports = punch->misses = 0;
 	punch->due = 0;
@@ -386,31 +390,32 @@ use(struct paths *paths, struct connection *conn, struct punch_pair pair,
 {
 	struct punch *punch = &path_of(conn)->punch;
 
-	if (!pace_take(
-		&punch->uses_paid, ATTEMPT_PAUSE / 2, ATTEMPT_CREDIT, now))
+	if (!ratelimit_take(
+		&punch->uses_ratelimit, ATTEMPT_PAUSE / 2, ATTEMPT_CREDIT, now))
 		return;
 	succeed(paths, conn, now);
 	/*
 	 * Evaluate again: an even better pair may have recovered during the
 	 * last evaluation.
 	 */
-	if (now < punch->surveyed + ATTEMPT_PAUSE)
-		punch->surveyed = 0;
+	if (now < punch->path_eval_ended + ATTEMPT_PAUSE)
+		punch->path_eval_ended = 0;
 	punch->chosen = pair.remote;
 	paths->ops->overlay_use_path(
 	    paths->overlay, conn->id, pair.local, pair.remote, now);
 }
 
 static void
-begin(struct paths *paths, struct connection *conn, bool surveys, uint64_t now)
+begin(struct paths *paths, struct connection *conn, bool is_path_eval,
+    uint64_t now)
 {
 	struct punch *punch = &path_of(conn)->punch;
 	size_t most = punch_has_checks(conn) ? ADDRESSES_MAX : OLD_CANDIDATES;
 	struct addresses list = paths->offer.own;
 
-	if (surveys && list.count > 0)
-		punch->survey = survey_new(paths, conn, now);
-	if (punch->state == PUNCH_DIRECT && punch->survey == NULL)
+	if (is_path_eval && list.count > 0)
+		punch->path_eval = path_eval_new(paths, conn, now);
+	if (punch->state == PUNCH_DIRECT && punch->path_eval == NULL)
 		punch->missed = CAUSE_PATH_BROKEN;
 	punch->before = punch->state;
 	punch->state = PUNCH_CLIMBING;
@@ -418,11 +423,11 @@ begin(struct paths *paths, struct connection *conn, bool surveys, uint64_t now)
 	punch->round = 0;
 	punch->npairs = 0;
 	punch->sparing = punch_has_checks(conn) && punch->misses > 0 &&
-	    (now < punch->spoiled || punch->misses % SPARE_EVERY == 0 ||
+	    (now < punch->skip_nat_until || punch->misses % BACKUP_EVERY == 0 ||
 		(!conn->shortcut && punch->misses == 1 &&
 		    punch_is_between_nats(paths, conn)));
-	if (punch->survey != NULL) {
-		punch->sparing = now < punch->spoiled;
+	if (punch->path_eval != NULL) {
+		punch->sparing = now < punch->skip_nat_until;
 		/* Ask again how NATs map the addresses that we avoid. */
 		paths->offer.stale = true;
 		paths->calls->wake(paths->mesh);
@@ -431,7 +436,7 @@ begin(struct paths *paths, struct connection *conn, bool surveys, uint64_t now)
 		list.count = most - (paths->offer.outer.count > 0);
 	for (size_t i = 0; i < paths->offer.outer.count && !punch->sparing; i++)
 		offer_add(&list, most, paths->offer.outer.at[i]);
-	report(conn, punch->survey != NULL ? ROUND_SURVEY : 0, &list);
+	report(conn, punch->path_eval != NULL ? ROUND_PATH_EVAL : 0, &list);
 	if (list.count == 0)
 		give_up(paths, conn, CAUSE_PATH_OFF_HERE, now);
 }
@@ -445,12 +450,12 @@ take_round(struct paths *paths, struct connection *conn, const uint8_t *body,
 	if (len < MESSAGE_HEADER ||
 	    len != MESSAGE_HEADER + (size_t)body[1] * ENDPOINT_LEN)
 		return;
-	if (body[0] == ROUND_SURVEYED && !is_running(punch) &&
-	    punch->peer_surveys)
+	if (body[0] == ROUND_PATH_EVAL_DONE && !is_running(punch) &&
+	    punch->peer_evaluates)
 		punch->reports = 0;
-	if (body[0] == ROUND_SURVEYED || body[0] == ROUND_FAILED ||
+	if (body[0] == ROUND_PATH_EVAL_DONE || body[0] == ROUND_FAILED ||
 	    (body[0] == 0 && body[1] == 0))
-		end_survey(punch, now);
+		end_path_eval(punch, now);
 	if (body[0] == ROUND_FAILED && punch->state == PUNCH_QUIET) {
 		punch->reports = 0;
 	} else if (body[0] == ROUND_FAILED) {
@@ -463,12 +468,12 @@ take_round(struct paths *paths, struct connection *conn, const uint8_t *body,
 			give_up(paths, conn, CAUSE_PATH_OFF_THERE, now);
 		else if (paths->conf->discovery)
 			punch->missed = CAUSE_PATH_OFF_THERE;
-	} else if ((body[0] == 0 || body[0] == ROUND_SURVEY) &&
+	} else if ((body[0] == 0 || body[0] == ROUND_PATH_EVAL) &&
 	    punch->reports == 0) {
-		punch->peer_surveys = body[0] == ROUND_SURVEY;
-		if (!punch->peer_surveys) {
-			free(punch->survey);
-			punch->survey = NULL;
+		punch->peer_evaluates = body[0] == ROUND_PATH_EVAL;
+		if (!punch->peer_evaluates) {
+			free(punch->path_eval);
+			punch->path_eval = NULL;
 		}
 		punch->reports = offer_read(paths, &punch->targets,
 		    ADDRESSES_MAX, body + MESSAGE_HEADER, len - MESSAGE_HEADER);
@@ -494,7 +499,7 @@ punch_message(struct paths *paths, struct connection *conn, const uint8_t *body,
 	    body[1] >= 1 && body[1] <= punch->npairs)
 		use(paths, conn, punch->pairs[body[1] - 1], now);
 	else if (body[0] == WIRE_CHOICE && !conn->outbound &&
-	    is_running(punch) && punch->survey == NULL) {
+	    is_running(punch) && punch->path_eval == NULL) {
 		/* The peer has ended this attempt with a stale number. */
 		punch->state = PUNCH_QUIET;
 		punch->due = punch->reports = 0;
@@ -502,12 +507,12 @@ punch_message(struct paths *paths, struct connection *conn, const uint8_t *body,
 }
 
 void
-punch_afresh(struct connection *conn)
+punch_reset(struct connection *conn)
 {
 	struct punch *punch = &path_of(conn)->punch;
 
 	punch->misses = 0;
-	punch->improve = punch->surveyed = 0;
+	punch->improve = punch->path_eval_ended = 0;
 	if (!is_running(punch))
 		punch->due = 0;
 }
@@ -518,7 +523,7 @@ punch_afresh(struct connection *conn)
  * does this instead.
  */
 static uint64_t
-improve(struct paths *paths, struct connection *conn, uint64_t now)
+try_without_nat(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	struct path *peer = path_of(conn);
 
@@ -527,8 +532,8 @@ improve(struct paths *paths, struct connection *conn, uint64_t now)
 		return UINT64_MAX;
 	if (now < peer->punch.improve)
 		return peer->punch.improve;
-	if (pace_take(
-		&peer->punch.paid, ATTEMPT_PAUSE / 5, ATTEMPT_CREDIT, now))
+	if (ratelimit_take(
+		&peer->punch.ratelimit, ATTEMPT_PAUSE / 5, ATTEMPT_CREDIT, now))
 		for (size_t i = 0; i < peer->addresses.count; i++)
 			send_checks(paths, conn, peer->addresses.at[i], 0, now);
 	return peer->punch.improve = now + IMPROVE_PAUSE;
@@ -554,7 +559,7 @@ is_needed(const struct paths *paths, struct connection *conn, uint64_t now)
 			    address_is_near(paths->offer.own.at[i].addr,
 				theirs->at[j].addr);
 	if (conn->shortcut)
-		return path_of(conn)->carries &&
+		return path_of(conn)->has_fallback &&
 		    (wanted || punch->state == PUNCH_DIRECT);
 	return punch_has_checks(conn) && paths->conf->discovery &&
 	    (wanted || punch->misses == 0 ||
@@ -566,27 +571,30 @@ static uint64_t
 begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	struct punch *punch = &path_of(conn)->punch;
-	uint64_t due = now + pace_wait(punch->paid, ATTEMPT_CREDIT, now);
+	uint64_t due =
+	    now + ratelimit_wait(punch->ratelimit, ATTEMPT_CREDIT, now);
 
-	if (punch->reports == 0 && !lacks_path(conn)) {
+	if (punch->reports == 0 && !has_no_path(conn)) {
 		punch->due = punch->misses = 0;
 		if (!conn->features.pings)
-			return improve(paths, conn, now);
-		if ((due = survey_due(paths, conn, now)) > now)
+			return try_without_nat(paths, conn, now);
+		if ((due = path_eval_due(paths, conn, now)) > now)
 			return due;
 	}
 	/*
 	 * Evaluations have their own rate limit, so that they delay no repair.
 	 */
-	if (!lacks_path(conn) && (punch->reports == 0 || punch->peer_surveys)) {
-		if (!pace_take(&punch->surveys_paid, ATTEMPT_PAUSE, 0, now))
-			return punch->surveys_paid;
+	if (!has_no_path(conn) &&
+	    (punch->reports == 0 || punch->peer_evaluates)) {
+		if (!ratelimit_take(
+			&punch->path_evals_ratelimit, ATTEMPT_PAUSE, 0, now))
+			return punch->path_evals_ratelimit;
 		begin(paths, conn, true, now);
 		return UINT64_MAX;
 	}
 	if (punch->reports == 0 && !is_needed(paths, conn, now))
 		return UINT64_MAX;
-	if ((punch->reports == 0 || punch->peer_surveys) && !conn->shortcut &&
+	if ((punch->reports == 0 || punch->peer_evaluates) && !conn->shortcut &&
 	    !conn->established && due < conn->since + FIRST_WAIT)
 		due = conn->since + FIRST_WAIT;
 	if ((punch->reports == 0 || !punch_has_checks(conn)) &&
@@ -594,7 +602,7 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 		due = punch->due;
 	if (due > now)
 		return due;
-	pace_spend(&punch->paid, ATTEMPT_PAUSE, now);
+	ratelimit_spend(&punch->ratelimit, ATTEMPT_PAUSE, now);
 	begin(paths, conn, false, now);
 	return UINT64_MAX;
 }
@@ -604,7 +612,7 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
  * has ended.
  */
 static uint64_t
-tick_survey(struct paths *paths, struct connection *conn, uint64_t now)
+tick_path_eval(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	struct punch *punch = &path_of(conn)->punch;
 	uint64_t due = punch->due;
@@ -612,11 +620,11 @@ tick_survey(struct paths *paths, struct connection *conn, uint64_t now)
 	uint8_t number = 0;
 
 	if (conn->outbound)
-		due = survey_tick(paths, conn, &pair, &number, now);
+		due = path_eval_tick(paths, conn, &pair, &number, now);
 	if (due > now)
 		return due;
-	report(conn, ROUND_SURVEYED, NULL);
-	end_survey(punch, now);
+	report(conn, ROUND_PATH_EVAL_DONE, NULL);
+	end_path_eval(punch, now);
 	if (number != 0) {
 		connection_send(conn, WIRE_CHOICE, &number, 1);
 		use(paths, conn, pair, now);
@@ -631,17 +639,17 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	enum cause why = CAUSE_NONE;
 	uint64_t due = UINT64_MAX;
 
-	if (punch->survey != NULL &&
-	    (lacks_path(conn) ||
+	if (punch->path_eval != NULL &&
+	    (has_no_path(conn) ||
 		(punch->state == PUNCH_CLIMBING && now >= punch->due))) {
-		report(conn, ROUND_SURVEYED, NULL);
-		end_survey(punch, now);
+		report(conn, ROUND_PATH_EVAL_DONE, NULL);
+		end_path_eval(punch, now);
 	}
 	if (punch->state == PUNCH_MEASURING &&
-	    (due = tick_survey(paths, conn, now)) > now)
+	    (due = tick_path_eval(paths, conn, now)) > now)
 		return due;
 	if (conn->shortcut && punch->state == PUNCH_DIRECT &&
-	    !punch_has_checks(conn) && lacks_path(conn))
+	    !punch_has_checks(conn) && has_no_path(conn))
 		why = CAUSE_PATH_BROKEN;
 	else if (!is_running(punch))
 		due = begin_when_due(paths, conn, now);
@@ -651,7 +659,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	 * Checks can overtake the peer's round 0. If we chose a pair before
 	 * that round arrived, we would mistake the round for a new attempt.
 	 */
-	if (conn->outbound && punch->npairs > 0 && punch->survey == NULL &&
+	if (conn->outbound && punch->npairs > 0 && punch->path_eval == NULL &&
 	    (!is_running(punch) || punch->round > 0)) {
 		/* Late answers of an attempt must not undo its choice. */
 		if (is_running(punch) ||
@@ -671,11 +679,11 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	if (punch->state == PUNCH_REPEATING && now >= punch->due) {
 		if (punch->round < ROUNDS + REPEATS)
 			send_round(paths, conn, now);
-		else if (punch->survey == NULL)
+		else if (punch->path_eval == NULL)
 			why = diagnose(paths, punch);
 		else {
 			punch->state = PUNCH_MEASURING;
-			punch->due = now + SURVEY_MAX;
+			punch->due = now + PATH_EVAL_MAX;
 			return now;
 		}
 	}

@@ -22,17 +22,17 @@
 #define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
 #define DIAL_AGAIN 60000 /* ms between two dials of a direct path */
 #define DIAL_YIELD 1000 /* ms by which the end that opened it dials first */
-#define MEET_LOOK 10000 /* ms between two runs of meet_distant() */
-/* idle timeout of a shortcut that meet_distant() opened, ms */
-#define MEET_IDLE 20000
-#define MEET_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
+#define VISIT_SCAN 10000 /* ms between two runs of visit_distant() */
+/* idle timeout of a shortcut that visit_distant() opened, ms */
+#define VISIT_IDLE 20000
+#define VISIT_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
 
 static struct shortcut *shortcut_get(struct paths *, uint64_t);
 static struct shortcut *shortcut_need(struct paths *, uint64_t, uint64_t);
 static bool is_coming(const struct shortcut *, uint64_t);
 static void shortcut_open(
     struct paths *, struct shortcut *, bool, uint64_t, uint64_t);
-static void meet_distant(struct paths *, uint64_t);
+static void visit_distant(struct paths *, uint64_t);
 static void shortcut_failed(struct shortcut *, uint64_t);
 static void dial_direct(struct paths *, struct path *, uint64_t);
 
@@ -127,7 +127,8 @@ is_coming(const struct shortcut *shortcut, uint64_t now)
 		    (shortcut->ended == CAUSE_BUSY ||
 			shortcut->ended == CAUSE_BUSY_PEER);
 	return shortcut->waits ||
-	    (shortcut->conn != NULL && connection_shaking(shortcut->conn) &&
+	    (shortcut->conn != NULL &&
+		connection_in_handshake(shortcut->conn) &&
 		now < shortcut->opened + OPEN_WAIT);
 }
 
@@ -168,14 +169,14 @@ shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
 	if (conn == NULL)
 		return;
 	path_of(conn)->shortcut = shortcut;
-	path_of(conn)->punch.paid = shortcut->punch_paid;
+	path_of(conn)->punch.ratelimit = shortcut->punch_ratelimit;
 	path_of(conn)->punch.wanted = shortcut->frames ? now : 0;
 	conn->version_min = WIRE_VERSION_NEW;
 	conn->second = shortcut->second && paths->passwords->version3[1] != 0;
 	shortcut->conn = conn;
 	shortcut->stream = stream;
 	shortcut->sent = shortcut->received = 0;
-	shortcut->nudge = shortcut->dial_due = 0;
+	shortcut->resend_at = shortcut->dial_due = 0;
 	shortcut->opened = shortcut->wanted = now;
 	paths->shortcuts.open++;
 	connection_start(conn, now);
@@ -187,12 +188,12 @@ shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
  * rotation of the password waits for the peer while it reboots.
  */
 static void
-meet_distant(struct paths *paths, uint64_t now)
+visit_distant(struct paths *paths, uint64_t now)
 {
 	const struct topology_peer *peer;
 	struct shortcut *shortcut;
 
-	paths->shortcuts.look = now + MEET_LOOK;
+	paths->shortcuts.check_at = now + VISIT_SCAN;
 	if (topology_count(paths->topology) - 1 -
 		topology_self(paths->topology)->nconns >
 	    SHORTCUTS_MAX)
@@ -202,7 +203,7 @@ meet_distant(struct paths *paths, uint64_t now)
 		if ((shortcut = shortcut_find(paths, peer->name)) == NULL)
 			shortcut_get(paths, peer->name);
 		else if (shortcut->conn == NULL && !shortcut->waits &&
-		    now >= shortcut->meet &&
+		    now >= shortcut->visit &&
 		    shortcut_need(paths, peer->name, now) != NULL)
 			shortcut->brief = true;
 }
@@ -216,12 +217,13 @@ shortcuts_tick(struct paths *paths, uint64_t now)
 
 	if (!shortcuts_possible(paths))
 		return UINT64_MAX;
-	if (now >= all->look)
-		meet_distant(paths, now);
+	if (now >= all->check_at)
+		visit_distant(paths, now);
 	if (all->waiting == 0)
-		return all->look;
+		return all->check_at;
 	RB_FOREACH(shortcut, shortcut_tree, &all->tree) {
-		if (pace_wait(all->paid, OPEN_BURST * OPEN_PAUSE - 1, now) > 0)
+		if (ratelimit_wait(
+			all->ratelimit, OPEN_BURST * OPEN_PAUSE - 1, now) > 0)
 			return now + OPEN_PAUSE;
 		if (!shortcut->waits)
 			continue;
@@ -230,11 +232,11 @@ shortcuts_tick(struct paths *paths, uint64_t now)
 		if (shortcut->conn != NULL || all->open == SHORTCUTS_MAX ||
 		    shortcut_get(paths, shortcut->peer) == NULL)
 			continue;
-		pace_spend(&all->paid, OPEN_PAUSE, now);
+		ratelimit_spend(&all->ratelimit, OPEN_PAUSE, now);
 		randombytes_buf(&stream, sizeof(stream));
 		shortcut_open(paths, shortcut, true, stream, now);
 	}
-	return all->look;
+	return all->check_at;
 }
 
 struct shortcut *
@@ -244,7 +246,7 @@ shortcut_accept(
 	struct shortcut *shortcut = shortcut_get(paths, peer);
 	struct connection *old = shortcut == NULL ? NULL : shortcut->conn;
 
-	if (old != NULL && old->outbound && connection_shaking(old) &&
+	if (old != NULL && old->outbound && connection_in_handshake(old) &&
 	    paths->conf->name < peer)
 		return NULL;
 	if (old != NULL)
@@ -272,12 +274,12 @@ shortcut_join(
 	    !paths->calls->prepare(paths->mesh, conn, reason))
 		return false;
 	shortcut->failures = 0;
-	shortcut->meet = now + MEET_AGAIN;
+	shortcut->visit = now + VISIT_AGAIN;
 	shortcut->ended = CAUSE_NONE;
 	if (log_limit_pass(&paths->log_shortcuts, now, &suppressed))
 		log_info("%s: relays can no longer read our unicast frames",
 		    connection_format(conn, buf));
-	offer_tell(paths, conn);
+	offer_send(paths, conn);
 	paths->ops->overlay_confirm(paths->overlay, conn->id, now);
 	return true;
 }
@@ -313,7 +315,7 @@ shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 	if (conn->prepared)
 		paths->ops->overlay_stop(paths->overlay, conn->id);
 	conn->prepared = false;
-	home_save(paths, conn);
+	preferred_src_save(paths, conn);
 	paths->shortcuts.open--;
 	if (shortcut == NULL)
 		return;
@@ -325,11 +327,11 @@ shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 		buffer_consume(&conn->out, shortcut_write(paths, conn));
 	if (conn->reason.cause != CAUSE_PATH_CLOSED)
 		shortcut_send_close(paths, shortcut->peer, shortcut->stream);
-	if (!connection_shaking(conn))
+	if (!connection_in_handshake(conn))
 		shortcut->frames = false;
 	else if (conn->reason.cause != CAUSE_PATH_REPLACED)
 		shortcut_failed(shortcut, now);
-	shortcut->punch_paid = path_of(conn)->punch.paid;
+	shortcut->punch_ratelimit = path_of(conn)->punch.ratelimit;
 	buffer_free(&shortcut->kept);
 	shortcut->conn = NULL;
 	path_of(conn)->shortcut = NULL;
@@ -365,7 +367,7 @@ shortcut_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	if (shortcut == NULL)
 		return UINT64_MAX;
 	idle = shortcut->wanted +
-	    (shortcut->brief && conn->outbound ? MEET_IDLE : SHORTCUT_IDLE);
+	    (shortcut->brief && conn->outbound ? VISIT_IDLE : SHORTCUT_IDLE);
 	if (now >= idle) {
 		connection_end(conn, CAUSE_PATH_UNUSED, now);
 		return UINT64_MAX;
@@ -373,7 +375,7 @@ shortcut_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	due =
 	    conn->state == CONNECTION_UP ? punch_tick(paths, conn, now) : idle;
 	dial_direct(paths, path_of(conn), now);
-	again = shortcut_nudge(paths, shortcut, now);
+	again = shortcut_request_resend(paths, shortcut, now);
 	if (again < due)
 		due = again;
 	return due < idle ? due : idle;
@@ -397,7 +399,7 @@ shortcut_forget(struct paths *paths, uint64_t peer)
 		return;
 	if (shortcut->conn != NULL) {
 		path_of(shortcut->conn)->shortcut = NULL;
-		connection_doom(shortcut->conn, CAUSE_PATH_STREAM);
+		connection_close_later(shortcut->conn, CAUSE_PATH_STREAM);
 	}
 	paths->shortcuts.waiting -= shortcut->waits;
 	RB_REMOVE(shortcut_tree, &paths->shortcuts.tree, shortcut);
@@ -416,10 +418,11 @@ shortcuts_routed(struct paths *paths)
 		if (known == NULL || known->uid == shortcut->uid)
 			continue;
 		shortcut->uid = known->uid;
-		shortcut->meet = shortcut->retry = shortcut->failures = 0;
+		shortcut->visit = shortcut->retry = shortcut->failures = 0;
 		if (shortcut->conn != NULL && shortcut->conn->prepared &&
 		    shortcut->conn->features.uid != known->uid)
-			connection_doom(shortcut->conn, CAUSE_PATH_REPLACED);
+			connection_close_later(
+			    shortcut->conn, CAUSE_PATH_REPLACED);
 	}
 }
 

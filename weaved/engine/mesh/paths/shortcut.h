@@ -25,10 +25,11 @@ struct shortcut {
 	uint64_t stream; /* random id of the connection's stream */
 	uint32_t sent, received; /* bytes of the stream, modulo 2^32 */
 	struct buffer kept; /* the last bytes sent, in case they get lost */
-	uint64_t repeats_paid; /* rate limit for sending these bytes again */
-	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
+	uint64_t
+	    repeats_ratelimit; /* rate limit for sending these bytes again */
+	uint64_t resend_at; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
-	uint64_t meet; /* when the parent needs a new session with this peer */
+	uint64_t visit; /* when the parent needs a new session with this peer */
 	uint64_t dial_due; /* see dial_direct() */
 	bool brief; /* needed only to give the parent a session with the peer */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
@@ -39,7 +40,7 @@ struct shortcut {
 	unsigned failures; /* handshakes that have failed in a row */
 	enum cause ended; /* why the last handshake failed or did not begin */
 	/* keeps the rate limit of punches between connections */
-	uint64_t punch_paid;
+	uint64_t punch_ratelimit;
 };
 
 RB_HEAD(shortcut_tree, shortcut);
@@ -51,8 +52,9 @@ struct shortcuts {
 	size_t open; /* how many of them have a connection */
 	size_t waiting; /* how many of them have "waits" set */
 	/* when to scan for peers that the parent needs a session with */
-	uint64_t look;
-	uint64_t paid; /* rate limit (pace.h) of handshakes that we begin */
+	uint64_t check_at;
+	uint64_t
+	    ratelimit; /* rate limit (pace.h) of handshakes that we begin */
 };
 
 /* In shortcut.c. Returns NULL if the peer has not been distant. */
@@ -102,7 +104,7 @@ size_t shortcut_write(void *arg, struct connection *conn);
 /* Notifies the peer that this stream has ended, or is unknown. */
 void shortcut_send_close(struct paths *paths, uint64_t peer, uint64_t stream);
 /* Asks for lost bytes if an answer is late. Returns when to call it again. */
-uint64_t shortcut_nudge(
+uint64_t shortcut_request_resend(
     struct paths *paths, struct shortcut *shortcut, uint64_t now);
 
 #endif

@@ -13,7 +13,7 @@
 #define PIECE_HEADER 13
 #define PIECE_MAX 4096 /* most bytes after the header */
 /* ms without an awaited answer until bytes count as lost */
-#define NUDGE_PAUSE 500
+#define RESEND_PAUSE 500
 /*
  * Rate limit (pace.h) for retransmissions, ms. It is needed because a request
  * is much shorter than the bytes that it asks for.
@@ -85,15 +85,15 @@ shortcut_write(void *arg, struct connection *conn)
 	if (buffer_len(kept) + len > PIECE_MAX)
 		buffer_consume(kept, buffer_len(kept) + len - PIECE_MAX);
 	if (!buffer_reserve(kept, len)) {
-		connection_doom(conn, CAUSE_MEMORY);
+		connection_close_later(conn, CAUSE_MEMORY);
 		return len;
 	}
 	memcpy(kept->data + kept->end, buffer_bytes(&conn->out), len);
 	kept->end += len;
 	shortcut->sent += (uint32_t)len;
 	if (!send_last(path_of(conn)->paths, shortcut, len) &&
-	    !path_of(conn)->tells)
-		connection_doom(conn, CAUSE_PATH_STREAM);
+	    !path_of(conn)->sends_addresses)
+		connection_close_later(conn, CAUSE_PATH_STREAM);
 	return len;
 }
 
@@ -110,10 +110,10 @@ take_bytes(struct paths *paths, struct shortcut *shortcut, uint32_t offset,
 
 	if (had < len) {
 		shortcut->received += (uint32_t)len - had;
-		shortcut->nudge = 0;
-		connection_feed(conn, data + had, len - had, now);
+		shortcut->resend_at = 0;
+		connection_input(conn, data + had, len - had, now);
 	} else if (had > INT32_MAX &&
-	    (path_of(conn)->tells || connection_shaking(conn)))
+	    (path_of(conn)->sends_addresses || connection_in_handshake(conn)))
 		send_piece(
 		    paths, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
 	else if (had > INT32_MAX)
@@ -127,8 +127,8 @@ repeat_bytes(
 	if (len > buffer_len(&shortcut->kept))
 		connection_end(shortcut->conn, CAUSE_PATH_STREAM, now);
 	else if (len > 0 &&
-	    pace_take(
-		&shortcut->repeats_paid, REPEAT_PAUSE, REPEAT_CREDIT, now))
+	    ratelimit_take(
+		&shortcut->repeats_ratelimit, REPEAT_PAUSE, REPEAT_CREDIT, now))
 		send_last(paths, shortcut, len);
 }
 
@@ -174,23 +174,24 @@ shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
  * An empty piece shows the peer our offset, and so what it has missed.
  */
 uint64_t
-shortcut_nudge(struct paths *paths, struct shortcut *shortcut, uint64_t now)
+shortcut_request_resend(
+    struct paths *paths, struct shortcut *shortcut, uint64_t now)
 {
 	struct connection *conn = shortcut->conn;
 	const struct path *peer = path_of(conn);
 
-	if (!connection_shaking(conn) && conn->probed == 0 &&
-	    !(peer->tells && peer->punch.state == PUNCH_CLIMBING)) {
-		shortcut->nudge = 0;
+	if (!connection_in_handshake(conn) && conn->probed == 0 &&
+	    !(peer->sends_addresses && peer->punch.state == PUNCH_CLIMBING)) {
+		shortcut->resend_at = 0;
 		return UINT64_MAX;
 	}
-	if (now < shortcut->nudge)
-		return shortcut->nudge;
-	if (shortcut->nudge != 0) {
-		path_doubt(paths, shortcut->peer, now);
+	if (now < shortcut->resend_at)
+		return shortcut->resend_at;
+	if (shortcut->resend_at != 0) {
+		path_probe(paths, shortcut->peer, now);
 		send_last(paths, shortcut, 0);
 		send_piece(
 		    paths, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
 	}
-	return shortcut->nudge = now + NUDGE_PAUSE;
+	return shortcut->resend_at = now + RESEND_PAUSE;
 }

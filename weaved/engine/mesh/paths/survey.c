@@ -22,9 +22,10 @@
  * Hold-down: the preferred pair must also pass these rounds, so that the path
  * does not flap.
  */
-#define TRIAL_ROUNDS 36
-#define TRIAL_PAUSE 500
-#define TRIAL_MISSING 4 /* consecutive lost checks that fail the hold-down */
+#define HOLD_DOWN_ROUNDS 36
+#define HOLD_DOWN_PAUSE 500
+#define HOLD_DOWN_MISSING \
+	4 /* consecutive lost checks that fail the hold-down */
 
 struct candidate {
 	struct punch_pair pair;
@@ -33,17 +34,18 @@ struct candidate {
 	struct estimate estimate;
 };
 
-struct survey {
+struct path_eval {
 	struct candidate pairs[1 + PUNCH_PAIRS]; /* the first one is in use */
 	size_t count;
 	unsigned rounds; /* how many have been sent */
 	unsigned last; /* after this many rounds, we decide */
-	uint64_t sent[SURVEY_NUMBERS]; /* times of the latest rounds */
+	uint64_t sent[PATH_EVAL_NUMBERS]; /* times of the latest rounds */
 	uint64_t due;
-	const struct candidate *trial; /* the preferred pair, if in hold-down */
+	const struct candidate
+	    *hold_down; /* the preferred pair, if in hold-down */
 };
 
-static struct candidate *find(struct survey *, struct punch_pair);
+static struct candidate *find(struct path_eval *, struct punch_pair);
 static unsigned rank(
     const struct paths *, struct connection *, const struct candidate *);
 static bool is_better(const struct paths *, struct connection *,
@@ -53,7 +55,7 @@ static const struct candidate *choose(
 static void send_round(struct paths *, struct connection *, uint64_t);
 
 uint64_t
-survey_due(struct paths *paths, struct connection *conn, uint64_t now)
+path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	const struct path *peer = path_of(conn);
 	const struct punch *punch = &peer->punch;
@@ -64,17 +66,17 @@ survey_due(struct paths *paths, struct connection *conn, uint64_t now)
 	if (!path_measure(paths, conn, &path, now) || !conn->overlay_up ||
 	    conn->suspicion != CAUSE_NONE)
 		return UINT64_MAX;
-	home_note(paths, conn, path.local);
+	preferred_src_record(paths, conn, path.local);
 	if (!punch_has_checks(conn) || paths->offer.own.count == 0 ||
 	    peer->addresses.count == 0)
 		return UINT64_MAX;
-	if (home_is_away(paths, conn, path.local)) {
+	if (preferred_src_is_backup(paths, conn, path.local)) {
 		/*
 		 * Incoming frames do not trigger a call, so poll again later.
 		 */
-		if (now >= punch->surveyed + PAUSE_AWAY &&
+		if (now >= punch->path_eval_ended + PAUSE_AWAY &&
 		    now >= path.active + FLOWING &&
-		    now < punch->surveyed + PAUSE_LONG)
+		    now < punch->path_eval_ended + PAUSE_LONG)
 			return now + PAUSE_AWAY;
 		pause = PAUSE_AWAY;
 	} else if (paths->offer.own.count + peer->addresses.count == 2)
@@ -88,70 +90,73 @@ survey_due(struct paths *paths, struct connection *conn, uint64_t now)
 	else if (conn->outbound && punch_is_between_nats(paths, conn))
 		pause = PAUSE_LONG;
 	else
-		pause = wanted && punch->surveyed == 0 ? 0 : UINT64_MAX;
+		pause = wanted && punch->path_eval_ended == 0 ? 0 : UINT64_MAX;
 	if (pause == UINT64_MAX ||
-	    (pause == PAUSE_LONG && !wanted && punch->surveyed != 0))
+	    (pause == PAUSE_LONG && !wanted && punch->path_eval_ended != 0))
 		return UINT64_MAX;
-	return punch->surveyed == 0 ? now : punch->surveyed + pause;
+	return punch->path_eval_ended == 0 ? now
+					   : punch->path_eval_ended + pause;
 }
 
-struct survey *
-survey_new(struct paths *paths, struct connection *conn, uint64_t now)
+struct path_eval *
+path_eval_new(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	struct estimates path;
-	struct survey *survey;
+	struct path_eval *path_eval;
 
 	if (!path_measure(paths, conn, &path, now) ||
-	    (survey = calloc(1, sizeof(*survey))) == NULL)
+	    (path_eval = calloc(1, sizeof(*path_eval))) == NULL)
 		return NULL;
-	survey->pairs[survey->count++].pair =
+	path_eval->pairs[path_eval->count++].pair =
 	    (struct punch_pair){path.local, path.remote};
-	survey->last = ESTIMATE_PINGS;
-	return survey;
+	path_eval->last = ESTIMATE_PINGS;
+	return path_eval;
 }
 
 static struct candidate *
-find(struct survey *survey, struct punch_pair pair)
+find(struct path_eval *path_eval, struct punch_pair pair)
 {
-	for (size_t i = 0; i < survey->count; i++)
-		if (punch_pair_equal(survey->pairs[i].pair, pair))
-			return &survey->pairs[i];
+	for (size_t i = 0; i < path_eval->count; i++)
+		if (punch_pair_equal(path_eval->pairs[i].pair, pair))
+			return &path_eval->pairs[i];
 	return NULL;
 }
 
 void
-survey_add(struct survey *survey, struct punch_pair pair, uint8_t number)
+path_eval_add(
+    struct path_eval *path_eval, struct punch_pair pair, uint8_t number)
 {
-	if (survey->rounds == 0 && survey->count <= PUNCH_PAIRS &&
-	    find(survey, pair) == NULL)
-		survey->pairs[survey->count++] =
+	if (path_eval->rounds == 0 && path_eval->count <= PUNCH_PAIRS &&
+	    find(path_eval, pair) == NULL)
+		path_eval->pairs[path_eval->count++] =
 		    (struct candidate){pair, number};
 }
 
 void
-survey_checked(struct paths *paths, struct connection *conn,
+path_eval_checked(struct paths *paths, struct connection *conn,
     struct punch_pair pair, uint8_t number, uint64_t now)
 {
-	struct survey *survey = path_of(conn)->punch.survey;
-	unsigned round = number % SURVEY_NUMBERS, age;
+	struct path_eval *path_eval = path_of(conn)->punch.path_eval;
+	unsigned round = number % PATH_EVAL_NUMBERS, age;
 	struct candidate *candidate;
 
-	if (survey == NULL)
+	if (path_eval == NULL)
 		return;
-	if (number < SURVEY_HOME) {
-		round += home_is_away(paths, conn, pair.local) ? SURVEY_AWAY
-							       : SURVEY_HOME;
+	if (number < PATH_EVAL_PREFERRED) {
+		round += preferred_src_is_backup(paths, conn, pair.local)
+		    ? PATH_EVAL_BACKUP
+		    : PATH_EVAL_PREFERRED;
 		paths->ops->overlay_punch(paths->overlay, conn->id, pair.local,
 		    pair.remote, 0, (int)round, now);
 		return;
 	}
-	if ((candidate = find(survey, pair)) == NULL)
+	if ((candidate = find(path_eval, pair)) == NULL)
 		return;
-	age = (survey->rounds - 1 - round) % SURVEY_NUMBERS;
-	candidate->peer_away = number >= SURVEY_AWAY;
+	age = (path_eval->rounds - 1 - round) % PATH_EVAL_NUMBERS;
+	candidate->peer_away = number >= PATH_EVAL_BACKUP;
 	estimate_answer(&candidate->estimate,
 	    (uint16_t)(candidate->estimate.pings - 1 - age),
-	    (uint32_t)(now - survey->sent[round]) * 1000, now);
+	    (uint32_t)(now - path_eval->sent[round]) * 1000, now);
 }
 
 /*
@@ -163,7 +168,7 @@ rank(const struct paths *paths, struct connection *conn,
     const struct candidate *candidate)
 {
 	unsigned away = (unsigned)candidate->peer_away +
-	    home_is_away(paths, conn, candidate->pair.local);
+	    preferred_src_is_backup(paths, conn, candidate->pair.local);
 
 	return away > 0 ? 1 + away
 			: !offer_has(&path_of(conn)->addresses,
@@ -188,15 +193,16 @@ static const struct candidate *
 choose(const struct paths *paths, struct connection *conn,
     const struct estimates *path)
 {
-	struct survey *survey = path_of(conn)->punch.survey;
-	struct candidate *used = survey->pairs;
+	struct path_eval *path_eval = path_of(conn)->punch.path_eval;
+	struct candidate *used = path_eval->pairs;
 	const struct candidate *best = NULL, *other;
 
 	if (path->direct.samples > 0 &&
 	    path->direct.lowest < used->estimate.lowest)
 		used->estimate.lowest = path->direct.lowest;
-	for (other = used + 1; other < used + survey->count; other++)
-		if ((survey->trial == NULL || other == survey->trial) &&
+	for (other = used + 1; other < used + path_eval->count; other++)
+		if ((path_eval->hold_down == NULL ||
+			other == path_eval->hold_down) &&
 		    estimate_missing(&other->estimate) == 0 &&
 		    is_better(paths, conn, other, used, path->loaded) &&
 		    (best == NULL ||
@@ -208,56 +214,57 @@ choose(const struct paths *paths, struct connection *conn,
 static void
 send_round(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct survey *survey = path_of(conn)->punch.survey;
-	unsigned round = survey->rounds++ % SURVEY_NUMBERS;
+	struct path_eval *path_eval = path_of(conn)->punch.path_eval;
+	unsigned round = path_eval->rounds++ % PATH_EVAL_NUMBERS;
 	struct candidate *candidate;
 
-	survey->sent[round] = now;
-	for (size_t i = 0; i < survey->count; i++) {
-		candidate = &survey->pairs[i];
-		if (i > 0 && survey->trial != NULL &&
-		    candidate != survey->trial)
+	path_eval->sent[round] = now;
+	for (size_t i = 0; i < path_eval->count; i++) {
+		candidate = &path_eval->pairs[i];
+		if (i > 0 && path_eval->hold_down != NULL &&
+		    candidate != path_eval->hold_down)
 			continue;
 		estimate_ping(&candidate->estimate, now);
 		paths->ops->overlay_punch(paths->overlay, conn->id,
 		    candidate->pair.local, candidate->pair.remote, 0,
-		    (int)(SURVEY_ASK + round), now);
+		    (int)(PATH_EVAL_ASK + round), now);
 	}
-	survey->due = now +
-	    (survey->rounds == survey->last ? ANSWER_WAIT
-		    : survey->trial != NULL ? TRIAL_PAUSE
-					    : ROUND_PAUSE);
+	path_eval->due = now +
+	    (path_eval->rounds == path_eval->last  ? ANSWER_WAIT
+		    : path_eval->hold_down != NULL ? HOLD_DOWN_PAUSE
+						   : ROUND_PAUSE);
 }
 
 uint64_t
-survey_tick(struct paths *paths, struct connection *conn,
+path_eval_tick(struct paths *paths, struct connection *conn,
     struct punch_pair *pair, uint8_t *number, uint64_t now)
 {
-	struct survey *survey = path_of(conn)->punch.survey;
+	struct path_eval *path_eval = path_of(conn)->punch.path_eval;
 	const struct candidate *best;
 	struct estimates path;
 
 	*number = 0;
-	if (now < survey->due)
-		return survey->due;
-	if (survey->count == 1 ||
-	    (survey->trial != NULL &&
-		estimate_missing(&survey->trial->estimate) >= TRIAL_MISSING))
+	if (now < path_eval->due)
+		return path_eval->due;
+	if (path_eval->count == 1 ||
+	    (path_eval->hold_down != NULL &&
+		estimate_missing(&path_eval->hold_down->estimate) >=
+		    HOLD_DOWN_MISSING))
 		return 0;
-	if (survey->rounds == survey->last) {
+	if (path_eval->rounds == path_eval->last) {
 		if (!path_measure(paths, conn, &path, now) ||
 		    (best = choose(paths, conn, &path)) == NULL)
 			return 0;
-		if (survey->trial != NULL ||
+		if (path_eval->hold_down != NULL ||
 		    estimate_better(&best->estimate, OTHER_PAIR,
-			&survey->pairs[0].estimate, path.loaded)) {
+			&path_eval->pairs[0].estimate, path.loaded)) {
 			*pair = best->pair;
 			*number = best->number;
 			return 0;
 		}
-		survey->trial = best;
-		survey->last += TRIAL_ROUNDS;
+		path_eval->hold_down = best;
+		path_eval->last += HOLD_DOWN_ROUNDS;
 	}
 	send_round(paths, conn, now);
-	return survey->due;
+	return path_eval->due;
 }

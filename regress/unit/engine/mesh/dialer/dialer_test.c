@@ -147,7 +147,7 @@ TEST(alone)
 
 TEST(back_off)
 {
-	uint64_t interval = DIALER_FIRST, waited;
+	uint64_t interval = DIALER_BACKOFF_FIRST, waited;
 	unsigned i;
 
 	setup();
@@ -159,8 +159,8 @@ TEST(back_off)
 		ATF_CHECK(waited >= interval / 2);
 		ATF_CHECK(waited < interval / 2 + interval);
 		interval = interval * 3 / 2;
-		if (interval > DIALER_LARGEST)
-			interval = DIALER_LARGEST;
+		if (interval > DIALER_BACKOFF_MAX)
+			interval = DIALER_BACKOFF_MAX;
 	}
 	ATF_CHECK_EQ(31, seen.count);
 	dialer_free(dialer);
@@ -168,7 +168,7 @@ TEST(back_off)
 
 TEST(second_password)
 {
-	uint64_t interval = DIALER_FIRST, waited;
+	uint64_t interval = DIALER_BACKOFF_FIRST, waited;
 
 	setup();
 	add(1, "10.0.0.1");
@@ -272,32 +272,33 @@ TEST(peer_held_elsewhere)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000002), 40000}, false, 7};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
-	uint64_t wait = DIALER_LOOK_FIRST;
+	uint64_t wait = DIALER_IDENTIFY_FIRST;
 
 	setup();
 	add(1, "10.0.0.1");
 	run();
-	ATF_CHECK(!dialer_looks(dialer, seen.to));
-	dialer_met(dialer, seen.dial, 7);
+	ATF_CHECK(!dialer_is_identifying(dialer, seen.to));
+	dialer_peer_answered(dialer, seen.dial, 7);
 	dialer_connected(dialer, seen.dial);
 	dialer_ended(dialer, seen.dial, &ended, false, now);
 	view.held = &held;
 	view.nheld = 1;
 	for (unsigned i = 0; i < 10; i++) {
 		ATF_CHECK_EQ(wait, wait_for_dial());
-		ATF_CHECK(dialer_looks(dialer, seen.to));
+		ATF_CHECK(dialer_is_identifying(dialer, seen.to));
 		ATF_CHECK(dialer_may_introduce(dialer, seen.dial));
 		run();
-		dialer_met(dialer, seen.dial, 7);
+		dialer_peer_answered(dialer, seen.dial, 7);
 		dialer_ended(dialer, seen.dial, &ended, false, now);
-		wait = wait * 2 < DIALER_LOOK_LARGEST ? wait * 2
-						      : DIALER_LOOK_LARGEST;
+		wait = wait * 2 < DIALER_IDENTIFY_LARGEST
+		    ? wait * 2
+		    : DIALER_IDENTIFY_LARGEST;
 		dialer_show(dialer, keep_row, &row, now);
 		ATF_CHECK_EQ(CTL_STATE_MAX, row.state);
 	}
 	view.nheld = 0;
 	ATF_CHECK_EQ(0, wait_for_dial());
-	ATF_CHECK(!dialer_looks(dialer, seen.to));
+	ATF_CHECK(!dialer_is_identifying(dialer, seen.to));
 	dialer_free(dialer);
 }
 
@@ -392,7 +393,7 @@ TEST(seeks_few)
 TEST(rests)
 {
 	struct dialer_found found = {
-	    {IPADDR4(0x0a000001), PORT}, 7, DIALER_REST};
+	    {IPADDR4(0x0a000001), PORT}, 7, DIALER_IDLE};
 
 	setup();
 	view.found = &found;
@@ -455,7 +456,7 @@ TEST(limits)
 	 * if another connection can be given up for it.
 	 */
 	setup();
-	view.full = view.spare = true;
+	view.full = view.may_evict = true;
 	add(1, "10.0.0.1");
 	run();
 	ATF_CHECK_EQ(1, seen.count);
@@ -572,7 +573,7 @@ TEST(unresolved_backs_off)
 	dialer_resolved(dialer, 9, NULL, 0, "no such name", now);
 	next = run();
 	ATF_CHECK_EQ(1, seen.lookups);
-	ATF_CHECK(next >= now + DIALER_FIRST / 2 && next < now + 3000);
+	ATF_CHECK(next >= now + DIALER_BACKOFF_FIRST / 2 && next < now + 3000);
 	now = next;
 	run();
 	ATF_CHECK_EQ(2, seen.lookups);
@@ -617,7 +618,7 @@ TEST(hurry)
 		    0, dialer_target_add(dialer, 1, "10.0.0.5", now));
 		run();
 		dialer_ended(dialer, seen.dial, &failures[i], false, now);
-		dialer_hurry(dialer, now);
+		dialer_reset_backoff(dialer, now);
 		run();
 		ATF_CHECK_EQ(1 + i, seen.count);
 		dialer_free(dialer);
@@ -650,7 +651,7 @@ TEST(peer_restarts)
 	}
 	ATF_CHECK_MSG(i >= 3 && i <= 8, "%u dials in a second", i);
 	dialer_ended(dialer, seen.dial, &ended, false, now);
-	ATF_CHECK(wait_for_dial() >= DIALER_FIRST / 2);
+	ATF_CHECK(wait_for_dial() >= DIALER_BACKOFF_FIRST / 2);
 	dialer_free(dialer);
 }
 

@@ -116,22 +116,22 @@ says_established(const struct envelope *env, uint64_t peer)
  * 0 has told the peer that their connection is established.
  */
 static bool
-raw_is_told(int fd, uint8_t number)
+raw_is_encoded(int fd, uint8_t number)
 {
 	static uint8_t body[65536];
 	struct envelope env;
 	uint8_t length[4];
-	bool told = false;
+	bool encoded = false;
 	size_t len;
 
-	while (!told && raw_read(&net, fd, length, sizeof(length))) {
+	while (!encoded && raw_read(&net, fd, length, sizeof(length))) {
 		len = wire_length_get(length);
 		ATF_REQUIRE(len <= sizeof(body));
 		ATF_REQUIRE(raw_read(&net, fd, body, len));
-		told = envelope_parse(body, len, &env) &&
+		encoded = envelope_parse(body, len, &env) &&
 		    says_established(&env, RAW_NAME + number);
 	}
-	return told;
+	return encoded;
 }
 
 /*
@@ -146,7 +146,7 @@ TEST(new_peer_is_told)
 	meshes_start(&net, 1, NULL);
 	for (n = 0; n < sizeof(fds) / sizeof(fds[0]); n++) {
 		fds[n] = node_join_raw(&net, 0, (uint8_t)(n + 1));
-		ATF_CHECK_MSG(raw_is_told(fds[n], (uint8_t)(n + 1)),
+		ATF_CHECK_MSG(raw_is_encoded(fds[n], (uint8_t)(n + 1)),
 		    "peer %zu is not told", n + 1);
 	}
 	while (n-- > 0)
@@ -181,7 +181,7 @@ TEST(unknown_channel_relayed)
  * Returns how many gossip messages arrived there.
  */
 static unsigned
-raw_told(int fd, int intervals)
+raw_encoded(int fd, int intervals)
 {
 	static const uint8_t heartbeat[] = {0, 0, 0, 1, WIRE_HEARTBEAT};
 	unsigned count = 0;
@@ -201,13 +201,13 @@ TEST(quiet_at_rest)
 
 	meshes_start(&net, 1, NULL);
 	a = node_join_raw(&net, 0, 1);
-	raw_told(a, 2);
-	ATF_CHECK_EQ(0, raw_told(a, 10));
+	raw_encoded(a, 2);
+	ATF_CHECK_EQ(0, raw_encoded(a, 10));
 	b = node_join_raw(&net, 0, 2);
-	ATF_CHECK(raw_told(a, 1) > 0);
+	ATF_CHECK(raw_encoded(a, 1) > 0);
 	close(b);
-	ATF_CHECK(raw_told(a, 1) > 0);
-	ATF_CHECK_EQ(1, raw_told(a, GOSSIP_REPEAT / GOSSIP_INTERVAL));
+	ATF_CHECK(raw_encoded(a, 1) > 0);
+	ATF_CHECK_EQ(1, raw_encoded(a, GOSSIP_REPEAT / GOSSIP_INTERVAL));
 	close(a);
 	meshes_free(&net);
 }

@@ -16,7 +16,7 @@ begin(void)
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
 	ATF_REQUIRE(node_neighbours(&net, 1, 0));
-	NODE_HEAR(&net, 1, IMSG_HOST_ADDRESS,
+	NODE_RECV(&net, 1, IMSG_HOST_ADDRESS,
 	    (struct imsg_host_address){ipaddr_from_ipv4(net.nodes[1].addr), 1});
 	node_stop(&net, 0);
 	meshes_run(&net, 1000);
@@ -59,7 +59,7 @@ TEST(gives_up)
 TEST(forget)
 {
 	begin();
-	NODE_HEAR(&net, 1, IMSG_TARGET_REMOVE, (struct imsg_target_id){7});
+	NODE_RECV(&net, 1, IMSG_TARGET_REMOVE, (struct imsg_target_id){7});
 	ATF_CHECK_EQ(0, dials_in(60000));
 	meshes_free(&net);
 }
@@ -106,7 +106,7 @@ TEST(no_discovery)
 	unsigned dials;
 
 	meshes_start(&net, 2, "password");
-	NODE_HEAR(&net, 0, IMSG_UPLINKS,
+	NODE_RECV(&net, 0, IMSG_UPLINKS,
 	    (struct imsg_uplinks){{IPADDR4(0xcb007109)}});
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
@@ -141,7 +141,7 @@ dials_for(
 
 	meshes_start(&net, 2, "password");
 	mesh = net.nodes[1].mesh;
-	NODE_HEAR(&net, 1, IMSG_UPLINKS,
+	NODE_RECV(&net, 1, IMSG_UPLINKS,
 	    (struct imsg_uplinks){{ipaddr_from_ipv4(ours)}});
 	meshes_run(&net, 100);
 	mesh->paths.offer.outer.count = outer != 0;
@@ -220,7 +220,7 @@ TEST(limit)
  */
 TEST(plain)
 {
-	const struct addresses told = {
+	const struct addresses advertised = {
 	    .count = 1, .at = {{IPADDR4(MESHES_NET + 9), MESHES_PORT}}};
 	struct node *node = &net.nodes[1];
 	uint8_t body[ENDPOINT_LEN];
@@ -228,13 +228,14 @@ TEST(plain)
 
 	meshes_start(&net, 2, NULL);
 	for (uint32_t i = 0; i < 2; i++)
-		NODE_HEAR(&net, i, IMSG_UPLINKS,
+		NODE_RECV(&net, i, IMSG_UPLINKS,
 		    (struct imsg_uplinks){{IPADDR4(MESHES_NET + 7 + i)}});
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
 	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
 	ATF_CHECK_EQ(0, path_of(conn)->addresses.count);
-	offer_told(&node->mesh->paths, conn, body, offer_write(&told, body));
+	offer_recv(
+	    &node->mesh->paths, conn, body, offer_write(&advertised, body));
 	mesh_address_lost(node->mesh, conn->local.addr, net.now);
 	node_stop(&net, 0);
 	meshes_run(&net, 3600000);

@@ -155,7 +155,10 @@ TEST(no_gossip)
 	meshes_free(&net);
 }
 
-/* WIRE_SEEN names one of our addresses by a number, which is too high here. */
+/*
+ * WIRE_REFLEXIVE names one of our addresses by a number, which is too high
+ * here.
+ */
 TEST(seen_number)
 {
 	uint8_t body[ENDPOINT_LEN + 1];
@@ -166,11 +169,11 @@ TEST(seen_number)
 	mesh = net.nodes[1].mesh;
 	before = mesh->paths.offer;
 	memset(body, ADDRESSES_OWN, sizeof(body));
-	offer_seen(&mesh->paths,
+	offer_recv_reflexive(&mesh->paths,
 	    mesh_connection_to(mesh, net.nodes[0].conf.name), body,
 	    sizeof(body));
 	ATF_CHECK_EQ(before.ask_due, mesh->paths.offer.ask_due);
-	ATF_CHECK_EQ(before.paid, mesh->paths.offer.paid);
+	ATF_CHECK_EQ(before.ratelimit, mesh->paths.offer.ratelimit);
 	meshes_free(&net);
 }
 
@@ -205,7 +208,7 @@ TEST(gap)
 	answer_by(2);
 	give_empty(OTHER, shortcut(1, 2)->received + 1);
 	ATF_REQUIRE(shortcut(1, 2)->conn != NULL);
-	path_of(shortcut(1, 2)->conn)->tells = false;
+	path_of(shortcut(1, 2)->conn)->sends_addresses = false;
 	give_empty(OTHER, shortcut(1, 2)->received + 1);
 	ATF_CHECK(shortcut(1, 2)->conn == NULL);
 	meshes_free(&net);

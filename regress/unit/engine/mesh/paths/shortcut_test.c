@@ -12,7 +12,7 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define BAD 4 /* number of forbidden addresses */
-#define STRANGERS UINT64_C(0x0c0000000000)
+#define UNKNOWN_SRCS UINT64_C(0x0c0000000000)
 
 static struct meshes net;
 
@@ -111,7 +111,7 @@ TEST(ends)
 	meshes_run(&net, 100);
 	ATF_REQUIRE(is_up(1) && is_up(2));
 	/* An old peer cannot fill a gap. The next frame opens a new stream. */
-	end_of(1)->tells = false;
+	end_of(1)->sends_addresses = false;
 	inject(net.nodes[2].conf.name, 1, shortcut(1)->stream, 1 << 20);
 	meshes_run(&net, 100);
 	ATF_CHECK(!is_up(1) && !is_up(2));
@@ -237,7 +237,8 @@ TEST(spares_nats)
 
 	begin();
 	mesh = net.nodes[2].mesh;
-	path_of(mesh_connection_to(mesh, net.nodes[0].conf.name))->seen = outer;
+	path_of(mesh_connection_to(mesh, net.nodes[0].conf.name))->reflexive =
+	    outer;
 	mesh->paths.offer.stale = mesh->urgent = true;
 	ATF_CHECK_EQ(1, next_attempt(outer));
 	punch_refused(&net.nodes[1].mesh->paths, own, net.now);
@@ -313,7 +314,7 @@ TEST(restless_peer)
 	talk(1);
 	for (int i = 0; i < 100; i++) {
 		connection_send(shortcut(2)->conn, WIRE_PUNCH, failed, 2);
-		offer_tell(&net.nodes[2].mesh->paths, shortcut(2)->conn);
+		offer_send(&net.nodes[2].mesh->paths, shortcut(2)->conn);
 		end_of(2)->punch = (struct punch){0};
 		meshes_run(&net, 100);
 	}
@@ -364,7 +365,7 @@ passed_to(size_t node, const struct connection *from)
 	unsigned count = 0;
 
 	for (int i = 0; i < 1000; i++)
-		count += path_messenger(&net.nodes[0].mesh->paths,
+		count += path_next_hop_conn(&net.nodes[0].mesh->paths,
 			     net.nodes[3].conf.name, from) == link_to(node);
 	return count;
 }
@@ -436,7 +437,7 @@ TEST(forbidden)
 	meshes_run(&net, 100);
 	ATF_REQUIRE(shortcuts_reach_all(&mesh->paths, net.now) && is_up(2));
 	ATF_CHECK(!punch_may_answer(&mesh->paths, peer, good));
-	end_of(2)->punch.paid = UINT64_MAX / 2;
+	end_of(2)->punch.ratelimit = UINT64_MAX / 2;
 	for (size_t i = 0; i < BAD; i++)
 		endpoint_put(bad[i], body + 2 + i * ENDPOINT_LEN);
 	for (; body[0] < 5; body[0]++)
@@ -466,15 +467,15 @@ TEST(limit)
 
 	begin();
 	mesh = net.nodes[1].mesh;
-	inject(STRANGERS, 0, 1, 0);
+	inject(UNKNOWN_SRCS, 0, 1, 0);
 	inject(net.nodes[0].conf.name, 0, 1, 0);
 	inject(net.nodes[1].conf.name, 0, 1, 0);
 	ATF_CHECK_EQ(0, mesh->paths.shortcuts.open);
 	for (uint64_t i = 0; i < 1000; i++) {
-		ATF_REQUIRE(topology_add(mesh->topology, STRANGERS + i, "", 1,
-				false, 0) != NULL);
-		inject(STRANGERS + i, 0, 1, 0);
-		inject(STRANGERS + i, 0, 2, 0);
+		ATF_REQUIRE(topology_add(mesh->topology, UNKNOWN_SRCS + i, "",
+				1, false, 0) != NULL);
+		inject(UNKNOWN_SRCS + i, 0, 1, 0);
+		inject(UNKNOWN_SRCS + i, 0, 2, 0);
 	}
 	ATF_CHECK_EQ(SHORTCUTS_MAX, mesh->paths.shortcuts.open);
 	want(1);

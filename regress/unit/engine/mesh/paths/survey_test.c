@@ -11,7 +11,7 @@
 #define STEP 5 /* ms */
 #define CHECKS_MAX 256
 #define USUAL 0 /* the link of node 1 that has the default route */
-#define SPARE 1
+#define BACKUP 1
 
 static struct link {
 	struct ipaddr addr;
@@ -44,7 +44,8 @@ node_of(const struct overlay *overlay)
 static size_t
 link_of(size_t node, struct ipaddr local, struct endpoint remote)
 {
-	return ipaddr_equal(node == 1 ? local : remote.addr, links[SPARE].addr);
+	return ipaddr_equal(
+	    node == 1 ? local : remote.addr, links[BACKUP].addr);
 }
 
 static struct connection *
@@ -105,7 +106,7 @@ each_second(void)
 	if (link->loss == 0 || number % link->loss >= 2)
 		estimate_answer(&estimate, number, link->delay * 2000, net.now);
 	for (size_t i = 0; i < 2 && conn_of(0) != NULL; i++)
-		path_of(conn_of(i))->carries = true;
+		path_of(conn_of(i))->has_fallback = true;
 	if (flowing)
 		paths_want(
 		    &net.nodes[0].mesh->paths, net.nodes[1].conf.name, net.now);
@@ -152,8 +153,8 @@ begin(size_t dialler)
 		ops.overlay_measure = op_measure;
 		net.nodes[i].mesh->paths.ops = &ops;
 	}
-	NODE_HEAR(&net, 1, IMSG_UPLINKS,
-	    (struct imsg_uplinks){{links[USUAL].addr, links[SPARE].addr}});
+	NODE_RECV(&net, 1, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{links[USUAL].addr, links[BACKUP].addr}});
 	node_target(&net, dialler, !dialler);
 	meshes_run(&net, 1000);
 	run(20);
@@ -181,16 +182,16 @@ TEST(stays)
 	static const unsigned delays[] = {150, 20, 10};
 
 	links[USUAL].delay = 20;
-	links[SPARE].delay = 150;
+	links[BACKUP].delay = 150;
 	begin(0);
 	for (size_t i = 0; i < 3; i++) {
-		links[SPARE].delay = delays[i];
-		links[SPARE].checks = 0;
+		links[BACKUP].delay = delays[i];
+		links[BACKUP].checks = 0;
 		run(80);
-		ATF_CHECK(links[SPARE].checks > 0);
+		ATF_CHECK(links[BACKUP].checks > 0);
 	}
 	/* It is much faster, but loses packets. */
-	links[SPARE] = (struct link){links[SPARE].addr, 0, 3};
+	links[BACKUP] = (struct link){links[BACKUP].addr, 0, 3};
 	run(120);
 	ATF_CHECK_EQ(0, moves);
 	meshes_free(&net);
@@ -200,14 +201,14 @@ TEST(stays)
 TEST(rests)
 {
 	begin(0);
-	ATF_CHECK(links[SPARE].checks > 0);
-	links[SPARE].checks = 0;
+	ATF_CHECK(links[BACKUP].checks > 0);
+	links[BACKUP].checks = 0;
 	run(100);
 	flowing = false;
 	run(10);
 	links[USUAL].delay = 100;
 	run(100);
-	ATF_CHECK_EQ(0, links[SPARE].checks);
+	ATF_CHECK_EQ(0, links[BACKUP].checks);
 	meshes_free(&net);
 }
 
@@ -216,7 +217,7 @@ TEST(slows_down)
 	begin(1);
 	links[USUAL].delay = 100;
 	run(45);
-	ATF_CHECK(both_use(SPARE));
+	ATF_CHECK(both_use(BACKUP));
 	run(120);
 	ATF_CHECK_EQ(1, moves);
 	links[USUAL].delay = 0;
@@ -230,7 +231,7 @@ TEST(lossy)
 	begin(0);
 	links[USUAL].loss = 4;
 	run(60);
-	ATF_CHECK(both_use(SPARE));
+	ATF_CHECK(both_use(BACKUP));
 	run(120);
 	ATF_CHECK_EQ(1, moves);
 	meshes_free(&net);
@@ -254,11 +255,11 @@ static void
 returns(size_t dialler)
 {
 	links[USUAL].delay = 15;
-	links[SPARE].delay = 10;
+	links[BACKUP].delay = 10;
 	begin(dialler);
 	for (unsigned i = 0; i < 4; i++) {
 		fail();
-		ATF_REQUIRE(both_use(SPARE));
+		ATF_REQUIRE(both_use(BACKUP));
 		run(30 + 5 * i);
 		links[USUAL].loss = 0;
 		run(50);
@@ -296,22 +297,22 @@ TEST(flapping)
 TEST(default_route_moves)
 {
 	begin(0);
-	NODE_HEAR(&net, 1, IMSG_UPLINKS,
-	    (struct imsg_uplinks){{links[SPARE].addr, links[USUAL].addr}});
+	NODE_RECV(&net, 1, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{links[BACKUP].addr, links[USUAL].addr}});
 	run(40);
-	ATF_CHECK(both_use(SPARE));
+	ATF_CHECK(both_use(BACKUP));
 	meshes_free(&net);
 }
 
 /* A survey delays no repair, at whichever point the path dies. */
 TEST(dies_meanwhile)
 {
-	links[USUAL].delay = links[SPARE].delay = 10;
+	links[USUAL].delay = links[BACKUP].delay = 10;
 	begin(0);
 	for (unsigned wait = 0; wait < 6; wait++) {
 		size_t before = used[0];
 
-		while (path_of(conn_of(0))->punch.survey == NULL)
+		while (path_of(conn_of(0))->punch.path_eval == NULL)
 			run(1);
 		run(wait);
 		fail();
@@ -334,9 +335,9 @@ TEST(better_link_dies)
 		step();
 	}
 	/* Fifteen of the sixteen checks get an answer. */
-	for (links[SPARE].checks = 0; links[SPARE].checks < 29;)
+	for (links[BACKUP].checks = 0; links[BACKUP].checks < 29;)
 		step();
-	links[SPARE].loss = 1;
+	links[BACKUP].loss = 1;
 	run(5);
 	ATF_CHECK_EQ(0, moves);
 	meshes_free(&net);
@@ -349,14 +350,14 @@ TEST(peer_stays_out)
 
 	begin(0);
 	punch = &path_of(conn_of(0))->punch;
-	path_of(conn_of(1))->punch.surveys_paid = net.now + 600000;
+	path_of(conn_of(1))->punch.path_evals_ratelimit = net.now + 600000;
 	links[USUAL].delay = 100;
-	for (int i = 0; punch->survey == NULL; i++) {
+	for (int i = 0; punch->path_eval == NULL; i++) {
 		ATF_REQUIRE(i < 100);
 		run(1);
 	}
 	run(21);
-	ATF_CHECK(punch->survey == NULL);
+	ATF_CHECK(punch->path_eval == NULL);
 	ATF_CHECK_EQ(CAUSE_NONE, punch->missed);
 	meshes_free(&net);
 }
@@ -367,16 +368,16 @@ TEST(duplicate_keeps_home)
 	struct reason reason;
 
 	begin(1);
-	NODE_HEAR(&net, 1, IMSG_UPLINKS,
-	    (struct imsg_uplinks){{links[SPARE].addr, links[USUAL].addr}});
+	NODE_RECV(&net, 1, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{links[BACKUP].addr, links[USUAL].addr}});
 	run(40);
-	ATF_REQUIRE(both_use(SPARE));
+	ATF_REQUIRE(both_use(BACKUP));
 	reason_set(&reason, CAUSE_DUPLICATE);
 	connection_end_reason(conn_of(1), &reason, net.now);
 	used[0] = used[1] = USUAL;
 	meshes_run(&net, 10000);
 	run(60);
-	ATF_CHECK(both_use(SPARE));
+	ATF_CHECK(both_use(BACKUP));
 	meshes_free(&net);
 }
 
@@ -388,13 +389,13 @@ TEST(stale_choice)
 
 	begin(0);
 	punch = &path_of(conn_of(0))->punch;
-	punch->paid = net.now + 600000;
+	punch->ratelimit = net.now + 600000;
 	connection_send(conn_of(0), WIRE_PUNCH, round, sizeof(round));
 	run(1);
 	connection_send(conn_of(0), WIRE_CHOICE, &number, 1);
-	punch->paid = punch->reports = 0;
+	punch->ratelimit = punch->reports = 0;
 	run(1);
 	fail();
-	ATF_CHECK(both_use(SPARE));
+	ATF_CHECK(both_use(BACKUP));
 	meshes_free(&net);
 }
