@@ -27,16 +27,16 @@ none='offload-tap=no offload-udp-send=no offload-udp-receive=no coalesce=no'
 
 # name, program, case, description; or name, "suite", options, description
 soaks="\
-large-star	net/mesh/large_test	star	many hosts that know one: its memory, and its time at rest
-large-full	net/mesh/large_test	full	the same with hosts that all know each other
-restarts-10	net/mesh/large_test	restarts	daemons restart in turn under traffic, among 10 hosts
-restarts-100	net/mesh/large_test	restarts	the same among 100 hosts
-fair	net/traffic/starvation_test	control	connections come and go under a flood of small packets
-churn	net/soak/soak_test	churn	five nodes under random kills and restarts
-faults	net/soak/faults_soak_test	unnoticed	faults of hosts and networks that pods must not notice
-networks	net/mesh/networks_test	random	paths die and return in a random network of NATs and firewalls
-private	net/security/private_network_test	random	no cleartext leaves a private network that fails while hosts reboot
-verdicts	net/status/verdicts_test	random	weavectl test and doctor agree with real traffic after 100 random faults
+large-star	net/mesh/large_test	large_star_passes_traffic	many hosts that know one: its memory, and its time at rest
+large-full	net/mesh/large_test	large_full_mesh_passes_traffic	the same with hosts that all know each other
+restarts-10	net/mesh/large_test	restarts_leave_short_gaps	daemons restart in turn under traffic, among 10 hosts
+restarts-100	net/mesh/large_test	restarts_leave_short_gaps	the same among 100 hosts
+fair	net/traffic/starvation_test	flood_does_not_starve_control_traffic	connections come and go under a flood of small packets
+churn	net/soak/soak_test	churn_leaks_no_resources	five nodes under random kills and restarts
+faults	net/soak/faults_soak_test	no_fault_goes_unnoticed	faults of hosts and networks that pods must not notice
+networks	net/mesh/networks_test	random_networks_get_best_paths	paths die and return in a random network of NATs and firewalls
+private	net/security/private_network_test	random_outages_leak_no_cleartext	no cleartext leaves a private network that fails while hosts reboot
+verdicts	net/status/verdicts_test	verdicts_match_real_traffic	weavectl test and doctor agree with real traffic after 100 random faults
 stalled-connected	net/security/attack_test	stalled_connected	2000 connections that say nothing
 stalled-header	net/security/attack_test	stalled_header	2000 that stop after the header
 stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO
@@ -49,14 +49,14 @@ stranger-dialled-old	unit/engine/connection/connection_stranger_test	listens_mix
 rekey	net/soak/rekey_soak_test	none_lost	keys change every second under 50,000 packets a second
 rekey-none	net/soak/rekey_soak_test	one_key	the same with one key for two minutes
 rekey-lossy	net/soak/rekey_soak_test	lossy_control	the same with 5 % loss on the control connection
-grace	net/security/rotate_test	grace	a session with a revoked password ends after ten minutes
-flood	net/security/flood_test	garbage	garbage at the UDP port beside an honest flow
-garbage	net/security/garbage_test	udp	ten million malformed packets at the UDP port
+grace	net/security/rotate_test	revoked_password_ends_connection_after_grace	a session with a revoked password ends after ten minutes
+flood	net/security/flood_test	traffic_survives_udp_flood	garbage at the UDP port beside an honest flow
+garbage	net/security/garbage_test	mutated_udp_packets_are_harmless	ten million malformed packets at the UDP port
 policies	net/kube/policy_cluster_test	nothing_is_lost	allowed connections notice nothing while the API server is away
 chaos	chaos/chaos_test	random	operators, disks and networks do their worst to five hosts
 addresses	net/pods/ipam_live_test	of_weaved	random requests for addresses
-cni	net/soak/cni_soak_test	leaks	pods come and go while plugins and daemons are killed
-memory	net/soak/memory_soak_test	level	no process grows while pods come and go for hours, by quick clocks
+cni	net/soak/cni_soak_test	add_and_del_leak_nothing	pods come and go while plugins and daemons are killed
+memory	net/soak/memory_soak_test	memory_stays_level	no process grows while pods come and go for hours, by quick clocks
 addresses-real	net/pods/ipam_live_test	with_real	the same with real routers
 load-real	interop/load_test	both_ways	TCP and UDP at full speed with a real router
 load-real-plain	interop/load_test	both_ways_plain	the same without encryption
@@ -74,7 +74,7 @@ one() {			# program case; or "suite" options
 		# runs have lines of their own in the list.
 		env -u SOAK_SECONDS -u SOAK_OPERATIONS NET_OPTIONS="$2" \
 		    "$WEAVED_SRCDIR/regress/check.sh" "$build" net
-	elif [ "$2" = restarts ]; then
+	elif [ "$2" = restarts_leave_short_gaps ]; then
 		SOAK_HOSTS=${name#restarts-} "$build/regress/$1" "$2"
 	elif [ "$1" = net/mesh/large_test ]; then
 		SOAK_HOSTS=$hosts "$build/regress/$1" "$2"

@@ -145,7 +145,7 @@ part_ciphers() {
 
 part_policies() {
 	(cd "$out" &&
-	    ../regress/net/kube/policy_size_test sizes &&
+	    ../regress/net/kube/policy_size_test large_policy_sets_load &&
 	    ../regress/net/kube/policy_cluster_test large_cluster) \
 	    >"$out/policies.txt" 2>&1 && awk '
 	/^policies / {
@@ -158,7 +158,7 @@ part_policies() {
 }
 
 part_flows() {
-	(cd "$out" && ../regress/net/kube/policy_size_test flows) \
+	(cd "$out" && ../regress/net/kube/policy_size_test flow_recording_passes_traffic) \
 	    >"$out/flows.txt" 2>&1 && grep -E '^flows-(on|off) ' "$out/flows.txt"
 }
 

@@ -165,7 +165,7 @@ with_router(enum net_cipher cipher)
 	return pair;
 }
 
-TEST(router)
+TEST(esp_with_weave_net_router_leaks_no_cleartext)
 {
 	struct pair pair = with_router(NET_ENCRYPTED);
 
@@ -199,7 +199,7 @@ keys_of(struct host *host)
 }
 
 /* Each re-authentication gives two hosts with weaved new keys. */
-TEST(weaved)
+TEST(reauthentication_renews_esp_keys)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[2] = {pair.a, pair.b};
@@ -235,7 +235,7 @@ TEST(weaved)
  * keys and policies. The fast path comes back, although the next regular
  * re-authentication is an hour away.
  */
-TEST(flushed)
+TEST(fast_path_returns_after_ipsec_flush)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[2] = {pair.a, pair.b};

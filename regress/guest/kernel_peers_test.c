@@ -2,7 +2,8 @@
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/test.h"
 
-TEST_WITH(measured, "require.progs", "ethtool iperf3 jq wg")
+TEST_WITH(benchmark_measures_wireguard_and_esp, "require.progs",
+    "ethtool iperf3 jq wg")
 {
 	struct net *net = net_new(NET_PLAIN);
 

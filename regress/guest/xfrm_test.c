@@ -136,7 +136,7 @@ require_esp(struct host *host)
  * xfrm_start() blocks the VXLAN port in both directions. xfrm_allow_clear()
  * lets the packets of one peer pass in one direction.
  */
-TEST(guard)
+TEST(vxlan_port_is_blocked_except_for_allowed_peer)
 {
 	struct link link = make_link(NET_PLAIN);
 	struct xfrm_peer in = peer_of(&link, 0, true);
@@ -170,7 +170,7 @@ TEST(guard)
  * A new daemon removes what a former one has left, but not the policies of
  * other programs.
  */
-TEST(leftovers)
+TEST(only_own_stale_policies_are_removed)
 {
 	struct link link = make_link(NET_PLAIN);
 	struct xfrm_peer peer = peer_of(&link, 0, false);
@@ -193,7 +193,7 @@ TEST(leftovers)
  * If another program removes all IPsec policies, xfrm_flushed() reports that
  * once, and xfrm_start() blocks unencrypted packets again.
  */
-TEST(flushed)
+TEST(policy_flush_is_reported_and_repaired)
 {
 	struct link link = make_link(NET_PLAIN);
 	int fd, ns = link.hosts[0]->ns;
@@ -219,7 +219,7 @@ TEST(flushed)
  * Both hosts renew the keys for one direction, and packets keep passing. If a
  * key or a policy is missing, no packet passes unencrypted.
  */
-TEST(renewal)
+TEST(key_renewal_loses_and_leaks_nothing)
 {
 	struct link link = make_link(NET_ENCRYPTED);
 	struct xfrm_peer out = peer_of(&link, 0, false);

@@ -539,7 +539,7 @@ uses_cipher(struct host *host, const struct host *peer, const char *cipher)
  * instructions, a host with the first release and, if WEAVER is set, an
  * original Weave router.
  */
-TEST(ciphers)
+TEST(cipher_is_negotiated_per_peer)
 {
 	const char *fastest =
 	    aegis_name(0) != NULL ? "aegis-256" : "xsalsa20-poly1305";

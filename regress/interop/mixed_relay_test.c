@@ -73,7 +73,7 @@ LINE_CASE(real_at_the_end, NET_ENCRYPTED, "rrw")
  * must keep its route to us, so that its pod's datagrams still arrive. Once a
  * third host has come, it relays.
  */
-TEST(suspected)
+TEST(one_way_loss_keeps_route_from_router)
 {
 	struct host *router, *ours;
 	struct net *net;

@@ -137,12 +137,12 @@ TEST(told_of_weaved)
 	mesh_discovers(2);
 }
 
-TEST(encrypted)
+TEST(router_connects_both_ways_encrypted)
 {
 	mesh_directions(NET_ENCRYPTED);
 }
 
-TEST(plain)
+TEST(router_connects_both_ways_unencrypted)
 {
 	mesh_directions(NET_PLAIN);
 }

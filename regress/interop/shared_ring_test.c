@@ -213,7 +213,7 @@ TEST_WITH(begun_by_weaved, "timeout", "300")
 	whole_life(1, 2, 2);
 }
 
-TEST(claims)
+TEST(claimed_address_is_refused_to_other_host)
 {
 	struct net *net = mesh(1, 1, "consensus=2");
 	struct host *real = &net->hosts[0], *ours = &net->hosts[1];
@@ -237,7 +237,7 @@ TEST(claims)
  * Both weaved and the original router still know the owners of all addresses
  * after they were killed and started again.
  */
-TEST(restarts)
+TEST(address_owners_survive_restarts)
 {
 	struct net *net = mesh(1, 1, "consensus=2");
 	uint32_t before[2], after;
@@ -295,7 +295,7 @@ TEST(weaved_taken_over)
 	taken_over(3);
 }
 
-TEST(seeded)
+TEST(seeded_ring_is_shared_with_router)
 {
 	struct net *net =
 	    mesh(1, 1, "seed=5a:00:00:00:00:01,5a:00:00:00:00:02");

@@ -52,7 +52,7 @@ http_replaced(struct host *host, pid_t old)
  * The http process has no privileges and only three sockets: the pipes to the
  * parent process and to the control process, and the listening socket.
  */
-TEST(confined)
+TEST(http_has_no_privilege_and_three_sockets)
 {
 	static const char *const sets[] = {
 	    "CapInh", "CapPrm", "CapEff", "CapBnd", "CapAmb"};

@@ -179,7 +179,7 @@ TEST(landlock_outside)
 }
 
 /* The filter allows some calls only with certain arguments. */
-TEST(arguments)
+TEST(filter_checks_syscall_arguments)
 {
 	static const struct call calls[] = {
 	    {PROC_ENGINE, CONFINED, SYS_getsockopt, {-1, SOL_TCP, TCP_INFO}},

@@ -99,7 +99,7 @@ try_files(void)
 	EXPECT(unlink("lib/state/name") == 0 && rmdir("lib/state") == 0);
 }
 
-TEST(files)
+TEST(parent_writes_only_allowed_paths)
 {
 	if (landlock_version() == 0)
 		atf_tc_skip("this kernel has no Landlock");
@@ -122,7 +122,7 @@ try_calls(void)
 #endif
 }
 
-TEST(calls)
+TEST(parent_makes_only_allowed_calls)
 {
 	run_confined(try_calls);
 }

@@ -46,21 +46,21 @@ reads(const char *file, const char *before, const char *after)
 	ATF_CHECK(wait(&status) > 0 && status == 0);
 }
 
-TEST(replaced)
+TEST(replaced_link_target_is_readable)
 {
 	reads("/etc/resolv.conf",
 	    ": >/run/a/r && ln -s /run/a/r /etc/resolv.conf",
 	    ": >/run/a/new && mv /run/a/new /run/a/r");
 }
 
-TEST(dangling)
+TEST(late_link_target_is_readable)
 {
 	reads("/etc/resolv.conf", "ln -s ../run/a/r /etc/resolv.conf",
 	    ": >/run/a/r");
 }
 
 /* As on NixOS. A loop beside it does no harm. */
-TEST(chain)
+TEST(chain_of_links_is_followed)
 {
 	reads("/etc/hosts",
 	    "cd /etc && ln -s /run/a static && ln -s static/hosts hosts && "

@@ -225,7 +225,7 @@ check_undumpable(bool (*hide)(void))
 	close(end[1]);
 }
 
-TEST_WITH(undumpable, "require.user", "root")
+TEST_WITH(processes_are_not_dumpable, "require.user", "root")
 {
 	prepare();
 	check_undumpable(hide_parent);
@@ -319,7 +319,7 @@ act_escape(long which)
 	}
 }
 
-TEST_WITH(escapes, "require.user", "root")
+TEST_WITH(forbidden_calls_kill_the_process, "require.user", "root")
 {
 	static const enum proc_id procs[] = {
 	    PROC_ENGINE, PROC_CONTROL, PROC_NETCFG};
@@ -422,7 +422,7 @@ act_module(long unused)
 		_exit(1);
 }
 
-TEST_WITH(modules, "require.user", "root")
+TEST_WITH(resolver_survives_loading_nss_modules, "require.user", "root")
 {
 #ifdef WEAVED_SANITIZE
 	atf_tc_skip("the sanitizers' runtime may load modules");

@@ -146,7 +146,7 @@ TEST(root_of_children)
 	refused(DIRECTORY);
 }
 
-TEST(closed)
+TEST(closed_standard_descriptors_are_handled)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);

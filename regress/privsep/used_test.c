@@ -312,7 +312,7 @@ live(struct pair *pair)
 	NET_WAIT(host_has_cause(pair->a, CAUSE_PASSWORD));
 }
 
-TEST_WITH(all, "require.progs", "strace")
+TEST_WITH(every_allowed_call_is_used, "require.progs", "strace")
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char path[160];

@@ -234,7 +234,7 @@ publish(const char *name, const char *rules, int cures)
 }
 
 /* An older weaved has left these rules. */
-TEST(published)
+TEST(published_port_works_beside_old_rules)
 {
 	publish("docker",
 	    "iptables-nft -A FORWARD -i weave -j ACCEPT && iptables-nft -A FORWARD "
@@ -255,7 +255,7 @@ TEST(published_nft)
 }
 
 /* The daemon adds no rules to a table other than "filter". */
-TEST(mangle)
+TEST(mangle_table_is_reported_but_not_changed)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -269,7 +269,7 @@ TEST(mangle)
 }
 
 /* The kernel's settings that a node needs. */
-TEST(settings)
+TEST(missing_kernel_settings_are_reported)
 {
 	static const char off[] =
 	    "sysctl -qw net.bridge.bridge-nf-call-iptables=0 "
@@ -294,7 +294,7 @@ TEST(settings)
 }
 
 /* Rules of Weave Net that appear while the daemon runs. */
-TEST(weave)
+TEST(late_weave_net_rules_are_reported)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 

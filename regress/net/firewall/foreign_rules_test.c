@@ -34,7 +34,7 @@ warning(const struct foreign_needs *needs, const char *rules)
 	return found[FOREIGN_DROP].cause;
 }
 
-TEST(chains)
+TEST(only_forward_chains_that_drop_are_reported)
 {
 	struct foreign_needs needs = {"weave"};
 
@@ -57,7 +57,7 @@ TEST(chains)
 }
 
 /* A chain that drops is no problem if it accepts what the pods need. */
-TEST(accepts)
+TEST(chain_that_accepts_pods_is_not_reported)
 {
 	static const struct {
 		const char *rules;
@@ -137,7 +137,7 @@ TEST(last_rule)
  * Operators paste the command in a warning into a shell. So there is no warning
  * about a chain whose names a shell would interpret.
  */
-TEST(names)
+TEST(names_with_shell_syntax_are_not_printed)
 {
 	static const char *const names[] = {
 	    "a';id;'", "$(id)", "`id`", "-f", "a\033[2J", "a;b"};
@@ -163,7 +163,7 @@ TEST(names)
 	"chain " chain " { " rules "; }; }"
 
 /* Rules as firewalld 2.3, 1.3 and 0.9 write them. */
-TEST(firewalld)
+TEST(firewalld_zones_are_recognized)
 {
 	const struct foreign_needs needs = {"weave"};
 
@@ -209,7 +209,7 @@ require_left(const char *rules)
  * Weave Net's rules are removed. Other programs' rules about the bridge are
  * removed only if "all" is true. All other rules remain.
  */
-TEST(weave)
+TEST(only_weave_net_rules_are_removed)
 {
 	start();
 	net_run(ns,

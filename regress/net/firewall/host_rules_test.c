@@ -56,7 +56,7 @@ send_to(int s, const char *address, uint16_t port, const void *data, size_t len)
 }
 
 /* A packet that conntrack calls invalid does not leave unmasqueraded. */
-TEST(invalid)
+TEST(invalid_packet_never_leaves_unmasqueraded)
 {
 	const struct tcphdr late = {.source = htons(5),
 	    .dest = htons(7),
@@ -171,7 +171,7 @@ TEST(stale_flow)
 }
 
 /* A rule set that is saved as docs/install.md says loads without the pods. */
-TEST(saved)
+TEST(saved_ruleset_loads_without_pods)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = guarded_host(net, 1);

@@ -30,7 +30,7 @@ sendto(int fd, const void *data, size_t len, int flags, __CONST_SOCKADDR_ARG to,
 	return syscall(SYS_sendto, fd, data, len, flags, to.__sockaddr__, size);
 }
 
-TEST(named)
+TEST(error_names_missing_kernel_option)
 {
 	static const char *const parts[][2] = {{"nat", "needs CONFIG_NFT_NAT "},
 	    {"ct", "needs CONFIG_NFT_CT "},
@@ -65,7 +65,7 @@ TEST(named)
 }
 
 /* With no table in force, a pod would be open whatever the policies say. */
-TEST(policies)
+TEST(pods_do_not_start_if_kernel_refuses_policies)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct kubeapi *api = kubeapi_new(net_host(net));

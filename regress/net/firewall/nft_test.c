@@ -128,12 +128,12 @@ compare(uint8_t family, const char *const *rules, size_t n)
 	require_like(text);
 }
 
-TEST(inet)
+TEST(inet_rules_match_those_of_nft)
 {
 	compare(NFPROTO_INET, inet_rules, COUNT(inet_rules));
 }
 
-TEST(bridge)
+TEST(bridge_rules_match_those_of_nft)
 {
 	compare(NFPROTO_BRIDGE, bridge_rules, COUNT(bridge_rules));
 }
@@ -146,7 +146,7 @@ add_range(struct nft_batch *batch, uint32_t first, uint32_t last)
 	nft_add_range(batch, "ranges", &from, &to);
 }
 
-TEST(elements)
+TEST(set_elements_match_those_of_nft)
 {
 	static const char name[IFNAMSIZ] = "weave";
 	const uint32_t index = 77, class = 0x10002;
@@ -197,7 +197,7 @@ count(const struct nft_element *element, void *arg)
 }
 
 /* A transaction and a list may be larger than the buffers of a socket. */
-TEST(large)
+TEST(transaction_may_exceed_socket_buffer)
 {
 	struct nft_batch batch;
 	size_t n = 0;
@@ -226,7 +226,7 @@ require_refused(struct nft_batch *batch, const char *said)
 	ATF_CHECK(!nft_has_chain(NFPROTO_INET, "t", "c"));
 }
 
-TEST(refused)
+TEST(bad_rules_fail_the_transaction)
 {
 	static const char *const wrong[] = {"", "ip saddr", "ip saddr 1.2.3",
 	    "ip saddr 1.2.3.4/33", "th dport 65536", "th dport != 1-2",
@@ -267,7 +267,7 @@ TEST(refused)
 	"ip saddr " net " ip daddr != " net " masquerade fully-random\n"
 
 /* Only some exposed addresses are masqueraded, and not for this host's pods. */
-TEST(masquerade)
+TEST(only_chosen_addresses_are_masqueraded)
 {
 	static const struct ctl_expose exposed[] = {
 	    {.addr = 0x0a200901, .len = 12},

@@ -89,7 +89,7 @@ upgraded(const char *release)
 RELEASES_SINCE_0_4(RELEASE_CASE, upgraded)
 
 /* The node registers again, and gets another podCIDR. */
-TEST(deleted)
+TEST(reregistered_node_gets_new_range)
 {
 	struct pod *d;
 
@@ -153,7 +153,7 @@ TEST(bad_annotations)
 }
 
 /* The table takes effect although it cannot be saved, and is saved later. */
-TEST(unsaved)
+TEST(table_applies_although_save_fails)
 {
 	begin();
 	net_run(two->ns, "mkdir %s/state/ranges.new", two->directory);

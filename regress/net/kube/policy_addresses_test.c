@@ -106,7 +106,7 @@ says(const char *command, const char *text)
  * An ipBlock admits programs on the nodes that it has, although their packets
  * come from the addresses of their bridges.
  */
-TEST(nodes)
+TEST(ipblock_admits_node_by_bridge_address)
 {
 	struct host *hosts[3];
 	char db[64];

@@ -28,7 +28,7 @@ has_table(const struct host *host)
  * force when netcfg or the daemon ends. They are removed when a daemon starts
  * that expects no policies.
  */
-TEST(daemon)
+TEST(rules_outlive_netcfg_and_daemon)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct takeover kube;
@@ -68,7 +68,7 @@ TEST(daemon)
 	ATF_CHECK(!has_table(pair.a));
 }
 
-TEST(reset)
+TEST(reset_removes_policy_table)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct takeover kube;
@@ -86,7 +86,7 @@ TEST(reset)
 }
 
 /* A reload starts or stops the enforcement if "expect-npc" has changed. */
-TEST(reloaded)
+TEST(reload_switches_enforcement)
 {
 	static const char *const values[] = {"no", "yes", "no"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -113,7 +113,7 @@ TEST(reloaded)
  * The daemon turns on the kernel setting that lets firewall rules see packets
  * between pods of one host. If it cannot, it warns.
  */
-TEST(bypassed)
+TEST(bridge_netfilter_is_enabled_or_reported)
 {
 	static const char setting[] = "net.bridge.bridge-nf-call-iptables";
 	struct pair pair = pair_new(NET_ENCRYPTED);

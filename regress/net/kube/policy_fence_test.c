@@ -188,7 +188,7 @@ TEST(start_hook)
 	ATF_CHECK(!says("policy explain shop/web shop/db:80", "postStart"));
 }
 
-TEST(doctor)
+TEST(doctor_names_unenforced_cluster_policy)
 {
 	begin(true);
 	put_fence("Accept", "{\"domainNames\":[\"a.*.test\"]}");
@@ -206,7 +206,7 @@ TEST(doctor)
 }
 
 /* The policies that the guide offers do what it says. */
-TEST(examples)
+TEST(example_policies_work_as_documented)
 {
 	json_t *list, *policy;
 	size_t i;
@@ -255,7 +255,7 @@ pings_db(int ns, const char *source)
 }
 
 /* A Deny holds against a pod's second address, and a pod deleted by force. */
-TEST(strangers)
+TEST(deny_covers_unknown_pod_addresses)
 {
 	const char *second = "10.32.0.200", *own = "10.32.0.201";
 	struct pod *other;

@@ -119,7 +119,7 @@ send_from(const struct station *pod, const char *source, const char *text,
  * Broadcasts and multicasts reach an isolated pod if and only if its rules
  * admit their sender and port. They reach other pods all the same.
  */
-TEST(groups)
+TEST(policies_apply_to_broadcast_and_multicast)
 {
 	static const char *const groups[] = {
 	    "10.47.255.255", "255.255.255.255", "224.0.0.1", "ff02::1"};
@@ -146,7 +146,7 @@ TEST(groups)
 }
 
 /* A pod cannot choose the rules for its broadcasts by changing its address. */
-TEST(renumbered)
+TEST(changed_address_does_not_evade_rules)
 {
 	struct port_label record = {.naddresses = 1};
 	struct netlink *netlink;
@@ -200,7 +200,7 @@ send_frame(const struct station *pod, uint32_t to, const char *tags, size_t len)
  * A pod takes a frame with tags of the id 0 for an untagged one, and accepts a
  * broadcast that is sent to its own MAC address.
  */
-TEST(frames)
+TEST(vlan_zero_and_unicast_mac_do_not_evade_rules)
 {
 	static const struct {
 		const char *tags;
@@ -260,7 +260,7 @@ TEST(link_local)
 }
 
 /* The same holds for a new pod that waits for its rules. */
-TEST(waiting)
+TEST(waiting_pod_gets_no_broadcasts)
 {
 	uint32_t key;
 	int in, out;
@@ -333,7 +333,7 @@ count_discovery(int s)
  * Neighbour discovery and MLD always pass within the overlay, but carry nothing
  * out of it: neither before the policies are known, nor from an isolated pod.
  */
-TEST(discovery)
+TEST(ndp_and_mld_pass_only_within_overlay)
 {
 	unsigned sent;
 	int outside, s;
@@ -381,7 +381,7 @@ require_isolated(int s)
  * "flush ruleset" removes other tables, but not ours. These outlive a crash.
  * After an orderly end, an older weaved can remove them as it always did.
  */
-TEST(owned)
+TEST(tables_survive_flush_ruleset)
 {
 	int s;
 
@@ -418,7 +418,7 @@ TEST(owned)
  * A new process owns the tables at once, without the kube process, and they
  * stay the same. It makes no difference how the former process ended.
  */
-TEST(inherited)
+TEST(new_process_adopts_tables_unchanged)
 {
 	const struct policy_rule rules[] = {
 	    {.peers = 2,

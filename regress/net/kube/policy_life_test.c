@@ -184,7 +184,7 @@ TEST(two_interfaces)
  * A pod keeps its rules after it has finished or was deleted, also if a new pod
  * has its name. If kube has forgotten its labels, it has no connections.
  */
-TEST(deleted)
+TEST(deleted_pod_keeps_its_rules)
 {
 	struct pod *db, *next;
 
@@ -211,7 +211,7 @@ TEST(deleted)
 }
 
 /* The API server learns a pod's address only after ADD. */
-TEST(unreported)
+TEST(pod_is_isolated_before_its_ip_is_reported)
 {
 	struct pod *db;
 
@@ -223,7 +223,7 @@ TEST(unreported)
 }
 
 /* A pod that waits for its rules cannot use its link-local address either. */
-TEST(waiting)
+TEST(waiting_pod_cannot_use_link_local)
 {
 	struct pod *db;
 	pid_t kube;

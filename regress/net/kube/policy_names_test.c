@@ -266,18 +266,18 @@ answers(bool ipv6)
 	ATF_CHECK(PASSES(far(3)));
 }
 
-TEST(answers)
+TEST(dns_answer_opens_its_ipv4_address)
 {
 	answers(false);
 }
 
-TEST(answers6)
+TEST(dns_answer_opens_its_ipv6_address)
 {
 	answers(true);
 }
 
 /* A name opens no pod, node or link-local address. */
-TEST(inside)
+TEST(name_opens_no_cluster_address)
 {
 	begin(false);
 	lookup(GOOD, 600, "169.254.7.7");
@@ -336,17 +336,17 @@ lifetimes(bool ipv6)
 	    !host_log_has(host, "other programs can remove"));
 }
 
-TEST(lifetimes)
+TEST(learned_ipv4_address_expires)
 {
 	lifetimes(false);
 }
 
-TEST(lifetimes6)
+TEST(learned_ipv6_address_expires)
 {
 	lifetimes(true);
 }
 
-TEST(diagnosis)
+TEST(explain_and_denied_know_domain_names)
 {
 	begin(false);
 	lookup(GOOD, 600, far(1));
@@ -384,7 +384,7 @@ take_queue(void)
 	return s;
 }
 
-TEST(warnings)
+TEST(unusable_name_setup_is_reported)
 {
 	int queue;
 
@@ -402,7 +402,7 @@ TEST(warnings)
 }
 
 /* If the kernel refuses these rules, all others are still in force. */
-TEST(refused)
+TEST(refused_name_rules_leave_others_in_force)
 {
 	begin(false);
 	host_stop(host);
@@ -429,7 +429,7 @@ TEST(back_to_73c48ae5)
 }
 
 /* A full set keeps what it has, also in a restart. */
-TEST(limits)
+TEST(full_set_keeps_its_addresses)
 {
 	test_require_real_root();
 	begin(true);

@@ -127,7 +127,7 @@ check_routed(void)
 	}
 }
 
-TEST(routed)
+TEST(policies_apply_to_routed_packets)
 {
 	check_routed();
 }
@@ -142,7 +142,7 @@ TEST(routed_on_old_kernel)
 }
 
 /* Replies need no rule, and stop when their connection is forbidden. */
-TEST(replies)
+TEST(replies_stop_when_connection_is_forbidden)
 {
 	start(false, false);
 	net_run(it.one->self.ns, "ip route add 192.0.2.0/24 via 10.32.1.1");
@@ -198,7 +198,7 @@ TEST(tiered_table)
 }
 
 /* The guard lets requests of DHCP pass, which have no source address. */
-TEST(dhcp)
+TEST(dhcp_requests_pass_the_guard)
 {
 	const struct tap all = {.mac = {255, 255, 255, 255, 255, 255}};
 
@@ -299,7 +299,7 @@ TEST(waiting_twin)
 }
 
 /* An isolated pod finds its neighbours by link-local addresses, too. */
-TEST(neighbours)
+TEST(isolated_pod_resolves_link_local_neighbours)
 {
 	start(false, true);
 	isolate(true, true);

@@ -220,20 +220,20 @@ TEST(both_families)
 	run(1 + SEEDS, false);
 }
 
-TEST(guarded)
+TEST(kernel_agrees_with_model_under_guard)
 {
 	it.ip6map = *nodes_use_ipv6();
 	run(1 + 2 * SEEDS, true);
 }
 
-TEST(life)
+TEST(kernel_agrees_with_model_as_pods_churn)
 {
 	const char *first = getenv("POLICY_SEED");
 
 	random_life_run(first != NULL ? (uint32_t)atoi(first) : 1, SEEDS / 5);
 }
 
-TEST(tiers)
+TEST(kernel_agrees_with_model_for_tiers)
 {
 	it.ip6map = *nodes_use_ipv6();
 	it.tiers = true;

@@ -18,7 +18,7 @@
  * node. If the netcfg process restarts, the old rules stay in force until the
  * kube process has sent the policies again.
  */
-TEST(restart)
+TEST(old_rules_hold_until_policies_are_resent)
 {
 	struct scene it = scene_new();
 
@@ -52,7 +52,7 @@ TEST(restart)
 }
 
 /* The daemon restores rules that another program removes or changes. */
-TEST(flushed)
+TEST(removed_rules_are_restored)
 {
 	static const char *const commands[] = {"nft flush ruleset",
 	    "t=$(nft list tables inet | grep -o weaved.*) && "
@@ -108,7 +108,7 @@ TEST(lost_messages)
  * Even while another program keeps changing the rules, the policies that the
  * kube process sends take effect.
  */
-TEST(disputed)
+TEST(policies_apply_despite_constant_interference)
 {
 	struct scene it = scene_new();
 	pid_t pid;
@@ -200,7 +200,7 @@ TEST(flushed_forbidden)
  * netcfg ends this block. Policies that netcfg has already received stay in
  * force.
  */
-TEST(forbidden)
+TEST(unreadable_policies_end_initial_block)
 {
 	struct scene it = scene_new();
 
@@ -223,7 +223,7 @@ TEST(forbidden)
  * already gone, the netcfg process replaces all rules. It reports the refusal
  * to the kube process, which need not do anything.
  */
-TEST(refused)
+TEST(refused_change_rebuilds_table)
 {
 	struct scene it = scene_new();
 
@@ -306,7 +306,7 @@ disturb(struct scene *it, uint32_t i)
  * Constant traffic that the policies allow loses no packet when the policies
  * change, when netcfg restarts, or when somebody removes the rules.
  */
-TEST(undisturbed)
+TEST(allowed_traffic_survives_changes)
 {
 	const struct policy_rule rule = {.peers = 1};
 	struct scene it = scene_new();
@@ -360,7 +360,7 @@ TEST(not_removed)
  * look like another program's change. If the kernel dropped its reports, netcfg
  * would build the table again, and so on for ever.
  */
-TEST(largest)
+TEST(largest_table_is_not_rebuilt_for_ever)
 {
 	struct policy_rule rules[POLICY_RULES_MAX];
 	struct scene it;

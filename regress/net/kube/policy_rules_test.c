@@ -13,7 +13,7 @@
 #include "regress/lib/traffic/traffic.h"
 
 /* Without policies, everybody reaches everybody. */
-TEST(open)
+TEST(all_is_allowed_without_policies)
 {
 	struct scene it = scene_new();
 
@@ -29,7 +29,7 @@ TEST(open)
  * If the chain for connections to a pod has no rules, only the pod's own node
  * can connect to the pod.
  */
-TEST(ingress)
+TEST(empty_ingress_admits_only_own_node)
 {
 	struct scene it = scene_new();
 	const struct policy_rule tcp = {.protocol = IPPROTO_TCP,
@@ -79,7 +79,7 @@ TEST(ingress)
 }
 
 /* A pod may reach its own node, itself, and what its rules name. */
-TEST(egress)
+TEST(egress_reaches_node_self_and_named_peers)
 {
 	struct scene it = scene_new();
 	struct policy_rule rules[] = {
@@ -108,7 +108,7 @@ TEST(egress)
 }
 
 /* Refused connections are listed and counted. */
-TEST(denied)
+TEST(refusals_are_listed_and_counted)
 {
 	struct scene it = scene_new();
 
@@ -146,7 +146,7 @@ flow_passes(const struct flow *flow)
  * is now forbidden stops at its next packet, and continues if it is soon
  * allowed again.
  */
-TEST(established)
+TEST(change_applies_to_open_connections)
 {
 	const struct policy_rule rule = {.peers = 1};
 	struct scene it = scene_new();
@@ -185,7 +185,7 @@ TEST(established)
  * IPv6 connections between pods are blocked, so that none can get around the
  * policies.
  */
-TEST(ipv6)
+TEST(unmapped_ipv6_cannot_evade_policies)
 {
 	/* The guard would refuse addresses that the pods give themselves. */
 	struct scene it = scene_make(false);
@@ -221,7 +221,7 @@ TEST(ipv6)
 }
 
 /* kube can cancel a change by beginning to send everything again. */
-TEST(cancelled)
+TEST(full_resend_cancels_pending_change)
 {
 	struct scene it = scene_new();
 

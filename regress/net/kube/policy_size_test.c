@@ -206,7 +206,7 @@ make_node(void)
 	stations_await(node->net, 80);
 }
 
-TEST(sizes)
+TEST(large_policy_sets_load)
 {
 	make_node();
 	printf("policies 0\tpacket_ns %.0f\n", packet_ns(ROUNDS));
@@ -215,7 +215,7 @@ TEST(sizes)
 }
 
 /* What recording costs under 20 policies, measured in turns. */
-TEST(flows)
+TEST(flow_recording_passes_traffic)
 {
 	make_node();
 	node_enforce(node);

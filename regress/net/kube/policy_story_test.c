@@ -704,12 +704,12 @@ story(uint32_t seed)
 	ATF_CHECK(20 * statuses[2] < ROUNDS * TRIALS);
 }
 
-TEST(first)
+TEST(tools_agree_with_traffic_seed_1)
 {
 	story(1);
 }
 
-TEST(second)
+TEST(tools_agree_with_traffic_seed_2)
 {
 	story(2);
 }

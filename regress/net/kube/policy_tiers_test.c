@@ -272,7 +272,7 @@ probe(const json_t *step, const char *test, size_t number)
 	    attempt.allowed, attempt.done, it.allowed);
 }
 
-TEST(replay)
+TEST(conformance_suite_verdicts_hold)
 {
 	const char *path = vectors_path(STEPS), *verb;
 	json_t *suite, *test, *step, *object;

@@ -106,7 +106,7 @@ TEST(address_returns)
  * If netcfg blocks a new pod, the pod stays blocked after a restart of netcfg.
  * The block also stops packets that the kernel's connection tracking ignores.
  */
-TEST(waiting)
+TEST(new_pod_stays_blocked_across_restart)
 {
 	struct scene it = scene_new();
 	struct policy_number known = {it.a->addr};

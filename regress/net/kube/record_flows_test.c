@@ -227,7 +227,7 @@ TEST(kernel_judges)
 	ATF_CHECK(stopped > 0);
 }
 
-TEST(shown)
+TEST(recorded_flows_are_listed_and_judged)
 {
 	json_t *by_job = policy(json_pack(
 	    "{s:{s:{s:s}}}", "podSelector", "matchLabels", "job-name", "k"));
@@ -292,7 +292,7 @@ shown_number(const char *key)
 }
 
 /* Each flow has the right ends, and their names stay text. */
-TEST(ends)
+TEST(flows_name_the_right_ends)
 {
 	const char *other;
 
@@ -359,7 +359,7 @@ TEST(old_kernel)
  * host. The record sums them up, so only the kernel loses something, and only
  * of that pod.
  */
-TEST(flooded)
+TEST(flood_loses_only_that_pods_flows)
 {
 	json_t *open =
 	    policy(json_pack("{s:{}, s:[{}]}", "podSelector", "ingress"));
@@ -413,7 +413,7 @@ second_age(void)
 }
 
 /* The record outlives the daemon and the kernel's table. */
-TEST(saved)
+TEST(record_survives_restart)
 {
 	begin();
 	NET_WAIT(talks(0, 1, 0, false, true));

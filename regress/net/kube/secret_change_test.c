@@ -97,7 +97,7 @@ warns(struct host *host, enum cause cause)
 	return strstr(out, cause_words(cause)) != NULL;
 }
 
-TEST(rollout)
+TEST(rolling_restart_changes_password)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *unknown_pod;
@@ -138,7 +138,7 @@ TEST(rollout)
  * not cut off, because it still accepts its old password for a time. Further
  * restarts do not prolong that time.
  */
-TEST(mistake)
+TEST(wrong_password_does_not_cut_node_off)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = node(net), *b = node(net);
@@ -176,7 +176,7 @@ TEST(mistake)
 }
 
 /* An operator can make a host refuse the old password at once. */
-TEST(finished)
+TEST(old_password_can_be_revoked_early)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = node(net), *b = node(net);
@@ -211,7 +211,7 @@ TEST(finished)
 }
 
 /* A guide's "kubectl set env" sets the reference to the Secret as a text. */
-TEST(literal)
+TEST(literal_secret_reference_is_reported)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = node(net), *b = node(net), *unknown_pod;
@@ -243,7 +243,7 @@ TEST(literal)
 }
 
 /* A mesh that has a placeholder goes on, and cannot go back to it. */
-TEST(placeholder)
+TEST(mesh_cannot_return_to_placeholder)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *a = pair.a;

@@ -29,7 +29,7 @@ require_unnoticed(struct pair *pair, struct load *load)
 	lanes_finish(pair->net, load);
 }
 
-LANES_CASES(rekeying)
+LANES_CASES(rekeying_loses_no_packet)
 {
 	struct pair pair = rekeying_pair();
 	struct load *load = lanes_start(&pair);
@@ -39,7 +39,7 @@ LANES_CASES(rekeying)
 	require_unnoticed(&pair, load);
 }
 
-LANES_CASES(rotation)
+LANES_CASES(password_rotation_loses_no_packet)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);
@@ -54,7 +54,7 @@ LANES_CASES(rotation)
 }
 
 /* The TCP connection is reset, so both engines free it while lanes use it. */
-LANES_CASES(reconnecting)
+LANES_CASES(reset_connection_is_freed_safely)
 {
 	struct pair pair = rekeying_pair();
 	struct load *load = lanes_start(&pair);

@@ -144,13 +144,13 @@ relay(enum net_cipher cipher)
 	lanes_finish(net, load);
 }
 
-LANES_CASES(sealed)
+LANES_CASES(relay_passes_sealed_frames)
 {
 	relay(NET_ENCRYPTED);
 }
 
 /* Without a password, the relay sees the frames, and no fast path is used. */
-LANES_CASES(relayed)
+LANES_CASES(relay_passes_plain_frames)
 {
 	relay(NET_PLAIN);
 }
@@ -185,7 +185,7 @@ LANES_CASES(fast_path)
 	lanes_finish(net, load);
 }
 
-LANES_CASES(bench)
+LANES_CASES(bench_does_not_reorder_traffic)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);

@@ -95,7 +95,7 @@ require_unique(const char *protocol, unsigned epochs)
 	lanes_finish(pair.net, load);
 }
 
-TEST(unique)
+TEST(nonces_are_unique_across_lanes)
 {
 	require_unique("hardened", EPOCHS);
 }
@@ -163,7 +163,7 @@ replay_round(struct pair *pair, struct load *load)
 	record_free(record);
 }
 
-LANES_CASES(replay)
+LANES_CASES(replays_are_refused_across_lanes)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);

@@ -107,7 +107,7 @@ TEST(port_in_use)
 	lanes_finish(pair.net, load);
 }
 
-TEST(ipv6)
+TEST(lanes_work_over_ipv6)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 
@@ -119,7 +119,7 @@ TEST(ipv6)
 }
 
 /* Of so many lanes, the flows can miss a few by chance. */
-TEST(sixteen)
+TEST(sixteen_lanes_use_own_ports)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;

@@ -85,7 +85,7 @@ crash_silence(struct pod *x, struct pod *y, uint64_t then)
 	return net_now() - then;
 }
 
-TEST(engine)
+TEST(traffic_resumes_after_engine_crash)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[2];
@@ -112,7 +112,7 @@ TEST(engine)
 }
 
 /* Traffic continues if the control, resolver or netcfg process crashes. */
-TEST(others)
+TEST(traffic_survives_crash_of_other_children)
 {
 	static const char *names[] = {"control", "resolver", "netcfg"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -142,7 +142,7 @@ crash_gone(const pid_t *pids, size_t n)
 		NET_WAIT(!process_alive(pids[i]));
 }
 
-TEST(parent)
+TEST(children_exit_with_killed_parent)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t children[PROCESS_CHILDREN_MAX];
@@ -158,7 +158,7 @@ TEST(parent)
 	net_check(pair.net);
 }
 
-TEST(terminated)
+TEST(sigterm_ends_all_processes)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t children[PROCESS_CHILDREN_MAX];

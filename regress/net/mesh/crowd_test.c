@@ -129,7 +129,7 @@ crowd(bool one_address)
 		member_leave(&peers[i].member);
 }
 
-TEST(addresses)
+TEST(host_with_many_addresses_connects)
 {
 	crowd(false);
 }

@@ -30,12 +30,12 @@ mesh5_forms(enum net_cipher cipher)
 	net_check(net);
 }
 
-TEST(encrypted)
+TEST(five_hosts_form_encrypted_mesh)
 {
 	mesh5_forms(NET_ENCRYPTED);
 }
 
-TEST(plain)
+TEST(five_hosts_form_unencrypted_mesh)
 {
 	mesh5_forms(NET_PLAIN);
 }

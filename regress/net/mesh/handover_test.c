@@ -118,7 +118,7 @@ upgrade_with(enum net_cipher cipher)
 	net_check(pair.net);
 }
 
-TEST(encrypted)
+TEST(encrypted_traffic_survives_handover)
 {
 	upgrade_with(NET_ENCRYPTED);
 }
@@ -150,7 +150,7 @@ TEST(wrong_configuration)
 }
 
 /* After each restart, the new daemon leaves the old one alone. */
-TEST(crashes)
+TEST(crashed_successor_leaves_old_daemon_running)
 {
 	begin(NET_PLAIN);
 	take_over();
@@ -207,7 +207,7 @@ TEST(half_cannot_connect)
 	ATF_CHECK(is(new, "failed"));
 }
 
-TEST(hangs)
+TEST(hung_successor_gives_host_back)
 {
 	begin(NET_PLAIN);
 	take_over();
@@ -262,7 +262,7 @@ is_closed(int fd)
 }
 
 /* The user has the group of root, and so gets past the socket's mode. */
-TEST(requests)
+TEST(only_root_may_request_handover)
 {
 	int fd;
 

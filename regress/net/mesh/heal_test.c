@@ -6,7 +6,7 @@
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
-TEST(heals)
+TEST(mesh_heals_after_partition)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a, *b, *c;

@@ -22,7 +22,7 @@ shows(struct host *host, const char *command, const char *text)
 }
 
 /* The headers of IPv6 take 20 bytes more from the MTU. */
-TEST(alone)
+TEST(mesh_works_on_ipv6_only_underlay)
 {
 	struct pair pair = pair_ipv6(NET_ENCRYPTED);
 
@@ -45,7 +45,7 @@ TEST(alone)
 }
 
 /* Without a password, IPv6 is closed until the operator asks for it. */
-TEST(plain)
+TEST(unencrypted_ipv6_is_off_by_default)
 {
 	struct pair pair = pair_ipv6(NET_PLAIN);
 
@@ -64,7 +64,7 @@ TEST(plain)
 }
 
 /* A subnet trusts only addresses of its own family. */
-TEST(trusted)
+TEST(subnet_trusts_only_its_family)
 {
 	struct pair pair = pair_ipv6(NET_ENCRYPTED);
 	struct host *four = net_host(pair.net);
@@ -88,7 +88,7 @@ TEST(trusted)
  * Hosts without a common family are relayed, which is no problem. Hosts with
  * both families keep the connection by IPv4.
  */
-TEST(mixed)
+TEST(hosts_without_common_family_are_relayed)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *both = net_host(net), *four = net_host(net);
@@ -134,7 +134,7 @@ TEST(same_name)
 }
 
 /* A router of Weave Net accepts TCP by IPv6, but could not use it. */
-TEST(router)
+TEST(weave_net_router_is_not_dialled_by_ipv6)
 {
 	struct host *router, *host;
 	struct net *net;

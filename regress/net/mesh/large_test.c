@@ -209,12 +209,12 @@ large_check(bool full)
 	net_check(net);
 }
 
-TEST(star)
+TEST(large_star_passes_traffic)
 {
 	large_check(false);
 }
 
-TEST(full)
+TEST(large_full_mesh_passes_traffic)
 {
 	large_check(true);
 }
@@ -279,7 +279,7 @@ large_restart(struct pod *client, struct pod *pod, struct host *bystander)
 }
 
 /* With SOAK_HOSTS, up to ten hosts restart in turn; otherwise one of six. */
-TEST(restarts)
+TEST(restarts_leave_short_gaps)
 {
 	const bool soak = getenv("SOAK_HOSTS") != NULL;
 	const size_t hosts = soak ? large_hosts() : 6;
@@ -295,7 +295,7 @@ TEST(restarts)
 }
 
 /* Graceful restart must not delay the removal of a host. */
-TEST(removals)
+TEST(graceful_restart_does_not_delay_removal)
 {
 	struct net *net = large_net();
 	struct host *first = &net->hosts[0];

@@ -9,7 +9,7 @@
  * With connection-limit 1, a host refuses the second connection until the first
  * one ends.
  */
-TEST(one)
+TEST(limit_of_one_refuses_second_connection)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a, *b, *c;
@@ -44,7 +44,7 @@ TEST(one)
  * host that has reached the limit. It still gets into the mesh, all pods reach
  * each other, and the status says that other hosts relay some of the traffic.
  */
-TEST(relayed)
+TEST(hosts_over_limit_are_relayed)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	char output[8192];

@@ -41,12 +41,12 @@ line_relays(enum net_cipher cipher)
 	net_check(net);
 }
 
-TEST(encrypted)
+TEST(middle_host_relays_encrypted)
 {
 	line_relays(NET_ENCRYPTED);
 }
 
-TEST(plain)
+TEST(middle_host_relays_unencrypted)
 {
 	line_relays(NET_PLAIN);
 }

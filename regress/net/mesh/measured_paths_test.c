@@ -283,7 +283,7 @@ idle(enum net_cipher cipher)
 	ATF_CHECK(bytes <= 10000000 && net_full_mesh(sites->net));
 }
 
-TEST(idle)
+TEST(idle_connection_stays_within_budget)
 {
 	idle(NET_ENCRYPTED);
 }

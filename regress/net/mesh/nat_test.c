@@ -65,7 +65,7 @@ nat_knows(struct net *net, int router, const char *protocol, const char *to)
 	return found;
 }
 
-TEST(behind)
+TEST(traffic_passes_through_nat)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -79,7 +79,7 @@ TEST(behind)
  * The router starts to translate UDP to another source address, while the TCP
  * connection keeps the old one.
  */
-TEST(moves)
+TEST(udp_follows_new_nat_address)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	int router = nat_between(&pair);

@@ -778,7 +778,7 @@ all_received(void)
 	return true;
 }
 
-TEST(random)
+TEST(random_networks_get_best_paths)
 {
 	const char *text = getenv("SOAK_SECONDS"), *given = getenv("SOAK_SEED");
 	unsigned length = text != NULL ? (unsigned)atoi(text) : 0;

@@ -118,7 +118,7 @@ TEST(stopped_and_started)
  * the end of the old process and the start of the new one. By then the peers
  * may have stopped dialling, so the new process dials them.
  */
-TEST(replaced)
+TEST(replaced_daemon_redials_its_peers)
 {
 	struct pair pair = pair_encrypted();
 	struct flow *flow = flow_new(pair.x, pair.y);

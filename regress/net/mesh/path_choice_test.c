@@ -213,7 +213,7 @@ TEST(punch_by_ipv4)
 }
 
 /* A member between the two NATs sees another address than the public one. */
-TEST(nested)
+TEST(direct_path_through_nested_nat)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *relay = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
@@ -287,7 +287,7 @@ temporary(const char *release)
 	    out);
 }
 
-TEST(temporary)
+TEST(offers_stable_not_temporary_ipv6_address)
 {
 	temporary(NULL);
 }
@@ -360,7 +360,7 @@ forward(const struct uplink *uplink, const char *protocols)
 }
 
 /* Hosts behind 1:1 NATs dial public addresses, and have a private network. */
-TEST(cloud)
+TEST(private_network_beats_public_nat)
 {
 	struct uplink *a, *b;
 
@@ -405,7 +405,7 @@ TEST(forwarded_tcp)
 }
 
 /* The first heartbeats spoil the port, and the NAT needs 30 s to forget it. */
-TEST(spoiled)
+TEST(punch_waits_for_stale_nat_mapping)
 {
 	forwarded_tcp(ACCESS_NAT_OPEN);
 }
@@ -510,7 +510,7 @@ release(const char *commit)
 }
 RELEASES(RELEASE_CASE, release)
 
-TEST(router)
+TEST(weave_net_router_relays)
 {
 	weaver_required();
 	old_relay(weaver_host(sites_new(NET_ENCRYPTED)->net), "mixed", false);

@@ -12,7 +12,7 @@
 
 static uint64_t start_on(struct host *, const char *, size_t *);
 
-TEST(twice)
+TEST(duplicate_peer_id_is_refused_by_both)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -29,7 +29,7 @@ TEST(twice)
  * If two hosts have the same name, the one that connected first stays
  * connected, and all hosts say what is wrong.
  */
-TEST(copied)
+TEST(first_holder_of_peer_id_stays_connected)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *copy = net_host(pair.net);
@@ -119,7 +119,7 @@ TEST(other_machine)
 	ATF_CHECK_EQ(copy, start_on(host, MACHINE2, &n));
 }
 
-TEST(ourself)
+TEST(own_address_as_peer_is_harmless)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

@@ -33,7 +33,7 @@ reload_start(struct pair *pair)
 	pair_start(pair, PAIR_MTU);
 }
 
-TEST(bad)
+TEST(invalid_file_changes_nothing)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char out[1024];
@@ -55,7 +55,7 @@ TEST(bad)
 }
 
 /* After a reload with another MTU, existing connections use the new MTU. */
-TEST(mtu)
+TEST(new_mtu_applies_to_open_connections)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char out[1024];
@@ -75,7 +75,7 @@ TEST(mtu)
  * A failed reload closes the sockets that it opened, so that the next reload
  * can open them.
  */
-TEST(again)
+TEST(failed_reload_closes_its_sockets)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char next[256], out[1024];
@@ -169,7 +169,7 @@ TEST(http_refused)
  * target. The status then shows the warnings that the settings in this target
  * cause.
  */
-TEST(linked)
+TEST(reload_follows_current_symlink)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -243,7 +243,7 @@ TEST(many_peers)
 	json_decref(list);
 }
 
-TEST(good)
+TEST(valid_file_applies_without_restart)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *c = net_host(pair.net);
@@ -279,7 +279,7 @@ warns(struct host *host, enum cause cause)
 }
 
 /* The status says what it takes to bring the file into force. */
-TEST(due)
+TEST(status_says_reload_or_restart_is_due)
 {
 	static const struct {
 		const char *text;

@@ -50,12 +50,12 @@ restart_with(int how)
 	net_check(pair.net);
 }
 
-TEST(terminated)
+TEST(traffic_resumes_after_sigterm)
 {
 	restart_with(SIGTERM);
 }
 
-TEST(killed)
+TEST(traffic_resumes_after_sigkill)
 {
 	restart_with(SIGKILL);
 }
@@ -201,7 +201,7 @@ resolves(struct host *host)
 }
 
 /* The names of a host outlast its daemon by 5 s. */
-TEST(names)
+TEST(names_outlast_a_short_restart)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	uint64_t stopped;

@@ -263,7 +263,7 @@ punch_and_cut(void)
 	net_check(net);
 }
 
-TEST(direct)
+TEST(punched_path_survives_loss_of_relay)
 {
 	begin();
 	punch_and_cut();
@@ -277,7 +277,7 @@ TEST(old_relay)
 }
 
 /* No hole can be punched. Also, one end restarts and has lost its keys. */
-TEST(sealed)
+TEST(sealed_path_recovers_after_restart)
 {
 	struct host *a, *b;
 	int lost = 0;
@@ -393,7 +393,7 @@ TEST(ipv6_firewalls)
 }
 
 /* A host behind NAT leads, and --force must not skip its distant peer. */
-TEST(rotation)
+TEST(rotation_reaches_distant_peer)
 {
 	struct host *a, *b;
 

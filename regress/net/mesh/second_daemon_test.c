@@ -5,7 +5,7 @@
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/test.h"
 
-TEST(port)
+TEST(second_daemon_on_same_port_exits)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *first = net_host(net), *second = net_host(net);
@@ -19,7 +19,7 @@ TEST(port)
 	ATF_CHECK_EQ(0, host_connections(first, "failed", NULL));
 }
 
-TEST(state)
+TEST(second_daemon_on_same_state_exits)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *first = net_host(net), *second = net_host(net);

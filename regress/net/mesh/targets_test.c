@@ -30,7 +30,7 @@ targets_has(struct host *host, const char *address)
 	return strstr(out, address) != NULL;
 }
 
-TEST(kept)
+TEST(connect_and_forget_survive_restart)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char out[1024];

@@ -173,7 +173,7 @@ track(const char *from, const char *to, int ports)
 }
 
 /* The pod is client and server, in both families, among few and among many. */
-TEST(connections)
+TEST(reused_address_inherits_no_connection)
 {
 	static const char pod6[] = "fd00:0000:0000:0000:0000:0000:0000:0009";
 	struct net *net = net_new(NET_PLAIN);

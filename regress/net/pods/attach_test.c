@@ -81,7 +81,7 @@ start_alone(struct net *net)
 	return host;
 }
 
-TEST(attach)
+TEST(attach_is_idempotent_and_detach_undoes_it)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct pod *x = &pair.net->pods[0], *y = &pair.net->pods[1];
@@ -128,7 +128,7 @@ TEST(attach)
  * A new namespace can get the inode number of an old one. If the addresses of
  * the old namespace were never released, the new one must not inherit them.
  */
-TEST(inherited)
+TEST(reused_inode_inherits_no_address)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = start_alone(net);
@@ -258,7 +258,7 @@ TEST(second_refused)
 	expect(host, 0, "10.32.0.65", "ip list");
 }
 
-TEST(addresses)
+TEST(attach_assigns_all_addresses_or_none)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = start_alone(net);
@@ -336,7 +336,7 @@ TEST(addresses)
  * but nobody detaches the containers that are gone. Their addresses must be
  * released, or else the range runs out.
  */
-TEST(crashed)
+TEST(addresses_of_dead_containers_are_reclaimed)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

@@ -202,7 +202,7 @@ claim(struct host *host)
  * the router had assigned such an address to a container that has ended, it now
  * assigns the address to the pod. The router's other assignments stay.
  */
-TEST(learns)
+TEST(claim_teaches_router_pod_addresses)
 {
 	struct host *host = router();
 
@@ -230,7 +230,7 @@ TEST(learns)
  * saved the CNI result of the second pod yet, weavectl finds that pod by the
  * name of its bridge port.
  */
-TEST(twice)
+TEST(claim_names_both_pods_of_a_duplicate)
 {
 	struct host *host = router();
 
@@ -257,7 +257,7 @@ TEST(twice)
  * uses. "weavectl claim" leaves the address to the host, and says that the pod
  * must be deleted.
  */
-TEST(exposed)
+TEST(claim_leaves_host_address_to_host)
 {
 	struct host *host = router();
 

@@ -51,7 +51,7 @@ transfer(struct pod *from, struct pod *to)
 }
 
 /* Towards a pod of the same host and of another, with the guard on. */
-TEST(holds)
+TEST(limit_holds_locally_and_across_hosts)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = guarded_host(net, 2), *b = guarded_host(net, 2);
@@ -78,7 +78,7 @@ TEST(holds)
 	ATF_CHECK(!guarded_poses(writer, "10.32.0.99", others[0]));
 }
 
-TEST(removed)
+TEST(del_and_reset_remove_ifb_device)
 {
 	static const char fast[] = LIMITS("\"egressRate\": 1000000000000000");
 	struct host *host = guarded_host(net_new(NET_ENCRYPTED), 1);
@@ -102,7 +102,7 @@ TEST(removed)
 	net_run(host->ns, "! ip link | grep ifbwe");
 }
 
-TEST(refused)
+TEST(invalid_rate_is_refused)
 {
 	struct host *host = net_host(net_new(NET_ENCRYPTED));
 	const struct cni_call add = {.host = host,

@@ -233,7 +233,7 @@ TEST(until_it_ends)
  * "weavectl claim" reads the runtime's cached results and learns which
  * container has which address.
  */
-TEST(named)
+TEST(claim_reads_owners_from_cni_cache)
 {
 	static const char result[] =
 	    "{\"kind\":\"cniCacheV1\",\"containerId\":\"" OLD "\","
@@ -306,7 +306,7 @@ damage(struct host *host)
  * started them while the daemon was down, or if the IPAM state was lost. It
  * does not give these addresses to other pods.
  */
-TEST(restarts)
+TEST(addresses_in_use_are_found_at_start)
 {
 	struct host *host = new_host();
 
@@ -336,7 +336,7 @@ TEST(restarts)
  * address. When weaved is back, the address belongs to the new container, even
  * after the runtime has called DEL for the old one.
  */
-TEST(away)
+TEST(address_reassigned_by_weave_net_is_kept)
 {
 	struct host *host = new_host();
 	struct cni_call call;
@@ -386,7 +386,7 @@ TEST(netcfg_dies)
  * A pod can add addresses to its own interface. The daemon reserves only 16 of
  * them, so that the pod cannot take the whole range.
  */
-TEST(greedy)
+TEST(pod_reserves_at_most_16_addresses)
 {
 	struct host *host = new_host();
 	int ns = weave_pod(host, "vethwepl0000001", "10.32.0.2");

@@ -8,7 +8,7 @@
  * Debian's plugin "bridge" can use weave-ipam, and weave-net can use
  * host-local.
  */
-TEST(others)
+TEST(works_with_bridge_and_host_local)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -167,7 +167,7 @@ background(int ns, const char *directory, const char *command)
 }
 
 /* The plugin "dhcp" gets a lease from a server in another pod. */
-TEST(dhcp)
+TEST(dhcp_plugin_gets_lease_from_pod)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -244,7 +244,7 @@ TEST(after_others)
  * The installed network configuration lists two plugins. It works if a runtime
  * calls one after the other.
  */
-TEST(list)
+TEST(installed_conflist_works)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);

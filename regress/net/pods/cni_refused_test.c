@@ -45,7 +45,7 @@ refused(const struct cni_call *call, int code, const char *text)
 	ATF_CHECK(cni_text(got->root, "cniVersion") != NULL);
 }
 
-TEST(environment)
+TEST(invalid_environment_is_refused)
 {
 	struct host *host = host_only();
 	char *long_id = fill('a', 129), *long_value = fill('/', 4097);
@@ -131,7 +131,7 @@ TEST(environment)
 
 #define KEY(members) "{\"cniVersion\": \"1.1.0\", \"name\": \"n\", " members "}"
 
-TEST(configuration)
+TEST(invalid_netconf_is_refused)
 {
 	static const struct {
 		const char *conf;
@@ -234,7 +234,7 @@ TEST(configuration)
 	refused(&call, 7, "\"type\" of \"ipam\" is host-local");
 }
 
-TEST(version)
+TEST(version_lists_supported_versions)
 {
 	struct cni_call call = {.host = host_only(),
 	    .command = "VERSION",

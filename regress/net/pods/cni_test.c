@@ -15,7 +15,7 @@ static const char *const versions[] = {
  * In each CNI version, ADD returns a result in that version's format, and the
  * pod is as the result says.
  */
-TEST(versions)
+TEST(result_has_format_of_each_version)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -77,7 +77,7 @@ TEST(versions)
 }
 
 /* Pods that the plugin made on three hosts reach each other. */
-TEST(hosts)
+TEST(pods_on_three_hosts_reach_each_other)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	char container[16];
@@ -122,7 +122,7 @@ TEST(bridge_deleted)
  * A repeated ADD gives the pod neither a second link nor another address. A
  * failed ADD removes the pod's link and its address.
  */
-TEST(repeated)
+TEST(repeated_add_is_idempotent)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net), other = net_namespace(host->net);
@@ -246,7 +246,7 @@ TEST(half_made)
 	ATF_CHECK_EQ(0, ports(host));
 }
 
-TEST(keys)
+TEST(add_applies_netconf_options)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -335,7 +335,7 @@ TEST(keys)
 }
 
 /* If the bridge has no address, ADD gives it one, which becomes the gateway. */
-TEST(exposed)
+TEST(add_gives_bridge_a_gateway_address)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -360,7 +360,7 @@ TEST(exposed)
 	ATF_CHECK_MSG(strstr(out, "10.32.0.2/24") != NULL, "%s", out);
 }
 
-TEST(check)
+TEST(check_notices_each_change)
 {
 	static const struct {
 		bool host;
@@ -459,7 +459,7 @@ TEST(check_list)
  * address. All must succeed, even if the netcfg process is slow, as it is on a
  * host with many firewall rules.
  */
-TEST(crowd)
+TEST(concurrent_adds_all_succeed)
 {
 	struct host *host = one_host();
 	pid_t netcfg = host_process(host, "netcfg");
@@ -520,7 +520,7 @@ TEST(other_range)
  * GC removes only the attachments of this network that are not in the list of
  * valid attachments.
  */
-TEST(garbage)
+TEST(gc_removes_only_invalid_attachments)
 {
 	struct host *host = one_host();
 	struct cni_call call = call_of(host, "ADD", -1);
@@ -622,7 +622,7 @@ TEST(add_before_daemon)
 	ATF_CHECK_EQ(1, ports(host));
 }
 
-TEST(status)
+TEST(status_says_why_add_would_fail)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = net_host(net), *b = net_host(net);
@@ -666,7 +666,7 @@ TEST(status)
  * A reboot ends all pods, and some runtimes never call DEL for them. When no
  * other address is free, ADD uses the addresses of such pods.
  */
-TEST(rebooted)
+TEST(addresses_from_before_reboot_are_reused)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

@@ -97,7 +97,7 @@ upstream_once(struct host *host, int type)
 	_exit(0);
 }
 
-TEST(off)
+TEST(no_dns_process_by_default)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 
@@ -109,7 +109,7 @@ TEST(off)
 	refused(host, "attach --name db 10.32.0.7/24 1", "names are off");
 }
 
-TEST(answers)
+TEST(registered_names_are_answered)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = serving_host(net, "127.0.0.1");
@@ -181,7 +181,7 @@ TEST(resolv_conf)
 }
 
 /* Whichever process dies, names are answered again. */
-TEST(restarts)
+TEST(names_survive_any_crash)
 {
 	static const char *const processes[] = {"dns", "control", "engine"};
 	struct host *host = serving_host(net_new(NET_PLAIN), "127.0.0.1");
@@ -199,7 +199,7 @@ TEST(restarts)
 }
 
 /* The host in the middle serves no names, and only passes them on. */
-TEST(spread)
+TEST(names_pass_through_host_without_dns)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = serving_host(net, "127.0.0.1"),
@@ -231,7 +231,7 @@ TEST(spread)
 	NET_WAIT(dig_finds(b, "db", ""));
 }
 
-TEST(pods)
+TEST(attach_and_expose_register_names)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = serving_host(net, "127.0.0.1");

@@ -157,7 +157,7 @@ TEST(silent_server)
 	ATF_CHECK_EQ(1, traffic_drain(silent));
 }
 
-TEST(standards)
+TEST(answers_follow_dns_standards)
 {
 	prepare(UPSTREAM);
 	serve(UPSTREAM, SOCK_DGRAM, NOTAUTH);
@@ -193,7 +193,7 @@ TEST(standards)
 }
 
 /* Only a container's addresses hide those of an outside name. */
-TEST(dotted)
+TEST(only_containers_shadow_outside_names)
 {
 	pid_t control;
 
@@ -246,7 +246,7 @@ TEST(not_starved)
 	ATF_CHECK(traffic_drain(client) >= 1);
 }
 
-TEST(limits)
+TEST(tcp_clients_are_limited)
 {
 	static const uint8_t large[2 + 1025] = {4, 1, [7] = 1};
 	int fd;

@@ -53,7 +53,7 @@ pretend(struct host *host, int number, const char *json)
 	docker_send_event(host, event);
 }
 
-TEST(kinds)
+TEST(container_name_and_hostname_are_registered)
 {
 	struct host *host = named_host();
 	struct container db;
@@ -81,7 +81,7 @@ TEST(kinds)
 }
 
 /* A name lives as long as its container has the address. */
-TEST(lifetime)
+TEST(name_ends_with_its_address)
 {
 	static const char gone[] =
 	    "{\"Name\":\"/gone\",\"State\":{\"Running\":%s},\"NetworkSettings\":"
@@ -116,7 +116,7 @@ TEST(lifetime)
 	ATF_CHECK(reports(host, "dns-lookup manual", "10.32.0.7"));
 }
 
-TEST(restarts)
+TEST(renames_during_restart_are_noticed)
 {
 	struct host *host = named_host();
 	struct container web;
@@ -155,7 +155,7 @@ is_sent(
 }
 
 /* A container is told the addresses in its own networks, if there are any. */
-TEST(networks)
+TEST(container_gets_addresses_in_own_networks)
 {
 	static const char both[] = "10.32.0.17 10.32.0.33";
 	struct host *host = named_host();
@@ -210,7 +210,7 @@ TEST(long_answer)
 }
 
 /* All hosts give the container's own name, also after a restart of its host. */
-TEST(reverse)
+TEST(reverse_lookup_gives_container_name)
 {
 	static const char format[] =
 	    "{\"Name\":\"/%s\",\"Config\":{\"Hostname\":\"node\"},\"NetworkSettings\":{\"Networks\":{"

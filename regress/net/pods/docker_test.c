@@ -73,7 +73,7 @@ reports(struct host *host, const char *command, const char *text)
 	    strstr(output, text) != NULL;
 }
 
-TEST(containers)
+TEST(containers_on_two_hosts_reach_each_other)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
@@ -121,7 +121,7 @@ TEST(containers)
 }
 
 /* A container does not inherit the connections of its address. */
-TEST(connections)
+TEST(reused_address_inherits_no_connection)
 {
 	static const char tracked[] =
 	    "grep -q 'src=%s .* dport=7777 ' /proc/net/nf_conntrack";
@@ -167,7 +167,7 @@ TEST(weave_net)
 	run(host, 8, "10.32.0.7");
 }
 
-TEST(refusals)
+TEST(invalid_requests_are_refused)
 {
 	static const char *const cases[][3] = {
 	    {"IpamDriver.RequestPool", "{'Pool':'10.9.0.0/24'}", "within"},
@@ -345,7 +345,7 @@ TEST(copied_mac)
 }
 
 /* A request that waits for another host holds up only itself. */
-TEST(waiting)
+TEST(slow_request_blocks_no_other)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
@@ -385,7 +385,7 @@ TEST(waiting)
  * A new driver removes what ended containers have left, and nothing else. It
  * does not ask netcfg about each of the others, so it seldom has to wait.
  */
-TEST(leftovers)
+TEST(only_orphans_are_removed)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 	struct container ended, running;
@@ -415,7 +415,7 @@ TEST(leftovers)
 }
 
 /* As with two networks of compose that have no subnets. */
-TEST(overlap)
+TEST(overlapping_networks_are_refused)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 	struct container both;
@@ -453,7 +453,7 @@ TEST(too_many)
 }
 
 /* Before reset does anything, it names the networks that need the driver. */
-TEST(reset)
+TEST(reset_names_networks_of_the_driver)
 {
 	static const char *const said[] = {
 	    "docker network ls", "docker network rm shop_front c0ffee mixed\n"};

@@ -139,7 +139,7 @@ sees(struct pod *pod, struct host *from, const char *to, const char *source)
  * Without an argument, "weavectl expose" takes an address from IPAM. A repeated
  * call returns the same address, and "weavectl hide" releases it.
  */
-TEST(allocated)
+TEST(expose_allocates_and_hide_releases)
 {
 	struct pair pair = start();
 	char first[64];
@@ -295,7 +295,7 @@ TEST(too_many)
  * An address is refused if it is taken or unusable, and the bridge does not get
  * it.
  */
-TEST(refused)
+TEST(unusable_address_is_refused)
 {
 	struct pair pair = start();
 
@@ -319,7 +319,7 @@ TEST(refused)
  * because outside hosts have no route to the overlay and pods have none to the
  * outside.
  */
-TEST(masquerade)
+TEST(outside_traffic_is_masqueraded)
 {
 	struct pair pair = start();
 	struct host *outside = net_host(pair.net);
@@ -504,7 +504,7 @@ TEST(not_accepted)
  * there must not masquerade them, although 255.255.255.255 is not an address of
  * the pods' subnet.
  */
-TEST(broadcast)
+TEST(broadcasts_are_not_masqueraded)
 {
 	struct pair pair = start();
 	struct sockaddr_in sin = {.sin_family = AF_INET,
@@ -559,7 +559,7 @@ TEST(not_bridged)
  * An address set by the option "expose" is claimed from IPAM, so that no pod
  * gets it.
  */
-TEST(configured)
+TEST(configured_address_is_claimed)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -575,7 +575,7 @@ TEST(configured)
 	ATF_CHECK_MSG(strstr(output, "weave:expose") != NULL, "%s", output);
 }
 
-TEST(kept)
+TEST(exposed_address_is_restored)
 {
 	struct pair pair = start();
 	pid_t old;
@@ -616,7 +616,7 @@ TEST(kept)
 	ATF_CHECK(!has(pair.a, ADDRESS));
 }
 
-TEST(flushed)
+TEST(flushed_rules_are_restored)
 {
 	struct pair pair = start();
 	struct host *outside = net_host(pair.net);
@@ -652,7 +652,7 @@ TEST(flushed)
  * When weaved first runs on a host, it takes over the address that Weave Net
  * gave to the bridge.
  */
-TEST(adopted)
+TEST(bridge_address_of_weave_net_is_adopted)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 

@@ -6,7 +6,7 @@
  * Without weaved, a host accepts a false router advertisement. The next tests
  * require that weaved prevents this.
  */
-TEST(believed)
+TEST(unprotected_host_accepts_rogue_advertisement)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -26,7 +26,7 @@ TEST(believed)
  * address. So pods and neighbours can reach nothing else, however packets are
  * routed. They cannot reach the control socket, because it is a file.
  */
-TEST(listens)
+TEST(only_mesh_and_http_ports_listen)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);

@@ -72,7 +72,7 @@ name_bridge(struct host *host)
 	net_run(host->ns, "ip address add fe80::1/64 dev weave nodad");
 }
 
-TEST(advertisement)
+TEST(hosts_ignore_router_advertisements_of_pods)
 {
 	struct pair pair = start();
 	pid_t netcfg;
@@ -192,7 +192,7 @@ TEST(weave_net)
  * The daemon takes over existing devices: here a bridge that is down and has a
  * wrong MAC address and MTU, and a port that somebody added.
  */
-TEST(leftovers)
+TEST(existing_devices_are_adopted)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	pid_t netcfg;
@@ -303,7 +303,7 @@ check_range(struct host *host, const char *range)
 	    net_program("weaved"), range, host->directory);
 }
 
-TEST(overlap)
+TEST(range_overlapping_a_route_is_refused)
 {
 	static const char message[] = "Network 10.32.0.0/12 overlaps with "
 				      "existing route 10.40.0.0/16 on host";
@@ -375,7 +375,7 @@ describe(struct host *host, const char *file)
 	    host->directory, host->directory, file);
 }
 
-TEST(reset)
+TEST(reset_leaves_host_as_it_was)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *host = pair.a;

@@ -90,7 +90,7 @@ owned(struct host *host, const struct host *other)
 	return n;
 }
 
-TEST(shared)
+TEST(hosts_share_one_range)
 {
 	struct net *net = start(3, "consensus=3");
 	struct host *a = &net->hosts[0], *c = &net->hosts[2];
@@ -135,7 +135,7 @@ TEST(shared)
 /*
  * Even if processes are killed at random, no two clients get the same address.
  */
-TEST_WITH(kills, "timeout", "300")
+TEST_WITH(random_kills_cause_no_duplicate, "timeout", "300")
 {
 	struct net *net = start(3, "consensus=3");
 	int holder[256] = {0};
@@ -176,7 +176,7 @@ TEST_WITH(kills, "timeout", "300")
 	net_check(net);
 }
 
-TEST(removed)
+TEST(rmpeer_takes_only_dead_hosts_range)
 {
 	struct net *net = start(2, "consensus=2");
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -194,7 +194,7 @@ TEST(removed)
 	net_check(net);
 }
 
-TEST(reset)
+TEST(reset_gives_range_to_peer)
 {
 	struct net *net = start(2, "consensus=2");
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -210,7 +210,7 @@ TEST(reset)
 	net_check(net);
 }
 
-TEST(reasons)
+TEST(refusals_name_their_cause)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = net_host(net), *b = net_host(net);
@@ -228,7 +228,7 @@ TEST(reasons)
 }
 
 /* A damaged state file is renamed for inspection, and the log says so. */
-TEST(damaged)
+TEST(damaged_state_file_is_quarantined)
 {
 	struct net *net = start(1, "consensus=1");
 	struct host *a = &net->hosts[0];
@@ -257,7 +257,7 @@ records_range(struct host *host)
  * Two hosts that use IPAM share the range, even if the host that connects them
  * does not use IPAM.
  */
-TEST(relayed)
+TEST(ring_passes_through_host_without_ipam)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *m = net_host(net), *b = net_host(net);

@@ -35,7 +35,7 @@ add_ports(struct host *host, int first, int last)
 	    first, last);
 }
 
-TEST(ports)
+TEST(nearly_full_bridge_is_reported)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -62,7 +62,7 @@ TEST(ports)
  * All namespaces share the limits of neighbours and conntrack, so a test must
  * neither lower nor reach them. It reads real numbers, and then raises those.
  */
-TEST(tables)
+TEST(nearly_full_kernel_tables_are_reported)
 {
 	static struct reason found[LIMITS];
 	static const unsigned percents[] = {79, 81, 71, 69};

@@ -27,7 +27,7 @@ has_name(struct host *host, const char *command)
 	    strstr(output, "10.32.0.9") != NULL;
 }
 
-TEST(container)
+TEST(setup_and_teardown_work)
 {
 	static const char input[] =
 	    "{\"container_id\":\"c1\",\"container_name\":\"db\",\"network\":"
@@ -61,7 +61,7 @@ TEST(container)
 }
 
 /* No option is ignored silently. */
-TEST(options)
+TEST(no_option_is_silently_ignored)
 {
 	static const char *const cases[][2] = {
 	    {"{\"subnets\":[{\"lease_range\":{}}]}", "ip-range.*status=1"},

@@ -96,7 +96,7 @@ no_address(void *arg, const struct ipnet *address)
 	atf_tc_fail("an address of nobody");
 }
 
-TEST(interrupted)
+TEST(interrupted_dump_is_retried)
 {
 	struct netlink *netlink = start();
 	struct counted counted = {0};
@@ -177,7 +177,7 @@ forge(uint32_t port, uint32_t seq)
 	close(s);
 }
 
-TEST(forged)
+TEST(replies_not_from_kernel_are_ignored)
 {
 	struct netlink *netlink = start();
 	uint32_t port = find_port(), now = (uint32_t)time(NULL);

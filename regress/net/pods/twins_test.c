@@ -146,12 +146,12 @@ two_hosts(const char *range, size_t count)
 	ATF_CHECK(!shows(pair.a, "ip list", first));
 }
 
-TEST(both)
+TEST(dual_stack_pods_reach_each_other)
 {
 	two_hosts(BOTH, 2);
 }
 
-TEST(alone)
+TEST(ipv6_only_pods_reach_each_other)
 {
 	two_hosts(ALONE, 1);
 }
@@ -209,7 +209,7 @@ TEST(state_lost)
 	NET_WAIT(net_try(x, PING, second) == 0);
 }
 
-TEST(warnings)
+TEST(wrong_ipv6_setup_is_reported)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

@@ -204,7 +204,7 @@ TEST(gone_meanwhile)
 	NET_WAIT(ctl(host, "ip list") == 0 && strstr(output, "gone") == NULL);
 }
 
-TEST(duplicate)
+TEST(duplicate_address_is_reported_on_both_hosts)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];

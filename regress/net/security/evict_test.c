@@ -124,7 +124,7 @@ begin(struct host *host, const char *command)
 }
 
 /* A host is reinstalled under its old name. */
-TEST(reinstalled)
+TEST(reinstalled_host_needs_its_key_forgotten)
 {
 	make(3);
 	host_option(&h[2], "strict-keys", "yes");
@@ -230,7 +230,7 @@ TEST(relay_and_impostor)
 }
 
 /* The thief was the only relay to host 2. */
-TEST(unreachable)
+TEST(eviction_names_host_behind_the_thief)
 {
 	make(3);
 	host_peer(&h[2], h[3].address);
@@ -356,7 +356,7 @@ TEST(mixed_follower)
 }
 
 /* With rotation-leaders, a thief who acts first changes nothing. */
-TEST(leaders)
+TEST(only_leaders_can_evict)
 {
 	char key[64];
 
@@ -376,7 +376,7 @@ TEST(leaders)
 	check_changed(2);
 }
 
-TEST(asks)
+TEST(evict_validates_and_asks_first)
 {
 	make(4);
 	host_option(&h[4], "nickname", "host3");
@@ -467,7 +467,7 @@ TEST(absent_staged)
 }
 
 /* Host 3 joins while host 2 is off, and has never met it. */
-TEST(newcomer)
+TEST(newcomer_knows_of_absent_member)
 {
 	pid_t pid;
 	int status;

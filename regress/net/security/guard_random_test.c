@@ -460,7 +460,7 @@ guarded(enum net_cipher cipher)
 	check_tables(net);
 }
 
-TEST(encrypted)
+TEST(no_forged_frame_passes)
 {
 	guarded(NET_ENCRYPTED);
 }
@@ -471,7 +471,7 @@ TEST(fast_path)
 }
 
 /* Shows that the observers see forged frames if nothing stops them. */
-TEST(unguarded)
+TEST(forged_frames_pass_without_guard)
 {
 	run(NET_ENCRYPTED, "no", 500);
 	ATF_CHECK(forged > 100);

@@ -100,7 +100,7 @@ restart(const char *guard)
 	host_start(host);
 }
 
-TEST(reports)
+TEST(status_and_metrics_show_refusals)
 {
 	static const char *const commands[] = {
 	    "status", "policy", "compliance"};
@@ -136,7 +136,7 @@ TEST(reports)
 }
 
 /* A pod that takes its neighbour's MAC address gets none of its frames. */
-TEST(mac)
+TEST(stolen_mac_attracts_no_frames)
 {
 	struct sockaddr_ll link = {AF_PACKET, htons(ETH_P_IP)};
 	struct pod *thief;
@@ -179,7 +179,7 @@ TEST(reserved_group)
 }
 
 /* What a pod gives itself never counts, whatever is restarted or removed. */
-TEST(survives)
+TEST(self_assigned_address_never_counts)
 {
 	begin(NULL, NULL);
 	net_run(web->ns, "ip addr add " OTHER "/24 dev eth0");
@@ -220,7 +220,7 @@ TEST(table_changed)
 }
 
 /* Only netcfg can know whether the kernel still has the rules. */
-TEST(unconfirmed)
+TEST(status_needs_netcfg_to_confirm)
 {
 	pid_t netcfg;
 
@@ -233,7 +233,7 @@ TEST(unconfirmed)
 }
 
 /* Pods that ran before the guard, also those of Weave Net, and the way back. */
-TEST(switched)
+TEST(running_pods_are_adopted)
 {
 	struct pod *old, *machine;
 
@@ -261,7 +261,7 @@ TEST(switched)
 	    "grep 'weaved-guard\\|sticky\\|learning off'");
 }
 
-TEST(reloaded)
+TEST(reload_switches_guard)
 {
 	char path[192];
 
@@ -281,7 +281,7 @@ TEST(reloaded)
 }
 
 /* An exception that was granted while the guard was off holds when it is on. */
-TEST(exempt)
+TEST(exemption_granted_while_off_holds)
 {
 	struct pod *router, *attached;
 
@@ -312,7 +312,7 @@ annotate(struct kubeapi *api, const char *namespace, const char *value)
 		"annotations", "weaved/guard", value));
 }
 
-TEST(annotation)
+TEST(namespace_annotation_exempts_pods)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct kubeapi *api = kubeapi_new(net_host(net));
@@ -381,7 +381,7 @@ TEST(many_namespaces)
 }
 
 /* The budget of one pod is neither another pod's nor that of its own ARP. */
-TEST(budget)
+TEST(budgets_are_per_pod_and_spare_arp)
 {
 	struct sockaddr_in all = {
 	    AF_INET, htons(TRAFFIC_PORT), {INADDR_BROADCAST}};
@@ -429,7 +429,7 @@ TEST(budget_bytes)
 }
 
 /* Pods reach a service at its address, also if they serve it themselves. */
-TEST(hairpin)
+TEST(hairpin_to_own_service_passes)
 {
 	struct pod service;
 
@@ -452,7 +452,7 @@ TEST(hairpin)
 }
 
 /* A later plugin changes the MAC address; the runtime's CHECK confirms it. */
-TEST(tuning)
+TEST(mac_from_chained_plugin_is_accepted)
 {
 	struct cni_call call = {
 	    .command = "CHECK", .container = "web", .ifname = "eth0"};

@@ -40,12 +40,12 @@ pair_meets(const char *a, const char *b, uint64_t version)
 	net_check(pair.net);
 }
 
-TEST(hardened)
+TEST(hardened_hosts_use_version_3)
 {
 	pair_meets("hardened", "hardened", 3);
 }
 
-TEST(mixed)
+TEST(mixed_and_hardened_use_version_3)
 {
 	pair_meets("mixed", "hardened", 3);
 }

@@ -127,7 +127,7 @@ TEST(through_relay)
 }
 
 /* Host 3 has no host-ranges, and its pod takes both addresses of pod b. */
-TEST(thief)
+TEST(host_cannot_use_foreign_addresses)
 {
 	struct pod *a, *b, *c;
 
@@ -191,7 +191,7 @@ TEST(reused_address)
 }
 
 /* A namespace has kept the MAC address of an address that it has given up. */
-TEST(attached)
+TEST(stale_mac_of_namespace_is_handled)
 {
 	static const char *const steps[] = {"attach 10.32.1.5/12",
 	    "attach 10.32.1.6/12", "detach 10.32.1.5/12",
@@ -210,7 +210,7 @@ TEST(attached)
 }
 
 /* A line that is removed or unreadable, and a LAN that a host routes. */
-TEST(changes)
+TEST(edited_ranges_take_effect)
 {
 	struct pod *a, *b;
 

@@ -97,7 +97,7 @@ arrives(const char *source, const char *destination, int ns)
 	return arrived;
 }
 
-TEST(guard)
+TEST(guard_drops_spoofed_packets_from_underlay)
 {
 	make();
 	start();
@@ -114,7 +114,7 @@ TEST(guard)
 	ATF_CHECK(!arrives("10.32.0.95", db->address, db->ns));
 }
 
-TEST(policies)
+TEST(policies_drop_spoofed_packets_from_underlay)
 {
 	struct kubeapi *api;
 
@@ -150,7 +150,7 @@ TEST(not_masqueraded)
 	ATF_CHECK(!arrives(IP6, "fd77::1", db->ns));
 }
 
-TEST(unprotected)
+TEST(spoofed_packets_pass_without_guard)
 {
 	make();
 	host_option(host, "guard", "no");

@@ -68,7 +68,7 @@ has_dialled_again(struct pair *pair)
 		"grep -q 'packets [0-5] '") != 0;
 }
 
-TEST(plain)
+TEST(cleartext_never_takes_public_network)
 {
 	struct pair pair = cut_private(NET_PLAIN);
 
@@ -83,7 +83,7 @@ TEST(plain)
 }
 
 /* These hosts may take the public network, because they encrypt there. */
-TEST(trusted)
+TEST(public_network_is_used_only_encrypted)
 {
 	struct pair pair = cut_private(NET_ENCRYPTED);
 
@@ -101,7 +101,7 @@ is_private(struct host *host)
 }
 
 /* A third host has only the public network, and tells the addresses there. */
-TEST(discovery)
+TEST(discovered_public_address_is_not_used)
 {
 	struct pair pair = two_networks(NET_PLAIN);
 	struct host *third = net_host(pair.net);
@@ -207,7 +207,7 @@ TEST(nodes_return_plain)
  * The private network fails while a host may reboot, for SOAK_SECONDS or once.
  * SOAK_SEED chooses the events, the source of addresses, and the encryption.
  */
-TEST(random)
+TEST(random_outages_leak_no_cleartext)
 {
 	const char *length = getenv("SOAK_SECONDS"),
 		   *given = getenv("SOAK_SEED");

@@ -127,12 +127,12 @@ rekey_under_traffic(const char *protocol)
 	net_check(pair.net);
 }
 
-TEST(hardened)
+TEST(rekeying_loses_nothing_when_hardened)
 {
 	rekey_under_traffic("hardened");
 }
 
-TEST(mixed)
+TEST(rekeying_loses_nothing_when_mixed)
 {
 	rekey_under_traffic("mixed");
 }

@@ -371,7 +371,7 @@ TEST(killed_then_back)
  * it. unit/parent/rotation/rotation_test checks that without --force the
  * rotation waits for a minute and then stops.
  */
-TEST(missing)
+TEST(missing_host_is_named_and_force_skips_it)
 {
 	struct net *net = start_mesh();
 
@@ -405,7 +405,7 @@ TEST(missing)
 }
 
 /* A rotation does not wait for a host that has left the mesh by a reset. */
-TEST(left)
+TEST(departed_host_is_not_awaited)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
@@ -433,7 +433,7 @@ TEST(left)
  * If a host has mesh-rotation off, the rotation fails, names that host, and
  * leaves the old password in place.
  */
-TEST(deaf)
+TEST(host_with_rotation_off_fails_rotation)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -452,7 +452,7 @@ TEST(deaf)
  * still authenticated with the old password. They authenticate again before the
  * rotation starts.
  */
-TEST(replaced)
+TEST(rotation_follows_manual_replacement)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[] = {pair.a, pair.b};

@@ -243,7 +243,7 @@ reconnect(struct pair *pair)
  * Hosts at different steps of a password rotation can connect, as long as they
  * have a password in common.
  */
-TEST(between)
+TEST(hosts_with_common_password_connect)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -281,7 +281,7 @@ authenticated_by(struct host *host, const char *which)
  * A connection that was made with the old password continues after that
  * password is revoked.
  */
-TEST(renewed)
+TEST(connection_survives_revocation)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -313,7 +313,7 @@ kill_and_start(struct pair *pair, const char *step, const char *password)
 	    host_connected(pair->a, pair->b));
 }
 
-TEST(killed)
+TEST(rotation_step_survives_kill)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -345,7 +345,7 @@ TEST(killed)
 }
 
 /* A generated password is only in its file and in the parent's memory. */
-TEST(secrets)
+TEST(generated_password_stays_in_parent)
 {
 	static const char *const children[] = {"engine", "control", "resolver"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -434,7 +434,7 @@ TEST(secret_mount)
  * Protocol version 3 can have a password of its own, which is rotated
  * separately.
  */
-TEST(hardened)
+TEST(hardened_password_rotates_separately)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[] = {pair.a, pair.b};
@@ -471,7 +471,7 @@ TEST(hardened)
  * With protocol version 2, the daemon finds out from the peer's first sealed
  * message which password the peer uses.
  */
-TEST(weave)
+TEST(version_2_detects_peers_password)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -491,7 +491,7 @@ TEST(weave)
 	net_check(pair.net);
 }
 
-TEST(environment)
+TEST(rotation_needs_a_password)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -505,7 +505,7 @@ TEST(environment)
  * One host has revoked the old password, but the other never got the new one.
  * Ten minutes after the revocation, their connection ends.
  */
-TEST_WITH(grace, "timeout", "900")
+TEST_WITH(revoked_password_ends_connection_after_grace, "timeout", "900")
 {
 	uint64_t finished, ended;
 	struct pair pair;

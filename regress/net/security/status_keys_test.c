@@ -35,7 +35,7 @@ output_keys_text(struct host *host, const char *key, const char *expected)
 	return same;
 }
 
-TEST(renewed)
+TEST(status_shows_renewed_keys)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	uint64_t epoch, proved;
@@ -97,7 +97,7 @@ TEST(other_accepts)
 	without_aegis(true, "library");
 }
 
-TEST(none)
+TEST(status_shows_unencrypted_connection)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	char buf[4096];

@@ -353,7 +353,7 @@ TEST(dialled_new)
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_PASSWORD));
 }
 
-TEST(mirror)
+TEST(reflected_handshake_is_refused)
 {
 	struct stage stage = stage_new("hardened");
 
@@ -363,7 +363,7 @@ TEST(mirror)
 	    host_counter(stage.daemon, "mesh.handshake.failed.other") >= 20);
 }
 
-TEST(swapped)
+TEST(reflected_hello_with_swapped_role_is_refused)
 {
 	struct stage stage = stage_new("hardened");
 

@@ -30,7 +30,7 @@ password_apart(struct pair *pair)
 	net_check(pair->net);
 }
 
-TEST(wrong)
+TEST(wrong_password_is_named_on_both_hosts)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

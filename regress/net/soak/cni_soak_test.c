@@ -228,7 +228,7 @@ has_members(const struct host *host)
 	return access(path, F_OK) == 0;
 }
 
-TEST_WITH(leaks, "timeout", "3600")
+TEST_WITH(add_and_del_leak_nothing, "timeout", "3600")
 {
 	const char *text = getenv("SOAK_OPERATIONS");
 	size_t n = text != NULL ? (size_t)atol(text) / 100 : OPERATIONS;

@@ -823,7 +823,7 @@ require_clean(size_t i)
 	    "host%d has these links", host->number);
 }
 
-TEST_WITH(unnoticed, "timeout", "3600")
+TEST_WITH(no_fault_goes_unnoticed, "timeout", "3600")
 {
 	const char *text = getenv("SOAK_SECONDS"), *seed = getenv("SOAK_SEED");
 	unsigned seconds = text != NULL ? (unsigned)atoi(text) : 0;

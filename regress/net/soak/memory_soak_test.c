@@ -95,7 +95,7 @@ churn(struct net *net, uint64_t ms)
 	ATF_REQUIRE(lived > tried / 2);
 }
 
-TEST(level)
+TEST(memory_stays_level)
 {
 	const char *seconds = getenv("SOAK_SECONDS");
 	uint64_t half = seconds == NULL ? 0 : strtoull(seconds, NULL, 10) / 2;

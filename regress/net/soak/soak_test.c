@@ -160,7 +160,7 @@ soak_compare(struct host *host, const struct size *before)
 	}
 }
 
-TEST(churn)
+TEST(churn_leaks_no_resources)
 {
 	const char *text = getenv("SOAK_SECONDS");
 	uint64_t begin = net_now();

@@ -48,7 +48,7 @@ doctor_pair(struct pair *pair, const char *peer, const char *lines)
 	NET_WAIT(doctor_says(pair->b, peer, 1, lines));
 }
 
-TEST(well)
+TEST(healthy_peer_passes_all_checks)
 {
 	static const char all_ok[] =
 	    "ok       peer       5a:00:00:00:00:01|ok       connection "
@@ -176,7 +176,7 @@ TEST(nobody_there)
  * Hosts a and c cannot reach each other, as behind NAT. That is no problem, but
  * while their pods talk, doctor notes why the path is not direct.
  */
-TEST(relayed)
+TEST(relayed_peer_is_only_a_note)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
@@ -210,7 +210,7 @@ TEST(relayed)
 }
 
 /* Sealed datagrams arrive, but they say nothing about the peer's UDP. */
-TEST(sealed)
+TEST(sealed_path_says_nothing_about_udp)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);

@@ -87,7 +87,7 @@ listen_in(int ns, uint16_t port)
 	    listen(fd, 64) == 0);
 }
 
-TEST(well)
+TEST(healthy_pod_passes_all_checks)
 {
 	json_t *root;
 
@@ -120,7 +120,7 @@ TEST(well)
 	ATF_CHECK(ends(it.a, "db", "ok       answer", "answers ARP"));
 }
 
-TEST(ipv6)
+TEST(ipv6_address_finds_its_host)
 {
 	char addr6[64];
 	unsigned b[4];
@@ -166,7 +166,7 @@ TEST(no_answer)
 	BROKEN(it.b, it.y->address, "address", "no pod has it");
 }
 
-TEST(twice)
+TEST(duplicate_address_is_named)
 {
 	begin(NULL);
 	/* The guard would keep the second pod from using the address. */
@@ -181,7 +181,7 @@ TEST(twice)
 	WELL(it.a, "db");
 }
 
-TEST(firewall)
+TEST(forward_drop_is_named)
 {
 	begin(NULL);
 	net_run(it.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=0");
@@ -208,7 +208,7 @@ TEST(between_hosts)
 }
 
 /* The outside is a third machine on the underlay, without a route to pods. */
-TEST(outside)
+TEST(outside_target_is_traced)
 {
 	const char *far;
 

@@ -925,7 +925,7 @@ clean_up(const atf_tc_t *tc)
 	quota_remove();
 }
 
-TEST(complete)
+TEST(complete_table_covers_every_finding)
 {
 	bool listed[CAUSE_MAX] = {0};
 

@@ -78,7 +78,7 @@ http_refused(
 	    web->header);
 }
 
-TEST(pages)
+TEST(status_pages_are_served)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	char out[4096], line[64];
@@ -110,7 +110,7 @@ TEST(pages)
 	net_check(pair.net);
 }
 
-TEST(refusals)
+TEST(bad_requests_are_refused)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	static const char *const none[] = {"//", "/status/", "/status/dns",
@@ -157,7 +157,7 @@ TEST(refusals)
 	free(large);
 }
 
-TEST(ready)
+TEST(readyz_follows_connections)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 
@@ -191,7 +191,7 @@ TEST(ready_alone)
 	NET_WAIT(http_is(pair.b, "/readyz", 200));
 }
 
-TEST(traffic)
+TEST(metrics_count_peer_traffic)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	char sent[128], up[128], rtt[128];
@@ -225,7 +225,7 @@ TEST(traffic)
 	net_check(pair.net);
 }
 
-TEST(off)
+TEST(no_http_process_by_default)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -239,7 +239,7 @@ TEST(off)
  * A reload can add, move or remove an HTTP endpoint. This disturbs nothing
  * else, even if an endpoint cannot be opened.
  */
-TEST(reload)
+TEST(reload_moves_endpoints)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	static char file[256];
@@ -294,7 +294,7 @@ TEST(reload)
 /*
  * Clients that send little or nothing can block an endpoint only for a while.
  */
-TEST(slow)
+TEST(slow_clients_time_out)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	int fds[SLOW];
@@ -332,7 +332,7 @@ TEST(slow)
  * Clients that send requests without end and never read a reply must not block
  * others or fill the memory.
  */
-TEST(greedy)
+TEST(client_that_never_reads_blocks_nobody)
 {
 	static const char line[] = "CONNECT a:1 HTTP/1.1\r\n\r\n";
 	struct pair pair = http_pair(NET_ENCRYPTED);
@@ -473,7 +473,7 @@ flood_start(struct host *from, const struct host *to)
  * ends. Honest clients are still answered, on this host and from another one,
  * and nothing else is disturbed.
  */
-TEST_WITH(flooded, "timeout", "600")
+TEST_WITH(honest_clients_are_served_under_flood, "timeout", "600")
 {
 	static const char *const names[] = {"http", "control", "engine"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -521,7 +521,7 @@ TEST_WITH(flooded, "timeout", "600")
  * If one of the processes http, control and engine dies, requests are soon
  * answered again.
  */
-TEST(restarts)
+TEST(service_resumes_after_crashes)
 {
 	static const char *const names[] = {"http", "control", "engine"};
 	struct pair pair = http_pair(NET_ENCRYPTED);
@@ -543,7 +543,7 @@ TEST(restarts)
 }
 
 /* If the engine hangs, /healthz returns 503 with the reason. */
-TEST(stuck)
+TEST(healthz_fails_when_engine_hangs)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	pid_t engine;

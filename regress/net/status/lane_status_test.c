@@ -87,7 +87,7 @@ flood(struct pod *from, struct pod *to)
 		    sizeof(sin));
 }
 
-TEST(shown)
+TEST(status_shows_each_lane)
 {
 	static const int ports[LANES] = {NET_PORT, 61008, 61009, 61010};
 	struct pair pair = pair_with_lanes();
@@ -136,7 +136,7 @@ TEST(shared_port)
  * Under a quota, a lane uses little processor time but is at its limit. One
  * flow loads only one lane.
  */
-TEST_WITH_CLEANUP(limit, quota_remove)
+TEST_WITH_CLEANUP(lane_at_cpu_quota_is_reported, quota_remove)
 {
 	struct pair pair = pair_with_lanes();
 	pid_t pid;

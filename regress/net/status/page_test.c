@@ -60,7 +60,7 @@ count(const char *text, const char *word)
 	return n;
 }
 
-TEST(served)
+TEST(page_is_served_with_strict_policy)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	struct report report = {.now = 0};
@@ -102,7 +102,7 @@ TEST(served)
 }
 
 /* HTML tags in text from peers are escaped everywhere on the page. */
-TEST(hostile)
+TEST(peer_text_is_escaped)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	struct report report = {.now = 0};
@@ -124,7 +124,7 @@ TEST(hostile)
  * While there is no status to show, the answer is a plain text, and tells the
  * browser to load the page again after 10 s.
  */
-TEST(failed)
+TEST(error_page_reloads_itself)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	const struct report report = {.now = 0};
@@ -287,7 +287,7 @@ star(struct report *report, size_t hosts, size_t hub)
 	}
 }
 
-TEST_WITH(browser, "require.progs", BROWSER)
+TEST_WITH(page_renders_in_browser, "require.progs", BROWSER)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	struct report report = {.now = 0};
@@ -362,7 +362,7 @@ file_has(const char *path, const char *text)
  * third, and later that the third is gone. "weavectl status mesh --watch" shows
  * both changes.
  */
-TEST(live)
+TEST(page_follows_mesh_changes)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);

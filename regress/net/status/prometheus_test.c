@@ -89,7 +89,7 @@ metrics_save(struct host *host)
 	return path;
 }
 
-TEST(names)
+TEST(dashboard_and_rules_use_existing_metrics)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	const struct web *web;
@@ -114,7 +114,7 @@ TEST(names)
 	free(text);
 }
 
-TEST_WITH(promtool, "require.progs", "promtool")
+TEST_WITH(promtool_accepts_metrics_and_rules, "require.progs", "promtool")
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	const char *top = getenv("WEAVED_SRCDIR");
@@ -269,7 +269,7 @@ panels_check(struct host *host, json_t *panels)
 	return count;
 }
 
-TEST_WITH(scrape, "require.progs", "prometheus")
+TEST_WITH(prometheus_scrapes_and_alerts, "require.progs", "prometheus")
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *hosts[HOSTS];

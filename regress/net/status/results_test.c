@@ -83,7 +83,7 @@ is_clean(void)
 }
 
 /* As after the README's installation: no range, and no pod anywhere. */
-TEST(fresh)
+TEST(test_works_without_range_or_pods)
 {
 	begin(2, NULL, NULL, NULL);
 	SAYS(a, "test", 0, "host2 answers a ping, also of 1376 bytes");
@@ -103,7 +103,7 @@ TEST(fresh)
 	SAYS(b, "test", 1, "problem  connection 10.77.0.1");
 }
 
-TEST(everything)
+TEST(test_checks_gateway_dns_and_peers)
 {
 	begin(2, RANGE ",fd00:32::/64", "dns", "10.77.0.1:53");
 	SAYS(a, "expose", 0, "");
@@ -122,7 +122,7 @@ TEST(everything)
 	ATF_CHECK(is_clean());
 }
 
-TEST(interrupted)
+TEST(interrupted_test_cleans_up)
 {
 	begin(1, RANGE, NULL, NULL);
 	SAYS(a, "test", 0, "has not joined a mesh yet");
@@ -134,13 +134,13 @@ TEST(interrupted)
 	ATF_CHECK(is_clean());
 }
 
-TEST(sealed)
+TEST(test_works_over_sealed_paths)
 {
 	begin(3, NULL, "sealed-only", "yes");
 	NET_WAIT(says(a, "test", 0, "host3 answers"));
 }
 
-TEST(ranges)
+TEST(test_notices_outdated_host_ranges)
 {
 	begin(2, RANGE, "host-ranges", "/ranges");
 	net_run(a->ns,
@@ -164,7 +164,7 @@ TEST(older_73c48ae5)
 	SAYS(b, "report", 0, "Router");
 }
 
-TEST(client)
+TEST(doctor_traces_from_client_pod)
 {
 	begin(2, RANGE, "dns", "127.0.0.1:53");
 	attach(a, "--name api 10.32.1.1/24");
@@ -212,7 +212,7 @@ TEST(docker_names)
 	    at.sun_path, net_program("weavectl"), a->directory);
 }
 
-TEST(rotation)
+TEST(rotation_leaves_no_warning)
 {
 	begin(3, NULL, NULL, NULL);
 	NET_WAIT(says(a, "status peers", 0, "host3"));
@@ -221,7 +221,7 @@ TEST(rotation)
 		ATF_CHECK(!says(&a[i], "status", 0, "Warning"));
 }
 
-TEST(left)
+TEST(departed_host_is_no_warning)
 {
 	begin(2, RANGE, NULL, NULL);
 	SAYS(a, "ip allocate x", 0, "");
@@ -232,7 +232,7 @@ TEST(left)
 	ATF_CHECK(strstr(out, "Warning") == NULL);
 }
 
-TEST(evicted)
+TEST(evicted_owner_advises_rmpeer)
 {
 	begin(2, RANGE, NULL, NULL);
 	SAYS(b, "ip allocate x", 0, "");
@@ -246,7 +246,7 @@ TEST(evicted)
 	ATF_CHECK(!says(a, "status", 0, "still owns"));
 }
 
-TEST(settings)
+TEST(settings_are_shown_without_password)
 {
 	char peers[16384] = "";
 	json_t *root;

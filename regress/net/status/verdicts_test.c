@@ -240,7 +240,7 @@ draw(unsigned seed, struct outcome *outcome)
 		printf("%s%s%s", said[0], said[1], said[2]);
 }
 
-TEST(random)
+TEST(verdicts_match_real_traffic)
 {
 	const char *seed = getenv("SOAK_SEED"), *count = getenv("SOAK_DRAWS");
 	unsigned first = seed == NULL ? 1 : (unsigned)strtoul(seed, NULL, 10);

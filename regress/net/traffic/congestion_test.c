@@ -69,7 +69,7 @@ marks(struct pair pair, enum net_cipher cipher, const char *marking)
 	    "nstat -asz IpExtInCEPkts | grep -q 'Pkts *[1-9][0-9]'");
 }
 
-TEST(sleeve)
+TEST(ecn_marks_cross_sleeve)
 {
 	marks(pair_new(NET_ENCRYPTED), NET_ENCRYPTED, MARK_IPV4);
 }
@@ -79,7 +79,7 @@ TEST(sleeve_ipv6)
 	marks(pair_ipv6(NET_ENCRYPTED), NET_ENCRYPTED, MARK_IPV6);
 }
 
-TEST(fast)
+TEST(ecn_marks_cross_fast_path)
 {
 	marks(pair_new(NET_PLAIN), NET_PLAIN, MARK_IPV4);
 }

@@ -63,7 +63,7 @@ pings_fast(struct pair *pair)
 	    sent(pair->b) > b;
 }
 
-TEST(carries)
+TEST(fast_path_forwards_traffic)
 {
 	struct pair pair = fast_pair();
 	unsigned long before;
@@ -155,7 +155,7 @@ TEST(pod_moves)
  * device, and the next daemon replaces it. A daemon that ends normally removes
  * the device.
  */
-TEST(restarts)
+TEST(restarts_leave_no_stale_state)
 {
 	struct pair pair = fast_pair();
 	pid_t engine = host_process(pair.a, "engine"), netcfg;
@@ -198,7 +198,7 @@ TEST(restarts)
  * If somebody deletes one of the daemon's devices or sets it down, the daemon
  * restores it.
  */
-TEST(devices)
+TEST(deleted_devices_are_restored)
 {
 	static const char *const names[] = {
 	    "weave-vx", "weave-rx", "weave-tap"};
@@ -220,7 +220,7 @@ TEST(devices)
  * Frames that take the fast path still pass through the bridge, where the
  * host's packet filter can drop them.
  */
-TEST(filtered)
+TEST(host_firewall_sees_fast_frames)
 {
 	struct pair pair = fast_pair();
 	struct host *const hosts[] = {pair.a, pair.b};
@@ -275,7 +275,7 @@ table_of(const struct host *host)
  * hosts, but still only inside packets to the mesh's ports. The next engine
  * gets an empty table, so the fast path works again.
  */
-TEST(hostile)
+TEST(corrupt_table_reaches_only_mesh_ports)
 {
 	struct pair pair = fast_pair();
 	pid_t engine = host_process(pair.a, "engine");
@@ -365,7 +365,7 @@ TEST(no_right)
 	without(&pair, CAUSE_FAST_RIGHT);
 }
 
-TEST(off)
+TEST(no_vxlan_device_when_off)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 

@@ -66,7 +66,7 @@ TEST(arp_to_owner)
  * The sending pod is a querier that asks rarely, and the receiver stays a
  * member of its group while the sender's daemon restarts.
  */
-TEST(querier)
+TEST(multicast_survives_restart_with_slow_querier)
 {
 	/* IGMP: a general query, to be answered within 0.1 s */
 	static const uint8_t query[8] = {0x11, 1, 0xee, 0xfe};

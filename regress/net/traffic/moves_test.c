@@ -11,7 +11,7 @@
 
 #define ADDRESS "10.40.0.9"
 
-TEST(pod)
+TEST(moved_pod_stays_reachable)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a, *b, *c;

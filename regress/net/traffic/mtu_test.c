@@ -103,7 +103,7 @@ TEST(silent_hole)
  * keep the old one, but these pods are told to send no packets larger than the
  * new MTU.
  */
-TEST(lowered)
+TEST(running_pods_learn_lower_mtu)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -318,7 +318,7 @@ TEST(lowered_fragments)
 	NET_WAIT(doctor_notes(pair.a, "no problem"));
 }
 
-TEST(automatic)
+TEST(auto_mtu_follows_underlay)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

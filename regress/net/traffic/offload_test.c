@@ -76,7 +76,7 @@ OFFLOAD_TEST(no_udp_receive, 4, "tap, tap-udp, udp-send, coalesce")
 OFFLOAD_TEST(no_coalesce, 8, "tap, tap-udp, udp-send, udp-receive")
 OFFLOAD_TEST(none, 15, "none")
 
-TEST(plain)
+TEST(unencrypted_traffic_passes_without_offloads)
 {
 	without(NET_PLAIN, 0, "tap, tap-udp, udp-send, udp-receive, coalesce");
 }

@@ -64,12 +64,12 @@ pair_carries(enum net_cipher cipher)
 	net_check(pair.net);
 }
 
-TEST(encrypted)
+TEST(pods_talk_encrypted)
 {
 	pair_carries(NET_ENCRYPTED);
 }
 
-TEST(plain)
+TEST(pods_talk_unencrypted)
 {
 	pair_carries(NET_PLAIN);
 }

@@ -88,7 +88,7 @@ TEST(hole_ipv6)
 	NET_WAIT(sends_ipv6(pair.y, pair.x, PAIR_MTU - 48));
 }
 
-TEST(hole)
+TEST(mtu_black_hole_is_found_and_heals)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -194,7 +194,7 @@ TEST(all_stops)
 }
 
 /* If the peer's daemon hangs for a while, the log must not blame UDP either. */
-TEST(hangs)
+TEST(hung_peer_is_not_blamed_on_udp)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t engine;
@@ -240,7 +240,7 @@ TEST(tcp_stops)
  * Only host b learns that the connection has ended. When it dials again, host a
  * must not keep it out because of the old connection.
  */
-TEST(returns)
+TEST(redial_replaces_half_open_connection)
 {
 	static const char rules[] =
 	    "nft 'add table ip lost; flush table ip lost; add chain ip lost "

@@ -145,7 +145,7 @@ fair_peers(struct host *host)
 	return n;
 }
 
-TEST(control)
+TEST(flood_does_not_starve_control_traffic)
 {
 	const char *text = getenv("SOAK_SECONDS");
 	unsigned seconds = text != NULL ? (unsigned)atoi(text) : SECONDS;
@@ -212,7 +212,7 @@ fair_third(struct fair *fair)
  * If the engine of host b is stopped, traffic between hosts a and c loses
  * nothing.
  */
-TEST(stopped)
+TEST(stopped_peer_harms_no_other)
 {
 	struct fair fair = fair_new();
 	pid_t flood, engine;
@@ -238,7 +238,7 @@ TEST(stopped)
  * queue is full, only packets for b are dropped. They are counted as
  * "socket_full".
  */
-TEST(slow)
+TEST(slow_link_drops_only_its_own_packets)
 {
 	struct fair fair = fair_new();
 	uint64_t before;

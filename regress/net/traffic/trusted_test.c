@@ -29,7 +29,7 @@ trusted_shown(struct host *host, bool trusted)
 	return same;
 }
 
-TEST(both)
+TEST(mutual_trust_disables_encryption)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -43,7 +43,7 @@ TEST(both)
 	ATF_CHECK(host_log_has(pair.b, "frames are not encrypted"));
 }
 
-TEST(one)
+TEST(one_sided_trust_keeps_encryption)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -54,7 +54,7 @@ TEST(one)
 	net_check(pair.net);
 }
 
-TEST(elsewhere)
+TEST(other_subnet_keeps_encryption)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

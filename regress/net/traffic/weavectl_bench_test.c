@@ -66,17 +66,17 @@ bench_measures(enum net_cipher cipher)
 	net_check(net);
 }
 
-TEST(encrypted)
+TEST(bench_measures_encrypted_path)
 {
 	bench_measures(NET_ENCRYPTED);
 }
 
-TEST(plain)
+TEST(bench_measures_unencrypted_path)
 {
 	bench_measures(NET_PLAIN);
 }
 
-TEST(refusals)
+TEST(invalid_arguments_are_refused)
 {
 	struct net *net = bench_pair(NET_ENCRYPTED);
 	struct host *a = &net->hosts[0];
@@ -91,7 +91,7 @@ TEST(refusals)
 }
 
 /* Only one benchmark runs at a time. It ends if its client disconnects. */
-TEST(one)
+TEST(only_one_bench_runs_at_a_time)
 {
 	struct net *net = bench_pair(NET_ENCRYPTED);
 	struct host *a = &net->hosts[0];
@@ -117,7 +117,7 @@ TEST(one)
  * A relayed peer is refused, because the benchmark would load the connections
  * of other hosts.
  */
-TEST(behind)
+TEST(relayed_peer_is_refused)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);

@@ -47,7 +47,7 @@ TEST(bad_names)
 		ATF_CHECK_MSG(!peername_parse(bad[i], &name), "%s", bad[i]);
 }
 
-TEST(endpoints)
+TEST(ipv4_endpoints_parse_and_format)
 {
 	static const char *const bad[] = {"", "1.2.3", "1.2.3.4.5", "1.2.3.256",
 	    "01.2.3.4", "1.2.3.4:", "1.2.3.4:65536", "1.2.3.4:01", "1.2.3.4 ",
@@ -70,7 +70,7 @@ TEST(endpoints)
 	ATF_CHECK(!ipaddr_parse("1.2.3.4:5", &ep.addr));
 }
 
-TEST(subnets)
+TEST(subnets_parse_and_contain)
 {
 	static const char *const bad[] = {"10.0.0.0", "10.0.0.0/33",
 	    "10.0.0.1/24", "10.0.0.0/", "10.0.0.0/08", "10.0.0.0/8/8"};
@@ -89,7 +89,7 @@ TEST(subnets)
 		ATF_CHECK_MSG(!subnet_parse(bad[i], &subnet), "%s", bad[i]);
 }
 
-TEST(endpoints6)
+TEST(ipv6_endpoints_parse_and_format)
 {
 	static const char *const bad[] = {"[", "[]", "[::1", "::1]",
 	    "[::1]:", "[::1]1", "[::1]:65536", "[1.2.3.4]", "[1.2.3.4]:5",
@@ -112,7 +112,7 @@ TEST(endpoints6)
 }
 
 /* Only asks the predicate: nothing is sent to any of these addresses. */
-TEST(dialable)
+TEST(special_addresses_are_not_dialable)
 {
 	static const char *const never[] = {"0.0.0.0", "127.0.0.1",
 	    "169.254.169.254", "224.0.0.1", "255.255.255.255", "::", "::1",

@@ -6,7 +6,7 @@
 #include "regress/lib/test.h"
 
 /* The array grows, shrinks by its count, and grows again up to its limit. */
-TEST(append)
+TEST(append_grows_up_to_limit)
 {
 	static const size_t ends[] = {100, 1000};
 	size_t *items = NULL, *item, n = 0;
@@ -26,7 +26,7 @@ TEST(append)
 	free(items);
 }
 
-TEST(reserve)
+TEST(reserve_refuses_beyond_limit)
 {
 	uint64_t *items = NULL;
 	size_t size = 0;
@@ -39,7 +39,7 @@ TEST(reserve)
 	free(items);
 }
 
-TEST(place)
+TEST(lower_bound_finds_insertion_point)
 {
 	static const uint32_t narrow[] = {2, 4, 4, 6, UINT32_MAX};
 	static const size_t slots[] = {0, 0, 0, 1, 1, 3, 3, 4};

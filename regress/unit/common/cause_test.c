@@ -72,7 +72,7 @@ TEST(old_daemon)
 }
 
 /* Tabs separate details. The last detail may contain tabs itself. */
-TEST(details)
+TEST(tabs_separate_details)
 {
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
@@ -88,7 +88,7 @@ TEST(details)
 	ATF_CHECK_EQ(CAUSE_TEXT_MAX - 1, strlen(reason_text(&reason, text)));
 }
 
-TEST(rows)
+TEST(every_cause_has_text_and_word)
 {
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;

@@ -4,7 +4,7 @@
 #include "regress/lib/test.h"
 
 /* A new row whose entry in the table lacks the sender fails here. */
-TEST(senders)
+TEST(every_row_has_a_sender)
 {
 	for (uint32_t type = 0; type <= CTL_TYPE_MAX; type++) {
 		bool row = type > CTL_END && type < CTL_TYPE_MAX;

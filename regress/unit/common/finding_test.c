@@ -46,7 +46,7 @@ TEST(beginning_and_end)
 	ATF_CHECK(resolved == 1 && n == 1);
 }
 
-TEST(limits)
+TEST(findings_and_log_lines_are_bounded)
 {
 	unsigned n = 0;
 

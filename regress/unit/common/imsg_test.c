@@ -69,7 +69,7 @@ TEST(order_and_content)
 }
 
 /* Each descriptor arrives with its own message. */
-TEST(descriptors)
+TEST(descriptor_stays_with_its_message)
 {
 	struct ends ends = ends_new();
 	struct imsg imsg;
@@ -219,7 +219,7 @@ TEST(end_of_file)
  * Sends more data than the socket and the read buffer hold, in messages of all
  * lengths.
  */
-TEST(volume)
+TEST(more_than_buffers_hold_arrives_intact)
 {
 	static uint8_t data[10000];
 	struct ends ends = ends_new();

@@ -22,7 +22,7 @@ TEST(one_line)
 }
 
 /* A problem is logged when it begins, changes and ends. */
-TEST(problem)
+TEST(problem_is_logged_only_on_change)
 {
 	struct log_problem problem = {0};
 

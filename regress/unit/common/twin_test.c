@@ -20,7 +20,7 @@ check(const char *wanted, struct ipnet net)
 	ATF_CHECK_STREQ(wanted, ipnet_format(&net, text));
 }
 
-TEST(examples)
+TEST(ipv4_embeds_as_documented)
 {
 	struct ip6map wide = ip6map_of("fd00:32::/64", false);
 	struct ip6map tight = ip6map_of("fd00::7ff0:0/108", true), none = {0};
@@ -42,7 +42,7 @@ TEST(examples)
 }
 
 /* With any prefix that has room, a twin leads back to its address. */
-TEST(reversible)
+TEST(embedding_is_reversible)
 {
 	struct ip6map ip6map = ip6map_of("fd00::/8", false);
 	struct ipnet net;

@@ -44,7 +44,7 @@ row_send(struct world *world, uint32_t id)
 	    world->clients, CLIENTS_ENGINE, id, &row, sizeof(row), world->now));
 }
 
-TEST(ids)
+TEST(clients_with_same_id_get_own_answers)
 {
 	const struct reason end = {0};
 	struct world world;
@@ -118,7 +118,7 @@ TEST(new_ids)
 	ATF_CHECK(worlds[0].asked[0].id != worlds[1].asked[0].id);
 }
 
-TEST(cancel)
+TEST(disconnect_cancels_request)
 {
 	struct world world;
 	struct peer peer;
@@ -157,7 +157,7 @@ TEST(engine_restart)
 	clients_free(world.clients);
 }
 
-TEST(version)
+TEST(newer_protocol_is_refused)
 {
 	const uint32_t other[2] = {CTL_VERSION + 1, 0};
 	struct world world;
@@ -180,7 +180,7 @@ TEST(version)
  * Clients of control protocol 1 get causes as sentences, not as numbers. They
  * get only the kinds of rows that they know.
  */
-TEST(causes)
+TEST(version_1_clients_get_sentences)
 {
 	const struct reason end = {0};
 	struct {
@@ -239,7 +239,7 @@ TEST(hello_timeout)
 	clients_free(world.clients);
 }
 
-TEST(malformed)
+TEST(malformed_request_closes_only_its_client)
 {
 	const struct ctl_hello hello = {.version = CTL_VERSION};
 	struct ctl_target endless;
@@ -283,7 +283,7 @@ TEST(malformed)
 	}
 }
 
-TEST(descriptor)
+TEST(passed_descriptor_closes_client)
 {
 	struct world world;
 	struct peer peer;
@@ -299,7 +299,7 @@ TEST(descriptor)
 	clients_free(world.clients);
 }
 
-TEST(queue)
+TEST(too_many_requests_close_client)
 {
 	struct world world;
 	struct peer peer;
@@ -323,7 +323,7 @@ TEST(queue)
  * The report of a large mesh is kept for a client, as long as the client
  * continues to read.
  */
-TEST(large)
+TEST(large_report_reaches_reading_client)
 {
 	const size_t rows = (21u << 20) / sizeof(struct ctl_target);
 	struct world world;
@@ -360,7 +360,7 @@ TEST(large)
 	clients_free(world.clients);
 }
 
-TEST(slow)
+TEST(client_that_never_reads_is_dropped)
 {
 	struct world world;
 	struct peer peer;
@@ -405,7 +405,7 @@ TEST(slow)
 	clients_free(world.clients);
 }
 
-TEST(stalled)
+TEST(stalled_client_times_out)
 {
 	struct world world;
 	struct peer peer;
@@ -425,7 +425,7 @@ TEST(stalled)
 	clients_free(world.clients);
 }
 
-TEST(many)
+TEST(other_users_cannot_crowd_out_root)
 {
 	struct peer others[CLIENTS_MAX], roots[CLIENTS_MAX];
 	struct world world;

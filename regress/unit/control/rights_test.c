@@ -2,7 +2,7 @@
 #include "regress/lib/test.h"
 #include "regress/unit/control/clients_fixture.h"
 
-TEST(rights)
+TEST(only_root_may_change_state)
 {
 	const struct ctl_target target = {"host1"};
 	const struct ctl_log_level level = {LOGLEVEL_DEBUG};
@@ -58,7 +58,7 @@ TEST(rights)
 	}
 }
 
-TEST(refused)
+TEST(invalid_contents_are_refused)
 {
 	const struct ctl_show no_part = {0}, bad_part = {CTL_SHOW_ALL + 1};
 	const struct ctl_log_level level = {LOGLEVEL_ERROR + 1};
@@ -153,14 +153,14 @@ process_permissions(enum clients_who who, const uint32_t *allowed, size_t n)
 	}
 }
 
-TEST(http)
+TEST(http_process_may_only_read)
 {
 	static const uint32_t allowed[] = {CTL_SHOW};
 
 	process_permissions(CLIENTS_HTTP, allowed, 1);
 }
 
-TEST(kube)
+TEST(kube_process_has_only_its_requests)
 {
 	static const uint32_t allowed[] = {
 	    CTL_SHOW, CTL_CONNECT, CTL_FORGET, CTL_RMPEER, CTL_GUARD};
@@ -189,7 +189,7 @@ TEST(kube_names_nodes)
 	imsgbuf_free(peer.buf);
 }
 
-TEST(servers)
+TEST(rows_are_accepted_only_from_their_sender)
 {
 	struct {
 		uint32_t type;

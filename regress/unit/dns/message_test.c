@@ -73,7 +73,7 @@ TEST(silent_last)
 	ATF_CHECK_STREQ("32", order(52000));
 }
 
-TEST(answers)
+TEST(upstream_answers_are_classified)
 {
 	static const struct {
 		const uint8_t *answer;
@@ -169,7 +169,7 @@ TEST(bad_rows)
 #define OPT "\0\0\x29\4\0\0\0\0\0\0\0"
 
 /* An error has the record OPT if the query has one, wherever that stands. */
-TEST(options)
+TEST(error_has_opt_if_query_has)
 {
 	static const struct {
 		const uint8_t *query;

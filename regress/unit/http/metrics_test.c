@@ -94,7 +94,7 @@ count_lines(const char *text, const char *start)
  * weaved reports all metrics that Weave Net has. The metrics of a feature that
  * is off are 0.
  */
-TEST(nothing)
+TEST(weave_net_metrics_always_exist)
 {
 	static const char *const lines[] = {
 	    "# HELP weave_connections Number of peer-to-peer connections.",
@@ -129,7 +129,7 @@ TEST(nothing)
 	free(text);
 }
 
-TEST(ipam)
+TEST(ipam_rows_become_metrics)
 {
 	struct report report = report_new();
 	struct ctl_ipam ipam = {.state = CTL_IPAM_READY,
@@ -164,7 +164,7 @@ TEST(ipam)
 /*
  * Drops are counted by peer and reason, only for peers that have a connection.
  */
-TEST(drops)
+TEST(drops_are_counted_by_peer_and_reason)
 {
 	struct report report = report_new();
 	const struct ctl_drop rows[] = {{0xb, 1, "replay"}, {0xa, 2, "too_big"},
@@ -190,7 +190,7 @@ TEST(drops)
  * Two connections to the same peer are combined; a connection without a known
  * peer is counted separately.
  */
-TEST(peers)
+TEST(connections_are_summed_by_peer)
 {
 	struct report report = report_new();
 	struct ctl_connection rows[] = {connection(0xa, CTL_PENDING),
@@ -247,7 +247,7 @@ TEST(many_peers)
 	free(text);
 }
 
-TEST(counters)
+TEST(counters_map_to_families)
 {
 	struct report report = report_new();
 	const struct ctl_counter rows[] = {{"overlay.drop.no_route", 3},
@@ -303,7 +303,7 @@ line_is_sound(const char *line, size_t len)
  * Text that a peer chose cannot end a label or a line, and its length is
  * limited.
  */
-TEST(hostile)
+TEST(peer_text_cannot_escape_label)
 {
 	struct report report = report_new();
 	struct ctl_connection row = connection(0xa, CTL_ESTABLISHED);
@@ -333,7 +333,7 @@ TEST(hostile)
  * The targets can be a list of all hosts, which includes this one. This host
  * cannot connect to itself, but the metrics do not count that as a failure.
  */
-TEST(ourself)
+TEST(own_address_is_no_failure)
 {
 	struct report report = report_new();
 	struct ctl_connection row = connection(0, CTL_FAILED);
@@ -351,7 +351,7 @@ TEST(ourself)
 	free(text);
 }
 
-TEST(ready)
+TEST(ready_needs_peer_and_tap)
 {
 	struct report report = report_new();
 	struct ctl_connection row = connection(0, CTL_FAILED);

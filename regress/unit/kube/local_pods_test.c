@@ -104,7 +104,7 @@ TEST(missing_twice)
 	local_pods_free(local_pods);
 }
 
-TEST(limits)
+TEST(names_and_count_are_bounded)
 {
 	char name[254] = "", cut[2 + 99 + 1];
 

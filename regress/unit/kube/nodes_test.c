@@ -25,7 +25,7 @@ parse(const char *text, struct node_info *info)
 	return done;
 }
 
-TEST(node)
+TEST(address_and_condition_are_parsed)
 {
 	struct node_info info;
 
@@ -148,7 +148,7 @@ info_of(unsigned i, uint32_t addr)
 	return info;
 }
 
-TEST(set)
+TEST(set_follows_changes)
 {
 	struct nodes *nodes = nodes_new("n0");
 	struct node_info info = info_of(0, ADDR(10, 0, 0, 1));
@@ -233,7 +233,7 @@ notify(struct sync_targets *sync_targets, size_t max)
 	return n;
 }
 
-TEST(announced)
+TEST(targets_follow_node_addresses)
 {
 	static struct sync_targets sync_targets;
 	struct nodes *nodes = nodes_new("own");
@@ -293,7 +293,7 @@ TEST(announce_is_bounded)
 }
 
 /* A node without an IPv4 address is dialled by IPv6. */
-TEST(ipv6)
+TEST(ipv6_only_node_is_dialled)
 {
 	struct node_info info;
 	char text[IPADDR_STRLEN];
@@ -348,7 +348,7 @@ choose(struct nodes *nodes, const char *address, const char *nickname,
 	return targets;
 }
 
-TEST(choice)
+TEST(working_address_is_kept)
 {
 	static const char first[] = " 10.0.0.1",
 			  all[] = " 10.0.0.1 192.0.2.1 fd00::1";

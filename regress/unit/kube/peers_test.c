@@ -142,7 +142,7 @@ TEST(odd_entries)
 	peers_clear(&peers);
 }
 
-TEST(doubles)
+TEST(duplicate_entries_are_removed)
 {
 	struct peers peers = {0};
 
@@ -195,7 +195,7 @@ TEST(too_many)
 	peers_clear(&peers);
 }
 
-TEST(notes)
+TEST(only_own_annotations_are_removed)
 {
 	struct peers peers = {0};
 	uint64_t new_owner = 0;
@@ -246,7 +246,7 @@ TEST(notes)
  * means that there is enough room. From then on, it returns about how many
  * peers the list can hold in total.
  */
-TEST(room)
+TEST(capacity_is_reported_when_nearly_full)
 {
 	struct peers peers = {0};
 	char name[201];
@@ -269,7 +269,7 @@ TEST(room)
 	peers_clear(&peers);
 }
 
-TEST(uid)
+TEST(invalid_uid_is_ignored)
 {
 	static const char *const bad[] = {"", "7", "\"g\"", "\"a b\"",
 	    "\"../x\"", "[]", "\"0123456789012345678901234567890123456789\""};
@@ -293,7 +293,7 @@ TEST(uid)
  * If an answer is longer than the limit, all of it is dropped, even the parts
  * that arrive later. Otherwise its last part would be taken for a whole answer.
  */
-TEST(answers)
+TEST(overlong_answer_is_dropped_whole)
 {
 	struct answer answer = {0};
 	char text[128];

@@ -30,7 +30,7 @@ matches(const char *pattern)
 	    NULL;
 }
 
-TEST(patterns)
+TEST(wildcards_match_whole_labels)
 {
 	message_begin(&message, "x.Y.ab.org");
 	message_add(&message, "x.Y.ab.org", 5, "192.0.2.1");
@@ -45,7 +45,7 @@ TEST(patterns)
 	ATF_CHECK(!matches("*.org"));
 }
 
-TEST(chain)
+TEST(cname_chain_is_followed)
 {
 	message_begin(&message, "a.org");
 	message_add(&message, "c.org", 50, "2001:db8::1");
@@ -81,7 +81,7 @@ segment(uint8_t client, uint8_t port, uint8_t flags, size_t from, size_t to)
 	replies_read(packet, 40 + to - from, take);
 }
 
-TEST(stream)
+TEST(tcp_segments_are_reassembled)
 {
 	message_begin(&message, "a.org");
 	for (int i = 0; i < 250; i++)

@@ -8,7 +8,7 @@
  * The engine sends its address ranges to the parent, which sends them on to
  * netcfg. Both receivers check them.
  */
-TEST(ranges)
+TEST(ranges_are_validated)
 {
 	struct imsg_owned_ranges local = {.on = 1};
 
@@ -30,7 +30,7 @@ TEST(ranges)
 	ATF_CHECK(!owned_ranges_ok(&local));
 }
 
-TEST(names)
+TEST(interface_names_are_validated)
 {
 	static const char *const bad[] = {"", "a b", "a\"b", "weave*", "a;b",
 	    "a\\b", "a\nb", "a{", "a#b", "\xc3\xa4", "a/b", "a@b"};
@@ -47,7 +47,7 @@ TEST(names)
  * Clients send addresses for the bridge to the daemon, which sends them on to
  * the netcfg process. The daemon and the netcfg process both check them.
  */
-TEST(addresses)
+TEST(bridge_addresses_are_validated)
 {
 	static const struct {
 		struct ctl_expose address;

@@ -57,7 +57,7 @@ derive(void)
 	    NULL, 0, NULL, 0);
 }
 
-TEST(hkdf)
+TEST(hkdf_leaves_no_key)
 {
 	uint8_t key[HKDF_KEY_LEN];
 
@@ -84,7 +84,7 @@ stretch(void)
 	kdf_free(kdf);
 }
 
-TEST(stretched)
+TEST(kdf_leaves_no_key)
 {
 	uint32_t words[8];
 
@@ -117,7 +117,7 @@ make_isk(void)
 	cpace_session(out, residue_random, share, &transcript);
 }
 
-TEST(cpace)
+TEST(cpace_leaves_no_secret)
 {
 	static const uint8_t padding[76];
 	uint8_t hash[crypto_hash_sha512_BYTES], k[CPACE_LEN];
@@ -262,7 +262,7 @@ ask_rotation(void)
 	rotation_driver_handle(NULL, &imsg);
 }
 
-TEST(passwords)
+TEST(password_handling_leaves_no_copy)
 {
 	bool seen['z' + 1] = {false};
 	int fd;
@@ -305,7 +305,7 @@ open_message(void)
 	session_open(&to, message, sizeof(message), &body);
 }
 
-TEST(messages)
+TEST(sealed_messages_leave_no_password)
 {
 	residue_init();
 	residue_run(seal);

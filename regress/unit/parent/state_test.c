@@ -181,7 +181,7 @@ TEST(others_may_not_write)
  * state_erase() deletes every file that can be in the directory, and the
  * directory itself.
  */
-TEST(erased)
+TEST(erase_removes_every_file)
 {
 	static const char *const targets[] = {"10.1.2.3"};
 	static const struct rotation_saved record;

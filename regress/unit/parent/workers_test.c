@@ -109,7 +109,7 @@ TEST_WITH(real_affinity, "require.user", "root")
 	stop_pretending();
 }
 
-TEST_WITH(version2, "require.user", "root")
+TEST_WITH(cgroup_v2_quota_limits_workers, "require.user", "root")
 {
 	pretend();
 	put("/proc/self/cgroup", "0::/a.slice/b:c/d\n");
@@ -131,7 +131,7 @@ TEST_WITH(version2, "require.user", "root")
 	stop_pretending();
 }
 
-TEST_WITH(version1, "require.user", "root")
+TEST_WITH(cgroup_v1_quota_limits_workers, "require.user", "root")
 {
 	pretend();
 	put("/proc/self/cgroup",
@@ -150,7 +150,7 @@ TEST_WITH(version1, "require.user", "root")
 	stop_pretending();
 }
 
-TEST_WITH(polling, "require.user", "root")
+TEST_WITH(polling_needs_spare_cpu, "require.user", "root")
 {
 	pretend();
 	put("/proc/self/cgroup", "0::/\n");
@@ -165,7 +165,7 @@ TEST_WITH(polling, "require.user", "root")
 }
 
 /* What cannot be understood is no quota. */
-TEST_WITH(nonsense, "require.user", "root")
+TEST_WITH(unparsable_quota_is_ignored, "require.user", "root")
 {
 	static const char *const quotas[] = {"", "\n", "1000", "1000 0", "0 0",
 	    "x y", "9999999999999999999999 1"};

@@ -102,7 +102,7 @@ TEST(unknown_types)
 	check(UINT32_MAX, 4, false, false);
 }
 
-TEST(descriptors)
+TEST(descriptor_must_match_table)
 {
 	check(TYPE_FD, 0, true, true);
 	check(TYPE_FD, 0, false, false);
@@ -156,7 +156,7 @@ TEST(full_queue)
 	event_base_free(seen.base);
 }
 
-TEST(rows)
+TEST(row_is_sent_with_its_type)
 {
 	const uint32_t want[2] = {7, 1234};
 	struct event_base *base = event_base_new();

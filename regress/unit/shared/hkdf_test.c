@@ -33,7 +33,7 @@ expect_okm(const char *ikm_hex, const char *salt_hex, const char *info_hex,
 	free(okm);
 }
 
-TEST(basic)
+TEST(matches_rfc_5869_case_1)
 {
 	expect_okm("0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b",
 	    "000102030405060708090a0b0c", "f0f1f2f3f4f5f6f7f8f9",
@@ -41,7 +41,7 @@ TEST(basic)
 	    "34007208d5b887185865");
 }
 
-TEST(longer)
+TEST(matches_rfc_5869_case_2)
 {
 	expect_okm(
 	    "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
@@ -76,7 +76,7 @@ TEST(no_salt_no_info)
 	free(expected);
 }
 
-TEST(lengths)
+TEST(output_length_is_bounded)
 {
 	uint8_t *out = calloc(1, HKDF_LEN_MAX + 1), shorter[33];
 	const uint8_t secret[] = {1};

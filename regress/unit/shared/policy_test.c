@@ -20,7 +20,7 @@ valid_only_with(uint32_t type, const void *data, size_t len)
 	    !policy_valid(type, copy, len + 1);
 }
 
-TEST(lengths)
+TEST(each_type_has_one_valid_length)
 {
 	const struct policy_begin begin = {.serial = 7, .whole = 1};
 	const struct policy_set set = {1, POLICY_ADDRESS_PORTS};
@@ -55,7 +55,7 @@ TEST(lengths)
 	}
 }
 
-TEST(members)
+TEST(invalid_members_are_refused)
 {
 	static struct policy_members all = {.set = 1, .n = POLICY_MEMBERS_MAX};
 	struct policy_members message = {.set = 1, .n = 2};
@@ -83,7 +83,7 @@ TEST(members)
 	ATF_CHECK(!policy_valid(POLICY_MEMBERS, &message, sizeof(message)));
 }
 
-TEST(rules)
+TEST(invalid_rules_are_refused)
 {
 	static struct policy_rules all = {.chain = 1, .n = POLICY_RULES_MAX};
 	struct policy_rules message = {.chain = 1, .n = 1};

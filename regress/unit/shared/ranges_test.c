@@ -32,7 +32,7 @@ owner(const char *text)
 	return range == NULL ? 0 : range->peer;
 }
 
-TEST(styles)
+TEST(common_file_styles_parse)
 {
 	static const char *const texts[] = {
 	    "10.32.1.0/24" HOST(1),
@@ -60,7 +60,7 @@ TEST(styles)
 }
 
 /* A bad line harms no other one. */
-TEST(malformed)
+TEST(bad_line_harms_no_other)
 {
 	static const char *const lines[] = {"nonsense", "10.32.1.7/24" HOST(1),
 	    "0.0.0.0/0" HOST(1), "0.0.0.0/8" HOST(1), "192.0.0.0/2" HOST(1),
@@ -84,7 +84,7 @@ TEST(malformed)
 	ATF_CHECK(table.malformed == 1 && table.n == 1);
 }
 
-TEST(overlapping)
+TEST(overlapping_lines_are_dropped)
 {
 	static const char *const texts[] = {
 	    "10.32.1.0/24" HOST(1) "\n10.32.1.0/24" HOST(2) LAST,
@@ -103,7 +103,7 @@ TEST(overlapping)
 	}
 }
 
-TEST(limit)
+TEST(too_many_ranges_are_refused)
 {
 	char *text;
 	size_t len;

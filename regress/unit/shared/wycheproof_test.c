@@ -66,7 +66,7 @@ case_hkdf(const json_t *group, const json_t *test)
 	free(out);
 }
 
-TEST(hkdf)
+TEST(hkdf_matches_vectors)
 {
 	each_case("wycheproof_hkdf_sha256_test.json", case_hkdf);
 }
@@ -90,7 +90,7 @@ case_hmac(const json_t *group, const json_t *test)
 	free(tag);
 }
 
-TEST(hmac)
+TEST(hmac_matches_vectors)
 {
 	each_case("wycheproof_hmac_sha256_test.json", case_hmac);
 }
@@ -119,7 +119,7 @@ case_x25519(const json_t *group, const json_t *test)
 	free(shared);
 }
 
-TEST(x25519)
+TEST(x25519_matches_vectors)
 {
 	each_case("wycheproof_x25519_test.json", case_x25519);
 }

@@ -116,7 +116,7 @@ static const struct {
 	"rotate-key is never run by an abbreviation: type it in full"},
 };
 
-TEST(words)
+TEST(command_lines_parse)
 {
 	char error[PARSE_ERROR_MAX];
 
@@ -138,7 +138,7 @@ TEST(words)
  * The new password can come from a file or from standard input. Standard input
  * is empty in this test, so commands that read the password from it fail.
  */
-TEST(passwords)
+TEST(password_comes_from_file_or_stdin)
 {
 	static const char empty[] = "standard input: the password is empty";
 	static const struct {
@@ -170,7 +170,7 @@ TEST(passwords)
 /*
  * The help text needs a description of each command, and an example that works.
  */
-TEST(help)
+TEST(every_command_has_working_example)
 {
 	char error[PARSE_ERROR_MAX], text[256];
 	const struct command *command;
@@ -186,7 +186,7 @@ TEST(help)
 	}
 }
 
-TEST(manual)
+TEST(manual_covers_every_command)
 {
 	static const char prefix[] = ".Dl # weavectl ";
 	char line[256], error[PARSE_ERROR_MAX];

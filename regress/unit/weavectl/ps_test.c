@@ -68,12 +68,12 @@ check(bool json, const char *golden)
 	free(text);
 }
 
-TEST(text)
+TEST(text_matches_golden_file)
 {
 	check(false, "ps.txt");
 }
 
-TEST(json)
+TEST(json_matches_golden_file)
 {
 	check(true, "ps.json");
 }
@@ -82,7 +82,7 @@ TEST(json)
  * Users other than root are refused, because the kernel would hide details of
  * the pods from them.
  */
-TEST(others)
+TEST(other_users_are_refused)
 {
 	char number[] = "1", *const none[] = {NULL},
 	     *const one[] = {number, NULL};

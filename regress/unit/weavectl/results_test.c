@@ -35,7 +35,7 @@ count(void *arg, const struct results_address *address)
 	++*(unsigned *)arg;
 }
 
-TEST_WITH(unreadable, "require.user", "root")
+TEST_WITH(unreadable_result_is_an_error, "require.user", "root")
 {
 	char error[CTLCLIENT_ERROR_MAX] = "";
 	unsigned n = 0;

@@ -365,12 +365,12 @@ serve_starting(int fd)
 	put(fd, CTL_END, take(fd), &second, sizeof(second));
 }
 
-TEST(starting)
+TEST(waits_for_starting_daemon)
 {
 	check_ask(serve_starting, TIMEOUT_MS, "second");
 }
 
-TEST(nobody)
+TEST(absent_daemon_is_explained)
 {
 	char error[CTLCLIENT_ERROR_MAX], path[200];
 
@@ -403,7 +403,7 @@ TEST_WITH(no_rights, "require.user", "root")
 	unlink(SOCKET);
 }
 
-TEST(version)
+TEST(version_mismatch_is_explained)
 {
 	check_open(serve_other_version, TIMEOUT_MS,
 	    "the client speaks "
@@ -462,7 +462,7 @@ TEST(old_daemon_refuses)
  * If the daemon refuses a request, the client finds the number of the cause,
  * even if an old daemon sends only the cause's text.
  */
-TEST(refusal)
+TEST(cause_is_found_from_old_text)
 {
 	const serve daemons[] = {serve_refusal1, serve_refusal2};
 	char error[CTLCLIENT_ERROR_MAX] = "";
@@ -484,14 +484,14 @@ TEST(refusal)
 	}
 }
 
-TEST(closed)
+TEST(early_close_is_an_error)
 {
 	check_open(serve_close, TIMEOUT_MS, "weaved closed the connection");
 	check_ask(serve_middle, TIMEOUT_MS, "weaved closed the connection");
 	check_ask(serve_half, TIMEOUT_MS, "weaved closed the connection");
 }
 
-TEST(malformed)
+TEST(malformed_answer_is_an_error)
 {
 	static const char text[] =
 	    "weaved sent a malformed answer; if it was upgraded, restart it";
@@ -504,13 +504,13 @@ TEST(malformed)
 	    "weaved sent an unexpected answer; if it was upgraded, restart it");
 }
 
-TEST(endless)
+TEST(endless_answer_is_cut_off)
 {
 	check_ask(
 	    serve_endless, 60000, "weaved sent an answer that is too long");
 }
 
-TEST(slow)
+TEST(silent_daemon_times_out)
 {
 	check_open(serve_silence, SHORT_MS,
 	    "weaved does not answer: its control process hangs, keeps dying or has too many clients");
@@ -521,7 +521,7 @@ TEST(slow)
  * If the daemon accepts no connection and its queue of waiting clients is full,
  * weavectl says so.
  */
-TEST(crowd)
+TEST(full_backlog_is_explained)
 {
 	const struct sockaddr_un sun = {AF_UNIX, SOCKET};
 	char error[CTLCLIENT_ERROR_MAX];
@@ -540,12 +540,12 @@ TEST(crowd)
 	unlink(SOCKET);
 }
 
-TEST(refused)
+TEST(refusal_text_is_escaped)
 {
 	check_ask(serve_refusal, TIMEOUT_MS, "permission ^[[2Jdenied");
 }
 
-TEST(answer)
+TEST(rows_of_answer_are_collected)
 {
 	const struct ctl_show show = {CTL_SHOW_TARGETS};
 	struct report report = {.now = 0};

@@ -108,7 +108,7 @@ check(int line, enum cause number, const char *severity)
 	begin();
 }
 
-TEST(host)
+TEST(host_faults_are_warnings)
 {
 	WARNS(NO_STATUS);
 	WELL();
@@ -164,7 +164,7 @@ TEST(first_cause)
 	WARNS(NO_PATH);
 }
 
-TEST(connected)
+TEST(connection_faults_are_reported)
 {
 	begin();
 	UP(.mtu = 1376, .has_key = 1, .key_age = 179);
@@ -183,7 +183,7 @@ TEST(connected)
 	WARNS(PASSWORD_FORMER);
 }
 
-TEST(relayed)
+TEST(working_relay_is_only_a_note)
 {
 	begin();
 	UP(.state = CTL_PENDING);
@@ -215,7 +215,7 @@ TEST(relayed)
 	WARNS(NOT_ESTABLISHED);
 }
 
-TEST(failures)
+TEST(only_real_peers_failures_warn)
 {
 	begin();
 	FAILED(CAUSE_DIAL, .direct = 1);
@@ -240,7 +240,7 @@ TEST(failures)
 	WARNS(NOT_ESTABLISHED);
 }
 
-TEST(addresses)
+TEST(ipam_faults_are_warnings)
 {
 	begin();
 	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_ELECTING);
@@ -266,7 +266,7 @@ TEST(addresses)
 	WARNS(OWNERS_GONE);
 }
 
-TEST(merged)
+TEST(equal_findings_are_merged)
 {
 	char *text;
 

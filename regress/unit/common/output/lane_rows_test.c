@@ -63,7 +63,7 @@ check_doctor(int status, const char *output)
 	atf_utils_wait(pid, status, output, "");
 }
 
-TEST(shown)
+TEST(lanes_appear_in_text_and_json)
 {
 	struct ctl_lane *lanes = lanes_new(2);
 	json_t *root, *wanted;
@@ -120,7 +120,7 @@ TEST(older_daemon)
 	check_doctor(0, WELL);
 }
 
-TEST(limit)
+TEST(doctor_reports_saturated_lane)
 {
 	struct ctl_lane *lanes = lanes_new(1);
 	struct doctor_checks checks = {.count = 0};

@@ -82,7 +82,7 @@ check_routes(const struct map *map, json_t *routes, uint64_t from)
 	}
 }
 
-TEST(routes)
+TEST(map_agrees_with_routing_vectors)
 {
 	json_t *file = vectors_load("routes.json"), *mesh, *at, *from;
 	size_t i, j, k, relayed = 0;
@@ -111,7 +111,7 @@ TEST(routes)
 	json_decref(file);
 }
 
-TEST(sample)
+TEST(sample_mesh_has_expected_gaps)
 {
 	struct report report = {.now = 0};
 	struct map *map;
@@ -155,7 +155,7 @@ TEST(one_sided)
 }
 
 /* Peers with the same nickname, or none, are told apart by their names. */
-TEST(labels)
+TEST(equal_nicknames_are_told_apart)
 {
 	const struct ctl_peer addr6 = {
 	    .name = SAMPLE_NAME(8), .nickname = "host2"};
@@ -176,7 +176,7 @@ TEST(labels)
 }
 
 /* A report without rows, as from a daemon that knows nobody. */
-TEST(empty)
+TEST(empty_report_gives_empty_map)
 {
 	struct report report = {.now = 0};
 	struct map *map = map_new(&report);
@@ -186,7 +186,7 @@ TEST(empty)
 	map_free(map);
 }
 
-TEST(delays)
+TEST(delays_are_formatted)
 {
 	static const struct {
 		uint32_t delay;

@@ -267,7 +267,7 @@ check(output_form output, enum output_view view, const struct report *report,
 	free(text);
 }
 
-TEST(text)
+TEST(text_matches_golden_files)
 {
 	struct report report;
 
@@ -280,7 +280,7 @@ TEST(text)
 	report_free(&report);
 }
 
-TEST(json)
+TEST(json_matches_golden_files)
 {
 	struct report report;
 
@@ -331,7 +331,7 @@ add_ipam(struct report *report)
 	ADD(report, CTL_IP_PENDING, allocate);
 }
 
-TEST(ipam)
+TEST(ipam_views_match_golden_files)
 {
 	struct report report;
 
@@ -350,7 +350,7 @@ TEST(ipam)
 }
 
 /* The output of a daemon without a password, first alone, then with a peer. */
-TEST(alone)
+TEST(unencrypted_status_matches_golden_files)
 {
 	const struct ctl_status status = {.version = "0.1.0",
 	    .protocol = "weave",
@@ -380,7 +380,7 @@ TEST(alone)
 	report_free(&report);
 }
 
-TEST(policies)
+TEST(policy_views_match_golden_files)
 {
 	struct ctl_netpol state = {.state = CTL_NETPOL_REFUSED,
 	    .isolated = 2,
@@ -457,7 +457,7 @@ TEST(policy_answers)
 	report_free(&report);
 }
 
-TEST(bench)
+TEST(bench_view_matches_golden_files)
 {
 	const struct ctl_bench_result row = {.peer = NAME2,
 	    .nickname = "host2",
@@ -483,7 +483,7 @@ TEST(bench)
  * 3 (outgoing and incoming), to an original Weave router, on a trusted subnet,
  * without a key, and failed.
  */
-TEST(keys)
+TEST(key_views_match_golden_files)
 {
 	const struct ctl_connection established = {.state = CTL_ESTABLISHED,
 	    .outbound = 1,
@@ -527,7 +527,7 @@ TEST(keys)
 	report_free(&report);
 }
 
-TEST(mesh)
+TEST(mesh_views_match_golden_files)
 {
 	struct report report = {.now = 0};
 
@@ -544,7 +544,7 @@ TEST(mesh)
  * The output of "weavectl compliance" for two versions of the protocol, and for
  * peers with and without encryption.
  */
-TEST(compliance)
+TEST(compliance_matches_golden_files)
 {
 	const struct ctl_security security = {
 	    .rekey_interval = 120, .reauth_interval = 3600};
@@ -612,7 +612,7 @@ TEST(rotation_of_mesh)
 	report_free(&report);
 }
 
-TEST(rotation)
+TEST(rotation_views_match_golden_files)
 {
 	const struct ctl_rotation rows[] = {{.source = "/etc/weaved/password"},
 	    {.step = CTL_ROTATION_STAGED,
@@ -639,7 +639,7 @@ TEST(rotation)
  * All strings have the maximum length and contain terminal control characters,
  * which must be escaped.
  */
-TEST(hostile)
+TEST(control_characters_are_escaped)
 {
 	struct ctl_connection row;
 	struct report report = {.now = 0};
@@ -673,7 +673,7 @@ TEST(hostile)
 	report_free(&report);
 }
 
-TEST(ages)
+TEST(ages_are_formatted)
 {
 	static const struct {
 		uint64_t seconds;
@@ -686,7 +686,7 @@ TEST(ages)
 		ATF_CHECK_STREQ(cases[i].text, text_age(cases[i].seconds, age));
 }
 
-TEST(bytes)
+TEST(byte_counts_are_formatted)
 {
 	char buf[TEXT_BYTES_MAX];
 

@@ -52,7 +52,7 @@ print_all(void)
 	report_free(&report);
 }
 
-TEST(everywhere)
+TEST(paths_appear_escaped_in_all_views)
 {
 	static const char *const wanted[] = {", by TCP\n",
 	    " sealed      8a:3e:00:00:00:03(host\"3) mtu=1356, a <firewall>\n",

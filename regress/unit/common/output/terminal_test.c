@@ -28,7 +28,7 @@ begin(void)
 	return out;
 }
 
-TEST(views)
+TEST(terminal_views_match_golden_files)
 {
 	static const enum output_view views[] = {OUTPUT_STATUS,
 	    OUTPUT_CONNECTIONS, OUTPUT_PEERS, OUTPUT_TARGETS, OUTPUT_KEYS,
@@ -65,7 +65,7 @@ TEST(views)
 	report_free(&report);
 }
 
-TEST(nicknames)
+TEST(nickname_lists_are_formatted)
 {
 	static const char *const texts[][2] = {
 	    {"5a:00:00:00:00:01(a) and 5a:00:00:00:00:02(b)", "a and b"},
@@ -94,7 +94,7 @@ check_table(const char *wanted)
 }
 
 /* Neither a colour nor a very long cell widens a column. */
-TEST(colours)
+TEST(colours_do_not_widen_columns)
 {
 	setenv("NO_COLOR", "", 1);
 	setenv("TERM", "xterm", 1);

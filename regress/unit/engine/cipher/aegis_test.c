@@ -243,7 +243,7 @@ check_case(const json_t *test)
 }
 
 /* RFC 10032, appendix A.3: test vectors 1 to 5 are valid. */
-TEST(rfc)
+TEST(matches_rfc_vectors)
 {
 #define CASE(result, key, iv, aad, msg, ct, tag)                        \
 	"{\"result\":\"" result "\",\"key\":\"" key                     \
@@ -291,7 +291,7 @@ TEST(rfc)
 	json_decref(root);
 }
 
-TEST(wycheproof)
+TEST(matches_wycheproof_vectors)
 {
 	json_t *root = vectors_load_standard("wycheproof_aegis256_test.json");
 	const json_t *group, *test;
@@ -324,7 +324,7 @@ next_length(size_t len)
  * Batches of up to five packets. In every third batch, all packets have the
  * same length.
  */
-TEST(lengths)
+TEST(all_lengths_match_reference)
 {
 	struct bench *bench = bench_new();
 
@@ -345,7 +345,7 @@ TEST(lengths)
  * packets have the same length. In the others, each has a random length, which
  * is below 100 bytes in the last kind.
  */
-TEST(batches)
+TEST(batches_match_reference)
 {
 	struct bench *bench = bench_new();
 
@@ -414,7 +414,7 @@ forge(struct bench *bench, size_t i, size_t how)
 	}
 }
 
-TEST(forged)
+TEST(forged_packets_are_refused)
 {
 	struct bench *bench = bench_new();
 	const char *name;
@@ -457,7 +457,7 @@ scrub_scan(const struct plain_aegis *state)
  * key, nor a cipher state, from which the key can be computed, nor the correct
  * tag of a forged packet.
  */
-TEST(scrubbed)
+TEST(no_secret_stays_on_stack)
 {
 	struct bench *bench = bench_new();
 	pthread_attr_t attr;
@@ -498,7 +498,7 @@ TEST(scrubbed)
 	free(bench);
 }
 
-TEST(selection)
+TEST(every_implementation_passes_self_test)
 {
 	const char *name;
 

@@ -162,7 +162,7 @@ bench_open(struct bench *bench, size_t n, bool outbound)
 	}
 }
 
-TEST(lengths)
+TEST(all_lengths_match_reference)
 {
 	struct bench *bench = bench_new();
 	const char *name;
@@ -189,7 +189,7 @@ TEST(lengths)
 	bench_free(bench);
 }
 
-TEST(batches)
+TEST(batches_match_reference)
 {
 	struct bench *bench = bench_new();
 	const char *name;
@@ -302,7 +302,7 @@ forge(struct bench *bench, const struct cipher_key *key, size_t i, size_t how)
 	memcpy(bench->texts + i * STRIDE, bench->plain + i * STRIDE, STRIDE);
 }
 
-TEST(forged)
+TEST(forged_packets_are_refused)
 {
 	struct bench *bench = bench_new();
 	struct cipher_key key;
@@ -318,7 +318,7 @@ TEST(forged)
 	bench_free(bench);
 }
 
-TEST(roles)
+TEST(own_packets_do_not_decrypt)
 {
 	struct bench *bench = bench_new();
 	struct cipher_key key;
@@ -342,7 +342,7 @@ TEST(roles)
 }
 
 /* Decrypts captured packets and encrypts them again. */
-TEST(vectors)
+TEST(matches_captured_packets)
 {
 	json_t *file = vectors_load("sleeve.json"), *c;
 	uint8_t *session = vectors_bytes(file, "session_key", NULL), *box;
@@ -417,7 +417,7 @@ scrub_count(const struct bench *bench, const uint8_t *stack)
  * No key stream may stay on the stack, because it would decrypt a captured
  * packet.
  */
-TEST(scrubbed)
+TEST(no_key_stream_stays_on_stack)
 {
 	pthread_attr_t attr;
 	pthread_t thread;
@@ -447,7 +447,7 @@ TEST(scrubbed)
 	}
 }
 
-TEST(selection)
+TEST(every_implementation_passes_self_test)
 {
 	const char *name;
 

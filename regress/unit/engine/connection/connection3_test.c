@@ -88,7 +88,7 @@ expect_cause(size_t index, enum cause cause, const char *count)
 	ATF_CHECK_EQ(0, node_rows(&net, index, CTL_ESTABLISHED));
 }
 
-TEST(modes)
+TEST(protocol_settings_choose_version)
 {
 	static const struct {
 		const char *a, *b;
@@ -247,7 +247,7 @@ password_gone(const char *protocol, bool dialled)
 	meshes_free(&net);
 }
 
-TEST(gone)
+TEST(removed_password_ends_handshake)
 {
 	password_gone("hardened", false);
 	password_gone("hardened", true);
@@ -338,7 +338,7 @@ pass_frame(int from, int to)
 	raw_write(to, frame, len);
 }
 
-TEST(downgrade)
+TEST(downgrade_attack_is_detected)
 {
 	struct man man = man_between("mixed", "mixed");
 	uint8_t bytes[33];
@@ -488,7 +488,7 @@ TEST(meddled_with)
  * The cipher for packets is AEGIS-256, and checksums are partial, only if both
  * nodes offer it.
  */
-TEST(ciphers)
+TEST(aegis_needs_both_sides)
 {
 	static const char *const protocols[] = {"hardened", "mixed", "weave"};
 
@@ -608,7 +608,7 @@ TEST(old_gives_way)
  * An attacker sends each message of a node back to that node. The node must end
  * the handshake.
  */
-TEST(reflected)
+TEST(reflected_handshake_ends)
 {
 	struct man man = man_between("hardened", "hardened");
 
@@ -700,7 +700,7 @@ TEST(long_frames)
  * A stranger can test only one password in each handshake, and is refused after
  * three wrong ones.
  */
-TEST(penalty)
+TEST(three_wrong_passwords_are_penalized)
 {
 	uint8_t frame[1024], confirm[4 + 33] = {0}, g[64], share[4 + 32];
 	unsigned answers = 0, refused = 0;
@@ -769,7 +769,7 @@ stall(int *fds, size_t count, int steps)
 	}
 }
 
-TEST(stalled)
+TEST(stalled_handshakes_do_not_block_known_peer)
 {
 	int fds[300];
 

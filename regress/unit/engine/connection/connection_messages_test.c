@@ -20,7 +20,7 @@ raw_message(int fd, const uint8_t *body, size_t len)
 	meshes_run(&net, 50);
 }
 
-TEST(receive)
+TEST(messages_are_handled_as_by_weave_net)
 {
 	json_t *file = vectors_load("gossip_messages.json"), *one;
 	uint8_t *body;
@@ -73,7 +73,7 @@ TEST(blank_and_control)
  * A connection whose overlay never gets established stays pending as long as
  * its heartbeats arrive.
  */
-TEST(heartbeats)
+TEST(heartbeats_keep_pending_connection)
 {
 	static const uint8_t beat[] = {0};
 	uint8_t got[1];

@@ -200,7 +200,7 @@ TEST(what_we_write)
 	teardown(fd);
 }
 
-TEST(deadline)
+TEST(handshake_times_out_after_10_s)
 {
 	int fd;
 
@@ -301,7 +301,7 @@ TEST(late_key)
 	teardown(fd);
 }
 
-TEST(silence)
+TEST(silent_connection_ends_after_a_minute)
 {
 	int fd;
 

@@ -102,7 +102,7 @@ connect_raw(void)
 	return node_join_raw(&net, 0, RAW);
 }
 
-TEST(closed)
+TEST(close_is_counted_on_both_sides)
 {
 	connect_two("s3cr3t");
 	meshes_cut(&net, 0, 1);
@@ -122,7 +122,7 @@ TEST(closed)
  * A peer that closes its socket without reading all data resets the connection.
  * The node counts such a connection as lost, not as closed.
  */
-TEST(lost)
+TEST(reset_is_counted_as_lost)
 {
 	int fd = connect_raw();
 
@@ -133,7 +133,7 @@ TEST(lost)
 	meshes_free(&net);
 }
 
-TEST(timeout)
+TEST(silence_is_counted_as_timeout)
 {
 	int fd = connect_raw();
 
@@ -144,7 +144,7 @@ TEST(timeout)
 	meshes_free(&net);
 }
 
-TEST(overlay)
+TEST(overlay_failure_is_counted)
 {
 	connect_two("s3cr3t");
 	mesh_overlay_failed(net.nodes[1].mesh, 1, CAUSE_OVERLAY, net.now);
@@ -159,7 +159,7 @@ TEST(overlay)
  * Before the overlay reports that packets get lost, it asks the peer over TCP
  * how many have arrived.
  */
-TEST(asked)
+TEST(peer_is_asked_before_loss_is_reported)
 {
 	struct mesh *mesh;
 	uint64_t reached;
@@ -181,7 +181,7 @@ TEST(asked)
 	meshes_free(&net);
 }
 
-TEST(reauthentication)
+TEST(failed_reauthentication_is_counted)
 {
 	connect_two("s3cr3t");
 	net.nodes[1].kx_slow = true;
@@ -265,7 +265,7 @@ TEST(password_retired)
  * Of several connections from one peer, only one stays. Each of the others is
  * counted once, and the status does not show it as failed.
  */
-TEST(duplicate)
+TEST(duplicates_are_counted_once)
 {
 	uint64_t ended, failed;
 	int fds[16];
@@ -289,7 +289,7 @@ TEST(duplicate)
  * The peer lost its power and restarted, so nobody has closed its old
  * connection. The new connection replaces it.
  */
-TEST(restarted)
+TEST(new_connection_replaces_half_open_one)
 {
 	int fd = connect_raw(), again;
 
@@ -332,7 +332,7 @@ TEST(two_of_one_name)
 	meshes_free(&net);
 }
 
-TEST(trust)
+TEST(withdrawn_trust_ends_connection)
 {
 	struct ipnet subnet = ipnet_from_ipv4(MESHES_NET, 24);
 
@@ -372,7 +372,7 @@ TEST(bad_message)
 	meshes_free(&net);
 }
 
-TEST(slow)
+TEST(peer_that_never_reads_is_dropped)
 {
 	static uint8_t body[1 << 20];
 	int fd = connect_raw();
@@ -387,7 +387,7 @@ TEST(slow)
 	meshes_free(&net);
 }
 
-TEST(limit)
+TEST(refusal_at_limit_is_no_ended_connection)
 {
 	int fd, another;
 
@@ -408,7 +408,7 @@ TEST(limit)
  * A short connection from a port scan, or from "weavectl doctor", must not hide
  * the cause of a real failure.
  */
-TEST(look)
+TEST(port_scan_does_not_hide_real_failure)
 {
 	int fd;
 

@@ -196,7 +196,7 @@ TEST(ends_are_final)
  * parent gives as the reason. We send the peer this number only if it is in the
  * range from KX3_PASSWORD to KX3_REJECT_MAX.
  */
-TEST(refusals)
+TEST(parents_refusal_closes_connection)
 {
 	for (unsigned result = 0; result < 256; result++) {
 		uint8_t byte = (uint8_t)result;
@@ -221,7 +221,7 @@ TEST(refusals)
 	}
 }
 
-TEST(rejections)
+TEST(peers_reject_reason_is_mapped)
 {
 	for (unsigned reason = 0; reason < 256; reason++) {
 		uint8_t body[2] = {0xff, (uint8_t)reason};
@@ -242,7 +242,7 @@ TEST(rejections)
 	}
 }
 
-TEST(hellos)
+TEST(hello_with_own_role_or_id_is_refused)
 {
 	uint8_t hello[HELLO_MAX] = {0};
 	struct imsg_kx3_start start;
@@ -281,7 +281,7 @@ TEST(hellos)
  * message's length and the state of the handshake. A message that is too long
  * causes HANDSHAKE3_GOT_OTHER.
  */
-TEST(classes)
+TEST(messages_are_classified_by_length_and_state)
 {
 	static uint8_t body[HANDSHAKE3_FEATURES_MAX + 1];
 	struct handshake3 hs;
@@ -312,7 +312,7 @@ TEST(classes)
 	    handshake3_classify(&hs, body, HELLO_MAX + 1));
 }
 
-TEST(causes)
+TEST(every_reason_has_a_cause)
 {
 	for (int i = 1; i < HANDSHAKE3_REASON_MAX; i++)
 		ATF_CHECK(

@@ -170,7 +170,7 @@ TEST(every_pair)
  * If the peer refuses a reauthentication, its reason is reported. If the peer
  * sends an invalid share, the connection ends.
  */
-TEST(reasons)
+TEST(peers_refusal_is_reported)
 {
 	struct imsg_reauth_started started = {.result = KX3_SHARE};
 	struct imsg_reauth_finished finished = {.result = KX3_EXPIRED};
@@ -256,7 +256,7 @@ keys_match(void)
  * A connection is reauthenticated every hour. It then gets new keys, which
  * depend on the reauthentication.
  */
-TEST(hourly)
+TEST(keys_are_renewed_hourly)
 {
 	unsigned dials, rekeys;
 
@@ -324,7 +324,7 @@ TEST(on_demand)
  * The password is changed on one node after the other, and the connection
  * stays.
  */
-TEST(rotation)
+TEST(connection_survives_password_change)
 {
 	unsigned stopped;
 
@@ -459,7 +459,7 @@ TEST(holds_rekey_back)
 }
 
 /* Reauthentication every second works together with rekeying every second. */
-TEST(many)
+TEST(frequent_reauth_works_with_rekeying)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {
@@ -553,7 +553,7 @@ TEST(sessions_end)
 }
 
 /* The keys that a rekey makes depend on the reauthentication before it. */
-TEST(strengthens)
+TEST(rekey_depends_on_last_reauth)
 {
 	static const uint8_t chain[32] = {1}, th[64] = {2}, ra[32] = {3};
 	uint8_t ask[REKEY_BODY_LEN], answer[REKEY_BODY_LEN];
@@ -580,7 +580,7 @@ TEST(strengthens)
 }
 
 /* If every re-authentication fails, the side that dialled gives up. */
-TEST(overdue)
+TEST(dialler_gives_up_after_failures)
 {
 	connect_pair(REKEY_INTERVAL);
 	net.nodes[1].password = "another one";

@@ -82,13 +82,13 @@ rounds(bool aegis)
 	}
 }
 
-TEST(keys)
+TEST(both_sides_derive_same_keys)
 {
 	rounds(false);
 	rounds(true);
 }
 
-TEST(refusals)
+TEST(unexpected_messages_are_refused)
 {
 	uint8_t ask[REKEY_BODY_LEN], answer[REKEY_BODY_LEN];
 	uint8_t other[REKEY_BODY_LEN], done[REKEY_DONE_LEN];
@@ -135,7 +135,7 @@ TEST(refusals)
 	ATF_CHECK(!rekey_done(&b, done, sizeof(done)));
 }
 
-TEST(jitter)
+TEST(interval_has_jitter)
 {
 	uint64_t least = UINT64_MAX, most = 0;
 
@@ -152,7 +152,7 @@ TEST(jitter)
  * Encrypts messages in two epochs. The counter restarts with each epoch, and
  * old messages are not accepted.
  */
-TEST(records)
+TEST(old_epoch_records_are_refused)
 {
 	static const uint8_t keys[2][32] = {{1}, {2}}, next[32] = {3};
 	uint8_t box[4][WIRE_TAG + 5], text[5];
@@ -351,7 +351,7 @@ keep_row(void *arg, uint32_t type, const void *row, size_t len)
 }
 
 /* Keys age while the host sleeps. When the host wakes, it renews them. */
-TEST(slept)
+TEST(keys_are_renewed_after_suspend)
 {
 	struct ctl_connection row = {0};
 

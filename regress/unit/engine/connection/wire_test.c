@@ -51,7 +51,7 @@ check_sealed(const json_t *c, const uint8_t key[WIRE_KEY_LEN], bool outbound)
 	free(out);
 }
 
-TEST(sealed)
+TEST(sealed_messages_match_vectors)
 {
 	json_t *file = vectors_load("handshake.json"), *c;
 	uint8_t key[WIRE_KEY_LEN];
@@ -106,7 +106,7 @@ TEST(open_sequences)
 	json_decref(file);
 }
 
-TEST(header)
+TEST(protocol_header_is_validated)
 {
 	uint8_t header[WIRE_HEADER_LEN], low, high;
 

@@ -199,7 +199,7 @@ after(const struct inet_frame *frame)
 	return next;
 }
 
-TEST(joined)
+TEST(consecutive_segments_are_joined)
 {
 	for (int kind = 0; kind < 8; kind++) {
 		struct inet_frame frame = (kind & 1) != 0 ? udp : tcp;
@@ -219,7 +219,7 @@ TEST(joined)
  * Frames with partial checksums are joined with each other and with frames that
  * have complete ones. The kernel completes those that remain single.
  */
-TEST(partial)
+TEST(partial_checksums_are_joined)
 {
 	struct inet_frame frame = tcp;
 
@@ -265,7 +265,7 @@ TEST(not_partial)
 	expect("wrong", 1);
 }
 
-TEST(bounds)
+TEST(limits_and_push_end_a_packet)
 {
 	struct inet_frame frame = tcp;
 
@@ -316,7 +316,7 @@ TEST(bounds)
  * Two frames are not coalesced if the second one differs in any of these
  * fields.
  */
-TEST(apart)
+TEST(differing_headers_are_not_joined)
 {
 	static const struct {
 		const char *what;
@@ -386,7 +386,7 @@ TEST(apart)
 }
 
 /* Frames that cannot be coalesced are written at once and unchanged. */
-TEST(untouched)
+TEST(other_frames_pass_unchanged)
 {
 	static uint8_t data[INET_FRAME_MAX];
 	struct inet_frame frame;
@@ -440,7 +440,7 @@ TEST(switched_off)
  * A frame that cannot be coalesced does not overtake the waiting frames of its
  * flow, which are written first.
  */
-TEST(order)
+TEST(no_frame_overtakes_its_flow)
 {
 	struct inet_frame frame = tcp;
 
@@ -511,7 +511,7 @@ TEST(between_others)
  * With more interleaved flows than the table holds, each flow still keeps its
  * order.
  */
-TEST(flows)
+TEST(order_holds_with_more_flows_than_slots)
 {
 	struct inet_frame frames[50];
 	size_t seen[50] = {0};

@@ -24,7 +24,7 @@ make(uint8_t *out, const struct inet_frame *frame, unsigned ecn)
 }
 
 /* RFC 6040, figure 4, with every value of the checksum. */
-TEST(table)
+TEST(decapsulation_follows_rfc_6040)
 {
 	/* The result for [inner][outer]. */
 	static const unsigned results[4][4] = {
@@ -69,7 +69,7 @@ remember(void *arg, bool df, struct packet *packet,
 }
 
 /* A peer that would lose the marks gets no packet that may be marked. */
-TEST(sent)
+TEST(peer_without_ecn_gets_no_ect)
 {
 	static const struct sleeve_ops ops = {.send = remember};
 	static const uint32_t mtu = 1376;

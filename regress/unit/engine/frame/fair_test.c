@@ -108,7 +108,7 @@ burst(struct inet_frame frame, size_t count)
 	return count;
 }
 
-TEST(order)
+TEST(udp_flow_keeps_its_order)
 {
 	struct inet_frame frame, got;
 	uint32_t expected = 0;
@@ -154,7 +154,7 @@ TEST(sparse_first)
 	stop();
 }
 
-TEST(shares)
+TEST(flows_get_fair_shares)
 {
 	struct inet_frame other = tcp, small = udp, got;
 	size_t bytes[3] = {0};
@@ -182,7 +182,7 @@ TEST(shares)
  * fq_charge() adds the cost of work that a frame causes elsewhere. A flow
  * whose frames cost ten times as much gets a tenth of the turns.
  */
-TEST(charged)
+TEST(costly_flow_gets_fewer_turns)
 {
 	struct inet_frame other = tcp, got;
 	unsigned mine = 0, others = 0;
@@ -261,7 +261,7 @@ TEST(room_of_its_kind)
  * A packet is returned to the pool only after fq_done() was called for the
  * last frame inside it.
  */
-TEST(parts)
+TEST(packet_is_freed_after_last_frame)
 {
 	struct fq_frame got;
 	struct packet *packet;
@@ -295,7 +295,7 @@ TEST(parts)
 	stop();
 }
 
-TEST(returned)
+TEST(free_returns_all_packets)
 {
 	start();
 	burst(tcp, 20);

@@ -55,7 +55,7 @@ checksum_right(const uint8_t *p, size_t len)
 	return (sum & 0xffff) + (sum >> 16) == 0xffff;
 }
 
-TEST(classes)
+TEST(frames_are_classified_as_by_weave_net)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	struct frame frame;
@@ -72,7 +72,7 @@ TEST(classes)
 	json_decref(root);
 }
 
-TEST(fragments)
+TEST(ipv4_fragments_match_vectors)
 {
 	json_t *root = vectors_load("sleeve.json"), *c, *part;
 	uint8_t out[2000], *want;
@@ -140,7 +140,7 @@ answerable(size_t at, uint8_t value)
 }
 
 /* RFC 1122, 3.2.2 */
-TEST(unanswered)
+TEST(icmp_errors_get_no_error)
 {
 	ATF_CHECK(answerable(0, 0x45));
 	ATF_CHECK(answerable(20, 0)); /* echo reply */
@@ -159,7 +159,7 @@ TEST(unanswered)
  * longer than the frame. A header that is too short, or whose options do not
  * fit, is not decoded.
  */
-TEST(edges)
+TEST(bad_header_lengths_are_refused)
 {
 	uint8_t data[FRAME_ETHERNET + 60] = {[12] = 0x08,
 	    [FRAME_ETHERNET] = 0x4f,

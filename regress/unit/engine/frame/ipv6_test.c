@@ -76,7 +76,7 @@ TEST(too_big)
 	ATF_CHECK(!answered());
 }
 
-TEST(multicast)
+TEST(too_big_for_multicast_has_unicast_source)
 {
 	MAKE(IPPROTO_UDP, "");
 	data[0] = data[1] = 0x33;
@@ -90,7 +90,7 @@ TEST(multicast)
 }
 
 /* No error answers an error or a redirect, whichever headers come before. */
-TEST(errors)
+TEST(icmp_errors_get_no_error)
 {
 	static const struct {
 		uint8_t next;
@@ -118,7 +118,7 @@ TEST(errors)
 	ATF_CHECK(answered());
 }
 
-TEST(rate)
+TEST(errors_are_rate_limited)
 {
 	uint64_t ratelimit = 0;
 	size_t count = 0;
@@ -167,7 +167,7 @@ check_fragments(size_t at, size_t from, const char *header, size_t flags)
 	}
 }
 
-TEST(fragments)
+TEST(fragments_keep_required_headers)
 {
 	MAKE(IPPROTO_UDP, "");
 	check_fragments(40, 40, "\x11\1\2\3\4", 0);

@@ -107,7 +107,7 @@ check_cut(const struct inet_frame *whole, uint16_t size)
 	}
 }
 
-TEST(tcp)
+TEST(tcp_segments_match_reference)
 {
 	struct inet_frame whole = {.id = 0xfffe,
 	    .fragment = DF,
@@ -207,7 +207,7 @@ TEST(source_route)
 	}
 }
 
-TEST(udp)
+TEST(udp_segments_match_reference)
 {
 	struct inet_frame whole = {.udp = true, .id = 5, .payload = 6000};
 
@@ -242,7 +242,7 @@ TEST(udp_checksum_zero)
 }
 
 /* Headers that the kernel never writes are refused. */
-TEST(refused)
+TEST(impossible_headers_are_refused)
 {
 	struct inet_frame whole = {.flags = ACK, .payload = 3000};
 	struct virtio_net_hdr good = inet_frame_header(&whole, 1000), bad;
@@ -284,7 +284,7 @@ TEST(refused)
  * The longest frame can be divided even if TCP uses timestamps and its smallest
  * segment size.
  */
-TEST(many)
+TEST(longest_frame_fits_smallest_segments)
 {
 	struct inet_frame whole = {
 	    .flags = ACK, .options = 3, .payload = 65535 - 20 - 32};
@@ -296,7 +296,7 @@ TEST(many)
 	ATF_CHECK_EQ(1819, segment_count(&segments));
 }
 
-TEST(complete)
+TEST(partial_checksums_are_completed)
 {
 	struct virtio_net_hdr header = {0};
 	uint64_t sum;
@@ -353,7 +353,7 @@ TEST(checksum_carries)
 	}
 }
 
-TEST(checksum)
+TEST(checksum_is_right_at_any_alignment)
 {
 	static uint8_t data[300 + 64], copy[300 + 64];
 	uint16_t word;

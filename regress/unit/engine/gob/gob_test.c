@@ -74,7 +74,7 @@ check_primitive(struct gob_decoder *dec, const struct gob_schema *schema,
  * A decoded value is encoded to the same bytes again. The decoder refuses to
  * decode floats, which no message contains.
  */
-TEST(primitives)
+TEST(primitives_encode_to_same_bytes)
 {
 	json_t *file = vectors_load("gob.json"), *cases, *c;
 	struct gob_decoder dec;
@@ -219,7 +219,7 @@ check_record(const json_t *want, const struct topology_record *got)
  * Streams that a decoder must accept, and others that it must refuse
  * (docs/protocol-weave.md 5.5).
  */
-TEST(tolerance)
+TEST(decoder_accepts_what_go_accepts)
 {
 	json_t *file = vectors_load("gob.json"), *c;
 	struct topology_record *records;
@@ -330,7 +330,7 @@ check_refused(const char *hex, const char *error)
 	free(stream);
 }
 
-TEST(refusals)
+TEST(malformed_streams_are_refused)
 {
 	check_refused("04ff820000", "undefined type");
 	check_refused("0eff81040102ff8200010c010c00000eff81040102ff8200"
@@ -432,7 +432,7 @@ TEST(many_values)
 }
 
 /* A type that contains itself is followed only to a limited depth. */
-TEST(depth)
+TEST(recursive_type_has_limited_depth)
 {
 	/*
 	 * Type 65 is a struct of A (type 66) and B. Type 66 is a slice whose

@@ -57,13 +57,13 @@ pass_around(const char *text, unsigned size)
 	}
 }
 
-TEST(range)
+TEST(last_free_address_reaches_any_host)
 {
 	pass_around("10.32.0.0/24", 254);
 }
 
 /* Hosts with many free addresses outside the subnet deny the request first. */
-TEST(subnet)
+TEST(last_address_of_subnet_is_found)
 {
 	pass_around("10.32.0.64/26", 62);
 }

@@ -174,13 +174,13 @@ run(uint64_t seed, bool ring)
 	ipams_free(&net);
 }
 
-TEST(election)
+TEST(election_recovers_from_lying_peer)
 {
 	for (uint64_t seed = 1; seed <= SEEDS; seed++)
 		run(seed, false);
 }
 
-TEST(ring)
+TEST(ring_recovers_from_lying_peer)
 {
 	for (uint64_t seed = 1; seed <= SEEDS; seed++)
 		run(seed, true);

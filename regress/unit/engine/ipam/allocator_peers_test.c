@@ -29,7 +29,7 @@ start(size_t n)
 	ipams_start_all(&net);
 }
 
-TEST(rmpeer)
+TEST(rmpeer_takes_only_dead_peers)
 {
 	const struct ipam_answer *answer;
 
@@ -52,7 +52,7 @@ TEST(rmpeer)
 	ipams_free(&net);
 }
 
-TEST(reset)
+TEST(reset_gives_ranges_away)
 {
 	start(2);
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
@@ -81,7 +81,7 @@ TEST(reset)
  * A node passes on a broadcast, together with its own state, only after it has
  * saved what it learnt.
  */
-TEST(relay)
+TEST(broadcast_is_saved_before_relayed)
 {
 	const uint8_t *data;
 	size_t len;
@@ -145,7 +145,7 @@ TEST(route_comes_late)
 	ipams_free(&net);
 }
 
-TEST(nonsense)
+TEST(malformed_messages_are_counted)
 {
 	start(1);
 	ipam_receive(net.nodes[0].ipam, PEERNAME_UNKNOWN,

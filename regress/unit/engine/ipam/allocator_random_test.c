@@ -287,7 +287,7 @@ TEST_WITH(long_lives, "timeout", "300")
  * Errors are most likely while the ring is created, so run many short
  * simulations.
  */
-TEST_WITH(beginnings, "timeout", "300")
+TEST_WITH(ring_creation_assigns_no_duplicate, "timeout", "300")
 {
 	for (uint64_t seed = 2; seed < 52; seed++)
 		play(seed, 1000);

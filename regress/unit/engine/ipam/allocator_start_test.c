@@ -66,7 +66,7 @@ TEST(versions_stay)
 	ipams_free(&net);
 }
 
-TEST(alone)
+TEST(lone_host_waits_only_if_it_had_peers)
 {
 	uint64_t begun;
 

@@ -27,7 +27,7 @@ start(size_t n)
 	ipams_start_all(&net);
 }
 
-TEST(alone)
+TEST(single_host_allocates_and_releases)
 {
 	start(1);
 	ATF_CHECK_EQ(CTL_IPAM_IDLE, ipams_status(&net, 0).state);
@@ -65,7 +65,7 @@ allocate_by_hand(const char *id)
  * have no port on the bridge. It keeps addresses that were allocated recently
  * or by hand, and those that belong to a port on the bridge.
  */
-TEST(reclaim)
+TEST(only_dead_containers_are_reclaimed)
 {
 	struct ipam_node *node = &net.nodes[0];
 
@@ -114,7 +114,7 @@ TEST(reclaim)
 	ipams_free(&net);
 }
 
-TEST(consensus)
+TEST(three_hosts_agree_on_ring)
 {
 	start(3);
 	ATF_CHECK_EQ(A(1), ipams_allocate(&net, 0, "x"));
@@ -134,7 +134,7 @@ TEST(consensus)
 }
 
 /* Of three nodes, one alone is no quorum, but two are. */
-TEST(quorum)
+TEST(ring_needs_a_quorum)
 {
 	ipams_init(&net, 3, 1);
 	ipams_start(&net, 0);
@@ -171,7 +171,7 @@ write_pending(void *arg, uint32_t type, const void *data, size_t len)
 	strlcat(arg, text, 128);
 }
 
-TEST(pending)
+TEST(pending_requests_are_shown)
 {
 	char text[128] = "";
 	struct ipam *ipam;
@@ -207,7 +207,7 @@ TEST(guessed_quorum)
 	ipams_free(&net);
 }
 
-TEST(seeds)
+TEST(seeded_hosts_need_no_contact)
 {
 	ipams_init(&net, 2, 1);
 	for (size_t i = 0; i < 2; i++) {
@@ -231,7 +231,7 @@ TEST(seeds)
  * An observer is a node that never creates the ring. If it needs an address,
  * the other nodes create the ring, and divide all addresses among themselves.
  */
-TEST(observer)
+TEST(observer_never_creates_ring)
 {
 	ipams_init(&net, 3, 1);
 	net.nodes[2].conf.init = IPAM_INIT_OBSERVER;
@@ -255,7 +255,7 @@ TEST(observer)
  * One node can allocate all 254 addresses, including those that other nodes
  * owned, but no more.
  */
-TEST(donation)
+TEST(one_host_can_use_whole_range)
 {
 	bool seen[256] = {false};
 	char id[16];
@@ -463,7 +463,7 @@ TEST(two_claims)
 	ipams_free(&net);
 }
 
-TEST(restart)
+TEST(allocations_survive_restart)
 {
 	uint32_t x, y;
 
@@ -514,7 +514,7 @@ TEST(restart_in_election)
 	ipams_free(&net);
 }
 
-TEST(damaged)
+TEST(any_damaged_byte_is_detected)
 {
 	start(1);
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
@@ -557,7 +557,7 @@ TEST(of_another)
 	ipams_free(&net);
 }
 
-TEST(claims)
+TEST(claims_respect_owners)
 {
 	start(2);
 	/*
@@ -585,7 +585,7 @@ TEST(claims)
 	ipams_free(&net);
 }
 
-TEST(cancelled)
+TEST(cancelled_request_frees_address)
 {
 	struct subnet none = {0};
 

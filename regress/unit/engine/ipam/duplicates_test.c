@@ -17,7 +17,7 @@ warnings(size_t i)
 }
 
 /* No pod sends anything, so only the ring makes the address suspect. */
-TEST(silent)
+TEST(silent_duplicate_is_found_by_ring)
 {
 	ipams_start_seeded(&net, 3);
 	ipams_plug(&net, 1, "port:lxc", ipams_pod(&net, 0, "weave/eth0/a"));
@@ -33,7 +33,7 @@ TEST(silent)
  * The reserved address of a virtual router moves to and fro. For a moment both
  * hosts have it.
  */
-TEST(moves)
+TEST(moving_virtual_address_is_no_duplicate)
 {
 	ipams_start_seeded(&net, 2);
 	ATF_REQUIRE(ipams_claim(&net, 0, "router", A(9)));

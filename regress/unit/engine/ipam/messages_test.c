@@ -76,7 +76,7 @@ round_trip(const struct ipam_state *state, struct ipam_state *again)
 	return error;
 }
 
-TEST(states)
+TEST(states_match_vectors)
 {
 	json_t *root = vectors_load("ipam_wire.json"), *item;
 	struct ipam_state state, again;
@@ -176,7 +176,7 @@ expect_tcp_message(const json_t *item, const uint8_t *body, size_t body_len)
 	free(message);
 }
 
-TEST(unicasts)
+TEST(unicasts_match_vectors)
 {
 	json_t *root = vectors_load("ipam_wire.json"), *item;
 	struct ipam_unicast unicast, again;
@@ -207,7 +207,7 @@ TEST(unicasts)
 }
 
 /* A truncated message is an error and leaves nothing to free. */
-TEST(truncated)
+TEST(truncated_message_is_refused)
 {
 	json_t *root = vectors_load("ipam_wire.json"), *item;
 	struct ipam_unicast unicast;
@@ -275,7 +275,7 @@ TEST(range_widths)
 }
 
 /* The longest allowed list is accepted, and one element more is refused. */
-TEST(limits)
+TEST(overlong_lists_are_refused)
 {
 	struct ipam_nickname *nicknames;
 	struct ring_entry *entries;

@@ -75,7 +75,7 @@ step(struct paxos *paxos, const char *text)
 	ATF_CHECK_EQ(1, paxos_propose(&paxos[from - 1]));
 }
 
-TEST(run)
+TEST(election_matches_vectors)
 {
 	json_t *root = vectors_load("ipam_paxos.json"), *item;
 	json_t *uids = vectors_get(root, "node_uids");
@@ -100,7 +100,7 @@ TEST(run)
 	json_decref(root);
 }
 
-TEST(quorum)
+TEST(quorum_is_a_majority)
 {
 	static const size_t expected[] = {1, 1, 2, 2, 3, 3};
 
@@ -112,7 +112,7 @@ TEST(quorum)
  * With a quorum of one, a node's own proposal is accepted at once. A quorum of
  * 0 means that the quorum is unknown, so there is no agreement.
  */
-TEST(alone)
+TEST(quorum_of_one_decides_alone)
 {
 	const struct paxos_claims *agreed;
 	struct paxos paxos;
@@ -185,7 +185,7 @@ TEST(same_name_twice)
  * A node corrects claims that others forged in its name. After a few messages,
  * the nodes must agree and send no more corrections.
  */
-TEST(forged)
+TEST(forged_claims_are_corrected)
 {
 	struct paxos_table table = {0};
 	struct paxos_claims *claims;
@@ -214,7 +214,7 @@ TEST(forged)
 	nodes_free(paxos);
 }
 
-TEST(hostile)
+TEST(full_table_is_refused)
 {
 	struct paxos_table table = {0};
 	struct paxos_claims *claims;

@@ -24,7 +24,7 @@ release_by_hand(const char *id)
 }
 
 /* A restored file gives the address of a running pod to one that is gone. */
-TEST(restored)
+TEST(running_pod_beats_restored_file)
 {
 	ipams_start_seeded(&net, 1);
 	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/old"));
@@ -39,7 +39,7 @@ TEST(restored)
 }
 
 /* A foreign port gets its addresses after it has joined the bridge. */
-TEST(foreign)
+TEST(late_addresses_of_foreign_port_are_found)
 {
 	ipams_start_seeded(&net, 2);
 	ipams_plug(&net, 0, "port:lxc", 0);
@@ -59,7 +59,7 @@ TEST(foreign)
 }
 
 /* A pod gives itself a further address, here one of another host's range. */
-TEST(further)
+TEST(extra_address_of_pod_is_reserved)
 {
 	ipams_start_seeded(&net, 2);
 	ipams_pod(&net, 0, "weave/eth0/a");
@@ -108,7 +108,7 @@ TEST(deleted_meanwhile)
 }
 
 /* weave-ipam serves containers that are not on the bridge. */
-TEST(unbridged)
+TEST(unbridged_containers_keep_addresses)
 {
 	ipams_start_seeded(&net, 1);
 	ipam_allocate(net.nodes[0].ipam, 1, IPAM_UNBRIDGED, "macvlan/eth0/a",

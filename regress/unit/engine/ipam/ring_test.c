@@ -104,7 +104,7 @@ two(struct ring *ring, uint64_t peer, uint32_t version)
 	add(ring, 0x8000, PEER2, version, 100);
 }
 
-TEST(divide)
+TEST(division_matches_vectors)
 {
 	json_t *list = section("claim_for_peers"), *item, *peers;
 	struct ip_range ranges[16];
@@ -180,7 +180,7 @@ expect_merge(const json_t *item)
 	space_free(&space);
 }
 
-TEST(merge)
+TEST(merge_matches_vectors)
 {
 	json_t *list = section("merge"), *item;
 	size_t i;
@@ -343,7 +343,7 @@ TEST(merge_limit)
 	ring_free(&theirs);
 }
 
-TEST(grant)
+TEST(grant_matches_vectors)
 {
 	json_t *list = section("grant"), *item;
 	struct ring ring;
@@ -408,7 +408,7 @@ TEST(grant_cuts_free)
 	ring_free(&ring);
 }
 
-TEST(transfer)
+TEST(transfer_matches_vectors)
 {
 	json_t *list = section("transfer"), *item;
 	struct ip_range ranges[16];

@@ -34,7 +34,7 @@ peer_up(size_t n, size_t split)
 }
 
 /* A single host joins the mesh's ring, whichever name is lower. */
-TEST(single)
+TEST(single_host_joins_larger_ring)
 {
 	for (size_t split = 1; split < 3; split++) {
 		size_t single = split == 1 ? 0 : 2;
@@ -70,7 +70,7 @@ TEST(smaller_stops)
 	ipams_free(&net);
 }
 
-TEST(equal)
+TEST(losing_half_warns_of_split_brain)
 {
 	peer_up(4, 2);
 	for (size_t i = 0; i < 4; i++)

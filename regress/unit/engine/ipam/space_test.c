@@ -63,7 +63,7 @@ own_one(struct space *space, uint32_t start, uint32_t end)
 	ATF_REQUIRE(space_set_owned(space, &(struct ip_range){start, end}, 1));
 }
 
-TEST(block)
+TEST(largest_block_matches_vectors)
 {
 	json_t *list = section("biggest_cidr_range"), *item;
 	struct ip_range got;
@@ -106,7 +106,7 @@ TEST(block_is_largest)
 		}
 }
 
-TEST(donate)
+TEST(donation_matches_vectors)
 {
 	json_t *list = section("donate"), *item;
 	struct ip_range wanted, given, expected;
@@ -161,7 +161,7 @@ TEST(donate_half)
 	space_free(&space);
 }
 
-TEST(allocate)
+TEST(allocates_only_within_subnet)
 {
 	struct ip_range subnet = {101, 103};
 	struct space space;
@@ -193,7 +193,7 @@ TEST(allocate)
  * Released addresses are handed out last, the oldest first. Only the latest of
  * them are remembered.
  */
-TEST(released)
+TEST(released_addresses_are_reused_last)
 {
 	static const uint32_t order[] = {103, 101, 100, 102};
 	const struct ip_range few = {100, 104}, all = {100, 1000};
@@ -270,7 +270,7 @@ expect_model(const struct space *space, const bool *owned, const bool *free)
  * Makes the same random changes to a space and to plain arrays of addresses,
  * and requires that both give the same results.
  */
-TEST(model)
+TEST(space_agrees_with_model)
 {
 	bool owned[MODEL] = {false}, free[MODEL] = {false};
 	struct ip_range range, given;
@@ -323,7 +323,7 @@ TEST(model)
  * If every second address is claimed, each claim makes one more free range. At
  * SPACE_RANGES_MAX free ranges, the next claim fails.
  */
-TEST(limit)
+TEST(too_many_free_ranges_fail_claim)
 {
 	struct space space;
 	uint32_t used = 0;

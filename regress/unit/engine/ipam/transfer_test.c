@@ -48,7 +48,7 @@ TEST(full_disk)
 }
 
 /* The client goes away while the new ring is being written. */
-TEST(cancelled)
+TEST(transfer_survives_cancelled_client)
 {
 	ipams_start_seeded(&net, 2);
 	ipam_reset(net.nodes[0].ipam, 1, net.now);
@@ -83,7 +83,7 @@ TEST(silent_heir)
 }
 
 /* The heir is cut off after it has answered the first time. */
-TEST(unconfirmed)
+TEST(unconfirmed_transfer_is_reported)
 {
 	ipams_start_seeded(&net, 2);
 	ipam_reset(net.nodes[0].ipam, 1, net.now);
@@ -113,7 +113,7 @@ TEST(old_ring)
 }
 
 /* Three hosts run rmpeer at once, and each wants an address of the dead one. */
-TEST(playbook)
+TEST(concurrent_rmpeer_causes_no_duplicate)
 {
 	const struct subnet last = {A(192), 26};
 
@@ -144,7 +144,7 @@ TEST(playbook)
 }
 
 /* Hosts that did not hear each other agree before they assign anything. */
-TEST(tie)
+TEST(conflicting_takeovers_are_resolved_first)
 {
 	ipams_start_seeded(&net, 4);
 	ipams_kill(&net, 3);
@@ -160,7 +160,7 @@ TEST(tie)
 }
 
 /* A host was installed again, with its old nickname and a new name. */
-TEST(nickname)
+TEST(reused_nickname_selects_dead_peer)
 {
 	ipams_start_seeded(&net, 4);
 	ipam_set_nickname(net.nodes[1].ipam, "host3", net.now);
@@ -181,7 +181,7 @@ TEST(nickname)
 }
 
 /* A host returns after rmpeer, and a pod has the address of its bridge. */
-TEST(returns)
+TEST(removed_host_cannot_reuse_bridge_address)
 {
 	for (size_t pods = 0; pods < 2; pods++) {
 		ipams_start_seeded(&net, 2);

@@ -94,7 +94,7 @@ compare(const char *what, struct sim_cost small, struct sim_cost large)
  * many messages. There are twice as many topology records, which are twice as
  * long, so a host may send four times as many bytes.
  */
-TEST(costs)
+TEST(gossip_cost_grows_with_mesh_size_only)
 {
 	struct costs small = measure(SMALL), large = measure(LARGE);
 
@@ -140,7 +140,7 @@ make_record(struct topology_record *record, uint64_t name)
 }
 
 /* What a host knows about 1,000 peers fits into its memory. */
-TEST(memory)
+TEST(thousand_peers_fit_in_memory)
 {
 	size_t before = memory_used(), used;
 	struct topology *topo = topology_new(PEERS + 1, "", 1, lowest, NULL);
@@ -166,7 +166,7 @@ TEST(memory)
 }
 
 /* A member invents more connections than a host keeps, in several messages. */
-TEST(limit)
+TEST(invented_connections_are_bounded)
 {
 	const uint64_t most = TOPOLOGY_EDGES_MAX / TOPOLOGY_CONNS_MAX;
 	struct topology *topo = topology_new(2 * most, "", 1, lowest, NULL);

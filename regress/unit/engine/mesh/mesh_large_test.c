@@ -85,7 +85,7 @@ check_degrees(uint32_t limit)
  * Hosts do not dial each other at the same time, and not all dial a newcomer at
  * once, so that nearly all key exchanges lead to a connection.
  */
-TEST(full)
+TEST(few_key_exchanges_are_wasted)
 {
 	const size_t hosts = 30;
 	uint64_t before;
@@ -107,7 +107,7 @@ TEST(full)
  * On busy machines, key exchanges take long. Hosts must not dial each other
  * meanwhile, because that would make the machines even busier.
  */
-TEST(busy)
+TEST(slow_exchanges_cause_no_dial_storm)
 {
 	const size_t hosts = 30;
 
@@ -121,7 +121,7 @@ TEST(busy)
  * Three hosts need almost no time to form a mesh, because in such a small mesh
  * no host waits for a random time before it dials.
  */
-TEST(small)
+TEST(small_mesh_forms_without_delay)
 {
 	log_set_level(LOGLEVEL_ERROR);
 	sim_init(&sim, 3, 1);
@@ -159,7 +159,7 @@ scanned_at(const struct sim_host *host)
  * If there are more hosts than connection-limit allows, they still reach each
  * other over few hops. Once the mesh has formed, they make no more connections.
  */
-TEST(crowded)
+TEST(mesh_over_limit_is_stable_and_shallow)
 {
 	uint64_t before;
 
@@ -183,7 +183,7 @@ TEST(crowded)
  * again. More must follow, so that the first one does not carry all traffic
  * between the halves.
  */
-TEST(divided)
+TEST(healed_halves_get_several_links)
 {
 	size_t links = 0;
 

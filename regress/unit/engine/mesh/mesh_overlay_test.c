@@ -28,7 +28,7 @@ begin(void)
 }
 
 /* Nothing else would show soon that the connection has died. */
-TEST(probes)
+TEST(tcp_fallback_probes_connection)
 {
 	struct connection *conn = begin();
 	struct mesh *mesh = net.nodes[0].mesh;

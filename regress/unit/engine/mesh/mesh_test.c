@@ -46,7 +46,7 @@ TEST(stays_up_for_an_hour)
  * An idle node wakes only for its heartbeats. Other periodic work is done at
  * the same moments.
  */
-TEST(sleeps)
+TEST(idle_host_wakes_only_for_heartbeats)
 {
 	uint64_t end, next;
 	unsigned wakes = 0;

@@ -61,7 +61,7 @@ check_back(void)
 	}
 }
 
-TEST(returns)
+TEST(graceful_restart_changes_no_topology)
 {
 	stop_last(true, true);
 	ATF_CHECK_EQ(name, mesh_next_hop(first, name));
@@ -98,7 +98,7 @@ TEST(stays_away)
 	sim_free(&sim);
 }
 
-TEST(crashes)
+TEST(crashed_peer_is_not_awaited)
 {
 	stop_last(true, false);
 	ATF_CHECK(!mesh_awaits(first, name));
@@ -107,7 +107,7 @@ TEST(crashes)
 }
 
 /* Only its names are kept. */
-TEST(relay)
+TEST(stopping_relay_leaves_routes_immediately)
 {
 	stop_last(false, true);
 	ATF_CHECK(mesh_awaits(first, name));
@@ -116,7 +116,7 @@ TEST(relay)
 	sim_free(&sim);
 }
 
-TEST(evicted)
+TEST(evicted_peer_is_not_awaited)
 {
 	stop_last(true, true);
 	mesh_handle_parent(first, IMSG_EVICTED,

@@ -92,7 +92,7 @@ expect_gossip(const json_t *item, const struct gossip *got)
 	}
 }
 
-TEST(messages)
+TEST(messages_match_vectors)
 {
 	json_t *root = vectors_load("dns_gossip.json"), *item;
 	struct gossip gossip, again;

@@ -67,7 +67,7 @@ receive(struct names *names, const struct name_entry *entry, int64_t timestamp)
 	return verdict;
 }
 
-TEST(merge)
+TEST(newer_version_wins)
 {
 	static const struct {
 		int64_t version, tombstone;
@@ -91,7 +91,7 @@ TEST(merge)
 	names_free(names);
 }
 
-TEST(corrections)
+TEST(false_own_entries_are_corrected)
 {
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, SELF, 7, 5};
@@ -148,7 +148,7 @@ TEST(unknown_host)
 	names_free(names);
 }
 
-TEST(limits)
+TEST(table_is_bounded)
 {
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, OTHER};
@@ -172,7 +172,7 @@ TEST(limits)
 }
 
 /* The mark of a container's own name survives a correction of the version. */
-TEST(primary)
+TEST(primary_mark_survives_correction)
 {
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, SELF, 7};

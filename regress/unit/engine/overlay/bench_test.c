@@ -150,7 +150,7 @@ path_measure(struct path *path, uint32_t seconds, uint32_t mbits)
 	return row;
 }
 
-TEST(codec)
+TEST(frames_encode_and_decode)
 {
 	const struct bench_frame frame = {
 	    BENCH_ECHO, true, 1, 2, 3, 4, UINT64_C(0x0102030405060708)};
@@ -184,7 +184,7 @@ TEST(codec)
 	ATF_CHECK(!bench_is_frame(bytes, sizeof(bytes)));
 }
 
-TEST(limits)
+TEST(invalid_parameters_are_refused)
 {
 	struct path *path = path_new(1000);
 
@@ -202,7 +202,7 @@ TEST(limits)
  * If the path can carry more than the given limit, the rate stays at that
  * limit, nothing is lost, and the round-trip times are right.
  */
-TEST(wide)
+TEST(rate_stays_at_limit_on_fast_path)
 {
 	struct path *path = path_new(1000);
 	struct ctl_bench_result row = path_measure(path, 2, 50);
@@ -222,7 +222,7 @@ TEST(wide)
  * On a slow path, lost frames show the sender how much the path can carry, and
  * the path is not overloaded for long.
  */
-TEST(narrow)
+TEST(loss_finds_capacity_of_slow_path)
 {
 	struct path *path = path_new(10); /* 111 Mbit/s */
 	struct ctl_bench_result row = path_measure(path, 5, 1000);
@@ -238,7 +238,7 @@ TEST(narrow)
  * If the peer does not answer, the measured throughput is 0, and the sender
  * slows down.
  */
-TEST(silent)
+TEST(silent_peer_measures_zero)
 {
 	struct path *path = path_new(0);
 	struct ctl_bench_result row = path_measure(path, 1, 1000);
@@ -251,7 +251,7 @@ TEST(silent)
 }
 
 /* A measurement puts no load on the path while other packets wait. */
-TEST(yields)
+TEST(bench_yields_to_other_traffic)
 {
 	struct path *path = path_new(1000);
 
@@ -261,7 +261,7 @@ TEST(yields)
 	path_free(path);
 }
 
-TEST(cancelled)
+TEST(cancelled_bench_has_no_result)
 {
 	struct path *path = path_new(1000);
 	struct ctl_bench_result row;

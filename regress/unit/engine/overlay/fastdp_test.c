@@ -49,7 +49,7 @@ lookup(const struct fast *fast, const uint8_t mac[6])
 	return -1;
 }
 
-TEST(table)
+TEST(entries_are_added_and_removed)
 {
 	struct fast *fast = table_new();
 	uint8_t mac[6] = {2, 0, 0, 0, 0, 1};
@@ -69,7 +69,7 @@ TEST(table)
  * If the table has no free slot for a MAC address, the address is not entered,
  * and the engine handles its frames.
  */
-TEST(full)
+TEST(full_table_leaves_frames_to_engine)
 {
 	struct fast *fast = table_new();
 	unsigned left_out = 0;
@@ -198,7 +198,7 @@ TEST(short_id_returns)
 	ATF_CHECK_EQ(7, lookup(host.fast, mac));
 }
 
-TEST(hops)
+TEST(next_hops_and_counters_are_kept)
 {
 	struct fasttable_counts counts = {.packets_sent = 1};
 	struct fast *fast = table_new();
@@ -253,7 +253,7 @@ copy_used(void *arg, const uint8_t *mac)
  * A MAC address stays in use even if only the kernel sees its frames: it does
  * not expire.
  */
-TEST(use)
+TEST(kernel_traffic_keeps_mac_alive)
 {
 	static const struct mactable_mirror mirror = {
 	    copy_put, copy_remove, copy_used};
@@ -299,7 +299,7 @@ TEST(use)
  * The fast path works only while the peer's heartbeats arrive, and only after
  * the peer has reported that ours arrive.
  */
-TEST(path)
+TEST(path_needs_heartbeats_both_ways)
 {
 	uint64_t now = 1000, due;
 	struct fastdp fastdp;
@@ -352,7 +352,7 @@ TEST(path)
 }
 
 /* Heartbeats of full size would cost an idle connection 25 MB a day. */
-TEST(rests)
+TEST(idle_path_sends_small_heartbeats)
 {
 	uint64_t now = 1000, due, bytes = 0;
 	struct fastdp path;

@@ -169,7 +169,7 @@ give(uint64_t first, const uint8_t bytes[60], uint64_t now)
 }
 
 /* Routers with one virtual MAC address hear each other, however often. */
-TEST(moves)
+TEST(shared_virtual_mac_keeps_forwarding)
 {
 	uint8_t bytes[60] = {1, 0, 0x5e, 0, 0, 18, 0, 0, 0x5e, 0, 1, 7, 8, 0};
 
@@ -187,7 +187,7 @@ TEST(moves)
 	ATF_CHECK_EQ(10, counted.local_mac_moves);
 }
 
-TEST(echo)
+TEST(looped_frame_is_no_mac_move)
 {
 	uint8_t bytes[60] = {1, 0, 0x5e, 0, 0, 18, 2, 0, 0, 0, 0, 2, 8, 0};
 
@@ -226,7 +226,7 @@ ask(uint64_t first, uint32_t sender, uint32_t target, uint64_t now)
 	return saw.sent;
 }
 
-TEST(arp)
+TEST(first_arp_request_goes_only_to_owner)
 {
 	ATF_CHECK_EQ(1, ask(OURS, 0x0a000101, 0x0a000201, 1000));
 	ATF_CHECK_EQ(OTHER, saw.last);
@@ -342,7 +342,7 @@ recv_arp(uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
 /*
  * Answers to our probes end here. Other ARP of peers is reported, and goes on.
  */
-TEST(probe)
+TEST(answers_to_probes_are_consumed)
 {
 	uint8_t bytes[60] = {0};
 

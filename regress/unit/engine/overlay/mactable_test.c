@@ -15,7 +15,7 @@ count_visit(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen)
 	(*(unsigned *)arg)++;
 }
 
-TEST(learn)
+TEST(learn_returns_previous_peer)
 {
 	struct mactable *table = mactable_new(8);
 
@@ -28,7 +28,7 @@ TEST(learn)
 	mactable_free(table);
 }
 
-TEST(age)
+TEST(entries_expire)
 {
 	struct mactable *table = mactable_new(8);
 	unsigned count = 0;
@@ -52,7 +52,7 @@ TEST(age)
 	mactable_free(table);
 }
 
-TEST(bounded)
+TEST(full_table_evicts_oldest)
 {
 	struct mactable *table = mactable_new(100);
 	uint8_t mac[6] = {2};
@@ -77,7 +77,7 @@ TEST(bounded)
  * The table distinguishes MAC addresses that have the same last byte, and
  * forgets a MAC when its entry is reused for another MAC.
  */
-TEST(alike)
+TEST(similar_macs_are_distinguished)
 {
 	struct mactable *table = mactable_new(2);
 	uint8_t macs[6][6] = {{0}};

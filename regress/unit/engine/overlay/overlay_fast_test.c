@@ -156,7 +156,7 @@ asks(struct overlay *overlay, const struct mesh_link *link)
 	return last_reported.started != started;
 }
 
-TEST(whom)
+TEST(esp_is_requested_only_where_needed)
 {
 	struct overlay *overlay = overlay_with_fast(false);
 	struct mesh_link link = link_to("fastdp sleeve");
@@ -179,7 +179,7 @@ TEST(whom)
 	overlay_free(overlay);
 }
 
-TEST(messages)
+TEST(esp_messages_pass_between_parents)
 {
 	struct overlay *overlay = overlay_with_fast(false);
 	struct mesh_link link = link_to("fastdp sleeve");
@@ -230,7 +230,7 @@ silence_of(const struct mesh_link *link)
 }
 
 /* A firewall may block ESP, but not the UDP port, or the other way round. */
-TEST(silence)
+TEST(blocked_esp_falls_back_to_sleeve)
 {
 	struct mesh_link link = link_to("fastdp sleeve");
 
@@ -288,7 +288,7 @@ overlay_on_fast_path(void)
  * on the fast path. They must leave this path at once, although the peer's
  * heartbeats still arrive.
  */
-TEST(refused)
+TEST(send_error_leaves_fast_path_immediately)
 {
 	struct overlay *overlay = overlay_on_fast_path();
 
@@ -341,7 +341,7 @@ TEST(lost_keys)
  * Both hosts dial at once. The connection that loses is never confirmed, and
  * must leave the IPsec policy of the other one alone.
  */
-TEST(loser)
+TEST(losing_connection_keeps_winners_policy)
 {
 	const struct mesh_link link = link_to("fastdp sleeve");
 	struct overlay *overlay = overlay_on_fast_path();

@@ -379,17 +379,20 @@ play(int who, bool line, bool other_key)
 	ATF_CHECK(arrived > ROUNDS / 10 && refused > ROUNDS / 10);
 }
 
-OVERLAY_TEST(neighbour, "the bad host is a neighbour of both others")
+OVERLAY_TEST(neighbour_may_use_only_own_range,
+    "the bad host is a neighbour of both others")
 {
 	play(2, false, false);
 }
 
-OVERLAY_TEST(relay, "the bad host relays between the others")
+OVERLAY_TEST(
+    relay_may_not_forge_sources, "the bad host relays between the others")
 {
 	play(2, true, false);
 }
 
-OVERLAY_TEST(distant, "an honest host relays for the bad one")
+OVERLAY_TEST(distant_host_may_use_only_own_range,
+    "an honest host relays for the bad one")
 {
 	play(1, true, false);
 }

@@ -42,7 +42,7 @@ run(struct lane *lane, unsigned seconds, uint64_t gap, size_t bytes)
 	}
 }
 
-TEST(requests)
+TEST(small_quick_packets_are_polled)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
@@ -53,7 +53,7 @@ TEST(requests)
 	ATF_CHECK(lane.polled <= BUSY_POLL_WAIT);
 }
 
-TEST(never)
+TEST(large_or_slow_packets_are_not_polled)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 

@@ -15,7 +15,7 @@ make(const char *ours, const char *theirs)
 	return sw;
 }
 
-TEST(lists)
+TEST(overlay_lists_are_validated)
 {
 	static const char *const good[] = {
 	    "sleeve", "fastdp sleeve", "sleeve fastdp", "  sleeve "};
@@ -38,7 +38,7 @@ TEST(lists)
  * An overlay's number in messages is its place in our own list of overlays,
  * whatever the order of the peer's list is.
  */
-TEST(both)
+TEST(overlay_index_follows_own_list)
 {
 	struct overlay_switch sw = make("fastdp sleeve", "sleeve fastdp");
 	struct overlay_message last_rx = {OVERLAY_FASTDP, 0, NULL, 0};
@@ -60,7 +60,7 @@ TEST(both)
 }
 
 /* The examples in docs/protocol-weave.md 3.2. */
-TEST(encode)
+TEST(encoding_matches_documentation)
 {
 	struct overlay_switch sw = make("sleeve", "fastdp sleeve");
 	struct overlay_message last_rx = {OVERLAY_SLEEVE, 1, NULL, 0};
@@ -85,7 +85,7 @@ TEST(encode)
 	ATF_CHECK(!switch_encode(&sw, &last_rx, &outer, payload, &len));
 }
 
-TEST(decode)
+TEST(unknown_overlay_index_is_refused)
 {
 	struct overlay_switch sw = make("sleeve", "sleeve");
 	struct overlay_message m;
@@ -103,7 +103,7 @@ TEST(decode)
 	ATF_CHECK(!switch_decode(&sw, 7, NULL, 0, &m));
 }
 
-TEST(compatibility)
+TEST(peer_without_list_gets_plain_tags)
 {
 	struct overlay_switch sw = make("fastdp sleeve", NULL);
 	struct overlay_message m = {

@@ -13,7 +13,7 @@
 
 static void expect_heartbeat(const json_t *);
 
-TEST(vni)
+TEST(vni_matches_vectors)
 {
 	json_t *root = vectors_load("short_ids_vni.json"), *item;
 	uint8_t header[VXLAN_HEADER_LEN], *expected;

@@ -20,7 +20,7 @@ loss_after(unsigned pings, unsigned each)
 }
 
 /* Otherwise a repaired relay would look lossy for minutes. */
-TEST(outage)
+TEST(loss_estimate_recovers_after_outage)
 {
 	ATF_CHECK_EQ(0, loss_after(100, 1));
 	loss_after(100, 0);

@@ -88,7 +88,7 @@ path_until(enum cause cause, uint64_t limit)
 	return false;
 }
 
-TEST(good)
+TEST(healthy_path_raises_nothing)
 {
 	path_start();
 	path_run(100000);
@@ -100,7 +100,7 @@ TEST(good)
 	ATF_CHECK_EQ(0, path.holes);
 }
 
-TEST(sent)
+TEST(outbound_loss_is_detected)
 {
 	path_start();
 	path_run(15000);
@@ -123,7 +123,7 @@ TEST(sent)
 	ATF_CHECK_EQ(0, path.holes);
 }
 
-TEST(received)
+TEST(inbound_loss_is_detected)
 {
 	path_start();
 	path_run(15000);
@@ -139,7 +139,7 @@ TEST(received)
  * A peer that stops sending frames owes us no packet before its next heartbeat.
  * Weave Net's routers send none, however much we send to them.
  */
-TEST(quiet)
+TEST(idle_peer_is_not_suspected)
 {
 	path_start();
 	path.busy = true;
@@ -152,7 +152,7 @@ TEST(quiet)
 	ATF_CHECK(!path.failed);
 }
 
-TEST(hole)
+TEST(mtu_black_hole_is_detected)
 {
 	path_start();
 	path_run(15000);
@@ -184,7 +184,7 @@ TEST(tcp_late)
 }
 
 /* A hanging peer is reported as quickly as an outage, but UDP is not blamed. */
-TEST(hangs)
+TEST(hung_peer_is_not_blamed_on_udp)
 {
 	path_start();
 	path.busy = path.talks = true;
@@ -214,7 +214,7 @@ TEST(hangs)
  * The peer is so busy that our tests wait in its socket for a long time, behind
  * other packets.
  */
-TEST(queue)
+TEST(delayed_probes_are_not_loss)
 {
 	path_start();
 	path.busy = true;
@@ -241,7 +241,7 @@ path_sent(uint64_t limit)
 	return false;
 }
 
-TEST(asked)
+TEST(requested_probe_gives_result)
 {
 	path_start();
 	path_run(15000);
@@ -288,7 +288,7 @@ TEST(no_news)
 }
 
 /* The peer's frames take another way, and its tests no longer arrive. */
-TEST(carried)
+TEST(fallback_frames_reveal_inbound_loss)
 {
 	path_start();
 	for (int i = 0; i < 16; i++) {

@@ -14,7 +14,7 @@
 #define HALF (UINT64_C(1) << REPLAY_HALF_BITS)
 #define PEERS 200
 
-TEST(vectors)
+TEST(window_matches_vectors)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	struct replay replay = {0};
@@ -79,7 +79,7 @@ TEST(late_ones)
  * Hundreds of peers with little traffic need little memory, also after their
  * keys have changed.
  */
-TEST(small)
+TEST(idle_windows_need_little_memory)
 {
 	static struct replay replay[PEERS];
 	uint64_t before = process_rss(getpid());

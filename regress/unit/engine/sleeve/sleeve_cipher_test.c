@@ -108,7 +108,7 @@ next_keys(void)
 	keys[1][0]++;
 }
 
-CIPHERS_TC(layout)
+CIPHERS_TC(packet_layout_is_as_documented)
 {
 	uint8_t nonce[32] = {aegis ? 0x56 : 0x55, 1, 1, 0, 0, 0, 0, 1};
 	uint8_t text[LEN], tag[CIPHER_TAG_LEN];
@@ -159,7 +159,7 @@ CIPHERS_TC(opens_once)
  * If any bit after the sender's name is changed, the packet is refused. The
  * unchanged packet is still accepted afterwards.
  */
-CIPHERS_TC(tampered)
+CIPHERS_TC(any_flipped_bit_is_refused)
 {
 	struct datagram in, changed;
 
@@ -227,7 +227,7 @@ CIPHERS_TC(make_before_break)
  * Each packet of a batch is judged by itself, although the batch mixes packets
  * with and without "don't fragment", two epochs, and garbage.
  */
-CIPHERS_TC(batches)
+CIPHERS_TC(mixed_batch_is_checked_per_packet)
 {
 	static const enum sleeve_opened wanted[] = {SLEEVE_OPENED,
 	    SLEEVE_OPENED, SLEEVE_OPENED, SLEEVE_BAD, SLEEVE_OPENED,
@@ -268,7 +268,7 @@ CIPHERS_TC(batches)
  * While a lane decrypts, another one accepts the same packet, or the keys
  * change twice, or so often that the epoch's seven bits are the same again.
  */
-CIPHERS_TC(meanwhile)
+CIPHERS_TC(concurrent_changes_cause_no_replay)
 {
 	static const int changes[] = {0, 2, 128};
 	struct sleeve_opening opening;
@@ -327,7 +327,7 @@ CIPHERS_TC(old_keys_go)
  * After new keys are installed, sleeve_cipher_confirmed() returns false until a
  * packet encrypted with them has arrived.
  */
-CIPHERS_TC(stable)
+CIPHERS_TC(key_is_confirmed_by_first_packet)
 {
 	struct datagram old, fresh;
 
@@ -437,7 +437,7 @@ CIPHERS_TC(used_up)
  * A packet whose number is up to 8192 below the newest one is accepted; a much
  * older packet is refused.
  */
-CIPHERS_TC(window)
+CIPHERS_TC(replay_window_is_8192_packets)
 {
 	struct datagram first, second, newest;
 

@@ -10,7 +10,8 @@
 #include "regress/lib/test.h"
 #include "weaved/engine/sleeve/sleeve.h"
 
-OVERLAY_TEST(replay, "nothing sent twice is delivered or moves the address")
+OVERLAY_TEST(replayed_packets_are_dropped_and_counted,
+    "nothing sent twice is delivered or moves the address")
 {
 	struct sockaddr_in to = address(LOOPBACK + 2, PORT);
 	uint8_t frame[2000], got[2000];
@@ -117,7 +118,8 @@ OVERLAY_TEST(cleartext_trusted, "where it is trusted, only from there")
 	ATF_CHECK_EQ(0, counter(2, "overlay.address_changes"));
 }
 
-OVERLAY_TEST(hostile, "garbage on the socket and in control messages")
+OVERLAY_TEST(random_packets_are_harmless,
+    "garbage on the socket and in control messages")
 {
 	struct sockaddr_in to = address(LOOPBACK + 2, PORT);
 	uint8_t junk[2000], got[2000];

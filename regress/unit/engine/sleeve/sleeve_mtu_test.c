@@ -134,7 +134,8 @@ OVERLAY_TEST(hole_comes_and_goes, "found in seconds, its end in half a minute")
 	ATF_CHECK(run_until(above_hole, 35000));
 }
 
-OVERLAY_TEST(outage, "nor is an outage taken for a hole for long")
+OVERLAY_TEST(
+    mtu_recovers_after_outage, "nor is an outage taken for a hole for long")
 {
 	world_start();
 	proxy_start();

@@ -141,7 +141,8 @@ OVERLAY_TEST(lost_heartbeats, "other packets show that the peer is alive")
 	ATF_CHECK_EQ(CAUSE_NONE, world.nodes[2].failed);
 }
 
-OVERLAY_TEST(silence, "60 s without a heartbeat end the connection")
+OVERLAY_TEST(silent_path_fails_after_a_minute,
+    "60 s without a heartbeat end the connection")
 {
 	uint64_t due = 0;
 

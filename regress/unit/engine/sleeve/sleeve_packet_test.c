@@ -105,7 +105,7 @@ session_key(const json_t *root)
 	return key;
 }
 
-TEST(plain)
+TEST(plain_packets_match_vectors)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	bool whole;
@@ -155,7 +155,7 @@ TEST(plain_decode)
 	json_decref(root);
 }
 
-TEST(encrypted)
+TEST(encrypted_packets_match_vectors)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	uint8_t *key = session_key(root), *want;
@@ -252,7 +252,7 @@ TEST(receive_sequence)
 	json_decref(root);
 }
 
-TEST(overheads)
+TEST(overheads_match_vectors)
 {
 	json_t *root = vectors_load("sleeve.json");
 	json_t *o = vectors_get(root, "overheads");
@@ -269,7 +269,7 @@ TEST(overheads)
 }
 
 /* Buffers refuse data that would overflow them. */
-TEST(buffers)
+TEST(buffers_refuse_overflow)
 {
 	struct packet_pool *pool = packet_pool_new(1);
 	struct packet *packet = packet_get(pool);
@@ -294,7 +294,7 @@ TEST(buffers)
  * One send with UDP_SEGMENT takes datagrams of equal length, of which only the
  * last may be shorter.
  */
-TEST(runs)
+TEST(gso_send_has_equal_lengths)
 {
 	static const struct {
 		size_t lens[6];
@@ -340,7 +340,7 @@ TEST(runs)
  * Encrypting and decrypting many datagrams at once gives the same result as one
  * at a time.
  */
-TEST(batch)
+TEST(batch_equals_single_packets)
 {
 	struct sleeve_datagram datagrams[PACKET_DATAGRAMS] = {0};
 	struct packet *packet = packet_new();
@@ -386,7 +386,7 @@ TEST(batch)
  * is the same as if the frame had been copied, even if another frame follows in
  * the same datagram.
  */
-TEST(deferred)
+TEST(zero_copy_equals_copy)
 {
 	static const size_t written[] = {0, 66, 700};
 	uint8_t key[CIPHER_KEY_LEN] = {7},

@@ -319,7 +319,7 @@ require_unharmed(void)
 	    a->least_mtu, b->least_mtu);
 }
 
-TEST(dies)
+TEST(dead_path_is_detected_in_seconds)
 {
 	struct estimate path;
 
@@ -412,7 +412,7 @@ TEST(full_queue)
 }
 
 /* Nine in ten packets get lost, also of the answers to the peer. */
-TEST(overloaded)
+TEST(heavy_loss_is_not_a_dead_path)
 {
 	shape(10, 0, 0, 0);
 	begin();
@@ -437,7 +437,7 @@ TEST(overloaded)
 }
 
 /* Only here may the MTU fall, and it rises when the hole is gone. */
-TEST(hole)
+TEST(mtu_falls_only_in_black_hole)
 {
 	static const size_t holes[] = {1492, 1124, 600};
 
@@ -484,7 +484,7 @@ TEST(recent_figures)
  * A connection may take 10 MB a day, of which TCP needs 2. That also holds with
  * a rare small frame, on a narrow path, and while UDP fails.
  */
-TEST(idle)
+TEST(idle_path_stays_within_budget)
 {
 	a->hole = 1400;
 	begin();
@@ -510,7 +510,7 @@ TEST(idle)
 }
 
 /* Answers that are still on the old path say nothing about the new one. */
-TEST(moves)
+TEST(late_answers_do_not_count_for_new_path)
 {
 	begin();
 	b->delay = 900;
@@ -523,7 +523,7 @@ TEST(moves)
 }
 
 /* Without a key, only the connection's UID tells the peer from a stranger. */
-TEST(stranger)
+TEST(pings_need_connection_uid)
 {
 	const size_t len = KIND_AT + 20;
 	uint64_t before;

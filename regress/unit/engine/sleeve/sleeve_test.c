@@ -29,7 +29,8 @@ OVERLAY_TEST(establish_plain, "the same without a key, MTU 1438")
 	ATF_CHECK_EQ(0, describe(1, 2).encrypted);
 }
 
-OVERLAY_TEST(frames, "flooding, learning, unicast, sizes, no cleartext")
+OVERLAY_TEST(frames_of_all_sizes_arrive,
+    "flooding, learning, unicast, sizes, no cleartext")
 {
 	uint8_t frame[2000], got[2000];
 	size_t len;
@@ -113,7 +114,8 @@ OVERLAY_TEST(stack_fragments, "a trusted stack fragments what has no DF")
  * same port, because its kernel sets DF only on those that fit into one packet.
  * All of them must arrive in the order in which they were sent.
  */
-OVERLAY_TEST(order, "frames with and without DF do not overtake each other")
+OVERLAY_TEST(df_and_non_df_stay_in_order,
+    "frames with and without DF do not overtake each other")
 {
 	uint8_t frame[2000], got[2000];
 	size_t len;
@@ -132,7 +134,8 @@ OVERLAY_TEST(order, "frames with and without DF do not overtake each other")
 		    FRAME_ETHERNET + 100 + i, tap_get(2, got, sizeof(got)));
 }
 
-OVERLAY_TEST(aggregation, "frames of one turn share a datagram")
+OVERLAY_TEST(
+    small_frames_share_a_datagram, "frames of one turn share a datagram")
 {
 	uint8_t frame[2000], got[2000];
 	uint64_t before;
@@ -166,7 +169,8 @@ OVERLAY_TEST(aggregation, "frames of one turn share a datagram")
 		ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
 }
 
-OVERLAY_TEST(line, "a middle node relays unicast and floods")
+OVERLAY_TEST(
+    middle_host_relays_without_loops, "a middle node relays unicast and floods")
 {
 	uint8_t frame[2000], got[2000];
 	size_t len;

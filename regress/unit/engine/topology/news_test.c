@@ -345,7 +345,7 @@ TEST(long_answer)
  * connection of a peer has ended, a second one has become established, and a
  * third one is new.
  */
-TEST(documented)
+TEST(documented_example_merges)
 {
 	struct topology *node = node_new(NAME + 1, "peer", 5);
 	struct topology *other = node_new(0x98, "", 2);
@@ -380,7 +380,7 @@ TEST(documented)
 }
 
 /* Messages that end early or repeat a record are refused. */
-TEST(malformed)
+TEST(malformed_delta_is_refused)
 {
 	struct topology *node = node_new(NAME, "n", 1);
 	struct topology *other = node_new(0x98, "", 2);

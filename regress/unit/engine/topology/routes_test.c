@@ -48,7 +48,7 @@ check_broadcast(struct routes *routes, enum routes_graph graph, json_t *want)
 	}
 }
 
-TEST(vectors)
+TEST(routes_match_vectors)
 {
 	json_t *file = vectors_load("routes.json"), *mesh, *at;
 	struct topology *topo;
@@ -306,7 +306,7 @@ TEST(same_as_new)
 	}
 }
 
-TEST(unknown)
+TEST(unknown_peer_has_no_route)
 {
 	struct routes *routes = routes_new();
 	struct topology *topo = star(1);
@@ -331,7 +331,7 @@ all_but(void *arg, uint64_t neighbour)
 }
 
 /* A detour exists if a route remains without the two unusable connections. */
-TEST(detours)
+TEST(detour_avoids_unusable_connections)
 {
 	struct topology *nodes[NODES];
 	unsigned found = 0;

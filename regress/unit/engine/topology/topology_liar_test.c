@@ -316,7 +316,7 @@ run(void)
 	}
 }
 
-TEST(silent)
+TEST(topology_recovers_when_liar_stops)
 {
 	run();
 }

@@ -9,7 +9,7 @@
  * Several peers choose the same short id. After each change the peer with the
  * lowest name must own that id, and our own id must not change.
  */
-TEST(collisions)
+TEST(lowest_peer_id_owns_short_id)
 {
 	json_t *file = vectors_load("short_ids_vni.json"), *c, *steps;
 	struct topology *topo;
@@ -44,7 +44,7 @@ TEST(collisions)
 	json_decref(file);
 }
 
-TEST(displaced)
+TEST(displaced_host_picks_new_short_id)
 {
 	struct topology *topo;
 	uint32_t next = 7;
@@ -69,7 +69,7 @@ TEST(displaced)
  * If peers with lower names use all short ids, this node has none until one
  * becomes free.
  */
-TEST(exhausted)
+TEST(no_short_id_until_one_is_free)
 {
 	struct topology *topo;
 	uint64_t *removed;

@@ -45,7 +45,7 @@ copy_all(const struct topology *topo, struct topology *to)
 	free(names);
 }
 
-TEST(gossip)
+TEST(gossip_matches_vectors)
 {
 	json_t *file = vectors_load("topology_gossip.json");
 	json_t *c;
@@ -124,7 +124,7 @@ check_merge(const json_t *c)
 	free(data);
 }
 
-TEST(merge)
+TEST(merge_matches_vectors)
 {
 	json_t *file = vectors_load("topology_merge.json"), *c;
 	size_t i;
@@ -329,7 +329,7 @@ merge_peers(struct topology *topo, uint64_t count)
 }
 
 /* Even if the topology is full, a neighbour gets a place in it. */
-TEST(evicted)
+TEST(neighbour_fits_into_full_topology)
 {
 	const uint64_t neighbour = UINT64_C(0x0a0000000002);
 	struct topology *topo = lonely();
@@ -352,7 +352,7 @@ TEST(evicted)
  * Peers that no longer fit into the topology are left out. A message that is
  * too long is refused completely, with a reason.
  */
-TEST(caps)
+TEST(topology_is_bounded)
 {
 	struct topology *topo = lonely();
 	struct topology_update update;
@@ -571,7 +571,7 @@ notify(struct topology *topo, uint64_t version)
  * A message that brought nothing new need not be merged again, unless a peer
  * has been removed since: the message may bring that peer back.
  */
-TEST(stale)
+TEST(message_is_remerged_only_after_removal)
 {
 	struct topology *topo = lonely();
 	uint64_t *removed;
@@ -615,7 +615,7 @@ outdone(struct topology *topo, uint64_t uid, uint64_t version)
  * before, so that it continues above that. A peer that has not restarted need
  * not be told.
  */
-TEST(restarted)
+TEST(restarted_peer_learns_its_version)
 {
 	struct topology *topo = lonely();
 
@@ -640,7 +640,7 @@ TEST(restarted)
 }
 
 /* A topology that is too large for one message is sent in several. */
-TEST(large)
+TEST(large_topology_is_split)
 {
 	struct topology *topo = lonely(), *copy;
 	uint64_t name;
@@ -681,7 +681,7 @@ link_peer(struct topology *topo, uint64_t name, uint64_t a, uint64_t b)
  * to peer 1 or 4, frames go round the ring the other way. The only way to peer
  * 5 is the direct connection.
  */
-TEST(detours)
+TEST(only_redundant_connections_may_go)
 {
 	struct topology *topo = lonely();
 

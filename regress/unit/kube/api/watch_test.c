@@ -309,7 +309,7 @@ TEST(no_events)
 }
 
 /* Brackets without end are neither an event nor a list. */
-TEST(deep)
+TEST(deep_nesting_is_refused)
 {
 	static char text[1 << 20];
 
@@ -375,7 +375,7 @@ TEST(empty_list)
 }
 
 /* A node that occurs twice in a list, on one page or on two, is stored once. */
-TEST(doubles)
+TEST(duplicate_object_is_stored_once)
 {
 	begin();
 	answer(LIST("1", "next", ITEM("a") "," ITEM("a")));
@@ -389,7 +389,7 @@ TEST(doubles)
  * If the server answers 410 to a watch, or in the middle of a list, the list is
  * read again from the start.
  */
-TEST(gone)
+TEST(status_410_restarts_list)
 {
 	begin();
 	sync_one();
@@ -421,7 +421,7 @@ keep_line(void *arg, enum log_level level, const char *line)
  * of nodes is incomplete. Then no peer may be considered gone until a complete
  * list has been read.
  */
-TEST(incomplete)
+TEST(unstorable_node_makes_list_incomplete)
 {
 	char line[LOG_LINE_MAX] = "";
 
@@ -650,7 +650,7 @@ TEST(odd_objects)
  * An object whose needed fields are too large is named and removed, until it is
  * readable again. Sizes around the limit end the field at every kind of byte.
  */
-TEST(unreadable)
+TEST(oversized_object_is_named_and_removed)
 {
 	static const char head[] =
 	    "{\"type\":\"MODIFIED\",\"object\":{\"metadata\":{\"name\":\"a\","
@@ -687,7 +687,7 @@ TEST(unreadable)
  * While the server is away, the watcher says so and tries every few seconds.
  * When the server is back without its history, the list is read at once.
  */
-TEST(away)
+TEST(absent_server_is_reported_and_retried)
 {
 	begin();
 	sync_one();

@@ -202,7 +202,7 @@ TEST(silent_keepers)
 }
 
 /* A node comes back with its name, but with an empty disk. */
-TEST(reinstalled)
+TEST(reinstalled_nodes_flows_are_adopted)
 {
 	begin();
 	record(&members[1], 3);
@@ -214,7 +214,7 @@ TEST(reinstalled)
 }
 
 /* A keeper has its copies after a restart, or is given them again. */
-TEST(restart)
+TEST(replicas_survive_restart)
 {
 	struct member *replica_node = &members[0];
 	size_t len;
@@ -254,7 +254,7 @@ answers(const char *node, uint32_t size, size_t len)
 	return delivered < sent && ++delivered;
 }
 
-TEST(limits)
+TEST(invalid_parts_are_refused)
 {
 	begin();
 	ATF_CHECK(!answers("1", 10, 19));

@@ -155,7 +155,7 @@ put_owned(const char *owner, const char *labels, unsigned n)
 }
 
 /* A workload is its controller, whatever labels its pods have. */
-TEST(controllers)
+TEST(workload_is_its_controller)
 {
 	begin();
 	put_owned("ReplicaSet/shop-h1",
@@ -194,7 +194,7 @@ TEST(controllers)
 /*
  * A flow is judged for the pods that run now, not for those that have talked.
  */
-TEST(releases)
+TEST(flow_is_judged_for_current_pods)
 {
 	static const char second[] =
 	    FROM("{'podSelector': {'matchLabels': {'v': '2'}}}");
@@ -279,7 +279,7 @@ TEST(own_node)
 }
 
 /* The answer names what each policy selects, and counts the other objects. */
-TEST(selects)
+TEST(answer_names_selected_workloads)
 {
 	static const char job[] =
 	    POLICY("x", "{'podSelector': {'matchLabels': {'app': 'job'}}}");
@@ -306,7 +306,7 @@ TEST(selects)
 	end();
 }
 
-TEST(workloads)
+TEST(pods_of_workload_share_a_flow)
 {
 	begin();
 	put_pod("x", "web-2", "web", 3);
@@ -386,7 +386,7 @@ put_tiered(const char *tier, const char *action)
 }
 
 /* The file's policies are tried between the tiers of the cluster's. */
-TEST(tiers)
+TEST(dry_run_respects_tiers)
 {
 	begin();
 	remember(ADDR(1), ADDR(2), 80, true, NOW);
@@ -434,7 +434,7 @@ TEST(tried_tiers)
 	end();
 }
 
-TEST(deletion)
+TEST(dry_run_handles_deletions)
 {
 	static const char without_p[] = POLICY("x", "null, '$patch': 'delete'");
 	static const char without_all[] = TIERED("all", "'$patch': 'delete'");
@@ -485,7 +485,7 @@ TEST(many_addresses)
 }
 
 /* Clients from all over the internet, with any port, are never private ones. */
-TEST(internet)
+TEST(public_clients_are_never_private)
 {
 	uint32_t addr = 1;
 
@@ -550,7 +550,7 @@ TEST(refused_addresses)
 }
 
 /* A scan fills only the share of its own namespace, and has a name. */
-TEST(scan)
+TEST(scan_fills_only_own_namespace)
 {
 	char name[8];
 
@@ -615,7 +615,7 @@ TEST(too_large)
 	end();
 }
 
-TEST(file)
+TEST(saved_record_loads_unchanged)
 {
 	char *first, *second;
 	size_t len, other;

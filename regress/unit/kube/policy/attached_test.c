@@ -112,7 +112,7 @@ end(void)
 }
 
 /* A pod that is ending keeps its rules, but does not lend them to a new one. */
-TEST(leaving)
+TEST(ending_pod_does_not_lend_rules)
 {
 	begin();
 	put_pod("a", "free", 1, true);
@@ -246,7 +246,7 @@ TEST(namespace_deleted)
 }
 
 /* kube must not trust what netcfg says of a port. */
-TEST(invalid)
+TEST(invalid_port_reports_are_refused)
 {
 	struct policy_port ports[] = {{ADDR(1)},
 	    {KEY(1), .n = POLICY_ADDRESSES_MAX + 1}, {KEY(1), .n = 1},

@@ -13,7 +13,7 @@
 #include "regress/lib/test.h"
 #include "weaved/kube/api/json_filter.h"
 
-TEST(changes)
+TEST(changes_are_batched_and_serialized)
 {
 	size_t before;
 
@@ -55,7 +55,7 @@ TEST(changes)
  * While the rules leave out a policy, pod or namespace, the state is
  * CTL_NETPOL_INCOMPLETE.
  */
-TEST(incomplete)
+TEST(omitted_object_makes_state_incomplete)
 {
 	rig_begin();
 	rig_read_lists();
@@ -96,7 +96,7 @@ TEST(incomplete)
  * Each time the kernel refuses the policies, the kube process waits longer
  * before it sends all of them again.
  */
-TEST(refused)
+TEST(refused_policies_back_off)
 {
 	const struct ctl_pod pod = {
 	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
@@ -159,7 +159,7 @@ TEST(netcfg_restarts)
  * If the kube process has no right to read the policies, it tells the netcfg
  * process so only once, however often the API server refuses.
  */
-TEST(forbidden)
+TEST(forbidden_is_sent_once)
 {
 	const struct ctl_pod pod = {
 	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
@@ -247,7 +247,7 @@ TEST(pod_is_awaited)
  * If the API server tells nothing about one of the lists for some minutes, the
  * policies in force may be outdated. The state then says since when.
  */
-TEST(silent)
+TEST(silent_server_makes_state_outdated)
 {
 	uint64_t begun = (uint64_t)time(NULL);
 
@@ -330,7 +330,7 @@ TEST(no_room)
 }
 
 /* Policies are in force only while the kernel has confirmed the last change. */
-TEST(unconfirmed)
+TEST(in_force_needs_kernel_confirmation)
 {
 	rig_begin();
 	rig_read_lists();
@@ -365,7 +365,7 @@ unknown_pod(void)
 /*
  * A pod that the API server does not list is named, until it goes or is listed.
  */
-TEST(unlisted)
+TEST(unlisted_pod_is_named)
 {
 	struct ctl_pod pod = {0x0a200009, 0, "x", "static"};
 

@@ -18,7 +18,7 @@ asks_for_ours(void)
 }
 
 /* All pods are read from the first policy until after the last. */
-TEST(scope)
+TEST(all_pods_are_read_only_with_policies)
 {
 	static const char ours[] = LIST(POD("a", "10.32.0.1"));
 

@@ -109,7 +109,7 @@ decides(enum ctl_verdict verdict)
 	return said.end_verdicts[0].policy;
 }
 
-TEST(order)
+TEST(admin_precedes_namespace_and_baseline)
 {
 	begin();
 	put_policy("base", "Baseline", 0, ALL, RULE("Deny", ALL));
@@ -251,7 +251,7 @@ put_node(struct nodes *nodes, const char *labels)
 	ATF_REQUIRE(tiers_set_nodes(cluster, nodes));
 }
 
-TEST(nodes)
+TEST(node_selector_matches_all_node_addresses)
 {
 	struct nodes *nodes = nodes_new("here");
 
@@ -365,7 +365,7 @@ TEST(no_room)
  * An address of the range that no pod or node is known to have may be any
  * pod's.
  */
-TEST(strangers)
+TEST(unknown_address_may_be_any_pod)
 {
 	struct nodes *nodes = nodes_new("here");
 

@@ -339,7 +339,7 @@ TEST(any_order)
  * The host reports which pod has got or lost an address. It does so before the
  * API server knows.
  */
-TEST(placed)
+TEST(local_binding_precedes_api_server)
 {
 	static const char pending[] = "'phase': 'Pending'";
 	const uint32_t addr = 0x0a200009;
@@ -396,7 +396,7 @@ TEST(placed)
 }
 
 /* The answers to "weavectl policy explain". */
-TEST(explained)
+TEST(explain_names_deciding_policies)
 {
 	begin();
 	make_world();

@@ -46,7 +46,7 @@ chain(uint32_t number, bool egress, uint32_t peers, uint32_t servers)
  * A message is refused if it refers to an unknown set or chain, or would remove
  * one that is unknown or still in use.
  */
-TEST(references)
+TEST(dangling_references_are_refused)
 {
 	mirror = mirror_new();
 	ATF_CHECK_EQ(EINVAL, apply(POLICY_SET_GONE, 1, 0, 0));
@@ -76,7 +76,7 @@ TEST(references)
 	mirror_free(mirror);
 }
 
-TEST(members)
+TEST(invalid_members_are_refused)
 {
 	const struct policy_members two = {
 	    .set = 1, .n = 2, .members = {{7, 7}, {5, 5}}};
@@ -114,7 +114,7 @@ TEST(members)
  * The mirror refuses what exceeds its limits. After a member was removed, there
  * is room for another one.
  */
-TEST(limits)
+TEST(limits_are_enforced)
 {
 	struct policy_members full = {.set = 1, .n = POLICY_MEMBERS_MAX};
 
@@ -147,7 +147,7 @@ rules_valid(const struct policy_rules *message)
 }
 
 /* Only tiered chains have actions, and only tiered tables have such chains. */
-TEST(tiers)
+TEST(actions_need_tiered_chain)
 {
 	struct policy_rules message = {.chain = 1, .n = 1, .tiered = 2};
 	const struct policy_begin begin = {.tiered = 1};
@@ -184,7 +184,7 @@ chain_except(uint32_t peers, uint32_t except)
 }
 
 /* A rule can except only a set of addresses, and only from other peers. */
-TEST(except)
+TEST(except_needs_address_set)
 {
 	mirror = mirror_new();
 	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 1, POLICY_NETWORKS, 0));

@@ -176,7 +176,7 @@ bad_check(const char *path)
 	free(cause);
 }
 
-TEST(good)
+TEST(good_files_dump_as_expected)
 {
 	ATF_CHECK(each_file("regress/conf/good", good_check) > 0);
 }
@@ -257,7 +257,7 @@ TEST(fix_point)
 	ATF_CHECK(each_file("regress/conf/good", fix_point_check) > 0);
 }
 
-TEST(bad)
+TEST(bad_files_fail_as_expected)
 {
 	ATF_CHECK(each_file("regress/conf/bad", bad_check) > 0);
 }
@@ -309,7 +309,7 @@ TEST(released_defaults)
 	free(path);
 }
 
-TEST(defaults)
+TEST(defaults_are_as_released)
 {
 	struct conf_source source = {.file = "/dev/null"};
 	struct conf *conf = source_load(&source);
@@ -372,7 +372,7 @@ reload_expect(const char *running, const char *wanted, const char *key)
 	conf_free(b);
 }
 
-TEST(reload)
+TEST(fixed_keys_refuse_reload)
 {
 	reload_expect("mesh: a", "mesh: a", NULL);
 	reload_expect("mesh: a", "mesh: b", "mesh");
@@ -398,7 +398,7 @@ TEST(reload)
  * The example file contains every key, commented out. It is valid as it is, and
  * also with all keys enabled.
  */
-TEST(example)
+TEST(example_file_has_every_key)
 {
 	char *path = source_path("etc/weaved.conf.example");
 	char *text = file_read(path), *bare = calloc(1, strlen(text) + 1);

@@ -216,7 +216,7 @@ TEST(binds_everything)
 }
 
 /* The length prefix is LEB128: one byte up to 127, two up to 16383. */
-TEST(lengths)
+TEST(length_prefix_is_leb128)
 {
 	static uint8_t data[300], out[310];
 
@@ -236,7 +236,7 @@ TEST(lengths)
 }
 
 /* Checks that the constants in this file equal the published test vectors. */
-TEST(published)
+TEST(constants_equal_published_vectors)
 {
 	json_t *root = vectors_load_standard("cpace_ristretto255_sha512.json");
 	const json_t *set = vectors_get(root, "G_Coffee25519");

@@ -169,14 +169,14 @@ agree(bool version3)
 	expect_agreed();
 }
 
-TEST(version2)
+TEST(version_2_agrees_on_keys_once)
 {
 	agree(false);
 	carry(0);
 	ATF_CHECK_EQ_MSG(1, sides[1].nkeys[0], "took a message twice");
 }
 
-TEST(version3)
+TEST(version_3_refuses_replayed_message)
 {
 	struct imsg_esp_message old;
 
@@ -194,7 +194,7 @@ TEST(version3)
 }
 
 /* Both sides renew their keys, as after each re-authentication. */
-TEST(renewal)
+TEST(keys_are_renewed)
 {
 	uint32_t in[4], out[4];
 
@@ -258,7 +258,7 @@ TEST(taken_spi)
 }
 
 /* ESP does not start if the engine says something untrue about a session. */
-TEST(lies)
+TEST(false_session_starts_no_esp)
 {
 	set_up(true);
 	sides[0].session->addr.bytes[15]++;
@@ -283,7 +283,7 @@ TEST(lies)
  * If the engine asks to leave a connection unencrypted, this is done only if
  * the configuration trusts the peer's address.
  */
-TEST(trusted)
+TEST(cleartext_needs_trusted_subnet)
 {
 	struct imsg_esp_start message;
 

@@ -66,7 +66,7 @@ expect_derivation(const json_t *item)
 	free(nonce);
 }
 
-TEST(derivations)
+TEST(derivation_matches_vectors)
 {
 	json_t *root = vectors_load("fastdp_esp.json"), *item;
 	size_t i;
@@ -78,7 +78,7 @@ TEST(derivations)
 	json_decref(root);
 }
 
-TEST(parse)
+TEST(parser_matches_vectors)
 {
 	json_t *root = vectors_load("fastdp_esp.json"), *item;
 	struct esp_message message;

@@ -514,7 +514,7 @@ TEST(guesses_of_the_dialled)
  * An address may have two unfinished key exchanges at a time. A cancelled one
  * counts as failed.
  */
-TEST(unfinished)
+TEST(two_unfinished_exchanges_per_address)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint64_t now = 1000000;

@@ -199,7 +199,7 @@ exchange_tags(void)
 	memcpy(it.finish.frame, it.confirmation, KX3_CONFIRM_LEN);
 }
 
-TEST(handshake)
+TEST(handshake_leaves_no_secret)
 {
 	setup();
 	exchange_tags();
@@ -232,7 +232,7 @@ TEST(wrong_tags)
 	residue_check("the tag of who dialled", tag);
 }
 
-TEST(reauthentication)
+TEST(reauthentication_leaves_no_secret)
 {
 	struct session *session;
 

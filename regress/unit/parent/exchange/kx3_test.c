@@ -142,7 +142,7 @@ no_keys(const struct imsg_kx3_finished *finished)
 	    (const uint8_t *)&finished->keys, sizeof(finished->keys));
 }
 
-TEST(agree)
+TEST(both_sides_derive_fresh_equal_keys)
 {
 	struct run run, again;
 
@@ -172,7 +172,7 @@ TEST(agree)
 	teardown();
 }
 
-TEST(slots)
+TEST(either_password_slot_matches)
 {
 	struct run run;
 
@@ -210,7 +210,7 @@ TEST(slots)
  * The exchange fails if the two ends disagree on any byte of the messages
  * between them.
  */
-TEST(bound)
+TEST(keys_are_bound_to_transcript)
 {
 	for (int what = 0; what < 8; what++) {
 		struct run run;
@@ -259,7 +259,7 @@ TEST(other_mesh)
 	teardown();
 }
 
-TEST(malformed)
+TEST(malformed_hello_is_refused)
 {
 	struct run run;
 
@@ -363,7 +363,7 @@ TEST(bad_confirmations)
  * An address may guess wrong three times in a row. Then it must wait 5 s before
  * the next guess, and after each further one twice as long, up to 10 min.
  */
-TEST(penalties)
+TEST(wrong_guesses_back_off)
 {
 	struct imsg_kx3_start start = frames(false);
 	struct imsg_kx3_started started;
@@ -440,7 +440,7 @@ TEST(guesses_at_the_other)
  * Each address may have two unfinished key exchanges. The number for all
  * addresses together is limited, too.
  */
-TEST(unfinished)
+TEST(unfinished_exchanges_are_limited)
 {
 	struct imsg_kx3_start start = frames(false);
 	struct imsg_kx3_started started;
@@ -470,7 +470,7 @@ TEST(unfinished)
  * However many peers we dial, their key exchanges fill at most a quarter of the
  * table of key exchanges. The rest is reserved for peers that dial us.
  */
-TEST(table)
+TEST(dialling_uses_a_quarter_of_table)
 {
 	struct imsg_kx3_start start = frames(true);
 	struct imsg_kx3_started started;
@@ -644,14 +644,14 @@ by_hand(bool aegis, bool keys)
 	teardown();
 }
 
-TEST(formulas)
+TEST(keys_follow_specification)
 {
 	by_hand(false, false);
 	by_hand(true, false);
 	by_hand(true, true);
 }
 
-TEST(salt)
+TEST(salt_has_label_and_mesh_name)
 {
 	uint8_t out[32];
 

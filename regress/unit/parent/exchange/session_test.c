@@ -163,7 +163,7 @@ delivers(struct session *from, struct session *to, uint8_t kind)
 	return true;
 }
 
-TEST(begins)
+TEST(handshake_creates_matching_sessions)
 {
 	setup();
 	ATF_CHECK_EQ(NAME_B, at_a->peer);
@@ -188,7 +188,7 @@ TEST(begins)
 	teardown();
 }
 
-TEST(table)
+TEST(table_is_bounded)
 {
 	struct sessions *sessions;
 	struct session *session;
@@ -217,7 +217,7 @@ TEST(table)
  * If there are too many sessions, the key exchange fails and leaves no data
  * behind.
  */
-TEST(full)
+TEST(full_table_fails_exchange_cleanly)
 {
 	struct imsg_kx3_finished finished;
 	struct imsg_kx3_finish finish = {0};
@@ -250,7 +250,7 @@ TEST(full)
 	teardown();
 }
 
-TEST(messages)
+TEST(message_is_accepted_once_and_in_order)
 {
 	uint8_t first[SESSION_MESSAGE_LEN], second[SESSION_MESSAGE_LEN];
 	struct session_body body = a_body(1), got;
@@ -294,7 +294,7 @@ TEST(messages)
  * Builds a message by hand from the specification, then two with a wrong length
  * field.
  */
-TEST(wire)
+TEST(message_format_follows_specification)
 {
 	uint8_t text[SESSION_BODY_LEN] = {9}, nonce[24] = {0x50, 0};
 	uint8_t message[SESSION_MESSAGE_LEN] = {0};
@@ -333,7 +333,7 @@ TEST(wire)
 	teardown();
 }
 
-TEST(renewed)
+TEST(reauthentication_renews_keys)
 {
 	struct session_keys before;
 	struct reauth run, again;
@@ -381,7 +381,7 @@ TEST(renewed)
 }
 
 /* A single peer cannot use up the limit that all peers share. */
-TEST(greedy)
+TEST(one_peer_cannot_use_shared_limit)
 {
 	struct imsg_reauth_start start = {0};
 	struct imsg_reauth_started started;
@@ -444,7 +444,7 @@ TEST(renewed_under_messages)
  * reauthentication succeeds. Then node a uses a password that node b does not
  * know: the reauthentication fails, and the old keys stay.
  */
-TEST(passwords)
+TEST(reauthentication_needs_common_password)
 {
 	struct session_keys before;
 	struct reauth run;
@@ -499,7 +499,7 @@ TEST(bad_verdicts)
 	teardown();
 }
 
-TEST(refusals)
+TEST(invalid_reauthentication_is_refused)
 {
 	struct imsg_reauth_start start = {.session = 1};
 	struct imsg_reauth_finished finished;
@@ -562,7 +562,7 @@ TEST(refusals)
  * A reauthentication fails if the sessions of the two sides come from different
  * handshakes, or if one side's session names a wrong peer.
  */
-TEST(bound)
+TEST(reauthentication_is_bound_to_session)
 {
 	struct reauth run;
 
@@ -589,7 +589,7 @@ TEST(bound)
  * Wrong guesses of the password are limited during a session, too, not only in
  * a handshake.
  */
-TEST(charged)
+TEST(wrong_guesses_in_session_are_limited)
 {
 	struct imsg_reauth_start start = {.count = 1};
 	struct imsg_reauth_started started;

@@ -78,7 +78,7 @@ pass_grace(void)
 	event_base_loop(parent.base, EVLOOP_NONBLOCK);
 }
 
-TEST(forged)
+TEST(forged_eviction_is_ignored)
 {
 	struct session *leader, *thief;
 	struct session_body body;
@@ -118,7 +118,7 @@ TEST(forged)
 	ATF_CHECK(known_hosts_pinned_only() && pinned(2) && !pinned(3));
 }
 
-TEST(obeys)
+TEST(valid_eviction_is_applied_and_flooded)
 {
 	struct session *leader, *thief, *old, *late;
 	struct session_body body;
@@ -168,7 +168,7 @@ TEST(obeys)
 }
 
 /* The thief's lease, or his rotation, must not hold the eviction up. */
-TEST(lease)
+TEST(thiefs_lease_does_not_block_eviction)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 9};
 	const struct session_body stage = {
@@ -347,7 +347,7 @@ returns(void)
 	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
 }
 
-TEST(returns)
+TEST(absent_host_learns_eviction_on_return)
 {
 	returns();
 }
@@ -498,7 +498,7 @@ begins(struct ctl_evict *request)
 }
 
 /* Each of these keeps an eviction from marking anything. */
-TEST(refused)
+TEST(unsafe_eviction_marks_nothing)
 {
 	struct ctl_evict request = {
 	    .count = CTL_EVICT_MAX + 1, .names = {NAME(3)}};
@@ -534,7 +534,7 @@ TEST(refused)
 	ATF_CHECK(!is_evicted(4));
 }
 
-TEST(keyless)
+TEST(eviction_needs_host_key)
 {
 	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
 

@@ -19,7 +19,7 @@ time(time_t *out)
 	return now.tv_sec + clock_error;
 }
 
-TEST(pins)
+TEST(first_key_is_pinned)
 {
 	const struct session_body leave = {.kind = ROTATE_MESH_LEAVE};
 	struct session *other;
@@ -58,7 +58,7 @@ TEST(own_key)
 	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) != 0);
 }
 
-TEST(damaged)
+TEST(bad_lines_are_skipped)
 {
 	char text[1024], hex[2 * KX3_KEY_LEN + 1];
 	uint8_t key[KX3_KEY_LEN];
@@ -78,7 +78,7 @@ TEST(damaged)
 }
 
 /* Many new names push out no member, and with strict-keys no pin at all. */
-TEST(full)
+TEST(new_names_evict_no_member)
 {
 	setup();
 	join(2, 2);

@@ -16,7 +16,7 @@ misses(uint64_t name, uint16_t minutes)
 }
 
 /* Which hosts a rotation waits for, because a peer says that it misses them. */
-TEST(missing)
+TEST(peers_missing_hosts_are_awaited)
 {
 	struct session_body cut = misses(8, 1);
 	struct session *peer;

@@ -157,7 +157,7 @@ say_body(enum rotation_kind kind, const char *text, size_t len)
 	residue_run(say);
 }
 
-TEST(led)
+TEST(follower_leaves_no_password_in_memory)
 {
 	setup();
 	memset(body.rotation, 'r', sizeof(body.rotation));
@@ -209,7 +209,7 @@ notify(void (*handler)(void *, struct imsg *), const struct session *of)
 	handler(NULL, &imsg);
 }
 
-TEST(leads)
+TEST(leader_leaves_no_password_in_memory)
 {
 	setup();
 	notify(parent_handle_session_up, session);
@@ -229,7 +229,7 @@ TEST(leads)
  * A peer that has only a revoked password stays connected for ten minutes. In
  * that time it can neither set nor learn the next password.
  */
-TEST(revoked)
+TEST(revoked_peer_cannot_set_or_learn_password)
 {
 	setup();
 	session->keys.serial = GIVEN_UP;
@@ -264,7 +264,7 @@ TEST(revoked)
  * still authenticated with that password. Even then, the node must tell the
  * leader that it has finished, because the leader would otherwise wait forever.
  */
-TEST(finished)
+TEST(finish_is_reported_over_old_session)
 {
 	static const enum rotation_kind commands[] = {
 	    ROTATE_MESH_COMMIT, ROTATE_MESH_FINISH};
@@ -296,7 +296,7 @@ TEST(finished)
  * must not make this node forget a real neighbour. Otherwise, a rotation would
  * not reach that neighbour, and it would keep the old password.
  */
-TEST(crowd)
+TEST(invented_names_evict_no_neighbour)
 {
 	setup();
 	notify(parent_handle_session_up, session);
@@ -317,7 +317,7 @@ TEST(crowd)
  * The parent remembers the peers that it met before it restarted. A rotation of
  * the whole mesh waits for their answers, too.
  */
-TEST(remembered)
+TEST(peers_from_before_restart_are_awaited)
 {
 	struct state_member member = {
 	    .name = PEER + 1, .last_peer_time = time(NULL)};
@@ -340,7 +340,7 @@ TEST(remembered)
  * password that it generates itself, because nobody could find out that
  * password.
  */
-TEST(generated)
+TEST(unwritable_file_refuses_generate)
 {
 	static struct ctl_rotate message = {
 	    .action = CTL_ROTATE_RUN, .mesh = 1, .generate = 1};
@@ -398,7 +398,7 @@ TEST(led_by)
  * A member can send many invalid passwords. Each is saved to disk before it is
  * refused, so their rate is limited.
  */
-TEST(flood)
+TEST(invalid_passwords_are_rate_limited)
 {
 	uint64_t begun;
 

@@ -86,7 +86,7 @@ finds(struct prev_password_file *previous)
 	return true;
 }
 
-TEST_WITH(kept, "require.user", "root")
+TEST_WITH(saved_password_is_encrypted_and_private, "require.user", "root")
 {
 	const struct prev_password_entry none[PREV_PASSWORDS_MAX] = {{NULL, 0}};
 	struct prev_password_file *previous = setup(), *other;
@@ -160,7 +160,7 @@ choose(const char *present, uint64_t ends, const char *old, uint64_t old_ends,
 	return text;
 }
 
-TEST(chosen)
+TEST(previous_password_expires)
 {
 	ATF_REQUIRE(sodium_init() != -1);
 	/*

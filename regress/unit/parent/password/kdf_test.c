@@ -55,7 +55,7 @@ expect_text(const char *password, const char *salt, uint32_t rounds,
 	free(wanted);
 }
 
-TEST(rfc7914)
+TEST(matches_rfc_7914_vectors)
 {
 	expect_text("passwd", "salt", 1,
 	    "55ac046e56e3089fec1691c22544b605f94185216dde0465e68b9d57c20dacbc"
@@ -68,7 +68,7 @@ TEST(rfc7914)
 }
 
 /* The result does not depend on how the rounds are divided into slices. */
-TEST(slices)
+TEST(result_is_independent_of_slices)
 {
 	static const char hex[] =
 	    "c5e478d59288c841aa530db6845c4c8d962893a001ce4e11a4963873aa98134a";
@@ -79,7 +79,7 @@ TEST(slices)
 	expect_text("password", "salt", 4096, hex, UINT32_MAX);
 }
 
-TEST(limits)
+TEST(invalid_parameters_are_refused)
 {
 	const uint8_t byte = 1;
 	struct kdf_input input = {&byte, 1, &byte, 1, 1, KDF_LEN_MAX};
@@ -103,7 +103,7 @@ TEST(limits)
 	kdf_free(NULL);
 }
 
-TEST(wycheproof)
+TEST(matches_wycheproof_vectors)
 {
 	json_t *root =
 	    vectors_load_standard("wycheproof_pbkdf2_hmacsha256_test.json");

@@ -166,7 +166,7 @@ TEST_WITH(anything_else, "require.user", "root")
 }
 
 /* While the password is rotated, the file holds the keys of both passwords. */
-TEST_WITH(rotated, "require.user", "root")
+TEST_WITH(file_holds_both_keys_in_rotation, "require.user", "root")
 {
 	const struct keyfile_entry none[KEYFILE_BOXES] = {{NULL, NULL}};
 	struct keyfile *file = setup();
@@ -181,7 +181,7 @@ TEST_WITH(rotated, "require.user", "root")
 	ATF_CHECK(access(FILE_PATH, F_OK) == -1);
 }
 
-TEST_WITH(damaged, "require.user", "root")
+TEST_WITH(damaged_file_is_ignored, "require.user", "root")
 {
 	struct keyfile *file = setup();
 	uint8_t bytes[512];
@@ -205,7 +205,7 @@ TEST_WITH(damaged, "require.user", "root")
  * The key file is ignored if another user owns it or can read it, or if it is a
  * link.
  */
-TEST_WITH(foreign, "require.user", "root")
+TEST_WITH(unsafe_file_is_ignored, "require.user", "root")
 {
 	struct keyfile *file = setup();
 
@@ -231,7 +231,7 @@ TEST_WITH(foreign, "require.user", "root")
  * The key file must be on a file system in memory. If its directory is on a
  * disk, no key is stored.
  */
-TEST_WITH(disk, "require.user", "root")
+TEST_WITH(no_key_is_stored_on_disk, "require.user", "root")
 {
 	struct keyfile *file = setup();
 	struct keyfile_entry entry;

@@ -141,7 +141,7 @@ TEST(reload_automatic)
 	keyring_free(keyring);
 }
 
-TEST(grace)
+TEST(revoked_password_expires_after_grace)
 {
 	struct reason why;
 	struct ctl_rotation row;
@@ -267,7 +267,7 @@ TEST(moved_in_vain)
  * The daemon stops during a rotation, and the operator copies a third password
  * over the file. An evicted host may know both passwords of that rotation.
  */
-TEST(replaced)
+TEST(third_password_ends_rotation)
 {
 	struct keyring *keyring;
 

@@ -5,7 +5,7 @@
 static void set_read_only(const char *, bool);
 static void mount_read_only(const char *);
 
-TEST(steps)
+TEST(each_step_survives_restart)
 {
 	struct keyring *keyring;
 
@@ -39,7 +39,7 @@ TEST(steps)
 }
 
 /* A newline at the end of a password is not lost. */
-TEST(newline)
+TEST(trailing_newline_is_kept)
 {
 	struct keyring *keyring;
 
@@ -205,7 +205,7 @@ crash_check(enum crash_step step, bool forward)
 	keyring_free(keyring);
 }
 
-TEST(crashes)
+TEST(crash_at_any_point_loses_no_password)
 {
 	unsigned at, total = 0;
 
@@ -230,7 +230,7 @@ TEST(crashes)
 }
 
 /* An incomplete write affects only the temporary file, which nobody reads. */
-TEST(torn)
+TEST(torn_write_is_harmless)
 {
 	struct keyring *keyring;
 
@@ -243,7 +243,7 @@ TEST(torn)
 }
 
 /* If the files match no step of a rotation, only the password file is used. */
-TEST(nonsense)
+TEST(inconsistent_files_are_ignored)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -273,7 +273,7 @@ TEST(nonsense)
  * Two daemons share a password file. The operator does the same steps on both,
  * one after the other.
  */
-TEST(shared)
+TEST(two_daemons_share_a_file)
 {
 	struct reason why;
 	struct keyring *a, *b;
@@ -310,7 +310,7 @@ TEST(shared)
  * Other users can lock the directory but not the password file. So the daemon
  * respects only a lock on the file.
  */
-TEST(locked)
+TEST(only_file_lock_counts)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -369,7 +369,7 @@ TEST(at_once)
 	ATF_CHECK_EQ(0, status);
 }
 
-TEST(held)
+TEST(symlinked_file_rotates_in_memory)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -586,7 +586,7 @@ TEST_WITH(read_only_at_times, "require.user", "root")
 	keyring_free(keyring);
 }
 
-TEST_WITH(mounted, "require.user", "root")
+TEST_WITH(read_only_file_rotates_in_memory, "require.user", "root")
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -622,7 +622,7 @@ set_immutable(const char *name, bool immutable)
  * The password file has the attribute immutable (chattr +i). A rotation still
  * works, and the new password is held only in memory.
  */
-TEST_WITH(immutable, "require.user", "root")
+TEST_WITH(immutable_file_rotates_in_memory, "require.user", "root")
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -640,7 +640,7 @@ TEST_WITH(immutable, "require.user", "root")
 	keyring_free(keyring);
 }
 
-TEST(credential)
+TEST(credential_cannot_be_finished)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -655,7 +655,7 @@ TEST(credential)
 	keyring_free(keyring);
 }
 
-TEST(environment)
+TEST(environment_password_cannot_rotate)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -691,7 +691,7 @@ TEST(foreign_temporary)
 	keyring_free(keyring);
 }
 
-TEST(describe)
+TEST(description_follows_steps)
 {
 	struct ctl_rotation row;
 	struct keyring *keyring;

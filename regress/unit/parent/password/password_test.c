@@ -56,7 +56,7 @@ check_file(const void *bytes, size_t len, mode_t mode, const char *expected)
 	free(path);
 }
 
-TEST_WITH(files, "require.user", "root")
+TEST_WITH(unsafe_or_invalid_files_are_refused, "require.user", "root")
 {
 	static char longest[PASSWORD_MAX + 2];
 
@@ -91,7 +91,7 @@ TEST(not_a_file)
 }
 
 /* Only one newline at the end of the file is removed. */
-TEST(newlines)
+TEST(only_one_newline_is_removed)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX];
 	char *path = make_file("password", "a b\n\n", 5, 0600);
@@ -108,7 +108,7 @@ TEST(newlines)
  * The sources in order of precedence: -o, environment, systemd credential,
  * configuration.
  */
-TEST(order)
+TEST(sources_have_documented_precedence)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX], *value;
 	struct password *password;
@@ -222,7 +222,7 @@ TEST(empty_environment_is_unset)
 	free(path);
 }
 
-TEST(strength)
+TEST(weak_passwords_are_recognized)
 {
 	static const struct {
 		const char *text;

@@ -89,7 +89,7 @@ meddle(uint64_t seed)
 	teardown();
 }
 
-TEST(meddled)
+TEST(manual_steps_never_split_mesh)
 {
 	for (uint64_t seed = 1; seed <= SEEDS; seed++)
 		meddle(seed);
@@ -122,7 +122,7 @@ chaos(uint64_t seed)
 	teardown();
 }
 
-TEST_WITH(random, "timeout", "600")
+TEST_WITH(random_faults_never_split_mesh, "timeout", "600")
 {
 	const char *seeds = getenv("SEEDS");
 	uint64_t count = seeds == NULL ? SEEDS : strtoull(seeds, NULL, 10);

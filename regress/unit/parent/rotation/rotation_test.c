@@ -55,7 +55,7 @@ TEST(step_by_step)
  * If a node is missing, the leader waits for a minute and then names the
  * missing node. With force it goes on without that node.
  */
-TEST(missing)
+TEST(missing_host_is_awaited_then_named)
 {
 	uint64_t begun;
 
@@ -107,7 +107,7 @@ run_forced(void)
 	}
 }
 
-TEST(forced)
+TEST(force_respects_disabled_rotation)
 {
 	setup(1);
 	node_kill(3);
@@ -131,7 +131,7 @@ TEST(forced)
 }
 
 /* If a node fails, the rotation stops, and its error names that node. */
-TEST(failures)
+TEST(failing_host_is_named)
 {
 	setup(1);
 	nodes[2].broken = true;
@@ -302,7 +302,7 @@ TEST(one_wins)
  * While a member takes part in a rotation that never ends, the rotation of
  * another leader fails. The error names the leader of the endless rotation.
  */
-TEST(held)
+TEST(competing_leader_is_named)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 8};
 
@@ -324,7 +324,7 @@ TEST(held)
  * A member whose password is no longer accepted cannot delay a rotation by
  * trying to lead the nodes itself.
  */
-TEST(revoked)
+TEST(revoked_member_cannot_delay)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 8};
 
@@ -358,7 +358,7 @@ all_staged(void)
  * A node that joins during a rotation is brought to the same step as the others
  * before the next step begins.
  */
-TEST(newcomer)
+TEST(newcomer_catches_up)
 {
 	int joined = 0;
 
@@ -392,7 +392,7 @@ TEST(newcomer)
 }
 
 /* Repeated, late, forged and unknown messages of a member have no effect. */
-TEST(stale)
+TEST(stale_and_forged_messages_are_ignored)
 {
 	struct session_body body = {.kind = ROTATE_MESH_COMMIT};
 
@@ -509,7 +509,7 @@ TEST(raised_generations)
  * If the engine never reports which nodes are in the mesh, the rotation fails
  * with that reason.
  */
-TEST(blind)
+TEST(missing_topology_fails_rotation)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
@@ -567,7 +567,7 @@ TEST(never_done)
  * A member is connected but never answers. A forced rotation goes on without
  * it.
  */
-TEST(silent)
+TEST(force_skips_silent_member)
 {
 	for (int phase = 0; phase < 5; phase++) {
 		setup(1);

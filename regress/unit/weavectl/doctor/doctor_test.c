@@ -137,7 +137,7 @@ failed(const char *cause)
 	return row;
 }
 
-TEST(well)
+TEST(healthy_peer_has_no_problem)
 {
 	const struct ctl_connection row = established();
 	struct report report = report_of(&row);
@@ -156,7 +156,7 @@ TEST(well)
  * The peer is connected, but has every problem that a connected peer can have.
  * Each must be reported.
  */
-TEST(poorly)
+TEST(every_problem_is_reported)
 {
 	struct ctl_connection row = established();
 	struct report report;
@@ -179,7 +179,7 @@ TEST(poorly)
  * The peer is an original Weave router. The connection to it was made two days
  * ago and still waits for UDP.
  */
-TEST(pending)
+TEST(pending_udp_is_reported)
 {
 	struct ctl_connection row = established();
 	struct report report;
@@ -197,7 +197,7 @@ TEST(pending)
 	report_free(&report);
 }
 
-TEST(refused)
+TEST(refused_handshake_is_explained)
 {
 	const struct ctl_connection row =
 	    failed("password mismatch (or another mesh name)");
@@ -213,7 +213,7 @@ TEST(refused)
 	report_free(&report);
 }
 
-TEST(unreachable)
+TEST(unreachable_peer_is_explained)
 {
 	const struct ctl_connection row = failed("timeout");
 	struct report report = report_of(&row);
@@ -230,7 +230,7 @@ TEST(unreachable)
  * The peer is not connected, nobody dials it, and its address is known from
  * gossip only.
  */
-TEST(relayed)
+TEST(gossip_only_peer_is_explained)
 {
 	struct report report = report_of(NULL);
 	struct doctor doctor = find(&report, "8a:3e:00:00:00:03");
@@ -245,7 +245,7 @@ TEST(relayed)
  * If the mesh has more hosts than connection-limit allows, it is no problem
  * that this host reaches a peer only through a relay.
  */
-TEST(crowded)
+TEST(relay_at_limit_is_no_problem)
 {
 	const struct ctl_cause note = {.cause = CAUSE_RELAYED, .of = CTL_NOTE};
 	struct report report = report_of(NULL);
@@ -281,7 +281,7 @@ TEST(last_cause)
  * The connection failed because no UDP heartbeat came, but now the peer's host
  * does not answer at all. So the report must not blame UDP.
  */
-TEST(off)
+TEST(dead_host_is_not_blamed_on_udp)
 {
 	const struct ctl_connection row =
 	    failed("timed out waiting for UDP heartbeat");
@@ -317,7 +317,7 @@ TEST(same_name)
  * A host that went down is no longer in the topology. IPAM still knows its
  * nickname, and the failed connection still has its address.
  */
-TEST(gone)
+TEST(departed_host_is_found_by_nickname)
 {
 	const struct ctl_ipam_peer left = {
 	    .peer = NAME4, .nickname = "host4", .addresses = 4096};
@@ -448,7 +448,7 @@ TEST(bad_port)
  * An argument is refused if it is neither a peer nor an address, if it is this
  * host itself, or if it is a nickname that two peers have.
  */
-TEST(who)
+TEST(unknown_or_ambiguous_peer_is_refused)
 {
 	const struct ctl_peer other = {.name = NAME3 + 1, .nickname = "host2"};
 	struct report report = report_of(NULL);

@@ -114,7 +114,7 @@ TEST(port_completed)
 }
 
 /* The line of a host without a neighbour may come up at any time. */
-TEST(alone)
+TEST(isolated_host_retries_often)
 {
 	const struct reason unanswered = {CAUSE_DIAL},
 			    refused = {CAUSE_PASSWORD};
@@ -315,7 +315,7 @@ TEST(held_is_not_dialled)
 	dialer_free(dialer);
 }
 
-TEST(discovered)
+TEST(discovered_peer_is_dialled_while_listed)
 {
 	struct dialer_found found[] = {{{IPADDR4(0x0a000001), PORT}},
 	    {{IPADDR4(0x7f000001), PORT}}, {{IPADDR4(0xe0000001), PORT}},
@@ -390,7 +390,7 @@ TEST(seeks_few)
  * If we have enough connections, we do not dial a peer that is known to be in
  * the mesh, not even one that the operator told us to dial.
  */
-TEST(rests)
+TEST(known_peer_is_not_dialled_at_limit)
 {
 	struct dialer_found found = {
 	    {IPADDR4(0x0a000001), PORT}, 7, DIALER_IDLE};
@@ -412,7 +412,7 @@ TEST(rests)
  * While a host connects to us, we do not dial its address. If its connection
  * never comes up, we dial after all.
  */
-TEST(yields)
+TEST(inbound_attempt_defers_dial)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000001), 40000}, false, 0};
 
@@ -424,7 +424,7 @@ TEST(yields)
 	dialer_free(dialer);
 }
 
-TEST(limits)
+TEST(concurrent_attempts_are_limited)
 {
 	static struct dialer_found found[200];
 	size_t i;
@@ -580,7 +580,7 @@ TEST(unresolved_backs_off)
 	dialer_free(dialer);
 }
 
-TEST(redial)
+TEST(redial_is_skipped_if_peer_connects)
 {
 	struct endpoint at = {IPADDR4(0x0a000005), PORT};
 	struct dialer_held held = {{IPADDR4(0x0a000005), 40000}, false, 7};
@@ -608,7 +608,7 @@ TEST(redial)
 }
 
 /* After a change of the network, a direct peer is dialled without a pause. */
-TEST(hurry)
+TEST(network_change_resets_backoff)
 {
 	const struct reason failures[] = {{CAUSE_PASSWORD}, {CAUSE_DIAL}};
 
@@ -659,7 +659,7 @@ TEST(peer_restarts)
  * For a target without a connection, the status shows the time since the last
  * connection was lost or, if there was none, since the target was added.
  */
-TEST(age)
+TEST(status_shows_time_since_last_connection)
 {
 	struct dialer_row row = {.state = CTL_STATE_MAX};
 

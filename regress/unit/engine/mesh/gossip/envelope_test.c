@@ -16,7 +16,7 @@ tag_of(const char *kind)
 					      : WIRE_GOSSIP_UNICAST;
 }
 
-TEST(encodings)
+TEST(encoding_matches_vectors)
 {
 	json_t *file = vectors_load("gossip_messages.json");
 	json_t *c;
@@ -59,7 +59,7 @@ TEST(encodings)
  * are an exception: envelope_parse() must accept them, because only later code
  * checks them.
  */
-TEST(receive)
+TEST(parser_refuses_what_weave_net_refuses)
 {
 	json_t *file = vectors_load("gossip_messages.json"), *c;
 	struct envelope env;
@@ -87,7 +87,7 @@ TEST(receive)
 }
 
 /* A truncated message is never accepted. */
-TEST(truncated)
+TEST(truncated_message_is_refused)
 {
 	static const uint8_t data[] = {1, 2, 3};
 	struct envelope env = {.tag = WIRE_GOSSIP_UNICAST,
@@ -111,7 +111,7 @@ TEST(truncated)
  * The parser sets the flag "odd" if a message has a peer name of more than 48
  * bits, or a channel name that is too long or contains NUL.
  */
-TEST(limits)
+TEST(overlong_names_are_flagged)
 {
 	struct gob_encoder enc;
 	struct envelope env;

@@ -3,7 +3,7 @@
 #include "regress/lib/test.h"
 #include "weaved/engine/mesh/gossip/surrogate.h"
 
-TEST(duplicates)
+TEST(duplicates_are_detected_until_expiry)
 {
 	struct surrogate *sur = surrogate_new();
 	const uint8_t data[] = {1, 2, 3};
@@ -24,7 +24,7 @@ TEST(duplicates)
  * When the cache is full, each new message removes only the oldest entry, even
  * if the message is very long.
  */
-TEST(full)
+TEST(full_cache_evicts_only_oldest)
 {
 	static const uint8_t big[9000000];
 	struct surrogate *sur = surrogate_new();

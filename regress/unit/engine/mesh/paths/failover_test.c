@@ -31,7 +31,7 @@ dials_in(uint64_t ms)
 }
 
 /* A host without any connection keeps trying, and accepts the peer again. */
-TEST(alone)
+TEST(isolated_host_keeps_trying)
 {
 	unsigned dials;
 
@@ -56,7 +56,7 @@ TEST(gives_up)
 	meshes_free(&net);
 }
 
-TEST(forget)
+TEST(removed_target_is_not_dialled)
 {
 	begin();
 	NODE_RECV(&net, 1, IMSG_TARGET_REMOVE, (struct imsg_target_id){7});
@@ -65,7 +65,7 @@ TEST(forget)
 }
 
 /* The address now belongs to another mesh, which counts our wrong passwords. */
-TEST(stranger)
+TEST(foreign_mesh_is_dialled_rarely)
 {
 	begin();
 	net.nodes[0].password = "another";
@@ -75,7 +75,7 @@ TEST(stranger)
 }
 
 /* The peer answers, but both ends keep the old connection. */
-TEST(loses)
+TEST(old_connection_wins_if_alive)
 {
 	struct connection *old[2];
 
@@ -191,7 +191,7 @@ TEST(both_suspect)
 }
 
 /* A member connects under ever new names, and lets each connection stall. */
-TEST(limit)
+TEST(stalled_failovers_are_bounded)
 {
 	struct path peer = {0};
 	struct mesh *mesh;
@@ -218,7 +218,7 @@ TEST(limit)
  * Without encryption, hosts tell no further addresses, take none from an older
  * peer, and dial from no other uplink.
  */
-TEST(plain)
+TEST(unencrypted_hosts_offer_no_addresses)
 {
 	const struct addresses advertised = {
 	    .count = 1, .at = {{IPADDR4(MESHES_NET + 9), MESHES_PORT}}};

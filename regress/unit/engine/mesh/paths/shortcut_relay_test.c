@@ -75,7 +75,7 @@ answer_by(size_t node)
 	}
 }
 
-TEST(honest)
+TEST(shortcut_forms_through_honest_relay)
 {
 	begin();
 	answer_by(2);
@@ -95,7 +95,7 @@ TEST(other_member)
 }
 
 /* A node does not take its own bytes for an answer. */
-TEST(reflected)
+TEST(reflected_bytes_are_refused)
 {
 	begin();
 	carry(shortcut(1, 2), OPENER, 2, 1);
@@ -117,7 +117,7 @@ TEST(two_names)
 }
 
 /* Version 2 would give the relay data for guessing the password offline. */
-TEST(downgrade)
+TEST(version_2_is_refused)
 {
 	uint8_t piece[HEADER + WIRE_HEADER_LEN] = {OTHER};
 
@@ -202,7 +202,7 @@ TEST(asks_too_much)
 }
 
 /* A gap in the stream ends the shortcut only if the peer cannot fill it. */
-TEST(gap)
+TEST(gap_ends_shortcut_only_if_unfilled)
 {
 	begin();
 	answer_by(2);
@@ -215,7 +215,7 @@ TEST(gap)
 }
 
 /* A request of 13 bytes draws up to 4096, so few requests are answered. */
-TEST(repeats)
+TEST(resend_requests_are_rate_limited)
 {
 	uint8_t piece[HEADER] = {AGAIN};
 	struct connection *relay;

@@ -72,7 +72,7 @@ inject(uint64_t peer, uint8_t kind, uint64_t stream, uint32_t offset)
 }
 
 /* Distant hosts meet soon, and then every six hours, even without frames. */
-TEST(meet)
+TEST(distant_hosts_authenticate_periodically)
 {
 	begin();
 	meshes_run(&net, 20000);
@@ -104,7 +104,7 @@ TEST(on_demand)
 	meshes_free(&net);
 }
 
-TEST(ends)
+TEST(shortcut_ends_on_gap_or_direct_connection)
 {
 	begin();
 	want(1);
@@ -135,7 +135,7 @@ TEST(ends)
 }
 
 /* After failed handshakes we ask seldom, however many frames go. */
-TEST(refused)
+TEST(failed_handshakes_back_off)
 {
 	begin();
 	net.nodes[2].password = "another";
@@ -191,7 +191,7 @@ TEST(lost_bytes)
 }
 
 /* Where no hole can be punched, attempts go on only while frames do. */
-TEST(ladder)
+TEST(punching_stops_without_traffic)
 {
 	static const uint8_t ttls[] = {2, 3, 4, 5, 64, 64, 64};
 	const struct node *node = &net.nodes[1];
@@ -252,7 +252,7 @@ TEST(spares_nats)
 }
 
 /* The end that dialled chooses a pair that the other end has numbered. */
-TEST(choice)
+TEST(dialler_chooses_address_pair)
 {
 	const struct ipaddr local = IPADDR4(0x0a000002);
 	struct endpoint from = {IPADDR4(0xcb007107)};
@@ -416,7 +416,7 @@ TEST(no_discovery)
 }
 
 /* Node 2 names forbidden addresses. The fake overlay sends no packets. */
-TEST(forbidden)
+TEST(forbidden_addresses_are_not_probed)
 {
 	static const struct endpoint bad[BAD] = {{IPADDR4(0x7f000001), 53},
 	    {IPADDR4(0xa9fe0001), 53}, {IPADDR4(0xe0000001), 53},
@@ -461,7 +461,7 @@ TEST(forbidden)
 }
 
 /* A member invents peers, and opens streams in their names. */
-TEST(limit)
+TEST(invented_peers_are_bounded)
 {
 	struct mesh *mesh;
 

@@ -177,7 +177,7 @@ fail(void)
 	run(1);
 }
 
-TEST(stays)
+TEST(no_move_without_clear_gain)
 {
 	static const unsigned delays[] = {150, 20, 10};
 
@@ -198,7 +198,7 @@ TEST(stays)
 }
 
 /* A fast path is surveyed once, and one without frames never. */
-TEST(rests)
+TEST(fast_or_idle_path_is_not_reevaluated)
 {
 	begin(0);
 	ATF_CHECK(links[BACKUP].checks > 0);
@@ -226,7 +226,7 @@ TEST(slows_down)
 	meshes_free(&net);
 }
 
-TEST(lossy)
+TEST(lossy_path_is_left)
 {
 	begin(0);
 	links[USUAL].loss = 4;
@@ -280,7 +280,7 @@ TEST(dialled_returns)
 	returns(0);
 }
 
-TEST(flapping)
+TEST(flapping_path_is_held_down)
 {
 	begin(0);
 	fail();
