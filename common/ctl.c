@@ -6,7 +6,7 @@
 #include "common/ctl_policy.h"
 #include "common/docker.h"
 #include "common/names.h"
-#include "common/twin.h"
+#include "common/ip6map.h"
 
 #define STRINGS_MAX 8
 

@@ -196,7 +196,7 @@ struct ctl_guard {
 	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
 };
 
-/* Asks the guard to apply the port labels (common/net/port.h) now. */
+/* Asks the guard to apply the port labels (common/net/port_label.h) now. */
 struct ctl_guard_ask {
 	uint32_t port; /* index of the port to show, or 0 for all */
 };

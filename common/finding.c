@@ -5,7 +5,7 @@
 #include "common/clock.h"
 #include "common/finding.h"
 #include "common/log.h"
-#include "common/pace.h"
+#include "common/ratelimit.h"
 
 /* Peers can cause findings, so each number has a rate limit in the log. */
 #define LOG_EVERY_MS UINT64_C(60000)

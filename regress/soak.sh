@@ -42,10 +42,10 @@ stalled-header	net/security/attack_test	stalled_header	2000 that stop after the 
 stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO
 stalled-share	net/security/attack_test	stalled_share	2000 that stop after their share
 stalled-old	net/security/attack_test	stalled_old	2000 that stop at version 2
-stranger-dials	unit/engine/connection/connection_stranger_test	dials_hardened	a stranger dials a node and guesses its password
-stranger-dialled	unit/engine/connection/connection_stranger_test	listens_hardened	a node dials a stranger, who guesses its password
-stranger-dials-old	unit/engine/connection/connection_stranger_test	dials_mixed	a stranger dials a node in mixed mode with version 2
-stranger-dialled-old	unit/engine/connection/connection_stranger_test	listens_mixed	a node in mixed mode dials a stranger with version 2
+stranger-dials	unit/engine/connection/connection_unauthenticated_test	dials_hardened	a stranger dials a node and guesses its password
+stranger-dialled	unit/engine/connection/connection_unauthenticated_test	listens_hardened	a node dials a stranger, who guesses its password
+stranger-dials-old	unit/engine/connection/connection_unauthenticated_test	dials_mixed	a stranger dials a node in mixed mode with version 2
+stranger-dialled-old	unit/engine/connection/connection_unauthenticated_test	listens_mixed	a node in mixed mode dials a stranger with version 2
 rekey	net/soak/rekey_soak_test	none_lost	keys change every second under 50,000 packets a second
 rekey-none	net/soak/rekey_soak_test	one_key	the same with one key for two minutes
 rekey-lossy	net/soak/rekey_soak_test	lossy_control	the same with 5 % loss on the control connection

@@ -9,7 +9,7 @@
 #include "weave-net/addresses.h"
 #include "weave-net/command.h"
 #include "weave-net/policy.h"
-#include "weave-net/twins.h"
+#include "weave-net/ip6map.h"
 
 typedef int command(struct call *, json_t **, struct cni_error *);
 

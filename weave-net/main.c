@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/streams.h"
+#include "common/stdfd.h"
 #include "version.h"
 #include "weave-net/command.h"
 #include "weave-net/netavark.h"

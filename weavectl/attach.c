@@ -10,7 +10,7 @@
 
 #include "common/array.h"
 #include "common/client/ctlip.h"
-#include "common/net/duplicate.h"
+#include "common/net/acd.h"
 #include "common/podid.h"
 #include "weavectl/names.h"
 #include "weavectl/pods.h"

@@ -8,7 +8,7 @@
 
 #include "common/client/ctlclient.h"
 #include "common/output/output.h"
-#include "common/twin.h"
+#include "common/ip6map.h"
 
 enum {
 	EXIT_DONE,

@@ -12,7 +12,7 @@
 #include "common/output/output.h"
 #include "common/podid.h"
 #include "weavectl/command.h"
-#include "weavectl/results.h"
+#include "weavectl/cni_cache.h"
 
 struct claim {
 	struct ctlclient *link;
@@ -99,7 +99,7 @@ claim_address(void *arg, const struct results_address *row)
 }
 
 /*
- * Reads the pods' addresses from the results of network plugins (results.h),
+ * Reads the pods' addresses from the results of network plugins (cni_cache.h),
  * claims those that are in IPAM's range, and prints them to "out". The optional
  * argument names the directory with the results. If several claims were
  * refused, the last reason is in "error".

@@ -15,7 +15,7 @@
 #include "common/net/pod.h"
 #include "common/output/text.h"
 #include "weavectl/command.h"
-#include "weavectl/results.h"
+#include "weavectl/cni_cache.h"
 #include "weavectl/weave_api.h"
 
 #define CONTAINER_MAX 129 /* size of a container's id with NUL, bytes */

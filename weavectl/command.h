@@ -61,7 +61,7 @@ struct json_t *settings_json(struct call *call);
 /* doctor/selftest.c */
 command_run selftest_run;
 
-/* refresh.c: prints the output of a command again whenever it changes */
+/* watch.c: prints the output of a command again whenever it changes */
 command_run refresh_run;
 
 /*
@@ -70,7 +70,7 @@ command_run refresh_run;
  */
 command_run change_targets, change_reload, change_log_level;
 
-/* leave.c: commands for hosts that have left the mesh, or that leave it now */
+/* rmpeer.c: commands for hosts that have left the mesh, or that leave it now */
 command_run leave_rmpeer, leave_reset;
 
 /*

@@ -4,7 +4,7 @@
 
 #include "common/addr.h"
 #include "common/client/expose.h"
-#include "common/net/duplicate.h"
+#include "common/net/acd.h"
 #include "common/net/netcheck.h"
 #include "common/output/text.h"
 #include "weavectl/names.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/streams.h"
+#include "common/stdfd.h"
 #include "version.h"
 #include "weavectl/parse.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/streams.h"
+#include "common/stdfd.h"
 #include "version.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/parent.h"

@@ -13,7 +13,7 @@
 #include "common/clock.h"
 #include "common/ctl.h"
 #include "common/client/ctlclient.h"
-#include "common/encode.h"
+#include "common/vis.h"
 #include "common/imsg.h"
 
 /* How long after connecting we retry requests to a starting daemon, ms. */

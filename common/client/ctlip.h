@@ -14,7 +14,7 @@
 #include "common/ctl.h"
 #include "common/client/ctlclient.h"
 #include "common/ipnet.h"
-#include "common/twin.h"
+#include "common/ip6map.h"
 
 #define CTLIP_WAIT_MS 30000 /* longest wait for an address */
 
@@ -64,9 +64,9 @@ int ctlip_block(struct ctlclient *client, uint32_t addr, bool open,
 void ctlip_attached(struct ctlclient *client, const struct ctlip_status *status,
     const char *why);
 /*
- * Asks the guard to enforce the label (port.h) of the bridge port with this
- * index. "client" is a struct ctlclient. Returns 1 if the port is guarded, 0 if
- * it is exempt.
+ * Asks the guard to enforce the label (port_label.h) of the bridge port with
+ * this index. "client" is a struct ctlclient. Returns 1 if the port is guarded,
+ * 0 if it is exempt.
  */
 int ctlip_guard(void *client, int port, char *error, size_t size);
 /*

@@ -10,7 +10,7 @@
 
 #include "common/addr.h"
 #include "common/net/netlink.h"
-#include "common/twin.h"
+#include "common/ip6map.h"
 
 #define NETCHECK_BRIDGE "weave" /* default name of the bridge */
 

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/net/announce.h"
+#include "common/net/garp.h"
 #include "common/net/conntrack.h"
 #include "common/net/pod_internal.h"
 #include "common/net/shaper.h"

@@ -13,7 +13,7 @@
 
 #include "common/ctl.h"
 #include "common/net/netlink.h"
-#include "common/net/port.h"
+#include "common/net/port_label.h"
 
 #define POD_ADDRESSES_MAX PORT_LABEL_ADDRS_MAX
 #define POD_ROUTES_MAX 64

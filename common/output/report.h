@@ -9,7 +9,7 @@
 
 #include "common/cause.h"
 #include "common/ctl.h"
-#include "common/twin.h"
+#include "common/ip6map.h"
 
 /* Further types of rows: the daemon's findings, as struct ctl_cause. */
 enum {

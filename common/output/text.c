@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/ctl_policy.h"
-#include "common/encode.h"
+#include "common/vis.h"
 #include "common/output/text.h"
 #include "common/podid.h"
 

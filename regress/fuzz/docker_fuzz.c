@@ -18,7 +18,7 @@
 
 #include "common/log.h"
 #include "weaved/privsep/child.h"
-#include "weaved/control/rights.h"
+#include "weaved/control/permissions.h"
 #include "weaved/docker/driver.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"

@@ -8,7 +8,7 @@
 #include "common/ctl_policy.h"
 #include "common/log.h"
 #include "weaved/kube/exempt.h"
-#include "weaved/kube/api/feed.h"
+#include "weaved/kube/api/watch_loop.h"
 #include "weaved/shared/policy.h"
 
 #define ANSWERS_MAX 50

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/kube/flows/copies.h"
-#include "weaved/kube/flows/trial.h"
+#include "weaved/kube/flows/replicas.h"
+#include "weaved/kube/flows/flow_query.h"
 
 #define NOW 1800000000
 #define RANGE ((struct subnet){0x0a200000, 12})

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/kube/announce.h"
+#include "weaved/kube/sync_targets.h"
 #include "weaved/kube/api/answer.h"
 #include "weaved/kube/membership.h"
 #include "weaved/kube/api/watch.h"

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "common/net/netlink_message.h"
-#include "common/net/port.h"
+#include "common/net/port_label.h"
 
 #define INDEX 17
 

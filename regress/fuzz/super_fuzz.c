@@ -12,7 +12,7 @@
 
 #include "common/log.h"
 #include "weaved/engine/cipher/aegis.h"
-#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/csum_partial.h"
 #include "weaved/engine/frame/segment.h"
 #include "weaved/engine/sleeve/sleeve.h"
 

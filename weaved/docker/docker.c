@@ -11,7 +11,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/privsep/ctlpipe.h"
 #include "weaved/docker/driver.h"
-#include "weaved/docker/leftovers.h"
+#include "weaved/docker/orphans.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"
 

@@ -6,7 +6,7 @@
 
 #include "common/log.h"
 #include "weaved/privsep/child.h"
-#include "weaved/docker/naming.h"
+#include "weaved/docker/dns_register.h"
 #include "weaved/docker/watcher.h"
 
 #define ANSWER_MAX (64u << 20) /* of one answer or event, bytes */

@@ -2,7 +2,7 @@
 
 #include "common/ctl_policy.h"
 #include "weaved/kube/exempt.h"
-#include "weaved/kube/api/feed.h"
+#include "weaved/kube/api/watch_loop.h"
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/policy/cluster.h"
 

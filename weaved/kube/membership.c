@@ -3,7 +3,7 @@
 
 #include "common/addr.h"
 #include "common/log.h"
-#include "weaved/kube/guide_config.h"
+#include "weaved/kube/legacy_config.h"
 #include "weaved/kube/membership.h"
 
 #define MAPS "/api/v1/namespaces/kube-system/configmaps"

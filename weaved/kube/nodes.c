@@ -19,7 +19,7 @@
  *  4. While a node is connected at another address, the first one is probed
  *     by TCP. If that accepts the connection, the node returns to it.
  *  5. A node that is not connected is dialled at its first address, too. If
- *     that is stuck (announce.c), it is probed, and the node is dialled at
+ *     that is stuck (sync_targets.c), it is probed, and the node is dialled at
  *     all addresses once it seems to be in another network:
  *     a. if the first address has failed for TIMEOUT; or earlier
  *     b. if the probe gets no answer, or connects although the daemon has not

@@ -2,7 +2,7 @@
 
 #include "common/log.h"
 #include "weaved/privsep/child.h"
-#include "weaved/kube/api/feed.h"
+#include "weaved/kube/api/watch_loop.h"
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy_loop.h"

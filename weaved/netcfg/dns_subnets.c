@@ -6,7 +6,7 @@
 #include "common/clock.h"
 #include "common/log.h"
 #include "common/net/pod.h"
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/privsep/child.h"
 #include "weaved/netcfg/dns_subnets.h"
 #include "weaved/netcfg/links.h"
@@ -14,7 +14,7 @@
 /*
  * A query from outside the mesh makes us search all namespaces without result.
  * So searches may take at most 1/SEARCH_SHARE of our time, apart from bursts
- * (pace.h).
+ * (ratelimit.h).
  */
 #define SEARCH_SHARE 4
 #define SEARCH_CREDIT_US 2000000

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 
 #include "common/net/netlink.h"
-#include "common/net/port.h"
+#include "common/net/port_label.h"
 
 /* Opens a socket, so call this before the sandbox forbids it. */
 bool link_cache_open(struct netlink *netlink);

@@ -6,7 +6,7 @@
 
 #include "common/array.h"
 #include "common/log.h"
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/files.h"
 #include "weaved/parent/parent_internal.h"
@@ -36,8 +36,8 @@ static struct file {
  */
 static struct {
 	struct event *timer;
-	uint64_t
-	    ratelimit; /* rate limit (pace.h): a save costs twice its time */
+	/* rate limit (ratelimit.h): a save costs twice its time */
+	uint64_t ratelimit;
 } save_limit;
 
 static bool ipam_quarantined; /* IPAM's file was quarantined as damaged */

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/encode.h"
+#include "common/vis.h"
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/spawn.h"

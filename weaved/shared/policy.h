@@ -13,7 +13,7 @@
  *
  * netcfg reports the ports of the bridge. kube gives a pod's chains to each of
  * the pod's "keys". A key is either a port (POLICY_PORT_KEY) or an IPv4
- * address, which also stands for its IPv6 mapping (common/twin.h).
+ * address, which also stands for its IPv6 mapping (common/ip6map.h).
  *
  * A change begins with POLICY_BEGIN and ends with POLICY_COMMIT. Only then does
  * netcfg apply the change, and answer with POLICY_RESULT. kube must wait for
@@ -232,7 +232,10 @@ struct policy_rules {
 #define POLICY_IS_PORT(key) ((key) == POLICY_PORT_KEY(key))
 #define POLICY_ADDRESSES_MAX 16
 
-/* A port of the bridge, with the contents of its label (common/net/port.h). */
+/*
+ * A port of the bridge, with the contents of its label
+ * (common/net/port_label.h).
+ */
 struct policy_port {
 	uint32_t key;
 	/* the same for all ports into one network namespace, or 0 if unknown */

@@ -15,7 +15,7 @@
 #include "common/ctl_hosts.h"
 #include "common/ipnet.h"
 #include "common/log.h"
-#include "common/twin.h"
+#include "common/ip6map.h"
 
 /* conf_type_auto stores "auto" as 0. */
 #define CONF_MTU_AUTO 0

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/leftovers.h"
+#include "regress/lib/residue.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"

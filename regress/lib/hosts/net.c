@@ -22,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/net/port.h"
+#include "common/net/port_label.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/stretched.h"

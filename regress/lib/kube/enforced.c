@@ -21,9 +21,9 @@
 #include "weaved/netcfg/guard/table.h"
 #include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/nft/nft.h"
-#include "weaved/netcfg/policy/filter.h"
+#include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/netcfg/policy/requests.h"
-#include "weaved/netcfg/policy/script.h"
+#include "weaved/netcfg/policy/ruleset.h"
 
 #define BRIDGE "weave"
 #define STATIONS_MAX 256

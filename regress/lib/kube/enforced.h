@@ -19,7 +19,7 @@
 #include <stdint.h>
 
 #include "common/imsg.h"
-#include "common/twin.h"
+#include "common/ip6map.h"
 #include "regress/lib/hosts/net.h"
 #include "weaved/shared/policy.h"
 

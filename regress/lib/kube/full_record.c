@@ -4,7 +4,7 @@
 
 #include "common/clock.h"
 #include "regress/lib/kube/full_record.h"
-#include "weaved/kube/flows/trial.h"
+#include "weaved/kube/flows/flow_query.h"
 
 static void
 put(struct cluster *cluster, const struct watch_kind *kind, json_t *object)

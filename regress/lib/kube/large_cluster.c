@@ -4,7 +4,7 @@
 
 #include "common/addr.h"
 #include "regress/lib/kube/large_cluster.h"
-#include "weaved/kube/policy/attached.h"
+#include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/compile.h"
 
 #define NAMESPACES 100

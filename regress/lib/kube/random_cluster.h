@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/twin.h"
+#include "common/ip6map.h"
 #include "weaved/shared/policy.h"
 
 #define RANDOM_NODES 2

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/net/port.h"
+#include "common/net/port_label.h"
 #include "regress/lib/kube/probe.h"
 #include "regress/lib/kube/random_cluster.h"
 #include "regress/lib/kube/random_life.h"

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/net/port.h"
+#include "common/net/port_label.h"
 #include "regress/lib/kube/enforced.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"

@@ -6,7 +6,7 @@
 
 #include <netinet/in.h>
 
-#include "common/net/port.h"
+#include "common/net/port_label.h"
 #include "regress/lib/kube/probe.h"
 #include "regress/lib/kube/policy_scene.h"
 #include "regress/lib/test.h"

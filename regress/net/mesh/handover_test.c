@@ -18,7 +18,7 @@
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
-#include "weaved/parent/keeper/keeper.h"
+#include "weaved/parent/supervisor/supervisor.h"
 
 static struct pair pair;
 static struct host *old, *new;

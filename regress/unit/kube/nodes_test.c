@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
-#include "weaved/kube/announce.h"
+#include "weaved/kube/sync_targets.h"
 #include "weaved/kube/nodes.h"
 
 #define ADDR(a, b, c, d) \

@@ -39,7 +39,7 @@
 #include "weaved/engine/connection/reauth.h"
 #include "weaved/engine/connection/record.h"
 #include "weaved/engine/connection/rekey.h"
-#include "weaved/engine/connection/services.h"
+#include "weaved/engine/connection/connection_env.h"
 
 /* ms for the handshake, which lasts until the peer's features have arrived */
 #define CONNECTION_HANDSHAKE 10000
@@ -89,7 +89,7 @@ enum connection_state {
 	CONNECTION_FEATURES, /* waits for the peer's features */
 	/*
 	 * waits until we know whether it can replace an older connection; see
-	 * competition.c
+	 * collision.c
 	 */
 	CONNECTION_HELD,
 	CONNECTION_UP,
@@ -209,7 +209,7 @@ struct connection {
 	bool partial; /* version 3: both sides accept partial checksums */
 	/*
 	 * tests only: behave like an old weaved, which does not know topology
-	 * deltas (news.h)
+	 * deltas (delta.h)
 	 */
 	bool old_gossip;
 	bool has_delta; /* version 3: both sides understand topology deltas */
@@ -222,7 +222,8 @@ struct connection {
 	uint64_t reauth_interval;
 	uint32_t session; /* the parent's id for this connection, or 0 */
 	/*
-	 * rate limiter (pace.h) for the peer's messages to our parent process
+	 * rate limiter (ratelimit.h) for the peer's messages to our parent
+	 * process
 	 */
 	uint64_t messages_ratelimit;
 	/* bytes that the overlay carried before it got the current keys */

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/encode.h"
+#include "common/vis.h"
 #include "weaved/engine/connection/connection.h"
 
 void

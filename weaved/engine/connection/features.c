@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/encode.h"
+#include "common/vis.h"
 #include "weaved/engine/connection/features.h"
 #include "weaved/engine/gob/gob.h"
 

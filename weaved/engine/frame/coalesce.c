@@ -6,7 +6,7 @@
 
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/inet.h"
-#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/csum_partial.h"
 
 #ifndef VIRTIO_NET_HDR_GSO_UDP_L4
 #define VIRTIO_NET_HDR_GSO_UDP_L4 5 /* since Linux 6.2 */

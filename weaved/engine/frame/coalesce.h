@@ -47,8 +47,8 @@ void coalesce_free(struct coalesce *coalesce);
 
 /*
  * Adds a frame. "partial" is true if the frame may have a partial checksum
- * (partial.h); this needs conf.tcp. The caller must keep data unchanged until
- * coalesce_flush().
+ * (csum_partial.h); this needs conf.tcp. The caller must keep data unchanged
+ * until coalesce_flush().
  */
 void coalesce_put(
     struct coalesce *coalesce, const uint8_t *data, size_t len, bool partial);

@@ -43,7 +43,8 @@ struct frame {
 	uint64_t first;
 	uint64_t last;
 	bool broadcast; /* this is one copy of a flooded frame */
-	bool partial; /* the frame may have a partial checksum (partial.h) */
+	/* the frame may have a partial checksum (csum_partial.h) */
+	bool partial;
 	/*
 	 * If not NULL, this is a super-frame, which must be cut into these
 	 * segments.

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/inet.h"
 

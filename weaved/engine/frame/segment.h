@@ -43,7 +43,7 @@ size_t segment_total(const struct segments *segments);
 /* Writes frame i, which has segment_len() bytes. */
 void segment_write(const struct segments *segments, size_t i, uint8_t *out);
 /*
- * Writes only the headers of frame i, with a partial checksum (partial.h).
+ * Writes only the headers of frame i, with a partial checksum (csum_partial.h).
  * Returns its payload, which is part of segments->data. csum_partial_possible()
  * must be true for segments->inet.
  */

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/encode.h"
+#include "common/vis.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 #include "common/array.h"
 #include "weaved/engine/ipam/store.h"

@@ -6,11 +6,11 @@
  *   release.c         their requests to release addresses
  *   donor.c           requests for addresses between peers
  *   transfer.c        rmpeer and reset
- *   ports.c           the addresses that the bridge's ports really have
+ *   reconcile.c           the addresses that the bridge's ports really have
  *   conflict.c        rings that contradict ours
- *   rival.c           split brain: rings with other seeds
+ *   split_brain.c           split brain: rings with other seeds
  *   duplicates.c      addresses that are in use twice
- *   assigned.c        ranges that the setting host-ranges assigns
+ *   host_ranges.c        ranges that the setting host-ranges assigns
  *   allocator_show.c  rows for the control protocol
  */
 #ifndef ENGINE_IPAM_ALLOCATOR_INTERNAL_H
@@ -71,8 +71,8 @@ struct request {
 	uint64_t deadline;
 	struct reason reason; /* why the request waits */
 	/*
-	 * number of the scan (ports.c) that the request waits for, or 0, and
-	 * the deadline of that wait
+	 * number of the scan (reconcile.c) that the request waits for, or 0,
+	 * and the deadline of that wait
 	 */
 	uint32_t scan;
 	uint64_t scan_until;
@@ -228,8 +228,7 @@ struct ipam {
 		/* has no entries unless there is a split brain */
 		struct ring ring;
 		/* the last peer that sent that ring, and when, ms */
-		uint64_t peer,
-		    has_peer_ring;
+		uint64_t peer, has_peer_ring;
 	} split_brain;
 	struct suspect suspects[SUSPECTS_MAX];
 	size_t nsuspects;
@@ -403,7 +402,7 @@ void transfer_received(
 bool transfer_saved(struct ipam *ipam, bool saved);
 void transfer_commit(struct ipam *ipam, uint64_t now);
 
-/* ports.c */
+/* reconcile.c */
 void ports_start(struct ipam *ipam, uint64_t now);
 /* Starts a scan now, or when the running one has ended. */
 void ports_scan(struct ipam *ipam, uint64_t now);
@@ -421,7 +420,7 @@ bool ports_has(const struct ipam *ipam, const struct owner *owner);
 bool ports_await(struct ipam *ipam, struct request *request, uint64_t now);
 uint64_t ports_tick(struct ipam *ipam, uint64_t now);
 
-/* rival.c */
+/* split_brain.c */
 void split_brain_record(
     struct ipam *ipam, uint64_t peer, const struct ring *theirs, uint64_t now);
 bool split_brain_is_known(const struct ipam *ipam, uint64_t now);
@@ -431,7 +430,7 @@ bool split_brain_lost(
 /* Adopts the other ring of a split brain if it wins and adopting it is safe. */
 void split_brain_evaluate(struct ipam *ipam, uint64_t now);
 
-/* assigned.c */
+/* host_ranges.c */
 /* Returns true if this host has ranges, but none with this address of pods. */
 bool host_ranges_is_outside(const struct ipam *ipam, uint32_t addr);
 /* Returns how many warnings it has written. */

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/encode.h"
+#include "common/vis.h"
 #include "common/sort.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 

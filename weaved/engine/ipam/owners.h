@@ -41,7 +41,8 @@ struct owner {
 	enum owner_port port;
 
 	/*
-	 * The fields below are not saved. For the numbers of scans see ports.c.
+	 * The fields below are not saved. For the numbers of scans see
+	 * reconcile.c.
 	 */
 	uint64_t until; /* the address is kept without a port until then, ms */
 	uint32_t host_ranges; /* last scan begun before a client got it */

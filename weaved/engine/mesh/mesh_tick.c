@@ -1,7 +1,7 @@
 /* Timers of the mesh. */
 #include <stdlib.h>
 
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*

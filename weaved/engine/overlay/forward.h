@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "common/twin.h"
+#include "common/ip6map.h"
 #include "weaved/engine/frame/counters.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/overlay/arp.h"

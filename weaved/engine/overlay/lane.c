@@ -18,7 +18,7 @@
 
 #define PACKETS 384
 /*
- * How many frames can wait in the queues (fair.h). Short frames from the TAP
+ * How many frames can wait in the queues (fq.h). Short frames from the TAP
  * are copied (LOCAL_COPIES), long ones stay in the packet buffers into which
  * they were read (LOCAL_PARTS). Received frames, which wait for the TAP, also
  * stay in their packet buffers (REMOTE_PARTS).

@@ -21,7 +21,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
-#include "common/twin.h"
+#include "common/ip6map.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/overlay/fastdp.h"
 #include "weaved/shared/ranges.h"

@@ -6,10 +6,10 @@
  *   lane_receive.c    receives a lane's packets, and writes to the TAP
  *   overlay_conn.c    creates, finds and ends connections
  *   overlay_route.c   passes frames from the TAP to connections and back
- *   overlay_edge.c    keeps out frames that do not fit where they are going
+ *   overlay_filter.c    keeps out frames that do not fit where they are going
  *   overlay_ranges.c  keeps each host to its own addresses (host-ranges)
  *   overlay_socket.c  sends packets
- *   overlay_carry.c   sends them through relays or by TCP if UDP cannot
+ *   overlay_fallback.c   sends them through relays or by TCP if UDP cannot
  *   overlay_fast.c    lets the kernel pass frames
  *   overlay_bench.c   measures the throughput to a neighbour
  *   overlay_show.c    emits rows for the control protocol
@@ -21,7 +21,7 @@
 
 #include "weaved/engine/frame/coalesce.h"
 #include "weaved/engine/frame/counters.h"
-#include "weaved/engine/frame/fair.h"
+#include "weaved/engine/frame/fq.h"
 #include "weaved/engine/overlay/fastdp.h"
 #include "weaved/engine/overlay/fasttable.h"
 #include "weaved/engine/overlay/forward.h"
@@ -249,8 +249,8 @@ struct overlay {
 	struct packet_pool *pool;
 	/* counts the identifications that we have given to received packets */
 	uint32_t next_ip_id;
-	uint64_t
-	    too_big_ratelimit; /* limits our ICMPv6 errors; see common/pace.h */
+	/* limits our ICMPv6 errors; see common/ratelimit.h */
+	uint64_t too_big_ratelimit;
 	bool unsealing; /* we are handling the contents of an outer frame */
 	uint64_t came_by; /* the relay of that frame, if it may hold a ping */
 	struct mactable *macs;
@@ -353,7 +353,7 @@ void overlay_fast_control(struct overlay_conn *conn,
 uint64_t overlay_fast_tick(struct overlay_conn *conn, uint64_t now);
 const struct fasttable_counts *overlay_fast_counts(struct overlay_conn *conn);
 
-/* overlay_edge.c */
+/* overlay_filter.c */
 /* Returns true if this frame from the TAP has a packet of our own mesh. */
 bool overlay_is_own(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
@@ -374,7 +374,7 @@ bool ranged_accepts(
 /* See forward.choose. */
 void ranged_send(void *overlay, struct frame *frame, uint64_t now);
 
-/* overlay_carry.c */
+/* overlay_fallback.c */
 /*
  * Returns the connection whose sleeve is to send a frame that the routes give
  * to the neighbour "hop", and selects UDP or a fallback for that sleeve's

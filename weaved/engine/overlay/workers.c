@@ -13,7 +13,7 @@
 
 #include "common/clock.h"
 #include "weaved/engine/overlay/overlay_internal.h"
-#include "weaved/engine/overlay/polling.h"
+#include "weaved/engine/overlay/busy_poll.h"
 #include "weaved/shared/lock.h"
 
 /*

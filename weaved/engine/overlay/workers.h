@@ -21,7 +21,7 @@ typedef void workers_watch(int udp, int tap, bool on);
  * Prepares "count" workers, which wait for workers_run(). Call this in a
  * callback of the event loop, before the system call filter is installed.
  * Returns a descriptor that is readable when workers_run_batch() is due, or -1
- * with errno. "poll" allows the workers to poll; see polling.h.
+ * with errno. "poll" allows the workers to poll; see busy_poll.h.
  */
 int workers_start(unsigned count, bool poll, workers_watch *directly);
 /*

@@ -18,7 +18,7 @@
 #include "weaved/engine/frame/counters.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/frame/packet.h"
-#include "weaved/engine/sleeve/estimate.h"
+#include "weaved/engine/sleeve/rtt_estimate.h"
 #include "weaved/engine/sleeve/pmtu.h"
 #include "weaved/engine/sleeve/sleeve_cipher.h"
 
@@ -57,7 +57,9 @@ struct sleeve_conf {
 	bool pings; /* the peer answers pings (sleeve_ping.c) */
 	uint8_t version; /* 3 for protocol version 3, otherwise 2 */
 	bool aegis; /* keys are for AEGIS-256, not for XSalsa20 */
-	/* frames in both directions may have partial checksums (partial.h) */
+	/*
+	 * frames in both directions may have partial checksums (csum_partial.h)
+	 */
 	bool partial;
 	uint8_t key[CIPHER_KEY_LEN]; /* key for version 2 */
 	/*

@@ -93,8 +93,8 @@ struct sleeve {
 	enum sleeve_path last_ipv4_path;
 	/* counts the identifications that we have given to pods' packets */
 	uint32_t next_ip_id;
-	uint64_t
-	    too_big_ratelimit; /* limits our ICMPv6 errors; see common/pace.h */
+	/* limits our ICMPv6 errors; see common/ratelimit.h */
+	uint64_t too_big_ratelimit;
 
 	/* number of heartbeats sent since sleeve_confirm() */
 	unsigned heartbeats;

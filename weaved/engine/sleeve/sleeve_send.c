@@ -6,7 +6,7 @@
 
 #include "weaved/engine/frame/ecn.h"
 #include "weaved/engine/frame/ipv6.h"
-#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/csum_partial.h"
 #include "weaved/engine/frame/segment.h"
 #include "weaved/engine/sleeve/sleeve_internal.h"
 

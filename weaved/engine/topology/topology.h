@@ -86,7 +86,7 @@ struct topology_peer {
 
 	/*
 	 * The fields below serve to send a neighbour only the changes of this
-	 * record (news.h). We know all changes since the version "oldest".
+	 * record (delta.h). We know all changes since the version "oldest".
 	 */
 	uint64_t oldest;
 	struct topology_gone
@@ -213,7 +213,7 @@ bool topology_stale(
 
 /*
  * Sets the current time, ms. It shows which changes are so old that neighbours
- * should know them already (news.h).
+ * should know them already (delta.h).
  */
 void topology_tick(struct topology *topo, uint64_t now);
 /*

@@ -13,7 +13,7 @@
 
 #include <stdio.h>
 
-#include "weaved/kube/flows/span.h"
+#include "weaved/kube/flows/addr_range.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/shared/policy.h"
 
@@ -137,7 +137,8 @@ void flows_expire(struct flows *flows, int64_t now);
 enum direction flow_outside(const struct flow *flow);
 
 /*
- * notes.c: resolves the ends of a connection from the flow log, and records it.
+ * resolve.c: resolves the ends of a connection from the flow log, and records
+ * it.
  */
 void flows_resolve(struct flows *flows, const struct policy_denied *connection,
     bool passed, int64_t now);

@@ -7,11 +7,11 @@
 #include <time.h>
 
 #include "common/log.h"
-#include "weaved/kube/flows/copies.h"
+#include "weaved/kube/flows/replicas.h"
 #include "weaved/privsep/child.h"
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/policy/scope.h"
-#include "weaved/kube/flows/trial.h"
+#include "weaved/kube/flows/flow_query.h"
 #include "weaved/kube/flows/recorder.h"
 
 #define READ_MS 10000 /* interval for reading the kernel's table */

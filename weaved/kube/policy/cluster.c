@@ -1,9 +1,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/kube/policy/attached.h"
+#include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
-#include "weaved/kube/policy/claims.h"
+#include "weaved/kube/policy/ip_owner.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/object.h"
 #include "weaved/kube/policy/tiers.h"

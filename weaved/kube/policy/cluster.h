@@ -20,7 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/twin.h"
+#include "common/ip6map.h"
 #include "weaved/kube/policy/spec.h"
 #include "weaved/kube/api/watch.h"
 
@@ -58,7 +58,7 @@ struct namespace
 	struct pod_tree pods;
 	struct policy_tree policies;
 	uint32_t npolicies;
-	uint32_t held; /* number of ports (attached.h) that its pods have */
+	uint32_t held; /* number of ports (pod_ports.h) that its pods have */
 	uint32_t round;
 	/*
 	 * Some policies of this namespace could not be stored. They may isolate
@@ -93,7 +93,7 @@ struct pod {
 	uint32_t addr; /* address according to the API server, or 0 */
 	uint32_t created; /* time of creation; larger for newer pods */
 	uint32_t round;
-	uint32_t held; /* number of its ports (attached.h) */
+	uint32_t held; /* number of its ports (pod_ports.h) */
 	/* the API server has deleted the pod, but ports still hold it */
 	bool deleted;
 	bool host_network;
@@ -176,7 +176,7 @@ struct cluster {
 	struct address **slots; /* address in each slot; NULL in free slots */
 	uint32_t nslots;
 	uint32_t first_free; /* all slots before this one are in use */
-	TAILQ_HEAD(, attached_port) ports; /* see attached.h */
+	TAILQ_HEAD(, attached_port) ports; /* see pod_ports.h */
 	size_t nports;
 	struct address *changed; /* head of the list linked by next_changed */
 	TAILQ_HEAD(, binding)

@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/kube/policy/attached.h"
+#include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/networks.h"
-#include "weaved/kube/policy/rows.h"
+#include "weaved/kube/policy/rule_expand.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 #include "weaved/shared/policy.h"

@@ -5,7 +5,7 @@
 #include <time.h>
 
 #include "common/log.h"
-#include "weaved/kube/policy/attached.h"
+#include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/enforce.h"

@@ -1,6 +1,6 @@
 /*
  * Labels of pods and namespaces, and the selectors that match them. Both are
- * interned (term.h).
+ * interned (intern.h).
  */
 #ifndef KUBE_POLICY_LABELS_H
 #define KUBE_POLICY_LABELS_H
@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "weaved/kube/policy/term.h"
+#include "weaved/kube/policy/intern.h"
 
 /*
  * Read an object of labels, or a LabelSelector; json may be NULL. If json is

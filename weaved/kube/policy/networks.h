@@ -10,7 +10,7 @@
 #include <jansson.h>
 
 #include "common/ipnet.h"
-#include "weaved/kube/policy/term.h"
+#include "weaved/kube/policy/intern.h"
 #include "weaved/shared/policy.h"
 
 /* Adds the addresses of an ipBlock to the builder for its family. */

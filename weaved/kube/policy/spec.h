@@ -1,6 +1,6 @@
 /*
  * What a NetworkPolicy demands, as interned values. Each consists of parts,
- * which are interned too, and of data (term.h). If this version does not
+ * which are interned too, and of data (intern.h). If this version does not
  * understand an item of a rule, that item admits nobody.
  *
  * INTERN_RULES has the rules in their order. A INTERN_RULE has two parts:
@@ -31,7 +31,7 @@
 
 #include <jansson.h>
 
-#include "weaved/kube/policy/term.h"
+#include "weaved/kube/policy/intern.h"
 
 /* Numbers from first to last, inclusive. */
 struct range {

@@ -7,7 +7,7 @@
 
 #include "common/ctl.h"
 #include "common/ctl_policy.h"
-#include "common/net/port.h"
+#include "common/net/port_label.h"
 #include "weaved/netcfg/nft/nft.h"
 
 #define GUARD_TABLE_MAX 32

@@ -10,7 +10,7 @@
 #ifndef DOMAIN_RULES_H
 #define DOMAIN_RULES_H
 
-#include "weaved/netcfg/policy/script.h"
+#include "weaved/netcfg/policy/ruleset.h"
 
 #define DOMAIN_CHAIN "answers" /* only tables with such rules have it */
 /* Sets that count, for a minute, the packets that exceeded a limit. */

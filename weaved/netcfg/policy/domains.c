@@ -10,7 +10,7 @@
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/netcfg/policy/domains.h"
-#include "weaved/netcfg/policy/filter.h"
+#include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/privsep/child.h"
 
 #include <linux/netfilter/nfnetlink_queue.h>

@@ -12,7 +12,7 @@
 #include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/policy/ports.h"
 
-/* before br_netfilter passes the frame to the rules of script.c */
+/* before br_netfilter passes the frame to the rules of ruleset.c */
 #define PRIORITY (-200)
 #define NOT_IP "ether type != { ip, arp, ip6 }"
 
@@ -238,7 +238,7 @@ ports_have(uint32_t key)
 }
 
 /*
- * Accepts the packets for which script.c finds the port's chains by their
+ * Accepts the packets for which ruleset.c finds the port's chains by their
  * address.
  */
 static void

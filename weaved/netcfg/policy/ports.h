@@ -3,25 +3,26 @@
  * to them.
  *
  * A policy isolates a pod's ports, whatever addresses its packets have. But
- * only the table of script.c can see connections, and it cannot see ports. Most
- * packets have an address for which that table has the port's chains anyway.
- * Each other packet of an isolated port gets the port's key as its priority,
- * and is evaluated by that: broadcasts, and packets with link-local, additional
- * or spoofed addresses. Frames that are neither IP nor ARP are dropped.
+ * only the table of ruleset.c can see connections, and it cannot see ports.
+ * Most packets have an address for which that table has the port's chains
+ * anyway. Each other packet of an isolated port gets the port's key as its
+ * priority, and is evaluated by that: broadcasts, and packets with link-local,
+ * additional or spoofed addresses. Frames that are neither IP nor ARP are
+ * dropped.
  */
 #ifndef POLICY_PORTS_H
 #define POLICY_PORTS_H
 
 #include <stdbool.h>
 
-#include "weaved/netcfg/policy/script.h"
+#include "weaved/netcfg/policy/ruleset.h"
 
 struct netlink;
 
 /* "fresh" is true if the port has appeared since the last scan. */
 typedef void ports_listener(const struct policy_port *port, bool fresh);
 /*
- * Returns the chains that script.c's table has for this key. The result's
+ * Returns the chains that ruleset.c's table has for this key. The result's
  * "addr" is 0 if they are not known.
  */
 typedef struct policy_pod ports_chains(uint32_t key);

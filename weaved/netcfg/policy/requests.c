@@ -7,11 +7,11 @@
 #include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/denied.h"
-#include "weaved/netcfg/policy/filter.h"
+#include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/netcfg/policy/ports.h"
 #include "weaved/netcfg/policy/requests.h"
-#include "weaved/netcfg/policy/script.h"
-#include "weaved/netcfg/policy/seen.h"
+#include "weaved/netcfg/policy/ruleset.h"
+#include "weaved/netcfg/policy/flow_log.h"
 
 /*
  * Maximum number of set members and rules that one transaction changes. For a

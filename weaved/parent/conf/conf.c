@@ -3,7 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/encode.h"
+#include "common/vis.h"
 #include "weaved/parent/conf/key.h"
 
 static struct conf *conf_new(char[CONF_ERROR_MAX]);

@@ -14,7 +14,7 @@
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/password/former.h"
+#include "weaved/parent/password/previous.h"
 
 #define SAVE_MS 1000 /* delay that batches saves of new pins, ms */
 /*

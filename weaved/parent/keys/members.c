@@ -3,7 +3,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "common/encode.h"
+#include "common/vis.h"
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/keys/known_hosts.h"
@@ -41,8 +41,7 @@ struct known {
 	 */
 	bool left;
 	/* like "left", but only the peer's return resets it */
-	bool
-	    left_until_return;
+	bool left_until_return;
 	/*
 	 * its last session was a shortcut, whose end does not show that the
 	 * peer is gone

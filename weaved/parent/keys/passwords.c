@@ -8,8 +8,8 @@
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/password/former.h"
-#include "weaved/parent/password/public.h"
+#include "weaved/parent/password/previous.h"
+#include "weaved/parent/password/placeholder.h"
 
 static struct {
 	/* NULL if that password is not needed */

@@ -48,7 +48,7 @@ void passwords_unread(struct passwords_read *read);
 
 /*
  * If the configuration says so, passwords_keep() makes the daemon save its
- * passwords for its next start (former.h). Call it before passwords_start(),
+ * passwords for its next start (previous.h). Call it before passwords_start(),
  * which reads what the previous daemon saved. passwords_forget() deletes the
  * saved passwords, and the daemon then saves no more.
  */

@@ -13,7 +13,7 @@
 #include "regress/lib/test.h"
 #include "weaved/engine/connection/features.h"
 #include "weaved/engine/mesh/mesh_internal.h"
-#include "weaved/engine/topology/news.h"
+#include "weaved/engine/topology/delta.h"
 #include "weaved/engine/connection/wire.h"
 #include "weaved/shared/hello.h"
 #include "weaved/parent/exchange/kx3.h"

@@ -8,7 +8,7 @@
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "weaved/engine/frame/coalesce.h"
-#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/csum_partial.h"
 #include "weaved/engine/frame/segment.h"
 
 #define DF 0x4000

@@ -8,7 +8,7 @@
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "weaved/engine/frame/checksum.h"
-#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/csum_partial.h"
 #include "weaved/engine/frame/segment.h"
 
 #ifndef VIRTIO_NET_HDR_GSO_UDP_L4

@@ -9,7 +9,7 @@
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/topology_vectors.h"
 #include "weaved/engine/mesh/gossip/nameset.h"
-#include "weaved/engine/topology/news.h"
+#include "weaved/engine/topology/delta.h"
 
 #define NODES 4
 /* name of the first node; the other nodes' names follow it */

@@ -8,8 +8,8 @@
 #include "regress/lib/test.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/tiers.h"
-#include "weaved/kube/flows/judge.h"
-#include "weaved/kube/flows/trial.h"
+#include "weaved/kube/flows/evaluator.h"
+#include "weaved/kube/flows/flow_query.h"
 
 #define ADDR(n) (0x0a200000u + (n))
 #define OUTSIDE(n) (0xc6120000u + (n))

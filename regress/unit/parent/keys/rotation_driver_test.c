@@ -14,10 +14,10 @@
 
 #include "common/log.h"
 #include "regress/lib/causes.h"
-#include "regress/lib/leftovers.h"
+#include "regress/lib/residue.h"
 #include "regress/lib/test.h"
 #include "weaved/privsep/child.h"
-#include "weaved/parent/password/former.h"
+#include "weaved/parent/password/previous.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
@@ -484,8 +484,8 @@ is_left(size_t i, const char *text)
 /*
  * The password file cannot be replaced, so the rotation does not change it.
  * Instead, for its own next start, the daemon saves the passwords that peers
- * may have (see former.h): the new password as soon as a peer has accepted it,
- * and the old one until the rotation is finished.
+ * may have (see previous.h): the new password as soon as a peer has accepted
+ * it, and the old one until the rotation is finished.
  */
 TEST_WITH(rotation_is_left, "require.user", "root")
 {

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "regress/lib/test.h"
-#include "weaved/parent/password/public.h"
+#include "weaved/parent/password/placeholder.h"
 
 /* Makes a file in the test's own directory, which has no files at first. */
 static char *

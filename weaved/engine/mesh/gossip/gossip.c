@@ -3,7 +3,7 @@
 
 #include <sodium.h>
 
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define TOPOLOGY "topology"

@@ -19,7 +19,7 @@
 #include "weaved/engine/mesh/gossip/envelope.h"
 #include "weaved/engine/mesh/gossip/nameset.h"
 #include "weaved/engine/mesh/gossip/surrogate.h"
-#include "weaved/engine/topology/news.h"
+#include "weaved/engine/topology/delta.h"
 
 #define GOSSIP_INTERVAL 30000
 /* ms until we repeat an unchanged topology to a neighbour */
@@ -42,8 +42,8 @@
  */
 #define GOSSIP_PASS_TOTAL (64u << 20)
 /*
- * Rate limit (pace.h) for the messages that we pass on for a neighbour, ms. It
- * allows bursts of about 1,000 messages.
+ * Rate limit (ratelimit.h) for the messages that we pass on for a neighbour,
+ * ms. It allows bursts of about 1,000 messages.
  */
 #define GOSSIP_PASS_PAUSE 15
 #define GOSSIP_PASS_CREDIT 15000
@@ -212,7 +212,7 @@ bool gossip_dns_is_skewed(
     const struct mesh *mesh, const struct connection *conn);
 
 /*
- * In gossip_news.c: exchanges topology deltas with the neighbours that
+ * In gossip_delta.c: exchanges topology deltas with the neighbours that
  * understand them (docs/protocol.md 10). gossip_delta() handles a WIRE_DELTA
  * message without its tag, and returns false if the connection must end.
  */

@@ -2,12 +2,12 @@
  * Replaces connections whose path has died. As soon as the peer's kernel stops
  * acknowledging, dials each of the peer's addresses from each of ours, one pair
  * after the other. The old connection stays until a new one replaces it
- * (competition.c), because the old path may come back.
+ * (collision.c), because the old path may come back.
  */
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/engine/mesh/paths/paths.h"
 
 /* All times are in ms. */

@@ -4,7 +4,7 @@
  */
 #include <string.h>
 
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/engine/mesh/paths/paths.h"
 
 /*

@@ -1,7 +1,7 @@
 /*
  * Chooses the path of our pods' unicast frames to each peer, and reports it for
  * the status. This file decides for the routes; fallback_choose() in
- * overlay/overlay_carry.c applies the result to each frame. Frames that the
+ * overlay/overlay_fallback.c applies the result to each frame. Frames that the
  * kernel's fast path forwards never get there. The first rule that applies
  * wins:
  *
@@ -29,11 +29,11 @@
  *
  *   UDP fails or recovers       sleeve_ping.c reports it to the mesh
  *   UDP is missing              punch.c tries all pairs of addresses
- *   UDP works, but is slow,     survey.c compares the pairs
+ *   UDP works, but is slow,     path_eval.c compares the pairs
  *     lossy or on a backup
  *   TCP is not acknowledged     failover.c dials all pairs of addresses
  *   frames to a non-neighbour   shortcut.c makes a session with it
- *   frames to a lossy path      overlay_carry.c pings through relays
+ *   frames to a lossy path      overlay_fallback.c pings through relays
  */
 
 #include <stdlib.h>

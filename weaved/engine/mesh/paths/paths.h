@@ -4,8 +4,8 @@
  *
  *   offer.c      the addresses of both hosts
  *   punch.c      which pair of them is used for UDP
- *   survey.c     whether another pair is better
- *   home.c       which of our addresses is preferred
+ *   path_eval.c     whether another pair is better
+ *   preferred_src.c       which of our addresses is preferred
  *   failover.c   which pair of them can replace a dead TCP connection
  *   paths.c      which path frames take meanwhile, with the rules
  */
@@ -17,7 +17,7 @@
 #include "weaved/engine/mesh/dialer/dialer.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/mesh/paths/shortcut.h"
-#include "weaved/engine/sleeve/estimate.h"
+#include "weaved/engine/sleeve/rtt_estimate.h"
 #include "weaved/engine/topology/routes.h"
 #include "weaved/shared/address_rank.h"
 
@@ -98,11 +98,10 @@ struct punch {
 	enum punch_state before; /* state to restore after the evaluation */
 	bool peer_evaluates; /* the peer's round 0 said that its path works */
 	/* when the last evaluation ended; 0 if one is due */
-	uint64_t
-	    path_eval_ended;
+	uint64_t path_eval_ended;
 	uint64_t path_evals_ratelimit; /* rate limit of evaluations */
 	uint64_t wanted; /* when frames last needed a path to the peer, or 0 */
-	uint64_t ratelimit; /* rate limit of attempts (pace.h) */
+	uint64_t ratelimit; /* rate limit of attempts (ratelimit.h) */
 	uint64_t uses_ratelimit; /* rate limit of changes of the path */
 	unsigned misses; /* attempts that have failed in a row */
 	enum cause missed; /* why the last of them failed */
@@ -262,8 +261,8 @@ void punch_refused(struct paths *paths, struct endpoint to, uint64_t now);
 uint64_t punch_tick(struct paths *paths, struct connection *conn, uint64_t now);
 
 /*
- * In survey.c. Returns when the next path evaluation is due. If that time is in
- * the future, call this function again then.
+ * In path_eval.c. Returns when the next path evaluation is due. If that time is
+ * in the future, call this function again then.
  */
 uint64_t path_eval_due(
     struct paths *paths, struct connection *conn, uint64_t now);
@@ -287,7 +286,7 @@ void path_eval_checked(struct paths *paths, struct connection *conn,
 uint64_t path_eval_tick(struct paths *paths, struct connection *conn,
     struct punch_pair *pair, uint8_t *number, uint64_t now);
 
-/* In home.c. Call this while a path from our address "local" works. */
+/* In preferred_src.c. Call this while a path from our address "local" works. */
 void preferred_src_record(
     struct paths *paths, struct connection *conn, struct ipaddr local);
 /* Ranks the addresses of a TCP connection whose peer has sent its name. */

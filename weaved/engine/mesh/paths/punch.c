@@ -11,14 +11,14 @@
  * opens both NATs before any packet arrives at them from outside. It also finds
  * the shortest path first.
  *
- * An attempt is a path evaluation (survey.c) as long as both ends report that
- * their path works. An evaluation that finds nothing does not give up that
+ * An attempt is a path evaluation (path_eval.c) as long as both ends report
+ * that their path works. An evaluation that finds nothing does not give up that
  * path.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/engine/mesh/paths/paths.h"
 
 /* WIRE_PUNCH: round(1) count(1) count * (address(16) port(2)) */

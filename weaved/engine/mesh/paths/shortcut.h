@@ -53,8 +53,8 @@ struct shortcuts {
 	size_t waiting; /* how many of them have "waits" set */
 	/* when to scan for peers that the parent needs a session with */
 	uint64_t check_at;
-	uint64_t
-	    ratelimit; /* rate limit (pace.h) of handshakes that we begin */
+	/* rate limit (ratelimit.h) of handshakes that we begin */
+	uint64_t ratelimit;
 };
 
 /* In shortcut.c. Returns NULL if the peer has not been distant. */

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "common/pace.h"
+#include "common/ratelimit.h"
 #include "weaved/engine/mesh/paths/paths.h"
 
 /* A piece of a stream: kind(1) stream(8) offset(4) bytes */
@@ -15,8 +15,8 @@
 /* ms without an awaited answer until bytes count as lost */
 #define RESEND_PAUSE 500
 /*
- * Rate limit (pace.h) for retransmissions, ms. It is needed because a request
- * is much shorter than the bytes that it asks for.
+ * Rate limit (ratelimit.h) for retransmissions, ms. It is needed because a
+ * request is much shorter than the bytes that it asks for.
  */
 #define REPEAT_PAUSE 100
 #define REPEAT_CREDIT 400

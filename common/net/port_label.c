@@ -1,0 +1,268 @@
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <linux/if_link.h>
+#include <linux/neighbour.h>
+#include <linux/rtnetlink.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/addr.h"
+#include "common/net/netlink_message.h"
+#include "common/net/port_label.h"
+
+#define ENTRY_MAX 128 /* the kernel's ALTIFNAMSIZ */
+#define ENTRIES_MAX 64
+/* a bit for each 01:80:c2:00:00:0X but 01, which the bridge always drops */
+#define GROUP_FWD_MASK 0xfffd
+
+enum key {
+	KEY_MAC,
+	KEY_ADDRESS,
+	KEY_NAMESPACE,
+	KEY_NAME,
+	KEY_EXEMPT,
+	KEY_ANNOTATED,
+	KEYS
+};
+
+static const struct {
+	const char *name;
+	unsigned part;
+} keys[KEYS] = {
+    [KEY_MAC] = {"mac", PORT_MAC},
+    [KEY_ADDRESS] = {"address", PORT_ADDRESSES},
+    [KEY_NAMESPACE] = {"namespace", PORT_NAMES},
+    [KEY_NAME] = {"name", PORT_NAMES},
+    [KEY_EXEMPT] = {"exempt", PORT_EXEMPT},
+    [KEY_ANNOTATED] = {"annotated", PORT_ANNOTATED},
+};
+
+/* The altnames that hold the selected parts of one port's label. */
+struct entries {
+	int index;
+	unsigned parts;
+	bool pinned;
+	size_t n;
+	struct {
+		enum key key;
+		char text[ENTRY_MAX];
+	} list[ENTRIES_MAX];
+};
+
+static size_t write_prefix(int, enum key, char[ENTRY_MAX]);
+static void add_entry(struct entries *, enum key, const char *);
+static bool has_entry(const struct entries *, const char *);
+static bool is_pinned(struct nlattr *);
+static void parse_entries(struct nlmsghdr *, void *);
+static int read_entries(struct netlink *, struct entries *);
+static int change_entries(
+    struct netlink *, int, const struct entries *, const struct entries *);
+
+static size_t
+write_prefix(int index, enum key key, char text[ENTRY_MAX])
+{
+	return (size_t)snprintf(
+	    text, ENTRY_MAX, "weaved.%d.%s=", index, keys[key].name);
+}
+
+/*
+ * Adds an altname. Replaces unsafe characters, because ip(8) prints altnames
+ * unescaped.
+ */
+static void
+add_entry(struct entries *entries, enum key key, const char *value)
+{
+	char text[ENTRY_MAX];
+
+	if ((entries->parts & keys[key].part) == 0 || value[0] == '\0' ||
+	    entries->n == ENTRIES_MAX)
+		return;
+	write_prefix(entries->index, key, text);
+	strlcat(text, value, sizeof(text));
+	for (char *c = text; *c != '\0'; c++)
+		if (*c <= ' ' || *c > '~' || *c == '/')
+			*c = '_';
+	if (has_entry(entries, text))
+		return;
+	entries->list[entries->n].key = key;
+	strlcpy(entries->list[entries->n++].text, text, ENTRY_MAX);
+}
+
+static bool
+has_entry(const struct entries *entries, const char *text)
+{
+	for (size_t i = 0; i < entries->n; i++)
+		if (strcmp(entries->list[i].text, text) == 0)
+			return true;
+	return false;
+}
+
+static bool
+is_pinned(struct nlattr *info)
+{
+	struct nlattr *port, *learning, *flood;
+
+	if (info == NULL ||
+	    (port = nla_find(
+		 nla_data(info), nla_len(info), IFLA_INFO_SLAVE_DATA)) == NULL)
+		return false;
+	learning =
+	    nla_find(nla_data(port), nla_len(port), IFLA_BRPORT_LEARNING);
+	flood =
+	    nla_find(nla_data(port), nla_len(port), IFLA_BRPORT_UNICAST_FLOOD);
+	return learning != NULL && nla_get_u8(learning) == 0 && flood != NULL &&
+	    nla_get_u8(flood) == 0;
+}
+
+static void
+parse_entries(struct nlmsghdr *hdr, void *arg)
+{
+	const int head = sizeof(struct ifinfomsg);
+	struct nlattr *names = nlmsg_find_attr(hdr, head, IFLA_PROP_LIST);
+	char text[ENTRY_MAX], prefix[ENTRY_MAX];
+	struct entries *entries = arg;
+	struct nlattr *name;
+	int left;
+
+	entries->pinned = is_pinned(nlmsg_find_attr(hdr, head, IFLA_LINKINFO));
+	if (names == NULL)
+		return;
+	nla_for_each_nested(name, names, left)
+	{
+		nla_strlcpy(text, name, sizeof(text));
+		for (enum key key = 0; key < KEYS; key++) {
+			size_t len = write_prefix(entries->index, key, prefix);
+
+			if (strncmp(text, prefix, len) == 0)
+				add_entry(entries, key, text + len);
+		}
+	}
+}
+
+static int
+read_entries(struct netlink *netlink, struct entries *entries)
+{
+	return netlink_query(netlink,
+	    netlink_link_message(RTM_GETLINK, AF_UNSPEC, entries->index),
+	    parse_entries, entries);
+}
+
+int
+port_read(struct netlink *netlink, int index, struct port_label *label)
+{
+	struct entries entries = {.index = index, .parts = ~0u};
+	uint64_t mac;
+
+	memset(label, 0, sizeof(*label));
+	if (read_entries(netlink, &entries) == -1)
+		return -1;
+	label->pinned = entries.pinned;
+	for (size_t i = 0; i < entries.n; i++) {
+		const char *value = strchr(entries.list[i].text, '=') + 1;
+		enum key key = entries.list[i].key;
+
+		if (key == KEY_MAC && peername_parse(value, &mac)) {
+			label->has_mac = true;
+			peername_put(mac, label->mac);
+		} else if (key == KEY_ADDRESS &&
+		    label->naddresses < PORT_LABEL_ADDRS_MAX)
+			label->naddresses += ipnet_parse_address(
+			    value, &label->addresses[label->naddresses]);
+		else if (key == KEY_NAMESPACE)
+			strlcpy(label->namespace, value, PORT_NAMESPACE_MAX);
+		else if (key == KEY_NAME)
+			strlcpy(label->name, value, PORT_NAME_MAX);
+		label->exempt |= key == KEY_EXEMPT;
+		label->annotated |= key == KEY_ANNOTATED;
+	}
+	return 0;
+}
+
+/* Adds or deletes, in one request, the "entries" that are not in "except". */
+static int
+change_entries(struct netlink *netlink, int type, const struct entries *entries,
+    const struct entries *except)
+{
+	struct nl_msg *msg =
+	    netlink_link_message(type, AF_UNSPEC, entries->index);
+	struct nlattr *names = netlink_nest(msg, IFLA_PROP_LIST | NLA_F_NESTED);
+	bool any = false;
+
+	for (size_t i = 0; i < entries->n; i++)
+		if (!has_entry(except, entries->list[i].text)) {
+			netlink_put_string(
+			    msg, IFLA_ALT_IFNAME, entries->list[i].text);
+			any = true;
+		}
+	if (!any) {
+		nlmsg_free(msg);
+		return 0;
+	}
+	netlink_end(msg, names);
+	return netlink_request(netlink, msg);
+}
+
+/* Adds before it deletes, so that a reader never sees a label without a MAC. */
+int
+port_write(struct netlink *netlink, int index, const struct port_label *label,
+    unsigned parts)
+{
+	struct entries old = {.index = index, .parts = parts}, new = old;
+	char text[IPNET_STRLEN];
+
+	for (size_t i = 0; i < label->naddresses; i++)
+		add_entry(&new, KEY_ADDRESS,
+		    ipnet_format_address(&label->addresses[i], text));
+	/*
+	 * The kernel stops at the first entry that it refuses. The guard
+	 * regards a label with a MAC address as complete, so write the MAC
+	 * address after the IP addresses.
+	 */
+	if (label->has_mac)
+		add_entry(&new, KEY_MAC,
+		    peername_format(peername_get(label->mac), text));
+	add_entry(&new, KEY_NAMESPACE, label->namespace);
+	add_entry(&new, KEY_NAME, label->name);
+	add_entry(&new, KEY_EXEMPT, label->exempt ? "yes" : "");
+	add_entry(&new, KEY_ANNOTATED, label->annotated ? "yes" : "");
+	if (read_entries(netlink, &old) == -1 ||
+	    change_entries(netlink, RTM_NEWLINKPROP, &new, &old) == -1)
+		return -1;
+	return change_entries(netlink, RTM_DELLINKPROP, &old, &new);
+}
+
+int
+port_pin(struct netlink *netlink, int index, bool on)
+{
+	struct nl_msg *msg =
+	    netlink_link_message(RTM_SETLINK, AF_BRIDGE, index);
+	struct nlattr *port = netlink_nest(msg, IFLA_PROTINFO | NLA_F_NESTED);
+
+	NETLINK_PUT(msg, IFLA_BRPORT_LEARNING, uint8_t, !on);
+	NETLINK_PUT(msg, IFLA_BRPORT_UNICAST_FLOOD, uint8_t, !on);
+	NETLINK_PUT(
+	    msg, IFLA_BRPORT_GROUP_FWD_MASK, uint16_t, on ? GROUP_FWD_MASK : 0);
+	/* Flush the FDB entries learnt from this port so far. */
+	netlink_put(msg, IFLA_BRPORT_FLUSH, NULL, 0);
+	netlink_end(msg, port);
+	return netlink_request(netlink, msg);
+}
+
+int
+port_set_static_fdb(
+    struct netlink *netlink, int index, const uint8_t mac[6], bool on)
+{
+	const struct ndmsg head = {.ndm_family = AF_BRIDGE,
+	    .ndm_ifindex = index,
+	    .ndm_state = NUD_NOARP,
+	    .ndm_flags = NTF_MASTER | NTF_STICKY};
+	struct nl_msg *msg = on
+	    ? NETLINK_MESSAGE(RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, head)
+	    : NETLINK_MESSAGE(RTM_DELNEIGH, 0, head);
+
+	netlink_put(msg, NDA_LLADDR, mac, 6);
+	return netlink_request(netlink, msg) == 0 || (!on && errno == ENOENT)
+	    ? 0
+	    : -1;
+}

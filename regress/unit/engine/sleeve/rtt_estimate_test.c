@@ -1,0 +1,98 @@
+/* What the estimate makes of lost pings. */
+
+#include "regress/lib/test.h"
+#include "weaved/engine/sleeve/rtt_estimate.h"
+
+static struct estimate estimate;
+static uint64_t now = 1000000;
+
+/* Pings once a second. Every "each"-th ping is answered, with 0 none. */
+static unsigned
+loss_after(unsigned pings, unsigned each)
+{
+	for (unsigned i = 1; i <= pings; i++, now += 1000) {
+		uint16_t number = estimate_ping(&estimate, now);
+
+		if (each != 0 && i % each == 0)
+			estimate_answer(&estimate, number, 1000, now);
+	}
+	return estimate_loss(&estimate);
+}
+
+/* Otherwise a repaired relay would look lossy for minutes. */
+TEST(loss_estimate_recovers_after_outage)
+{
+	ATF_CHECK_EQ(0, loss_after(100, 1));
+	loss_after(100, 0);
+	ATF_CHECK(loss_after(1, 1) > 300);
+	ATF_CHECK(loss_after(15, 1) < 250);
+	ATF_CHECK_EQ(0, loss_after(64, 1));
+}
+
+TEST(heavy_loss)
+{
+	ATF_CHECK(loss_after(140, 7) > 800);
+}
+
+/* Adds pings with this round trip, ms. Every "each"-th is lost, with 0 none. */
+static void
+measure(struct estimate *path, unsigned pings, uint32_t rtt, unsigned each)
+{
+	for (unsigned i = 0; i < pings; i++) {
+		uint16_t number = estimate_ping(path, now);
+
+		if (each == 0 || i % each != 0)
+			estimate_answer(path, number, rtt * 1000, now);
+	}
+}
+
+TEST(relay_only_for_loss)
+{
+	struct estimate fast = {0}, slow = {0}, lossy = {0};
+
+	measure(&fast, 16, 2, 0);
+	measure(&slow, 15, 900, 0);
+	measure(&lossy, 16, 2, 4);
+	measure(&estimate, 64, 160, 10);
+	ATF_CHECK(estimate_better(&fast, OTHER_PAIR, &estimate, false));
+	ATF_CHECK(!estimate_better(&fast, OTHER_RELAY, &estimate, false));
+	measure(&estimate, 40, 160, 2);
+	ATF_CHECK(!estimate_better(&slow, OTHER_RELAY, &estimate, false));
+	measure(&slow, 1, 900, 0);
+	ATF_CHECK(estimate_better(&slow, OTHER_RELAY, &estimate, true));
+	ATF_CHECK(estimate_better(&slow, OTHER_PAIR, &estimate, true));
+	ATF_CHECK(!estimate_better(&lossy, OTHER_RELAY, &estimate, false));
+
+	/* Our own frames fill a queue. */
+	measure(&estimate, 20, 300, 2);
+	ATF_CHECK(!estimate_better(&fast, OTHER_RELAY, &estimate, true));
+
+	measure(&estimate, 20, 160, 0);
+	ATF_CHECK(estimate_better(&fast, OTHER_DETOUR, &estimate, false));
+	measure(&slow, 3, 0, 1);
+	ATF_CHECK(!estimate_better(&slow, OTHER_DETOUR, &estimate, false));
+	measure(&estimate, 5, 160, 0);
+	ATF_CHECK(!estimate_better(&fast, OTHER_DETOUR, &estimate, false));
+}
+
+/* One ping a second; "x" is a lost one. */
+static bool
+keeps_losing(const char *pings)
+{
+	struct estimate path = {0};
+
+	for (; *pings != '\0'; now += 1000) {
+		uint16_t number = estimate_ping(&path, now);
+
+		if (*pings++ != 'x')
+			estimate_answer(&path, number, 1000, now);
+	}
+	return estimate_keeps_losing(&path);
+}
+
+TEST(lasting_loss)
+{
+	ATF_CHECK(keeps_losing("..x...x..xx.....x.."));
+	ATF_CHECK(!keeps_losing("....xxxxxxxx...."));
+	ATF_CHECK(!keeps_losing("..x.x.x.x...................."));
+}

@@ -1,0 +1,276 @@
+/*
+ * Nodes keep copies of each other's flows, over a network that loses messages.
+ */
+#include <netinet/in.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "regress/lib/test.h"
+#include "weaved/kube/flows/replicas.h"
+
+#define NODES 8
+#define QUEUE_MAX 64
+
+static struct member {
+	char name[8];
+	bool mute; /* it is down, or has an older weaved */
+	struct nodes *nodes;
+	struct cluster *cluster;
+	struct flows *flows;
+	struct replicas *replicas;
+} members[NODES];
+
+static struct {
+	struct member *from, *to;
+	uint8_t data[REPLICAS_MESSAGE_MAX];
+	size_t len;
+} queue[QUEUE_MAX];
+
+static size_t sent, delivered, lose_each;
+static int64_t now = 1800000000;
+
+static void
+enqueue(void *from, const char *node, const uint8_t *data, size_t len)
+{
+	const size_t i = sent++ % QUEUE_MAX;
+
+	ATF_REQUIRE(sent - delivered <= QUEUE_MAX);
+	queue[i].from = from;
+	queue[i].to = &members[node[0] - '0'];
+	memcpy(queue[i].data, data, queue[i].len = len);
+}
+
+static void
+pass(int seconds)
+{
+	for (; seconds > 0; seconds -= 10, now += 10)
+		for (struct member *it = members; it < members + NODES; it++) {
+			if (!it->mute) {
+				replicas_adopt(it->replicas, now);
+				replicas_tick(it->replicas, now);
+			}
+			while (delivered < sent) {
+				const size_t i = delivered++ % QUEUE_MAX;
+
+				if (!queue[i].to->mute &&
+				    (lose_each == 0 ||
+					delivered % lose_each != 0))
+					replicas_recv(queue[i].to->replicas,
+					    queue[i].from->name, queue[i].data,
+					    queue[i].len, now);
+			}
+		}
+}
+
+/* Starts a member's process, with an empty record. */
+static void
+start(struct member *it)
+{
+	static uint32_t ids;
+
+	replicas_free(it->replicas);
+	flows_free(it->flows);
+	it->flows = flows_new(it->cluster, (struct subnet){0}, now);
+	it->flows->id = ++ids;
+	it->replicas = replicas_new(it->flows, it->nodes, enqueue, it);
+}
+
+/* The first node is a day older than the others. */
+static void
+begin(void)
+{
+	for (int i = 0; i < NODES; i++) {
+		struct member *it = &members[i];
+
+		it->name[0] = (char)('0' + i);
+		it->cluster = cluster_new(it->name);
+		it->nodes = nodes_new(it->name);
+		for (int j = 0; j < NODES; j++) {
+			struct node_info info = {{(char)('0' + j)}};
+
+			snprintf(info.created, sizeof(info.created),
+			    "2026-12-2%dT19:15:0%dZ", j > 0, j);
+			nodes_put(it->nodes, &info);
+		}
+		nodes_end(it->nodes);
+		start(it);
+	}
+}
+
+static void
+end(void)
+{
+	for (struct member *it = members; it < members + NODES; it++) {
+		replicas_free(it->replicas);
+		flows_free(it->flows);
+		cluster_free(it->cluster);
+		nodes_free(it->nodes);
+	}
+}
+
+/* Gives the member n flows that no other one has. */
+static void
+record(struct member *it, unsigned n)
+{
+	struct flow flow = {.is = {IPPROTO_TCP, .passed = true},
+	    .last_addrs = {IPADDR4(1), IPADDR4(2)},
+	    .first = now,
+	    now};
+
+	for (unsigned i = 0; i < n; i++) {
+		flow.ends[0] = flow.ends[1] = flows_end(it->flows,
+		    json_pack("{s:o, s:s}", "Name",
+			json_sprintf("x/%s-%u", it->name, i), "Namespace", "x"),
+		    NULL);
+		flows_put(it->flows, &flow, true);
+		flows_drop(it->flows, flow.ends[0]);
+	}
+}
+
+static void delete(struct member *gone)
+{
+	gone->mute = true;
+	for (struct member *it = members; it < members + NODES; it++)
+		nodes_delete(it->nodes, gone->name);
+}
+
+/* Returns the sum of the running members' flows. */
+static size_t
+listed(void)
+{
+	size_t n = 0;
+
+	for (struct member *it = members; it < members + NODES; it++)
+		n += it->mute ? 0 : it->flows->n;
+	return n;
+}
+
+/* The flows move on until the last node has them all. */
+TEST(one_by_one)
+{
+	const int64_t since = now;
+
+	begin();
+	now += 1000;
+	start(&members[NODES - 1]);
+	lose_each = 7;
+	for (int i = 0; i < NODES; i++)
+		record(&members[i], 100);
+	pass(100);
+	ATF_CHECK_EQ(100 * (size_t)NODES, listed());
+	for (int i = 0; i < NODES - 1; i++) {
+		delete (&members[i]);
+		pass(200);
+	}
+	ATF_CHECK_EQ(100 * (size_t)NODES, listed());
+	ATF_CHECK_EQ(since, members[NODES - 1].flows->since);
+	ATF_CHECK_EQ(0, json_object_size(members[NODES - 1].flows->losses));
+	end();
+}
+
+TEST(all_young_ones)
+{
+	size_t before;
+
+	begin();
+	for (int i = 1; i < NODES; i++)
+		record(&members[i], 1);
+	pass(10);
+	/* While nothing changes, hardly a message is sent. */
+	before = sent;
+	pass(200);
+	ATF_CHECK_EQ(before, sent);
+	for (int i = 1; i < NODES; i++)
+		delete (&members[i]);
+	pass(10);
+	ATF_CHECK_EQ(NODES - 1, listed());
+	end();
+}
+
+TEST(silent_keepers)
+{
+	begin();
+	for (int i = 0; i < NODES - 2; i++)
+		members[i].mute = true;
+	record(&members[NODES - 1], 1);
+	pass(900);
+	delete (&members[NODES - 1]);
+	pass(10);
+	ATF_CHECK_EQ(1, listed());
+	end();
+}
+
+/* A node comes back with its name, but with an empty disk. */
+TEST(reinstalled_nodes_flows_are_adopted)
+{
+	begin();
+	record(&members[1], 3);
+	pass(10);
+	start(&members[1]);
+	pass(10);
+	ATF_CHECK_EQ(3, members[0].flows->n);
+	end();
+}
+
+/* A keeper has its copies after a restart, or is given them again. */
+TEST(replicas_survive_restart)
+{
+	struct member *replica_node = &members[0];
+	size_t len;
+	char *text;
+	FILE *file;
+
+	begin();
+	record(&members[1], 3);
+	pass(10);
+	start(replica_node);
+	pass(310);
+	ATF_REQUIRE((file = open_memstream(&text, &len)) != NULL);
+	flows_save(replica_node->flows, file);
+	replicas_save(replica_node->replicas, file);
+	fclose(file);
+	delete (&members[1]);
+	for (size_t cut = len % 11; cut <= len; cut += 11) {
+		start(replica_node);
+		replicas_load(replica_node->replicas, text, cut);
+		replicas_adopt(replica_node->replicas, now);
+		ATF_REQUIRE(replica_node->flows->n % 3 == 0);
+	}
+	ATF_CHECK_EQ(3, replica_node->flows->n);
+	ATF_CHECK(flows_load(members[2].flows, text, len));
+	free(text);
+	end();
+}
+
+/* Returns true if the keeper answers a part that claims this size. */
+static bool
+answers(const char *node, uint32_t size, size_t len)
+{
+	const uint32_t message[16] = {0, 1, size, htonl(size)};
+
+	replicas_recv(
+	    members[0].replicas, node, (const uint8_t *)message, len, now);
+	return delivered < sent && ++delivered;
+}
+
+TEST(invalid_parts_are_refused)
+{
+	begin();
+	ATF_CHECK(!answers("1", 10, 19));
+	ATF_CHECK(!answers("1", 0, 20));
+	ATF_CHECK(!answers("9", 10, 20));
+	ATF_CHECK(!answers("1", REPLICAS_BYTES_MAX + 1, 20));
+	ATF_CHECK(answers("1", 10, 64));
+	/* The part was too long, so the answer has the offset 0. */
+	ATF_CHECK_EQ(0, queue[(sent - 1) % QUEUE_MAX].data[19]);
+	ATF_CHECK(answers("1", REPLICAS_BYTES_MAX, 20));
+	ATF_CHECK(!answers("2", 10, 30));
+	now += 3600;
+	ATF_CHECK(answers("2", 10, 30));
+	/* A copy that is nonsense counts as a loss. */
+	delete (&members[2]);
+	replicas_adopt(members[0].replicas, now);
+	ATF_CHECK_EQ(1, json_object_size(members[0].flows->losses));
+	end();
+}

@@ -1,0 +1,136 @@
+#include <sys/queue.h>
+
+#include <stdlib.h>
+
+#include "common/log.h"
+#include "weaved/privsep/child.h"
+#include "weaved/dns/addr_filter.h"
+
+#define TIMEOUT_MS 1000 /* resolvers retry after 2 s at the earliest */
+#define UNANSWERED_MAX 512 /* more pending requests mean that netcfg hangs */
+
+struct addr_filter {
+	LIST_ENTRY(addr_filter) entry;
+	uint32_t id; /* request id, or 0 once done() has been called */
+	bool strict;
+	struct event *timer;
+	addr_filter_done *done;
+	void *arg;
+	struct dns_found found;
+};
+
+static struct {
+	struct pipe *pipe;
+	LIST_HEAD(, addr_filter) all;
+	uint32_t last_id;
+	size_t unanswered;
+} state;
+
+static void finish(evutil_socket_t, short, void *);
+static void keep_reachable(
+    struct addr_filter *, const struct imsg_dns_networks *);
+static dispatch_handler handle_networks;
+static void ended(void *, enum pipe_end);
+
+static const struct dispatch_entry table[] = {
+    DISPATCH(IMSG_DNS_NETWORKS, struct imsg_dns_networks, handle_networks),
+};
+
+static void
+finish(evutil_socket_t fd, short what, void *arg)
+{
+	struct addr_filter *addr_filter = arg;
+
+	addr_filter->id = 0;
+	event_del(addr_filter->timer);
+	addr_filter->done(addr_filter->arg, &addr_filter->found);
+}
+
+static void
+keep_reachable(
+    struct addr_filter *addr_filter, const struct imsg_dns_networks *networks)
+{
+	struct dns_found *found = &addr_filter->found;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < found->naddrs; i++)
+		for (size_t j = 0; j < networks->n && j < DNS_NETWORKS_MAX; j++)
+			if (networks->list[j].len <= 32 &&
+			    subnet_contains(
+				networks->list[j], found->addrs[i])) {
+				found->addrs[kept++] = found->addrs[i];
+				break;
+			}
+	if (kept > 0 || (addr_filter->strict && networks->n > 0))
+		found->naddrs = kept;
+}
+
+static void
+handle_networks(void *arg, struct imsg *imsg)
+{
+	struct addr_filter *addr_filter;
+
+	state.unanswered -= state.unanswered > 0;
+	LIST_FOREACH(addr_filter, &state.all, entry)
+		if (addr_filter->id != 0 && addr_filter->id == imsg->hdr.id) {
+			keep_reachable(addr_filter, imsg->data);
+			finish(-1, 0, addr_filter);
+			return;
+		}
+}
+
+/* Pending requests need no cleanup here, because their timers end them. */
+static void
+ended(void *arg, enum pipe_end end)
+{
+	if (end == PIPE_BROKEN)
+		child_protocol_error(PROC_NETCFG);
+	pipe_free(state.pipe);
+	state.pipe = NULL;
+}
+
+void
+addr_filter_connect(int fd)
+{
+	pipe_free(state.pipe);
+	state.unanswered = 0;
+	state.pipe = pipe_new(child_base(), fd, table,
+	    sizeof(table) / sizeof(table[0]), ended, NULL);
+	if (state.pipe == NULL)
+		fatal("cannot use the pipe to the netcfg process");
+}
+
+struct addr_filter *
+addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
+    addr_filter_done *done, void *arg)
+{
+	struct addr_filter *addr_filter;
+
+	if (state.pipe == NULL || state.unanswered == UNANSWERED_MAX ||
+	    (addr_filter = malloc(sizeof(*addr_filter))) == NULL)
+		return NULL;
+	if (++state.last_id == 0)
+		state.last_id = 1;
+	*addr_filter = (struct addr_filter){.id = state.last_id,
+	    .strict = strict,
+	    .timer = timer_new(child_base(), finish, addr_filter),
+	    .done = done,
+	    .arg = arg,
+	    .found = *found};
+	LIST_INSERT_HEAD(&state.all, addr_filter, entry);
+	event_after(addr_filter->timer, TIMEOUT_MS);
+	pipe_send(state.pipe, IMSG_DNS_CLIENT, addr_filter->id, -1, &asker,
+	    sizeof(asker));
+	state.unanswered++;
+	return addr_filter;
+}
+
+void
+addr_filter_free(struct addr_filter *addr_filter)
+{
+	if (addr_filter == NULL)
+		return;
+	LIST_REMOVE(addr_filter, entry);
+	event_free(addr_filter->timer);
+	free(addr_filter);
+}

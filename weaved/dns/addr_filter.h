@@ -1,0 +1,31 @@
+/*
+ * A name can have addresses in several networks, and a container reaches only
+ * those in its own networks. This module asks netcfg which networks these are.
+ */
+#ifndef DNS_ADDR_FILTER_H
+#define DNS_ADDR_FILTER_H
+
+#include "weaved/dns/message.h"
+
+struct addr_filter;
+
+/*
+ * Gets the addresses to answer with. The caller must then call
+ * addr_filter_free().
+ */
+typedef void addr_filter_done(void *arg, const struct dns_found *found);
+
+/* Takes over fd, a pipe to netcfg, and closes the previous pipe. */
+void addr_filter_connect(int fd);
+/*
+ * Calls done() with those of the addresses that are in a network of the
+ * container with the address "asker". If its networks are unknown, done() gets
+ * all addresses. If no address is in them, done() gets all addresses, too, or
+ * none if "strict" is true. Returns NULL if netcfg cannot be asked now.
+ */
+struct addr_filter *addr_filter_query(uint32_t asker, bool strict,
+    const struct dns_found *found, addr_filter_done *done, void *arg);
+/* Cancels the request if it is still pending. Accepts NULL. */
+void addr_filter_free(struct addr_filter *addr_filter);
+
+#endif

@@ -1,0 +1,75 @@
+#include <stdlib.h>
+
+#include "common/array.h"
+#include "common/ctl_policy.h"
+#include "common/log.h"
+#include "weaved/privsep/child.h"
+#include "weaved/docker/orphans.h"
+#include "weaved/docker/queue.h"
+
+#define REQUEST_MS 30000
+
+static struct {
+	struct request request;
+	struct ctl_port *list; /* the pairs that are yet to be removed */
+	size_t n, size;
+	size_t released;
+} orphans;
+
+static void keep(uint32_t, const void *);
+static request_done listed, tried;
+static void try_next(void);
+
+static void
+keep(uint32_t type, const void *row)
+{
+	const struct ctl_port *port = row;
+
+	if (type == CTL_PORT &&
+	    ARRAY_RESERVE(orphans.list, orphans.size, orphans.n + 1, SIZE_MAX))
+		orphans.list[orphans.n++] = *port;
+}
+
+void
+orphans_remove(void)
+{
+	orphans.n = 0;
+	orphans.request = (struct request){.deadline = proc_now() + REQUEST_MS,
+	    .row = keep,
+	    .data.endpoint = {.owner = ""}};
+	queue_send(&orphans.request, CTL_ENDPOINT, sizeof(struct ctl_endpoint),
+	    listed);
+}
+
+/* Retries if the request timed out because weaved was slow to start. */
+static void
+listed(struct request *request, const char *error)
+{
+	if (error != NULL && proc_now() >= request->deadline)
+		orphans_remove();
+	else
+		try_next();
+}
+
+static void
+tried(struct request *request, const char *error)
+{
+	orphans.released += error == NULL;
+	try_next();
+}
+
+static void
+try_next(void)
+{
+	if (orphans.n > 0) {
+		orphans.request.deadline = proc_now() + REQUEST_MS;
+		queue_release(
+		    &orphans.request, orphans.list[--orphans.n].id, tried);
+		return;
+	}
+	if (orphans.released > 0)
+		log_info(
+		    "released the addresses of %zu containers that ended while the driver was stopped",
+		    orphans.released);
+	free(orphans.list);
+}

@@ -1,0 +1,380 @@
+#include "weaved/engine/frame/fq.h"
+
+#include <sys/queue.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/engine/frame/inet.h"
+
+#define FLOWS 1024 /* number of queues, a power of two */
+/*
+ * QUANTUM is what a flow may send per round, in bytes. FRAME_COST is added to
+ * the length of each frame, for the work that does not depend on the length.
+ */
+#define QUANTUM 16384
+#define FRAME_COST 1024
+#define ADDRESSES 12 /* bytes of both MAC addresses */
+
+struct waiting {
+	TAILQ_ENTRY(waiting) entry;
+	struct virtio_net_hdr header;
+	/* The packet that holds the frame, or NULL if the frame was copied. */
+	struct packet *packet;
+	uint8_t *data;
+	size_t len;
+	bool partial;
+	/*
+	 * Buffer into which the frame is copied. It is NULL if this entry is
+	 * only for frames that are not copied, but stay in "packet".
+	 */
+	uint8_t *copy;
+};
+
+TAILQ_HEAD(waiting_queue, waiting);
+
+struct flow {
+	TAILQ_ENTRY(flow) entry; /* linked only while "active" is true */
+	struct waiting_queue frames;
+	/*
+	 * Total cost of the waiting frames (see FRAME_COST): cost[0] for the
+	 * frames that were copied, cost[1] for those that stay in the packet in
+	 * which they came.
+	 */
+	size_t cost[2];
+	long deficit;
+	bool active;
+};
+
+TAILQ_HEAD(flow_queue, flow);
+
+struct fq {
+	struct packet_pool *pool;
+	uint64_t seed;
+	struct waiting_queue free_copies, free_parts;
+	/* Frames that fq_next() returned, kept until fq_done(). */
+	struct waiting_queue given;
+	size_t count;
+	struct flow_queue fresh, old;
+	struct flow *current; /* the flow whose frame fq_next() returned last */
+	struct flow flows[FLOWS];
+	uint8_t *bytes; /* buffers for copied frames */
+	struct waiting frames[];
+};
+
+static uint64_t mix(uint64_t, const uint8_t *, size_t);
+static uint64_t hash_ip(uint64_t, const uint8_t *, size_t, const struct inet *);
+static struct flow *flow_of(struct fq *, const uint8_t *, size_t);
+static struct waiting *flow_take(struct fq *, struct flow *);
+static void flow_add(struct fq *, struct waiting *);
+static void fq_release(struct fq *, struct waiting *);
+static struct flow *fq_longest(struct fq *, bool);
+static size_t fq_drop_longest(struct fq *, bool);
+static struct waiting *fq_get(struct fq *, bool, uint64_t *);
+static void fq_move(struct flow *, struct flow_queue *, struct flow_queue *);
+
+struct fq *
+fq_new(struct packet_pool *pool, size_t copies, size_t parts, uint64_t seed)
+{
+	struct fq *fq =
+	    calloc(1, sizeof(*fq) + (copies + parts) * sizeof(fq->frames[0]));
+
+	if (fq == NULL)
+		return NULL;
+	fq->pool = pool;
+	fq->seed = seed;
+	TAILQ_INIT(&fq->free_copies);
+	TAILQ_INIT(&fq->free_parts);
+	TAILQ_INIT(&fq->given);
+	TAILQ_INIT(&fq->fresh);
+	TAILQ_INIT(&fq->old);
+	for (size_t i = 0; i < FLOWS; i++)
+		TAILQ_INIT(&fq->flows[i].frames);
+	if (copies > 0 && (fq->bytes = calloc(copies, FQ_COPY_MAX)) == NULL) {
+		free(fq);
+		return NULL;
+	}
+	for (size_t i = 0; i < copies + parts; i++) {
+		if (i < copies)
+			fq->frames[i].copy = fq->bytes + i * FQ_COPY_MAX;
+		fq_release(fq, &fq->frames[i]);
+	}
+	return fq;
+}
+
+void
+fq_free(struct fq *fq)
+{
+	struct fq_frame frame;
+
+	if (fq == NULL)
+		return;
+	while (fq_next(fq, &frame))
+		;
+	fq_done(fq);
+	free(fq->bytes);
+	free(fq);
+}
+
+/*
+ * Flows.
+ */
+
+static uint64_t
+mix(uint64_t key, const uint8_t *data, size_t len)
+{
+	uint32_t word;
+
+	for (size_t i = 0; i + sizeof(word) <= len; i += sizeof(word)) {
+		memcpy(&word, data + i, sizeof(word));
+		key = (key ^ word) * UINT64_C(0x9e3779b97f4a7c15);
+		key ^= key >> 32;
+	}
+	return key;
+}
+
+/*
+ * Includes the ports in the hash only for TCP. A UDP flow may mix whole
+ * datagrams with fragments, which have no ports (and in IPv6 not even the
+ * protocol). All of them must get the same hash.
+ */
+static uint64_t
+hash_ip(uint64_t key, const uint8_t *data, size_t len, const struct inet *inet)
+{
+	const uint8_t *ip = data + inet->ip;
+	size_t header = INET_IPV6;
+	uint8_t protocol = inet->ipv6 ? ip[6] : ip[9];
+
+	if (inet->ipv6 && protocol != INET_TCP)
+		protocol = 0;
+	key = inet->ipv6 ? mix(key ^ protocol, ip + 8, 32)
+			 : mix(key ^ protocol, ip + 12, 8);
+	if (protocol != INET_TCP)
+		return key;
+	if (!inet->ipv6) {
+		header = (size_t)(ip[0] & 0x0f) * 4;
+		if ((inet_get16(ip + 6) & INET_FRAGMENT) != 0)
+			return key;
+	}
+	return inet->ip + header + 4 <= len ? mix(key, ip + header, 4) : key;
+}
+
+static struct flow *
+flow_of(struct fq *fq, const uint8_t *data, size_t len)
+{
+	struct inet inet;
+	uint64_t key = fq->seed;
+
+	if (inet_find_ip(data, len, &inet))
+		key = hash_ip(key, data, len, &inet);
+	else if (len >= ADDRESSES)
+		key = mix(key, data, ADDRESSES);
+	return &fq->flows[key % FLOWS];
+}
+
+static void
+flow_add(struct fq *fq, struct waiting *waiting)
+{
+	struct flow *flow = flow_of(fq, waiting->data, waiting->len);
+
+	TAILQ_INSERT_TAIL(&flow->frames, waiting, entry);
+	flow->cost[waiting->copy == NULL] += waiting->len + FRAME_COST;
+	fq->count++;
+	if (flow->active)
+		return;
+	flow->active = true;
+	flow->deficit = QUANTUM;
+	TAILQ_INSERT_TAIL(&fq->fresh, flow, entry);
+}
+
+/* Dequeues the flow's first frame. The flow must not be empty. */
+static struct waiting *
+flow_take(struct fq *fq, struct flow *flow)
+{
+	struct waiting *waiting = TAILQ_FIRST(&flow->frames);
+
+	TAILQ_REMOVE(&flow->frames, waiting, entry);
+	flow->cost[waiting->copy == NULL] -= waiting->len + FRAME_COST;
+	fq->count--;
+	return waiting;
+}
+
+/* Dropping frames when the queues are full. */
+
+static void
+fq_release(struct fq *fq, struct waiting *waiting)
+{
+	packet_put(fq->pool, waiting->packet);
+	waiting->packet = NULL;
+	/*
+	 * The entry used last is reused first, because it is still in
+	 * the cache.
+	 */
+	TAILQ_INSERT_HEAD(
+	    waiting->copy != NULL ? &fq->free_copies : &fq->free_parts, waiting,
+	    entry);
+}
+
+static struct flow *
+fq_longest(struct fq *fq, bool parts)
+{
+	struct flow *flow, *longest = NULL;
+
+	TAILQ_FOREACH(flow, &fq->fresh, entry)
+		if (longest == NULL || flow->cost[parts] > longest->cost[parts])
+			longest = flow;
+	TAILQ_FOREACH(flow, &fq->old, entry)
+		if (longest == NULL || flow->cost[parts] > longest->cost[parts])
+			longest = flow;
+	return longest;
+}
+
+/*
+ * Drops queued frames to free entries for new ones. Copied frames and frames
+ * that stay in their packet have separate limits; "parts" selects the second
+ * kind. Finds the flow with the longest queue of that kind and drops an eighth
+ * of it, so that one search frees several entries. Drops from the head of the
+ * queue, because TCP notices a loss there soonest. Frames of the other kind
+ * between the dropped ones are dropped, too.
+ */
+static size_t
+fq_drop_longest(struct fq *fq, bool parts)
+{
+	struct flow *flow = fq_longest(fq, parts);
+	size_t most = flow->cost[parts] - flow->cost[parts] / 8 - 1;
+	size_t dropped = 0;
+
+	while (flow->cost[parts] > most) {
+		fq_release(fq, flow_take(fq, flow));
+		dropped++;
+	}
+	return dropped;
+}
+
+static struct waiting *
+fq_get(struct fq *fq, bool parts, uint64_t *dropped)
+{
+	struct waiting_queue *queue =
+	    parts ? &fq->free_parts : &fq->free_copies;
+	struct waiting *waiting;
+
+	while ((waiting = TAILQ_FIRST(queue)) == NULL)
+		*dropped += fq_drop_longest(fq, parts);
+	TAILQ_REMOVE(queue, waiting, entry);
+	return waiting;
+}
+
+struct packet *
+fq_put(struct fq *fq, struct packet *packet,
+    const struct virtio_net_hdr *header, uint64_t *dropped)
+{
+	bool copied = packet->len <= FQ_COPY_MAX;
+	struct waiting *waiting = fq_get(fq, !copied, dropped);
+
+	waiting->header = *header;
+	waiting->partial = false;
+	waiting->len = packet->len;
+	waiting->data = packet->data;
+	if (copied) {
+		memcpy(waiting->copy, packet->data, packet->len);
+		waiting->data = waiting->copy;
+	} else {
+		waiting->packet = packet;
+		packet = packet_get(fq->pool);
+	}
+	flow_add(fq, waiting);
+	return packet;
+}
+
+bool
+fq_put_part(
+    struct fq *fq, struct packet *packet, size_t at, size_t len, bool partial)
+{
+	struct waiting *waiting = TAILQ_FIRST(&fq->free_parts);
+
+	if (waiting == NULL)
+		return false;
+	TAILQ_REMOVE(&fq->free_parts, waiting, entry);
+	packet->holders++;
+	waiting->header = (struct virtio_net_hdr){0};
+	waiting->packet = packet;
+	waiting->data = packet->buf + at;
+	waiting->len = len;
+	waiting->partial = partial;
+	flow_add(fq, waiting);
+	return true;
+}
+
+bool
+fq_empty(const struct fq *fq)
+{
+	return fq->count == 0;
+}
+
+/* Scheduling: deficit round-robin. */
+
+static void
+fq_move(struct flow *flow, struct flow_queue *from, struct flow_queue *to)
+{
+	TAILQ_REMOVE(from, flow, entry);
+	TAILQ_INSERT_TAIL(to, flow, entry);
+}
+
+bool
+fq_next(struct fq *fq, struct fq_frame *frame)
+{
+	struct flow_queue *list;
+	struct waiting *waiting;
+	struct flow *flow;
+
+	for (;;) {
+		list = TAILQ_EMPTY(&fq->fresh) ? &fq->old : &fq->fresh;
+		flow = TAILQ_FIRST(list);
+		if (flow == NULL)
+			return false;
+		if (flow->deficit <= 0) {
+			flow->deficit += QUANTUM;
+			fq_move(flow, list, &fq->old);
+		} else if (!TAILQ_EMPTY(&flow->frames)) {
+			break;
+		} else if (list == &fq->fresh && !TAILQ_EMPTY(&fq->old)) {
+			/*
+			 * Move the idle flow to the old flows. If the flow were
+			 * removed now, its next frame would make it a fresh
+			 * flow, which is served first.
+			 */
+			fq_move(flow, list, &fq->old);
+		} else {
+			TAILQ_REMOVE(list, flow, entry);
+			flow->active = false;
+		}
+	}
+	waiting = flow_take(fq, flow);
+	TAILQ_INSERT_TAIL(&fq->given, waiting, entry);
+	flow->deficit -= (long)(waiting->len + FRAME_COST);
+	fq->current = flow;
+	*frame = (struct fq_frame){.header = waiting->header,
+	    .data = waiting->data,
+	    .len = waiting->len,
+	    .partial = waiting->partial,
+	    .overtakes = waiting->len <= FQ_COPY_MAX && list == &fq->fresh &&
+		!TAILQ_EMPTY(&fq->old)};
+	return true;
+}
+
+void
+fq_charge(struct fq *fq, size_t bytes)
+{
+	fq->current->deficit -= (long)bytes;
+}
+
+void
+fq_done(struct fq *fq)
+{
+	struct waiting *waiting;
+
+	while ((waiting = TAILQ_FIRST(&fq->given)) != NULL) {
+		TAILQ_REMOVE(&fq->given, waiting, entry);
+		fq_release(fq, waiting);
+	}
+}

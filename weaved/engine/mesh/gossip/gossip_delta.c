@@ -1,0 +1,308 @@
+/*
+ * Exchanges topology deltas with the neighbours that understand them
+ * (docs/protocol.md 10). gossip.c decides what is sent to whom. If a neighbour
+ * knows more than we do, we request the difference, from only one neighbour at
+ * a time: after a restart all neighbours know the same, and one answer is
+ * enough.
+ */
+#include <string.h>
+
+#include <sodium.h>
+
+#include "common/ratelimit.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/* ms after which we ask another neighbour if one does not answer */
+#define ASK_WAIT 500
+/*
+ * ms between two requests. We do not ask all neighbours at once, because they
+ * usually have the same updates, and the first answer contains most of them. A
+ * request contains our whole list of records. So the pause is 1 ms for every
+ * five peers if that is longer than ASK_PAUSE.
+ */
+#define ASK_PAUSE 50
+/*
+ * An incomplete answer is longer than this, bytes. If an answer is shorter, we
+ * do not ask for the rest, so that a neighbour cannot make us send our list
+ * again and again in return for a few bytes.
+ */
+#define ANSWER_PART (TOPOLOGY_UPDATE_MAX / 2)
+/* Rate limit (ratelimit.h) for our answers to one neighbour, ms. */
+#define ANSWER_PAUSE 10
+#define ANSWER_CREDIT 2000
+
+static bool update_digest(struct mesh *);
+static uint64_t ask_pause(const struct mesh *);
+static void ask(struct mesh *, struct connection *, uint64_t, uint64_t);
+static void set_ahead(struct mesh *, struct connection *);
+static bool knows_more(struct mesh *, struct connection *);
+static bool take_records(struct mesh *, struct connection *, const uint8_t *,
+    size_t, struct reason *, uint64_t);
+static void take_digest(
+    struct mesh *, struct connection *, const uint8_t *, size_t);
+static bool answer(
+    struct mesh *, struct connection *, const uint8_t *, size_t, uint64_t);
+static bool take_answer(struct mesh *, struct connection *, const uint8_t *,
+    size_t, struct reason *, uint64_t);
+
+/*
+ * Recomputes the hash of our records if the topology has changed. Returns false
+ * if there is no memory.
+ */
+static bool
+update_digest(struct mesh *mesh)
+{
+	struct gossip *gossip = &mesh->gossip;
+	uint64_t changes = topology_changes(mesh->topology);
+	struct gob_encoder enc;
+	bool ok;
+
+	if (gossip->digest_changes == changes)
+		return true;
+	gob_encode_init(&enc, WIRE_BODY_MAX);
+	ok = delta_list(mesh->topology, &enc);
+	if (ok) {
+		crypto_generichash(gossip->digest, sizeof(gossip->digest),
+		    enc.data, enc.len, NULL, 0);
+		gossip->digest_changes = changes;
+	}
+	gob_encode_free(&enc);
+	return ok;
+}
+
+void
+gossip_delta_digest(struct mesh *mesh, struct connection *conn)
+{
+	uint8_t body[1 + DELTA_DIGEST_LEN] = {DELTA_DIGEST};
+
+	if (!update_digest(mesh))
+		return;
+	memcpy(body + 1, mesh->gossip.digest, DELTA_DIGEST_LEN);
+	connection_send(conn, WIRE_DELTA, body, sizeof(body));
+}
+
+void
+gossip_delta_self(struct mesh *mesh, struct connection *conn)
+{
+	uint8_t kind = DELTA_RECORDS;
+	struct gob_encoder enc;
+	size_t from = 0;
+
+	gob_encode_init(&enc, WIRE_BODY_MAX);
+	gob_encode_raw(&enc, &kind, sizeof(kind));
+	if (delta_encode(
+		mesh->topology, &mesh->conf.name, 1, &from, true, &enc))
+		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
+	gob_encode_free(&enc);
+}
+
+static uint64_t
+ask_pause(const struct mesh *mesh)
+{
+	size_t peers = topology_count(mesh->topology);
+
+	return peers / 5 > ASK_PAUSE ? peers / 5 : ASK_PAUSE;
+}
+
+/* Requests deltas for the peers whose names are above "after". */
+static void
+ask(struct mesh *mesh, struct connection *conn, uint64_t after, uint64_t now)
+{
+	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REQUEST};
+	struct gob_encoder enc;
+
+	peername_put(after, head + 1);
+	gob_encode_init(&enc, WIRE_BODY_MAX);
+	gob_encode_raw(&enc, head, sizeof(head));
+	if (delta_list(mesh->topology, &enc))
+		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
+	gob_encode_free(&enc);
+	mesh->gossip.asked = conn->id;
+	mesh->gossip.asked_at = now;
+	mesh->gossip.asked_after = after;
+	mesh->gossip.ask_again = now + ASK_WAIT;
+}
+
+/* Marks the neighbour as possibly having newer records than we do. */
+static void
+set_ahead(struct mesh *mesh, struct connection *conn)
+{
+	if (!conn->is_ahead)
+		TAILQ_INSERT_TAIL(&mesh->ahead, conn, ahead);
+	conn->is_ahead = true;
+}
+
+/* Returns true if the neighbour still seems to know more than we do. */
+static bool
+knows_more(struct mesh *mesh, struct connection *conn)
+{
+	if (conn->state != CONNECTION_UP || conn->close_cause != CAUSE_NONE)
+		return false;
+	/*
+	 * During a graceful restart, the digests always differ by the record
+	 * that is held back. Ignore that.
+	 */
+	if (restart_keeps(mesh, conn->features.name) ||
+	    (mesh->restarts.quiet && neighbour_of(conn)->kept_us &&
+		conn->record_of->nconns > 0))
+		neighbour_of(conn)->has_digest = false;
+	if (neighbour_of(conn)->has_digest && update_digest(mesh) &&
+	    memcmp(neighbour_of(conn)->digest, mesh->gossip.digest,
+		DELTA_DIGEST_LEN) == 0)
+		neighbour_of(conn)->has_digest = false;
+	if (neighbour_of(conn)->has_digest ||
+	    delta_wants_any(mesh->topology, &neighbour_of(conn)->wants))
+		return true;
+	delta_wants_free(&neighbour_of(conn)->wants);
+	return false;
+}
+
+uint64_t
+gossip_delta_tick(struct mesh *mesh, uint64_t now)
+{
+	struct gossip *gossip = &mesh->gossip;
+	struct connection *conn;
+
+	if (TAILQ_EMPTY(&mesh->ahead))
+		return UINT64_MAX;
+	if (now < gossip->ask_again &&
+	    connection_find(&mesh->connections, gossip->asked) != NULL)
+		return gossip->ask_again;
+	while ((conn = TAILQ_FIRST(&mesh->ahead)) != NULL) {
+		TAILQ_REMOVE(&mesh->ahead, conn, ahead);
+		conn->is_ahead = false;
+		if (knows_more(mesh, conn))
+			break;
+	}
+	if (conn == NULL)
+		return UINT64_MAX;
+	/*
+	 * Ask the neighbours round-robin, so that no neighbour can keep us from
+	 * asking the others.
+	 */
+	set_ahead(mesh, conn);
+	ask(mesh, conn, PEERNAME_UNKNOWN, now);
+	return gossip->ask_again;
+}
+
+static bool
+take_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
+    size_t len, struct reason *reason, uint64_t now)
+{
+	struct topology_update update;
+	struct nameset names;
+
+	reason_set(reason, CAUSE_BAD_TOPOLOGY);
+	if (!delta_merge(mesh->topology, conn->features.name, data, len,
+		&update, &neighbour_of(conn)->wants, reason->detail,
+		sizeof(reason->detail)))
+		return false;
+	if (neighbour_of(conn)->wants.list != NULL)
+		set_ahead(mesh, conn);
+	gossip_learnt(mesh, &update, now);
+	names.names = update.fresh;
+	names.count = update.nfresh;
+	if (names.count > 0)
+		gossip_send_names(mesh, &names, conn->features.name);
+	topology_update_free(&update);
+	return true;
+}
+
+static void
+take_digest(struct mesh *mesh, struct connection *conn, const uint8_t *digest,
+    size_t len)
+{
+	if (len != DELTA_DIGEST_LEN)
+		return;
+	neighbour_of(conn)->has_digest = true;
+	memcpy(neighbour_of(conn)->digest, digest, DELTA_DIGEST_LEN);
+	set_ahead(mesh, conn);
+}
+
+/*
+ * Answers the neighbour's message DELTA_REQUEST. Ignores it if the neighbour
+ * asks too often or does not read the answers.
+ */
+static bool
+answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+    size_t len, uint64_t now)
+{
+	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REPLY};
+	struct gob_encoder enc;
+	uint64_t after;
+	bool ok;
+
+	if (len < PEERNAME_LEN)
+		return false;
+	if (connection_pending(conn) > GOSSIP_PASS_OUTPUT ||
+	    !ratelimit_take(
+		&conn->answers_ratelimit, ANSWER_PAUSE, ANSWER_CREDIT, now))
+		return true;
+	after = peername_get(body);
+	gob_encode_init(&enc, WIRE_BODY_MAX);
+	gob_encode_raw(&enc, head, sizeof(head));
+	ok = delta_answer(mesh->topology, body + PEERNAME_LEN,
+	    len - PEERNAME_LEN, &after, &enc);
+	if (ok) {
+		peername_put(after, enc.data + 1);
+		connection_send(conn, WIRE_DELTA, enc.data, enc.len);
+	}
+	gob_encode_free(&enc);
+	return ok;
+}
+
+/*
+ * Handles the answer to our DELTA_REQUEST. If the answer was too long for a
+ * single message, asks for the rest. When the answer is complete, forgets which
+ * records the neighbour had announced before. Some of them may be of no use to
+ * us: if we remembered them, we would ask for them again and again.
+ */
+static bool
+take_answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+    size_t len, struct reason *reason, uint64_t now)
+{
+	uint64_t after;
+
+	if (len < PEERNAME_LEN)
+		return false;
+	after = peername_get(body);
+	if (after == PEERNAME_UNKNOWN) {
+		neighbour_of(conn)->has_digest = false;
+		delta_wants_free(&neighbour_of(conn)->wants);
+	}
+	if (!take_records(mesh, conn, body + PEERNAME_LEN, len - PEERNAME_LEN,
+		reason, now))
+		return false;
+	if (conn->id != mesh->gossip.asked)
+		return true;
+	mesh->gossip.ask_again = mesh->gossip.asked_at + ask_pause(mesh);
+	if (after > mesh->gossip.asked_after && len > ANSWER_PART)
+		ask(mesh, conn, after, now);
+	return true;
+}
+
+bool
+gossip_delta(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+    size_t len, struct reason *reason, uint64_t now)
+{
+	reason_set(reason, CAUSE_BAD_TOPOLOGY);
+	if (len == 0)
+		return false;
+	switch (body[0]) {
+	case DELTA_RECORDS:
+		return take_records(mesh, conn, body + 1, len - 1, reason, now);
+	case DELTA_DIGEST:
+		take_digest(mesh, conn, body + 1, len - 1);
+		return true;
+	case DELTA_REQUEST:
+		return answer(mesh, conn, body + 1, len - 1, now);
+	case DELTA_REPLY:
+		return take_answer(mesh, conn, body + 1, len - 1, reason, now);
+	case DELTA_STOP:
+	case DELTA_RESTART_ACK:
+		restart_recv(mesh, conn, body, len, now);
+		return true;
+	default:
+		return true;
+	}
+}

@@ -1,0 +1,174 @@
+#include "weaved/engine/sleeve/rtt_estimate.h"
+
+#include <sys/param.h>
+
+#define TIMEOUT_FIRST 1000 /* ms, while no RTT is known */
+#define TIMEOUT_MAX 8000
+/*
+ * After this many ms without an answer, earlier answers say little about the
+ * path.
+ */
+#define STALE 10000
+/*
+ * The loss is computed over the last PINGS_MANY pings, or over ESTIMATE_PINGS
+ * if pings are rare. The divisor is never below ESTIMATE_PINGS, so that one
+ * early loss does not count as 50 %.
+ */
+#define PINGS_MANY 64
+/* An outage counts as this many lost pings, so that it is soon forgotten. */
+#define OUTAGE 5
+/*
+ * Loss is persistent if there are GAPS gaps, one of them among the last LATELY
+ * pings.
+ */
+#define GAPS 4
+#define LATELY 20
+#define LOSSY 300 /* loss at which we leave a path, per thousand */
+#define LOSS_SLACK 130 /* extra loss that a preferred pair may have */
+#define RECOVERED 24 /* answers in a row after which earlier loss is over */
+
+uint16_t
+estimate_ping(struct estimate *estimate, uint64_t now)
+{
+	estimate->known = (uint8_t)MIN(estimate->known + 1,
+	    now < estimate->sampled + STALE ? PINGS_MANY : ESTIMATE_PINGS);
+	estimate->answered <<= 1;
+	return estimate->pings++;
+}
+
+void
+estimate_answer(
+    struct estimate *estimate, uint16_t number, uint32_t rtt, uint64_t now)
+{
+	uint16_t age = (uint16_t)(estimate->pings - 1 - number);
+
+	if (age >= estimate->known || (estimate->answered >> age & 1) != 0)
+		return;
+	if (now >= estimate->sampled + STALE &&
+	    (estimate->answered >> age) % (2u << OUTAGE) == 0)
+		estimate->known =
+		    (uint8_t)MIN(estimate->known, age + 1 + OUTAGE);
+	estimate->answered |= UINT64_C(1) << age;
+	estimate_sample(estimate, rtt, now);
+}
+
+void
+estimate_sample(struct estimate *estimate, uint32_t rtt, uint64_t now)
+{
+	uint64_t error;
+
+	rtt = MAX(rtt, 1);
+	if (estimate->samples == 0) {
+		estimate->smoothed = estimate->lowest = rtt;
+		estimate->variation = rtt / 2;
+	} else {
+		error =
+		    MAX(rtt, estimate->smoothed) - MIN(rtt, estimate->smoothed);
+		estimate->variation =
+		    (uint32_t)((estimate->variation * UINT64_C(3) + error) / 4);
+		estimate->smoothed = now >= estimate->sampled + STALE
+		    ? rtt
+		    : (uint32_t)((estimate->smoothed * UINT64_C(7) + rtt) / 8);
+		estimate->lowest = MIN(estimate->lowest, rtt);
+	}
+	estimate->recent[estimate->samples++ % ESTIMATE_RECENT] = rtt;
+	estimate->sampled = now;
+}
+
+uint32_t
+estimate_timeout(const struct estimate *estimate)
+{
+	uint64_t timeout =
+	    (estimate->smoothed + UINT64_C(4) * estimate->variation) / 1000;
+
+	return estimate->samples == 0 ? TIMEOUT_FIRST
+				      : (uint32_t)MIN(timeout, TIMEOUT_MAX);
+}
+
+uint32_t
+estimate_floor(const struct estimate *estimate)
+{
+	uint32_t floor = estimate->recent[0];
+
+	for (uint32_t i = 1; i < MIN(estimate->samples, ESTIMATE_RECENT); i++)
+		floor = MIN(floor, estimate->recent[i]);
+	return floor;
+}
+
+unsigned
+estimate_missing(const struct estimate *estimate)
+{
+	unsigned count = 0;
+
+	while (
+	    count < estimate->known && (estimate->answered >> count & 1) == 0)
+		count++;
+	return count;
+}
+
+/*
+ * Pings after the last answered one are not counted, because they may still be
+ * in flight.
+ */
+unsigned
+estimate_loss(const struct estimate *estimate)
+{
+	unsigned first = estimate_missing(estimate), lost = 0;
+
+	for (unsigned i = first; i < estimate->known; i++)
+		lost += (estimate->answered >> i & 1) == 0;
+	return lost * 1000 / MAX(estimate->known - first, ESTIMATE_PINGS);
+}
+
+bool
+estimate_congested(const struct estimate *estimate, bool loaded)
+{
+	return loaded &&
+	    estimate_floor(estimate) > estimate->lowest + ESTIMATE_NEAR / 2;
+}
+
+bool
+estimate_lossy(const struct estimate *estimate, bool left)
+{
+	return estimate_loss(estimate) >= (left ? LOSSY / 2 : LOSSY) &&
+	    (~estimate->answered >> 1) % (1u << RECOVERED) != 0;
+}
+
+/*
+ * Pings show neither bandwidth nor slight loss, so a relay is never chosen for
+ * its latency. Under load, queueing delay is ignored, because our frames would
+ * fill the other path's queues, too. The thresholds for leaving and returning
+ * differ (hysteresis), so that no choice is undone immediately.
+ */
+bool
+estimate_better(const struct estimate *other, enum standing standing,
+    const struct estimate *used, bool loaded)
+{
+	uint64_t latest = other->recent[(other->samples - 1) % ESTIMATE_RECENT];
+	uint64_t rtt = loaded ? used->lowest : estimate_floor(used);
+	unsigned loss = estimate_loss(other), before = estimate_loss(used);
+	bool left = standing == OTHER_DETOUR;
+
+	if (other->known < ESTIMATE_PINGS || used->samples == 0 ||
+	    estimate_missing(other) >= ESTIMATE_MISSING)
+		return false;
+	if (estimate_lossy(used, left) && loss <= before / (left ? 2 : 4) &&
+	    (left || !estimate_congested(used, loaded)))
+		return true;
+	if (standing == OTHER_PREFERRED)
+		return loss <= before + LOSS_SLACK &&
+		    estimate_floor(other) <= (2 * rtt + ESTIMATE_NEAR) * 9 / 10;
+	return standing == OTHER_PAIR && loss <= before &&
+	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < rtt;
+}
+
+bool
+estimate_keeps_losing(const struct estimate *estimate)
+{
+	unsigned gaps = 0;
+
+	for (unsigned i = 1; i < estimate->known && (gaps > 0 || i < LATELY);
+	    i++)
+		gaps += (estimate->answered >> (i - 1) & 3) == 1;
+	return gaps >= GAPS;
+}

@@ -1,0 +1,83 @@
+/*
+ * The RTT and the loss of one path, estimated from pings as in RFC 9002,
+ * section 5. RTTs are in microseconds, all other times in ms. A zeroed
+ * structure has no samples.
+ */
+#ifndef ENGINE_SLEEVE_RTT_ESTIMATE_H
+#define ENGINE_SLEEVE_RTT_ESTIMATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/addr.h"
+
+#define ESTIMATE_RECENT 8 /* RTT samples that count as recent */
+#define ESTIMATE_PINGS 16 /* minimum of pings to evaluate a path */
+#define ESTIMATE_MISSING 3 /* unanswered pings in a row that rule a path out */
+#define ESTIMATE_GAP 2500 /* frames that are further apart are no flow, ms */
+/* RTT differences below this are ignored, us. */
+#define ESTIMATE_NEAR 10000
+
+struct estimate {
+	uint32_t smoothed;
+	uint32_t variation;
+	uint32_t lowest; /* minimum of all samples */
+	uint32_t recent[ESTIMATE_RECENT];
+	uint32_t samples; /* number of RTT samples so far */
+	uint16_t pings; /* number of the next ping */
+	uint8_t known; /* how many bits of "answered" are valid */
+	uint64_t answered; /* bit 0: the last ping was answered, and so on */
+	uint64_t sampled; /* time of the last answer */
+};
+
+/* What is known about the paths of one connection's packets. */
+struct estimates {
+	struct estimate direct; /* by UDP, between these two addresses */
+	struct ipaddr local;
+	struct endpoint remote;
+	struct estimate fallback; /* through a relay, or by TCP */
+	uint64_t active; /* when frames last flowed, rather than came singly */
+	bool loaded; /* our own frames may fill the path's queues */
+	/* packets have just passed, and the path is not suspected */
+	bool lively;
+};
+
+/* Counts a ping, and returns its number. */
+uint16_t estimate_ping(struct estimate *estimate, uint64_t now);
+/* Call this for the answer to the ping with this number. */
+void estimate_answer(
+    struct estimate *estimate, uint16_t number, uint32_t rtt, uint64_t now);
+/* Adds the RTT of a ping that does not count towards the loss. */
+void estimate_sample(struct estimate *estimate, uint32_t rtt, uint64_t now);
+
+/* Returns after how many ms an answer is overdue. */
+uint32_t estimate_timeout(const struct estimate *estimate);
+/* Returns the lowest recent RTT, or 0 if there is none. */
+uint32_t estimate_floor(const struct estimate *estimate);
+/* Returns how many of the latest pings in a row have no answer yet. */
+unsigned estimate_missing(const struct estimate *estimate);
+/* Returns the recent loss of pings or their answers, per thousand. */
+unsigned estimate_loss(const struct estimate *estimate);
+/* Returns true if pings were lost on several occasions, the last one lately. */
+bool estimate_keeps_losing(const struct estimate *estimate);
+
+/* Returns true if our own frames fill a queue, and so may cause the loss. */
+bool estimate_congested(const struct estimate *estimate, bool loaded);
+/*
+ * Returns true if a path loses too much to stay on it or, if "left" is set, to
+ * return to it.
+ */
+bool estimate_lossy(const struct estimate *estimate, bool left);
+
+/* What another path is, compared with the direct path in use. */
+enum standing {
+	OTHER_RELAY,
+	OTHER_DETOUR, /* a relay that frames take already */
+	OTHER_PAIR,
+	OTHER_PREFERRED /* a pair with preferred addresses */
+};
+/* Returns true if frames should take the other path. */
+bool estimate_better(const struct estimate *other, enum standing standing,
+    const struct estimate *used, bool loaded);
+
+#endif

@@ -1,0 +1,762 @@
+#include <endian.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/sort.h"
+#include "weaved/engine/topology/delta.h"
+
+/*
+ * A record begins with its entry, the four fields "name", "UID", "version" and
+ * "check". A host's list of its records consists of such entries. Numbers are
+ * big endian, and names are in ascending order.
+ *
+ * 	 0      6     14        22      38       42
+ * 	+------+-----+---------+-------+--------+----------+
+ * 	| name | UID | version | check | length | contents |
+ * 	+------+-----+---------+-------+--------+----------+
+ *
+ * If the length is 0, the contents are left out, and a receiver that lacks them
+ * asks for them. The upper row below shows the contents of a whole record. The
+ * lower row shows the contents if only the changes since the version "since"
+ * are sent: the connections that were removed, then those that are new or
+ * changed.
+ *
+ * 	+-------+----------+----------+-------------+
+ * 	| flags | short id | nickname | connections |
+ * 	+-------+----------+-------+--+------+------+---------+
+ * 	| flags | short id | since | removed | new or changed |
+ * 	+-------+----------+-------+---------+----------------+
+ */
+#define LENGTH_LEN 4
+#define FLAG_SHORT_ID 0x01u
+#define FLAG_CHANGES 0x02u
+/* state of a connection: two flags, and the length of its address */
+#define STATE_OUTBOUND 0x80u
+#define STATE_ESTABLISHED 0x40u
+#define STATE_LENGTH 0x3fu
+/*
+ * If more than this many connections in a peer's record have changed, we
+ * announce only that there is a new version of the record. Each neighbour then
+ * asks for what it is missing, and so gets it once and not from all its
+ * neighbours.
+ */
+#define CHANGES_MAX 8
+/* Maximum number of missing records that we remember per neighbour. */
+#define WANTS_MAX 512
+
+_Static_assert(TOPOLOGY_ADDR_MAX - 1 <= STATE_LENGTH, "length of an address");
+_Static_assert(TOPOLOGY_GONE_MAX <= UINT8_MAX, "removed connections");
+
+/*
+ * What to send of a record: only that it has a new version, only its changes,
+ * or the whole record.
+ */
+enum form {
+	FORM_NOTICE,
+	FORM_CHANGES,
+	FORM_WHOLE
+};
+
+/* Bytes that are being read. */
+struct reading {
+	const uint8_t *p;
+	const uint8_t *end;
+	const char *error;
+};
+
+/* Records that are being merged. */
+struct merging {
+	struct reading in;
+	struct topology *topo;
+	uint64_t from;
+	struct topology_record *records;
+	size_t count;
+	size_t nconns; /* number of connections in all records */
+	struct delta_wants *wants;
+};
+
+static void put_uint(struct gob_encoder *, uint64_t, size_t);
+static void put_name(struct gob_encoder *, uint64_t);
+static const uint8_t *check_of(struct topology *, const struct topology_peer *);
+static void put_entry(
+    struct topology *, const struct topology_peer *, struct gob_encoder *);
+static void put_conn(struct gob_encoder *, const struct topology_conn *);
+static int name_compare(const void *, const void *);
+static void put_gone(
+    struct gob_encoder *, const struct topology_peer *, uint64_t);
+static void put_changes(
+    const struct topology_peer *, uint64_t, struct gob_encoder *);
+static void put_whole(const struct topology_peer *, struct gob_encoder *);
+static void put_record(struct topology *, const struct topology_peer *,
+    uint64_t, enum form, struct gob_encoder *);
+static size_t count_changed(const struct topology_peer *, uint64_t);
+static size_t count_gone(const struct topology_peer *, uint64_t);
+static enum form form_of(const struct topology_peer *, uint64_t);
+
+static const uint8_t *take(struct reading *, size_t);
+static uint64_t take_uint(struct reading *, size_t);
+static uint64_t take_next_name(struct reading *, uint64_t);
+static bool take_entry(struct reading *, struct delta_entry *);
+static void take_conn(struct reading *, uint64_t, struct topology_conn *);
+
+static bool is_known(const struct topology_peer *);
+static bool is_same(struct topology *, const struct topology_peer *,
+    const struct delta_entry *);
+static bool is_missing(struct topology *, const struct topology_peer *,
+    const struct delta_entry *);
+static void want(struct merging *, const struct delta_entry *);
+static bool add_record(struct merging *, struct topology_record *);
+static bool conns_new(
+    struct merging *, struct topology_record *, size_t, size_t);
+static void merge_whole(
+    struct merging *, struct reading *, struct topology_record *);
+static void copy_conns(struct topology_record *, const struct topology_peer *,
+    struct reading *, uint64_t *, size_t *, uint64_t);
+static void merge_changes(struct merging *, struct reading *,
+    const struct delta_entry *, struct topology_record *);
+static void merge_contents(
+    struct merging *, struct reading *, const struct delta_entry *);
+static void merge_record(struct merging *, const struct delta_entry *);
+static bool answer_peer(struct topology *, const struct topology_peer *,
+    const struct delta_entry *, struct gob_encoder *);
+
+static void
+put_uint(struct gob_encoder *enc, uint64_t value, size_t len)
+{
+	uint64_t bytes = htobe64(value);
+
+	gob_encode_raw(enc, (uint8_t *)&bytes + sizeof(bytes) - len, len);
+}
+
+static void
+put_name(struct gob_encoder *enc, uint64_t name)
+{
+	put_uint(enc, name, PEERNAME_LEN);
+}
+
+static const uint8_t *
+check_of(struct topology *topo, const struct topology_peer *peer)
+{
+	return peer->checked ? peer->check : topology_check(topo, peer->name);
+}
+
+static void
+put_entry(struct topology *topo, const struct topology_peer *peer,
+    struct gob_encoder *enc)
+{
+	put_name(enc, peer->name);
+	put_uint(enc, peer->uid, 8);
+	put_uint(enc, peer->version, 8);
+	gob_encode_raw(enc, check_of(topo, peer), TOPOLOGY_CHECK_LEN);
+}
+
+static void
+put_conn(struct gob_encoder *enc, const struct topology_conn *conn)
+{
+	uint8_t bytes[PEERNAME_LEN + 1 + TOPOLOGY_ADDR_MAX];
+	size_t len = strlen(conn->addr);
+
+	peername_put(conn->peer, bytes);
+	bytes[PEERNAME_LEN] =
+	    (uint8_t)(len | (conn->outbound ? STATE_OUTBOUND : 0) |
+		(conn->established ? STATE_ESTABLISHED : 0));
+	memcpy(bytes + PEERNAME_LEN + 1, conn->addr, len);
+	gob_encode_raw(enc, bytes, PEERNAME_LEN + 1 + len);
+}
+
+static size_t
+count_changed(const struct topology_peer *peer, uint64_t since)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < peer->nconns; i++)
+		n += peer->conns[i].version > since;
+	return n;
+}
+
+static size_t
+count_gone(const struct topology_peer *peer, uint64_t since)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < peer->ngone; i++)
+		n += peer->gone[i].version > since;
+	return n;
+}
+
+static int
+name_compare(const void *a, const void *b)
+{
+	uint64_t x = *(const uint64_t *)a, y = *(const uint64_t *)b;
+
+	return x < y ? -1 : x > y;
+}
+
+/* Appends the names of the connections removed after the version "since". */
+static void
+put_gone(
+    struct gob_encoder *enc, const struct topology_peer *peer, uint64_t since)
+{
+	size_t n = count_gone(peer, since), once = 0;
+	uint64_t names[TOPOLOGY_GONE_MAX];
+
+	for (size_t i = 0; i < n; i++)
+		names[i] = peer->gone[peer->ngone - n + i].peer;
+	sort_array(names, n, sizeof(*names), name_compare);
+	for (size_t i = 0; i < n; i++)
+		if (once == 0 || names[once - 1] != names[i])
+			names[once++] = names[i];
+	put_uint(enc, once, 1);
+	for (size_t i = 0; i < once; i++)
+		put_name(enc, names[i]);
+}
+
+static void
+put_changes(
+    const struct topology_peer *peer, uint64_t since, struct gob_encoder *enc)
+{
+	put_uint(enc, since, 8);
+	put_gone(enc, peer, since);
+	put_uint(enc, count_changed(peer, since), 2);
+	for (size_t i = 0; i < peer->nconns; i++)
+		if (peer->conns[i].version > since)
+			put_conn(enc, &peer->conns[i]);
+}
+
+static void
+put_whole(const struct topology_peer *peer, struct gob_encoder *enc)
+{
+	size_t len = strlen(peer->nickname);
+
+	put_uint(enc, len, 1);
+	gob_encode_raw(enc, peer->nickname, len);
+	put_uint(enc, peer->nconns, 2);
+	for (size_t i = 0; i < peer->nconns; i++)
+		put_conn(enc, &peer->conns[i]);
+}
+
+/* "since" is the version that the receiver has, if the form is FORM_CHANGES. */
+static void
+put_record(struct topology *topo, const struct topology_peer *peer,
+    uint64_t since, enum form form, struct gob_encoder *enc)
+{
+	size_t start;
+	uint32_t len;
+
+	put_entry(topo, peer, enc);
+	put_uint(enc, 0, LENGTH_LEN);
+	start = enc->len;
+	if (form == FORM_NOTICE)
+		return;
+	put_uint(enc,
+	    (peer->has_short_id ? FLAG_SHORT_ID : 0) |
+		(form == FORM_CHANGES ? FLAG_CHANGES : 0),
+	    1);
+	put_uint(enc, peer->short_id, 2);
+	if (form == FORM_CHANGES)
+		put_changes(peer, since, enc);
+	else
+		put_whole(peer, enc);
+	if (enc->failed)
+		return;
+	len = htobe32((uint32_t)(enc->len - start));
+	memcpy(enc->data + start - LENGTH_LEN, &len, LENGTH_LEN);
+}
+
+/*
+ * Returns in which form to send the record to a host that has the version
+ * "since" of it. We send only the changes if they are known and much shorter
+ * than the whole record.
+ */
+static enum form
+form_of(const struct topology_peer *peer, uint64_t since)
+{
+	return since >= peer->oldest && since < peer->version &&
+		count_changed(peer, since) + count_gone(peer, since) <
+		    peer->nconns / 2 + 2
+	    ? FORM_CHANGES
+	    : FORM_WHOLE;
+}
+
+bool
+delta_encode(struct topology *topo, const uint64_t *names, size_t count,
+    size_t *from, bool whole, struct gob_encoder *enc)
+{
+	const struct topology_peer *peer;
+	size_t start = enc->len, before;
+	enum form form;
+	uint64_t since;
+
+	for (; *from < count; (*from)++) {
+		peer = topology_find(topo, names[*from]);
+		if (peer == NULL || !is_known(peer))
+			continue;
+		before = enc->len;
+		since =
+		    peer->stable > peer->oldest ? peer->stable : peer->oldest;
+		form = whole ? FORM_WHOLE : form_of(peer, since);
+		if (!whole &&
+		    (form == FORM_WHOLE
+			    ? peer->nconns
+			    : count_changed(peer, since)) > CHANGES_MAX)
+			form = FORM_NOTICE;
+		put_record(topo, peer, since, form, enc);
+		if (enc->failed)
+			return false;
+		if (enc->len - start > TOPOLOGY_UPDATE_MAX) {
+			enc->len = before;
+			break;
+		}
+	}
+	return true;
+}
+
+/* Returns the next len bytes, or NULL if there are not so many. */
+static const uint8_t *
+take(struct reading *reading, size_t len)
+{
+	const uint8_t *p = reading->p;
+
+	if (reading->error != NULL)
+		return NULL;
+	if ((size_t)(reading->end - p) < len) {
+		reading->error = "unexpected end";
+		return NULL;
+	}
+	reading->p += len;
+	return p;
+}
+
+/* Reads a number of at most 8 bytes. Returns 0 on error. */
+static uint64_t
+take_uint(struct reading *reading, size_t len)
+{
+	const uint8_t *p = take(reading, len);
+	uint64_t value = 0;
+
+	for (size_t i = 0; p != NULL && i < len; i++)
+		value = value << 8 | p[i];
+	return value;
+}
+
+/* Reads a name, which must be greater than "last", the name before it. */
+static uint64_t
+take_next_name(struct reading *reading, uint64_t last)
+{
+	uint64_t name = take_uint(reading, PEERNAME_LEN);
+
+	if (reading->error == NULL && name <= last)
+		reading->error = "names out of order";
+	return name;
+}
+
+/* Reads the next entry of a list or record. Returns false at the end. */
+static bool
+take_entry(struct reading *reading, struct delta_entry *entry)
+{
+	const uint8_t *check;
+
+	if (reading->error != NULL || reading->p == reading->end)
+		return false;
+	entry->name = take_next_name(reading, entry->name);
+	entry->uid = take_uint(reading, 8);
+	entry->version = take_uint(reading, 8);
+	check = take(reading, TOPOLOGY_CHECK_LEN);
+	if (check != NULL)
+		memcpy(entry->check, check, TOPOLOGY_CHECK_LEN);
+	return reading->error == NULL;
+}
+
+/*
+ * Reads a connection. The name of its peer must be greater than "last", the
+ * name in the connection before it.
+ */
+static void
+take_conn(struct reading *reading, uint64_t last, struct topology_conn *conn)
+{
+	const uint8_t *addr;
+	uint8_t state;
+	size_t len;
+
+	memset(conn, 0, sizeof(*conn));
+	conn->peer = take_next_name(reading, last);
+	state = (uint8_t)take_uint(reading, 1);
+	len = state & STATE_LENGTH;
+	addr = take(reading, len);
+	if (addr == NULL)
+		return;
+	if (len >= sizeof(conn->addr) || memchr(addr, '\0', len) != NULL) {
+		reading->error = "bad address";
+		return;
+	}
+	memcpy(conn->addr, addr, len);
+	conn->outbound = (state & STATE_OUTBOUND) != 0;
+	conn->established = (state & STATE_ESTABLISHED) != 0;
+}
+
+/*
+ * Returns false if we must ask a neighbour for the peer's whole record, because
+ * we have only the peer's name, or because our copy of the record may be wrong.
+ */
+static bool
+is_known(const struct topology_peer *peer)
+{
+	return !peer->fresh && !peer->stale &&
+	    (peer->uid != 0 || peer->version != 0 || peer->nconns != 0);
+}
+
+static bool
+is_same(struct topology *topo, const struct topology_peer *peer,
+    const struct delta_entry *entry)
+{
+	return peer->version == entry->version && peer->uid == entry->uid &&
+	    memcmp(check_of(topo, peer), entry->check, TOPOLOGY_CHECK_LEN) == 0;
+}
+
+/*
+ * Returns true if a neighbour's record could be newer than ours. "entry"
+ * describes this record. "peer" is our own record of the same peer, or NULL.
+ */
+static bool
+is_missing(struct topology *topo, const struct topology_peer *peer,
+    const struct delta_entry *entry)
+{
+	if (peer == NULL || !is_known(peer))
+		return true;
+	if (entry->version != peer->version)
+		return entry->version > peer->version;
+	return entry->uid >= peer->uid && !is_same(topo, peer, entry);
+}
+
+/* Remembers that the neighbour has a record that we are missing. */
+static void
+want(struct merging *merging, const struct delta_entry *entry)
+{
+	struct delta_wants *wants = merging->wants;
+
+	if (ARRAY_RESERVE(
+		wants->list, wants->size, wants->count + 1, WANTS_MAX))
+		wants->list[wants->count++] = *entry;
+	else
+		wants->more = true;
+}
+
+bool
+delta_wants_any(struct topology *topo, struct delta_wants *wants)
+{
+	const struct delta_entry *entry;
+
+	for (; wants->count > 0; wants->count--) {
+		entry = &wants->list[wants->count - 1];
+		if (is_missing(topo, topology_find(topo, entry->name), entry))
+			return true;
+	}
+	return wants->more;
+}
+
+void
+delta_wants_free(struct delta_wants *wants)
+{
+	free(wants->list);
+	memset(wants, 0, sizeof(*wants));
+}
+
+/*
+ * Adds the record to those that are being merged, and takes over the memory of
+ * its connections. Returns false, and does neither, if there is no memory.
+ */
+static bool
+add_record(struct merging *merging, struct topology_record *record)
+{
+	if (ARRAY_APPEND(merging->records, merging->count, SIZE_MAX) == NULL) {
+		merging->in.error = "out of memory";
+		return false;
+	}
+	merging->records[merging->count - 1] = *record;
+	record->conns = NULL;
+	return true;
+}
+
+/*
+ * Allocates the record's connections. "received" is their number in the
+ * neighbour's message, "old" their number in our own copy of the record. Leaves
+ * all of them out if there are more than we can keep, as topology_decode()
+ * does.
+ */
+static bool
+conns_new(struct merging *merging, struct topology_record *record,
+    size_t received, size_t old)
+{
+	size_t count = received + old;
+
+	record->left_out = received > TOPOLOGY_CONNS_MAX ||
+	    merging->nconns + count > TOPOLOGY_EDGES_MAX;
+	if (record->left_out || count == 0)
+		return false;
+	merging->nconns += count;
+	record->conns = calloc(count, sizeof(*record->conns));
+	if (record->conns == NULL)
+		merging->in.error = "out of memory";
+	return record->conns != NULL;
+}
+
+static void
+merge_whole(
+    struct merging *merging, struct reading *in, struct topology_record *record)
+{
+	size_t len = take_uint(in, 1), count;
+	const uint8_t *nickname = take(in, len);
+	uint64_t last = 0;
+
+	if (nickname != NULL)
+		memcpy(record->nickname, nickname, len);
+	count = take_uint(in, 2);
+	if (in->error == NULL && conns_new(merging, record, count, 0))
+		for (; record->nconns < count && in->error == NULL;
+		    last = record->conns[record->nconns++].peer)
+			take_conn(in, last, &record->conns[record->nconns]);
+	if (in->error == NULL)
+		add_record(merging, record);
+}
+
+/*
+ * Copies connections from "peer", our old record, to the new record. Begins at
+ * index *i and goes on while they lead to peers with names up to "end". Leaves
+ * out the connection to "end" itself, and those to the peers named in "gone".
+ * Both lists are sorted by these names. *name is the last name that was read
+ * from "gone".
+ */
+static void
+copy_conns(struct topology_record *record, const struct topology_peer *peer,
+    struct reading *gone, uint64_t *name, size_t *i, uint64_t end)
+{
+	const struct topology_conn *conn;
+
+	for (; *i < peer->nconns && peer->conns[*i].peer <= end; (*i)++) {
+		conn = &peer->conns[*i];
+		while (*name < conn->peer && gone->p < gone->end &&
+		    gone->error == NULL)
+			*name = take_next_name(gone, *name);
+		if (conn->peer != end && conn->peer != *name)
+			record->conns[record->nconns++] = *conn;
+	}
+}
+
+/*
+ * Makes the whole record from the one that we have and the changes that the
+ * neighbour sent. If they cannot be applied to our record, or the result has
+ * the wrong hash, asks for the whole record.
+ */
+static void
+merge_changes(struct merging *merging, struct reading *in,
+    const struct delta_entry *entry, struct topology_record *record)
+{
+	const struct topology_peer *peer =
+	    topology_find(merging->topo, record->name);
+	uint64_t since = take_uint(in, 8), name = 0;
+	size_t len = take_uint(in, 1) * PEERNAME_LEN, count, i = 0;
+	struct reading gone = {.p = take(in, len)};
+	struct topology_conn conn = {0};
+
+	count = take_uint(in, 2);
+	if (in->error != NULL)
+		return;
+	if (peer == NULL || !is_known(peer) || peer->uid != record->uid ||
+	    peer->version < since || peer->version >= record->version) {
+		want(merging, entry);
+		return;
+	}
+	gone.end = gone.p + len;
+	if (conns_new(merging, record, count, peer->nconns)) {
+		for (; count > 0 && in->error == NULL; count--) {
+			take_conn(in, conn.peer, &conn);
+			copy_conns(record, peer, &gone, &name, &i, conn.peer);
+			conn.version = record->version;
+			record->conns[record->nconns++] = conn;
+		}
+		copy_conns(record, peer, &gone, &name, &i, UINT64_MAX);
+	}
+	if (in->error == NULL)
+		in->error = gone.error;
+	if (in->error != NULL || merging->in.error != NULL)
+		return;
+	if (record->nconns > TOPOLOGY_CONNS_MAX) {
+		record->left_out = true;
+		record->nconns = 0;
+	}
+	memcpy(record->nickname, peer->nickname, sizeof(record->nickname));
+	record->derived = true;
+	topology_hash(record->uid, record->has_short_id, record->conns,
+	    record->nconns, record->check);
+	if (record->left_out ||
+	    memcmp(record->check, entry->check, TOPOLOGY_CHECK_LEN) == 0) {
+		add_record(merging, record);
+		return;
+	}
+	topology_mark_stale(merging->topo, record->name);
+	want(merging, entry);
+}
+
+static void
+merge_contents(struct merging *merging, struct reading *in,
+    const struct delta_entry *entry)
+{
+	struct topology_record record = {
+	    .name = entry->name, .uid = entry->uid, .version = entry->version};
+	uint64_t flags = take_uint(in, 1);
+
+	record.has_short_id = (flags & FLAG_SHORT_ID) != 0;
+	record.short_id = (uint16_t)take_uint(in, 2);
+	if (flags & FLAG_CHANGES)
+		merge_changes(merging, in, entry, &record);
+	else
+		merge_whole(merging, in, &record);
+	free(record.conns);
+	if (merging->in.error == NULL)
+		merging->in.error = in->error;
+}
+
+/*
+ * Handles a record that a neighbour sent. Several neighbours send us the same
+ * record, so we usually have it already. If "entry", which describes the
+ * record, shows this, we need not read the record's contents.
+ */
+static void
+merge_record(struct merging *merging, const struct delta_entry *entry)
+{
+	struct topology_record header = {
+	    .name = entry->name, .uid = entry->uid, .version = entry->version};
+	const struct topology_peer *peer =
+	    topology_find(merging->topo, entry->name);
+	size_t len = take_uint(&merging->in, LENGTH_LEN);
+	struct reading contents = {.p = take(&merging->in, len)};
+
+	if (merging->in.error != NULL)
+		return;
+	contents.end = contents.p + len;
+	if (peer == topology_self(merging->topo) &&
+	    (entry->version != peer->version || entry->uid != peer->uid)) {
+		add_record(merging, &header);
+	} else if (is_missing(merging->topo, peer, entry)) {
+		if (len > 0)
+			merge_contents(merging, &contents, entry);
+		else
+			want(merging, entry);
+	} else if (entry->name == merging->from && len > 0 &&
+	    (*contents.p & FLAG_CHANGES) == 0) {
+		/*
+		 * The neighbour sent its own record. If our copy of that record
+		 * has a far higher version, somebody has forged our copy, and
+		 * the merge replaces it.
+		 */
+		merge_contents(merging, &contents, entry);
+	} else if (entry->uid != peer->uid) {
+		/*
+		 * The peer may have restarted, and its new record may have a
+		 * lower version than our copy of its old one. In that case,
+		 * topology_merge_records() adds the peer to update->outdone.
+		 */
+		add_record(merging, &header);
+	}
+}
+
+bool
+delta_merge(struct topology *topo, uint64_t from, const uint8_t *data,
+    size_t len, struct topology_update *update, struct delta_wants *wants,
+    char *cause, size_t size)
+{
+	struct merging merging = {.in = {.p = data, .end = data + len},
+	    .topo = topo,
+	    .from = from,
+	    .wants = wants};
+	struct delta_entry entry = {0};
+	bool ok;
+
+	memset(update, 0, sizeof(*update));
+	while (merging.count < TOPOLOGY_RECORDS_MAX &&
+	    take_entry(&merging.in, &entry))
+		merge_record(&merging, &entry);
+	if (merging.in.error != NULL)
+		snprintf(
+		    cause, size, "bad topology news: %s", merging.in.error);
+	ok = merging.in.error == NULL &&
+	    topology_merge_records(topo, from, merging.records, merging.count,
+		update, cause, size);
+	topology_records_free(merging.records, merging.count);
+	return ok;
+}
+
+bool
+delta_list(struct topology *topo, struct gob_encoder *enc)
+{
+	const struct topology_peer *peer;
+
+	for (peer = topology_first(topo); peer != NULL;
+	    peer = topology_next(peer))
+		if (is_known(peer))
+			put_entry(topo, peer, enc);
+	return !enc->failed;
+}
+
+/*
+ * Appends the parts of our record of "peer" that the asking neighbour lacks.
+ * "entry" describes the neighbour's record of "peer", or is NULL if the
+ * neighbour has none. If "peer" is this host, we send our record even if the
+ * neighbour's record looks newer, because somebody may have invented that one.
+ */
+static bool
+answer_peer(struct topology *topo, const struct topology_peer *peer,
+    const struct delta_entry *entry, struct gob_encoder *enc)
+{
+	enum form form = FORM_WHOLE;
+
+	if (!is_known(peer))
+		return true;
+	if (entry != NULL) {
+		if (is_same(topo, peer, entry))
+			return true;
+		if (peer != topology_self(topo) &&
+		    (entry->version > peer->version ||
+			(entry->version == peer->version &&
+			    entry->uid > peer->uid)))
+			return true;
+		if (entry->uid == peer->uid)
+			form = form_of(peer, entry->version);
+	}
+	put_record(topo, peer, entry != NULL ? entry->version : 0, form, enc);
+	return !enc->failed;
+}
+
+bool
+delta_answer(struct topology *topo, const uint8_t *list, size_t len,
+    uint64_t *after, struct gob_encoder *enc)
+{
+	struct reading in = {.p = list, .end = list + len};
+	const struct topology_peer *peer;
+	struct delta_entry entry = {0};
+	size_t start = enc->len, before;
+	uint64_t last = *after;
+	bool more = take_entry(&in, &entry);
+
+	*after = 0;
+	for (peer = topology_first(topo); peer != NULL;
+	    peer = topology_next(peer)) {
+		while (more && entry.name < peer->name)
+			more = take_entry(&in, &entry);
+		if (peer->name <= last)
+			continue;
+		before = enc->len;
+		if (!answer_peer(topo, peer,
+			more && entry.name == peer->name ? &entry : NULL, enc))
+			return false;
+		if (enc->len - start > TOPOLOGY_UPDATE_MAX) {
+			enc->len = before;
+			*after = last;
+			break;
+		}
+		last = peer->name;
+	}
+	return in.error == NULL;
+}

@@ -1,0 +1,137 @@
+#include <sys/queue.h>
+
+#include <sodium.h>
+#include <stdlib.h>
+
+#include "common/log.h"
+#include "weaved/privsep/child.h"
+#include "weaved/kube/api/watch_loop.h"
+
+struct loop {
+	TAILQ_ENTRY(loop) entry;
+	struct watcher *watcher;
+	struct api_call *call; /* request in progress, or NULL */
+	struct event *timer;
+	void (*reconcile)(void);
+};
+
+static struct api *server;
+static TAILQ_HEAD(, loop) loops = TAILQ_HEAD_INITIALIZER(loops);
+
+static void watch_loop_get(void *, const char *, unsigned);
+static void watch_loop_cancel(void *);
+static void watch_loop_data(void *, const void *, size_t);
+static void watch_loop_done(void *, unsigned, unsigned, const char *);
+static void watch_loop_timer(evutil_socket_t, short, void *);
+
+void
+watch_loops_init(struct api *api)
+{
+	server = api;
+}
+
+struct watcher *
+watch_loop_new(const struct watch_kind *kind, void *store,
+    watch_listener *on_event, void *arg, void (*reconcile)(void))
+{
+	static const struct watcher_ops ops = {
+	    watch_loop_get, watch_loop_cancel, watch_loop_random};
+	struct loop *loop = calloc(1, sizeof(*loop));
+
+	if (loop == NULL ||
+	    (loop->watcher = watcher_new(kind, store, &ops, loop)) == NULL)
+		fatalx("cannot watch %s: out of memory", kind->plural);
+	watcher_listen(loop->watcher, on_event, arg);
+	loop->timer = timer_new(child_base(), watch_loop_timer, loop);
+	loop->reconcile = reconcile;
+	TAILQ_INSERT_TAIL(&loops, loop, entry);
+	event_active(loop->timer, EV_TIMEOUT, 0);
+	return loop->watcher;
+}
+
+void
+watch_loops_wake(void)
+{
+	struct loop *loop;
+
+	TAILQ_FOREACH(loop, &loops, entry)
+		event_active(loop->timer, EV_TIMEOUT, 0);
+}
+
+void
+watch_loops_warn(struct reason *stuck, struct reason *ignored)
+{
+	struct loop *loop;
+
+	TAILQ_FOREACH(loop, &loops, entry)
+		watcher_warn(loop->watcher, stuck, ignored);
+}
+
+uint32_t
+watch_loop_random(void *arg, uint32_t bound)
+{
+	return bound == 0 ? 0 : randombytes_uniform(bound);
+}
+
+static void
+watch_loop_get(void *arg, const char *path, unsigned seconds)
+{
+	static const struct api_ops ops = {watch_loop_data, watch_loop_done};
+	char error[API_ERROR_MAX];
+	struct loop *loop = arg;
+
+	loop->call = api_start(
+	    server, "GET", path, NULL, NULL, seconds, &ops, loop, error);
+	if (loop->call == NULL)
+		watcher_done(loop->watcher, 0, error, proc_now());
+}
+
+static void
+watch_loop_cancel(void *arg)
+{
+	struct loop *loop = arg;
+
+	if (loop->call != NULL)
+		api_cancel(server, loop->call);
+	loop->call = NULL;
+	event_active(loop->timer, EV_TIMEOUT, 0);
+}
+
+/*
+ * The data may make a new request necessary, but libcurl cannot start one
+ * before this callback returns. So the timer does that.
+ */
+static void
+watch_loop_data(void *arg, const void *data, size_t len)
+{
+	struct loop *loop = arg;
+
+	watcher_data(loop->watcher, data, len, proc_now());
+	event_active(loop->timer, EV_TIMEOUT, 0);
+}
+
+static void
+watch_loop_done(void *arg, unsigned status, unsigned wait, const char *error)
+{
+	struct loop *loop = arg;
+	uint64_t now = proc_now();
+
+	loop->call = NULL;
+	watcher_hold(loop->watcher, now + wait * UINT64_C(1000));
+	watcher_done(loop->watcher, status, error, now);
+	event_active(loop->timer, EV_TIMEOUT, 0);
+}
+
+static void
+watch_loop_timer(evutil_socket_t fd, short what, void *arg)
+{
+	uint64_t now = proc_now(), next;
+	struct loop *loop = arg;
+
+	if (!api_ready(server))
+		return;
+	if ((next = watcher_tick(loop->watcher, now)) != UINT64_MAX &&
+	    event_after(loop->timer, next <= now ? 1 : next - now) == -1)
+		fatal("cannot set a timer");
+	loop->reconcile();
+}

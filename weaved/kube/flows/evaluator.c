@@ -1,0 +1,659 @@
+/*
+ * Predicts what the policies of a dry run would do to a recorded flow.
+ *
+ * A flow covers too many connections to evaluate them all, so it is sampled.
+ * evaluator_begin() collects each label, port and address at which any current
+ * or new policy could change its verdict. A flow's samples are the combinations
+ * of: a client pod and a server pod for each distinct pod_signature(), and the
+ * first port and address of each interval between those boundaries.
+ *
+ * Each sample is evaluated with the current policies and, unless they refuse
+ * it, with the new ones. It is "broken" if only the new ones refuse it. For one
+ * pair of pods, try_pods() takes the first rule that applies:
+ *
+ *  1. UNCERTAIN if the flow needs more than SAMPLES_MAX samples.
+ *  2. If no sample is broken:
+ *     UNCERTAIN if the new policies make one depend on DNS answers,
+ *     PASSES if any sample passes now,
+ *     REFUSED_NOW otherwise.
+ *  3. UNCERTAIN if one end is an unknown pod (ZONE_PODS), because the new
+ *     policies may admit it by labels that we do not have.
+ *  4. BREAKS if all samples that pass now are broken.
+ *  5. BREAKS_SOME if a connection that was really observed is broken.
+ *  6. UNCERTAIN otherwise: folding may have added the broken ports or
+ *     addresses to the flow's ranges, although no pod ever used them.
+ *
+ * evaluate_dry_run() returns the worst outcome of all pairs, in the order of
+ * enum outcome. BREAKS becomes BREAKS_SOME if another pair passes. The outcome
+ * is at least UNCERTAIN if a workload has more than EVALUATOR_PODS_MAX kinds of
+ * pods.
+ */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/sort.h"
+#include "weaved/kube/flows/evaluator.h"
+#include "weaved/kube/flows/workload.h"
+#include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/labels.h"
+#include "weaved/kube/policy/networks.h"
+#include "weaved/kube/policy/object.h"
+#include "weaved/kube/policy/tiers.h"
+
+#define MARKS_MAX (1u << 21) /* elements in each array of struct evaluator */
+#define SAMPLES_MAX 16384 /* most connections evaluated for one flow */
+
+/* One of the connections that a flow stands for. */
+struct sample {
+	const struct flow *flow;
+	const struct pod *pods[DIRECTIONS];
+	struct ipaddr addr; /* address of the END_ADDRESSES */
+	uint16_t port;
+};
+
+enum passage {
+	REFUSED,
+	BY_NAME, /* depends on DNS answers, which are not recorded */
+	PASSES
+};
+
+struct tally {
+	size_t evaluated, passing, broken, named;
+	json_t *reasons; /* why the first broken sample is refused */
+};
+
+static int compare_texts(const void *, const void *);
+static int compare_ports(const void *, const void *);
+static int compare_addrs(const void *, const void *);
+static void sort_marks(
+    void *, size_t *, size_t, int (*)(const void *, const void *));
+static void mark_addr_range(struct evaluator *, struct addr_range);
+static void mark_intern(struct evaluator *, const struct intern *);
+static void mark_namespace(struct evaluator *, struct namespace *);
+static void mark_tiers(struct evaluator *, const struct cluster *);
+static bool is_marked(const struct evaluator *, const struct intern *);
+static struct intern *pod_signature(
+    const struct evaluator *, const struct pod *);
+static void find_pods(const struct evaluator *, struct stand_in *);
+static json_t *name_decider(const struct side *);
+static void add_deciders(const struct connection *, bool, json_t *);
+static void add_reasons(const struct connection *, json_t *);
+static enum passage passes(
+    const struct evaluator *, const struct sample *, bool, json_t *);
+static void try_sample(
+    const struct evaluator *, const struct sample *, struct tally *);
+static uint32_t next_port(const struct evaluator *, const struct sample *);
+static bool next_addr(const struct evaluator *, struct sample *);
+static bool seen_breaks(const struct evaluator *, struct sample);
+static enum outcome try_pods(
+    const struct evaluator *, struct sample, struct tally *);
+static bool choose_pods(struct sample *, size_t);
+static struct sample last_sample(const struct flow *);
+
+#define MARK(evaluator, array, value)                                      \
+	do {                                                               \
+		__typeof__((evaluator)->array) slot = ARRAY_APPEND(        \
+		    (evaluator)->array, (evaluator)->n##array, MARKS_MAX); \
+		if (slot != NULL)                                          \
+			*slot = (value);                                   \
+		else                                                       \
+			(evaluator)->failed = true;                        \
+	} while (0)
+
+static int
+compare_texts(const void *left, const void *right)
+{
+	const uint64_t *a = left, *b = right;
+
+	return (*a > *b) - (*a < *b);
+}
+
+static int
+compare_ports(const void *left, const void *right)
+{
+	const uint32_t *a = left, *b = right;
+
+	return (*a > *b) - (*a < *b);
+}
+
+static int
+compare_addrs(const void *left, const void *right)
+{
+	return memcmp(left, right, sizeof(struct ipaddr));
+}
+
+/* Sorts the marks, and removes duplicates. */
+static void
+sort_marks(void *marks, size_t *n, size_t size,
+    int (*compare)(const void *, const void *))
+{
+	char *bytes = marks;
+	size_t kept = 0;
+
+	sort_array(marks, *n, size, compare);
+	for (size_t i = 0; i < *n; i++)
+		if (kept == 0 ||
+		    compare(bytes + (kept - 1) * size, bytes + i * size) != 0)
+			memmove(bytes + kept++ * size, bytes + i * size, size);
+	*n = kept;
+}
+
+static void
+mark_addr_range(struct evaluator *evaluator, struct addr_range addr_range)
+{
+	MARK(evaluator, addrs, addr_range.low);
+	MARK(evaluator, addrs, addr_range_next(addr_range.high));
+}
+
+static void
+mark_intern(struct evaluator *evaluator, const struct intern *intern)
+{
+	const struct policy_range *networks;
+	const struct range *ports;
+	size_t n;
+
+	if (intern->kind == INTERN_TEXT) {
+		MARK(evaluator, texts, (uintptr_t)intern);
+	} else if (intern->kind == INTERN_PORTS) {
+		for (ports = ports_ranges(intern, &n); n > 0; n--, ports++) {
+			MARK(evaluator, ports, ports->first);
+			MARK(evaluator, ports, ports->last + 1);
+		}
+	} else if (intern->kind == INTERN_NETWORKS ||
+	    intern->kind == INTERN_NETWORKS6)
+		for (networks = networks_ranges(intern, &n); n-- > 0;)
+			mark_addr_range(evaluator,
+			    (struct addr_range){
+				networks[n].first, networks[n].last});
+	for (uint32_t i = 0; i < intern->nparts; i++)
+		mark_intern(evaluator, intern->parts[i]);
+}
+
+static void
+mark_namespace(struct evaluator *evaluator, struct namespace *namespace)
+{
+	struct policy *policy;
+
+	RB_FOREACH(policy, policy_tree, &namespace->policies) {
+		mark_intern(evaluator, policy->spec.pods);
+		for (enum direction i = 0; i < DIRECTIONS; i++)
+			mark_intern(evaluator, policy->spec.rules[i]);
+	}
+}
+
+static void
+mark_tiers(struct evaluator *evaluator, const struct cluster *cluster)
+{
+	const struct tiered *policy;
+
+	TAILQ_FOREACH(policy, &cluster->tiers, entry) {
+		mark_intern(evaluator, policy->spec.sure);
+		mark_intern(evaluator, policy->spec.maybe);
+		for (enum direction i = 0; i < DIRECTIONS; i++)
+			mark_intern(evaluator, policy->spec.rules[i]);
+	}
+}
+
+bool
+evaluator_begin(
+    struct evaluator *evaluator, struct flows *flows, struct dry_run *dry_run)
+{
+	struct interns *interns = flows->cluster->interns;
+	struct namespace namespace;
+	const char *marked = "";
+	struct intern *name;
+	struct end *end;
+
+	*evaluator = (struct evaluator){flows, dry_run};
+	RB_FOREACH(end, end_tree, &flows->ends) {
+		end->made = NULL;
+		if (strcmp(end->namespace, marked) == 0)
+			continue;
+		if ((name = intern_text(interns, marked = end->namespace)) ==
+		    NULL)
+			return false;
+		namespace = dry_run_present(flows->cluster, name);
+		mark_namespace(evaluator, &namespace);
+		intern_unref(interns, name);
+	}
+	mark_tiers(evaluator, flows->cluster);
+	for (size_t i = 0; dry_run != NULL && i < dry_run->nnamespaces; i++)
+		mark_namespace(evaluator, &dry_run->namespaces[i]);
+	if (dry_run != NULL && dry_run->has_tiers)
+		mark_tiers(evaluator, &dry_run->cluster);
+	for (size_t i = 0; i < ZONE_NETWORKS; i++)
+		mark_addr_range(evaluator, flows->zones.networks[i]);
+	sort_marks(evaluator->texts, &evaluator->ntexts,
+	    sizeof(*evaluator->texts), compare_texts);
+	sort_marks(evaluator->ports, &evaluator->nports,
+	    sizeof(*evaluator->ports), compare_ports);
+	sort_marks(evaluator->addrs, &evaluator->naddrs,
+	    sizeof(*evaluator->addrs), compare_addrs);
+	return !evaluator->failed;
+}
+
+void
+evaluator_end(struct evaluator *evaluator)
+{
+	struct interns *interns = evaluator->flows->cluster->interns;
+	struct stand_in *stand_in;
+
+	while ((stand_in = evaluator->stand_ins) != NULL) {
+		evaluator->stand_ins = stand_in->next;
+		pod_clear(interns, &stand_in->last);
+		intern_unref(interns, stand_in->namespaces[0].name);
+		json_decref(stand_in->shown);
+		free(stand_in);
+	}
+	free(evaluator->texts);
+	free(evaluator->ports);
+	free(evaluator->addrs);
+}
+
+static bool
+is_marked(const struct evaluator *evaluator, const struct intern *text)
+{
+	const size_t i = ARRAY_LOWER_BOUND(
+	    evaluator->texts, evaluator->ntexts, (uintptr_t)text);
+
+	return i < evaluator->ntexts && evaluator->texts[i] == (uintptr_t)text;
+}
+
+/*
+ * Returns an interned signature of the pod's labels and named ports. All
+ * policies treat pods with the same signature alike.
+ */
+static struct intern *
+pod_signature(const struct evaluator *evaluator, const struct pod *pod)
+{
+	struct builder builder = {evaluator->flows->cluster->interns};
+
+	builder_add(&builder, intern_ref(pod->ports));
+	if (labels_unknown(pod->labels))
+		builder_add(&builder, intern_ref(pod->labels));
+	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
+		struct intern *label = pod->labels->parts[i];
+
+		if (is_marked(evaluator, label->parts[0]))
+			builder_add(&builder,
+			    intern_ref(is_marked(evaluator, label->parts[1])
+				    ? label
+				    : label->parts[0]));
+	}
+	builder_sort(&builder);
+	return builder_finish(&builder, INTERN_VALUES);
+}
+
+static void
+find_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
+{
+	struct interns *interns = evaluator->flows->cluster->interns;
+	struct intern *known[EVALUATOR_PODS_MAX], *signature;
+	struct pod *pod;
+	size_t n = 0, i;
+
+	RB_FOREACH(pod, pod_tree, &stand_in->namespaces[0].pods) {
+		if (pod->address == NULL || !workload_has(stand_in->shown, pod))
+			continue;
+		signature = pod_signature(evaluator, pod);
+		for (i = 0; i < n && known[i] != signature;)
+			i++;
+		stand_in->more |= signature == NULL || i == EVALUATOR_PODS_MAX;
+		if (i < n || stand_in->more) {
+			intern_unref(interns, signature);
+			continue;
+		}
+		known[n] = signature;
+		stand_in->pods[n++] = pod;
+	}
+	for (stand_in->npods = n; n > 0;)
+		intern_unref(interns, known[--n]);
+}
+
+struct stand_in *
+evaluator_stand_in(struct evaluator *evaluator, struct end *end)
+{
+	struct cluster *cluster = evaluator->flows->cluster;
+	struct stand_in *stand_in = end->made;
+	const struct namespace *dry_run;
+	struct namespace *namespaces;
+	const char *addr;
+	json_t *json;
+	bool good;
+
+	if (stand_in != NULL ||
+	    (stand_in = calloc(1, sizeof(*stand_in))) == NULL)
+		return stand_in;
+	stand_in->next = evaluator->stand_ins;
+	evaluator->stand_ins = stand_in;
+	namespaces = stand_in->namespaces;
+	json = json_loads(end->pod, 0, NULL);
+	good = json != NULL && pod_parse(cluster, json, &stand_in->last);
+	json_decref(json);
+	stand_in->shown = json_loads(end->shown, 0, NULL);
+	namespaces[0].name = intern_text(cluster->interns, end->namespace);
+	if (!good || stand_in->shown == NULL || namespaces[0].name == NULL)
+		return NULL;
+	namespaces[0] = dry_run_present(cluster, namespaces[0].name);
+	stand_in->last.namespace = &namespaces[0];
+	if (evaluator->dry_run != NULL) {
+		dry_run = dry_run_namespace(evaluator->dry_run, end->namespace);
+		namespaces[1] = dry_run != NULL ? *dry_run : namespaces[0];
+		namespaces[1].cluster = &evaluator->dry_run->cluster;
+	}
+	addr = json_string_value(json_object_get(stand_in->shown, "Address"));
+	if (addr != NULL)
+		ipaddr_parse(addr, &stand_in->addr);
+	find_pods(evaluator, stand_in);
+	if (stand_in->npods == 0)
+		stand_in->pods[stand_in->npods++] = &stand_in->last;
+	return end->made = stand_in;
+}
+
+/* Names the cluster policy's rule that decided, or returns NULL if none did. */
+static json_t *
+name_decider(const struct side *side)
+{
+	const struct decider *last = verdict_decider(side);
+
+	if (last == NULL)
+		return NULL;
+	return json_sprintf("rule %u of ClusterNetworkPolicy %s",
+	    tier_rule(last->rule)->number, last->policy->name);
+}
+
+/* Adds the rules of cluster policies that have led to this outcome. */
+static void
+add_deciders(
+    const struct connection *connection, bool allowed, json_t *deciders)
+{
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct side side = verdict_side(connection, i);
+		json_t *name;
+
+		if ((side.verdict < VERDICT_REFUSED) == allowed &&
+		    (name = name_decider(&side)) != NULL)
+			json_object_set_new(deciders,
+			    i == INGRESS ? "Ingress" : "Egress", name);
+	}
+}
+
+/*
+ * Adds the sides that refuse, each with the denying rule or with the policies
+ * that isolate its pod.
+ */
+static void
+add_reasons(const struct connection *connection, json_t *reasons)
+{
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct pod *pod = verdict_conn_end(connection, i)->pod;
+		const struct side side = verdict_side(connection, i);
+		const bool denied = side.verdict == VERDICT_DENIED;
+		struct policy *policy;
+		json_t *names;
+
+		if (pod == NULL || side.verdict < VERDICT_REFUSED)
+			continue;
+		names = json_array();
+		if (denied)
+			json_array_append_new(names, name_decider(&side));
+		RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
+			if (!denied && json_array_size(names) < 8 &&
+			    policy_isolates(policy, pod, i))
+				json_array_append_new(names,
+				    json_sprintf("%s/%s",
+					intern_string(pod->namespace->name),
+					policy->name));
+		json_object_set_new(
+		    reasons, i == INGRESS ? "Ingress" : "Egress", names);
+	}
+}
+
+/*
+ * Evaluates a connection with or without the file's policies. "reasons" may be
+ * NULL; it gets IsolatedBy with the file, and DecidedBy without the file.
+ */
+static enum passage
+passes(const struct evaluator *evaluator, const struct sample *sample,
+    bool with_file, json_t *reasons)
+{
+	static struct address claimed;
+	const struct cluster *cluster = evaluator->flows->cluster;
+	const struct flow *flow = sample->flow;
+	struct connection connection = {
+	    .protocol = flow->is.protocol, .port = sample->port};
+	struct pod pods[DIRECTIONS];
+	struct decider named = {0};
+	bool good;
+
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		struct conn_end *conn_end =
+		    i == INGRESS ? &connection.server : &connection.client;
+		struct stand_in *stand_in = flow->ends[i]->made;
+		const enum end_kind kind = flow->ends[i]->kind;
+
+		pods[i] = *sample->pods[i];
+		pods[i].namespace = &stand_in->namespaces[with_file];
+		pods[i].host_network = kind == END_NODE;
+		pods[i].node = kind == END_NODE || flow->is.own_node
+		    ? cluster->node
+		    : NULL;
+		pods[i].address = kind == END_WORKLOAD && !flow->is.further[i]
+		    ? &claimed
+		    : NULL;
+		pods[i].held = 1;
+		*conn_end = explain_conn_end(cluster,
+		    kind == END_ADDRESSES ? sample->addr : flow->last_addrs[i]);
+		conn_end->pod = kind != END_ADDRESSES ? &pods[i] : NULL;
+		/*
+		 * An ipBlock with either address of a node admits the node's
+		 * bridge.
+		 */
+		conn_end->bridge = stand_in->addr;
+	}
+	good = verdict_passes(&connection);
+	if (!good && flow->is.passed)
+		named = verdict_side(&connection, EGRESS).named;
+	if (named.rule != NULL) {
+		if (!with_file && reasons != NULL)
+			json_object_set_new(reasons, "Egress",
+			    json_sprintf(
+				"domainNames of ClusterNetworkPolicy %s",
+				named.policy->name));
+		return BY_NAME;
+	}
+	if (!with_file && reasons != NULL)
+		add_deciders(&connection, good, reasons);
+	else if (!good && reasons != NULL)
+		add_reasons(&connection, reasons);
+	return good ? PASSES : REFUSED;
+}
+
+static void
+try_sample(const struct evaluator *evaluator, const struct sample *sample,
+    struct tally *tally)
+{
+	const enum passage now = passes(evaluator, sample, false, NULL);
+	enum passage then;
+
+	tally->evaluated++;
+	if (now == REFUSED)
+		return;
+	tally->passing++;
+	then = passes(evaluator, sample, true,
+	    json_object_size(tally->reasons) == 0 ? tally->reasons : NULL);
+	tally->broken += then == REFUSED;
+	/* No NetworkPolicy can refuse what the tier Admin accepts. */
+	tally->named +=
+	    then == BY_NAME && (now == PASSES || evaluator->dry_run->has_tiers);
+}
+
+/* Returns the next higher port that a policy may treat differently. */
+static uint32_t
+next_port(const struct evaluator *evaluator, const struct sample *sample)
+{
+	const struct intern *named = sample->pods[INGRESS]->ports;
+	const size_t at = ARRAY_LOWER_BOUND(
+	    evaluator->ports, evaluator->nports, sample->port + 1u);
+	uint32_t next =
+	    at < evaluator->nports ? evaluator->ports[at] : UINT32_MAX;
+
+	for (uint32_t i = 0; i < named->nparts; i++) {
+		const struct pod_port *number = intern_data(named->parts[i]);
+		const uint32_t port =
+		    number->port + (number->port == sample->port);
+
+		if (port > sample->port && port < next)
+			next = port;
+	}
+	return next;
+}
+
+/*
+ * Like next_port(), for addresses: advances sample->addr. Returns false at the
+ * end of the flow's range.
+ */
+static bool
+next_addr(const struct evaluator *evaluator, struct sample *sample)
+{
+	const struct flow *flow = sample->flow;
+	size_t low = 0, high = evaluator->naddrs;
+
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (ipaddr_compare(evaluator->addrs[middle], sample->addr) <= 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (; low < evaluator->naddrs &&
+	    ipaddr_compare(evaluator->addrs[low], flow->addr_range.high) <= 0;
+	    low++) {
+		sample->addr = evaluator->addrs[low];
+		if (flow->is.zone == ZONE_ANY ||
+		    flow->is.zone ==
+			zone_of(&evaluator->flows->zones, sample->addr))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Returns true if the file breaks a connection that was actually observed,
+ * rather than one that merely lies within the flow's ranges.
+ */
+static bool
+seen_breaks(const struct evaluator *evaluator, struct sample sample)
+{
+	const struct flow *flow = sample.flow;
+	struct tally tally = {0};
+
+	try_sample(evaluator, &sample, &tally);
+	if (flow->is.zone == ZONE_ANY ||
+	    (flow->port != flow->end_port &&
+		!ipaddr_equal(flow->addr_range.low, flow->addr_range.high)))
+		return tally.broken > 0;
+	for (int i = 0; i < 2; i++) {
+		sample.addr =
+		    i == 0 ? flow->addr_range.low : flow->addr_range.high;
+		sample.port = i == 0 ? flow->port : flow->end_port;
+		try_sample(evaluator, &sample, &tally);
+	}
+	return tally.broken > 0;
+}
+
+/* Tries all ports and addresses of a flow between the sample's two pods. */
+static enum outcome
+try_pods(
+    const struct evaluator *evaluator, struct sample last, struct tally *tally)
+{
+	const struct flow *flow = last.flow;
+	struct sample sample = last;
+
+	tally->passing = tally->broken = tally->named = 0;
+	for (uint32_t port = flow->port; port <= flow->end_port;
+	    port = next_port(evaluator, &sample)) {
+		sample.port = (uint16_t)port;
+		sample.addr = flow->addr_range.low;
+		do {
+			if (tally->evaluated == SAMPLES_MAX)
+				return OUTCOME_UNCERTAIN;
+			try_sample(evaluator, &sample, tally);
+		} while (next_addr(evaluator, &sample));
+	}
+	if (tally->broken == 0 && tally->named > 0)
+		return OUTCOME_UNCERTAIN;
+	if (tally->broken == 0)
+		return tally->passing > 0 ? OUTCOME_PASSES
+					  : OUTCOME_REFUSED_NOW;
+	/* The policies may admit the unknown pod by its labels. */
+	if (flow->is.zone == ZONE_PODS)
+		return OUTCOME_UNCERTAIN;
+	if (tally->broken == tally->passing)
+		return OUTCOME_BREAKS;
+	return seen_breaks(evaluator, last) ? OUTCOME_BREAKS_SOME
+					    : OUTCOME_UNCERTAIN;
+}
+
+/* Chooses the pair of pods with this number. Returns false after the last. */
+static bool
+choose_pods(struct sample *sample, size_t number)
+{
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct stand_in *stand_in = sample->flow->ends[i]->made;
+
+		sample->pods[i] = stand_in->pods[number % stand_in->npods];
+		number /= stand_in->npods;
+	}
+	return number == 0;
+}
+
+static struct sample
+last_sample(const struct flow *flow)
+{
+	const enum direction outside = flow_outside(flow);
+
+	return (struct sample){flow,
+	    .addr = outside != DIRECTIONS ? flow->last_addrs[outside]
+					  : flow->addr_range.low,
+	    flow->last_port};
+}
+
+bool
+evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
+    json_t *deciders)
+{
+	struct sample sample = last_sample(flow);
+
+	for (size_t i = 0; choose_pods(&sample, i); i++) {
+		json_object_clear(deciders);
+		if (passes(evaluator, &sample, false, deciders) != REFUSED)
+			return true;
+	}
+	return false;
+}
+
+enum outcome
+evaluate_dry_run(
+    const struct evaluator *evaluator, const struct flow *flow, json_t *reasons)
+{
+	const struct stand_in *client = flow->ends[EGRESS]->made,
+			      *server = flow->ends[INGRESS]->made;
+	enum outcome worst = client->more || server->more ? OUTCOME_UNCERTAIN
+							  : OUTCOME_REFUSED_NOW;
+	struct sample sample = last_sample(flow);
+	struct tally tally = {.reasons = reasons};
+	bool spared = false;
+
+	for (size_t i = 0; choose_pods(&sample, i); i++) {
+		const enum outcome outcome =
+		    try_pods(evaluator, sample, &tally);
+
+		spared |= outcome == OUTCOME_PASSES;
+		worst = outcome > worst ? outcome : worst;
+	}
+	return worst == OUTCOME_BREAKS && spared ? OUTCOME_BREAKS_SOME : worst;
+}

@@ -1,0 +1,71 @@
+/*
+ * Evaluates flows against the current policies, and against those of a dry run.
+ * A flow stands for many connections: between all running pods of its
+ * workloads, and with all ports and addresses of its ranges. Of the connections
+ * that all policies treat alike, only one is evaluated.
+ */
+#ifndef KUBE_FLOWS_EVALUATOR_H
+#define KUBE_FLOWS_EVALUATOR_H
+
+#include "weaved/kube/flows/flows.h"
+#include "weaved/kube/flows/dry_run.h"
+
+/* most pods of a workload that policies may treat differently */
+#define EVALUATOR_PODS_MAX 16
+
+/* The pods that represent an end of a flow. The end's "made" points to this. */
+struct stand_in {
+	json_t *shown;
+	struct ipaddr addr; /* address of a node */
+	/*
+	 * the running pods that policies treat differently, or only "last" if
+	 * none runs
+	 */
+	const struct pod *pods[EVALUATOR_PODS_MAX];
+	size_t npods;
+	bool more; /* there are more pods that differ */
+	struct pod last; /* the workload's last pod in the record */
+	struct namespace namespaces[2]; /* without and with the file */
+	struct stand_in *next;
+};
+
+struct evaluator {
+	struct flows *flows;
+	struct dry_run *dry_run; /* NULL unless this is a dry run */
+	struct stand_in *stand_ins;
+	/* The values that policies distinguish. Each array is sorted. */
+	uint64_t *texts; /* pointers to the keys and values in selectors */
+	/* the first port of each range, and the port after its end */
+	uint32_t *ports;
+	struct ipaddr *addrs; /* the same for addresses */
+	size_t ntexts, nports, naddrs;
+	bool failed;
+};
+
+enum outcome {
+	OUTCOME_REFUSED_NOW,
+	OUTCOME_PASSES,
+	OUTCOME_UNCERTAIN,
+	OUTCOME_BREAKS_SOME, /* only for some pods, ports or addresses */
+	OUTCOME_BREAKS
+};
+
+/* Returns false if there is no memory. Call evaluator_end() in both cases. */
+bool evaluator_begin(
+    struct evaluator *evaluator, struct flows *flows, struct dry_run *dry_run);
+void evaluator_end(struct evaluator *evaluator);
+/* Returns NULL if there is no memory. */
+struct stand_in *evaluator_stand_in(
+    struct evaluator *evaluator, struct end *end);
+/*
+ * These two need the stand-ins of the flow's ends. evaluate_present() returns
+ * true if the current policies allow the flow's last connection between any
+ * pods of its ends. It fills in DecidedBy unless "deciders" is NULL.
+ * evaluate_dry_run() fills in IsolatedBy if the flow breaks.
+ */
+bool evaluate_present(const struct evaluator *evaluator,
+    const struct flow *flow, json_t *deciders);
+enum outcome evaluate_dry_run(const struct evaluator *evaluator,
+    const struct flow *flow, json_t *reasons);
+
+#endif

@@ -1,0 +1,424 @@
+#include <sys/param.h>
+
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/clock.h"
+#include "weaved/kube/flows/evaluator.h"
+#include "weaved/kube/flows/flow_query.h"
+#include "weaved/kube/flows/workload.h"
+#include "weaved/kube/policy/object.h"
+#include "weaved/kube/policy/tiers.h"
+#include "weaved/kube/policy/verdict.h"
+
+#define NAMES_MAX 32 /* most entries in the lists of Selects and Doubts */
+
+struct query {
+	struct flows *flows;
+	struct dry_run *dry_run; /* NULL if the flows are only listed */
+	struct evaluator evaluator;
+	int64_t now;
+	uint64_t until; /* ms */
+	FILE *out;
+	json_int_t passing, uncertain, omitted;
+	/* the file's namespaces, each with its number of flows that pass now */
+	json_t *namespaces;
+	json_t *uncertain_flows, *from_own_node;
+	size_t bytes; /* approximate length of from_own_node */
+};
+
+/* One of the file's policies; the other pointer is NULL. */
+struct selecting {
+	const struct policy *policy;
+	const struct tiered *tiered;
+	json_t *names; /* its keys are the selected workloads */
+};
+
+static void print_line(json_t *, FILE *);
+static bool is_late(const struct query *);
+static bool concerns(const struct query *, const char *);
+static json_t *show_addresses(const struct query *, const struct flow *);
+static json_t *show_end(const struct query *, const struct flow *, int);
+static json_t *show_flow(const struct query *, const struct flow *, bool);
+static void list_flow(struct query *, const struct flow *);
+static void try_flow(struct query *, const struct flow *);
+static bool selects(const struct selecting *, const struct pod *);
+static void select_running(struct selecting *, struct namespace *);
+static json_t *list_selected(struct query *, const char *, const json_t *);
+static json_t *list_selects(struct query *);
+static void add_losses(const struct query *, json_t *);
+static json_t *summary(struct query *);
+static void visit(struct query *, const struct flow *);
+static void answer(struct flows *, struct dry_run *, int64_t, FILE *);
+
+/* Prints the object as one line, and frees it. */
+static void
+print_line(json_t *object, FILE *out)
+{
+	json_dumpf(object, out, JSON_COMPACT);
+	fputc('\n', out);
+	json_decref(object);
+}
+
+static bool
+is_late(const struct query *query)
+{
+	return clock_ms(CLOCK_MONOTONIC) > query->until;
+}
+
+static bool
+concerns(const struct query *query, const char *namespace)
+{
+	return query->dry_run == NULL || query->dry_run->has_tiers ||
+	    json_object_get(query->namespaces, namespace) != NULL;
+}
+
+/*
+ * The member Except lists the other zones inside the prefix, because their
+ * addresses are not part of the flow.
+ */
+static json_t *
+show_addresses(const struct query *query, const struct flow *flow)
+{
+	const struct zones *zones = &query->flows->zones;
+	const bool single =
+	    ipaddr_equal(flow->addr_range.low, flow->addr_range.high);
+	const bool unlisted = flow->is.zone == ZONE_PODS;
+	char text[IPNET_STRLEN], other[IPNET_STRLEN];
+	json_t *except = json_array();
+
+	if (single)
+		ipaddr_format(flow->addr_range.low, text);
+	else
+		addr_range_format(flow->addr_range, text);
+	for (size_t i = 0; !single && i < ZONE_NETWORKS; i++)
+		if (ipaddr_is_set(zones->networks[i].high) &&
+		    zone_of(zones, zones->networks[i].high) != flow->is.zone &&
+		    addr_range_length(zones->networks[i]) >
+			addr_range_length(flow->addr_range) &&
+		    addr_range_covers(addr_range_prefix(flow->addr_range),
+			zones->networks[i]))
+			json_array_append_new(except,
+			    json_string(
+				addr_range_format(zones->networks[i], other)));
+	if (json_array_size(except) == 0) {
+		json_decref(except);
+		except = NULL;
+	}
+	return json_pack("{s:s+, s:s, s:o*, s:o*}", "Name",
+	    unlisted ? "unknown pod " : "", text,
+	    single ? "Address" : "Network", text, "Except", except, "Unlisted",
+	    unlisted ? json_true() : NULL);
+}
+
+static json_t *
+show_end(const struct query *query, const struct flow *flow, int side)
+{
+	const struct stand_in *stand_in = flow->ends[side]->made;
+
+	if (flow->ends[side]->kind == END_ADDRESSES &&
+	    flow->is.zone != ZONE_ANY)
+		return show_addresses(query, flow);
+	return json_incref(stand_in->shown);
+}
+
+static json_t *
+show_flow(const struct query *query, const struct flow *flow, bool allowed)
+{
+	return json_pack("{s:o, s:o, s:i, s:o*, s:s, s:b, s:I, s:I, s:b, s:b}",
+	    "Client", show_end(query, flow, EGRESS), "Server",
+	    show_end(query, flow, INGRESS), "Port", flow->port, "EndPort",
+	    flow->end_port != flow->port ? json_integer(flow->end_port) : NULL,
+	    "Protocol",
+	    flow->is.protocol == IPPROTO_TCP       ? "tcp"
+		: flow->is.protocol == IPPROTO_UDP ? "udp"
+						   : "sctp",
+	    "IPv6", flow->is.ipv6, "FirstSecondsAgo",
+	    (json_int_t)MAX(query->now - flow->first, 0), "SecondsAgo",
+	    (json_int_t)MAX(query->now - flow->last, 0), "Passed",
+	    flow->is.passed, "Allowed", allowed);
+}
+
+static void
+list_flow(struct query *query, const struct flow *flow)
+{
+	json_t *deciders = json_object();
+	const bool allowed =
+	    evaluate_present(&query->evaluator, flow, deciders);
+	json_t *line = show_flow(query, flow, allowed);
+
+	query->passing += allowed && flow->is.passed;
+	if (json_object_size(deciders) > 0)
+		json_object_set(line, "DecidedBy", deciders);
+	json_decref(deciders);
+	print_line(line, query->out);
+}
+
+static void
+try_flow(struct query *query, const struct flow *flow)
+{
+	const char *client = flow->ends[EGRESS]->namespace,
+		   *server = flow->ends[INGRESS]->namespace;
+	json_t *reasons = json_object(), *line, *count;
+	enum outcome outcome = OUTCOME_REFUSED_NOW;
+
+	if (concerns(query, client) || concerns(query, server))
+		outcome = evaluate_dry_run(&query->evaluator, flow, reasons);
+	else if (evaluate_present(&query->evaluator, flow, NULL))
+		outcome = OUTCOME_PASSES;
+	query->passing += outcome != OUTCOME_REFUSED_NOW;
+	for (int i = strcmp(client, server) == 0;
+	    outcome != OUTCOME_REFUSED_NOW && i < 2; i++) {
+		count = json_object_get(
+		    query->namespaces, i == 0 ? client : server);
+		json_integer_set(count, json_integer_value(count) + 1);
+	}
+	if (outcome == OUTCOME_UNCERTAIN && query->uncertain++ < NAMES_MAX)
+		json_array_append_new(
+		    query->uncertain_flows, show_flow(query, flow, true));
+	if (outcome >= OUTCOME_BREAKS_SOME) {
+		line = show_flow(query, flow, true);
+		json_object_set(line, "IsolatedBy", reasons);
+		if (outcome == OUTCOME_BREAKS_SOME)
+			json_object_set(line, "Partly", json_true());
+		print_line(line, query->out);
+	}
+	json_decref(reasons);
+}
+
+static bool
+selects(const struct selecting *it, const struct pod *pod)
+{
+	if (json_object_size(it->names) == NAMES_MAX)
+		return false;
+	if (it->tiered != NULL)
+		return peers_have(it->tiered->spec.maybe, pod);
+	return pod->namespace->name == it->policy->namespace->name &&
+	    (policy_isolates(it->policy, pod, INGRESS) ||
+		policy_isolates(it->policy, pod, EGRESS));
+}
+
+static void
+select_running(struct selecting *it, struct namespace *namespace)
+{
+	const struct intern *last = NULL;
+	struct pod *pod;
+	json_t *shown;
+
+	RB_FOREACH(pod, pod_tree, &namespace->pods) {
+		if (pod->host_network || (last != NULL && pod->owner == last) ||
+		    !selects(it, pod))
+			continue;
+		last = pod->owner;
+		shown = workload_describe(pod);
+		json_object_set(it->names,
+		    json_string_value(json_object_get(shown, "Name")),
+		    json_true());
+		json_decref(shown);
+	}
+}
+
+/* Names the running and the recorded workloads that a policy selects. */
+static json_t *
+list_selected(struct query *query, const char *key, const json_t *object)
+{
+	struct selecting it = {.names = json_object()};
+	json_t *list = json_array(), *value;
+	struct namespace *namespace;
+	struct policy *policy;
+	const char *name;
+
+	if ((name = strchr(key, '/')) == NULL) {
+		TAILQ_FOREACH(it.tiered, &query->dry_run->cluster.tiers, entry)
+			if (strcmp(it.tiered->name, key) == 0)
+				break;
+		RB_FOREACH(namespace, namespace_tree,
+		    &query->flows->cluster->namespaces)
+			select_running(&it, namespace);
+	} else {
+		namespace = dry_run_namespace(
+		    query->dry_run, object_name(object, "namespace"));
+		RB_FOREACH(policy, policy_tree, &namespace->policies)
+			if (strcmp(policy->name, name + 1) == 0)
+				it.policy = policy;
+		select_running(&it, namespace);
+	}
+	for (const struct stand_in *stand_in = query->evaluator.stand_ins;
+	    stand_in != NULL; stand_in = stand_in->next)
+		if (stand_in->pods[0] == &stand_in->last &&
+		    json_object_get(stand_in->shown, "Namespace") != NULL &&
+		    selects(&it, &stand_in->last))
+			json_object_set(it.names,
+			    json_string_value(
+				json_object_get(stand_in->shown, "Name")),
+			    json_true());
+	json_object_foreach(it.names, name, value)
+		json_array_append_new(list, json_string(name));
+	json_decref(it.names);
+	return list;
+}
+
+static json_t *
+list_selects(struct query *query)
+{
+	json_t *all = json_object();
+	const json_t *object;
+	const char *key;
+
+	json_object_foreach(query->dry_run->policies, key, object)
+		if (is_late(query))
+			query->omitted++;
+		else if (!dry_run_deletes(object))
+			json_object_set_new(
+			    all, key, list_selected(query, key, object));
+	return all;
+}
+
+/* Adds the losses that concern the question, and their sum. */
+static void
+add_losses(const struct query *query, json_t *summary)
+{
+	json_t *list = json_array(), *loss, *namespaces, *namespace;
+	json_int_t sum = 0, last = 0, ago;
+	const char *key;
+	size_t i;
+
+	json_object_foreach(query->flows->losses, key, loss) {
+		bool counts;
+
+		namespaces = json_object_get(loss, "Namespaces");
+		counts = json_array_size(namespaces) == 0;
+		json_array_foreach(namespaces, i, namespace)
+			counts |= concerns(query, json_string_value(namespace));
+		if (!counts)
+			continue;
+		ago = query->now -
+		    json_integer_value(json_object_get(loss, "At"));
+		ago = MAX(ago, 0);
+		last = sum == 0 ? ago : MIN(last, ago);
+		sum += json_integer_value(json_object_get(loss, "Lost"));
+		json_array_append_new(list,
+		    json_pack("{s:O, s:I, s:O, s:O}", "Lost",
+			json_object_get(loss, "Lost"), "SecondsAgo", ago, "By",
+			json_object_get(loss, "By"), "Namespaces", namespaces));
+	}
+	json_object_set_new(summary, "Lost", json_integer(sum));
+	json_object_set_new(summary, "LostSecondsAgo", json_integer(last));
+	json_object_set_new(summary, "Losses", list);
+}
+
+static json_t *
+summary(struct query *query)
+{
+	const struct flows *flows = query->flows;
+	json_t *selected = query->dry_run != NULL ? list_selects(query) : NULL;
+	json_t *line = json_pack("{s:I, s:I, s:I, s:I}", "RecordedSeconds",
+	    (json_int_t)MAX(query->now - flows->since, 0), "Passing",
+	    query->passing, "Uncertain", query->uncertain, "Omitted",
+	    query->omitted);
+	json_t *more, *ranges;
+	json_int_t waiting = 0;
+	char text[IPNET_STRLEN];
+
+	add_losses(query, line);
+	if (query->dry_run != NULL) {
+		for (size_t i = 0; i < flows->nwaiting; i++) {
+			const char *namespace =
+			    flows_awaits(flows, &flows->waiting[i]);
+
+			waiting +=
+			    namespace != NULL && concerns(query, namespace);
+		}
+		more = json_pack("{s:o, s:O, s:I, s:I}", "Selects", selected,
+		    "Doubts", query->uncertain_flows, "Waiting", waiting,
+		    "LeftOut", (json_int_t)query->dry_run->left_out);
+	} else {
+		ranges = json_array();
+		for (size_t i = 0; i < 2; i++)
+			if (ipaddr_is_set(flows->zones.networks[i].high))
+				json_array_append_new(ranges,
+				    json_string(addr_range_format(
+					flows->zones.networks[i], text)));
+		more = json_pack("{s:O, s:o}", "FromOwnNode",
+		    query->from_own_node, "PodRanges", ranges);
+	}
+	json_object_set(line, "Namespaces", query->namespaces);
+	json_object_update(line, more);
+	json_decref(more);
+	return line;
+}
+
+void
+flow_query_fail(const char *error, FILE *out)
+{
+	print_line(json_pack("{s:s}", "Error", error), out);
+}
+
+/*
+ * Lists or evaluates one flow. No policy can refuse a pod's own node, so flows
+ * from that node are listed separately.
+ */
+static void
+visit(struct query *query, const struct flow *flow)
+{
+	if ((size_t)ftell(query->out) + query->bytes > FLOW_QUERY_BYTES_MAX ||
+	    is_late(query) ||
+	    evaluator_stand_in(&query->evaluator, flow->ends[EGRESS]) == NULL ||
+	    evaluator_stand_in(&query->evaluator, flow->ends[INGRESS]) ==
+		NULL) {
+		query->omitted++;
+	} else if (flow->is.own_node && flow->ends[EGRESS]->kind == END_NODE) {
+		if (query->dry_run != NULL || !flow->is.passed)
+			return;
+		json_array_append_new(
+		    query->from_own_node, show_flow(query, flow, true));
+		query->bytes += strlen(flow->ends[INGRESS]->shown) + 200;
+	} else if (query->dry_run == NULL)
+		list_flow(query, flow);
+	else if (flow->is.passed)
+		try_flow(query, flow);
+}
+
+static void
+answer(struct flows *flows, struct dry_run *dry_run, int64_t now, FILE *out)
+{
+	struct query query = {flows, dry_run, .now = now,
+	    clock_ms(CLOCK_MONOTONIC) + FLOW_QUERY_MS, out,
+	    .namespaces = json_object(), json_array(), json_array()};
+	struct flow *flow;
+
+	for (size_t i = 0; dry_run != NULL && i < dry_run->nnamespaces; i++)
+		json_object_set_new(query.namespaces,
+		    intern_string(dry_run->namespaces[i].name),
+		    json_integer(0));
+	if (evaluator_begin(&query.evaluator, flows, dry_run)) {
+		RB_FOREACH(flow, flow_tree, &flows->all)
+			visit(&query, flow);
+		print_line(summary(&query), out);
+	} else
+		flow_query_fail("no memory", out);
+	evaluator_end(&query.evaluator);
+	json_decref(query.namespaces);
+	json_decref(query.uncertain_flows);
+	json_decref(query.from_own_node);
+}
+
+void
+flow_query_run(
+    struct flows *flows, const char *file, size_t len, int64_t now, FILE *out)
+{
+	struct dry_run *dry_run =
+	    file != NULL ? calloc(1, sizeof(*dry_run)) : NULL;
+	const char *error = file != NULL ? "no memory" : NULL;
+
+	if (dry_run != NULL)
+		error = dry_run_read(dry_run, flows->cluster, file, len);
+	if (error != NULL)
+		flow_query_fail(error, out);
+	else
+		answer(flows, dry_run, now, out);
+	if (dry_run != NULL)
+		dry_run_clear(dry_run);
+	free(dry_run);
+}

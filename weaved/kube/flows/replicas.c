@@ -1,0 +1,484 @@
+#include <sys/param.h>
+
+#include <endian.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/kube/flows/replicas.h"
+
+#define REPLICA_NODES 2
+/* replace a replica node that does not answer for this long */
+#define SILENCE_SECONDS 30
+#define RETRY_SECONDS 3
+#define CHECK_SECONDS 300 /* interval for checking that a replica exists */
+/* interval for replicating if only timestamps have changed */
+#define REFRESH_SECONDS 3600
+#define BYTES_PER_SECOND 20000 /* limits how often a large record is sent */
+/* a replica that its owner has not checked for this long may be evicted */
+#define STALE_SECONDS 3600
+#define HOUR_LEN sizeof("2026-12-23T19")
+
+enum kind {
+	/* from the record's owner; the bytes from "offset" on follow */
+	KIND_PART,
+	/* from the replica node, which has the bytes before "offset" */
+	KIND_HAVE
+};
+
+/* Begins each message. On the wire the fields are big-endian. */
+struct header {
+	uint32_t kind;
+	uint32_t id; /* id of the record */
+	uint32_t digest; /* hash of this version of the record */
+	uint32_t size, offset;
+};
+
+struct text {
+	uint32_t id, digest;
+	size_t size, len; /* "len" of "size" bytes have arrived */
+	char *bytes;
+};
+
+struct copy {
+	char node[NODE_NAME_MAX];
+	struct text whole, coming;
+	int64_t last_rx;
+};
+
+struct replica_node {
+	char node[NODE_NAME_MAX]; /* empty if none is chosen */
+	uint32_t failures; /* previous replica nodes that timed out */
+	size_t has; /* how many bytes of our text it has */
+	int64_t asked; /* when we last sent something */
+	int64_t awaited; /* since when we wait for an answer, or 0 */
+};
+
+struct replicas {
+	struct flows *flows;
+	const struct nodes *nodes;
+	replicas_send *send;
+	void *arg;
+	struct text ours;
+	uint64_t ours_changes; /* flows->changes when "ours" was made */
+	int64_t ours_at;
+	struct replica_node replica_nodes[REPLICA_NODES];
+	struct copy list[REPLICAS_MAX];
+	size_t n;
+	size_t bytes; /* total size of the texts in the list */
+	uint64_t changes;
+};
+
+struct choice {
+	const struct replicas *replicas;
+	const struct replica_node *replica_node;
+	const struct node_info *own;
+	uint64_t best;
+	const char *node;
+};
+
+static uint32_t digest(uint32_t, const void *, size_t);
+static void send_changes(
+    struct replicas *, const char *, struct header, const char *, size_t);
+static void text_clear(struct replicas *, struct text *);
+static void copy_forget(struct replicas *, struct copy *);
+static struct copy *copy_get(struct replicas *, const char *);
+static bool make_space(struct replicas *, const char *, size_t, int64_t);
+static void adopt(struct replicas *, struct copy *, int64_t);
+static void take_part(struct replicas *, const char *, struct header,
+    const uint8_t *, size_t, int64_t);
+static void rank_candidate(const struct node_info *, const char *, void *);
+static void choose(struct replicas *, struct replica_node *);
+static void send_part(struct replicas *, struct replica_node *, int64_t);
+static void renew_ours(struct replicas *, int64_t);
+
+/* FNV-1a */
+static uint32_t
+digest(uint32_t hash, const void *data, size_t len)
+{
+	for (const uint8_t *byte = data; len > 0; len--)
+		hash = (hash ^ *byte++) * 16777619;
+	return hash;
+}
+
+struct replicas *
+replicas_new(struct flows *flows, const struct nodes *nodes,
+    replicas_send *send, void *arg)
+{
+	struct replicas *replicas = calloc(1, sizeof(*replicas));
+
+	if (replicas == NULL)
+		return NULL;
+	replicas->flows = flows;
+	replicas->nodes = nodes;
+	replicas->send = send;
+	replicas->arg = arg;
+	return replicas;
+}
+
+void
+replicas_free(struct replicas *replicas)
+{
+	if (replicas == NULL)
+		return;
+	while (replicas->n > 0)
+		copy_forget(replicas, &replicas->list[0]);
+	free(replicas->ours.bytes);
+	free(replicas);
+}
+
+static void
+send_changes(struct replicas *replicas, const char *node, struct header header,
+    const char *bytes, size_t len)
+{
+	uint8_t message[REPLICAS_MESSAGE_MAX];
+
+	header = (struct header){htobe32(header.kind), htobe32(header.id),
+	    htobe32(header.digest), htobe32(header.size),
+	    htobe32(header.offset)};
+	memcpy(message, &header, sizeof(header));
+	memcpy(message + sizeof(header), bytes, len);
+	replicas->send(replicas->arg, node, message, sizeof(header) + len);
+}
+
+static void
+text_clear(struct replicas *replicas, struct text *text)
+{
+	replicas->bytes -= text->size;
+	free(text->bytes);
+	*text = (struct text){0};
+}
+
+static void
+copy_forget(struct replicas *replicas, struct copy *copy)
+{
+	text_clear(replicas, &copy->whole);
+	text_clear(replicas, &copy->coming);
+	*copy = replicas->list[--replicas->n];
+	replicas->changes++;
+}
+
+/* Finds or adds a node's replica. Returns NULL if the table is full. */
+static struct copy *
+copy_get(struct replicas *replicas, const char *node)
+{
+	struct copy *copy = replicas->list;
+
+	while (copy < replicas->list + replicas->n &&
+	    strcmp(copy->node, node) != 0)
+		copy++;
+	if (copy < replicas->list + replicas->n)
+		return copy;
+	if (replicas->n == REPLICAS_MAX)
+		return NULL;
+	*copy = (struct copy){0};
+	strlcpy(copy->node, node, sizeof(copy->node));
+	replicas->n++;
+	return copy;
+}
+
+/*
+ * Evicts stale replicas until a new replica of this node fits beside those of
+ * other nodes. The node's previous replica is not counted, although it stays
+ * until the new one is complete. Returns false if the new replica cannot fit.
+ */
+static bool
+make_space(
+    struct replicas *replicas, const char *node, size_t size, int64_t now)
+{
+	for (;;) {
+		struct copy *stalest = NULL;
+		size_t n = 0, bytes = replicas->bytes;
+
+		for (size_t i = 0; i < replicas->n; i++) {
+			struct copy *copy = &replicas->list[i];
+
+			if (strcmp(copy->node, node) == 0) {
+				bytes -= copy->whole.size + copy->coming.size;
+				continue;
+			}
+			n++;
+			if (stalest == NULL || copy->last_rx < stalest->last_rx)
+				stalest = copy;
+		}
+		if (n < REPLICAS_MAX && bytes + size <= REPLICAS_BYTES_MAX)
+			return true;
+		if (size > REPLICAS_BYTES_MAX || stalest == NULL ||
+		    now - stalest->last_rx < STALE_SECONDS)
+			return false;
+		copy_forget(replicas, stalest);
+	}
+}
+
+static void
+adopt(struct replicas *replicas, struct copy *copy, int64_t now)
+{
+	if (copy->whole.bytes != NULL)
+		flows_adopt(
+		    replicas->flows, copy->whole.bytes, copy->whole.len, now);
+}
+
+void
+replicas_adopt(struct replicas *replicas, int64_t now)
+{
+	for (size_t i = replicas->n;
+	    nodes_listed(replicas->nodes) && i-- > 0;) {
+		struct copy *copy = &replicas->list[i];
+
+		if (!nodes_has(replicas->nodes, copy->node))
+			adopt(replicas, copy, now);
+		else if (now - copy->last_rx <= FLOWS_KEEP_SECONDS)
+			continue;
+		copy_forget(replicas, copy);
+	}
+}
+
+/*
+ * Stores a part of a node's record. If it does not fit, sends no answer, so
+ * that the node chooses another replica node.
+ */
+static void
+take_part(struct replicas *replicas, const char *node, struct header header,
+    const uint8_t *bytes, size_t len, int64_t now)
+{
+	struct copy *copy;
+	struct text *text;
+
+	if (header.size == 0 || !nodes_has(replicas->nodes, node) ||
+	    !make_space(replicas, node, header.size, now) ||
+	    (copy = copy_get(replicas, node)) == NULL)
+		return;
+	copy->last_rx = now;
+	text = copy->whole.digest == header.digest &&
+		copy->whole.size == header.size
+	    ? &copy->whole
+	    : &copy->coming;
+	if (text->digest != header.digest || text->size != header.size) {
+		text_clear(replicas, text);
+		if ((text->bytes = malloc(header.size)) == NULL)
+			return;
+		text->id = header.id;
+		text->digest = header.digest;
+		replicas->bytes += text->size = header.size;
+	}
+	if (header.offset == text->len && len <= text->size - text->len) {
+		memcpy(text->bytes + text->len, bytes, len);
+		text->len += len;
+	}
+	header.kind = KIND_HAVE;
+	header.offset = (uint32_t)text->len;
+	if (text == &copy->coming && text->len == text->size) {
+		if (text->id != copy->whole.id)
+			adopt(replicas, copy, now);
+		text_clear(replicas, &copy->whole);
+		copy->whole = *text;
+		*text = (struct text){0};
+		replicas->changes++;
+	}
+	send_changes(replicas, node, header, "", 0);
+}
+
+/*
+ * Ranks a node as a candidate for a replica. An autoscaler often deletes nodes
+ * together that it created together, so the first replica goes to a node
+ * created in an earlier hour, if there is one.
+ */
+static void
+rank_candidate(const struct node_info *node, const char *detail, void *arg)
+{
+	struct choice *choice = arg;
+	const struct replica_node *replica_node = choice->replica_node;
+	const struct replica_node *replica_nodes =
+	    choice->replicas->replica_nodes;
+	uint64_t rank =
+	    digest(digest(choice->replicas->flows->id, node->name,
+		       strlen(node->name)),
+		&replica_node->failures, sizeof(replica_node->failures)) +
+	    UINT64_C(1);
+
+	if (node->foreign || strcmp(node->name, choice->own->name) == 0 ||
+	    strcmp(node->name,
+		replica_nodes[replica_node == replica_nodes].node) == 0)
+		return;
+	if (replica_node == replica_nodes && replica_node->failures % 2 == 0 &&
+	    strncmp(node->created, choice->own->created, HOUR_LEN - 1) < 0)
+		rank += UINT64_C(1) << 33;
+	if (strcmp(node->name, replica_node->node) == 0)
+		rank = 1; /* it has timed out */
+	if (rank > choice->best) {
+		choice->best = rank;
+		choice->node = node->name;
+	}
+}
+
+static void
+choose(struct replicas *replicas, struct replica_node *replica_node)
+{
+	struct choice choice = {
+	    replicas, replica_node, nodes_own(replicas->nodes), .node = ""};
+
+	if (choice.own != NULL)
+		nodes_each(replicas->nodes, rank_candidate, &choice);
+	*replica_node =
+	    (struct replica_node){.failures = replica_node->failures};
+	strlcpy(replica_node->node, choice.node, sizeof(replica_node->node));
+}
+
+/*
+ * Sends the next part. If the replica is complete, the part is empty and only
+ * checks that the replica still exists.
+ */
+static void
+send_part(
+    struct replicas *replicas, struct replica_node *replica_node, int64_t now)
+{
+	const struct text *ours = &replicas->ours;
+
+	replica_node->asked = now;
+	if (replica_node->awaited == 0)
+		replica_node->awaited = now;
+	send_changes(replicas, replica_node->node,
+	    (struct header){KIND_PART, ours->id, ours->digest,
+		(uint32_t)ours->size, (uint32_t)replica_node->has},
+	    ours->bytes + replica_node->has,
+	    MIN(ours->size - replica_node->has,
+		REPLICAS_MESSAGE_MAX - sizeof(struct header)));
+}
+
+static void
+renew_ours(struct replicas *replicas, int64_t now)
+{
+	struct text text = {replicas->flows->id};
+	FILE *file;
+
+	if (replicas->ours.bytes != NULL &&
+	    llabs(now - replicas->ours_at) <
+		(replicas->ours_changes != replicas->flows->changes
+			? (int64_t)replicas->ours.size / BYTES_PER_SECOND
+			: REFRESH_SECONDS))
+		return;
+	if ((file = open_memstream(&text.bytes, &text.size)) == NULL)
+		return;
+	flows_save(replicas->flows, file);
+	if (fclose(file) != 0) {
+		free(text.bytes);
+		return;
+	}
+	text.digest = digest(0, text.bytes, text.size);
+	free(replicas->ours.bytes);
+	replicas->ours = text;
+	replicas->ours_at = now;
+	replicas->ours_changes = replicas->flows->changes;
+	for (size_t i = 0; i < REPLICA_NODES; i++)
+		replicas->replica_nodes[i].has =
+		    replicas->replica_nodes[i].asked = 0;
+}
+
+void
+replicas_tick(struct replicas *replicas, int64_t now)
+{
+	renew_ours(replicas, now);
+	for (size_t i = 0; replicas->ours.bytes != NULL && i < REPLICA_NODES;
+	    i++) {
+		struct replica_node *replica_node = &replicas->replica_nodes[i];
+		const bool silent = replica_node->awaited != 0 &&
+		    llabs(now - replica_node->awaited) >= SILENCE_SECONDS;
+
+		replica_node->failures += silent;
+		if (silent || !nodes_has(replicas->nodes, replica_node->node))
+			choose(replicas, replica_node);
+		if (replica_node->node[0] != '\0' &&
+		    llabs(now - replica_node->asked) >=
+			(replica_node->awaited != 0 ? RETRY_SECONDS
+						    : CHECK_SECONDS))
+			send_part(replicas, replica_node, now);
+	}
+}
+
+void
+replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
+    size_t len, int64_t now)
+{
+	struct header header;
+
+	if (len < sizeof(header))
+		return;
+	memcpy(&header, data, sizeof(header));
+	header = (struct header){be32toh(header.kind), be32toh(header.id),
+	    be32toh(header.digest), be32toh(header.size),
+	    be32toh(header.offset)};
+	if (header.kind == KIND_PART)
+		take_part(replicas, node, header, data + sizeof(header),
+		    len - sizeof(header), now);
+	for (size_t i = 0; header.kind == KIND_HAVE && i < REPLICA_NODES; i++) {
+		struct replica_node *replica_node = &replicas->replica_nodes[i];
+
+		/*
+		 * Ignore duplicate acknowledgements, which would double the
+		 * traffic.
+		 */
+		if (replica_node->awaited == 0 ||
+		    strcmp(replica_node->node, node) != 0 ||
+		    header.digest != replicas->ours.digest ||
+		    header.offset > replicas->ours.size ||
+		    (header.offset == replica_node->has &&
+			header.offset < replicas->ours.size))
+			continue;
+		replica_node->awaited = 0;
+		if ((replica_node->has = header.offset) < replicas->ours.size)
+			send_part(replicas, replica_node, now);
+	}
+}
+
+uint64_t
+replicas_changes(const struct replicas *replicas)
+{
+	return replicas->changes;
+}
+
+/* Each replica is a line [NODE, ID, HEARD, SIZE], followed by SIZE bytes. */
+void
+replicas_save(const struct replicas *replicas, FILE *file)
+{
+	for (size_t i = 0; i < replicas->n; i++) {
+		const struct copy *copy = &replicas->list[i];
+
+		if (copy->whole.bytes == NULL)
+			continue;
+		fprintf(file, "[\"%s\",%u,%lld,%zu]\n", copy->node,
+		    copy->whole.id, (long long)copy->last_rx, copy->whole.size);
+		fwrite(copy->whole.bytes, 1, copy->whole.size, file);
+	}
+}
+
+void
+replicas_load(struct replicas *replicas, const char *file, size_t len)
+{
+	const char *at = len > 0 ? memmem(file, len, "\n{}\n", 4) : NULL, *end;
+	const char *node;
+	json_int_t id, last_rx, size;
+	struct copy *copy;
+
+	for (at = at != NULL ? at + 4 : NULL; at != NULL &&
+	    (end = memchr(at, '\n', len - (size_t)(at - file))) != NULL;) {
+		json_t *line = json_loadb(at, (size_t)(end++ - at), 0, NULL);
+
+		at = NULL;
+		if (json_unpack(line, "[sIII]", &node, &id, &last_rx, &size) ==
+			0 &&
+		    node_name_valid(node) && last_rx > 0 && size > 0 &&
+		    size <= file + len - end &&
+		    replicas->bytes + (size_t)size <= REPLICAS_BYTES_MAX &&
+		    (copy = copy_get(replicas, node)) != NULL &&
+		    copy->whole.bytes == NULL &&
+		    (copy->whole.bytes = malloc((size_t)size)) != NULL) {
+			copy->whole = (struct text){(uint32_t)id,
+			    digest(0, end, (size_t)size), (size_t)size,
+			    (size_t)size,
+			    memcpy(copy->whole.bytes, end, (size_t)size)};
+			copy->last_rx = last_rx;
+			replicas->bytes += (size_t)size;
+			at = end + size;
+		}
+		json_decref(line);
+	}
+}

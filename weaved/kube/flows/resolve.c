@@ -1,0 +1,282 @@
+/* Finds the workloads, nodes and addresses at the ends of a connection. */
+#include <sys/param.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "weaved/kube/flows/flows.h"
+#include "weaved/kube/flows/workload.h"
+#include "weaved/kube/policy/pod_ports.h"
+#include "weaved/kube/policy/node_addresses.h"
+#include "weaved/kube/policy/ip_owner.h"
+#include "weaved/kube/policy/explain.h"
+
+/* how long an ended pod counts as the holder of its free address */
+#define ENDED_SECONDS 120
+#define WAITING_MAX 4096
+#define UNLISTED_MAX 1024
+
+/* The holder of an address at some time. At most one pointer is not NULL. */
+struct holder {
+	struct end *ended;
+	const struct pod *pod;
+	const struct bridge *node;
+	bool ours; /* it is a pod of our node */
+	bool further;
+	bool open; /* the API server may yet list a pod with this address */
+};
+
+static size_t find_ended(const struct flows *, uint32_t, int64_t);
+static const struct bridge *find_node(const struct cluster *, struct ipaddr);
+static struct holder find_holder(const struct flows *, struct ipaddr, int64_t);
+static const char *namespace_of(const struct holder *);
+static struct end *end_of(
+    struct flows *, const struct holder *, struct ipaddr, enum direction);
+static bool resolve(struct flows *, const struct waiting *, bool);
+
+void
+flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now)
+{
+	const size_t i = flows->next_ended++ % FLOWS_ENDED_MAX;
+
+	flows_drop(flows, flows->ended[i].end);
+	flows->ended[i].addr = pod_addr(pod);
+	flows->ended[i].ours = pod_is_ours(flows->cluster, pod);
+	flows->ended[i].at = now;
+	flows->ended[i].end =
+	    flows_end(flows, workload_describe(pod), workload_sample(pod));
+}
+
+/*
+ * Finds the first pod that has lost this address after the time "after".
+ * Returns FLOWS_ENDED_MAX if there is none.
+ */
+static size_t
+find_ended(const struct flows *flows, uint32_t addr, int64_t after)
+{
+	size_t found = FLOWS_ENDED_MAX;
+
+	for (size_t n = 1; n <= MIN(flows->next_ended, FLOWS_ENDED_MAX); n++) {
+		const size_t i = (flows->next_ended - n) % FLOWS_ENDED_MAX;
+
+		if (flows->ended[i].at <= after)
+			break;
+		if (flows->ended[i].addr == addr && flows->ended[i].end != NULL)
+			found = i;
+	}
+	return found;
+}
+
+/* Returns the node that has this address, perhaps on its bridge, or NULL. */
+static const struct bridge *
+find_node(const struct cluster *cluster, struct ipaddr addr)
+{
+	const struct bridge *node = node_addresses_find(cluster, addr);
+
+	for (size_t i = 0; node == NULL && i < cluster->nbridges; i++)
+		if (ipaddr_equal(cluster->bridges[i].bridge, addr))
+			node = &cluster->bridges[i];
+	return node;
+}
+
+static struct holder
+find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
+{
+	const uint32_t four = explain_conn_end(flows->cluster, addr).addr;
+	const struct address *key = address_find(flows->cluster, four);
+	struct holder holder = {0};
+	size_t i;
+
+	holder.ours = key != NULL && !POLICY_IS_PORT(four) &&
+	    pod_ports_subject(flows->cluster, key, &holder.pod);
+	if (holder.pod == NULL &&
+	    (holder.node = find_node(flows->cluster, addr)) != NULL)
+		return holder;
+	holder.open =
+	    holder.pod == NULL && zone_of(&flows->zones, addr) == ZONE_PODS;
+	i = find_ended(flows, four,
+	    holder.pod != NULL && holder.pod->address != NULL
+		? at
+		: at - ENDED_SECONDS);
+	if (i < FLOWS_ENDED_MAX)
+		return (struct holder){flows->ended[i].end,
+		    .ours = flows->ended[i].ours,
+		    .open = holder.open && flows->ended[i].at < at};
+	holder.ours &= holder.pod != NULL;
+	holder.further = holder.pod != NULL && pod_addr(holder.pod) != four;
+	return holder;
+}
+
+/* Returns the holder's namespace, or "" if the holder is not a pod. */
+static const char *
+namespace_of(const struct holder *holder)
+{
+	if (holder->pod != NULL)
+		return intern_string(holder->pod->namespace->name);
+	return holder->ended != NULL ? holder->ended->namespace : "";
+}
+
+/* Returns a reference to the holder's end, or NULL if a limit is reached. */
+static struct end *
+end_of(struct flows *flows, const struct holder *holder, struct ipaddr addr,
+    enum direction side)
+{
+	const struct bridge *node = holder->node;
+	char text[IPADDR_STRLEN];
+
+	if (holder->ended != NULL) {
+		holder->ended->refs++;
+		return holder->ended;
+	}
+	if (holder->pod != NULL)
+		return flows_end(flows, workload_describe(holder->pod),
+		    workload_sample(holder->pod));
+	if (node == NULL)
+		return flows_end(
+		    flows, json_pack("{s:s}", "Name", "other addresses"), NULL);
+	/* Each kubelet probes its own pods, so one end stands for all nodes. */
+	if (side == EGRESS && node->node == flows->cluster->node)
+		return flows_end(flows,
+		    json_pack("{s:s, s:s}", "Name", "own node", "Node", ""),
+		    NULL);
+	/* An ipBlock with a node's address admits the node's bridge, too. */
+	return flows_end(flows,
+	    json_pack("{s:s+, s:s, s:s}", "Name", "node ",
+		intern_string(node->node), "Node", intern_string(node->node),
+		"Address",
+		ipaddr_format(side == EGRESS ? node->addr : addr, text)),
+	    NULL);
+}
+
+/*
+ * Records a connection. Returns false, and does nothing, if the connection must
+ * wait for the API server to list a pod.
+ */
+static bool
+resolve(struct flows *flows, const struct waiting *logged, bool may_wait)
+{
+	const struct policy_denied *connection = &logged->connection;
+	struct flow flow = {
+	    .is = {connection->protocol, ipaddr_is_ipv6(connection->server),
+		.passed = logged->passed},
+	    .last_addrs = {
+		[EGRESS] = connection->client, [INGRESS] = connection->server}};
+	struct holder holders[DIRECTIONS];
+	char text[IPADDR_STRLEN];
+
+	flow.port = flow.end_port = flow.last_port = connection->port;
+	flow.first = flow.last = logged->at - connection->ago;
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		holders[i] = find_holder(flows, flow.last_addrs[i], flow.last);
+		if (holders[i].open && may_wait)
+			return false;
+	}
+	if (!holders[EGRESS].ours && !holders[INGRESS].ours)
+		return true;
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct ipaddr addr = flow.last_addrs[i];
+
+		flow.ends[i] = end_of(flows, &holders[i], addr, i);
+		flow.is.further[i] = holders[i].further;
+		flow.is.own_node |= holders[i].node != NULL &&
+		    holders[i].node->node == flows->cluster->node;
+		if (flow.ends[i] == NULL || flow.ends[i]->kind != END_ADDRESSES)
+			continue;
+		flow.addr_range = (struct addr_range){addr, addr};
+		flow.is.zone = zone_of(&flows->zones, addr);
+		if (flow.is.zone != ZONE_PODS)
+			continue;
+		if (json_object_size(flows->unlisted) == UNLISTED_MAX)
+			json_object_clear(flows->unlisted);
+		json_object_set(
+		    flows->unlisted, ipaddr_format(addr, text), json_true());
+	}
+	if (flow.ends[EGRESS] != NULL && flow.ends[INGRESS] != NULL)
+		flows_put(flows, &flow, true);
+	else if (logged->passed)
+		flows_lose(flows, 1, namespace_of(&holders[EGRESS]),
+		    namespace_of(&holders[INGRESS]), "", flow.last);
+	flows_drop(flows, flow.ends[EGRESS]);
+	flows_drop(flows, flow.ends[INGRESS]);
+	return true;
+}
+
+void
+flows_resolve(struct flows *flows, const struct policy_denied *connection,
+    bool passed, int64_t now)
+{
+	const struct waiting logged = {*connection, passed, now};
+	struct waiting *waiting;
+
+	if (ipaddr_equal(connection->client, connection->server) ||
+	    resolve(flows, &logged, connection->ago < FLOWS_WAIT_SECONDS))
+		return;
+	if ((waiting = ARRAY_APPEND(flows->waiting, flows->nwaiting,
+		 passed ? WAITING_MAX : WAITING_MAX / 2)) != NULL)
+		*waiting = logged;
+	else
+		resolve(flows, &logged, false);
+}
+
+void
+flows_count_lost(
+    struct flows *flows, const struct policy_denied *connection, int64_t now)
+{
+	const int64_t at = now - connection->ago;
+	const struct holder client = find_holder(flows, connection->client, at);
+	const struct holder server = find_holder(flows, connection->server, at);
+	const struct pod *pod = client.pod != NULL ? client.pod : server.pod;
+	json_t *culprit = pod != NULL ? workload_describe(pod) : NULL;
+
+	flows_lose(flows, MAX(connection->packets, 1), namespace_of(&client),
+	    namespace_of(&server),
+	    culprit != NULL
+		? json_string_value(json_object_get(culprit, "Name"))
+		: "",
+	    at);
+	json_decref(culprit);
+}
+
+void
+flows_retry(struct flows *flows, int64_t now)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < flows->nwaiting; i++)
+		if (!resolve(flows, &flows->waiting[i],
+			llabs(now - flows->waiting[i].at) < FLOWS_WAIT_SECONDS))
+			flows->waiting[n++] = flows->waiting[i];
+	if ((flows->nwaiting = n) == 0) {
+		free(flows->waiting);
+		flows->waiting = NULL;
+	}
+}
+
+/*
+ * Does not count a connection that waits for a pod that has just ended, or for
+ * an address that has timed out before without becoming a pod's.
+ */
+const char *
+flows_awaits(const struct flows *flows, const struct waiting *waiting)
+{
+	const struct policy_denied *connection = &waiting->connection;
+	const char *namespace = NULL;
+	char text[IPADDR_STRLEN];
+
+	for (int i = 0; waiting->passed && i < 2; i++) {
+		const struct ipaddr addr =
+		    i == 0 ? connection->client : connection->server;
+		const struct holder holder =
+		    find_holder(flows, addr, waiting->at - connection->ago);
+
+		if (holder.open &&
+		    (holder.ended != NULL ||
+			json_object_get(flows->unlisted,
+			    ipaddr_format(addr, text)) != NULL))
+			return NULL;
+		if (holder.ours)
+		namespace = namespace_of(&holder);
+	}
+	return namespace;
+}

@@ -1,0 +1,314 @@
+/*
+ * Tracks which pods claim an address, and which of them owns it. The rules are
+ * at the top of pod_ports.c.
+ */
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/kube/policy/pod_ports.h"
+#include "weaved/kube/policy/ip_owner.h"
+
+static int address_compare(const struct address *, const struct address *);
+static bool slot_take(struct cluster *, struct address *);
+static struct binding *binding_find(
+    struct cluster *, const char *, const char *);
+static uint32_t addr_to_claim(struct cluster *, struct pod *);
+static bool claim_is_better(const struct pod *, const struct pod *);
+
+#define LOCAL static __attribute__((unused))
+RB_GENERATE_INTERNAL(address_tree, address, entry, address_compare, LOCAL)
+
+static int
+address_compare(const struct address *a, const struct address *b)
+{
+	return (a->addr > b->addr) - (a->addr < b->addr);
+}
+
+void
+address_mark_dirty(struct cluster *cluster, struct address *address)
+{
+	if (address == NULL || address->changed)
+		return;
+	address->changed = true;
+	address->next_changed = cluster->changed;
+	cluster->changed = address;
+}
+
+void
+cluster_clear_dirty(struct cluster *cluster)
+{
+	struct address *address;
+
+	while ((address = cluster->changed) != NULL) {
+		cluster->changed = address->next_changed;
+		address->changed = false;
+		if (address->claims != NULL || address->port != NULL)
+			continue;
+		RB_REMOVE(address_tree, &cluster->addresses, address);
+		cluster->slots[address->slot] = NULL;
+		if (address->slot < cluster->first_free)
+			cluster->first_free = address->slot;
+		free(address);
+	}
+}
+
+/* Assigns the first free slot to the address. */
+static bool
+slot_take(struct cluster *cluster, struct address *address)
+{
+	uint32_t slot = cluster->first_free;
+	uint32_t capacity = cluster->nslots == 0 ? 256 : cluster->nslots * 2;
+	struct address **slots;
+
+	while (slot < cluster->nslots && cluster->slots[slot] != NULL)
+		slot++;
+	if (slot == cluster->nslots) {
+		slots = recallocarray(
+		    cluster->slots, cluster->nslots, capacity, sizeof(void *));
+		if (slots == NULL)
+			return false;
+		cluster->slots = slots;
+		cluster->nslots = capacity;
+	}
+	cluster->slots[slot] = address;
+	cluster->first_free = slot + 1;
+	address->slot = slot;
+	return true;
+}
+
+struct address *
+address_get(struct cluster *cluster, uint32_t addr)
+{
+	struct address key = {.addr = addr}, *address;
+
+	address = RB_FIND(address_tree, &cluster->addresses, &key);
+	if (address != NULL || (address = calloc(1, sizeof(*address))) == NULL)
+		return address;
+	address->addr = addr;
+	if (!slot_take(cluster, address)) {
+		free(address);
+		return NULL;
+	}
+	RB_INSERT(address_tree, &cluster->addresses, address);
+	return address;
+}
+
+static struct binding *
+binding_find(struct cluster *cluster, const char *namespace, const char *name)
+{
+	size_t len = strlen(namespace);
+	struct binding *binding;
+
+	TAILQ_FOREACH(binding, &cluster->bindings, entry)
+		if (strncmp(binding->pod, namespace, len) == 0 &&
+		    binding->pod[len] == '/' &&
+		    strcmp(binding->pod + len + 1, name) == 0)
+			return binding;
+	return NULL;
+}
+
+void
+binding_forget(struct cluster *cluster, struct binding *binding)
+{
+	TAILQ_REMOVE(&cluster->bindings, binding, entry);
+	cluster->nplaces--;
+	free(binding);
+}
+
+/*
+ * If there are too many entries in cluster->bindings, the oldest one is
+ * removed, because its pod has most likely gone.
+ */
+bool
+cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
+    uint32_t addr, bool gone)
+{
+	size_t size = strlen(namespace) + strlen(name) + 2;
+	struct binding *binding = binding_find(cluster, namespace, name);
+	struct pod *pod = cluster_pod(cluster, namespace, name);
+
+	/* Ignore the loss of an address if the pod already has another one. */
+	if (gone && binding != NULL && !binding->gone && binding->addr != addr)
+		return true;
+	if (binding != NULL)
+		binding_forget(cluster, binding);
+	if (cluster->nplaces == BINDINGS_MAX)
+		binding_forget(cluster, TAILQ_FIRST(&cluster->bindings));
+	if ((binding = malloc(sizeof(*binding) + size)) == NULL)
+		return false;
+	binding->addr = addr;
+	binding->gone = gone;
+	binding->unlisted = false;
+	snprintf(binding->pod, size, "%s/%s", namespace, name);
+	TAILQ_INSERT_TAIL(&cluster->bindings, binding, entry);
+	cluster->nplaces++;
+	if (pod == NULL)
+		return true;
+	pod_renew(pod);
+	pod_unclaim(cluster, pod);
+	return pod_claim(cluster, pod);
+}
+
+const char *
+cluster_miss(struct cluster *cluster, const char *namespace, const char *name)
+{
+	struct binding *binding = binding_find(cluster, namespace, name);
+
+	if (binding == NULL || binding->gone ||
+	    cluster_pod(cluster, namespace, name) != NULL)
+		return NULL;
+	binding->unlisted = true;
+	return binding->pod;
+}
+
+const char *
+cluster_missed(const struct cluster *cluster)
+{
+	static char name[sizeof(struct policy_port)];
+	const struct binding *binding;
+	const struct attached_port *port;
+
+	TAILQ_FOREACH(binding, &cluster->bindings, entry)
+		if (binding->unlisted &&
+		    cluster_pod_at(cluster, binding->addr) == NULL)
+			return binding->pod;
+	/*
+	 * Also report pods that were attached before we connected; no request
+	 * waits for these.
+	 */
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if (port->pod == NULL && port->reported.namespace[0] != '\0' &&
+		    port->old) {
+			snprintf(name, sizeof(name), "%s/%s",
+			    port->reported.namespace, port->reported.name);
+			return name;
+		}
+	return NULL;
+}
+
+/*
+ * Returns the pod's address, or 0 if it has none. What cluster_bind() has
+ * recorded overrides the API server, which learns only later that a pod has got
+ * or lost an address. But if the pod has several addresses, the one that the
+ * API server lists counts, as it does on other nodes.
+ */
+static uint32_t
+addr_to_claim(struct cluster *cluster, struct pod *pod)
+{
+	struct binding *binding = NULL;
+
+	if (pod_is_ours(cluster, pod) && cluster->nplaces > 0)
+		binding = binding_find(
+		    cluster, intern_string(pod->namespace->name), pod->name);
+	if (binding != NULL)
+		binding->unlisted = false;
+	pod->bound = binding != NULL && !binding->gone;
+	if (pod->bound)
+		return pod_ports_has(cluster, pod, pod->addr) ? pod->addr
+							      : binding->addr;
+	return binding != NULL && binding->addr == pod->addr ? 0 : pod->addr;
+}
+
+bool
+pod_claim(struct cluster *cluster, struct pod *pod)
+{
+	uint32_t addr = addr_to_claim(cluster, pod);
+
+	if (addr == 0 || POLICY_IS_PORT(addr) || pod->host_network || pod->done)
+		return true;
+	if ((pod->address = address_get(cluster, addr)) == NULL)
+		return false;
+	pod->next_claim = pod->address->claims;
+	pod->address->claims = pod;
+	address_mark_dirty(cluster, pod->address);
+	return true;
+}
+
+void
+pod_unclaim(struct cluster *cluster, struct pod *pod)
+{
+	struct pod **link;
+
+	if (pod->address == NULL)
+		return;
+	if (cluster->unclaims != NULL)
+		cluster->unclaims(pod);
+	link = &pod->address->claims;
+	while (*link != pod)
+		link = &(*link)->next_claim;
+	*link = pod->next_claim;
+	address_mark_dirty(cluster, pod->address);
+	pod->address = NULL;
+}
+
+void
+pod_unplace(struct cluster *cluster, const struct pod *pod)
+{
+	struct binding *binding = !pod->bound
+	    ? NULL
+	    : binding_find(
+		  cluster, intern_string(pod->namespace->name), pod->name);
+
+	if (binding != NULL && pod->addr != 0 && pod_addr(pod) == pod->addr)
+		binding_forget(cluster, binding);
+}
+
+void
+pod_renew(struct pod *pod)
+{
+	if (pod->address != NULL && pod->address->known == pod)
+		pod->address->known = NULL;
+}
+
+/*
+ * Decides which of two pods has the address that both claim. Returns true if it
+ * is pod a. The pod to which the host gave the address comes first, then a pod
+ * that is not being deleted, then the newer pod.
+ */
+static bool
+claim_is_better(const struct pod *a, const struct pod *b)
+{
+	int order;
+
+	if (a->bound != b->bound)
+		return a->bound;
+	if (a->leaving != b->leaving)
+		return b->leaving;
+	if (a->created != b->created)
+		return a->created > b->created;
+	order = strcmp(intern_string(a->namespace->name),
+	    intern_string(b->namespace->name));
+	return order != 0 ? order < 0 : strcmp(a->name, b->name) < 0;
+}
+
+struct pod *
+address_owner(const struct address *address)
+{
+	struct pod *best = address->claims;
+
+	for (struct pod *pod = best; pod != NULL; pod = pod->next_claim)
+		if (pod != best && claim_is_better(pod, best))
+			best = pod;
+	return best;
+}
+
+struct address *
+address_find(const struct cluster *cluster, uint32_t addr)
+{
+	struct address *address = RB_ROOT(&cluster->addresses);
+
+	while (address != NULL && address->addr != addr)
+		address = addr < address->addr ? RB_LEFT(address, entry)
+					       : RB_RIGHT(address, entry);
+	return address;
+}
+
+struct pod *
+cluster_pod_at(const struct cluster *cluster, uint32_t addr)
+{
+	const struct address *address = address_find(cluster, addr);
+
+	return address == NULL ? NULL : address_owner(address);
+}

@@ -1,0 +1,337 @@
+/*
+ * Decides which pod owns an address (ip_owner.c) and a bridge port (this file).
+ * The API server lags behind the node: it lists a new pod's address late, and
+ * an ended pod's for too long. So the node's own knowledge has priority.
+ *
+ * Which address does a pod claim? See addr_to_claim().
+ *
+ *  1. None if the pod has finished or uses the host's network.
+ *  2. The one that the plugin bound to it by cluster_bind(). But the API
+ *     server's address wins if a port label of that pod has it, too.
+ *  3. Otherwise the API server's, unless the plugin has reported its loss.
+ *
+ * If several pods claim an address, claim_is_better() prefers the one that the
+ * plugin bound, then one that is not being deleted, then the newer one, then
+ * the first by namespace and name.
+ *
+ * Which pod owns a port? pod_ports_bind() takes the first rule that applies. In
+ * rules 4 and 5, a label that names a pod admits only a pod of that name.
+ *
+ *  4. The pod of our node that owns one of the port's addresses.
+ *  5. The pod that rule 4 found for another port into the same sandbox.
+ *  6. The port's previous pod. If the label names no pod, only if that pod
+ *     has finished or is deleted, and claims no address.
+ *  7. The pod of our node that the label names. If it has finished or is
+ *     being deleted, only if the sandbox's ports have its address: otherwise
+ *     the port may belong to a new pod of the same name.
+ *
+ * Whose policies apply to a key? See pod_ports_subject().
+ *
+ *  8. A port's key, and the addresses in its label, follow the port's pod.
+ *     Of two ports with one address, the higher interface index wins.
+ *  9. If the label names a pod but none was found, its keys admit nobody.
+ *  10. Any other address follows the pod that owns it, if that is on our node.
+ */
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/kube/policy/pod_ports.h"
+#include "weaved/kube/policy/ip_owner.h"
+
+static bool is_named(const struct attached_port *);
+static bool names(const struct attached_port *, const struct pod *);
+static bool lists(const struct attached_port *, uint32_t);
+static bool sandbox_lists(
+    const struct cluster *, const struct attached_port *, uint32_t);
+static uint32_t key_at(const struct attached_port *, size_t);
+static void mark_dirty(struct cluster *, const struct attached_port *, bool);
+static void hold(struct cluster *, struct attached_port *, struct pod *);
+static void release(struct cluster *, const struct attached_port *);
+static void forget(struct cluster *, struct attached_port *);
+static struct pod *pod_by_address(
+    const struct cluster *, const struct attached_port *);
+static struct pod *pod_by_fallback(
+    const struct cluster *, const struct attached_port *);
+
+static bool
+is_named(const struct attached_port *port)
+{
+	return port->reported.namespace[0] != '\0';
+}
+
+static bool
+names(const struct attached_port *port, const struct pod *pod)
+{
+	return strcmp(port->reported.namespace,
+		   intern_string(pod->namespace->name)) == 0 &&
+	    strncmp(port->reported.name, pod->name,
+		sizeof(port->reported.name) - 1) == 0;
+}
+
+static bool
+lists(const struct attached_port *port, uint32_t addr)
+{
+	for (size_t i = 0; i < port->reported.n; i++)
+		if (port->reported.addrs[i] == addr)
+			return true;
+	return false;
+}
+
+/*
+ * Returns true if the label of any port into the same sandbox has the address.
+ */
+static bool
+sandbox_lists(const struct cluster *cluster, const struct attached_port *port,
+    uint32_t addr)
+{
+	const struct attached_port *other;
+
+	if (port->reported.sandbox == 0)
+		return lists(port, addr);
+	TAILQ_FOREACH(other, &cluster->ports, entry)
+		if (other->reported.sandbox == port->reported.sandbox &&
+		    other->reported.labelled && lists(other, addr))
+			return true;
+	return false;
+}
+
+/* Returns the port's key for i = 0, then the addresses of its label, then 0. */
+static uint32_t
+key_at(const struct attached_port *port, size_t i)
+{
+	if (i == 0)
+		return port->reported.key;
+	return port->reported.labelled && i <= port->reported.n
+	    ? port->reported.addrs[i - 1]
+	    : 0;
+}
+
+/*
+ * Marks the port's keys as changed. If "again" is true, POLICY_KNOWN will be
+ * sent again for them.
+ */
+static void
+mark_dirty(
+    struct cluster *cluster, const struct attached_port *port, bool again)
+{
+	for (size_t i = 0; key_at(port, i) != 0; i++) {
+		struct address *key = address_find(cluster, key_at(port, i));
+
+		if (key == NULL || key->port != port)
+			continue;
+		address_mark_dirty(cluster, key);
+		if (again)
+			key->known = NULL;
+	}
+}
+
+static void
+hold(struct cluster *cluster, struct attached_port *port, struct pod *pod)
+{
+	if (pod == port->pod)
+		return;
+	mark_dirty(cluster, port, true);
+	if (pod != NULL) {
+		pod->held++;
+		pod->namespace->held++;
+	}
+	if (port->pod != NULL)
+		pod_release(cluster, port->pod);
+	port->pod = pod;
+}
+
+/* Unbinds all keys from the port. pod_ports_bind() assigns them again. */
+static void
+release(struct cluster *cluster, const struct attached_port *port)
+{
+	mark_dirty(cluster, port, true);
+	for (size_t i = 0; key_at(port, i) != 0; i++) {
+		struct address *key = address_find(cluster, key_at(port, i));
+
+		if (key != NULL && key->port == port)
+			key->port = NULL;
+	}
+}
+
+static void
+forget(struct cluster *cluster, struct attached_port *port)
+{
+	release(cluster, port);
+	hold(cluster, port, NULL);
+	TAILQ_REMOVE(&cluster->ports, port, entry);
+	cluster->nports--;
+	free(port);
+}
+
+bool
+pod_ports_put(struct cluster *cluster, const struct policy_port *reported)
+{
+	struct attached_port *port;
+
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if (port->reported.key == reported->key)
+			break;
+	if (reported->gone) {
+		if (port != NULL)
+			forget(cluster, port);
+		return true;
+	}
+	if (port != NULL)
+		release(cluster, port);
+	else if (cluster->nports == BINDINGS_MAX ||
+	    (port = calloc(1, sizeof(*port))) == NULL)
+		return false;
+	else {
+		TAILQ_INSERT_HEAD(&cluster->ports, port, entry);
+		cluster->nports++;
+	}
+	port->reported = *reported;
+	port->stale = false;
+	return true;
+}
+
+void
+pod_ports_mark_stale(struct cluster *cluster)
+{
+	struct attached_port *port;
+
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		port->stale = true;
+}
+
+void
+pod_ports_sweep(struct cluster *cluster)
+{
+	struct attached_port *port, *next;
+
+	TAILQ_FOREACH_SAFE(port, &cluster->ports, entry, next)
+		if (port->stale)
+			forget(cluster, port);
+		else
+			port->old = true;
+}
+
+/*
+ * Returns our pod that owns one of the port's addresses. The label's name must
+ * match, because the API server may still list the address for its previous
+ * pod.
+ */
+static struct pod *
+pod_by_address(const struct cluster *cluster, const struct attached_port *port)
+{
+	for (size_t i = 0; i < port->reported.n; i++) {
+		struct pod *pod =
+		    cluster_pod_at(cluster, port->reported.addrs[i]);
+
+		if (pod != NULL && pod_is_ours(cluster, pod) &&
+		    (!is_named(port) || names(port, pod)))
+			return pod;
+	}
+	return NULL;
+}
+
+/*
+ * Returns the pod of a port that does not have the address of a running pod.
+ * A name alone is the weakest evidence, because a new pod can have the name of
+ * one that is ending.
+ */
+static struct pod *
+pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
+{
+	const struct attached_port *other;
+	struct pod *pod = port->pod;
+
+	TAILQ_FOREACH(other, &cluster->ports, entry)
+		if (other->found && port->reported.sandbox != 0 &&
+		    other->reported.sandbox == port->reported.sandbox &&
+		    (!is_named(port) || names(port, other->pod)))
+			return other->pod;
+	/* A pod that runs with another address cannot own an unnamed port. */
+	if (!is_named(port))
+		return pod != NULL && pod->address == NULL &&
+			(pod->done || pod->deleted)
+		    ? pod
+		    : NULL;
+	if (pod != NULL)
+		return pod;
+	pod =
+	    cluster_pod(cluster, port->reported.namespace, port->reported.name);
+	return pod != NULL && pod_is_ours(cluster, pod) &&
+		((!pod->leaving && !pod->done) ||
+		    sandbox_lists(cluster, port, pod->addr))
+	    ? pod
+	    : NULL;
+}
+
+/* If two port labels have the same address, the newer port owns it. */
+bool
+pod_ports_bind(struct cluster *cluster)
+{
+	struct address *key;
+	struct attached_port *port;
+	struct pod *pod;
+
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if ((port->found =
+			    (pod = pod_by_address(cluster, port)) != NULL))
+			hold(cluster, port, pod);
+	TAILQ_FOREACH(port, &cluster->ports, entry) {
+		if (!port->found)
+			hold(cluster, port, pod_by_fallback(cluster, port));
+		for (size_t i = 0; key_at(port, i) != 0; i++) {
+			if ((key = address_get(cluster, key_at(port, i))) ==
+			    NULL)
+				return false;
+			if (key->port != NULL &&
+			    key->port->reported.key >= port->reported.key)
+				continue;
+			key->port = port;
+			key->known = NULL;
+			address_mark_dirty(cluster, key);
+		}
+	}
+	return true;
+}
+
+void
+pod_ports_mark_dirty(struct cluster *cluster, const struct namespace *namespace,
+    const struct pod *pod)
+{
+	const struct attached_port *port;
+
+	if (namespace != NULL && namespace->held == 0)
+		return;
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if (namespace == NULL ||
+		    (port->pod != NULL && port->pod->namespace == namespace &&
+			(pod == NULL || port->pod == pod)))
+			mark_dirty(cluster, port, false);
+}
+
+bool
+pod_ports_has(
+    const struct cluster *cluster, const struct pod *pod, uint32_t addr)
+{
+	const struct attached_port *port;
+
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if (port->reported.labelled && lists(port, addr) &&
+		    names(port, pod))
+			return true;
+	return false;
+}
+
+/* An address without a port belongs to the pod that claims it. */
+bool
+pod_ports_subject(const struct cluster *cluster, const struct address *key,
+    const struct pod **pod)
+{
+	if (key->port != NULL &&
+	    (key->port->pod != NULL || is_named(key->port))) {
+		*pod = key->port->pod;
+		return true;
+	}
+	*pod = address_owner(key);
+	return *pod != NULL && pod_is_ours(cluster, *pod);
+}

@@ -1,0 +1,75 @@
+#include "weaved/kube/tcp_probe.h"
+
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "common/sockaddr.h"
+
+#define TCP_PROBES_MAX 64 /* maximum probes in one round */
+
+static struct round {
+	uint16_t port;
+	size_t count;
+	struct test {
+		struct ipaddr addr;
+		int fd; /* -1 if the result is known */
+		enum tcp_probe result;
+	} tests[TCP_PROBES_MAX];
+} running, ended;
+
+static void finish(struct test *, int);
+
+static void
+finish(struct test *test, int error)
+{
+	test->result = error == 0   ? TCP_PROBE_OPEN
+	    : error == ECONNREFUSED ? TCP_PROBE_REFUSED
+				    : TCP_PROBE_SILENT;
+	close(test->fd);
+	test->fd = -1;
+}
+
+void
+tcp_probe_round(uint16_t port)
+{
+	for (size_t i = 0; i < running.count; i++) {
+		struct pollfd done = {running.tests[i].fd, POLLOUT};
+		int error = ETIMEDOUT;
+		socklen_t len = sizeof(error);
+
+		if (done.fd == -1)
+			continue;
+		if (poll(&done, 1, 0) == 1)
+			getsockopt(done.fd, SOL_SOCKET, SO_ERROR, &error, &len);
+		finish(&running.tests[i], error);
+	}
+	ended = running;
+	running = (struct round){port};
+}
+
+enum tcp_probe
+tcp_probe(struct ipaddr addr)
+{
+	struct test *test = running.tests + running.count;
+	union sockaddr_ip to;
+	socklen_t len =
+	    sockaddr_put((struct endpoint){addr, running.port}, &to);
+
+	for (size_t i = 0; i < ended.count; i++)
+		if (ipaddr_equal(ended.tests[i].addr, addr))
+			return ended.tests[i].result;
+	if (running.count == TCP_PROBES_MAX)
+		return TCP_PROBE_PENDING;
+	running.count++;
+	*test = (struct test){addr,
+	    socket(
+		to.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
+	    TCP_PROBE_SILENT};
+	if (test->fd != -1 && connect(test->fd, &to.sa, len) == -1 &&
+	    errno != EINPROGRESS)
+		finish(test, errno);
+	return TCP_PROBE_PENDING;
+}

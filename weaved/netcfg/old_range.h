@@ -1,0 +1,14 @@
+/* The pods that were attached before ipalloc-range changed. */
+#ifndef NETCFG_OLD_RANGE_H
+#define NETCFG_OLD_RANGE_H
+
+#include "common/cause.h"
+
+/*
+ * Sets a warning if the bridge has an address of a previous range, and pods of
+ * that range may need it as their gateway. Otherwise clears the warning.
+ * Removes an IPv6 address that no pod needs; the parent removes the IPv4 one.
+ */
+void old_range_check(struct reason *warning);
+
+#endif

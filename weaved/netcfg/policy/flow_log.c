@@ -1,0 +1,311 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "weaved/privsep/child.h"
+#include "weaved/netcfg/policy/denied.h"
+#include "weaved/netcfg/policy/flow_log.h"
+
+#define PRIORITY 96 /* after the policies, so only allowed packets count */
+#define FLOW_LOG_MAX 16384 /* most elements in "flow_log", for each family */
+/* the same for "spare", which is used when "flow_log" is full */
+#define OVERFLOW_MAX 8192
+/*
+ * How fast one address may fill "spare". A server gets more, because it has
+ * many clients.
+ */
+#define CLIENT_LIMIT "limit rate over 4/second burst 256 packets"
+#define SERVER_LIMIT "limit rate over 16/second burst 1024 packets"
+#define LOSERS_MAX 4096
+/* lifetime of an element after its last packet; "1m" in the rules */
+#define FLOW_LOG_SECONDS 60
+
+static struct {
+	bool made; /* this process has made the table */
+	bool has_reported; /* the kube process has received an answer */
+	uint64_t read_at; /* ms */
+	uint64_t lost; /* the kernel's count of lost packets at that time */
+	/* the answer that is being made */
+	struct pipe *kube;
+	uint32_t newer; /* report only elements newer than this, s */
+	uint64_t losers; /* pairs of pods that have lost packets */
+	uint64_t share; /* the packets that count for each of them */
+	struct policy_flow_log part;
+} flow_log;
+
+/* Each set exists for both families, with a suffix to its name. */
+static const struct family {
+	const char *suffix, *ip, *type;
+} families[] = {{"", "ip", "ipv4_addr"}, {"_6", "ip6", "ipv6_addr"}};
+
+static const char *table_name(const char *, char[RULESET_TABLE_MAX]);
+static void add_set(struct nft_batch *, const char *, const struct family *,
+    const char *, uint32_t);
+static void write_family(
+    struct nft_batch *, const struct family *, const char *);
+static bool make_table(const struct ruleset_conf *);
+static void flush(void);
+static void add(const struct policy_denied *);
+static void count_loser(const struct policy_denied *);
+static void add_loser(const struct policy_denied *);
+static bool read_sets(
+    const char *, const char *, void (*)(const struct policy_denied *));
+static uint64_t report_losses(const char *, uint64_t);
+
+static const char *
+table_name(const char *bridge, char name[RULESET_TABLE_MAX])
+{
+	snprintf(name, RULESET_TABLE_MAX, "weaved-%s-network-flows", bridge);
+	return name;
+}
+
+/*
+ * Adds a set whose key has two addresses and "rest", or one address if "rest"
+ * is NULL.
+ */
+static void
+add_set(struct nft_batch *batch, const char *set, const struct family *family,
+    const char *rest, uint32_t size)
+{
+	char name[16], type[80];
+
+	snprintf(name, sizeof(name), "%s%s", set, family->suffix);
+	snprintf(type, sizeof(type), "%s . %s . %s", family->type, family->type,
+	    rest != NULL ? rest : "");
+	nft_add_set(batch, name, rest != NULL ? type : family->type,
+	    NFT_SET_EVAL | NFT_SET_TIMEOUT, size);
+}
+
+/*
+ * A packet passes only the first rule, unless the set "flow_log" is full. Then
+ * each address gets a share of the set "spare", so that one pod cannot hide the
+ * flows of all others. The set "losers" has the pods whose packets could not be
+ * logged. It does not name other addresses, because these would fill it.
+ */
+static void
+write_family(
+    struct nft_batch *batch, const struct family *family, const char *range)
+{
+	const char *s = family->suffix;
+	char client[32], server[32], key[112];
+
+	snprintf(client, sizeof(client), "ct original %s saddr", family->ip);
+	snprintf(server, sizeof(server), "ct reply %s saddr", family->ip);
+	snprintf(key, sizeof(key),
+	    "%s . %s . meta l4proto . ct reply proto-src", client, server);
+	add_set(
+	    batch, "seen", family, "inet_proto . inet_service", FLOW_LOG_MAX);
+	add_set(
+	    batch, "spare", family, "inet_proto . inet_service", OVERFLOW_MAX);
+	add_set(batch, "losers", family, "inet_proto . inet_proto", LOSERS_MAX);
+	add_set(batch, "clients", family, NULL, LOSERS_MAX);
+	add_set(batch, "servers", family, NULL, LOSERS_MAX);
+	nft_add_rule(
+	    batch, "note", "update @seen%s { %s timeout 1m } accept", s, key);
+	nft_add_rule(batch, "full",
+	    "%s != @spare%s update @clients%s { %s timeout 1m " CLIENT_LIMIT
+	    " } goto lose",
+	    key, s, s, client);
+	nft_add_rule(batch, "full",
+	    "%s != @spare%s update @servers%s { %s timeout 1m " SERVER_LIMIT
+	    " } goto lose",
+	    key, s, s, server);
+	nft_add_rule(
+	    batch, "full", "update @spare%s { %s timeout 1m } accept", s, key);
+	for (int i = 0; i < 3; i++)
+		nft_add_rule(batch, "lose",
+		    "%s %s %s %s %s %s update @losers%s "
+		    "{ %s . %s . meta l4proto . meta l4proto timeout 1m } accept",
+		    client, i == 1 ? "!=" : "==", range, server,
+		    i == 2 ? "!=" : "==", range, s, i == 1 ? server : client,
+		    i == 2 ? client : server);
+	if (!ruleset_knows_iif())
+		nft_add_rule(
+		    batch, "passing", "%s %s goto pods", client, range);
+}
+
+/*
+ * The rules log the same addresses that policies evaluate. TCP counts only once
+ * it is established, so that a port scan leaves no entries.
+ */
+static bool
+make_table(const struct ruleset_conf *conf)
+{
+	const struct subnet range = child_settings()->ipalloc_range;
+	const struct ipnet ip6map = ip6map_subnet(&conf->ip6map);
+	char text[IPNET_STRLEN];
+	struct nft_batch batch;
+	struct reason why;
+	char table[RULESET_TABLE_MAX];
+
+	nft_begin(&batch, NFPROTO_INET, table_name(conf->bridge, table));
+	ruleset_replace(&batch, conf);
+	nft_add_chain(&batch, "note");
+	nft_add_chain(&batch, "full");
+	nft_add_chain(&batch, "lose");
+	nft_add_chain(&batch, "pods");
+	nft_add_rule(&batch, "pods", "ct direction != original accept");
+	nft_add_rule(
+	    &batch, "pods", "meta l4proto tcp ct state established goto note");
+	nft_add_rule(&batch, "pods",
+	    "meta l4proto { udp, sctp } ct state new,established goto note");
+	nft_add_hook(
+	    &batch, "passing", "filter", NF_INET_POST_ROUTING, PRIORITY);
+	nft_add_rule(
+	    &batch, "passing", "oifname \"%s\" goto pods", conf->bridge);
+	if (ruleset_knows_iif())
+		nft_add_rule(&batch, "passing", "iifname \"%s\" goto pods",
+		    conf->bridge);
+	nft_add_hook(&batch, "arriving", "filter", NF_INET_LOCAL_IN,
+	    RULESET_PRIORITY_INPUT + 1);
+	nft_add_rule(
+	    &batch, "arriving", "iifname \"%s\" goto pods", conf->bridge);
+
+	/*
+	 * An expired counter occupies a slot until the kernel has removed it.
+	 */
+	nft_add_set(
+	    &batch, "lost", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
+	nft_add_set(
+	    &batch, "unnamed", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
+	nft_add_rule(&batch, "lose",
+	    "update @lost { meta protocol timeout 1m counter }");
+	write_family(&batch, &families[0], subnet_format(range, text));
+	write_family(&batch, &families[1],
+	    ip6map.family != 0 ? ipnet_format(&ip6map, text) : "::/128");
+	nft_add_rule(&batch, "note", "goto full");
+	nft_add_rule(&batch, "full", "goto lose");
+	nft_add_rule(&batch, "lose",
+	    "update @unnamed { meta protocol timeout 1m counter }");
+	return nft_commit(&batch, &why);
+}
+
+static void
+flush(void)
+{
+	if (flow_log.part.n > 0)
+		pipe_send(flow_log.kube, POLICY_FLOW_LOG, 0, -1, &flow_log.part,
+		    sizeof(flow_log.part));
+	flow_log.part.n = 0;
+}
+
+static void
+add(const struct policy_denied *connection)
+{
+	if (connection->ago > flow_log.newer)
+		return;
+	flow_log.part.list[flow_log.part.n++] = *connection;
+	if (flow_log.part.n == POLICY_FLOW_LOG_MAX)
+		flush();
+}
+
+static void
+count_loser(const struct policy_denied *pair)
+{
+	flow_log.losers += pair->ago <= flow_log.newer;
+}
+
+static void
+add_loser(const struct policy_denied *pair)
+{
+	struct policy_denied counted = *pair;
+
+	counted.packets = flow_log.share;
+	add(&counted);
+}
+
+static bool
+read_sets(const char *table, const char *set,
+    void (*found)(const struct policy_denied *))
+{
+	char name[16];
+
+	snprintf(name, sizeof(name), "%s%s", set, families[1].suffix);
+	return denied_read(table, set, FLOW_LOG_SECONDS, found) &&
+	    denied_read(table, name, FLOW_LOG_SECONDS, found);
+}
+
+/*
+ * Divides the lost packets among the pods that have lost some, and reports
+ * them. If those pods are not known, returns the number of packets instead.
+ */
+static uint64_t
+report_losses(const char *table, uint64_t lost)
+{
+	if (lost == 0 || denied_count(table, "unnamed") > 0)
+		return lost;
+	flow_log.losers = 0;
+	read_sets(table, "losers", count_loser);
+	if (flow_log.losers == 0)
+		return lost;
+	flow_log.share = lost / flow_log.losers;
+	flow_log.part.kind = POLICY_FLOW_LOG_LOST;
+	read_sets(table, "losers", add_loser);
+	flush();
+	return 0;
+}
+
+/*
+ * The sets are never emptied, so nothing is lost between two readings. After a
+ * restart, the losses of the last minute are reported again, because they may
+ * not have been saved.
+ */
+void
+flow_log_report(
+    struct pipe *kube, const struct ruleset_conf *conf, const char *policies)
+{
+	struct policy_flow_log_end end = {0};
+	char table[RULESET_TABLE_MAX];
+	uint64_t lost, now = proc_now();
+	bool there;
+
+	table_name(conf->bridge, table);
+	flow_log.kube = kube;
+	flow_log.newer = flow_log.has_reported
+	    ? (uint32_t)((now - flow_log.read_at) / 1000 + 1)
+	    : FLOW_LOG_SECONDS;
+	flow_log.has_reported = true;
+	flow_log.part.kind = POLICY_FLOW_LOG_PASSED;
+	there = read_sets(table, "seen", add);
+	read_sets(table, "spare", add);
+	flush();
+	flow_log.part.kind = POLICY_FLOW_LOG_REFUSED;
+	if (policies != NULL)
+		denied_list(policies, add);
+	flush();
+	lost = there ? denied_count(table, "lost") : 0;
+	end.lost = report_losses(
+	    table, lost - (lost >= flow_log.lost ? flow_log.lost : 0));
+	/* The table was removed, or its elements have expired unread. */
+	if (flow_log.made &&
+	    (!there || now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL))
+		end.lost++;
+	flow_log.lost = lost;
+	flow_log.read_at = now;
+	/* Recreate a table of an earlier process, so that we own it. */
+	if (!there || !flow_log.made)
+		flow_log.made = make_table(conf);
+	end.recording = flow_log.made;
+	pipe_send(kube, POLICY_FLOW_LOG_END, 0, -1, &end, sizeof(end));
+}
+
+void
+flow_log_repeat(void)
+{
+	flow_log.has_reported = false;
+	flow_log.lost = 0;
+}
+
+void
+flow_log_remove(const char *bridge)
+{
+	char table[RULESET_TABLE_MAX];
+	struct nft_batch batch;
+	struct reason why;
+
+	flow_log.made = false;
+	if (!nft_has_chain(NFPROTO_INET, table_name(bridge, table), "note"))
+		return;
+	nft_begin(&batch, NFPROTO_INET, table);
+	nft_remove_table(&batch);
+	nft_commit(&batch, &why);
+}

@@ -1,0 +1,22 @@
+/*
+ * The flow log: a table in which the kernel records which addresses talk to
+ * each other, for the record of flows. It drops nothing.
+ */
+#ifndef POLICY_FLOW_LOG_H
+#define POLICY_FLOW_LOG_H
+
+#include "weaved/privsep/dispatch.h"
+#include "weaved/netcfg/policy/ruleset.h"
+
+/*
+ * Answers POLICY_FLOW_LOG_REQUEST with the connections that have had a packet
+ * since the last call, and makes the table if it is missing. "policies" is the
+ * table of ruleset.h in force, for the refused connections, or NULL.
+ */
+void flow_log_report(
+    struct pipe *kube, const struct ruleset_conf *conf, const char *policies);
+/* Makes the next answer include the whole table, for a new kube process. */
+void flow_log_repeat(void);
+void flow_log_remove(const char *bridge);
+
+#endif

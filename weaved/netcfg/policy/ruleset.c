@@ -1,0 +1,839 @@
+/*
+ * Generates the nftables ruleset for network policies. If pod 10.32.0.7 admits
+ * only TCP port 80 from the pods in set 1, the core of the table is:
+ *
+ *    map ingress   { 10.32.0.7 : jump c1 }
+ *    chain enforce { hook postrouting priority 95
+ *                    ct state invalid,related,untracked jump stateless
+ *                    jump wait
+ *                    ct original ip saddr vmap @egress
+ *                    ct reply ip saddr vmap @ingress
+ *                    meta priority != 0 jump ports }
+ *    chain c1      { meta l4proto 6 ct original ip saddr @s1
+ *                        ct reply proto-src 80 return
+ *                    goto refuse }
+ *
+ * A pod's chain allows a packet by "return", so that both the client's and the
+ * server's chain see it. Every packet is checked, not only the first of a
+ * connection. A bridged packet takes these steps:
+ *
+ *  1. Bridge prerouting, "senders" (ports.c). If an isolated port sends from
+ *     an address that is not its own, the priority becomes the port's key.
+ *  2. br_netfilter runs conntrack and DNAT. Our chain "senders" then checks
+ *     a packet that has such a priority against that port's chains.
+ *  3. Bridge forward, "frames" (ports.c). As in step 1, for the output port
+ *     and the destination address.
+ *  4. Postrouting, "enforce", before SNAT. "stateless" accepts related and
+ *     local packets, and drops others of isolated pods. "wait" refuses new
+ *     pods. Then come the client's egress chain, the server's ingress chain,
+ *     and in "ports" the chains of the port that step 3 marked.
+ *  5. If no rule of a pod's chain matches, "refuse" still allows packets from
+ *     this host, neighbour discovery, and a pod's connections to itself.
+ *  6. "deny" records the packet and drops it. But if a DNS answer could make
+ *     a domainNames rule match, it first queues a connection's first packet
+ *     once, until the learner has read all earlier answers (domain_rules.h).
+ *
+ * A packet that is routed to the bridge skips step 3; see write_routed(). One
+ * for this host is checked only under cluster policies, in the chain "node".
+ */
+
+#include <sys/utsname.h>
+
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "weaved/netcfg/policy/denied.h"
+#include "weaved/netcfg/policy/domain_rules.h"
+#include "weaved/netcfg/policy/ruleset.h"
+
+#define WITH_PORTS "{ tcp, udp, sctp }"
+#define PRIORITY 95 /* of our hooks: just before source addresses change */
+#define DENIED_MAX 2048 /* number of refused connections that are remembered */
+#define NAME_SIZE 24 /* size of a set's or chain's name, bytes */
+
+/* The forms in which a set can have a pod's key. */
+enum form {
+	FORM_IPV4,
+	FORM_IP6,
+	FORM_TO, /* the priority of a packet to a port */
+	FORM_FROM, /* the priority of a packet from a port */
+	FORMS
+};
+
+#define FAMILIES FORM_TO /* the forms before this one are addresses */
+
+/* Each set exists once for each form, with a suffix to its name. */
+static const struct {
+	const char *suffix, *type, *ip;
+} forms[FORMS] = {
+    {"", "ipv4_addr", "ip"},
+    {"_6", "ipv6_addr", "ip6"},
+    {"_to", "classid"},
+    {"_from", "classid"},
+};
+
+static bool has_form(const struct ruleset_conf *, enum form);
+static bool key_of(
+    const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
+static bool pod_key(
+    const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
+static const char *named(const char *, enum form, char[NAME_SIZE]);
+static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
+static const char *chain_name(uint32_t, char[NAME_SIZE]);
+static const char *lower_name(uint32_t, char[NAME_SIZE]);
+static void write_sets(struct nft_batch *, enum form);
+static void write_refuse(struct nft_batch *, enum form);
+static void write_neighbours(struct nft_batch *, const char *, const char *);
+static void write_stateless(struct nft_batch *, enum form);
+static void write_ports(struct nft_batch *);
+static void write_routed(struct nft_batch *, const struct ruleset_conf *);
+static bool set_has_form(const struct ruleset_conf *, uint32_t, enum form);
+static void write_member(struct nft_batch *, const struct ruleset_conf *,
+    const struct mirror_set *, enum form, struct policy_member, bool);
+static void write_range(struct nft_batch *, const struct ruleset_conf *,
+    uint32_t, const struct policy_range *);
+static void write_rule(struct nft_batch *, const struct mirror *,
+    const struct mirror_chain *, const struct policy_rule *, enum form);
+static bool rule_has_form(const struct ruleset_conf *, const struct mirror *,
+    const struct policy_rule *, enum form);
+static void write_element(
+    struct nft_batch *, const char *, enum form, struct nft_key, bool);
+static void write_entry(struct nft_batch *, const char *, enum form,
+    struct nft_key, uint32_t, uint32_t);
+static void change_set(struct nft_batch *, const struct ruleset_conf *,
+    const struct mirror_set *, const struct policy_members *);
+
+const char *
+ruleset_table_name(
+    const char *bridge, unsigned slot, char buf[RULESET_TABLE_MAX])
+{
+	if (slot == RULESET_PORTS)
+		snprintf(
+		    buf, RULESET_TABLE_MAX, "weaved-%s-network-ports", bridge);
+	else
+		snprintf(buf, RULESET_TABLE_MAX, "weaved-%s-network-policy-%u",
+		    bridge, slot + 1);
+	return buf;
+}
+
+static bool
+has_form(const struct ruleset_conf *conf, enum form form)
+{
+	return form == FORM_IPV4 ||
+	    (form == FORM_IP6 ? conf->ip6map.prefix.family != 0 : !conf->older);
+}
+
+/* Returns false if the pod's key does not have this form. */
+static bool
+key_of(const struct ruleset_conf *conf, enum form form, uint32_t addr,
+    struct nft_key *key)
+{
+	const uint32_t priority =
+	    form == FORM_FROM ? addr | RULESET_FROM : addr;
+	struct ipnet addr6;
+
+	*key = (struct nft_key){0};
+	if (form == FORM_IPV4)
+		*key = nft_ipv4(addr);
+	else if (form >= FAMILIES)
+		nft_key_add(key, &priority, sizeof(priority));
+	else if ((addr6 = ip6_embed(&conf->ip6map, addr, 32)).family != 0)
+		nft_key_add(key, addr6.bytes, sizeof(addr6.bytes));
+	return key->len > 0 && has_form(conf, form);
+}
+
+/* Like key_of(), but a port has only the forms of ports, and vice versa. */
+static bool
+pod_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
+    struct nft_key *key)
+{
+	return POLICY_IS_PORT(addr) == (form >= FAMILIES) &&
+	    key_of(conf, form, addr, key);
+}
+
+static const char *
+named(const char *set, enum form form, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "%s%s", set, forms[form].suffix);
+	return buf;
+}
+
+static const char *
+set_name(uint32_t number, enum form form, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "s%u%s", number, forms[form].suffix);
+	return buf;
+}
+
+static const char *
+chain_name(uint32_t number, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "c%u", number);
+	return buf;
+}
+
+/* Names the lower list of a tiered chain. */
+static const char *
+lower_name(uint32_t number, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "l%u", number);
+	return buf;
+}
+
+bool
+ruleset_knows_iif(void)
+{
+	struct utsname kernel;
+
+	return uname(&kernel) == 0 && strverscmp(kernel.release, "5.5") >= 0;
+}
+
+void
+ruleset_replace(struct nft_batch *batch, const struct ruleset_conf *conf)
+{
+	if (conf->owned)
+		nft_replace_owned_table(batch);
+	else
+		nft_replace_table(batch);
+}
+
+static void
+write_sets(struct nft_batch *batch, enum form form)
+{
+	const char *type = forms[form].type;
+	char name[NAME_SIZE], text[64];
+
+	nft_add_set(batch, named("waiting", form, name), type, 0, 0);
+	snprintf(text, sizeof(text), "%s : verdict", type);
+	nft_add_set(batch, named("ingress", form, name), text, 0, 0);
+	nft_add_set(batch, named("egress", form, name), text, 0, 0);
+	if (form >= FAMILIES)
+		return;
+	nft_add_set(batch, named("isolated", form, name), type, 0, 0);
+	snprintf(text, sizeof(text), "%s . %s", type, type);
+	nft_add_set(batch, named("itself", form, name), text, 0, 0);
+	strlcat(text, " . inet_proto . inet_service", sizeof(text));
+	nft_add_set(batch, named("denied", form, name), text,
+	    NFT_SET_EVAL | NFT_SET_TIMEOUT, DENIED_MAX);
+}
+
+static void
+write_refuse(struct nft_batch *batch, enum form form)
+{
+	const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+
+	nft_add_rule(batch, "refuse",
+	    "ct original %s saddr . ct reply %s saddr @itself%s return", ip, ip,
+	    suffix);
+	nft_add_rule(batch, "deny",
+	    "ct direction original meta l4proto " WITH_PORTS
+	    " update @denied%s "
+	    "{ %s saddr . %s daddr . meta l4proto . th dport timeout %dm "
+	    "counter }",
+	    suffix, ip, ip, DENIED_SECONDS / 60);
+}
+
+/*
+ * Accepts what neighbours need: neighbour discovery, MLD and IGMP. These
+ * packets stay on the link, because no routed packet has the hop limit 255, and
+ * MLD and IGMP are sent to groups.
+ */
+static void
+write_neighbours(
+    struct nft_batch *batch, const char *chain, const char *verdict)
+{
+	nft_add_rule(
+	    batch, chain, "icmpv6 type 133-137 ip6 hoplimit 255 %s", verdict);
+	nft_add_rule(batch, chain,
+	    "icmpv6 type { 130-132, 143 } ip6 daddr ff00::/8 %s", verdict);
+	nft_add_rule(
+	    batch, chain, "ip protocol igmp ip daddr 224.0.0.0/4 %s", verdict);
+}
+
+static void
+write_stateless(struct nft_batch *batch, enum form form)
+{
+	const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+
+	nft_add_rule(
+	    batch, "stateless", "%s saddr @isolated%s drop", ip, suffix);
+	nft_add_rule(
+	    batch, "stateless", "%s daddr @isolated%s drop", ip, suffix);
+	nft_add_rule(
+	    batch, "stateless", "%s saddr @waiting%s drop", ip, suffix);
+	nft_add_rule(
+	    batch, "stateless", "%s daddr @waiting%s drop", ip, suffix);
+}
+
+/*
+ * Evaluates a packet by the port whose key is in the packet's priority. The pod
+ * at that port is the client if it sends in the original direction or receives
+ * in the other one. If a program sets such a priority itself, it only causes
+ * one more check.
+ */
+static void
+write_ports(struct nft_batch *batch)
+{
+	nft_add_chain(batch, "replies");
+	nft_add_rule(batch, "replies", "meta priority vmap @ingress_from");
+	nft_add_rule(batch, "replies", "meta priority vmap @egress_to");
+	nft_add_chain(batch, "ports");
+	nft_add_rule(batch, "ports", "ct state related return");
+	write_neighbours(batch, "ports", "return");
+	nft_add_rule(batch, "ports", "meta priority @waiting_from jump refuse");
+	nft_add_rule(batch, "ports", "meta priority @waiting_to jump refuse");
+	nft_add_rule(batch, "ports", "ct direction != original goto replies");
+	nft_add_rule(batch, "ports", "meta priority vmap @egress_from");
+	nft_add_rule(batch, "ports", "meta priority vmap @ingress_to");
+	nft_add_chain(batch, "sent");
+	nft_add_rule(batch, "sent", "jump ports");
+	nft_add_rule(batch, "sent", "meta priority set 0");
+}
+
+/*
+ * The bridge chooses the port for a routed packet only after our last hook. If
+ * the next hop is an isolated pod, that pod's chain decides. Other packets get
+ * RULESET_ROUTED, and then reach an isolated pod only by an address that the
+ * maps know as the pod's.
+ */
+static void
+write_routed(struct nft_batch *batch, const struct ruleset_conf *conf)
+{
+	nft_add_chain(batch, "routed");
+	nft_add_rule(batch, "routed", "ct direction != original return");
+	nft_add_rule(batch, "routed", "meta priority set " RULESET_ROUTED);
+	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
+	    form++) {
+		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+
+		nft_add_rule(batch, "routed",
+		    "%s daddr != @isolated%s rt %s nexthop @isolated%s "
+		    "meta priority set 0 rt %s nexthop vmap @ingress%s",
+		    ip, suffix, ip, suffix, ip, suffix);
+	}
+}
+
+/*
+ * The chains of pods, "c1" and so on, end by going to the chain "refuse". Every
+ * pod may talk to its own host, and to itself through a Service. The chain
+ * "refuse" lets these packets pass, unless their source address is not the
+ * sender's own, and leaves all others to "deny". The chain "stateless" is for
+ * packets that are not part of a connection.
+ */
+void
+ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
+{
+	ruleset_replace(batch, conf);
+	for (enum form form = 0; form < FORMS; form++)
+		if (has_form(conf, form))
+			write_sets(batch, form);
+	nft_add_set(batch, "blocked", "ether_type", NFT_SET_EVAL, 2);
+
+	nft_add_chain(batch, "deny");
+	nft_add_chain(batch, "refuse");
+	nft_add_rule(batch, "refuse", RULESET_IS_FROM " goto deny");
+	nft_add_rule(batch, "refuse", "fib saddr type local return");
+	write_neighbours(batch, "refuse", "return");
+	nft_add_chain(batch, "stateless");
+	nft_add_rule(batch, "stateless", "ct state related accept");
+	nft_add_rule(batch, "stateless", "fib saddr type local accept");
+	/* UDP and TCP skip four rules. A set would cost as much as those. */
+	nft_add_chain(batch, "link");
+	nft_add_rule(batch, "stateless",
+	    "meta l4proto != 17 meta l4proto != 6 jump link");
+	write_neighbours(batch, "link", "accept");
+	/*
+	 * Drop neighbour discovery that a host has routed, because anybody may
+	 * have sent it.
+	 */
+	nft_add_rule(batch, "link", "icmpv6 type 133-137 drop");
+	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
+	    form++) {
+		write_refuse(batch, form);
+		write_stateless(batch, form);
+	}
+	nft_add_rule(batch, "refuse", "goto deny");
+	nft_add_rule(batch, "deny",
+	    "ct state new update @blocked { meta protocol counter }");
+	nft_add_rule(batch, "deny", "drop");
+
+	write_ports(batch);
+	write_routed(batch, conf);
+	nft_add_chain(batch, "wait");
+}
+
+/*
+ * "ct original ip saddr" is the client's address before SNAT, and "ct reply ip
+ * saddr" is the server's address after DNAT. The rules use these two addresses
+ * to check every packet of a connection, in both directions. So a change of the
+ * rules applies at once to existing connections, too.
+ */
+void
+ruleset_enforce(struct nft_batch *batch, const struct ruleset_conf *conf)
+{
+	const bool ip6map = has_form(conf, FORM_IP6);
+
+	if (ip6map) {
+		nft_add_chain(batch, "twins");
+		nft_add_rule(
+		    batch, "twins", "ct original ip6 saddr vmap @egress_6");
+		nft_add_rule(
+		    batch, "twins", "ct reply ip6 saddr vmap @ingress_6");
+	}
+	nft_add_hook(
+	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
+	nft_add_rule(batch, "enforce",
+	    "ct state invalid,related,untracked jump stateless");
+	nft_add_rule(batch, "enforce", "jump wait");
+	nft_add_rule(batch, "enforce", "ct original ip saddr vmap @egress");
+	nft_add_rule(batch, "enforce", "ct reply ip saddr vmap @ingress");
+	if (ip6map)
+		nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump twins");
+	nft_add_rule(batch, "enforce", "meta priority != 0 jump ports");
+	/*
+	 * Only routed packets have an incoming interface here. If the kernel
+	 * does not report the interface, bridged packets take the chain
+	 * "routed", too. They do not pass the rule of ports.c that reads
+	 * RULESET_ROUTED.
+	 */
+	nft_add_rule(batch, "enforce", "%s oifname \"%s\" jump routed",
+	    ruleset_knows_iif() ? "iif != 0" : "fib saddr type != local",
+	    conf->bridge);
+	/*
+	 * Routing overwrites the priority, so check the sender before routing.
+	 * A packet to the host keeps its priority, because IPVS may pass it on.
+	 */
+	nft_add_hook(batch, "senders", "filter", NF_INET_PRE_ROUTING, PRIORITY);
+	nft_add_rule(batch, "senders",
+	    RULESET_IS_FROM " fib daddr type != local jump sent");
+}
+
+/*
+ * Exempts packets to this host. "iif != 0" excludes a frame that has the node's
+ * address but is bridged to another pod: it has no input interface in
+ * postrouting.
+ */
+void
+ruleset_exempt_node(struct nft_batch *batch)
+{
+	nft_insert_rule(
+	    batch, "refuse", "iif != 0 fib daddr type local return");
+}
+
+/* Packets to this host do not pass the hook of the chain "enforce". */
+void
+ruleset_enforce_node(struct nft_batch *batch, const struct ruleset_conf *conf)
+{
+	nft_add_hook(batch, RULESET_NODE, "filter", NF_INET_LOCAL_IN,
+	    RULESET_PRIORITY_INPUT);
+	nft_add_rule(
+	    batch, RULESET_NODE, "iifname != \"%s\" accept", conf->bridge);
+	nft_add_rule(batch, RULESET_NODE, "ct state related accept");
+	nft_add_rule(batch, RULESET_NODE, "ct direction != original accept");
+	write_neighbours(batch, RULESET_NODE, "accept");
+	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
+	    form++) {
+		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+
+		nft_add_rule(batch, RULESET_NODE,
+		    "ct original %s saddr @waiting%s goto deny", ip, suffix);
+		nft_add_rule(batch, RULESET_NODE,
+		    "ct original %s saddr vmap @egress%s", ip, suffix);
+	}
+	nft_add_rule(
+	    batch, RULESET_NODE, "meta priority @waiting_from goto deny");
+	nft_add_rule(batch, RULESET_NODE, "meta priority vmap @egress_from");
+}
+
+/*
+ * This table never has an owner, so that an older weaved can remove it if the
+ * operator goes back to one.
+ */
+void
+ruleset_block_all(struct nft_batch *batch, const char *bridge)
+{
+	nft_replace_table(batch);
+	nft_add_chain(batch, "closed");
+	nft_add_rule(batch, "closed", "ct state established,related return");
+	nft_add_rule(batch, "closed", "fib saddr type local return");
+	write_neighbours(batch, "closed", "return");
+	nft_add_rule(batch, "closed", "counter drop");
+	nft_add_hook(
+	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
+	nft_add_rule(batch, "enforce", "oifname \"%s\" jump closed", bridge);
+	nft_add_hook(batch, "outward", "filter", NF_INET_FORWARD, PRIORITY);
+	nft_add_rule(batch, "outward", "iifname \"%s\" jump closed", bridge);
+}
+
+/* A set of networks has only its own family. */
+static bool
+set_has_form(const struct ruleset_conf *conf, uint32_t kind, enum form form)
+{
+	return has_form(conf, form) && kind != POLICY_DOMAIN &&
+	    kind != (form == FORM_IPV4 ? POLICY_NETWORKS6 : POLICY_NETWORKS);
+}
+
+void
+ruleset_set(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct policy_set *set)
+{
+	const bool ranges =
+	    set->kind == POLICY_NETWORKS || set->kind == POLICY_NETWORKS6;
+	char name[NAME_SIZE], type[32];
+
+	if (set->kind == POLICY_DOMAIN && conf->queue != NULL)
+		domain_sets(batch, &set->domain, true);
+	for (enum form form = 0; form < FAMILIES; form++) {
+		snprintf(type, sizeof(type), "%s%s", forms[form].type,
+		    set->kind == POLICY_ADDRESS_PORTS ? " . inet_service" : "");
+		if (set_has_form(conf, set->kind, form))
+			nft_add_set(batch, set_name(set->set, form, name), type,
+			    ranges ? NFT_SET_INTERVAL : 0, 0);
+	}
+}
+
+/* A set of networks never loses members. */
+static void
+write_member(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror_set *set, enum form form, struct policy_member member,
+    bool add)
+{
+	const struct nft_key last = nft_ipv4(member.last);
+	const uint16_t port = htons(member.port);
+	struct nft_element element = {0};
+	char name[NAME_SIZE];
+
+	if (!set_has_form(conf, set->kind, form) ||
+	    !key_of(conf, form, member.first, &element.key))
+		return;
+	set_name(set->number, form, name);
+	if (set->kind == POLICY_ADDRESS_PORTS)
+		nft_key_add(&element.key, &port, sizeof(port));
+	if (set->kind == POLICY_NETWORKS)
+		nft_add_range(batch, name, &element.key, &last);
+	else if (add)
+		nft_add_element(batch, name, &element);
+	else
+		nft_delete_element(batch, name, &element.key);
+}
+
+static void
+write_range(struct nft_batch *batch, const struct ruleset_conf *conf,
+    uint32_t set, const struct policy_range *range)
+{
+	struct nft_key first = {0}, last = {0};
+	char name[NAME_SIZE];
+
+	nft_key_add(&first, &range->first, sizeof(range->first));
+	nft_key_add(&last, &range->last, sizeof(range->last));
+	if (has_form(conf, FORM_IP6))
+		nft_add_range(
+		    batch, set_name(set, FORM_IP6, name), &first, &last);
+}
+
+void
+ruleset_members(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror_set *set, size_t from, size_t end)
+{
+	if (set->kind == POLICY_NETWORKS6) {
+		for (size_t i = from; i < end; i++)
+			write_range(batch, conf, set->number, &set->ranges[i]);
+		return;
+	}
+	for (enum form form = 0; form < FAMILIES; form++)
+		for (size_t i = from; i < end; i++)
+			write_member(batch, conf, set, form,
+			    mirror_member(set, i), true);
+}
+
+static void
+write_rule(struct nft_batch *batch, const struct mirror *mirror,
+    const struct mirror_chain *chain, const struct policy_rule *rule,
+    enum form form)
+{
+	char protocol[24] = "", peers[48] = "", servers[64] = "";
+	char except[128] = "";
+	char ports[32 + POLICY_PORTS_MAX * sizeof("65535-65535, ")] = "";
+	char name[NAME_SIZE], verdict[NAME_SIZE + 8] = "return";
+	const struct mirror_set *domain = mirror_set(mirror, rule->domain);
+	char match[512];
+	bool list = rule->nports > 1;
+
+	if (rule->protocol != 0)
+		snprintf(protocol, sizeof(protocol), "meta l4proto %u ",
+		    rule->protocol);
+	if (rule->peers != 0)
+		snprintf(peers, sizeof(peers), "ct %s %s saddr @%s ",
+		    chain->egress ? "reply" : "original", forms[form].ip,
+		    set_name(rule->peers, form, name));
+	if (rule->except != 0)
+		snprintf(except, sizeof(except),
+		    "ct %s %s saddr != @%s fib saddr type != local "
+		    "fib daddr type != local ",
+		    chain->egress ? "reply" : "original", forms[form].ip,
+		    set_name(rule->except, form, name));
+	if (rule->servers != 0)
+		snprintf(servers, sizeof(servers),
+		    "ct reply %s saddr . ct reply proto-src @%s ",
+		    forms[form].ip, set_name(rule->servers, form, name));
+	if (rule->nports > 0)
+		snprintf(ports, sizeof(ports), "ct reply proto-src %s",
+		    list ? "{ " : "");
+	for (size_t i = 0, len = strlen(ports); i < rule->nports; i++)
+		len += (size_t)snprintf(ports + len, sizeof(ports) - len,
+		    "%u-%u%s", rule->ports[i].first, rule->ports[i].last,
+		    i + 1 < rule->nports ? ", " : " ");
+	if (rule->action == POLICY_PASS && !rule->lower)
+		snprintf(verdict, sizeof(verdict), "goto %s",
+		    lower_name(chain->number, name));
+	else if (rule->action == POLICY_DENY || rule->action == POLICY_REFUSE)
+		snprintf(verdict, sizeof(verdict), "goto %s",
+		    rule->action == POLICY_DENY ? "deny" : "refuse");
+	snprintf(match, sizeof(match), "%s%s%s%s%s%s", protocol, peers, except,
+	    servers, ports, list ? "} " : "");
+	(rule->lower ? lower_name : chain_name)(chain->number, name);
+	if (rule->action == POLICY_LEARN)
+		domain_learn(batch, name);
+	else if (domain != NULL)
+		domain_accept(
+		    batch, name, &domain->domain, form == FORM_IP6, match);
+	else
+		(chain->tiered ? nft_add_rule : nft_insert_rule)(
+		    batch, name, "%s%s", match, verdict);
+}
+
+/* A rule without a set applies to both families, and is written only once. */
+static bool
+rule_has_form(const struct ruleset_conf *conf, const struct mirror *mirror,
+    const struct policy_rule *rule, enum form form)
+{
+	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
+
+	if (conf->queue == NULL &&
+	    (rule->domain != 0 || rule->action == POLICY_LEARN))
+		return false;
+	if (rule->peers == 0 && rule->servers == 0)
+		return form == FORM_IPV4;
+	return set_has_form(
+	    conf, peers != NULL ? peers->kind : POLICY_ADDRESSES, form);
+}
+
+/*
+ * The rules of a tiered chain keep their order. Others are inserted at the
+ * start of the chain, because its last rule refuses all other packets. Rules
+ * without a set take the least time. They are inserted last, so that they are
+ * evaluated first.
+ */
+void
+ruleset_rules(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
+    size_t end)
+{
+	const struct policy_rule *rules = chain->rules;
+
+	if (chain->tiered) {
+		for (size_t i = from; i < end; i++)
+			for (enum form form = 0; form < FAMILIES; form++)
+				if (rule_has_form(
+					conf, mirror, &rules[i], form))
+					write_rule(batch, mirror, chain,
+					    &rules[i], form);
+		return;
+	}
+	for (enum form form = FAMILIES; form-- > 0;)
+		for (size_t i = from; i < end; i++)
+			if ((rules[i].peers != 0 || rules[i].servers != 0) &&
+			    rule_has_form(conf, mirror, &rules[i], form))
+				write_rule(
+				    batch, mirror, chain, &rules[i], form);
+	for (size_t i = from; i < end; i++)
+		if (rules[i].peers == 0 && rules[i].servers == 0)
+			write_rule(batch, mirror, chain, &rules[i], FORM_IPV4);
+}
+
+/*
+ * A tiered chain denies link-local addresses first: no set contains them, so
+ * they would bypass every Deny.
+ */
+void
+ruleset_chain(struct nft_batch *batch, uint32_t chain, bool tiered)
+{
+	char name[NAME_SIZE];
+
+	nft_add_chain(batch, chain_name(chain, name));
+	if (!tiered) {
+		nft_add_rule(batch, name, "goto refuse");
+		return;
+	}
+	nft_add_rule(batch, name, "ct original ip6 saddr fe80::/10 goto deny");
+	nft_add_rule(batch, name, "ct reply ip6 saddr fe80::/10 goto deny");
+	nft_add_chain(batch, lower_name(chain, name));
+}
+
+static void
+write_element(struct nft_batch *batch, const char *set, enum form form,
+    struct nft_key key, bool add)
+{
+	char name[NAME_SIZE];
+
+	named(set, form, name);
+	if (add)
+		nft_add_element(batch, name, &(struct nft_element){key});
+	else
+		nft_delete_element(batch, name, &key);
+}
+
+/*
+ * Changes the chain that a map has for this key from "before" to "after". Chain
+ * 0 means that the map has no entry for the key.
+ */
+static void
+write_entry(struct nft_batch *batch, const char *map, enum form form,
+    struct nft_key key, uint32_t before, uint32_t after)
+{
+	char name[NAME_SIZE], chain[NAME_SIZE];
+
+	if (before == after)
+		return;
+	named(map, form, name);
+	if (before != 0)
+		nft_delete_element(batch, name, &key);
+	if (after != 0)
+		nft_add_element(batch, name,
+		    &(struct nft_element){key, chain_name(after, chain)});
+}
+
+void
+ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct policy_pod *before, const struct policy_pod *after)
+{
+	static const struct policy_pod none;
+	bool was = before != NULL;
+	bool is = after->ingress != 0 || after->egress != 0;
+	struct nft_key key, twice;
+
+	if (before == NULL)
+		before = &none;
+	for (enum form form = 0; form < FORMS; form++) {
+		if (!pod_key(conf, form, after->addr, &key))
+			continue;
+		write_entry(batch, "ingress", form, key, before->ingress,
+		    after->ingress);
+		write_entry(
+		    batch, "egress", form, key, before->egress, after->egress);
+		if (was == is || form >= FAMILIES)
+			continue;
+		twice = key;
+		nft_key_add(&twice, key.data, key.len);
+		write_element(batch, "isolated", form, key, is);
+		write_element(batch, "itself", form, twice, is);
+	}
+}
+
+/*
+ * The chain "wait" has rules only while a new pod is blocked. Otherwise it is
+ * empty, so that packets pass it quickly.
+ */
+void
+ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
+    uint32_t addr, bool closed, bool others)
+{
+	char name[NAME_SIZE];
+	struct nft_key key;
+
+	for (enum form form = 0; form < FORMS; form++) {
+		if (!pod_key(conf, form, addr, &key))
+			continue;
+		/*
+		 * The kernel refuses to delete a missing element, so add it
+		 * first.
+		 */
+		write_element(batch, "waiting", form, key, true);
+		if (!closed)
+			write_element(batch, "waiting", form, key, false);
+	}
+	if (others)
+		return;
+	nft_flush_chain(batch, "wait");
+	for (enum form form = 0;
+	    closed && form < FAMILIES && has_form(conf, form); form++) {
+		named("waiting", form, name);
+		nft_add_rule(batch, "wait",
+		    "ct original %s saddr @%s jump refuse", forms[form].ip,
+		    name);
+		nft_add_rule(batch, "wait", "ct reply %s saddr @%s jump refuse",
+		    forms[form].ip, name);
+	}
+}
+
+/* Changes these members of the set, or deletes it if "members" is NULL. */
+static void
+change_set(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror_set *set, const struct policy_members *members)
+{
+	char name[NAME_SIZE];
+
+	if (set != NULL && set->kind == POLICY_DOMAIN && members == NULL &&
+	    conf->queue != NULL)
+		domain_sets(batch, &set->domain, false);
+	for (enum form form = 0; set != NULL && form < FAMILIES; form++) {
+		if (members == NULL && set_has_form(conf, set->kind, form))
+			nft_delete_set(
+			    batch, set_name(set->number, form, name));
+		for (size_t i = 0; members != NULL && i < members->n; i++)
+			write_member(batch, conf, set, form,
+			    members->members[i], !members->gone);
+	}
+}
+
+void
+ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct mirror *mirror, uint32_t type, const void *data)
+{
+	const struct policy_members *members = data;
+	const struct policy_ranges *ranges = data;
+	const struct policy_number *number = data;
+	const struct policy_rules *rules = data;
+	const struct policy_pod *pod = data;
+	const struct mirror_chain *gone;
+	struct mirror_chain chain;
+	char name[NAME_SIZE];
+
+	switch (type) {
+	case POLICY_SET:
+		ruleset_set(batch, conf, data);
+		break;
+	case POLICY_SET_GONE:
+		change_set(
+		    batch, conf, mirror_set(mirror, number->number), NULL);
+		break;
+	case POLICY_MEMBERS:
+		change_set(
+		    batch, conf, mirror_set(mirror, members->set), members);
+		break;
+	case POLICY_RANGES:
+		for (size_t i = 0; i < ranges->n; i++)
+			write_range(
+			    batch, conf, ranges->set, &ranges->ranges[i]);
+		break;
+	case POLICY_RULES:
+		if (mirror_chain(mirror, rules->chain) == NULL)
+			ruleset_chain(batch, rules->chain, rules->tiered);
+		chain = (struct mirror_chain){rules->chain, rules->egress,
+		    rules->n, (struct policy_rule *)(uintptr_t)rules->rules,
+		    rules->tiered};
+		ruleset_rules(batch, conf, mirror, &chain, 0, rules->n);
+		break;
+	case POLICY_CHAIN_GONE:
+		gone = mirror_chain(mirror, number->number);
+		nft_delete_chain(batch, chain_name(number->number, name));
+		if (gone != NULL && gone->tiered)
+			nft_delete_chain(
+			    batch, lower_name(number->number, name));
+		break;
+	default:
+		ruleset_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);
+		break;
+	}
+}

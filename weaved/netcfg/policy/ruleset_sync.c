@@ -1,0 +1,852 @@
+/*
+ * Keeps the kernel's policy table equal to the mirror (ruleset_sync.h).
+ * ruleset.h explains how a new table replaces the one in force without a gap.
+ *
+ * The table in force is in one of three states (enum table_state):
+ *
+ *  none       Nothing is filtered: policies are off, we may not read them, or
+ *             the kernel refused the first table.
+ *  block-all  New connections of all pods are refused.
+ *  policies   Built from the mirror, or inherited from an earlier process.
+ *
+ *  1. ruleset_sync_start() keeps an earlier process's table, or else installs
+ *     block-all. So no pod is open while the policies are unknown.
+ *  2. ruleset_sync_open() removes block-all, but never a table with policies,
+ *     if the API server does not let us read the policies ("forbidden").
+ *  3. ruleset_sync_replace() builds a table in the other slot, one transaction
+ *     per step(). "building" is set meanwhile, and the caller must wait.
+ *  4. ruleset_sync_change() commits a small change to the table in force. It
+ *     builds a new table instead if there is no transaction, if the kernel
+ *     refuses it or refused the last one, or if domainNames come or go.
+ *  5. If a step fails, the table in force stays, and the build starts over
+ *     after RETRY_MS. "building" is clear during that pause.
+ *  6. An external change causes a build after DEBOUNCE_MS, or after
+ *     REPAIR_HOLDOFF_MS if the changes repeat. "restoring" only makes finish()
+ *     log and count it. Without a mirror, a removed table is replaced by
+ *     block-all.
+ *  7. ruleset_sync_stop() removes all tables.
+ *
+ * Single pods are blocked independently of that state. filter.waiting lists the
+ * keys (addresses and ports) of new pods whose policies are not known yet. The
+ * plugin adds an address, and port_changed() adds each new Kubernetes port. A
+ * key is removed when kube sends POLICY_KNOWN, when its port disappears, or on
+ * request. Every new table blocks the listed keys. If there is no table because
+ * the kernel refused it, a request to block a pod fails, unless "forbidden" is
+ * set.
+ */
+
+#include <errno.h>
+#include <malloc.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "common/net/pod.h"
+#include "weaved/privsep/child.h"
+#include "weaved/netcfg/nft/nft_copy.h"
+#include "weaved/netcfg/policy/denied.h"
+#include "weaved/netcfg/policy/domain_rules.h"
+#include "weaved/netcfg/policy/domains.h"
+#include "weaved/netcfg/policy/ruleset_sync.h"
+#include "weaved/netcfg/policy/ports.h"
+#include "weaved/netcfg/policy/flow_log.h"
+
+/*
+ * A new table is built in several transactions, so that netcfg can answer other
+ * requests between them. One transaction adds about SLICE_MAX members; a rule
+ * counts as RULE_WEIGHT members.
+ */
+#define SLICE_MAX 1600
+#define RULE_WEIGHT 8
+/* Delay before we restore rules that another program has changed, ms. */
+#define DEBOUNCE_MS 50
+/*
+ * If we last restored the rules less than REPAIR_HOLDOFF_MS ago, we wait
+ * REPAIR_HOLDOFF_MS instead of DEBOUNCE_MS before we restore them again.
+ */
+#define REPAIR_HOLDOFF_MS 1000
+/*
+ * Interval for reading the addresses behind ports that have no label, because
+ * no event reports these addresses, ms.
+ */
+#define PORTS_MS 5000
+#define COPY_TRIES 3
+#define RETRY_MS 5000 /* delay after the kernel refused a new table, ms */
+/* how many addresses of new pods can wait for the kube process */
+#define WAITING_MAX 2048
+#define WAITS UINT32_MAX /* chain number of a pod that waits */
+
+enum table_state {
+	TABLE_NONE,
+	TABLE_BLOCK_ALL,
+	TABLE_POLICIES
+};
+
+/* How far a new table is built: the next transaction continues from here. */
+struct cursor {
+	enum {
+		CURSOR_TABLE,
+		CURSOR_SETS,
+		CURSOR_CHAINS,
+		CURSOR_PODS,
+		CURSOR_END
+	} at;
+	size_t i; /* index of the set, chain or pod */
+	size_t j; /* index of a member in the set, or of a rule in the chain */
+};
+
+static struct {
+	const struct ruleset_sync_ops *ops;
+	struct ruleset_conf conf; /* its bridge is empty if policies are off */
+	/* what the table in force was made for, perhaps by an earlier daemon */
+	struct ruleset_conf live_conf;
+	struct netlink *netlink;
+	struct event *ports; /* timer that calls scan_ports() */
+	struct mirror
+	    *mirror; /* NULL before the first ruleset_sync_replace() */
+	enum table_state state;
+	int live; /* slot of the table in force; unused in TABLE_NONE */
+	bool forbidden; /* we may not read policies, so pods are open */
+	bool building; /* a new table is being built beside the one in force */
+	struct cursor cursor;
+	bool named; /* the last table was begun for a mirror with domainNames */
+	bool restoring; /* another program's changes are not undone yet */
+	struct event *step; /* timer that calls step() */
+	uint64_t restored_at; /* ms */
+	uint32_t refused, restored;
+	uint64_t blocked; /* packets blocked by tables that were replaced */
+	struct reason problem;
+	/* the keys that are blocked until the kube process has decided */
+	uint32_t waiting[WAITING_MAX + POD_PORTS_MAX];
+	size_t nwaiting;
+} syncer;
+
+static const char *name(int, char[RULESET_TABLE_MAX]);
+static void begin(struct nft_batch *, int);
+static bool remove_table(int);
+static bool has_chain(int, const char *);
+static void block_all_pods(void);
+static bool copy_tables(bool, struct reason *);
+static void take_over(void);
+static void record_waiting(const struct nft_element *, void *);
+static size_t find_waiting(uint32_t);
+static void build_after(uint64_t);
+static void write_set(struct nft_batch *, size_t *);
+static void write_chain(struct nft_batch *, size_t *);
+static void prepare_domains(bool);
+static void write_slice(struct nft_batch *);
+static void step(evutil_socket_t, short, void *);
+static void finish(int);
+static void fail(void);
+static bool set_waiting(uint32_t, bool, struct reason *);
+static ports_chains chains_of;
+static ports_listener port_changed;
+static void write_ports(bool);
+static void scan_ports(evutil_socket_t, short, void *);
+
+void
+ruleset_sync_init(struct event_base *base, const struct ruleset_sync_ops *ops)
+{
+	syncer.ops = ops;
+	syncer.step = timer_new(base, step, NULL);
+	syncer.ports = timer_new(base, scan_ports, NULL);
+}
+
+static const char *
+name(int table, char buf[RULESET_TABLE_MAX])
+{
+	return ruleset_table_name(syncer.conf.bridge, (unsigned)table, buf);
+}
+
+/* Begins a transaction for the table with this number. */
+static void
+begin(struct nft_batch *batch, int table)
+{
+	char buf[RULESET_TABLE_MAX];
+
+	nft_begin(batch, NFPROTO_INET, name(table, buf));
+}
+
+static bool
+remove_table(int table)
+{
+	struct nft_batch batch;
+
+	begin(&batch, table);
+	nft_remove_table(&batch);
+	return nft_commit(&batch, &syncer.problem);
+}
+
+static bool
+has_chain(int table, const char *chain)
+{
+	char buf[RULESET_TABLE_MAX];
+
+	return nft_has_chain(NFPROTO_INET, name(table, buf), chain);
+}
+
+static void
+block_all_pods(void)
+{
+	struct nft_batch batch;
+
+	begin(&batch, 0);
+	ruleset_block_all(&batch, syncer.conf.bridge);
+	syncer.state =
+	    nft_commit(&batch, &syncer.problem) ? TABLE_BLOCK_ALL : TABLE_NONE;
+	syncer.live = 0;
+	syncer.live_conf.owned = false;
+	if (syncer.state == TABLE_BLOCK_ALL)
+		log_info(
+		    "new connections of pods are refused until the network "
+		    "policies are known");
+}
+
+/*
+ * Takes over a key that an earlier process has blocked. An older weaved also
+ * blocked addresses of pods that had gone, and gave them a comment.
+ */
+static void
+record_waiting(const struct nft_element *element, void *is_address)
+{
+	uint32_t key;
+
+	memcpy(&key, element->key.data, sizeof(key));
+	if (syncer.nwaiting < WAITING_MAX && element->comment == NULL)
+		syncer.waiting[syncer.nwaiting++] =
+		    is_address != NULL ? ntohl(key) : key;
+}
+
+/*
+ * Returns the index of the key in filter.waiting, or filter.nwaiting if it is
+ * not there.
+ */
+static size_t
+find_waiting(uint32_t addr)
+{
+	size_t i = 0;
+
+	while (i < syncer.nwaiting && syncer.waiting[i] != addr)
+		i++;
+	return i;
+}
+
+/*
+ * If "block" is true, blocks the key in the table in force and adds it to
+ * filter.waiting; otherwise undoes both. If a new table is being built, its
+ * last transaction blocks all keys in filter.waiting. Until then, the table in
+ * force may still block keys that are no longer in filter.waiting.
+ */
+static bool
+set_waiting(uint32_t key, bool block, struct reason *why)
+{
+	const bool outdated =
+	    syncer.building || syncer.problem.cause != CAUSE_NONE;
+	size_t i = find_waiting(key);
+	struct nft_batch batch;
+
+	reason_set(why, CAUSE_NONE);
+	if ((syncer.state == TABLE_NONE && !syncer.building) ||
+	    block == (i < syncer.nwaiting))
+		return true;
+	if (block &&
+	    syncer.nwaiting >=
+		WAITING_MAX + (POLICY_IS_PORT(key) ? POD_PORTS_MAX : 0)) {
+		reason_set(why, CAUSE_NO_MEMORY);
+		return false;
+	}
+	if (syncer.state == TABLE_POLICIES) {
+		begin(&batch, syncer.live);
+		ruleset_waiting(&batch, &syncer.live_conf, key, block,
+		    block ? syncer.nwaiting > 0
+			  : outdated || syncer.nwaiting > 1);
+		if (!nft_commit(&batch, why))
+			return false;
+	}
+	if (block)
+		syncer.waiting[syncer.nwaiting++] = key;
+	else
+		syncer.waiting[i] = syncer.waiting[--syncer.nwaiting];
+	return true;
+}
+
+/*
+ * Scans the ports first, because the address may still belong to a port whose
+ * removal has not been noticed yet.
+ */
+bool
+ruleset_sync_block_pod(uint32_t addr, struct reason *why)
+{
+	ruleset_sync_ports_changed();
+	/* Without any table, nothing would protect the new pod. */
+	if (syncer.state == TABLE_NONE && !syncer.forbidden &&
+	    syncer.problem.cause != CAUSE_NONE) {
+		*why = syncer.problem;
+		return false;
+	}
+	reason_set(why, CAUSE_NONE);
+	return POLICY_IS_PORT(addr) || set_waiting(addr, true, why);
+}
+
+bool
+ruleset_sync_unblock_pod(uint32_t addr, struct reason *why)
+{
+	ruleset_sync_ports_changed();
+	reason_set(why, CAUSE_NONE);
+	return POLICY_IS_PORT(addr) || set_waiting(addr, false, why);
+}
+
+void
+ruleset_sync_known(uint32_t addr, struct nft_batch *batch)
+{
+	size_t i = find_waiting(addr);
+
+	if (i == syncer.nwaiting)
+		return;
+	syncer.waiting[i] = syncer.waiting[--syncer.nwaiting];
+	if (batch != NULL)
+		ruleset_waiting(
+		    batch, &syncer.live_conf, addr, false, syncer.nwaiting > 0);
+}
+
+/* Replaces the tables in force by owned or by ordinary copies. */
+static bool
+copy_tables(bool owned, struct reason *why)
+{
+	char table[RULESET_TABLE_MAX];
+	bool done = false;
+
+	/* nft_copy() would misread the intervals that weaved 0.1 wrote. */
+	if (!has_chain(syncer.live, "senders") &&
+	    !has_chain(syncer.live, "strays")) {
+		reason_set_detail(
+		    why, CAUSE_NFTABLES, "weaved 0.1 made the table");
+		return false;
+	}
+	/* A change to any table interrupts the dump, so try again. */
+	for (int i = 0; i < COPY_TRIES && !done; i++)
+		done = nft_copy(
+		    NFPROTO_INET, name(syncer.live, table), owned, why);
+	return done &&
+	    (!nft_has_chain(
+		 NFPROTO_BRIDGE, name(RULESET_PORTS, table), "frames") ||
+		nft_copy(NFPROTO_BRIDGE, table, owned, why));
+}
+
+/*
+ * Continues with the tables of an earlier process. We must own them, because we
+ * could not make them again while the API server is unreachable.
+ */
+static void
+take_over(void)
+{
+	struct ruleset_conf *live = &syncer.live_conf;
+	char table[RULESET_TABLE_MAX], text[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	name(syncer.live, table);
+	nft_each_element(NFPROTO_INET, table, "waiting", record_waiting, table);
+	nft_each_element(
+	    NFPROTO_INET, table, "waiting_to", record_waiting, NULL);
+	live->older = !has_chain(syncer.live, "senders");
+	if (!has_chain(syncer.live, "twins"))
+		live->ip6map = (struct ip6map){0};
+	ports_inherit(live->bridge);
+	if (syncer.conf.owned && !(live->owned = copy_tables(true, &why)))
+		log_warn("other programs can remove the rules for network "
+			 "policies until weaved has read the policies: %s",
+		    reason_text(&why, text));
+}
+
+/*
+ * If the previous daemon ended while it replaced its table of rules by a new
+ * one, the kernel enforces both until the next table is complete. This is safe,
+ * because packets then pass only if both tables allow them.
+ */
+void
+ruleset_sync_start(const struct ruleset_conf *conf, struct netlink *netlink)
+{
+	if (strcmp(conf->bridge, syncer.conf.bridge) == 0)
+		return;
+	syncer.conf = syncer.live_conf = *conf;
+	syncer.live_conf.owned = false;
+	syncer.netlink = netlink;
+	for (int i = 0; i < RULESET_TABLES; i++)
+		if (has_chain(i, "enforce")) {
+			syncer.live = i;
+			syncer.state = has_chain(i, "closed") ? TABLE_BLOCK_ALL
+							      : TABLE_POLICIES;
+		}
+	if (syncer.state == TABLE_NONE)
+		block_all_pods();
+	else if (syncer.state == TABLE_POLICIES)
+		take_over();
+	domains_want(
+	    syncer.state != TABLE_NONE && has_chain(syncer.live, DOMAIN_CHAIN));
+	ruleset_sync_ports_changed();
+	if (syncer.mirror != NULL)
+		build_after(0);
+	syncer.ops->changed();
+}
+
+void
+ruleset_sync_end(void)
+{
+	if (!syncer.conf.owned || syncer.conf.bridge[0] == '\0' ||
+	    syncer.state != TABLE_POLICIES)
+		return;
+	/* The other table may be partly built. */
+	remove_table(!syncer.live);
+	copy_tables(false, &syncer.problem);
+}
+
+static struct policy_pod
+chains_of(uint32_t key)
+{
+	const struct policy_pod *pod;
+
+	if (syncer.state != TABLE_NONE && find_waiting(key) < syncer.nwaiting)
+		return (struct policy_pod){key, WAITS, WAITS};
+	if (syncer.state == TABLE_NONE || syncer.mirror == NULL)
+		return (struct policy_pod){0};
+	pod = mirror_pod(syncer.mirror, key);
+	return pod != NULL ? *pod : (struct policy_pod){key};
+}
+
+/* An older weaved's tables stay as they are, because they work as a pair. */
+static void
+write_ports(bool whole)
+{
+	const struct reason before = *ports_problem();
+
+	if (syncer.live_conf.older && syncer.state == TABLE_POLICIES)
+		return;
+	ports_write(&syncer.conf, chains_of, whole);
+	if (memcmp(&before, ports_problem(), sizeof(before)) != 0)
+		syncer.ops->changed();
+}
+
+/*
+ * A port that was made while netcfg was not running is not "fresh". It counts
+ * as new nevertheless if the plugin has asked to block one of its addresses.
+ */
+static void
+port_changed(const struct policy_port *port, bool fresh)
+{
+	struct reason why;
+
+	for (size_t i = 0; i < port->n && port->labelled; i++)
+		if (port->gone)
+			set_waiting(port->addrs[i], false, &why);
+		else if (syncer.mirror == NULL)
+			fresh |= find_waiting(port->addrs[i]) < syncer.nwaiting;
+	if (fresh && port->namespace[0] != '\0' &&
+	    !set_waiting(port->key, true, &why))
+		ruleset_sync_external_change(true);
+	syncer.ops->port(port);
+}
+
+void
+ruleset_sync_ports_changed(void)
+{
+	struct reason why;
+
+	if (syncer.conf.bridge[0] == '\0')
+		return;
+	event_after(syncer.ports, PORTS_MS);
+	if (!ports_scan(syncer.netlink, &syncer.conf, port_changed))
+		return;
+	for (size_t i = syncer.nwaiting; i-- > 0;)
+		if (POLICY_IS_PORT(syncer.waiting[i]) &&
+		    !ports_have(syncer.waiting[i]))
+			set_waiting(syncer.waiting[i], false, &why);
+	write_ports(false);
+}
+
+static void
+scan_ports(evutil_socket_t fd, short what, void *arg)
+{
+	ruleset_sync_ports_changed();
+}
+
+void
+ruleset_sync_stop(const char *bridge)
+{
+	event_del(syncer.step);
+	strlcpy(syncer.conf.bridge, bridge, sizeof(syncer.conf.bridge));
+	/* A partly built table has no chain "enforce". */
+	for (int i = 0; i < RULESET_TABLES; i++)
+		if (has_chain(i, "enforce") || has_chain(i, "refuse"))
+			remove_table(i);
+	ports_remove(bridge);
+	flow_log_remove(bridge);
+	prepare_domains(false);
+	domains_want(false);
+	mirror_free(syncer.mirror);
+	syncer.mirror = NULL;
+	syncer.conf.bridge[0] = '\0';
+	syncer.state = TABLE_NONE;
+	syncer.nwaiting = 0;
+	syncer.building = false;
+	reason_set(&syncer.problem, CAUSE_NONE);
+	syncer.ops->changed();
+}
+
+void
+ruleset_sync_open(void)
+{
+	syncer.forbidden = syncer.mirror == NULL;
+	if (syncer.state != TABLE_BLOCK_ALL || !remove_table(syncer.live))
+		return;
+	syncer.state = TABLE_NONE;
+	if (syncer.mirror == NULL) {
+		/* Cancel step(), which would block the pods again. */
+		event_del(syncer.step);
+		syncer.building = false;
+	}
+	write_ports(false);
+	syncer.ops->changed();
+}
+
+/*
+ * Begins to build a new table after "ms" milliseconds. If a table is already
+ * being built, it is given up.
+ */
+static void
+build_after(uint64_t ms)
+{
+	syncer.building = true;
+	syncer.cursor = (struct cursor){0};
+	if (syncer.conf.bridge[0] != '\0')
+		event_after(syncer.step, ms);
+}
+
+/*
+ * Writes the next members of the set that filter.cursor refers to, but at most
+ * *left of them. Subtracts the number of written members from *left.
+ */
+static void
+write_set(struct nft_batch *batch, size_t *left)
+{
+	struct cursor *cursor = &syncer.cursor;
+	const struct mirror_set *set = &syncer.mirror->sets[cursor->i];
+	const struct policy_set make = {set->number, set->kind, set->domain};
+	size_t n = set->n - cursor->j < *left ? set->n - cursor->j : *left;
+
+	if (cursor->j == 0)
+		ruleset_set(batch, &syncer.conf, &make);
+	if (n > 0)
+		ruleset_members(
+		    batch, &syncer.conf, set, cursor->j, cursor->j + n);
+	*left -= n;
+	cursor->j += n;
+	if (cursor->j == set->n) {
+		cursor->i++;
+		cursor->j = 0;
+	}
+}
+
+static void
+write_chain(struct nft_batch *batch, size_t *left)
+{
+	struct cursor *cursor = &syncer.cursor;
+	const struct mirror_chain *chain = &syncer.mirror->chains[cursor->i];
+	size_t most = *left / RULE_WEIGHT + 1;
+	size_t n = chain->n - cursor->j < most ? chain->n - cursor->j : most;
+
+	if (cursor->j == 0)
+		ruleset_chain(batch, chain->number, chain->tiered);
+	ruleset_rules(batch, &syncer.conf, syncer.mirror, chain, cursor->j,
+	    cursor->j + n);
+	*left -= n * RULE_WEIGHT < *left ? n * RULE_WEIGHT : *left;
+	cursor->j += n;
+	if (cursor->j == chain->n) {
+		cursor->i++;
+		cursor->j = 0;
+	}
+}
+
+/*
+ * Probes the kernel's support for domainNames. If a feature is missing, the
+ * table gets no rules for them.
+ */
+static void
+prepare_domains(bool named)
+{
+	static struct finding_slot slot;
+	struct reason why = {0}, warning = {0};
+	char text[CAUSE_TEXT_MAX];
+
+	syncer.named = named;
+	syncer.conf.queue = named ? domain_probe(&why) : NULL;
+	if (syncer.conf.queue != NULL)
+		domains_want(true);
+	else if (named)
+		reason_set_detail(&warning, CAUSE_DOMAINS_KERNEL, "%.300s",
+		    reason_text(&why, text));
+	finding_set(&slot, &warning);
+}
+
+void
+ruleset_sync_servers_changed(void)
+{
+	if (syncer.named)
+		build_after(0);
+}
+
+/* Writes the next of the transactions that build the new table. */
+static void
+write_slice(struct nft_batch *batch)
+{
+	const struct mirror *mirror = syncer.mirror;
+	struct cursor *cursor = &syncer.cursor;
+	size_t left = SLICE_MAX;
+
+	if (cursor->at == CURSOR_TABLE) {
+		prepare_domains(mirror->domains > 0);
+		ruleset_table(batch, &syncer.conf);
+		if (syncer.conf.queue != NULL)
+			domain_frame(batch, &syncer.conf);
+		if (mirror->tiered)
+			ruleset_exempt_node(batch);
+		cursor->at++;
+	}
+	/*
+	 * Sets, chains and pods also count towards SLICE_MAX, because each
+	 * takes as much time as a member or a rule.
+	 */
+	for (; cursor->at == CURSOR_SETS && left > 0; left -= left > 0) {
+		if (cursor->i < mirror->nsets)
+			write_set(batch, &left);
+		else
+			*cursor = (struct cursor){.at = CURSOR_CHAINS};
+	}
+	for (; cursor->at == CURSOR_CHAINS && left > 0; left -= left > 0) {
+		if (cursor->i < mirror->nchains)
+			write_chain(batch, &left);
+		else
+			*cursor = (struct cursor){.at = CURSOR_PODS};
+	}
+	for (; cursor->at == CURSOR_PODS && left > 0; left--) {
+		if (cursor->i < mirror->npods)
+			ruleset_pod(batch, &syncer.conf, NULL,
+			    &mirror->pods[cursor->i]);
+		else
+			cursor->at = CURSOR_END;
+		cursor->i++;
+	}
+	if (cursor->at != CURSOR_END)
+		return;
+	for (size_t i = 0; i < syncer.nwaiting; i++)
+		ruleset_waiting(
+		    batch, &syncer.conf, syncer.waiting[i], true, i > 0);
+	for (size_t i = 0; syncer.conf.queue != NULL && i < mirror->nsets; i++)
+		if (mirror->sets[i].kind == POLICY_DOMAIN &&
+		    ruleset_sync_table() != NULL)
+			domain_inherit(batch, ruleset_sync_table(),
+			    &mirror->sets[i].domain);
+	ruleset_enforce(batch, &syncer.conf);
+	if (mirror->tiered)
+		ruleset_enforce_node(batch, &syncer.conf);
+}
+
+/*
+ * Runs the next of the transactions that build the new table. The last of them
+ * puts the new table in force. After that, deletes the previous table.
+ */
+static void
+step(evutil_socket_t fd, short what, void *arg)
+{
+	int next = syncer.state == TABLE_NONE ? 0 : !syncer.live;
+	struct nft_batch batch;
+
+	syncer.building = true;
+	if (syncer.mirror == NULL) {
+		/*
+		 * There are no policies yet from which to build a table. Until
+		 * they come, the previous daemon's table or the block-all table
+		 * stays in force. If another program has removed that table,
+		 * block all pods now, so that they do not stay open.
+		 */
+		syncer.building = false;
+		if (syncer.state == TABLE_NONE ||
+		    !has_chain(syncer.live, "enforce"))
+			block_all_pods();
+		ports_inherit(syncer.conf.bridge);
+		write_ports(false);
+		/*
+		 * Report that the filter is idle again. The first policies may
+		 * have come while it was busy, and can be applied now.
+		 */
+		syncer.ops->idle(0);
+		return;
+	}
+	begin(&batch, next);
+	write_slice(&batch);
+	if (!nft_commit(&batch, &syncer.problem))
+		fail();
+	else if (syncer.cursor.at != CURSOR_END)
+		event_after(syncer.step, 0);
+	else
+		finish(next);
+}
+
+static void
+finish(int live)
+{
+	if (ruleset_sync_table() != NULL)
+		syncer.blocked += denied_count(ruleset_sync_table(), "blocked");
+	syncer.live = live;
+	syncer.live_conf = syncer.conf;
+	syncer.state = TABLE_POLICIES;
+	syncer.building = false;
+	domains_want(syncer.conf.queue != NULL);
+	write_ports(true);
+	/*
+	 * Until it is removed, the old table refuses what the new one allows.
+	 */
+	if (!remove_table(!live)) {
+		fail();
+		return;
+	}
+	if (syncer.restoring) {
+		syncer.restored++;
+		log_info("another program changed the rules for network "
+			 "policies; weaved restored them");
+	}
+	syncer.restoring = false;
+	reason_set(&syncer.problem, CAUSE_NONE);
+	/*
+	 * The previous mirror leaves free memory between the used parts of the
+	 * heap. free() does not return such memory to the kernel, so do it
+	 * here.
+	 */
+	malloc_trim(0);
+	syncer.ops->changed();
+	syncer.ops->idle(0);
+}
+
+/*
+ * Builds the table again after RETRY_MS, even if the kube process sends nothing
+ * new.
+ */
+static void
+fail(void)
+{
+	syncer.refused++;
+	build_after(RETRY_MS);
+	syncer.building = false;
+	syncer.ops->changed();
+	syncer.ops->idle(EIO);
+}
+
+bool
+ruleset_sync_busy(void)
+{
+	return syncer.building;
+}
+
+void
+ruleset_sync_replace(struct mirror *mirror)
+{
+	mirror_free(syncer.mirror);
+	syncer.mirror = mirror;
+	syncer.forbidden = false;
+	build_after(0);
+}
+
+struct mirror *
+ruleset_sync_mirror(void)
+{
+	return syncer.mirror;
+}
+
+void
+ruleset_sync_change(struct nft_batch *batch)
+{
+	char text[CAUSE_TEXT_MAX];
+
+	if (batch != NULL &&
+	    (syncer.problem.cause != CAUSE_NONE ||
+		syncer.named != (syncer.mirror->domains > 0)))
+		nft_cancel(batch);
+	else if (batch != NULL) {
+		if (nft_commit(batch, &syncer.problem)) {
+			write_ports(false);
+			syncer.ops->idle(0);
+			return;
+		}
+		syncer.refused++;
+		log_warn("the kernel refused a change of the rules for network "
+			 "policies (%s); rebuilding the ruleset",
+		    reason_text(&syncer.problem, text));
+	}
+	build_after(0);
+}
+
+const char *
+ruleset_sync_table(void)
+{
+	static char table[RULESET_TABLE_MAX];
+
+	return syncer.state == TABLE_POLICIES ? name(syncer.live, table) : NULL;
+}
+
+const struct ruleset_conf *
+ruleset_sync_conf(void)
+{
+	return &syncer.conf;
+}
+
+/*
+ * Builds a new table after a pause. If the pause has already begun, does not
+ * extend it, because otherwise repeated changes could postpone the new table
+ * for ever. If a new table is partly built already, starts again only if
+ * "confirmed" is true: then we know that another program has changed our
+ * tables, perhaps the unfinished one.
+ */
+void
+ruleset_sync_external_change(bool confirmed)
+{
+	uint64_t now = proc_now();
+
+	if (syncer.conf.bridge[0] == '\0' || syncer.state == TABLE_NONE)
+		return;
+	/* Other programs cannot change owned tables. */
+	if (!confirmed && syncer.live_conf.owned)
+		return;
+	if (confirmed)
+		syncer.restoring = true;
+	if (syncer.building && (!confirmed || syncer.cursor.at == CURSOR_TABLE))
+		return;
+	build_after(now - syncer.restored_at < REPAIR_HOLDOFF_MS
+		? REPAIR_HOLDOFF_MS
+		: DEBOUNCE_MS);
+	syncer.restored_at = now;
+}
+
+void
+ruleset_sync_state(struct policy_state *state)
+{
+	state->enforced = syncer.mirror != NULL && syncer.state != TABLE_NONE &&
+	    syncer.problem.cause == CAUSE_NONE;
+	state->closed = syncer.state == TABLE_BLOCK_ALL;
+	state->tiered =
+	    syncer.state != TABLE_NONE && has_chain(syncer.live, RULESET_NODE);
+	state->refused = syncer.refused;
+	state->restored = syncer.restored;
+	state->blocked = syncer.blocked;
+	if (ruleset_sync_table() != NULL)
+		state->blocked += denied_count(ruleset_sync_table(), "blocked");
+}
+
+void
+ruleset_sync_problem(struct reason *why)
+{
+	char text[CAUSE_TEXT_MAX];
+
+	*why = *ports_problem();
+	if (syncer.problem.cause != CAUSE_NONE)
+		reason_set_detail(why, CAUSE_POLICIES_REFUSED, "%.300s",
+		    reason_text(&syncer.problem, text));
+}

@@ -1,0 +1,83 @@
+/* The parent process's side of the supervisor protocol; see supervisor.h. */
+#include <sys/socket.h>
+
+#include <unistd.h>
+
+#include "weaved/parent/supervisor/supervisor.h"
+#include "weaved/parent/parent_internal.h"
+#include "weaved/parent/runtimes/kubernetes.h"
+#include "weaved/privsep/child.h"
+
+#define API_MS 60000 /* time for a new daemon to read the API server */
+
+static uint64_t started;
+
+static bool is_healthy(void);
+static bool has_most_neighbours(void);
+static void answer(evutil_socket_t, short, void *);
+
+bool
+kept_await_start(int supervisor, bool (*prepare)(void))
+{
+	char byte;
+
+	while (recv(supervisor, &byte, 1, 0) == 1) {
+		if (byte == SUPERVISOR_START)
+			return true;
+		if (!prepare())
+			break;
+		send(supervisor, &byte, 1, MSG_NOSIGNAL);
+	}
+	return false;
+}
+
+static bool
+is_healthy(void)
+{
+	for (int i = PROC_ENGINE; i < PROC_MAX; i++)
+		if (spawn_fault(parent.procs[i]) != CAUSE_NONE)
+			return false;
+	if (kubernetes_awaits(parent.conf) &&
+	    parent.conf->set.ipalloc_range.len != 0 &&
+	    proc_now() - started > API_MS)
+		return false;
+	return parent.started;
+}
+
+/*
+ * Returns true if most of the previous daemon's neighbours are back. One is not
+ * enough, because it may have the same faulty update. A neighbour counts only
+ * when packets pass between the two hosts.
+ */
+static bool
+has_most_neighbours(void)
+{
+	const size_t limit = parent.conf->set.connection_limit;
+
+	return parent.nformer == 0 || 2 * parent.nneighbours > parent.nformer ||
+	    (limit != 0 && 2 * parent.nneighbours > limit);
+}
+
+static void
+answer(evutil_socket_t supervisor, short what, void *arg)
+{
+	char byte;
+
+	if (recv(supervisor, &byte, 1, MSG_DONTWAIT) != 1) {
+		event_del(event_base_get_running_event(parent.base));
+		parent_stop();
+		return;
+	}
+	byte = has_most_neighbours() ? SUPERVISOR_WORKS : SUPERVISOR_CONNECTS;
+	if (is_healthy() &&
+	    (byte == SUPERVISOR_WORKS || parent.had_session ||
+		parent.nneighbours > 0))
+		send(supervisor, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+void
+kept_watch(int supervisor)
+{
+	started = proc_now();
+	watch_new(parent.base, supervisor, EV_READ, answer, NULL);
+}
