@@ -169,7 +169,7 @@ ROW(70, UDP_RECEIVED, overlay, UDP,
 ROW(71, SILENT, timeout, CONNECTION,
     "the peer no longer answers",
     "check that its host is up and that there is a route")
-ROW(72, CAPACITY, limit, NONE,
+ROW(72, ROOM, limit, NONE,
     "ended to make room for a host with fewer connections; other hosts now "
     "relay the traffic to this peer", "")
 ROW(73, FAMILY, other, CONNECTION,
@@ -538,7 +538,7 @@ FINDING(393, IPAM_LOST, WARNING, BY_ENGINE, IPAM,
     "connect it to its mesh or, if no other host is left, remove ipam.damaged "
     "from its state-directory, set \"ipalloc-init: consensus=1\", and restart "
     "weaved")
-FINDING(394, IPAM_RIVAL, WARNING, BY_ENGINE, IPAM,
+FINDING(394, IPAM_SPLIT_BRAIN, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because this host's part of the mesh has "
     "divided the addresses apart from that of %s",
     "run weavectl reset on this host, set \"ipalloc-init: observer\", then "
@@ -722,7 +722,7 @@ FINDING(477, PATH_NARROW, WARNING, BY_CLIENT, MTU,
     "or refused",
     "raise the MTU of the network between the hosts, or set mtu: %s on all "
     "hosts")
-FINDING(478, PASSWORD_FORMER, WARNING, BY_CLIENT, PASSWORD,
+FINDING(478, PASSWORD_PREVIOUS, WARNING, BY_CLIENT, PASSWORD,
     "the connection has a password that this host no longer accepts, so it "
     "ends within ten minutes",
     "give both hosts the same password, and run weavectl reload")
@@ -810,7 +810,7 @@ FINDING(514, PASSWORD_STOLEN, WARNING, BY_PARENT, NONE,
 FINDING(515, SEALED_ONLY, WARNING, BY_ENGINE, NONE,
     "sealed-only drops the packets for %s, because relays could read them: %s",
     "run weavectl doctor with that peer")
-FINDING(516, TIERS_DOUBTED, WARNING, BY_KUBE, NONE,
+FINDING(516, TIERS_UNSUPPORTED, WARNING, BY_KUBE, NONE,
     "weaved does not understand all of the ClusterNetworkPolicy %s, "
     "and such a rule accepts nothing, or denies everything if "
     "its action is Deny or Pass", "remove such rules")
@@ -830,7 +830,7 @@ FINDING(520, RELOAD_DUE, WARNING, BY_PARENT, NONE,
 FINDING(521, CONF_BROKEN, WARNING, BY_PARENT, NONE,
     "%s has an error now, so weaved would not start again",
     "correct what \"weaved -n\" names")
-FINDING(522, FORMER_RANGE, WARNING, BY_NETCFG, NONE,
+FINDING(522, OLD_RANGE, WARNING, BY_NETCFG, NONE,
     "pods still have addresses of the former ipalloc-range, so the bridge "
     "keeps %s", "replace these pods")
 FINDING(523, OWN_KEY_LOST, WARNING, BY_PARENT, NONE,
@@ -928,7 +928,7 @@ ROW(559, PATH_NAT_EITHER, other, NONE,
 
 
 /* State and policies. */
-FINDING(580, STATE_ASIDE, WARNING, BY_PARENT, NONE,
+FINDING(580, STATE_QUARANTINED, WARNING, BY_PARENT, NONE,
     "the machine's UUID has changed, so weaved took this host for a copy, and "
     "set its previous identity and addresses aside",
     "on a clone, run \"rm -r %s/original\"; if this machine replaces the "

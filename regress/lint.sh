@@ -76,6 +76,7 @@ if [ -n "$build" ]; then
 fi
 
 regress/lint_includes.sh || failed=1
+regress/lint_words.sh || failed=1
 check_comments
 regress/lint_docs.sh || failed=1
 regress/manual/findings_page.py | diff docs/findings.md - ||

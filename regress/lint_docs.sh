@@ -53,7 +53,7 @@ check_tests() {		# page
 	tr '`' '\n' <"$1" | grep -xE '[a-z/-]+/[a-z0-9_]+_test(:[a-z0-9_]+)?' |
 	    grep -v '^build/\|^regress/' | sort -u | while IFS=: read -r program case; do
 		cat "regress/$program".* 2>/dev/null |
-		    grep -qE "^([A-Z_]+\(${case:-.*}\b|${case:-.*}_body\()" ||
+		    grep -qE "^(([A-Z_]+\(|    )${case:-.*}\b|${case:-.*}_body\()" ||
 		    echo "$1: there is no test $program${case:+:$case}"
 	done
 }

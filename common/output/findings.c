@@ -359,7 +359,7 @@ check_connection(struct list *list)
 		    pods, MAX(row->mtu, least));
 	if (row->has_key && row->slot == CTL_SLOT_PREVIOUS &&
 	    !report_has_note(list->report, CAUSE_PASSWORD_PROVING))
-		add_finding(list, CAUSE_PASSWORD_FORMER, "%s", "");
+		add_finding(list, CAUSE_PASSWORD_PREVIOUS, "%s", "");
 	if (row->has_key && row->rekey_in != CTL_RETRY_NEVER &&
 	    row->key_age >= KEY_OLD)
 		add_finding(list, CAUSE_KEYS_OLD, "%s\t%s",
@@ -435,7 +435,7 @@ check_ipam(struct list *list)
 	uint64_t free = 0;
 
 	if (ipam == NULL || report_warning(report, CAUSE_IPAM_LOST) != NULL ||
-	    report_warning(report, CAUSE_IPAM_RIVAL) != NULL)
+	    report_warning(report, CAUSE_IPAM_SPLIT_BRAIN) != NULL)
 		return;
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		free += entry->free;

@@ -127,12 +127,12 @@ mesh_discovers(size_t last_sent)
 	net_check(net);
 }
 
-TEST(told_of_real)
+TEST(router_learns_of_router)
 {
 	mesh_discovers(0);
 }
 
-TEST(told_of_weaved)
+TEST(router_learns_of_weaved)
 {
 	mesh_discovers(2);
 }

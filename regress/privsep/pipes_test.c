@@ -176,7 +176,7 @@ taken(struct host *host, const char *name)
 	return takeover_begin(host_process(host, name));
 }
 
-TEST(parent_distrusts)
+TEST(parent_kills_invalid_sender)
 {
 	struct pair pair = all_start();
 	pid_t parent = pair.a->pid;
@@ -304,7 +304,7 @@ taken_linked(struct host *host, const char *name, struct takeover *it)
  * If a child sends an invalid message to another child, the receiver tells the
  * parent, which restarts the sender.
  */
-TEST(siblings_distrust)
+TEST(siblings_report_protocol_error)
 {
 	static const char *const siblings[] = {
 	    "engine", "control", "http", "kube", "netcfg", "dns", "docker"};
@@ -327,7 +327,7 @@ TEST(siblings_distrust)
  * If the two have no pipe between them, this cannot be true, so the parent
  * restarts the child that said it.
  */
-TEST(strangers_are_not_accused)
+TEST(other_children_are_not_accused)
 {
 	static const struct {
 		const char *accuser, *accused;
@@ -451,7 +451,7 @@ child_accuses(struct imsgbuf *parent, enum proc_id proc)
  * direction of each pipe, the test plays both the parent and the child that
  * sends the message.
  */
-TEST(links_distrust)
+TEST(links_report_protocol_error)
 {
 	const struct ctl_hello hello = {.version = CTL_VERSION};
 	struct pair pair = pair_new(NET_ENCRYPTED);

@@ -8,7 +8,7 @@
  *     the pods' subnet or has another prefix length. It stays on the bridge.
  *  2. IPAM assigns the host an address of the new range, which is added.
  *  3. netcfg calls old_range_check() whenever it updates its findings, at
- *     least every LIMITS_POLL_MS. It warns (CAUSE_FORMER_RANGE) while a pod
+ *     least every LIMITS_POLL_MS. It warns (CAUSE_OLD_RANGE) while a pod
  *     has an address in an old subnet, with that subnet's prefix length. It
  *     also warns if the pods cannot be listed, so an error removes nothing.
  *  4. The parent removes the old IPv4 addresses, by IMSG_HIDE, once netcfg's
@@ -128,7 +128,7 @@ check_ip6(
 	old_range = ip6map_around(&addr6.found, of->len);
 	bridge.ip6map = &old_range;
 	if (has_pods(bridge, (struct subnet){0, of->len}))
-		reason_set_detail(warning, CAUSE_FORMER_RANGE, "%s", text);
+		reason_set_detail(warning, CAUSE_OLD_RANGE, "%s", text);
 	else if (netlink_delete_address(
 		     bridge.netlink, bridge.bridge, &addr6.found) == 0)
 		log_info("removed address %s of this host, because it is no "
@@ -158,7 +158,6 @@ old_range_check(struct reason *warning)
 		if (!set_up ||
 		    has_pods(
 			bridge, (struct subnet){ipnet_ipv4(&net), net.len}))
-			reason_set_detail(
-			    warning, CAUSE_FORMER_RANGE, "%s", text);
+			reason_set_detail(warning, CAUSE_OLD_RANGE, "%s", text);
 	}
 }

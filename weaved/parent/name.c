@@ -76,7 +76,7 @@ parent_warn_quarantine(void)
 
 	if (state_has_quarantine(parent.state))
 		reason_set_detail(
-		    &why, CAUSE_STATE_ASIDE, "%s\t%s\t%s", dir, dir, dir);
+		    &why, CAUSE_STATE_QUARANTINED, "%s\t%s\t%s", dir, dir, dir);
 	finding_set(&slot, &why);
 }
 

@@ -557,7 +557,7 @@ TEST(nothing_is_lost)
  * An older manifest does not give weaved the right to read policies. Until
  * weaved gets this right, the pods communicate as if there were no policies.
  */
-TEST(without_rights)
+TEST(without_permissions)
 {
 	struct pod *web, *db;
 	struct host *host;

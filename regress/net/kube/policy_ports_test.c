@@ -278,7 +278,7 @@ TEST(vlan_zero)
 }
 
 /* A waiting address is blocked with its twin, even before it has a port. */
-TEST(waiting_twin)
+TEST(waiting_ipv6)
 {
 	start(false, true);
 	node_cease(it.one);

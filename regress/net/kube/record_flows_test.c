@@ -227,7 +227,7 @@ TEST(kernel_judges)
 	ATF_CHECK(stopped > 0);
 }
 
-TEST(recorded_flows_are_listed_and_judged)
+TEST(recorded_flows_are_listed_and_evaluated)
 {
 	json_t *by_job = policy(json_pack(
 	    "{s:{s:{s:s}}}", "podSelector", "matchLabels", "job-name", "k"));

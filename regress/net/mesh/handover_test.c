@@ -283,7 +283,7 @@ TEST(only_root_may_request_handover)
 }
 
 /* The old container restarts, and must not undo the update. */
-TEST(restarts_aside)
+TEST(restarts_in_standby)
 {
 	pid_t children[PROCESS_CHILDREN_MAX];
 	int fd;
@@ -360,9 +360,9 @@ kill_at_each_step(bool kill_old, bool kill_supervisor)
 		kill_at_each_step(kill_old, kill_supervisor); \
 	}
 
-KILL_CASE(kill_old_keeper, true, true)
+KILL_CASE(kill_old_supervisor, true, true)
 KILL_CASE(kill_old_parent, true, false)
-KILL_CASE(kill_new_keeper, false, true)
+KILL_CASE(kill_new_supervisor, false, true)
 KILL_CASE(kill_new_parent, false, false)
 
 TEST(after_release)

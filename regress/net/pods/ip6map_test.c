@@ -157,7 +157,7 @@ TEST(ipv6_only_pods_reach_each_other)
 }
 
 /* Commands and the runtime may name a twin in place of its address. */
-TEST(by_twin)
+TEST(by_ipv6)
 {
 	struct host *host = one_host(BOTH);
 	int ns = net_namespace(host->net), pod = net_namespace(host->net);

@@ -636,7 +636,7 @@ attachment_fails(bool on)
 static const struct fault faults[] = {
     {"ring_lost", CAUSE_IPAM_LOST, PAIR, RANGE " ipalloc-init=consensus=2",
 	.change = ring_is_lost, .subject = "ipam"},
-    {"rival_ring", CAUSE_IPAM_RIVAL, ALONE, RANGE " ipalloc-init=observer",
+    {"rival_ring", CAUSE_IPAM_SPLIT_BRAIN, ALONE, RANGE " ipalloc-init=observer",
 	.change = our_ring_loses, .subject = "ipam"},
     {"twice", CAUSE_ADDRESS_TWICE, PAIR, RANGE " ipalloc-init=consensus=2",
 	.change = twice_there, .subject = "ipam"},
@@ -754,9 +754,9 @@ static const struct fault faults[] = {
 	.change = unknown_src_has_other_password},
     {"no_path_be8d0bc", CAUSE_NO_PATH, LINE, .change = far_host_missing_udp},
     {"path_narrow", CAUSE_PATH_NARROW, PAIR, .change = network_is_narrow},
-    {"password_changes", CAUSE_PASSWORD_FORMER, PAIR,
+    {"password_changes", CAUSE_PASSWORD_PREVIOUS, PAIR,
 	.change = we_change_password},
-    {"password_undone", CAUSE_PASSWORD_FORMER, PAIR,
+    {"password_undone", CAUSE_PASSWORD_PREVIOUS, PAIR,
 	.change = we_undo_password},
     {"disk_full", CAUSE_IPAM_UNSAVED, ALONE, RANGE, .change = disk_is_full},
     {"range_full", CAUSE_RANGE_FULL, ALONE, "ipalloc-range=10.32.0.0/30",
@@ -803,14 +803,14 @@ static const struct fault faults[] = {
     {"password_stolen", CAUSE_PASSWORD_STOLEN, LINE, .change = eviction_fails},
     {"sealed_only_be8d0bc", CAUSE_SEALED_ONLY, LINE, .change = far_host_is_old,
 	.options = {"sealed-only=yes", ""}},
-    {"tiers_doubted", CAUSE_TIERS_DOUBTED, POLICIES,
+    {"tiers_doubted", CAUSE_TIERS_UNSUPPORTED, POLICIES,
 	.change = policy_has_domain},
     {"tiers_forbidden", CAUSE_TIERS_FORBIDDEN, POLICIES,
 	.api = KUBEAPI_NO_TIERS, .stopped = true, .note = true},
     {"restart_due", CAUSE_RESTART_DUE, ALONE, .shell = CONF("port: 7000")},
     {"reload_due", CAUSE_RELOAD_DUE, ALONE, .shell = CONF("discovery: no")},
     {"conf_broken", CAUSE_CONF_BROKEN, ALONE, .shell = CONF("mtu: large")},
-    {"former_range", CAUSE_FORMER_RANGE, NODE, .change = old_range},
+    {"former_range", CAUSE_OLD_RANGE, NODE, .change = old_range},
     {"own_key_lost", CAUSE_OWN_KEY_LOST, ALONE,
 	.shell = {"cp -p state/host-key key && truncate -s 20 state/host-key",
 	    "cp -p key state/host-key"}, .stopped = true},
@@ -876,7 +876,7 @@ static const struct fault faults[] = {
 /* The numbers that have no row, and why. */
 static const enum cause exempt[] = {
     /* etc/guides_test.sh runs the advice of these. */
-    CAUSE_STATE_ASIDE, CAUSE_IPAM_SHUT_OUT,
+    CAUSE_STATE_QUARANTINED, CAUSE_IPAM_SHUT_OUT,
     /* results_test.c has these notes about operations that succeed. */
     CAUSE_PASSWORD_PROVING, CAUSE_DEPARTED, CAUSE_DEPARTED_OWNER,
     /* net/kube/policy_names_test has these. */

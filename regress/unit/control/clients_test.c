@@ -548,7 +548,7 @@ TEST(status_parts)
  * Docker's requests for addresses wait side by side, and end in any order. Only
  * the engine can end them.
  */
-TEST(docker_aside)
+TEST(docker_requests_are_async)
 {
 	const struct ctl_ip ip = {DOCKER_OWNER_PREFIX "1", .wait = 1000};
 	const struct reason end = {0};

@@ -627,7 +627,7 @@ world_run(void)
 }
 
 /* The members 3 and 4 own addresses, but were never in this cluster's list. */
-TEST(former_cluster)
+TEST(previous_cluster)
 {
 	for (int inherited = 0; inherited < 2; inherited++) {
 		world_begin(1);

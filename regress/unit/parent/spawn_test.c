@@ -113,7 +113,7 @@ TEST(start_fails)
  * If one child reports another child's misbehaviour again and again, only the
  * first report is logged.
  */
-TEST(distrusted_once)
+TEST(protocol_error_counts_once)
 {
 	struct spawn *spawn = child();
 

@@ -405,7 +405,7 @@ void transfer_commit(struct ipam *ipam, uint64_t now);
 /* reconcile.c */
 void ports_start(struct ipam *ipam, uint64_t now);
 /* Starts a scan now, or when the running one has ended. */
-void ports_scan(struct ipam *ipam, uint64_t now);
+void ipam_scan_ports(struct ipam *ipam, uint64_t now);
 /* Call this whenever a client gets the owner's address. */
 void ports_expect(
     struct ipam *ipam, struct owner *owner, enum owner_port port, uint64_t now);

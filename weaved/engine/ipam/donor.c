@@ -149,7 +149,7 @@ donor_receive(
 	}
 	ipam->deferred[ipam->ndeferred++] =
 	    (struct deferred){peer, range, ipam->ports.asked + 1, now};
-	ports_scan(ipam, now);
+	ipam_scan_ports(ipam, now);
 }
 
 bool

@@ -121,7 +121,7 @@ scan(struct ipam *ipam, uint64_t now)
 }
 
 void
-ports_scan(struct ipam *ipam, uint64_t now)
+ipam_scan_ports(struct ipam *ipam, uint64_t now)
 {
 	if (ipam->ports.asked == ipam->ports.answered)
 		scan(ipam, now);
@@ -133,7 +133,7 @@ void
 ipam_foreign_ports(struct ipam *ipam, uint64_t now)
 {
 	ipam->ports.foreign = true;
-	ports_scan(ipam, now);
+	ipam_scan_ports(ipam, now);
 }
 
 uint64_t
@@ -150,7 +150,7 @@ ports_await(struct ipam *ipam, struct request *request, uint64_t now)
 	if (request->scan == 0) {
 		request->scan = ipam->ports.asked + 1;
 		request->scan_until = now + SCAN_WAIT_MS;
-		ports_scan(ipam, now);
+		ipam_scan_ports(ipam, now);
 	}
 	if (ipam->ports.answered >= request->scan || now >= request->scan_until)
 		return false;
@@ -365,7 +365,7 @@ ipam_set_ports(struct ipam *ipam, uint32_t number,
 	duplicates_scanned(ipam);
 	conflict_reclaim_new(ipam, now);
 	if (ipam->ports.again)
-		ports_scan(ipam, now);
+		ipam_scan_ports(ipam, now);
 	requests_try(ipam, now);
 	ipam_commit(ipam, now);
 }

@@ -81,7 +81,7 @@ split_brain_lost(const struct ipam *ipam, struct reason *why, uint64_t now)
 	if (i < SCORES ? ours[i] > theirs[i]
 		       : !seeds_before(&ipam->split_brain.ring, &ipam->ring))
 		return false;
-	reason_set_detail(why, CAUSE_IPAM_RIVAL, "%.96s",
+	reason_set_detail(why, CAUSE_IPAM_SPLIT_BRAIN, "%.96s",
 	    ipam_peer_text(ipam, ipam->split_brain.peer, peer, sizeof(peer)));
 	return true;
 }

@@ -635,7 +635,8 @@ enforcer_describe_tiers(const struct enforcer *enforcer,
 		return false;
 	}
 	if (name != NULL)
-		reason_set_detail(unsupported, CAUSE_TIERS_DOUBTED, "%s", name);
+		reason_set_detail(
+		    unsupported, CAUSE_TIERS_UNSUPPORTED, "%s", name);
 	*tiers = (struct ctl_tiers){
 	    (uint32_t)cluster->ntiered[0], (uint32_t)cluster->ntiered[1]};
 	return true;

@@ -389,7 +389,7 @@ TEST(absent_daemon_is_explained)
 	unlink(SOCKET);
 }
 
-TEST_WITH(no_rights, "require.user", "root")
+TEST_WITH(no_permission, "require.user", "root")
 {
 	char error[CTLCLIENT_ERROR_MAX];
 	int fd = listen_socket();

@@ -180,7 +180,7 @@ TEST(connection_faults_are_reported)
 	UP(.has_key = 1, .key_age = 180, .rekey_in = CTL_RETRY_NEVER);
 	WELL();
 	UP(.has_key = 1, .slot = CTL_SLOT_PREVIOUS);
-	WARNS(PASSWORD_FORMER);
+	WARNS(PASSWORD_PREVIOUS);
 }
 
 TEST(working_relay_is_only_a_note)

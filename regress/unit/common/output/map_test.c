@@ -155,7 +155,7 @@ TEST(one_sided)
 }
 
 /* Peers with the same nickname, or none, are told apart by their names. */
-TEST(equal_nicknames_are_told_apart)
+TEST(equal_nicknames_are_distinguished)
 {
 	const struct ctl_peer addr6 = {
 	    .name = SAMPLE_NAME(8), .nickname = "host2"};

@@ -88,7 +88,7 @@ TEST(lone_host_waits_only_if_it_had_peers)
 }
 
 /* The file of the addresses is damaged, or that of the host's name. */
-TEST(former_member)
+TEST(previous_member)
 {
 	struct ipam_node *node = &net.nodes[0];
 

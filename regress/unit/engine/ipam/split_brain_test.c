@@ -55,7 +55,8 @@ TEST(smaller_stops)
 {
 	peer_up(5, 2);
 	for (size_t i = 0; i < 5; i++) {
-		ATF_CHECK_EQ(i < 2, ipams_warnings(&net, i, CAUSE_IPAM_RIVAL));
+		ATF_CHECK_EQ(
+		    i < 2, ipams_warnings(&net, i, CAUSE_IPAM_SPLIT_BRAIN));
 		ATF_CHECK_EQ(i < 2, ipams_allocate(&net, i, "x") == 0);
 	}
 	/* The way out that the warning names. The last host then joins. */
@@ -74,6 +75,7 @@ TEST(losing_half_warns_of_split_brain)
 {
 	peer_up(4, 2);
 	for (size_t i = 0; i < 4; i++)
-		ATF_CHECK_EQ(i >= 2, ipams_warnings(&net, i, CAUSE_IPAM_RIVAL));
+		ATF_CHECK_EQ(
+		    i >= 2, ipams_warnings(&net, i, CAUSE_IPAM_SPLIT_BRAIN));
 	ipams_free(&net);
 }

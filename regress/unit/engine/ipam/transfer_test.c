@@ -70,7 +70,7 @@ drop_to_second(const struct ipams_message *message)
 }
 
 /* The second host seems to be there, but nothing arrives. */
-TEST(silent_heir)
+TEST(silent_successor)
 {
 	ipams_start_seeded(&net, 3);
 	net.drop = drop_to_second;

@@ -325,7 +325,7 @@ TEST(half_open_flood)
  * A node keeps a half-open connection from an address where a peer has
  * authenticated before, even if many other half-open connections arrive.
  */
-TEST(half_open_friend)
+TEST(half_open_known_source)
 {
 	int fds[400], known_src, unknown_src;
 	uint8_t header[7];

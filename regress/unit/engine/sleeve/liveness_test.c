@@ -275,7 +275,7 @@ TEST(speaks_again)
 }
 
 /* The peer's count stands still, but not every test brings news of it. */
-TEST(no_news)
+TEST(no_feedback)
 {
 	path_start();
 	path.busy = true;

@@ -321,7 +321,7 @@ TEST(topology_recovers_when_liar_stops)
 	run();
 }
 
-TEST(silent_with_news)
+TEST(delta_topology_recovers_when_liar_stops)
 {
 	with_delta = true;
 	run();

@@ -290,7 +290,7 @@ sent_by(struct topology *topo, uint64_t from, uint64_t version)
  * If the first record that we receive about a peer is false, only that peer
  * itself can correct the record.
  */
-TEST(first_heard_lie)
+TEST(first_received_lie)
 {
 	const uint64_t owner = UINT64_C(0x0a0000000002), other = owner + 1;
 	const uint64_t lie = UINT64_C(1) << 62;

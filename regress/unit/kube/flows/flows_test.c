@@ -194,7 +194,7 @@ TEST(workload_is_its_controller)
 /*
  * A flow is judged for the pods that run now, not for those that have talked.
  */
-TEST(flow_is_judged_for_current_pods)
+TEST(flow_is_evaluated_for_current_pods)
 {
 	static const char second[] =
 	    FROM("{'podSelector': {'matchLabels': {'v': '2'}}}");

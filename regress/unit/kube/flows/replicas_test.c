@@ -188,7 +188,7 @@ TEST(all_young_ones)
 	end();
 }
 
-TEST(silent_keepers)
+TEST(silent_replica_nodes)
 {
 	begin();
 	for (int i = 0; i < NODES - 2; i++)

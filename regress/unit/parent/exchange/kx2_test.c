@@ -279,7 +279,7 @@ TEST(starts_are_limited)
 }
 
 /* A flood of incoming connections does not prevent us from dialling. */
-TEST(strangers_leave_room)
+TEST(unknown_sources_leave_capacity)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];
@@ -307,7 +307,7 @@ TEST(strangers_leave_room)
  * However many strangers come, an address that had a success in the last day
  * does not become a stranger.
  */
-TEST(strangers_displace_no_friend)
+TEST(unknown_sources_displace_no_known_one)
 {
 	static struct penalty penalty;
 	uint64_t now = 1000000;

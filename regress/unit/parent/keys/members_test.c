@@ -52,7 +52,7 @@ TEST(peers_missing_hosts_are_awaited)
 }
 
 /* A host tells of lost neighbours, but not of shortcuts that have ended. */
-TEST(missing_told)
+TEST(missing_hosts_are_advertised)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 9};
 	struct session *leader, *distant;

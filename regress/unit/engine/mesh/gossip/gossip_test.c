@@ -138,7 +138,7 @@ raw_is_encoded(int fd, uint8_t number)
  * A new neighbour is always told that its connection is established, although
  * gossip normally goes to a random choice of neighbours.
  */
-TEST(new_peer_is_told)
+TEST(new_peer_gets_topology)
 {
 	int fds[40];
 	size_t n;
