@@ -153,8 +153,8 @@ ask_all(struct ipam *ipam, uint64_t now)
 }
 
 /*
- * A ring that does not show the transfer was sent before the peer received
- * ours, so ask again.
+ * If the peer's ring lacks our transfer, the peer sent it before our updated
+ * ring arrived there. Request the peer's ring again.
  */
 void
 transfer_received(struct ipam *ipam, uint64_t peer, const struct ring *theirs)

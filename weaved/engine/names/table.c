@@ -231,8 +231,8 @@ change_own(struct names *names, struct node *node, int64_t tombstone)
 }
 
 /*
- * Versions are not saved. They begin with the time, so that a name outranks
- * what peers remember of it from before a restart.
+ * The version of an entry is not saved. It starts at the current time, so that
+ * a new entry outranks the copy that peers hold from before our restart.
  */
 bool
 names_add(struct names *names, const struct ctl_name *name, int64_t wall)
