@@ -17,7 +17,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -27,7 +27,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   # The nodes are the peers. The pods are for network policies, and tell whether
   # a pod of this node has got another network.
@@ -57,7 +57,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -78,7 +78,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 rules:
   - apiGroups: ['']
     resources: [configmaps]
@@ -97,7 +97,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -117,7 +117,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   clusterIP: None
   # A node that is not ready is the one to look at.
@@ -139,7 +139,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
   annotations:
     # for "kubectl weave rotate-key", if WEAVE_PASSWORD has been overwritten
     weaved/password-secret: "weave-passwd/weave-passwd"
@@ -182,7 +182,7 @@ spec:
         - operator: Exists
       containers:
         - name: weave
-          image: "weaved:0.5.0"
+          image: "weaved:0.6.0"
           imagePullPolicy: IfNotPresent
           command:
             - /usr/sbin/weaved
@@ -337,7 +337,7 @@ spec:
         # configuration in /etc/cni/net.d. It is no init container, because in
         # an update the pods would wait for that, too.
         - name: weave-cni
-          image: "weaved:0.5.0"
+          image: "weaved:0.6.0"
           imagePullPolicy: IfNotPresent
           command: [/usr/lib/weaved/install-cni, stay]
           env:
@@ -416,7 +416,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   matchConstraints:
     resourceRules:
@@ -463,7 +463,7 @@ metadata:
     name: weave-net
     app.kubernetes.io/name: weaved
     app.kubernetes.io/instance: "weaved"
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0"
 spec:
   policyName: weaved
   validationActions: [Deny]
