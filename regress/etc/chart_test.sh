@@ -402,6 +402,10 @@ released_73c48ae5_body() {
 	check_released 73c48ae5
 }
 
+released_c38b17fb_body() {
+	check_released c38b17fb
+}
+
 monitoring_body() {
 	find_helm
 	render --set metrics.serviceMonitor=true,metrics.alerts=true \

@@ -377,6 +377,47 @@ upgrade(const char *release)
 RELEASES(RELEASE_CASE, upgrade)
 
 /*
+ * A release that finds its state on another machine moves it to "original".
+ * Today's daemon must leave these files whole, and go on with the new identity.
+ */
+static void
+quarantined_state_is_kept(const char *release)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *host = net_host(net);
+	char address[64], again[64];
+	uint64_t name;
+
+	host_option(host, "name", "%s", "");
+	host_option(host, "ipalloc-range", "10.32.0.0/16");
+	host_option(host, "ipalloc-init", "consensus=1");
+	net_set_build(release_build(release));
+	for (size_t i = 0; i < 2; i++) {
+		host->machine = i == 0 ? "4c4c4544-0043-3010-8052-b4c04f564231"
+				       : "4c4c4544-0043-3010-8052-b4c04f564232";
+		net_try(host->ns, "ip link delete weave 2>/dev/null");
+		host_start(host);
+		NET_WAIT(host_ctl(host, address, sizeof(address),
+			     "ip allocate x") == 0);
+		name = name_of(host);
+		host_stop(host);
+	}
+	net_run(host->ns,
+	    "cd %s && test -s state/original/ipam && "
+	    "cp -r state/original saved",
+	    host->directory);
+	net_set_build(NULL);
+	host_start(host);
+	ATF_CHECK_EQ(name, name_of(host));
+	NET_WAIT(host_ctl(host, again, sizeof(again), "ip allocate x") == 0);
+	ATF_CHECK_STREQ(address, again);
+	NET_WAIT(host_doctor_says(host, cause_words(CAUSE_STATE_QUARANTINED)));
+	net_run(
+	    host->ns, "cd %s && diff -r state/original saved", host->directory);
+}
+RELEASES_SINCE_0_5(RELEASE_CASE, quarantined_state_is_kept)
+
+/*
  * If UDP stops passing between a host with the current programs and one with
  * the old release, a third host with the old release relays their packets. The
  * current "weavectl doctor" works with a daemon of the old release.

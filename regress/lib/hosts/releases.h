@@ -14,7 +14,9 @@
 	each(name, 6bd124bc) RELEASES_SINCE_0_3(each, name)
 #define RELEASES_SINCE_0_3(each, name) \
 	each(name, cbfe96fc) RELEASES_SINCE_0_4(each, name)
-#define RELEASES_SINCE_0_4(each, name) each(name, 73c48ae5)
+#define RELEASES_SINCE_0_4(each, name) \
+	each(name, 73c48ae5) RELEASES_SINCE_0_5(each, name)
+#define RELEASES_SINCE_0_5(each, name) each(name, c38b17fb)
 #define RELEASE_CASE(name, commit) \
 	TEST(name##_##commit)      \
 	{                          \
