@@ -225,6 +225,16 @@ $(OUT)/quick/weaved: $(OUT)/obj/weaved/main.o $(OUT)/obj/regress/quick/clock.o \
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 	$Qln -sf ../weavectl ../weave-net $(@D)
 
+# A weaved that logs its dispatch tables.
+$(addprefix $(OUT)/regress/privsep/,contents_test pipes_test): | $(OUT)/tables/weaved
+$(OUT)/tables/weaved: $(OUT)/obj/weaved/main.o \
+	    $(OUT)/obj/regress/privsep/tables.o $(LIB)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	$Q$(CC) $(ALL_LDFLAGS) -Wl,--wrap=pipe_new,--wrap=learner_handle \
+	    -o $@ $^ $(LIBS)
+	$Qln -sf ../weavectl $(@D)
+
 # What the cases of regress/slow need beyond "tests".
 tests-slow: $(addprefix $(OUT)/,$(RELEASES) $(if $(SANITIZE),,tsan/weaved))
 

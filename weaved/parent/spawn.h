@@ -22,6 +22,15 @@
 	    DISPATCH_EMPTY(IMSG_PING, spawn_handle_ping),                    \
 	    DISPATCH(IMSG_READY, struct imsg_ready, spawn_handle_ready)
 
+/* A pipe between two children. */
+struct link {
+	enum proc_id a, b;
+	uint32_t type; /* message type that passes the pipe; 0 ends the list */
+	bool late; /* made only when the engine can answer requests */
+};
+
+extern const struct link parent_links[];
+
 struct spawn;
 
 struct spawn_ops {

@@ -189,7 +189,7 @@ struct cluster {
 	bool tiers_changed;
 	const struct nodes *nodes; /* NULL until they have been read */
 	struct intern *node_peers; /* made of "nodes" when needed, or NULL */
-	size_t nplaces;
+	size_t nbindings;
 	size_t npods;
 	bool only_ours; /* the pods of other nodes are missing; see scope.h */
 	bool wants_all; /* read those pods even without a policy */

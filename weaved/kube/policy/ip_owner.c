@@ -113,7 +113,7 @@ void
 binding_forget(struct cluster *cluster, struct binding *binding)
 {
 	TAILQ_REMOVE(&cluster->bindings, binding, entry);
-	cluster->nplaces--;
+	cluster->nbindings--;
 	free(binding);
 }
 
@@ -134,7 +134,7 @@ cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
 		return true;
 	if (binding != NULL)
 		binding_forget(cluster, binding);
-	if (cluster->nplaces == BINDINGS_MAX)
+	if (cluster->nbindings == BINDINGS_MAX)
 		binding_forget(cluster, TAILQ_FIRST(&cluster->bindings));
 	if ((binding = malloc(sizeof(*binding) + size)) == NULL)
 		return false;
@@ -143,7 +143,7 @@ cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
 	binding->unlisted = false;
 	snprintf(binding->pod, size, "%s/%s", namespace, name);
 	TAILQ_INSERT_TAIL(&cluster->bindings, binding, entry);
-	cluster->nplaces++;
+	cluster->nbindings++;
 	if (pod == NULL)
 		return true;
 	pod_renew(pod);
@@ -199,7 +199,7 @@ addr_to_claim(struct cluster *cluster, struct pod *pod)
 {
 	struct binding *binding = NULL;
 
-	if (pod_is_ours(cluster, pod) && cluster->nplaces > 0)
+	if (pod_is_ours(cluster, pod) && cluster->nbindings > 0)
 		binding = binding_find(
 		    cluster, intern_string(pod->namespace->name), pod->name);
 	if (binding != NULL)
