@@ -298,7 +298,10 @@ handle_explain(void *arg, struct imsg *imsg)
 		? CAUSE_NO_KUBE
 		: CAUSE_POLICIES_READING};
 
-	if (policies.enforcer != NULL && enforcer_synced(policies.enforcer))
+	if (!ctl_valid(CTL_EXPLAIN, imsg->data, imsg->len))
+		child_protocol_error(PROC_CONTROL);
+	else if (policies.enforcer != NULL &&
+	    enforcer_synced(policies.enforcer))
 		explain(enforcer_cluster(policies.enforcer), imsg->data,
 		    service_row, &imsg->hdr.id, &why);
 	service_end(imsg->hdr.id, &why);
@@ -307,6 +310,10 @@ handle_explain(void *arg, struct imsg *imsg)
 static void
 handle_pod(void *arg, struct imsg *imsg)
 {
+	if (!ctl_valid(CTL_POD, imsg->data, imsg->len)) {
+		child_protocol_error(PROC_CONTROL);
+		return;
+	}
 	if (policies.enforcer == NULL) {
 		service_end(imsg->hdr.id, REASON(NO_KUBE));
 		return;
