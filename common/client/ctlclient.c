@@ -359,8 +359,8 @@ ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
 }
 
 /*
- * Retries while the daemon is starting or busy. It has not acted on the request
- * then, so any request is safe to repeat.
+ * Retries while the daemon is starting, busy, or stretching a new password. It
+ * has not acted on the request then, so any request is safe to repeat.
  */
 int
 ctlclient_query(struct ctlclient *client, uint32_t type, const void *data,
@@ -372,7 +372,8 @@ ctlclient_query(struct ctlclient *client, uint32_t type, const void *data,
 	while (ctlclient_ask_once(client, type, data, len, row, arg, error) ==
 	    -1) {
 		if ((client->refusal != CAUSE_ENGINE_BUSY &&
-			client->refusal != CAUSE_STARTING) ||
+			client->refusal != CAUSE_STARTING &&
+			client->refusal != CAUSE_PASSWORD_CHANGING) ||
 		    client->has_rows ||
 		    clock_ms(CLOCK_MONOTONIC) >= MIN(end, client->repeat_until))
 			return -1;

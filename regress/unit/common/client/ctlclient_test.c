@@ -352,11 +352,12 @@ check_ask(serve function, int timeout, const char *text)
 	daemon_stop(pid);
 }
 
+static enum cause first_refusal;
+
 static void
-serve_starting(int fd)
+serve_refuse_once(int fd)
 {
-	const struct ctl_cause busy = {
-	    .of = CTL_END, .cause = CAUSE_ENGINE_BUSY};
+	const struct ctl_cause busy = {.of = CTL_END, .cause = first_refusal};
 	const struct ctl_end first = {1, "first"}, second = {1, "second"};
 	uint32_t id = on_connect(fd);
 
@@ -367,7 +368,21 @@ serve_starting(int fd)
 
 TEST(waits_for_starting_daemon)
 {
-	check_ask(serve_starting, TIMEOUT_MS, "second");
+	first_refusal = CAUSE_ENGINE_BUSY;
+	check_ask(serve_refuse_once, TIMEOUT_MS, "second");
+}
+
+/* A script runs the steps of a rotation without pauses between them. */
+TEST(waits_while_password_is_changing)
+{
+	first_refusal = CAUSE_PASSWORD_CHANGING;
+	check_ask(serve_refuse_once, TIMEOUT_MS, "second");
+}
+
+TEST(other_refusals_are_not_retried)
+{
+	first_refusal = CAUSE_DENIED;
+	check_ask(serve_refuse_once, TIMEOUT_MS, "first");
 }
 
 TEST(absent_daemon_is_explained)
