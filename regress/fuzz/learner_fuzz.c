@@ -1,4 +1,7 @@
-/* The input is a DNS answer, and IP packets that each follow their length. */
+/*
+ * The input is a DNS answer, and IP packets that each follow a byte with their
+ * length. The length 255 stands for the whole rest of the input.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,14 +22,15 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	if (answer_read(data, len, take) > len)
 		abort();
-	for (size_t at = 0; at < len && data[at] > 0 && at + data[at] < len;
-	    at += 1u + data[at]) {
-		uint8_t *packet = malloc(data[at]);
+	for (size_t at = 0, n; at + 1 < len; at += 1 + n) {
+		uint8_t *packet;
 
-		if (packet == NULL)
+		n = data[at] == UINT8_MAX ? len - at - 1 : data[at];
+		if (n == 0 || at + n >= len)
+			break;
+		if ((packet = malloc(n)) == NULL)
 			abort();
-		replies_read(
-		    memcpy(packet, data + at + 1, data[at]), data[at], take);
+		replies_read(memcpy(packet, data + at + 1, n), n, take);
 		free(packet);
 	}
 	return 0;

@@ -1,3 +1,4 @@
+#include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -64,6 +65,13 @@ TEST(cname_chain_is_followed)
 	ATF_CHECK(!matches("a.org"));
 }
 
+static uint32_t seq_offset;
+/* One byte of each packet that segment() sends; byte 1 is of no importance. */
+static struct {
+	size_t at;
+	uint8_t value;
+} damage = {1};
+
 /* Sends these bytes of the message and its length. The numbers wrap around. */
 static void
 segment(uint8_t client, uint8_t port, uint8_t flags, size_t from, size_t to)
@@ -73,11 +81,13 @@ segment(uint8_t client, uint8_t port, uint8_t flags, size_t from, size_t to)
 	    flags};
 	uint8_t stream[8192] = {
 	    (uint8_t)(message.len >> 8), (uint8_t)message.len};
-	const uint32_t seq = htonl((uint32_t)from - 99 - (flags == TH_SYN));
+	const uint32_t seq =
+	    htonl((uint32_t)from - 99 - (flags == TH_SYN) + seq_offset);
 
 	memcpy(stream + 2, message.data, message.len);
 	memcpy(packet + 24, &seq, 4);
 	memcpy(packet + 40, stream + from, to - from);
+	packet[damage.at] = damage.value;
 	replies_read(packet, 40 + to - from, take);
 }
 
@@ -97,4 +107,72 @@ TEST(tcp_segments_are_reassembled)
 	segment(1, 1, 0, 800, 2100);
 	segment(1, 1, 0, 0, message.len + 2);
 	ATF_CHECK_EQ(250, addresses);
+}
+
+static void
+begin_stream(uint8_t client, uint8_t port)
+{
+	message_begin(&message, "a.org");
+	message_add(&message, "a.org", 5, "192.0.2.1");
+	segment(client, port, TH_SYN, 0, 0);
+}
+
+static bool
+is_read(uint8_t client, uint8_t port)
+{
+	addresses = 0;
+	segment(client, port, 0, 0, message.len + 2);
+	return addresses == 1;
+}
+
+static size_t
+allocated(void)
+{
+	return mallinfo2().uordblks + mallinfo2().hblkhd;
+}
+
+TEST(segment_beyond_the_window_allocates_nothing)
+{
+	size_t before;
+
+	begin_stream(1, 1);
+	before = allocated();
+	seq_offset = 1 << 24;
+	ATF_CHECK(!is_read(1, 1));
+	ATF_CHECK(allocated() < before + (1 << 20));
+	seq_offset = 0;
+	ATF_CHECK(is_read(1, 1));
+}
+
+TEST(stream_ends_at_reset_and_after_last_byte)
+{
+	begin_stream(1, 1);
+	segment(1, 1, TH_RST, 0, 0);
+	ATF_CHECK(!is_read(1, 1));
+	begin_stream(1, 1);
+	segment(1, 1, TH_FIN, 0, 0);
+	ATF_CHECK(!is_read(1, 1));
+}
+
+TEST(segment_does_not_join_another_stream)
+{
+	for (uint8_t client = 0; client < 200; client++)
+		begin_stream(client, 1);
+	ATF_CHECK(!is_read(200, 1));
+	ATF_CHECK(is_read(199, 1));
+}
+
+TEST(fragments_and_bad_tcp_headers_are_ignored)
+{
+	begin_stream(1, 1);
+	damage.at = 6;
+	damage.value = 0x20; /* more fragments */
+	ATF_CHECK(!is_read(1, 1));
+	damage.at = 32;
+	damage.value = 0x40; /* a header of 16 bytes */
+	segment(1, 1, TH_RST, 0, 0);
+	damage.value = 0xf0; /* a header longer than the packet */
+	segment(1, 1, TH_RST, 0, 0);
+	damage.value = 0x50;
+	ATF_CHECK(is_read(1, 1));
 }

@@ -127,3 +127,60 @@ TEST(evicted_peer_is_not_awaited)
 	    topology_conn_find(topology_self(first->topology), name) == NULL);
 	sim_free(&sim);
 }
+
+TEST(neighbours_beyond_the_limit_are_not_awaited)
+{
+	const size_t n = RESTARTS_MAX + 2;
+	size_t awaited = 0;
+
+	log_set_level(LOGLEVEL_ERROR);
+	sim_init(&sim, n, 1);
+	for (size_t i = 0; i < n; i++) {
+		sim.hosts[i].conf.discovery = false;
+		if (i > 0)
+			sim_target(&sim, i, 0);
+		sim_start(&sim, i);
+	}
+	sim_run(&sim, 30000);
+	first = sim.hosts[0].mesh;
+	ATF_REQUIRE_EQ(n - 1, sim.hosts[0].up);
+	for (size_t i = 1; i < n; i++)
+		mesh_announce_stop(sim.hosts[i].mesh, sim.now);
+	sim_run(&sim, 2);
+	for (size_t i = 1; i < n; i++)
+		sim_stop(&sim, i);
+	sim_run(&sim, 500);
+	ATF_REQUIRE_EQ(RESTARTS_MAX, first->restarts.count);
+	for (size_t i = 1; i < n; i++)
+		awaited += mesh_awaits(first, sim.hosts[i].conf.name);
+	ATF_CHECK_EQ(RESTARTS_MAX, awaited);
+	sim_free(&sim);
+}
+
+/* Its old address says nothing about the paths to it. */
+TEST(peer_that_returns_at_another_address_is_announced)
+{
+	stop_last(true, true);
+	first->restarts.awaited[0].at.port++;
+	start_last(LAST);
+	sim_run(&sim, 10000);
+	check_back();
+	ATF_CHECK(topology_self(first->topology)->version > version);
+	sim_free(&sim);
+}
+
+TEST(truncated_restart_ack_is_ignored)
+{
+	const uint8_t ack[] = {DELTA_RESTART_ACK, 0xff};
+	struct connection *conn;
+
+	stop_last(true, true);
+	conn = mesh_connection_to(first, sim.hosts[1].conf.name);
+	restart_recv(first, conn, ack, 1, sim.now);
+	ATF_CHECK(!neighbour_of(conn)->kept_us);
+	restart_recv(first, conn, ack, 2, sim.now);
+	ATF_CHECK(neighbour_of(conn)->kept_us);
+	/* Only a daemon that has just restarted holds back its record. */
+	ATF_CHECK(!first->restarts.quiet);
+	sim_free(&sim);
+}

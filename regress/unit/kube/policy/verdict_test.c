@@ -391,7 +391,7 @@ TEST(local_binding_precedes_api_server)
 		snprintf(name, sizeof(name), "p%u", i);
 		ATF_REQUIRE(cluster_bind(it.cluster, "x", name, i, false));
 	}
-	ATF_CHECK_EQ(BINDINGS_MAX, it.cluster->nplaces);
+	ATF_CHECK_EQ(BINDINGS_MAX, it.cluster->nbindings);
 	end();
 }
 
