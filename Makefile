@@ -61,7 +61,7 @@ WITH_TOOLS = PATH="$(abspath $(BUILD))/tools/bin:$$PATH"
 GOALS	:= $(or $(MAKECMDGOALS),all)
 INDIRECT = deps deps-% print-deps clean uninstall deb image push release \
 	  publish check check-% demo soak fuzz lint bench coverage \
-	  bench-% prove prove-now
+	  bench-% mutants prove prove-now
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
 # What is missing, as NAME:DEBIAN-PACKAGE.
 MISSING	:= $(shell for p in $(firstword $(PKG_CONFIG)):pkg-config \

@@ -2,7 +2,7 @@
 #
 # Targets: check check-slow check-bare check-arm64 check-guest check-oldest
 #          check-cluster check-engines check-release check-strict demo soak fuzz
-#          prove lint bench coverage deps-check deps-dev
+#          prove lint bench coverage mutants deps-check deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
 
@@ -288,6 +288,15 @@ coverage:
 	    COVERAGE=yes OPT=-O1 CFLAGS= tests
 	@regress/alone.sh regress/coverage/report.sh $(BUILD)/coverage $(ONLY)
 
+# Shows which conditions can break without a test failing; see mutants.py.
+mutants: export SINCE ?= $(lastword $(RELEASES))
+mutants:
+	@etc/deps.sh $(DEPS_CHECK) $(if $(SLOW),$(DEPS_SLOW))
+	@regress/as_root.sh >&2
+	@+$(BUILDING) $(addprefix $(OUT)/,$(if $(SLOW),$(RELEASES),$(lastword $(RELEASES))))
+	@regress/alone.sh regress/as_root.sh regress/mutants/mutants.py $(OUT)
+mutable: all $(TESTS) corpora
+
 # A long check NAME runs as NAME-now, unless it has passed with the same inputs.
 # Two of them test a clone, so what is committed counts, too.
 CLUSTER_GROUPS = use updates stuck nodes passwords releases distributions
@@ -459,4 +468,4 @@ check-strict-now:
 .PHONY: $(ONCE) bench bench-counted bench-recovery check \
 	  check-bare check-cluster check-cluster-steps \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
-	  manual programs soak tests tests-slow tidy
+	  manual mutable mutants programs soak tests tests-slow tidy

@@ -54,7 +54,8 @@ has_most_neighbours(void)
 {
 	const size_t limit = parent.conf->set.connection_limit;
 
-	return parent.nformer == 0 || 2 * parent.nneighbours > parent.nformer ||
+	return parent.nprevious == 0 ||
+	    2 * parent.nneighbours > parent.nprevious ||
 	    (limit != 0 && 2 * parent.nneighbours > limit);
 }
 

@@ -1,0 +1,2 @@
+/* Included first by each source that "make mutants" compiles. */
+_Bool mutant(unsigned number, _Bool value);
