@@ -23,6 +23,8 @@ struct call {
 	char *const *arguments; /* the list ends with NULL */
 	const char *path; /* path of the control socket */
 	int seconds; /* how long to wait for an address, s */
+	bool released; /* the user typed a form that 0.5.0 had */
+	const char *hint; /* from the alias that the user typed, or NULL */
 	bool json;
 	bool terminal; /* the text goes to a terminal */
 	bool verbose;

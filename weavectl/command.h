@@ -1,4 +1,4 @@
-/* The commands of weavectl, in one table, which help and completion use too. */
+/* The commands of weavectl, in tables that help and completion use too. */
 #ifndef WEAVECTL_COMMAND_H
 #define WEAVECTL_COMMAND_H
 
@@ -17,7 +17,7 @@ typedef int command_local(struct ctlclient *link, char *const *arguments,
     bool json, FILE *out, char error[CTLCLIENT_ERROR_MAX]);
 
 struct command {
-	const char *words; /* the words, such as "status connections" */
+	const char *words; /* the words, such as "peer connections" */
 	/* its arguments, such as "PEER..." or "ID [SUBNET]", or NULL if none */
 	const char *argument;
 	const char *phrase; /* what the command does */
@@ -34,16 +34,35 @@ struct command {
 	/* true if the command removes something, so it must be typed in full */
 	bool removes;
 	command_local *local; /* the function that call_local() runs, or NULL */
-	/* title of the group that this command begins in the help, or NULL */
-	const char *heading;
+	/* in the first command of a noun: the noun's line in the short help */
+	const char *noun;
 };
 
-/* Returns the i-th command, or NULL after the last one. */
+/* Another name for a command. */
+struct alias {
+	const char *words;
+	const char *command; /* its words, or NULL if there is only a hint */
+	unsigned flags;
+#define RELEASED 0x1 /* scripts for 0.5.0 may use it */
+#define IN_FULL 0x2 /* it cannot be shortened */
+#define FAMILIAR 0x4 /* the short help has it, for users of Weave Net */
+	const char *hint; /* what else the user may have meant, or NULL */
+};
+
+/* The help explains an option for each command whose "argument" has it. */
+struct command_option {
+	const char *usage; /* such as "--name NAME" */
+	const char *phrase;
+};
+
+/* Return the i-th row of their table, or NULL after the last one. */
 const struct command *command_at(size_t i);
+const struct alias *alias_at(size_t i);
+const struct command_option *option_at(size_t i);
 
 /* help.c */
-command_run help_run;
-/* Lists all commands, in groups. Shell completion reads this list. */
+command_run help_run, help_version;
+/* Prints the short help, which has one line for each first word. */
 void help_usage(FILE *out);
 /* Shows usage, purpose and an example of the command that args begin with. */
 int help_show(char *const *args);

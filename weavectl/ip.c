@@ -173,7 +173,8 @@ parse_expose(struct call *call, struct exposure *wanted)
 	for (char *const *word = call->arguments; *word != NULL; word++) {
 		if (exposes && strcmp(*word, "--without-masquerade") == 0)
 			wanted->address.no_masquerade = 1;
-		else if (exposes && strcmp(*word, "-h") == 0 && word[1] != NULL)
+		else if (exposes && strcmp(*word, "--name") == 0 &&
+		    word[1] != NULL)
 			wanted->name = *++word;
 		else if ((error = parse_exposed(call, *word, wanted)) != NULL) {
 			print_error(

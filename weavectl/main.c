@@ -5,12 +5,13 @@
 #include <unistd.h>
 
 #include "common/stdfd.h"
-#include "version.h"
+#include "weavectl/names.h"
 #include "weavectl/parse.h"
 
 static const char *socket_path(const char *);
 static bool parse_seconds(const char *, int *);
 static void take_options(char **, struct call *);
+static bool takes_name(const struct command *);
 static int run(char **, struct call *);
 static int finish(int);
 
@@ -64,26 +65,44 @@ take_options(char **args, struct call *call)
 	*kept = NULL;
 }
 
+/* In these commands "-h NAME" means "--name NAME", as in Weave Net. */
+static bool
+takes_name(const struct command *command)
+{
+	return command != NULL &&
+	    (command->run == names_change || command->run == ip_expose);
+}
+
 static int
 run(char **args, struct call *call)
 {
+	static char name[] = "--name";
 	char error[PARSE_ERROR_MAX];
+	bool parsed;
 	int result;
 
+	take_options(args, call);
+	if (args[0] == NULL)
+		return help_show(args);
+	parsed = parse_command(args, call, error);
 	for (char **arg = args; *arg != NULL; arg++) {
-		if (strcmp(*arg, "--help") == 0) {
+		if (strcmp(*arg, "-h") == 0 && arg[1] != NULL &&
+		    takes_name(call->command))
+			*arg++ = name;
+		else if (strcmp(*arg, "-h") == 0 ||
+		    strcmp(*arg, "--help") == 0) {
 			*arg = NULL;
 			return help_show(args);
 		}
 	}
-	take_options(args, call);
-	call->terminal = !call->json && isatty(STDOUT_FILENO);
-	call->command = parse_command(args, &call->arguments, error);
-	if (call->command == NULL) {
+	if (!parsed) {
 		print_error("%s", error);
 		return EXIT_USAGE;
 	}
+	call->terminal = !call->json && isatty(STDOUT_FILENO);
 	result = call->command->run(call);
+	if (call->terminal && call->hint != NULL)
+		print_error("%s", call->hint);
 	ctlclient_close(call->link);
 	return result;
 }
@@ -122,8 +141,7 @@ main(int argc, char *argv[])
 				return EXIT_USAGE;
 			break;
 		case 'V':
-			printf("weavectl %s\n", VERSION);
-			return finish(EXIT_DONE);
+			return finish(help_version(&(struct call){0}));
 		default:
 			help_usage(stderr);
 			return EXIT_USAGE;

@@ -64,28 +64,34 @@ parse_change(const struct call *call, struct change *change)
 {
 	bool adds = call->command->request == CTL_NAME_ADD;
 	const char *problem = NULL;
+	char *const *word;
+	bool named = call->released; /* no word without an option is the name */
 	uint32_t addr;
 
-	for (char *const *word = call->arguments;
-	    *word != NULL && problem == NULL; word++) {
-		if (strcmp(*word, "-h") == 0 && word[1] != NULL)
+	for (word = call->arguments; *word != NULL; word++)
+		named |= strcmp(*word, "--name") == 0;
+	for (word = call->arguments; *word != NULL && problem == NULL; word++) {
+		if (strcmp(*word, "--name") == 0 && word[1] != NULL)
 			change->name = *++word;
 		else if (ipv4_parse(*word, &addr) && addr != 0 &&
 		    change->naddrs < POD_ADDRESSES_MAX)
 			change->addrs[change->naddrs++] = addr;
+		else if (!named && change->name == NULL && **word != '-' &&
+		    !looks_like_address(*word))
+			change->name = *word;
 		else if (change->prefix == NULL && **word != '-' &&
 		    !looks_like_address(*word) && **word != '\0' &&
 		    strlen(*word) < CTL_IP_ID_MAX)
 			change->prefix = *word;
 		else
-			problem = "an argument is neither ADDRESS nor ID";
+			problem = "an argument is neither ADDRESS nor POD";
 	}
 	change->typed = change->naddrs > 0;
 	if (problem == NULL && adds && change->name == NULL)
-		problem = "-h NAME is missing";
+		problem = "NAME is missing";
 	if (problem == NULL && !change->typed && change->prefix == NULL &&
 	    (adds || change->name == NULL))
-		problem = "ADDRESS or ID is missing";
+		problem = "ADDRESS or POD is missing";
 	if (problem != NULL)
 		print_error("%s: %s; usage: weavectl %s %s",
 		    call->command->words, problem, call->command->words,

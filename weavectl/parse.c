@@ -1,22 +1,28 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/output/spelling.h"
 #include "weavectl/parse.h"
 
-#define STATUS "status "
 #define CHOICES_MAX 256 /* size of the text that lists possible words, bytes */
-/*
- * maximum number of words in a list of possible words; each command adds at
- * most one, so this must not be less than the number of commands
- */
-#define WORDS_MAX 64
+
+/* A row of either table, and how well it fits the command line. */
+struct match {
+	struct alias name;
+	const struct command *command; /* NULL for an alias with only a hint */
+	size_t words; /* how many arguments belong to the name */
+	bool exact; /* no word is shortened */
+};
 
 static const char *word_at(const char *, size_t, size_t *);
-static size_t command_match(const struct command *, char *const *, bool);
-static const struct command *find(char *const *, size_t *, bool *, bool *);
-static const char *list_choices(const char *, size_t, const char *);
+static bool row_at(size_t, struct match *);
+static bool is_synonym(const char *, const char *, size_t);
+static bool fits(struct match *, char *const *);
+static void add_choice(char[CHOICES_MAX], const char *);
+static bool find(char *const *, unsigned, struct match *, char *);
+static void suggest(char *const *, char *);
 static const char *count_arguments(const char *, size_t, size_t *, size_t *);
-static bool check_arguments(const struct command *, char *const *, char *);
+static bool check(const struct match *, char *const *, char *);
 
 /* Returns the i-th word and its length, or NULL if there are fewer words. */
 static const char *
@@ -31,110 +37,176 @@ word_at(const char *words, size_t i, size_t *len)
 	}
 }
 
-/*
- * Returns how many of the arguments belong to the command's name, or 0 if they
- * name another command.
- */
-static size_t
-command_match(const struct command *command, char *const *args, bool exact)
+bool
+parse_has_noun(const struct command *command, const char *noun)
+{
+	return strncmp(command->words, noun, strlen(noun)) == 0 &&
+	    command->words[strlen(noun)] == ' ';
+}
+
+const struct command *
+parse_alias(const struct alias *alias)
+{
+	const struct command *command;
+
+	for (size_t i = 0; (command = command_at(i)) != NULL; i++)
+		if (alias->command != NULL &&
+		    strcmp(command->words, alias->command) == 0)
+			break;
+	return command;
+}
+
+/* Takes the i-th of all commands and aliases. Returns false after the last. */
+static bool
+row_at(size_t i, struct match *row)
+{
+	size_t n = 0;
+
+	while (command_at(n) != NULL)
+		n++;
+	if (i < n)
+		row->name =
+		    (struct alias){command_at(i)->words, command_at(i)->words};
+	else if (alias_at(i - n) != NULL)
+		row->name = *alias_at(i - n);
+	else
+		return false;
+	row->command = parse_alias(&row->name);
+	return true;
+}
+
+static bool
+is_synonym(const char *typed, const char *verb, size_t len)
+{
+	static const char *const pairs[][2] = {{"ls", "list"}, {"show", "list"},
+	    {"show", "status"}, {"list", "show"}, {"rm", "remove"}};
+
+	for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
+		if (strcmp(typed, pairs[i][0]) == 0 &&
+		    strlen(pairs[i][1]) == len &&
+		    strncmp(verb, pairs[i][1], len) == 0)
+			return true;
+	return false;
+}
+
+/* Returns true if args begin with the row's words, and then completes *row. */
+static bool
+fits(struct match *row, char *const *args)
 {
 	const char *word;
 	size_t i, len;
 
-	if (strncmp(command->words, STATUS, sizeof(STATUS) - 1) == 0 &&
-	    strcmp(command->words + sizeof(STATUS) - 1, args[0]) == 0)
-		return 1;
-	for (i = 0; (word = word_at(command->words, i, &len)) != NULL; i++)
-		if (args[i] == NULL || strlen(args[i]) > len ||
-		    args[i][0] == '\0' || (exact && strlen(args[i]) != len) ||
+	row->exact = true;
+	for (i = 0; (word = word_at(row->name.words, i, &len)) != NULL; i++) {
+		if (args[i] == NULL || args[i][0] == '\0')
+			return false;
+		if (i == 1 && is_synonym(args[i], word, len))
+			continue;
+		if (strlen(args[i]) > len ||
 		    strncmp(word, args[i], strlen(args[i])) != 0)
-			return 0;
-	return i;
+			return false;
+		row->exact &= strlen(args[i]) == len;
+	}
+	row->words = i;
+	/* A noun is no abbreviation: "dns" does not begin "dns-add". */
+	for (size_t j = 0; i == 1 && !row->exact && command_at(j) != NULL; j++)
+		if (parse_has_noun(command_at(j), args[0]))
+			return false;
+	/* After a noun comes a verb or an option: "pod atach" lists no pod. */
+	if (row->command != NULL && args[i] != NULL && args[i][0] != '-' &&
+	    parse_has_noun(row->command, row->name.words))
+		return false;
+	return row->exact || (row->name.flags & IN_FULL) == 0;
+}
+
+/* Appends to a list of the form "a, b, c", unless the list has the choice. */
+static void
+add_choice(char list[CHOICES_MAX], const char *choice)
+{
+	if (strstr(list, choice) != NULL)
+		return;
+	if (list[0] != '\0')
+		strlcat(list, ", ", CHOICES_MAX);
+	strlcat(list, choice, CHOICES_MAX);
 }
 
 /*
- * Finds the command that matches the most words. If several match equally many
- * words, exact words win over shortened ones.
+ * Finds the row with these flags that matches the most words. Among such rows,
+ * exact words win over shortened ones. Returns false, with the reason in error,
+ * if no row or several commands match.
  */
-static const struct command *
-find(char *const *args, size_t *words, bool *exact, bool *ambiguous)
+static bool
+find(char *const *args, unsigned flags, struct match *best, char *error)
 {
-	const struct command *command, *found = NULL;
+	char choices[CHOICES_MAX] = "";
+	bool ambiguous = false;
+	struct match row;
 
-	*words = 0;
-	*exact = *ambiguous = false;
-	for (size_t i = 0; (command = command_at(i)) != NULL; i++) {
-		size_t n = command_match(command, args, false);
-		bool is_exact = command_match(command, args, true) > 0;
-
-		if (n == 0 || n < *words)
+	*best = (struct match){0};
+	for (size_t i = 0; row_at(i, &row); i++) {
+		if ((row.name.flags & flags) != flags || !fits(&row, args) ||
+		    row.words < best->words ||
+		    (row.words == best->words && best->exact))
 			continue;
-		if (n == *words && (*exact || !is_exact)) {
-			*ambiguous = !*exact;
-			continue;
+		if (row.words > best->words || row.exact) {
+			*best = row;
+			choices[0] = '\0';
+			ambiguous = false;
 		}
-		found = command;
-		*exact = is_exact;
-		*words = n;
-		*ambiguous = false;
+		ambiguous |= row.command != best->command;
+		if (row.command != NULL)
+			add_choice(choices, row.command->words);
 	}
-	return found;
+	if (ambiguous)
+		snprintf(error, PARSE_ERROR_MAX, "%.100s can mean: %s",
+		    args[best->words - 1], choices);
+	else if (best->words == 0)
+		snprintf(
+		    error, PARSE_ERROR_MAX, "unknown command: %.100s", args[0]);
+	return !ambiguous && best->words > 0;
 }
 
-/*
- * Returns the possible next words of a command, in the form "stage, commit or
- * finish". If an option is possible, too, it comes last. The command so far is
- * the first "len" letters of "begin". The next word must start with "prefix".
- */
-static const char *
-list_choices(const char *begin, size_t len, const char *prefix)
+/* Adds the nearest command to the error, or else where to find all. */
+static void
+suggest(char *const *args, char *error)
 {
-	static char list[CHOICES_MAX];
-	const char *choices[WORDS_MAX], *option = NULL, *next;
-	const struct command *command;
-	size_t n = 0, used = 0;
+	char two[64], verbs[CHOICES_MAX] = "";
+	const char *nearest = NULL;
+	size_t best = SIZE_MAX, used = strlen(error);
+	struct match row;
 
-	for (size_t i = 0; (command = command_at(i)) != NULL; i++) {
-		next = command->words + len;
-		if (strncmp(command->words, begin, len) != 0 ||
-		    (len > 0 && *next != ' ' && *next != '\0'))
-			continue;
-		if (*next == '\0' && prefix[0] == '\0' &&
-		    command->argument != NULL && command->argument[0] == '-')
-			option = command->argument;
-		next += *next == ' ';
-		if (*next != '\0' &&
-		    strncmp(next, prefix, strlen(prefix)) == 0 &&
-		    (n == 0 ||
-			strncmp(choices[n - 1], next, strcspn(next, " ")) != 0))
-			choices[n++] = next;
+	snprintf(
+	    two, sizeof(two), "%s %s", args[0], args[1] == NULL ? "" : args[1]);
+	for (size_t i = 0; command_at(i) != NULL; i++)
+		if (parse_has_noun(command_at(i), args[0]))
+			add_choice(
+			    verbs, strchr(command_at(i)->words, ' ') + 1);
+	for (size_t i = 0; row_at(i, &row); i++) {
+		const char *verb = strchr(row.name.words, ' ');
+		size_t d = verb != NULL ? edit_distance(two, row.name.words)
+		    : verbs[0] == '\0'  ? edit_distance(args[0], row.name.words)
+					: SIZE_MAX;
+
+		if (verb != NULL && verbs[0] == '\0' &&
+		    strcmp(verb + 1, args[0]) == 0)
+			d = 0; /* the noun was left out */
+		if (row.command != NULL && d <= 2 && d < best &&
+		    d <= strlen(row.name.words) / 2) {
+			best = d;
+			nearest = row.command->words;
+		}
 	}
-	if (option != NULL)
-		choices[n++] = option;
-	list[0] = '\0';
-	for (size_t i = 0; i < n && used < sizeof(list); i++)
-		used +=
-		    (size_t)snprintf(list + used, sizeof(list) - used, "%s%.*s",
-			i == 0          ? ""
-			    : i + 1 < n ? ", "
-					: " or ",
-			(int)strcspn(choices[i], " "), choices[i]);
-	return list;
-}
-
-const struct command *
-parse_group(const char *text, size_t *len)
-{
-	const struct command *command;
-
-	for (size_t i = 0; (command = command_at(i)) != NULL; i++) {
-		*len = strcspn(command->words, " ");
-		if (command->words[*len] == ' ' && text[0] != '\0' &&
-		    strlen(text) <= *len &&
-		    strncmp(command->words, text, strlen(text)) == 0)
-			return command;
-	}
-	return NULL;
+	if (verbs[0] != '\0' && args[1] != NULL)
+		used = (size_t)snprintf(
+		    error, PARSE_ERROR_MAX, "unknown command: %s", two);
+	if (nearest != NULL)
+		snprintf(error + used, PARSE_ERROR_MAX - used,
+		    "; did you mean \"weavectl %s\"?", nearest);
+	else if (verbs[0] != '\0')
+		snprintf(error, PARSE_ERROR_MAX, "%s: use one of: %s",
+		    args[1] == NULL ? args[0] : two, verbs);
+	else
+		strlcat(error, "; see weavectl help", PARSE_ERROR_MAX);
 }
 
 /*
@@ -154,6 +226,8 @@ count_arguments(const char *argument, size_t n, size_t *least, size_t *most)
 	if (argument == NULL)
 		return NULL;
 	while ((word = word_at(argument, *most, &len)) != NULL) {
+		if (depth == 0 && word[0] == '|')
+			break;
 		if (depth == 0 && word[0] != '[' && (*least)++ == n)
 			found = word;
 		for (size_t i = 0; i < len; i++)
@@ -165,85 +239,60 @@ count_arguments(const char *argument, size_t n, size_t *least, size_t *most)
 	return found;
 }
 
+/* Returns false, with the reason in error, if the row cannot run with args. */
 static bool
-check_arguments(
-    const struct command *command, char *const *arguments, char *error)
+check(const struct match *row, char *const *args, char *error)
 {
-	const char *choices, *missing;
+	const struct command *command = row->command;
+	const char *missing;
 	size_t n = 0, least, most;
 
-	while (arguments[n] != NULL)
+	if (command == NULL) {
+		snprintf(error, PARSE_ERROR_MAX, "%s", row->name.hint);
+		return false;
+	}
+	for (args += row->words; args[n] != NULL;)
 		n++;
 	missing = count_arguments(command->argument, n, &least, &most);
-	if (command->run == show_status && n > 0 &&
-	    strcmp(arguments[0], WATCH) != 0)
+	if (command->run == show_status && n > 0 && strcmp(args[0], WATCH) != 0)
 		most = 0;
-	if (n >= least && n <= most)
-		return true;
-	choices = list_choices(command->words, strlen(command->words), "");
-	if (choices[0] != '\0')
-		snprintf(error, PARSE_ERROR_MAX, "%s%s%.100s: use one of %s",
-		    command->words, n > 0 ? " " : "", n > 0 ? arguments[0] : "",
-		    choices);
-	else if (n < least)
-		snprintf(error, PARSE_ERROR_MAX,
-		    "%s: %.*s is missing; usage: weavectl %s %s",
-		    command->words, (int)strcspn(missing, " ."), missing,
-		    command->words, command->argument);
-	else
-		snprintf(error, PARSE_ERROR_MAX,
-		    "%s: unexpected argument: %.100s; usage: weavectl %s%s%s",
-		    command->words, arguments[most], command->words,
-		    command->argument != NULL ? " " : "",
-		    command->argument != NULL ? command->argument : "");
-	return false;
-}
-
-const struct command *
-parse_find(char *const *args)
-{
-	bool exact, ambiguous;
-	size_t words;
-	const struct command *command = find(args, &words, &exact, &ambiguous);
-
-	return ambiguous ? NULL : command;
-}
-
-const struct command *
-parse_command(
-    char *const *args, char *const **rest, char error[PARSE_ERROR_MAX])
-{
-	const struct command *command;
-	bool exact, ambiguous;
-	size_t words, len;
-
-	if (args[0] == NULL) {
-		snprintf(error, PARSE_ERROR_MAX,
-		    "no command given; weavectl -h lists all");
-		return NULL;
-	}
-	command = find(args, &words, &exact, &ambiguous);
-	if (ambiguous) {
-		len = words > 1 ? strcspn(command->words, " ") : 0;
-		snprintf(error, PARSE_ERROR_MAX, "%.100s can mean %s",
-		    args[words - 1],
-		    list_choices(command->words, len, args[words - 1]));
-	} else if (command == NULL &&
-	    (command = parse_group(args[0], &len)) != NULL)
-		snprintf(error, PARSE_ERROR_MAX, "%.*s%s%.100s: use one of %s",
-		    (int)len, command->words, args[1] == NULL ? "" : " ",
-		    args[1] == NULL ? "" : args[1],
-		    list_choices(command->words, len, ""));
-	else if (command == NULL)
-		snprintf(error, PARSE_ERROR_MAX,
-		    "unknown command: %.100s; weavectl -h lists all", args[0]);
-	else if (command->removes && !exact)
+	if (command->removes && !row->exact)
 		snprintf(error, PARSE_ERROR_MAX,
 		    "%s is never run by an abbreviation: type it in full",
 		    command->words);
-	else if (check_arguments(command, args + words, error)) {
-		*rest = args + words;
-		return command;
+	else if (n < least)
+		snprintf(error, PARSE_ERROR_MAX,
+		    "%s: %.*s is missing; usage: weavectl %s %s%s%s",
+		    command->words, (int)strcspn(missing, " ."), missing,
+		    command->words, command->argument,
+		    row->name.hint != NULL ? "; " : "",
+		    row->name.hint != NULL ? row->name.hint : "");
+	else if (n > most)
+		snprintf(error, PARSE_ERROR_MAX,
+		    "%s: unexpected argument: %.100s; usage: weavectl %s%s%s",
+		    command->words, args[most], command->words,
+		    command->argument != NULL ? " " : "",
+		    command->argument != NULL ? command->argument : "");
+	else
+		return true;
+	return false;
+}
+
+bool
+parse_command(char *const *args, struct call *call, char error[PARSE_ERROR_MAX])
+{
+	struct match row;
+
+	call->command = NULL;
+	if ((!find(args, RELEASED, &row, error) || !check(&row, args, error)) &&
+	    !find(args, 0, &row, error)) {
+		if (row.words == 0)
+			suggest(args, error);
+		return false;
 	}
-	return NULL;
+	call->command = row.command;
+	call->arguments = args + row.words;
+	call->released = row.name.flags & RELEASED;
+	call->hint = row.name.hint;
+	return check(&row, args, error);
 }

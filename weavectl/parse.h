@@ -1,4 +1,4 @@
-/* Matches the command line against the table of commands. */
+/* Matches the command line against the tables of commands and aliases. */
 #ifndef WEAVECTL_PARSE_H
 #define WEAVECTL_PARSE_H
 
@@ -9,24 +9,17 @@
 #define PARSE_ERROR_MAX 512
 
 /*
- * Finds the command that args begin with; args must end with NULL. Words may be
- * shortened as long as they are unambiguous, unless the command removes
- * something. "connections" is short for "status connections". *rest is set to
- * the arguments, whose number has been checked. Returns NULL on failure, with
- * the reason in error.
+ * Completes the call from args, which have at least one word and end with
+ * NULL. Words may be shortened as long as they are unambiguous, unless the
+ * command removes something. Checks the number of arguments. Returns false on
+ * failure, with the reason in error; call->command is then NULL unless the
+ * words name one command.
  */
-const struct command *parse_command(
-    char *const *args, char *const **rest, char error[PARSE_ERROR_MAX]);
-/*
- * Finds the command that args begin with, but does not check the arguments.
- * Returns NULL if no command or several match.
- */
-const struct command *parse_find(char *const *args);
-/*
- * Finds the first command that has two words and begins with the given text.
- * Sets *len to the length of the command's first word. Returns NULL if there is
- * no such command.
- */
-const struct command *parse_group(const char *text, size_t *len);
+bool parse_command(
+    char *const *args, struct call *call, char error[PARSE_ERROR_MAX]);
+/* Returns true if the command's words are this noun and a verb. */
+bool parse_has_noun(const struct command *command, const char *noun);
+/* Returns the command for which the alias stands, or NULL if there is none. */
+const struct command *parse_alias(const struct alias *alias);
 
 #endif

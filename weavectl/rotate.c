@@ -150,8 +150,9 @@ rotate_parse(const struct command *command, char *const *arguments,
 		} else if ((file = *++arguments) == NULL)
 			why = "FILE is missing";
 	}
-	if (why == NULL && !message->mesh &&
-	    (message->force || message->action == CTL_ROTATE_RUN))
+	if (message->action == CTL_ROTATE_RUN && sources > 0)
+		message->mesh = 1;
+	if (why == NULL && !message->mesh && message->force)
 		why = "--mesh is missing";
 	/*
 	 * With --mesh, the new password can be left out. The command then

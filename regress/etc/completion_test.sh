@@ -18,14 +18,16 @@ commands_head() {
 	atf_set descr "bash completes words and options of commands"
 }
 commands_body() {
-	offer "report reset reload" re
-	offer "allocate claim release list" ip ""
+	offer "peer" pe
+	offer "list add remove lookup" dns ""
 	offer "claim" -s /run/blue.sock ip cl
+	offer "connections" peer c
+	offer "--watch" peer list ""
+	offer "--without-masquerade --name" ip expose -
+	offer "--generate" password stage --hardened --g
+	offer "migrate" help mi
+	offer "--no-guard --name" pod attach 10.32.0.7/12 ""
+	offer "rotate-key" ro
 	offer "connections" status c
-	offer "--watch" status mesh ""
-	offer "--without-masquerade" expose -
-	offer "--generate" rotate-key stage --hardened --g
-	offer "netcheck" help ne
-	offer "--no-guard --name" attach 10.32.0.7/12 ""
 	offer "" dance ""
 }

@@ -12,6 +12,26 @@ help_body() {
 	done
 }
 
+explained_head() {
+	atf_set descr "weavectl's help fits a screen, and explains every option"
+}
+explained_body() {
+	ctl=$WEAVED_BUILDDIR/weavectl
+	atf_check -o save:short "$ctl"
+	atf_check awk 'length > 80 || NR > 24 { exit 1 }' short
+	"$ctl" help --all | sed -n '/^Commands/,/^$/p' | grep '^  [a-z]' |
+	    sed 's/^  //; s/  .*//' >commands
+	atf_check grep -q '^peer evict .*--known-for' commands
+	while read -r line; do
+		# shellcheck disable=SC2046 # words
+		atf_check -o save:said "$ctl" $(echo "$line" | sed 's/ [^a-z].*//') -h
+		atf_check grep -q '^usage: weavectl' said
+		for option in $(echo "$line" | grep -oE -e '[[ ]-[a-z-]+' | cut -c2-); do
+			[ "$option" = --weave-net ] || atf_check grep -q "^  $option " said
+		done
+	done <commands
+}
+
 version_head() {
 	atf_set descr "-V and --version print the version and leave with 0"
 }

@@ -29,13 +29,11 @@ static const char *
 parse(const char *text, char *error)
 {
 	char line[256], *args[ARGS_MAX];
-	const struct command *command;
-	char *const *rest;
+	struct call call;
 
 	snprintf(line, sizeof(line), "%s", text);
 	split(line, args);
-	command = parse_command(args, &rest, error);
-	return command == NULL ? NULL : command->words;
+	return parse_command(args, &call, error) ? call.command->words : NULL;
 }
 
 /* Command lines, with the command or the error that each gives. */
@@ -43,77 +41,80 @@ static const struct {
 	const char *text, *words, *error;
 } lines[] = {
     {"status", "status", NULL},
-    {"status connections", "status connections", NULL},
-    {"st c", "status connections", NULL},
     {"s", "status", NULL},
+    {"st c", "peer connections", NULL},
     {"rep", "report", NULL},
-    {"rel", "reload", NULL},
-    {"connect a b c", "connect", NULL},
-    {"log debug", "log", NULL},
-    {"attach 4711", "attach", NULL},
-    {"detach 10.0.0.1/8 ip:10.0.0.2/8 4711", "detach", NULL},
-    {"ps", "ps", NULL},
-    {"attach", NULL,
-	"attach: NETNS is missing; usage: weavectl attach "
-	"[--no-guard] [--name NAME] [ADDRESS...] NETNS"},
-    {"bench a", "bench", NULL},
+    {"rel", "config reload", NULL},
+    {"connect a b c", "peer add", NULL},
+    {"conn a", "peer add", NULL},
+    {"con a", "peer add", NULL},
+    {"po", "policy status", NULL},
+    {"ip c a b", "ip claim", NULL},
+    {"host", "peer keys", NULL},
+    {"log debug", "config log-level", NULL},
+    {"ps", "pod list", NULL},
     {"b a 5 100", "bench", NULL},
+    {"ro stag --generate", "password stage", NULL},
+    {"rotate-key --mesh --generate", "password rotate", NULL},
+    {"st m --watch", "peer list", NULL},
+    {"connections", "peer connections", NULL},
+    {"peers", "peer topology", NULL},
+    {"dns", "dns list", NULL},
+    {"reset", "leave", NULL},
+    {"rmpeer --unreachable-for 1d --yes", "ip reclaim", NULL},
+    {"peer", "peer list", NULL},
+    {"peer --watch", "peer list", NULL},
+    {"peer ls", "peer list", NULL},
+    {"pe conn", "peer connections", NULL},
+    {"peer rm a", "peer remove", NULL},
+    {"ip", "ip list", NULL},
+    {"ip ls", "ip list", NULL},
+    {"policy show", "policy status", NULL},
+    {"config", "config show", NULL},
+    {"hosts list", "peer list", NULL},
+    {"ping host2", "doctor", NULL},
+    {"dns add db 10.32.0.7", "dns add", NULL},
+    {"migrate claim --weave-net", "migrate claim --weave-net", NULL},
+    {"attach", NULL,
+	"pod attach: NETNS is missing; usage: weavectl pod attach "
+	"[--no-guard] [--name NAME] [ADDRESS...] NETNS"},
     {"bench a 5 100 7", NULL,
-	"bench: unexpected argument: 7; usage: weavectl bench PEER "
-	"[SECONDS [MBITS]]"},
-    {"rotate-key status", "rotate-key status", NULL},
-    {"ro stag --generate", "rotate-key stage", NULL},
-    {"rotate-key stage --mesh", "rotate-key stage", NULL},
-    {"rotate-key --mesh --generate", "rotate-key", NULL},
-    {"rotate-key", NULL,
-	"rotate-key: use one of status, stage, commit, finish, abort "
-	"or --mesh"},
-    {"rotate-key commit --hardened", "rotate-key commit", NULL},
-    {"rotate-key st", NULL, "st can mean status or stage"},
-    {"", NULL, "no command given; weavectl -h lists all"},
-    {"re", NULL, "re can mean report, reset or reload"},
-    {"statusx", NULL, "unknown command: statusx; weavectl -h lists all"},
-    {"ip", NULL, "ip: use one of allocate, claim, release or list"},
-    {"ip dance", NULL, "ip dance: use one of allocate, claim, release or list"},
-    {"ip claim x", NULL,
-	"ip claim: ADDRESS/LENGTH is missing; usage: weavectl ip claim "
-	"ID ADDRESS/LENGTH"},
-    {"status x", NULL,
-	"status x: use one of connections, peers, targets, keys, ipam, "
-	"dns, mesh or settings"},
-    {"status --watch", "status", NULL},
-    {"st m --watch", "status mesh", NULL},
-    {"status --watch mesh", NULL,
-	"status --watch: use one of connections, peers, targets, keys, "
-	"ipam, dns, mesh or settings"},
+	"bench: unexpected argument: 7; usage: weavectl bench PEER [SECONDS"
+	" [MBITS]]"},
     {"keys x", NULL,
-	"status keys: unexpected argument: x; usage: weavectl status "
-	"keys [--watch]"},
-    {"reload now", NULL,
-	"reload: unexpected argument: now; usage: weavectl reload"},
-    {"connect", NULL,
-	"connect: PEER is missing; usage: weavectl connect PEER..."},
-    /* Each of these words alone is short for a status command. */
-    {"connections", "status connections", NULL},
-    {"peers", "status peers", NULL},
-    {"targets", "status targets", NULL},
-    {"keys", "status keys", NULL},
-    {"ipam", "status ipam", NULL},
-    {"mesh", "status mesh", NULL},
-    {"compliance", "compliance", NULL},
-    {"conn a", "connect", NULL},
-    /* Commands that remove something must be typed in full. */
-    {"reset", "reset", NULL},
-    {"res", NULL, "reset is never run by an abbreviation: type it in full"},
-    {"rm a", NULL, "rmpeer is never run by an abbreviation: type it in full"},
-    {"hi", NULL, "hide is never run by an abbreviation: type it in full"},
-    {"det a", NULL, "detach is never run by an abbreviation: type it in full"},
+	"peer sessions: unexpected argument: x; usage: weavectl peer "
+	"sessions [--watch]"},
+    {"peer remove", NULL,
+	"peer remove: PEER is missing; usage: weavectl peer remove [--yes] "
+	"PEER... | --unreachable-for TIME"},
+    {"password st", NULL, "st can mean: password status, password stage"},
+    {"re", NULL, "re can mean: report, leave, config reload"},
+    {"stauts", NULL,
+	"unknown command: stauts; did you mean \"weavectl status\"?"},
+    {"conect a", NULL,
+	"unknown command: conect; did you mean \"weavectl peer add\"?"},
+    {"pod atach a", NULL,
+	"unknown command: pod atach; did you mean \"weavectl pod attach\"?"},
+    {"lookup db", NULL,
+	"unknown command: lookup; did you mean \"weavectl dns lookup\"?"},
+    {"dance", NULL, "unknown command: dance; see weavectl help"},
+    {"dns dance", NULL, "dns dance: use one of: list, add, remove, lookup"},
+    {"migrate", NULL, "migrate: use one of: claim, claim --weave-net"},
+    {"logs", NULL, "to read the log, run: journalctl -u weaved"},
+    {"log", NULL,
+	"config log-level: LEVEL is missing; usage: weavectl config "
+	"log-level LEVEL; to read the log, run: journalctl -u weaved"},
+    {"res", NULL, "leave is never run by an abbreviation: type it in full"},
+    {"lea", NULL, "leave is never run by an abbreviation: type it in full"},
+    {"peer rem a", NULL,
+	"peer remove is never run by an abbreviation: type it in full"},
+    {"hi", NULL, "ip hide is never run by an abbreviation: type it in full"},
     {"ip rel a", NULL,
 	"ip release is never run by an abbreviation: type it in full"},
-    {"rotate-key fin", NULL,
-	"rotate-key finish is never run by an abbreviation: type it in full"},
     {"ro --mesh", NULL,
-	"rotate-key is never run by an abbreviation: type it in full"},
+	"password rotate is never run by an abbreviation: type it in full"},
+    {"rotate-key fin", NULL,
+	"password finish is never run by an abbreviation: type it in full"},
 };
 
 TEST(command_lines_parse)
@@ -146,23 +147,21 @@ TEST(password_comes_from_file_or_stdin)
 	} cases[] = {
 	    {"rotate-key stage -", empty},
 	    {"rotate-key stage --file -", empty},
-	    {"rotate-key stage --file", "rotate-key stage: FILE is missing"},
+	    {"rotate-key stage --file", "password stage: FILE is missing"},
 	    {"rotate-key commit --file x",
-		"rotate-key commit: unexpected argument: --file"},
+		"password commit: unexpected argument: --file"},
 	};
 	char line[64], *args[ARGS_MAX], error[ROTATE_ERROR_MAX];
-	const struct command *command;
 	struct ctl_rotate message;
-	char *const *rest;
+	struct call call;
 
 	ATF_REQUIRE(freopen("/dev/null", "r", stdin) != NULL);
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		snprintf(line, sizeof(line), "%s", cases[i].text);
 		split(line, args);
-		command = parse_command(args, &rest, error);
-		ATF_REQUIRE(command != NULL);
-		ATF_CHECK(
-		    rotate_parse(command, rest, &message, error) != EXIT_DONE);
+		ATF_REQUIRE(parse_command(args, &call, error));
+		ATF_CHECK(rotate_parse(call.command, call.arguments, &message,
+			      error) != EXIT_DONE);
 		ATF_CHECK_STREQ(cases[i].error, error);
 	}
 }
@@ -184,6 +183,17 @@ TEST(every_command_has_working_example)
 		ATF_REQUIRE_MSG(words != NULL, "%s: %s", text, error);
 		ATF_CHECK_STREQ(command->words, words);
 	}
+}
+
+TEST(every_alias_names_a_command)
+{
+	const struct alias *alias;
+
+	for (size_t i = 0; (alias = alias_at(i)) != NULL; i++)
+		ATF_CHECK_MSG(alias->command == NULL
+			? alias->hint != NULL
+			: parse_alias(alias) != NULL,
+		    "%s", alias->words);
 }
 
 TEST(manual_covers_every_command)

@@ -1,15 +1,14 @@
 #include <string.h>
 
 #include "common/ctl.h"
+#include "common/output/spelling.h"
 #include "weaved/parent/conf/key.h"
 
 /*
  * A name that differs from a key by at most this many edits counts as misspelt.
  */
 #define DISTANCE_MAX 2
-#define NAME_MAX_LEN 32
 
-static size_t edit_distance(const char *, const char *);
 static const char *related_key(const char *);
 
 static const struct conf_word protocol_words[] = {
@@ -231,35 +230,4 @@ related_key(const char *name)
 			return key;
 	}
 	return NULL;
-}
-
-/*
- * Returns the number of insertions, deletions and replacements that turn a into
- * b.
- */
-static size_t
-edit_distance(const char *a, const char *b)
-{
-	size_t row[NAME_MAX_LEN + 1], n = strlen(b);
-
-	if (strlen(a) > NAME_MAX_LEN || n > NAME_MAX_LEN)
-		return SIZE_MAX;
-	for (size_t j = 0; j <= n; j++)
-		row[j] = j;
-	for (size_t i = 1; a[i - 1] != '\0'; i++) {
-		size_t diagonal = row[0];
-
-		row[0] = i;
-		for (size_t j = 1; j <= n; j++) {
-			size_t best = diagonal + (a[i - 1] != b[j - 1]);
-
-			diagonal = row[j];
-			if (row[j] + 1 < best)
-				best = row[j] + 1;
-			if (row[j - 1] + 1 < best)
-				best = row[j - 1] + 1;
-			row[j] = best;
-		}
-	}
-	return row[n];
 }
