@@ -41,7 +41,7 @@ ROW(3, VERSIONS, versions, VERSIONS,
     "incompatible versions of the protocol (%s)", "")
 ROW(4, FAILURES, throttled, PASSWORD,
     "too many failed handshakes with this address",
-    "correct the password; then wait, or run weavectl reload")
+    "correct the password; then wait, or run weavectl config reload")
 ROW(5, NAME, name, CONNECTION,
     "peer names collision: this host and the peer are both called %s", RENAME)
 ROW(6, OTHER, other, NONE, "%s", "")
@@ -138,10 +138,10 @@ ROW(54, NAME_CHANGED, name, NONE,
     "the peer gave two different names in the handshake", "")
 ROW(55, REFUSED_A_WHILE, throttled, PASSWORD,
     "too many failed handshakes with this address, so this host refuses it for "
-    "a while", "correct the password; then wait, or run weavectl reload")
+    "a while", "correct the password; then wait, or run weavectl config reload")
 ROW(56, FAILURES_PEER, throttled, PASSWORD,
     "refused by the peer: too many failed handshakes",
-    "correct the password; then wait, or run weavectl reload")
+    "correct the password; then wait, or run weavectl config reload")
 ROW(57, BUSY, throttled, NONE, "this host is busy with too many handshakes", "")
 ROW(58, BUSY_PEER, throttled, NONE,
     "refused by the peer: too many handshakes at a time", "")
@@ -187,11 +187,11 @@ ROW(77, THROUGH_OVERLAY, other, CONNECTION,
     "name the peer by an address outside the overlay, or remove that route")
 ROW(78, HOST_KEY, refused_key, CONNECTION,
     "the peer does not have the key that this host has pinned for it",
-    "run weavectl hosts; during an eviction, only pinned keys are accepted")
+    "run weavectl peer keys; during an eviction, only pinned keys are accepted")
 ROW(79, HOST_KEY_PEER, refused_key, CONNECTION,
     "refused by the peer: this host does not have the key that the peer has "
     "pinned for it",
-    "if this host was reinstalled, run weavectl hosts forget on the peer; if "
+    "if this host was reinstalled, run weavectl peer trust on the peer; if "
     "it was evicted, it needs the new password")
 
 /* Why frames take no direct path to a peer. */
@@ -286,7 +286,7 @@ REFUSAL(230, BENCH_SILENT, "the peer did not answer; its weaved may be too old")
 REFUSAL(231, IPAM_OFF,
     "IPAM is off: the configuration of weaved has no ipalloc-range")
 REFUSAL(232, IPAM_LEFT,
-    "this host gave its addresses away by weavectl reset; to get new ones, "
+    "this host gave its addresses away by weavectl leave; to get new ones, "
     "restart weaved")
 REFUSAL(233, IPAM_ID,
     "the id must have 1 to 191 printable characters and no spaces")
@@ -325,13 +325,13 @@ REFUSAL(251, ADDRESS_USED_THERE, "%s owns the address and uses it, or cannot sav
 REFUSAL(252, ADDRESS_RELEASED,
     "the address was released before it was assigned")
 REFUSAL(253, ADDRESS_RESET,
-    "this host gave its addresses away by weavectl reset")
+    "this host gave its addresses away by weavectl leave")
 REFUSAL(254, ADDRESS_NONE, "the address is not assigned to this id")
 REFUSAL(255, IPAM_NICKNAME, "several peers have that nickname: use the name")
 REFUSAL(256, IPAM_NO_PEER,
-    "IPAM knows no such peer; weavectl status ipam lists all")
+    "IPAM knows no such peer; weavectl ip owners lists all")
 REFUSAL(257, IPAM_SELF,
-    "that is this host itself; to give its addresses away, run weavectl reset")
+    "that is this host itself; to give its addresses away, run weavectl leave")
 REFUSAL(258, IPAM_ALIVE,
     "that peer is connected to the mesh and uses its addresses")
 REFUSAL(259, IPAM_NOTHING, "that peer owns no addresses")
@@ -339,7 +339,7 @@ REFUSAL(260, CONFIGURATION, "%s")
 REFUSAL(261, TARGETS, "this host already dials the maximum number of peers")
 REFUSAL(262, NO_TARGET,
     "this host does not dial %s; for a list of the peers that it dials, run "
-    "weavectl status targets")
+    "weavectl peer targets")
 REFUSAL(263, NODE_ADDRESS, "a node cannot have this address")
 REFUSAL(264, NETCFG_BUSY, "weaved is still configuring the network, try again")
 REFUSAL(265, NETCFG_ENDED,
@@ -351,7 +351,7 @@ REFUSAL(266, NOT_SAVED,
 REFUSAL(267, NO_BRIDGE,
     "weaved has not set up its bridge; the log of weaved says why")
 REFUSAL(268, NOT_EXPOSED,
-    "weavectl expose has not given this host the address %s")
+    "weavectl ip expose has not given this host the address %s")
 REFUSAL(269, EXPOSED_MAX, "a host can have at most %s addresses")
 REFUSAL(270, NFTABLES, "nftables refused the firewall rules: %s")
 REFUSAL(271, ROTATION, "%s")
@@ -363,20 +363,20 @@ REFUSAL(274, PASSWORD_ENVIRONMENT,
     "the password comes from %s, which cannot change while the daemon runs; "
     "keep the password in a file")
 REFUSAL(275, ROTATION_UNFINISHED,
-    "the last rotation is committed, but not finished; run weavectl rotate-key "
-    "finish first, or rotate-key abort to return to the old password")
+    "the last rotation is committed, but not finished; run weavectl password "
+    "finish first, or password abort to return to the old password")
 REFUSAL(276, ROTATION_STAGED,
     "another new password is staged: commit or abort it first")
 REFUSAL(277, PASSWORD_SAME, "this is already the password")
 REFUSAL(278, PASSWORD_NOT_USED,
-    "%s does not hold the password in use; run weavectl reload first")
+    "%s does not hold the password in use; run weavectl config reload first")
 REFUSAL(279, PREV_LEFT,
     "the file %s.prev belongs to an unfinished rotation; finish or abort that "
     "first")
 REFUSAL(280, NEXT_OTHER,
     "the file %s.next has another new password; remove that file first")
 REFUSAL(281, ROTATION_NOT_STAGED,
-    "no new password is staged; run weavectl rotate-key stage first")
+    "no new password is staged; run weavectl password stage first")
 REFUSAL(282, PASSWORD_NEITHER,
     "%s holds neither the old nor the new password; restore the one in use "
     "first")
@@ -392,7 +392,7 @@ REFUSAL(286, PREV_OTHER,
     "the file %s.prev does not hold the old password; write it there, or "
     "finish the rotation")
 REFUSAL(287, ROTATION_NOT_COMMITTED,
-    "the new password is not committed yet; run weavectl rotate-key commit "
+    "the new password is not committed yet; run weavectl password commit "
     "first")
 REFUSAL(288, ROTATION_NO_FINISH, "there is no rotation to finish")
 REFUSAL(289, PASSWORD_CREDENTIAL,
@@ -429,7 +429,7 @@ REFUSAL(302, PASSWORD_LOCKED,
 REFUSAL(303, MESH_VERSION,
     "--mesh needs version 3 of the protocol; set protocol: mixed or hardened")
 REFUSAL(304, MESH_LEADING,
-    "this host is still handling another rotate-key --mesh command; try again "
+    "this host is still handling another password --mesh command; try again "
     "later")
 REFUSAL(305, MESH_UNDER_WAY,
     "a rotation is under way; continue it without a new password, or abort it")
@@ -501,11 +501,11 @@ REFUSAL(343, NAMES_FULL, "this host has too many names; remove some")
 REFUSAL(344, NAMES_UNSAVED,
     "the names are unchanged, because weaved cannot save them: %s")
 REFUSAL(345, NAME_ASKER, "the address that asks belongs to another host")
-REFUSAL(346, HOST_UNKNOWN, "this host does not know %s; see weavectl hosts")
+REFUSAL(346, HOST_UNKNOWN, "this host does not know %s; see weavectl peer keys")
 REFUSAL(347, HOSTS_UNSAVED, "cannot save the keys of the peers: %s")
 REFUSAL(348, EVICT_KUBERNETES,
     "in Kubernetes a stolen node can read every new password; remove the node "
-    "and its access to the API server, then run kubectl weave rotate-key")
+    "and its access to the API server, then run kubectl weave password rotate")
 REFUSAL(349, EVICT_PROTOCOL,
     "an eviction needs a password and protocol: hardened, because only that "
     "protocol proves the keys of hosts")
@@ -521,7 +521,7 @@ REFUSAL(353, EVICT_MANY, "at most 1024 hosts can get a new password at once")
 REFUSAL(354, EVICT_OTHER, "%s has begun an eviction; wait until that has ended")
 REFUSAL(355, EVICT_UNFINISHED,
     "the password is marked as stolen, and --mesh could give a new one to the "
-    "thief; repeat weavectl evict")
+    "thief; repeat weavectl peer evict")
 REFUSAL(390, IPAM_LISTENING,
     "this host has just started, and waits a moment for a peer, because its "
     "saved addresses may be outdated; try again")
@@ -541,14 +541,14 @@ FINDING(393, IPAM_LOST, WARNING, BY_ENGINE, IPAM,
 FINDING(394, IPAM_SPLIT_BRAIN, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because this host's part of the mesh has "
     "divided the addresses apart from that of %s",
-    "run weavectl reset on this host, set \"ipalloc-init: observer\", then "
+    "run weavectl leave on this host, set \"ipalloc-init: observer\", then "
     "start weaved and its containers again")
 FINDING(395, ADDRESS_TWICE, WARNING, BY_ENGINE, IPAM,
     "the address %s is in use twice: here by %s, and by the MAC address %s on "
     "%s", "replace one of the two pods")
 FINDING(396, ADDRESS_TWICE_HERE, WARNING, BY_ENGINE, IPAM,
     "the address %s is in use twice on this host",
-    "weavectl ps shows where, replace one of the two pods")
+    "weavectl pod list shows where, replace one of the two pods")
 FINDING(397, SUBNET_FULL, WARNING, BY_ENGINE, IPAM,
     "all addresses of the default subnet %s are in use",
     "remove containers, or set a larger ipalloc-default-subnet")
@@ -700,7 +700,7 @@ FINDING(452, NO_RANGE, NOTE, BY_ENGINE, NONE,
 FINDING(469, REAUTH_REFUSED, WARNING, BY_ENGINE, NONE,
     "%s now has another password than this host, so their connection may end "
     "within ten minutes",
-    "give both hosts the same password, and run weavectl reload")
+    "give both hosts the same password, and run weavectl config reload")
 
 /* Findings that common/output/findings.c derives from the status. */
 FINDING(470, NO_STATUS, WARNING, BY_CLIENT, NONE,
@@ -716,7 +716,7 @@ FINDING(474, POLICIES_STATE, WARNING, BY_CLIENT, NONE,
 FINDING(475, NOT_ESTABLISHED, WARNING, BY_CLIENT, CONNECTION,
     "%s for %s", "%s")
 FINDING(476, NO_PATH, WARNING, BY_CLIENT, CONNECTION,
-    "no path leads to %s", "see weavectl status mesh")
+    "no path leads to %s", "see weavectl peer list")
 FINDING(477, PATH_NARROW, WARNING, BY_CLIENT, MTU,
     "the path allows only %s, but pods use %s; larger packets are fragmented "
     "or refused",
@@ -725,7 +725,7 @@ FINDING(477, PATH_NARROW, WARNING, BY_CLIENT, MTU,
 FINDING(478, PASSWORD_PREVIOUS, WARNING, BY_CLIENT, PASSWORD,
     "the connection has a password that this host no longer accepts, so it "
     "ends within ten minutes",
-    "give both hosts the same password, and run weavectl reload")
+    "give both hosts the same password, and run weavectl config reload")
 FINDING(479, KEYS_OLD, WARNING, BY_CLIENT, KEYS,
     "the keys are %s old, which is too old to send with",
     "%s does not renew the keys; see its log")
@@ -736,12 +736,12 @@ FINDING(481, RANGE_FULL, WARNING, BY_CLIENT, IPAM,
     "all addresses of %s are in use",
     "remove containers, or set a larger ipalloc-range on all hosts")
 FINDING(482, PODS_WAIT, WARNING, BY_CLIENT, IPAM,
-    "new pods get no address: %s", "see weavectl status ipam")
+    "new pods get no address: %s", "see weavectl ip owners")
 FINDING(483, OWNERS_GONE, WARNING, BY_CLIENT, IPAM,
-    "%s unreachable %s addresses", "see weavectl status ipam")
+    "%s unreachable %s addresses", "see weavectl ip owners")
 FINDING(484, IPAM_CONFLICT, WARNING, BY_CLIENT, IPAM,
     "hosts disagree about addresses: %s",
-    "weavectl(8) explains conflicts under status ipam")
+    "weavectl(8) explains conflicts under ip owners")
 FINDING(485, LANE_BUSY, WARNING, BY_CLIENT, LANES,
     "lane %s is %s% busy, which limits throughput%s",
     "if a CPU quota (cgroup) or other programs hold weaved back, give it more "
@@ -803,10 +803,10 @@ FINDING(512, DNS_ADDRESS, WARNING, BY_PARENT, NONE,
     "start Docker if its bridge has it, or change the setting dns")
 FINDING(513, KEY_CHANGED, WARNING, BY_PARENT, NONE,
     "%s has %s, unlike before, so it may be an impostor",
-    "if it was reinstalled or downgraded, run: weavectl hosts forget %s")
+    "if it was reinstalled or downgraded, run: weavectl peer trust %s")
 FINDING(514, PASSWORD_STOLEN, WARNING, BY_PARENT, NONE,
     "the password is marked as stolen, so only hosts with a pinned key can "
-    "connect", "if no eviction is running, repeat weavectl evict")
+    "connect", "if no eviction is running, repeat weavectl peer evict")
 FINDING(515, SEALED_ONLY, WARNING, BY_ENGINE, NONE,
     "sealed-only drops the packets for %s, because relays could read them: %s",
     "run weavectl doctor with that peer")
@@ -826,7 +826,7 @@ FINDING(519, RESTART_DUE, WARNING, BY_PARENT, NONE,
     "run: systemctl restart weaved")
 FINDING(520, RELOAD_DUE, WARNING, BY_PARENT, NONE,
     "the setting %s has changed in %s, but is not in force yet",
-    "run: weavectl reload")
+    "run: weavectl config reload")
 FINDING(521, CONF_BROKEN, WARNING, BY_PARENT, NONE,
     "%s has an error now, so weaved would not start again",
     "correct what \"weaved -n\" names")
@@ -836,19 +836,19 @@ FINDING(522, OLD_RANGE, WARNING, BY_NETCFG, NONE,
 FINDING(523, OWN_KEY_LOST, WARNING, BY_PARENT, NONE,
     "the file host-key in the state directory was damaged or missing, so this "
     "host has a new key, and its peers take it for an impostor",
-    "restore that file, or run \"weavectl hosts forget %s\" on the other "
+    "restore that file, or run \"weavectl peer trust %s\" on the other "
     "hosts, and restart weaved")
 
 /* The setting host-ranges. */
 FINDING(530, RANGES_UNREAD, WARNING, BY_PARENT, IPAM,
     "the file of host-ranges cannot be used, so weaved keeps the previous ranges: %s",
-    "correct that, and run: weavectl reload")
+    "correct that, and run: weavectl config reload")
 FINDING(531, RANGES_TOO_MANY, WARNING, BY_ENGINE, IPAM,
     "%s has more than %s ranges, so weaved keeps the previous ones",
     "use fewer and larger subnets")
 FINDING(532, RANGES_MALFORMED, WARNING, BY_ENGINE, IPAM,
     "line %s of %s is malformed, so it is not in force",
-    "write what \"weavectl hosts range SUBNET\" prints on its host, and "
+    "write what \"weavectl ip range SUBNET\" prints on its host, and "
     "reload")
 FINDING(533, RANGES_OVERLAP, WARNING, BY_ENGINE, IPAM,
     "the subnet in line %s of %s overlaps that of another line, so no host "
@@ -856,7 +856,7 @@ FINDING(533, RANGES_OVERLAP, WARNING, BY_ENGINE, IPAM,
 FINDING(534, RANGES_NONE, WARNING, BY_ENGINE, IPAM,
     "host-ranges gives this host no range, so its pods get no addresses and "
     "no packets",
-    "add what \"weavectl hosts range SUBNET\" prints to %s on all hosts, and "
+    "add what \"weavectl ip range SUBNET\" prints to %s on all hosts, and "
     "reload")
 FINDING(535, RANGES_NO_POD_CIDR, WARNING, BY_ENGINE, IPAM,
     "this node has no podCIDR of its own within ipalloc-range, so its pods "
@@ -900,7 +900,7 @@ REFUSAL(545, IPAM_ASSIGNED,
 /* Symptoms, whatever their cause. */
 FINDING(550, NO_ADDRESS, WARNING, BY_ENGINE, IPAM,
     "a pod got no address, and the next one would get none either: %s",
-    "see weavectl status ipam")
+    "see weavectl ip owners")
 FINDING(551, NOT_ATTACHED, WARNING, BY_NETCFG, NONE,
     "the last new pod could not be attached: %s",
     "fix that, and start a pod again")
@@ -912,7 +912,7 @@ FINDING(553, PODS_UNREACHABLE, WARNING, BY_ENGINE, CONNECTION,
     "check that host, and the network to it")
 FINDING(554, PASSWORD_STALE, WARNING, BY_PARENT, PASSWORD,
     "%s does not hold the password in use, so a restart may cut this host off",
-    "restore the file or, if all hosts get this password, run: weavectl reload")
+    "restore the file or, if all hosts get this password, run: weavectl config reload")
 FINDING(555, IDENTITY_STALE, WARNING, BY_PARENT, NONE,
     "%s was changed or removed, so peers may not recognise this host after a "
     "restart", "restore that file")
@@ -937,8 +937,8 @@ FINDING(580, STATE_QUARANTINED, WARNING, BY_PARENT, NONE,
 FINDING(581, IPAM_SHUT_OUT, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because a peer has another password, so this "
     "host's saved addresses may be outdated",
-    "copy the mesh's password to this host, and run weavectl reload; if that "
-    "peer has left the mesh, remove it with weavectl forget")
+    "copy the mesh's password to this host, and run weavectl config reload; if that "
+    "peer has left the mesh, remove it with weavectl peer forget")
 FINDING(585, DOMAINS_KERNEL, WARNING, BY_NETCFG, NONE,
     "policies with domainNames refuse connections that they should allow: %s",
     "fix that, and restart weaved")
@@ -959,7 +959,7 @@ FINDING(589, DOMAINS_LOST, WARNING, BY_NETCFG, NONE,
 /* The host's kernel and firewall. */
 FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,
     "the firewall rules for pods could not be loaded: %s",
-    "fix that, then run weavectl reload")
+    "fix that, then run weavectl config reload")
 
 /* The password. */
 FINDING(601, WEAK_PASSWORD, NOTE, BY_PARENT, NONE,

@@ -11,7 +11,7 @@
 #include "common/ctl.h"
 
 /*
- * Prefix of the ids that "weavectl attach" makes. The number of the network
+ * Prefix of the ids that "weavectl pod attach" makes. The number of the network
  * namespace and an id of the boot follow.
  */
 #define PODID_NETNS "netns:"
@@ -28,7 +28,7 @@ int podid_make(const char *network, const char *ifname, const char *container,
 bool podid_is_of(const char *id, const char *network);
 /*
  * Returns true if the id has the form of a container's id, as the CNI plugin or
- * "weavectl attach" makes it, or if it names a bridge port (CTL_PORT_ID).
+ * "weavectl pod attach" makes it, or if it names a bridge port (CTL_PORT_ID).
  */
 bool podid_is_container(const char *id);
 

@@ -278,7 +278,7 @@ addresses_status(struct call *call, struct cni_error *error)
 	case CTL_IPAM_LEFT:
 		return cni_fail(error, CNI_UNAVAILABLE, NULL,
 		    "IPAM: this host gave its addresses to other peers when "
-		    "weavectl reset ran; restart weaved to get new ones");
+		    "weavectl leave ran; restart weaved to get new ones");
 	default:
 		return 0;
 	}

@@ -251,11 +251,11 @@ parse_refused(json_t *root, struct cni_error *error)
 	if (json_is_true(gateway))
 		return cni_fail(error, CNI_UNSUPPORTED, NULL,
 		    "Gateway functionality not supported; run weavectl "
-		    "expose instead of setting isGateway");
+		    "ip expose instead of setting isGateway");
 	if (json_is_true(masquerade))
 		return cni_fail(error, CNI_UNSUPPORTED, NULL,
 		    "IP Masquerading functionality not supported; run "
-		    "weavectl expose instead of setting ipMasq");
+		    "weavectl ip expose instead of setting ipMasq");
 	return 0;
 }
 

@@ -1,4 +1,4 @@
-/* "weavectl attach" and "detach": connect network namespaces to the bridge. */
+/* "weavectl pod attach" and "pod detach": connect namespaces to the bridge. */
 #include <sys/file.h>
 #include <sys/stat.h>
 
@@ -623,7 +623,7 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 	size_t n = 0;
 
 	if (*(arguments = parse_options(&request, arguments)) == NULL)
-		return ctlclient_fail(error, "attach: NETNS is missing");
+		return ctlclient_fail(error, "pod attach: NETNS is missing");
 	if ((request.name != NULL &&
 		names_prepare(client, request.name, &name, error) == -1) ||
 	    open_request(&request, arguments, error) == -1)

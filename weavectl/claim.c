@@ -1,4 +1,4 @@
-/* "weavectl claim": registers the addresses of running pods with IPAM. */
+/* "weavectl migrate claim": registers the addresses of running pods. */
 #include <sys/socket.h>
 
 #include <jansson.h>

@@ -1,8 +1,8 @@
 /*
- * "weavectl claim --weave-net": after a host has moved back from weaved to
- * Weave Net, registers the pods' addresses with Weave Net's router. The router
- * starts from its old database, and would otherwise give these addresses to
- * other pods.
+ * "weavectl migrate claim --weave-net": after a host has moved back from weaved
+ * to Weave Net, registers the pods' addresses with Weave Net's router. The
+ * router starts from its old database, and would otherwise give these addresses
+ * to other pods.
  */
 #include <sys/socket.h>
 

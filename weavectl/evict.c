@@ -1,5 +1,5 @@
 /*
- * "weavectl evict": shows the operator which host keys would receive a new
+ * "weavectl peer evict": shows the operator which host keys would receive a new
  * password, and makes weaved send it to exactly those.
  */
 #include <jansson.h>
@@ -65,16 +65,17 @@ parse_options(char *const *arg, struct plan *plan)
 			if (hosts_parse_time(*++arg, &plan->known_for))
 				continue;
 			print_error(
-			    "evict: --known-for needs a time such as 7d, "
+			    "peer evict: --known-for needs a time such as 7d, "
 			    "12h, 30m or 90s");
 			return false;
 		} else if (**arg == '-') {
-			print_error("evict: unexpected argument: %.100s", *arg);
+			print_error(
+			    "peer evict: unexpected argument: %.100s", *arg);
 			return false;
 		} else
 			peers++;
 	if (peers == 0 || peers > CTL_EVICT_MAX)
-		print_error("evict: give 1 to %d peers", CTL_EVICT_MAX);
+		print_error("peer evict: give 1 to %d peers", CTL_EVICT_MAX);
 	return peers > 0 && peers <= CTL_EVICT_MAX;
 }
 
@@ -251,7 +252,7 @@ print_result(struct plan *plan, bool json)
 	if (plan->report.rows[CTL_IPAM].count == 0 ||
 	    plan->report.rows[CTL_RANGES].count > 0)
 		return;
-	fputs("To take over the addresses of the evicted: weavectl rmpeer",
+	fputs("To take over the addresses of the evicted: weavectl peer remove",
 	    stdout);
 	for (size_t i = 1; i < plan->n; i++)
 		if (plan->fates[i] == EVICTED)

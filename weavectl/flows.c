@@ -1,6 +1,6 @@
 /*
- * "weavectl flows" lists recorded flows; "weavectl policy try" is a dry run of
- * policies against them.
+ * "weavectl policy flows" lists recorded flows; "weavectl policy try" is a dry
+ * run of policies against them.
  */
 #include <sys/param.h>
 
@@ -270,7 +270,8 @@ flows_show(struct call *call)
 
 	if (arguments[0] != NULL &&
 	    (strcmp(arguments[0], "-n") != 0 || arguments[1] == NULL)) {
-		print_error("flows: usage: weavectl flows [-n NAMESPACE]");
+		print_error(
+		    "flows: usage: weavectl policy flows [-n NAMESPACE]");
 		return EXIT_USAGE;
 	}
 	if ((answer = ask(call, &request)) == NULL)

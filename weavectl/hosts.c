@@ -1,4 +1,4 @@
-/* "weavectl hosts": the keys that this host has pinned. */
+/* "weavectl peer keys": the keys that this host has pinned. */
 #include <jansson.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -105,10 +105,11 @@ hosts_find(const struct report *report, const char *text)
 		}
 	if (n == 0)
 		print_error(
-		    "no host is called %.100s; see weavectl hosts", text);
+		    "no host is called %.100s; see weavectl peer keys", text);
 	else if (n > 1)
-		print_error("%zu hosts are called %.100s; give the name that "
-			    "weavectl hosts shows, such as 8a:3e:00:00:00:04",
+		print_error(
+		    "%zu hosts are called %.100s; give the name that "
+		    "weavectl peer keys shows, such as 8a:3e:00:00:00:04",
 		    n, text);
 	else if (found->state == CTL_HOST_OWN)
 		print_error("%.100s is this host", text);

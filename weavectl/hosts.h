@@ -1,4 +1,4 @@
-/* The commands "hosts", "hosts range", "hosts forget" and "evict". */
+/* The commands "peer keys", "peer trust", "peer evict" and "ip range". */
 #ifndef WEAVECTL_HOSTS_H
 #define WEAVECTL_HOSTS_H
 

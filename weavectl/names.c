@@ -8,7 +8,7 @@
 #include "weavectl/names.h"
 #include "weavectl/pods.h"
 
-/* The arguments of "dns-add" or "dns-remove". */
+/* The arguments of "dns add" or "dns remove". */
 struct change {
 	const char *name;
 	const char *prefix; /* the id as typed, or NULL */
@@ -101,7 +101,7 @@ parse_change(const struct call *call, struct change *change)
 
 /*
  * Records a container ID that begins with the typed prefix, because "weavectl
- * ps" prints shortened IDs.
+ * pod list" prints shortened IDs.
  */
 static void
 id_cb(struct change *change, const char *id)

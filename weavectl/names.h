@@ -5,7 +5,7 @@
 #include "common/names.h"
 #include "weavectl/command.h"
 
-/* "dns-add" and "dns-remove"; "dns-lookup"; "status dns" */
+/* "dns add" and "dns remove"; "dns lookup"; "dns list" */
 command_run names_change, names_find, names_status;
 
 /*

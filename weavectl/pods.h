@@ -15,7 +15,7 @@
 #define PODS_IFNAME "ethwe" /* interface in the pod, as in Weave Net */
 #define PODS_NAMED "/run/netns/" /* where ip(8) keeps named namespaces */
 
-/* A line that "weavectl ps" prints. */
+/* A line that "weavectl pod list" prints. */
 struct pods_row {
 	char id[CTL_IP_ID_MAX];
 	/* name in ip(8) by which the namespace was attached, or empty */

@@ -1,4 +1,4 @@
-/* "weavectl ps": the pods of this host, with their addresses. */
+/* "weavectl pod list": the pods of this host, with their addresses. */
 #include <sys/stat.h>
 
 #include <jansson.h>

@@ -1,4 +1,4 @@
-/* "weavectl rmpeer" and "reset": hosts that leave the mesh. */
+/* "weavectl peer remove" and "leave": hosts that leave the mesh. */
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -249,7 +249,7 @@ give_addresses(struct call *call, const struct report *report)
 		print_error(
 		    "no other host has confirmed that it got the %u "
 		    "addresses of this host; on one of them, run: weavectl "
-		    "rmpeer %s",
+		    "peer remove %s",
 		    answer.count, peername_format(report->status.name, name));
 	else if (!call->json && answer.peer != 0)
 		printf("%u IPs given to %s\n", answer.count,
@@ -281,7 +281,7 @@ erase(struct call *call, bool given)
 		if (given)
 			print_error(
 			    "other hosts may now assign the addresses of this "
-			    "host's pods; run weavectl reset again");
+			    "host's pods; run weavectl leave again");
 		return EXIT_FAILED;
 	}
 	return EXIT_DONE;

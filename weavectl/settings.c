@@ -1,4 +1,4 @@
-/* "weavectl status settings": the daemon sends them as a configuration file. */
+/* "weavectl config show": the daemon sends them as a configuration file. */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* "weavectl compliance": how a host protects the mesh, for an auditor. */
+/* "weavectl config compliance": how a host protects the mesh, for auditors. */
 #ifndef COMMON_OUTPUT_COMPLIANCE_H
 #define COMMON_OUTPUT_COMPLIANCE_H
 

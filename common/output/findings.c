@@ -262,7 +262,7 @@ findings_removal(const struct report *report, const struct ctl_ipam_peer *owner,
 	    word[strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789.-")] !=
 		'\0')
 		word = peername_format(owner->peer, name);
-	snprintf(buf, TEXT_CLEAN_MAX, "run weavectl rmpeer %s", word);
+	snprintf(buf, TEXT_CLEAN_MAX, "run weavectl peer remove %s", word);
 	return buf;
 }
 
@@ -292,7 +292,7 @@ check_departed(struct list *list)
 		    text_peer(gone->peer, gone->nickname, name),
 		    findings_departure_reason(list->report, gone->peer),
 		    row->direct
-			? "to stop dialling it, use weavectl forget, and remove it from the setting peers"
+			? "to stop dialling it, use weavectl peer forget, and remove it from the setting peers"
 			: "");
 		return true;
 	}

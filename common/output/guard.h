@@ -1,5 +1,5 @@
 /*
- * "weavectl guard": which pods are guarded, and which of their frames were
+ * "weavectl pod guard": which pods are guarded, and which of their frames were
  * refused.
  */
 #ifndef COMMON_OUTPUT_GUARD_H

@@ -1,4 +1,4 @@
-/* "weavectl status keys": the keys of each connection. */
+/* "weavectl peer sessions": the keys of each connection. */
 #ifndef COMMON_OUTPUT_KEYS_H
 #define COMMON_OUTPUT_KEYS_H
 

@@ -1,4 +1,4 @@
-/* "weavectl status mesh": the mesh at one glance. */
+/* "weavectl peer list": the mesh at one glance. */
 #ifndef COMMON_OUTPUT_MESH_H
 #define COMMON_OUTPUT_MESH_H
 

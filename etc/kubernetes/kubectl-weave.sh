@@ -308,7 +308,7 @@ def notes: told("note"), (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 (findings(beside(told("problem")),
     (select(any(.connections[]?; wrong_password and peer_node)) |
-	"nodes have different passwords; run: kubectl weave rotate-key finish"),
+	"nodes have different passwords; run: kubectl weave password finish"),
     (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
 	"the ClusterNetworkPolicies are not in force; weaved needs the chart of " +
 	"this version with policies=true, and their API version v1alpha2"),
@@ -1721,7 +1721,7 @@ of_secret() {		# program
 write_secret() {
 	owner=$(of_secret '.metadata.ownerReferences[0] // empty | "\(.kind) \(.name)"')
 	[ -z "$owner" ] || give_up "the Secret $secret comes from $owner; change the" \
-	    "password there, then run: kubectl weave rotate-key finish"
+	    "password there, then run: kubectl weave password finish"
 	if [ -n "$stored" ]; then
 		set -- patch secret "$secret" --type merge --patch-file /dev/stdin
 	else
@@ -1866,7 +1866,7 @@ spread_password() {
 		[ -n "$wanted" ] || give_up "the Secret $secret has no password"
 		case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
 		*"$wanted"*) give_up "something has put a retired password into the Secret" \
-		    "$secret; change it at its source, then run: kubectl weave rotate-key finish"
+		    "$secret; change it at its source, then run: kubectl weave password finish"
 		esac
 		survey
 		if [ "$surge" = true ] && [ "$round" = 1 ]; then
@@ -2103,21 +2103,24 @@ usage() {
 	  doctor POD POD[:PORT]   trace the path from a pod to a pod or Service
 	  test                    start pods on all nodes and test the network
 	  report [FILE]           write an archive for a bug report, without secrets
-	  flows [-n NS | -A]      show which workloads have talked to each other
+	  policy flows [-n NS]    show which workloads have talked to each other
 	  policy try -f FILE      show which flows these policies would refuse
 	  policy try --delete TYPE/NAME
 	                          show which flows would be refused without it
 	  policy suggest -n NS    print policies that allow the recorded flows
-	  rotate-key              change the password on all nodes
-	  rotate-key finish       bring the password of the Secret to all nodes
-	  --node NODE COMMAND...  run weavectl on that node, such as "status ipam"
+	  password rotate         change the password on all nodes
+	  password finish         bring the password of the Secret to all nodes
+	  --node NODE COMMAND...  run weavectl on that node, such as "ip owners"
+
+	Aliases: peer and peer list (status), ping (doctor), flows (policy flows),
+	rotate-key (password rotate), rotate-key finish (password finish)
 
 	Options may stand before or after the command:
 	  --context NAME, --kubeconfig FILE
 	  -n, --namespace NS      the namespace of flows, policies and pods
 	  -A, --all-namespaces    all of them, which is the default for flows
 	  -f, --filename FILE     the policies to try
-	  -o json, -j             print JSON: status, doctor, flows, --node
+	  -o json, -j             print JSON: status, doctor, policy flows, --node
 	END
 }
 
@@ -2179,8 +2182,17 @@ if $help || [ "${1:-}" = help ]; then
 	usage
 	exit
 fi
+# From here on, a command has the name of its function.
+case ${1:-},${2:-} in
+peer, | peer,list | peer,ls) set -- status ;;
+ping,*) shift && set -- doctor "$@" ;;
+policy,flows) shift ;;
+password,rotate) shift 2 && set -- rotate-key "$@" ;;
+password,finish) shift && set -- rotate-key "$@" ;;
+esac
 case $json,${1:-} in
-true,test | true,report | true,rotate-key | true,policy) die "$1 has no output in JSON" ;;
+true,rotate-key) die "password has no output in JSON" ;;
+true,test | true,report | true,policy) die "$1 has no output in JSON" ;;
 esac
 case $#,${1:-} in
 *,policy)
@@ -2190,7 +2202,7 @@ case $#,${1:-} in
 	esac
 	;;
 1,status | [13],doctor | 1,flows | 1,test | [12],report | 1,rotate-key) ;;
-2,rotate-key) [ "$2" = finish ] || die "after rotate-key, only finish can follow" ;;
+2,rotate-key) [ "$2" = finish ] || die "password: use one of: rotate, finish" ;;
 0,) usage >&2; exit 2 ;;
 *) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
 esac

@@ -55,7 +55,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "a cannot connect to a peer"
-              description: "weavectl status connections and weavectl doctor PEER say why."
+              description: "weavectl peer connections and weavectl doctor PEER say why."
   - name: WeavedPartialMesh
     interval: 1m
     input_series:
@@ -293,7 +293,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, state: waiting}
             exp_annotations:
               summary: "a has no addresses for new pods (waiting)"
-              description: "weavectl status ipam shows who has them; weavectl rmpeer takes those of dead peers."
+              description: "weavectl ip owners shows who has them; weavectl peer remove takes those of dead peers."
   - name: WeavedAddressesUsedUp
     interval: 1m
     input_series:
@@ -327,7 +327,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "25 percent of the addresses belong to peers that are gone"
-              description: "If they will not come back, run weavectl rmpeer on one host."
+              description: "If they will not come back, run weavectl peer remove on one host."
   - name: WeavedAllocationsWait
     interval: 1m
     input_series:
@@ -357,7 +357,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "Peers contradict each other about addresses"
-              description: "weavectl status ipam on a says who."
+              description: "weavectl ip owners on a says who."
   - name: WeavedAddressesUnsaved
     interval: 1m
     input_series:
@@ -403,7 +403,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, reason: neighbour}
             exp_annotations:
               summary: "A pod on a poses as another or as a router"
-              description: "weavectl guard says which. If the pod is meant to do that, exempt it from the guard."
+              description: "weavectl pod guard says which. If the pod is meant to do that, exempt it from the guard."
   - name: WeavedPodFloods
     interval: 1m
     input_series:
@@ -418,7 +418,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, reason: broadcast}
             exp_annotations:
               summary: "A pod on a sends more broadcasts than it may"
-              description: "weavectl guard says which. The setting guard-broadcasts is its budget."
+              description: "weavectl pod guard says which. The setting guard-broadcasts is its budget."
   - name: WeavedPoliciesNotEnforced
     interval: 1m
     input_series:

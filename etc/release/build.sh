@@ -29,7 +29,7 @@ make_chart() {
 make_manifest() {
 	cat <<-END
 	# weaved $version as the network of a Kubernetes cluster. After applying this,
-	# make the password: kubectl weave rotate-key
+	# make the password: kubectl weave password rotate
 	END
 	sed -n "s|image: \"weaved:.*|image: \"$image\"|; /^---/,\$p" etc/kubernetes/weaved.yaml
 }

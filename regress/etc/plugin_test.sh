@@ -107,7 +107,7 @@ faults_body() {
 	    Text: "no UDP", Advice: "open it"}]'
 	weave_says 1 '^problem  a: to c: no UDP; open it$' doctor
 	atf_check -o match:'b, c: the guard is off' \
-	    -o match:'^problem  c: nodes have different passwords; .* rotate-key finish$' cat out
+	    -o match:'^problem  c: nodes have different passwords; .* password finish$' cat out
 }
 
 # Each finding of a node is said once, and not what follows from a node that is down.
@@ -300,7 +300,7 @@ arguments_body() {
 	weave_says 2 'z is no node' --node=z status
 	weave_says 2 'name the node' status ipam
 	weave_says 2 'needs a value' status --node
-	weave_says 2 'only finish' rotate-key abort
+	weave_says 2 'rotate, finish' rotate-key abort
 	weave_says 2 usage:
 	weave_says 0 usage: help
 	for command in status 'doctor web' 'policy try' flows rotate-key; do

@@ -26,7 +26,7 @@ cluster() {
 # rotate STATUS PATTERN [ARGUMENT]
 rotate() {
 	status=0
-	sh "$WEAVED_BUILDDIR/kubectl-weave" rotate-key ${3:+"$3"} >out 2>&1 ||
+	sh "$WEAVED_BUILDDIR/kubectl-weave" password "${3:-rotate}" >out 2>&1 ||
 	    status=$?
 	[ "$status" = "$1" ] || atf_fail "status $status: $(cat out)"
 	atf_check -o match:"$2" cat out

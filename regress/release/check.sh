@@ -169,7 +169,7 @@ step_install() {
 	run kubectl -n kube-system delete secret weave-passwd
 	run kubectl apply -f "$out/weaved.yaml"
 	run kubectl -n kube-system wait pod -l name=weave-net --for create --timeout 2m
-	run kubectl weave rotate-key
+	run kubectl weave password rotate
 	run kubectl -n kube-system rollout status daemonset weave-net --timeout 4m
 }
 

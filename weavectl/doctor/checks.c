@@ -183,13 +183,13 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (ipaddr_is_set(doctor->at.addr)) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "this host knows no peer at %s and does not dial it", at);
-		doctor_advise(check, "weavectl connect %s",
+		doctor_advise(check, "weavectl peer add %s",
 		    text_clean(doctor->text, clean));
 	} else {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s is neither a known peer nor an address",
 		    text_clean(doctor->text, clean));
-		doctor_advise(check, "weavectl status peers lists all peers");
+		doctor_advise(check, "weavectl peer topology lists all peers");
 	}
 }
 
@@ -261,7 +261,7 @@ examine_connection(const struct doctor *doctor,
 		if (!doctor->report->status.discovery && !doctor->target)
 			doctor_advise(check,
 			    "discovery is off, so name the peer: weavectl "
-			    "connect ADDRESS");
+			    "peer add ADDRESS");
 		return;
 	}
 	if (row->state == CTL_ESTABLISHED) {

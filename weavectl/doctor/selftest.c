@@ -18,7 +18,7 @@
 #define OWN_NS "/proc/self/ns/net"
 /*
  * wait for pending connections, s; the test may directly follow "weavectl
- * connect"
+ * peer add"
  */
 #define CONNECT_S 5
 

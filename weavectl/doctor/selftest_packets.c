@@ -131,7 +131,7 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 {
 	struct doctor_check check = {"gateway", DOCTOR_NOTE,
 	    "this host has no address in the pods' subnet, so it routes none of their packets",
-	    "if they need that, see weavectl help expose"};
+	    "if they need that, see weavectl help ip expose"};
 
 	if (gateway != NULL) {
 		struct doctor_pings pings = {doctor_address(gateway)};

@@ -367,7 +367,7 @@ step_address(struct trace *trace, struct doctor_check *check)
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s belongs to this host, but no pod has it",
 		    trace->address);
-		doctor_advise(check, "weavectl ps lists the pods");
+		doctor_advise(check, "weavectl pod list lists the pods");
 	} else {
 		text_label(owner->peer,
 		    report_nickname(trace->report, owner->peer), trace->label);
@@ -512,7 +512,7 @@ step_guard(struct trace *trace, struct doctor_check *check)
 		    "it drops the pod's frames, because the pod was not given %s",
 		    granted ? "its present MAC address" : trace->address);
 		doctor_advise(check,
-		    "undo that change, or exempt the pod; see weavectl guard");
+		    "undo that change, or exempt the pod; see weavectl pod guard");
 	}
 }
 
@@ -621,7 +621,7 @@ step_route(struct trace *trace, struct doctor_check *check)
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "this host has no such address in the pods' network, so it "
 		    "cannot be their gateway");
-		doctor_advise(check, "run weavectl expose%s",
+		doctor_advise(check, "run weavectl ip expose%s",
 		    trace->report->rows[CTL_IPAM].count > 0
 			? ""
 			: " ADDRESS/LENGTH");
@@ -685,7 +685,7 @@ step_masquerade(struct trace *trace, struct doctor_check *check)
 	    "%s answers this host, but no address of the pods' network",
 	    trace->address);
 	doctor_advise(check,
-	    "let weaved masquerade (weavectl expose; for IPv6 also the setting "
+	    "let weaved masquerade (weavectl ip expose; for IPv6 also the setting "
 	    "masquerade-ipv6), or route the pods' range back to this host");
 }
 

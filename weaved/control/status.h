@@ -1,7 +1,7 @@
 /*
- * Assembles the status and the data of "weavectl compliance". The parent, kube
- * and the engine each report only their own part, so the engine, which reads
- * the network, cannot misreport sandboxes, passwords or policies.
+ * Assembles the status and the data of "weavectl config compliance". The
+ * parent, kube and the engine each report only their own part, so the engine,
+ * which reads the network, cannot misreport sandboxes, passwords or policies.
  *
  * The last answers of the parent and of kube are cached, so that the status can
  * be shown while one of them does not answer. Times are in milliseconds.

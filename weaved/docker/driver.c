@@ -208,7 +208,7 @@ request_pool(struct call *call)
 /*
  * If the user has given no subnet, we answer with the pool 0.0.0.0/0, and only
  * the pool's id has the real subnet. Docker refuses a pool that overlaps a
- * route of the host, as the real subnet does after "weavectl expose".
+ * route of the host, as the real subnet does after "weavectl ip expose".
  */
 static void
 pool_checked(struct request *request, const char *error)

@@ -34,7 +34,7 @@ parent_copy_target(const struct imsg *imsg, char *text, char *error)
 }
 
 /*
- * Saves the peers that weavectl connect has added, including "same" only if
+ * Saves the peers that weavectl peer add has added, including "same" only if
  * "with" is true. If that fails, refuses the request and returns false.
  */
 static bool

@@ -1,6 +1,6 @@
 /*
  * This host's own addresses on the bridge: those of the key "expose" and of
- * weavectl expose, and the one that IPAM assigns to a node of Kubernetes.
+ * weavectl ip expose, and the one that IPAM assigns to a node of Kubernetes.
  */
 #include <errno.h>
 #include <string.h>
@@ -261,7 +261,7 @@ parent_handle_netcfg_adopted(void *arg, struct imsg *imsg)
 	}
 	keep(&adopted);
 	log_info("keeping the address %s, which bridge %s already had, as if "
-		 "weavectl expose had added it",
+		 "weavectl ip expose had added it",
 	    ipv4_format(adopted.addr, text), parent.conf->set.bridge);
 }
 

@@ -125,7 +125,7 @@ files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 	else if ((ranges.malformed = table.malformed) != 0)
 		snprintf(error, CONF_ERROR_MAX,
 		    "%s: line %u is not \"SUBNET PEER-ID HOST-KEY\" in plain "
-		    "text, as weavectl hosts range prints it",
+		    "text, as weavectl ip range prints it",
 		    file, table.malformed);
 	else if (table.overlapping != 0)
 		snprintf(error, CONF_ERROR_MAX,

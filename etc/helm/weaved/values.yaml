@@ -18,7 +18,7 @@ mtu: ""
 fastPath: auto
 # Enforce network policies.
 policies: true
-# Record who talks to whom, for "kubectl weave flows". This needs policies.
+# Record who talks to whom, for "kubectl weave policy flows". This needs policies.
 flows: true
 # Let a pod send only from its own addresses.
 guard: true
@@ -39,7 +39,7 @@ password:
   secret: ""
   key: weave-passwd
   # A password for the Secret weave-passwd. Helm keeps it among the values of
-  # the release, so prefer "kubectl weave rotate-key".
+  # the release, so prefer "kubectl weave password rotate".
   value: ""
 
 metrics:

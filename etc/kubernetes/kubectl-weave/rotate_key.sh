@@ -43,7 +43,7 @@ of_secret() {		# program
 write_secret() {
 	owner=$(of_secret '.metadata.ownerReferences[0] // empty | "\(.kind) \(.name)"')
 	[ -z "$owner" ] || give_up "the Secret $secret comes from $owner; change the" \
-	    "password there, then run: kubectl weave rotate-key finish"
+	    "password there, then run: kubectl weave password finish"
 	if [ -n "$stored" ]; then
 		set -- patch secret "$secret" --type merge --patch-file /dev/stdin
 	else
@@ -188,7 +188,7 @@ spread_password() {
 		[ -n "$wanted" ] || give_up "the Secret $secret has no password"
 		case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
 		*"$wanted"*) give_up "something has put a retired password into the Secret" \
-		    "$secret; change it at its source, then run: kubectl weave rotate-key finish"
+		    "$secret; change it at its source, then run: kubectl weave password finish"
 		esac
 		survey
 		if [ "$surge" = true ] && [ "$round" = 1 ]; then

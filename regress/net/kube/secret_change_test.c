@@ -224,10 +224,10 @@ TEST(literal_secret_reference_is_reported)
 		restart(b, LITERAL);
 		NET_WAIT(net_full_mesh(net));
 		ATF_CHECK(!host_log_has(a, "password changed"));
-		ATF_CHECK(host_log_has(a, "kubectl weave rotate-key"));
+		ATF_CHECK(host_log_has(a, "kubectl weave password rotate"));
 		ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
 		ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));
-		ATF_CHECK(strstr(out, "kubectl weave rotate-key") != NULL);
+		ATF_CHECK(strstr(out, "kubectl weave password rotate") != NULL);
 	}
 	unknown_pod = node(net);
 	strlcpy(unknown_pod->password, LITERAL, sizeof(unknown_pod->password));

@@ -98,7 +98,7 @@ TEST(reset_alone)
 
 	host_stop(a);
 	NET_WAIT(!host_connected(b, a));
-	snprintf(command, sizeof(command), "weavectl rmpeer %s", b->name);
+	snprintf(command, sizeof(command), "weavectl peer remove %s", b->name);
 	ATF_CHECK_EQ(0, ctl(b, "reset"));
 	ATF_CHECK_MSG(strstr(output, command) != NULL &&
 		strstr(output, "given to") == NULL,

@@ -169,7 +169,7 @@ TEST(nobody_there)
 	    "refused|check that weaved runs there|problem  path");
 	doctor_pair(&pair, "10.77.0.99",
 	    "problem  peer       this host knows no peer at 10.77.0.99:6783|"
-	    "weavectl connect 10.77.0.99|problem  address    10.77.0.99");
+	    "weavectl peer add 10.77.0.99|problem  address    10.77.0.99");
 }
 
 /*

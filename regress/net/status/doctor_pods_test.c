@@ -221,9 +221,9 @@ TEST(outside_target_is_traced)
 	BROKEN(it.a, "192.0.2.1", "route", "no route");
 	BROKEN(it.a, "10.77.0.99", "answer", "does not even answer");
 	host_ctl(it.a, out, sizeof(out), "doctor 10.77.0.3:6783");
-	ATF_CHECK(strstr(out, "weavectl connect 10.77.0.3") != NULL);
+	ATF_CHECK(strstr(out, "weavectl peer add 10.77.0.3") != NULL);
 	ctl(it.a, "hide");
-	BROKEN(it.a, far, "route", "weavectl expose");
+	BROKEN(it.a, far, "route", "weavectl ip expose");
 	ctl(it.a, "expose --without-masquerade");
 	BROKEN(it.a, far, "masquerade", "no address of the pods' network");
 }

@@ -239,7 +239,7 @@ TEST(evicted_owner_advises_rmpeer)
 	SAYS(a, "evict --yes host2", 0, "");
 	NET_WAIT(
 	    says(a, "status", 0,
-		"was evicted, but still owns addresses; run weavectl rmpeer host2") &&
+		"was evicted, but still owns addresses; run weavectl peer remove host2") &&
 	    host_has_cause(a, CAUSE_PASSWORD));
 	ATF_CHECK(!says(a, "status", 0, "Warning"));
 	SAYS(a, "rmpeer host2", 0, "");

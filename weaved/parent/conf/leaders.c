@@ -31,7 +31,7 @@ leaders_parse(const struct conf_key *key, struct conf *conf, const char *text,
 	    len != sizeof(bytes) || sodium_is_zero(bytes, len))
 		return conf_cause(cause,
 		    "expected the key of a host, 43 characters as weavectl "
-		    "hosts prints them");
+		    "peer keys prints them");
 	if (conf->set.nleaders == CONF_LEADERS_MAX)
 		return conf_cause(cause, "more than %u keys", CONF_LEADERS_MAX);
 	memcpy(conf->set.leaders[conf->set.nleaders++], bytes, len);

@@ -147,7 +147,7 @@ recover(struct keyring *keyring)
 	if (!password_equal(found.first, keyring->password[0]))
 		log_warn(
 		    "password rotation: %s changed while weaved started; run "
-		    "weavectl reload",
+		    "weavectl config reload",
 		    keyring->source.path);
 	else if (found.step != CTL_ROTATION_BEFORE &&
 	    keyring_set_second(keyring, found.second, &why)) {

@@ -4,7 +4,7 @@
 
 #define NAME_SECRET                                                          \
 	"kubectl set env cannot name a Secret; to repair the DaemonSet and " \
-	"make a new password, run: kubectl weave rotate-key"
+	"make a new password, run: kubectl weave password rotate"
 #define MAKE_ONE \
 	"give all hosts a random one, made by: head -c 24 /dev/urandom | base64"
 

@@ -34,7 +34,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot connect to a peer"
-          description: "weavectl status connections and weavectl doctor PEER say why."
+          description: "weavectl peer connections and weavectl doctor PEER say why."
 
       - alert: WeavedPartialMesh
         expr: weaved_known_peers < on (job) group_left () max by (job) (weaved_known_peers)
@@ -152,7 +152,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no addresses for new pods ({{ $labels.state }})"
-          description: "weavectl status ipam shows who has them; weavectl rmpeer takes those of dead peers."
+          description: "weavectl ip owners shows who has them; weavectl peer remove takes those of dead peers."
 
       - alert: WeavedAddressesUsedUp
         expr: max without (pod) (weave_max_ips) > 0 and on (instance) max without (pod) (weave_ips) > on (instance) 0.9 * max without (pod) (weaved_ipam_owned_ips) and on (instance) max without (pod) (weaved_ipam_owned_ips) > 0
@@ -168,7 +168,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} percent of the addresses belong to peers that are gone"
-          description: "If they will not come back, run weavectl rmpeer on one host."
+          description: "If they will not come back, run weavectl peer remove on one host."
 
       - alert: WeavedAllocationsWait
         expr: weave_ipam_pending_allocates + weave_ipam_pending_claims > 0
@@ -183,7 +183,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Peers contradict each other about addresses"
-          description: "weavectl status ipam on {{ $labels.instance }} says who."
+          description: "weavectl ip owners on {{ $labels.instance }} says who."
 
       - alert: WeavedAddressesUnsaved
         expr: weaved_ipam_unsaved == 1
@@ -206,7 +206,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A pod on {{ $labels.instance }} poses as another or as a router"
-          description: "weavectl guard says which. If the pod is meant to do that, exempt it from the guard."
+          description: "weavectl pod guard says which. If the pod is meant to do that, exempt it from the guard."
 
       - alert: WeavedPodFloods
         expr: rate(weaved_guard_refused_frames_total{reason="broadcast"}[5m]) > 0
@@ -214,7 +214,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A pod on {{ $labels.instance }} sends more broadcasts than it may"
-          description: "weavectl guard says which. The setting guard-broadcasts is its budget."
+          description: "weavectl pod guard says which. The setting guard-broadcasts is its budget."
 
       - alert: WeavedPoliciesNotEnforced
         expr: weaved_policies_enforced == 0

@@ -13,7 +13,7 @@ hook's text.
 
 Helm repeats password.value at later upgrades. Therefore the Secret's key
 "retired-passwords" has the SHA-256 of the base64 of each former password, and
-these are never used again. "kubectl weave rotate-key" adds to it, too.
+these are never used again. "kubectl weave password rotate" adds to it, too.
 
 More people may read pods than Secrets. So the checksum is salted with something
 from the Secret, and is of no use for guessing the password.

@@ -8,7 +8,7 @@ def notes: told("note"), (select($kubelets | .other == null or .range == null) |
     "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 (findings(beside(told("problem")),
     (select(any(.connections[]?; wrong_password and peer_node)) |
-	"nodes have different passwords; run: kubectl weave rotate-key finish"),
+	"nodes have different passwords; run: kubectl weave password finish"),
     (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
 	"the ClusterNetworkPolicies are not in force; weaved needs the chart of " +
 	"this version with policies=true, and their API version v1alpha2"),
