@@ -219,11 +219,26 @@ router_overflowed(const struct net *net)
 	return false;
 }
 
+/* Shows where datagrams were lost. */
+static void
+print_drops(const struct net *net)
+{
+	for (size_t i = 0; i < net->nhosts; i++)
+		net_try(net->hosts[i].ns,
+		    "echo host%zu; %s -s %s/ctl report | "
+		    "grep -E '\"overlay.drop.[a-z_]*\": [1-9]'; "
+		    "nstat -as UdpRcvbufErrors UdpSndbufErrors; "
+		    "ip -s link show weave-tap | tail -n 4",
+		    i + 1, net_program("weavectl"), net->hosts[i].directory);
+}
+
 void
 load_require_complete(struct load *load)
 {
 	NET_WAIT(load_passes(load));
 	NET_WAIT(load_passes(load));
+	if (load->lost > 0)
+		print_drops(load->net);
 	ATF_REQUIRE_MSG(load->lost <= 0 || router_overflowed(load->net),
 	    "%d datagrams were lost", load->lost);
 }

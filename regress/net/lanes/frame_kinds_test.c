@@ -103,7 +103,11 @@ line(enum net_cipher cipher, const char *fast)
 		lanes_option(host, 4);
 		host_option(host, "discovery", "no");
 		host_option(host, "fast-path", "%s", fast);
-		host_option(host, "rekey-interval", "1");
+		/*
+		 * Only two epochs of keys are kept. So a lane that gets no CPU
+		 * for a whole interval loses the packets in its socket.
+		 */
+		host_option(host, "rekey-interval", "8");
 		if (i > 0)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
@@ -140,6 +144,8 @@ relay(enum net_cipher cipher)
 	NET_WAIT(lanes_send_from(&net->hosts[1], load, LANES_FOUR));
 	NET_WAIT(lanes_send_from(&net->hosts[2], load, LANES_FOUR));
 	lanes_require(&net->hosts[0], load, LANES_FOUR);
+	if (cipher == NET_ENCRYPTED)
+		NET_WAIT(host_counter(&net->hosts[1], "mesh.rekeys") > 0);
 	require_broadcasts(net, load);
 	lanes_finish(net, load);
 }
