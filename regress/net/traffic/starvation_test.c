@@ -57,9 +57,9 @@ fair_new(void)
 
 	fair.a = net_host(fair.net);
 	fair.b = net_host(fair.net);
-	fq.c = net_host(fair.net);
+	fair.c = net_host(fair.net);
 	host_peer(fair.b, fair.a->address);
-	host_peer(fq.c, fair.a->address);
+	host_peer(fair.c, fair.a->address);
 	return fair;
 }
 
@@ -165,12 +165,12 @@ TEST(flood_does_not_starve_control_traffic)
 		 * Host b learns of host c from host a, and connects to host c
 		 * by TCP and by the overlay.
 		 */
-		host_start(fq.c);
-		NET_WAIT(host_connected(fair.a, fq.c) &&
-		    host_connected(fq.c, fair.b) &&
-		    host_connected(fair.b, fq.c));
+		host_start(fair.c);
+		NET_WAIT(host_connected(fair.a, fair.c) &&
+		    host_connected(fair.c, fair.b) &&
+		    host_connected(fair.b, fair.c));
 		ATF_CHECK_EQ(3, fair_peers(fair.b));
-		host_stop(fq.c);
+		host_stop(fair.c);
 		NET_WAIT(fair_peers(fair.a) == 2 && fair_peers(fair.b) == 2);
 		ATF_REQUIRE(traffic_drain(to) > 0);
 	} while (net_now() < end);
@@ -218,8 +218,8 @@ TEST(stopped_peer_harms_no_other)
 	pid_t flood, engine;
 
 	fair_start(&fair);
-	host_start(fq.c);
-	fair.z = net_pod(fq.c, 1376);
+	host_start(fair.c);
+	fair.z = net_pod(fair.c, 1376);
 	NET_WAIT(net_full_mesh(fair.net));
 	NET_WAIT(net_pings_all(fair.net));
 	ATF_REQUIRE((engine = host_process(fair.b, "engine")) > 0);
@@ -256,8 +256,8 @@ TEST(slow_link_drops_only_its_own_packets)
 	    "udp dport %d ip daddr %s meta priority set 0x10020; }; }'",
 	    SLOW_QUEUE, NET_PORT, fair.b->address);
 	fair_start(&fair);
-	host_start(fq.c);
-	fair.z = net_pod(fq.c, 1376);
+	host_start(fair.c);
+	fair.z = net_pod(fair.c, 1376);
 	NET_WAIT(net_full_mesh(fair.net));
 	NET_WAIT(net_pings_all(fair.net));
 	before = host_counter(fair.a, "overlay.drop.socket_full");
