@@ -964,3 +964,12 @@ FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,
 /* The password. */
 FINDING(601, WEAK_PASSWORD, NOTE, BY_PARENT, NONE,
     "the password is weak, so it may be guessed", "%s")
+
+/* Multicast. */
+FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,
+    "the guard drops broadcasts or multicast of pod %s, which sends more than "
+    "guard-broadcasts allows",
+    "let the pod send less, or raise that setting")
+FINDING(691, GUARD_MULTICAST, WARNING, BY_NETCFG, NONE,
+    "the guard drops multicast of pod %s, which sends more than "
+    "guard-multicast allows", "let the pod send less, or raise that setting")

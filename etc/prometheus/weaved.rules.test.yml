@@ -418,7 +418,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, reason: broadcast}
             exp_annotations:
               summary: "A pod on a sends more broadcasts than it may"
-              description: "weavectl pod guard says which. The setting guard-broadcasts is its budget."
+              description: "weavectl pod guard says which. The settings guard-broadcasts and guard-multicast are its budgets."
   - name: WeavedPoliciesNotEnforced
     interval: 1m
     input_series:

@@ -20,6 +20,8 @@
 /* conf_type_auto stores "auto" as 0. */
 #define CONF_MTU_AUTO 0
 #define CONF_WORKERS_AUTO 0
+/* guard-multicast: multicast counts against guard-broadcasts */
+#define CONF_BUDGET_SHARED UINT32_MAX
 
 enum conf_protocol {
 	CONF_PROTOCOL_WEAVE,
@@ -143,6 +145,8 @@ struct settings {
 	bool flows; /* record flows between pods */
 	bool guard;
 	uint32_t guard_broadcasts; /* frames a second, or 0 for no limit */
+	/* bytes a second, 0 for no limit, or CONF_BUDGET_SHARED */
+	uint32_t guard_multicast;
 	bool docker;
 };
 

@@ -192,7 +192,9 @@ nodes_guard(void)
 		net_leave(node->net);
 		nft_begin(
 		    &batch, NFPROTO_BRIDGE, guard_table_name(BRIDGE, table));
-		guard_table_make(&batch, 200);
+		guard_table_make(&batch,
+		    &(struct settings){
+			.guard_broadcasts = 200, .guard_multicast = 125000000});
 		for (size_t i = 0; i < nstations; i++)
 			if (stations[i].addr >> 8 == node->self.addr >> 8)
 				guard_pod(&batch, host, &stations[i]);

@@ -882,6 +882,8 @@ static const enum cause exempt[] = {
     /* net/kube/policy_names_test has these. */
     CAUSE_DOMAINS_KERNEL, CAUSE_DOMAINS_NO_SERVER, CAUSE_DOMAINS_UNGUARDED,
     CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST,
+    /* net/traffic/multicast_test has these. */
+    CAUSE_GUARD_BROADCASTS, CAUSE_GUARD_MULTICAST,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,

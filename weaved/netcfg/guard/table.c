@@ -13,6 +13,11 @@
 #define RECORD "timeout 1m"
 #define BURST_SECONDS 5
 #define FRAME_BYTES 1500 /* bytes that a budget allows per frame */
+/* the largest datagram, in fragments for the smallest MTU */
+#define DATAGRAM_FRAMES 128
+#define DATAGRAM_BYTES (DATAGRAM_FRAMES * 576)
+#define CUT_MAX 131072 /* refused datagrams that are remembered at a time */
+#define BRIEFLY "timeout 1s"
 
 /*
  * The rules test "ether type", because "meta protocol" is the type of a tagged
@@ -30,6 +35,16 @@
 #define OPTION "@nh,512,16"
 #define OPTION_MAC "@nh,528,48"
 
+/* What a port may send of one kind of frames, in each protocol. */
+struct budget {
+	const char *name; /* of its chain; its sets begin with this */
+	enum ctl_refusal kind;
+	/* A rate of 0 is no limit. */
+	struct bucket {
+		uint32_t rate, burst;
+	} frames, bytes;
+};
+
 static void refuse(
     struct nft_batch *, const char *, const char *, enum ctl_refusal);
 static void record_claim(
@@ -38,7 +53,11 @@ static void add_ipv4(struct nft_batch *);
 static void add_arp(struct nft_batch *);
 static void add_discovery(struct nft_batch *);
 static void add_ipv6(struct nft_batch *);
-static void add_budget(struct nft_batch *, uint32_t);
+static void add_limits(struct nft_batch *, const struct budget *, const char *,
+    const char *, uint32_t, const char *);
+static void add_fragments(struct nft_batch *, const struct budget *);
+static void add_budget(struct nft_batch *, const struct budget *);
+static void add_budgets(struct nft_batch *, const struct settings *);
 static void add_hook(struct nft_batch *);
 static void write_element(
     struct nft_batch *, const char *, const struct nft_element *, bool);
@@ -62,8 +81,18 @@ static const struct {
       {"noting", "iface_index"},
       {"claimed4", "iface_index . ipv4_addr"},
       {"claimed6", "iface_index . ipv6_addr"},
-      {"frames", "iface_index . ether_type"},
-      {"bytes", "iface_index . ether_type"},
+};
+
+/* How to recognize fragments, and the datagram to which they belong. */
+static const struct {
+	const char *first, *later;
+	const char *set, *type, *key;
+} fragments[] = {
+    {"ip frag-off & 0x3fff == 0x2000", "ip frag-off & 0x1fff != 0", "cut4",
+	"iface_index . ipv4_addr . inet_service", "iif . ip daddr . ip id"},
+    {"ip6 nexthdr 44 @nh,336,16 & 0xfff8 == 0",
+	"ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0", "cut6",
+	"iface_index . ipv4_addr", "iif . @nh,352,32"},
 };
 
 const char *
@@ -215,25 +244,123 @@ add_ipv6(struct nft_batch *batch)
 }
 
 /*
- * Each protocol has its own budget, so that a pod's multicast cannot starve its
- * ARP. Bytes count too, because one frame can carry 64 KiB.
+ * Adds rules that charge a frame to the budget, and do "action" if it is spent.
+ * These buckets have room for "slack" more datagrams. Bytes always count,
+ * because one frame can carry 64 KiB.
  */
 static void
-add_budget(struct nft_batch *batch, uint32_t frames)
+add_limits(struct nft_batch *batch, const struct budget *budget,
+    const char *chain, const char *suffix, uint32_t slack, const char *action)
 {
-	const uint32_t bytes = frames * FRAME_BYTES;
-	char over[256];
+	const struct bucket *frames = &budget->frames, *bytes = &budget->bytes;
 
-	snprintf(over, sizeof(over),
-	    TO_MULTICAST " update @frames { iif . ether type " RECORD
-			 " limit rate over %u/second burst %u packets }",
-	    frames, frames * BURST_SECONDS);
-	refuse(batch, "guarded", over, CTL_REFUSED_BROADCAST);
-	snprintf(over, sizeof(over),
-	    TO_MULTICAST " update @bytes { iif . ether type " RECORD
-			 " limit rate over %u bytes/second burst %u bytes }",
-	    bytes, bytes * BURST_SECONDS + UINT16_MAX);
-	refuse(batch, "guarded", over, CTL_REFUSED_BROADCAST);
+	if (frames->rate != 0)
+		nft_add_rule(batch, chain,
+		    "update @%s_frames%s { iif . ether type " RECORD
+		    " limit rate over %u/second burst %u packets } %s",
+		    budget->name, suffix,
+		    frames->rate + slack * DATAGRAM_FRAMES,
+		    frames->burst + slack * DATAGRAM_FRAMES, action);
+	nft_add_rule(batch, chain,
+	    "update @%s_bytes%s { iif . ether type " RECORD
+	    " limit rate over %u bytes/second burst %u bytes } %s",
+	    budget->name, suffix, bytes->rate + slack * DATAGRAM_BYTES,
+	    bytes->burst + slack * DATAGRAM_BYTES, action);
+}
+
+/*
+ * The first fragment decides for the whole datagram, because the remains of
+ * datagrams would fill the reassembly memory that all pods and the host share.
+ * So later fragments pass even if the budget is spent. The port is then in debt
+ * for a second, and may begin no fragmented datagram. Only fragments that have
+ * no first one can reach the cap.
+ */
+static void
+add_fragments(struct nft_batch *batch, const struct budget *budget)
+{
+	char chain[32], action[96];
+
+	snprintf(chain, sizeof(chain), "%s_later", budget->name);
+	nft_add_chain(batch, chain);
+	for (size_t i = 0; i < sizeof(fragments) / sizeof(fragments[0]); i++) {
+		nft_add_rule(batch, budget->name, "%s goto %s",
+		    fragments[i].later, chain);
+		nft_add_rule(batch, budget->name,
+		    "%s iif . ether type @%s_debt meta mark set %d goto cut",
+		    fragments[i].first, budget->name, budget->kind);
+		nft_add_rule(batch, chain,
+		    "%s %s @%s meta mark set %d goto refuse",
+		    fragments[i].later, fragments[i].key, fragments[i].set,
+		    budget->kind);
+	}
+	snprintf(action, sizeof(action), "meta mark set %d goto refuse",
+	    budget->kind);
+	add_limits(batch, budget, chain, "_cap", 4, action);
+	snprintf(action, sizeof(action),
+	    "update @%s_debt { iif . ether type " BRIEFLY " }", budget->name);
+	add_limits(batch, budget, chain, "", 0, action);
+}
+
+/* Makes a chain that returns the frames within the budget. */
+static void
+add_budget(struct nft_batch *batch, const struct budget *budget)
+{
+	static const char *const sets[] = {
+	    "frames", "bytes", "frames_cap", "bytes_cap", "debt"};
+	char text[64];
+
+	nft_add_chain(batch, budget->name);
+	if (budget->bytes.rate == 0)
+		return;
+	for (size_t i = 0; i < sizeof(sets) / sizeof(sets[0]); i++) {
+		snprintf(text, sizeof(text), "%s_%s", budget->name, sets[i]);
+		nft_add_set(batch, text, "iface_index . ether_type",
+		    NFT_SET_EVAL | NFT_SET_TIMEOUT, RECORDS_MAX);
+	}
+	add_fragments(batch, budget);
+	snprintf(text, sizeof(text), "meta mark set %d goto cut", budget->kind);
+	add_limits(batch, budget, budget->name, "", 0, text);
+}
+
+/*
+ * Makes the chain "budgets". IGMP and MLD have a budget of their own, so that a
+ * pod that sends too much stays in its groups.
+ */
+static void
+add_budgets(struct nft_batch *batch, const struct settings *set)
+{
+	const uint32_t frames = set->guard_broadcasts;
+	const uint32_t bytes = frames * FRAME_BYTES;
+	struct budget budget = {"broadcasts", CTL_REFUSED_BROADCAST,
+	    {frames, frames * BURST_SECONDS},
+	    {bytes, bytes * BURST_SECONDS + UINT16_MAX}};
+
+	nft_add_chain(batch, "cut");
+	for (size_t i = 0; i < sizeof(fragments) / sizeof(fragments[0]); i++) {
+		nft_add_set(batch, fragments[i].set, fragments[i].type,
+		    NFT_SET_EVAL | NFT_SET_TIMEOUT, CUT_MAX);
+		nft_add_rule(batch, "cut", "%s update @%s { %s " BRIEFLY " }",
+		    fragments[i].first, fragments[i].set, fragments[i].key);
+	}
+	nft_add_rule(batch, "cut", "goto refuse");
+	add_budget(batch, &budget);
+	budget.name = "reports";
+	add_budget(batch, &budget);
+	nft_add_chain(batch, "budgets");
+	nft_add_rule(batch, "budgets", "ip protocol igmp goto reports");
+	nft_add_rule(batch, "budgets",
+	    "ip6 nexthdr 0 icmpv6 type { 131, 132, 143 } goto reports");
+	if (set->guard_multicast != CONF_BUDGET_SHARED) {
+		add_budget(batch,
+		    &(struct budget){"multicast", GUARD_REFUSED_MULTICAST,
+			.bytes = {set->guard_multicast, DATAGRAM_BYTES}});
+		/* Link-local groups reach all hosts, as broadcasts do. */
+		nft_add_rule(batch, "budgets",
+		    "ip daddr 224.0.0.0/4 ip daddr != 224.0.0.0/24 goto multicast");
+		nft_add_rule(batch, "budgets",
+		    "ip6 daddr ff00::/8 @nh,200,8 & 0x0f == 3-15 goto multicast");
+	}
+	nft_add_rule(batch, "budgets", "goto broadcasts");
 }
 
 static void
@@ -253,7 +380,7 @@ add_hook(struct nft_batch *batch)
 }
 
 void
-guard_table_make(struct nft_batch *batch, uint32_t broadcasts)
+guard_table_make(struct nft_batch *batch, const struct settings *set)
 {
 	nft_replace_table(batch);
 	for (size_t i = 0; i < sizeof(granted) / sizeof(granted[0]); i++)
@@ -269,6 +396,7 @@ guard_table_make(struct nft_batch *batch, uint32_t broadcasts)
 	add_arp(batch);
 	add_discovery(batch);
 	add_ipv6(batch);
+	add_budgets(batch, set);
 	nft_add_chain(batch, "guarded");
 	refuse(batch, "guarded", "iif . ether saddr != @macs", CTL_REFUSED_MAC);
 	/*
@@ -280,8 +408,7 @@ guard_table_make(struct nft_batch *batch, uint32_t broadcasts)
 	refuse(batch, "guarded",
 	    "ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00",
 	    CTL_REFUSED_PROTOCOL);
-	if (broadcasts != 0)
-		add_budget(batch, broadcasts);
+	nft_add_rule(batch, "guarded", TO_MULTICAST " jump budgets");
 	nft_add_rule(batch, "guarded", "ether type ip goto from_ipv4");
 	nft_add_rule(batch, "guarded", "ether type arp goto from_arp");
 	nft_add_rule(batch, "guarded", "goto from_ipv6");
@@ -347,7 +474,7 @@ read_refused(const struct nft_element *element, void *arg)
 	uint32_t key[2];
 
 	memcpy(key, element->key.data, sizeof(key));
-	if (key[1] < CTL_REFUSALS)
+	if (key[1] < GUARD_REFUSALS)
 		ops->refused((int)key[0], key[1], element->packets);
 }
 

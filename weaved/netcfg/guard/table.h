@@ -9,8 +9,12 @@
 #include "common/ctl_policy.h"
 #include "common/net/port_label.h"
 #include "weaved/netcfg/nft/nft.h"
+#include "weaved/shared/settings.h"
 
 #define GUARD_TABLE_MAX 32
+/* A further enum ctl_refusal; clients see it as CTL_REFUSED_BROADCAST. */
+#define GUARD_REFUSED_MULTICAST CTL_REFUSALS
+#define GUARD_REFUSALS (CTL_REFUSALS + 1)
 
 /* What the kernel has recorded about one port in the last minute. */
 struct guard_table_ops {
@@ -20,11 +24,8 @@ struct guard_table_ops {
 };
 
 const char *guard_table_name(const char *bridge, char name[GUARD_TABLE_MAX]);
-/*
- * Replaces the batch's table by one that guards no port. "broadcasts" is each
- * port's budget in frames a second, or 0 for no limit.
- */
-void guard_table_make(struct nft_batch *batch, uint32_t broadcasts);
+/* Replaces the batch's table by one that guards no port. */
+void guard_table_make(struct nft_batch *batch, const struct settings *set);
 /* Removes all ports from the table, but keeps its counters and budgets. */
 void guard_table_clear(struct nft_batch *batch);
 /*

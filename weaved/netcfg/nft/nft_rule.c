@@ -85,6 +85,7 @@ static const struct field fields[] = {
     {"arp operation", NH, 6, 2, NUMBER, ETHERTYPE_ARP},
     {"arp saddr ether", NH, 8, 6, ADDRESS, ETHERTYPE_ARP},
     {"arp saddr ip", NH, 14, 4, ADDRESS, ETHERTYPE_ARP},
+    {"ip id", NH, 4, 2, NUMBER, ETHERTYPE_IP},
     {"ip frag-off", NH, 6, 2, NUMBER, ETHERTYPE_IP},
     {"ip protocol", NH, 9, 1, NUMBER, ETHERTYPE_IP, 0, "inet_proto"},
     {"ip saddr", NH, 12, 4, ADDRESS, ETHERTYPE_IP},
@@ -702,7 +703,7 @@ update(struct rule *rule)
 {
 	struct nftnl_expr *expr, *stateful;
 	char set[WORD_MAX];
-	uint32_t minutes;
+	uint32_t time;
 	struct key key;
 
 	if (!take_word(rule, set) || set[0] != '@' || !take(rule, "{") ||
@@ -714,10 +715,13 @@ update(struct rule *rule)
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_SREG_KEY, REGISTER);
 	if (take(rule, "timeout")) {
-		if (!take_number(rule, "m", &minutes))
+		bool seconds =
+		    rule->rest[strspn(rule->rest, "0123456789")] == 's';
+
+		if (!take_number(rule, seconds ? "s" : "m", &time))
 			return false;
-		nftnl_expr_set_u64(
-		    expr, NFTNL_EXPR_DYNSET_TIMEOUT, minutes * UINT64_C(60000));
+		nftnl_expr_set_u64(expr, NFTNL_EXPR_DYNSET_TIMEOUT,
+		    time * (seconds ? UINT64_C(1000) : 60000));
 	}
 	if ((stateful = take_stateful(rule)) != NULL)
 		nftnl_expr_set(expr, NFTNL_EXPR_DYNSET_EXPR, stateful, 0);

@@ -250,10 +250,17 @@ bool
 conf_key_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	if (key->type->parse(key, conf, text, cause))
-		return true;
-	conf_hint_text(text, cause);
-	return false;
+	if (!key->type->parse(key, conf, text, cause)) {
+		conf_hint_text(text, cause);
+		return false;
+	}
+	/* Up to 0.5, guard-broadcasts was the budget for multicast, too. */
+	conf->guard_multicast_given |=
+	    strcmp(key->name, "guard-multicast") == 0;
+	if (strcmp(key->name, "guard-broadcasts") == 0 &&
+	    !conf->guard_multicast_given)
+		conf->set.guard_multicast = CONF_BUDGET_SHARED;
+	return true;
 }
 
 char *

@@ -35,6 +35,7 @@ struct conf {
 	 * over WEAVE_PASSWORD
 	 */
 	bool password_file_option;
+	bool guard_multicast_given; /* that setting is not its default */
 	char *control_socket; /* absolute path of at most 107 bytes */
 	char *state_directory; /* absolute path */
 	/* directory of the Kubernetes service account, an absolute path */

@@ -169,6 +169,8 @@ const struct conf_key conf_keys[] = {
     {"guard", &conf_type_yesno, FIELD(set.guard), .fallback = "no"},
     {"guard-broadcasts", &conf_type_number, FIELD(set.guard_broadcasts),
 	.max = 100000, .fallback = "200"},
+    {"guard-multicast", &conf_type_budget, FIELD(set.guard_multicast),
+	.max = 2000000000, .fallback = "125000000"},
     {"docker", &conf_type_yesno, FIELD(set.docker), .fallback = "no",
 	.fixed = true},
     {"docker-directory", &conf_type_path, FIELD(docker_directory), .min = 1,

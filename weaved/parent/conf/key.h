@@ -111,6 +111,8 @@ extern const struct conf_type conf_type_leaders; /* only for rotation-leaders */
 extern const struct conf_type conf_type_number;
 /* for fields of type uint32_t: a number, or "auto", which is stored as 0 */
 extern const struct conf_type conf_type_auto;
+/* for fields of type uint32_t: a number, or "shared" for CONF_BUDGET_SHARED */
+extern const struct conf_type conf_type_budget;
 extern const struct conf_type conf_type_yesno; /* for fields of type bool */
 extern const struct conf_type conf_type_word; /* for fields that are an enum */
 extern const struct conf_type conf_type_peers;

@@ -448,6 +448,29 @@ auto_print(
 const struct conf_type conf_type_auto = {
     .parse = auto_parse, .print = auto_print};
 
+static bool
+budget_parse(const struct conf_key *key, struct conf *conf, const char *text,
+    char cause[CONF_CAUSE_MAX])
+{
+	if (strcasecmp(text, "shared") != 0)
+		return number_parse_item(key, conf, text, cause);
+	*(uint32_t *)field(key, conf) = CONF_BUDGET_SHARED;
+	return true;
+}
+
+static void
+budget_print(
+    const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
+{
+	if (*(const uint32_t *)field_const(key, conf) == CONF_BUDGET_SHARED)
+		fputs("shared", out);
+	else
+		number_print(key, conf, item, out);
+}
+
+const struct conf_type conf_type_budget = {
+    .parse = budget_parse, .print = budget_print};
+
 /*
  * Returns "yes" or "no" for their other spellings, which tools that write YAML
  * prefer, and any other text unchanged.

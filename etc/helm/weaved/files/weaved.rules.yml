@@ -214,7 +214,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A pod on {{ $labels.instance }} sends more broadcasts than it may"
-          description: "weavectl pod guard says which. The setting guard-broadcasts is its budget."
+          description: "weavectl pod guard says which. The settings guard-broadcasts and guard-multicast are its budgets."
 
       - alert: WeavedPoliciesNotEnforced
         expr: weaved_policies_enforced == 0
