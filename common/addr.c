@@ -244,6 +244,20 @@ nat64_extract(struct ipaddr addr)
 }
 
 bool
+ipaddr_is_group(struct ipaddr addr)
+{
+	return ipaddr_ipv4(addr) >> 28 == 0xe || addr.bytes[0] == 0xff;
+}
+
+bool
+ipaddr_is_wide_group(struct ipaddr addr)
+{
+	return ipaddr_is_group(addr) &&
+	    (ipaddr_is_ipv4(addr) ? ipaddr_ipv4(addr) >> 8 != 0xe00000
+				  : (addr.bytes[1] & 0xf) > 2);
+}
+
+bool
 ipaddr_is_unicast(struct ipaddr addr)
 {
 	addr = nat64_extract(addr);

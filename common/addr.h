@@ -84,6 +84,9 @@ bool ipaddr_is_loopback(struct ipaddr addr);
 bool ipaddr_needs_zone(struct ipaddr addr);
 /* Returns false for multicast and reserved addresses, and if addr is unset. */
 bool ipaddr_is_unicast(struct ipaddr addr);
+bool ipaddr_is_group(struct ipaddr addr);
+/* Returns true for a multicast address whose scope is wider than the link. */
+bool ipaddr_is_wide_group(struct ipaddr addr);
 /*
  * Returns true if we may connect to this address although the operator has not
  * named it. False for loopback addresses, where this host's own services

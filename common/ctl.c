@@ -92,6 +92,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_TARGET] = {sizeof(struct ctl_target), {STRING(ctl_target, address)},
 	CTL_BY_ENGINE},
     [CTL_ROUTE] = {sizeof(struct ctl_route), {{0, 0}}, CTL_BY_ENGINE},
+    [CTL_MULTICAST] = {sizeof(struct ctl_multicast), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_MAC] = {sizeof(struct ctl_mac), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_COUNTER] = {sizeof(struct ctl_counter), {STRING(ctl_counter, name)},
 	CTL_BY_ENGINE},
@@ -180,7 +181,8 @@ const struct ctl_refusal_name ctl_refusals[CTL_REFUSALS] = {
     [CTL_REFUSED_ROUTER] = {"router", "router advertisements or redirects"},
     [CTL_REFUSED_PROTOCOL] = {"protocol",
 	"VLAN tags, other protocols, or an unknown link-local address"},
-    [CTL_REFUSED_BROADCAST] = {"broadcast", "broadcasts over its budget"},
+    [CTL_REFUSED_BROADCAST] = {"broadcast",
+	"broadcasts or multicast over its budget"},
 };
 
 bool

@@ -141,6 +141,7 @@ enum ctl_type {
 	CTL_SOFTWARE, /* struct ctl_software */
 	/* struct ctl_decider; "doubt" is 1 if DNS answers decide the verdict */
 	CTL_DOMAIN_RULE,
+	CTL_MULTICAST, /* struct ctl_multicast: part of CTL_SHOW_MULTICAST */
 	CTL_TYPE_MAX
 };
 
@@ -190,7 +191,9 @@ struct ctl_hello {
 #define CTL_SHOW_MESH 0x800u
 /* rows CTL_SECURITY, CTL_PASSWORD, CTL_ALGORITHM */
 #define CTL_SHOW_SECURITY 0x1000u
-#define CTL_SHOW_PARTS (CTL_SHOW_ALL | CTL_SHOW_MESH | CTL_SHOW_SECURITY)
+#define CTL_SHOW_MULTICAST 0x2000u
+#define CTL_SHOW_PARTS \
+	(CTL_SHOW_ALL | CTL_SHOW_MESH | CTL_SHOW_SECURITY | CTL_SHOW_MULTICAST)
 /*
  * This flag adds no rows to the answer. It asks weaved to test whether packets
  * pass on all connections, and to answer when the results are known, after
@@ -210,6 +213,24 @@ struct ctl_show {
 struct ctl_end {
 	int32_t status;
 	char text[CTL_CAUSE_MAX];
+};
+
+/* Which multicast a host gets: that of its groups, or else why it gets all. */
+enum ctl_snooping {
+	CTL_SNOOPING_ON,
+	CTL_SNOOPING_OFF, /* the host does not snoop, or has not told us */
+	CTL_SNOOPING_LEARNING,
+	CTL_SNOOPING_ROUTER,
+	CTL_SNOOPING_FULL,
+	CTL_SNOOPING_STATES
+};
+
+/* One group of a host or, unless the state is CTL_SNOOPING_ON, all groups. */
+struct ctl_multicast {
+	uint64_t peer;
+	uint8_t group[16]; /* as in struct ipaddr */
+	uint32_t state; /* enum ctl_snooping */
+	uint32_t unused;
 };
 
 struct ctl_log_level {

@@ -395,7 +395,7 @@ bench:
 	@+$(BUILDING) all $(addprefix $(OUT)/regress/, \
 	    bench/packets bench/cost bench/cipher_bench bench/mesh_bench \
 	    bench/attach_bench bench/wire net/kube/policy_size_test \
-	    net/kube/policy_cluster_test)
+	    net/kube/policy_cluster_test net/traffic/multicast_test)
 	@regress/alone.sh regress/bench/bench.sh $(OUT)
 
 # Counts instructions in an emulator. Other work does not disturb that.

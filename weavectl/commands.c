@@ -104,6 +104,10 @@ static const struct command commands[] = {
     {"dns lookup", "NAME", "show the addresses that have a name", "db",
 	names_find, CTL_NAME_LOOKUP},
 
+    VIEW("multicast list", "show which hosts get which groups",
+	CTL_SHOW_MESH | CTL_SHOW_MULTICAST, OUTPUT_MULTICAST,
+	.noun = "list the multicast groups and their hosts"),
+
     {"policy status", NULL, "show whether network policies are in force", "",
 	show_run, CTL_SHOW, CTL_SHOW_STATUS, OUTPUT_POLICIES,
 	.noun = "explain or try network policies; show flows"},

@@ -27,6 +27,7 @@ static bool
 ask(struct call *call, struct report *report)
 {
 	struct ctl_show request;
+	struct endpoint at;
 
 	if (call_connect(call, HELLO_MS) == NULL ||
 	    call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL ||
@@ -36,6 +37,11 @@ ask(struct call *call, struct report *report)
 	if (call->command->run == show_doctor &&
 	    ctlclient_version(call->link) != CTL_VERSION_OLD)
 		request.parts |= CTL_SHOW_TEST;
+	if (call->command->run == show_doctor)
+		for (char *const *arg = call->arguments; *arg != NULL; arg++)
+			if (endpoint_parse(*arg, &at) &&
+			    ipaddr_is_group(at.addr))
+				request.parts |= CTL_SHOW_MULTICAST;
 	if (!call_query(call, CTL_SHOW, &request, sizeof(request), report))
 		return false;
 	if ((request.parts & (CTL_SHOW_STATUS | CTL_SHOW_ADDRESSES)) ==

@@ -7,6 +7,7 @@
 #include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/mesh.h"
+#include "common/output/multicast.h"
 #include "common/output/output.h"
 #include "common/output/policy.h"
 #include "common/output/paths.h"
@@ -53,6 +54,7 @@ static json_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_POLICIES] = json_policies,
     [OUTPUT_VERDICTS] = output_verdicts_json,
     [OUTPUT_GUARD] = output_guard_json,
+    [OUTPUT_MULTICAST] = output_multicast_json,
     [OUTPUT_DENIALS] = output_denials_json,
 };
 

@@ -7,6 +7,7 @@
 #include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/mesh.h"
+#include "common/output/multicast.h"
 #include "common/output/output.h"
 #include "common/output/policy.h"
 #include "common/output/paths.h"
@@ -40,6 +41,7 @@ static text_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_POLICIES] = text_policies,
     [OUTPUT_VERDICTS] = output_verdicts_text,
     [OUTPUT_GUARD] = output_guard_text,
+    [OUTPUT_MULTICAST] = output_multicast_text,
     [OUTPUT_DENIALS] = output_denials_text,
 };
 

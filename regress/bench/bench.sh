@@ -20,7 +20,7 @@ parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The last two have many pods, which the kernel needs a while to remove.
 parts=${parts:-lanes quota overlays way ipv6 punched shared links names \
-ciphers policies flows meshes attach guard}
+ciphers policies flows meshes attach guard multicast}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave} \
 $($here/kernel_peers.sh)}
@@ -160,6 +160,12 @@ part_policies() {
 part_flows() {
 	(cd "$out" && ../regress/net/kube/policy_size_test flow_recording_passes_traffic) \
 	    >"$out/flows.txt" 2>&1 && grep -E '^flows-(on|off) ' "$out/flows.txt"
+}
+
+part_multicast() {
+	(cd "$out" && MULTICAST_MBITS=100 ../regress/net/traffic/multicast_test \
+	    stream_reaches_only_listeners) >"$out/multicast.txt" 2>&1 &&
+	    grep -E '^multicast-[0-9]+ ' "$out/multicast.txt"
 }
 
 # In the phase "rest", mesh_bench measures two minutes.

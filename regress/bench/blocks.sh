@@ -150,6 +150,11 @@ $(rows '{@:unguarded-2 packet}' \
     'guard-2=time for a small packet between the two pods of a host' \
     'guard-500=the same, if the guarded host has 500 pods')
 | TCP throughput between hosts | {guard-2:unguarded-2 tcp1} |
+== multicast
+| datagrams | sent | lost, at both listeners together | bytes at the host without a listener |
+|---|---|---|---|
+$(rows '{@ sent} | {@ lost} | {@ stray}' 'multicast-1316=small, as in video' \
+    'multicast-30000=large, in fragments')
 == meshes
 | hosts | mesh is formed after | forming | at rest | one host restarts | ten hosts join | halves meet again | memory |
 |---|---|---|---|---|---|---|---|

@@ -281,6 +281,18 @@ hand_over_body() {
 }
 
 # The hook gets the daemon's settings, and avoids nodes that are down.
+snooping_follows_the_cluster_body() {
+	find_helm
+	snoops='[main.command[] | select(startswith("multicast-snooping"))]'
+	render
+	says '[]' "$snoops"
+	in_cluster '.snooping = true'
+	render
+	says '["multicast-snooping=yes"]' "$snoops"
+	render --set settings.multicast-snooping=false
+	says '["multicast-snooping=no"]' "$snoops"
+}
+
 upgrade_check_body() {
 	find_helm
 	: >out.json

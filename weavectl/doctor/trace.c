@@ -5,6 +5,7 @@
  *    a pod of this host:     address, link, mtu, guard, firewall, answer
  *    a pod of another host:  address, path, mtu, firewall, answer
  *    an outside address:     address, route, forwarding, answer, masquerade
+ *    a multicast group:      listeners, budget
  *
  * If the client is a pod of this host, probes from its namespace decide the
  * result, and the steps only explain a failure.
@@ -71,13 +72,14 @@ static void say_port(const struct trace *, struct doctor_check *);
 static bool is_meant_as_peer(struct trace *);
 static step step_address, step_duplicate, step_link, step_path, step_mtu,
     step_guard, step_firewall, step_answer, step_route, step_forwarding,
-    step_outside, step_masquerade;
+    step_outside, step_masquerade, step_listeners, step_budget;
 
 #define LOCAL_POD 1u /* step applies to pods of this host */
 #define REMOTE_POD 2u
 #define OUTSIDE 4u
 #define BY_HOST 8u /* step probes from the host, not the client */
 #define EXPLAINS 16u /* only a note if the client's probes succeed */
+#define GROUP 32u
 
 static const struct {
 	const char *name;
@@ -97,6 +99,8 @@ static const struct {
     {"answer", step_answer, LOCAL_POD | REMOTE_POD | BY_HOST},
     {"answer", step_outside, OUTSIDE | BY_HOST},
     {"masquerade", step_masquerade, OUTSIDE | BY_HOST},
+    {"listeners", step_listeners, GROUP},
+    {"budget", step_budget, GROUP},
 };
 
 static bool
@@ -267,6 +271,8 @@ locate(struct trace *trace, const char *text, bool peers)
 		ipnet_parse_address(ipaddr_format(host.at.addr, ignored), &net);
 		set_address(trace, &net);
 	}
+	if (ipaddr_is_group(trace->at.addr))
+		return true;
 	find_owner(trace);
 	return !peers ||
 	    (!host.target && host.gone == NULL &&
@@ -689,6 +695,58 @@ step_masquerade(struct trace *trace, struct doctor_check *check)
 	    "masquerade-ipv6), or route the pods' range back to this host");
 }
 
+static void
+step_listeners(struct trace *trace, struct doctor_check *check)
+{
+	const struct ctl_multicast *row;
+	size_t hosts = 0, flooded = 0;
+	char names[128] = "";
+
+	REPORT_FOREACH(row, trace->report, CTL_MULTICAST) {
+		flooded += row->state != CTL_SNOOPING_ON;
+		if (memcmp(row->group, &trace->at.addr, sizeof(row->group)) !=
+		    0)
+			continue;
+		if (hosts++ > 0)
+			strlcat(names, ", ", sizeof(names));
+		if (strlcat(names,
+			text_label(row->peer,
+			    report_nickname(trace->report, row->peer),
+			    trace->label),
+			sizeof(names)) >= sizeof(names))
+			strlcpy(names + sizeof(names) - 4, "...", 4);
+	}
+	if (!ipaddr_is_wide_group(trace->at.addr))
+		doctor_set_result(check, DOCTOR_OK,
+		    "%s is a link-local group, which all hosts get",
+		    trace->address);
+	else if (hosts > 0)
+		doctor_set_result(check, DOCTOR_OK, "%s has listeners on %s",
+		    trace->address, names);
+	else if (flooded > 0) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "%s has no known listener, and goes only to the hosts that "
+		    "get all multicast",
+		    trace->address);
+		doctor_advise(check, "weavectl multicast list shows them");
+	} else {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "no pod of any host has joined %s", trace->address);
+		doctor_advise(check,
+		    "check \"ip maddr\" in the receiver; if it listens without "
+		    "joining, set multicast-snooping: no on its host");
+	}
+}
+
+static void
+step_budget(struct trace *trace, struct doctor_check *check)
+{
+	doctor_set_result(
+	    check, DOCTOR_OK, "no pod of this host is over its budget");
+	doctor_report_finding(trace->report, CAUSE_GUARD_BROADCASTS, check);
+	doctor_report_finding(trace->report, CAUSE_GUARD_MULTICAST, check);
+}
+
 /*
  * Returns true if an unknown address should be examined as a peer: if the port
  * is that of the mesh, if weaved answers there, or if this host has no pod
@@ -723,9 +781,10 @@ static void
 walk(struct trace *trace, const struct doctor_check *result,
     struct doctor_checks *checks)
 {
-	unsigned target = !trace->inside ? OUTSIDE
-	    : trace->pod.port.index != 0 ? LOCAL_POD
-					 : REMOTE_POD;
+	unsigned target = ipaddr_is_group(trace->at.addr) ? GROUP
+	    : !trace->inside                              ? OUTSIDE
+	    : trace->pod.port.index != 0                  ? LOCAL_POD
+							  : REMOTE_POD;
 
 	for (size_t i = 0;
 	    i < sizeof(steps) / sizeof(steps[0]) && !doctor_has_problem(checks);
@@ -789,6 +848,12 @@ try_from(
 			: "give it a default route");
 		return;
 	}
+	/* No probes, because listeners would take them for data. */
+	if (ipaddr_is_group(trace->at.addr)) {
+		doctor_set_result(check, DOCTOR_OK, "%.64s has a route to %s",
+		    name_pod(client, name), trace->address);
+		return;
+	}
 	if (client->net.family == trace->net.family &&
 	    strcmp(client->name, client->address) == 0)
 		pings.from = client->at.addr;
@@ -836,15 +901,19 @@ doctor_trace_from(const struct report *report, char *const texts[2],
 		    "%s is neither a known pod nor an address",
 		    text_clean(texts[known], name));
 	else if (to.client != NULL && (host_ns = netlink_enter(ns)) != -1) {
+		const bool group = ipaddr_is_group(to.at.addr);
+
+		if (group)
+			result.name = "route";
 		try_from(&from, &to, &result);
 		netlink_leave(host_ns);
 		to.probe = (struct doctor_probe){0};
 		walk(&from, &result, checks);
-		walk(&to, &result, checks);
+		walk(&to, group ? NULL : &result, checks);
 		*doctor_add(checks, result.name) = result;
 	} else {
 		walk(&from, NULL, checks);
-		if (!doctor_has_problem(checks))
+		if (!doctor_has_problem(checks) && !ipaddr_is_group(to.at.addr))
 			doctor_set_result(doctor_add(checks, "client"),
 			    DOCTOR_UNKNOWN,
 			    "this host sends in place of %s, %s",

@@ -197,6 +197,16 @@ static const struct counter_family counter_families[] = {
 	NULL, "UDP addresses of peers that changed."},
     {"overlay.mtu_searches", "weaved_mtu_searches_total", "counter", NULL,
 	"Searches for the largest packet that a path allows."},
+    {"multicast.groups", "weaved_multicast_groups", "gauge", NULL,
+	"Multicast groups that have a listener on this host, 0 without "
+	"multicast-snooping."},
+    {"multicast.flooded", "weaved_multicast_flooded_hosts", "gauge", NULL,
+	"Hosts, including this one, that get all multicast, whether or not they "
+	"have a listener."},
+    {"multicast.pruned", "weaved_multicast_pruned_frames_total", "counter",
+	NULL,
+	"Copies of multicast frames that were not sent, because they would "
+	"reach no listener."},
     {"names.own", "weave_dns_entries", "gauge", NULL, "Number of DNS entries."},
     {"ipam.", "weaved_ipam_events_total", "counter", "event",
 	"Events of IP allocation."},

@@ -8,7 +8,7 @@
 /*
  * Makes the bridge flood multicasts. With snooping, it forgets the group
  * members behind a port that is recreated, such as the TAP, until the next
- * query.
+ * query. The engine snoops instead (engine/multicast/snoop.h).
  */
 int bridge_stop_snooping(struct netlink *netlink, int bridge);
 /*

@@ -147,6 +147,7 @@ struct settings {
 	uint32_t guard_broadcasts; /* frames a second, or 0 for no limit */
 	/* bytes a second, 0 for no limit, or CONF_BUDGET_SHARED */
 	uint32_t guard_multicast;
+	bool multicast_snooping;
 	bool docker;
 };
 

@@ -33,7 +33,7 @@ enum overlay_drop {
 	/* the frame is malformed, or looks like one that only peers may send */
 	DROP_LOCAL_BAD,
 	DROP_LOCAL_CONFLICT, /* a loop has returned a frame of a peer */
-	/* spanning tree, or an MLD report that other hosts do not need */
+	/* spanning tree, or an IGMP or MLD report that no peer needs */
 	DROP_LOCAL_CONTROL,
 	/* The queue was full, and this frame's flow filled most of it. */
 	DROP_LOCAL_FULL,

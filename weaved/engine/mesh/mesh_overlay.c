@@ -14,6 +14,7 @@
  */
 #define DATAGRAMS_WAITING (256u << 10)
 #define DATAGRAMS_PROBE 1000 /* ms between probes while frames go by TCP */
+#define ROUTES_SPREAD 300 /* ms in which most peers learn of a change */
 
 void
 mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
@@ -123,6 +124,54 @@ mesh_broadcast_hops(
     const struct mesh *mesh, uint64_t source, const uint64_t **hops)
 {
 	return routes_broadcast(mesh->routes, ROUTES_ESTABLISHED, source, hops);
+}
+
+static bool
+claims(const struct topology_peer *peer, uint64_t other)
+{
+	const struct topology_conn *conn = topology_conn_find(peer, other);
+
+	return conn != NULL && conn->established;
+}
+
+bool
+mesh_any_relayed(const struct mesh *mesh, uint64_t source,
+    bool (*test)(void *, uint64_t), void *arg)
+{
+	const struct topology_peer *from =
+	    topology_find(mesh->topology, source);
+	const struct topology_peer *peer = topology_first(mesh->topology);
+
+	for (; from != NULL && peer != NULL; peer = topology_next(peer))
+		if (peer != from &&
+		    !(claims(from, peer->name) && claims(peer, source)) &&
+		    test(arg, peer->name))
+			return true;
+	return false;
+}
+
+uint64_t
+mesh_routes_settled(const struct mesh *mesh)
+{
+	return (mesh->routes_due != 0 ? mesh->routes_due : mesh->routes_last) +
+	    ROUTES_SPREAD;
+}
+
+bool
+mesh_any_behind(const struct mesh *mesh, uint64_t source, uint64_t hop,
+    bool (*test)(void *, uint64_t), void *arg)
+{
+	return routes_any_behind(mesh->routes, source, hop, test, arg);
+}
+
+uint64_t
+mesh_peer_uid(const struct mesh *mesh, uint64_t peer)
+{
+	const struct topology_peer *found = topology_find(mesh->topology, peer);
+
+	return found != NULL && routes_reaches(mesh->routes, ROUTES_ALL, peer)
+	    ? found->uid
+	    : 0;
 }
 
 bool

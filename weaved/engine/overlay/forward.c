@@ -35,6 +35,7 @@ static bool forward_answer_ping(
 static uint64_t forward_pinged(struct forward *, const struct frame *);
 static bool forward_recv_arp(struct forward *, const struct frame *);
 static bool mac_is_group(const uint8_t *);
+static bool forward_snoop(struct forward *, const struct frame *, uint64_t);
 static bool joins_solicited_node(const struct frame *);
 
 static void
@@ -47,6 +48,13 @@ static bool
 mac_is_group(const uint8_t *mac)
 {
 	return (mac[0] & 1) != 0;
+}
+
+static bool
+forward_snoop(struct forward *forward, const struct frame *frame, uint64_t now)
+{
+	return !mac_is_group(frame->data) || forward->snoop == NULL ||
+	    forward->snoop(frame, now);
 }
 
 static void
@@ -117,7 +125,7 @@ forward_flood(
 	frame->broadcast = true;
 	for (size_t i = 0; i < count; i++) {
 		frame->last = hops[i];
-		if (hops[i] == from)
+		if (hops[i] == from || !forward_is_wanted(forward, frame, true))
 			continue;
 		forward->copies += sent++ > 0;
 		forward->ops->send(forward->arg, hops[i], frame, now);
@@ -350,7 +358,8 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	    forward_answer_ping(forward, frame, now))
 		return;
 	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0 ||
-	    joins_solicited_node(frame)) {
+	    joins_solicited_node(frame) ||
+	    !forward_snoop(forward, frame, now)) {
 		forward_drop(forward, DROP_LOCAL_CONTROL);
 		return;
 	}
@@ -407,7 +416,8 @@ forward_deliver(
 		return;
 	if (!mac_is_group(src))
 		forward_learn(forward, frame, now);
-	forward->ops->inject(forward->arg, frame, now);
+	if (forward_snoop(forward, frame, now))
+		forward->ops->inject(forward->arg, frame, now);
 	if (forward->choose != NULL ||
 	    mactable_lookup(forward->macs, frame->data, now) == forward->ours)
 		return;

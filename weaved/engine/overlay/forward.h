@@ -82,6 +82,9 @@ struct forward {
 	 * Received frames are then never flooded on.
 	 */
 	void (*choose)(void *arg, struct frame *frame, uint64_t now);
+	/* See overlay_ops.snoop and .wanted. Both may be NULL. */
+	bool (*snoop)(const struct frame *frame, uint64_t now);
+	bool (*wanted)(const struct frame *frame, bool relays);
 	/*
 	 * A flooded frame is sent once to each next hop. This counts these
 	 * copies, except for the first copy of each frame.
@@ -96,6 +99,14 @@ struct forward {
 	} echoes[FORWARD_ECHOES];
 	struct arp_history asked;
 };
+
+/* Returns false if this copy of a broadcast need not go to frame->last. */
+static inline bool
+forward_is_wanted(
+    const struct forward *forward, const struct frame *frame, bool relays)
+{
+	return forward->wanted == NULL || forward->wanted(frame, relays);
+}
 
 /*
  * Handles a decoded frame from the TAP, and sets frame->first and frame->last.

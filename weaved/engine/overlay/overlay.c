@@ -43,6 +43,8 @@ overlay_new(const struct overlay_conf *conf, const struct overlay_ops *ops,
 	    .counters = &overlay->counters,
 	    .ops = &overlay_forward_ops,
 	    .recv_arp = ops->arp,
+	    .snoop = ops->snoop,
+	    .wanted = ops->wanted,
 	    .choose = conf->ranged ? ranged_send : NULL,
 	    .arg = overlay};
 	return overlay;

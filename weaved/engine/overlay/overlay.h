@@ -22,6 +22,7 @@
 #include "common/addr.h"
 #include "common/ctl.h"
 #include "common/ip6map.h"
+#include "weaved/engine/frame/frame.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/overlay/fastdp.h"
 #include "weaved/shared/ranges.h"
@@ -82,6 +83,14 @@ struct overlay_ops {
 	uint64_t (*address_owner)(uint32_t addr);
 	/* See forward.recv_arp. May be NULL. */
 	void (*arp)(uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
+	/*
+	 * Multicast snooping; both may be NULL. snoop() sees each frame to a
+	 * group, and returns false if it must not pass between bridge and mesh.
+	 * wanted() returns false if the peer frame->last does not need this
+	 * broadcast, nor, if it "relays", any peer behind it.
+	 */
+	bool (*snoop)(const struct frame *frame, uint64_t now);
+	bool (*wanted)(const struct frame *frame, bool relays);
 	/* See mesh_own_packet(). May be NULL. */
 	bool (*own_packet)(struct mesh *mesh, bool tcp, struct endpoint from,
 	    struct endpoint to, uint64_t now);
@@ -235,6 +244,10 @@ void lane_deliver(struct lane *lane);
 
 /* See forward_probe(). Call overlay_tick() afterwards. */
 void overlay_probe(struct overlay *overlay, uint32_t addr, uint64_t now);
+
+/* Writes a frame of this daemon to the bridge. */
+void overlay_inject(
+    struct overlay *overlay, const uint8_t *data, size_t len, uint64_t now);
 
 /* Does what is due. Returns the latest time for the next call. */
 uint64_t overlay_tick(struct overlay *overlay, uint64_t now);

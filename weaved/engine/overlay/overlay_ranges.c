@@ -214,8 +214,10 @@ send_to_all(struct overlay *overlay, struct frame *frame, uint64_t now)
 
 	frame->broadcast = true;
 	OVERLAY_FOREACH(conn, overlay, by_peer) {
+		frame->last = conn->peer;
 		if (conn->holder.range == NULL ||
-		    conn != overlay_conn_of_peer(overlay, conn->peer))
+		    conn != overlay_conn_of_peer(overlay, conn->peer) ||
+		    !forward_is_wanted(&overlay->forward, frame, false))
 			continue;
 		overlay->forward.copies += sent++ > 0;
 		send_to(conn, frame, now);

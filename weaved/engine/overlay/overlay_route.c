@@ -66,7 +66,8 @@ route_send_unrouted(void *arg, struct frame *frame, uint64_t now)
 			PEERNAME_UNKNOWN)
 			continue;
 		frame->last = conn->peer;
-		overlay_route_send(overlay, conn->peer, frame, now);
+		if (forward_is_wanted(&overlay->forward, frame, true))
+			overlay_route_send(overlay, conn->peer, frame, now);
 	}
 }
 
@@ -144,4 +145,14 @@ void
 overlay_probe(struct overlay *overlay, uint32_t addr, uint64_t now)
 {
 	forward_probe(&overlay->forward, addr, now);
+}
+
+void
+overlay_inject(
+    struct overlay *overlay, const uint8_t *data, size_t len, uint64_t now)
+{
+	struct frame frame = {data, len, overlay->conf.name};
+
+	frame_decode(&frame);
+	route_inject(overlay, &frame, now);
 }

@@ -13,6 +13,12 @@ struct hops {
 	uint64_t *names;
 	size_t count;
 	bool known;
+	/*
+	 * NULL until routes_any_behind() needs it. For each peer, the next in
+	 * a list that begins at a next hop, and has all peers that get the
+	 * broadcast through that hop. CHAIN_END ends a list.
+	 */
+	uint16_t *chain;
 };
 
 struct graph {
@@ -53,6 +59,7 @@ struct routes {
 };
 
 #define NOBODY UINT32_MAX
+#define CHAIN_END UINT16_MAX
 #define WORD_BITS 64
 /*
  * Any member can invent a large mesh, and then send broadcasts in the name of
@@ -100,6 +107,8 @@ static void expand_unicast(
     const struct table *, struct graph *, struct search *, uint32_t);
 static bool broadcast_fill(
     struct routes *, const struct graph *, uint32_t, struct hops *);
+static void expand_chain(struct search *, uint32_t, uint16_t *, bool);
+static uint16_t *chain_new(struct routes *, uint32_t);
 static size_t neighbours_wanted(size_t);
 static uint32_t hop_weights(
     const struct table *, uint64_t, uint32_t *, size_t *);
@@ -165,8 +174,10 @@ static void
 graph_free(struct graph *graph, size_t npeers)
 {
 	if (graph->broadcasts != NULL)
-		for (size_t i = 0; i < npeers; i++)
+		for (size_t i = 0; i < npeers; i++) {
 			free(graph->broadcasts[i].names);
+			free(graph->broadcasts[i].chain);
+		}
 	free(graph->broadcasts);
 	free(graph->edges);
 	free(graph->next);
@@ -562,6 +573,73 @@ routes_broadcast(struct routes *routes, enum routes_graph g, uint64_t source,
 		return 0;
 	*hops = known->names;
 	return known->count;
+}
+
+/* Like search_expand(). If "link" is set, lists the new peers after "peer". */
+static void
+expand_chain(struct search *search, uint32_t peer, uint16_t *chain, bool link)
+{
+	const uint64_t *edges = search->edges + peer * search->words;
+	uint64_t fresh;
+	size_t far;
+
+	for (size_t i = 0; link && i < search->words; i++)
+		for (fresh = edges[i] & ~search->seen[i]; fresh != 0;
+		    fresh &= fresh - 1) {
+			far = i * WORD_BITS + (size_t)__builtin_ctzll(fresh);
+			chain[far] = chain[peer];
+			chain[peer] = (uint16_t)far;
+		}
+	search_expand(search, peer);
+}
+
+/* Visits the peers in the order in which each of them finds its next hops. */
+static uint16_t *
+chain_new(struct routes *routes, uint32_t source)
+{
+	const struct table *table = routes->table;
+	struct search search;
+	uint16_t *chain;
+	uint32_t peer;
+
+	if (routes->searched > SEARCH_MAX / 2 ||
+	    !search_begin(
+		&search, table, &table->graphs[ROUTES_ESTABLISHED], source))
+		return NULL;
+	if ((chain = calloc(table->npeers, sizeof(*chain))) != NULL) {
+		memset(chain, 0xff, table->npeers * sizeof(*chain));
+		do {
+			for (peer = set_next(search.level, search.words, 0);
+			    peer != NOBODY; peer = set_next(search.level,
+						search.words, peer + 1))
+				expand_chain(
+				    &search, peer, chain, peer != table->self);
+		} while (search_next_level(&search));
+	}
+	routes->searched += 2 * search.scanned;
+	search_end(&search);
+	return chain;
+}
+
+bool
+routes_any_behind(struct routes *routes, uint64_t source, uint64_t hop,
+    bool (*test)(void *, uint64_t), void *arg)
+{
+	const struct table *table = routes->table;
+	uint32_t root = table_find(table, source),
+		 peer = table_find(table, hop);
+	struct hops *hops;
+
+	if (root == NOBODY || peer == NOBODY)
+		return true;
+	hops = &table->graphs[ROUTES_ESTABLISHED].broadcasts[root];
+	if (hops->chain == NULL &&
+	    (hops->chain = chain_new(routes, root)) == NULL)
+		return true;
+	for (; peer != CHAIN_END; peer = hops->chain[peer])
+		if (test(arg, table->names[peer]))
+			return true;
+	return false;
 }
 
 bool

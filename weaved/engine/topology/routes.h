@@ -72,6 +72,13 @@ bool routes_detour(const struct routes *routes, uint64_t name,
 size_t routes_broadcast(struct routes *routes, enum routes_graph graph,
     uint64_t source, const uint64_t **hops);
 /*
+ * Returns true if test() does for "hop", which is one of our next hops for the
+ * frames that "source" broadcasts, or for a peer that gets these frames through
+ * that hop. Also returns true if there were too many computations lately.
+ */
+bool routes_any_behind(struct routes *routes, uint64_t source, uint64_t hop,
+    bool (*test)(void *arg, uint64_t peer), void *arg);
+/*
  * Chooses random neighbours to send gossip to, and writes their names to
  * "hops", at most "max". Also considers neighbours whose connections are not
  * established (ROUTES_ALL). "except" is the name of a neighbour that must not

@@ -171,6 +171,8 @@ const struct conf_key conf_keys[] = {
 	.max = 100000, .fallback = "200"},
     {"guard-multicast", &conf_type_budget, FIELD(set.guard_multicast),
 	.max = 2000000000, .fallback = "125000000"},
+    {"multicast-snooping", &conf_type_yesno, FIELD(set.multicast_snooping),
+	.fallback = "no"},
     {"docker", &conf_type_yesno, FIELD(set.docker), .fallback = "no",
 	.fixed = true},
     {"docker-directory", &conf_type_path, FIELD(docker_directory), .min = 1,

@@ -9,6 +9,8 @@ no cluster, and then "service" is empty.
              argument, the number of nodes
   podCIDR    then also some node's part of the range for pods
   down       then also the names of the nodes whose kubelet does not answer
+  snooping   whether this is a first installation, or the DaemonSet has
+             multicast-snooping; an update must not switch that on
   secret     the Secret that has the password
 */}}
 {{- define "weaved.cluster" -}}
@@ -37,8 +39,10 @@ no cluster, and then "service" is empty.
 {{- $podCIDR = $podCIDR | default (dig "spec" "podCIDR" "" .) }}
 {{- end }}
 {{- end }}
+{{- $service := lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "" }}
 {{- dict "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
-  "service" (lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "")
+  "service" $service
+  "snooping" (ternary (dig "spec" dict $daemonSet | toJson | contains "multicast-snooping=yes") (ne $service "") $installed)
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}
 {{- end }}

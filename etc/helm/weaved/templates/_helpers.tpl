@@ -41,6 +41,10 @@
 - -o
 - "flows=yes"
 {{- end }}
+{{- if and (not (hasKey $settings "multicast-snooping")) (include "weaved.cluster" . | fromJson).snooping }}
+- -o
+- "multicast-snooping=yes"
+{{- end }}
 {{- end }}
 
 {{- define "weaved.variables" -}}

@@ -8,6 +8,7 @@
 
 #define TOPOLOGY "topology"
 #define IPAM "IPallocation"
+#define MULTICAST "weaved-multicast"
 /* highest kind of message in an IPAM unicast (docs/protocol-weave.md 10.2) */
 #define IPAM_KIND_LAST 2
 #define HOPS_MAX 64 /* maximum number of random neighbours to send gossip to */
@@ -166,6 +167,8 @@ gossip_init(struct gossip *gossip, uint64_t now)
 	memset(gossip, 0, sizeof(*gossip));
 	strlcpy(gossip->topology.name, TOPOLOGY, sizeof(gossip->topology.name));
 	gossip->topology.topology = true;
+	strlcpy(
+	    gossip->multicast.name, MULTICAST, sizeof(gossip->multicast.name));
 	/*
 	 * Add the known channels first. Otherwise peers could fill the list
 	 * with other names, and crowd these out.
@@ -219,6 +222,8 @@ channel_find(struct mesh *mesh, const char *name)
 
 	if (strcmp(name, TOPOLOGY) == 0)
 		return &gossip->topology;
+	if (strcmp(name, MULTICAST) == 0)
+		return &gossip->multicast;
 	if (gossip->local.local && strcmp(name, gossip->local.name) == 0)
 		return &gossip->local;
 	for (size_t i = 0; i < gossip->nchannels; i++)
@@ -521,6 +526,19 @@ gossip_put_names(struct mesh *mesh, struct connection *conn, uint64_t source,
 	blob_release(payload.blob);
 }
 
+void
+mesh_multicast_send(struct mesh *mesh, const uint8_t *data, size_t len)
+{
+	const struct payload payload = {.blob = blob_new(data, len)};
+
+	if (payload.blob == NULL)
+		return;
+	mesh->urgent = true;
+	pass_on(mesh, &mesh->gossip.multicast, WIRE_GOSSIP_BROADCAST,
+	    mesh->conf.name, 0, &payload);
+	blob_release(payload.blob);
+}
+
 bool
 gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
     const uint8_t *data, size_t len)
@@ -574,6 +592,9 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		return true;
 	if (channel->topology)
 		return receive_topology(mesh, conn, &env, reason, now);
+	if (channel == &mesh->gossip.multicast &&
+	    env.tag == WIRE_GOSSIP_BROADCAST && mesh->ops->multicast != NULL)
+		mesh->ops->multicast(env.source, env.data, env.len, now);
 	if (channel->local) /* ops->receive() informs other peers if needed */
 		mesh->gossip.ops->receive(mesh->gossip.arg,
 		    env.tag == WIRE_GOSSIP_BROADCAST ? env.source

@@ -109,6 +109,8 @@ struct gossip_encoded {
 
 struct gossip {
 	struct channel topology;
+	struct channel
+	    multicast; /* we read it, and pass it on like any other */
 	/*
 	 * the channel that this host handles; its name is empty if there is
 	 * none

@@ -1,0 +1,243 @@
+/* Connects multicast snooping (multicast/snoop.h) to overlay and mesh. */
+#include <sys/param.h>
+
+#include <string.h>
+
+#include "common/ratelimit.h"
+#include "weaved/engine/engine_internal.h"
+#include "weaved/engine/multicast/listeners.h"
+#include "weaved/engine/overlay/workers.h"
+
+/* Rate limit for announcements (ratelimit.h), ms. */
+#define ANNOUNCE_PAUSE 500
+#define ANNOUNCE_CREDIT 2000
+/*
+ * Broadcasts get lost while routes change, and new peers know nothing. So all
+ * hosts announce again after this many ms, plus some for each snooping peer.
+ */
+#define REPEAT_DELAY 1000
+#define REPEAT_PER_PEER 50
+
+/* Times are in ms. */
+static struct {
+	struct snoop snoop;
+	struct listeners listeners;
+	uint64_t serial; /* of our last announcement, 0 before the first */
+	uint64_t announce_due, ratelimit;
+	bool repeat; /* the next announcement must be repeated soon */
+	uint64_t routes_version, sweep_due;
+	uint64_t pruned, flooded; /* counters */
+	bool unsettled; /* peers may disagree about routes */
+	/* the last answer of is_path_uncertain() since the last tick */
+	struct {
+		uint64_t source;
+		struct ipaddr group;
+		bool uncertain;
+	} last;
+} state = {.snoop.state = CTL_SNOOPING_OFF, .announce_due = UINT64_MAX};
+
+static bool wants(void *, uint64_t);
+static bool is_path_uncertain(uint64_t, uint64_t, struct ipaddr);
+static uint64_t uid_of(uint64_t);
+static snoop_query send_query;
+static void announce(uint64_t);
+static void show_row(uint64_t, enum ctl_snooping, struct ipaddr);
+static void show_peer(void *, uint64_t, const char *, uint32_t);
+
+bool
+engine_multicast_snoop(const struct frame *frame, uint64_t now)
+{
+	struct snoop *snoop = &state.snoop;
+	const uint64_t due = snoop->probe_due;
+	const bool changed = snoop->changed;
+	bool pass;
+
+	if (snoop->state == CTL_SNOOPING_OFF)
+		return true;
+	pass = snoop_frame(snoop, frame, frame->first == engine.conf.name, now);
+	if (engine.lanes > 1 &&
+	    (snoop->changed != changed || snoop->probe_due != due))
+		workers_wake(engine.mesh);
+	return pass;
+}
+
+static bool
+wants(void *group, uint64_t peer)
+{
+	return listeners_want(&state.listeners, peer, *(struct ipaddr *)group);
+}
+
+/*
+ * While routes change, or do not lead to the hop, that hop may take itself for
+ * the relay of any listener that the source does not reach directly.
+ */
+static bool
+is_path_uncertain(uint64_t source, uint64_t hop, struct ipaddr group)
+{
+	if (!state.unsettled &&
+	    mesh_next_hop(engine.mesh, hop) != PEERNAME_UNKNOWN)
+		return false;
+	if (state.last.source != source ||
+	    !ipaddr_equal(state.last.group, group))
+		state.last.uncertain =
+		    mesh_any_relayed(engine.mesh, source, wants, &group);
+	state.last.source = source;
+	state.last.group = group;
+	return state.last.uncertain;
+}
+
+bool
+engine_multicast_wanted(const struct frame *frame, bool relays)
+{
+	struct ipaddr group;
+
+	if (!igmp_data_group(frame, &group) || wants(&group, frame->last) ||
+	    (relays && is_path_uncertain(frame->first, frame->last, group)) ||
+	    (relays &&
+		mesh_any_behind(
+		    engine.mesh, frame->first, frame->last, wants, &group)))
+		return true;
+	state.pruned++;
+	return false;
+}
+
+static uint64_t
+uid_of(uint64_t peer)
+{
+	return mesh_peer_uid(engine.mesh, peer);
+}
+
+void
+engine_multicast_receive(
+    uint64_t peer, const uint8_t *data, size_t len, uint64_t now)
+{
+	const struct listener *entry = listeners_receive(
+	    &state.listeners, peer, uid_of(peer), data, len, now);
+
+	if (entry != NULL && entry->knows_router &&
+	    state.snoop.state != CTL_SNOOPING_OFF)
+		snoop_router_rumour(&state.snoop, now);
+}
+
+static void
+send_query(struct ipaddr group, uint32_t delay, uint64_t now)
+{
+	uint8_t data[IGMP_QUERY_MAX];
+
+	overlay_inject(engine.overlay, data,
+	    igmp_query(data, ctl_daemon_mac(engine.conf.name), group, delay),
+	    now);
+}
+
+static void
+announce(uint64_t now)
+{
+	static uint8_t data[LISTENERS_MESSAGE_MAX];
+
+	mesh_multicast_send(engine.mesh, data,
+	    listeners_encode(data, &state.snoop, uid_of(engine.conf.name),
+		++state.serial, now));
+	ratelimit_spend(&state.ratelimit, ANNOUNCE_PAUSE, now);
+	state.announce_due = now +
+	    (state.repeat ? REPEAT_DELAY + REPEAT_PER_PEER * state.listeners.n
+			  : LISTENERS_INTERVAL);
+	if (state.snoop.state == CTL_SNOOPING_OFF && !state.repeat)
+		state.announce_due = UINT64_MAX;
+	state.repeat = false;
+}
+
+uint64_t
+engine_multicast_tick(uint64_t now)
+{
+	const uint64_t version = mesh_routes_version(engine.mesh);
+	const bool on = engine.message.set.multicast_snooping;
+	struct snoop *snoop = &state.snoop;
+	uint64_t next = UINT64_MAX;
+
+	if (engine.tcp_fd == -1) /* the TAP comes before this socket */
+		return next;
+	/* After a restart, only peers can tell whether we have a router. */
+	if (on && snoop->state == CTL_SNOOPING_OFF &&
+	    !mesh_is_rejoining(engine.mesh, now))
+		snoop_start(snoop, now);
+	else if (!on && snoop->state != CTL_SNOOPING_OFF)
+		*snoop = (struct snoop){CTL_SNOOPING_OFF, .changed = true};
+	if (snoop->state != CTL_SNOOPING_OFF)
+		next = snoop_tick(snoop, send_query, now);
+	if (version != state.routes_version || now >= state.sweep_due) {
+		listeners_sweep(&state.listeners, uid_of, now);
+		state.sweep_due = now + LISTENERS_INTERVAL;
+	}
+	if (version != state.routes_version && on) {
+		state.repeat = true;
+		state.announce_due = MIN(state.announce_due,
+		    now + REPEAT_PER_PEER * (1 + state.listeners.n));
+	}
+	state.routes_version = version;
+	if (snoop->changed) {
+		snoop->changed = false;
+		state.repeat = true;
+		state.announce_due = now;
+	}
+	if (now >= state.announce_due)
+		state.announce_due =
+		    now + ratelimit_wait(state.ratelimit, ANNOUNCE_CREDIT, now);
+	if (now >= state.announce_due)
+		announce(now);
+	state.last.source = PEERNAME_UNKNOWN;
+	if ((state.unsettled = now < mesh_routes_settled(engine.mesh)))
+		next = MIN(next, mesh_routes_settled(engine.mesh));
+	return MIN(next, state.announce_due);
+}
+
+static void
+show_row(uint64_t peer, enum ctl_snooping snooping, struct ipaddr group)
+{
+	struct ctl_multicast row = {peer, .state = snooping};
+
+	memcpy(row.group, group.bytes, sizeof(row.group));
+	engine_emit(NULL, CTL_MULTICAST, &row, sizeof(row));
+}
+
+static void
+show_peer(void *rows, uint64_t peer, const char *nickname, uint32_t version)
+{
+	const struct listener *entry = listeners_find(&state.listeners, peer);
+	enum ctl_snooping snooping =
+	    entry == NULL ? CTL_SNOOPING_OFF : entry->state;
+
+	state.flooded += snooping != CTL_SNOOPING_ON;
+	if (!*(bool *)rows)
+		return;
+	if (snooping != CTL_SNOOPING_ON)
+		show_row(peer, snooping, (struct ipaddr){0});
+	for (size_t i = 0; entry != NULL && i < entry->ngroups; i++)
+		show_row(peer, snooping, entry->groups[i]);
+}
+
+void
+engine_multicast_show(uint32_t parts)
+{
+	const struct snoop *snoop = &state.snoop;
+	bool rows = (parts & CTL_SHOW_MULTICAST) != 0;
+
+	if (!rows && (parts & CTL_SHOW_COUNTERS) == 0)
+		return;
+	state.flooded = snoop->state != CTL_SNOOPING_ON;
+	if (rows && state.flooded)
+		show_row(engine.conf.name, snoop->state, (struct ipaddr){0});
+	for (size_t i = 0; rows && i < snoop->n; i++)
+		show_row(
+		    engine.conf.name, CTL_SNOOPING_ON, snoop->groups[i].addr);
+	mesh_each_peer(engine.mesh, show_peer, &rows);
+	if (parts & CTL_SHOW_COUNTERS) {
+		const struct ctl_counter counters[] = {
+		    {"multicast.groups", snoop->n},
+		    {"multicast.flooded", state.flooded},
+		    {"multicast.pruned", state.pruned}};
+
+		for (size_t i = 0; i < 3; i++)
+			engine_emit(
+			    NULL, CTL_COUNTER, &counters[i], sizeof(*counters));
+	}
+}

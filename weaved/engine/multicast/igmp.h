@@ -1,0 +1,41 @@
+/*
+ * Reads and writes IGMP (RFC 2236, 3376) and its IPv6 form, MLD (RFC 2710,
+ * 3810). Of source filters, only "some sources" or "perhaps none" is kept.
+ */
+#ifndef ENGINE_MULTICAST_IGMP_H
+#define ENGINE_MULTICAST_IGMP_H
+
+#include "common/addr.h"
+#include "weaved/engine/frame/frame.h"
+
+#define IGMP_QUERY_MAX 90 /* longest frame with a query, bytes */
+
+enum igmp_kind {
+	IGMP_OTHER,
+	IGMP_REPORT, /* a listener joins, stays or leaves */
+	IGMP_ROUTER /* a query, a router advertisement, DVMRP or PIM */
+};
+
+/* "joined" is false if the sender may have stopped listening. */
+typedef void igmp_record(void *arg, struct ipaddr group, bool joined);
+
+/*
+ * Tells what any decoded frame is. For a report, calls record() for each group
+ * that is not link-local.
+ */
+enum igmp_kind igmp_read(
+    const struct frame *frame, igmp_record *record, void *arg);
+/*
+ * Finds the group to which a frame goes. Returns false for the frames that all
+ * hosts must get (RFC 4541, 2.1.2): link-local groups, IGMP and MLD, and
+ * whatever is not plain IP multicast.
+ */
+bool igmp_data_group(const struct frame *frame, struct ipaddr *group);
+/*
+ * Writes a query that is to be answered within "delay" ms, at most 12700, and
+ * returns its length. The group 0.0.0.0 or :: stands for all of that family.
+ */
+size_t igmp_query(uint8_t out[IGMP_QUERY_MAX], uint64_t mac,
+    struct ipaddr group, uint32_t delay);
+
+#endif
