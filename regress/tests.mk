@@ -91,7 +91,7 @@ $(OUT)/regress/fuzz/cipher_fuzz $(OUT)/regress/fuzz/cipher_fuzz_test: \
 	  $(OUT)/obj/regress/lib/vectors/plain_aegis.o
 
 $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
-	  fuzz/fallback_fuzz fuzz/carry_fuzz_test \
+	  fuzz/fallback_fuzz fuzz/fallback_fuzz_test \
 	  fuzz/ranged_frame_fuzz fuzz/ranged_frame_fuzz_test \
 	  fuzz/switch_fuzz fuzz/switch_fuzz_test bench/overlay_bench): \
 	  $(OUT)/obj/regress/lib/fakes/fake_mesh.o
