@@ -75,6 +75,7 @@ enum ctl_type {
 	CTL_FLOWS,
 	CTL_SETTINGS, /* no data; root only; answer: CTL_SETTINGS_TEXT */
 	CTL_ATTACHED, /* struct ctl_attached; root only */
+	CTL_REMOVAL, /* struct ctl_removal; root only; see ctl_hosts.h */
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */
@@ -142,6 +143,7 @@ enum ctl_type {
 	/* struct ctl_decider; "doubt" is 1 if DNS answers decide the verdict */
 	CTL_DOMAIN_RULE,
 	CTL_MULTICAST, /* struct ctl_multicast: part of CTL_SHOW_MULTICAST */
+	CTL_REMOVAL_HOST, /* struct ctl_removal_host (ctl_hosts.h) */
 	CTL_TYPE_MAX
 };
 

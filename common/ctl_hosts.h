@@ -59,4 +59,25 @@ struct ctl_evict {
 	uint8_t chosen[CTL_HOSTS_MAX / 8];
 };
 
+/* A dead peer that all hosts shall forget. */
+struct ctl_removal {
+	uint64_t peer;
+	uint32_t id; /* random; a repeated request has the same */
+	uint32_t port; /* with "addr": where the peer was dialled, or zeros */
+	uint8_t addr[16];
+};
+
+/* What a host has kept of that peer. These bits are also on the wire. */
+#define CTL_REMOVAL_CONFIGURED 0x01 /* a target in the setting peers */
+#define CTL_REMOVAL_NODE 0x02 /* a target that is a node of Kubernetes */
+#define CTL_REMOVAL_KEY 0x04 /* the pinned key, because of a setting */
+#define CTL_REMOVAL_UNSAVED 0x08 /* something that it could not save */
+#define CTL_REMOVAL_ALIVE 0x10 /* all, because the peer is in the mesh */
+#define CTL_REMOVAL_SILENT 0x100 /* the host has not answered yet */
+
+struct ctl_removal_host {
+	uint64_t host;
+	uint64_t left; /* CTL_REMOVAL_* */
+};
+
 #endif

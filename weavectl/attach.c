@@ -12,6 +12,7 @@
 #include "common/client/ctlip.h"
 #include "common/net/acd.h"
 #include "common/podid.h"
+#include "weavectl/docker_networks.h"
 #include "weavectl/names.h"
 #include "weavectl/pods.h"
 
@@ -134,8 +135,9 @@ wants_hairpin(void)
 static int
 open_request(struct request *request, char *const *arguments, char *error)
 {
-	char boot[BOOT_LEN + 2];
+	char boot[BOOT_LEN + 2], number[24];
 	const char *name;
+	long pid;
 	struct pod *pod = &request->pod;
 	struct stat st;
 
@@ -144,7 +146,12 @@ open_request(struct request *request, char *const *arguments, char *error)
 	if (pods_check_root(error) == -1 ||
 	    ctlip_status(request->client, &request->status, error) == -1)
 		return -1;
-	if ((pod->ns = pod_open_ns(arguments[0], error)) == -1)
+	/* A name that ip(8) does not know may be that of a container. */
+	if ((pod->ns = pod_open_ns(arguments[0], error)) == -1 &&
+	    (strspn(arguments[0], "0123456789") == strlen(arguments[0]) ||
+		(pid = docker_networks_pid(arguments[0])) <= 0 ||
+		snprintf(number, sizeof(number), "%ld", pid) < 0 ||
+		(pod->ns = pod_open_ns(number, error)) == -1))
 		return -1;
 	if (pod_is_own_ns(pod->ns) || fstat(pod->ns, &st) == -1) {
 		close(pod->ns);
@@ -741,7 +748,10 @@ detach_all(struct request *request, char *error)
 	    ctlip_release(request->client, request->id, 0, error) == -1)
 		return -1;
 	print_addresses(request, owned.list, owned.n);
-	return 0;
+	if (owned.n == 0)
+		ctlclient_fail(
+		    error, "%s had no address in the mesh", request->pod.name);
+	return owned.n == 0;
 }
 
 int

@@ -9,6 +9,7 @@
 #include "common/output/map.h"
 #include "version.h"
 #include "weavectl/command.h"
+#include "weavectl/docker_networks.h"
 
 void
 print_error(const char *fmt, ...)
@@ -20,6 +21,20 @@ print_error(const char *fmt, ...)
 	vfprintf(stderr, fmt, ap);
 	va_end(ap);
 	fputc('\n', stderr);
+}
+
+int
+call_nothing(const struct call *call, const char *fmt, ...)
+{
+	char text[CTLCLIENT_ERROR_MAX];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	if (!call->released || !call->json)
+		print_error("%s", text);
+	return call->released ? EXIT_DONE : EXIT_FAILED;
 }
 
 bool
@@ -84,12 +99,15 @@ int
 call_local(struct call *call)
 {
 	char error[CTLCLIENT_ERROR_MAX];
+	int result;
 
 	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
-	if (call->command->local(
-		call->link, call->arguments, call->json, stdout, error) == 0)
-		return EXIT_DONE;
+	result = call->command->local(
+	    call->link, call->arguments, call->json, stdout, error);
+	if (result >= 0)
+		return result == 0 ? EXIT_DONE
+				   : call_nothing(call, "%s", error);
 	print_error("%s", error);
 	return EXIT_FAILED;
 }
@@ -103,6 +121,8 @@ call_name_pods(struct call *call, struct report *report)
 	if (call->terminal && ctlclient_version(call->link) >= 3)
 		ctlclient_query(call->link, CTL_GUARD, &all, sizeof(all),
 		    report_add, report, ignored);
+	if (call->terminal)
+		docker_networks_name_pods(call->link, report);
 }
 
 uint32_t

@@ -34,6 +34,14 @@ struct call {
 /* Prints an error message as one line on standard error. */
 void print_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
+/*
+ * Says that the arguments name nothing, and returns the exit status: a failure,
+ * except in the forms of 0.5.0, whose status 0 scripts may rely on. With -j,
+ * those stay silent.
+ */
+int call_nothing(const struct call *call, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+
 /* Copies a peer's name or address. Prints an error if it is too long. */
 bool call_copy_peer(const char *peer, char *field, size_t size);
 

@@ -1,28 +1,140 @@
-/* Commands that change what weaved does: connect, forget, reload and log. */
+/* Commands that change which peers weaved dials, and its settings. */
+#include <jansson.h>
+#include <string.h>
+#include <unistd.h>
+
 #include "common/log.h"
 #include "weavectl/command.h"
+#include "weavectl/doctor/doctor.h"
+
+#define DIAL_ROUNDS 15 /* how often a terminal waits for the first dial */
+#define DIAL_ROUND_US 200000
+
+static bool change_target(struct call *, const char *);
+static bool find_peer(
+    struct call *, const char *, struct report *, struct doctor *);
+static void await_dial(struct call *, const char *);
+static int change_settings(struct call *, const void *, size_t);
+
+static bool
+change_target(struct call *call, const char *text)
+{
+	struct ctl_target target = {0};
+
+	return call_copy_peer(text, target.address, sizeof(target.address)) &&
+	    call_query(
+		call, call->command->request, &target, sizeof(target), NULL);
+}
+
+static bool
+find_peer(struct call *call, const char *text, struct report *report,
+    struct doctor *found)
+{
+	const struct ctl_show show = {DOCTOR_PARTS};
+
+	report_free(report);
+	*report = (struct report){.now = time(NULL)};
+	return call_query(call, CTL_SHOW, &show, sizeof(show), report) &&
+	    doctor_find(report, text, found) == CAUSE_NONE;
+}
+
+static void
+await_dial(struct call *call, const char *text)
+{
+	struct report report = {0};
+	struct doctor found = {0};
+
+	for (int i = 0; i < DIAL_ROUNDS && !doctor_established(&found); i++) {
+		usleep(DIAL_ROUND_US);
+		if (!find_peer(call, text, &report, &found))
+			break;
+	}
+	if (doctor_established(&found))
+		printf("connected to %s\n", text);
+	else
+		printf(
+		    "not connected yet; weaved keeps trying. To see why, run: weavectl doctor %s\n",
+		    text);
+	report_free(&report);
+}
 
 int
-change_targets(struct call *call)
+change_add(struct call *call)
 {
 	int result = EXIT_DONE;
 
-	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
-		struct ctl_target target = {0};
-
-		if (!call_copy_peer(
-			*peer, target.address, sizeof(target.address)) ||
-		    call_command(call, call->command->request, &target,
-			sizeof(target)) != EXIT_DONE)
+	for (char *const *peer = call->arguments; *peer != NULL; peer++)
+		if (!change_target(call, *peer))
 			result = EXIT_FAILED;
+		else if (call->terminal)
+			await_dial(call, *peer);
+	return result;
+}
+
+/* A peer's nickname or ID stands for the target at that peer's address. */
+int
+change_forget(struct call *call)
+{
+	struct report report = {0};
+	int result = EXIT_DONE;
+
+	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
+		const struct ctl_target *row;
+		const char *target = *peer;
+		struct doctor found = {0};
+		struct endpoint at;
+
+		if (strlen(*peer) < CTL_TEXT_MAX && !endpoint_parse(*peer, &at))
+			find_peer(call, *peer, &report, &found);
+		row = report.rows[CTL_TARGET].data;
+		for (size_t n = report.rows[CTL_TARGET].count; n > 0;
+		    n--, row++) {
+			if (strcmp(row->address, *peer) == 0) {
+				target = *peer;
+				break;
+			}
+			if (endpoint_parse(row->address, &at) &&
+			    ipaddr_equal(at.addr, found.at.addr) &&
+			    (at.port != 0 ? at.port : report.status.port) ==
+				found.at.port)
+				target = row->address;
+		}
+		if (change_target(call, target))
+			continue;
+		if (found.peer != NULL)
+			print_error(
+			    "to take %s out of the mesh, run weavectl leave on it",
+			    *peer);
+		result = EXIT_FAILED;
 	}
+	report_free(&report);
+	return result;
+}
+
+/* Tells only a terminal if nothing changed, because services reload often. */
+static int
+change_settings(struct call *call, const void *data, size_t len)
+{
+	json_t *before = NULL, *after = NULL;
+	int result;
+
+	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+		return EXIT_FAILED;
+	if (call->terminal)
+		before = settings_json(call);
+	result = call_command(call, call->command->request, data, len);
+	if (result == EXIT_DONE && before != NULL &&
+	    json_equal(before, after = settings_json(call)))
+		puts("no setting has changed");
+	json_decref(before);
+	json_decref(after);
 	return result;
 }
 
 int
 change_reload(struct call *call)
 {
-	return call_command(call, CTL_RELOAD, NULL, 0);
+	return change_settings(call, NULL, 0);
 }
 
 int
@@ -32,8 +144,7 @@ change_log_level(struct call *call)
 	const struct ctl_log_level message = {(uint32_t)level};
 
 	if (level != -1)
-		return call_command(
-		    call, CTL_LOG_LEVEL, &message, sizeof(message));
+		return change_settings(call, &message, sizeof(message));
 	print_error(
 	    "unknown log level %.32s; use one of: debug, info, warning, error",
 	    call->arguments[0]);

@@ -20,7 +20,7 @@ struct claim {
 	const struct ip6map *ip6map;
 	FILE *out;
 	json_t *list; /* array for JSON output, or NULL for text output */
-	bool failed;
+	bool any, failed;
 	char *error;
 	struct netlink *netlink;
 	struct pod_row *pods;
@@ -86,6 +86,7 @@ claim_address(void *arg, const struct results_address *row)
 	if (address->family != AF_INET ||
 	    !subnet_contains(claim->range, ipnet_ipv4(address)))
 		return;
+	claim->any = true;
 	if (ctlip_claim(claim->link, id, CTL_IP_PORT_UNKNOWN, address, true,
 		claim->error) == -1)
 		claim->failed = true;
@@ -110,8 +111,15 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 {
 	struct claim claim = {.link = link, .out = out, .error = error};
 	struct ctlip_status status;
+	struct ipnet net;
 	int result;
 
+	if (arguments[0] != NULL &&
+	    (ipnet_parse(arguments[0], &net) ||
+		ipnet_parse_address(arguments[0], &net)))
+		return ctlclient_fail(error,
+		    "%s is no directory; to reserve it, run: weavectl ip claim ID ADDRESS/LENGTH",
+		    arguments[0]);
 	if (ctlip_status(link, &status, error) == -1)
 		return -1;
 	if (!status.has_ipam)
@@ -127,5 +135,14 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 	free(claim.pods);
 	if (json)
 		output_json_print(claim.list, out);
-	return result == -1 || claim.failed ? -1 : 0;
+	if (result == -1 || claim.failed)
+		return -1;
+	if (result == 0 && arguments[0] != NULL) {
+		ctlclient_fail(
+		    error, "there is no directory %.256s", arguments[0]);
+		return 1;
+	}
+	if (!claim.any && !json)
+		print_error("found no running pod with an address to claim");
+	return 0;
 }

@@ -12,7 +12,10 @@
 
 /* Carries out a command and returns the exit status. */
 typedef int command_run(struct call *call);
-/* Returns 0, or -1 with the reason in "error". */
+/*
+ * Returns 0, or -1 with the reason in "error". Returns 1, and says so in
+ * "error", if the arguments name nothing.
+ */
 typedef int command_local(struct ctlclient *link, char *const *arguments,
     bool json, FILE *out, char error[CTLCLIENT_ERROR_MAX]);
 
@@ -83,14 +86,11 @@ command_run selftest_run;
 /* watch.c: prints the output of a command again whenever it changes */
 command_run refresh_run;
 
-/*
- * change.c: commands that change what weaved does; change_targets runs
- * "connect" and "forget"
- */
-command_run change_targets, change_reload, change_log_level;
+/* change.c: commands that change what weaved does */
+command_run change_add, change_forget, change_reload, change_log_level;
 
 /* rmpeer.c: commands for hosts that have left the mesh, or that leave it now */
-command_run leave_rmpeer, leave_reset;
+command_run leave_rmpeer, leave_remove, leave_reset;
 
 /*
  * ip.c: commands for addresses of containers ("ip allocate", "ip claim", "ip
@@ -111,6 +111,8 @@ command_run policy_guard, policy_explain, policy_denied;
 
 /* flows.c */
 command_run flows_show, flows_try;
+/* Prints weaved's answer to "policy try", and returns the exit status. */
+int flows_print_trial(struct json_t *answer);
 
 /*
  * claim.c: claims the addresses of pods that run already, before IPAM gives

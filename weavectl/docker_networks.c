@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/ctl_policy.h"
 #include "common/names.h"
 #include "weavectl/command.h"
 #include "weavectl/docker_networks.h"
@@ -36,7 +37,7 @@ open_docker(const char *path)
 	const struct timeval timeout = {TIMEOUT_S};
 	struct sockaddr_un sun = {AF_UNIX, "/run/docker.sock"};
 	const char *host = getenv("DOCKER_HOST");
-	char request[128];
+	char request[256];
 	int fd;
 
 	snprintf(request, sizeof(request), REQUEST, path);
@@ -160,4 +161,48 @@ docker_networks_name(struct report *report)
 				report_add(report, CTL_NAME, &row, sizeof(row));
 	}
 	json_decref(list);
+}
+
+void
+docker_networks_name_pods(struct ctlclient *link, struct report *report)
+{
+	const struct ctl_show show = {
+	    CTL_SHOW_STATUS | CTL_SHOW_IPAM | CTL_SHOW_ADDRESSES};
+	char ignored[CTLCLIENT_ERROR_MAX];
+	const struct ctl_address *address;
+	const struct ctl_name *name;
+	struct report own = {0};
+	struct ctl_port row = {0};
+
+	if (ctlclient_query(link, CTL_SHOW, &show, sizeof(show), report_add,
+		&own, ignored) == 0)
+		docker_networks_name(&own);
+	REPORT_FOREACH(name, &own, CTL_NAME) {
+		snprintf(row.name, sizeof(row.name), "%.*s",
+		    (int)(strlen(name->name) - sizeof(NAMES_DOMAIN)),
+		    name->name);
+		REPORT_FOREACH(address, &own, CTL_ADDRESS)
+			if (address->addr == name->addr) {
+				strlcpy(row.id, address->id, sizeof(row.id));
+				report_add(report, CTL_PORT, &row, sizeof(row));
+			}
+	}
+	report_free(&own);
+}
+
+long
+docker_networks_pid(const char *container)
+{
+	char path[192];
+	json_int_t pid = 0;
+	json_t *answer;
+
+	if (strspn(container, LETTERS) == 0 || strlen(container) > 128 ||
+	    container[strspn(container, LETTERS "_.-")] != '\0')
+		return 0;
+	snprintf(path, sizeof(path), "/containers/%s/json", container);
+	answer = ask_docker(path);
+	json_unpack(answer, "{s:{s:I}}", "State", "Pid", &pid);
+	json_decref(answer);
+	return (long)pid;
 }

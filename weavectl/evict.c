@@ -93,7 +93,7 @@ name_hosts(char *const *arg, struct plan *plan)
 			arg += strcmp(*arg, "--known-for") == 0;
 			continue;
 		}
-		if ((host = hosts_find(&plan->report, *arg)) == NULL)
+		if ((host = hosts_find(&plan->report, *arg, false)) == NULL)
 			return false;
 		plan->request.names[plan->request.count++] = host->name;
 		for (size_t i = 1; i < plan->n; i++)

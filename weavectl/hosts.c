@@ -19,6 +19,7 @@ static const char *const words[CTL_HOST_STATES] = {
 };
 
 static int compare(const void *, const void *);
+static bool is_at(const struct report *, uint64_t, const char *);
 static const char *key_text(const struct ctl_host *, char[CTL_HOST_KEY_STRLEN]);
 static const char *word_of(const struct ctl_host *);
 static void print_table(const struct report *);
@@ -35,7 +36,8 @@ compare(const void *a, const void *b)
 bool
 hosts_query(struct call *call, struct report *report)
 {
-	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_MESH};
+	const struct ctl_show show = {
+	    CTL_SHOW_STATUS | CTL_SHOW_MESH | CTL_SHOW_CONNECTIONS};
 	struct rows *rows = &report->rows[CTL_HOST];
 	const struct ctl_host *host;
 	const struct ctl_peer *peer;
@@ -82,27 +84,47 @@ hosts_peer(const struct report *report, uint64_t name)
 	return NULL;
 }
 
-const struct ctl_host *
-hosts_find(const struct report *report, const char *text)
+/* Returns true if this host has, or had, the peer's connection at "text". */
+static bool
+is_at(const struct report *report, uint64_t peer, const char *text)
 {
-	const struct ctl_host *host, *found = NULL;
-	uint64_t name;
-	/*
-	 * Prefer the peer ID, because a peer could take another one's ID as its
-	 * nickname.
-	 */
-	bool by_name = peername_parse(text, &name);
-	size_t n = 0;
+	const struct ctl_connection *row;
+	struct endpoint wanted, at;
 
+	REPORT_FOREACH(row, report, CTL_CONNECTION)
+		if (row->peer == peer && endpoint_parse(text, &wanted) &&
+		    endpoint_parse(row->address, &at) &&
+		    ipaddr_equal(at.addr, wanted.addr) &&
+		    (wanted.port == 0 || wanted.port == at.port))
+			return true;
+	return false;
+}
+
+const struct ctl_host *
+hosts_find(const struct report *report, const char *text, bool prefer_gone)
+{
+	const struct ctl_host *host, *found = NULL, *gone = NULL;
+	size_t n = 0, ngone = 0;
+	struct endpoint at;
+	uint64_t name;
+
+	/* A peer could take another one's ID or address as its nickname. */
 	REPORT_FOREACH(host, report, CTL_HOST)
-		if (by_name ? host->name == name
-			    : *text != '\0' &&
+		if (peername_parse(text, &name) ? host->name == name
+			: endpoint_parse(text, &at)
+			? is_at(report, host->name, text)
+			: *text != '\0' &&
 			    (strcmp(host->nickname, text) == 0 ||
 				strcmp(report_nickname(report, host->name),
 				    text) == 0)) {
 			found = host;
 			n++;
+			if (hosts_peer(report, host->name) == NULL &&
+			    ngone++ == 0)
+				gone = host;
 		}
+	if (prefer_gone && ngone == 1)
+		return gone;
 	if (n == 0)
 		print_error(
 		    "no host is called %.100s; see weavectl peer keys", text);
@@ -266,11 +288,20 @@ hosts_forget(struct call *call)
 	const struct ctl_host *host;
 
 	for (char *const *arg = call->arguments; listed && *arg != NULL; arg++)
-		if ((host = hosts_find(&report, *arg)) == NULL ||
+		if ((host = hosts_find(&report, *arg, false)) == NULL ||
 		    !call_query(call, CTL_HOSTS,
 			&(struct ctl_hosts){host->name},
 			sizeof(struct ctl_hosts), NULL))
 			done = false;
+		else if (host->state == CTL_HOST_SAME &&
+		    hosts_peer(&report, host->name) != NULL)
+			print_error(
+			    "%s has the key that was pinned; to remove a host, see weavectl help peer remove",
+			    *arg);
+		else if (call->terminal)
+			printf(
+			    "%s is trusted with the key that it shows next\n",
+			    *arg);
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;
 }

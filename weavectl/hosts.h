@@ -16,11 +16,12 @@ bool hosts_query(struct call *call, struct report *report);
 /* Returns the peer's row if it is in the mesh now, otherwise NULL. */
 const struct ctl_peer *hosts_peer(const struct report *report, uint64_t name);
 /*
- * Finds another host by its peer ID, or by its first or current nickname.
- * Prints an error and returns NULL unless exactly one host matches.
+ * Finds another host by its peer ID, its address, or its first or current
+ * nickname. Prints an error and returns NULL unless exactly one host matches
+ * or, with prefer_gone, exactly one that is not in the mesh.
  */
 const struct ctl_host *hosts_find(
-    const struct report *report, const char *text);
+    const struct report *report, const char *text, bool prefer_gone);
 /* Prints peer ID, nickname, host key and the key's age, without a newline. */
 void hosts_print(
     const struct report *report, const struct ctl_host *host, FILE *out);
@@ -32,5 +33,9 @@ bool hosts_parse_time(const char *text, uint64_t *seconds);
  * Asks the operator to confirm. Prints an error and returns false on refusal.
  */
 bool hosts_confirm(void);
+
+/* remove.c. On failure, prints an error and returns false. */
+bool remove_everywhere(
+    struct call *call, const struct report *report, uint64_t peer);
 
 #endif

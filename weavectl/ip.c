@@ -6,6 +6,7 @@
 #include "common/client/expose.h"
 #include "common/net/acd.h"
 #include "common/net/netcheck.h"
+#include "common/net/pod.h"
 #include "common/output/text.h"
 #include "weavectl/names.h"
 
@@ -122,7 +123,12 @@ print_address(struct call *call, uint32_t addr, uint8_t len)
 int
 ip_run(struct call *call)
 {
+	const struct ctl_show show = {CTL_SHOW_ADDRESSES};
+	uint32_t request = call->command->request;
+	const struct ctl_address *row;
 	struct ctl_ip_answer answer;
+	struct report before = {0};
+	bool done, held = false;
 	struct ctl_ip ip;
 
 	if (!parse_ip(call, &ip))
@@ -131,11 +137,21 @@ ip_run(struct call *call)
 	 * Wait a little longer than weaved does, so that weaved can still say
 	 * why the request failed.
 	 */
-	if (call_connect(call, (int)ip.wait + CTLCLIENT_TIMEOUT_MS) == NULL ||
-	    !ip_query(call, call->command->request, &ip, sizeof(ip), &answer))
+	done =
+	    call_connect(call, (int)ip.wait + CTLCLIENT_TIMEOUT_MS) != NULL &&
+	    (request != CTL_IP_CLAIM ||
+		call_query(call, CTL_SHOW, &show, sizeof(show), &before)) &&
+	    ip_query(call, request, &ip, sizeof(ip), &answer);
+	row = before.rows[CTL_ADDRESS].data;
+	for (size_t i = 0; i < before.rows[CTL_ADDRESS].count; i++)
+		held |= row[i].addr == ip.addr && strcmp(row[i].id, ip.id) == 0;
+	report_free(&before);
+	if (!done)
 		return EXIT_FAILED;
-	if (call->command->request == CTL_IP_ALLOCATE)
+	if (request == CTL_IP_ALLOCATE)
 		print_address(call, answer.addr, answer.len);
+	else if (held)
+		print_error("nothing changed: %s has that address", ip.id);
 	return EXIT_DONE;
 }
 
@@ -242,6 +258,8 @@ int
 ip_hide(struct call *call)
 {
 	struct ctl_name name = {.id = CTL_EXPOSE_ID};
+	struct ipnet list[POD_ADDRESSES_MAX];
+	struct ctlip_status status;
 	char error[CTLCLIENT_ERROR_MAX];
 	struct exposure wanted = {0};
 
@@ -250,6 +268,10 @@ ip_hide(struct call *call)
 	if (call_connect(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
 	    NULL)
 		return EXIT_FAILED;
+	if (ctlip_status(call->link, &status, error) == 0 &&
+	    wanted.address.addr == 0 &&
+	    pod_bridge_addresses(status.status.bridge, list, error) == 0)
+		print_error("this host has no address to hide");
 	if (expose_hide(call->link, wanted.address.addr, error) == -1) {
 		print_error("%s", error);
 		return EXIT_FAILED;

@@ -26,6 +26,7 @@ static void owner_cb(void *, const struct ctl_address *);
 static void address_cb(void *, const struct ctl_address *);
 static int find_container(struct ctlclient *, struct change *, char *);
 static int apply_change(struct call *, struct change *, char *);
+static size_t count_names(struct call *);
 static int ask_rows(struct call *, const struct ctl_name *, struct report *);
 
 int
@@ -187,20 +188,54 @@ apply_change(struct call *call, struct change *change, char *error)
 	return 0;
 }
 
+/* Returns how many names were added on this host. */
+static size_t
+count_names(struct call *call)
+{
+	char ignored[CTLCLIENT_ERROR_MAX];
+	struct report report = {0};
+	size_t n;
+
+	names_query(call->link, CTL_NAME_LIST, &(struct ctl_name){.local = 1},
+	    &report, ignored);
+	n = report.rows[CTL_NAME].count;
+	report_free(&report);
+	return n;
+}
+
 int
 names_change(struct call *call)
 {
-	char error[CTLCLIENT_ERROR_MAX];
+	bool adds = call->command->request == CTL_NAME_ADD;
+	char error[CTLCLIENT_ERROR_MAX], ignored[CTLCLIENT_ERROR_MAX];
 	struct change change = {0};
+	size_t before;
+	int result;
 
 	if (!parse_change(call, &change))
 		return EXIT_USAGE;
 	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
-	if (apply_change(call, &change, error) == 0)
+	before = count_names(call);
+	result = apply_change(call, &change, error);
+	/* A single word that removes nothing is tried as the other kind. */
+	if (!adds && call->arguments[1] == NULL && !change.typed &&
+	    count_names(call) == before) {
+		change = (struct change){change.prefix, change.name};
+		if (apply_change(call, &change, ignored) == 0)
+			result = 0;
+	}
+	if (result == -1) {
+		print_error("%s", error);
+		return EXIT_FAILED;
+	}
+	if (count_names(call) != before)
 		return EXIT_DONE;
-	print_error("%s", error);
-	return EXIT_FAILED;
+	if (!adds)
+		return call_nothing(call,
+		    "no such name was added on this host; see weavectl dns list");
+	print_error("nothing changed: this host has that name already");
+	return EXIT_DONE;
 }
 
 /* Makes the command's request. With -j, prints the rows. */
@@ -248,6 +283,9 @@ names_find(struct call *call)
 		if (!call->json)
 			puts(request.addr != 0 ? text_clean(row->name, clean)
 					       : ipv4_format(row->addr, addr));
+	if (result == EXIT_DONE && report.rows[CTL_NAME].count == 0)
+		result = call_nothing(call,
+		    "%.256s is not in the DNS of the mesh", call->arguments[0]);
 	report_free(&report);
 	return result;
 }

@@ -248,7 +248,9 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
 			print_table(&rows, client, out);
 		else
 			pods_print(rows.list, rows.n, json, out);
-		result = 0;
+		if ((result = rows.n == 0 && *ids != NULL))
+			ctlclient_fail(
+			    error, "this host has no pod %.100s", *ids);
 	}
 	free(rows.list);
 	return result;

@@ -13,12 +13,16 @@
 #define ERASE_TRIES 30 /* one a second */
 
 static bool take_over(struct call *, const char *);
+static void add_host(struct report *, uint64_t, const char *);
 static bool ask_absent(struct call *, struct report *);
 static uint64_t absence_of(const struct report *, uint64_t);
 static uint32_t addresses_of(const struct report *, uint64_t);
 static bool can_forget(const struct ctl_host *);
 static bool is_absent(const struct report *, const struct ctl_host *, uint64_t);
 static size_t list_absent(const struct report *, uint64_t, FILE *);
+static bool remove_host(
+    struct call *, const struct report *, const struct ctl_host *);
+static bool confirm(struct call *, const char *);
 static bool remove_absent(struct call *, const struct report *, uint64_t);
 static int prune(struct call *);
 static void count_pod(void *, const struct pod_row *);
@@ -51,22 +55,50 @@ leave_rmpeer(struct call *call)
 	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (strncmp(*arg, "--", 2) == 0)
 			return prune(call);
-	for (char *const *peer = call->arguments; *peer != NULL; peer++)
-		if (!take_over(call, *peer))
+	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
+		const struct ctl_host *host = NULL;
+		char name[PEERNAME_STRLEN];
+		struct report report = {0};
+		struct endpoint at;
+
+		/* The daemon itself finds a peer by ID or nickname. */
+		if ((endpoint_parse(*peer, &at) &&
+			(!ask_absent(call, &report) ||
+			    (host = hosts_find(&report, *peer, true)) ==
+				NULL)) ||
+		    !take_over(call,
+			host == NULL ? *peer
+				     : peername_format(host->name, name)))
 			result = EXIT_FAILED;
+		report_free(&report);
+	}
 	return result;
+}
+
+static void
+add_host(struct report *report, uint64_t peer, const char *nickname)
+{
+	struct ctl_host row = {peer, .state = CTL_HOST_KEYLESS};
+	const struct ctl_host *host;
+
+	REPORT_FOREACH(host, report, CTL_HOST)
+		if (host->name == peer)
+			return;
+	strlcpy(row.nickname, nickname, sizeof(row.nickname));
+	if (peer != 0)
+		report_add(report, CTL_HOST, &row, sizeof(row));
 }
 
 /*
  * Like hosts_query(), but also fetches how long peers have been unreachable,
- * and adds a CTL_HOST for each peer that owns addresses.
+ * and adds a CTL_HOST for each peer that owns addresses or is dialled.
  */
 static bool
 ask_absent(struct call *call, struct report *report)
 {
 	const struct ctl_show show = {CTL_SHOW_IPAM | CTL_SHOW_RING};
 	const struct ctl_ipam_peer *owner;
-	const struct ctl_host *host;
+	const struct ctl_connection *connection;
 	const char *error = NULL;
 
 	if (!hosts_query(call, report) ||
@@ -75,16 +107,10 @@ ask_absent(struct call *call, struct report *report)
 	if (report->rows[CTL_ABSENCE].count == 0)
 		error =
 		    "the running weaved is too old for that; name the peers";
-	REPORT_FOREACH(owner, report, CTL_IPAM_PEER) {
-		struct ctl_host row = {owner->peer, .state = CTL_HOST_KEYLESS};
-
-		REPORT_FOREACH(host, report, CTL_HOST)
-			if (host->name == owner->peer)
-				row.name = 0;
-		strlcpy(row.nickname, owner->nickname, sizeof(row.nickname));
-		if (row.name != 0 && error == NULL)
-			error = report_add(report, CTL_HOST, &row, sizeof(row));
-	}
+	REPORT_FOREACH(owner, report, CTL_IPAM_PEER)
+		add_host(report, owner->peer, owner->nickname);
+	REPORT_FOREACH(connection, report, CTL_CONNECTION)
+		add_host(report, connection->peer, connection->nickname);
 	if (error != NULL)
 		print_error("%s", error);
 	return error == NULL;
@@ -165,6 +191,34 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 	return n;
 }
 
+static bool
+remove_host(
+    struct call *call, const struct report *report, const struct ctl_host *host)
+{
+	const struct ctl_hosts key = {host->name};
+	char name[PEERNAME_STRLEN];
+
+	return (addresses_of(report, host->name) == 0 ||
+		   take_over(call, peername_format(host->name, name))) &&
+	    (!can_forget(host) ||
+		call_query(call, CTL_HOSTS, &key, sizeof(key), NULL)) &&
+	    (call->command->request != CTL_REMOVAL ||
+		remove_everywhere(call, report, host->name));
+}
+
+/* Asks only at a terminal. Prints an error and returns false on refusal. */
+static bool
+confirm(struct call *call, const char *consequence)
+{
+	for (char *const *arg = call->arguments; *arg != NULL; arg++)
+		if (strcmp(*arg, "--yes") == 0)
+			return true;
+	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+		return true;
+	fprintf(stderr, "%s\n", consequence);
+	return hosts_confirm();
+}
+
 /* Removes the listed hosts, except those that came back during the prompt. */
 static bool
 remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
@@ -179,8 +233,6 @@ remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 	call->link = NULL;
 	done = asked = ask_absent(call, &now);
 	REPORT_FOREACH(host, listed, CTL_HOST) {
-		const struct ctl_hosts key = {host->name};
-
 		if (!asked || !is_absent(listed, host, seconds))
 			continue;
 		peername_format(host->name, name);
@@ -188,10 +240,7 @@ remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 			print_error(
 			    "%s is skipped, because it may have returned",
 			    name);
-		else if ((addresses_of(&now, host->name) == 0 ||
-			     take_over(call, name)) &&
-		    (!can_forget(host) ||
-			call_query(call, CTL_HOSTS, &key, sizeof(key), NULL)))
+		else if (remove_host(call, &now, host))
 			continue;
 		done = false;
 	}
@@ -213,9 +262,9 @@ prune(struct call *call)
 			valid = strcmp(*arg, "--unreachable-for") == 0 &&
 			    hosts_parse_time(*++arg, &seconds);
 	if (!valid || seconds == UINT64_MAX) {
-		print_error(
-		    "rmpeer: give either peers, or --unreachable-for with "
-		    "a time such as 7d, 12h, 30m or 90s");
+		print_error("%s: give either peers, or --unreachable-for with "
+			    "a time such as 7d, 12h, 30m or 90s",
+		    call->command->words);
 		return EXIT_USAGE;
 	}
 	done = ask_absent(call, &report) &&
@@ -224,6 +273,46 @@ prune(struct call *call)
 		    remove_absent(call, &report, seconds)));
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+int
+leave_remove(struct call *call)
+{
+	const struct ctl_host *host;
+	int result = EXIT_USAGE;
+
+	for (char *const *arg = call->arguments; *arg != NULL; arg++)
+		if (**arg != '-')
+			result = EXIT_DONE;
+		else if (strcmp(*arg, "--yes") != 0)
+			return prune(call);
+	if (result == EXIT_USAGE)
+		return prune(call);
+	if (!confirm(call,
+		"If such a host still runs, other pods can get the addresses of its pods."))
+		return EXIT_FAILED;
+	for (char *const *arg = call->arguments; *arg != NULL; arg++) {
+		struct report report = {0};
+
+		if (**arg == '-')
+			continue;
+		if (!ask_absent(call, &report) ||
+		    (host = hosts_find(&report, *arg, true)) == NULL)
+			result = EXIT_FAILED;
+		else if (hosts_peer(&report, host->name) != NULL) {
+			print_error(
+			    "%s is still in the mesh; run weavectl leave on it or, to lock it out, weavectl peer evict here",
+			    *arg);
+			result = EXIT_FAILED;
+		} else if (!remove_host(call, &report, host))
+			result = EXIT_FAILED;
+		else if (report.rows[CTL_RANGES].count > 0)
+			print_error(
+			    "left to do on all hosts: delete the lines of %s from host-ranges",
+			    *arg);
+		report_free(&report);
+	}
+	return result;
 }
 
 static void
@@ -304,7 +393,15 @@ leave_reset(struct call *call)
 	unsigned pods = 0;
 	sigset_t signals;
 
-	if (call_connect(call, RESET_SECONDS * 1000) != NULL &&
+	if (call->arguments[0] != NULL &&
+	    strcmp(call->arguments[0], "--yes") != 0) {
+		print_error(
+		    "leave: unexpected argument: %.100s", call->arguments[0]);
+		return EXIT_USAGE;
+	}
+	if (confirm(call,
+		"This cuts off all pods of this host, and erases its identity and state.") &&
+	    call_connect(call, RESET_SECONDS * 1000) != NULL &&
 	    call_query(call, CTL_SHOW, &show, sizeof(show), &report)) {
 		REPORT_FOREACH(process, &report, CTL_PROCESS)
 			if (strcmp(process->name, "docker") == 0)

@@ -101,6 +101,9 @@ show_run(struct call *call)
 		(call->command->view == OUTPUT_STATUS ||
 		    call->command->view == OUTPUT_POLICIES)))
 		call_print(call, &report, stdout);
+	if (done && call->arguments[0] != NULL &&
+	    report.rows[CTL_ADDRESS].count == 0)
+		call_nothing(call, "that ID has no address on this host");
 	json_decref(report.settings);
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;

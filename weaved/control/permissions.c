@@ -44,6 +44,8 @@ static const struct request_kind kinds[] = {
 	check_endpoint, "make interfaces for Docker"},
     {CTL_RMPEER, CLIENTS_ROOT | CLIENTS_KUBE, CLIENTS_ENGINE, IMSG_RMPEER,
 	check_target, "remove peers"},
+    {CTL_REMOVAL, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_REMOVAL, NULL,
+	"remove peers"},
     {CTL_RESET, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_RESET, NULL,
 	"give the addresses away"},
     {CTL_BENCH, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_BENCH, check_bench,

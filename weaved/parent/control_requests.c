@@ -7,8 +7,7 @@
 
 static void parent_answer(const struct imsg *, const struct reason *);
 static bool parent_copy_target(const struct imsg *, char *, char *);
-static bool parent_save_targets(
-    const struct imsg *, const struct target *, bool);
+static void parent_answer_unsaved(const struct imsg *);
 
 void
 parent_answer_id(uint32_t id, const struct reason *why)
@@ -33,17 +32,11 @@ parent_copy_target(const struct imsg *imsg, char *text, char *error)
 	return conf_check_peer(text, error);
 }
 
-/*
- * Saves the peers that weavectl peer add has added, including "same" only if
- * "with" is true. If that fails, refuses the request and returns false.
- */
-static bool
-parent_save_targets(
-    const struct imsg *imsg, const struct target *same, bool with)
+bool
+parent_save_targets(const struct target *same, bool with)
 {
 	const char *texts[CONF_PEERS_MAX];
 	struct target *target;
-	struct reason why;
 	size_t n = 0;
 
 	if (with == same->added)
@@ -52,11 +45,24 @@ parent_save_targets(
 		if ((target == same ? with : target->added) &&
 		    n < CONF_PEERS_MAX)
 			texts[n++] = target->text;
-	if (state_save_targets(parent.state, texts, n) == 0)
-		return true;
+	return state_save_targets(parent.state, texts, n) == 0;
+}
+
+static void
+parent_answer_unsaved(const struct imsg *imsg)
+{
+	struct reason why;
+
 	reason_set_detail(&why, CAUSE_UNCHANGED, "%s", strerror(errno));
 	parent_answer(imsg, &why);
-	return false;
+}
+
+void
+parent_remove_target(struct target *target)
+{
+	parent_send_target_end(target->id);
+	targets_remove(&parent.targets, target);
+	parent.removed_target = true;
 }
 
 /*
@@ -80,7 +86,8 @@ parent_handle_connect(void *arg, struct imsg *imsg)
 		parent_answer(imsg, REASON(TARGETS));
 		return;
 	}
-	if (!parent_save_targets(imsg, target, true)) {
+	if (!parent_save_targets(target, true)) {
+		parent_answer_unsaved(imsg);
 		if (!known)
 			targets_remove(&parent.targets, target);
 		return;
@@ -108,11 +115,11 @@ parent_handle_forget(void *arg, struct imsg *imsg)
 		parent_answer(imsg, &why);
 		return;
 	}
-	if (!parent_save_targets(imsg, target, false))
+	if (!parent_save_targets(target, false)) {
+		parent_answer_unsaved(imsg);
 		return;
-	parent_send_target_end(target->id);
-	targets_remove(&parent.targets, target);
-	parent.removed_target = true;
+	}
+	parent_remove_target(target);
 	parent_answer(imsg, REASON(NONE));
 }
 

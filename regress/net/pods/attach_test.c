@@ -109,8 +109,7 @@ TEST(attach_is_idempotent_and_detach_undoes_it)
 	snprintf(id, sizeof(id), "netns:%llu@", number_of(x->ns));
 	expect(pair.a, 0, id, "ps");
 	expect(pair.a, 0, x->address, "ps %s", id);
-	expect(pair.a, 0, "", "ps nobody");
-	ATF_CHECK_STREQ("", output);
+	expect(pair.a, 0, "no pod nobody", "ps nobody");
 	/* A repeated attach returns the same address. */
 	expect(pair.a, 0, x->address, "attach %s", cni_netns(x->ns));
 	NET_WAIT(pod_pings(x, y, 56));

@@ -155,7 +155,8 @@ TEST(expose_allocates_and_hide_releases)
 	ctl(pair.a, "hide");
 	ATF_CHECK_EQ_MSG(0, status, "%s", output);
 	ATF_CHECK(!has(pair.a, "10.32."));
-	ATF_CHECK_STREQ("", ctl(pair.a, "ip list weave:expose"));
+	ATF_CHECK(
+	    strstr(ctl(pair.a, "ip list weave:expose"), "no address") != NULL);
 	ctl(pair.a, "hide");
 	ATF_CHECK_EQ_MSG(0, status, "%s", output);
 }
@@ -220,7 +221,8 @@ hide_beside(const char *command)
 		ATF_REQUIRE(waitpid(other, &result, 0) == other);
 		ATF_CHECK_EQ(0, result);
 		ctl(host, "ip list weave:expose");
-		ATF_REQUIRE(!has(host, "10.32.") || output[0] != '\0');
+		ATF_REQUIRE(
+		    !has(host, "10.32.") || strstr(output, "10.32.") != NULL);
 	}
 }
 

@@ -654,6 +654,24 @@ forget(uint64_t name, struct reason *why)
 	}
 }
 
+uint32_t
+known_hosts_remove(uint64_t name)
+{
+	const struct settings *set = &parent.conf->set;
+	const struct ctl_host *host = find(name);
+	struct reason why = {0};
+
+	if (name == 0 || host == NULL || host->state == CTL_HOST_EVICTED)
+		return 0;
+	if (sessions_of_peer(parent.sessions, name) != NULL)
+		return CTL_REMOVAL_ALIVE;
+	if (set->strict_keys || !set->mesh_rotation || set->nleaders > 0 ||
+	    known_hosts_pinned_only())
+		return CTL_REMOVAL_KEY;
+	forget(name, &why);
+	return why.cause == CAUSE_NONE ? 0 : CTL_REMOVAL_UNSAVED;
+}
+
 void
 known_hosts_handle(void *control, struct imsg *imsg)
 {

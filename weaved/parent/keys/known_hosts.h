@@ -55,6 +55,12 @@ bool known_hosts_record(uint64_t name);
 /* Forgets a peer that has announced that it leaves the mesh permanently. */
 void known_hosts_left(const struct session *session);
 /*
+ * Forgets a peer that some member reports as removed, unless it is connected or
+ * evicted, or this host lets no other host decide about keys. Returns what is
+ * left to do, as in struct ctl_removal_host.
+ */
+uint32_t known_hosts_remove(uint64_t name);
+/*
  * Removes a peer's pin, and returns true if it had one. With "record", also
  * lists an unknown peer as evicted, so that the operator can repeat the
  * command.

@@ -178,6 +178,13 @@ void dialer_free(struct dialer *dialer);
 int dialer_target_add(
     struct dialer *dialer, uint32_t id, const char *text, uint64_t now);
 void dialer_target_remove(struct dialer *dialer, uint32_t id);
+/*
+ * Writes the ids of up to "max" targets at which this peer answered last. If no
+ * peer has answered at "at", a target with that address counts, too. A target
+ * that is connected at one of its addresses never counts.
+ */
+void dialer_targets_of(const struct dialer *dialer, uint64_t peer,
+    struct endpoint at, uint32_t *ids, size_t max);
 size_t dialer_target_count(const struct dialer *dialer);
 /*
  * Returns the number of targets that are no longer dialled, because all of

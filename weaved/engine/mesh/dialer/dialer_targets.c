@@ -236,3 +236,37 @@ dialer_lookup_new(struct dialer *dialer, uint64_t now)
 	}
 	return next;
 }
+
+void
+dialer_targets_of(const struct dialer *dialer, uint64_t peer,
+    struct endpoint at, uint32_t *ids, size_t max)
+{
+	const struct dialer_target *target;
+
+	TAILQ_FOREACH(target, &dialer->targets, entry) {
+		bool found = false, in_use = false;
+
+		for (size_t i = 0; i < target->naddrs; i++) {
+			const struct endpoint to = {target->addrs[i],
+			    target->port != 0 ? target->port : dialer->port};
+			const struct attempt *attempt =
+			    dialer_attempt_at(dialer, to);
+			uint64_t last = PEERNAME_UNKNOWN;
+
+			if (attempt != NULL) {
+				in_use |= attempt->state == ATTEMPT_CONNECTED ||
+				    attempt->state == ATTEMPT_SUSPENDED;
+				last = attempt->peer != PEERNAME_UNKNOWN
+				    ? attempt->peer
+				    : attempt->bound;
+			}
+			found |= last == PEERNAME_UNKNOWN
+			    ? endpoint_equal(to, at)
+			    : last == peer;
+		}
+		if (found && !in_use && max > 0) {
+			*ids++ = target->id;
+			max--;
+		}
+	}
+}

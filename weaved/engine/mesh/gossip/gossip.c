@@ -733,6 +733,9 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 		if (strcmp(env->channel, SHORTCUT_CHANNEL) == 0)
 			shortcut_receive(&mesh->paths, env->source, env->data,
 			    env->len, now);
+		else if (strcmp(env->channel, REMOVAL_CHANNEL) == 0 &&
+		    mesh->ops->removal != NULL)
+			mesh->ops->removal(env->source, env->data, env->len);
 		else if (strcmp(env->channel, FLOWS_CHANNEL) == 0)
 			mesh_flows_receive(
 			    mesh, env->source, env->data, env->len);

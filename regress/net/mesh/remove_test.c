@@ -1,0 +1,165 @@
+/* "weavectl peer remove", and commands whose arguments name nothing. */
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
+
+#define SAYS(host, command, status, text) \
+	ATF_CHECK_MSG(says(host, command, status, text), "%s: %s", command, out)
+
+static char out[16384];
+static struct net *net;
+static struct host *a, *b, *c, *dead;
+
+static bool
+says(struct host *host, const char *command, int status, const char *text)
+{
+	return host_ctl(host, out, sizeof(out), command) == status &&
+	    strstr(out, text) != NULL;
+}
+
+/* Hosts a and b have added the dead host; c has it in its configuration. */
+static void
+begin(enum net_cipher cipher, const char *strict)
+{
+	char add[64];
+
+	net = net_new(cipher);
+	for (int i = 0; i < 4; i++)
+		host_option(net_host(net), "ipalloc-range", "10.32.0.0/16");
+	a = net->hosts, b = a + 1, c = a + 2, dead = a + 3;
+	host_peer(b, a->address);
+	host_peer(c, a->address);
+	host_peer(c, dead->address);
+	host_option(c, "strict-keys", "%s", strict);
+	for (int i = 0; i < 4; i++)
+		host_start(&a[i]);
+	snprintf(add, sizeof(add), "peer add %s", dead->address);
+	SAYS(a, add, 0, "");
+	SAYS(b, add, 0, "");
+	NET_WAIT(net_full_mesh(net));
+	SAYS(dead, "ip allocate x", 0, "10.32.");
+	NET_WAIT(says(a, "ip owners", 0, dead->name));
+	SAYS(a, "peer remove host4", 1, "still in the mesh");
+	host_kill(dead, SIGKILL);
+	for (int i = 0; i < 3; i++)
+		NET_WAIT(!says(&a[i], "peer topology", 0, dead->name));
+}
+
+TEST(one_command_removes_dead_host_everywhere)
+{
+	begin(NET_ENCRYPTED, "yes");
+	SAYS(b, "peer keys", 0, dead->name);
+	SAYS(a, "peer remove host4", 0, "forgotten on 2 of 3");
+	ATF_CHECK(strstr(out, "IPs taken over") != NULL);
+	ATF_CHECK(strstr(out, "on host3: delete it from peers") != NULL);
+	ATF_CHECK(strstr(out, "on host3: its key was kept") != NULL);
+	host_stop(b);
+	host_start(b);
+	for (int i = 0; i < 3; i++) {
+		ATF_CHECK_EQ(
+		    i == 2, says(&a[i], "peer targets", 0, dead->address));
+		ATF_CHECK_EQ(i == 2, says(&a[i], "peer keys", 0, dead->name));
+	}
+	SAYS(b, "peer targets", 0, a->address);
+	SAYS(a, "peer remove host4", 1, "no host is called");
+	SAYS(c, "peer remove host4", 0, "forgotten on");
+	ATF_CHECK(!says(c, "peer keys", 0, dead->name));
+}
+
+/* After its restart, b does not know who had the address. */
+TEST(address_suffices_without_password)
+{
+	char command[64];
+
+	begin(NET_PLAIN, "no");
+	host_stop(b);
+	host_start(b);
+	NET_WAIT(host_connected(a, b));
+	snprintf(command, sizeof(command), "peer remove %s", dead->address);
+	SAYS(a, command, 0, "forgotten on 2 of 3");
+	ATF_CHECK(!says(b, "peer targets", 0, dead->address));
+	SAYS(b, "peer forget host1", 0, "");
+	ATF_CHECK(!says(b, "peer targets", 0, a->address));
+}
+
+static void
+begin_alone(void)
+{
+	a = net_host(net = net_new(NET_PLAIN));
+	host_option(a, "ipalloc-range", "10.32.0.0/16");
+	host_option(a, "dns", "127.0.0.1:53");
+	host_option(a, "dns-upstream", "127.0.0.2:53");
+	host_option(a, "docker", "yes");
+	host_option(a, "docker-directory", "%s", a->directory);
+	host_start(a);
+	net_enter(a->ns);
+}
+
+TEST(command_that_changes_nothing_says_so)
+{
+	begin_alone();
+	SAYS(a, "dns add db 10.32.0.7", 0, "");
+	SAYS(a, "dns-add 10.32.0.7 -h db", 0, "nothing changed");
+	SAYS(a, "dns remove bd", 1, "no such name");
+	SAYS(a, "dns-remove -h bd", 0, "no such name");
+	SAYS(a, "dns lookup db", 0, "10.32.0.7");
+	SAYS(a, "dns-remove db", 0, "");
+	SAYS(a, "dns lookup db", 1, "is not in the DNS");
+	SAYS(a, "dns-lookup db", 0, "is not in the DNS");
+	SAYS(a, "pod list nosuch", 1, "no pod nosuch");
+	SAYS(a, "ps nosuch", 0, "no pod nosuch");
+	SAYS(a, "ip claim x 10.32.0.9/16", 0, "");
+	SAYS(a, "ip claim x 10.32.0.9/16", 0, "nothing changed");
+	SAYS(a, "ip hide", 0, "no address to hide");
+	SAYS(a, "claim 10.32.0.9/16", 1, "ip claim");
+	SAYS(a, "migrate claim /nonexistent", 1, "no directory");
+}
+
+TEST(leave_asks_at_terminal)
+{
+	begin_alone();
+	net_run(a->ns,
+	    "echo n | script -qc '%s -s %s/ctl reset' /dev/null | grep 'nothing was changed'",
+	    net_program("weavectl"), a->directory);
+	SAYS(a, "ip allocate x", 0, "10.32.");
+}
+
+/* A mock of Docker has one container, whose process is in its own namespace. */
+TEST(containers_go_by_their_names)
+{
+	struct sockaddr_un at = {AF_UNIX};
+	int ns, client, fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	begin_alone();
+	ns = net_namespace(net);
+	snprintf(at.sun_path, sizeof(at.sun_path), "%s/api", net->directory);
+	ATF_REQUIRE(bind(fd, (struct sockaddr *)&at, sizeof(at)) == 0 &&
+	    listen(fd, 1) == 0);
+	if (net_fork() == 0) {
+		net_enter(ns);
+		while ((client = accept(fd, NULL, NULL)) != -1 &&
+		    read(client, out, sizeof(out) - 1) > 0) {
+			dprintf(client, "HTTP/1.0 200 OK\r\n\r\n");
+			if (strstr(out, "GET /containers/web/json") == out)
+				dprintf(client, "{\"State\":{\"Pid\":%d}}",
+				    getpid());
+			else
+				dprintf(client,
+				    "[{\"Id\":\"abc\",\"Names\":[\"/shop-db-1\"],\"NetworkSettings\":{\"Networks\":{\"w\":{\"IPAddress\":\"10.32.0.7\"}}}}]");
+			close(client);
+		}
+		_exit(0);
+	}
+	SAYS(a, "ip claim docker/ethwe/2720a1f70 10.32.0.7/16", 0, "");
+	net_run(a->ns,
+	    "export DOCKER_HOST=unix://%s; ctl='%s -s %s/ctl'; $ctl pod attach web && ! $ctl pod attach nosuch && "
+	    "for noun in pod ip; do script -qc \"$ctl $noun\" /dev/null | grep -w shop-db-1 || exit; done",
+	    at.sun_path, net_program("weavectl"), a->directory);
+}

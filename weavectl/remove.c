@@ -1,0 +1,103 @@
+/*
+ * "weavectl peer remove", after the addresses are taken over: makes all hosts
+ * forget a dead one, and says what is left to do.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/output/text.h"
+#include "weavectl/hosts.h"
+
+#define ROUNDS 20 /* requests until a host counts as silent */
+#define ROUND_US 150000
+
+static const struct {
+	uint32_t flag;
+	const char *advice;
+} tasks[] = {
+    {CTL_REMOVAL_CONFIGURED,
+	"delete it from peers in weaved.conf, and run weavectl config reload"},
+    {CTL_REMOVAL_NODE,
+	"it is still dialled as a node; run kubectl delete node"},
+    {CTL_REMOVAL_KEY, "its key was kept; run this command there, too"},
+    {CTL_REMOVAL_UNSAVED,
+	"the state directory is not writable; fix that, "
+	"and run this command there"},
+    {CTL_REMOVAL_ALIVE, "it is still connected; stop it, and repeat this"},
+    {CTL_REMOVAL_SILENT,
+	"no answer, as from versions before 0.6; run "
+	"weavectl forget ADDRESS and hosts forget ID there"},
+};
+
+static void print_tasks(const struct report *, const struct report *, FILE *);
+
+static void
+print_tasks(
+    const struct report *report, const struct report *answers, FILE *out)
+{
+	const struct ctl_removal_host *row;
+	char name[TEXT_PEER_MAX];
+
+	for (size_t i = 0; i < sizeof(tasks) / sizeof(tasks[0]); i++) {
+		size_t n = 0;
+
+		REPORT_FOREACH(row, answers, CTL_REMOVAL_HOST)
+			if (row->left & tasks[i].flag)
+				fprintf(out, "%s%s",
+				    n++ == 0 ? "left to do on " : ", ",
+				    text_label(row->host,
+					report_nickname(report, row->host),
+					name));
+		if (n > 0)
+			fprintf(out, ": %s\n", tasks[i].advice);
+	}
+}
+
+bool
+remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
+{
+	struct ctl_removal request = {peer, arc4random() | 1};
+	FILE *out = call->json ? stderr : stdout;
+	const struct ctl_connection *connection;
+	const struct ctl_removal_host *row;
+	struct report answers = {0};
+	char name[PEERNAME_STRLEN];
+	bool done = true, waiting = true;
+	struct endpoint at;
+	size_t n = 0;
+
+	/* A host that has restarted knows only the address of its target. */
+	REPORT_FOREACH(connection, report, CTL_CONNECTION)
+		if (connection->peer == peer &&
+		    (connection->outbound || request.port == 0) &&
+		    endpoint_parse(connection->address, &at)) {
+			memcpy(
+			    request.addr, at.addr.bytes, sizeof(request.addr));
+			request.port = connection->outbound
+			    ? at.port
+			    : report->status.port;
+		}
+	for (int i = 0; done && waiting && i < ROUNDS; i++) {
+		usleep(i == 0 ? 0 : ROUND_US);
+		report_free(&answers);
+		answers = (struct report){0};
+		done = call_query(
+		    call, CTL_REMOVAL, &request, sizeof(request), &answers);
+		waiting = false;
+		REPORT_FOREACH(row, &answers, CTL_REMOVAL_HOST)
+			waiting |= row->left == CTL_REMOVAL_SILENT;
+	}
+	REPORT_FOREACH(row, &answers, CTL_REMOVAL_HOST)
+		n += row->left == 0;
+	if (done) {
+		fprintf(out, "%s is forgotten on %zu of %zu reachable hosts\n",
+		    peername_format(peer, name), n,
+		    answers.rows[CTL_REMOVAL_HOST].count);
+		print_tasks(report, &answers, out);
+	} else
+		print_error("the other hosts were not told; if weaved is older "
+			    "than weavectl, restart it");
+	report_free(&answers);
+	return done;
+}

@@ -1,0 +1,17 @@
+/* What weaved/engine/engine_removal.c needs of gossip and dialer. */
+#include "weaved/engine/mesh/mesh_internal.h"
+
+void
+mesh_removal_send(
+    struct mesh *mesh, uint64_t peer, const uint8_t *data, size_t len)
+{
+	mesh->urgent = true;
+	gossip_unicast(mesh, REMOVAL_CHANNEL, peer, data, len);
+}
+
+void
+mesh_targets_of(const struct mesh *mesh, uint64_t peer, struct endpoint at,
+    uint32_t *ids, size_t max)
+{
+	dialer_targets_of(mesh->dialer, peer, at, ids, max);
+}
