@@ -271,7 +271,7 @@ flows_show(struct call *call)
 	if (arguments[0] != NULL &&
 	    (strcmp(arguments[0], "-n") != 0 || arguments[1] == NULL)) {
 		print_error(
-		    "flows: usage: weavectl policy flows [-n NAMESPACE]");
+		    "policy flows: usage: weavectl policy flows [-n NAMESPACE]");
 		return EXIT_USAGE;
 	}
 	if ((answer = ask(call, &request)) == NULL)
@@ -429,7 +429,7 @@ conclude(json_t *answer, FILE *out)
 		    out);
 	if (number(answer, "Uncertain") > 0)
 		fprintf(out,
-		    "cannot tell   %lld flows stand for several pods or addresses, which the file may tell apart\n",
+		    "cannot tell   %lld flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames\n",
 		    (long long)number(answer, "Uncertain"));
 	json_array_foreach(json_object_get(answer, "Doubts"), i, flow) {
 		fprintf(out, "%14s", "");
@@ -444,13 +444,28 @@ conclude(json_t *answer, FILE *out)
 }
 
 int
-flows_try(struct call *call)
+flows_print_trial(json_t *answer)
 {
+	const json_t *flows = json_object_get(answer, "Flows"), *flow;
 	char age[TEXT_AGE_MAX];
-	const json_t *flows, *flow;
-	json_t *answer;
 	int status;
 	size_t i;
+
+	json_array_foreach(flows, i, flow)
+		print_refusal(flow);
+	status = conclude(answer, stdout);
+	printf(
+	    "%zu flows would be refused. Recorded for %s. Nothing was changed.\n",
+	    json_array_size(flows),
+	    text_age((uint64_t)number(answer, "RecordedSeconds"), age));
+	return status;
+}
+
+int
+flows_try(struct call *call)
+{
+	json_t *answer;
+	int status;
 
 	if (strcmp(call->arguments[0], "-f") != 0) {
 		print_error("policy try: usage: weavectl policy try -f FILE");
@@ -458,21 +473,12 @@ flows_try(struct call *call)
 	}
 	if ((answer = send_file(call, call->arguments[1])) == NULL)
 		return EXIT_UNCERTAIN;
-	flows = json_object_get(answer, "Flows");
 	if (call->json) {
 		json_dumpf(answer, stdout, JSON_INDENT(2));
 		putchar('\n');
-		status = conclude(answer, stderr);
-	} else {
-		json_array_foreach(flows, i, flow)
-			print_refusal(flow);
-		status = conclude(answer, stdout);
-		printf(
-		    "%zu of %lld flows that pass now would be refused. Recorded for %s. Nothing was changed.\n",
-		    json_array_size(flows),
-		    (long long)number(answer, "Passing"),
-		    text_age((uint64_t)number(answer, "RecordedSeconds"), age));
 	}
+	status =
+	    call->json ? conclude(answer, stderr) : flows_print_trial(answer);
 	json_decref(answer);
 	return status;
 }

@@ -101,6 +101,17 @@ try_body() {
 	atf_check -o not-match:'0 flows' cat out
 }
 
+# unit/weavectl/flows_test expects the same of weavectl.
+same_as_weavectl_body() {
+	cluster
+	cp "$WEAVED_SRCDIR/regress/golden/trial.json" a.flows
+	cp a.flows b.flows
+	weave_says 1 . policy try -f p.json
+	while IFS= read -r pattern; do
+		atf_check -o match:"$pattern" cat out
+	done <"$WEAVED_SRCDIR/regress/golden/trial.patterns"
+}
+
 # The nodes get these policies.
 tried() {		# JSON
 	atf_check -o inline:"$1\n" jq -c '[.items[] | .metadata.namespace, .metadata.name,
