@@ -7,6 +7,11 @@
 /* How long pods may take to answer a general query, ms. */
 #define GENERAL_DELAY 10000
 #define LEARN_DELAY 300
+/*
+ * Queries for learning the groups, and one step to wait for the last answers.
+ * They span more than the second that Linux may take to enable the TAP's port.
+ */
+#define LEARN_STEPS 5
 
 struct reading {
 	struct snoop *snoop;
@@ -21,7 +26,7 @@ static void probe(struct snoop *, snoop_query *, uint64_t);
 void
 snoop_start(struct snoop *snoop, uint64_t now)
 {
-	*snoop = (struct snoop){CTL_SNOOPING_LEARNING, true, SNOOP_QUERIES + 1,
+	*snoop = (struct snoop){CTL_SNOOPING_LEARNING, true, LEARN_STEPS,
 	    .started = now, .probe_due = UINT64_MAX};
 }
 
@@ -170,7 +175,7 @@ snoop_tick(struct snoop *snoop, snoop_query *query, uint64_t now)
 		/* In both states, we may have missed reports. */
 		if (snoop->state == CTL_SNOOPING_ROUTER ||
 		    snoop->state == CTL_SNOOPING_FULL) {
-			snoop->learning = SNOOP_QUERIES + 1;
+			snoop->learning = LEARN_STEPS;
 			snoop->general_due = now;
 		}
 		state = snoop->learning > 0 ? CTL_SNOOPING_LEARNING

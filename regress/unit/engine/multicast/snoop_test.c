@@ -67,7 +67,7 @@ static void
 begin(void)
 {
 	member = true;
-	losses = SNOOP_QUERIES - 1;
+	losses = 1000 / SNOOP_LEARN_PAUSE + 1; /* the first second */
 	snoop_start(&snoop, now);
 	ATF_REQUIRE(run(2000));
 	ATF_REQUIRE_EQ(CTL_SNOOPING_ON, snoop.state);
