@@ -64,8 +64,7 @@ take_record(void *arg, struct ipaddr addr, bool joined)
 		return;
 	}
 	if (!known && snoop->n == SNOOP_GROUPS_MAX) {
-		snoop->changed |= snoop->state != CTL_SNOOPING_FULL &&
-		    snoop->state != CTL_SNOOPING_ROUTER;
+		snoop->changed |= snoop->state != CTL_SNOOPING_FULL;
 		snoop->full_until =
 		    reading->now + (uint64_t)SNOOP_QUERIES * SNOOP_INTERVAL;
 		return;
@@ -87,9 +86,10 @@ bool
 snoop_frame(
     struct snoop *snoop, const struct frame *frame, bool local, uint64_t now)
 {
+	const bool learns = local && now >= snoop->router_until;
 	struct reading reading = {snoop, now};
 
-	switch (igmp_read(frame, local ? take_record : NULL, &reading)) {
+	switch (igmp_read(frame, learns ? take_record : NULL, &reading)) {
 	case IGMP_REPORT:
 		return now <
 		    (local ? snoop->any_router_until : snoop->router_until);
@@ -161,26 +161,28 @@ probe(struct snoop *snoop, snoop_query *query, uint64_t now)
 uint64_t
 snoop_tick(struct snoop *snoop, snoop_query *query, uint64_t now)
 {
-	enum ctl_snooping state;
+	enum ctl_snooping state = CTL_SNOOPING_ON;
 
+	/* Some queriers would lose the election to us, and fall silent. */
+	if (now < snoop->router_until) {
+		snoop->changed |= snoop->state != CTL_SNOOPING_ROUTER;
+		snoop->state = CTL_SNOOPING_ROUTER;
+		snoop->n = 0;
+		return snoop->router_until;
+	}
+	if (snoop->state == CTL_SNOOPING_ROUTER ||
+	    (snoop->state == CTL_SNOOPING_FULL && now >= snoop->full_until)) {
+		snoop->learning = LEARN_STEPS;
+		snoop->general_due = now;
+	}
 	if (now >= snoop->general_due)
 		query_all(snoop, query, now);
 	if (now >= snoop->probe_due)
 		probe(snoop, query, now);
-	if (now < snoop->router_until)
-		state = CTL_SNOOPING_ROUTER;
-	else if (now < snoop->full_until)
+	if (now < snoop->full_until)
 		state = CTL_SNOOPING_FULL;
-	else {
-		/* In both states, we may have missed reports. */
-		if (snoop->state == CTL_SNOOPING_ROUTER ||
-		    snoop->state == CTL_SNOOPING_FULL) {
-			snoop->learning = LEARN_STEPS;
-			snoop->general_due = now;
-		}
-		state = snoop->learning > 0 ? CTL_SNOOPING_LEARNING
-					    : CTL_SNOOPING_ON;
-	}
+	else if (snoop->learning > 0)
+		state = CTL_SNOOPING_LEARNING;
 	snoop->changed |= state != snoop->state;
 	snoop->state = state;
 	return MIN(snoop->general_due, snoop->probe_due);

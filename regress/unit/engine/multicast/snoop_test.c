@@ -131,6 +131,17 @@ TEST(reports_pass_only_towards_routers)
 	ATF_CHECK_EQ(CTL_SNOOPING_ON, snoop.state);
 }
 
+/* A Linux bridge stops querying when it gets a query from 0.0.0.0. */
+TEST(no_queries_beside_a_router)
+{
+	begin();
+	receive(QUERY, 0, true);
+	receive(LEAVE, GROUP, true);
+	losses = 1;
+	run(SNOOP_ROUTER_TIME);
+	ATF_CHECK_EQ(1, losses);
+}
+
 static uint64_t uid = UID;
 
 static uint64_t
