@@ -361,7 +361,7 @@ TEST(documented_example_merges)
 		topology_connect(node, NAME + i, "1.2.3.4:5", true);
 	ATF_REQUIRE(delta(node, other, &name, 1, &bytes));
 	ask(other, node);
-	snprintf(path, sizeof(path), "%s/regress/fuzz/corpus/news/changes",
+	snprintf(path, sizeof(path), "%s/regress/fuzz/corpus/delta/changes",
 	    getenv("WEAVED_SRCDIR"));
 	ATF_REQUIRE((file = fopen(path, "r")) != NULL);
 	gob_encode_init(&enc, sizeof(data));
