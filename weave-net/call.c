@@ -1,5 +1,12 @@
+#include <sys/param.h>
+#include <sys/stat.h>
+
+#include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/clock.h"
 #include "version.h"
@@ -7,37 +14,75 @@
 
 /*
  * How long to wait for a daemon that is starting, ms. At a boot, podman leaves
- * a container down if ADD fails, and Nomad ends a job if CHECK fails.
- * containerd makes the node NotReady if STATUS fails once. The other commands
- * wait only as long as a restart takes.
+ * a container down if ADD fails, and Nomad ends a job if CHECK fails. The other
+ * commands wait only as long as a restart takes; for STATUS see status_wait().
  */
 #define START_MS 15000
 #define RESTART_MS 1000
 #define PAUSE_MS 50
+#define STATUS_EVERY_MS 5000 /* how often the kubelet causes a STATUS */
 
+static int64_t status_wait(const char *);
+static void renew_stamp(const char *);
 static int connect_daemon(struct call *, const char *, char *);
+
+/*
+ * Returns how long STATUS waits, ms. containerd makes the node NotReady if
+ * STATUS fails once, so it must outlast a restart. But after a boot the kubelet
+ * starts the daemon's pod only when STATUS has answered. So STATUS waits only
+ * if the time stamp shows that the daemon has answered a moment ago.
+ */
+static int64_t
+status_wait(const char *stamp)
+{
+	struct stat st;
+	int64_t age;
+
+	if (stat(stamp, &st) == -1)
+		return 0;
+	age = (int64_t)clock_ms(CLOCK_REALTIME) - st.st_mtime * 1000;
+	return MAX(0, MIN(START_MS, START_MS + STATUS_EVERY_MS - age));
+}
+
+static void
+renew_stamp(const char *stamp)
+{
+	int fd = open(stamp, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+	if (fd != -1) {
+		futimens(fd, NULL);
+		close(fd);
+	}
+}
 
 static int
 connect_daemon(struct call *call, const char *path, char *why)
 {
 	const enum cni_command command = call->env.command;
-	const uint64_t end = clock_ms(CLOCK_MONOTONIC) +
-	    (command == COMMAND_ADD || command == COMMAND_CHECK ||
-			command == COMMAND_STATUS
-		    ? START_MS
-		    : RESTART_MS);
+	uint64_t end = clock_ms(CLOCK_MONOTONIC);
+	char stamp[PATH_MAX];
 
+	snprintf(stamp, sizeof(stamp), "%s.status", path);
+	if (command == COMMAND_STATUS)
+		end += (uint64_t)status_wait(stamp);
+	else if (command == COMMAND_ADD || command == COMMAND_CHECK)
+		end += START_MS;
+	else
+		end += RESTART_MS;
 	for (;;) {
 		call->daemon = ctlclient_open(
 		    path, "weave-net " VERSION, CTLCLIENT_TIMEOUT_MS, why);
 		if (call->daemon != NULL &&
 		    ctlip_status(call->daemon, &call->status, why) == 0)
-			return 0;
+			break;
 		call_close(call);
 		if (clock_ms(CLOCK_MONOTONIC) >= end)
 			return -1;
 		poll(NULL, 0, PAUSE_MS);
 	}
+	if (command == COMMAND_STATUS)
+		renew_stamp(stamp);
+	return 0;
 }
 
 int

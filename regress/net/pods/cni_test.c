@@ -633,7 +633,8 @@ TEST(status_says_why_add_would_fail)
 
 	call.conf = conf_of("1.1.0", "");
 	refused(&call, 51, "weaved is not running");
-	ATF_CHECK(net_now() - begun >= 15000); /* as long as ADD waits */
+	/* No daemon has run since the boot, and the kubelet is waiting. */
+	ATF_CHECK(net_now() - begun < 15000);
 	host_start(b);
 	call.host = b;
 	refused(&call, 50, cause_words(CAUSE_IPAM_OFF));
@@ -693,4 +694,26 @@ TEST(addresses_from_before_reboot_are_reused)
 	ATF_CHECK_EQ(1, host_ctl(host, output, sizeof(output), "doctor"));
 	ATF_CHECK_MSG(strstr(output, "all addresses of 10.32.0.0/29") != NULL,
 	    "%s", output);
+}
+
+/* One failure would make the node NotReady. */
+TEST(status_outlasts_only_a_short_restart)
+{
+	struct host *host = net_host(net_new(NET_PLAIN));
+	struct cni_call call = call_of(host, "STATUS", -1);
+	uint64_t begun;
+
+	call.conf = conf_of("1.1.0", "");
+	host_option(host, "ipalloc-range", RANGE);
+	host_start(host);
+	require_ok(&call);
+	host_stop(host);
+	host_launch(host);
+	require_ok(&call);
+	host_stop(host);
+	net_run(host->ns, "touch -d '17 seconds ago' %s/ctl.status",
+	    host->directory);
+	begun = net_now();
+	refused(&call, 51, "weaved is not running");
+	ATF_CHECK(net_now() - begun >= 1000 && net_now() - begun < 15000);
 }
