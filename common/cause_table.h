@@ -973,3 +973,10 @@ FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,
 FINDING(691, GUARD_MULTICAST, WARNING, BY_NETCFG, NONE,
     "the guard drops multicast of pod %s, which sends more than "
     "guard-multicast allows", "let the pod send less, or raise that setting")
+
+/* The cluster's Node objects. */
+FINDING(720, NODE_NO_ADDRESS, WARNING, BY_KUBE, NONE,
+    "this Node has no address yet, so other nodes cannot dial it, and a new "
+    "cluster may wait for it",
+    "give the kubelet --node-ip, or see why the cloud controller has not "
+    "initialized the Node")

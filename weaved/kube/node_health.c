@@ -12,8 +12,8 @@ static struct {
 	struct watcher *watcher;
 	struct finding_slot family, cidr, elsewhere, unchecked;
 	/* normal on a new node for some seconds */
-	struct finding_slot no_plugin;
-} node_health = {.no_plugin.expected = true};
+	struct finding_slot no_plugin, no_address;
+} node_health = {.no_plugin.expected = true, .no_address.expected = true};
 
 static void find_family(const struct node_info *, struct reason *);
 static void find_pod_cidr(const struct node_info *, struct reason *);
@@ -104,6 +104,9 @@ node_health_update(const struct node_info *own, bool up)
 		    watcher_forbidden(node_health.watcher)
 		? REASON(PODS_UNCHECKED)
 		: REASON(NONE));
+	finding_set(&node_health.no_address,
+	    own != NULL && !ipaddr_is_set(own->addr) ? REASON(NODE_NO_ADDRESS)
+						     : REASON(NONE));
 	finding_set(&node_health.no_plugin,
 	    up && own != NULL && own->no_plugin ? REASON(NO_PLUGIN)
 						: REASON(NONE));

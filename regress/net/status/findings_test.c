@@ -789,6 +789,8 @@ static const struct fault faults[] = {
 	.change = services_are_inside},
     {"no_plugin", CAUSE_NO_PLUGIN, NODE,
 	.node = {READY("False", "NetworkReady=false"), READY("True", "")}},
+    {"node_no_address", CAUSE_NODE_NO_ADDRESS, NODE,
+	.node = {"{\"status\":{\"addresses\":[]}}", READY("True", "")}},
     {"pods_elsewhere", CAUSE_PODS_ELSEWHERE, NODE, .change = pod_is_elsewhere},
     {"pod_cidr", CAUSE_POD_CIDR, NODE,
 	.node = {CIDRS("\"10.244.1.0/24\""), CIDRS("\"10.32.0.0/24\"")},
