@@ -23,7 +23,10 @@ struct other {
 static struct other *gone_hosts;
 static size_t ngone_hosts;
 
-/* Returns the peer's entry, and adds one if needed. Returns NULL if full. */
+/*
+ * Returns the peer's entry, and adds one if needed. In a full table it replaces
+ * a host that has left or was evicted. Returns NULL if there is none.
+ */
 static struct other *
 find(uint64_t peer)
 {
@@ -32,8 +35,11 @@ find(uint64_t peer)
 	for (size_t i = 0; i < ngone_hosts; i++)
 		if (gone_hosts[i].row.peer == peer)
 			return &gone_hosts[i];
-	if ((other = ARRAY_APPEND(gone_hosts, ngone_hosts, MESH_PEERS_MAX)) ==
-	    NULL)
+	other = ARRAY_APPEND(gone_hosts, ngone_hosts, MESH_PEERS_MAX);
+	for (size_t i = 0; other == NULL && i < ngone_hosts; i++)
+		if (gone_hosts[i].row.evicted || gone_hosts[i].left != 0)
+			other = &gone_hosts[i];
+	if (other == NULL)
 		return NULL;
 	*other = (struct other){{peer}};
 	path_print_nickname(mesh_paths(engine_mesh()), peer,
