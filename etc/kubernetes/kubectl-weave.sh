@@ -90,12 +90,13 @@ def cleartext: select(.status) |
 	if .status.Router.Encryption | not then "encryption is off"
 	else established[] | select(.Attrs.encrypted != true) |
 		"the connection to \(peer_node) is not encrypted" end;
+def rollback: $cluster[0].rollback // ("helm rollback \(.release) REVISION -n kube-system, with the last " +
+	"good revision of helm history, or without Helm: kubectl -n kube-system rollout undo daemonset weave-net");
 def pods_network: select(.status) |
 	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready; " +
 		"the old one still runs; see kubectl -n kube-system describe pod \(.stuck); " +
-		"after a minute it is stuck, so roll it back: helm rollback \(.release) -n kube-system " +
-		"(add the last good revision if helm history lists a failed one), " +
-		"or without Helm: kubectl -n kube-system rollout undo daemonset weave-net"),
+		"after a minute it is stuck, so roll it back: \(rollback)"),
+	($cluster[0].stalled // empty | "the update makes no progress: " + .),
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
@@ -107,6 +108,7 @@ def pods_network: select(.status) |
 def beside(own): [absence, own, cleartext, pods_network,
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
+def notes: listed("note"), ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
 def warnings: beside(listed("warning"));
 def exit($status): "" | halt_error($status);
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];
@@ -885,10 +887,10 @@ valueFrom: {secretKeyRef: {name: $name, key: $key, optional: true}}}]}]}}}}
 jq_status='# Prints the warnings, and a line for each node.
 # Variables: cluster json
 
-if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [listed("note")],
+if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [notes],
     Status: .status})} else
 ([(findings(warnings) | grouped | "warning: " + .),
-    (findings(listed("note")) | grouped | "note: " + .)] | select(. != []) | .[], ""),
+    (findings(notes) | grouped | "note: " + .)] | select(. != []) | .[], ""),
 ([["NODE", "STATE", "VERSION", "CONNECTED", "ENCRYPTED", "GUARD", "POLICIES"]] +
 (map(. + {count: [warnings] | length}) | sort_by(.count == 0, .node) |
     map([.node] + if .status then [
@@ -981,6 +983,27 @@ jq_test_running='# Lists the pods of the test that run. Leaves out nodes that la
 
 [.items[] | select(.status.phase == "Running")] |
 group_by(.spec.nodeName) | map(select(length == 2)[])
+'
+
+jq_update='# Adds to cluster.json what only the DaemonSet shows. The input is that file, the
+# DaemonSet'\''s pods, a list with the DaemonSet and the pod of the check, and events.
+
+def time: (.lastTimestamp // .metadata.creationTimestamp // empty) | fromdateiso8601?;
+[.[2].items[] | select(.kind == "DaemonSet")][0] as $set |
+[.[2].items[] | select(.metadata.name == "weave-net-check")][0] as $check |
+([.[1].items[] | time] | max // 0) as $progress |
+([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
+($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
+.[0] | .rollback = $set.metadata.annotations["weaved/rollback"] |
+.check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
+    (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |
+.stalled = (if $set == null or $set.spec.updateStrategy.type == "OnDelete" or
+	any(.nodes[]; .stuck) or now - $progress < 120 and $refusal == null then null
+    elif ($set.status.observedGeneration // 0) < $set.metadata.generation and $refusal == null
+	then "the controller has not seen the DaemonSet'\''s last change; does kube-controller-manager run?"
+    elif $left <= ([.nodes[] | select(.up | not)] | length) then null
+    else "\($left) of \($set.status.desiredNumberScheduled) nodes lack the current pod: " +
+	($refusal.message // "see kubectl -n kube-system describe daemonset weave-net") end)
 '
 
 pod_client='# What the clients of the test run. Each function prints its faults, one a line.
@@ -1218,8 +1241,21 @@ ask_node() {		# node pod more
 	    '{($node): {error: $error, logged: $logged}}' >"$file.json"
 }
 
+# Adds to cluster.json how an update is getting on. A user who may not read these
+# objects still gets the rest.
+find_update() {
+	for objects in 'daemonsets,pods -l app.kubernetes.io/name=weaved' \
+	    'events --field-selector reason=FailedCreate,involvedObject.name=weave-net'; do
+		# shellcheck disable=SC2086 # a list of words
+		kube -n kube-system get $objects -o json 2>/dev/null | jq -s '{items: (.[0].items? // [])}'
+	done >"$work/update.json"
+	jq -s "$jq_update" "$work/cluster.json" "$work/pods.json" "$work/update.json" >"$work/updated.json"
+	mv "$work/updated.json" "$work/cluster.json"
+}
+
 # Writes answers.json, with an object for each node.
 ask_nodes() {		# [command;]
+	find_update
 	rm -rf "$work/answer"
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_node "${1:-}"

@@ -449,6 +449,21 @@ tests:
             exp_annotations:
               summary: "Network policies may be outdated on a"
               description: "It cannot read changes from the API server. weavectl policy says since when."
+  - name: WeavedUpdateStalled
+    interval: 1m
+    input_series:
+      - {series: 'kube_daemonset_status_desired_number_scheduled{daemonset="weave-net"}', values: '50x60'}
+      - {series: 'kube_daemonset_status_updated_number_scheduled{daemonset="weave-net"}', values: '0+1x30 30x30'}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: WeavedUpdateStalled
+      - eval_time: 55m
+        alertname: WeavedUpdateStalled
+        exp_alerts:
+          - exp_labels: {severity: warning, daemonset: weave-net}
+            exp_annotations:
+              summary: "An update of weaved makes no progress"
+              description: "Not every node has the current pod. kubectl weave status says why. This alert needs kube-state-metrics."
   - name: WeavedUpdateStuck
     interval: 1m
     input_series:
@@ -474,4 +489,4 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "An update of weaved is stuck at a"
-              description: "A node that reboots or is cut off now loses its working pod. Roll back: helm rollback weaved -n kube-system. kubectl weave status says more."
+              description: "A node that reboots or is cut off now loses its working pod. kubectl weave status says why, and gives the command that rolls back to the last revision that worked."

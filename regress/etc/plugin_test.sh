@@ -52,6 +52,8 @@ cluster() {
 	*'-c weavectl -j doctor '*) for script; do :; done
 		said=$pod.$(echo "${script##* }" | tr -d "'")
 		if [ -e "$said" ]; then cat "$said"; else cat well; fi ;;
+	*'get daemonsets,pods'*) cat chart.json ;;
+	*'get events --field-selector reason=FailedCreate'*) cat refusals.json ;;
 	*'get nodes'*) cat nodes.json ;;
 	*'get '*pods*) cat pods.json ;;
 	*'get '*configmap*) cat map.json ;;
@@ -226,6 +228,36 @@ stuck_update_body() {
 	    .status.containerStatuses[0] += {ready: false, state: {waiting: {}}}]'
 	weave_says 1 '^warning: a: the update waits, because the new pod new .*helm rollback weaved ' status
 	atf_check -o match:'^a  *warning' cat out
+	daemon_set '.metadata.annotations["weaved/rollback"] = "helm rollback x 7 -n y"'
+	weave_says 1 'roll it back: helm rollback x 7 -n y$' status
+}
+
+daemon_set() {		# program of jq that changes a DaemonSet whose update has ended
+	jq -n '{items: [{kind: "DaemonSet", metadata: {generation: 2}, status: {observedGeneration: 2,
+	    desiredNumberScheduled: 3, updatedNumberScheduled: 3}} | '"$1"']}' >chart.json
+}
+
+update_without_progress_is_a_warning_body() {
+	cluster
+	daemon_set .
+	weave_says 0 '^a  *ok' status
+	daemon_set '.status.observedGeneration = 1'
+	weave_says 1 'no progress: .*kube-controller-manager' status
+	daemon_set '.status.updatedNumberScheduled = 1'
+	weave_says 1 '^warning: a, b, c: the update makes no progress: 2 of 3 .*describe daemonset' status
+	change pods.json '.items[0].metadata.creationTimestamp = (now | floor | todate)'
+	weave_says 0 '^a  *ok' status
+	jq -n '{items: [{lastTimestamp: (now | floor | todate), message: "exceeded quota"}]}' >refusals.json
+	weave_says 1 'no progress: 2 of 3 nodes lack the current pod: exceeded quota' doctor
+	daemon_set '.status.updatedNumberScheduled = 1 | .spec.updateStrategy.type = "OnDelete"'
+	weave_says 0 '^a  *ok' status
+}
+
+failed_check_is_a_note_body() {
+	cluster
+	daemon_set '., {metadata: {name: "weave-net-check"},
+	    status: {containerStatuses: [{state: {terminated: {message: "weaved: mtu is wrong\n"}}}]}}'
+	weave_says 0 '^note: a, b, c: the check refused the last upgrade: weaved: mtu is wrong' status
 }
 
 cluster_policies_body() {

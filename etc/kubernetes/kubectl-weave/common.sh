@@ -108,8 +108,21 @@ ask_node() {		# node pod more
 	    '{($node): {error: $error, logged: $logged}}' >"$file.json"
 }
 
+# Adds to cluster.json how an update is getting on. A user who may not read these
+# objects still gets the rest.
+find_update() {
+	for objects in 'daemonsets,pods -l app.kubernetes.io/name=weaved' \
+	    'events --field-selector reason=FailedCreate,involvedObject.name=weave-net'; do
+		# shellcheck disable=SC2086 # a list of words
+		kube -n kube-system get $objects -o json 2>/dev/null | jq -s '{items: (.[0].items? // [])}'
+	done >"$work/update.json"
+	jq -s "$jq_update" "$work/cluster.json" "$work/pods.json" "$work/update.json" >"$work/updated.json"
+	mv "$work/updated.json" "$work/cluster.json"
+}
+
 # Writes answers.json, with an object for each node.
 ask_nodes() {		# [command;]
+	find_update
 	rm -rf "$work/answer"
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_node "${1:-}"

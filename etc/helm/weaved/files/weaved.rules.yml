@@ -26,7 +26,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "An update of weaved is stuck at {{ $labels.instance }}"
-          description: "A node that reboots or is cut off now loses its working pod. Roll back: helm rollback weaved -n kube-system. kubectl weave status says more."
+          description: "A node that reboots or is cut off now loses its working pod. kubectl weave status says why, and gives the command that rolls back to the last revision that worked."
+
+      - alert: WeavedUpdateStalled
+        expr: >-
+          kube_daemonset_status_updated_number_scheduled{daemonset="weave-net"} < kube_daemonset_status_desired_number_scheduled{daemonset="weave-net"}
+          and changes(kube_daemonset_status_updated_number_scheduled{daemonset="weave-net"}[10m]) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "An update of weaved makes no progress"
+          description: "Not every node has the current pod. kubectl weave status says why. This alert needs kube-state-metrics."
 
       - alert: WeavedPeerDown
         expr: weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0

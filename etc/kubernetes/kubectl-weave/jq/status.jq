@@ -1,10 +1,10 @@
 # Prints the warnings, and a line for each node.
 # Variables: cluster json
 
-if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [listed("note")],
+if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [notes],
     Status: .status})} else
 ([(findings(warnings) | grouped | "warning: " + .),
-    (findings(listed("note")) | grouped | "note: " + .)] | select(. != []) | .[], ""),
+    (findings(notes) | grouped | "note: " + .)] | select(. != []) | .[], ""),
 ([["NODE", "STATE", "VERSION", "CONNECTED", "ENCRYPTED", "GUARD", "POLICIES"]] +
 (map(. + {count: [warnings] | length}) | sort_by(.count == 0, .node) |
     map([.node] + if .status then [

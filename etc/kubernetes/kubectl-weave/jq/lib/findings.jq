@@ -46,12 +46,13 @@ def cleartext: select(.status) |
 	if .status.Router.Encryption | not then "encryption is off"
 	else established[] | select(.Attrs.encrypted != true) |
 		"the connection to \(peer_node) is not encrypted" end;
+def rollback: $cluster[0].rollback // ("helm rollback \(.release) REVISION -n kube-system, with the last " +
+	"good revision of helm history, or without Helm: kubectl -n kube-system rollout undo daemonset weave-net");
 def pods_network: select(.status) |
 	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready; " +
 		"the old one still runs; see kubectl -n kube-system describe pod \(.stuck); " +
-		"after a minute it is stuck, so roll it back: helm rollback \(.release) -n kube-system " +
-		"(add the last good revision if helm history lists a failed one), " +
-		"or without Helm: kubectl -n kube-system rollout undo daemonset weave-net"),
+		"after a minute it is stuck, so roll it back: \(rollback)"),
+	($cluster[0].stalled // empty | "the update makes no progress: " + .),
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
@@ -63,6 +64,7 @@ def pods_network: select(.status) |
 def beside(own): [absence, own, cleartext, pods_network,
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
+def notes: listed("note"), ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
 def warnings: beside(listed("warning"));
 def exit($status): "" | halt_error($status);
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];

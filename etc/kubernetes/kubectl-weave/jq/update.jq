@@ -1,0 +1,19 @@
+# Adds to cluster.json what only the DaemonSet shows. The input is that file, the
+# DaemonSet's pods, a list with the DaemonSet and the pod of the check, and events.
+
+def time: (.lastTimestamp // .metadata.creationTimestamp // empty) | fromdateiso8601?;
+[.[2].items[] | select(.kind == "DaemonSet")][0] as $set |
+[.[2].items[] | select(.metadata.name == "weave-net-check")][0] as $check |
+([.[1].items[] | time] | max // 0) as $progress |
+([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
+($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
+.[0] | .rollback = $set.metadata.annotations["weaved/rollback"] |
+.check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
+    (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |
+.stalled = (if $set == null or $set.spec.updateStrategy.type == "OnDelete" or
+	any(.nodes[]; .stuck) or now - $progress < 120 and $refusal == null then null
+    elif ($set.status.observedGeneration // 0) < $set.metadata.generation and $refusal == null
+	then "the controller has not seen the DaemonSet's last change; does kube-controller-manager run?"
+    elif $left <= ([.nodes[] | select(.up | not)] | length) then null
+    else "\($left) of \($set.status.desiredNumberScheduled) nodes lack the current pod: " +
+	($refusal.message // "see kubectl -n kube-system describe daemonset weave-net") end)
