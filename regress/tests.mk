@@ -299,7 +299,7 @@ mutable: all $(TESTS) corpora
 
 # A long check NAME runs as NAME-now, unless it has passed with the same inputs.
 # Two of them test a clone, so what is committed counts, too.
-CLUSTER_GROUPS = use updates stuck nodes passwords releases distributions
+CLUSTER_GROUPS = use updates habits stuck nodes passwords releases distributions
 ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-engines \
 	  check-guest check-oldest check-release check-strict prove \
 	  $(CLUSTER_GROUPS:%=check-cluster-%)

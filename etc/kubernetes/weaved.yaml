@@ -141,8 +141,7 @@ metadata:
     app.kubernetes.io/instance: "weaved"
     app.kubernetes.io/version: "0.6.0"
   annotations:
-    # for "kubectl weave rotate-key", if WEAVE_PASSWORD has been overwritten
-    weaved/password-secret: "weave-passwd/weave-passwd"
+    weaved/password-secret: weave-passwd/weave-passwd
 spec:
   selector:
     matchLabels:
@@ -178,6 +177,19 @@ spec:
       terminationGracePeriodSeconds: 10
       nodeSelector:
         kubernetes.io/os: linux
+      affinity:
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+            - matchExpressions:
+              - key: type
+                operator: NotIn
+                values:
+                - virtual-kubelet
+              - key: eks.amazonaws.com/compute-type
+                operator: NotIn
+                values:
+                - fargate
       tolerations:
         - operator: Exists
       containers:
@@ -268,10 +280,12 @@ spec:
                   [ -e "$record" ] || record=$record.none
                   [ -e "$record" ] || echo active >"$record"
                   read -r role <"$record"
-                  # A new pod must keep its role for 15 s.
+                  # A new pod must keep its role for 15 s or, if the clock steps back, for 4 probes.
                   on_trial() {
-                          [ -n "${WEAVED_HANDOVER:-}" ] && [ ! -e "$record.tried" ] &&
-                              [ $(($(date +%s) - $(stat -c %Y "$record"))) -le 15 ] && echo "weaved is on trial"
+                          [ -n "${WEAVED_HANDOVER:-}" ] && [ ! -e "$record.tried" ] || return
+                          since=$(stat -c %Y "$record")
+                          [ "$(grep -cs "$since" "$record.probes")" != 4 ] && echo "$since" >>"$record.probes" &&
+                              [ $(($(date +%s) - since)) -le 15 ] && echo "weaved is on trial"
                   }
                   # During an update, Kubernetes immediately deletes each old pod that is not ready.
                   case $role in

@@ -92,7 +92,10 @@ rolled_out() {
 
 # Installs or upgrades the chart, with these values besides the defaults.
 install_chart() {
-	helm upgrade --install weaved $chart --reset-values --set "range=$range" \
+	{ helm get values weaved -o json 2>/dev/null || echo null; } | jq '{settings: (.settings // {} |
+	    map_values(null)), guard: true, policies: true, encryption: true, hostRanges: false,
+	    password: {secret: ""}}' >"$work/defaults.json"
+	helm upgrade --install weaved $chart --reset-values -f "$work/defaults.json" --set "range=$range" \
 	    ${HOST_RANGES:+--set hostRanges=true} "$@" >/dev/null
 }
 
@@ -599,6 +602,45 @@ other_cluster() {	# pods services
 	    fail "Helm does not name the cluster's range"
 }
 
+# An upgrade as operators type it, with a quota, a broken node and the ranges of k3s.
+step_habits() {
+	local bare=(helm upgrade weaved "$chart" --set "image=$image")
+	PODS=10.42.0.0/16 SERVICES=10.43.0.0/16 dns=10.43.0.10
+	nodes down
+	PODS=$PODS SERVICES=$SERVICES nodes up 2 "$build/weaved-image.tar"
+	helm install weaved $chart --set range=$PODS,resources.limits.memory=512Mi >/dev/null
+	rolled_out
+	start_dns
+	kubectl get nodes -o 'jsonpath={..containerRuntimeVersion}{"\n"}'
+	# A daemon that restarts must not make its node NotReady.
+	system exec "$(daemon_on 2)" -c weave -- kill 1
+	eventually 60 prints '^1$' system get "$(daemon_on 2)" -o \
+	    'jsonpath={.status.containerStatuses[?(@.name=="weave")].restartCount}'
+	rolled_out
+	! prints NodeNotReady kubectl get events -A || fail "a restart made a node NotReady"
+	system create quota pods --hard limits.memory=8Gi,requests.cpu=8 >/dev/null
+	kubectl create -f - <<<'{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "broken",
+	    "labels": {"kubernetes.io/os": "linux"}}, "status": {"conditions": [{"type": "Ready", "status": "False"}],
+	    "allocatable": {"cpu": "99", "memory": "999Gi", "pods": "110"}}}' >/dev/null
+	prints "would reset range .$PODS.*--reset-then-reuse-values" "${bare[@]}" ||
+	    fail "the upgrade has forgotten the range"
+	! "${bare[@]}" --reset-then-reuse-values --set settings.mtu=many || fail "the check has passed"
+	eventually 30 prints 'the check refused the last upgrade: weaved: ' kubectl weave status
+	prints 'helm rollback weaved 1 ' "${bare[@]}" --reset-then-reuse-values --set podLabels.new=x ||
+	    fail "the notes do not name the last revision that worked"
+	kubectl delete node broken >/dev/null
+	rolled_out
+	helm test weaved --timeout 2m | grep 'Phase: *Succeeded'
+	# A node whose last pod of weaved has gone must not look healthy.
+	helm upgrade weaved $chart --reuse-values --no-hooks --set image=weaved:missing,imagePullPolicy=Never >/dev/null
+	system delete "$(system get pods -l name=weave-net --field-selector spec.nodeName=node2,status.phase=Running -o name)" >/dev/null
+	eventually 60 prints True kubectl get node node2 -o \
+	    'jsonpath={.status.conditions[?(@.type=="NetworkUnavailable")].status}'
+	! helm upgrade weaved $chart --reuse-values --timeout 10s || fail "the check has passed"
+	helm uninstall weaved >/dev/null
+	eventually 60 prints NotFound system get pod weave-net-check
+}
+
 step_k3s() {
 	other_cluster 10.42.0.0/16 10.43.0.0/16
 	install_chart
@@ -656,6 +698,7 @@ updates)
 	[ "$STACK" != 4 ] || set -- "$@" last_release ;;
 updates,ranges) set -- start network hand_over hand_over_password ;;
 stuck) set -- start network refused no_image crash_at_start crash_later blackout ;;
+habits) set -- habits; [ "$STACK" = 4 ] || set -- ;;
 nodes)
 	set -- start network full_node node_down daemon_away udp_blocked settings wrong_password \
 	    reboot cleartext ;;
@@ -666,7 +709,7 @@ releases)
 distributions)
 	set -- k3s cluster_cidr kubeadm external_address chained_bandwidth start_closed
 	[ "$STACK" = 4 ] || set -- ;;
-stuck,ranges | nodes,ranges | passwords,ranges | releases,ranges | distributions,ranges) set -- ;;
+habits,ranges | stuck,ranges | nodes,ranges | passwords,ranges | releases,ranges | distributions,ranges) set -- ;;
 esac
 [ $# != 0 ] || { echo "this group has no steps for this kind of cluster"; exit; }
 steps=$*

@@ -224,7 +224,8 @@ start_containerd() {
 	sandbox_image = "pause:latest"
 	restrict_oom_score_adj = true
 	EOF
-	keep "$1/containerd" containerd -c /run/containerd.toml
+	# Another containerd needs its own shim, which lies beside it.
+	keep "$1/containerd" env "PATH=${CONTAINERD:+${CONTAINERD%/*}:}$PATH" "${CONTAINERD:-containerd}" -c /run/containerd.toml
 	for i in "$dir"/images/*.tar; do until_ok 60 ctr -n k8s.io images import "$i"; done
 }
 

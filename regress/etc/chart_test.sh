@@ -280,7 +280,6 @@ hand_over_body() {
 	done
 }
 
-# The hook gets the daemon's settings, and avoids nodes that are down.
 snooping_follows_the_cluster_body() {
 	find_helm
 	snoops='[main.command[] | select(startswith("multicast-snooping"))]'
@@ -293,6 +292,7 @@ snooping_follows_the_cluster_body() {
 	says '["multicast-snooping=no"]' "$snoops"
 }
 
+# The hook gets the daemon's settings, and avoids nodes that are down.
 upgrade_check_body() {
 	find_helm
 	: >out.json
@@ -304,6 +304,71 @@ upgrade_check_body() {
 	    .metadata.labels.name, .spec.hostNetwork, .spec.containers[0].image]'
 	says true '.Pod.spec.containers[0].command[1:] == ["-n"] + main.command[2:]'
 	says '[["NotIn","b"]]' '[.Pod.spec.affinity | .. | .matchFields?[]? | [.operator, .values[]]]'
+}
+
+check_needs_no_lookup_if_forced_body() {
+	find_helm
+	render --skip-tests --set check=true
+	says '"pre-upgrade" []' '.Pod | "\(.metadata.annotations["helm.sh/hook"] | tojson) \(
+	    [.spec.tolerations[] | select(.key // "not-ready" | test("not-ready"))])"'
+	in_cluster '.installed = true'
+	render --skip-tests --is-upgrade --set check=false
+	says null .Pod
+}
+
+every_pod_takes_the_usual_values_body() {
+	find_helm
+	set -- --set check=true,resources.limits.memory=1Gi,podLabels.a=b,podAnnotations.c=d \
+	    --set 'imagePullSecrets={e}'
+	usual='[.metadata.labels.a, .metadata.annotations.c, .spec.imagePullSecrets[0].name,
+	    ([.spec.containers[].resources.limits.memory] | unique[]),
+	    (.spec.affinity | tojson | contains("virtual-kubelet"))]'
+	for template in daemonset check test; do
+		render "$@" -s templates/$template.yaml
+		says '["b","d","e","1Gi",true]' "(.Pod // .DaemonSet.spec.template) | $usual"
+	done
+	render --set cni.resources.requests.cpu=10m --set-json 'affinity={}'
+	says '[{"requests":{"cpu":"10m"}},null]' '[pod.containers[1].resources, pod.affinity]'
+}
+
+# Each row has an earlier value, and the way to reset it on purpose.
+upgrade_refuses_to_forget_values_body() {
+	find_helm
+	while read -r earlier reset; do
+		: >out.json
+		in_cluster .
+		render --set "$earlier"
+		in_cluster '.installed = true | .daemonSet = $out[0].DaemonSet'
+		name=${reset%%=*}
+		refuses "would reset .*$name [(].*--reset-then-reuse-values" --is-upgrade --set image=new \
+		    --kube-version 1.34.0
+		render --is-upgrade --set "$earlier"
+		render --is-upgrade --set-json "$reset"
+	done <<-'END'
+	range=10.42.0.0/16 range=""
+	mtu=1200 mtu=""
+	policies=false policies=true
+	guard=false guard=true
+	hostRanges=true hostRanges=false
+	encryption=false encryption=true
+	noMasqSubnets={10.0.0.0/8} noMasqSubnets=[]
+	password.secret=mine password.secret=""
+	password.key=other password.key="weave-passwd"
+	settings.mesh=other settings.mesh=null
+	extraEnv[0].name=EXTRA_ARGS extraEnv=[]
+	cni.binDir=/a cni.binDir="/opt/cni/bin"
+	cni.confDir=/b cni.confDir="/etc/cni/net.d"
+	END
+	render --set settings.workers=3,fastPath=false,maxUnavailable=2
+	in_cluster '.installed = true | .daemonSet = $out[0].DaemonSet'
+	render --is-upgrade --set image=new
+}
+
+unmounted_paths_are_refused_body() {
+	find_helm
+	refuses 'must be /var/lib/weaved' --set settings.state-directory=/x
+	refuses 'must be /run/weaved/weaved.sock' --set settings.control-socket=/x
+	render --set settings.state-directory=/var/lib/weaved
 }
 
 # ready STATUS ROLE MAX-UNAVAILABLE [AGE]
@@ -329,6 +394,10 @@ readiness_body() {
 	ready 0 aside 1
 	ready 1 waiting 1
 	touch readyz
+	# The clock has stepped back by an hour.
+	ready 1 active 1 -3600
+	for status in 1 1 1 0; do ready $status none 1; done
+	rm role.*
 	ready 1 active 1 0
 	ready 0 active 1
 	# A pod that has been ready needs neither peers nor a second trial.
@@ -385,7 +454,8 @@ check_released() {	# commit
 	kept='{DaemonSet, Service, ServiceAccount, ServiceMonitor,
 	    password: .Secret.data["weave-passwd"]} | del(.DaemonSet.spec.template |
 	    .metadata.annotations["checksum/password"], .spec.dnsPolicy,
-	    .spec.containers[0].readinessProbe.httpGet) |
+	    .spec.containers[0].readinessProbe.httpGet,
+	    .spec.containers[0].readinessProbe.exec.command[2]) |
 	    del(.[] | objects | .metadata.labels["app.kubernetes.io/version"])'
 	cp -r "$chart" reused
 	cp "$old/values.yaml" reused/

@@ -1,4 +1,7 @@
 # Settings of the chart. docs/helm.md explains them.
+#
+# A value that is commented out has the default shown. So the chart can tell that
+# an upgrade has forgotten it, and refuses if it had another value before.
 
 # The image, as "make push" prints it. Empty means the image of the release; in
 # the sources, weaved:VERSION, an archive from "make image" that the nodes have.
@@ -10,34 +13,34 @@ imagePullSecrets: []
 # Addresses for pods: an IPv4 range, an IPv6 range, or both, as a list or with a
 # comma. They must not overlap the nodes' network or the Services. Empty means
 # 10.32.0.0/12, and that Helm refuses a cluster in which this does not fit.
-range: ""
+#range: ""
 # MTU of pods: a number, or auto for the largest that fits the node's link.
 # Empty means 1376.
-mtu: ""
+#mtu: ""
 # Whether the kernel carries packets between nodes: auto, true or false.
 fastPath: auto
 # Enforce network policies.
-policies: true
+#policies: true
 # Record who talks to whom, for "kubectl weave policy flows". This needs policies.
 flows: true
 # Let a pod send only from its own addresses.
-guard: true
+#guard: true
 # Let each node send and receive only for the addresses of its podCIDR, so that
 # root on one node cannot pose as the pods of others. See docs/host-ranges.md.
-hostRanges: false
+#hostRanges: false
 # With hostRanges: the only labels that static pods may have.
-staticPodLabels: [component, tier]
+#staticPodLabels: [component, tier]
 # Subnets that see the pods' own addresses. They need a route to the pods.
-noMasqSubnets: []
+#noMasqSubnets: []
 # Let a pod reach itself through a Service.
 hairpin: true
 
-encryption: true
+#encryption: true
 password:
   # An existing Secret in kube-system. If empty, the Secret is weave-passwd, and
   # Helm makes it with a random password unless it exists.
-  secret: ""
-  key: weave-passwd
+  #secret: ""
+  #key: weave-passwd
   # A password for the Secret weave-passwd. Helm keeps it among the values of
   # the release, so prefer "kubectl weave password rotate".
   value: ""
@@ -56,13 +59,13 @@ metrics:
 
 # While nodes still run Weave Net: speak its protocol, too, and replace a node's
 # pod only when it is deleted. See docs/migrate-kubernetes.md.
-fromWeaveNet: false
+#fromWeaveNet: false
 
 # Any other setting of weaved.conf(5), such as {connection-limit: 500} or
-# {workers: 8}.
-settings: {}
+# {workers: 8}. The value null removes a setting.
+#settings: {}
 # More variables for the daemon, as in a container's "env".
-extraEnv: []
+#extraEnv: []
 
 # In an update, a node's new pod starts beside the old one and takes over from
 # it. With false, the old pod is deleted first.
@@ -70,6 +73,10 @@ handOver: true
 # How many nodes an update changes at a time: a number, or a percentage such as
 # 10%. With 100%, all pods are deleted at once, without a hand-over.
 maxUnavailable: 1
+# Run the new image with the new settings before an upgrade. "auto" needs to see
+# the cluster, which Argo CD and "helm template" cannot; give them true.
+check: auto
+# These two, "resources", "affinity" and the pull secrets are for all pods.
 podLabels: {}
 podAnnotations: {}
 # Default is the node's resolver. The cluster's DNS needs weaved to run first.
@@ -77,10 +84,15 @@ dnsPolicy: Default
 
 # Where the nodes' container runtime looks for CNI plugins and configuration.
 cni:
-  binDir: /opt/cni/bin
-  confDir: /etc/cni/net.d
+  #binDir: /opt/cni/bin
+  #confDir: /etc/cni/net.d
+  # For the container weave-cni. Empty means requests of 1m and 4Mi, and the
+  # limits of "resources".
+  resources: {}
 nodeSelector:
   kubernetes.io/os: linux
+# By default, pods avoid the nodes of virtual-kubelet and Fargate.
+#affinity: {}
 tolerations:
   - operator: Exists
 # Raise the memory for more than four workers, or for thousands of pods. A CPU

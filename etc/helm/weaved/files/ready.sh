@@ -9,10 +9,12 @@ record=${WEAVED_HANDOVER:-/dev/shm/weaved-role}
 [ -e "$record" ] || record=$record.none
 [ -e "$record" ] || echo active >"$record"
 read -r role <"$record"
-# A new pod must keep its role for 15 s.
+# A new pod must keep its role for 15 s or, if the clock steps back, for 4 probes.
 on_trial() {
-	[ -n "${WEAVED_HANDOVER:-}" ] && [ ! -e "$record.tried" ] &&
-	    [ $(($(date +%s) - $(stat -c %Y "$record"))) -le 15 ] && echo "weaved is on trial"
+	[ -n "${WEAVED_HANDOVER:-}" ] && [ ! -e "$record.tried" ] || return
+	since=$(stat -c %Y "$record")
+	[ "$(grep -cs "$since" "$record.probes")" != 4 ] && echo "$since" >>"$record.probes" &&
+	    [ $(($(date +%s) - since)) -le 15 ] && echo "weaved is on trial"
 }
 # During an update, Kubernetes immediately deletes each old pod that is not ready.
 case $role in

@@ -4,16 +4,27 @@ no cluster, and then "service" is empty.
 
   service    the address of the Service "kubernetes"
   installed  whether the DaemonSet exists
+  daemonSet  its annotations, UID and pod template
+  rollback   the command that returns to the last revision that ran on all nodes
   httpProbe  whether another program than Helm owns its readiness probe by HTTP
   nodes      at a first installation, with hostRanges or with "listNodes" in the
              argument, the number of nodes
   podCIDR    then also some node's part of the range for pods
-  down       then also the names of the nodes whose kubelet does not answer
+  down       then also the names of the nodes that cannot run the check: those
+             that are not Ready or, if none is, whose kubelet does not answer
   snooping   whether this is a first installation, or the DaemonSet has
              multicast-snooping; an update must not switch that on
   secret     the Secret that has the password
 */}}
 {{- define "weaved.cluster" -}}
+{{- /* Many templates ask, so the answer is kept among the values. */}}
+{{- if or .listNodes (not .Values.cluster) }}
+{{- $_ := set .Values "cluster" (include "weaved.readCluster" .) }}
+{{- end }}
+{{- .Values.cluster }}
+{{- end }}
+
+{{- define "weaved.readCluster" -}}
 {{- $daemonSet := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net" }}
 {{- $installed := $daemonSet | empty | not }}
 {{- $httpProbe := false }}
@@ -29,19 +40,43 @@ no cluster, and then "service" is empty.
 {{- $podCIDR := "" }}
 {{- $nodes := 0 }}
 {{- $down := list }}
+{{- $unready := list }}
+{{- $anyReady := false }}
 {{- if or .listNodes .Values.hostRanges (not (or $installed .Values.range)) }}
 {{- range (lookup "v1" "Node" "" "").items }}
 {{- $nodes = add1 $nodes }}
 {{- $name := .metadata.name }}
+{{- $labels := .metadata.labels | default dict }}
+{{- $ours := not (or (eq (get $labels "type") "virtual-kubelet") (eq (get $labels "eks.amazonaws.com/compute-type") "fargate")) }}
+{{- range $key, $value := $.Values.nodeSelector }}{{ $ours = and $ours (eq (get $labels $key) $value) }}{{ end }}
 {{- range dig "status" "conditions" list . }}
-{{- if and (eq .type "Ready") (eq .status "Unknown") }}{{ $down = append $down $name }}{{ end }}
+{{- if ne .type "Ready" }}
+{{- else if eq .status "True" }}{{ $anyReady = or $anyReady $ours }}
+{{- else if eq .status "Unknown" }}{{ $down = append $down $name }}
+{{- else }}{{ $unready = append $unready $name }}{{ end }}
 {{- end }}
 {{- $podCIDR = $podCIDR | default (dig "spec" "podCIDR" "" .) }}
 {{- end }}
 {{- end }}
+{{- if $anyReady }}{{ $down = concat $down $unready }}{{ end }}
+{{- /* A revision that is still rolling out may be a bad one; then its own advice stands. */}}
+{{- $rollback := "" }}
+{{- if or (ne (dig "status" "updatedNumberScheduled" 0 $daemonSet | int) (dig "status" "desiredNumberScheduled" 0 $daemonSet | int))
+  (ne (dig "status" "observedGeneration" 0 $daemonSet | int) (dig "metadata" "generation" 0 $daemonSet | int)) }}
+{{- $rollback = dig "metadata" "annotations" "weaved/rollback" "" $daemonSet }}
+{{- end }}
+{{- range untilStep (sub .Release.Revision 1 | int) (sub .Release.Revision 30 | max 0 | int) -1 }}
+{{- if not $rollback }}
+{{- $stored := lookup "v1" "Secret" $.Release.Namespace (printf "sh.helm.release.v1.%s.v%d" $.Release.Name .) }}
+{{- if eq (dig "metadata" "labels" "status" "" $stored) "deployed" }}
+{{- $rollback = printf "helm rollback %s %d -n %s" $.Release.Name . $.Release.Namespace }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- $service := lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "" }}
 {{- dict "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
-  "service" $service
+  "service" $service "rollback" $rollback
+  "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
   "snooping" (ternary (dig "spec" dict $daemonSet | toJson | contains "multicast-snooping=yes") (ne $service "") $installed)
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}

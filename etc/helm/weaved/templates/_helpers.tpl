@@ -129,3 +129,20 @@ namespace: kube-system
 labels:
   {{- merge (dict) .Values.metrics.labels (include "weaved.labels" . | fromYaml) | toYaml | nindent 2 }}
 {{- end }}
+
+{{- define "weaved.ownVariables" -}}
+HOSTNAME WEAVE_PASSWORD IPALLOC_RANGE WEAVE_MTU WEAVE_METRICS_ADDR WEAVE_STATUS_ADDR NO_MASQ_LOCAL EXPECT_NPC WEAVE_NET_CONFIG WEAVED_HANDOVER
+{{- end }}
+
+{{/*
+The metadata of the pod of a hook; the argument has "root" and the "hook"'s
+annotations. It lacks the label "name", by which the DaemonSet would adopt it.
+*/}}
+{{- define "weaved.hookMetadata" -}}
+namespace: kube-system
+labels:
+  {{- merge (dict) (.root.Values.podLabels | default dict) (omit (include "weaved.labels" .root | fromYaml) "name") | toYaml | nindent 2 }}
+annotations:
+  {{- merge .hook (dict "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded")
+    (.root.Values.podAnnotations | default dict) | toYaml | nindent 2 }}
+{{- end }}

@@ -1,3 +1,4 @@
+{{- include "weaved.defaults" . }}
 {{- /* Before 1.30, a pod's token does not name its node. */}}
 {{- if semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version }}
 # All nodes share one account, and roles cannot tell them apart. This policy

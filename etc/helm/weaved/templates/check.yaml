@@ -1,21 +1,22 @@
-{{- if .Release.IsUpgrade }}
-{{- $cluster := include "weaved.cluster" (dict "Values" .Values "Files" .Files "listNodes" true) | fromJson }}
-{{- if $cluster.installed }}
+{{- include "weaved.defaults" . }}
+{{- $forced := eq (toString .Values.check) "true" }}
+{{- if or $forced (and .Release.IsUpgrade (ne (toString .Values.check) "false")) }}
+{{- $cluster := include "weaved.cluster" (dict "Values" .Values "Files" .Files "Release" .Release "listNodes" true) | fromJson }}
+{{- if or $forced $cluster.installed }}
 # Runs the new image with the new settings before an upgrade changes anything. It
 # needs no pod network, and "helm rollback" does not run it.
 apiVersion: v1
 kind: Pod
 metadata:
   name: weave-net-check
-  namespace: kube-system
-  labels:
-    # Without the label "name", by which the DaemonSet would adopt this pod.
-    {{- omit (include "weaved.labels" . | fromYaml) "name" | toYaml | nindent 4 }}
-  annotations:
-    helm.sh/hook: pre-upgrade
-    helm.sh/hook-weight: "-1" # before a new password is stored
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    helm.sh/hook-output-log-policy: hook-failed
+  {{- /* Its weight puts it before the hook that stores a new password. */}}
+  {{- include "weaved.hookMetadata" (dict "root" . "hook" (dict "helm.sh/hook" "pre-upgrade"
+    "helm.sh/hook-weight" "-1" "helm.sh/hook-output-log-policy" "hook-failed")) | nindent 2 }}
+  {{- with dig "daemonSet" "metadata" "uid" "" $cluster }}
+  # So that an uninstall removes a check that has failed.
+  ownerReferences:
+    - {apiVersion: apps/v1, kind: DaemonSet, name: weave-net, uid: {{ quote . }}}
+  {{- end }}
 spec:
   restartPolicy: Never
   activeDeadlineSeconds: 180 # includes pulling the image
@@ -33,21 +34,34 @@ spec:
   nodeSelector:
     {{- toYaml .Values.nodeSelector | nindent 4 }}
   tolerations:
+    {{- if $cluster.service }}
     {{- /* The DaemonSet's pods get these from their controller. */}}
     {{- range list "not-ready" "network-unavailable" "unschedulable" }}
     - key: node.kubernetes.io/{{ . }}
       operator: Exists
     {{- end }}
     {{- with .Values.tolerations }}{{ toYaml . | nindent 4 }}{{ end }}
+    {{- else }}
+    {{- /* The nodes are unknown, so their taints must keep it off those that are down. */}}
+    {{- range list "node.kubernetes.io/network-unavailable" "node-role.kubernetes.io/control-plane" "CriticalAddonsOnly" }}
+    - key: {{ . }}
+      operator: Exists
+    {{- end }}
+    {{- range .Values.tolerations }}{{ if .key }}{{ toYaml (list .) | nindent 4 }}{{ end }}{{ end }}
+    {{- end }}
+  {{- $affinity := pick (deepCopy .Values.affinity) "nodeAffinity" }}
   {{- with $cluster.down }}
+  {{- $terms := dig "nodeAffinity" "requiredDuringSchedulingIgnoredDuringExecution" "nodeSelectorTerms" (list dict) $affinity }}
+  {{- range $term := $terms }}
+  {{- range $cluster.down }}
+  {{- $_ := set $term "matchFields" (append ($term.matchFields | default list) (dict "key" "metadata.name" "operator" "NotIn" "values" (list .))) }}
+  {{- end }}
+  {{- end }}
+  {{- $affinity = dict "nodeAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution" (dict "nodeSelectorTerms" $terms)) }}
+  {{- end }}
+  {{- with $affinity }}
   affinity:
-    nodeAffinity:
-      requiredDuringSchedulingIgnoredDuringExecution:
-        nodeSelectorTerms:
-          - matchFields:
-              {{- range . }}
-              - {key: metadata.name, operator: NotIn, values: [{{ quote . }}]}
-              {{- end }}
+    {{- toYaml . | nindent 4 }}
   {{- end }}
   {{- with include "weaved.pull" . }}{{ trim . | nindent 2 }}{{ end }}
   containers:
@@ -80,6 +94,8 @@ spec:
         {{- end }}
         {{- include "weaved.variables" . | trim | nindent 8 }}
         {{- with .Values.extraEnv }}{{ toYaml . | nindent 8 }}{{ end }}
+      resources:
+        {{- toYaml .Values.resources | nindent 8 }}
       securityContext:
         readOnlyRootFilesystem: true
         allowPrivilegeEscalation: false

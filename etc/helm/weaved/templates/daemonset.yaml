@@ -1,4 +1,6 @@
+{{- include "weaved.defaults" . }}
 {{- include "weaved.checkRange" . }}
+{{- include "weaved.checkForgotten" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
 {{- $password := include "weaved.password" . | fromJson }}
 {{- $most := .Values.maxUnavailable | default 1 | include "weaved.value" }}
@@ -10,10 +12,13 @@
 {{- if hasKey (.Values.podLabels | default dict) "name" }}
 {{- fail "podLabels cannot have the label name, by which the DaemonSet selects its pods" }}
 {{- end }}
+{{- range $key, $path := dict "state-directory" "/var/lib/weaved" "control-socket" "/run/weaved/weaved.sock" }}
+{{- if ne (get $settings $key | default $path | toString) $path }}
+{{- fail (printf "settings.%s must be %s, because the pods mount only that path; remove it with --set settings.%s=null" $key $path $key) }}
+{{- end }}
+{{- end }}
 {{- range .Values.extraEnv }}
-{{- if has .name (list "HOSTNAME" "WEAVE_PASSWORD" "IPALLOC_RANGE" "WEAVE_MTU"
-  "WEAVE_METRICS_ADDR" "WEAVE_STATUS_ADDR" "NO_MASQ_LOCAL" "EXPECT_NPC" "WEAVE_NET_CONFIG"
-  "WEAVED_HANDOVER") }}
+{{- if has .name (include "weaved.ownVariables" $ | splitList " ") }}
 {{- fail (print "extraEnv cannot have " .name ", which the chart sets; use its value, or settings") }}
 {{- end }}
 {{- end }}
@@ -28,10 +33,16 @@ metadata:
   namespace: kube-system
   labels:
     {{- include "weaved.labels" . | nindent 4 }}
-  {{- if .Values.encryption }}
+  {{- /* "kubectl weave" reads the first two. */}}
+  {{- $own := dict }}
+  {{- if .Values.encryption }}{{ $_ := set $own "weaved/password-secret" (print $password.secret "/" .Values.password.key) }}{{ end }}
+  {{- with (include "weaved.cluster" . | fromJson).rollback }}{{ $_ := set $own "weaved/rollback" . }}{{ end }}
+  {{- if and .Values.hostRanges (ne (join "," .Values.staticPodLabels) "component,tier") }}
+  {{- $_ := set $own "weaved/static-pod-labels" (join "," .Values.staticPodLabels) }}
+  {{- end }}
+  {{- with $own }}
   annotations:
-    # for "kubectl weave rotate-key", if WEAVE_PASSWORD has been overwritten
-    weaved/password-secret: {{ print $password.secret "/" .Values.password.key | quote }}
+    {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   selector:
@@ -80,6 +91,10 @@ spec:
       terminationGracePeriodSeconds: 10
       nodeSelector:
         {{- toYaml .Values.nodeSelector | nindent 8 }}
+      {{- with .Values.affinity }}
+      affinity:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
       tolerations:
         {{- toYaml .Values.tolerations | nindent 8 }}
       {{- with include "weaved.pull" . }}{{ trim . | nindent 6 }}{{ end }}
@@ -224,9 +239,8 @@ spec:
               value: {{ quote . }}
             {{- end }}
           resources:
-            requests:
-              cpu: 1m
-              memory: 4Mi
+            {{- .Values.cni.resources | default (merge (dict "requests" (dict "cpu" "1m" "memory" "4Mi"))
+              (pick .Values.resources "limits")) | toYaml | nindent 12 }}
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false

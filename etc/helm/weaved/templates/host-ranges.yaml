@@ -1,3 +1,4 @@
+{{- include "weaved.defaults" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
 {{- if eq (get $settings "host-ranges" | toString) "kubernetes" }}
 {{- $cluster := include "weaved.cluster" . | fromJson }}

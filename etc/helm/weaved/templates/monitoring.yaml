@@ -1,3 +1,4 @@
+{{- include "weaved.defaults" . }}
 {{- $metrics := .Values.metrics }}
 {{- if $metrics.enabled }}
 # For a Prometheus that discovers endpoints, and for a ServiceMonitor.

@@ -1,3 +1,4 @@
+{{- include "weaved.defaults" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
 {{- $policies := include "weaved.isOn" (dig "expect-npc" .Values.policies $settings) }}
 {{- $guard := include "weaved.isOn" $settings.guard }}

@@ -1,21 +1,20 @@
+{{- include "weaved.defaults" . -}}
 # For "helm test": an ordinary pod has an address of weaved's range, and reaches a
 # Service. "kubectl weave test" tries much more, on all nodes.
 apiVersion: v1
 kind: Pod
 metadata:
   name: weave-net-test
-  namespace: kube-system
-  labels:
-    # Without the label "name", by which the DaemonSet would adopt this pod.
-    {{- omit (include "weaved.labels" . | fromYaml) "name" | toYaml | nindent 4 }}
-  annotations:
-    helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+  {{- include "weaved.hookMetadata" (dict "root" . "hook" (dict "helm.sh/hook" "test")) | nindent 2 }}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
   nodeSelector:
     {{- toYaml .Values.nodeSelector | nindent 4 }}
+  {{- with pick .Values.affinity "nodeAffinity" }}
+  affinity:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   tolerations:
     - key: node-role.kubernetes.io/control-plane
       operator: Exists
@@ -41,6 +40,8 @@ spec:
                   sleep 1
           done
           exit 1
+      resources:
+        {{- toYaml .Values.resources | nindent 8 }}
       securityContext:
         runAsNonRoot: true
         runAsUser: 65534
