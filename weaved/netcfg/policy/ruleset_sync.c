@@ -26,7 +26,7 @@
  *     block-all.
  *  7. ruleset_sync_stop() removes all tables.
  *
- * Single pods are blocked independently of that state. filter.waiting lists the
+ * Single pods are blocked independently of that state. syncer.waiting lists the
  * keys (addresses and ports) of new pods whose policies are not known yet. The
  * plugin adds an address, and port_changed() adds each new Kubernetes port. A
  * key is removed when kube sends POLICY_KNOWN, when its port disappears, or on
@@ -218,7 +218,7 @@ record_waiting(const struct nft_element *element, void *is_address)
 }
 
 /*
- * Returns the index of the key in filter.waiting, or filter.nwaiting if it is
+ * Returns the index of the key in syncer.waiting, or syncer.nwaiting if it is
  * not there.
  */
 static size_t
@@ -233,9 +233,9 @@ find_waiting(uint32_t addr)
 
 /*
  * If "block" is true, blocks the key in the table in force and adds it to
- * filter.waiting; otherwise undoes both. If a new table is being built, its
- * last transaction blocks all keys in filter.waiting. Until then, the table in
- * force may still block keys that are no longer in filter.waiting.
+ * syncer.waiting; otherwise undoes both. If a new table is being built, its
+ * last transaction blocks all keys in syncer.waiting. Until then, the table in
+ * force may still block keys that are no longer in syncer.waiting.
  */
 static bool
 set_waiting(uint32_t key, bool block, struct reason *why)
@@ -522,7 +522,7 @@ build_after(uint64_t ms)
 }
 
 /*
- * Writes the next members of the set that filter.cursor refers to, but at most
+ * Writes the next members of the set that syncer.cursor refers to, but at most
  * *left of them. Subtracts the number of written members from *left.
  */
 static void
