@@ -503,6 +503,8 @@ ruleset_sync_open(void)
 		/* Cancel step(), which would block the pods again. */
 		event_del(syncer.step);
 		syncer.building = false;
+		/* Without a table, nothing would remove these keys. */
+		syncer.nwaiting = 0;
 	}
 	write_ports(false);
 	syncer.ops->changed();
