@@ -116,7 +116,7 @@ bool nft_can_own(void);
 void nft_remove_table(struct nft_batch *batch);
 
 void nft_add_chain(struct nft_batch *batch, const char *chain);
-/* Makes a chain of the type "filter" or "nat" that accepts by default. */
+/* Makes a chain of the type "filter", "nat" or "route" that accepts by default. */
 void nft_add_hook(struct nft_batch *batch, const char *chain, const char *type,
     uint32_t hook, int priority);
 void nft_flush_chain(struct nft_batch *batch, const char *chain);
@@ -131,11 +131,13 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	FIELD [!=] { VALUE, FIRST-LAST }	ranges in ascending order
  *	KEY [!=] @SET				KEY is FIELD [. FIELD ...]
  *	KEY vmap @MAP
- *	FIELD set VALUE, FIELD set KEY map @MAP
+ *	FIELD set VALUE, FIELD set KEY map @MAP, FIELD set FIELD | VALUE
  *	update @SET { KEY [timeout Nm | timeout Ns] [counter | LIMIT] }
  *	limit rate [over] N/second burst N packets
  *	limit rate [over] N bytes/second burst N bytes
  *	counter, notrack, masquerade fully-random
+ *	snat ip to ADDRESS [fully-random]	also with ip6
+ *	tcp option maxseg size set rt mtu
  *	log group N, queue num N, xt queue num N
  *	accept, drop, return, jump CHAIN, goto CHAIN
  *	xt ct state established,related		for tables of iptables(8)

@@ -8,6 +8,7 @@
 #include <libnftnl/rule.h>
 #include <net/ethernet.h>
 #include <netinet/ether.h>
+#include <netinet/tcp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -103,6 +104,7 @@ static const struct field fields[] = {
     {"udp dport", TH, 2, 2, NUMBER, 0, IPPROTO_UDP, "inet_service"},
     {"ct state", CT, NFT_CT_STATE, 0, 4, FLAGS},
     {"ct status", CT, NFT_CT_STATUS, 0, 4, FLAGS},
+    {"ct mark", CT, NFT_CT_MARK, 0, 4, NATIVE},
     {"ct label", CT, NFT_CT_LABELS, 0, 16},
     {"ct original ip daddr", CT, NFT_CT_DST_IP, ORIGINAL, 4, ADDRESS},
     {"ct original ip6 daddr", CT, NFT_CT_DST_IP6, ORIGINAL, 16, ADDRESS},
@@ -146,6 +148,7 @@ static const struct {
     {"untracked", NF_CT_STATE_UNTRACKED_BIT},
     {"confirmed", IPS_CONFIRMED},
     {"original", IP_CT_DIR_ORIGINAL},
+    {"reply", IP_CT_DIR_REPLY},
     {"local", RTN_LOCAL},
 };
 
@@ -179,6 +182,7 @@ static bool parse_value(const struct field *, char *, struct nft_key *);
 static struct nftnl_expr *new_expr(const char *);
 static struct nftnl_expr *add(struct rule *, const char *);
 static void compare(struct rule *, uint32_t, const void *, uint32_t);
+static void bitwise(struct rule *, const struct nft_key *, const uint8_t *);
 static void mask(struct rule *, const struct nft_key *);
 static void load_field(struct rule *, const struct field *, uint32_t);
 static void load_meta(struct rule *, uint32_t);
@@ -188,6 +192,7 @@ static bool lookup_map(struct rule *, uint32_t);
 static bool match_list(struct rule *, const struct field *, bool);
 static bool match_prefix(struct rule *, const struct field *, bool);
 static bool match_value(struct rule *, const struct field *, bool, bool);
+static bool set_bits(struct rule *, const struct field *);
 static bool assign(struct rule *, const struct field *);
 static bool match(struct rule *);
 static struct nftnl_expr *take_stateful(struct rule *);
@@ -195,6 +200,8 @@ static bool update(struct rule *);
 static bool match_states(struct rule *, uint16_t);
 static bool numbered(struct rule *, const char *, uint16_t);
 static bool xt_queue(struct rule *);
+static bool snat(struct rule *, uint32_t);
+static bool clamp_mss(struct rule *);
 static bool verdict(struct rule *, int, bool);
 static bool statement(struct rule *);
 static void put_rule(struct nft_batch *, const char *, uint16_t, const char *,
@@ -381,16 +388,21 @@ compare(struct rule *rule, uint32_t op, const void *value, uint32_t len)
 }
 
 static void
-mask(struct rule *rule, const struct nft_key *bits)
+bitwise(struct rule *rule, const struct nft_key *bits, const uint8_t *flipped)
 {
-	static const uint8_t zero[VALUE_MAX];
 	struct nftnl_expr *expr = add(rule, "bitwise");
 
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_SREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_DREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_LEN, bits->len);
 	nftnl_expr_set(expr, NFTNL_EXPR_BITWISE_MASK, bits->data, bits->len);
-	nftnl_expr_set(expr, NFTNL_EXPR_BITWISE_XOR, zero, bits->len);
+	nftnl_expr_set(expr, NFTNL_EXPR_BITWISE_XOR, flipped, bits->len);
+}
+
+static void
+mask(struct rule *rule, const struct nft_key *bits)
+{
+	bitwise(rule, bits, (const uint8_t[VALUE_MAX]){0});
 }
 
 static void
@@ -591,6 +603,20 @@ match_value(
 	return true;
 }
 
+/* Parses what follows "|". */
+static bool
+set_bits(struct rule *rule, const struct field *field)
+{
+	struct range bits;
+
+	if (!take_range(rule, field, &bits))
+		return false;
+	for (uint32_t i = 0; i < field->len; i++)
+		bits.last.data[i] = (uint8_t)~bits.first.data[i];
+	bitwise(rule, &bits.last, bits.first.data);
+	return true;
+}
+
 /* Parses what follows "FIELD set". */
 static bool
 assign(struct rule *rule, const struct field *field)
@@ -601,7 +627,9 @@ assign(struct rule *rule, const struct field *field)
 
 	if (take_key(rule, &key)) {
 		load(rule, &key);
-		if (!take(rule, "map") || !lookup_map(rule, REGISTER))
+		if (take(rule, "|")
+			? !set_bits(rule, field)
+			: !take(rule, "map") || !lookup_map(rule, REGISTER))
 			return false;
 	} else if (take_range(rule, field, &range)) {
 		expr = add(rule, "immediate");
@@ -614,7 +642,7 @@ assign(struct rule *rule, const struct field *field)
 		expr = add(rule, "ct");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_KEY, field->key);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_SREG, REGISTER);
-		return field->key == NFT_CT_LABELS;
+		return field->key == NFT_CT_LABELS || field->key == NFT_CT_MARK;
 	}
 	expr = add(rule, "meta");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_META_KEY, field->key);
@@ -793,6 +821,54 @@ verdict(struct rule *rule, int code, bool has_chain)
 		nftnl_expr_set_str(expr, NFTNL_EXPR_IMM_CHAIN, chain) == 0);
 }
 
+/* Parses what follows "snat ip to" or "snat ip6 to". */
+static bool
+snat(struct rule *rule, uint32_t family)
+{
+	const struct field field = {
+	    .len = family == NFPROTO_IPV4 ? 4 : 16, .form = ADDRESS};
+	struct nftnl_expr *expr;
+	struct range address;
+
+	if (!take_range(rule, &field, &address))
+		return false;
+	expr = add(rule, "immediate");
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, REGISTER);
+	nftnl_expr_set(
+	    expr, NFTNL_EXPR_IMM_DATA, address.first.data, field.len);
+	expr = add(rule, "nat");
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_TYPE, NFT_NAT_SNAT);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_FAMILY, family);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_REG_ADDR_MIN, REGISTER);
+	if (take(rule, "fully-random"))
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_FLAGS,
+		    NF_NAT_RANGE_PROTO_RANDOM_FULLY);
+	return true;
+}
+
+/* Lowers the MSS option of TCP to what the packet's route carries. */
+static bool
+clamp_mss(struct rule *rule)
+{
+	struct nftnl_expr *expr;
+
+	load_field(rule, &(struct field){.source = ROUTE, .key = NFT_RT_TCPMSS},
+	    REGISTER);
+	expr = add(rule, "byteorder");
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_SREG, REGISTER);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_DREG, REGISTER);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_OP, NFT_BYTEORDER_HTON);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_LEN, 2);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_SIZE, 2);
+	expr = add(rule, "exthdr");
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT);
+	nftnl_expr_set_u8(expr, NFTNL_EXPR_EXTHDR_TYPE, TCPOPT_MAXSEG);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_OFFSET, 2);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_LEN, 2);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_SREG, REGISTER);
+	return true;
+}
+
 static bool
 statement(struct rule *rule)
 {
@@ -822,6 +898,12 @@ statement(struct rule *rule)
 		return numbered(rule, "queue", NFTNL_EXPR_QUEUE_NUM);
 	if (take(rule, "xt queue num"))
 		return xt_queue(rule);
+	if (take(rule, "snat ip to"))
+		return snat(rule, NFPROTO_IPV4);
+	if (take(rule, "snat ip6 to"))
+		return snat(rule, NFPROTO_IPV6);
+	if (take(rule, "tcp option maxseg size set rt mtu"))
+		return clamp_mss(rule);
 	if (take(rule, "notrack"))
 		add(rule, "notrack");
 	else if (take(rule, "masquerade fully-random"))
