@@ -965,6 +965,18 @@ FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,
 FINDING(601, WEAK_PASSWORD, NOTE, BY_PARENT, NONE,
     "the password is weak, so it may be guessed", "%s")
 
+/* The setting encryption-scope. */
+FINDING(610, SCOPE_NODES, WARNING, BY_KUBE, NONE,
+    "%s traffic with these nodes is not encrypted: %s",
+    "run weaved 0.6 or later with the same encryption-scope there, and check "
+    "that each node has its own InternalIP")
+FINDING(611, SCOPE_FAILED, WARNING, BY_NETCFG, NONE,
+    "encryption-scope does not work, because weaved cannot %s: %s",
+    "check the kernel's options, and the node's InternalIP")
+FINDING(612, SCOPE_UNPUBLISHED, WARNING, BY_KUBE, NONE,
+    "%s traffic of this node is not encrypted, because its Node does not have "
+    "the annotation weaved/encryption-scope yet", "if this lasts, see the log")
+
 /* Multicast. */
 FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,
     "the guard drops broadcasts or multicast of pod %s, which sends more than "

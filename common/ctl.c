@@ -134,6 +134,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_POLICY_ADDRESS] = {sizeof(struct ctl_policy_address), {{0, 0}},
 	CTL_BY_KUBE},
     [CTL_TIERS] = {sizeof(struct ctl_tiers), {{0, 0}}, CTL_BY_CONTROL},
+    [CTL_SCOPE] = {sizeof(struct ctl_scope), {{0, 0}}, CTL_BY_CONTROL},
     [CTL_DECIDER] = {sizeof(struct ctl_decider),
 	{STRING(ctl_decider, policy), STRING(ctl_decider, name)}, CTL_BY_KUBE},
     [CTL_DOMAIN_RULE] = {sizeof(struct ctl_decider),
@@ -228,4 +229,13 @@ ctl_valid(uint32_t type, const void *data, size_t len)
 		return true;
 	memcpy(&ip6map, data, sizeof(ip6map));
 	return ip6map_valid(&ip6map);
+}
+
+const char *
+ctl_scope_name(uint32_t scope)
+{
+	static const char *const names[SCOPES] = {
+	    "pod-to-pod", "pod-to-node", "node-to-node"};
+
+	return scope < SCOPES ? names[scope] : "unknown";
 }

@@ -144,6 +144,7 @@ enum ctl_type {
 	CTL_DOMAIN_RULE,
 	CTL_MULTICAST, /* struct ctl_multicast: part of CTL_SHOW_MULTICAST */
 	CTL_REMOVAL_HOST, /* struct ctl_removal_host (ctl_hosts.h) */
+	CTL_SCOPE, /* struct ctl_scope */
 	CTL_TYPE_MAX
 };
 
@@ -498,6 +499,36 @@ struct ctl_software {
 	uint64_t peer;
 	char version[64];
 };
+
+/* The values of encryption-scope. Each includes those before it. */
+enum encryption_scope {
+	SCOPE_POD_TO_POD,
+	SCOPE_POD_TO_NODE,
+	SCOPE_NODE_TO_NODE,
+	SCOPES
+};
+
+#define SCOPE_TABLE 6783 /* routing table with the nodes that a scope covers */
+#define CTL_EXEMPT_PORTS_MAX 32
+
+struct ctl_ports {
+	uint32_t n;
+	uint16_t list[CTL_EXEMPT_PORTS_MAX];
+};
+
+/* Which traffic between nodes takes the overlay. Only in Kubernetes. */
+struct ctl_scope {
+	uint32_t setting; /* enum encryption_scope */
+	uint32_t
+	    in_force; /* enum encryption_scope: what this node has published */
+	uint32_t nodes; /* other nodes of the cluster */
+	uint32_t covered; /* those with which the setting is in force */
+	uint32_t ipv4, ipv6; /* 1 if the node's address of that family counts */
+	struct ctl_ports exempt;
+};
+
+/* Returns the setting's word for an enum encryption_scope, or "unknown". */
+const char *ctl_scope_name(uint32_t scope);
 
 /* This row exists only with the setting host-ranges. */
 struct ctl_ranges {

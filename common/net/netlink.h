@@ -61,6 +61,7 @@ struct netlink_route {
 	uint32_t priority, mtu, advmss; /* 0 if not set */
 	/* IPv4: if another link has the same route, add this one behind it */
 	bool append;
+	uint8_t type; /* only from netlink_lookup(): RTN_LOCAL or the like */
 };
 
 /*

@@ -24,6 +24,7 @@ parse_found(struct nlmsghdr *hdr, void *arg)
 	if (hdr->nlmsg_type != RTM_NEWROUTE ||
 	    nlmsg_parse(hdr, sizeof(*head), in, RTA_MAX, NULL) != 0)
 		return;
+	route->type = head->rtm_type;
 	route->dst.family = head->rtm_family;
 	route->dst.len = head->rtm_dst_len;
 	nla_memcpy(route->dst.bytes, in[RTA_DST], sizeof(route->dst.bytes));

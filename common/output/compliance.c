@@ -6,6 +6,7 @@
 #include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/policy.h"
+#include "common/output/scope.h"
 #include "common/output/output.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
@@ -263,6 +264,8 @@ output_compliance_text(const struct report *report, FILE *out)
 	line(out, "Time", text_time(report->now, when));
 	line(out, "Encryption",
 	    status->encryption ? "enabled" : "disabled: no password is set");
+	output_scope_line(report, 16, out);
+	output_scope_limits(report, 18, out);
 	text_passwords(report, out);
 	text_trusted_line(report, 16, out);
 	line(out, "NetworkPolicies",
@@ -373,7 +376,7 @@ output_compliance_json(const struct report *report)
 		if (row->has_peer)
 			json_array_append_new(peers, json_peer(report, row));
 	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o, s:s, s:o, s:o, "
-			 "s:I, s:I, s:I, s:I, s:o, s:o*, s:o*}",
+			 "s:I, s:I, s:I, s:I, s:o, s:o*, s:o*, s:o*}",
 	    "Name", peername_format(status->name, name), "NickName",
 	    text_clean(status->nickname, nickname), "Version",
 	    text_clean(status->version, version), "Time",
@@ -392,5 +395,6 @@ output_compliance_json(const struct report *report)
 				 text_clean(ranges->source, source), "Ranges",
 				 (json_int_t)ranges->count, "Own",
 				 (json_int_t)ranges->own),
-	    "WeakPassword", find_weak(report) == NULL ? NULL : json_true());
+	    "WeakPassword", find_weak(report) == NULL ? NULL : json_true(),
+	    "EncryptionScope", output_scope_json(report));
 }

@@ -10,6 +10,7 @@
 #include "common/output/multicast.h"
 #include "common/output/output.h"
 #include "common/output/policy.h"
+#include "common/output/scope.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
 
@@ -363,6 +364,8 @@ json_router(const struct report *report)
 	    router, "ProtocolMaxVersion", json_number(status->protocol_max));
 	json_object_set_new(
 	    router, "Encryption", json_boolean(status->encryption));
+	json_object_set_new(
+	    router, "EncryptionScope", output_scope_json(report));
 	json_object_set_new(
 	    router, "PeerDiscovery", json_boolean(status->discovery));
 	json_object_set_new(router, "Name", json_name(status->name));

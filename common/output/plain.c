@@ -10,6 +10,7 @@
 #include "common/output/multicast.h"
 #include "common/output/output.h"
 #include "common/output/policy.h"
+#include "common/output/scope.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
 
@@ -117,6 +118,7 @@ text_status_router(const struct report *report, FILE *out)
 	    out, "Name", "%s", text_peer(status->name, status->nickname, peer));
 	text_line(out, "Encryption", "%s",
 	    status->encryption ? "enabled" : "disabled");
+	output_scope_line(report, 15, out);
 	text_line(out, "PeerDiscovery", "%s",
 	    status->discovery ? "enabled" : "disabled");
 	text_line(out, "Targets", "%u", status->targets);

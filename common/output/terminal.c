@@ -89,6 +89,8 @@ show_status(const struct report *report, FILE *out)
 	const struct ctl_netpol *policies = report->rows[CTL_NETPOL].data;
 	const struct ctl_guard *guard = report->rows[CTL_GUARD_STATE].data;
 	const struct ctl_status *status = &report->status;
+	const struct ctl_scope *scope =
+	    status->encryption ? report->rows[CTL_SCOPE].data : NULL;
 	char ok[TEXT_TIME_MAX];
 
 	if (findings_summary(report, true, show_finding, out) == 0) {
@@ -97,10 +99,13 @@ show_status(const struct report *report, FILE *out)
 	}
 	findings_summary(report, false, show_finding, out);
 	if (report->has_status) {
-		fprintf(out, "%s runs weaved %s: %s, guard %s, policies %s%s\n",
+		fprintf(out,
+		    "%s runs weaved %s: %s%s%s, guard %s, policies %s%s\n",
 		    LABEL(status->name, status->nickname),
 		    CLEAN(status->version),
 		    status->encryption ? "encrypted" : "NOT ENCRYPTED",
+		    scope == NULL ? "" : " ",
+		    scope == NULL ? "" : ctl_scope_name(scope->in_force),
 		    guard != NULL && guard->on ? "on" : "off",
 		    policies == NULL ? "off" : output_policies_state(policies),
 		    report->rows[CTL_RANGES].count > 0 ? ", host ranges on"

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/host_ranges.h"
 #include "weaved/privsep/child.h"
 
@@ -82,7 +83,9 @@ write_node(const struct node_info *node, const char *detail, void *out)
 	const struct subnet all = child_settings()->ipalloc_range;
 	const struct ipnet *cidr = &node->cidrs[0];
 	const char *key = node->host + PEERNAME_STRLEN;
+	const struct ipaddr addr = encryption_scope_address(node, false);
 	char net[IPNET_STRLEN], name[PEERNAME_STRLEN];
+	char owner[NODE_HOST_MAX + 1] = "";
 	uint8_t bytes[CTL_HOST_KEY] = {0};
 	uint64_t peer;
 	size_t len;
@@ -90,17 +93,21 @@ write_node(const struct node_info *node, const char *detail, void *out)
 	if (cidr->family == 0 || cidr->len < all.len ||
 	    !subnet_contains(all, ipnet_ipv4(cidr)))
 		return;
-	fputs(ipnet_format(cidr, net), out);
 	strlcpy(name, node->host, sizeof(name));
 	if (node == nodes_own(table.nodes))
-		fprintf(out, " %s", table.identity);
+		snprintf(owner, sizeof(owner), " %s", table.identity);
 	else if (peername_parse(name, &peer) && peer != table.name &&
 	    peer != PEERNAME_UNKNOWN &&
 	    sodium_base642bin(bytes, sizeof(bytes), key, strlen(key), NULL,
 		&len, NULL, sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0 &&
 	    len == sizeof(bytes) && !sodium_is_zero(bytes, len))
-		fprintf(out, " %s %s", peername_format(peer, name), key);
-	fprintf(out, " # %s\n", node->name);
+		snprintf(owner, sizeof(owner), " %s %s",
+		    peername_format(peer, name), key);
+	fprintf(out, "%s%s # %s\n", ipnet_format(cidr, net), owner, node->name);
+	/* With an encryption-scope, frames have the node's own address, too. */
+	if (ipaddr_is_set(addr))
+		fprintf(out, "%s/32%s # %s\n", ipaddr_format(addr, net), owner,
+		    node->name);
 }
 
 static void

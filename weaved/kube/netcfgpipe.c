@@ -17,6 +17,8 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_STATE, struct policy_state, netcfgpipe_handle),
     DISPATCH(POLICY_DENIED, struct policy_denied, netcfgpipe_handle),
     DISPATCH_EMPTY(POLICY_DENIED_END, netcfgpipe_handle),
+    DISPATCH_EMPTY(POLICY_NODES_READY, netcfgpipe_handle),
+    DISPATCH_EMPTY(POLICY_NODES_FAILED, netcfgpipe_handle),
     DISPATCH(POLICY_FLOW_LOG, struct policy_flow_log, netcfgpipe_handle),
     DISPATCH(
 	POLICY_FLOW_LOG_END, struct policy_flow_log_end, netcfgpipe_handle),

@@ -41,6 +41,7 @@
 #include <string.h>
 
 #include "common/addr.h"
+#include "common/ctl.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/shared/address_rank.h"
 
@@ -105,6 +106,7 @@ const struct watch_kind nodes_watch = {
     .fields =
 	(const char *const[]){("metadata.annotations." NODE_BRIDGE_ANNOTATION),
 	    ("metadata.annotations." NODE_HOST_ANNOTATION),
+	    ("metadata.annotations." NODE_SCOPE_ANNOTATION),
 	    "metadata.creationTimestamp", "metadata.labels", "spec.podCIDRs",
 	    "status.addresses", "status.conditions.type",
 	    "status.conditions.status", "status.conditions.message", NULL},
@@ -317,6 +319,8 @@ node_parse(const json_t *object, struct node_info *info)
 	    json_object_get(meta, "annotations"), NODE_BRIDGE_ANNOTATION));
 	const char *host = json_string_value(json_object_get(
 	    json_object_get(meta, "annotations"), NODE_HOST_ANNOTATION));
+	const char *scope = json_string_value(json_object_get(
+	    json_object_get(meta, "annotations"), NODE_SCOPE_ANNOTATION));
 	const char *created =
 	    json_string_value(json_object_get(meta, "creationTimestamp"));
 
@@ -334,6 +338,9 @@ node_parse(const json_t *object, struct node_info *info)
 	node_others(status, "InternalIP", info);
 	if (bridge == NULL || !ipv4_parse(bridge, &info->bridge))
 		info->bridge = 0;
+	for (uint32_t i = 0; i < SCOPES && scope != NULL; i++)
+		if (strcmp(scope, ctl_scope_name(i)) == 0)
+			info->scope = i;
 	if (host != NULL && strlen(host) == NODE_HOST_MAX - 1)
 		strlcpy(info->host, host, sizeof(info->host));
 	strlcpy(info->created, created != NULL ? created : "",
@@ -437,6 +444,7 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 	    memcmp(node->info.others, info->others, sizeof(info->others)) == 0;
 	bool same = same_addrs && ipaddr_equal(node->info.addr6, info->addr6) &&
 	    node->info.bridge == info->bridge &&
+	    node->info.scope == info->scope &&
 	    strcmp(node->info.host, info->host) == 0 &&
 	    node->info.ipv4 == info->ipv4 && node->info.ipv6 == info->ipv6 &&
 	    memcmp(node->info.cidrs, info->cidrs, sizeof(info->cidrs)) == 0 &&

@@ -23,6 +23,8 @@
 
 /* holds the address from which programs on the node reach pods */
 #define NODE_BRIDGE_ANNOTATION "weaved/bridge-address"
+/* has the encryption-scope for which the node's kernel is set up */
+#define NODE_SCOPE_ANNOTATION "weaved/encryption-scope"
 /* has "NAME KEY" of the node's daemon, for the setting host-ranges */
 #define NODE_HOST_ANNOTATION "weaved/host"
 #define NODE_HOST_MAX 62 /* size of that text with NUL, bytes */
@@ -38,6 +40,7 @@ struct node_info {
 	/* its other addresses, external ones first; unused entries are unset */
 	struct ipaddr others[NODE_ADDRS_MAX - 1];
 	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
+	uint32_t scope; /* enum encryption_scope, from NODE_SCOPE_ANNOTATION */
 	char host[NODE_HOST_MAX]; /* from NODE_HOST_ANNOTATION, or empty */
 	/* families of its podCIDRs or, without any, of its InternalIPs */
 	bool ipv4, ipv6;

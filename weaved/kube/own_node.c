@@ -1,9 +1,12 @@
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "common/log.h"
 #include "common/output/text.h"
+#include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/host_ranges.h"
 #include "weaved/kube/own_node.h"
 #include "weaved/kube/policy_loop.h"
@@ -12,6 +15,8 @@
 #define REQUEST_SECONDS 30
 /* interval between attempts to set the node's condition NetworkUnavailable */
 #define CONDITION_MS 15000
+#define SCOPE_AGAIN_MS 1000 /* the same if a published scope gets lost */
+#define ANNOTATIONS_MAX 256 /* size of our annotations as JSON, bytes */
 
 static struct {
 	struct api *api;
@@ -26,8 +31,11 @@ static struct {
 	uint32_t annotating; /* what the request in progress puts there */
 } own_node;
 
+static bool bridge_is_needed(void);
 static bool annotation_is_due(void);
 static bool identity_is_due(void);
+static bool scope_is_due(void);
+static void add_annotation(char[ANNOTATIONS_MAX], const char *, const char *);
 static bool condition_is_due(void);
 static void condition_answer_data(void *, const void *, size_t);
 static void condition_answer_done(void *, unsigned, unsigned, const char *);
@@ -54,8 +62,8 @@ own_node_set_bridge(uint32_t bridge)
 bool
 own_node_begin(uint64_t now)
 {
-	if (!condition_is_due() || own_node.condition != NULL ||
-	    own_node.condition_at > now)
+	if (!condition_is_due() || !encryption_scope_is_settled() ||
+	    own_node.condition != NULL || own_node.condition_at > now)
 		return false;
 	own_node.condition_at = now + CONDITION_MS;
 	return true;
@@ -78,15 +86,26 @@ own_node_changed(void)
 
 	if (own != NULL && own->bridge == own_node.annotated)
 		own_node.annotated = 0;
+	/* Traffic is in clear without our scope, so allow the next write soon. */
+	if (own != NULL && own->scope != SCOPE_POD_TO_POD &&
+	    !condition_is_due())
+		own_node.condition_at =
+		    MIN(own_node.condition_at, proc_now() + SCOPE_AGAIN_MS);
 }
 
-/* Other nodes need our bridge's address for their network policies. */
+/* Other nodes need our bridge's address for network policies and routes. */
+static bool
+bridge_is_needed(void)
+{
+	return policies_are_on() || child_settings()->scope != SCOPE_POD_TO_POD;
+}
+
 static bool
 annotation_is_due(void)
 {
 	const struct node_info *own = nodes_own(own_node.nodes);
 
-	return policies_are_on() && own != NULL &&
+	return bridge_is_needed() && own != NULL &&
 	    own->bridge != own_node.bridge &&
 	    (own_node.bridge == 0 || own_node.annotated != own_node.bridge);
 }
@@ -102,10 +121,27 @@ identity_is_due(void)
 }
 
 static bool
+scope_is_due(void)
+{
+	const struct node_info *own = nodes_own(own_node.nodes);
+
+	return own != NULL && own->scope != encryption_scope_to_publish();
+}
+
+static bool
 condition_is_due(void)
 {
 	return !nodes_own_available(own_node.nodes) || annotation_is_due() ||
-	    identity_is_due();
+	    identity_is_due() || scope_is_due();
+}
+
+static void
+add_annotation(char list[ANNOTATIONS_MAX], const char *name, const char *value)
+{
+	size_t len = strlen(list);
+
+	snprintf(list + len, ANNOTATIONS_MAX - len, "%s\"%s\":\"%s\"",
+	    len == 0 ? "" : ",", name, value);
 }
 
 /*
@@ -118,23 +154,24 @@ own_node_write(uint64_t now)
 {
 	char body[640], path[NODE_NAME_MAX + 64], error[API_ERROR_MAX];
 	char at[TEXT_TIME_MAX], addr[IPV4_STRLEN];
-	char bridge[64] = "", host[96] = "", metadata[200] = "";
+	char list[ANNOTATIONS_MAX] = "", metadata[ANNOTATIONS_MAX + 32] = "";
 
 	text_time_utc(time(NULL), at);
 	snprintf(path, sizeof(path), "/api/v1/nodes/%s/status", own_node.name);
-	own_node.annotating = policies_are_on() ? own_node.bridge : 0;
+	own_node.annotating = bridge_is_needed() ? own_node.bridge : 0;
 	if (annotation_is_due())
-		snprintf(bridge, sizeof(bridge),
-		    "\"" NODE_BRIDGE_ANNOTATION "\":\"%s\"",
+		add_annotation(list, NODE_BRIDGE_ANNOTATION,
 		    own_node.bridge == 0 ? ""
 					 : ipv4_format(own_node.bridge, addr));
 	if (identity_is_due())
-		snprintf(host, sizeof(host),
-		    "%s\"" NODE_HOST_ANNOTATION "\":\"%s\"",
-		    bridge[0] == '\0' ? "" : ",", host_ranges_identity());
-	if (bridge[0] != '\0' || host[0] != '\0')
+		add_annotation(
+		    list, NODE_HOST_ANNOTATION, host_ranges_identity());
+	if (scope_is_due())
+		add_annotation(list, NODE_SCOPE_ANNOTATION,
+		    ctl_scope_name(encryption_scope_to_publish()));
+	if (list[0] != '\0')
 		snprintf(metadata, sizeof(metadata),
-		    "\"metadata\":{\"annotations\":{%s%s}},", bridge, host);
+		    "\"metadata\":{\"annotations\":{%s}},", list);
 	snprintf(body, sizeof(body),
 	    "{%s\"status\":{\"conditions\":[{\"type\":\"NetworkUnavailable\","
 	    "\"status\":\"False\",\"reason\":\"WeaveIsUp\","

@@ -3,6 +3,7 @@
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/kube/api/watch_loop.h"
+#include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy_loop.h"
@@ -188,6 +189,8 @@ netcfg_gone(enum pipe_end end)
 static void
 netcfg_answer(uint32_t type, const void *data)
 {
+	if (type == POLICY_NODES_READY || type == POLICY_NODES_FAILED)
+		encryption_scope_set_ready(type == POLICY_NODES_READY);
 	if (policies.enforcer == NULL)
 		return;
 	if (type == POLICY_RESULT)
@@ -282,6 +285,7 @@ handle_status(void *arg, struct imsg *imsg)
 	policies_check();
 	status.has_tiers = policies.has_tiers;
 	status.tiers = policies.tiers;
+	encryption_scope_describe(&status.scope);
 	finding_each(send_finding, NULL);
 	if ((*state == CTL_NETPOL_ENFORCED || *state == CTL_NETPOL_INCOMPLETE ||
 		*state == CTL_NETPOL_NO_ROOM) &&

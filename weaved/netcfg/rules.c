@@ -245,7 +245,8 @@ write_postrouting(struct nft_batch *batch, const struct rules *rules)
 	snprintf(inward, sizeof(inward),
 	    "oifname \"%s\" fib saddr type != local", rules->bridge);
 	write_exempt(batch, rules, "forward", "daddr", "");
-	write_exempt(batch, rules, "postrouting", "daddr", outward);
+	write_exempt(batch, rules, "postrouting", "daddr",
+	    rules->to_nodes ? "" : outward);
 	write_exempt(batch, rules, "postrouting", "saddr", inward);
 	if (rules->local->on && !ip6map->only)
 		write_local(batch, rules, false);

@@ -21,6 +21,7 @@ struct rules {
 	size_t nno_masq;
 	struct ip6map ip6map;
 	bool masquerade6; /* masquerade IPv6 like IPv4 */
+	bool to_nodes; /* pods reach other nodes by way of the bridge */
 	/*
 	 * range whose source addresses may come only from the bridge; len is 0
 	 * for none

@@ -67,9 +67,9 @@ static int descriptors_bind_udp(int, struct endpoint, char *);
 static int descriptors_await_udp(struct endpoint, char *);
 static int descriptors_make_udp(struct endpoint, int, bool, char *);
 static int descriptors_open_udp(struct endpoint, int, char *);
-static int descriptors_open_own(int[LANE_FDS], struct endpoint, char *);
+static int descriptors_open_own(int[LANE_FDS], struct endpoint, int, char *);
 static int descriptors_open_lanes(
-    struct descriptors *, struct endpoint, char *);
+    struct descriptors *, struct endpoint, bool, char *);
 static int descriptors_steer(int, uint16_t, uint32_t);
 static void descriptors_offload_udp(struct descriptors *, const struct conf *);
 
@@ -379,9 +379,10 @@ descriptors_open_udp(struct endpoint at, int discover, char *error)
  * program's reuseport group.
  */
 static int
-descriptors_open_own(int fds[LANE_FDS], struct endpoint at, char *error)
+descriptors_open_own(
+    int fds[LANE_FDS], struct endpoint at, int discover, char *error)
 {
-	int df = descriptors_make_udp(at, IP_PMTUDISC_DO, true, error);
+	int df = descriptors_make_udp(at, discover, true, error);
 	int nodf = descriptors_make_udp(at, IP_PMTUDISC_DONT, true, error);
 	union sockaddr_ip name;
 	socklen_t len;
@@ -407,9 +408,16 @@ descriptors_open_own(int fds[LANE_FDS], struct endpoint at, char *error)
 	return descriptors_fail(error, "UDP", "cannot get a port for a worker");
 }
 
+/*
+ * With an encryption-scope, the overlay carries packets for the peers' own
+ * addresses. The kernel may then store the overlay's MTU as the path MTU to a
+ * peer. Our sockets must ignore that, or the two would lower each other.
+ */
 static int
-descriptors_open_lanes(struct descriptors *fds, struct endpoint at, char *error)
+descriptors_open_lanes(
+    struct descriptors *fds, struct endpoint at, bool scoped, char *error)
 {
+	const int discover = scoped ? IP_PMTUDISC_PROBE : IP_PMTUDISC_DO;
 	int nodf;
 
 	memset(fds->lanes, -1, sizeof(fds->lanes));
@@ -417,9 +425,10 @@ descriptors_open_lanes(struct descriptors *fds, struct endpoint at, char *error)
 		const struct endpoint own = {at.addr, (uint16_t)(at.port + i)};
 		int *lane = fds->lanes[i];
 
-		lane[LANE_DF] = descriptors_open_udp(at, IP_PMTUDISC_DO, error);
+		lane[LANE_DF] = descriptors_open_udp(at, discover, error);
 		if (lane[LANE_DF] == -1 ||
-		    (i > 0 && descriptors_open_own(lane, own, error) == -1))
+		    (i > 0 &&
+			descriptors_open_own(lane, own, discover, error) == -1))
 			return -1;
 	}
 	if (descriptors_steer(fds->lanes[0][LANE_DF], at.port, fds->nlanes) ==
@@ -485,7 +494,8 @@ descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
 	fds->listen = at.addr;
 	if ((fds->tcp = descriptors_open_tcp(at, error)) == -1 ||
 	    descriptors_await_udp(at, error) == -1 ||
-	    descriptors_open_lanes(fds, at, error) == -1)
+	    descriptors_open_lanes(
+		fds, at, conf->set.scope != SCOPE_POD_TO_POD, error) == -1)
 		return -1;
 	descriptors_offload_udp(fds, conf);
 	return 0;

@@ -42,6 +42,25 @@ exempt_valid(const struct policy_exempt *message)
 }
 
 static bool
+nodes_valid(const struct policy_nodes *message)
+{
+	const struct ipaddr *own = message->own;
+
+	if (message->n > POLICY_NODES_MAX ||
+	    (ipaddr_is_set(own[0]) && !ipaddr_is_ipv4(own[0])) ||
+	    ipaddr_is_ipv4(own[1]))
+		return false;
+	for (size_t i = 0; i < message->n; i++) {
+		const struct ipaddr addr = message->nodes[i].addr;
+
+		if (!ipaddr_is_unicast(addr) ||
+		    !ipaddr_is_set(own[!ipaddr_is_ipv4(addr)]))
+			return false;
+	}
+	return true;
+}
+
+static bool
 port_valid(const struct policy_port *port)
 {
 	if (!POLICY_IS_PORT(port->key) || port->n > POLICY_ADDRESSES_MAX)
@@ -152,6 +171,8 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	case POLICY_EXEMPT:
 		return len == sizeof(struct policy_exempt) &&
 		    exempt_valid(data);
+	case POLICY_NODES:
+		return len == sizeof(struct policy_nodes) && nodes_valid(data);
 	case POLICY_RESULT:
 		return len == sizeof(struct policy_result);
 	case POLICY_PORT:
@@ -167,6 +188,8 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		return len == sizeof(struct policy_flow_log_end);
 	case POLICY_FLOW_LOG_REQUEST:
 	case POLICY_FLOW_LOG_STOP:
+	case POLICY_NODES_READY:
+	case POLICY_NODES_FAILED:
 	case POLICY_FORBIDDEN:
 	case POLICY_DENIED_ASK:
 	case POLICY_DENIED_END:

@@ -89,6 +89,12 @@ enum policy_type {
 	POLICY_FLOW_LOG,
 	POLICY_FLOW_LOG_END, /* from netcfg, struct policy_flow_log_end */
 
+	/* from kube, struct policy_nodes: for the setting encryption-scope */
+	POLICY_NODES,
+	/* from netcfg, no data: the kernel has all that this scope needs, ... */
+	POLICY_NODES_READY,
+	POLICY_NODES_FAILED, /* ... or it does not */
+
 	POLICY_TYPE_MAX
 };
 
@@ -270,6 +276,25 @@ struct policy_pod {
 struct policy_exempt {
 	uint32_t n;
 	char namespaces[EXEMPT_MAX][64];
+};
+
+#define POLICY_NODES_MAX 256 /* addresses in one message */
+#define POLICY_TOTAL_NODES_MAX 10000 /* two for each node of a cluster */
+
+/* An address of another node that is reached through the overlay. */
+struct policy_node {
+	struct ipaddr addr;
+	uint32_t bridge; /* the IPv4 address of that node's bridge */
+	uint32_t all; /* 1 for all traffic, 0 only for that of pods */
+};
+
+/* A part of the list of all such addresses, which is in ascending order. */
+struct policy_nodes {
+	uint32_t first, last; /* 1 if the part begins or ends the list */
+	/* this node's IPv4 and IPv6 address; unset for a family without routes */
+	struct ipaddr own[2];
+	uint32_t n;
+	struct policy_node nodes[POLICY_NODES_MAX];
 };
 
 struct policy_result {

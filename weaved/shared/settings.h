@@ -97,6 +97,8 @@ struct settings {
 	bool discovery;
 	uint32_t connection_limit; /* 1 to 65535, or 0, which means 512 */
 	enum conf_encryption encryption;
+	enum encryption_scope scope;
+	struct ctl_ports exempt_ports; /* stay outside that scope */
 	enum conf_cipher cipher;
 	enum conf_password_reload password_reload;
 	struct ipnet trusted[SUBNETS_MAX];

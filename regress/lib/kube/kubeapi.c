@@ -26,7 +26,7 @@
 struct node {
 	char name[64];
 	char address[16];
-	char bridge[16], host[64]; /* its annotations */
+	char bridge[16], host[64], scope[16]; /* its annotations */
 	const char *more; /* see kubeapi_node_has(), or NULL */
 	bool available;
 	bool gone;
@@ -420,14 +420,15 @@ node_object(const struct node *node)
 
 	snprintf(version, sizeof(version), "%u", node->version);
 	object = json_pack(
-	    "{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s}}, s:{s:[{s:s, s:s}, "
+	    "{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s, s:s}}, s:{s:[{s:s, s:s}, "
 	    "{s:s, s:s}], s:[{s:s, s:s}]}}",
 	    "kind", "Node", "apiVersion", "v1", "metadata", "name", node->name,
 	    "resourceVersion", version, "annotations", "weaved/bridge-address",
-	    node->bridge, "weaved/host", node->host, "status", "addresses",
-	    "type", "Hostname", "address", node->name, "type", "InternalIP",
-	    "address", node->address[0] == '\0' ? "10.0.0.1" : node->address,
-	    "conditions", "type", "NetworkUnavailable", "status",
+	    node->bridge, "weaved/host", node->host, "weaved/encryption-scope",
+	    node->scope, "status", "addresses", "type", "Hostname", "address",
+	    node->name, "type", "InternalIP", "address",
+	    node->address[0] == '\0' ? "10.0.0.1" : node->address, "conditions",
+	    "type", "NetworkUnavailable", "status",
 	    node->available ? "False" : "True");
 	more = json_loads(node->more == NULL ? "{}" : node->more, 0, NULL);
 	if (json_object_update_recursive(object, more) == -1)
@@ -646,13 +647,15 @@ serve_patch(struct talk *talk, const char *name)
 {
 	struct kubeapi *api = talk->api;
 	json_t *patch = json_loads(talk->body, 0, NULL), *condition;
-	const char *status, *bridge = NULL, *host = NULL;
+	const char *status, *bridge = NULL, *host = NULL, *scope = NULL;
 	size_t i;
 
 	json_unpack(patch, "{s:{s:{s:s}}}", "metadata", "annotations",
 	    "weaved/bridge-address", &bridge);
 	json_unpack(patch, "{s:{s:{s:s}}}", "metadata", "annotations",
 	    "weaved/host", &host);
+	json_unpack(patch, "{s:{s:{s:s}}}", "metadata", "annotations",
+	    "weaved/encryption-scope", &scope);
 	condition = json_array_get(
 	    json_object_get(json_object_get(patch, "status"), "conditions"), 0);
 	status = json_string_value(json_object_get(condition, "status"));
@@ -672,6 +675,8 @@ serve_patch(struct talk *talk, const char *name)
 			strlcpy(node->bridge, bridge, sizeof(node->bridge));
 		if (host != NULL)
 			strlcpy(node->host, host, sizeof(node->host));
+		if (scope != NULL)
+			strlcpy(node->scope, scope, sizeof(node->scope));
 		node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);
@@ -720,7 +725,7 @@ kubeapi_set_unavailable(struct kubeapi *api, const char *name)
 	pthread_mutex_lock(&api->lock);
 	if ((node = node_find(api, name)) != NULL) {
 		node->available = node->gone = false;
-		node->bridge[0] = node->host[0] = '\0';
+		node->bridge[0] = node->host[0] = node->scope[0] = '\0';
 		node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);

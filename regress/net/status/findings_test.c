@@ -119,6 +119,16 @@ we_undo_password(bool on)
 	    REAUTH_RETRY / 1000 + 40);
 }
 
+#define INTERNAL(address)                                                             \
+	"{\"status\":{\"addresses\":[{\"type\":\"InternalIP\",\"address\":\"" address \
+	"\"}]}}"
+
+static void
+node_lacks_scope(bool on)
+{
+	kubeapi_node(api, "host2", on ? b->address : NULL);
+}
+
 static void
 reload_after(bool on)
 {
@@ -864,6 +874,13 @@ static const struct fault faults[] = {
     {"ranges_unsaved", CAUSE_RANGES_UNSAVED, NODE, "host-ranges=kubernetes",
 	.shell = {"mkdir state/ranges.new", "rmdir state/ranges.new"},
 	.node = {CIDRS("\"10.32.0.0/23\""), CIDRS("\"10.32.1.0/24\"")}},
+    {"scope_nodes", CAUSE_SCOPE_NODES, NODE, "encryption-scope=pod-to-node",
+	.change = node_lacks_scope},
+    {"scope_failed", CAUSE_SCOPE_FAILED, NODE, "encryption-scope=pod-to-node",
+	.node = {INTERNAL("10.77.0.9"), INTERNAL("10.77.0.1")}},
+    {"scope_unpublished", CAUSE_SCOPE_UNPUBLISHED, NODE,
+	"encryption-scope=pod-to-node",
+	.node = {"{\"metadata\":{\"annotations\":{\"weaved/encryption-scope\":\"\"}}}", "{}"}},
     {"ranges_unlisted", CAUSE_RANGES_UNLISTED, RANGES,
 	.shell = EDIT("sed -i 2d ../ranges"), .note = true},
     {"ranges_no_owner", CAUSE_RANGES_NO_OWNER, RANGES,

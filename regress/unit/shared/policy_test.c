@@ -46,13 +46,30 @@ TEST(each_type_has_one_valid_length)
 		bool empty = type == POLICY_FORBIDDEN ||
 		    type == POLICY_FLOW_LOG_REQUEST ||
 		    type == POLICY_FLOW_LOG_STOP || type == POLICY_DENIED_ASK ||
-		    type == POLICY_DENIED_END;
+		    type == POLICY_DENIED_END || type == POLICY_NODES_READY ||
+		    type == POLICY_NODES_FAILED;
 
 		ATF_CHECK_EQ_MSG(
 		    empty, policy_valid(type, zeros, 0), "type %u", type);
 		ATF_CHECK_MSG(
 		    !policy_valid(type, zeros, sizeof(zeros)), "type %u", type);
 	}
+}
+
+TEST(node_needs_own_address_of_its_family)
+{
+	static struct policy_nodes part = {.own = {IPADDR4(0x0a4d0001)},
+	    .n = 1,
+	    .nodes = {{IPADDR4(0x0a4d0002)}}};
+
+	ATF_CHECK(valid_only_with(POLICY_NODES, &part, sizeof(part)));
+	part.n = POLICY_NODES_MAX + 1;
+	ATF_CHECK(!policy_valid(POLICY_NODES, &part, sizeof(part)));
+	part.n = 1;
+	part.nodes[0].addr = (struct ipaddr){{0xfd, [15] = 2}};
+	ATF_CHECK(!policy_valid(POLICY_NODES, &part, sizeof(part)));
+	part.own[1] = part.own[0];
+	ATF_CHECK(!policy_valid(POLICY_NODES, &part, sizeof(part)));
 }
 
 TEST(invalid_members_are_refused)

@@ -12,6 +12,7 @@
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/ruleset.h"
 #include "weaved/netcfg/policy/flow_log.h"
+#include "weaved/netcfg/scope/scope.h"
 
 /*
  * Maximum number of set members and rules that one transaction changes. For a
@@ -80,7 +81,8 @@ static void send_port(const struct policy_port *);
 static void send_state(void);
 static void count(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
-    handle_forbidden, handle_denied_ask, handle_exempt, handle_flow_log;
+    handle_forbidden, handle_denied_ask, handle_exempt, handle_flow_log,
+    handle_nodes;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_BEGIN, struct policy_begin, handle_begin),
@@ -96,6 +98,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH_EMPTY(POLICY_FORBIDDEN, handle_forbidden),
     DISPATCH_EMPTY(POLICY_DENIED_ASK, handle_denied_ask),
     DISPATCH(POLICY_EXEMPT, struct policy_exempt, handle_exempt),
+    DISPATCH(POLICY_NODES, struct policy_nodes, handle_nodes),
     DISPATCH_EMPTY(POLICY_FLOW_LOG_REQUEST, handle_flow_log),
     DISPATCH_EMPTY(POLICY_FLOW_LOG_STOP, handle_flow_log),
 };
@@ -413,6 +416,22 @@ handle_exempt(void *arg, struct imsg *imsg)
 {
 	if (check(true, imsg))
 		guard_exempt(imsg->data);
+}
+
+static void
+handle_nodes(void *arg, struct imsg *imsg)
+{
+	if (check(true, imsg) && !scope_take_nodes(imsg->data))
+		kube_ended(NULL, PIPE_BROKEN);
+}
+
+void
+requests_report_nodes(bool ready)
+{
+	if (kube.pipe != NULL)
+		pipe_send(kube.pipe,
+		    ready ? POLICY_NODES_READY : POLICY_NODES_FAILED, 0, -1,
+		    NULL, 0);
 }
 
 static void

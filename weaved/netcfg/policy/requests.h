@@ -27,5 +27,7 @@ void requests_stop(void);
  * the firewall rules.
  */
 void requests_set_bypassed(bool bypassed);
+/* Tells kube whether the kernel has all that encryption-scope needs. */
+void requests_report_nodes(bool ready);
 
 #endif

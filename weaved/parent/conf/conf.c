@@ -120,6 +120,7 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 
 	if (conf_ipalloc_check(conf, error) == -1 ||
 	    conf_ranges_check(conf, error) == -1 ||
+	    conf_scope_check(conf, error) == -1 ||
 	    conf_kubernetes_check(conf, source, error) == -1)
 		return -1;
 	if (conf->set.dns.port != 0 &&

@@ -24,6 +24,13 @@ static const struct conf_word encryption_words[] = {
     {NULL, 0},
 };
 
+static const struct conf_word scope_words[] = {
+    {"pod-to-pod", SCOPE_POD_TO_POD},
+    {"pod-to-node", SCOPE_POD_TO_NODE},
+    {"node-to-node", SCOPE_NODE_TO_NODE},
+    {NULL, 0},
+};
+
 static const struct conf_word password_reload_words[] = {
     {"replace", CONF_PASSWORD_REPLACE},
     {"rotate", CONF_PASSWORD_ROTATE},
@@ -95,6 +102,10 @@ const struct conf_key conf_keys[] = {
 	.max = 65535, .fallback = "200"},
     {"encryption", &conf_type_word, FIELD(set.encryption),
 	.words = encryption_words, .fallback = "required", .fixed = true},
+    {"encryption-scope", &conf_type_word, FIELD(set.scope),
+	.words = scope_words, .fallback = "pod-to-pod", .fixed = true},
+    {"encryption-exempt-ports", &conf_type_ports, FIELD(set.exempt_ports),
+	.fallback = "22,2379,2380,6443,10250", .fixed = true},
     {"cipher", &conf_type_word, FIELD(set.cipher), .words = cipher_words,
 	.fallback = "auto", .fixed = true},
     {"password-file", &conf_type_path, FIELD(password_file), .max = 1023,

@@ -117,6 +117,8 @@ extern const struct conf_type conf_type_yesno; /* for fields of type bool */
 extern const struct conf_type conf_type_word; /* for fields that are an enum */
 extern const struct conf_type conf_type_peers;
 extern const struct conf_type conf_type_subnets;
+/* for fields of type struct ctl_ports */
+extern const struct conf_type conf_type_ports;
 /* for fields of type struct subnet; len is 0 if the value is empty */
 extern const struct conf_type conf_type_subnet;
 /* for ipalloc-range, which also sets conf->set.ip6map */
@@ -174,6 +176,8 @@ bool conf_text_check_server(const char *text, char cause[CONF_CAUSE_MAX]);
  * conflict with it.
  */
 int conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX]);
+/* Refuses settings with which encryption-scope could not keep its promise. */
+int conf_scope_check(const struct conf *conf, char error[CONF_ERROR_MAX]);
 
 /* Returns true if text is valid UTF-8 without control characters. */
 bool conf_text_check(const char *text, char cause[CONF_CAUSE_MAX]);

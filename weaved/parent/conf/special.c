@@ -349,6 +349,26 @@ conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX])
 	return 0;
 }
 
+int
+conf_scope_check(const struct conf *conf, char error[CONF_ERROR_MAX])
+{
+	const struct settings *set = &conf->set;
+	const char *need = NULL;
+
+	if (set->scope == SCOPE_POD_TO_POD)
+		return 0;
+	if (!set->kubernetes)
+		need = "kubernetes: yes; plain hosts reach each other through "
+		       "the mesh at the addresses of weavectl expose";
+	else if (set->encryption == CONF_ENCRYPTION_NONE)
+		need = "encryption";
+	else if (set->ipalloc_range.len == 0)
+		need = "ipalloc-range";
+	return need == NULL ? 0
+			    : conf_error(error, "encryption-scope: %s needs %s",
+				  ctl_scope_name(set->scope), need);
+}
+
 /*
  * Checks the API server's host and port by the same rules as the host and port
  * of a peer.

@@ -426,6 +426,45 @@ const struct conf_type conf_type_number = {
     .parse = number_parse_item, .print = number_print};
 
 static bool
+ports_parse(const struct conf_key *key, struct conf *conf, const char *text,
+    char cause[CONF_CAUSE_MAX])
+{
+	struct ctl_ports ports = {0};
+	char copy[512], *rest = copy, *item;
+	uint32_t port;
+
+	if (strlcpy(copy, text, sizeof(copy)) >= sizeof(copy))
+		return conf_cause(cause, "the list is too long");
+	while ((item = conf_item_next(&rest, ",")) != NULL) {
+		if (item[0] == '\0')
+			continue;
+		if (!number_parse(item, 1, UINT16_MAX, &port, "", cause))
+			return false;
+		if (ports.n == CTL_EXEMPT_PORTS_MAX)
+			return conf_cause(
+			    cause, "more than %d ports", CTL_EXEMPT_PORTS_MAX);
+		ports.list[ports.n++] = (uint16_t)port;
+	}
+	*(struct ctl_ports *)field(key, conf) = ports;
+	return true;
+}
+
+static void
+ports_print(
+    const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
+{
+	const struct ctl_ports *ports = field_const(key, conf);
+
+	fputc('"', out);
+	for (size_t i = 0; i < ports->n; i++)
+		fprintf(out, "%s%u", i == 0 ? "" : ",", ports->list[i]);
+	fputc('"', out);
+}
+
+const struct conf_type conf_type_ports = {
+    .commas = true, .parse = ports_parse, .print = ports_print};
+
+static bool
 auto_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {

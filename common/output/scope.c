@@ -1,0 +1,74 @@
+#include <sys/param.h>
+
+#include "common/output/scope.h"
+
+static const struct ctl_scope *find_row(const struct report *);
+
+/* Without a password, no scope is encrypted. */
+static const struct ctl_scope *
+find_row(const struct report *report)
+{
+	return report->status.encryption ? report->rows[CTL_SCOPE].data : NULL;
+}
+
+void
+output_scope_line(const struct report *report, int width, FILE *out)
+{
+	const struct ctl_scope *row = find_row(report);
+
+	if (row == NULL)
+		return;
+	fprintf(out, "%*s: %s", width, "EncryptionScope",
+	    ctl_scope_name(row->in_force));
+	if (row->in_force != row->setting)
+		fprintf(
+		    out, "; %s is not in force", ctl_scope_name(row->setting));
+	else if (row->in_force != SCOPE_POD_TO_POD)
+		fprintf(out, ", with %u of %u other nodes, by %s", row->covered,
+		    row->nodes,
+		    !row->ipv6      ? "IPv4"
+			: row->ipv4 ? "IPv4 and IPv6"
+				    : "IPv6");
+	fputc('\n', out);
+}
+
+void
+output_scope_limits(const struct report *report, int indent, FILE *out)
+{
+	static const char *const clear[SCOPES] = {
+	    "all traffic to the nodes' own addresses: hostNetwork, hostPort, NodePort",
+	    "traffic from a node or hostNetwork pod to another node's own address",
+	    "traffic with machines outside the cluster"};
+	const struct ctl_scope *row = find_row(report);
+
+	if (row == NULL || row->in_force >= SCOPES)
+		return;
+	fprintf(
+	    out, "%*sNOT ENCRYPTED: %s\n", indent, "", clear[row->in_force]);
+	if (row->in_force == SCOPE_POD_TO_POD)
+		return;
+	fprintf(out, "%*sNOT ENCRYPTED: traffic to further addresses of nodes",
+	    indent, "");
+	for (size_t i = 0; i < MIN(row->exempt.n, CTL_EXEMPT_PORTS_MAX); i++)
+		fprintf(out, "%s%u", i == 0 ? ", and to the ports " : ", ",
+		    row->exempt.list[i]);
+	fputc('\n', out);
+}
+
+json_t *
+output_scope_json(const struct report *report)
+{
+	const struct ctl_scope *row = find_row(report);
+	json_t *ports;
+
+	if (row == NULL)
+		return NULL;
+	ports = json_array();
+	for (size_t i = 0; i < MIN(row->exempt.n, CTL_EXEMPT_PORTS_MAX); i++)
+		json_array_append_new(ports, json_integer(row->exempt.list[i]));
+	return json_pack("{s:s, s:s, s:I, s:I, s:b, s:b, s:o}", "Setting",
+	    ctl_scope_name(row->setting), "InForce",
+	    ctl_scope_name(row->in_force), "Nodes", (json_int_t)row->nodes,
+	    "Covered", (json_int_t)row->covered, "IPv4", row->ipv4, "IPv6",
+	    row->ipv6, "ExemptPorts", ports);
+}

@@ -1,0 +1,663 @@
+/*
+ * The setting encryption-scope on real daemons. Host 1 is the API server and a
+ * client outside the cluster. Hosts 2 to 4 are nodes with a strict rp_filter,
+ * one pod each, and NAT rules like those of kube-proxy and portmap. A packet
+ * socket in the underlay tells whether a connection's text was readable there.
+ */
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/if_ether.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/rtnetlink.h>
+#include <netdb.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/ipv6.h"
+#include "regress/lib/kube/kube_net.h"
+#include "regress/lib/test.h"
+#include "regress/lib/traffic/traffic.h"
+
+#define TEXT "text of a covered connection. "
+#define TEXT_BYTES 30000 /* many full segments */
+#define CIDR(n) "{\"spec\":{\"podCIDRs\":[\"10.32." #n ".0/24\"]}}"
+#define DUAL(n)                                                     \
+	"{\"status\":{\"addresses\":["                              \
+	"{\"type\":\"InternalIP\",\"address\":\"10.77.0." #n "\"}," \
+	"{\"type\":\"InternalIP\",\"address\":\"fd77::" #n "\"}]}}"
+
+enum way {
+	LOST,
+	CLEAR,
+	VXLAN, /* readable, but inside the fast path of trusted hosts */
+	HIDDEN
+};
+
+static struct kube_net it;
+static struct host *outside, *a, *b, *c;
+static struct pod *pa, *pb, *pc;
+static int wire;
+static char out[1 << 16];
+static char seen[NI_MAXHOST]; /* the client's address at the last server */
+
+static bool
+says(struct host *host, const char *command, const char *text)
+{
+	host_ctl(host, out, sizeof(out), command);
+	return strstr(out, text) != NULL;
+}
+
+/* Returns how TEXT has crossed the underlay since the last call. */
+static enum way
+read_wire(void)
+{
+	enum way way = HIDDEN;
+	ssize_t len;
+
+	while ((len = recv(wire, out, sizeof(out), MSG_DONTWAIT)) > 0)
+		if (memmem(out, (size_t)len, TEXT, strlen(TEXT)) == NULL)
+			continue;
+		else if (out[23] != IPPROTO_UDP ||
+		    memcmp(out + 36, "\x1a\x80", 2) != 0)
+			way = CLEAR;
+		else if (way != CLEAR)
+			way = VXLAN;
+	return way;
+}
+
+static struct addrinfo *
+resolve(const char *address, int port)
+{
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST};
+	struct addrinfo *found;
+	char service[8];
+
+	snprintf(service, sizeof(service), "%d", port);
+	ATF_REQUIRE(getaddrinfo(address, service, &hints, &found) == 0);
+	return found;
+}
+
+static bool
+is_ready(int fd, short events, int ms)
+{
+	return poll(&(struct pollfd){fd, events}, 1, ms) == 1;
+}
+
+/* Connects to a server that listens at "there" in the namespace "server". */
+static bool
+connects(int client, const char *address, int port, int server, int there,
+    int ends[2])
+{
+	struct addrinfo *to = resolve(address, port);
+	struct addrinfo *any =
+	    resolve(to->ai_family == AF_INET ? "0.0.0.0" : "::", there);
+	const int type = SOCK_STREAM | SOCK_NONBLOCK;
+	int listener = traffic_socket(it.net, server, to->ai_family, type, 0);
+	struct sockaddr_storage peer;
+	socklen_t len = sizeof(peer);
+
+	setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+	ATF_REQUIRE(bind(listener, any->ai_addr, any->ai_addrlen) == 0 &&
+	    listen(listener, 1) == 0);
+	ends[0] = traffic_socket(it.net, client, to->ai_family, type, 0);
+	ends[1] = -1;
+	if ((connect(ends[0], to->ai_addr, to->ai_addrlen) == 0 ||
+		errno == EINPROGRESS) &&
+	    is_ready(listener, POLLIN, 700))
+		ends[1] = accept4(listener, (void *)&peer, &len, SOCK_NONBLOCK);
+	if (ends[1] != -1)
+		getnameinfo((void *)&peer, len, seen, sizeof(seen), NULL, 0,
+		    NI_NUMERICHOST);
+	else
+		close(ends[0]);
+	close(listener);
+	freeaddrinfo(to);
+	freeaddrinfo(any);
+	return ends[1] != -1;
+}
+
+/* Sends TEXT both ways. */
+static enum way
+exchange(const int ends[2])
+{
+	static char text[TEXT_BYTES], got[TEXT_BYTES];
+	ssize_t len;
+
+	for (size_t i = 0; i < sizeof(text); i++)
+		text[i] = TEXT[i % strlen(TEXT)];
+	read_wire();
+	for (int i = 0; i < 2; i++)
+		for (size_t sent = 0, come = 0; come < sizeof(text);
+		    come += (size_t)len) {
+			len = send(ends[i], text + sent, sizeof(text) - sent,
+			    MSG_NOSIGNAL);
+			sent += len > 0 ? (size_t)len : 0;
+			if (!is_ready(ends[!i], POLLIN, 20000) ||
+			    (len = recv(ends[!i], got, sizeof(got), 0)) <= 0)
+				return LOST;
+		}
+	return read_wire();
+}
+
+static enum way
+way_to(int client, const char *address, int port, int server, int there)
+{
+	enum way way;
+	int ends[2];
+
+	if (!connects(client, address, port, server, there, ends))
+		return LOST;
+	way = exchange(ends);
+	close(ends[0]);
+	close(ends[1]);
+	return way;
+}
+
+/* A busy machine may lose an attempt, but the first that passes decides. */
+#define EXPECT(expected, ...)                                      \
+	do {                                                       \
+		enum way got;                                      \
+		NET_WAIT((got = way_to(__VA_ARGS__)) != LOST);     \
+		ATF_CHECK_EQ_MSG(                                  \
+		    (expected), got, "%s: %d", #__VA_ARGS__, got); \
+	} while (0)
+
+/* Returns true if a datagram to port 9 of host b is readable on the wire. */
+static bool
+leaks(int client)
+{
+	struct addrinfo *to = resolve(b->address, 9);
+	int fd = traffic_socket(it.net, client, AF_INET, SOCK_DGRAM, 0);
+	int ends[2];
+
+	read_wire();
+	sendto(fd, TEXT, strlen(TEXT), 0, to->ai_addr, to->ai_addrlen);
+	close(fd);
+	freeaddrinfo(to);
+	/* This waits behind the datagram for ARP, and on the link. */
+	NET_WAIT(connects(a->ns, b->address, 22, b->ns, 22, ends));
+	close(ends[0]);
+	close(ends[1]);
+	return read_wire() != HIDDEN;
+}
+
+static void
+set_all(const char *key, const char *value)
+{
+	for (struct host *host = a; host <= c; host++)
+		host_option(host, key, "%s", value);
+}
+
+static void
+prepare(const char *scope)
+{
+	it = kube_net_new(3);
+	outside = &it.net->hosts[0];
+	a = outside + 1;
+	b = outside + 2;
+	c = outside + 3;
+	if (scope != NULL)
+		set_all("encryption-scope", scope);
+	set_all("ipalloc-range", "10.32.0.0/12");
+	set_all("no-masq-local", "yes");
+	set_all("guard", "yes");
+	for (struct host *host = a; host <= c; host++)
+		net_run(host->ns,
+		    "sysctl -qw net.ipv4.ip_forward=1 net.ipv4.conf.all.rp_filter=1");
+	wire = traffic_socket(
+	    it.net, it.net->underlay, AF_PACKET, SOCK_RAW, htons(ETH_P_ALL));
+	setsockopt(
+	    wire, SOL_SOCKET, SO_RCVBUFFORCE, &(int){32 << 20}, sizeof(int));
+}
+
+static void
+await_covered(void)
+{
+	for (struct host *host = a; host <= c; host++)
+		NET_WAIT(says(host, "status", "with 2 of 2 other nodes"));
+}
+
+static struct pod *
+add_pod(struct host *host)
+{
+	struct pod *pod;
+
+	NET_WAIT(
+	    net_try(host->ns, "ip address show weave | grep -q ' 10.'") == 0);
+	pod = cni_pod(host, "pod");
+	net_run(pod->ns, "ip route | grep -q default");
+	return pod;
+}
+
+/*
+ * Host a has the ClusterIP 10.96.0.1 for a server on b itself. Host b has the
+ * hostPort 81, and NodePorts for c's pod (30001), c itself (30002) and a's pod
+ * (30003).
+ */
+static void
+start(void)
+{
+	static const char nat[] =
+	    "nft 'table ip proxy { chain services { %s; }; "
+	    "chain pre { type nat hook prerouting priority -100; jump services; }; "
+	    "chain out { type nat hook output priority -100; jump services; }; "
+	    "chain post { type nat hook postrouting priority 100; "
+	    "meta mark & 0x4000 != 0 masquerade fully-random; }; }'";
+	char rules[512];
+
+	for (struct host *host = a; host <= c; host++)
+		if (host->pid == 0)
+			host_start(host);
+	pa = add_pod(a);
+	pb = add_pod(b);
+	pc = add_pod(c);
+	net_run(a->ns, "ip route add 10.96.0.0/16 via %s", outside->address);
+	net_run(a->ns, nat,
+	    "ip daddr 10.96.0.1 ip saddr != 10.32.0.0/12 meta mark set meta mark | 0x4000; "
+	    "ip daddr 10.96.0.1 dnat to 10.77.0.3");
+	snprintf(rules, sizeof(rules),
+	    "ip daddr != 10.77.0.3 return; tcp dport 81 dnat to %s:80; "
+	    "tcp dport 30001-30003 meta mark set meta mark | 0x4000; "
+	    "tcp dport 30001 dnat to %s:80; tcp dport 30002 dnat to 10.77.0.4:80; "
+	    "tcp dport 30003 dnat to %s:80",
+	    pb->address, pc->address, pa->address);
+	net_run(b->ns, nat, rules);
+	NET_WAIT(pod_pings(pa, pb, 56) && pod_pings(pb, pc, 56));
+}
+
+/* Tries each kind of traffic. Servers see the same client at each scope. */
+static void
+check_rows(enum way of_pods, enum way of_nodes)
+{
+	EXPECT(of_pods, pa->ns, b->address, 80, b->ns, 80);
+	ATF_CHECK_STREQ(a->address, seen);
+	EXPECT(of_pods, pa->ns, "10.96.0.1", 80, b->ns, 80);
+	ATF_CHECK_STREQ(a->address, seen);
+	EXPECT(of_pods, pa->ns, b->address, 81, pb->ns, 80);
+	ATF_CHECK_STREQ(a->address, seen);
+	EXPECT(of_pods, pa->ns, b->address, 30001, pc->ns, 80);
+	EXPECT(of_pods, pa->ns, b->address, 30002, c->ns, 80);
+	ATF_CHECK_STREQ(b->address, seen);
+	EXPECT(of_pods, pa->ns, b->address, 30003, pa->ns, 80);
+	EXPECT(of_nodes, a->ns, b->address, 80, b->ns, 80);
+	ATF_CHECK_STREQ(a->address, seen);
+	EXPECT(of_nodes, a->ns, "10.96.0.1", 80, b->ns, 80);
+	ATF_CHECK_STREQ(a->address, seen);
+	EXPECT(of_nodes, a->ns, b->address, 81, pb->ns, 80);
+	EXPECT(of_nodes, a->ns, b->address, 30001, pc->ns, 80);
+	/* The second hop of an outside client; this one is on b itself. */
+	EXPECT(of_nodes, b->ns, b->address, 30002, c->ns, 80);
+	EXPECT(CLEAR, outside->ns, b->address, 30002, c->ns, 80);
+	EXPECT(CLEAR, pa->ns, b->address, 6443, b->ns, 6443);
+	EXPECT(CLEAR, a->ns, b->address, 22, b->ns, 22);
+	EXPECT(CLEAR, pa->ns, outside->address, 80, outside->ns, 80);
+}
+
+static bool
+doctor_says(const char *target, const char *text)
+{
+	char command[64];
+
+	snprintf(command, sizeof(command), "doctor %s %s", pa->address, target);
+	return says(a, command, text);
+}
+
+TEST(pod_to_pod_leaves_nodes_clear_and_says_so)
+{
+	prepare("pod-to-pod");
+	start();
+	check_rows(CLEAR, CLEAR);
+	ATF_CHECK(says(a, "status", "EncryptionScope: pod-to-pod\n"));
+	ATF_CHECK(
+	    says(a, "compliance", "NOT ENCRYPTED: all traffic to the nodes"));
+	ATF_CHECK(doctor_says(b->address, "not encrypted"));
+	net_run(a->ns, "! ip rule | grep 6783");
+}
+
+TEST(pod_to_node_covers_pods)
+{
+	prepare("pod-to-node");
+	start();
+	await_covered();
+	check_rows(HIDDEN, CLEAR);
+	ATF_CHECK(doctor_says(b->address, "take the overlay"));
+	ATF_CHECK(doctor_says("10.77.0.3:22", "not encrypted"));
+	/* The port of "kubectl weave test" refuses what bypasses the overlay. */
+	EXPECT(HIDDEN, pa->ns, b->address, 6785, b->ns, 6785);
+	ATF_CHECK_EQ(LOST, way_to(a->ns, b->address, 6785, b->ns, 6785));
+}
+
+TEST(node_to_node_covers_all_also_by_relay)
+{
+	prepare("node-to-node");
+	net_cut(a, b);
+	start();
+	await_covered();
+	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
+	net_heal(it.net);
+	check_rows(HIDDEN, HIDDEN);
+}
+
+TEST(host_ranges_carry_node_addresses)
+{
+	prepare("node-to-node");
+	set_all("host-ranges", "kubernetes");
+	kubeapi_node_has(it.api, "host2", CIDR(2));
+	kubeapi_node_has(it.api, "host3", CIDR(3));
+	kubeapi_node_has(it.api, "host4", CIDR(4));
+	start();
+	await_covered();
+	check_rows(HIDDEN, HIDDEN);
+}
+
+/* Few kernels for tests have ESP, so the hosts trust each other. */
+TEST(fast_path_carries_node_addresses)
+{
+	prepare("node-to-node");
+	set_all("fast-path", "yes");
+	set_all("trusted-subnets", "10.77.0.0/24");
+	kube_net_start(&it);
+	for (struct host *host = a; host <= c; host++)
+		host_await_fast(host);
+	start();
+	await_covered();
+	NET_WAIT(way_to(a->ns, b->address, 80, b->ns, 80) == VXLAN);
+	NET_WAIT(way_to(pa->ns, b->address, 30001, pc->ns, 80) == VXLAN);
+}
+
+TEST(both_families_are_covered)
+{
+	prepare("node-to-node");
+	set_all("ipalloc-range", "10.32.0.0/12,fd00:32::/64");
+	kubeapi_node_has(it.api, "host2", DUAL(2));
+	kubeapi_node_has(it.api, "host3", DUAL(3));
+	kubeapi_node_has(it.api, "host4", DUAL(4));
+	for (struct host *host = a; host <= c; host++) {
+		host_ipv6(host, false);
+		net_run(host->ns, "sysctl -qw net.ipv6.conf.all.forwarding=1");
+	}
+	start();
+	await_covered();
+	ATF_CHECK(says(a, "status", "by IPv4 and IPv6"));
+	net_run(b->ns,
+	    "nft 'table ip6 proxy { chain pre { type nat hook prerouting priority -100; "
+	    "tcp dport 30002 dnat to [fd77::4]:80; }; }'");
+	EXPECT(HIDDEN, pa->ns, "fd77::3", 80, b->ns, 80);
+	ATF_CHECK_STREQ("fd77::2", seen);
+	EXPECT(HIDDEN, pa->ns, "fd77::3", 30002, c->ns, 80);
+	EXPECT(HIDDEN, a->ns, "fd77::3", 80, b->ns, 80);
+	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
+	EXPECT(CLEAR, a->ns, "fd77::3", 22, b->ns, 22);
+}
+
+/* Neither a dead daemon nor a flush lets covered packets out in clear. */
+TEST(fails_closed_and_keeps_ssh)
+{
+	prepare("node-to-node");
+	start();
+	await_covered();
+	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
+	net_run(a->ns,
+	    "ip rule delete pref 83 && ip route flush table 6783 && "
+	    "nft flush ruleset");
+	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
+
+	host_kill(a, SIGKILL);
+	ATF_CHECK(!leaks(a->ns) && !leaks(pa->ns));
+	net_run(a->ns, "ip route flush table 6783");
+	ATF_CHECK(!leaks(a->ns) && !leaks(pa->ns));
+	net_run(a->ns, "ip rule delete pref 83");
+	ATF_CHECK(!leaks(a->ns) && !leaks(pa->ns));
+	EXPECT(CLEAR, b->ns, a->address, 22, a->ns, 22);
+	EXPECT(CLEAR, a->ns, b->address, 6443, b->ns, 6443);
+
+	/* A daemon that cannot list the nodes keeps what it finds. */
+	kubeapi_pause(it.api);
+	host_start(a);
+	ATF_CHECK(!leaks(a->ns));
+	host_stop(a);
+	kubeapi_resume(it.api);
+
+	/* After a reboot, the others still answer only through the overlay. */
+	net_run(a->ns, "nft flush ruleset && ip link delete weave");
+	ATF_CHECK(leaks(a->ns));
+	ATF_CHECK_EQ(LOST, way_to(a->ns, b->address, 80, b->ns, 80));
+	EXPECT(CLEAR, b->ns, a->address, 22, a->ns, 22);
+	EXPECT(CLEAR, a->ns, b->address, 6443, b->ns, 6443);
+	host_start(a);
+	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
+}
+
+static void
+restart_with(struct host *host, const char *scope)
+{
+	host_stop(host);
+	host_option(host, "encryption-scope", "%s", scope);
+	host_start(host);
+}
+
+static void
+check_removed(struct host *host)
+{
+	net_run(host->ns,
+	    "! { ip rule; ip route show table all; } | grep 6783 && "
+	    "! nft list tables | grep scope");
+}
+
+/* A connection between nodes lives through both switches; a pod's is reset. */
+TEST(switches_node_by_node)
+{
+	int ends[2], of_pod[2];
+
+	prepare("pod-to-pod");
+	start();
+	NET_WAIT(connects(a->ns, b->address, 80, b->ns, 80, ends));
+	NET_WAIT(connects(pa->ns, b->address, 83, b->ns, 83, of_pod));
+	restart_with(a, "node-to-node");
+	NET_WAIT(says(a, "status", "not encrypted: host3, host4"));
+	ATF_CHECK_EQ(CLEAR, exchange(ends));
+	restart_with(b, "pod-to-node");
+	NET_WAIT(says(b, "status", "with 1 of 2") &&
+	    way_to(pa->ns, b->address, 80, b->ns, 80) == HIDDEN);
+	ATF_CHECK_EQ(CLEAR, exchange(ends));
+	ATF_REQUIRE(send(of_pod[0], TEXT, strlen(TEXT), 0) > 0);
+	NET_WAIT(recv(of_pod[0], out, 1, 0) == -1 && errno == ECONNRESET);
+	ATF_CHECK_EQ(HIDDEN, read_wire());
+	restart_with(b, "node-to-node");
+	NET_WAIT(says(a, "status", "not encrypted: host4") &&
+	    says(b, "status", "node-to-node, with 1 of 2"));
+	ATF_CHECK_EQ(HIDDEN, exchange(ends));
+	EXPECT(CLEAR, pa->ns, c->address, 80, c->ns, 80);
+	EXPECT(CLEAR, pa->ns, b->address, 30002, c->ns, 80);
+	/* Its large segments have not made the mesh lower its MTU. */
+	NET_WAIT(pod_pings_df(pa, pb, 1376 - 28));
+
+	restart_with(b, "pod-to-pod");
+	NET_WAIT(says(a, "status", "with 0 of 2"));
+	ATF_CHECK_EQ(CLEAR, exchange(ends));
+	check_removed(b);
+	ATF_REQUIRE_EQ(0, host_ctl(a, out, sizeof(out), "leave --yes"));
+	check_removed(a);
+}
+
+/* Otherwise the bridge would forget the MAC addresses of busy neighbours. */
+TEST(neighbours_in_use_are_probed)
+{
+	prepare("pod-to-node");
+	kube_net_start(&it);
+	await_covered();
+	net_run(a->ns,
+	    "sysctl -qw net.ipv4.neigh.weave.base_reachable_time_ms=900000 && "
+	    "ip neighbour add 10.47.0.9 lladdr 02:00:00:00:00:09 dev weave nud reachable");
+	restart_with(a, "pod-to-node");
+	NET_WAIT(net_try(a->ns,
+		     "ip neighbour | grep -q '^10.47.0.9 .*REACHABLE'") != 0);
+}
+
+TEST(release_is_named_and_stays_reachable)
+{
+	prepare(NULL);
+	host_option(a, "encryption-scope", "node-to-node");
+	host_option(b, "encryption-scope", "node-to-node");
+	host_start_release(c, "c38b17fb");
+	start();
+	NET_WAIT(says(a, "status", "not encrypted: host4"));
+	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
+	EXPECT(HIDDEN, pa->ns, b->address, 30001, pc->ns, 80);
+	EXPECT(CLEAR, pa->ns, c->address, 80, c->ns, 80);
+	EXPECT(CLEAR, pc->ns, a->address, 80, a->ns, 80);
+}
+
+/* Adds a node that has no daemon. */
+static void
+add_node(int number, const char *address, const char *bridge)
+{
+	char name[16], *json;
+
+	snprintf(name, sizeof(name), "other%d", number);
+	ATF_REQUIRE(asprintf(&json,
+			"{\"metadata\":{\"annotations\":{"
+			"\"weaved/encryption-scope\":\"node-to-node\","
+			"\"weaved/bridge-address\":\"%s\"}}}",
+			bridge) != -1);
+	kubeapi_node(it.api, name, address);
+	kubeapi_node_has(it.api, name, json);
+}
+
+static bool
+has_route(const char *text)
+{
+	return net_try(
+		   a->ns, "ip route show table 6783 | grep -q '%s'", text) == 0;
+}
+
+/* Counts the kernel's notifications, and forgets them. */
+static size_t
+count_changes(int fd)
+{
+	size_t n = 0;
+	ssize_t len;
+
+	while ((len = recv(fd, out, sizeof(out), MSG_DONTWAIT)) > 0)
+		for (struct nlmsghdr *hdr = (void *)out; NLMSG_OK(hdr, len);
+		    hdr = NLMSG_NEXT(hdr, len))
+			n++;
+	return n;
+}
+
+static int
+monitor(int protocol, uint32_t groups)
+{
+	const struct sockaddr_nl name = {AF_NETLINK, .nl_groups = groups};
+	int fd = traffic_socket(it.net, a->ns, AF_NETLINK, SOCK_RAW, protocol);
+
+	ATF_REQUIRE(bind(fd, (const void *)&name, sizeof(name)) == 0);
+	return fd;
+}
+
+TEST(one_of_1000_nodes_changes_only_its_own_route)
+{
+	char address[16], bridge[16];
+	int routes, rules;
+
+	prepare("node-to-node");
+	net_run(a->ns, "ip route add prohibit 10.78.0.0/16");
+	for (int i = 0; i < 1000; i++) {
+		snprintf(address, sizeof(address), "10.78.%d.%d", i / 250,
+		    i % 250 + 1);
+		snprintf(bridge, sizeof(bridge), "10.47.%d.%d", i / 250,
+		    i % 250 + 1);
+		add_node(i, address, bridge);
+	}
+	/* These harm nobody else. */
+	add_node(1000, a->address, "10.47.9.1");
+	add_node(1001, "10.32.0.77", "10.47.9.2");
+	add_node(1002, "10.78.9.3", "192.0.2.1");
+	host_option(a, "ipalloc-init", "seed=%s", a->name);
+	host_start(a);
+	NET_WAIT(says(a, "status", "with 1000 of 1005 other nodes"));
+	routes = monitor(NETLINK_ROUTE, RTMGRP_IPV4_ROUTE);
+	rules = monitor(NETLINK_NETFILTER, 1 << (NFNLGRP_NFTABLES - 1));
+	kubeapi_node(it.api, "other7", "10.78.8.8");
+	kubeapi_node(it.api, "other8", NULL);
+	NET_WAIT(has_route("10.78.8.8 via 10.47.0.8 ") &&
+	    !has_route("^10.78.0.[89] "));
+	ATF_CHECK_EQ(3, count_changes(routes));
+	/* two elements for each address, and at most two transactions */
+	ATF_CHECK(count_changes(rules) <= 8);
+}
+
+static void
+put(const char *list, const char *name, const char *rest)
+{
+	char text[512];
+
+	snprintf(text, sizeof(text),
+	    "{'metadata': {'namespace': 'shop', 'name': '%s'}, %s}", name,
+	    rest);
+	for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;)
+		*quote = '"';
+	objects_put(kubeapi_objects(it.api), list, json_loads(text, 0, NULL));
+}
+
+static struct pod *
+add_listed_pod(struct host *host, const char *name)
+{
+	char rest[128];
+	struct pod *pod;
+
+	snprintf(
+	    rest, sizeof(rest), "'spec': {'nodeName': 'host%d'}", host->number);
+	put("pods", name, rest);
+	pod = cni_pod_named(host, name, name);
+	snprintf(rest, sizeof(rest),
+	    "'spec': {'nodeName': 'host%d'}, 'status': {'podIP': '%s'}",
+	    host->number, pod->address);
+	put("pods", name, rest);
+	return pod;
+}
+
+/* A pod that uses another node's hostPort counts as its node. */
+static void
+check_verdicts(const char *scope, enum way way)
+{
+	struct pod *client, *server;
+
+	prepare(scope);
+	set_all("expect-npc", "yes");
+	start();
+	client = add_listed_pod(a, "a");
+	server = add_listed_pod(b, "b");
+	net_run(b->ns, "nft add rule proxy services tcp dport 82 dnat to %s:80",
+	    server->address);
+	NET_WAIT(way_to(client->ns, b->address, 82, server->ns, 80) == way);
+	put("networkpolicies", "only",
+	    "'spec': {'podSelector': {}, 'ingress': [{'from': [{'podSelector': {}}]}]}");
+	NET_WAIT(way_to(client->ns, b->address, 82, server->ns, 80) == LOST);
+	EXPECT(HIDDEN, client->ns, server->address, 80, server->ns, 80);
+	put("networkpolicies", "only",
+	    "'spec': {'podSelector': {}, 'ingress': [{'from': [{'ipBlock': {'cidr': '10.77.0.2/32'}}]}]}");
+	EXPECT(way, client->ns, b->address, 82, server->ns, 80);
+	put("networkpolicies", "only",
+	    "'spec': {'podSelector': {}, 'policyTypes': ['Egress'], "
+	    "'egress': [{'to': [{'ipBlock': {'cidr': '10.77.0.4/32'}}]}]}");
+	NET_WAIT(way_to(client->ns, b->address, 80, b->ns, 80) == LOST);
+	EXPECT(way, client->ns, c->address, 80, c->ns, 80);
+}
+
+TEST(policies_judge_pod_to_pod)
+{
+	check_verdicts("pod-to-pod", CLEAR);
+}
+
+TEST(policies_judge_node_to_node_alike)
+{
+	check_verdicts("node-to-node", HIDDEN);
+}

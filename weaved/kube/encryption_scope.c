@@ -1,0 +1,311 @@
+/*
+ * The setting encryption-scope: decides which traffic with each other node takes
+ * the overlay, and tells netcfg (netcfg/scope/scope.c).
+ *
+ * A node publishes its scope in an annotation once netcfg has set up the kernel.
+ * Two nodes use the lower of their two annotations. So both switch on the same
+ * event, and traffic with a node that has none flows as without the setting.
+ * The annotation outlives daemon and reboot, and only a lower setting lowers it,
+ * so the other nodes do not fall back to cleartext when a node fails.
+ */
+#include <sys/param.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/finding.h"
+#include "common/log.h"
+#include "common/sort.h"
+#include "weaved/kube/encryption_scope.h"
+#include "weaved/kube/netcfgpipe.h"
+#include "weaved/privsep/child.h"
+
+#define NAMED_MAX 5 /* nodes that a finding names */
+
+_Static_assert(POLICY_TOTAL_NODES_MAX >= 2 * NODES_MAX, "room for all nodes");
+
+struct candidate {
+	struct ipaddr addr;
+	const struct node_info *node;
+};
+
+struct candidates {
+	struct candidate *list;
+	size_t n;
+};
+
+static struct {
+	const struct nodes *nodes;
+	void (*reconcile)(void);
+	bool changed; /* the nodes have changed since the list was made */
+	bool sent; /* netcfg has this list: */
+	struct policy_node *list;
+	size_t n;
+	struct ipaddr own[2];
+	bool answered, ready; /* what netcfg has said */
+	uint32_t others, covered; /* numbers of nodes */
+	uint32_t lacking; /* nodes that could be covered, but are not */
+	char names[CTL_TEXT_MAX]; /* the first of these */
+} scope;
+
+static uint32_t own_scope(void);
+static uint32_t pair_scope(const struct node_info *);
+static void add_candidate(const struct node_info *, const char *, void *);
+static int compare_candidates(const void *, const void *);
+static int compare_listed(const void *, const void *);
+static void count_node(const struct node_info *, const char *, void *);
+static size_t make_list(struct policy_node *);
+static void send_list(void);
+
+/* Our own Node may be missing while it registers again. */
+static uint32_t
+own_scope(void)
+{
+	const struct node_info *own = nodes_own(scope.nodes);
+
+	return own == NULL ? SCOPE_POD_TO_POD
+			   : MIN(own->scope, (uint32_t)child_settings()->scope);
+}
+
+static uint32_t
+pair_scope(const struct node_info *node)
+{
+	const struct node_info *own = nodes_own(scope.nodes);
+
+	if (own == NULL || node->bridge == own->bridge ||
+	    !subnet_contains(child_settings()->ipalloc_range, node->bridge))
+		return SCOPE_POD_TO_POD;
+	return MIN(own_scope(), node->scope);
+}
+
+/* The table of host-ranges has no IPv6 addresses but those of pods. */
+struct ipaddr
+encryption_scope_address(const struct node_info *node, bool ipv6)
+{
+	const struct settings *set = child_settings();
+	const struct ipaddr addr = ipv6 ? node->addr6 : node->addr;
+	struct ipnet pods[2];
+	const size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
+	    set->ipalloc_range.len, pods);
+
+	if (set->scope == SCOPE_POD_TO_POD ||
+	    (ipv6 ? set->ip6map.prefix.family == 0 || settings_have_ranges(set)
+		  : set->ip6map.only || !ipaddr_is_ipv4(addr)) ||
+	    ipnet_any_contains(pods, n, addr))
+		return (struct ipaddr){0};
+	return addr;
+}
+
+static void
+add_candidate(const struct node_info *node, const char *detail, void *arg)
+{
+	struct candidates *all = arg;
+
+	for (int i = 0; i < 2; i++) {
+		const struct ipaddr addr =
+		    encryption_scope_address(node, i == 1);
+
+		if (ipaddr_is_set(addr) && ipaddr_is_set(scope.own[i]) &&
+		    !ipaddr_equal(addr, scope.own[i]))
+			all->list[all->n++] = (struct candidate){addr, node};
+	}
+}
+
+/* A machine's address often outlives its Node, so the newest Node is first. */
+static int
+compare_candidates(const void *left, const void *right)
+{
+	const struct candidate *a = left, *b = right;
+	int order = ipaddr_compare(a->addr, b->addr);
+
+	if (order == 0)
+		order = strcmp(b->node->created, a->node->created);
+	return order != 0 ? order : strcmp(a->node->name, b->node->name);
+}
+
+static int
+compare_listed(const void *addr, const void *node)
+{
+	return ipaddr_compare(*(const struct ipaddr *)addr,
+	    ((const struct policy_node *)node)->addr);
+}
+
+static void
+count_node(const struct node_info *node, const char *detail, void *arg)
+{
+	const size_t len = strlen(scope.names);
+	bool listed = false;
+
+	if (node == nodes_own(scope.nodes))
+		return;
+	for (int i = 0; i < 2; i++) {
+		const struct ipaddr addr =
+		    encryption_scope_address(node, i == 1);
+		const struct policy_node *entry = bsearch(
+		    &addr, scope.list, scope.n, sizeof(*entry), compare_listed);
+
+		listed |= entry != NULL && entry->bridge == node->bridge;
+	}
+	scope.others++;
+	if (listed && pair_scope(node) == child_settings()->scope)
+		scope.covered++;
+	else if (!node->foreign && scope.lacking++ < NAMED_MAX)
+		snprintf(scope.names + len, sizeof(scope.names) - len, "%s%s",
+		    len == 0 ? "" : ", ", node->name);
+}
+
+/* Returns the number of addresses. "list" has room for two of each node. */
+static size_t
+make_list(struct policy_node *list)
+{
+	struct candidates all = {
+	    calloc(2 * nodes_count(scope.nodes) + 1, sizeof(*all.list))};
+	size_t n = 0;
+
+	if (list == NULL || all.list == NULL)
+		fatalx("no memory for encryption-scope");
+	nodes_each(scope.nodes, add_candidate, &all);
+	sort_array(all.list, all.n, sizeof(*all.list), compare_candidates);
+	for (size_t i = 0; i < all.n; i++) {
+		const struct candidate *it = &all.list[i];
+		const uint32_t pair = pair_scope(it->node);
+
+		if (pair != SCOPE_POD_TO_POD &&
+		    (i == 0 || !ipaddr_equal(it[-1].addr, it->addr)))
+			list[n++] = (struct policy_node){it->addr,
+			    it->node->bridge, pair == SCOPE_NODE_TO_NODE};
+	}
+	free(all.list);
+	return n;
+}
+
+static void
+send_list(void)
+{
+	size_t at = 0;
+
+	do {
+		struct policy_nodes part = {.first = at == 0,
+		    .own = {scope.own[0], scope.own[1]},
+		    .n = (uint32_t)MIN(scope.n - at, POLICY_NODES_MAX)};
+
+		memcpy(
+		    part.nodes, scope.list + at, part.n * sizeof(*scope.list));
+		at += part.n;
+		part.last = at == scope.n;
+		netcfgpipe_send(POLICY_NODES, &part, sizeof(part));
+	} while (at < scope.n);
+	scope.sent = true;
+}
+
+void
+encryption_scope_start(const struct nodes *nodes, void (*reconcile)(void))
+{
+	scope.nodes = nodes;
+	scope.reconcile = reconcile;
+}
+
+void
+encryption_scope_nodes_changed(void)
+{
+	scope.changed = true;
+}
+
+void
+encryption_scope_send(void)
+{
+	const struct node_info *own;
+	struct policy_node *list;
+	size_t n;
+
+	if (!scope.changed || child_settings()->scope == SCOPE_POD_TO_POD ||
+	    !nodes_listed(scope.nodes))
+		return;
+	scope.changed = false;
+	own = nodes_own(scope.nodes);
+	for (int i = 0; i < 2 && own != NULL; i++) {
+		const struct ipaddr addr =
+		    encryption_scope_address(own, i == 1);
+
+		scope.sent &= ipaddr_equal(scope.own[i], addr);
+		scope.own[i] = addr;
+	}
+	list = calloc(2 * nodes_count(scope.nodes) + 1, sizeof(*list));
+	n = make_list(list);
+	scope.sent = scope.sent && n == scope.n &&
+	    memcmp(list, scope.list, n * sizeof(*list)) == 0;
+	free(scope.list);
+	scope.list = list;
+	scope.n = n;
+	if (!scope.sent)
+		send_list();
+	scope.others = scope.covered = scope.lacking = 0;
+	scope.names[0] = '\0';
+	nodes_each(scope.nodes, count_node, NULL);
+}
+
+void
+encryption_scope_repeat(void)
+{
+	scope.answered = scope.ready = false;
+	if (scope.list != NULL)
+		send_list();
+}
+
+void
+encryption_scope_set_ready(bool ready)
+{
+	scope.answered = true;
+	scope.ready = ready;
+	if (scope.reconcile != NULL)
+		scope.reconcile();
+}
+
+bool
+encryption_scope_is_settled(void)
+{
+	return scope.answered || child_settings()->scope == SCOPE_POD_TO_POD;
+}
+
+uint32_t
+encryption_scope_to_publish(void)
+{
+	return scope.ready &&
+		(ipaddr_is_set(scope.own[0]) || ipaddr_is_set(scope.own[1]))
+	    ? (uint32_t)child_settings()->scope
+	    : own_scope();
+}
+
+void
+encryption_scope_describe(struct ctl_scope *row)
+{
+	*row = (struct ctl_scope){.nodes = scope.others};
+	if (!scope.ready || scope.list == NULL)
+		return;
+	row->in_force = own_scope();
+	row->covered = scope.covered;
+	row->ipv4 = ipaddr_is_set(scope.own[0]);
+	row->ipv6 = ipaddr_is_set(scope.own[1]);
+}
+
+void
+encryption_scope_warn(void)
+{
+	static struct finding_slot slot;
+	struct reason why = {0};
+	char more[32] = "";
+
+	if (scope.list == NULL)
+		return;
+	if (scope.lacking > NAMED_MAX)
+		snprintf(more, sizeof(more), " and %u more",
+		    scope.lacking - NAMED_MAX);
+	if (own_scope() != child_settings()->scope)
+		reason_set_detail(&why, CAUSE_SCOPE_UNPUBLISHED, "%s",
+		    ctl_scope_name(child_settings()->scope));
+	else if (scope.lacking > 0)
+		reason_set_detail(&why, CAUSE_SCOPE_NODES, "%s\t%s%s",
+		    ctl_scope_name(own_scope()), scope.names, more);
+	finding_set(&slot, &why);
+}

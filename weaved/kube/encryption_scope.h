@@ -1,0 +1,31 @@
+/* Decides which nodes are reached through the overlay; see the C file. */
+#ifndef KUBE_ENCRYPTION_SCOPE_H
+#define KUBE_ENCRYPTION_SCOPE_H
+
+#include "common/ctl.h"
+#include "weaved/kube/nodes.h"
+
+/* reconcile() is called when netcfg has answered. */
+void encryption_scope_start(const struct nodes *nodes, void (*reconcile)(void));
+void encryption_scope_nodes_changed(void);
+/* Sends netcfg the list of addresses if it has changed. */
+void encryption_scope_send(void);
+/* Sends the list to a new netcfg. */
+void encryption_scope_repeat(void);
+/* Takes netcfg's answer. */
+void encryption_scope_set_ready(bool ready);
+/* Returns false while encryption_scope_to_publish() awaits that answer. */
+bool encryption_scope_is_settled(void);
+/* Returns the enum encryption_scope that belongs into our Node's annotation. */
+uint32_t encryption_scope_to_publish(void);
+/*
+ * Returns the node's address of this family, or an unset one if the overlay
+ * cannot carry it under our settings.
+ */
+struct ipaddr encryption_scope_address(const struct node_info *node, bool ipv6);
+/* Fills in all but the settings. */
+void encryption_scope_describe(struct ctl_scope *row);
+/* Updates the findings. */
+void encryption_scope_warn(void);
+
+#endif

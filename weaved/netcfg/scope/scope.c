@@ -1,0 +1,403 @@
+/*
+ * The setting encryption-scope: sends packets for other nodes' own addresses
+ * through the overlay. kube lists the addresses (kube/encryption_scope.c).
+ *
+ *  1. nftables marks the packets that the scope covers (table.c). A packet that
+ *     comes from the overlay marks its connection, so replies go the same way.
+ *  2. A routing rule looks marked packets up in a table that has a route for
+ *     each address, by way of that node's bridge (routes.c).
+ *  3. SNAT gives them this node's address, as masquerading does outside the
+ *     overlay. So servers and network policies see the same source either way.
+ *  4. At the other node, a filter of the TAP passes them to the host without
+ *     crossing the bridge (ingress.c).
+ *
+ * Only marked packets use the routes. So the mesh's own packets, ARP and exempt
+ * ports are routed as without the setting, also by a strict rp_filter.
+ *
+ * It fails closed. All of this stays in the kernel when the daemon ends, and a
+ * new netcfg leaves it alone until kube has sent a whole list. The table drops
+ * a marked packet that does not leave by the bridge, as after a flush of rules
+ * or routes. Since Linux 6.9, no other program can change the table while this
+ * process lives.
+ */
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/log.h"
+#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/scope/scope_internal.h"
+#include "weaved/privsep/child.h"
+
+#define CHECK_MS 1000 /* interval for checking the rules and some routes */
+#define CHECK_ROUTES 50 /* routes in one check */
+#define REFRESH_MS 120000 /* a bridge forgets a MAC address after 300 s */
+
+static struct {
+	void (*changed)(void);
+	void (*report)(bool);
+	struct event *timer;
+	struct imsg_conf conf;
+	char table[NFT_TABLE_MAXNAMELEN];
+	bool on;
+	bool owned; /* other programs cannot change the table */
+	bool listed; /* kube has sent a whole list */
+	bool written; /* the kernel's table has that list */
+	struct scope_list list, coming;
+	size_t next; /* index of the route to check next */
+	int bridge; /* interface index, or 0 */
+	int tap; /* index of the TAP that has our filter, or 0 */
+	uint64_t refresh_at; /* ms */
+	bool ready; /* as last reported */
+	bool is_local[2]; /* this host has the addresses list.own */
+	/* what has failed; a route that fails harms only its own node */
+	struct reason of_links, of_table, of_rules, of_route, shown;
+	struct ipaddr unrouted; /* the address that "of_route" is about */
+} scope;
+
+static void fail(struct reason *, const char *, const char *);
+static void report(bool);
+static void find_own(void *, const struct ipnet *);
+static void set_up_links(void);
+static void set_up_rules(void);
+static bool add_route(const struct policy_node *, bool);
+static void add_routes(void);
+static void commit(struct nft_batch *);
+static void write_all(void);
+static void write_changes(const struct scope_list *);
+static void check(evutil_socket_t, short, void *);
+
+static void
+fail(struct reason *why, const char *what, const char *error)
+{
+	reason_set_detail(why, CAUSE_SCOPE_FAILED, "%s\t%.200s", what, error);
+}
+
+/* Updates the finding. Tells kube if "always" is true or anything has changed. */
+static void
+report(bool always)
+{
+	static struct finding_slot slot;
+	struct reason why = scope.of_table.cause != CAUSE_NONE ? scope.of_table
+	    : scope.of_links.cause != CAUSE_NONE               ? scope.of_links
+							       : scope.of_rules;
+	char text[IPADDR_STRLEN];
+	bool ready;
+
+	for (int i = 0; i < 2 && why.cause == CAUSE_NONE; i++)
+		if (ipaddr_is_set(scope.list.own[i]) && !scope.is_local[i])
+			fail(&why, "find the node's address on this host",
+			    ipaddr_format(scope.list.own[i], text));
+	ready = scope.written && why.cause == CAUSE_NONE;
+	if (scope.listed && (always || ready != scope.ready))
+		scope.report(ready);
+	scope.ready = ready;
+	if (why.cause == CAUSE_NONE)
+		why = scope.of_route;
+	finding_set(&slot, &why);
+	if (memcmp(&why, &scope.shown, sizeof(why)) != 0)
+		scope.changed();
+	scope.shown = why;
+}
+
+static void
+find_own(void *arg, const struct ipnet *net)
+{
+	const bool ipv6 = net->family == AF_INET6;
+	const size_t len = ipnet_size(net);
+	const struct ipaddr *own = &scope.list.own[ipv6];
+
+	scope.is_local[ipv6] |=
+	    memcmp(own->bytes + sizeof(own->bytes) - len, net->bytes, len) == 0;
+}
+
+static void
+set_up_links(void)
+{
+	struct netlink *netlink = links_netlink();
+	struct netlink_link bridge, tap;
+
+	scope.is_local[0] = scope.is_local[1] = false;
+	netlink_list_addresses(netlink, NETLINK_NSID_NONE, 0, find_own, NULL);
+	reason_set(&scope.of_links, CAUSE_NONE);
+	if (netlink_get_link(netlink, scope.conf.set.bridge, &bridge) == -1 ||
+	    netlink_get_link(netlink, scope.conf.tap, &tap) == -1) {
+		fail(&scope.of_links, "find bridge and TAP", strerror(errno));
+		return;
+	}
+	if (bridge.index == scope.bridge && tap.index == scope.tap &&
+	    memcmp(tap.mac, bridge.mac, sizeof(tap.mac)) == 0)
+		return;
+	scope.bridge = bridge.index;
+	scope.tap = 0;
+	if (scope_ingress_setup(netlink, &bridge, &tap) == 0)
+		scope.tap = tap.index;
+	else
+		fail(&scope.of_links, "add a tc filter (u32 and mirred)",
+		    strerror(errno));
+}
+
+static void
+set_up_rules(void)
+{
+	reason_set(&scope.of_rules, CAUSE_NONE);
+	for (int i = 0; i < 2; i++)
+		if (ipaddr_is_set(scope.list.own[i]) &&
+		    scope_rule_add(links_netlink(), i == 1) == -1 &&
+		    errno != EEXIST)
+			fail(&scope.of_rules, "add a routing rule",
+			    strerror(errno));
+}
+
+/* Returns true if the route was missing, or has been replaced. */
+static bool
+add_route(const struct policy_node *node, bool replace)
+{
+	char what[64 + IPADDR_STRLEN], text[IPADDR_STRLEN];
+	const int error = scope_route_add(links_netlink(), scope.bridge,
+			      &scope.conf.set.ip6map, node, replace) == 0
+	    ? 0
+	    : errno;
+
+	if (error != 0 && error != EEXIST) {
+		snprintf(what, sizeof(what), "add a route to %s",
+		    ipaddr_format(node->addr, text));
+		fail(&scope.of_route, what, strerror(error));
+		scope.unrouted = node->addr;
+	} else if (ipaddr_equal(scope.unrouted, node->addr))
+		reason_set(&scope.of_route, CAUSE_NONE);
+	return error == 0;
+}
+
+static void
+add_routes(void)
+{
+	for (size_t i = 0; i < scope.list.n; i++)
+		add_route(&scope.list.nodes[i], true);
+}
+
+static void
+commit(struct nft_batch *batch)
+{
+	char text[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	reason_set(&scope.of_table, CAUSE_NONE);
+	if (!(scope.written = nft_commit(batch, &why)))
+		fail(&scope.of_table, "load its firewall rules",
+		    reason_text(&why, text));
+}
+
+/* Adds routes before the table needs them, and deletes them afterwards. */
+static void
+write_all(void)
+{
+	struct nft_batch batch;
+
+	set_up_links();
+	set_up_rules();
+	add_routes();
+	nft_begin(&batch, NFPROTO_INET, scope.table);
+	if (scope.owned)
+		nft_replace_owned_table(&batch);
+	else
+		nft_replace_table(&batch);
+	scope_table_write(&batch, &scope.conf.set, &scope.list);
+	commit(&batch);
+	if (scope.written)
+		scope_routes_sweep(links_netlink(), &scope.list);
+}
+
+/* Asks the kernel only about the addresses that differ from the old list. */
+static void
+write_changes(const struct scope_list *old)
+{
+	const struct scope_list *new = &scope.list;
+	struct nft_batch batch;
+	size_t changes = 0;
+
+	nft_begin(&batch, NFPROTO_INET, scope.table);
+	for (size_t i = 0, j = 0; i < old->n || j < new->n;) {
+		const int order = i == old->n ? 1
+		    : j == new->n
+		    ? -1
+		    : ipaddr_compare(old->nodes[i].addr, new->nodes[j].addr);
+		const struct policy_node *was =
+		    order <= 0 ? &old->nodes[i++] : NULL;
+		const struct policy_node *is =
+		    order >= 0 ? &new->nodes[j++] : NULL;
+
+		if (order == 0 && memcmp(was, is, sizeof(*is)) == 0)
+			continue;
+		changes++;
+		if (order <= 0)
+			scope_table_delete(&batch, was);
+		if (order < 0)
+			scope_route_delete(links_netlink(), was->addr);
+		else {
+			add_route(is, true);
+			scope_table_add(&batch, is);
+		}
+	}
+	if (changes > 0)
+		commit(&batch);
+	else
+		nft_cancel(&batch);
+}
+
+/*
+ * Polls, because the kernel deletes the routes of a link that goes down without
+ * a notification, and a host that speaks BGP would send very many.
+ */
+static void
+check(evutil_socket_t fd, short what, void *arg)
+{
+	bool missing = false;
+
+	event_after(scope.timer, CHECK_MS);
+	if (scope.tap == 0 || scope.of_links.cause != CAUSE_NONE)
+		set_up_links();
+	if (scope.listed && !scope.written)
+		write_all();
+	set_up_rules();
+	for (size_t i = 0; i < CHECK_ROUTES && i < scope.list.n; i++)
+		missing |= add_route(
+		    &scope.list.nodes[scope.next++ % scope.list.n], false);
+	if (missing) {
+		log_info("routes to other nodes were missing; restored them");
+		add_routes();
+	}
+	if (proc_now() >= scope.refresh_at) {
+		scope.refresh_at = proc_now() + REFRESH_MS;
+		scope_ingress_refresh(links_netlink(), scope.bridge);
+	}
+	report(false);
+}
+
+void
+scope_init(void (*changed)(void), void (*report_ready)(bool))
+{
+	scope.changed = changed;
+	scope.report = report_ready;
+	scope.timer = timer_new(child_base(), check, NULL);
+}
+
+void
+scope_configure(const struct imsg_conf *conf)
+{
+	scope.conf = *conf;
+	snprintf(scope.table, sizeof(scope.table), "weaved-%s-encryption-scope",
+	    conf->set.bridge);
+	if (conf->set.scope == SCOPE_POD_TO_POD) {
+		scope_erase();
+		return;
+	}
+	scope.on = true;
+	scope.owned = nft_can_own();
+	event_after(scope.timer, CHECK_MS);
+	if (scope.listed)
+		write_all();
+	else
+		set_up_links();
+	report(true);
+}
+
+bool
+scope_take_nodes(const struct policy_nodes *part)
+{
+	struct scope_list *coming = &scope.coming, old = scope.list;
+	struct policy_node *node;
+
+	if (part->first) {
+		free(coming->nodes);
+		*coming = (struct scope_list){{part->own[0], part->own[1]}};
+	}
+	if (memcmp(coming->own, part->own, sizeof(part->own)) != 0)
+		return false;
+	for (size_t i = 0; i < part->n; i++) {
+		if ((coming->n > 0 &&
+			ipaddr_compare(coming->nodes[coming->n - 1].addr,
+			    part->nodes[i].addr) >= 0) ||
+		    (node = ARRAY_APPEND(coming->nodes, coming->n,
+			 POLICY_TOTAL_NODES_MAX)) == NULL)
+			return false;
+		*node = part->nodes[i];
+	}
+	if (!part->last)
+		return true;
+	scope.list = *coming;
+	*coming = (struct scope_list){0};
+	scope.listed = true;
+	reason_set(&scope.of_route, CAUSE_NONE);
+	if (scope.written && memcmp(old.own, part->own, sizeof(old.own)) == 0)
+		write_changes(&old);
+	else
+		scope.written = false;
+	free(old.nodes);
+	if (!scope.on)
+		return true;
+	if (!scope.written)
+		write_all();
+	report(true);
+	return true;
+}
+
+void
+scope_links_changed(void)
+{
+	if (!scope.on)
+		return;
+	set_up_links();
+	report(false);
+}
+
+const char *
+scope_table(void)
+{
+	return scope.table;
+}
+
+void
+scope_restore(void)
+{
+	if (!scope.on || !scope.listed || (scope.owned && scope.written))
+		return;
+	write_all();
+	report(false);
+}
+
+/* A daemon outside Kubernetes must not disturb another one on its host. */
+void
+scope_erase(void)
+{
+	struct netlink *netlink = links_netlink();
+	bool found;
+	struct netlink_link tap;
+	struct nft_batch batch;
+	struct reason why;
+
+	scope.on = scope.written = false;
+	event_del(scope.timer);
+	if (!scope.conf.set.kubernetes)
+		return;
+	if ((found = nft_has_set(NFPROTO_INET, scope.table, "exempt"))) {
+		nft_begin(&batch, NFPROTO_INET, scope.table);
+		nft_remove_table(&batch);
+		/* Without its routes, a table that stays would drop packets. */
+		if (!nft_commit(&batch, &why)) {
+			log_warn("cannot remove table %s", scope.table);
+			return;
+		}
+	}
+	for (int i = 0; i < 2; i++)
+		found |= scope_rule_delete(netlink, i == 1) == 0;
+	if (!found)
+		return;
+	scope_routes_sweep(netlink, &(struct scope_list){0});
+	if (netlink_get_link(netlink, scope.conf.tap, &tap) == 0)
+		scope_ingress_remove(netlink, tap.index);
+}

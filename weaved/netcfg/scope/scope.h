@@ -1,0 +1,28 @@
+/* Routes traffic between nodes through the overlay; scope.c explains how. */
+#ifndef NETCFG_SCOPE_SCOPE_H
+#define NETCFG_SCOPE_SCOPE_H
+
+#include <stdbool.h>
+
+#include "weaved/shared/policy.h"
+#include "weaved/weaved.h"
+
+/*
+ * changed() is called when the finding has changed. report() tells kube whether
+ * the kernel has all that the setting needs.
+ */
+void scope_init(void (*changed)(void), void (*report)(bool ready));
+/* Call this when the bridge is up. With pod-to-pod, it removes everything. */
+void scope_configure(const struct imsg_conf *conf);
+/*
+ * Takes a message that policy_valid() has accepted. Returns false if the list
+ * is out of order or too long.
+ */
+bool scope_take_nodes(const struct policy_nodes *part);
+void scope_links_changed(void);
+/* Returns the name of the nftables table, which scope_restore() rewrites. */
+const char *scope_table(void);
+void scope_restore(void);
+void scope_erase(void);
+
+#endif
