@@ -90,6 +90,11 @@ def cleartext: select(.status) |
 	if .status.Router.Encryption | not then "encryption is off"
 	else established[] | select(.Attrs.encrypted != true) |
 		"the connection to \(peer_node) is not encrypted" end;
+def scope: .status.Router.EncryptionScope;
+def scoped: any(scope.Setting // "pod-to-pod" | . != "pod-to-pod");
+# A node with a wider scope than another one names that node in a finding.
+def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) | sentence) //
+	(scope | select(.InForce != .Setting) | "\(.Setting) is not in force");
 def rollback: $cluster[0].rollback // ("helm rollback \(.release) REVISION -n kube-system, with the last " +
 	"good revision of helm history, or without Helm: kubectl -n kube-system rollout undo daemonset weave-net");
 def pods_network: select(.status) |
@@ -418,6 +423,19 @@ def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") a
 		{Backends: $backends, Address: ($service.spec.clusterIP |
 			if . == "None" or $used.protocol != "TCP" then ""
 			elif contains(":") then "[\(.)]:\($used.port)" else "\(.):\($used.port)" end)} end;
+# Gets the status of the client'\''s node. The target is an address of another node.
+def encryption($from_pod; $address): .[0].Router.EncryptionScope as $own |
+	$cluster[0].at[$address] as $at | [$cluster[0].nodes[] | select(.node == $at)][0] as $other |
+	(if $from_pod then ["pod-to-node", "node-to-node"] else ["node-to-node"] end) as $enough |
+	if any($own.InForce, $other.scope; IN($enough[]) | not) then
+		["set encryptionScope=\($enough[0]) in the chart"]
+	elif ($own[if $address | contains(":") then "IPv6" else "IPv4" end] | not) or
+	    ($other.internal | index($address) | not) then ["encryptionScope does not cover this address"]
+	elif any($own.ExemptPorts[]; tostring == ($port | sub("/.*"; ""))) then
+		["the port is in encryptionExemptPorts"]
+	else [] end |
+	if . == [] then line("ok"; "encryption"; "traffic to the node \($at) takes the overlay"; "")
+	else line("note"; "encryption"; "traffic to the node \($at) is not encrypted"; .[0]) end;
 def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" |
 	if .Result == "problem" then .Advice = "its pods answer, so check kube-proxy on this node" else . end;
 def dns($side; $error): policy($side; $error) | select(.Result != "unknown") | .Check = "dns" |
@@ -468,6 +486,7 @@ def serves: .metadata.deletionTimestamp == null and
 	    node: $node,
 	    created: .metadata.creationTimestamp,
 	    internal: [.status.addresses[]? | select(.type == "InternalIP").address],
+	    scope: .metadata.annotations["weaved/encryption-scope"],
 	    up: ($ready.status != "Unknown"),
 	    unready: ($ready | if .status == "False" or .status == "Unknown"
 		then .message // .reason // "" else null end),
@@ -891,15 +910,17 @@ if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [notes],
     Status: .status})} else
 ([(findings(warnings) | grouped | "warning: " + .),
     (findings(notes) | grouped | "note: " + .)] | select(. != []) | .[], ""),
-([["NODE", "STATE", "VERSION", "CONNECTED", "ENCRYPTED", "GUARD", "POLICIES"]] +
+([["NODE", "STATE", "VERSION", "CONNECTED", "ENCRYPTED", "GUARD", "POLICIES"] +
+    if any(scope) then ["SCOPE"] else [] end] +
 (map(. + {count: [warnings] | length}) | sort_by(.count == 0, .node) |
     map([.node] + if .status then [
 	(if .count == 0 then "ok" else "warning" end), .status.Version,
 	(established | length),
 	(established | map(select(.Attrs.encrypted)) | length),
 	(if .status.Guard.On then "on" else "off" end),
-	.status.Policy.State // "off"]
-    else ["down", "-", "-", "-", "-", "-"] end)) | table) end
+	.status.Policy.State // "off", scope.InForce // "pod-to-pod"]
+    else ["down", "-", "-", "-", "-", "-", "-"] end)) |
+    (.[0] | length) as $columns | map(.[:$columns]) | table) end
 '
 
 jq_test_encryption='# Says how many pairs of nodes are encrypted. Where two nodes have no connection
@@ -914,7 +935,13 @@ if findings(absence, cleartext) != [] then
     "Only \($direct) of \($pairs) pairs of nodes are known to be encrypted."
 elif $direct == $pairs then "Every pair of nodes is encrypted: \($pairs) of \($pairs)."
 else "\($direct) of \($pairs) pairs of nodes have an encrypted connection. " +
-    "The others have none of their own." end
+    "The others have none of their own." end,
+([.[] | scope] | select(any) | map(.InForce // "pod-to-pod") |
+if index("pod-to-pod") then "Traffic to the nodes'\'' own addresses (hostNetwork, hostPort, " +
+    "NodePort) is not encrypted; see the value encryptionScope."
+elif index("pod-to-node") then "Traffic from a node or hostNetwork pod to another " +
+    "node'\''s own address is not encrypted; see the value encryptionScope."
+else empty end)
 '
 
 jq_test_namespace='# Prints the namespace of the test. Its clients need NET_ADMIN.
@@ -926,16 +953,16 @@ metadata: {name: $name, labels:
 '
 
 jq_test_objects='# Prints the objects of the test: a client and a server for each node, and a
-# Service.
-# Variables: cluster secrets server
+# Service. With an encryption scope, each node also gets a pod with hostNetwork.
+# Variables: cluster host secrets server
 
-{apiVersion: "v1", kind: "List", items: [
+scoped as $scoped | {apiVersion: "v1", kind: "List", items: [
 {apiVersion: "v1", kind: "ServiceAccount", metadata: {name: "test"}},
 {apiVersion: "v1", kind: "Service", metadata: {name: "server"}, spec: {
     selector: {role: "server"}, ipFamilyPolicy: "PreferDualStack",
     ports: [{port: 80, targetPort: 8080}]}},
 (map(select(.status)) | to_entries[] | .key as $number | .value |
-    ("client", "server") as $role | {apiVersion: "v1", kind: "Pod",
+    ("client", "server", (select($scoped) | "host")) as $role | {apiVersion: "v1", kind: "Pod",
     metadata: {name: "\($role)-\($number)", labels: {role: $role}},
     spec: {nodeName: .node, tolerations: [{operator: "Exists"}],
 	serviceAccountName: "test", automountServiceAccountToken: false,
@@ -944,7 +971,8 @@ jq_test_objects='# Prints the objects of the test: a client and a server for eac
 	containers: [{name: "test", image, imagePullPolicy: "IfNotPresent"} +
 	    if $role == "client" then {command: ["sleep", "3600"],
 		securityContext: {capabilities: {add: ["NET_ADMIN", "NET_RAW"]}}}
-	    else {command: ["sh", "-c", $server]} end]}})]}
+	    else {command: ["sh", "-c", if $role == "host" then $host else $server end]} end]}} |
+    if $role == "host" then .spec.hostNetwork = true else . end)]}
 '
 
 jq_test_open='# Prints policies that let the pods of the test talk, where a ClusterNetworkPolicy
@@ -982,7 +1010,7 @@ jq_test_running='# Lists the pods of the test that run. Leaves out nodes that la
 # pods.
 
 [.items[] | select(.status.phase == "Running")] |
-group_by(.spec.nodeName) | map(select(length == 2)[])
+group_by(.spec.nodeName) | map(select(map(select(.metadata.labels.role != "host")) | length == 2)[])
 '
 
 jq_update='# Adds to cluster.json what only the DaemonSet shows. The input is that file, the
@@ -1040,6 +1068,16 @@ large() {
 	done
 	within 3 whole "$2" || echo "a download from the pod on $1 ($2) stalls"
 }
+overlay() {
+	[ "$1" != "$NODE" ] || return 0
+	if ! within 10 get "$2" 6786; then
+		echo "cannot reach the node $1 ($2)"
+	elif ! within 5 get "$2" 6785; then
+		echo "traffic with the node $1 ($2) bypasses the overlay, so it is not encrypted"
+	elif [ "$(get "$2" 6785 large | wc -c)" != 262144 ]; then
+		echo "a download from the node $1 ($2) stalls"
+	fi
+}
 services() {
 	for address in $SERVICES; do
 		within 20 get "$address" 80 || { echo "cannot reach the Service at $address"; continue; }
@@ -1095,6 +1133,13 @@ pod_foreign='# Prints the first CNI configuration in this directory, or an empty
 first=$(ls | grep -E "\.(conf|conflist|json)$" | head -n 1)
 [ -z "$first" ] || ! grep -qE "weave|multus" "$first" || first=
 echo "$first"
+'
+
+pod_host='# The test'\''s server on a node'\''s own network. weaved drops what other nodes send to
+# port 6785 outside the overlay; port 6786 has no such rule.
+
+cd /tmp && head -c 262144 /dev/urandom >large && : >heard &&
+httpd -p 6786 && exec httpd -f -p 6785
 '
 
 pod_plugins='# Prints the plugins of weaved'\''s CNI configuration that the node lacks, or that
@@ -1413,6 +1458,16 @@ on_node() {		# node function argument...
 	    --arg error "$(last_error "$work/error")" <"$work/said"
 }
 
+# Says whether traffic to another node's own address is encrypted. If it is not,
+# sets "in_clear", because the overlay's path then says nothing about it.
+judge_encryption() {	# node attached address
+	in_clear=false
+	holds --arg node "$1" --arg address "$3" '(.at[$address] // $node) != $node' \
+	    "$work/cluster.json" || return 0
+	on_node "$1" "encryption($2; \"$3\")" status || return
+	holds -s 'last.Result == "ok"' "$work/lines" || in_clear=true
+}
+
 # Each node knows best about its own pod, so both are asked before the path.
 follow() {		# client address node attached  server address node attached
 	tcp=${port%/[Tt][Cc][Pp]} to=$6
@@ -1421,11 +1476,12 @@ follow() {		# client address node attached  server address node attached
 	{ ! $4 || on_node "$3" 'steps($error)' doctor "$2"; } &&
 	    { ! $8 || on_node "$7" 'steps($error)' doctor "'$to'"; } &&
 	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$5${port:+:$port}'" &&
+	    judge_encryption "$3" "$4" "$6" &&
 	    if [ "$7" = - ]; then
 		on_node "$3" 'steps($error)' doctor "'$to'"
 	    else
 		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "$5${port:+:$port}" &&
-		    { [ "$3" = "$7" ] || { on_node "$3" 'steps($error)' doctor "$6" &&
+		    { [ "$3" = "$7" ] || $in_clear || { on_node "$3" 'steps($error)' doctor "$6" &&
 			on_node "$7" 'steps($error)' doctor "$2"; }; }
 	    fi
 }
@@ -1527,7 +1583,8 @@ command_doctor() {	# [client target]
 # hears on UDP port 9.
 
 test_objects() {
-	query "$jq_test_objects" --arg server "$pod_server" --arg secrets "$secrets"
+	query "$jq_test_objects" --arg server "$pod_server" --arg host "$pod_host" \
+	    --arg secrets "$secrets"
 }
 
 # A node may demand credentials even for an image that it has, and a pod can use
@@ -1601,10 +1658,10 @@ try_on() {		# node pod command
 }
 
 # Runs a command in all clients, and prints the faults that they find.
-try() {			# command
+try() {			# command [list of other pods]
 	rm -rf "$work/tried"
 	mkdir "$work/tried"
-	for_each "$work/clients" try_on "$1"
+	for_each "${2:-$work/clients}" try_on "$1"
 	find "$work/tried" -name '*.json' -exec cat {} + >"$work/tried.json"
 	query '$tried | grouped' --slurpfile tried "$work/tried.json"
 }
@@ -1623,6 +1680,22 @@ try_policy() {
 	    grep . || try "all policy; $after_policy"
 }
 
+# Lets the pods of a role connect to the pods with hostNetwork.
+try_nodes() (		# role
+	servers=$(query '(map({(.node): scope}) | add) as $scopes | $running[0][] |
+	    select(.metadata.labels.role == "host") | .spec.nodeName as $node | .status.podIPs[].ip |
+	    select($scopes[$node][if contains(":") then "IPv6" else "IPv4" end]) | "\($node)=\(.)"' \
+	    --slurpfile running "$work/running.json")
+	jq -r --arg role "$1" '.[] | select(.metadata.labels.role == $role) |
+	    "\(.spec.nodeName) \(.metadata.name)"' "$work/running.json" >"$work/senders"
+	query 'findings(scope_findings) | grouped'
+	try 'all overlay' "$work/senders"
+)
+
+has_scope() {		# scope
+	[ "$(query 'any(scope.Setting == $scope)' --arg scope "$1")" = true ]
+}
+
 lacks_dns() {
 	kube -n kube-system get services -o json | holds \
 	    'all(.items[]; .spec.clusterIP == "None" or all(.spec.ports[]?; .port != 53))'
@@ -1631,6 +1704,8 @@ lacks_dns() {
 try_pods() {
 	step "pod to pod, on and between all nodes" try 'all reach'
 	step "large packets" try 'all large'
+	[ "$(query scoped)" = false ] || step "pod to node, through the overlay" try_nodes client
+	! has_scope node-to-node || step "node to node, through the overlay" try_nodes host
 	step Services try services
 	after_policy=admitted
 	[ ! -s "$work/faults" ] || after_policy=:

@@ -36,6 +36,12 @@ flows: true
 hairpin: true
 
 #encryption: true
+# Which traffic between nodes is encrypted: pod-to-pod, pod-to-node or
+# node-to-node. Empty means pod-to-pod. See docs/encryption-scope.md.
+#encryptionScope: ""
+# Ports of nodes that stay outside, so that a node without weaved can be started
+# and repaired. Empty means those of SSH, etcd, API server and kubelet.
+#encryptionExemptPorts: []
 password:
   # An existing Secret in kube-system. If empty, the Secret is weave-passwd, and
   # Helm makes it with a random password unless it exists.

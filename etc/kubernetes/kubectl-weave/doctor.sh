@@ -131,6 +131,16 @@ on_node() {		# node function argument...
 	    --arg error "$(last_error "$work/error")" <"$work/said"
 }
 
+# Says whether traffic to another node's own address is encrypted. If it is not,
+# sets "in_clear", because the overlay's path then says nothing about it.
+judge_encryption() {	# node attached address
+	in_clear=false
+	holds --arg node "$1" --arg address "$3" '(.at[$address] // $node) != $node' \
+	    "$work/cluster.json" || return 0
+	on_node "$1" "encryption($2; \"$3\")" status || return
+	holds -s 'last.Result == "ok"' "$work/lines" || in_clear=true
+}
+
 # Each node knows best about its own pod, so both are asked before the path.
 follow() {		# client address node attached  server address node attached
 	tcp=${port%/[Tt][Cc][Pp]} to=$6
@@ -139,11 +149,12 @@ follow() {		# client address node attached  server address node attached
 	{ ! $4 || on_node "$3" 'steps($error)' doctor "$2"; } &&
 	    { ! $8 || on_node "$7" 'steps($error)' doctor "'$to'"; } &&
 	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$5${port:+:$port}'" &&
+	    judge_encryption "$3" "$4" "$6" &&
 	    if [ "$7" = - ]; then
 		on_node "$3" 'steps($error)' doctor "'$to'"
 	    else
 		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "$5${port:+:$port}" &&
-		    { [ "$3" = "$7" ] || { on_node "$3" 'steps($error)' doctor "$6" &&
+		    { [ "$3" = "$7" ] || $in_clear || { on_node "$3" 'steps($error)' doctor "$6" &&
 			on_node "$7" 'steps($error)' doctor "$2"; }; }
 	    fi
 }

@@ -3,7 +3,8 @@
 # hears on UDP port 9.
 
 test_objects() {
-	query "$jq_test_objects" --arg server "$pod_server" --arg secrets "$secrets"
+	query "$jq_test_objects" --arg server "$pod_server" --arg host "$pod_host" \
+	    --arg secrets "$secrets"
 }
 
 # A node may demand credentials even for an image that it has, and a pod can use
@@ -77,10 +78,10 @@ try_on() {		# node pod command
 }
 
 # Runs a command in all clients, and prints the faults that they find.
-try() {			# command
+try() {			# command [list of other pods]
 	rm -rf "$work/tried"
 	mkdir "$work/tried"
-	for_each "$work/clients" try_on "$1"
+	for_each "${2:-$work/clients}" try_on "$1"
 	find "$work/tried" -name '*.json' -exec cat {} + >"$work/tried.json"
 	query '$tried | grouped' --slurpfile tried "$work/tried.json"
 }
@@ -99,6 +100,22 @@ try_policy() {
 	    grep . || try "all policy; $after_policy"
 }
 
+# Lets the pods of a role connect to the pods with hostNetwork.
+try_nodes() (		# role
+	servers=$(query '(map({(.node): scope}) | add) as $scopes | $running[0][] |
+	    select(.metadata.labels.role == "host") | .spec.nodeName as $node | .status.podIPs[].ip |
+	    select($scopes[$node][if contains(":") then "IPv6" else "IPv4" end]) | "\($node)=\(.)"' \
+	    --slurpfile running "$work/running.json")
+	jq -r --arg role "$1" '.[] | select(.metadata.labels.role == $role) |
+	    "\(.spec.nodeName) \(.metadata.name)"' "$work/running.json" >"$work/senders"
+	query 'findings(scope_findings) | grouped'
+	try 'all overlay' "$work/senders"
+)
+
+has_scope() {		# scope
+	[ "$(query 'any(scope.Setting == $scope)' --arg scope "$1")" = true ]
+}
+
 lacks_dns() {
 	kube -n kube-system get services -o json | holds \
 	    'all(.items[]; .spec.clusterIP == "None" or all(.spec.ports[]?; .port != 53))'
@@ -107,6 +124,8 @@ lacks_dns() {
 try_pods() {
 	step "pod to pod, on and between all nodes" try 'all reach'
 	step "large packets" try 'all large'
+	[ "$(query scoped)" = false ] || step "pod to node, through the overlay" try_nodes client
+	! has_scope node-to-node || step "node to node, through the overlay" try_nodes host
 	step Services try services
 	after_policy=admitted
 	[ ! -s "$work/faults" ] || after_policy=:

@@ -14,6 +14,7 @@ no cluster, and then "service" is empty.
              that are not Ready or, if none is, whose kubelet does not answer
   snooping   whether this is a first installation, or the DaemonSet has
              multicast-snooping; an update must not switch that on
+  apiPort    with "listNodes" and "findApi", the API server's port if a node has it
   secret     the Secret that has the password
 */}}
 {{- define "weaved.cluster" -}}
@@ -42,6 +43,9 @@ no cluster, and then "service" is empty.
 {{- $down := list }}
 {{- $unready := list }}
 {{- $anyReady := false }}
+{{- $api := dict }}
+{{- $apiPort := "" }}
+{{- if .findApi }}{{ $api = lookup "discovery.k8s.io/v1" "EndpointSlice" "default" "kubernetes" }}{{ end }}
 {{- if or .listNodes .Values.hostRanges (not (or $installed .Values.range)) }}
 {{- range (lookup "v1" "Node" "" "").items }}
 {{- $nodes = add1 $nodes }}
@@ -54,6 +58,11 @@ no cluster, and then "service" is empty.
 {{- else if eq .status "True" }}{{ $anyReady = or $anyReady $ours }}
 {{- else if eq .status "Unknown" }}{{ $down = append $down $name }}
 {{- else }}{{ $unready = append $unready $name }}{{ end }}
+{{- end }}
+{{- range $own := dig "status" "addresses" list . }}
+{{- range $api.endpoints }}
+{{- if has $own.address .addresses }}{{ $apiPort = (first $api.ports).port | int | toString }}{{ end }}
+{{- end }}
 {{- end }}
 {{- $podCIDR = $podCIDR | default (dig "spec" "podCIDR" "" .) }}
 {{- end }}
@@ -75,7 +84,7 @@ no cluster, and then "service" is empty.
 {{- end }}
 {{- $service := lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "" }}
 {{- dict "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
-  "service" $service "rollback" $rollback
+  "service" $service "rollback" $rollback "apiPort" $apiPort
   "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
   "snooping" (ternary (dig "spec" dict $daemonSet | toJson | contains "multicast-snooping=yes") (ne $service "") $installed)
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))

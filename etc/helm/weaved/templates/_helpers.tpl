@@ -20,6 +20,8 @@
 {{- /* Without a password the daemon uses IPv6 only if it is told to. */}}
 {{- if contains ":" (toString .Values.range) }}{{ $_ := set $all "listen" "::" }}{{ end }}
 {{- end }}
+{{- with .Values.encryptionScope }}{{ $_ := set $all "encryption-scope" . }}{{ end }}
+{{- with .Values.encryptionExemptPorts }}{{ $_ := set $all "encryption-exempt-ports" . }}{{ end }}
 {{- if .Values.fromWeaveNet }}{{ $_ := set $all "protocol" "mixed" }}{{ end }}
 {{- with .Values.noMasqSubnets }}{{ $_ := set $all "no-masq-subnets" . }}{{ end }}
 {{- if .Values.hostRanges }}{{ $_ := set $all "host-ranges" "kubernetes" }}{{ end }}

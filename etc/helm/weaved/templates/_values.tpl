@@ -9,6 +9,7 @@ the names of those that were given in .Values.given. Each template calls it firs
   (dict "key" "eks.amazonaws.com/compute-type" "operator" "NotIn" "values" (list "fargate")) }}
 {{- range $name, $default := dict "range" "" "mtu" "" "policies" true "guard" true "hostRanges" false
   "staticPodLabels" (list "component" "tier") "noMasqSubnets" list "encryption" true
+  "encryptionScope" "" "encryptionExemptPorts" list
   "password.secret" "" "password.key" "weave-passwd" "fromWeaveNet" false "settings" dict
   "extraEnv" list "cni.binDir" "/opt/cni/bin" "cni.confDir" "/etc/cni/net.d"
   "affinity" (dict "nodeAffinity" (dict "requiredDuringSchedulingIgnoredDuringExecution"
@@ -40,12 +41,13 @@ reads the earlier values from the installed DaemonSet, which works for all relea
 {{- $had := dict }}
 {{- $new := include "weaved.options" . }}
 {{- $valueOf := dict "guard=no" "guard" "encryption=none" "encryption" "protocol=mixed" "fromWeaveNet"
-  "host-ranges=kubernetes" "hostRanges" }}
+  "host-ranges=kubernetes" "hostRanges" "no-masq-subnets" "noMasqSubnets"
+  "encryption-scope" "encryptionScope" "encryption-exempt-ports" "encryptionExemptPorts" }}
 {{- $harmless := list "cipher" "coalesce" "fast-path" "flows" "log" "metrics" "multicast-snooping"
   "offload-tap" "offload-udp-receive" "offload-udp-send" "status" "workers" }}
 {{- range $main.command }}
 {{- $key := splitList "=" . | first }}
-{{- $name := get $valueOf . | default (eq $key "no-masq-subnets" | ternary "noMasqSubnets" (print "settings." $key)) }}
+{{- $name := get $valueOf . | default (get $valueOf $key) | default (print "settings." $key) }}
 {{- $derived := or (eq . "guard=yes") (and (eq . "listen=::") (has "encryption=none" $main.command)) }}
 {{- $kept := contains (eq $key "guard" | ternary (toJson .) (print `"` $key "=")) $new }}
 {{- if and (contains "=" .) (not (or $derived $kept (has $key $harmless) (has (print "settings." $key) $.Values.given))) }}

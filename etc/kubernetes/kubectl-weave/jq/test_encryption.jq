@@ -10,4 +10,10 @@ if findings(absence, cleartext) != [] then
     "Only \($direct) of \($pairs) pairs of nodes are known to be encrypted."
 elif $direct == $pairs then "Every pair of nodes is encrypted: \($pairs) of \($pairs)."
 else "\($direct) of \($pairs) pairs of nodes have an encrypted connection. " +
-    "The others have none of their own." end
+    "The others have none of their own." end,
+([.[] | scope] | select(any) | map(.InForce // "pod-to-pod") |
+if index("pod-to-pod") then "Traffic to the nodes' own addresses (hostNetwork, hostPort, " +
+    "NodePort) is not encrypted; see the value encryptionScope."
+elif index("pod-to-node") then "Traffic from a node or hostNetwork pod to another " +
+    "node's own address is not encrypted; see the value encryptionScope."
+else empty end)

@@ -2,4 +2,4 @@
 # pods.
 
 [.items[] | select(.status.phase == "Running")] |
-group_by(.spec.nodeName) | map(select(length == 2)[])
+group_by(.spec.nodeName) | map(select(map(select(.metadata.labels.role != "host")) | length == 2)[])

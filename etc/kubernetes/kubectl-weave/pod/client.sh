@@ -32,6 +32,16 @@ large() {
 	done
 	within 3 whole "$2" || echo "a download from the pod on $1 ($2) stalls"
 }
+overlay() {
+	[ "$1" != "$NODE" ] || return 0
+	if ! within 10 get "$2" 6786; then
+		echo "cannot reach the node $1 ($2)"
+	elif ! within 5 get "$2" 6785; then
+		echo "traffic with the node $1 ($2) bypasses the overlay, so it is not encrypted"
+	elif [ "$(get "$2" 6785 large | wc -c)" != 262144 ]; then
+		echo "a download from the node $1 ($2) stalls"
+	fi
+}
 services() {
 	for address in $SERVICES; do
 		within 20 get "$address" 80 || { echo "cannot reach the Service at $address"; continue; }

@@ -46,6 +46,11 @@ def cleartext: select(.status) |
 	if .status.Router.Encryption | not then "encryption is off"
 	else established[] | select(.Attrs.encrypted != true) |
 		"the connection to \(peer_node) is not encrypted" end;
+def scope: .status.Router.EncryptionScope;
+def scoped: any(scope.Setting // "pod-to-pod" | . != "pod-to-pod");
+# A node with a wider scope than another one names that node in a finding.
+def scope_findings: (.status.Findings[]? | select(.Number | IN(610, 611, 612)) | sentence) //
+	(scope | select(.InForce != .Setting) | "\(.Setting) is not in force");
 def rollback: $cluster[0].rollback // ("helm rollback \(.release) REVISION -n kube-system, with the last " +
 	"good revision of helm history, or without Helm: kubectl -n kube-system rollout undo daemonset weave-net");
 def pods_network: select(.status) |
