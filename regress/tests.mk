@@ -117,7 +117,8 @@ $(OUT)/regress/bench/mesh_bench: $(OUT)/obj/regress/bench/mesh_bench.o \
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
-$(OUT)/regress/bench/attach_bench: $(OUT)/obj/regress/bench/attach_bench.o \
+$(addprefix $(OUT)/regress/bench/,attach_bench scope_bench): \
+	    $(OUT)/regress/bench/%: $(OUT)/obj/regress/bench/%.o \
 	    $(TESTLIB) $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
@@ -299,7 +300,7 @@ mutable: all $(TESTS) corpora
 
 # A long check NAME runs as NAME-now, unless it has passed with the same inputs.
 # Two of them test a clone, so what is committed counts, too.
-CLUSTER_GROUPS = use updates habits stuck nodes passwords releases distributions
+CLUSTER_GROUPS = use updates habits stuck nodes encryption passwords releases distributions
 ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-engines \
 	  check-guest check-oldest check-release check-strict prove \
 	  $(CLUSTER_GROUPS:%=check-cluster-%)
@@ -394,7 +395,7 @@ bench:
 	@etc/deps.sh $(DEPS_BENCH)
 	@+$(BUILDING) all $(addprefix $(OUT)/regress/, \
 	    bench/packets bench/cost bench/cipher_bench bench/mesh_bench \
-	    bench/attach_bench bench/wire net/kube/policy_size_test \
+	    bench/attach_bench bench/scope_bench bench/wire net/kube/policy_size_test \
 	    net/kube/policy_cluster_test net/traffic/multicast_test)
 	@regress/alone.sh regress/bench/bench.sh $(OUT)
 

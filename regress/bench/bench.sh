@@ -20,7 +20,7 @@ parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The last two have many pods, which the kernel needs a while to remove.
 parts=${parts:-lanes quota overlays way ipv6 punched shared links names \
-ciphers policies flows meshes attach guard multicast}
+ciphers policies flows meshes scope attach guard multicast}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave} \
 $($here/kernel_peers.sh)}
@@ -125,6 +125,11 @@ part_attach() {
 	(cd "$out" && ../regress/bench/attach_bench times) \
 	    >"$out/attach.txt" 2>&1 &&
 	    grep -E '^(weaved|bridge)-[0-9]+ ' "$out/attach.txt"
+}
+
+part_scope() {
+	(cd "$out" && ../regress/bench/scope_bench throughput) \
+	    >"$out/scope.txt" 2>&1 && grep '^scope-' "$out/scope.txt"
 }
 
 part_names() {

@@ -150,6 +150,10 @@ $(rows '{@:unguarded-2 packet}' \
     'guard-2=time for a small packet between the two pods of a host' \
     'guard-500=the same, if the guarded host has 500 pods')
 | TCP throughput between hosts | {guard-2:unguarded-2 tcp1} |
+== scope
+| one TCP connection, divided by pod to pod | median of {#scope-pod-to-pod tcp1} rounds' ratios |
+|---|---|
+$(rows '{scope-@:scope-pod-to-pod tcp1}' 'pod-to-node=pod to node' 'node-to-node=node to node')
 == multicast
 | datagrams | sent | lost, at both listeners together | bytes at the host without a listener |
 |---|---|---|---|

@@ -660,6 +660,8 @@ step_cluster_cidr() {
 	prints '10\.244\.' kubectl weave doctor || fail "doctor does not name the cluster's range"
 }
 
+# shellcheck source=regress/cluster/encryption.sh
+. regress/cluster/encryption.sh
 # shellcheck source=regress/cluster/handover.sh
 . regress/cluster/handover.sh
 # shellcheck source=regress/cluster/installer.sh
@@ -702,6 +704,8 @@ habits) set -- habits; [ "$STACK" = 4 ] || set -- ;;
 nodes)
 	set -- start network full_node node_down daemon_away udp_blocked settings wrong_password \
 	    reboot cleartext ;;
+encryption | encryption,ranges)
+	set -- start network scope_pods scope_pod_to_node scope_node_to_node scope_closed scope_test scope_off ;;
 passwords) set -- start network hand_over_password rotation rotate_key rollback secret_first set_env ;;
 releases)
 	set -- start network upgrade upgrade_chart before_hand_over
