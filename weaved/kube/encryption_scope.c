@@ -1,12 +1,12 @@
 /*
- * The setting encryption-scope: decides which traffic with each other node takes
- * the overlay, and tells netcfg (netcfg/scope/scope.c).
+ * The setting encryption-scope: decides which traffic with each other node
+ * takes the overlay, and tells netcfg (netcfg/scope/scope.c).
  *
- * A node publishes its scope in an annotation once netcfg has set up the kernel.
- * Two nodes use the lower of their two annotations. So both switch on the same
- * event, and traffic with a node that has none flows as without the setting.
- * The annotation outlives daemon and reboot, and only a lower setting lowers it,
- * so the other nodes do not fall back to cleartext when a node fails.
+ * A node publishes its scope in an annotation once netcfg has set up the
+ * kernel. Two nodes use the lower of their two annotations. So both switch on
+ * the same event, and traffic with a node that has none flows as without the
+ * setting. The annotation outlives daemon and reboot, and only a lower setting
+ * lowers it, so the other nodes do not fall back to cleartext if a node fails.
  */
 #include <sys/param.h>
 

@@ -86,7 +86,7 @@ own_node_changed(void)
 
 	if (own != NULL && own->bridge == own_node.annotated)
 		own_node.annotated = 0;
-	/* Traffic is in clear without our scope, so allow the next write soon. */
+	/* Traffic is in clear if our scope gets lost, so repair that soon. */
 	if (own != NULL && own->scope != SCOPE_POD_TO_POD &&
 	    !condition_is_due())
 		own_node.condition_at =

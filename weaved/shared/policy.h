@@ -91,7 +91,7 @@ enum policy_type {
 
 	/* from kube, struct policy_nodes: for the setting encryption-scope */
 	POLICY_NODES,
-	/* from netcfg, no data: the kernel has all that this scope needs, ... */
+	/* from netcfg, no data: the kernel has what the scope needs, ... */
 	POLICY_NODES_READY,
 	POLICY_NODES_FAILED, /* ... or it does not */
 
@@ -291,7 +291,7 @@ struct policy_node {
 /* A part of the list of all such addresses, which is in ascending order. */
 struct policy_nodes {
 	uint32_t first, last; /* 1 if the part begins or ends the list */
-	/* this node's IPv4 and IPv6 address; unset for a family without routes */
+	/* our IPv4 and IPv6 address; unset for a family without routes */
 	struct ipaddr own[2];
 	uint32_t n;
 	struct policy_node nodes[POLICY_NODES_MAX];

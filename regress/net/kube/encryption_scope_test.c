@@ -329,7 +329,7 @@ TEST(pod_to_node_covers_pods)
 	check_rows(HIDDEN, CLEAR);
 	ATF_CHECK(doctor_says(b->address, "take the overlay"));
 	ATF_CHECK(doctor_says("10.77.0.3:22", "not encrypted"));
-	/* The port of "kubectl weave test" refuses what bypasses the overlay. */
+	/* The port of "kubectl weave test" works only in the overlay. */
 	EXPECT(HIDDEN, pa->ns, b->address, 6785, b->ns, 6785);
 	ATF_CHECK_EQ(LOST, way_to(a->ns, b->address, 6785, b->ns, 6785));
 }
@@ -652,12 +652,12 @@ check_verdicts(const char *scope, enum way way)
 	EXPECT(way, client->ns, c->address, 80, c->ns, 80);
 }
 
-TEST(policies_judge_pod_to_pod)
+TEST(policies_evaluate_pod_to_pod)
 {
 	check_verdicts("pod-to-pod", CLEAR);
 }
 
-TEST(policies_judge_node_to_node_alike)
+TEST(policies_evaluate_node_to_node_alike)
 {
 	check_verdicts("node-to-node", HIDDEN);
 }

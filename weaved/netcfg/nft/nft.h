@@ -116,7 +116,7 @@ bool nft_can_own(void);
 void nft_remove_table(struct nft_batch *batch);
 
 void nft_add_chain(struct nft_batch *batch, const char *chain);
-/* Makes a chain of the type "filter", "nat" or "route" that accepts by default. */
+/* Makes a "filter", "nat" or "route" chain that accepts by default. */
 void nft_add_hook(struct nft_batch *batch, const char *chain, const char *type,
     uint32_t hook, int priority);
 void nft_flush_chain(struct nft_batch *batch, const char *chain);

@@ -77,7 +77,7 @@ fail(struct reason *why, const char *what, const char *error)
 	reason_set_detail(why, CAUSE_SCOPE_FAILED, "%s\t%.200s", what, error);
 }
 
-/* Updates the finding. Tells kube if "always" is true or anything has changed. */
+/* Updates the finding. Tells kube after a change, or if "always" is true. */
 static void
 report(bool always)
 {

@@ -188,7 +188,7 @@ write_edges(struct nft_batch *batch, const struct settings *set, bool ipv6,
 	    "%s daddr %s iifname \"%s\" %s saddr @%s " MARK_PACKET
 	    " " MARK_CONNECTION,
 	    f->ip, own, set->bridge, f->ip, f->nodes);
-	/* "kubectl weave test" uses this port, which only the overlay carries. */
+	/* Only the overlay carries this port, for "kubectl weave test". */
 	nft_add_rule(batch, "arrive",
 	    "meta l4proto tcp %s saddr @%s ct original proto-dst %u "
 	    "iifname != \"%s\" drop",
