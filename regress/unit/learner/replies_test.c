@@ -1,8 +1,11 @@
+#include <sys/mman.h>
+
 #include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/dns_answer.h"
@@ -63,6 +66,79 @@ TEST(cname_chain_is_followed)
 	ATF_CHECK(!matches("a.org"));
 	memcpy(message.data + 12, "\xc0\x0c", 2);
 	ATF_CHECK(!matches("a.org"));
+}
+
+/* Adds a byte to the data of the last record, whose length is "len". */
+static void
+lengthen(size_t len)
+{
+	message.data[message.len - len - 1]++;
+	message.len++;
+}
+
+TEST(records_of_a_wrong_length_or_type_open_nothing)
+{
+	for (int ipv6 = 0; ipv6 < 2; ipv6++) {
+		const size_t len = ipv6 ? 16 : 4;
+
+		message_begin(&message, "a.org");
+		message_add(
+		    &message, "a.org", 5, ipv6 ? "2001:db8::1" : "192.0.2.1");
+		ATF_CHECK(matches("a.org"));
+		message.data[message.len - len - 9] ^= 0x40; /* the type */
+		ATF_CHECK(!matches("a.org"));
+		message.data[message.len - len - 9] ^= 0x40;
+		lengthen(len);
+		ATF_CHECK(!matches("a.org"));
+	}
+	message_begin(&message, "a.org");
+	message_add(&message, "b.org", 5, "192.0.2.1");
+	message_add(&message, "a.org", 5, "b.org");
+	ATF_CHECK(matches("a.org"));
+	lengthen(sizeof("\1b\3org"));
+	ATF_CHECK(!matches("a.org"));
+}
+
+TEST(answer_to_two_questions_opens_nothing)
+{
+	message_begin(&message, "a.org");
+	memcpy(message.data + message.len, "\xc0\x0c\0\1\0\1", 6);
+	message.len += 6;
+	message.data[5] = 2;
+	message_add(&message, "a.org", 5, "192.0.2.1");
+	ATF_CHECK(!matches("a.org"));
+}
+
+TEST(overlong_name_ends_the_message)
+{
+	char name[5 * 60] = "";
+
+	for (size_t i = 0; i < sizeof(name) - 1; i++)
+		name[i] = i % 60 == 59 ? '.' : 'a';
+	message_begin(&message, name + 60);
+	ATF_CHECK_EQ(message.len, answer_read(message.data, message.len, take));
+	message_begin(&message, name);
+	ATF_CHECK_EQ(0, answer_read(message.data, message.len, take));
+}
+
+/* The page after the packet is not readable. */
+TEST(truncated_packets_are_not_read_beyond_their_end)
+{
+	const size_t page = (size_t)getpagesize();
+	uint8_t *end = (uint8_t *)mmap(NULL, 2 * page, PROT_READ | PROT_WRITE,
+			   MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) +
+	    page;
+
+	ATF_REQUIRE(mprotect(end, page, PROT_NONE) == 0);
+	for (size_t len = 0; len < 80; len++)
+		for (int kind = 0; kind < 4; kind++) {
+			uint8_t packet[80] = {kind & 1 ? 0x60 : 0x45};
+
+			packet[kind & 1 ? 6 : 9] =
+			    kind & 2 ? IPPROTO_UDP : IPPROTO_TCP;
+			replies_read(memcpy(end - len, packet, len), len, take);
+		}
+	ATF_CHECK_EQ(0, addresses);
 }
 
 static uint32_t seq_offset;

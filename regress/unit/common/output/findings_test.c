@@ -9,6 +9,7 @@
 #include "common/output/output.h"
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/test.h"
+#include "common/output/findings.h"
 #include "weavectl/doctor/doctor.h"
 #include "weaved/http/metrics.h"
 #include "weaved/http/page.h"
@@ -279,4 +280,40 @@ TEST(equal_findings_are_merged)
 	    strstr(text, "Warning: a\\nok and 99 more: the path") == text, "%s",
 	    text);
 	free(text);
+}
+
+/* Operators paste the advice into a shell. */
+TEST(removal_advice_uses_only_a_safe_and_unique_nickname)
+{
+	static const char *const nicknames[] = {"host2", "-rf", "a;b", "other"};
+	const struct ctl_ipam_peer *owner;
+	char text[TEXT_CLEAN_MAX];
+
+	for (size_t i = 0; i < 4; i++) {
+		struct ctl_ipam_peer row = {PEER};
+
+		begin();
+		strlcpy(row.nickname, nicknames[i], sizeof(row.nickname));
+		sample_add(&report, CTL_IPAM_PEER, &row, sizeof(row));
+		ADD(CTL_IPAM_PEER, ctl_ipam_peer, SAMPLE_NAME(3), "other");
+		owner = report.rows[CTL_IPAM_PEER].data;
+		findings_removal(&report, owner, text);
+		ATF_CHECK_EQ_MSG(
+		    i == 0, strstr(text, nicknames[i]) != NULL, "%s", text);
+	}
+	ADD(CTL_RANGES, ctl_ranges, .source = "kubernetes");
+	ATF_CHECK_STREQ(
+	    "delete its Node", findings_removal(&report, owner, text));
+}
+
+/* A host that has left may be back with a wrong password. */
+TEST(wrong_password_is_expected_only_of_an_evicted_host)
+{
+	begin();
+	FAILED(CAUSE_PASSWORD, .peer = PEER, .direct = 1);
+	ADD(CTL_DEPARTED, ctl_departed, PEER, .evicted = 1);
+	NOTES(DEPARTED);
+	FAILED(CAUSE_PASSWORD, .peer = PEER, .direct = 1);
+	ADD(CTL_DEPARTED, ctl_departed, PEER);
+	WARNS(NOT_ESTABLISHED);
 }

@@ -36,7 +36,7 @@ stop_last(bool discovery, bool announced)
 static void
 start_last(size_t redials)
 {
-	struct imsg_neighbour old = {.at.port = first->conf.port};
+	struct imsg_neighbour old = {.at.port = sim.hosts[0].conf.port};
 
 	sim_start(&sim, LAST);
 	for (size_t i = 0; i < redials; i++) {
@@ -182,5 +182,41 @@ TEST(truncated_restart_ack_is_ignored)
 	ATF_CHECK(neighbour_of(conn)->kept_us);
 	/* Only a daemon that has just restarted holds back its record. */
 	ATF_CHECK(!first->restarts.quiet);
+	sim_free(&sim);
+}
+
+TEST(wait_ends_when_the_new_daemon_is_connected)
+{
+	stop_last(true, true);
+	ATF_CHECK(!mesh_peer_runs(first, name));
+	start_last(LAST);
+	sim_run(&sim, 2000);
+	ATF_CHECK(!mesh_awaits(first, name));
+	ATF_CHECK(mesh_peer_runs(first, name));
+	sim_free(&sim);
+}
+
+/* The status must not stay silent about a host that finds none of its peers. */
+TEST(rejoining_ends_without_any_peer)
+{
+	stop_last(true, true);
+	for (size_t i = 0; i < LAST; i++)
+		sim_stop(&sim, i);
+	start_last(LAST);
+	ATF_CHECK(mesh_is_rejoining(sim.hosts[LAST].mesh, sim.now));
+	sim_run(&sim, 3000);
+	ATF_CHECK(!mesh_is_rejoining(sim.hosts[LAST].mesh, sim.now));
+	sim_free(&sim);
+}
+
+TEST(own_record_is_not_held_back_for_a_dead_neighbour)
+{
+	stop_last(true, true);
+	sim_stop(&sim, 5);
+	start_last(LAST);
+	sim_run(&sim, 1000);
+	ATF_CHECK(sim.hosts[LAST].mesh->restarts.quiet);
+	sim_run(&sim, 4000);
+	ATF_CHECK(!sim.hosts[LAST].mesh->restarts.quiet);
 	sim_free(&sim);
 }

@@ -196,3 +196,36 @@ TEST(except_needs_address_set)
 	ATF_CHECK_EQ(EINVAL, apply(POLICY_SET_GONE, 2, 0, 0));
 	mirror_free(mirror);
 }
+
+static int
+chain_domain(uint32_t peers, uint32_t domain, uint8_t action)
+{
+	const struct policy_rules message = {.chain = 1,
+	    .n = 1,
+	    .egress = 1,
+	    .tiered = 1,
+	    .rules = {{peers, .action = action, .domain = domain}}};
+
+	return mirror_apply(mirror, POLICY_RULES, &message);
+}
+
+/* Only DNS answers fill such a set, and only rules that accept may use it. */
+TEST(domain_set_is_used_only_as_such)
+{
+	const struct policy_set domain = {2, POLICY_DOMAIN};
+
+	mirror = mirror_new();
+	mirror->tiered = true;
+	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 1, POLICY_NETWORKS, 0));
+	ATF_REQUIRE_EQ(0, mirror_apply(mirror, POLICY_SET, &domain));
+	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 3, POLICY_NETWORKS6, 0));
+	ATF_CHECK_EQ(EINVAL, member(2, POD, POD, 0, false));
+	ATF_CHECK_EQ(EINVAL, member(3, POD, POD, 0, false));
+	ATF_CHECK_EQ(EINVAL, chain_domain(1, 9, POLICY_ACCEPT));
+	ATF_CHECK_EQ(EINVAL, chain_domain(1, 1, POLICY_ACCEPT));
+	ATF_CHECK_EQ(EINVAL, chain_domain(0, 2, POLICY_ACCEPT));
+	ATF_CHECK_EQ(EINVAL, chain_domain(2, 0, POLICY_ACCEPT));
+	ATF_CHECK_EQ(EINVAL, chain_domain(1, 2, POLICY_LEARN));
+	ATF_CHECK_EQ(0, chain_domain(1, 2, POLICY_ACCEPT));
+	mirror_free(mirror);
+}

@@ -1,0 +1,30 @@
+#include <string.h>
+
+#include "regress/lib/test.h"
+#include "weaved/shared/domain.h"
+
+TEST(malformed_names_match_no_pattern)
+{
+	static const char *const bad[] = {"", ".", ".org", "a..org"};
+	struct domain_id ids[DOMAIN_IDS_MAX];
+	char longest[DOMAIN_SIZE] = "";
+
+	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+		ATF_CHECK_MSG(!domain_parse(bad[i], ids), "\"%s\"", bad[i]);
+		ATF_CHECK_EQ(0, domain_patterns(bad[i], ids));
+	}
+	ATF_CHECK(!domain_parse(NULL, ids));
+	memset(longest, 'a', DOMAIN_SIZE - 2);
+	ATF_CHECK(domain_parse(longest, ids));
+	longest[DOMAIN_SIZE - 2] = 'a';
+	ATF_CHECK(!domain_parse(longest, ids));
+}
+
+TEST(wildcard_is_only_the_first_label)
+{
+	struct domain_id id;
+
+	ATF_CHECK(domain_parse("*.a.org", &id));
+	ATF_CHECK(!domain_parse("a.*.org", &id));
+	ATF_CHECK(!domain_parse("*a.org", &id));
+}
