@@ -30,7 +30,9 @@ static struct {
 static bool is_from(const struct search *, const struct nlattr *);
 static void check_entry(struct nlmsghdr *, void *);
 static void count_cb(struct nlmsghdr *, void *);
+static struct nl_msg *request(int, int, uint8_t, const struct ipnet *, bool);
 static void walk(struct search *, uint8_t, const struct ipnet *, bool);
+static bool flush(const struct search *);
 static void forget(struct search *);
 
 /* Returns true if one of the addresses is the source in this tuple. */
@@ -87,17 +89,17 @@ count_cb(struct nlmsghdr *hdr, void *arg)
 }
 
 /*
- * Checks the entries of an address family. If "source" is an IPv4 address, asks
- * only for the entries that have it as the source of their original tuple, or
- * of their reply tuple.
+ * Returns a request about the entries of an address family. If "source" is an
+ * IPv4 address, it is only about the entries that have it as the source of
+ * their original tuple, or of their reply tuple. IPv6 gets no such filter,
+ * because many kernels invert its result.
  */
-static void
-walk(struct search *search, uint8_t family, const struct ipnet *source,
-    bool reply)
+static struct nl_msg *
+request(
+    int type, int flags, uint8_t family, const struct ipnet *source, bool reply)
 {
 	const struct nfgenmsg head = {family, NFNETLINK_V0};
-	struct nl_msg *msg =
-	    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET), NLM_F_DUMP, head);
+	struct nl_msg *msg = NETLINK_MESSAGE(TYPE(type), flags, head);
 	struct nlattr *tuple, *ip, *filter;
 
 	if (source != NULL) {
@@ -113,13 +115,41 @@ walk(struct search *search, uint8_t family, const struct ipnet *source,
 		    uint32_t, FILTER_SOURCE);
 		netlink_end(msg, filter);
 	}
-	netlink_query(sockets.lister, msg, check_entry, search);
+	return msg;
+}
+
+static void
+walk(struct search *search, uint8_t family, const struct ipnet *source,
+    bool reply)
+{
+	netlink_query(sockets.lister,
+	    request(IPCTNL_MSG_CT_GET, NLM_F_DUMP, family, source, reply),
+	    check_entry, search);
 }
 
 /*
- * Before Linux 5.8 the kernel ignores the filter, so the first walk checks all
- * entries. IPv6 gets no filter, because many kernels invert the filter's
- * result.
+ * Lets the kernel find and delete the entries. That is much faster than a dump,
+ * which locks even the empty buckets of the table. Returns false for IPv6, and
+ * before Linux 6.12, which refuses the incomplete tuple.
+ */
+static bool
+flush(const struct search *search)
+{
+	for (size_t i = 0; i < 2 * search->n; i++) {
+		const struct ipnet *address = &search->addresses[i / 2];
+
+		if (address->family != AF_INET ||
+		    netlink_request(sockets.deleter,
+			request(IPCTNL_MSG_CT_DELETE, 0, AF_INET, address,
+			    i % 2 != 0)) == -1)
+			return false;
+	}
+	return true;
+}
+
+/*
+ * Dumps the entries and deletes those of the addresses. Before Linux 5.8 the
+ * kernel ignores the filter, so the first walk checks all entries.
  */
 static void
 forget(struct search *search)
@@ -169,7 +199,8 @@ conntrack_forget(const struct ipnet *addresses, size_t n)
 		return;
 	if (!kept)
 		conntrack_open();
-	if (sockets.lister != NULL && sockets.deleter != NULL)
+	if (sockets.lister != NULL && sockets.deleter != NULL &&
+	    !flush(&search))
 		forget(&search);
 	if (!kept) {
 		netlink_close(sockets.lister);

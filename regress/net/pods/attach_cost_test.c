@@ -172,7 +172,10 @@ track(const char *from, const char *to, int ports)
 	close(fd);
 }
 
-/* The pod is client and server, in both families, among few and among many. */
+/*
+ * The pod is client and server, among few and among many. With only IPv4 the
+ * kernel may flush its entries; with both families they are dumped.
+ */
 TEST(reused_address_inherits_no_connection)
 {
 	static const char pod6[] = "fd00:0000:0000:0000:0000:0000:0000:0009";
@@ -180,8 +183,8 @@ TEST(reused_address_inherits_no_connection)
 	int ns = net_namespace(net);
 	struct ipnet pod[2];
 
-	ATF_REQUIRE(ipnet_parse("127.0.0.9/32", &pod[0]));
-	ATF_REQUIRE(ipnet_parse("fd00::9/128", &pod[1]));
+	ATF_REQUIRE(ipnet_parse("127.0.0.9/32", &pod[1]));
+	ATF_REQUIRE(ipnet_parse("fd00::9/128", &pod[0]));
 	net_run(ns,
 	    "sysctl -qw net.ipv6.conf.lo.disable_ipv6=0 && "
 	    "ip addr add fd00::9 dev lo nodad && "
@@ -189,9 +192,11 @@ TEST(reused_address_inherits_no_connection)
 	    "echo 600 >/proc/sys/net/netfilter/nf_conntrack_udp_timeout; "
 	    "nft 'table inet t { chain c { type filter hook output priority 0; "
 	    "ct state new accept; }; }'");
-	for (int others = 1; others <= 3000; others *= 3000) {
+	for (int round = 0; round < 4; round++) {
+		const bool dual_stack = round % 2 != 0;
+
 		net_enter(ns);
-		track("127.0.0.1", "127.0.0.2", others);
+		track("127.0.0.1", "127.0.0.2", round < 2 ? 1 : 3000);
 		track("fd00::1", "::1", 1);
 		track("127.0.0.9", "127.0.0.1", 2);
 		track("127.0.0.1", "127.0.0.9", 2);
@@ -201,10 +206,11 @@ TEST(reused_address_inherits_no_connection)
 		net_run(ns, TRACKED " && " TRACKED, "127.0.0.9", pod6);
 		net_enter(ns);
 		received_take();
-		conntrack_forget(pod, 2);
+		conntrack_forget(pod + !dual_stack, 1 + dual_stack);
 		ATF_CHECK(received_take() < 20000);
 		net_leave(net);
-		net_run(ns, "! " TRACKED " && ! " TRACKED, "127.0.0.9", pod6);
+		net_run(ns, "! " TRACKED " && %s " TRACKED, "127.0.0.9",
+		    dual_stack ? "!" : "", pod6);
 		net_run(ns, TRACKED " && grep -q ipv6 /proc/net/nf_conntrack",
 		    "127.0.0.2");
 	}
