@@ -536,6 +536,66 @@ weak_body() {
 }
 weak_cleanup() { end; }
 
+weak_without_mesh_rotation_head() {
+	atf_set descr "the advice for a short password works where rotation is refused"
+	requirements
+}
+weak_without_mesh_rotation_body() {
+	begin
+	echo 'mesh-rotation: no' | tee -a host?/etc/weaved/weaved.conf
+	holds host1 'umask 077; echo Xk7#pq2 >/etc/weaved/password'
+	follow hosts 'Connect two hosts'
+	holds host1 'weavectl status | sed -n "s/.* weak.*run: //p" | grep . >advice && sh advice'
+}
+weak_without_mesh_rotation_cleanup() { end; }
+
+faq_head() {
+	atf_set descr "the answers of docs/faq.md are true"
+	requirements
+}
+faq_body() {
+	two_pods
+	connects='ip netns exec pod curl -s -m 1 10.32.0.2:5432; [ $? = 7 ]'
+	holds host1 'ip netns add other && weavectl pod attach 10.32.0.3/12 other'
+	await "the other pod connects" on host1 "$(echo "$connects" | sed s/pod/other/)"
+	follow faq 'How do I restrict access between pods on plain hosts.'
+	await "the allowed pod connects" on host1 "$connects"
+	holds host1 'ip netns exec other curl -s -m 1 10.32.0.2:5432; [ $? = 28 ]'
+
+	holds host1 'ip netns exec pod ping -q -i 0.05 10.32.0.2 >/dev/null &'
+	follow faq "How do I capture a pod's traffic."
+
+	# shellcheck disable=SC2016
+	holds host1 'kill -KILL $(cat /run/main.pid) && : >/run/main.pid'
+	reaches host1 10.32.0.3
+	await "other hosts are cut off" on host1 '! ip netns exec pod ping -c 1 -W 1 10.32.0.2'
+	holds host1 'systemctl start weaved'
+	reaches host1 10.32.0.2
+}
+faq_cleanup() { end; }
+
+dynamic_address_head() {
+	atf_set descr "a peer that is known by its name is found at a new address"
+	requirements
+}
+dynamic_address_body() {
+	begin
+	holds host1 'umask 077; echo a long password for two hosts >/etc/weaved/password'
+	holds host1 'echo 10.0.1.12 home.example.org >>/etc/hosts'
+	holds host2 "cp -p ../host1/etc/weaved/password /etc/weaved && nft 'table ip f {
+	    chain c { type filter hook output priority 0; tcp dport 6783 drop; }; }'"
+	for name in host1 host2; do
+		holds $name 'systemctl start weaved'
+	done
+	follow faq 'Can a peer have a dynamic address.'
+	connected
+	holds host1 'echo 10.0.1.13 home.example.org >/etc/hosts'
+	holds host2 'systemctl stop weaved && ip address flush eth0 &&
+	    ip address add 10.0.1.13/24 dev eth0 && systemctl start weaved'
+	await "the new address" on host1 'weavectl status connections | grep "10.0.1.13.* established"'
+}
+dynamic_address_cleanup() { end; }
+
 commands_head() {
 	atf_set descr "weavectl has each command that the manual names"
 }
