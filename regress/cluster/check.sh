@@ -705,7 +705,8 @@ nodes)
 	set -- start network full_node node_down daemon_away udp_blocked settings wrong_password \
 	    reboot cleartext ;;
 encryption | encryption,ranges)
-	set -- start network scope_pods scope_pod_to_node scope_node_to_node scope_closed scope_test scope_off ;;
+	set -- start network scope_pods scope_pod_to_node scope_node_to_node scope_closed \
+	    scope_test scope_bypass scope_off ;;
 passwords) set -- start network hand_over_password rotation rotate_key rollback secret_first set_env ;;
 releases)
 	set -- start network upgrade upgrade_chart before_hand_over

@@ -113,16 +113,19 @@ step_scope_node_to_node() {
 	check_rows
 }
 
-# Another program clears weaved's mark for the packets of node 1.
 step_scope_test() {
 	kubectl weave test | tee "$work/test"
 	grep -q 'node to node, through the overlay *ok' "$work/test"
-	nodes on 1 nft 'table inet other {
-	    chain pre { type filter hook prerouting priority 0; tcp dport 6785-6786 meta mark set 0; }; }'
-	nodes on 1 sysctl -qw net.ipv4.conf.all.rp_filter=0
+}
+
+# Another program clears weaved's marks on node 1.
+step_scope_bypass() {
+	install_chart --set encryptionScope=pod-to-node,maxUnavailable=100%
+	rolled_out
+	nodes on 1 nft 'table inet other { chain pre { type filter hook prerouting priority 0;
+	    tcp dport 6785-6786 meta mark set 0 ct mark set 0; }; }'
 	prints 'node1: traffic with the node node2 .* bypasses the overlay' kubectl weave test ||
 	    fail "the test missed cleartext"
-	nodes on 1 sysctl -qw net.ipv4.conf.all.rp_filter=1
 	nodes on 1 nft delete table inet other
 }
 

@@ -435,6 +435,38 @@ TEST(fails_closed_and_keeps_ssh)
 	EXPECT(HIDDEN, a->ns, b->address, 80, b->ns, 80);
 }
 
+/*
+ * After a boot the overlay can be up before the daemon has listed the nodes.
+ * Host a then sends in clear, and gets the others' packets by the overlay.
+ */
+static void
+boot_without_list(const char *scope)
+{
+	prepare(scope);
+	start();
+	await_covered();
+	kubeapi_pause(it.api);
+	host_stop(a);
+	net_run(a->ns,
+	    "nft flush ruleset && sysctl -qw net.ipv4.conf.all.rp_filter=0");
+	net_run(b->ns, "sysctl -qw net.ipv4.conf.all.rp_filter=0");
+	host_start(a);
+	NET_WAIT(pod_pings(pb, pa, 56));
+	ATF_CHECK_EQ(LOST, way_to(pb->ns, a->address, 80, a->ns, 80));
+}
+
+TEST(pods_take_no_clear_reply_from_booting_node)
+{
+	boot_without_list("pod-to-node");
+}
+
+TEST(booting_node_gets_no_connection_in_clear)
+{
+	boot_without_list("node-to-node");
+	ATF_CHECK_EQ(LOST, way_to(a->ns, b->address, 80, b->ns, 80));
+	EXPECT(CLEAR, a->ns, b->address, 22, b->ns, 22);
+}
+
 static void
 restart_with(struct host *host, const char *scope)
 {

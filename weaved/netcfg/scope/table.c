@@ -2,7 +2,8 @@
  * The nftables table of encryption-scope. The set "nodes" has the addresses
  * that pods reach through the overlay, and "hosts" those that everything does.
  *
- *    prerouting   "arrive"    before DNAT: mark what a node sent by the overlay
+ *    prerouting   "arrive"    before DNAT: mark what a node sent by the overlay,
+ *                             and drop what it should have
  *                 "forward"   after DNAT: on to "select"
  *    output       "output"    the same for this host's packets
  *                 "select"    mark unless exempt; replies go on to "replies"
@@ -90,10 +91,11 @@ write_chains(struct nft_batch *batch, const struct settings *set)
 	}
 	nft_add_chain(batch, "cover");
 	nft_add_rule(batch, "cover", MARK_PACKET);
+	nft_add_rule(batch, "cover", MARK_CONNECTION);
 
 	nft_add_chain(batch, "replies");
-	nft_add_rule(batch, "replies", "ct original proto-dst @exempt return");
 	nft_add_rule(batch, "replies", "ct " MARKED " goto cover");
+	nft_add_rule(batch, "replies", "ct original proto-dst @exempt return");
 
 	/* The fast path, ESP and neighbour discovery are below the overlay. */
 	nft_add_chain(batch, "select");
@@ -188,6 +190,17 @@ write_edges(struct nft_batch *batch, const struct settings *set, bool ipv6,
 	    "%s daddr %s iifname \"%s\" %s saddr @%s " MARK_PACKET
 	    " " MARK_CONNECTION,
 	    f->ip, own, set->bridge, f->ip, f->nodes);
+	/*
+	 * A node that boots sends in clear until it has this table. Complete no
+	 * connection with it, so that it has no data to send.
+	 */
+	nft_add_rule(batch, "arrive",
+	    "%s saddr @%s iifname != \"%s\" ct " MARKED " counter drop", f->ip,
+	    f->nodes, set->bridge);
+	nft_add_rule(batch, "arrive",
+	    "meta l4proto tcp %s saddr @%s %s daddr %s iifname != \"%s\" "
+	    "th dport != @exempt th sport != @exempt counter drop",
+	    f->ip, f->all, f->ip, own, set->bridge);
 	/* Only the overlay carries this port, for "kubectl weave test". */
 	nft_add_rule(batch, "arrive",
 	    "meta l4proto tcp %s saddr @%s ct original proto-dst %u "
