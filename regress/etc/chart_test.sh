@@ -331,6 +331,18 @@ every_pod_takes_the_usual_values_body() {
 	says '[{"requests":{"cpu":"10m"}},null]' '[pod.containers[1].resources, pod.affinity]'
 }
 
+scope_must_not_lock_nodes_out_body() {
+	find_helm
+	render
+	atf_check -o not-match:encryption- cat out.yaml
+	refuses 'needs encryption' --set encryptionScope=pod-to-node,encryption=false
+	in_cluster '.apiPort = "8443"'
+	render --set encryptionScope=pod-to-node
+	refuses 'encryptionExemptPorts=.22,2379,2380,6443,10250,8443.' --set encryptionScope=node-to-node
+	render --set 'encryptionScope=node-to-node,encryptionExemptPorts={22,8443}'
+	atf_check -o match:encryption-scope=node-to-node -o match:encryption-exempt-ports=22,8443 cat out.yaml
+}
+
 # Each row has an earlier value, and the way to reset it on purpose.
 upgrade_refuses_to_forget_values_body() {
 	find_helm
@@ -351,6 +363,8 @@ upgrade_refuses_to_forget_values_body() {
 	guard=false guard=true
 	hostRanges=true hostRanges=false
 	encryption=false encryption=true
+	encryptionScope=pod-to-node encryptionScope="pod-to-pod"
+	encryptionExemptPorts={22} encryptionExemptPorts=[]
 	noMasqSubnets={10.0.0.0/8} noMasqSubnets=[]
 	password.secret=mine password.secret=""
 	password.key=other password.key="weave-passwd"

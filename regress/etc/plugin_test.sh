@@ -84,6 +84,24 @@ cluster() {
 	done
 }
 
+doctor_says_what_is_not_encrypted_body() {
+	cluster
+	jq -n '{metadata: {namespace: "shop", name: "web"}, spec: {nodeName: "a"},
+	    status: {phase: "Running", podIP: "10.32.0.1"}}' >web.pod
+	jq '.metadata.name = "db" | .spec = {nodeName: "b", hostNetwork: true} | .status.podIP = "10.0.0.2"' web.pod >db.pod
+	echo '{"Checks": [{"Check": "address", "Result": "ok", "Text": "fine", "Advice": ""}]}' >well
+	jq '.Server += {Verdict: "no-policy", IsolatedBy: []}' "$golden/explain.json" | tee a.explain >b.explain
+	change nodes.json '.items[].status.addresses[].type = "InternalIP"'
+	change a.status '.Router.EncryptionScope = {Setting: "pod-to-node", InForce: "pod-to-node",
+	    IPv4: true, ExemptPorts: [22]}'
+	weave_says 0 '^note .* node b is not encrypted; set encryptionScope=pod-to-node' doctor web db:80
+	atf_check -o not-match:'pod-a .* doctor 10.0.0.2$' cat calls
+	change nodes.json '.items[].metadata.annotations["weaved/encryption-scope"] = "pod-to-node"'
+	weave_says 0 '^ok .* node b takes the overlay' doctor web db:80
+	weave_says 0 '^note .* not encrypted; the port is in' doctor web db:22
+	weave_says 0 '^a .* pod-to-node$' status
+}
+
 healthy_body() {
 	cluster
 	change nodes.json '.items += [{"kubernetes.io/os": "windows"}, {type: "virtual-kubelet"},
