@@ -163,7 +163,7 @@ step_scope_off() {
 	local n
 	switch_to pod-to-pod
 	for n in 1 2 3; do
-		! prints '6783|scope' nodes on $n sh -c 'ip rule; ip -6 rule; ip route show table all; nft list tables' \
+		! prints '6783|encryption-scope' nodes on $n sh -c 'ip rule; ip -6 rule; ip route show table all; nft list tables' \
 		    >/dev/null || fail "node $n has kept routes or rules"
 	done
 	eventually 60 send_row node-node "$(node_at 2 8080)"

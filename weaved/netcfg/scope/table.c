@@ -2,8 +2,8 @@
  * The nftables table of encryption-scope. The set "nodes" has the addresses
  * that pods reach through the overlay, and "hosts" those that everything does.
  *
- *    prerouting   "arrive"    before DNAT: mark what a node sent by the overlay,
- *                             and drop what it should have
+ *    prerouting   "arrive"    before DNAT: mark what came by the overlay,
+ *                             and drop what should have
  *                 "forward"   after DNAT: on to "select"
  *    output       "output"    the same for this host's packets
  *                 "select"    mark unless exempt; replies go on to "replies"
