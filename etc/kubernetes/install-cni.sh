@@ -32,9 +32,10 @@ others=${CNI_OTHERS:-/usr/lib/cni}
 conflist=${CNI_CONFLIST:-/usr/lib/weaved/10-weave.conflist}
 
 # With a hand-over, a pod that ends while it is active leaves the node without weaved.
+# Its daemon gets the same signal, and may have changed its role to "failed" already.
 node=${WATCH_NODE:-}
 watch_last() {
-	[ -n "$node" ] && grep -qs active "${WEAVED_HANDOVER:-/dev/null}" &&
+	[ -n "$node" ] && grep -qsE 'active|failed' "${WEAVED_HANDOVER:-/dev/null}" &&
 	    "${0%/*}/watch-daemon" "$node" last
 }
 
