@@ -78,7 +78,7 @@ change(struct call *call, command_local *command, char **arguments, char *text)
 	fclose(out);
 	if (result == 0)
 		strlcpy(text, printed, CTLCLIENT_ERROR_MAX);
-	return result == 0;
+	return result != -1;
 }
 
 static bool
