@@ -2,7 +2,7 @@
  * Fallback transports for a connection's encrypted datagrams while UDP does not
  * reach the peer (docs/protocol.md 14): inside an outer frame, which other
  * peers relay, or inside a message of the TCP connection. A relay is also used
- * while UDP is very lossy. The top of mesh/paths/paths.c has the rules for the
+ * while UDP is lossy. The top of mesh/paths/paths.c has the rules for the
  * choice.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
@@ -121,7 +121,7 @@ compare_paths(struct overlay_conn *conn, uint64_t now)
 	    !sleeve_estimates(conn->sleeve, &paths, now))
 		return;
 	lossy = works && conn->has_key && conn->fast_id == FAST_IDS &&
-	    estimate_lossy(&paths.direct, true);
+	    estimate_impaired(&paths.direct);
 	conn->detour = lossy && outer_frame_of(conn) != conn &&
 	    estimate_better(&paths.fallback,
 		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &paths.direct,
@@ -137,7 +137,11 @@ compare_paths(struct overlay_conn *conn, uint64_t now)
 		conn->relay = overlay->ops->relay(
 		    overlay->conf.paths, conn->peer, conn->relay);
 	}
-	if ((hop = outer_frame_of(conn)) != NULL && (!works || hop != conn))
+	if ((hop = outer_frame_of(conn)) == NULL || (works && hop == conn))
+		return;
+	sleeve_ping_fallback(conn->sleeve, now);
+	/* Beside slight loss, only many pings show that a relay is cleaner. */
+	if (works && !conn->detour && !estimate_lossy(&paths.direct))
 		sleeve_ping_fallback(conn->sleeve, now);
 }
 

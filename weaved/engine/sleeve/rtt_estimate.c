@@ -24,8 +24,19 @@
 #define GAPS 4
 #define LATELY 20
 #define LOSSY 300 /* loss at which we leave a path, per thousand */
+/*
+ * We also leave a path with the loss IMPAIRED, but only for a relay that is not
+ * much slower, and has answered so many pings in a row that the direct path
+ * would have lost CLEAN_RUN of them. A relay that shares the faulty link passes
+ * that test once in 150 tries.
+ */
+#define IMPAIRED 80
+#define CLEAN_RUN 5
 #define LOSS_SLACK 130 /* extra loss that a preferred pair may have */
 #define RECOVERED 24 /* answers in a row after which earlier loss is over */
+
+static bool loses(const struct estimate *, unsigned);
+static bool is_clean_beside(const struct estimate *, const struct estimate *);
 
 uint16_t
 estimate_ping(struct estimate *estimate, uint64_t now)
@@ -127,11 +138,34 @@ estimate_congested(const struct estimate *estimate, bool loaded)
 	    estimate_floor(estimate) > estimate->lowest + ESTIMATE_NEAR / 2;
 }
 
-bool
-estimate_lossy(const struct estimate *estimate, bool left)
+static bool
+loses(const struct estimate *estimate, unsigned limit)
 {
-	return estimate_loss(estimate) >= (left ? LOSSY / 2 : LOSSY) &&
+	return estimate_loss(estimate) >= limit &&
 	    (~estimate->answered >> 1) % (1u << RECOVERED) != 0;
+}
+
+bool
+estimate_lossy(const struct estimate *estimate)
+{
+	return loses(estimate, LOSSY);
+}
+
+bool
+estimate_impaired(const struct estimate *estimate)
+{
+	return loses(estimate, IMPAIRED / 2);
+}
+
+static bool
+is_clean_beside(const struct estimate *relay, const struct estimate *direct)
+{
+	unsigned first = estimate_missing(relay), end = first;
+
+	while (end < relay->known && (relay->answered >> end & 1) != 0)
+		end++;
+	return loses(direct, IMPAIRED) && estimate_keeps_losing(direct) &&
+	    (end - first) * estimate_loss(direct) >= CLEAN_RUN * 1000;
 }
 
 /*
@@ -147,17 +181,21 @@ estimate_better(const struct estimate *other, enum standing standing,
 	uint64_t latest = other->recent[(other->samples - 1) % ESTIMATE_RECENT];
 	uint64_t rtt = loaded ? used->lowest : estimate_floor(used);
 	unsigned loss = estimate_loss(other), before = estimate_loss(used);
-	bool left = standing == OTHER_DETOUR;
+	bool near = estimate_floor(other) <= (2 * rtt + ESTIMATE_NEAR) * 9 / 10;
 
 	if (other->known < ESTIMATE_PINGS || used->samples == 0 ||
 	    estimate_missing(other) >= ESTIMATE_MISSING)
 		return false;
-	if (estimate_lossy(used, left) && loss <= before / (left ? 2 : 4) &&
-	    (left || !estimate_congested(used, loaded)))
+	if (standing == OTHER_DETOUR)
+		return loss <= before / 2 &&
+		    loses(used, (near ? IMPAIRED : LOSSY) / 2);
+	if (loss <= before / 4 && !estimate_congested(used, loaded) &&
+	    (estimate_lossy(used) ||
+		(standing == OTHER_RELAY && near &&
+		    is_clean_beside(other, used))))
 		return true;
 	if (standing == OTHER_PREFERRED)
-		return loss <= before + LOSS_SLACK &&
-		    estimate_floor(other) <= (2 * rtt + ESTIMATE_NEAR) * 9 / 10;
+		return loss <= before + LOSS_SLACK && near;
 	return standing == OTHER_PAIR && loss <= before &&
 	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < rtt;
 }

@@ -63,11 +63,10 @@ bool estimate_keeps_losing(const struct estimate *estimate);
 
 /* Returns true if our own frames fill a queue, and so may cause the loss. */
 bool estimate_congested(const struct estimate *estimate, bool loaded);
-/*
- * Returns true if a path loses too much to stay on it or, if "left" is set, to
- * return to it.
- */
-bool estimate_lossy(const struct estimate *estimate, bool left);
+/* Returns true if a path loses so much that any much cleaner one is better. */
+bool estimate_lossy(const struct estimate *estimate);
+/* Returns true if a path loses enough to make relays worth measuring. */
+bool estimate_impaired(const struct estimate *estimate);
 
 /* What another path is, compared with the direct path in use. */
 enum standing {

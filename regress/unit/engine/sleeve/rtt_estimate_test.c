@@ -75,6 +75,28 @@ TEST(relay_only_for_loss)
 	ATF_CHECK(!estimate_better(&fast, OTHER_DETOUR, &estimate, false));
 }
 
+TEST(slight_loss_is_left_only_for_near_and_clean_relay)
+{
+	struct estimate near = {0}, far = {0}, rare = {0};
+
+	measure(&estimate, 64, 40, 8);
+	measure(&near, 36, 40, 0);
+	ATF_CHECK(!estimate_better(&near, OTHER_RELAY, &estimate, true));
+	measure(&near, 6, 40, 0);
+	ATF_CHECK(estimate_better(&near, OTHER_RELAY, &estimate, true));
+	ATF_CHECK(estimate_better(&near, OTHER_DETOUR, &estimate, true));
+	ATF_CHECK(!estimate_better(&near, OTHER_PAIR, &estimate, true));
+	measure(&far, 64, 100, 0);
+	ATF_CHECK(!estimate_better(&far, OTHER_RELAY, &estimate, true));
+	ATF_CHECK(!estimate_better(&far, OTHER_DETOUR, &estimate, true));
+	measure(&near, 64, 2, 0);
+	measure(&rare, 64, 40, 14);
+	ATF_CHECK(!estimate_better(&near, OTHER_RELAY, &rare, true));
+	/* Our own frames fill a queue. */
+	measure(&estimate, 18, 80, 6);
+	ATF_CHECK(!estimate_better(&near, OTHER_RELAY, &estimate, true));
+}
+
 /* One ping a second; "x" is a lost one. */
 static bool
 keeps_losing(const char *pings)

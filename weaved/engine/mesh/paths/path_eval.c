@@ -85,7 +85,7 @@ path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 		    : UINT64_MAX;
 	else if (wanted && now < path.active + FLOWING &&
 	    (estimate_floor(&path.direct) > ESTIMATE_NEAR ||
-		estimate_lossy(&path.direct, false)))
+		estimate_lossy(&path.direct)))
 		pause = PAUSE_POOR;
 	else if (conn->outbound && punch_is_between_nats(paths, conn))
 		pause = PAUSE_LONG;
