@@ -17,6 +17,8 @@
 static void record(uint32_t *, uint32_t);
 static uint32_t last_of(struct subnet);
 static bool parse_owner(const char *, const char *, struct range *);
+static bool has_range(const char *, size_t);
+static size_t line_length(const char *, size_t);
 static bool add_line(struct ranges *, const char *, size_t, uint32_t);
 static int compare(const void *, const void *);
 static void drop_repeated(struct ranges *);
@@ -49,13 +51,44 @@ parse_owner(const char *name, const char *key, struct range *range)
 }
 
 /*
+ * Returns true if this comment has the fields of a line, as it does after a
+ * line was appended to a file without a final newline.
+ */
+static bool
+has_range(const char *comment, size_t len)
+{
+	char text[512], name[32], key[64];
+	struct range range;
+
+	snprintf(
+	    text, sizeof(text), "%.*s", (int)MIN(len, sizeof(text)), comment);
+	for (const char *at = text; (at = strchr(at, '/')) != NULL; at++)
+		if (sscanf(at, "/%*[0-9] %31s %63s", name, key) == 2 &&
+		    parse_owner(name, key, &range))
+			return true;
+	return false;
+}
+
+/* A line ends with LF, or with a CR that no LF follows. */
+static size_t
+line_length(const char *text, size_t len)
+{
+	size_t n = 0;
+
+	while (n < len && text[n] != '\n' &&
+	    (text[n] != '\r' || (n + 1 < len && text[n + 1] == '\n')))
+		n++;
+	return n;
+}
+
+/*
  * Returns false if the table is full. A line with a bad peer ID or host key
  * still reserves its subnet, so that no other line can have it.
  */
 static bool
 add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 {
-	const char *comment = memchr(text, '#', len);
+	const char *comment = memchr(text, '#', len), *end = text + len;
 	char line[256], net[32], name[32], key[64], more;
 	struct subnet subnet;
 	struct range *range;
@@ -71,6 +104,8 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 	}
 	if (fields < 1)
 		return true;
+	if (comment != NULL && has_range(comment, (size_t)(end - comment)))
+		record(&ranges->malformed, number);
 	/*
 	 * Reject address 0, which stands for IPv6 addresses without an IPv4
 	 * mapping.
@@ -142,8 +177,7 @@ ranges_parse(struct ranges *ranges, const char *text, size_t len)
 
 	*ranges = (struct ranges){0};
 	for (uint32_t number = 1; at < len; number++) {
-		const char *end = memchr(text + at, '\n', len - at);
-		size_t n = end == NULL ? len - at : (size_t)(end - text) - at;
+		size_t n = line_length(text + at, len - at);
 
 		if (!add_line(ranges, text + at, n, number)) {
 			free(ranges->list);

@@ -59,6 +59,17 @@ TEST(common_file_styles_parse)
 	ATF_CHECK_EQ(0, owner("10.32.1.0"));
 }
 
+TEST(no_line_is_lost_silently)
+{
+	parse("10.32.1.0/24" HOST(1) " # a\r10.32.2.0/24" HOST(2) " # b\r");
+	ATF_CHECK(table.n == 2 && table.malformed == 0);
+	parse(
+	    "\r\n10.32.1.0/24" HOST(1) " # host110.32.2.0/24" HOST(2) " # b\n");
+	ATF_CHECK(table.n == 1 && table.malformed == 2);
+	parse("10.32.1.0/24" HOST(1) " # was a /23\n#10.32.2.0/24" HOST(2));
+	ATF_CHECK(table.n == 1 && table.malformed == 0);
+}
+
 /* A bad line harms no other one. */
 TEST(bad_line_harms_no_other)
 {

@@ -19,6 +19,7 @@ static struct password *password_take_environment(
 static void password_error(char *, const char *, const char *);
 static const char *whitespace_first(const struct password *);
 static const char *whitespace_byte(char);
+static const char *stray_text(const struct password *);
 
 #define GENERATED_LEN 32
 #define WHITESPACE_REMOVE                                               \
@@ -292,15 +293,37 @@ whitespace_byte(char byte)
 	}
 }
 
+/* Names text in a password file that is hardly meant as the password. */
+static const char *
+stray_text(const struct password *password)
+{
+	static const char variable[] = "WEAVE_PASSWORD=";
+
+	if (memmem(password->bytes, password->len, variable, strlen(variable)))
+		return "the text WEAVE_PASSWORD=";
+	if (memmem(password->bytes, password->len, "\xc2\xa0", 2))
+		return "a no-break space";
+	if (memchr(password->bytes, '\n', password->len))
+		return "a second line";
+	return NULL;
+}
+
 bool
 password_has_whitespace(const struct password *password,
     const struct password_source *source, char warning[PASSWORD_WARNING_MAX])
 {
 	const char *first = whitespace_first(password);
 	const char *last = whitespace_byte(password->bytes[password->len - 1]);
+	const char *stray = stray_text(password);
 
-	if (first == NULL && last == NULL)
-		return false;
+	if (first == NULL && last == NULL) {
+		if (stray != NULL)
+			snprintf(warning, PASSWORD_WARNING_MAX,
+			    "%s: has %s, which counts as part of the password; "
+			    "keep only the password itself, on every host",
+			    source->path, stray);
+		return stray != NULL;
+	}
 	snprintf(warning, PASSWORD_WARNING_MAX,
 	    "%s: the password %s%s%s%s%s, which counts as part of the "
 	    "password; to correct this on every host: ",

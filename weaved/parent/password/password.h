@@ -87,7 +87,8 @@ bool password_exists(const struct conf *conf);
 bool password_equal(const struct password *a, const struct password *b);
 /*
  * Returns true and a warning if the password begins or ends with something that
- * an editor may have left there, such as a carriage return.
+ * an editor may have left there, such as a carriage return, or if it has a
+ * second line, a no-break space or the name of the variable.
  */
 bool password_has_whitespace(const struct password *password,
     const struct password_source *source, char warning[PASSWORD_WARNING_MAX]);

@@ -25,7 +25,7 @@ static const struct {
     {WORDS "password?([_ -])here", MAKE_ONE},
     {"@(change|replace)?([_ -])me", MAKE_ONE},
     /* example passwords from guides */
-    {"@(s3cr3tp4ssw0rd|wfvAwt7sj)", MAKE_ONE},
+    {"@(s3cr3tp4ssw0rd|wfvAwt7sj|PASSWORD)", MAKE_ONE},
 };
 
 /* Longer passwords are not checked, because pattern matching is slow. */

@@ -288,3 +288,26 @@ TEST(public_texts)
 		text[len] = '\0';
 	}
 }
+
+TEST(stray_text_is_named)
+{
+	static const char *const cases[][2] = {
+	    {"# the password\ns3cr3t", "a second line"},
+	    {"s3cr3t\ns3cr3t", "a second line"},
+	    {"export WEAVE_PASSWORD=s3cr3t", "WEAVE_PASSWORD="},
+	    {"s3cr3t\xc2\xa0", "a no-break space"},
+	};
+	const struct password_source from = {PASSWORD_FILE, "file"};
+	char warning[PASSWORD_WARNING_MAX];
+
+	ATF_REQUIRE(sodium_init() >= 0);
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct password *password =
+		    password_of(cases[i][0], strlen(cases[i][0]));
+
+		ATF_REQUIRE(password_has_whitespace(password, &from, warning));
+		ATF_CHECK(strstr(warning, cases[i][1]) != NULL);
+		ATF_CHECK(strstr(warning, "s3cr3t") == NULL);
+		password_free(password);
+	}
+}
