@@ -26,7 +26,8 @@ static struct {
 	size_t unanswered;
 } state;
 
-static void finish(evutil_socket_t, short, void *);
+static void finish(struct addr_filter *, const struct dns_found *);
+static void time_out(evutil_socket_t, short, void *);
 static void keep_reachable(
     struct addr_filter *, const struct imsg_dns_networks *);
 static dispatch_handler handle_networks;
@@ -37,13 +38,17 @@ static const struct dispatch_entry table[] = {
 };
 
 static void
-finish(evutil_socket_t fd, short what, void *arg)
+finish(struct addr_filter *addr_filter, const struct dns_found *found)
 {
-	struct addr_filter *addr_filter = arg;
-
 	addr_filter->id = 0;
 	event_del(addr_filter->timer);
-	addr_filter->done(addr_filter->arg, &addr_filter->found);
+	addr_filter->done(addr_filter->arg, found);
+}
+
+static void
+time_out(evutil_socket_t fd, short what, void *addr_filter)
+{
+	finish(addr_filter, NULL);
 }
 
 static void
@@ -51,8 +56,11 @@ keep_reachable(
     struct addr_filter *addr_filter, const struct imsg_dns_networks *networks)
 {
 	struct dns_found *found = &addr_filter->found;
+	const struct subnet range = child_settings()->ipalloc_range;
 	size_t kept = 0;
 
+	if (networks->n == 0)
+		return;
 	for (size_t i = 0; i < found->naddrs; i++)
 		for (size_t j = 0; j < networks->n && j < DNS_NETWORKS_MAX; j++)
 			if (networks->list[j].len <= 32 &&
@@ -61,8 +69,12 @@ keep_reachable(
 				found->addrs[kept++] = found->addrs[i];
 				break;
 			}
-	if (kept > 0 || (addr_filter->strict && networks->n > 0))
-		found->naddrs = kept;
+	if (kept == 0 && !addr_filter->strict)
+		for (size_t i = 0; i < found->naddrs; i++)
+			if (range.len == 0 ||
+			    !subnet_contains(range, found->addrs[i]))
+				found->addrs[kept++] = found->addrs[i];
+	found->naddrs = kept;
 }
 
 static void
@@ -74,7 +86,7 @@ handle_networks(void *arg, struct imsg *imsg)
 	LIST_FOREACH(addr_filter, &state.all, entry)
 		if (addr_filter->id != 0 && addr_filter->id == imsg->hdr.id) {
 			keep_reachable(addr_filter, imsg->data);
-			finish(-1, 0, addr_filter);
+			finish(addr_filter, &addr_filter->found);
 			return;
 		}
 }
@@ -113,7 +125,7 @@ addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
 		state.last_id = 1;
 	*addr_filter = (struct addr_filter){.id = state.last_id,
 	    .strict = strict,
-	    .timer = timer_new(child_base(), finish, addr_filter),
+	    .timer = timer_new(child_base(), time_out, addr_filter),
 	    .done = done,
 	    .arg = arg,
 	    .found = *found};

@@ -10,8 +10,8 @@
 struct addr_filter;
 
 /*
- * Gets the addresses to answer with. The caller must then call
- * addr_filter_free().
+ * Gets the addresses to answer with, or NULL if netcfg has not answered in
+ * time. The caller must then call addr_filter_free().
  */
 typedef void addr_filter_done(void *arg, const struct dns_found *found);
 
@@ -20,8 +20,9 @@ void addr_filter_connect(int fd);
 /*
  * Calls done() with those of the addresses that are in a network of the
  * container with the address "asker". If its networks are unknown, done() gets
- * all addresses. If no address is in them, done() gets all addresses, too, or
- * none if "strict" is true. Returns NULL if netcfg cannot be asked now.
+ * all addresses. If no address is in them, done() gets those outside
+ * ipalloc-range, which belong to no network, or none if "strict" is true.
+ * Returns NULL if netcfg cannot be asked now.
  */
 struct addr_filter *addr_filter_query(uint32_t asker, bool strict,
     const struct dns_found *found, addr_filter_done *done, void *arg);

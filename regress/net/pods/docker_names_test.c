@@ -154,10 +154,9 @@ is_sent(
 		   options, answer) == 0;
 }
 
-/* A container is told the addresses in its own networks, if there are any. */
+/* A container gets no address of a network that it is not in. */
 TEST(container_gets_addresses_in_own_networks)
 {
-	static const char both[] = "10.32.0.17 10.32.0.33";
 	struct host *host = named_host();
 	struct container front, back, proxy, db;
 	pid_t netcfg;
@@ -187,13 +186,17 @@ TEST(container_gets_addresses_in_own_networks)
 	NET_WAIT(is_sent(&db, "", "10.32.0.33"));
 	ATF_REQUIRE((netcfg = host_process(host, "netcfg")) > 0);
 	kill(netcfg, SIGSTOP);
-	ATF_CHECK(is_sent(&db, "", both));
+	ATF_CHECK(is_sent(&db, "", ""));
 	kill(netcfg, SIGCONT);
 
 	container_disconnect(&db, 0);
 	strlcpy(db.in[0].subnet, "10.32.0.48/28", sizeof(db.in[0].subnet));
 	ATF_REQUIRE(container_connect(&db, 0));
-	ATF_CHECK(is_sent(&db, "", both));
+	ATF_CHECK(is_sent(&db, "", ""));
+
+	/* An address outside the range is in none of the networks. */
+	ATF_REQUIRE(reports(host, "dns add api 192.0.2.7", ""));
+	NET_WAIT(is_sent(&db, "", "192.0.2.7"));
 }
 
 TEST(long_answer)
