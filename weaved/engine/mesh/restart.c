@@ -15,6 +15,7 @@ static size_t index_of(const struct mesh *, uint64_t);
 static struct awaited *find(struct mesh *, uint64_t);
 static bool may_keep(const struct mesh *, const struct connection *);
 static void withdraw(struct mesh *, struct awaited *, uint64_t);
+static void stop_waiting_at(struct mesh *, struct endpoint, uint64_t);
 static void end_quiet(struct mesh *, uint64_t);
 static bool all_peers_are_back(struct mesh *);
 
@@ -175,13 +176,28 @@ withdraw(struct mesh *mesh, struct awaited *awaited, uint64_t now)
 	mesh_wake(mesh);
 }
 
+/*
+ * Another peer ID has connected from this address, so the awaited host has
+ * probably come back under that ID, and its pods' MAC addresses with it.
+ */
+static void
+stop_waiting_at(struct mesh *mesh, struct endpoint at, uint64_t now)
+{
+	for (size_t i = 0; i < mesh->restarts.count; i++)
+		if (endpoint_equal(mesh->restarts.awaited[i].at, at))
+			mesh->restarts.awaited[i].until = now;
+}
+
 bool
 restart_joins(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
 	struct awaited *awaited = find(mesh, conn->features.name);
 
-	if (awaited == NULL)
+	if (awaited == NULL) {
+		stop_waiting_at(
+		    mesh, path_dial_address(&mesh->paths, conn), now);
 		return false;
+	}
 	if (!conn->has_delta ||
 	    !endpoint_equal(awaited->at, path_dial_address(&mesh->paths, conn)))
 		withdraw(mesh, awaited, now);

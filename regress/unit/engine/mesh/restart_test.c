@@ -220,3 +220,13 @@ TEST(own_record_is_not_held_back_for_a_dead_neighbour)
 	ATF_CHECK(!sim.hosts[LAST].mesh->restarts.quiet);
 	sim_free(&sim);
 }
+
+TEST(other_peer_id_at_the_address_ends_the_wait)
+{
+	stop_last(true, true);
+	sim.hosts[LAST].conf.name += 0x100;
+	start_last(LAST);
+	sim_run(&sim, 1500);
+	ATF_CHECK(!mesh_awaits(first, name));
+	sim_free(&sim);
+}
