@@ -92,7 +92,7 @@ host() {		# number
 daemon() {		# number peer...
 	n=$1
 	shift
-	background "host$n" "$n.log" "$build/weaved" -d \
+	background "host$n" "$n.log" "$build/weaved" -d -f /dev/null \
 	    -o "nickname=host$n" -o "password-file=$work/password" \
 	    -o "control-socket=$work/$n.sock" \
 	    -o "state-directory=$work/state$n" \

@@ -433,7 +433,7 @@ readiness_body() {
 
 # The names under "settings" are those of weaved.conf(5).
 setting_names_body() {
-	"$WEAVED_BUILDDIR/weaved" -nv -o encryption=none |
+	"$WEAVED_BUILDDIR/weaved" -nv -f /dev/null -o encryption=none |
 	    sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' | LC_ALL=C sort >names
 	atf_check -o file:names jq -r '.properties.settings.propertyNames.enum | sort[]' \
 	    "$chart/values.schema.json"

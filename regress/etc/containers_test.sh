@@ -10,7 +10,7 @@ namespace() {		# name
 
 # Starts a daemon in a namespace. Its socket is NAME.sock.
 daemon() {		# namespace name peer...
-	nsenter --net="/run/netns/$1" "$WEAVED_BUILDDIR/weaved" -d \
+	nsenter --net="/run/netns/$1" "$WEAVED_BUILDDIR/weaved" -d -f /dev/null \
 	    -o password-file="$PWD/password" -o control-socket="$PWD/$2.sock" \
 	    -o state-directory="$PWD/$2" ${3:+"$3"} >"$2.log" 2>&1 &
 	echo $! >>pids
@@ -92,7 +92,7 @@ containers_body() {
 
 	# The page's namespace gets a name that is unique on this machine.
 	echo "shop$$" >>namespaces
-	sed -n "1,/^## Attach/d; s/\<shop\>/&$$/g; s/^    //p" \
+	sed -n "1,/^## Attach/d; s/\<shop\>/&$$/g; s,/etc/sysctl.d/,,; s/^    //p" \
 	    "$WEAVED_SRCDIR/docs/containers.md" >page
 	atf_check test -s page
 	atf_check -o save:out -e save:err \

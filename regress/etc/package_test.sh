@@ -76,7 +76,7 @@ start_host() {
 	ip -n "$id-host" link set u0 up
 
 	(umask 077; head -c 24 /dev/urandom | base64 >password)
-	ip netns exec "$id-peer" "$WEAVED_BUILDDIR/weaved" -d \
+	ip netns exec "$id-peer" "$WEAVED_BUILDDIR/weaved" -d -f /dev/null \
 	    -o password-file="$PWD/password" -o control-socket="$PWD/peer.sock" \
 	    -o state-directory="$PWD/peer" >peer.log 2>&1 &
 

@@ -215,7 +215,7 @@ TEST(syslog_at_start)
 	struct host *host = net_host(net);
 
 	own_syslog();
-	net_run(host->ns, "! %s -o encryption=often 2>error",
+	net_run(host->ns, "! %s -f /dev/null -o encryption=often 2>error",
 	    net_program("weaved"));
 	NET_WAIT(syslog_has(host, "encryption"));
 	/*
@@ -224,7 +224,7 @@ TEST(syslog_at_start)
 	 */
 	net_run(host->ns,
 	    "ip link add weave type veth peer name other && "
-	    "! %s -o state-directory=%s/state -o control-socket=%s/ctl "
+	    "! %s -f /dev/null -o state-directory=%s/state -o control-socket=%s/ctl "
 	    "-o encryption=none 2>error",
 	    net_program("weaved"), host->directory, host->directory);
 	NET_WAIT(syslog_has(host, "starting"));

@@ -125,10 +125,8 @@ host_arguments(struct host *host, const char **args)
 
 	args[n++] = net_program("weaved");
 	args[n++] = "-d";
-	if (host->file != NULL) {
-		args[n++] = "-f";
-		args[n++] = host->file;
-	}
+	args[n++] = "-f";
+	args[n++] = host->file != NULL ? host->file : "/dev/null";
 	for (i = 0; i < host->noptions; i++) {
 		args[n++] = "-o";
 		args[n++] = host->options[i];

@@ -181,7 +181,8 @@ script_new(struct host *host)
 
 	snprintf(path, sizeof(path), "%s/rc", host->directory);
 	ATF_REQUIRE((script = fopen(path, "we")) != NULL);
-	fprintf(script, "daemon=%s\nWEAVED_ARGS='", net_program("weaved"));
+	fprintf(script, "daemon=%s\nWEAVED_ARGS='-f /dev/null ",
+	    net_program("weaved"));
 	for (size_t i = 0; i < host->noptions; i++)
 		fprintf(script, "-o %s ", host->options[i]);
 	for (size_t i = 0; i < host->npeers; i++)

@@ -299,7 +299,7 @@ static int
 check_range(struct host *host, const char *range)
 {
 	return net_try(host->ns,
-	    "%s -n -o encryption=none -o ipalloc-range=%s >%s/check 2>&1",
+	    "%s -n -f /dev/null -o encryption=none -o ipalloc-range=%s >%s/check 2>&1",
 	    net_program("weaved"), range, host->directory);
 }
 

@@ -80,7 +80,7 @@ TEST(read_only_state)
 	ATF_CHECK(host_doctor_says(pair.a, warning));
 	/* A second daemon is still kept out. */
 	net_run(net_namespace(pair.net),
-	    "%s -d -o encryption=none -o state-directory=%s 2>&1 | grep -q 'in use by another'",
+	    "%s -d -f /dev/null -o encryption=none -o state-directory=%s 2>&1 | grep -q 'in use by another'",
 	    net_program("weaved"), state);
 	/* An address that cannot be saved is not given. */
 	add.netns = cni_netns(net_namespace(pair.net));
@@ -113,7 +113,7 @@ notified(struct host *host, const char *mode)
 	    "echo secret >password; chmod %s password; rm -f ended", mode);
 	if (net_fork() == 0)
 		_exit(net_try(host->ns,
-		    "NOTIFY_SOCKET=@notify %s -d -o password-file=$PWD/password -o ipalloc-range=10.32.0.0/12 "
+		    "NOTIFY_SOCKET=@notify %s -d -f /dev/null -o password-file=$PWD/password -o ipalloc-range=10.32.0.0/12 "
 		    "-o state-directory=%s/state -o control-socket=%s/ctl 2>log & echo $! >pid; wait; touch ended",
 		    net_program("weaved"), host->directory, host->directory));
 	NET_WAIT((n = recv(fd, out, sizeof(out) - 1, 0)) > 0 ||
