@@ -555,10 +555,12 @@ FINDING(397, SUBNET_FULL, WARNING, BY_ENGINE, IPAM,
 
 FINDING(400, NO_FORWARDING, WARNING, BY_PARENT, NONE,
     "%s is 0, so pods cannot reach other networks through this host",
-    "run: sysctl -w net.ipv4.ip_forward=1")
+    "run: echo net.ipv4.ip_forward=1 | tee -a /etc/sysctl.d/weaved.conf | "
+    "sysctl -p -")
 FINDING(401, NOT_BRIDGED, WARNING, BY_PARENT, NONE,
     "%s is not 1, so pods get no answers from services",
-    "run: modprobe br_netfilter; sysctl -w "
+    "add br_netfilter to /etc/modules, and run: modprobe br_netfilter; "
+    "sysctl -w "
     "net.bridge.bridge-nf-call-iptables=1")
 FINDING(402, FIREWALLD, WARNING, BY_NETCFG, NONE,
     "firewalld rejects forwarded packets, including those of pods on %s",
@@ -566,7 +568,7 @@ FINDING(402, FIREWALLD, WARNING, BY_NETCFG, NONE,
     "firewall-cmd --reload")
 FINDING(403, CHAIN_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops forwarded packets, including those of pods on %s",
-    "run: nft '%s'")
+    "add this to your saved firewall rules, and run: nft '%s'")
 FINDING(404, WEAVE_FILTER, WARNING, BY_NETCFG, NONE,
     "old rules of Weave Net remain and may drop packets for pods",
     "to remove them, run: %s")
@@ -584,7 +586,7 @@ FINDING(408, WEAK_MIXED, WARNING, BY_PARENT, NONE,
     "the mesh can guess it offline", "choose a longer one")
 FINDING(409, INPUT_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops packets that pods on %s send to this host",
-    "run: nft '%s'")
+    "add this to your saved firewall rules, and run: nft '%s'")
 FINDING(410, OTHER_RANGE, WARNING, BY_ENGINE, NONE,
     "ipalloc-range is %s here, but %s on %s: these hosts cannot share "
     "addresses", "set the same range on all")
@@ -597,7 +599,8 @@ FINDING(412, PEERS_FULL, WARNING, BY_PARENT, NONE,
 FINDING(413, POLICIES_BYPASSED, WARNING, BY_PARENT, NONE,
     "network policies are not in force, because packets between pods bypass "
     "the firewall rules",
-    "run: modprobe br_netfilter; sysctl -w "
+    "add br_netfilter to /etc/modules, and run: modprobe br_netfilter; "
+    "sysctl -w "
     "net.bridge.bridge-nf-call-iptables=1 "
     "net.bridge.bridge-nf-call-ip6tables=1")
 FINDING(414, POLICIES_REFUSED, WARNING, BY_NETCFG, NONE,
@@ -638,7 +641,7 @@ FINDING(428, GUARD_FAILED, WARNING, BY_NETCFG, NONE,
     "\"guard: no\" turns it off")
 FINDING(429, IPTABLES_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops forwarded packets, including those of pods on %s",
-    "run: %s")
+    "add this to your saved firewall rules, and run: %s")
 FINDING(430, POLICIES_PARTLY, WARNING, BY_NETCFG, NONE,
     "broadcasts, multicasts, frames with a VLAN tag and further addresses of "
     "pods get around network policies: %s",
@@ -651,8 +654,9 @@ FINDING(435, MTU_MIXED, WARNING, BY_NETCFG, NONE,
     "have up to %s", "replace the pods whose MTU differs from the setting mtu")
 FINDING(436, NO_FORWARDING6, WARNING, BY_PARENT, NONE,
     "IPv6 forwarding is off, so pods cannot reach other networks by IPv6",
-    "run: sysctl -w net.ipv6.conf.all.forwarding=1; if routers advertise this "
-    "host's routes, first set net.ipv6.conf.INTERFACE.accept_ra=2")
+    "add net.ipv6.conf.all.forwarding=1 to /etc/sysctl.d/weaved.conf, and run "
+    "sysctl -p on it; if routers advertise this host's routes, put "
+    "net.ipv6.conf.INTERFACE.accept_ra=2 before it")
 FINDING(437, CLUSTER_FAMILY, WARNING, BY_KUBE, NONE,
     "this node has %s in Kubernetes, but pods get no such addresses, so "
     "services of that family have no endpoints",
@@ -680,11 +684,11 @@ FINDING(442, PORTS_SHORT, WARNING, BY_NETCFG, NONE,
 FINDING(443, NEIGHBOURS_SHORT, WARNING, BY_NETCFG, NONE,
     "the neighbour table, which all pods of this host share, is close to its "
     "limit of %s entries, beyond which packets are lost",
-    "raise the sysctl net.%s.neigh.default.gc_thresh3")
+    "raise the sysctl net.%s.neigh.default.gc_thresh3 in /etc/sysctl.d")
 FINDING(444, CONNTRACK_SHORT, WARNING, BY_NETCFG, NONE,
     "conntrack is close to its limit of %s connections, beyond which new "
     "connections are dropped",
-    "raise the sysctl net.netfilter.nf_conntrack_max")
+    "raise the sysctl net.netfilter.nf_conntrack_max in /etc/sysctl.d")
 
 FINDING(450, MOVED, NOTE, BY_NETCFG, NONE,
     "weaved took over from Weave Net here and removed its firewall rules", "")
@@ -976,6 +980,24 @@ FINDING(611, SCOPE_FAILED, WARNING, BY_NETCFG, NONE,
 FINDING(612, SCOPE_UNPUBLISHED, WARNING, BY_KUBE, NONE,
     "%s traffic of this node is not encrypted, because its Node does not have "
     "the annotation weaved/encryption-scope yet", "if this lasts, see the log")
+
+/* Plain hosts. */
+FINDING(640, ALONE, WARNING, BY_ENGINE, CONNECTION,
+    "this host has had peers, such as %s at %s, but now has none",
+    "check the network, and weavectl peer connections there. If they have "
+    "moved, run weavectl peer add ADDRESS; if they are gone for good, "
+    "weavectl peer remove ID")
+FINDING(641, IPAM_RESTORED, WARNING, BY_ENGINE, IPAM,
+    "new pods get no address, because this host was restored from a backup, "
+    "and only its peers know which addresses it has given away since",
+    "connect it by weavectl peer add ADDRESS or, if all other hosts are gone "
+    "for good, run: weavectl peer remove --unreachable-for 1s")
+FINDING(642, DNS_DROPS, WARNING, BY_NETCFG, NONE,
+    "chain %s drops the DNS queries of Docker's containers", "%s")
+REFUSAL(643, EXPOSE_NAME_SERVER,
+    "this host would lose its name server %s, which is in that subnet; use "
+    "another range or, if the server is a pod, add it to resolv.conf "
+    "afterwards")
 
 /* Multicast. */
 FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,

@@ -75,6 +75,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_REMOVAL_HOST] = {sizeof(struct ctl_removal_host), {{0, 0}},
 	CTL_BY_ENGINE},
     [CTL_ABSENCE] = {sizeof(struct ctl_absence), {{0, 0}}, CTL_BY_ENGINE},
+    [CTL_REMEMBERED] = {sizeof(struct ctl_remembered), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_RANGES] = {sizeof(struct ctl_ranges), {STRING(ctl_ranges, source)},
 	CTL_BY_ENGINE},
     [CTL_DROP] = {sizeof(struct ctl_drop), {STRING(ctl_drop, reason)},

@@ -145,6 +145,7 @@ enum ctl_type {
 	CTL_MULTICAST, /* struct ctl_multicast: part of CTL_SHOW_MULTICAST */
 	CTL_REMOVAL_HOST, /* struct ctl_removal_host (ctl_hosts.h) */
 	CTL_SCOPE, /* struct ctl_scope */
+	CTL_REMEMBERED, /* struct ctl_remembered: part of CTL_SHOW_RING */
 	CTL_TYPE_MAX
 };
 
@@ -748,6 +749,12 @@ struct ctl_absence {
 	/* 0 in the first row, which is a lower bound for peers without a row */
 	uint64_t peer;
 	uint64_t seconds;
+};
+
+/* A host of the address book. */
+struct ctl_remembered {
+	uint64_t peer;
+	uint8_t addr[16]; /* as in struct ipaddr */
 };
 
 struct ctl_ipam_conflict {

@@ -100,6 +100,8 @@ $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 WRAP_exempt = watch_loop_new netcfgpipe_send
 WRAP_legacy = open getsockopt setsockopt
 WRAP_port = netlink_query netlink_request
+WRAP_removal = proc_now mesh_peer_known mesh_targets_of mesh_removal_send \
+	  engine_addrbook_drop child_send
 WRAP_weave_api = connect send
 $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)
@@ -108,6 +110,7 @@ $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
 $(OUT)/regress/unit/engine/mesh/mesh_growth_test $(OUT)/regress/unit/engine/mesh/mesh_large_test \
 $(OUT)/regress/unit/engine/mesh/restart_test \
+$(OUT)/regress/unit/engine/mesh/dialer/addrbook_test \
 $(OUT)/regress/bench/mesh_bench: LDFLAGS += $(STREAMS_WRAP)
 
 $(OUT)/regress/bench/mesh_bench: $(OUT)/obj/regress/bench/mesh_bench.o \

@@ -88,9 +88,16 @@ hosts_peer(const struct report *report, uint64_t name)
 static bool
 is_at(const struct report *report, uint64_t peer, const char *text)
 {
+	const struct ctl_remembered *remembered;
 	const struct ctl_connection *row;
 	struct endpoint wanted, at;
 
+	REPORT_FOREACH(remembered, report, CTL_REMEMBERED)
+		if (remembered->peer == peer && endpoint_parse(text, &wanted) &&
+		    wanted.port == 0 &&
+		    memcmp(remembered->addr, &wanted.addr,
+			sizeof(wanted.addr)) == 0)
+			return true;
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
 		if (row->peer == peer && endpoint_parse(text, &wanted) &&
 		    endpoint_parse(row->address, &at) &&

@@ -301,7 +301,8 @@ ip_netcheck(struct call *call)
 		return EXIT_FAILED;
 	}
 	is_free =
-	    netcheck(netlink, range, NETCHECK_BRIDGE, error, sizeof(error));
+	    netcheck(netlink, range, NETCHECK_BRIDGE, error, sizeof(error)) &&
+	    netcheck_name_servers(range, error, sizeof(error));
 	netlink_close(netlink);
 	if (!is_free)
 		print_error("%s", error);

@@ -18,6 +18,7 @@ static bool ask_absent(struct call *, struct report *);
 static uint64_t absence_of(const struct report *, uint64_t);
 static uint32_t addresses_of(const struct report *, uint64_t);
 static bool can_forget(const struct ctl_host *);
+static bool is_remembered(const struct report *, uint64_t);
 static bool is_absent(const struct report *, const struct ctl_host *, uint64_t);
 static size_t list_absent(const struct report *, uint64_t, FILE *);
 static bool remove_host(
@@ -91,7 +92,8 @@ add_host(struct report *report, uint64_t peer, const char *nickname)
 
 /*
  * Like hosts_query(), but also fetches how long peers have been unreachable,
- * and adds a CTL_HOST for each peer that owns addresses or is dialled.
+ * and adds a CTL_HOST for each peer that owns addresses or is dialled. Only
+ * "peer remove" can drop a host from the address books.
  */
 static bool
 ask_absent(struct call *call, struct report *report)
@@ -99,6 +101,7 @@ ask_absent(struct call *call, struct report *report)
 	const struct ctl_show show = {CTL_SHOW_IPAM | CTL_SHOW_RING};
 	const struct ctl_ipam_peer *owner;
 	const struct ctl_connection *connection;
+	const struct ctl_remembered *remembered;
 	const char *error = NULL;
 
 	if (!hosts_query(call, report) ||
@@ -111,6 +114,10 @@ ask_absent(struct call *call, struct report *report)
 		add_host(report, owner->peer, owner->nickname);
 	REPORT_FOREACH(connection, report, CTL_CONNECTION)
 		add_host(report, connection->peer, connection->nickname);
+	if (call->command->request != CTL_REMOVAL)
+		report->rows[CTL_REMEMBERED].count = 0;
+	REPORT_FOREACH(remembered, report, CTL_REMEMBERED)
+		add_host(report, remembered->peer, "");
 	if (error != NULL)
 		print_error("%s", error);
 	return error == NULL;
@@ -151,13 +158,25 @@ can_forget(const struct ctl_host *host)
 }
 
 static bool
+is_remembered(const struct report *report, uint64_t peer)
+{
+	const struct ctl_remembered *row;
+
+	REPORT_FOREACH(row, report, CTL_REMEMBERED)
+		if (row->peer == peer)
+			return true;
+	return false;
+}
+
+static bool
 is_absent(
     const struct report *report, const struct ctl_host *host, uint64_t seconds)
 {
 	return host->state != CTL_HOST_OWN &&
 	    hosts_peer(report, host->name) == NULL &&
 	    absence_of(report, host->name) >= seconds &&
-	    (can_forget(host) || addresses_of(report, host->name) > 0);
+	    (can_forget(host) || addresses_of(report, host->name) > 0 ||
+		is_remembered(report, host->name));
 }
 
 /* Lists the unreachable hosts. Returns how many are to be removed. */

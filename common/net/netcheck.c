@@ -90,3 +90,41 @@ netcheck_configured(struct netlink *netlink, struct subnet range,
 	    "ipalloc-range: %s; use another range, the same on all hosts", why);
 	return false;
 }
+
+/* With systemd-resolved, the first file names only its stub. */
+uint32_t
+netcheck_name_server(struct subnet subnet)
+{
+	static const char *const paths[] = {
+	    "/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
+	char line[256], text[IPV4_STRLEN];
+	uint32_t found = 0, addr;
+
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+		FILE *file = fopen(paths[i], "re");
+
+		if (file == NULL)
+			continue;
+		while (found == 0 && fgets(line, sizeof(line), file) != NULL)
+			if (sscanf(line, "nameserver %15[0-9.]", text) == 1 &&
+			    ipv4_parse(text, &addr) &&
+			    subnet_contains(subnet, addr))
+				found = addr;
+		fclose(file);
+	}
+	return found;
+}
+
+bool
+netcheck_name_servers(struct subnet range, char *error, size_t size)
+{
+	char ours[SUBNET_STRLEN], text[IPV4_STRLEN];
+	uint32_t server = netcheck_name_server(range);
+
+	if (server != 0)
+		snprintf(error, size,
+		    "the range %s covers this host's name server %s; use "
+		    "another ipalloc-range, the same on all hosts",
+		    subnet_format(range, ours), ipv4_format(server, text));
+	return server == 0;
+}

@@ -662,7 +662,9 @@ step_forwarding(struct trace *trace, struct doctor_check *check)
 		return;
 	doctor_set_result(
 	    check, DOCTOR_PROBLEM, "this host does not forward packets");
-	doctor_advise(check, "run: sysctl -w %s=1", name);
+	doctor_advise(check,
+	    "run: echo %s=1 | tee -a /etc/sysctl.d/weaved.conf | sysctl -p -",
+	    name);
 }
 
 static void

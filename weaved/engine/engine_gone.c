@@ -71,16 +71,21 @@ engine_gone_evicted(void *arg, struct imsg *imsg)
 		mesh_show(engine.mesh, CTL_SHOW_CONNECTIONS, record_address,
 		    &other->row, proc_now());
 	}
+	if (message->evicted)
+		engine_addrbook_drop(message->peer);
 	engine_recv(arg, imsg);
 }
 
 void
 engine_gone_left(void *arg, struct imsg *imsg)
 {
-	struct other *other = find(*(const uint64_t *)imsg->data);
+	const uint64_t peer = *(const uint64_t *)imsg->data;
+	struct other *other = find(peer);
 
 	if (other != NULL)
 		other->left = proc_now();
+	engine_addrbook_drop(peer);
+	engine_tick();
 }
 
 void

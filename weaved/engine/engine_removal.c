@@ -1,8 +1,9 @@
 /*
  * "weavectl peer remove" tells all hosts that a dead peer was removed
- * (docs/protocol.md 20). Each host, this one included, finds the targets at
- * which it dials that peer, lets its parent drop them and the peer's key
- * (weaved/parent/keys/removal.h), and answers with what it has kept.
+ * (docs/protocol.md 20). Each host, this one included, drops the peer from its
+ * address book, finds the targets at which it dials the peer, lets its parent
+ * drop them and the peer's key (weaved/parent/keys/removal.h), and answers with
+ * what it has kept.
  *
  * No timer is needed: the client repeats its request, which sends the notice
  * to the hosts that have not answered yet, and returns the answers so far.
@@ -78,6 +79,7 @@ obey(uint64_t origin, const struct wire *wire)
 		answer(origin, message.id, CTL_REMOVAL_ALIVE);
 		return;
 	}
+	engine_addrbook_drop(message.peer);
 	mesh_targets_of(engine.mesh, message.peer, at, message.targets,
 	    REMOVAL_TARGETS_MAX);
 	child_send(IMSG_PEER_REMOVED, 0, &message, sizeof(message));

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "common/net/netcheck.h"
 #include "weaved/parent/parent_internal.h"
 
 struct list {
@@ -39,6 +40,7 @@ static void keep(const struct ctl_expose *);
 static void expose_own(void);
 static void hide_old(void);
 static void hide_lost(void);
+static struct subnet subnet_of(const struct ctl_expose *);
 
 void
 exposed_load(void)
@@ -324,4 +326,29 @@ exposed_answered(const struct netcfg_request *request, struct reason *why)
 	if (done)
 		hide_old();
 	exposed_notify_kube();
+}
+
+static struct subnet
+subnet_of(const struct ctl_expose *address)
+{
+	const uint32_t hosts = (uint32_t)(UINT64_C(0xffffffff) >> address->len);
+
+	return (struct subnet){address->addr & ~hosts, address->len};
+}
+
+bool
+exposed_hides_name_server(const struct ctl_expose *address, struct reason *why)
+{
+	uint32_t server = netcheck_name_server(subnet_of(address));
+	char text[IPV4_STRLEN];
+
+	if (server == 0 || server == address->addr ||
+	    parent.conf->set.ip6map.only)
+		return false;
+	for (size_t i = 0; i < host.now.n; i++)
+		if (subnet_contains(subnet_of(&host.now.exposed[i]), server))
+			return false;
+	reason_set_detail(
+	    why, CAUSE_EXPOSE_NAME_SERVER, "%s", ipv4_format(server, text));
+	return true;
 }

@@ -216,12 +216,18 @@ files_start_engine(struct spawn *engine)
 	ipam_quarantined = false;
 	if (set->ipalloc_range.len != 0) {
 		in_use_send(engine);
+		if (!settings_have_ranges(set) &&
+		    state_keep_restored(parent.state) == -1)
+			log_warn_errno(
+			    "cannot note that this host is restored");
 		if (!files_load(engine, STATE_FILE_IPAM))
 			log_error("IPAM: cannot read the saved state: %s",
 			    strerror(errno));
 	}
 	if (set->dns.port != 0 && !files_load(engine, STATE_FILE_NAMES))
 		log_warn_errno("cannot read the saved names");
+	if (!set->kubernetes && !files_load(engine, STATE_FILE_ADDRBOOK))
+		log_warn_errno("cannot read the addresses of the other hosts");
 	if (settings_have_ranges(set))
 		set_ranges(ranges.data, ranges.len);
 }

@@ -20,7 +20,7 @@
  * damaged.
  */
 bool files_load(struct spawn *child, enum state_file which);
-/* Sends a new engine what IPAM and the names need. Call it after IMSG_CONF. */
+/* Sends a new engine its saved files. Call it after IMSG_CONF. */
 void files_start_engine(struct spawn *engine);
 /*
  * Reads the host-ranges file at startup. Unlike in a reload, a bad line then

@@ -34,6 +34,8 @@
 #define STATE_NAMES "dns-names"
 #define STATE_FLOWS "flows"
 #define STATE_RANGES "ranges"
+#define STATE_ADDRBOOK "address-book"
+#define STATE_RESTORED "restored"
 #define STATE_SECRET "secret"
 #define STATE_HOST_KEY "host-key"
 #define STATE_HOSTS "hosts"
@@ -49,7 +51,7 @@ struct state {
 };
 
 static const char *const child_files[STATE_FILES] = {
-    STATE_IPAM, STATE_NAMES, STATE_FLOWS, STATE_RANGES};
+    STATE_IPAM, STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_ADDRBOOK};
 
 static int state_make_directory(const char *);
 static bool state_is_private(int);
@@ -664,13 +666,27 @@ state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 	    clock_gettime(CLOCK_BOOTTIME, &up) == 0 &&
 	    st.st_mtime < now.tv_sec - up.tv_sec;
 	conf->had_peers = state_has(state, STATE_HAD_PEERS);
-	conf->copied = exists ? st.st_ctime > st.st_mtime + 1 : conf->had_peers;
+	conf->copied = exists
+	    ? st.st_ctime > st.st_mtime + 1 || state_has(state, STATE_RESTORED)
+	    : conf->had_peers;
 	conf->damaged = state_has(state, STATE_IPAM_DAMAGED);
+}
+
+int
+state_keep_restored(const struct state *state)
+{
+	struct imsg_conf conf;
+
+	state_describe_ipam(state, &conf);
+	return conf.copied && conf.had_peers && state_has_ipam(state)
+	    ? replace_file(state->dir, STATE_RESTORED, "", 0)
+	    : 0;
 }
 
 int
 state_save_had_peers(const struct state *state)
 {
+	unlinkat(state->dir, STATE_RESTORED, 0);
 	return state_has(state, STATE_HAD_PEERS)
 	    ? 0
 	    : replace_file(state->dir, STATE_HAD_PEERS, "", 0);
@@ -723,7 +739,7 @@ state_erase(struct state *state, const char *directory)
 	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
 	    STATE_IPAM, STATE_IPAM_DAMAGED, STATE_HAD_PEERS, STATE_LIST,
 	    STATE_NAMES, STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS,
-	    STATE_SECRET, STATE_LOCK};
+	    STATE_ADDRBOOK, STATE_RESTORED, STATE_SECRET, STATE_LOCK};
 	char temporary[64];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

@@ -147,6 +147,11 @@ uint8_t *state_load_file(
 bool state_has_ipam(const struct state *state);
 /* Sets the fields rebooted, copied, damaged and met. */
 void state_describe_ipam(const struct state *state, struct imsg_conf *conf);
+/*
+ * If IPAM's file was restored, records that until state_save_had_peers(),
+ * because the next save erases the evidence. Returns 0, or -1 with errno.
+ */
+int state_keep_restored(const struct state *state);
 /* Records that this host has had peers. Returns 0, or -1 with errno. */
 int state_save_had_peers(const struct state *state);
 /*

@@ -310,3 +310,57 @@ TEST(late_weave_net_rules_are_reported)
 	ATF_CHECK_EQ(2, cure(pair.a));
 	pair_require(&pair);
 }
+
+/* A container queries the name server by Docker's bridge. */
+static void
+docker_dns_beside(const char *name)
+{
+	static const char query[] =
+	    "dig -r +tries=1 +time=1 @172.18.0.1 localhost";
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = net_host(net);
+	int container = net_namespace(net);
+	char command[CAUSE_TEXT_MAX];
+
+	if (strcmp(name, "ufw") == 0) {
+		unpack(host);
+		load(host, name);
+	} else
+		net_run(host->ns, "iptables-nft -P INPUT DROP");
+	net_run(host->ns,
+	    "ip link add docker_gwbridge up type bridge && ip address add 172.18.0.1/16 dev docker_gwbridge && "
+	    "ip link add gw up master docker_gwbridge type veth peer name eth1 netns %s",
+	    net_path(container));
+	net_run(container,
+	    "ip link set eth1 up && ip address add 172.18.0.2/16 dev eth1");
+	host_option(host, "ipalloc-range", "10.32.0.0/16");
+	host_option(host, "dns", "172.18.0.1:53");
+	host_option(host, "dns-upstream", "127.0.0.2:53");
+	host_option(host, "docker", "yes");
+	host_option(host, "docker-directory", "%s", host->directory);
+	host_start(host);
+	NET_WAIT(find_cure(host, command));
+	ATF_CHECK(strncmp(command, name, strlen(name)) == 0);
+	ATF_CHECK(net_try(container, "%s", query) != 0);
+	ATF_CHECK_EQ(1, cure(host));
+	NET_WAIT(net_try(container, "%s", query) == 0);
+	net_run(container, "%s +tcp", query);
+	net_run(host->ns, "iptables-nft -S INPUT");
+	if (strcmp(name, "ufw") == 0)
+		return;
+	/* A rule for the port alone is enough, too. */
+	net_run(host->ns, "iptables-nft -F INPUT");
+	NET_WAIT(find_cure(host, command));
+	net_run(host->ns, "iptables-nft -A INPUT -p udp --dport 53 -j ACCEPT");
+	NET_WAIT(!find_cure(host, command));
+}
+
+TEST(advice_lets_docker_dns_pass)
+{
+	docker_dns_beside("nft");
+}
+
+TEST(ufw_advice_lets_docker_dns_pass)
+{
+	docker_dns_beside("ufw");
+}

@@ -30,6 +30,18 @@ ufw() {
 	sed -i 's/^IPT_SYSCTL=.*/IPT_SYSCTL=/' "$dir/etc/default/ufw"
 	[ -e "$dir/lib" ] || ln -s usr/lib "$dir/lib"
 	sh "$dir/lib/ufw/ufw-init" --rootdir "$dir" --datadir "$dir" start
+	# The command sees these files in place of the machine's.
+	mkdir -p "$dir/usr/bin"
+	[ -e "$dir/usr/lib/ufw" ] || cp -a "$dir/lib/ufw" "$dir/usr/lib/"
+	cat >"$dir/usr/bin/ufw" <<-END
+	#!/bin/sh
+	exec unshare --mount sh -ec '
+	mount -t tmpfs tmpfs /run && cp -a $dir/etc /run/etc && mkdir /run/work
+	mount -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/work etc /etc
+	mount -t overlay -o lowerdir=$dir/usr:/usr usr /usr
+	exec /usr/sbin/ufw "\$@"' ufw "\$@"
+	END
+	chmod +x "$dir/usr/bin/ufw"
 }
 
 # The rules have the shape of Docker's, with one published port.

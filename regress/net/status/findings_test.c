@@ -839,6 +839,7 @@ static const struct fault faults[] = {
 	    "udp dport 6783 numgen random mod 3 0 drop; };")},
     {"pods_unreachable", CAUSE_PODS_UNREACHABLE, LINE,
 	.change = host_with_pod_stops},
+    {"alone", CAUSE_ALONE, PAIR, RANGE, .change = peer_stops},
     {"password_stale", CAUSE_PASSWORD_STALE, ALONE,
 	.shell = {"cp password good && echo Zr4-kq8T/w1x >password",
 	    "cp good password"}},
@@ -903,6 +904,8 @@ static const enum cause exempt[] = {
     CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST,
     /* net/traffic/multicast_test has these. */
     CAUSE_GUARD_BROADCASTS, CAUSE_GUARD_MULTICAST,
+    /* net/mesh/remember_test and net/firewall/firewall_test have these. */
+    CAUSE_IPAM_RESTORED, CAUSE_DNS_DROPS,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,

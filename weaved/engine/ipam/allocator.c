@@ -135,14 +135,34 @@ ipam_has_peers(const struct ipam *ipam)
  * with a damaged state file always waits, because it may not know whether it
  * had peers.
  */
+enum cause
+ipam_wait_cause(const struct ipam *ipam, uint64_t now)
+{
+	if (ipam->has_peer_ring ||
+	    !(ipam->conf.damaged ||
+		(ipam_has_ring(ipam) ? ipam_has_peers(ipam)
+				     : ipam->conf.had_peers)))
+		return CAUSE_NONE;
+	if (ipam->refused)
+		return CAUSE_IPAM_SHUT_OUT;
+	if (now < ipam->started + ipam->conf.listen)
+		return CAUSE_IPAM_LISTENING;
+	return ipam->conf.restored && ipam_has_ring(ipam) &&
+		(is_shared(&ipam->ring) || ipam->remembers)
+	    ? CAUSE_IPAM_RESTORED
+	    : CAUSE_NONE;
+}
+
 bool
 ipam_awaits_ring(const struct ipam *ipam, uint64_t now)
 {
-	return !ipam->has_peer_ring &&
-	    (ipam->refused || now < ipam->started + ipam->conf.listen) &&
-	    (ipam->conf.damaged ||
-		(ipam_has_ring(ipam) ? ipam_has_peers(ipam)
-				     : ipam->conf.had_peers));
+	return ipam_wait_cause(ipam, now) != CAUSE_NONE;
+}
+
+void
+ipam_set_remembers(struct ipam *ipam, bool remembers)
+{
+	ipam->remembers = remembers;
 }
 
 bool
@@ -162,6 +182,9 @@ handle_message(struct ipam *ipam, uint64_t now)
 {
 	if (ipam_awaits_ring(ipam, now))
 		ipam->next_tick = ipam->hold_until = now + ipam->conf.hold_time;
+	/* A new file no longer looks restored to the next daemon. */
+	if (ipam->conf.restored && !ipam->has_peer_ring)
+		ipam_changed(ipam);
 	ipam->has_peer_ring = true;
 }
 

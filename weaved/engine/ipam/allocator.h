@@ -71,12 +71,14 @@ struct ipam_conf {
 	bool rebooted;
 	/* the state file of an earlier run was quarantined as damaged */
 	bool damaged;
+	bool restored; /* the stored state came from a backup */
 	bool had_peers; /* this host has been connected to peers before */
 	/* pods have only the IPv6 addresses that embed their IPv4 ones */
 	bool no_arp;
 	/*
 	 * longest wait for a peer's ring after the start, ms. The stored ring
-	 * may be an old copy. A host that never had a peer does not wait.
+	 * may be an old copy. A host that never had a peer does not wait. A
+	 * restored host waits without limit while it knows of other hosts.
 	 */
 	uint32_t listen;
 	/*
@@ -185,6 +187,8 @@ bool ipam_has_peer_ring(const struct ipam *ipam);
  * conf.listen does not end the wait for a ring.
  */
 void ipam_set_refused(struct ipam *ipam, bool refused);
+/* Says whether this host remembers others, even if they own no addresses. */
+void ipam_set_remembers(struct ipam *ipam, bool remembers);
 
 struct ipam_share {
 	struct ip_range range;

@@ -194,6 +194,7 @@ struct ipam {
 	uint64_t changed_at; /* when the ring last changed, ms */
 	uint64_t started; /* ms */
 	bool refused; /* see ipam_set_refused() */
+	bool remembers; /* see ipam_set_remembers() */
 	bool has_peer_ring; /* a peer's ring has come since the start */
 	/*
 	 * this host was a member of a mesh, and has lost its copy of the ring
@@ -286,6 +287,8 @@ bool ipam_has_ring(const struct ipam *ipam);
 bool ipam_has_peers(const struct ipam *ipam);
 /* Returns true while this host waits for a peer's ring after its start. */
 bool ipam_awaits_ring(const struct ipam *ipam, uint64_t now);
+/* Returns why ipam_awaits_ring() is true, or CAUSE_NONE. */
+enum cause ipam_wait_cause(const struct ipam *ipam, uint64_t now);
 /* Removes the record, and frees its address unless that has another owner. */
 void ipam_forget(struct ipam *ipam, struct owner *owner);
 void ipam_changed(struct ipam *ipam);

@@ -142,6 +142,7 @@ void
 ipam_findings(
     const struct ipam *ipam, finding_take *take, void *arg, uint64_t now)
 {
+	const enum cause wait = ipam_wait_cause(ipam, now);
 	struct reason list[DUPLICATES_SHOWN + 3];
 	size_t n = duplicates_list(ipam, list, DUPLICATES_SHOWN);
 	char subnet[SUBNET_STRLEN], text[CAUSE_TEXT_MAX];
@@ -149,8 +150,8 @@ ipam_findings(
 	n += host_ranges_warnings(ipam, list + n);
 	if (ipam->lost)
 		reason_set(&list[n++], CAUSE_IPAM_LOST);
-	else if (ipam->refused && ipam_awaits_ring(ipam, now))
-		reason_set(&list[n++], CAUSE_IPAM_SHUT_OUT);
+	else if (wait == CAUSE_IPAM_SHUT_OUT || wait == CAUSE_IPAM_RESTORED)
+		reason_set(&list[n++], wait);
 	else if (!ipam->left && split_brain_lost(ipam, &list[n], now))
 		n++;
 	else if (!ipam->left && !ipam->conf.host_ranges &&

@@ -445,6 +445,7 @@ requests_retry(struct ipam *ipam, uint64_t now)
 		    cause != CAUSE_IPAM_UNREACHABLE &&
 		    cause != CAUSE_IPAM_RECLAIM &&
 		    cause != CAUSE_IPAM_SHUT_OUT &&
+		    cause != CAUSE_IPAM_RESTORED &&
 		    cause != CAUSE_IPAM_LISTENING)
 			continue;
 		if (ipam->retry_at == UINT64_MAX)
@@ -488,8 +489,7 @@ ring_blocks_request(struct ipam *ipam, struct request *request,
 	if (owner == NULL && split_brain_lost(ipam, &why, now))
 		request_fail(ipam, request, &why);
 	else if (!ipam->lost && ipam_awaits_ring(ipam, now))
-		reason_set(&request->reason,
-		    ipam->refused ? CAUSE_IPAM_SHUT_OUT : CAUSE_IPAM_LISTENING);
+		reason_set(&request->reason, ipam_wait_cause(ipam, now));
 	else if (ipam->transfer.step > TRANSFER_ASKING)
 		reason_set(&request->reason, CAUSE_IPAM_TURN);
 	else

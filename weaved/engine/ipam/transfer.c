@@ -308,6 +308,7 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 {
 	struct transfer *transfer = &ipam->transfer;
 	const bool held = transfer->step > TRANSFER_ASKING;
+	const enum cause wait = ipam_wait_cause(ipam, now);
 	struct request *request;
 
 	if (transfer->step == TRANSFER_CONFIRMING &&
@@ -324,12 +325,11 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 			continue;
 		/*
 		 * A host that has just started cannot tell which peer is gone.
+		 * On a restored host, removing the others ends the wait.
 		 */
-		if (request->peer != ipam->conf.name &&
-		    ipam_awaits_ring(ipam, now)) {
-			reason_set(&request->reason,
-			    ipam->refused ? CAUSE_IPAM_SHUT_OUT
-					  : CAUSE_IPAM_LISTENING);
+		if (request->peer != ipam->conf.name && wait != CAUSE_NONE &&
+		    wait != CAUSE_IPAM_RESTORED) {
+			reason_set(&request->reason, wait);
 			continue;
 		}
 		transfer->request = request;

@@ -91,6 +91,7 @@ handle_dialling(struct mesh *mesh, uint32_t type,
     const union parent_msg *parent_msg, uint64_t now)
 {
 	const struct imsg_resolved *found = &parent_msg->resolved;
+	struct endpoint at;
 
 	mesh_wake(mesh);
 	switch (type) {
@@ -102,6 +103,10 @@ handle_dialling(struct mesh *mesh, uint32_t type,
 			    parent_msg->target.text);
 		break;
 	case IMSG_TARGET_REMOVE:
+		for (size_t i = 0; dialer_target_address(
+			 mesh->dialer, parent_msg->target_id.target, i, &at);
+		    i++)
+			addrbook_drop(&mesh->addrbook, PEERNAME_UNKNOWN, at);
 		dialer_target_remove(
 		    mesh->dialer, parent_msg->target_id.target);
 		failovers_cancel(&mesh->paths);
@@ -211,6 +216,7 @@ mesh_handle_parent(
 		mesh->paths.offer.uplinks = parent_msg->uplinks;
 		mesh->paths.offer.stale = mesh->urgent = true;
 		failover_alarm(&mesh->paths, now);
+		addrbook_reset_backoff(&mesh->addrbook);
 		break;
 	case IMSG_PASSWORDS:
 		if (mesh->passwords.version3[1] != 0)

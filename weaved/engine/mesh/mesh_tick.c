@@ -54,6 +54,7 @@ mesh_tick(struct mesh *mesh, uint64_t now)
 	next = earlier(next, tick_routes(mesh, now));
 	next = earlier(next, tick_update(mesh, now));
 	next = earlier(next, gossip_tick(mesh, now));
+	next = earlier(next, mesh_addrbook_tick(mesh, now));
 	next = earlier(next, tick_dialer(mesh, now));
 	next = earlier(next, shortcuts_tick(&mesh->paths, now));
 	mesh_write_output(mesh, now);

@@ -12,6 +12,7 @@
 #include <linux/netfilter/nf_tables_compat.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/xt_conntrack.h>
+#include <linux/netfilter/xt_tcpudp.h>
 #include <string.h>
 
 #include "weaved/netcfg/foreign/foreign_parse.h"
@@ -32,6 +33,7 @@ static bool is_ipv4(struct bytes);
 static void read_verdict(struct bytes, struct foreign_rule *);
 static void read_states(const char *, struct bytes, struct foreign_rule *);
 static void read_other(const char *, struct bytes, struct foreign_rule *);
+static bool is_port_53(const char *, struct bytes, struct bytes);
 
 static struct bytes
 attributes(const struct nlmsghdr *hdr)
@@ -208,6 +210,35 @@ read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
 		rule->nflog = true;
 }
 
+/*
+ * Returns true if the expression tests for the destination port 53: as a module
+ * of iptables, or together with the first of the expressions in "rest".
+ */
+static bool
+is_port_53(const char *kind, struct bytes data, struct bytes rest)
+{
+	struct bytes value = get(data, NFTA_MATCH_INFO);
+	struct xt_udp udp;
+	uint16_t type;
+
+	if (strcmp(kind, "match") == 0 &&
+	    strcmp(text(get(data, NFTA_MATCH_NAME)), "udp") == 0 &&
+	    value.len >= sizeof(udp)) {
+		memcpy(&udp, value.at, sizeof(udp));
+		return udp.dpts[0] == 53 && udp.invflags == 0;
+	}
+	if (strcmp(kind, "payload") != 0 ||
+	    number(get(data, NFTA_PAYLOAD_BASE)) !=
+		NFT_PAYLOAD_TRANSPORT_HEADER ||
+	    number(get(data, NFTA_PAYLOAD_OFFSET)) != 2 ||
+	    !next(&rest, &type, &data))
+		return false;
+	data = get(data, NFTA_EXPR_DATA);
+	value = get(get(data, NFTA_CMP_DATA), NFTA_DATA_VALUE);
+	return number(get(data, NFTA_CMP_OP)) == NFT_CMP_EQ && value.len == 2 &&
+	    memcmp(value.at, "\0\x35", 2) == 0;
+}
+
 bool
 foreign_rule_parse(
     const struct nlmsghdr *hdr, const char *bridge, struct foreign_rule *rule)
@@ -244,6 +275,7 @@ foreign_rule_parse(
 			rule->more |= !is_ipv4(get(expr, NFTA_EXPR_DATA));
 			continue;
 		}
+		rule->dns |= is_port_53(kind, data, exprs);
 		if (loaded != NULL && strcmp(kind, "cmp") == 0)
 			*loaded = read_link(data, bridge);
 		else

@@ -49,6 +49,7 @@ struct foreign_rule {
 	 */
 	bool replies, redirected;
 	bool more; /* the rule has further conditions or actions */
+	bool dns; /* one of them is the destination port 53 */
 	bool nflog; /* the rule sends packets to a logging program */
 	enum foreign_verdict verdict;
 	char target[FOREIGN_NAME_MAX]; /* the chain to jump to, or "" */

@@ -7,6 +7,8 @@
 
 /* Maximum number of forward and input chains to check. A host has a few. */
 #define HOOKS_MAX 64
+/* The DNS queries of containers in the driver's networks arrive here. */
+#define DOCKER_BRIDGE "docker_gwbridge"
 
 struct hooks {
 	const struct foreign_needs *needs;
@@ -56,6 +58,7 @@ static void detect_weave(const char *, struct reason[FOREIGN_KINDS]);
 static void find_hooks(struct hooks *);
 static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
+static void check_dns(const struct foreign_chain *, struct reason *);
 static bool must_remove(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
 static void remove_chain(const struct nlmsghdr *, void *);
@@ -351,6 +354,37 @@ list_chain(const void *table, const char *chain, struct foreign_walk *walk)
 	    chain, walk_rule, &listing);
 }
 
+/* Warns if this input chain drops the queries of Docker's containers. */
+static void
+check_dns(const struct foreign_chain *chain, struct reason *warning)
+{
+	const struct listing listing = {chain, DOCKER_BRIDGE};
+	const unsigned passes = foreign_walk(list_chain, &listing, chain->name);
+	const char *family = chain->family == NFPROTO_INET ? "inet" : "ip";
+	const char *table = chain->table, *name = chain->name;
+	struct hooks none = {&(struct foreign_needs){0}};
+	char rule[200];
+
+	if (!(chain->drops || (passes & PASSES_DROPS_OTHERS)) ||
+	    (passes & (PASSES_OUTWARD | PASSES_DNS)) || !is_shell_safe(table) ||
+	    !is_shell_safe(name))
+		return;
+	snprintf(rule, sizeof(rule),
+	    "insert rule %s %.64s %.64s iifname \"" DOCKER_BRIDGE "\"", family,
+	    table, name);
+	if (nft_get_chain(
+		chain->family, table, "ufw-user-input", hook_cb, &none))
+		reason_set_detail(warning, CAUSE_DNS_DROPS,
+		    "INPUT of ufw\trun: ufw allow in on " DOCKER_BRIDGE
+		    " to any port 53");
+	else
+		reason_set_detail(warning, CAUSE_DNS_DROPS,
+		    "%.64s of table %s %.64s\tadd this to your saved firewall "
+		    "rules, and run: nft '%s udp dport 53 accept; %s tcp dport "
+		    "53 accept'",
+		    name, family, table, rule, rule);
+}
+
 /*
  * For the chain INPUT, the warning suggests an nft(8) command even if
  * iptables-nft manages the chain, because that can read the resulting rule.
@@ -377,6 +411,9 @@ foreign_rules_scan(
 		    foreign_walk(list_chain, &listing, chain->name),
 		    chain->hook == NF_INET_FORWARD ? program_for(chain) : NULL,
 		    found);
+		if (needs->docker_dns && chain->hook == NF_INET_LOCAL_IN &&
+		    chain->family != NFPROTO_IPV6)
+			check_dns(chain, &found[FOREIGN_DNS]);
 	}
 	detect_weave(needs->bridge, found);
 }

@@ -19,6 +19,7 @@ struct foreign_needs {
 	 * other networks can connect to pods, as the services of a cluster do
 	 */
 	bool inbound;
+	bool docker_dns; /* Docker's containers query this host's name server */
 	bool ipv6; /* pods have IPv6 addresses */
 };
 
@@ -26,6 +27,7 @@ struct foreign_needs {
 enum foreign_kind {
 	FOREIGN_DROP,
 	FOREIGN_INPUT,
+	FOREIGN_DNS,
 	FOREIGN_WEAVE_FILTER,
 	FOREIGN_WEAVE_NAT,
 	FOREIGN_KINDS

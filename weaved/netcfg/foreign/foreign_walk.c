@@ -59,7 +59,8 @@ foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 		return;
 	switch (rule->verdict) {
 	case VERDICT_ACCEPT:
-		walk->passes |= accepted(rule, from_bridge);
+		walk->passes |=
+		    accepted(rule, from_bridge) | (rule->dns ? PASSES_DNS : 0);
 		break;
 	case VERDICT_DROP:
 	case VERDICT_REJECT:

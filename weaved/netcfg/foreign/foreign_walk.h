@@ -12,7 +12,8 @@ enum {
 	PASSES_BRIDGED = 1, /* it accepts those to other pods */
 	PASSES_OUTWARD = 2, /* it accepts all others */
 	/* a rule without conditions drops or rejects what was not accepted */
-	PASSES_DROPS_OTHERS = 4
+	PASSES_DROPS_OTHERS = 4,
+	PASSES_DNS = 8 /* it accepts some packets to port 53 */
 };
 
 struct foreign_walk;

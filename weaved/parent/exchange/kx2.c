@@ -66,6 +66,12 @@ kx2_set_passwords(
 }
 
 void
+kx2_forget_failures(struct kx2 *keys)
+{
+	penalty_reset(&keys->handles.penalty, keys->handles.penalty.two);
+}
+
+void
 kx2_require_frame(struct kx2 *keys, bool required)
 {
 	keys->frame_required = required;

@@ -78,5 +78,7 @@ uint64_t kx2_throttled(const struct kx2 *keys);
 bool kx2_derive_session(const uint8_t private_key[KX2_LEN],
     const uint8_t peer_key[KX2_LEN], const struct password *password,
     bool newline, uint8_t session[KX2_LEN]);
+/* Ends the penalties of all addresses, at the operator's request. */
+void kx2_forget_failures(struct kx2 *keys);
 
 #endif

@@ -101,6 +101,12 @@ kx3_set_slots(struct kx3 *kx3, const uint8_t *primary, const uint8_t *secondary)
 }
 
 void
+kx3_forget_failures(struct kx3 *kx3)
+{
+	penalty_reset(&kx3->handles.penalty, kx3->handles.penalty.two);
+}
+
+void
 kx3_set_serials(struct kx3 *kx3, uint32_t primary, uint32_t secondary)
 {
 	kx3->serial[0] = primary;

@@ -114,5 +114,7 @@ uint64_t kx3_throttled(const struct kx3 *kx3);
  * Writes PBKDF2's salt for a mesh. Returns its length, or 0 if it does not fit.
  */
 size_t kx3_salt(const char *mesh, uint8_t *salt, size_t size);
+/* Ends the penalties of all addresses, at the operator's request. */
+void kx3_forget_failures(struct kx3 *kx3);
 
 #endif

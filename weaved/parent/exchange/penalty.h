@@ -132,8 +132,8 @@ enum penalty_verdict penalty_charge(struct penalty *penalty, struct ipaddr addr,
 void penalty_refund(struct penalty *penalty, struct ipaddr charged,
     struct ipaddr addr, bool outbound, uint64_t now);
 /*
- * Forgets all failures, because the passwords have changed. "two" says whether
- * two passwords are accepted now.
+ * Forgets all failures, after a reload or a change of the passwords. "two" says
+ * whether two passwords are accepted now.
  */
 void penalty_reset(struct penalty *penalty, bool two);
 

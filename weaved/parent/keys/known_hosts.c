@@ -683,9 +683,10 @@ known_hosts_handle(void *control, struct imsg *imsg)
 	follow_clock();
 	memcpy(row.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
 	strlcpy(row.nickname, parent.conf->set.nickname, sizeof(row.nickname));
-	if (request->forget != 0)
+	if (request->forget != 0) {
 		forget(request->forget, &why);
-	else if (request->from == 0)
+		parent_send_conf(); /* makes the engine dial immediately */
+	} else if (request->from == 0)
 		pipe_row(pipe, imsg->hdr.id, CTL_HOST, &row, sizeof(row));
 	for (uint64_t i = request->from; request->forget == 0 &&
 	    i < CTL_HOSTS_MAX && i < request->from + CTL_HOSTS_PAGE;

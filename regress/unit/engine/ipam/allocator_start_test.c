@@ -87,6 +87,28 @@ TEST(lone_host_waits_only_if_it_had_peers)
 	ipams_free(&net);
 }
 
+TEST(restored_host_waits_until_others_are_removed)
+{
+	struct ipam_node *node = &net.nodes[0];
+	char name[PEERNAME_STRLEN];
+
+	roll_back();
+	ipams_kill(&net, 0);
+	node->conf.restored = node->conf.had_peers = true;
+	ipams_start(&net, 0);
+	ipams_run(&net, 600000);
+	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
+	ipams_kill(&net, 1);
+	ipam_rmpeer(node->ipam, 9,
+	    peername_format(net.nodes[1].conf.name, name), net.now);
+	ATF_REQUIRE(ipams_wait(&net, 0, 9));
+	ipam_set_remembers(node->ipam, true);
+	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
+	ipam_set_remembers(node->ipam, false);
+	ATF_CHECK(ipams_allocate(&net, 0, "y") != 0);
+	ipams_free(&net);
+}
+
 /* The file of the addresses is damaged, or that of the host's name. */
 TEST(previous_member)
 {

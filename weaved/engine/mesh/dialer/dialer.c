@@ -32,6 +32,8 @@
  * 9. If a target's peer is connected at another address, we dial the target
  *    only to identify its present peer: after DIALER_IDENTIFY_FIRST ms, and
  *    then with a pause that doubles up to DIALER_IDENTIFY_LARGEST.
+ * 10. A reload ends all pauses (dialer_restart()), and the address book ends
+ *    those of absent members (dialer_recall()).
  *
  * A dial that is due counts as failed if the connection limit allows none. It
  * is put off while the same host is connecting to us, and while the host name
@@ -225,10 +227,53 @@ dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
 		attempt_resume(attempt, now);
 	attempt->state = ATTEMPT_WAITING;
 	attempt->once = true;
+	attempt->recalled = false;
 	attempt->once_peer = peer;
 	attempt->once_next = now + REDIAL_PAUSE;
 	attempt->try_at = now + wait;
 	attempt->interval = DIALER_BACKOFF_RECONNECT;
+}
+
+void
+dialer_recall(
+    struct dialer *dialer, struct endpoint at, uint64_t peer, uint64_t now)
+{
+	struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	if (attempt != NULL) {
+		if (attempt->state == ATTEMPT_WAITING &&
+		    nobody_answered(&attempt->reason)) {
+			attempt->try_at = MIN(attempt->try_at, now);
+			attempt->interval =
+			    MIN(attempt->interval, DIALER_BACKOFF_RECALLED);
+		}
+	} else if ((attempt = attempt_want(dialer, at, now)) != NULL) {
+		attempt->once = attempt->recalled = true;
+		attempt->once_peer = peer;
+	}
+}
+
+bool
+dialer_is_recalling(const struct dialer *dialer, struct endpoint at)
+{
+	const struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	return attempt != NULL && attempt->recalled && !attempt->wanted;
+}
+
+void
+dialer_restart(struct dialer *dialer, uint64_t now)
+{
+	struct dialer_target *target;
+	struct attempt *attempt;
+
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
+		if (attempt->state == ATTEMPT_WAITING &&
+		    attempt->try_at != DIALER_NEVER &&
+		    attempt->reason.cause != CAUSE_NONE)
+			attempt_restart(attempt, now);
+	TAILQ_FOREACH(target, &dialer->targets, entry)
+		target->try_at = now;
 }
 
 void

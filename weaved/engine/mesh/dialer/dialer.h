@@ -26,6 +26,7 @@
  */
 #define DIALER_BACKOFF_RECONNECT 100
 #define DIALER_BACKOFF_MAX 360000
+#define DIALER_BACKOFF_RECALLED 30000 /* longest one after dialer_recall() */
 /*
  * Longest backoff of a host without a neighbour, whose uplink may come up at
  * any time, ms: DIALER_ALONE, or DIALER_ALONE_EACH for each target if that is
@@ -185,6 +186,9 @@ void dialer_target_remove(struct dialer *dialer, uint32_t id);
  */
 void dialer_targets_of(const struct dialer *dialer, uint64_t peer,
     struct endpoint at, uint32_t *ids, size_t max);
+/* Gets the i-th address of a target. Returns false after the last one. */
+bool dialer_target_address(
+    const struct dialer *dialer, uint32_t id, size_t i, struct endpoint *at);
 size_t dialer_target_count(const struct dialer *dialer);
 /*
  * Returns the number of targets that are no longer dialled, because all of
@@ -211,6 +215,18 @@ void dialer_resolved(struct dialer *dialer, uint32_t id,
 void dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
     uint32_t wait, uint64_t now);
 
+/*
+ * Like dialer_redial(), for an absent host of the address book. Such hosts may
+ * be dead for long, so dialer_show() omits the dial. An address that is dialled
+ * anyway gets a shorter backoff, if nobody has answered there.
+ */
+void dialer_recall(
+    struct dialer *dialer, struct endpoint at, uint64_t peer, uint64_t now);
+/* Returns true if only dialer_recall() wants this address. */
+bool dialer_is_recalling(const struct dialer *dialer, struct endpoint at);
+
+/* Resets the backoff of all failed dials and look-ups. */
+void dialer_restart(struct dialer *dialer, uint64_t now);
 /* Resets the backoff of targets at whose address nobody has answered. */
 void dialer_reset_backoff(struct dialer *dialer, uint64_t now);
 

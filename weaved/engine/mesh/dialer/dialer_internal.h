@@ -76,6 +76,7 @@ struct attempt {
 	bool second;
 	uint64_t retry_at; /* when to dial again if both passwords fail */
 	bool once; /* dial the address once, even if "wanted" is false */
+	bool recalled; /* dialer_recall() has added the address */
 	uint64_t once_peer;
 	uint64_t once_next; /* ignore dialer_redial() until this time */
 	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */

@@ -29,7 +29,8 @@ show_attempt(
 	    .reason = &attempt->reason};
 
 	if (attempt->state == ATTEMPT_CONNECTED ||
-	    attempt->state == ATTEMPT_SUSPENDED || attempt->identify_at != 0)
+	    attempt->state == ATTEMPT_SUSPENDED || attempt->identify_at != 0 ||
+	    (attempt->recalled && !attempt->wanted))
 		return;
 	/*
 	 * Hide discovered addresses whose first dial is still to come, and

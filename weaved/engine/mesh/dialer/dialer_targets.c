@@ -113,6 +113,19 @@ dialer_target_remove(struct dialer *dialer, uint32_t id)
 	free(target);
 }
 
+bool
+dialer_target_address(
+    const struct dialer *dialer, uint32_t id, size_t i, struct endpoint *at)
+{
+	const struct dialer_target *target = target_find(dialer, id);
+
+	if (target == NULL || i >= target->naddrs)
+		return false;
+	*at = (struct endpoint){
+	    target->addrs[i], target->port != 0 ? target->port : dialer->port};
+	return true;
+}
+
 size_t
 dialer_target_count(const struct dialer *dialer)
 {

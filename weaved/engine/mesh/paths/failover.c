@@ -432,6 +432,18 @@ failover_avoids(const struct paths *paths, uint64_t peer, struct ipaddr addr)
 	return false;
 }
 
+void
+failover_cancel(struct paths *paths, uint64_t peer)
+{
+	struct failover *failover;
+
+	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
+		if (failover->peer == peer) {
+			failover_free(paths, failover);
+			return;
+		}
+}
+
 /* mesh_free() calls this after it has deleted all connections. */
 void
 failovers_cancel(struct paths *paths)

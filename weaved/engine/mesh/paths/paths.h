@@ -322,6 +322,8 @@ bool failover_avoids(
     const struct paths *paths, uint64_t peer, struct ipaddr addr);
 /* Stops dialling the peers that have no connection. */
 void failovers_cancel(struct paths *paths);
+/* Stops dialling a peer that the operator has removed. */
+void failover_cancel(struct paths *paths, uint64_t peer);
 
 /*
  * In paths.c. path_udp_is_down() returns true for a neighbour whose frames

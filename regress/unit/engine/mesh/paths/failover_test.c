@@ -1,6 +1,7 @@
 /*
  * Node 1 loses the address of its connection to node 0, and dials that peer.
- * Only the failover does: node 0 has dialled, and node 1 has no target.
+ * Only the failover does: node 0 has dialled, and node 1 has no target. Its
+ * address book is emptied.
  */
 
 #include "regress/lib/fakes/meshes.h"
@@ -16,6 +17,7 @@ begin(void)
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
 	ATF_REQUIRE(node_neighbours(&net, 1, 0));
+	net.nodes[1].mesh->addrbook = (struct addrbook){0};
 	NODE_RECV(&net, 1, IMSG_HOST_ADDRESS,
 	    (struct imsg_host_address){ipaddr_from_ipv4(net.nodes[1].addr), 1});
 	node_stop(&net, 0);
@@ -60,6 +62,14 @@ TEST(removed_target_is_not_dialled)
 {
 	begin();
 	NODE_RECV(&net, 1, IMSG_TARGET_REMOVE, (struct imsg_target_id){7});
+	ATF_CHECK_EQ(0, dials_in(60000));
+	meshes_free(&net);
+}
+
+TEST(removed_peer_is_not_dialled)
+{
+	begin();
+	failover_cancel(&net.nodes[1].mesh->paths, net.nodes[0].conf.name);
 	ATF_CHECK_EQ(0, dials_in(60000));
 	meshes_free(&net);
 }
@@ -236,6 +246,7 @@ TEST(unencrypted_hosts_offer_no_addresses)
 	ATF_CHECK_EQ(0, path_of(conn)->addresses.count);
 	offer_recv(
 	    &node->mesh->paths, conn, body, offer_write(&advertised, body));
+	node->mesh->addrbook = (struct addrbook){0};
 	mesh_address_lost(node->mesh, conn->local.addr, net.now);
 	node_stop(&net, 0);
 	meshes_run(&net, 3600000);

@@ -1,0 +1,141 @@
+/* No host depends on the one by which it has joined. */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/releases.h"
+#include "regress/lib/test.h"
+
+#define SAYS(host, command, status, text) \
+	ATF_CHECK_MSG(says(host, command, status, text), "%s: %s", command, out)
+
+static char out[16384];
+static struct net *net;
+static struct host *first, *b, *c;
+
+static bool
+says(struct host *host, const char *command, int status, const char *text)
+{
+	return host_ctl(host, out, sizeof(out), command) == status &&
+	    strstr(out, text) != NULL;
+}
+
+static bool
+has_saved(struct host *host, const struct host *other)
+{
+	return net_try(host->ns, "grep -qs '^%s %s:' %s/state/address-book",
+		   other->name, other->address, host->directory) == 0;
+}
+
+/* With a release, that runs on the host c. */
+static void
+begin(enum net_cipher cipher, const char *range, const char *release)
+{
+	net = net_new(cipher);
+	for (int i = 0; i < 3; i++)
+		host_option(net_host(net), "ipalloc-range", "%s", range);
+	first = net->hosts, b = first + 1, c = first + 2;
+	host_start(first);
+	host_start(b);
+	if (release != NULL)
+		host_start_release(c, release);
+	else
+		host_start(c);
+	SAYS(b, "peer add 10.77.0.1", 0, "");
+	SAYS(c, "peer add 10.77.0.1", 0, "");
+	NET_WAIT(net_full_mesh(net) && has_saved(b, c) && has_saved(b, first) &&
+	    has_saved(first, b) && has_saved(first, c) &&
+	    (release != NULL || has_saved(c, b)));
+}
+
+TEST(mesh_forms_after_power_cut_without_first_host)
+{
+	begin(NET_ENCRYPTED, "", NULL);
+	for (int i = 0; i < 3; i++)
+		host_kill(&first[i], SIGKILL);
+	host_start(b);
+	host_start(c);
+	NET_WAIT(host_connected(b, c));
+}
+
+TEST(host_that_leaves_or_is_evicted_is_forgotten)
+{
+	begin(NET_ENCRYPTED, "", NULL);
+	SAYS(first, "leave --yes", 0, "");
+	NET_WAIT(!has_saved(b, first) && !has_saved(c, first));
+	SAYS(b, "peer evict --yes host3", 0, "");
+	NET_WAIT(!has_saved(b, c));
+}
+
+/* Without password and range, only the address books know of the dead host. */
+TEST(removed_host_is_forgotten)
+{
+	begin(NET_PLAIN, "", NULL);
+	host_kill(c, SIGKILL);
+	host_kill(first, SIGKILL);
+	host_start(first);
+	NET_WAIT(
+	    says(first, "peer remove 10.77.0.3", 0, "forgotten on 2 of 2"));
+	NET_WAIT(!has_saved(first, c) && !has_saved(b, c));
+	ATF_CHECK(has_saved(first, b));
+}
+
+TEST(full_disk_only_delays_the_save)
+{
+	struct host *late;
+
+	begin(NET_PLAIN, "", NULL);
+	net_run(b->ns, "mkdir %s/state/address-book.new", b->directory);
+	host_peer(late = net_host(net), b->address);
+	host_start(late);
+	NET_WAIT(host_log_has(b, "cannot save the addresses of the other"));
+	net_run(b->ns, "rmdir %s/state/address-book.new", b->directory);
+	NET_WAIT(has_saved(b, late));
+}
+
+/* The restored daemon restarts, after it has saved its ring again. */
+TEST(restored_host_waits_until_advice_is_followed)
+{
+	begin(NET_ENCRYPTED, "10.32.0.0/24", NULL);
+	SAYS(b, "ip allocate x", 0, "10.32.");
+	SAYS(first, "ip allocate x", 0, "10.32.");
+	for (int i = 0; i < 3; i++)
+		host_kill(&first[i], SIGKILL);
+	net_run(
+	    first->ns, "touch -d '-5 seconds' %s/state/ipam", first->directory);
+	host_start(first);
+	host_stop(first);
+	net_run(first->ns, "touch %s/state/ipam", first->directory);
+	host_start(first);
+	NET_WAIT(says(first, "status", 0, cause_words(CAUSE_IPAM_RESTORED)));
+	SAYS(first, "status", 0, cause_words(CAUSE_ALONE));
+	SAYS(first, "-w 1 ip allocate y", 1, "--unreachable-for 1s");
+	SAYS(first, "peer remove --yes --unreachable-for 1s", 0, "forgotten");
+	SAYS(first, "ip allocate y", 0, "10.32.");
+	NET_WAIT(says(first, "status", 0, "ok: 0 peers"));
+}
+
+/* The release also starts on the new state, and the other way round. */
+static void
+removal_beside(const char *release)
+{
+	begin(NET_ENCRYPTED, "10.32.0.0/24", release);
+	SAYS(first, "ip allocate x", 0, "10.32.");
+	SAYS(b, "ip allocate x", 0, "10.32.");
+	SAYS(c, "ip claim y 10.32.0.200/24", 0, "");
+	host_kill(first, SIGKILL);
+	NET_WAIT(!says(b, "peer topology", 0, first->name));
+	SAYS(b, "peer remove host1", 0, "on host3: no answer");
+	NET_WAIT(!has_saved(b, first) && !says(c, "ip owners", 0, "host1"));
+	ATF_CHECK(host_connected(b, c));
+	host_stop(b);
+	host_stop(c);
+	host_start_release(b, release);
+	host_start(c);
+	SAYS(c, "peer add 10.77.0.2", 0, "");
+	NET_WAIT(has_saved(c, b));
+	SAYS(b, "ip list x", 0, "10.32.");
+	SAYS(c, "ip list y", 0, "10.32.0.200");
+}
+RELEASES_SINCE_0_5(RELEASE_CASE, removal_beside)

@@ -1,0 +1,145 @@
+/* The address book, alone and in simulated meshes. */
+#include <stdlib.h>
+
+#include "common/log.h"
+#include "regress/lib/fakes/simulator.h"
+#include "regress/lib/test.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+#define AT(n) ((struct endpoint){IPADDR4(0x0a000000 + (n)), 6783})
+#define HOUR 3600000
+
+static struct addrbook book;
+static struct sim sim;
+
+static bool
+nobody(const void *arg, uint64_t peer)
+{
+	return false;
+}
+
+static bool
+odd(const void *arg, uint64_t peer)
+{
+	return peer % 2 == 1;
+}
+
+static void
+fill(uint32_t hosts)
+{
+	for (uint32_t i = 1; i <= hosts; i++)
+		addrbook_record(&book, i, AT(i), nobody, NULL);
+}
+
+/* Counts the dials of each host in an hour. Returns the number of calls. */
+static unsigned
+run_hour(bool alone, unsigned *dials)
+{
+	const struct addrbook_entry *entry;
+	unsigned calls = 0;
+
+	for (uint64_t now = 1, due; now <= HOUR; now = due, calls++)
+		if ((entry = addrbook_next(
+			 &book, alone, odd, NULL, now, &due)) != NULL)
+			dials[entry->peer]++;
+	return calls;
+}
+
+TEST(500_dead_of_1000_cost_one_dial_a_second)
+{
+	static unsigned dials[1001];
+
+	fill(1000);
+	ATF_CHECK(run_hour(false, dials) <= HOUR / 1000);
+	for (size_t i = 1; i <= 1000; i++)
+		ATF_REQUIRE(i % 2 == 0 ? dials[i] == 0 : dials[i] >= 7);
+}
+
+TEST(few_dead_hosts_are_dialled_once_a_round)
+{
+	unsigned dials[4] = {0}, alone[4] = {0};
+
+	fill(3);
+	run_hour(false, dials);
+	ATF_CHECK(dials[1] == HOUR / ADDRBOOK_ROUND && dials[3] == dials[1]);
+	book.dial_at = book.round_at = 0;
+	addrbook_refused(&book, AT(3), 0);
+	run_hour(true, alone);
+	ATF_CHECK_EQ(HOUR / ADDRBOOK_ROUND_ALONE, alone[1]);
+	ATF_CHECK_EQ(
+	    ADDRBOOK_REFUSED / ADDRBOOK_ROUND_ALONE, alone[1] - alone[3]);
+}
+
+TEST(full_book_drops_oldest_absent_host)
+{
+	addrbook_record(&book, 2000, AT(2000), nobody, NULL);
+	fill(ADDRBOOK_MAX - 1);
+	addrbook_record(&book, 3000, AT(3000), odd, NULL);
+	ATF_CHECK_EQ(ADDRBOOK_MAX, book.count);
+	ATF_CHECK_EQ(2000, book.entries[ADDRBOOK_MAX - 1].peer);
+	ATF_CHECK_EQ(2, book.entries[ADDRBOOK_MAX - 2].peer);
+}
+
+TEST(only_changes_are_saved)
+{
+	fill(2);
+	book.changes = 0;
+	addrbook_record(&book, 2, AT(2), odd, NULL);
+	ATF_CHECK_EQ(0, book.changes);
+	/* A host was reinstalled, and another one shares a NAT. */
+	addrbook_record(&book, 4, AT(1), odd, NULL);
+	addrbook_record(&book, 6, AT(2), odd, NULL);
+	ATF_CHECK(book.changes > 0 && book.count == 3);
+}
+
+TEST(file_counts_unless_configured_peers_differ)
+{
+	static const char text[] = "key\n00:00:00:00:00:01 10.0.0.1:6783\n?\n"
+				   "00:00:00:00:00:02 127.0.0.1:6783\n"
+				   "00:00:00:00:00:03 10.0.0.3:67";
+
+	addrbook_parse(&book, "other", text, strlen(text));
+	ATF_CHECK_EQ(0, book.count);
+	addrbook_parse(&book, "key", text, strlen(text));
+	ATF_CHECK(book.count == 1 && endpoint_equal(book.entries[0].at, AT(1)));
+	book.count = 0;
+	addrbook_parse(&book, "", text, strlen(text));
+	ATF_CHECK_EQ(1, book.count);
+}
+
+TEST(long_partition_heals_without_first_host)
+{
+	log_set_level(LOGLEVEL_ERROR);
+	sim_init(&sim, 5, 1);
+	for (size_t i = 0; i < 5; i++) {
+		if (i > 0)
+			sim_target(&sim, i, 0);
+		sim_start(&sim, i);
+	}
+	sim_run(&sim, 20000);
+	sim_stop(&sim, 0);
+	sim_divide(&sim, 3);
+	sim_run(&sim, 20 * 60000);
+	ATF_REQUIRE_EQ(0, sim_hops(&sim, 1, 4));
+	sim_divide(&sim, 0);
+	sim_run(&sim, ADDRBOOK_ROUND + 15000);
+	ATF_CHECK(sim_is_formed(&sim));
+	sim_free(&sim);
+}
+
+TEST(reload_ends_backoff)
+{
+	log_set_level(LOGLEVEL_ERROR);
+	sim_init(&sim, 3, 1);
+	sim_target(&sim, 0, 1);
+	sim_target(&sim, 0, 2);
+	sim_start(&sim, 0);
+	sim_start(&sim, 1);
+	sim_run(&sim, HOUR);
+	sim_start(&sim, 2);
+	mesh_reconfigure(sim.hosts[0].mesh, &sim.hosts[0].conf, sim.now);
+	mesh_tick(sim.hosts[0].mesh, sim.now);
+	sim_run(&sim, 2000);
+	ATF_CHECK_EQ(1, sim_hops(&sim, 0, 2));
+	sim_free(&sim);
+}

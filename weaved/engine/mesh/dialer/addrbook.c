@@ -1,0 +1,155 @@
+#include "weaved/engine/mesh/dialer/addrbook.h"
+
+#include <sys/param.h>
+
+#define LINE_MAX_LEN (PEERNAME_STRLEN + ENDPOINT_STRLEN)
+
+static size_t index_of(const struct addrbook *, uint64_t);
+static void drop_at(struct addrbook *, size_t);
+static void parse_line(struct addrbook *, char *);
+
+/* Returns book->count if the peer has no entry. */
+static size_t
+index_of(const struct addrbook *book, uint64_t peer)
+{
+	size_t i = 0;
+
+	while (i < book->count && book->entries[i].peer != peer)
+		i++;
+	return i;
+}
+
+static void
+drop_at(struct addrbook *book, size_t i)
+{
+	memmove(book->entries + i, book->entries + i + 1,
+	    (--book->count - i) * sizeof(book->entries[0]));
+	book->next -= i < book->next;
+	book->changes++;
+}
+
+void
+addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
+    addrbook_absent *absent, const void *arg)
+{
+	size_t i;
+
+	for (i = book->count; i-- > 0;)
+		if (endpoint_equal(book->entries[i].at, at) &&
+		    absent(arg, book->entries[i].peer))
+			drop_at(book, i);
+	if ((i = index_of(book, peer)) < book->count) {
+		book->entries[i].refused_until = 0;
+		if (endpoint_equal(book->entries[i].at, at))
+			return;
+		drop_at(book, i);
+	} else if (book->count == ADDRBOOK_MAX) {
+		while (i > 0 && !absent(arg, book->entries[i - 1].peer))
+			i--;
+		drop_at(book, (i > 0 ? i : book->count) - 1);
+	}
+	memmove(book->entries + 1, book->entries,
+	    book->count++ * sizeof(book->entries[0]));
+	book->entries[0] = (struct addrbook_entry){peer, at};
+	book->next += book->next > 0;
+	book->changes++;
+}
+
+void
+addrbook_drop(struct addrbook *book, uint64_t peer, struct endpoint at)
+{
+	for (size_t i = book->count; i-- > 0;)
+		if (book->entries[i].peer == peer ||
+		    endpoint_equal(book->entries[i].at, at))
+			drop_at(book, i);
+}
+
+void
+addrbook_refused(struct addrbook *book, struct endpoint at, uint64_t now)
+{
+	for (size_t i = 0; i < book->count; i++)
+		if (endpoint_equal(book->entries[i].at, at))
+			book->entries[i].refused_until = now + ADDRBOOK_REFUSED;
+}
+
+void
+addrbook_reset_backoff(struct addrbook *book)
+{
+	for (size_t i = 0; i < book->count; i++)
+		book->entries[i].refused_until = 0;
+	book->round_at = 0;
+}
+
+const struct addrbook_entry *
+addrbook_next(struct addrbook *book, bool alone, addrbook_absent *absent,
+    const void *arg, uint64_t now, uint64_t *due)
+{
+	const uint64_t step = alone ? ADDRBOOK_STEP_ALONE : ADDRBOOK_STEP;
+	const uint64_t round = alone ? ADDRBOOK_ROUND_ALONE : ADDRBOOK_ROUND;
+
+	*due = book->count == 0 ? UINT64_MAX : book->dial_at + step;
+	if (book->count == 0 || (book->dial_at != 0 && now < *due))
+		return NULL;
+	if (book->next == book->count &&
+	    (book->round_at == 0 || now >= book->round_at + round))
+		book->next = 0;
+	if (book->next == 0)
+		book->round_at = now;
+	while (book->next < book->count) {
+		const struct addrbook_entry *entry =
+		    &book->entries[book->next++];
+
+		if (now >= entry->refused_until && absent(arg, entry->peer)) {
+			book->dial_at = now;
+			*due = now + step;
+			return entry;
+		}
+	}
+	*due = MAX(book->round_at + round, now + step);
+	return NULL;
+}
+
+static void
+parse_line(struct addrbook *book, char *line)
+{
+	struct addrbook_entry entry = {0};
+	const char *name = strsep(&line, " ");
+
+	if (line != NULL && peername_parse(name, &entry.peer) &&
+	    entry.peer != PEERNAME_UNKNOWN && endpoint_parse(line, &entry.at) &&
+	    entry.at.port != 0 && ipaddr_is_dialable(entry.at.addr) &&
+	    index_of(book, entry.peer) == book->count)
+		book->entries[book->count++] = entry;
+}
+
+void
+addrbook_parse(
+    struct addrbook *book, const char *key, const char *text, size_t len)
+{
+	for (size_t at = 0, n; at < len && book->count < ADDRBOOK_MAX;
+	    at += n + 1) {
+		const char *end = memchr(text + at, '\n', len - at);
+		char line[LINE_MAX_LEN] = "";
+
+		if (end == NULL) /* the file was cut, perhaps inside a port */
+			return;
+		if ((n = (size_t)(end - text) - at) < sizeof(line))
+			memcpy(line, text + at, n);
+		if (at > 0)
+			parse_line(book, line);
+		else if (key[0] != '\0' && strcmp(line, key) != 0)
+			return;
+	}
+}
+
+void
+addrbook_print(const struct addrbook *book, const char *key, FILE *out)
+{
+	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN];
+
+	fprintf(out, "%s\n", key);
+	for (size_t i = 0; i < book->count; i++)
+		fprintf(out, "%s %s\n",
+		    peername_format(book->entries[i].peer, name),
+		    endpoint_format(book->entries[i].at, at));
+}

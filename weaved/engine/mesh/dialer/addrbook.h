@@ -1,0 +1,70 @@
+/*
+ * The address book: where each neighbour was last connected. It outlives the
+ * daemon, so that the mesh depends on no target. A host that is in the book but
+ * not in the topology is dialled until the operator removes or evicts it.
+ *
+ * Only established connections make entries. Gossip does not, because a member
+ * could then make all others dial any address for ever.
+ *
+ * The dials go round the book under one timer, so their rate does not grow with
+ * the number of dead hosts. As a file, the book is text: a line with the hash
+ * of the configured peers, then a line "PEER-ID ADDRESS:PORT" for each host.
+ */
+#ifndef ENGINE_MESH_DIALER_ADDRBOOK_H
+#define ENGINE_MESH_DIALER_ADDRBOOK_H
+
+#include <stdio.h>
+
+#include "common/addr.h"
+
+#define ADDRBOOK_MAX 1024 /* beyond this many, the oldest entry is dropped */
+
+/* Shortest times between two dials and between two rounds, ms. */
+#define ADDRBOOK_STEP 1000
+#define ADDRBOOK_ROUND 30000
+/* The same for a host without neighbours. */
+#define ADDRBOOK_STEP_ALONE 200
+#define ADDRBOOK_ROUND_ALONE 4000
+/* Pause after a wrong password, so that we earn no penalty, ms. */
+#define ADDRBOOK_REFUSED 120000
+
+struct addrbook {
+	struct addrbook_entry {
+		uint64_t peer;
+		struct endpoint at;
+		uint64_t refused_until;
+	} entries[ADDRBOOK_MAX]; /* the latest first */
+	size_t count;
+	uint64_t changes; /* grows whenever the file would change */
+	size_t next; /* the entry at which the round continues */
+	uint64_t round_at, dial_at; /* times of the last round and dial, or 0 */
+};
+
+/* Returns true if the peer is to be dialled, because it is unreachable. */
+typedef bool addrbook_absent(const void *arg, uint64_t peer);
+
+/* Also drops absent hosts at this address, which the peer has taken over. */
+void addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
+    addrbook_absent *absent, const void *arg);
+/* Drops the entry of this peer, and all entries at this address. */
+void addrbook_drop(struct addrbook *book, uint64_t peer, struct endpoint at);
+void addrbook_refused(struct addrbook *book, struct endpoint at, uint64_t now);
+/* Ends all pauses. */
+void addrbook_reset_backoff(struct addrbook *book);
+/*
+ * Returns the entry to dial now, or NULL. Sets *due to the time of the next
+ * call.
+ */
+const struct addrbook_entry *addrbook_next(struct addrbook *book, bool alone,
+    addrbook_absent *absent, const void *arg, uint64_t now, uint64_t *due);
+
+/*
+ * "key" is imsg_conf.peers_key. A host that starts with other configured peers
+ * may have been moved to another mesh, so it ignores the file. Bad lines are
+ * skipped.
+ */
+void addrbook_parse(
+    struct addrbook *book, const char *key, const char *text, size_t len);
+void addrbook_print(const struct addrbook *book, const char *key, FILE *out);
+
+#endif
