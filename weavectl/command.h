@@ -79,6 +79,11 @@ command_run show_run, show_status, show_doctor, show_bench;
 command_run settings_show;
 /* Returns NULL if the daemon is too old, or if the user is not root. */
 struct json_t *settings_json(struct call *call);
+/* Converts the daemon's YAML. Each value is a string, or an array of them. */
+struct json_t *settings_parse(const char *text);
+
+/* setup/invite.c, setup/join.c */
+command_run setup_init, setup_token, setup_join;
 
 /* doctor/selftest.c */
 command_run selftest_run;

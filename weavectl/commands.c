@@ -28,6 +28,9 @@ static const struct command commands[] = {
 	CTL_BENCH, DOCTOR_PARTS, OUTPUT_BENCH},
     {"report", NULL, "print everything as JSON, for a bug report", "", show_run,
 	CTL_SHOW, CTL_SHOW_ALL, OUTPUT_REPORT},
+    {"init", "[RANGE]", "start a new mesh on this host", "10.32.0.0/12",
+	setup_init},
+    {"join", "[ADDRESS]", "join a mesh; asks for its token", "", setup_join},
     {"leave", "[--yes]", "leave the mesh, remove the bridge and state", "",
 	leave_reset, CTL_RESET, .removes = true},
 
@@ -43,6 +46,8 @@ static const struct command commands[] = {
 	CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS, OUTPUT_KEYS),
     {"peer keys", NULL, "show the keys of this host and its peers", "",
 	hosts_show, CTL_HOSTS},
+    {"peer token", NULL, "print the secret token for weavectl join", "",
+	setup_token},
     {"peer add", "PEER...", "dial these hosts",
 	"host4.example.net 192.0.2.7:6790", change_add, CTL_CONNECT},
     {"peer remove", "[--yes] PEER... | --unreachable-for TIME",

@@ -38,12 +38,8 @@ ask(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 	return NULL;
 }
 
-/*
- * Converts the YAML to JSON. Each value becomes a string, or an array of
- * strings.
- */
-static json_t *
-convert(const char *text)
+json_t *
+settings_parse(const char *text)
 {
 	json_t *root = json_object(), *key = NULL, *list = NULL, *value;
 	yaml_parser_t parser;
@@ -85,7 +81,7 @@ json_t *
 settings_json(struct call *call)
 {
 	char ignored[CTLCLIENT_ERROR_MAX], *text = ask(call, ignored);
-	json_t *root = text == NULL ? NULL : convert(text);
+	json_t *root = text == NULL ? NULL : settings_parse(text);
 
 	free(text);
 	return root;
@@ -103,7 +99,7 @@ settings_show(struct call *call)
 		return EXIT_FAILED;
 	}
 	if (call->json)
-		output_json_print(convert(text), stdout);
+		output_json_print(settings_parse(text), stdout);
 	else
 		fputs(text, stdout);
 	free(text);

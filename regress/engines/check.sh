@@ -5,8 +5,8 @@
 #
 #   check.sh BUILD PACKAGE [STEP...]
 #
-# Each step needs the hosts as the steps before it leave them; "readme" and "move"
-# start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
+# Each step needs the hosts as the steps before it leave them; "readme", "first_host"
+# and "move" start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
 # Net's router in WEAVER. With KEEP=yes the hosts stay at the end.
 set -euo pipefail
 
@@ -57,9 +57,7 @@ follow() {
 		*) continue ;;
 		esac
 		for n in $where; do
-			if [[ $command == scp\ * ]]; then # The hosts have no sshd.
-				on 1 tar -c -C /etc/weaved password | on 2 tar -x -C /etc/weaved
-			elif [[ ${lines[i + 1]:-'# '} != *'# '* ]]; then
+			if [[ ${lines[i + 1]:-'# '} != *'# '* ]]; then
 				eventually on "$n" sh -c "$command | grep -xF '${lines[i + 1]}'"
 			else
 				on "$n" sh -ec "cd; $command" || fail "host$n# $command"
@@ -90,7 +88,7 @@ unknown() { ! on "$1" weavectl status dns | grep -w "$2"; }
 begin() {
 	RELEASE=$1
 	hosts down
-	hosts up 2
+	hosts up "${2:-2}"
 }
 
 both_ways() {
@@ -164,7 +162,7 @@ check_podman() {
 	local create=(podman network create -d weave -o dns=10.0.1.13)
 
 	hosts podman 3
-	on 3 sh -ec "$(commands containers podman)"
+	on 2 weavectl peer token | on 3 sh -ec "$(commands containers podman)"
 	eventually reaches 1 app-db-1 cache
 	engine=podman eventually reaches 3 cache db
 	on 3 podman run -d --name site --hostname node8 --network podman --network weave:ip=10.32.9.9 \
@@ -200,16 +198,33 @@ check_live_restore() {
 	echo "ok: live-restore"
 }
 
-follow_readme() {
-	local n
+# readme N: prints the N-th block of the README that begins with "apt install".
+readme() {
+	echo 'cd /share; export DEBIAN_FRONTEND=noninteractive'
+	awk -v RS= -v n="$1" '/^    apt install/ && ++i == n' README.md
+}
 
-	for n in 1 2; do
-		# The hosts have no sshd, so the password passes through /share.
-		on $n sh -ec "cd /share; export DEBIAN_FRONTEND=noninteractive; $(
-		    awk -v RS= -v n=$n '/^    apt install/ && ++i == n' README.md |
-		    sed 's/apt install/apt-get -qq -y install/; s/_\*//; s,scp -p [^ ]*/,cp -p ,')" >/dev/null
-		on $n cp -p /etc/weaved/password /share
-	done
+# paste_into HOST TOKEN: runs /share/join at a terminal, and types the token.
+paste_into() {
+	local screen=$HOSTS/share/screen
+
+	: >"$screen"
+	# shellcheck disable=SC2094 # the token must come after the prompt
+	{ eventually grep 'Token' "$screen"; echo "$2"; } |
+	    on "$1" script -qefc 'sh -e /share/join' /dev/null >"$screen" ||
+	    fail "host$1: $(cat "$screen")"
+	! grep -qF "$2" "$screen" || fail "join shows the token"
+}
+
+# "make deb" builds a package for another processor, too.
+follow_readme() {
+	local n token
+
+	cp "$WEAVED" "$HOSTS/share/"
+	: >"$HOSTS/share/weaved_0_riscv64.deb"
+	token=$(on 1 sh -ec "$(readme 1)" | tail -1)
+	readme 2 >"$HOSTS/share/join"
+	for n in ${1:-2}; do paste_into "$n" "$token"; done
 	password=$(on 1 cat /etc/weaved/password)
 	all_ok README
 }
@@ -228,12 +243,35 @@ follow_docker() {
 }
 
 step_readme() {
-	begin trixie
+	WEAVED='' begin trixie
 	follow_readme
 }
 
+step_first_host() {
+	local n
+
+	WEAVED='' begin trixie 3
+	on 2 systemctl is-active ssh
+	follow_readme '2 3'
+	eventually on 2 grep 10.0.1.13 /var/lib/weaved/address-book
+	eventually on 3 grep 10.0.1.12 /var/lib/weaved/address-book
+	hosts stop 1
+	eventually on 2 weavectl peer remove --yes host1
+	for n in 2 3; do hosts stop $n; done
+	for n in 2 3; do hosts start $n; done
+	for n in 2 3; do
+		eventually on $n sh -c 'weavectl status | grep "^ok: 1 peer"'
+		on $n weavectl test
+	done
+	echo "ok: a power cut, after the first host is gone"
+
+	on 3 sh -c 'echo "mtu: large" >>/etc/weaved/weaved.conf; ! systemctl restart weaved'
+	on 3 systemctl is-failed weaved
+	on 3 systemctl show -p NRestarts weaved | grep -x NRestarts=0
+	echo "ok: a wrong configuration fails the unit"
+}
+
 step_hosts() {
-	follow 'Connect two hosts'
 	follow 'Attach a network namespace'
 	follow 'Reach the Internet'
 	eventually on 1 ip netns exec pod ping -c 1 -W 1 10.0.1.1
@@ -465,7 +503,7 @@ step_move() {
 	done
 }
 
-[ $# -gt 0 ] || set -- readme hosts libvirt lxc containers nomad attach remove ${WEAVER:+move}
+[ $# -gt 0 ] || set -- readme hosts libvirt lxc containers nomad attach remove first_host ${WEAVER:+move}
 [ -n "${WEAVER:-}" ] || echo "WEAVER is not set, so the move from Weave Net is not tested"
 [ "${KEEP:-}" = yes ] || trap 'hosts down' EXIT
 for step; do

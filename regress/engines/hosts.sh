@@ -86,7 +86,7 @@ root() {
 	*)
 		packages+=,libevent-2.1-7t64,docker-cli,docker-compose,podman,netavark,aardvark-dns
 		packages+=,containernetworking-plugins,lxc,libvirt-daemon-system,libvirt-clients
-		packages+=,qemu-system-x86,ipxe
+		packages+=,qemu-system-x86,ipxe,openssh-server
 		;;
 	esac
 	[ "$(cat "$root/done" 2>/dev/null)" != "$packages" ] || return 0

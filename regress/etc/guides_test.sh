@@ -30,6 +30,7 @@ programs() {
 		#!/bin/sh
 		case $* in
 		'start weaved') [ ! -s /run/main.pid ] || exit 0 ;;
+		'enable weaved') exit 0 ;;
 		'restart weaved' | 'stop weaved') ;;
 		*) echo "the test has no: systemctl $*"; exit 1 ;;
 		esac
@@ -66,7 +67,7 @@ host() {		# name
 		mount -t proc proc /proc
 		mount -t tmpfs tmpfs /run
 		mount -t tmpfs tmpfs /var/lib
-		mkdir /run/upper /run/work
+		mkdir -p /run/upper /run/work /run/systemd/system
 		mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc
 		mkdir -p /etc/weaved
 		mount --bind etc/weaved /etc/weaved
@@ -155,7 +156,7 @@ reaches() {		# host address
 
 two_pods() {
 	begin
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	follow hosts 'Attach a network namespace'
 }
 
@@ -227,7 +228,7 @@ host_ranges_head() {
 }
 host_ranges_body() {
 	begin
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	follow host-ranges 'On plain hosts'
 	connected
 	holds host2 'weavectl ip allocate x | grep 10.32.2.'
@@ -281,7 +282,7 @@ clone_head() {
 }
 clone_body() {
 	begin
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	on host2 'weavectl -j status' | jq -e .Router.Name >before || atf_fail "no ID"
 	follow hosts 'Clone a host'
 	holds host2 'systemctl start weaved'
@@ -345,7 +346,7 @@ restore_head() {
 }
 restore_body() {
 	begin
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	restores
 }
 restore_cleanup() { end; }
@@ -356,7 +357,7 @@ restore_ranges_head() {
 }
 restore_ranges_body() {
 	begin
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	follow host-ranges 'On plain hosts'
 	restores '/^host2# scp/{p; s/password/ranges/}'
 }
@@ -368,7 +369,7 @@ restore_careless_head() {
 }
 restore_careless_body() {
 	begin
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	back_up
 	holds host1 'weavectl rotate-key --mesh --generate'
 	new_machine host1
@@ -397,7 +398,7 @@ remedies_head() {
 remedies_body() {
 	conf=/etc/weaved/weaved.conf
 	begin
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	holds host1 'cp /var/lib/weaved/name ..'
 	holds host2 'cp ../name /var/lib/weaved && systemctl restart weaved'
 	await "a collision" on host2 'weavectl doctor | grep "ip link delete weave"'
@@ -425,7 +426,7 @@ prune_head() {
 }
 prune_body() {
 	begin
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	for _ in 1 2 3; do
 		holds host2 'weavectl ip allocate a'
 		follow hosts 'Clone a host'
@@ -456,7 +457,7 @@ headings_head() {
 headings_body() {
 	begin
 	echo 'dns: 10.0.1.11:53' >>host1/etc/weaved/weaved.conf
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	(cd "$WEAVED_SRCDIR" && cat README.md docs/*.md man/weavectl.8) |
 	    awk '/^ *# weavectl / { sub(/^ *# /, ""); command = $0; next }
 	    /^(\.|#|```|[A-Z][a-z].*[.:]$)/ && !/^(Relayed|Failed)/ { command = "" }
@@ -477,7 +478,7 @@ cleartext_head() {
 cleartext_body() {
 	begin
 	echo 'encryption: none' | tee -a host?/etc/weaved/weaved.conf
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	follow hosts 'Attach a network namespace'
 	section monitoring 'Verify the encryption' | sed -n 's/^    host1# //p' >steps
 	holds host1 "$(grep ping steps)"
@@ -493,9 +494,10 @@ readme_body() {
 	begin
 	awk '/^    apt install/ { out = "host" ++n "/script"; next } /^$/ { out = "" }
 	    out { print >out }' "$WEAVED_SRCDIR/README.md"
-	holds host1 'sh -e script && ! weavectl status | grep weak'
-	holds host2 'sh -e script'
-	holds host1 '! sh -e script && cmp ../host?/etc/weaved/password'
+	for _ in 1 2; do
+		holds host1 'sh -e script >../token && ! weavectl status | grep weak'
+		holds host2 'sh -e script <../token && cmp ../host?/etc/weaved/password'
+	done
 	connected
 
 	# These hosts have no line "peers". The last step rules out a fallback.
@@ -511,6 +513,47 @@ readme_body() {
 }
 readme_cleanup() { end; }
 
+# join must fail with this text, and leave the files as they were.
+refuses() {		# host text command
+	cp -a "$1/etc/weaved" before
+	holds "$1" "! { $3; } >said 2>&1; failed=\$?; cat said; [ \$failed = 0 ] && grep -q '$2' said"
+	atf_check diff -r before "$1/etc/weaved"
+	rm -r before
+}
+
+join_head() {
+	atf_set descr "init avoids routes and name servers; a failed join changes nothing"
+	requirements
+}
+join_body() {
+	begin
+	holds host1 'ip route add 10.33.0.0/24 via 192.168.5.1 && rm -f /etc/resolv.conf &&
+	    echo nameserver 10.50.0.2 >/etc/resolv.conf'
+	refuses host1 'name server 10.50.0.2' 'weavectl init 10.48.0.0/12'
+	holds host1 'echo "mesh: \"a: #b\"" >>/etc/weaved/weaved.conf && weavectl init >../old &&
+	    grep -x "ipalloc-range: 10.64.0.0/12" /etc/weaved/weaved.conf'
+	refuses host1 'remove that line' 'weavectl init 10.112.0.0/12'
+	refuses host1 'name server 10.50.0.2' 'weavectl ip expose 10.50.0.1/16'
+	holds host1 'weavectl password rotate --generate && weavectl peer token >../token'
+
+	refuses host2 'no join token' 'weavectl join </dev/null'
+	refuses host2 damaged 'sed s/.$// ../token | weavectl join'
+	refuses host2 'paste it' 'weavectl join weaved1_AAAA'
+	refuses host2 'refuses the token' 'weavectl join <../old'
+	holds host2 'ip route add 10.65.0.0/24 via 10.0.1.11'
+	refuses host2 overlaps 'weavectl join <../token'
+	holds host2 'ip route del 10.65.0.0/24 && ip link set eth0 down'
+	refuses host2 'no member answers' 'weavectl join <../token'
+	holds host2 'ip link set eth0 up && printf "#" >>/etc/weaved/weaved.conf &&
+	    sed "s/.*/ & \r/" ../token | weavectl join && weavectl peer token >../second'
+	refuses host2 'another password' 'weavectl join <../old'
+
+	# The router reaches only host1, which the token of host2 does not name so.
+	holds router 'weavectl join 192.168.5.2 <../second'
+	await "all are connected" on host1 'weavectl status | grep "2 peers"'
+}
+join_cleanup() { end; }
+
 weak_head() {
 	atf_set descr "a short password draws a note, and its advice works"
 	requirements
@@ -518,7 +561,7 @@ weak_head() {
 weak_body() {
 	begin
 	holds host1 'umask 077; echo Xk7#pq2 >/etc/weaved/password'
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	holds host1 'weavectl -j compliance | jq -e .WeakPassword'
 	holds host1 'weavectl compliance | sed -n "s/.*Note: .* weak.*run: //p" | grep . >advice && sh advice'
 	for name in host1 host2; do
