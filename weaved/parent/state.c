@@ -653,21 +653,27 @@ state_has_ipam(const struct state *state)
 	return state_has(state, STATE_IPAM);
 }
 
-/* Programs that restore a backup set the file's mtime, but cannot set ctime. */
+/*
+ * Programs that restore a backup set the file's mtime, but neither its birth
+ * time nor its ctime. The ctime is the second choice, because chmod(1) and a
+ * rename after a slow fsync(2) advance it, too.
+ */
 void
 state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 {
 	struct timespec now, up;
-	struct stat st;
-	bool exists =
-	    fstatat(state->dir, STATE_IPAM, &st, AT_SYMLINK_NOFOLLOW) == 0;
+	struct statx st = {0};
+	bool exists = statx(state->dir, STATE_IPAM, AT_SYMLINK_NOFOLLOW,
+			  STATX_BASIC_STATS | STATX_BTIME, &st) == 0;
+	int64_t made = st.stx_mask & STATX_BTIME ? st.stx_btime.tv_sec
+						 : st.stx_ctime.tv_sec;
 
 	conf->rebooted = exists && clock_gettime(CLOCK_REALTIME, &now) == 0 &&
 	    clock_gettime(CLOCK_BOOTTIME, &up) == 0 &&
-	    st.st_mtime < now.tv_sec - up.tv_sec;
+	    st.stx_mtime.tv_sec < now.tv_sec - up.tv_sec;
 	conf->had_peers = state_has(state, STATE_HAD_PEERS);
 	conf->copied = exists
-	    ? st.st_ctime > st.st_mtime + 1 || state_has(state, STATE_RESTORED)
+	    ? made > st.stx_mtime.tv_sec + 1 || state_has(state, STATE_RESTORED)
 	    : conf->had_peers;
 	conf->damaged = state_has(state, STATE_IPAM_DAMAGED);
 }

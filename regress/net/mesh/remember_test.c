@@ -103,7 +103,7 @@ TEST(restored_host_waits_until_advice_is_followed)
 	for (int i = 0; i < 3; i++)
 		host_kill(&first[i], SIGKILL);
 	net_run(
-	    first->ns, "touch -d '-5 seconds' %s/state/ipam", first->directory);
+	    first->ns, "touch -d '-5 minutes' %s/state/ipam", first->directory);
 	host_start(first);
 	host_stop(first);
 	net_run(first->ns, "touch %s/state/ipam", first->directory);
@@ -139,3 +139,18 @@ removal_beside(const char *release)
 	SAYS(c, "ip list y", 0, "10.32.0.200");
 }
 RELEASES_SINCE_0_5(RELEASE_CASE, removal_beside)
+
+/* After the third failure b must wait 5 s, and then 10, 20 and 40 s. */
+TEST(reload_ends_backoff_and_penalty)
+{
+	net = net_new(NET_ENCRYPTED);
+	first = net_host(net), b = net_host(net);
+	strlcpy(b->password, "that is another one", sizeof(b->password));
+	host_peer(b, first->address);
+	host_start(first);
+	host_start(b);
+	NET_WAIT(says(first, "config reload", 0, "") &&
+	    says(b, "config reload", 0, "") &&
+	    net_try(b->ns, "[ $(grep -c 'handshake: %s' %s) -ge 10 ]",
+		cause_words(CAUSE_PASSWORD), b->log) == 0);
+}

@@ -150,7 +150,7 @@ TEST(restored_file)
 
 	host_stop(b);
 	host_stop(a);
-	net_run(a->ns, "touch -d '-5 seconds' %s/state/ipam", a->directory);
+	net_run(a->ns, "touch -d '-5 minutes' %s/state/ipam", a->directory);
 	host_start(a);
 	ATF_CHECK_MSG(
 	    says(a, "-w 4 ip allocate x", cause_words(CAUSE_IPAM_LISTENING)),

@@ -252,3 +252,32 @@ TEST(no_room)
 	ATF_CHECK(len == 3 && memcmp(data, "old", 3) == 0);
 	free(data);
 }
+
+TEST(only_an_older_mtime_shows_a_restore)
+{
+	char error[CONF_ERROR_MAX];
+	struct state *state = state_open("s", error);
+	struct imsg_conf conf;
+	struct statx st;
+
+	ATF_REQUIRE(state != NULL && state_save_had_peers(state) == 0);
+	write_file("s/ipam", "ring");
+	ATF_REQUIRE(statx(AT_FDCWD, "s/ipam", 0, STATX_BTIME, &st) == 0);
+	while (
+	    (st.stx_mask & STATX_BTIME) && time(NULL) < st.stx_btime.tv_sec + 4)
+		usleep(100000);
+	ATF_REQUIRE(chmod("s/ipam", 0400) == 0);
+	state_describe_ipam(state, &conf);
+	ATF_CHECK(!conf.copied);
+
+	/* The mark outlives a save, until a peer has answered. */
+	ATF_REQUIRE(system("touch -d '-1 hour' s/ipam") == 0);
+	ATF_REQUIRE(state_keep_restored(state) == 0);
+	ATF_REQUIRE(state_save_file(
+			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
+	state_describe_ipam(state, &conf);
+	ATF_CHECK(conf.copied);
+	ATF_REQUIRE(state_save_had_peers(state) == 0);
+	state_describe_ipam(state, &conf);
+	ATF_CHECK(!conf.copied);
+}
