@@ -75,6 +75,7 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 	if (len > 0)
 		load(ipam, stored, len, damaged);
 	ipam->conf.damaged |= *damaged != NULL;
+	ipam->conf.restored &= ipam_has_ring(ipam);
 	ipam->lost |= ipam->conf.damaged && !ipam_has_ring(ipam) &&
 	    (conf->had_peers || conf->nseeds > 1);
 	if (ipam->lost)
@@ -147,7 +148,7 @@ ipam_wait_cause(const struct ipam *ipam, uint64_t now)
 		return CAUSE_IPAM_SHUT_OUT;
 	if (now < ipam->started + ipam->conf.listen)
 		return CAUSE_IPAM_LISTENING;
-	return ipam->conf.restored && ipam_has_ring(ipam) &&
+	return ipam->conf.restored &&
 		(is_shared(&ipam->ring) || ipam->remembers)
 	    ? CAUSE_IPAM_RESTORED
 	    : CAUSE_NONE;
