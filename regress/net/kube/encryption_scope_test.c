@@ -357,6 +357,20 @@ TEST(host_ranges_carry_node_addresses)
 	check_rows(HIDDEN, HIDDEN);
 }
 
+/* Conntrack misses its start, and takes the server for the client. */
+TEST(open_connection_to_exempt_port_stays_outside)
+{
+	int ends[2];
+
+	prepare("node-to-node");
+	NET_WAIT(connects(a->ns, b->address, 22, b->ns, 22, ends));
+	start();
+	await_covered();
+	ATF_CHECK_EQ(CLEAR, exchange((int[]){ends[1], ends[0]}));
+	host_kill(a, SIGKILL);
+	ATF_CHECK_EQ(CLEAR, exchange(ends));
+}
+
 /* Few kernels for tests have ESP, so the hosts trust each other. */
 TEST(fast_path_carries_node_addresses)
 {

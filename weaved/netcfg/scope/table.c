@@ -109,6 +109,14 @@ write_chains(struct nft_batch *batch, const struct settings *set)
 	nft_add_rule(batch, "select",
 	    "ct state invalid,untracked " WITH_PORTS
 	    " th sport @exempt return");
+	/*
+	 * If conntrack has missed the start of a connection, as after a flush,
+	 * it may take the server for the client.
+	 */
+	nft_add_rule(
+	    batch, "select", "iif 0 meta l4proto tcp th sport @exempt return");
+	nft_add_rule(
+	    batch, "replies", "iif 0 meta l4proto tcp th dport @exempt return");
 	nft_add_rule(batch, "select", "ct " MARKED " goto cover");
 
 	nft_add_hook(batch, "arrive", "filter", NF_INET_PRE_ROUTING,
