@@ -172,7 +172,9 @@ start() {
 }
 
 install_weaved() {
-	[ -z "${WEAVED:-}" ] || on "$1" env DEBIAN_FRONTEND=noninteractive \
+	[ -n "${WEAVED:-}" ] || return 0
+	cp "$WEAVED" "$dir/share/weaved.deb"
+	on "$1" env DEBIAN_FRONTEND=noninteractive \
 	    apt-get install -qq -y /share/weaved.deb >/dev/null
 }
 
@@ -217,7 +219,6 @@ up() {
 	ip -n "$name-0" link add br0 type bridge
 	ip -n "$name-0" addr add 10.0.1.1/24 dev br0
 	ip -n "$name-0" link set br0 up
-	[ -z "${WEAVED:-}" ] || cp "$WEAVED" "$dir/share/weaved.deb"
 	for n in $(seq "${1:-2}"); do
 		start "$n"
 		install_weaved "$n"
