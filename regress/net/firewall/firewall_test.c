@@ -279,6 +279,8 @@ TEST(missing_kernel_settings_are_reported)
 	struct host *host = net_host(net);
 	char text[CAUSE_TEXT_MAX];
 
+	/* The advice writes there, and must leave the machine's files alone. */
+	ATF_REQUIRE(mount("tmpfs", "/etc/sysctl.d", "tmpfs", 0, NULL) == 0);
 	net_run(host->ns, "%s net.ipv6.conf.default.disable_ipv6=0", off);
 	kubeapi_option(api, host);
 	kubeapi_node(api, "host2", host->address);
@@ -286,6 +288,8 @@ TEST(missing_kernel_settings_are_reported)
 	host_start(host);
 	NET_WAIT(host_has_cause(host, CAUSE_NO_FORWARDING6));
 	ATF_CHECK_EQ(3, cure(host));
+	net_run(
+	    host->ns, "[ $(grep -c forward /etc/sysctl.d/weaved.conf) = 2 ]");
 	/* This warning needs a daemon that cannot write the settings itself. */
 	net_run(host->ns, "%s; %s", off,
 	    strstr(reason_text(REASON(POLICIES_BYPASSED), text), "run: ") + 5);
