@@ -382,6 +382,9 @@ ipam_peer_gone(struct ipam *ipam, uint64_t peer)
 	size_t i =
 	    ARRAY_LOWER_BOUND_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 
+	/* When an owner returns, that must end the warning about a failure. */
+	if (ring_count_owned(&ipam->ring, peer) > 0)
+		ipam->failed.reachable = 0;
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer ||
 	    peer == ipam->conf.name || ring_count_owned(&ipam->ring, peer) > 0)
 		return;
