@@ -75,6 +75,17 @@ TEST(chain_that_accepts_pods_is_not_reported)
 	    {"oifname weave ct state established accept"},
 	    {"iifname weave2 accept; iifname != weave accept"},
 	    {"iifname weave drop"},
+	    /* These may accept pods, so a warning would be a guess. */
+	    {"iifname { lo, weave } accept", true, true},
+	    {"iifname vmap { lo : drop, weave : accept }", true, true},
+	    {"iifname \"wea*\" accept", true, true},
+	    {"iifname != eth0 accept", true, true},
+	    {"iif 7 accept", true, true},
+	    {"ip saddr 10.32.0.0/12 accept", true, true},
+	    {"ip6 saddr fd00::/64 accept", true, true},
+	    {"oifname { lo, weave } accept", true, true},
+	    {"iif lo accept; iifname \"eth*\" accept; ip ttl 1 accept"},
+	    {"iifname eth0 ip saddr 10.32.0.0/12 accept; tcp dport { 22, 80 } accept"},
 	};
 	char text[256];
 

@@ -29,6 +29,7 @@ static struct bytes get(struct bytes, uint16_t);
 static uint32_t number(struct bytes);
 static const char *text(struct bytes);
 static enum foreign_link read_link(struct bytes, const char *);
+static bool tests_origin(const char *, struct bytes, struct bytes);
 static bool is_ipv4(struct bytes);
 static void read_verdict(struct bytes, struct foreign_rule *);
 static void read_states(const char *, struct bytes, struct foreign_rule *);
@@ -128,10 +129,39 @@ read_link(struct bytes cmp, const char *bridge)
 	const uint32_t op = number(get(cmp, NFTA_CMP_OP));
 
 	if (strcmp(text(name), bridge) != 0)
-		return LINK_OTHER;
+		return (op == NFT_CMP_EQ) ==
+			(name.len > 0 &&
+			    strncmp(name.at, bridge, name.len) == 0)
+		    ? LINK_UNKNOWN
+		    : LINK_OTHER;
 	if (op == NFT_CMP_EQ)
 		return LINK_BRIDGE;
 	return op == NFT_CMP_NEQ ? LINK_NOT_BRIDGE : LINK_OTHER;
+}
+
+/*
+ * Returns true if the expression selects packets by their origin in a way that
+ * we cannot evaluate: by source address, or by the index of a link other than
+ * loopback. "rest" has the expressions that follow.
+ */
+static bool
+tests_origin(const char *kind, struct bytes data, struct bytes rest)
+{
+	const uint32_t at = number(get(data, NFTA_PAYLOAD_OFFSET)),
+		       loopback = 1;
+	struct bytes value = {0};
+
+	if (strcmp(kind, "payload") == 0)
+		return number(get(data, NFTA_PAYLOAD_BASE)) ==
+		    NFT_PAYLOAD_NETWORK_HEADER &&
+		    (at == 12 ||
+			(at == 8 && number(get(data, NFTA_PAYLOAD_LEN)) > 1));
+	next(&rest, &(uint16_t){0}, &value);
+	value = get(
+	    get(get(value, NFTA_EXPR_DATA), NFTA_CMP_DATA), NFTA_DATA_VALUE);
+	return strcmp(kind, "meta") == 0 &&
+	    number(get(data, NFTA_META_KEY)) == NFT_META_IIF &&
+	    (value.len != 4 || memcmp(value.at, &loopback, 4) != 0);
 }
 
 static bool
@@ -267,7 +297,7 @@ foreign_rule_parse(
 		if (key == NFT_META_IIFNAME || key == NFT_META_OIFNAME) {
 			loaded =
 			    key == NFT_META_IIFNAME ? &rule->in : &rule->out;
-			*loaded = LINK_OTHER;
+			*loaded = LINK_UNKNOWN;
 			continue;
 		}
 		/* nft(8) puts this test before "reject with icmp". */
@@ -276,9 +306,13 @@ foreign_rule_parse(
 			continue;
 		}
 		rule->dns |= is_port_53(kind, data, exprs);
+		if (rule->in == LINK_ANY && tests_origin(kind, data, exprs))
+			rule->in = LINK_UNKNOWN;
+		rule->by_map |= strcmp(kind, "lookup") == 0 &&
+		    number(get(data, NFTA_LOOKUP_DREG)) == NFT_REG_VERDICT;
 		if (loaded != NULL && strcmp(kind, "cmp") == 0)
 			*loaded = read_link(data, bridge);
-		else
+		else if (loaded == NULL || strcmp(kind, "lookup") != 0)
 			read_other(kind, data, rule);
 		loaded = NULL;
 	}

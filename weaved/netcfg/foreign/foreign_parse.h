@@ -26,7 +26,8 @@ enum foreign_link {
 	LINK_ANY,
 	LINK_BRIDGE,
 	LINK_NOT_BRIDGE,
-	LINK_OTHER
+	LINK_OTHER,
+	LINK_UNKNOWN /* a test that pods' packets may pass, such as of a set */
 };
 
 enum foreign_verdict {
@@ -50,6 +51,7 @@ struct foreign_rule {
 	bool replies, redirected;
 	bool more; /* the rule has further conditions or actions */
 	bool dns; /* one of them is the destination port 53 */
+	bool by_map; /* a map has the verdict */
 	bool nflog; /* the rule sends packets to a logging program */
 	enum foreign_verdict verdict;
 	char target[FOREIGN_NAME_MAX]; /* the chain to jump to, or "" */

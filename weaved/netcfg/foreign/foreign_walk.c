@@ -30,7 +30,9 @@ static unsigned follow(
 
 /*
  * A rule for packets from the bridge counts even if it has further conditions,
- * because its author has then decided what pods may do.
+ * because its author has then decided what pods may do. So does a rule that may
+ * be for them, because a warning must not rest on a guess; the health check
+ * notices if that chain drops them after all.
  */
 static unsigned
 accepted(const struct foreign_rule *rule, bool from_bridge)
@@ -39,7 +41,8 @@ accepted(const struct foreign_rule *rule, bool from_bridge)
 	    [LINK_ANY] = PASSES_BRIDGED | PASSES_OUTWARD,
 	    [LINK_BRIDGE] = PASSES_BRIDGED,
 	    [LINK_NOT_BRIDGE] = PASSES_OUTWARD,
-	    [LINK_OTHER] = PASSES_OUTWARD};
+	    [LINK_OTHER] = PASSES_OUTWARD,
+	    [LINK_UNKNOWN] = PASSES_BRIDGED | PASSES_OUTWARD};
 
 	return from_bridge ||
 		(rule->out != LINK_OTHER && !rule->state && !rule->more)
@@ -50,7 +53,8 @@ accepted(const struct foreign_rule *rule, bool from_bridge)
 void
 foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 {
-	const bool from_bridge = walk->from_bridge || rule->in == LINK_BRIDGE;
+	const bool from_bridge = walk->from_bridge || rule->in == LINK_BRIDGE ||
+	    rule->in == LINK_UNKNOWN;
 	const bool always = rule->in == LINK_ANY && rule->out == LINK_ANY &&
 	    !rule->state && !rule->more;
 	struct jump *jump;
@@ -80,6 +84,8 @@ foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 		strlcpy(jump->chain, rule->target, sizeof(jump->chain));
 		return;
 	case VERDICT_OTHER:
+		if (rule->by_map && from_bridge)
+			walk->passes |= accepted(rule, true);
 		return;
 	}
 	walk->left = always;

@@ -457,10 +457,14 @@ legacy_remove_weave(const char *bridge, bool all)
 static enum foreign_link
 link_of(const char *name, bool negated, const char *bridge)
 {
-	if (name[0] == '\0')
+	const size_t len = strnlen(name, IFNAMSIZ);
+
+	if (len == 0)
 		return LINK_ANY;
+	if (name[len - 1] == '+' && strncmp(name, bridge, len - 1) == 0)
+		return negated ? LINK_NOT_BRIDGE : LINK_UNKNOWN;
 	if (strncmp(name, bridge, IFNAMSIZ) != 0)
-		return LINK_OTHER;
+		return negated ? LINK_UNKNOWN : LINK_OTHER;
 	return negated ? LINK_NOT_BRIDGE : LINK_BRIDGE;
 }
 
@@ -484,6 +488,8 @@ describe(const struct table *table, unsigned offset, struct foreign_rule *rule)
 		ip->outiface, ip->invflags & IPT_INV_VIA_OUT, table->bridge),
 	    .more = ip->smsk.s_addr != 0 || ip->dmsk.s_addr != 0 ||
 		ip->proto != 0 || (ip->flags & IPT_F_FRAG)};
+	if (rule->in == LINK_ANY && ip->smsk.s_addr != 0)
+		rule->in = LINK_UNKNOWN;
 	if (matches > 0 &&
 	    (match->u.match_size != matches ||
 		strcmp(match->u.user.name, "comment") != 0))
