@@ -999,6 +999,33 @@ REFUSAL(643, EXPOSE_NAME_SERVER,
     "another range or, if the server is a pod, add it to resolv.conf "
     "afterwards")
 
+/* The health check, and lasting failures of real traffic. */
+FINDING(660, HEALTH_BRIDGE, WARNING, BY_NETCFG, NONE,
+    "the health check fails: %s packets of pods do not get through this "
+    "host's bridge", "weavectl doctor shows where they are dropped")
+FINDING(661, HEALTH_SOURCE, WARNING, BY_NETCFG, NONE,
+    "the health check fails: NAT changes the source address of packets between "
+    "pods to %s", "exempt the pods' range from that rule of the table nat")
+FINDING(662, HEALTH_GATEWAY, WARNING, BY_NETCFG, NONE,
+    "the health check fails: the pods' gateway %s answers neither a ping nor "
+    "TCP", "weavectl doctor shows where the packets are dropped")
+FINDING(663, HEALTH_DNS, WARNING, BY_NETCFG, NONE,
+    "the health check fails: pods get no answer from the name server at %s",
+    "weavectl doctor shows where the packets are dropped")
+FINDING(664, HEALTH_TARGET, WARNING, BY_NETCFG, NONE,
+    "the health check fails: pods cannot connect to health-target %s",
+    "run: weavectl doctor %s")
+FINDING(665, POD_ROUTE, WARNING, BY_NETCFG, NONE,
+    "this host does not reach its pod %s, for which it has %s",
+    "the route must lead to the bridge, so check ip rule and ip route")
+FINDING(666, MAC_FLAPS, WARNING, BY_ENGINE, NONE,
+    "the MAC address %s keeps moving between hosts, so its packets are lost",
+    "give each pod or virtual machine its own, or remove the loop between the "
+    "hosts' bridges")
+FINDING(667, PEER_FLAPS, WARNING, BY_ENGINE, CONNECTION,
+    "the host %s keeps dropping out of the mesh",
+    "see its log, and check the network to it")
+
 /* Multicast. */
 FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,
     "the guard drops broadcasts or multicast of pod %s, which sends more than "

@@ -11,7 +11,7 @@
 #include "common/net/pod.h"
 #include "weavectl/command.h"
 #include "weavectl/docker_networks.h"
-#include "weavectl/doctor/doctor.h"
+#include "weavectl/doctor/selftest.h"
 #include "weavectl/names.h"
 
 /* handshake timeout; short, to detect a failing control process quickly */
@@ -146,10 +146,12 @@ show_doctor(struct call *call)
 		report.status.mtu =
 		    pod_choose_mtu(report.status.bridge, report.status.mtu);
 		result = call->arguments[0] == NULL
-		    ? doctor_host(&report, call->json)
-		    : doctor_run(&report, call->arguments, call->json);
+		    ? doctor_host(&report,
+			  selftest_for_doctor(call, &report, NULL, NULL),
+			  call->json)
+		    : doctor_run(call, &report);
 	} else if (report_fault(&report) != NULL)
-		doctor_host(&report, call->json);
+		doctor_host(&report, NULL, call->json);
 	else if (call->link == NULL && call->arguments[0] == NULL)
 		explain_absence();
 	report_free(&report);

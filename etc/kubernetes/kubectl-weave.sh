@@ -1468,6 +1468,11 @@ judge_encryption() {	# node attached address
 	holds -s 'last.Result == "ok"' "$work/lines" || in_clear=true
 }
 
+# Succeeds if the last node has found that the fault is not its own.
+has_left() {
+	holds -s 'last.Advice // "" | test("the packet has left this host|; run weavectl doctor ")' "$work/lines"
+}
+
 # Each node knows best about its own pod, so both are asked before the path.
 follow() {		# client address node attached  server address node attached
 	tcp=${port%/[Tt][Cc][Pp]} to=$6
@@ -1481,7 +1486,7 @@ follow() {		# client address node attached  server address node attached
 		on_node "$3" 'steps($error)' doctor "'$to'"
 	    else
 		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "$5${port:+:$port}" &&
-		    { [ "$3" = "$7" ] || $in_clear || { on_node "$3" 'steps($error)' doctor "$6" &&
+		    { [ "$3" = "$7" ] || $in_clear || { { on_node "$3" 'steps($error)' doctor "$6" || has_left; } &&
 			on_node "$7" 'steps($error)' doctor "$2"; }; }
 	    fi
 }

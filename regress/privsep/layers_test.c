@@ -192,6 +192,7 @@ TEST(filter_checks_syscall_arguments)
 	    {PROC_DNS, CONFINED, SYS_ioctl, {-1, SIOCGIFNAME}},
 	    {PROC_DNS, CONFINED, SYS_ioctl, {-1, SIOCGIFINDEX}},
 	    {PROC_DNS, KILLED, SYS_ioctl, {-1, SIOCSIFFLAGS}},
+	    {PROC_NETCFG, KILLED, SYS_ioctl, {-1, SIOCSIFFLAGS}},
 	    {PROC_HTTP, CONFINED, SYS_ioctl, {-1, FIONREAD}},
 	    {PROC_HTTP, KILLED, SYS_ioctl, {-1, TIOCSTI}},
 	    {PROC_DOCKER, KILLED, SYS_ioctl, {-1, FIOASYNC}}};

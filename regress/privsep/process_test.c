@@ -236,7 +236,7 @@ TEST(descriptors_are_few)
 		ATF_CHECK_EQ_MSG(process_descriptors(pid, NULL), known,
 		    "child %zu holds something else", i);
 		ATF_CHECK(process_descriptors(pid, "/dev/net/tun") ==
-		    (pid == engine));
+		    (pid == engine || pid == netcfg));
 	}
 }
 

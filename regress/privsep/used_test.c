@@ -76,6 +76,9 @@ static const struct {
     /* only with iptables-legacy, as in host_test:rules_legacy */
     {"netcfg", "getsockopt"},
     {"netcfg", "setsockopt"},
+    /* only with ipalloc-range, as in health_check_test */
+    {"netcfg", "ioctl"},
+    {"netcfg", "ioctl TUNSETIFF"},
     /*
      * NULL stands for all system calls. Which ones these processes make depends
      * on /etc/nsswitch.conf, its modules, and the versions of libc and, for the

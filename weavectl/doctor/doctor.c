@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/sockaddr.h"
+#include "weavectl/call.h"
 #include "weavectl/doctor/doctor.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
@@ -313,8 +314,10 @@ doctor_try(struct doctor *doctor)
 }
 
 int
-doctor_run(struct report *report, char *const *targets, bool json)
+doctor_run(struct call *call, struct report *report)
 {
+	char *const *targets = call->arguments;
+	const bool json = call->json;
 	struct doctor doctor = {report, targets[targets[1] != NULL]};
 	struct doctor_checks checks = {.count = 0};
 	char error[TEXT_CLEAN_MAX];
@@ -322,7 +325,7 @@ doctor_run(struct report *report, char *const *targets, bool json)
 
 	if (targets[1] != NULL)
 		doctor_trace_from(report, targets, &checks, &doctor.at);
-	else if (!doctor_trace(report, *targets, &checks, &doctor.at)) {
+	else if (!doctor_trace(call, report, *targets, &checks, &doctor.at)) {
 		reason_set_detail(&why, doctor_find(report, *targets, &doctor),
 		    "%s", *targets);
 		if (why.cause != CAUSE_NONE) {

@@ -24,6 +24,11 @@
 #define DOCTOR_PROBE_MS 2000 /* time limit for all tests of one peer, ms */
 /* discard port; even a refusal proves that a pod has the address */
 #define DOCTOR_DISCARD 9
+#define DOCTOR_MASQUERADE                                                       \
+	"let weaved masquerade (weavectl ip expose; for IPv6 also the setting " \
+	"masquerade-ipv6), or route the pods' range back to this host"
+/* "kubectl weave doctor" looks for these words. */
+#define DOCTOR_LEFT "the packet has left this host"
 #define DOCTOR_CHECKS_MAX 32
 #define DOCTOR_TEXT_MAX 1024
 
@@ -52,8 +57,7 @@ struct doctor_probe {
 	int udp_error;
 	bool tried_icmp;
 	/* run as root, but CAP_NET_RAW for pings is missing */
-	bool
-	    no_cap_net_raw;
+	bool no_cap_net_raw;
 	bool rejected; /* a firewall has refused the ping */
 	bool has_echo;
 	uint32_t echo; /* time until the ping was answered, us */
@@ -69,6 +73,7 @@ struct doctor_probe {
 struct doctor_pings {
 	struct ipaddr to;
 	struct ipaddr from; /* may be unset */
+	bool few; /* send only enough pings to try the full size */
 	bool answers;
 	int error; /* the last errno, or 0 */
 	unsigned lost; /* per cent */
@@ -106,12 +111,55 @@ struct doctor_check {
 	char advice[DOCTOR_TEXT_MAX]; /* what to do about it, or empty */
 	/* number of the finding that this line shows, or 0 */
 	enum cause number;
+	const char *heading; /* for a terminal, above this line; may be NULL */
 };
 
 struct doctor_checks {
 	struct doctor_check list[DOCTOR_CHECKS_MAX];
 	size_t count;
 };
+
+#define DOCTOR_TCP 1u
+#define DOCTOR_UDP 2u
+#define DOCTOR_PING 4u
+#define DOCTOR_FULL 8u /* datagrams and pings fill the path MTU */
+
+/* A probe that has failed. It was sent from the caller's namespace. */
+struct doctor_failure {
+	const struct ctl_status *status;
+	int host_ns; /* -1 if the caller is in the host's namespace */
+	int server_ns; /* -1 unless the target is a pod that we can enter */
+	struct endpoint to;
+	unsigned kinds; /* DOCTOR_TCP and so on */
+	bool inside; /* the target is in the pods' network */
+	struct ipaddr from; /* may be unset */
+	const char *elsewhere; /* advice if no cause is on this host, or NULL */
+	bool only_certain; /* advise only if a rule or route is the cause */
+};
+
+struct doctor_drops {
+	struct doctor_counter {
+		int index; /* of the link */
+		uint64_t value;
+		char name[48];
+	} *list, most; /* most.value is the largest rise */
+	size_t n;
+};
+
+struct call;
+
+/*
+ * Replaces the advice with where the probe is lost. Returns true if a rule or a
+ * route is the cause.
+ */
+bool doctor_diagnose(
+    const struct doctor_failure *failure, struct doctor_check *check);
+/* The first call records the counters, and the second one sets drops->most. */
+void doctor_count_drops(struct netlink *netlink, struct doctor_drops *drops);
+/* Returns the kinds of probes that show why these pings have failed. */
+unsigned doctor_failed_pings(const struct doctor_pings *pings);
+/* Sends a datagram. Returns 0 if it is answered, otherwise an errno. */
+int doctor_probe_udp(struct ipaddr from, struct endpoint to);
 
 /*
  * Finds the peer that the user means by "text", which can be a peer name, a
@@ -160,8 +208,8 @@ void doctor_try(struct doctor *doctor);
  * the first problem, and sets *at. Returns false if "text" has no address, or
  * names a peer.
  */
-bool doctor_trace(const struct report *report, const char *text,
-    struct doctor_checks *checks, struct endpoint *at);
+bool doctor_trace(struct call *call, const struct report *report,
+    const char *text, struct doctor_checks *checks, struct endpoint *at);
 /*
  * Like doctor_trace(), from a client to a target. Sends the probes from the
  * client's namespace if possible.
@@ -175,12 +223,13 @@ void doctor_add_rtt(const struct report *report, const struct ctl_path *path,
  * Examines one peer, or one or two pods, and prints the result. Returns the
  * exit status of weavectl, after an error message if one is needed.
  */
-int doctor_run(struct report *report, char *const *targets, bool json);
+int doctor_run(struct call *call, struct report *report);
 /*
- * Prints the problems of this host and of all its connections. Returns the exit
- * status of weavectl.
+ * Prints the problems of this host and of all its connections, then those in
+ * "tried", which may be NULL. Returns the exit status of weavectl.
  */
-int doctor_host(const struct report *report, bool json);
+int doctor_host(
+    const struct report *report, const struct doctor_checks *tried, bool json);
 /* Adds the problems of this host, or says that it has none. */
 void doctor_examine_host(
     const struct report *report, struct doctor_checks *checks);

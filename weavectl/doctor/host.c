@@ -24,7 +24,7 @@ struct host {
 	size_t probes;
 };
 
-static void report(struct host *, const char *, const struct doctor_check *);
+static void add_line(struct host *, const char *, const struct doctor_check *);
 static void report_routes(struct host *);
 static void report_connection(
     struct host *, const struct ctl_connection *, const struct doctor_check *);
@@ -32,7 +32,7 @@ static findings_take report_finding;
 
 /* "peer" names the peer that the line is about, or is empty. */
 static void
-report(struct host *host, const char *peer, const struct doctor_check *check)
+add_line(struct host *host, const char *peer, const struct doctor_check *check)
 {
 	host->problems += check->verdict == DOCTOR_PROBLEM;
 	if (host->checks != NULL)
@@ -53,7 +53,7 @@ report_routes(struct host *host)
 		host->report, check.text, sizeof(check.text))) {
 		doctor_advise(&check,
 		    "or remove that route, because weaved does not start with it");
-		report(host, "", &check);
+		add_line(host, "", &check);
 	}
 	/* If there are connections, report_connection() checks their routes. */
 	if (host->report->rows[CTL_CONNECTION].count == 0 &&
@@ -62,7 +62,7 @@ report_routes(struct host *host)
 		doctor_set_result(&check, DOCTOR_PROBLEM,
 		    "this host has lost all its connections, perhaps because it has no default route");
 		doctor_advise(&check, "check ip route");
-		report(host, "", &check);
+		add_line(host, "", &check);
 	}
 }
 
@@ -85,7 +85,7 @@ report_connection(struct host *host, const struct ctl_connection *row,
 	    &doctor);
 	strlcpy(peer, text_clean(row->address, address), sizeof(peer));
 	if (doctor.connection != row || found->number == CAUSE_DEPARTED) {
-		report(host, peer, found);
+		add_line(host, peer, found);
 		return;
 	}
 	if (doctor.peer != NULL)
@@ -119,7 +119,7 @@ report_connection(struct host *host, const struct ctl_connection *row,
 		    strcmp(check->name, "peer") == 0)
 			continue;
 		check->verdict = found->verdict;
-		report(host, peer, check);
+		add_line(host, peer, check);
 	}
 }
 
@@ -142,7 +142,7 @@ report_finding(void *arg, const struct finding *finding)
 		return;
 	doctor_set_finding(&check, finding);
 	if (finding->row == NULL)
-		report(host, "", &check);
+		add_line(host, "", &check);
 	else
 		report_connection(host, finding->row, &check);
 }
@@ -154,13 +154,14 @@ doctor_examine_host(const struct report *report, struct doctor_checks *checks)
 
 	findings_list(report, report_finding, &host);
 	report_routes(&host);
-	if (host.problems == 0)
+	if (!doctor_has_problem(checks))
 		doctor_set_result(doctor_add(checks, "host"), DOCTOR_OK,
 		    "no problem on this host");
 }
 
 int
-doctor_host(const struct report *report, bool json)
+doctor_host(
+    const struct report *report, const struct doctor_checks *tried, bool json)
 {
 	struct host host = {
 	    .report = report, .json = json ? json_array() : NULL};
@@ -168,6 +169,9 @@ doctor_host(const struct report *report, bool json)
 
 	findings_list(report, report_finding, &host);
 	report_routes(&host);
+	for (size_t i = 0; tried != NULL && i < tried->count; i++)
+		if (tried->list[i].verdict == DOCTOR_PROBLEM)
+			add_line(&host, "", &tried->list[i]);
 	doctor_set_result(&well, DOCTOR_OK, "no problem found; %s",
 	    findings_ok(report, (char[TEXT_TIME_MAX]){0}));
 	if (json)

@@ -96,6 +96,8 @@ doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
 
 	snprintf(text, sizeof(text), "%s%s%s", peer,
 	    peer[0] == '\0' ? "" : ": ", check->text);
+	if (terminal && check->heading != NULL)
+		fprintf(out, "%s\n", check->heading);
 	if (terminal)
 		table_paint(check->verdict == DOCTOR_OK    ? TABLE_GREEN
 			: check->verdict == DOCTOR_PROBLEM ? TABLE_RED
@@ -103,7 +105,9 @@ doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
 		    word, out);
 	else
 		fputs(word, out);
-	fprintf(out, "%*s %-10s %s", 8 - (int)strlen(word), "", check->name,
+	fprintf(out, "%*s %-10s %s", 8 - (int)strlen(word), "",
+	    terminal && strcmp(check->name, "neighbour") == 0 ? "pod-to-pod"
+							      : check->name,
 	    terminal ? text_nicknames(text, shorter) : text);
 	if (check->advice[0] != '\0')
 		fprintf(

@@ -17,6 +17,7 @@
 #define ROUND 100 /* pings in one round, so a count is a percentage */
 /* minimum number of lost pings in a round that is a problem */
 #define LOSS_MIN 4
+#define FEW (2 * LOSS_MIN) /* pings in a round that only tries the full size */
 #define ROUNDS 2 /* the first round may serve only for path MTU discovery */
 #define PAUSE_MS 10 /* longest wait for an answer before the next ping */
 #define LATE_MS 1500 /* wait for the last answers of a round */
@@ -110,6 +111,7 @@ doctor_ping(struct doctor_pings *result)
 	struct series series = {.ipv6 = !ipaddr_is_ipv4(result->to),
 	    .id = (uint16_t)arc4random(),
 	    .result = result};
+	const unsigned n = result->few ? FEW : ROUND;
 	union sockaddr_ip to;
 	socklen_t len = sockaddr_put((struct endpoint){result->to}, &to);
 
@@ -126,20 +128,26 @@ doctor_ping(struct doctor_pings *result)
 	result->answers = series.answers > 0;
 	for (unsigned round = 0; result->answers && round < ROUNDS; round++) {
 		begin_round(&series);
-		for (unsigned i = 0; i < ROUND; i++) {
+		for (unsigned i = 0; i < n; i++) {
 			send_echo(&series, i, i % 2 == 1);
 			receive(&series, i + 1, PAUSE_MS);
 		}
-		receive(&series, ROUND, LATE_MS);
-		result->lost = ROUND - series.answers;
+		receive(&series, n, LATE_MS);
+		result->lost = n - series.answers;
 		result->only_small = true;
-		for (unsigned i = 1; i < ROUND; i += 2)
+		for (unsigned i = 1; i < n; i += 2)
 			result->only_small &= !series.answered[i];
 		if (result->lost < LOSS_MIN)
 			break;
 	}
 	if (series.fd != -1)
 		close(series.fd);
+}
+
+unsigned
+doctor_failed_pings(const struct doctor_pings *pings)
+{
+	return DOCTOR_PING | (pings->answers ? DOCTOR_FULL : 0);
 }
 
 void
@@ -151,14 +159,10 @@ doctor_evaluate_pings(const struct doctor_pings *pings, const char *whom,
 		    "%s does not answer%s%s", whom,
 		    pings->error == 0 ? "" : ": ",
 		    pings->error == 0 ? "" : strerror(pings->error));
-		doctor_advise(check,
-		    "look for a firewall rule (nft list ruleset; iptables-save), or a link that is down");
 	} else if (pings->only_small) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s answers small packets, but none of %u bytes", whom,
 		    pings->size);
-		doctor_advise(check,
-		    "look for a link with a smaller MTU, or a firewall rule about sizes");
 	} else if (pings->lost >= LOSS_MIN) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%u %% of the pings to %s are lost", pings->lost, whom);

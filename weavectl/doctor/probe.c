@@ -158,6 +158,26 @@ begin_udp(struct attempt *attempt)
 	}
 }
 
+/* A name server answers only a query, so its port gets one, for the root. */
+int
+doctor_probe_udp(struct ipaddr from, struct endpoint to)
+{
+	static const uint8_t query[17] = {[5] = 1, [14] = 2, [16] = 1};
+	struct pollfd wait = {
+	    doctor_socket(from, to.addr, SOCK_DGRAM, 0), POLLIN};
+	union sockaddr_ip name;
+	socklen_t len = sockaddr_put(to, &name);
+	int error = 0;
+
+	if (connect(wait.fd, &name.sa, len) == -1 ||
+	    send(wait.fd, query, to.port == 53 ? sizeof(query) : 1, 0) == -1 ||
+	    poll(&wait, 1, DOCTOR_PROBE_MS) == -1 ||
+	    recv(wait.fd, NULL, 0, 0) == -1)
+		error = errno == EAGAIN ? ETIMEDOUT : errno;
+	close(wait.fd);
+	return error;
+}
+
 void
 doctor_find_route(struct doctor *doctor)
 {

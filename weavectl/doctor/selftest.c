@@ -1,4 +1,6 @@
 /* The pods of "weavectl test", and its verdict. */
+#include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
@@ -21,6 +23,8 @@
  * peer add"
  */
 #define CONNECT_S 5
+#define SPARE \
+	32 /* free addresses that this host needs for doctor to take two */
 
 static bool make_namespace(struct selftest_pod *);
 static bool change(struct call *, command_local *, char **, char *);
@@ -31,6 +35,10 @@ static bool attach_both(struct call *, struct selftest *);
 static bool is_member(const struct report *, const struct ctl_connection *);
 static findings_take explain;
 static int run(struct call *, struct selftest *);
+static int run_for_doctor(struct call *, struct selftest *);
+static int supervise(struct call *, struct selftest *);
+static findings_take find_obstacle;
+static bool choose_addresses(struct selftest *, const struct ctl_ipam *);
 
 bool
 selftest_report(struct selftest *test, const struct doctor_check *check)
@@ -38,7 +46,9 @@ selftest_report(struct selftest *test, const struct doctor_check *check)
 	test->problems += check->verdict == DOCTOR_PROBLEM;
 	if (check->text[0] == '\0')
 		return true;
-	if (test->lines != NULL)
+	if (test->checks != NULL)
+		*doctor_add(test->checks, check->name) = *check;
+	else if (test->lines != NULL)
 		json_array_append_new(
 		    test->lines, doctor_check_json(NULL, check));
 	else
@@ -161,7 +171,11 @@ attach_both(struct call *call, struct selftest *test)
 		char *words[] = {option, test->name, wanted, pod->path, NULL};
 		char *rest = text;
 
-		if (fixed[0] != '\0')
+		if (test->claimed.addr != 0)
+			subnet_format((struct subnet){test->claimed.addr + i,
+					  test->claimed.len},
+			    wanted);
+		else if (fixed[0] != '\0')
 			snprintf(wanted, sizeof(wanted), "%d.%d.%u.%u/30",
 			    CTL_TEST_PREFIX >> 8, CTL_TEST_PREFIX & 0xff,
 			    dice >> 24, (dice & 0xfc) + 1 + i);
@@ -251,19 +265,140 @@ run(struct call *call, struct selftest *test)
 							  : EXIT_FAILED;
 }
 
+static int
+run_for_doctor(struct call *call, struct selftest *test)
+{
+	bool well = attach_both(call, test);
+
+	if (!well)
+		test->checks->count =
+		    0; /* perhaps a pod has one of the addresses */
+	else if (test->visitor != NULL)
+		selftest_visit(test);
+	else
+		for (size_t i = 0; well && i < test->pods[0].naddresses; i++)
+			well = selftest_local(test, i);
+	return EXIT_DONE;
+}
+
 /*
  * Runs the test in a child process, so that the parent can clean up however the
- * test ends.
+ * test ends. Returns -1 with errno if it cannot make the namespaces.
  */
+static int
+supervise(struct call *call, struct selftest *test)
+{
+	static const int ends[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+	int status = -1, got = SIGCHLD;
+	sigset_t signals, before;
+	bool clean;
+	pid_t child;
+
+	if (!make_namespace(&test->pods[0]) || !make_namespace(&test->pods[1]))
+		return -1;
+	sigemptyset(&signals);
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+		sigaddset(&signals, ends[i]);
+	sigprocmask(SIG_BLOCK, &signals, &before);
+	signal(SIGCHLD, SIG_DFL);
+	if ((child = fork()) == -1)
+		return -1;
+	if (child == 0) {
+		prctl(PR_SET_PDEATHSIG, SIGKILL);
+		_exit(
+		    (test->checks != NULL ? run_for_doctor : run)(call, test));
+	}
+	ctlclient_close(call->link);
+	call->link = NULL;
+	while (waitpid(child, &status, WNOHANG) == 0)
+		if (sigwait(&signals, &got) == 0 && got != SIGCHLD)
+			kill(child, SIGKILL);
+	clean = call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
+	    detach(call, &test->pods[0]) && detach(call, &test->pods[1]);
+	sigprocmask(SIG_SETMASK, &before, NULL);
+	return clean && status == 0 ? EXIT_DONE : EXIT_FAILED;
+}
+
+/*
+ * Any warning may mean that attaching a pod fails or waits, unless it is about
+ * packets that get lost.
+ */
+static void
+find_obstacle(void *found, const struct finding *finding)
+{
+	*(bool *)found |= finding->warning && finding->row == NULL &&
+	    finding->number != CAUSE_OWNERS_GONE &&
+	    finding->number != CAUSE_PATH_LOSES &&
+	    finding->number != CAUSE_LANE_BUSY &&
+	    finding->number != CAUSE_INPUT_DROPS &&
+	    finding->number != CAUSE_CHAIN_DROPS &&
+	    (finding->number < CAUSE_HEALTH_BRIDGE ||
+		finding->number > CAUSE_PEER_FLAPS);
+}
+
+/*
+ * IPAM gives pods the lowest addresses, and skips those that were just
+ * released. So doctor takes two near the top, which changes nothing for the
+ * next pod.
+ */
+static bool
+choose_addresses(struct selftest *test, const struct ctl_ipam *ipam)
+{
+	const uint64_t last =
+	    ipam->subnet_addr | UINT32_MAX >> ipam->subnet_len;
+	const struct ctl_ring_entry *entry;
+
+	REPORT_FOREACH(entry, &test->report, CTL_RING_ENTRY) {
+		uint64_t end = MIN((uint64_t)entry->token + entry->size, last);
+
+		if (entry->peer == test->report.status.name &&
+		    entry->free >= SPARE &&
+		    end >= MAX(entry->token, ipam->subnet_addr) + SPARE)
+			test->claimed = (struct subnet){(uint32_t)end - 2 -
+				2 * arc4random_uniform(SPARE / 4),
+			    ipam->subnet_len};
+	}
+	return test->claimed.addr != 0;
+}
+
+const struct doctor_checks *
+selftest_for_doctor(struct call *call, const struct report *report,
+    selftest_visitor *visitor, void *arg)
+{
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	struct selftest test = {*report, .visitor = visitor, .arg = arg};
+	struct netlink *netlink = netlink_open(-1);
+	struct netlink_link bridge;
+	/* With another bridge, we are not in the daemon's network namespace. */
+	bool obstacle = netlink == NULL ||
+	    netlink_get_link(netlink, report->status.bridge, &bridge) == -1 ||
+	    peername_get(bridge.mac) != report->status.name;
+
+	netlink_close(netlink);
+	findings_list(report, find_obstacle, &obstacle);
+	if (obstacle || ipam == NULL || !choose_addresses(&test, ipam) ||
+	    ipam->state != CTL_IPAM_READY ||
+	    report->rows[CTL_NETPOL].count > 0 ||
+	    ctlclient_version(call->link) < CTL_VERSION_SETTINGS)
+		return NULL;
+	test.checks = mmap(NULL, sizeof(*test.checks), PROT_READ | PROT_WRITE,
+	    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	switch (test.checks == MAP_FAILED ? -1 : supervise(call, &test)) {
+	case -1:
+		return NULL;
+	case EXIT_FAILED:
+		doctor_set_result(doctor_add(test.checks, "pod"),
+		    DOCTOR_PROBLEM,
+		    "the test with temporary pods did not finish");
+	}
+	return test.checks->count > 0 ? test.checks : NULL;
+}
+
 int
 selftest_run(struct call *call)
 {
-	static const int ends[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
 	char error[CTLCLIENT_ERROR_MAX];
-	struct selftest test = {0};
-	int status = -1, got = SIGCHLD;
-	sigset_t signals;
-	pid_t child;
+	int result;
 
 	if (pods_check_root(error) == -1) {
 		print_error("%s", error);
@@ -276,30 +411,10 @@ selftest_run(struct call *call)
 		    "the running weaved is too old for this test; restart it");
 		return EXIT_FAILED;
 	}
-	sigemptyset(&signals);
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
-		sigaddset(&signals, ends[i]);
-	sigprocmask(SIG_BLOCK, &signals, NULL);
-	signal(SIGCHLD, SIG_DFL);
-	if (!make_namespace(&test.pods[0]) || !make_namespace(&test.pods[1]) ||
-	    (child = fork()) == -1) {
-		print_error(
-		    "cannot make a temporary pod: %s; in Kubernetes, run kubectl weave test",
-		    strerror(errno));
-		return EXIT_FAILED;
-	}
-	if (child == 0) {
-		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		_exit(run(call, &test));
-	}
-	ctlclient_close(call->link);
-	call->link = NULL;
-	while (waitpid(child, &status, WNOHANG) == 0)
-		if (sigwait(&signals, &got) == 0 && got != SIGCHLD)
-			kill(child, SIGKILL);
-	return call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
-		detach(call, &test.pods[0]) && detach(call, &test.pods[1]) &&
-		status == 0
-	    ? EXIT_DONE
-	    : EXIT_FAILED;
+	if ((result = supervise(call, &(struct selftest){0})) != -1)
+		return result;
+	print_error(
+	    "cannot make a temporary pod: %s; in Kubernetes, run kubectl weave test",
+	    strerror(errno));
+	return EXIT_FAILED;
 }

@@ -7,6 +7,10 @@
 
 #include "weavectl/doctor/doctor.h"
 
+/* Runs in the namespace of a temporary pod that has a default route. */
+typedef void selftest_visitor(
+    void *arg, int host_ns, struct doctor_check *check);
+
 struct selftest {
 	struct report report;
 	struct selftest_pod {
@@ -19,8 +23,20 @@ struct selftest {
 	char name[32]; /* DNS name of the second pod */
 	struct json_t *lines; /* NULL for text output */
 	size_t problems;
+	/* for doctor: gets the lines; shared between the processes */
+	struct doctor_checks *checks;
+	struct subnet claimed; /* the pods have this address and the next */
+	selftest_visitor *visitor;
+	void *arg;
 };
 
+/*
+ * Runs the visitor or, if that is NULL, the local part of the test. Returns the
+ * lines, or NULL if temporary pods are impossible or could do harm now.
+ */
+const struct doctor_checks *selftest_for_doctor(struct call *call,
+    const struct report *report, selftest_visitor *visitor, void *arg);
+void selftest_visit(struct selftest *test);
 /* Prints a line, unless it has no text. Returns false for a problem. */
 bool selftest_report(struct selftest *test, const struct doctor_check *check);
 /*

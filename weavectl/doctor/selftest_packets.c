@@ -23,6 +23,7 @@ struct sender {
 	int host_ns;
 	struct netlink *netlink;
 	struct netlink_link link;
+	struct ipnet gateway; /* its family is 0 if there is none */
 };
 
 /* Addresses that pods of a peer may have. */
@@ -33,15 +34,26 @@ struct candidates {
 	size_t n;
 };
 
+/* Also gives the pod a default route, if this host is its gateway. */
 static struct sender
 enter(struct selftest *test, size_t family)
 {
+	struct ipnet own[POD_ADDRESSES_MAX];
+	char ignored[POD_ERROR_MAX];
+	int n = pod_bridge_addresses(test->report.status.bridge, own, ignored);
 	struct sender pod = {test, &test->pods[0].addresses[family],
 	    &test->pods[1].addresses[family], netlink_enter(test->pods[0].ns)};
 
 	if (pod.host_ns == -1 || (pod.netlink = netlink_open(-1)) == NULL ||
 	    netlink_get_link(pod.netlink, PODS_IFNAME, &pod.link) == -1)
 		err(1, "cannot use the temporary pod");
+	while (n-- > 0)
+		if (ipnet_contains(pod.own, &own[n]))
+			pod.gateway = own[n];
+	if (pod.gateway.family != 0)
+		netlink_add_route(pod.netlink,
+		    &(struct netlink_route){
+			{pod.gateway.family}, pod.gateway, pod.link.index, -1});
 	return pod;
 }
 
@@ -50,6 +62,39 @@ leave(struct sender *pod)
 {
 	netlink_close(pod->netlink);
 	netlink_leave(pod->host_ns);
+}
+
+/* If the check has failed, finds out where such packets are lost. */
+static void
+diagnose(const struct sender *pod, struct endpoint to, unsigned kinds,
+    bool only_certain, struct doctor_check *check)
+{
+	if (check->verdict == DOCTOR_PROBLEM)
+		doctor_diagnose(
+		    &(struct doctor_failure){&pod->test->report.status,
+			pod->host_ns, -1, to, kinds,
+			ipnet_any_contains(pod->own, 1, to.addr),
+			.only_certain = only_certain},
+		    check);
+}
+
+/*
+ * Evaluates pings. For doctor, pings alone decide nothing if TCP is answered.
+ */
+static void
+evaluate_pings(const struct sender *pod, const struct doctor_pings *pings,
+    const char *whom, struct doctor_check *check)
+{
+	const struct endpoint at = {pings->to, DOCTOR_DISCARD};
+	struct doctor_probe probe = {.any_service = true};
+
+	doctor_evaluate_pings(pings, whom, check);
+	if (pod->test->checks != NULL && !pings->answers) {
+		doctor_probe(at, true, &probe);
+		if (doctor_answered(&probe))
+			check->verdict = DOCTOR_OK;
+	}
+	diagnose(pod, at, doctor_failed_pings(pings), false, check);
 }
 
 /* Resends a datagram on "fd" until "receiver" is readable. */
@@ -86,8 +131,8 @@ serve(int ns, struct endpoint at, int type)
  * for TCP, that results in a simultaneous open.
  */
 static void
-try_ports(struct ipaddr to, int receiver, const char *whom,
-    struct doctor_check *check)
+try_ports(const struct sender *pod, struct ipaddr to, int receiver,
+    const char *whom, struct doctor_check *check)
 {
 	const struct endpoint at = {to, CTL_PING_PORT};
 	struct doctor_probe probe = {.any_service = true};
@@ -100,10 +145,13 @@ try_ports(struct ipaddr to, int receiver, const char *whom,
 	if (probe.tcp_error != 0 ||
 	    !deliver(fd, at, "", 1, receiver == -1 ? fd : receiver)) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
-		    "%s answers a ping, but no %s passes at port %d", whom,
-		    probe.tcp_error != 0 ? "TCP" : "UDP", CTL_PING_PORT);
-		doctor_advise(check,
-		    "look for a firewall rule (nft list ruleset; iptables-save)");
+		    "%s to port %d of %s fails: %s",
+		    probe.tcp_error != 0 ? "TCP" : "UDP", CTL_PING_PORT, whom,
+		    probe.tcp_error != 0 ? strerror(probe.tcp_error)
+					 : "packet loss");
+		diagnose(pod, at,
+		    probe.tcp_error != 0 ? DOCTOR_TCP : DOCTOR_UDP, false,
+		    check);
 	}
 	close(fd);
 }
@@ -119,8 +167,8 @@ try_neighbour(struct sender *pod)
 	struct doctor_pings pings = {at.addr};
 
 	doctor_ping(&pings);
-	doctor_evaluate_pings(&pings, whom, &check);
-	try_ports(at.addr, udp, whom, &check);
+	evaluate_pings(pod, &pings, whom, &check);
+	try_ports(pod, at.addr, udp, whom, &check);
 	close(tcp);
 	close(udp);
 	return selftest_report(pod->test, &check);
@@ -139,11 +187,8 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 
 		check.advice[0] = '\0';
 		doctor_ping(&pings);
-		doctor_evaluate_pings(
-		    &pings, ipaddr_format(pings.to, name), &check);
-		netlink_add_route(pod->netlink,
-		    &(struct netlink_route){
-			{gateway->family}, *gateway, pod->link.index, -1});
+		evaluate_pings(
+		    pod, &pings, ipaddr_format(pings.to, name), &check);
 	}
 	selftest_report(pod->test, &check);
 }
@@ -181,24 +226,35 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	    found ? "resolves" : "does not resolve",
 	    routed ? "the first pod" : "this host");
 	if (!found)
-		doctor_advise(&check,
-		    "either weaved does not listen there, or a firewall blocks the port");
+		doctor_advise(&check, "see whether weaved listens there");
+	if (routed)
+		diagnose(pod, at, DOCTOR_UDP, true, &check);
 	close(fd);
 	selftest_report(test, &check);
+}
+
+void
+selftest_visit(struct selftest *test)
+{
+	struct doctor_check check = {"pod"};
+	struct sender pod = enter(test, 0);
+
+	/* The second family needs its route, too. */
+	leave(&pod);
+	pod = enter(test, test->pods[0].naddresses - 1);
+	test->visitor(test->arg, pod.host_ns, &check);
+	selftest_report(test, &check);
+	leave(&pod);
 }
 
 bool
 selftest_local(struct selftest *test, size_t family)
 {
-	struct ipnet own[POD_ADDRESSES_MAX], *gateway = NULL;
-	char ignored[POD_ERROR_MAX];
-	int n = pod_bridge_addresses(test->report.status.bridge, own, ignored);
 	struct sender pod = enter(test, family);
+	const struct ipnet *gateway =
+	    pod.gateway.family != 0 ? &pod.gateway : NULL;
 	bool well = try_neighbour(&pod);
 
-	while (n-- > 0)
-		if (ipnet_contains(pod.own, &own[n]))
-			gateway = &own[n];
 	if (well)
 		try_gateway(&pod, gateway);
 	if (well && family == 0 && test->dns.port != 0)
@@ -367,7 +423,9 @@ try_host(struct sender *pod, const struct ctl_path *path)
 		doctor_advise(&check,
 		    "either it runs Weave Net or a weaved before 0.5, or the packets are dropped");
 	}
-	try_ports(pings.to, -1, host, &check);
+	diagnose(pod, (struct endpoint){pings.to, DOCTOR_DISCARD},
+	    doctor_failed_pings(&pings), true, &check);
+	try_ports(pod, pings.to, -1, host, &check);
 	/* Skip the pods if network policies might refuse our test pod. */
 	if (selftest_report(pod->test, &check) &&
 	    report->rows[CTL_NETPOL].count == 0)
@@ -383,15 +441,15 @@ selftest_hosts(struct selftest *test, size_t family)
 	const struct ctl_path *path;
 
 	ping_daemon(&pod, test->report.status.name, &pings);
-	doctor_evaluate_pings(&pings, "weaved on this host", &check);
-	try_ports(pings.to, -1, "weaved on this host", &check);
+	evaluate_pings(&pod, &pings, "weaved on this host", &check);
+	try_ports(&pod, pings.to, -1, "weaved on this host", &check);
 	if (selftest_report(test, &check))
 		REPORT_FOREACH(path, &test->report, CTL_PATH)
 			if (test->problems < PROBLEMS_MAX)
 				try_host(&pod, path);
 	if (test->report.rows[CTL_PATH].count == 0 && family == 0)
 		selftest_report(test,
-		    &(struct doctor_check){"peer", DOCTOR_NOTE,
-			"there is no other host in the mesh"});
+		    &(struct doctor_check){
+			"peer", DOCTOR_NOTE, "no other host is connected"});
 	leave(&pod);
 }

@@ -5,11 +5,12 @@
  *    a pod of this host:     address, link, mtu, guard, firewall, answer
  *    a pod of another host:  address, path, mtu, firewall, answer
  *    an outside address:     address, route, forwarding, encryption, answer,
- *                            masquerade
+ *                            masquerade (tried from a temporary pod)
  *    a multicast group:      listeners, budget
  *
  * If the client is a pod of this host, probes from its namespace decide the
- * result, and the steps only explain a failure.
+ * result, and the steps only explain a failure. diagnose.c finds out where a
+ * failed probe is lost.
  */
 #include <sys/socket.h>
 
@@ -25,7 +26,7 @@
 #include "common/net/netlink_lookup.h"
 #include "common/net/pod.h"
 #include "common/output/paths.h"
-#include "weavectl/doctor/doctor.h"
+#include "weavectl/doctor/selftest.h"
 
 #define ID_SHORT 4 /* shortest prefix of a container's id that is accepted */
 #define ARP_TRIES 10
@@ -34,15 +35,19 @@ struct trace {
 	const struct report *report;
 	struct netlink *netlink;
 	struct netlink *client; /* in the client's namespace, or NULL */
+	struct call *call; /* for making a temporary pod, or NULL */
 	struct netlink_link bridge;
 	char name[CTL_TEXT_MAX]; /* the argument without its port */
 	struct endpoint at; /* the port is 0 unless the user gave one */
+	bool udp; /* the user wrote "/udp" after the port */
 	struct ipnet net; /* the same address */
 	char address[IPADDR_STRLEN];
+	const char *sender; /* the client's address, or "" for this host */
 	bool inside; /* the address is in the pods' network */
 	bool covered; /* it is a node's, and encryption-scope has a route */
 	/* this host's address in that network, or unset */
 	struct ipaddr gateway;
+	bool behind_gateway; /* the bridge has an address in the same subnet */
 	struct pod_row pod; /* port.index is 0 unless the pod is on this host */
 	struct port_label port_label;
 	/* owner of the address in IPAM, or NULL */
@@ -64,14 +69,22 @@ static void match_name(struct trace *);
 static void find_owner(struct trace *);
 static bool locate(struct trace *, const char *, bool);
 static void probe(struct trace *, struct ipaddr, struct doctor_probe *);
+static bool diagnose(
+    const struct trace *, int, struct ipaddr, unsigned, struct doctor_check *);
+static bool diagnose_underlay(
+    const struct trace *, unsigned, struct doctor_check *);
+static void try_udp(
+    const struct trace *, int, struct ipaddr, struct doctor_check *);
+static selftest_visitor try_from_new_pod;
 static int ask_pod(struct trace *, uint8_t[6]);
 static const char *name_pod(const struct trace *, char[TEXT_CLEAN_MAX]);
 static bool open_trace(struct trace *, const char *, bool);
 static void walk(
     struct trace *, const struct doctor_check *, struct doctor_checks *);
 static void try_from(
-    const struct trace *, struct trace *, struct doctor_check *);
-static void say_port(const struct trace *, struct doctor_check *);
+    const char *, struct ipaddr, int, struct trace *, struct doctor_check *);
+static unsigned any_port(const struct trace *);
+static void say_port(const struct trace *, int, struct doctor_check *);
 static bool is_meant_as_peer(struct trace *);
 static step step_address, step_duplicate, step_link, step_path, step_mtu,
     step_guard, step_firewall, step_answer, step_route, step_forwarding,
@@ -227,7 +240,8 @@ find_owner(struct trace *trace)
 
 	pod_list(report->status.bridge, match_pod, trace, ignored);
 	while (n-- > 0) {
-		trace->inside |= ipnet_contains(&own[n], &net);
+		trace->behind_gateway |= ipnet_contains(&own[n], &net);
+		trace->inside |= trace->behind_gateway;
 		if (own[n].family == net.family)
 			trace->gateway = doctor_address(&own[n]);
 	}
@@ -248,7 +262,7 @@ find_owner(struct trace *trace)
 static bool
 locate(struct trace *trace, const char *text, bool peers)
 {
-	char *colon, ignored[POD_ERROR_MAX];
+	char *colon, *slash, whole[CTL_TEXT_MAX], ignored[POD_ERROR_MAX];
 	const struct ctl_peer *peer;
 	struct doctor host = {0};
 	struct ipnet net;
@@ -258,6 +272,13 @@ locate(struct trace *trace, const char *text, bool peers)
 		if (peers && strcmp(peer->nickname, text) == 0)
 			return false;
 	strlcpy(trace->name, text, sizeof(trace->name));
+	if ((colon = strrchr(trace->name, ':')) != NULL &&
+	    (slash = strchr(colon, '/')) != NULL &&
+	    ((trace->udp = strcasecmp(slash, "/udp") == 0) ||
+		strcasecmp(slash, "/tcp") == 0))
+		*slash = '\0';
+	strlcpy(whole, trace->name, sizeof(whole));
+	text = whole;
 	if (peername_parse(text, &name))
 		return false;
 	if (!endpoint_parse(text, &trace->at)) {
@@ -297,6 +318,80 @@ probe(struct trace *trace, struct ipaddr from, struct doctor_probe *found)
 	found->from = from;
 	found->any_service = trace->inside || trace->client != NULL;
 	doctor_probe(at, true, found);
+}
+
+/*
+ * Finds out where probes of these kinds are lost. "host_ns" is -1 unless we are
+ * in a pod. Returns true if a rule or route of this host is the cause.
+ */
+static bool
+diagnose(const struct trace *trace, int host_ns, struct ipaddr from,
+    unsigned kinds, struct doctor_check *check)
+{
+	struct doctor_failure failure = {&trace->report->status, host_ns, -1,
+	    trace->at, kinds, trace->inside, from};
+	char elsewhere[DOCTOR_TEXT_MAX],
+	    target[ENDPOINT_STRLEN + 2 * IPADDR_STRLEN];
+	char host[TEXT_PEER_MAX];
+	bool certain;
+
+	if (trace->pod.port.index != 0)
+		failure.server_ns = doctor_open_ns(trace->netlink,
+		    trace->pod.port.nsid, trace->port_label.name);
+	else if (trace->owner != NULL && !trace->owner->self) {
+		/* Only a ping passes the same rules in both directions. */
+		if (trace->at.port == 0 || (kinds & DOCTOR_PING))
+			snprintf(target, sizeof(target), "%s%s%s",
+			    trace->address, trace->sender[0] == '\0' ? "" : " ",
+			    trace->sender);
+		else
+			snprintf(target, sizeof(target), "%s%s",
+			    endpoint_format(trace->at, host),
+			    trace->udp ? "/udp" : "");
+		snprintf(elsewhere, sizeof(elsewhere),
+		    "run weavectl doctor %s on %s", target,
+		    text_label(trace->owner->peer,
+			report_nickname(trace->report, trace->owner->peer),
+			host));
+		failure.elsewhere = elsewhere;
+	}
+	if (failure.to.port == 0)
+		failure.to.port = DOCTOR_DISCARD;
+	certain = doctor_diagnose(&failure, check);
+	if (failure.server_ns != -1)
+		close(failure.server_ns);
+	return certain;
+}
+
+/* Does the same for the mesh's own packets to the pod's host. */
+static bool
+diagnose_underlay(
+    const struct trace *trace, unsigned kinds, struct doctor_check *check)
+{
+	return ipaddr_is_set(trace->host.at.addr) &&
+	    doctor_diagnose(
+		&(struct doctor_failure){&trace->report->status, -1, -1,
+		    trace->host.at, kinds, .only_certain = true},
+		check);
+}
+
+/* Many servers ignore a datagram, so silence alone proves nothing. */
+static void
+try_udp(const struct trace *trace, int host_ns, struct ipaddr from,
+    struct doctor_check *check)
+{
+	const int error = doctor_probe_udp(from, trace->at);
+
+	*check = (struct doctor_check){check->name};
+	doctor_set_result(check, error == 0 ? DOCTOR_OK : DOCTOR_PROBLEM,
+	    "%s %s UDP port %u", trace->address,
+	    error == 0                  ? "answers at"
+		: error == ECONNREFUSED ? "refuses"
+					: "does not answer at",
+	    trace->at.port);
+	if (error != 0 && !diagnose(trace, host_ns, from, DOCTOR_UDP, check) &&
+	    error == ETIMEDOUT)
+		check->verdict = DOCTOR_UNKNOWN;
 }
 
 /*
@@ -462,6 +557,9 @@ step_path(struct trace *trace, struct doctor_check *check)
 				continue;
 			doctor_set_result(check, DOCTOR_PROBLEM,
 			    "none to %s: %s", trace->label, all.list[j].text);
+			if (diagnose_underlay(
+				trace, DOCTOR_TCP | DOCTOR_UDP, check))
+				return;
 			doctor_advise(check, "%s", all.list[j].advice);
 		}
 }
@@ -527,27 +625,39 @@ step_guard(struct trace *trace, struct doctor_check *check)
 	}
 }
 
-/* Frames between pods pass the firewall only with br_netfilter. */
+/*
+ * Adds a line only if the daemon warns of a firewall. Frames between pods pass
+ * the firewall only with br_netfilter.
+ */
 static void
 step_firewall(struct trace *trace, struct doctor_check *check)
 {
 	static const enum cause causes[] = {CAUSE_FIREWALLD, CAUSE_CHAIN_DROPS,
 	    CAUSE_IPTABLES_DROPS, CAUSE_WEAVE_FILTER};
 
-	doctor_set_result(
-	    check, DOCTOR_OK, "weaved knows of no rule here that drops");
 	if (trace->inside && !is_on("net/bridge/bridge-nf-call-iptables"))
 		return;
 	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
 		doctor_report_finding(trace->report, causes[i], check);
 }
 
+/* Returns the probes to trace if the target has not answered at all. */
+static unsigned
+any_port(const struct trace *trace)
+{
+	return trace->udp         ? DOCTOR_UDP
+	    : trace->at.port != 0 ? DOCTOR_TCP
+				  : DOCTOR_TCP | DOCTOR_PING;
+}
+
 static void
-say_port(const struct trace *trace, struct doctor_check *check)
+say_port(const struct trace *trace, int host_ns, struct doctor_check *check)
 {
 	const struct doctor_probe *found = &trace->probe;
 
-	if (trace->at.port == 0 || found->tcp_error == 0)
+	if (trace->udp)
+		try_udp(trace, host_ns, found->from, check);
+	else if (trace->at.port == 0 || found->tcp_error == 0)
 		doctor_set_result(check, DOCTOR_OK, "%s %s", trace->address,
 		    trace->at.port != 0   ? "accepts the connection"
 			: found->has_echo ? "answers a ping"
@@ -555,14 +665,14 @@ say_port(const struct trace *trace, struct doctor_check *check)
 	else if (found->tcp_error == ECONNREFUSED) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s refuses TCP port %u", trace->address, trace->at.port);
-		doctor_advise(check,
-		    "check that a program listens there, and not only on localhost, and that no firewall rejects it");
+		if (!diagnose(trace, host_ns, found->from, DOCTOR_TCP, check))
+			doctor_advise(check,
+			    "check that a program listens there, and not only on localhost, and that no firewall rejects it");
 	} else {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s answers a ping, but not at TCP port %u", trace->address,
 		    trace->at.port);
-		doctor_advise(check,
-		    "open that port in its firewall, or in that of a host");
+		diagnose(trace, host_ns, found->from, DOCTOR_TCP, check);
 	}
 }
 
@@ -576,14 +686,19 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	bool here = trace->pod.port.index != 0;
 	bool policies = !here && trace->report->rows[CTL_NETPOL].count > 0;
 	char text[PEERNAME_STRLEN];
+	const struct ipaddr none = {0};
 	uint8_t mac[6];
 	int found = ask_pod(trace, mac);
 
 	if (doctor_answered(&trace->probe))
-		say_port(trace, check);
-	else if (found == 1 && !trace->probe.tried_ports) {
-		doctor_set_result(check,
-		    trace->at.port == 0 ? DOCTOR_OK : DOCTOR_UNKNOWN,
+		say_port(trace, -1, check);
+	else if (trace->behind_gateway && !trace->probe.tried_ports) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "this host does not route %s to the bridge",
+		    trace->address);
+		diagnose(trace, -1, none, 0, check);
+	} else if (found == 1 && !trace->probe.tried_ports) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s answers ARP, from %s", trace->address,
 		    peername_format(peername_get(mac), text));
 		doctor_advise(check,
@@ -606,13 +721,11 @@ step_answer(struct trace *trace, struct doctor_check *check)
 		    trace->address,
 		    found == 1 ? "answers ARP, but neither a ping nor TCP"
 			       : "does not answer");
-		doctor_advise(check,
-		    "either the pod has no route back to this host, or a firewall drops the packets");
+		diagnose(trace, -1, none, any_port(trace), check);
 	} else {
 		doctor_set_result(check, DOCTOR_PROBLEM, "%s does not answer",
 		    trace->address);
-		doctor_advise(check, "run weavectl doctor %s on %s",
-		    trace->address, trace->label);
+		diagnose(trace, -1, none, any_port(trace), check);
 	}
 	if (policies && trace->probe.tcp_error == ETIMEDOUT &&
 	    (found == 1 || trace->probe.no_cap_net_raw) &&
@@ -640,7 +753,7 @@ step_route(struct trace *trace, struct doctor_check *check)
 	    -1) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "this host has no route to %s", trace->address);
-		doctor_advise(check, "check ip route");
+		diagnose(trace, -1, (struct ipaddr){0}, 0, check);
 	} else {
 		doctor_set_result(check, DOCTOR_OK,
 		    "this host has the route %s",
@@ -711,34 +824,47 @@ step_outside(struct trace *trace, struct doctor_check *check)
 {
 	if (!trace->probe.tried_ports)
 		probe(trace, (struct ipaddr){0}, &trace->probe);
-	if (doctor_answered(&trace->probe)) {
-		say_port(trace, check);
+	if (doctor_answered(&trace->probe) || trace->udp) {
+		say_port(trace, -1, check);
 		return;
 	}
 	doctor_set_result(check, DOCTOR_PROBLEM,
 	    "%s does not even answer this host", trace->address);
-	doctor_advise(check, "check the address, and the network on the way");
+	diagnose(trace, -1, (struct ipaddr){0}, any_port(trace), check);
 }
 
-/* Packets from the gateway's address are masqueraded like those of pods. */
+/*
+ * Packets from the gateway's address are masqueraded like those of pods, but
+ * are not forwarded. So this step only stands in for a temporary pod.
+ */
 static void
 step_masquerade(struct trace *trace, struct doctor_check *check)
 {
+	const struct doctor_checks *tried = trace->call == NULL
+	    ? NULL
+	    : selftest_for_doctor(
+		  trace->call, trace->report, try_from_new_pod, trace);
 	struct doctor_probe found = {0};
 
+	if (tried != NULL) {
+		*check = tried->list[tried->count - 1];
+		check->name = "masquerade";
+		return;
+	}
+	if (trace->client != NULL || trace->udp)
+		return;
 	probe(trace, trace->gateway, &found);
 	if (doctor_answered(&found)) {
-		doctor_set_result(check, DOCTOR_OK,
-		    "%s answers an address of the pods' network, too",
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "%s answers the gateway's address, but no pod has tried",
 		    trace->address);
+		doctor_advise(check, "run as root: weavectl doctor POD TARGET");
 		return;
 	}
 	doctor_set_result(check, DOCTOR_PROBLEM,
 	    "%s answers this host, but no address of the pods' network",
 	    trace->address);
-	doctor_advise(check,
-	    "let weaved masquerade (weavectl ip expose; for IPv6 also the setting "
-	    "masquerade-ipv6), or route the pods' range back to this host");
+	doctor_advise(check, DOCTOR_MASQUERADE);
 }
 
 static void
@@ -858,10 +984,11 @@ walk(struct trace *trace, const struct doctor_check *result,
 }
 
 bool
-doctor_trace(const struct report *report, const char *text,
+doctor_trace(struct call *call, const struct report *report, const char *text,
     struct doctor_checks *checks, struct endpoint *at)
 {
-	struct trace trace = {report, netlink_open(-1)};
+	struct trace trace = {
+	    report, netlink_open(-1), .call = call, .sender = ""};
 	bool found = open_trace(&trace, text, true);
 
 	if (found)
@@ -872,69 +999,92 @@ doctor_trace(const struct report *report, const char *text,
 }
 
 /*
- * Probes the target from the client's namespace. Sends the series of pings only
- * to addresses in the pod network.
+ * Probes the target from the namespace of a client, which the caller has
+ * entered. An outside target gets only a few pings, which decide nothing unless
+ * this host drops them.
  */
 static void
-try_from(
-    const struct trace *client, struct trace *trace, struct doctor_check *check)
+try_from(const char *client, struct ipaddr from, int host_ns,
+    struct trace *trace, struct doctor_check *check)
 {
-	struct doctor_pings pings = {trace->at.addr};
+	struct doctor_pings pings = {trace->at.addr, from, !trace->inside};
 	struct doctor_probe *found = &trace->probe;
 	struct netlink_route route;
-	char name[TEXT_CLEAN_MAX];
 
 	if (netlink_lookup(trace->client, trace->at.addr, &route) == -1) {
+		const bool missing = errno == ENETUNREACH;
+
 		doctor_set_result(check, DOCTOR_PROBLEM,
-		    "%.64s has no route to %s", name_pod(client, name),
-		    trace->address);
+		    "%.64s has no route to %s", client, trace->address);
 		doctor_advise(check, "%s",
 		    trace->inside
 			? "attach both to one subnet, or give both a route"
 			: "give it a default route");
+		if (!missing)
+			diagnose(trace, host_ns, from, 0, check);
 		return;
 	}
 	/* No probes, because listeners would take them for data. */
 	if (ipaddr_is_group(trace->at.addr)) {
 		doctor_set_result(check, DOCTOR_OK, "%.64s has a route to %s",
-		    name_pod(client, name), trace->address);
+		    client, trace->address);
 		return;
 	}
-	if (client->net.family == trace->net.family &&
-	    strcmp(client->name, client->address) == 0)
-		pings.from = client->at.addr;
 	if (trace->inside)
 		doctor_ping(&pings);
 	doctor_evaluate_pings(&pings, trace->address, check);
-	if (pings.answers && check->verdict != DOCTOR_OK)
+	if (pings.answers && check->verdict != DOCTOR_OK) {
+		diagnose(
+		    trace, host_ns, from, doctor_failed_pings(&pings), check);
 		return;
-	found->has_echo = pings.answers;
-	found->rejected = pings.error == ECONNREFUSED;
-	probe(trace, pings.from, found);
-	if (!doctor_answered(found)) {
-		doctor_advise(check,
-		    "either it is down, or it has no route back, or a firewall of a pod or host blocks the packets%s",
-		    trace->inside ? "; weavectl test checks a host" : "");
-	} else if (trace->at.port != 0 || !trace->inside) {
-		check->advice[0] = '\0';
-		say_port(trace, check);
-	} else if (!pings.answers ||
+	}
+	*found = (struct doctor_probe){
+	    .has_echo = pings.answers, .rejected = pings.error == ECONNREFUSED};
+	probe(trace, from, found);
+	if (!doctor_answered(found) && !trace->udp)
+		diagnose(trace, host_ns, from, any_port(trace), check);
+	else if (trace->at.port != 0 || !trace->inside)
+		say_port(trace, host_ns, check);
+	else if (!pings.answers ||
 	    (found->tcp_error != 0 && found->tcp_error != ECONNREFUSED)) {
 		doctor_set_result(check, DOCTOR_UNKNOWN, "%s answers %s",
 		    trace->address,
 		    pings.answers ? "a ping, but not TCP" : "TCP, but no ping");
-		doctor_advise(check,
-		    "a firewall filters its packets; add the port that you need");
+		if (!diagnose(trace, host_ns, from,
+			pings.answers ? DOCTOR_TCP : DOCTOR_PING, check))
+			doctor_advise(check,
+			    "a firewall filters its packets; add the port that you need");
 	}
+	if (trace->inside || check->verdict != DOCTOR_OK || !found->has_echo)
+		return;
+	doctor_ping(&pings);
+	if (pings.only_small) {
+		doctor_evaluate_pings(&pings, trace->address, check);
+		if (!diagnose(trace, host_ns, from, doctor_failed_pings(&pings),
+			check))
+			check->verdict = DOCTOR_UNKNOWN;
+	}
+}
+
+static void
+try_from_new_pod(void *arg, int host_ns, struct doctor_check *check)
+{
+	struct trace *trace = arg;
+
+	if ((trace->client = netlink_open(-1)) != NULL)
+		try_from(
+		    "a new pod", (struct ipaddr){0}, host_ns, trace, check);
+	strlcat(check->text, ", tried from a new pod", sizeof(check->text));
 }
 
 void
 doctor_trace_from(const struct report *report, char *const texts[2],
     struct doctor_checks *checks, struct endpoint *at)
 {
-	struct trace from = {report, netlink_open(-1)}, to = from;
+	struct trace from = {report, netlink_open(-1), .sender = ""}, to = from;
 	bool known = open_trace(&from, texts[0], false);
 	int host_ns, ns = -1;
+	size_t n;
 	struct doctor_check result = {"answer"};
 	char name[TEXT_CLEAN_MAX];
 
@@ -944,18 +1094,34 @@ doctor_trace_from(const struct report *report, char *const texts[2],
 	to.client = ns == -1 ? NULL : netlink_open(ns);
 	if (!known || !open_trace(&to, texts[1], false))
 		doctor_set_result(doctor_add(checks, "address"), DOCTOR_PROBLEM,
-		    "%s is neither a known pod nor an address",
+		    "%s is neither an address nor a pod that this host knows now",
 		    text_clean(texts[known], name));
 	else if (to.client != NULL && (host_ns = netlink_enter(ns)) != -1) {
 		const bool group = ipaddr_is_group(to.at.addr);
 
 		if (group)
 			result.name = "route";
-		try_from(&from, &to, &result);
+		to.sender = from.address;
+		try_from(name_pod(&from, name),
+		    from.net.family == to.net.family &&
+			    strcmp(from.name, from.address) == 0
+			? from.at.addr
+			: (struct ipaddr){0},
+		    host_ns, &to, &result);
 		netlink_leave(host_ns);
 		to.probe = (struct doctor_probe){0};
 		walk(&from, &result, checks);
+		checks->list[0].heading = "client:";
+		n = checks->count;
 		walk(&to, group ? NULL : &result, checks);
+		if (n < checks->count)
+			checks->list[n].heading = "server:";
+		if (result.verdict == DOCTOR_PROBLEM &&
+		    doctor_established(&to.host) &&
+		    strstr(result.advice, DOCTOR_LEFT) != NULL)
+			diagnose_underlay(
+			    &to, DOCTOR_UDP | DOCTOR_FULL, &result);
+		result.heading = "from client to server:";
 		*doctor_add(checks, result.name) = result;
 	} else {
 		walk(&from, NULL, checks);

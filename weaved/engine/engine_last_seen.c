@@ -1,9 +1,14 @@
-/* Records when each peer left the mesh, for "rmpeer --unreachable-for". */
+/*
+ * Records when each peer left the mesh, for "rmpeer --unreachable-for", and
+ * warns of a peer that leaves again and again.
+ */
 #include <sys/param.h>
 
 #include "weaved/engine/engine_internal.h"
 
 #define DEPARTURES_MAX 1024
+#define FLAP_REPEATS 3 /* departures after the first that are a warning */
+#define FLAP_MS 55000 /* longest pause between these departures */
 
 /*
  * The first entry has the peer ID 0 and stands for all peers without an entry:
@@ -12,6 +17,7 @@
 static struct departure {
 	uint64_t peer;
 	uint64_t at; /* ms; 0 if the entry is free */
+	unsigned repeats;
 } departures[DEPARTURES_MAX];
 
 void
@@ -21,6 +27,9 @@ engine_last_seen_record(uint64_t peer, uint64_t now)
 
 	for (size_t i = 0; i < DEPARTURES_MAX; i++) {
 		if (departures[i].peer == peer) {
+			departures[i].repeats = now - departures[i].at < FLAP_MS
+			    ? departures[i].repeats + 1
+			    : 0;
 			departures[i].at = now;
 			return;
 		}
@@ -42,4 +51,19 @@ engine_last_seen_show(uint32_t parts, uint64_t now)
 
 		engine_emit(NULL, CTL_ABSENCE, &row, sizeof(row));
 	}
+}
+
+/* Reports only one peer, because a fault of this host makes all flap. */
+void
+engine_last_seen_findings(struct finding_slot *slot, uint64_t now)
+{
+	char name[PEERNAME_STRLEN];
+	struct reason why = {0};
+
+	for (size_t i = 1; i < DEPARTURES_MAX && departures[i].at != 0; i++)
+		if (departures[i].repeats >= FLAP_REPEATS &&
+		    now - departures[i].at < FLAP_MS)
+			reason_set_detail(&why, CAUSE_PEER_FLAPS, "%s",
+			    peername_format(departures[i].peer, name));
+	finding_add(slot, &why);
 }

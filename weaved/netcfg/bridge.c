@@ -48,3 +48,16 @@ bridge_set_route_mtu(struct netlink *netlink, int bridge,
 	}
 	return netlink_request(netlink, msg);
 }
+
+int
+bridge_stop_flooding(struct netlink *netlink, int port)
+{
+	struct nl_msg *msg = netlink_link_message(RTM_SETLINK, AF_BRIDGE, port);
+	struct nlattr *info = netlink_nest(msg, IFLA_PROTINFO | NLA_F_NESTED);
+
+	NETLINK_PUT(msg, IFLA_BRPORT_UNICAST_FLOOD, uint8_t, 0);
+	NETLINK_PUT(msg, IFLA_BRPORT_MCAST_FLOOD, uint8_t, 0);
+	NETLINK_PUT(msg, IFLA_BRPORT_BCAST_FLOOD, uint8_t, 0);
+	netlink_end(msg, info);
+	return netlink_request(netlink, msg);
+}

@@ -17,5 +17,7 @@ int bridge_stop_snooping(struct netlink *netlink, int bridge);
  */
 int bridge_set_route_mtu(struct netlink *netlink, int bridge,
     const struct ctl_expose *address, uint32_t mtu);
+/* Lets the port get only frames for the MAC addresses that it has sent from. */
+int bridge_stop_flooding(struct netlink *netlink, int port);
 
 #endif

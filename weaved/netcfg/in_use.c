@@ -6,6 +6,7 @@
 #include "common/ctl.h"
 #include "common/log.h"
 #include "common/net/pod.h"
+#include "weaved/netcfg/health/health.h"
 #include "weaved/netcfg/in_use.h"
 #include "weaved/netcfg/link_cache.h"
 
@@ -75,7 +76,7 @@ keep_port(void *arg, const struct netlink_link *link)
 	if ((link->master != scan->in_use->bridge &&
 		strncmp(link->alias, POD_ALIAS_PREFIX,
 		    sizeof(POD_ALIAS_PREFIX) - 1) != 0) ||
-	    strcmp(link->name, scan->in_use->tap) == 0)
+	    strcmp(link->name, scan->in_use->tap) == 0 || health_is_port(link))
 		return;
 	if ((port = ARRAY_APPEND(scan->ports, scan->nports, SIZE_MAX)) == NULL)
 		scan->full = true;
@@ -246,7 +247,8 @@ digest_port(void *arg, const struct netlink_link *link)
 	struct digest *digest = arg;
 
 	if (link->master == digest->in_use->bridge && !pod_is_port(link) &&
-	    strcmp(link->name, digest->in_use->tap) != 0)
+	    strcmp(link->name, digest->in_use->tap) != 0 &&
+	    !health_is_port(link))
 		digest->value = digest->value * UINT64_C(0x100000001b3) +
 		    ((uint64_t)link->index << 32 | link->flags);
 }

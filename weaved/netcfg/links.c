@@ -19,6 +19,7 @@
 #include "common/net/pod.h"
 #include "common/net/shaper.h"
 #include "weaved/netcfg/bridge.h"
+#include "weaved/netcfg/health/health.h"
 #include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/links.h"
 #include "weaved/netcfg/underlay.h"
@@ -488,7 +489,7 @@ report_new_port(void *arg, const struct netlink_link *link)
 	if ((link->index != now->master && link->master != now->master) ||
 	    !add_port(now, link))
 		return;
-	if (link->master == now->master &&
+	if (link->master == now->master && !health_is_port(link) &&
 	    strcmp(link->name, links.conf.tap) != 0) {
 		now->mtu = MAX(now->mtu, MIN(link->mtu, MTU_MAX));
 		if (now->smallest.mtu == 0 || link->mtu < now->smallest.mtu)

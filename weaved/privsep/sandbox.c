@@ -11,6 +11,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <linux/capability.h>
+#include <linux/if_tun.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <seccomp.h>
@@ -87,6 +88,7 @@ static const char *const netcfg_calls[] = {CALLS_COMMON,
     CALLS_SANITIZE "sendto", "recvfrom", /* netlink */
     "getsockopt", "setsockopt", /* the tables of iptables-legacy */
     "uname", /* the kernel's version decides which rules it accepts */
+    "ioctl TUNSETIFF", /* makes the port of the health check */
     NULL};
 
 /* The kube process speaks TLS to the API server, by libcurl. */
@@ -338,6 +340,9 @@ sandbox_add_call(scmp_filter_ctx ctx, const char *name)
 	if (strcmp(name, "ioctl SIOCGIFINDEX") == 0)
 		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
 		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFINDEX));
+	if (strcmp(name, "ioctl TUNSETIFF") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
+		    SCMP_A1(SCMP_CMP_EQ, TUNSETIFF));
 	if (strcmp(name, "socket IP") == 0) {
 		int error = seccomp_rule_add(ctx, SCMP_ACT_ALLOW,
 		    SCMP_SYS(socket), 1, SCMP_A0(SCMP_CMP_EQ, AF_INET));

@@ -150,6 +150,8 @@ struct settings {
 	/* bytes a second, 0 for no limit, or CONF_BUDGET_SHARED */
 	uint32_t guard_multicast;
 	bool multicast_snooping;
+	bool health_check;
+	struct endpoint health_target; /* port is 0 if there is none */
 	bool docker;
 };
 

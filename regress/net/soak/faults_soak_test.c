@@ -817,9 +817,10 @@ require_clean(size_t i)
 	json_array_foreach(list, n, row)
 		ATF_CHECK_STREQ("weave:expose", cni_text(row, "ID"));
 	json_decref(list);
-	ATF_CHECK_MSG(net_try(host->ns,
-			  "ip -o link | sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/' | "
-			  "grep -vx 'lo\\|u0\\|weave\\|weave-tap'") != 0,
+	ATF_CHECK_MSG(
+	    net_try(host->ns,
+		"ip -o link | sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/' | "
+		"grep -vx 'lo\\|u0\\|weave\\|weave-tap\\|weave-hc'") != 0,
 	    "host%d has these links", host->number);
 }
 

@@ -117,7 +117,7 @@ TEST(healthy_pod_passes_all_checks)
 	    "grep -c 'answers TCP' | grep -qx 2",
 	    net_program("weavectl"), it.a->directory);
 	ctl(it.a, "hide");
-	ATF_CHECK(ends(it.a, "db", "ok       answer", "answers ARP"));
+	ATF_CHECK(ends(it.a, "db", "unknown  answer", "answers ARP"));
 }
 
 TEST(ipv6_address_finds_its_host)
@@ -225,5 +225,5 @@ TEST(outside_target_is_traced)
 	ctl(it.a, "hide");
 	BROKEN(it.a, far, "route", "weavectl ip expose");
 	ctl(it.a, "expose --without-masquerade");
-	BROKEN(it.a, far, "masquerade", "no address of the pods' network");
+	BROKEN(it.a, far, "masquerade", "let weaved masquerade");
 }

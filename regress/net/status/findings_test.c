@@ -906,6 +906,10 @@ static const enum cause exempt[] = {
     CAUSE_GUARD_BROADCASTS, CAUSE_GUARD_MULTICAST,
     /* net/mesh/remember_test and net/firewall/firewall_test have these. */
     CAUSE_IPAM_RESTORED, CAUSE_DNS_DROPS,
+    /* health_check_test.c has these. */
+    CAUSE_HEALTH_BRIDGE, CAUSE_HEALTH_SOURCE, CAUSE_HEALTH_GATEWAY,
+    CAUSE_HEALTH_DNS, CAUSE_HEALTH_TARGET, CAUSE_POD_ROUTE, CAUSE_MAC_FLAPS,
+    CAUSE_PEER_FLAPS,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,

@@ -89,11 +89,11 @@ TEST(test_works_without_range_or_pods)
 	SAYS(a, "test", 0, "host2 answers a ping, also of 1376 bytes");
 	ATF_CHECK(is_clean());
 	filter(a, "forward", "meta l4proto udp reject");
-	SAYS(a, "test", 1, "no UDP passes");
+	SAYS(a, "test", 1, "UDP to port 8080 of a second pod");
 	filter(a, "forward", "accept");
 	net_run(a->ns,
 	    "nft 'table bridge t { chain c { type filter hook forward priority 0; oifname weave-tap meta l4proto tcp drop; }; }'");
-	SAYS(a, "test", 1, "no TCP passes");
+	SAYS(a, "test", 1, "TCP to port 8080 of weaved on this host fails");
 	net_run(a->ns, "nft delete table bridge t");
 	filter(a, "forward", "meta length > 1000 drop");
 	SAYS(a, "-j test", 1, "small packets, but none of 1376 bytes");

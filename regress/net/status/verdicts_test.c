@@ -1,7 +1,9 @@
 /*
  * Breaks a host at random, without regard to the faults that weaved knows.
  * "weavectl test" or "doctor A B" must fail exactly if real traffic of pods
- * does. SOAK_SEED is the first draw; "make soak" makes 100 draws.
+ * does. The status must notice most faults that hit all pods of a host, and
+ * doctor must name most.
+ * SOAK_SEED is the first draw; "make soak" makes 100 draws.
  */
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -16,15 +18,20 @@
 #include "regress/lib/test.h"
 
 #define PICK(...) pick((const char *const[]){__VA_ARGS__, NULL})
-#define PARALLEL 4 /* draws mostly wait */
+#define PARALLEL 12 /* draws mostly wait */
+#define DRAWS 4
+#define NOTICE_MS 40000 /* time for the health check's three failed rounds */
 
 struct outcome {
 	bool evaluated, flows, passes, status_ok;
+	bool healthy; /* an unusual set-up, which is no fault */
+	bool hits_all, named;
 };
 
 static struct net *net;
 static struct pod *pods[2][2], gateways[2];
 static char fault[512], said[3][4096];
+static char culprit[64]; /* what doctor must print */
 
 static const char *
 pick(const char *const *words)
@@ -55,10 +62,11 @@ begin(void)
 		    sscanf(said[0], "%15[0-9.]", gateways[i].address) == 1);
 	}
 	/* Doctor finds a container's namespace by its processes. */
-	if (net_fork() == 0) {
-		net_enter(pods[0][0]->ns);
-		pause();
-	}
+	for (int i = 0; i < 2; i++)
+		if (net_fork() == 0) {
+			net_enter(pods[i][0]->ns);
+			pause();
+		}
 }
 
 static void
@@ -76,6 +84,8 @@ draw_rule(const char *match, bool may_reject)
 	snprintf(fault, sizeof(fault),
 	    "nft 'table %s t { chain d { %s %s; }; chain c { type filter hook %s priority 7; jump d; }; }'",
 	    family, match, action, hook);
+	snprintf(
+	    culprit, sizeof(culprit), "' in chain d of table %s t", family);
 }
 
 static void
@@ -90,24 +100,44 @@ change_setting(struct host *host)
 		"trusted-subnets=10.77.0.0/24"),
 	    sizeof(fault));
 	sscanf(fault, "%31[^=]=%31s", key, value);
+	strlcpy(culprit, key, sizeof(culprit));
 	host_stop(host);
 	host_option(host, key, "%s", value);
 	host_start(host);
 }
 
+/* Each choice is "CULPRIT|COMMAND". $pod is the address of the first pod. */
 static void
+draw_command(const struct pod *pod, const char *choice)
+{
+	sscanf(choice, "%63[^|]", culprit);
+	snprintf(fault, sizeof(fault), "pod=%s; %s", pod->address,
+	    strchr(choice, '|') + 1);
+}
+
+#define TC(link, direction)                                                   \
+	link "|tc qdisc replace dev " link " clsact; tc filter add dev " link \
+	     " " direction " bpf da bytecode '1,6 0 0 2,'"
+#define NFT(type, rules) \
+	"nft 'table ip t { chain c { type " type "; " rules "; }; }'"
+
+/* Returns true if the draw is meant to be healthy. */
+static bool
 break_host(int which)
 {
-	const char *command = NULL;
+	const struct pod *pod = pods[which][0];
+	bool healthy = false;
 	int ns = net->hosts[which].ns;
 	char match[64];
 
-	switch (random() % 9) {
+	switch (random() % 16) {
 	case 0:
 	case 1:
-		draw_rule(PICK("", "", "meta l4proto tcp", "meta l4proto udp",
-			      "ip saddr 10.32.0.0/12", "udp dport 6784",
-			      "tcp dport 22"),
+		draw_rule(
+		    PICK("", "", "meta l4proto tcp", "meta l4proto udp",
+			"ip saddr 10.32.0.0/12", "udp dport 6784",
+			"tcp dport 22", "ip daddr 10.0.0.0/8",
+			"ip saddr { 10.32.0.0/16, 192.0.2.1 } ip protocol tcp"),
 		    true);
 		break;
 	case 2:
@@ -129,31 +159,90 @@ break_host(int which)
 			"ipv4.icmp_echo_ignore_all=1", "ipv4.ip_no_pmtu_disc=1",
 			"ipv4.ip_default_ttl=1",
 			"bridge.bridge-nf-call-iptables=0"));
+		sscanf(strrchr(fault, '.') + 1, "%63[^=]", culprit);
 		break;
 	case 5:
-		command =
-		    PICK("ip route flush dev u0", "ip route flush dev weave",
-			"ip address flush u0", "ip address flush weave");
+		draw_command(pod,
+		    PICK("route|ip route flush dev u0",
+			"route|ip route flush dev weave",
+			"route|ip address flush u0",
+			"weave|ip address flush weave"));
 		break;
 	case 6:
-		command = PICK("ip link set u0 down", "ip link set weave down",
-		    "ip link set weave-tap down",
-		    "ip link set weave-tap nomaster", "ip link set u0 mtu 1280",
-		    "bridge link set dev weave-tap state 0");
+		draw_command(pod,
+		    PICK("u0|ip link set u0 down",
+			"weave|ip link set weave down",
+			"weave-tap|ip link set weave-tap down",
+			"weave-tap|ip link set weave-tap nomaster",
+			"mtu|ip link set u0 mtu 1280",
+			"weave-tap|bridge link set dev weave-tap state 0"));
 		break;
 	case 7:
-		ns = pods[which][0]->ns;
-		command =
-		    PICK("ip link set eth0 down", "ip route flush dev eth0",
-			"ip address flush eth0", "ip route delete default");
+	case 8:
+		ns = pod->ns;
+		draw_command(pod,
+		    PICK("interface is down|ip link set eth0 down",
+			"no route|ip route flush dev eth0",
+			"address|ip address flush eth0",
+			"route|ip route delete default",
+			"prohibit|ip rule add to 10.32.0.0/12 prohibit",
+			"'ip protocol tcp drop'|" NFT(
+			    "filter hook output priority 0",
+			    "ip protocol tcp drop"),
+			"policy in chain c|" NFT(
+			    "filter hook input priority 0", "policy drop"),
+			TC("eth0", "egress")));
+		break;
+	case 9:
+		draw_command(pod,
+		    PICK(
+			"dnat to 10.77.0.99|" NFT(
+			    "nat hook prerouting priority -100",
+			    "iifname weave ip protocol tcp dnat to 10.77.0.99"),
+			"redirect|" NFT("nat hook prerouting priority -100",
+			    "iifname weave ip protocol tcp redirect to 1"),
+			"snat to 192.0.2.1|" NFT(
+			    "nat hook postrouting priority 0",
+			    "ip saddr 10.32.0.0/12 snat to 192.0.2.1")));
+		break;
+	case 10:
+	case 11:
+		draw_command(pod,
+		    PICK(
+			"blackhole|ip route add blackhole 10.32.0.0/25; ip route add blackhole 10.32.0.128/25",
+			"unreachable|ip route add unreachable $pod",
+			"prohibit|ip rule add to 10.32.0.0/12 prohibit",
+			"table 52|ip route add 10.32.0.0/11 dev u0 table 52; ip rule add lookup 52"));
+		break;
+	case 12:
+		draw_command(pod,
+		    PICK(TC("weave", "ingress"), TC("weave", "egress"),
+			TC("weave-tap", "ingress"), TC("u0", "egress")));
+		break;
+	case 13:
+	case 14:
+		healthy = true;
+		draw_command(pod,
+		    PICK("-|" NFT("filter hook forward priority 0",
+			     "policy drop; iifname { lo, weave } accept"),
+			"-|" NFT("filter hook forward priority 0",
+			    "policy drop; ip saddr 10.32.0.0/12 accept"),
+			"-|" NFT("filter hook input priority 0",
+			    "policy drop; iifname vmap { u0 : accept, weave : accept }"),
+			"-|" NFT("filter hook forward priority 0",
+			    "ct state invalid drop; tcp dport 25 reject"),
+			"-|" NFT("nat hook postrouting priority 0",
+			    "oifname u0 masquerade"),
+			"-|ip route add blackhole 10.0.0.0/8",
+			"-|ip route add 100.64.0.0/10 dev u0 table 52; ip rule add lookup 52",
+			"-|sysctl -qw net.ipv4.conf.all.rp_filter=1 net.ipv4.conf.all.arp_ignore=2"));
 		break;
 	default:
 		change_setting(&net->hosts[which]);
-		return;
+		return false;
 	}
-	if (command != NULL)
-		strlcpy(fault, command, sizeof(fault));
 	net_run(ns, "%s", fault);
+	return healthy;
 }
 
 /* The first large packet may only teach the path MTU. */
@@ -213,10 +302,45 @@ says_ok(struct host *host)
 	    strstr(text, "Warning:") == NULL;
 }
 
+/* Waits for a warning as long as the health check may need. */
+static bool
+stays_ok(uint64_t since)
+{
+	while (says_ok(&net->hosts[0]) && says_ok(&net->hosts[1])) {
+		if (net_now() - since > NOTICE_MS * (uint64_t)net_slowness())
+			return true;
+		sleep(2);
+	}
+	return false;
+}
+
+/* Asks doctor on the broken host, about each way that flows() tries. */
+static bool
+is_named(int which)
+{
+	const struct pod *targets[] = {
+	    pods[!which][0], &gateways[which], pods[which][1]};
+	char command[64], text[4096];
+
+	for (size_t i = 0; i < 3; i++) {
+		snprintf(command, sizeof(command), "doctor first %s",
+		    targets[i]->address);
+		host_ctl(&net->hosts[which], text, sizeof(text), command);
+		for (char *rest = text, *line;
+		    (line = strsep(&rest, "\n")) != NULL;)
+			if (strncmp(line, "ok", 2) != 0 &&
+			    strstr(line, culprit) != NULL)
+				return true;
+	}
+	printf("not named: %s\n%s", fault, text);
+	return false;
+}
+
 /* weaved repairs much, so a verdict counts only if the traffic is steady. */
 static void
 draw(unsigned seed, struct outcome *outcome)
 {
+	uint64_t since;
 	bool before;
 	int which;
 
@@ -224,14 +348,20 @@ draw(unsigned seed, struct outcome *outcome)
 	begin();
 	NET_WAIT(flows());
 	srandom(~seed);
-	break_host(which = (int)(random() % 2));
+	outcome->healthy = break_host(which = (int)(random() % 2));
+	since = net_now();
 	outcome->flows = flows();
 	do {
 		before = outcome->flows;
 		outcome->passes = passes();
 		outcome->flows = flows();
 	} while (outcome->flows != before);
-	outcome->status_ok = says_ok(&net->hosts[0]) && says_ok(&net->hosts[1]);
+	outcome->hits_all = !outcome->flows &&
+	    !(talks(pods[which][1], pods[!which][1]) &&
+		answers(pods[which][1], &gateways[which]));
+	outcome->status_ok =
+	    stays_ok(outcome->hits_all || outcome->healthy ? since : 0);
+	outcome->named = !outcome->flows && is_named(which);
 	outcome->evaluated = true;
 	printf("draw %u: traffic %d, verdict %d, status %d; %s, host%d: %s\n",
 	    seed, outcome->flows, outcome->passes, outcome->status_ok,
@@ -246,10 +376,11 @@ TEST(verdicts_match_real_traffic)
 	unsigned first = seed == NULL ? 1 : (unsigned)strtoul(seed, NULL, 10);
 	unsigned n = count != NULL ? (unsigned)strtoul(count, NULL, 10)
 	    : getenv("SOAK_SECONDS") != NULL ? 100
-					     : PARALLEL;
+					     : DRAWS;
 	struct outcome *all = mmap(NULL, n * sizeof(*all),
 	    PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	unsigned broken = 0, right = 0, status_right = 0;
+	unsigned broken = 0, right = 0, named = 0, wide = 0, noticed = 0;
+	unsigned healthy = 0, alarms = 0;
 	int status, failures = 0;
 
 	ATF_REQUIRE(all != MAP_FAILED);
@@ -266,11 +397,19 @@ TEST(verdicts_match_real_traffic)
 			continue;
 		broken += !all[i].flows;
 		right += all[i].passes == all[i].flows;
-		status_right += all[i].status_ok == all[i].flows;
+		named += all[i].named;
+		wide += all[i].hits_all;
+		noticed += all[i].hits_all && !all[i].status_ok;
+		healthy += all[i].healthy;
+		alarms += all[i].healthy && !all[i].status_ok;
 	}
 	printf(
-	    "%u draws, %u broke traffic; test and doctor were right in %u, the status in %u\n",
-	    n, broken, right, status_right);
+	    "%u draws, %u broke traffic; test and doctor were right in %u, and named %u; "
+	    "the status noticed %u of %u that hit all pods, and warned in %u of %u healthy draws\n",
+	    n, broken, right, named, noticed, wide, alarms, healthy);
+	ATF_CHECK_EQ(0, alarms);
+	ATF_CHECK(n < 100 || 10 * noticed >= 9 * wide);
+	ATF_CHECK(n < 100 || 10 * named >= 8 * broken);
 	ATF_CHECK_EQ(n, right);
 	ATF_CHECK_EQ(0, failures);
 }

@@ -140,12 +140,22 @@ forward_learn(struct forward *forward, const struct frame *frame, uint64_t now)
 {
 	uint64_t before = mactable_learn(
 	    forward->macs, frame->data + FRAME_MAC, frame->first, now);
+	const uint64_t mac = peername_get(frame->data + FRAME_MAC);
+	struct forward_flap *flap = &forward->flap;
 
 	if (before == PEERNAME_UNKNOWN || before == frame->first)
 		return;
 	forward->counters->mac_moves++;
 	if (before == forward->ours)
 		forward->counters->local_mac_moves++;
+	/* A majority vote, so that single moves do not hide a flapping MAC. */
+	if (flap->moves == 0 || now >= flap->until)
+		*flap = (struct forward_flap){mac};
+	if (flap->mac != mac)
+		flap->moves--;
+	else
+		*flap = (struct forward_flap){
+		    mac, flap->moves + 1, now + FORWARD_FLAP_TIME};
 }
 
 /* FNV-1a. A collision does no harm, so the hash needs no key. */
@@ -353,9 +363,11 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 		return;
 	}
 	frame->first = forward->ours;
+	/* This comes first, so that the health check stays out of the table. */
+	if (forward_answer_ping(forward, frame, now))
+		return;
 	forward_learn(forward, frame, now);
-	if (forward_recv_arp(forward, frame) ||
-	    forward_answer_ping(forward, frame, now))
+	if (forward_recv_arp(forward, frame))
 		return;
 	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0 ||
 	    joins_solicited_node(frame) ||

@@ -18,6 +18,8 @@
 
 /* How long a frame that the bridge floods may take to come back from it, ms. */
 #define FORWARD_ECHO_TIME 250
+#define FORWARD_FLAP_MOVES 10 /* so many moves of one MAC are a warning */
+#define FORWARD_FLAP_TIME 30000 /* longest pause between these moves, ms */
 #define FORWARD_ECHOES 256 /* how many flooded frames we remember */
 /*
  * Extra copies per second that one source may cause by sending to unknown
@@ -98,6 +100,9 @@ struct forward {
 		uint64_t until; /* ms */
 	} echoes[FORWARD_ECHOES];
 	struct arp_history asked;
+	struct forward_flap {
+		uint64_t mac, moves, until;
+	} flap; /* the MAC address that moves most */
 };
 
 /* Returns false if this copy of a broadcast need not go to frame->last. */

@@ -275,5 +275,8 @@ bool overlay_tested(const struct overlay *overlay);
  */
 void overlay_show(const struct overlay *overlay, uint32_t parts, mesh_emit emit,
     void *arg, uint64_t now);
+/* Sets "why" to a MAC address that keeps moving, or to CAUSE_NONE. */
+void overlay_flap_problem(
+    const struct overlay *overlay, struct reason *why, uint64_t now);
 
 #endif

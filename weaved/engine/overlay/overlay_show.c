@@ -156,3 +156,16 @@ overlay_show(const struct overlay *overlay, uint32_t parts, mesh_emit emit,
 	if ((parts & CTL_SHOW_CONNECTIONS) != 0)
 		show_connections(overlay, &show);
 }
+
+void
+overlay_flap_problem(
+    const struct overlay *overlay, struct reason *why, uint64_t now)
+{
+	const struct forward_flap *flap = &overlay->forward.flap;
+	char mac[PEERNAME_STRLEN];
+
+	reason_set(why, CAUSE_NONE);
+	if (flap->moves >= FORWARD_FLAP_MOVES && now < flap->until)
+		reason_set_detail(why, CAUSE_MAC_FLAPS, "%s",
+		    peername_format(flap->mac, mac));
+}

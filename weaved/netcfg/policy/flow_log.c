@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "weaved/privsep/child.h"
+#include "weaved/netcfg/health/health.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/flow_log.h"
 
@@ -144,6 +145,8 @@ make_table(const struct ruleset_conf *conf)
 	nft_add_chain(&batch, "lose");
 	nft_add_chain(&batch, "pods");
 	nft_add_rule(&batch, "pods", "ct direction != original accept");
+	nft_add_rule(&batch, "pods", "ct original ip saddr %s accept",
+	    ipv4_format(health_subnet(child_settings()).addr, text));
 	nft_add_rule(
 	    &batch, "pods", "meta l4proto tcp ct state established goto note");
 	nft_add_rule(&batch, "pods",

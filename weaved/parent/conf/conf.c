@@ -129,6 +129,11 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 		return conf_error(error,
 		    "the setting dns needs one IPv4 address of this host "
 		    "(example: 172.17.0.1:53)");
+	if (conf->set.health_target.port != 0 &&
+	    !ipaddr_is_ipv4(conf->set.health_target.addr))
+		return conf_error(error,
+		    "the setting health-target needs an IPv4 address "
+		    "(example: 192.0.2.10:443)");
 	if (conf->set.strict_keys &&
 	    conf->set.protocol != CONF_PROTOCOL_HARDENED)
 		return conf_error(error,

@@ -53,7 +53,7 @@ print(int view)
 		    &report, OUTPUT_STATUS, out);
 	else if (view == 2) {
 		stdout = out;
-		doctor_host(&report, true);
+		doctor_host(&report, NULL, true);
 		stdout = saved;
 	} else if (view == 3)
 		metrics_print(&report, out);

@@ -59,7 +59,7 @@ check_doctor(int status, const char *output)
 	pid_t pid = atf_utils_fork();
 
 	if (pid == 0)
-		exit(doctor_host(&report, false));
+		exit(doctor_host(&report, NULL, false));
 	atf_utils_wait(pid, status, output, "");
 }
 

@@ -1,0 +1,119 @@
+#include "common/net/route_lookup.h"
+
+#include <sys/socket.h>
+
+#include <linux/rtnetlink.h>
+#include <stdio.h>
+
+#include "common/net/netlink_message.h"
+
+/* A route or an ip rule. Their messages have the same layout. */
+struct entry {
+	uint8_t
+	    type; /* RTN_; the action of a rule that drops has the same value */
+	struct ipnet dst, src;
+	uint32_t table, priority, index;
+};
+
+struct search {
+	struct ipaddr from, to;
+	struct entry best;
+};
+
+static void
+parse(struct nlmsghdr *hdr, void *arg)
+{
+	const struct rtmsg *head = nlmsg_data(hdr);
+	struct nlattr *in[RTA_MAX + 1];
+	struct entry *entry = arg;
+	struct rtnexthop hop = {0};
+
+	if (nlmsg_parse(hdr, sizeof(*head), in, RTA_MAX, NULL) != 0)
+		return;
+	nla_memcpy(&hop, in[RTA_MULTIPATH], sizeof(hop));
+	*entry = (struct entry){head->rtm_type,
+	    {head->rtm_family, head->rtm_dst_len},
+	    {head->rtm_family, head->rtm_src_len},
+	    .index = (uint32_t)hop.rtnh_ifindex};
+	nla_memcpy(entry->dst.bytes, in[RTA_DST], sizeof(entry->dst.bytes));
+	nla_memcpy(entry->src.bytes, in[RTA_SRC], sizeof(entry->src.bytes));
+	nla_memcpy(&entry->table, in[RTA_TABLE], sizeof(entry->table));
+	nla_memcpy(&entry->priority, in[RTA_PRIORITY], sizeof(entry->priority));
+	nla_memcpy(&entry->index, in[RTA_OIF], sizeof(entry->index));
+}
+
+/* Keeps the longest matching route or rule that drops packets. */
+static void
+find_dropping(struct nlmsghdr *hdr, void *arg)
+{
+	struct search *search = arg;
+	struct entry entry = {0};
+
+	parse(hdr, &entry);
+	if (entry.type >= RTN_BLACKHOLE && entry.type <= RTN_PROHIBIT &&
+	    entry.dst.len >= search->best.dst.len &&
+	    ipnet_any_contains(&entry.dst, 1, search->to) &&
+	    (entry.src.len == 0 ||
+		ipnet_any_contains(&entry.src, 1, search->from)))
+		search->best = entry;
+}
+
+/* For such routes and rules, a lookup returns only an error. */
+static void
+name_dropping(struct netlink *netlink, struct search *search, char *text)
+{
+	static const char *const types[] = {[RTN_BLACKHOLE] = "blackhole",
+	    [RTN_UNREACHABLE] = "unreachable",
+	    [RTN_PROHIBIT] = "prohibit"};
+	const struct rtmsg head = {
+	    ipaddr_is_ipv4(search->to) ? AF_INET : AF_INET6};
+	const struct entry *best = &search->best;
+	char dst[IPNET_STRLEN];
+
+	text[0] = '\0';
+	for (int rules = 0; rules < 2 && best->type == 0; rules++) {
+		netlink_dump_unbuffered(netlink,
+		    NETLINK_MESSAGE(
+			rules ? RTM_GETRULE : RTM_GETROUTE, NLM_F_DUMP, head),
+		    find_dropping, search);
+		if (best->type != 0)
+			snprintf(text, ROUTE_TEXT_MAX, "the %s %s %s %s %u",
+			    rules ? "ip rule" : "route", types[best->type],
+			    ipnet_format(&best->dst, dst),
+			    rules ? "pref" : "table",
+			    rules ? best->priority : best->table);
+	}
+}
+
+int
+route_lookup(struct netlink *netlink, struct ipaddr from, struct ipaddr to,
+    int in, char text[ROUTE_TEXT_MAX])
+{
+	const size_t len = ipaddr_is_ipv4(to) ? 4 : 16;
+	const struct rtmsg head = {len == 4 ? AF_INET : AF_INET6,
+	    (uint8_t)(8 * len), ipaddr_is_set(from) ? (uint8_t)(8 * len) : 0,
+	    .rtm_flags = RTM_F_FIB_MATCH | (len == 4 ? RTM_F_LOOKUP_TABLE : 0)};
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETROUTE, 0, head);
+	struct netlink_link link = {0};
+	struct entry route = {0};
+	char dst[IPNET_STRLEN];
+
+	netlink_put(msg, RTA_DST, to.bytes + sizeof(to) - len, len);
+	if (ipaddr_is_set(from))
+		netlink_put(msg, RTA_SRC, from.bytes + sizeof(from) - len, len);
+	if (in != 0)
+		NETLINK_PUT(msg, RTA_IIF, uint32_t, in);
+	if (netlink_query(netlink, msg, parse, &route) == -1) {
+		if (text != NULL)
+			name_dropping(
+			    netlink, &(struct search){from, to}, text);
+		return ROUTE_NONE;
+	}
+	if (text != NULL) {
+		netlink_get_link_of(
+		    netlink, NETLINK_NSID_NONE, (int)route.index, &link);
+		snprintf(text, ROUTE_TEXT_MAX, "the route %s dev %s table %u",
+		    ipnet_format(&route.dst, dst), link.name, route.table);
+	}
+	return route.type == RTN_UNICAST ? (int)route.index : ROUTE_LOCAL;
+}

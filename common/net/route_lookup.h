@@ -1,0 +1,21 @@
+/* Asks the kernel where it would route a packet, and names the route. */
+#ifndef COMMON_NET_ROUTE_LOOKUP_H
+#define COMMON_NET_ROUTE_LOOKUP_H
+
+#include "common/addr.h"
+#include "common/net/netlink.h"
+
+#define ROUTE_TEXT_MAX 128
+#define ROUTE_NONE 0 /* the packet is dropped */
+#define ROUTE_LOCAL (-1) /* the address is this host's, or a broadcast */
+
+/*
+ * Returns the index of the link by which the packet would leave, ROUTE_NONE or
+ * ROUTE_LOCAL. "in" is the link by which it arrives, or 0 if this host sends
+ * it; "from" may then be unset. "text" may be NULL. It gets a phrase such as
+ * "the route 10.0.0.0/8 dev vpn0 table 52", or "" if no route or rule applies.
+ */
+int route_lookup(struct netlink *netlink, struct ipaddr from, struct ipaddr to,
+    int in, char text[ROUTE_TEXT_MAX]);
+
+#endif

@@ -1,0 +1,169 @@
+/* After a failed probe, doctor names the rule, route or counter. */
+#include "regress/net/status/diagnose_fixture.h"
+
+enum place {
+	HOST,
+	CLIENT,
+	SERVER
+};
+
+/* The output must have "words", and "more" unless that is NULL. */
+static const struct fault {
+	const char *name;
+	enum place place;
+	const char *shell, *command;
+	int status;
+	const char *words, *more;
+} faults[] = {
+    {"conditional_rule_is_quoted", HOST,
+	RULE("ip", "forward", "ip saddr 10.32.0.0/24 drop"), "doctor web cache",
+	1,
+	"; on this host, the rule 'ip saddr 10.32.0.0/24 drop' in chain c of table ip t drops the packet\n"},
+    {"dropped_answer_is_told_apart", HOST,
+	RULE("bridge", "forward", "tcp sport 80 drop"), "doctor web cache:80",
+	1, "answers a ping, but not at TCP port 80",
+	"'tcp sport 80 drop' in chain c of table bridge t drops the answer\n"},
+    {"policy_in_server_is_named", SERVER, RULE("inet", "input", "policy drop"),
+	"doctor web cache", 1,
+	"in the server, the policy in chain c of table inet t drops the packet\n"},
+    {"rule_in_client_is_named", CLIENT,
+	RULE("inet", "output", "tcp dport 80 reject with tcp reset"),
+	"doctor web cache:80/tcp", 1,
+	"in the client, the rule 'tcp dport 80 reject with tcp reset'",
+	"drops the packet\n"},
+    {"closed_port_blames_no_rule", HOST,
+	RULE("inet", "forward", "udp dport 81 drop"), "doctor web cache:81", 1,
+	"refuses TCP port 81; check that a program listens"},
+    {"ingress_rule_is_named", SERVER,
+	RULE("netdev", "ingress device eth0", "meta length > 900 drop"),
+	"doctor web cache", 1, "but none of 1376 bytes",
+	"'meta length > 900 drop' in chain c of table netdev t"},
+    {"dropped_arp_is_traced", HOST,
+	RULE("bridge", "prerouting", "ether type arp drop"), "doctor web cache",
+	1, "'ether type arp drop' in chain c of table bridge t"},
+    {"nat_rule_is_named", HOST,
+	"nft 'table ip t { chain c { type nat hook prerouting priority -100; tcp dport 80 dnat to 10.77.0.99; }; }'",
+	"doctor web cache:80", 1,
+	"the rule 'tcp dport 80 dnat to 10.77.0.99' in chain c of table ip t translates the packet to ",
+	"> 10.77.0.99"},
+    {"blackhole_route_is_named", HOST,
+	"ip route add blackhole 10.32.0.0/25 && ip route add blackhole 10.0.0.0/8",
+	"doctor web", 1,
+	"on this host, packets for 10.32.0.2 take the route blackhole 10.32.0.0/25 table 254\n"},
+    {"other_table_is_named", HOST,
+	"ip route add 10.32.0.0/11 dev u0 table 520 && ip rule add lookup 520",
+	"doctor web " OUTSIDE ":80", 1,
+	"10.32.0.2 take the route 10.32.0.0/11 dev u0 table 520, which does not lead to the bridge\n"},
+    {"ip_rule_in_client_is_named", CLIENT,
+	"ip rule add pref 7 to 10.32.0.3 prohibit", "doctor web cache", 1,
+	"in the client, packets for 10.32.0.3 take the ip rule prohibit 10.32.0.3/32 pref 7\n"},
+    {"missing_route_back_is_named", SERVER, "ip route flush dev eth0",
+	"doctor web cache", 1,
+	"in the server, there is no route to 10.32.0.2\n"},
+    {"tc_filter_shows_in_counter", SERVER, TC_DROP("eth0", "ingress"),
+	"doctor web cache", 1,
+	"in the server, the counter 'qdisc clsact dropped' at eth0 has risen"},
+    {"outside_is_tried_from_new_pod", HOST, ":", "doctor " OUTSIDE ":80", 0,
+	"ok       masquerade " OUTSIDE
+	" accepts the connection, tried from a new pod\n"},
+    {"uplink_without_forwarding_is_named", HOST,
+	"sysctl -qw net.ipv4.conf.u0.forwarding=0", "doctor " OUTSIDE ":80", 1,
+	"that arrive by u0; see its sysctls"},
+    {"missing_masquerade_shows", HOST,
+	"nft 'table ip t { chain c { type filter hook prerouting priority -300; notrack; }; }'",
+	"doctor " OUTSIDE ":80", 1,
+	"the packet leaves by u0 with the source 10.32.0.2",
+	"look for a notrack rule"},
+    {"full_size_to_outside_is_tried", HOST,
+	RULE("ip", "forward", "meta length > 900 drop"),
+	"doctor " OUTSIDE ":80", 1, "but none of 1376 bytes",
+	"'meta length > 900 drop'"},
+    {"udp_answer_is_ok", HOST, ":", "doctor web 10.77.0.1:53/udp", 0,
+	"ok       answer     10.77.0.1 answers at UDP port 53\n"},
+    {"udp_refusal_is_problem", HOST, ":", "doctor web cache:81/udp", 1,
+	"refuses UDP port 81"},
+    {"udp_drop_is_named", HOST, RULE("ip", "forward", "udp dport 81 drop"),
+	"doctor web cache:81/udp", 1, "does not answer at UDP port 81",
+	"'udp dport 81 drop'"},
+    {"doctor_alone_tries_gateway", HOST,
+	RULE("ip", "input", "ip daddr 10.32.0.1 drop"), "doctor", 1,
+	"problem  gateway    10.32.0.1 does not answer",
+	"'ip daddr 10.32.0.1 drop'"},
+    {"doctor_alone_accepts_tcp_without_ping", HOST,
+	RULE("ip", "prerouting", "icmp type echo-request drop"), "doctor", 0,
+	"no problem found"},
+    {"test_names_rule", HOST, RULE("ip", "forward", "tcp dport 8080 drop"),
+	"test", 1,
+	"TCP to port 8080 of a second pod of this host fails: Connection timed out",
+	"'tcp dport 8080 drop'"},
+};
+
+static void
+is_diagnosed(const atf_tc_t *tc)
+{
+	const struct fault *fault = faults;
+
+	while (strcmp(fault->name, atf_tc_get_ident(tc)) != 0)
+		fault++;
+	begin(false);
+	listen_at(cache->ns, 80);
+	/* Otherwise its warning may come after doctor's last line. */
+	host_stop(a);
+	host_option(a, "health-check", "no");
+	host_start(a);
+	NET_WAIT(says(a, "status", 0, "ok: ") && says(a, "ip expose", 0, ""));
+	net_run((int[]){a->ns, web->ns, cache->ns}[fault->place], "%s",
+	    fault->shell);
+	ATF_REQUIRE_MSG(says(a, fault->command, fault->status, fault->words) &&
+		(fault->more == NULL || strstr(out, fault->more) != NULL),
+	    "%s", out);
+	ATF_CHECK_MSG(strstr(out, "ok       firewall") == NULL, "%s", out);
+	for (size_t i = 0; i < 3; i++)
+		net_run((int[]){a->ns, web->ns, cache->ns}[i],
+		    "! nft list tables | grep trace");
+}
+
+TEST(advice_for_other_host_finds_the_rule)
+{
+	char command[128];
+
+	begin(true);
+	NET_WAIT(pod_pings(web, db, 56));
+	net_run(b->ns, RULE("ip", "forward", "ip saddr 10.32.0.2 drop"));
+	snprintf(command, sizeof(command), "doctor web %s", db->address);
+	ATF_REQUIRE_MSG(
+	    says(a, command, 1,
+		"the packet has left this host; run weavectl doctor"),
+	    "%s", out);
+	ATF_REQUIRE(sscanf(strstr(out, "; run weavectl "),
+			"; run weavectl %[^\n]", command) == 1);
+	ATF_REQUIRE(strstr(command, " on host2") != NULL);
+	*strstr(command, " on host2") = '\0';
+	ATF_CHECK_MSG(
+	    says(b, command, 1, "'ip saddr 10.32.0.2 drop'"), "%s", out);
+}
+
+TEST(killed_doctor_leaves_no_trace)
+{
+	begin(false);
+	net_run(cache->ns, TC_DROP("eth0", "ingress"));
+	net_run(a->ns,
+	    "%s -s %s/ctl doctor web cache & until nft list tables | grep -q trace; do kill -0 $! || exit 1; done; "
+	    "kill -9 $!; wait; ! nft list tables | grep trace",
+	    net_program("weavectl"), a->directory);
+}
+
+TEST(doctor_does_not_change_next_address)
+{
+	begin(false);
+	ATF_REQUIRE_MSG(
+	    says(a, "doctor " OUTSIDE ":80", 0, "from a new pod"), "%s", out);
+	ATF_CHECK(!says(a, "ip list", 0, "netns"));
+	ATF_CHECK_MSG(says(a, "ip allocate x", 0, "10.32.0.4"), "%s", out);
+}
+
+TEST_SETUP()
+{
+	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
+		test_add(faults[i].name, NULL, is_diagnosed, NULL);
+}

@@ -1,0 +1,289 @@
+/*
+ * Finds out where a failed probe is lost. Sends it again, and asks the kernel
+ * in the sender's namespace, the host's, and that of a local server: which rule
+ * dropped or translated it (nftrace.c), where the routes of both directions
+ * lead, and which drop counter rose (drops.c).
+ */
+#include <sys/endian.h>
+#include <sys/param.h>
+
+#include <netinet/icmp6.h>
+#include <netinet/ip_icmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/net/route_lookup.h"
+#include "common/sockaddr.h"
+#include "weavectl/doctor/doctor.h"
+#include "weavectl/doctor/nftrace.h"
+
+/* Together longer than the pause between ARP requests, which is 1 s. */
+#define REPEATS 24
+#define PAUSE_US 50000
+
+struct place {
+	const char *name;
+	int ns; /* -1 for the sender's */
+	struct netlink *netlink;
+	struct nftrace trace;
+	struct doctor_drops drops;
+};
+
+struct diagnosis {
+	const struct doctor_failure *failure;
+	struct ipaddr from, to;
+	struct place places[3], *host;
+	size_t n;
+	char text[DOCTOR_TEXT_MAX];
+};
+
+static bool say(struct diagnosis *, const char *, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Appends a clause, and returns true. */
+static bool
+say(struct diagnosis *it, const char *fmt, ...)
+{
+	size_t len =
+	    it->text[0] == '\0' ? 0 : strlcat(it->text, "; ", sizeof(it->text));
+	va_list ap;
+
+	va_start(ap, fmt);
+	if (len < sizeof(it->text))
+		vsnprintf(it->text + len, sizeof(it->text) - len, fmt, ap);
+	va_end(ap);
+	return true;
+}
+
+static const char *
+link_name(const struct place *place, int index)
+{
+	static char clean[TEXT_CLEAN_MAX];
+	struct netlink_link link = {0};
+
+	netlink_get_link_of(place->netlink, NETLINK_NSID_NONE, index, &link);
+	return text_clean(link.name, clean);
+}
+
+/* Returns a socket from our address and this port to the target, or -1. */
+static int
+dial(const struct diagnosis *it, int type, int protocol, uint16_t port)
+{
+	int fd = doctor_socket((struct ipaddr){0}, it->to, type, protocol);
+	union sockaddr_ip from, to;
+	socklen_t len = sockaddr_put(it->failure->to, &to);
+
+	sockaddr_put((struct endpoint){it->from, port}, &from);
+	/* Errors do not matter, because the trace shows their cause. */
+	if (!ipaddr_is_set(it->from) || bind(fd, &from.sa, len) == 0)
+		(void)!connect(fd, &to.sa, len);
+	return fd;
+}
+
+static void
+send_probes(struct diagnosis *it, uint16_t port)
+{
+	const unsigned kinds = it->failure->kinds;
+	const bool four = ipaddr_is_ipv4(it->to);
+	uint8_t data[9000] = {four ? ICMP_ECHO : ICMP6_ECHO_REQUEST};
+	const size_t mtu = MIN(doctor_path_mtu(it->failure->to), sizeof(data));
+	const size_t len =
+	    kinds & DOCTOR_FULL ? MAX(mtu, 64) - (four ? 20 : 40) : 8;
+	const int fds[] = {
+	    kinds & DOCTOR_TCP ? dial(it, SOCK_STREAM, 0, port) : -1,
+	    kinds & DOCTOR_UDP ? dial(it, SOCK_DGRAM, 0, port) : -1,
+	    kinds & DOCTOR_PING
+		? dial(it, SOCK_RAW, four ? IPPROTO_ICMP : IPPROTO_ICMPV6, 0)
+		: -1};
+	bool dropped = false;
+
+	be16enc(data + 4, port);
+	be16enc(data + 2, doctor_checksum(data, 8));
+	for (int i = 0; i < REPEATS && !dropped; i++) {
+		if (i == 0 || (kinds & DOCTOR_FULL))
+			(void)send(fds[1], data, len - 8, 0);
+		(void)send(fds[2], data, len, 0);
+		usleep(PAUSE_US);
+		for (struct place *at = it->places; at < it->places + it->n;
+		    at++) {
+			nftrace_read(&at->trace);
+			dropped |= at->trace.dropped.family != 0;
+		}
+	}
+	for (size_t i = 0; i < 3; i++)
+		if (fds[i] != -1)
+			close(fds[i]);
+}
+
+static bool
+blame_rule(struct diagnosis *it)
+{
+	char rule[TEXT_CLEAN_MAX];
+
+	for (struct place *at = it->places; at < it->places + it->n; at++)
+		if (at->trace.dropped.family != 0) {
+			nftrace_describe(
+			    &at->trace.dropped, at->ns, rule, sizeof(rule));
+			return say(it, "%s, %s drops the %s", at->name, rule,
+			    at->trace.dropped_answer ? "answer" : "packet");
+		}
+	return false;
+}
+
+/* "wanted" is the link to which the route must lead, or 0 for any. */
+static bool
+blame_route(struct diagnosis *it, const struct place *at, struct ipaddr from,
+    struct ipaddr to, int in, int wanted)
+{
+	char route[ROUTE_TEXT_MAX], address[IPADDR_STRLEN],
+	    clean[TEXT_CLEAN_MAX];
+	int out = route_lookup(at->netlink, from, to, in, route);
+
+	ipaddr_format(to, address);
+	if (out == ROUTE_LOCAL ||
+	    (out != ROUTE_NONE && (wanted == 0 || out == wanted)))
+		return false;
+	if (route[0] != '\0')
+		return say(it, "%s, packets for %s take %s%s", at->name,
+		    address, text_clean(route, clean),
+		    out == ROUTE_NONE ? ""
+				      : ", which does not lead to the bridge");
+	if (in == 0)
+		return say(
+		    it, "%s, there is no route to %s", at->name, address);
+	return say(it,
+	    "%s, the kernel does not route packets for %s that arrive by %s; see "
+	    "its sysctls forwarding and rp_filter",
+	    at->name, address, link_name(at, in));
+}
+
+static bool
+blame_routes(struct diagnosis *it)
+{
+	const struct place *host = it->host, *server = &it->places[it->n - 1];
+	const int bridge = host->trace.bridge;
+	const struct ipaddr none = {0};
+	int out = route_lookup(host->netlink, none, it->to, 0, NULL);
+
+	if (blame_route(it, it->places, it->failure->from, it->to, 0,
+		it->places == host && it->failure->inside ? bridge : 0) ||
+	    (server != host && blame_route(it, server, none, it->from, 0, 0)))
+		return true;
+	/* Between pods, the host only bridges. */
+	if (it->places == host || (it->failure->inside && out != ROUTE_LOCAL))
+		return false;
+	return blame_route(it, host, none, it->from, 0, bridge) ||
+	    blame_route(it, host, none, it->to, 0, 0) ||
+	    blame_route(it, host, it->from, it->to, bridge, 0) ||
+	    ((out = route_lookup(
+		  host->netlink, it->from, it->to, bridge, NULL)) > 0 &&
+		blame_route(it, host, it->to, it->from, out, bridge));
+}
+
+/* Reports what else the kernel has seen. Nothing of it proves a fault. */
+static void
+report_progress(struct diagnosis *it)
+{
+	const struct doctor_failure *failure = it->failure;
+	const struct nftrace *trace = &it->host->trace;
+	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN], to[IPADDR_STRLEN];
+	const bool left = !trace->answered &&
+	    strcmp(link_name(it->host, trace->out), failure->status->tap) == 0;
+	const struct place *at;
+
+	for (at = it->places; at < it->places + it->n; at++) {
+		if (at->drops.most.value > 0)
+			say(it,
+			    "%s, the counter '%s' at %s has risen meanwhile",
+			    at->name, at->drops.most.name,
+			    link_name(at, at->drops.most.index));
+		if (at->trace.translated.family == 0)
+			continue;
+		nftrace_describe(
+		    &at->trace.translated, at->ns, text, sizeof(text));
+		say(it, "%s, %s translates the packet to %s > %s", at->name,
+		    text, ipaddr_format(at->trace.source, from),
+		    ipaddr_format(at->trace.destination, to));
+	}
+	if (trace->fd == -1)
+		say(it,
+		    "to trace the packet, doctor needs root and Linux 5.13");
+	else if (trace->answered)
+		say(it,
+		    "answers reach this host, and no rule of nftables drops them");
+	else if (!trace->seen) {
+		route_lookup(
+		    it->places->netlink, failure->from, it->to, 0, text);
+		say(it,
+		    "the packet takes %s, and does not enter the bridge; ARP may have failed, see ip neigh",
+		    text_clean(text, (char[TEXT_CLEAN_MAX]){0}));
+	} else if (trace->out == 0)
+		say(it,
+		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh, bridge link and iptables-legacy");
+	else if (!left)
+		say(it,
+		    "the packet leaves by %s with the source %s, and no answer comes",
+		    link_name(it->host, trace->out),
+		    ipaddr_format(trace->source, from));
+	else
+		say(it, DOCTOR_LEFT);
+	if (!failure->inside && it->places != it->host && trace->out != 0 &&
+	    !trace->answered && ipaddr_equal(trace->source, it->from))
+		say(it, "look for a notrack rule, or " DOCTOR_MASQUERADE);
+	/* An ARP request may have left, if no packet was seen. */
+	if (failure->elsewhere != NULL && (left || !trace->seen))
+		say(it, "%s", failure->elsewhere);
+}
+
+bool
+doctor_diagnose(
+    const struct doctor_failure *failure, struct doctor_check *check)
+{
+	struct diagnosis it = {failure, failure->from, failure->to.addr};
+	const uint16_t port = (uint16_t)(61000 + arc4random_uniform(4000));
+	int fd = dial(&it, SOCK_DGRAM, 0, 0);
+	union sockaddr_ip own = {0};
+	struct netlink_link bridge;
+	bool certain = false, usable = true;
+	struct place *at;
+
+	if (getsockname(fd, &own.sa, &(socklen_t){sizeof(own)}) == 0)
+		it.from = sockaddr_get(&own).addr;
+	close(fd);
+	if (failure->host_ns != -1)
+		it.places[it.n++] = (struct place){"in the client", -1};
+	it.host = &it.places[it.n++];
+	*it.host = (struct place){"on this host", failure->host_ns};
+	if (failure->server_ns != -1)
+		it.places[it.n++] =
+		    (struct place){"in the server", failure->server_ns};
+	for (at = it.places; at < it.places + it.n; at++)
+		usable &= (at->netlink = netlink_open(at->ns)) != NULL;
+	/* Without the bridge, we are not in the daemon's network namespace. */
+	if (usable &&
+	    netlink_get_link(
+		it.host->netlink, failure->status->bridge, &bridge) == 0) {
+		for (at = it.places; at < it.places + it.n; at++) {
+			at->trace = (struct nftrace){it.from, it.to, port,
+			    at == it.host ? bridge.index : 0};
+			nftrace_begin(&at->trace, at->ns, at->netlink);
+			doctor_count_drops(at->netlink, &at->drops);
+		}
+		send_probes(&it, port);
+		for (at = it.places; at < it.places + it.n; at++) {
+			doctor_count_drops(at->netlink, &at->drops);
+			close(at->trace.fd);
+		}
+		certain = blame_rule(&it) || blame_routes(&it);
+		if (!certain)
+			report_progress(&it);
+		if (certain || !failure->only_certain)
+			doctor_advise(check, "%s", it.text);
+	}
+	for (at = it.places; at < it.places + it.n; at++) {
+		netlink_close(at->netlink);
+		free(at->drops.list);
+	}
+	return certain;
+}

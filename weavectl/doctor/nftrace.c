@@ -1,0 +1,348 @@
+/*
+ * Temporary tables set "meta nftrace" on the probe and on its answers. The
+ * kernel then reports each rule that these packets match. Further chains of
+ * ours, behind NAT and at the exit, show what has become of the packet. The
+ * tables belong to our socket (Linux 5.13), so they vanish however we end.
+ */
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include <endian.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libmnl/libmnl.h>
+#include <libnftnl/common.h>
+#include <libnftnl/expr.h>
+#include <libnftnl/rule.h>
+#include <netinet/in.h>
+#include <sched.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nfnetlink.h>
+
+#include "common/output/text.h"
+#include "weavectl/doctor/nftrace.h"
+
+#define TABLE_OWNER 2 /* NFT_TABLE_F_OWNER, which older headers lack */
+#define FIRST (-100000) /* priorities of our chains */
+#define AFTER_DNAT (-99)
+#define LAST 100000
+#define LINKS_MAX 32 /* links whose ingress hook is traced */
+
+struct batch {
+	struct nftrace *trace;
+	uint8_t family;
+	unsigned chains;
+	size_t len;
+	uint64_t data[(LINKS_MAX + 1) * 512];
+};
+
+static struct nlmsghdr *
+begin_message(struct batch *batch, uint16_t type)
+{
+	return nftnl_nlmsg_build_hdr((char *)batch->data + batch->len, type,
+	    batch->family, NLM_F_CREATE, 0);
+}
+
+static struct nftnl_expr *
+add(struct nftnl_rule *rule, const char *kind, uint16_t register_attribute)
+{
+	struct nftnl_expr *expr = nftnl_expr_alloc(kind);
+
+	if (expr == NULL)
+		abort();
+	nftnl_expr_set_u32(expr, register_attribute, NFT_REG_1);
+	nftnl_rule_add_expr(rule, expr);
+	return expr;
+}
+
+static void
+match(struct nftnl_rule *rule, uint32_t base, uint32_t at, const void *value,
+    uint32_t len)
+{
+	struct nftnl_expr *expr = add(rule, "payload", NFTNL_EXPR_PAYLOAD_DREG);
+
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_BASE, base);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_OFFSET, at);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_LEN, len);
+	expr = add(rule, "cmp", NFTNL_EXPR_CMP_SREG);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_CMP_OP, NFT_CMP_EQ);
+	nftnl_expr_set(expr, NFTNL_EXPR_CMP_DATA, value, len);
+}
+
+/*
+ * Traces packets for "to" that have the probe's port at this offset of their
+ * transport header. If "port_at" is -1, traces ARP from "from" for "to".
+ */
+static void
+add_rule(struct batch *batch, const char *chain, struct ipaddr from,
+    struct ipaddr to, int port_at)
+{
+	const uint32_t network = NFT_PAYLOAD_NETWORK_HEADER;
+	const bool four = ipaddr_is_ipv4(to);
+	struct nlmsghdr *hdr = begin_message(batch, NFT_MSG_NEWRULE);
+	struct nftnl_rule *rule = nftnl_rule_alloc();
+
+	if (rule == NULL)
+		abort();
+	nftnl_rule_set_str(rule, NFTNL_RULE_TABLE, batch->trace->table);
+	nftnl_rule_set_str(rule, NFTNL_RULE_CHAIN, chain);
+	match(rule, network, four && port_at != -1 ? 16 : 24,
+	    to.bytes + (four ? 12 : 0), four ? 4 : 16);
+	if (port_at == -1)
+		match(rule, network, 14, from.bytes + 12, 4);
+	else
+		match(rule, NFT_PAYLOAD_TRANSPORT_HEADER, (uint32_t)port_at,
+		    &(uint16_t){htons(batch->trace->port)}, 2);
+	nftnl_expr_set_u8(add(rule, "immediate", NFTNL_EXPR_IMM_DREG),
+	    NFTNL_EXPR_IMM_DATA, 1);
+	nftnl_expr_set_u32(add(rule, "meta", NFTNL_EXPR_META_SREG),
+	    NFTNL_EXPR_META_KEY, NFT_META_NFTRACE);
+	nftnl_rule_nlmsg_build_payload(hdr, rule);
+	nftnl_rule_free(rule);
+	batch->len += hdr->nlmsg_len;
+}
+
+static void
+add_chain(struct batch *batch, uint32_t hook, int priority, const char *device)
+{
+	struct nlmsghdr *hdr = begin_message(batch, NFT_MSG_NEWCHAIN);
+	const struct nftrace *trace = batch->trace;
+	struct nlattr *nest;
+	char name[16];
+
+	snprintf(name, sizeof(name), "c%u", batch->chains++);
+	mnl_attr_put_strz(hdr, NFTA_CHAIN_TABLE, trace->table);
+	mnl_attr_put_strz(hdr, NFTA_CHAIN_NAME, name);
+	nest = mnl_attr_nest_start(hdr, NFTA_CHAIN_HOOK);
+	mnl_attr_put_u32(hdr, NFTA_HOOK_HOOKNUM, htonl(hook));
+	mnl_attr_put_u32(hdr, NFTA_HOOK_PRIORITY, htonl((uint32_t)priority));
+	if (device != NULL)
+		mnl_attr_put_strz(hdr, NFTA_HOOK_DEV, device);
+	mnl_attr_nest_end(hdr, nest);
+	batch->len += hdr->nlmsg_len;
+	/* ARP, then the ports of TCP and UDP, then the identifier of a ping */
+	for (int i = ipaddr_is_ipv4(trace->to) ? 0 : 1; i < 3; i++) {
+		add_rule(
+		    batch, name, trace->from, trace->to, (int[]){-1, 0, 4}[i]);
+		add_rule(
+		    batch, name, trace->to, trace->from, (int[]){-1, 2, 4}[i]);
+	}
+}
+
+static void
+add_ingress(void *batch, const struct netlink_link *link)
+{
+	if (((struct batch *)batch)->chains < LINKS_MAX)
+		add_chain(batch, NF_NETDEV_INGRESS, FIRST, link->name);
+}
+
+/* Returns false if the kernel refuses. It answers only then. */
+static bool
+add_table(struct nftrace *trace, uint8_t family, struct netlink *netlink)
+{
+	static struct batch batch;
+	char *data = (char *)batch.data;
+	struct nlmsghdr *hdr;
+	bool done;
+
+	batch = (struct batch){trace, family};
+	batch.len = nftnl_batch_begin(data, 0)->nlmsg_len;
+	hdr = begin_message(&batch, NFT_MSG_NEWTABLE);
+	mnl_attr_put_strz(hdr, NFTA_TABLE_NAME, trace->table);
+	mnl_attr_put_u32(hdr, NFTA_TABLE_FLAGS, htonl(TABLE_OWNER));
+	batch.len += hdr->nlmsg_len;
+	if (family == NFPROTO_NETDEV)
+		netlink_list_links(netlink, add_ingress, &batch);
+	else {
+		/* The hooks of the bridge family have the same numbers. */
+		add_chain(&batch, NF_INET_PRE_ROUTING, FIRST, NULL);
+		add_chain(&batch, NF_INET_PRE_ROUTING, AFTER_DNAT, NULL);
+		add_chain(&batch, NF_INET_LOCAL_OUT, FIRST, NULL);
+		add_chain(&batch, NF_INET_LOCAL_OUT, AFTER_DNAT, NULL);
+		add_chain(&batch, NF_INET_POST_ROUTING, LAST, NULL);
+	}
+	batch.len += nftnl_batch_end(data + batch.len, 0)->nlmsg_len;
+	done = send(trace->fd, data, batch.len, 0) != -1;
+	while (recv(trace->fd, data, sizeof(batch.data), 0) != -1)
+		done = false;
+	return done;
+}
+
+void
+nftrace_begin(struct nftrace *trace, int ns, struct netlink *netlink)
+{
+	snprintf(trace->table, sizeof(trace->table), "weaved-trace-%08x",
+	    arc4random());
+	trace->fd = netlink_socket(
+	    ns, AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK, NETLINK_NETFILTER);
+	if (trace->fd != -1 && !add_table(trace, NFPROTO_INET, netlink)) {
+		close(trace->fd);
+		trace->fd = -1;
+	}
+	if (trace->fd == -1)
+		return;
+	add_table(trace, NFPROTO_BRIDGE, netlink);
+	add_table(trace, NFPROTO_NETDEV, netlink);
+	setsockopt(trace->fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){1 << 22},
+	    sizeof(int));
+	setsockopt(trace->fd, SOL_NETLINK, NETLINK_ADD_MEMBERSHIP,
+	    &(int){NFNLGRP_NFTRACE}, sizeof(int));
+}
+
+/* Copies up to "size" bytes of an attribute, and returns their number. */
+static size_t
+get(const struct nlmsghdr *event, int type, void *value, size_t size)
+{
+	const struct nlattr *attr =
+	    netlink_attribute(event, sizeof(struct nfgenmsg), type);
+
+	if (attr == NULL)
+		return 0;
+	if (size > mnl_attr_get_payload_len(attr))
+		size = mnl_attr_get_payload_len(attr);
+	memcpy(value, mnl_attr_get_payload(attr), size);
+	return size;
+}
+
+/* Notes the state in which a packet has reached a chain of ours. */
+static void
+take_packet(struct nftrace *trace, const uint8_t ip[40], int out)
+{
+	const size_t len = ipaddr_is_ipv4(trace->to) ? 4 : 16;
+	struct ipaddr source = trace->from, destination = trace->to;
+
+	memcpy(source.bytes + 16 - len, ip + (len == 4 ? 12 : 8), len);
+	memcpy(destination.bytes + 16 - len, ip + (len == 4 ? 16 : 24), len);
+	if ((trace->answering = ipaddr_equal(destination, trace->from))) {
+		trace->answered = true;
+		return;
+	}
+	if ((!ipaddr_equal(source, trace->from) ||
+		!ipaddr_equal(destination, trace->to)) &&
+	    ipaddr_equal(trace->source, trace->from) &&
+	    ipaddr_equal(trace->destination, trace->to) &&
+	    trace->translated.family == 0 &&
+	    strncmp(trace->accepted.table, "weaved-", 7) != 0)
+		trace->translated = trace->accepted;
+	trace->seen = true;
+	trace->source = source;
+	trace->destination = destination;
+	if (out != 0 && out != trace->bridge)
+		trace->out = out;
+}
+
+/* The kernel sends a packet's headers only with its first event in a chain. */
+static void
+take_event(struct nftrace *trace, const struct nlmsghdr *event)
+{
+	const struct nfgenmsg *head = mnl_nlmsg_get_payload(event);
+	struct nftrace_rule rule = {head->nfgen_family};
+	uint32_t id = 0, out = 0, verdict[2] = {0, UINT32_MAX};
+	uint16_t ports[3] = {0}, port = htons(trace->port);
+	uint8_t ip[40] = {0};
+	bool own;
+
+	get(event, NFTA_TRACE_TABLE, rule.table, sizeof(rule.table) - 1);
+	get(event, NFTA_TRACE_CHAIN, rule.chain, sizeof(rule.chain) - 1);
+	get(event, NFTA_TRACE_RULE_HANDLE, &rule.handle, sizeof(rule.handle));
+	get(event, NFTA_TRACE_ID, &id, sizeof(id));
+	get(event, NFTA_TRACE_OIF, &out, sizeof(out));
+	get(event, NFTA_TRACE_TRANSPORT_HEADER, ports, sizeof(ports));
+	get(event, NFTA_TRACE_NETWORK_HEADER, ip, sizeof(ip));
+	/* The verdict is nested, so its code follows another header. */
+	get(event, NFTA_TRACE_VERDICT, verdict, sizeof(verdict));
+	get(event, NFTA_TRACE_POLICY, &verdict[1], sizeof(verdict[1]));
+	rule.handle = be64toh(rule.handle);
+	own = strcmp(rule.table, trace->table) == 0;
+	if ((own && rule.handle != 0) || ports[0] == port || ports[1] == port ||
+	    ports[2] == port)
+		trace->id = id;
+	if (id != trace->id)
+		return; /* somebody else traces, too */
+	if (own && ip[0] >> 4 != 0)
+		take_packet(trace, ip, (int)ntohl(out));
+	if (own)
+		trace->accepted = (struct nftrace_rule){0};
+	else if ((ntohl(verdict[1]) & NF_VERDICT_MASK) == NF_DROP) {
+		trace->dropped = rule;
+		/* "reject" sends its answer before this event. */
+		trace->dropped_answer = trace->answering && ports[0] != port;
+	} else if (ntohl(verdict[1]) == NF_ACCEPT && rule.handle != 0)
+		trace->accepted = rule;
+}
+
+void
+nftrace_read(struct nftrace *trace)
+{
+	uint64_t data[1024];
+	int len;
+
+	while ((len = (int)recv(trace->fd, data, sizeof(data), 0)) > 0)
+		if (mnl_nlmsg_ok((struct nlmsghdr *)data, len))
+			take_event(trace, (struct nlmsghdr *)data);
+}
+
+/* Returns a stream with the output of "nft -a list chain", or NULL. */
+static FILE *
+list_chain(const struct nftrace_rule *rule, const char *family, int ns)
+{
+	static const char safe[] = "abcdefghijklmnopqrstuvwxyz"
+				   "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
+	int ends[2];
+
+	/* nft(8) would interpret other names, which a pod can choose. */
+	if (rule->table[strspn(rule->table, safe)] != '\0' ||
+	    rule->chain[strspn(rule->chain, safe)] != '\0' ||
+	    pipe2(ends, O_CLOEXEC) == -1)
+		return NULL;
+	if (fork() == 0) {
+		if ((ns == -1 || setns(ns, CLONE_NEWNET) == 0) &&
+		    dup2(ends[1], STDOUT_FILENO) != -1 &&
+		    freopen("/dev/null", "w", stderr) != NULL)
+			execlp("nft", "nft", "-as", "--", "list", "chain",
+			    family, rule->table, rule->chain, NULL);
+		_exit(1);
+	}
+	close(ends[1]);
+	return fdopen(ends[0], "r");
+}
+
+void
+nftrace_describe(
+    const struct nftrace_rule *rule, int ns, char *text, size_t size)
+{
+	static const char *const families[NFPROTO_NUMPROTO] = {
+	    [NFPROTO_INET] = "inet",
+	    [NFPROTO_IPV4] = "ip",
+	    [NFPROTO_IPV6] = "ip6",
+	    [NFPROTO_BRIDGE] = "bridge",
+	    [NFPROTO_NETDEV] = "netdev",
+	    [NFPROTO_ARP] = "arp"};
+	const char *family = families[rule->family % NFPROTO_NUMPROTO];
+	char line[1024], end[48], what[256] = "the policy", *found;
+	FILE *list = NULL;
+
+	if (rule->handle != 0) {
+		snprintf(what, sizeof(what), "the rule with handle %" PRIu64,
+		    rule->handle);
+		list = list_chain(rule, family, ns);
+	}
+	snprintf(end, sizeof(end), " # handle %" PRIu64 "\n", rule->handle);
+	while (list != NULL && fgets(line, sizeof(line), list) != NULL)
+		if ((found = strstr(line, end)) != NULL) {
+			*found = '\0';
+			snprintf(what, sizeof(what), "the rule '%.200s'",
+			    line + strspn(line, "\t"));
+		}
+	if (list != NULL) {
+		fclose(list);
+		wait(NULL);
+	}
+	snprintf(line, sizeof(line), "%s in chain %.64s of table %s %.64s",
+	    what, rule->chain, family, rule->table);
+	strlcpy(text, text_clean(line, (char[TEXT_CLEAN_MAX]){0}), size);
+}

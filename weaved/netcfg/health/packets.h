@@ -1,0 +1,34 @@
+/* The frames of the health check (health.c). Addresses are in host order. */
+#ifndef NETCFG_HEALTH_PACKETS_H
+#define NETCFG_HEALTH_PACKETS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define HEALTH_IP_MAX 1500
+#define HEALTH_FRAME_MAX (14 + HEALTH_IP_MAX)
+
+struct health_end {
+	uint64_t mac;
+	uint32_t addr;
+	uint16_t port; /* for a ping, its identifier */
+};
+
+struct health_packet {
+	uint8_t protocol; /* IPPROTO_, or 0 for ARP */
+	uint8_t kind; /* ARP's operation, ICMP's type or TCP's flags */
+	struct health_end from, to;
+	uint32_t
+	    seq; /* TCP: sequence number to send; received: the ACK number */
+	size_t size; /* UDP: pad the IP packet to this many bytes */
+};
+
+/* Returns the frame's length. The payload of UDP begins with a DNS query. */
+size_t health_encode(
+    const struct health_packet *packet, uint8_t frame[HEALTH_FRAME_MAX]);
+/* Reads only fields at fixed offsets. Returns false for other frames. */
+bool health_decode(
+    const uint8_t *frame, size_t len, struct health_packet *packet);
+
+#endif
