@@ -540,6 +540,10 @@ join_body() {
 	refuses host2 damaged 'sed s/.$// ../token | weavectl join'
 	refuses host2 'paste it' 'weavectl join weaved1_AAAA'
 	refuses host2 'refuses the token' 'weavectl join <../old'
+	# The password cannot be written, as on a full disk.
+	holds host2 'mkdir /etc/weaved/password.new'
+	refuses host2 /etc/weaved/password 'weavectl join <../token'
+	holds host2 'rmdir /etc/weaved/password.new'
 	holds host2 'ip route add 10.65.0.0/24 via 10.0.1.11'
 	refuses host2 overlaps 'weavectl join <../token'
 	holds host2 'ip route del 10.65.0.0/24 && ip link set eth0 down'
