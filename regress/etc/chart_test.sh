@@ -344,6 +344,21 @@ scope_must_not_lock_nodes_out_body() {
 }
 
 # Each row has an earlier value, and the way to reset it on purpose.
+policy_dns_comes_from_the_service_body() {
+	find_helm
+	option='[main.command[] | select(startswith("policy-dns"))] | join(" ")'
+	: >out.json
+	in_cluster '.dns = ["10.43.0.10/32", "fd00::a/128"]'
+	render
+	says 'policy-dns=10.43.0.10/32,fd00::a/128' "$option"
+	in_cluster '.dns = ["10.43.0.10/32", "fd00::a/128"] | .installed = true | .daemonSet = $out[0].DaemonSet'
+	render --is-upgrade --set image=new
+	render --is-upgrade --set settings.policy-dns=169.254.20.10/32
+	says 'policy-dns=169.254.20.10/32' "$option"
+	in_cluster '.dns = ["10.43.0.10/32"] | .installed = true | .daemonSet = $out[0].DaemonSet'
+	refuses 'would reset settings.policy-dns' --is-upgrade --set image=new --kube-version 1.34.0
+}
+
 upgrade_refuses_to_forget_values_body() {
 	find_helm
 	while read -r earlier reset; do

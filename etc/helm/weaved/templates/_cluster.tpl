@@ -3,6 +3,7 @@ All that the chart reads from the cluster, as a JSON object. "helm template" see
 no cluster, and then "service" is empty.
 
   service    the address of the Service "kubernetes"
+  dns        the addresses of the Service "kube-dns", as subnets
   installed  whether the DaemonSet exists
   daemonSet  its annotations, UID and pod template
   rollback   the command that returns to the last revision that ran on all nodes
@@ -83,7 +84,11 @@ no cluster, and then "service" is empty.
 {{- end }}
 {{- end }}
 {{- $service := lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "" }}
-{{- dict "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
+{{- $dns := list }}
+{{- range lookup "v1" "Service" "kube-system" "kube-dns" | dig "spec" "clusterIPs" list }}
+{{- if ne . "None" }}{{ $dns = append $dns (print . (contains ":" . | ternary "/128" "/32")) }}{{ end }}
+{{- end }}
+{{- dict "dns" $dns "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
   "service" $service "rollback" $rollback "apiPort" $apiPort
   "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
   "snooping" (ternary (dig "spec" dict $daemonSet | toJson | contains "multicast-snooping=yes") (ne $service "") $installed)

@@ -43,6 +43,12 @@
 - -o
 - "flows=yes"
 {{- end }}
+{{- if and .Values.policies (not (hasKey $settings "policy-dns")) }}
+{{- with (include "weaved.cluster" . | fromJson).dns }}
+- -o
+- {{ print "policy-dns=" (join "," .) | toJson }}
+{{- end }}
+{{- end }}
 {{- if and (not (hasKey $settings "multicast-snooping")) (include "weaved.cluster" . | fromJson).snooping }}
 - -o
 - "multicast-snooping=yes"

@@ -43,13 +43,14 @@ reads the earlier values from the installed DaemonSet, which works for all relea
 {{- $valueOf := dict "guard=no" "guard" "encryption=none" "encryption" "protocol=mixed" "fromWeaveNet"
   "host-ranges=kubernetes" "hostRanges" "no-masq-subnets" "noMasqSubnets"
   "encryption-scope" "encryptionScope" "encryption-exempt-ports" "encryptionExemptPorts" }}
+{{- $foundDns := print "policy-dns=" (join "," (include "weaved.cluster" . | fromJson).dns) }}
 {{- $harmless := list "cipher" "coalesce" "fast-path" "flows" "log" "metrics" "multicast-snooping"
   "offload-tap" "offload-udp-receive" "offload-udp-send" "status" "workers" }}
 {{- range $main.command }}
 {{- $key := splitList "=" . | first }}
 {{- $name := get $valueOf . | default (get $valueOf $key) | default (print "settings." $key) }}
-{{- $derived := or (eq . "guard=yes") (and (eq . "listen=::") (has "encryption=none" $main.command)) }}
-{{- $kept := contains (eq $key "guard" | ternary (toJson .) (print `"` $key "=")) $new }}
+{{- $derived := or (eq . "guard=yes") (eq . $foundDns) (and (eq . "listen=::") (has "encryption=none" $main.command)) }}
+{{- $kept := contains (has $key (list "guard" "policy-dns") | ternary (toJson .) (print `"` $key "=")) $new }}
 {{- if and (contains "=" .) (not (or $derived $kept (has $key $harmless) (has (print "settings." $key) $.Values.given))) }}
 {{- $_ := set $had $name . }}
 {{- end }}
