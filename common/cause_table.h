@@ -1035,6 +1035,20 @@ FINDING(691, GUARD_MULTICAST, WARNING, BY_NETCFG, NONE,
     "the guard drops multicast of pod %s, which sends more than "
     "guard-multicast allows", "let the pod send less, or raise that setting")
 
+/* Egress by DNS name, and the log of refusals. */
+FINDING(700, DOMAINS_OTHER_SERVER, WARNING, BY_NETCFG, NONE,
+    "pods ask the name server %s, which is not in policy-dns, so its answers "
+    "open nothing for domainNames",
+    "if you trust that server, add it to policy-dns")
+FINDING(701, DOMAINS_OVER_BUDGET, WARNING, BY_KUBE, NONE,
+    "pod %s gets more or larger DNS answers than domainNames allow, so some of "
+    "them open nothing", "let the pod cache its lookups")
+FINDING(702, REFUSALS_FULL, NOTE, BY_KUBE, NONE,
+    "network policies refuse so many different connections that the log and "
+    "policy denied lack some", "see weavectl policy denied for the client")
+REFUSAL(703, NO_PATTERN,
+    "write a DNS name, or a pattern such as *.example.com")
+
 /* The cluster's Node objects. */
 FINDING(720, NODE_NO_ADDRESS, WARNING, BY_KUBE, NONE,
     "this Node has no address yet, so other nodes cannot dial it, and a new "

@@ -76,6 +76,7 @@ enum ctl_type {
 	CTL_SETTINGS, /* no data; root only; answer: CTL_SETTINGS_TEXT */
 	CTL_ATTACHED, /* struct ctl_attached; root only */
 	CTL_REMOVAL, /* struct ctl_removal; root only; see ctl_hosts.h */
+	CTL_ANSWERS, /* struct ctl_answers; root only; answer: CTL_ANSWER */
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */
@@ -146,6 +147,9 @@ enum ctl_type {
 	CTL_REMOVAL_HOST, /* struct ctl_removal_host (ctl_hosts.h) */
 	CTL_SCOPE, /* struct ctl_scope */
 	CTL_REMEMBERED, /* struct ctl_remembered: part of CTL_SHOW_RING */
+	CTL_POLICY_NOTE, /* struct ctl_policy_note */
+	CTL_ANSWER, /* struct ctl_answer */
+	CTL_REFUSED, /* struct ctl_refused: part of CTL_SHOW_STATUS */
 	CTL_TYPE_MAX
 };
 

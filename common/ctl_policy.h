@@ -114,7 +114,7 @@ struct ctl_denial {
 	uint32_t ago; /* seconds since the last refused packet */
 	uint16_t port; /* the server's port */
 	uint8_t protocol;
-	/* CTL_REFUSED_BY_* bits: whose policies refuse the connection now */
+	/* CTL_REFUSED_BY_* bits: whose policies refused the connection */
 	uint8_t refused_by;
 	char client[CTL_OBJECT_MAX]; /* a pod, or an address */
 	char server[CTL_OBJECT_MAX];
@@ -130,6 +130,41 @@ struct ctl_denial {
 struct ctl_policy_address {
 	uint32_t position;
 	uint8_t addr[16];
+};
+
+enum ctl_note {
+	CTL_NOTE_DNS, /* a sentence on how DNS answers bear on the verdict */
+	CTL_NOTE_NAME, /* the name for which the client got this address */
+	CTL_NOTE_ISOLATED /* a NetworkPolicy that isolates this end */
+};
+
+/* More about one end in a CTL_END_VERDICT or CTL_DENIAL. */
+struct ctl_policy_note {
+	uint32_t position; /* as in struct ctl_policy_address */
+	uint32_t kind; /* enum ctl_note */
+	char text[CTL_OBJECT_MAX];
+};
+
+/* Asks which addresses pods have got from DNS. */
+struct ctl_answers {
+	char pattern[256]; /* as in domainNames; empty for all names */
+};
+
+struct ctl_answer {
+	uint8_t addr[16]; /* a struct ipaddr */
+	uint32_t left; /* remaining TTL and grace, s */
+	uint32_t matched; /* 1 if a pattern on this host matched the answer */
+	char name[256];
+	char client[CTL_OBJECT_MAX]; /* a pod, or an address */
+};
+
+#define CTL_REFUSED_MAX \
+	110 /* namespaces; the kubelet's default limit of pods */
+
+/* Packets that the policies of one namespace's pods have refused. */
+struct ctl_refused {
+	uint64_t packets[2]; /* by egress and by ingress policies */
+	char namespace[64];
 };
 
 /* How many ClusterNetworkPolicies there are. Sent only if that is known. */

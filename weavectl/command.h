@@ -112,7 +112,7 @@ bool ip_query(struct call *call, uint32_t request, const void *data, size_t len,
     struct ctl_ip_answer *answer);
 
 /* policy.c: what network policies and the guard do */
-command_run policy_guard, policy_explain, policy_denied;
+command_run policy_guard, policy_explain, policy_denied, policy_names;
 
 /* flows.c */
 command_run flows_show, flows_try;

@@ -121,6 +121,8 @@ static const struct command commands[] = {
 	policy_explain, CTL_EXPLAIN, 0, OUTPUT_VERDICTS},
     {"policy denied", NULL, "show connections refused by network policies", "",
 	policy_denied, CTL_DENIED, 0, OUTPUT_DENIALS},
+    {"policy names", "[NAME]", "show the addresses that pods got from DNS",
+	"api.example.com", policy_names, CTL_ANSWERS, 0, OUTPUT_ANSWERS},
     {"policy try", "-f FILE", "show which flows these policies would refuse",
 	"-f db.json", flows_try, CTL_FLOWS},
     {"policy flows", "[-n NAMESPACE]",

@@ -93,6 +93,25 @@ policy_denied(struct call *call)
 }
 
 int
+policy_names(struct call *call)
+{
+	struct report report = {.now = time(NULL)};
+	struct ctl_answers question = {0};
+	bool done;
+
+	if (call->arguments[0] != NULL &&
+	    !call_copy_peer(
+		call->arguments[0], question.pattern, sizeof(question.pattern)))
+		return EXIT_USAGE;
+	done =
+	    call_query(call, CTL_ANSWERS, &question, sizeof(question), &report);
+	if (done)
+		call_print(call, &report, stdout);
+	report_free(&report);
+	return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+int
 policy_guard(struct call *call)
 {
 	const struct ctl_show show = {call->command->parts};

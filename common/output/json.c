@@ -57,6 +57,7 @@ static json_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_GUARD] = output_guard_json,
     [OUTPUT_MULTICAST] = output_multicast_json,
     [OUTPUT_DENIALS] = output_denials_json,
+    [OUTPUT_ANSWERS] = output_answers_json,
 };
 
 static json_t *

@@ -44,6 +44,7 @@ static text_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_GUARD] = output_guard_text,
     [OUTPUT_MULTICAST] = output_multicast_text,
     [OUTPUT_DENIALS] = output_denials_text,
+    [OUTPUT_ANSWERS] = output_answers_text,
 };
 
 /* Right-aligns the labels, so that the colons are in one column. */

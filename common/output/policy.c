@@ -21,6 +21,12 @@ static json_t *json_deciders(const struct report *, uint32_t);
 static void print_domain_rule(
     const struct report *, uint32_t, const char *, const char *, FILE *);
 static json_t *json_domain_rule(const struct report *, uint32_t);
+static const char *note_of(
+    const struct report *, uint32_t, enum ctl_note, char[TEXT_CLEAN_MAX]);
+static void print_notes(
+    const struct report *, uint32_t, enum ctl_note, const char *, FILE *);
+static json_t *json_note(const struct report *, uint32_t, enum ctl_note);
+static json_t *json_isolating(const struct report *, uint32_t);
 static json_t *json_names(const char *);
 static json_t *json_clean(const char *);
 static const char *protocol_name(uint8_t);
@@ -308,6 +314,59 @@ json_domain_rule(const struct report *report, uint32_t position)
 	return NULL;
 }
 
+/* Returns the first note of this kind, or NULL. */
+static const char *
+note_of(const struct report *report, uint32_t position, enum ctl_note kind,
+    char clean[TEXT_CLEAN_MAX])
+{
+	const struct ctl_policy_note *row;
+
+	REPORT_FOREACH(row, report, CTL_POLICY_NOTE)
+		if (row->position == position && row->kind == kind)
+			return text_clean(row->text, clean);
+	return NULL;
+}
+
+static void
+print_notes(const struct report *report, uint32_t position, enum ctl_note kind,
+    const char *before, FILE *out)
+{
+	const struct ctl_policy_note *row;
+	char clean[TEXT_CLEAN_MAX];
+
+	REPORT_FOREACH(row, report, CTL_POLICY_NOTE)
+		if (row->position == position && row->kind == kind)
+			fprintf(out, "    %s%s\n", before,
+			    text_clean(row->text, clean));
+}
+
+static json_t *
+json_note(const struct report *report, uint32_t position, enum ctl_note kind)
+{
+	char clean[TEXT_CLEAN_MAX];
+
+	return note_of(report, position, kind, clean) != NULL
+	    ? json_string(clean)
+	    : NULL;
+}
+
+/* Returns the NetworkPolicies that isolate this end, or NULL. */
+static json_t *
+json_isolating(const struct report *report, uint32_t position)
+{
+	const struct ctl_policy_note *row;
+	json_t *list = NULL;
+
+	REPORT_FOREACH(row, report, CTL_POLICY_NOTE) {
+		if (row->position != position || row->kind != CTL_NOTE_ISOLATED)
+			continue;
+		if (list == NULL)
+			list = json_array();
+		json_array_append_new(list, json_clean(row->text));
+	}
+	return list;
+}
+
 void
 output_verdicts_text(const struct report *report, FILE *out)
 {
@@ -350,6 +409,7 @@ output_verdicts_text(const struct report *report, FILE *out)
 		print_domain_rule(report, row->ingress,
 		    "but allowed while DNS gives this address for",
 		    "; ask with the server's name", out);
+		print_notes(report, row->ingress, CTL_NOTE_DNS, "", out);
 		if (!row->ingress && row->addr == 0 &&
 		    strchr(row->object, '/') != NULL && !allowed(report))
 			fputs(
@@ -407,15 +467,16 @@ json_verdict(const struct report *report, const struct ctl_end_verdict *verdict)
 		if (row->ingress == verdict->ingress)
 			json_array_append_new(
 			    selecting, json_clean(row->policy));
-	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o, s:o*, s:o*}", "Name",
-	    json_clean(verdict->object), "Address",
+	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o, s:o*, s:o*, s:o*}",
+	    "Name", json_clean(verdict->object), "Address",
 	    strcmp(addr, NO_ADDRESS) == 0 ? "" : addr, "Verdict",
 	    verdict->verdict < CTL_VERDICT_MAX ? verdicts[verdict->verdict].word
 					       : "refused",
 	    "Policy", json_clean(verdict->policy), "Rule", (int)verdict->rule,
 	    "IsolatedBy", selecting, "ClusterRules",
 	    json_deciders(report, verdict->ingress), "DomainRule",
-	    json_domain_rule(report, verdict->ingress));
+	    json_domain_rule(report, verdict->ingress), "DNS",
+	    json_note(report, verdict->ingress, CTL_NOTE_DNS));
 }
 
 json_t *
@@ -440,8 +501,8 @@ protocol_name(uint8_t protocol)
 }
 
 /*
- * Says which side's policies refuse the connection now. The policies may have
- * changed since the packets were refused, so perhaps neither side refuses it.
+ * Says which side's policies refused the connection. The policies may have
+ * changed before weaved judged it, so perhaps neither side refuses it.
  */
 static const char *
 refused_by(const struct ctl_denial *row)
@@ -480,10 +541,20 @@ output_denials_text(const struct report *report, FILE *out)
 				print_decider(decider, out);
 				fputc('\n', out);
 			}
-		print_domain_rule(report, 2 * number,
-		    "no current answer of policy-dns had this address for",
-		    "; if the client caches addresses, raise policy-dns-grace",
-		    out);
+		print_notes(report, 2 * number, CTL_NOTE_ISOLATED,
+		    "the client is isolated by ", out);
+		print_notes(report, 2 * number + 1, CTL_NOTE_ISOLATED,
+		    "the server is isolated by ", out);
+		print_notes(report, 2 * number + 1, CTL_NOTE_NAME,
+		    "the client looked up ", out);
+		/* weaved 0.5 sends no notes. */
+		if (note_of(report, 2 * number, CTL_NOTE_DNS, server) != NULL)
+			fprintf(out, "    %s\n", server);
+		else
+			print_domain_rule(report, 2 * number,
+			    "no current answer of policy-dns had this address for",
+			    "; if the client caches addresses, raise policy-dns-grace",
+			    out);
 		number++;
 	}
 }
@@ -501,7 +572,7 @@ output_denials_json(const struct report *report)
 		address_of(report, position++, row->server_addr, server);
 		json_array_append_new(rows,
 		    json_pack(
-			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b, s:o*, s:o*, s:o*}",
+			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}",
 			"Client", json_clean(row->client), "ClientAddress",
 			client, "Server", json_clean(row->server),
 			"ServerAddress", server, "Port", (int)row->port,
@@ -515,7 +586,49 @@ output_denials_json(const struct report *report)
 			json_deciders(report, position - 2),
 			"IngressClusterRules",
 			json_deciders(report, position - 1), "DomainRule",
-			json_domain_rule(report, position - 2)));
+			json_domain_rule(report, position - 2), "ServerName",
+			json_note(report, position - 1, CTL_NOTE_NAME), "DNS",
+			json_note(report, position - 2, CTL_NOTE_DNS),
+			"ClientIsolatedBy",
+			json_isolating(report, position - 2),
+			"ServerIsolatedBy",
+			json_isolating(report, position - 1)));
+	}
+	return rows;
+}
+
+void
+output_answers_text(const struct report *report, FILE *out)
+{
+	char name[TEXT_CLEAN_MAX], client[TEXT_CLEAN_MAX], text[IPADDR_STRLEN];
+	const struct ctl_answer *row;
+	struct ipaddr addr;
+
+	REPORT_FOREACH(row, report, CTL_ANSWER) {
+		memcpy(addr.bytes, row->addr, sizeof(addr.bytes));
+		fprintf(out, "%s %s for %s, %u s left%s\n",
+		    text_clean(row->name, name), ipaddr_format(addr, text),
+		    text_clean(row->client, client), row->left,
+		    row->matched ? "" : ", in no domainNames");
+	}
+}
+
+json_t *
+output_answers_json(const struct report *report)
+{
+	const struct ctl_answer *row;
+	json_t *rows = json_array();
+	char text[IPADDR_STRLEN];
+	struct ipaddr addr;
+
+	REPORT_FOREACH(row, report, CTL_ANSWER) {
+		memcpy(addr.bytes, row->addr, sizeof(addr.bytes));
+		json_array_append_new(rows,
+		    json_pack("{s:o, s:s, s:o, s:I, s:b}", "Name",
+			json_clean(row->name), "Address",
+			ipaddr_format(addr, text), "Client",
+			json_clean(row->client), "SecondsLeft",
+			(json_int_t)row->left, "Matched", row->matched != 0));
 	}
 	return rows;
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "weaved/learner/patterns.h"
 #include "weaved/learner/replies.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
@@ -12,15 +13,27 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 static void
 take(const struct learned *learned)
 {
-	if (learned->nids - 1u >= LEARNED_MAX ||
-	    learned->naddrs - 1u >= LEARNED_MAX || learned->ttl > INT32_MAX)
+	if (!domain_learned_valid(learned) || learned->naddrs == 0 ||
+	    learned->ttl > DOMAIN_TTL_MAX)
 		abort();
+}
+
+static void
+over_budget(struct ipaddr client)
+{
 }
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-	if (answer_read(data, len, take) > len)
+	static struct reader reader = {take, over_budget};
+	static struct domain_list list = {1, 1, 2};
+
+	domain_parse("*.org", &list.ids[0]);
+	domain_parse("*.test", &list.ids[1]);
+	patterns_take(&list);
+	reader.now += 10000;
+	if (answer_read(data, len, &reader) > len)
 		abort();
 	for (size_t at = 0, n; at + 1 < len; at += 1 + n) {
 		uint8_t *packet;
@@ -30,7 +43,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 			break;
 		if ((packet = malloc(n)) == NULL)
 			abort();
-		replies_read(memcpy(packet, data + at + 1, n), n, take);
+		replies_read(memcpy(packet, data + at + 1, n), n, &reader);
 		free(packet);
 	}
 	return 0;

@@ -29,6 +29,7 @@ main(void)
 
 	ADD(CTL_STATUS, ctl_status, .name = 1);
 	ADD(CTL_NETPOL, ctl_netpol, .state = CTL_NETPOL_ENFORCED);
+	ADD(CTL_REFUSED, ctl_refused, .namespace = "shop");
 	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);
 	ADD(CTL_PROCESS, ctl_process, .name = "engine");
 	ADD(CTL_LANE, ctl_lane, .number = 0);

@@ -49,7 +49,7 @@ static const uint32_t tolerated[PROC_MAX][48] = {
 	IMSG_NAME_ADD, IMSG_NAME_REMOVE, IMSG_NAME_LOOKUP, IMSG_NAME_LIST,
 	IMSG_BENCH, IMSG_FLOWS_COPY},
     [PROC_KUBE] = {IMSG_FLOWS, IMSG_FLOWS_COPY, POLICY_RESULT, POLICY_STATE,
-	POLICY_DENIED, POLICY_FLOW_LOG_END},
+	POLICY_DENIED, POLICY_FLOW_LOG_END, IMSG_LEARN_OVER},
     [PROC_CONTROL] = {IMSG_FLOWS_COPY},
     [PROC_DNS] = {IMSG_DNS_NETWORKS},
 };
@@ -269,7 +269,7 @@ TEST_SETUP()
 	}
 }
 
-/* Sends one message to the parent, or else to the sender's only sibling. */
+/* Sends one message to the parent, or else to that sibling. */
 static bool
 refuses(enum proc_id receiver, enum proc_id sender, uint32_t type,
     const void *data, size_t len)
@@ -280,7 +280,14 @@ refuses(enum proc_id receiver, enum proc_id sender, uint32_t type,
 
 	host_start(host);
 	NET_WAIT(take_over(sender, &it));
-	to.pipe = receiver == PROC_PARENT ? it.parent : it.others[0];
+	to.pipe = it.parent;
+	for (size_t i = 0; receiver != PROC_PARENT; i++) {
+		ATF_REQUIRE(i < it.nothers);
+		to.pipe = it.others[i];
+		NET_WAIT(find_receiver(&to));
+		if (to.receiver == receiver)
+			break;
+	}
 	refused = is_refused(&to, type, data, len);
 	stop(&it);
 	return refused;
@@ -289,13 +296,15 @@ refuses(enum proc_id receiver, enum proc_id sender, uint32_t type,
 TEST(each_count_of_the_learner_is_checked)
 {
 	prepare();
-	for (int i = 0; i < 3; i++) {
-		const struct learned learned = {.nids = LEARNED_MAX + (i == 1),
-		    .naddrs = LEARNED_MAX + (i == 2)};
+	for (int i = 0; i < 8; i++) {
+		const struct learned learned = {
+		    .nids = LEARNED_MAX + (i / 2 == 1),
+		    .naddrs = LEARNED_MAX + (i / 2 == 2),
+		    .name = {i / 2 == 3 ? '\n' : 'a'}};
 
-		ATF_CHECK_EQ(i > 0,
-		    refuses(PROC_NETCFG, PROC_LEARNER, IMSG_LEARNED, &learned,
-			sizeof(learned)));
+		ATF_CHECK_EQ(i > 1,
+		    refuses(i % 2 ? PROC_KUBE : PROC_NETCFG, PROC_LEARNER,
+			IMSG_LEARNED, &learned, sizeof(learned)));
 	}
 }
 

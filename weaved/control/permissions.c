@@ -75,6 +75,8 @@ static const struct request_kind kinds[] = {
 	"report pods"},
     {CTL_DENIED, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_DENIED, NULL,
 	"list refused connections"},
+    {CTL_ANSWERS, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_ANSWERS, NULL,
+	"list the DNS answers of pods"},
     {CTL_FLOWS, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_FLOWS, NULL,
 	"see who talks to whom"},
     {CTL_NAME_ADD, CLIENTS_ROOT | CLIENTS_DOCKER, CLIENTS_ENGINE, IMSG_NAME_ADD,

@@ -461,7 +461,9 @@ print_node(const struct report *report, FILE *out)
 static void
 print_policies(const struct report *report, FILE *out)
 {
+	static const char refused[] = "weaved_policies_refused_packets_total";
 	const struct ctl_netpol *row = report->rows[CTL_NETPOL].data;
+	const struct ctl_refused *counts;
 
 	if (row == NULL)
 		return;
@@ -490,6 +492,17 @@ print_policies(const struct report *report, FILE *out)
 	    "Since when weaved has not been able to read changes from the API "
 	    "server, so that policies may be outdated, 0 if it can read them.",
 	    (double)row->outdated_since);
+	family(out, refused, "counter",
+	    "Packets that the policies of a namespace's pods refused, by "
+	    "direction.");
+	REPORT_FOREACH(counts, report, CTL_REFUSED)
+		for (size_t i = 0; i < 2; i++) {
+			fputs(refused, out);
+			label(out, '{', "pod_namespace", counts->namespace);
+			label(out, ',', "direction", i ? "ingress" : "egress");
+			fputc('}', out);
+			value(out, (double)counts->packets[i]);
+		}
 }
 
 static void

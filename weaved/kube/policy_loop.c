@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <string.h>
 
 #include "common/log.h"
@@ -7,8 +8,9 @@
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy_loop.h"
+#include "weaved/kube/policy/answers.h"
 #include "weaved/kube/policy/enforce.h"
-#include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/refusals.h"
 #include "weaved/kube/flows/recorder.h"
 
 /*
@@ -18,6 +20,11 @@
 #define PENDING_MAX 1000
 
 #define QUESTIONS_MAX 64 /* maximum number of pending requests */
+#define POLL_MS 10000 /* for refusals that netcfg's counter does not show */
+#define WARN_MS 60000 /* how long a limit that was reached is reported */
+#define GREEDY_MAX 4
+#define LIST_MAX \
+	(IMSG_QUEUE_MAX - 512) /* rows of a list that wait in the pipe */
 
 struct questions {
 	uint32_t ids[QUESTIONS_MAX];
@@ -28,6 +35,14 @@ static struct {
 	const struct nodes *nodes;
 	bool nodes_changed;
 	uint32_t denials; /* number of connections in the present answer */
+	bool polling; /* netcfg is answering POLICY_DENIED_ASK */
+	uint64_t poll_at, full_until; /* ms */
+	struct pipe *learner;
+	/* pods that have exceeded the learner's budget */
+	struct greedy {
+		struct ipaddr addr;
+		uint64_t until; /* ms */
+	} greedy[GREEDY_MAX];
 	void (*warn)(struct reason *, struct reason *);
 	struct event *timer;
 	bool connected; /* netcfg is connected and has reported its ports */
@@ -44,7 +59,7 @@ static struct {
 } policies;
 
 static dispatch_handler handle_status, handle_explain, handle_pod,
-    handle_denied;
+    handle_denied, handle_answers, handle_learned, handle_over;
 
 static void policies_reconcile(void);
 static void policies_check(void);
@@ -57,10 +72,14 @@ static void pod_bound(void *, uint32_t, bool);
 static void no_memory(void *);
 static void service_ended(void *, enum pipe_end);
 static void service_row(void *, uint32_t, const void *, size_t);
+static explain_row list_row;
 static void service_end(uint32_t, const struct reason *);
 static void denied_ask(void);
 static void denied_row(const struct policy_denied *);
 static void denied_end(const struct reason *);
+static void learner_ended(void *, enum pipe_end);
+static void check_names(void);
+static void warn_of_limits(struct finding_slot *);
 static void netcfg_gone(enum pipe_end);
 static void netcfg_answer(uint32_t, const void *);
 static void netcfg_drained(void);
@@ -77,8 +96,14 @@ static const struct dispatch_entry service_table[] = {
     DISPATCH(IMSG_EXPLAIN, struct ctl_explain, handle_explain),
     DISPATCH(IMSG_POD, struct ctl_pod, handle_pod),
     DISPATCH_EMPTY(IMSG_DENIED, handle_denied),
+    DISPATCH(IMSG_ANSWERS, struct ctl_answers, handle_answers),
     DISPATCH(IMSG_FLOWS, struct ctl_flows, recorder_handle_request),
     DISPATCH(IMSG_FLOWS_COPY, struct imsg_flows_copy, recorder_handle_copy),
+};
+
+static const struct dispatch_entry learner_table[] = {
+    DISPATCH(IMSG_LEARNED, struct learned, handle_learned),
+    DISPATCH(IMSG_LEARN_OVER, struct ipaddr, handle_over),
 };
 
 static const struct netcfgpipe_ops netcfgpipe_ops = {
@@ -198,7 +223,12 @@ netcfg_answer(uint32_t type, const void *data)
 	else if (type == POLICY_PORT)
 		enforcer_port(policies.enforcer, data, proc_now());
 	else if (type == POLICY_STATE) {
-		memcpy(&policies.netcfg, data, sizeof(policies.netcfg));
+		const struct policy_state *state = data;
+
+		if (state->blocked != policies.netcfg.blocked)
+			policies.poll_at = 0;
+		policies.netcfg = *state;
+		check_names();
 		if (policies.netcfg.tiered)
 			enforcer_expect_tiers(policies.enforcer);
 		if (!policies.connected) {
@@ -206,9 +236,11 @@ netcfg_answer(uint32_t type, const void *data)
 			recorder_connected(true);
 		}
 		policies.connected = true;
-	} else if (type == POLICY_DENIED)
+		denied_ask();
+	} else if (type == POLICY_DENIED) {
 		denied_row(data);
-	else if (type == POLICY_DENIED_END)
+		return;
+	} else if (type == POLICY_DENIED_END)
 		denied_end(REASON(NONE));
 	else if (type == POLICY_FLOW_LOG || type == POLICY_FLOW_LOG_END)
 		recorder_recv(type, data);
@@ -266,6 +298,15 @@ service_row(void *arg, uint32_t type, const void *row, size_t len)
 	pipe_row(policies.service, *id, type, row, len);
 }
 
+/* Like service_row(), but cuts a list that would overflow the pipe. */
+static void
+list_row(void *arg, uint32_t type, const void *row, size_t len)
+{
+	if (policies.service != NULL &&
+	    pipe_pending(policies.service) < LIST_MAX)
+		service_row(arg, type, row, len);
+}
+
 static void
 handle_status(void *arg, struct imsg *imsg)
 {
@@ -285,6 +326,7 @@ handle_status(void *arg, struct imsg *imsg)
 	policies_check();
 	status.has_tiers = policies.has_tiers;
 	status.tiers = policies.tiers;
+	refusals_count(status.refused);
 	encryption_scope_describe(&status.scope);
 	finding_each(send_finding, NULL);
 	if ((*state == CTL_NETPOL_ENFORCED || *state == CTL_NETPOL_INCOMPLETE ||
@@ -349,37 +391,45 @@ handle_denied(void *arg, struct imsg *imsg)
 }
 
 /*
- * Asks netcfg which connections were refused. The answer goes to all clients
- * that are waiting for it.
+ * Asks netcfg which connections were refused, if that is due or clients are
+ * waiting for it.
  */
 static void
 denied_ask(void)
 {
-	if (policies.asked.n > 0 || policies.waiting.n == 0 ||
-	    !policies.connected)
+	if (policies.polling || !policies.connected ||
+	    (policies.waiting.n == 0 && proc_now() < policies.poll_at))
 		return;
+	policies.polling = true;
+	policies.poll_at = proc_now() + POLL_MS;
 	policies.asked = policies.waiting;
 	policies.denials = 0;
 	policies.waiting.n = 0;
 	netcfgpipe_send(POLICY_DENIED_ASK, NULL, 0);
 }
 
+/* The kernel keeps the entry until we know the pods and policies. */
 static void
 denied_row(const struct policy_denied *denied)
 {
-	for (size_t i = 0; i < policies.asked.n && policies.service != NULL;
-	    i++)
-		explain_denial(enforcer_cluster(policies.enforcer), denied,
-		    policies.denials, service_row, &policies.asked.ids[i]);
-	policies.denials++;
+	if (enforcer_synced(policies.enforcer))
+		refusals_take(
+		    enforcer_cluster(policies.enforcer), denied, proc_now());
+	if (policies.polling && ++policies.denials == POLICY_DENIED_MAX)
+		policies.full_until = proc_now() + WARN_MS;
 }
 
 static void
 denied_end(const struct reason *why)
 {
-	for (size_t i = 0; i < policies.asked.n; i++)
+	for (size_t i = 0; i < policies.asked.n; i++) {
+		if (why->cause == CAUSE_NONE && policies.service != NULL)
+			refusals_list(
+			    proc_now(), list_row, &policies.asked.ids[i]);
 		service_end(policies.asked.ids[i], why);
+	}
 	policies.asked.n = 0;
+	policies.polling = false;
 	if (policies.connected) {
 		denied_ask();
 		return;
@@ -387,6 +437,106 @@ denied_end(const struct reason *why)
 	for (size_t i = 0; i < policies.waiting.n; i++)
 		service_end(policies.waiting.ids[i], why);
 	policies.waiting.n = 0;
+}
+
+static void
+handle_answers(void *arg, struct imsg *imsg)
+{
+	const struct ctl_answers *question = imsg->data;
+
+	if (!ctl_valid(CTL_ANSWERS, imsg->data, imsg->len))
+		child_protocol_error(PROC_CONTROL);
+	else if (policies.enforcer == NULL)
+		service_end(imsg->hdr.id, REASON(NO_KUBE));
+	else if (explain_answers(enforcer_cluster(policies.enforcer),
+		     question->pattern, proc_now(), list_row, &imsg->hdr.id))
+		service_end(imsg->hdr.id, REASON(NONE));
+	else
+		service_end(imsg->hdr.id, REASON(NO_PATTERN));
+}
+
+void
+policies_connect_learner(int fd)
+{
+	pipe_free(policies.learner);
+	policies.learner = pipe_new(child_base(), fd, learner_table,
+	    sizeof(learner_table) / sizeof(learner_table[0]), learner_ended,
+	    NULL);
+	if (policies.learner == NULL)
+		fatal("cannot use the pipe to the learner process");
+}
+
+static void
+learner_ended(void *arg, enum pipe_end end)
+{
+	if (end == PIPE_BROKEN)
+		child_protocol_error(PROC_LEARNER);
+	pipe_free(policies.learner);
+	policies.learner = NULL;
+}
+
+static void
+handle_learned(void *arg, struct imsg *imsg)
+{
+	if (domain_learned_valid(imsg->data))
+		answers_add(
+		    imsg->data, child_settings()->policy_dns_grace, proc_now());
+	else
+		learner_ended(NULL, PIPE_BROKEN);
+}
+
+static void
+handle_over(void *arg, struct imsg *imsg)
+{
+	const struct ipaddr *addr = imsg->data;
+	struct greedy *slot = policies.greedy;
+
+	for (struct greedy *it = slot; it < policies.greedy + GREEDY_MAX &&
+	    ipaddr_compare(slot->addr, *addr) != 0;
+	    it++)
+		if (it->until < slot->until ||
+		    ipaddr_compare(it->addr, *addr) == 0)
+			slot = it;
+	*slot = (struct greedy){*addr, proc_now() + WARN_MS};
+}
+
+static void
+check_names(void)
+{
+	struct cluster *cluster = enforcer_cluster(policies.enforcer);
+	const size_t size = sizeof(cluster->names_problem);
+	char *problem = cluster->names_problem, server[IPADDR_STRLEN];
+
+	if (child_settings()->npolicy_dns == 0)
+		strlcpy(problem, "policy-dns is not set", size);
+	else if (ipaddr_is_set(policies.netcfg.other_server))
+		snprintf(problem, size,
+		    "pods ask the name server %s, which is not in policy-dns",
+		    ipaddr_format(policies.netcfg.other_server, server));
+	else
+		strlcpy(problem,
+		    policies.netcfg.no_names
+			? "the kernel cannot enforce them; see weavectl status"
+			: "",
+		    size);
+}
+
+static void
+warn_of_limits(struct finding_slot *slot)
+{
+	char pod[CTL_OBJECT_MAX];
+	struct reason why;
+
+	for (size_t i = 0; i < GREEDY_MAX; i++) {
+		if (policies.greedy[i].until <= proc_now())
+			continue;
+		explain_address(enforcer_cluster(policies.enforcer),
+		    policies.greedy[i].addr, pod);
+		reason_set_detail(&why, CAUSE_DOMAINS_OVER_BUDGET, "%s", pod);
+		finding_add(slot, &why);
+	}
+	if (policies.full_until > proc_now())
+		finding_add(slot, REASON(REFUSALS_FULL));
 }
 
 static void
@@ -400,6 +550,10 @@ policies_check(void)
 		policies.has_tiers = enforcer_describe_tiers(policies.enforcer,
 		    &policies.tiers, &forbidden, &unsupported);
 		enforcer_warn(policies.enforcer, &stuck, &ignored, &unknown);
+		check_names();
+		warn_of_limits(&slot);
+		refusals_tick(proc_now());
+		denied_ask();
 	}
 	policies.warn(&stuck, &ignored);
 	finding_add(&slot, &stuck);

@@ -27,5 +27,7 @@ void policies_nodes_changed(void);
 bool policies_are_on(void);
 /* Takes over fd, a pipe on which the control process asks about policies. */
 void policies_serve(int fd);
+/* Takes over fd, the pipe on which the learner sends DNS answers. */
+void policies_connect_learner(int fd);
 
 #endif

@@ -2,10 +2,13 @@
 #include <sys/param.h>
 
 #include <arpa/nameser.h>
+#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
 #include "weaved/learner/answer.h"
+#include "weaved/learner/budget.h"
+#include "weaved/learner/patterns.h"
 
 #define CHAIN_MAX 16 /* most names in a CNAME chain */
 #define POINTERS_MAX 32 /* compression pointers in one name */
@@ -29,15 +32,18 @@ struct chain {
 	struct cursor first; /* start of the answer section */
 	size_t records;
 	char name[DOMAIN_SIZE]; /* last name of the chain so far */
-	uint32_t ttl; /* minimum TTL of the CNAME records so far */
-	struct domain_id ids[CHAIN_MAX * DOMAIN_IDS_MAX];
-	size_t nids;
+	struct matches matches;
+	struct learned found;
+	const struct reader *reader;
+	size_t work; /* see budget.h */
 };
 
 static bool read_name(struct cursor *, char[DOMAIN_SIZE]);
 static bool read_record(struct cursor *, struct record *);
-static void report(const struct chain *, struct learned *, answer_take *);
-static bool follow(struct chain *, answer_take *);
+static void report(struct chain *);
+static bool follow(struct chain *);
+static void copy_name(const char *, char[DOMAIN_SIZE]);
+static size_t read_message(struct cursor, struct chain *);
 
 /*
  * Reads a possibly compressed name. Replaces dots and NULs within labels by
@@ -93,41 +99,58 @@ read_record(struct cursor *in, struct record *record)
 }
 
 static void
-report(const struct chain *chain, struct learned *found, answer_take *take)
+report(struct chain *chain)
 {
-	for (size_t i = 0; found->naddrs > 0 && i < chain->nids;
-	    i += found->nids) {
-		found->nids = (uint16_t)MIN(chain->nids - i, LEARNED_MAX);
-		memcpy(found->ids, chain->ids + i,
+	const struct matches *matches = &chain->matches;
+	struct learned *found = &chain->found;
+
+	for (size_t i = 0; found->naddrs > 0 && (i == 0 || i < matches->n);
+	    i += LEARNED_MAX) {
+		found->nids = (uint16_t)MIN(matches->n - i, LEARNED_MAX);
+		memcpy(found->ids, matches->ids + i,
 		    found->nids * sizeof(*found->ids));
-		take(found);
+		chain->reader->take(found);
 	}
+	chain->work += matches->n * found->naddrs * BUDGET_ADDRESS;
 	found->naddrs = 0;
 }
 
 /*
  * Reports the addresses of the chain's last name, or follows its CNAME and
- * returns true. Some servers do not keep the records in order.
+ * returns true. Some servers do not keep the records in order. Of different
+ * TTLs the lowest counts (RFC 2181 5.2).
  */
 static bool
-follow(struct chain *chain, answer_take *take)
+follow(struct chain *chain)
 {
+	const struct reader *reader = chain->reader;
+	struct learned *found = &chain->found;
 	struct cursor in = chain->first;
-	struct learned found = {0};
 	struct record record;
 
-	chain->nids += domain_patterns(chain->name, chain->ids + chain->nids);
+	chain->work += BUDGET_HASH *
+	    patterns_match(chain->name, reader->now, &chain->matches);
 	for (size_t i = 0; i < chain->records && read_record(&in, &record);
 	    i++) {
-		struct ipaddr *addr = &found.addrs[found.naddrs];
+		struct ipaddr *addr = &found->addrs[found->naddrs];
 
+		chain->work++;
 		if (strcasecmp(record.name, chain->name) != 0)
 			continue;
 		if (record.type == ns_t_cname) {
-			chain->ttl = MIN(chain->ttl, record.ttl);
+			const uint64_t seconds =
+			    MIN(record.ttl, DOMAIN_TTL_MAX) + reader->grace;
+
+			found->ttl = MIN(found->ttl, record.ttl);
+			found->naddrs = 0;
 			in.at = record.at;
-			return read_name(&in, chain->name) &&
-			    in.at == record.at + record.len;
+			if (!read_name(&in, chain->name) ||
+			    in.at != record.at + record.len)
+				return false;
+			patterns_follow(chain->name, reader->client,
+			    reader->now, reader->now + 1000 * seconds,
+			    &chain->matches);
+			return true;
 		}
 		if (record.type == ns_t_a && record.len == NS_INADDRSZ)
 			*addr = ipaddr_from_ipv4(be32dec(in.data + record.at));
@@ -135,35 +158,63 @@ follow(struct chain *chain, answer_take *take)
 			memcpy(addr, in.data + record.at, sizeof(*addr));
 		else
 			continue;
-		found.ttl = MAX(found.ttl, MIN(record.ttl, chain->ttl));
-		if (++found.naddrs == LEARNED_MAX)
-			report(chain, &found, take);
+		found->ttl = MIN(found->ttl, record.ttl);
+		if (++found->naddrs == LEARNED_MAX)
+			report(chain);
 	}
-	report(chain, &found, take);
+	report(chain);
 	return false;
 }
 
-size_t
-answer_read(const uint8_t *data, size_t len, answer_take *take)
+/* Leaves out the final dot. "to" must be zeroed. */
+static void
+copy_name(const char *name, char to[DOMAIN_SIZE])
 {
-	struct cursor in = {data, len, NS_HFIXEDSZ};
-	struct chain chain = {.ttl = UINT32_MAX};
+	for (size_t i = 0; name[i] != '\0' && name[i + 1] != '\0'; i++) {
+		to[i] = (char)tolower((unsigned char)name[i]);
+		if (strchr(DOMAIN_CHARACTERS, to[i]) == NULL)
+			to[i] = '?';
+	}
+}
+
+static size_t
+read_message(struct cursor in, struct chain *chain)
+{
+	const uint8_t *data = in.data;
 	struct record record;
 
-	if (len < NS_HFIXEDSZ)
-		return 0;
-	for (size_t n = be16dec(data + 4); n > 0; n--)
-		if (!read_name(&in, chain.name) || (in.at += NS_QFIXEDSZ) > len)
+	for (size_t n = be16dec(data + 4); n > 0; n--, chain->work++)
+		if (!read_name(&in, chain->name) ||
+		    (in.at += NS_QFIXEDSZ) > in.len)
 			return 0;
-	chain.first = in;
-	chain.records = MIN(be16dec(data + 6), RECORDS_MAX);
+	copy_name(chain->name, chain->found.name);
+	chain->first = in;
+	chain->records = MIN(be16dec(data + 6), RECORDS_MAX);
 	for (int n = be16dec(data + 6) + be16dec(data + 8) + be16dec(data + 10);
-	    n > 0; n--)
+	    n > 0; n--, chain->work++)
 		if (!read_record(&in, &record))
 			return 0;
 	if ((be16dec(data + 2) & FLAGS_MASK) == FLAGS_GOOD &&
 	    be16dec(data + 4) == 1)
-		for (int i = 0; i < CHAIN_MAX && follow(&chain, take); i++)
+		for (int i = 0; i < CHAIN_MAX && follow(chain); i++)
 			continue;
 	return in.at;
+}
+
+size_t
+answer_read(const uint8_t *data, size_t len, const struct reader *reader)
+{
+	struct chain chain = {
+	    .found = {DOMAIN_TTL_MAX, .client = reader->client},
+	    .reader = reader};
+
+	if (len < NS_HFIXEDSZ)
+		return 0;
+	if (budget_is_spent(reader->client, reader->now)) {
+		reader->over_budget(reader->client);
+		return 0;
+	}
+	len = read_message((struct cursor){data, len, NS_HFIXEDSZ}, &chain);
+	budget_charge(reader->client, reader->now, chain.work);
+	return len;
 }

@@ -4,12 +4,20 @@
 
 #include "weaved/shared/domain.h"
 
-typedef void answer_take(const struct learned *learned);
+struct reader {
+	void (*take)(const struct learned *learned);
+	void (*over_budget)(struct ipaddr client);
+	uint64_t now; /* ms */
+	uint32_t grace; /* how long a CNAME counts beyond its TTL, s */
+	struct ipaddr client;
+};
 
 /*
  * Reads the message at the start of the data. Returns its length, or 0 if it is
- * malformed. Each name on the chain of CNAMEs from the question counts.
+ * malformed or its client is over the budget. Each name on the chain of CNAMEs
+ * from the question counts.
  */
-size_t answer_read(const uint8_t *data, size_t len, answer_take *take);
+size_t answer_read(
+    const uint8_t *data, size_t len, const struct reader *reader);
 
 #endif

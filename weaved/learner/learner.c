@@ -2,7 +2,8 @@
  * The learner process parses the DNS answers that the kernel copies to it, for
  * policies with domainNames. The same socket reports the packets that the
  * kernel has queued, so netcfg learns of a queued packet only after all earlier
- * answers.
+ * answers. netcfg gets only the answers that match a pattern. The kube process
+ * gets all, so that it can name the servers of refused connections.
  */
 #include <sys/endian.h>
 
@@ -12,21 +13,28 @@
 
 #include "common/log.h"
 #include "common/net/netlink.h"
+#include "weaved/learner/patterns.h"
 #include "weaved/learner/replies.h"
 #include "weaved/privsep/child.h"
 
 #include <linux/netfilter/nfnetlink_log.h>
 #include <linux/netfilter/nfnetlink_queue.h>
 
-static struct pipe *netcfg;
+#define KUBE_PENDING_MAX 256 /* messages; kube does not get further ones */
+
+static struct pipe *netcfg, *kube;
+static bool has_patterns; /* netcfg has sent a whole list */
 static struct event *readable;
 
 static void send_learned(const struct learned *);
+static void send_over_budget(struct ipaddr);
 static void send_number(uint32_t, uint32_t);
 static void read_message(const struct nlmsghdr *);
 static void receive(evutil_socket_t, short, void *);
 static void resume(void *);
 static void netcfg_ended(void *, enum pipe_end);
+static void kube_ended(void *, enum pipe_end);
+static void handle_patterns(void *, struct imsg *);
 static void handle_socket(void *, struct imsg *);
 static void handle_pipe(void *, struct imsg *);
 
@@ -36,12 +44,26 @@ static const struct dispatch_entry table[] = {
     DISPATCH_WITH_FD(IMSG_PIPE, struct imsg_pipe, handle_pipe),
 };
 
+static const struct dispatch_entry netcfg_table[] = {
+    DISPATCH(IMSG_LEARN_PATTERNS, struct domain_list, handle_patterns),
+};
+
 static void
 send_learned(const struct learned *learned)
 {
-	if (pipe_pending(netcfg) < IMSG_QUEUE_MAX / 2)
+	if (kube != NULL && pipe_pending(kube) < KUBE_PENDING_MAX)
+		pipe_send(kube, IMSG_LEARNED, 0, -1, learned, sizeof(*learned));
+	if (learned->nids > 0 && pipe_pending(netcfg) < IMSG_QUEUE_MAX / 2)
 		pipe_send(
 		    netcfg, IMSG_LEARNED, 0, -1, learned, sizeof(*learned));
+}
+
+static void
+send_over_budget(struct ipaddr client)
+{
+	if (kube != NULL && pipe_pending(kube) < KUBE_PENDING_MAX)
+		pipe_send(
+		    kube, IMSG_LEARN_OVER, 0, -1, &client, sizeof(client));
 }
 
 static void
@@ -54,6 +76,8 @@ static void
 read_message(const struct nlmsghdr *hdr)
 {
 	const struct nlmsgerr *error = mnl_nlmsg_get_payload(hdr);
+	struct reader reader = {send_learned, send_over_budget, proc_now(),
+	    child_settings()->policy_dns_grace};
 	const struct nlattr *attr;
 
 	switch (hdr->nlmsg_type) {
@@ -62,7 +86,7 @@ read_message(const struct nlmsghdr *hdr)
 		    hdr, sizeof(struct nfgenmsg), NFULA_PAYLOAD);
 		if (attr != NULL)
 			replies_read(mnl_attr_get_payload(attr),
-			    mnl_attr_get_payload_len(attr), send_learned);
+			    mnl_attr_get_payload_len(attr), &reader);
 		break;
 	case NFNL_SUBSYS_QUEUE << 8 | NFQNL_MSG_PACKET:
 		attr = netlink_attribute(
@@ -91,7 +115,7 @@ receive(evutil_socket_t fd, short what, void *arg)
 	const struct nlmsghdr *hdr = (void *)buf;
 	int left;
 
-	if (netcfg == NULL || pipe_pending(netcfg) > 16) {
+	if (!has_patterns || pipe_pending(netcfg) > 16) {
 		event_del(readable);
 		return;
 	}
@@ -114,6 +138,25 @@ netcfg_ended(void *arg, enum pipe_end end)
 {
 	pipe_free(netcfg);
 	netcfg = NULL;
+	has_patterns = false;
+}
+
+static void
+kube_ended(void *arg, enum pipe_end end)
+{
+	pipe_free(kube);
+	kube = NULL;
+}
+
+static void
+handle_patterns(void *arg, struct imsg *imsg)
+{
+	const struct domain_list *part = imsg->data;
+
+	has_patterns = part->last;
+	if (!patterns_take(part))
+		fatalx("the process netcfg sent an invalid message");
+	resume(NULL);
 }
 
 static void
@@ -126,13 +169,22 @@ handle_socket(void *arg, struct imsg *imsg)
 static void
 handle_pipe(void *arg, struct imsg *imsg)
 {
-	pipe_free(netcfg);
-	netcfg = pipe_new(
-	    child_base(), imsg_take_fd(imsg), NULL, 0, netcfg_ended, NULL);
+	const struct imsg_pipe *message = imsg->data;
+
+	if (message->proc == PROC_KUBE) {
+		pipe_free(kube);
+		kube = pipe_new(child_base(), imsg_take_fd(imsg), NULL, 0,
+		    kube_ended, NULL);
+		if (kube == NULL)
+			fatal("cannot use the pipe to the kube process");
+		return;
+	}
+	netcfg_ended(NULL, PIPE_EOF);
+	netcfg = pipe_new(child_base(), imsg_take_fd(imsg), netcfg_table, 1,
+	    netcfg_ended, NULL);
 	if (netcfg == NULL)
 		fatal("cannot use the pipe to the netcfg process");
 	pipe_on_drain(netcfg, resume);
-	resume(NULL);
 }
 
 void

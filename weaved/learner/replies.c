@@ -31,8 +31,9 @@ static void stream_clear(struct stream *);
 static struct stream *stream_find(const struct ends *);
 static bool grow(uint8_t **, size_t, size_t);
 static bool stream_add(struct stream *, uint32_t, const uint8_t *, size_t);
-static void stream_read(struct stream *, answer_take *);
-static void read_segment(struct ends *, const uint8_t *, size_t, answer_take *);
+static void stream_read(struct stream *, struct reader *);
+static void read_segment(
+    struct ends *, const uint8_t *, size_t, struct reader *);
 
 static void
 stream_clear(struct stream *stream)
@@ -103,7 +104,7 @@ stream_add(struct stream *stream, uint32_t seq, const uint8_t *data, size_t len)
 }
 
 static void
-stream_read(struct stream *stream, answer_take *take)
+stream_read(struct stream *stream, struct reader *reader)
 {
 	size_t at = 0, len;
 
@@ -111,7 +112,7 @@ stream_read(struct stream *stream, answer_take *take)
 		len = be16dec(stream->data + at);
 		if (at + 2 + len > stream->whole)
 			break;
-		answer_read(stream->data + at + 2, len, take);
+		answer_read(stream->data + at + 2, len, reader);
 	}
 	stream->seq += (uint32_t)at;
 	stream->whole -= at;
@@ -122,7 +123,7 @@ stream_read(struct stream *stream, answer_take *take)
 
 static void
 read_segment(
-    struct ends *ends, const uint8_t *tcp, size_t len, answer_take *take)
+    struct ends *ends, const uint8_t *tcp, size_t len, struct reader *reader)
 {
 	static uint64_t segments;
 	const size_t header = (size_t)(tcp[12] >> 4) * 4;
@@ -143,14 +144,14 @@ read_segment(
 		return;
 	stream->used = ++segments;
 	if (stream_add(stream, seq, tcp + header, len))
-		stream_read(stream, take);
+		stream_read(stream, reader);
 	if ((flags & TH_RST) ||
 	    ((flags & TH_FIN) && stream->seq == (uint32_t)(seq + len)))
 		stream_clear(stream);
 }
 
 void
-replies_read(const uint8_t *packet, size_t len, answer_take *take)
+replies_read(const uint8_t *packet, size_t len, struct reader *reader)
 {
 	struct ends ends = {0};
 	size_t at = 40, n;
@@ -162,20 +163,22 @@ replies_read(const uint8_t *packet, size_t len, answer_take *take)
 		protocol = packet[6];
 		memcpy(ends.server, packet + 8, 16);
 		memcpy(ends.client, packet + 24, 16);
+		memcpy(&reader->client, packet + 24, 16);
 	} else {
 		/* Skip fragments; conntrack has normally reassembled them. */
 		protocol = (be16dec(packet + 6) & 0x3fff) == 0 ? packet[9] : 0;
 		at = (size_t)(packet[0] & 0xf) * 4;
 		memcpy(ends.server, packet + 12, 4);
 		memcpy(ends.client, packet + 16, 4);
+		reader->client = ipaddr_from_ipv4(be32dec(packet + 16));
 	}
 	if (protocol == IPPROTO_TCP && at + sizeof(struct tcphdr) <= len)
-		read_segment(&ends, packet + at, len - at, take);
+		read_segment(&ends, packet + at, len - at, reader);
 	/*
 	 * The engine coalesces datagrams, and the copy does not have their
 	 * lengths, so parse one message after another.
 	 */
 	for (at += 8; protocol == IPPROTO_UDP && at < len; at += n)
-		if ((n = answer_read(packet + at, len - at, take)) == 0)
+		if ((n = answer_read(packet + at, len - at, reader)) == 0)
 			break;
 }

@@ -4,6 +4,7 @@
 
 #include "weaved/learner/answer.h"
 
-void replies_read(const uint8_t *packet, size_t len, answer_take *take);
+/* Sets the reader's client. */
+void replies_read(const uint8_t *packet, size_t len, struct reader *reader);
 
 #endif

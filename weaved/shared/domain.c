@@ -44,8 +44,30 @@ domain_parse(const char *text, struct domain_id *id)
 		return false;
 	*id = hash(name);
 	rest = strncmp(name, "*.", 2) == 0 ? name + 2 : name;
-	return rest[strspn(rest, "abcdefghijklmnopqrstuvwxyz0123456789-_.")] ==
-	    '\0';
+	return rest[strspn(rest, DOMAIN_CHARACTERS)] == '\0';
+}
+
+bool
+domain_parse_pattern(const char *text, struct domain_pattern *pattern)
+{
+	struct domain_id ids[DOMAIN_IDS_MAX];
+	size_t n;
+
+	*pattern = (struct domain_pattern){0};
+	if (!domain_parse(text, &pattern->id))
+		return false;
+	n = domain_patterns(text, ids);
+	for (size_t i = 0; i < DOMAIN_WIDER_MAX && n > 1; i++)
+		pattern->wider[i] = ids[--n];
+	return true;
+}
+
+bool
+domain_learned_valid(const struct learned *learned)
+{
+	return learned->nids <= LEARNED_MAX && learned->naddrs <= LEARNED_MAX &&
+	    learned->name[DOMAIN_SIZE - 1] == '\0' &&
+	    learned->name[strspn(learned->name, DOMAIN_CHARACTERS "?")] == '\0';
 }
 
 size_t

@@ -1,6 +1,6 @@
 /*
  * The patterns of domainNames: "a.org", or "*.a.org" for all names below it.
- * Processes exchange only their hashes, so that netcfg reads no names.
+ * Processes exchange only their hashes, so that netcfg need not read names.
  */
 #ifndef DOMAIN_H
 #define DOMAIN_H
@@ -13,22 +13,43 @@
 #define DOMAIN_GROUP 6783
 #define DOMAIN_BIND_SEQ 1 /* marks the request that binds the queue */
 #define LEARNED_MAX 64
+#define DOMAIN_TTL_MAX 86400 /* a longer TTL counts as this, s */
+#define DOMAIN_WIDER_MAX 7
+#define DOMAIN_LIST_MAX 1024
 
 struct domain_id {
 	uint8_t bytes[12];
 };
 
-/*
- * Addresses learnt from a DNS answer, with the hashes of all patterns that
- * would match its names, whether or not a policy uses them.
- */
+/* A pattern, and the widest patterns that cover it; unused ones are zero. */
+struct domain_pattern {
+	struct domain_id id;
+	struct domain_id wider[DOMAIN_WIDER_MAX];
+};
+
+/* A part of the list of the patterns that are in force on this host. */
+struct domain_list {
+	uint32_t first, last; /* 1 if the part begins or ends the list */
+	uint32_t n;
+	struct domain_id ids[DOMAIN_LIST_MAX];
+};
+
+/* Addresses from a DNS answer, and the patterns in force that match it. */
 struct learned {
 	uint32_t ttl; /* s */
 	uint16_t nids, naddrs;
 	struct domain_id ids[LEARNED_MAX];
 	struct ipaddr addrs[LEARNED_MAX];
+	struct ipaddr client;
+	/* of the question; "?" replaces what a host name cannot have */
+	char name[DOMAIN_SIZE];
 };
 
+#define DOMAIN_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-_."
+
+bool domain_learned_valid(const struct learned *learned);
+/* Like domain_parse(), but also finds the wider patterns. */
+bool domain_parse_pattern(const char *text, struct domain_pattern *pattern);
 /* Returns false if the text is no pattern. Case and a final dot are ignored. */
 bool domain_parse(const char *text, struct domain_id *id);
 /* Lists the patterns that match a name, and returns their number. */

@@ -74,7 +74,8 @@ enum policy_type {
 	 */
 	POLICY_PORT,
 	POLICY_STATE, /* struct policy_state: at the start and after changes */
-	POLICY_DENIED, /* struct policy_denied */
+	/* struct policy_denied; also unasked, before a pod or table goes */
+	POLICY_DENIED,
 	POLICY_DENIED_END, /* no data: end of the list of refused connections */
 
 	/* part of a change: struct policy_ranges, cut after the last range */
@@ -142,7 +143,7 @@ enum policy_kind {
 struct policy_set {
 	uint32_t set;
 	uint32_t kind; /* enum policy_kind */
-	struct domain_id domain; /* for POLICY_DOMAIN */
+	struct domain_pattern domain; /* for POLICY_DOMAIN */
 };
 
 struct policy_member {
@@ -313,9 +314,15 @@ struct policy_state {
 	/* how often netcfg restored rules that another program had changed */
 	uint32_t restored;
 	uint32_t tiered; /* 1: the kernel has rules of cluster policies */
-	/* packets of new connections that were refused; reported every 10 s */
+	/* packets of new connections that were refused; reported each second */
 	uint64_t blocked;
+	/* the name server that pods ask instead of policy-dns, or unset */
+	struct ipaddr other_server;
+	uint64_t no_names; /* 1: the kernel cannot enforce domainNames */
 };
+
+#define POLICY_DENIED_MAX 2048 /* the kernel's entries for each family */
+#define POLICY_DENIED_SECONDS 60 /* their lifetime after the last packet */
 
 /* Recently refused connections from one client to one port of one server. */
 struct policy_denied {
@@ -324,7 +331,7 @@ struct policy_denied {
 	uint32_t ago; /* seconds since the last refused packet */
 	uint16_t port; /* the server's port */
 	uint8_t protocol;
-	uint8_t pad;
+	uint8_t table; /* changes when a new table counts from 0 */
 	uint64_t packets;
 };
 
@@ -357,7 +364,7 @@ _Static_assert(sizeof(struct policy_port) == 240, "no padding");
 _Static_assert(sizeof(struct policy_member) == 12, "no padding");
 _Static_assert(sizeof(struct policy_rule) == 68, "no padding");
 _Static_assert(sizeof(struct policy_denied) == 48, "no padding");
-_Static_assert(sizeof(struct policy_state) == 32, "no padding");
+_Static_assert(sizeof(struct policy_state) == 56, "no padding");
 
 /*
  * Returns true if the data of this message has exactly the right length, and

@@ -18,6 +18,7 @@
 #include "regress/lib/traffic/dns_answer.h"
 #include "regress/lib/traffic/traffic.h"
 
+#include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink_queue.h>
 #include <linux/netlink.h>
 
@@ -331,7 +332,7 @@ lifetimes(bool ipv6)
 	ATF_CHECK(PASSES(far(5)) && REFUSED(far(1)));
 	objects_put(objects, TIERS, policy("no pattern"));
 	NET_WAIT(host_process(host, "learner") == 0);
-	net_run(host->ns, "! nft list ruleset | grep -E 'kept_|log group'");
+	net_run(host->ns, "! nft list ruleset | grep -E 'kept_|fill_|_open'");
 	ATF_CHECK(!host_log_has(host, "kernel refused") &&
 	    !host_log_has(host, "other programs can remove"));
 }
@@ -362,6 +363,141 @@ TEST(explain_and_denied_know_domain_names)
 	ATF_REQUIRE(json_dump_file(policy("a.test"), "new.json", 0) == 0);
 	ATF_CHECK_MSG(says("-j policy try -f new.json", "\"Uncertain\": 1"),
 	    "%s", output);
+}
+
+/* Returns a number that each transaction of nftables changes. */
+static uint32_t
+generation(void)
+{
+	const struct {
+		struct nlmsghdr hdr;
+		struct nfgenmsg head;
+	} request = {{sizeof(request),
+	    NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETGEN, NLM_F_REQUEST}};
+	const int s = traffic_socket(host->net, host->ns, AF_NETLINK,
+	    SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+	uint32_t answer[64];
+
+	ATF_REQUIRE(send(s, &request, sizeof(request), 0) > 0 &&
+	    recv(s, answer, sizeof(answer), 0) >= 28);
+	close(s);
+	return answer[6];
+}
+
+static void
+without_transactions(bool ipv6)
+{
+	uint32_t before;
+
+	begin(ipv6);
+	NET_WAIT(REFUSED(far(0)));
+	before = generation();
+	for (int i = 1; i < 40; i++) {
+		lookup(GOOD, (uint16_t)(100 * i), far(i / 2 + 1));
+		ATF_REQUIRE(PASSES(far(i / 2 + 1)));
+	}
+	ATF_CHECK(REFUSED(far(0)));
+	ATF_CHECK_EQ(before, generation());
+	/* The copy of the table has the addresses that were renewed. */
+	host_stop(host);
+	host_start(host);
+	NET_WAIT(is_learning());
+	ATF_CHECK(
+	    PASSES(far(2)) && !host_log_has(host, "other programs can remove"));
+}
+
+TEST(learning_ipv4_needs_no_transaction)
+{
+	without_transactions(false);
+}
+
+TEST(learning_ipv6_needs_no_transaction)
+{
+	without_transactions(true);
+}
+
+TEST(wider_pattern_keeps_connections)
+{
+	int open;
+
+	begin(false);
+	lookup(GOOD, 600, far(1));
+	open = tcp_probe(far(1));
+	ATF_REQUIRE(arrives(30000));
+	objects_put(objects, TIERS, policy("*.test"));
+	NET_WAIT((lookup("new.test", 600, far(2)), !REFUSED(far(2))));
+	ATF_CHECK(send(open, "x", 1, 0) == 1 && arrives(30000));
+}
+
+TEST(held_datagrams_keep_one_source_port)
+{
+	struct sockaddr_in from[3] = {0};
+	pid_t learner;
+	int s;
+
+	begin(false);
+	ATF_REQUIRE((learner = host_process(host, "learner")) > 0);
+	kill(learner, SIGSTOP);
+	lookup(GOOD, 600, far(1));
+	s = tcp_probe(far(1));
+	ATF_REQUIRE(send(s, "x", 1, 0) == 1 && send(s, "x", 1, 0) == 1);
+	kill(learner, SIGCONT);
+	for (int i = 0; i < 3; i++) {
+		ATF_REQUIRE(
+		    recvfrom(sink, output, 1, 0, (struct sockaddr *)&from[i],
+			&(socklen_t){sizeof(*from)}) == 1);
+		ATF_CHECK_EQ(from[0].sin_port, from[i].sin_port);
+	}
+}
+
+TEST(wrong_name_server_is_named)
+{
+	begin(false);
+	compose(GOOD, 600, far(1));
+	deliver(name_server, UNTRUSTED, 1);
+	NET_WAIT(says("status", "the name server 10.96.0.12"));
+	NET_WAIT(says(
+	    "policy explain shop/web " GOOD ":443/udp", "not in policy-dns"));
+	ATF_CHECK(strncmp(output, "refused\n", 8) == 0);
+	lookup(GOOD, 600, far(1));
+	NET_WAIT(!says("status", "10.96.0.12") &&
+	    says("policy explain shop/web " GOOD ":443/udp",
+		"only for addresses"));
+	ATF_CHECK(strncmp(output, "allowed\n", 8) == 0);
+}
+
+TEST(refusal_outlives_policy_and_table)
+{
+	begin(false);
+	lookup("api.bad.test", 600, far(1));
+	lookup(GOOD, 600, far(2));
+	ATF_CHECK(REFUSED(far(1)));
+	NET_WAIT(host_log_has(host,
+	    "refused shop/web to api.bad.test (198.18.1.2) port 443/udp by egress rule 2 of the cluster policy names: the name is in no domainNames"));
+	ATF_CHECK(
+	    says("policy names *.good.test", GOOD " 198.18.1.3 for shop/web") &&
+	    strstr(output, "bad") == NULL);
+	ATF_CHECK(says("-j policy names", "api.bad.test"));
+	ATF_CHECK(REFUSED(far(1)));
+	objects_delete(objects, TIERS, NULL, "names");
+	NET_WAIT(host_process(host, "learner") == 0);
+	ATF_CHECK_MSG(says("policy denied",
+			  "shop/web to 198.18.1.2:443/udp: 2 packets") &&
+		strstr(output, "looked up api.bad.test") != NULL &&
+		strstr(output, "cluster policy names") != NULL,
+	    "%s", output);
+}
+
+TEST(flood_of_refusals_is_counted)
+{
+	begin(false);
+	for (int i = 0; i < 2100; i++)
+		close(tcp_probe(far(i)));
+	NET_WAIT(says("status", cause_words(CAUSE_REFUSALS_FULL)));
+	ATF_CHECK(says("policy denied", "shop/web to 198.18."));
+	NET_WAIT(host_log_has(host, "more connections; see"));
+	net_run(host->ns, "test $(grep -c 'refused shop/web' %s) -le 40",
+	    host->log);
 }
 
 /* Returns a socket that has weaved's queue. */
@@ -443,6 +579,8 @@ TEST(full_set_keeps_its_addresses)
 	NET_WAIT(WARNS(FULL));
 	compose("bad.test", 1, far(1));
 	NET_WAIT((deliver(name_server, SERVICE, 10000), WARNS(LOST)));
+	NET_WAIT((deliver(name_server, SERVICE, 1000),
+	    says("status", "pod shop/web gets more")));
 	host_stop(host);
 	host_start(host);
 	NET_WAIT(is_learning());

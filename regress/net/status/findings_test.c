@@ -901,7 +901,8 @@ static const enum cause exempt[] = {
     CAUSE_PASSWORD_PROVING, CAUSE_DEPARTED, CAUSE_DEPARTED_OWNER,
     /* net/kube/policy_names_test has these. */
     CAUSE_DOMAINS_KERNEL, CAUSE_DOMAINS_NO_SERVER, CAUSE_DOMAINS_UNGUARDED,
-    CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST,
+    CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST, CAUSE_DOMAINS_OTHER_SERVER,
+    CAUSE_DOMAINS_OVER_BUDGET, CAUSE_REFUSALS_FULL,
     /* net/traffic/multicast_test has these. */
     CAUSE_GUARD_BROADCASTS, CAUSE_GUARD_MULTICAST,
     /* net/mesh/remember_test and net/firewall/firewall_test have these. */

@@ -9,11 +9,13 @@
 
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/dns_answer.h"
+#include "weaved/learner/budget.h"
+#include "weaved/learner/patterns.h"
 #include "weaved/learner/replies.h"
 
 static struct dns_message message;
 static struct learned last;
-static size_t addresses;
+static size_t addresses, skipped;
 
 static void
 take(const struct learned *learned)
@@ -22,16 +24,82 @@ take(const struct learned *learned)
 	addresses += learned->naddrs;
 }
 
+static void
+over_budget(struct ipaddr client)
+{
+	skipped++;
+}
+
+static struct reader reader = {take, over_budget, .grace = 2};
+
 static bool
 matches(const char *pattern)
 {
-	struct domain_id id;
+	struct domain_list list = {1, 1, 1};
 
 	last.nids = 0;
-	answer_read(message.data, message.len, take);
-	ATF_REQUIRE(domain_parse(pattern, &id));
-	return memmem(last.ids, last.nids * sizeof(id), &id, sizeof(id)) !=
-	    NULL;
+	ATF_REQUIRE(domain_parse(pattern, list.ids) && patterns_take(&list));
+	answer_read(message.data, message.len, &reader);
+	return last.nids == 1 &&
+	    memcmp(last.ids, list.ids, sizeof(*list.ids)) == 0;
+}
+
+static void
+compose(const char *name, uint16_t ttl, const char *data)
+{
+	message_begin(&message, name);
+	message_add(&message, name, ttl, data);
+}
+
+TEST(cname_counts_in_later_answers_for_its_ttl)
+{
+	compose("c.net", 5, "192.0.2.1");
+	ATF_CHECK(!matches("a.org"));
+	compose("a.org", 30, "b.net");
+	ATF_CHECK(!matches("a.org"));
+	compose("b.net", 300, "c.net");
+	ATF_CHECK(!matches("a.org"));
+	reader.now = 31999;
+	compose("c.net", 5, "192.0.2.1");
+	ATF_CHECK(matches("a.org") && !matches("other.org"));
+	reader.now = 32000;
+	ATF_CHECK(!matches("a.org"));
+}
+
+TEST(lowest_ttl_of_a_record_set_counts)
+{
+	compose("a.org", 50, "192.0.2.1");
+	message_add(&message, "a.org", 7, "192.0.2.2");
+	message_add(&message, "a.org", 9, "192.0.2.3");
+	ATF_CHECK(matches("a.org") && last.ttl == 7);
+}
+
+TEST(name_in_a_report_is_plain_text)
+{
+	compose("A\033[2J\n.org", 5, "192.0.2.1");
+	ATF_CHECK(!matches("a.org") && domain_learned_valid(&last));
+	ATF_CHECK_STREQ("a??2j?.org", last.name);
+}
+
+TEST(budget_counts_work_for_each_client)
+{
+	const size_t burst = BUDGET_BURST_MS * BUDGET_RATE / BUDGET_ANSWER;
+	char name[241] = "";
+
+	for (size_t i = 0; i < sizeof(name) - 1; i++)
+		name[i] = i % 2 ? '.' : 'a';
+	name[sizeof(name) - 2] = 'a';
+	compose(name, 5, "192.0.2.1");
+	for (size_t i = 0; i < burst; i++)
+		answer_read(message.data, message.len, &reader);
+	ATF_CHECK(skipped > 0 && !matches(name));
+	reader.client = ipaddr_from_ipv4(BUDGET_RATE);
+	compose("a.org", 5, "192.0.2.1");
+	for (size_t i = 0; i < burst; i++)
+		ATF_REQUIRE(matches("a.org"));
+	reader.client = (struct ipaddr){0};
+	reader.now += 10;
+	ATF_CHECK(matches("a.org"));
 }
 
 TEST(wildcards_match_whole_labels)
@@ -116,9 +184,10 @@ TEST(overlong_name_ends_the_message)
 	for (size_t i = 0; i < sizeof(name) - 1; i++)
 		name[i] = i % 60 == 59 ? '.' : 'a';
 	message_begin(&message, name + 60);
-	ATF_CHECK_EQ(message.len, answer_read(message.data, message.len, take));
+	ATF_CHECK_EQ(
+	    message.len, answer_read(message.data, message.len, &reader));
 	message_begin(&message, name);
-	ATF_CHECK_EQ(0, answer_read(message.data, message.len, take));
+	ATF_CHECK_EQ(0, answer_read(message.data, message.len, &reader));
 }
 
 /* The page after the packet is not readable. */
@@ -136,7 +205,8 @@ TEST(truncated_packets_are_not_read_beyond_their_end)
 
 			packet[kind & 1 ? 6 : 9] =
 			    kind & 2 ? IPPROTO_UDP : IPPROTO_TCP;
-			replies_read(memcpy(end - len, packet, len), len, take);
+			replies_read(
+			    memcpy(end - len, packet, len), len, &reader);
 		}
 	ATF_CHECK_EQ(0, addresses);
 }
@@ -164,7 +234,7 @@ segment(uint8_t client, uint8_t port, uint8_t flags, size_t from, size_t to)
 	memcpy(packet + 24, &seq, 4);
 	memcpy(packet + 40, stream + from, to - from);
 	packet[damage.at] = damage.value;
-	replies_read(packet, 40 + to - from, take);
+	replies_read(packet, 40 + to - from, &reader);
 }
 
 TEST(tcp_segments_are_reassembled)

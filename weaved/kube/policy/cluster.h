@@ -158,6 +158,8 @@ RB_PROTOTYPE(policy_tree, policy, entry, policy_compare)
 RB_PROTOTYPE(namespace_tree, namespace, entry, namespace_compare)
 
 struct cluster {
+	/* why domainNames allow nothing on this host, or empty */
+	char names_problem[128];
 	struct interns *interns;
 	struct intern *node; /* name of our own node */
 	struct ip6map ip6map; /* must be set before the first pod comes */

@@ -1,9 +1,11 @@
 #include <sys/socket.h>
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "weaved/kube/policy/answers.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/scope.h"
@@ -11,6 +13,7 @@
 #include "weaved/kube/policy/verdict.h"
 
 #define SELECTING_MAX 256 /* maximum number of isolating policies to list */
+#define ISOLATING_MAX 4 /* the same for a refused connection */
 
 static const struct pod *pod_of_node(
     const struct cluster *, uint32_t, const struct intern *);
@@ -31,6 +34,14 @@ static struct side evaluate(
     const struct cluster *, const struct connection *, enum direction);
 static void explain_side(const struct cluster *, const struct connection *,
     enum direction, const char *, explain_row *, void *);
+static void send_note(uint32_t, enum ctl_note, explain_row *, void *,
+    const char *, ...) __attribute__((format(printf, 5, 6)));
+static void explain_dns(
+    const struct cluster *, const struct connection *, explain_row *, void *);
+static void send_isolating(
+    const struct connection *, enum direction, explain_row *, void *);
+static void send_dns_cause(const struct cluster *, struct connection,
+    const struct dns_answer *, uint64_t, explain_row *, void *);
 
 static const enum ctl_verdict verdicts[] = {
     [VERDICT_NO_POD] = CTL_VERDICT_NO_POD,
@@ -317,6 +328,51 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 		}
 }
 
+static void
+send_note(uint32_t position, enum ctl_note kind, explain_row *row, void *arg,
+    const char *format, ...)
+{
+	struct ctl_policy_note note = {position, kind};
+	va_list ap;
+
+	va_start(ap, format);
+	vsnprintf(note.text, sizeof(note.text), format, ap);
+	va_end(ap);
+	row(arg, CTL_POLICY_NOTE, &note, sizeof(note));
+}
+
+/* Says so if DNS answers decide the verdict for a name or an address. */
+static void
+explain_dns(const struct cluster *cluster, const struct connection *connection,
+    explain_row *row, void *arg)
+{
+	const struct side side = verdict_side(connection, EGRESS);
+	const struct dns_answer *answer =
+	    answers_find(conn_end_address(&connection->client),
+		conn_end_address(&connection->server));
+	struct connection learned = *connection;
+
+	learned.server.unlearned = false;
+	if (side.named.rule == NULL)
+		return;
+	if (connection->server.name == NULL && answer != NULL)
+		send_note(0, CTL_NOTE_DNS, row, arg,
+		    "the pod got this address for %s", answer->name);
+	if (connection->server.name == NULL ||
+	    verdict_side(&learned, EGRESS).verdict >= VERDICT_REFUSED)
+		return;
+	if (side.verdict >= VERDICT_REFUSED) {
+		send_note(0, CTL_NOTE_DNS, row, arg,
+		    "domainNames would allow it, but %s",
+		    cluster->names_problem);
+		return;
+	}
+	learned.server.unlearned = true;
+	if (verdict_side(&learned, EGRESS).verdict >= VERDICT_REFUSED)
+		send_note(0, CTL_NOTE_DNS, row, arg,
+		    "only for addresses outside the cluster that a server of policy-dns has given for this name");
+}
+
 void
 explain(const struct cluster *cluster, const struct ctl_explain *question,
     explain_row *row, void *arg, struct reason *why)
@@ -339,6 +395,9 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 		!conn_end_find(
 		    cluster, question->server, ipv6, &connection.server, why)))
 		return;
+	connection.server.unlearned = cluster->names_problem[0] != '\0' &&
+	    connection.client.pod != NULL &&
+	    pod_is_ours(cluster, connection.client.pod);
 	if (verdict_side(&connection, EGRESS).needs_port ||
 	    verdict_side(&connection, INGRESS).needs_port) {
 		reason_set(why, CAUSE_NEEDS_PORT);
@@ -346,6 +405,7 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	}
 	explain_side(cluster, &connection, EGRESS, question->client, row, arg);
 	explain_side(cluster, &connection, INGRESS, question->server, row, arg);
+	explain_dns(cluster, &connection, row, arg);
 	reason_set(why, CAUSE_NONE);
 }
 
@@ -356,11 +416,92 @@ is_multicast_or_broadcast(struct ipaddr addr)
 	return !ipaddr_is_unicast(addr) || (ipaddr_ipv4(addr) & 0xff) == 0xff;
 }
 
+static void
+send_isolating(const struct connection *connection, enum direction direction,
+    explain_row *row, void *arg)
+{
+	const struct pod *pod = verdict_conn_end(connection, direction)->pod;
+	char name[CTL_OBJECT_MAX];
+	struct policy *policy;
+	size_t n = 0;
+
+	RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
+		if (policy_isolates(policy, pod, direction) &&
+		    n++ < ISOLATING_MAX) {
+			describe_policy(policy, name);
+			send_note(direction == INGRESS, CTL_NOTE_ISOLATED, row,
+			    arg, "%s", name);
+		}
+}
+
+/* Says why no domainNames allowed a connection. "answer" may be NULL. */
+static void
+send_dns_cause(const struct cluster *cluster, struct connection connection,
+    const struct dns_answer *answer, uint64_t now, explain_row *row, void *arg)
+{
+	const char *cause = "the lookup is older than the policy";
+
+	if (answer != NULL)
+		connection.server.name = answer->name;
+	if (answer == NULL)
+		cause = cluster->names_problem[0] != '\0'
+		    ? cluster->names_problem
+		    : "no recent answer of policy-dns gave the pod this address; if it caches addresses, raise policy-dns-grace";
+	else if (verdict_side(&connection, EGRESS).verdict >= VERDICT_REFUSED &&
+	    !(answer->matched && answer->until < now))
+		cause = "the name is in no domainNames for this pod and port";
+	else if (answer->until < now)
+		cause =
+		    "the answer has expired; if the pod caches addresses, raise policy-dns-grace";
+	else if (answer->matched)
+		cause =
+		    "the kernel did not have the address; see weavectl status";
+	send_note(0, CTL_NOTE_DNS, row, arg, "%s", cause);
+}
+
+void
+explain_address(const struct cluster *cluster, struct ipaddr addr,
+    char text[CTL_OBJECT_MAX])
+{
+	const struct conn_end conn_end = explain_conn_end(cluster, addr);
+
+	describe(&conn_end, text);
+}
+
+bool
+explain_answers(const struct cluster *cluster, const char *pattern,
+    uint64_t now, explain_row *row, void *arg)
+{
+	struct domain_id wanted, ids[DOMAIN_IDS_MAX];
+
+	if (pattern[0] != '\0' && !domain_parse(pattern, &wanted))
+		return false;
+	for (const struct dns_answer *it = NULL;
+	    (it = answers_next(it)) != NULL;) {
+		struct ctl_answer answer = {.matched = it->matched};
+
+		if (it->until <= now ||
+		    (pattern[0] != '\0' &&
+			memmem(ids,
+			    domain_patterns(it->name, ids) * sizeof(wanted),
+			    &wanted, sizeof(wanted)) == NULL))
+			continue;
+		answer.left = (uint32_t)((it->until - now) / 1000);
+		memcpy(answer.addr, it->addr.bytes, sizeof(answer.addr));
+		strlcpy(answer.name, it->name, sizeof(answer.name));
+		explain_address(cluster, it->client, answer.client);
+		row(arg, CTL_ANSWER, &answer, sizeof(answer));
+	}
+	return true;
+}
+
 void
 explain_denial(const struct cluster *cluster,
-    const struct policy_denied *denied, uint32_t number, explain_row *row,
+    const struct policy_denied *denied, uint64_t now, explain_row *row,
     void *arg)
 {
+	const struct dns_answer *dns =
+	    answers_find(denied->client, denied->server);
 	const struct connection connection = {
 	    explain_conn_end(cluster, denied->client),
 	    explain_conn_end(cluster, denied->server), denied->protocol,
@@ -386,11 +527,19 @@ explain_denial(const struct cluster *cluster,
 	if (ingress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
 	row(arg, CTL_DENIAL, &answer, sizeof(answer));
-	send_address(&connection.client, 2 * number, row, arg);
-	send_address(&connection.server, 2 * number + 1, row, arg);
-	send_named(&connection, &egress, 2 * number, row, arg);
+	send_address(&connection.client, 0, row, arg);
+	send_address(&connection.server, 1, row, arg);
+	send_named(&connection, &egress, 0, row, arg);
+	if (dns != NULL)
+		send_note(1, CTL_NOTE_NAME, row, arg, "%s", dns->name);
 	if (egress.verdict == VERDICT_DENIED)
-		send_deciders(&egress, 2 * number, row, arg);
+		send_deciders(&egress, 0, row, arg);
+	else if (egress.verdict == VERDICT_REFUSED)
+		send_isolating(&connection, EGRESS, row, arg);
 	if (ingress.verdict == VERDICT_DENIED)
-		send_deciders(&ingress, 2 * number + 1, row, arg);
+		send_deciders(&ingress, 1, row, arg);
+	else if (ingress.verdict == VERDICT_REFUSED)
+		send_isolating(&connection, INGRESS, row, arg);
+	if (egress.verdict >= VERDICT_REFUSED && egress.named.rule != NULL)
+		send_dns_cause(cluster, connection, dns, now, row, arg);
 }

@@ -19,12 +19,17 @@ void explain(const struct cluster *cluster, const struct ctl_explain *question,
 
 /*
  * Sends the rows about a refused connection: the names of its client and
- * server, and which of the two has policies that would refuse it now. "number"
- * counts the connections of one answer from 0.
+ * server, and the policies that refuse it. "now" is in ms.
  */
 void explain_denial(const struct cluster *cluster,
-    const struct policy_denied *denied, uint32_t number, explain_row *row,
+    const struct policy_denied *denied, uint64_t now, explain_row *row,
     void *arg);
+/* Answers CTL_ANSWERS. Returns false if the pattern is invalid. */
+bool explain_answers(const struct cluster *cluster, const char *pattern,
+    uint64_t now, explain_row *row, void *arg);
+/* Writes "NAMESPACE/NAME" of the pod with this address, or else the address. */
+void explain_address(const struct cluster *cluster, struct ipaddr addr,
+    char text[CTL_OBJECT_MAX]);
 /* Returns the end of a connection that has this address. */
 struct conn_end explain_conn_end(
     const struct cluster *cluster, struct ipaddr addr);

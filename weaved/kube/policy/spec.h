@@ -15,7 +15,7 @@
  *      INTERN_DOMAINS: a INTERN_NETWORKS and a INTERN_NETWORKS6 with the
  *      addresses
  *        outside the cluster, then a INTERN_DOMAIN for each pattern, whose
- *        data is a struct domain_id
+ *        data is a struct domain_pattern
  *    INTERN_PORT_LIST, which has any number of these parts:
  *      INTERN_ANY_PORT: all ports of all protocols, and protocols without ports
  *      INTERN_PORTS: data is the protocol as a struct range with two equal

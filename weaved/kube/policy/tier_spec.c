@@ -249,13 +249,13 @@ domains_parse(
     struct cluster *cluster, const json_t *list, struct builder *peers)
 {
 	struct builder domains = {cluster->interns}, one = {cluster->interns};
-	struct domain_id id;
+	struct domain_pattern id;
 	size_t i;
 
 	builder_add(&domains, outside_new(cluster, false));
 	builder_add(&domains, outside_new(cluster, true));
-	for (i = 0;
-	    domain_parse(json_string_value(json_array_get(list, i)), &id);
+	for (i = 0; domain_parse_pattern(
+		 json_string_value(json_array_get(list, i)), &id);
 	    i++) {
 		builder_add_data(&one, &id, sizeof(id));
 		builder_add(&domains, builder_finish(&one, INTERN_DOMAIN));

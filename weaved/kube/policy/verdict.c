@@ -113,7 +113,7 @@ peer_list_has(const struct intern *list, const struct conn_end *conn_end,
 		if (part->kind == INTERN_EVERYBODY)
 			return true;
 		if (part->kind == INTERN_DOMAINS && conn_end->name != NULL &&
-		    domains_have(part, conn_end->name))
+		    !conn_end->unlearned && domains_have(part, conn_end->name))
 			return true;
 		if (part->kind == INTERN_UNKNOWN_PODS ||
 		    part->kind == INTERN_DOMAINS)

@@ -18,6 +18,7 @@ struct conn_end {
 	struct ipaddr ipv6; /* its address if the connection uses IPv6 */
 	struct ipaddr bridge; /* if it is a node: the address of its bridge */
 	const char *name; /* the DNS name of an outside server, or NULL */
+	bool unlearned; /* no answer for that name can reach the kernel */
 };
 
 struct connection {

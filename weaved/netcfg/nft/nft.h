@@ -132,7 +132,7 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	KEY [!=] @SET				KEY is FIELD [. FIELD ...]
  *	KEY vmap @MAP
  *	FIELD set VALUE, FIELD set KEY map @MAP, FIELD set FIELD | VALUE
- *	update @SET { KEY [timeout Nm | timeout Ns] [counter | LIMIT] }
+ *	update @SET { KEY [timeout N{m|s|ms}] [counter | LIMIT] }
  *	limit rate [over] N/second burst N packets
  *	limit rate [over] N bytes/second burst N bytes
  *	counter, notrack, masquerade fully-random

@@ -1,4 +1,6 @@
 /* Copies a table, by sending the kernel's own description back to it. */
+#include <sys/param.h>
+
 #include <libmnl/libmnl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +26,7 @@ struct copy {
 	size_t nsets;
 	struct nft_key *bounds; /* interval bounds of one set */
 	size_t nbounds;
+	const char *set; /* the set that copy_fresh() fills */
 };
 
 /* The attributes to send back. The kernel refuses others, such as handles. */
@@ -44,6 +47,7 @@ static const struct nlattr *attribute(const struct nlmsghdr *, uint16_t);
 static void keep_set(struct copy *, const struct nlmsghdr *, struct nlmsghdr *);
 static void send_back(const struct nlmsghdr *, void *);
 static void keep_bound(const struct nft_element *, void *);
+static void copy_fresh(const struct nft_element *, void *);
 static int compare_keys(const void *, const void *);
 static bool copy_elements(struct copy *, const struct set *);
 
@@ -119,6 +123,20 @@ keep_bound(const struct nft_element *element, void *arg)
 		    &copy->batch, "cannot copy a set of", copy->batch.table);
 }
 
+/*
+ * An update can give an element more time than its first timeout, and the
+ * kernel would refuse that. Less than a jiffy would mean "never expires".
+ */
+static void
+copy_fresh(const struct nft_element *element, void *arg)
+{
+	struct copy *copy = arg;
+	const uint64_t ms = MAX(element->expires, 20);
+
+	nft_add_element(&copy->batch, copy->set,
+	    &(struct nft_element){element->key, .expires = ms, .timeout = ms});
+}
+
 static int
 compare_keys(const void *a, const void *b)
 {
@@ -135,6 +153,10 @@ copy_elements(struct copy *copy, const struct set *set)
 {
 	struct nft_batch *batch = &copy->batch;
 
+	copy->set = set->name;
+	if (strncmp(set->name, NFT_FRESH, strlen(NFT_FRESH)) == 0)
+		return nft_each_element(
+		    batch->family, batch->table, set->name, copy_fresh, copy);
 	if ((set->flags & NFT_SET_EVAL) &&
 	    strncmp(set->name, NFT_KEPT, strlen(NFT_KEPT)) != 0)
 		return true;

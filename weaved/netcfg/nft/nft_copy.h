@@ -5,6 +5,8 @@
 
 /* The name of a set begins with this if the copy must have its elements. */
 #define NFT_KEPT "kept_"
+/* The same, for a set that rules update with different timeouts. */
+#define NFT_FRESH "name_"
 
 /*
  * Makes a table that nft.h has written an owned one, or an ordinary one; see

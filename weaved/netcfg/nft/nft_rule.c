@@ -743,13 +743,19 @@ update(struct rule *rule)
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_SREG_KEY, REGISTER);
 	if (take(rule, "timeout")) {
-		bool seconds =
-		    rule->rest[strspn(rule->rest, "0123456789")] == 's';
+		const char *unit =
+		    rule->rest + strspn(rule->rest, "0123456789");
+		const uint64_t ms = unit[0] == 's' ? 1000
+		    : strncmp(unit, "ms", 2) == 0  ? 1
+						   : 60000;
 
-		if (!take_number(rule, seconds ? "s" : "m", &time))
+		if (!take_number(rule,
+			ms == 1000    ? "s"
+			    : ms == 1 ? "ms"
+				      : "m",
+			&time))
 			return false;
-		nftnl_expr_set_u64(expr, NFTNL_EXPR_DYNSET_TIMEOUT,
-		    time * (seconds ? UINT64_C(1000) : 60000));
+		nftnl_expr_set_u64(expr, NFTNL_EXPR_DYNSET_TIMEOUT, time * ms);
 	}
 	if ((stateful = take_stateful(rule)) != NULL)
 		nftnl_expr_set(expr, NFTNL_EXPR_DYNSET_EXPR, stateful, 0);

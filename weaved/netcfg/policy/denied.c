@@ -47,8 +47,8 @@ void
 denied_list(
     const char *table, void (*found)(const struct policy_denied *denied))
 {
-	denied_read(table, "denied", DENIED_SECONDS, found);
-	denied_read(table, "denied_6", DENIED_SECONDS, found);
+	denied_read(table, "denied", POLICY_DENIED_SECONDS, found);
+	denied_read(table, "denied_6", POLICY_DENIED_SECONDS, found);
 }
 
 static void

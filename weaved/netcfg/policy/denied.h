@@ -4,8 +4,6 @@
 
 #include "weaved/shared/policy.h"
 
-#define DENIED_SECONDS 600 /* how long a refused connection is remembered, s */
-
 /* Calls "found" for each connection that was refused lately. */
 void denied_list(
     const char *table, void (*found)(const struct policy_denied *denied));

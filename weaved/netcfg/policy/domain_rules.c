@@ -1,28 +1,56 @@
 #include <sys/param.h>
+#include <sys/socket.h>
 
+#include <errno.h>
+#include <libmnl/libmnl.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <string.h>
+#include <unistd.h>
 
+#include "common/net/netlink.h"
 #include "weaved/netcfg/nft/nft_copy.h"
 #include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/privsep/child.h"
+
+#include <linux/netfilter/nfnetlink.h>
 
 #define NAME_SIZE 32
 #define ADDRESSES_MAX 65536 /* elements in each set */
 #define PODS_MAX 4096
 #define KEPT_MINUTES 7200 /* as long as conntrack keeps an idle connection */
 #define DYNAMIC (NFT_SET_EVAL | NFT_SET_TIMEOUT)
-/* Rate limit per pod, for copied answers and for queued packets. */
-#define BUDGET "timeout 1m limit rate over 1000/second burst 5000 packets"
+/*
+ * Rate limit per pod, for copied answers and for queued packets. It is above
+ * the learner's budget, so that the learner notices the pod.
+ */
+#define BUDGET "timeout 1m limit rate over 1200/second burst 6000 packets"
 #define COUNT "{ meta protocol timeout 1m counter }"
 #define FIRST "ct status & confirmed == 0"
 /* Conntrack labels. */
 #define MAY_MATCH "0x20"
 #define WAS_HELD "0x40"
+#define WAITED "0x6783" /* priority of a datagram that has been queued */
+#define FILL "fill_" /* prefix of the chains that fill the fresh sets */
+#define FILL_MARK 0x67830000u
+#define FILL_PRIORITY (-500) /* before other programs can set that mark */
+#define LIFETIME_BITS_MAX 20 /* 2^20 s is more than any TTL and grace */
+#define OTHER_SERVERS "names_other"
+
+/* The payload of a datagram that adds an address to a fresh set. */
+struct fill {
+	struct domain_id id;
+	uint8_t ipv6, zero[3]; /* with "id", the key of the map "fill" */
+	uint8_t bits, pad[3]; /* the lifetime is 2^bits s */
+	struct ipaddr addr;
+};
+
+static int fill_socket = -1;
 
 struct successor {
 	struct nft_batch *batch;
 	bool kept;
+	size_t *count;
 	char set[NAME_SIZE];
 };
 
@@ -31,20 +59,25 @@ static const struct {
 } families[2] = {{"ip", "ipv4_addr", ""}, {"ip6", "ipv6_addr", "_6"}};
 
 static const char *set_name(
-    const struct domain_id *, bool, bool, char[NAME_SIZE]);
+    const struct domain_id *, const char *, bool, char[NAME_SIZE]);
 static void write_limited(
     struct nft_batch *, const char *, const char *, const char *);
 static void write_shared(struct nft_batch *, const char *);
+static void write_fill(
+    struct nft_batch *, const struct domain_id *, bool, bool);
 static void inherit(const struct nft_element *, void *);
+static void report_set(const struct nlmsghdr *, void *);
+static void take_address(const struct nft_element *, void *);
+static bool send_fill(const struct domain_id *, struct ipaddr, uint64_t);
 
 static const char *
-set_name(const struct domain_id *id, bool kept, bool ipv6, char name[NAME_SIZE])
+set_name(const struct domain_id *id, const char *prefix, bool ipv6,
+    char name[NAME_SIZE])
 {
 	char hex[2 * sizeof(*id) + 1];
 
 	sodium_bin2hex(hex, sizeof(hex), id->bytes, sizeof(*id));
-	snprintf(name, NAME_SIZE, "%s%s%s", kept ? NFT_KEPT : "name_", hex,
-	    families[ipv6].suffix);
+	snprintf(name, NAME_SIZE, "%s%s%s", prefix, hex, families[ipv6].suffix);
 	return name;
 }
 
@@ -80,6 +113,18 @@ write_shared(struct nft_batch *batch, const char *queue)
 		nft_add_rule(batch, "copies", "log group %d", DOMAIN_GROUP + i);
 	write_limited(batch, "hold", "saddr", "return");
 	nft_add_rule(batch, "hold", "ct label set " WAS_HELD);
+	for (int i = 0; i < 2; i++) {
+		const char *ip = families[i].ip;
+		char set[NAME_SIZE], type[64];
+
+		snprintf(set, sizeof(set), "holding%s", families[i].suffix);
+		snprintf(type, sizeof(type), "%s . %s . inet_service",
+		    families[i].type, families[i].type);
+		nft_add_set(batch, set, type, DYNAMIC, ADDRESSES_MAX);
+		nft_add_rule(batch, "hold",
+		    "meta l4proto udp update @%s { %s saddr . %s daddr . th sport timeout 100ms }",
+		    set, ip, ip);
+	}
 	nft_add_rule(batch, "hold", "%s num %d", queue, DOMAIN_GROUP);
 }
 
@@ -115,6 +160,7 @@ domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf)
 	    " jump hold");
 	nft_add_chain(batch, DOMAIN_CHAIN);
 	nft_add_chain(batch, "cached");
+	nft_add_set(batch, "fill", "ipv6_addr : verdict", 0, 0);
 	nft_insert_rule(batch, "stateless",
 	    "th sport 53 ct state untracked iif 0 fib saddr type local jump cached");
 	for (size_t i = 0; i < set->npolicy_dns; i++) {
@@ -130,19 +176,91 @@ domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf)
 		    "%s saddr %s %s daddr @isolated%s goto copies", ip, net, ip,
 		    families[ipv6].suffix);
 	}
+	for (int i = 0; i <= (conf->ip6map.prefix.family != 0); i++) {
+		const char *ip = families[i].ip, *suffix = families[i].suffix;
+		char name[NAME_SIZE];
+
+		snprintf(name, sizeof(name), OTHER_SERVERS "%s", suffix);
+		nft_add_set(batch, name, families[i].type, DYNAMIC, 16);
+		nft_add_rule(batch, DOMAIN_CHAIN,
+		    "update @%s { ct original %s daddr timeout 1m }", name, ip);
+		nft_add_rule(batch, "cached",
+		    "%s daddr @isolated%s update @%s { %s saddr timeout 1m }",
+		    ip, suffix, name, ip);
+	}
+}
+
+/*
+ * A held packet has no conntrack entry yet. Further datagrams of its flow would
+ * each get their own entry, and so their own port from masquerading. So they
+ * wait behind it, before conntrack sees them.
+ */
+void
+domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
+{
+	nft_add_hook(
+	    batch, "filling", "filter", NF_INET_LOCAL_OUT, FILL_PRIORITY);
+	nft_add_rule(batch, "filling",
+	    "meta mark %u ip daddr 127.0.0.1 meta l4proto udp @th,64,128 vmap @fill",
+	    FILL_MARK);
+	write_limited(batch, "follow", "saddr", "return");
+	nft_add_rule(batch, "follow", "meta priority set " WAITED " %s num %d",
+	    conf->queue, DOMAIN_GROUP);
+	nft_add_hook(
+	    batch, "following", "filter", NF_INET_PRE_ROUTING, FILL_PRIORITY);
+	nft_add_rule(batch, "following", "meta l4proto != udp accept");
+	nft_add_rule(
+	    batch, "following", "iifname != \"%s\" accept", conf->bridge);
+	nft_add_rule(batch, "following",
+	    "meta priority " WAITED " meta priority set 0 accept");
+	for (int i = 0; i < 2; i++)
+		nft_add_rule(batch, "following",
+		    "meta priority 0 %s saddr . %s daddr . th sport @holding%s goto follow",
+		    families[i].ip, families[i].ip, families[i].suffix);
+}
+
+/* Adds or removes the chain that reads a struct fill behind a UDP header. */
+static void
+write_fill(
+    struct nft_batch *batch, const struct domain_id *id, bool ipv6, bool add)
+{
+	const struct fill fill = {*id, ipv6};
+	char chain[NAME_SIZE], set[NAME_SIZE];
+	struct nft_element entry = {.jump = set_name(id, FILL, ipv6, chain)};
+
+	nft_key_add(&entry.key, &fill, offsetof(struct fill, bits));
+	if (!add) {
+		nft_delete_element(batch, "fill", &entry.key);
+		nft_delete_chain(batch, chain);
+		return;
+	}
+	nft_add_chain(batch, chain);
+	for (int bits = 1; bits <= LIFETIME_BITS_MAX; bits++)
+		nft_add_rule(batch, chain,
+		    "@th,192,8 %d update @%s { %s timeout %ds } drop", bits,
+		    set_name(id, NFT_FRESH, ipv6, set),
+		    ipv6 ? "@th,224,128" : "@th,320,32", 1 << bits);
+	nft_add_rule(batch, chain, "update @" DOMAIN_FULL " " COUNT);
+	nft_add_rule(batch, chain, "drop");
+	nft_add_element(batch, "fill", &entry);
 }
 
 void
-domain_sets(struct nft_batch *batch, const struct domain_id *id, bool add)
+domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct domain_id *id, bool add)
 {
 	char name[NAME_SIZE];
 
-	for (int i = 0; i < 4; i++) {
-		set_name(id, i / 2, i % 2, name);
+	for (int i = 0; i < DOMAIN_SETS; i++) {
+		const bool kept = i / 2, ipv6 = i % 2;
+
+		set_name(id, kept ? NFT_KEPT : NFT_FRESH, ipv6, name);
 		if (add)
-			nft_add_set(batch, name, families[i % 2].type,
-			    i / 2 ? DYNAMIC : NFT_SET_TIMEOUT, ADDRESSES_MAX);
-		else
+			nft_add_set(batch, name, families[ipv6].type, DYNAMIC,
+			    ADDRESSES_MAX);
+		if (!kept && (!ipv6 || conf->ip6map.prefix.family != 0))
+			write_fill(batch, id, ipv6, add);
+		if (!add)
 			nft_delete_set(batch, name);
 	}
 }
@@ -160,27 +278,117 @@ inherit(const struct nft_element *element, void *arg)
 
 	copy.timeout =
 	    MAX(copy.expires, successor->kept * UINT64_C(60000) * KEPT_MINUTES);
-	nft_add_element(successor->batch, successor->set, &copy);
+	if ((*successor->count)++ < ADDRESSES_MAX)
+		nft_add_element(successor->batch, successor->set, &copy);
 }
 
 void
-domain_inherit(
-    struct nft_batch *batch, const char *table, const struct domain_id *id)
+domain_inherit(struct nft_batch *batch, const char *table,
+    const struct domain_id *from, const struct domain_id *to,
+    size_t counts[DOMAIN_SETS])
 {
-	for (int i = 0; i < 4; i++) {
-		struct successor successor = {batch, i / 2};
+	char set[NAME_SIZE];
 
+	for (int i = 0; i < DOMAIN_SETS; i++) {
+		const char *prefix = i / 2 ? NFT_KEPT : NFT_FRESH;
+		struct successor successor = {batch, i / 2, &counts[i]};
+
+		set_name(to, prefix, i % 2, successor.set);
 		nft_each_element(NFPROTO_INET, table,
-		    set_name(id, successor.kept, i % 2, successor.set), inherit,
-		    &successor);
+		    set_name(from, prefix, i % 2, set), inherit, &successor);
+	}
+}
+
+static void
+report_set(const struct nlmsghdr *hdr, void *arg)
+{
+	void (**found)(const struct domain_id *) = arg;
+	const struct nlattr *attr =
+	    netlink_attribute(hdr, sizeof(struct nfgenmsg), NFTA_SET_NAME);
+	const char *name = attr != NULL ? mnl_attr_get_str(attr) : "";
+	const size_t prefix = strlen(NFT_FRESH);
+	struct domain_id id;
+
+	if (strncmp(name, NFT_FRESH, prefix) == 0 &&
+	    strlen(name + prefix) == 2 * sizeof(id) &&
+	    sodium_hex2bin(id.bytes, sizeof(id), name + prefix, 2 * sizeof(id),
+		NULL, NULL, NULL) == 0)
+		(*found)(&id);
+}
+
+void
+domain_each(const char *table, void (*found)(const struct domain_id *))
+{
+	nft_dump(NFT_MSG_GETSET, NFPROTO_INET, table, NULL, report_set, &found);
+}
+
+static void
+take_address(const struct nft_element *element, void *arg)
+{
+	struct ipaddr *addr = arg;
+	const size_t len = MIN(element->key.len, sizeof(*addr));
+
+	*addr = ipaddr_from_ipv4(0);
+	memcpy(addr->bytes + sizeof(*addr) - len, element->key.data, len);
+}
+
+struct ipaddr
+domain_other_server(const char *table)
+{
+	struct ipaddr other = {0}, served = {0};
+
+	nft_each_element(
+	    NFPROTO_INET, table, OTHER_SERVERS "_6", take_address, &other);
+	nft_each_element(
+	    NFPROTO_INET, table, OTHER_SERVERS, take_address, &other);
+	nft_each_element(
+	    NFPROTO_INET, table, "copies_budget", take_address, &served);
+	nft_each_element(
+	    NFPROTO_INET, table, "copies_budget_6", take_address, &served);
+	return ipaddr_is_set(served) ? (struct ipaddr){0} : other;
+}
+
+/*
+ * A chain's rules never change, so its verdict for a server outside the cluster
+ * can be cached. A hit does not renew the entry, so that a packet renews the
+ * kept set now and then.
+ */
+void
+domain_learn(struct nft_batch *batch, const char *chain)
+{
+	char name[NAME_SIZE], set[NAME_SIZE], text[80];
+
+	nft_add_rule(batch, chain,
+	    "ct direction != original meta l4proto { tcp, udp } ct original proto-dst 53 jump " DOMAIN_CHAIN);
+	snprintf(name, sizeof(name), "%s_open", chain);
+	nft_add_chain(batch, name);
+	for (int i = 0; i < 2; i++) {
+		snprintf(
+		    set, sizeof(set), "%s_open%s", chain, families[i].suffix);
+		snprintf(text, sizeof(text), "%s . inet_proto . inet_service",
+		    families[i].type);
+		nft_add_set(batch, set, text, DYNAMIC, PODS_MAX);
+		snprintf(text, sizeof(text),
+		    "ct reply %s saddr . meta l4proto . ct reply proto-src",
+		    families[i].ip);
+		nft_add_rule(batch, name,
+		    "meta nfproto ipv%d update @%s { %s timeout 1s }",
+		    i ? 6 : 4, set, text);
+		nft_add_rule(batch, chain, "ct status confirmed %s @%s return",
+		    text, set);
 	}
 }
 
 void
-domain_learn(struct nft_batch *batch, const char *chain)
+domain_forget(struct nft_batch *batch, const char *chain)
 {
-	nft_add_rule(batch, chain,
-	    "ct direction != original meta l4proto { tcp, udp } ct original proto-dst 53 jump " DOMAIN_CHAIN);
+	char name[NAME_SIZE];
+
+	snprintf(name, sizeof(name), "%s_open", chain);
+	nft_delete_chain(batch, name);
+	nft_delete_set(batch, name);
+	strlcat(name, families[1].suffix, sizeof(name));
+	nft_delete_set(batch, name);
 }
 
 /* If the kept set is full, a connection is refused rather than cut later. */
@@ -191,9 +399,10 @@ domain_accept(struct nft_batch *batch, const char *chain,
 	char fresh[NAME_SIZE], kept[NAME_SIZE], keep[128];
 	const char *server = ipv6 ? "ct reply ip6 saddr" : "ct reply ip saddr";
 
-	set_name(id, false, ipv6, fresh);
-	snprintf(keep, sizeof(keep), "update @%s { %s timeout %dm } return",
-	    set_name(id, true, ipv6, kept), server, KEPT_MINUTES);
+	set_name(id, NFT_FRESH, ipv6, fresh);
+	snprintf(keep, sizeof(keep),
+	    "update @%s { %s timeout %dm } goto %s_open",
+	    set_name(id, NFT_KEPT, ipv6, kept), server, KEPT_MINUTES, chain);
 	nft_add_rule(batch, chain, "ct status confirmed %s @%s %s%s", server,
 	    kept, match, keep);
 	nft_add_rule(batch, chain, "%s @%s %sfib daddr type != local %s",
@@ -204,49 +413,77 @@ domain_accept(struct nft_batch *batch, const char *chain,
 	    match, server, fresh);
 }
 
+void
+domain_open(void)
+{
+	fill_socket =
+	    socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (fill_socket != -1 &&
+	    setsockopt(fill_socket, SOL_SOCKET, SO_MARK, &(uint32_t){FILL_MARK},
+		sizeof(uint32_t)) == -1) {
+		close(fill_socket);
+		fill_socket = -1;
+	}
+}
+
+/* Returns true if a rule has dropped the datagram, as ours do. */
+static bool
+send_fill(const struct domain_id *id, struct ipaddr addr, uint64_t ms)
+{
+	const struct sockaddr_in to = {
+	    AF_INET, htons(9), {htonl(INADDR_LOOPBACK)}};
+	struct fill fill = {
+	    *id, !ipaddr_is_ipv4(addr), .bits = 1, .addr = addr};
+
+	while (
+	    fill.bits < LIFETIME_BITS_MAX && UINT64_C(1000) << fill.bits < ms)
+		fill.bits++;
+	return sendto(fill_socket, &fill, sizeof(fill), 0,
+		   (const struct sockaddr *)&to, sizeof(to)) == -1 &&
+	    errno == EPERM;
+}
+
 /*
- * An element gets an eighth more time, so that most DNS answers need no
- * transaction. Renewals have a transaction of their own, which succeeds even if
- * a set is full.
+ * An update would also shorten a lifetime, so read that first. A transaction is
+ * needed only for the table of weaved 0.5, or if the datagram cannot be sent.
  */
 bool
 domain_admit(const char *table, const struct domain_id *id,
     const struct learned *learned, uint64_t ms)
 {
-	struct nft_batch added, renewed;
 	char set[NAME_SIZE];
+	const bool fills =
+	    nft_has_chain(NFPROTO_INET, table, set_name(id, FILL, false, set));
+	struct nft_batch batch;
 	struct reason why;
-	bool done;
 
-	if (!nft_has_set(NFPROTO_INET, table, set_name(id, false, false, set)))
+	if (!fills &&
+	    !nft_has_set(
+		NFPROTO_INET, table, set_name(id, NFT_FRESH, false, set)))
 		return true;
-	nft_begin(&added, NFPROTO_INET, table);
-	nft_begin(&renewed, NFPROTO_INET, table);
+	nft_begin(&batch, NFPROTO_INET, table);
 	for (size_t i = 0; i < learned->naddrs; i++) {
 		const struct ipaddr *addr = &learned->addrs[i];
 		const size_t len = ipaddr_is_ipv4(*addr) ? 4 : 16;
-		struct nft_element element = {
-		    .expires = ms + ms / 8, .timeout = ms + ms / 8};
-		uint64_t left;
+		struct nft_element element = {0};
 
-		if (!ipaddr_is_dialable(*addr))
-			continue;
 		nft_key_add(&element.key, addr->bytes + 16 - len, len);
-		left = nft_time_left(NFPROTO_INET, table,
-		    set_name(id, false, len == 16, set), &element.key);
-		if (left == 0)
-			nft_add_element(&added, set, &element);
-		else if (left < ms) {
-			/*
-			 * Add, delete, add: the element may expire at any
-			 * moment, and old kernels do not update the timeout of
-			 * an existing one.
-			 */
-			nft_add_element(&renewed, set, &element);
-			nft_delete_element(&renewed, set, &element.key);
-			nft_add_element(&renewed, set, &element);
-		}
+		set_name(id, NFT_FRESH, len == 16, set);
+		if (!ipaddr_is_dialable(*addr) ||
+		    (len == 16 &&
+			child_settings()->ip6map.prefix.family == 0) ||
+		    nft_time_left(NFPROTO_INET, table, set, &element.key) >=
+			MAX(ms, 1) ||
+		    (fills && send_fill(id, *addr, ms)))
+			continue;
+		/*
+		 * Add, delete, add: the element may expire at any moment, and
+		 * old kernels do not update the timeout of an existing one.
+		 */
+		element.expires = element.timeout = MAX(2 * ms, 1000);
+		nft_add_element(&batch, set, &element);
+		nft_delete_element(&batch, set, &element.key);
+		nft_add_element(&batch, set, &element);
 	}
-	done = nft_commit(&renewed, &why);
-	return nft_commit(&added, &why) && done;
+	return nft_commit(&batch, &why);
 }

@@ -6,8 +6,18 @@
  *
  * DNS never waits: the kernel only copies answers. If a first packet might have
  * matched a pattern and is about to be refused, the kernel holds it once.
+ *
+ * Each transaction makes all readers of nftables, such as kube-proxy, begin
+ * again. So netcfg fills a fresh set from the packet path: it sends a marked
+ * datagram to itself, and a rule in the output hook adds the address in that
+ * datagram and drops it. A rule has only one timeout, so a lifetime is rounded
+ * up to a power of two.
+ *
+ * Each pod's chain also has a set of the servers that a pattern has accepted in
+ * the last second, so that packets of open connections skip the patterns.
  */
 #ifndef DOMAIN_RULES_H
+#define DOMAIN_SETS 4 /* of each pattern */
 #define DOMAIN_RULES_H
 
 #include "weaved/netcfg/policy/ruleset.h"
@@ -16,17 +26,37 @@
 /* Sets that count, for a minute, the packets that exceeded a limit. */
 #define DOMAIN_FULL "names_full"
 #define DOMAIN_FLOOD "names_flood"
+#define DOMAIN_RULES \
+	40 /* about as many rules come with the sets of a pattern */
 
 /* Returns the value for ruleset_conf.queue, or NULL and the reason. */
 const char *domain_probe(struct reason *why);
 /* Adds what all patterns share to the table of ruleset_table(). */
 void domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf);
-void domain_sets(struct nft_batch *batch, const struct domain_id *id, bool add);
-/* Adds the elements that a pattern has in another table. */
-void domain_inherit(
-    struct nft_batch *batch, const char *table, const struct domain_id *id);
-/* Writes the rule for POLICY_LEARN. */
+/* Adds the hooks. They must exist only in the table that is in force. */
+void domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf);
+void domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
+    const struct domain_id *id, bool add);
+/*
+ * Adds the elements that the pattern "from" has in a table to those of "to", as
+ * far as they fit. "counts" has the numbers of the elements so far.
+ */
+void domain_inherit(struct nft_batch *batch, const char *table,
+    const struct domain_id *from, const struct domain_id *to,
+    size_t counts[DOMAIN_SETS]);
+/* Calls "found" for each pattern that the table has. */
+void domain_each(const char *table, void (*found)(const struct domain_id *));
+/* Writes the rules for POLICY_LEARN, which must precede domain_accept(). */
 void domain_learn(struct nft_batch *batch, const char *chain);
+/* Removes what domain_learn() has made, after the chain itself. */
+void domain_forget(struct nft_batch *batch, const char *chain);
+/*
+ * Returns a name server that has answered pods in the last minute while no
+ * server of policy-dns has. Otherwise the address is unset.
+ */
+struct ipaddr domain_other_server(const char *table);
+/* Opens the socket for domain_admit(). Call this before the sandbox. */
+void domain_open(void);
 /* Accepts the pattern's addresses, if "match" holds, too. */
 void domain_accept(struct nft_batch *batch, const char *chain,
     const struct domain_id *id, bool ipv6, const char *match);

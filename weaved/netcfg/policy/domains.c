@@ -3,9 +3,11 @@
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/array.h"
 #include "common/log.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/domain_rules.h"
@@ -15,7 +17,6 @@
 
 #include <linux/netfilter/nfnetlink_queue.h>
 
-#define TTL_MAX 86400 /* s */
 #define HELD_MAX 8192 /* packets; more than the burst of one pod */
 #define WARN_MS 60000 /* how long a loss is reported */
 #define TIMEOUT_MS 5000 /* timeout for the parent's socket, ms */
@@ -27,10 +28,17 @@ static struct {
 	bool requested, wanted, bound;
 	uint32_t error; /* errno of binding the queue */
 	uint64_t asked_at, full_until, lost_until; /* ms */
+	struct ipaddr other_server; /* see domain_other_server() */
 } learner = {-1};
+
+/* The patterns of the table in force. */
+static struct domain_pattern *patterns;
+static size_t npatterns;
 
 static void set_socket(int);
 static void notify_parent(void);
+static void add_pattern(const struct domain_id *);
+static void send_patterns(void);
 static struct nlmsghdr *begin_request(uint16_t);
 static void bind_queue(void);
 static void learner_ended(void *, enum pipe_end);
@@ -74,6 +82,81 @@ domains_want(bool wanted)
 	learner.asked_at = proc_now();
 	set_socket(-1);
 	notify_parent();
+}
+
+static void
+add_pattern(const struct domain_id *id)
+{
+	struct domain_pattern *pattern =
+	    ARRAY_APPEND(patterns, npatterns, SIZE_MAX);
+
+	if (pattern == NULL)
+		fatal("no memory for domainNames");
+	*pattern = (struct domain_pattern){*id};
+}
+
+static void
+send_patterns(void)
+{
+	struct domain_list part = {.first = 1};
+
+	for (size_t i = 0; learner.pipe != NULL && !part.last; part.first = 0) {
+		for (part.n = 0; part.n < DOMAIN_LIST_MAX && i < npatterns; i++)
+			part.ids[part.n++] = patterns[i].id;
+		part.last = i == npatterns;
+		pipe_send(learner.pipe, IMSG_LEARN_PATTERNS, 0, -1, &part,
+		    sizeof(part));
+		pipe_flush(learner.pipe);
+	}
+}
+
+void
+domains_changed(const struct mirror *mirror)
+{
+	struct domain_pattern *before = patterns;
+	const size_t n = npatterns;
+
+	patterns = NULL;
+	npatterns = 0;
+	if (mirror == NULL && ruleset_sync_table() != NULL)
+		domain_each(ruleset_sync_table(), add_pattern);
+	for (size_t i = 0; mirror != NULL && npatterns < mirror->domains; i++)
+		if (mirror->sets[i].kind == POLICY_DOMAIN) {
+			add_pattern(&mirror->sets[i].domain.id);
+			patterns[npatterns - 1] = mirror->sets[i].domain;
+		}
+	if (n != npatterns ||
+	    (n > 0 && memcmp(before, patterns, n * sizeof(*before)) != 0))
+		send_patterns();
+	free(before);
+}
+
+void
+domains_inherit(struct nft_batch *batch, const struct domain_id *id)
+{
+	const char *live = ruleset_sync_table();
+	size_t counts[DOMAIN_SETS] = {0};
+
+	if (live == NULL)
+		return;
+	domain_inherit(batch, live, id, id, counts);
+	for (size_t i = 0; i < npatterns; i++)
+		if (memcmp(&patterns[i].id, id, sizeof(*id)) == 0)
+			return;
+	for (size_t i = 0; i < npatterns; i++)
+		if (memmem(patterns[i].wider, sizeof(patterns[i].wider), id,
+			sizeof(*id)) != NULL)
+			domain_inherit(
+			    batch, live, &patterns[i].id, id, counts);
+}
+
+void
+domains_state(struct policy_state *state)
+{
+	state->other_server = learner.other_server;
+	state->no_names = learner.error != 0 ||
+	    (npatterns > 0 && ruleset_sync_conf()->queue == NULL &&
+		ruleset_sync_mirror() != NULL);
 }
 
 static struct nlmsghdr *
@@ -133,16 +216,17 @@ domains_connect(int fd)
 	    sizeof(table) / sizeof(table[0]), learner_ended, NULL);
 	if (learner.pipe == NULL)
 		fatal("cannot use the pipe to the learner process");
+	send_patterns();
 }
 
 static void
 handle_learned(void *arg, struct imsg *imsg)
 {
 	const struct learned *learned = imsg->data;
-	const uint64_t seconds =
-	    MIN(learned->ttl, TTL_MAX) + child_settings()->policy_dns_grace;
+	const uint64_t seconds = MIN(learned->ttl, DOMAIN_TTL_MAX) +
+	    child_settings()->policy_dns_grace;
 
-	if (learned->nids > LEARNED_MAX || learned->naddrs > LEARNED_MAX) {
+	if (!domain_learned_valid(learned)) {
 		learner_ended(NULL, PIPE_BROKEN);
 		return;
 	}
@@ -192,6 +276,7 @@ check(struct finding_slot *slot, const char *live)
 		       lost = denied_count(live, DOMAIN_FLOOD) +
 	    (now < learner.lost_until);
 	struct reason why = {0};
+	char server[IPADDR_STRLEN];
 
 	if (learner.socket == -1 && now > learner.asked_at + TIMEOUT_MS) {
 		reason_set_detail(&why, CAUSE_DOMAINS_KERNEL,
@@ -209,6 +294,12 @@ check(struct finding_slot *slot, const char *live)
 		finding_add(slot, REASON(DOMAINS_NO_SERVER));
 	else if (!child_settings()->guard)
 		finding_add(slot, REASON(DOMAINS_UNGUARDED));
+	learner.other_server = domain_other_server(live);
+	if (ipaddr_is_set(learner.other_server)) {
+		reason_set_detail(&why, CAUSE_DOMAINS_OTHER_SERVER, "%s",
+		    ipaddr_format(learner.other_server, server));
+		finding_add(slot, &why);
+	}
 	if (now < learner.full_until || denied_count(live, DOMAIN_FULL) > 0)
 		finding_add(slot, REASON(DOMAINS_FULL));
 	if (lost > 0) {
@@ -229,6 +320,7 @@ domains_check(void)
 	 */
 	if (!learner.requested)
 		notify_parent();
+	learner.other_server = (struct ipaddr){0};
 	if (learner.wanted && ruleset_sync_table() != NULL)
 		check(&slot, ruleset_sync_table());
 	finding_commit(&slot);

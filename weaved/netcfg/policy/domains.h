@@ -6,10 +6,24 @@
 #define DOMAINS_H
 
 #include "common/cause.h"
+#include "weaved/netcfg/nft/nft.h"
+#include "weaved/netcfg/policy/mirror.h"
 #include "weaved/privsep/dispatch.h"
 
 /* Has the parent start or stop the learner. */
 void domains_want(bool wanted);
+/*
+ * Call this when the table in force has changed. "mirror" is NULL for the table
+ * of an earlier process.
+ */
+void domains_changed(const struct mirror *mirror);
+/*
+ * Gives a pattern's new sets the addresses that the table in force has for that
+ * pattern, and for those that it covers.
+ */
+void domains_inherit(struct nft_batch *batch, const struct domain_id *id);
+/* Fills in the fields about domainNames. */
+void domains_state(struct policy_state *state);
 /* Takes over fd, a pipe to the learner. */
 void domains_connect(int fd);
 dispatch_handler domains_handle_socket;

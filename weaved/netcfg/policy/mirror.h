@@ -26,7 +26,7 @@ struct mirror_set {
 	 */
 	uint64_t *members;
 	struct policy_range *ranges; /* instead, for POLICY_NETWORKS6 */
-	struct domain_id domain; /* instead, for POLICY_DOMAIN */
+	struct domain_pattern domain; /* instead, for POLICY_DOMAIN */
 };
 
 struct mirror_chain {

@@ -7,6 +7,7 @@
 #include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/denied.h"
+#include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/netcfg/policy/ruleset_sync.h"
 #include "weaved/netcfg/policy/ports.h"
 #include "weaved/netcfg/policy/requests.h"
@@ -21,7 +22,7 @@
  */
 #define RULESET_MAX 5000
 #define STAGED_MAX (16u << 20) /* maximum size of one change, bytes */
-#define COUNT_MS 10000 /* interval for reports of refused packets, ms */
+#define COUNT_MS 1000 /* interval for reports of refused packets, ms */
 
 /*
  * The head of a stored message. Messages are stored until the change to which
@@ -52,8 +53,8 @@ static struct {
 	bool exact;
 	bool bypassed; /* the rules do not see packets between pods */
 	struct event *count;
-	/* number of blocked packets, as last reported to the kube process */
-	uint64_t blocked;
+	struct policy_state state; /* as last reported to the kube process */
+	uint8_t tables; /* see struct policy_denied */
 	uint32_t serial;
 	int refusal; /* errno with which the change was refused, or 0 */
 	/*
@@ -75,6 +76,8 @@ static int apply_staged(struct nft_batch *);
 static void commit(void);
 static void answer(uint32_t);
 static void report_denied(const struct policy_denied *);
+static void send_denied(void);
+static void filter_retiring(void);
 static void filter_idle(uint32_t);
 static void filter_changed(void);
 static void send_port(const struct policy_port *);
@@ -104,7 +107,7 @@ static const struct dispatch_entry table[] = {
 };
 
 static const struct ruleset_sync_ops ops = {
-    filter_idle, filter_changed, send_port};
+    filter_idle, filter_changed, send_port, filter_retiring};
 
 bool
 requests_init(struct event_base *base, void (*changed)(void))
@@ -112,6 +115,7 @@ requests_init(struct event_base *base, void (*changed)(void))
 	kube.base = base;
 	kube.changed = changed;
 	kube.count = event_new(base, -1, EV_PERSIST, count, NULL);
+	domain_open();
 	ruleset_sync_init(base, &ops);
 	return kube.count != NULL;
 }
@@ -215,6 +219,7 @@ stage(const struct imsg *imsg)
 	const struct policy_members *members = imsg->data;
 	const struct policy_ranges *ranges = imsg->data;
 	const struct policy_rules *rules = imsg->data;
+	const struct policy_set *set = imsg->data;
 	/* Keep the next message aligned. */
 	size_t len = sizeof(head) + (imsg->len + 7) / 8 * 8;
 	uint8_t *staged;
@@ -230,6 +235,8 @@ stage(const struct imsg *imsg)
 	memcpy(kube.staged + kube.len, &head, sizeof(head));
 	memcpy(kube.staged + kube.len + sizeof(head), imsg->data, imsg->len);
 	kube.len += len;
+	if (imsg->hdr.type == POLICY_SET && set->kind == POLICY_DOMAIN)
+		kube.lines += DOMAIN_RULES;
 	kube.lines += imsg->hdr.type == POLICY_MEMBERS ? members->n
 	    : imsg->hdr.type == POLICY_RANGES          ? ranges->n
 	    : imsg->hdr.type == POLICY_RULES           ? rules->n
@@ -278,13 +285,17 @@ apply_staged(struct nft_batch *batch)
 	    at += sizeof(head) + (head.len + 7) / 8 * 8) {
 		const void *data = kube.staged + at + sizeof(head);
 		const struct policy_number *known = data;
+		const struct policy_set *set = data;
 
 		memcpy(&head, kube.staged + at, sizeof(head));
 		if (head.type == POLICY_KNOWN) {
 			ruleset_sync_known(known->number, batch);
 			continue;
 		}
-		if (batch != NULL)
+		if (batch != NULL && head.type == POLICY_SET &&
+		    set->kind == POLICY_DOMAIN)
+			ruleset_sync_add_domain(batch, set);
+		else if (batch != NULL)
 			ruleset_change(batch, ruleset_sync_conf(), mirror,
 			    head.type, data);
 		error = mirror_apply(mirror, head.type, data);
@@ -362,6 +373,9 @@ send_port(const struct policy_port *port)
 {
 	if (kube.pipe == NULL)
 		return;
+	/* Refusals come first, while kube still knows the pod. */
+	if (port->gone)
+		send_denied();
 	pipe_send(kube.pipe, POLICY_PORT, 0, -1, port, sizeof(*port));
 	pipe_flush(kube.pipe);
 }
@@ -374,17 +388,17 @@ send_state(void)
 	if (kube.pipe == NULL)
 		return;
 	ruleset_sync_state(&state);
-	kube.blocked = state.blocked;
+	kube.state = state;
 	pipe_send(kube.pipe, POLICY_STATE, 0, -1, &state, sizeof(state));
 }
 
 static void
 count(evutil_socket_t fd, short what, void *arg)
 {
-	struct policy_state state;
+	struct policy_state state = {.bypassed = kube.bypassed};
 
 	ruleset_sync_state(&state);
-	if (state.blocked != kube.blocked)
+	if (memcmp(&state, &kube.state, sizeof(state)) != 0)
 		send_state();
 }
 
@@ -398,7 +412,26 @@ handle_forbidden(void *arg, struct imsg *imsg)
 static void
 report_denied(const struct policy_denied *denied)
 {
-	pipe_send(kube.pipe, POLICY_DENIED, 0, -1, denied, sizeof(*denied));
+	struct policy_denied message = *denied;
+
+	message.table = kube.tables;
+	if (pipe_pending(kube.pipe) < IMSG_QUEUE_MAX * 3 / 4)
+		pipe_send(
+		    kube.pipe, POLICY_DENIED, 0, -1, &message, sizeof(message));
+}
+
+static void
+send_denied(void)
+{
+	if (kube.pipe != NULL && ruleset_sync_table() != NULL)
+		denied_list(ruleset_sync_table(), report_denied);
+}
+
+static void
+filter_retiring(void)
+{
+	send_denied();
+	kube.tables++;
 }
 
 static void
@@ -406,8 +439,7 @@ handle_denied_ask(void *arg, struct imsg *imsg)
 {
 	if (!check(true, imsg))
 		return;
-	if (ruleset_sync_table() != NULL)
-		denied_list(ruleset_sync_table(), report_denied);
+	send_denied();
 	pipe_send(kube.pipe, POLICY_DENIED_END, 0, -1, NULL, 0);
 }
 

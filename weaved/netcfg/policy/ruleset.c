@@ -43,13 +43,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/netcfg/policy/ruleset.h"
 
 #define WITH_PORTS "{ tcp, udp, sctp }"
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
-#define DENIED_MAX 2048 /* number of refused connections that are remembered */
 #define NAME_SIZE 24 /* size of a set's or chain's name, bytes */
 
 /* The forms in which a set can have a pod's key. */
@@ -215,7 +213,7 @@ write_sets(struct nft_batch *batch, enum form form)
 	nft_add_set(batch, named("itself", form, name), text, 0, 0);
 	strlcat(text, " . inet_proto . inet_service", sizeof(text));
 	nft_add_set(batch, named("denied", form, name), text,
-	    NFT_SET_EVAL | NFT_SET_TIMEOUT, DENIED_MAX);
+	    NFT_SET_EVAL | NFT_SET_TIMEOUT, POLICY_DENIED_MAX);
 }
 
 static void
@@ -231,7 +229,7 @@ write_refuse(struct nft_batch *batch, enum form form)
 	    " update @denied%s "
 	    "{ %s saddr . %s daddr . meta l4proto . th dport timeout %dm "
 	    "counter }",
-	    suffix, ip, ip, DENIED_SECONDS / 60);
+	    suffix, ip, ip, POLICY_DENIED_SECONDS / 60);
 }
 
 /*
@@ -483,7 +481,7 @@ ruleset_set(struct nft_batch *batch, const struct ruleset_conf *conf,
 	char name[NAME_SIZE], type[32];
 
 	if (set->kind == POLICY_DOMAIN && conf->queue != NULL)
-		domain_sets(batch, &set->domain, true);
+		domain_sets(batch, conf, &set->domain.id, true);
 	for (enum form form = 0; form < FAMILIES; form++) {
 		snprintf(type, sizeof(type), "%s%s", forms[form].type,
 		    set->kind == POLICY_ADDRESS_PORTS ? " . inet_service" : "");
@@ -597,7 +595,7 @@ write_rule(struct nft_batch *batch, const struct mirror *mirror,
 		domain_learn(batch, name);
 	else if (domain != NULL)
 		domain_accept(
-		    batch, name, &domain->domain, form == FORM_IP6, match);
+		    batch, name, &domain->domain.id, form == FORM_IP6, match);
 	else
 		(chain->tiered ? nft_add_rule : nft_insert_rule)(
 		    batch, name, "%s%s", match, verdict);
@@ -776,7 +774,7 @@ change_set(struct nft_batch *batch, const struct ruleset_conf *conf,
 
 	if (set != NULL && set->kind == POLICY_DOMAIN && members == NULL &&
 	    conf->queue != NULL)
-		domain_sets(batch, &set->domain, false);
+		domain_sets(batch, conf, &set->domain.id, false);
 	for (enum form form = 0; set != NULL && form < FAMILIES; form++) {
 		if (members == NULL && set_has_form(conf, set->kind, form))
 			nft_delete_set(
@@ -831,6 +829,11 @@ ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
 		if (gone != NULL && gone->tiered)
 			nft_delete_chain(
 			    batch, lower_name(number->number, name));
+		for (size_t i = 0;
+		    gone != NULL && conf->queue != NULL && i < gone->n; i++)
+			if (gone->rules[i].action == POLICY_LEARN)
+				domain_forget(
+				    batch, chain_name(number->number, name));
 		break;
 	default:
 		ruleset_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);

@@ -17,7 +17,7 @@
  *     per step(). "building" is set meanwhile, and the caller must wait.
  *  4. ruleset_sync_change() commits a small change to the table in force. It
  *     builds a new table instead if there is no transaction, if the kernel
- *     refuses it or refused the last one, or if domainNames come or go.
+ *     refuses it or refused the last one.
  *  5. If a step fails, the table in force stays, and the build starts over
  *     after RETRY_MS. "building" is clear during that pause.
  *  6. An external change causes a build after DEBOUNCE_MS, or after
@@ -34,6 +34,8 @@
  * the kernel refused it, a request to block a pod fails, unless "forbidden" is
  * set.
  */
+
+#include <sys/param.h>
 
 #include <errno.h>
 #include <malloc.h>
@@ -109,7 +111,7 @@ static struct {
 	bool forbidden; /* we may not read policies, so pods are open */
 	bool building; /* a new table is being built beside the one in force */
 	struct cursor cursor;
-	bool named; /* the last table was begun for a mirror with domainNames */
+	bool named; /* the last table has, or once had, domainNames */
 	bool restoring; /* another program's changes are not undone yet */
 	struct event *step; /* timer that calls step() */
 	uint64_t restored_at; /* ms */
@@ -134,6 +136,7 @@ static void build_after(uint64_t);
 static void write_set(struct nft_batch *, size_t *);
 static void write_chain(struct nft_batch *, size_t *);
 static void prepare_domains(bool);
+static void update_domains(void);
 static void write_slice(struct nft_batch *);
 static void step(evutil_socket_t, short, void *);
 static void finish(int);
@@ -381,6 +384,7 @@ ruleset_sync_start(const struct ruleset_conf *conf, struct netlink *netlink)
 		block_all_pods();
 	else if (syncer.state == TABLE_POLICIES)
 		take_over();
+	domains_changed(NULL);
 	domains_want(
 	    syncer.state != TABLE_NONE && has_chain(syncer.live, DOMAIN_CHAIN));
 	ruleset_sync_ports_changed();
@@ -541,6 +545,8 @@ write_set(struct nft_batch *batch, size_t *left)
 		ruleset_members(
 		    batch, &syncer.conf, set, cursor->j, cursor->j + n);
 	*left -= n;
+	if (set->kind == POLICY_DOMAIN)
+		*left -= MIN(*left, (size_t)DOMAIN_RULES * RULE_WEIGHT);
 	cursor->j += n;
 	if (cursor->j == set->n) {
 		cursor->i++;
@@ -587,6 +593,31 @@ prepare_domains(bool named)
 		reason_set_detail(&warning, CAUSE_DOMAINS_KERNEL, "%.300s",
 		    reason_text(&why, text));
 	finding_set(&slot, &warning);
+}
+
+/* The shared rules stay after the last pattern, until the next new table. */
+void
+ruleset_sync_add_domain(struct nft_batch *batch, const struct policy_set *set)
+{
+	if (!syncer.named) {
+		prepare_domains(true);
+		if (syncer.conf.queue != NULL) {
+			domain_frame(batch, &syncer.conf);
+			domain_hooks(batch, &syncer.conf);
+		}
+	}
+	ruleset_set(batch, &syncer.conf, set);
+	if (syncer.conf.queue != NULL)
+		domains_inherit(batch, &set->domain.id);
+}
+
+static void
+update_domains(void)
+{
+	if (syncer.mirror->domains == 0 && syncer.conf.queue == NULL)
+		prepare_domains(false);
+	domains_changed(syncer.mirror);
+	domains_want(syncer.conf.queue != NULL && syncer.mirror->domains > 0);
 }
 
 void
@@ -643,10 +674,10 @@ write_slice(struct nft_batch *batch)
 		ruleset_waiting(
 		    batch, &syncer.conf, syncer.waiting[i], true, i > 0);
 	for (size_t i = 0; syncer.conf.queue != NULL && i < mirror->nsets; i++)
-		if (mirror->sets[i].kind == POLICY_DOMAIN &&
-		    ruleset_sync_table() != NULL)
-			domain_inherit(batch, ruleset_sync_table(),
-			    &mirror->sets[i].domain);
+		if (mirror->sets[i].kind == POLICY_DOMAIN)
+			domains_inherit(batch, &mirror->sets[i].domain.id);
+	if (syncer.conf.queue != NULL)
+		domain_hooks(batch, &syncer.conf);
 	ruleset_enforce(batch, &syncer.conf);
 	if (mirror->tiered)
 		ruleset_enforce_node(batch, &syncer.conf);
@@ -698,11 +729,12 @@ finish(int live)
 {
 	if (ruleset_sync_table() != NULL)
 		syncer.blocked += denied_count(ruleset_sync_table(), "blocked");
+	syncer.ops->retiring();
 	syncer.live = live;
 	syncer.live_conf = syncer.conf;
 	syncer.state = TABLE_POLICIES;
 	syncer.building = false;
-	domains_want(syncer.conf.queue != NULL);
+	update_domains();
 	write_ports(true);
 	/*
 	 * Until it is removed, the old table refuses what the new one allows.
@@ -768,12 +800,11 @@ ruleset_sync_change(struct nft_batch *batch)
 {
 	char text[CAUSE_TEXT_MAX];
 
-	if (batch != NULL &&
-	    (syncer.problem.cause != CAUSE_NONE ||
-		syncer.named != (syncer.mirror->domains > 0)))
+	if (batch != NULL && syncer.problem.cause != CAUSE_NONE)
 		nft_cancel(batch);
 	else if (batch != NULL) {
 		if (nft_commit(batch, &syncer.problem)) {
+			update_domains();
 			write_ports(false);
 			syncer.ops->idle(0);
 			return;
@@ -835,6 +866,7 @@ ruleset_sync_state(struct policy_state *state)
 	state->closed = syncer.state == TABLE_BLOCK_ALL;
 	state->tiered =
 	    syncer.state != TABLE_NONE && has_chain(syncer.live, RULESET_NODE);
+	domains_state(state);
 	state->refused = syncer.refused;
 	state->restored = syncer.restored;
 	state->blocked = syncer.blocked;

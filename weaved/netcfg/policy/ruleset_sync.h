@@ -30,6 +30,8 @@ struct ruleset_sync_ops {
 	void (*changed)(void);
 	/* Called when a port of the bridge has come, changed or gone. */
 	void (*port)(const struct policy_port *port);
+	/* Called before a new table replaces ruleset_sync_table(). */
+	void (*retiring)(void);
 };
 
 /* Must be called once, before the other functions. */
@@ -84,6 +86,9 @@ struct mirror *ruleset_sync_mirror(void);
  * "batch" is NULL or the kernel refuses it, builds a new table instead.
  */
 void ruleset_sync_change(struct nft_batch *batch);
+/* Writes a new set of the kind POLICY_DOMAIN into such a transaction. */
+void ruleset_sync_add_domain(
+    struct nft_batch *batch, const struct policy_set *set);
 
 /*
  * Blocks the address of a new pod until the kube process has decided which

@@ -1,0 +1,24 @@
+/*
+ * The recent DNS answers of this host's pods, as the learner reports them. They
+ * give names to the addresses of refused connections, and never open anything.
+ */
+#ifndef KUBE_POLICY_ANSWERS_H
+#define KUBE_POLICY_ANSWERS_H
+
+#include "weaved/shared/policy.h"
+
+struct dns_answer {
+	struct ipaddr client, addr;
+	uint64_t at, until; /* when it came, and when TTL and grace end, ms */
+	bool matched; /* by a pattern on this host */
+	char name[DOMAIN_SIZE];
+};
+
+/* "grace" is in s. */
+void answers_add(const struct learned *learned, uint32_t grace, uint64_t now);
+/* Returns the client's last answer with the address, or NULL. */
+const struct dns_answer *answers_find(struct ipaddr client, struct ipaddr addr);
+/* Returns the answer after "it", the first one for NULL, or NULL at the end. */
+const struct dns_answer *answers_next(const struct dns_answer *it);
+
+#endif

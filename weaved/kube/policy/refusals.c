@@ -1,0 +1,322 @@
+#include <sys/param.h>
+
+#include <netinet/in.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "common/sort.h"
+#include "weaved/kube/policy/refusals.h"
+
+#define RECORDS_MAX 4096
+#define OWN_MAX 256 /* in a full record, a client with more replaces its own */
+#define ROWS_MAX 16
+#define KEPT_MS 600000
+/* The kernel forgets a connection after this pause; its times are rounded. */
+#define PAUSE_MS (UINT64_C(1000) * (POLICY_DENIED_SECONDS - 2))
+/* The rate limit of the log: lines in a period, and lines for one client. */
+#define PERIOD_MS 10000
+#define LINES_MAX 100
+#define OWN_LINES_MAX 20
+
+/* A row that follows a CTL_DENIAL. Each kind begins with its position. */
+struct row {
+	uint32_t type, len;
+	union {
+		uint32_t position;
+		struct ctl_policy_address address;
+		struct ctl_decider decider;
+		struct ctl_policy_note note;
+	};
+};
+
+struct evaluation {
+	struct ctl_denial denial;
+	size_t n;
+	struct row rows[ROWS_MAX]; /* allocated only up to "n" */
+};
+
+static struct record {
+	struct policy_denied denied; /* as last reported */
+	uint64_t last, logged; /* times of the last packet and line */
+	struct evaluation *evaluated;
+} records[RECORDS_MAX];
+static size_t nrecords;
+
+static struct {
+	uint64_t since;
+	size_t lines, omitted;
+} period;
+
+static struct ctl_refused counted[CTL_REFUSED_MAX];
+
+static explain_row keep_row;
+static struct record *find(const struct policy_denied *);
+static struct record *make_room(struct ipaddr, uint64_t);
+static void count(const char *, bool, uint64_t);
+static void append(char[LOG_LINE_MAX], const char *, ...)
+    __attribute__((format(printf, 2, 3)));
+static void log_record(const struct record *);
+static int newest_first(const void *, const void *);
+static bool may_log(struct ipaddr, uint64_t);
+
+static void
+keep_row(void *arg, uint32_t type, const void *data, size_t len)
+{
+	struct evaluation *evaluated = arg;
+	struct row *row = &evaluated->rows[evaluated->n];
+
+	if (type == CTL_DENIAL)
+		memcpy(&evaluated->denial, data, len);
+	else if (evaluated->n < ROWS_MAX) {
+		*row = (struct row){type, (uint32_t)len};
+		memcpy((char *)row + offsetof(struct row, position), data, len);
+		evaluated->n++;
+	}
+}
+
+/* Returns the newest record of the connection, or NULL. */
+static struct record *
+find(const struct policy_denied *denied)
+{
+	struct record *newest = NULL;
+
+	for (struct record *it = records; it < records + nrecords; it++)
+		if (it->denied.port == denied->port &&
+		    it->denied.protocol == denied->protocol &&
+		    ipaddr_compare(it->denied.server, denied->server) == 0 &&
+		    ipaddr_compare(it->denied.client, denied->client) == 0 &&
+		    (newest == NULL || it->last > newest->last))
+			newest = it;
+	return newest;
+}
+
+/* Returns an empty record. */
+static struct record *
+make_room(struct ipaddr client, uint64_t now)
+{
+	struct record *oldest = records, *own = records;
+	size_t n = 0;
+
+	for (struct record *it = records; it < records + nrecords; it++) {
+		if (it->last < oldest->last)
+			oldest = it;
+		if (ipaddr_compare(it->denied.client, client) == 0 &&
+		    (n++ == 0 || it->last < own->last))
+			own = it;
+	}
+	if (nrecords == 0 || oldest->last + KEPT_MS >= now) {
+		if (nrecords < RECORDS_MAX)
+			return &records[nrecords++];
+		/* The kernel would report a recent connection again. */
+		if (n >= OWN_MAX && own->last + PAUSE_MS < now)
+			oldest = own;
+	}
+	free(oldest->evaluated);
+	*oldest = (struct record){0};
+	return oldest;
+}
+
+/* A new namespace replaces the one with the fewest packets. */
+static void
+count(const char *pod, bool ingress, uint64_t packets)
+{
+	struct ctl_refused *row = counted, fresh = {0};
+
+	if (strchr(pod, '/') == NULL)
+		return;
+	snprintf(fresh.namespace, sizeof(fresh.namespace), "%.*s",
+	    (int)strcspn(pod, "/"), pod);
+	for (struct ctl_refused *it = counted; it < counted + CTL_REFUSED_MAX;
+	    it++) {
+		if (strcmp(it->namespace, fresh.namespace) == 0) {
+			it->packets[ingress] += packets;
+			return;
+		}
+		if (it->packets[0] + it->packets[1] <
+		    row->packets[0] + row->packets[1])
+			row = it;
+	}
+	fresh.packets[ingress] = packets;
+	*row = fresh;
+}
+
+static void
+append(char line[LOG_LINE_MAX], const char *format, ...)
+{
+	const size_t len = strlen(line);
+	va_list ap;
+
+	va_start(ap, format);
+	vsnprintf(line + len, LOG_LINE_MAX - len, format, ap);
+	va_end(ap);
+}
+
+static void
+log_record(const struct record *record)
+{
+	const struct evaluation *evaluated = record->evaluated;
+	const struct ctl_denial *denial = &evaluated->denial;
+	const char *server = denial->server, *cause = NULL;
+	char by[LOG_LINE_MAX] = "", addr[IPADDR_STRLEN];
+
+	for (const struct row *row = evaluated->rows;
+	    row < evaluated->rows + evaluated->n; row++) {
+		const char *lead = by[0] == '\0' ? " by" : " and";
+		const char *way = row->position ? "ingress" : "egress";
+
+		if (row->type == CTL_DECIDER &&
+		    row->decider.action == CTL_DENY) {
+			append(
+			    by, "%s %s rule %u", lead, way, row->decider.rule);
+			if (row->decider.name[0] != '\0')
+				append(by, " (%s)", row->decider.name);
+			append(by, " of the cluster policy %s",
+			    row->decider.policy);
+		} else if (row->type != CTL_POLICY_NOTE)
+			continue;
+		else if (row->note.kind == CTL_NOTE_ISOLATED)
+			append(by, "%s the %s policy %s", lead, way,
+			    row->note.text);
+		else if (row->note.kind == CTL_NOTE_DNS)
+			cause = row->note.text;
+		else if (strchr(denial->server, '/') == NULL)
+			server = row->note.text;
+	}
+	if (cause != NULL)
+		append(by, ": %s", cause);
+	log_info("refused %s to %s (%s) port %u/%s%s", denial->client, server,
+	    ipaddr_format(record->denied.server, addr), denial->port,
+	    denial->protocol == IPPROTO_TCP       ? "tcp"
+		: denial->protocol == IPPROTO_UDP ? "udp"
+						  : "sctp",
+	    by);
+}
+
+void
+refusals_tick(uint64_t now)
+{
+	if (now < period.since + PERIOD_MS)
+		return;
+	if (period.omitted > 0)
+		log_info(
+		    "refused %zu more connections; see weavectl policy denied",
+		    period.omitted);
+	period.since = now;
+	period.lines = period.omitted = 0;
+}
+
+static bool
+may_log(struct ipaddr client, uint64_t now)
+{
+	size_t own = 0;
+
+	refusals_tick(now);
+	for (size_t i = 0; i < nrecords && period.lines < LINES_MAX; i++)
+		own += records[i].logged >= period.since &&
+		    ipaddr_compare(records[i].denied.client, client) == 0;
+	if (period.lines == LINES_MAX || own >= OWN_LINES_MAX) {
+		period.omitted++;
+		return false;
+	}
+	period.lines++;
+	return true;
+}
+
+/*
+ * If the policies do not refuse the connection any more, its earlier evaluation
+ * stands. A connection gets another line after a pause, or with another pod.
+ */
+void
+refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
+    uint64_t now)
+{
+	const uint64_t at = now - MIN(now, UINT64_C(1000) * denied->ago);
+	struct record *record = find(denied);
+	bool fresh = record == NULL || at >= record->last + PAUSE_MS;
+	uint64_t packets = denied->packets;
+	struct evaluation evaluated, *copy;
+	struct ctl_denial *denial;
+	size_t size;
+
+	if (!fresh && denied->table == record->denied.table &&
+	    packets >= record->denied.packets)
+		packets -= record->denied.packets;
+	if (packets == 0)
+		return;
+	evaluated.n = 0;
+	explain_denial(cluster, denied, now, keep_row, &evaluated);
+	if (fresh || evaluated.denial.refused_by != 0) {
+		size = offsetof(struct evaluation, rows) +
+		    evaluated.n * sizeof(struct row);
+		if ((copy = malloc(size)) == NULL)
+			return;
+		if (record == NULL ||
+		    strcmp(record->evaluated->denial.client,
+			evaluated.denial.client) != 0 ||
+		    strcmp(record->evaluated->denial.server,
+			evaluated.denial.server) != 0) {
+			if (record != NULL)
+				record->last = MIN(record->last, at - 1);
+			record = make_room(denied->client, now);
+			fresh = true;
+		}
+		evaluated.denial.packets = record->evaluated != NULL
+		    ? record->evaluated->denial.packets
+		    : 0;
+		free(record->evaluated);
+		record->evaluated = memcpy(copy, &evaluated, size);
+	}
+	record->denied = *denied;
+	record->last = MAX(record->last, at);
+	denial = &record->evaluated->denial;
+	denial->packets += packets;
+	if (denial->refused_by & CTL_REFUSED_BY_EGRESS)
+		count(denial->client, false, packets);
+	else if (denial->refused_by & CTL_REFUSED_BY_INGRESS)
+		count(denial->server, true, packets);
+	if (fresh && may_log(denied->client, now)) {
+		record->logged = now;
+		log_record(record);
+	}
+}
+
+static int
+newest_first(const void *a, const void *b)
+{
+	const struct record *x = a, *y = b;
+
+	return (x->last < y->last) - (x->last > y->last);
+}
+
+void
+refusals_list(uint64_t now, explain_row *send, void *arg)
+{
+	uint32_t position = 0;
+
+	sort_array(records, nrecords, sizeof(*records), newest_first);
+	for (const struct record *it = records; it < records + nrecords; it++) {
+		struct evaluation *evaluated = it->evaluated;
+
+		if (it->last + KEPT_MS < now)
+			continue;
+		evaluated->denial.ago = (uint32_t)((now - it->last) / 1000);
+		send(arg, CTL_DENIAL, &evaluated->denial,
+		    sizeof(evaluated->denial));
+		for (size_t i = 0; i < evaluated->n; i++) {
+			struct row row = evaluated->rows[i];
+
+			row.position += position;
+			send(arg, row.type, &row.position, row.len);
+		}
+		position += 2;
+	}
+}
+
+void
+refusals_count(struct ctl_refused counts[CTL_REFUSED_MAX])
+{
+	memcpy(counts, counted, sizeof(counted));
+}

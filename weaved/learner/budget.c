@@ -1,0 +1,46 @@
+#include <sys/endian.h>
+#include <sys/param.h>
+
+#include "weaved/learner/budget.h"
+
+#define BUCKETS 512
+#define WAYS 8
+
+static struct account {
+	struct ipaddr client;
+	uint64_t full_at; /* when the budget is whole, ms * BUDGET_RATE */
+} accounts[BUCKETS][WAYS];
+
+static struct account *find(struct ipaddr);
+
+/* A new client replaces the one that has spent the least. */
+static struct account *
+find(struct ipaddr client)
+{
+	struct account *bucket = accounts[be16dec(client.bytes + 14) % BUCKETS];
+	struct account *least = bucket;
+
+	for (struct account *it = bucket; it < bucket + WAYS; it++) {
+		if (ipaddr_compare(it->client, client) == 0)
+			return it;
+		if (it->full_at < least->full_at)
+			least = it;
+	}
+	*least = (struct account){client};
+	return least;
+}
+
+bool
+budget_is_spent(struct ipaddr client, uint64_t now)
+{
+	return find(client)->full_at > (now + BUDGET_BURST_MS) * BUDGET_RATE;
+}
+
+void
+budget_charge(struct ipaddr client, uint64_t now, size_t work)
+{
+	struct account *account = find(client);
+
+	account->full_at =
+	    MAX(account->full_at, now * BUDGET_RATE) + MAX(work, BUDGET_ANSWER);
+}

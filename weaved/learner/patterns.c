@@ -1,0 +1,118 @@
+#include <sys/endian.h>
+#include <sys/param.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/sort.h"
+#include "weaved/learner/patterns.h"
+
+#define PATTERNS_MAX 32768 /* as many as netcfg can have sets */
+#define BUCKETS 1024
+#define WAYS 16
+
+static struct domain_id wanted[PATTERNS_MAX];
+static size_t nwanted;
+
+static struct alias {
+	struct domain_id target, pattern;
+	struct ipaddr client;
+	uint64_t until; /* ms */
+} aliases[BUCKETS][WAYS];
+
+static int compare(const void *, const void *);
+static void add(struct matches *, const struct domain_id *, uint64_t);
+static void remember(const struct alias *, uint64_t);
+
+static int
+compare(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct domain_id));
+}
+
+bool
+patterns_take(const struct domain_list *part)
+{
+	if (part->first)
+		nwanted = 0;
+	if (part->n > MIN(DOMAIN_LIST_MAX, PATTERNS_MAX - nwanted))
+		return false;
+	memcpy(wanted + nwanted, part->ids, part->n * sizeof(*wanted));
+	nwanted += part->n;
+	if (part->last)
+		sort_array(wanted, nwanted, sizeof(*wanted), compare);
+	return true;
+}
+
+static void
+add(struct matches *matches, const struct domain_id *id, uint64_t until)
+{
+	size_t i = 0;
+
+	if (bsearch(id, wanted, nwanted, sizeof(*id), compare) == NULL)
+		return;
+	while (i < matches->n && compare(&matches->ids[i], id) != 0)
+		i++;
+	if (i < matches->n)
+		matches->until[i] = MAX(matches->until[i], until);
+	else if (i < MATCHES_MAX) {
+		matches->ids[i] = *id;
+		matches->until[matches->n++] = until;
+	}
+}
+
+size_t
+patterns_match(const char *name, uint64_t now, struct matches *matches)
+{
+	struct domain_id ids[DOMAIN_IDS_MAX];
+	const size_t n = domain_patterns(name, ids);
+	const struct alias *bucket;
+
+	if (n == 0)
+		return 0;
+	for (size_t i = 0; i < n; i++)
+		add(matches, &ids[i], UINT64_MAX);
+	bucket = aliases[be16dec(ids[0].bytes) % BUCKETS];
+	for (const struct alias *it = bucket; it < bucket + WAYS; it++)
+		if (it->until > now && compare(&it->target, &ids[0]) == 0)
+			add(matches, &it->pattern, it->until);
+	return n;
+}
+
+/* In a full bucket, a client replaces an alias of its own if it has one. */
+static void
+remember(const struct alias *alias, uint64_t now)
+{
+	struct alias *bucket = aliases[be16dec(alias->target.bytes) % BUCKETS];
+	struct alias *first = bucket, *own = NULL;
+
+	for (struct alias *it = bucket; it < bucket + WAYS; it++) {
+		if (compare(&it->target, &alias->target) == 0 &&
+		    compare(&it->pattern, &alias->pattern) == 0) {
+			it->until = MAX(it->until, alias->until);
+			return;
+		}
+		if (it->until < first->until)
+			first = it;
+		if (ipaddr_compare(it->client, alias->client) == 0 &&
+		    (own == NULL || it->until < own->until))
+			own = it;
+	}
+	*(first->until > now && own != NULL ? own : first) = *alias;
+}
+
+void
+patterns_follow(const char *target, struct ipaddr client, uint64_t now,
+    uint64_t until, struct matches *matches)
+{
+	struct alias alias = {.client = client};
+	const bool valid = matches->n > 0 && target[0] != '*' &&
+	    domain_parse(target, &alias.target);
+
+	for (size_t i = 0; i < matches->n; i++) {
+		alias.pattern = matches->ids[i];
+		alias.until = matches->until[i] = MIN(matches->until[i], until);
+		if (valid)
+			remember(&alias, now);
+	}
+}

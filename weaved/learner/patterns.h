@@ -1,0 +1,27 @@
+/*
+ * Finds the patterns in force that match a name. A client may cache a CNAME and
+ * later ask only for its target, so the target counts as an alias of the
+ * patterns that led to it until the CNAME expires.
+ */
+#ifndef PATTERNS_H
+#define PATTERNS_H
+
+#include "weaved/shared/domain.h"
+
+#define MATCHES_MAX 256 /* patterns for one answer */
+
+struct matches {
+	size_t n;
+	struct domain_id ids[MATCHES_MAX];
+	uint64_t until[MATCHES_MAX]; /* when the CNAMEs so far expire, ms */
+};
+
+/* Returns false if the part is invalid, or the list gets too long. */
+bool patterns_take(const struct domain_list *part);
+/* Adds the patterns that match the name. Returns how many hashes that took. */
+size_t patterns_match(const char *name, uint64_t now, struct matches *matches);
+/* Follows a CNAME that the client may use until that time, ms. */
+void patterns_follow(const char *target, struct ipaddr client, uint64_t now,
+    uint64_t until, struct matches *matches);
+
+#endif
