@@ -305,6 +305,20 @@ if .[$field] == null and .running
 then .state = "does not answer" else . end
 '
 
+jq_denied='# Prints the refused connections of all nodes, the newest last.
+# Variables: json only
+
+def policies: [(.EgressClusterRules[]?, .IngressClusterRules[]? | select(.Action == "Deny") |
+	"rule \(.Rule) of the cluster policy \(.Policy)"), .ClientIsolatedBy[]?, .ServerIsolatedBy[]?] |
+	if . == [] then "" else " by " + join(" and ") end;
+[.[] | {Node: .node} + .denied[]? |
+	select($only == "" or any(.Client, .Server; startswith($only + "/")))] | sort_by(-.SecondsAgo) |
+if $json then . else .[] |
+	"\(.Node): \(.Client) to \(if .Server | contains("/") then .Server else .ServerName // .Server end)" +
+	" (\(.ServerAddress)) port \(.Port)/\(.Protocol), \(.Packets) packet\(if .Packets == 1 then "" else "s" end)," +
+	" the last \(.SecondsAgo) s ago, refused\(policies)\(if .DNS then ": " + .DNS else "" end)" end
+'
+
 jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is a problem.
 # Variables: cluster json kubelets tiers
 
@@ -403,8 +417,9 @@ def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" els
 			"\($way) of \(.Name) is \(if $refused then "refused" else "allowed" end)" +
 			if $rule.Rule > 0 then " by rule \($rule.Rule) of \($rule.Policy)"
 			elif .Verdict == "no-room" then ", because the policies need too much room"
-			elif $refused then ": no rule of \(.IsolatedBy | join(", ")) allows it" else "" end;
-			if $refused then "change the policy" else "" end) +
+			elif $refused then ": no rule of \(.IsolatedBy | join(", ")) allows it" else "" end +
+			if .DNS then "; \(.DNS)" else "" end;
+			if $refused and .DNS then "see kubectl weave status" elif $refused then "change the policy" else "" end) +
 		{Isolated: ($side == "Server" and (.IsolatedBy != [] or .ClusterRules != null))} end;
 # Gets a Service and its EndpointSlices. "Backends" has lines "POD PORT/PROTOCOL".
 def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") as $name |
@@ -2078,6 +2093,37 @@ command_flows() {
 	warn_of_gaps
 }
 
+# The connections that network policies have refused, on all nodes.
+
+ask_denied() {		# node pod
+	file=$work/answer/$1
+	in_daemon "$2" 'weavectl -j policy denied' >"$file.out" 2>"$file.error" || :
+	jq -s --arg node "$1" '.[0] | arrays | {($node): {denied: .}}' \
+	    "$file.out" >"$file.json" 2>/dev/null || :
+	[ -s "$file.json" ] ||
+	    jq -n --arg node "$1" --arg error "$(last_error "$file.error")" \
+	    '{($node): {error: $error}}' >"$file.json"
+}
+
+follow_denied() {
+	! $json || die "policy denied --follow has no output in JSON"
+	pattern=' refused ([^ ]+ to [^ ]+ [(]|[0-9]+ more connections)'
+	[ -z "$only" ] || pattern=" refused ($only/[^ ]+ to |[^ ]+ to $only/|[0-9]+ more connections)"
+	kube -n kube-system logs -l name=weave-net -c weave --follow --tail=0 --prefix \
+	    --ignore-errors --max-log-requests="$(jq '.pods * 2' "$work/cluster.json")" |
+	    grep --line-buffered -E "$pattern"
+}
+
+command_denied() {	# [--follow]
+	find_nodes
+	[ $# = 0 ] || { follow_denied; return; }
+	mkdir "$work/answer"
+	for_each "$work/daemons" ask_denied
+	merge_answers denied
+	query "$jq_denied" --argjson json "$json" --arg only "$only"
+	query '.[] | select(.pod and .denied == null) | "warning: no answer from \(.node) \(.error)"' >&2
+}
+
 # "policy try" and "policy suggest", which work on the recorded flows.
 
 # the objects that make the API server call a Service
@@ -2220,6 +2266,8 @@ usage() {
 	  test                    start pods on all nodes and test the network
 	  report [FILE]           write an archive for a bug report, without secrets
 	  policy flows [-n NS]    show which workloads have talked to each other
+	  policy denied [-n NS] [--follow]
+	                          show the connections that policies have refused
 	  policy try -f FILE      show which flows these policies would refuse
 	  policy try --delete TYPE/NAME
 	                          show which flows would be refused without it
@@ -2236,7 +2284,8 @@ usage() {
 	  -n, --namespace NS      the namespace of flows, policies and pods
 	  -A, --all-namespaces    all of them, which is the default for flows
 	  -f, --filename FILE     the policies to try
-	  -o json, -j             print JSON: status, doctor, policy flows, --node
+	  -o json, -j             print JSON: status, doctor, policy flows, policy denied,
+	                          --node
 	END
 }
 
@@ -2302,7 +2351,7 @@ fi
 case ${1:-},${2:-} in
 peer, | peer,list | peer,ls) set -- status ;;
 ping,*) shift && set -- doctor "$@" ;;
-policy,flows) shift ;;
+policy,flows | policy,denied) shift ;;
 password,rotate) shift 2 && set -- rotate-key "$@" ;;
 password,finish) shift && set -- rotate-key "$@" ;;
 esac
@@ -2317,7 +2366,8 @@ case $#,${1:-} in
 	*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
 	esac
 	;;
-1,status | [13],doctor | 1,flows | 1,test | [12],report | 1,rotate-key) ;;
+1,status | [13],doctor | 1,flows | 1,denied | 1,test | [12],report | 1,rotate-key) ;;
+2,denied) [ "$2" = --follow ] || die "policy denied: the only option besides -n is --follow" ;;
 2,rotate-key) [ "$2" = finish ] || die "password: use one of: rotate, finish" ;;
 0,) usage >&2; exit 2 ;;
 *) die "name the node that shall run this: kubectl weave --node NODE $*" ;;

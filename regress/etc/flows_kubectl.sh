@@ -5,6 +5,7 @@
 #   nodes.json, daemons.json   the lists of nodes, and of the pods of weaved
 #   objects.json               an array of all other objects
 #   pod-NAME                   a program that gets what shall run in that pod
+#   log                        the logs of all pods
 #   calls                      gets a line for each call
 set -eu
 
@@ -26,6 +27,7 @@ name=${words##* }
 # shellcheck disable=SC2086 # $files is a list of words
 case $call in
 *' exec '*) shift 3; exec "$CLUSTER/$name" "$@" ;;
+*' logs '*) cat "$CLUSTER/log" ;;
 'get nodes'*) cat "$CLUSTER/nodes.json" ;;
 *name=weave-net*) cat "$CLUSTER/daemons.json" ;;
 'annotate --local'*) python3 -c 'import json, sys, yaml

@@ -76,6 +76,25 @@ flows_body() {
 	atf_check -o not-match:delete cat calls
 }
 
+denied_body() {
+	cluster
+	jq -n '{Client: "shop/job", Server: "192.0.2.1", ServerAddress: "192.0.2.1", Port: 443,
+	    Protocol: "tcp", Packets: 1, SecondsAgo: 9} | [. + {ServerName: "a.org", DNS: "why",
+	    EgressClusterRules: [{Action: "Deny", Rule: 3, Policy: "p"}]}]' >a.flows
+	jq 'map(del(.EgressClusterRules) | .Client = "x/y" | .ClientIsolatedBy = ["x/q"])' a.flows >b.flows
+	weave_says 0 '^b: x/y to .* refused by x/q' policy denied
+	weave_says 0 '^a: shop/job to a.org .192.0.2.1. port 443/tcp, .* rule 3 of the cluster policy p: why$' \
+	    policy denied -n shop
+	atf_check -o not-match:x/y cat out
+	weave policy denied -j >out
+	atf_check -o inline:'ab' jq -j '.[].Node' out
+	rm b.flows
+	weave_says 0 '^warning: no answer from b' policy denied
+	printf '[pod/a/weave] kube: refused %s (192.0.2.1) port 1/tcp\n' 'x/y to shop/db' 'x/y to x/z' >log
+	weave_says 0 'x/y to shop/db' policy denied -n shop --follow
+	atf_check -o not-match:x/z cat out
+}
+
 try_body() {
 	cluster
 	change b.flows '.Selects = {"shop/p": ["shop/db"]} | .Flows += [flow(app("db"); app("web"); 1) +

@@ -39,7 +39,7 @@ set -eu
 END
 embed jq jq/lib/*.jq jq/*.jq
 embed pod pod/*.sh
-for part in common status doctor test report rotate_key flows policy options; do
+for part in common status doctor test report rotate_key flows denied policy options; do
 	echo
 	cat $part.sh
 done

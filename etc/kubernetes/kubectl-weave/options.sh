@@ -10,6 +10,8 @@ usage() {
 	  test                    start pods on all nodes and test the network
 	  report [FILE]           write an archive for a bug report, without secrets
 	  policy flows [-n NS]    show which workloads have talked to each other
+	  policy denied [-n NS] [--follow]
+	                          show the connections that policies have refused
 	  policy try -f FILE      show which flows these policies would refuse
 	  policy try --delete TYPE/NAME
 	                          show which flows would be refused without it
@@ -26,7 +28,8 @@ usage() {
 	  -n, --namespace NS      the namespace of flows, policies and pods
 	  -A, --all-namespaces    all of them, which is the default for flows
 	  -f, --filename FILE     the policies to try
-	  -o json, -j             print JSON: status, doctor, policy flows, --node
+	  -o json, -j             print JSON: status, doctor, policy flows, policy denied,
+	                          --node
 	END
 }
 
@@ -92,7 +95,7 @@ fi
 case ${1:-},${2:-} in
 peer, | peer,list | peer,ls) set -- status ;;
 ping,*) shift && set -- doctor "$@" ;;
-policy,flows) shift ;;
+policy,flows | policy,denied) shift ;;
 password,rotate) shift 2 && set -- rotate-key "$@" ;;
 password,finish) shift && set -- rotate-key "$@" ;;
 esac
@@ -107,7 +110,8 @@ case $#,${1:-} in
 	*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
 	esac
 	;;
-1,status | [13],doctor | 1,flows | 1,test | [12],report | 1,rotate-key) ;;
+1,status | [13],doctor | 1,flows | 1,denied | 1,test | [12],report | 1,rotate-key) ;;
+2,denied) [ "$2" = --follow ] || die "policy denied: the only option besides -n is --follow" ;;
 2,rotate-key) [ "$2" = finish ] || die "password: use one of: rotate, finish" ;;
 0,) usage >&2; exit 2 ;;
 *) die "name the node that shall run this: kubectl weave --node NODE $*" ;;

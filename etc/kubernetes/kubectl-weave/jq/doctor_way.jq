@@ -31,8 +31,9 @@ def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" els
 			"\($way) of \(.Name) is \(if $refused then "refused" else "allowed" end)" +
 			if $rule.Rule > 0 then " by rule \($rule.Rule) of \($rule.Policy)"
 			elif .Verdict == "no-room" then ", because the policies need too much room"
-			elif $refused then ": no rule of \(.IsolatedBy | join(", ")) allows it" else "" end;
-			if $refused then "change the policy" else "" end) +
+			elif $refused then ": no rule of \(.IsolatedBy | join(", ")) allows it" else "" end +
+			if .DNS then "; \(.DNS)" else "" end;
+			if $refused and .DNS then "see kubectl weave status" elif $refused then "change the policy" else "" end) +
 		{Isolated: ($side == "Server" and (.IsolatedBy != [] or .ClusterRules != null))} end;
 # Gets a Service and its EndpointSlices. "Backends" has lines "POD PORT/PROTOCOL".
 def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") as $name |
