@@ -591,7 +591,7 @@ weak_without_mesh_rotation_body() {
 	begin
 	echo 'mesh-rotation: no' | tee -a host?/etc/weaved/weaved.conf
 	holds host1 'umask 077; echo Xk7#pq2 >/etc/weaved/password'
-	follow hosts 'Connect two hosts'
+	follow hosts 'Connect hosts by files'
 	holds host1 'weavectl status | sed -n "s/.* weak.*run: //p" | grep . >advice && sh advice'
 }
 weak_without_mesh_rotation_cleanup() { end; }
