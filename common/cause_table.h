@@ -1007,8 +1007,8 @@ FINDING(661, HEALTH_SOURCE, WARNING, BY_NETCFG, NONE,
     "the health check fails: NAT changes the source address of packets between "
     "pods to %s", "exempt the pods' range from that rule of the table nat")
 FINDING(662, HEALTH_GATEWAY, WARNING, BY_NETCFG, NONE,
-    "the health check fails: the pods' gateway %s answers neither a ping nor "
-    "TCP", "weavectl doctor shows where the packets are dropped")
+    "the health check fails: the pods' gateway %s does not answer %s",
+    "weavectl doctor shows where the packets are dropped")
 FINDING(663, HEALTH_DNS, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods get no answer from the name server at %s",
     "weavectl doctor shows where the packets are dropped")

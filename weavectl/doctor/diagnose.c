@@ -278,6 +278,9 @@ doctor_diagnose(
 		certain = blame_rule(&it) || blame_routes(&it);
 		if (!certain)
 			report_progress(&it);
+		/* No NAT belongs between pods. */
+		certain |=
+		    failure->inside && it.host->trace.translated.family != 0;
 		if (certain || !failure->only_certain)
 			doctor_advise(check, "%s", it.text);
 	}

@@ -91,7 +91,8 @@ TEST(chain_that_accepts_pods_is_not_reported)
 
 	start();
 	for (size_t i = 0; i < 2 * COUNT(cases); i++) {
-		const struct foreign_needs needs = {"weave", i % 2 == 1};
+		const struct foreign_needs needs = {
+		    "weave", i % 2 == 1, .proven = 1u << NF_INET_FORWARD};
 
 		snprintf(text, sizeof(text),
 		    "table inet t { chain c { " DROPS "%s; }; }",
@@ -100,6 +101,18 @@ TEST(chain_that_accepts_pods_is_not_reported)
 		    needs.exposed ? cases[i / 2].routed : cases[i / 2].bridged,
 		    warning(&needs, text) == CAUSE_NONE, "%zu: %s", i, text);
 	}
+}
+
+TEST(source_address_counts_only_if_health_check_passes)
+{
+	const struct foreign_needs needs = {
+	    "weave", .proven = 1u << NF_INET_LOCAL_IN};
+
+	start();
+	ATF_CHECK_EQ(CAUSE_CHAIN_DROPS,
+	    warning(&needs,
+		"table ip t { chain c { " DROPS
+		"ip saddr 10.32.0.0/12 accept; }; }"));
 }
 
 /* The policy accepts. Chain "c" has the hook, and may jump to chain "d". */

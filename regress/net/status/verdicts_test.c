@@ -20,7 +20,7 @@
 #define PICK(...) pick((const char *const[]){__VA_ARGS__, NULL})
 #define PARALLEL 12 /* draws mostly wait */
 #define DRAWS 4
-#define NOTICE_MS 40000 /* time for the health check's three failed rounds */
+#define NOTICE_MS 45000 /* time for the health check's three failed rounds */
 
 struct outcome {
 	bool evaluated, flows, passes, status_ok;
@@ -186,9 +186,9 @@ break_host(int which)
 			"address|ip address flush eth0",
 			"route|ip route delete default",
 			"prohibit|ip rule add to 10.32.0.0/12 prohibit",
-			"'ip protocol tcp drop'|" NFT(
+			"'ip daddr 10.32.0.0/12 drop'|" NFT(
 			    "filter hook output priority 0",
-			    "ip protocol tcp drop"),
+			    "ip daddr 10.32.0.0/12 drop"),
 			"policy in chain c|" NFT(
 			    "filter hook input priority 0", "policy drop"),
 			TC("eth0", "egress")));
@@ -222,6 +222,13 @@ break_host(int which)
 	case 13:
 	case 14:
 		healthy = true;
+		/* The second round begins after the first was evaluated. */
+		net_run(ns,
+		    "nft 'table bridge r { chain c { type filter hook prerouting priority 0; iifname weave-hc tcp dport 8080 counter; }; }'");
+		NET_WAIT(
+		    net_try(ns,
+			"nft list table bridge r | grep -q 'packets [2-9]'") ==
+		    0);
 		draw_command(pod,
 		    PICK("-|" NFT("filter hook forward priority 0",
 			     "policy drop; iifname { lo, weave } accept"),
@@ -285,6 +292,13 @@ passes(void)
 	char doctor[64];
 
 	memset(said, 0, sizeof(said));
+	for (int i = 0; i < 2; i++) {
+		snprintf(doctor, sizeof(doctor), "doctor first %s",
+		    gateways[i].address);
+		if (host_ctl(
+			&net->hosts[i], said[0], sizeof(said[0]), doctor) != 0)
+			return false;
+	}
 	snprintf(
 	    doctor, sizeof(doctor), "doctor first %s", pods[1][0]->address);
 	return host_ctl(&net->hosts[0], said[0], sizeof(said[0]), doctor) ==

@@ -306,8 +306,7 @@ foreign_rule_parse(
 			continue;
 		}
 		rule->dns |= is_port_53(kind, data, exprs);
-		if (rule->in == LINK_ANY && tests_origin(kind, data, exprs))
-			rule->in = LINK_UNKNOWN;
+		rule->origin |= tests_origin(kind, data, exprs);
 		rule->by_map |= strcmp(kind, "lookup") == 0 &&
 		    number(get(data, NFTA_LOOKUP_DREG)) == NFT_REG_VERDICT;
 		if (loaded != NULL && strcmp(kind, "cmp") == 0)

@@ -51,6 +51,7 @@ struct foreign_rule {
 	bool replies, redirected;
 	bool more; /* the rule has further conditions or actions */
 	bool dns; /* one of them is the destination port 53 */
+	bool origin; /* one of them is a source address or a link's index */
 	bool by_map; /* a map has the verdict */
 	bool nflog; /* the rule sends packets to a logging program */
 	enum foreign_verdict verdict;

@@ -34,6 +34,7 @@ struct scan {
 struct listing {
 	const struct foreign_chain *hook;
 	const char *bridge;
+	bool proven; /* so a test of the origin may be one for pods */
 	struct foreign_walk *walk;
 };
 
@@ -340,8 +341,11 @@ walk_rule(const struct nlmsghdr *hdr, void *arg)
 	const struct listing *listing = arg;
 	struct foreign_rule rule;
 
-	if (foreign_rule_parse(hdr, listing->bridge, &rule))
-		foreign_walk_rule(listing->walk, &rule);
+	if (!foreign_rule_parse(hdr, listing->bridge, &rule))
+		return;
+	if (listing->proven && rule.origin && rule.in == LINK_ANY)
+		rule.in = LINK_UNKNOWN;
+	foreign_walk_rule(listing->walk, &rule);
 }
 
 static void
@@ -401,7 +405,8 @@ foreign_rules_scan(
 	find_hooks(&hooks);
 	for (size_t i = 0; i < hooks.n; i++) {
 		const struct foreign_chain *chain = &hooks.chains[i];
-		const struct listing listing = {chain, needs->bridge};
+		const struct listing listing = {
+		    chain, needs->bridge, needs->proven & 1u << chain->hook};
 
 		/* firewalld has the second table only while it reloads. */
 		if ((zones && strcmp(chain->table, "firewalld") == 0) ||

@@ -21,6 +21,7 @@ struct foreign_needs {
 	bool inbound;
 	bool docker_dns; /* Docker's containers query this host's name server */
 	bool ipv6; /* pods have IPv6 addresses */
+	unsigned proven; /* a bit for each hook that the health check passes */
 };
 
 /* Of each kind of harmful rules, only one is reported. */

@@ -488,7 +488,8 @@ describe(const struct table *table, unsigned offset, struct foreign_rule *rule)
 		ip->outiface, ip->invflags & IPT_INV_VIA_OUT, table->bridge),
 	    .more = ip->smsk.s_addr != 0 || ip->dmsk.s_addr != 0 ||
 		ip->proto != 0 || (ip->flags & IPT_F_FRAG)};
-	if (rule->in == LINK_ANY && ip->smsk.s_addr != 0)
+	if (rule->in == LINK_ANY && ip->smsk.s_addr != 0 &&
+	    ip->smsk.s_addr != UINT32_MAX)
 		rule->in = LINK_UNKNOWN;
 	if (matches > 0 &&
 	    (match->u.match_size != matches ||

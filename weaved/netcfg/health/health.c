@@ -39,9 +39,10 @@
 
 /* Must be included after the C library's network headers. */
 #include <linux/if_tun.h>
+#include <linux/netfilter.h>
 
 #define FAILURES 3 /* failed rounds in a row that are a warning */
-#define CALM_TICKS 3 /* ticks between rounds while no probe fails */
+#define CALM_TICKS 4 /* ticks between rounds while no probe fails */
 #define PORTS_MAX (POD_PORTS_MAX - 23) /* leave the last ports to pods */
 #define DISCARD 9
 
@@ -50,6 +51,7 @@ enum probe {
 	BRIDGE_UDP,
 	SOURCE,
 	GATEWAY,
+	GATEWAY_ARP,
 	DNS,
 	TARGET,
 	PROBES
@@ -66,7 +68,7 @@ static struct {
 	    own; /* probe N of this round has the port own.port + N */
 	struct health_end gateway;
 	unsigned pause; /* ticks until the next round */
-	unsigned unanswered; /* a bit for each probe of this round */
+	unsigned sent, unanswered; /* a bit for each probe of this round */
 	unsigned failures[PROBES];
 	uint32_t source; /* what SOURCE has arrived with, if that is not ours */
 	struct reason route;
@@ -95,6 +97,7 @@ send_probe(enum probe probe, uint8_t protocol, uint64_t mac, uint32_t addr,
 	packet.from.port += probe;
 	if (probe == BRIDGE_UDP)
 		packet.size = MIN(links_mtu(&ignored), HEALTH_IP_MAX);
+	health.sent |= 1u << probe;
 	health.unanswered |= 1u << probe;
 	send_packet(packet);
 }
@@ -111,6 +114,8 @@ take(const struct health_packet *got)
 	    got->from.mac == health.conf.name && got->to.addr == own.addr)
 		send_packet(
 		    (struct health_packet){0, ARPOP_REPLY, own, target});
+	if (got->protocol == 0 && got->kind == ARPOP_REPLY)
+		health.unanswered &= ~(1u << GATEWAY_ARP);
 	if (got->protocol == 0 || probe >= PROBES ||
 	    (health.unanswered & 1u << probe) == 0 ||
 	    (got->protocol == IPPROTO_ICMP && got->kind != ICMP_ECHOREPLY) ||
@@ -221,6 +226,7 @@ probe_gateway(void)
 	if (route_lookup(links_netlink(), (struct ipaddr){0},
 		ipaddr_from_ipv4(health.own.addr), 0, NULL) != health.bridge)
 		return;
+	health.unanswered |= 1u << GATEWAY_ARP;
 	send_packet((struct health_packet){0, ARPOP_REQUEST, health.own, to});
 	send_probe(GATEWAY, IPPROTO_ICMP, to.mac, to.addr, 0);
 	/* Only then, because firewalls log packets for closed ports. */
@@ -282,9 +288,11 @@ report(bool explained)
 	else if (MAX(failures[BRIDGE_TCP], failures[BRIDGE_UDP]) >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "%s",
 		    failures[BRIDGE_TCP] >= FAILURES ? "TCP" : "full-size UDP");
-	else if (failures[GATEWAY] >= FAILURES)
-		reason_set_detail(&why, CAUSE_HEALTH_GATEWAY, "%s",
-		    ipv4_format(health.gateway.addr, text));
+	else if (MAX(failures[GATEWAY], failures[GATEWAY_ARP]) >= FAILURES)
+		reason_set_detail(&why, CAUSE_HEALTH_GATEWAY, "%s\t%s",
+		    ipv4_format(health.gateway.addr, text),
+		    failures[GATEWAY_ARP] >= FAILURES ? "ARP"
+						      : "a ping or TCP");
 	else if (failures[DNS] >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_DNS, "%s",
 		    endpoint_format(set->dns, text));
@@ -294,9 +302,19 @@ report(bool explained)
 	finding_set(&slot, &why);
 }
 
-void
+/* The gateway gets TCP only in the second round, so it may fail once. */
+static bool
+passes(enum probe probe)
+{
+	return (health.sent & 1u << probe) != 0 &&
+	    health.failures[probe] < (probe == GATEWAY ? 2u : 1u);
+}
+
+unsigned
 health_tick(bool explained)
 {
+	unsigned proven;
+
 	if (health.unanswered != 0)
 		health.pause = 0;
 	for (unsigned i = 0; i < PROBES; i++)
@@ -304,13 +322,17 @@ health_tick(bool explained)
 		    health.unanswered & 1u << i ? health.failures[i] + 1 : 0;
 	health.unanswered = 0;
 	report(explained);
+	proven = (passes(BRIDGE_TCP) ? 1u << NF_INET_FORWARD : 0) |
+	    (passes(GATEWAY) ? 1u << NF_INET_LOCAL_IN : 0);
 	if (health.pause-- > 0)
-		return;
+		return proven;
+	health.sent = 0;
 	health.pause = CALM_TICKS - 1;
 	reason_set(&health.route, CAUSE_NONE);
 	reconcile_port();
 	if (health.port != 0)
 		begin_round();
+	return proven;
 }
 
 void
