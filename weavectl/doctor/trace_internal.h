@@ -1,0 +1,55 @@
+/* What the files of doctor's trace share; trace.c explains it. */
+#ifndef WEAVECTL_DOCTOR_TRACE_INTERNAL_H
+#define WEAVECTL_DOCTOR_TRACE_INTERNAL_H
+
+#include "common/net/pod.h"
+#include "weavectl/doctor/selftest.h"
+
+struct trace {
+	const struct report *report;
+	struct netlink *netlink;
+	struct netlink *client; /* in the client's namespace, or NULL */
+	struct call *call; /* for making a temporary pod, or NULL */
+	struct netlink_link bridge;
+	char name[CTL_TEXT_MAX]; /* the argument without its port */
+	struct endpoint at; /* the port is 0 unless the user gave one */
+	bool udp; /* the user wrote "/udp" after the port */
+	struct ipnet net; /* the same address */
+	char address[IPADDR_STRLEN];
+	const char *sender; /* the client's address, or "" for this host */
+	bool inside; /* the address is in the pods' network */
+	bool covered; /* it is a node's, and encryption-scope has a route */
+	/* this host's address in that network, or unset */
+	struct ipaddr gateway;
+	bool behind_gateway; /* the bridge has an address in the same subnet */
+	struct pod_row pod; /* port.index is 0 unless the pod is on this host */
+	struct port_label port_label;
+	/* owner of the address in IPAM, or NULL */
+	const struct ctl_ipam_peer *owner;
+	struct doctor host; /* the pod's host, if that is another one */
+	char label[TEXT_PEER_MAX]; /* name of the pod's host, for messages */
+	char peer[PEERNAME_STRLEN];
+	struct doctor_probe probe;
+};
+
+/* trace_target.c */
+const char *trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX]);
+bool trace_open(struct trace *trace, const char *text, bool peers);
+
+/* trace.c */
+void trace_probe(
+    struct trace *trace, struct ipaddr from, struct doctor_probe *found);
+bool trace_diagnose(const struct trace *trace, int host_ns, struct ipaddr from,
+    unsigned kinds, struct doctor_check *check);
+bool trace_diagnose_underlay(
+    const struct trace *trace, unsigned kinds, struct doctor_check *check);
+unsigned trace_any_port(const struct trace *trace);
+void trace_say_port(
+    const struct trace *trace, int host_ns, struct doctor_check *check);
+void trace_try_from_new_pod(void *arg, int host_ns, struct doctor_check *check);
+
+/* trace_steps.c */
+void trace_walk(struct trace *trace, const struct doctor_check *result,
+    struct doctor_checks *checks);
+
+#endif

@@ -1,0 +1,567 @@
+/* The steps of a trace, each of which gives one line of doctor's output. */
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "common/ctl_policy.h"
+#include "common/net/acd.h"
+#include "common/net/netlink_lookup.h"
+#include "common/output/paths.h"
+#include "weavectl/doctor/trace_internal.h"
+
+#define ARP_TRIES 10
+
+typedef void step(struct trace *, struct doctor_check *);
+
+static bool is_on(const char *);
+static int ask_pod(struct trace *, uint8_t[6]);
+static void find_covered(void *, const struct netlink_route *);
+static step step_address, step_duplicate, step_link, step_path, step_mtu,
+    step_guard, step_firewall, step_answer, step_route, step_forwarding,
+    step_encryption, step_outside, step_masquerade, step_listeners, step_budget;
+
+#define LOCAL_POD 1u /* step applies to pods of this host */
+#define REMOTE_POD 2u
+#define OUTSIDE 4u
+#define BY_HOST 8u /* step probes from the host, not the client */
+#define EXPLAINS 16u /* only a note if the client's probes succeed */
+#define GROUP 32u
+
+static const struct {
+	const char *name;
+	step *run;
+	unsigned flags;
+} steps[] = {
+    {"address", step_address, LOCAL_POD | REMOTE_POD | OUTSIDE | EXPLAINS},
+    {"address", step_duplicate, LOCAL_POD | REMOTE_POD},
+    {"link", step_link, LOCAL_POD},
+    {"path", step_path, REMOTE_POD | EXPLAINS},
+    {"mtu", step_mtu, LOCAL_POD},
+    {"mtu", step_mtu, REMOTE_POD | EXPLAINS},
+    {"guard", step_guard, LOCAL_POD},
+    {"route", step_route, OUTSIDE | EXPLAINS},
+    {"forwarding", step_forwarding, OUTSIDE | EXPLAINS},
+    {"encryption", step_encryption, OUTSIDE},
+    {"firewall", step_firewall, LOCAL_POD | REMOTE_POD | OUTSIDE | EXPLAINS},
+    {"answer", step_answer, LOCAL_POD | REMOTE_POD | BY_HOST},
+    {"answer", step_outside, OUTSIDE | BY_HOST},
+    {"masquerade", step_masquerade, OUTSIDE | BY_HOST},
+    {"listeners", step_listeners, GROUP},
+    {"budget", step_budget, GROUP},
+};
+
+static bool
+is_on(const char *sysctl)
+{
+	char path[64];
+	FILE *file;
+	bool on;
+
+	snprintf(path, sizeof(path), "/proc/sys/%s", sysctl);
+	file = fopen(path, "re");
+	on = file != NULL && fgetc(file) != '0';
+	if (file != NULL)
+		fclose(file);
+	return on;
+}
+
+/*
+ * Returns 1 if the pod answers at least ARP, 0 if not, and -1 if this host
+ * cannot ask. Sends IP packets only if the route to the pod leads through the
+ * bridge.
+ */
+static int
+ask_pod(struct trace *trace, uint8_t mac[6])
+{
+	const struct ctl_status *status = &trace->report->status;
+	struct netlink_route route;
+	int found = -1;
+
+	if (!trace->probe.tried_ports &&
+	    netlink_lookup(trace->netlink, trace->at.addr, &route) == 0 &&
+	    route.index == trace->bridge.index)
+		trace_probe(trace, (struct ipaddr){0}, &trace->probe);
+	if (doctor_answered(&trace->probe))
+		return 1;
+	if (trace->net.family == AF_INET)
+		found =
+		    acd_probe(status, ipnet_ipv4(&trace->net), ARP_TRIES, mac);
+	return found == -1 && trace->probe.tried_ports ? 0 : found;
+}
+
+/*
+ * A device other than a pod may have the address, so probe it before reporting
+ * a problem.
+ */
+static void
+step_address(struct trace *trace, struct doctor_check *check)
+{
+	const struct ctl_ipam_peer *owner = trace->owner;
+	char clean[TEXT_CLEAN_MAX];
+	uint8_t mac[6];
+
+	strlcpy(trace->label, "its host", sizeof(trace->label));
+	if (!trace->inside)
+		doctor_set_result(check, DOCTOR_OK,
+		    "%s is outside the mesh (to examine it as a peer, add the "
+		    "port %u)",
+		    trace->address, trace->report->status.port);
+	else if (trace->pod.port.index != 0)
+		doctor_set_result(check, DOCTOR_OK,
+		    "%s is the pod %.64s on this host", trace->address,
+		    trace_name_pod(trace, clean));
+	else if (owner == NULL)
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "IPAM does not know which host has %s", trace->address);
+	else if (owner->self && ask_pod(trace, mac) != 1) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "%s belongs to this host, but no pod has it",
+		    trace->address);
+		doctor_advise(check, "weavectl pod list lists the pods");
+	} else {
+		text_label(owner->peer,
+		    report_nickname(trace->report, owner->peer), trace->label);
+		trace_name_pod(trace, clean);
+		doctor_set_result(check, DOCTOR_OK, "%.64s%s%s belongs to %s",
+		    clean, clean[0] == '\0' ? "" : " at ", trace->address,
+		    owner->self ? "this host" : trace->label);
+	}
+}
+
+/* Adds a line only if the daemon warns that two pods have this address. */
+static void
+step_duplicate(struct trace *trace, struct doctor_check *check)
+{
+	char word[IPADDR_STRLEN + 2], clean[TEXT_CLEAN_MAX];
+	const struct ctl_cause *row;
+
+	snprintf(word, sizeof(word), " %s ", trace->address);
+	REPORT_FOREACH(row, trace->report, REPORT_WARNINGS)
+		if ((row->cause == CAUSE_ADDRESS_TWICE ||
+			row->cause == CAUSE_ADDRESS_TWICE_HERE) &&
+		    strstr(row->text, word) != NULL)
+			doctor_set_result(check, DOCTOR_PROBLEM, "%s",
+			    text_clean(row->text, clean));
+}
+
+static void
+step_link(struct trace *trace, struct doctor_check *check)
+{
+	const struct netlink_link *port = &trace->pod.port;
+	char name[TEXT_CLEAN_MAX];
+
+	text_clean(port->name, name);
+	if (port->forwards && (port->flags & IFF_RUNNING) != 0) {
+		doctor_set_result(check, DOCTOR_OK, "the port %s is up", name);
+		return;
+	}
+	doctor_set_result(check, DOCTOR_PROBLEM, "%s %s",
+	    (port->flags & IFF_UP) == 0
+		? "somebody has set down the port"
+		: "the pod's interface is down at the port",
+	    name);
+	doctor_advise(check, "undo that, or replace the pod");
+}
+
+/* If there is no path, names the most basic fault that a probe finds. */
+static void
+step_path(struct trace *trace, struct doctor_check *check)
+{
+	static const char *const causes[] = {"path", "connection", "peer",
+	    "udp", "password", "versions", "tcp", "address"};
+	size_t n = sizeof(causes) / sizeof(causes[0]);
+	struct doctor *host = &trace->host;
+	const struct ctl_path *path;
+	struct doctor_checks all;
+	char text[OUTPUT_PATH_MAX];
+
+	if (trace->owner == NULL || trace->owner->self)
+		return;
+	doctor_find(trace->report,
+	    peername_format(trace->owner->peer, trace->peer), host);
+	path = host->path;
+	if (host->peer != NULL &&
+	    (path == NULL || doctor_established(host) ||
+		path->kind == CTL_PATH_READABLE ||
+		findings_relayed(trace->report, path, CAUSE_NONE))) {
+		doctor_set_result(check, DOCTOR_OK, "to %s: %s", trace->label,
+		    path == NULL ? "it is in the mesh"
+				 : output_path_summary(path, text));
+		doctor_add_rtt(trace->report, path, check);
+		return;
+	}
+	if (path != NULL && path->kind == CTL_PATH_BLOCKED)
+		n = 1;
+	doctor_try(host);
+	doctor_examine(host, &all);
+	for (size_t i = 0; i < n; i++)
+		for (size_t j = 0; j < all.count; j++) {
+			if (all.list[j].verdict != DOCTOR_PROBLEM ||
+			    strcmp(all.list[j].name, causes[i]) != 0)
+				continue;
+			doctor_set_result(check, DOCTOR_PROBLEM,
+			    "none to %s: %s", trace->label, all.list[j].text);
+			if (trace_diagnose_underlay(
+				trace, DOCTOR_TCP | DOCTOR_UDP, check))
+				return;
+			doctor_advise(check, "%s", all.list[j].advice);
+		}
+}
+
+static void
+step_mtu(struct trace *trace, struct doctor_check *check)
+{
+	const struct pod_row *pod = &trace->pod;
+	struct doctor_checks all;
+
+	if (pod->port.index == 0) {
+		if (trace->host.peer == NULL)
+			return;
+		doctor_examine(&trace->host, &all);
+		for (size_t i = 0; i < all.count; i++)
+			if (strcmp(all.list[i].name, "mtu") == 0)
+				*check = all.list[i];
+		if (check->verdict == DOCTOR_UNKNOWN &&
+		    trace->host.path != NULL && trace->host.path->mtu != 0)
+			doctor_set_result(check, DOCTOR_OK,
+			    "the path allows %u", trace->host.path->mtu);
+	} else if (pod->inside.index != 0 && pod->inside.mtu != pod->port.mtu) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "the pod uses %u, but its port %u, so large packets are lost",
+		    pod->inside.mtu, pod->port.mtu);
+		doctor_advise(check, "undo that change, or replace the pod");
+	} else {
+		doctor_set_result(
+		    check, DOCTOR_OK, "the pod uses %u", pod->port.mtu);
+		if (pod->port.mtu < trace->bridge.mtu)
+			doctor_report_finding(
+			    trace->report, CAUSE_MTU_MIXED, check);
+	}
+}
+
+static void
+step_guard(struct trace *trace, struct doctor_check *check)
+{
+	const struct ctl_guard *guard =
+	    trace->report->rows[CTL_GUARD_STATE].data;
+	const struct port_label *port_label = &trace->port_label;
+	bool granted = false;
+
+	for (size_t i = 0; i < port_label->naddresses; i++)
+		granted |=
+		    ipnet_equal_address(&port_label->addresses[i], &trace->net);
+	if (guard == NULL || !guard->in_force || !port_label->has_mac ||
+	    port_label->exempt || port_label->annotated)
+		doctor_set_result(
+		    check, DOCTOR_OK, "it does not apply to this pod");
+	else if (granted &&
+	    (trace->pod.inside.index == 0 ||
+		memcmp(trace->pod.inside.mac, port_label->mac,
+		    sizeof(port_label->mac)) == 0))
+		doctor_set_result(
+		    check, DOCTOR_OK, "the pod uses its own addresses");
+	else {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "it drops the pod's frames, because the pod was not given %s",
+		    granted ? "its present MAC address" : trace->address);
+		doctor_advise(check,
+		    "undo that change, or exempt the pod; see weavectl pod guard");
+	}
+}
+
+/*
+ * Adds a line only if the daemon warns of a firewall. Frames between pods pass
+ * the firewall only with br_netfilter.
+ */
+static void
+step_firewall(struct trace *trace, struct doctor_check *check)
+{
+	static const enum cause causes[] = {CAUSE_FIREWALLD, CAUSE_CHAIN_DROPS,
+	    CAUSE_IPTABLES_DROPS, CAUSE_WEAVE_FILTER};
+
+	if (trace->inside && !is_on("net/bridge/bridge-nf-call-iptables"))
+		return;
+	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
+		doctor_report_finding(trace->report, causes[i], check);
+}
+
+/*
+ * Policies always admit traffic from a pod's own node, but may refuse all other
+ * nodes.
+ */
+static void
+step_answer(struct trace *trace, struct doctor_check *check)
+{
+	bool here = trace->pod.port.index != 0;
+	bool policies = !here && trace->report->rows[CTL_NETPOL].count > 0;
+	char text[PEERNAME_STRLEN];
+	const struct ipaddr none = {0};
+	uint8_t mac[6];
+	int found = ask_pod(trace, mac);
+
+	if (doctor_answered(&trace->probe))
+		trace_say_port(trace, -1, check);
+	else if (trace->behind_gateway && !trace->probe.tried_ports) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "this host does not route %s to the bridge",
+		    trace->address);
+		trace_diagnose(trace, -1, none, 0, check);
+	} else if (found == 1 && !trace->probe.tried_ports) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "%s answers ARP, from %s", trace->address,
+		    peername_format(peername_get(mac), text));
+		doctor_advise(check,
+		    "for more tests, name a pod of this host first: weavectl doctor POD TARGET");
+	} else if (found == -1) {
+		doctor_set_result(
+		    check, DOCTOR_UNKNOWN, "this host cannot ask the pod");
+		doctor_advise(check, "run as root: weavectl doctor POD TARGET");
+	} else if (found == 1 && here && trace->pod.naddresses > 0 &&
+	    ipaddr_is_set(trace->gateway) &&
+	    !ipnet_any_contains(
+		trace->pod.addresses, trace->pod.naddresses, trace->gateway)) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "%s answers ARP, but not this host, which is outside its subnet",
+		    trace->address);
+		doctor_advise(check,
+		    "name a pod of that subnet first: weavectl doctor POD TARGET");
+	} else if (found == 1 || here) {
+		doctor_set_result(check, DOCTOR_PROBLEM, "%s %s",
+		    trace->address,
+		    found == 1 ? "answers ARP, but neither a ping nor TCP"
+			       : "does not answer");
+		trace_diagnose(trace, -1, none, trace_any_port(trace), check);
+	} else {
+		doctor_set_result(check, DOCTOR_PROBLEM, "%s does not answer",
+		    trace->address);
+		trace_diagnose(trace, -1, none, trace_any_port(trace), check);
+	}
+	if (policies && trace->probe.tcp_error == ETIMEDOUT &&
+	    (found == 1 || trace->probe.no_cap_net_raw) &&
+	    check->verdict == DOCTOR_PROBLEM) {
+		check->verdict = DOCTOR_UNKNOWN;
+		doctor_advise(check, "a network policy may refuse this host");
+	}
+}
+
+static void
+step_route(struct trace *trace, struct doctor_check *check)
+{
+	struct netlink_route route;
+	char text[IPNET_STRLEN];
+
+	if (!ipaddr_is_set(trace->gateway)) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "this host has no such address in the pods' network, so it "
+		    "cannot be their gateway");
+		doctor_advise(check, "run weavectl ip expose%s",
+		    trace->report->rows[CTL_IPAM].count > 0
+			? ""
+			: " ADDRESS/LENGTH");
+	} else if (netlink_lookup(trace->netlink, trace->at.addr, &route) ==
+	    -1) {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "this host has no route to %s", trace->address);
+		trace_diagnose(trace, -1, (struct ipaddr){0}, 0, check);
+	} else {
+		doctor_set_result(check, DOCTOR_OK,
+		    "this host has the route %s",
+		    ipnet_format(&route.dst, text));
+		doctor_advise(check, "pods need one via %s",
+		    ipaddr_format(trace->gateway, text));
+	}
+}
+
+static void
+step_forwarding(struct trace *trace, struct doctor_check *check)
+{
+	const char *name = trace->net.family == AF_INET
+	    ? "net/ipv4/ip_forward"
+	    : "net/ipv6/conf/all/forwarding";
+
+	doctor_set_result(check, DOCTOR_OK, "this host forwards packets");
+	if (is_on(name))
+		return;
+	doctor_set_result(
+	    check, DOCTOR_PROBLEM, "this host does not forward packets");
+	doctor_advise(check,
+	    "run: echo %s=1 | tee -a /etc/sysctl.d/weaved.conf | sysctl -p -",
+	    name);
+}
+
+static void
+find_covered(void *arg, const struct netlink_route *route)
+{
+	struct trace *trace = arg;
+
+	trace->covered |= route->table == SCOPE_TABLE &&
+	    ipnet_equal_address(&route->dst, &trace->net);
+}
+
+/* Only in Kubernetes can users take a node's address for that of a pod. */
+static void
+step_encryption(struct trace *trace, struct doctor_check *check)
+{
+	const struct ctl_scope *scope = trace->report->rows[CTL_SCOPE].data;
+	struct netlink_route route;
+	bool exempt = false;
+
+	if (scope == NULL ||
+	    (netlink_lookup(trace->netlink, trace->at.addr, &route) == 0 &&
+		route.type == RTN_LOCAL))
+		return;
+	for (size_t i = 0; i < scope->exempt.n && i < CTL_EXEMPT_PORTS_MAX; i++)
+		exempt |= scope->exempt.list[i] == trace->at.port;
+	if (scope->in_force != SCOPE_POD_TO_POD)
+		netlink_list_routes(trace->netlink, find_covered, trace);
+	if (trace->covered && !exempt) {
+		doctor_set_result(check, DOCTOR_OK,
+		    "pods' packets to %s take the overlay, encrypted",
+		    trace->address);
+		return;
+	}
+	doctor_set_result(check, DOCTOR_NOTE,
+	    "packets to %s are not encrypted by weaved", trace->address);
+	doctor_advise(check, "%s",
+	    trace->covered ? "the port is in encryption-exempt-ports"
+			   : "if that is a node, see encryption-scope in "
+			     "weaved.conf(5)");
+}
+
+static void
+step_outside(struct trace *trace, struct doctor_check *check)
+{
+	if (!trace->probe.tried_ports)
+		trace_probe(trace, (struct ipaddr){0}, &trace->probe);
+	if (doctor_answered(&trace->probe) || trace->udp) {
+		trace_say_port(trace, -1, check);
+		return;
+	}
+	doctor_set_result(check, DOCTOR_PROBLEM,
+	    "%s does not even answer this host", trace->address);
+	trace_diagnose(
+	    trace, -1, (struct ipaddr){0}, trace_any_port(trace), check);
+}
+
+/*
+ * Packets from the gateway's address are masqueraded like those of pods, but
+ * are not forwarded. So this step only stands in for a temporary pod.
+ */
+static void
+step_masquerade(struct trace *trace, struct doctor_check *check)
+{
+	const struct doctor_checks *tried = trace->call == NULL
+	    ? NULL
+	    : selftest_for_doctor(
+		  trace->call, trace->report, trace_try_from_new_pod, trace);
+	struct doctor_probe found = {0};
+
+	if (tried != NULL) {
+		*check = tried->list[tried->count - 1];
+		check->name = "masquerade";
+		return;
+	}
+	if (trace->client != NULL || trace->udp)
+		return;
+	trace_probe(trace, trace->gateway, &found);
+	if (doctor_answered(&found)) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "%s answers the gateway's address, but no pod has tried",
+		    trace->address);
+		doctor_advise(check, "run as root: weavectl doctor POD TARGET");
+		return;
+	}
+	doctor_set_result(check, DOCTOR_PROBLEM,
+	    "%s answers this host, but no address of the pods' network",
+	    trace->address);
+	doctor_advise(check, DOCTOR_MASQUERADE);
+}
+
+static void
+step_listeners(struct trace *trace, struct doctor_check *check)
+{
+	const struct ctl_multicast *row;
+	size_t hosts = 0, flooded = 0;
+	char names[128] = "";
+
+	REPORT_FOREACH(row, trace->report, CTL_MULTICAST) {
+		flooded += row->state != CTL_SNOOPING_ON;
+		if (memcmp(row->group, &trace->at.addr, sizeof(row->group)) !=
+		    0)
+			continue;
+		if (hosts++ > 0)
+			strlcat(names, ", ", sizeof(names));
+		if (strlcat(names,
+			text_label(row->peer,
+			    report_nickname(trace->report, row->peer),
+			    trace->label),
+			sizeof(names)) >= sizeof(names))
+			strlcpy(names + sizeof(names) - 4, "...", 4);
+	}
+	if (!ipaddr_is_wide_group(trace->at.addr))
+		doctor_set_result(check, DOCTOR_OK,
+		    "%s is a link-local group, which all hosts get",
+		    trace->address);
+	else if (hosts > 0)
+		doctor_set_result(check, DOCTOR_OK, "%s has listeners on %s",
+		    trace->address, names);
+	else if (flooded > 0) {
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "%s has no known listener, and goes only to the hosts that "
+		    "get all multicast",
+		    trace->address);
+		doctor_advise(check, "weavectl multicast list shows them");
+	} else {
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "no pod of any host has joined %s", trace->address);
+		doctor_advise(check,
+		    "check \"ip maddr\" in the receiver; if it listens without "
+		    "joining, set multicast-snooping: no on its host");
+	}
+}
+
+static void
+step_budget(struct trace *trace, struct doctor_check *check)
+{
+	doctor_set_result(
+	    check, DOCTOR_OK, "no pod of this host is over its budget");
+	doctor_report_finding(trace->report, CAUSE_GUARD_BROADCASTS, check);
+	doctor_report_finding(trace->report, CAUSE_GUARD_MULTICAST, check);
+}
+
+/* Runs the steps. "result" is the outcome of the client's probes, or NULL. */
+void
+trace_walk(struct trace *trace, const struct doctor_check *result,
+    struct doctor_checks *checks)
+{
+	unsigned target = ipaddr_is_group(trace->at.addr) ? GROUP
+	    : !trace->inside                              ? OUTSIDE
+	    : trace->pod.port.index != 0                  ? LOCAL_POD
+							  : REMOTE_POD;
+
+	for (size_t i = 0;
+	    i < sizeof(steps) / sizeof(steps[0]) && !doctor_has_problem(checks);
+	    i++) {
+		struct doctor_check check = {steps[i].name};
+		unsigned flags = steps[i].flags;
+		bool failed = result == NULL || result->verdict != DOCTOR_OK;
+
+		/*
+		 * If the client cannot reach an outside address, probes from
+		 * this host show why.
+		 */
+		if ((flags & target) == 0 ||
+		    ((flags & BY_HOST) && result != NULL &&
+			(trace->inside || !failed)))
+			continue;
+		steps[i].run(trace, &check);
+		if (!failed &&
+		    ((flags & EXPLAINS) || check.number != CAUSE_NONE) &&
+		    check.verdict == DOCTOR_PROBLEM)
+			check.verdict = DOCTOR_NOTE;
+		if (check.text[0] != '\0')
+			*doctor_add(checks, check.name) = check;
+	}
+}

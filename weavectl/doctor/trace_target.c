@@ -1,0 +1,247 @@
+/* Finds out what an argument of doctor names: a pod, an address or a peer. */
+#include <sys/socket.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/names.h"
+#include "common/net/netlink_lookup.h"
+#include "weavectl/doctor/trace_internal.h"
+
+#define ID_SHORT 4 /* shortest prefix of a container's id that is accepted */
+
+static void set_address(struct trace *, const struct ipnet *);
+static bool is_conclusive(const struct trace *);
+static bool is_named(const struct trace *, const char *, const char *);
+static void match_pod(void *, const struct pod_row *);
+static void match_name(struct trace *);
+static void find_owner(struct trace *);
+static bool locate(struct trace *, const char *, bool);
+static bool is_meant_as_peer(struct trace *);
+
+static void
+set_address(struct trace *trace, const struct ipnet *net)
+{
+	trace->net = *net;
+	trace->at.addr = doctor_address(net);
+	ipaddr_format(trace->at.addr, trace->address);
+}
+
+/*
+ * Returns true if no better address can be found for the name. An address in
+ * one of the client's subnets is preferred.
+ */
+static bool
+is_conclusive(const struct trace *trace)
+{
+	struct netlink_route route;
+
+	return trace->net.family != 0 &&
+	    (trace->client == NULL ||
+		(netlink_lookup(trace->client, trace->at.addr, &route) == 0 &&
+		    route.dst.len > 0));
+}
+
+static bool
+is_named(const struct trace *trace, const char *id, const char *name)
+{
+	size_t len = strlen(trace->name);
+
+	if (strrchr(id, '/') != NULL) /* see podid_make() */
+		id = strrchr(id, '/') + 1;
+	return len > 0 &&
+	    (strcasecmp(name, trace->name) == 0 ||
+		strncmp(id, trace->name, len + (len < ID_SHORT)) == 0) &&
+	    !is_conclusive(trace);
+}
+
+/*
+ * Matches a pod by name or address. If we cannot enter the pod's namespace,
+ * takes its addresses from the port label.
+ */
+static void
+match_pod(void *arg, const struct pod_row *pod)
+{
+	char whole[PORT_NAMESPACE_MAX + PORT_NAME_MAX];
+	struct trace *trace = arg;
+	struct port_label port_label = {0};
+	const struct ipnet *nets = pod->addresses;
+	size_t n = pod->naddresses;
+
+	port_read(trace->netlink, pod->port.index, &port_label);
+	if (pod->inside.index == 0) {
+		nets = port_label.addresses;
+		n = port_label.naddresses;
+	}
+	snprintf(whole, sizeof(whole), "%s/%s", port_label.namespace,
+	    port_label.name);
+	for (size_t i = 0; i < n; i++)
+		if (is_named(trace, pod->id, port_label.name) ||
+		    is_named(trace, "", whole))
+			set_address(trace, &nets[i]);
+	for (size_t i = 0; i < n && trace->net.family != 0; i++) {
+		trace->inside |= ipnet_contains(&nets[i], &trace->net);
+		if (!ipnet_equal_address(&nets[i], &trace->net))
+			continue;
+		trace->pod = *pod;
+		trace->port_label = port_label;
+	}
+}
+
+static void
+match_name(struct trace *trace)
+{
+	char whole[NAMES_SIZE] = "";
+	const struct ctl_name *row;
+	struct ipnet net;
+
+	names_complete(trace->name, whole);
+	REPORT_FOREACH(row, trace->report, CTL_NAME) {
+		if (!is_named(trace, row->id, "") &&
+		    (strcasecmp(row->name, whole) != 0 || is_conclusive(trace)))
+			continue;
+		net = ip6map_display_addr(
+		    report_ip6map(trace->report), row->addr, 32);
+		set_address(trace, &net);
+	}
+}
+
+/*
+ * Finds the pod and the host that have the address, and this host's own address
+ * in the pods' network.
+ */
+static void
+find_owner(struct trace *trace)
+{
+	const struct report *report = trace->report;
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	struct ipnet net = trace->net, own[POD_ADDRESSES_MAX];
+	char ignored[POD_ERROR_MAX];
+	const struct ctl_ring_entry *entry;
+	const struct ctl_ipam_peer *peer;
+	int n = pod_bridge_addresses(report->status.bridge, own, ignored);
+
+	pod_list(report->status.bridge, match_pod, trace, ignored);
+	while (n-- > 0) {
+		trace->behind_gateway |= ipnet_contains(&own[n], &net);
+		trace->inside |= trace->behind_gateway;
+		if (own[n].family == net.family)
+			trace->gateway = doctor_address(&own[n]);
+	}
+	ip6_unmap(report_ip6map(report), &net);
+	if (ipam == NULL || net.family != AF_INET ||
+	    ipnet_ipv4(&net) - ipam->range_addr >= ipam->total)
+		return;
+	trace->inside = true;
+	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
+		if ((ipnet_ipv4(&net) - entry->token) % ipam->total <
+		    entry->size)
+			REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
+				if (peer->peer == entry->peer)
+					trace->owner = peer;
+}
+
+/* Returns false if the argument names a peer, or has no address. */
+static bool
+locate(struct trace *trace, const char *text, bool peers)
+{
+	char *colon, *slash, whole[CTL_TEXT_MAX], ignored[POD_ERROR_MAX];
+	const struct ctl_peer *peer;
+	struct doctor host = {0};
+	struct ipnet net;
+	uint64_t name;
+
+	REPORT_FOREACH(peer, trace->report, CTL_PEER)
+		if (peers && strcmp(peer->nickname, text) == 0)
+			return false;
+	strlcpy(trace->name, text, sizeof(trace->name));
+	if ((colon = strrchr(trace->name, ':')) != NULL &&
+	    (slash = strchr(colon, '/')) != NULL &&
+	    ((trace->udp = strcasecmp(slash, "/udp") == 0) ||
+		strcasecmp(slash, "/tcp") == 0))
+		*slash = '\0';
+	strlcpy(whole, trace->name, sizeof(whole));
+	text = whole;
+	if (peername_parse(text, &name))
+		return false;
+	if (!endpoint_parse(text, &trace->at)) {
+		if ((colon = strrchr(trace->name, ':')) != NULL &&
+		    (trace->at.port = (uint16_t)strtonum(
+			 colon + 1, 1, UINT16_MAX, NULL)) != 0)
+			*colon = '\0';
+		pod_list(
+		    trace->report->status.bridge, match_pod, trace, ignored);
+		match_name(trace);
+	}
+	if (trace->net.family == 0) {
+		doctor_find(trace->report, text, &host);
+		if (!ipaddr_is_set(host.at.addr))
+			return false;
+		ipnet_parse_address(ipaddr_format(host.at.addr, ignored), &net);
+		set_address(trace, &net);
+	}
+	if (ipaddr_is_group(trace->at.addr))
+		return true;
+	find_owner(trace);
+	return !peers ||
+	    (!host.target && host.gone == NULL &&
+		(trace->inside ||
+		    (host.peer == NULL && host.connection == NULL &&
+			!is_meant_as_peer(trace))));
+}
+
+/* Returns the best name that the pod has, or an empty string. */
+const char *
+trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX])
+{
+	const char *given = trace->port_label.name;
+	const struct ctl_name *row, *best = NULL;
+	struct ipnet net = trace->net;
+	char *domain;
+
+	ip6_unmap(report_ip6map(trace->report), &net);
+	REPORT_FOREACH(row, trace->report, CTL_NAME)
+		if (net.family == AF_INET && row->addr == ipnet_ipv4(&net) &&
+		    (best == NULL || row->primary))
+			best = row;
+	/*
+	 * Prefer the DNS name if the label has only a pid or a path ("_run_x").
+	 */
+	if (best == NULL ||
+	    (given[0] != '_' && given[strspn(given, "0123456789")] != '\0'))
+		return text_clean(
+		    given[0] != '\0' ? given : trace->pod.id, buf);
+	text_clean(best->name, buf);
+	if ((domain = strstr(buf, "." NAMES_DOMAIN)) != NULL)
+		*domain = '\0';
+	return buf;
+}
+
+/*
+ * Returns true if an unknown address should be examined as a peer: if the port
+ * is that of the mesh, if weaved answers there, or if this host has no pod
+ * network.
+ */
+static bool
+is_meant_as_peer(struct trace *trace)
+{
+	if (trace->at.port == trace->report->status.port ||
+	    (trace->report->rows[CTL_IPAM].count == 0 &&
+		!ipaddr_is_set(trace->gateway)))
+		return true;
+	trace_probe(trace, (struct ipaddr){0}, &trace->probe);
+	return trace->probe.has_header;
+}
+
+/*
+ * Resolves the target. Fails without the bridge, because this is then not the
+ * daemon's network namespace.
+ */
+bool
+trace_open(struct trace *trace, const char *text, bool peers)
+{
+	return trace->netlink != NULL &&
+	    netlink_get_link(trace->netlink, trace->report->status.bridge,
+		&trace->bridge) == 0 &&
+	    locate(trace, text, peers);
+}
