@@ -43,6 +43,7 @@ static struct {
 	struct policy_node *list;
 	size_t n;
 	struct ipaddr own[2];
+	bool pending; /* netcfg has not answered that list yet */
 	bool answered, ready; /* what netcfg has said */
 	uint32_t others, covered; /* numbers of nodes */
 	uint32_t lacking; /* nodes that could be covered, but are not */
@@ -55,6 +56,7 @@ static void add_candidate(const struct node_info *, const char *, void *);
 static int compare_candidates(const void *, const void *);
 static int compare_listed(const void *, const void *);
 static void count_node(const struct node_info *, const char *, void *);
+static void count_nodes(void);
 static size_t make_list(struct policy_node *);
 static void send_list(void);
 
@@ -155,6 +157,17 @@ count_node(const struct node_info *node, const char *detail, void *arg)
 		    len == 0 ? "" : ", ", node->name);
 }
 
+/* The status must not call a node covered before the kernel has its routes. */
+static void
+count_nodes(void)
+{
+	if (scope.pending || scope.list == NULL)
+		return;
+	scope.others = scope.covered = scope.lacking = 0;
+	scope.names[0] = '\0';
+	nodes_each(scope.nodes, count_node, NULL);
+}
+
 /* Returns the number of addresses. "list" has room for two of each node. */
 static size_t
 make_list(struct policy_node *list)
@@ -196,7 +209,7 @@ send_list(void)
 		part.last = at == scope.n;
 		netcfgpipe_send(POLICY_NODES, &part, sizeof(part));
 	} while (at < scope.n);
-	scope.sent = true;
+	scope.sent = scope.pending = true;
 }
 
 void
@@ -240,9 +253,7 @@ encryption_scope_send(void)
 	scope.n = n;
 	if (!scope.sent)
 		send_list();
-	scope.others = scope.covered = scope.lacking = 0;
-	scope.names[0] = '\0';
-	nodes_each(scope.nodes, count_node, NULL);
+	count_nodes();
 }
 
 void
@@ -258,6 +269,8 @@ encryption_scope_set_ready(bool ready)
 {
 	scope.answered = true;
 	scope.ready = ready;
+	scope.pending = false;
+	count_nodes();
 	if (scope.reconcile != NULL)
 		scope.reconcile();
 }
