@@ -15,7 +15,7 @@
 
 #include "version.h"
 #include "weavectl/command.h"
-#include "weaved/shared/replace.h"
+#include "common/files/replace.h"
 
 #define CONF_DIRECTORY "/etc/weaved"
 #define CONF_FILE CONF_DIRECTORY "/weaved.conf"

@@ -29,8 +29,7 @@ struct search {
 	int bridge;
 	bool ipv6; /* the daemon listens on an address of IPv6 */
 	/* smallest result of link_payload_mtu() so far, or 0 */
-	uint32_t
-	    payload_mtu;
+	uint32_t payload_mtu;
 };
 
 static struct addresses known; /* sorted */

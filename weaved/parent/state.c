@@ -15,7 +15,7 @@
 #include "common/ctl.h"
 #include "common/ipnet.h"
 #include "weaved/parent/rotation/rotation.h"
-#include "weaved/shared/replace.h"
+#include "common/files/replace.h"
 #include "weaved/parent/state.h"
 
 #define STATE_NAME "name"

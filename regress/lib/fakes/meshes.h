@@ -41,8 +41,7 @@ struct node {
 	const uint8_t *secret;
 	char overlays[64];
 	/* the node's overlays never become established */
-	bool
-	    rx_silent_overlay;
+	bool rx_silent_overlay;
 	struct watch_fd {
 		uint32_t conn;
 		int fd; /* -1 if the entry is free */

@@ -51,8 +51,7 @@ struct pmtu {
 struct pmtu_try {
 	uint32_t mtu; /* a test of this MTU, unless it is 0 */
 	/* then PMTU_CONTROL_PROBES of this size, unless it is 0 */
-	uint32_t
-	    control_probe;
+	uint32_t control_probe;
 	uint16_t number;
 	bool ended; /* a search has ended because its last test failed */
 };

@@ -13,7 +13,7 @@
 
 #include "common/log.h"
 #include "weaved/parent/password/memfile.h"
-#include "weaved/shared/replace.h"
+#include "common/files/replace.h"
 
 struct memfile {
 	int directory;

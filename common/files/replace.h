@@ -1,6 +1,6 @@
 /* Replaces files so that they are never incomplete. */
-#ifndef SHARED_REPLACE_H
-#define SHARED_REPLACE_H
+#ifndef COMMON_FILES_REPLACE_H
+#define COMMON_FILES_REPLACE_H
 
 #include <stddef.h>
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "weaved/shared/replace.h"
+#include "common/files/replace.h"
 
 #define TEMPORARY ".new"
 
