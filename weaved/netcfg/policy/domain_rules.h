@@ -17,7 +17,6 @@
  * the last second, so that packets of open connections skip the patterns.
  */
 #ifndef DOMAIN_RULES_H
-#define DOMAIN_SETS 4 /* of each pattern */
 #define DOMAIN_RULES_H
 
 #include "weaved/netcfg/policy/ruleset.h"
@@ -26,8 +25,8 @@
 /* Sets that count, for a minute, the packets that exceeded a limit. */
 #define DOMAIN_FULL "names_full"
 #define DOMAIN_FLOOD "names_flood"
-#define DOMAIN_RULES \
-	40 /* about as many rules come with the sets of a pattern */
+#define DOMAIN_SETS 4 /* of each pattern */
+#define DOMAIN_RULES 40 /* about as many rules come with these sets */
 
 /* Returns the value for ruleset_conf.queue, or NULL and the reason. */
 const char *domain_probe(struct reason *why);
