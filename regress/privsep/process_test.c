@@ -203,8 +203,9 @@ process_sockets(pid_t pid)
  *             come and go
  *   resolver  pipe to the parent
  *   netcfg    pipes to the parent and the control process, one for
- *             iptables-legacy, and netlink: three for links, and two each for
- *             nftables, IPsec, conntrack and the limits of the kernel
+ *             iptables-legacy, one that fills the sets of domainNames, and
+ *             netlink: three for links, and two each for nftables, IPsec,
+ *             conntrack and the limits of the kernel
  * These pipes are socket pairs, so /proc shows them as "socket:". What it shows
  * as "pipe:" is the event loop's own pipe for signals.
  */
@@ -224,7 +225,7 @@ TEST(descriptors_are_few)
 	ATF_CHECK_EQ(1, process_descriptors(engine, "/dev/net/tun"));
 	NET_WAIT(process_sockets(control) == 4);
 	NET_WAIT(process_sockets(resolver) == 1);
-	NET_WAIT(process_sockets(netcfg) == 14);
+	NET_WAIT(process_sockets(netcfg) == 15);
 	for (i = 0; i < 4; i++) {
 		pid_t pid = i == 3 ? netcfg : host_process(pair.a, children[i]);
 		size_t known = process_sockets(pid) +
