@@ -188,7 +188,8 @@ TEST(stream_reaches_only_listeners)
 	const uint64_t us = bench != NULL ? 10000000 : 2000000;
 	int from, to[2];
 
-	start_guarded(HOSTS, NULL, NULL);
+	/* Its answers would count as stray bytes. */
+	start_guarded(HOSTS, "health-check", "no");
 	from = sender(pods[0], GROUP);
 	for (size_t i = 0; i < 2; i++) {
 		uint64_t begun;
