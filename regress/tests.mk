@@ -38,7 +38,7 @@ DEPS_COVERAGE = $(DEPS_CHECK) libclang-rt-dev llvm
 DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
 	  openssl libatf-dev libssl-dev nftables bind9-dnsutils \
-	  containernetworking-plugins
+	  containernetworking-plugins nginx redis-server wrk
 
 # Compiles on all cores, and shows a count instead of each file's name.
 BUILDING = regress/progress.sh building files $(MAKE) --no-print-directory $(JOBS)
@@ -396,7 +396,8 @@ soak:
 
 bench:
 	@etc/deps.sh $(DEPS_BENCH)
-	@+$(BUILDING) all $(addprefix $(OUT)/regress/, \
+	@rm -f $(OUT)/weave-net
+	@+$(BUILDING) STATIC=yes all $(addprefix $(OUT)/regress/, \
 	    bench/packets bench/cost bench/cipher_bench bench/mesh_bench \
 	    bench/attach_bench bench/scope_bench bench/wire net/kube/policy_size_test \
 	    net/kube/policy_cluster_test net/traffic/multicast_test)

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Measures all that docs/performance.md shows, and writes the figures into that
-# page and into README.md. The page explains the variables BENCH_*. Needs root;
-# leaves its results in BUILD/bench.
+# page, README.md and docs/cost.svg. The page explains the variables BENCH_*.
+# Needs root; leaves its results in BUILD/bench.
 #
 #   bench.sh BUILD
 #
@@ -19,7 +19,7 @@ seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The last two have many pods, which the kernel needs a while to remove.
-parts=${parts:-lanes quota overlays way ipv6 punched shared links names \
+parts=${parts:-apps lanes quota overlays way ipv6 punched shared links names \
 ciphers policies flows meshes scope attach guard multicast}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave} \
@@ -40,7 +40,7 @@ machine() {
 	echo "tcp $(sysctl -n net.ipv4.tcp_congestion_control)"
 	echo "weaved $("$build/weaved" -V)"
 	echo "packages $(dpkg-query -W -f '${Package} ${Version}, ' fastd \
-	    nebula openvpn tinc wireguard-go iperf3 | sed 's/, $//')"
+	    nebula openvpn tinc wireguard-go iperf3 nginx redis-server | sed 's/, $//')"
 	# Its version is a date, such as 0.0.20250522.
 	[ -z "${WIREGUARD_GO:-}" ] || echo "wireguard $("$WIREGUARD_GO" --version |
 	    sed -n '1s/.*0\.0\.\(20..\).*/\1/p' | grep . || echo an unknown year)"
@@ -55,6 +55,12 @@ measure() {		# rounds tests peer...
 	count=$1
 	shift
 	$here/measure.sh "$build" "$count" "$seconds" "$@"
+}
+
+part_apps() {
+	measure $((2 * rounds + 1)) "$(printf 'app_%s ' gigabit keepalive redis \
+	    connect bulk download single)" vxlan-nat weaved-guard \
+	    wireguard-go-nat ${BENCH_OLD:+old-weaved-guard}
 }
 
 part_overlays() {
@@ -232,5 +238,6 @@ elif unusual=$(grep '^machine unusual ' "$out/raw.txt"); then
 	echo "The pages stay as they are, because of ${unusual#* * }."
 else
 	$here/page.sh "$out/raw.txt" docs/performance.md README.md &&
+	    $here/cost_chart.sh "$out/raw.txt" docs/cost.svg &&
 	    echo "docs/performance.md and README.md have the new figures."
 fi

@@ -26,6 +26,11 @@ across() {		# heading cell subject...
 	echo
 }
 
+app() {			# metric heading unit
+	echo "| $2 | {vxlan-nat $1} $3 | {weaved-guard:vxlan-nat $1} |" \
+	    "{wireguard-go-nat:vxlan-nat $1} |"
+}
+
 debian=fastd,nebula,openvpn,tinc,wireguard-go
 ours='{@ tcp1} | {@ tcp8} | {@ both} | {@ udp64_rate 1000} | {@ rest_p50} |'
 ours="$ours {@ request_p50} | {@ load_p99 1000}"
@@ -49,6 +54,19 @@ With both hosts on {machine cores} cores, weaved carries **{~weaved tcp1 1000} G
 | hardware | {machine cores} cores of {machine processor}; instructions for ciphers: {machine instructions} |
 | software | {machine weaved}; {machine kernel}, TCP with {machine tcp}; {machine packages} |
 | other work | {machine busy} % of the machine, in the median before a round |
+== apps
+?wireguard-go-new | | unencrypted VXLAN | weaved | wireguard-go of {machine wireguard} |
+!wireguard-go-new | | unencrypted VXLAN | weaved | wireguard-go of 2022 |
+|---|--:|--:|--:|
+$(app gigabit 'TCP on a link of 1 Gbit/s' Mbit/s
+app keepalive 'HTTP on 32 open connections' requests/s
+app redis 'Redis, 50 clients' requests/s
+app connect 'HTTP, a connection for each request' requests/s
+app bulk 'TCP without a limit' Mbit/s
+app download 'HTTP, downloads of 1 MB' files/s
+app single 'Redis, one client' requests/s)
+
+Medians of {#weaved-guard bulk} rounds' ratios.
 == overlays
 | overlay | TCP, Mbit/s | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | daemons' CPU time, s/GB * |
 |---|---|---|---|---|---|---|---|---|---|

@@ -7,7 +7,7 @@
 #
 #   measure.sh BUILD ROUNDS SECONDS "TEST..." PEER...
 #
-# A TEST is a function test_NAME below; peers.sh has the peers.
+# A TEST is a function test_NAME below or in apps.sh; peers.sh has the peers.
 #
 #      eth0 of pod a                     eth0 of pod b    10.91.0.1  .2
 #            |                                 |
@@ -34,6 +34,8 @@ pids=
 . regress/bench/peers.sh
 # shellcheck source=/dev/null
 . regress/bench/quota.sh
+# shellcheck source=/dev/null
+. regress/bench/apps.sh
 
 die() {
 	logs=$build/bench/logs-$peer
@@ -356,6 +358,9 @@ for n in $(seq $#); do
 	await 60 peer_is_ready || die "takes another path"
 	await 10 within "$from" iperf3 -c "$over_b" --connect-timeout 1000 \
 	    -n 1 || die "no iperf3"
+	case $tests in
+	*app_*) app_servers || die "no nginx or Redis" ;;
+	esac
 	# shellcheck disable=SC2046 # a list of pids
 	family $(cat "$work/daemons") >"$work/processes"
 	case $peer in

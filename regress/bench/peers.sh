@@ -47,6 +47,16 @@ start_vxlan() {
 	    vxlan_host "$b" "$under_b" "$under_a" && pods
 }
 
+masquerade() {		# namespace
+	within "$1" nft "table ip n { chain c {
+	    type nat hook postrouting priority 100;
+	    ip saddr $over_a/24 ip daddr != $over_a/24 masquerade; }; }"
+}
+
+start_vxlan_nat() {
+	start_vxlan && masquerade "$a" && masquerade "$b"
+}
+
 # Gives both hosts what they have with weaved: a bridge with the overlay's
 # device and a pod, and conntrack, which masquerading needs.
 bridged() {		# device mtu
@@ -54,10 +64,7 @@ bridged() {		# device mtu
 		device "$host" "$1" "$2" &&
 		    ip -n "$host" link add weave mtu "$2" up type bridge &&
 		    ip -n "$host" link set "$1" master weave &&
-		    within "$host" nft "table ip n { chain c {
-			type nat hook postrouting priority 100;
-			ip saddr $over_a/24 ip daddr != $over_a/24 masquerade;
-			}; }" || return
+		    masquerade "$host" || return
 	done
 	pods
 }
@@ -142,6 +149,10 @@ guard_hosts() {		# guard pods-of-host-a
 			echo "10.91.$((1 + i / 256)).$((i % 256))/16 $id-p$i"
 		done
 	} | attach a
+}
+
+start_weaved_guard() {
+	guard_hosts yes 1
 }
 
 # Hosts a and b dial host c, whose bridge replaces their cable. If b drops TCP
@@ -244,8 +255,8 @@ wireguard_router() {	# namespace letter pod other-pod
 		net.ipv4.conf.weave.proxy_arp=1
 }
 
-start_wireguard_pods() {
-	wireguard_hosts kernel &&
+start_wireguard_pods() {	# [program]
+	wireguard_hosts "${1:-kernel}" &&
 	    wireguard_router "$a" a "$over_a" "$over_b" &&
 	    wireguard_router "$b" b "$over_b" "$over_a" && pods
 }
@@ -264,6 +275,11 @@ start_wireguard_go() {
 
 start_wireguard_go_new() {
 	wireguard_hosts "$WIREGUARD_GO"
+}
+
+start_wireguard_go_nat() {
+	start_wireguard_pods "${WIREGUARD_GO:-wireguard-go}" &&
+	    masquerade "$a" && masquerade "$b"
 }
 
 nebula_host() {		# namespace letter address

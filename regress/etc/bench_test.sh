@@ -87,7 +87,7 @@ optional_body() {
 	prepare
 	write raw
 	atf_check -o inline:'2\n' grep -cE 'Weave Net 2.8.1(,| of)' after
-	atf_check -o inline:'2\n' grep -c 'wireguard-go of 2025' after
+	atf_check -o inline:'3\n' grep -c 'wireguard-go of 2025' after
 	atf_check -s exit:1 grep '^Newer versions' after
 	grep -vE '^(weave|wireguard-go-new|machine wireguard) ' raw >less
 	write less
@@ -135,6 +135,7 @@ unusual_body() {
 	atf_check -o match:'have the new figures' -e ignore \
 	    env -i PATH="$PATH" tree/regress/bench/bench.sh build
 	atf_check -s exit:1 cmp -s README.md tree/README.md
+	atf_check -o match:'width="201" .*#33689e' -o match:'>0.56<' cat tree/docs/cost.svg
 }
 
 arithmetic_head() {

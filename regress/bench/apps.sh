@@ -1,0 +1,67 @@
+# shellcheck shell=sh disable=SC2154 # variables of measure.sh
+# Tests with real applications: the servers run in pod b, their clients in pod
+# a. measure.sh sources this file.
+
+app_servers() {
+	head -c 1000 /dev/urandom >"$work/small"
+	head -c 1000000 /dev/urandom >"$work/large"
+	cat >"$work/nginx.conf" <<-END
+	daemon off; master_process off; pid $work/nginx.pid; error_log stderr;
+	events { }
+	http {
+		access_log off; sendfile on; keepalive_requests 1000000;
+		server { listen 80 backlog=4096; root $work; }
+	}
+	END
+	start "$to" nginx nginx -e stderr -c "$work/nginx.conf"
+	start "$to" redis redis-server --save '' --protected-mode no
+	await 10 within "$from" redis-cli -h "$over_b" ping &&
+	    await 10 test -s "$work/nginx.pid"
+}
+
+# These two print a line "METRIC REQUESTS-A-SECOND".
+http() {		# metric file option...
+	metric=$1 file=$2
+	shift 2
+	within "$from" wrk -t 1 -d $((2 * seconds)) "$@" "http://$over_b/$file" |
+	    awk -v metric="$metric" '/Non-2xx/ { exit }
+		/^Requests.sec/ && $2 > 0 { print metric, $2 }' | grep .
+}
+
+redis() {		# metric clients requests
+	within "$from" redis-benchmark -h "$over_b" -t get --csv -c "$2" \
+	    -n $(($3 * seconds)) | sed -n "s/^.GET.,.\([0-9.]*\).*/$1 \1/p" | grep .
+}
+
+test_app_keepalive() {
+	http keepalive small -c 32
+}
+
+test_app_connect() {
+	http connect small -c 16 -H 'Connection: close'
+}
+
+test_app_download() {
+	http download large -c 8
+}
+
+test_app_redis() {
+	redis redis 50 40000
+}
+
+test_app_single() {
+	redis single 1 6000
+}
+
+# One TCP stream without its first second, Mbit/s.
+test_app_bulk() {
+	rate=$(tcp $((2 * seconds)) -O 1) && echo "bulk $rate"
+}
+
+test_app_gigabit() {
+	within "$a" tc qdisc add dev under root tbf rate 1gbit burst 512k \
+	    latency 10ms || return
+	rate=$(tcp $((2 * seconds)) -O 1)
+	within "$a" tc qdisc delete dev under root &&
+	    [ -n "$rate" ] && echo "gigabit $rate"
+}
