@@ -1,8 +1,8 @@
 /*
  * Linked into the weaved of contents_test. Each process logs the dispatch table
- * of each pipe that it reads: "table FD TYPE:LENGTH ...". Messages without
- * contents are left out, and so are all but the first few of one handler. The
- * learner always runs.
+ * of each pipe that it reads: "table FD TYPE:LENGTH ...". The log omits
+ * messages without a payload, and lists only the first few types of each
+ * handler. The learner always runs.
  */
 #include <stdio.h>
 

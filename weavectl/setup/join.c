@@ -182,8 +182,9 @@ await_mesh(struct call *call, const char *target)
 }
 
 /*
- * A refused password is taken back at once. Further tries would earn this host
- * a penalty, and the file would stand in the way of the right token.
+ * If the mesh refuses the token's password, stops dialling and removes the new
+ * password file. Otherwise the peer would rate-limit this host, and the file
+ * would make a later join with the right token fail.
  */
 static bool
 join(struct call *call, struct service *service, const struct token *token)

@@ -17,8 +17,8 @@
 /* Call this after child_init(). */
 void answers_init(void);
 /*
- * answers_query() answers a request, at once or later. If the client goes away
- * first, call answers_forget().
+ * Replies to an HTTP request, perhaps asynchronously. If the client disconnects
+ * before the reply, call answers_forget().
  */
 void answers_query(const struct view *view, struct evhttp_request *request);
 void answers_forget(const struct evhttp_request *request);

@@ -23,7 +23,7 @@ uint32_t encryption_scope_to_publish(void);
  * cannot carry it under our settings.
  */
 struct ipaddr encryption_scope_address(const struct node_info *node, bool ipv6);
-/* Fills in all but the settings. */
+/* Reports the scope in force, its address families and the nodes covered. */
 void encryption_scope_describe(struct ctl_scope *row);
 /* Updates the findings. */
 void encryption_scope_warn(void);

@@ -36,8 +36,8 @@
  *    those of absent members (dialer_recall()).
  *
  * A dial that is due counts as failed if the connection limit allows none. It
- * is put off while the same host is connecting to us, and while the host name
- * from which the address came is resolved again.
+ * is delayed during an inbound handshake from the same host, and during a new
+ * DNS lookup of the target's name.
  */
 
 #include <sys/param.h>
