@@ -564,16 +564,17 @@ show_losses(const struct show *show)
 	struct reason warning;
 	struct ctl_path path;
 	size_t n = 0;
+	bool loses;
 
 	RB_FOREACH(conn, connection_tree, &tree) {
 		if (!path_measure(paths, conn, &both, show->now) ||
 		    both.active == 0 || show->now > both.active + IN_USE)
 			continue;
 		path_describe(paths, conn->features.name, &path);
-		if (!estimate_keeps_losing(path.kind == CTL_PATH_DIRECT
-			    ? &both.direct
-			    : &both.fallback) ||
-		    n++ >= WARNINGS_MAX)
+		loses = path.kind == CTL_PATH_DIRECT
+		    ? estimate_keeps_losing(&both.direct) || both.frame_loss > 0
+		    : estimate_keeps_losing(&both.fallback);
+		if (!loses || n++ >= WARNINGS_MAX)
 			continue;
 		reason_set_detail(&warning, CAUSE_PATH_LOSES, "%s(%s)",
 		    peername_format(path.peer, name), path.nickname);

@@ -34,6 +34,16 @@
 #define CLEAN_RUN 5
 #define LOSS_SLACK 130 /* extra loss that a preferred pair may have */
 #define RECOVERED 24 /* answers in a row after which earlier loss is over */
+/*
+ * An interval of FRAMES_INTERVAL ms is lossy if the share FRAMES_LOSSY, per
+ * thousand, and at least FRAMES_LOST datagrams are missing. Those of a burst
+ * may still be in flight, so only FRAMES_LASTING such intervals in a row count.
+ */
+#define FRAMES_INTERVAL 5000
+#define FRAMES_LOSSY 100
+#define FRAMES_LOST 25
+#define FRAMES_LASTING 3
+#define FRAMES_STALE 30000 /* ms without a report until the loss is forgotten */
 
 static bool loses(const struct estimate *, unsigned);
 static bool is_clean_beside(const struct estimate *, const struct estimate *);
@@ -209,4 +219,27 @@ estimate_keeps_losing(const struct estimate *estimate)
 	    i++)
 		gaps += (estimate->answered >> (i - 1) & 3) == 1;
 	return gaps >= GAPS;
+}
+
+void
+frame_loss_report(struct frame_loss *frames, uint32_t count, uint64_t now)
+{
+	const uint64_t lost =
+	    frames->sent - MIN(frames->sent, count - frames->reported);
+	const unsigned loss = (unsigned)(lost * 1000 / MAX(frames->sent, 1));
+	const bool lossy =
+	    frames->began != 0 && lost >= FRAMES_LOST && loss >= FRAMES_LOSSY;
+
+	if (now >= frames->began + FRAMES_INTERVAL)
+		*frames = (struct frame_loss){
+		    0, count, now, lossy ? frames->intervals + 1 : 0, loss};
+}
+
+unsigned
+frame_loss_get(const struct frame_loss *frames, uint64_t now)
+{
+	return frames->intervals >= FRAMES_LASTING &&
+		now < frames->began + FRAMES_STALE
+	    ? frames->loss
+	    : 0;
 }

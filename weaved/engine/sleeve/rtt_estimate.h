@@ -30,6 +30,19 @@ struct estimate {
 	uint64_t sampled; /* time of the last answer */
 };
 
+/*
+ * The loss of datagrams with frames, which pings can miss: a policer, for
+ * example, lets small packets pass. The peer reports how many datagrams it has
+ * got, and each interval compares that with the number sent.
+ */
+struct frame_loss {
+	uint32_t sent; /* datagrams in this interval */
+	uint32_t reported; /* the peer's count at its beginning */
+	uint64_t began; /* 0 before the first report */
+	unsigned intervals; /* lossy ones in a row */
+	unsigned loss; /* in the last one, per thousand */
+};
+
 /* What is known about the paths of one connection's packets. */
 struct estimates {
 	struct estimate direct; /* by UDP, between these two addresses */
@@ -40,6 +53,7 @@ struct estimates {
 	bool loaded; /* our own frames may fill the path's queues */
 	/* packets have just passed, and the path is not suspected */
 	bool lively;
+	unsigned frame_loss; /* see frame_loss_get() */
 };
 
 /* Counts a ping, and returns its number. */
@@ -67,6 +81,11 @@ bool estimate_congested(const struct estimate *estimate, bool loaded);
 bool estimate_lossy(const struct estimate *estimate);
 /* Returns true if a path loses enough to make relays worth measuring. */
 bool estimate_impaired(const struct estimate *estimate);
+
+/* Takes the peer's count of our datagrams. */
+void frame_loss_report(struct frame_loss *frames, uint32_t count, uint64_t now);
+/* Returns the loss per thousand if it is high and lasting, otherwise 0. */
+unsigned frame_loss_get(const struct frame_loss *frames, uint64_t now);
 
 /* What another path is, compared with the direct path in use. */
 enum standing {

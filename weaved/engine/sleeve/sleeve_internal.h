@@ -32,6 +32,7 @@ enum sleeve_path {
 /* The state of sleeve_ping.c. Times are in ms. */
 struct pings {
 	struct estimate direct, fallback;
+	struct frame_loss frames; /* by UDP */
 	uint64_t began; /* since when this pair of addresses is in use */
 	uint64_t pinged; /* when the last ping was sent */
 	uint64_t has_rx; /* when the last packet came by UDP */

@@ -286,6 +286,7 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 	}
 	if (!fallback && be32dec(in + AT_RECEIVED) != pings->reported) {
 		pings->reported = be32dec(in + AT_RECEIVED);
+		frame_loss_report(&pings->frames, pings->reported, now);
 		confirm(sleeve, now);
 	} else if (!fallback && pings->open > 0)
 		pings->denials++;
@@ -564,6 +565,7 @@ sleeve_estimates(
 	    .remote = sleeve->conf.remote,
 	    .fallback = pings->fallback,
 	    .active = pings->flowed,
+	    .frame_loss = frame_loss_get(&pings->frames, now),
 	    .loaded = now < pings->loaded_until,
 	    .lively = sleeve_works(sleeve) && pings->denials < 2 &&
 		now < pings->has_rx + BUSY_PAUSE +

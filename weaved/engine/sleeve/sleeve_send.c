@@ -257,6 +257,8 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 	packet->local = sleeve->conf.local;
 	fallback =
 	    packet->urgent ? packet->to.port == 0 : sleeve->fallback_mtu != 0;
+	if (!fallback && !packet->urgent)
+		sleeve->pings.frames.sent += count;
 	if (!fallback && !packet->urgent && sleeve->ops->defer != NULL &&
 	    sleeve->ops->defer(
 		sleeve->arg, df, packet, has_key ? &sealing : NULL, now)) {

@@ -118,3 +118,34 @@ TEST(lasting_loss)
 	ATF_CHECK(!keeps_losing("....xxxxxxxx...."));
 	ATF_CHECK(!keeps_losing("..x.x.x.x...................."));
 }
+
+static struct frame_loss frames;
+static uint32_t arrived = UINT32_MAX - 100;
+
+/* The peer reports once a second. Returns the loss that results. */
+static unsigned
+frames_for(unsigned seconds, uint32_t sent, uint32_t delivered)
+{
+	for (unsigned i = 0; i < seconds; i++) {
+		frames.sent += sent;
+		frame_loss_report(&frames, arrived += delivered, now += 1000);
+	}
+	return frame_loss_get(&frames, now);
+}
+
+TEST(lasting_frame_loss_is_reported_until_it_ends)
+{
+	ATF_CHECK_EQ(0, frames_for(15, 100, 80));
+	ATF_CHECK_EQ(200, frames_for(1, 100, 80));
+	ATF_CHECK_EQ(0, frame_loss_get(&frames, now + 30000));
+	ATF_CHECK_EQ(0, frames_for(5, 100, 100));
+}
+
+TEST(slight_rare_or_brief_frame_loss_is_not_reported)
+{
+	ATF_CHECK_EQ(0, frames_for(61, 1000, 901));
+	ATF_CHECK_EQ(0, frames_for(60, 5, 1));
+	ATF_CHECK_EQ(0, frames_for(10, 1000, 0));
+	/* The peer also counts pings, and those datagrams arrive late. */
+	ATF_CHECK_EQ(0, frames_for(60, 1000, 1200));
+}

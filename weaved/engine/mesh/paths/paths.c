@@ -377,6 +377,8 @@ path_describe_rtt(const struct paths *paths, const struct ctl_path *path,
 	    path->kind == CTL_PATH_DIRECT ? &both.direct : &both.fallback;
 	*row = (struct ctl_rtt){
 	    path->peer, estimate->smoothed, estimate_loss(estimate)};
+	if (path->kind == CTL_PATH_DIRECT && both.frame_loss > row->loss)
+		row->loss = both.frame_loss;
 	return estimate->samples > 0 && now < estimate->sampled + RTT_AGE;
 }
 
