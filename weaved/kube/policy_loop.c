@@ -21,7 +21,7 @@
 
 #define QUESTIONS_MAX 64 /* maximum number of pending requests */
 #define POLL_MS 10000 /* for refusals that netcfg's counter does not show */
-#define WARN_MS 60000 /* how long a limit that was reached is reported */
+#define WARN_MS 50000 /* how long a limit that was reached is reported */
 #define GREEDY_MAX 4
 #define LIST_MAX \
 	(IMSG_QUEUE_MAX - 512) /* rows of a list that wait in the pipe */

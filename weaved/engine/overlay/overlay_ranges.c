@@ -20,7 +20,7 @@
 /* length of a neighbour solicitation or advertisement */
 #define DISCOVERY_LEN 24
 #define DISCOVERY_HOPS 255 /* kernels ignore neighbour discovery with fewer */
-#define RECENT 60000 /* how long a dropped frame is reported, ms */
+#define RECENT 55000 /* how long a dropped frame is reported, ms */
 
 /* The kind of receiver that a frame has. */
 enum aim {

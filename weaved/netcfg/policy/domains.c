@@ -18,7 +18,7 @@
 #include <linux/netfilter/nfnetlink_queue.h>
 
 #define HELD_MAX 8192 /* packets; more than the burst of one pod */
-#define WARN_MS 60000 /* how long a loss is reported */
+#define WARN_MS 50000 /* how long a loss is reported */
 #define TIMEOUT_MS 5000 /* timeout for the parent's socket, ms */
 #define REQUEST_SIZE 128
 
