@@ -62,7 +62,9 @@ link_name(const struct place *place, int index)
 	static char clean[TEXT_CLEAN_MAX];
 	struct netlink_link link = {0};
 
-	netlink_get_link_of(place->netlink, NETLINK_NSID_NONE, index, &link);
+	if (index != 0)
+		netlink_get_link_of(
+		    place->netlink, NETLINK_NSID_NONE, index, &link);
 	return text_clean(link.name, clean);
 }
 
@@ -194,9 +196,9 @@ report_progress(struct diagnosis *it)
 
 	for (at = it->places; at < it->places + it->n; at++) {
 		if (at->drops.most.value > 0)
-			say(it,
-			    "%s, the counter '%s' at %s has risen meanwhile",
-			    at->name, at->drops.most.name,
+			say(it, "%s, the counter '%s'%s%s has risen meanwhile",
+			    at->name, text_clean(at->drops.most.name, text),
+			    at->drops.most.index == 0 ? "" : " at ",
 			    link_name(at, at->drops.most.index));
 		if (at->trace.translated.family == 0)
 			continue;
@@ -220,7 +222,7 @@ report_progress(struct diagnosis *it)
 		    text_clean(text, (char[TEXT_CLEAN_MAX]){0}));
 	} else if (trace->out == 0)
 		say(it,
-		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh, bridge link and iptables-legacy");
+		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh and bridge link");
 	else if (!left)
 		say(it,
 		    "the packet leaves by %s with the source %s, and no answer comes",
@@ -268,11 +270,11 @@ doctor_diagnose(
 			at->trace = (struct nftrace){it.from, it.to, port,
 			    at == it.host ? bridge.index : 0};
 			nftrace_begin(&at->trace, at->ns, at->netlink);
-			doctor_count_drops(at->netlink, &at->drops);
+			doctor_count_drops(at->netlink, at->ns, &at->drops);
 		}
 		send_probes(&it, port);
 		for (at = it.places; at < it.places + it.n; at++) {
-			doctor_count_drops(at->netlink, &at->drops);
+			doctor_count_drops(at->netlink, at->ns, &at->drops);
 			close(at->trace.fd);
 		}
 		certain = blame_rule(&it) || blame_routes(&it);

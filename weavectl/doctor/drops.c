@@ -1,4 +1,5 @@
 /* Finds the kernel's drop counter that has risen most during a probe. */
+#include <inttypes.h>
 #include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@
 #include "weavectl/doctor/doctor.h"
 
 #define COUNTERS_MAX 16384
+#define PROC_NET "/proc/thread-self/net/"
 
 static void
 take(struct doctor_drops *drops, int index, const char *name, uint64_t value)
@@ -59,14 +61,94 @@ take_qdisc(struct nlmsghdr *hdr, void *drops)
 	take(drops, head->tcm_ifindex, name, stats.drops);
 }
 
+/* Reads a file in which a line of names precedes each line of values. */
+static void
+take_snmp(struct doctor_drops *drops, const char *path)
+{
+	static const char wanted[] =
+	    " InHdrErrors InAddrErrors InDiscards OutDiscards FragFails "
+	    "ReasmFails InCsumErrors RcvbufErrors ListenDrops "
+	    "IPReversePathFilter TCPMinTTLDrop ";
+	char names[8192], values[8192], word[64], *name, *rest[2];
+	FILE *file = fopen(path, "re");
+
+	while (file != NULL && fgets(names, sizeof(names), file) != NULL &&
+	    fgets(rest[1] = values, sizeof(values), file) != NULL)
+		for (rest[0] = names;
+		    rest[1] != NULL && (name = strsep(rest, " \n")) != NULL;) {
+			uint64_t value =
+			    strtoull(strsep(&rest[1], " "), NULL, 10);
+
+			snprintf(word, sizeof(word), " %s ", name);
+			if (strstr(wanted, word) == NULL)
+				continue;
+			snprintf(
+			    word, sizeof(word), "%.16s %.40s", names, name);
+			take(drops, 0, word, value);
+		}
+	if (file != NULL)
+		fclose(file);
+}
+
+static void
+take_ipsec(struct doctor_drops *drops)
+{
+	FILE *file = fopen(PROC_NET "xfrm_stat", "re");
+	char name[64];
+	uint64_t value;
+
+	while (file != NULL && fscanf(file, "%63s %" SCNu64, name, &value) == 2)
+		take(drops, 0, name, value);
+	if (file != NULL)
+		fclose(file);
+}
+
+/* The trace does not see iptables-legacy, but its rules count their packets. */
+static void
+take_legacy(struct doctor_drops *drops, const char *program)
+{
+	char line[1024], rule[sizeof(drops->most.name)], chain[32];
+	FILE *list = doctor_spawn(-1, (const char *[]){program, "-c", NULL});
+	uint64_t value;
+
+	while (list != NULL && fgets(line, sizeof(line), list) != NULL) {
+		line[strcspn(line, "\n")] = '\0';
+		if (sscanf(line, ":%31s DROP [%" SCNu64, chain, &value) == 2)
+			snprintf(rule, sizeof(rule), "%s: policy DROP of %s",
+			    program, chain);
+		else if (sscanf(line, "[%" SCNu64, &value) == 1 &&
+		    (strstr(line, " -j DROP") != NULL ||
+			strstr(line, " -j REJECT") != NULL))
+			snprintf(rule, sizeof(rule), "%s:%.200s", program,
+			    strchr(line, ' '));
+		else
+			continue;
+		take(drops, 0, rule, value);
+	}
+	doctor_spawn_end(list);
+}
+
 void
-doctor_count_drops(struct netlink *netlink, struct doctor_drops *drops)
+doctor_count_drops(struct netlink *netlink, int ns, struct doctor_drops *drops)
 {
 	const struct ifinfomsg links = {0};
 	const struct tcmsg qdiscs = {0};
+	const int back = ns == -1 ? -1 : netlink_enter(ns);
 
+	/* Of equal rises the first counts, so begin with the most specific. */
+	if (ns == -1 || back != -1) {
+		take_legacy(drops, "iptables-legacy-save");
+		take_legacy(drops, "ip6tables-legacy-save");
+		take_ipsec(drops);
+	}
 	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETQDISC, NLM_F_DUMP, qdiscs),
 	    take_qdisc, drops);
 	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETLINK, NLM_F_DUMP, links),
 	    take_link, drops);
+	if (ns == -1 || back != -1) {
+		take_snmp(drops, PROC_NET "snmp");
+		take_snmp(drops, PROC_NET "netstat");
+	}
+	if (back != -1)
+		netlink_leave(back);
 }

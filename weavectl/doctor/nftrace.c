@@ -5,17 +5,14 @@
  * tables belong to our socket (Linux 5.13), so they vanish however we end.
  */
 #include <sys/socket.h>
-#include <sys/wait.h>
 
 #include <endian.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <libmnl/libmnl.h>
 #include <libnftnl/common.h>
 #include <libnftnl/expr.h>
 #include <libnftnl/rule.h>
 #include <netinet/in.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -24,6 +21,7 @@
 #include <linux/netfilter/nfnetlink.h>
 
 #include "common/output/text.h"
+#include "weavectl/doctor/doctor.h"
 #include "weavectl/doctor/nftrace.h"
 
 #define TABLE_OWNER 2 /* NFT_TABLE_F_OWNER, which older headers lack */
@@ -292,23 +290,14 @@ list_chain(const struct nftrace_rule *rule, const char *family, int ns)
 {
 	static const char safe[] = "abcdefghijklmnopqrstuvwxyz"
 				   "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
-	int ends[2];
 
 	/* nft(8) would interpret other names, which a pod can choose. */
 	if (rule->table[strspn(rule->table, safe)] != '\0' ||
-	    rule->chain[strspn(rule->chain, safe)] != '\0' ||
-	    pipe2(ends, O_CLOEXEC) == -1)
+	    rule->chain[strspn(rule->chain, safe)] != '\0')
 		return NULL;
-	if (fork() == 0) {
-		if ((ns == -1 || setns(ns, CLONE_NEWNET) == 0) &&
-		    dup2(ends[1], STDOUT_FILENO) != -1 &&
-		    freopen("/dev/null", "w", stderr) != NULL)
-			execlp("nft", "nft", "-as", "--", "list", "chain",
-			    family, rule->table, rule->chain, NULL);
-		_exit(1);
-	}
-	close(ends[1]);
-	return fdopen(ends[0], "r");
+	return doctor_spawn(ns,
+	    (const char *[]){"nft", "-as", "--", "list", "chain", family,
+		rule->table, rule->chain, NULL});
 }
 
 void
@@ -338,10 +327,7 @@ nftrace_describe(
 			snprintf(what, sizeof(what), "the rule '%.200s'",
 			    line + strspn(line, "\t"));
 		}
-	if (list != NULL) {
-		fclose(list);
-		wait(NULL);
-	}
+	doctor_spawn_end(list);
 	snprintf(line, sizeof(line), "%s in chain %.64s of table %s %.64s",
 	    what, rule->chain, family, rule->table);
 	strlcpy(text, text_clean(line, (char[TEXT_CLEAN_MAX]){0}), size);

@@ -351,6 +351,12 @@ try_pods(struct sender *pod, uint64_t peer, const char *host)
 	REPORT_FOREACH(row, report, CTL_NAME)
 		if (row->peer == peer && row->primary)
 			add_candidate(pod, &list, row->addr);
+	if (list.n > 0) {
+		doctor_set_result(&check, DOCTOR_UNKNOWN,
+		    "%s has named pods, such as %s, but none answers ARP", host,
+		    ipv4_format(list.addrs[0], text));
+		doctor_advise(&check, "run weavectl test on %s", host);
+	}
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		for (uint32_t i = 0;
 		    entry->peer == peer && i < entry->size && i < CANDIDATES;

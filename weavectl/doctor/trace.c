@@ -16,9 +16,18 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/net/acd.h"
 #include "common/net/netlink_lookup.h"
 #include "weavectl/doctor/trace_internal.h"
 
+struct neighbour {
+	uint32_t addr;
+	uint64_t mac;
+};
+
+static void find_neighbour(void *, uint32_t, const uint8_t[6]);
+static void blame_neighbour(const struct trace *, struct doctor_check *);
+static void note_lookup(const struct trace *, struct doctor_checks *);
 static void try_udp(
     const struct trace *, int, struct ipaddr, struct doctor_check *);
 static void try_from(
@@ -244,6 +253,54 @@ trace_try_from_new_pod(void *arg, int host_ns, struct doctor_check *check)
 	strlcat(check->text, ", tried from a new pod", sizeof(check->text));
 }
 
+static void
+find_neighbour(void *arg, uint32_t addr, const uint8_t mac[6])
+{
+	struct neighbour *wanted = arg;
+
+	if (addr == wanted->addr)
+		wanted->mac = peername_get(mac);
+}
+
+/* Replaces the advice if the client has a wrong MAC address for the target. */
+static void
+blame_neighbour(const struct trace *trace, struct doctor_check *check)
+{
+	struct neighbour entry = {ipnet_ipv4(&trace->net)};
+	char wrong[PEERNAME_STRLEN], right[PEERNAME_STRLEN];
+	struct netlink_route route;
+	uint8_t mac[6];
+
+	if (trace->net.family != AF_INET ||
+	    netlink_lookup(trace->client, trace->at.addr, &route) == -1)
+		return;
+	netlink_list_neighbours(
+	    trace->client, route.index, find_neighbour, &entry);
+	if (entry.mac != 0 &&
+	    acd_probe(&trace->report->status, entry.addr, 3, mac) == 1 &&
+	    peername_get(mac) != entry.mac)
+		doctor_advise(check,
+		    "in the client, ip neigh has %s for %s, but ARP is answered by %s; delete that entry",
+		    peername_format(entry.mac, wrong), trace->address,
+		    peername_format(peername_get(mac), right));
+}
+
+/* A client may have another name server, or be unable to reach its own. */
+static void
+note_lookup(const struct trace *trace, struct doctor_checks *checks)
+{
+	struct doctor_check *check;
+	struct endpoint at;
+
+	if (trace->inside || endpoint_parse(trace->name, &at))
+		return;
+	doctor_set_result(check = doctor_add(checks, "dns"), DOCTOR_UNKNOWN,
+	    "this host has resolved the name, not the client");
+	doctor_advise(check,
+	    "to try the client's name server, run: weavectl doctor %s SERVER:53/udp",
+	    trace->sender);
+}
+
 void
 doctor_trace_from(const struct report *report, char *const texts[2],
     struct doctor_checks *checks, struct endpoint *at)
@@ -288,6 +345,9 @@ doctor_trace_from(const struct report *report, char *const texts[2],
 		    strstr(result.advice, DOCTOR_LEFT) != NULL)
 			trace_diagnose_underlay(
 			    &to, DOCTOR_UDP | DOCTOR_FULL, &result);
+		if (result.verdict == DOCTOR_PROBLEM && to.inside)
+			blame_neighbour(&to, &result);
+		note_lookup(&to, checks);
 		result.heading = "from client to server:";
 		*doctor_add(checks, result.name) = result;
 	} else {

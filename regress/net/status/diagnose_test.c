@@ -63,6 +63,30 @@ static const struct fault {
     {"tc_filter_shows_in_counter", SERVER, TC_DROP("eth0", "ingress"),
 	"doctor web cache", 1,
 	"in the server, the counter 'qdisc clsact dropped' at eth0 has risen"},
+    {"legacy_rule_shows_in_counter", HOST,
+	"iptables-legacy -A FORWARD -d 10.32.0.9 -j DROP && "
+	"iptables-legacy -A FORWARD -d 10.32.0.3 -j DROP",
+	"doctor web cache", 1,
+	"on this host, the counter 'iptables-legacy-save: -A FORWARD -d 10.32.0.3/32 -j DROP' has risen"},
+    {"legacy_policy_shows_in_counter", SERVER, "iptables-legacy -P INPUT DROP",
+	"doctor web cache", 1,
+	"in the server, the counter 'iptables-legacy-save: policy DROP of INPUT' has risen"},
+    {"reverse_path_filter_shows_in_counter", SERVER,
+	"ping -qc 1 10.32.0.2 && ip link add v9 up type veth && ip link set veth0 up && ip route add 10.32.0.2 dev v9 && "
+	"ip neigh add 10.32.0.2 lladdr 2:0:0:0:0:1 dev v9 && sysctl -qw net.ipv4.conf.all.rp_filter=1",
+	"doctor web cache", 1,
+	"in the server, the counter 'TcpExt: IPReversePathFilter' has risen"},
+    {"ipsec_policy_shows_in_counter", SERVER,
+	"ip xfrm policy add dir in src 10.32.0.2 action block",
+	"doctor web cache", 1,
+	"in the server, the counter 'XfrmInPolBlock' has risen"},
+    {"wrong_neighbour_entry_is_named", CLIENT,
+	"ip neigh replace 10.32.0.3 lladdr 2:0:0:0:0:1 dev eth0",
+	"doctor web cache", 1,
+	"in the client, ip neigh has 02:00:00:00:00:01 for 10.32.0.3, but ARP is answered by"},
+    {"lookup_by_host_is_not_ok", HOST, ":", "doctor web localhost:1", 1,
+	"unknown  dns        this host has resolved the name",
+	"run: weavectl doctor 10.32.0.2 SERVER:53/udp"},
     {"outside_is_tried_from_new_pod", HOST, ":", "doctor " OUTSIDE ":80", 0,
 	"ok       masquerade " OUTSIDE
 	" accepts the connection, tried from a new pod\n"},
@@ -105,6 +129,9 @@ is_diagnosed(const atf_tc_t *tc)
 
 	while (strcmp(fault->name, atf_tc_get_ident(tc)) != 0)
 		fault++;
+	if (strstr(fault->shell, "xfrm") != NULL &&
+	    access("/proc/net/xfrm_stat", R_OK) == -1)
+		atf_tc_skip("this kernel has no IPsec statistics");
 	begin(false);
 	listen_at(cache->ns, 80);
 	/* Otherwise its warning may come after doctor's last line. */
