@@ -9,6 +9,7 @@
 #include "weavectl/doctor/doctor.h"
 
 static findings_take adopt_wanted;
+static void cut_detail(char *, const char *);
 
 static const char *const verdicts[] = {
     [DOCTOR_OK] = "ok",
@@ -86,6 +87,18 @@ doctor_has_problem(const struct doctor_checks *checks)
 	return false;
 }
 
+/* Removes a detail that only scripts need, such as ", epoch 3". */
+static void
+cut_detail(char *text, const char *beginning)
+{
+	char *at = strstr(text, beginning), *end;
+
+	if (at == NULL)
+		return;
+	end = at + 1 + strcspn(at + 1, ",;");
+	memmove(at, end, strlen(end) + 1);
+}
+
 /* A terminal gets colour, nicknames, and the advice on its own line. */
 void
 doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
@@ -98,12 +111,14 @@ doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
 	    peer[0] == '\0' ? "" : ": ", check->text);
 	if (terminal && check->heading != NULL)
 		fprintf(out, "%s\n", check->heading);
-	if (terminal)
+	if (terminal) {
+		cut_detail(text, ", overlay sleeve");
+		cut_detail(text, ", epoch ");
 		table_paint(check->verdict == DOCTOR_OK    ? TABLE_GREEN
 			: check->verdict == DOCTOR_PROBLEM ? TABLE_RED
 							   : TABLE_YELLOW,
 		    word, out);
-	else
+	} else
 		fputs(word, out);
 	fprintf(out, "%*s %-10s %s", 8 - (int)strlen(word), "",
 	    terminal && strcmp(check->name, "neighbour") == 0 ? "pod-to-pod"

@@ -8,6 +8,7 @@
  * the mesh, and warn only if both answer several times. The probe makes the
  * other host suspect the address, too.
  */
+#include "common/podid.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
 #define HITS 3 /* probes with two answers that prove a duplicate */
@@ -91,9 +92,17 @@ describe(const struct ipam *ipam, const struct suspect *one, struct reason *why)
 {
 	const struct owner *owner = owners_find_addr(&ipam->owners, one->addr);
 	char addr[IPV4_STRLEN], mac[PEERNAME_STRLEN], peer[IPAM_PEER_TEXT];
+	const char *id = owner != NULL ? owner->id : "a pod", *kind = "";
 
-	reason_set_detail(why, CAUSE_ADDRESS_TWICE, "%s\t%.96s\t%s\t%.96s",
-	    ipv4_format(one->addr, addr), owner != NULL ? owner->id : "a pod",
+	/* These ids of our own mean nothing to an operator. */
+	if (strncmp(id, PODID_NETNS, strlen(PODID_NETNS)) == 0)
+		id = "a namespace";
+	else if (strncmp(id, CTL_PORT_ID, strlen(CTL_PORT_ID)) == 0) {
+		id += strlen(CTL_PORT_ID);
+		kind = "the port ";
+	}
+	reason_set_detail(why, CAUSE_ADDRESS_TWICE, "%s\t%s%.96s\t%s\t%.96s",
+	    ipv4_format(one->addr, addr), kind, id,
 	    peername_format(one->mac, mac),
 	    ipam_peer_text(ipam, one->peer, peer, sizeof(peer)));
 }
