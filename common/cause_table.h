@@ -1025,6 +1025,13 @@ FINDING(666, MAC_FLAPS, WARNING, BY_ENGINE, NONE,
 FINDING(667, PEER_FLAPS, WARNING, BY_ENGINE, CONNECTION,
     "the host %s keeps dropping out of the mesh",
     "see its log, and check the network to it")
+FINDING(668, HEALTH_PORT, WARNING, BY_NETCFG, NONE,
+    "the health check cannot run, because weaved cannot make its port %s: %s",
+    "if another device has that name, remove it; otherwise set health-check: no")
+FINDING(669, DNS_UPSTREAM, WARNING, BY_NETCFG, NONE,
+    "queries for outside names fail, because no upstream name server answers",
+    "check the setting dns-upstream or /etc/resolv.conf, and the network to "
+    "these servers")
 
 /* Multicast. */
 FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,

@@ -333,7 +333,7 @@ find_obstacle(void *found, const struct finding *finding)
 	    finding->number != CAUSE_INPUT_DROPS &&
 	    finding->number != CAUSE_CHAIN_DROPS &&
 	    (finding->number < CAUSE_HEALTH_BRIDGE ||
-		finding->number > CAUSE_PEER_FLAPS);
+		finding->number > CAUSE_DNS_UPSTREAM);
 }
 
 /*

@@ -112,6 +112,12 @@ addr_filter_connect(int fd)
 		fatal("cannot use the pipe to the netcfg process");
 }
 
+struct pipe *
+addr_filter_pipe(void)
+{
+	return state.pipe;
+}
+
 struct addr_filter *
 addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
     addr_filter_done *done, void *arg)

@@ -17,6 +17,8 @@ typedef void addr_filter_done(void *arg, const struct dns_found *found);
 
 /* Takes over fd, a pipe to netcfg, and closes the previous pipe. */
 void addr_filter_connect(int fd);
+/* Returns that pipe, or NULL while netcfg is away. */
+struct pipe *addr_filter_pipe(void);
 /*
  * Calls done() with those of the addresses that are in a network of the
  * container with the address "asker". If its networks are unknown, done() gets

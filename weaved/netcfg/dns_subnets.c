@@ -9,6 +9,7 @@
 #include "common/ratelimit.h"
 #include "weaved/privsep/child.h"
 #include "weaved/netcfg/dns_subnets.h"
+#include "weaved/netcfg/health/health.h"
 #include "weaved/netcfg/links.h"
 
 /*
@@ -47,11 +48,12 @@ static void read_namespace(int, struct reading *);
 static void keep_port(void *, const struct netlink_link *);
 static bool search(void);
 static bool find(uint32_t, struct imsg_dns_networks *);
-static dispatch_handler handle_asker;
+static dispatch_handler handle_asker, handle_silent;
 static void ended(void *, enum pipe_end);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_DNS_CLIENT, uint32_t, handle_asker),
+    DISPATCH_EMPTY(IMSG_DNS_SILENT, handle_silent),
 };
 
 static void
@@ -149,6 +151,12 @@ handle_asker(void *arg, struct imsg *imsg)
 		find(*addr, &answer);
 	pipe_send(askers.pipe, IMSG_DNS_NETWORKS, imsg->hdr.id, -1, &answer,
 	    sizeof(answer));
+}
+
+static void
+handle_silent(void *arg, struct imsg *imsg)
+{
+	health_record_dns_outage();
 }
 
 static void

@@ -91,8 +91,7 @@ TEST(chain_that_accepts_pods_is_not_reported)
 
 	start();
 	for (size_t i = 0; i < 2 * COUNT(cases); i++) {
-		const struct foreign_needs needs = {
-		    "weave", i % 2 == 1, .proven = 1u << NF_INET_FORWARD};
+		const struct foreign_needs needs = {"weave", i % 2 == 1};
 
 		snprintf(text, sizeof(text),
 		    "table inet t { chain c { " DROPS "%s; }; }",
@@ -103,10 +102,10 @@ TEST(chain_that_accepts_pods_is_not_reported)
 	}
 }
 
-TEST(source_address_counts_only_if_health_check_passes)
+TEST(source_address_does_not_count_if_health_check_fails)
 {
 	const struct foreign_needs needs = {
-	    "weave", .proven = 1u << NF_INET_LOCAL_IN};
+	    "weave", .blocked = 1u << NF_INET_FORWARD};
 
 	start();
 	ATF_CHECK_EQ(CAUSE_CHAIN_DROPS,

@@ -910,7 +910,7 @@ static const enum cause exempt[] = {
     /* health_check_test.c has these. */
     CAUSE_HEALTH_BRIDGE, CAUSE_HEALTH_SOURCE, CAUSE_HEALTH_GATEWAY,
     CAUSE_HEALTH_DNS, CAUSE_HEALTH_TARGET, CAUSE_POD_ROUTE, CAUSE_MAC_FLAPS,
-    CAUSE_PEER_FLAPS,
+    CAUSE_PEER_FLAPS, CAUSE_HEALTH_PORT, CAUSE_DNS_UPSTREAM,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,
@@ -945,7 +945,7 @@ comes_and_goes(const atf_tc_t *tc)
 	    fault->cause != CAUSE_PROCESS_DYING)
 		NET_WAIT(host_log_has(a, cause_words(fault->cause)));
 	change(fault, false);
-	await(a, fault->cause, 0, 90);
+	await(a, fault->cause, 0, 60); /* as docs/warnings.md promises */
 }
 
 static void

@@ -28,6 +28,10 @@ static const struct fault {
     {"reset_by_firewall_warns", CAUSE_HEALTH_TARGET,
 	RULE("ip", "forward", "oifname u0 tcp dport 80 reject with tcp reset"),
 	UNDO, "run: weavectl doctor " OUTSIDE ":80"},
+    {"taken_port_name_warns", CAUSE_HEALTH_PORT,
+	"ip link set weave-hc down && ip link set weave-hc name x && "
+	"ip link add weave-hc type bridge && ip link delete x",
+	"ip link delete weave-hc", "cannot make its port weave-hc"},
     {"route_warning_names_route", CAUSE_POD_ROUTE,
 	"ip route add blackhole 10.32.0.2/31", "ip route delete 10.32.0.2/31",
 	"pod 10.32.0.2, for which it has the route blackhole 10.32.0.2/31 table 254"},
@@ -83,6 +87,99 @@ TEST(port_is_hidden_restored_and_optional)
 	host_start(a);
 	NET_WAIT(says(a, "ip expose", 0, "10.32."));
 	net_run(a->ns, "! ip link | grep weave-hc");
+}
+
+static void
+drop_ipv6(const char *range)
+{
+	net = net_new(NET_ENCRYPTED);
+	a = guarded_host(net, 1);
+	host_option(a, "ipalloc-range", "%s", range);
+	net_run(a->ns,
+	    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0 && " RULE(
+		"ip6", "forward", "tcp dport 8080 drop"));
+	host_start(a);
+	NET_WAIT(says(a, "status", 0, "fails: IPv6 packets"));
+	net_run(a->ns, "nft delete table ip6 t");
+	NET_WAIT(says(a, "status", 0, "ok: "));
+}
+
+TEST(dropped_ipv6_in_dual_stack_warns)
+{
+	drop_ipv6("10.32.0.0/12,fd00:32::/64");
+}
+
+TEST(dropped_ipv6_without_ipv4_warns)
+{
+	drop_ipv6("fd00:32::/108");
+}
+
+/* Without the health check's verdict, a warning would be a guess. */
+TEST(firewall_for_other_subnet_warns)
+{
+	begin(false);
+	net_run(a->ns,
+	    RULE("ip", "forward", "policy drop; ip saddr 10.99.0.0/16 accept"));
+	NET_WAIT(says(a, "status", 0, "chain c of table ip t drops forwarded"));
+	ATF_CHECK(!host_log_has(a, "health check"));
+}
+
+static bool
+query_warns(const char *name)
+{
+	net_try(
+	    a->ns, "dig +tries=1 +time=1 @%s %s >/dev/null", a->address, name);
+	return says(a, "status", 0, "no upstream name server answers");
+}
+
+TEST(silent_upstream_server_warns)
+{
+	begin(false);
+	NET_WAIT(query_warns("example.org"));
+	NET_WAIT_LONG(60, says(a, "status", 0, "ok: "));
+}
+
+/* The server answers only queries as short as that for the root. */
+TEST(one_broken_domain_never_warns)
+{
+	const struct sockaddr_in any = {AF_INET, htons(53)};
+	struct sockaddr from;
+	uint8_t query[512];
+	int fd;
+
+	begin(false);
+	fd = traffic_socket(net, outside->ns, AF_INET, SOCK_DGRAM, 0);
+	ATF_REQUIRE(bind(fd, (const struct sockaddr *)&any, sizeof(any)) == 0);
+	for (int probes = 0; probes < 15;) {
+		ATF_REQUIRE(!query_warns("broken.example"));
+		while (recvfrom(fd, query, sizeof(query), MSG_DONTWAIT, &from,
+			   &(socklen_t){sizeof(from)}) > 0) {
+			if (query[12] != 0)
+				continue;
+			query[2] |= 0x80;
+			sendto(fd, query, 17, 0, &from, sizeof(from));
+			probes++;
+		}
+	}
+}
+
+/* The daemons' own pings are small, and pass. */
+TEST(loss_of_large_packets_warns)
+{
+	begin(true);
+	NET_WAIT(pod_pings(web, db, 56));
+	net_run(b->ns,
+	    RULE("ip", "input",
+		"udp dport 6783 meta length 900-1200 numgen inc mod 2 0 drop"));
+	if (net_fork() == 0)
+		_exit(net_try(
+		    web->ns, "ping -qi 0.02 -s 900 -w 200 %s", db->address));
+	NET_WAIT(says(a, "status", 0, "loses packets again and again"));
+	ATF_CHECK_MSG(says(a, "doctor host2", 1, "loss 4") ||
+		strstr(out, "loss 5") != NULL,
+	    "%s", out);
+	net_run(b->ns, UNDO);
+	NET_WAIT(says(a, "status", 0, "ok: "));
 }
 
 TEST(flapping_mac_warns)

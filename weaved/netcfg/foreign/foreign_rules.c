@@ -34,7 +34,7 @@ struct scan {
 struct listing {
 	const struct foreign_chain *hook;
 	const char *bridge;
-	bool proven; /* so a test of the origin may be one for pods */
+	bool blocked; /* pods are known to fail each test of the origin */
 	struct foreign_walk *walk;
 };
 
@@ -343,7 +343,7 @@ walk_rule(const struct nlmsghdr *hdr, void *arg)
 
 	if (!foreign_rule_parse(hdr, listing->bridge, &rule))
 		return;
-	if (listing->proven && rule.origin && rule.in == LINK_ANY)
+	if (!listing->blocked && rule.origin && rule.in == LINK_ANY)
 		rule.in = LINK_UNKNOWN;
 	foreign_walk_rule(listing->walk, &rule);
 }
@@ -362,7 +362,7 @@ list_chain(const void *table, const char *chain, struct foreign_walk *walk)
 static void
 check_dns(const struct foreign_chain *chain, struct reason *warning)
 {
-	const struct listing listing = {chain, DOCKER_BRIDGE};
+	const struct listing listing = {chain, DOCKER_BRIDGE, true};
 	const unsigned passes = foreign_walk(list_chain, &listing, chain->name);
 	const char *family = chain->family == NFPROTO_INET ? "inet" : "ip";
 	const char *table = chain->table, *name = chain->name;
@@ -406,7 +406,7 @@ foreign_rules_scan(
 	for (size_t i = 0; i < hooks.n; i++) {
 		const struct foreign_chain *chain = &hooks.chains[i];
 		const struct listing listing = {
-		    chain, needs->bridge, needs->proven & 1u << chain->hook};
+		    chain, needs->bridge, needs->blocked & 1u << chain->hook};
 
 		/* firewalld has the second table only while it reloads. */
 		if ((zones && strcmp(chain->table, "firewalld") == 0) ||

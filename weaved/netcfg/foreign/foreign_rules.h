@@ -21,7 +21,7 @@ struct foreign_needs {
 	bool inbound;
 	bool docker_dns; /* Docker's containers query this host's name server */
 	bool ipv6; /* pods have IPv6 addresses */
-	unsigned proven; /* a bit for each hook that the health check passes */
+	unsigned blocked; /* a bit for each hook where the health check fails */
 };
 
 /* Of each kind of harmful rules, only one is reported. */

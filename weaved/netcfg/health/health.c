@@ -3,7 +3,8 @@
  * frames pass the bridge, the firewall and the routes as a pod's do. A round
  * sends these probes, none of which goes to another host of the mesh:
  *
- *    to the engine, which reflects them:  a TCP SYN and a full-size datagram
+ *    to the engine, which reflects them:  a TCP SYN in each address family,
+ *                                         and a full-size datagram
  *    to our own port, by hairpin mode:    a datagram, to see its source address
  *    to the gateway:                      ARP and a ping; TCP if that failed
  *    through the gateway:                 a DNS query; a SYN to health-target
@@ -11,7 +12,7 @@
  * The endpoint has the first address of the pods' subnet, and the engine the
  * last. IPAM gives neither to a pod, so all hosts can use the same two. The
  * bridge floods nothing to the port, and the ARP request is a unicast, which
- * also teaches the host our MAC address.
+ * also teaches the host our MAC address. Only the first probe uses IPv6.
  */
 #include <sys/ioctl.h>
 #include <sys/param.h>
@@ -47,7 +48,9 @@
 #define DISCARD 9
 
 enum probe {
+	PORT, /* sends nothing, and fails if the port cannot be made */
 	BRIDGE_TCP,
+	BRIDGE_TCP6,
 	BRIDGE_UDP,
 	SOURCE,
 	GATEWAY,
@@ -62,16 +65,18 @@ static struct {
 	struct event *readable;
 	struct imsg_conf conf;
 	char name[IF_NAMESIZE];
-	int bridge,
-	    port; /* interface indexes; port is 0 while the check is off */
-	struct health_end
-	    own; /* probe N of this round has the port own.port + N */
+	int bridge; /* interface index */
+	int port; /* the same; 0 while the check is off */
+	int error; /* why PORT has failed */
+	/* Probe N of this round has the port own.port + N. */
+	struct health_end own;
 	struct health_end gateway;
 	unsigned pause; /* ticks until the next round */
-	unsigned sent, unanswered; /* a bit for each probe of this round */
+	unsigned unanswered; /* a bit for each probe of this round */
 	unsigned failures[PROBES];
 	uint32_t source; /* what SOURCE has arrived with, if that is not ours */
 	struct reason route;
+	uint64_t dns_outage_until; /* ms */
 } health;
 
 static void
@@ -97,7 +102,12 @@ send_probe(enum probe probe, uint8_t protocol, uint64_t mac, uint32_t addr,
 	packet.from.port += probe;
 	if (probe == BRIDGE_UDP)
 		packet.size = MIN(links_mtu(&ignored), HEALTH_IP_MAX);
-	health.sent |= 1u << probe;
+	if (probe == BRIDGE_TCP6) {
+		const struct ip6map *map = &health.conf.set.ip6map;
+
+		packet.ipv6[0] = ip6_embed(map, health.own.addr, 32);
+		packet.ipv6[1] = ip6_embed(map, addr, 32);
+	}
 	health.unanswered |= 1u << probe;
 	send_packet(packet);
 }
@@ -138,7 +148,7 @@ take(const struct health_packet *got)
 static void
 receive(evutil_socket_t fd, short what, void *arg)
 {
-	uint8_t frame[64]; /* the kernel cuts longer frames */
+	uint8_t frame[80]; /* the kernel cuts longer frames */
 	struct health_packet packet;
 	ssize_t len = read(fd, frame, sizeof(frame));
 
@@ -149,8 +159,11 @@ receive(evutil_socket_t fd, short what, void *arg)
 		take(&packet);
 }
 
-/* Makes the port, repairs it or removes it. */
-static void
+/*
+ * Makes the port, repairs it or removes it. Returns false, with errno, if it is
+ * needed but cannot be made.
+ */
+static bool
 reconcile_port(void)
 {
 	const struct settings *set = &health.conf.set;
@@ -163,27 +176,28 @@ reconcile_port(void)
 		netlink_get_link_of(
 		    netlink, NETLINK_NSID_NONE, health.port, &link);
 	health.port = 0;
-	if (!links_describe(&host) || !set->health_check || set->ip6map.only ||
+	if (!links_describe(&host) || !set->health_check ||
 	    health_subnet(set).len == 0 ||
 	    links_ports() > PORTS_MAX + (link.index != 0)) {
 		if (link.index != 0)
 			netlink_delete_link(netlink, link.index);
-		return;
+		return true;
 	}
 	strlcpy(ifr.ifr_name, health.name, sizeof(ifr.ifr_name));
 	if (link.index == 0 &&
 	    (ioctl(health.fd, TUNSETIFF, &ifr) == -1 ||
 		netlink_get_link(netlink, health.name, &link) == -1 ||
 		event_add(health.readable, NULL) == -1))
-		return;
+		return false;
 	health.port = link.index;
 	health.bridge = host.bridge;
 	if (link.master == host.bridge && link.hairpin && (link.flags & IFF_UP))
-		return;
+		return true;
 	netlink_set_port(netlink, link.index, host.bridge, NULL);
 	bridge_stop_flooding(netlink, link.index);
 	netlink_set_hairpin(netlink, link.index, true);
 	netlink_set_up(netlink, link.index);
+	return true;
 }
 
 /* Finds the address of one pod in the gateway's subnet. */
@@ -255,6 +269,11 @@ begin_round(void)
 	    (uint16_t)(32768 + (health.own.port + PROBES) % 16384);
 	health.own.addr = subnet.addr;
 	health.source = 0;
+	if (health.conf.set.ip6map.prefix.family != 0)
+		send_probe(
+		    BRIDGE_TCP6, IPPROTO_TCP, engine, last, CTL_PING_PORT);
+	if (health.conf.set.ip6map.only)
+		return;
 	send_probe(BRIDGE_TCP, IPPROTO_TCP, engine, last, CTL_PING_PORT);
 	send_probe(BRIDGE_UDP, IPPROTO_UDP, engine, last, CTL_PING_PORT);
 	send_probe(SOURCE, IPPROTO_UDP, health.own.mac, last,
@@ -280,7 +299,10 @@ report(bool explained)
 	struct reason why = health.route;
 	char text[ENDPOINT_STRLEN];
 
-	if (why.cause != CAUSE_NONE || explained)
+	if (failures[PORT] >= FAILURES)
+		reason_set_detail(&why, CAUSE_HEALTH_PORT, "%s\t%s",
+		    health.name, strerror(health.error));
+	else if (why.cause != CAUSE_NONE || explained)
 		;
 	else if (failures[SOURCE] >= FAILURES && health.source != 0)
 		reason_set_detail(&why, CAUSE_HEALTH_SOURCE, "%s",
@@ -288,6 +310,8 @@ report(bool explained)
 	else if (MAX(failures[BRIDGE_TCP], failures[BRIDGE_UDP]) >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "%s",
 		    failures[BRIDGE_TCP] >= FAILURES ? "TCP" : "full-size UDP");
+	else if (failures[BRIDGE_TCP6] >= FAILURES)
+		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "IPv6");
 	else if (MAX(failures[GATEWAY], failures[GATEWAY_ARP]) >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_GATEWAY, "%s\t%s",
 		    ipv4_format(health.gateway.addr, text),
@@ -299,40 +323,37 @@ report(bool explained)
 	else if (failures[TARGET] >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_TARGET, "%s\t%s",
 		    endpoint_format(set->health_target, text), text);
+	else if (proc_now() < health.dns_outage_until)
+		reason_set(&why, CAUSE_DNS_UPSTREAM);
 	finding_set(&slot, &why);
-}
-
-/* The gateway gets TCP only in the second round, so it may fail once. */
-static bool
-passes(enum probe probe)
-{
-	return (health.sent & 1u << probe) != 0 &&
-	    health.failures[probe] < (probe == GATEWAY ? 2u : 1u);
 }
 
 unsigned
 health_tick(bool explained)
 {
-	unsigned proven;
+	unsigned *failures = health.failures, blocked = 0;
 
 	if (health.unanswered != 0)
 		health.pause = 0;
 	for (unsigned i = 0; i < PROBES; i++)
-		health.failures[i] =
-		    health.unanswered & 1u << i ? health.failures[i] + 1 : 0;
+		failures[i] = health.unanswered & 1u << i ? failures[i] + 1 : 0;
 	health.unanswered = 0;
 	report(explained);
-	proven = (passes(BRIDGE_TCP) ? 1u << NF_INET_FORWARD : 0) |
-	    (passes(GATEWAY) ? 1u << NF_INET_LOCAL_IN : 0);
+	/* One round before our warning, so that a rule can explain it. */
+	if (MAX(failures[BRIDGE_TCP], failures[BRIDGE_TCP6]) >= FAILURES - 1)
+		blocked |= 1u << NF_INET_FORWARD;
+	if (failures[GATEWAY] >= FAILURES - 1)
+		blocked |= 1u << NF_INET_LOCAL_IN;
 	if (health.pause-- > 0)
-		return proven;
-	health.sent = 0;
+		return blocked;
 	health.pause = CALM_TICKS - 1;
 	reason_set(&health.route, CAUSE_NONE);
-	reconcile_port();
-	if (health.port != 0)
+	if (!reconcile_port()) {
+		health.error = errno;
+		health.unanswered = 1u << PORT;
+	} else if (health.port != 0)
 		begin_round();
-	return proven;
+	return blocked;
 }
 
 void
@@ -343,6 +364,12 @@ health_configure(const struct imsg_conf *conf)
 	snprintf(
 	    health.name, sizeof(health.name), "%.11s-hc", conf->set.bridge);
 	reconcile_port();
+}
+
+void
+health_record_dns_outage(void)
+{
+	health.dns_outage_until = proc_now() + DNS_SILENT_MS;
 }
 
 bool

@@ -8,6 +8,7 @@
 #include "weaved/netcfg/health/packets.h"
 
 #define IP_LEN 20
+#define IP6_LEN 40
 #define TCP_LEN 20
 #define SHORTEST 42 /* ARP, and IP with the header of ICMP or UDP */
 
@@ -24,11 +25,41 @@ checksum(uint32_t sum, const uint8_t *data, size_t len)
 	return (uint16_t)~sum;
 }
 
+/*
+ * These write the EtherType before "ip", and the header for a payload of "len"
+ * bytes. They return the sum of both addresses, for the payload's checksum.
+ */
+static uint32_t
+put_ipv4(const struct health_packet *packet, size_t len, uint8_t *ip)
+{
+	/* with "don't fragment" and a TTL of 64 */
+	memcpy(ip - 2,
+	    (uint8_t[]){8, 0, 0x45, [8] = 0x40, 0, 64, packet->protocol}, 12);
+	be16enc(ip + 2, (uint16_t)(IP_LEN + len));
+	be32enc(ip + 12, packet->from.addr);
+	be32enc(ip + 16, packet->to.addr);
+	be16enc(ip + 10, checksum(0, ip, IP_LEN));
+	return checksum(0, ip + 12, 8) ^ 0xffffu;
+}
+
+static uint32_t
+put_ipv6(const struct health_packet *packet, size_t len, uint8_t *ip)
+{
+	memcpy(ip - 2,
+	    (uint8_t[]){0x86, 0xdd, 0x60, [8] = packet->protocol, 64}, 10);
+	be16enc(ip + 4, (uint16_t)len);
+	memcpy(ip + 8, packet->ipv6[0].bytes, 16);
+	memcpy(ip + 24, packet->ipv6[1].bytes, 16);
+	return checksum(0, ip + 8, 32) ^ 0xffffu;
+}
+
 size_t
 health_encode(
     const struct health_packet *packet, uint8_t frame[HEALTH_FRAME_MAX])
 {
-	uint8_t *ip = frame + ETHER_HDR_LEN, *head = ip + IP_LEN;
+	const bool six = packet->ipv6[0].family != 0;
+	uint8_t *ip = frame + ETHER_HDR_LEN;
+	uint8_t *head = ip + (six ? IP6_LEN : IP_LEN);
 	size_t len = TCP_LEN, sum_at = 16;
 	uint32_t pseudo;
 
@@ -61,18 +92,11 @@ health_encode(
 		be16enc(head + 4, packet->from.port);
 		sum_at = 2;
 	}
-	/* EtherType, then a header with "don't fragment" and a TTL of 64 */
-	memcpy(ip - 2,
-	    (uint8_t[]){8, 0, 0x45, [8] = 0x40, 0, 64, packet->protocol}, 12);
-	be16enc(ip + 2, (uint16_t)(IP_LEN + len));
-	be32enc(ip + 12, packet->from.addr);
-	be32enc(ip + 16, packet->to.addr);
-	be16enc(ip + 10, checksum(0, ip, IP_LEN));
-	pseudo =
-	    checksum(packet->protocol + (uint32_t)len, ip + 12, 8) ^ 0xffffu;
+	pseudo = (six ? put_ipv6 : put_ipv4)(packet, len, ip) +
+	    packet->protocol + (uint32_t)len;
 	be16enc(head + sum_at,
 	    checksum(packet->protocol == IPPROTO_ICMP ? 0 : pseudo, head, len));
-	return ETHER_HDR_LEN + IP_LEN + len;
+	return (size_t)(head - frame) + len;
 }
 
 bool
@@ -90,6 +114,14 @@ health_decode(const uint8_t *frame, size_t len, struct health_packet *packet)
 		packet->from.addr = be32dec(ip + 14);
 		packet->to.addr = be32dec(ip + 24);
 		return true;
+	}
+	if (be16dec(ip - 2) == ETHERTYPE_IPV6) {
+		if (len < ETHER_HDR_LEN + IP6_LEN + TCP_LEN)
+			return false;
+		packet->protocol = ip[6];
+		packet->to.port = be16dec(ip + IP6_LEN + 2);
+		packet->kind = ip[IP6_LEN + 13];
+		return ip[6] == IPPROTO_TCP;
 	}
 	packet->protocol = ip[9];
 	packet->from.addr = be32dec(ip + 12);

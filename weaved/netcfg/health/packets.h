@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/ipnet.h"
+
 #define HEALTH_IP_MAX 1500
 #define HEALTH_FRAME_MAX (14 + HEALTH_IP_MAX)
 
@@ -19,9 +21,10 @@ struct health_packet {
 	uint8_t protocol; /* IPPROTO_, or 0 for ARP */
 	uint8_t kind; /* ARP's operation, ICMP's type or TCP's flags */
 	struct health_end from, to;
-	uint32_t
-	    seq; /* TCP: sequence number to send; received: the ACK number */
+	uint32_t seq; /* TCP: sequence number to send, or the received ACK */
 	size_t size; /* UDP: pad the IP packet to this many bytes */
+	struct ipnet
+	    ipv6[2]; /* TCP: if set, send from and to these addresses */
 };
 
 /* Returns the frame's length. The payload of UDP begins with a DNS query. */

@@ -133,6 +133,8 @@ make_table(const struct ruleset_conf *conf)
 {
 	const struct subnet range = child_settings()->ipalloc_range;
 	const struct ipnet ip6map = ip6map_subnet(&conf->ip6map);
+	const uint32_t health = health_subnet(child_settings()).addr;
+	const struct ipnet health6 = ip6_embed(&conf->ip6map, health, 32);
 	char text[IPNET_STRLEN];
 	struct nft_batch batch;
 	struct reason why;
@@ -146,7 +148,10 @@ make_table(const struct ruleset_conf *conf)
 	nft_add_chain(&batch, "pods");
 	nft_add_rule(&batch, "pods", "ct direction != original accept");
 	nft_add_rule(&batch, "pods", "ct original ip saddr %s accept",
-	    ipv4_format(health_subnet(child_settings()).addr, text));
+	    ipv4_format(health, text));
+	if (health6.family != 0)
+		nft_add_rule(&batch, "pods", "ct original ip6 saddr %s accept",
+		    ipnet_format_address(&health6, text));
 	nft_add_rule(
 	    &batch, "pods", "meta l4proto tcp ct state established goto note");
 	nft_add_rule(&batch, "pods",

@@ -1,0 +1,45 @@
+/*
+ * A healthy server can time out on one broken domain. So a client's failed
+ * query only triggers a probe for the root zone, which every server has cached
+ * or refuses immediately. netcfg has the finding, and ends it by a timer.
+ */
+#include "weaved/privsep/child.h"
+#include "weaved/dns/addr_filter.h"
+#include "weaved/dns/outage.h"
+#include "weaved/dns/upstream.h"
+
+#define PAUSE_MS 1000 /* between two probes */
+#define LASTING_MS 10000 /* probes must fail this long */
+
+static struct {
+	struct upstream *probe;
+	uint64_t first, last; /* failed probes of this outage, ms */
+} outage;
+
+static void
+probe_done(void *arg, const uint8_t *answer, size_t len)
+{
+	const uint64_t now = proc_now();
+
+	upstream_free(outage.probe);
+	outage.probe = NULL;
+	if (answer != NULL || now > outage.last + DNS_SILENT_MS)
+		outage.first = now;
+	outage.last = answer != NULL ? 0 : now;
+	if (now >= outage.first + LASTING_MS && addr_filter_pipe() != NULL)
+		pipe_send(addr_filter_pipe(), IMSG_DNS_SILENT, 0, -1, NULL, 0);
+}
+
+void
+outage_suspect(void)
+{
+	/* "recursion desired", and one question: the root's NS records */
+	static const uint8_t query[17] = {[2] = 1, [5] = 1, [14] = 2, [16] = 1};
+
+	if (outage.probe != NULL || proc_now() < outage.last + PAUSE_MS)
+		return;
+	outage.probe =
+	    upstream_query(query, sizeof(query), false, probe_done, NULL);
+	if (outage.probe == NULL)
+		probe_done(NULL, NULL, 0);
+}
