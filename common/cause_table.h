@@ -86,7 +86,7 @@ ROW(26, PASSWORD_CLOSED, closed, PASSWORD,
 ROW(27, PASSWORD_NONE, other, PASSWORD,
     "this host has no password", "set the password of the mesh on this host")
 ROW(28, CLOSED_HEADER, closed, NONE,
-    "the peer closed the connection at once; is it stopping?", "")
+    "the peer closed the connection immediately; is it stopping?", "")
 ROW(29, CLOSED_HANDSHAKE, closed, NONE,
     "the peer closed the connection in the handshake", "")
 ROW(30, CLOSED_KEY, closed, NONE,
@@ -606,7 +606,7 @@ FINDING(413, POLICIES_BYPASSED, WARNING, BY_PARENT, NONE,
 FINDING(414, POLICIES_REFUSED, WARNING, BY_NETCFG, NONE,
     "network policies are not in force: %s", "weaved tries again")
 FINDING(415, FAST_RIGHT, NOTE, BY_PARENT, FAST,
-    "fast path not usable: no right to load BPF programs (CAP_BPF)", "")
+    "fast path not usable: no permission to load BPF programs (CAP_BPF)", "")
 FINDING(416, FAST_PROGRAM, NOTE, BY_PARENT, FAST,
     "fast path not usable: this kernel refuses the BPF program", "")
 FINDING(417, FAST_DEVICE, NOTE, BY_PARENT, FAST,
@@ -667,7 +667,7 @@ FINDING(446, PROCESS_DYING, WARNING, BY_PARENT, NONE,
     "weaved's %s process keeps dying", "see the log")
 FINDING(447, WATCH_STUCK, WARNING, BY_KUBE, NONE,
     "weaved cannot read changes of the cluster's %s: %s",
-    "check the API server and the way to it")
+    "check the API server and the network to it")
 FINDING(448, OBJECT_IGNORED, WARNING, BY_KUBE, NONE,
     "the list of %s is incomplete, because %s is invalid or too large, or "
     "there are too many", "%s")
@@ -765,7 +765,7 @@ FINDING(488, MTU_SMALL, NOTE, BY_CLIENT, MTU,
 FINDING(500, PASSWORD_PUBLIC, WARNING, BY_PARENT, NONE,
     "ANYBODY CAN JOIN THIS MESH: the password in %s is a public text", "%s")
 FINDING(501, PASSWORD_KEPT, WARNING, BY_PARENT, NONE,
-    "weaved keeps the former password, because %s holds a public text", "%s")
+    "weaved keeps the previous password, because %s holds a public text", "%s")
 FINDING(502, STATE_READ_ONLY, WARNING, BY_PARENT, NONE,
     "the state-directory %s is read-only, so new pods get no addresses and "
     "changes are not saved", "repair its file system")
@@ -835,7 +835,7 @@ FINDING(521, CONF_BROKEN, WARNING, BY_PARENT, NONE,
     "%s has an error now, so weaved would not start again",
     "correct what \"weaved -n\" names")
 FINDING(522, OLD_RANGE, WARNING, BY_NETCFG, NONE,
-    "pods still have addresses of the former ipalloc-range, so the bridge "
+    "pods still have addresses of the previous ipalloc-range, so the bridge "
     "keeps %s", "replace these pods")
 FINDING(523, OWN_KEY_LOST, WARNING, BY_PARENT, NONE,
     "the file host-key in the state directory was damaged or missing, so this "
@@ -885,7 +885,7 @@ FINDING(539, RANGES_FULL, WARNING, BY_ENGINE, IPAM,
     "all addresses in the ranges of this host are in use",
     "remove pods, or give this host another range")
 FINDING(540, RANGES_UNSAVED, WARNING, BY_KUBE, IPAM,
-    "the ranges of the nodes cannot be saved, so former ones would hold after "
+    "the ranges of the nodes cannot be saved, so older ones would hold after "
     "a restart: %s", "make room in the state directory")
 FINDING(541, RANGES_UNLISTED, NOTE, BY_ENGINE, IPAM,
     "host-ranges gives %s no range, so that host can only relay", "")

@@ -2,7 +2,7 @@
 
 #include "weave-net/ip6map.h"
 
-_Static_assert(2 * NETCONF_IPS_MAX <= POD_ADDRESSES_MAX, "room for twins");
+_Static_assert(2 * NETCONF_IPS_MAX <= POD_ADDRESSES_MAX, "room for IPv6");
 
 static struct ipnet embed_or_none(const struct ip6map *, const struct ipnet *);
 static void add_addresses(const struct call *, struct result *);

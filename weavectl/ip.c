@@ -10,7 +10,7 @@
 #include "common/output/text.h"
 #include "weavectl/names.h"
 
-#define NOT_ADDRESS "is not an IPv4 address, nor the IPv6 twin of one"
+#define NOT_ADDRESS "is not an IPv4 address, nor one that is mapped to IPv6"
 
 /* The arguments of "expose" and "hide". */
 struct exposure {

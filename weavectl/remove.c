@@ -96,8 +96,9 @@ remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
 		    answers.rows[CTL_REMOVAL_HOST].count);
 		print_tasks(report, &answers, out);
 	} else
-		print_error("the other hosts were not told; if weaved is older "
-			    "than weavectl, restart it");
+		print_error(
+		    "the other hosts were not notified; if weaved is older "
+		    "than weavectl, restart it");
 	report_free(&answers);
 	return done;
 }

@@ -405,7 +405,7 @@ def pod($name): .[0] | .spec.nodeName as $at |
 def steps($error): .[0] |
 	if . == null then line("problem"; "weaved"; "weavectl did not answer: \($error)"; "")
 	elif .Checks[0].Check == "peer" and .Name == null then
-		line("unknown"; "weaved"; "this version cannot follow the way to a pod"; "upgrade it")
+		line("unknown"; "weaved"; "this version cannot trace the path to a pod"; "upgrade it")
 	else .Checks[] end;
 def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" else "ingress" end) as $way |
 	if . == null then line("unknown"; "policy"; $error | ltrimstr("weavectl: "); "")

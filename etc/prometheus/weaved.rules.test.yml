@@ -120,7 +120,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, cause: password}
             exp_annotations:
               summary: "Somebody has another password than a"
-              description: "A host was left out when the password changed, or a stranger tries to connect."
+              description: "A host was left out when the password changed, or an outsider tries to connect."
   - name: WeavedForgedPackets
     interval: 1m
     input_series:

@@ -292,10 +292,10 @@ TEST(changed_range)
 	    host->directory, net_path(pod));
 	restart_with("10.64.0.0/16");
 	NET_WAIT(bridge_has("10.32.0.1/12 10.64.0.1/16 192.168.9.1/24"));
-	NET_WAIT(says("status", "former ipalloc-range"));
+	NET_WAIT(says("status", "previous ipalloc-range"));
 	net_run(pod, "ping -c 1 -w 30 10.32.0.1 && ip link delete ethwe");
 	NET_WAIT(bridge_has("10.64.0.1/16 192.168.9.1/24"));
-	ATF_CHECK(!says("status", "former ipalloc-range"));
+	ATF_CHECK(!says("status", "previous ipalloc-range"));
 	restart_with("10.64.0.0/14");
 	NET_WAIT(bridge_has("10.64.0.1/14 192.168.9.1/24"));
 	restart_with("10.32.0.0/12");
@@ -327,7 +327,7 @@ TEST(changed_prefix)
 	    "ip -6 address flush dev ethwe scope global");
 	restart_with("10.32.0.0/12,fd00:2::/64");
 	NET_WAIT(bridge_has("10.32.0.1/12 fd00:2::a20:1/108 " OPERATORS));
-	NET_WAIT(!says("status", "former ipalloc-range"));
+	NET_WAIT(!says("status", "previous ipalloc-range"));
 	net_run(pod, "ip link delete ethwe");
 	restart_with("10.64.0.0/16,fd00:2::/64");
 	NET_WAIT(bridge_has("10.64.0.1/16 fd00:2::a40:1/112 " OPERATORS));

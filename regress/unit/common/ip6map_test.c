@@ -1,4 +1,4 @@
-/* Tests the function from the IPv4 addresses of pods to their IPv6 twins. */
+/* Tests the mapping of pods' IPv4 addresses to IPv6. */
 
 #include "common/ip6map.h"
 #include "regress/lib/test.h"

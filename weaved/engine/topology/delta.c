@@ -680,7 +680,7 @@ delta_merge(struct topology *topo, uint64_t from, const uint8_t *data,
 		merge_record(&merging, &entry);
 	if (merging.in.error != NULL)
 		snprintf(
-		    cause, size, "bad topology news: %s", merging.in.error);
+		    cause, size, "bad topology delta: %s", merging.in.error);
 	ok = merging.in.error == NULL &&
 	    topology_merge_records(topo, from, merging.records, merging.count,
 		update, cause, size);

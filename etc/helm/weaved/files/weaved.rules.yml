@@ -75,7 +75,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Somebody has another password than {{ $labels.instance }}"
-          description: "A host was left out when the password changed, or a stranger tries to connect."
+          description: "A host was left out when the password changed, or an outsider tries to connect."
 
       - alert: WeavedForgedPackets
         expr: rate(weaved_peer_authentication_failures_total[5m]) > 1

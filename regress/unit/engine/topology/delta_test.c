@@ -398,13 +398,13 @@ TEST(malformed_delta_is_refused)
 	for (len = 1; len < enc.len; len++)
 		ATF_CHECK(!delta_merge(other, NAME, enc.data, len, &update,
 		    &wants, cause, sizeof(cause)));
-	ATF_CHECK_STREQ("bad topology news: unexpected end", cause);
+	ATF_CHECK_STREQ("bad topology delta: unexpected end", cause);
 	/* The same record twice */
 	from = 0;
 	ATF_REQUIRE(delta_encode(node, &name, 1, &from, true, &enc));
 	ATF_CHECK(!delta_merge(other, NAME, enc.data, enc.len, &update, &wants,
 	    cause, sizeof(cause)));
-	ATF_CHECK_STREQ("bad topology news: names out of order", cause);
+	ATF_CHECK_STREQ("bad topology delta: names out of order", cause);
 	ATF_CHECK_EQ(1, topology_count(other));
 	gob_encode_free(&enc);
 	topology_free(node);
