@@ -286,6 +286,12 @@ step_way() {
 	cat "$work/last"
 	prints '^problem +answer +node2: .* refuses TCP port 81' \
 	    kubectl weave doctor default/client default/server:81
+	# node1 sees only that its packets have left.
+	nodes on 2 nft 'table bridge t { chain c { type filter hook prerouting priority 0;
+	    iifname weave-tap meta l4proto { tcp, icmp } drop; }; }'
+	prints '^problem +answer +node2: .* in chain c of table bridge t drops' \
+	    kubectl weave doctor client server:80
+	nodes on 2 nft delete table bridge t
 	jq -n '{apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: {name: "shut"},
 	    spec: {podSelector: {matchLabels: {app: "server"}}}}' | kubectl create -f -
 	eventually 60 prints '^problem +policy +node2: .* default/shut' \

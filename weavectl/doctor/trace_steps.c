@@ -327,16 +327,14 @@ step_answer(struct trace *trace, struct doctor_check *check)
 		    trace->address);
 		doctor_advise(check,
 		    "name a pod of that subnet first: weavectl doctor POD TARGET");
-	} else if (found == 1 || here) {
+	} else {
 		doctor_set_result(check, DOCTOR_PROBLEM, "%s %s",
 		    trace->address,
 		    found == 1 ? "answers ARP, but neither a ping nor TCP"
 			       : "does not answer");
-		trace_diagnose(trace, -1, none, trace_any_port(trace), check);
-	} else {
-		doctor_set_result(check, DOCTOR_PROBLEM, "%s does not answer",
-		    trace->address);
-		trace_diagnose(trace, -1, none, trace_any_port(trace), check);
+		if (trace_diagnose(
+			trace, -1, none, trace_any_port(trace), check))
+			return;
 	}
 	if (policies && trace->probe.tcp_error == ETIMEDOUT &&
 	    (found == 1 || trace->probe.no_cap_net_raw) &&
