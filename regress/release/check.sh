@@ -128,7 +128,8 @@ step_publish() {
 	refuses 'made for REGISTRY' publish REGISTRY=$registry/other
 	refuses missing.key publish KEY="$work/missing.key"
 	[ ! -e "$CLUSTER/registry" ] || fail "something was uploaded without a signature"
-	publish
+	publish 2>&1 | tee "$work/said"
+	! grep -i deprecated "$work/said" || fail "the next cosign will refuse these flags"
 	publish | tail -n 1 >"$work/install"
 	alter weaved.yaml 's/@sha256:./@sha256:x/' refuses 'another image' publish
 	# shellcheck disable=SC2016 # the last line
