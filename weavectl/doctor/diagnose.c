@@ -195,7 +195,7 @@ report_progress(struct diagnosis *it)
 	const struct place *at;
 
 	for (at = it->places; at < it->places + it->n; at++) {
-		if (at->drops.most.value > 0)
+		if (at->drops.most.rise > 0)
 			say(it, "%s, the counter '%s'%s%s has risen meanwhile",
 			    at->name, text_clean(at->drops.most.name, text),
 			    at->drops.most.index == 0 ? "" : " at ",

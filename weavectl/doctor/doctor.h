@@ -140,10 +140,11 @@ struct doctor_failure {
 struct doctor_drops {
 	struct doctor_counter {
 		int index; /* of the link, or 0 */
-		uint64_t value;
+		int64_t rise;
 		char name[240];
-	} *list, most; /* most.value is the largest rise */
+	} *list, most;
 	size_t n;
+	bool second; /* the first values have been read */
 };
 
 struct call;

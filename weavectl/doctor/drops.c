@@ -11,26 +11,27 @@
 #define COUNTERS_MAX 16384
 #define PROC_NET "/proc/thread-self/net/"
 
+/*
+ * Counters can share a name, such as those of a link's queues, and are then
+ * summed. A counter that is new in the second pass has no known rise.
+ */
 static void
 take(struct doctor_drops *drops, int index, const char *name, uint64_t value)
 {
-	struct doctor_counter *counter;
+	struct doctor_counter *counter = drops->list;
 
-	for (size_t i = 0; i < drops->n; i++) {
-		counter = &drops->list[i];
-		if (counter->index != index || strcmp(counter->name, name) != 0)
-			continue;
-		if (value > counter->value + drops->most.value) {
-			drops->most = *counter;
-			drops->most.value = value - counter->value;
-		}
-		return;
-	}
-	if ((counter = ARRAY_APPEND(drops->list, drops->n, COUNTERS_MAX)) !=
-	    NULL) {
-		*counter = (struct doctor_counter){index, value};
+	while (counter < drops->list + drops->n &&
+	    (counter->index != index || strcmp(counter->name, name) != 0))
+		counter++;
+	if (counter == drops->list + drops->n) {
+		if (drops->second ||
+		    (counter = ARRAY_APPEND(
+			 drops->list, drops->n, COUNTERS_MAX)) == NULL)
+			return;
+		*counter = (struct doctor_counter){index};
 		strlcpy(counter->name, name, sizeof(counter->name));
 	}
+	counter->rise += drops->second ? (int64_t)value : -(int64_t)value;
 }
 
 static void
@@ -61,31 +62,36 @@ take_qdisc(struct nlmsghdr *hdr, void *drops)
 	take(drops, head->tcm_ifindex, name, stats.drops);
 }
 
-/* Reads a file in which a line of names precedes each line of values. */
+/* Takes a line such as "Udp: InErrors NoPorts", and that of its values. */
 static void
-take_snmp(struct doctor_drops *drops, const char *path)
+take_snmp_line(struct doctor_drops *drops, char *names, char *values)
 {
 	static const char wanted[] =
 	    " InHdrErrors InAddrErrors InDiscards OutDiscards FragFails "
 	    "ReasmFails InCsumErrors RcvbufErrors ListenDrops "
 	    "IPReversePathFilter TCPMinTTLDrop ";
-	char names[8192], values[8192], word[64], *name, *rest[2];
+	const char *protocol = names, *name, *value;
+	char text[64];
+
+	while ((name = strsep(&names, " \n")) != NULL &&
+	    (value = strsep(&values, " ")) != NULL) {
+		snprintf(text, sizeof(text), " %s ", name);
+		if (strstr(wanted, text) == NULL)
+			continue;
+		snprintf(text, sizeof(text), "%s %s", protocol, name);
+		take(drops, 0, text, strtoull(value, NULL, 10));
+	}
+}
+
+static void
+take_snmp(struct doctor_drops *drops, const char *path)
+{
+	char names[8192], values[8192];
 	FILE *file = fopen(path, "re");
 
 	while (file != NULL && fgets(names, sizeof(names), file) != NULL &&
-	    fgets(rest[1] = values, sizeof(values), file) != NULL)
-		for (rest[0] = names;
-		    rest[1] != NULL && (name = strsep(rest, " \n")) != NULL;) {
-			uint64_t value =
-			    strtoull(strsep(&rest[1], " "), NULL, 10);
-
-			snprintf(word, sizeof(word), " %s ", name);
-			if (strstr(wanted, word) == NULL)
-				continue;
-			snprintf(
-			    word, sizeof(word), "%.16s %.40s", names, name);
-			take(drops, 0, word, value);
-		}
+	    fgets(values, sizeof(values), file) != NULL)
+		take_snmp_line(drops, names, values);
 	if (file != NULL)
 		fclose(file);
 }
@@ -135,20 +141,22 @@ doctor_count_drops(struct netlink *netlink, int ns, struct doctor_drops *drops)
 	const struct tcmsg qdiscs = {0};
 	const int back = ns == -1 ? -1 : netlink_enter(ns);
 
+	if (ns != -1 && back == -1)
+		return;
 	/* Of equal rises the first counts, so begin with the most specific. */
-	if (ns == -1 || back != -1) {
-		take_legacy(drops, "iptables-legacy-save");
-		take_legacy(drops, "ip6tables-legacy-save");
-		take_ipsec(drops);
-	}
+	take_legacy(drops, "iptables-legacy-save");
+	take_legacy(drops, "ip6tables-legacy-save");
+	take_ipsec(drops);
 	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETQDISC, NLM_F_DUMP, qdiscs),
 	    take_qdisc, drops);
 	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETLINK, NLM_F_DUMP, links),
 	    take_link, drops);
-	if (ns == -1 || back != -1) {
-		take_snmp(drops, PROC_NET "snmp");
-		take_snmp(drops, PROC_NET "netstat");
-	}
+	take_snmp(drops, PROC_NET "snmp");
+	take_snmp(drops, PROC_NET "netstat");
 	if (back != -1)
 		netlink_leave(back);
+	for (size_t i = 0; i < drops->n; i++)
+		if (drops->list[i].rise > drops->most.rise)
+			drops->most = drops->list[i];
+	drops->second = true;
 }

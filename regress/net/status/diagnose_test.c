@@ -68,6 +68,11 @@ static const struct fault {
 	"iptables-legacy -A FORWARD -d 10.32.0.3 -j DROP",
 	"doctor web cache", 1,
 	"on this host, the counter 'iptables-legacy-save: -A FORWARD -d 10.32.0.3/32 -j DROP' has risen"},
+    {"equal_legacy_rules_do_not_rise", HOST,
+	"iptables-legacy -A FORWARD -d 10.32.0.9 -j DROP && "
+	"iptables-legacy -A FORWARD -d 10.32.0.9 -j DROP -c 999 0 && "
+	"iptables-legacy -A FORWARD -d 10.32.0.3 -j DROP",
+	"doctor web cache", 1, "-d 10.32.0.3/32 -j DROP' has risen"},
     {"legacy_policy_shows_in_counter", SERVER, "iptables-legacy -P INPUT DROP",
 	"doctor web cache", 1,
 	"in the server, the counter 'iptables-legacy-save: policy DROP of INPUT' has risen"},
