@@ -18,6 +18,7 @@ static struct kubeapi *api;
 static struct objects *objects;
 static struct host *host;
 static struct pod *web, *db;
+static bool dual_stack; /* and with flows */
 static char output[65536];
 
 static bool
@@ -51,6 +52,12 @@ begin(bool defined)
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "expect-npc", "yes");
 	host_option(host, "ipalloc-range", "10.32.0.0/24");
+	if (dual_stack) {
+		net_run(host->ns,
+		    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0");
+		host_option(host, "ipalloc-range", "10.32.0.0/24,fd00:32::/64");
+		host_option(host, "flows", "yes");
+	}
 	host_option(host, "metrics", "0.0.0.0:6782");
 	host_start(host);
 	NET_WAIT(kubeapi_has_bridge(api, "host2"));
@@ -110,6 +117,32 @@ TEST(deny_holds)
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
 	NET_WAIT(pod_sends_udp(web, db, 100));
 	NET_WAIT(!has_rule("chain node") && !says("status", "answered 404"));
+}
+
+/* Four answered SYNs mean that three rounds have been evaluated. */
+TEST(health_check_passes_total_deny_unrecorded)
+{
+	dual_stack = true;
+	begin(true);
+	objects_put(objects, TIERS,
+	    json_loads(
+		"{\"metadata\":{\"name\":\"all\"},\"spec\":{\"tier\":\"Admin\",\"priority\":1,\"subject\":{\"namespaces\":{}},"
+		"\"ingress\":[{\"action\":\"Deny\",\"from\":[{\"namespaces\":{}}]}],"
+		"\"egress\":[{\"action\":\"Deny\",\"to\":[{\"networks\":[\"0.0.0.0/0\",\"::/0\"]}]}]}}",
+		0, NULL));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
+	net_run(host->ns,
+	    "nft 'table bridge t { chain c { type filter hook forward priority 1000; "
+	    "oifname weave-hc ip protocol tcp counter; oifname weave-hc ip6 nexthdr tcp counter; }; }'");
+	NET_WAIT_LONG(120,
+	    says("status", "health check") ||
+		net_try(host->ns,
+		    "nft list table bridge t | grep -q 'packets [0-3] '") != 0);
+	ATF_CHECK(!host_log_has(host, "health check"));
+	ATF_CHECK_MSG(
+	    says("-j policy flows", "7777") && strstr(output, "8080") == NULL,
+	    "%s", output);
+	ATF_CHECK_MSG(!says("-j policy denied", "8080"), "%s", output);
 }
 
 static bool

@@ -159,6 +159,18 @@ receive(evutil_socket_t fd, short what, void *arg)
 		take(&packet);
 }
 
+/* Otherwise the bridge would flood the first probes to the pods. */
+static void
+pin_engine(const char *tap)
+{
+	struct netlink_link link;
+	uint8_t mac[PEERNAME_LEN];
+
+	peername_put(ctl_daemon_mac(health.conf.name), mac);
+	if (netlink_get_link(links_netlink(), tap, &link) == 0)
+		port_set_static_fdb(links_netlink(), link.index, mac, true);
+}
+
 /*
  * Makes the port, repairs it or removes it. Returns false, with errno, if it is
  * needed but cannot be made.
@@ -191,6 +203,7 @@ reconcile_port(void)
 		return false;
 	health.port = link.index;
 	health.bridge = host.bridge;
+	pin_engine(host.tap);
 	if (link.master == host.bridge && link.hairpin && (link.flags & IFF_UP))
 		return true;
 	netlink_set_port(netlink, link.index, host.bridge, NULL);
