@@ -1032,6 +1032,9 @@ FINDING(669, DNS_UPSTREAM, WARNING, BY_NETCFG, NONE,
     "queries for outside names fail, because no upstream name server answers",
     "check the setting dns-upstream or /etc/resolv.conf, and the network to "
     "these servers")
+FINDING(670, CHAIN_MAY_DROP, NOTE, BY_NETCFG, NONE,
+    "chain %s of table %s accepts packets only from some sources, which may "
+    "not include the pods", "weavectl test finds out")
 
 /* Multicast. */
 FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,

@@ -119,6 +119,7 @@ beside(const char *name, int cures)
 	struct kubeapi *api = kubeapi_new(net_host(net));
 	struct host *host = net_host(net);
 	struct pod *x, *y;
+	int cured = 0;
 
 	if (strcmp(name, "ufw") == 0 || strcmp(name, "firewalld") == 0)
 		unpack(host);
@@ -128,6 +129,9 @@ beside(const char *name, int cures)
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "expect-npc", "yes");
 	host_option(host, "expose", GATEWAY "/16");
+	/* These test source addresses, so the health check must decide. */
+	if (strcmp(name, "debian") == 0 || strcmp(name, "expressions") == 0)
+		host_option(host, "ipalloc-range", "10.32.0.0/16");
 	host_start(host);
 	NET_WAIT(kubeapi_available(api, "host2"));
 	x = net_pod(host, PAIR_MTU);
@@ -135,7 +139,8 @@ beside(const char *name, int cures)
 	describe(host, "after");
 	net_run(host->ns, "cd %s && test -s before && diff before after >&2",
 	    host->directory);
-	ATF_CHECK_EQ(cures, cure(host));
+	NET_WAIT((cured += cure(host)) >= cures);
+	ATF_CHECK_EQ(cures, cured);
 	NET_WAIT(pod_sends_udp(x, y, 100));
 	net_run(x->ns, "ping -qc1 -W20 " GATEWAY " >/dev/null");
 	objects_put(kubeapi_objects(api), "pods",

@@ -688,6 +688,9 @@ static const struct fault faults[] = {
     {"input_drops", CAUSE_INPUT_DROPS, ALONE,
 	.shell = NFT("ip t", "chain c { type filter hook input priority 0; "
 	    "policy drop; iifname lo accept; };")},
+    {"chain_may_drop", CAUSE_CHAIN_MAY_DROP, ALONE,
+	.shell = NFT("ip t", "chain c { type filter hook forward priority 0; "
+	    "policy drop; ip saddr 10.9.0.0/16 accept; };"), .note = true},
     {"other_range", CAUSE_OTHER_RANGE, PAIR, RANGE " ipalloc-init=observer",
 	.change = peer_has_other_range},
     {"stray_blank", CAUSE_PASSWORD_STRAY, ALONE, .change = whitespace_blank,

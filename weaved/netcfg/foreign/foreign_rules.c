@@ -60,6 +60,8 @@ static void find_hooks(struct hooks *);
 static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
 static void check_dns(const struct foreign_chain *, struct reason *);
+static void check_origin(const struct foreign_needs *,
+    const struct foreign_chain *, struct reason *);
 static bool must_remove(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
 static void remove_chain(const struct nlmsghdr *, void *);
@@ -390,6 +392,25 @@ check_dns(const struct foreign_chain *chain, struct reason *warning)
 }
 
 /*
+ * Without the health check, nothing shows whether pods pass a test of their
+ * origin. So a chain that depends on one gets only a note.
+ */
+static void
+check_origin(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, struct reason *note)
+{
+	const struct listing listing = {chain, needs->bridge, true};
+	struct reason worst[FOREIGN_KINDS] = {0};
+
+	foreign_rules_warn(needs, chain,
+	    foreign_walk(list_chain, &listing, chain->name), NULL, worst);
+	if (worst[FOREIGN_DROP].cause != CAUSE_NONE ||
+	    worst[FOREIGN_INPUT].cause != CAUSE_NONE)
+		reason_set_detail(note, CAUSE_CHAIN_MAY_DROP, "%.64s\t%.64s",
+		    chain->name, chain->table);
+}
+
+/*
  * For the chain INPUT, the warning suggests an nft(8) command even if
  * iptables-nft manages the chain, because that can read the resulting rule.
  */
@@ -416,6 +437,10 @@ foreign_rules_scan(
 		    foreign_walk(list_chain, &listing, chain->name),
 		    chain->hook == NF_INET_FORWARD ? program_for(chain) : NULL,
 		    found);
+		if (!needs->checked &&
+		    found[FOREIGN_DROP].cause == CAUSE_NONE &&
+		    found[FOREIGN_INPUT].cause == CAUSE_NONE)
+			check_origin(needs, chain, &found[FOREIGN_MAY_DROP]);
 		if (needs->docker_dns && chain->hook == NF_INET_LOCAL_IN &&
 		    chain->family != NFPROTO_IPV6)
 			check_dns(chain, &found[FOREIGN_DNS]);

@@ -21,13 +21,15 @@ struct foreign_needs {
 	bool inbound;
 	bool docker_dns; /* Docker's containers query this host's name server */
 	bool ipv6; /* pods have IPv6 addresses */
-	unsigned blocked; /* a bit for each hook where the health check fails */
+	bool checked; /* the health check runs */
+	unsigned blocked; /* a bit for each hook at which it fails */
 };
 
 /* Of each kind of harmful rules, only one is reported. */
 enum foreign_kind {
 	FOREIGN_DROP,
 	FOREIGN_INPUT,
+	FOREIGN_MAY_DROP,
 	FOREIGN_DNS,
 	FOREIGN_WEAVE_FILTER,
 	FOREIGN_WEAVE_NAT,

@@ -386,6 +386,12 @@ health_record_dns_outage(void)
 }
 
 bool
+health_is_on(void)
+{
+	return health.port != 0;
+}
+
+bool
 health_is_port(const struct netlink_link *link)
 {
 	return link->index == health.port;

@@ -23,8 +23,7 @@ struct health_packet {
 	struct health_end from, to;
 	uint32_t seq; /* TCP: sequence number to send, or the received ACK */
 	size_t size; /* UDP: pad the IP packet to this many bytes */
-	struct ipnet
-	    ipv6[2]; /* TCP: if set, send from and to these addresses */
+	struct ipnet ipv6[2]; /* TCP: source and destination, if set */
 };
 
 /* Returns the frame's length. The payload of UDP begins with a DNS query. */
