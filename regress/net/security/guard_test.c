@@ -197,7 +197,7 @@ TEST(self_assigned_address_never_counts)
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	NET_WAIT(
 	    net_try(host->ns,
-		"test $(bridge fdb | grep -c 'sticky master') = 2 && "
+		"test $(bridge fdb | grep -c 'vethwe.*sticky master') = 2 && "
 		"test $(bridge -d link | grep -c 'learning off flood off') = "
 		"2") == 0);
 	ATF_REQUIRE_EQ(0, ctl("reset", ""));
@@ -258,7 +258,7 @@ TEST(running_pods_are_adopted)
 	ATF_CHECK(guarded_poses(web, OTHER, db));
 	net_run(host->ns,
 	    "! { nft list tables; bridge fdb; bridge -d link; } | "
-	    "grep 'weaved-guard\\|sticky\\|learning off'");
+	    "grep 'weaved-guard\\|vethwe.*sticky\\|learning off'");
 }
 
 TEST(reload_switches_guard)
@@ -472,7 +472,7 @@ TEST(mac_from_chained_plugin_is_accepted)
 	call.conf = conf;
 	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
 	NET_WAIT(pod_pings(web, db, 56));
-	net_run(host->ns, "test $(bridge fdb | grep -c sticky) = 2");
+	net_run(host->ns, "test $(bridge fdb | grep -c 'vethwe.*sticky') = 2");
 	/* "tuning" also takes the address from CNI_ARGS. */
 	call.command = "ADD";
 	call.conf = CNI_CONF;
