@@ -178,15 +178,21 @@ step_missing_secret() {
 	helm uninstall weaved --wait >/dev/null
 }
 
-# Starts the cluster's name server. Its program comes from this machine.
-start_dns() {
+# Adds the cluster's name server. Its program comes from this machine.
+add_dns() {
 	sed "s|@IMAGE@|$image|; s|@ADDRESS@|$dns|; s|@PROGRAM@|$(
 	    realpath "$(command -v coredns)")|" regress/cluster/dns.yaml |
 	    system apply -f - >/dev/null
+}
+
+start_dns() {
+	add_dns
 	system wait pod/coredns --for condition=Ready --timeout 2m >/dev/null
 }
 
+# As after kubeadm, the Service kube-dns is there first, so the chart finds it.
 step_network() {
+	add_dns
 	install_chart
 	rolled_out
 	start_dns
@@ -512,8 +518,8 @@ step_wrong_password() {
 	nodes stop 3
 	nodes start 3
 	complains 'node1, node2: no connection to node3: .*password' status
-	complains 'rotate-key finish' doctor
-	kubectl weave rotate-key finish
+	complains 'run: kubectl weave password finish' doctor
+	kubectl weave password finish
 	eventually 60 prints '^node3 .* 2  *2 ' kubectl weave status
 }
 
