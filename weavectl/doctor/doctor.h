@@ -159,8 +159,8 @@ bool doctor_diagnose(
 void doctor_count_drops(
     struct netlink *netlink, int ns, struct doctor_drops *drops);
 /*
- * Runs a program in a namespace, or in ours if "ns" is -1. Returns a stream with
- * its output, or NULL. doctor_spawn_end() accepts both.
+ * Runs a program in a namespace, or in ours if "ns" is -1. Returns its output
+ * as a stream, or NULL. doctor_spawn_end() accepts both.
  */
 FILE *doctor_spawn(int ns, const char *const argv[]);
 void doctor_spawn_end(FILE *output);
