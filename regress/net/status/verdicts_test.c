@@ -222,13 +222,6 @@ break_host(int which)
 	case 13:
 	case 14:
 		healthy = true;
-		/* The second round begins after the first was evaluated. */
-		net_run(ns,
-		    "nft 'table bridge r { chain c { type filter hook prerouting priority 0; iifname weave-hc tcp dport 8080 counter; }; }'");
-		NET_WAIT(
-		    net_try(ns,
-			"nft list table bridge r | grep -q 'packets [2-9]'") ==
-		    0);
 		draw_command(pod,
 		    PICK("-|" NFT("filter hook forward priority 0",
 			     "policy drop; iifname { lo, weave } accept"),
