@@ -176,7 +176,7 @@ TEST(by_ipv6)
 	ATF_CHECK_MSG(shows(host, line, "fd00:32::a20:7/108"), "%s", out);
 	net_run(
 	    ns, "ip address | grep -q a20:8/ && ! ip address | grep a20:7/");
-	ATF_CHECK(shows(host, "ip claim x fd00:32::1/108", "twin"));
+	ATF_CHECK(shows(host, "ip claim x fd00:32::1/108", "mapped to IPv6"));
 	ATF_CHECK_EQ(
 	    0, host_ctl(host, out, sizeof(out), "hide fd00:32::a20:9"));
 	net_run(host->ns, "! ip address show weave | grep fd00:32");
