@@ -173,7 +173,7 @@ $(OUT)/corpora.needed: $(FUZZ:$(OUT)/%=$(OUT)/obj/%.o) $(LIB)
 # those of today. A shallow clone lacks their sources and skips these tests.
 # "make check" builds only the last one, so that it does not grow slower with
 # each release. regress/lib/hosts/releases.h has the same list.
-RELEASES = be8d0bc 173ffb0b 6bd124bc cbfe96fc 73c48ae5 c38b17fb
+RELEASES = be8d0bc 173ffb0b 6bd124bc cbfe96fc 73c48ae5 c38b17fb 8f9ddc1e
 $(addprefix $(OUT)/,$(RELEASES)): FORCE
 	@mkdir -p $@
 	$Qif [ -d $@/build ]; then :; \

@@ -517,6 +517,10 @@ released_c38b17fb_body() {
 	check_released c38b17fb
 }
 
+released_8f9ddc1e_body() {
+	check_released 8f9ddc1e
+}
+
 monitoring_body() {
 	find_helm
 	render --set metrics.serviceMonitor=true,metrics.alerts=true \

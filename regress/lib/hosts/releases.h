@@ -16,7 +16,8 @@
 	each(name, cbfe96fc) RELEASES_SINCE_0_4(each, name)
 #define RELEASES_SINCE_0_4(each, name) \
 	each(name, 73c48ae5) RELEASES_SINCE_0_5(each, name)
-#define RELEASES_SINCE_0_5(each, name) each(name, c38b17fb)
+#define RELEASES_SINCE_0_5(each, name) \
+	each(name, c38b17fb) each(name, 8f9ddc1e)
 #define RELEASE_CASE(name, commit) \
 	TEST(name##_##commit)      \
 	{                          \
