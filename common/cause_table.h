@@ -972,14 +972,27 @@ FINDING(601, WEAK_PASSWORD, NOTE, BY_PARENT, NONE,
 /* The setting encryption-scope. */
 FINDING(610, SCOPE_NODES, WARNING, BY_KUBE, NONE,
     "%s traffic with these nodes is not encrypted: %s",
-    "run weaved 0.6 or later with the same encryption-scope there, and check "
-    "that each node has its own InternalIP")
+    "run the same version of weaved with the same encryption-scope there, and "
+    "check that each node has its own InternalIP")
 FINDING(611, SCOPE_FAILED, WARNING, BY_NETCFG, NONE,
     "encryption-scope does not work, because weaved cannot %s: %s",
     "check the kernel's options, and the node's InternalIP")
 FINDING(612, SCOPE_UNPUBLISHED, WARNING, BY_KUBE, NONE,
     "%s traffic of this node is not encrypted, because its Node does not have "
     "the annotation weaved/encryption-scope yet", "if this lasts, see the log")
+FINDING(613, SCOPE_DIVERTED, WARNING, BY_NETCFG, NONE,
+    "encrypted traffic to the node %s is dropped, because it gets %s instead "
+    "of the overlay",
+    "run \"ip rule\", and give the rules before weaved's a priority above 3")
+FINDING(614, SCOPE_MISROUTED, WARNING, BY_NETCFG, NONE,
+    "packets to the node %s are dropped, because their sender is bound to an "
+    "interface, and would bypass the encryption",
+    "find the program with \"ss -anp | grep %%\"; bind it to an address "
+    "instead, or add its port to encryption-exempt-ports")
+FINDING(615, SCOPE_CLEARTEXT, WARNING, BY_NETCFG, NONE,
+    "packets from the node %s are dropped, because they come in clear although "
+    "encryption-scope covers them",
+    "check that weaved runs there, with the same encryption-exempt-ports")
 
 /* Plain hosts. */
 FINDING(640, ALONE, WARNING, BY_ENGINE, CONNECTION,

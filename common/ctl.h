@@ -514,6 +514,11 @@ enum encryption_scope {
 };
 
 #define SCOPE_TABLE 6783 /* routing table with the nodes that a scope covers */
+/*
+ * The bit in the marks of packets that use this table. kube-proxy and portmap
+ * use the next three bits.
+ */
+#define SCOPE_MARK 0x1000
 #define CTL_EXEMPT_PORTS_MAX 32
 
 struct ctl_ports {

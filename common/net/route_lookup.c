@@ -85,9 +85,9 @@ name_dropping(struct netlink *netlink, struct search *search, char *text)
 	}
 }
 
-int
-route_lookup(struct netlink *netlink, struct ipaddr from, struct ipaddr to,
-    int in, char text[ROUTE_TEXT_MAX])
+static int
+look_up(struct netlink *netlink, struct ipaddr from, struct ipaddr to, int in,
+    uint32_t mark, char text[ROUTE_TEXT_MAX])
 {
 	const size_t len = ipaddr_is_ipv4(to) ? 4 : 16;
 	const struct rtmsg head = {len == 4 ? AF_INET : AF_INET6,
@@ -103,6 +103,8 @@ route_lookup(struct netlink *netlink, struct ipaddr from, struct ipaddr to,
 		netlink_put(msg, RTA_SRC, from.bytes + sizeof(from) - len, len);
 	if (in != 0)
 		NETLINK_PUT(msg, RTA_IIF, uint32_t, in);
+	if (mark != 0)
+		NETLINK_PUT(msg, RTA_MARK, uint32_t, mark);
 	if (netlink_query(netlink, msg, parse, &route) == -1) {
 		if (text != NULL)
 			name_dropping(
@@ -116,4 +118,18 @@ route_lookup(struct netlink *netlink, struct ipaddr from, struct ipaddr to,
 		    ipnet_format(&route.dst, dst), link.name, route.table);
 	}
 	return route.type == RTN_UNICAST ? (int)route.index : ROUTE_LOCAL;
+}
+
+int
+route_lookup(struct netlink *netlink, struct ipaddr from, struct ipaddr to,
+    int in, char text[ROUTE_TEXT_MAX])
+{
+	return look_up(netlink, from, to, in, 0, text);
+}
+
+int
+route_lookup_marked(struct netlink *netlink, struct ipaddr from,
+    struct ipaddr to, uint32_t mark, char text[ROUTE_TEXT_MAX])
+{
+	return look_up(netlink, from, to, 0, mark, text);
 }

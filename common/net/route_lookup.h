@@ -17,5 +17,8 @@
  */
 int route_lookup(struct netlink *netlink, struct ipaddr from, struct ipaddr to,
     int in, char text[ROUTE_TEXT_MAX]);
+/* Does the same for a packet that this host sends with a firewall mark. */
+int route_lookup_marked(struct netlink *netlink, struct ipaddr from,
+    struct ipaddr to, uint32_t mark, char text[ROUTE_TEXT_MAX]);
 
 #endif

@@ -18,7 +18,6 @@ struct trace {
 	char address[IPADDR_STRLEN];
 	const char *sender; /* the client's address, or "" for this host */
 	bool inside; /* the address is in the pods' network */
-	bool covered; /* it is a node's, and encryption-scope has a route */
 	/* this host's address in that network, or unset */
 	struct ipaddr gateway;
 	bool behind_gateway; /* the bridge has an address in the same subnet */
@@ -47,6 +46,10 @@ unsigned trace_any_port(const struct trace *trace);
 void trace_say_port(
     const struct trace *trace, int host_ns, struct doctor_check *check);
 void trace_try_from_new_pod(void *arg, int host_ns, struct doctor_check *check);
+
+/* trace_encryption.c: two steps, for pods' packets and for this node's own. */
+void trace_pod_encryption(struct trace *trace, struct doctor_check *check);
+void trace_node_encryption(struct trace *trace, struct doctor_check *check);
 
 /* trace_steps.c */
 void trace_walk(struct trace *trace, const struct doctor_check *result,

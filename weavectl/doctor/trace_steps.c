@@ -17,10 +17,9 @@ typedef void step(struct trace *, struct doctor_check *);
 
 static bool is_on(const char *);
 static int ask_pod(struct trace *, uint8_t[6]);
-static void find_covered(void *, const struct netlink_route *);
 static step step_address, step_duplicate, step_link, step_path, step_mtu,
     step_guard, step_firewall, step_answer, step_route, step_forwarding,
-    step_encryption, step_outside, step_masquerade, step_listeners, step_budget;
+    step_outside, step_masquerade, step_listeners, step_budget;
 
 #define LOCAL_POD 1u /* step applies to pods of this host */
 #define REMOTE_POD 2u
@@ -43,7 +42,8 @@ static const struct {
     {"guard", step_guard, LOCAL_POD},
     {"route", step_route, OUTSIDE | EXPLAINS},
     {"forwarding", step_forwarding, OUTSIDE | EXPLAINS},
-    {"encryption", step_encryption, OUTSIDE},
+    {"encryption", trace_pod_encryption, OUTSIDE},
+    {"encryption", trace_node_encryption, OUTSIDE},
     {"firewall", step_firewall, LOCAL_POD | REMOTE_POD | OUTSIDE | EXPLAINS},
     {"answer", step_answer, LOCAL_POD | REMOTE_POD | BY_HOST},
     {"answer", step_outside, OUTSIDE | BY_HOST},
@@ -387,45 +387,6 @@ step_forwarding(struct trace *trace, struct doctor_check *check)
 	doctor_advise(check,
 	    "run: echo %s=1 | tee -a /etc/sysctl.d/weaved.conf | sysctl -p -",
 	    name);
-}
-
-static void
-find_covered(void *arg, const struct netlink_route *route)
-{
-	struct trace *trace = arg;
-
-	trace->covered |= route->table == SCOPE_TABLE &&
-	    ipnet_equal_address(&route->dst, &trace->net);
-}
-
-/* Only in Kubernetes can users take a node's address for that of a pod. */
-static void
-step_encryption(struct trace *trace, struct doctor_check *check)
-{
-	const struct ctl_scope *scope = trace->report->rows[CTL_SCOPE].data;
-	struct netlink_route route;
-	bool exempt = false;
-
-	if (scope == NULL ||
-	    (netlink_lookup(trace->netlink, trace->at.addr, &route) == 0 &&
-		route.type == RTN_LOCAL))
-		return;
-	for (size_t i = 0; i < scope->exempt.n && i < CTL_EXEMPT_PORTS_MAX; i++)
-		exempt |= scope->exempt.list[i] == trace->at.port;
-	if (scope->in_force != SCOPE_POD_TO_POD)
-		netlink_list_routes(trace->netlink, find_covered, trace);
-	if (trace->covered && !exempt) {
-		doctor_set_result(check, DOCTOR_OK,
-		    "pods' packets to %s take the overlay, encrypted",
-		    trace->address);
-		return;
-	}
-	doctor_set_result(check, DOCTOR_NOTE,
-	    "packets to %s are not encrypted by weaved", trace->address);
-	doctor_advise(check, "%s",
-	    trace->covered ? "the port is in encryption-exempt-ports"
-			   : "if that is a node, see encryption-scope in "
-			     "weaved.conf(5)");
 }
 
 static void

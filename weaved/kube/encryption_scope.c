@@ -7,6 +7,11 @@
  * the same event, and traffic with a node that has none flows as without the
  * setting. The annotation outlives daemon and reboot, and only a lower setting
  * lowers it, so the other nodes do not fall back to cleartext if a node fails.
+ *
+ * Each node has one covered address in each family: the first, which Kubernetes
+ * gives to pods with hostNetwork. Version 0.6 covers the last. So a second
+ * annotation says that a node covers the first, and two nodes use their last
+ * addresses until both have it.
  */
 #include <sys/param.h>
 
@@ -27,6 +32,7 @@ _Static_assert(POLICY_TOTAL_NODES_MAX >= 2 * NODES_MAX, "room for all nodes");
 
 struct candidate {
 	struct ipaddr addr;
+	size_t own; /* index of our address that the node covers */
 	const struct node_info *node;
 };
 
@@ -42,7 +48,8 @@ static struct {
 	bool sent; /* netcfg has this list: */
 	struct policy_node *list;
 	size_t n;
-	struct ipaddr own[2];
+	struct ipaddr own[POLICY_OWN_MAX];
+	bool leaving;
 	bool pending; /* netcfg has not answered that list yet */
 	bool answered, ready; /* what netcfg has said */
 	uint32_t others, covered; /* numbers of nodes */
@@ -52,6 +59,8 @@ static struct {
 
 static uint32_t own_scope(void);
 static uint32_t pair_scope(const struct node_info *);
+static bool pair_covers_first(const struct node_info *);
+static size_t last_index(const struct node_info *, size_t);
 static void add_candidate(const struct node_info *, const char *, void *);
 static int compare_candidates(const void *, const void *);
 static int compare_listed(const void *, const void *);
@@ -66,8 +75,9 @@ own_scope(void)
 {
 	const struct node_info *own = nodes_own(scope.nodes);
 
-	return own == NULL ? SCOPE_POD_TO_POD
-			   : MIN(own->scope, (uint32_t)child_settings()->scope);
+	return own == NULL || scope.leaving
+	    ? SCOPE_POD_TO_POD
+	    : MIN(own->scope, (uint32_t)child_settings()->scope);
 }
 
 static uint32_t
@@ -81,12 +91,24 @@ pair_scope(const struct node_info *node)
 	return MIN(own_scope(), node->scope);
 }
 
+static bool
+pair_covers_first(const struct node_info *node)
+{
+	const struct node_info *own = nodes_own(scope.nodes);
+
+	return own != NULL && own->covers_first && node->covers_first &&
+	    !node->rolled_back;
+}
+
 /* The table of host-ranges has no IPv6 addresses but those of pods. */
 struct ipaddr
-encryption_scope_address(const struct node_info *node, bool ipv6)
+encryption_scope_address(const struct node_info *node, size_t index)
 {
 	const struct settings *set = child_settings();
-	const struct ipaddr addr = ipv6 ? node->addr6 : node->addr;
+	const bool ipv6 = POLICY_OWN_IS_IPV6(index);
+	const struct ipaddr first = ipv6 ? node->addr6 : node->addr;
+	const struct ipaddr addr =
+	    index < POLICY_OWN_LAST ? first : node->last[ipv6];
 	struct ipnet pods[2];
 	const size_t n = ip6map_expand(&set->ip6map, set->ipalloc_range.addr,
 	    set->ipalloc_range.len, pods);
@@ -94,23 +116,39 @@ encryption_scope_address(const struct node_info *node, bool ipv6)
 	if (set->scope == SCOPE_POD_TO_POD ||
 	    (ipv6 ? set->ip6map.prefix.family == 0 || settings_have_ranges(set)
 		  : set->ip6map.only || !ipaddr_is_ipv4(addr)) ||
+	    (index >= POLICY_OWN_LAST && ipaddr_equal(addr, first)) ||
 	    ipnet_any_contains(pods, n, addr))
 		return (struct ipaddr){0};
 	return addr;
 }
 
+/* Returns the index of the node's last address in a family, 0 or 1. */
+static size_t
+last_index(const struct node_info *node, size_t family)
+{
+	const size_t last = POLICY_OWN_LAST + family;
+
+	return ipaddr_is_set(encryption_scope_address(node, last)) ? last
+								   : family;
+}
+
 static void
 add_candidate(const struct node_info *node, const char *detail, void *arg)
 {
+	const struct node_info *own = nodes_own(scope.nodes);
+	const bool first = pair_covers_first(node);
 	struct candidates *all = arg;
 
-	for (int i = 0; i < 2; i++) {
-		const struct ipaddr addr =
-		    encryption_scope_address(node, i == 1);
+	for (size_t family = 0; family < 2 && own != NULL; family++) {
+		const size_t ours = first ? family : last_index(own, family);
+		const struct ipaddr addr = encryption_scope_address(
+		    node, first ? family : last_index(node, family));
 
-		if (ipaddr_is_set(addr) && ipaddr_is_set(scope.own[i]) &&
-		    !ipaddr_equal(addr, scope.own[i]))
-			all->list[all->n++] = (struct candidate){addr, node};
+		if (ipaddr_is_set(addr) && ipaddr_is_set(scope.own[ours]) &&
+		    !ipaddr_equal(addr, scope.own[family]) &&
+		    !ipaddr_equal(addr, scope.own[POLICY_OWN_LAST + family]))
+			all->list[all->n++] =
+			    (struct candidate){addr, ours, node};
 	}
 }
 
@@ -137,20 +175,23 @@ static void
 count_node(const struct node_info *node, const char *detail, void *arg)
 {
 	const size_t len = strlen(scope.names);
-	bool listed = false;
+	bool listed = false, by_last = false;
 
 	if (node == nodes_own(scope.nodes))
 		return;
-	for (int i = 0; i < 2; i++) {
-		const struct ipaddr addr =
-		    encryption_scope_address(node, i == 1);
+	for (size_t i = 0; i < 2; i++) {
+		const struct ipaddr addr = encryption_scope_address(node, i);
 		const struct policy_node *entry = bsearch(
 		    &addr, scope.list, scope.n, sizeof(*entry), compare_listed);
 
 		listed |= entry != NULL && entry->bridge == node->bridge;
+		by_last |= ipaddr_is_set(scope.own[i]) &&
+		    !pair_covers_first(node) &&
+		    (last_index(node, i) != i ||
+			ipaddr_is_set(scope.own[POLICY_OWN_LAST + i]));
 	}
 	scope.others++;
-	if (listed && pair_scope(node) == child_settings()->scope)
+	if (listed && !by_last && pair_scope(node) == child_settings()->scope)
 		scope.covered++;
 	else if (!node->foreign && scope.lacking++ < NAMED_MAX)
 		snprintf(scope.names + len, sizeof(scope.names) - len, "%s%s",
@@ -186,8 +227,9 @@ make_list(struct policy_node *list)
 
 		if (pair != SCOPE_POD_TO_POD &&
 		    (i == 0 || !ipaddr_equal(it[-1].addr, it->addr)))
-			list[n++] = (struct policy_node){it->addr,
-			    it->node->bridge, pair == SCOPE_NODE_TO_NODE};
+			list[n++] =
+			    (struct policy_node){it->addr, it->node->bridge,
+				pair == SCOPE_NODE_TO_NODE, (uint32_t)it->own};
 	}
 	free(all.list);
 	return n;
@@ -200,9 +242,9 @@ send_list(void)
 
 	do {
 		struct policy_nodes part = {.first = at == 0,
-		    .own = {scope.own[0], scope.own[1]},
 		    .n = (uint32_t)MIN(scope.n - at, POLICY_NODES_MAX)};
 
+		memcpy(part.own, scope.own, sizeof(part.own));
 		memcpy(
 		    part.nodes, scope.list + at, part.n * sizeof(*scope.list));
 		at += part.n;
@@ -226,6 +268,13 @@ encryption_scope_nodes_changed(void)
 }
 
 void
+encryption_scope_set_leaving(bool leaving)
+{
+	scope.leaving = leaving;
+	scope.changed = true;
+}
+
+void
 encryption_scope_send(void)
 {
 	const struct node_info *own;
@@ -237,9 +286,10 @@ encryption_scope_send(void)
 		return;
 	scope.changed = false;
 	own = nodes_own(scope.nodes);
-	for (int i = 0; i < 2 && own != NULL; i++) {
-		const struct ipaddr addr =
-		    encryption_scope_address(own, i == 1);
+	for (size_t i = 0; i < POLICY_OWN_MAX && own != NULL; i++) {
+		const struct ipaddr addr = scope.leaving
+		    ? (struct ipaddr){0}
+		    : encryption_scope_address(own, i);
 
 		scope.sent &= ipaddr_equal(scope.own[i], addr);
 		scope.own[i] = addr;
@@ -284,10 +334,17 @@ encryption_scope_is_settled(void)
 uint32_t
 encryption_scope_to_publish(void)
 {
-	return scope.ready &&
-		(ipaddr_is_set(scope.own[0]) || ipaddr_is_set(scope.own[1]))
-	    ? (uint32_t)child_settings()->scope
-	    : own_scope();
+	return scope.ready && !scope.leaving ? (uint32_t)child_settings()->scope
+					     : own_scope();
+}
+
+bool
+encryption_scope_covers_first(void)
+{
+	const struct node_info *own = nodes_own(scope.nodes);
+
+	return encryption_scope_to_publish() != SCOPE_POD_TO_POD &&
+	    (scope.ready || own->covers_first);
 }
 
 void

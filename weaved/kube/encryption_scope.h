@@ -8,6 +8,8 @@
 /* reconcile() is called when netcfg has answered. */
 void encryption_scope_start(const struct nodes *nodes, void (*reconcile)(void));
 void encryption_scope_nodes_changed(void);
+/* While this is set, the node covers and publishes nothing. */
+void encryption_scope_set_leaving(bool leaving);
 /* Sends netcfg the list of addresses if it has changed. */
 void encryption_scope_send(void);
 /* Sends the list to a new netcfg. */
@@ -18,11 +20,15 @@ void encryption_scope_set_ready(bool ready);
 bool encryption_scope_is_settled(void);
 /* Returns the enum encryption_scope that belongs into our Node's annotation. */
 uint32_t encryption_scope_to_publish(void);
+/* Returns true if NODE_COVERS_ANNOTATION belongs into our Node, too. */
+bool encryption_scope_covers_first(void);
 /*
- * Returns the node's address of this family, or an unset one if the overlay
- * cannot carry it under our settings.
+ * Returns one of the node's addresses, by an index of "own" in struct
+ * policy_nodes. It is unset if the overlay cannot carry it under our settings,
+ * and if a last address is the first one, too.
  */
-struct ipaddr encryption_scope_address(const struct node_info *node, bool ipv6);
+struct ipaddr encryption_scope_address(
+    const struct node_info *node, size_t index);
 /* Reports the scope in force, its address families and the nodes covered. */
 void encryption_scope_describe(struct ctl_scope *row);
 /* Updates the findings. */

@@ -7,6 +7,7 @@
 #include "weaved/kube/encryption_scope.h"
 #include "weaved/kube/host_ranges.h"
 #include "weaved/privsep/child.h"
+#include "weaved/shared/policy.h"
 
 #define RETRY_MS 5000
 
@@ -83,7 +84,6 @@ write_node(const struct node_info *node, const char *detail, void *out)
 	const struct subnet all = child_settings()->ipalloc_range;
 	const struct ipnet *cidr = &node->cidrs[0];
 	const char *key = node->host + PEERNAME_STRLEN;
-	const struct ipaddr addr = encryption_scope_address(node, false);
 	char net[IPNET_STRLEN], name[PEERNAME_STRLEN];
 	char owner[NODE_HOST_MAX + 1] = "";
 	uint8_t bytes[CTL_HOST_KEY] = {0};
@@ -105,9 +105,13 @@ write_node(const struct node_info *node, const char *detail, void *out)
 		    peername_format(peer, name), key);
 	fprintf(out, "%s%s # %s\n", ipnet_format(cidr, net), owner, node->name);
 	/* With an encryption-scope, frames have the node's own address, too. */
-	if (ipaddr_is_set(addr))
-		fprintf(out, "%s/32%s # %s\n", ipaddr_format(addr, net), owner,
-		    node->name);
+	for (size_t i = 0; i < POLICY_OWN_MAX; i++) {
+		const struct ipaddr addr = encryption_scope_address(node, i);
+
+		if (ipaddr_is_set(addr))
+			fprintf(out, "%s/32%s # %s\n", ipaddr_format(addr, net),
+			    owner, node->name);
+	}
 }
 
 static void

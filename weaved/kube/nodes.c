@@ -1,10 +1,10 @@
 /*
  * Stores the cluster's nodes, and chooses the addresses at which to dial each.
  *
- * A node's first address is its InternalIP, or else its ExternalIP; IPv6 counts
- * only if it has neither in IPv4. That address is preferred, because traffic
- * between external addresses can be read, and often costs money. But a node in
- * another private network is reachable only at its other addresses.
+ * A node's first address is its first InternalIP, or else ExternalIP; IPv6
+ * counts only if it has neither in IPv4. That address is preferred, because
+ * traffic between external addresses can be read, and often costs money. But a
+ * node in another private network is reachable only at its other addresses.
  *
  * "dialled" is the set of a node's addresses that the daemon has as targets.
  * nodes_choose() updates it every CHOOSE_MS (kube.c):
@@ -17,7 +17,9 @@
  *  3. A connected node is dialled only at the address of its connection, or
  *     at the first address if the connection's is not one of its own.
  *  4. While a node is connected at another address, the first one is probed
- *     by TCP. If that accepts the connection, the node returns to it.
+ *     by TCP. If that accepts the connection, the node returns to it. But a
+ *     connection at a further InternalIP stays, also against rule 2: the
+ *     node's kernel may choose that as the source whenever the node dials.
  *  5. A node that is not connected is dialled at its first address, too. If
  *     that is stuck (sync_targets.c), it is probed, and the node is dialled at
  *     all addresses once it seems to be in another network:
@@ -62,9 +64,15 @@ struct node {
 	uint32_t round;
 	unsigned dialled; /* a bit for each index of node_addr() */
 	bool connected; /* connected since the last nodes_choose() */
+	bool stays; /* the same, at a further InternalIP */
 	bool shares; /* has been connected at its first address */
 	uint64_t failed; /* since when that address fails, ms, or 0 */
 	uint64_t tcp_probe_due; /* when to probe that address again, ms */
+};
+
+/* The first and the last of some addresses; unset if there are none. */
+struct ends {
+	struct ipaddr first, last;
 };
 
 RB_HEAD(node_tree, node);
@@ -81,7 +89,10 @@ struct nodes {
 static int node_compare(const struct node *, const struct node *);
 static bool address_parse(const json_t *, struct ipaddr *);
 static bool entry_parse(const json_t *, const char *, struct ipaddr *);
-static struct ipaddr node_address(const json_t *, const char *, bool);
+static struct ends node_ends(const json_t *, const char *, bool);
+static struct ends node_preferred(const json_t *, bool);
+static void node_addresses(const json_t *, struct node_info *);
+static const char *node_annotation(const json_t *, const char *);
 static struct ipaddr node_addr(const struct node_info *, size_t);
 static size_t node_index(const struct node_info *, struct ipaddr);
 static void node_others(const json_t *, const char *, struct node_info *);
@@ -107,6 +118,7 @@ const struct watch_kind nodes_watch = {
 	(const char *const[]){("metadata.annotations." NODE_BRIDGE_ANNOTATION),
 	    ("metadata.annotations." NODE_HOST_ANNOTATION),
 	    ("metadata.annotations." NODE_SCOPE_ANNOTATION),
+	    ("metadata.annotations." NODE_COVERS_ANNOTATION),
 	    "metadata.creationTimestamp", "metadata.labels", "spec.podCIDRs",
 	    "status.addresses", "status.conditions.type",
 	    "status.conditions.status", "status.conditions.message", NULL},
@@ -191,18 +203,33 @@ entry_parse(const json_t *entry, const char *type, struct ipaddr *addr)
 	    !ipaddr_needs_zone(*addr);
 }
 
-/* Returns the last address of this type and family, as Weave Net does. */
-static struct ipaddr
-node_address(const json_t *status, const char *type, bool ipv4)
+static struct ends
+node_ends(const json_t *status, const char *type, bool ipv4)
 {
 	const json_t *list = json_object_get(status, "addresses");
-	struct ipaddr found = {0}, addr;
+	struct ends ends = {0};
+	struct ipaddr addr;
 
-	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX; i++)
-		if (entry_parse(json_array_get(list, i), type, &addr) &&
-		    ipaddr_is_ipv4(addr) == ipv4)
-			found = addr;
-	return found;
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
+	    i++) {
+		if (!entry_parse(json_array_get(list, i), type, &addr) ||
+		    ipaddr_is_ipv4(addr) != ipv4)
+			continue;
+		if (!ipaddr_is_set(ends.first))
+			ends.first = addr;
+		ends.last = addr;
+	}
+	return ends;
+}
+
+static struct ends
+node_preferred(const json_t *status, bool ipv4)
+{
+	const struct ends internal = node_ends(status, "InternalIP", ipv4);
+
+	return ipaddr_is_set(internal.first)
+	    ? internal
+	    : node_ends(status, "ExternalIP", ipv4);
 }
 
 static struct ipaddr
@@ -233,12 +260,31 @@ node_others(const json_t *status, const char *type, struct node_info *info)
 	struct ipaddr addr;
 	size_t unused;
 
-	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX; i++)
-		if (entry_parse(json_array_get(list, i), type, &addr) &&
-		    node_index(info, addr) == NODE_ADDRS_MAX &&
-		    (unused = node_index(info, (struct ipaddr){0})) <
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
+	    i++) {
+		if (!entry_parse(json_array_get(list, i), type, &addr) ||
+		    node_index(info, addr) != NODE_ADDRS_MAX ||
+		    (unused = node_index(info, (struct ipaddr){0})) ==
 			NODE_ADDRS_MAX)
-			info->others[unused - 1] = addr;
+			continue;
+		info->others[unused - 1] = addr;
+		info->internal[unused - 1] = strcmp(type, "InternalIP") == 0 &&
+		    ipaddr_is_ipv4(addr) == ipaddr_is_ipv4(info->addr);
+	}
+}
+
+static void
+node_addresses(const json_t *status, struct node_info *info)
+{
+	const struct ends ipv4 = node_preferred(status, true);
+	const struct ends ipv6 = node_preferred(status, false);
+
+	info->addr = ipaddr_is_set(ipv4.first) ? ipv4.first : ipv6.first;
+	info->addr6 = ipv6.first;
+	info->last[0] = ipv4.last;
+	info->last[1] = ipv6.last;
+	node_others(status, "ExternalIP", info);
+	node_others(status, "InternalIP", info);
 }
 
 static void
@@ -261,8 +307,9 @@ node_families(const json_t *object, struct node_info *info)
 	}
 	if (info->ipv4 || info->ipv6)
 		return;
-	info->ipv4 = ipaddr_is_set(node_address(status, "InternalIP", true));
-	info->ipv6 = ipaddr_is_set(node_address(status, "InternalIP", false));
+	info->ipv4 = ipaddr_is_set(node_ends(status, "InternalIP", true).first);
+	info->ipv6 =
+	    ipaddr_is_set(node_ends(status, "InternalIP", false).first);
 }
 
 /* Returns true for nodes that cannot run weaved: Windows and virtual nodes. */
@@ -309,18 +356,24 @@ node_conditions(const json_t *status, struct node_info *info)
 	}
 }
 
+/* Returns an empty text if the annotation is missing. */
+static const char *
+node_annotation(const json_t *meta, const char *key)
+{
+	const char *value = json_string_value(
+	    json_object_get(json_object_get(meta, "annotations"), key));
+
+	return value == NULL ? "" : value;
+}
+
 bool
 node_parse(const json_t *object, struct node_info *info)
 {
 	const json_t *meta = json_object_get(object, "metadata");
 	const json_t *status = json_object_get(object, "status");
 	const char *name = json_string_value(json_object_get(meta, "name"));
-	const char *bridge = json_string_value(json_object_get(
-	    json_object_get(meta, "annotations"), NODE_BRIDGE_ANNOTATION));
-	const char *host = json_string_value(json_object_get(
-	    json_object_get(meta, "annotations"), NODE_HOST_ANNOTATION));
-	const char *scope = json_string_value(json_object_get(
-	    json_object_get(meta, "annotations"), NODE_SCOPE_ANNOTATION));
+	const char *host = node_annotation(meta, NODE_HOST_ANNOTATION);
+	const char *scope = node_annotation(meta, NODE_SCOPE_ANNOTATION);
 	const char *created =
 	    json_string_value(json_object_get(meta, "creationTimestamp"));
 
@@ -328,20 +381,17 @@ node_parse(const json_t *object, struct node_info *info)
 	if (name == NULL || !node_name_valid(name))
 		return false;
 	strlcpy(info->name, name, sizeof(info->name));
-	for (int i = 0; i < 4 && !ipaddr_is_set(info->addr); i++)
-		info->addr = node_address(
-		    status, i % 2 == 0 ? "InternalIP" : "ExternalIP", i < 2);
-	for (int i = 0; i < 2 && !ipaddr_is_set(info->addr6); i++)
-		info->addr6 = node_address(
-		    status, i == 0 ? "InternalIP" : "ExternalIP", false);
-	node_others(status, "ExternalIP", info);
-	node_others(status, "InternalIP", info);
-	if (bridge == NULL || !ipv4_parse(bridge, &info->bridge))
+	node_addresses(status, info);
+	if (!ipv4_parse(
+		node_annotation(meta, NODE_BRIDGE_ANNOTATION), &info->bridge))
 		info->bridge = 0;
-	for (uint32_t i = 0; i < SCOPES && scope != NULL; i++)
+	for (uint32_t i = 0; i < SCOPES; i++)
 		if (strcmp(scope, ctl_scope_name(i)) == 0)
 			info->scope = i;
-	if (host != NULL && strlen(host) == NODE_HOST_MAX - 1)
+	info->covers_first =
+	    strcmp(node_annotation(meta, NODE_COVERS_ANNOTATION),
+		NODE_COVERS_FIRST) == 0;
+	if (strlen(host) == NODE_HOST_MAX - 1)
 		strlcpy(info->host, host, sizeof(info->host));
 	strlcpy(info->created, created != NULL ? created : "",
 	    sizeof(info->created));
@@ -444,13 +494,17 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 	    memcmp(node->info.others, info->others, sizeof(info->others)) == 0;
 	bool same = same_addrs && ipaddr_equal(node->info.addr6, info->addr6) &&
 	    node->info.bridge == info->bridge &&
+	    memcmp(node->info.last, info->last, sizeof(info->last)) == 0 &&
 	    node->info.scope == info->scope &&
+	    node->info.covers_first == info->covers_first &&
 	    strcmp(node->info.host, info->host) == 0 &&
 	    node->info.ipv4 == info->ipv4 && node->info.ipv6 == info->ipv6 &&
 	    memcmp(node->info.cidrs, info->cidrs, sizeof(info->cidrs)) == 0 &&
 	    node->info.foreign == info->foreign &&
 	    node->info.no_plugin == info->no_plugin &&
 	    node->info.available == info->available;
+	const bool rolled_back =
+	    node != NULL && node->info.rolled_back && info->covers_first;
 
 	if (node == NULL) {
 		if (nodes->count == NODES_MAX ||
@@ -465,6 +519,7 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 		node->failed = node->tcp_probe_due = 0;
 	}
 	node->info = *info;
+	node->info.rolled_back = rolled_back;
 	node->round = nodes->round;
 	if (!same_addrs)
 		node->dialled = DIAL_FIRST;
@@ -541,11 +596,17 @@ nodes_listed(const struct nodes *nodes)
 }
 
 const struct node_info *
-nodes_own(const struct nodes *nodes)
+nodes_get(const struct nodes *nodes, const char *name)
 {
-	const struct node *node = nodes_find(nodes, nodes->own);
+	const struct node *node = nodes_find(nodes, name);
 
 	return node == NULL ? NULL : &node->info;
+}
+
+const struct node_info *
+nodes_own(const struct nodes *nodes)
+{
+	return nodes_get(nodes, nodes->own);
 }
 
 bool
@@ -604,7 +665,23 @@ nodes_connected(struct nodes *nodes, const char *name, struct ipaddr addr)
 	if (index == 0) {
 		node->shares = true;
 		node->failed = node->tcp_probe_due = 0;
-	}
+	} else if (index < NODE_ADDRS_MAX)
+		node->stays = node->info.internal[index - 1];
+}
+
+bool
+nodes_runs(struct nodes *nodes, const char *name, const char *version)
+{
+	static const char old[] = "0.6.";
+	struct node *node = nodes_find(nodes, name);
+	bool was;
+
+	if (node == NULL)
+		return false;
+	was = node->info.rolled_back;
+	node->info.rolled_back =
+	    node->info.covers_first && strncmp(version, old, strlen(old)) == 0;
+	return node->info.rolled_back != was;
 }
 
 /*
@@ -654,7 +731,9 @@ nodes_choose(struct nodes *nodes, const struct nodes_view *view)
 	struct node *node;
 
 	RB_FOREACH(node, node_tree, &nodes->tree) {
-		if (!ipaddr_is_set(node->info.others[0]) ||
+		if (node->stays)
+			node->failed = node->tcp_probe_due = 0;
+		else if (!ipaddr_is_set(node->info.others[0]) ||
 		    address_rank(ADDRESS_FOUND, view->encrypted,
 			node->shares) == RANK_FORBIDDEN ||
 		    (node->connected && node->dialled != DIAL_FIRST &&
@@ -666,7 +745,7 @@ nodes_choose(struct nodes *nodes, const struct nodes_view *view)
 				node_is_in_other_network(node, own, view)
 			    ? DIAL_ALL
 			    : DIAL_FIRST;
-		node->connected = false;
+		node->connected = node->stays = false;
 	}
 }
 

@@ -25,6 +25,9 @@
 #define NODE_BRIDGE_ANNOTATION "weaved/bridge-address"
 /* has the encryption-scope for which the node's kernel is set up */
 #define NODE_SCOPE_ANNOTATION "weaved/encryption-scope"
+/* has NODE_COVERS_FIRST; without it, the scope covers the last address */
+#define NODE_COVERS_ANNOTATION "weaved/encryption-address"
+#define NODE_COVERS_FIRST "first"
 /* has "NAME KEY" of the node's daemon, for the setting host-ranges */
 #define NODE_HOST_ANNOTATION "weaved/host"
 #define NODE_HOST_MAX 62 /* size of that text with NUL, bytes */
@@ -32,15 +35,21 @@
 struct node_info {
 	char name[NODE_NAME_MAX];
 	/*
-	 * the node's InternalIP, or else its ExternalIP; an IPv6 address only
-	 * if it has no IPv4 address; unset if it has none
+	 * the node's first InternalIP, or else ExternalIP, as Kubernetes gives
+	 * it to pods with hostNetwork; an IPv6 address only if it has no IPv4
+	 * address; unset if it has none
 	 */
 	struct ipaddr addr;
 	struct ipaddr addr6; /* the same, but only for IPv6 */
+	struct ipaddr last[2]; /* the last such address of IPv4 and IPv6 */
 	/* its other addresses, external ones first; unused entries are unset */
 	struct ipaddr others[NODE_ADDRS_MAX - 1];
+	/* for each of these: it is an InternalIP of the family of "addr" */
+	bool internal[NODE_ADDRS_MAX - 1];
 	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
 	uint32_t scope; /* enum encryption_scope, from NODE_SCOPE_ANNOTATION */
+	bool covers_first; /* from NODE_COVERS_ANNOTATION */
+	bool rolled_back; /* see nodes_runs() */
 	char host[NODE_HOST_MAX]; /* from NODE_HOST_ANNOTATION, or empty */
 	/* families of its podCIDRs or, without any, of its InternalIPs */
 	bool ipv4, ipv6;
@@ -85,6 +94,8 @@ void nodes_delete(struct nodes *nodes, const char *name);
 void nodes_begin(struct nodes *nodes);
 void nodes_end(struct nodes *nodes);
 bool nodes_has(const struct nodes *nodes, const char *name);
+/* Returns NULL if there is no such node. */
+const struct node_info *nodes_get(const struct nodes *nodes, const char *name);
 size_t nodes_count(const struct nodes *nodes);
 /* Counts our own node, and those that are not foreign. */
 size_t nodes_members(const struct nodes *nodes);
@@ -126,6 +137,11 @@ struct nodes_view {
  */
 void nodes_connected(struct nodes *nodes, const char *name, struct ipaddr addr);
 void nodes_choose(struct nodes *nodes, const struct nodes_view *view);
+/*
+ * Takes the version of a connected peer, because NODE_COVERS_ANNOTATION stays
+ * when a node goes back to 0.6. Returns true if "rolled_back" has changed.
+ */
+bool nodes_runs(struct nodes *nodes, const char *name, const char *version);
 /* Returns true if a node has been seen with more than one address. */
 bool nodes_have_choice(const struct nodes *nodes);
 

@@ -16,7 +16,7 @@
 /* interval between attempts to set the node's condition NetworkUnavailable */
 #define CONDITION_MS 15000
 #define SCOPE_AGAIN_MS 1000 /* the same if a published scope gets lost */
-#define ANNOTATIONS_MAX 256 /* size of our annotations as JSON, bytes */
+#define ANNOTATIONS_MAX 320 /* size of our annotations as JSON, bytes */
 
 static struct {
 	struct api *api;
@@ -36,6 +36,7 @@ static bool annotation_is_due(void);
 static bool identity_is_due(void);
 static bool scope_is_due(void);
 static void add_annotation(char[ANNOTATIONS_MAX], const char *, const char *);
+static void add_scope(char[ANNOTATIONS_MAX]);
 static bool condition_is_due(void);
 static void condition_answer_data(void *, const void *, size_t);
 static void condition_answer_done(void *, unsigned, unsigned, const char *);
@@ -125,7 +126,9 @@ scope_is_due(void)
 {
 	const struct node_info *own = nodes_own(own_node.nodes);
 
-	return own != NULL && own->scope != encryption_scope_to_publish();
+	return own != NULL &&
+	    (own->scope != encryption_scope_to_publish() ||
+		own->covers_first != encryption_scope_covers_first());
 }
 
 static bool
@@ -135,13 +138,27 @@ condition_is_due(void)
 	    identity_is_due() || scope_is_due();
 }
 
+/* The value NULL removes the annotation. */
 static void
 add_annotation(char list[ANNOTATIONS_MAX], const char *name, const char *value)
 {
+	const char *quote = value == NULL ? "" : "\"";
 	size_t len = strlen(list);
 
-	snprintf(list + len, ANNOTATIONS_MAX - len, "%s\"%s\":\"%s\"",
-	    len == 0 ? "" : ",", name, value);
+	snprintf(list + len, ANNOTATIONS_MAX - len, "%s\"%s\":%s%s%s",
+	    len == 0 ? "" : ",", name, quote, value == NULL ? "null" : value,
+	    quote);
+}
+
+static void
+add_scope(char list[ANNOTATIONS_MAX])
+{
+	const uint32_t scope = encryption_scope_to_publish();
+
+	add_annotation(list, NODE_SCOPE_ANNOTATION,
+	    scope == SCOPE_POD_TO_POD ? NULL : ctl_scope_name(scope));
+	add_annotation(list, NODE_COVERS_ANNOTATION,
+	    encryption_scope_covers_first() ? NODE_COVERS_FIRST : NULL);
 }
 
 /*
@@ -152,7 +169,7 @@ add_annotation(char list[ANNOTATIONS_MAX], const char *name, const char *value)
 void
 own_node_write(uint64_t now)
 {
-	char body[640], path[NODE_NAME_MAX + 64], error[API_ERROR_MAX];
+	char body[704], path[NODE_NAME_MAX + 64], error[API_ERROR_MAX];
 	char at[TEXT_TIME_MAX], addr[IPV4_STRLEN];
 	char list[ANNOTATIONS_MAX] = "", metadata[ANNOTATIONS_MAX + 32] = "";
 
@@ -167,8 +184,7 @@ own_node_write(uint64_t now)
 		add_annotation(
 		    list, NODE_HOST_ANNOTATION, host_ranges_identity());
 	if (scope_is_due())
-		add_annotation(list, NODE_SCOPE_ANNOTATION,
-		    ctl_scope_name(encryption_scope_to_publish()));
+		add_scope(list);
 	if (list[0] != '\0')
 		snprintf(metadata, sizeof(metadata),
 		    "\"metadata\":{\"annotations\":{%s}},", list);

@@ -46,15 +46,19 @@ nodes_valid(const struct policy_nodes *message)
 {
 	const struct ipaddr *own = message->own;
 
-	if (message->n > POLICY_NODES_MAX ||
-	    (ipaddr_is_set(own[0]) && !ipaddr_is_ipv4(own[0])) ||
-	    ipaddr_is_ipv4(own[1]))
+	if (message->n > POLICY_NODES_MAX)
 		return false;
+	for (size_t i = 0; i < POLICY_OWN_MAX; i++)
+		if (ipaddr_is_set(own[i]) &&
+		    ipaddr_is_ipv4(own[i]) == POLICY_OWN_IS_IPV6(i))
+			return false;
 	for (size_t i = 0; i < message->n; i++) {
-		const struct ipaddr addr = message->nodes[i].addr;
+		const struct policy_node *node = &message->nodes[i];
 
-		if (!ipaddr_is_unicast(addr) ||
-		    !ipaddr_is_set(own[!ipaddr_is_ipv4(addr)]))
+		if (!ipaddr_is_unicast(node->addr) ||
+		    node->own >= POLICY_OWN_MAX ||
+		    !ipaddr_is_set(own[node->own]) ||
+		    ipaddr_is_ipv4(node->addr) == POLICY_OWN_IS_IPV6(node->own))
 			return false;
 	}
 	return true;

@@ -282,18 +282,27 @@ struct policy_exempt {
 #define POLICY_NODES_MAX 256 /* addresses in one message */
 #define POLICY_TOTAL_NODES_MAX 10000 /* two for each node of a cluster */
 
+/*
+ * This node's addresses: its first one of IPv4 and of IPv6, and then its last
+ * ones if they differ. Nodes with version 0.6 cover the last ones.
+ */
+#define POLICY_OWN_LAST 2
+#define POLICY_OWN_MAX 4
+#define POLICY_OWN_IS_IPV6(index) ((index) % 2 == 1)
+
 /* An address of another node that is reached through the overlay. */
 struct policy_node {
 	struct ipaddr addr;
 	uint32_t bridge; /* the IPv4 address of that node's bridge */
 	uint32_t all; /* 1 for all traffic, 0 only for that of pods */
+	uint32_t own; /* index of our address that this node covers */
 };
 
 /* A part of the list of all such addresses, which is in ascending order. */
 struct policy_nodes {
 	uint32_t first, last; /* 1 if the part begins or ends the list */
-	/* our IPv4 and IPv6 address; unset for a family without routes */
-	struct ipaddr own[2];
+	/* unset for a family without routes; if all are, nothing is set up */
+	struct ipaddr own[POLICY_OWN_MAX];
 	uint32_t n;
 	struct policy_node nodes[POLICY_NODES_MAX];
 };

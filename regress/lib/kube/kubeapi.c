@@ -26,7 +26,7 @@
 struct node {
 	char name[64];
 	char address[16];
-	char bridge[16], host[64], scope[16]; /* its annotations */
+	char bridge[16], host[64], scope[16], covers[8]; /* its annotations */
 	const char *more; /* see kubeapi_node_has(), or NULL */
 	bool available;
 	bool gone;
@@ -89,6 +89,7 @@ static void serve_watch(struct talk *, const char *);
 static void serve_objects(struct talk *, const char *);
 static void serve_map(struct talk *, const char *);
 static void serve_put(struct talk *);
+static void annotate(const json_t *, const char *, char *, size_t);
 static void serve_patch(struct talk *, const char *);
 static struct node *node_find(struct kubeapi *, const char *);
 static void node_changed(struct kubeapi *, struct node *);
@@ -420,13 +421,14 @@ node_object(const struct node *node)
 
 	snprintf(version, sizeof(version), "%u", node->version);
 	object = json_pack(
-	    "{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s, s:s}}, s:{s:[{s:s, s:s}, "
+	    "{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s, s:s, s:s}}, s:{s:[{s:s, s:s}, "
 	    "{s:s, s:s}], s:[{s:s, s:s}]}}",
 	    "kind", "Node", "apiVersion", "v1", "metadata", "name", node->name,
 	    "resourceVersion", version, "annotations", "weaved/bridge-address",
 	    node->bridge, "weaved/host", node->host, "weaved/encryption-scope",
-	    node->scope, "status", "addresses", "type", "Hostname", "address",
-	    node->name, "type", "InternalIP", "address",
+	    node->scope, "weaved/encryption-address", node->covers, "status",
+	    "addresses", "type", "Hostname", "address", node->name, "type",
+	    "InternalIP", "address",
 	    node->address[0] == '\0' ? "10.0.0.1" : node->address, "conditions",
 	    "type", "NetworkUnavailable", "status",
 	    node->available ? "False" : "True");
@@ -642,20 +644,27 @@ serve_put(struct talk *talk)
 	free(text);
 }
 
+/* Takes an annotation from a patch. The value null makes it empty. */
+static void
+annotate(const json_t *patch, const char *key, char *field, size_t size)
+{
+	const json_t *value = json_object_get(
+	    json_object_get(json_object_get(patch, "metadata"), "annotations"),
+	    key);
+
+	if (value != NULL)
+		strlcpy(field,
+		    json_is_null(value) ? "" : json_string_value(value), size);
+}
+
 static void
 serve_patch(struct talk *talk, const char *name)
 {
 	struct kubeapi *api = talk->api;
 	json_t *patch = json_loads(talk->body, 0, NULL), *condition;
-	const char *status, *bridge = NULL, *host = NULL, *scope = NULL;
+	const char *status;
 	size_t i;
 
-	json_unpack(patch, "{s:{s:{s:s}}}", "metadata", "annotations",
-	    "weaved/bridge-address", &bridge);
-	json_unpack(patch, "{s:{s:{s:s}}}", "metadata", "annotations",
-	    "weaved/host", &host);
-	json_unpack(patch, "{s:{s:{s:s}}}", "metadata", "annotations",
-	    "weaved/encryption-scope", &scope);
 	condition = json_array_get(
 	    json_object_get(json_object_get(patch, "status"), "conditions"), 0);
 	status = json_string_value(json_object_get(condition, "status"));
@@ -671,12 +680,13 @@ serve_patch(struct talk *talk, const char *name)
 			"application/strategic-merge-patch+json") == NULL)
 			continue;
 		node->available = strcmp(status, "False") == 0;
-		if (bridge != NULL)
-			strlcpy(node->bridge, bridge, sizeof(node->bridge));
-		if (host != NULL)
-			strlcpy(node->host, host, sizeof(node->host));
-		if (scope != NULL)
-			strlcpy(node->scope, scope, sizeof(node->scope));
+		annotate(patch, "weaved/bridge-address", node->bridge,
+		    sizeof(node->bridge));
+		annotate(patch, "weaved/host", node->host, sizeof(node->host));
+		annotate(patch, "weaved/encryption-scope", node->scope,
+		    sizeof(node->scope));
+		annotate(patch, "weaved/encryption-address", node->covers,
+		    sizeof(node->covers));
 		node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);
@@ -717,6 +727,19 @@ kubeapi_node_has(struct kubeapi *api, const char *name, const char *json)
 	pthread_mutex_unlock(&api->lock);
 }
 
+bool
+kubeapi_has_scope(struct kubeapi *api, const char *name)
+{
+	const struct node *node;
+	bool has;
+
+	pthread_mutex_lock(&api->lock);
+	node = node_find(api, name);
+	has = node->scope[0] != '\0' || node->covers[0] != '\0';
+	pthread_mutex_unlock(&api->lock);
+	return has;
+}
+
 void
 kubeapi_set_unavailable(struct kubeapi *api, const char *name)
 {
@@ -725,7 +748,8 @@ kubeapi_set_unavailable(struct kubeapi *api, const char *name)
 	pthread_mutex_lock(&api->lock);
 	if ((node = node_find(api, name)) != NULL) {
 		node->available = node->gone = false;
-		node->bridge[0] = node->host[0] = node->scope[0] = '\0';
+		node->bridge[0] = node->host[0] = node->scope[0] =
+		    node->covers[0] = '\0';
 		node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);

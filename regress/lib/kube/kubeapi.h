@@ -74,6 +74,8 @@ void kubeapi_resume(struct kubeapi *api);
 void kubeapi_node(struct kubeapi *api, const char *name, const char *address);
 /* Merges this JSON, which must stay valid, into the node's object. */
 void kubeapi_node_has(struct kubeapi *api, const char *name, const char *json);
+/* Returns true if the node has an annotation about encryption-scope. */
+bool kubeapi_has_scope(struct kubeapi *api, const char *name);
 /* Registers the node again: NetworkUnavailable is true, annotations go. */
 void kubeapi_set_unavailable(struct kubeapi *api, const char *name);
 /*

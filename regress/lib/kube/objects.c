@@ -22,6 +22,8 @@ struct event {
 	json_t *json;
 };
 
+#define LISTS 5
+
 struct list {
 	const char *name;
 	struct object *objects;
@@ -36,12 +38,12 @@ struct objects {
 	bool held; /* see objects_hold() */
 	unsigned asked; /* see objects_asked() */
 	unsigned version;
-	struct list lists[4];
+	struct list lists[LISTS];
 	_Atomic bool has_tiers;
 };
 
-static const char *const names[] = {
-    "pods", "namespaces", "networkpolicies", "clusternetworkpolicies"};
+static const char *const names[] = {"pods", "namespaces", "networkpolicies",
+    "clusternetworkpolicies", "configmaps"};
 
 static struct list *list_find(struct objects *, const char *, size_t);
 static struct list *list_of_path(struct objects *, const char *);
@@ -60,7 +62,7 @@ objects_new(void)
 	pthread_mutex_init(&objects->lock, NULL);
 	pthread_cond_init(&objects->changed, NULL);
 	objects->version = 10;
-	for (size_t i = 0; i < 4; i++)
+	for (size_t i = 0; i < LISTS; i++)
 		objects->lists[i].name = names[i];
 	return objects;
 }
@@ -68,7 +70,7 @@ objects_new(void)
 static struct list *
 list_find(struct objects *objects, const char *name, size_t len)
 {
-	for (size_t i = 0; i < 4; i++)
+	for (size_t i = 0; i < LISTS; i++)
 		if (strlen(names[i]) == len &&
 		    strncmp(names[i], name, len) == 0)
 			return &objects->lists[i];
@@ -102,6 +104,7 @@ objects_serve(struct objects *objects, const char *path)
 		return objects->has_tiers;
 	return strncmp(path, "/api/v1/pods?", 13) == 0 ||
 	    strncmp(path, "/api/v1/namespaces?", 19) == 0 ||
+	    strstr(path, "/configmaps?") != NULL ||
 	    strncmp(path, "/apis/networking.k8s.io/v1/networkpolicies?", 43) ==
 	    0;
 }

@@ -124,6 +124,9 @@ watcher_new(const struct watch_kind *kind, void *store,
 	watcher->store = store;
 	watcher->ops = ops;
 	watcher->arg = arg;
+	if (kind->only != NULL)
+		snprintf(watcher->selector, sizeof(watcher->selector),
+		    "fieldSelector=metadata.name%%3D%s&", kind->only);
 	return watcher;
 }
 
@@ -260,7 +263,9 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	if (watcher->stale) {
 		watcher->state = WATCH_LISTING;
 		watcher->listed = 0;
-		snprintf(path, sizeof(path), "%s?limit=1", watcher->kind->path);
+		snprintf(path, sizeof(path), "%s?%slimit=1",
+		    watcher->kind->path,
+		    watcher->kind->only != NULL ? watcher->selector : "");
 		watcher->ops->get(watcher->arg, path, GET_SECONDS);
 		return;
 	}

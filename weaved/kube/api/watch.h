@@ -41,6 +41,7 @@ enum watch_result {
  */
 struct watch_kind {
 	const char *path; /* path of the list, such as "/api/v1/nodes" */
+	const char *only; /* name of the only object to read, or NULL */
 	const char *plural; /* name of the objects, such as "nodes" */
 	const char *const
 	    *fields; /* what put() reads; see json_filter_begin() */

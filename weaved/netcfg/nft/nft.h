@@ -131,12 +131,13 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	FIELD [!=] { VALUE, FIRST-LAST }	ranges in ascending order
  *	KEY [!=] @SET				KEY is FIELD [. FIELD ...]
  *	KEY vmap @MAP
- *	FIELD set VALUE, FIELD set KEY map @MAP, FIELD set FIELD | VALUE
+ *	FIELD set VALUE, FIELD set KEY map @MAP
+ *	FIELD set FIELD | VALUE, FIELD set FIELD & MASK
  *	update @SET { KEY [timeout N{m|s|ms}] [counter | LIMIT] }
  *	limit rate [over] N/second burst N packets
  *	limit rate [over] N bytes/second burst N bytes
  *	counter, notrack, masquerade fully-random
- *	snat ip to ADDRESS [fully-random]	also with ip6
+ *	snat ip to ADDRESS [: FIRST-LAST] [fully-random]	also with ip6
  *	tcp option maxseg size set rt mtu
  *	log group N, queue num N, xt queue num N
  *	accept, drop, return, jump CHAIN, goto CHAIN

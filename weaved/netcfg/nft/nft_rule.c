@@ -193,6 +193,8 @@ static bool match_list(struct rule *, const struct field *, bool);
 static bool match_prefix(struct rule *, const struct field *, bool);
 static bool match_value(struct rule *, const struct field *, bool, bool);
 static bool set_bits(struct rule *, const struct field *);
+static bool keep_bits(struct rule *, const struct field *);
+static bool transform(struct rule *, const struct field *);
 static bool assign(struct rule *, const struct field *);
 static bool match(struct rule *);
 static struct nftnl_expr *take_stateful(struct rule *);
@@ -200,6 +202,7 @@ static bool update(struct rule *);
 static bool match_states(struct rule *, uint16_t);
 static bool numbered(struct rule *, const char *, uint16_t);
 static bool xt_queue(struct rule *);
+static void load_value(struct rule *, const struct nft_key *, uint32_t);
 static bool snat(struct rule *, uint32_t);
 static bool clamp_mss(struct rule *);
 static bool verdict(struct rule *, int, bool);
@@ -617,6 +620,29 @@ set_bits(struct rule *rule, const struct field *field)
 	return true;
 }
 
+/* Parses what follows "&". */
+static bool
+keep_bits(struct rule *rule, const struct field *field)
+{
+	struct range bits;
+
+	if (!take_range(rule, field, &bits))
+		return false;
+	mask(rule, &bits.first);
+	return true;
+}
+
+/* Parses what follows "FIELD set KEY". */
+static bool
+transform(struct rule *rule, const struct field *field)
+{
+	if (take(rule, "|"))
+		return set_bits(rule, field);
+	if (take(rule, "&"))
+		return keep_bits(rule, field);
+	return take(rule, "map") && lookup_map(rule, REGISTER);
+}
+
 /* Parses what follows "FIELD set". */
 static bool
 assign(struct rule *rule, const struct field *field)
@@ -627,16 +653,11 @@ assign(struct rule *rule, const struct field *field)
 
 	if (take_key(rule, &key)) {
 		load(rule, &key);
-		if (take(rule, "|")
-			? !set_bits(rule, field)
-			: !take(rule, "map") || !lookup_map(rule, REGISTER))
+		if (!transform(rule, field))
 			return false;
-	} else if (take_range(rule, field, &range)) {
-		expr = add(rule, "immediate");
-		nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, REGISTER);
-		nftnl_expr_set(
-		    expr, NFTNL_EXPR_IMM_DATA, range.first.data, field->len);
-	} else
+	} else if (take_range(rule, field, &range))
+		load_value(rule, &range.first, REGISTER);
+	else
 		return false;
 	if (field->source == CT) {
 		expr = add(rule, "ct");
@@ -658,7 +679,6 @@ match(struct rule *rule)
 	const struct field *field = &key.parts[0];
 	bool plain = true, negated;
 	char word[WORD_MAX];
-	struct range bits;
 
 	if (!take_key(rule, &key))
 		return false;
@@ -668,9 +688,8 @@ match(struct rule *rule)
 	if (take(rule, "vmap"))
 		return lookup_map(rule, NFT_REG_VERDICT);
 	if (key.n == 1 && take(rule, "&")) {
-		if (!take_range(rule, field, &bits))
+		if (!keep_bits(rule, field))
 			return false;
-		mask(rule, &bits.first);
 		plain = false;
 	}
 	if ((negated = take(rule, "!=")) || take(rule, "=="))
@@ -827,25 +846,44 @@ verdict(struct rule *rule, int code, bool has_chain)
 		nftnl_expr_set_str(expr, NFTNL_EXPR_IMM_CHAIN, chain) == 0);
 }
 
+static void
+load_value(struct rule *rule, const struct nft_key *value, uint32_t to)
+{
+	struct nftnl_expr *expr = add(rule, "immediate");
+
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, to);
+	nftnl_expr_set(expr, NFTNL_EXPR_IMM_DATA, value->data, value->len);
+}
+
 /* Parses what follows "snat ip to" or "snat ip6 to". */
 static bool
 snat(struct rule *rule, uint32_t family)
 {
 	const struct field field = {
 	    .len = family == NFPROTO_IPV4 ? 4 : 16, .form = ADDRESS};
+	struct range address, ports;
 	struct nftnl_expr *expr;
-	struct range address;
+	bool has_ports;
 
 	if (!take_range(rule, &field, &address))
 		return false;
-	expr = add(rule, "immediate");
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, REGISTER);
-	nftnl_expr_set(
-	    expr, NFTNL_EXPR_IMM_DATA, address.first.data, field.len);
+	load_value(rule, &address.first, NFT_REG_1);
+	if ((has_ports = take(rule, ":"))) {
+		if (!take_range(rule, &(struct field){.len = 2}, &ports))
+			return false;
+		load_value(rule, &ports.first, NFT_REG_2);
+		load_value(rule, &ports.last, NFT_REG_3);
+	}
 	expr = add(rule, "nat");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_TYPE, NFT_NAT_SNAT);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_FAMILY, family);
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_REG_ADDR_MIN, REGISTER);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_REG_ADDR_MIN, NFT_REG_1);
+	if (has_ports) {
+		nftnl_expr_set_u32(
+		    expr, NFTNL_EXPR_NAT_REG_PROTO_MIN, NFT_REG_2);
+		nftnl_expr_set_u32(
+		    expr, NFTNL_EXPR_NAT_REG_PROTO_MAX, NFT_REG_3);
+	}
 	if (take(rule, "fully-random"))
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_FLAGS,
 		    NF_NAT_RANGE_PROTO_RANDOM_FULLY);

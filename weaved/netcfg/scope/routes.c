@@ -1,6 +1,20 @@
-/* The routing rule for marked packets, and the routes of its table. */
+/*
+ * The routing rules for marked packets, and the routes of their table:
+ *
+ *	82:	fwmark 0x1800/0x1800 iif weave lookup main
+ *	83:	fwmark 0x1000/0x1000 lookup 6783
+ *
+ * The first rule is for a packet that has come by the overlay, and goes on in
+ * clear to another node. It needs SCOPE_MARK so that rp_filter finds the route
+ * back by the second rule, but must not follow that rule itself.
+ *
+ * The kernel puts a rule that has no priority, like those of wg-quick(8),
+ * before all others. Ours then move in front again; they affect only our marks.
+ */
+#include <sys/param.h>
 #include <sys/socket.h>
 
+#include <errno.h>
 #include <linux/fib_rules.h>
 #include <linux/rtnetlink.h>
 #include <stdlib.h>
@@ -10,7 +24,21 @@
 #include "common/net/netlink_message.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 
-#define PRIORITY 83 /* before the rules of multihomed hosts and of VPNs */
+#define PRIORITY_USUAL 83
+/* Leaves the priorities 1 and 0 to the next two rules of another program. */
+#define PRIORITY_LOWEST 3
+#define RULES_MAX 8 /* our rules that one pass finds; normally there are two */
+#define MARK_BOTH (SCOPE_MARK | SCOPE_MARK_ONWARD)
+
+struct rule {
+	uint32_t priority, mark, table;
+};
+
+struct rules {
+	struct rule ours[RULES_MAX];
+	size_t n;
+	uint32_t priority; /* where the rule for SCOPE_MARK belongs */
+};
 
 struct sweep {
 	const struct scope_list *list;
@@ -18,38 +46,110 @@ struct sweep {
 	size_t n;
 };
 
-static int change_rule(struct netlink *, int, int, bool);
+static void find_rule(struct nlmsghdr *, void *);
+static struct rules list_rules(struct netlink *, bool);
+static struct nl_msg *rule_message(int, int, bool, const struct rule *);
+static bool has_rule(const struct rule *, size_t, const struct rule *);
 static struct nl_msg *route_message(int, int, struct ipaddr);
 static int compare(const void *, const void *);
 static void find_stale(void *, const struct netlink_route *);
 
+static void
+find_rule(struct nlmsghdr *hdr, void *arg)
+{
+	struct nlattr *in[FRA_MAX + 1];
+	struct rules *rules = arg;
+	struct rule rule = {0};
+	uint32_t mask = 0;
+
+	if (nlmsg_parse(hdr, sizeof(struct fib_rule_hdr), in, FRA_MAX, NULL) !=
+	    0)
+		return;
+	nla_memcpy(&rule.priority, in[FRA_PRIORITY], sizeof(rule.priority));
+	nla_memcpy(&rule.mark, in[FRA_FWMARK], sizeof(rule.mark));
+	nla_memcpy(&mask, in[FRA_FWMASK], sizeof(mask));
+	nla_memcpy(&rule.table, in[FRA_TABLE], sizeof(rule.table));
+	if (rule.table == SCOPE_TABLE ||
+	    (rule.table == RT_TABLE_MAIN && rule.mark == MARK_BOTH &&
+		mask == MARK_BOTH)) {
+		if (rules->n < RULES_MAX)
+			rules->ours[rules->n++] = rule;
+	} else if (rule.priority > PRIORITY_LOWEST)
+		rules->priority = MIN(rules->priority, rule.priority - 1);
+}
+
+static struct rules
+list_rules(struct netlink *netlink, bool ipv6)
+{
+	const struct fib_rule_hdr head = {.family = ipv6 ? AF_INET6 : AF_INET};
+	struct rules rules = {.priority = PRIORITY_USUAL};
+
+	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETRULE, NLM_F_DUMP, head),
+	    find_rule, &rules);
+	return rules;
+}
+
 /* systemd-networkd deletes others' rules unless their protocol is "kernel". */
-static int
-change_rule(struct netlink *netlink, int type, int flags, bool ipv6)
+static struct nl_msg *
+rule_message(int type, int flags, bool ipv6, const struct rule *rule)
 {
 	const struct fib_rule_hdr head = {
 	    .family = ipv6 ? AF_INET6 : AF_INET, .action = FR_ACT_TO_TBL};
 	struct nl_msg *msg = NETLINK_MESSAGE(type, flags, head);
 
-	NETLINK_PUT(msg, FRA_PRIORITY, uint32_t, PRIORITY);
-	NETLINK_PUT(msg, FRA_FWMARK, uint32_t, SCOPE_MARK);
-	NETLINK_PUT(msg, FRA_FWMASK, uint32_t, SCOPE_MARK);
-	NETLINK_PUT(msg, FRA_TABLE, uint32_t, SCOPE_TABLE);
+	NETLINK_PUT(msg, FRA_PRIORITY, uint32_t, rule->priority);
+	NETLINK_PUT(msg, FRA_FWMARK, uint32_t, rule->mark);
+	NETLINK_PUT(msg, FRA_FWMASK, uint32_t, rule->mark);
+	NETLINK_PUT(msg, FRA_TABLE, uint32_t, rule->table);
 	NETLINK_PUT(msg, FRA_PROTOCOL, uint8_t, RTPROT_KERNEL);
-	return netlink_request(netlink, msg);
+	return msg;
 }
 
-int
-scope_rule_add(struct netlink *netlink, bool ipv6)
+static bool
+has_rule(const struct rule *list, size_t n, const struct rule *rule)
 {
-	return change_rule(
-	    netlink, RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, ipv6);
+	for (size_t i = 0; i < n; i++)
+		if (memcmp(&list[i], rule, sizeof(*rule)) == 0)
+			return true;
+	return false;
 }
 
+/* Adds the new rules before it deletes the old ones. */
 int
-scope_rule_delete(struct netlink *netlink, bool ipv6)
+scope_rules_place(struct netlink *netlink, bool ipv6, const char *bridge)
 {
-	return change_rule(netlink, RTM_DELRULE, 0, ipv6);
+	const struct rules found = list_rules(netlink, ipv6);
+	const struct rule wanted[2] = {
+	    {found.priority - 1, MARK_BOTH, RT_TABLE_MAIN},
+	    {found.priority, SCOPE_MARK, SCOPE_TABLE}};
+	struct nl_msg *msg;
+
+	for (size_t i = 0; i < 2; i++) {
+		if (has_rule(found.ours, found.n, &wanted[i]))
+			continue;
+		msg = rule_message(
+		    RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, ipv6, &wanted[i]);
+		if (wanted[i].mark == MARK_BOTH)
+			netlink_put_string(msg, FRA_IIFNAME, bridge);
+		if (netlink_request(netlink, msg) == -1 && errno != EEXIST)
+			return -1;
+	}
+	for (size_t i = 0; i < found.n; i++)
+		if (!has_rule(wanted, 2, &found.ours[i]))
+			netlink_request(netlink,
+			    rule_message(RTM_DELRULE, 0, ipv6, &found.ours[i]));
+	return 0;
+}
+
+bool
+scope_rules_delete(struct netlink *netlink, bool ipv6)
+{
+	const struct rules found = list_rules(netlink, ipv6);
+
+	for (size_t i = 0; i < found.n; i++)
+		netlink_request(netlink,
+		    rule_message(RTM_DELRULE, 0, ipv6, &found.ours[i]));
+	return found.n > 0;
 }
 
 static struct nl_msg *

@@ -3,7 +3,7 @@
  * through the overlay. kube lists the addresses (kube/encryption_scope.c).
  *
  *  1. nftables marks the packets that the scope covers (table.c). A packet that
- *     comes from the overlay marks its connection, so replies go the same way.
+ *     comes from the overlay labels its connection, so replies go the same way.
  *  2. A routing rule looks marked packets up in a table that has a route for
  *     each address, by way of that node's bridge (routes.c).
  *  3. SNAT gives them this node's address, as masquerading does outside the
@@ -16,8 +16,8 @@
  *
  * It fails closed. All of this stays in the kernel when the daemon ends, and a
  * new netcfg leaves it alone until kube has sent a whole list. The table drops
- * a marked packet that does not leave by the bridge, as after a flush of rules
- * or routes. Since Linux 6.9, no other program can change the table while this
+ * a covered packet that does not leave by the bridge, as after a flush of rules
+ * or routes, and drops.c warns if that goes on. Since Linux 6.9, no other program can change the table while this
  * process lives.
  */
 #include <sys/socket.h>
@@ -29,6 +29,7 @@
 
 #include "common/array.h"
 #include "common/log.h"
+#include "common/net/route_lookup.h"
 #include "weaved/netcfg/links.h"
 #include "weaved/netcfg/scope/scope_internal.h"
 #include "weaved/privsep/child.h"
@@ -43,19 +44,22 @@ static struct {
 	struct event *timer;
 	struct imsg_conf conf;
 	char table[NFT_TABLE_MAXNAMELEN];
-	bool on;
+	bool configured; /* the bridge is up, and "conf" is valid */
+	bool on; /* configured, and is_wanted() */
 	bool owned; /* other programs cannot change the table */
 	bool listed; /* kube has sent a whole list */
 	bool written; /* the kernel's table has that list */
 	struct scope_list list, coming;
 	size_t next; /* index of the route to check next */
+	size_t traced; /* index of the node whose packets are traced next */
 	int bridge; /* interface index, or 0 */
 	int tap; /* index of the TAP that has our filter, or 0 */
 	uint64_t refresh_at; /* ms */
 	bool ready; /* as last reported */
-	bool is_local[2]; /* this host has the addresses list.own */
+	bool is_local[2]; /* this host has the first two of list.own */
 	/* what has failed; a route that fails harms only its own node */
 	struct reason of_links, of_table, of_rules, of_route, shown;
+	struct reason of_trace, of_drops; /* what other programs cause */
 	struct ipaddr unrouted; /* the address that "of_route" is about */
 } scope;
 
@@ -69,7 +73,11 @@ static void add_routes(void);
 static void commit(struct nft_batch *);
 static void write_all(void);
 static void write_changes(const struct scope_list *);
+static void trace_route(void);
 static void check(evutil_socket_t, short, void *);
+static bool is_wanted(void);
+static void remove_all(void);
+static void apply(void);
 
 static void
 fail(struct reason *why, const char *what, const char *error)
@@ -98,6 +106,10 @@ report(bool always)
 	scope.ready = ready;
 	if (why.cause == CAUSE_NONE)
 		why = scope.of_route;
+	if (why.cause == CAUSE_NONE)
+		why = scope.of_trace;
+	if (why.cause == CAUSE_NONE)
+		why = scope.of_drops;
 	finding_set(&slot, &why);
 	if (memcmp(&why, &scope.shown, sizeof(why)) != 0)
 		scope.changed();
@@ -147,8 +159,8 @@ set_up_rules(void)
 	reason_set(&scope.of_rules, CAUSE_NONE);
 	for (int i = 0; i < 2; i++)
 		if (ipaddr_is_set(scope.list.own[i]) &&
-		    scope_rule_add(links_netlink(), i == 1) == -1 &&
-		    errno != EEXIST)
+		    scope_rules_place(
+			links_netlink(), i == 1, scope.conf.set.bridge) == -1)
 			fail(&scope.of_rules, "add a routing rule",
 			    strerror(errno));
 }
@@ -250,6 +262,31 @@ write_changes(const struct scope_list *old)
 }
 
 /*
+ * Asks the kernel where a marked packet to one of the nodes goes, and stays
+ * with that node until the answer is the bridge.
+ */
+static void
+trace_route(void)
+{
+	char route[ROUTE_TEXT_MAX], text[IPADDR_STRLEN];
+	const struct policy_node *node;
+
+	reason_set(&scope.of_trace, CAUSE_NONE);
+	if (scope.list.n == 0)
+		return;
+	node = &scope.list.nodes[scope.traced % scope.list.n];
+	if (add_route(node, false))
+		add_routes();
+	if (route_lookup_marked(links_netlink(), scope.list.own[node->own],
+		node->addr, SCOPE_MARK, route) == scope.bridge)
+		scope.traced++;
+	else
+		reason_set_detail(&scope.of_trace, CAUSE_SCOPE_DIVERTED,
+		    "%s\t%s", ipaddr_format(node->addr, text),
+		    route[0] != '\0' ? route : "no route");
+}
+
+/*
  * Polls, because the kernel deletes the routes of a link that goes down without
  * a notification, and a host that speaks BGP would send very many.
  */
@@ -271,11 +308,74 @@ check(evutil_socket_t fd, short what, void *arg)
 		log_info("routes to other nodes were missing; restored them");
 		add_routes();
 	}
+	trace_route();
+	scope_drops_check(scope.table, &scope.of_drops);
 	if (proc_now() >= scope.refresh_at) {
 		scope.refresh_at = proc_now() + REFRESH_MS;
 		scope_ingress_refresh(links_netlink(), scope.bridge);
 	}
 	report(false);
+}
+
+/* A list without an address of this node means that nothing is covered. */
+static bool
+is_wanted(void)
+{
+	return scope.conf.set.scope != SCOPE_POD_TO_POD &&
+	    (!scope.listed || ipaddr_is_set(scope.list.own[0]) ||
+		ipaddr_is_set(scope.list.own[1]));
+}
+
+/* A daemon outside Kubernetes must not disturb another one on its host. */
+static void
+remove_all(void)
+{
+	struct netlink *netlink = links_netlink();
+	bool found;
+	struct netlink_link tap;
+	struct nft_batch batch;
+	struct reason why;
+
+	scope.on = scope.written = false;
+	scope.tap = 0;
+	scope.of_links = scope.of_table = scope.of_rules = scope.of_trace =
+	    scope.of_drops = (struct reason){0};
+	event_del(scope.timer);
+	if (!scope.conf.set.kubernetes)
+		return;
+	if ((found = nft_has_set(NFPROTO_INET, scope.table, "exempt"))) {
+		nft_begin(&batch, NFPROTO_INET, scope.table);
+		nft_remove_table(&batch);
+		/* Without its routes, a table that stays would drop packets. */
+		if (!nft_commit(&batch, &why)) {
+			log_warn("cannot remove table %s", scope.table);
+			return;
+		}
+	}
+	for (int i = 0; i < 2; i++)
+		found |= scope_rules_delete(netlink, i == 1);
+	if (!found)
+		return;
+	scope_routes_sweep(netlink, &(struct scope_list){0});
+	if (netlink_get_link(netlink, scope.conf.tap, &tap) == 0)
+		scope_ingress_remove(netlink, tap.index);
+}
+
+/* Makes the kernel match the settings and the list. */
+static void
+apply(void)
+{
+	if (is_wanted()) {
+		scope.on = true;
+		scope.owned = nft_can_own();
+		event_after(scope.timer, CHECK_MS);
+		if (scope.listed)
+			write_all();
+		else
+			set_up_links();
+	} else
+		remove_all();
+	report(true);
 }
 
 void
@@ -292,18 +392,8 @@ scope_configure(const struct imsg_conf *conf)
 	scope.conf = *conf;
 	snprintf(scope.table, sizeof(scope.table), "weaved-%s-encryption-scope",
 	    conf->set.bridge);
-	if (conf->set.scope == SCOPE_POD_TO_POD) {
-		scope_erase();
-		return;
-	}
-	scope.on = true;
-	scope.owned = nft_can_own();
-	event_after(scope.timer, CHECK_MS);
-	if (scope.listed)
-		write_all();
-	else
-		set_up_links();
-	report(true);
+	scope.configured = true;
+	apply();
 }
 
 bool
@@ -314,7 +404,8 @@ scope_take_nodes(const struct policy_nodes *part)
 
 	if (part->first) {
 		free(coming->nodes);
-		*coming = (struct scope_list){{part->own[0], part->own[1]}};
+		*coming = (struct scope_list){0};
+		memcpy(coming->own, part->own, sizeof(part->own));
 	}
 	if (memcmp(coming->own, part->own, sizeof(part->own)) != 0)
 		return false;
@@ -338,11 +429,10 @@ scope_take_nodes(const struct policy_nodes *part)
 	else
 		scope.written = false;
 	free(old.nodes);
-	if (!scope.on)
-		return true;
-	if (!scope.written)
-		write_all();
-	report(true);
+	if (scope.written)
+		report(true);
+	else if (scope.configured)
+		apply();
 	return true;
 }
 
@@ -370,34 +460,9 @@ scope_restore(void)
 	report(false);
 }
 
-/* A daemon outside Kubernetes must not disturb another one on its host. */
 void
 scope_erase(void)
 {
-	struct netlink *netlink = links_netlink();
-	bool found;
-	struct netlink_link tap;
-	struct nft_batch batch;
-	struct reason why;
-
-	scope.on = scope.written = false;
-	event_del(scope.timer);
-	if (!scope.conf.set.kubernetes)
-		return;
-	if ((found = nft_has_set(NFPROTO_INET, scope.table, "exempt"))) {
-		nft_begin(&batch, NFPROTO_INET, scope.table);
-		nft_remove_table(&batch);
-		/* Without its routes, a table that stays would drop packets. */
-		if (!nft_commit(&batch, &why)) {
-			log_warn("cannot remove table %s", scope.table);
-			return;
-		}
-	}
-	for (int i = 0; i < 2; i++)
-		found |= scope_rule_delete(netlink, i == 1) == 0;
-	if (!found)
-		return;
-	scope_routes_sweep(netlink, &(struct scope_list){0});
-	if (netlink_get_link(netlink, scope.conf.tap, &tap) == 0)
-		scope_ingress_remove(netlink, tap.index);
+	scope.configured = false;
+	remove_all();
 }

@@ -7,14 +7,14 @@
 #include "weaved/netcfg/scope/scope.h"
 
 /*
- * The bit in the marks of packets and connections that take the overlay.
- * kube-proxy and portmap use the next three bits.
+ * Beside SCOPE_MARK: the packet has come by the overlay, and goes on in clear.
+ * routes.c says why that needs a bit of its own.
  */
-#define SCOPE_MARK 0x1000
+#define SCOPE_MARK_ONWARD 0x800
 
 /* What kube has sent; see struct policy_nodes. */
 struct scope_list {
-	struct ipaddr own[2];
+	struct ipaddr own[POLICY_OWN_MAX];
 	struct policy_node *nodes;
 	size_t n;
 };
@@ -26,9 +26,19 @@ void scope_table_add(struct nft_batch *batch, const struct policy_node *node);
 void scope_table_delete(
     struct nft_batch *batch, const struct policy_node *node);
 
-/* routes.c: these return 0, or -1 with errno; EEXIST if nothing was missing. */
-int scope_rule_add(struct netlink *netlink, bool ipv6);
-int scope_rule_delete(struct netlink *netlink, bool ipv6);
+/* drops.c: writes the chains "misrouted" and "cleartext", which drop. */
+void scope_drops_write(struct nft_batch *batch);
+/* Call this every second. Sets "why" while the table keeps dropping packets. */
+void scope_drops_check(const char *table, struct reason *why);
+
+/*
+ * routes.c: puts our routing rules before those of other programs. Returns 0,
+ * or -1 with errno.
+ */
+int scope_rules_place(struct netlink *netlink, bool ipv6, const char *bridge);
+/* Returns true if there were any. */
+bool scope_rules_delete(struct netlink *netlink, bool ipv6);
+/* Returns 0, or -1 with errno, which is EEXIST if the route was not missing. */
 int scope_route_add(struct netlink *netlink, int bridge,
     const struct ip6map *ip6map, const struct policy_node *node, bool replace);
 void scope_route_delete(struct netlink *netlink, struct ipaddr addr);

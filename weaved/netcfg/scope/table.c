@@ -1,50 +1,126 @@
 /*
- * The nftables table of encryption-scope. The set "nodes" has the addresses
- * that pods reach through the overlay, and "hosts" those that everything does.
+ * The nftables table of encryption-scope. It decides for each packet to another
+ * node's listed address whether it takes the overlay:
  *
- *    prerouting   "arrive"    before DNAT: mark what came by the overlay,
- *                             and drop what should have
- *                 "forward"   after DNAT: on to "select"
- *    output       "output"    the same for this host's packets
- *                 "select"    mark unless exempt; replies go on to "replies"
- *    postrouting  "source"    before the masquerading of kube-proxy and ours
- *                 "leave"     drop marked packets that bypass the bridge
+ *   sender, and what it sends      conntrack               pod-to-   node-to-
+ *                                                          node      node
+ *    1 pod: request                any                     overlay   overlay
+ *    2 node: request               saw the start           clear     overlay
+ *    3 node: request from an       saw the start           clear     overlay
+ *      exempt source port
+ *    4 reply to a pod              saw the start           overlay   overlay
+ *    5 reply to a node             saw the start           clear     overlay
+ *    6 reply to a pod, TCP or UDP  has forgotten it        overlay   overlay
+ *    7 node: TCP                   has forgotten it        overlay   overlay
+ *    8 node: anything              untracked or invalid    overlay   overlay
+ *    9 request to an exempt port   any                     clear     clear
+ *   10 reply from an exempt port   any                     clear     clear
+ *   11 NodePort: on to a third     saw the start           overlay   overlay
+ *      node, for a pod
+ *   12 reply from a floating or    saw the start           clear     clear
+ *      other unlisted address
+ *   13 the mesh, ESP, VRRP and     any                     clear     clear
+ *      neighbour discovery
+ *
+ * net/kube/scope_cases_test walks through these rows.
+ *
+ * The set "nodes" has the addresses that pods reach through the overlay, and
+ * "hosts" those that everything does.
+ *
+ *    prerouting   "arrive"    before DNAT: note what came by the overlay, and
+ *                             drop what should have
+ *                 "forward"   on to "select"
+ *    output       "output"    on to "select"
+ *                 "select"    mark the packet, or remove the mark; replies go
+ *                             on to "replies"
+ *    postrouting  "guard"     drop what "select" covers, unless it leaves by
+ *                             the bridge
+ *                 "source"    before the masquerading of kube-proxy and ours
+ *                 "leave"     fit TCP to the overlay, and remember UDP
+ *
+ * VPNs and routers set, restore and overwrite the marks of packets and
+ * connections. So "select" runs after their chains and reads no packet's mark,
+ * and a connection that takes the overlay has a conntrack label.
  */
 #include <sys/socket.h>
+
+#include <stdio.h>
 
 #include "weaved/netcfg/scope/scope_internal.h"
 
 #define TEXT(number) #number
 #define NUMBER(macro) TEXT(macro)
-#define MARKED "mark & " NUMBER(SCOPE_MARK) " != 0"
-#define MARK_PACKET "meta mark set meta mark | " NUMBER(SCOPE_MARK)
-#define MARK_CONNECTION "ct mark set ct mark | " NUMBER(SCOPE_MARK)
+#define MARK NUMBER(SCOPE_MARK)
+#define LABEL "0x10" /* domain_rules.c has the next two bits */
+#define LABELLED "ct label & " LABEL " != 0"
+/* Version 0.6 has only this, and connections outlive updates and rollbacks. */
+#define CT_MARKED "ct mark & " MARK " != 0"
+#define FROM_HOST "iif 0"
 #define WITH_PORTS "meta l4proto { tcp, udp }"
+#define TCP_SYN "meta l4proto tcp @th,104,8 & 0x02 != 0"
+/* any segment but the one that opens a connection */
+#define TCP_LATER "meta l4proto tcp @th,104,8 & 0x12 != 0x02"
+#define UNKNOWN "ct state invalid,untracked"
 
+#define PROTO_VRRP 112
 #define TEST_PORT 6785
+#define FIRST_SOURCE_PORT 1024
+
+/* UDP has no start that conntrack could miss, so we remember its flows. */
+#define UDP_TIMEOUT "timeout 10m"
+#define UDP_FLOWS_MAX 65536
 
 #define PRIORITY_BEFORE_DNAT (-140)
-#define PRIORITY_AFTER_DNAT (-80)
+#define PRIORITY_GUARD 98
 #define PRIORITY_BEFORE_SNAT 99
-#define PRIORITY_LAST 1000 /* other programs' chains may route packets anew */
+#define PRIORITY_LAST 1000
 
-static const struct family {
-	const char *ip, *type, *nodes, *all;
-} families[2] = {
-    {"ip", "ipv4_addr", "nodes", "hosts"},
-    {"ip6", "ipv6_addr", "nodes6", "hosts6"},
+#define NAME_MAX_LEN 24
+
+/* One of this node's addresses, and the names of its sets and chains. */
+struct side {
+	bool ipv6;
+	const char *ip;
+	char own[IPADDR_STRLEN], pods[IPNET_STRLEN];
+	char nodes[NAME_MAX_LEN], hosts[NAME_MAX_LEN], udp[NAME_MAX_LEN];
+	char select[NAME_MAX_LEN], replies[NAME_MAX_LEN], arrive[NAME_MAX_LEN];
 };
 
+struct ports {
+	unsigned first, last;
+};
+
+static const char *name_of(const char *, size_t, char[NAME_MAX_LEN]);
 static struct nft_key key_of(struct ipaddr);
-static void add_element(struct nft_batch *, const struct policy_node *, bool);
+static void add_element(
+    struct nft_batch *, const char *, const struct policy_node *);
 static struct ipnet pods_of(const struct settings *, bool);
-static void write_chains(struct nft_batch *, const struct settings *);
+static void make_side(
+    struct side *, const struct settings *, const struct scope_list *, size_t);
+static bool is_reserved(const struct settings *, unsigned);
+static struct ports source_ports(const struct settings *);
+static void write_common(struct nft_batch *, const struct settings *);
+static void write_sets(struct nft_batch *, const struct side *);
+static void write_replies(struct nft_batch *, const struct side *);
 static void write_select(
-    struct nft_batch *, const struct settings *, bool, const char *);
+    struct nft_batch *, const struct settings *, const struct side *);
+static void write_arrive(
+    struct nft_batch *, const struct settings *, const struct side *);
 static void write_snat(
-    struct nft_batch *, const struct settings *, bool, const char *);
-static void write_edges(
-    struct nft_batch *, const struct settings *, bool, const char *);
+    struct nft_batch *, const struct settings *, const struct side *);
+static void write_leave(struct nft_batch *, const struct side *);
+static void write_forward(
+    struct nft_batch *, const struct settings *, const struct side *, size_t);
+
+/* "own" is an index of the field with that name in struct policy_nodes. */
+static const char *
+name_of(const char *stem, size_t own, char name[NAME_MAX_LEN])
+{
+	snprintf(name, NAME_MAX_LEN, "%s%s%s", stem,
+	    POLICY_OWN_IS_IPV6(own) ? "6" : "",
+	    own >= POLICY_OWN_LAST ? "_last" : "");
+	return name;
+}
 
 static struct nft_key
 key_of(struct ipaddr addr)
@@ -58,13 +134,13 @@ key_of(struct ipaddr addr)
 }
 
 static void
-add_element(struct nft_batch *batch, const struct policy_node *node, bool all)
+add_element(
+    struct nft_batch *batch, const char *stem, const struct policy_node *node)
 {
-	const struct family *f = &families[!ipaddr_is_ipv4(node->addr)];
+	char name[NAME_MAX_LEN];
 
-	if (!all || node->all)
-		nft_add_element(batch, all ? f->all : f->nodes,
-		    &(struct nft_element){key_of(node->addr)});
+	nft_add_element(batch, name_of(stem, node->own, name),
+	    &(struct nft_element){key_of(node->addr)});
 }
 
 static struct ipnet
@@ -75,9 +151,52 @@ pods_of(const struct settings *set, bool ipv6)
 	    : ipnet_from_ipv4(set->ipalloc_range.addr, set->ipalloc_range.len);
 }
 
-/* Writes the chains, with the rules that are the same for both families. */
 static void
-write_chains(struct nft_batch *batch, const struct settings *set)
+make_side(struct side *side, const struct settings *set,
+    const struct scope_list *list, size_t own)
+{
+	const struct ipnet pods = pods_of(set, POLICY_OWN_IS_IPV6(own));
+
+	side->ipv6 = POLICY_OWN_IS_IPV6(own);
+	side->ip = side->ipv6 ? "ip6" : "ip";
+	ipaddr_format(list->own[own], side->own);
+	ipnet_format(&pods, side->pods);
+	name_of("nodes", own, side->nodes);
+	name_of("hosts", own, side->hosts);
+	name_of("flows", own, side->udp);
+	name_of("select", own, side->select);
+	name_of("replies", own, side->replies);
+	name_of("from_node", own, side->arrive);
+}
+
+/* Returns true if these rules treat packets from or to the port specially. */
+static bool
+is_reserved(const struct settings *set, unsigned port)
+{
+	for (size_t i = 0; i < set->exempt_ports.n; i++)
+		if (port == set->exempt_ports.list[i])
+			return true;
+	return port == set->port || port == set->port + 1U || port == TEST_PORT;
+}
+
+/* Returns the longest range of ports in which none is reserved. */
+static struct ports
+source_ports(const struct settings *set)
+{
+	struct ports best = {0};
+	unsigned first = FIRST_SOURCE_PORT;
+
+	for (unsigned port = first; port <= UINT16_MAX; port++)
+		if (is_reserved(set, port))
+			first = port + 1;
+		else if (port - first > best.last - best.first)
+			best = (struct ports){first, port};
+	return best;
+}
+
+/* Writes what does not depend on an address. */
+static void
+write_common(struct nft_batch *batch, const struct settings *set)
 {
 	nft_add_set(batch, "exempt", "inet_service", 0, 0);
 	for (size_t i = 0; i <= set->exempt_ports.n; i++) {
@@ -89,42 +208,24 @@ write_chains(struct nft_batch *batch, const struct settings *set)
 		nft_key_add(&element.key, &port, sizeof(port));
 		nft_add_element(batch, "exempt", &element);
 	}
+	scope_drops_write(batch);
+
+	nft_add_chain(batch, "tag");
+	nft_add_rule(batch, "tag",
+	    "meta mark set meta mark & %#x meta mark set meta mark | " MARK,
+	    ~(unsigned)SCOPE_MARK_ONWARD);
 	nft_add_chain(batch, "cover");
-	nft_add_rule(batch, "cover", MARK_PACKET);
-	nft_add_rule(batch, "cover", MARK_CONNECTION);
-
-	nft_add_chain(batch, "replies");
-	nft_add_rule(batch, "replies", "ct " MARKED " goto cover");
-	nft_add_rule(batch, "replies", "ct original proto-dst @exempt return");
-
-	/* The fast path, ESP and neighbour discovery are below the overlay. */
-	nft_add_chain(batch, "select");
-	nft_add_rule(batch, "select", "udp dport %u return", set->port + 1);
-	nft_add_rule(batch, "select",
-	    "iif 0 meta l4proto udp th sport %u return", set->port);
-	nft_add_rule(batch, "select", "meta l4proto %d return", IPPROTO_ESP);
-	nft_add_rule(batch, "select", "icmpv6 type 133-136 return");
-	nft_add_rule(batch, "select", "ct direction reply goto replies");
-	nft_add_rule(batch, "select", WITH_PORTS " th dport @exempt return");
-	nft_add_rule(batch, "select",
-	    "ct state invalid,untracked " WITH_PORTS
-	    " th sport @exempt return");
-	/*
-	 * If conntrack has missed the start of a connection, as after a flush,
-	 * it may take the server for the client.
-	 */
-	nft_add_rule(
-	    batch, "select", "iif 0 meta l4proto tcp th sport @exempt return");
-	nft_add_rule(
-	    batch, "replies", "iif 0 meta l4proto tcp th dport @exempt return");
-	nft_add_rule(batch, "select", "ct " MARKED " goto cover");
+	nft_add_rule(batch, "cover", "jump tag");
+	/* An ICMP error says nothing about the connection that it quotes. */
+	nft_add_rule(batch, "cover", "ct state related return");
+	nft_add_rule(batch, "cover", "ct label set " LABEL);
 
 	nft_add_hook(batch, "arrive", "filter", NF_INET_PRE_ROUTING,
 	    PRIORITY_BEFORE_DNAT);
-	nft_add_hook(batch, "forward", "filter", NF_INET_PRE_ROUTING,
-	    PRIORITY_AFTER_DNAT);
 	nft_add_hook(
-	    batch, "output", "route", NF_INET_LOCAL_OUT, PRIORITY_AFTER_DNAT);
+	    batch, "forward", "filter", NF_INET_PRE_ROUTING, PRIORITY_LAST);
+	nft_add_hook(
+	    batch, "output", "route", NF_INET_LOCAL_OUT, PRIORITY_LAST);
 	/*
 	 * This host now routes from the bridge to the bridge. A redirect would
 	 * make the sender bypass these rules, and quotes its packet.
@@ -132,135 +233,268 @@ write_chains(struct nft_batch *batch, const struct settings *set)
 	nft_add_rule(batch, "output", "icmp type 5 drop");
 	nft_add_rule(batch, "output", "icmpv6 type 137 drop");
 	nft_add_hook(
+	    batch, "guard", "filter", NF_INET_POST_ROUTING, PRIORITY_GUARD);
+	nft_add_rule(batch, "guard", "oifname \"%s\" return", set->bridge);
+	nft_add_hook(
 	    batch, "source", "nat", NF_INET_POST_ROUTING, PRIORITY_BEFORE_SNAT);
 	nft_add_rule(batch, "source", "oifname != \"%s\" return", set->bridge);
 	nft_add_hook(
 	    batch, "leave", "filter", NF_INET_POST_ROUTING, PRIORITY_LAST);
+	nft_add_rule(batch, "leave", "oifname != \"%s\" return", set->bridge);
+}
+
+static void
+write_sets(struct nft_batch *batch, const struct side *side)
+{
+	const char *type = side->ipv6 ? "ipv6_addr" : "ipv4_addr";
+	char flow[64];
+
+	nft_add_set(batch, side->nodes, type, 0, 0);
+	nft_add_set(batch, side->hosts, type, 0, 0);
+	/* the other node's address and port, and our port */
+	snprintf(flow, sizeof(flow), "%s . inet_service . inet_service", type);
+	nft_add_set(batch, side->udp, flow, NFT_SET_TIMEOUT | NFT_SET_EVAL,
+	    UDP_FLOWS_MAX);
 }
 
 /*
- * A connection that came in clear to another address of this host is answered
- * in clear, because the other node expects only our listed one from its bridge.
+ * If conntrack has missed the start of a connection, as after a flush, it may
+ * take the server for the client. Then requests pass this chain, too.
  */
 static void
-write_select(struct nft_batch *batch, const struct settings *set, bool ipv6,
-    const char *own)
+write_replies(struct nft_batch *batch, const struct side *side)
 {
-	const struct family *f = &families[ipv6];
-	const struct ipnet pods = pods_of(set, ipv6);
-	char text[IPNET_STRLEN];
+	const char *chain = side->replies, *ip = side->ip;
 
+	nft_add_chain(batch, chain);
+	nft_add_rule(batch, chain,
+	    "ct original %s daddr %s " LABELLED " goto cover", ip, side->own);
+	nft_add_rule(batch, chain, "ct original proto-dst @exempt return");
+	nft_add_rule(batch, chain, "meta l4proto tcp th dport @exempt return");
 	nft_add_rule(
-	    batch, "forward", "%s daddr @%s goto select", f->ip, f->nodes);
+	    batch, chain, "ct original %s daddr %s goto cover", ip, side->pods);
+	/* The other node expects only our listed address from its bridge. */
 	nft_add_rule(
-	    batch, "output", "%s daddr @%s goto select", f->ip, f->nodes);
-	nft_add_rule(batch, "select", "%s saddr %s goto cover", f->ip,
-	    ipnet_format(&pods, text));
-	nft_add_rule(batch, "select", "%s daddr @%s goto cover", f->ip, f->all);
-	nft_add_rule(batch, "replies",
-	    "%s daddr @%s ct original %s daddr %s goto cover", f->ip, f->all,
-	    f->ip, own);
-}
-
-/* Pods that are not masqueraded outside the overlay keep their address. */
-static void
-write_snat(struct nft_batch *batch, const struct settings *set, bool ipv6,
-    const char *own)
-{
-	const struct family *f = &families[ipv6];
-	const struct ipnet pods = pods_of(set, ipv6);
-	char from[IPNET_STRLEN], to[IPNET_STRLEN];
-
-	ipnet_format(&pods, from);
-	for (size_t i = 0; i < set->nno_masq; i++)
-		if (set->no_masq[i].family == pods.family)
-			nft_add_rule(batch, "source",
-			    "%s saddr %s %s daddr %s return", f->ip, from,
-			    f->ip, ipnet_format(&set->no_masq[i], to));
-	if (ipv6 && !set->masquerade_ipv6)
-		nft_add_rule(batch, "source", "ip6 saddr %s return", from);
-	nft_add_rule(batch, "source",
-	    "%s daddr @%s %s saddr != %s snat %s to %s fully-random", f->ip,
-	    f->nodes, f->ip, own, f->ip, own);
-	/* This keeps kube-proxy from masquerading with the bridge's address. */
-	nft_add_rule(batch, "source", "%s daddr @%s snat %s to %s", f->ip,
-	    f->nodes, f->ip, own);
+	    batch, chain, "ct original %s daddr != %s return", ip, side->own);
+	nft_add_rule(batch, chain, "%s daddr @%s goto cover", ip, side->hosts);
+	nft_add_rule(batch, chain, CT_MARKED " goto cover");
 }
 
 static void
-write_edges(struct nft_batch *batch, const struct settings *set, bool ipv6,
-    const char *own)
+write_select(struct nft_batch *batch, const struct settings *set,
+    const struct side *side)
 {
-	const struct family *f = &families[ipv6];
+	const char *chain = side->select, *ip = side->ip;
 
+	nft_add_chain(batch, chain);
+	nft_add_rule(batch, chain, "meta mark set meta mark & %#x",
+	    ~(unsigned)SCOPE_MARK);
+
+	/* These are below the overlay. VRRP may be inside AH. */
+	nft_add_rule(batch, chain, FROM_HOST " udp dport %u return", set->port);
+	nft_add_rule(batch, chain,
+	    FROM_HOST " meta l4proto udp th sport %u return", set->port);
+	nft_add_rule(batch, chain, "udp dport %u return", set->port + 1);
+	nft_add_rule(batch, chain, "meta l4proto %d return", IPPROTO_ESP);
+	nft_add_rule(
+	    batch, chain, FROM_HOST " meta l4proto %d return", PROTO_VRRP);
+	nft_add_rule(batch, chain,
+	    FROM_HOST " meta l4proto %d @th,0,8 %d return", IPPROTO_AH,
+	    PROTO_VRRP);
+	nft_add_rule(batch, chain, "icmpv6 type 133-136 return");
+
+	nft_add_rule(batch, chain, "ct direction reply goto %s", side->replies);
+	nft_add_rule(batch, chain, LABELLED " goto cover");
+	nft_add_rule(batch, chain,
+	    "meta l4proto udp %s daddr . th dport . th sport @%s goto cover",
+	    ip, side->udp);
+
+	nft_add_rule(batch, chain, WITH_PORTS " th dport @exempt return");
+	nft_add_rule(
+	    batch, chain, "ct state related ct reply proto-src @exempt return");
+	/*
+	 * This is a server whose connection conntrack does not know. A client
+	 * with such a source port got its label with the first segment.
+	 */
+	nft_add_rule(
+	    batch, chain, FROM_HOST " " TCP_LATER " th sport @exempt return");
+	nft_add_rule(batch, chain,
+	    FROM_HOST " " UNKNOWN " meta l4proto udp th sport @exempt return");
+
+	nft_add_rule(batch, chain, "%s saddr %s goto cover", ip, side->pods);
+	nft_add_rule(batch, chain, "%s daddr @%s goto cover", ip, side->hosts);
+	nft_add_rule(batch, chain, CT_MARKED " goto cover");
+
+	/* A pod has its node's address here, so these may be replies to one. */
+	nft_add_rule(batch, chain, "%s saddr != %s return", ip, side->own);
+	nft_add_rule(batch, chain, UNKNOWN " goto cover");
+	nft_add_rule(batch, chain, "ct state new " TCP_LATER " goto cover");
+
+	nft_add_rule(batch, "output", "%s daddr @%s goto %s", ip, side->nodes,
+	    side->select);
+}
+
+static void
+write_arrive(struct nft_batch *batch, const struct settings *set,
+    const struct side *side)
+{
+	const char *chain = side->arrive, *ip = side->ip;
+	char by_overlay[128];
+
+	nft_add_chain(batch, chain);
+	nft_add_rule(
+	    batch, "arrive", "%s saddr @%s goto %s", ip, side->nodes, chain);
+	snprintf(by_overlay, sizeof(by_overlay), "iifname \"%s\" %s daddr %s",
+	    set->bridge, ip, side->own);
+	nft_add_rule(batch, chain,
+	    "%s meta l4proto udp ct direction original %s saddr != @%s "
+	    "update @%s { %s saddr . th sport . th dport " UDP_TIMEOUT " }",
+	    by_overlay, ip, side->hosts, side->udp, ip);
+	nft_add_rule(batch, chain,
+	    "%s ct state new,established ct mark set ct mark | " MARK,
+	    by_overlay);
 	/* The mark also lets rp_filter find the route back; see ingress.c. */
-	nft_add_rule(batch, "arrive",
-	    "%s daddr %s iifname \"%s\" %s saddr @%s " MARK_PACKET
-	    " " MARK_CONNECTION,
-	    f->ip, own, set->bridge, f->ip, f->nodes);
+	nft_add_rule(batch, chain, "%s goto cover", by_overlay);
+	nft_add_rule(batch, chain, "iifname \"%s\" return", set->bridge);
+
 	/*
 	 * A node that boots sends in clear until it has this table. Complete no
 	 * connection with it, so that it has no data to send.
 	 */
-	nft_add_rule(batch, "arrive",
-	    "%s saddr @%s iifname != \"%s\" ct " MARKED " counter drop", f->ip,
-	    f->nodes, set->bridge);
-	nft_add_rule(batch, "arrive",
-	    "meta l4proto tcp %s saddr @%s %s daddr %s iifname != \"%s\" "
-	    "th dport != @exempt th sport != @exempt counter drop",
-	    f->ip, f->all, f->ip, own, set->bridge);
+	nft_add_rule(batch, chain,
+	    "ct direction reply " LABELLED
+	    " ct original %s saddr != %s goto cleartext",
+	    ip, side->own);
+	nft_add_rule(batch, chain,
+	    "meta l4proto tcp %s saddr @%s %s daddr %s "
+	    "th dport != @exempt th sport != @exempt goto cleartext",
+	    ip, side->hosts, ip, side->own);
 	/* Only the overlay carries this port, for "kubectl weave test". */
-	nft_add_rule(batch, "arrive",
-	    "meta l4proto tcp %s saddr @%s ct original proto-dst %u "
-	    "iifname != \"%s\" drop",
-	    f->ip, f->nodes, TEST_PORT, set->bridge);
-	nft_add_rule(batch, "leave",
-	    "meta " MARKED " %s daddr @%s oifname != \"%s\" counter drop",
-	    f->ip, f->nodes, set->bridge);
+	nft_add_rule(batch, chain,
+	    "meta l4proto tcp ct original proto-dst %u drop", TEST_PORT);
+}
+
+/* Pods that are not masqueraded outside the overlay keep their address. */
+static void
+write_snat(struct nft_batch *batch, const struct settings *set,
+    const struct side *side)
+{
+	const struct ports ports = source_ports(set);
+	const char *ip = side->ip;
+	char to[IPNET_STRLEN];
+
+	for (size_t i = 0; i < set->nno_masq; i++)
+		if (set->no_masq[i].family == (side->ipv6 ? AF_INET6 : AF_INET))
+			nft_add_rule(batch, "source",
+			    "%s saddr %s %s daddr %s return", ip, side->pods,
+			    ip, ipnet_format(&set->no_masq[i], to));
+	if (side->ipv6 && !set->masquerade_ipv6)
+		nft_add_rule(
+		    batch, "source", "ip6 saddr %s return", side->pods);
+	nft_add_rule(batch, "source",
+	    "%s daddr @%s %s saddr != %s " WITH_PORTS
+	    " snat %s to %s : %u-%u fully-random",
+	    ip, side->nodes, ip, side->own, ip, side->own, ports.first,
+	    ports.last);
+	/* This keeps kube-proxy from masquerading with the bridge's address. */
+	nft_add_rule(batch, "source", "%s daddr @%s snat %s to %s", ip,
+	    side->nodes, ip, side->own);
+}
+
+static void
+write_leave(struct nft_batch *batch, const struct side *side)
+{
+	const char *ip = side->ip;
+
+	nft_add_rule(batch, "guard", "%s daddr @%s jump %s", ip, side->nodes,
+	    side->select);
+	nft_add_rule(batch, "guard",
+	    "%s daddr @%s meta mark & " MARK " != 0 goto misrouted", ip,
+	    side->nodes);
 	/* A socket chooses its MSS by the route of unmarked packets. */
 	nft_add_rule(batch, "leave",
-	    "meta " MARKED " %s daddr @%s meta l4proto tcp @th,104,8 & 2 != 0 "
-	    "tcp option maxseg size set rt mtu",
-	    f->ip, f->nodes);
+	    "%s daddr @%s " TCP_SYN " tcp option maxseg size set rt mtu", ip,
+	    side->nodes);
+	/* A server may send for longer than the timeout without a request. */
+	nft_add_rule(batch, "leave",
+	    "meta l4proto udp %s daddr . th dport . th sport @%s "
+	    "update @%s { %s daddr . th dport . th sport " UDP_TIMEOUT " }",
+	    ip, side->udp, side->udp, ip);
+}
+
+/*
+ * A NodePort may send a packet from a node of one side on to a node of another.
+ * So each step is done for all sides before the next one.
+ */
+static void
+write_forward(struct nft_batch *batch, const struct settings *set,
+    const struct side *sides, size_t n)
+{
+	/* Undo what other programs have done to our bits since "arrive". */
+	for (const struct side *it = sides; it < sides + n; it++) {
+		nft_add_rule(batch, "forward",
+		    "%s saddr @%s iifname \"%s\" " LABELLED " jump tag", it->ip,
+		    it->nodes, set->bridge);
+		nft_add_rule(batch, "forward",
+		    "%s saddr @%s iifname != \"%s\" "
+		    "meta mark set meta mark & %#x",
+		    it->ip, it->nodes, set->bridge, ~(unsigned)SCOPE_MARK);
+	}
+	for (const struct side *it = sides; it < sides + n; it++)
+		nft_add_rule(batch, "forward", "%s daddr @%s jump %s", it->ip,
+		    it->nodes, it->select);
+	for (const struct side *it = sides; it < sides + n; it++)
+		nft_add_rule(batch, "forward",
+		    "%s saddr @%s iifname \"%s\" " LABELLED " meta mark & " MARK
+		    " == 0 meta mark set meta mark | %#x",
+		    it->ip, it->nodes, set->bridge,
+		    SCOPE_MARK | SCOPE_MARK_ONWARD);
 }
 
 void
 scope_table_write(struct nft_batch *batch, const struct settings *set,
     const struct scope_list *list)
 {
-	char own[IPADDR_STRLEN];
+	struct side sides[POLICY_OWN_MAX];
+	size_t n = 0;
 
-	write_chains(batch, set);
-	for (int i = 0; i < 2; i++) {
-		if (!ipaddr_is_set(list->own[i]))
-			continue;
-		ipaddr_format(list->own[i], own);
-		nft_add_set(batch, families[i].nodes, families[i].type, 0, 0);
-		nft_add_set(batch, families[i].all, families[i].type, 0, 0);
-		write_select(batch, set, i == 1, own);
-		write_snat(batch, set, i == 1, own);
-		write_edges(batch, set, i == 1, own);
+	for (size_t i = 0; i < POLICY_OWN_MAX; i++)
+		if (ipaddr_is_set(list->own[i]))
+			make_side(&sides[n++], set, list, i);
+	write_common(batch, set);
+	for (size_t i = 0; i < n; i++) {
+		write_sets(batch, &sides[i]);
+		write_replies(batch, &sides[i]);
+		write_select(batch, set, &sides[i]);
+		write_arrive(batch, set, &sides[i]);
+		write_snat(batch, set, &sides[i]);
+		write_leave(batch, &sides[i]);
 	}
+	write_forward(batch, set, sides, n);
 	/* Set by set, so that many elements share a message. */
-	for (int all = 0; all < 2; all++)
-		for (size_t i = 0; i < list->n; i++)
-			add_element(batch, &list->nodes[i], all == 1);
+	for (size_t i = 0; i < list->n; i++)
+		add_element(batch, "nodes", &list->nodes[i]);
+	for (size_t i = 0; i < list->n; i++)
+		if (list->nodes[i].all)
+			add_element(batch, "hosts", &list->nodes[i]);
 }
 
 void
 scope_table_add(struct nft_batch *batch, const struct policy_node *node)
 {
-	add_element(batch, node, false);
-	add_element(batch, node, true);
+	add_element(batch, "nodes", node);
+	if (node->all)
+		add_element(batch, "hosts", node);
 }
 
 void
 scope_table_delete(struct nft_batch *batch, const struct policy_node *node)
 {
-	const struct family *f = &families[!ipaddr_is_ipv4(node->addr)];
 	const struct nft_key key = key_of(node->addr);
+	char name[NAME_MAX_LEN];
 
-	nft_delete_element(batch, f->nodes, &key);
+	nft_delete_element(batch, name_of("nodes", node->own, name), &key);
 	if (node->all)
-		nft_delete_element(batch, f->all, &key);
+		nft_delete_element(
+		    batch, name_of("hosts", node->own, name), &key);
 }

@@ -1,0 +1,431 @@
+/*
+ * encryption-scope on nodes that are not plain: the table at the top of
+ * weaved/netcfg/scope/table.c, other programs' rules and marks, and nodes with
+ * several addresses.
+ */
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+#include <linux/netlink.h>
+#include <signal.h>
+
+#include "common/cause.h"
+#include "regress/net/kube/scope_fixture.h"
+
+#define UPLINK "u0"
+#define FLOATING "10.77.0.50"
+#define PROTO_VRRP 112
+#define TWO_ADDRESSES(n)                                            \
+	"{\"status\":{\"addresses\":["                              \
+	"{\"type\":\"InternalIP\",\"address\":\"10.77.0." #n "\"}," \
+	"{\"type\":\"InternalIP\",\"address\":\"10.77.0.10" #n "\"}]}}"
+
+/* Does what "conntrack -F" does. */
+static void
+flush_conntrack(const struct host *host)
+{
+	const struct {
+		struct nlmsghdr hdr;
+		struct nfgenmsg head;
+	} request = {{sizeof(request),
+	    NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE, NLM_F_REQUEST}};
+	const int fd = traffic_socket(
+	    it.net, host->ns, AF_NETLINK, SOCK_RAW, NETLINK_NETFILTER);
+
+	ATF_REQUIRE(send(fd, &request, sizeof(request), 0) > 0);
+	close(fd);
+}
+
+static void
+connect_to(int fd, const char *address, int port)
+{
+	struct addrinfo *to = resolve(address, port);
+
+	ATF_REQUIRE(connect(fd, to->ai_addr, to->ai_addrlen) == 0);
+	freeaddrinfo(to);
+}
+
+/* Sends TEXT in a datagram. The receiver then sends only to that sender. */
+static enum way
+datagram(int from, int to)
+{
+	struct sockaddr_storage peer;
+	socklen_t len = sizeof(peer);
+
+	read_wire();
+	send(from, TEXT, strlen(TEXT), 0);
+	if (!is_ready(to, POLLIN, 10000) ||
+	    recvfrom(to, out, sizeof(out), 0, (void *)&peer, &len) == -1)
+		return LOST;
+	ATF_REQUIRE(connect(to, (void *)&peer, len) == 0);
+	return read_wire();
+}
+
+/* Makes a UDP client, and a server at this port of host b. */
+static void
+open_udp(int client, int port, int ends[2])
+{
+	ends[0] = traffic_socket(it.net, client, AF_INET, SOCK_DGRAM, 0);
+	ends[1] = traffic_socket(it.net, b->ns, AF_INET, SOCK_DGRAM, 0);
+	bind_to(ends[1], b->address, port);
+	connect_to(ends[0], b->address, port);
+}
+
+static void
+open_tcp(int client, int port, int ends[2])
+{
+	NET_WAIT(connects(client, b->address, port, b->ns, port, ends));
+}
+
+static int
+bound_socket(const struct host *host, int type, int protocol)
+{
+	const int fd =
+	    traffic_socket(it.net, host->ns, AF_INET, type, protocol);
+
+	ATF_REQUIRE(setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, UPLINK,
+			sizeof(UPLINK)) == 0);
+	return fd;
+}
+
+/* keepalived binds its socket to the interface. */
+static enum way
+way_of_vrrp(void)
+{
+	const int from = bound_socket(a, SOCK_RAW, PROTO_VRRP);
+	const int to = bound_socket(b, SOCK_RAW, PROTO_VRRP);
+	enum way way;
+
+	connect_to(from, b->address, 0);
+	way = datagram(from, to);
+	close(from);
+	close(to);
+	return way;
+}
+
+#define ROW(number, expected, call)                                           \
+	do {                                                                  \
+		const enum way got = (call);                                  \
+		ATF_CHECK_EQ_MSG((expected), got, "row %d: %d", number, got); \
+	} while (0)
+
+static void
+walk_known_connections(enum way of_nodes)
+{
+	int ends[2];
+
+	open_tcp(pa->ns, 80, ends);
+	ROW(1, HIDDEN, stream(ends[0], ends[1]));
+	ROW(4, HIDDEN, stream(ends[1], ends[0]));
+	open_udp(pa->ns, 80, ends);
+	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
+	ROW(4, HIDDEN, datagram(ends[1], ends[0]));
+	open_tcp(a->ns, 82, ends);
+	ROW(2, of_nodes, stream(ends[0], ends[1]));
+	ROW(5, of_nodes, stream(ends[1], ends[0]));
+	open_udp(a->ns, 82, ends);
+	ROW(2, of_nodes, datagram(ends[0], ends[1]));
+	ROW(5, of_nodes, datagram(ends[1], ends[0]));
+	source_port = 2379;
+	open_tcp(a->ns, 83, ends);
+	source_port = 0;
+	ROW(3, of_nodes, stream(ends[0], ends[1]));
+	ROW(3, of_nodes, stream(ends[1], ends[0]));
+	open_tcp(pa->ns, 22, ends);
+	ROW(9, CLEAR, stream(ends[0], ends[1]));
+	ROW(10, CLEAR, stream(ends[1], ends[0]));
+	ROW(11, HIDDEN, way_to(pa->ns, b->address, 30002, c->ns, 80));
+	ROW(13, CLEAR, way_of_vrrp());
+}
+
+/* After each flush the server speaks first, so conntrack mistakes its role. */
+static void
+walk_forgotten_connections(void)
+{
+	int ends[2];
+
+	open_tcp(pa->ns, 84, ends);
+	flush_conntrack(b);
+	ROW(6, HIDDEN, stream(ends[1], ends[0]));
+	open_udp(pa->ns, 84, ends);
+	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
+	flush_conntrack(b);
+	ROW(6, HIDDEN, datagram(ends[1], ends[0]));
+	open_tcp(a->ns, 85, ends);
+	flush_conntrack(b);
+	ROW(7, HIDDEN, exchange((int[]){ends[1], ends[0]}));
+	open_tcp(a->ns, 22, ends);
+	flush_conntrack(b);
+	ROW(10, CLEAR, stream(ends[1], ends[0]));
+	flush_conntrack(a);
+	ROW(9, CLEAR, stream(ends[0], ends[1]));
+}
+
+static void
+walk_untracked_connections(void)
+{
+	int ends[2];
+
+	net_run(b->ns,
+	    "nft 'table ip raw { "
+	    "chain in { type filter hook prerouting priority raw; "
+	    "th dport { 86, 2380 } notrack; }; "
+	    "chain out { type filter hook output priority raw; "
+	    "th sport { 86, 2380 } notrack; }; }'");
+	open_tcp(pa->ns, 86, ends);
+	ROW(8, HIDDEN, exchange(ends));
+	open_udp(pa->ns, 86, ends);
+	ROW(1, HIDDEN, datagram(ends[0], ends[1]));
+	ROW(8, HIDDEN, datagram(ends[1], ends[0]));
+	open_tcp(a->ns, 2380, ends);
+	ROW(10, CLEAR, stream(ends[1], ends[0]));
+	open_udp(a->ns, 2380, ends);
+	ROW(9, CLEAR, datagram(ends[0], ends[1]));
+	ROW(10, CLEAR, datagram(ends[1], ends[0]));
+}
+
+/* Also with a NodePort there, whose second hop node-to-node covers. */
+static void
+walk_floating_address(void)
+{
+	int ends[2];
+
+	net_run(b->ns, "ip address add " FLOATING "/32 dev " UPLINK);
+	net_run(b->ns,
+	    "nft 'insert rule proxy services ip daddr " FLOATING
+	    " tcp dport 30002 "
+	    "meta mark set meta mark | 0x4000 dnat to 10.77.0.4:80'");
+	NET_WAIT(connects(a->ns, FLOATING, 87, b->ns, 87, ends));
+	ROW(12, CLEAR, stream(ends[1], ends[0]));
+	ROW(12, CLEAR, way_to(a->ns, FLOATING, 30002, c->ns, 80));
+	ROW(12, CLEAR, way_to(pa->ns, FLOATING, 30002, c->ns, 80));
+}
+
+static void
+start_covered(const char *scope)
+{
+	prepare(scope);
+	start();
+	await_covered();
+	EXPECT(HIDDEN, pa->ns, b->address, 30002, c->ns, 80);
+}
+
+static void
+walk_table(const char *scope, enum way of_nodes)
+{
+	start_covered(scope);
+	walk_known_connections(of_nodes);
+	walk_forgotten_connections();
+	walk_untracked_connections();
+	walk_floating_address();
+}
+
+TEST(table_holds_for_pod_to_node)
+{
+	walk_table("pod-to-node", CLEAR);
+}
+
+TEST(table_holds_for_node_to_node)
+{
+	walk_table("node-to-node", HIDDEN);
+}
+
+TEST(pods_get_no_exempt_source_port)
+{
+	prepare("pod-to-node");
+	set_all("encryption-exempt-ports", "22,6443,20000,50000");
+	start();
+	await_covered();
+	net_run(a->ns,
+	    "nft list ruleset | grep -q 'snat ip to 10.77.0.2:20001-49999 '");
+}
+
+/* Each hook of a and b gets these statements for all packets. */
+static void
+walk_beside(const char *scope, enum way of_nodes, const char *statements)
+{
+	static const char *const hooks[] = {"filter hook prerouting",
+	    "filter hook input", "filter hook forward", "route hook output",
+	    "filter hook postrouting"};
+
+	start_covered(scope);
+	for (struct host *host = a; host <= b; host++) {
+		net_run(
+		    host->ns, "sysctl -qw net.ipv4.conf.all.src_valid_mark=1");
+		for (size_t i = 0; i < 2 * sizeof(hooks) / sizeof(*hooks); i++)
+			net_run(host->ns,
+			    "nft 'table inet vpn { chain c%zu { type %s priority %d; %s; }; }'",
+			    i, hooks[i / 2], i % 2 == 0 ? -150 : 0, statements);
+	}
+	/* These rules also wipe kube-proxy's mark. */
+	net_run(b->ns, "nft add rule proxy post ct status dnat masquerade");
+	walk_known_connections(of_nodes);
+	ATF_CHECK(pod_pings(pa, pb, 56));
+}
+
+/* These are the marks of Mullvad's split tunnel. */
+TEST(overwritten_marks_let_nothing_out)
+{
+	walk_beside(
+	    "pod-to-node", CLEAR, "ct mark set 0xf41 meta mark set 0x6d6f6c65");
+}
+
+/* These marks of NetBird have both of our bits. */
+TEST(foreign_marks_with_our_bit_keep_exempt_traffic_outside)
+{
+	walk_beside("node-to-node", HIDDEN,
+	    "ct mark set 0x1bd10 meta mark set 0x1bd00");
+}
+
+static bool
+warns(struct host *host, enum cause cause)
+{
+	return says(host, "status", cause_words(cause));
+}
+
+/* wg-quick gives its rules no priority, and needs them in this order. */
+TEST(rules_move_in_front_of_wg_quick_and_back)
+{
+	start_covered("pod-to-node");
+	net_run(a->ns,
+	    "ip link add vpn type veth && ip link set vpn up && "
+	    "ip route add default dev vpn table 51820 && "
+	    "ip rule add not fwmark 51820 table 51820 && "
+	    "ip rule add table main suppress_prefixlength 0");
+	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
+	NET_WAIT(net_try(a->ns,
+		     "[ \"$(ip rule | awk '{ print $NF }' | xargs)\" = "
+		     "'local main 6783 0 51820 main default' ]") == 0);
+	net_run(a->ns,
+	    "ip rule delete table 51820 && "
+	    "ip rule delete table main suppress_prefixlength 0");
+	NET_WAIT(net_try(a->ns, "ip rule | grep -q '^83:.*6783'") == 0);
+}
+
+TEST(rule_that_cannot_be_passed_is_named)
+{
+	start_covered("pod-to-node");
+	net_run(a->ns,
+	    "ip route add %s dev " UPLINK " table 100 && "
+	    "ip rule add pref 1 table 100",
+	    c->address);
+	NET_WAIT(says(a, "status", "10.77.0.4/32 dev " UPLINK " table 100"));
+	ATF_CHECK(warns(a, CAUSE_SCOPE_DIVERTED));
+	ATF_CHECK(says(a, "doctor 10.77.0.2 10.77.0.4", "not encrypted"));
+	net_run(a->ns, "ip rule delete pref 1");
+	NET_WAIT(!warns(a, CAUSE_SCOPE_DIVERTED));
+}
+
+static bool
+sends_and_warns(int fd, struct host *host, enum cause cause)
+{
+	send(fd, TEXT, strlen(TEXT), 0);
+	return warns(host, cause);
+}
+
+TEST(socket_bound_to_interface_warns)
+{
+	int fd;
+
+	start_covered("node-to-node");
+	fd = bound_socket(a, SOCK_DGRAM, 0);
+	connect_to(fd, b->address, 3784);
+	read_wire();
+	ATF_CHECK(!sends_and_warns(fd, a, CAUSE_SCOPE_MISROUTED));
+	NET_WAIT(sends_and_warns(fd, a, CAUSE_SCOPE_MISROUTED));
+	ATF_CHECK(says(a, "status", "node 10.77.0.3 are dropped"));
+	ATF_CHECK_EQ(HIDDEN, read_wire());
+	net_run(a->ns, "ss -anp | grep %%");
+	NET_WAIT_LONG(60, !warns(a, CAUSE_SCOPE_MISROUTED));
+}
+
+TEST(node_that_sends_in_clear_is_named)
+{
+	start_covered("node-to-node");
+	host_stop(a);
+	net_run(a->ns, "nft flush ruleset");
+	NET_WAIT(way_to(a->ns, b->address, 80, b->ns, 80) == LOST &&
+	    warns(b, CAUSE_SCOPE_CLEARTEXT));
+	ATF_CHECK(says(b, "status", "node 10.77.0.2 are dropped"));
+}
+
+static void
+prepare_two_addresses(void)
+{
+	prepare("node-to-node");
+	kubeapi_node_has(it.api, "host2", TWO_ADDRESSES(2));
+	kubeapi_node_has(it.api, "host3", TWO_ADDRESSES(3));
+	net_run(a->ns, "ip address add 10.77.0.102/24 dev " UPLINK);
+	net_run(b->ns, "ip address add 10.77.0.103/24 dev " UPLINK);
+}
+
+static void
+check_first_addresses(void)
+{
+	await_covered();
+	EXPECT(HIDDEN, pa->ns, b->address, 80, b->ns, 80);
+	ATF_CHECK_STREQ(a->address, seen);
+	EXPECT(HIDDEN, b->ns, a->address, 80, a->ns, 80);
+	EXPECT(HIDDEN, pc->ns, b->address, 80, b->ns, 80);
+	EXPECT(CLEAR, pa->ns, "10.77.0.103", 80, b->ns, 80);
+}
+
+/* Host b runs 0.6.0. Host c has only one address. */
+static void
+check_last_addresses(void)
+{
+	NET_WAIT(says(a, "status", "not encrypted: host3"));
+	NET_WAIT(says(c, "status", "not encrypted: host3"));
+	NET_WAIT(says(b, "status", "with 2 of 2"));
+	EXPECT(HIDDEN, pa->ns, "10.77.0.103", 80, b->ns, 80);
+	ATF_CHECK_STREQ("10.77.0.102", seen);
+	EXPECT(HIDDEN, pb->ns, "10.77.0.102", 80, a->ns, 80);
+	EXPECT(HIDDEN, c->ns, "10.77.0.103", 80, b->ns, 80);
+	EXPECT(CLEAR, pa->ns, b->address, 80, b->ns, 80);
+	EXPECT(CLEAR, b->ns, a->address, 80, a->ns, 80);
+	EXPECT(HIDDEN, pc->ns, a->address, 80, a->ns, 80);
+}
+
+TEST(first_of_two_addresses_is_covered)
+{
+	prepare_two_addresses();
+	start();
+	check_first_addresses();
+	ATF_CHECK(says(
+	    a, "doctor 10.77.0.2 10.77.0.103", "only the first InternalIP"));
+}
+
+/* After the rollback, the Node still says that it covers its first address. */
+TEST(last_addresses_serve_0_6_also_after_rollback)
+{
+	prepare_two_addresses();
+	host_start_release(b, "8f9ddc1e");
+	start();
+	check_last_addresses();
+	host_stop(b);
+	host_start(b);
+	check_first_addresses();
+	host_stop(b);
+	host_start_release(b, "8f9ddc1e");
+	check_last_addresses();
+}
+
+/* The server speaks first after each change of its node's version. */
+TEST(pods_connection_stays_covered_from_and_to_0_6)
+{
+	int old[2], new[2];
+
+	prepare("pod-to-node");
+	host_start_release(b, "8f9ddc1e");
+	start();
+	await_covered();
+	open_tcp(pa->ns, 80, old);
+	host_stop(b);
+	host_start(b);
+	await_covered();
+	ATF_CHECK_EQ(HIDDEN, stream(old[1], old[0]));
+	open_tcp(pa->ns, 82, new);
+	host_stop(b);
+	host_start_release(b, "8f9ddc1e");
+	await_covered();
+	ATF_CHECK_EQ(HIDDEN, stream(new[1], new[0]));
+}

@@ -1,0 +1,71 @@
+/*
+ * Tells whether encryption-scope covers the target, by the daemon's status and
+ * by where the kernel routes a packet that has the daemon's mark. Only in
+ * Kubernetes can users take a node's address for that of a pod.
+ */
+#include <sys/param.h>
+
+#include "common/net/route_lookup.h"
+#include "weavectl/doctor/trace_internal.h"
+
+static bool is_exempt(const struct ctl_scope *, uint16_t);
+static void examine(
+    struct trace *, uint32_t, const char *, struct doctor_check *);
+
+static bool
+is_exempt(const struct ctl_scope *scope, uint16_t port)
+{
+	for (size_t i = 0; i < MIN(scope->exempt.n, CTL_EXEMPT_PORTS_MAX); i++)
+		if (scope->exempt.list[i] == port)
+			return true;
+	return false;
+}
+
+/* "needed" is the lowest enum encryption_scope that covers these senders. */
+static void
+examine(struct trace *trace, uint32_t needed, const char *whose,
+    struct doctor_check *check)
+{
+	const struct ctl_scope *scope = trace->report->rows[CTL_SCOPE].data;
+	const int link = route_lookup_marked(trace->netlink, (struct ipaddr){0},
+	    trace->at.addr, SCOPE_MARK, NULL);
+
+	if (scope == NULL || link == ROUTE_LOCAL)
+		return;
+	doctor_set_result(check, DOCTOR_NOTE,
+	    "%s packets to %s are not encrypted by weaved", whose,
+	    trace->address);
+	if (scope->setting < needed)
+		doctor_advise(check,
+		    "if that is a node, set encryptionScope=%s in the chart",
+		    ctl_scope_name(needed));
+	else if (scope->in_force < needed || link != trace->bridge.index)
+		doctor_advise(check,
+		    "encryption-scope covers only the first InternalIP of "
+		    "nodes, and not of those that weavectl status names");
+	else if (is_exempt(scope, trace->at.port))
+		doctor_advise(check, "the port is in encryption-exempt-ports");
+	else if (needed == SCOPE_NODE_TO_NODE &&
+	    report_warning(trace->report, CAUSE_SCOPE_NODES) != NULL)
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "%s packets to %s are encrypted unless weavectl status "
+		    "names that node",
+		    whose, trace->address);
+	else
+		doctor_set_result(check, DOCTOR_OK,
+		    "%s packets to %s take the overlay, encrypted", whose,
+		    trace->address);
+}
+
+void
+trace_pod_encryption(struct trace *trace, struct doctor_check *check)
+{
+	examine(trace, SCOPE_POD_TO_NODE, "pods'", check);
+}
+
+void
+trace_node_encryption(struct trace *trace, struct doctor_check *check)
+{
+	if (trace->client == NULL)
+		examine(trace, SCOPE_NODE_TO_NODE, "this node's", check);
+}

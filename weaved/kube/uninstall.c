@@ -1,0 +1,89 @@
+/*
+ * The rules of encryption-scope outlive the daemon, and a signal does not tell
+ * an uninstall from a restart. So a hook of the chart creates a ConfigMap just
+ * before Helm deletes the DaemonSet, and deletes it again. Each daemon that
+ * sees it appear removes its rules and annotations.
+ *
+ * The hook needs no pod, so it cannot hang on a wrong image or a dead node. A
+ * ConfigMap that exists already is left over, and has no effect. If the
+ * uninstall fails and the daemon lives on, the scope comes back.
+ */
+#include "common/log.h"
+#include "weaved/kube/api/watch_loop.h"
+#include "weaved/kube/encryption_scope.h"
+#include "weaved/kube/uninstall.h"
+#include "weaved/privsep/child.h"
+
+#define LEAVING_MS 60000 /* longer than Helm and the kubelet need to end us */
+
+static struct {
+	bool listing;
+	struct event *timer;
+	void (*reconcile)(void);
+} uninstall;
+
+static void list_begin(void *);
+static void list_end(void *);
+static enum watch_result list_put(void *, const json_t *);
+static bool list_remove(void *, const json_t *);
+static void come_back(evutil_socket_t, short, void *);
+
+static const struct watch_kind kind = {
+    .path = "/api/v1/namespaces/kube-system/configmaps",
+    .only = "weave-net-uninstall",
+    .plural = "configmaps",
+    .fields = (const char *const[]){NULL},
+    .left_out = "weaved does not notice an uninstall",
+    .optional = true,
+    .max = 1,
+    .page = 1,
+    .begin = list_begin,
+    .end = list_end,
+    .put = list_put,
+    .remove = list_remove,
+};
+
+static void
+list_begin(void *store)
+{
+	uninstall.listing = true;
+}
+
+static void
+list_end(void *store)
+{
+	uninstall.listing = false;
+}
+
+static enum watch_result
+list_put(void *store, const json_t *object)
+{
+	if (uninstall.listing)
+		return WATCH_SAME;
+	log_info("weaved is being uninstalled; ending the encryption-scope");
+	encryption_scope_set_leaving(true);
+	event_after(uninstall.timer, LEAVING_MS);
+	return WATCH_CHANGED;
+}
+
+static bool
+list_remove(void *store, const json_t *object)
+{
+	return true;
+}
+
+static void
+come_back(evutil_socket_t fd, short what, void *arg)
+{
+	log_info("weaved was not uninstalled; restoring the encryption-scope");
+	encryption_scope_set_leaving(false);
+	uninstall.reconcile();
+}
+
+void
+uninstall_watch(void (*reconcile)(void))
+{
+	uninstall.reconcile = reconcile;
+	uninstall.timer = timer_new(child_base(), come_back, NULL);
+	watch_loop_new(&kind, NULL, NULL, NULL, reconcile);
+}

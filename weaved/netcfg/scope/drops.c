@@ -1,0 +1,100 @@
+/*
+ * The two chains in which the table of encryption-scope drops packets, and the
+ * warnings about them. Each chain counts by the other node's address, in a set
+ * whose elements expire. A few drops are normal while two nodes switch, or a
+ * route is restored; so only a count that keeps rising is reported.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "weaved/netcfg/scope/scope_internal.h"
+
+#define TIMEOUT "timeout 30s" /* a warning ends this long after the last drop */
+#define ADDRESSES_MAX 64
+#define RISES_MIN 4 /* checks that must each find new drops */
+
+static struct kind {
+	const char *chain;
+	const char *sets[2]; /* for IPv4 and IPv6 */
+	const char *field; /* the other node's address */
+	enum cause cause;
+	uint64_t packets; /* at the last check */
+	unsigned rises; /* since the sets were empty */
+} kinds[] = {
+    {"misrouted", {"misrouted", "misrouted6"}, "daddr", CAUSE_SCOPE_MISROUTED},
+    {"cleartext", {"cleartext", "cleartext6"}, "saddr", CAUSE_SCOPE_CLEARTEXT},
+};
+
+#define KINDS (sizeof(kinds) / sizeof(kinds[0]))
+
+struct sum {
+	uint64_t packets;
+	struct nft_element most; /* the address with the most drops */
+};
+
+static void add_up(const struct nft_element *, void *);
+static struct ipaddr address_of(const struct nft_key *);
+
+void
+scope_drops_write(struct nft_batch *batch)
+{
+	for (const struct kind *it = kinds; it < kinds + KINDS; it++) {
+		nft_add_chain(batch, it->chain);
+		for (size_t i = 0; i < 2; i++) {
+			nft_add_set(batch, it->sets[i],
+			    i == 0 ? "ipv4_addr" : "ipv6_addr",
+			    NFT_SET_TIMEOUT | NFT_SET_EVAL, ADDRESSES_MAX);
+			nft_add_rule(batch, it->chain,
+			    "update @%s { %s %s " TIMEOUT " counter }",
+			    it->sets[i], i == 0 ? "ip" : "ip6", it->field);
+		}
+		nft_add_rule(batch, it->chain, "counter drop");
+	}
+}
+
+static void
+add_up(const struct nft_element *element, void *arg)
+{
+	struct sum *sum = arg;
+
+	sum->packets += element->packets;
+	if (element->packets > sum->most.packets)
+		sum->most = *element;
+}
+
+static struct ipaddr
+address_of(const struct nft_key *key)
+{
+	struct ipaddr addr;
+	uint32_t ipv4;
+
+	if (key->len == sizeof(ipv4)) {
+		memcpy(&ipv4, key->data, sizeof(ipv4));
+		return ipaddr_from_ipv4(ntohl(ipv4));
+	}
+	memcpy(addr.bytes, key->data, sizeof(addr.bytes));
+	return addr;
+}
+
+void
+scope_drops_check(const char *table, struct reason *why)
+{
+	char text[IPADDR_STRLEN];
+
+	reason_set(why, CAUSE_NONE);
+	for (struct kind *it = kinds; it < kinds + KINDS; it++) {
+		struct sum sum = {0};
+
+		for (size_t i = 0; i < 2; i++)
+			nft_each_element(
+			    NFPROTO_INET, table, it->sets[i], add_up, &sum);
+		if (sum.packets == 0)
+			it->rises = 0;
+		else if (sum.packets > it->packets)
+			it->rises++;
+		it->packets = sum.packets;
+		if (it->rises >= RISES_MIN && why->cause == CAUSE_NONE)
+			reason_set_detail(why, it->cause, "%s",
+			    ipaddr_format(address_of(&sum.most.key), text));
+	}
+}
