@@ -12,6 +12,7 @@
  *
  *	form	all hosts start within a second
  *	rest	2 minutes, after one minute in which the mesh comes to rest
+ *	pods	1,000 pods start within a minute, so KB is the bytes for one
  *	restart	one host is down for a second; costs are those of the others
  *	join	ten hosts start at once; costs are those of the others
  *	heal	two halves of the mesh join again after 90 s without contact
@@ -38,7 +39,7 @@
  *	links	connections of a host
  *	hops	connections that frames pass on their way to another host
  *
- * From the phase "restart" on, costs are counted until the mesh is formed, but
+ * From the phase "pods" on, costs are counted until the mesh is formed, but
  * for at least a minute. What a host needs while the mesh is at rest is
  * subtracted, except from "busiest".
  */
@@ -58,11 +59,13 @@
 #define TARGETS 3 /* number of hosts that each host is told to dial */
 #define JOINING 10 /* hosts that join at once */
 #define CUT 90000 /* ms for which the mesh is divided */
+#define STARTS 1000 /* pods that start */
 #define PAIRS 1000 /* pairs of hosts whose distance is measured */
 
 enum phase {
 	FORM,
 	IDLE,
+	PODS,
 	RESTART,
 	JOIN,
 	HEAL,
@@ -70,7 +73,7 @@ enum phase {
 };
 
 static const char *const names[PHASES] = {
-    "form", "rest", "restart", "join", "heal"};
+    "form", "rest", "pods", "restart", "join", "heal"};
 
 struct options {
 	uint32_t limit;
@@ -207,6 +210,20 @@ idle(struct bench *bench)
 }
 
 static void
+pods(struct bench *bench)
+{
+	struct pod_address pod = {
+	    .namespace = "production", .name = "checkout-7d9f8b6c5d-x2x4q"};
+
+	for (pod.addr = 1; pod.addr <= STARTS; pod.addr++) {
+		mesh_pod_send(
+		    bench->sim.hosts[pod.addr % bench->hosts].mesh, &pod);
+		step(bench, MINUTE / STARTS);
+	}
+	report(bench, PODS, 0, bench->hosts);
+}
+
+static void
 restart(struct bench *bench)
 {
 	uint64_t formed;
@@ -249,7 +266,7 @@ static void
 run(size_t hosts, const struct options *options)
 {
 	static void (*const phases[PHASES])(struct bench *) = {
-	    form, idle, restart, join, heal};
+	    form, idle, pods, restart, join, heal};
 	struct bench bench = {
 	    .options = options, .hosts = hosts, .memory = memory_used()};
 	size_t all = hosts + JOINING;

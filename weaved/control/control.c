@@ -11,6 +11,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/control/clients.h"
 #include "weaved/control/status.h"
+#include "weaved/shared/pod_address.h"
 
 /*
  * Requests are refused while more messages than this wait for a process.
@@ -57,8 +58,11 @@ static struct {
 	    DISPATCH(IMSG_END, struct reason, control_handle_end)
 #define FINDING_DISPATCH \
 	DISPATCH(IMSG_FINDING, struct reason, control_handle_finding)
-#define COPY_DISPATCH \
-	DISPATCH(IMSG_FLOWS_COPY, struct imsg_flows_copy, control_handle_copy)
+#define COPY_DISPATCH                                                      \
+	DISPATCH(                                                          \
+	    IMSG_FLOWS_COPY, struct imsg_flows_copy, control_handle_copy), \
+	    DISPATCH(                                                      \
+		IMSG_POD_ADDRESS, struct pod_address, control_handle_copy)
 
 static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,
@@ -70,7 +74,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_HOST_STATUS, struct imsg_host_status, control_handle_host),
 };
 
-static const struct dispatch_entry server_tables[CLIENTS_SERVERS][5] = {
+static const struct dispatch_entry server_tables[CLIENTS_SERVERS][6] = {
     [CLIENTS_ENGINE] = {ANSWER_DISPATCH, COPY_DISPATCH, FINDING_DISPATCH,
 	DISPATCH(
 	    IMSG_MESH_STATUS, struct imsg_mesh_status, control_handle_mesh)},
@@ -83,8 +87,8 @@ static const struct {
 	enum proc_id proc;
 	size_t entries; /* number of entries in its row of server_tables */
 } servers[CLIENTS_SERVERS] = {
-    [CLIENTS_ENGINE] = {PROC_ENGINE, 5},
-    [CLIENTS_POLICIES] = {PROC_KUBE, 5},
+    [CLIENTS_ENGINE] = {PROC_ENGINE, 6},
+    [CLIENTS_POLICIES] = {PROC_KUBE, 6},
     [CLIENTS_NETCFG] = {PROC_NETCFG, 2},
 };
 
@@ -212,13 +216,13 @@ control_handle_mesh(void *arg, struct imsg *imsg)
 		control_malformed(CLIENTS_ENGINE);
 }
 
-/* Relays flow replicas from the engine to kube, or from kube to the engine. */
+/* Relays what nodes' kube processes tell each other, from or to the engine. */
 static void
 control_handle_copy(void *arg, struct imsg *imsg)
 {
 	control_ask(NULL,
 	    arg == SERVER(CLIENTS_ENGINE) ? CLIENTS_POLICIES : CLIENTS_ENGINE,
-	    IMSG_FLOWS_COPY, 0, imsg->data, imsg->len);
+	    imsg->hdr.type, 0, imsg->data, imsg->len);
 }
 
 static void

@@ -59,7 +59,8 @@ static struct {
 } policies;
 
 static dispatch_handler handle_status, handle_explain, handle_pod,
-    handle_denied, handle_answers, handle_learned, handle_over;
+    handle_denied, handle_answers, handle_learned, handle_over,
+    handle_pod_address;
 
 static void policies_reconcile(void);
 static void policies_check(void);
@@ -69,6 +70,8 @@ static struct watcher *list_watch(
     void *, const struct watch_kind *, void *, watch_listener *, void *);
 static bool netcfg_send(void *, uint32_t, const void *, size_t);
 static void pod_bound(void *, uint32_t, bool);
+static void pod_announce(void *, const struct pod_address *);
+static bool node_has_address(const struct pod_address *);
 static void no_memory(void *);
 static void service_ended(void *, enum pipe_end);
 static void service_row(void *, uint32_t, const void *, size_t);
@@ -88,6 +91,7 @@ static const struct enforcer_ops enforcer_ops = {
     .watch = list_watch,
     .send = netcfg_send,
     .bound = pod_bound,
+    .announce = pod_announce,
     .no_memory = no_memory,
 };
 
@@ -99,6 +103,7 @@ static const struct dispatch_entry service_table[] = {
     DISPATCH(IMSG_ANSWERS, struct ctl_answers, handle_answers),
     DISPATCH(IMSG_FLOWS, struct ctl_flows, recorder_handle_request),
     DISPATCH(IMSG_FLOWS_COPY, struct imsg_flows_copy, recorder_handle_copy),
+    DISPATCH(IMSG_POD_ADDRESS, struct pod_address, handle_pod_address),
 };
 
 static const struct dispatch_entry learner_table[] = {
@@ -372,6 +377,43 @@ static void
 pod_bound(void *arg, uint32_t id, bool done)
 {
 	service_end(id, done ? REASON(NONE) : REASON(POLICIES_READING));
+}
+
+static void
+pod_announce(void *arg, const struct pod_address *pod)
+{
+	if (policies.service != NULL &&
+	    pipe_pending(policies.service) < LIST_MAX)
+		pipe_send(policies.service, IMSG_POD_ADDRESS, 0, -1, pod,
+		    sizeof(*pod));
+}
+
+/*
+ * The engine has checked that the address is its sender's, but a peer chooses
+ * its own nickname. With host ranges, only the podCIDR ties the two together.
+ */
+static bool
+node_has_address(const struct pod_address *pod)
+{
+	const struct node_info *node = nodes_get(policies.nodes, pod->node);
+
+	return !settings_have_pod_cidrs(child_settings()) ||
+	    (node != NULL &&
+		ipnet_any_contains(
+		    node->cidrs, 1, ipaddr_from_ipv4(pod->addr)));
+}
+
+static void
+handle_pod_address(void *arg, struct imsg *imsg)
+{
+	const struct pod_address *pod = imsg->data;
+
+	if (!pod_address_valid(pod))
+		child_protocol_error(PROC_CONTROL);
+	else if (policies.enforcer != NULL && node_has_address(pod)) {
+		enforcer_announced(policies.enforcer, pod, proc_now());
+		policies_reconcile();
+	}
 }
 
 static void

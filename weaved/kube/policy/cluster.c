@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "weaved/kube/policy/announced.h"
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/ip_owner.h"
@@ -128,6 +129,7 @@ cluster_new(const char *node)
 	RB_INIT(&cluster->namespaces);
 	RB_INIT(&cluster->addresses);
 	TAILQ_INIT(&cluster->bindings);
+	TAILQ_INIT(&cluster->early);
 	TAILQ_INIT(&cluster->tiers);
 	TAILQ_INIT(&cluster->ports);
 	return cluster;
@@ -156,6 +158,7 @@ cluster_free(struct cluster *cluster)
 		binding_forget(cluster, TAILQ_FIRST(&cluster->bindings));
 	intern_unref(cluster->interns, cluster->node);
 	interns_free(cluster->interns);
+	announced_free(cluster);
 	free(cluster->slots);
 	free(cluster);
 }
@@ -404,6 +407,8 @@ pods_put(void *store, const json_t *object)
 	    parsed.addr != 0 && !pod_is_ours(cluster, pod) &&
 	    cluster_pod_at(cluster, parsed.addr) == NULL;
 	pod_unclaim(cluster, pod);
+	if (pod->created != parsed.created || pod->addr != parsed.addr)
+		pod->announced = 0;
 	pod_clear(cluster->interns, pod);
 	pod->labels = parsed.labels;
 	pod->ports = parsed.ports;
@@ -414,6 +419,7 @@ pods_put(void *store, const json_t *object)
 	pod->host_network = parsed.host_network;
 	pod->done = parsed.done;
 	pod->leaving = parsed.leaving;
+	announced_catch_up(cluster, pod);
 	if (missed && !pod->host_network && cluster->unclaims != NULL)
 		cluster->unclaims(pod);
 	if (pod->held > 0)

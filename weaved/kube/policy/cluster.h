@@ -91,6 +91,7 @@ struct pod {
 	struct intern *node; /* name of the pod's node, or empty */
 	struct intern *owner; /* such as "Deployment/web", or NULL */
 	uint32_t addr; /* address according to the API server, or 0 */
+	uint32_t announced; /* a newer one, from its node (announced.h), or 0 */
 	uint32_t created; /* time of creation; larger for newer pods */
 	uint32_t round;
 	uint32_t held; /* number of its ports (pod_ports.h) */
@@ -99,7 +100,8 @@ struct pod {
 	bool host_network;
 	bool done; /* the pod's phase is Succeeded or Failed */
 	bool leaving; /* the pod is being deleted */
-	bool bound; /* cluster_bind() has given the pod its address */
+	bool
+	    bound; /* the pod's address comes from its node, not the API server */
 	char *name; /* stored behind this structure */
 };
 
@@ -183,6 +185,8 @@ struct cluster {
 	struct address *changed; /* head of the list linked by next_changed */
 	TAILQ_HEAD(, binding)
 	bindings; /* in the order in which they were added */
+	TAILQ_HEAD(, early_address) early; /* see announced.c */
+	size_t nearly;
 	TAILQ_HEAD(, tiered) tiers; /* see tiers.h */
 	/* number of policies in the tiers Admin and Baseline */
 	size_t ntiered[2];

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/log.h"
+#include "weaved/kube/policy/announced.h"
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/compile.h"
@@ -42,6 +43,7 @@ struct wait {
 	 */
 	uint32_t serial;
 	uint64_t until; /* when to stop waiting, ms */
+	bool announced; /* the other nodes have been told */
 };
 
 struct enforcer {
@@ -89,6 +91,7 @@ static void enforcer_watch_tiers(struct enforcer *);
 static void enforcer_send(void *, uint32_t, const void *, size_t);
 static void enforcer_forget(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
+static void wait_announce(const struct enforcer *, struct wait *);
 static void wait_end(struct enforcer *, struct wait *, bool);
 static void wait_expire(struct enforcer *, struct wait *);
 static void enforcer_run(struct enforcer *, uint64_t);
@@ -452,6 +455,18 @@ enforcer_bind(struct enforcer *enforcer, uint32_t id, const struct ctl_pod *pod,
 		enforcer->due = now;
 }
 
+/* The pod may send its first packet in a few milliseconds. */
+void
+enforcer_announced(
+    struct enforcer *enforcer, const struct pod_address *pod, uint64_t now)
+{
+	if (!announced_take(enforcer->cluster, pod))
+		enforcer->ops->no_memory(enforcer->arg);
+	if (enforcer->cluster->changed != NULL &&
+	    (enforcer->backoff == 0 || enforcer->due == UINT64_MAX))
+		enforcer->due = now;
+}
+
 /*
  * Returns true if the pod need not wait any longer: either the API server has
  * reported the pod, so that the compiled rules include the pod's rules, or the
@@ -465,6 +480,19 @@ wait_ready(const struct enforcer *enforcer, const struct wait *wait)
 	    (!scope_is_incomplete(enforcer->cluster) &&
 		cluster_pod(enforcer->cluster, wait->pod.namespace,
 		    wait->pod.name) != NULL);
+}
+
+/* This waits until the API server has listed the pod, but not for netcfg. */
+static void
+wait_announce(const struct enforcer *enforcer, struct wait *wait)
+{
+	struct pod_address pod;
+
+	if (wait->announced || enforcer->ops->announce == NULL ||
+	    !announced_describe(enforcer->cluster, &wait->pod, &pod))
+		return;
+	wait->announced = true;
+	enforcer->ops->announce(enforcer->arg, &pod);
 }
 
 static void
@@ -531,6 +559,8 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 		wait_expire(enforcer, wait);
 	if (wait != NULL && wait->until < next)
 		next = wait->until;
+	TAILQ_FOREACH(wait, &enforcer->waits, entry)
+		wait_announce(enforcer, wait);
 	enforcer_watch_tiers(enforcer);
 	if ((due = enforcer_check_outdated(enforcer, now)) < next)
 		next = due;

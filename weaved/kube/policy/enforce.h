@@ -19,6 +19,7 @@
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/shared/policy.h"
+#include "weaved/shared/pod_address.h"
 
 /*
  * Delay before a change is sent, ms. Changes that follow within this time are
@@ -73,6 +74,8 @@ struct enforcer_ops {
 	 * change, and would wait for the rest forever.
 	 */
 	void (*no_memory)(void *arg);
+	/* Tells the other nodes the address of one of our pods. May be NULL. */
+	void (*announce)(void *arg, const struct pod_address *pod);
 };
 
 struct enforcer;
@@ -108,6 +111,9 @@ void enforcer_result(struct enforcer *enforcer,
  */
 void enforcer_bind(struct enforcer *enforcer, uint32_t id,
     const struct ctl_pod *pod, uint64_t now);
+/* Takes what another node has announced; see announced.h. */
+void enforcer_announced(
+    struct enforcer *enforcer, const struct pod_address *pod, uint64_t now);
 /*
  * Does what is due. Returns when to call this again, or UINT64_MAX if there is
  * nothing to do before the next event.

@@ -199,6 +199,10 @@ addr_to_claim(struct cluster *cluster, struct pod *pod)
 {
 	struct binding *binding = NULL;
 
+	if (pod->announced != 0) {
+		pod->bound = true;
+		return pod->announced;
+	}
 	if (pod_is_ours(cluster, pod) && cluster->nbindings > 0)
 		binding = binding_find(
 		    cluster, intern_string(pod->namespace->name), pod->name);
@@ -246,7 +250,7 @@ pod_unclaim(struct cluster *cluster, struct pod *pod)
 void
 pod_unplace(struct cluster *cluster, const struct pod *pod)
 {
-	struct binding *binding = !pod->bound
+	struct binding *binding = !pod->bound || pod->announced != 0
 	    ? NULL
 	    : binding_find(
 		  cluster, intern_string(pod->namespace->name), pod->name);

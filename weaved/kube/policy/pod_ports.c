@@ -8,11 +8,12 @@
  *  1. None if the pod has finished or uses the host's network.
  *  2. The one that the plugin bound to it by cluster_bind(). But the API
  *     server's address wins if a port label of that pod has it, too.
+ *     For a pod of another node, the one that its node has announced.
  *  3. Otherwise the API server's, unless the plugin has reported its loss.
  *
  * If several pods claim an address, claim_is_better() prefers the one that the
- * plugin bound, then one that is not being deleted, then the newer one, then
- * the first by namespace and name.
+ * plugin bound or its node announced, then one that is not being deleted, then
+ * the newer one, then the first by namespace and name.
  *
  * Which pod owns a port? pod_ports_bind() takes the first rule that applies. In
  * rules 4 and 5, a label that names a pod admits only a pod of that name.

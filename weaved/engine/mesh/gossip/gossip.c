@@ -9,6 +9,7 @@
 #define TOPOLOGY "topology"
 #define IPAM "IPallocation"
 #define MULTICAST "weaved-multicast"
+#define PODS "weaved-pods"
 /* highest kind of message in an IPAM unicast (docs/protocol-weave.md 10.2) */
 #define IPAM_KIND_LAST 2
 #define HOPS_MAX 64 /* maximum number of random neighbours to send gossip to */
@@ -169,6 +170,7 @@ gossip_init(struct gossip *gossip, uint64_t now)
 	gossip->topology.topology = true;
 	strlcpy(
 	    gossip->multicast.name, MULTICAST, sizeof(gossip->multicast.name));
+	strlcpy(gossip->pods.name, PODS, sizeof(gossip->pods.name));
 	/*
 	 * Add the known channels first. Otherwise peers could fill the list
 	 * with other names, and crowd these out.
@@ -224,6 +226,8 @@ channel_find(struct mesh *mesh, const char *name)
 		return &gossip->topology;
 	if (strcmp(name, MULTICAST) == 0)
 		return &gossip->multicast;
+	if (strcmp(name, PODS) == 0)
+		return &gossip->pods;
 	if (gossip->local.local && strcmp(name, gossip->local.name) == 0)
 		return &gossip->local;
 	for (size_t i = 0; i < gossip->nchannels; i++)
@@ -527,16 +531,23 @@ gossip_put_names(struct mesh *mesh, struct connection *conn, uint64_t source,
 }
 
 void
-mesh_multicast_send(struct mesh *mesh, const uint8_t *data, size_t len)
+gossip_broadcast_data(
+    struct mesh *mesh, struct channel *channel, const uint8_t *data, size_t len)
 {
 	const struct payload payload = {.blob = blob_new(data, len)};
 
 	if (payload.blob == NULL)
 		return;
 	mesh->urgent = true;
-	pass_on(mesh, &mesh->gossip.multicast, WIRE_GOSSIP_BROADCAST,
-	    mesh->conf.name, 0, &payload);
+	pass_on(
+	    mesh, channel, WIRE_GOSSIP_BROADCAST, mesh->conf.name, 0, &payload);
 	blob_release(payload.blob);
+}
+
+void
+mesh_multicast_send(struct mesh *mesh, const uint8_t *data, size_t len)
+{
+	gossip_broadcast_data(mesh, &mesh->gossip.multicast, data, len);
 }
 
 bool
@@ -595,6 +606,8 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	if (channel == &mesh->gossip.multicast &&
 	    env.tag == WIRE_GOSSIP_BROADCAST && mesh->ops->multicast != NULL)
 		mesh->ops->multicast(env.source, env.data, env.len, now);
+	if (channel == &mesh->gossip.pods && env.tag == WIRE_GOSSIP_BROADCAST)
+		mesh_pod_receive(mesh, conn, &env);
 	if (channel->local) /* ops->receive() informs other peers if needed */
 		mesh->gossip.ops->receive(mesh->gossip.arg,
 		    env.tag == WIRE_GOSSIP_BROADCAST ? env.source

@@ -109,8 +109,8 @@ struct gossip_encoded {
 
 struct gossip {
 	struct channel topology;
-	struct channel
-	    multicast; /* we read it, and pass it on like any other */
+	/* We read these two, and pass them on like any other. */
+	struct channel multicast, pods;
 	/*
 	 * the channel that this host handles; its name is empty if there is
 	 * none
@@ -175,6 +175,9 @@ void gossip_broadcast(struct mesh *mesh, uint64_t source);
 /* Sends a message of "nameserver" to this neighbour, or as "source" says. */
 void gossip_put_names(struct mesh *mesh, struct connection *conn,
     uint64_t source, uint64_t except, const uint8_t *data, size_t len);
+/* Sends a broadcast of this host on the channel "multicast" or "pods". */
+void gossip_broadcast_data(struct mesh *mesh, struct channel *channel,
+    const uint8_t *data, size_t len);
 /* Sends a message to one peer. Returns false if there is no route to it. */
 bool gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
     const uint8_t *data, size_t len);

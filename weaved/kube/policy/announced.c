@@ -1,0 +1,135 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/kube/policy/announced.h"
+#include "weaved/kube/policy/ip_owner.h"
+
+/* An announcement that has come before the API server's word of the pod. */
+struct early_address {
+	TAILQ_ENTRY(early_address) entry;
+	struct pod_address said;
+};
+
+static bool is_about(const struct pod_address *, const struct pod *);
+static void early_forget(struct cluster *, struct early_address *);
+static bool early_add(struct cluster *, const struct pod_address *);
+static bool assign(struct cluster *, struct pod *, uint32_t);
+static bool withdraw(struct cluster *, uint32_t);
+
+/* A pod with several addresses keeps the one that our own rules use. */
+bool
+announced_describe(const struct cluster *cluster, const struct ctl_pod *bound,
+    struct pod_address *out)
+{
+	const struct pod *pod =
+	    cluster_pod(cluster, bound->namespace, bound->name);
+
+	if (pod == NULL || !pod_is_ours(cluster, pod))
+		return false;
+	*out = (struct pod_address){.addr = pod_addr(pod),
+	    .listed = pod->addr,
+	    .created = pod->created};
+	if (bound->gone || out->addr == 0) {
+		out->addr = bound->addr;
+		out->gone = 1;
+	}
+	strlcpy(out->namespace, bound->namespace, sizeof(out->namespace));
+	strlcpy(out->name, bound->name, sizeof(out->name));
+	return true;
+}
+
+static bool
+is_about(const struct pod_address *said, const struct pod *pod)
+{
+	return said->created == pod->created &&
+	    strcmp(said->name, pod->name) == 0 &&
+	    strcmp(said->namespace, intern_string(pod->namespace->name)) == 0 &&
+	    strcmp(said->node, intern_string(pod->node)) == 0;
+}
+
+static void
+early_forget(struct cluster *cluster, struct early_address *early)
+{
+	TAILQ_REMOVE(&cluster->early, early, entry);
+	cluster->nearly--;
+	free(early);
+}
+
+static bool
+early_add(struct cluster *cluster, const struct pod_address *said)
+{
+	struct early_address *early = malloc(sizeof(*early));
+
+	if (early == NULL)
+		return false;
+	if (cluster->nearly == ANNOUNCED_EARLY_MAX)
+		early_forget(cluster, TAILQ_FIRST(&cluster->early));
+	early->said = *said;
+	TAILQ_INSERT_TAIL(&cluster->early, early, entry);
+	cluster->nearly++;
+	return true;
+}
+
+static bool
+assign(struct cluster *cluster, struct pod *pod, uint32_t addr)
+{
+	pod_unclaim(cluster, pod);
+	pod->announced = addr;
+	return pod_claim(cluster, pod);
+}
+
+/* Ends the earlier announcement of this address, of which there is only one. */
+static bool
+withdraw(struct cluster *cluster, uint32_t addr)
+{
+	const struct address *address = address_find(cluster, addr);
+	struct early_address *early;
+
+	TAILQ_FOREACH(early, &cluster->early, entry)
+		if (early->said.addr == addr) {
+			early_forget(cluster, early);
+			return true;
+		}
+	for (struct pod *pod = address == NULL ? NULL : address->claims;
+	    pod != NULL; pod = pod->next_claim)
+		if (pod->announced == addr)
+			return assign(cluster, pod, 0);
+	return true;
+}
+
+bool
+announced_take(struct cluster *cluster, const struct pod_address *said)
+{
+	struct pod *pod = cluster_pod(cluster, said->namespace, said->name);
+
+	if (strcmp(said->node, intern_string(cluster->node)) == 0)
+		return true;
+	if (!withdraw(cluster, said->addr))
+		return false;
+	if (said->gone)
+		return true;
+	if (pod == NULL || !is_about(said, pod))
+		return early_add(cluster, said);
+	return said->listed != pod->addr || assign(cluster, pod, said->addr);
+}
+
+void
+announced_catch_up(struct cluster *cluster, struct pod *pod)
+{
+	struct early_address *early, *next;
+
+	TAILQ_FOREACH_SAFE(early, &cluster->early, entry, next) {
+		if (!is_about(&early->said, pod))
+			continue;
+		if (early->said.listed == pod->addr)
+			pod->announced = early->said.addr;
+		early_forget(cluster, early);
+	}
+}
+
+void
+announced_free(struct cluster *cluster)
+{
+	while (!TAILQ_EMPTY(&cluster->early))
+		early_forget(cluster, TAILQ_FIRST(&cluster->early));
+}
