@@ -87,6 +87,11 @@ rules:
   - apiGroups: ['']
     resources: [configmaps]
     verbs: [create]
+  # to notice "helm uninstall"
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [weave-net-uninstall]
+    verbs: [list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -343,7 +343,60 @@ scope_must_not_lock_nodes_out_body() {
 	atf_check -o match:encryption-scope=node-to-node -o match:encryption-exempt-ports=22,8443 cat out.yaml
 }
 
-# Each row has an earlier value, and the way to reset it on purpose.
+new_release_gets_pod_to_node_body() {
+	find_helm
+	scope='[main.command[] | select(startswith("encryption-scope"))] | join(" ")'
+	: >out.json
+	in_cluster '.podToNode = true'
+	render
+	says encryption-scope=pod-to-node "$scope"
+	in_cluster '.podToNode = true | .installed = true | .daemonSet = $out[0].DaemonSet'
+	render --is-upgrade --set image=new
+	says encryption-scope=pod-to-node "$scope"
+	render --is-upgrade --set settings.encryption-scope=node-to-node
+	says encryption-scope=node-to-node "$scope"
+	for values in encryption=false settings.encryption=none encryptionScope=; do
+		render --is-upgrade --set $values
+		says '' "$scope"
+	done
+}
+
+advised_rollback_strands_no_scope_body() {
+	find_helm
+	advice='.DaemonSet.metadata.annotations["weaved/rollback"]'
+	installed='.installed = true | .daemonSet = $out[0].DaemonSet | .rollback = "older" | .previous = "last"'
+	render
+	in_cluster "$installed"' | .daemonSet.metadata.labels["app.kubernetes.io/version"] = "0.5.0"'
+	refuses 'First upgrade without' --is-upgrade --set encryptionScope=pod-to-node --kube-version 1.34.0
+	render --is-upgrade
+	says older "$advice"
+	in_cluster "$installed"
+	render --is-upgrade --set encryptionScope=pod-to-node
+	says last "$advice"
+	in_cluster "$installed"
+	render --is-upgrade --set encryptionScope=node-to-node
+	says older "$advice"
+}
+
+only_helm_itself_gets_the_uninstall_hook_body() {
+	find_helm
+	render
+	says null .ConfigMap
+	in_cluster .
+	render
+	says pre-delete '.ConfigMap.metadata.annotations["helm.sh/hook"]'
+	says '["list","watch"]' '.ConfigMap.metadata.name as $name | .Role.rules[] | select(.resourceNames == [$name]).verbs'
+}
+
+renders_as_conditional_dependency_body() {
+	find_helm
+	mkdir -p parent/charts
+	cp -r "$chart" parent/charts/
+	printf '%s\n' 'apiVersion: v2' 'name: parent' 'version: 1.0.0' \
+	    'dependencies: [{name: weaved, version: "*", condition: weaved.enabled}]' >parent/Chart.yaml
+	atf_check -o match:DaemonSet helm template parent --set weaved.enabled=true
+}
+
 policy_dns_comes_from_the_service_body() {
 	find_helm
 	option='[main.command[] | select(startswith("policy-dns"))] | join(" ")'
@@ -359,6 +412,7 @@ policy_dns_comes_from_the_service_body() {
 	refuses 'would reset settings.policy-dns' --is-upgrade --set image=new --kube-version 1.34.0
 }
 
+# Each row has an earlier value, and the way to reset it on purpose.
 upgrade_refuses_to_forget_values_body() {
 	find_helm
 	while read -r earlier reset; do
@@ -378,17 +432,19 @@ upgrade_refuses_to_forget_values_body() {
 	guard=false guard=true
 	hostRanges=true hostRanges=false
 	encryption=false encryption=true
-	encryptionScope=pod-to-node encryptionScope="pod-to-pod"
+	encryptionScope=node-to-node encryptionScope="pod-to-pod"
 	encryptionExemptPorts={22} encryptionExemptPorts=[]
 	noMasqSubnets={10.0.0.0/8} noMasqSubnets=[]
 	password.secret=mine password.secret=""
 	password.key=other password.key="weave-passwd"
 	settings.mesh=other settings.mesh=null
-	extraEnv[0].name=EXTRA_ARGS extraEnv=[]
+	settings.sealed-only=true settings.sealed-only=false
+	extraEnv[0].name=EXTRA_ARGS,extraEnv[0].value=-omesh=other extraEnv=[]
 	cni.binDir=/a cni.binDir="/opt/cni/bin"
 	cni.confDir=/b cni.confDir="/etc/cni/net.d"
 	END
-	render --set settings.workers=3,fastPath=false,maxUnavailable=2
+	render --set settings.workers=3,settings.connection-limit=500,fastPath=false,maxUnavailable=2 \
+	    --set 'extraEnv[0].name=EXTRA_ARGS,extraEnv[0].value=-o log=debug,extraEnv[1].name=TZ'
 	in_cluster '.installed = true | .daemonSet = $out[0].DaemonSet'
 	render --is-upgrade --set image=new
 }

@@ -37,8 +37,9 @@ hairpin: true
 
 #encryption: true
 # Which traffic between nodes is encrypted: pod-to-pod, pod-to-node or
-# node-to-node. Empty means pod-to-pod. See docs/encryption-scope.md.
-#encryptionScope: ""
+# node-to-node. Without this value, "helm install" takes pod-to-node, and upgrades
+# keep that; "helm template" takes pod-to-pod. See docs/encryption-scope.md.
+#encryptionScope: pod-to-node
 # Ports of nodes that stay outside, so that a node without weaved can be started
 # and repaired. Empty means those of SSH, etcd, API server and kubelet.
 #encryptionExemptPorts: []

@@ -5,8 +5,9 @@ no cluster, and then "service" is empty.
   service    the address of the Service "kubernetes"
   dns        the addresses of the Service "kube-dns", as subnets
   installed  whether the DaemonSet exists
-  daemonSet  its annotations, UID and pod template
+  daemonSet  its labels, annotations, UID and pod template
   rollback   the command that returns to the last revision that ran on all nodes
+  previous   the same for the last revision that was deployed
   httpProbe  whether another program than Helm owns its readiness probe by HTTP
   nodes      at a first installation, with hostRanges or with "listNodes" in the
              argument, the number of nodes
@@ -15,6 +16,7 @@ no cluster, and then "service" is empty.
              that are not Ready or, if none is, whose kubelet does not answer
   snooping   whether this is a first installation, or the DaemonSet has
              multicast-snooping; an update must not switch that on
+  podToNode  the same for encryption-scope=pod-to-node
   apiPort    with "listNodes" and "findApi", the API server's port if a node has it
   secret     the Secret that has the password
 */}}
@@ -75,11 +77,12 @@ no cluster, and then "service" is empty.
   (ne (dig "status" "observedGeneration" 0 $daemonSet | int) (dig "metadata" "generation" 0 $daemonSet | int)) }}
 {{- $rollback = dig "metadata" "annotations" "weaved/rollback" "" $daemonSet }}
 {{- end }}
+{{- $previous := "" }}
 {{- range untilStep (sub .Release.Revision 1 | int) (sub .Release.Revision 30 | max 0 | int) -1 }}
-{{- if not $rollback }}
+{{- if not $previous }}
 {{- $stored := lookup "v1" "Secret" $.Release.Namespace (printf "sh.helm.release.v1.%s.v%d" $.Release.Name .) }}
 {{- if eq (dig "metadata" "labels" "status" "" $stored) "deployed" }}
-{{- $rollback = printf "helm rollback %s %d -n %s" $.Release.Name . $.Release.Namespace }}
+{{- $previous = printf "helm rollback %s %d -n %s" $.Release.Name . $.Release.Namespace }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -89,9 +92,10 @@ no cluster, and then "service" is empty.
 {{- if ne . "None" }}{{ $dns = append $dns (print . (contains ":" . | ternary "/128" "/32")) }}{{ end }}
 {{- end }}
 {{- dict "dns" $dns "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
-  "service" $service "rollback" $rollback "apiPort" $apiPort
-  "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
+  "service" $service "rollback" ($rollback | default $previous) "previous" $previous "apiPort" $apiPort
+  "daemonSet" (dict "metadata" (pick (dig "metadata" dict $daemonSet) "labels" "annotations" "uid") "spec" (dig "spec" dict $daemonSet))
   "snooping" (ternary (dig "spec" dict $daemonSet | toJson | contains "multicast-snooping=yes") (ne $service "") $installed)
+  "podToNode" (ternary (dig "spec" dict $daemonSet | toJson | contains "encryption-scope=pod-to-node") (ne $service "") $installed)
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}
 {{- end }}

@@ -29,7 +29,26 @@
 {{- $_ := set $all "fast-path" .Values.fastPath }}
 {{- end }}
 {{- range $key, $value := .Values.settings }}{{ $_ := set $all $key $value }}{{ end }}
+{{- if and (include "weaved.cluster" . | fromJson).podToNode (not (has "encryptionScope" .Values.given))
+  (ne (get $all "encryption" | toString) "none") }}
+{{- $_ := set $all "encryption-scope" (get $all "encryption-scope" | default "pod-to-node") }}
+{{- end }}
 {{- toJson $all }}
+{{- end }}
+
+{{- define "weaved.scope" -}}
+{{ get (include "weaved.settings" . | fromJson) "encryption-scope" | default "pod-to-pod" }}
+{{- end }}
+
+{{/* Not empty if this revision is the first with a scope above pod-to-pod. */}}
+{{- define "weaved.startsScope" -}}
+{{- if and (ne (include "weaved.scope" .) "pod-to-pod")
+  (not (regexMatch "encryption-scope=[a-z]*-to-node" ((include "weaved.cluster" . | fromJson).daemonSet | toJson))) }}yes{{ end }}
+{{- end }}
+
+{{/* The advised rollback. A version before 0.6 would leave a scope's rules behind. */}}
+{{- define "weaved.rollback" -}}
+{{ get (include "weaved.cluster" . | fromJson) (include "weaved.startsScope" . | empty | ternary "rollback" "previous") }}
 {{- end }}
 
 {{/* Options and variables that the daemon shares with the check before an upgrade. */}}

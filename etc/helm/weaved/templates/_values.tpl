@@ -44,14 +44,18 @@ reads the earlier values from the installed DaemonSet, which works for all relea
   "host-ranges=kubernetes" "hostRanges" "no-masq-subnets" "noMasqSubnets"
   "encryption-scope" "encryptionScope" "encryption-exempt-ports" "encryptionExemptPorts" }}
 {{- $foundDns := print "policy-dns=" (join "," (include "weaved.cluster" . | fromJson).dns) }}
-{{- $harmless := list "cipher" "coalesce" "fast-path" "flows" "log" "metrics" "multicast-snooping"
-  "offload-tap" "offload-udp-receive" "offload-udp-send" "status" "workers" }}
+{{- /* The settings whose loss would do that. Each can be given its default instead. */}}
+{{- $vital := list "bridge" "encryption" "encryption-exempt-ports" "encryption-scope" "expect-npc" "expose" "guard"
+  "host-ranges" "ipalloc-default-subnet" "ipalloc-range" "kubernetes-api" "listen" "masquerade-ipv6" "mesh" "mesh-rotation"
+  "mtu" "no-masq-subnets" "password-file" "password-hardened" "peers" "policy-dns" "port" "protocol" "rotation-leaders"
+  "sealed-only" "strict-keys" }}
 {{- range $main.command }}
 {{- $key := splitList "=" . | first }}
 {{- $name := get $valueOf . | default (get $valueOf $key) | default (print "settings." $key) }}
-{{- $derived := or (eq . "guard=yes") (eq . $foundDns) (and (eq . "listen=::") (has "encryption=none" $main.command)) }}
-{{- $kept := contains (has $key (list "guard" "policy-dns") | ternary (toJson .) (print `"` $key "=")) $new }}
-{{- if and (contains "=" .) (not (or $derived $kept (has $key $harmless) (has (print "settings." $key) $.Values.given))) }}
+{{- $derived := or (has . (list "guard=yes" "encryption-scope=pod-to-pod" "encryption-scope=pod-to-node" $foundDns))
+  (and (eq . "listen=::") (has "encryption=none" $main.command)) }}
+{{- $kept := contains (has $key (list "guard" "policy-dns" "encryption-scope") | ternary (toJson .) (print `"` $key "=")) $new }}
+{{- if and (has $key $vital) (not (or $derived $kept (has (print "settings." $key) $.Values.given))) }}
 {{- $_ := set $had $name . }}
 {{- end }}
 {{- end }}
@@ -65,7 +69,8 @@ reads the earlier values from the installed DaemonSet, which works for all relea
 {{- $_ := set $had (eq $field "name" | ternary "password.secret" "password.key") $value }}
 {{- end }}
 {{- end }}
-{{- else if not (has .name (include "weaved.ownVariables" $ | splitList " ")) }}{{ $_ := set $had "extraEnv" .name }}
+{{- else if or (has .name (list "KUBE_PEERS" "WEAVE_EXPOSE_IP")) (and (eq .name "EXTRA_ARGS")
+  (regexMatch (print `(^|[ =]|--|-o)(` (join "|" $vital) ")[ =]") (toString .value))) }}{{ $_ := set $had "extraEnv" .name }}
 {{- end }}
 {{- end }}
 {{- range $pod.volumes }}
@@ -78,7 +83,7 @@ reads the earlier values from the installed DaemonSet, which works for all relea
 {{- if not (has $name $.Values.given) }}{{ $lost = append $lost (printf "%s (%s)" $name $value) }}{{ end }}
 {{- end }}
 {{- with $lost }}
-{{- fail (print "this upgrade would reset " (join ", " .) ", because Helm forgets earlier values. To keep them, add --reset-then-reuse-values. To change one on purpose, give it a value; --set settings.NAME=null removes a setting") }}
+{{- fail (print "this upgrade would reset " (join ", " .) ", because Helm forgets earlier values. To keep them, add --reset-then-reuse-values. To give one up on purpose, set it to its default, as in values.yaml and weaved.conf(5)") }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -36,7 +36,7 @@ metadata:
   {{- /* "kubectl weave" reads the first two. */}}
   {{- $own := dict }}
   {{- if .Values.encryption }}{{ $_ := set $own "weaved/password-secret" (print $password.secret "/" .Values.password.key) }}{{ end }}
-  {{- with (include "weaved.cluster" . | fromJson).rollback }}{{ $_ := set $own "weaved/rollback" . }}{{ end }}
+  {{- with include "weaved.rollback" . }}{{ $_ := set $own "weaved/rollback" . }}{{ end }}
   {{- if and .Values.hostRanges (ne (join "," .Values.staticPodLabels) "component,tier") }}
   {{- $_ := set $own "weaved/static-pod-labels" (join "," .Values.staticPodLabels) }}
   {{- end }}

@@ -1,7 +1,12 @@
 {{- /* Makes no object. It refuses values with which nodes would lock themselves out. */}}
 {{- include "weaved.defaults" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
-{{- $scope := get $settings "encryption-scope" | default "pod-to-pod" | toString }}
+{{- $scope := include "weaved.scope" . }}
+{{- $now := include "weaved.cluster" . | fromJson }}
+{{- if and (include "weaved.startsScope" .) $now.previous $now.installed
+  (semverCompare "<0.6.0-0" (dig "daemonSet" "metadata" "labels" "app.kubernetes.io/version" "0.0.0" $now)) }}
+{{- fail "a rollback to a version before 0.6 would leave the rules of encryptionScope on the nodes. First upgrade without that value, and wait for the rollout; then set it" }}
+{{- end }}
 {{- if and (ne $scope "pod-to-pod") (eq (get $settings "encryption" | toString) "none") }}
 {{- fail "encryptionScope needs encryption" }}
 {{- else if eq $scope "node-to-node" }}
