@@ -31,16 +31,8 @@ from=${CNI_FROM:-/opt/cni/bin}
 others=${CNI_OTHERS:-/usr/lib/cni}
 conflist=${CNI_CONFLIST:-/usr/lib/weaved/10-weave.conflist}
 
-# With a hand-over, a pod that ends while it is active leaves the node without weaved.
-# Its daemon gets the same signal, and may have changed its role to "failed" already.
-node=${WATCH_NODE:-}
-watch_last() {
-	[ -n "$node" ] && grep -qsE 'active|failed' "${WEAVED_HANDOVER:-/dev/null}" &&
-	    "${0%/*}/watch-daemon" "$node" last
-}
-
 # As process 1 of a container the shell ignores SIGTERM unless it has a trap.
-[ "${1:-}" != stay ] || trap 'kill ${!:-} 2>/dev/null || :; watch_last || :; exit 0' TERM
+[ "${1:-}" != stay ] || trap 'kill ${!:-} 2>/dev/null || :; exit 0' TERM
 trap 'rm -f "$new" "$new_plugin"' EXIT
 
 # Replaces the file by renaming, because a runtime may be executing the old one.

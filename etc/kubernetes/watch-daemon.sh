@@ -3,7 +3,10 @@
 # the node gets no new pods. The daemon clears the condition when it is back. In
 # the image this is /usr/lib/weaved/watch-daemon, which install-cni starts.
 #
-#   watch-daemon NODE [last]
+# It must end with its pod. The condition is a taint, and a node that has one and
+# no pod may leave the DaemonSet; a bad update would then go on to the next node.
+#
+#   watch-daemon NODE
 set -u
 umask 077
 
@@ -32,19 +35,11 @@ set_condition() {
 	    "https://$api/api/v1/nodes/$node/status"
 }
 
-answers() { wget -q --no-proxy -T "$1" -t 1 -O /dev/null http://127.0.0.1:6784/healthz; }
-
-# This pod is being deleted, and perhaps no other will start. After an uninstall
-# the pause lets the permissions go first, so that the node keeps no taint.
-if [ "${2:-}" = last ]; then
-	sleep 4
-	answers 1 || set_condition
-	exit
-fi
+answers() { wget -q --no-proxy -T 5 -t 1 -O /dev/null http://127.0.0.1:6784/healthz; }
 
 failed=0 told=false
 while sleep 5; do
-	if answers 5; then
+	if answers; then
 		failed=0 told=false
 	elif [ $((failed += 1)) -ge $most ] && ! $told && set_condition; then
 		told=true

@@ -430,11 +430,4 @@ watch_daemon_body() {
 	atf_check -o not-match:the-token \
 	    -o match:'^after 16:.*"True".*\[fd00::1\]:443/api/v1/nodes/a/status$' cat patches
 	atf_check grep -q 'Bearer the-token' input
-	# The last look of a pod that is deleted: with another daemon, then without.
-	for patches in 1 2; do
-		seq $((patches + 6)) >looks
-		PATH="$PWD/bin:$PATH" ACCOUNT="$PWD" SETTINGS=input \
-		    "$WEAVED_SRCDIR/etc/kubernetes/watch-daemon.sh" a last
-		atf_check -o inline:"$patches\n" grep -c . patches
-	done
 }
