@@ -110,7 +110,7 @@ def pods_network: select(.status) |
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it");
 # What only the cluster shows, after "own", the list of the node itself.
-def beside(own): [absence, own, cleartext, pods_network,
+def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_network,
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
 def notes: listed("note"), ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
@@ -438,19 +438,11 @@ def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") a
 		{Backends: $backends, Address: ($service.spec.clusterIP |
 			if . == "None" or $used.protocol != "TCP" then ""
 			elif contains(":") then "[\(.)]:\($used.port)" else "\(.):\($used.port)" end)} end;
-# Gets the status of the client'\''s node. The target is an address of another node.
-def encryption($from_pod; $address): .[0].Router.EncryptionScope as $own |
-	$cluster[0].at[$address] as $at | [$cluster[0].nodes[] | select(.node == $at)][0] as $other |
-	(if $from_pod then ["pod-to-node", "node-to-node"] else ["node-to-node"] end) as $enough |
-	if any($own.InForce, $other.scope; IN($enough[]) | not) then
-		["set encryptionScope=\($enough[0]) in the chart"]
-	elif ($own[if $address | contains(":") then "IPv6" else "IPv4" end] | not) or
-	    ($other.internal | index($address) | not) then ["encryptionScope does not cover this address"]
-	elif any($own.ExemptPorts[]; tostring == ($port | sub("/.*"; ""))) then
-		["the port is in encryptionExemptPorts"]
-	else [] end |
-	if . == [] then line("ok"; "encryption"; "traffic to the node \($at) takes the overlay"; "")
-	else line("note"; "encryption"; "traffic to the node \($at) is not encrypted"; .[0]) end;
+# Gets doctor'\''s answer, which has a line for pods and then one for the node itself.
+def encryption($from_pod; $error): [steps($error)] |
+	map(select(.Check == "encryption"))[if $from_pod then 0 else 1 end] //
+	first(.[] | select(.Result == "problem")) //
+	line("unknown"; "encryption"; "this version cannot tell whether that is encrypted"; "upgrade it");
 def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" |
 	if .Result == "problem" then .Advice = "its pods answer, so check kube-proxy on this node" else . end;
 def dns($side; $error): policy($side; $error) | select(.Result != "unknown") | .Check = "dns" |
@@ -501,7 +493,6 @@ def serves: .metadata.deletionTimestamp == null and
 	    node: $node,
 	    created: .metadata.creationTimestamp,
 	    internal: [.status.addresses[]? | select(.type == "InternalIP").address],
-	    scope: .metadata.annotations["weaved/encryption-scope"],
 	    up: ($ready.status != "Unknown"),
 	    unready: ($ready | if .status == "False" or .status == "Unknown"
 		then .message // .reason // "" else null end),
@@ -1029,15 +1020,21 @@ group_by(.spec.nodeName) | map(select(map(select(.metadata.labels.role != "host"
 '
 
 jq_update='# Adds to cluster.json what only the DaemonSet shows. The input is that file, the
-# DaemonSet'\''s pods, a list with the DaemonSet and the pod of the check, and events.
+# DaemonSet'\''s pods, a list with the DaemonSet and the pod of the check, events,
+# and a list with the DaemonSet even if it has lost its labels.
 
 def time: (.lastTimestamp // .metadata.creationTimestamp // empty) | fromdateiso8601?;
+def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .volumes | not) |
+	["hostNetwork", "volumes", "tolerations"] - keys | join(", ") |
+	"an edit has removed \(.) from the DaemonSet weave-net, as applying a shortened manifest does; " +
+	"undo it: kubectl -n kube-system rollout undo daemonset weave-net";
+[edit][0] as $edit |
 [.[2].items[] | select(.kind == "DaemonSet")][0] as $set |
 [.[2].items[] | select(.metadata.name == "weave-net-check")][0] as $check |
 ([.[1].items[] | time] | max // 0) as $progress |
 ([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
 ($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
-.[0] | .rollback = $set.metadata.annotations["weaved/rollback"] |
+.[0] | .edit = $edit | .rollback = $set.metadata.annotations["weaved/rollback"] |
 .check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
     (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |
 .stalled = (if $set == null or $set.spec.updateStrategy.type == "OnDelete" or
@@ -1234,8 +1231,10 @@ find_nodes() {
 	kube get nodes -o json >"$work/nodes.json"
 	kube -n kube-system get pods -l name=weave-net -o json >"$work/pods.json"
 	jq -s "$jq_nodes" "$work/nodes.json" "$work/pods.json" >"$work/cluster.json"
-	[ "$(jq .pods "$work/cluster.json")" != 0 ] ||
-	    die "there is no pod of weaved in kube-system; is it installed?"
+	if [ "$(jq .pods "$work/cluster.json")" = 0 ]; then
+		find_update
+		die "there is no pod of weaved in kube-system; $(jq -r '.edit // "is it installed?"' "$work/cluster.json")"
+	fi
 	jq -r '.nodes[] | select(.pod and .up) | "\(.node) \(.pod)"' "$work/cluster.json" \
 	    >"$work/daemons"
 }
@@ -1305,7 +1304,8 @@ ask_node() {		# node pod more
 # objects still gets the rest.
 find_update() {
 	for objects in 'daemonsets,pods -l app.kubernetes.io/name=weaved' \
-	    'events --field-selector reason=FailedCreate,involvedObject.name=weave-net'; do
+	    'events --field-selector reason=FailedCreate,involvedObject.name=weave-net' \
+	    'daemonsets --field-selector metadata.name=weave-net'; do
 		# shellcheck disable=SC2086 # a list of words
 		kube -n kube-system get $objects -o json 2>/dev/null | jq -s '{items: (.[0].items? // [])}'
 	done >"$work/update.json"
@@ -1475,11 +1475,11 @@ on_node() {		# node function argument...
 
 # Says whether traffic to another node's own address is encrypted. If it is not,
 # sets "in_clear", because the overlay's path then says nothing about it.
-judge_encryption() {	# node attached address
+judge_encryption() {	# node client attached address address[:port]
 	in_clear=false
-	holds --arg node "$1" --arg address "$3" '(.at[$address] // $node) != $node' \
+	holds --arg node "$1" --arg address "$4" '(.at[$address] // $node) != $node' \
 	    "$work/cluster.json" || return 0
-	on_node "$1" "encryption($2; \"$3\")" status || return
+	on_node "$1" "encryption($3; \$error)" doctor "$2" "'$5'" || return
 	holds -s 'last.Result == "ok"' "$work/lines" || in_clear=true
 }
 
@@ -1496,7 +1496,7 @@ follow() {		# client address node attached  server address node attached
 	{ ! $4 || on_node "$3" 'steps($error)' doctor "$2"; } &&
 	    { ! $8 || on_node "$7" 'steps($error)' doctor "'$to'"; } &&
 	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$5${port:+:$port}'" &&
-	    judge_encryption "$3" "$4" "$6" &&
+	    judge_encryption "$3" "$2" "$4" "$6" "${to%:"$tcp"}${port:+:$port}" &&
 	    if [ "$7" = - ]; then
 		on_node "$3" 'steps($error)' doctor "'$to'"
 	    else

@@ -53,6 +53,7 @@ cluster() {
 		said=$pod.$(echo "${script##* }" | tr -d "'")
 		if [ -e "$said" ]; then cat "$said"; else cat well; fi ;;
 	*'get daemonsets,pods'*) cat chart.json ;;
+	*'get daemonsets --field-selector'*) cat edited.json 2>/dev/null || echo '{"items": []}' ;;
 	*'get events --field-selector reason=FailedCreate'*) cat refusals.json ;;
 	*'get nodes'*) cat nodes.json ;;
 	*'get '*pods*) cat pods.json ;;
@@ -91,15 +92,28 @@ doctor_says_what_is_not_encrypted_body() {
 	jq '.metadata.name = "db" | .spec = {nodeName: "b", hostNetwork: true} | .status.podIP = "10.0.0.2"' web.pod >db.pod
 	echo '{"Checks": [{"Check": "address", "Result": "ok", "Text": "fine", "Advice": ""}]}' >well
 	jq '.Server += {Verdict: "no-policy", IsolatedBy: []}' "$golden/explain.json" | tee a.explain >b.explain
-	change nodes.json '.items[].status.addresses[].type = "InternalIP"'
-	change a.status '.Router.EncryptionScope = {Setting: "pod-to-node", InForce: "pod-to-node",
-	    IPv4: true, ExemptPorts: [22]}'
-	weave_says 0 '^note .* node b is not encrypted; set encryptionScope=pod-to-node' doctor web db:80
+	jq '.spec = {nodeName: "a", hostNetwork: true} | .metadata.name = "agent" | .status.podIP = "10.0.0.1"' \
+	    web.pod >agent.pod
+	weave_says 0 '^unknown .* cannot tell whether that is encrypted' doctor web db:80
+	jq '.Checks[0] += {Check: "encryption", Text: "of pods"} |
+	    .Checks += [.Checks[0] + {Result: "note", Text: "of the node"}]' well >a.10.0.0.2:80
+	weave_says 0 '^ok  *encryption .*of pods' doctor web db:80
+	atf_check -o not-match:'of the node' cat out
+	: >calls
+	weave_says 0 '^note  *encryption .*of the node' doctor agent db:80
 	atf_check -o not-match:'pod-a .* doctor 10.0.0.2$' cat calls
-	change nodes.json '.items[].metadata.annotations["weaved/encryption-scope"] = "pod-to-node"'
-	weave_says 0 '^ok .* node b takes the overlay' doctor web db:80
-	weave_says 0 '^note .* not encrypted; the port is in' doctor web db:22
+	change a.status '.Router.EncryptionScope = {Setting: "pod-to-node", InForce: "pod-to-node"}'
 	weave_says 0 '^a .* pod-to-node$' status
+}
+
+status_names_an_edit_that_breaks_the_daemonset_body() {
+	cluster
+	echo '{"items": [{"spec": {"template": {"spec": {"hostNetwork": true, "volumes": [{}]}}}}]}' >edited.json
+	weave_says 0 '^c  *ok' status
+	change edited.json '.items[0].spec.template.spec = {volumes: [{}]}'
+	weave_says 1 '^warning: a, b, c: an edit has removed hostNetwork, tolerations .* rollout undo' status
+	change pods.json '.items = []'
+	weave_says 2 'no pod of weaved .* an edit has removed .* rollout undo' status
 }
 
 healthy_body() {

@@ -41,8 +41,10 @@ find_nodes() {
 	kube get nodes -o json >"$work/nodes.json"
 	kube -n kube-system get pods -l name=weave-net -o json >"$work/pods.json"
 	jq -s "$jq_nodes" "$work/nodes.json" "$work/pods.json" >"$work/cluster.json"
-	[ "$(jq .pods "$work/cluster.json")" != 0 ] ||
-	    die "there is no pod of weaved in kube-system; is it installed?"
+	if [ "$(jq .pods "$work/cluster.json")" = 0 ]; then
+		find_update
+		die "there is no pod of weaved in kube-system; $(jq -r '.edit // "is it installed?"' "$work/cluster.json")"
+	fi
 	jq -r '.nodes[] | select(.pod and .up) | "\(.node) \(.pod)"' "$work/cluster.json" \
 	    >"$work/daemons"
 }
@@ -112,7 +114,8 @@ ask_node() {		# node pod more
 # objects still gets the rest.
 find_update() {
 	for objects in 'daemonsets,pods -l app.kubernetes.io/name=weaved' \
-	    'events --field-selector reason=FailedCreate,involvedObject.name=weave-net'; do
+	    'events --field-selector reason=FailedCreate,involvedObject.name=weave-net' \
+	    'daemonsets --field-selector metadata.name=weave-net'; do
 		# shellcheck disable=SC2086 # a list of words
 		kube -n kube-system get $objects -o json 2>/dev/null | jq -s '{items: (.[0].items? // [])}'
 	done >"$work/update.json"

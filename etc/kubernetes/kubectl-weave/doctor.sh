@@ -133,11 +133,11 @@ on_node() {		# node function argument...
 
 # Says whether traffic to another node's own address is encrypted. If it is not,
 # sets "in_clear", because the overlay's path then says nothing about it.
-judge_encryption() {	# node attached address
+judge_encryption() {	# node client attached address address[:port]
 	in_clear=false
-	holds --arg node "$1" --arg address "$3" '(.at[$address] // $node) != $node' \
+	holds --arg node "$1" --arg address "$4" '(.at[$address] // $node) != $node' \
 	    "$work/cluster.json" || return 0
-	on_node "$1" "encryption($2; \"$3\")" status || return
+	on_node "$1" "encryption($3; \$error)" doctor "$2" "'$5'" || return
 	holds -s 'last.Result == "ok"' "$work/lines" || in_clear=true
 }
 
@@ -154,7 +154,7 @@ follow() {		# client address node attached  server address node attached
 	{ ! $4 || on_node "$3" 'steps($error)' doctor "$2"; } &&
 	    { ! $8 || on_node "$7" 'steps($error)' doctor "'$to'"; } &&
 	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$5${port:+:$port}'" &&
-	    judge_encryption "$3" "$4" "$6" &&
+	    judge_encryption "$3" "$2" "$4" "$6" "${to%:"$tcp"}${port:+:$port}" &&
 	    if [ "$7" = - ]; then
 		on_node "$3" 'steps($error)' doctor "'$to'"
 	    else

@@ -52,19 +52,11 @@ def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") a
 		{Backends: $backends, Address: ($service.spec.clusterIP |
 			if . == "None" or $used.protocol != "TCP" then ""
 			elif contains(":") then "[\(.)]:\($used.port)" else "\(.):\($used.port)" end)} end;
-# Gets the status of the client's node. The target is an address of another node.
-def encryption($from_pod; $address): .[0].Router.EncryptionScope as $own |
-	$cluster[0].at[$address] as $at | [$cluster[0].nodes[] | select(.node == $at)][0] as $other |
-	(if $from_pod then ["pod-to-node", "node-to-node"] else ["node-to-node"] end) as $enough |
-	if any($own.InForce, $other.scope; IN($enough[]) | not) then
-		["set encryptionScope=\($enough[0]) in the chart"]
-	elif ($own[if $address | contains(":") then "IPv6" else "IPv4" end] | not) or
-	    ($other.internal | index($address) | not) then ["encryptionScope does not cover this address"]
-	elif any($own.ExemptPorts[]; tostring == ($port | sub("/.*"; ""))) then
-		["the port is in encryptionExemptPorts"]
-	else [] end |
-	if . == [] then line("ok"; "encryption"; "traffic to the node \($at) takes the overlay"; "")
-	else line("note"; "encryption"; "traffic to the node \($at) is not encrypted"; .[0]) end;
+# Gets doctor's answer, which has a line for pods and then one for the node itself.
+def encryption($from_pod; $error): [steps($error)] |
+	map(select(.Check == "encryption"))[if $from_pod then 0 else 1 end] //
+	first(.[] | select(.Result == "problem")) //
+	line("unknown"; "encryption"; "this version cannot tell whether that is encrypted"; "upgrade it");
 def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" |
 	if .Result == "problem" then .Advice = "its pods answer, so check kube-proxy on this node" else . end;
 def dns($side; $error): policy($side; $error) | select(.Result != "unknown") | .Check = "dns" |

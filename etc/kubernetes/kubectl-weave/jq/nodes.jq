@@ -21,7 +21,6 @@ def serves: .metadata.deletionTimestamp == null and
 	    node: $node,
 	    created: .metadata.creationTimestamp,
 	    internal: [.status.addresses[]? | select(.type == "InternalIP").address],
-	    scope: .metadata.annotations["weaved/encryption-scope"],
 	    up: ($ready.status != "Unknown"),
 	    unready: ($ready | if .status == "False" or .status == "Unknown"
 		then .message // .reason // "" else null end),

@@ -1,13 +1,19 @@
 # Adds to cluster.json what only the DaemonSet shows. The input is that file, the
-# DaemonSet's pods, a list with the DaemonSet and the pod of the check, and events.
+# DaemonSet's pods, a list with the DaemonSet and the pod of the check, events,
+# and a list with the DaemonSet even if it has lost its labels.
 
 def time: (.lastTimestamp // .metadata.creationTimestamp // empty) | fromdateiso8601?;
+def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .volumes | not) |
+	["hostNetwork", "volumes", "tolerations"] - keys | join(", ") |
+	"an edit has removed \(.) from the DaemonSet weave-net, as applying a shortened manifest does; " +
+	"undo it: kubectl -n kube-system rollout undo daemonset weave-net";
+[edit][0] as $edit |
 [.[2].items[] | select(.kind == "DaemonSet")][0] as $set |
 [.[2].items[] | select(.metadata.name == "weave-net-check")][0] as $check |
 ([.[1].items[] | time] | max // 0) as $progress |
 ([.[3].items[] | select(time >= $progress)] | max_by(time)) as $refusal |
 ($set.status | (.desiredNumberScheduled // 0) - (.updatedNumberScheduled // 0)) as $left |
-.[0] | .rollback = $set.metadata.annotations["weaved/rollback"] |
+.[0] | .edit = $edit | .rollback = $set.metadata.annotations["weaved/rollback"] |
 .check = [$check.status | (.containerStatuses[]?.state[] | .message // empty),
     (.conditions[]? | select(.type == "PodScheduled").message // empty), .message // empty][0] |
 .stalled = (if $set == null or $set.spec.updateStrategy.type == "OnDelete" or

@@ -66,7 +66,7 @@ def pods_network: select(.status) |
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it");
 # What only the cluster shows, after "own", the list of the node itself.
-def beside(own): [absence, own, cleartext, pods_network,
+def beside(own): [($cluster[0].edit // empty), absence, own, cleartext, pods_network,
 	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
 	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
 def notes: listed("note"), ($cluster[0].check // empty | "the check refused the last upgrade: " + .);
