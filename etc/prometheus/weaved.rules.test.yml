@@ -24,6 +24,33 @@ tests:
             exp_annotations:
               summary: "weaved on b does not answer"
               description: "The daemon, its http process or the path to it is down; pods may still reach each other."
+  - name: a node that is taken away pages nobody
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weaved",instance="a"}', values: '1 0 0 0 0 stale'}
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: WeavedDown
+  - name: a node that is off raises one alert, and hides no other fault
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weaved",instance="a"}', values: '0x90'}
+      - {series: 'weaved_targets{job="weaved",instance="b"}', values: '2x90'}
+      - {series: 'weave_connections{job="weaved",instance="b",state="failed"}', values: '1x90'}
+      - {series: 'weave_ipam_unreachable_percentage{job="weaved",instance="b"}', values: '25x90'}
+      - {series: 'weaved_warning{job="weaved",instance="b"}', values: '1x90'}
+      - {series: 'weaved_findings{job="weaved",instance="b",number="475",severity="warning"}', values: '1x90'}
+      - {series: 'weaved_findings{job="weaved",instance="b",number="483",severity="warning"}', values: '1x90'}
+      - {series: 'weaved_findings{job="weaved",instance="b",number="601",severity="note"}', values: '1x90'}
+      - {series: 'weaved_warning{job="weaved",instance="c"}', values: '1x90'}
+      - {series: 'weaved_findings{job="weaved",instance="c",number="475",severity="warning"}', values: '1x90'}
+      - {series: 'weaved_findings{job="weaved",instance="c",number="480",severity="warning"}', values: '1x90'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="WeavedDown",instance="a"}', value: 1}
+          - {labels: '{alertname="WeavedWarning",instance="c"}', value: 1}
   - name: WeavedNotReady
     interval: 1m
     input_series:
@@ -324,7 +351,7 @@ tests:
       - eval_time: 80m
         alertname: WeavedAddressesUnreachable
         exp_alerts:
-          - exp_labels: {severity: warning, instance: a}
+          - exp_labels: {severity: warning}
             exp_annotations:
               summary: "25 percent of the addresses belong to peers that are gone"
               description: "If they will not come back, run weavectl peer remove on one host."

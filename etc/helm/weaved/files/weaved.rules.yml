@@ -1,12 +1,14 @@
 # Alerts for operators of weaved. Check them with promtool check rules;
 # weaved.rules.test.yml tests them. During an update a node is two targets, which
-# differ in the label "pod"; sums and joins must count it once.
+# differ in the label "pod"; sums and joins must count it once. A node that is off
+# raises WeavedDown, and not the alerts by which the other nodes would miss it.
 groups:
   - name: weaved
     rules:
       - alert: WeavedDown
         expr: up{job=~".*weave.*"} == 0
-        for: 2m
+        # A node that is taken away stays a target for some two minutes.
+        for: 5m
         labels: {severity: critical}
         annotations:
           summary: "weaved on {{ $labels.instance }} does not answer"
@@ -39,7 +41,9 @@ groups:
           description: "Not every node has the current pod. kubectl weave status says why. This alert needs kube-state-metrics."
 
       - alert: WeavedPeerDown
-        expr: weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0
+        expr: >-
+          weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0
+          unless on (job) up{job=~".*weave.*"} == 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -149,7 +153,11 @@ groups:
           description: "weaved should need far less; report this as a bug."
 
       - alert: WeavedWarning
-        expr: weaved_warning == 1
+        # 475, 476, 483 and 640 are about a peer that is absent.
+        expr: >-
+          weaved_warning == 1 unless on (job, instance)
+          (weaved_findings{number=~"475|476|483|640"} and on (job) up{job=~".*weave.*"} == 0
+          unless on (job, instance) weaved_findings{severity="warning",number!~"475|476|483|640"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -173,7 +181,7 @@ groups:
           description: "It asks its peers for more addresses."
 
       - alert: WeavedAddressesUnreachable
-        expr: weave_ipam_unreachable_percentage > 0
+        expr: max by (job) (weave_ipam_unreachable_percentage) > 0 unless on (job) up{job=~".*weave.*"} == 0
         for: 1h
         labels: {severity: warning}
         annotations:
