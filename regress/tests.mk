@@ -20,10 +20,10 @@ DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  libssl-dev nftables procps qemu-system-x86 mmdebstrap iperf3 \
-	  iputils-ping jq wireguard-tools xz-utils
+	  iputils-ping ipvsadm jq wireguard-tools xz-utils
 DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
 	  curl etcd-server git iproute2 \
-	  iptables jq kmod nftables openssl procps runc tcpdump
+	  iptables jq kmod nftables openssl procps python3 runc tcpdump
 DEPS_ENGINES = iproute2 mmdebstrap procps util-linux
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
 TOOLS_CHECK = helm:kubernetes-helm
@@ -303,7 +303,8 @@ mutable: all $(TESTS) corpora
 
 # A long check NAME runs as NAME-now, unless it has passed with the same inputs.
 # Two of them test a clone, so what is committed counts, too.
-CLUSTER_GROUPS = use updates habits stuck nodes encryption passwords releases distributions
+CLUSTER_GROUPS = use services starts updates habits stuck nodes encryption \
+	  passwords releases distributions
 ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-engines \
 	  check-guest check-oldest check-release check-strict prove \
 	  $(CLUSTER_GROUPS:%=check-cluster-%)
@@ -318,7 +319,7 @@ check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/kubernetes.md \
 	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*.md)
 check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
 check-guest: INPUTS = $(PRODUCT) $(HARNESS) \
-	  $(addprefix regress/,bench guest guest.sh)
+	  $(addprefix regress/,bench guest guest.sh net/kube/scope_fixture.h)
 check-oldest: INPUTS = $(PRODUCT)
 check-release: INPUTS = $(PRODUCT) $(MANUAL) .github regress/cluster \
 	  regress/release

@@ -139,7 +139,7 @@ end_traffic() {
 }
 
 step_start() {
-	local images=("$build/weaved-image.tar") old
+	local images=("$build/weaved-image.tar") old cloud=
 	for old in upgrade="$old_manifest" upgrade_chart="$old_chart" \
 	    before_hand_over="$before_hand_over" last_release="$last_release"; do
 		[[ " $steps " = *" ${old%%=*} "* ]] || continue
@@ -148,7 +148,9 @@ step_start() {
 		images+=("$old/image.tar")
 	done
 	nodes down
-	PODS=${HOST_RANGES:+10.32.0.0/12} nodes up 3 "${images[@]}"
+	[[ " $steps " != *' scope_addresses '* ]] || cloud=yes
+	CLOUD=$cloud PODS=${HOST_RANGES:+10.32.0.0/12} nodes up 3 "${images[@]}"
+	[ -z "$cloud" ] || kubectl taint nodes --all node.cloudprovider.kubernetes.io/uninitialized- >/dev/null
 	[ -z "$HOST_RANGES" ] ||
 	    eventually 60 prints / kubectl get node node3 -o 'jsonpath={.spec.podCIDR}'
 	kubectl version | grep Server
@@ -682,6 +684,10 @@ step_cluster_cidr() {
 . regress/cluster/members.sh
 # shellcheck source=regress/cluster/names.sh
 . regress/cluster/names.sh
+# shellcheck source=regress/cluster/services.sh
+. regress/cluster/services.sh
+# shellcheck source=regress/cluster/starts.sh
+. regress/cluster/starts.sh
 
 finish() {
 	local status=$?
@@ -717,8 +723,11 @@ nodes)
 	set -- start network full_node node_down daemon_away udp_blocked settings wrong_password \
 	    reboot cleartext ;;
 encryption | encryption,ranges)
-	set -- start network scope_pods scope_pod_to_node scope_node_to_node scope_closed \
-	    scope_test scope_bypass scope_off ;;
+	set -- start network scope_default scope_pods scope_pod_to_node scope_addresses \
+	    scope_node_to_node scope_closed scope_test scope_bypass scope_off scope_uninstall ;;
+services | services,ranges)
+	set -- start network services_pods services_pod_to_node services_node_to_node ;;
+starts | starts,ranges) set -- start network first_packets bad_edit ;;
 passwords) set -- start network hand_over_password rotation rotate_key rollback secret_first set_env ;;
 releases)
 	set -- start network upgrade upgrade_chart before_hand_over

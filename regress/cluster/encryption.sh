@@ -4,7 +4,7 @@
 # tcpdump looks for on that node's cable.
 
 ROWS='pod-pod node-pod outside-pod pod-bridge pod-node pod-service pod-hostport
-    pod-nodeport pod-thirdnode node-node outside-node'
+    pod-nodeport pod-thirdnode node-node outside-node pod-second pod-floating pod-push'
 
 # server NAME NODE PORT [SPEC [SCRIPT [OPTION...]]]
 server() {
@@ -22,8 +22,9 @@ with_port() { if [[ $1 == *:* ]]; then echo "[$1]:$2"; else echo "$1:$2"; fi; }
 node_at() { with_port "$(node_addresses "$1" | cut -d ' ' -f 1)" "$2"; }
 ready_since() { kubectl get nodes -o 'jsonpath={..conditions[?(@.type=="Ready")].lastTransitionTime}'; }
 
-start_capture() {	# device
-	nodes on 0 sh -c "tcpdump -Z root --immediate-mode -U -B 16384 -i $1 -w /run/cable 2>/run/tcpdump.log >/dev/null &
+start_capture() {	# device [filter]
+	nodes on 0 sh -c "rm -f /run/tcpdump.log
+	    tcpdump -Z root --immediate-mode -U -B 16384 -i $1 -w /run/cable ${2:-} 2>/run/tcpdump.log >/dev/null &
 	    echo \$! >/run/tcpdump.pid"
 	eventually 30 nodes on 0 grep listening /run/tcpdump.log
 }
@@ -47,6 +48,24 @@ send_row() {		# row address:port
 	esac | grep MARKER
 }
 
+pushed() { kubectl exec client -- grep -c MARKER /tmp/pushed; }
+pushed_beyond() { [ "$(pushed)" -gt "$1" ]; }
+
+# A server on node 2 keeps sending to a pod, while that node's conntrack is flushed.
+send_across_flush() {
+	local to
+	to=$(node_addresses 2 | cut -d ' ' -f 1)
+	kubectl exec host2 -- sh -c "setsid sh -c 'while echo MARKER-pod-push.; do sleep 0.2; done |
+	    nc -l $to 7001' >/dev/null 2>&1 &"
+	kubectl exec client -- sh -c "setsid sh -c 'until nc -d $to 7001; do sleep 1; done' >/tmp/pushed 2>&1 &
+	    echo \$! >/tmp/push.pid"
+	eventually 60 pushed_beyond 0
+	nodes on 2 conntrack -F 2>/dev/null
+	eventually 60 pushed_beyond $(($(pushed) + 5))
+	# shellcheck disable=SC2016 # for the pod's shell
+	kubectl exec client -- sh -c 'kill -- -"$(cat /tmp/push.pid)"'
+}
+
 check_rows() {		# the rows that must be found in clear, sorted
 	local found bridge
 	bridge=$(kubectl get node node2 -o 'jsonpath={.metadata.annotations.weaved/bridge-address}')
@@ -63,6 +82,11 @@ check_rows() {		# the rows that must be found in clear, sorted
 	eventually 60 send_row pod-thirdnode "$(node_at 2 30082)"
 	eventually 60 send_row node-node "$(node_at 2 8080)"
 	eventually 60 send_row outside-node "$(node_at 1 30081)"
+	if [ -n "${second:-}" ]; then
+		eventually 60 send_row pod-second "$(with_port "${second}2" 8080)"
+		eventually 60 send_row pod-floating "$(with_port "$floating" "$floating_port")"
+	fi
+	send_across_flush
 	found=$(end_capture)
 	echo "in clear: ${found:-nothing}"
 	[ "$found" = "$*" ] || fail "expected in clear: ${*:-nothing}"
@@ -77,6 +101,14 @@ switch_to() {		# scope [value]
 	[ "$(ready_since)" = "$before" ] || fail "a node was NotReady"
 }
 
+# A new release has pod-to-node, and keeps it through an upgrade that names no scope.
+step_scope_default() {
+	prints 'scope is pod-to-node' helm get notes weaved >/dev/null
+	prints 'encryption-scope=pod-to-node' helm upgrade weaved "$chart" --dry-run=server \
+	    --set "range=$range" ${HOST_RANGES:+--set hostRanges=true} >/dev/null
+	switch_to pod-to-pod maxUnavailable=100%
+}
+
 step_scope_pods() {
 	local n
 	for n in 1 2 3; do nodes on $n sysctl -qw net.ipv4.conf.all.rp_filter=1; done
@@ -89,7 +121,7 @@ step_scope_pods() {
 	node_port web 80 30080
 	node_port host2 8080 30081
 	node_port third 80 30082
-	check_rows node-node outside-node pod-hostport pod-node pod-nodeport pod-service pod-thirdnode
+	check_rows node-node outside-node pod-hostport pod-node pod-nodeport pod-push pod-service pod-thirdnode
 	prints '^note +encryption .*not encrypted' kubectl weave doctor client host2:8080
 }
 
@@ -98,6 +130,26 @@ step_scope_pod_to_node() {
 	check_rows node-node outside-node
 	prints '^ok +encryption' kubectl weave doctor client host2:8080 >/dev/null
 	prints '^note +encryption .*not encrypted' kubectl weave doctor host1 host2:8080 >/dev/null
+}
+
+# From now on each node has a second InternalIP, and node 2 a floating address.
+# Only in its mode iptables does kube-proxy serve NodePorts there.
+step_scope_addresses() {
+	local n length=24
+	second=10.77.0.1 floating=10.77.0.50 floating_port=8080
+	[[ $STACK == 4* ]] || second=fd00:77::1 floating=fd00:77::50 length='64 nodad'
+	[ "$PROXY" != iptables ] || floating_port=30083
+	node_port host1 8080 30083
+	for n in 1 2 3; do
+		nodes on $n sh -c "ip address add $second$n/$length dev eth0"
+		kubectl patch node node$n --subresource status --type json -p '[{"op": "add",
+		    "path": "/status/addresses/-", "value": {"type": "InternalIP", "address": "'$second$n'"}}]' >/dev/null
+	done
+	nodes on 2 sh -c "ip address add $floating/$length dev eth0"
+	check_rows node-node outside-node pod-floating pod-second
+	[[ $(node_addresses 2) == *"${second}2" ]] || fail "node 2 has lost its second InternalIP"
+	prints '^ok +encryption' kubectl weave doctor client host2:8080 >/dev/null
+	kubectl weave status
 }
 
 # One connection between two nodes lives through the switch.
@@ -110,7 +162,8 @@ step_scope_node_to_node() {
 	eventually 30 kubectl exec host2 -- test -s /tmp/numbers
 	switch_to node-to-node
 	eventually 60 kubectl exec host2 -- grep -qx "$(($(kubectl exec host2 -- tail -n 1 /tmp/numbers) + 5))" /tmp/numbers
-	check_rows
+	# shellcheck disable=SC2086 # no rows, or two
+	check_rows ${second:+pod-floating pod-second}
 }
 
 step_scope_test() {
@@ -118,12 +171,14 @@ step_scope_test() {
 	grep -q 'node to node, through the overlay *ok' "$work/test"
 }
 
-# Another program clears weaved's marks on node 1.
+# Another program clears weaved's marks on node 1, which must not matter. Then only
+# the test's port that needs no overlay answers, as if the overlay were bypassed.
 step_scope_bypass() {
-	install_chart --set encryptionScope=pod-to-node,maxUnavailable=100%
-	rolled_out
+	switch_to pod-to-node maxUnavailable=100%
 	nodes on 1 nft 'table inet other { chain pre { type filter hook prerouting priority 0;
 	    tcp dport 6785-6786 meta mark set 0 ct mark set 0; }; }'
+	step_scope_test
+	nodes on 1 nft add rule inet other pre tcp dport 6785 drop
 	prints 'node1: traffic with the node node2 .* bypasses the overlay' kubectl weave test ||
 	    fail "the test missed cleartext"
 	nodes on 1 nft delete table inet other
@@ -159,12 +214,30 @@ step_scope_closed() {
 	kubectl delete pod loop1 loop2 loop3 >/dev/null
 }
 
-step_scope_off() {
+check_no_scope() {	# node...
 	local n
-	switch_to pod-to-pod
-	for n in 1 2 3; do
-		! prints '6783|encryption-scope' nodes on $n sh -c 'ip rule; ip -6 rule; ip route show table all; nft list tables' \
-		    >/dev/null || fail "node $n has kept routes or rules"
+	for n; do
+		! prints '6783|fwmark|encryption-scope' nodes on "$n" sh -c \
+		    'ip rule; ip -6 rule; ip route show table all; nft list tables' >/dev/null ||
+		    fail "node $n has kept routes or rules"
+		! prints weaved/encryption kubectl get node "node$n" -o 'jsonpath={.metadata.annotations}' >/dev/null ||
+		    fail "node $n has kept an annotation"
 	done
 	eventually 60 send_row node-node "$(node_at 2 8080)"
+}
+
+step_scope_off() {
+	switch_to pod-to-pod maxUnavailable=100%
+	check_no_scope 1 2 3
+}
+
+# Neither a dead node nor an image that no node has may hold an uninstall up.
+step_scope_uninstall() {
+	switch_to node-to-node maxUnavailable=100%
+	nodes stop 3
+	helm uninstall weaved --timeout 1m >/dev/null
+	eventually 60 prints '^node3$' system get pods -l name=weave-net -o 'jsonpath={..spec.nodeName}'
+	check_no_scope 1 2
+	install_chart --set image=missing:1,imagePullPolicy=Never
+	helm uninstall weaved --timeout 1m >/dev/null
 }

@@ -20,6 +20,7 @@
 #   PODS      --cluster-cidr, of which each node then gets a part as its podCIDR
 #   SERVICES  a /16 for Services
 #
+# With CLOUD=yes, "up" starts kubelets that leave a Node's addresses to the caller.
 # With INSTALLER=kubeadm, "up" lets kubeadm make the cluster; see kubeadm.sh.
 #
 # Node N has the addresses 10.77.0.N and fd00:77::N, the control plane those with
@@ -231,7 +232,7 @@ start_containerd() {
 
 node() {
 	start_containerd "$1"
-	keep "$1/kubelet" kubelet --kubeconfig="$dir/node$1.conf" \
+	keep "$1/kubelet" kubelet --kubeconfig="$dir/node$1.conf" --cloud-provider="$(cat "$dir/cloud")" \
 	    --hostname-override="node$1" --node-ip="$(both "$net.$1" "$net6$1")" \
 	    --cgroup-driver=cgroupfs \
 	    --container-runtime-endpoint=unix:///run/containerd/containerd.sock \
@@ -302,6 +303,7 @@ prepare() {
 	[ -d /proc/sys/net/bridge ] || modprobe br_netfilter
 	mkdir -p "$dir/images"
 	echo "$PODS,$SERVICES" >"$dir/ranges"
+	echo "${CLOUD:+external}" >"$dir/cloud"
 	for n in $(seq 2 $#); do ln -s "$(realpath "${!n}")" "$dir/images/$n.tar"; done
 }
 

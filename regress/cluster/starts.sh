@@ -1,0 +1,70 @@
+# shellcheck shell=bash disable=SC2154 # the variables are those of check.sh
+# The steps of check.sh about pods that have just started, and about a DaemonSet
+# whose pods cannot.
+
+JOBS=50
+
+blocked_connections() {
+	local n
+	for n in 1 2 3; do nodes on $n curl -fsm 10 --noproxy '*' http://127.0.0.1:6782/metrics; done |
+	    awk '/^weavenpc_blocked_connections_total/ { n += $NF } END { print n + 0 }'
+}
+
+# Prints a Job whose pod looks up the server, and connects to it, without a retry.
+first_packet_job() {	# name node role
+	jq -nc --arg name "$1" --arg node "node$2" --arg role "$3" --arg image "$image" '{
+	    apiVersion: "batch/v1", kind: "Job", metadata: {name: $name}, spec: {backoffLimit: 0,
+	    template: {metadata: {labels: {role: $role}}, spec: {nodeName: $node, restartPolicy: "Never",
+		containers: [{name: "job", image: $image, imagePullPolicy: "Never",
+		    command: ["nc", "-z", "-w", "10", "server.default.svc.cluster.local", "80"]}]}}}}'
+}
+
+step_first_packets() {
+	local n
+	pod server 3 "$image" 'httpd -p 80; sleep 3600'
+	kubectl expose pod server --port 80 >/dev/null
+	kubectl apply -f - >/dev/null <<-'END'
+	{"apiVersion": "v1", "kind": "List", "items": [
+	{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "default-deny"},
+	"spec": {"podSelector": {}, "policyTypes": ["Ingress", "Egress"],
+	    "ingress": [{"from": [{"podSelector": {"matchLabels": {"role": "client"}}}]}],
+	    "egress": [{"to": [{"namespaceSelector": {}}]}]}},
+	{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
+	"metadata": {"name": "dns", "namespace": "kube-system"},
+	"spec": {"podSelector": {}, "ingress": [{"from": [{"namespaceSelector": {}}]}]}}]}
+	END
+	pod early 1 "$image" 'until nc -z -w 2 server.default.svc.cluster.local 80; do sleep 1; done
+	    echo reached; sleep 3600' --labels role=client
+	eventually 60 prints reached kubectl logs early
+	for n in $(seq $JOBS); do first_packet_job "job$n" $((n % 2 + 1)) client; done | kubectl create -f - >/dev/null
+	kubectl wait jobs --all --for condition=Complete --timeout 10m >/dev/null
+	[ "$(blocked_connections)" = 0 ] || fail "$(blocked_connections) packets of $JOBS Jobs were refused"
+	first_packet_job stranger 1 other | kubectl create -f - >/dev/null
+	kubectl wait job/stranger --for condition=Failed --timeout 2m >/dev/null
+	[ "$(blocked_connections)" != 0 ] || fail "the metric has missed a refusal"
+	kubectl delete jobs,networkpolicies,pods --all >/dev/null
+	system delete networkpolicy dns >/dev/null
+}
+
+daemons_with_host_network() {
+	system get pods -l name=weave-net -o json |
+	    jq '[.items[] | select(.spec.hostNetwork and .metadata.deletionTimestamp == null)] | length'
+}
+
+# This is what "kubectl apply" of a guide's shortened DaemonSet leaves. A node
+# without a daemon gets its taints within 20 s, so nothing may happen for longer.
+step_bad_edit() {
+	local end
+	system patch daemonset weave-net --type json -p '[
+	    {"op": "remove", "path": "/spec/updateStrategy"}, {"op": "replace", "path": "/spec/template/spec",
+	    "value": {"containers": [{"name": "weave", "image": "'"$image"'"}]}}]' >/dev/null
+	eventually 60 prints '^2$' daemons_with_host_network
+	for ((end = SECONDS + 45; SECONDS < end;)); do
+		[ "$(daemons_with_host_network)" = 2 ] || fail "the edit has reached a second node"
+		sleep 1
+	done
+	complains 'an edit has removed hostNetwork.*rollout undo daemonset weave-net' status
+	system rollout undo daemonset weave-net >/dev/null
+	rolled_out
+	eventually 90 kubectl weave status
+}
