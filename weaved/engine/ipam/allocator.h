@@ -334,6 +334,9 @@ uint64_t ipam_owner(const struct ipam *ipam, uint32_t addr);
 const struct ip_range *ipam_owned(
     const struct ipam *ipam, size_t *n, uint32_t *changes);
 
+/* Updates "addrs" as space_find_spare() does, for the default subnet. */
+void ipam_find_spare(const struct ipam *ipam, uint32_t addrs[2], uint64_t now);
+
 /*
  * Calls emit() for each row. The flags in "parts" select the rows:
  * CTL_SHOW_STATUS, CTL_SHOW_IPAM, CTL_SHOW_RING, CTL_SHOW_ADDRESSES and

@@ -315,6 +315,17 @@ ipam_owned(const struct ipam *ipam, size_t *n, uint32_t *changes)
 	return ipam->space.owned.items;
 }
 
+/* A ring that may be stale could lend the addresses of another host's pods. */
+void
+ipam_find_spare(const struct ipam *ipam, uint32_t addrs[2], uint64_t now)
+{
+	if (ipam_awaits_ring(ipam, now))
+		addrs[0] = addrs[1] = 0;
+	else
+		space_find_spare(&ipam->space,
+		    ipam_host_addresses(ipam->conf.subnet), addrs);
+}
+
 void
 ipam_show(const struct ipam *ipam, uint32_t parts, ipam_emit emit, void *arg,
     uint64_t now)

@@ -21,6 +21,7 @@ static bool list_add(struct range_list *, struct ip_range);
 static bool list_remove(struct range_list *, struct ip_range);
 static uint64_t hash(const char *);
 static size_t find_released(const struct space *, uint32_t);
+static bool is_spare(const struct space *, uint32_t);
 static bool choose_block(
     const struct range_list *, struct ip_range, struct ip_range *);
 
@@ -309,6 +310,42 @@ space_release(struct space *space, uint32_t addr, const char *owner)
 	space->released[space->nreleased].addr = addr;
 	space->released[space->nreleased++].owner = hash(owner);
 	return true;
+}
+
+/* Some firewalls take addresses that end in 0 or 255 for broadcasts. */
+static bool
+is_spare(const struct space *space, uint32_t addr)
+{
+	return (addr & 0xff) != 0 && (addr & 0xff) != 0xff &&
+	    list_contains(&space->free, addr) &&
+	    !list_contains(&space->fixed, addr);
+}
+
+void
+space_find_spare(
+    const struct space *space, struct ip_range range, uint32_t addrs[2])
+{
+	unsigned found = 0;
+
+	if (is_spare(space, addrs[0]) && is_spare(space, addrs[1]))
+		return;
+	for (size_t i = list_find(&space->free, range.start);
+	    i < space->free.n && found < SPACE_SPARE_AHEAD; i++) {
+		const struct ip_range *item = &space->free.items[i];
+
+		for (uint32_t next = MAX(item->start, range.start);
+		    next < MIN(item->end, range.end) &&
+		    found < SPACE_SPARE_AHEAD;
+		    next++) {
+			if (!is_spare(space, next))
+				continue;
+			addrs[1] = addrs[0];
+			addrs[0] = next;
+			found++;
+		}
+	}
+	if (found < 2)
+		addrs[0] = addrs[1] = 0;
 }
 
 uint32_t

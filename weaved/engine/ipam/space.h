@@ -87,6 +87,15 @@ bool space_claim(struct space *space, uint32_t addr);
  */
 bool space_release(struct space *space, uint32_t addr, const char *owner);
 
+/*
+ * Finds two free addresses in "range" that look like those of the next pods,
+ * and leaves them free: the last of the lowest SPACE_SPARE_AHEAD. Keeps those
+ * that "addrs" has while both are free. Sets both to 0 if there are no two.
+ */
+#define SPACE_SPARE_AHEAD 32
+void space_find_spare(
+    const struct space *space, struct ip_range range, uint32_t addrs[2]);
+
 uint32_t space_count_free(const struct space *space, struct ip_range range);
 /* Returns true if any of our addresses in this range is in use. */
 bool space_in_use(const struct space *space, struct ip_range range);

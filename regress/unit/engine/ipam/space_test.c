@@ -336,3 +336,43 @@ TEST(too_many_free_ranges_fail_claim)
 	    space_count_free(&space, (struct ip_range){0, 1 << 20}));
 	space_free(&space);
 }
+
+TEST(spare_addresses_are_ordinary_and_stay_free)
+{
+	const struct ip_range all = {1, 1023};
+	uint32_t spare[2] = {0};
+	struct space space;
+
+	own_one(&space, 240, 512);
+	space_fix(&space, 250);
+	space_find_spare(&space, all, spare);
+	/* 250, 255 and 256 do not count. */
+	ATF_CHECK(spare[0] == 274 && spare[1] == 273);
+	ATF_CHECK_EQ(272, space_count_free(&space, all));
+	ATF_REQUIRE(space_claim(&space, 240));
+	space_find_spare(&space, all, spare);
+	ATF_CHECK(spare[0] == 274 && spare[1] == 273);
+	for (int i = 0; i < 2; i++) {
+		const uint32_t taken = spare[i];
+
+		ATF_REQUIRE(space_claim(&space, taken));
+		space_find_spare(&space, all, spare);
+		ATF_CHECK(
+		    spare[0] != taken && spare[1] != taken && spare[1] != 0);
+	}
+	space_free(&space);
+}
+
+TEST(one_free_address_is_no_spare)
+{
+	uint32_t spare[2] = {0};
+	struct space space;
+
+	own_one(&space, 8, 16);
+	space_find_spare(&space, (struct ip_range){9, 11}, spare);
+	ATF_CHECK(spare[0] == 10 && spare[1] == 9);
+	ATF_REQUIRE(space_claim(&space, 9));
+	space_find_spare(&space, (struct ip_range){9, 11}, spare);
+	ATF_CHECK(spare[0] == 0 && spare[1] == 0);
+	space_free(&space);
+}
