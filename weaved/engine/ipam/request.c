@@ -62,6 +62,7 @@ struct asked {
 };
 #define ASKED_MAX 64
 #define FAILED_MS 600000 /* see requests_would_fail() */
+#define UNANSWERED_MS 45000 /* the same; longer than the kubelet pauses */
 
 struct round {
 	uint64_t now;
@@ -706,21 +707,32 @@ record_failure(
 
 /*
  * A failure in a subnet other than the default one expires after FAILED_MS,
- * because that subnet may never be requested again.
+ * because that subnet may never be requested again. If reachable peers have
+ * free addresses, they were only silent or busy, and nothing shows when that
+ * ends. So such a failure expires after UNANSWERED_MS. The exception is their
+ * denial for a part of the range, because their addresses may lie outside it.
  */
 bool
 requests_would_fail(const struct ipam *ipam, uint64_t now)
 {
 	const struct subnet subnet = ipam->failed.subnet;
+	const bool denied = ipam->failed.why.cause == CAUSE_IPAM_FULL &&
+	    subnet.len > ipam->conf.range.len;
+	uint64_t reachable;
 
 	if (ipam->failed.why.cause == CAUSE_NONE ||
 	    ((subnet.addr != ipam->conf.subnet.addr ||
 		 subnet.len != ipam->conf.subnet.len) &&
 		now > ipam->failed.deadline + FAILED_MS))
 		return false;
-	return ipam->conf.await || ipam_awaits_ring(ipam, now) ||
-	    (space_count_free(&ipam->space, ipam_host_addresses(subnet)) == 0 &&
-		count_reachable(ipam, subnet) <= ipam->failed.reachable);
+	if (ipam->conf.await || ipam_awaits_ring(ipam, now))
+		return true;
+	reachable = count_reachable(ipam, subnet);
+	if (reachable > 0 && !denied &&
+	    now > ipam->failed.deadline + UNANSWERED_MS)
+		return false;
+	return reachable <= ipam->failed.reachable &&
+	    space_count_free(&ipam->space, ipam_host_addresses(subnet)) == 0;
 }
 
 static bool

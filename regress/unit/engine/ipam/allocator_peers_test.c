@@ -368,3 +368,49 @@ TEST(port_gone)
 		ipams_free(&net);
 	}
 }
+
+static bool
+drop_all(const struct ipams_message *message)
+{
+	return true;
+}
+
+/* The link fails so briefly that the owner stays in the topology. */
+TEST(warning_ends_after_owner_was_only_silent)
+{
+	ipams_start_seeded(&net, 2);
+	for (int i = 0; i < 127; i++) {
+		char id[16];
+
+		snprintf(id, sizeof(id), "x%d", i);
+		ATF_REQUIRE(ipams_allocate(&net, 0, id) != 0);
+	}
+	net.drop = drop_all;
+	ATF_REQUIRE_EQ(0, ipams_allocate(&net, 0, "y"));
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_NO_ADDRESS));
+	net.drop = NULL;
+	ipams_run(&net, 50000);
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_NO_ADDRESS));
+	/* Without the owner, the warning is true again. */
+	ipams_kill(&net, 1);
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_NO_ADDRESS));
+	ipams_free(&net);
+}
+
+TEST(no_address_is_spare_while_ring_may_be_stale)
+{
+	uint32_t spare[2] = {0};
+
+	ipams_start_seeded(&net, 2);
+	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
+	ipams_kill(&net, 0);
+	net.nodes[0].conf.listen = 3000;
+	net.nodes[0].conf.had_peers = true;
+	ipams_start(&net, 0);
+	ipam_find_spare(net.nodes[0].ipam, spare, net.now);
+	ATF_CHECK_EQ(0, spare[0]);
+	ipams_run(&net, 10000);
+	ipam_find_spare(net.nodes[0].ipam, spare, net.now);
+	ATF_CHECK_EQ(A(33), spare[0]);
+	ipams_free(&net);
+}
