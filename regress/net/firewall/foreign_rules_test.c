@@ -8,6 +8,7 @@
 #include "weaved/netcfg/nft/nft.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define DROPS_INPUT "type filter hook input priority 0; policy drop; "
 #define DROPS "type filter hook forward priority 0; policy drop; "
 
 static int ns;
@@ -114,6 +115,40 @@ TEST(source_address_does_not_count_if_health_check_fails)
 		"ip saddr 10.32.0.0/12 accept; }; }"));
 }
 
+TEST(input_chain_must_pass_only_what_pods_need)
+{
+	static const struct {
+		bool inbound, dns, blocked;
+		const char *rules;
+		bool warns;
+	} cases[] = {
+	    {false, false, false, ""},
+	    {false, true, false, "", true},
+	    {false, true, false, "udp dport 53 accept"},
+	    {true, false, false, "udp dport 53 accept", true},
+	    {true, false, true, "ip saddr 10.9.0.0/16 accept", true},
+	    {true, false, true, "ip saddr 10.32.0.0/12 tcp dport 6443 accept"},
+	};
+
+	start();
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		const struct foreign_needs needs = {"weave", .exposed = true,
+		    .inbound = cases[i].inbound, .dns = cases[i].dns,
+		    .ipv6 = !cases[i].inbound, .checked = true,
+		    .blocked = (unsigned)cases[i].blocked << NF_INET_LOCAL_IN};
+		struct reason found[FOREIGN_KINDS];
+
+		net_run(ns,
+		    "nft 'flush ruleset; table ip t { chain c { " DROPS_INPUT
+		    "%s; }; }; "
+		    "table ip6 t { chain c { " DROPS_INPUT "}; }'",
+		    cases[i].rules);
+		foreign_rules_scan(&needs, found);
+		ATF_CHECK_EQ_MSG(cases[i].warns,
+		    found[FOREIGN_INPUT].cause != CAUSE_NONE, "case %zu", i);
+	}
+}
+
 /* The policy accepts. Chain "c" has the hook, and may jump to chain "d". */
 TEST(last_rule)
 {
@@ -186,9 +221,28 @@ TEST(names_with_shell_syntax_are_not_printed)
 	"chain " chain " { " rules "; }; }"
 
 /* Rules as firewalld 2.3, 1.3 and 0.9 write them. */
+TEST(firewalld_zone_for_sources_is_left_to_health_check)
+{
+	struct foreign_needs needs = {"weave"};
+	struct reason found[FOREIGN_KINDS];
+
+	start();
+	ATF_CHECK_EQ(CAUSE_NONE,
+	    warning(&needs,
+		"table inet firewalld { chain filter_FWD_trusted { }; chain filter_FWD_public { }; "
+		"chain filter_FORWARD_ZONES { ip saddr 10.32.0.0/12 goto filter_FWD_trusted; goto filter_FWD_public; }; }"));
+	for (int checked = 0; checked < 2; checked++) {
+		needs.checked = checked;
+		foreign_rules_scan(&needs, found);
+		ATF_CHECK_EQ(checked ? CAUSE_NONE : CAUSE_CHAIN_MAY_DROP,
+		    found[FOREIGN_MAY_DROP].cause);
+	}
+}
+
 TEST(firewalld_zones_are_recognized)
 {
-	const struct foreign_needs needs = {"weave"};
+	const struct foreign_needs needs = {
+	    "weave", .blocked = 1u << NF_INET_FORWARD};
 
 	start();
 	ATF_CHECK_EQ(CAUSE_FIREWALLD,

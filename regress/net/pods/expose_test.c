@@ -476,6 +476,10 @@ TEST(not_accepted)
 {
 	struct pair pair = start();
 
+	/* Outside Kubernetes, pods need only its name server. */
+	host_stop(pair.a);
+	host_option(pair.a, "dns", "%s:53", pair.a->address);
+	host_start(pair.a);
 	net_run(pair.a->ns,
 	    "nft 'table ip filter { chain INPUT { type filter hook input "
 	    "priority filter; policy drop; tcp dport 22 accept; "

@@ -34,6 +34,7 @@ static bool is_ipv4(struct bytes);
 static void read_verdict(struct bytes, struct foreign_rule *);
 static void read_states(const char *, struct bytes, struct foreign_rule *);
 static void read_other(const char *, struct bytes, struct foreign_rule *);
+static bool tests_ports(const char *, struct bytes);
 static bool is_port_53(const char *, struct bytes, struct bytes);
 
 static struct bytes
@@ -240,6 +241,20 @@ read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
 		rule->nflog = true;
 }
 
+static bool
+tests_ports(const char *kind, struct bytes data)
+{
+	const char *match = text(get(data, NFTA_MATCH_NAME));
+
+	if (strcmp(kind, "payload") == 0)
+		return number(get(data, NFTA_PAYLOAD_BASE)) ==
+		    NFT_PAYLOAD_TRANSPORT_HEADER &&
+		    number(get(data, NFTA_PAYLOAD_OFFSET)) == 2;
+	return strcmp(kind, "match") == 0 &&
+	    (strcmp(match, "tcp") == 0 || strcmp(match, "udp") == 0 ||
+		strcmp(match, "multiport") == 0);
+}
+
 /*
  * Returns true if the expression tests for the destination port 53: as a module
  * of iptables, or together with the first of the expressions in "rest".
@@ -305,6 +320,7 @@ foreign_rule_parse(
 			rule->more |= !is_ipv4(get(expr, NFTA_EXPR_DATA));
 			continue;
 		}
+		rule->ports |= tests_ports(kind, data);
 		rule->dns |= is_port_53(kind, data, exprs);
 		rule->origin |= tests_origin(kind, data, exprs);
 		rule->by_map |= strcmp(kind, "lookup") == 0 &&

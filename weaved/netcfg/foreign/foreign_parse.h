@@ -50,6 +50,7 @@ struct foreign_rule {
 	 */
 	bool replies, redirected;
 	bool more; /* the rule has further conditions or actions */
+	bool ports; /* one of them is a destination port */
 	bool dns; /* one of them is the destination port 53 */
 	bool origin; /* one of them is a source address or a link's index */
 	bool by_map; /* a map has the verdict */

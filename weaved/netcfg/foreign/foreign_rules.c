@@ -27,6 +27,7 @@ struct scan {
 	bool to_weave; /* a rule jumps to a chain of Weave Net */
 	/* firewalld: the chain of the bridge's zone, or of the default zone */
 	char zone[FOREIGN_NAME_MAX];
+	bool source_zone; /* a zone has source addresses */
 	bool own_zone; /* the bridge was added to that zone */
 };
 
@@ -54,7 +55,10 @@ static bool scan(
     struct scan *, const char *, uint8_t, const char *, const char *);
 static void accept_in(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
-static bool detect_firewalld(const char *, struct reason *);
+static bool needs_input(
+    const struct foreign_needs *, const struct foreign_chain *, unsigned);
+static bool detect_firewalld(
+    const struct foreign_needs *, struct reason[FOREIGN_KINDS]);
 static void detect_weave(const char *, struct reason[FOREIGN_KINDS]);
 static void find_hooks(struct hooks *);
 static void walk_rule(const struct nlmsghdr *, void *);
@@ -121,6 +125,7 @@ rule_cb(const struct nlmsghdr *hdr, void *arg)
 			scan->published |= !rule.state || rule.redirected;
 		}
 	}
+	scan->source_zone |= rule.origin;
 	if (strncmp(rule.target, "filter_FWD", 10) == 0 &&
 	    strncmp(rule.target, "filter_FWD_policy_", 18) != 0 &&
 	    scan->zone[0] == '\0' &&
@@ -210,6 +215,19 @@ program_for(const struct foreign_chain *chain)
 }
 
 /*
+ * Returns true if pods need more of an input chain than "passes". Outside
+ * Kubernetes they need nothing of their host but its name server.
+ */
+static bool
+needs_input(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, unsigned passes)
+{
+	return needs->inbound ||
+	    (needs->dns && chain->family != NFPROTO_IPV6 &&
+		(passes & PASSES_DNS) == 0);
+}
+
+/*
  * No rule in our own table can help: a packet that one table drops is lost,
  * even if another accepts it. Operators paste the command into a shell, so
  * there is no warning about a chain whose names a shell would interpret.
@@ -233,6 +251,7 @@ foreign_rules_warn(const struct foreign_needs *needs,
 	char where[160], insert[160];
 
 	if (!(chain->drops || by_rule) || (passes & needed) == needed ||
+	    (!forward && !needs_input(needs, chain, passes)) ||
 	    warning->cause != CAUSE_NONE || !is_shell_safe(chain->table) ||
 	    !is_shell_safe(chain->name))
 		return;
@@ -264,24 +283,33 @@ foreign_rules_warn(const struct foreign_needs *needs,
 
 /*
  * firewalld rejects packets from the bridge if the bridge was not added to a
- * zone, and the default zone is not "trusted". Returns false if none of the
- * zone dispatch chains of firewalld 0, 1 or 2 is found.
+ * zone, and the default zone is not "trusted". A zone for some sources may be
+ * that of the pods, so the health check decides then. Returns false if none of
+ * the zone dispatch chains of firewalld 0, 1 or 2 is found.
  */
 static bool
-detect_firewalld(const char *bridge, struct reason *warning)
+detect_firewalld(
+    const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
 	static const char *const chains[] = {"filter_FORWARD_ZONES",
 	    "filter_FORWARD_IN_ZONES", "filter_FORWARD_POLICIES"};
+	const bool blocked = needs->blocked & 1u << NF_INET_FORWARD;
+	const char *bridge = needs->bridge;
 	struct scan has;
 
 	for (size_t i = 0; i < sizeof(chains) / sizeof(chains[0]); i++) {
 		scan(&has, bridge, NFPROTO_INET, "firewalld", chains[i]);
 		if (has.zone[0] == '\0')
 			continue;
-		if (!has.own_zone &&
-		    strcmp(strrchr(has.zone, '_'), "_trusted") != 0)
-			reason_set_detail(
-			    warning, CAUSE_FIREWALLD, "%s\t%s", bridge, bridge);
+		if (has.own_zone ||
+		    strcmp(strrchr(has.zone, '_'), "_trusted") == 0)
+			return true;
+		if (!has.source_zone || blocked)
+			reason_set_detail(&found[FOREIGN_DROP], CAUSE_FIREWALLD,
+			    "%s\t%s", bridge, bridge);
+		else if (!needs->checked)
+			reason_set_detail(&found[FOREIGN_MAY_DROP],
+			    CAUSE_CHAIN_MAY_DROP, "%s\tfirewalld", chains[i]);
 		return true;
 	}
 	return false;
@@ -345,7 +373,10 @@ walk_rule(const struct nlmsghdr *hdr, void *arg)
 
 	if (!foreign_rule_parse(hdr, listing->bridge, &rule))
 		return;
-	if (!listing->blocked && rule.origin && rule.in == LINK_ANY)
+	/* The probes to this host try few ports, so pods may pass at others. */
+	if (rule.origin && rule.in == LINK_ANY &&
+	    (!listing->blocked ||
+		(rule.ports && listing->hook->hook == NF_INET_LOCAL_IN)))
 		rule.in = LINK_UNKNOWN;
 	foreign_walk_rule(listing->walk, &rule);
 }
@@ -422,7 +453,7 @@ foreign_rules_scan(
 	bool zones;
 
 	memset(found, 0, FOREIGN_KINDS * sizeof(found[0]));
-	zones = detect_firewalld(needs->bridge, &found[FOREIGN_DROP]);
+	zones = detect_firewalld(needs, found);
 	find_hooks(&hooks);
 	for (size_t i = 0; i < hooks.n; i++) {
 		const struct foreign_chain *chain = &hooks.chains[i];
