@@ -36,7 +36,9 @@ outage_suspect(void)
 	/* "recursion desired", and one question: the root's NS records */
 	static const uint8_t query[17] = {[2] = 1, [5] = 1, [14] = 2, [16] = 1};
 
-	if (outage.probe != NULL || proc_now() < outage.last + PAUSE_MS)
+	/* A host in an air gap has no server by design. */
+	if (!upstream_exists() || outage.probe != NULL ||
+	    proc_now() < outage.last + PAUSE_MS)
 		return;
 	outage.probe =
 	    upstream_query(query, sizeof(query), false, probe_done, NULL);

@@ -82,6 +82,12 @@ upstream_init(struct endpoint fixed, struct endpoint self)
 	read_at = UINT64_MAX;
 }
 
+bool
+upstream_exists(void)
+{
+	return servers.n > 0;
+}
+
 static void
 read_servers(void)
 {
