@@ -1015,16 +1015,17 @@ REFUSAL(643, EXPOSE_NAME_SERVER,
 /* The health check, and lasting failures of real traffic. */
 FINDING(660, HEALTH_BRIDGE, WARNING, BY_NETCFG, NONE,
     "the health check fails: %s packets of pods do not get through this "
-    "host's bridge", "weavectl doctor shows where they are dropped")
+    "host's bridge", "weavectl test shows where they are dropped")
 FINDING(661, HEALTH_SOURCE, WARNING, BY_NETCFG, NONE,
     "the health check fails: NAT changes the source address of packets between "
     "pods to %s", "exempt the pods' range from that rule of the table nat")
 FINDING(662, HEALTH_GATEWAY, WARNING, BY_NETCFG, NONE,
-    "the health check fails: the pods' gateway %s does not answer %s",
-    "weavectl doctor shows where the packets are dropped")
+    "the health check fails: the pods' gateway %s does not answer ARP",
+    "check the sysctls arp_ignore and rp_filter; weavectl test finds a rule "
+    "that drops the request")
 FINDING(663, HEALTH_DNS, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods get no answer from the name server at %s",
-    "weavectl doctor shows where the packets are dropped")
+    "weavectl test shows where the packets are dropped")
 FINDING(664, HEALTH_TARGET, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods cannot connect to health-target %s",
     "run: weavectl doctor %s")
@@ -1048,6 +1049,8 @@ FINDING(669, DNS_UPSTREAM, WARNING, BY_NETCFG, NONE,
 FINDING(670, CHAIN_MAY_DROP, NOTE, BY_NETCFG, NONE,
     "chain %s of table %s accepts packets only from some sources, which may "
     "not include the pods", "weavectl test finds out")
+FINDING(671, HEALTH_TARGET_UNUSED, NOTE, BY_NETCFG, NONE,
+    "health-target %s is not checked, because %s", "")
 
 /* Multicast. */
 FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,

@@ -37,6 +37,7 @@ faults	net/soak/faults_soak_test	no_fault_goes_unnoticed	faults of hosts and net
 networks	net/mesh/networks_test	random_networks_get_best_paths	paths die and return in a random network of NATs and firewalls
 private	net/security/private_network_test	random_outages_leak_no_cleartext	no cleartext leaves a private network that fails while hosts reboot
 verdicts	net/status/verdicts_test	verdicts_match_real_traffic	weavectl test and doctor agree with real traffic after 100 random faults
+healthy		net/status/healthy_test	healthy_hosts_raise_no_alarm	the status has no lasting warning on 200 random healthy hosts
 stalled-connected	net/security/attack_test	stalled_connected	2000 connections that say nothing
 stalled-header	net/security/attack_test	stalled_header	2000 that stop after the header
 stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO

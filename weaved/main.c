@@ -64,6 +64,8 @@ become_child(const char *name)
 		docker_main();
 	else if (strcmp(name, proc_name(PROC_LEARNER)) == 0)
 		learner_main();
+	else if (strcmp(name, proc_name(PROC_HEALTH)) == 0)
+		health_main();
 	fprintf(stderr, "weaved: no process %s\n", name);
 	return 2;
 }

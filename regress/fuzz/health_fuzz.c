@@ -1,5 +1,5 @@
 /* Frames that pods send to the port of the health check. */
-#include "weaved/netcfg/health/packets.h"
+#include "weaved/health/packets.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

@@ -419,8 +419,8 @@ child_accuses(struct imsgbuf *parent, enum proc_id proc)
 
 /*
  * The test plays both the parent and the sender. The reader must report the
- * sender. The http process exits instead, and the learner closes the pipe,
- * because the parent accepts no such report from these two.
+ * sender. The http process exits instead, and the learner and health close
+ * the pipe, because the parent accepts no such report from these three.
  */
 static void
 check_link(enum proc_id reader, enum proc_id sender, uint32_t type)
@@ -435,7 +435,8 @@ check_link(enum proc_id reader, enum proc_id sender, uint32_t type)
 		child_begin(parent);
 		sibling = child_link(parent, type, sender);
 		bad_send(sibling, (enum bad)bad, to_child);
-		if (reader == PROC_HTTP || reader == PROC_LEARNER)
+		if (reader == PROC_HTTP || reader == PROC_LEARNER ||
+		    reader == PROC_HEALTH)
 			NET_WAIT(!drained(sibling));
 		else
 			ATF_CHECK(child_accuses(parent, sender));

@@ -108,6 +108,7 @@ TEST(children_are_confined)
 	process_is_confined(host_process(pair.a, "kube"), NO_CAPS);
 	process_is_confined(host_process(pair.a, "dns"), NO_CAPS);
 	process_is_confined(host_process(pair.a, "docker"), NO_CAPS);
+	process_is_confined(host_process(pair.a, "health"), NO_CAPS);
 	process_is_confined(host_process(pair.a, "netcfg"), ONLY_NET_ADMIN);
 	/*
 	 * netcfg must have its own uid. Otherwise the other children could
@@ -237,7 +238,7 @@ TEST(descriptors_are_few)
 		ATF_CHECK_EQ_MSG(process_descriptors(pid, NULL), known,
 		    "child %zu holds something else", i);
 		ATF_CHECK(process_descriptors(pid, "/dev/net/tun") ==
-		    (pid == engine || pid == netcfg));
+		    (pid == engine));
 	}
 }
 
@@ -266,7 +267,7 @@ TEST(parent_keeps_little)
 TEST(password_stays)
 {
 	static const char *const all[] = {"engine", "control", "resolver",
-	    "netcfg", "http", "kube", "dns", "docker"};
+	    "netcfg", "http", "kube", "dns", "docker", "health"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	size_t found;
 	pid_t pid;

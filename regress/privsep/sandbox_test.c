@@ -177,6 +177,11 @@ TEST_WITH(learner_calls, "require.user", "root")
 	check_all_calls(PROC_LEARNER);
 }
 
+TEST_WITH(health_calls, "require.user", "root")
+{
+	check_all_calls(PROC_HEALTH);
+}
+
 TEST_WITH(kube_calls, "require.user", "root")
 {
 	check_all_calls(PROC_KUBE);

@@ -76,9 +76,6 @@ static const struct {
     /* only with iptables-legacy, as in host_test:rules_legacy */
     {"netcfg", "getsockopt"},
     {"netcfg", "setsockopt"},
-    /* only with ipalloc-range, as in health_check_test */
-    {"netcfg", "ioctl"},
-    {"netcfg", "ioctl TUNSETIFF"},
     /*
      * NULL stands for all system calls. Which ones these processes make depends
      * on /etc/nsswitch.conf, its modules, and the versions of libc and, for the
@@ -86,8 +83,9 @@ static const struct {
      */
     {"resolver", NULL},
     {"kube", NULL},
-    /* has only the calls that all children have */
+    /* these have only the calls that all children have */
     {"learner", NULL},
+    {"health", NULL},
 };
 
 struct seen {

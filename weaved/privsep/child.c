@@ -47,6 +47,7 @@ static const char *const names[PROC_MAX] = {
     [PROC_DNS] = "dns",
     [PROC_DOCKER] = "docker",
     [PROC_LEARNER] = "learner",
+    [PROC_HEALTH] = "health",
 };
 
 const char *

@@ -44,6 +44,7 @@ void http_main(void) __attribute__((noreturn));
 void kube_main(void) __attribute__((noreturn));
 void dns_main(void) __attribute__((noreturn));
 void learner_main(void) __attribute__((noreturn));
+void health_main(void) __attribute__((noreturn));
 void docker_main(void) __attribute__((noreturn));
 
 struct event_base *child_base(void);

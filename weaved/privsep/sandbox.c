@@ -11,7 +11,6 @@
 #include <libgen.h>
 #include <limits.h>
 #include <linux/capability.h>
-#include <linux/if_tun.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <seccomp.h>
@@ -88,7 +87,6 @@ static const char *const netcfg_calls[] = {CALLS_COMMON,
     CALLS_SANITIZE "sendto", "recvfrom", /* netlink */
     "getsockopt", "setsockopt", /* the tables of iptables-legacy */
     "uname", /* the kernel's version decides which rules it accepts */
-    "ioctl TUNSETIFF", /* makes the port of the health check */
     NULL};
 
 /* The kube process speaks TLS to the API server, by libcurl. */
@@ -119,7 +117,7 @@ static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
     "ioctl SIOCGIFINDEX", /* the interface of a link-local server */
     NULL};
 
-static const char *const learner_calls[] = {CALLS_COMMON, CALLS_SANITIZE NULL};
+static const char *const common_calls[] = {CALLS_COMMON, CALLS_SANITIZE NULL};
 
 struct sandbox_profile {
 	const char *const *calls;
@@ -151,7 +149,8 @@ static const struct sandbox_profile profiles[PROC_MAX] = {
 	"only CAP_NET_ADMIN"},
     [PROC_HTTP] = {http_calls, true, no_paths, 0, NO_CAPS},
     [PROC_DOCKER] = {http_calls, true, no_paths, 0, NO_CAPS},
-    [PROC_LEARNER] = {learner_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_LEARNER] = {common_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_HEALTH] = {common_calls, true, no_paths, 0, NO_CAPS},
     [PROC_KUBE] = {kube_calls, false, resolver_paths, 0, NO_CAPS, true},
     [PROC_DNS] = {dns_calls, false, resolver_paths, 0, NO_CAPS, true},
 };
@@ -340,9 +339,6 @@ sandbox_add_call(scmp_filter_ctx ctx, const char *name)
 	if (strcmp(name, "ioctl SIOCGIFINDEX") == 0)
 		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
 		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFINDEX));
-	if (strcmp(name, "ioctl TUNSETIFF") == 0)
-		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
-		    SCMP_A1(SCMP_CMP_EQ, TUNSETIFF));
 	if (strcmp(name, "socket IP") == 0) {
 		int error = seccomp_rule_add(ctx, SCMP_ACT_ALLOW,
 		    SCMP_SYS(socket), 1, SCMP_A0(SCMP_CMP_EQ, AF_INET));

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/test.h"
 
@@ -119,6 +120,9 @@ beside(const char *name, int cures)
 	struct kubeapi *api = kubeapi_new(net_host(net));
 	struct host *host = net_host(net);
 	struct pod *x, *y;
+	/* These test source addresses, so the health check must decide. */
+	const bool checked =
+	    strcmp(name, "debian") == 0 || strcmp(name, "expressions") == 0;
 	int cured = 0;
 
 	if (strcmp(name, "ufw") == 0 || strcmp(name, "firewalld") == 0)
@@ -129,11 +133,13 @@ beside(const char *name, int cures)
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "expect-npc", "yes");
 	host_option(host, "expose", GATEWAY "/16");
-	/* These test source addresses, so the health check must decide. */
-	if (strcmp(name, "debian") == 0 || strcmp(name, "expressions") == 0)
+	if (checked)
 		host_option(host, "ipalloc-range", "10.32.0.0/16");
 	host_start(host);
 	NET_WAIT(kubeapi_available(api, "host2"));
+	NET_WAIT(!checked ||
+	    host_ctl(host, (char[256]){0}, 256, "ip allocate x 10.32.8.0/24") ==
+		0);
 	x = net_pod(host, PAIR_MTU);
 	y = net_pod(host, PAIR_MTU);
 	describe(host, "after");
@@ -318,6 +324,61 @@ TEST(late_weave_net_rules_are_reported)
 	ATF_CHECK(!pod_pings(pair.x, pair.y, 56));
 	ATF_CHECK_EQ(2, cure(pair.a));
 	pair_require(&pair);
+}
+
+/*
+ * A host of both families beside the real program with its defaults. Once pods
+ * get through, by "allow" or else by the status's advice, no warning is left
+ * after the time of three failed health checks.
+ */
+static void
+stays_quiet_beside(const char *name, const char *allow)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = guarded_host(net, 1), *outside = net_host(net);
+	struct pod *x, *y;
+	char text[4096];
+	uint64_t since;
+
+	unpack(host);
+	net_run(host->ns,
+	    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0 net.ipv6.conf.all.forwarding=1");
+	load(host, name);
+	host_option(host, "ipalloc-range", "10.32.0.0/12,fd00:32::/64");
+	host_start(host);
+	x = guarded_pod(host, "shop", "x", "");
+	y = guarded_pod(host, "shop", "y", "");
+	if (allow != NULL)
+		net_run(host->ns, "%s", allow);
+	NET_WAIT(
+	    (allow != NULL || cure(host) >= 0) && pod_sends_udp(x, y, 100));
+	NET_WAIT(net_try(x->ns, "ping -qc1 -W1 fd00:32::a20:%x >/dev/null",
+		     (unsigned)atoi(strrchr(y->address, '.') + 1)) == 0);
+	net_run(x->ns, "ping -qc1 -W5 %s >/dev/null", outside->address);
+	for (since = net_now(); net_now() - since < 30000;)
+		sleep(1);
+	net_run(host->ns, "bridge fdb show dev weave-hc | grep -q ^0a:68");
+	ATF_CHECK_MSG(host_ctl(host, text, sizeof(text), "status") == 0 &&
+		strstr(text, "Warning") == NULL,
+	    "%s", text);
+	ATF_CHECK_MSG(
+	    host_ctl(host, text, sizeof(text), "doctor") == 0, "%s", text);
+}
+
+TEST(firewalld_defaults_raise_no_alarm)
+{
+	stays_quiet_beside("firewalld", NULL);
+}
+
+TEST(firewalld_zone_for_sources_raises_no_alarm)
+{
+	stays_quiet_beside("firewalld",
+	    "firewall-cmd -q --zone=trusted --add-source=10.32.0.0/12 --add-source=fd00:32::/64");
+}
+
+TEST(ufw_defaults_raise_no_alarm)
+{
+	stays_quiet_beside("ufw", NULL);
 }
 
 /* A container queries the name server by Docker's bridge. */

@@ -685,7 +685,7 @@ static const struct fault faults[] = {
 	.options = {"protocol=mixed", ""}},
     {"weak", CAUSE_WEAK_PASSWORD, ALONE, .change = weak_password,
 	.options = {"protocol=hardened", ""}, .note = true},
-    {"input_drops", CAUSE_INPUT_DROPS, ALONE,
+    {"input_drops", CAUSE_INPUT_DROPS, ALONE, "dns=10.77.0.1:53",
 	.shell = NFT("ip t", "chain c { type filter hook input priority 0; "
 	    "policy drop; iifname lo accept; };")},
     {"chain_may_drop", CAUSE_CHAIN_MAY_DROP, ALONE,
@@ -916,6 +916,7 @@ static const enum cause exempt[] = {
     CAUSE_HEALTH_BRIDGE, CAUSE_HEALTH_SOURCE, CAUSE_HEALTH_GATEWAY,
     CAUSE_HEALTH_DNS, CAUSE_HEALTH_TARGET, CAUSE_POD_ROUTE, CAUSE_MAC_FLAPS,
     CAUSE_PEER_FLAPS, CAUSE_HEALTH_PORT, CAUSE_DNS_UPSTREAM,
+    CAUSE_HEALTH_TARGET_UNUSED,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,

@@ -1,4 +1,7 @@
 /* The status notices faults although no pod sends and nobody runs a test. */
+#include <arpa/inet.h>
+#include <signal.h>
+
 #include "regress/net/status/diagnose_fixture.h"
 
 #define UNDO "nft delete table ip t"
@@ -17,12 +20,10 @@ static const struct fault {
     {"nat_between_pods_warns", CAUSE_HEALTH_SOURCE,
 	"nft 'table ip t { chain c { type nat hook postrouting priority 0; oifname weave masquerade; }; }'",
 	UNDO, "pods to 10.32.0.1"},
-    {"silent_gateway_warns", CAUSE_HEALTH_GATEWAY,
-	RULE("ip", "input", "ip daddr 10.32.0.1 drop"), UNDO,
-	"gateway 10.32.0.1"},
     {"ignored_arp_warns", CAUSE_HEALTH_GATEWAY,
 	"sysctl -qw net.ipv4.conf.all.arp_ignore=8",
-	"sysctl -qw net.ipv4.conf.all.arp_ignore=0", "does not answer ARP"},
+	"sysctl -qw net.ipv4.conf.all.arp_ignore=0",
+	"gateway 10.32.0.1 does not answer ARP"},
     {"rejected_dns_warns", CAUSE_HEALTH_DNS,
 	RULE("ip", "input", "udp dport 53 reject"), UNDO, "10.77.0.1:53"},
     {"reset_by_firewall_warns", CAUSE_HEALTH_TARGET,
@@ -49,6 +50,11 @@ comes_and_goes(const atf_tc_t *tc)
 	NET_WAIT(says(a, "status", 0, fault->words));
 	ATF_CHECK_MSG(
 	    strstr(out, cause_words(fault->cause)) != NULL, "%s", out);
+	/* The advice names the rule, and does not repeat itself. */
+	if (strstr(out, "; weavectl test shows") != NULL)
+		ATF_CHECK_MSG(says(a, "test", 1, "in chain c of table ip t") &&
+			strstr(out, "weavectl test") == NULL,
+		    "%s", out);
 	net_run(a->ns, "%s", fault->undo);
 	NET_WAIT(says(a, "status", 0, "ok: "));
 }
@@ -70,23 +76,149 @@ TEST(unusual_but_healthy_host_stays_ok)
 	net_run(outside->ns, "! ss -Htn | grep :80");
 }
 
-TEST(port_is_hidden_restored_and_optional)
+static bool
+has_port(void)
+{
+	return net_try(a->ns, "ip link show master weave | grep -q weave-hc") ==
+	    0;
+}
+
+TEST(port_is_hidden_and_restored)
 {
 	begin(false);
-	net_run(a->ns, "ip link show master weave | grep -q weave-hc");
+	NET_WAIT(has_port());
 	ATF_CHECK(!says(a, "pod list", 0, "weave-hc"));
 	ATF_CHECK(!says(a, "pod guard", 0, "weave-hc"));
-	ATF_CHECK(!says(a, "ip list", 0, "10.32.0.0"));
+	ATF_CHECK(!says(a, "ip list", 0, "10.32.0.32"));
 	net_run(a->ns, "ip link delete weave-hc");
 	NET_WAIT(
 	    net_try(a->ns,
 		"bridge fdb show dev weave-hc 2>&1 | grep -q ^0a:68") == 0);
 	ATF_CHECK(!says(a, "report", 0, "0a:68:"));
-	host_stop(a);
-	host_option(a, "health-check", "no");
+}
+
+static bool
+has_sent(void)
+{
+	return net_try(a->ns, "ip neigh | grep -q ' 0a:68:'") == 0;
+}
+
+TEST(check_survives_each_process)
+{
+	static const char *const names[] = {"health", "netcfg", "engine"};
+
+	begin(false);
+	for (size_t i = 0; i < 3; i++) {
+		const pid_t old = host_process(a, names[i]);
+
+		ATF_REQUIRE(old > 0 && kill(old, SIGKILL) == 0);
+		NET_WAIT(host_process(a, names[i]) > 0 &&
+		    host_process(a, names[i]) != old);
+		net_run(a->ns, "ip neigh flush all");
+		NET_WAIT(has_sent());
+	}
+	ATF_CHECK(!host_log_has(a, "health check"));
+}
+
+static void
+start_alone(const char *range, const char *file)
+{
+	static char path[160];
+
+	net = net_new(NET_ENCRYPTED);
+	a = guarded_host(net, 1);
+	snprintf(path, sizeof(path), "%s/conf", a->directory);
+	net_write_file(a->file = path, file);
+	net_run(a->ns, "sysctl -qw net.ipv4.ip_forward=1");
+	host_option(a, "ipalloc-range", "%s", range);
 	host_start(a);
-	NET_WAIT(says(a, "ip expose", 0, "10.32."));
-	net_run(a->ns, "! ip link | grep weave-hc");
+}
+
+static void
+reload(const char *file)
+{
+	net_write_file(a->file, file);
+	ATF_REQUIRE_MSG(says(a, "config reload", 0, ""), "%s", out);
+}
+
+TEST(check_that_is_off_has_no_process_and_no_device)
+{
+	start_alone("10.32.0.0/12", "health-check: no\n");
+	for (int i = 0; i < 2; i++) {
+		NET_WAIT(host_process(a, "health") == 0 &&
+		    net_try(a->ns, "ip link | grep -q weave-hc") != 0);
+		reload("health-check: yes\n");
+		NET_WAIT(host_process(a, "health") > 0 && has_port());
+		reload("health-check: no\n");
+	}
+	ATF_CHECK(!host_log_has(a, "the health process"));
+}
+
+TEST(unused_target_gets_note)
+{
+	start_alone("10.32.0.0/30", "health-target: " OUTSIDE "\n");
+	NET_WAIT(says(a, "status", 0,
+	    "Note: health-target " OUTSIDE
+	    ":443 is not checked, because this host is no gateway"));
+	NET_WAIT(says(a, "ip expose", 0, ""));
+	NET_WAIT(says(a, "status", 0, "two free addresses"));
+	reload("health-target: " OUTSIDE "\nhealth-check: no\n");
+	NET_WAIT(says(a, "status", 0, "because health-check is off"));
+	reload("health-check: no\n");
+	NET_WAIT(!says(a, "status", 0, "health-target"));
+}
+
+/* The check has used the last addresses, but pods get them and are reached. */
+TEST(pods_get_every_address_of_tiny_range)
+{
+	start_alone("10.32.0.0/29", "");
+	NET_WAIT(says(a, "ip expose", 0, "10.32.0.1/29"));
+	NET_WAIT(has_sent());
+	net_run(a->ns, "ip neigh | grep -q '^10.32.0.6 .* 0a:68:'");
+	for (int i = 0; i < 5; i++) {
+		struct pod *pod =
+		    guarded_pod(a, "shop", (char[]){'a' + i, 0}, "");
+
+		net_run(a->ns, "ping -qc 1 -W 2 %s >/dev/null", pod->address);
+	}
+	ATF_CHECK(!has_sent());
+}
+
+static void
+full_size_is(int mtu)
+{
+	char file[32];
+
+	snprintf(file, sizeof(file), "mtu: %d\n", mtu);
+	start_alone("10.32.0.0/12", file);
+	net_run(a->ns,
+	    RULE("ip", "forward", "ip length %d udp sport 8080 counter"), mtu);
+	NET_WAIT(says(a, "ip allocate x", 0, ""));
+	NET_WAIT(
+	    net_try(a->ns, "nft list table ip t | grep -q 'packets 0'") != 0);
+}
+
+TEST(probe_has_jumbo_mtu)
+{
+	full_size_is(8916);
+}
+
+TEST(probe_has_largest_mtu)
+{
+	full_size_is(65521);
+}
+
+/* The chain seems to drop all, but the check's packets show that it does not. */
+TEST(probes_overrule_misread_chain)
+{
+	start_alone("10.32.0.0/12", "");
+	NET_WAIT(says(a, "ip allocate x", 0, ""));
+	net_run(a->ns,
+	    RULE("ip", "forward", "policy drop; ip daddr 10.32.0.0/12 accept"));
+	NET_WAIT(host_log_has(a, "drops forwarded"));
+	NET_WAIT(says(a, "status", 0, "ok: "));
+	net_run(a->ns, "nft flush table ip t");
+	NET_WAIT(says(a, "status", 0, "drops forwarded"));
 }
 
 static void
@@ -99,6 +231,7 @@ drop_ipv6(const char *range)
 	    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0 && " RULE(
 		"ip6", "forward", "tcp dport 8080 drop"));
 	host_start(a);
+	NET_WAIT(says(a, "ip allocate x", 0, ""));
 	NET_WAIT(says(a, "status", 0, "fails: IPv6 packets"));
 	net_run(a->ns, "nft delete table ip6 t");
 	NET_WAIT(says(a, "status", 0, "ok: "));
@@ -137,6 +270,37 @@ TEST(silent_upstream_server_warns)
 	begin(false);
 	NET_WAIT(query_warns("example.org"));
 	NET_WAIT_LONG(60, says(a, "status", 0, "ok: "));
+}
+
+/* Twice the time after which a silent server is a warning. */
+static void
+queries_never_warn(void)
+{
+	const uint64_t begun = net_now();
+
+	host_start(a);
+	NET_WAIT(says(a, "status", 0, "ok: "));
+	while (net_now() - begun < 20000) {
+		ATF_REQUIRE(!query_warns("example.org"));
+		net_pause_since(begun);
+	}
+}
+
+/* The daemon skips its own address, so it has no upstream server. */
+TEST(host_without_name_server_never_warns)
+{
+	begin(false);
+	host_stop(a);
+	host_option(a, "dns-upstream", "%s:53", a->address);
+	queries_never_warn();
+}
+
+TEST(silent_server_without_health_check_never_warns)
+{
+	begin(false);
+	host_stop(a);
+	host_option(a, "health-check", "no");
+	queries_never_warn();
 }
 
 /* The server answers only queries as short as that for the root. */

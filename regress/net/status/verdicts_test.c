@@ -46,11 +46,16 @@ pick(const char *const *words)
 static void
 begin(void)
 {
+	/* the addresses that the gateways will get */
+	static const char *const servers[] = {"10.32.0.2", "10.32.0.129"};
+
 	net = net_new(random() % 3 == 0 ? NET_PLAIN : NET_ENCRYPTED);
 	guarded_host(net, 2);
 	host_peer(guarded_host(net, 2), net->hosts[0].address);
 	for (int i = 0; i < 2; i++) {
 		net_run(net->hosts[i].ns, "sysctl -qw net.ipv4.ip_forward=1");
+		host_option(&net->hosts[i], "dns", "%s:53", servers[i]);
+		host_option(&net->hosts[i], "dns-upstream", "192.0.2.1:53");
 		host_start(&net->hosts[i]);
 	}
 	for (int i = 0; i < 2; i++) {
@@ -60,6 +65,7 @@ begin(void)
 		host_ctl(&net->hosts[i], said[0], sizeof(said[0]), "expose");
 		ATF_REQUIRE(
 		    sscanf(said[0], "%15[0-9.]", gateways[i].address) == 1);
+		ATF_REQUIRE_STREQ(servers[i], gateways[i].address);
 	}
 	/* Doctor finds a container's namespace by its processes. */
 	for (int i = 0; i < 2; i++)
@@ -268,13 +274,24 @@ talks(struct pod *from, struct pod *to)
 	    pod_exchanges_tcp(from, to, 500);
 }
 
+/* Pods need their host's name server, but no answer to pings. */
+static bool
+reaches_gateway(struct pod *pod, int host)
+{
+	return (strstr(fault, "icmp_echo_ignore_all") != NULL ||
+		   answers(pod, &gateways[host])) &&
+	    net_try(pod->ns,
+		"dig +tries=2 +time=1 @%s localhost >/dev/null 2>&1",
+		gateways[host].address) == 0;
+}
+
 static bool
 flows(void)
 {
 	for (int i = 0; i < 2; i++)
 		if (!talks(pods[i][0], pods[!i][0]) ||
 		    !talks(pods[i][0], pods[i][1]) ||
-		    !answers(pods[i][0], &gateways[i]))
+		    !reaches_gateway(pods[i][0], i))
 			return false;
 	return true;
 }
@@ -365,7 +382,7 @@ draw(unsigned seed, struct outcome *outcome)
 	} while (outcome->flows != before);
 	outcome->hits_all = !outcome->flows &&
 	    !(talks(pods[which][1], pods[!which][1]) &&
-		answers(pods[which][1], &gateways[which]));
+		reaches_gateway(pods[which][1], which));
 	outcome->status_ok =
 	    stays_ok(outcome->hits_all || outcome->healthy ? since : 0);
 	outcome->named = !outcome->flows && is_named(which);

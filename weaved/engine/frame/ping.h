@@ -4,7 +4,7 @@
 
 #include "weaved/engine/frame/frame.h"
 
-#define PING_MAX 9216 /* longest frame that is answered, bytes */
+#define PING_MAX 65535 /* longest frame that is answered, bytes */
 
 /* Returns true if the decoded frame is a whole request from one machine. */
 bool ping_is_request(const struct frame *frame);

@@ -1,31 +1,18 @@
 /*
- * The health check. netcfg has a TAP device of its own in the bridge, whose
- * frames pass the bridge, the firewall and the routes as a pod's do. A round
- * sends these probes, none of which goes to another host of the mesh:
+ * The health check sends what a pod would, and warns if that keeps failing. No
+ * probe (shared/health.h) goes to another host of the mesh.
  *
- *    to the engine, which reflects them:  a TCP SYN in each address family,
- *                                         and a full-size datagram
- *    to our own port, by hairpin mode:    a datagram, to see its source address
- *    to the gateway:                      ARP and a ping; TCP if that failed
- *    through the gateway:                 a DNS query; a SYN to health-target
+ *    engine   finds two free addresses of this host, which IPAM may still
+ *             give to pods; it then finds others
+ *    parent   makes a TAP device, and gives it to the health process
+ *    netcfg   makes that device a port, chooses the probes, and has the findings
+ *    health   sends the probes, and reads the answers
  *
- * The endpoint has the first address of the pods' subnet, and the engine the
- * last. IPAM gives neither to a pod, so all hosts can use the same two. The
- * bridge floods nothing to the port, and the ARP request is a unicast, which
- * also teaches the host our MAC address. Only the first probe uses IPv6.
+ * The bridge floods nothing to the port.
  */
-#include <sys/ioctl.h>
 #include <sys/param.h>
-#include <sys/uio.h>
 
-#include <errno.h>
-#include <fcntl.h>
-#include <net/if_arp.h>
-#include <netinet/ip_icmp.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
 
 #include "common/finding.h"
 #include "common/log.h"
@@ -33,130 +20,92 @@
 #include "common/net/route_lookup.h"
 #include "weaved/netcfg/bridge.h"
 #include "weaved/netcfg/health/health.h"
-#include "weaved/netcfg/health/packets.h"
 #include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/links.h"
+#include "weaved/netcfg/policy/flow_log.h"
 #include "weaved/privsep/child.h"
+#include "weaved/shared/health.h"
 
 /* Must be included after the C library's network headers. */
-#include <linux/if_tun.h>
 #include <linux/netfilter.h>
 
 #define FAILURES 3 /* failed rounds in a row that are a warning */
 #define CALM_TICKS 4 /* ticks between rounds while no probe fails */
 #define PORTS_MAX (POD_PORTS_MAX - 23) /* leave the last ports to pods */
-#define DISCARD 9
 
-enum probe {
-	PORT, /* sends nothing, and fails if the port cannot be made */
-	BRIDGE_TCP,
-	BRIDGE_TCP6,
-	BRIDGE_UDP,
-	SOURCE,
-	GATEWAY,
-	GATEWAY_ARP,
-	DNS,
-	TARGET,
-	PROBES
-};
+#define BIT(probe) (1u << (probe))
+/* Pods need neither, so these only tell whether a firewall's rule fits them. */
+#define HOST_PROBES (BIT(PROBE_HOST_PING) | BIT(PROBE_HOST_TCP))
+#define BRIDGE_PROBES (BIT(PROBE_TCP) | BIT(PROBE_TCP6) | BIT(PROBE_UDP))
 
 static struct {
-	int fd;
-	struct event *readable;
 	struct imsg_conf conf;
-	char name[IF_NAMESIZE];
-	int bridge; /* interface index */
-	int port; /* the same; 0 while the check is off */
-	int error; /* why PORT has failed */
-	/* Probe N of this round has the port own.port + N. */
-	struct health_end own;
-	struct health_end gateway;
+	struct pipe *pipe; /* to the health process, or NULL */
+	struct imsg_spare spare;
+
+	int port; /* interface index; 0 until the parent has made the device */
+	unsigned port_failures;
+	int port_error;
+
 	unsigned pause; /* ticks until the next round */
-	unsigned unanswered; /* a bit for each probe of this round */
-	unsigned failures[PROBES];
-	uint32_t source; /* what SOURCE has arrived with, if that is not ours */
+	unsigned idle; /* ticks since the last round, if none could begin */
+	struct imsg_health_round round; /* the last one */
+	bool has_result;
+	struct imsg_health_result result;
+	unsigned failures[HEALTH_PROBES];
+
+	/* what the scan of other programs' rules has last found */
+	struct reason forward_drops, input_drops;
+	bool round_is_newer; /* the last round began after that */
+	unsigned passed; /* a bit for each answered probe of such a round */
+
 	struct reason route;
 	uint64_t dns_outage_until; /* ms */
 } health;
 
-static void
-send_packet(struct health_packet packet)
-{
-	uint8_t frame[HEALTH_FRAME_MAX];
+static const char *port_name(char[IF_NAMESIZE]);
+static struct subnet pod_subnet(void);
+static bool is_enabled(void);
+static void pin_engine(const char *);
+static bool reconcile_port(void);
+static uint32_t find_gateway(void);
+static void find_pod(void *, const struct netlink_link *);
+static void check_route(void);
+static unsigned choose_probes(uint32_t);
+static bool begin_round(void);
+static void count_failures(void);
+static unsigned find_blocked(void);
+static bool forwarding_is_proven(void);
+static bool input_is_proven(void);
+static void report_failure(void);
+static void report_unused_target(void);
+static dispatch_handler handle_result;
+static void ended(void *, enum pipe_end);
 
-	/* If this fails, the probe gets no answer. */
-	(void)!writev(health.fd,
-	    &(struct iovec){frame, health_encode(&packet, frame)}, 1);
+static const struct dispatch_entry table[] = {
+    DISPATCH(IMSG_HEALTH_RESULT, struct imsg_health_result, handle_result),
+};
+
+static const char *
+port_name(char name[IF_NAMESIZE])
+{
+	snprintf(name, IF_NAMESIZE, HEALTH_PORT_NAME, child_settings()->bridge);
+	return name;
 }
 
-/* "port" is the target's. For SOURCE that is the probe's own. */
-static void
-send_probe(enum probe probe, uint8_t protocol, uint64_t mac, uint32_t addr,
-    uint16_t port)
+static struct subnet
+pod_subnet(void)
 {
-	struct health_packet packet = {protocol,
-	    protocol == IPPROTO_TCP ? TH_SYN : ICMP_ECHO, health.own,
-	    {mac, addr, port}, health.own.port};
-	struct reason ignored;
+	const struct settings *set = &health.conf.set;
 
-	packet.from.port += probe;
-	if (probe == BRIDGE_UDP)
-		packet.size = MIN(links_mtu(&ignored), HEALTH_IP_MAX);
-	if (probe == BRIDGE_TCP6) {
-		const struct ip6map *map = &health.conf.set.ip6map;
-
-		packet.ipv6[0] = ip6_embed(map, health.own.addr, 32);
-		packet.ipv6[1] = ip6_embed(map, addr, 32);
-	}
-	health.unanswered |= 1u << probe;
-	send_packet(packet);
+	return set->ipalloc_subnet.len != 0 ? set->ipalloc_subnet
+					    : set->ipalloc_range;
 }
 
-static void
-take(const struct health_packet *got)
+static bool
+is_enabled(void)
 {
-	const unsigned probe = (uint16_t)(got->to.port - health.own.port);
-	const struct health_end own = {
-	    health.own.mac, health.own.addr, got->to.port};
-	struct health_end target = got->from;
-
-	if (got->protocol == 0 && got->kind == ARPOP_REQUEST &&
-	    got->from.mac == health.conf.name && got->to.addr == own.addr)
-		send_packet(
-		    (struct health_packet){0, ARPOP_REPLY, own, target});
-	if (got->protocol == 0 && got->kind == ARPOP_REPLY)
-		health.unanswered &= ~(1u << GATEWAY_ARP);
-	if (got->protocol == 0 || probe >= PROBES ||
-	    (health.unanswered & 1u << probe) == 0 ||
-	    (got->protocol == IPPROTO_ICMP && got->kind != ICMP_ECHOREPLY) ||
-	    (got->protocol == IPPROTO_TCP && probe != GATEWAY &&
-		(got->kind & TH_SYN) == 0))
-		return;
-	if (probe == SOURCE && got->from.addr != own.addr) {
-		health.source = got->from.addr;
-		return;
-	}
-	health.unanswered &= ~(1u << probe);
-	/* Do not leave a half-open connection at the server. */
-	target.port =
-	    probe == TARGET ? health.conf.set.health_target.port : DISCARD;
-	if (got->protocol == IPPROTO_TCP && got->kind == (TH_SYN | TH_ACK))
-		send_packet((struct health_packet){
-		    IPPROTO_TCP, TH_RST, own, target, got->seq});
-}
-
-static void
-receive(evutil_socket_t fd, short what, void *arg)
-{
-	uint8_t frame[80]; /* the kernel cuts longer frames */
-	struct health_packet packet;
-	ssize_t len = read(fd, frame, sizeof(frame));
-
-	if (len == -1 && errno != EAGAIN)
-		event_del(health.readable); /* the device has been removed */
-	if (len > 0 &&
-	    health_decode(frame, MIN((size_t)len, sizeof(frame)), &packet))
-		take(&packet);
+	return settings_want_health(&health.conf.set);
 }
 
 /* Otherwise the bridge would flood the first probes to the pods. */
@@ -172,38 +121,34 @@ pin_engine(const char *tap)
 }
 
 /*
- * Makes the port, repairs it or removes it. Returns false, with errno, if it is
- * needed but cannot be made.
+ * Repairs the port, removes it, or asks the parent for it. Returns true if it
+ * is ready for probes.
  */
 static bool
 reconcile_port(void)
 {
-	const struct settings *set = &health.conf.set;
-	struct ifreq ifr = {.ifr_flags = IFF_TAP | IFF_NO_PI};
 	struct netlink *netlink = links_netlink();
 	struct netlink_link link = {0};
+	struct reason ignored;
 	struct in_use host;
 
 	if (health.port != 0)
 		netlink_get_link_of(
 		    netlink, NETLINK_NSID_NONE, health.port, &link);
-	health.port = 0;
-	if (!links_describe(&host) || !set->health_check ||
-	    health_subnet(set).len == 0 ||
-	    links_ports() > PORTS_MAX + (link.index != 0)) {
+	if (!is_enabled() || health.pipe == NULL || !links_describe(&host))
+		return false;
+	if (links_ports() > PORTS_MAX + (link.index != 0)) {
 		if (link.index != 0)
 			netlink_delete_link(netlink, link.index);
-		return true;
-	}
-	strlcpy(ifr.ifr_name, health.name, sizeof(ifr.ifr_name));
-	if (link.index == 0 &&
-	    (ioctl(health.fd, TUNSETIFF, &ifr) == -1 ||
-		netlink_get_link(netlink, health.name, &link) == -1 ||
-		event_add(health.readable, NULL) == -1))
 		return false;
-	health.port = link.index;
-	health.bridge = host.bridge;
+	}
+	if (link.index == 0) {
+		child_send(IMSG_HEALTH_OPEN, 0, NULL, 0);
+		return false;
+	}
 	pin_engine(host.tap);
+	if (link.mtu != links_mtu(&ignored))
+		netlink_set_mtu(netlink, link.index, links_mtu(&ignored));
 	if (link.master == host.bridge && link.hairpin && (link.flags & IFF_UP))
 		return true;
 	netlink_set_port(netlink, link.index, host.bridge, NULL);
@@ -213,18 +158,61 @@ reconcile_port(void)
 	return true;
 }
 
+void
+health_handle_port(void *arg, struct imsg *imsg)
+{
+	const uint32_t *error = imsg->data;
+	struct netlink_link link;
+	char name[IF_NAMESIZE];
+
+	health.port_error = (int)*error;
+	health.port_failures = *error != 0 ? health.port_failures + 1 : 0;
+	if (*error != 0 ||
+	    netlink_get_link(links_netlink(), port_name(name), &link) == -1)
+		return;
+	health.port = link.index;
+	reconcile_port();
+}
+
+void
+health_handle_spare(void *arg, struct imsg *imsg)
+{
+	memcpy(&health.spare, imsg->data, sizeof(health.spare));
+	flow_log_exempt(is_enabled() ? health.spare.addrs[0] : 0);
+}
+
+/* Returns the bridge's address in the pods' subnet, or 0. */
+static uint32_t
+find_gateway(void)
+{
+	const struct subnet subnet = pod_subnet();
+	size_t n;
+	const struct ctl_expose *exposed = links_exposed(&n);
+
+	for (size_t i = 0; i < n && !health.conf.set.ip6map.only; i++)
+		if (exposed[i].len == subnet.len &&
+		    subnet_contains(subnet, exposed[i].addr))
+			return exposed[i].addr;
+	return 0;
+}
+
+struct search {
+	int bridge;
+	uint32_t pod;
+};
+
 /* Finds the address of one pod in the gateway's subnet. */
 static void
-find_pod(void *found, const struct netlink_link *link)
+find_pod(void *arg, const struct netlink_link *link)
 {
+	struct search *search = arg;
 	struct port_label label;
 
-	if (*(uint32_t *)found == 0 && link->master == health.bridge &&
+	if (search->pod == 0 && link->master == search->bridge &&
 	    pod_is_port(link) && link_cache_label(link->index, &label) == 0 &&
 	    label.naddresses > 0 && label.addresses[0].family == AF_INET &&
-	    subnet_contains(
-		health_subnet(&health.conf.set), ipnet_ipv4(label.addresses)))
-		*(uint32_t *)found = ipnet_ipv4(label.addresses);
+	    subnet_contains(pod_subnet(), ipnet_ipv4(label.addresses)))
+		search->pod = ipnet_ipv4(label.addresses);
 }
 
 /* A route for a part of the range can hit the pods and miss our address. */
@@ -232,141 +220,245 @@ static void
 check_route(void)
 {
 	char text[ROUTE_TEXT_MAX], address[IPV4_STRLEN];
-	uint32_t pod = 0;
+	struct search search = {0};
+	struct in_use host;
 
-	link_cache_list(find_pod, &pod);
-	if (pod != 0 &&
+	reason_set(&health.route, CAUSE_NONE);
+	if (!is_enabled() || find_gateway() == 0 || !links_describe(&host))
+		return;
+	search.bridge = host.bridge;
+	link_cache_list(find_pod, &search);
+	if (search.pod != 0 &&
 	    route_lookup(links_netlink(), (struct ipaddr){0},
-		ipaddr_from_ipv4(pod), 0, text) != health.bridge)
+		ipaddr_from_ipv4(search.pod), 0, text) != host.bridge)
 		reason_set_detail(&health.route, CAUSE_POD_ROUTE, "%s\t%s",
-		    ipv4_format(pod, address),
+		    ipv4_format(search.pod, address),
 		    text[0] == '\0' ? "no route" : text);
 }
 
-static void
-probe_gateway(void)
+static unsigned
+choose_probes(uint32_t gateway)
 {
 	const struct settings *set = &health.conf.set;
-	const struct health_end to = health.gateway;
+	unsigned probes = 0;
 
-	/* Before Linux 5.14, the first address of a subnet is a broadcast. */
-	if (route_lookup(links_netlink(), (struct ipaddr){0},
-		ipaddr_from_ipv4(health.own.addr), 0, NULL) != health.bridge)
-		return;
-	health.unanswered |= 1u << GATEWAY_ARP;
-	send_packet((struct health_packet){0, ARPOP_REQUEST, health.own, to});
-	send_probe(GATEWAY, IPPROTO_ICMP, to.mac, to.addr, 0);
+	if (set->ip6map.prefix.family != 0)
+		probes |= BIT(PROBE_TCP6);
+	if (!set->ip6map.only)
+		probes |= BIT(PROBE_TCP) | BIT(PROBE_UDP) | BIT(PROBE_SOURCE);
+	if (gateway == 0)
+		return probes;
+	probes |= BIT(PROBE_ARP);
+	if (set->kubernetes)
+		probes |= BIT(PROBE_HOST_PING);
 	/* Only then, because firewalls log packets for closed ports. */
-	if (health.failures[GATEWAY] > 0)
-		send_probe(GATEWAY, IPPROTO_TCP, to.mac, to.addr, DISCARD);
+	if (health.failures[PROBE_HOST_PING] > 0)
+		probes |= BIT(PROBE_HOST_TCP);
 	if (set->dns.port != 0 && !ipaddr_is_loopback(set->dns.addr))
-		send_probe(DNS, IPPROTO_UDP, to.mac, ipaddr_ipv4(set->dns.addr),
-		    set->dns.port);
+		probes |= BIT(PROBE_DNS);
 	if (set->health_target.port != 0)
-		send_probe(TARGET, IPPROTO_TCP, to.mac,
-		    ipaddr_ipv4(set->health_target.addr),
-		    set->health_target.port);
+		probes |= BIT(PROBE_TARGET);
+	return probes;
+}
+
+/* Returns false if the check has no port or no addresses. */
+static bool
+begin_round(void)
+{
+	const uint32_t gateway = find_gateway();
+	struct reason ignored;
+
+	if (!reconcile_port() || health.spare.addrs[0] == 0)
+		return false;
+	health.round = (struct imsg_health_round){
+	    choose_probes(gateway), health.spare, gateway, links_mtu(&ignored)};
+	health.round_is_newer = true;
+	pipe_send(health.pipe, IMSG_HEALTH_ROUND, 0, -1, &health.round,
+	    sizeof(health.round));
+	return true;
 }
 
 static void
-begin_round(void)
+handle_result(void *arg, struct imsg *imsg)
 {
-	const struct subnet subnet = health_subnet(&health.conf.set);
-	const uint32_t last = subnet.addr | UINT32_MAX >> subnet.len;
-	const uint64_t engine = ctl_daemon_mac(health.conf.name);
-	size_t n;
-	const struct ctl_expose *exposed = links_exposed(&n);
+	const struct imsg_health_result *result = imsg->data;
 
-	/* New ports, so that conntrack does not know the packets. */
-	health.own.port =
-	    (uint16_t)(32768 + (health.own.port + PROBES) % 16384);
-	health.own.addr = subnet.addr;
-	health.source = 0;
-	if (health.conf.set.ip6map.prefix.family != 0)
-		send_probe(
-		    BRIDGE_TCP6, IPPROTO_TCP, engine, last, CTL_PING_PORT);
-	if (health.conf.set.ip6map.only)
+	if (result->lost >= BIT(HEALTH_PROBES)) {
+		child_protocol_error(PROC_HEALTH);
 		return;
-	send_probe(BRIDGE_TCP, IPPROTO_TCP, engine, last, CTL_PING_PORT);
-	send_probe(BRIDGE_UDP, IPPROTO_UDP, engine, last, CTL_PING_PORT);
-	send_probe(SOURCE, IPPROTO_UDP, health.own.mac, last,
-	    (uint16_t)(health.own.port + SOURCE));
-	for (size_t i = 0; i < n; i++)
-		if (exposed[i].len == subnet.len &&
-		    subnet_contains(subnet, exposed[i].addr)) {
-			health.gateway = (struct health_end){
-			    health.conf.name, exposed[i].addr};
-			check_route();
-			probe_gateway();
-			break;
-		}
+	}
+	health.result = *result;
+	health.has_result = true;
+}
+
+static void
+count_failures(void)
+{
+	const unsigned lost = health.result.lost & health.round.probes;
+
+	for (unsigned i = 0; i < HEALTH_PROBES; i++)
+		health.failures[i] = lost & BIT(i) ? health.failures[i] + 1 : 0;
+	health.passed = health.round_is_newer ? health.round.probes & ~lost : 0;
+	if ((lost & ~HOST_PROBES) != 0 || health.failures[PROBE_HOST_PING] == 1)
+		health.pause = 0;
+}
+
+/*
+ * Returns a bit for each hook at which the probes are lost. That is one round
+ * before our warning, so that a rule can explain the loss.
+ */
+static unsigned
+find_blocked(void)
+{
+	const unsigned *failures = health.failures;
+	unsigned blocked = 0;
+
+	if (MAX(failures[PROBE_TCP], failures[PROBE_TCP6]) >= FAILURES - 1)
+		blocked |= 1u << NF_INET_FORWARD;
+	if (failures[PROBE_DNS] >= FAILURES - 1 || failures[PROBE_HOST_TCP] > 0)
+		blocked |= 1u << NF_INET_LOCAL_IN;
+	return blocked;
+}
+
+/* Only the target shows that a gateway forwards, and only for IPv4. */
+static bool
+forwarding_is_proven(void)
+{
+	const unsigned bridged = health.round.probes & BRIDGE_PROBES;
+	size_t exposed;
+
+	links_exposed(&exposed);
+	return bridged != 0 && (health.passed & bridged) == bridged &&
+	    (exposed == 0 ||
+		((health.passed & BIT(PROBE_TARGET)) != 0 &&
+		    (bridged & BIT(PROBE_TCP6)) == 0));
+}
+
+/* The pods of a cluster need more of their node than its name server. */
+static bool
+input_is_proven(void)
+{
+	return !health.conf.set.kubernetes &&
+	    (health.passed & BIT(PROBE_DNS)) != 0;
+}
+
+void
+health_describe(struct foreign_needs *needs)
+{
+	needs->checked = is_enabled() && health.idle < FAILURES;
+	needs->blocked = find_blocked();
+}
+
+void
+health_overrule(struct reason found[FOREIGN_KINDS])
+{
+	struct reason *forward = &found[FOREIGN_DROP];
+	struct reason *input = &found[FOREIGN_INPUT];
+
+	if (memcmp(forward, &health.forward_drops, sizeof(*forward)) != 0 ||
+	    memcmp(input, &health.input_drops, sizeof(*input)) != 0) {
+		health.forward_drops = *forward;
+		health.input_drops = *input;
+		health.round_is_newer = false;
+		health.passed = health.pause = 0;
+	}
+	if (forwarding_is_proven())
+		reason_set(forward, CAUSE_NONE);
+	if (input_is_proven())
+		reason_set(input, CAUSE_NONE);
 }
 
 /* Reports the first lasting failure, because later ones may follow from it. */
 static void
-report(bool explained)
+report_failure(void)
 {
 	static struct finding_slot slot;
 	const struct settings *set = &health.conf.set;
 	const unsigned *failures = health.failures;
+	const bool explained = (health.forward_drops.cause != CAUSE_NONE &&
+				   !forwarding_is_proven()) ||
+	    (health.input_drops.cause != CAUSE_NONE && !input_is_proven());
 	struct reason why = health.route;
 	char text[ENDPOINT_STRLEN];
 
-	if (failures[PORT] >= FAILURES)
+	if (health.port_failures >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_PORT, "%s\t%s",
-		    health.name, strerror(health.error));
+		    port_name(text), strerror(health.port_error));
 	else if (why.cause != CAUSE_NONE || explained)
 		;
-	else if (failures[SOURCE] >= FAILURES && health.source != 0)
+	else if (failures[PROBE_SOURCE] >= FAILURES &&
+	    health.result.source != 0)
 		reason_set_detail(&why, CAUSE_HEALTH_SOURCE, "%s",
-		    ipv4_format(health.source, text));
-	else if (MAX(failures[BRIDGE_TCP], failures[BRIDGE_UDP]) >= FAILURES)
+		    ipv4_format(health.result.source, text));
+	else if (MAX(failures[PROBE_TCP], failures[PROBE_UDP]) >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "%s",
-		    failures[BRIDGE_TCP] >= FAILURES ? "TCP" : "full-size UDP");
-	else if (failures[BRIDGE_TCP6] >= FAILURES)
+		    failures[PROBE_TCP] >= FAILURES ? "TCP" : "full-size UDP");
+	else if (failures[PROBE_TCP6] >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "IPv6");
-	else if (MAX(failures[GATEWAY], failures[GATEWAY_ARP]) >= FAILURES)
-		reason_set_detail(&why, CAUSE_HEALTH_GATEWAY, "%s\t%s",
-		    ipv4_format(health.gateway.addr, text),
-		    failures[GATEWAY_ARP] >= FAILURES ? "ARP"
-						      : "a ping or TCP");
-	else if (failures[DNS] >= FAILURES)
+	else if (failures[PROBE_ARP] >= FAILURES)
+		reason_set_detail(&why, CAUSE_HEALTH_GATEWAY, "%s",
+		    ipv4_format(health.round.gateway, text));
+	else if (failures[PROBE_DNS] >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_DNS, "%s",
 		    endpoint_format(set->dns, text));
-	else if (failures[TARGET] >= FAILURES)
+	else if (failures[PROBE_TARGET] >= FAILURES)
 		reason_set_detail(&why, CAUSE_HEALTH_TARGET, "%s\t%s",
 		    endpoint_format(set->health_target, text), text);
-	else if (proc_now() < health.dns_outage_until)
+	else if (set->health_check && proc_now() < health.dns_outage_until)
 		reason_set(&why, CAUSE_DNS_UPSTREAM);
 	finding_set(&slot, &why);
 }
 
-unsigned
-health_tick(bool explained)
+static void
+report_unused_target(void)
 {
-	unsigned *failures = health.failures, blocked = 0;
+	static struct finding_slot slot;
+	const struct settings *set = &health.conf.set;
+	const char *because = NULL;
+	struct reason why = {0};
+	char text[ENDPOINT_STRLEN];
 
-	if (health.unanswered != 0)
-		health.pause = 0;
-	for (unsigned i = 0; i < PROBES; i++)
-		failures[i] = health.unanswered & 1u << i ? failures[i] + 1 : 0;
-	health.unanswered = 0;
-	report(explained);
-	/* One round before our warning, so that a rule can explain it. */
-	if (MAX(failures[BRIDGE_TCP], failures[BRIDGE_TCP6]) >= FAILURES - 1)
-		blocked |= 1u << NF_INET_FORWARD;
-	if (failures[GATEWAY] >= FAILURES - 1)
-		blocked |= 1u << NF_INET_LOCAL_IN;
-	if (health.pause-- > 0)
-		return blocked;
-	health.pause = CALM_TICKS - 1;
-	reason_set(&health.route, CAUSE_NONE);
-	if (!reconcile_port()) {
-		health.error = errno;
-		health.unanswered = 1u << PORT;
-	} else if (health.port != 0)
-		begin_round();
-	return blocked;
+	if (!set->health_check)
+		because = "health-check is off";
+	else if (pod_subnet().len == 0 || set->ip6map.only)
+		because = "there is no ipalloc-range for IPv4";
+	else if (find_gateway() == 0)
+		because = "this host is no gateway for pods; see weavectl help "
+			  "ip expose";
+	else if (health.idle >= FAILURES)
+		because = "the health check needs a bridge port and two free "
+			  "addresses of this host";
+	if (set->health_target.port != 0 && because != NULL)
+		reason_set_detail(&why, CAUSE_HEALTH_TARGET_UNUSED, "%s\t%s",
+		    endpoint_format(set->health_target, text), because);
+	finding_set(&slot, &why);
+}
+
+bool
+health_tick(void)
+{
+	const unsigned blocked = find_blocked(), passed = health.passed;
+
+	if (health.has_result)
+		count_failures();
+	health.has_result = false;
+	if (health.pause > 0)
+		health.pause--;
+	else {
+		check_route();
+		if (begin_round()) {
+			health.idle = 0;
+			health.pause = CALM_TICKS - 1;
+		} else {
+			health.idle++;
+			health.passed = 0;
+			memset(health.failures, 0, sizeof(health.failures));
+		}
+	}
+	report_failure();
+	report_unused_target();
+	return blocked != find_blocked() || passed != health.passed ||
+	    health.idle == FAILURES;
 }
 
 void
@@ -374,8 +466,31 @@ health_configure(const struct imsg_conf *conf)
 {
 	health.conf = *conf;
 	health.pause = 0;
-	snprintf(
-	    health.name, sizeof(health.name), "%.11s-hc", conf->set.bridge);
+	if (!is_enabled())
+		health.port_failures = 0;
+	flow_log_exempt(is_enabled() ? health.spare.addrs[0] : 0);
+	reconcile_port();
+}
+
+static void
+ended(void *arg, enum pipe_end end)
+{
+	if (end == PIPE_BROKEN)
+		child_protocol_error(PROC_HEALTH);
+	pipe_free(health.pipe);
+	health.pipe = NULL;
+}
+
+void
+health_connect(int fd)
+{
+	pipe_free(health.pipe);
+	health.pipe = pipe_new(child_base(), fd, table,
+	    sizeof(table) / sizeof(table[0]), ended, NULL);
+	if (health.pipe == NULL)
+		fatal("cannot use the pipe to the health process");
+	/* A new process needs the device, so ask for it again. */
+	health.port = 0;
 	reconcile_port();
 }
 
@@ -386,36 +501,9 @@ health_record_dns_outage(void)
 }
 
 bool
-health_is_on(void)
-{
-	return health.port != 0;
-}
-
-bool
 health_is_port(const struct netlink_link *link)
 {
-	return link->index == health.port;
-}
+	char name[IF_NAMESIZE];
 
-struct subnet
-health_subnet(const struct settings *set)
-{
-	const struct subnet subnet = set->ipalloc_subnet.len != 0
-	    ? set->ipalloc_subnet
-	    : set->ipalloc_range;
-
-	return subnet.len <= 30 ? subnet : (struct subnet){0};
-}
-
-void
-health_open(void)
-{
-	health.fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-	health.readable = event_new(
-	    child_base(), health.fd, EV_READ | EV_PERSIST, receive, NULL);
-	if (health.readable == NULL)
-		fatalx("out of memory");
-	/* random, locally administered, unicast */
-	health.own.mac = UINT64_C(0x0a68) << 32 | arc4random();
-	health.own.port = (uint16_t)health.own.mac;
+	return strcmp(link->name, port_name(name)) == 0;
 }

@@ -1,27 +1,33 @@
-/* The health check, which sends what a pod would; see health.c. */
+/* netcfg's part of the health check; see health.c. */
 #ifndef NETCFG_HEALTH_HEALTH_H
 #define NETCFG_HEALTH_HEALTH_H
 
 #include "common/net/netlink.h"
-#include "weaved/weaved.h"
+#include "weaved/netcfg/foreign/foreign_rules.h"
+#include "weaved/privsep/dispatch.h"
 
-/* Opens /dev/net/tun. Call this before the sandbox forbids it. */
-void health_open(void);
-/* Attaches or removes the port. Call this after links_setup(). */
+/* Makes the next tick begin a round. Call this after links_setup(). */
 void health_configure(const struct imsg_conf *conf);
+/* Takes the pipe to the health process. */
+void health_connect(int fd);
+/* For IMSG_HEALTH_PORT and IMSG_IPAM_SPARE. */
+dispatch_handler health_handle_port, health_handle_spare;
 /*
  * Call this every LIMITS_POLL_MS. It evaluates the last round, updates the
- * findings, and begins a round if one is due. "explained" is true if another
- * finding names a firewall that drops pods' packets. Returns a bit for each of
- * the hooks NF_INET_FORWARD and NF_INET_LOCAL_IN at which the probes are lost.
+ * findings, and begins a round if one is due. Returns true if other programs'
+ * rules must be scanned again, because the probes have changed their outcome.
  */
-unsigned health_tick(bool explained);
+bool health_tick(void);
+/* Sets needs->checked and needs->blocked. */
+void health_describe(struct foreign_needs *needs);
+/*
+ * Takes the result of that scan. Removes a warning about a firewall if later
+ * probes have shown that pods get through.
+ */
+void health_overrule(struct reason found[FOREIGN_KINDS]);
 /* Warns for DNS_SILENT_MS that no upstream name server answers. */
 void health_record_dns_outage(void);
-bool health_is_on(void);
 /* Returns true if the link is the port of the health check. */
 bool health_is_port(const struct netlink_link *link);
-/* Returns the pods' default subnet. Its first address is the check's. */
-struct subnet health_subnet(const struct settings *set);
 
 #endif

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "weaved/privsep/child.h"
-#include "weaved/netcfg/health/health.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/flow_log.h"
 
@@ -23,6 +22,7 @@
 static struct {
 	bool made; /* this process has made the table */
 	bool has_reported; /* the kube process has received an answer */
+	uint32_t exempt; /* see flow_log_exempt() */
 	uint64_t read_at; /* ms */
 	uint64_t lost; /* the kernel's count of lost packets at that time */
 	/* the answer that is being made */
@@ -43,6 +43,7 @@ static void add_set(struct nft_batch *, const char *, const struct family *,
     const char *, uint32_t);
 static void write_family(
     struct nft_batch *, const struct family *, const char *);
+static void write_exempt(struct nft_batch *);
 static bool make_table(const struct ruleset_conf *);
 static void flush(void);
 static void add(const struct policy_denied *);
@@ -124,6 +125,22 @@ write_family(
 		    batch, "passing", "%s %s goto pods", client, range);
 }
 
+static void
+write_exempt(struct nft_batch *batch)
+{
+	const struct ipnet six =
+	    ip6_embed(&child_settings()->ip6map, flow_log.exempt, 32);
+	char text[IPNET_STRLEN];
+
+	if (flow_log.exempt == 0)
+		return;
+	nft_add_rule(batch, "exempt", "ct original ip saddr %s accept",
+	    ipv4_format(flow_log.exempt, text));
+	if (six.family != 0)
+		nft_add_rule(batch, "exempt", "ct original ip6 saddr %s accept",
+		    ipnet_format_address(&six, text));
+}
+
 /*
  * The rules log the same addresses that policies evaluate. TCP counts only once
  * it is established, so that a port scan leaves no entries.
@@ -133,8 +150,6 @@ make_table(const struct ruleset_conf *conf)
 {
 	const struct subnet range = child_settings()->ipalloc_range;
 	const struct ipnet ip6map = ip6map_subnet(&conf->ip6map);
-	const uint32_t health = health_subnet(child_settings()).addr;
-	const struct ipnet health6 = ip6_embed(&conf->ip6map, health, 32);
 	char text[IPNET_STRLEN];
 	struct nft_batch batch;
 	struct reason why;
@@ -147,11 +162,9 @@ make_table(const struct ruleset_conf *conf)
 	nft_add_chain(&batch, "lose");
 	nft_add_chain(&batch, "pods");
 	nft_add_rule(&batch, "pods", "ct direction != original accept");
-	nft_add_rule(&batch, "pods", "ct original ip saddr %s accept",
-	    ipv4_format(health, text));
-	if (health6.family != 0)
-		nft_add_rule(&batch, "pods", "ct original ip6 saddr %s accept",
-		    ipnet_format_address(&health6, text));
+	nft_add_chain(&batch, "exempt");
+	write_exempt(&batch);
+	nft_add_rule(&batch, "pods", "jump exempt");
 	nft_add_rule(
 	    &batch, "pods", "meta l4proto tcp ct state established goto note");
 	nft_add_rule(&batch, "pods",
@@ -294,6 +307,25 @@ flow_log_report(
 		flow_log.made = make_table(conf);
 	end.recording = flow_log.made;
 	pipe_send(kube, POLICY_FLOW_LOG_END, 0, -1, &end, sizeof(end));
+}
+
+void
+flow_log_exempt(uint32_t client)
+{
+	char table[RULESET_TABLE_MAX];
+	struct nft_batch batch;
+	struct reason why;
+
+	if (client == flow_log.exempt)
+		return;
+	flow_log.exempt = client;
+	table_name(child_settings()->bridge, table);
+	if (!nft_has_chain(NFPROTO_INET, table, "exempt"))
+		return;
+	nft_begin(&batch, NFPROTO_INET, table);
+	nft_flush_chain(&batch, "exempt");
+	write_exempt(&batch);
+	nft_commit(&batch, &why);
 }
 
 void

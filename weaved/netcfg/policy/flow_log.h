@@ -15,6 +15,8 @@
  */
 void flow_log_report(
     struct pipe *kube, const struct ruleset_conf *conf, const char *policies);
+/* Leaves out what the health check sends from this address; 0 for none. */
+void flow_log_exempt(uint32_t client);
 /* Makes the next answer include the whole table, for a new kube process. */
 void flow_log_repeat(void);
 void flow_log_remove(const char *bridge);

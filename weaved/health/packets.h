@@ -1,6 +1,6 @@
 /* The frames of the health check (health.c). Addresses are in host order. */
-#ifndef NETCFG_HEALTH_PACKETS_H
-#define NETCFG_HEALTH_PACKETS_H
+#ifndef HEALTH_PACKETS_H
+#define HEALTH_PACKETS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@
 
 #include "common/ipnet.h"
 
-#define HEALTH_IP_MAX 1500
+#define HEALTH_IP_MAX 65521 /* the largest MTU of a TAP device */
 #define HEALTH_FRAME_MAX (14 + HEALTH_IP_MAX)
 
 struct health_end {

@@ -5,11 +5,12 @@
 #include <netinet/in.h>
 
 #include "common/addr.h"
-#include "weaved/netcfg/health/packets.h"
+#include "weaved/health/packets.h"
 
 #define IP_LEN 20
 #define IP6_LEN 40
 #define TCP_LEN 20
+#define SMALL_MAX (IP6_LEN + TCP_LEN) /* longest packet without padding */
 #define SHORTEST 42 /* ARP, and IP with the header of ICMP or UDP */
 
 /* for the address of "weave.local", which needs no upstream server */
@@ -63,7 +64,7 @@ health_encode(
 	size_t len = TCP_LEN, sum_at = 16;
 	uint32_t pseudo;
 
-	memset(frame, 0, HEALTH_FRAME_MAX);
+	memset(frame, 0, ETHER_HDR_LEN + MAX(packet->size, SMALL_MAX));
 	peername_put(packet->to.mac, frame);
 	peername_put(packet->from.mac, frame + 6);
 	if (packet->protocol == 0) {
@@ -126,6 +127,7 @@ health_decode(const uint8_t *frame, size_t len, struct health_packet *packet)
 	packet->protocol = ip[9];
 	packet->from.addr = be32dec(ip + 12);
 	packet->to.addr = be32dec(ip + 16);
+	packet->from.port = be16dec(head);
 	packet->to.port = be16dec(head + (ip[9] == IPPROTO_ICMP ? 4 : 2));
 	if (ip[9] == IPPROTO_ICMP)
 		packet->kind = head[0];
