@@ -346,6 +346,47 @@ TEST(loss_of_large_packets_warns)
 	NET_WAIT(says(a, "status", 0, "ok: "));
 }
 
+/* Sends by TCP from host a to host b as fast as it can, and never returns. */
+static void
+back_up(uint16_t port)
+{
+	const struct sockaddr_in at = {
+	    AF_INET, htons(port), {inet_addr(b->address)}};
+	const int server = traffic_socket(net, b->ns, AF_INET, SOCK_STREAM, 0);
+	const int client = traffic_socket(net, a->ns, AF_INET, SOCK_STREAM, 0);
+	int taken = -1;
+
+	ATF_REQUIRE(
+	    bind(server, (const struct sockaddr *)&at, sizeof(at)) == 0 &&
+	    listen(server, 1) == 0);
+	(void)!connect(client, (const struct sockaddr *)&at, sizeof(at));
+	NET_WAIT((taken = accept(server, NULL, NULL)) != -1);
+	for (;; usleep(20000)) {
+		send(client, out, sizeof(out), MSG_DONTWAIT);
+		recv(taken, out, sizeof(out), MSG_DONTWAIT);
+	}
+}
+
+/* The queue is so short that it drops the daemons' pings, too. */
+TEST(backup_on_slow_link_never_warns)
+{
+	uint64_t begun;
+
+	begin(true);
+	NET_WAIT(pod_pings(web, db, 56));
+	net_run(net->underlay,
+	    "tc qdisc add dev h2 root handle 1: tbf rate 4mbit burst 16kb limit 99999 && "
+	    "tc qdisc add dev h2 parent 1:1 pfifo limit 30");
+	for (uint16_t port = 9000; port < 9016; port++)
+		if (net_fork() == 0)
+			back_up(port);
+	for (begun = net_now(); net_now() - begun < 45000; usleep(200000)) {
+		pod_pings(web, db, 56);
+		ATF_REQUIRE_MSG(
+		    !says(a, "status", 0, "loses packets"), "%s", out);
+	}
+}
+
 TEST(flapping_mac_warns)
 {
 	int clones[2];

@@ -574,6 +574,11 @@ show_losses(const struct show *show)
 		loses = path.kind == CTL_PATH_DIRECT
 		    ? estimate_keeps_losing(&both.direct) || both.frame_loss > 0
 		    : estimate_keeps_losing(&both.fallback);
+		/* A full queue drops packets, so that TCP slows down. */
+		if (estimate_queues(path.kind == CTL_PATH_DIRECT
+			    ? &both.direct
+			    : &both.fallback))
+			continue;
 		if (!loses || n++ >= WARNINGS_MAX)
 			continue;
 		reason_set_detail(&warning, CAUSE_PATH_LOSES, "%s(%s)",

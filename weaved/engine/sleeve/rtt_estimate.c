@@ -142,6 +142,13 @@ estimate_loss(const struct estimate *estimate)
 }
 
 bool
+estimate_queues(const struct estimate *estimate)
+{
+	return estimate->smoothed - estimate->lowest >
+	    MAX(ESTIMATE_NEAR, estimate->lowest / 4);
+}
+
+bool
 estimate_congested(const struct estimate *estimate, bool loaded)
 {
 	return loaded &&
