@@ -77,6 +77,12 @@ dial(const struct diagnosis *it, int type, int protocol, uint16_t port)
 	socklen_t len = sockaddr_put(it->failure->to, &to);
 
 	sockaddr_put((struct endpoint){it->from, port}, &from);
+	/* That option permits a foreign source address. */
+	if (ipaddr_is_set(it->failure->pose))
+		setsockopt(fd,
+		    ipaddr_is_ipv4(it->to) ? IPPROTO_IP : IPPROTO_IPV6,
+		    ipaddr_is_ipv4(it->to) ? IP_TRANSPARENT : IPV6_TRANSPARENT,
+		    &(int){1}, sizeof(int));
 	/* Errors do not matter, because the trace shows their cause. */
 	if (!ipaddr_is_set(it->from) || bind(fd, &from.sa, len) == 0)
 		(void)!connect(fd, &to.sa, len);
@@ -183,59 +189,106 @@ blame_routes(struct diagnosis *it)
 		blame_route(it, host, it->to, it->from, out, bridge));
 }
 
-/* Reports what else the kernel has seen. Nothing of it proves a fault. */
+/*
+ * Reports risen counters and NAT, which prove no fault. Returns true if they can
+ * explain the failure.
+ */
+static bool
+report_evidence(struct diagnosis *it)
+{
+	const struct doctor_failure *failure = it->failure;
+	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN], to[ENDPOINT_STRLEN];
+	bool explains = false;
+
+	for (struct place *at = it->places; at < it->places + it->n; at++) {
+		const struct doctor_counter *counter = &at->drops.most;
+		const struct nftrace *trace = &at->trace;
+		const struct endpoint now = {
+		    trace->destination, trace->destination_port};
+
+		if (counter->rise > 0 &&
+		    (!(failure->kinds & DOCTOR_REFUSED) ||
+			strstr(counter->name, " -j REJECT") != NULL))
+			explains = say(it,
+			    "%s, the counter '%s'%s%s has risen meanwhile",
+			    at->name, text_clean(counter->name, text),
+			    counter->index == 0 ? "" : " at ",
+			    link_name(at, counter->index));
+		if (trace->translated.family == 0)
+			continue;
+		nftrace_describe(
+		    &trace->translated, at->ns, text, sizeof(text));
+		say(it, "%s, %s translates the packet to %s > %s", at->name,
+		    text, ipaddr_format(trace->source, from),
+		    now.port == failure->to.port ? ipaddr_format(now.addr, to)
+						 : endpoint_format(now, to));
+		/* Masquerading is normal on the way out. */
+		explains |=
+		    failure->inside || !endpoint_equal(now, failure->to);
+	}
+	return explains;
+}
+
+/* Reports how far the probe has come. With "guess", also what may be wrong. */
 static void
-report_progress(struct diagnosis *it)
+report_progress(struct diagnosis *it, bool guess)
 {
 	const struct doctor_failure *failure = it->failure;
 	const struct nftrace *trace = &it->host->trace;
-	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN], to[IPADDR_STRLEN];
+	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN];
 	const bool left = !trace->answered &&
 	    strcmp(link_name(it->host, trace->out), failure->status->tap) == 0;
-	const struct place *at;
 
-	for (at = it->places; at < it->places + it->n; at++) {
-		if (at->drops.most.rise > 0)
-			say(it, "%s, the counter '%s'%s%s has risen meanwhile",
-			    at->name, text_clean(at->drops.most.name, text),
-			    at->drops.most.index == 0 ? "" : " at ",
-			    link_name(at, at->drops.most.index));
-		if (at->trace.translated.family == 0)
-			continue;
-		nftrace_describe(
-		    &at->trace.translated, at->ns, text, sizeof(text));
-		say(it, "%s, %s translates the packet to %s > %s", at->name,
-		    text, ipaddr_format(at->trace.source, from),
-		    ipaddr_format(at->trace.destination, to));
-	}
 	if (trace->fd == -1)
 		say(it,
 		    "to trace the packet, doctor needs root and Linux 5.13");
-	else if (trace->answered)
+	else if (left)
+		say(it, DOCTOR_LEFT);
+	else if (!trace->answered && trace->out != 0)
+		say(it,
+		    "the packet leaves by %s with the source %s, and no answer comes",
+		    link_name(it->host, trace->out),
+		    ipaddr_format(trace->source, from));
+	else if (guess && trace->answered)
 		say(it,
 		    "answers reach this host, and no rule of nftables drops them");
-	else if (!trace->seen) {
+	else if (guess && trace->seen)
+		say(it,
+		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh and bridge link");
+	else if (guess) {
 		route_lookup(
 		    it->places->netlink, failure->from, it->to, 0, text);
 		say(it,
 		    "the packet takes %s, and does not enter the bridge; ARP may have failed, see ip neigh",
 		    text_clean(text, (char[TEXT_CLEAN_MAX]){0}));
-	} else if (trace->out == 0)
-		say(it,
-		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh and bridge link");
-	else if (!left)
-		say(it,
-		    "the packet leaves by %s with the source %s, and no answer comes",
-		    link_name(it->host, trace->out),
-		    ipaddr_format(trace->source, from));
-	else
-		say(it, DOCTOR_LEFT);
-	if (!failure->inside && it->places != it->host && trace->out != 0 &&
-	    !trace->answered && ipaddr_equal(trace->source, it->from))
+	}
+	if (guess && !failure->inside && it->places != it->host &&
+	    trace->out != 0 && !trace->answered &&
+	    ipaddr_equal(trace->source, it->from))
 		say(it, "look for a notrack rule, or " DOCTOR_MASQUERADE);
 	/* An ARP request may have left, if no packet was seen. */
 	if (failure->elsewhere != NULL && (left || !trace->seen))
 		say(it, "%s", failure->elsewhere);
+}
+
+/* Returns true if a rule or a route is the cause. "guess" may be empty. */
+static bool
+explain(struct diagnosis *it, const char *guess)
+{
+	bool evidence;
+
+	if (blame_rule(it) || blame_routes(it))
+		return true;
+	if ((evidence = report_evidence(it)) || guess[0] == '\0')
+		report_progress(it, !evidence);
+	else {
+		say(it, "%s", guess);
+		/* A rule of the other host may have caused that, too. */
+		if (it->failure->elsewhere != NULL)
+			say(it, "%s", it->failure->elsewhere);
+	}
+	/* No NAT belongs between pods. */
+	return it->failure->inside && it->host->trace.translated.family != 0;
 }
 
 bool
@@ -253,6 +306,8 @@ doctor_diagnose(
 	if (getsockname(fd, &own.sa, &(socklen_t){sizeof(own)}) == 0)
 		it.from = sockaddr_get(&own).addr;
 	close(fd);
+	if (ipaddr_is_set(failure->pose))
+		it.from = failure->pose;
 	if (failure->host_ns != -1)
 		it.places[it.n++] = (struct place){"in the client", -1};
 	it.host = &it.places[it.n++];
@@ -268,7 +323,7 @@ doctor_diagnose(
 		it.host->netlink, failure->status->bridge, &bridge) == 0) {
 		for (at = it.places; at < it.places + it.n; at++) {
 			at->trace = (struct nftrace){it.from, it.to, port,
-			    at == it.host ? bridge.index : 0};
+			    failure->to.port, at == it.host ? bridge.index : 0};
 			nftrace_begin(&at->trace, at->ns, at->netlink);
 			doctor_count_drops(at->netlink, at->ns, &at->drops);
 		}
@@ -277,14 +332,10 @@ doctor_diagnose(
 			doctor_count_drops(at->netlink, at->ns, &at->drops);
 			close(at->trace.fd);
 		}
-		certain = blame_rule(&it) || blame_routes(&it);
-		if (!certain)
-			report_progress(&it);
-		/* No NAT belongs between pods. */
-		certain |=
-		    failure->inside && it.host->trace.translated.family != 0;
+		certain = explain(&it, check->advice);
 		if (certain || !failure->only_certain)
 			doctor_advise(check, "%s", it.text);
+		check->has_cause = certain;
 	}
 	for (at = it.places; at < it.places + it.n; at++) {
 		netlink_close(at->netlink);

@@ -324,7 +324,7 @@ doctor_run(struct call *call, struct report *report)
 	struct reason why;
 
 	if (targets[1] != NULL)
-		doctor_trace_from(report, targets, &checks, &doctor.at);
+		doctor_trace_from(call, report, targets, &checks, &doctor.at);
 	else if (!doctor_trace(call, report, *targets, &checks, &doctor.at)) {
 		reason_set_detail(&why, doctor_find(report, *targets, &doctor),
 		    "%s", *targets);

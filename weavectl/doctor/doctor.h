@@ -109,6 +109,7 @@ struct doctor_check {
 	enum doctor_verdict verdict;
 	char text[DOCTOR_TEXT_MAX]; /* what the check found */
 	char advice[DOCTOR_TEXT_MAX]; /* what to do about it, or empty */
+	bool has_cause; /* the advice names a rule or a route */
 	/* number of the finding that this line shows, or 0 */
 	enum cause number;
 	const char *heading; /* for a terminal, above this line; may be NULL */
@@ -123,6 +124,7 @@ struct doctor_checks {
 #define DOCTOR_UDP 2u
 #define DOCTOR_PING 4u
 #define DOCTOR_FULL 8u /* datagrams and pings fill the path MTU */
+#define DOCTOR_REFUSED 16u /* the probe was not lost, but refused */
 
 /* A probe that has failed. It was sent from the caller's namespace. */
 struct doctor_failure {
@@ -135,6 +137,7 @@ struct doctor_failure {
 	struct ipaddr from; /* may be unset */
 	const char *elsewhere; /* advice if no cause is on this host, or NULL */
 	bool only_certain; /* advise only if a rule or route is the cause */
+	struct ipaddr pose; /* send with this address of another host's pod */
 };
 
 struct doctor_drops {
@@ -150,8 +153,9 @@ struct doctor_drops {
 struct call;
 
 /*
- * Replaces the advice with where the probe is lost. Returns true if a rule or a
- * route is the cause.
+ * Makes the advice say where the probe is lost. Advice that the line has already
+ * is a guess, which only evidence replaces. Returns true if a rule or a route is
+ * the cause.
  */
 bool doctor_diagnose(
     const struct doctor_failure *failure, struct doctor_check *check);
@@ -188,6 +192,8 @@ bool doctor_answered(const struct doctor_probe *probe);
 void doctor_ping(struct doctor_pings *result);
 void doctor_evaluate_pings(const struct doctor_pings *pings, const char *whom,
     struct doctor_check *check);
+/* Returns true if the address has answered ARP or neighbour discovery. */
+bool doctor_is_resolved(struct netlink *netlink, struct ipaddr addr);
 /* Makes a socket of the family of "to". Binds it to "from", if that is set. */
 int doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol);
 /* Returns the namespace with this id, or -1. "hint" may be its name. */
@@ -222,8 +228,8 @@ bool doctor_trace(struct call *call, const struct report *report,
  * Like doctor_trace(), from a client to a target. Sends the probes from the
  * client's namespace if possible.
  */
-void doctor_trace_from(const struct report *report, char *const texts[2],
-    struct doctor_checks *checks, struct endpoint *at);
+void doctor_trace_from(struct call *call, const struct report *report,
+    char *const texts[2], struct doctor_checks *checks, struct endpoint *at);
 /* Appends RTT and loss to the path's line, as "weavectl status" prints them. */
 void doctor_add_rtt(const struct report *report, const struct ctl_path *path,
     struct doctor_check *check);

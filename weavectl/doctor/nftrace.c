@@ -159,6 +159,8 @@ add_table(struct nftrace *trace, uint8_t family, struct netlink *netlink)
 		/* The hooks of the bridge family have the same numbers. */
 		add_chain(&batch, NF_INET_PRE_ROUTING, FIRST, NULL);
 		add_chain(&batch, NF_INET_PRE_ROUTING, AFTER_DNAT, NULL);
+		/* The host gets a copy of a broadcast, with another id. */
+		add_chain(&batch, NF_INET_LOCAL_IN, FIRST, NULL);
 		add_chain(&batch, NF_INET_LOCAL_OUT, FIRST, NULL);
 		add_chain(&batch, NF_INET_LOCAL_OUT, AFTER_DNAT, NULL);
 		add_chain(&batch, NF_INET_POST_ROUTING, LAST, NULL);
@@ -208,11 +210,14 @@ get(const struct nlmsghdr *event, int type, void *value, size_t size)
 
 /* Notes the state in which a packet has reached a chain of ours. */
 static void
-take_packet(struct nftrace *trace, const uint8_t ip[40], int out)
+take_packet(struct nftrace *trace, const uint8_t ip[40], uint16_t port, int out)
 {
 	const size_t len = ipaddr_is_ipv4(trace->to) ? 4 : 16;
 	struct ipaddr source = trace->from, destination = trace->to;
+	const uint8_t protocol = ip[len == 4 ? 9 : 6];
 
+	if (protocol != IPPROTO_TCP && protocol != IPPROTO_UDP)
+		port = trace->to_port;
 	memcpy(source.bytes + 16 - len, ip + (len == 4 ? 12 : 8), len);
 	memcpy(destination.bytes + 16 - len, ip + (len == 4 ? 16 : 24), len);
 	if ((trace->answering = ipaddr_equal(destination, trace->from))) {
@@ -220,7 +225,9 @@ take_packet(struct nftrace *trace, const uint8_t ip[40], int out)
 		return;
 	}
 	if ((!ipaddr_equal(source, trace->from) ||
-		!ipaddr_equal(destination, trace->to)) &&
+		!ipaddr_equal(destination, trace->to) ||
+		port != trace->to_port) &&
+	    trace->destination_port == trace->to_port &&
 	    ipaddr_equal(trace->source, trace->from) &&
 	    ipaddr_equal(trace->destination, trace->to) &&
 	    trace->translated.family == 0 &&
@@ -229,6 +236,7 @@ take_packet(struct nftrace *trace, const uint8_t ip[40], int out)
 	trace->seen = true;
 	trace->source = source;
 	trace->destination = destination;
+	trace->destination_port = port;
 	if (out != 0 && out != trace->bridge)
 		trace->out = out;
 }
@@ -262,7 +270,7 @@ take_event(struct nftrace *trace, const struct nlmsghdr *event)
 	if (id != trace->id)
 		return; /* somebody else traces, too */
 	if (own && ip[0] >> 4 != 0)
-		take_packet(trace, ip, (int)ntohl(out));
+		take_packet(trace, ip, ntohs(ports[1]), (int)ntohl(out));
 	if (own)
 		trace->accepted = (struct nftrace_rule){0};
 	else if ((ntohl(verdict[1]) & NF_VERDICT_MASK) == NF_DROP) {

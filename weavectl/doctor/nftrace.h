@@ -16,6 +16,7 @@ struct nftrace {
 	struct ipaddr from, to;
 	uint16_t
 	    port; /* the probe's source port, or the identifier of its pings */
+	uint16_t to_port;
 	int bridge; /* index of the pods' bridge, or 0 */
 
 	struct nftrace_rule dropped;
@@ -24,6 +25,7 @@ struct nftrace {
 	bool seen, answered; /* a request, or an answer, has passed */
 	int out; /* the link by which the last request left, or 0 */
 	struct ipaddr source, destination; /* of that request, after NAT */
+	uint16_t destination_port; /* the same; to_port for a ping */
 
 	int fd; /* -1 if the kernel cannot trace */
 	bool answering; /* our latest packet is an answer */

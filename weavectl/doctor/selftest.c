@@ -150,8 +150,8 @@ would_seed_ring(const struct report *report, const json_t *settings)
 static bool
 attach_both(struct call *call, struct selftest *test)
 {
-	char option[] = "--name", wanted[32] = "net:default",
-	     text[CTLCLIENT_ERROR_MAX];
+	char option[] = "--name", no_guard[] = "--no-guard",
+	     wanted[32] = "net:default", text[CTLCLIENT_ERROR_MAX];
 	json_t *settings = settings_json(call);
 	const char *dns = json_string_value(json_object_get(settings, "dns"));
 	const char *fixed = test->report.rows[CTL_IPAM].count == 0
@@ -169,6 +169,7 @@ attach_both(struct call *call, struct selftest *test)
 	for (unsigned i = 0; i < 2; i++) {
 		struct selftest_pod *pod = &test->pods[i];
 		char *words[] = {option, test->name, wanted, pod->path, NULL};
+		char *unguarded[] = {no_guard, wanted, pod->path, NULL};
 		char *rest = text;
 
 		if (test->claimed.addr != 0)
@@ -180,7 +181,9 @@ attach_both(struct call *call, struct selftest *test)
 			    CTL_TEST_PREFIX >> 8, CTL_TEST_PREFIX & 0xff,
 			    dice >> 24, (dice & 0xfc) + 1 + i);
 		if (!change(call, pods_attach,
-			i == 1 && test->dns.port != 0 ? words : words + 2,
+			test->visitor != NULL               ? unguarded
+			    : i == 1 && test->dns.port != 0 ? words
+							    : words + 2,
 			text)) {
 			doctor_set_result(&check, DOCTOR_PROBLEM,
 			    "cannot attach a pod: %s", text);
@@ -234,6 +237,9 @@ explain(void *arg, const struct finding *finding)
 	if (!finding->warning)
 		return;
 	doctor_set_finding(&check, finding);
+	/* The lines above are what that advice promises. */
+	if (strstr(check.advice, "weavectl test") == check.advice)
+		check.advice[0] = '\0';
 	doctor_set_result(&check, missing ? DOCTOR_PROBLEM : DOCTOR_NOTE,
 	    "%s%s%s", row == NULL ? "" : text_clean(row->address, clean),
 	    row == NULL ? "" : ": ", finding->text);

@@ -7,7 +7,7 @@
 
 #include "weavectl/doctor/doctor.h"
 
-/* Runs in the namespace of a temporary pod that has a default route. */
+/* Runs in the namespace of an unguarded temporary pod with a default route. */
 typedef void selftest_visitor(
     void *arg, int host_ns, struct doctor_check *check);
 

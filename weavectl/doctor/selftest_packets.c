@@ -189,6 +189,11 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 		doctor_ping(&pings);
 		evaluate_pings(
 		    pod, &pings, ipaddr_format(pings.to, name), &check);
+		/* Pods need no more of their gateway than its MAC address. */
+		if (!pings.answers && check.verdict == DOCTOR_PROBLEM &&
+		    doctor_is_resolved(pod->netlink, pings.to))
+			doctor_set_result(&check, DOCTOR_UNKNOWN,
+			    "%s answers ARP, but no ping", name);
 	}
 	selftest_report(pod->test, &check);
 }

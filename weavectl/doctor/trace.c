@@ -25,6 +25,15 @@ struct neighbour {
 	uint64_t mac;
 };
 
+static void advise_other_host(
+    const struct trace *, unsigned, char[DOCTOR_TEXT_MAX]);
+static int open_ns(const struct trace *);
+static bool can_enter(const struct trace *);
+static selftest_visitor pose;
+static const struct doctor_check *try_as_client(
+    struct call *, const struct trace *, const struct trace *);
+static void walk_for_client(
+    struct call *, struct trace *, struct trace *, struct doctor_checks *);
 static void find_neighbour(void *, uint32_t, const uint8_t[6]);
 static void blame_neighbour(const struct trace *, struct doctor_check *);
 static void note_lookup(const struct trace *, struct doctor_checks *);
@@ -46,6 +55,46 @@ trace_probe(struct trace *trace, struct ipaddr from, struct doctor_probe *found)
 	doctor_probe(at, true, found);
 }
 
+/* Returns the namespace of a pod of this host, or -1. */
+static int
+open_ns(const struct trace *trace)
+{
+	return trace->pod.port.index == 0
+	    ? -1
+	    : doctor_open_ns(
+		  trace->netlink, trace->pod.port.nsid, trace->port_label.name);
+}
+
+static bool
+can_enter(const struct trace *trace)
+{
+	const int ns = open_ns(trace);
+
+	if (ns != -1)
+		close(ns);
+	return ns != -1;
+}
+
+/* There, try_as_client() sends the same packets again. */
+static void
+advise_other_host(
+    const struct trace *trace, unsigned kinds, char advice[DOCTOR_TEXT_MAX])
+{
+	char sender[IPADDR_STRLEN], target[ENDPOINT_STRLEN],
+	    host[TEXT_PEER_MAX];
+	const uint64_t peer = trace->owner->peer;
+	const bool ping = trace->at.port == 0 || (kinds & DOCTOR_PING);
+
+	strlcpy(sender, trace->sender, sizeof(sender));
+	if (sender[0] == '\0' && ipaddr_is_set(trace->gateway))
+		ipaddr_format(trace->gateway, sender);
+	snprintf(advice, DOCTOR_TEXT_MAX, "run weavectl doctor %s%s%s%s on %s",
+	    sender, sender[0] == '\0' ? "" : " ",
+	    ping ? trace->address : endpoint_format(trace->at, target),
+	    !ping && trace->udp ? "/udp" : "",
+	    text_label(peer, report_nickname(trace->report, peer), host));
+}
+
 /*
  * Finds out where probes of these kinds are lost. "host_ns" is -1 unless we are
  * in a pod. Returns true if a rule or route of this host is the cause.
@@ -54,31 +103,15 @@ bool
 trace_diagnose(const struct trace *trace, int host_ns, struct ipaddr from,
     unsigned kinds, struct doctor_check *check)
 {
-	struct doctor_failure failure = {&trace->report->status, host_ns, -1,
-	    trace->at, kinds, trace->inside, from};
-	char elsewhere[DOCTOR_TEXT_MAX],
-	    target[ENDPOINT_STRLEN + 2 * IPADDR_STRLEN];
-	char host[TEXT_PEER_MAX];
+	struct doctor_failure failure = {&trace->report->status, host_ns,
+	    open_ns(trace), trace->at, kinds, trace->inside, from,
+	    .pose = trace->pose};
+	char elsewhere[DOCTOR_TEXT_MAX];
 	bool certain;
 
-	if (trace->pod.port.index != 0)
-		failure.server_ns = doctor_open_ns(trace->netlink,
-		    trace->pod.port.nsid, trace->port_label.name);
-	else if (trace->owner != NULL && !trace->owner->self) {
-		/* Only a ping passes the same rules in both directions. */
-		if (trace->at.port == 0 || (kinds & DOCTOR_PING))
-			snprintf(target, sizeof(target), "%s%s%s",
-			    trace->address, trace->sender[0] == '\0' ? "" : " ",
-			    trace->sender);
-		else
-			snprintf(target, sizeof(target), "%s%s",
-			    endpoint_format(trace->at, host),
-			    trace->udp ? "/udp" : "");
-		snprintf(elsewhere, sizeof(elsewhere),
-		    "run weavectl doctor %s on %s", target,
-		    text_label(trace->owner->peer,
-			report_nickname(trace->report, trace->owner->peer),
-			host));
+	if (trace->pod.port.index == 0 && trace->owner != NULL &&
+	    !trace->owner->self) {
+		advise_other_host(trace, kinds, elsewhere);
 		failure.elsewhere = elsewhere;
 	}
 	if (failure.to.port == 0)
@@ -146,10 +179,10 @@ trace_say_port(
 	else if (found->tcp_error == ECONNREFUSED) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s refuses TCP port %u", trace->address, trace->at.port);
-		if (!trace_diagnose(
-			trace, host_ns, found->from, DOCTOR_TCP, check))
-			doctor_advise(check,
-			    "check that a program listens there, and not only on localhost, and that no firewall rejects it");
+		doctor_advise(check,
+		    "check that a program listens there, and not only on localhost, and that no firewall rejects it");
+		trace_diagnose(trace, host_ns, found->from,
+		    DOCTOR_TCP | DOCTOR_REFUSED, check);
 	} else {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s answers a ping, but not at TCP port %u", trace->address,
@@ -226,10 +259,10 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 		doctor_set_result(check, DOCTOR_UNKNOWN, "%s answers %s",
 		    trace->address,
 		    pings.answers ? "a ping, but not TCP" : "TCP, but no ping");
-		if (!trace_diagnose(trace, host_ns, from,
-			pings.answers ? DOCTOR_TCP : DOCTOR_PING, check))
-			doctor_advise(check,
-			    "a firewall filters its packets; add the port that you need");
+		doctor_advise(check,
+		    "a firewall filters its packets; add the port that you need");
+		trace_diagnose(trace, host_ns, from,
+		    pings.answers ? DOCTOR_TCP : DOCTOR_PING, check);
 	}
 	if (trace->inside || check->verdict != DOCTOR_OK || !found->has_echo)
 		return;
@@ -301,20 +334,97 @@ note_lookup(const struct trace *trace, struct doctor_checks *checks)
 	    trace->sender);
 }
 
+/*
+ * Sends the client's packets from a new pod. The answers go to the real client,
+ * so only the trace shows what becomes of them.
+ */
+static void
+pose(void *arg, int host_ns, struct doctor_check *check)
+{
+	const struct trace *trace = arg;
+
+	/* Without a port, the client may have missed only large packets. */
+	if (trace_diagnose(trace, host_ns, (struct ipaddr){0},
+		trace_any_port(trace) | (trace->at.port == 0 ? DOCTOR_FULL : 0),
+		check))
+		doctor_set_result(check, DOCTOR_PROBLEM,
+		    "packets from %s to %s do not get through", trace->sender,
+		    trace->address);
+	else
+		doctor_set_result(check, DOCTOR_UNKNOWN,
+		    "a new pod has sent in place of %s, which is no pod of this host",
+		    trace->sender);
+}
+
+/*
+ * Packets of another host's pod pass other rules than those of this host. So a
+ * new pod stands in. Returns its line, or NULL if that is impossible.
+ */
+static const struct doctor_check *
+try_as_client(
+    struct call *call, const struct trace *from, const struct trace *to)
+{
+	const struct ctl_ipam *ipam = to->report->rows[CTL_IPAM].data;
+	const struct doctor_checks *tried;
+	struct trace posed = *to;
+	struct ipnet server = to->net;
+
+	ip6_unmap(report_ip6map(to->report), &server);
+	if (from->owner == NULL || from->owner->self ||
+	    to->pod.port.index == 0 || from->net.family != to->net.family ||
+	    server.family != AF_INET ||
+	    !subnet_contains(
+		(struct subnet){ipam->subnet_addr, ipam->subnet_len},
+		ipnet_ipv4(&server)))
+		return NULL;
+	posed.sender = from->address;
+	posed.pose = from->at.addr;
+	tried = selftest_for_doctor(call, to->report, pose, &posed);
+	return tried == NULL ? NULL : &tried->list[tried->count - 1];
+}
+
+/* Examines both ends if we cannot send from the client's namespace. */
+static void
+walk_for_client(struct call *call, struct trace *from, struct trace *to,
+    struct doctor_checks *checks)
+{
+	const struct doctor_check *tried = try_as_client(call, from, to);
+	struct doctor_check client = {"client"};
+	char name[TEXT_CLEAN_MAX];
+
+	if (tried != NULL) {
+		client = *tried;
+		client.name = "client";
+	} else {
+		doctor_set_result(&client, DOCTOR_UNKNOWN,
+		    "this host sends in place of %s, %s",
+		    text_clean(from->name, name),
+		    from->pod.port.index == 0
+			? "which is no pod of this host"
+			: "whose namespace it cannot enter");
+		if (from->inside && from->pod.port.index == 0 && can_enter(to))
+			doctor_advise(&client,
+			    "to find a rule about that address, run: weavectl doctor %s %s",
+			    to->address, from->address);
+	}
+	if (client.verdict != DOCTOR_PROBLEM)
+		trace_walk(from, NULL, checks);
+	if (!doctor_has_problem(checks) && !ipaddr_is_group(to->at.addr))
+		*doctor_add(checks, client.name) = client;
+	trace_walk(to, NULL, checks);
+}
+
 void
-doctor_trace_from(const struct report *report, char *const texts[2],
-    struct doctor_checks *checks, struct endpoint *at)
+doctor_trace_from(struct call *call, const struct report *report,
+    char *const texts[2], struct doctor_checks *checks, struct endpoint *at)
 {
 	struct trace from = {report, netlink_open(-1), .sender = ""}, to = from;
 	bool known = trace_open(&from, texts[0], false);
-	int host_ns, ns = -1;
+	int host_ns, ns = open_ns(&from);
 	size_t n;
 	struct doctor_check result = {"answer"};
 	char name[TEXT_CLEAN_MAX];
 
-	if (from.pod.port.index != 0)
-		ns = doctor_open_ns(
-		    from.netlink, from.pod.port.nsid, from.port_label.name);
 	to.client = ns == -1 ? NULL : netlink_open(ns);
 	if (!known || !trace_open(&to, texts[1], false))
 		doctor_set_result(doctor_add(checks, "address"), DOCTOR_PROBLEM,
@@ -350,18 +460,8 @@ doctor_trace_from(const struct report *report, char *const texts[2],
 		note_lookup(&to, checks);
 		result.heading = "from client to server:";
 		*doctor_add(checks, result.name) = result;
-	} else {
-		trace_walk(&from, NULL, checks);
-		if (!doctor_has_problem(checks) && !ipaddr_is_group(to.at.addr))
-			doctor_set_result(doctor_add(checks, "client"),
-			    DOCTOR_UNKNOWN,
-			    "this host sends in place of %s, %s",
-			    text_clean(texts[0], name),
-			    from.pod.port.index == 0
-				? "which is no pod of this host"
-				: "whose namespace it cannot enter");
-		trace_walk(&to, NULL, checks);
-	}
+	} else
+		walk_for_client(call, &from, &to, checks);
 	*at = to.at;
 	if (ns != -1)
 		close(ns);

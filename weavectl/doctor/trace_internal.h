@@ -17,6 +17,7 @@ struct trace {
 	struct ipnet net; /* the same address */
 	char address[IPADDR_STRLEN];
 	const char *sender; /* the client's address, or "" for this host */
+	struct ipaddr pose; /* as in struct doctor_failure */
 	bool inside; /* the address is in the pods' network */
 	/* this host's address in that network, or unset */
 	struct ipaddr gateway;

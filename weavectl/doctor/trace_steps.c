@@ -332,13 +332,11 @@ step_answer(struct trace *trace, struct doctor_check *check)
 		    trace->address,
 		    found == 1 ? "answers ARP, but neither a ping nor TCP"
 			       : "does not answer");
-		if (trace_diagnose(
-			trace, -1, none, trace_any_port(trace), check))
-			return;
+		trace_diagnose(trace, -1, none, trace_any_port(trace), check);
 	}
 	if (policies && trace->probe.tcp_error == ETIMEDOUT &&
 	    (found == 1 || trace->probe.no_cap_net_raw) &&
-	    check->verdict == DOCTOR_PROBLEM) {
+	    check->verdict == DOCTOR_PROBLEM && !check->has_cause) {
 		check->verdict = DOCTOR_UNKNOWN;
 		doctor_advise(check, "a network policy may refuse this host");
 	}

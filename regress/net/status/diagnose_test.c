@@ -1,6 +1,10 @@
 /* After a failed probe, doctor names the rule, route or counter. */
 #include "regress/net/status/diagnose_fixture.h"
 
+#define NAT(rule)                                                                   \
+	"nft 'table ip t { chain c { type nat hook prerouting priority -100; " rule \
+	"; }; }'"
+
 enum place {
 	HOST,
 	CLIENT,
@@ -41,11 +45,26 @@ static const struct fault {
     {"dropped_arp_is_traced", HOST,
 	RULE("bridge", "prerouting", "ether type arp drop"), "doctor web cache",
 	1, "'ether type arp drop' in chain c of table bridge t"},
-    {"nat_rule_is_named", HOST,
-	"nft 'table ip t { chain c { type nat hook prerouting priority -100; tcp dport 80 dnat to 10.77.0.99; }; }'",
+    {"nat_rule_is_named", HOST, NAT("tcp dport 80 dnat to 10.77.0.99"),
 	"doctor web cache:80", 1,
 	"the rule 'tcp dport 80 dnat to 10.77.0.99' in chain c of table ip t translates the packet to ",
 	"> 10.77.0.99"},
+    {"redirect_on_host_replaces_guess", HOST,
+	NAT("ip daddr " OUTSIDE " tcp dport 80 redirect to :15001"),
+	"doctor web " OUTSIDE ":80", 1,
+	"refuses TCP port 80; on this host, the rule 'ip daddr " OUTSIDE,
+	"translates the packet to 10.32.0.2 > 10.32.0.1:15001\n"},
+    {"redirect_in_server_replaces_guess", SERVER,
+	NAT("tcp dport 80 redirect to :15001"), "doctor cache:80", 1,
+	"refuses TCP port 80; in the server, the rule 'tcp dport 80 redirect to :15001'",
+	"translates the packet to 10.32.0.1 > 10.32.0.3:15001\n"},
+    {"masquerading_leaves_guess", HOST,
+	"nft 'table ip t { chain c { type nat hook postrouting priority 0; masquerade; }; }'",
+	"doctor web " OUTSIDE ":81", 1, "check that a program listens"},
+    {"legacy_reject_replaces_guess", SERVER,
+	"iptables-legacy -A INPUT -p tcp -j REJECT --reject-with tcp-reset",
+	"doctor web cache:80", 1,
+	"--reject-with tcp-reset' has risen meanwhile\n"},
     {"blackhole_route_is_named", HOST,
 	"ip route add blackhole 10.32.0.0/25 && ip route add blackhole 10.0.0.0/8",
 	"doctor web", 1,
@@ -115,8 +134,12 @@ static const struct fault {
 	"doctor web cache:81/udp", 1, "does not answer at UDP port 81",
 	"'udp dport 81 drop'"},
     {"doctor_alone_tries_gateway", HOST,
-	RULE("ip", "input", "ip daddr 10.32.0.1 drop"), "doctor", 1,
+	RULE("bridge", "input", "ether type arp drop"), "doctor", 1,
 	"problem  gateway    10.32.0.1 does not answer",
+	"'ether type arp drop'"},
+    {"gateway_need_not_answer_ping", HOST,
+	RULE("ip", "input", "ip daddr 10.32.0.1 drop"), "test", 0,
+	"unknown  gateway    10.32.0.1 answers ARP, but no ping",
 	"'ip daddr 10.32.0.1 drop'"},
     {"doctor_alone_accepts_tcp_without_ping", HOST,
 	RULE("ip", "prerouting", "icmp type echo-request drop"), "doctor", 0,
@@ -155,24 +178,63 @@ is_diagnosed(const atf_tc_t *tc)
 		    "! nft list tables | grep trace");
 }
 
-TEST(advice_for_other_host_finds_the_rule)
+/* Runs the command that doctor prints on host a, for a rule on host b. */
+static void
+follow_advice(const char *client, const char *port, const char *rule)
 {
 	char command[128];
 
-	begin(true);
-	NET_WAIT(pod_pings(web, db, 56));
-	net_run(b->ns, RULE("ip", "forward", "ip saddr 10.32.0.2 drop"));
-	snprintf(command, sizeof(command), "doctor web %s", db->address);
-	ATF_REQUIRE_MSG(
-	    says(a, command, 1,
-		"the packet has left this host; run weavectl doctor"),
+	net_run(b->ns,
+	    "nft 'table ip t; flush table ip t' && " RULE(
+		"ip", "forward", "ct state established accept; %s"),
+	    rule);
+	snprintf(command, sizeof(command), "doctor %s%s%s", client, db->address,
+	    port);
+	host_ctl(a, out, sizeof(out), command);
+	ATF_REQUIRE_MSG(strstr(out, "; run weavectl ") != NULL &&
+		sscanf(strstr(out, "; run weavectl "), "; run weavectl %[^\n]",
+		    command) == 1 &&
+		strstr(command, " on host2") != NULL,
 	    "%s", out);
-	ATF_REQUIRE(sscanf(strstr(out, "; run weavectl "),
-			"; run weavectl %[^\n]", command) == 1);
-	ATF_REQUIRE(strstr(command, " on host2") != NULL);
 	*strstr(command, " on host2") = '\0';
-	ATF_CHECK_MSG(
-	    says(b, command, 1, "'ip saddr 10.32.0.2 drop'"), "%s", out);
+	ATF_CHECK_MSG(says(b, command, 1, rule), "%s\n%s", command, out);
+}
+
+static void
+begin_both(void)
+{
+	begin(true);
+	listen_at(db->ns, 80);
+	NET_WAIT(pod_pings(web, db, 56));
+}
+
+TEST(advice_for_other_host_finds_rule_about_client)
+{
+	begin_both();
+	follow_advice("web ", "", "ip saddr 10.32.0.2 drop");
+}
+
+TEST(advice_for_other_host_finds_rule_about_port)
+{
+	begin_both();
+	follow_advice("web ", ":80", "ip saddr 10.32.0.2 tcp dport 80 drop");
+	follow_advice("web ", ":80", "tcp dport 80 reject with tcp reset");
+	follow_advice("web ", ":81/udp", "udp dport 81 drop");
+	follow_advice("", ":80", "ip saddr 10.32.0.1 tcp dport 80 drop");
+}
+
+TEST(posing_pod_blames_nothing_and_leaves_client_its_address)
+{
+	char command[64];
+
+	begin_both();
+	net_run(b->ns, RULE("ip", "forward", "ip saddr 10.32.0.3 drop"));
+	snprintf(
+	    command, sizeof(command), "doctor 10.32.0.2 %s:80", db->address);
+	ATF_CHECK_MSG(says(b, command, 0, "a new pod has sent in place of") &&
+		strstr(out, "answers reach this host") != NULL,
+	    "%s", out);
+	ATF_CHECK(pod_pings(web, db, 56));
 }
 
 TEST(killed_doctor_leaves_no_trace)
