@@ -104,6 +104,9 @@ doctor_says_what_is_not_encrypted_body() {
 	atf_check -o not-match:'pod-a .* doctor 10.0.0.2$' cat calls
 	change a.status '.Router.EncryptionScope = {Setting: "pod-to-node", InForce: "pod-to-node"}'
 	weave_says 0 '^a .* pod-to-node$' status
+	# The client's node tries the port.
+	jq '.Checks += [{Check: "answer", Result: "problem", Text: "refused", Advice: ""}]' well >a.10.0.0.2:80
+	weave_says 1 '^problem  answer  *a: refused' doctor web db:80
 }
 
 status_names_an_edit_that_breaks_the_daemonset_body() {

@@ -146,6 +146,13 @@ has_left() {
 	holds -s 'last.Advice // "" | test("the packet has left this host|; run weavectl doctor ")' "$work/lines"
 }
 
+# Tries a port of a pod with hostNetwork from the client's node. With only that
+# argument, weavectl would examine the pod's node as a peer.
+try_host_port() {	# node client address:port
+	on_node "$1" '[steps($error) | select(.Result == "problem" or .Check == "answer")][-1:][]' \
+	    doctor "$2" "'$3'"
+}
+
 # Each node knows best about its own pod, so both are asked before the path.
 follow() {		# client address node attached  server address node attached
 	tcp=${port%/[Tt][Cc][Pp]} to=$6
@@ -159,6 +166,7 @@ follow() {		# client address node attached  server address node attached
 		on_node "$3" 'steps($error)' doctor "'$to'"
 	    else
 		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "$5${port:+:$port}" &&
+		    { $8 || [ "${to%:"$tcp"}" = "$to" ] || try_host_port "$3" "$2" "$to"; } &&
 		    { [ "$3" = "$7" ] || $in_clear || { { on_node "$3" 'steps($error)' doctor "$6" || has_left; } &&
 			on_node "$7" 'steps($error)' doctor "$2"; }; }
 	    fi
