@@ -51,6 +51,13 @@ int descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
 int descriptors_renew_tap(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX]);
 /*
+ * Returns a new descriptor of the health check's TAP device, or -1 with errno.
+ * Makes the device if it is missing. It lasts until descriptors_close_health(),
+ * so it outlives the children.
+ */
+int descriptors_open_health(const char *bridge);
+void descriptors_close_health(void);
+/*
  * Returns a listening UNIX socket, or -1 with an error that names "key". gid:
  * group that may connect. Replaces an old socket on which no process listens.
  */

@@ -1,4 +1,4 @@
-/* The TAP device and its queues (descriptors.h). */
+/* The engine's TAP device and its queues, and that of the health check. */
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -14,6 +14,7 @@
 
 #include "common/log.h"
 #include "weaved/parent/descriptors_internal.h"
+#include "weaved/shared/health.h"
 #include "weaved/shared/offload.h"
 
 /* The headers of the C library may be too old for these. */
@@ -24,6 +25,8 @@
 
 /* maximum number of frames that wait in the TAP device for the engine */
 #define TAP_QUEUE 1000
+
+static int health_tap = -1;
 
 static void descriptors_offload_tap(struct descriptors *, const struct conf *);
 static void descriptors_set_queue(const char *);
@@ -160,4 +163,32 @@ descriptors_renew_tap(struct descriptors *fds, const struct conf *conf,
 		fds->lanes[i][LANE_TAP] = fds->lanes[i][LANE_TAP_OUT] = -1;
 	}
 	return descriptors_open_tap(fds, conf, error);
+}
+
+void
+descriptors_close_health(void)
+{
+	const int error = errno;
+
+	if (health_tap != -1)
+		close(health_tap);
+	health_tap = -1;
+	errno = error;
+}
+
+int
+descriptors_open_health(const char *bridge)
+{
+	struct ifreq ifr = {.ifr_flags = IFF_TAP | IFF_NO_PI};
+
+	if (health_tap != -1 &&
+	    ioctl(health_tap, TUNGETIFF, &(struct ifreq){0}) == 0)
+		return dup(health_tap);
+	descriptors_close_health();
+	snprintf(ifr.ifr_name, sizeof(ifr.ifr_name), HEALTH_PORT_NAME, bridge);
+	health_tap = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	if (health_tap != -1 && ioctl(health_tap, TUNSETIFF, &ifr) == 0)
+		return dup(health_tap);
+	descriptors_close_health();
+	return -1;
 }
