@@ -54,12 +54,20 @@ static bool copy_head(const struct nlmsghdr *, void *, size_t);
 static void remove_if_ours(struct nlmsghdr *);
 static void remove_ours(uint16_t);
 
-bool
-xfrm_open(void)
+void
+xfrm_close(void)
 {
 	netlink_close(xfrm.requests);
 	if (xfrm.lists != -1)
 		close(xfrm.lists);
+	xfrm.requests = NULL;
+	xfrm.lists = -1;
+}
+
+bool
+xfrm_open(void)
+{
+	xfrm_close();
 	xfrm.requests = netlink_open_protocol(-1, NETLINK_XFRM);
 	xfrm.lists = netlink_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_XFRM);
 	return xfrm.requests != NULL && xfrm.lists != -1;

@@ -42,6 +42,7 @@ struct xfrm_sa {
 
 /* Opens the netlink socket. Call this before the sandbox forbids it. */
 bool xfrm_open(void);
+void xfrm_close(void);
 /*
  * Installs the guard, which blocks this UDP port. Call this before the VXLAN
  * device is up, and xfrm_stop() after the device has been removed.

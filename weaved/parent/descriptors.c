@@ -229,6 +229,20 @@ descriptors_open_dns(struct descriptors *fds, struct endpoint at)
 	fds->dns_udp = -1;
 }
 
+int
+descriptors_open_loopback(void)
+{
+	const struct sockaddr_in to = {
+	    AF_INET, htons(9), {htonl(INADDR_LOOPBACK)}};
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	if (fd == -1 ||
+	    connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0)
+		return fd;
+	close(fd);
+	return -1;
+}
+
 bool
 descriptors_address_is_missing(struct ipaddr addr)
 {

@@ -42,6 +42,11 @@ int descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
  * affects only DNS, so it is not fatal, but recorded in fds->dns_error.
  */
 void descriptors_open_dns(struct descriptors *fds, struct endpoint at);
+/*
+ * Returns a UDP socket that is connected to the discard port of 127.0.0.1, and
+ * so receives nothing from other machines, or -1.
+ */
+int descriptors_open_loopback(void);
 /* Returns true if no interface of this host has the address. */
 bool descriptors_address_is_missing(struct ipaddr addr);
 /* Makes the TAP device. netcfg sets it up. */

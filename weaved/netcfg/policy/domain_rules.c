@@ -414,14 +414,15 @@ domain_accept(struct nft_batch *batch, const char *chain,
 }
 
 void
-domain_open(void)
+domain_set_socket(int fd)
 {
-	fill_socket =
-	    socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (fill_socket != -1 &&
-	    setsockopt(fill_socket, SOL_SOCKET, SO_MARK, &(uint32_t){FILL_MARK},
-		sizeof(uint32_t)) == -1) {
+	if (fill_socket != -1)
 		close(fill_socket);
+	fill_socket = fd;
+	if (fd != -1 &&
+	    setsockopt(fd, SOL_SOCKET, SO_MARK, &(uint32_t){FILL_MARK},
+		sizeof(uint32_t)) == -1) {
+		close(fd);
 		fill_socket = -1;
 	}
 }
@@ -430,16 +431,13 @@ domain_open(void)
 static bool
 send_fill(const struct domain_id *id, struct ipaddr addr, uint64_t ms)
 {
-	const struct sockaddr_in to = {
-	    AF_INET, htons(9), {htonl(INADDR_LOOPBACK)}};
 	struct fill fill = {
 	    *id, !ipaddr_is_ipv4(addr), .bits = 1, .addr = addr};
 
 	while (
 	    fill.bits < LIFETIME_BITS_MAX && UINT64_C(1000) << fill.bits < ms)
 		fill.bits++;
-	return sendto(fill_socket, &fill, sizeof(fill), 0,
-		   (const struct sockaddr *)&to, sizeof(to)) == -1 &&
+	return send(fill_socket, &fill, sizeof(fill), 0) == -1 &&
 	    errno == EPERM;
 }
 

@@ -54,8 +54,8 @@ void domain_forget(struct nft_batch *batch, const char *chain);
  * server of policy-dns has. Otherwise the address is unset.
  */
 struct ipaddr domain_other_server(const char *table);
-/* Opens the socket for domain_admit(). Call this before the sandbox. */
-void domain_open(void);
+/* Takes the socket of descriptors_open_loopback() for domain_admit(), or -1. */
+void domain_set_socket(int fd);
 /* Accepts the pattern's addresses, if "match" holds, too. */
 void domain_accept(struct nft_batch *batch, const char *chain,
     const struct domain_id *id, bool ipv6, const char *match);

@@ -115,7 +115,6 @@ requests_init(struct event_base *base, void (*changed)(void))
 	kube.base = base;
 	kube.changed = changed;
 	kube.count = event_new(base, -1, EV_PERSIST, count, NULL);
-	domain_open();
 	ruleset_sync_init(base, &ops);
 	return kube.count != NULL;
 }
