@@ -2,7 +2,8 @@
  * Finds out where a failed probe is lost. Sends it again, and asks the kernel
  * in the sender's namespace, the host's, and that of a local server: which rule
  * dropped or translated it (nftrace.c), where the routes of both directions
- * lead, and which drop counter rose (drops.c).
+ * lead, and which drop counter rose (drops.c). A witness (witness.h) reads the
+ * rules and counters of each namespace.
  */
 #include <sys/endian.h>
 #include <sys/param.h>
@@ -16,7 +17,7 @@
 #include "common/net/route_lookup.h"
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
-#include "weavectl/doctor/nftrace.h"
+#include "weavectl/doctor/witness.h"
 
 /* Together longer than the pause between ARP requests, which is 1 s. */
 #define REPEATS 24
@@ -26,8 +27,8 @@ struct place {
 	const char *name;
 	int ns; /* -1 for the sender's */
 	struct netlink *netlink;
-	struct nftrace trace;
-	struct doctor_drops drops;
+	struct witness witness;
+	struct testimony said;
 };
 
 struct diagnosis {
@@ -35,6 +36,7 @@ struct diagnosis {
 	struct ipaddr from, to;
 	struct place places[3], *host;
 	size_t n;
+	int bridge; /* its index */
 	char text[DOCTOR_TEXT_MAX];
 };
 
@@ -114,10 +116,8 @@ send_probes(struct diagnosis *it, uint16_t port)
 		(void)send(fds[2], data, len, 0);
 		usleep(PAUSE_US);
 		for (struct place *at = it->places; at < it->places + it->n;
-		    at++) {
-			nftrace_read(&at->trace);
-			dropped |= at->trace.dropped.family != 0;
-		}
+		    at++)
+			dropped |= witness_is_done(&at->witness);
 	}
 	for (size_t i = 0; i < 3; i++)
 		if (fds[i] != -1)
@@ -130,12 +130,10 @@ blame_rule(struct diagnosis *it)
 	char rule[TEXT_CLEAN_MAX];
 
 	for (struct place *at = it->places; at < it->places + it->n; at++)
-		if (at->trace.dropped.family != 0) {
-			nftrace_describe(
-			    &at->trace.dropped, at->ns, rule, sizeof(rule));
-			return say(it, "%s, %s drops the %s", at->name, rule,
-			    at->trace.dropped_answer ? "answer" : "packet");
-		}
+		if (at->said.dropped[0] != '\0')
+			return say(it, "%s, %s drops the %s", at->name,
+			    text_clean(at->said.dropped, rule),
+			    at->said.dropped_answer ? "answer" : "packet");
 	return false;
 }
 
@@ -170,7 +168,7 @@ static bool
 blame_routes(struct diagnosis *it)
 {
 	const struct place *host = it->host, *server = &it->places[it->n - 1];
-	const int bridge = host->trace.bridge;
+	const int bridge = it->bridge;
 	const struct ipaddr none = {0};
 	int out = route_lookup(host->netlink, none, it->to, 0, NULL);
 
@@ -201,25 +199,22 @@ report_evidence(struct diagnosis *it)
 	bool explains = false;
 
 	for (struct place *at = it->places; at < it->places + it->n; at++) {
-		const struct doctor_counter *counter = &at->drops.most;
-		const struct nftrace *trace = &at->trace;
-		const struct endpoint now = {
-		    trace->destination, trace->destination_port};
+		const struct testimony *said = &at->said;
+		const struct endpoint now = said->destination;
 
-		if (counter->rise > 0 &&
+		if (said->counter[0] != '\0' &&
 		    (!(failure->kinds & DOCTOR_REFUSED) ||
-			strstr(counter->name, " -j REJECT") != NULL))
+			strstr(said->counter, " -j REJECT") != NULL))
 			explains = say(it,
 			    "%s, the counter '%s'%s%s has risen meanwhile",
-			    at->name, text_clean(counter->name, text),
-			    counter->index == 0 ? "" : " at ",
-			    link_name(at, counter->index));
-		if (trace->translated.family == 0)
+			    at->name, text_clean(said->counter, text),
+			    said->counter_link == 0 ? "" : " at ",
+			    link_name(at, said->counter_link));
+		if (said->translated[0] == '\0')
 			continue;
-		nftrace_describe(
-		    &trace->translated, at->ns, text, sizeof(text));
 		say(it, "%s, %s translates the packet to %s > %s", at->name,
-		    text, ipaddr_format(trace->source, from),
+		    text_clean(said->translated, text),
+		    ipaddr_format(said->source, from),
 		    now.port == failure->to.port ? ipaddr_format(now.addr, to)
 						 : endpoint_format(now, to));
 		/* Masquerading is normal on the way out. */
@@ -234,12 +229,12 @@ static void
 report_progress(struct diagnosis *it, bool guess)
 {
 	const struct doctor_failure *failure = it->failure;
-	const struct nftrace *trace = &it->host->trace;
+	const struct testimony *trace = &it->host->said;
 	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN];
 	const bool left = !trace->answered &&
 	    strcmp(link_name(it->host, trace->out), failure->status->tap) == 0;
 
-	if (trace->fd == -1)
+	if (!trace->traced)
 		say(it,
 		    "to trace the packet, doctor needs root and Linux 5.13");
 	else if (left)
@@ -288,7 +283,7 @@ explain(struct diagnosis *it, const char *guess)
 			say(it, "%s", it->failure->elsewhere);
 	}
 	/* No NAT belongs between pods. */
-	return it->failure->inside && it->host->trace.translated.family != 0;
+	return it->failure->inside && it->host->said.translated[0] != '\0';
 }
 
 bool
@@ -321,25 +316,21 @@ doctor_diagnose(
 	if (usable &&
 	    netlink_get_link(
 		it.host->netlink, failure->status->bridge, &bridge) == 0) {
-		for (at = it.places; at < it.places + it.n; at++) {
-			at->trace = (struct nftrace){it.from, it.to, port,
-			    failure->to.port, at == it.host ? bridge.index : 0};
-			nftrace_begin(&at->trace, at->ns, at->netlink);
-			doctor_count_drops(at->netlink, at->ns, &at->drops);
-		}
+		it.bridge = bridge.index;
+		for (at = it.places; at < it.places + it.n; at++)
+			witness_start(&at->witness, at->ns,
+			    &(struct nftrace){it.from, it.to, port,
+				failure->to.port,
+				at == it.host ? bridge.index : 0});
 		send_probes(&it, port);
-		for (at = it.places; at < it.places + it.n; at++) {
-			doctor_count_drops(at->netlink, at->ns, &at->drops);
-			close(at->trace.fd);
-		}
+		for (at = it.places; at < it.places + it.n; at++)
+			witness_finish(&at->witness, &at->said);
 		certain = explain(&it, check->advice);
 		if (certain || !failure->only_certain)
 			doctor_advise(check, "%s", it.text);
 		check->has_cause = certain;
 	}
-	for (at = it.places; at < it.places + it.n; at++) {
+	for (at = it.places; at < it.places + it.n; at++)
 		netlink_close(at->netlink);
-		free(at->drops.list);
-	}
 	return certain;
 }

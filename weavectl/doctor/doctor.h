@@ -140,16 +140,6 @@ struct doctor_failure {
 	struct ipaddr pose; /* send with this address of another host's pod */
 };
 
-struct doctor_drops {
-	struct doctor_counter {
-		int index; /* of the link, or 0 */
-		int64_t rise;
-		char name[240];
-	} *list, most;
-	size_t n;
-	bool second; /* the first values have been read */
-};
-
 struct call;
 
 /*
@@ -159,15 +149,6 @@ struct call;
  */
 bool doctor_diagnose(
     const struct doctor_failure *failure, struct doctor_check *check);
-/* The first call records the counters, and the second one sets drops->most. */
-void doctor_count_drops(
-    struct netlink *netlink, int ns, struct doctor_drops *drops);
-/*
- * Runs a program in a namespace, or in ours if "ns" is -1. Returns its output
- * as a stream, or NULL. doctor_spawn_end() accepts both.
- */
-FILE *doctor_spawn(int ns, const char *const argv[]);
-void doctor_spawn_end(FILE *output);
 /* Returns the kinds of probes that show why these pings have failed. */
 unsigned doctor_failed_pings(const struct doctor_pings *pings);
 /* Sends a datagram. Returns 0 if it is answered, otherwise an errno. */

@@ -1,12 +1,13 @@
-/* Finds the kernel's drop counter that has risen most during a probe. */
 #include <inttypes.h>
 #include <linux/pkt_sched.h>
 #include <linux/rtnetlink.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/array.h"
 #include "common/net/netlink_message.h"
-#include "weavectl/doctor/doctor.h"
+#include "weavectl/doctor/confine.h"
+#include "weavectl/doctor/drops.h"
 
 #define COUNTERS_MAX 16384
 #define PROC_NET "/proc/thread-self/net/"
@@ -16,9 +17,9 @@
  * summed. A counter that is new in the second pass has no known rise.
  */
 static void
-take(struct doctor_drops *drops, int index, const char *name, uint64_t value)
+take(struct drops *drops, int index, const char *name, uint64_t value)
 {
-	struct doctor_counter *counter = drops->list;
+	struct drop_counter *counter = drops->list;
 
 	while (counter < drops->list + drops->n &&
 	    (counter->index != index || strcmp(counter->name, name) != 0))
@@ -28,7 +29,7 @@ take(struct doctor_drops *drops, int index, const char *name, uint64_t value)
 		    (counter = ARRAY_APPEND(
 			 drops->list, drops->n, COUNTERS_MAX)) == NULL)
 			return;
-		*counter = (struct doctor_counter){index};
+		*counter = (struct drop_counter){index};
 		strlcpy(counter->name, name, sizeof(counter->name));
 	}
 	counter->rise += drops->second ? (int64_t)value : -(int64_t)value;
@@ -64,7 +65,7 @@ take_qdisc(struct nlmsghdr *hdr, void *drops)
 
 /* Takes a line such as "Udp: InErrors NoPorts", and that of its values. */
 static void
-take_snmp_line(struct doctor_drops *drops, char *names, char *values)
+take_snmp_line(struct drops *drops, char *names, char *values)
 {
 	static const char wanted[] =
 	    " InHdrErrors InAddrErrors InDiscards OutDiscards FragFails "
@@ -84,37 +85,37 @@ take_snmp_line(struct doctor_drops *drops, char *names, char *values)
 }
 
 static void
-take_snmp(struct doctor_drops *drops, const char *path)
+take_snmp(struct drops *drops, FILE *file)
 {
 	char names[8192], values[8192];
-	FILE *file = fopen(path, "re");
 
 	while (file != NULL && fgets(names, sizeof(names), file) != NULL &&
 	    fgets(values, sizeof(values), file) != NULL)
 		take_snmp_line(drops, names, values);
 	if (file != NULL)
-		fclose(file);
+		rewind(file);
 }
 
 static void
-take_ipsec(struct doctor_drops *drops)
+take_ipsec(struct drops *drops)
 {
-	FILE *file = fopen(PROC_NET "xfrm_stat", "re");
+	FILE *file = drops->ipsec;
 	char name[64];
 	uint64_t value;
 
 	while (file != NULL && fscanf(file, "%63s %" SCNu64, name, &value) == 2)
 		take(drops, 0, name, value);
 	if (file != NULL)
-		fclose(file);
+		rewind(file);
 }
 
-/* The trace does not see iptables-legacy, but its rules count their packets. */
-static void
-take_legacy(struct doctor_drops *drops, const char *program)
+/* Returns false if the program hangs. */
+static bool
+take_table(struct drops *drops, const char *program, const char *table)
 {
 	char line[1024], rule[sizeof(drops->most.name)], chain[32];
-	FILE *list = doctor_spawn(-1, (const char *[]){program, "-c", NULL});
+	FILE *list =
+	    confine_run((const char *[]){program, "-c", "-t", table, NULL});
 	uint64_t value;
 
 	while (list != NULL && fgets(line, sizeof(line), list) != NULL) {
@@ -131,31 +132,67 @@ take_legacy(struct doctor_drops *drops, const char *program)
 			continue;
 		take(drops, 0, rule, value);
 	}
-	doctor_spawn_end(list);
+	return confine_end(list);
+}
+
+/* The trace does not see iptables-legacy, but its rules count their packets. */
+static void
+take_legacy(struct drops *drops, size_t family, const char *program)
+{
+	char tables[sizeof(drops->legacy[0])], *rest = tables, *table;
+
+	memcpy(tables, drops->legacy[family], sizeof(tables));
+	while ((table = strsep(&rest, "\n")) != NULL && table[0] != '\0')
+		if (!take_table(drops, program, table)) {
+			memset(drops->legacy, 0, sizeof(drops->legacy));
+			return;
+		}
+}
+
+/* Only root may read the tables' names, so the programs get them from us. */
+void
+drops_open(struct drops *drops)
+{
+	static const char *const names[] = {
+	    PROC_NET "ip_tables_names", PROC_NET "ip6_tables_names"};
+
+	drops->snmp = fopen(PROC_NET "snmp", "re");
+	drops->netstat = fopen(PROC_NET "netstat", "re");
+	drops->ipsec = fopen(PROC_NET "xfrm_stat", "re");
+	for (size_t i = 0; i < 2; i++) {
+		FILE *file = fopen(names[i], "re");
+
+		if (file == NULL)
+			continue;
+		(void)!fread(
+		    drops->legacy[i], 1, sizeof(drops->legacy[i]) - 1, file);
+		fclose(file);
+	}
+}
+
+bool
+drops_has_legacy(const struct drops *drops)
+{
+	return drops->legacy[0][0] != '\0' || drops->legacy[1][0] != '\0';
 }
 
 void
-doctor_count_drops(struct netlink *netlink, int ns, struct doctor_drops *drops)
+drops_count(struct drops *drops, struct netlink *netlink)
 {
 	const struct ifinfomsg links = {0};
 	const struct tcmsg qdiscs = {0};
-	const int back = ns == -1 ? -1 : netlink_enter(ns);
 
-	if (ns != -1 && back == -1)
-		return;
 	/* Of equal rises the first counts, so begin with the most specific. */
-	take_legacy(drops, "iptables-legacy-save");
-	take_legacy(drops, "ip6tables-legacy-save");
+	take_legacy(drops, 0, "iptables-legacy-save");
+	take_legacy(drops, 1, "ip6tables-legacy-save");
 	take_ipsec(drops);
 	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETQDISC, NLM_F_DUMP, qdiscs),
 	    take_qdisc, drops);
 	netlink_dump(netlink, NETLINK_MESSAGE(RTM_GETLINK, NLM_F_DUMP, links),
 	    take_link, drops);
-	take_snmp(drops, PROC_NET "snmp");
-	take_snmp(drops, PROC_NET "netstat");
-	if (back != -1)
-		netlink_leave(back);
-	for (size_t i = 0; i < drops->n; i++)
+	take_snmp(drops, drops->snmp);
+	take_snmp(drops, drops->netstat);
+	for (size_t i = 0; drops->second && i < drops->n; i++)
 		if (drops->list[i].rise > drops->most.rise)
 			drops->most = drops->list[i];
 	drops->second = true;

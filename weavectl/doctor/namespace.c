@@ -1,12 +1,8 @@
 /*
  * Finds a pod's network namespace from its nsid, which is all that netlink
- * reports, and runs programs there.
+ * reports.
  */
-#include <sys/wait.h>
-
-#include <fcntl.h>
 #include <glob.h>
-#include <sched.h>
 #include <unistd.h>
 
 #include "common/net/pod.h"
@@ -46,31 +42,4 @@ doctor_open_ns(struct netlink *netlink, int nsid, const char *hint)
 		ns = open_if(netlink, paths.gl_pathv[i], nsid);
 	globfree(&paths);
 	return ns;
-}
-
-FILE *
-doctor_spawn(int ns, const char *const argv[])
-{
-	int ends[2];
-
-	if (pipe2(ends, O_CLOEXEC) == -1)
-		return NULL;
-	if (fork() == 0) {
-		if ((ns == -1 || setns(ns, CLONE_NEWNET) == 0) &&
-		    dup2(ends[1], STDOUT_FILENO) != -1 &&
-		    freopen("/dev/null", "w", stderr) != NULL)
-			execvp(argv[0], (char *const *)(uintptr_t)argv);
-		_exit(1);
-	}
-	close(ends[1]);
-	return fdopen(ends[0], "r");
-}
-
-void
-doctor_spawn_end(FILE *output)
-{
-	if (output == NULL)
-		return;
-	fclose(output);
-	wait(NULL);
 }

@@ -14,14 +14,14 @@
 #include <libnftnl/rule.h>
 #include <netinet/in.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 
-#include "common/output/text.h"
-#include "weavectl/doctor/doctor.h"
+#include "weavectl/doctor/confine.h"
 #include "weavectl/doctor/nftrace.h"
 
 #define TABLE_OWNER 2 /* NFT_TABLE_F_OWNER, which older headers lack */
@@ -173,12 +173,12 @@ add_table(struct nftrace *trace, uint8_t family, struct netlink *netlink)
 }
 
 void
-nftrace_begin(struct nftrace *trace, int ns, struct netlink *netlink)
+nftrace_begin(struct nftrace *trace, struct netlink *netlink)
 {
 	snprintf(trace->table, sizeof(trace->table), "weaved-trace-%08x",
 	    arc4random());
 	trace->fd = netlink_socket(
-	    ns, AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK, NETLINK_NETFILTER);
+	    -1, AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK, NETLINK_NETFILTER);
 	if (trace->fd != -1 && !add_table(trace, NFPROTO_INET, netlink)) {
 		close(trace->fd);
 		trace->fd = -1;
@@ -294,7 +294,7 @@ nftrace_read(struct nftrace *trace)
 
 /* Returns a stream with the output of "nft -a list chain", or NULL. */
 static FILE *
-list_chain(const struct nftrace_rule *rule, const char *family, int ns)
+list_chain(const struct nftrace_rule *rule, const char *family)
 {
 	static const char safe[] = "abcdefghijklmnopqrstuvwxyz"
 				   "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
@@ -303,14 +303,12 @@ list_chain(const struct nftrace_rule *rule, const char *family, int ns)
 	if (rule->table[strspn(rule->table, safe)] != '\0' ||
 	    rule->chain[strspn(rule->chain, safe)] != '\0')
 		return NULL;
-	return doctor_spawn(ns,
-	    (const char *[]){"nft", "-as", "--", "list", "chain", family,
-		rule->table, rule->chain, NULL});
+	return confine_run((const char *[]){"nft", "-as", "--", "list", "chain",
+	    family, rule->table, rule->chain, NULL});
 }
 
 void
-nftrace_describe(
-    const struct nftrace_rule *rule, int ns, char *text, size_t size)
+nftrace_describe(const struct nftrace_rule *rule, char text[NFTRACE_TEXT_MAX])
 {
 	static const char *const families[NFPROTO_NUMPROTO] = {
 	    [NFPROTO_INET] = "inet",
@@ -326,7 +324,7 @@ nftrace_describe(
 	if (rule->handle != 0) {
 		snprintf(what, sizeof(what), "the rule with handle %" PRIu64,
 		    rule->handle);
-		list = list_chain(rule, family, ns);
+		list = list_chain(rule, family);
 	}
 	snprintf(end, sizeof(end), " # handle %" PRIu64 "\n", rule->handle);
 	while (list != NULL && fgets(line, sizeof(line), list) != NULL)
@@ -335,8 +333,7 @@ nftrace_describe(
 			snprintf(what, sizeof(what), "the rule '%.200s'",
 			    line + strspn(line, "\t"));
 		}
-	doctor_spawn_end(list);
-	snprintf(line, sizeof(line), "%s in chain %.64s of table %s %.64s",
+	confine_end(list);
+	snprintf(text, NFTRACE_TEXT_MAX, "%s in chain %.64s of table %s %.64s",
 	    what, rule->chain, family, rule->table);
-	strlcpy(text, text_clean(line, (char[TEXT_CLEAN_MAX]){0}), size);
 }

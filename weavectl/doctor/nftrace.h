@@ -5,6 +5,8 @@
 #include "common/addr.h"
 #include "common/net/netlink.h"
 
+#define NFTRACE_TEXT_MAX 400
+
 struct nftrace_rule {
 	uint8_t family; /* NFPROTO_, or 0 if there is no rule */
 	char table[256], chain[256];
@@ -35,12 +37,12 @@ struct nftrace {
 	    accepted; /* since that packet passed a chain of ours */
 };
 
-/* "ns" is -1 for the caller's namespace. Closing trace->fd ends the trace. */
-void nftrace_begin(struct nftrace *trace, int ns, struct netlink *netlink);
+/* Traces in the caller's namespace. Closing trace->fd ends the trace. */
+void nftrace_begin(struct nftrace *trace, struct netlink *netlink);
 /* Takes all events that have come so far. */
 void nftrace_read(struct nftrace *trace);
-/* Names the rule, and quotes it if nft(8) is installed. */
+/* Names the rule, and quotes it if nft(8) is installed. Escapes nothing. */
 void nftrace_describe(
-    const struct nftrace_rule *rule, int ns, char *text, size_t size);
+    const struct nftrace_rule *rule, char text[NFTRACE_TEXT_MAX]);
 
 #endif

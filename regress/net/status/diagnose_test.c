@@ -243,8 +243,9 @@ TEST(killed_doctor_leaves_no_trace)
 	net_run(cache->ns, TC_DROP("eth0", "ingress"));
 	net_run(a->ns,
 	    "%s -s %s/ctl doctor web cache & until nft list tables | grep -q trace; do kill -0 $! || exit 1; done; "
-	    "kill -9 $!; wait; ! nft list tables | grep trace",
+	    "kill -9 $!; wait",
 	    net_program("weavectl"), a->directory);
+	NET_WAIT(net_try(a->ns, "nft list tables | grep -q trace") != 0);
 }
 
 TEST(doctor_does_not_change_next_address)

@@ -1,0 +1,224 @@
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <limits.h>
+#include <linux/capability.h>
+#include <poll.h>
+#include <seccomp.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "weavectl/doctor/confine.h"
+#include "weaved/privsep/landlock.h"
+
+#define NOBODY 65534
+#define PROGRAM_MEMORY (UINT64_C(1) << 30) /* bytes */
+
+static const char *const programs[] = {
+    "nft", "iptables-legacy-save", "ip6tables-legacy-save", NULL};
+
+/* Software, and the files by which nft names protocols and ports. */
+static const char *const directories[] = {
+    "/usr", "/lib", "/lib64", "/bin", "/sbin", "/nix/store", NULL};
+static const char *const files[] = {"/etc/ld.so.cache", "/etc/nsswitch.conf",
+    "/etc/protocols", "/etc/services", NULL};
+
+/*
+ * No list of allowed calls would fit every build of the programs. These would
+ * reach other processes of nobody, outlive doctor, or bypass the filter.
+ */
+static const char *const forbidden[] = {"kill", "tkill", "tgkill",
+    "rt_sigqueueinfo", "rt_tgsigqueueinfo", "pidfd_open", "ptrace",
+    "process_vm_readv", "process_vm_writev", "setsid", "setpgid", "setns",
+    "unshare", "socketpair", "bpf", "io_uring_setup", NULL};
+
+/* the program that runs now */
+static struct {
+	pid_t pid;
+	int fd;
+	uint64_t deadline; /* ms */
+} program;
+
+static void wipe_environment(void);
+static bool drop_root(uint32_t);
+static void allow_programs(int);
+static bool limit_files(void);
+static bool limit_calls(void);
+static ssize_t read_output(void *, char *, size_t);
+
+/* In the DaemonSet, the environment may have the password. */
+static void
+wipe_environment(void)
+{
+	static char *kept[2];
+
+	for (char **at = environ; *at != NULL; at++)
+		if (strncmp(*at, "PATH=", 5) == 0)
+			kept[0] = *at;
+		else
+			explicit_bzero(*at, strlen(*at));
+	environ = kept;
+}
+
+/* Keeps those of the capabilities that the process has, also for programs. */
+static bool
+drop_root(uint32_t caps)
+{
+	struct __user_cap_header_struct header = {_LINUX_CAPABILITY_VERSION_3};
+	struct __user_cap_data_struct data[2];
+
+	if (geteuid() == 0 &&
+	    (prctl(PR_SET_KEEPCAPS, 1) == -1 || setgroups(0, NULL) == -1 ||
+		setresgid(NOBODY, NOBODY, NOBODY) == -1 ||
+		setresuid(NOBODY, NOBODY, NOBODY) == -1))
+		return false;
+	if (syscall(SYS_capget, &header, data) == -1)
+		return false;
+	caps &= data[0].permitted;
+	data[0] = (struct __user_cap_data_struct){caps, caps, caps};
+	data[1] = (struct __user_cap_data_struct){0};
+	if (syscall(SYS_capset, &header, data) == -1)
+		return false;
+	for (int cap = 0; cap < 32; cap++)
+		if (caps & 1u << cap)
+			prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_RAISE, cap, 0, 0);
+	return true;
+}
+
+/* The operator's PATH may have them in any directory. */
+static void
+allow_programs(int rules)
+{
+	const char *path = getenv("PATH");
+	char file[PATH_MAX];
+
+	while (path != NULL && *path != '\0') {
+		const int len = (int)strcspn(path, ":");
+
+		for (const char *const *name = programs; *name != NULL;
+		    name++) {
+			snprintf(
+			    file, sizeof(file), "%.*s/%s", len, path, *name);
+			landlock_allow(
+			    rules, file, LANDLOCK_READ_FILE | LANDLOCK_EXECUTE);
+		}
+		path += len + (path[len] == ':');
+	}
+}
+
+/* Without Landlock, only the permissions of nobody apply. */
+static bool
+limit_files(void)
+{
+	int rules;
+
+	if (landlock_version() == 0)
+		return true;
+	rules = landlock_deny((struct landlock_access){LANDLOCK_FILES,
+	    LANDLOCK_TCP, LANDLOCK_ABSTRACT_SOCKET | LANDLOCK_SIGNAL});
+	if (rules == -1)
+		return false;
+	for (const char *const *at = directories; *at != NULL; at++)
+		landlock_allow(rules, *at, LANDLOCK_READ | LANDLOCK_EXECUTE);
+	for (const char *const *at = files; *at != NULL; at++)
+		landlock_allow(rules, *at, LANDLOCK_READ_FILE);
+	allow_programs(rules);
+	return landlock_enforce(rules) == 0;
+}
+
+/* Landlock does not cover connections to the host's UNIX sockets. */
+static bool
+limit_calls(void)
+{
+	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+	bool done;
+
+	if (filter == NULL)
+		return false;
+	done = seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM), SCMP_SYS(socket),
+		   1, SCMP_A0(SCMP_CMP_MASKED_EQ, UINT32_MAX, AF_UNIX)) == 0;
+	for (const char *const *at = forbidden; *at != NULL; at++)
+		done = done &&
+		    seccomp_rule_add(filter, SCMP_ACT_ERRNO(EPERM),
+			seccomp_syscall_resolve_name(*at), 0) == 0;
+	done = done && seccomp_load(filter) == 0;
+	seccomp_release(filter);
+	return done;
+}
+
+bool
+confine_enter(bool legacy)
+{
+	wipe_environment();
+	/* A change of the user would clear the signal, so that comes first. */
+	return drop_root(
+		   1u << CAP_NET_ADMIN | (legacy ? 1u << CAP_NET_RAW : 0)) &&
+	    prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
+	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && limit_files() &&
+	    limit_calls();
+}
+
+/* Fails at the deadline, even if another process holds the pipe open. */
+static ssize_t
+read_output(void *cookie, char *buf, size_t size)
+{
+	const uint64_t now = clock_ms(CLOCK_MONOTONIC);
+
+	if (now >= program.deadline ||
+	    poll(&(struct pollfd){program.fd, POLLIN}, 1,
+		(int)(program.deadline - now)) != 1)
+		return -1;
+	return read(program.fd, buf, size);
+}
+
+FILE *
+confine_run(const char *const argv[])
+{
+	int ends[2];
+
+	if (pipe2(ends, O_CLOEXEC) == -1)
+		return NULL;
+	if ((program.pid = fork()) == 0) {
+		prctl(PR_SET_PDEATHSIG, SIGKILL);
+		if (strcmp(argv[0], "nft") == 0)
+			prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_LOWER, CAP_NET_RAW,
+			    0, 0);
+		setrlimit(RLIMIT_AS,
+		    &(struct rlimit){PROGRAM_MEMORY, PROGRAM_MEMORY});
+		if (dup2(ends[1], STDOUT_FILENO) != -1) {
+			closefrom(STDERR_FILENO + 1);
+			execvp(argv[0], (char *const *)(uintptr_t)argv);
+		}
+		_exit(1);
+	}
+	close(ends[1]);
+	program.fd = ends[0];
+	program.deadline =
+	    clock_ms(CLOCK_MONOTONIC) + CONFINE_PROGRAM_S * UINT64_C(1000);
+	return fopencookie(NULL, "r", (cookie_io_functions_t){read_output});
+}
+
+/* A program that is late ends with the witness. */
+bool
+confine_end(FILE *output)
+{
+	bool in_time;
+
+	if (output == NULL)
+		return true;
+	in_time = !ferror(output);
+	fclose(output);
+	close(program.fd);
+	if (in_time)
+		waitpid(program.pid, NULL, 0);
+	return in_time;
+}

@@ -1,0 +1,122 @@
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "weavectl/doctor/confine.h"
+#include "weavectl/doctor/witness.h"
+
+#define DOCTOR_FD 3 /* the witness's socket to doctor */
+/* for each of the two messages: enough for two programs that hang */
+#define DEADLINE_S (3 * CONFINE_PROGRAM_S)
+
+static bool enter(int, int);
+static void watch(struct nftrace *);
+static void testify(struct nftrace);
+
+/* Leaves the process no descriptor of doctor, such as a socket of the host. */
+static bool
+enter(int ns, int fd)
+{
+	const int null = open("/dev/null", O_RDWR);
+
+	if (setpgid(0, 0) == -1 ||
+	    (ns != -1 && setns(ns, CLONE_NEWNET) == -1) ||
+	    dup2(null, 0) == -1 || dup2(null, 1) == -1 || dup2(null, 2) == -1 ||
+	    dup2(fd, DOCTOR_FD) == -1)
+		return false;
+	closefrom(DOCTOR_FD + 1);
+	return true;
+}
+
+/* Reads the trace until a rule drops the probe, or doctor has sent all. */
+static void
+watch(struct nftrace *trace)
+{
+	struct pollfd wait[] = {{DOCTOR_FD, POLLIN}, {trace->fd, POLLIN}};
+
+	send(DOCTOR_FD, "", 1, MSG_NOSIGNAL);
+	while (wait[0].revents == 0 && trace->dropped.family == 0 &&
+	    poll(wait, 2, -1) != -1)
+		nftrace_read(trace);
+}
+
+static void
+testify(struct nftrace trace)
+{
+	struct drops drops = {0};
+	struct netlink *netlink;
+	struct testimony said = {0};
+
+	drops_open(&drops);
+	if (!confine_enter(drops_has_legacy(&drops)) ||
+	    (netlink = netlink_open(-1)) == NULL)
+		return;
+	nftrace_begin(&trace, netlink);
+	drops_count(&drops, netlink);
+	watch(&trace);
+	drops_count(&drops, netlink);
+	close(trace.fd);
+	said = (struct testimony){trace.fd != -1, trace.seen, trace.answered,
+	    trace.dropped_answer, trace.out, trace.source,
+	    {trace.destination, trace.destination_port},
+	    .counter_link = drops.most.index};
+	strlcpy(said.counter, drops.most.name, sizeof(said.counter));
+	if (trace.dropped.family != 0)
+		nftrace_describe(&trace.dropped, said.dropped);
+	else if (trace.translated.family != 0)
+		nftrace_describe(&trace.translated, said.translated);
+	send(DOCTOR_FD, &said, sizeof(said), MSG_NOSIGNAL);
+}
+
+void
+witness_start(struct witness *witness, int ns, const struct nftrace *probe)
+{
+	const struct timeval deadline = {DEADLINE_S};
+	int pair[2];
+
+	*witness = (struct witness){-1, -1};
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == -1)
+		return;
+	if ((witness->pid = fork()) == 0) {
+		if (enter(ns, pair[1]))
+			testify(*probe);
+		_exit(0);
+	}
+	close(pair[1]);
+	if (setsockopt(pair[0], SOL_SOCKET, SO_RCVTIMEO, &deadline,
+		sizeof(deadline)) == 0 &&
+	    recv(pair[0], &(char){0}, 1, 0) == 1)
+		witness->fd = pair[0];
+	else
+		close(pair[0]);
+}
+
+bool
+witness_is_done(const struct witness *witness)
+{
+	return poll(&(struct pollfd){witness->fd, POLLIN}, 1, 0) == 1;
+}
+
+void
+witness_finish(struct witness *witness, struct testimony *said)
+{
+	if (shutdown(witness->fd, SHUT_WR) == -1 ||
+	    recv(witness->fd, said, sizeof(*said), 0) != sizeof(*said))
+		*said = (struct testimony){0};
+	said->dropped[sizeof(said->dropped) - 1] = '\0';
+	said->translated[sizeof(said->translated) - 1] = '\0';
+	said->counter[sizeof(said->counter) - 1] = '\0';
+	if (witness->fd != -1)
+		close(witness->fd);
+	if (witness->pid == -1)
+		return;
+	/* Its programs cannot leave its process group. */
+	kill(-witness->pid, SIGKILL);
+	waitpid(witness->pid, NULL, 0);
+}
