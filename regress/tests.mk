@@ -230,7 +230,7 @@ $(OUT)/quick/weaved: $(OUT)/obj/weaved/main.o $(OUT)/obj/regress/quick/clock.o \
 	$Qln -sf ../weavectl ../weave-net $(@D)
 
 # A weaved that logs its dispatch tables.
-$(addprefix $(OUT)/regress/privsep/,contents_test pipes_test): | $(OUT)/tables/weaved
+$(addprefix $(OUT)/regress/privsep/,contents_test inventory_test pipes_test): | $(OUT)/tables/weaved
 $(OUT)/tables/weaved: $(OUT)/obj/weaved/main.o \
 	    $(OUT)/obj/regress/privsep/tables.o $(LIB)
 	@mkdir -p $(@D)

@@ -23,7 +23,6 @@ static long process_number(pid_t, const char *);
 static void process_has(pid_t, const char *);
 static void process_is_confined(pid_t, const char *);
 static void process_empty_root(pid_t);
-static size_t process_sockets(pid_t);
 
 static void
 process_require(pid_t pid, const char *key, const char *want)
@@ -188,58 +187,6 @@ TEST(roots_are_empty)
 	process_empty_root(host_process(pair.a, "engine"));
 	process_empty_root(host_process(pair.a, "control"));
 	process_empty_root(host_process(pair.a, "netcfg"));
-}
-
-static size_t
-process_sockets(pid_t pid)
-{
-	return process_descriptors(pid, "socket:");
-}
-
-/*
- * The open sockets of each process:
- *   engine    pipes to the parent and the control process, TCP listener, two
- *             UDP sockets, one connection; also the TAP device
- *   control   pipes to the parent, the engine and netcfg, listener; clients
- *             come and go
- *   resolver  pipe to the parent
- *   netcfg    pipes to the parent and the control process, one for
- *             iptables-legacy, one that fills the sets of domainNames, and
- *             netlink: three for links, and two each for nftables, IPsec,
- *             conntrack and the limits of the kernel
- * These pipes are socket pairs, so /proc shows them as "socket:". What it shows
- * as "pipe:" is the event loop's own pipe for signals.
- */
-TEST(descriptors_are_few)
-{
-	struct pair pair = pair_new(NET_ENCRYPTED);
-	pid_t control, engine, netcfg, resolver;
-	size_t i;
-
-	host_option(pair.a, "workers", "1");
-	pair_start(&pair, PAIR_MTU);
-	engine = host_process(pair.a, "engine");
-	control = host_process(pair.a, "control");
-	resolver = host_process(pair.a, "resolver");
-	netcfg = host_process(pair.a, "netcfg");
-	NET_WAIT(process_sockets(engine) == 6);
-	ATF_CHECK_EQ(1, process_descriptors(engine, "/dev/net/tun"));
-	NET_WAIT(process_sockets(control) == 4);
-	NET_WAIT(process_sockets(resolver) == 1);
-	NET_WAIT(process_sockets(netcfg) == 15);
-	for (i = 0; i < 4; i++) {
-		pid_t pid = i == 3 ? netcfg : host_process(pair.a, children[i]);
-		size_t known = process_sockets(pid) +
-		    process_descriptors(pid, "anon_inode:") +
-		    process_descriptors(pid, "pipe:") +
-		    process_descriptors(pid, "/dev/null") +
-		    process_descriptors(pid, "/dev/net/tun");
-
-		ATF_CHECK_EQ_MSG(process_descriptors(pid, NULL), known,
-		    "child %zu holds something else", i);
-		ATF_CHECK(process_descriptors(pid, "/dev/net/tun") ==
-		    (pid == engine));
-	}
 }
 
 TEST(parent_keeps_little)
