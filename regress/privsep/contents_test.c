@@ -5,7 +5,8 @@
  * survive, and have the sender restarted.
  *
  * Processes, pipes and messages come from the running daemon (tables.c). So a
- * new message fails here until its handler checks it, or "tolerated" has it.
+ * new message fails here until its handler checks it, or "tolerated" says
+ * why it need not.
  */
 #include <sys/stat.h>
 
@@ -27,32 +28,107 @@
 
 #define NO_TYPE 65000 /* no dispatch table has this type */
 
-/*
- * Messages that need not end in a restart, by receiver. Either any value is
- * valid, or the handler ends the strings, ignores the message or answers with
- * an error.
- */
-static const uint32_t tolerated[PROC_MAX][48] = {
-    [PROC_PARENT] = {IMSG_LOG, IMSG_CONNECT, IMSG_FORGET, IMSG_HIDE,
-	IMSG_SET_LOG_LEVEL, IMSG_NODE_ADD, IMSG_NODE_REMOVE, IMSG_ROTATE,
-	IMSG_HOSTS, IMSG_EVICT, IMSG_DIAL, IMSG_RESOLVE, IMSG_NEIGHBOUR,
-	IMSG_KX2_START, IMSG_KX2_CANCEL, IMSG_IPAM_REMOVED, IMSG_PEER_REMOVED,
-	IMSG_IPAM_HIDE, IMSG_KX3_START, IMSG_KX3_CANCEL, IMSG_SESSION_UP,
-	IMSG_SESSION_END, IMSG_REAUTH_START, IMSG_REAUTH_VERDICT,
-	IMSG_ESP_START, IMSG_ESP_MESSAGE, IMSG_ESP_END, IMSG_KUBE_MEMBER,
-	IMSG_NETCFG_DONE, IMSG_LEARN, IMSG_GUARD_STATE, IMSG_NETCFG_NO_RA,
-	IMSG_HOST_ADDRESS, IMSG_UPLINKS, IMSG_ESP_INSTALLED},
-    [PROC_NETCFG] = {IMSG_POD_CLOSE, IMSG_ATTACHED, IMSG_ENDPOINT, IMSG_GUARD,
-	IMSG_DNS_CLIENT, IMSG_LEARN_HELD, IMSG_LEARN_BOUND},
-    [PROC_ENGINE] = {IMSG_SHOW, IMSG_IP_ALLOCATE, IMSG_IP_CLAIM,
-	IMSG_IP_RELEASE, IMSG_RMPEER, IMSG_REMOVAL, IMSG_REMOVAL_DONE,
-	IMSG_NAME_ADD, IMSG_NAME_REMOVE, IMSG_NAME_LOOKUP, IMSG_NAME_LIST,
-	IMSG_BENCH, IMSG_FLOWS_COPY},
-    [PROC_KUBE] = {IMSG_FLOWS, IMSG_FLOWS_COPY, POLICY_RESULT, POLICY_STATE,
-	POLICY_DENIED, POLICY_FLOW_LOG_END, IMSG_LEARN_OVER},
-    [PROC_CONTROL] = {IMSG_FLOWS_COPY, IMSG_POD_ADDRESS},
-    [PROC_DNS] = {IMSG_DNS_NETWORKS},
+/* Messages that need not end in a restart, and why any contents are safe. */
+/* clang-format off */
+static const struct {
+	enum proc_id receiver;
+	uint32_t type;
+	const char *reason;
+} tolerated[] = {
+    {PROC_PARENT, IMSG_LOG, "the level is capped, and the text is escaped"},
+    {PROC_PARENT, IMSG_CONNECT, "a malformed target gets an error"},
+    {PROC_PARENT, IMSG_FORGET, "a malformed target gets an error"},
+    {PROC_PARENT, IMSG_NODE_ADD, "a malformed address gets an error"},
+    {PROC_PARENT, IMSG_NODE_REMOVE,
+	"a malformed or unknown target is ignored"},
+    {PROC_PARENT, IMSG_HIDE, "an address that is not exposed gets an error"},
+    {PROC_PARENT, IMSG_SET_LOG_LEVEL, "an unknown level gets an error"},
+    {PROC_PARENT, IMSG_ROTATE,
+	"an unknown action or excess length gets an error"},
+    {PROC_PARENT, IMSG_HOSTS,
+	"the page is bounded, and the peer ID is looked up"},
+    {PROC_PARENT, IMSG_EVICT,
+	"an excess count or stale serial gets an error"},
+    {PROC_PARENT, IMSG_DIAL,
+	"a forbidden address or too many dials get an error"},
+    {PROC_PARENT, IMSG_RESOLVE, "an unknown target is ignored"},
+    {PROC_PARENT, IMSG_NEIGHBOUR,
+	"any endpoint is valid, and the list is bounded"},
+    {PROC_PARENT, IMSG_KX2_START,
+	"any address is valid, and exchanges are limited"},
+    {PROC_PARENT, IMSG_KX2_CANCEL, "an unknown handle is ignored"},
+    {PROC_PARENT, IMSG_KX3_START,
+	"a peer wrote it, so a malformed hello gets an error"},
+    {PROC_PARENT, IMSG_KX3_CANCEL, "an unknown handle is ignored"},
+    {PROC_PARENT, IMSG_SESSION_UP, "an unknown session is ignored"},
+    {PROC_PARENT, IMSG_SESSION_END, "an unknown session is ignored"},
+    {PROC_PARENT, IMSG_REAUTH_START,
+	"an unknown session or old count gets an error"},
+    {PROC_PARENT, IMSG_REAUTH_VERDICT, "an unknown session is ignored"},
+    {PROC_PARENT, IMSG_IPAM_REMOVED,
+	"an unknown or connected peer is ignored"},
+    {PROC_PARENT, IMSG_PEER_REMOVED,
+	"the peer and the targets are looked up"},
+    {PROC_PARENT, IMSG_IPAM_HIDE,
+	"an address that is not exposed is ignored"},
+    {PROC_PARENT, IMSG_ESP_START,
+	"trust outside trusted-subnets is ignored"},
+    {PROC_PARENT, IMSG_ESP_MESSAGE,
+	"an unknown connection or malformed body is ignored"},
+    {PROC_PARENT, IMSG_ESP_END, "an unknown connection is ignored"},
+    {PROC_PARENT, IMSG_ESP_INSTALLED,
+	"the number is masked, and a wrong SPI is ignored"},
+    {PROC_PARENT, IMSG_KUBE_MEMBER,
+	"any count is valid, and a malformed UID is emptied"},
+    {PROC_PARENT, IMSG_NETCFG_DONE,
+	"the handler ends the text, which is only logged"},
+    {PROC_PARENT, IMSG_LEARN, "it is a boolean"},
+    {PROC_PARENT, IMSG_GUARD_STATE, "it has only numbers to show"},
+    {PROC_PARENT, IMSG_NETCFG_NO_RA, "an unknown link is ignored"},
+    {PROC_PARENT, IMSG_HOST_ADDRESS, "any address is valid"},
+    {PROC_PARENT, IMSG_UPLINKS, "any addresses are valid"},
+    {PROC_NETCFG, IMSG_POD_CLOSE, "any address is valid"},
+    {PROC_NETCFG, IMSG_ATTACHED, "the handler ends and escapes the text"},
+    {PROC_NETCFG, IMSG_ENDPOINT, "a malformed endpoint gets an error"},
+    {PROC_NETCFG, IMSG_GUARD, "the port is looked up"},
+    {PROC_NETCFG, IMSG_DNS_CLIENT,
+	"any address is valid, and searches are limited"},
+    {PROC_NETCFG, IMSG_LEARN_HELD, "the kernel looks the packet's ID up"},
+    {PROC_NETCFG, IMSG_LEARN_BOUND, "any errno is valid"},
+    {PROC_ENGINE, IMSG_SHOW, "unknown parts are ignored"},
+    {PROC_ENGINE, IMSG_IP_ALLOCATE,
+	"a malformed id or subnet gets an error"},
+    {PROC_ENGINE, IMSG_IP_CLAIM,
+	"a malformed id gets an error, and any address is valid"},
+    {PROC_ENGINE, IMSG_IP_RELEASE,
+	"a malformed id or unknown address gets an error"},
+    {PROC_ENGINE, IMSG_RMPEER, "the handler ends the name, and looks it up"},
+    {PROC_ENGINE, IMSG_REMOVAL, "any peer ID and address are valid"},
+    {PROC_ENGINE, IMSG_REMOVAL_DONE, "it has only numbers to pass on"},
+    {PROC_ENGINE, IMSG_NAME_ADD,
+	"the handler ends the id; a malformed name gets an error"},
+    {PROC_ENGINE, IMSG_NAME_REMOVE, "as for IMSG_NAME_ADD"},
+    {PROC_ENGINE, IMSG_NAME_LOOKUP, "as for IMSG_NAME_ADD"},
+    {PROC_ENGINE, IMSG_NAME_LIST, "as for IMSG_NAME_ADD"},
+    {PROC_ENGINE, IMSG_BENCH,
+	"the handler ends the name; an unknown peer gets an error"},
+    {PROC_ENGINE, IMSG_FLOWS_COPY,
+	"an unknown node or excess length is ignored"},
+    {PROC_KUBE, IMSG_FLOWS, "a wrong offset or excess length gets an error"},
+    {PROC_KUBE, IMSG_FLOWS_COPY,
+	"the handler ends the name, and ignores an excess length"},
+    {PROC_KUBE, POLICY_RESULT, "any serial and errno are valid"},
+    {PROC_KUBE, POLICY_STATE, "it has only booleans and counters"},
+    {PROC_KUBE, POLICY_DENIED, "any addresses, port and counters are valid"},
+    {PROC_KUBE, POLICY_FLOW_LOG_END, "it has a counter and a boolean"},
+    {PROC_KUBE, IMSG_LEARN_OVER,
+	"any address is valid, and the list is bounded"},
+    {PROC_CONTROL, IMSG_FLOWS_COPY, "it is passed on unread"},
+    {PROC_CONTROL, IMSG_POD_ADDRESS, "it is passed on unread"},
+    {PROC_DNS, IMSG_DNS_NETWORKS,
+	"count and prefix lengths are bounded where they are used"},
 };
+/* clang-format on */
 
 /* One direction of a pipe. */
 struct direction {
@@ -176,9 +252,10 @@ is_tolerated(enum proc_id sender, enum proc_id receiver, uint32_t type)
 	/* The message's ID is 0, which names a file of the engine. */
 	if (receiver == PROC_PARENT && type == IMSG_FILE_PART)
 		return sender == PROC_ENGINE;
-	for (const uint32_t *at = tolerated[receiver]; *at != 0; at++)
-		if (*at == type)
-			return true;
+	for (size_t i = 0; i < sizeof(tolerated) / sizeof(tolerated[0]); i++)
+		if (tolerated[i].receiver == receiver &&
+		    tolerated[i].type == type)
+			return tolerated[i].reason != NULL;
 	return false;
 }
 
