@@ -184,7 +184,7 @@ $(addprefix $(OUT)/,$(RELEASES)): FORCE
 	else echo "git cannot read $(@F); the tests beside it are skipped"; fi
 
 ifneq ($(findstring address,$(SANITIZE)),)
-$(OUT)/weaved: $(OUT)/obj/regress/asan/report.o
+$(OUT)/weaved $(OUT)/tables/weaved: $(OUT)/obj/regress/asan/report.o
 $(TESTS_C): $(OUT)/obj/regress/asan/leaks.o
 endif
 

@@ -256,7 +256,7 @@ TEST(no_room)
 TEST(only_an_older_mtime_shows_a_restore)
 {
 	char error[CONF_ERROR_MAX];
-	struct state *state = state_open("s", error);
+	struct state *state = opened = state_open("s", error);
 	struct imsg_conf conf;
 	struct statx st;
 
