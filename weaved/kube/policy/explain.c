@@ -27,7 +27,6 @@ static void send_address(
 static void send_deciders(const struct side *, uint32_t, explain_row *, void *);
 static bool is_tiered(const struct cluster *, const struct pod *,
     enum direction, const struct side *);
-static bool is_multicast_or_broadcast(struct ipaddr);
 static void describe(const struct conn_end *, char[CTL_OBJECT_MAX]);
 static void describe_policy(const struct policy *, char[CTL_OBJECT_MAX]);
 static struct side evaluate(
@@ -409,13 +408,6 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	reason_set(why, CAUSE_NONE);
 }
 
-/* Returns true if this looks like a multicast or broadcast address. */
-static bool
-is_multicast_or_broadcast(struct ipaddr addr)
-{
-	return !ipaddr_is_unicast(addr) || (ipaddr_ipv4(addr) & 0xff) == 0xff;
-}
-
 static void
 send_isolating(const struct connection *connection, enum direction direction,
     explain_row *row, void *arg)
@@ -521,9 +513,6 @@ explain_denial(const struct cluster *cluster,
 	describe(&connection.server, answer.server);
 	if (egress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_EGRESS;
-	else if (connection.server.pod == NULL &&
-	    is_multicast_or_broadcast(denied->server))
-		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
 	if (ingress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
 	row(arg, CTL_DENIAL, &answer, sizeof(answer));

@@ -28,10 +28,14 @@
  *     pods. Then come the client's egress chain, the server's ingress chain,
  *     and in "ports" the chains of the port that step 3 marked.
  *  5. If no rule of a pod's chain matches, "refuse" still allows packets from
- *     this host, neighbour discovery, and a pod's connections to itself.
- *  6. "deny" records the packet and drops it. But if a DNS answer could make
- *     a domainNames rule match, it first queues a connection's first packet
- *     once, until the learner has read all earlier answers (domain_rules.h).
+ *     this host, and a pod's connections to itself.
+ *  6. "deny" is the end of every refusal, by whichever tier. It still allows
+ *     neighbour discovery, IGMP and MLD, and records and drops the rest. But
+ *     if a DNS answer could make a domainNames rule match, it first queues a
+ *     connection's first packet once, until the learner has read all earlier
+ *     answers (domain_rules.h). It does not record a packet that step 3 marked:
+ *     that is addressed to a group or to another pod, and the bridge has
+ *     flooded it to this port.
  *
  * A packet that is routed to the bridge skips step 3; see write_routed(). One
  * for this host is checked only under cluster policies, in the chain "node".
@@ -47,6 +51,7 @@
 #include "weaved/netcfg/policy/ruleset.h"
 
 #define WITH_PORTS "{ tcp, udp, sctp }"
+#define IS_TO "meta priority & 0xf8000000 == 0xe0000000" /* see RULESET_FROM */
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
 #define NAME_SIZE 24 /* size of a set's or chain's name, bytes */
 
@@ -329,10 +334,11 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_set(batch, "blocked", "ether_type", NFT_SET_EVAL, 2);
 
 	nft_add_chain(batch, "deny");
+	write_neighbours(batch, "deny", "return");
+	nft_add_rule(batch, "deny", IS_TO " drop");
 	nft_add_chain(batch, "refuse");
 	nft_add_rule(batch, "refuse", RULESET_IS_FROM " goto deny");
 	nft_add_rule(batch, "refuse", "fib saddr type local return");
-	write_neighbours(batch, "refuse", "return");
 	nft_add_chain(batch, "stateless");
 	nft_add_rule(batch, "stateless", "ct state related accept");
 	nft_add_rule(batch, "stateless", "fib saddr type local accept");
