@@ -18,6 +18,12 @@
 #define DATAGRAM_BYTES (DATAGRAM_FRAMES * 576)
 #define CUT_MAX 131072 /* refused datagrams that are remembered at a time */
 #define BRIEFLY "timeout 1s"
+/*
+ * Reports a second beyond guard-broadcasts. A pod with IGMPv2 or MLDv1 sends one
+ * for each group, of which a host tracks 1,024, and is queried once a second at
+ * most. Its joins and leaves may be as many again.
+ */
+#define REPORTS (2 * 1024)
 
 /*
  * The rules test "ether type", because "meta protocol" is the type of a tagged
@@ -57,6 +63,7 @@ static void add_limits(struct nft_batch *, const struct budget *, const char *,
     const char *, uint32_t, const char *);
 static void add_fragments(struct nft_batch *, const struct budget *);
 static void add_budget(struct nft_batch *, const struct budget *);
+static struct budget frame_budget(const char *, uint32_t);
 static void add_budgets(struct nft_batch *, const struct settings *);
 static void add_hook(struct nft_batch *);
 static void write_element(
@@ -221,6 +228,10 @@ add_ipv6(struct nft_batch *batch)
 	nft_add_rule(batch, chain,
 	    "ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0 " OWN_IPV6 " accept");
 	refuse(batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
+	/* MLD reports count whichever link-local address they have, if any. */
+	nft_add_rule(batch, chain, "ip6 saddr :: " GUARD_MLD_REPORT " accept");
+	nft_add_rule(
+	    batch, chain, "ip6 saddr fe80::/10 " GUARD_MLD_REPORT " accept");
 	/*
 	 * A pod's kernel may choose a random link-local address (RFC 7217).
 	 * Nothing shows which pod owns it, so it cannot be allowed. But it does
@@ -236,9 +247,6 @@ add_ipv6(struct nft_batch *batch)
 	nft_add_rule(
 	    batch, chain, "icmpv6 type { 133, 135, 136 } goto discovery");
 	nft_add_rule(batch, chain, OWN_IPV6 " accept");
-	/* MLD reports are sent before the pod has an address. */
-	nft_add_rule(batch, chain,
-	    "ip6 saddr :: ip6 nexthdr 0 icmpv6 type { 131, 143 } accept");
 	record_claim(batch, chain, "", "claimed6", "ip6 saddr");
 	refuse(batch, chain, "", CTL_REFUSED_ADDRESS);
 }
@@ -322,6 +330,16 @@ add_budget(struct nft_batch *batch, const struct budget *budget)
 	add_limits(batch, budget, budget->name, "", 0, text);
 }
 
+static struct budget
+frame_budget(const char *name, uint32_t frames)
+{
+	const uint32_t bytes = frames * FRAME_BYTES;
+
+	return (struct budget){name, CTL_REFUSED_BROADCAST,
+	    {frames, frames * BURST_SECONDS},
+	    {bytes, bytes * BURST_SECONDS + UINT16_MAX}};
+}
+
 /*
  * Makes the chain "budgets". IGMP and MLD have a budget of their own, so that a
  * pod that sends too much stays in its groups.
@@ -330,10 +348,9 @@ static void
 add_budgets(struct nft_batch *batch, const struct settings *set)
 {
 	const uint32_t frames = set->guard_broadcasts;
-	const uint32_t bytes = frames * FRAME_BYTES;
-	struct budget budget = {"broadcasts", CTL_REFUSED_BROADCAST,
-	    {frames, frames * BURST_SECONDS},
-	    {bytes, bytes * BURST_SECONDS + UINT16_MAX}};
+	const struct budget broadcasts = frame_budget("broadcasts", frames);
+	const struct budget reports =
+	    frame_budget("reports", frames == 0 ? 0 : frames + REPORTS);
 
 	nft_add_chain(batch, "cut");
 	for (size_t i = 0; i < sizeof(fragments) / sizeof(fragments[0]); i++) {
@@ -343,13 +360,11 @@ add_budgets(struct nft_batch *batch, const struct settings *set)
 		    fragments[i].first, fragments[i].set, fragments[i].key);
 	}
 	nft_add_rule(batch, "cut", "goto refuse");
-	add_budget(batch, &budget);
-	budget.name = "reports";
-	add_budget(batch, &budget);
+	add_budget(batch, &broadcasts);
+	add_budget(batch, &reports);
 	nft_add_chain(batch, "budgets");
 	nft_add_rule(batch, "budgets", "ip protocol igmp goto reports");
-	nft_add_rule(batch, "budgets",
-	    "ip6 nexthdr 0 icmpv6 type { 131, 132, 143 } goto reports");
+	nft_add_rule(batch, "budgets", GUARD_MLD_REPORT " goto reports");
 	if (set->guard_multicast != CONF_BUDGET_SHARED) {
 		add_budget(batch,
 		    &(struct budget){"multicast", GUARD_REFUSED_MULTICAST,
@@ -388,7 +403,14 @@ guard_table_make(struct nft_batch *batch, const struct settings *set)
 	for (size_t i = 0; i < sizeof(recorded) / sizeof(recorded[0]); i++)
 		nft_add_set(batch, recorded[i].name, recorded[i].type,
 		    NFT_SET_EVAL | NFT_SET_TIMEOUT, RECORDS_MAX);
+	nft_add_set(batch, GUARD_LOST, "ether_type", NFT_SET_EVAL, 2);
 	nft_add_chain(batch, "refuse");
+	nft_add_rule(batch, "refuse",
+	    "ip protocol igmp update @" GUARD_LOST
+	    " { meta protocol counter }");
+	nft_add_rule(batch, "refuse",
+	    GUARD_MLD_REPORT " update @" GUARD_LOST
+			     " { meta protocol counter }");
 	nft_add_rule(batch, "refuse",
 	    "update @refused { iif . meta mark " RECORD " counter }");
 	nft_add_rule(batch, "refuse", "drop");

@@ -15,6 +15,9 @@
 /* A further enum ctl_refusal; clients see it as CTL_REFUSED_BROADCAST. */
 #define GUARD_REFUSED_MULTICAST CTL_REFUSALS
 #define GUARD_REFUSALS (CTL_REFUSALS + 1)
+#define GUARD_LOST "lost" /* the set that counts refused IGMP and MLD reports */
+#define GUARD_MLD_REPORT \
+	"ip6 nexthdr 0 icmpv6 type { 131, 132, 143 } ip6 daddr ff00::/8"
 
 /* What the kernel has recorded about one port in the last minute. */
 struct guard_table_ops {
