@@ -34,8 +34,9 @@ struct netlink_link {
 	uint32_t mtu;
 	bool hairpin; /* the link is a port of a bridge, in hairpin mode */
 	bool forwards; /* the link is a port of a bridge, in state forwarding */
-	/* has or had a carrier; for a veth, both ends were up */
-	bool had_carrier;
+	/* how often the carrier came up; for a veth, both ends were up */
+	uint32_t carrier_ups;
+	uint32_t tx_dropped; /* frames; wraps around */
 	uint8_t mac[6];
 	char name[IF_NAMESIZE];
 	char kind[16]; /* "veth" */

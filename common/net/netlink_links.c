@@ -59,6 +59,7 @@ parse_link(struct nlmsghdr *hdr, void *arg)
 	struct netlink_link *link = arg;
 	const struct ifinfomsg *head = nlmsg_data(hdr);
 	struct nlattr *in[IFLA_MAX + 1];
+	struct rtnl_link_stats stats = {0};
 
 	memset(link, 0, sizeof(*link));
 	link->nsid = NETLINK_NSID_NONE;
@@ -74,7 +75,9 @@ parse_link(struct nlmsghdr *hdr, void *arg)
 	if (in[IFLA_MASTER] != NULL)
 		link->master = (int)nla_get_u32(in[IFLA_MASTER]);
 	if (in[IFLA_CARRIER_UP_COUNT] != NULL)
-		link->had_carrier = nla_get_u32(in[IFLA_CARRIER_UP_COUNT]) > 0;
+		link->carrier_ups = nla_get_u32(in[IFLA_CARRIER_UP_COUNT]);
+	nla_memcpy(&stats, in[IFLA_STATS], sizeof(stats));
+	link->tx_dropped = stats.tx_dropped;
 	if (in[IFLA_LINK] != NULL)
 		link->peer = (int)nla_get_u32(in[IFLA_LINK]);
 	if (in[IFLA_LINK_NETNSID] != NULL)

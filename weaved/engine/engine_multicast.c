@@ -1,9 +1,11 @@
 /* Connects multicast snooping (multicast/snoop.h) to overlay and mesh. */
 #include <sys/param.h>
 
+#include <netinet/in.h>
 #include <string.h>
 
 #include "common/ratelimit.h"
+#include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/multicast/listeners.h"
 #include "weaved/engine/overlay/workers.h"
@@ -17,6 +19,7 @@
  */
 #define REPEAT_DELAY 1000
 #define REPEAT_PER_PEER 50
+#define DUMMY_ADDRESS 0xc0000008 /* 192.0.0.8, of RFC 7600 */
 
 /* Times are in ms. */
 static struct {
@@ -27,6 +30,8 @@ static struct {
 	bool repeat; /* the next announcement must be repeated soon */
 	uint64_t routes_version, sweep_due;
 	uint64_t pruned, flooded; /* counters */
+	uint64_t overflows; /* the last result of overlay_local_overflows() */
+	unsigned queries; /* how many were sent for IPv4 */
 	bool unsettled; /* peers may disagree about routes */
 	/* the last answer of is_path_uncertain() since the last tick */
 	struct {
@@ -39,6 +44,7 @@ static struct {
 static bool wants(void *, uint64_t);
 static bool is_path_uncertain(uint64_t, uint64_t, struct ipaddr);
 static uint64_t uid_of(uint64_t);
+static uint32_t query_source(void);
 static snoop_query send_query;
 static void announce(uint64_t);
 static void show_row(uint64_t, enum ctl_snooping, struct ipaddr);
@@ -48,7 +54,7 @@ bool
 engine_multicast_snoop(const struct frame *frame, uint64_t now)
 {
 	struct snoop *snoop = &state.snoop;
-	const uint64_t due = snoop->probe_due;
+	const uint64_t due = snoop->step_due;
 	const bool changed = snoop->changed;
 	bool pass;
 
@@ -56,7 +62,7 @@ engine_multicast_snoop(const struct frame *frame, uint64_t now)
 		return true;
 	pass = snoop_frame(snoop, frame, frame->first == engine.conf.name, now);
 	if (engine.lanes > 1 &&
-	    (snoop->changed != changed || snoop->probe_due != due))
+	    (snoop->changed != changed || snoop->step_due != due))
 		workers_wake(engine.mesh);
 	return pass;
 }
@@ -119,14 +125,52 @@ engine_multicast_receive(
 		snoop_router_rumour(&state.snoop, now);
 }
 
-static void
-send_query(struct ipaddr group, uint32_t delay, uint64_t now)
+void
+engine_multicast_handle_doubt(void *arg, struct imsg *imsg)
 {
+	snoop_doubt(&state.snoop, proc_now());
+	engine_tick();
+}
+
+/*
+ * Returns one of the pods' last two ordinary addresses, which firewalls admit
+ * and which lose the election to a real querier. The two alternate, because a
+ * pod ignores a query from its own address.
+ */
+static uint32_t
+query_source(void)
+{
+	const struct settings *set = &engine.message.set;
+	const struct subnet pods = set->ipalloc_subnet.len != 0
+	    ? set->ipalloc_subnet
+	    : set->ipalloc_range;
+
+	if (pods.len == 0)
+		return DUMMY_ADDRESS;
+	return (pods.addr | (uint32_t)(UINT64_C(0xffffffff) >> pods.len)) - 1 -
+	    state.queries++ % 2;
+}
+
+/*
+ * A snooping switch takes no query from 0.0.0.0 for a querier's (RFC 4541,
+ * 2.1.1). But a pod with rp_filter takes only that one if it has no route to
+ * the other source. So IPv4 needs both.
+ */
+static void
+send_query(bool ipv6, uint32_t delay, uint64_t now)
+{
+	const uint64_t mac = ctl_daemon_mac(engine.conf.name);
 	uint8_t data[IGMP_QUERY_MAX];
 
+	if (ipv6) {
+		overlay_inject(engine.overlay, data,
+		    igmp_query_ipv6(data, mac, delay), now);
+		return;
+	}
 	overlay_inject(engine.overlay, data,
-	    igmp_query(data, ctl_daemon_mac(engine.conf.name), group, delay),
-	    now);
+	    igmp_query_ipv4(data, mac, query_source(), delay), now);
+	overlay_inject(engine.overlay, data,
+	    igmp_query_ipv4(data, mac, INADDR_ANY, delay), now);
 }
 
 static void
@@ -151,6 +195,7 @@ engine_multicast_tick(uint64_t now)
 {
 	const uint64_t version = mesh_routes_version(engine.mesh);
 	const bool on = engine.message.set.multicast_snooping;
+	const uint64_t overflows = overlay_local_overflows(engine.overlay);
 	struct snoop *snoop = &state.snoop;
 	uint64_t next = UINT64_MAX;
 
@@ -162,6 +207,9 @@ engine_multicast_tick(uint64_t now)
 		snoop_start(snoop, now);
 	else if (!on && snoop->state != CTL_SNOOPING_OFF)
 		*snoop = (struct snoop){CTL_SNOOPING_OFF, .changed = true};
+	if (overflows != state.overflows)
+		snoop_doubt(snoop, now);
+	state.overflows = overflows;
 	if (snoop->state != CTL_SNOOPING_OFF)
 		next = snoop_tick(snoop, send_query, now);
 	if (version != state.routes_version || now >= state.sweep_due) {

@@ -122,7 +122,7 @@ notify_ended(void *arg, const struct netlink_link *link)
 
 	pod_port_id(link, row.id);
 	if (docker_is_owner(row.id) && link->nsid == NETLINK_NSID_NONE &&
-	    link->had_carrier)
+	    link->carrier_ups > 0)
 		pipe_row(asker->pipe, asker->id, CTL_PORT, &row, sizeof(row));
 }
 

@@ -82,11 +82,11 @@ parent_handle_ipam_scan(void *arg, struct imsg *imsg)
 }
 
 void
-parent_handle_foreign_ports(void *arg, struct imsg *imsg)
+parent_handle_for_engine(void *arg, struct imsg *imsg)
 {
 	if (parent.engine_started)
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_FOREIGN_PORTS, 0, -1,
-		    NULL, 0);
+		spawn_send(
+		    parent.procs[PROC_ENGINE], imsg->hdr.type, 0, -1, NULL, 0);
 }
 
 void

@@ -2,8 +2,6 @@
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
-#include <net/if.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +13,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/kube/played_kube.h"
-#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/traffic/groups.h"
 
 #define GROUP "239.1.2.3"
 #define GROUP6 "ff05::1:3"
@@ -72,60 +70,6 @@ await_flooded(struct host *host, uint64_t count)
 	NET_WAIT(host_counter(host, "multicast.flooded") == count);
 }
 
-static struct sockaddr_storage
-address_of(const char *group)
-{
-	struct sockaddr_storage any = {0};
-	struct sockaddr_in6 *six = (void *)&any;
-	struct sockaddr_in *four = (void *)&any;
-
-	four->sin_port = htons(TRAFFIC_PORT + 1);
-	any.ss_family = strchr(group, ':') != NULL ? AF_INET6 : AF_INET;
-	inet_pton(any.ss_family, group,
-	    any.ss_family == AF_INET ? (void *)&four->sin_addr
-				     : (void *)&six->sin6_addr);
-	return any;
-}
-
-/* Returns a socket of the pod that has joined the group. */
-static int
-join(struct pod *pod, const char *group)
-{
-	struct group_req request = {.gr_group = address_of(group)};
-	int family = request.gr_group.ss_family, size = 1 << 25;
-	int s = traffic_socket(net, pod->ns, family, SOCK_DGRAM, 0);
-
-	net_enter(pod->ns);
-	request.gr_interface = if_nametoindex("eth0");
-	net_leave(net);
-	if (setsockopt(s, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)) ==
-	    -1)
-		setsockopt(s, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
-	ATF_REQUIRE(
-	    bind(s, (void *)&request.gr_group, sizeof(request.gr_group)) == 0);
-	ATF_REQUIRE(setsockopt(s, family == AF_INET ? SOL_IP : SOL_IPV6,
-			MCAST_JOIN_GROUP, &request, sizeof(request)) == 0);
-	return s;
-}
-
-static int
-sender(struct pod *pod, const char *group)
-{
-	struct sockaddr_storage to = address_of(group);
-	int s = traffic_socket(net, pod->ns, to.ss_family, SOCK_DGRAM, 0);
-
-	ATF_REQUIRE(connect(s, (void *)&to, sizeof(to)) == 0);
-	return s;
-}
-
-static bool
-arrives(int from, int to)
-{
-	traffic_drain(to);
-	ATF_REQUIRE(send(from, out, 100, 0) == 100);
-	return poll(&(struct pollfd){to, POLLIN}, 1, 20) == 1;
-}
-
 /* Returns how many bytes the host's daemon has given to its bridge. */
 static uint64_t
 delivered(const struct host *host)
@@ -151,7 +95,7 @@ also_gets(int from, int to, struct host *other)
 	uint64_t before = delivered(other);
 	size_t got = 0;
 
-	NET_WAIT(arrives(from, to));
+	NET_WAIT(group_arrives(from, to));
 	traffic_drain(to);
 	for (int i = 0; i < 50; i++)
 		ATF_REQUIRE(send(from, out, 1000, 0) == 1000);
@@ -190,14 +134,14 @@ TEST(stream_reaches_only_listeners)
 
 	/* Its answers would count as stray bytes. */
 	start_guarded(HOSTS, "health-check", "no");
-	from = sender(pods[0], GROUP);
+	from = group_sender(pods[0], GROUP);
 	for (size_t i = 0; i < 2; i++) {
 		uint64_t begun;
 
 		await_flooded(hosts, 0);
 		begun = net_now();
-		to[i] = join(pods[i + 1], GROUP);
-		NET_WAIT(arrives(from, to[i]));
+		to[i] = group_join(pods[i + 1], GROUP);
+		NET_WAIT(group_arrives(from, to[i]));
 		net_took("first datagram", net_now() - begun, 1000);
 	}
 	NET_WAIT(!also_gets(from, to[0], &hosts[3]));
@@ -238,18 +182,18 @@ TEST(relays_prune_and_follow_joins_and_leaves)
 	host_option(&hosts[3], "workers", "2");
 	start();
 	for (size_t i = 0; i < 2; i++) {
-		int from = sender(pods[0], groups[i]), far;
-		int near = join(pods[1], groups[i]);
+		int from = group_sender(pods[0], groups[i]), far;
+		int near = group_join(pods[1], groups[i]);
 
 		NET_WAIT(!also_gets(from, near, &hosts[2]));
-		far = join(pods[3], groups[i]);
-		NET_WAIT(arrives(from, far));
+		far = group_join(pods[3], groups[i]);
+		NET_WAIT(group_arrives(from, far));
 		ATF_CHECK(says(hosts, "multicast list", groups[i]));
 		close(far);
 		NET_WAIT(!also_gets(from, near, &hosts[2]));
 	}
-	ATF_CHECK(also_gets(
-	    sender(pods[0], LINK_LOCAL), join(pods[1], LINK_LOCAL), &hosts[3]));
+	ATF_CHECK(also_gets(group_sender(pods[0], LINK_LOCAL),
+	    group_join(pods[1], LINK_LOCAL), &hosts[3]));
 }
 
 TEST(fast_path_prunes_too)
@@ -259,8 +203,8 @@ TEST(fast_path_prunes_too)
 	prepare(3, false, NET_PLAIN);
 	start();
 	host_await_fast(hosts);
-	from = sender(pods[0], GROUP);
-	to = join(pods[1], GROUP);
+	from = group_sender(pods[0], GROUP);
+	to = group_join(pods[1], GROUP);
 	NET_WAIT(!also_gets(from, to, &hosts[2]));
 }
 
@@ -280,37 +224,37 @@ TEST(old_protocols_survive_restart_and_leave_of_others)
 		    "net.ipv4.conf.eth0.force_igmp_version=2 "
 		    "net.ipv6.conf.eth0.force_mld_version=1");
 	for (size_t i = 0; i < 4; i++)
-		to[i / 2][i % 2] = join(pods[1 + i % 2], groups[i / 2]);
+		to[i / 2][i % 2] = group_join(pods[1 + i % 2], groups[i / 2]);
 	host_stop(&hosts[1]);
 	host_start(&hosts[1]);
 	NET_WAIT(net_full_mesh(net));
 	await_flooded(&hosts[1], 0);
 	await_flooded(hosts, 0);
-	close(join(second, GROUP));
-	close(join(second, GROUP6));
+	close(group_join(second, GROUP));
+	close(group_join(second, GROUP6));
 	/* When this group has gone, the others would have gone too. */
-	to[0][1] = join(second, "239.9.9.9");
+	to[0][1] = group_join(second, "239.9.9.9");
 	NET_WAIT(says(hosts, "multicast list", "239.9.9.9"));
 	close(to[0][1]);
 	NET_WAIT(!says(hosts, "multicast list", "239.9.9.9"));
 	ATF_CHECK_EQ(2, host_counter(&hosts[1], "multicast.groups"));
 	for (size_t i = 0; i < 2; i++) {
-		int from = sender(pods[0], groups[i]);
+		int from = group_sender(pods[0], groups[i]);
 
-		NET_WAIT(arrives(from, to[i][0]));
+		NET_WAIT(group_arrives(from, to[i][0]));
 	}
 }
 
 TEST(router_gets_all_even_after_restart)
 {
 	static const uint8_t query[8] = {0x11, 100, 0xee, 0x9b};
-	const struct sockaddr_storage all = address_of("224.0.0.1");
+	const struct sockaddr_storage all = group_address("224.0.0.1");
 	int from, to, s;
 
 	prepare(3, false, NET_ENCRYPTED);
 	start();
-	from = sender(pods[0], GROUP);
-	to = join(pods[1], GROUP);
+	from = group_sender(pods[0], GROUP);
+	to = group_join(pods[1], GROUP);
 	NET_WAIT(!also_gets(from, to, &hosts[2]));
 	s = traffic_socket(net, pods[2]->ns, AF_INET, SOCK_RAW, IPPROTO_IGMP);
 	ATF_REQUIRE(sendto(s, query, sizeof(query), 0, (const void *)&all,
@@ -337,11 +281,11 @@ TEST(older_release_gets_all_and_relays)
 			    hosts[1].options[--hosts[1].noptions];
 	host_start_release(&hosts[1], "c38b17fb");
 	await_flooded(hosts, 1);
-	from = sender(pods[0], GROUP);
-	to = join(pods[1], GROUP);
+	from = group_sender(pods[0], GROUP);
+	to = group_join(pods[1], GROUP);
 	NET_WAIT(!also_gets(from, to, &hosts[3]));
-	to = join(pods[3], GROUP);
-	NET_WAIT(arrives(from, to));
+	to = group_join(pods[3], GROUP);
+	NET_WAIT(group_arrives(from, to));
 }
 
 TEST(host_ranges_prune_too)
@@ -363,8 +307,8 @@ TEST(host_ranges_prune_too)
 	for (size_t i = 0; i < 3; i++)
 		says(&hosts[i], "config reload", "");
 	start();
-	from = sender(pods[0], GROUP);
-	to = join(pods[2], GROUP);
+	from = group_sender(pods[0], GROUP);
+	to = group_join(pods[2], GROUP);
 	NET_WAIT(!also_gets(from, to, &hosts[1]));
 }
 
@@ -388,8 +332,8 @@ TEST(isolated_pod_answers_queries)
 	    "net.ipv6.conf.eth0.accept_dad=0 net.ipv6.conf.eth0.disable_ipv6=0");
 	node = kube_take_over(pair.a, &kube);
 	isolate_alone(&node, pair.x);
-	join(pair.x, GROUP);
-	join(pair.x, GROUP6);
+	group_join(pair.x, GROUP);
+	group_join(pair.x, GROUP6);
 	NET_WAIT(host_counter(pair.a, "multicast.groups") == 2);
 	ATF_REQUIRE((engine = host_process(pair.a, "engine")) > 0);
 	kill(engine, SIGKILL);
@@ -399,13 +343,54 @@ TEST(isolated_pod_answers_queries)
 	ATF_CHECK(!pod_pings(pair.y, pair.x, 56));
 }
 
+TEST(pod_gets_its_own_multicast_once)
+{
+	struct pod *other;
+	int from, own, others;
+	size_t got = 0;
+
+	start_guarded(1, NULL, NULL);
+	other = guarded_pod(hosts, "tv", "other", "");
+	group_prepare(pods[0]);
+	group_prepare(other);
+	from = group_sender(pods[0], GROUP6);
+	own = group_join(pods[0], GROUP6);
+	others = group_join(other, GROUP6);
+	net_run(hosts->ns, "nft flush ruleset");
+	NET_WAIT(net_try(hosts->ns,
+		     "nft list set bridge weaved-weave-multicast hairpin "
+		     ">/dev/null 2>&1") == 0);
+	NET_WAIT(group_arrives(from, others));
+	traffic_drain(own);
+	for (int i = 0; i < 10; i++)
+		ATF_REQUIRE(send(from, out, 100, 0) == 100);
+	NET_WAIT((got += traffic_drain(others)) >= 10);
+	ATF_CHECK_EQ(10, traffic_drain(own));
+}
+
+/* Each group of IGMPv2 takes a frame of the guard's budget at each query. */
+TEST(guard_admits_the_reports_of_many_groups)
+{
+	int sockets[1000 / GROUPS_PER_SOCKET];
+
+	start_guarded(1, NULL, NULL);
+	net_run(
+	    pods[0]->ns, "sysctl -qw net.ipv4.conf.eth0.force_igmp_version=2");
+	group_join_many(pods[0], "239.2.0.1", 1000, sockets);
+	host_stop(hosts);
+	host_start(hosts);
+	await_flooded(hosts, 0);
+	ATF_CHECK_EQ(1000, host_counter(hosts, "multicast.groups"));
+	ATF_CHECK_EQ(0, guarded_number(hosts, "tv/pod", "Refused.broadcast"));
+}
+
 TEST(doctor_names_listeners)
 {
 	start_guarded(2, NULL, NULL);
 	await_flooded(hosts, 0);
 	ATF_CHECK_MSG(
 	    says(hosts, "doctor pod " GROUP, "no pod of any"), "%s", out);
-	join(pods[1], GROUP);
+	group_join(pods[1], GROUP);
 	NET_WAIT(says(hosts, "doctor pod " GROUP, "has listeners on host2"));
 	ATF_CHECK_MSG(
 	    says(hosts, "-j multicast list", "\"listener\""), "%s", out);
@@ -427,12 +412,12 @@ check_limit(const char *key, const char *value, enum cause cause)
 		    "net.ipv6.conf.eth0.addr_gen_mode=0 "
 		    "net.ipv6.conf.eth0.disable_ipv6=0");
 	for (size_t i = 0; i < 2; i++) {
-		int from = sender(pods[0], groups[i]),
-		    to = join(other, groups[i]);
+		int from = group_sender(pods[0], groups[i]),
+		    to = group_join(other, groups[i]);
 		const uint64_t begun = net_now();
 		size_t got = 0;
 
-		NET_WAIT(arrives(from, to));
+		NET_WAIT(group_arrives(from, to));
 		for (int n = 0; n < 500; n++) {
 			ATF_REQUIRE(send(from, out, 30000, 0) == 30000);
 			got += traffic_drain(to);
@@ -542,11 +527,11 @@ TEST(settled_listeners_get_what_flooding_delivers)
 	prepare(HOSTS, true, NET_ENCRYPTED);
 	host_peer(hosts, hosts[HOSTS - 1].address); /* a ring */
 	start();
-	senders[0] = sender(pods[0], LINK_LOCAL);
-	senders[1] = sender(pods[0], GROUP);
+	senders[0] = group_sender(pods[0], LINK_LOCAL);
+	senders[1] = group_sender(pods[0], GROUP);
 	for (size_t i = 1; i < HOSTS; i++) {
-		controls[i] = join(pods[i], LINK_LOCAL);
-		listeners[i] = i == 2 ? join(pods[i], GROUP) : -1;
+		controls[i] = group_join(pods[i], LINK_LOCAL);
+		listeners[i] = i == 2 ? group_join(pods[i], GROUP) : -1;
 	}
 	for (int step = 0; step < 24; step++) {
 		const size_t i = (size_t)random() % HOSTS;
@@ -562,7 +547,7 @@ TEST(settled_listeners_get_what_flooding_delivers)
 		else if (action == 2)
 			net_try(net->underlay, "nft flush table bridge cut");
 		else if (i > 0 && listeners[i] == -1)
-			listeners[i] = join(pods[i], GROUP);
+			listeners[i] = group_join(pods[i], GROUP);
 		else if (i > 0)
 			leave(i);
 		stream_for(300 + (uint64_t)random() % 3000);

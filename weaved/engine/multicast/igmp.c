@@ -43,12 +43,11 @@ struct packet_view {
 
 static struct ipaddr address_at(const uint8_t *, size_t);
 static bool view(const struct frame *, struct packet_view *);
-static void note(const uint8_t *, size_t, bool, igmp_record *, void *);
+static void note(
+    const uint8_t *, size_t, enum igmp_change, igmp_record *, void *);
 static void read_records(const struct packet_view *, igmp_record *, void *);
 static enum igmp_kind read_message(
     const struct packet_view *, igmp_record *, void *);
-static size_t query_ipv4(uint8_t *, uint32_t, uint32_t);
-static size_t query_ipv6(uint8_t *, struct ipaddr, uint32_t);
 
 static struct ipaddr
 address_at(const uint8_t *bytes, size_t width)
@@ -90,13 +89,13 @@ view(const struct frame *frame, struct packet_view *packet)
 }
 
 static void
-note(const uint8_t *bytes, size_t width, bool joined, igmp_record *record,
-    void *arg)
+note(const uint8_t *bytes, size_t width, enum igmp_change change,
+    igmp_record *record, void *arg)
 {
 	struct ipaddr group = address_at(bytes, width);
 
 	if (record != NULL && ipaddr_is_wide_group(group))
-		record(arg, group, joined);
+		record(arg, group, change);
 }
 
 /* Each record has type, words of extra data, sources, group, and then these. */
@@ -112,7 +111,9 @@ read_records(const struct packet_view *packet, igmp_record *record, void *arg)
 
 		sources = inet_get16(head + 2);
 		note(head + 4, packet->width,
-		    head[0] != BLOCK_SOURCES && (sources > 0 || !includes),
+		    head[0] == BLOCK_SOURCES || (includes && sources == 0)
+			? IGMP_LEFT
+			: IGMP_JOINED,
 		    record, arg);
 		at += 4 + (1 + sources) * packet->width + (size_t)head[1] * 4;
 	}
@@ -123,6 +124,7 @@ read_message(const struct packet_view *packet, igmp_record *record, void *arg)
 {
 	const bool ipv4 = packet->width == 4;
 	const size_t group = ipv4 ? 4 : HEADER;
+	enum igmp_change change = ipv4 ? IGMP_JOINED_OLD : IGMP_JOINED;
 	uint8_t type;
 
 	if (packet->protocol == IPPROTO_PIM)
@@ -145,10 +147,11 @@ read_message(const struct packet_view *packet, igmp_record *record, void *arg)
 	case IGMP2_LEAVE:
 	case MLD1_REPORT:
 	case MLD1_DONE:
+		if (type == IGMP2_LEAVE || type == MLD1_DONE)
+			change = IGMP_LEFT;
 		if (packet->len >= group + packet->width)
-			note(packet->payload + group, packet->width,
-			    type != IGMP2_LEAVE && type != MLD1_DONE, record,
-			    arg);
+			note(packet->payload + group, packet->width, change,
+			    record, arg);
 		return IGMP_REPORT;
 	case IGMP3_REPORT:
 	case MLD2_REPORT:
@@ -180,36 +183,35 @@ igmp_data_group(const struct frame *frame, struct ipaddr *group)
 	return ipaddr_is_wide_group(packet.to);
 }
 
-/* The source 0.0.0.0 takes no part in the election of a querier. */
-static size_t
-query_ipv4(uint8_t *out, uint32_t group, uint32_t delay)
+size_t
+igmp_query_ipv4(
+    uint8_t out[IGMP_QUERY_MAX], uint64_t mac, uint32_t source, uint32_t delay)
 {
 	/* clang-format off */
-	static const uint8_t head[] = {1, 0, 0x5e, [12] = 8, 0,
+	static const uint8_t head[] = {1, 0, 0x5e, 0, 0, 1, [12] = 8, 0,
 	    0x46, 0xc0, 0, 36, 0, 0, 0x40, 0, 1, IPPROTO_IGMP,
-	    [34] = 0x94, 4, 0, 0, /* router alert */
+	    [30] = 224, 0, 0, 1, /* all hosts */
+	    0x94, 4, 0, 0, /* router alert */
 	    IGMP_QUERY, [46] = 2, 125, 0, 0}; /* default robustness, interval */
 	/* clang-format on */
-	uint32_t to = group != 0 ? group : INADDR_ALLHOSTS_GROUP;
 	uint8_t *ip = out + FRAME_ETHERNET, *query = ip + 24;
 
 	memcpy(out, head, sizeof(head));
-	inet_put32(out + 2, 0x5e000000 | (to & 0x7fffff));
-	inet_put32(ip + 16, to);
+	peername_put(mac, out + FRAME_MAC);
+	inet_put32(ip + 12, source);
 	checksum_ipv4(ip, 24);
 	query[1] = (uint8_t)(delay / 100);
-	inet_put32(query + 4, group);
 	checksum_put(query + 2, checksum_add(0, query, 12), false);
 	return sizeof(head);
 }
 
 /* The source must be link-local. This one loses every election. */
-static size_t
-query_ipv6(uint8_t *out, struct ipaddr group, uint32_t delay)
+size_t
+igmp_query_ipv6(uint8_t out[IGMP_QUERY_MAX], uint64_t mac, uint32_t delay)
 {
 	/* clang-format off */
-	static const uint8_t head[IGMP_QUERY_MAX] = {0x33, 0x33, [12] = 0x86, 0xdd,
-	    0x60, 0, 0, 0, 0, 36, IPPROTO_HOPOPTS, 1,
+	static const uint8_t head[IGMP_QUERY_MAX] = {0x33, 0x33, 0, 0, 0, 1,
+	    [12] = 0x86, 0xdd, 0x60, 0, 0, 0, 0, 36, IPPROTO_HOPOPTS, 1,
 	    0xfe, 0x80, [30] = 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
 	    0xff, 2, [53] = 1, /* all nodes */
 	    IPPROTO_ICMPV6, 0, 5, 2, 0, 0, 1, 0, /* router alert */
@@ -218,26 +220,11 @@ query_ipv6(uint8_t *out, struct ipaddr group, uint32_t delay)
 	uint8_t *ip = out + FRAME_ETHERNET, *query = ip + INET_IPV6 + 8;
 
 	memcpy(out, head, sizeof(head));
-	if (ipaddr_is_set(group))
-		memcpy(ip + 24, group.bytes, sizeof(group.bytes));
-	memcpy(out + 2, ip + 36, 4);
+	peername_put(mac, out + FRAME_MAC);
 	inet_put16(query + 4, delay);
-	memcpy(query + HEADER, group.bytes, sizeof(group.bytes));
 	checksum_put(query + 2,
 	    checksum_add(
 		checksum_pseudo(ip, true, IPPROTO_ICMPV6, 28), query, 28),
 	    false);
 	return sizeof(head);
-}
-
-size_t
-igmp_query(uint8_t out[IGMP_QUERY_MAX], uint64_t mac, struct ipaddr group,
-    uint32_t delay)
-{
-	size_t len = ipaddr_is_ipv4(group)
-	    ? query_ipv4(out, ipaddr_ipv4(group), delay)
-	    : query_ipv6(out, group, delay);
-
-	peername_put(mac, out + FRAME_MAC);
-	return len;
 }

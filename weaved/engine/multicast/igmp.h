@@ -16,8 +16,13 @@ enum igmp_kind {
 	IGMP_ROUTER /* a query, a router advertisement, DVMRP or PIM */
 };
 
-/* "joined" is false if the sender may have stopped listening. */
-typedef void igmp_record(void *arg, struct ipaddr group, bool joined);
+enum igmp_change {
+	IGMP_LEFT, /* the sender may have stopped listening */
+	IGMP_JOINED,
+	IGMP_JOINED_OLD /* by IGMPv1 or IGMPv2 */
+};
+
+typedef void igmp_record(void *arg, struct ipaddr group, enum igmp_change);
 
 /*
  * Tells what any decoded frame is. For a report, calls record() for each group
@@ -32,10 +37,12 @@ enum igmp_kind igmp_read(
  */
 bool igmp_data_group(const struct frame *frame, struct ipaddr *group);
 /*
- * Writes a query that is to be answered within "delay" ms, at most 12700, and
- * returns its length. The group 0.0.0.0 or :: stands for all of that family.
+ * Write a general query that is to be answered within "delay" ms, at most
+ * 12700, and return its length.
  */
-size_t igmp_query(uint8_t out[IGMP_QUERY_MAX], uint64_t mac,
-    struct ipaddr group, uint32_t delay);
+size_t igmp_query_ipv4(
+    uint8_t out[IGMP_QUERY_MAX], uint64_t mac, uint32_t source, uint32_t delay);
+size_t igmp_query_ipv6(
+    uint8_t out[IGMP_QUERY_MAX], uint64_t mac, uint32_t delay);
 
 #endif

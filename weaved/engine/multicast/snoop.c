@@ -4,47 +4,64 @@
 
 #include <string.h>
 
-/* How long pods may take to answer a general query, ms. */
-#define GENERAL_DELAY 10000
-#define LEARN_DELAY 300
-/*
- * Queries for learning the groups, and one step to wait for the last answers.
- * They span more than the second that Linux may take to enable the TAP's port.
- */
-#define LEARN_STEPS 5
+/* How long pods may take to answer a query, ms. */
+#define PERIODIC_DELAY 10000
+#define STEP_DELAY (SNOOP_STEP / 2)
 
 struct reading {
 	struct snoop *snoop;
 	uint64_t now;
 };
 
-static void start_probes(struct snoop *, struct snoop_group *, uint64_t);
+static void start_queries(struct snoop *, bool, uint64_t);
+static void doubt_group(struct snoop *, struct snoop_group *, uint64_t);
 static igmp_record take_record;
-static void query_all(struct snoop *, snoop_query *, uint64_t);
-static void probe(struct snoop *, snoop_query *, uint64_t);
+static void query_periodically(struct snoop *, snoop_query *, uint64_t);
+static void step(struct snoop *, snoop_query *, uint64_t);
 
 void
 snoop_start(struct snoop *snoop, uint64_t now)
 {
-	*snoop = (struct snoop){CTL_SNOOPING_LEARNING, true, LEARN_STEPS,
-	    .started = now, .probe_due = UINT64_MAX};
+	*snoop = (struct snoop){CTL_SNOOPING_LEARNING, true, .started = now,
+	    .periodic_due = now + SNOOP_INTERVAL, .step_due = UINT64_MAX};
+	snoop_doubt(snoop, now);
 }
 
 /*
- * Begins to query the group. Does not hasten a round that is due later, because
- * the listeners of other groups need their time to answer.
+ * All queries are general ones, because a pod answers one of these for all its
+ * groups in a few frames. Does not hasten a step that is due later, because
+ * listeners need their time to answer the last query.
  */
 static void
-start_probes(struct snoop *snoop, struct snoop_group *group, uint64_t now)
+start_queries(struct snoop *snoop, bool ipv6, uint64_t now)
 {
-	if (group->probes == 0)
-		group->probes = SNOOP_QUERIES + 1;
-	if (snoop->probe_due == UINT64_MAX)
-		snoop->probe_due = now;
+	snoop->queries[ipv6] = SNOOP_QUERIES;
+	if (snoop->step_due == UINT64_MAX)
+		snoop->step_due = now;
+}
+
+/* A full host gets all multicast anyway, and learns again afterwards. */
+void
+snoop_doubt(struct snoop *snoop, uint64_t now)
+{
+	if (now < snoop->full_until)
+		return;
+	snoop->learning = SNOOP_SLOW_STEPS;
+	start_queries(snoop, false, now);
+	start_queries(snoop, true, now);
 }
 
 static void
-take_record(void *arg, struct ipaddr addr, bool joined)
+doubt_group(struct snoop *snoop, struct snoop_group *group, uint64_t now)
+{
+	if (group->steps > 0)
+		return;
+	group->steps = group->slow ? SNOOP_SLOW_STEPS : SNOOP_QUERIES + 1;
+	start_queries(snoop, !ipaddr_is_ipv4(group->addr), now);
+}
+
+static void
+take_record(void *arg, struct ipaddr addr, enum igmp_change change)
 {
 	const struct reading *reading = arg;
 	struct snoop *snoop = reading->snoop;
@@ -57,10 +74,10 @@ take_record(void *arg, struct ipaddr addr, bool joined)
 			n--;
 		}
 	known = group < end && ipaddr_equal(group->addr, addr);
-	if (!joined) {
+	if (change == IGMP_LEFT) {
 		/* Other pods may still listen. */
 		if (known)
-			start_probes(snoop, group, reading->now);
+			doubt_group(snoop, group, reading->now);
 		return;
 	}
 	if (!known && snoop->n == SNOOP_GROUPS_MAX) {
@@ -75,7 +92,8 @@ take_record(void *arg, struct ipaddr addr, bool joined)
 		snoop->n++;
 		snoop->changed = true;
 	}
-	*group = (struct snoop_group){addr};
+	*group = (struct snoop_group){
+	    addr, .slow = change == IGMP_JOINED_OLD || (known && group->slow)};
 }
 
 /*
@@ -116,46 +134,48 @@ snoop_router_rumour(struct snoop *snoop, uint64_t now)
 	snoop->any_router_until = MAX(snoop->any_router_until, until);
 }
 
+/* The query of a step serves too, and a later one would delay its answers. */
 static void
-query_all(struct snoop *snoop, snoop_query *query, uint64_t now)
+query_periodically(struct snoop *snoop, snoop_query *query, uint64_t now)
 {
-	uint32_t delay;
-
-	if (snoop->learning > 0)
-		snoop->learning--;
-	delay = snoop->learning > 0 ? LEARN_DELAY : GENERAL_DELAY;
-	snoop->general_due =
-	    now + (snoop->learning > 0 ? SNOOP_LEARN_PAUSE : SNOOP_INTERVAL);
+	snoop->periodic_due = now + SNOOP_INTERVAL;
 	for (size_t i = 0; i < snoop->n; i++) {
 		struct snoop_group *group = &snoop->groups[i];
 
 		if (group->silent)
-			start_probes(snoop, group, now);
+			doubt_group(snoop, group, now);
 		group->silent = true;
 	}
-	query(ipaddr_from_ipv4(0), delay, now);
-	query((struct ipaddr){0}, delay, now);
+	for (int ipv6 = 0; ipv6 < 2; ipv6++)
+		if (snoop->step_due == UINT64_MAX)
+			query(ipv6, PERIODIC_DELAY, now);
+		else
+			snoop->queries[ipv6] = MAX(snoop->queries[ipv6], 1);
 }
 
 static void
-probe(struct snoop *snoop, snoop_query *query, uint64_t now)
+step(struct snoop *snoop, snoop_query *query, uint64_t now)
 {
+	bool waits = snoop->learning > 0 && --snoop->learning > 0;
 	size_t kept = 0;
 
-	snoop->probe_due = UINT64_MAX;
 	for (size_t i = 0; i < snoop->n; i++) {
 		struct snoop_group group = snoop->groups[i];
 
-		if (group.probes > 0) {
-			snoop->probe_due = now + SNOOP_PROBE_PAUSE;
-			if (--group.probes == 0)
-				continue;
-			query(group.addr, SNOOP_PROBE_PAUSE / 2, now);
-		}
+		if (group.steps > 0 && --group.steps == 0)
+			continue;
+		waits |= group.steps > 0;
 		snoop->groups[kept++] = group;
 	}
 	snoop->changed |= kept < snoop->n;
 	snoop->n = kept;
+	for (int ipv6 = 0; ipv6 < 2; ipv6++)
+		if (snoop->queries[ipv6] > 0) {
+			snoop->queries[ipv6]--;
+			query(ipv6, STEP_DELAY, now);
+			waits = true;
+		}
+	snoop->step_due = waits ? now + SNOOP_STEP : UINT64_MAX;
 }
 
 uint64_t
@@ -163,7 +183,7 @@ snoop_tick(struct snoop *snoop, snoop_query *query, uint64_t now)
 {
 	enum ctl_snooping state = CTL_SNOOPING_ON;
 
-	/* Some queriers would lose the election to us, and fall silent. */
+	/* The router is the querier, and some would fall silent beside us. */
 	if (now < snoop->router_until) {
 		snoop->changed |= snoop->state != CTL_SNOOPING_ROUTER;
 		snoop->state = CTL_SNOOPING_ROUTER;
@@ -171,19 +191,17 @@ snoop_tick(struct snoop *snoop, snoop_query *query, uint64_t now)
 		return snoop->router_until;
 	}
 	if (snoop->state == CTL_SNOOPING_ROUTER ||
-	    (snoop->state == CTL_SNOOPING_FULL && now >= snoop->full_until)) {
-		snoop->learning = LEARN_STEPS;
-		snoop->general_due = now;
-	}
-	if (now >= snoop->general_due)
-		query_all(snoop, query, now);
-	if (now >= snoop->probe_due)
-		probe(snoop, query, now);
+	    snoop->state == CTL_SNOOPING_FULL)
+		snoop_doubt(snoop, now);
+	if (now >= snoop->periodic_due)
+		query_periodically(snoop, query, now);
+	if (now >= snoop->step_due)
+		step(snoop, query, now);
 	if (now < snoop->full_until)
 		state = CTL_SNOOPING_FULL;
 	else if (snoop->learning > 0)
 		state = CTL_SNOOPING_LEARNING;
 	snoop->changed |= state != snoop->state;
 	snoop->state = state;
-	return MIN(snoop->general_due, snoop->probe_due);
+	return MIN(snoop->periodic_due, snoop->step_due);
 }

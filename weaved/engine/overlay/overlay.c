@@ -112,6 +112,16 @@ overlay_offloads(const struct overlay *overlay)
 	return overlay->conf.offloads;
 }
 
+uint64_t
+overlay_local_overflows(const struct overlay *overlay)
+{
+	uint64_t sum = 0;
+
+	for (unsigned i = 0; i <= overlay->conf.threads; i++)
+		sum += overlay->lanes[i]->drop[DROP_LOCAL_FULL];
+	return sum;
+}
+
 void
 overlay_drop(struct overlay *overlay, enum overlay_drop drop)
 {

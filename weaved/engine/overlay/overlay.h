@@ -221,6 +221,8 @@ void overlay_ranges_problems(
 void overlay_set_mtu(struct overlay *overlay, uint32_t mtu);
 /* Returns conf.offloads without those that turned out not to work. */
 uint32_t overlay_offloads(const struct overlay *overlay);
+/* Returns how many frames from the TAP were dropped in full queues. */
+uint64_t overlay_local_overflows(const struct overlay *overlay);
 
 /*
  * Handle a readable or writable descriptor. Call these functions without the

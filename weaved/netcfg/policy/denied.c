@@ -60,10 +60,10 @@ add_packets(const struct nft_element *element, void *arg)
 }
 
 uint64_t
-denied_count(const char *table, const char *set)
+denied_count(uint8_t family, const char *table, const char *set)
 {
 	uint64_t sum = 0;
 
-	nft_each_element(NFPROTO_INET, table, set, add_packets, &sum);
+	nft_each_element(family, table, set, add_packets, &sum);
 	return sum;
 }

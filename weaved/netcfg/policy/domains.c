@@ -273,7 +273,7 @@ static void
 check(struct finding_slot *slot, const char *live)
 {
 	const uint64_t now = proc_now(),
-		       lost = denied_count(live, DOMAIN_FLOOD) +
+		       lost = denied_count(NFPROTO_INET, live, DOMAIN_FLOOD) +
 	    (now < learner.lost_until);
 	struct reason why = {0};
 	char server[IPADDR_STRLEN];
@@ -300,7 +300,8 @@ check(struct finding_slot *slot, const char *live)
 		    ipaddr_format(learner.other_server, server));
 		finding_add(slot, &why);
 	}
-	if (now < learner.full_until || denied_count(live, DOMAIN_FULL) > 0)
+	if (now < learner.full_until ||
+	    denied_count(NFPROTO_INET, live, DOMAIN_FULL) > 0)
 		finding_add(slot, REASON(DOMAINS_FULL));
 	if (lost > 0) {
 		reason_set_detail(

@@ -252,7 +252,7 @@ read_sets(const char *table, const char *set,
 static uint64_t
 report_losses(const char *table, uint64_t lost)
 {
-	if (lost == 0 || denied_count(table, "unnamed") > 0)
+	if (lost == 0 || denied_count(NFPROTO_INET, table, "unnamed") > 0)
 		return lost;
 	flow_log.losers = 0;
 	read_sets(table, "losers", count_loser);
@@ -293,7 +293,7 @@ flow_log_report(
 	if (policies != NULL)
 		denied_list(policies, add);
 	flush();
-	lost = there ? denied_count(table, "lost") : 0;
+	lost = there ? denied_count(NFPROTO_INET, table, "lost") : 0;
 	end.lost = report_losses(
 	    table, lost - (lost >= flow_log.lost ? flow_log.lost : 0));
 	/* The table was removed, or its elements have expired unread. */

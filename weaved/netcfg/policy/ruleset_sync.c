@@ -728,7 +728,8 @@ static void
 finish(int live)
 {
 	if (ruleset_sync_table() != NULL)
-		syncer.blocked += denied_count(ruleset_sync_table(), "blocked");
+		syncer.blocked +=
+		    denied_count(NFPROTO_INET, ruleset_sync_table(), "blocked");
 	syncer.ops->retiring();
 	syncer.live = live;
 	syncer.live_conf = syncer.conf;
@@ -871,7 +872,8 @@ ruleset_sync_state(struct policy_state *state)
 	state->restored = syncer.restored;
 	state->blocked = syncer.blocked;
 	if (ruleset_sync_table() != NULL)
-		state->blocked += denied_count(ruleset_sync_table(), "blocked");
+		state->blocked +=
+		    denied_count(NFPROTO_INET, ruleset_sync_table(), "blocked");
 }
 
 void

@@ -1,3 +1,5 @@
+#include <sys/param.h>
+
 #include <string.h>
 
 #include "regress/lib/test.h"
@@ -7,11 +9,14 @@
 #define GROUP 0xef010203
 #define PEER 5
 #define UID 77
+#define DOUBT (SNOOP_SLOW_STEPS * SNOOP_STEP) /* ms */
 
 enum {
 	QUERY = 0x11,
-	JOIN = 0x16,
-	LEAVE
+	JOIN_V1,
+	JOIN_V2 = 0x16,
+	LEAVE,
+	JOIN = 0x22
 };
 
 static struct snoop snoop;
@@ -21,28 +26,36 @@ static uint64_t now = 1000;
 /* whether a pod is a member of GROUP, and how many queries it will miss */
 static bool member;
 static unsigned losses;
+/* how long the member takes to answer, and when it will; 0 if not asked */
+static uint64_t slowness, answer_due;
 
 static bool
 receive(uint8_t type, uint32_t group, bool local)
 {
-	uint8_t data[42] = {
-	    1, 0, 0x5e, [12] = 8, 0, 0x45, 0, 0, 28, [22] = 1, 2};
+	uint8_t data[50] = {
+	    1, 0, 0x5e, [12] = 8, 0, 0x45, 0, 0, 36, [22] = 1, 2};
 	struct frame frame = {data, sizeof(data)};
 
 	data[34] = type;
 	inet_put32(data + 30, group);
-	inet_put32(data + 38, group);
+	/* IGMPv3: one record, which excludes no source */
+	inet_put32(data + 38, type == JOIN ? 1 : group);
+	data[42] = 2;
+	inet_put32(data + 46, group);
 	frame_decode(&frame);
 	return snoop_frame(&snoop, &frame, local, now);
 }
 
 static bool asked;
+static unsigned queries;
+static uint32_t longest; /* time to answer */
 
 static void
-query(struct ipaddr group, uint32_t delay, uint64_t at)
+query(bool ipv6, uint32_t delay, uint64_t at)
 {
-	asked |= ipaddr_is_ipv4(group) &&
-	    (ipaddr_ipv4(group) == 0 || ipaddr_ipv4(group) == GROUP);
+	asked |= !ipv6;
+	queries++;
+	longest = MAX(longest, delay);
 }
 
 /* Returns false if GROUP was not wanted at some time. */
@@ -57,8 +70,12 @@ run(uint64_t ms)
 		wanted &= snoop.state != CTL_SNOOPING_ON || snoop.n > 0;
 		if (asked && losses > 0)
 			losses--;
-		else if (asked && member)
-			receive(JOIN, GROUP, true);
+		else if (asked && member && answer_due == 0)
+			answer_due = now + slowness;
+		if (answer_due != 0 && now >= answer_due) {
+			receive(slowness > 0 ? JOIN_V1 : JOIN, GROUP, true);
+			answer_due = 0;
+		}
 	}
 	return wanted;
 }
@@ -67,9 +84,9 @@ static void
 begin(void)
 {
 	member = true;
-	losses = 1000 / SNOOP_LEARN_PAUSE + 1; /* the first second */
+	losses = SNOOP_QUERIES - 1;
 	snoop_start(&snoop, now);
-	ATF_REQUIRE(run(2000));
+	ATF_REQUIRE(run(DOUBT));
 	ATF_REQUIRE_EQ(CTL_SNOOPING_ON, snoop.state);
 }
 
@@ -101,6 +118,55 @@ TEST(leaves_of_other_groups_do_not_hasten_the_end)
 	ATF_CHECK_EQ(0, snoop.n);
 }
 
+TEST(doubt_outlasts_an_igmpv1_listener)
+{
+	slowness = 10000;
+	member = true;
+	snoop_start(&snoop, now);
+	ATF_CHECK(run(DOUBT));
+	member = false;
+	ATF_REQUIRE(!run(3 * SNOOP_INTERVAL));
+	member = true; /* but its report is lost */
+	snoop_doubt(&snoop, now);
+	ATF_CHECK(run(DOUBT));
+	ATF_CHECK(snoop.state == CTL_SNOOPING_ON && snoop.n == 1);
+}
+
+/* That listener has kept silent, because it heard the other's reports. */
+TEST(leave_with_igmpv2_waits_for_an_igmpv1_listener)
+{
+	begin();
+	slowness = 10000;
+	receive(JOIN_V2, GROUP, true);
+	receive(JOIN, GROUP, true);
+	receive(LEAVE, GROUP, true);
+	ATF_CHECK(run(2 * DOUBT));
+}
+
+TEST(many_leaves_cause_few_queries)
+{
+	begin();
+	for (uint32_t i = 1; i < SNOOP_GROUPS_MAX; i++)
+		receive(JOIN, GROUP + i, true);
+	queries = 0;
+	for (uint32_t i = 0; i < SNOOP_GROUPS_MAX; i++)
+		receive(LEAVE, GROUP + i, true);
+	ATF_CHECK(run(5000));
+	ATF_CHECK_EQ(SNOOP_QUERIES, queries);
+	ATF_CHECK_EQ(1, snoop.n);
+}
+
+/* Such a query would let listeners postpone their answers to the last one. */
+TEST(no_slow_query_during_a_doubt)
+{
+	begin();
+	now = snoop.periodic_due - 500;
+	snoop_doubt(&snoop, now);
+	longest = 0;
+	run(DOUBT);
+	ATF_CHECK(longest > 0 && longest < SNOOP_STEP);
+}
+
 TEST(too_many_groups_mean_all)
 {
 	begin();
@@ -111,6 +177,13 @@ TEST(too_many_groups_mean_all)
 	receive(JOIN, GROUP - 1, true);
 	run(100);
 	ATF_CHECK_EQ(CTL_SNOOPING_FULL, snoop.state);
+	queries = 0;
+	snoop_doubt(&snoop, now);
+	run(DOUBT);
+	ATF_CHECK_EQ(0, queries);
+	while (snoop.state == CTL_SNOOPING_FULL)
+		ATF_REQUIRE(run(100));
+	ATF_CHECK_EQ(CTL_SNOOPING_LEARNING, snoop.state);
 	ATF_CHECK(run(300000));
 	ATF_CHECK(snoop.state == CTL_SNOOPING_ON && snoop.n == 1);
 }
@@ -127,11 +200,10 @@ TEST(reports_pass_only_towards_routers)
 	member = false;
 	ATF_CHECK(run(SNOOP_ROUTER_TIME));
 	member = true;
-	ATF_CHECK(run(5000));
+	ATF_CHECK(run(DOUBT));
 	ATF_CHECK_EQ(CTL_SNOOPING_ON, snoop.state);
 }
 
-/* A Linux bridge stops querying when it gets a query from 0.0.0.0. */
 TEST(no_queries_beside_a_router)
 {
 	begin();

@@ -1,0 +1,323 @@
+#include <net/if.h>
+#include <netinet/in.h>
+
+#include <linux/netfilter_bridge.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/log.h"
+#include "common/net/pod.h"
+#include "weaved/netcfg/guard/guard.h"
+#include "weaved/netcfg/guard/table.h"
+#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/links.h"
+#include "weaved/netcfg/multicast.h"
+#include "weaved/netcfg/policy/denied.h"
+#include "weaved/privsep/child.h"
+
+#define POLL_MS 1000 /* interval for reading the kernel's counters */
+/* after the rules of policy/ports.c, and before br_netfilter */
+#define PRIORITY (-100)
+
+/* A link of the host, which need not be a port. */
+struct link {
+	int index;
+	uint32_t carrier_ups;
+	bool forwards; /* as a port of our bridge */
+	bool fresh; /* a pod's port that has come up once at most */
+	bool hairpin; /* a pod's port in that mode */
+};
+
+struct links {
+	int bridge;
+	struct link *list; /* by ascending index */
+	size_t n;
+	bool full;
+};
+
+static struct {
+	struct imsg_conf conf;
+	char table[32]; /* empty unless configured */
+	bool made; /* the table has the rules for "conf", and "links" */
+	struct links links;
+	struct event *timer;
+	/* the counters at the last poll */
+	uint32_t tap_dropped;
+	uint64_t guard_dropped;
+	int64_t firewall_dropped;
+	struct log_problem refused, firewall;
+} multicast;
+
+static void doubt(void);
+static const struct link *find_link(const struct links *, int);
+static void keep_link(void *, const struct netlink_link *);
+static bool may_have_joined(const struct link *);
+static void write_hook(struct nft_batch *, const char *, uint32_t);
+static void write_counters(
+    struct nft_batch *, const char *, const char *, bool);
+static void write_rules(struct nft_batch *);
+static void write_missing(
+    struct nft_batch *, const struct links *, const struct links *, bool);
+static void write_table(const struct links *);
+static bool firewall_has_dropped(void);
+static void poll_counters(evutil_socket_t, short, void *);
+
+static void
+doubt(void)
+{
+	if (multicast.conf.set.multicast_snooping)
+		child_send(IMSG_MULTICAST_DOUBT, 0, NULL, 0);
+}
+
+static const struct link *
+find_link(const struct links *links, int index)
+{
+	size_t i =
+	    ARRAY_LOWER_BOUND_BY(links->list, links->n, index, (uint32_t)index);
+
+	return i < links->n && links->list[i].index == index ? &links->list[i]
+							     : NULL;
+}
+
+static void
+keep_link(void *arg, const struct netlink_link *found)
+{
+	const struct link *known = find_link(&multicast.links, found->index);
+	struct links *links = arg;
+	const bool ours = found->master == links->bridge;
+	struct link *link = ARRAY_APPEND(links->list, links->n, SIZE_MAX);
+
+	if (link == NULL) {
+		links->full = true;
+		return;
+	}
+	*link = (struct link){found->index, found->carrier_ups,
+	    .forwards = ours && found->forwards,
+	    .fresh = pod_is_port(found) && found->carrier_ups <= 1 &&
+		(known == NULL || (known->fresh && !known->forwards)),
+	    .hairpin = ours && found->hairpin && pod_is_port(found)};
+}
+
+/* Returns true if the bridge may have missed reports from behind this link. */
+static bool
+may_have_joined(const struct link *link)
+{
+	const struct link *known = find_link(&multicast.links, link->index);
+
+	return link->forwards && !link->fresh &&
+	    (known == NULL || !known->forwards ||
+		known->carrier_ups != link->carrier_ups);
+}
+
+static void
+write_hook(struct nft_batch *batch, const char *chain, uint32_t hook)
+{
+	nft_add_hook(batch, chain, "filter", hook, PRIORITY);
+	nft_add_rule(batch, chain, "@ll,0,8 & 0x01 == 0x00 accept");
+}
+
+/*
+ * Counts the engine's queries in a set, and perhaps the reports that are
+ * forwarded to the engine. A firewall may drop the query from 0.0.0.0, because
+ * that is only a second copy. MLD counts only if pods have IPv6 addresses,
+ * because many other hosts drop all IPv6.
+ */
+static void
+write_counters(
+    struct nft_batch *batch, const char *chain, const char *set, bool reports)
+{
+	const struct imsg_conf *conf = &multicast.conf;
+	const bool ipv6 = conf->set.ip6map.prefix.family != 0;
+	char mac[PEERNAME_STRLEN], count[64], match[64];
+
+	snprintf(
+	    count, sizeof(count), "update @%s { meta protocol counter }", set);
+	snprintf(match, sizeof(match), "ether saddr %s",
+	    peername_format(ctl_daemon_mac(conf->name), mac));
+	nft_add_rule(batch, chain, "%s ip protocol igmp ip saddr != 0.0.0.0 %s",
+	    match, count);
+	if (ipv6)
+		nft_add_rule(
+		    batch, chain, "%s icmpv6 type 130 %s", match, count);
+	if (!reports)
+		return;
+	snprintf(match, sizeof(match), "oifname \"%s\" ether saddr != %s",
+	    conf->tap, peername_format(conf->name, mac));
+	nft_add_rule(batch, chain, "%s ip protocol igmp %s", match, count);
+	if (ipv6)
+		nft_add_rule(
+		    batch, chain, "%s " GUARD_MLD_REPORT " %s", match, count);
+}
+
+/*
+ * br_netfilter shows a frame to the host's firewall between the hooks
+ * prerouting and input, and each copy between forward and postrouting. So
+ * "sent" exceeds "passed" by what the firewall has dropped.
+ */
+static void
+write_rules(struct nft_batch *batch)
+{
+	nft_replace_table(batch);
+	nft_add_set(batch, "hairpin", "iface_index . iface_index", 0, 0);
+	write_hook(batch, "forward", NF_BR_FORWARD);
+	nft_add_rule(batch, "forward", "iif . oif @hairpin drop");
+	if (!multicast.conf.set.multicast_snooping)
+		return;
+	nft_add_set(batch, "sent", "ether_type", NFT_SET_EVAL, 2);
+	nft_add_set(batch, "passed", "ether_type", NFT_SET_EVAL, 2);
+	write_hook(batch, "prerouting", NF_BR_PRE_ROUTING);
+	write_hook(batch, "input", NF_BR_LOCAL_IN);
+	write_hook(batch, "postrouting", NF_BR_POST_ROUTING);
+	write_counters(batch, "prerouting", "sent", false);
+	write_counters(batch, "input", "passed", false);
+	write_counters(batch, "forward", "sent", true);
+	write_counters(batch, "postrouting", "passed", true);
+}
+
+/* Adds or deletes the ports in hairpin mode that are not so in "others". */
+static void
+write_missing(struct nft_batch *batch, const struct links *links,
+    const struct links *others, bool add)
+{
+	for (const struct link *link = links->list;
+	    link < links->list + links->n; link++) {
+		const struct link *other = find_link(others, link->index);
+		struct nft_element element = {0};
+
+		if (!link->hairpin || (other != NULL && other->hairpin))
+			continue;
+		nft_key_add(&element.key, &link->index, sizeof(link->index));
+		nft_key_add(&element.key, &link->index, sizeof(link->index));
+		if (add)
+			nft_add_element(batch, "hairpin", &element);
+		else
+			nft_delete_element(batch, "hairpin", &element.key);
+	}
+}
+
+/* Writes only the differences from multicast.links, if the table is there. */
+static void
+write_table(const struct links *links)
+{
+	char text[CAUSE_TEXT_MAX];
+	struct nft_batch batch;
+	struct reason why;
+
+	if (multicast.made &&
+	    nft_has_chain(NFPROTO_BRIDGE, multicast.table, "forward")) {
+		nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
+		write_missing(&batch, &multicast.links, links, false);
+		write_missing(&batch, links, &multicast.links, true);
+		if (nft_commit(&batch, &why))
+			return;
+	}
+	nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
+	write_rules(&batch);
+	write_missing(&batch, links, &(struct links){0}, true);
+	multicast.made = nft_commit(&batch, &why);
+	multicast.firewall_dropped = 0;
+	if (!multicast.made) {
+		log_problem(&multicast.refused,
+		    "pods may get their own multicast twice, and snooping does not notice firewalls: %s",
+		    reason_text(&why, text));
+		return;
+	}
+	log_solved(&multicast.refused);
+	doubt(); /* until now, nothing was counted */
+}
+
+void
+multicast_update(void)
+{
+	struct netlink_link bridge = {.index = -1};
+	struct links links = {0};
+	bool joined = false;
+
+	if (multicast.table[0] == '\0')
+		return;
+	netlink_get_link(links_netlink(), multicast.conf.set.bridge, &bridge);
+	links.bridge = bridge.index > 0 ? bridge.index : -1;
+	if (link_cache_list(keep_link, &links) == -1 || links.full) {
+		free(links.list);
+		doubt();
+		return;
+	}
+	for (size_t i = 0; i < links.n; i++)
+		joined |= may_have_joined(&links.list[i]);
+	if (joined)
+		doubt();
+	write_table(&links);
+	free(multicast.links.list);
+	multicast.links = links;
+}
+
+/*
+ * Reads "sent" first, so that frames that pass meanwhile make the difference too
+ * small, and never too large.
+ */
+static bool
+firewall_has_dropped(void)
+{
+	const uint64_t sent =
+	    denied_count(NFPROTO_BRIDGE, multicast.table, "sent");
+	const int64_t dropped = (int64_t)(sent -
+	    denied_count(NFPROTO_BRIDGE, multicast.table, "passed"));
+
+	if (dropped <= multicast.firewall_dropped)
+		return false;
+	multicast.firewall_dropped = dropped;
+	log_problem(&multicast.firewall,
+	    "a firewall has dropped IGMP or MLD on the bridge; while it does, this host gets all multicast");
+	return true;
+}
+
+static void
+poll_counters(evutil_socket_t fd, short what, void *arg)
+{
+	const uint64_t guard_dropped =
+	    denied_count(NFPROTO_BRIDGE, guard_table(), GUARD_LOST);
+	struct netlink_link tap = {0};
+
+	if (multicast.made &&
+	    !nft_has_chain(NFPROTO_BRIDGE, multicast.table, "forward"))
+		multicast_update();
+	netlink_get_link(links_netlink(), multicast.conf.tap, &tap);
+	if (firewall_has_dropped() || tap.tx_dropped != multicast.tap_dropped ||
+	    guard_dropped != multicast.guard_dropped)
+		doubt();
+	multicast.tap_dropped = tap.tx_dropped;
+	multicast.guard_dropped = guard_dropped;
+	event_after(multicast.timer, POLL_MS);
+}
+
+void
+multicast_configure(const struct imsg_conf *conf)
+{
+	if (conf->set.multicast_snooping !=
+	    multicast.conf.set.multicast_snooping)
+		multicast.made = false;
+	multicast.conf = *conf;
+	snprintf(multicast.table, sizeof(multicast.table),
+	    "weaved-%s-multicast", conf->set.bridge);
+	if (multicast.timer == NULL)
+		multicast.timer = timer_new(child_base(), poll_counters, NULL);
+	event_del(multicast.timer);
+	if (conf->set.multicast_snooping)
+		event_after(multicast.timer, POLL_MS);
+	multicast_update();
+}
+
+void
+multicast_erase(void)
+{
+	struct nft_batch batch;
+	struct reason ignored;
+
+	event_del(multicast.timer);
+	nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
+	nft_remove_table(&batch);
+	nft_commit(&batch, &ignored);
+	multicast.table[0] = '\0';
+}
