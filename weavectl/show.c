@@ -38,10 +38,16 @@ ask(struct call *call, struct report *report)
 	    ctlclient_version(call->link) != CTL_VERSION_OLD)
 		request.parts |= CTL_SHOW_TEST;
 	if (call->command->run == show_doctor)
-		for (char *const *arg = call->arguments; *arg != NULL; arg++)
-			if (endpoint_parse(*arg, &at) &&
+		for (char *const *arg = call->arguments; *arg != NULL; arg++) {
+			char text[ENDPOINT_STRLEN];
+
+			/* without "/udp" */
+			snprintf(text, sizeof(text), "%.*s",
+			    (int)strcspn(*arg, "/"), *arg);
+			if (endpoint_parse(text, &at) &&
 			    ipaddr_is_group(at.addr))
 				request.parts |= CTL_SHOW_MULTICAST;
+		}
 	if (!call_query(call, CTL_SHOW, &request, sizeof(request), report))
 		return false;
 	if ((request.parts & (CTL_SHOW_STATUS | CTL_SHOW_ADDRESSES)) ==

@@ -344,6 +344,8 @@ doctor_run(struct call *call, struct report *report)
 		    !ipaddr_is_set(doctor.at.addr))
 			checks.count = 1;
 	}
+	if (targets[1] != NULL)
+		doctor_group_policies(call, report, doctor.at, &checks);
 	if (json)
 		doctor_json(&doctor, &checks, stdout);
 	else

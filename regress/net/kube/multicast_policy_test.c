@@ -1,0 +1,121 @@
+/* Multicast beside network policies. */
+#include <string.h>
+
+#include "regress/lib/kube/tenants.h"
+#include "regress/lib/test.h"
+#include "regress/lib/traffic/groups.h"
+
+#define GROUP "239.1.2.3"
+#define GROUP6 "ff05::1:3"
+#define BLOCKED "weavenpc_blocked_connections_total"
+
+static struct kubeapi *api;
+static struct host *node;
+static struct pod *camera, *viewer, *other;
+static char out[16384];
+
+static bool
+says(const char *command, const char *text)
+{
+	net_enter(node->ns);
+	host_ctl(node, out, sizeof(out), command);
+	net_leave(node->net);
+	return strstr(out, text) != NULL;
+}
+
+static void
+begin(void)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+
+	api = kubeapi_new(net_host(net));
+	objects_define_tiers(kubeapi_objects(api), true);
+	host_start(node = tenants_node(api, net));
+	tenants_pod(api, camera = net_pod(node, 1376), "tv", "camera");
+	tenants_pod(api, viewer = net_pod(node, 1376), "tv", "viewer");
+	tenants_pod(api, other = net_pod(node, 1376), "tv", "other");
+	for (size_t i = 0; i < net->npods; i++)
+		group_prepare(&net->pods[i]);
+	NET_WAIT(net_pings_all(net));
+}
+
+TEST(reports_pass_a_deny_of_each_tier)
+{
+	begin();
+	tenants_deny(api, "viewer", "Admin");
+	tenants_deny(api, "other", "Baseline");
+	NET_WAIT(
+	    !pod_pings(viewer, camera, 56) && !pod_pings(other, camera, 56));
+	group_join(viewer, GROUP);
+	group_join(other, "239.1.2.4");
+	NET_WAIT(host_counter(node, "multicast.groups") == 2);
+}
+
+/* The sender's own refusal comes last, and shows that all has been read. */
+TEST(copy_for_a_bystander_is_no_refusal)
+{
+	double blocked;
+	int from, to;
+
+	begin();
+	tenants_policy(api, "tv", "other", "'policyTypes':['Ingress']");
+	NET_WAIT(!pod_pings(camera, other, 56));
+	from = group_sender(camera, GROUP);
+	to = group_join(viewer, GROUP);
+	blocked = tenants_metric(node, BLOCKED);
+	for (int i = 0; i < 200; i++)
+		NET_WAIT(group_arrives(from, to));
+	ATF_CHECK(pod_sends_group(camera, viewer, "10.32.255.255", 100));
+	ATF_CHECK(!pod_sends_udp(camera, other, 100));
+	NET_WAIT(says("policy denied", "tv/camera to tv/other"));
+	ATF_CHECK_MSG(!strstr(out, GROUP) && !strstr(out, ".255"), "%s", out);
+	ATF_CHECK(!host_log_has(node, GROUP));
+	NET_WAIT(tenants_metric(node, BLOCKED) > blocked);
+	ATF_CHECK(tenants_metric(node, BLOCKED) < blocked + 100);
+
+	tenants_policy(api, "tv", "camera", "'policyTypes':['Egress']");
+	NET_WAIT(!group_arrives(from, to) &&
+	    says("policy denied", "tv/camera to " GROUP));
+}
+
+/* Before Linux 6.14, doctor cannot see the groups of IPv4. */
+TEST(doctor_names_the_policy_that_refuses_a_listener)
+{
+	static const char doctor[] = "doctor 10.32.0.1 [" GROUP6 "]:5000/udp";
+	static const char explain[] =
+	    "policy explain fd00:32::a20:1 [fd00:32::a20:3]:5000/udp";
+
+	begin();
+	tenants_policy(api, "tv", "other", "'policyTypes':['Ingress']");
+	tenants_policy(api, "tv", "viewer",
+	    "'ingress':[{'ports':[{'protocol':'UDP','port':5000}]}]");
+	NET_WAIT(!pod_pings(camera, viewer, 56));
+	group_join(viewer, GROUP6);
+	NET_WAIT(says(doctor, "has listeners on host2"));
+	ATF_CHECK_MSG(strstr(out, "no policy refuses"), "%s", out);
+	group_join(other, GROUP6);
+	ATF_CHECK_MSG(says(doctor,
+			  "tv/other has joined the group, but the policy "
+			  "tv/other refuses") &&
+		strstr(out, explain),
+	    "%s", out);
+	ATF_CHECK(says(explain, "refused"));
+	group_join(other, GROUP);
+	ATF_CHECK_MSG(says("doctor 10.32.0.1 " GROUP, "joined the group, but"),
+	    "%s", out);
+	tenants_deny(api, "camera", "Admin");
+	NET_WAIT(says("doctor 10.32.0.1 " GROUP,
+	    "tv/camera is the sender, but the policy camera"));
+}
+
+TEST(doctor_refers_to_the_host_of_a_listener)
+{
+	struct host *far;
+
+	begin();
+	host_start(far = tenants_node(api, node->net));
+	group_join(viewer, GROUP);
+	node = far;
+	NET_WAIT(says("doctor 10.32.0.1 " GROUP,
+	    "run weavectl doctor 10.32.0.1 " GROUP " on host2"));
+}
