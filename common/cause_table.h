@@ -1061,6 +1061,15 @@ FINDING(691, GUARD_MULTICAST, WARNING, BY_NETCFG, NONE,
     "the guard drops multicast of pod %s, which sends more than "
     "guard-multicast allows", "let the pod send less, or raise that setting")
 
+/* A stalled disk or log. */
+FINDING(692, STATE_STALLED, WARNING, BY_PARENT, NONE,
+    "the disk of the state-directory %s does not complete writes, so new pods "
+    "get no addresses and changes are not saved",
+    "check that disk and its file system; restarting weaved does not help")
+FINDING(693, LOG_STALLED, WARNING, BY_PARENT, NONE,
+    "nothing reads weaved's log, so its lines are dropped",
+    "check journald, syslog or the container runtime")
+
 /* Egress by DNS name, and the log of refusals. */
 FINDING(700, DOMAINS_OTHER_SERVER, WARNING, BY_NETCFG, NONE,
     "pods ask the name server %s, which is not in policy-dns, so its answers "

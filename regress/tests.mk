@@ -11,7 +11,7 @@ DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump uidmap
 DEPS_RELEASES = git libnftables-dev
 DEPS_CHECK = $(DEPS_DEMO) $(DEPS_RELEASES) atf-sh bind9-dnsutils busybox \
 	  containernetworking-plugins curl ethtool iptables jq kyua libatf-dev \
-	  libssl-dev mandoc nftables python3-yaml strace
+	  e2fsprogs libssl-dev mandoc nftables python3-yaml strace
 # What only the cases of regress/slow need.
 DEPS_SLOW = busybox-static crun dbus-daemon lintian mmdebstrap podman \
 	  prometheus python3-dbus python3-firewall python3-gi python3-nftables \

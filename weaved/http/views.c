@@ -1,3 +1,4 @@
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/ctl_policy.h"
@@ -13,6 +14,12 @@
  * FRESH, because this answer can have megabytes and is costly to make
  */
 #define FRESH_REPORT 5000
+/*
+ * A process hangs, and is not just busy, if all probes of so many seconds have
+ * found it silent. Probes that are further apart than the gap prove nothing.
+ */
+#define HANGS_AFTER 15
+#define PROBE_GAP_MAX 120
 
 #define TEXT "text/plain; charset=utf-8"
 #define HTML "text/html; charset=utf-8"
@@ -20,6 +27,7 @@
 
 static const char *view_local_fault(const struct report *);
 static int print_metrics(const struct report *, FILE *);
+static const struct ctl_cause *find_hanging(const struct report *);
 static int print_healthz(const struct report *, FILE *);
 static int print_readyz(const struct report *, FILE *);
 
@@ -75,14 +83,40 @@ print_metrics(const struct report *report, FILE *out)
 }
 
 /*
- * Always succeeds: /healthz only tests whether the engine answers, and this
- * function is called after it has answered.
+ * Returns the warning about a process that hangs, if a restart may cure that.
+ * The resolver hangs with its name server, and the parent with its disk.
  */
+static const struct ctl_cause *
+find_hanging(const struct report *report)
+{
+	const struct ctl_cause *warning;
+
+	if (report_warning(report, CAUSE_STATE_STALLED) != NULL)
+		return NULL;
+	REPORT_FOREACH(warning, report, REPORT_WARNINGS)
+		if (warning->cause == CAUSE_PROCESS_SILENT &&
+		    strstr(warning->text, "resolver") == NULL)
+			return warning;
+	return NULL;
+}
+
+/* This is called only after the engine has answered. */
 static int
 print_healthz(const struct report *report, FILE *out)
 {
-	fputs("ok\n", out);
-	return 200;
+	static time_t first, last; /* probes that found a silent process */
+	const struct ctl_cause *hanging = find_hanging(report);
+	char clean[TEXT_CLEAN_MAX];
+
+	if (last == 0 || llabs(report->now - last) > PROBE_GAP_MAX)
+		first = report->now;
+	last = hanging != NULL ? report->now : 0;
+	if (hanging == NULL || report->now - first < HANGS_AFTER) {
+		fputs("ok\n", out);
+		return 200;
+	}
+	fprintf(out, "%s\n", text_clean(hanging->text, clean));
+	return 503;
 }
 
 static int

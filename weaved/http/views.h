@@ -1,6 +1,6 @@
 /*
  * The pages that can be requested by HTTP: each page's path, what it needs from
- * the engine, and how it is printed. The functions have no state.
+ * the engine, and how it is printed.
  */
 #ifndef HTTP_VIEWS_H
 #define HTTP_VIEWS_H

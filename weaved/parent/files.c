@@ -19,20 +19,27 @@
 #define SAVE_BURST_MS 10000
 #define RANGES_FILE_MAX (2u << 20) /* bytes */
 
+/* A write, which can outlive the file's owner. */
+struct saving {
+	enum state_file which;
+	uint64_t begun; /* ms */
+};
+
 static struct file {
 	struct spawn *owner;
 	uint8_t *data; /* what the owner has sent so far */
 	size_t len;
 	size_t capacity;
+	bool append; /* the data extends the file */
 	bool whole; /* the owner waits until we have saved the data */
+	struct saving *saving; /* the write that has begun, or NULL */
 	bool discard;
 } files[STATE_FILES];
 
 /*
- * The parent can do nothing else while it saves a file. Saves are therefore
- * spaced to take at most half of its time on average. Until a save has ended,
- * the child does not request another one. The next file then has all changes
- * that the child has made in the meantime.
+ * Saves are spaced to keep the disk busy for at most half of the time on
+ * average. Until a save has ended, the child does not request another one. The
+ * next file then has all changes that the child has made in the meantime.
  */
 static struct {
 	struct event *timer;
@@ -56,7 +63,13 @@ static void send_parts(
     struct spawn *, enum state_file, const uint8_t *, size_t);
 static void set_ranges(uint8_t *, size_t);
 static void quarantine_ipam(void);
+static void answer(enum state_file, int);
+static void charge(uint64_t);
+static state_written saved;
+static void save_ranges(struct file *);
+static void begin_saving(enum state_file);
 static void save(evutil_socket_t, short, void *);
+static void reap(evutil_socket_t, short, void *);
 
 static void
 send_parts(
@@ -274,8 +287,12 @@ files_handle(void *child, struct imsg *imsg)
 	struct file *file =
 	    imsg->hdr.id < STATE_FILES ? &files[imsg->hdr.id] : NULL;
 
-	if (file == NULL || file->owner != child || file->whole)
+	if (file == NULL || file->owner != child || file->whole ||
+	    (imsg->hdr.type == IMSG_FILE_APPEND &&
+		imsg->hdr.id != STATE_FILE_FLOWS))
 		spawn_protocol_error(child);
+	else if (imsg->hdr.type == IMSG_FILE_APPEND)
+		file->append = true;
 	else if (imsg->hdr.type != IMSG_FILE_PART) {
 		file->whole = true;
 		if (save_limit.timer == NULL)
@@ -294,29 +311,100 @@ files_handle(void *child, struct imsg *imsg)
 }
 
 static void
+answer(enum state_file which, int error)
+{
+	const struct imsg_file_saved message = {(uint32_t)error};
+	struct file *file = &files[which];
+
+	*file = (struct file){file->owner, .discard = file->discard};
+	spawn_send(
+	    file->owner, IMSG_FILE_SAVED, which, -1, &message, sizeof(message));
+}
+
+/* A stall must not delay the saves after it for as long again. */
+static void
+charge(uint64_t begun)
+{
+	ratelimit_spend(&save_limit.ratelimit,
+	    2 * MIN(proc_now() - begun + 1, STATE_WAIT_MS), begun);
+}
+
+static void
+saved(void *arg, int error)
+{
+	struct saving *saving = arg;
+
+	charge(saving->begun);
+	if (files[saving->which].saving == saving)
+		answer(saving->which, error);
+	free(saving);
+}
+
+/*
+ * Traffic depends on the ranges, so kube must be able to send the next ones
+ * while the disk stalls. It gets an error then.
+ */
+static void
+save_ranges(struct file *file)
+{
+	const uint64_t begun = proc_now();
+	int error = 0;
+
+	set_ranges(file->data, file->len);
+	if (state_save_file(
+		parent.state, STATE_FILE_RANGES, file->data, file->len) == -1)
+		error = errno;
+	charge(begun);
+	answer(STATE_FILE_RANGES, error);
+}
+
+static void
+begin_saving(enum state_file which)
+{
+	struct file *file = &files[which];
+	uint8_t *data = file->data;
+
+	file->data = NULL;
+	if (file->discard)
+		answer(which, 0);
+	else if ((file->saving = malloc(sizeof(*file->saving))) == NULL)
+		answer(which, ENOMEM);
+	else {
+		*file->saving = (struct saving){which, proc_now()};
+		state_save_file_later(parent.state, which, file->append, data,
+		    file->len, saved, file->saving);
+	}
+	free(data);
+}
+
+static void
 save(evutil_socket_t fd, short what, void *arg)
 {
 	for (enum state_file i = 0; i < STATE_FILES; i++) {
-		struct file *file = &files[i];
-		struct imsg_file_saved message = {0};
-		uint64_t begun = proc_now();
-
-		if (!file->whole)
+		if (!files[i].whole || files[i].saving != NULL)
 			continue;
-		if (!file->discard &&
-		    state_save_file(parent.state, i, file->data, file->len) ==
-			-1)
-			message.error = (uint32_t)errno;
 		if (i == STATE_FILE_RANGES)
-			set_ranges(file->data, file->len);
+			save_ranges(&files[i]);
 		else
-			free(file->data);
-		*file = (struct file){file->owner, .discard = file->discard};
-		ratelimit_spend(
-		    &save_limit.ratelimit, 2 * (proc_now() - begun + 1), begun);
-		spawn_send(file->owner, IMSG_FILE_SAVED, i, -1, &message,
-		    sizeof(message));
+			begin_saving(i);
 	}
+}
+
+static void
+reap(evutil_socket_t fd, short what, void *writer)
+{
+	writer_reap(writer);
+}
+
+bool
+files_start(void)
+{
+	struct writer *writer = state_start(parent.state);
+
+	if (writer != NULL)
+		watch_new(
+		    parent.base, writer_fd(writer), EV_READ, reap, writer);
+	return writer != NULL;
 }
 
 bool

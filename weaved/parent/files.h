@@ -13,6 +13,8 @@
 	{IMSG_FILE_PART, 1, IMSG_DATA_MAX, false, files_handle}, \
 	    DISPATCH_EMPTY(IMSG_FILE_END, files_handle)
 
+/* Starts the disk's thread (writer.h). Returns false with errno. */
+bool files_start(void);
 /*
  * Sends a file to a new child, which becomes the only one that may save it. If
  * the file exists but cannot be read, returns false with errno and sends an

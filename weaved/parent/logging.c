@@ -1,74 +1,176 @@
+#include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <syslog.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/log.h"
 #include "weaved/parent/logging.h"
+#include "weaved/parent/writer.h"
 
-static void logging_stderr(void *, enum log_level, const char *);
-static void logging_journal(void *, enum log_level, const char *);
-static void logging_syslog(void *, enum log_level, const char *);
-static void logging_both(void *, enum log_level, const char *);
+/* How long the caller waits for its line, ms. A crash then cannot lose it. */
+#define WAIT_MS 100
+#define EXIT_MS 1000 /* the same for the last lines */
+#define STALLED_MS 5000
+#define QUEUE_MAX 256 /* lines that wait for a stalled reader */
 
-static const int priorities[] = {
-    [LOGLEVEL_DEBUG] = LOG_DEBUG,
-    [LOGLEVEL_INFO] = LOG_INFO,
-    [LOGLEVEL_WARNING] = LOG_WARNING,
-    [LOGLEVEL_ERROR] = LOG_ERR,
+/* Where lines go. */
+#define TO_STDERR 1u
+#define TO_JOURNAL 2u /* standard error, in systemd's format */
+#define TO_SYSLOG 4u
+
+struct line {
+	struct writer_job job;
+	unsigned to;
+	enum log_level level;
+	char date[32];
+	char text[LOG_LINE_MAX];
 };
 
+static struct {
+	unsigned to;
+	struct writer *writer; /* NULL until logging_start() */
+	size_t queued;
+	unsigned long long dropped; /* since the last line that says so */
+} logging;
+
+static void write_line(struct writer_job *);
+static void free_line(struct writer_job *);
+static bool has_room(void);
+static void put_line(enum log_level, const char *);
+static void count_dropped(void);
+static void take_line(void *, enum log_level, const char *);
+static void flush(void);
+
 static void
-logging_stderr(void *arg, enum log_level level, const char *line)
+write_line(struct writer_job *job)
 {
+	static const int priorities[] = {
+	    [LOGLEVEL_DEBUG] = LOG_DEBUG,
+	    [LOGLEVEL_INFO] = LOG_INFO,
+	    [LOGLEVEL_WARNING] = LOG_WARNING,
+	    [LOGLEVEL_ERROR] = LOG_ERR,
+	};
+	const struct line *line = (struct line *)job;
+
+	if (line->to & TO_STDERR)
+		dprintf(STDERR_FILENO, "%s %s %s\n", line->date,
+		    log_level_name(line->level), line->text);
+	if (line->to & TO_JOURNAL)
+		dprintf(STDERR_FILENO, "<%d>%s\n", priorities[line->level],
+		    line->text);
+	if (line->to & TO_SYSLOG)
+		syslog(priorities[line->level], "%s", line->text);
+}
+
+static void
+free_line(struct writer_job *job)
+{
+	logging.queued--;
+	free(job);
+}
+
+/* The supervisor, and a daemon that is starting, have no thread. */
+static bool
+has_room(void)
+{
+	if (logging.writer == NULL)
+		return poll(&(struct pollfd){STDERR_FILENO, POLLOUT}, 1,
+			   logging.dropped > 0 ? 0 : WAIT_MS) != 0;
+	writer_reap(logging.writer);
+	return logging.queued < QUEUE_MAX;
+}
+
+static void
+put_line(enum log_level level, const char *text)
+{
+	struct line line = {{write_line, free_line}, logging.to, level}, *copy;
 	struct timespec now;
 	struct tm tm;
-	char date[32];
+	size_t len;
 
 	clock_gettime(CLOCK_REALTIME, &now);
 	gmtime_r(&now.tv_sec, &tm);
-	strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%S", &tm);
-	dprintf(STDERR_FILENO, "%s.%03ldZ %s %s\n", date, now.tv_nsec / 1000000,
-	    log_level_name(level), line);
+	len = strftime(line.date, sizeof(line.date), "%Y-%m-%dT%H:%M:%S", &tm);
+	snprintf(line.date + len, sizeof(line.date) - len, ".%03ldZ",
+	    now.tv_nsec / 1000000);
+	strlcpy(line.text, text, sizeof(line.text));
+	if (logging.writer == NULL) {
+		write_line(&line.job);
+	} else if ((copy = malloc(sizeof(*copy))) != NULL) {
+		*copy = line;
+		logging.queued++;
+		writer_add(logging.writer, &copy->job);
+		writer_wait(logging.writer, WAIT_MS);
+	} else
+		logging.dropped++;
 }
 
 static void
-logging_journal(void *arg, enum log_level level, const char *line)
+count_dropped(void)
 {
-	dprintf(STDERR_FILENO, "<%d>%s\n", priorities[level], line);
+	char text[128];
+
+	if (logging.dropped == 0)
+		return;
+	snprintf(text, sizeof(text),
+	    "parent: dropped %llu log lines, because nothing read them",
+	    logging.dropped);
+	logging.dropped = 0;
+	put_line(LOGLEVEL_WARNING, text);
 }
 
 static void
-logging_syslog(void *arg, enum log_level level, const char *line)
+take_line(void *arg, enum log_level level, const char *text)
 {
-	syslog(priorities[level], "%s", line);
-}
+	const int error = errno;
 
-static void
-logging_both(void *arg, enum log_level level, const char *line)
-{
-	logging_stderr(arg, level, line);
-	logging_syslog(arg, level, line);
+	if (has_room()) {
+		count_dropped();
+		put_line(level, text);
+	} else
+		logging.dropped++;
+	errno = error;
 }
 
 void
 logging_to_stderr(void)
 {
-	log_init(
-	    getenv("JOURNAL_STREAM") != NULL ? logging_journal : logging_stderr,
-	    NULL);
+	logging.to = getenv("JOURNAL_STREAM") != NULL ? TO_JOURNAL : TO_STDERR;
+	log_init(take_line, NULL);
 }
 
 void
 logging_to_both(void)
 {
 	openlog("weaved", LOG_PID | LOG_NDELAY, LOG_DAEMON);
-	log_init(logging_both, NULL);
+	logging.to = TO_STDERR | TO_SYSLOG;
+	log_init(take_line, NULL);
 }
 
 void
 logging_to_syslog(void)
 {
-	log_init(logging_syslog, NULL);
+	logging.to = TO_SYSLOG;
+}
+
+static void
+flush(void)
+{
+	writer_wait(logging.writer, EXIT_MS);
+}
+
+bool
+logging_start(void)
+{
+	return (logging.writer = writer_start()) != NULL && atexit(flush) == 0;
+}
+
+bool
+logging_is_stalled(void)
+{
+	return writer_stalled(logging.writer) >= STALLED_MS;
 }

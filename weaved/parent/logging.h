@@ -1,4 +1,7 @@
-/* Sends the log to standard error with -d, and to syslog without it. */
+/*
+ * Sends the log to standard error with -d, and to syslog without it. If the
+ * reader stalls, lines are dropped, and a later line counts them.
+ */
 #ifndef PARENT_LOGGING_H
 #define PARENT_LOGGING_H
 
@@ -21,5 +24,9 @@ void logging_to_both(void);
  * nobody reads standard error any more.
  */
 void logging_to_syslog(void);
+/* Starts the log's thread (writer.h). Returns false with errno. */
+bool logging_start(void);
+/* Call this only after logging_start(). */
+bool logging_is_stalled(void);
 
 #endif

@@ -15,7 +15,6 @@
 #include "common/ctl.h"
 #include "common/ipnet.h"
 #include "weaved/parent/rotation/rotation.h"
-#include "common/files/replace.h"
 #include "weaved/parent/state.h"
 
 #define STATE_NAME "name"
@@ -48,6 +47,7 @@
 struct state {
 	int dir; /* descriptor of the directory, or -1 after state_erase() */
 	int lock; /* lock file, which stays locked while the process lives */
+	struct writer *writer; /* NULL until state_start() */
 };
 
 static const char *const child_files[STATE_FILES] = {
@@ -56,6 +56,10 @@ static const char *const child_files[STATE_FILES] = {
 static int state_make_directory(const char *);
 static bool state_is_private(int);
 static int state_open_lock(int);
+static int state_replace(
+    const struct state *, const char *, const void *, size_t);
+static uint8_t *state_load(
+    const struct state *, const char *, size_t, size_t *);
 static FILE *state_read(const struct state *, const char *);
 static bool state_has(const struct state *, const char *);
 static const char *state_rotation_file(bool);
@@ -186,6 +190,26 @@ state_open(const char *directory, char error[CONF_ERROR_MAX])
 	return NULL;
 }
 
+struct writer *
+state_start(struct state *state)
+{
+	return state->writer = writer_start();
+}
+
+bool
+state_is_stalled(const struct state *state)
+{
+	return writer_stalled(state->writer) >= STATE_WAIT_MS;
+}
+
+static int
+state_replace(
+    const struct state *state, const char *name, const void *data, size_t len)
+{
+	return state_write(state->writer,
+	    &(struct state_write){STATE_REPLACE, state->dir, name, data, len});
+}
+
 static FILE *
 state_read(const struct state *state, const char *name)
 {
@@ -224,7 +248,7 @@ state_save_name(const struct state *state, uint64_t name)
 
 	peername_format(name, text);
 	strlcat(text, "\n", sizeof(text));
-	return replace_file(state->dir, STATE_NAME, text, strlen(text));
+	return state_replace(state, STATE_NAME, text, strlen(text));
 }
 
 bool
@@ -250,8 +274,7 @@ state_save_machine(
 	if (state_load_machine(state, saved) &&
 	    memcmp(saved, machine, sizeof(saved)) == 0)
 		return 0;
-	return replace_file(
-	    state->dir, STATE_MACHINE, machine, STATE_MACHINE_LEN);
+	return state_replace(state, STATE_MACHINE, machine, STATE_MACHINE_LEN);
 }
 
 bool
@@ -299,7 +322,7 @@ state_secret(const struct state *state, uint8_t *secret, size_t size)
 	if (len == size)
 		return 0;
 	randombytes_buf(secret, size);
-	return replace_file(state->dir, STATE_SECRET, secret, size);
+	return state_replace(state, STATE_SECRET, secret, size);
 }
 
 /*
@@ -337,8 +360,8 @@ state_host_seed(const struct state *state, uint64_t name,
 		peername_put(name, file.bytes);
 		crypto_generichash(file.check, sizeof(file.check), file.bytes,
 		    sizeof(file.bytes), NULL, 0);
-		result = replace_file(
-		    state->dir, STATE_HOST_KEY, &file, sizeof(file));
+		result =
+		    state_replace(state, STATE_HOST_KEY, &file, sizeof(file));
 	}
 	memcpy(seed, file.bytes + PEERNAME_LEN, KX3_KEY_LEN);
 	sodium_memzero(&file, sizeof(file));
@@ -357,7 +380,7 @@ state_save_hosts(const struct state *state, const char *text, size_t len)
 	/* The last pins are saved at exit, which may follow state_erase(). */
 	if (state->dir == -1)
 		return 0;
-	return replace_file(state->dir, STATE_HOSTS, text, len);
+	return state_replace(state, STATE_HOSTS, text, len);
 }
 
 FILE *
@@ -369,7 +392,7 @@ state_read_evictions(const struct state *state)
 int
 state_save_evictions(const struct state *state, const void *data, size_t len)
 {
-	return replace_file(state->dir, STATE_EVICTIONS, data, len);
+	return state_replace(state, STATE_EVICTIONS, data, len);
 }
 
 size_t
@@ -401,8 +424,9 @@ state_save_targets(
     const struct state *state, const char *const *targets, size_t n)
 {
 	char *bytes = NULL;
-	size_t len = 0;
+	size_t len = 0, old_len = 0;
 	FILE *out = open_memstream(&bytes, &len);
+	uint8_t *old;
 	int result;
 
 	if (out == NULL)
@@ -411,7 +435,12 @@ state_save_targets(
 		fprintf(out, "%s\n", targets[i]);
 	if (fclose(out) == EOF)
 		return -1;
-	result = replace_file(state->dir, STATE_TARGETS, bytes, len);
+	old = state_load(state, STATE_TARGETS, STATE_FILE_MAX, &old_len);
+	result = state_replace(state, STATE_TARGETS, bytes, len);
+	/* The caller refuses the change, so a late write must not make it. */
+	if (result == -1 && errno == EBUSY)
+		state_replace(state, STATE_TARGETS, old, old_len);
+	free(old);
 	free(bytes);
 	return result;
 }
@@ -439,7 +468,8 @@ state_take_neighbours(const struct state *state, const char *key,
 			n++;
 	}
 	fclose(file);
-	unlinkat(state->dir, STATE_NEIGHBOURS, 0);
+	state_write(state->writer,
+	    &(struct state_write){STATE_REMOVE, state->dir, STATE_NEIGHBOURS});
 	return n;
 }
 
@@ -459,7 +489,7 @@ state_save_neighbours(const struct state *state, const char *key,
 		len += strlen(text + len);
 		text[len++] = '\n';
 	}
-	result = replace_file(state->dir, STATE_NEIGHBOURS, text, len);
+	result = state_replace(state, STATE_NEIGHBOURS, text, len);
 	free(text);
 	return result;
 }
@@ -520,7 +550,7 @@ state_save_exposed(
 			strlcat(text, " " STATE_FROM_IPAM, sizeof(text));
 		strlcat(text, "\n", sizeof(text));
 	}
-	return replace_file(state->dir, STATE_EXPOSED, text, strlen(text));
+	return state_replace(state, STATE_EXPOSED, text, strlen(text));
 }
 
 static const char *
@@ -573,8 +603,8 @@ state_save_rotation(const struct state *state, bool hardened,
 	snprintf(text, sizeof(text), "%s %llu %s %llu %d\n", id,
 	    (unsigned long long)record->generation, finished,
 	    (unsigned long long)record->finished_generation, record->finishing);
-	return replace_file(
-	    state->dir, state_rotation_file(hardened), text, strlen(text));
+	return state_replace(
+	    state, state_rotation_file(hardened), text, strlen(text));
 }
 
 size_t
@@ -606,14 +636,13 @@ state_save_members(
 		len += (size_t)snprintf(text + len, sizeof(text) - len,
 		    "%s %lld\n", peername_format(members[i].name, name),
 		    (long long)members[i].last_peer_time);
-	return replace_file(state->dir, STATE_MEMBERS, text, len);
+	return state_replace(state, STATE_MEMBERS, text, len);
 }
 
-uint8_t *
-state_load_file(
-    const struct state *state, enum state_file which, size_t max, size_t *len)
+static uint8_t *
+state_load(const struct state *state, const char *name, size_t max, size_t *len)
 {
-	FILE *file = state_read(state, child_files[which]);
+	FILE *file = state_read(state, name);
 	uint8_t *data = NULL;
 	struct stat st;
 	int error = 0;
@@ -637,6 +666,16 @@ state_load_file(
 	free(data);
 	errno = error;
 	return NULL;
+}
+
+/* The child's predecessor may have left a save behind. */
+uint8_t *
+state_load_file(
+    const struct state *state, enum state_file which, size_t max, size_t *len)
+{
+	if (state->writer != NULL)
+		writer_wait(state->writer, STATE_WAIT_MS);
+	return state_load(state, child_files[which], max, len);
 }
 
 static bool
@@ -685,24 +724,38 @@ state_keep_restored(const struct state *state)
 
 	state_describe_ipam(state, &conf);
 	return conf.copied && conf.had_peers && state_has_ipam(state)
-	    ? replace_file(state->dir, STATE_RESTORED, "", 0)
+	    ? state_replace(state, STATE_RESTORED, "", 0)
 	    : 0;
 }
 
 int
 state_save_had_peers(const struct state *state)
 {
-	unlinkat(state->dir, STATE_RESTORED, 0);
+	if (state_has(state, STATE_RESTORED))
+		state_write(state->writer,
+		    &(struct state_write){
+			STATE_REMOVE, state->dir, STATE_RESTORED});
 	return state_has(state, STATE_HAD_PEERS)
 	    ? 0
-	    : replace_file(state->dir, STATE_HAD_PEERS, "", 0);
+	    : state_replace(state, STATE_HAD_PEERS, "", 0);
 }
 
 int
 state_save_file(const struct state *state, enum state_file which,
     const uint8_t *data, size_t len)
 {
-	return replace_file(state->dir, child_files[which], data, len);
+	return state_replace(state, child_files[which], data, len);
+}
+
+void
+state_save_file_later(const struct state *state, enum state_file which,
+    bool append, const uint8_t *data, size_t len, state_written *written,
+    void *arg)
+{
+	state_write_later(state->writer,
+	    &(struct state_write){append ? STATE_APPEND : STATE_REPLACE,
+		state->dir, child_files[which], data, len},
+	    written, arg);
 }
 
 void
@@ -725,16 +778,15 @@ state_save_list(const struct state *state, const char *uid)
 	char text[CTL_TEXT_MAX];
 
 	snprintf(text, sizeof(text), "%s\n", uid);
-	return replace_file(state->dir, STATE_LIST, text, strlen(text));
+	return state_replace(state, STATE_LIST, text, strlen(text));
 }
 
 int
 state_quarantine_ipam(const struct state *state)
 {
-	if (renameat(state->dir, STATE_IPAM, state->dir, STATE_IPAM_DAMAGED) ==
-	    -1)
-		return -1;
-	return fsync(state->dir);
+	return state_write(state->writer,
+	    &(struct state_write){STATE_RENAME, state->dir, STATE_IPAM_DAMAGED,
+		.from = STATE_IPAM});
 }
 
 void
@@ -748,6 +800,9 @@ state_erase(struct state *state, const char *directory)
 	    STATE_ADDRBOOK, STATE_RESTORED, STATE_SECRET, STATE_LOCK};
 	char temporary[64];
 
+	/* However long it takes, no write may follow the removal. */
+	if (state->writer != NULL)
+		writer_wait(state->writer, UINT32_MAX);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		snprintf(temporary, sizeof(temporary), "%s.new", names[i]);
 		unlinkat(state->dir, temporary, 0);

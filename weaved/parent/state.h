@@ -2,6 +2,7 @@
  * The state directory. It has a lock and files that are replaced atomically:
  * the peer's name, the targets that the operator added, the exposed
  * addresses, password rotations, keys, the last neighbours, and IPAM's state.
+ * If the disk stalls, saving fails with EBUSY and happens later (state_write.h).
  */
 #ifndef PARENT_STATE_H
 #define PARENT_STATE_H
@@ -15,6 +16,7 @@
 #include "common/addr.h"
 #include "common/ctl.h"
 #include "weaved/parent/conf/conf.h"
+#include "weaved/parent/state_write.h"
 #include "weaved/weaved.h"
 
 #define STATE_MACHINE_LEN 32
@@ -37,6 +39,13 @@ struct state *state_open_unlocked(
 bool state_lock(const struct state *state);
 void state_unlock(const struct state *state);
 bool state_is_read_only(const struct state *state);
+/*
+ * Leaves further writes to a thread, whose jobs the caller must reap. Returns
+ * NULL with errno.
+ */
+struct writer *state_start(struct state *state);
+/* Call this only after state_start(). */
+bool state_is_stalled(const struct state *state);
 /* Returns PEERNAME_UNKNOWN if no name was saved. */
 uint64_t state_load_name(const struct state *state);
 int state_save_name(const struct state *state, uint64_t name);
@@ -160,6 +169,10 @@ int state_save_had_peers(const struct state *state);
  */
 int state_save_file(const struct state *state, enum state_file which,
     const uint8_t *data, size_t len);
+/* Like state_save_file(), but does not wait, and can append to the file. */
+void state_save_file_later(const struct state *state, enum state_file which,
+    bool append, const uint8_t *data, size_t len, state_written *written,
+    void *arg);
 /*
  * Load and save the UID of the Kubernetes peer list in which this host was last
  * seen. The UID is empty if this host has never been in such a list.

@@ -1,0 +1,115 @@
+/* A stalled log or disk does not stop the network. */
+#include <signal.h>
+#include <string.h>
+
+#include "regress/lib/clients/web.h"
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/stalls.h"
+#include "regress/lib/test.h"
+#include "regress/lib/traffic/traffic.h"
+
+#define STATUS "127.0.0.1:6784"
+
+static struct host *sick, *peer;
+static char out[8192];
+
+static void
+prepare(void)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+
+	sick = guarded_host(net, 2);
+	peer = guarded_host(net, 2);
+	host_option(sick, "status", STATUS);
+}
+
+static void
+start_peer(void)
+{
+	host_start(peer);
+	cni_pod(sick, "a");
+	cni_pod(peer, "b");
+	NET_WAIT(net_pings_all(sick->net));
+}
+
+static bool
+warns(enum cause cause)
+{
+	host_ctl(sick, out, sizeof(out), "status");
+	return strstr(out, cause_words(cause)) != NULL;
+}
+
+static int
+healthz(void)
+{
+	return web_get(sick, STATUS, "/healthz")->status;
+}
+
+/* That takes a key exchange in the sick host's parent. */
+static void
+restart_peer(void)
+{
+	host_stop(peer);
+	host_start(peer);
+	NET_WAIT(net_pings_all(sick->net));
+}
+
+TEST(stalled_log_drops_lines_and_counts_them)
+{
+	prepare();
+	stalls_start_piped(sick);
+	start_peer();
+	stalls_log(true);
+	restart_peer();
+	cni_pod(sick, "new");
+	for (int i = 0; i < 300; i++)
+		ATF_REQUIRE_EQ(0, host_ctl(sick, out, sizeof(out), "reload"));
+	NET_WAIT(warns(CAUSE_LOG_STALLED));
+	ATF_CHECK_EQ(200, healthz());
+	stalls_log(false);
+	NET_WAIT(!warns(CAUSE_LOG_STALLED) &&
+	    host_log_has(sick, "log lines, because nothing read them"));
+}
+
+TEST(frozen_disk_refuses_only_what_must_be_saved)
+{
+	struct host *newcomer;
+
+	prepare();
+	stalls_give_disk(sick);
+	host_start(sick);
+	start_peer();
+	stalls_disk(true);
+	ATF_CHECK(host_ctl(sick, out, sizeof(out), "peer add 10.77.0.99") != 0);
+	NET_WAIT(warns(CAUSE_STATE_STALLED));
+	ATF_CHECK_MSG(strstr(out, "/disk/state") != NULL, "%s", out);
+	ATF_CHECK(host_ctl(sick, out, sizeof(out), "-w 1 ip allocate x") != 0);
+	restart_peer();
+	host_start(newcomer = guarded_host(sick->net, 2));
+	NET_WAIT(host_connected(sick, newcomer));
+	kill(host_process(sick, "engine"), SIGKILL);
+	NET_WAIT(net_pings_all(sick->net));
+	NET_WAIT(healthz() == 200);
+	stalls_disk(false);
+	NET_WAIT(!warns(CAUSE_STATE_STALLED));
+	cni_pod(sick, "new");
+	/* The refused change is not made later, but the new key is saved. */
+	net_run(sick->ns, "! grep 10.77.0.99 %s/disk/state/targets",
+	    sick->directory);
+	NET_WAIT(net_try(sick->ns, "grep -q %s %s/disk/state/hosts",
+		     newcomer->name, sick->directory) == 0);
+}
+
+TEST(healthz_fails_for_a_parent_that_stays_silent)
+{
+	prepare();
+	host_start(sick);
+	NET_WAIT(healthz() == 200);
+	kill(sick->pid, SIGSTOP);
+	NET_WAIT(warns(CAUSE_PROCESS_SILENT));
+	ATF_CHECK_EQ(200, healthz());
+	NET_WAIT(healthz() == 503);
+	ATF_CHECK(strstr(web_get(sick, STATUS, "/healthz")->body, "parent"));
+	kill(sick->pid, SIGCONT);
+	NET_WAIT(healthz() == 200);
+}

@@ -1,0 +1,46 @@
+/*
+ * A thread that does writes which may never return, to the log or to the disk,
+ * so that the parent goes on with key exchanges. It runs jobs in their order.
+ * Only the parent's main thread calls these functions.
+ */
+#ifndef PARENT_WRITER_H
+#define PARENT_WRITER_H
+
+#include <sys/queue.h>
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The first member of the caller's own structure. */
+struct writer_job {
+	/* Runs in the thread, and so may touch only the job. */
+	void (*run)(struct writer_job *job);
+	/* Called by writer_reap() afterwards. */
+	void (*done)(struct writer_job *job);
+	TAILQ_ENTRY(writer_job) entry;
+};
+
+struct writer;
+
+/*
+ * Call this once the parent is confined, because capabilities and Landlock bind
+ * only later threads. Returns NULL with errno.
+ */
+struct writer *writer_start(void);
+void writer_add(struct writer *writer, struct writer_job *job);
+/* Takes back the first job that has not begun, and for which match() is true. */
+struct writer_job *writer_cancel(struct writer *writer,
+    bool (*match)(const struct writer_job *, const void *), const void *arg);
+/*
+ * Waits until all jobs have run, and returns true. Gives up once the thread has
+ * been busy for "ms", so that a stall delays only one caller.
+ */
+bool writer_wait(struct writer *writer, uint64_t ms);
+/* Returns a descriptor that becomes readable when writer_reap() has work. */
+int writer_fd(const struct writer *writer);
+void writer_reap(struct writer *writer);
+/* Returns for how many ms the present job has run, or 0 if there is none. */
+uint64_t writer_stalled(struct writer *writer);
+
+#endif
