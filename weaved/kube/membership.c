@@ -1,3 +1,5 @@
+#include <sys/param.h>
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,10 +24,13 @@
 #define PERIOD_MS 600000
 /* delay of the next try if a peer's ranges cannot be taken yet */
 #define AGAIN_MS 30000
-/* delay of the next try if IPAM has not divided its range among peers yet */
+/* first delay of the next try if it is not known who owns which addresses */
 #define NOT_READY_MS 15000
-#define INHERIT_MS 60000 /* wait for a previous cluster's peers, ms */
-#define OLD_NODE "former-cluster.invalid"
+#define ORPHAN_MS 60000 /* how long an orphan may take to connect */
+#define OLD_NODE "former-cluster.invalid" /* the node of an orphan */
+/* the annotation with the IDs of members that are not nodes of the cluster */
+#define OUTSIDERS "weaved/outside-peers"
+#define OUTSIDERS_MAX 1000
 
 enum {
 	HTTP_OK = 200,
@@ -77,7 +82,10 @@ struct membership {
 	 * must now remove that peer from the cluster's list
 	 */
 	bool taken;
-	uint64_t inherit_at; /* when list_orphans() is due, or 0 */
+	uint64_t
+	    orphans_due; /* when to list the orphans that were seen, or 0 */
+	uint64_t not_ready; /* the last delay of wait_not_ready(), or 0 */
+	bool again; /* a node has gone during this pass */
 	size_t at; /* index in "peers" of the next peer to check */
 	struct log_limit limit;
 };
@@ -89,7 +97,13 @@ static void put_map(struct membership *, enum membership_state, bool, uint64_t);
 static void handle_map(struct membership *, uint64_t);
 static bool is_gone(const struct membership *, const struct peers_entry *);
 static bool lists_all_nodes(const struct membership *);
-static bool list_orphans(struct membership *, uint64_t);
+static void wait_not_ready(struct membership *, uint64_t);
+static json_t *annotations(const struct membership *);
+static bool is_outsider(const struct membership *, uint64_t);
+static bool update_outsiders(struct membership *);
+static uint64_t find_orphan(const struct membership *);
+static void list_orphan(struct membership *, uint64_t, uint64_t);
+static void reconcile(struct membership *, uint64_t);
 static void next_peer(struct membership *, uint64_t);
 static void take_peer(struct membership *, uint64_t);
 static bool is_annotated(const struct peers *, uint64_t, uint64_t);
@@ -158,6 +172,7 @@ membership_tick(struct membership *membership, bool complete, uint64_t now)
 	membership->complete = complete;
 	if (membership->state == MEMBERSHIP_IDLE && membership->due <= now) {
 		membership->snapshot_done = membership->later = false;
+		membership->again = false;
 		membership->at = 0;
 		read_map(membership);
 	}
@@ -174,6 +189,7 @@ membership_check_soon(struct membership *membership, uint64_t now)
 {
 	uint64_t due = now + membership->ops->random(membership->arg, SOON_MS);
 
+	membership->again = true;
 	if (due < membership->due && due >= membership->hold)
 		membership->due = due;
 }
@@ -301,12 +317,6 @@ is_left_to_other(const struct membership *membership, uint64_t peer)
 	    peers_has_peer(&membership->peers, new_owner);
 }
 
-void
-membership_inherit(struct membership *membership, uint64_t now)
-{
-	membership->inherit_at = now + INHERIT_MS;
-}
-
 static bool
 lists_all_nodes(const struct membership *membership)
 {
@@ -319,36 +329,132 @@ lists_all_nodes(const struct membership *membership)
 	return membership->complete && n >= nodes_members(membership->nodes);
 }
 
+/* The delay grows, because IPAM may be off, or a node never run weaved. */
+static void
+wait_not_ready(struct membership *membership, uint64_t now)
+{
+	membership->not_ready = membership->not_ready == 0
+	    ? NOT_READY_MS
+	    : MIN(2 * membership->not_ready, PERIOD_MS);
+	wait_until(membership,
+	    now +
+		(membership->again || membership->later
+			? NOT_READY_MS
+			: membership->not_ready));
+}
+
+static json_t *
+annotations(const struct membership *membership)
+{
+	return json_object_get(
+	    json_object_get(membership->peers.map, "metadata"), "annotations");
+}
+
+static bool
+is_outsider(const struct membership *membership, uint64_t peer)
+{
+	const char *list = json_string_value(
+	    json_object_get(annotations(membership), OUTSIDERS));
+	char name[PEERNAME_STRLEN];
+
+	return list != NULL &&
+	    strstr(list, peername_format(peer, name)) != NULL;
+}
+
 /*
- * Adds the orphaned peers of a previous cluster to the list, under a node name
- * that does not exist, so that the normal takeover assigns each to one host.
- * Returns true if it has sent a request.
+ * Records the unlisted owners that are reachable, and forgets the outsiders
+ * that are listed. Returns true if it has changed our copy of the ConfigMap.
+ * Those that own nothing any more are dropped only with such a change, so that
+ * nodes whose rings differ do not undo each other's changes.
  */
 static bool
-list_orphans(struct membership *membership, uint64_t now)
+update_outsiders(struct membership *membership)
 {
 	const struct membership_ops *ops = membership->ops;
-	struct peers *peers = &membership->peers;
+	char list[OUTSIDERS_MAX * PEERNAME_STRLEN + 1] = "",
+						    name[PEERNAME_STRLEN];
+	bool changed = false;
+	size_t len = 0;
 	uint64_t peer;
 
-	if (membership->inherit_at == 0 || now < membership->inherit_at ||
-	    !lists_all_nodes(membership))
-		return false;
-	if (!membership->snapshot_done) {
-		membership->state = MEMBERSHIP_SNAPSHOTTING;
-		ops->peer_snapshot(membership->arg);
-		return true;
+	for (size_t i = 0; len < sizeof(list) - 1 &&
+	    (peer = ops->owner(membership->arg, i)) != PEERNAME_UNKNOWN;
+	    i++) {
+		const bool was = is_outsider(membership, peer);
+		const bool is = !peers_has_peer(&membership->peers, peer) &&
+		    (was || ops->alive(membership->arg, peer));
+
+		changed |= is != was;
+		if (is)
+			len += (size_t)snprintf(list + len, sizeof(list) - len,
+			    "%s ", peername_format(peer, name));
 	}
+	return changed &&
+	    json_object_set_new(
+		annotations(membership), OUTSIDERS, json_string(list)) == 0;
+}
+
+/* Returns PEERNAME_UNKNOWN if there is none. */
+static uint64_t
+find_orphan(const struct membership *membership)
+{
+	const struct membership_ops *ops = membership->ops;
+	uint64_t peer;
+
 	for (size_t i = 0;
 	    (peer = ops->owner(membership->arg, i)) != PEERNAME_UNKNOWN; i++)
-		if (!peers_has_peer(peers, peer) &&
-		    !ops->alive(membership->arg, peer)) {
-			put_map(membership, MEMBERSHIP_ADDING,
-			    peers_add(peers, peer, OLD_NODE), now);
-			return true;
-		}
-	membership->inherit_at = 0;
-	return false;
+		if (!peers_has_peer(&membership->peers, peer) &&
+		    !ops->alive(membership->arg, peer) &&
+		    !is_outsider(membership, peer))
+			break;
+	return peer;
+}
+
+/*
+ * Adds the orphan under a node name that does not exist, so that the normal
+ * takeover assigns it to one host. While a node is not listed, any orphan may be
+ * its peer.
+ */
+static void
+list_orphan(struct membership *membership, uint64_t orphan, uint64_t now)
+{
+	if (membership->orphans_due == 0)
+		membership->orphans_due = now + ORPHAN_MS;
+	if (now < membership->orphans_due)
+		wait_until(
+		    membership, MIN(membership->orphans_due, now + AGAIN_MS));
+	else if (!lists_all_nodes(membership))
+		wait_not_ready(membership, now);
+	else
+		put_map(membership, MEMBERSHIP_ADDING,
+		    peers_add(&membership->peers, orphan, OLD_NODE), now);
+}
+
+/* Ends a pass by comparing the owners of addresses with the list. */
+static void
+reconcile(struct membership *membership, uint64_t now)
+{
+	uint32_t period = membership->later ? AGAIN_MS : PERIOD_MS;
+	uint64_t orphan;
+
+	if (!membership->snapshot_done) {
+		membership->state = MEMBERSHIP_SNAPSHOTTING;
+		membership->ops->peer_snapshot(membership->arg);
+		return;
+	}
+	if (update_outsiders(membership)) {
+		put_map(membership, MEMBERSHIP_ADDING, true, now);
+		return;
+	}
+	if ((orphan = find_orphan(membership)) != PEERNAME_UNKNOWN) {
+		list_orphan(membership, orphan, now);
+		return;
+	}
+	membership->orphans_due = membership->not_ready = 0;
+	if (membership->again)
+		period = SOON_MS / 2;
+	wait_until(membership,
+	    now + period + membership->ops->random(membership->arg, period));
 }
 
 /*
@@ -360,7 +466,6 @@ next_peer(struct membership *membership, uint64_t now)
 {
 	struct peers *peers = &membership->peers;
 	struct peers_entry entry;
-	uint32_t period;
 
 	membership->taking = PEERNAME_UNKNOWN;
 	membership->taken = false;
@@ -389,12 +494,7 @@ next_peer(struct membership *membership, uint64_t now)
 		take_peer(membership, now);
 		return;
 	}
-	if (list_orphans(membership, now))
-		return;
-	period = membership->later || membership->inherit_at != 0 ? AGAIN_MS
-								  : PERIOD_MS;
-	wait_until(membership,
-	    now + period + membership->ops->random(membership->arg, period));
+	reconcile(membership, now);
 }
 
 /*
@@ -476,7 +576,7 @@ membership_snapshot_done(
 	if (membership->state != MEMBERSHIP_SNAPSHOTTING)
 		return;
 	if (!ready) {
-		wait_until(membership, now + NOT_READY_MS);
+		wait_not_ready(membership, now);
 		return;
 	}
 	membership->snapshot_done = true;
@@ -567,11 +667,8 @@ membership_done(struct membership *membership, unsigned status,
 			next_peer(membership, now);
 		break;
 	case MEMBERSHIP_REMOVING:
-		/*
-		 * Take a new snapshot, or the removed peer would look like an
-		 * orphan.
-		 */
-		membership->snapshot_done &= membership->inherit_at == 0;
+		/* The list may have peers that are newer than the snapshot. */
+		membership->snapshot_done = false;
 		membership->backoff = 0;
 		membership->at = 0;
 		next_peer(membership, now);

@@ -12,6 +12,11 @@
  * daemon starts even later. So the daemon finds the annotation, and starts with
  * no ranges instead of using those that were taken.
  *
+ * Each pass also looks for orphans: unreachable owners of addresses that are not
+ * in the list, such as the nodes of a previous cluster. They are taken over too.
+ * A member of the mesh outside Kubernetes looks the same while it is down, so
+ * another annotation has all unlisted owners that a node has ever reached.
+ *
  * This code does no I/O: requests go through membership_ops, one at a time.
  * Times are in milliseconds.
  */
@@ -94,11 +99,6 @@ void membership_hold(struct membership *membership, uint64_t until);
 void membership_done(struct membership *membership, unsigned status,
     const char *data, size_t len, const char *error, uint64_t now);
 void membership_cleared(struct membership *membership, uint64_t now);
-/*
- * Call this if our ring is from a previous cluster. Its owners that are neither
- * reachable nor listed are then taken over, once all nodes are in the list.
- */
-void membership_inherit(struct membership *membership, uint64_t now);
 /*
  * Call this when the engine has answered the op peer_snapshot(). "ready" is
  * true if the answer is complete and says who owns which addresses.

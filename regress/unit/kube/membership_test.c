@@ -45,6 +45,7 @@ struct member {
 	char method[8];
 	char path[128];
 	char *body;
+	unsigned owners[NODES]; /* "owner" in its last snapshot */
 	uint64_t take;
 	uint64_t due;
 };
@@ -130,8 +131,10 @@ op_alive(void *arg, uint64_t peer)
 static bool
 op_owns(void *arg, uint64_t peer)
 {
+	const struct member *m = arg;
+
 	for (unsigned i = 0; i < NODES; i++)
-		if (w.owner[i] == member_of(peer))
+		if (m->owners[i] == member_of(peer))
 			return true;
 	return false;
 }
@@ -155,9 +158,11 @@ op_random(void *arg, uint32_t bound)
 static uint64_t
 op_owner(void *arg, size_t index)
 {
+	const struct member *m = arg;
+
 	for (unsigned i = 0; i < NODES; i++)
-		if (w.owner[i] != NOBODY && index-- == 0)
-			return w.members[w.owner[i]].peer;
+		if (m->owners[i] != NOBODY && index-- == 0)
+			return w.members[m->owners[i]].peer;
 	return PEERNAME_UNKNOWN;
 }
 
@@ -377,6 +382,7 @@ member_answer(struct member *m, bool lost)
 		break;
 	case WAIT_PEER_SNAPSHOT:
 		member_forget(m);
+		memcpy(m->owners, w.owner, sizeof(m->owners));
 		membership_snapshot_done(m->membership, !lost, w.now);
 		break;
 	case WAIT_TAKEN:
@@ -626,27 +632,102 @@ world_run(void)
 	}
 }
 
-/* The members 3 and 4 own addresses, but were never in this cluster's list. */
-TEST(previous_cluster)
+/* Leaves only the members 0 and 1 running, and "others" more in the cluster. */
+static void
+world_begin_small(unsigned others)
 {
-	for (int inherited = 0; inherited < 2; inherited++) {
-		world_begin(1);
-		w.calm = true;
-		for (unsigned i = 2; i < NODES; i++) {
-			member_down(&w.members[i]);
-			w.members[i].in_cluster = i == 2;
-			w.owner[i] = i;
-		}
-		for (unsigned i = 0; i < NODES; i++)
-			member_sync(&w.members[i]);
-		for (unsigned i = 0; inherited && i < 2; i++)
-			membership_inherit(w.members[i].membership, w.now);
-		world_run();
-		ATF_CHECK_EQ_MSG(0, w.takes, "any of them may be node 2");
-		member_up(&w.members[2]);
-		world_run();
-		ATF_CHECK_EQ(inherited ? 2 : 0, w.takes);
-		ATF_CHECK_EQ(inherited, world_is_stable());
-		world_end();
+	log_set_level(LOGLEVEL_ERROR);
+	world_begin(1);
+	w.calm = true;
+	for (unsigned i = 2; i < NODES; i++) {
+		member_down(&w.members[i]);
+		w.members[i].in_cluster = i < 2 + others;
 	}
+	for (unsigned i = 0; i < NODES; i++)
+		member_sync(&w.members[i]);
+}
+
+/* The members 3 and 4 own addresses, but are not in this cluster's list. */
+TEST(orphans_are_taken_once_all_nodes_are_listed)
+{
+	world_begin_small(1);
+	for (unsigned i = 2; i < NODES; i++)
+		w.owner[i] = i;
+	world_run();
+	ATF_CHECK_EQ_MSG(0, w.takes, "any of them may be node 2");
+	member_up(&w.members[2]);
+	world_run();
+	ATF_CHECK_EQ(2, w.takes);
+	ATF_CHECK(world_is_stable());
+	world_end();
+}
+
+/* It is slow to connect at first, and down later. */
+TEST(member_outside_the_cluster_keeps_its_addresses)
+{
+	world_begin_small(0);
+	w.owner[4] = 4;
+	for (unsigned i = 0; i < 500; i++) {
+		w.now += 100;
+		member_step(&w.members[i % 2], false);
+	}
+	w.members[4].alive = true;
+	world_run();
+	w.members[4].alive = false;
+	member_down(&w.members[0]);
+	member_up(&w.members[0]);
+	world_run();
+	ATF_CHECK_EQ(0, w.takes);
+	world_end();
+}
+
+static void
+member_leave(struct member *m)
+{
+	member_down(m);
+	m->in_cluster = false;
+	for (unsigned i = 0; i < NODES; i++)
+		member_sync(&w.members[i]);
+}
+
+/* Time stands still, so that only the end of a pass can repair anything. */
+TEST(node_that_lives_only_during_a_takeover_is_taken_over_too)
+{
+	struct member *m = &w.members[0], *brief = &w.members[2];
+
+	world_begin_small(0);
+	world_run();
+	member_leave(&w.members[1]);
+	w.now += 5000;
+	while (m->wait != WAIT_TAKEN)
+		member_step(m, false);
+	brief->in_cluster = true;
+	member_up(brief);
+	while (!brief->joined)
+		member_step(brief, false);
+	member_leave(brief);
+	for (unsigned i = 0; i < 500; i++)
+		member_step(m, false);
+	ATF_CHECK(world_is_stable());
+	world_end();
+}
+
+TEST(node_that_goes_at_the_end_of_a_pass_starts_another)
+{
+	struct member *m = &w.members[0], *brief = &w.members[2];
+
+	world_begin_small(0);
+	world_run();
+	w.now += 1200000;
+	while (m->wait != WAIT_PEER_SNAPSHOT)
+		member_step(m, false);
+	brief->in_cluster = true;
+	member_up(brief);
+	while (!brief->joined)
+		member_step(brief, false);
+	w.owner[2] = NOBODY; /* our ring does not show it yet */
+	member_leave(brief);
+	member_answer(m, false);
+	ATF_CHECK(membership_tick(m->membership, true, w.now) <= w.now + 5000);
+	world_end();
 }
