@@ -34,7 +34,6 @@ struct questions {
 static struct {
 	const struct nodes *nodes;
 	bool nodes_changed;
-	uint32_t denials; /* number of connections in the present answer */
 	bool polling; /* netcfg is answering POLICY_DENIED_ASK */
 	uint64_t poll_at, full_until; /* ms */
 	struct pipe *learner;
@@ -445,7 +444,6 @@ denied_ask(void)
 	policies.polling = true;
 	policies.poll_at = proc_now() + POLL_MS;
 	policies.asked = policies.waiting;
-	policies.denials = 0;
 	policies.waiting.n = 0;
 	netcfgpipe_send(POLICY_DENIED_ASK, NULL, 0);
 }
@@ -457,7 +455,7 @@ denied_row(const struct policy_denied *denied)
 	if (enforcer_synced(policies.enforcer))
 		refusals_take(
 		    enforcer_cluster(policies.enforcer), denied, proc_now());
-	if (policies.polling && ++policies.denials == POLICY_DENIED_MAX)
+	if (denied->protocol == 0)
 		policies.full_until = proc_now() + WARN_MS;
 }
 
@@ -594,7 +592,7 @@ policies_check(void)
 		enforcer_warn(policies.enforcer, &stuck, &ignored, &unknown);
 		check_names();
 		warn_of_limits(&slot);
-		refusals_tick(proc_now());
+		refusals_tick(enforcer_cluster(policies.enforcer), proc_now());
 		denied_ask();
 	}
 	policies.warn(&stuck, &ignored);

@@ -339,7 +339,7 @@ struct policy_denied {
 	struct ipaddr server;
 	uint32_t ago; /* seconds since the last refused packet */
 	uint16_t port; /* the server's port */
-	uint8_t protocol;
+	uint8_t protocol; /* 0 for a sum; see denied_list_excess() */
 	uint8_t table; /* changes when a new table counts from 0 */
 	uint64_t packets;
 };

@@ -8,7 +8,7 @@
 #define METRICS "127.0.0.1:6782"
 
 struct host *
-tenants_node(struct kubeapi *api, struct net *net)
+tenants_ipam_node(struct kubeapi *api, struct net *net)
 {
 	struct host *host = net_host(net);
 	char name[16];
@@ -19,10 +19,18 @@ tenants_node(struct kubeapi *api, struct net *net)
 	host_option(host, "multicast-snooping", "yes");
 	host_option(host, "metrics", METRICS);
 	host_option(host, "ipalloc-range", "10.32.0.0/16,fd00:32::/64");
-	host_option(host, "expose", "10.32.1.%d/16", host->number);
 	net_run(host->ns, "sysctl -qw net.ipv6.conf.default.disable_ipv6=0");
 	snprintf(name, sizeof(name), "host%d", host->number);
 	kubeapi_node(api, name, host->address);
+	return host;
+}
+
+struct host *
+tenants_node(struct kubeapi *api, struct net *net)
+{
+	struct host *host = tenants_ipam_node(api, net);
+
+	host_option(host, "expose", "10.32.1.%d/16", host->number);
 	return host;
 }
 

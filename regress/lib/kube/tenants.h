@@ -8,6 +8,8 @@
  * Adds a host to the net and to the server, with policies, the guard, snooping,
  * IPv6 and metrics. Does not start it.
  */
+struct host *tenants_ipam_node(struct kubeapi *api, struct net *net);
+/* The same with an address of its own that no net_pod() has. */
 struct host *tenants_node(struct kubeapi *api, struct net *net);
 /* Adds or replaces an object. Its JSON has single quotes for double ones. */
 void tenants_put(struct kubeapi *api, const char *list, const char *fmt, ...)

@@ -21,7 +21,6 @@ static int policy_compare(const struct policy *, const struct policy *);
 static int namespace_compare(
     const struct namespace *, const struct namespace *);
 static void mark_ours_dirty(struct cluster *, struct namespace *);
-static struct namespace *namespace_find(const struct cluster *, const char *);
 static struct namespace *namespace_get(struct cluster *, const char *);
 static void namespace_release(struct cluster *, struct namespace *);
 static void namespace_label(
@@ -184,7 +183,7 @@ cluster_mark_ours_dirty(struct cluster *cluster)
 	pod_ports_mark_dirty(cluster, NULL, NULL);
 }
 
-static struct namespace *
+struct namespace *
 namespace_find(const struct cluster *cluster, const char *name)
 {
 	struct namespace *namespace = RB_ROOT(&cluster->namespaces);

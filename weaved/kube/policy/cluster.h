@@ -211,6 +211,10 @@ struct cluster {
 /* Pass one of these to watcher_new(), with a struct cluster as "store". */
 extern const struct watch_kind pods_watch, namespaces_watch, policies_watch;
 
+/* Returns NULL if the namespace is not known. */
+struct namespace *namespace_find(
+    const struct cluster *cluster, const char *name);
+
 /* "node" is the name of our own node. Returns NULL if there is no memory. */
 struct cluster *cluster_new(const char *node);
 void cluster_free(struct cluster *cluster);

@@ -497,7 +497,7 @@ explain_denial(const struct cluster *cluster,
 	const struct connection connection = {
 	    explain_conn_end(cluster, denied->client),
 	    explain_conn_end(cluster, denied->server), denied->protocol,
-	    denied->port};
+	    denied->protocol != 0 ? denied->port : 0};
 	const struct side egress = evaluate(cluster, &connection, EGRESS);
 	const struct side ingress = evaluate(cluster, &connection, INGRESS);
 	struct ctl_denial answer = {
@@ -515,6 +515,13 @@ explain_denial(const struct cluster *cluster,
 		answer.refused_by |= CTL_REFUSED_BY_EGRESS;
 	if (ingress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
+	/* A sum has no port. If only one end is known, that has refused. */
+	if (denied->protocol == 0)
+		answer.refused_by = !ipaddr_is_set(denied->server) ||
+			(ipaddr_is_set(denied->client) &&
+			    egress.verdict >= VERDICT_REFUSED)
+		    ? CTL_REFUSED_BY_EGRESS
+		    : CTL_REFUSED_BY_INGRESS;
 	row(arg, CTL_DENIAL, &answer, sizeof(answer));
 	send_address(&connection.client, 0, row, arg);
 	send_address(&connection.server, 1, row, arg);

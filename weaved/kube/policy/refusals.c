@@ -48,18 +48,22 @@ static size_t nrecords;
 static struct {
 	uint64_t since;
 	size_t lines, omitted;
+	uint64_t excess; /* packets that the kernel has only summed up */
 } period;
 
 static struct ctl_refused counted[CTL_REFUSED_MAX];
+static uint64_t counted_at[CTL_REFUSED_MAX]; /* 0 for an unused row */
 
 static explain_row keep_row;
 static struct record *find(const struct policy_denied *);
 static struct record *make_room(struct ipaddr, uint64_t);
-static void count(const char *, bool, uint64_t);
+static void count(const char *, bool, uint64_t, uint64_t);
+static bool is_listed(const struct record *);
 static void append(char[LOG_LINE_MAX], const char *, ...)
     __attribute__((format(printf, 2, 3)));
 static void log_record(const struct record *);
 static int newest_first(const void *, const void *);
+static void end_period(uint64_t);
 static bool may_log(struct ipaddr, uint64_t);
 
 static void
@@ -119,28 +123,26 @@ make_room(struct ipaddr client, uint64_t now)
 	return oldest;
 }
 
-/* A new namespace replaces the one with the fewest packets. */
+/* A new namespace replaces the one whose last refusal is the oldest. */
 static void
-count(const char *pod, bool ingress, uint64_t packets)
+count(const char *pod, bool ingress, uint64_t packets, uint64_t now)
 {
-	struct ctl_refused *row = counted, fresh = {0};
+	struct ctl_refused fresh = {0};
+	size_t at, oldest = 0;
 
 	if (strchr(pod, '/') == NULL)
 		return;
 	snprintf(fresh.namespace, sizeof(fresh.namespace), "%.*s",
 	    (int)strcspn(pod, "/"), pod);
-	for (struct ctl_refused *it = counted; it < counted + CTL_REFUSED_MAX;
-	    it++) {
-		if (strcmp(it->namespace, fresh.namespace) == 0) {
-			it->packets[ingress] += packets;
-			return;
-		}
-		if (it->packets[0] + it->packets[1] <
-		    row->packets[0] + row->packets[1])
-			row = it;
-	}
-	fresh.packets[ingress] = packets;
-	*row = fresh;
+	for (at = 0; at < CTL_REFUSED_MAX &&
+	    strcmp(counted[at].namespace, fresh.namespace) != 0;
+	    at++)
+		if (counted_at[at] < counted_at[oldest])
+			oldest = at;
+	if (at == CTL_REFUSED_MAX)
+		counted[at = oldest] = fresh;
+	counted[at].packets[ingress] += packets;
+	counted_at[at] = now;
 }
 
 static void
@@ -195,8 +197,8 @@ log_record(const struct record *record)
 	    by);
 }
 
-void
-refusals_tick(uint64_t now)
+static void
+end_period(uint64_t now)
 {
 	if (now < period.since + PERIOD_MS)
 		return;
@@ -204,8 +206,23 @@ refusals_tick(uint64_t now)
 		log_info(
 		    "refused %zu more connections; see weavectl policy denied",
 		    period.omitted);
+	if (period.excess > 0)
+		log_info(
+		    "refused %llu more packets, of too many different connections to list them",
+		    (unsigned long long)period.excess);
 	period.since = now;
-	period.lines = period.omitted = 0;
+	period.lines = period.omitted = period.excess = 0;
+}
+
+void
+refusals_tick(const struct cluster *cluster, uint64_t now)
+{
+	end_period(now);
+	for (size_t i = 0; i < CTL_REFUSED_MAX; i++)
+		if (namespace_find(cluster, counted[i].namespace) == NULL) {
+			counted[i] = (struct ctl_refused){0};
+			counted_at[i] = 0;
+		}
 }
 
 static bool
@@ -213,7 +230,7 @@ may_log(struct ipaddr client, uint64_t now)
 {
 	size_t own = 0;
 
-	refusals_tick(now);
+	end_period(now);
 	for (size_t i = 0; i < nrecords && period.lines < LINES_MAX; i++)
 		own += records[i].logged >= period.since &&
 		    ipaddr_compare(records[i].denied.client, client) == 0;
@@ -223,6 +240,13 @@ may_log(struct ipaddr client, uint64_t now)
 	}
 	period.lines++;
 	return true;
+}
+
+static bool
+is_listed(const struct record *record)
+{
+	return record->denied.protocol != 0 &&
+	    record->evaluated->denial.refused_by != 0;
 }
 
 /*
@@ -248,6 +272,7 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
 		return;
 	evaluated.n = 0;
 	explain_denial(cluster, denied, now, keep_row, &evaluated);
+	fresh = fresh || record->evaluated->denial.refused_by == 0;
 	if (fresh || evaluated.denial.refused_by != 0) {
 		size = offsetof(struct evaluation, rows) +
 		    evaluated.n * sizeof(struct row);
@@ -272,12 +297,16 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
 	record->denied = *denied;
 	record->last = MAX(record->last, at);
 	denial = &record->evaluated->denial;
+	if (denial->refused_by == 0)
+		return;
 	denial->packets += packets;
 	if (denial->refused_by & CTL_REFUSED_BY_EGRESS)
-		count(denial->client, false, packets);
-	else if (denial->refused_by & CTL_REFUSED_BY_INGRESS)
-		count(denial->server, true, packets);
-	if (fresh && may_log(denied->client, now)) {
+		count(denial->client, false, packets, now);
+	else
+		count(denial->server, true, packets, now);
+	if (denied->protocol == 0)
+		period.excess += packets;
+	else if (fresh && may_log(denied->client, now)) {
 		record->logged = now;
 		log_record(record);
 	}
@@ -300,7 +329,7 @@ refusals_list(uint64_t now, explain_row *send, void *arg)
 	for (const struct record *it = records; it < records + nrecords; it++) {
 		struct evaluation *evaluated = it->evaluated;
 
-		if (it->last + KEPT_MS < now)
+		if (it->last + KEPT_MS < now || !is_listed(it))
 			continue;
 		evaluated->denial.ago = (uint32_t)((now - it->last) / 1000);
 		send(arg, CTL_DENIAL, &evaluated->denial,

@@ -1,15 +1,84 @@
+#include <stdio.h>
 #include <string.h>
 
-#include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/denied.h"
+
+/*
+ * An entry costs its client a token when it is made, and again for each
+ * PAID_SECONDS in which it gets packets. So a client holds at most some 600 of
+ * the POLICY_DENIED_MAX entries, however it scans.
+ */
+#define CLIENT_LIMIT "limit rate over 4/second burst 256 packets"
+#define PAID_SECONDS 30
+#define CLIENTS_MAX 8192
+#define EXCESS_MAX 512 /* entries of each set in "sums" */
+
+/* Sums of further packets, by the ends that are isolated pods of this host. */
+static const struct sum {
+	const char *set;
+	bool client, server;
+} sums[] = {{"excess", true, true}, {"excess_from", true, false},
+    {"excess_to", false, true}};
 
 struct listener {
 	void (*found)(const struct policy_denied *);
 	uint32_t seconds; /* lifetime of an element */
+	const struct sum *sum; /* NULL for a set of connections */
 };
 
+static void add_set(
+    struct nft_batch *, const char *, const char *, const char *, uint32_t);
 static void report(const struct nft_element *, void *);
 static void add_packets(const struct nft_element *, void *);
+
+static void
+add_set(struct nft_batch *batch, const char *set, const char *suffix,
+    const char *type, uint32_t size)
+{
+	char name[24];
+
+	snprintf(name, sizeof(name), "%s%s", set, suffix);
+	nft_add_set(batch, name, type, NFT_SET_EVAL | NFT_SET_TIMEOUT, size);
+}
+
+/* All keys have the same layout, so that report() reads them. */
+void
+denied_write(struct nft_batch *batch, const char *ip, const char *type,
+    const char *suffix)
+{
+	char key[64], types[64];
+
+	snprintf(key, sizeof(key),
+	    "%s saddr . %s daddr . meta l4proto . th dport", ip, ip);
+	snprintf(types, sizeof(types), "%s . %s . inet_proto . inet_service",
+	    type, type);
+	add_set(batch, "clients", suffix, type, CLIENTS_MAX);
+	add_set(batch, "paid", suffix, types, POLICY_DENIED_MAX);
+	add_set(batch, "denied", suffix, types, POLICY_DENIED_MAX);
+	nft_add_rule(batch, "record",
+	    "%s != @paid%s update @clients%s { %s saddr timeout 1m " CLIENT_LIMIT
+	    " } goto excess",
+	    key, suffix, suffix, ip);
+	nft_add_rule(batch, "record",
+	    "%s != @paid%s update @paid%s { %s timeout %ds }", key, suffix,
+	    suffix, key, PAID_SECONDS);
+	nft_add_rule(batch, "record",
+	    "update @denied%s { %s timeout %ds counter } return", suffix, key,
+	    POLICY_DENIED_SECONDS);
+	snprintf(types, sizeof(types), "%s . %s . inet_proto . inet_proto",
+	    type, type);
+	for (const struct sum *sum = sums;
+	    sum < sums + sizeof(sums) / sizeof(*sums); sum++) {
+		add_set(batch, sum->set, suffix, types, EXCESS_MAX);
+		nft_add_rule(batch, "excess",
+		    "%s saddr %s@isolated%s %s daddr %s@isolated%s update @%s%s "
+		    "{ %s %s . %s %s . meta l4proto . meta l4proto timeout %ds counter } return",
+		    ip, sum->client ? "" : "!= ", suffix, ip,
+		    sum->server ? "" : "!= ", suffix, sum->set, suffix, ip,
+		    sum->client ? "saddr" : "daddr", ip,
+		    sum->server ? "daddr" : "saddr", POLICY_DENIED_SECONDS);
+	}
+}
 
 static void
 report(const struct nft_element *element, void *arg)
@@ -31,6 +100,13 @@ report(const struct nft_element *element, void *arg)
 	if (element->expires / 1000 < listener->seconds)
 		denied.ago =
 		    listener->seconds - (uint32_t)(element->expires / 1000);
+	if (listener->sum != NULL) {
+		denied.protocol = 0; /* the port still tells the sums apart */
+		if (!listener->sum->client)
+			denied.client = (struct ipaddr){0};
+		if (!listener->sum->server)
+			denied.server = (struct ipaddr){0};
+	}
 	listener->found(&denied);
 }
 
@@ -49,6 +125,23 @@ denied_list(
 {
 	denied_read(table, "denied", POLICY_DENIED_SECONDS, found);
 	denied_read(table, "denied_6", POLICY_DENIED_SECONDS, found);
+}
+
+void
+denied_list_excess(
+    const char *table, void (*found)(const struct policy_denied *denied))
+{
+	char name[24];
+
+	for (size_t i = 0; i < sizeof(sums) / sizeof(*sums); i++) {
+		struct listener listener = {
+		    found, POLICY_DENIED_SECONDS, &sums[i]};
+
+		snprintf(name, sizeof(name), "%s_6", sums[i].set);
+		nft_each_element(
+		    NFPROTO_INET, table, sums[i].set, report, &listener);
+		nft_each_element(NFPROTO_INET, table, name, report, &listener);
+	}
 }
 
 static void

@@ -1,9 +1,22 @@
-/* Reads from the kernel what the rules in a table have refused. */
+/* Records in the kernel what the rules in a table refuse, and reads that. */
 #ifndef POLICY_DENIED_H
 #define POLICY_DENIED_H
 
+#include "weaved/netcfg/nft/nft.h"
 #include "weaved/shared/policy.h"
 
+/*
+ * Adds the sets and rules of one family to the chains "record" and "excess".
+ * "ip" is "ip" or "ip6", and "suffix" ends the names of its sets.
+ */
+void denied_write(struct nft_batch *batch, const char *ip, const char *type,
+    const char *suffix);
+/*
+ * Calls "found" for the sums of the packets that denied_list() lacks, with the
+ * protocol 0. An end that is no isolated pod of this host has no address.
+ */
+void denied_list_excess(
+    const char *table, void (*found)(const struct policy_denied *denied));
 /* Calls "found" for each connection that was refused lately. */
 void denied_list(
     const char *table, void (*found)(const struct policy_denied *denied));

@@ -422,8 +422,10 @@ report_denied(const struct policy_denied *denied)
 static void
 send_denied(void)
 {
-	if (kube.pipe != NULL && ruleset_sync_table() != NULL)
-		denied_list(ruleset_sync_table(), report_denied);
+	if (kube.pipe == NULL || ruleset_sync_table() == NULL)
+		return;
+	denied_list_excess(ruleset_sync_table(), report_denied);
+	denied_list(ruleset_sync_table(), report_denied);
 }
 
 static void

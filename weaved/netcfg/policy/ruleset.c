@@ -47,6 +47,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/netcfg/policy/ruleset.h"
 
@@ -216,9 +217,6 @@ write_sets(struct nft_batch *batch, enum form form)
 	nft_add_set(batch, named("isolated", form, name), type, 0, 0);
 	snprintf(text, sizeof(text), "%s . %s", type, type);
 	nft_add_set(batch, named("itself", form, name), text, 0, 0);
-	strlcat(text, " . inet_proto . inet_service", sizeof(text));
-	nft_add_set(batch, named("denied", form, name), text,
-	    NFT_SET_EVAL | NFT_SET_TIMEOUT, POLICY_DENIED_MAX);
 }
 
 static void
@@ -229,12 +227,7 @@ write_refuse(struct nft_batch *batch, enum form form)
 	nft_add_rule(batch, "refuse",
 	    "ct original %s saddr . ct reply %s saddr @itself%s return", ip, ip,
 	    suffix);
-	nft_add_rule(batch, "deny",
-	    "ct direction original meta l4proto " WITH_PORTS
-	    " update @denied%s "
-	    "{ %s saddr . %s daddr . meta l4proto . th dport timeout %dm "
-	    "counter }",
-	    suffix, ip, ip, POLICY_DENIED_SECONDS / 60);
+	denied_write(batch, ip, forms[form].type, suffix);
 }
 
 /*
@@ -333,6 +326,8 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 			write_sets(batch, form);
 	nft_add_set(batch, "blocked", "ether_type", NFT_SET_EVAL, 2);
 
+	nft_add_chain(batch, "record");
+	nft_add_chain(batch, "excess");
 	nft_add_chain(batch, "deny");
 	write_neighbours(batch, "deny", "return");
 	nft_add_rule(batch, "deny", IS_TO " drop");
@@ -358,6 +353,9 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 		write_stateless(batch, form);
 	}
 	nft_add_rule(batch, "refuse", "goto deny");
+	nft_add_rule(batch, "record", "goto excess");
+	nft_add_rule(batch, "deny",
+	    "ct direction original meta l4proto " WITH_PORTS " jump record");
 	nft_add_rule(batch, "deny",
 	    "ct state new update @blocked { meta protocol counter }");
 	nft_add_rule(batch, "deny", "drop");

@@ -1,0 +1,120 @@
+/* No pod, and no namespace of the past, blinds the log and metric of refusals. */
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/kube/tenants.h"
+#include "regress/lib/test.h"
+#include "regress/lib/traffic/traffic.h"
+
+#define SCAN 5000 /* packets */
+
+static struct kubeapi *api;
+static struct host *node;
+static struct pod *scanner, *target, *web, *db;
+
+static void
+begin(void)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+
+	api = kubeapi_new(net_host(net));
+	host_start(node = tenants_node(api, net));
+	tenants_pod(api, scanner = net_pod(node, 1376), "evil", "scanner");
+	tenants_pod(api, target = net_pod(node, 1376), "bank", "target");
+	tenants_pod(api, web = net_pod(node, 1376), "shop", "web");
+	tenants_pod(api, db = net_pod(node, 1376), "shop", "db");
+	NET_WAIT(net_pings_all(net));
+	tenants_policy(api, "bank", "target", "'policyTypes':['Ingress']");
+	tenants_policy(api, "shop", "db", "'policyTypes':['Ingress']");
+	NET_WAIT(!pod_pings(scanner, target, 56) && !pod_pings(web, db, 56));
+}
+
+/* Sends datagrams to ascending ports, or to one port if "step" is 0. */
+static void
+send_to(struct pod *from, struct pod *to, unsigned count, unsigned step)
+{
+	struct sockaddr_in at = {AF_INET, 0, {inet_addr(to->address)}};
+	const int s =
+	    traffic_socket(from->net, from->ns, AF_INET, SOCK_DGRAM, 0);
+
+	for (unsigned i = 0; i < count; i++) {
+		at.sin_port = htons((uint16_t)(1 + i * step));
+		ATF_REQUIRE(sendto(s, "x", 1, 0, (void *)&at, sizeof(at)) == 1);
+	}
+}
+
+static double
+counted(const char *namespace, const char *direction)
+{
+	char series[160];
+
+	snprintf(series, sizeof(series),
+	    "weaved_policies_refused_packets_total{pod_namespace=\"%s\",direction=\"%s\"}",
+	    namespace, direction);
+	return tenants_metric(node, series);
+}
+
+static bool
+says(const char *command, const char *text)
+{
+	static char out[1 << 18];
+
+	host_ctl(node, out, sizeof(out), command);
+	return strstr(out, text) != NULL;
+}
+
+TEST(scan_hides_no_other_client_and_is_counted_whole)
+{
+	begin();
+	send_to(scanner, target, SCAN, 1);
+	send_to(web, db, 1, 0);
+	NET_WAIT(host_log_has(node, "refused shop/web to shop/db"));
+	NET_WAIT(counted("bank", "ingress") == SCAN &&
+	    counted("shop", "ingress") == 1);
+	ATF_CHECK(says("status", cause_words(CAUSE_REFUSALS_FULL)));
+	ATF_CHECK(!says("policy denied", ":: to"));
+	NET_WAIT(host_log_has(node, "more packets, of too many different"));
+}
+
+/* The server of the second scan is isolated too. */
+TEST(scan_counts_for_the_end_that_refuses_it)
+{
+	begin();
+	tenants_policy(api, "evil", "scanner", "'policyTypes':['Egress']");
+	NET_WAIT(!pod_pings(scanner, web, 56));
+	send_to(scanner, web, SCAN, 1);
+	send_to(scanner, target, SCAN, 1);
+	send_to(db, target, SCAN, 1);
+	NET_WAIT(counted("evil", "egress") == 2 * SCAN &&
+	    counted("bank", "ingress") == SCAN);
+}
+
+TEST(stream_hides_nothing_of_its_own_client)
+{
+	begin();
+	send_to(web, target, SCAN, 0);
+	send_to(web, db, 1, 0);
+	NET_WAIT(host_log_has(node, "refused shop/web to shop/db"));
+	ATF_CHECK(!says("status", cause_words(CAUSE_REFUSALS_FULL)));
+}
+
+TEST(deleted_namespace_leaves_the_metric)
+{
+	struct objects *objects;
+
+	begin();
+	send_to(scanner, target, 1, 0);
+	send_to(web, db, 1, 0);
+	NET_WAIT(
+	    counted("bank", "ingress") == 1 && counted("shop", "ingress") == 1);
+	objects = kubeapi_objects(api);
+	net_run(target->ns, "ip link delete eth0");
+	objects_delete(objects, "pods", "bank", "target");
+	objects_delete(objects, "networkpolicies", "bank", "target");
+	objects_delete(objects, "namespaces", NULL, "bank");
+	NET_WAIT(counted("bank", "ingress") == -1);
+	ATF_CHECK_EQ(1, counted("shop", "ingress"));
+}
