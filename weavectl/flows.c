@@ -28,7 +28,7 @@ static bool touches(const json_t *, const char *);
 static void keep_namespace(json_t *, const char *, const char *);
 static const char *port_of(const json_t *, char[PORT_TEXT_MAX]);
 static void print_flow(const json_t *, FILE *);
-static void print_deciding_rules(const json_t *);
+static void print_deciding_rules(const json_t *, const char *);
 static void print_table(const json_t *);
 static bool print_losses(const json_t *, const char *, FILE *);
 static json_t *send_file(struct call *, const char *);
@@ -184,10 +184,9 @@ print_flow(const json_t *flow, FILE *out)
 
 /* Prints the deciding rules at the end of a flow's line. */
 static void
-print_deciding_rules(const json_t *deciders)
+print_deciding_rules(const json_t *deciders, const char *before)
 {
 	char text[TEXT_CLEAN_MAX];
-	const char *before = " by ";
 
 	for (int i = 0; i < 2; i++)
 		if (*name_of(deciders, i == 0 ? "Egress" : "Ingress", text) !=
@@ -218,15 +217,21 @@ print_table(const json_t *flows)
 	printf("%-*s  %-*s  %-*s  %-10s  NOW\n", widths[0], "CLIENT", widths[1],
 	    "SERVER", widths[2], "PORT", "LAST");
 	json_array_foreach(flows, i, flow) {
+		const bool depends =
+		    json_is_true(json_object_get(flow, "DependsOnNames"));
+
 		text_age((uint64_t)number(flow, "SecondsAgo"), age);
 		strlcat(age, " ago", sizeof(age));
 		printf("%-*s  %-*s  %-*s  %-10s  %s", widths[0],
 		    name_of(flow, "Client", client), widths[1],
 		    name_of(flow, "Server", server), widths[2],
 		    port_of(flow, port), age,
-		    json_is_true(json_object_get(flow, "Allowed")) ? "allowed"
-								   : "refused");
-		print_deciding_rules(json_object_get(flow, "DecidedBy"));
+		    depends ? "depends"
+			: json_is_true(json_object_get(flow, "Allowed"))
+			? "allowed"
+			: "refused");
+		print_deciding_rules(json_object_get(flow, "DecidedBy"),
+		    depends ? " on " : " by ");
 	}
 }
 

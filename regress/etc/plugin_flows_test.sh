@@ -64,6 +64,8 @@ flows_body() {
 	weave_says 0 '^shop/web  *shop/db  *5432/tcp  *5 s ago  *allowed$' flows -n shop
 	atf_check -o match:'^shop/ \[2J .* 30000-40000/tcp ' -o match:'Recorded for 2 h' \
 	    -o match:' refused by ingress rule 2 of ClusterNetworkPolicy all$' cat out
+	change b.flows '.Flows[-1] += {DependsOnNames: true, DecidedBy: {Egress: "domainNames of x"}}'
+	weave_says 0 ' depends on egress domainNames of x$' flows
 	weave policy flows -j >out
 	atf_check -o inline:'2\n' jq '.Flows | length' out
 	# A young record counts only on a node that is older.

@@ -359,7 +359,7 @@ TEST(explain_and_denied_know_domain_names)
 	ATF_CHECK(says(
 	    "policy explain shop/web 198.18.0.9:443/udp", "while DNS gives"));
 	NET_WAIT(says("policy denied", "policy-dns-grace"));
-	NET_WAIT(says("-j flows", "domainNames of"));
+	NET_WAIT(says("flows", "depends on egress domainNames of"));
 	ATF_REQUIRE(json_dump_file(policy("a.test"), "new.json", 0) == 0);
 	ATF_CHECK_MSG(says("-j policy try -f new.json", "\"Uncertain\": 1"),
 	    "%s", output);

@@ -622,18 +622,20 @@ last_sample(const struct flow *flow)
 	    flow->last_port};
 }
 
-bool
+enum outcome
 evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
     json_t *deciders)
 {
 	struct sample sample = last_sample(flow);
+	enum passage passage = REFUSED;
 
-	for (size_t i = 0; choose_pods(&sample, i); i++) {
+	for (size_t i = 0; passage == REFUSED && choose_pods(&sample, i); i++) {
 		json_object_clear(deciders);
-		if (passes(evaluator, &sample, false, deciders) != REFUSED)
-			return true;
+		passage = passes(evaluator, &sample, false, deciders);
 	}
-	return false;
+	return passage == REFUSED ? OUTCOME_REFUSED_NOW
+	    : passage == PASSES   ? OUTCOME_PASSES
+				  : OUTCOME_UNCERTAIN;
 }
 
 enum outcome

@@ -59,11 +59,11 @@ struct stand_in *evaluator_stand_in(
     struct evaluator *evaluator, struct end *end);
 /*
  * These two need the stand-ins of the flow's ends. evaluate_present() returns
- * true if the current policies allow the flow's last connection between any
- * pods of its ends. It fills in DecidedBy unless "deciders" is NULL.
+ * OUTCOME_PASSES if the current policies allow the flow's last connection between any
+ * pods of its ends, or OUTCOME_UNCERTAIN if that depends on domainNames. It fills in DecidedBy unless "deciders" is NULL.
  * evaluate_dry_run() fills in IsolatedBy if the flow breaks.
  */
-bool evaluate_present(const struct evaluator *evaluator,
+enum outcome evaluate_present(const struct evaluator *evaluator,
     const struct flow *flow, json_t *deciders);
 enum outcome evaluate_dry_run(const struct evaluator *evaluator,
     const struct flow *flow, json_t *reasons);

@@ -144,11 +144,13 @@ static void
 list_flow(struct query *query, const struct flow *flow)
 {
 	json_t *deciders = json_object();
-	const bool allowed =
+	const enum outcome outcome =
 	    evaluate_present(&query->evaluator, flow, deciders);
-	json_t *line = show_flow(query, flow, allowed);
+	json_t *line = show_flow(query, flow, outcome == OUTCOME_PASSES);
 
-	query->passing += allowed && flow->is.passed;
+	query->passing += outcome != OUTCOME_REFUSED_NOW && flow->is.passed;
+	if (outcome == OUTCOME_UNCERTAIN)
+		json_object_set(line, "DependsOnNames", json_true());
 	if (json_object_size(deciders) > 0)
 		json_object_set(line, "DecidedBy", deciders);
 	json_decref(deciders);
@@ -165,7 +167,8 @@ try_flow(struct query *query, const struct flow *flow)
 
 	if (concerns(query, client) || concerns(query, server))
 		outcome = evaluate_dry_run(&query->evaluator, flow, reasons);
-	else if (evaluate_present(&query->evaluator, flow, NULL))
+	else if (evaluate_present(&query->evaluator, flow, NULL) !=
+	    OUTCOME_REFUSED_NOW)
 		outcome = OUTCOME_PASSES;
 	query->passing += outcome != OUTCOME_REFUSED_NOW;
 	for (int i = strcmp(client, server) == 0;
