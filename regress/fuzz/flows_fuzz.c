@@ -48,7 +48,7 @@ save_and_load(struct flows *flows)
 	size_t len;
 	FILE *out = open_memstream(&text, &len);
 
-	flows_save(flows, out);
+	flows_save(flows, FLOW_SAVED, out);
 	require(fclose(out) == 0 && flows_load(again, text, len));
 	flows_free(again);
 	free(text);
@@ -73,6 +73,15 @@ keep_replicas(struct flows *flows, const uint8_t *data, size_t size)
 	replicas_tick(replicas, NOW);
 	replicas_recv(replicas, "there", data, size / 2, NOW);
 	replicas_recv(replicas, "there", data + size / 2, size - size / 2, NOW);
+	for (int anew = 1; anew >= 0; anew--) {
+		char *text;
+		size_t len;
+		FILE *out = open_memstream(&text, &len);
+
+		replicas_save(replicas, anew, NOW, out);
+		require(fclose(out) == 0);
+		free(text);
+	}
 	nodes_delete(nodes, "there");
 	replicas_adopt(replicas, NOW);
 	replicas_free(replicas);

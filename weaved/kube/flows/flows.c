@@ -71,7 +71,8 @@ flows_new(struct cluster *cluster, struct subnet range, int64_t now)
 
 	if (flows == NULL || (flows->used = json_object()) == NULL ||
 	    (flows->unlisted = json_object()) == NULL ||
-	    (flows->losses = json_object()) == NULL) {
+	    (flows->losses = json_object()) == NULL ||
+	    (flows->new_losses = json_object()) == NULL) {
 		flows_free(flows);
 		return NULL;
 	}
@@ -93,6 +94,7 @@ flows_free(struct flows *flows)
 	json_decref(flows->used);
 	json_decref(flows->unlisted);
 	json_decref(flows->losses);
+	json_decref(flows->new_losses);
 	free(flows->waiting);
 	free(flows);
 }
@@ -177,7 +179,10 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 	    flows->bytes + end_size(&new) > ENDS_MAX) {
 		old = new;
 	} else if (end != NULL) {
-		flows->changes += strcmp(end->shown, new.shown) != 0;
+		if (strcmp(end->shown, new.shown) != 0) {
+			end->changed = true;
+			flows->changes++;
+		}
 		flows->bytes += end_size(&new) - end_size(end);
 		old = *end;
 		end->key = new.key;
@@ -244,6 +249,8 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
 			    json_object_get(loss, "Lost"))),
 		"At", MAX(now, json_integer_value(json_object_get(loss, "At"))),
 		"By", culprit, "Namespaces", namespaces));
+	json_object_set_nocheck(
+	    flows->new_losses, key, json_object_get(flows->losses, key));
 }
 
 /* Returns the namespace against whose quota the flow counts. */
@@ -332,6 +339,7 @@ renew(struct flow *flow, const struct flow *like)
 	flow->first = MIN(flow->first, like->first);
 	if (like->last < flow->last)
 		return;
+	flow->news = MAX(flow->news, FLOW_RENEWED);
 	flow->last = like->last;
 	flow->last_port = like->last_port;
 	memcpy(flow->last_addrs, like->last_addrs, sizeof(flow->last_addrs));
@@ -350,9 +358,11 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 	wide.end_port = MAX(flow->end_port, like->end_port);
 	wide.addr_range = addr_range_join(flow->addr_range, like->addr_range);
 	renew(&wide, like);
-	flows->changes += wide.port != flow->port ||
-	    wide.end_port != flow->end_port ||
-	    !addr_range_covers(flow->addr_range, wide.addr_range);
+	if (wide.port != flow->port || wide.end_port != flow->end_port ||
+	    !addr_range_covers(flow->addr_range, wide.addr_range)) {
+		wide.news = FLOW_CHANGED;
+		flows->changes++;
+	}
 	if (flow_compare(&wide, flow) == 0) {
 		*flow = wide;
 	} else if ((other = RB_FIND(flow_tree, &flows->all, &wide)) != NULL) {
@@ -360,6 +370,7 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 		other->addr_range =
 		    addr_range_join(other->addr_range, wide.addr_range);
 		renew(other, &wide);
+		other->news = FLOW_CHANGED;
 		flow_free(flows, flow);
 	} else {
 		RB_REMOVE(flow_tree, &flows->all, flow);
@@ -475,6 +486,7 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 		return;
 	}
 	*flow = like;
+	flow->news = FLOW_CHANGED;
 	flow->ends[EGRESS]->refs++;
 	flow->ends[INGRESS]->refs++;
 	RB_INSERT(flow_tree, &flows->all, flow);

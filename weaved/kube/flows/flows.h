@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "weaved/kube/flows/addr_range.h"
+#include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/shared/policy.h"
 
@@ -42,7 +43,14 @@ struct end {
 	char *shown; /* the JSON object that users see */
 	char *pod; /* JSON: workload_sample() of the last pod */
 	char namespace[64]; /* empty unless the end is a workload */
+	bool changed; /* "shown" has, since flows_save() */
 	void *made; /* scratch pointer for code that walks the flows */
+};
+
+enum flow_news {
+	FLOW_SAVED,
+	FLOW_RENEWED, /* only its last connection has changed */
+	FLOW_CHANGED
 };
 
 /* The arrays have the client at EGRESS, and the server at INGRESS. */
@@ -66,6 +74,7 @@ struct flow {
 	struct ipaddr last_addrs[DIRECTIONS];
 	uint16_t last_port;
 	int64_t first, last;
+	enum flow_news news; /* since flows_save() */
 };
 
 /* A connection that waits until the pods at its ends are known. */
@@ -110,6 +119,7 @@ struct flows {
 	 * loss may concern any namespace.
 	 */
 	json_t *losses;
+	json_t *new_losses; /* those changed since flows_save() */
 	/* counts the changes, except those that only refresh timestamps */
 	uint64_t changes;
 };
@@ -158,8 +168,28 @@ const char *flows_awaits(
 /* Call this before a pod loses its address. */
 void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
 
-/* flows_file.c: the record as lines of JSON, of which the last is "{}". */
-void flows_save(struct flows *flows, FILE *file);
+/*
+ * flows_file.c: writes the flows that have at least this news as a record, in
+ * lines of JSON. FLOW_SAVED writes all; other records must follow that one.
+ */
+void flows_save(struct flows *flows, enum flow_news least, FILE *file);
+
+/* A piece of the file that follows its first record. */
+struct flows_piece {
+	char node[NODE_NAME_MAX]; /* whose record it is; empty for ours */
+	uint32_t id;
+	int64_t heard;
+	size_t offset, size; /* in that node's text */
+	const char *bytes;
+};
+
+void flows_write_piece(const struct flows_piece *piece, FILE *file);
+/*
+ * Reads the piece at the beginning of *text, and advances past it. Returns
+ * false at the end, and for a piece that is damaged or cut.
+ */
+bool flows_read_piece(
+    const char **text, size_t *len, struct flows_piece *piece);
 /* Fills an empty record. Returns false if the file is damaged. */
 bool flows_load(struct flows *flows, const char *text, size_t len);
 /* Merges the saved record of another node that no longer has it. */

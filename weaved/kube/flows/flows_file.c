@@ -13,6 +13,14 @@
  * flow has a span of one zone. weaved 0.3 neither writes nor reads the fields
  * from "Id" on, and from END-PORT on. It has an end for each address, and only
  * that version needs Lost and LostAt, which sum up Losses.
+ *
+ * A node's text is such a record, followed by further ones with only the flows
+ * and losses that have changed since. So the text grows only at its end.
+ *
+ * The file begins with our first record. Pieces follow, each a line
+ * [NODE, ID, HEARD, SIZE, OFFSET] and SIZE bytes, which replace that node's
+ * text from OFFSET on. Our own NODE is empty. weaved 0.6 has no OFFSET; it reads
+ * only first records, and stops at the first piece that extends a text.
  */
 #include <sys/param.h>
 
@@ -37,9 +45,13 @@ struct reader {
 	int64_t now; /* 0 unless the record is another node's */
 	struct loaded_end *ends;
 	size_t nends;
+	unsigned records; /* that were read */
+	json_t *losses; /* the last value of each */
 };
 
 static void save_flow(const struct flow *, FILE *);
+static bool has_news(const struct flow *, enum flow_news);
+static void save_record(struct flows *, enum flow_news, json_t *, FILE *);
 static json_t *next_line(struct reader *);
 static bool take_time(const struct reader *, json_int_t *);
 static bool load_losses(struct reader *, json_t *);
@@ -48,6 +60,8 @@ static bool load_end(struct reader *, json_t *);
 static bool load_addr_range(
     const struct reader *, struct flow *, bool, const char *const *);
 static bool load_flow(struct reader *, json_t *);
+static bool load_record(struct reader *);
+static bool load_records(struct reader *);
 static bool load(struct reader *);
 
 static void
@@ -59,10 +73,10 @@ save_flow(const struct flow *flow, FILE *file)
 
 	fprintf(file,
 	    "[%zu,%zu,%d,%d,%d,%d,%d,%lld,%lld,\"%s\",\"%s\",%d,%d,%d,\"%s\",\"%s\"]\n",
-	    (size_t)flow->ends[EGRESS]->made, (size_t)flow->ends[INGRESS]->made,
-	    flow->is.further[EGRESS], flow->is.further[INGRESS],
-	    flow->is.protocol, flow->port, flow->is.passed,
-	    (long long)flow->first, (long long)flow->last,
+	    (size_t)flow->ends[EGRESS]->made - 1,
+	    (size_t)flow->ends[INGRESS]->made - 1, flow->is.further[EGRESS],
+	    flow->is.further[INGRESS], flow->is.protocol, flow->port,
+	    flow->is.passed, (long long)flow->first, (long long)flow->last,
 	    ipaddr_format(flow->last_addrs[EGRESS], texts[0]),
 	    ipaddr_format(flow->last_addrs[INGRESS], texts[1]), flow->end_port,
 	    flow->last_port, flow->is.own_node,
@@ -70,8 +84,18 @@ save_flow(const struct flow *flow, FILE *file)
 	    addr_ranges ? ipaddr_format(flow->addr_range.high, texts[3]) : "");
 }
 
-void
-flows_save(struct flows *flows, FILE *file)
+/* Any flow can carry a changed end. */
+static bool
+has_news(const struct flow *flow, enum flow_news least)
+{
+	return flow->news >= least || flow->ends[EGRESS]->changed ||
+	    flow->ends[INGRESS]->changed;
+}
+
+/* Each end's "made" becomes its number plus 1, or 0 if it is not needed. */
+static void
+save_record(
+    struct flows *flows, enum flow_news least, json_t *losses, FILE *file)
 {
 	json_int_t lost = 0, lost_at = 0;
 	struct flow *flow;
@@ -81,7 +105,14 @@ flows_save(struct flows *flows, FILE *file)
 	uintptr_t n = 0;
 
 	RB_FOREACH(end, end_tree, &flows->ends)
-		end->made = (void *)n++;
+		end->made = NULL;
+	RB_FOREACH(flow, flow_tree, &flows->all)
+		if (has_news(flow, least))
+			flow->ends[EGRESS]->made = flow->ends[INGRESS]->made =
+			    flow;
+	RB_FOREACH(end, end_tree, &flows->ends)
+		if (end->made != NULL)
+			end->made = (void *)++n;
 	json_object_foreach(flows->losses, key, loss) {
 		lost += json_integer_value(json_object_get(loss, "Lost"));
 		lost_at = MAX(
@@ -91,13 +122,64 @@ flows_save(struct flows *flows, FILE *file)
 	    "{\"Version\":1,\"Since\":%lld,\"Lost\":%lld,\"LostAt\":%lld,\"Ends\":%zu,\"Id\":%u,\"Losses\":",
 	    (long long)flows->since, MIN(lost, UINT32_MAX), lost_at, (size_t)n,
 	    flows->id);
-	json_dumpf(flows->losses, file, JSON_COMPACT);
+	json_dumpf(losses, file, JSON_COMPACT);
 	fputs("}\n", file);
 	RB_FOREACH(end, end_tree, &flows->ends)
-		fprintf(file, "[%s,%s]\n", end->shown, end->pod);
+		if (end->made != NULL)
+			fprintf(file, "[%s,%s]\n", end->shown, end->pod);
 	RB_FOREACH(flow, flow_tree, &flows->all)
-		save_flow(flow, file);
+		if (has_news(flow, least))
+			save_flow(flow, file);
 	fputs("{}\n", file);
+}
+
+void
+flows_save(struct flows *flows, enum flow_news least, FILE *file)
+{
+	struct flow *flow;
+	struct end *end;
+
+	save_record(flows, least,
+	    least == FLOW_SAVED ? flows->losses : flows->new_losses, file);
+	RB_FOREACH(flow, flow_tree, &flows->all)
+		if (has_news(flow, least))
+			flow->news = FLOW_SAVED;
+	RB_FOREACH(end, end_tree, &flows->ends)
+		end->changed = false;
+	json_object_clear(flows->new_losses);
+}
+
+void
+flows_write_piece(const struct flows_piece *piece, FILE *file)
+{
+	fprintf(file, "[\"%s\",%u,%lld,%zu,%zu]\n", piece->node, piece->id,
+	    (long long)piece->heard, piece->size, piece->offset);
+	fwrite(piece->bytes, 1, piece->size, file);
+}
+
+bool
+flows_read_piece(const char **text, size_t *len, struct flows_piece *piece)
+{
+	struct reader reader = {.text = *text, .len = *len};
+	json_t *line = next_line(&reader);
+	json_int_t id, heard, size, offset = 0;
+	const char *node;
+	const bool good =
+	    json_unpack(line, json_array_size(line) == 4 ? "[sIII]" : "[sIIII]",
+		&node, &id, &heard, &size, &offset) == 0 &&
+	    (node[0] == '\0' || node_name_valid(node)) && heard > 0 &&
+	    heard < TIME_MAX && offset >= 0 && size >= 0 &&
+	    (size_t)size <= reader.len;
+
+	if (good) {
+		*piece = (struct flows_piece){"", (uint32_t)id, heard,
+		    (size_t)offset, (size_t)size, reader.text};
+		strlcpy(piece->node, node, sizeof(piece->node));
+		*text = reader.text + size;
+		*len = reader.len - (size_t)size;
+	}
+	json_decref(line);
+	return good;
 }
 
 /* Returns NULL at the end of the text, or if the line is no JSON. */
@@ -166,12 +248,17 @@ load_header(struct reader *reader, json_t *line, json_int_t *nends)
 	    (lost > 0 && !take_time(reader, &lost_at)) || *nends < 0 ||
 	    *nends > ENDS_MAX)
 		return false;
+	/* Forget what the writer has, so that its later flows have room. */
+	if (reader->now == 0 && reader->records > 0 && since > flows->since)
+		flows_expire(flows, since + FLOWS_KEEP_SECONDS);
 	flows->since = reader->now != 0 ? MIN(flows->since, since) : since;
 	if (reader->now == 0)
 		flows->id = (uint32_t)id;
 	if (losses == NULL)
 		flows_lose(flows, (uint64_t)lost, "", "", "", lost_at);
-	return load_losses(reader, losses);
+	else
+		json_object_update(reader->losses, losses);
+	return true;
 }
 
 static bool
@@ -262,12 +349,14 @@ load_flow(struct reader *reader, json_t *line)
 		!load_addr_range(
 		    reader, &flow, reader->ends[at[outside]].address, bounds)))
 		return false;
-	flows_put(reader->flows, &flow, reader->now != 0);
+	if (last >= reader->now - FLOWS_KEEP_SECONDS)
+		flows_put(reader->flows, &flow,
+		    reader->now != 0 || reader->records > 0);
 	return true;
 }
 
 static bool
-load(struct reader *reader)
+load_record(struct reader *reader)
 {
 	json_t *line = next_line(reader);
 	json_int_t nends;
@@ -286,6 +375,43 @@ load(struct reader *reader)
 	while (reader->nends > 0)
 		flows_drop(reader->flows, reader->ends[--reader->nends].end);
 	free(reader->ends);
+	reader->ends = NULL;
+	reader->records++;
+	return good;
+}
+
+static bool
+load_records(struct reader *reader)
+{
+	bool good = load_record(reader);
+
+	while (good && reader->len > 0 && reader->text[0] == '{')
+		good = load_record(reader);
+	return good;
+}
+
+/* A crash can cut or garble the last piece of our file. */
+static bool
+load(struct reader *reader)
+{
+	struct flows_piece piece;
+	const char *rest;
+	size_t len;
+	bool good;
+
+	reader->losses = json_object();
+	good = load_records(reader);
+	rest = reader->text;
+	len = reader->len;
+	while (
+	    good && reader->now == 0 && flows_read_piece(&rest, &len, &piece)) {
+		reader->text = piece.bytes;
+		reader->len = piece.size;
+		if (piece.node[0] == '\0' && !load_records(reader))
+			break;
+	}
+	good = good && load_losses(reader, reader->losses);
+	json_decref(reader->losses);
 	return good;
 }
 

@@ -19,8 +19,7 @@
  * The kernel remembers a connection for a minute, also across a restart of
  * weaved.
  */
-#define SAVE_SOON_SECONDS 30
-#define SAVE_SECONDS 3600 /* save interval if only timestamps changed */
+#define SAVE_SECONDS 30
 #define QUESTIONS_MAX 4
 
 struct question {
@@ -44,7 +43,7 @@ static struct {
 	bool stopped; /* netcfg knows that the setting is off */
 	bool saving;
 	int64_t saved_at;
-	uint64_t saved_changes;
+	bool intact; /* the file has all that we have sent, so we may append */
 	struct log_problem unsaved;
 	struct question questions[QUESTIONS_MAX];
 	size_t nquestions;
@@ -56,7 +55,6 @@ static struct {
 
 static void loaded(struct evbuffer *);
 static void saved(const char *);
-static uint64_t changes(void);
 static void save(int64_t);
 static replicas_send send_copy;
 static void begin(struct cluster *);
@@ -105,31 +103,26 @@ saved(const char *error)
 	}
 	log_problem(
 	    &recorder.unsaved, "cannot save the record of flows: %s", error);
-	recorder.saved_changes = 0;
+	recorder.intact = false;
 }
 
-static uint64_t
-changes(void)
-{
-	return recorder.flows->changes + replicas_changes(recorder.replicas);
-}
-
-/* Has the parent save the record, or an empty file if there is no record. */
+/* Has the parent save what is new, or an empty file if there is no record. */
 static void
 save(int64_t now)
 {
 	char *text = NULL;
 	size_t len = 0;
 	FILE *file = open_memstream(&text, &len);
+	bool anew;
 
 	if (file == NULL)
 		return;
-	if (recorder.flows != NULL) {
-		flows_save(recorder.flows, file);
-		replicas_save(recorder.replicas, file);
-		recorder.saved_changes = changes();
-	}
-	if (fclose(file) == 0) {
+	anew = recorder.flows == NULL ||
+	    replicas_save(recorder.replicas, !recorder.intact, now, file);
+	recorder.intact = fclose(file) == 0;
+	if (recorder.intact && (anew || len > 0)) {
+		if (!anew)
+			child_send(IMSG_FILE_APPEND, STATE_FILE_FLOWS, NULL, 0);
 		child_save(STATE_FILE_FLOWS, (const uint8_t *)text, len);
 		recorder.saving = true;
 		recorder.saved_at = now;
@@ -192,8 +185,7 @@ begin(struct cluster *cluster)
 		fatalx("no memory for the record of flows");
 	if (flows->id == 0)
 		flows->id = 1 + randombytes_uniform(UINT32_MAX);
-	flows->changes++;
-	recorder.saved_changes = 0;
+	recorder.intact = false;
 	replicas_load(recorder.replicas, text, len);
 }
 
@@ -266,13 +258,9 @@ tick(evutil_socket_t fd, short what, void *arg)
 		recorder.next = (struct question){0};
 	}
 	recorder.stale = true;
-	if (recorder.flows == NULL || recorder.saving ||
-	    llabs(now - recorder.saved_at) <
-		(changes() != recorder.saved_changes ? SAVE_SOON_SECONDS
-						     : SAVE_SECONDS))
-		return;
-	flows_expire(recorder.flows, now);
-	save(now);
+	if (recorder.flows != NULL && !recorder.saving &&
+	    llabs(now - recorder.saved_at) >= SAVE_SECONDS)
+		save(now);
 }
 
 void

@@ -11,9 +11,12 @@
 #define SILENCE_SECONDS 30
 #define RETRY_SECONDS 3
 #define CHECK_SECONDS 300 /* interval for checking that a replica exists */
-/* interval for replicating if only timestamps have changed */
+/* interval for expiring flows, and for writing those that were only renewed */
 #define REFRESH_SECONDS 3600
-#define BYTES_PER_SECOND 20000 /* limits how often a large record is sent */
+#define ANEW_SECONDS 86400 /* our text begins anew at least this often */
+#define BYTES_PER_SECOND 20000 /* limits how often a large text begins anew */
+/* A text or the file may have this much more than twice what it needs. */
+#define SLACK_BYTES 65536
 /* a replica that its owner has not checked for this long may be evicted */
 #define STALE_SECONDS 3600
 #define HOUR_LEN sizeof("2026-12-23T19")
@@ -21,7 +24,10 @@
 enum kind {
 	/* from the record's owner; the bytes from "offset" on follow */
 	KIND_PART,
-	/* from the replica node, which has the bytes before "offset" */
+	/*
+	 * from the replica node, which has the bytes before "offset"; a byte
+	 * follows if it can extend a copy
+	 */
 	KIND_HAVE
 };
 
@@ -29,7 +35,7 @@ enum kind {
 struct header {
 	uint32_t kind;
 	uint32_t id; /* id of the record */
-	uint32_t digest; /* hash of this version of the record */
+	uint32_t digest; /* hash of the text's first record */
 	uint32_t size, offset;
 };
 
@@ -37,11 +43,13 @@ struct text {
 	uint32_t id, digest;
 	size_t size, len; /* "len" of "size" bytes have arrived */
 	char *bytes;
+	size_t saved; /* how many of them the file has */
 };
 
 struct copy {
 	char node[NODE_NAME_MAX];
 	struct text whole, coming;
+	bool extends; /* "coming" has begun with the bytes of "whole" */
 	int64_t last_rx;
 };
 
@@ -49,6 +57,8 @@ struct replica_node {
 	char node[NODE_NAME_MAX]; /* empty if none is chosen */
 	uint32_t failures; /* previous replica nodes that timed out */
 	size_t has; /* how many bytes of our text it has */
+	size_t size; /* how many it is to get before we offer more */
+	bool older; /* it runs weaved 0.6, which reads only the first record */
 	int64_t asked; /* when we last sent something */
 	int64_t awaited; /* since when we wait for an answer, or 0 */
 };
@@ -59,13 +69,15 @@ struct replicas {
 	replicas_send *send;
 	void *arg;
 	struct text ours;
-	uint64_t ours_changes; /* flows->changes when "ours" was made */
-	int64_t ours_at;
+	size_t first; /* size of the first record in "ours" */
+	uint64_t ours_changes; /* flows->changes when "ours" last grew */
+	int64_t begun, refreshed; /* times of "ours" */
 	struct replica_node replica_nodes[REPLICA_NODES];
 	struct copy list[REPLICAS_MAX];
 	size_t n;
 	size_t bytes; /* total size of the texts in the list */
-	uint64_t changes;
+	json_t *forgotten; /* its keys are nodes whose copy only the file has */
+	size_t file_size;
 };
 
 struct choice {
@@ -77,6 +89,7 @@ struct choice {
 };
 
 static uint32_t digest(uint32_t, const void *, size_t);
+static size_t first_size(const char *, size_t);
 static void send_changes(
     struct replicas *, const char *, struct header, const char *, size_t);
 static void text_clear(struct replicas *, struct text *);
@@ -89,7 +102,11 @@ static void take_part(struct replicas *, const char *, struct header,
 static void rank_candidate(const struct node_info *, const char *, void *);
 static void choose(struct replicas *, struct replica_node *);
 static void send_part(struct replicas *, struct replica_node *, int64_t);
+static bool must_begin_anew(const struct replicas *, int64_t);
+static bool write_ours(struct replicas *, enum flow_news);
 static void renew_ours(struct replicas *, int64_t);
+static void save_text(const char *, int64_t, struct text *, FILE *);
+static bool load_piece(struct replicas *, const struct flows_piece *);
 
 /* FNV-1a */
 static uint32_t
@@ -100,14 +117,25 @@ digest(uint32_t hash, const void *data, size_t len)
 	return hash;
 }
 
+/* Returns the size of the text's first record. */
+static size_t
+first_size(const char *text, size_t len)
+{
+	const char *end = len > 0 ? memmem(text, len, "\n{}\n", 4) : NULL;
+
+	return end != NULL ? (size_t)(end + 4 - text) : len;
+}
+
 struct replicas *
 replicas_new(struct flows *flows, const struct nodes *nodes,
     replicas_send *send, void *arg)
 {
 	struct replicas *replicas = calloc(1, sizeof(*replicas));
 
-	if (replicas == NULL)
+	if (replicas == NULL || (replicas->forgotten = json_object()) == NULL) {
+		free(replicas);
 		return NULL;
+	}
 	replicas->flows = flows;
 	replicas->nodes = nodes;
 	replicas->send = send;
@@ -122,6 +150,7 @@ replicas_free(struct replicas *replicas)
 		return;
 	while (replicas->n > 0)
 		copy_forget(replicas, &replicas->list[0]);
+	json_decref(replicas->forgotten);
 	free(replicas->ours.bytes);
 	free(replicas);
 }
@@ -151,10 +180,10 @@ text_clear(struct replicas *replicas, struct text *text)
 static void
 copy_forget(struct replicas *replicas, struct copy *copy)
 {
+	json_object_set_nocheck(replicas->forgotten, copy->node, json_true());
 	text_clear(replicas, &copy->whole);
 	text_clear(replicas, &copy->coming);
 	*copy = replicas->list[--replicas->n];
-	replicas->changes++;
 }
 
 /* Finds or adds a node's replica. Returns NULL if the table is full. */
@@ -256,6 +285,13 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 		text_clear(replicas, text);
 		if ((text->bytes = malloc(header.size)) == NULL)
 			return;
+		copy->extends = header.offset > 0 &&
+		    copy->whole.bytes != NULL &&
+		    header.digest == copy->whole.digest &&
+		    header.size > copy->whole.size;
+		if (copy->extends)
+			memcpy(text->bytes, copy->whole.bytes,
+			    text->len = copy->whole.size);
 		text->id = header.id;
 		text->digest = header.digest;
 		replicas->bytes += text->size = header.size;
@@ -269,12 +305,12 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 	if (text == &copy->coming && text->len == text->size) {
 		if (text->id != copy->whole.id)
 			adopt(replicas, copy, now);
+		text->saved = copy->extends ? copy->whole.saved : 0;
 		text_clear(replicas, &copy->whole);
 		copy->whole = *text;
 		*text = (struct text){0};
-		replicas->changes++;
 	}
-	send_changes(replicas, node, header, "", 0);
+	send_changes(replicas, node, header, "", 1);
 }
 
 /*
@@ -333,44 +369,88 @@ send_part(
 {
 	const struct text *ours = &replicas->ours;
 
+	if (replica_node->has == replica_node->size && !replica_node->older)
+		replica_node->size = ours->size;
 	replica_node->asked = now;
 	if (replica_node->awaited == 0)
 		replica_node->awaited = now;
 	send_changes(replicas, replica_node->node,
 	    (struct header){KIND_PART, ours->id, ours->digest,
-		(uint32_t)ours->size, (uint32_t)replica_node->has},
+		(uint32_t)replica_node->size, (uint32_t)replica_node->has},
 	    ours->bytes + replica_node->has,
-	    MIN(ours->size - replica_node->has,
+	    MIN(replica_node->size - replica_node->has,
 		REPLICAS_MESSAGE_MAX - sizeof(struct header)));
+}
+
+static bool
+must_begin_anew(const struct replicas *replicas, int64_t now)
+{
+	const int64_t age = llabs(now - replicas->begun);
+	const size_t size = replicas->ours.size;
+	bool older = false;
+
+	for (size_t i = 0; i < REPLICA_NODES; i++)
+		older |= replicas->replica_nodes[i].older;
+	if (age < (int64_t)replicas->first / BYTES_PER_SECOND)
+		return false;
+	return age >= ANEW_SECONDS ||
+	    size > 2 * replicas->first + SLACK_BYTES ||
+	    (size > replicas->first &&
+		(older || size > REPLICAS_BYTES_MAX / 2));
+}
+
+/*
+ * Appends a record to our text, or with FLOW_SAVED replaces the text. Without
+ * memory the text becomes empty, because the news is lost.
+ */
+static bool
+write_ours(struct replicas *replicas, enum flow_news least)
+{
+	struct text *ours = &replicas->ours, old = *ours;
+	FILE *file = open_memstream(&ours->bytes, &ours->size);
+
+	if (file == NULL)
+		return false;
+	if (least != FLOW_SAVED)
+		fwrite(old.bytes, 1, old.size, file);
+	flows_save(replicas->flows, least, file);
+	free(old.bytes);
+	replicas->ours_changes = replicas->flows->changes;
+	if (fclose(file) == 0)
+		return true;
+	free(ours->bytes);
+	*ours = (struct text){0};
+	return false;
 }
 
 static void
 renew_ours(struct replicas *replicas, int64_t now)
 {
-	struct text text = {replicas->flows->id};
-	FILE *file;
+	const bool refresh =
+	    llabs(now - replicas->refreshed) >= REFRESH_SECONDS;
+	struct text *ours = &replicas->ours;
 
-	if (replicas->ours.bytes != NULL &&
-	    llabs(now - replicas->ours_at) <
-		(replicas->ours_changes != replicas->flows->changes
-			? (int64_t)replicas->ours.size / BYTES_PER_SECOND
-			: REFRESH_SECONDS))
-		return;
-	if ((file = open_memstream(&text.bytes, &text.size)) == NULL)
-		return;
-	flows_save(replicas->flows, file);
-	if (fclose(file) != 0) {
-		free(text.bytes);
-		return;
+	if (refresh) {
+		flows_expire(replicas->flows, now);
+		replicas->refreshed = now;
 	}
-	text.digest = digest(0, text.bytes, text.size);
-	free(replicas->ours.bytes);
-	replicas->ours = text;
-	replicas->ours_at = now;
-	replicas->ours_changes = replicas->flows->changes;
-	for (size_t i = 0; i < REPLICA_NODES; i++)
-		replicas->replica_nodes[i].has =
-		    replicas->replica_nodes[i].asked = 0;
+	if (ours->bytes != NULL &&
+	    (refresh || replicas->ours_changes != replicas->flows->changes))
+		write_ours(replicas, refresh ? FLOW_RENEWED : FLOW_CHANGED);
+	if ((ours->bytes != NULL && !must_begin_anew(replicas, now)) ||
+	    !write_ours(replicas, FLOW_SAVED))
+		return;
+	ours->id = replicas->flows->id;
+	ours->digest = digest(0, ours->bytes, ours->size);
+	ours->saved = 0;
+	replicas->first = ours->size;
+	replicas->begun = now;
+	for (size_t i = 0; i < REPLICA_NODES; i++) {
+		struct replica_node *replica_node = &replicas->replica_nodes[i];
+
+		replica_node->has = replica_node->asked = 0;
+		replica_node->size = ours->size;
+	}
 }
 
 void
@@ -382,14 +462,18 @@ replicas_tick(struct replicas *replicas, int64_t now)
 		struct replica_node *replica_node = &replicas->replica_nodes[i];
 		const bool silent = replica_node->awaited != 0 &&
 		    llabs(now - replica_node->awaited) >= SILENCE_SECONDS;
+		int64_t pause = CHECK_SECONDS;
 
 		replica_node->failures += silent;
 		if (silent || !nodes_has(replicas->nodes, replica_node->node))
 			choose(replicas, replica_node);
+		if (replica_node->awaited != 0)
+			pause = RETRY_SECONDS;
+		else if (replica_node->has < replicas->ours.size &&
+		    !replica_node->older)
+			pause = 0;
 		if (replica_node->node[0] != '\0' &&
-		    llabs(now - replica_node->asked) >=
-			(replica_node->awaited != 0 ? RETRY_SECONDS
-						    : CHECK_SECONDS))
+		    llabs(now - replica_node->asked) >= pause)
 			send_part(replicas, replica_node, now);
 	}
 }
@@ -419,66 +503,111 @@ replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
 		if (replica_node->awaited == 0 ||
 		    strcmp(replica_node->node, node) != 0 ||
 		    header.digest != replicas->ours.digest ||
-		    header.offset > replicas->ours.size ||
+		    header.size != replica_node->size ||
+		    header.offset > replica_node->size ||
 		    (header.offset == replica_node->has &&
-			header.offset < replicas->ours.size))
+			header.offset < replica_node->size))
 			continue;
 		replica_node->awaited = 0;
-		if ((replica_node->has = header.offset) < replicas->ours.size)
+		replica_node->older = len == sizeof(header);
+		if ((replica_node->has = header.offset) < replica_node->size)
 			send_part(replicas, replica_node, now);
 	}
 }
 
-uint64_t
-replicas_changes(const struct replicas *replicas)
+static void
+save_text(const char *node, int64_t heard, struct text *text, FILE *file)
 {
-	return replicas->changes;
+	struct flows_piece piece = {
+	    "", text->id, heard, text->saved, text->size - text->saved};
+
+	if (piece.size == 0)
+		return;
+	strlcpy(piece.node, node, sizeof(piece.node));
+	piece.bytes = text->bytes + text->saved;
+	flows_write_piece(&piece, file);
+	text->saved = text->size;
 }
 
-/* Each replica is a line [NODE, ID, HEARD, SIZE], followed by SIZE bytes. */
-void
-replicas_save(const struct replicas *replicas, FILE *file)
+/* Our own piece comes last, so that weaved 0.6 reads the others. */
+bool
+replicas_save(struct replicas *replicas, bool anew, int64_t now, FILE *file)
 {
-	for (size_t i = 0; i < replicas->n; i++) {
-		const struct copy *copy = &replicas->list[i];
+	struct text *ours = &replicas->ours;
+	struct flows_piece empty = {.heard = now, .bytes = ""};
+	const char *node;
+	json_t *value;
 
-		if (copy->whole.bytes == NULL)
-			continue;
-		fprintf(file, "[\"%s\",%u,%lld,%zu]\n", copy->node,
-		    copy->whole.id, (long long)copy->last_rx, copy->whole.size);
-		fwrite(copy->whole.bytes, 1, copy->whole.size, file);
+	renew_ours(replicas, now);
+	if (ours->bytes == NULL)
+		return false;
+	anew = anew || ours->saved == 0 ||
+	    replicas->file_size >
+		2 * (ours->size + replicas->bytes) + SLACK_BYTES;
+	if (anew) {
+		replicas->file_size = 0;
+		json_object_clear(replicas->forgotten);
+		fwrite(ours->bytes, 1, ours->saved = replicas->first, file);
 	}
+	json_object_foreach(replicas->forgotten, node, value) {
+		strlcpy(empty.node, node, sizeof(empty.node));
+		flows_write_piece(&empty, file);
+	}
+	json_object_clear(replicas->forgotten);
+	for (struct copy *copy = replicas->list;
+	    copy < replicas->list + replicas->n; copy++) {
+		if (anew)
+			copy->whole.saved = 0;
+		save_text(copy->node, copy->last_rx, &copy->whole, file);
+	}
+	save_text("", now, ours, file);
+	replicas->file_size += (size_t)ftell(file);
+	return anew;
+}
+
+/* An empty piece removes the copy. Returns false if the piece does not fit. */
+static bool
+load_piece(struct replicas *replicas, const struct flows_piece *piece)
+{
+	struct copy *copy = copy_get(replicas, piece->node);
+	struct text *text;
+	char *bytes;
+
+	if (copy == NULL)
+		return false;
+	text = &copy->whole;
+	if (piece->offset == 0)
+		text_clear(replicas, text);
+	if (piece->size == 0) {
+		copy_forget(replicas, copy);
+		return true;
+	}
+	if (piece->offset != text->size ||
+	    replicas->bytes + piece->size > REPLICAS_BYTES_MAX ||
+	    (bytes = realloc(text->bytes, text->size + piece->size)) == NULL)
+		return false;
+	memcpy(bytes + text->size, piece->bytes, piece->size);
+	text->bytes = bytes;
+	text->len = text->size += piece->size;
+	text->id = piece->id;
+	if (piece->offset == 0)
+		text->digest = digest(0, bytes, first_size(bytes, text->size));
+	copy->last_rx = piece->heard;
+	replicas->bytes += piece->size;
+	return true;
 }
 
 void
 replicas_load(struct replicas *replicas, const char *file, size_t len)
 {
-	const char *at = len > 0 ? memmem(file, len, "\n{}\n", 4) : NULL, *end;
-	const char *node;
-	json_int_t id, last_rx, size;
-	struct copy *copy;
+	const size_t first = first_size(file, len);
+	struct flows_piece piece;
 
-	for (at = at != NULL ? at + 4 : NULL; at != NULL &&
-	    (end = memchr(at, '\n', len - (size_t)(at - file))) != NULL;) {
-		json_t *line = json_loadb(at, (size_t)(end++ - at), 0, NULL);
-
-		at = NULL;
-		if (json_unpack(line, "[sIII]", &node, &id, &last_rx, &size) ==
-			0 &&
-		    node_name_valid(node) && last_rx > 0 && size > 0 &&
-		    size <= file + len - end &&
-		    replicas->bytes + (size_t)size <= REPLICAS_BYTES_MAX &&
-		    (copy = copy_get(replicas, node)) != NULL &&
-		    copy->whole.bytes == NULL &&
-		    (copy->whole.bytes = malloc((size_t)size)) != NULL) {
-			copy->whole = (struct text){(uint32_t)id,
-			    digest(0, end, (size_t)size), (size_t)size,
-			    (size_t)size,
-			    memcpy(copy->whole.bytes, end, (size_t)size)};
-			copy->last_rx = last_rx;
-			replicas->bytes += (size_t)size;
-			at = end + size;
-		}
-		json_decref(line);
-	}
+	if (first == len)
+		return;
+	file += first;
+	len -= first;
+	while (flows_read_piece(&file, &len, &piece) &&
+	    (piece.node[0] == '\0' || load_piece(replicas, &piece)))
+		continue;
 }

@@ -4,6 +4,9 @@
  * new record, the replica nodes merge the flows into their own records, and so
  * pass them on to their own replica nodes.
  *
+ * Changes are appended to the record's text, so that only they cross the mesh and
+ * go to the disks. The text begins anew when it has doubled.
+ *
  * docs/protocol.md 17 has the messages. This code does no I/O.
  */
 #ifndef KUBE_FLOWS_REPLICAS_H
@@ -33,14 +36,13 @@ void replicas_tick(struct replicas *replicas, int64_t now);
 void replicas_recv(struct replicas *replicas, const char *node,
     const uint8_t *data, size_t len, int64_t now);
 /*
- * Returns a number that grows with each change of what replicas_save() writes.
+ * Writes our text and the copies (flows_file.c) to an empty stream. Returns true
+ * if that replaces the file, as it does with "anew". Otherwise it has only what
+ * must be appended, which may be nothing.
  */
-uint64_t replicas_changes(const struct replicas *replicas);
-/*
- * The replicas follow the record in its file. Loading stops at the first
- * damaged replica.
- */
-void replicas_save(const struct replicas *replicas, FILE *file);
+bool replicas_save(
+    struct replicas *replicas, bool anew, int64_t now, FILE *file);
+/* Loading stops at the first damaged piece. */
 void replicas_load(struct replicas *replicas, const char *file, size_t len);
 
 #endif

@@ -629,7 +629,7 @@ TEST(saved_record_loads_unchanged)
 		remember(ADDR(2), ADDR(1), 1000 + i, true, NOW);
 	flows_lose(flows, 3, "x", "y", "x/web", NOW);
 	ATF_REQUIRE((out = open_memstream(&first, &len)) != NULL);
-	flows_save(flows, out);
+	flows_save(flows, FLOW_SAVED, out);
 	fclose(out);
 	for (size_t cut = 0; cut <= len; cut += cut < len - 40 ? 137 : 1) {
 		flows_free(flows);
@@ -637,11 +637,73 @@ TEST(saved_record_loads_unchanged)
 		ATF_REQUIRE_EQ(cut == len, flows_load(flows, first, cut));
 	}
 	ATF_REQUIRE((out = open_memstream(&second, &other)) != NULL);
-	flows_save(flows, out);
+	flows_save(flows, FLOW_SAVED, out);
 	fclose(out);
 	ATF_CHECK_STREQ(first, second);
 	free(first);
 	free(second);
+	end();
+}
+
+static char *
+whole_record(void)
+{
+	char *record;
+	size_t len;
+	FILE *out = open_memstream(&record, &len);
+
+	flows_save(flows, FLOW_SAVED, out);
+	fclose(out);
+	return record;
+}
+
+/* Flows are folded, change their verdict and expire; losses grow. */
+TEST(appended_records_load_as_the_whole_one)
+{
+	char *journal, *wanted, *loaded;
+	size_t len;
+	FILE *out = open_memstream(&journal, &len);
+	int64_t at = NOW;
+
+	begin();
+	srandom(1);
+	flows_save(flows, FLOW_SAVED, out);
+	for (unsigned i = 0; i < 300; i++, at += 3600) {
+		remember(ADDR(1), ADDR(2), 1000 + (unsigned)random() % 500,
+		    true, at);
+		remember(ADDR(2), ADDR(1), 2000 + i / 10, i % 10 > 5, at);
+		flows_lose(flows, 1, "x", "y", "x/web", at);
+		flows_expire(flows, at);
+		flows_save(
+		    flows, i % 20 == 19 ? FLOW_RENEWED : FLOW_CHANGED, out);
+	}
+	fclose(out);
+	wanted = whole_record();
+	flows_free(flows);
+	flows = flows_new(cluster, RANGE, at);
+	ATF_REQUIRE(flows_load(flows, journal, len));
+	loaded = whole_record();
+	/* A flow that was folded into another may stay beside that. */
+	ATF_CHECK(strlen(loaded) < strlen(wanted) + 200);
+	for (char *rest = wanted, *line; (line = strsep(&rest, "\n")) != NULL;)
+		ATF_CHECK_MSG(strstr(loaded, line) != NULL, "%s", line);
+	free(journal);
+	free(wanted);
+	free(loaded);
+	end();
+}
+
+TEST(flow_that_only_a_name_could_allow_is_not_called_allowed)
+{
+	begin();
+	remember(ADDR(1), OUTSIDE(1), 443, true, NOW);
+	put(&tiers_watch,
+	    parsed(
+		"{'metadata': {'name': 'names'}, 'spec': {'tier': 'Admin', "
+		"'priority': 1, 'subject': {'namespaces': {}}, 'egress': ["
+		"{'action': 'Accept', 'to': [{'domainNames': ['a.test']}]}, "
+		"{'action': 'Deny', 'to': [{'networks': ['0.0.0.0/0']}]}]}}"));
+	ATF_CHECK_EQ(1, count(NULL, "'Allowed':false,'DependsOnNames':true"));
 	end();
 }
 

@@ -1,6 +1,8 @@
 /*
  * Nodes keep copies of each other's flows, over a network that loses messages.
  */
+#include <sys/param.h>
+
 #include <netinet/in.h>
 
 #include <stdlib.h>
@@ -15,6 +17,10 @@
 static struct member {
 	char name[8];
 	bool mute; /* it is down, or has an older weaved */
+	bool older; /* it answers as weaved 0.6 does */
+	char *file; /* as the parent has it */
+	size_t len;
+	unsigned recorded;
 	struct nodes *nodes;
 	struct cluster *cluster;
 	struct flows *flows;
@@ -28,6 +34,7 @@ static struct {
 } queue[QUEUE_MAX];
 
 static size_t sent, delivered, lose_each;
+static size_t bytes_sent, bytes_written;
 static int64_t now = 1800000000;
 
 static void
@@ -36,7 +43,10 @@ enqueue(void *from, const char *node, const uint8_t *data, size_t len)
 	const size_t i = sent++ % QUEUE_MAX;
 
 	ATF_REQUIRE(sent - delivered <= QUEUE_MAX);
+	bytes_sent += len;
 	queue[i].from = from;
+	if (queue[i].from->older && data[3] == 1)
+		len--;
 	queue[i].to = &members[node[0] - '0'];
 	memcpy(queue[i].data, data, queue[i].len = len);
 }
@@ -106,6 +116,7 @@ end(void)
 		flows_free(it->flows);
 		cluster_free(it->cluster);
 		nodes_free(it->nodes);
+		free(it->file);
 	}
 }
 
@@ -119,9 +130,13 @@ record(struct member *it, unsigned n)
 	    now};
 
 	for (unsigned i = 0; i < n; i++) {
+		char space[16];
+
+		snprintf(space, sizeof(space), "x%u", it->recorded++ / 1000);
 		flow.ends[0] = flow.ends[1] = flows_end(it->flows,
 		    json_pack("{s:o, s:s}", "Name",
-			json_sprintf("x/%s-%u", it->name, i), "Namespace", "x"),
+			json_sprintf("x/%s-%u", it->name, it->recorded),
+			"Namespace", space),
 		    NULL);
 		flows_put(it->flows, &flow, true);
 		flows_drop(it->flows, flow.ends[0]);
@@ -227,8 +242,7 @@ TEST(replicas_survive_restart)
 	start(replica_node);
 	pass(310);
 	ATF_REQUIRE((file = open_memstream(&text, &len)) != NULL);
-	flows_save(replica_node->flows, file);
-	replicas_save(replica_node->replicas, file);
+	ATF_CHECK(replicas_save(replica_node->replicas, true, now, file));
 	fclose(file);
 	delete (&members[1]);
 	for (size_t cut = len % 11; cut <= len; cut += 11) {
@@ -240,6 +254,128 @@ TEST(replicas_survive_restart)
 	ATF_CHECK_EQ(3, replica_node->flows->n);
 	ATF_CHECK(flows_load(members[2].flows, text, len));
 	free(text);
+	end();
+}
+
+static void
+save(struct member *it)
+{
+	size_t len;
+	char *text;
+	FILE *file = open_memstream(&text, &len);
+
+	if (replicas_save(it->replicas, false, now, file))
+		it->len = 0;
+	fclose(file);
+	ATF_REQUIRE((it->file = realloc(it->file, it->len + len + 1)) != NULL);
+	memcpy(it->file + it->len, text, len);
+	it->len += len;
+	bytes_written += len;
+	free(text);
+}
+
+static void
+restart(struct member *it)
+{
+	start(it);
+	ATF_REQUIRE(flows_load(it->flows, it->file, it->len));
+	replicas_load(it->replicas, it->file, it->len);
+}
+
+static void
+begin_three(void)
+{
+	begin();
+	for (int i = 3; i < NODES; i++)
+		delete (&members[i]);
+}
+
+/* Each of three nodes has 8,000 flows, and gets another every 40 s. */
+TEST(writes_and_gossip_follow_the_changes)
+{
+	begin_three();
+	for (int i = 0; i < 3; i++)
+		record(&members[i], 8000);
+	for (int round = 0; round < 90; round++) {
+		if (round == 1)
+			bytes_sent = bytes_written = 0;
+		for (int i = 0; i < 3; i++)
+			record(&members[i], 1);
+		pass(40);
+		for (int i = 0; i < 3; i++)
+			save(&members[i]);
+	}
+	ATF_CHECK_MSG(bytes_written < 500000 && bytes_sent < 500000,
+	    "%zu and %zu bytes in an hour", bytes_written, bytes_sent);
+	restart(&members[0]);
+	ATF_CHECK_EQ(8090, members[0].flows->n);
+	delete (&members[1]);
+	replicas_adopt(members[0].replicas, now);
+	ATF_CHECK_EQ(2 * (size_t)8090, members[0].flows->n);
+	end();
+}
+
+TEST(file_follows_what_exists)
+{
+	size_t largest = 0;
+
+	begin_three();
+	for (int hour = 0; hour < 24 * 20; hour++, now += 3590) {
+		for (int i = 0; i < 3 && hour < 24 * 10; i++)
+			record(&members[i], 1);
+		pass(10);
+		save(&members[0]);
+		largest = MAX(largest, members[0].len);
+	}
+	ATF_CHECK_MSG(largest < 200000 && members[0].len < 20000,
+	    "%zu, then %zu", largest, members[0].len);
+	end();
+}
+
+/* A deleted node's flows are adopted once, however the file was cut. */
+TEST(appended_file_survives_a_crash)
+{
+	struct member *it = &members[0];
+
+	begin_three();
+	record(it, 1);
+	pass(10);
+	save(it);
+	record(&members[1], 2);
+	pass(10);
+	save(it);
+	delete (&members[1]);
+	pass(10);
+	save(it);
+	record(it, 4);
+	save(it);
+	restart(it);
+	ATF_CHECK_EQ(7, it->flows->n);
+	flows_expire(it->flows, now + 2 * (int64_t)FLOWS_KEEP_SECONDS);
+	replicas_adopt(it->replicas, now);
+	ATF_CHECK_EQ(0, it->flows->n);
+	it->len--;
+	restart(it);
+	ATF_CHECK_EQ(3, it->flows->n);
+	end();
+}
+
+/* It would adopt only the first record of a text. */
+TEST(older_replica_node_gets_whole_records)
+{
+	const char *first;
+
+	begin_three();
+	members[0].older = true;
+	for (int i = 0; i < 3; i++) {
+		record(&members[1], 1);
+		pass(20);
+	}
+	save(&members[0]);
+	members[0].file[members[0].len] = '\0';
+	ATF_REQUIRE((first = strstr(members[0].file, "[\"1\",")) != NULL);
+	ATF_CHECK(strstr(first, "x/1-3") != NULL &&
+	    strstr(first, "x/1-3") < strstr(first, "\n{}\n"));
 	end();
 }
 
