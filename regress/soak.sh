@@ -58,6 +58,7 @@ chaos	chaos/chaos_test	random	operators, disks and networks do their worst to fi
 addresses	net/pods/ipam_live_test	of_weaved	random requests for addresses
 cni	net/soak/cni_soak_test	add_and_del_leak_nothing	pods come and go while plugins and daemons are killed
 memory	net/soak/memory_soak_test	memory_stays_level	no process grows while pods come and go for hours, by quick clocks
+age	net/soak/age_soak_test	usage_follows_what_exists	three nodes use no more as pods, policies and nodes come and go; log and disk stall
 addresses-real	net/pods/ipam_live_test	with_real	the same with real routers
 load-real	interop/load_test	both_ways	TCP and UDP at full speed with a real router
 load-real-plain	interop/load_test	both_ways_plain	the same without encryption
