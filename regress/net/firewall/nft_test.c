@@ -44,6 +44,7 @@ static const char *const inet_rules[] = {
     "udp dport 6784 @th,64,32 0x8000000 fib daddr type local notrack",
     "meta mark 5 meta mark set 0 meta priority set oif map @class",
     "ct direction reply meta mark set meta mark | 0x1000 ct mark set ct mark | 0x1000",
+    "meta mark set meta mark & 0xffffefff",
     "update @seen { iif . meta l4proto timeout 10m counter }",
     "update @seen { iif . ip protocol limit rate over 9/second burst 7 packets }",
     "limit rate 10/second burst 20 packets meta nfproto ipv6",

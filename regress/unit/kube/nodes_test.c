@@ -135,7 +135,8 @@ TEST(many_addresses)
 	    "status", "addresses", list);
 	ATF_REQUIRE(object != NULL);
 	ATF_REQUIRE(node_parse(object, &info));
-	ATF_CHECK_EQ(ADDR(10, 0, 0, 63), ipaddr_ipv4(info.addr));
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 0), ipaddr_ipv4(info.addr));
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 63), ipaddr_ipv4(info.last[0]));
 	json_decref(object);
 }
 
@@ -391,6 +392,46 @@ TEST(working_address_is_kept)
 	nodes_put(nodes, &info);
 	ATF_REQUIRE_EQ(2, nodes_addrs(nodes, addrs, 2));
 	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addrs[1]));
+	nodes_free(nodes);
+}
+
+/* The node's kernel dials from its second address, which must not be left. */
+TEST(connection_at_second_internal_address_stays)
+{
+	struct nodes *nodes = nodes_new("own");
+	struct node_info info;
+
+	ATF_REQUIRE(
+	    parse("{\"metadata\":{\"name\":\"a\"},\"status\":{\"addresses\":["
+		  "{\"type\":\"InternalIP\",\"address\":\"10.0.0.1\"},"
+		  "{\"type\":\"InternalIP\",\"address\":\"fd00::1\"},"
+		  "{\"type\":\"InternalIP\",\"address\":\"10.0.0.9\"}]}}",
+		&info));
+	nodes_put(nodes, &info);
+	ATF_CHECK_STREQ(
+	    " 10.0.0.9", choose(nodes, "10.0.0.9", "a", 4, TCP_PROBE_OPEN));
+	ATF_CHECK_STREQ(" 10.0.0.1 10.0.0.9",
+	    choose(nodes, "10.0.0.9", "", 0, TCP_PROBE_OPEN));
+	ATF_CHECK_STREQ(
+	    " 10.0.0.1", choose(nodes, "[fd00::1]", "a", 4, TCP_PROBE_OPEN));
+	nodes_free(nodes);
+}
+
+/* An upgrade must not wait for the next look at the connections. */
+TEST(only_a_node_with_the_annotation_counts_as_rolled_back)
+{
+	struct nodes *nodes = nodes_new("own");
+	struct node_info info = info_of(1, ADDR(10, 0, 0, 1));
+
+	nodes_put(nodes, &info);
+	ATF_CHECK(!nodes_runs(nodes, "n1", "0.6.0+1a2b3c4d"));
+	info.covers_first = true;
+	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
+	ATF_CHECK(nodes_runs(nodes, "n1", "0.6.0+1a2b3c4d"));
+	nodes_put(nodes, &info);
+	ATF_CHECK(nodes_get(nodes, "n1")->rolled_back);
+	ATF_CHECK(nodes_runs(nodes, "n1", "0.60.0"));
+	ATF_CHECK(!nodes_runs(nodes, "unknown", "0.6.0"));
 	nodes_free(nodes);
 }
 
