@@ -383,8 +383,8 @@ check_unused(struct request *request, const struct ipnet *address, char *error)
 		return -1;
 	return address->family == AF_INET &&
 		!is_in(inside.list, inside.n, address) &&
-		duplicate_find(&request->status.status, ipnet_ipv4(address),
-		    error, CTLCLIENT_ERROR_MAX)
+		acd_find(&request->status.status, ipnet_ipv4(address), error,
+		    CTLCLIENT_ERROR_MAX)
 	    ? -1
 	    : 0;
 }

@@ -29,8 +29,8 @@ struct claim {
 
 static void keep_pod(void *, const struct pod_row *);
 static void name_pod(
-    const struct claim *, const struct results_address *, const char *);
-static void claim_address(void *, const struct results_address *);
+    const struct claim *, const struct cni_cache_address *, const char *);
+static void claim_address(void *, const struct cni_cache_address *);
 
 static void
 keep_pod(void *arg, const struct pod_row *row)
@@ -49,7 +49,7 @@ keep_pod(void *arg, const struct pod_row *row)
  * beginning of the container's id.
  */
 static void
-name_pod(const struct claim *claim, const struct results_address *row,
+name_pod(const struct claim *claim, const struct cni_cache_address *row,
     const char *id)
 {
 	struct port_label label = {0};
@@ -72,7 +72,7 @@ name_pod(const struct claim *claim, const struct results_address *row,
 }
 
 static void
-claim_address(void *arg, const struct results_address *row)
+claim_address(void *arg, const struct cni_cache_address *row)
 {
 	char id[CTL_IP_ID_MAX], text[IPNET_STRLEN];
 	struct ipnet four = row->address, *address = &four;
@@ -130,7 +130,7 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 	claim.list = json ? json_array() : NULL;
 	if ((claim.netlink = netlink_open(-1)) != NULL)
 		pod_list(status.status.bridge, keep_pod, &claim, error);
-	result = results_read(arguments[0], claim_address, &claim, error);
+	result = cni_cache_read(arguments[0], claim_address, &claim, error);
 	netlink_close(claim.netlink);
 	free(claim.pods);
 	if (json)

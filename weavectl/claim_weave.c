@@ -45,7 +45,7 @@ struct claim {
 	struct netlink *netlink;
 };
 
-static void keep(void *, const struct results_address *);
+static void keep(void *, const struct cni_cache_address *);
 static const char *find_owner(const struct claim *, const struct ipnet *);
 static const char *find_pod(const struct claim *, const char *);
 static bool take(struct claim *, const struct pod_address *, const char *);
@@ -57,7 +57,7 @@ static void print(const struct claim *, const struct pod_address *);
  * has characters that cannot be part of a request to Weave Net.
  */
 static void
-keep(void *arg, const struct results_address *row)
+keep(void *arg, const struct cni_cache_address *row)
 {
 	static const char letters[] = "abcdefghijklmnopqrstuvwxyz"
 				      "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
@@ -208,7 +208,7 @@ claim_weave(struct call *call)
 		print_error(
 		    "cannot read the network interfaces: %s", strerror(errno));
 	else if (weave_api_open(&claim.api, call->seconds, error) == -1 ||
-	    (found = results_read(call->arguments[0], keep, &claim, error)) ==
+	    (found = cni_cache_read(call->arguments[0], keep, &claim, error)) ==
 		-1 ||
 	    weave_api_list(&claim.api, &claim.owned, error) == -1)
 		print_error("%s", error);

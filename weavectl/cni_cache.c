@@ -23,7 +23,7 @@ static const char *const directories[] = {"/var/lib/cni/results",
     "/var/lib/cni/cache/results", "/host/var/lib/cni/results",
     "/host/var/lib/cni/cache/results"};
 
-typedef void result_found(void *, const struct results_address *);
+typedef void result_found(void *, const struct cni_cache_address *);
 
 static int result_read(int, const char *, json_t **);
 static const char *result_argument(const json_t *, const char *);
@@ -84,7 +84,7 @@ result_report(const json_t *root, result_found *found, void *arg)
 	const char *kind = json_string_value(json_object_get(root, "kind"));
 	const json_t *ips =
 	    json_object_get(json_object_get(root, "result"), "ips");
-	struct results_address row = {
+	struct cni_cache_address row = {
 	    .network = json_string_value(json_object_get(root, "networkName")),
 	    .ifname = json_string_value(json_object_get(root, "ifName")),
 	    .container =
@@ -149,7 +149,7 @@ read_directory(
 }
 
 int
-results_read(const char *directory, result_found *found, void *arg,
+cni_cache_read(const char *directory, result_found *found, void *arg,
     char error[CTLCLIENT_ERROR_MAX])
 {
 	bool failed = false;

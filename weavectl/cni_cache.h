@@ -8,7 +8,7 @@
 #include "common/client/ctlclient.h"
 #include "common/ipnet.h"
 
-struct results_address {
+struct cni_cache_address {
 	const char *network;
 	const char *ifname;
 	const char *container;
@@ -25,8 +25,8 @@ struct results_address {
  * exists. If it has possibly missed some addresses, returns -1 with the reason
  * in "error".
  */
-int results_read(const char *directory,
-    void (*found)(void *arg, const struct results_address *address), void *arg,
-    char error[CTLCLIENT_ERROR_MAX]);
+int cni_cache_read(const char *directory,
+    void (*found)(void *arg, const struct cni_cache_address *address),
+    void *arg, char error[CTLCLIENT_ERROR_MAX]);
 
 #endif

@@ -89,7 +89,7 @@ command_run setup_init, setup_token, setup_join;
 command_run selftest_run;
 
 /* watch.c: prints the output of a command again whenever it changes */
-command_run refresh_run;
+command_run watch_run;
 
 /* change.c: commands that change what weaved does */
 command_run change_add, change_forget, change_reload, change_log_level;

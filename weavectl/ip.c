@@ -222,7 +222,7 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 		address->addr = ipnet_ipv4(&chosen);
 	} else if (address->addr != 0 &&
 	    (ctlip_status(call->link, &status, error) == -1 ||
-		duplicate_find(
+		acd_find(
 		    &status.status, address->addr, error, CTLCLIENT_ERROR_MAX)))
 		return -1;
 	if (expose_host(call->link, address, (uint32_t)call->seconds * 1000,

@@ -85,7 +85,7 @@ show_status(struct call *call)
 {
 	if (call->arguments[0] == NULL)
 		return show_run(call);
-	return is_supported(call) ? refresh_run(call) : EXIT_FAILED;
+	return is_supported(call) ? watch_run(call) : EXIT_FAILED;
 }
 
 int

@@ -99,7 +99,7 @@ show(const struct call *call, const char *text)
  * says so, and continues when weaved is back.
  */
 int
-refresh_run(struct call *call)
+watch_run(struct call *call)
 {
 	char error[CTLCLIENT_ERROR_MAX], *last = NULL, *text;
 	bool failed = false;

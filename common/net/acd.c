@@ -84,7 +84,7 @@ acd_probe(
 }
 
 bool
-duplicate_find(
+acd_find(
     const struct ctl_status *status, uint32_t addr, char *error, size_t size)
 {
 	char address[IPV4_STRLEN], owner[PEERNAME_STRLEN];

@@ -55,8 +55,8 @@ send_advertisement(
  * own would take longer than all other steps of attaching a pod.
  */
 void
-announce_addresses(struct netlink *netlink, int ns,
-    const struct netlink_link *link, const struct ipnet *addresses, size_t n)
+garp_send(struct netlink *netlink, int ns, const struct netlink_link *link,
+    const struct ipnet *addresses, size_t n)
 {
 	bool ipv4 = false;
 

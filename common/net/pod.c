@@ -584,8 +584,8 @@ pod_configure(
 		     PORT_ADDRESSES, error) == 0 &&
 	    ask_guard(pod, links->port.index, error) != -1 &&
 	    (result = make_inside(inside, pod, links, error)) == 0)
-		announce_addresses(inside, pod->ns, &links->inside,
-		    pod->addresses, pod->naddresses);
+		garp_send(inside, pod->ns, &links->inside, pod->addresses,
+		    pod->naddresses);
 	netlink_close(host);
 	netlink_close(inside);
 	return result;
@@ -616,7 +616,7 @@ attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
 	    make_inside(inside, pod, links, error) == -1)
 		return -1;
 	wait_forwarding(host, &links->port);
-	announce_addresses(
+	garp_send(
 	    inside, pod->ns, &links->inside, pod->addresses, pod->naddresses);
 	return 0;
 }
@@ -858,7 +858,7 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 		result = pod_fail(error, "cannot give %s the address %s: %s",
 		    pod->ifname, ipnet_format(address, text), strerror(errno));
 	else if (add)
-		announce_addresses(inside, pod->ns, &link, address, 1);
+		garp_send(inside, pod->ns, &link, address, 1);
 	else if (netlink_delete_address(inside, link.index, address) == -1 &&
 	    errno != EADDRNOTAVAIL)
 		result = pod_fail(error, "cannot remove %s from %s: %s",

@@ -262,7 +262,7 @@ json_name_of(const struct map *map, uint32_t host)
 static json_t *
 json_host(const struct map *map, const struct map_host *host)
 {
-	static const char *const path_width[] = {
+	static const char *const reach_names[] = {
 	    [MAP_SELF] = "self",
 	    [MAP_DIRECT] = "direct",
 	    [MAP_RELAYED] = "relayed",
@@ -273,7 +273,7 @@ json_host(const struct map *map, const struct map_host *host)
 	return json_pack("{s:o, s:s, s:s, s:o, s:o, s:o, s:I, s:I, s:o*}",
 	    "Name", json_name_of(map, (uint32_t)(host - map->hosts)),
 	    "NickName", text_clean(host->nickname, nickname), "Way",
-	    path_width[host->reach], "Relay", json_name_of(map, host->relay),
+	    reach_names[host->reach], "Relay", json_name_of(map, host->relay),
 	    "RoundTripMicroseconds",
 	    host->rtt == 0 ? json_null() : json_integer(host->rtt),
 	    "LossPerThousand",

@@ -152,14 +152,14 @@ report(struct bench *bench, enum phase phase, uint64_t formed, size_t first)
 
 	if (phase > IDLE) {
 		cost.cpu -= bench->idle.cpu * minutes;
-		cost.batches -= bench->idle.batches * minutes;
+		cost.ticks -= bench->idle.ticks * minutes;
 		cost.messages -= bench->idle.messages * minutes;
 		cost.bytes -= bench->idle.bytes * minutes;
 	}
 	printf("%5zu %-7s %7.1f%c %8.1f %8.1f %8.0f %8.0f %8.0f %7.1f %6.1f "
 	       "%5.2f\n",
 	    bench->hosts, names[phase], (double)formed / 1000,
-	    formed > TIMEOUT ? '!' : ' ', cost.cpu, cost.most, cost.batches,
+	    formed > TIMEOUT ? '!' : ' ', cost.cpu, cost.most, cost.ticks,
 	    cost.messages, cost.bytes / 1000,
 	    used / 1e6 / (double)bench->sim.count, cost.neighbours,
 	    distance(bench));
@@ -203,7 +203,7 @@ idle(struct bench *bench)
 	step(bench, 2 * MINUTE);
 	bench->idle = sim_cost(&bench->sim, bench->hosts);
 	bench->idle.cpu /= 2;
-	bench->idle.batches /= 2;
+	bench->idle.ticks /= 2;
 	bench->idle.messages /= 2;
 	bench->idle.bytes /= 2;
 	report(bench, IDLE, 0, bench->hosts);

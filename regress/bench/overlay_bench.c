@@ -49,7 +49,7 @@
 #define SUPERS 4 /* number of super-frames in a round */
 #define ROUNDS 1000
 #define WIRE_MAX 64
-#define HELLO 60 /* length of a broadcast from the receiving pod */
+#define BROADCAST_LEN 60 /* length of a broadcast from the receiving pod */
 
 /* What one system call has sent, kept until the other overlay receives it. */
 struct sent {
@@ -181,9 +181,9 @@ readv(int fd, const struct iovec *iov, int count)
 	if (fd == nodes[1].tap && greets) {
 		greets = false;
 		memset(iov[0].iov_base, 0, sizeof(header));
-		memset(iov[1].iov_base, 0xff, HELLO);
+		memset(iov[1].iov_base, 0xff, BROADCAST_LEN);
 		memcpy((uint8_t *)iov[1].iov_base + 6, super, 6);
-		return (ssize_t)(sizeof(header) + HELLO);
+		return (ssize_t)(sizeof(header) + BROADCAST_LEN);
 	}
 	if (fd != nodes[0].tap || supers == 0) {
 		errno = EAGAIN;

@@ -43,7 +43,7 @@
  * size of the receive buffer, bytes; large, so that late packets are not lost
  */
 #define ECHO_BUFFER (8 << 20)
-#define FLUSH 200000000 /* time to wait for the last packets, ns */
+#define DRAIN_NS 200000000 /* time to wait for the last packets, ns */
 #define REQUESTS_MAX 200000 /* in a second */
 #define NS 1000000000ull
 
@@ -216,7 +216,7 @@ rate_run(struct run *run, double packets, double *loss)
 	run->stop = false;
 	run_thread(&thread, rate_receive, run, false);
 	sent = rate_send(run, packets);
-	sleep_ns(FLUSH);
+	sleep_ns(DRAIN_NS);
 	run->stop = true;
 	pthread_join(thread, NULL);
 	*loss = sent == 0 ? 1 : 1 - (double)run->received / (double)sent;
@@ -323,7 +323,7 @@ echo(struct run *run)
 	run_thread(&here, echo_receive, run, true);
 	sched_setscheduler(0, SCHED_FIFO, &param);
 	sent = echo_send(run);
-	sleep_ns(FLUSH);
+	sleep_ns(DRAIN_NS);
 	run->stop = true;
 	pthread_join(there, NULL);
 	pthread_join(here, NULL);

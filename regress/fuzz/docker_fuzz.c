@@ -24,7 +24,7 @@
 #include "weaved/docker/watcher.h"
 
 #define INPUT_MAX 65536 /* fits into a socket's buffer */
-#define BATCHES (INPUT_MAX / 4096 + 4) /* of the event loop, to read an input */
+#define TURNS (INPUT_MAX / 4096 + 4) /* of the event loop, to read an input */
 #define OWNER DOCKER_OWNER_PREFIX "1"
 
 static struct {
@@ -173,7 +173,7 @@ static void
 stop(int events)
 {
 	shutdown(events, SHUT_RDWR);
-	for (int i = 0; i < BATCHES; i++)
+	for (int i = 0; i < TURNS; i++)
 		event_base_loop(fake.base, EVLOOP_NONBLOCK);
 	fake.stopped = true;
 }
@@ -183,9 +183,9 @@ stop(int events)
  * description. Before the second one is described, the events end.
  */
 static void
-flush(int events, const char *list, const char *description)
+answer_requests(int events, const char *list, const char *description)
 {
-	for (int idle = 0; idle < BATCHES; idle++) {
+	for (int idle = 0; idle < TURNS; idle++) {
 		event_base_loop(fake.base, EVLOOP_NONBLOCK);
 		if (fake.asked[DOCKER_LIST])
 			close(answer(DOCKER_LIST, list));
@@ -226,7 +226,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		watcher_start();
 		events = answer(DOCKER_EVENTS, strsep(&rest, "|"));
 		list = strsep(&rest, "|");
-		flush(events, list, rest);
+		answer_requests(events, list, rest);
 		stop(events);
 		close(events);
 	}

@@ -110,7 +110,7 @@ add_rule(uint8_t kind, uint8_t bits)
 
 /* Lets each jump lead to a chain or, if there is none, to the next rule. */
 static void
-pos_jumps(void)
+place_jumps(void)
 {
 	size_t starts[RULES_MAX], n = 0;
 
@@ -148,7 +148,7 @@ make_table(const uint8_t *data, size_t size)
 		hook = end_hook(hook, 0);
 	strlcpy(add("ERROR", 0)->target.error.errorname, "ERROR",
 	    XT_FUNCTION_MAXNAMELEN);
-	pos_jumps();
+	place_jumps();
 }
 
 int

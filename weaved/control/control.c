@@ -35,7 +35,7 @@ static bool control_ask(
 static void control_accept(evutil_socket_t, short, void *);
 static void control_ready(evutil_socket_t, short, void *);
 static void control_tick(evutil_socket_t, short, void *);
-static void control_flush(void);
+static void control_update(void);
 static void control_flush_at_exit(void);
 
 static struct {
@@ -114,7 +114,7 @@ control_handle_pipe(void *arg, struct imsg *imsg)
 	if (message->proc < PROC_MAX && processes[message->proc] != 0) {
 		clients_set_process(control.clients, imsg_take_fd(imsg),
 		    processes[message->proc], proc_now());
-		control_flush();
+		control_update();
 		return;
 	}
 	if (message->proc != PROC_ENGINE && message->proc != PROC_NETCFG)
@@ -145,7 +145,7 @@ control_connect(enum clients_server server, int fd)
 	if (control.servers[server] == NULL)
 		fatal("cannot use the pipe to another process of weaved");
 	clients_server_gone(control.clients, server, proc_now());
-	control_flush();
+	control_update();
 }
 
 static void
@@ -159,7 +159,7 @@ control_handle_socket(void *arg, struct imsg *imsg)
 		fatal("cannot use the control socket");
 	control.listen =
 	    watch_new(child_base(), fd, EV_READ, control_accept, NULL);
-	control_flush();
+	control_update();
 }
 
 static void
@@ -180,7 +180,7 @@ control_handle_end(void *arg, struct imsg *imsg)
 	if (!clients_end(control.clients, server, imsg->hdr.id, imsg->data,
 		imsg->len, proc_now()))
 		control_malformed(server);
-	control_flush();
+	control_update();
 }
 
 static void
@@ -197,7 +197,7 @@ static void
 control_handle_host(void *arg, struct imsg *imsg)
 {
 	status_set_host(clients_status(control.clients), imsg->data);
-	control_flush();
+	control_update();
 }
 
 static void
@@ -205,7 +205,7 @@ control_handle_kube(void *arg, struct imsg *imsg)
 {
 	if (!status_set_kube(clients_status(control.clients), imsg->data))
 		control_malformed(CLIENTS_POLICIES);
-	control_flush();
+	control_update();
 }
 
 static void
@@ -245,7 +245,7 @@ control_server_ended(void *arg, enum pipe_end end)
 	pipe_free(control.servers[server]);
 	control.servers[server] = NULL;
 	clients_server_gone(control.clients, server, proc_now());
-	control_flush();
+	control_update();
 }
 
 static void
@@ -310,7 +310,7 @@ control_accept(evutil_socket_t listener, short what, void *arg)
 		close(fd);
 	else
 		clients_accepted(control.clients, fd, cred.uid, proc_now());
-	control_flush();
+	control_update();
 }
 
 static void
@@ -322,13 +322,13 @@ control_ready(evutil_socket_t fd, short what, void *arg)
 		clients_readable(control.clients, slot, proc_now());
 	if (what & EV_WRITE)
 		clients_writable(control.clients, slot, proc_now());
-	control_flush();
+	control_update();
 }
 
 static void
 control_tick(evutil_socket_t fd, short what, void *arg)
 {
-	control_flush();
+	control_update();
 }
 
 /*
@@ -336,7 +336,7 @@ control_tick(evutil_socket_t fd, short what, void *arg)
  * decides whether to accept new ones, and sets the timer.
  */
 static void
-control_flush(void)
+control_update(void)
 {
 	uint64_t now = proc_now();
 	uint64_t next = clients_tick(control.clients, now);

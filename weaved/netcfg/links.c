@@ -41,10 +41,10 @@ struct ports {
 	bool weave; /* the MTU of some pod is POD_MTU_WEAVE */
 };
 
-#define ORPHANS_MAX 4
+#define WEAVE_NET_LINKS_MAX 4
 
-struct orphans {
-	struct netlink_link links[ORPHANS_MAX];
+struct weave_net_links {
+	struct netlink_link links[WEAVE_NET_LINKS_MAX];
 	size_t n;
 };
 
@@ -83,8 +83,8 @@ static bool drop_address(const struct ctl_expose *, struct reason *);
 static void adopt_address(void *, const struct ipnet *);
 static void address_cb(void *, const struct ipnet *);
 static bool restore_addresses(char *);
-static void old_address_cb(void *, const struct netlink_link *);
-static void clear_orphans(void);
+static void weave_net_link_cb(void *, const struct netlink_link *);
+static void remove_weave_net_links(void);
 static void pod_cb(void *, const struct netlink_link *);
 static bool ports_have(const struct ports *, int);
 static const struct bridge_port *find_port(const struct ports *, int);
@@ -527,35 +527,35 @@ report_new_ports(void)
  * deleted, the kernel deletes the other, too.
  */
 static void
-old_address_cb(void *arg, const struct netlink_link *link)
+weave_net_link_cb(void *arg, const struct netlink_link *link)
 {
-	struct orphans *orphans = arg;
+	struct weave_net_links *found = arg;
 
 	if ((link->master == links.bridge || link->master == 0) &&
-	    orphans->n < ORPHANS_MAX &&
+	    found->n < WEAVE_NET_LINKS_MAX &&
 	    (strcmp(link->name, "vethwe-bridge") == 0 ||
 		strcmp(link->name, "vethwedu") == 0))
-		orphans->links[orphans->n++] = *link;
+		found->links[found->n++] = *link;
 }
 
 static void
-clear_orphans(void)
+remove_weave_net_links(void)
 {
-	struct orphans orphans = {0};
+	struct weave_net_links found = {0};
 
-	link_cache_list(old_address_cb, &orphans);
-	for (size_t i = 0; i < orphans.n; i++)
-		if (netlink_delete_link(
-			links.netlink, orphans.links[i].index) == 0)
+	link_cache_list(weave_net_link_cb, &found);
+	for (size_t i = 0; i < found.n; i++)
+		if (netlink_delete_link(links.netlink, found.links[i].index) ==
+		    0)
 			log_info(
 			    "removed the interface %s, which Weave Net had "
 			    "left behind",
-			    orphans.links[i].name);
+			    found.links[i].name);
 		else
 			log_warn_errno(
 			    "cannot remove the interface %s, which Weave Net "
 			    "left behind",
-			    orphans.links[i].name);
+			    found.links[i].name);
 }
 
 static bool
@@ -789,7 +789,7 @@ links_setup(char error[CTL_CAUSE_MAX])
 		    CTL_CAUSE_MAX)) ||
 	    !adopt_bridge(error))
 		return false;
-	clear_orphans();
+	remove_weave_net_links();
 	report_new_ports();
 	if (!attach_tap(error))
 		return false;

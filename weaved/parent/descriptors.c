@@ -341,15 +341,15 @@ static int
 descriptors_make_udp(struct endpoint at, int discover, bool own, char *error)
 {
 	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
-	struct sock_fprog rx_silent = {1, &drop};
+	struct sock_fprog drop_all = {1, &drop};
 	int buffer = UDP_BUFFER, fd, on = 1, errors = !own;
 
 	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
 	if ((own &&
-		setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &rx_silent,
-		    sizeof(rx_silent)) == -1) ||
+		setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &drop_all,
+		    sizeof(drop_all)) == -1) ||
 	    setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover,
 		sizeof(discover)) == -1 ||
 	    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == -1 ||

@@ -578,7 +578,7 @@ sim_stop(struct sim *sim, size_t index)
 static uint64_t
 host_tick(struct sim_host *host)
 {
-	host->batches++;
+	host->ticks++;
 	return mesh_tick(host->mesh, host->sim->now);
 }
 
@@ -741,7 +741,7 @@ void
 sim_reset(struct sim *sim)
 {
 	for (size_t i = 0; i < sim->count; i++) {
-		sim->hosts[i].cpu = sim->hosts[i].batches = 0;
+		sim->hosts[i].cpu = sim->hosts[i].ticks = 0;
 		memset(&sim->hosts[i].streams.sent, 0,
 		    sizeof(struct stream_count));
 		memset(&sim->hosts[i].streams.received, 0,
@@ -764,13 +764,13 @@ sim_cost(const struct sim *sim, size_t first)
 		sum.cpu += (double)host->cpu / 1e6;
 		if ((double)host->cpu / 1e6 > sum.most)
 			sum.most = (double)host->cpu / 1e6;
-		sum.batches += (double)host->batches;
+		sum.ticks += (double)host->ticks;
 		sum.messages += (double)host->streams.sent.messages;
 		sum.bytes += (double)host->streams.sent.bytes;
 		sum.neighbours += host->up;
 	}
 	sum.cpu /= n;
-	sum.batches /= n;
+	sum.ticks /= n;
 	sum.messages /= n;
 	sum.bytes /= n;
 	sum.neighbours /= n;

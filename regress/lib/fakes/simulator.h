@@ -44,7 +44,7 @@ struct sim_host {
 	uint64_t due; /* when the host has something to do */
 	size_t pos; /* index in the heap of struct sim */
 	uint64_t cpu; /* processor time, ns */
-	uint64_t batches; /* calls of mesh_tick() */
+	uint64_t ticks; /* calls of mesh_tick() */
 	uint32_t up; /* neighbours */
 };
 
@@ -92,7 +92,7 @@ size_t sim_hops(const struct sim *sim, size_t from, size_t to);
 /* What each host has done since sim_reset(), on average. */
 struct sim_cost {
 	double cpu; /* processor time, ms */
-	double batches; /* calls of mesh_tick() */
+	double ticks; /* calls of mesh_tick() */
 	double messages; /* sent */
 	double bytes; /* sent */
 	double neighbours; /* now */

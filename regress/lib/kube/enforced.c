@@ -255,7 +255,7 @@ enforce(struct node *node, int fd)
 	if (base == NULL || !nft_open() || !requests_init(base, ignore) ||
 	    (rules = event_new(base, nft_fd(), EV_READ | EV_PERSIST,
 		 rules_changed, NULL)) == NULL ||
-	    (!node->rx_silent && event_add(rules, NULL) == -1))
+	    (!node->ignores_changes && event_add(rules, NULL) == -1))
 		_exit(1);
 	event_add(evsignal_new(base, SIGTERM, stop, NULL), NULL);
 	event_add(evsignal_new(base, SIGUSR1, ports_changed, NULL), NULL);

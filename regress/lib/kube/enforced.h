@@ -41,7 +41,7 @@ struct node {
 	 * the process that plays netcfg does not notice when other programs
 	 * change its rules
 	 */
-	bool rx_silent;
+	bool ignores_changes;
 	bool owns; /* that process owns its tables, as on Linux 6.9 and later */
 	/*
 	 * pipe to the process that plays netcfg; the test plays the kube

@@ -42,7 +42,7 @@ struct watch {
 
 static struct watch the_watch;
 
-static void refresh_run(int, struct watch_shared *) __attribute__((noreturn));
+static void capture_loop(int, struct watch_shared *) __attribute__((noreturn));
 static bool watch_ignores(const struct watch_shared *, const uint8_t *, size_t);
 static void watch_record(struct watch_shared *, const uint8_t *, size_t);
 
@@ -62,13 +62,13 @@ watch_start(struct net *net)
 	setsockopt(s, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size));
 	ATF_REQUIRE((watch->pid = fork()) != -1);
 	if (watch->pid == 0)
-		refresh_run(s, watch->shared);
+		capture_loop(s, watch->shared);
 	close(s);
 	return watch;
 }
 
 static void
-refresh_run(int s, struct watch_shared *shared)
+capture_loop(int s, struct watch_shared *shared)
 {
 	static uint8_t buf[1 << 17];
 	struct pollfd wait = {.fd = s, .events = POLLIN};

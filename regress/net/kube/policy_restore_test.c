@@ -227,7 +227,7 @@ TEST(refused_change_rebuilds_table)
 {
 	struct scene it = scene_new();
 
-	it.one->rx_silent = true;
+	it.one->ignores_changes = true;
 	scene_start(&it);
 	node_begin(it.one, false);
 	node_chain(it.one, 1, false, NULL, 0);
@@ -342,7 +342,7 @@ TEST(not_removed)
 	struct scene it = scene_new();
 	FILE *owner;
 
-	it.one->rx_silent = true;
+	it.one->ignores_changes = true;
 	scene_start(&it);
 	owner = table_own(
 	    it.net, it.one->self.ns, "inet weaved-weave-network-policy-2");

@@ -583,7 +583,7 @@ draw_file(json_t **before, bool *delete)
 }
 
 static unsigned
-conn_end_named(const char *name)
+end_by_name(const char *name)
 {
 	/* A flow has the bare address if its host did not know the node yet. */
 	if (strncmp(name, "node ", 5) == 0 || strncmp(name, "10.77.", 6) == 0)
@@ -616,8 +616,8 @@ try_file(void)
 		const long port = strtol(strchr(line, ':') + 1, NULL, 10);
 
 		if (port != MARK)
-			broken[conn_end_named(line + strlen("would refuse  "))]
-			      [conn_end_named(strstr(line, " to ") + 4)]
+			broken[end_by_name(line + strlen("would refuse  "))]
+			      [end_by_name(strstr(line, " to ") + 4)]
 			      [port - 80] = true;
 	}
 	apply(file, delete);

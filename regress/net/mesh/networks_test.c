@@ -470,7 +470,7 @@ unsettled(size_t a, size_t b)
  * tell that it is connected to the same peer at another address.
  */
 static bool
-may_missing_target(size_t a)
+may_miss_target(size_t a)
 {
 	for (size_t i = 0; i < sites->count; i++)
 		for (size_t seed = 0; seed < SEEDS && seed < a; seed++)
@@ -489,7 +489,7 @@ may_missing_target(size_t a)
 static void
 expect_warnings(size_t a, bool must[CAUSE_MAX], bool may[CAUSE_MAX])
 {
-	may[CAUSE_NOT_ESTABLISHED] = may_missing_target(a);
+	may[CAUSE_NOT_ESTABLISHED] = may_miss_target(a);
 	for (size_t b = 0; b < HOSTS; b++) {
 		const struct site_path *path = &paths[a][b];
 

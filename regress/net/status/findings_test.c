@@ -78,7 +78,7 @@ peer_has_other_password(bool on)
 
 /* The daemon lists other failures for two minutes, longer than we wait. */
 static void
-unknown_src_has_other_password(bool on)
+new_host_has_other_password(bool on)
 {
 	if (!on) {
 		host_stop(b);
@@ -144,7 +144,7 @@ weak_password(bool on)
 }
 
 static void
-whitespace_blank(bool on)
+password_has_blank(bool on)
 {
 	strlcpy(a->password, on ? NET_PASSWORD " " : NET_PASSWORD,
 	    sizeof(a->password));
@@ -634,7 +634,7 @@ attachment_fails(bool on)
 #define EDIT(command)                                              \
 	{"cp ../ranges good && " command " && { ctl reload; :; }", \
 	    "cp good ../ranges && ctl reload"}
-#define WHITESPACE(ping)                     \
+#define UNOWNED_RANGE(ping)                  \
 	{"ctl expose 10.32.1.1/16 && " ping, \
 	    "ctl hosts range 192.168.5.0/24 >>../ranges && ctl reload"}
 #define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
@@ -693,7 +693,7 @@ static const struct fault faults[] = {
 	    "policy drop; ip saddr 10.9.0.0/16 accept; };"), .note = true},
     {"other_range", CAUSE_OTHER_RANGE, PAIR, RANGE " ipalloc-init=observer",
 	.change = peer_has_other_range},
-    {"stray_blank", CAUSE_PASSWORD_STRAY, ALONE, .change = whitespace_blank,
+    {"stray_blank", CAUSE_PASSWORD_STRAY, ALONE, .change = password_has_blank,
 	.stopped = true},
     {"peer_list_full", CAUSE_PEERS_FULL, NODE, .change = peer_list_is_full,
 	.stopped = true},
@@ -764,7 +764,7 @@ static const struct fault faults[] = {
     {"peer_password", CAUSE_NOT_ESTABLISHED, PAIR,
 	.change = peer_has_other_password},
     {"stranger_password", CAUSE_NOT_ESTABLISHED, ALONE,
-	.change = unknown_src_has_other_password},
+	.change = new_host_has_other_password},
     {"no_path_be8d0bc", CAUSE_NO_PATH, LINE, .change = far_host_missing_udp},
     {"path_narrow", CAUSE_PATH_NARROW, PAIR, .change = network_is_narrow},
     {"password_changes", CAUSE_PASSWORD_PREVIOUS, PAIR,
@@ -888,11 +888,11 @@ static const struct fault faults[] = {
     {"ranges_unlisted", CAUSE_RANGES_UNLISTED, RANGES,
 	.shell = EDIT("sed -i 2d ../ranges"), .note = true},
     {"ranges_no_owner", CAUSE_RANGES_NO_OWNER, RANGES,
-	.shell = WHITESPACE("ip route add 192.168.5.0/24 dev weave && "
+	.shell = UNOWNED_RANGE("ip route add 192.168.5.0/24 dev weave && "
 	    "ip neigh add 192.168.5.1 lladdr 02:00:00:00:00:09 dev weave && "
 	    "! ping -qc 1 -W 1 192.168.5.1"), .note = true},
     {"ranges_local_source", CAUSE_RANGES_LOCAL_SOURCE, RANGES,
-	.shell = WHITESPACE("ip address add 192.168.5.1/24 dev weave && "
+	.shell = UNOWNED_RANGE("ip address add 192.168.5.1/24 dev weave && "
 	    "! ping -qc 1 -W 1 192.168.5.2"), .note = true},
 };
 

@@ -221,7 +221,7 @@ TEST(set_is_bounded)
  * it has made.
  */
 static size_t
-notify(struct sync_targets *sync_targets, size_t max)
+apply_targets(struct sync_targets *sync_targets, size_t max)
 {
 	size_t n = 0;
 	struct ipaddr addr;
@@ -247,7 +247,7 @@ TEST(targets_follow_node_addresses)
 		nodes_put(nodes, &info);
 	}
 	sync_targets_want(&sync_targets, nodes);
-	ATF_CHECK_EQ(3, notify(&sync_targets, 100));
+	ATF_CHECK_EQ(3, apply_targets(&sync_targets, 100));
 	/* If one address replaces another, the old one is removed first. */
 	info = info_of(2, ADDR(10, 0, 0, 9));
 	nodes_put(nodes, &info);
@@ -255,7 +255,7 @@ TEST(targets_follow_node_addresses)
 	ATF_REQUIRE(sync_targets_next(&sync_targets, &addr, &add));
 	ATF_CHECK(!add);
 	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addr));
-	ATF_CHECK_EQ(2, notify(&sync_targets, 100));
+	ATF_CHECK_EQ(2, apply_targets(&sync_targets, 100));
 	/*
 	 * When the kube process is started again, it asks which addresses the
 	 * daemon dials, and removes those that no node has any more.
@@ -263,8 +263,8 @@ TEST(targets_follow_node_addresses)
 	sync_targets_forget(&sync_targets);
 	sync_targets_found(&sync_targets, ipaddr_from_ipv4(ADDR(10, 0, 0, 1)));
 	sync_targets_found(&sync_targets, ipaddr_from_ipv4(ADDR(10, 7, 7, 7)));
-	ATF_CHECK_EQ(3, notify(&sync_targets, 100));
-	ATF_CHECK_EQ(0, notify(&sync_targets, 100));
+	ATF_CHECK_EQ(3, apply_targets(&sync_targets, 100));
+	ATF_CHECK_EQ(0, apply_targets(&sync_targets, 100));
 	nodes_free(nodes);
 }
 
@@ -288,7 +288,8 @@ TEST(announce_is_bounded)
 	ATF_CHECK_EQ(2 * SYNC_TARGETS_MAX, sync_targets.napplied);
 	sync_targets_want(&sync_targets, nodes);
 	ATF_CHECK_EQ(SYNC_TARGETS_MAX, sync_targets.nwanted);
-	ATF_CHECK_EQ(3 * SYNC_TARGETS_MAX, notify(&sync_targets, 100000));
+	ATF_CHECK_EQ(
+	    3 * SYNC_TARGETS_MAX, apply_targets(&sync_targets, 100000));
 	ATF_CHECK_EQ(SYNC_TARGETS_MAX, sync_targets.napplied);
 	nodes_free(nodes);
 }
@@ -339,7 +340,7 @@ choose(struct nodes *nodes, const char *address, const char *nickname,
 	view.now += age * UINT64_C(1000);
 	sync_targets_row(&sync_targets, nodes, &row);
 	sync_targets_choose(&sync_targets, nodes, view);
-	notify(&sync_targets, 100);
+	apply_targets(&sync_targets, 100);
 	targets[0] = '\0';
 	for (size_t i = 0; i < sync_targets.napplied; i++) {
 		strlcat(targets, " ", sizeof(targets));

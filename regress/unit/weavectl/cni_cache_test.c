@@ -13,7 +13,7 @@
 #include "weavectl/cni_cache.h"
 
 static void result_write(const char *, const char *);
-static void count(void *, const struct results_address *);
+static void count(void *, const struct cni_cache_address *);
 
 static void
 result_write(const char *path, const char *address)
@@ -30,7 +30,7 @@ result_write(const char *path, const char *address)
 }
 
 static void
-count(void *arg, const struct results_address *address)
+count(void *arg, const struct cni_cache_address *address)
 {
 	++*(unsigned *)arg;
 }
@@ -48,12 +48,12 @@ TEST_WITH(unreadable_result_is_an_error, "require.user", "root")
 	ATF_REQUIRE(mkdir("results/directory", 0755) == 0);
 	ATF_REQUIRE(symlink("nowhere", "results/link") == 0);
 	ATF_CHECK_EQ_MSG(
-	    1, results_read("results", count, &n, error), "%s", error);
+	    1, cni_cache_read("results", count, &n, error), "%s", error);
 	ATF_CHECK_EQ(3, n);
 	/* Root can read every file, so continue as another user. */
 	ATF_REQUIRE(chmod("results/b", 0) == 0 && seteuid(65534) == 0);
 	n = 0;
-	ATF_CHECK_EQ(-1, results_read("results", count, &n, error));
+	ATF_CHECK_EQ(-1, cni_cache_read("results", count, &n, error));
 	ATF_CHECK_STREQ("cannot read results/b: Permission denied", error);
 	ATF_CHECK_EQ(2, n);
 	ATF_REQUIRE(seteuid(0) == 0);

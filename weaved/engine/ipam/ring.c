@@ -428,12 +428,12 @@ merge_finish(struct merge *merge, struct ring *ours)
 	ring.nentries = merge->n;
 	ring.size = ours->nentries + merge->theirs->nentries + 1;
 	for (size_t i = 0; i < ring.nentries; i++) {
-		uint32_t zero_hash = distance(
+		uint32_t room = distance(
 		    &ring, ring.entries[i].token, next_token(&ring, i));
 
 		if (ring.entries[i].peer == ring.peer &&
-		    ring.entries[i].free > zero_hash)
-			ring.entries[i].free = zero_hash;
+		    ring.entries[i].free > room)
+			ring.entries[i].free = room;
 	}
 	if ((error = ring_check(&ring)) != NULL)
 		return error;
@@ -498,7 +498,7 @@ grant_start(struct ring *ring, struct ip_range range, uint64_t to)
 {
 	struct ring_entry *entry, *before;
 	size_t i = find_entry(ring, range.start);
-	uint32_t zero_hash;
+	uint32_t room;
 
 	if (i < ring->nentries && ring->entries[i].token == range.start) {
 		entry = &ring->entries[i];
@@ -511,10 +511,10 @@ grant_start(struct ring *ring, struct ip_range range, uint64_t to)
 		before->version++;
 		before->free = distance(ring, before->token, range.start);
 	}
-	zero_hash = distance(ring, range.start, next_token(ring, i));
+	room = distance(ring, range.start, next_token(ring, i));
 	entry->free = range.end - range.start;
-	if (entry->free > zero_hash)
-		entry->free = zero_hash;
+	if (entry->free > room)
+		entry->free = room;
 }
 
 static void

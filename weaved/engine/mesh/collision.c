@@ -31,7 +31,7 @@
  * not alternate.
  */
 #define CLONE_YIELD 5000
-#define EVICT_TRIES 3 /* maximum of candidates checked for eviction */
+#define SHED_TRIES 3 /* maximum of candidates checked for shedding */
 
 static bool must_wait(const struct connection *, uint64_t);
 static size_t count_witnesses(const struct mesh *, const struct connection *);
@@ -43,7 +43,7 @@ static bool is_original(const struct mesh *, struct ipaddr, uint64_t);
 static void yield_name(
     struct mesh *, struct connection *, const struct reason *, uint64_t);
 static struct connection *find_silent(const struct mesh *, uint64_t);
-static bool evict_for(struct mesh *, const struct connection *, uint64_t);
+static bool shed_for(struct mesh *, const struct connection *, uint64_t);
 static bool any_probed(const struct mesh *);
 
 /*
@@ -261,13 +261,13 @@ collision_at_limit(const struct mesh *mesh, uint64_t now)
 }
 
 struct connection *
-collision_find_evictable(const struct mesh *mesh, size_t count)
+collision_find_sheddable(const struct mesh *mesh, size_t count)
 {
 	struct neighbour_tree tree = mesh->neighbours;
 	struct connection *conn, *best;
 	size_t n, most, below = SIZE_MAX;
 
-	for (unsigned i = 0; i < EVICT_TRIES; i++) {
+	for (unsigned i = 0; i < SHED_TRIES; i++) {
 		best = NULL;
 		most = count + 2;
 		RB_FOREACH(conn, neighbour_tree, &tree) {
@@ -293,26 +293,26 @@ collision_find_evictable(const struct mesh *mesh, size_t count)
  * connection was ended.
  */
 static bool
-evict_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
+shed_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 {
 	uint32_t limit = htobe32((uint32_t)discovery_limit(mesh));
 	const struct topology_peer *peer =
 	    topology_find(mesh->topology, conn->features.name);
 	size_t count = peer == NULL ? 0 : peer->nconns;
-	struct connection *evictable;
+	struct connection *sheddable;
 
 	if (mesh->nneighbours > discovery_limit(mesh))
 		return false;
 	if (!topology_reaches(mesh->topology, conn->features.name))
 		count = 0;
 	if (count >= discovery_goal(mesh) ||
-	    (evictable = collision_find_evictable(mesh, count)) == NULL)
+	    (sheddable = collision_find_sheddable(mesh, count)) == NULL)
 		return false;
-	if (evictable->features.answers)
-		connection_send(evictable, WIRE_FULL, (const uint8_t *)&limit,
+	if (sheddable->features.answers)
+		connection_send(sheddable, WIRE_FULL, (const uint8_t *)&limit,
 		    sizeof(limit));
-	connection_writable(evictable, now);
-	connection_end(evictable, CAUSE_ROOM, now);
+	connection_writable(sheddable, now);
+	connection_end(sheddable, CAUSE_ROOM, now);
 	return true;
 }
 
@@ -338,7 +338,7 @@ any_probed(const struct mesh *mesh)
 }
 
 bool
-collision_evict(struct mesh *mesh, struct connection *conn,
+collision_make_room(struct mesh *mesh, struct connection *conn,
     struct reason *reason, uint64_t now)
 {
 	size_t held = mesh->nneighbours, most = discovery_limit(mesh);
@@ -353,12 +353,12 @@ collision_evict(struct mesh *mesh, struct connection *conn,
 		return true;
 	}
 	/*
-	 * Searching for a connection to evict is expensive. So search only
+	 * Searching for a connection to shed is expensive. So search only
 	 * before and after the new connection waits, not each time that a peer
 	 * answers a probe.
 	 */
 	if (!waited) {
-		if (evict_for(mesh, conn, now))
+		if (shed_for(mesh, conn, now))
 			return true;
 		mesh_probe(mesh, now);
 	}
@@ -366,7 +366,7 @@ collision_evict(struct mesh *mesh, struct connection *conn,
 		reason_set(reason, CAUSE_NONE);
 		return false;
 	}
-	if (waited && evict_for(mesh, conn, now))
+	if (waited && shed_for(mesh, conn, now))
 		return true;
 	reason_set_detail(reason, CAUSE_LIMIT, "%u", (uint32_t)most);
 	if (conn->features.answers)

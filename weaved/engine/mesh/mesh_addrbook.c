@@ -46,7 +46,7 @@ mesh_addrbook_tick(struct mesh *mesh, uint64_t now)
 		    &mesh->addrbook, entry->peer, (struct endpoint){0});
 	else
 		dialer_recall(mesh->dialer, entry->at, entry->peer, now);
-	mesh->redial_count = true;
+	mesh->targets_changed = true;
 	return due;
 }
 

@@ -151,7 +151,7 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 			    parent_msg->started2.key,
 			    parent_msg->started2.refusal, now);
 		else if (parent_msg->started2.refusal == CAUSE_NONE)
-			MESH_RESEND(mesh, IMSG_KX2_CANCEL,
+			MESH_SEND_PARENT(mesh, IMSG_KX2_CANCEL,
 			    (struct imsg_kx2_cancel){
 				parent_msg->started2.handle});
 		break;
@@ -174,7 +174,7 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 			!connection_kx3_finished(
 			    conn, &parent_msg->finished3, now)) &&
 		    parent_msg->finished3.session != 0)
-			MESH_RESEND(mesh, IMSG_SESSION_END,
+			MESH_SEND_PARENT(mesh, IMSG_SESSION_END,
 			    (struct imsg_session){
 				parent_msg->finished3.session});
 		break;
@@ -190,7 +190,7 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 			    conn, &parent_msg->refinished, now);
 	}
 	if (handle != 0)
-		MESH_RESEND(
+		MESH_SEND_PARENT(
 		    mesh, IMSG_KX3_CANCEL, (struct imsg_kx3_cancel){handle});
 }
 

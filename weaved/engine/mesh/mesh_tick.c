@@ -106,7 +106,7 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (conn->added && conn->established &&
 	    path_of(conn)->punch.wanted > neighbour_of(conn)->used_due) {
 		neighbour_of(conn)->used_due = now + USED_PAUSE;
-		MESH_RESEND(mesh, IMSG_NEIGHBOUR,
+		MESH_SEND_PARENT(mesh, IMSG_NEIGHBOUR,
 		    (struct imsg_neighbour){
 			path_dial_address(&mesh->paths, conn), 1});
 	}
@@ -263,12 +263,12 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	struct dialer_held *held;
 	uint64_t list_due;
 
-	if (now < mesh->dial_next && !mesh->redial_count)
+	if (now < mesh->dial_next && !mesh->targets_changed)
 		return mesh->dial_next;
 	if (mesh->dial_last != 0 && now < mesh->dial_last + DIAL_PAUSE &&
 	    now < mesh->dial_next)
 		return earlier(mesh->dial_next, mesh->dial_last + DIAL_PAUSE);
-	mesh->redial_count = false;
+	mesh->targets_changed = false;
 	mesh->dial_last = now;
 	held = list_held(mesh, &view.nheld);
 	list_due = discovery_list(mesh, now);
@@ -278,7 +278,7 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	view.nfound = mesh->nfound;
 	view.seek = discovery_seek(mesh);
 	view.full = collision_at_limit(mesh, now);
-	view.may_evict = view.full && collision_find_evictable(mesh, 0) != NULL;
+	view.may_shed = view.full && collision_find_sheddable(mesh, 0) != NULL;
 	mesh->dial_next =
 	    earlier(dialer_run(mesh->dialer, &view, now), list_due);
 	free(held);

@@ -80,7 +80,7 @@ lane_new(struct overlay *overlay, unsigned number)
 	}
 	for (int i = 0; i < OVERLAY_PACKETS_IN; i++)
 		lane->in[i] = packet_get(lane->pool);
-	lane->most_in = OVERLAY_PACKETS_IN;
+	lane->rx_budget = OVERLAY_PACKETS_IN;
 	lane->reading = packet_get(lane->pool);
 	return lane;
 }

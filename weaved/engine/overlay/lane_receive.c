@@ -204,7 +204,7 @@ receive_packet(struct lane *lane, struct packet *packet, struct endpoint from,
 }
 
 /*
- * Receives packets until none is waiting, at most lane->most_in. Sets *count
+ * Receives packets until none is waiting, at most lane->rx_budget. Sets *count
  * to their number and *bytes to their total length. Returns true if there were
  * errors. An error does not concern the packets that wait, so this function
  * goes on receiving. Otherwise, somebody who forges many ICMP errors could hold
@@ -217,7 +217,7 @@ receive_all(struct lane *lane, size_t *count, size_t *bytes)
 	int more;
 
 	*bytes = *count = 0;
-	while (*count < lane->most_in && errors < ERRORS_IN) {
+	while (*count < lane->rx_budget && errors < ERRORS_IN) {
 		more = udp_receive(lane->sockets[LANE_DF].fd, lane->in[*count],
 		    &lane->from[*count]);
 		if (more == 0)
@@ -235,7 +235,7 @@ receive_all(struct lane *lane, size_t *count, size_t *bytes)
 }
 
 /*
- * Sets lane->most_in after "count" packets were handled. A packet can
+ * Sets lane->rx_budget after "count" packets were handled. A packet can
  * contain thousands of tiny frames, and each frame can go to many neighbours.
  * So if the last packets were much work, receives fewer next time.
  */
@@ -243,9 +243,9 @@ static void
 limit_packets(struct lane *lane, size_t count)
 {
 	if (lane->frames_in > FRAMES_IN)
-		lane->most_in = 1 + count * FRAMES_IN / lane->frames_in;
-	else if (lane->most_in < OVERLAY_PACKETS_IN)
-		lane->most_in++;
+		lane->rx_budget = 1 + count * FRAMES_IN / lane->frames_in;
+	else if (lane->rx_budget < OVERLAY_PACKETS_IN)
+		lane->rx_budget++;
 }
 
 /*

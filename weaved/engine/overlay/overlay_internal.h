@@ -204,7 +204,7 @@ struct lane {
 	struct packet *in[OVERLAY_PACKETS_IN];
 	struct endpoint from[OVERLAY_PACKETS_IN];
 	/* how many packets the next lane_udp_readable() may receive */
-	size_t most_in;
+	size_t rx_budget;
 	/*
 	 * see busy_poll_is_idle(); send each packet on before reading another
 	 */

@@ -302,7 +302,7 @@ sleeve_receive_one(
 			     datagram->data - in.len, in.len, datagram->ecn))
 			sleeve_drop(sleeve, DROP_CONGESTED);
 		else if (frame.class != FRAME_BAD) {
-			sleeve->fed = true;
+			sleeve->frame_received = true;
 			sleeve->ops->frame(sleeve->arg, &frame, now);
 		} else if (frame.len != 0)
 			sleeve_drop(sleeve, DROP_SHORT_FRAME);

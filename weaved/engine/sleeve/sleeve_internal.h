@@ -35,12 +35,12 @@ struct pings {
 	struct frame_loss frames; /* by UDP */
 	uint64_t began; /* since when this pair of addresses is in use */
 	uint64_t pinged; /* when the last ping was sent */
-	uint64_t has_rx; /* when the last packet came by UDP */
+	uint64_t last_rx; /* when the last packet came by UDP */
 	uint64_t received; /* sleeve_received() at that time */
 	uint32_t reported; /* the peer's sleeve_received(), as last reported */
 	uint64_t active; /* when a frame was last sent or received */
 	uint64_t burst; /* when frames began after a pause */
-	bool fed; /* a frame has been received since then */
+	bool frame_received; /* a frame has been received since then */
 	uint64_t flowed; /* "active" of struct estimates */
 	bool asked; /* ping soon, even without frames */
 	bool asked_wide; /* also test the MTU and all ports */
@@ -49,7 +49,7 @@ struct pings {
 	 * pings since the peer last confirmed a packet, and when the first of
 	 * them was sent
 	 */
-	unsigned open;
+	unsigned unanswered;
 	uint64_t probed_at;
 	unsigned denials; /* messages since then that confirmed nothing */
 	unsigned recovered; /* confirmed pings since the path became suspect */
@@ -88,7 +88,7 @@ struct sleeve {
 		/* Datagrams waiting for sleeve_flush(). */
 		struct packet *packet;
 		/* Bytes in the datagram being filled, or 0 if there is none. */
-		size_t open;
+		size_t filled;
 		unsigned frames; /* frames in the datagram being filled */
 	} path[PATHS];
 	enum sleeve_path last_ipv4_path;
@@ -117,7 +117,7 @@ struct sleeve {
 	bool unanswered;
 	bool busy; /* frames were sent since the last test of the path */
 	bool last_large_tx; /* one of the packets with these frames was large */
-	bool fed; /* frames were received since then */
+	bool frame_received; /* frames were received since then */
 	/*
 	 * start of the one-second interval in which "answers" counts our
 	 * answers to the peer's tests, ms

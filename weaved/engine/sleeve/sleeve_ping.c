@@ -164,7 +164,7 @@ sleeve_ping_start(struct sleeve *sleeve, uint64_t now)
 	    .retries = pings->retries,
 	    .tiny = MIN(pings->tiny, SLEEVE_TINY - 1),
 	    .began = now,
-	    .has_rx = now,
+	    .last_rx = now,
 	    .last_large_tx = now,
 	    .widened = now,
 	    .reported = pings->reported,
@@ -206,12 +206,12 @@ confirm(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 
-	if (sleeve->suspicion != CAUSE_NONE && pings->open > 0 &&
+	if (sleeve->suspicion != CAUSE_NONE && pings->unanswered > 0 &&
 	    pings->tiny < SLEEVE_TINY && ++pings->recovered == BACK) {
 		pings->direct.known = 0; /* do not count the outage as loss */
 		sleeve_suspect(sleeve, CAUSE_NONE, now);
 	}
-	pings->open = pings->denials = 0;
+	pings->unanswered = pings->denials = 0;
 	pings->reached = 0;
 	pings->reaches = pings->mute = false;
 }
@@ -288,7 +288,7 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		pings->reported = be32dec(in + AT_RECEIVED);
 		frame_loss_report(&pings->frames, pings->reported, now);
 		confirm(sleeve, now);
-	} else if (!fallback && pings->open > 0)
+	} else if (!fallback && pings->unanswered > 0)
 		pings->denials++;
 	if (in[AT_KIND] == KIND_ANSWER) {
 		take_answer(sleeve, in, fallback, now);
@@ -316,7 +316,7 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 static bool
 is_rx_silent(const struct pings *pings, uint64_t now)
 {
-	return 2 * pings->has_rx <= pings->probed_at + now;
+	return 2 * pings->last_rx <= pings->probed_at + now;
 }
 
 /* Returns how many pings in a row are too many to be lost by chance. */
@@ -342,7 +342,7 @@ ask_by_tcp(struct sleeve *sleeve, uint64_t now)
 	 * recover.
 	 */
 	if (pings->mute && !mute)
-		pings->open = MIN(pings->open, LOST - BACK);
+		pings->unanswered = MIN(pings->unanswered, LOST - BACK);
 	pings->mute = mute;
 	/* The first count may date from before the unconfirmed pings. */
 	if (reached != 0 && pings->probed > pings->probed_at) {
@@ -358,8 +358,8 @@ evaluate(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 
-	if (pings->open < timeout(pings) ||
-	    (pings->open < LOST_UNREPORTED && pings->denials < 2 &&
+	if (pings->unanswered < timeout(pings) ||
+	    (pings->unanswered < LOST_UNREPORTED && pings->denials < 2 &&
 		!is_rx_silent(pings, now)))
 		return;
 	pings->recovered = 0;
@@ -436,7 +436,7 @@ ping_again(struct sleeve *sleeve, uint64_t now)
 	 * Send a heartbeat, so that the peer learns our new port if a NAT has
 	 * changed it.
 	 */
-	if (pings->open == 2)
+	if (pings->unanswered == 2)
 		sleeve_send_heartbeat(sleeve, sleeve->conf.remote, 0, now);
 	send_ping(sleeve, false, FOR_PROBE, 0, 0, now);
 }
@@ -449,22 +449,23 @@ ping_due(const struct sleeve *sleeve)
 
 	if (sleeve->suspicion != CAUSE_NONE)
 		return pings->pinged +
-		    (pings->open + pings->tiny > LOST_LONG && !pings->asked &&
+		    (pings->unanswered + pings->tiny > LOST_LONG &&
+				!pings->asked &&
 				pings->pinged > pings->active + SLEEVE_HEARTBEAT
 			    ? SLEEVE_HEARTBEAT
 			    : LOST_PAUSE);
-	if (pings->open == 0 && (pings->asked || pings->asked_wide))
+	if (pings->unanswered == 0 && (pings->asked || pings->asked_wide))
 		return pings->pinged + LOST_PAUSE;
-	if (pings->open == 0 && pings->flowed > pings->pinged)
+	if (pings->unanswered == 0 && pings->flowed > pings->pinged)
 		return pings->pinged + BUSY_PAUSE;
 	/* A single frame needs a ping only if no frame comes back. */
-	if (pings->open == 0)
-		return pings->fed || pings->burst <= pings->pinged
+	if (pings->unanswered == 0)
+		return pings->frame_received || pings->burst <= pings->pinged
 		    ? UINT64_MAX
 		    : pings->burst + MAX(timeout, RETRY_PAUSE);
 	return pings->pinged +
-	    (pings->open == 1 ? MAX(timeout, ANSWER_WAIT)
-			      : MAX(timeout / 4, RETRY_PAUSE));
+	    (pings->unanswered == 1 ? MAX(timeout, ANSWER_WAIT)
+				    : MAX(timeout / 4, RETRY_PAUSE));
 }
 
 /* The peer sends heartbeats as often as we do, so ping if they stop. */
@@ -474,7 +475,7 @@ sleeve_ping_idle(struct sleeve *sleeve, uint64_t now)
 	struct pings *pings = &sleeve->pings;
 
 	pings->asked |= now >= pings->pinged + IDLE_PAUSE ||
-	    now > pings->has_rx + SLEEVE_HEARTBEAT;
+	    now > pings->last_rx + SLEEVE_HEARTBEAT;
 }
 
 static uint64_t
@@ -515,28 +516,28 @@ sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 	uint64_t received = sleeve_received(sleeve), due, mtu_due;
 
 	if (received != pings->received)
-		pings->has_rx = now;
-	if (sleeve->busy || sleeve->fed) {
+		pings->last_rx = now;
+	if (sleeve->busy || sleeve->frame_received) {
 		if (now >= pings->active + ESTIMATE_GAP) {
 			pings->burst = now;
-			pings->fed = false;
+			pings->frame_received = false;
 		} else if (now >= pings->burst + BUSY_PAUSE * 3 / 4)
 			pings->flowed = now;
-		pings->fed |= sleeve->fed;
+		pings->frame_received |= sleeve->frame_received;
 		pings->active = now;
 	}
 	if (sleeve->last_large_tx)
 		pings->last_large_tx = now;
 	pings->received = received;
-	sleeve->busy = sleeve->fed = sleeve->last_large_tx = false;
+	sleeve->busy = sleeve->frame_received = sleeve->last_large_tx = false;
 	if (!sleeve->established)
 		return UINT64_MAX;
 	if (now >= (due = ping_due(sleeve))) {
-		if (pings->open == 0)
+		if (pings->unanswered == 0)
 			ping_anew(sleeve, now);
 		else
 			ping_again(sleeve, now);
-		pings->open++;
+		pings->unanswered++;
 		pings->pinged = now;
 		pings->asked = false;
 		due = ping_due(sleeve);
@@ -550,7 +551,7 @@ sleeve_ping_tested(const struct sleeve *sleeve)
 {
 	return sleeve->suspicion != CAUSE_NONE ||
 	    !ipaddr_is_set(sleeve->conf.remote.addr) ||
-	    (!sleeve->pings.asked_wide && sleeve->pings.open == 0 &&
+	    (!sleeve->pings.asked_wide && sleeve->pings.unanswered == 0 &&
 		pmtu_is_done(&sleeve->pmtu));
 }
 
@@ -568,7 +569,7 @@ sleeve_estimates(
 	    .frame_loss = frame_loss_get(&pings->frames, now),
 	    .loaded = now < pings->loaded_until,
 	    .lively = sleeve_works(sleeve) && pings->denials < 2 &&
-		now < pings->has_rx + BUSY_PAUSE +
+		now < pings->last_rx + BUSY_PAUSE +
 			MAX(estimate_timeout(&pings->direct), ANSWER_WAIT)};
 	return sleeve->conf.pings;
 }

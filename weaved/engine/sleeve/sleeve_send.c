@@ -106,10 +106,10 @@ sleeve_header(const struct sleeve *sleeve)
 static void
 sleeve_close_datagram(struct sleeve *sleeve, enum sleeve_path path)
 {
-	if (sleeve->path[path].open == 0)
+	if (sleeve->path[path].filled == 0)
 		return;
 	packet_end_datagram(sleeve->path[path].packet);
-	sleeve->path[path].open = 0;
+	sleeve->path[path].filled = 0;
 }
 
 /*
@@ -132,7 +132,7 @@ sleeve_begin_datagram(
 	if (packet == NULL)
 		return false;
 	sleeve->path[path].packet = packet;
-	sleeve->path[path].open = sleeve_header(sleeve);
+	sleeve->path[path].filled = sleeve_header(sleeve);
 	sleeve->path[path].frames = 0;
 	sleeve->busy = true;
 	return sleeve_packet_begin(packet, sleeve->conf.has_key);
@@ -166,10 +166,10 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 	if (sleeve->path[path].packet != NULL &&
 	    sleeve->path[path].packet->ecn != ecn)
 		sleeve_flush_path(sleeve, path, now);
-	if (sleeve->path[path].open + need > shared ||
+	if (sleeve->path[path].filled + need > shared ||
 	    sleeve->path[path].frames >= AGGREGATE_MAX)
 		sleeve_close_datagram(sleeve, path);
-	if (sleeve->path[path].open == 0) {
+	if (sleeve->path[path].filled == 0) {
 		if (header + need > most) {
 			sleeve_drop(sleeve,
 			    frame->broadcast ? DROP_TOO_BIG_BROADCAST
@@ -182,7 +182,7 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 		}
 		sleeve->path[path].packet->ecn = ecn;
 	}
-	sleeve->path[path].open += need;
+	sleeve->path[path].filled += need;
 	sleeve->path[path].frames++;
 	return sleeve_packet_add(
 	    sleeve->path[path].packet, frame->first, frame->last, len);
@@ -339,7 +339,7 @@ sleeve_put_special(struct sleeve *sleeve, enum sleeve_path path,
 	else
 		memset(out, 0, len);
 	sleeve->path[path].packet = packet;
-	sleeve->path[path].open = packet->len;
+	sleeve->path[path].filled = packet->len;
 	return packet;
 }
 

@@ -30,7 +30,7 @@ static void renew(struct flow *, const struct flow *);
 static void widen(struct flows *, struct flow *, const struct flow *);
 static int distance(const struct flow *, const struct flow *);
 static struct flow *closest(struct flow *, size_t);
-static struct flow *to_fold(struct flows *, const struct flow *);
+static struct flow *fold_candidate(struct flows *, const struct flow *);
 static bool merge_opposite_verdict(struct flows *, struct flow *);
 
 RB_GENERATE(end_tree, end, entry, end_compare)
@@ -412,7 +412,7 @@ closest(struct flow *flow, size_t n)
 
 /* Returns a flow of the group to fold with the next one, or NULL. */
 static struct flow *
-to_fold(struct flows *flows, const struct flow *like)
+fold_candidate(struct flows *flows, const struct flow *like)
 {
 	struct flow *first = group_first(flows, like), *same = first;
 	const size_t part = like->is.passed ? 1 : 2;
@@ -492,7 +492,7 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 	RB_INSERT(flow_tree, &flows->all, flow);
 	flows->n++;
 	flows->changes++;
-	while (fold && (flow = to_fold(flows, &like)) != NULL &&
+	while (fold && (flow = fold_candidate(flows, &like)) != NULL &&
 	    (next = GROUP_NEXT(flow)) != NULL) {
 		gone = *next;
 		flow_free(flows, next);

@@ -90,7 +90,7 @@ bool conf_check_peer(const char *text, char error[CONF_ERROR_MAX]);
  * Calls on_ignored() for each variable of Weave Net, and for each flag in
  * EXTRA_ARGS, that is set but has no effect in weaved.
  */
-void conf_environment_idle(
+void conf_environment_ignored(
     const struct conf_source *source, void (*on_ignored)(const char *name));
 /*
  * Returns the name of the first key that differs, or NULL. Compares the keys

@@ -2,7 +2,7 @@
  * Reads the configuration from the environment: from Weave Net's variables, and
  * from the flags of Weave Net's router in the variable EXTRA_ARGS. The tables
  * below say which configuration key each variable or flag sets. Those that set
- * no key have no effect, and conf_environment_idle() names them for the log.
+ * no key have no effect, and conf_environment_ignored() names them for the log.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +19,7 @@ enum setting_kind {
 	SETTING_YESNO, /* "false", "0" and "no" mean no, all others yes */
 	SETTING_NOT, /* like SETTING_YESNO, but sets the key to the opposite */
 	SETTING_OFF, /* like SETTING_NOT, but "no" leaves the key unchanged */
-	SETTING_IDLE /* has no effect; no value follows a flag of this kind */
+	SETTING_IGNORED /* accepted for Weave Net's sake; takes no value */
 };
 
 struct setting {
@@ -46,24 +46,24 @@ static const struct setting variables[] = {
     {"WEAVE_MTU", SETTING_VALUE, "mtu"},
     {"WEAVE_NO_FASTDP", SETTING_OFF, "fast-path"},
     {"WEAVE_STATUS_ADDR", SETTING_VALUE, "status"},
-    {"AWSVPC", SETTING_IDLE, NULL},
-    {"CHECKPOINT_DISABLE", SETTING_IDLE, NULL},
-    {"DB_PREFIX", SETTING_IDLE, NULL},
-    {"HOST_ROOT", SETTING_IDLE, NULL},
-    {"INIT_CONTAINER", SETTING_IDLE, NULL},
-    {"IPTABLES_BACKEND", SETTING_IDLE, NULL},
-    {"WEAVE_CNI_PLUGIN_DIR", SETTING_IDLE, NULL},
-    {"WEAVE_CONTAINER_NAME", SETTING_IDLE, NULL},
-    {"WEAVE_DEBUG", SETTING_IDLE, NULL},
-    {"WEAVE_DOCKER_ARGS", SETTING_IDLE, NULL},
-    {"WEAVE_HTTP_ADDR", SETTING_IDLE, NULL},
-    {"WEAVE_KUBERNETES_UID", SETTING_IDLE, NULL},
-    {"WEAVE_KUBERNETES_VERSION", SETTING_IDLE, NULL},
-    {"WEAVE_MULTICAST", SETTING_IDLE, NULL},
-    {"WEAVE_NO_BRIDGED_FASTDP", SETTING_IDLE, NULL},
-    {"WEAVE_PORT", SETTING_IDLE, NULL},
-    {"WEAVE_VERSION", SETTING_IDLE, NULL},
-    {"WEAVEEXEC_DOCKER_ARGS", SETTING_IDLE, NULL},
+    {"AWSVPC", SETTING_IGNORED, NULL},
+    {"CHECKPOINT_DISABLE", SETTING_IGNORED, NULL},
+    {"DB_PREFIX", SETTING_IGNORED, NULL},
+    {"HOST_ROOT", SETTING_IGNORED, NULL},
+    {"INIT_CONTAINER", SETTING_IGNORED, NULL},
+    {"IPTABLES_BACKEND", SETTING_IGNORED, NULL},
+    {"WEAVE_CNI_PLUGIN_DIR", SETTING_IGNORED, NULL},
+    {"WEAVE_CONTAINER_NAME", SETTING_IGNORED, NULL},
+    {"WEAVE_DEBUG", SETTING_IGNORED, NULL},
+    {"WEAVE_DOCKER_ARGS", SETTING_IGNORED, NULL},
+    {"WEAVE_HTTP_ADDR", SETTING_IGNORED, NULL},
+    {"WEAVE_KUBERNETES_UID", SETTING_IGNORED, NULL},
+    {"WEAVE_KUBERNETES_VERSION", SETTING_IGNORED, NULL},
+    {"WEAVE_MULTICAST", SETTING_IGNORED, NULL},
+    {"WEAVE_NO_BRIDGED_FASTDP", SETTING_IGNORED, NULL},
+    {"WEAVE_PORT", SETTING_IGNORED, NULL},
+    {"WEAVE_VERSION", SETTING_IGNORED, NULL},
+    {"WEAVEEXEC_DOCKER_ARGS", SETTING_IGNORED, NULL},
 };
 
 /* Flags of Weave Net's router, weaver(1), without their dashes. */
@@ -87,7 +87,7 @@ static const struct setting flags[] = {
     {"trusted-subnets", SETTING_VALUE, "trusted-subnets"},
     {"weave-bridge", SETTING_VALUE, "bridge"},
     {"advertise-address", SETTING_VALUE, NULL},
-    {"awsvpc", SETTING_IDLE, NULL},
+    {"awsvpc", SETTING_IGNORED, NULL},
     {"bufsz", SETTING_VALUE, NULL},
     {"datapath", SETTING_VALUE, NULL},
     {"db-prefix", SETTING_VALUE, NULL},
@@ -104,31 +104,31 @@ static const struct setting flags[] = {
     {"hostname-replacement", SETTING_VALUE, NULL},
     {"http-addr", SETTING_VALUE, NULL},
     {"min-protocol-version", SETTING_VALUE, NULL},
-    {"no-bridged-fastdp", SETTING_IDLE, NULL},
-    {"no-default-ipalloc", SETTING_IDLE, NULL},
-    {"no-dns", SETTING_IDLE, NULL},
-    {"no-multicast-route", SETTING_IDLE, NULL},
-    {"no-rewrite-hosts", SETTING_IDLE, NULL},
+    {"no-bridged-fastdp", SETTING_IGNORED, NULL},
+    {"no-default-ipalloc", SETTING_IGNORED, NULL},
+    {"no-dns", SETTING_IGNORED, NULL},
+    {"no-multicast-route", SETTING_IGNORED, NULL},
+    {"no-rewrite-hosts", SETTING_IGNORED, NULL},
     {"peer-discovery-url", SETTING_VALUE, NULL},
-    {"pkt-debug", SETTING_IDLE, NULL},
-    {"plugin", SETTING_IDLE, NULL},
+    {"pkt-debug", SETTING_IGNORED, NULL},
+    {"plugin", SETTING_IGNORED, NULL},
     {"plugin-mesh-socket", SETTING_VALUE, NULL},
     {"plugin-socket", SETTING_VALUE, NULL},
-    {"plugin-v2", SETTING_IDLE, NULL},
-    {"plugin-v2-multicast", SETTING_IDLE, NULL},
+    {"plugin-v2", SETTING_IGNORED, NULL},
+    {"plugin-v2-multicast", SETTING_IGNORED, NULL},
     {"proc-path", SETTING_VALUE, NULL},
     {"profile", SETTING_VALUE, NULL},
-    {"proxy", SETTING_IDLE, NULL},
+    {"proxy", SETTING_IGNORED, NULL},
     {"resolv-conf", SETTING_VALUE, NULL},
-    {"resume", SETTING_IDLE, NULL},
-    {"rewrite-inspect", SETTING_IDLE, NULL},
-    {"tls", SETTING_IDLE, NULL},
+    {"resume", SETTING_IGNORED, NULL},
+    {"rewrite-inspect", SETTING_IGNORED, NULL},
+    {"tls", SETTING_IGNORED, NULL},
     {"tlscacert", SETTING_VALUE, NULL},
     {"tlscert", SETTING_VALUE, NULL},
     {"tlskey", SETTING_VALUE, NULL},
-    {"tlsverify", SETTING_IDLE, NULL},
+    {"tlsverify", SETTING_IGNORED, NULL},
     {"token", SETTING_VALUE, NULL},
-    {"without-dns", SETTING_IDLE, NULL},
+    {"without-dns", SETTING_IGNORED, NULL},
 };
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
@@ -329,7 +329,7 @@ conf_environment_read(struct conf *conf, const struct conf_source *source,
 }
 
 void
-conf_environment_idle(
+conf_environment_ignored(
     const struct conf_source *source, void (*on_ignored)(const char *name))
 {
 	struct arguments args = {.on_ignored = on_ignored};

@@ -49,7 +49,7 @@ static uint64_t written_at(const struct password_source *);
 static void recall(struct passwords_read *, enum password_kind);
 static void keep(enum password_kind);
 static void apply(void);
-static void applied(void);
+static void on_applied(void);
 static void reauthenticate(void);
 static void watch_expiry(void);
 static void expire(evutil_socket_t, short, void *);
@@ -106,7 +106,7 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 }
 
 static void
-record_whitespace(const struct password *password,
+check_password(const struct password *password,
     const struct password_source *source, struct reason *warning)
 {
 	char text[PASSWORD_WARNING_MAX];
@@ -140,19 +140,18 @@ is_refused(const struct passwords_read *read, size_t kind,
 }
 
 void
-passwords_read_whitespace(
-    const struct passwords_read *read, struct reason *warning)
+passwords_check_read(const struct passwords_read *read, struct reason *warning)
 {
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
-		record_whitespace(read->password[i], &read->source[i], warning);
+		check_password(read->password[i], &read->source[i], warning);
 }
 
 void
-passwords_whitespace(struct reason *warning)
+passwords_check(struct reason *warning)
 {
 	for (int i = 0; i < PASSWORD_KINDS; i++)
 		if (passwords.keyring[i] != NULL)
-			record_whitespace(
+			check_password(
 			    keyring_slot(passwords.keyring[i], 0).password,
 			    keyring_source(passwords.keyring[i]), warning);
 	if (passwords.kept.cause != CAUSE_NONE)
@@ -456,11 +455,11 @@ apply(void)
 		fatalx("no memory for the password");
 	passwords.busy = true;
 	stretch_passwords(
-	    protocol == CONF_PROTOCOL_WEAVE ? none : hardened, applied);
+	    protocol == CONF_PROTOCOL_WEAVE ? none : hardened, on_applied);
 }
 
 static void
-applied(void)
+on_applied(void)
 {
 	passwords.busy = false;
 	known_hosts_passwords_changed();

@@ -38,12 +38,12 @@ bool passwords_read(const struct conf *conf, struct passwords_read *read,
 /*
  * Sets *warning if a password looks like a mistake: it is a well-known
  * placeholder, or begins or ends with whitespace that an editor left.
- * passwords_read_whitespace() checks those that were just read,
- * passwords_whitespace() those in use.
+ * passwords_check_read() checks those that were just read,
+ * passwords_check() those in use.
  */
-void passwords_read_whitespace(
+void passwords_check_read(
     const struct passwords_read *read, struct reason *warning);
-void passwords_whitespace(struct reason *warning);
+void passwords_check(struct reason *warning);
 void passwords_unread(struct passwords_read *read);
 
 /*

@@ -32,7 +32,7 @@ static pid_t daemon_start(serve);
 static void daemon_stop(pid_t);
 static void put(int, uint32_t, uint32_t, const void *, size_t);
 static uint32_t take(int);
-static uint32_t on_connect(int);
+static uint32_t await_request(int);
 static void check_open(serve, int, const char *);
 static void check_ask(serve, int, const char *);
 
@@ -110,7 +110,7 @@ take(int fd)
 
 /* Exchanges hellos, waits for a request and returns its id. */
 static uint32_t
-on_connect(int fd)
+await_request(int fd)
 {
 	const struct ctl_hello hello = {.version = CTL_VERSION};
 
@@ -192,7 +192,7 @@ static void
 serve_middle(int fd)
 {
 	const struct ctl_target row = {"host"};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_TARGET, id, &row, sizeof(row));
 }
@@ -200,7 +200,8 @@ serve_middle(int fd)
 static void
 serve_half(int fd)
 {
-	const struct imsg_hdr hdr = {CTL_TARGET, IMSG_MAX, on_connect(fd), 0};
+	const struct imsg_hdr hdr = {
+	    CTL_TARGET, IMSG_MAX, await_request(fd), 0};
 
 	if (write(fd, &hdr, sizeof(hdr)) == -1)
 		_exit(0);
@@ -210,7 +211,7 @@ static void
 serve_endless(int fd)
 {
 	const struct ctl_connection row = {.state = CTL_FAILED};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	for (;;)
 		put(fd, CTL_CONNECTION, id, &row, sizeof(row));
@@ -220,7 +221,7 @@ static void
 serve_trickle(int fd)
 {
 	const struct ctl_subnet row = {0, 0};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	for (;;) {
 		put(fd, CTL_SUBNET, id, &row, sizeof(row));
@@ -232,7 +233,7 @@ static void
 serve_order(int fd)
 {
 	const struct ctl_peer_connection row = {.peer = 1};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_PEER_CONNECTION, id, &row, sizeof(row));
 	take(fd);
@@ -242,7 +243,7 @@ static void
 serve_not_asked(int fd)
 {
 	const struct ctl_target row = {"host"};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_TARGET, id + 1, &row, sizeof(row));
 	take(fd);
@@ -252,7 +253,7 @@ static void
 serve_size(int fd)
 {
 	const struct ctl_status row = {.peers = 1};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_STATUS, id, &row, sizeof(row) - 1);
 	take(fd);
@@ -262,7 +263,7 @@ static void
 serve_unterminated(int fd)
 {
 	struct ctl_target row;
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	memset(&row, 'a', sizeof(row));
 	put(fd, CTL_TARGET, id, &row, sizeof(row));
@@ -273,7 +274,7 @@ static void
 serve_refusal(int fd)
 {
 	const struct ctl_end end = {1, "permission \033[2Jdenied"};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_END, id, &end, sizeof(end));
 	take(fd);
@@ -284,7 +285,7 @@ static void
 serve_refusal1(int fd)
 {
 	const struct ctl_end end = {1, "10.32.0.1/12 is not exposed"};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_END, id, &end, sizeof(end));
 	take(fd);
@@ -296,7 +297,7 @@ serve_refusal2(int fd)
 	const struct ctl_cause cause = {
 	    CAUSE_NOT_EXPOSED, CTL_END, "new words"};
 	const struct ctl_end end = {1, "new words"};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_CAUSE, id, &cause, sizeof(cause));
 	put(fd, CTL_END, id, &end, sizeof(end));
@@ -308,7 +309,7 @@ serve_answer(int fd)
 {
 	const struct ctl_target row = {"host"};
 	const struct ctl_end end = {0};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_TARGET, id, &row, sizeof(row));
 	/* The client must skip this row of a later release. */
@@ -359,7 +360,7 @@ serve_refuse_once(int fd)
 {
 	const struct ctl_cause busy = {.of = CTL_END, .cause = first_refusal};
 	const struct ctl_end first = {1, "first"}, second = {1, "second"};
-	uint32_t id = on_connect(fd);
+	uint32_t id = await_request(fd);
 
 	put(fd, CTL_CAUSE, id, &busy, sizeof(busy));
 	put(fd, CTL_END, id, &first, sizeof(first));

@@ -17,7 +17,7 @@ static bool forms_within(uint64_t);
 static uint64_t connections(void);
 static uint64_t throttled(void);
 static void check_degrees(uint32_t);
-static double scanned_at(const struct sim_host *);
+static double searched_peers(const struct sim_host *);
 
 /* Makes hosts, whose parents answer "delay" ms late, and starts them all. */
 static void
@@ -139,7 +139,7 @@ TEST(small_mesh_forms_without_delay)
  * can reach another one.
  */
 static double
-scanned_at(const struct sim_host *host)
+searched_peers(const struct sim_host *host)
 {
 	struct topology *topo = host->mesh->topology;
 	const struct topology_peer *peer, *other;
@@ -169,7 +169,7 @@ TEST(mesh_over_limit_is_stable_and_shallow)
 	check_degrees(10);
 	for (size_t i = 1; i < sim.count; i++)
 		ATF_CHECK(sim_hops(&sim, 0, i) <= 4);
-	ATF_CHECK(scanned_at(&sim.hosts[0]) < 30);
+	ATF_CHECK(searched_peers(&sim.hosts[0]) < 30);
 	sim_run(&sim, 60000); /* distant hosts meet once, by shortcuts */
 	before = connections();
 	sim_run(&sim, 600000);

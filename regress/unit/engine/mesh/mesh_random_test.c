@@ -196,7 +196,7 @@ comes_true(bool (*condition)(void), uint64_t within)
 }
 
 static void
-notify(unsigned seed)
+run_scenario(unsigned seed)
 {
 	static const char *protocols[] = {"weave", "mixed", "hardened"};
 	uint32_t kind;
@@ -228,5 +228,5 @@ TEST(whole_again)
 {
 	randombytes_set_implementation(&seeded_random);
 	for (unsigned seed = 1; seed <= STORIES; seed++)
-		notify(seed);
+		run_scenario(seed);
 }

@@ -213,8 +213,8 @@ compare(const struct topology *a, const struct topology *b)
  * "plain" and "brief" still know the same.
  */
 static void
-notify(struct topology *hub, struct topology *plain, struct topology *brief,
-    size_t *bytes, unsigned *asked)
+gossip_from_hub(struct topology *hub, struct topology *plain,
+    struct topology *brief, size_t *bytes, unsigned *asked)
 {
 	uint64_t names[NODES + 1], *all;
 	size_t n = 0, count;
@@ -259,7 +259,8 @@ TEST(same_as_gossip)
 			name = NAME + at;
 			gossip(nodes[at], hub, &name, 1);
 			if (chance(NULL, 2) == 0)
-				notify(hub, plain, brief, &bytes, &asked);
+				gossip_from_hub(
+				    hub, plain, brief, &bytes, &asked);
 			compare(plain, brief);
 			check_short_ids(brief);
 		}

@@ -554,7 +554,7 @@ is_stale(struct topology *topo, uint64_t version)
 }
 
 static void
-notify(struct topology *topo, uint64_t version)
+put_version(struct topology *topo, uint64_t version)
 {
 	struct topology_update update;
 	char cause[128];
@@ -576,15 +576,15 @@ TEST(message_is_remerged_only_after_removal)
 	struct topology *topo = lonely();
 	uint64_t *removed;
 
-	notify(topo, 5);
+	put_version(topo, 5);
 	ATF_CHECK(!is_stale(topo, 5));
-	notify(topo, 5);
+	put_version(topo, 5);
 	ATF_CHECK(is_stale(topo, 5));
 	ATF_CHECK(!is_stale(topo, 6));
-	notify(topo, 6);
+	put_version(topo, 6);
 	ATF_CHECK(!is_stale(topo, 5));
 	ATF_CHECK(!is_stale(topo, 6));
-	notify(topo, 6);
+	put_version(topo, 6);
 	ATF_CHECK(is_stale(topo, 6));
 	ATF_REQUIRE_EQ(topology_collect(topo, &removed), 1);
 	free(removed);

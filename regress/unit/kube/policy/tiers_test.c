@@ -202,7 +202,7 @@ TEST(unknown_rules)
 
 /* A policy that may apply accepts nothing, and denies in place of a Pass. */
 static void
-check_probe(const char *tier, const char *subject, const char *peer)
+check_each_action(const char *tier, const char *subject, const char *peer)
 {
 	static const char *const actions[] = {"Accept", "Deny", "Pass"};
 	char rule[256];
@@ -221,22 +221,22 @@ check_probe(const char *tier, const char *subject, const char *peer)
 TEST(unknown_subjects_and_labels)
 {
 	begin();
-	check_probe("Admin", "{'serviceAccounts':{}}", ALL);
-	check_probe("Platform", ALL, ALL);
+	check_each_action("Admin", "{'serviceAccounts':{}}", ALL);
+	check_each_action("Platform", ALL, ALL);
 	ATF_CHECK_STREQ("p", tiers_unsupported(cluster));
 	put(&tiers_watch, cluster,
 	    "{'metadata':{'name':'p'},'spec':{'tier':'Admin','subject':" ALL
 	    ",'egress':[" RULE("Accept", ALL) "]}}");
 	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("y/b", 80));
 	put_pod("x", "a", 1, "false");
-	check_probe("Admin", LABELLED, ALL);
+	check_each_action("Admin", LABELLED, ALL);
 	put_pod("y", "b", 2, "false");
-	check_probe("Baseline", ALL, LABELLED);
+	check_each_action("Baseline", ALL, LABELLED);
 	put(&namespaces_watch, cluster, "{'metadata':{'name':'y','labels':7}}");
-	check_probe("Admin", ALL, OWNED);
+	check_each_action("Admin", ALL, OWNED);
 	namespaces_watch.begin(cluster);
 	namespaces_watch.end(cluster);
-	check_probe("Admin", OWNED, ALL);
+	check_each_action("Admin", OWNED, ALL);
 }
 
 static void

@@ -192,7 +192,7 @@ TEST(extra_args)
 static char idle_names[2048];
 
 static void
-idle_record(const char *name)
+record_ignored(const char *name)
 {
 	strlcat(idle_names, name, sizeof(idle_names));
 	strlcat(idle_names, ";", sizeof(idle_names));
@@ -204,7 +204,7 @@ TEST(variables_without_effect)
 	    "WEAVE_MTU=1400", "HOST_ROOT=", "HOME=/", "CHECKPOINT_DISABLE=1",
 	    "EXTRA_ARGS=--no-dns --docker-api= --mtu 1400 --bufsz 9 p")};
 
-	conf_environment_idle(&source, idle_record);
+	conf_environment_ignored(&source, record_ignored);
 	ATF_CHECK_STREQ("CHECKPOINT_DISABLE;IPTABLES_BACKEND;"
 			"EXTRA_ARGS --no-dns;EXTRA_ARGS --docker-api;"
 			"EXTRA_ARGS --bufsz;",
@@ -243,7 +243,7 @@ TEST(flags_without_effect)
 	}
 	strlcat(text, "--mtu 1400", sizeof(text));
 	conf_expect(source_load(&source), "mtu: 1400\n");
-	conf_environment_idle(&source, idle_record);
+	conf_environment_ignored(&source, record_ignored);
 	ATF_CHECK_STREQ(wanted, idle_names);
 }
 

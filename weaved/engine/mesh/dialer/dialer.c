@@ -18,7 +18,7 @@
  *    DIALER_BACKOFF_FIRST, and grows by half each time up to
  *    DIALER_BACKOFF_MAX.
  * 2. A connection that has lasted DIALER_RESET_AFTER ms resets the interval and
- *    is redialled immediately, unless it was evicted at the connection limit.
+ *    is redialled immediately, unless it was shed at the connection limit.
  * 3. dialer_redial() dials once, even if the address is not wanted, and lowers
  *    the interval to DIALER_BACKOFF_RECONNECT. A failure in which a host did
  *    answer raises it to DIALER_BACKOFF_FIRST again.
@@ -76,7 +76,7 @@ static void attempt_await_name(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static bool attempt_due(struct dialer *dialer, struct attempt *attempt,
     const struct dialer_view *view, uint64_t now);
-static bool evict_found(struct dialer *dialer, struct attempt **next);
+static bool drop_least_reliable(struct dialer *dialer, struct attempt **next);
 static void want_found(struct dialer *dialer, const struct dialer_found *found,
     struct attempt **next, uint64_t now);
 static void find_wanted(
@@ -561,7 +561,7 @@ want_target(struct dialer *dialer, struct dialer_target *target,
  * begins at *next.
  */
 static bool
-evict_found(struct dialer *dialer, struct attempt **next)
+drop_least_reliable(struct dialer *dialer, struct attempt **next)
 {
 	struct attempt *attempt;
 
@@ -596,7 +596,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 	}
 	if (attempt == NULL) {
 		if (dialer->nattempts >= DIALER_FOUND_MAX &&
-		    !evict_found(dialer, next))
+		    !drop_least_reliable(dialer, next))
 			return;
 		attempt = attempt_want(dialer, found->at, now);
 		if (attempt == NULL)
@@ -751,7 +751,7 @@ attempt_due(struct dialer *dialer, struct attempt *attempt,
 {
 	struct reason reason;
 
-	if (view->full && !(view->may_evict && attempt->targeted)) {
+	if (view->full && !(view->may_shed && attempt->targeted)) {
 		reason_set_detail(&reason, CAUSE_LIMIT, "%u", view->limit);
 		attempt->once = false;
 		if (attempt->targeted)

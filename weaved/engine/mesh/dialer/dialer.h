@@ -141,7 +141,7 @@ struct dialer_view {
 	 * a target may be dialled although the limit is reached, because
 	 * we can give up another connection for it
 	 */
-	bool may_evict;
+	bool may_shed;
 	bool alone; /* this host has no neighbour */
 };
 

@@ -638,7 +638,7 @@ gossip_learnt(
 		    update->left_out);
 	if (update->nfresh > 0) {
 		mesh_routes_changed(mesh, now);
-		mesh->redial_count |=
+		mesh->targets_changed |=
 		    mesh->nneighbours + 1 < topology_count(mesh->topology);
 	}
 	if (topology_resolve_short_id(mesh->topology) || update->self_raised)

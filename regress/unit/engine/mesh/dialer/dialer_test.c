@@ -456,7 +456,7 @@ TEST(concurrent_attempts_are_limited)
 	 * if another connection can be given up for it.
 	 */
 	setup();
-	view.full = view.may_evict = true;
+	view.full = view.may_shed = true;
 	add(1, "10.0.0.1");
 	run();
 	ATF_CHECK_EQ(1, seen.count);

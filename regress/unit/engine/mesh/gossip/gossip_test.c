@@ -181,7 +181,7 @@ TEST(unknown_channel_relayed)
  * Returns how many gossip messages arrived there.
  */
 static unsigned
-raw_encoded(int fd, int intervals)
+count_gossip(int fd, int intervals)
 {
 	static const uint8_t heartbeat[] = {0, 0, 0, 1, WIRE_HEARTBEAT};
 	unsigned count = 0;
@@ -201,13 +201,13 @@ TEST(quiet_at_rest)
 
 	meshes_start(&net, 1, NULL);
 	a = node_join_raw(&net, 0, 1);
-	raw_encoded(a, 2);
-	ATF_CHECK_EQ(0, raw_encoded(a, 10));
+	count_gossip(a, 2);
+	ATF_CHECK_EQ(0, count_gossip(a, 10));
 	b = node_join_raw(&net, 0, 2);
-	ATF_CHECK(raw_encoded(a, 1) > 0);
+	ATF_CHECK(count_gossip(a, 1) > 0);
 	close(b);
-	ATF_CHECK(raw_encoded(a, 1) > 0);
-	ATF_CHECK_EQ(1, raw_encoded(a, GOSSIP_REPEAT / GOSSIP_INTERVAL));
+	ATF_CHECK(count_gossip(a, 1) > 0);
+	ATF_CHECK_EQ(1, count_gossip(a, GOSSIP_REPEAT / GOSSIP_INTERVAL));
 	close(a);
 	meshes_free(&net);
 }

@@ -12,7 +12,7 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define BAD 4 /* number of forbidden addresses */
-#define UNKNOWN_SRCS UINT64_C(0x0c0000000000)
+#define UNKNOWN_PEERS UINT64_C(0x0c0000000000)
 
 static struct meshes net;
 
@@ -467,15 +467,15 @@ TEST(invented_peers_are_bounded)
 
 	begin();
 	mesh = net.nodes[1].mesh;
-	inject(UNKNOWN_SRCS, 0, 1, 0);
+	inject(UNKNOWN_PEERS, 0, 1, 0);
 	inject(net.nodes[0].conf.name, 0, 1, 0);
 	inject(net.nodes[1].conf.name, 0, 1, 0);
 	ATF_CHECK_EQ(0, mesh->paths.shortcuts.open);
 	for (uint64_t i = 0; i < 1000; i++) {
-		ATF_REQUIRE(topology_add(mesh->topology, UNKNOWN_SRCS + i, "",
+		ATF_REQUIRE(topology_add(mesh->topology, UNKNOWN_PEERS + i, "",
 				1, false, 0) != NULL);
-		inject(UNKNOWN_SRCS + i, 0, 1, 0);
-		inject(UNKNOWN_SRCS + i, 0, 2, 0);
+		inject(UNKNOWN_PEERS + i, 0, 1, 0);
+		inject(UNKNOWN_PEERS + i, 0, 2, 0);
 	}
 	ATF_CHECK_EQ(SHORTCUTS_MAX, mesh->paths.shortcuts.open);
 	want(1);
