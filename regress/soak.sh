@@ -43,24 +43,24 @@ stalled-header	net/security/attack_test	stalled_header	2000 that stop after the 
 stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO
 stalled-share	net/security/attack_test	stalled_share	2000 that stop after their share
 stalled-old	net/security/attack_test	stalled_old	2000 that stop at version 2
-stranger-dials	unit/engine/connection/connection_unauthenticated_test	dials_hardened	a stranger dials a node and guesses its password
+stranger-dials	unit/engine/connection/connection_unauthenticated_test	caller_cannot_test_guesses_offline	a stranger dials a node and guesses its password
 stranger-dialled	unit/engine/connection/connection_unauthenticated_test	listens_hardened	a node dials a stranger, who guesses its password
 stranger-dials-old	unit/engine/connection/connection_unauthenticated_test	dials_mixed	a stranger dials a node in mixed mode with version 2
-stranger-dialled-old	unit/engine/connection/connection_unauthenticated_test	listens_mixed	a node in mixed mode dials a stranger with version 2
-rekey	net/soak/rekey_soak_test	none_lost	keys change every second under 50,000 packets a second
-rekey-none	net/soak/rekey_soak_test	one_key	the same with one key for two minutes
-rekey-lossy	net/soak/rekey_soak_test	lossy_control	the same with 5 % loss on the control connection
+stranger-dialled-old	unit/engine/connection/connection_unauthenticated_test	listener_gets_only_intro	a node in mixed mode dials a stranger with version 2
+rekey	net/soak/rekey_soak_test	rekeying_loses_no_packet	keys change every second under 50,000 packets a second
+rekey-none	net/soak/rekey_soak_test	long_lived_key_loses_no_packet	the same with one key for two minutes
+rekey-lossy	net/soak/rekey_soak_test	rekeying_survives_lost_control_messages	the same with 5 % loss on the control connection
 grace	net/security/rotate_test	revoked_password_ends_connection_after_grace	a session with a revoked password ends after ten minutes
 flood	net/security/flood_test	traffic_survives_udp_flood	garbage at the UDP port beside an honest flow
 garbage	net/security/garbage_test	mutated_udp_packets_are_harmless	ten million malformed packets at the UDP port
 policies	net/kube/policy_cluster_test	nothing_is_lost	allowed connections notice nothing while the API server is away
 chaos	chaos/chaos_test	random	operators, disks and networks do their worst to five hosts
-addresses	net/pods/ipam_live_test	of_weaved	random requests for addresses
+addresses	net/pods/ipam_live_test	restarting_hosts_give_no_address_twice	random requests for addresses
 cni	net/soak/cni_soak_test	add_and_del_leak_nothing	pods come and go while plugins and daemons are killed
 memory	net/soak/memory_soak_test	memory_stays_level	no process grows while pods come and go for hours, by quick clocks
 age	net/soak/age_soak_test	usage_follows_what_exists	three nodes use no more as pods, policies and nodes come and go; log and disk stall
-addresses-real	net/pods/ipam_live_test	with_real	the same with real routers
-load-real	interop/load_test	both_ways	TCP and UDP at full speed with a real router
+addresses-real	net/pods/ipam_live_test	mesh_with_router_gives_no_address_twice	the same with real routers
+load-real	interop/load_test	load_causes_no_decoding_error	TCP and UDP at full speed with a real router
 load-real-plain	interop/load_test	both_ways_plain	the same without encryption
 no-tap	suite	offload-tap=no	the network tests without virtio headers
 no-udp-send	suite	offload-udp-send=no	the same without UDP_SEGMENT

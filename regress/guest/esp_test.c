@@ -172,7 +172,7 @@ TEST(esp_with_weave_net_router_leaks_no_cleartext)
 	check_packets(&pair);
 }
 
-TEST(router_plain)
+TEST(unencrypted_router_is_replaced)
 {
 	struct pair pair = with_router(NET_PLAIN);
 

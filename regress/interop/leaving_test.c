@@ -77,13 +77,13 @@ go_back(const char *release)
 }
 RELEASES(RELEASE_CASE, go_back)
 
-TEST(leave_real)
+TEST(real_router_inherits_addresses)
 {
 	weaver_required();
 	leave(NULL);
 }
 
-TEST(duplicate_real)
+TEST(duplicate_of_real_router_is_reported)
 {
 	struct net *net;
 	struct pod *pod;

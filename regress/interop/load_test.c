@@ -133,7 +133,7 @@ load_both_directions(enum net_cipher cipher)
 	net_check(net);
 }
 
-TEST(both_ways)
+TEST(load_causes_no_decoding_error)
 {
 	load_both_directions(NET_ENCRYPTED);
 }

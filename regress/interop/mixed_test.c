@@ -79,12 +79,12 @@ mixed_meets(bool ours_dial)
 	net_check(net);
 }
 
-TEST(we_dial)
+TEST(mixed_hosts_dial_router)
 {
 	mixed_meets(true);
 }
 
-TEST(router_dials)
+TEST(router_dials_mixed_hosts)
 {
 	mixed_meets(false);
 }
@@ -93,7 +93,7 @@ TEST(router_dials)
  * A weaved that accepts only version 3 refuses an original Weave router and
  * reports the incompatible versions.
  */
-TEST(hardened_refuses)
+TEST(hardened_host_refuses_weave_net)
 {
 	struct net *net;
 	struct host *router, *a;

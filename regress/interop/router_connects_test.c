@@ -238,12 +238,12 @@ mesh_same_complaints(enum net_cipher cipher)
 	net_check(net);
 }
 
-TEST(restarts_encrypted)
+TEST(encrypted_restarts_cause_no_new_complaint)
 {
 	mesh_same_complaints(NET_ENCRYPTED);
 }
 
-TEST(restarts_plain)
+TEST(plain_restarts_cause_no_new_complaint)
 {
 	mesh_same_complaints(NET_PLAIN);
 }

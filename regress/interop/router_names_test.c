@@ -18,7 +18,7 @@ serving_host(struct net *net, const struct host *router)
 	return host;
 }
 
-TEST(both_ways)
+TEST(names_are_shared_with_router)
 {
 	struct host *router, *a, *b;
 	struct net *net;

@@ -38,7 +38,7 @@ terminations(struct host *host)
 	return value;
 }
 
-TEST(router_restarts)
+TEST(router_follows_rotation_by_restart)
 {
 	struct host *router, *host;
 	uint64_t before[OURS];

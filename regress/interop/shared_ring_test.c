@@ -335,12 +335,12 @@ observed(bool real)
 	net_check(net);
 }
 
-TEST(weaved_observes)
+TEST(observing_weaved_gets_addresses)
 {
 	observed(false);
 }
 
-TEST(real_observes)
+TEST(observing_router_gets_addresses)
 {
 	observed(true);
 }

@@ -56,7 +56,7 @@ dialled_by(const char *release)
 }
 RELEASES(RELEASE_CASE, dialled_by)
 
-TEST(dials_router)
+TEST(lanes_work_towards_dialled_router)
 {
 	dials(NULL);
 }

@@ -128,7 +128,7 @@ try_tcp(void)
 	try_connect(&sin, sizeof(sin));
 }
 
-TEST(landlock_tcp)
+TEST(landlock_denies_tcp_to_engine)
 {
 	setup();
 	if (landlock_version() < 4)

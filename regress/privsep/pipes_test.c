@@ -533,7 +533,7 @@ flood_answers(struct takeover *engine, struct flood *flood)
 	}
 }
 
-TEST(key_interface)
+TEST(parent_survives_flood_of_key_requests)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct flood flood = {0};

@@ -68,7 +68,7 @@ TEST(chain_of_links_is_followed)
 	    ": >/run/b/h");
 }
 
-TEST(top_level)
+TEST(link_in_etc_is_followed)
 {
 	reads("/etc/nsswitch.conf",
 	    ": >/run/n && ln -s /run/n /etc/nsswitch.conf", ":");

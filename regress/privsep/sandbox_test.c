@@ -142,47 +142,47 @@ check_all_calls(enum proc_id proc)
 	}
 }
 
-TEST_WITH(engine_calls, "require.user", "root")
+TEST_WITH(engine_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_ENGINE);
 }
 
-TEST_WITH(control_calls, "require.user", "root")
+TEST_WITH(control_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_CONTROL);
 }
 
-TEST_WITH(resolver_calls, "require.user", "root")
+TEST_WITH(resolver_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_RESOLVER);
 }
 
-TEST_WITH(netcfg_calls, "require.user", "root")
+TEST_WITH(netcfg_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_NETCFG);
 }
 
-TEST_WITH(http_calls, "require.user", "root")
+TEST_WITH(http_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_HTTP);
 }
 
-TEST_WITH(dns_calls, "require.user", "root")
+TEST_WITH(dns_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_DNS);
 }
 
-TEST_WITH(learner_calls, "require.user", "root")
+TEST_WITH(learner_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_LEARNER);
 }
 
-TEST_WITH(health_calls, "require.user", "root")
+TEST_WITH(health_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_HEALTH);
 }
 
-TEST_WITH(kube_calls, "require.user", "root")
+TEST_WITH(kube_makes_only_listed_calls, "require.user", "root")
 {
 	check_all_calls(PROC_KUBE);
 }
@@ -265,7 +265,7 @@ check_golden(enum proc_id proc)
 	fclose(f);
 }
 
-TEST(golden_calls)
+TEST(allowed_calls_match_golden_files)
 {
 #ifdef WEAVED_SANITIZE
 	atf_tc_skip("the sanitizers' runtime needs more calls");
@@ -406,7 +406,7 @@ resolvers_survive(void (*act)(long))
 	}
 }
 
-TEST_WITH(many_addresses, "require.user", "root")
+TEST_WITH(sandbox_allows_sorting_of_addresses, "require.user", "root")
 {
 	resolvers_survive(act_sort);
 }
@@ -435,7 +435,7 @@ TEST_WITH(resolver_survives_loading_nss_modules, "require.user", "root")
 	resolvers_survive(act_module);
 }
 
-TEST_WITH(resolver_files, "require.user", "root")
+TEST_WITH(resolver_works_in_sandbox, "require.user", "root")
 {
 	prepare();
 	for (long which = 0; which < 3; which++) {
@@ -522,7 +522,7 @@ act_kube_escape(long which)
 	}
 }
 
-TEST_WITH(kube_limits, "require.user", "root")
+TEST_WITH(kube_works_but_cannot_escape, "require.user", "root")
 {
 	int status;
 

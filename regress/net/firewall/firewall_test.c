@@ -253,12 +253,12 @@ TEST(published_port_works_beside_old_rules)
 	    0);
 }
 
-TEST(published_legacy)
+TEST(published_port_passes_legacy_firewall)
 {
 	publish("docker_legacy", ":", 1);
 }
 
-TEST(published_nft)
+TEST(published_port_passes_nft_firewall)
 {
 	publish("proxy_nftables",
 	    "nft 'table inet wall { chain c { type filter hook forward priority 0; policy drop; }; }'",

@@ -46,7 +46,7 @@ TEST(namespaces_renew_token)
 	ATF_CHECK_EQ(1, kubeapi_get(api, KUBEAPI_WATCHES));
 }
 
-TEST(new_authority)
+TEST(renewed_certificate_authority_is_read)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct kubeapi *api = kubeapi_new(net_host(net));

@@ -65,7 +65,7 @@ starts(const char *service, const char *range)
 	return host->pid != 0;
 }
 
-TEST(services_inside)
+TEST(range_with_service_address_is_refused)
 {
 	begin();
 	ATF_REQUIRE(!starts("10.43.0.1", "10.32.0.0/12"));
@@ -111,7 +111,7 @@ TEST(pod_cidr)
 	NET_WAIT(host_doctor_says(host, "this node has IPv6"));
 }
 
-TEST(no_plugin)
+TEST(missing_plugin_is_reported)
 {
 	begin();
 	kubeapi_node_has(api, "host2",
@@ -305,7 +305,7 @@ TEST(changed_range)
 /* Each of the operator's addresses differs from a twin in one respect. */
 #define OPERATORS "fd00:7::1/64 fd00:8::2/108"
 
-TEST(changed_prefix)
+TEST(new_prefix_replaces_only_our_addresses)
 {
 	int pod;
 

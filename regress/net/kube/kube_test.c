@@ -107,7 +107,7 @@ TEST(children_come_back)
 	}
 }
 
-TEST(many_pages)
+TEST(nodes_are_listed_in_pages)
 {
 	struct kube_net it = kube_net_new(1);
 	char name[16], address[16];
@@ -200,7 +200,7 @@ TEST(server_vanishes)
 	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 }
 
-TEST(token_rotates)
+TEST(rotated_token_is_used_and_kept_secret)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];

@@ -71,7 +71,7 @@ restart_without_server(void)
 	ATF_CHECK(kubeapi_map(it.api) == NULL);
 }
 
-TEST(server_down)
+TEST(pods_run_on_without_api_server)
 {
 	begin();
 	restart_without_server();

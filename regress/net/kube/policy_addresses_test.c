@@ -178,14 +178,14 @@ ip6map(const char *range)
 	    "allowed\n  from 2001:db8::1:"));
 }
 
-TEST(both_families)
+TEST(policies_hold_in_both_families)
 {
 	ip6map("10.32.0.0/24,fd00:32::/64");
 	ATF_CHECK(says("policy explain shop/other shop/db",
 	    "refused\n  from shop/other (10.32."));
 }
 
-TEST(ipv6_alone)
+TEST(policies_hold_with_ipv6_alone)
 {
 	ip6map("fd00:32::/64");
 	ATF_CHECK(says("policy explain shop/other shop/db",

@@ -151,7 +151,7 @@ call(const char *command, const struct pod *db, const char *ifname,
 	*strchr(address, '/') = '\0';
 }
 
-TEST(two_addresses)
+TEST(both_addresses_of_pod_are_isolated)
 {
 	struct pod *db;
 

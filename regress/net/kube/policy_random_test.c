@@ -209,12 +209,12 @@ run(uint32_t from, bool guarded)
 	}
 }
 
-TEST(kernel_agrees)
+TEST(kernel_agrees_with_evaluator)
 {
 	run(1, false);
 }
 
-TEST(both_families)
+TEST(kernel_agrees_in_both_families)
 {
 	it.ip6map = *nodes_use_ipv6();
 	run(1 + SEEDS, false);

@@ -71,7 +71,7 @@ LANES_CASES(reset_connection_is_freed_safely)
 	lanes_finish(pair.net, load);
 }
 
-TEST(killed_engine)
+TEST(lanes_recover_from_killed_engine)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);
@@ -86,7 +86,7 @@ TEST(killed_engine)
 	lanes_finish(pair.net, load);
 }
 
-TEST(removed_tap)
+TEST(lanes_recover_from_removed_tap)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);

@@ -68,12 +68,12 @@ leaves_idle(int workers)
 	net_check(pair.net);
 }
 
-TEST(one_worker)
+TEST(one_worker_wakes_from_idle)
 {
 	leaves_idle(1);
 }
 
-TEST(four_workers)
+TEST(four_workers_wake_from_idle)
 {
 	leaves_idle(4);
 }

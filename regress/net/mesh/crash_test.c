@@ -197,7 +197,7 @@ delete_tap(bool reload)
 	net_check(pair.net);
 }
 
-TEST(tap_deleted)
+TEST(deleted_tap_is_made_again)
 {
 	delete_tap(false);
 }

@@ -134,7 +134,7 @@ TEST(host_with_many_addresses_connects)
 	crowd(false);
 }
 
-TEST(one_address)
+TEST(crowd_from_one_address_gets_in)
 {
 	crowd(true);
 }

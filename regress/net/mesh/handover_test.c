@@ -123,13 +123,13 @@ TEST(encrypted_traffic_survives_handover)
 	upgrade_with(NET_ENCRYPTED);
 }
 
-TEST(fast_path)
+TEST(fast_path_survives_hand_over)
 {
 	upgrade_with(NET_PLAIN);
 	host_await_fast(new);
 }
 
-TEST(wrong_configuration)
+TEST(bad_configuration_leaves_old_daemon_running)
 {
 	begin(NET_PLAIN);
 	host_option(new, "ipalloc-range", "10.77.0.0/16");
@@ -179,7 +179,7 @@ require_given_back(void)
 	require_runs(old);
 }
 
-TEST(cannot_connect)
+TEST(unconnected_daemon_gives_host_back)
 {
 	begin(NET_ENCRYPTED);
 	host_option(new, "mesh", "other");
@@ -215,7 +215,7 @@ TEST(hung_successor_gives_host_back)
 	require_given_back();
 }
 
-TEST(engine_hangs)
+TEST(hung_engine_gives_host_back)
 {
 	begin(NET_PLAIN);
 	take_over();
@@ -365,7 +365,7 @@ KILL_CASE(kill_old_parent, true, false)
 KILL_CASE(kill_new_supervisor, false, true)
 KILL_CASE(kill_new_parent, false, false)
 
-TEST(after_release)
+TEST(daemon_waits_for_older_release_to_end)
 {
 	begin(NET_ENCRYPTED);
 	host_stop(old);

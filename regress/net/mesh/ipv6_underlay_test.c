@@ -120,7 +120,7 @@ TEST(hosts_without_common_family_are_relayed)
 	net_check(net);
 }
 
-TEST(same_name)
+TEST(duplicate_peer_id_is_reported_with_both_addresses)
 {
 	struct pair pair = pair_ipv6(NET_ENCRYPTED);
 	struct host *copy = net_host(pair.net);

@@ -133,12 +133,12 @@ uplink_returns(enum access peer_access)
 	ATF_CHECK(sites_bytes(spare) - bytes < 50000);
 }
 
-TEST(connection_returns)
+TEST(connection_returns_to_repaired_uplink)
 {
 	uplink_returns(ACCESS_PUBLIC);
 }
 
-TEST(shortcut_returns)
+TEST(shortcut_returns_to_repaired_uplink)
 {
 	uplink_returns(ACCESS_NAT_OPEN);
 }

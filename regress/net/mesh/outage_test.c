@@ -215,7 +215,7 @@ script_run(struct host *host, FILE *actions, const char *action)
 	NET_WAIT(access(done, F_OK) == 0);
 }
 
-TEST(init_script)
+TEST(restart_by_init_script_is_brief)
 {
 	struct pair pair = pair_encrypted();
 	struct flow *flow = flow_new(pair.x, pair.y);

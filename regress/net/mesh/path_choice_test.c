@@ -170,7 +170,7 @@ ipv4_dies(const char *release, bool given)
 	await_path(a->host, b->host, "direct");
 }
 
-TEST(ipv4_dies)
+TEST(ipv6_replaces_failed_ipv4)
 {
 	ipv4_dies(NULL, false);
 }
@@ -399,7 +399,7 @@ forwarded_tcp(enum access access)
 	NET_WAIT(sites_path_is(a->host, b->host, "direct"));
 }
 
-TEST(forwarded_tcp)
+TEST(udp_is_punched_beside_forwarded_tcp)
 {
 	forwarded_tcp(ACCESS_NAT);
 }

@@ -269,7 +269,7 @@ TEST(punched_path_survives_loss_of_relay)
 	punch_and_cut();
 }
 
-TEST(old_relay)
+TEST(older_relay_carries_sealed_paths)
 {
 	begin();
 	host_start_release(relay, "173ffb0b");
@@ -315,7 +315,7 @@ TEST(sealed_path_recovers_after_restart)
 	ATF_CHECK(!relay_reads(a, b));
 }
 
-TEST(bad_line)
+TEST(paths_form_despite_packet_loss)
 {
 	struct host *a, *b, *c;
 

@@ -52,7 +52,7 @@ scan(const char *name)
 	return wanted;
 }
 
-TEST(kept_links)
+TEST(link_cache_follows_changes)
 {
 	struct net *net = net_new(NET_PLAIN);
 	int ns = net_namespace(net);
@@ -93,7 +93,7 @@ TEST(kept_links)
 }
 
 /* The kernel drops the report that a pod's port has left the bridge. */
-TEST(missed_report)
+TEST(port_is_reattached_after_netlink_overflow)
 {
 	struct host *host = guarded_host(net_new(NET_PLAIN), 1);
 	const char *on_bridge = "ip link show master weave | grep -q vethwepl";

@@ -358,7 +358,7 @@ TEST(addresses_of_dead_containers_are_reclaimed)
 	ATF_CHECK_MSG(strstr(gone + 1, "netns:") == NULL, "%s", output);
 }
 
-TEST(without_ipam)
+TEST(attach_needs_an_address_without_ipam)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -425,7 +425,7 @@ of_weave_net(bool ipam)
 	ATF_CHECK_STREQ("", output);
 }
 
-TEST(weave_net)
+TEST(containers_of_weave_net_are_managed)
 {
 	of_weave_net(true);
 }

@@ -262,7 +262,7 @@ TEST(attach_and_expose_register_names)
 	ATF_CHECK_STREQ("10.32.0.129/25\n", out);
 }
 
-TEST(only_ours)
+TEST(server_answers_only_this_host_and_its_pods)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = serving_host(net, "10.32.0.1");

@@ -123,7 +123,7 @@ serve(const char *address, int type, uint8_t code)
 	}
 }
 
-TEST(next_server)
+TEST(failing_server_yields_to_next)
 {
 	prepare(NULL);
 	use_resolv_conf(
@@ -300,7 +300,7 @@ TEST(own_upstream)
 	net_run(host->ns, "nft list table ip q | grep -q 'packets 1 '");
 }
 
-TEST(address_absent)
+TEST(absent_listen_address_is_reported)
 {
 	prepare(UPSTREAM);
 	host_option(host, "dns", "172.17.0.1:53");

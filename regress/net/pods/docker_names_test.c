@@ -199,7 +199,7 @@ TEST(container_gets_addresses_in_own_networks)
 	NET_WAIT(is_sent(&db, "", "192.0.2.7"));
 }
 
-TEST(long_answer)
+TEST(long_answer_of_docker_is_survived)
 {
 	struct host *host = named_host();
 	struct container web;

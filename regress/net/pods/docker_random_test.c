@@ -280,7 +280,7 @@ number(const char *variable, unsigned long fallback)
 	return text == NULL ? fallback : strtoul(text, NULL, 10);
 }
 
-TEST(two_hosts)
+TEST(random_containers_keep_unique_addresses)
 {
 	unsigned long steps = number("STEPS", 60);
 

@@ -145,7 +145,7 @@ TEST(reused_address_inherits_no_connection)
 	ATF_CHECK(net_try(host->ns, tracked, y->address) == 0);
 }
 
-TEST(weave_net)
+TEST(address_of_weave_net_container_is_refused)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = docker_host(net, 1);

@@ -118,12 +118,12 @@ takes_over(const char *program, bool drops)
 	    pair.a->ns, "%s -S | grep -q -- '-A FORWARD -j OTHER'", program);
 }
 
-TEST(rules_nft)
+TEST(nft_rules_of_weave_net_are_removed)
 {
 	takes_over("iptables-nft", false);
 }
 
-TEST(rules_legacy)
+TEST(legacy_rules_of_weave_net_are_removed)
 {
 	takes_over("iptables-legacy", false);
 }

@@ -275,7 +275,7 @@ ended(struct host *host)
 	return status;
 }
 
-TEST(not_ours)
+TEST(foreign_device_is_left_alone)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

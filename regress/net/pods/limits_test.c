@@ -108,7 +108,7 @@ TEST(nearly_full_kernel_tables_are_reported)
 	}
 }
 
-TEST(in_use)
+TEST(attach_refuses_address_in_use)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	char here[64], there[64];

@@ -10,7 +10,7 @@ has_received(const struct pod *pod, const char *chain)
 		   chain) == 0;
 }
 
-TEST(solicited_node)
+TEST(solicited_node_reports_stay_on_host)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

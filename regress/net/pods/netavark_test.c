@@ -126,7 +126,7 @@ two_networks(const char *default_subnet)
 	net_run(api, "ping -c 1 -w 30 10.77.0.1");
 }
 
-TEST(two_networks)
+TEST(container_joins_two_networks)
 {
 	two_networks("10.32.0.0/24");
 }

@@ -16,7 +16,7 @@ expect_from(int ns, const char *source)
 	    source);
 }
 
-TEST(keeps_addresses)
+TEST(routed_packets_keep_their_source)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	int far = net_namespace(pair.net);

@@ -48,7 +48,7 @@ is_answered(struct host *host, int pod, const char *listen)
 	return at.sin_addr.s_addr == inet_addr(SERVICE);
 }
 
-TEST(like_bridge)
+TEST(udp_service_on_host_acts_as_with_plain_bridge)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

@@ -54,7 +54,7 @@ block(struct host *host, const char *file, bool on)
 	    host->directory, file);
 }
 
-TEST(failed_commands)
+TEST(unsaved_commands_change_no_address)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -74,7 +74,7 @@ TEST(failed_commands)
 	ATF_CHECK_EQ(1, ctl(b, "ip claim y 10.32.0.9/16"));
 }
 
-TEST(failed_names)
+TEST(unsaved_commands_change_no_name)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	const char *words = cause_words(CAUSE_NAMES_UNSAVED);
@@ -90,7 +90,7 @@ TEST(failed_names)
 	ATF_CHECK(strstr(output, "fails") == NULL);
 }
 
-TEST(reset_alone)
+TEST(lone_reset_advises_peer_remove)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -121,7 +121,7 @@ TEST(foreign_port)
 	    host, "ip release port:p2", cause_words(CAUSE_ADDRESS_ATTACHED)));
 }
 
-TEST(emptied_file)
+TEST(emptied_state_gives_no_address_until_peer_returns)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];

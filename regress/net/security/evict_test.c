@@ -438,7 +438,7 @@ return_and_reload(void)
 	ATF_CHECK(!pod_pings(pods[1], pods[0], 100));
 }
 
-TEST(absent_reload)
+TEST(absent_host_obeys_after_reload)
 {
 	return_and_reload();
 }
@@ -543,7 +543,7 @@ TEST(weave_host)
 	NET_WAIT(pod_pings(a, b, 100));
 }
 
-TEST(damaged_key)
+TEST(damaged_host_key_is_reported_and_restored)
 {
 	static const char *const faults[] = {"truncate -s 20 host-key",
 	    "head -c 38 /dev/zero >host-key", "rm host-key",

@@ -465,7 +465,7 @@ TEST(no_forged_frame_passes)
 	guarded(NET_ENCRYPTED);
 }
 
-TEST(fast_path)
+TEST(no_forged_frame_takes_fast_path)
 {
 	guarded(NET_PLAIN);
 }

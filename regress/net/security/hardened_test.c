@@ -50,12 +50,12 @@ TEST(mixed_and_hardened_use_version_3)
 	pair_meets("mixed", "hardened", 3);
 }
 
-TEST(mixed_weave)
+TEST(mixed_and_weave_agree_on_version_2)
 {
 	pair_meets("mixed", "weave", 2);
 }
 
-TEST(versions_apart)
+TEST(hardened_and_weave_both_name_versions)
 {
 	struct pair pair = pair_of("hardened", "weave");
 
@@ -67,7 +67,7 @@ TEST(versions_apart)
 	ATF_CHECK_EQ(0, host_connections(pair.b, "established", NULL));
 }
 
-TEST(wrong_password)
+TEST(both_ends_report_wrong_password)
 {
 	struct pair pair = pair_of("hardened", "hardened");
 

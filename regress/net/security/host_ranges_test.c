@@ -93,7 +93,7 @@ detach(struct pod *pod, const char *name)
 	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
 }
 
-TEST(through_relay)
+TEST(ranges_work_through_relay)
 {
 	struct pod *a, *c;
 

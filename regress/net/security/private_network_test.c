@@ -164,7 +164,7 @@ keep_pinging(struct pair *pair)
 		pod_pings(pair->x, pair->y, 100);
 }
 
-TEST(node_reboots)
+TEST(rebooted_node_sends_no_cleartext)
 {
 	struct pair pair = two_nodes(NET_PLAIN);
 
@@ -193,7 +193,7 @@ nodes_return(enum net_cipher cipher)
 	NET_WAIT(pod_pings(pair.x, pair.y, 100));
 }
 
-TEST(nodes_return)
+TEST(new_nodes_return_to_private_network)
 {
 	nodes_return(NET_ENCRYPTED);
 }

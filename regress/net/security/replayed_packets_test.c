@@ -39,7 +39,7 @@ replay_batch(struct record *record, size_t from)
 		    record->packets[i % record->count].len);
 }
 
-TEST(same_connection)
+TEST(replay_on_same_connection_is_dropped)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct record *record;

@@ -232,7 +232,7 @@ is_at(struct host *host, const char *step)
 	return is;
 }
 
-TEST(under_traffic)
+TEST(rotation_ends_no_connection)
 {
 	struct net *net = start_mesh();
 	uint64_t before[HOSTS], reauths = 0;

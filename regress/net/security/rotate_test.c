@@ -154,7 +154,7 @@ check_untouched(struct net *net)
 	ATF_CHECK(net_pings_all(net));
 }
 
-TEST(by_hand)
+TEST(manual_rotation_keeps_mesh_connected)
 {
 	static const char *const steps[] = {"stage", "commit", "finish"};
 	struct net *net = net_new(NET_ENCRYPTED);
@@ -195,7 +195,7 @@ TEST(by_hand)
 	net_check(net);
 }
 
-TEST(wrong_order)
+TEST(steps_in_wrong_order_are_refused)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

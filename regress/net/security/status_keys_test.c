@@ -87,12 +87,12 @@ without_aegis(bool dials, const char *value)
 	net_check(pair.net);
 }
 
-TEST(other_dials)
+TEST(dialler_without_aegis_decides_cipher)
 {
 	without_aegis(false, "xsalsa20");
 }
 
-TEST(other_accepts)
+TEST(listener_without_aegis_decides_cipher)
 {
 	without_aegis(true, "library");
 }

@@ -201,7 +201,7 @@ dial_all(struct stage *stage, reply_fn reply, size_t most)
 	ATF_CHECK_MSG(longest <= most, "%zu bytes", longest);
 }
 
-TEST(dials_old)
+TEST(version_2_caller_gets_only_intro)
 {
 	struct stage stage = stage_new("mixed");
 
@@ -211,7 +211,7 @@ TEST(dials_old)
 	ATF_CHECK(host_counter(stage.daemon, "mesh.handshake.failed") >= TRIES);
 }
 
-TEST(dials_new)
+TEST(version_3_caller_gets_only_refusal)
 {
 	struct stage stage = stage_new("hardened");
 
@@ -331,14 +331,14 @@ serve_all(struct stage *stage, int tries, reply_fn reply, size_t most)
 	close(wait.fd);
 }
 
-TEST(dialled_old)
+TEST(version_2_listener_gets_only_intro)
 {
 	struct stage stage = stage_new("mixed");
 
 	serve_all(&stage, TRIES, reply_old, OLD_INTRO);
 }
 
-TEST(dialled_new)
+TEST(version_3_listener_gets_only_refusal)
 {
 	struct stage stage = stage_new("hardened");
 

@@ -467,17 +467,17 @@ soak(const char *interval, enum losses losses)
 		net_check(pair.net);
 }
 
-TEST_WITH(none_lost, "require.progs", "nft")
+TEST_WITH(rekeying_loses_no_packet, "require.progs", "nft")
 {
 	soak("1", LOSES_NOTHING);
 }
 
-TEST_WITH(lossy_control, "require.progs", "nft")
+TEST_WITH(rekeying_survives_lost_control_messages, "require.progs", "nft")
 {
 	soak("1", LOSES_CONTROL);
 }
 
-TEST(one_key)
+TEST(long_lived_key_loses_no_packet)
 {
 	soak("120", LOSES_NOTHING);
 }

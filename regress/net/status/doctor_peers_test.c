@@ -93,7 +93,7 @@ TEST(healthy_peer_passes_all_checks)
 	    "problem  peer       nobody is neither a known peer"));
 }
 
-TEST(wrong_password)
+TEST(doctor_names_wrong_password)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char lines[256];
@@ -114,7 +114,7 @@ TEST(wrong_password)
 	NET_WAIT(doctor_says(pair.a, "10.77.0.2", 1, "problem  password"));
 }
 
-TEST(udp_closed)
+TEST(doctor_names_closed_udp_port)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -129,7 +129,7 @@ TEST(udp_closed)
 	    "port 6783|ok       password");
 }
 
-TEST(small_mtu)
+TEST(doctor_names_small_path_mtu)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -143,7 +143,7 @@ TEST(small_mtu)
 	    "the path allows only 1194");
 }
 
-TEST(other_versions)
+TEST(doctor_names_incompatible_versions)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

@@ -151,7 +151,7 @@ TEST(at_the_pod)
 	BROKEN(it.a, "web db", "link", "has set down the port");
 }
 
-TEST(no_answer)
+TEST(doctor_explains_silent_pod)
 {
 	begin(NULL);
 	BROKEN(it.a, "db:80", "answer", "refuses TCP port 80");
@@ -192,7 +192,7 @@ TEST(forward_drop_is_named)
 	BROKEN(it.a, "db", "firewall", "drops forwarded packets");
 }
 
-TEST(between_hosts)
+TEST(doctor_names_fault_between_hosts)
 {
 	begin(NULL);
 	net_set_mtu(it.net, 1280);

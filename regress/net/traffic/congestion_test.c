@@ -74,7 +74,7 @@ TEST(ecn_marks_cross_sleeve)
 	marks(pair_new(NET_ENCRYPTED), NET_ENCRYPTED, MARK_IPV4);
 }
 
-TEST(sleeve_ipv6)
+TEST(ecn_marks_cross_sleeve_over_ipv6)
 {
 	marks(pair_ipv6(NET_ENCRYPTED), NET_ENCRYPTED, MARK_IPV6);
 }

@@ -355,7 +355,7 @@ TEST(weave_device)
 	ATF_CHECK(net_try(pair.a->ns, "ip link show vxlan-6784") != 0);
 }
 
-TEST(no_right)
+TEST(missing_capability_is_named)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 

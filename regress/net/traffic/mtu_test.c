@@ -86,7 +86,7 @@ MTU_CASE(mtu_1500_tight, NET_ENCRYPTED, 1500, 1500)
 MTU_CASE(mtu_9000, NET_ENCRYPTED, 9000, 8914)
 MTU_CASE(mtu_9000_plain, NET_PLAIN, 9000, 9000)
 
-TEST(silent_hole)
+TEST(black_hole_mtu_is_found)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	int limit = 1300 - OVERHEAD_ENCRYPTED;
@@ -251,7 +251,7 @@ differ(enum net_cipher cipher)
 	net_check(pair.net);
 }
 
-TEST(hosts_differ)
+TEST(hosts_with_different_mtus_talk)
 {
 	differ(NET_ENCRYPTED);
 }
@@ -341,7 +341,7 @@ TEST(auto_mtu_follows_underlay)
 	NET_WAIT(pod_pings(pair.x, pair.y, 8000));
 }
 
-TEST(more_would_fit)
+TEST(unused_path_mtu_is_a_note)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

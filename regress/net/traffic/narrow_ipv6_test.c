@@ -54,7 +54,7 @@ knows_mtu(struct pod *pod, const char *to, int mtu)
 		   to, mtu) == 0;
 }
 
-TEST(below_1280)
+TEST(ipv6_crosses_path_below_1280)
 {
 	struct pair pair = start(1280, PAIR_MTU);
 
@@ -80,12 +80,12 @@ multicast(struct pair pair, int mtu)
 	ATF_CHECK(knows_mtu(pair.x, "fd00::2", mtu));
 }
 
-TEST(multicast_path)
+TEST(multicast_crosses_narrow_path)
 {
 	multicast(start(1400, PAIR_MTU), 1400 - 86);
 }
 
-TEST(multicast_pods)
+TEST(multicast_reaches_pod_with_small_mtu)
 {
 	multicast(start(1500, 1300), 1300);
 }

@@ -64,7 +64,7 @@ renumbered(enum net_cipher cipher, bool six)
 	net_check(net);
 }
 
-TEST(new_address)
+TEST(renumbered_host_is_found_again)
 {
 	renumbered(NET_ENCRYPTED, false);
 }
@@ -79,7 +79,7 @@ TEST(new_address_ipv6)
 	renumbered(NET_ENCRYPTED, true);
 }
 
-TEST(listen_late)
+TEST(daemon_waits_for_listen_address)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 
@@ -163,7 +163,7 @@ dialled_in_overlay(enum net_cipher cipher, bool six)
 		ATF_CHECK(!host_log_has(&net->hosts[i], "connection deleted"));
 }
 
-TEST(overlay_peer)
+TEST(peer_is_not_dialled_through_overlay)
 {
 	dialled_in_overlay(NET_ENCRYPTED, false);
 }
@@ -225,7 +225,7 @@ route_comes(enum net_cipher cipher, bool six)
 	NET_WAIT(net_pings_all(net));
 }
 
-TEST(later_route)
+TEST(connection_routed_into_overlay_is_reported)
 {
 	route_comes(NET_ENCRYPTED, false);
 }

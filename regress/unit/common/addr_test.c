@@ -6,7 +6,7 @@
 #include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 
-TEST(peer_names)
+TEST(peer_names_match_vectors)
 {
 	json_t *file = vectors_load("peer_names.json"), *cases, *c;
 	char buf[PEERNAME_STRLEN];
@@ -35,7 +35,7 @@ TEST(peer_names)
 	json_decref(file);
 }
 
-TEST(bad_names)
+TEST(malformed_peer_names_are_refused)
 {
 	static const char *const bad[] = {":", ":::", "1::2::3",
 	    "1:2:3:4:5::", "::1:2:3:4:5", "1:", ":1",

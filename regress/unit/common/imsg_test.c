@@ -149,7 +149,7 @@ TEST(moved_bytes_are_wiped)
 	ends_free(&ends);
 }
 
-TEST(bad_headers)
+TEST(bad_headers_are_protocol_errors)
 {
 	static const struct imsg_hdr bad[] = {
 	    {1, 0, 0, 0}, /* shorter than the header */

@@ -14,7 +14,7 @@ keep(void *arg, enum log_level level, const char *line)
 	lines++;
 }
 
-TEST(one_line)
+TEST(control_characters_are_replaced)
 {
 	log_init(keep, NULL);
 	log_info("says %s", "a\nparent: b\r\033[2J\x7f \xc3\xa4\\n");

@@ -37,7 +37,7 @@ check(struct element *elements, size_t n)
 	}
 }
 
-TEST(as_qsort)
+TEST(order_equals_that_of_qsort)
 {
 	struct element elements[MOST];
 

@@ -6,7 +6,7 @@
 
 #define CAPACITY 16
 
-TEST(ends_within)
+TEST(encoded_text_stays_in_buffer)
 {
 	static const char *const texts[] = {
 	    "a", "\1", "\xe4", "\xc3\xa4", "\n", "\\"};

@@ -138,7 +138,7 @@ TEST(disconnect_cancels_request)
 	clients_free(world.clients);
 }
 
-TEST(engine_restart)
+TEST(engine_restart_ends_requests)
 {
 	struct world world;
 	struct peer peer;
@@ -220,7 +220,7 @@ TEST(version_1_clients_get_sentences)
 	}
 }
 
-TEST(hello_timeout)
+TEST(silent_client_is_closed)
 {
 	struct world world;
 	struct peer silent, ready;
@@ -572,7 +572,7 @@ TEST(docker_requests_are_async)
 	imsgbuf_free(peer.buf);
 }
 
-TEST(status_unterminated)
+TEST(unterminated_nickname_is_refused)
 {
 	struct imsg_mesh_status mesh = {0};
 	struct world world;

@@ -40,7 +40,7 @@ order(uint64_t now)
 	return text;
 }
 
-TEST(resolv_conf)
+TEST(bad_resolv_conf_lines_are_skipped)
 {
 	parse("#nameserver 10.0.0.9\n\nnameserver\nnameserver 127.0.0.1\n"
 	      "options unknown\nnameserver 10.0.0.9%eth0\n"
@@ -51,7 +51,7 @@ TEST(resolv_conf)
 	ATF_CHECK_STREQ("eth0", servers.list[0].zone);
 }
 
-TEST(silent_last)
+TEST(silent_server_is_asked_last)
 {
 	const char *both = "nameserver 10.0.0.1\nnameserver 10.0.0.2\n";
 	struct server *first = &servers.list[0];
@@ -111,7 +111,7 @@ error_of(const uint8_t *query, size_t len)
 	return dns_parse(query, len, &question) ? (int)question.error : -1;
 }
 
-TEST(bad_queries)
+TEST(bad_queries_get_their_error_codes)
 {
 	uint8_t query[400] = {[5] = 1};
 

@@ -231,7 +231,7 @@ TEST(connections_are_summed_by_peer)
 	free(text);
 }
 
-TEST(many_peers)
+TEST(peers_beyond_limit_are_counted)
 {
 	struct report report = report_new();
 	struct ctl_connection row;

@@ -77,7 +77,7 @@ TEST(need_no_port)
 	local_pods_free(local_pods);
 }
 
-TEST(missing_twice)
+TEST(pod_is_reported_after_two_scans)
 {
 	put("a", "{}");
 	ATF_CHECK_STREQ("", scan("", ""));

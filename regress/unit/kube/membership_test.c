@@ -574,7 +574,7 @@ world_calm(void)
 	}
 }
 
-TEST(taken_once)
+TEST(ranges_are_taken_over_once)
 {
 	unsigned takes = 0, conflicts = 0, void_annotations = 0;
 

@@ -55,7 +55,7 @@ TEST(address_and_condition_are_parsed)
 }
 
 /* Values of the wrong type give no address, and no crash. */
-TEST(wrong_types)
+TEST(wrong_json_types_give_no_address)
 {
 	static const char *const statuses[] = {"null", "7", "[]", "\"x\"",
 	    "{\"addresses\":7,\"conditions\":\"x\"}",
@@ -455,7 +455,7 @@ two_nodes(uint32_t own, bool encrypted)
 	return nodes;
 }
 
-TEST(peer_reboots)
+TEST(silent_private_address_is_kept_for_a_while)
 {
 	for (int encrypted = 0; encrypted < 2; encrypted++) {
 		struct nodes *nodes = two_nodes(ADDR(10, 0, 7, 1), encrypted);

@@ -57,7 +57,7 @@ again(struct peers *peers)
 	free(text);
 }
 
-TEST(no_maps)
+TEST(malformed_config_map_is_refused)
 {
 	static const char *const texts[] = {"", "x", "7", "null", "[]", "{}",
 	    "{\"metadata\":7}", "{\"metadata\":[]}", "{\"metadata\":{}",
@@ -169,7 +169,7 @@ TEST(duplicate_entries_are_removed)
 	peers_clear(&peers);
 }
 
-TEST(too_many)
+TEST(list_beyond_limit_is_refused)
 {
 	struct peers peers = {0};
 	char *text, *list = NULL;

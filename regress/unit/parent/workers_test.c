@@ -96,7 +96,7 @@ TEST_WITH(half_the_cores, "require.user", "root")
 	stop_pretending();
 }
 
-TEST_WITH(real_affinity, "require.user", "root")
+TEST_WITH(workers_follow_cpu_affinity, "require.user", "root")
 {
 	cpu_set_t one;
 

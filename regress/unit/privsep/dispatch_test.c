@@ -83,7 +83,7 @@ check(uint32_t type, size_t len, bool with_fd, bool accepted)
 	    "type %u len %zu fd %d", type, len, with_fd);
 }
 
-TEST(exact_lengths)
+TEST(only_stated_lengths_are_accepted)
 {
 	check(TYPE_FIXED, 4, false, true);
 	check(TYPE_FIXED, 3, false, false);
@@ -95,7 +95,7 @@ TEST(exact_lengths)
 	check(TYPE_RANGE, 9, false, false);
 }
 
-TEST(unknown_types)
+TEST(unknown_types_break_pipe)
 {
 	check(0, 0, false, false);
 	check(TYPE_FD + 1, 4, false, false);

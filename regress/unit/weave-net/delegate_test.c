@@ -37,7 +37,7 @@ run(const char *commands, const char *details)
 	json_decref(conf.root);
 }
 
-TEST_WITH(too_slow, "timeout", "60")
+TEST_WITH(slow_plugin_is_ended, "timeout", "60")
 {
 	run("exec sleep 1000", "took too long");
 	/* This plugin closes its output and runs on. */

@@ -405,7 +405,7 @@ TEST(absent_daemon_is_explained)
 	unlink(SOCKET);
 }
 
-TEST_WITH(no_permission, "require.user", "root")
+TEST_WITH(denied_socket_is_named, "require.user", "root")
 {
 	char error[CTLCLIENT_ERROR_MAX];
 	int fd = listen_socket();
@@ -429,7 +429,7 @@ TEST(version_mismatch_is_explained)
 	    "protocol 7, weavectl " VERSION " speaks 6; upgrade the older one");
 }
 
-TEST(old_daemon)
+TEST(answers_of_older_daemon_are_read)
 {
 	const struct ctl_show show = {CTL_SHOW_ALL};
 	char error[CTLCLIENT_ERROR_MAX] = "";

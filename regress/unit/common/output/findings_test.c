@@ -144,7 +144,7 @@ TEST(host_faults_are_warnings)
 		free(print(view));
 }
 
-TEST(first_cause)
+TEST(only_root_cause_is_reported)
 {
 	ADD(CTL_CAUSE, ctl_cause, CAUSE_PROCESS_DYING, CTL_WARNING, "a; b");
 	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);

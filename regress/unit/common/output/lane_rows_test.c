@@ -146,7 +146,7 @@ TEST(doctor_reports_saturated_lane)
 	    "(lanes at their limit: 3 of 16)" QUOTA FLOW);
 }
 
-TEST(shared_port)
+TEST(shared_port_is_a_note)
 {
 	struct ctl_lane *lanes = lanes_new(4);
 

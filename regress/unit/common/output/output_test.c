@@ -412,7 +412,7 @@ TEST(policy_views_match_golden_files)
 	report_free(&report);
 }
 
-TEST(policy_answers)
+TEST(policy_answers_match_golden_files)
 {
 	const struct ctl_end_verdict client = {.verdict = CTL_VERDICT_ADMITTED,
 	    .rule = 2,

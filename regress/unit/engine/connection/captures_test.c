@@ -454,7 +454,7 @@ capture_test(
 	free(c);
 }
 
-TEST(plain_2peers)
+TEST(plain_capture_decodes)
 {
 	capture_test("plain-2peers.pcap", false, 38, 37);
 }
@@ -464,12 +464,12 @@ TEST(plain_line_3peers)
 	capture_test("plain-line-3peers.pcap", false, 71, 57);
 }
 
-TEST(encrypted_3peers)
+TEST(encrypted_capture_decodes)
 {
 	capture_test("encrypted-3peers.pcap", true, 77, 62);
 }
 
-TEST(pmtu_search)
+TEST(capture_of_mtu_search_decodes)
 {
 	capture_test("pmtu-search.pcap", false, 34, 64);
 }

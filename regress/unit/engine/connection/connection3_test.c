@@ -110,7 +110,7 @@ TEST(protocol_settings_choose_version)
 	}
 }
 
-TEST(versions_apart)
+TEST(both_ends_name_incompatible_versions)
 {
 	for (int dials = 0; dials < 2; dials++) {
 		start(
@@ -128,7 +128,7 @@ TEST(versions_apart)
 	}
 }
 
-TEST(wrong_password)
+TEST(wrong_password_is_named_and_can_be_corrected)
 {
 	start("hardened", "mixed");
 	net.nodes[1].password = "another";
@@ -149,7 +149,7 @@ TEST(wrong_password)
 	expect_version(3);
 }
 
-TEST(two_slots)
+TEST(either_password_slot_connects)
 {
 	start("hardened", "hardened");
 	net.nodes[1].password = "older";
@@ -255,7 +255,7 @@ TEST(removed_password_ends_handshake)
 	password_gone("weave", true);
 }
 
-TEST(no_password)
+TEST(peer_without_password_is_refused)
 {
 	start("mixed", "weave");
 	net.nodes[1].password = NULL;
@@ -465,7 +465,7 @@ meddle(int which, int how)
 	meshes_free(&net);
 }
 
-TEST(meddled_with)
+TEST(altered_handshake_fails)
 {
 	struct man man = man_between("hardened", "hardened");
 
@@ -638,7 +638,7 @@ unknown_src_hello(uint64_t name, uint8_t *answer, size_t *len)
 	return fd;
 }
 
-TEST(own_name)
+TEST(hello_with_our_name_is_refused)
 {
 	uint8_t answer[1024];
 	size_t len;
@@ -678,7 +678,7 @@ TEST(refused_shares)
 	}
 }
 
-TEST(long_frames)
+TEST(long_hello_is_refused)
 {
 	uint8_t header[WIRE_HEADER_LEN], length[WIRE_LENGTH_LEN];
 	int fd;

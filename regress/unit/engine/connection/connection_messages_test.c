@@ -94,7 +94,7 @@ TEST(heartbeats_keep_pending_connection)
 	meshes_free(&net);
 }
 
-TEST(too_long)
+TEST(long_message_ends_connection)
 {
 	static const uint8_t length[] = {0, 0xa0, 0, 1};
 	int fd;

@@ -86,7 +86,7 @@ play_outbound(const char *transcript, const char *password)
 	return net.raw_accepted;
 }
 
-TEST(transcripts_accepted)
+TEST(good_transcripts_connect)
 {
 	static const struct {
 		const char *name, *password;
@@ -105,7 +105,7 @@ TEST(transcripts_accepted)
 	}
 }
 
-TEST(transcripts_refused)
+TEST(bad_transcripts_give_their_causes)
 {
 	static const struct {
 		const char *name, *password;

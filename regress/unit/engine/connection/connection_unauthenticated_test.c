@@ -401,7 +401,7 @@ dials(const char *protocol, int tries)
 	meshes_free(&net);
 }
 
-TEST_WITH(dials_hardened, "timeout", "600")
+TEST_WITH(caller_cannot_test_guesses_offline, "timeout", "600")
 {
 	dials("hardened", tries_or(HARDENED_TRIES));
 }
@@ -544,7 +544,7 @@ TEST(dials_mixed)
 	meshes_free(&net);
 }
 
-TEST(listens_mixed)
+TEST(listener_gets_only_intro)
 {
 	uint8_t buf[8192], secret[32];
 	int tries = tries_or(TRIES), fd;

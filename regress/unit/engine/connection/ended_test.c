@@ -238,7 +238,7 @@ refuses(uint8_t tag, const uint8_t *body, size_t len, enum cause cause)
 	meshes_free(&net);
 }
 
-TEST(refused_key)
+TEST(bad_rekey_or_reauth_ends_connection)
 {
 	static const uint8_t zero[REKEY_BODY_LEN] = {0, 0, 0, 1};
 	static const uint8_t verdict[] = {5, 0, 0, 0, 9, 0};
@@ -248,7 +248,7 @@ TEST(refused_key)
 	refuses(WIRE_REAUTH, verdict, sizeof(verdict), CAUSE_BAD_REAUTH);
 }
 
-TEST(password_retired)
+TEST(retired_password_ends_its_connections)
 {
 	connect_two("s3cr3t");
 	node_password_gone(&net, 1, node_serial("another"));
@@ -353,7 +353,7 @@ TEST(withdrawn_trust_ends_connection)
 	meshes_free(&net);
 }
 
-TEST(bad_message)
+TEST(bad_message_is_counted_and_shown)
 {
 	static const uint8_t too_long[] = {0xff, 0xff, 0xff, 0xff};
 	static const uint8_t gossip[] = {0, 0, 0, 2, WIRE_GOSSIP, 0xff};
@@ -459,7 +459,7 @@ set_passwords(size_t node, const char *first, const char *second)
 	node_set_passwords(&net.nodes[node]);
 }
 
-TEST(password_slots)
+TEST(status_shows_slot_of_password)
 {
 	meshes_init(&net);
 	/*

@@ -51,7 +51,7 @@ check_features(const json_t *c, const struct features *features)
 	    json_object_get(vectors_get(c, "features"), "Overlays") != NULL);
 }
 
-TEST(parse_features)
+TEST(parser_matches_vectors)
 {
 	json_t *file = vectors_load("handshake.json"), *c;
 	struct features features;
@@ -73,7 +73,7 @@ TEST(parse_features)
 	json_decref(file);
 }
 
-TEST(round_trip)
+TEST(features_survive_round_trip)
 {
 	struct features in, out;
 	uint8_t buf[FEATURES_MAX];

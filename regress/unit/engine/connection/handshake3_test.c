@@ -163,7 +163,7 @@ walk(enum handshake3_state from, enum handshake3_event event, bool outbound)
 	    (todo & HANDSHAKE3_CLOSE) != 0, hs.state == HANDSHAKE3_CLOSED);
 }
 
-TEST(every_pair)
+TEST(each_state_handles_each_event)
 {
 	for (int from = 0; from < HANDSHAKE3_UP; from++)
 		for (int event = 0; event < HANDSHAKE3_EVENT_MAX; event++)

@@ -134,7 +134,7 @@ expected(bool dialled, enum reauth_state state, enum input input)
 	}
 }
 
-TEST(every_pair)
+TEST(each_state_handles_each_input)
 {
 	struct reauth reauth;
 	unsigned todo;

@@ -247,7 +247,7 @@ TEST(by_time)
 	meshes_free(&net);
 }
 
-TEST(every_second)
+TEST(rekeying_each_second_keeps_keys_equal)
 {
 	connect_pair(1000);
 	meshes_run(&net, 600000);
@@ -258,7 +258,7 @@ TEST(every_second)
 	meshes_free(&net);
 }
 
-TEST(by_volume)
+TEST(dialler_rekeys_by_volume)
 {
 	connect_pair(REKEY_INTERVAL);
 	/* Node 1 does not start the rekeying, because it has not dialled. */
@@ -306,12 +306,12 @@ waits(size_t who)
 	meshes_free(&net);
 }
 
-TEST(dialler_waits)
+TEST(dialler_waits_for_old_keys_to_drain)
 {
 	waits(0);
 }
 
-TEST(other_waits)
+TEST(listener_waits_for_old_keys_to_drain)
 {
 	waits(1);
 }

@@ -93,7 +93,7 @@ check_sequence(const json_t *c, const uint8_t key[WIRE_KEY_LEN])
 	}
 }
 
-TEST(open_sequences)
+TEST(decryption_matches_vectors)
 {
 	json_t *file = vectors_load("handshake.json"), *c;
 	uint8_t key[WIRE_KEY_LEN];

@@ -423,7 +423,7 @@ TEST(other_frames_pass_unchanged)
 	expect("garbage", 60);
 }
 
-TEST(switched_off)
+TEST(nothing_is_coalesced_when_off)
 {
 	for (int kind = 0; kind < 4; kind++) {
 		struct inet_frame frame = (kind & 1) != 0 ? udp : tcp;

@@ -47,7 +47,7 @@ TEST(decapsulation_follows_rfc_6040)
 	}
 }
 
-TEST(cut_off)
+TEST(truncated_frame_has_no_ecn)
 {
 	make(data, &(struct inet_frame){0}, ECN_ECT0);
 	for (size_t len = 0; len < FRAME_ETHERNET + 20; len++) {

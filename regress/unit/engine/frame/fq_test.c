@@ -132,7 +132,7 @@ TEST(udp_flow_keeps_its_order)
 	stop();
 }
 
-TEST(sparse_first)
+TEST(sparse_flow_goes_first)
 {
 	struct inet_frame got, sparse = udp;
 
@@ -205,7 +205,7 @@ TEST(costly_flow_gets_fewer_turns)
 	stop();
 }
 
-TEST(longest_loses)
+TEST(longest_queue_loses_oldest_frames)
 {
 	struct inet_frame sparse = tcp, got;
 	uint32_t last = 0;
@@ -303,7 +303,7 @@ TEST(free_returns_all_packets)
 	stop();
 }
 
-TEST(not_ip)
+TEST(frames_without_ip_header_are_queued)
 {
 	struct virtio_net_hdr header = {0};
 	struct fq_frame got;

@@ -99,7 +99,7 @@ TEST(ipv4_fragments_match_vectors)
 	json_decref(root);
 }
 
-TEST(too_big)
+TEST(fragmentation_needed_matches_vectors)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	uint8_t out[FRAME_TOO_BIG_MAX], *want;

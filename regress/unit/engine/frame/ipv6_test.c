@@ -50,7 +50,7 @@ check_error(void)
 		    made + 40, 1280 - 40)));
 }
 
-TEST(too_big)
+TEST(packet_too_big_is_sent_only_where_allowed)
 {
 	MAKE(IPPROTO_UDP, "");
 	ATF_CHECK_EQ(
@@ -191,7 +191,7 @@ TEST(fragments_keep_required_headers)
 	    0x530);
 }
 
-TEST(not_fragmented)
+TEST(odd_headers_prevent_fragmentation)
 {
 	MAKE(IPPROTO_UDP, "");
 	ATF_CHECK(ipv6_can_fragment(&frame, LEN - 1));

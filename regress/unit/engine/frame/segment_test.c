@@ -174,7 +174,7 @@ TEST(partial_others)
 	}
 }
 
-TEST(source_route)
+TEST(checksum_uses_end_of_source_route)
 {
 	const struct inet_frame whole = {.flags = ACK, .payload = 10000};
 	const size_t ip = 14, tcp = ip + 24, field = tcp + 16;

@@ -140,7 +140,7 @@ decode_map(const uint8_t *stream, size_t len)
 	return map;
 }
 
-TEST(string_maps)
+TEST(string_maps_match_vectors)
 {
 	json_t *file = vectors_load("gob.json"), *c, *map;
 	json_t *want, *value;

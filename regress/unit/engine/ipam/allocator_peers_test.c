@@ -263,7 +263,7 @@ TEST(two_rings)
 	ipams_free(&net);
 }
 
-TEST(another_range)
+TEST(different_ranges_conflict_but_allocate)
 {
 	ipams_init(&net, 2, 1);
 	net.nodes[0].conf.count = net.nodes[1].conf.count = 1;

@@ -273,7 +273,7 @@ play(uint64_t seed, unsigned operations)
 	ipams_free(&net);
 }
 
-TEST_WITH(long_lives, "timeout", "300")
+TEST_WITH(invariants_hold_in_long_random_runs, "timeout", "300")
 {
 	for (uint64_t seed = 1; seed < 3; seed++) {
 		play(seed, OPERATIONS);

@@ -32,7 +32,7 @@ roll_back(void)
 	ipams_start(&net, 0);
 }
 
-TEST(rolled_back)
+TEST(rolled_back_host_waits_for_ring)
 {
 	roll_back();
 	ipam_allocate(net.nodes[0].ipam, 1, IPAM_POD, "y", (struct subnet){0},
@@ -163,7 +163,7 @@ TEST(full_donor)
 	ipams_free(&net);
 }
 
-TEST(password_refused)
+TEST(refused_host_gives_no_address)
 {
 	roll_back();
 	ipam_set_refused(net.nodes[0].ipam, true);

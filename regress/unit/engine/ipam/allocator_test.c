@@ -308,7 +308,7 @@ TEST(waits_for_release)
 	ipams_free(&net);
 }
 
-TEST(bad_requests)
+TEST(bad_subnet_or_id_is_refused)
 {
 	struct subnet subnet;
 
@@ -430,7 +430,7 @@ old_disk(int pods)
 	ipams_free(&net);
 }
 
-TEST(older_state)
+TEST(older_disk_yields_to_later_grant)
 {
 	for (int pods = 0; pods < 6; pods++)
 		old_disk(pods);

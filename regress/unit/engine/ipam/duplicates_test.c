@@ -52,7 +52,7 @@ TEST(moving_virtual_address_is_no_duplicate)
 	ipams_free(&net);
 }
 
-TEST(same_host)
+TEST(duplicate_on_one_host_is_reported_while_it_lasts)
 {
 	ipams_start_seeded(&net, 1);
 	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/a"));

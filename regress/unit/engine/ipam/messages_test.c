@@ -262,7 +262,7 @@ decode_range(uint64_t start, uint64_t end)
 	return error;
 }
 
-TEST(range_widths)
+TEST(empty_or_oversized_range_is_refused)
 {
 	ATF_CHECK(decode_range(1, 2) == NULL);
 	ATF_CHECK(decode_range(0, UINT32_MAX) == NULL);
@@ -320,7 +320,7 @@ TEST(overlong_lists_are_refused)
 	free(nicknames);
 }
 
-TEST(paxos_limits)
+TEST(paxos_state_is_bounded)
 {
 	uint64_t value[PAXOS_NODES_MAX + 1] = {0};
 	struct ipam_state state = {.has_paxos = true}, again;

@@ -136,7 +136,7 @@ TEST(division_matches_vectors)
 	json_decref(list);
 }
 
-TEST(divide_refuses)
+TEST(division_refuses_bad_seeds)
 {
 	uint64_t *names = calloc(RING_SEEDS_MAX + 1, sizeof(*names));
 	struct ring ring;
@@ -363,7 +363,7 @@ TEST(grant_matches_vectors)
 	json_decref(list);
 }
 
-TEST(grant_refuses)
+TEST(foreign_range_is_not_granted)
 {
 	static const struct ip_range bad[] = {
 	    {START, END}, /* half belongs to another peer */
@@ -432,7 +432,7 @@ TEST(transfer_matches_vectors)
 	json_decref(list);
 }
 
-TEST(owned_wraps)
+TEST(owned_range_wraps_around)
 {
 	struct ip_range ranges[4];
 	struct ring ring;
@@ -452,7 +452,7 @@ TEST(owned_wraps)
 	ring_free(&ring);
 }
 
-TEST(count_free)
+TEST(free_count_changes_only_our_entries)
 {
 	struct space space;
 	struct ring ring;

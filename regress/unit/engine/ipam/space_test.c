@@ -225,7 +225,7 @@ TEST(released_addresses_are_reused_last)
 	space_free(&space);
 }
 
-TEST(set_owned)
+TEST(free_count_follows_owned_ranges)
 {
 	static const struct ip_range grown[] = {{90, 105}, {110, 120}};
 	static const struct ip_range unsorted[] = {{10, 20}, {15, 30}};

@@ -51,7 +51,7 @@ TEST(single_host_joins_larger_ring)
 	}
 }
 
-TEST(smaller_stops)
+TEST(smaller_side_stops_allocating)
 {
 	peer_up(5, 2);
 	for (size_t i = 0; i < 5; i++) {

@@ -30,7 +30,7 @@ answer(size_t i)
 	return &net.nodes[i].answers[1].answer;
 }
 
-TEST(full_disk)
+TEST(full_disk_refuses_reset_and_rmpeer)
 {
 	ipams_start_seeded(&net, 3);
 	ipams_pod(&net, 0, "weave/eth0/a");

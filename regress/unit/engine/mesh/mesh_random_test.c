@@ -224,7 +224,7 @@ run_scenario(unsigned seed)
 	meshes_free(&net);
 }
 
-TEST(whole_again)
+TEST(mesh_heals_after_random_events)
 {
 	randombytes_set_implementation(&seeded_random);
 	for (unsigned seed = 1; seed <= STORIES; seed++)

@@ -11,7 +11,7 @@
 
 static struct meshes net;
 
-TEST(full_mesh)
+TEST(three_nodes_form_full_mesh)
 {
 	size_t i;
 
@@ -68,7 +68,7 @@ TEST(idle_host_wakes_only_for_heartbeats)
 	meshes_free(&net);
 }
 
-TEST(line_relays)
+TEST(middle_node_relays)
 {
 	const uint64_t *hops;
 	size_t i;
@@ -110,7 +110,7 @@ TEST(partition_and_heal)
 	meshes_free(&net);
 }
 
-TEST(tie_break)
+TEST(simultaneous_dials_leave_one_connection)
 {
 	meshes_start(&net, 2, "s3cr3t");
 	node_target(&net, 0, 1);
@@ -340,7 +340,7 @@ TEST(restart_with_other_uid)
 	meshes_free(&net);
 }
 
-TEST(name_collision)
+TEST(name_collision_stops_dialling)
 {
 	unsigned dials;
 
@@ -361,7 +361,7 @@ TEST(name_collision)
 	meshes_free(&net);
 }
 
-TEST(self_connection)
+TEST(own_address_is_dialled_once)
 {
 	static const char *const versions[] = {"weave", "hardened"};
 
@@ -421,7 +421,7 @@ TEST(no_common_overlay)
 	meshes_free(&net);
 }
 
-TEST(connection_limit)
+TEST(connection_beyond_limit_is_refused)
 {
 	meshes_init(&net);
 	net.nodes[0].conf.limit = 1;

@@ -166,7 +166,7 @@ TEST(invented_addresses)
  * peer. When that connection is lost, too, the status does not show the first
  * one again.
  */
-TEST(old_failure)
+TEST(status_omits_superseded_failure)
 {
 	meshes_init(&net);
 	meshes_start(&net, 2, NULL);

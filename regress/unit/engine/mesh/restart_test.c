@@ -85,7 +85,7 @@ TEST(without_neighbours)
 	sim_free(&sim);
 }
 
-TEST(stays_away)
+TEST(absent_peer_is_forgotten_and_can_return)
 {
 	stop_last(true, true);
 	sim_run(&sim, 4700);

@@ -132,7 +132,7 @@ TEST(highest_version)
 	names_free(names);
 }
 
-TEST(unknown_host)
+TEST(names_of_unknown_host_are_hidden_then_swept)
 {
 	struct names *names = names_new(SELF, is_known);
 

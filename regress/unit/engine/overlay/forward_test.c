@@ -108,7 +108,7 @@ bench_frame(uint8_t bytes[BENCH_FRAME_MIN])
 	return frame;
 }
 
-TEST(test_frames)
+TEST(test_frames_are_not_injected)
 {
 	struct overlay_counters counters = {0};
 	struct last_seen last_seen = {0};
@@ -203,7 +203,7 @@ TEST(looped_frame_is_no_mac_move)
 	ATF_CHECK_EQ(1, counted.mac_moves);
 }
 
-TEST(bridge_stays)
+TEST(remote_frame_with_our_mac_is_dropped)
 {
 	const uint8_t bytes[60] = {2, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, OURS, 8, 0};
 
@@ -255,7 +255,7 @@ TEST(first_arp_request_goes_only_to_owner)
 		ATF_REQUIRE_EQ(2, ask(OURS, i, 0x0a000203, 51000));
 }
 
-TEST(unknown_unicast)
+TEST(unknown_unicast_is_limited_per_pod)
 {
 	uint8_t bytes[60] = {2, 0, 0, 0, 0, 9, 2, 0, 0, 0, 0, 2, 8, 0};
 

@@ -98,7 +98,7 @@ TEST(similar_macs_are_distinguished)
 	mactable_free(table);
 }
 
-TEST(peer_gone)
+TEST(entries_of_gone_peers_are_removed)
 {
 	static const uint64_t gone[] = {1, 3, 7};
 	struct mactable *table = mactable_new(8);

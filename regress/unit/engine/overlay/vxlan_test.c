@@ -65,7 +65,7 @@ expect_heartbeat(const json_t *item)
 	free(zeros);
 }
 
-TEST(heartbeat_frames)
+TEST(heartbeats_match_vectors)
 {
 	json_t *root = vectors_load("short_ids_vni.json"), *item;
 	size_t i;
@@ -76,7 +76,7 @@ TEST(heartbeat_frames)
 	json_decref(root);
 }
 
-TEST(heartbeat_refused)
+TEST(bad_heartbeats_are_refused)
 {
 	uint8_t frame[100];
 	size_t len;

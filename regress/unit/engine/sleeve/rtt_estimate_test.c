@@ -29,7 +29,7 @@ TEST(loss_estimate_recovers_after_outage)
 	ATF_CHECK_EQ(0, loss_after(64, 1));
 }
 
-TEST(heavy_loss)
+TEST(heavy_loss_is_measured)
 {
 	ATF_CHECK(loss_after(140, 7) > 800);
 }
@@ -112,7 +112,7 @@ keeps_losing(const char *pings)
 	return estimate_keeps_losing(&path);
 }
 
-TEST(lasting_loss)
+TEST(only_repeated_recent_loss_is_lasting)
 {
 	ATF_CHECK(keeps_losing("..x...x..xx.....x.."));
 	ATF_CHECK(!keeps_losing("....xxxxxxxx...."));

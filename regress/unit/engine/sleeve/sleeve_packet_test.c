@@ -137,7 +137,7 @@ TEST(plain_packets_match_vectors)
 	json_decref(root);
 }
 
-TEST(plain_decode)
+TEST(plain_datagrams_match_vectors)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	struct sleeve_datagram datagram;
@@ -224,7 +224,7 @@ receive(const uint8_t *key, bool sender_outbound, struct replay replay[2],
 	return frames;
 }
 
-TEST(receive_sequence)
+TEST(encrypted_sequence_matches_vectors)
 {
 	json_t *root = vectors_load("sleeve.json"), *sequence, *c;
 	struct replay replay[2] = {0};

@@ -386,7 +386,7 @@ TEST(slow_link)
 	require_unharmed();
 }
 
-TEST(random_loss)
+TEST(random_loss_raises_no_suspicion)
 {
 	shape(10, 20, 0, 0);
 	begin();
@@ -457,7 +457,7 @@ TEST(mtu_falls_only_in_black_hole)
 	ATF_CHECK_EQ(0, a->suspicions + b->suspicions);
 }
 
-TEST(recent_figures)
+TEST(estimates_follow_the_path)
 {
 	struct estimate path;
 
@@ -543,7 +543,7 @@ TEST(pings_need_connection_uid)
 	ATF_CHECK_EQ(2, counters.drop[DROP_BAD_SPECIAL]);
 }
 
-TEST(only_tiny)
+TEST(path_for_tiny_packets_only_is_left)
 {
 	begin();
 	for (size_t hole = 150; hole < 576; hole += 140) {

@@ -89,7 +89,7 @@ star(uint64_t n)
 	return topo;
 }
 
-TEST(random_neighbours)
+TEST(random_neighbours_come_from_routes)
 {
 	struct topology *topo = star(99);
 	struct routes *routes = routes_new();

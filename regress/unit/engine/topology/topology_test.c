@@ -515,7 +515,7 @@ TEST(empty_connections)
 	gob_encode_free(&enc);
 }
 
-TEST(own_record)
+TEST(own_record_follows_connections)
 {
 	struct topology *topo = lonely();
 	uint64_t *removed;

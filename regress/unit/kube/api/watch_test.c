@@ -180,7 +180,7 @@ TEST(version_goes_back)
 	}
 }
 
-TEST(long_absence)
+TEST(long_absence_causes_new_list)
 {
 	begin();
 	sync_one();
@@ -327,7 +327,7 @@ TEST(deep_nesting_is_refused)
 	end();
 }
 
-TEST(no_lists)
+TEST(malformed_list_is_fetched_again)
 {
 	static const char *const lists[] = {"", "x", "[]", "null", "{}",
 	    "{\"items\":{}}", "{\"items\":[]}",
@@ -624,7 +624,7 @@ odd_node(const char *name)
 	    1);
 }
 
-TEST(odd_objects)
+TEST(odd_object_does_not_end_watch)
 {
 	struct ipaddr addrs[4];
 

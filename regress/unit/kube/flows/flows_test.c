@@ -418,7 +418,7 @@ TEST(dry_run_respects_tiers)
 	    ", 'subject': {'namespaces': {}}, "               \
 	    "'ingress': [{'action': 'Deny', 'from': [{'namespaces': {}}]}]}")
 
-TEST(tried_tiers)
+TEST(dry_run_honours_priorities)
 {
 	begin();
 	remember(ADDR(1), ADDR(2), 80, true, NOW);
@@ -456,7 +456,7 @@ TEST(dry_run_handles_deletions)
 	end();
 }
 
-TEST(many_addresses)
+TEST(many_addresses_fold_into_ranges)
 {
 	begin();
 	for (unsigned i = 0; i < 1000; i++) {
@@ -512,7 +512,7 @@ TEST(public_clients_are_never_private)
 	end();
 }
 
-TEST(many_ports)
+TEST(many_ports_fold_into_ranges)
 {
 #define PORTS(list)                                                                         \
 	POLICY("x",                                                                         \

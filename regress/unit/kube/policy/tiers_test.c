@@ -160,7 +160,7 @@ static const char *const unknown[] = {
     "'}]",
 };
 
-TEST(unknown_rules)
+TEST(unknown_rules_fail_closed)
 {
 	static const char *const actions[] = {"Accept", "Deny", "Pass"};
 	char rule[256];
@@ -288,7 +288,7 @@ TEST(nodes_ipv6)
 	nodes_free(nodes);
 }
 
-TEST(without_port)
+TEST(explain_asks_for_port_when_it_matters)
 {
 	begin();
 	put_policy("p", "Admin", 1, ALL, RULE("Deny", ALL));
@@ -300,7 +300,7 @@ TEST(without_port)
 	ATF_CHECK_EQ(CAUSE_NEEDS_PORT, said.why.cause);
 }
 
-TEST(too_many)
+TEST(policy_beyond_limit_is_left_out)
 {
 	char name[16];
 

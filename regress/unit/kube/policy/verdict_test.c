@@ -162,7 +162,7 @@ static const struct {
 	"", "9.9.9.9>x/a:80"},
 };
 
-TEST(each_field)
+TEST(each_field_passes_and_refuses)
 {
 	begin();
 	make_world();

@@ -181,7 +181,7 @@ TEST(good_files_dump_as_expected)
 	ATF_CHECK(each_file("regress/conf/good", good_check) > 0);
 }
 
-TEST(host_ranges)
+TEST(host_ranges_refuse_unsafe_settings)
 {
 	static const char *const refused[][2] = {
 	    {"encryption: none", "encryption"}, {"protocol: mixed", "hardened"},
@@ -252,7 +252,7 @@ TEST(all_keys)
 	}
 }
 
-TEST(fix_point)
+TEST(printed_configuration_reads_back)
 {
 	ATF_CHECK(each_file("regress/conf/good", fix_point_check) > 0);
 }
@@ -262,7 +262,7 @@ TEST(bad_files_fail_as_expected)
 	ATF_CHECK(each_file("regress/conf/bad", bad_check) > 0);
 }
 
-TEST(bad_file)
+TEST(unreadable_or_large_file_is_refused)
 {
 	char error[CONF_ERROR_MAX], *large = calloc(1, CONF_FILE_MAX + 2);
 	FILE *f = fopen("large.conf", "w");
@@ -339,7 +339,7 @@ TEST(defaults_are_as_released)
 	conf_free(conf);
 }
 
-TEST(check_peer)
+TEST(peer_syntax_is_checked)
 {
 	char error[CONF_ERROR_MAX] = "";
 
@@ -444,7 +444,7 @@ example_next(char **page, char *text)
 	return false;
 }
 
-TEST(manual_examples)
+TEST(examples_of_manual_parse)
 {
 	char *path = source_path("weaved.conf.5"), *page = file_read(path);
 	char *rest = strstr(page, ".Sh EXAMPLES");

@@ -141,7 +141,7 @@ TEST(hostname_under_file)
 	    "remove it");
 }
 
-TEST(extra_args)
+TEST(extra_args_become_settings)
 {
 	static const struct {
 		const char *variable;
@@ -269,7 +269,7 @@ TEST(password_file_option)
 	conf_free(conf);
 }
 
-TEST(bad_sources)
+TEST(bad_option_or_peer_is_named)
 {
 	static const struct {
 		const char *option;

@@ -78,7 +78,7 @@ expect_hex(const char *hex, const uint8_t *data, size_t len)
 	ATF_CHECK_STREQ(hex, text);
 }
 
-TEST(draft_vectors)
+TEST(matches_vectors_of_draft)
 {
 	uint8_t g[CPACE_LEN], share[CPACE_LEN], isk[CPACE_ISK_LEN];
 	struct side side;

@@ -100,7 +100,7 @@ TEST(parser_matches_vectors)
 	json_decref(root);
 }
 
-TEST(reserved_spi)
+TEST(reserved_spi_is_refused)
 {
 	struct esp_message message = {.spi = 0xff};
 	uint8_t body[ESP_MESSAGE_LEN];

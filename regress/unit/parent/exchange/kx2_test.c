@@ -91,7 +91,7 @@ other_new(const uint8_t *our_key, const char *text)
 	return other;
 }
 
-TEST(session_keys)
+TEST(session_keys_match_vectors)
 {
 	json_t *root = vectors_load("handshake.json");
 	json_t *keys = vectors_get(root, "keys");

@@ -264,7 +264,7 @@ use_host_key(void)
 	kx3_mark(parent.kx3, 0, mark);
 }
 
-TEST(host_key)
+TEST(host_key_leaves_no_residue)
 {
 	setup();
 	residue_run(use_host_key);

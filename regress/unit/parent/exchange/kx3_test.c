@@ -244,7 +244,7 @@ TEST(keys_are_bound_to_transcript)
 	}
 }
 
-TEST(other_mesh)
+TEST(other_mesh_name_fails_like_wrong_password)
 {
 	struct run run;
 
@@ -294,7 +294,7 @@ TEST(malformed_hello_is_refused)
 	teardown();
 }
 
-TEST(bad_answers)
+TEST(bad_answers_give_no_keys)
 {
 	struct run run;
 
@@ -331,7 +331,7 @@ TEST(bad_answers)
 	}
 }
 
-TEST(bad_confirmations)
+TEST(bad_confirmations_give_no_keys)
 {
 	struct run run;
 

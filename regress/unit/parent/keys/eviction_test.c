@@ -210,7 +210,7 @@ TEST(two_passwords)
 	ATF_CHECK_EQ_MSG(1, leader->sent, "passed on, but not answered");
 }
 
-TEST(only_chosen)
+TEST(only_chosen_hosts_get_new_password)
 {
 	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
 	const struct session_body stage = {.kind = ROTATE_MESH_STAGE};
@@ -352,7 +352,7 @@ TEST(absent_host_learns_eviction_on_return)
 	returns();
 }
 
-TEST(returns_rotating)
+TEST(absent_host_obeys_with_automatic_rotation)
 {
 	conf.set.password_reload = CONF_PASSWORD_ROTATE;
 	returns();
@@ -450,7 +450,7 @@ TEST(over_refused)
 	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
 }
 
-TEST(kept_damaged)
+TEST(damaged_eviction_harms_only_itself)
 {
 	struct session *member;
 	int fd;
@@ -547,7 +547,7 @@ TEST(eviction_needs_host_key)
 	ATF_CHECK(!begins(&request));
 }
 
-TEST(too_many)
+TEST(eviction_beyond_limit_of_hosts_is_refused)
 {
 	struct ctl_evict request = {.count = 1, .names = {NAME(100)}};
 

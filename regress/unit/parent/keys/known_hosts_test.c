@@ -136,7 +136,7 @@ TEST(wrong_clock)
 	ATF_CHECK(age(0) >= 40 * day && age(3) < 60);
 }
 
-TEST(forget_key)
+TEST(key_is_forgotten_only_once_saved)
 {
 	setup();
 	leave(join(2, 2));

@@ -125,7 +125,7 @@ write_file(const uint8_t *bytes, size_t len)
 	close(fd);
 }
 
-TEST_WITH(same_password, "require.user", "root")
+TEST_WITH(saved_key_is_found_but_not_readable, "require.user", "root")
 {
 	struct keyfile *file = setup();
 	uint8_t bytes[512];

@@ -2,7 +2,7 @@
 #include "regress/lib/test.h"
 #include "regress/unit/parent/password/keyring_fixture.h"
 
-TEST(shared_reload)
+TEST(reload_follows_rotation_of_shared_file)
 {
 	struct reason why;
 	uint32_t serial;
@@ -112,7 +112,7 @@ TEST(written_over)
 	keyring_free(keyring);
 }
 
-TEST(reload_automatic)
+TEST(changed_file_rotates_by_itself)
 {
 	struct reason why;
 	struct keyring *keyring;

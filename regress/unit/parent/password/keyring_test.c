@@ -52,7 +52,7 @@ TEST(trailing_newline_is_kept)
 	keyring_free(keyring);
 }
 
-TEST(wrong_order)
+TEST(steps_in_wrong_order_are_refused)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -462,7 +462,7 @@ mount_read_only(const char *name)
 	set_read_only(name, true);
 }
 
-TEST_WITH(read_only, "require.user", "root")
+TEST_WITH(read_only_directory_delays_finish, "require.user", "root")
 {
 	struct reason why;
 	struct keyring *keyring;

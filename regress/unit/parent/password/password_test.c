@@ -260,7 +260,7 @@ is_public(const char *text)
 	return is;
 }
 
-TEST(public_texts)
+TEST(placeholders_are_recognized)
 {
 	static const char *const known[] = {
 	    "valueFrom:secretKeyRef:name=a:key=b", "$WEAVE_PASSWORD",

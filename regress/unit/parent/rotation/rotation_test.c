@@ -163,7 +163,7 @@ TEST(failing_host_is_named)
 	teardown();
 }
 
-TEST(two_rotations)
+TEST(second_staged_password_stops_rotation)
 {
 	setup(1);
 	/* The operator of node 3 has staged another password by hand. */

@@ -97,7 +97,7 @@ keep_row(void *arg, const struct dialer_row *row)
 	*(struct dialer_row *)arg = *row;
 }
 
-TEST(port_completed)
+TEST(target_gets_default_port)
 {
 	setup();
 	add(1, "10.0.0.1");
@@ -145,7 +145,7 @@ TEST(isolated_host_retries_often)
 	dialer_free(dialer);
 }
 
-TEST(back_off)
+TEST(backoff_grows_to_its_limit)
 {
 	uint64_t interval = DIALER_BACKOFF_FIRST, waited;
 	unsigned i;
@@ -166,7 +166,7 @@ TEST(back_off)
 	dialer_free(dialer);
 }
 
-TEST(second_password)
+TEST(refusal_tries_second_password_at_once)
 {
 	uint64_t interval = DIALER_BACKOFF_FIRST, waited;
 
@@ -525,7 +525,7 @@ TEST(partly_ourself)
 	dialer_free(dialer);
 }
 
-TEST(by_name)
+TEST(name_is_resolved_before_each_dial)
 {
 	struct ipaddr addrs[] = {IPADDR4(0x0a000001), IPADDR4(0x0a000002)};
 
@@ -711,7 +711,7 @@ TEST(age_after_inbound)
 	dialer_free(dialer);
 }
 
-TEST(bad_targets)
+TEST(malformed_targets_are_refused)
 {
 	setup();
 	ATF_CHECK_EQ(-1, dialer_target_add(dialer, 1, "", now));

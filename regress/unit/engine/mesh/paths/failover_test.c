@@ -48,7 +48,7 @@ TEST(isolated_host_keeps_trying)
 	meshes_free(&net);
 }
 
-TEST(gives_up)
+TEST(dead_address_is_given_up)
 {
 	begin();
 	node_target(&net, 2, 1);

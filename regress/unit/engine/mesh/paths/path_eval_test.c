@@ -212,7 +212,7 @@ TEST(fast_or_idle_path_is_not_reevaluated)
 	meshes_free(&net);
 }
 
-TEST(slows_down)
+TEST(slow_link_is_left_until_it_recovers)
 {
 	begin(1);
 	links[USUAL].delay = 100;
@@ -270,12 +270,12 @@ returns(size_t dialler)
 	meshes_free(&net);
 }
 
-TEST(dialler_returns)
+TEST(dialler_returns_from_spare_link)
 {
 	returns(1);
 }
 
-TEST(dialled_returns)
+TEST(listener_returns_from_spare_link)
 {
 	returns(0);
 }

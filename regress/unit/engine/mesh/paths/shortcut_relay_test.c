@@ -131,7 +131,7 @@ TEST(version_2_is_refused)
 	meshes_free(&net);
 }
 
-TEST(long_piece)
+TEST(oversized_piece_opens_nothing)
 {
 	static const uint8_t piece[HEADER + BYTES_MAX + 1] = {OPENER};
 

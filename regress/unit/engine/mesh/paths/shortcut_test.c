@@ -228,7 +228,7 @@ next_attempt(struct endpoint to)
 }
 
 /* Linux keeps an entry that a failed attempt has spoiled for 30 s. */
-TEST(spares_nats)
+TEST(punching_pauses_until_nat_entry_expires)
 {
 	const struct endpoint outer = {IPADDR4(0xcb007107), MESHES_PORT};
 	const struct endpoint own = {IPADDR4(MESHES_NET + 3), MESHES_PORT};
@@ -401,7 +401,7 @@ TEST(no_circle)
 	meshes_free(&net);
 }
 
-TEST(no_discovery)
+TEST(no_hole_is_punched_without_discovery)
 {
 	begin();
 	net.nodes[2].conf.discovery = false;
