@@ -41,7 +41,7 @@ DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  containernetworking-plugins nginx redis-server wrk
 
 # Compiles on all cores, and shows a count instead of each file's name.
-BUILDING = regress/progress.sh building files $(MAKE) --no-print-directory $(JOBS)
+BUILDING = regress/run/progress.sh building files $(MAKE) --no-print-directory $(JOBS)
 
 # Each test program has one source file, NAME_test.c or NAME_test.sh; shared
 # code is in regress/lib. A fuzz target NAME_fuzz.c becomes two programs: one
@@ -184,25 +184,25 @@ $(addprefix $(OUT)/,$(RELEASES)): FORCE
 	else echo "git cannot read $(@F); the tests beside it are skipped"; fi
 
 ifneq ($(findstring address,$(SANITIZE)),)
-$(OUT)/weaved $(OUT)/tables/weaved: $(OUT)/obj/regress/asan/report.o
-$(TESTS_C): $(OUT)/obj/regress/asan/leaks.o
+$(OUT)/weaved $(OUT)/tables/weaved: $(OUT)/obj/regress/shims/asan/report.o
+$(TESTS_C): $(OUT)/obj/regress/shims/asan/leaks.o
 endif
 
 # With COVERAGE=yes, the product counts how often each line runs.
 ifneq ($(COVERAGE),)
 PROFILE	= -fprofile-instr-generate -mllvm -runtime-counter-relocation
-ALL_LDFLAGS += $(PROFILE) regress/coverage/file.c \
+ALL_LDFLAGS += $(PROFILE) regress/shims/coverage/file.c \
 	  -DCOUNTERS='"$(abspath $(OUT))/counters/$(subst /,-,$@)"'
 $(LIB_OBJ) $(addprefix $(OUT)/obj/,$(addsuffix /main.o,weaved weavectl \
 	  weave-net)): CPPFLAGS += $(PROFILE) -fcoverage-mapping
-$(OUT)/weaved: $(OUT)/obj/regress/coverage/confined.o
+$(OUT)/weaved: $(OUT)/obj/regress/shims/coverage/confined.o
 $(OUT)/weaved: private ALL_LDFLAGS += -Wl,--wrap=landlock_enforce
 endif
 
 # A weaved for the tests of the lanes, with ThreadSanitizer in the code that
 # several threads can reach. The ciphers' inner loops would be too slow with it.
 # The runtime is GCC's, because Debian installs it with the compiler.
-TSAN_OBJ := $(patsubst %.c,$(OUT)/obj/tsan/%.o,regress/tsan/unconfined.c \
+TSAN_OBJ := $(patsubst %.c,$(OUT)/obj/tsan/%.o,regress/shims/tsan/unconfined.c \
 	  common/imsg.c common/log.c weaved/privsep/child.c weaved/privsep/dispatch.c \
 	  $(addprefix weaved/engine/cipher/,aegis.c cipher.c cipher_batch.c) \
 	  $(wildcard weaved/shared/*.c weaved/engine/*.c $(foreach d,connection \
@@ -222,7 +222,7 @@ $(OUT)/tsan/weaved: $(OUT)/obj/weaved/main.o $(TSAN_OBJ) $(LIB)
 	$Qln -sf ../weavectl $(@D)
 
 # A weaved whose clocks run fast, for "make soak".
-$(OUT)/quick/weaved: $(OUT)/obj/weaved/main.o $(OUT)/obj/regress/quick/clock.o \
+$(OUT)/quick/weaved: $(OUT)/obj/weaved/main.o $(OUT)/obj/regress/shims/fast_clock/clock.o \
 	    $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
@@ -277,28 +277,28 @@ check check-slow:
 	$(if $(word 2,$(CURDIR)),$(error the tests need a directory without \
 	    spaces in its path; move this one))
 	@etc/deps.sh $(DEPS_CHECK) $(if $(SLOW),$(DEPS_SLOW))
-	@why=$$(regress/as_root.sh) || echo "$$why; the tests with hosts are skipped"
+	@why=$$(regress/run/as_root.sh) || echo "$$why; the tests with hosts are skipped"
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK) || \
 	    echo "the tests of the Helm chart are skipped"
 	@[ -z "$(SLOW)" ] || $(MAKE) -s $(OUT)/firewalls || \
 	    echo "the tests beside ufw and firewalld are skipped"
 	@+$(BUILDING) $(NO_DEBUG) tests $(if $(SLOW),tests-slow)
-	@PART=$(PART) regress/alone.sh regress/check.sh $(OUT)
+	@PART=$(PART) regress/run/alone.sh regress/run/check.sh $(OUT)
 
 # Shows which lines no test runs. ONLY selects tests.
 coverage:
 	@etc/deps.sh $(DEPS_COVERAGE)
 	@+$(BUILDING) CC=clang BUILD=$(BUILD)/coverage \
 	    COVERAGE=yes OPT=-O1 CFLAGS= tests
-	@regress/alone.sh regress/coverage/report.sh $(BUILD)/coverage $(ONLY)
+	@regress/run/alone.sh regress/shims/coverage/report.sh $(BUILD)/coverage $(ONLY)
 
 # Shows which conditions can break without a test failing; see mutants.py.
 mutants: export SINCE ?= $(lastword $(RELEASES))
 mutants:
 	@etc/deps.sh $(DEPS_CHECK) $(if $(SLOW),$(DEPS_SLOW))
-	@regress/as_root.sh >&2
+	@regress/run/as_root.sh >&2
 	@+$(BUILDING) $(addprefix $(OUT)/,$(if $(SLOW),$(RELEASES),$(lastword $(RELEASES))))
-	@regress/alone.sh regress/as_root.sh regress/mutants/mutants.py $(OUT)
+	@regress/run/alone.sh regress/run/as_root.sh regress/mutants/mutants.py $(OUT)
 mutable: all $(TESTS) corpora
 
 # A long check NAME runs as NAME-now, unless it has passed with the same inputs.
@@ -310,16 +310,16 @@ ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-engines \
 	  $(CLUSTER_GROUPS:%=check-cluster-%)
 PRODUCT	= Makefile regress/tests.mk common etc weaved weavectl weave-net
 MANUAL	= $(wildcard *.md) docs $(MANUALS)
-HARNESS	= $(addprefix regress/,as_root.sh check.sh lib progress.sh)
+HARNESS	= regress/lib regress/run
 COMMITTED = $(firstword $(shell git ls-tree HEAD $(INPUTS) | sha256sum))
 check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
-	  $(addprefix regress/,arm64.sh conf golden unit vectors)
+	  $(addprefix regress/,conf golden unit vectors)
 check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
 check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/kubernetes.md \
 	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*.md)
 check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
 check-guest: INPUTS = $(PRODUCT) $(HARNESS) \
-	  $(addprefix regress/,bench guest guest.sh net/kube/scope_fixture.h)
+	  $(addprefix regress/,bench guest net/kube/scope_fixture.h)
 check-oldest: INPUTS = $(PRODUCT)
 check-release: INPUTS = $(PRODUCT) $(MANUAL) .github regress/cluster \
 	  regress/release
@@ -328,7 +328,7 @@ prove: INPUTS = regress/models
 # With $(MAKE) in the recipe, "make -n" would run it, and record a success.
 REALLY	= $(MAKE) --no-print-directory
 $(ONCE):
-	@regress/once.sh $(BUILD)/passed/$@ "$(INPUTS)" $(REALLY) $@-now \
+	@regress/run/once.sh $(BUILD)/passed/$@ "$(INPUTS)" $(REALLY) $@-now \
 	    $(if $(filter check-bare-% check-release,$@),COMMITTED=$(COMMITTED))
 
 # Runs the README's two commands in a clone of HEAD, on a Debian that has only
@@ -336,20 +336,20 @@ $(ONCE):
 check-bare: check-bare-bookworm check-bare-trixie
 check-bare-%-now:
 	@etc/deps.sh git mmdebstrap util-linux
-	@regress/bare.sh $(BUILD)/bare $* 'make demo && AGAIN_MAX=0 make check'
+	@regress/run/bare.sh $(BUILD)/bare $* 'make demo && AGAIN_MAX=0 make check'
 
 # Compiles all for arm64 and runs the unit tests in an emulator. Debian's
 # libraries for arm64 are unpacked below build/, so the host stays as it is.
 check-arm64-now:
 	@etc/deps.sh $(DEPS_ARM64)
-	@regress/arm64.sh $(BUILD)/arm64 libatf-dev libssl-dev \
+	@regress/run/arm64.sh $(BUILD)/arm64 libatf-dev libssl-dev \
 	    $(LIBRARY_PACKAGES)
 
 # Runs the tests of regress/guest in an emulator, under a kernel that has ESP.
 check-guest-now:
 	@etc/deps.sh $(DEPS_GUEST)
 	@+$(BUILDING) guest
-	@regress/guest.sh $(OUT) 'SUITE=guest regress/check.sh $(OUT) $(ONLY)'
+	@regress/run/guest.sh $(OUT) 'SUITE=guest regress/run/check.sh $(OUT) $(ONLY)'
 
 # Compiles with GCC 11 and the libraries and headers of Debian 11, which are
 # older than those of Ubuntu 22.04 and RHEL 9. Debian 13 begins with GCC 12.
@@ -364,7 +364,7 @@ check-oldest-now:
 # STEPS="NAME..." runs these steps instead of the groups.
 check-cluster: $(if $(STEPS),check-cluster-steps,$(CLUSTER_GROUPS:%=check-cluster-%))
 check-cluster-steps:
-	@regress/alone.sh $(REALLY) $@-now
+	@regress/run/alone.sh $(REALLY) $@-now
 check-cluster-%-now:
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER)
 	@etc/deps.sh $(DEPS_CLUSTER)
@@ -386,14 +386,14 @@ check-engines-now:
 
 demo:
 	@etc/deps.sh $(DEPS_DEMO)
-	@regress/as_root.sh >&2
+	@regress/run/as_root.sh >&2
 	@+$(BUILDING) $(NO_DEBUG) all
-	@regress/as_root.sh regress/demo.sh $(OUT)
+	@regress/run/as_root.sh regress/run/demo.sh $(OUT)
 
 soak:
 	@etc/deps.sh $(DEPS_CHECK)
 	@+$(BUILDING) tests tests-slow $(OUT)/quick/weaved
-	@regress/alone.sh regress/soak.sh $(OUT) $(SOAKS)
+	@regress/run/alone.sh regress/run/soak.sh $(OUT) $(SOAKS)
 
 bench:
 	@etc/deps.sh $(DEPS_BENCH)
@@ -402,7 +402,7 @@ bench:
 	    bench/packets bench/cost bench/cipher_bench bench/mesh_bench \
 	    bench/attach_bench bench/scope_bench bench/wire net/kube/policy_size_test \
 	    net/kube/policy_cluster_test net/traffic/multicast_test)
-	@regress/alone.sh regress/bench/bench.sh $(OUT)
+	@regress/run/alone.sh regress/bench/bench.sh $(OUT)
 
 # Counts instructions in an emulator. Other work does not disturb that.
 bench-counted:
@@ -415,13 +415,13 @@ TIMED	= $(patsubst regress/%.c,%,$(shell grep -l net_took regress/net/*/*_test.c
 bench-recovery:
 	@etc/deps.sh $(DEPS_CHECK)
 	@+$(BUILDING) tests tests-slow
-	@NET_TIMED=yes regress/alone.sh regress/check.sh $(OUT) $(TIMED)
+	@NET_TIMED=yes regress/run/alone.sh regress/run/check.sh $(OUT) $(TIMED)
 
 fuzz:
 	@etc/deps.sh $(DEPS_FUZZ)
 	@+$(BUILDING) CC=clang BUILD=$(BUILD)/fuzz \
 	    SANITIZE=fuzzer-no-link,address,undefined fuzzers
-	@regress/alone.sh regress/fuzz.sh $(BUILD)/fuzz/sanitize/regress/fuzz
+	@regress/run/alone.sh regress/run/fuzz.sh $(BUILD)/fuzz/sanitize/regress/fuzz
 
 prove-now:
 	@etc/deps.sh $(DEPS_PROVE)
@@ -431,9 +431,9 @@ prove-now:
 lint:
 	@etc/deps.sh $(DEPS_LINT)
 	@+failed=; \
-	regress/lint.sh || failed="$$failed regress/lint.sh"; \
+	regress/lint/lint.sh || failed="$$failed regress/lint/lint.sh"; \
 	$(BUILDING) $(NO_DEBUG) all $(OUT)/regress/manual/all_metrics && \
-	    regress/lint.sh $(OUT) || failed="$$failed objects"; \
+	    regress/lint/lint.sh $(OUT) || failed="$$failed objects"; \
 	$(BUILDING) -k CC=clang BUILD=$(BUILD)/clang OPT=-O0 CFLAGS= all || \
 	    failed="$$failed clang"; \
 	$(BUILDING:building=clang-tidy) -k $(NO_DEBUG) tidy || \

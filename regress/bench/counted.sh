@@ -19,7 +19,7 @@ for peer in ${BENCH_PEERS:-vxlan weaved-plain weaved weaved-esp wireguard-pods w
 done
 
 # One peer at a time, because the timers of the others would be counted, too.
-GUEST_ACCEL=count GUEST_CPUS=${GUEST_CPUS:-1} regress/guest.sh "$build" "
+GUEST_ACCEL=count GUEST_CPUS=${GUEST_CPUS:-1} regress/run/guest.sh "$build" "
 	uname -sr && modprobe aesni_intel || exit
 	for peer in $peers; do
 		echo counting \$peer

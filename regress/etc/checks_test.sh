@@ -4,7 +4,7 @@ once_body() {
 	export CHECK_LOCK="$PWD/lock"
 	unset FORCE KEEP
 	mkdir inputs
-	set -- "$WEAVED_SRCDIR/regress/once.sh" record inputs sh -c 'echo ran; . ./script'
+	set -- "$WEAVED_SRCDIR/regress/run/once.sh" record inputs sh -c 'echo ran; . ./script'
 	echo false >script
 	atf_check -s exit:1 -o match:^ran "$@"
 	echo 'touch inputs/meanwhile' >script
@@ -23,13 +23,13 @@ once_body() {
 
 alone_body() {
 	export CHECK_LOCK="$PWD/lock"
-	alone=$WEAVED_SRCDIR/regress/alone.sh
+	alone=$WEAVED_SRCDIR/regress/run/alone.sh
 	atf_check -s exit:1 "$alone" "$alone" flock -n lock true
 	atf_check flock -n lock true
 }
 
 progress_body() {
-	set -- "$WEAVED_SRCDIR/regress/progress.sh" building files \
+	set -- "$WEAVED_SRCDIR/regress/run/progress.sh" building files \
 	    sh -c 'echo "  CC    a.o"; echo "a.c: error" >&2; exit 3'
 	atf_check -s exit:3 -o not-match:CC -o match:'a.c: error' -o match:'building: 1 files' "$@"
 	atf_check -s exit:3 -o match:CC -e ignore env V=1 "$@"
@@ -38,9 +38,7 @@ progress_body() {
 # Makes a source tree whose suite has one case of each kind.
 sample_suite() {
 	mkdir regress
-	for file in as_root.sh check.sh progress.sh slow; do
-		cp "$WEAVED_SRCDIR/regress/$file" regress/
-	done
+	cp -R "$WEAVED_SRCDIR/regress/run" "$WEAVED_SRCDIR/regress/slow" regress
 	echo 'syntax(2) test_suite("s") atf_test_program{name="a_test"}' >regress/Kyuafile
 	printf '%s\n' 'plain_body() { :; }' 'one_body() { atf_skip why; }' 'two_body() { atf_skip why; }' \
 	    'hosts_head() { atf_set require.user root; }' 'hosts_body() { unshare --net true || exit; }' |
@@ -51,10 +49,10 @@ sample_suite() {
 skips_head() { atf_set require.user root; }
 skips_body() {
 	sample_suite
-	atf_check -o match:'^skipped 2: why$' -o match:'^2 passed, 0 failed, 2 skipped$' regress/check.sh .
+	atf_check -o match:'^skipped 2: why$' -o match:'^2 passed, 0 failed, 2 skipped$' regress/run/check.sh .
 	echo 'a_test:one why' >skips
 	atf_check -s exit:1 -o match:'not listed.*a_test:two' -o match:'^2 passed, 1 failed, 1 skipped$' \
-	    env SKIPS=skips regress/check.sh .
+	    env SKIPS=skips regress/run/check.sh .
 }
 
 # Root in a container lacks these capabilities.
@@ -63,7 +61,7 @@ no_capabilities_body() {
 	sample_suite
 	for capability in sys_admin net_admin; do
 		set -- setpriv --bounding-set -$capability --inh-caps -$capability
-		atf_check -s exit:1 -o match:CAP_NET_ADMIN "$@" regress/as_root.sh
-		atf_check -o match:'^1 passed, 0 failed, 3 skipped$' "$@" regress/check.sh .
+		atf_check -s exit:1 -o match:CAP_NET_ADMIN "$@" regress/run/as_root.sh
+		atf_check -o match:'^1 passed, 0 failed, 3 skipped$' "$@" regress/run/check.sh .
 	done
 }

@@ -21,8 +21,7 @@ scripts_head() {
 }
 scripts_body() {
 	cd "$WEAVED_SRCDIR" || atf_fail "no source tree"
-	for script in .ci/run etc/*.sh etc/*.init regress/*.sh \
-	    regress/*/*.sh; do
+	for script in .ci/run etc/*.sh etc/*.init regress/*/*.sh; do
 		case $(head -n 1 "$script") in
 		*bash) atf_check bash -n "$script" ;;
 		*) atf_check dash -n "$script" ;;
@@ -91,12 +90,12 @@ registered_body() {
 }
 
 includes_head() {
-	atf_set descr "lint refuses what regress/includes forbids"
+	atf_set descr "lint refuses what regress/lint/includes forbids"
 }
 includes_body() {
-	lint=$WEAVED_SRCDIR/regress/lint_includes.sh
-	mkdir -p regress common weavectl weave-net weaved/engine/ipam
-	cp "$WEAVED_SRCDIR/regress/includes" regress
+	lint=$WEAVED_SRCDIR/regress/lint/includes.sh
+	mkdir -p regress/lint common weavectl weave-net weaved/engine/ipam
+	cp "$WEAVED_SRCDIR/regress/lint/includes" regress/lint
 	echo '#include "weaved/engine/mesh/mesh.h"' >weaved/engine/ipam/a.c
 	atf_check "$lint" .
 	for header in '"weaved/engine/mesh/gossip/gossip.h"' '"../mesh/gossip.h"' \

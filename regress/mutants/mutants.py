@@ -140,7 +140,7 @@ def build_tree():
     subprocess.check_call(["cc", "-O2", "-fPIE", "-I.", f'-DHITS="{hits}"', "-c",
                            "regress/mutants/runtime.c", "-o", "runtime.o"], cwd=tree)
     subprocess.check_call(
-        ["regress/progress.sh", "building", "files", "make", f"-j{os.cpu_count()}", "BUILD=build",
+        ["regress/run/progress.sh", "building", "files", "make", f"-j{os.cpu_count()}", "BUILD=build",
          "CFLAGS=", "WARN=-w", "CPPFLAGS=-include regress/mutants/runtime.h", "mutable"],
         cwd=tree, env=dict(os.environ, MAKEFLAGS="", OPT="-O1",
                            LDFLAGS="runtime.o -Wl,--wrap=landlock_enforce"))

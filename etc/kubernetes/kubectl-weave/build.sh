@@ -9,7 +9,7 @@
 #   pod/NAME.sh     a script that runs in a pod, as $pod_NAME
 #
 # A program lists the variables that it needs in a line "# Variables: a b", so
-# that regress/lint_plugin.sh can compile it.
+# that regress/lint/plugin.sh can compile it.
 set -eu
 
 cd "$(dirname "$0")"

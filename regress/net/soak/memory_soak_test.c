@@ -10,7 +10,7 @@
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/test.h"
-#include "regress/quick/clock.h"
+#include "regress/shims/fast_clock/clock.h"
 
 /*
  * Time until all tables have their final size, s of the daemons. The name of a

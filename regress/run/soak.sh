@@ -19,7 +19,7 @@ SOAK_SECONDS=${SOAK_SECONDS:-600}
 SOAK_OPERATIONS=${SOAK_OPERATIONS:-100000}
 hosts=${SOAK_HOSTS:-200}
 unset SOAK_HOSTS
-WEAVED_SRCDIR=$(realpath "$(dirname "$0")/..")
+WEAVED_SRCDIR=$(realpath "$(dirname "$0")/../..")
 WEAVED_BUILDDIR=$build
 export SOAK_SECONDS SOAK_OPERATIONS WEAVED_SRCDIR WEAVED_BUILDDIR
 
@@ -75,7 +75,7 @@ one() {			# program case; or "suite" options
 		# Unset the durations so that these tests take minutes. Long
 		# runs have lines of their own in the list.
 		env -u SOAK_SECONDS -u SOAK_OPERATIONS NET_OPTIONS="$2" \
-		    "$WEAVED_SRCDIR/regress/check.sh" "$build" net
+		    "$WEAVED_SRCDIR/regress/run/check.sh" "$build" net
 	elif [ "$2" = restarts_leave_short_gaps ]; then
 		SOAK_HOSTS=${name#restarts-} "$build/regress/$1" "$2"
 	elif [ "$1" = net/mesh/large_test ]; then

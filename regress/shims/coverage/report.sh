@@ -13,7 +13,7 @@ shift
 rm -rf "$build/counters" "$build/unrun"
 mkdir "$build/counters" "$build/unrun"
 # Tests of the sandboxes may fail, because the counters need a little more room.
-PART=quick AGAIN_MAX=0 regress/check.sh "$build" "$@" || :
+PART=quick AGAIN_MAX=0 regress/run/check.sh "$build" "$@" || :
 
 llvm-profdata merge -sparse -failure-mode=all -o "$build/all.profdata" \
     "$build"/counters/*

@@ -5,7 +5,7 @@
 set -u
 export LC_ALL=C
 
-cd "$(dirname "$0")/.." || exit 2
+cd "$(dirname "$0")/../.." || exit 2
 pages="README.md CHANGES.md SECURITY.md regress/README.md regress/cluster/README.md $(echo docs/*.md)"
 failed=0
 

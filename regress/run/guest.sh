@@ -13,7 +13,7 @@
 # GUEST_CPUS is the number of its CPUs.
 set -eu
 
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 build=$(realpath "$1")
 shift
 # shellcheck source=/dev/null

@@ -10,7 +10,7 @@
 # user runs the command. No package may go, and no service or CNI network appear.
 set -eu
 
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 root=$(realpath -m "$1") release=$2 command=$3
 rm -rf --one-file-system "$root"
 mkdir -p "$root"

@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "regress/quick/clock.h"
+#include "regress/shims/fast_clock/clock.h"
 
 #define NS 1000000000
 

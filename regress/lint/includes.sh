@@ -1,13 +1,13 @@
 #!/bin/sh
-# Checks the includes of the source against the table regress/includes, and that
+# Checks the includes of the source against the table regress/lint/includes, and that
 # no folder has more than FILES_MAX files.
 #
-#   lint_includes.sh [TREE]
+#   includes.sh [TREE]
 set -u
 
 FILES_MAX=40
 
-cd "${1:-$(dirname "$0")/..}" || exit 2
+cd "${1:-$(dirname "$0")/../..}" || exit 2
 # shellcheck disable=SC2046 # a list of files
 awk -v files_max=$FILES_MAX '
 function folder(path) {
@@ -30,14 +30,14 @@ function wrong(text) {
 	print text
 	failed = 1
 }
-FILENAME == "regress/includes" {
+FILENAME == "regress/lint/includes" {
 	table[$1] = $0
 	next
 }
 FNR == 1 {
 	here = folder(FILENAME)
 	if (++files[here] == 1 && !(here in table))
-		wrong(here ": this folder is not in regress/includes")
+		wrong(here ": this folder is not in regress/lint/includes")
 	if (files[here] == files_max + 1)
 		wrong(here ": more than " files_max " files; divide it by subject")
 }
@@ -45,7 +45,7 @@ FNR == 1 {
 /^#[ \t]*include[ \t]*("[^"]*\/|<(event|common\/|weave))/ {
 	split($0, part, /["<>]/)
 	if (part[2] ~ /\.\./ || !may_include(here, part[2]))
-		wrong(FILENAME ":" FNR ": regress/includes forbids " part[2])
+		wrong(FILENAME ":" FNR ": regress/lint/includes forbids " part[2])
 }
 END { exit failed }
-' regress/includes $(find common weaved weavectl weave-net -name '*.[ch]' | sort)
+' regress/lint/includes $(find common weaved weavectl weave-net -name '*.[ch]' | sort)

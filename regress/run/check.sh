@@ -16,13 +16,13 @@
 # V=1 prints each case.
 set -u
 
-cd "$(dirname "$0")/.." || exit 2
+cd "$(dirname "$0")/../.." || exit 2
 PATH=$PATH:/usr/sbin:/sbin
 unprivileged=
-if ! regress/as_root.sh >/dev/null; then
+if ! regress/run/as_root.sh >/dev/null; then
 	unprivileged=yes
 elif [ "$(id -u)" != 0 ]; then
-	exec regress/as_root.sh regress/check.sh "$@"
+	exec regress/run/as_root.sh regress/run/check.sh "$@"
 fi
 WEAVED_SRCDIR=$PWD
 WEAVED_BUILDDIR=$(realpath "$1") || exit 2
@@ -60,7 +60,7 @@ list() {		# kyua filter...; prints the names of the cases of PART
 run() {			# tests at a time, case...
 	parallel=$1
 	shift
-	HOME=$state V=$verbose regress/progress.sh testing "of $# cases" \
+	HOME=$state V=$verbose regress/run/progress.sh testing "of $# cases" \
 	    env -u V kyua --config=none --logfile="$state/log" \
 	    --variable=parallelism="$parallel" test \
 	    --kyuafile="$suite/Kyuafile" \

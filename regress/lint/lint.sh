@@ -5,7 +5,7 @@
 #   lint.sh [BUILD]
 set -u
 
-cd "$(dirname "$0")/.." || exit 2
+cd "$(dirname "$0")/../.." || exit 2
 build=${1:-}
 processes=$(find weaved -mindepth 1 -maxdepth 1 -type d -not -name bpf \
     -not -name privsep -not -name shared -printf '%f ')
@@ -75,13 +75,13 @@ if [ -n "$build" ]; then
 	exit $failed
 fi
 
-regress/lint_includes.sh || failed=1
-regress/lint_words.sh || failed=1
+regress/lint/includes.sh || failed=1
+regress/lint/words.sh || failed=1
 check_comments
-regress/lint_docs.sh || failed=1
+regress/lint/docs.sh || failed=1
 regress/manual/findings_page.py | diff docs/findings.md - ||
     wrong 'docs/findings.md is not current; run "make manual"'
-regress/lint_plugin.sh || failed=1
+regress/lint/plugin.sh || failed=1
 
 # shellcheck disable=SC2046 # lists of words
 {

@@ -3,7 +3,7 @@
 # scripts for pods, and sees that the file made from the sources is up to date.
 set -u
 
-cd "$(dirname "$0")/../etc/kubernetes/kubectl-weave" || exit 2
+cd "$(dirname "$0")/../../etc/kubernetes/kubectl-weave" || exit 2
 failed=0
 
 # Without input, jq compiles a program but does not run it. query() in common.sh

@@ -1,5 +1,5 @@
-#ifndef QUICK_CLOCK_H
-#define QUICK_CLOCK_H
+#ifndef SHIMS_FAST_CLOCK_CLOCK_H
+#define SHIMS_FAST_CLOCK_CLOCK_H
 
 #define QUICK 20 /* seconds of build/quick/weaved in one real second */
 

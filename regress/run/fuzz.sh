@@ -5,7 +5,7 @@
 #   fuzz.sh DIRECTORY
 set -u
 
-cd "$(dirname "$0")/.." || exit 2
+cd "$(dirname "$0")/../.." || exit 2
 seconds=${FUZZ_SECONDS:-60}
 
 fuzz() {
@@ -33,4 +33,4 @@ if [ $# -eq 2 ]; then
 	fuzz "$2"
 	exit
 fi
-find "$1" -name '*_fuzz' -type f | sort | xargs -n 1 -P 2 regress/fuzz.sh "$1"
+find "$1" -name '*_fuzz' -type f | sort | xargs -n 1 -P 2 regress/run/fuzz.sh "$1"

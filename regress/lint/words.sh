@@ -1,12 +1,12 @@
 #!/bin/sh
-# Refuses the words of regress/retired-words in the names of C files and in
+# Refuses the words of regress/lint/retired-words in the names of C files and in
 # identifiers. Strings may have them, because users and peers depend on those.
 set -u
 
-cd "$(dirname "$0")/.." || exit 2
+cd "$(dirname "$0")/../.." || exit 2
 # shellcheck disable=SC2016 # Perl's variables
 find common weaved weavectl weave-net regress -name '*.[ch]' | sort | xargs perl -e '
-	open my $list, "<", "regress/retired-words" or die;
+	open my $list, "<", "regress/lint/retired-words" or die;
 	my %instead = map { chomp; split /\t+/ } grep { !/^#/ } <$list>;
 	my $any = join "|", keys %instead;
 	local $/;

@@ -7,7 +7,7 @@
 # a copy of them for arm64.
 set -eu
 
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/../.."
 mkdir -p "$1"
 build=$(realpath "$1")
 shift
@@ -31,4 +31,4 @@ emulate() {
 
 etc/cross.sh "$build" "$release" arm64 "$*" programs
 emulate
-SUITE=unit regress/check.sh "$build/emulated"
+SUITE=unit regress/run/check.sh "$build/emulated"
