@@ -172,8 +172,8 @@ $(OUT)/corpora.needed: $(FUZZ:$(OUT)/%=$(OUT)/obj/%.o) $(LIB)
 # The programs of the releases, which the tests of compatibility run beside
 # those of today. A shallow clone lacks their sources and skips these tests.
 # "make check" builds only the last one, so that it does not grow slower with
-# each release. regress/lib/hosts/releases.h has the same list.
-RELEASES = be8d0bc 173ffb0b 6bd124bc cbfe96fc 73c48ae5 c38b17fb 8f9ddc1e
+# each release.
+RELEASES := $(shell grep -soE '\b[0-9a-f]{7,8}\b' regress/lib/hosts/releases.h)
 $(addprefix $(OUT)/,$(RELEASES)): FORCE
 	@mkdir -p $@
 	$Qif [ -d $@/build ]; then :; \

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Checks the includes of the source against the table regress/lint/includes, and that
+# Checks the includes of the source against regress/lint/includes, and that
 # no folder has more than FILES_MAX files.
 #
 #   includes.sh [TREE]

@@ -156,7 +156,7 @@ def kyua(verb, *arguments):
 
 
 def list_cases():
-    slow = [line for line in read(top + "/regress/slow").splitlines() if line and line[0] != "#"]
+    slow = output(top + "/regress/run/slow.sh").splitlines()
     cases = output(*kyua("list", *option("ONLY", "privsep net interop fuzz unit").split())).split()
     return [c for c in cases if option("SLOW") or not re.fullmatch("|".join(slow), c)]
 

@@ -46,7 +46,7 @@ kyua() {
 }
 
 list() {		# kyua filter...; prints the names of the cases of PART
-	grep -v '^#\|^$' regress/slow >"$state/slow"
+	regress/run/slow.sh >"$state/slow"
 	kyua list --verbose --kyuafile="$suite/Kyuafile" \
 	    --build-root="$WEAVED_BUILDDIR/$suite" "$@" >"$state/list" || return
 	awk '/^[^ ]/ { print $1 }' "$state/list" >"$state/all"

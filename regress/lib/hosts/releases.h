@@ -1,4 +1,7 @@
-/* The released versions, which regress/tests.mk builds from the history. */
+/*
+ * The only list of the released commits, oldest first. regress/tests.mk reads
+ * it too, and builds them from the history.
+ */
 #ifndef LIB_HOSTS_RELEASES_H
 #define LIB_HOSTS_RELEASES_H
 
