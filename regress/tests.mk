@@ -40,6 +40,11 @@ DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  openssl libatf-dev libssl-dev nftables bind9-dnsutils \
 	  containernetworking-plugins nginx redis-server wrk
 
+# The folder with test data of other projects; see docs/hacking.md.
+PUBLIC_DATA ?= ../shared/spec
+override PUBLIC_DATA := $(abspath $(PUBLIC_DATA))
+export PUBLIC_DATA
+
 # Compiles on all cores, and shows a count instead of each file's name.
 BUILDING = regress/run/progress.sh building files $(MAKE) --no-print-directory $(JOBS)
 
@@ -468,6 +473,8 @@ deps-dev:
 # "make release" runs this for a commit with a tag.
 check-strict-now:
 	$(if $(WEAVER),,$(error name the router of Weave Net 2.8.1: WEAVER=PATH))
+	$(if $(wildcard $(PUBLIC_DATA)),,$(error name the folder with the public \
+	    test data: PUBLIC_DATA=PATH; see docs/hacking.md))
 	@$(MAKE) --no-print-directory lint DEEP=yes
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
 

@@ -33,21 +33,30 @@ vectors_load(const char *file)
 }
 
 json_t *
-vectors_load_standard(const char *file)
+vectors_load_public(const char *file)
 {
-	char name[256];
+	const char *folder = getenv("PUBLIC_DATA");
+	char path[2048];
 	json_error_t error;
 	json_t *root;
 
-	snprintf(
-	    name, sizeof(name), "../shared/spec/vectors/standards/%s", file);
-	if (access(vectors_path(name), R_OK) == -1)
-		atf_tc_skip(
-		    "the large vectors of ../shared/spec are not there");
-	root = json_load_file(vectors_path(name), 0, &error);
-	if (root == NULL)
-		errx(1, "%s:%d: %s", name, error.line, error.text);
+	if (folder == NULL)
+		folder = vectors_path("../shared/spec");
+	if (access(folder, F_OK) == -1)
+		atf_tc_skip("PUBLIC_DATA names no folder; see docs/hacking.md");
+	snprintf(path, sizeof(path), "%s/%s", folder, file);
+	if ((root = json_load_file(path, 0, &error)) == NULL)
+		errx(1, "%s:%d: %s", path, error.line, error.text);
 	return root;
+}
+
+json_t *
+vectors_load_standard(const char *file)
+{
+	char name[256];
+
+	snprintf(name, sizeof(name), "vectors/standards/%s", file);
+	return vectors_load_public(name);
 }
 
 json_t *

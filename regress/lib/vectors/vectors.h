@@ -15,9 +15,11 @@ const char *vectors_path(const char *file);
 /* Loads a file from regress/vectors. */
 json_t *vectors_load(const char *file);
 /*
- * Loads a file of published test cases. These large files lie beside the source
- * tree, not in it; the test case is skipped if the file is missing.
+ * Loads a file of another project from the folder PUBLIC_DATA, outside the
+ * source tree. Skips the test case if that folder does not exist.
  */
+json_t *vectors_load_public(const char *file);
+/* The same for the published vectors of a standard. */
 json_t *vectors_load_standard(const char *file);
 /* Returns a member of an object. The member must exist. */
 json_t *vectors_get(const json_t *object, const char *key);

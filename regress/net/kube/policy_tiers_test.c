@@ -3,6 +3,13 @@
  * kubernetes-sigs/network-policy-api. Their file is not part of this project,
  * and the test is skipped without it. Each probe must end as the suite expects,
  * both in the kernel and in "weavectl policy explain".
+ *
+ * The JSON has "namespaces", "pods" and "tests", each with "name" and "steps":
+ *
+ *	["put", OBJECT]		@POD@ in an object is that pod's address
+ *	["delete", OBJECT]
+ *	["label", NAMESPACE, LABELS]
+ *	["probe", CLIENT, SERVER, PROTOCOL, PORT, ALLOWED]
  */
 #include <sys/socket.h>
 
@@ -18,8 +25,6 @@
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/vectors/vectors.h"
-
-#define STEPS "../shared/spec/suites/cluster-policy-steps.json"
 
 /* Both the tests' library and kube have a struct pod. */
 #define pod kube_pod
@@ -274,13 +279,11 @@ probe(const json_t *step, const char *test, size_t number)
 
 TEST(conformance_suite_verdicts_hold)
 {
-	const char *path = vectors_path(STEPS), *verb;
-	json_t *suite, *test, *step, *object;
+	json_t *suite = vectors_load_public("suites/cluster-policy-steps.json");
+	json_t *test, *step, *object;
+	const char *verb;
 	size_t i, j, probes = 0;
 
-	if (access(path, R_OK) != 0)
-		atf_tc_skip("there is no file %s", path);
-	ATF_REQUIRE((suite = json_load_file(path, 0, NULL)) != NULL);
 	begin(suite);
 	json_array_foreach(json_object_get(suite, "tests"), i, test)
 		json_array_foreach(json_object_get(test, "steps"), j, step) {
