@@ -1,11 +1,51 @@
-# weaved. Needs GNU make, pkg-config, and gcc or clang.
+# weaved needs GNU make, pkg-config, and gcc or clang. Everything is built in
+# build/. V=1 shows the commands. docs/hacking.md has the other variables.
 #
-# Targets: all (default) install uninstall clean
-#          deps deb image push release publish
-# regress/tests.mk has the targets that test, check and measure.
+# Build
+#   all              the programs; the default
+#   deps             install the Debian packages that building needs
+#   install          install programs, manuals and services below PREFIX
+#   uninstall        remove them, but not configuration, password or state
+#   clean            remove build/
+#   help             print this list
 #
-# Objects and programs are built in build/, sanitized ones
-# (SANITIZE=address,undefined) in build/sanitize/. V=1 shows the commands.
+# Package
+#   deb              Debian packages, in build/packages
+#   image            the container image
+#   push             upload the image to REGISTRY
+#   release          all files of a release, in build/release
+#   publish          upload and sign them
+#
+# Test
+#   demo             show a small mesh in network namespaces
+#   check            the quick tests; with SLOW=yes all
+#   check-slow       the slow tests
+#   lint             format, manuals, scripts, warnings and clang-tidy
+#   check-strict     lint and all tests without a second run, for a release
+#   deps-check       install the packages that demo and check need
+#   deps-dev         install the packages that all targets need
+#
+# Test on other systems
+#   check-bare       demo and check on a Debian with only git and make
+#   check-arm64      the unit tests for arm64, in an emulator
+#   check-guest      the tests that need ESP or IPVS, in an emulator
+#   check-oldest     compile with the oldest supported compiler and libraries
+#   check-cluster    image and chart on Kubernetes; also check-cluster-GROUP
+#   check-engines    the guides, with real Docker and podman
+#   check-release    make, publish and install a release
+#
+# Search for faults
+#   soak             long tests; SOAKS selects some
+#   fuzz             run the fuzzers
+#   mutants          find conditions that can break without a test failing
+#   coverage         find lines that no test runs
+#   prove            check the models of the protocol
+#
+# Measure and document
+#   bench            throughput, latency and cost beside other programs
+#   bench-counted    instructions per packet, in an emulator
+#   bench-recovery   recovery times
+#   manual           write the tables of metrics and findings in docs/
 
 MAKEFLAGS += --no-builtin-rules
 
@@ -59,7 +99,7 @@ WITH_TOOLS = PATH="$(abspath $(BUILD))/tools/bin:$$PATH"
 # Only targets that compile check for libraries. The others first install
 # packages, then call make again.
 GOALS	:= $(or $(MAKECMDGOALS),all)
-INDIRECT = deps deps-% print-deps clean uninstall deb image push release \
+INDIRECT = deps deps-% print-deps clean help uninstall deb image push release \
 	  publish check check-% demo soak fuzz lint bench coverage \
 	  bench-% mutants prove prove-now
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
@@ -303,9 +343,13 @@ uninstall:
 clean:
 	rm -rf $(BUILD)
 
+# Prints the comment at the top of this file.
+help:
+	@sed -n '/^$$/q; s/^# \?//p' Makefile
+
 include regress/tests.mk
 -include $(shell find $(OUT)/obj -name '*.d' 2>/dev/null)
 
-.PHONY: FORCE all clean deb deps image push install print-deps publish \
-	  release uninstall
+.PHONY: FORCE all clean deb deps help image push install print-deps \
+	  publish release uninstall
 .SECONDARY:

@@ -1,10 +1,5 @@
 # The part of the Makefile that builds and runs tests, fuzzers and benchmarks.
-#
-# Targets: check check-slow check-bare check-arm64 check-guest check-oldest
-#          check-cluster check-engines check-release check-strict demo soak fuzz
-#          prove lint bench coverage mutants deps-check deps-dev
-#
-# SOAKS="NAME..." selects what "make soak" runs.
+# "make help" lists its targets.
 
 DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump uidmap
 # What the releases need beyond DEPS.

@@ -65,3 +65,27 @@ no_capabilities_body() {
 		atf_check -o match:'^1 passed, 0 failed, 3 skipped$' "$@" regress/run/check.sh .
 	done
 }
+
+help_lists_only_real_targets_body() {
+	atf_check -o save:help make -s -C "$WEAVED_SRCDIR" help
+	sed -n 's/^  \([a-z0-9-]*\)  .*/\1/p' help | sort >listed
+	atf_check -o match:'^check-cluster$' cat listed
+	make -C "$WEAVED_SRCDIR" -pq help | sed -n 's/^\([a-z0-9-]*\):.*/\1/p' | sort -u >real
+	atf_check comm -23 listed real
+}
+
+# The sample's lint and check run the scripts of these names.
+ci_counts_second_runs_and_keeps_failures_body() {
+	mkdir .ci
+	cp "$WEAVED_SRCDIR/.ci/run" .ci
+	printf 'lint check:\n\t@. ./$@.sh\n' >Makefile
+	: >lint.sh
+	echo 'echo "passed only when run again: a:b"; echo "3 passed, 0 failed"' >check.sh
+	atf_check -o save:out .ci/run
+	atf_check -o inline:'tests that needed a second run: 1\n3 passed, 0 failed\n' tail -n 2 out
+	echo false >lint.sh
+	atf_check -s exit:1 -o ignore .ci/run
+	: >lint.sh
+	echo false >check.sh
+	atf_check -s exit:1 -o match:'^0 passed, 1 failed$' .ci/run
+}
