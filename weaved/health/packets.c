@@ -1,139 +1,283 @@
 #include <sys/endian.h>
-#include <sys/param.h>
 
 #include <net/ethernet.h>
+#include <netinet/if_ether.h>
 #include <netinet/in.h>
+#include <netinet/ip.h>
+#include <netinet/ip6.h>
+#include <netinet/ip_icmp.h>
+#include <netinet/tcp.h>
+#include <netinet/udp.h>
+#include <string.h>
 
 #include "common/addr.h"
 #include "weaved/health/packets.h"
 
-#define IP_LEN 20
-#define IP6_LEN 40
-#define TCP_LEN 20
-#define SMALL_MAX (IP6_LEN + TCP_LEN) /* longest packet without padding */
-#define SHORTEST 42 /* ARP, and IP with the header of ICMP or UDP */
+#define HOPS 64
 
 /* for the address of "weave.local", which needs no upstream server */
 static const char query[] = "\0\0\0\0\0\1\0\0\0\0\0\0\5weave\5local\0\0\1\0\1";
 
-static uint16_t
-checksum(uint32_t sum, const uint8_t *data, size_t len)
+static uint32_t add_words(uint32_t, const void *, size_t);
+static uint16_t checksum(uint32_t, const void *, size_t);
+static uint32_t pseudo_sum(const struct health_packet *, size_t);
+static size_t put_udp(const struct health_packet *, uint8_t *);
+static size_t put_tcp(const struct health_packet *, uint8_t *);
+static size_t put_icmp(const struct health_packet *, uint8_t *);
+static size_t put_ipv4(const struct health_packet *, uint8_t *);
+static size_t put_ipv6(const struct health_packet *, uint8_t *);
+static size_t put_arp(const struct health_packet *, uint8_t *);
+static bool get_transport(const uint8_t *, size_t, struct health_packet *);
+static bool get_ipv4(const uint8_t *, size_t, struct health_packet *);
+static bool get_ipv6(const uint8_t *, size_t, struct health_packet *);
+static bool get_arp(const uint8_t *, size_t, struct health_packet *);
+
+static uint32_t
+add_words(uint32_t sum, const void *data, size_t len)
 {
+	const uint8_t *bytes = data;
+
 	for (size_t i = 0; i < len; i++)
-		sum += (uint32_t)data[i] << (i % 2 == 0 ? 8 : 0);
+		sum += (uint32_t)bytes[i] << (i % 2 == 0 ? 8 : 0);
+	return sum;
+}
+
+/* Returns the Internet checksum in network byte order. */
+static uint16_t
+checksum(uint32_t sum, const void *data, size_t len)
+{
+	sum = add_words(sum, data, len);
 	while (sum >> 16 != 0)
 		sum = (sum & 0xffff) + (sum >> 16);
-	return (uint16_t)~sum;
-}
-
-/*
- * These write the EtherType before "ip", and the header for a payload of "len"
- * bytes. They return the sum of both addresses, for the payload's checksum.
- */
-static uint32_t
-put_ipv4(const struct health_packet *packet, size_t len, uint8_t *ip)
-{
-	/* with "don't fragment" and a TTL of 64 */
-	memcpy(ip - 2,
-	    (uint8_t[]){8, 0, 0x45, [8] = 0x40, 0, 64, packet->protocol}, 12);
-	be16enc(ip + 2, (uint16_t)(IP_LEN + len));
-	be32enc(ip + 12, packet->from.addr);
-	be32enc(ip + 16, packet->to.addr);
-	be16enc(ip + 10, checksum(0, ip, IP_LEN));
-	return checksum(0, ip + 12, 8) ^ 0xffffu;
+	return htons((uint16_t)~sum);
 }
 
 static uint32_t
-put_ipv6(const struct health_packet *packet, size_t len, uint8_t *ip)
+pseudo_sum(const struct health_packet *packet, size_t len)
 {
-	memcpy(ip - 2,
-	    (uint8_t[]){0x86, 0xdd, 0x60, [8] = packet->protocol, 64}, 10);
-	be16enc(ip + 4, (uint16_t)len);
-	memcpy(ip + 8, packet->ipv6[0].bytes, 16);
-	memcpy(ip + 24, packet->ipv6[1].bytes, 16);
-	return checksum(0, ip + 8, 32) ^ 0xffffu;
+	const uint32_t ipv4[] = {
+	    htonl(packet->from.addr), htonl(packet->to.addr)};
+	uint32_t sum = packet->protocol + (uint32_t)len;
+
+	if (packet->ipv6[0].family == 0)
+		return add_words(sum, ipv4, sizeof(ipv4));
+	sum = add_words(sum, packet->ipv6[0].bytes, sizeof(struct in6_addr));
+	return add_words(sum, packet->ipv6[1].bytes, sizeof(struct in6_addr));
+}
+
+/* Each put_ function writes a header and its payload, and returns their size. */
+static size_t
+put_udp(const struct health_packet *packet, uint8_t *out)
+{
+	struct udphdr udp = {
+	    .source = htons(packet->from.port), .dest = htons(packet->to.port)};
+	size_t len = sizeof(udp) + sizeof(query) - 1;
+
+	if (packet->size > sizeof(struct iphdr) + len)
+		len = packet->size - sizeof(struct iphdr);
+	udp.len = htons((uint16_t)len);
+	memset(out, 0, len);
+	memcpy(out, &udp, sizeof(udp));
+	memcpy(out + sizeof(udp), query, sizeof(query) - 1);
+	udp.check = checksum(pseudo_sum(packet, len), out, len);
+	memcpy(out, &udp, sizeof(udp));
+	return len;
+}
+
+static size_t
+put_tcp(const struct health_packet *packet, uint8_t *out)
+{
+	struct tcphdr tcp = {.th_sport = htons(packet->from.port),
+	    .th_dport = htons(packet->to.port),
+	    .th_seq = htonl(packet->seq),
+	    .th_off = sizeof(tcp) / 4,
+	    .th_flags = packet->kind,
+	    .th_win = UINT16_MAX};
+
+	tcp.th_sum =
+	    checksum(pseudo_sum(packet, sizeof(tcp)), &tcp, sizeof(tcp));
+	memcpy(out, &tcp, sizeof(tcp));
+	return sizeof(tcp);
+}
+
+static size_t
+put_icmp(const struct health_packet *packet, uint8_t *out)
+{
+	struct icmp icmp = {.icmp_type = packet->kind};
+
+	icmp.icmp_id = htons(packet->from.port);
+	icmp.icmp_cksum = checksum(0, &icmp, ICMP_MINLEN);
+	memcpy(out, &icmp, ICMP_MINLEN);
+	return ICMP_MINLEN;
+}
+
+static size_t
+put_ipv4(const struct health_packet *packet, uint8_t *out)
+{
+	struct iphdr ip = {.version = 4,
+	    .ihl = sizeof(ip) / 4,
+	    .frag_off = htons(IP_DF),
+	    .ttl = HOPS,
+	    .protocol = packet->protocol,
+	    .saddr = htonl(packet->from.addr),
+	    .daddr = htonl(packet->to.addr)};
+	size_t len = sizeof(ip);
+
+	if (packet->protocol == IPPROTO_UDP)
+		len += put_udp(packet, out + sizeof(ip));
+	else if (packet->protocol == IPPROTO_TCP)
+		len += put_tcp(packet, out + sizeof(ip));
+	else
+		len += put_icmp(packet, out + sizeof(ip));
+	ip.tot_len = htons((uint16_t)len);
+	ip.check = checksum(0, &ip, sizeof(ip));
+	memcpy(out, &ip, sizeof(ip));
+	return len;
+}
+
+static size_t
+put_ipv6(const struct health_packet *packet, uint8_t *out)
+{
+	struct ip6_hdr ip = {0};
+	const size_t len = put_tcp(packet, out + sizeof(ip));
+
+	ip.ip6_flow = htonl(6u << 28); /* the version */
+	ip.ip6_plen = htons((uint16_t)len);
+	ip.ip6_nxt = IPPROTO_TCP;
+	ip.ip6_hlim = HOPS;
+	memcpy(&ip.ip6_src, packet->ipv6[0].bytes, sizeof(ip.ip6_src));
+	memcpy(&ip.ip6_dst, packet->ipv6[1].bytes, sizeof(ip.ip6_dst));
+	memcpy(out, &ip, sizeof(ip));
+	return sizeof(ip) + len;
+}
+
+static size_t
+put_arp(const struct health_packet *packet, uint8_t *out)
+{
+	struct ether_arp arp = {
+	    .ea_hdr = {htons(ARPHRD_ETHER), htons(ETHERTYPE_IP), ETHER_ADDR_LEN,
+		sizeof(struct in_addr), htons(packet->kind)}};
+
+	peername_put(packet->from.mac, arp.arp_sha);
+	be32enc(arp.arp_spa, packet->from.addr);
+	peername_put(packet->to.mac, arp.arp_tha);
+	be32enc(arp.arp_tpa, packet->to.addr);
+	memcpy(out, &arp, sizeof(arp));
+	return sizeof(arp);
 }
 
 size_t
 health_encode(
     const struct health_packet *packet, uint8_t frame[HEALTH_FRAME_MAX])
 {
-	const bool six = packet->ipv6[0].family != 0;
-	uint8_t *ip = frame + ETHER_HDR_LEN;
-	uint8_t *head = ip + (six ? IP6_LEN : IP_LEN);
-	size_t len = TCP_LEN, sum_at = 16;
-	uint32_t pseudo;
+	struct ether_header ether;
+	size_t len;
 
-	memset(frame, 0, ETHER_HDR_LEN + MAX(packet->size, SMALL_MAX));
-	peername_put(packet->to.mac, frame);
-	peername_put(packet->from.mac, frame + 6);
+	peername_put(packet->to.mac, ether.ether_dhost);
+	peername_put(packet->from.mac, ether.ether_shost);
 	if (packet->protocol == 0) {
-		memcpy(ip - 2,
-		    (uint8_t[]){8, 6, 0, 1, 8, 0, 6, 4, 0, packet->kind}, 10);
-		peername_put(packet->from.mac, ip + 8);
-		be32enc(ip + 14, packet->from.addr);
-		peername_put(packet->to.mac, ip + 18);
-		be32enc(ip + 24, packet->to.addr);
-		return SHORTEST;
-	}
-	be16enc(head, packet->from.port);
-	be16enc(head + 2, packet->to.port);
-	if (packet->protocol == IPPROTO_UDP) {
-		len =
-		    MAX(packet->size, IP_LEN + 8 + sizeof(query) - 1) - IP_LEN;
-		be16enc(head + 4, (uint16_t)len);
-		memcpy(head + 8, query, sizeof(query) - 1);
-		sum_at = 6;
-	} else if (packet->protocol == IPPROTO_TCP) {
-		be32enc(head + 4, packet->seq);
-		memcpy(
-		    head + 12, (uint8_t[]){0x50, packet->kind, 0xff, 0xff}, 4);
+		ether.ether_type = htons(ETHERTYPE_ARP);
+		len = put_arp(packet, frame + sizeof(ether));
+	} else if (packet->ipv6[0].family != 0) {
+		ether.ether_type = htons(ETHERTYPE_IPV6);
+		len = put_ipv6(packet, frame + sizeof(ether));
 	} else {
-		be32enc(head, (uint32_t)packet->kind << 24);
-		be16enc(head + 4, packet->from.port);
-		sum_at = 2;
+		ether.ether_type = htons(ETHERTYPE_IP);
+		len = put_ipv4(packet, frame + sizeof(ether));
 	}
-	pseudo = (six ? put_ipv6 : put_ipv4)(packet, len, ip) +
-	    packet->protocol + (uint32_t)len;
-	be16enc(head + sum_at,
-	    checksum(packet->protocol == IPPROTO_ICMP ? 0 : pseudo, head, len));
-	return (size_t)(head - frame) + len;
+	memcpy(frame, &ether, sizeof(ether));
+	return sizeof(ether) + len;
+}
+
+static bool
+get_transport(const uint8_t *data, size_t len, struct health_packet *packet)
+{
+	struct icmp icmp;
+	struct tcphdr tcp;
+	struct udphdr udp;
+
+	if (packet->protocol == IPPROTO_ICMP && len >= ICMP_MINLEN) {
+		memcpy(&icmp, data, ICMP_MINLEN);
+		packet->kind = icmp.icmp_type;
+		packet->to.port = ntohs(icmp.icmp_id);
+	} else if (packet->protocol == IPPROTO_TCP && len >= sizeof(tcp)) {
+		memcpy(&tcp, data, sizeof(tcp));
+		packet->kind = tcp.th_flags;
+		packet->from.port = ntohs(tcp.th_sport);
+		packet->to.port = ntohs(tcp.th_dport);
+		packet->seq = ntohl(tcp.th_ack);
+	} else if (packet->protocol == IPPROTO_UDP && len >= sizeof(udp)) {
+		memcpy(&udp, data, sizeof(udp));
+		packet->from.port = ntohs(udp.source);
+		packet->to.port = ntohs(udp.dest);
+	} else
+		return false;
+	return true;
+}
+
+/* No answer has IP options. */
+static bool
+get_ipv4(const uint8_t *data, size_t len, struct health_packet *packet)
+{
+	struct iphdr ip;
+
+	if (len < sizeof(ip))
+		return false;
+	memcpy(&ip, data, sizeof(ip));
+	packet->protocol = ip.protocol;
+	packet->from.addr = ntohl(ip.saddr);
+	packet->to.addr = ntohl(ip.daddr);
+	return ip.version == 4 && ip.ihl == sizeof(ip) / 4 &&
+	    get_transport(data + sizeof(ip), len - sizeof(ip), packet);
+}
+
+static bool
+get_ipv6(const uint8_t *data, size_t len, struct health_packet *packet)
+{
+	struct ip6_hdr ip;
+
+	if (len < sizeof(ip))
+		return false;
+	memcpy(&ip, data, sizeof(ip));
+	packet->protocol = ip.ip6_nxt;
+	return ip.ip6_nxt == IPPROTO_TCP &&
+	    get_transport(data + sizeof(ip), len - sizeof(ip), packet);
+}
+
+static bool
+get_arp(const uint8_t *data, size_t len, struct health_packet *packet)
+{
+	struct ether_arp arp;
+
+	if (len < sizeof(arp))
+		return false;
+	memcpy(&arp, data, sizeof(arp));
+	packet->kind = (uint8_t)ntohs(arp.arp_op);
+	packet->from.addr = be32dec(arp.arp_spa);
+	packet->to.addr = be32dec(arp.arp_tpa);
+	return true;
 }
 
 bool
 health_decode(const uint8_t *frame, size_t len, struct health_packet *packet)
 {
-	const uint8_t *ip, *head;
+	struct ether_header ether;
 
-	if (len < SHORTEST)
+	if (len < sizeof(ether))
 		return false;
-	ip = frame + ETHER_HDR_LEN;
-	head = ip + IP_LEN;
-	*packet = (struct health_packet){.from.mac = peername_get(frame + 6)};
-	if (be16dec(ip - 2) == ETHERTYPE_ARP) {
-		packet->kind = ip[7];
-		packet->from.addr = be32dec(ip + 14);
-		packet->to.addr = be32dec(ip + 24);
-		return true;
+	memcpy(&ether, frame, sizeof(ether));
+	frame += sizeof(ether);
+	len -= sizeof(ether);
+	*packet =
+	    (struct health_packet){.from.mac = peername_get(ether.ether_shost)};
+	switch (ntohs(ether.ether_type)) {
+	case ETHERTYPE_ARP:
+		return get_arp(frame, len, packet);
+	case ETHERTYPE_IP:
+		return get_ipv4(frame, len, packet);
+	case ETHERTYPE_IPV6:
+		return get_ipv6(frame, len, packet);
+	default:
+		return false;
 	}
-	if (be16dec(ip - 2) == ETHERTYPE_IPV6) {
-		if (len < ETHER_HDR_LEN + IP6_LEN + TCP_LEN)
-			return false;
-		packet->protocol = ip[6];
-		packet->to.port = be16dec(ip + IP6_LEN + 2);
-		packet->kind = ip[IP6_LEN + 13];
-		return ip[6] == IPPROTO_TCP;
-	}
-	packet->protocol = ip[9];
-	packet->from.addr = be32dec(ip + 12);
-	packet->to.addr = be32dec(ip + 16);
-	packet->from.port = be16dec(head);
-	packet->to.port = be16dec(head + (ip[9] == IPPROTO_ICMP ? 4 : 2));
-	if (ip[9] == IPPROTO_ICMP)
-		packet->kind = head[0];
-	if (ip[9] == IPPROTO_TCP && len >= ETHER_HDR_LEN + IP_LEN + TCP_LEN) {
-		packet->kind = head[13];
-		packet->seq = be32dec(head + 8);
-	}
-	return be16dec(ip - 2) == ETHERTYPE_IP && ip[0] == 0x45 && ip[9] != 0;
 }

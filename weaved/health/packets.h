@@ -29,7 +29,7 @@ struct health_packet {
 /* Returns the frame's length. The payload of UDP begins with a DNS query. */
 size_t health_encode(
     const struct health_packet *packet, uint8_t frame[HEALTH_FRAME_MAX]);
-/* Reads only fields at fixed offsets. Returns false for other frames. */
+/* Returns false for a frame that cannot be an answer. */
 bool health_decode(
     const uint8_t *frame, size_t len, struct health_packet *packet);
 

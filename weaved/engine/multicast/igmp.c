@@ -1,13 +1,19 @@
 #include "weaved/engine/multicast/igmp.h"
 
 #include <net/ethernet.h>
+#include <netinet/icmp6.h>
 #include <netinet/in.h>
+#include <netinet/ip.h>
+#include <netinet/ip6.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/inet.h"
 
 #define HEADER 8 /* bytes before the records, or before an MLDv1 address */
+#define ALL_HOSTS_MAC UINT64_C(0x01005e000001)
+#define ALL_NODES_MAC UINT64_C(0x333300000001)
 
 /* The types of messages that matter here. They do not overlap. */
 enum {
@@ -32,6 +38,42 @@ enum {
 	BLOCK_SOURCES = 6
 };
 
+/* The group, the sources and the aux data follow (RFC 3376, 4.2.4). */
+struct group_record {
+	uint8_t type;
+	uint8_t aux_words;
+	uint16_t sources;
+};
+
+/* The end of a query, with the defaults of RFC 3376, 8. */
+#define ROBUSTNESS 2
+#define QUERY_INTERVAL 125 /* seconds */
+struct query_tail {
+	uint8_t robustness, interval;
+	uint16_t sources;
+};
+
+struct igmp_query {
+	struct iphdr ip;
+	uint8_t router_alert[4];
+	struct {
+		uint8_t type;
+		uint8_t delay; /* tenths of a second */
+		uint16_t checksum;
+		uint32_t group;
+		struct query_tail tail;
+	} igmp;
+};
+
+struct mld_query {
+	struct ip6_hdr ip;
+	struct ip6_hbh options;
+	struct ip6_opt_router router_alert;
+	struct ip6_opt padding;
+	struct mld_hdr mld;
+	struct query_tail tail;
+};
+
 /* An IP packet that is sent to a multicast MAC address. */
 struct packet_view {
 	size_t width; /* of an address: 4 or 16 bytes */
@@ -42,12 +84,15 @@ struct packet_view {
 };
 
 static struct ipaddr address_at(const uint8_t *, size_t);
+static void view_ipv4(const uint8_t *, struct packet_view *);
+static size_t view_ipv6(const uint8_t *, size_t, struct packet_view *);
 static bool view(const struct frame *, struct packet_view *);
 static void note(
     const uint8_t *, size_t, enum igmp_change, igmp_record *, void *);
 static void read_records(const struct packet_view *, igmp_record *, void *);
 static enum igmp_kind read_message(
     const struct packet_view *, igmp_record *, void *);
+static uint8_t *put_ethernet(uint8_t *, uint64_t, uint64_t, uint16_t);
 
 static struct ipaddr
 address_at(const uint8_t *bytes, size_t width)
@@ -58,33 +103,61 @@ address_at(const uint8_t *bytes, size_t width)
 	return addr;
 }
 
+static void
+view_ipv4(const uint8_t *ip, struct packet_view *packet)
+{
+	struct iphdr header;
+
+	memcpy(&header, ip, sizeof(header));
+	*packet = (struct packet_view){sizeof(struct in_addr),
+	    ipaddr_from_ipv4(ntohl(header.daddr)), header.protocol};
+}
+
+/* Returns the length of the headers, with the hop-by-hop options. */
+static size_t
+view_ipv6(const uint8_t *ip, size_t len, struct packet_view *packet)
+{
+	struct ip6_hdr header;
+	struct ip6_hbh options;
+
+	memcpy(&header, ip, sizeof(header));
+	*packet = (struct packet_view){sizeof(struct in6_addr),
+	    address_at(header.ip6_dst.s6_addr, sizeof(struct in6_addr)),
+	    header.ip6_nxt};
+	if (header.ip6_nxt != IPPROTO_HOPOPTS ||
+	    len < sizeof(header) + sizeof(options))
+		return sizeof(header);
+	memcpy(&options, ip + sizeof(header), sizeof(options));
+	packet->protocol = options.ip6h_nxt;
+	return sizeof(header) + (size_t)(options.ip6h_len + 1) * 8;
+}
+
 static bool
 view(const struct frame *frame, struct packet_view *packet)
 {
+	struct ether_header ether;
 	const uint8_t *ip;
-	size_t header = INET_IPV6, len;
+	size_t headers, len;
 
-	if (frame->len < FRAME_ETHERNET || (frame->data[0] & 1) == 0)
+	if (frame->len < sizeof(ether))
 		return false;
-	ip = frame->data + FRAME_ETHERNET;
-	len = frame->len - FRAME_ETHERNET;
+	memcpy(&ether, frame->data, sizeof(ether));
+	if ((ether.ether_dhost[0] & 1) == 0)
+		return false;
+	ip = frame->data + sizeof(ether);
+	len = frame->len - sizeof(ether);
 	if (frame->class == FRAME_IPV4) {
-		*packet =
-		    (struct packet_view){4, address_at(ip + 16, 4), ip[9]};
-		header = frame->ip_header;
-	} else if (len >= INET_IPV6 && inet_get16(ip - 2) == ETHERTYPE_IPV6) {
-		*packet =
-		    (struct packet_view){16, address_at(ip + 24, 16), ip[6]};
-		if (ip[6] == IPPROTO_HOPOPTS && len >= INET_IPV6 + 2) {
-			packet->protocol = ip[INET_IPV6];
-			header += (size_t)(ip[INET_IPV6 + 1] + 1) * 8;
-		}
-	} else
+		view_ipv4(ip, packet);
+		headers = frame->ip_header;
+	} else if (ntohs(ether.ether_type) == ETHERTYPE_IPV6 &&
+	    len >= sizeof(struct ip6_hdr))
+		headers = view_ipv6(ip, len, packet);
+	else
 		return false;
-	if (header > len)
+	if (headers > len)
 		return false;
-	packet->payload = ip + header;
-	packet->len = len - header;
+	packet->payload = ip + headers;
+	packet->len = len - headers;
 	return true;
 }
 
@@ -98,24 +171,28 @@ note(const uint8_t *bytes, size_t width, enum igmp_change change,
 		record(arg, group, change);
 }
 
-/* Each record has type, words of extra data, sources, group, and then these. */
+/* The header of such a report ends with the number of its records. */
 static void
 read_records(const struct packet_view *packet, igmp_record *record, void *arg)
 {
-	size_t at = HEADER, sources;
+	struct group_record head;
+	size_t at = HEADER;
 
-	for (size_t n = inet_get16(packet->payload + 6);
-	    n > 0 && at + 4 + packet->width <= packet->len; n--) {
-		const uint8_t *head = packet->payload + at;
-		bool includes = head[0] == IS_INCLUDE || head[0] == TO_INCLUDE;
+	for (size_t n = inet_get16(packet->payload + HEADER - 2);
+	    n > 0 && at + sizeof(head) + packet->width <= packet->len; n--) {
+		enum igmp_change change = IGMP_JOINED;
+		size_t sources;
 
-		sources = inet_get16(head + 2);
-		note(head + 4, packet->width,
-		    head[0] == BLOCK_SOURCES || (includes && sources == 0)
-			? IGMP_LEFT
-			: IGMP_JOINED,
-		    record, arg);
-		at += 4 + (1 + sources) * packet->width + (size_t)head[1] * 4;
+		memcpy(&head, packet->payload + at, sizeof(head));
+		at += sizeof(head);
+		sources = ntohs(head.sources);
+		if (head.type == BLOCK_SOURCES ||
+		    (sources == 0 &&
+			(head.type == IS_INCLUDE || head.type == TO_INCLUDE)))
+			change = IGMP_LEFT;
+		note(packet->payload + at, packet->width, change, record, arg);
+		at +=
+		    (1 + sources) * packet->width + (size_t)head.aux_words * 4;
 	}
 }
 
@@ -183,48 +260,75 @@ igmp_data_group(const struct frame *frame, struct ipaddr *group)
 	return ipaddr_is_wide_group(packet.to);
 }
 
+/* Returns where the IP packet begins. */
+static uint8_t *
+put_ethernet(uint8_t *out, uint64_t to, uint64_t from, uint16_t type)
+{
+	struct ether_header ether = {.ether_type = htons(type)};
+
+	peername_put(to, ether.ether_dhost);
+	peername_put(from, ether.ether_shost);
+	return mempcpy(out, &ether, sizeof(ether));
+}
+
 size_t
 igmp_query_ipv4(
     uint8_t out[IGMP_QUERY_MAX], uint64_t mac, uint32_t source, uint32_t delay)
 {
-	/* clang-format off */
-	static const uint8_t head[] = {1, 0, 0x5e, 0, 0, 1, [12] = 8, 0,
-	    0x46, 0xc0, 0, 36, 0, 0, 0x40, 0, 1, IPPROTO_IGMP,
-	    [30] = 224, 0, 0, 1, /* all hosts */
-	    0x94, 4, 0, 0, /* router alert */
-	    IGMP_QUERY, [46] = 2, 125, 0, 0}; /* default robustness, interval */
-	/* clang-format on */
-	uint8_t *ip = out + FRAME_ETHERNET, *query = ip + 24;
+	const size_t header = offsetof(struct igmp_query, igmp);
+	struct igmp_query query = {
+	    .ip = {.version = 4,
+		.ihl = header / 4,
+		.tos = IPTOS_PREC_INTERNETCONTROL,
+		.tot_len = htons(sizeof(query)),
+		.frag_off = htons(IP_DF),
+		.ttl = 1,
+		.protocol = IPPROTO_IGMP,
+		.saddr = htonl(source),
+		.daddr = htonl(INADDR_ALLHOSTS_GROUP)},
+	    .router_alert = {IPOPT_RA, sizeof(query.router_alert)},
+	    .igmp = {.type = IGMP_QUERY,
+		.delay = (uint8_t)(delay / 100),
+		.tail = {ROBUSTNESS, QUERY_INTERVAL}},
+	};
 
-	memcpy(out, head, sizeof(head));
-	peername_put(mac, out + FRAME_MAC);
-	inet_put32(ip + 12, source);
-	checksum_ipv4(ip, 24);
-	query[1] = (uint8_t)(delay / 100);
-	checksum_put(query + 2, checksum_add(0, query, 12), false);
-	return sizeof(head);
+	checksum_ipv4((uint8_t *)&query, header);
+	checksum_put((uint8_t *)&query.igmp.checksum,
+	    checksum_add(0, (uint8_t *)&query.igmp, sizeof(query.igmp)), false);
+	memcpy(put_ethernet(out, ALL_HOSTS_MAC, mac, ETHERTYPE_IP), &query,
+	    sizeof(query));
+	return ETHER_HDR_LEN + sizeof(query);
 }
 
-/* The source must be link-local. This one loses every election. */
 size_t
 igmp_query_ipv6(uint8_t out[IGMP_QUERY_MAX], uint64_t mac, uint32_t delay)
 {
-	/* clang-format off */
-	static const uint8_t head[IGMP_QUERY_MAX] = {0x33, 0x33, 0, 0, 0, 1,
-	    [12] = 0x86, 0xdd, 0x60, 0, 0, 0, 0, 36, IPPROTO_HOPOPTS, 1,
-	    0xfe, 0x80, [30] = 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
-	    0xff, 2, [53] = 1, /* all nodes */
-	    IPPROTO_ICMPV6, 0, 5, 2, 0, 0, 1, 0, /* router alert */
-	    MLD_QUERY, [86] = 2, 125};
-	/* clang-format on */
-	uint8_t *ip = out + FRAME_ETHERNET, *query = ip + INET_IPV6 + 8;
+	/* The source must be link-local. This one loses every election. */
+	const struct in6_addr source = {
+	    .s6_addr32 = {htonl(0xfe800000), 0, UINT32_MAX, UINT32_MAX}};
+	const struct in6_addr all_nodes = {
+	    .s6_addr32 = {htonl(0xff020000), 0, 0, htonl(1)}};
+	const size_t len = sizeof(struct mld_hdr) + sizeof(struct query_tail);
+	struct mld_query query = {
+	    .ip = {.ip6_src = source, .ip6_dst = all_nodes},
+	    .options = {IPPROTO_ICMPV6},
+	    .router_alert = {IP6OPT_ROUTER_ALERT, 2},
+	    .padding = {IP6OPT_PADN},
+	    .tail = {ROBUSTNESS, QUERY_INTERVAL},
+	};
+	const uint8_t *bytes = (const uint8_t *)&query;
 
-	memcpy(out, head, sizeof(head));
-	peername_put(mac, out + FRAME_MAC);
-	inet_put16(query + 4, delay);
-	checksum_put(query + 2,
-	    checksum_add(
-		checksum_pseudo(ip, true, IPPROTO_ICMPV6, 28), query, 28),
+	query.ip.ip6_flow = htonl(6u << 28); /* the version */
+	query.ip.ip6_plen = htons(sizeof(query) - sizeof(query.ip));
+	query.ip.ip6_nxt = IPPROTO_HOPOPTS;
+	query.ip.ip6_hlim = 1;
+	query.mld.mld_type = MLD_QUERY;
+	query.mld.mld_maxdelay = htons((uint16_t)delay);
+	checksum_put((uint8_t *)&query.mld.mld_cksum,
+	    checksum_add(checksum_pseudo(bytes, true, IPPROTO_ICMPV6, len),
+		bytes + offsetof(struct mld_query, mld), len),
 	    false);
-	return sizeof(head);
+	memcpy(put_ethernet(out, ALL_NODES_MAC, mac, ETHERTYPE_IPV6), &query,
+	    sizeof(query));
+	return ETHER_HDR_LEN + sizeof(query);
 }
