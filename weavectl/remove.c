@@ -19,7 +19,7 @@ static const struct {
     {CTL_REMOVAL_CONFIGURED,
 	"delete it from peers in weaved.conf, and run weavectl config reload"},
     {CTL_REMOVAL_NODE,
-	"it is still dialled as a node; run kubectl delete node"},
+	"the cluster still lists it as a Node; run kubectl delete node"},
     {CTL_REMOVAL_KEY, "its key was kept; run this command there, too"},
     {CTL_REMOVAL_UNSAVED,
 	"the state directory is not writable; fix that, "

@@ -118,7 +118,9 @@ doctor_address(const struct ipnet *net)
 {
 	struct ipaddr addr = {{0}};
 
-	ipaddr_parse(ipnet_format_address(net, (char[IPNET_STRLEN]){0}), &addr);
+	if (net->family == AF_INET)
+		return ipaddr_from_ipv4(ipnet_ipv4(net));
+	memcpy(addr.bytes, net->bytes, sizeof(addr.bytes));
 	return addr;
 }
 

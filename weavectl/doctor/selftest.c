@@ -325,21 +325,40 @@ supervise(struct call *call, struct selftest *test)
 	return clean && status == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
-/*
- * Any warning may mean that attaching a pod fails or waits, unless it is about
- * packets that get lost.
- */
-static void
-find_obstacle(void *found, const struct finding *finding)
+static bool
+is_about_lost_packets(uint32_t cause)
 {
-	*(bool *)found |= finding->warning && finding->row == NULL &&
-	    finding->number != CAUSE_OWNERS_GONE &&
-	    finding->number != CAUSE_PATH_LOSES &&
-	    finding->number != CAUSE_LANE_BUSY &&
-	    finding->number != CAUSE_INPUT_DROPS &&
-	    finding->number != CAUSE_CHAIN_DROPS &&
-	    (finding->number < CAUSE_HEALTH_BRIDGE ||
-		finding->number > CAUSE_DNS_UPSTREAM);
+	switch (cause) {
+	case CAUSE_OWNERS_GONE:
+	case CAUSE_PATH_LOSES:
+	case CAUSE_LANE_BUSY:
+	case CAUSE_INPUT_DROPS:
+	case CAUSE_CHAIN_DROPS:
+	case CAUSE_HEALTH_BRIDGE:
+	case CAUSE_HEALTH_SOURCE:
+	case CAUSE_HEALTH_GATEWAY:
+	case CAUSE_HEALTH_DNS:
+	case CAUSE_HEALTH_TARGET:
+	case CAUSE_POD_ROUTE:
+	case CAUSE_MAC_FLAPS:
+	case CAUSE_PEER_FLAPS:
+	case CAUSE_HEALTH_PORT:
+	case CAUSE_DNS_UPSTREAM:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* Any other warning may mean that attaching a pod fails or waits. */
+static void
+find_obstacle(void *arg, const struct finding *finding)
+{
+	bool *found = arg;
+
+	if (finding->warning && finding->row == NULL &&
+	    !is_about_lost_packets(finding->number))
+		*found = true;
 }
 
 /*

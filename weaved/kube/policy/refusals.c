@@ -11,7 +11,8 @@
 #include "weaved/kube/policy/refusals.h"
 
 #define RECORDS_MAX 4096
-#define OWN_MAX 256 /* in a full record, a client with more replaces its own */
+/* If the table is full, a client with this many replaces one of its own. */
+#define OWN_MAX 256
 #define ROWS_MAX 16
 #define KEPT_MS 600000
 /* The kernel forgets a connection after this pause; its times are rounded. */
@@ -65,6 +66,12 @@ static void log_record(const struct record *);
 static int newest_first(const void *, const void *);
 static void end_period(uint64_t);
 static bool may_log(struct ipaddr, uint64_t);
+static uint64_t new_packets(
+    const struct record *, const struct policy_denied *);
+static bool has_same_pods(const struct record *, const struct ctl_denial *);
+static struct evaluation *copy_evaluation(const struct evaluation *);
+static void set_evaluation(struct record *, struct evaluation *);
+static void add_packets(struct record *, uint64_t, bool, uint64_t);
 
 static void
 keep_row(void *arg, uint32_t type, const void *data, size_t len)
@@ -249,6 +256,62 @@ is_listed(const struct record *record)
 	    record->evaluated->denial.refused_by != 0;
 }
 
+/* The kernel's counter begins anew with a new table. */
+static uint64_t
+new_packets(const struct record *record, const struct policy_denied *denied)
+{
+	if (denied->table != record->denied.table ||
+	    denied->packets < record->denied.packets)
+		return denied->packets;
+	return denied->packets - record->denied.packets;
+}
+
+static bool
+has_same_pods(const struct record *record, const struct ctl_denial *denial)
+{
+	return strcmp(record->evaluated->denial.client, denial->client) == 0 &&
+	    strcmp(record->evaluated->denial.server, denial->server) == 0;
+}
+
+/* Returns NULL if there is no memory. */
+static struct evaluation *
+copy_evaluation(const struct evaluation *evaluated)
+{
+	const size_t size = offsetof(struct evaluation, rows) +
+	    evaluated->n * sizeof(struct row);
+	struct evaluation *copy = malloc(size);
+
+	return copy != NULL ? memcpy(copy, evaluated, size) : NULL;
+}
+
+/* The record takes "copy", and keeps its count of packets. */
+static void
+set_evaluation(struct record *record, struct evaluation *copy)
+{
+	copy->denial.packets =
+	    record->evaluated != NULL ? record->evaluated->denial.packets : 0;
+	free(record->evaluated);
+	record->evaluated = copy;
+}
+
+static void
+add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
+{
+	struct ctl_denial *denial = &record->evaluated->denial;
+
+	denial->packets += packets;
+	if (denial->refused_by & CTL_REFUSED_BY_EGRESS)
+		count(denial->client, false, packets, now);
+	else
+		count(denial->server, true, packets, now);
+	if (record->denied.protocol == 0)
+		period.excess += packets;
+	else if (is_new && may_log(record->denied.client, now)) {
+		record->logged = now;
+		log_record(record);
+	}
+}
+
 /*
  * If the policies do not refuse the connection any more, its earlier evaluation
  * stands. A connection gets another line after a pause, or with another pod.
@@ -258,58 +321,34 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
     uint64_t now)
 {
 	const uint64_t at = now - MIN(now, UINT64_C(1000) * denied->ago);
-	struct record *record = find(denied);
-	bool fresh = record == NULL || at >= record->last + PAUSE_MS;
-	uint64_t packets = denied->packets;
+	struct record *const known = find(denied), *record = known;
+	const bool goes_on = known != NULL && at < known->last + PAUSE_MS;
+	const bool was_refused =
+	    goes_on && known->evaluated->denial.refused_by != 0;
+	const uint64_t packets =
+	    goes_on ? new_packets(known, denied) : denied->packets;
 	struct evaluation evaluated, *copy;
-	struct ctl_denial *denial;
-	size_t size;
+	bool other_pods = false;
 
-	if (!fresh && denied->table == record->denied.table &&
-	    packets >= record->denied.packets)
-		packets -= record->denied.packets;
 	if (packets == 0)
 		return;
 	evaluated.n = 0;
 	explain_denial(cluster, denied, now, keep_row, &evaluated);
-	fresh = fresh || record->evaluated->denial.refused_by == 0;
-	if (fresh || evaluated.denial.refused_by != 0) {
-		size = offsetof(struct evaluation, rows) +
-		    evaluated.n * sizeof(struct row);
-		if ((copy = malloc(size)) == NULL)
+	if (!was_refused || evaluated.denial.refused_by != 0) {
+		if ((copy = copy_evaluation(&evaluated)) == NULL)
 			return;
-		if (record == NULL ||
-		    strcmp(record->evaluated->denial.client,
-			evaluated.denial.client) != 0 ||
-		    strcmp(record->evaluated->denial.server,
-			evaluated.denial.server) != 0) {
-			if (record != NULL)
-				record->last = MIN(record->last, at - 1);
+		other_pods =
+		    known != NULL && !has_same_pods(known, &evaluated.denial);
+		if (other_pods)
+			known->last = MIN(known->last, at - 1);
+		if (known == NULL || other_pods)
 			record = make_room(denied->client, now);
-			fresh = true;
-		}
-		evaluated.denial.packets = record->evaluated != NULL
-		    ? record->evaluated->denial.packets
-		    : 0;
-		free(record->evaluated);
-		record->evaluated = memcpy(copy, &evaluated, size);
+		set_evaluation(record, copy);
 	}
 	record->denied = *denied;
 	record->last = MAX(record->last, at);
-	denial = &record->evaluated->denial;
-	if (denial->refused_by == 0)
-		return;
-	denial->packets += packets;
-	if (denial->refused_by & CTL_REFUSED_BY_EGRESS)
-		count(denial->client, false, packets, now);
-	else
-		count(denial->server, true, packets, now);
-	if (denied->protocol == 0)
-		period.excess += packets;
-	else if (fresh && may_log(denied->client, now)) {
-		record->logged = now;
-		log_record(record);
-	}
+	if (record->evaluated->denial.refused_by != 0)
+		add_packets(record, packets, !was_refused || other_pods, now);
 }
 
 static int
