@@ -1,5 +1,4 @@
 #include <sys/socket.h>
-#include <sys/time.h>
 #include <sys/un.h>
 
 #include <jansson.h>
@@ -12,67 +11,43 @@
 #include "common/names.h"
 #include "weavectl/command.h"
 #include "weavectl/docker_networks.h"
+#include "weavectl/http.h"
 
 #define SCHEME "unix://"
 #define REQUEST "GET %s HTTP/1.0\r\nHost: docker\r\n\r\n"
 #define TIMEOUT_S 5
-#define ANSWER_MAX (4u << 20) /* bytes */
 #define WHY \
 	"each start of Docker will wait a minute or more for weaved's driver"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
-static int open_docker(const char *);
 static json_t *ask_docker(const char *);
 static bool is_ours(const json_t *);
 static const char *shell_safe_name(const json_t *);
 
 /*
- * Connects to Docker and sends the request. Returns -1 on failure, and without
- * trying if Docker is not running, because a connection would make systemd
- * start Docker.
+ * Returns Docker's answer, or NULL. Does not try if Docker is not running,
+ * because a connection would make systemd start Docker.
  */
-static int
-open_docker(const char *path)
+static json_t *
+ask_docker(const char *path)
 {
-	const struct timeval timeout = {TIMEOUT_S};
 	struct sockaddr_un sun = {AF_UNIX, "/run/docker.sock"};
-	const char *host = getenv("DOCKER_HOST");
-	char request[256];
-	int fd;
+	const char *host = getenv("DOCKER_HOST"), *body;
+	char request[256], *answer;
+	json_t *json = NULL;
 
-	snprintf(request, sizeof(request), REQUEST, path);
 	if (host != NULL && strncmp(host, SCHEME, strlen(SCHEME)) == 0)
 		strlcpy(
 		    sun.sun_path, host + strlen(SCHEME), sizeof(sun.sun_path));
 	else if (access("/run/docker.pid", F_OK) == -1)
-		return -1;
-	if ((fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) == -1)
-		return -1;
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-	if (connect(fd, (const struct sockaddr *)&sun, sizeof(sun)) == 0 &&
-	    send(fd, request, strlen(request), MSG_NOSIGNAL) != -1)
-		return fd;
-	close(fd);
-	return -1;
-}
-
-/* Returns Docker's answer, or NULL. */
-static json_t *
-ask_docker(const char *path)
-{
-	static char answer[ANSWER_MAX];
-	int fd = open_docker(path);
-	const char *body;
-	ssize_t len;
-
-	if (fd == -1)
 		return NULL;
-	len = recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL);
-	close(fd);
-	if (len <= 0 || (body = strstr(answer, "\r\n\r\n")) == NULL)
-		return NULL;
-	return json_loads(body, JSON_ALLOW_NUL, NULL);
+	snprintf(request, sizeof(request), REQUEST, path);
+	answer = http_ask(
+	    (const struct sockaddr *)&sun, sizeof(sun), TIMEOUT_S, request);
+	if (answer != NULL && (body = strstr(answer, "\r\n\r\n")) != NULL)
+		json = json_loads(body, JSON_ALLOW_NUL, NULL);
+	free(answer);
+	return json;
 }
 
 /* The object is a network, or its member IPAM. */

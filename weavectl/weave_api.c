@@ -1,92 +1,39 @@
-#include <sys/socket.h>
-#include <sys/time.h>
-
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "common/array.h"
 #include "common/output/text.h"
 #include "common/sockaddr.h"
+#include "weavectl/http.h"
 #include "weavectl/weave_api.h"
 
 #define ADDRESS "127.0.0.1:6784"
-/* longest answer, bytes; a list of addresses has about 100 bytes per pod */
-#define ANSWER_MAX ((size_t)16 << 20)
 /* asks for {{.IPAM.Range}}, encoded for a URL */
 #define RANGE "/report?format=%7B%7B.IPAM.Range%7D%7D"
 
-static int connect_to(const struct weave_api *);
-static char *read_all(int);
 static int ask(
     const struct weave_api *, const char *, const char *, char **, char *);
 
-/* Returns a socket, or -1 with errno. */
-static int
-connect_to(const struct weave_api *api)
-{
-	const struct timeval limit = {.tv_sec = api->seconds};
-	union sockaddr_ip to;
-	socklen_t len = sockaddr_put(api->address, &to);
-	int s = socket(to.sa.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-
-	if (s == -1)
-		return -1;
-	setsockopt(s, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-	setsockopt(s, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
-	if (connect(s, &to.sa, len) == 0)
-		return s;
-	close(s);
-	return -1;
-}
-
-/*
- * Reads until the server closes the connection. Returns the text, which the
- * caller frees, or NULL with errno on failure.
- */
-static char *
-read_all(int s)
-{
-	size_t len = 0, capacity = 0;
-	char *text = NULL;
-	ssize_t n = 1;
-
-	while (n > 0 && ARRAY_RESERVE(text, capacity, len + 2, ANSWER_MAX + 1))
-		if ((n = read(s, text + len, capacity - len - 1)) > 0)
-			len += (size_t)n;
-	if (n == 0 && text != NULL) {
-		text[len] = '\0';
-		return text;
-	}
-	free(text);
-	if (n > 0)
-		errno = EMSGSIZE;
-	return NULL;
-}
-
 /*
  * Sends a request and reads the answer. If that succeeds and body is not NULL,
- * sets *body to the answer's body, which the caller must free. Uses HTTP/1.0,
- * so that the server closes the connection at the end of the answer.
+ * sets *body to the answer's body, which the caller must free.
  */
 static int
 ask(const struct weave_api *api, const char *method, const char *path,
     char **body, char *error)
 {
 	char at[ENDPOINT_STRLEN], clean[TEXT_CLEAN_MAX], request[512];
-	char *answer = NULL, *text;
-	int s = connect_to(api), status = 0, result = -1;
+	union sockaddr_ip to;
+	const socklen_t len = sockaddr_put(api->address, &to);
+	char *answer, *text;
+	int status = 0, result = -1;
 
 	endpoint_format(api->address, at);
 	snprintf(
 	    request, sizeof(request), "%s %s HTTP/1.0\r\n\r\n", method, path);
-	if (s != -1 &&
-	    send(s, request, strlen(request), MSG_NOSIGNAL) ==
-		(ssize_t)strlen(request))
-		answer = read_all(s);
+	answer = http_ask(&to.sa, len, api->seconds, request);
 	if (answer == NULL)
 		ctlclient_fail(error, "no answer from Weave Net at %s: %s", at,
 		    errno == EAGAIN ? "it took too long" : strerror(errno));
@@ -103,8 +50,6 @@ ask(const struct weave_api *api, const char *method, const char *path,
 			*body = strdup(text + 4);
 	}
 	free(answer);
-	if (s != -1)
-		close(s);
 	return result;
 }
 

@@ -342,12 +342,12 @@ make_super(void)
 
 	memcpy(super, ethernet, sizeof(ethernet));
 	ip[0] = 0x45;
-	inet_put16(ip + 2, SUPER - sizeof(ethernet));
+	be16enc(ip + 2, SUPER - sizeof(ethernet));
 	ip[6] = 0x40;
 	ip[8] = 64;
 	ip[9] = INET_TCP;
-	inet_put32(ip + 12, 0x0a200001);
-	inet_put32(ip + 16, 0x0a200002);
+	be32enc(ip + 12, 0x0a200001);
+	be32enc(ip + 16, 0x0a200002);
 	tcp[12] = 0x50;
 	tcp[13] = INET_ACK;
 }

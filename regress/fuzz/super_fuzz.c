@@ -139,7 +139,7 @@ is_honest(const struct segments *segments)
 	if (segments->inet.ipv6)
 		return ip[6] == segments->inet.protocol;
 	return ip[9] == segments->inet.protocol &&
-	    (inet_get16(ip + 6) & 0x3fff) == 0;
+	    (be16dec(ip + 6) & 0x3fff) == 0;
 }
 
 static void

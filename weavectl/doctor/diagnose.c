@@ -96,7 +96,7 @@ send_probes(struct diagnosis *it, uint16_t port)
 {
 	const unsigned kinds = it->failure->kinds;
 	const bool four = ipaddr_is_ipv4(it->to);
-	uint8_t data[9000] = {four ? ICMP_ECHO : ICMP6_ECHO_REQUEST};
+	uint8_t data[9000] = {0};
 	const size_t mtu = MIN(doctor_path_mtu(it->failure->to), sizeof(data));
 	const size_t len =
 	    kinds & DOCTOR_FULL ? MAX(mtu, 64) - (four ? 20 : 40) : 8;
@@ -108,8 +108,7 @@ send_probes(struct diagnosis *it, uint16_t port)
 		: -1};
 	bool dropped = false;
 
-	be16enc(data + 4, port);
-	be16enc(data + 2, doctor_checksum(data, 8));
+	doctor_put_icmp(data, four ? ICMP_ECHO : ICMP6_ECHO_REQUEST, port, 0);
 	for (int i = 0; i < REPEATS && !dropped; i++) {
 		if (i == 0 || (kinds & DOCTOR_FULL))
 			(void)send(fds[1], data, len - 8, 0);

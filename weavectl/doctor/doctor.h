@@ -179,7 +179,8 @@ bool doctor_is_resolved(struct netlink *netlink, struct ipaddr addr);
 int doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol);
 /* Returns the namespace with this id, or -1. "hint" may be its name. */
 int doctor_open_ns(struct netlink *netlink, int nsid, const char *hint);
-uint16_t doctor_checksum(const uint8_t *data, size_t len);
+/* Writes the header of an ICMP request whose payload is all zeros. */
+void doctor_put_icmp(uint8_t *packet, uint8_t type, uint16_t id, uint16_t seq);
 struct ipaddr doctor_address(const struct ipnet *net);
 /*
  * Returns the path MTU to this address, if this host's kernel knows it, or 0.

@@ -66,8 +66,7 @@ begin_round(struct series *series)
 static void
 send_echo(struct series *series, unsigned number, bool full)
 {
-	uint8_t packet[FULL_MAX] = {
-	    series->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO};
+	uint8_t packet[FULL_MAX] = {0};
 	struct doctor_pings *result = series->result;
 	size_t len = ECHO_LEN, header = series->ipv6 ? 40 : 20;
 
@@ -77,9 +76,8 @@ send_echo(struct series *series, unsigned number, bool full)
 		result->size = MIN(result->size, FULL_MAX);
 		len = MAX(result->size, header + ECHO_LEN) - header;
 	}
-	be16enc(packet + 4, series->id);
-	be16enc(packet + 6, (uint16_t)number);
-	be16enc(packet + 2, doctor_checksum(packet, ECHO_LEN));
+	doctor_put_icmp(packet, series->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO,
+	    series->id, (uint16_t)number);
 	if (send(series->fd, packet, len, 0) == -1)
 		result->error = errno;
 }

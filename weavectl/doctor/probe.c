@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/in_cksum.h"
 #include "common/net/netcheck.h"
 #include "common/net/netlink_lookup.h"
 #include "common/sockaddr.h"
@@ -59,16 +60,15 @@ static void on_icmp(struct attempt *);
 static void take_stamp(struct doctor_probe *, const uint8_t *);
 static bool is_done(const struct attempt *);
 
-uint16_t
-doctor_checksum(const uint8_t *data, size_t len)
+void
+doctor_put_icmp(uint8_t *packet, uint8_t type, uint16_t id, uint16_t seq)
 {
-	uint32_t sum = 0;
+	struct icmp icmp = {.icmp_type = type};
 
-	for (size_t i = 0; i + 1 < len; i += 2)
-		sum += (uint32_t)data[i] << 8 | data[i + 1];
-	while (sum >> 16 != 0)
-		sum = (sum & 0xffff) + (sum >> 16);
-	return (uint16_t)~sum;
+	icmp.icmp_id = htons(id);
+	icmp.icmp_seq = htons(seq);
+	icmp.icmp_cksum = in_cksum(0, &icmp, ICMP_MINLEN);
+	memcpy(packet, &icmp, ICMP_MINLEN);
 }
 
 static void
@@ -289,12 +289,9 @@ begin_icmp(struct attempt *attempt)
 static void
 send_ping(int fd, uint8_t type, size_t len)
 {
-	uint8_t packet[STAMP_LEN] = {
-	    type, 0, 0, 0, IDENTIFIER >> 8, IDENTIFIER & 0xff};
-	uint16_t sum = doctor_checksum(packet, len);
+	uint8_t packet[STAMP_LEN] = {0};
 
-	packet[2] = (uint8_t)(sum >> 8);
-	packet[3] = (uint8_t)sum;
+	doctor_put_icmp(packet, type, IDENTIFIER, 0);
 	/* Ignore errors: if nothing is sent, the probe just gets no answer. */
 	(void)send(fd, packet, len, 0);
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/addr.h"
+#include "common/in_cksum.h"
 #include "weaved/health/packets.h"
 
 #define HOPS 64
@@ -18,8 +19,6 @@
 /* for the address of "weave.local", which needs no upstream server */
 static const char query[] = "\0\0\0\0\0\1\0\0\0\0\0\0\5weave\5local\0\0\1\0\1";
 
-static uint32_t add_words(uint32_t, const void *, size_t);
-static uint16_t checksum(uint32_t, const void *, size_t);
 static uint32_t pseudo_sum(const struct health_packet *, size_t);
 static size_t put_udp(const struct health_packet *, uint8_t *);
 static size_t put_tcp(const struct health_packet *, uint8_t *);
@@ -33,26 +32,6 @@ static bool get_ipv6(const uint8_t *, size_t, struct health_packet *);
 static bool get_arp(const uint8_t *, size_t, struct health_packet *);
 
 static uint32_t
-add_words(uint32_t sum, const void *data, size_t len)
-{
-	const uint8_t *bytes = data;
-
-	for (size_t i = 0; i < len; i++)
-		sum += (uint32_t)bytes[i] << (i % 2 == 0 ? 8 : 0);
-	return sum;
-}
-
-/* Returns the Internet checksum in network byte order. */
-static uint16_t
-checksum(uint32_t sum, const void *data, size_t len)
-{
-	sum = add_words(sum, data, len);
-	while (sum >> 16 != 0)
-		sum = (sum & 0xffff) + (sum >> 16);
-	return htons((uint16_t)~sum);
-}
-
-static uint32_t
 pseudo_sum(const struct health_packet *packet, size_t len)
 {
 	const uint32_t ipv4[] = {
@@ -60,9 +39,10 @@ pseudo_sum(const struct health_packet *packet, size_t len)
 	uint32_t sum = packet->protocol + (uint32_t)len;
 
 	if (packet->ipv6[0].family == 0)
-		return add_words(sum, ipv4, sizeof(ipv4));
-	sum = add_words(sum, packet->ipv6[0].bytes, sizeof(struct in6_addr));
-	return add_words(sum, packet->ipv6[1].bytes, sizeof(struct in6_addr));
+		return in_cksum_add(sum, ipv4, sizeof(ipv4));
+	sum = in_cksum_add(sum, packet->ipv6[0].bytes, sizeof(struct in6_addr));
+	return in_cksum_add(
+	    sum, packet->ipv6[1].bytes, sizeof(struct in6_addr));
 }
 
 /* Each put_ function writes a header and its payload, and returns their size. */
@@ -79,7 +59,7 @@ put_udp(const struct health_packet *packet, uint8_t *out)
 	memset(out, 0, len);
 	memcpy(out, &udp, sizeof(udp));
 	memcpy(out + sizeof(udp), query, sizeof(query) - 1);
-	udp.check = checksum(pseudo_sum(packet, len), out, len);
+	udp.check = in_cksum(pseudo_sum(packet, len), out, len);
 	memcpy(out, &udp, sizeof(udp));
 	return len;
 }
@@ -95,7 +75,7 @@ put_tcp(const struct health_packet *packet, uint8_t *out)
 	    .th_win = UINT16_MAX};
 
 	tcp.th_sum =
-	    checksum(pseudo_sum(packet, sizeof(tcp)), &tcp, sizeof(tcp));
+	    in_cksum(pseudo_sum(packet, sizeof(tcp)), &tcp, sizeof(tcp));
 	memcpy(out, &tcp, sizeof(tcp));
 	return sizeof(tcp);
 }
@@ -106,7 +86,7 @@ put_icmp(const struct health_packet *packet, uint8_t *out)
 	struct icmp icmp = {.icmp_type = packet->kind};
 
 	icmp.icmp_id = htons(packet->from.port);
-	icmp.icmp_cksum = checksum(0, &icmp, ICMP_MINLEN);
+	icmp.icmp_cksum = in_cksum(0, &icmp, ICMP_MINLEN);
 	memcpy(out, &icmp, ICMP_MINLEN);
 	return ICMP_MINLEN;
 }
@@ -130,7 +110,7 @@ put_ipv4(const struct health_packet *packet, uint8_t *out)
 	else
 		len += put_icmp(packet, out + sizeof(ip));
 	ip.tot_len = htons((uint16_t)len);
-	ip.check = checksum(0, &ip, sizeof(ip));
+	ip.check = in_cksum(0, &ip, sizeof(ip));
 	memcpy(out, &ip, sizeof(ip));
 	return len;
 }

@@ -121,7 +121,7 @@ send_copies(struct record *record)
 		if (packet->len < RECORD_HEADERS + LOAD_DATAGRAM_MIN)
 			continue;
 		for (uint16_t k = 0; k < COPIES; k++) {
-			inet_put16(packet->bytes + SOURCE_PORT, 50000 + k);
+			be16enc(packet->bytes + SOURCE_PORT, 50000 + k);
 			record_send(record, packet->bytes, packet->len);
 		}
 		count++;

@@ -169,8 +169,8 @@ candidate_joins(const struct candidate *c)
 	if (inet->protocol == INET_TCP) {
 		if ((transport[13] & ~INET_PSH) != INET_ACK)
 			return false;
-	} else if (inet_get16(transport + 4) != len ||
-	    inet_get16(transport + 6) == 0) {
+	} else if (be16dec(transport + 4) != len ||
+	    be16dec(transport + 6) == 0) {
 		return false;
 	}
 	if (!inet->ipv6 &&
@@ -225,7 +225,7 @@ flow_next_ipv4(const struct flow *flow, const uint8_t *ip)
 
 	return ip[1] == first[1] && ip[8] == first[8] &&
 	    memcmp(ip + 6, first + 6, 2) == 0 &&
-	    ((inet_get16(ip + 6) & IPV4_DF) != 0 || inet_get16(ip + 4) == id);
+	    ((be16dec(ip + 6) & IPV4_DF) != 0 || be16dec(ip + 4) == id);
 }
 
 static bool
@@ -234,14 +234,13 @@ flow_next_tcp(const struct flow *flow, const struct candidate *c)
 	const uint8_t *tcp = c->data + c->inet.transport;
 	const uint8_t *first = flow->first + c->inet.transport;
 	size_t options = (size_t)(c->inet.payload - c->inet.transport);
-	uint32_t seq = inet_get32(first + 4) + (uint32_t)flow->payload;
+	uint32_t seq = be32dec(first + 4) + (uint32_t)flow->payload;
 
 	/*
 	 * Compare acknowledgement, header length, window, urgent pointer and
 	 * options.
 	 */
-	return inet_get32(tcp + 4) == seq &&
-	    memcmp(tcp + 8, first + 8, 5) == 0 &&
+	return be32dec(tcp + 4) == seq && memcmp(tcp + 8, first + 8, 5) == 0 &&
 	    memcmp(tcp + 14, first + 14, 2) == 0 &&
 	    memcmp(tcp + 18, first + 18, options - 18) == 0;
 }
@@ -292,7 +291,7 @@ flow_add(struct flow *flow, const struct candidate *c)
 	    (uint8_t *)(uintptr_t)c->data + c->inet.payload, payload};
 	flow->frames++;
 	flow->payload += payload;
-	flow->id = inet_get16(c->data + ETHERNET + 4);
+	flow->id = be16dec(c->data + ETHERNET + 4);
 	if (c->inet.protocol == INET_TCP)
 		flow->psh = c->data[c->inet.transport + 13] & INET_PSH;
 }
@@ -333,7 +332,7 @@ flow_seal(struct flow *flow)
 	if (tcp)
 		transport[13] |= flow->psh;
 	else
-		inet_put16(transport + 4, len);
+		be16enc(transport + 4, len);
 	csum_partial_put(flow->headers, inet->transport + len, inet);
 }
 

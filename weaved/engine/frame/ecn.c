@@ -43,9 +43,9 @@ ecn_decapsulate(uint8_t *data, size_t len, uint8_t outer)
 	 * Update the checksum incrementally (RFC 1624), so that a wrong
 	 * checksum stays wrong.
 	 */
-	sum = (uint16_t)~inet_get16(ip + IPV4_CHECKSUM) + (0xffffu - inner) +
-	    outer;
+	sum =
+	    (uint16_t)~be16dec(ip + IPV4_CHECKSUM) + (0xffffu - inner) + outer;
 	sum = (sum & 0xffff) + (sum >> 16);
-	inet_put16(ip + IPV4_CHECKSUM, ~(sum + (sum >> 16)) & 0xffff);
+	be16enc(ip + IPV4_CHECKSUM, ~(sum + (sum >> 16)) & 0xffff);
 	return true;
 }

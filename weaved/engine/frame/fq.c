@@ -153,7 +153,7 @@ hash_ip(uint64_t key, const uint8_t *data, size_t len, const struct inet *inet)
 		return key;
 	if (!inet->ipv6) {
 		header = (size_t)(ip[0] & 0x0f) * 4;
-		if ((inet_get16(ip + 6) & INET_FRAGMENT) != 0)
+		if ((be16dec(ip + 6) & INET_FRAGMENT) != 0)
 			return key;
 	}
 	return inet->ip + header + 4 <= len ? mix(key, ip + header, 4) : key;

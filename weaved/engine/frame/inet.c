@@ -20,7 +20,7 @@ find_ip(const uint8_t *data, size_t len, int most_tags, struct inet *inet)
 	uint16_t type = 0;
 
 	for (int tags = 0; at + 2 <= len; tags++, at += VLAN_TAG) {
-		type = inet_get16(data + at);
+		type = be16dec(data + at);
 		if ((type != ETHERTYPE_VLAN && type != ETHERTYPE_QINQ) ||
 		    tags == most_tags)
 			break;
@@ -50,10 +50,10 @@ inet_find_whole(const uint8_t *data, size_t len, struct inet *inet)
 		return false;
 	len -= FRAME_ETHERNET;
 	if (inet->ipv6)
-		whole = inet_get16(ip + 4) + (size_t)INET_IPV6 == len;
+		whole = be16dec(ip + 4) + (size_t)INET_IPV6 == len;
 	else
-		whole = ip[0] == 0x45 && inet_get16(ip + 2) == len &&
-		    (inet_get16(ip + 6) & INET_FRAGMENT) == 0;
+		whole = ip[0] == 0x45 && be16dec(ip + 2) == len &&
+		    (be16dec(ip + 6) & INET_FRAGMENT) == 0;
 	inet->protocol = inet->ipv6 ? ip[6] : ip[9];
 	inet->transport =
 	    (uint16_t)(FRAME_ETHERNET + (inet->ipv6 ? INET_IPV6 : INET_IPV4));
@@ -84,9 +84,9 @@ inet_put_length(uint8_t *data, const struct inet *inet, size_t len)
 	size_t header = (size_t)(inet->transport - inet->ip);
 
 	if (inet->ipv6) {
-		inet_put16(ip + 4, header - INET_IPV6 + len);
+		be16enc(ip + 4, header - INET_IPV6 + len);
 	} else {
-		inet_put16(ip + 2, header + len);
+		be16enc(ip + 2, header + len);
 		checksum_ipv4(ip, header);
 	}
 }

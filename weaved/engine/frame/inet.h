@@ -6,6 +6,8 @@
 #ifndef ENGINE_FRAME_INET_H
 #define ENGINE_FRAME_INET_H
 
+#include <sys/endian.h>
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -53,32 +55,6 @@ bool inet_find_payload(const uint8_t *data, size_t len, struct inet *inet);
  * the length of the transport header and the payload together.
  */
 void inet_put_length(uint8_t *data, const struct inet *inet, size_t len);
-
-static inline uint16_t
-inet_get16(const uint8_t *p)
-{
-	return (uint16_t)(p[0] << 8 | p[1]);
-}
-
-static inline uint32_t
-inet_get32(const uint8_t *p)
-{
-	return (uint32_t)inet_get16(p) << 16 | inet_get16(p + 2);
-}
-
-static inline void
-inet_put16(uint8_t *p, size_t value)
-{
-	p[0] = (uint8_t)(value >> 8);
-	p[1] = (uint8_t)value;
-}
-
-static inline void
-inet_put32(uint8_t *p, uint32_t value)
-{
-	inet_put16(p, value >> 16);
-	inet_put16(p + 2, value);
-}
 
 /* Returns the offset of the checksum in the transport header. */
 static inline size_t

@@ -60,7 +60,7 @@ read_chain(const struct frame *frame, struct chain *chain)
 
 	if (ip == NULL)
 		return false;
-	*chain = (struct chain){at + inet_get16(ip + LENGTH), at, link};
+	*chain = (struct chain){at + be16dec(ip + LENGTH), at, link};
 	if (chain->len > frame->len - FRAME_ETHERNET)
 		return false;
 	while (at + FRAGMENT_HEADER <= chain->len) {
@@ -69,7 +69,7 @@ read_chain(const struct frame *frame, struct chain *chain)
 
 		if (type == IPPROTO_FRAGMENT && !chain->fragment) {
 			*chain = (struct chain){chain->len, at, link, true};
-			if ((inet_get16(ip + at + 2) & FRAGMENT_OFFSET) != 0)
+			if ((be16dec(ip + at + 2) & FRAGMENT_OFFSET) != 0)
 				break; /* no headers follow */
 			len = FRAGMENT_HEADER;
 		} else if (type == IPPROTO_HOPOPTS || type == IPPROTO_ROUTING) {
@@ -97,7 +97,7 @@ read_chain(const struct frame *frame, struct chain *chain)
 static bool
 is_host(const uint8_t *addr)
 {
-	return inet_get16(addr) != 0 && addr[0] != 0xff;
+	return be16dec(addr) != 0 && addr[0] != 0xff;
 }
 
 bool
@@ -133,7 +133,7 @@ ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
 
 	memset(ip, 0, INET_IPV6 + ICMP_HEADER);
 	ip[0] = 0x60;
-	inet_put16(ip + LENGTH, len);
+	be16enc(ip + LENGTH, len);
 	ip[NEXT] = IPPROTO_ICMPV6;
 	ip[7] = 64;
 	memcpy(ip + SOURCE, from + DESTINATION, 16);
@@ -147,7 +147,7 @@ ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
 	}
 
 	icmp[0] = ICMP6_PACKET_TOO_BIG;
-	inet_put32(icmp + 4, mtu);
+	be32enc(icmp + 4, mtu);
 	memcpy(icmp + ICMP_HEADER, from, len - ICMP_HEADER);
 	checksum_put(icmp + 2,
 	    checksum_add(
@@ -169,7 +169,7 @@ may_cut(const struct frame *frame, uint32_t mtu, struct chain *chain)
 	return read_chain(frame, chain) && chain->len > mtu &&
 	    chain->repeated <= mtu / 2 &&
 	    (!chain->fragment ||
-		inet_get16(ip + chain->repeated + 2) + chain->len -
+		be16dec(ip + chain->repeated + 2) + chain->len -
 			chain->repeated - FRAGMENT_HEADER <=
 		    UINT16_MAX);
 }
@@ -197,20 +197,20 @@ ipv6_fragment(const struct frame *frame, uint32_t mtu, uint32_t id,
 	memcpy(out, frame->data, FRAME_ETHERNET + start);
 	header = ip + chain.repeated;
 	if (!chain.fragment) {
-		inet_put32(header, (uint32_t)ip[chain.link] << 24);
-		inet_put32(header + 4, id);
+		be32enc(header, (uint32_t)ip[chain.link] << 24);
+		be32enc(header + 4, id);
 		ip[chain.link] = IPPROTO_FRAGMENT;
 	}
-	flags = inet_get16(header + 2) + *offset;
+	flags = be16dec(header + 2) + *offset;
 	part = (mtu - chain.repeated - FRAGMENT_HEADER) & ~(size_t)7;
 	if (part < chain.len - start - *offset)
 		flags |= FRAGMENT_MORE;
 	else
 		part = chain.len - start - *offset;
-	inet_put16(header + 2, flags);
+	be16enc(header + 2, flags);
 	memcpy(header + FRAGMENT_HEADER, from + start + *offset, part);
 	*offset += part;
 	part += chain.repeated + FRAGMENT_HEADER;
-	inet_put16(ip + LENGTH, part - INET_IPV6);
+	be16enc(ip + LENGTH, part - INET_IPV6);
 	return FRAME_ETHERNET + part;
 }

@@ -110,9 +110,9 @@ segment_total(const struct segments *segments)
 static void
 segment_tcp(const struct segments *segments, size_t i, uint8_t *tcp)
 {
-	uint32_t seq = inet_get32(tcp + 4) + (uint32_t)(i * segments->size);
+	uint32_t seq = be32dec(tcp + 4) + (uint32_t)(i * segments->size);
 
-	inet_put32(tcp + 4, seq);
+	be32enc(tcp + 4, seq);
 	if (segments->inet.payload + (i + 1) * segments->size < segments->len)
 		tcp[13] &= (uint8_t)~(INET_FIN | INET_PSH);
 	if (i != 0)
@@ -150,12 +150,12 @@ segment_headers(const struct segments *segments, size_t i, uint8_t *out)
 
 	memcpy(out, segments->data, inet->payload);
 	if (!inet->ipv6)
-		inet_put16(ip + 4, inet_get16(ip + 4) + i);
+		be16enc(ip + 4, be16dec(ip + 4) + i);
 	inet_put_length(out, inet, len);
 	if (inet->protocol == INET_TCP)
 		segment_tcp(segments, i, transport);
 	else
-		inet_put16(transport + 4, len);
+		be16enc(transport + 4, len);
 	memset(transport + inet_checksum_offset(inet), 0, 2);
 }
 

@@ -1,8 +1,7 @@
-#include <sys/endian.h>
-
 #include <sodium.h>
 #include <string.h>
 
+#include "weaved/engine/gob/bytes.h"
 #include "weaved/engine/ipam/store.h"
 
 #define MAGIC "weaved ipam 1\n"
@@ -15,38 +14,19 @@
 #define PORTS_END "ports"
 #define PORTS_END_LEN (sizeof(PORTS_END) - 1)
 
-struct cursor {
-	const uint8_t *p;
-	size_t left;
-	/* The data was too short; further reads return 0 or NULL. */
-	bool failed;
-};
-
-static void put(struct gob_encoder *, uint64_t, size_t);
 static void put_address(struct gob_encoder *, uint32_t, uint8_t, const char *);
 static void put_owners(struct gob_encoder *, const struct store *);
-static const uint8_t *take(struct cursor *, size_t);
-static uint64_t take_number(struct cursor *, size_t);
-static const char *read_owners(struct store *, struct cursor *);
+static const char *read_owners(struct store *, struct reading *);
 static void read_ports(struct store *, const uint8_t *, size_t);
-static const char *read_body(struct store *, struct cursor *);
-
-static void
-put(struct gob_encoder *enc, uint64_t value, size_t len)
-{
-	uint8_t bytes[8];
-
-	be64enc(bytes, value);
-	gob_encode_raw(enc, bytes + sizeof(bytes) - len, len);
-}
+static const char *read_body(struct store *, struct reading *);
 
 static void
 put_address(
     struct gob_encoder *enc, uint32_t addr, uint8_t flags, const char *id)
 {
-	put(enc, addr, 4);
-	put(enc, flags, 1);
-	put(enc, strlen(id), 1);
+	bytes_put_uint(enc, addr, 4);
+	bytes_put_uint(enc, flags, 1);
+	bytes_put_uint(enc, strlen(id), 1);
 	gob_encode_raw(enc, id, strlen(id));
 }
 
@@ -58,7 +38,7 @@ put_owners(struct gob_encoder *enc, const struct store *store)
 
 	for (size_t i = 0; i < fixed->n; i++)
 		n += fixed->items[i].end - fixed->items[i].start;
-	put(enc, n, 4);
+	bytes_put_uint(enc, n, 4);
 	for (struct owner *owner = owners_first(&store->owners, NULL);
 	    owner != NULL; owner = owners_next(owner, NULL))
 		put_address(enc, owner->addr,
@@ -80,15 +60,15 @@ store_encode(const struct store *store, size_t *len)
 	ipam_state_encode(&state, &store->state);
 	for (struct owner *owner = owners_first(&store->owners, NULL);
 	    owner != NULL; owner = owners_next(owner, NULL))
-		put(&state, owner->port, 1);
+		bytes_put_uint(&state, owner->port, 1);
 	gob_encode_raw(&state, PORTS_END, PORTS_END_LEN);
 	gob_encode_raw(&enc, MAGIC, MAGIC_LEN);
 	gob_encode_raw(&enc, zero_hash, sizeof(zero_hash));
-	put(&enc, store->name, 8);
-	put(&enc, store->range.start, 4);
-	put(&enc, store->range.end, 4);
-	put(&enc, store->uid, 8);
-	put(&enc, state.len, 4);
+	bytes_put_uint(&enc, store->name, 8);
+	bytes_put_uint(&enc, store->range.start, 4);
+	bytes_put_uint(&enc, store->range.end, 4);
+	bytes_put_uint(&enc, store->uid, 8);
+	bytes_put_uint(&enc, state.len, 4);
 	gob_encode_raw(&enc, state.data, state.len);
 	put_owners(&enc, store);
 	if (enc.failed || state.failed)
@@ -101,43 +81,18 @@ store_encode(const struct store *store, size_t *len)
 	return enc.data;
 }
 
-static const uint8_t *
-take(struct cursor *cursor, size_t len)
-{
-	const uint8_t *p = cursor->p;
-
-	if (cursor->failed || cursor->left < len) {
-		cursor->failed = true;
-		return NULL;
-	}
-	cursor->p += len;
-	cursor->left -= len;
-	return p;
-}
-
-static uint64_t
-take_number(struct cursor *cursor, size_t len)
-{
-	const uint8_t *p = take(cursor, len);
-	uint64_t value = 0;
-
-	for (size_t i = 0; p != NULL && i < len; i++)
-		value = value << 8 | p[i];
-	return value;
-}
-
 static const char *
-read_owners(struct store *store, struct cursor *cursor)
+read_owners(struct store *store, struct reading *in)
 {
-	uint64_t count = take_number(cursor, 4);
+	uint64_t count = bytes_take_uint(in, 4);
 	char id[OWNER_ID_MAX];
 
-	for (; count > 0 && !cursor->failed; count--) {
-		uint32_t addr = (uint32_t)take_number(cursor, 4);
-		uint8_t flags = (uint8_t)take_number(cursor, 1);
+	for (; count > 0 && in->error == NULL; count--) {
+		uint32_t addr = (uint32_t)bytes_take_uint(in, 4);
+		uint8_t flags = (uint8_t)bytes_take_uint(in, 1);
 		uint8_t prefix = flags & ~KEPT;
-		size_t len = (size_t)take_number(cursor, 1);
-		const uint8_t *text = take(cursor, len);
+		size_t len = (size_t)bytes_take_uint(in, 1);
+		const uint8_t *text = bytes_take(in, len);
 
 		if (text == NULL || prefix > 32 || len >= sizeof(id))
 			return "the file has a malformed address";
@@ -175,27 +130,27 @@ read_ports(struct store *store, const uint8_t *state, size_t len)
 }
 
 static const char *
-read_body(struct store *store, struct cursor *cursor)
+read_body(struct store *store, struct reading *in)
 {
 	const uint8_t *state;
 	const char *error;
 	size_t len;
 
-	store->name = take_number(cursor, 8);
-	store->range.start = (uint32_t)take_number(cursor, 4);
-	store->range.end = (uint32_t)take_number(cursor, 4);
-	store->uid = take_number(cursor, 8);
-	len = (size_t)take_number(cursor, 4);
-	if ((state = take(cursor, len)) == NULL)
+	store->name = bytes_take_uint(in, 8);
+	store->range.start = (uint32_t)bytes_take_uint(in, 4);
+	store->range.end = (uint32_t)bytes_take_uint(in, 4);
+	store->uid = bytes_take_uint(in, 8);
+	len = (size_t)bytes_take_uint(in, 4);
+	if ((state = bytes_take(in, len)) == NULL)
 		return "the file is too short";
 	if ((error = ipam_state_decode(&store->state, state, len)) != NULL ||
-	    (error = read_owners(store, cursor)) != NULL)
+	    (error = read_owners(store, in)) != NULL)
 		return error;
 	read_ports(store, state, len);
 	if (store->state.has_ring && store->state.ring.nentries > 0 &&
 	    (error = ring_check(&store->state.ring)) != NULL)
 		return error;
-	return cursor->failed || cursor->left != 0
+	return in->error != NULL || in->p != in->end
 	    ? "the file has a wrong length"
 	    : NULL;
 }
@@ -203,20 +158,20 @@ read_body(struct store *store, struct cursor *cursor)
 const char *
 store_decode(struct store *store, const uint8_t *data, size_t len)
 {
-	struct cursor cursor = {0};
+	struct reading in = {0};
 	uint8_t hash[HASH_LEN];
 	const char *error;
 
 	if (len < HEADER_LEN || memcmp(data, MAGIC, MAGIC_LEN) != 0)
 		return "the file has another format";
-	cursor.p = data + HEADER_LEN;
-	cursor.left = len - HEADER_LEN;
-	crypto_generichash(hash, sizeof(hash), cursor.p, cursor.left, NULL, 0);
+	in.p = data + HEADER_LEN;
+	in.end = data + len;
+	crypto_generichash(hash, sizeof(hash), in.p, len - HEADER_LEN, NULL, 0);
 	if (memcmp(hash, data + MAGIC_LEN, HASH_LEN) != 0)
 		return "its checksum is wrong";
 	memset(store, 0, sizeof(*store));
 	owners_init(&store->owners);
-	if ((error = read_body(store, &cursor)) != NULL)
+	if ((error = read_body(store, &in)) != NULL)
 		store_free(store);
 	return error;
 }

@@ -178,7 +178,7 @@ read_records(const struct packet_view *packet, igmp_record *record, void *arg)
 	struct group_record head;
 	size_t at = HEADER;
 
-	for (size_t n = inet_get16(packet->payload + HEADER - 2);
+	for (size_t n = be16dec(packet->payload + HEADER - 2);
 	    n > 0 && at + sizeof(head) + packet->width <= packet->len; n--) {
 		enum igmp_change change = IGMP_JOINED;
 		size_t sources;

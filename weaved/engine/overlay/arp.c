@@ -20,8 +20,8 @@ arp_decode(const struct frame *frame, struct arp_request *request)
 	    memcmp(frame->data, all, sizeof(all)) != 0 ||
 	    memcmp(frame->data + 12, head, sizeof(head)) != 0)
 		return false;
-	request->sender = inet_get32(frame->data + SENDER);
-	request->target = inet_get32(frame->data + TARGET);
+	request->sender = be32dec(frame->data + SENDER);
+	request->target = be32dec(frame->data + TARGET);
 	return request->sender != 0 && request->sender != request->target;
 }
 
@@ -48,8 +48,8 @@ arp_claimed(const struct frame *frame)
 	if (frame->len < ARP_LEN ||
 	    memcmp(frame->data + 12, head, sizeof(head) - 2) != 0)
 		return 0;
-	sender = inet_get32(frame->data + SENDER);
-	return sender != 0 ? sender : inet_get32(frame->data + TARGET);
+	sender = be32dec(frame->data + SENDER);
+	return sender != 0 ? sender : be32dec(frame->data + TARGET);
 }
 
 void
@@ -60,5 +60,5 @@ arp_encode_probe(uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr)
 	peername_put(mac, data + FRAME_MAC);
 	memcpy(data + 12, head, sizeof(head));
 	peername_put(mac, data + 12 + sizeof(head));
-	inet_put32(data + TARGET, addr);
+	be32enc(data + TARGET, addr);
 }

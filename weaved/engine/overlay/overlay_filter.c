@@ -11,8 +11,7 @@
 static struct endpoint
 endpoint_at(const uint8_t *addr, bool ipv6, const uint8_t *port)
 {
-	struct endpoint at = {
-	    ipaddr_from_ipv4(inet_get32(addr)), inet_get16(port)};
+	struct endpoint at = {ipaddr_from_ipv4(be32dec(addr)), be16dec(port)};
 
 	if (ipv6)
 		memcpy(at.addr.bytes, addr, sizeof(at.addr.bytes));

@@ -252,7 +252,7 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		else
 			sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 	} else {
-		inet_put16(mtu, (uint32_t)(frame->len - FRAME_ETHERNET));
+		be16enc(mtu, (uint32_t)(frame->len - FRAME_ETHERNET));
 		/*
 		 * A peer sends a test of this small size when it suspects that
 		 * the path is broken. So test the path from this end soon, too.
@@ -446,9 +446,9 @@ sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 	} else if (tag == SLEEVE_FRAGMENTED) {
 		sleeve->stack_fragments = true;
 	} else if (tag == SLEEVE_POD_MTU && len >= 2) {
-		sleeve->peer_mtu = inet_get16(body);
+		sleeve->peer_mtu = be16dec(body);
 	} else if (tag == SLEEVE_MTU_VERIFIED && len >= 2) {
-		sleeve_test_answered(sleeve, inet_get16(body), now);
+		sleeve_test_answered(sleeve, be16dec(body), now);
 	} else {
 		sleeve_drop(sleeve, DROP_BAD_CONTROL);
 	}
@@ -557,7 +557,7 @@ sleeve_advertise_mtu(struct sleeve *sleeve, uint64_t now)
 	    sleeve->advertised_mtu == *sleeve->conf.pod_mtu)
 		return;
 	sleeve->advertised_mtu = *sleeve->conf.pod_mtu;
-	inet_put16(body, sleeve->advertised_mtu);
+	be16enc(body, sleeve->advertised_mtu);
 	sleeve->ops->control(
 	    sleeve->arg, SLEEVE_POD_MTU, body, sizeof(body), now);
 }

@@ -5,6 +5,7 @@
 
 #include "common/array.h"
 #include "common/sort.h"
+#include "weaved/engine/gob/bytes.h"
 #include "weaved/engine/topology/delta.h"
 
 /*
@@ -59,13 +60,6 @@ enum form {
 	FORM_WHOLE
 };
 
-/* Bytes that are being read. */
-struct reading {
-	const uint8_t *p;
-	const uint8_t *end;
-	const char *error;
-};
-
 /* Records that are being merged. */
 struct merging {
 	struct reading in;
@@ -77,7 +71,6 @@ struct merging {
 	struct delta_wants *wants;
 };
 
-static void put_uint(struct gob_encoder *, uint64_t, size_t);
 static void put_name(struct gob_encoder *, uint64_t);
 static const uint8_t *check_of(struct topology *, const struct topology_peer *);
 static void put_entry(
@@ -95,8 +88,6 @@ static size_t count_changed(const struct topology_peer *, uint64_t);
 static size_t count_gone(const struct topology_peer *, uint64_t);
 static enum form form_of(const struct topology_peer *, uint64_t);
 
-static const uint8_t *take(struct reading *, size_t);
-static uint64_t take_uint(struct reading *, size_t);
 static uint64_t take_next_name(struct reading *, uint64_t);
 static bool take_entry(struct reading *, struct delta_entry *);
 static void take_conn(struct reading *, uint64_t, struct topology_conn *);
@@ -123,17 +114,9 @@ static bool answer_peer(struct topology *, const struct topology_peer *,
     const struct delta_entry *, struct gob_encoder *);
 
 static void
-put_uint(struct gob_encoder *enc, uint64_t value, size_t len)
-{
-	uint64_t bytes = htobe64(value);
-
-	gob_encode_raw(enc, (uint8_t *)&bytes + sizeof(bytes) - len, len);
-}
-
-static void
 put_name(struct gob_encoder *enc, uint64_t name)
 {
-	put_uint(enc, name, PEERNAME_LEN);
+	bytes_put_uint(enc, name, PEERNAME_LEN);
 }
 
 static const uint8_t *
@@ -147,8 +130,8 @@ put_entry(struct topology *topo, const struct topology_peer *peer,
     struct gob_encoder *enc)
 {
 	put_name(enc, peer->name);
-	put_uint(enc, peer->uid, 8);
-	put_uint(enc, peer->version, 8);
+	bytes_put_uint(enc, peer->uid, 8);
+	bytes_put_uint(enc, peer->version, 8);
 	gob_encode_raw(enc, check_of(topo, peer), TOPOLOGY_CHECK_LEN);
 }
 
@@ -208,7 +191,7 @@ put_gone(
 	for (size_t i = 0; i < n; i++)
 		if (once == 0 || names[once - 1] != names[i])
 			names[once++] = names[i];
-	put_uint(enc, once, 1);
+	bytes_put_uint(enc, once, 1);
 	for (size_t i = 0; i < once; i++)
 		put_name(enc, names[i]);
 }
@@ -217,9 +200,9 @@ static void
 put_changes(
     const struct topology_peer *peer, uint64_t since, struct gob_encoder *enc)
 {
-	put_uint(enc, since, 8);
+	bytes_put_uint(enc, since, 8);
 	put_gone(enc, peer, since);
-	put_uint(enc, count_changed(peer, since), 2);
+	bytes_put_uint(enc, count_changed(peer, since), 2);
 	for (size_t i = 0; i < peer->nconns; i++)
 		if (peer->conns[i].version > since)
 			put_conn(enc, &peer->conns[i]);
@@ -230,9 +213,9 @@ put_whole(const struct topology_peer *peer, struct gob_encoder *enc)
 {
 	size_t len = strlen(peer->nickname);
 
-	put_uint(enc, len, 1);
+	bytes_put_uint(enc, len, 1);
 	gob_encode_raw(enc, peer->nickname, len);
-	put_uint(enc, peer->nconns, 2);
+	bytes_put_uint(enc, peer->nconns, 2);
 	for (size_t i = 0; i < peer->nconns; i++)
 		put_conn(enc, &peer->conns[i]);
 }
@@ -246,15 +229,15 @@ put_record(struct topology *topo, const struct topology_peer *peer,
 	uint32_t len;
 
 	put_entry(topo, peer, enc);
-	put_uint(enc, 0, LENGTH_LEN);
+	bytes_put_uint(enc, 0, LENGTH_LEN);
 	start = enc->len;
 	if (form == FORM_NOTICE)
 		return;
-	put_uint(enc,
+	bytes_put_uint(enc,
 	    (peer->has_short_id ? FLAG_SHORT_ID : 0) |
 		(form == FORM_CHANGES ? FLAG_CHANGES : 0),
 	    1);
-	put_uint(enc, peer->short_id, 2);
+	bytes_put_uint(enc, peer->short_id, 2);
 	if (form == FORM_CHANGES)
 		put_changes(peer, since, enc);
 	else
@@ -313,39 +296,11 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
 	return true;
 }
 
-/* Returns the next len bytes, or NULL if there are not so many. */
-static const uint8_t *
-take(struct reading *reading, size_t len)
-{
-	const uint8_t *p = reading->p;
-
-	if (reading->error != NULL)
-		return NULL;
-	if ((size_t)(reading->end - p) < len) {
-		reading->error = "unexpected end";
-		return NULL;
-	}
-	reading->p += len;
-	return p;
-}
-
-/* Reads a number of at most 8 bytes. Returns 0 on error. */
-static uint64_t
-take_uint(struct reading *reading, size_t len)
-{
-	const uint8_t *p = take(reading, len);
-	uint64_t value = 0;
-
-	for (size_t i = 0; p != NULL && i < len; i++)
-		value = value << 8 | p[i];
-	return value;
-}
-
 /* Reads a name, which must be greater than "last", the name before it. */
 static uint64_t
 take_next_name(struct reading *reading, uint64_t last)
 {
-	uint64_t name = take_uint(reading, PEERNAME_LEN);
+	uint64_t name = bytes_take_uint(reading, PEERNAME_LEN);
 
 	if (reading->error == NULL && name <= last)
 		reading->error = "names out of order";
@@ -361,9 +316,9 @@ take_entry(struct reading *reading, struct delta_entry *entry)
 	if (reading->error != NULL || reading->p == reading->end)
 		return false;
 	entry->name = take_next_name(reading, entry->name);
-	entry->uid = take_uint(reading, 8);
-	entry->version = take_uint(reading, 8);
-	check = take(reading, TOPOLOGY_CHECK_LEN);
+	entry->uid = bytes_take_uint(reading, 8);
+	entry->version = bytes_take_uint(reading, 8);
+	check = bytes_take(reading, TOPOLOGY_CHECK_LEN);
 	if (check != NULL)
 		memcpy(entry->check, check, TOPOLOGY_CHECK_LEN);
 	return reading->error == NULL;
@@ -382,9 +337,9 @@ take_conn(struct reading *reading, uint64_t last, struct topology_conn *conn)
 
 	memset(conn, 0, sizeof(*conn));
 	conn->peer = take_next_name(reading, last);
-	state = (uint8_t)take_uint(reading, 1);
+	state = (uint8_t)bytes_take_uint(reading, 1);
 	len = state & STATE_LENGTH;
-	addr = take(reading, len);
+	addr = bytes_take(reading, len);
 	if (addr == NULL)
 		return;
 	if (len >= sizeof(conn->addr) || memchr(addr, '\0', len) != NULL) {
@@ -506,13 +461,13 @@ static void
 merge_whole(
     struct merging *merging, struct reading *in, struct topology_record *record)
 {
-	size_t len = take_uint(in, 1), count;
-	const uint8_t *nickname = take(in, len);
+	size_t len = bytes_take_uint(in, 1), count;
+	const uint8_t *nickname = bytes_take(in, len);
 	uint64_t last = 0;
 
 	if (nickname != NULL)
 		memcpy(record->nickname, nickname, len);
-	count = take_uint(in, 2);
+	count = bytes_take_uint(in, 2);
 	if (in->error == NULL && conns_new(merging, record, count, 0))
 		for (; record->nconns < count && in->error == NULL;
 		    last = record->conns[record->nconns++].peer)
@@ -555,12 +510,12 @@ merge_changes(struct merging *merging, struct reading *in,
 {
 	const struct topology_peer *peer =
 	    topology_find(merging->topo, record->name);
-	uint64_t since = take_uint(in, 8), name = 0;
-	size_t len = take_uint(in, 1) * PEERNAME_LEN, count, i = 0;
-	struct reading gone = {.p = take(in, len)};
+	uint64_t since = bytes_take_uint(in, 8), name = 0;
+	size_t len = bytes_take_uint(in, 1) * PEERNAME_LEN, count, i = 0;
+	struct reading gone = {.p = bytes_take(in, len)};
 	struct topology_conn conn = {0};
 
-	count = take_uint(in, 2);
+	count = bytes_take_uint(in, 2);
 	if (in->error != NULL)
 		return;
 	if (peer == NULL || !is_known(peer) || peer->uid != record->uid ||
@@ -605,10 +560,10 @@ merge_contents(struct merging *merging, struct reading *in,
 {
 	struct topology_record record = {
 	    .name = entry->name, .uid = entry->uid, .version = entry->version};
-	uint64_t flags = take_uint(in, 1);
+	uint64_t flags = bytes_take_uint(in, 1);
 
 	record.has_short_id = (flags & FLAG_SHORT_ID) != 0;
-	record.short_id = (uint16_t)take_uint(in, 2);
+	record.short_id = (uint16_t)bytes_take_uint(in, 2);
 	if (flags & FLAG_CHANGES)
 		merge_changes(merging, in, entry, &record);
 	else
@@ -630,8 +585,8 @@ merge_record(struct merging *merging, const struct delta_entry *entry)
 	    .name = entry->name, .uid = entry->uid, .version = entry->version};
 	const struct topology_peer *peer =
 	    topology_find(merging->topo, entry->name);
-	size_t len = take_uint(&merging->in, LENGTH_LEN);
-	struct reading contents = {.p = take(&merging->in, len)};
+	size_t len = bytes_take_uint(&merging->in, LENGTH_LEN);
+	struct reading contents = {.p = bytes_take(&merging->in, len)};
 
 	if (merging->in.error != NULL)
 		return;

@@ -22,7 +22,7 @@ make(uint8_t next, const char *headers, size_t len)
 	for (size_t i = 0; i < LEN; i++)
 		ip[i] = i < INET_IPV6 ? 0 : (uint8_t)(i * 7);
 	memcpy(data, "\2\0\0\0\0\2\2\0\0\0\0\1\x86\xdd\x60", 15);
-	inet_put16(ip + 4, LEN - INET_IPV6);
+	be16enc(ip + 4, LEN - INET_IPV6);
 	ip[6] = next;
 	ip[8] = ip[24] = 0xfd;
 	ip[23] = 1;
@@ -42,7 +42,7 @@ check_error(void)
 {
 	ATF_CHECK_EQ(0, memcmp(made + 24, ip + 8, 16));
 	ATF_CHECK_EQ(0, memcmp(made + 40, "\2\0", 2));
-	ATF_CHECK_EQ(1300, inet_get32(made + 44));
+	ATF_CHECK_EQ(1300, be32dec(made + 44));
 	ATF_CHECK_EQ(0, memcmp(made + 48, ip, 1280 - 48));
 	ATF_CHECK_EQ(0xffff,
 	    checksum_fold(
@@ -151,13 +151,13 @@ check_fragments(size_t at, size_t from, const char *header, size_t flags)
 			ATF_REQUIRE(!more ||
 			    (part % 8 == 0 && len + 8 > FRAME_ETHERNET + mtu));
 			ATF_REQUIRE_EQ(
-			    at + 8 + part - INET_IPV6, inet_get16(made + 4));
+			    at + 8 + part - INET_IPV6, be16dec(made + 4));
 			ATF_REQUIRE_EQ(IPPROTO_FRAGMENT,
 			    made[at == INET_IPV6 ? 6 : at - 8]);
 			ATF_REQUIRE_EQ(0, memcmp(made + 8, ip + 8, 32));
 			ATF_REQUIRE_EQ((uint8_t)header[0], made[at]);
 			ATF_REQUIRE_EQ(
-			    (flags + done) | more, inet_get16(made + at + 2));
+			    (flags + done) | more, be16dec(made + at + 2));
 			ATF_REQUIRE_EQ(0, memcmp(made + at + 4, header + 1, 4));
 			ATF_REQUIRE_EQ(
 			    0, memcmp(made + at + 8, ip + from + done, part));

@@ -37,11 +37,11 @@ receive(uint8_t type, uint32_t group, bool local)
 	struct frame frame = {data, sizeof(data)};
 
 	data[34] = type;
-	inet_put32(data + 30, group);
+	be32enc(data + 30, group);
 	/* IGMPv3: one record, which excludes no source */
-	inet_put32(data + 38, type == JOIN ? 1 : group);
+	be32enc(data + 38, type == JOIN ? 1 : group);
 	data[42] = 2;
-	inet_put32(data + 46, group);
+	be32enc(data + 46, group);
 	frame_decode(&frame);
 	return snoop_frame(&snoop, &frame, local, now);
 }

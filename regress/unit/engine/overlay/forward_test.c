@@ -219,8 +219,8 @@ ask(uint64_t first, uint32_t sender, uint32_t target, uint64_t now)
 	uint8_t bytes[60] = {255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0,
 	    (uint8_t)first, 8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
 
-	inet_put32(bytes + 28, sender);
-	inet_put32(bytes + 38, target);
+	be32enc(bytes + 28, sender);
+	be32enc(bytes + 38, target);
 	saw.sent = 0;
 	give(first, bytes, now);
 	return saw.sent;
@@ -360,7 +360,7 @@ TEST(answers_to_probes_are_consumed)
 	ATF_CHECK(saw.injected == 1 && saw.sent == 2);
 	peername_put(UINT64_C(0xfeffff000000) | OURS, bytes);
 	bytes[21] = 2;
-	inet_put32(bytes + 28, 0x0a000105);
+	be32enc(bytes + 28, 0x0a000105);
 	for (uint64_t peer = OURS; peer <= OTHER; peer++) {
 		give(peer, bytes, 2000);
 		ATF_CHECK(last_rx.addr == 0x0a000105 && last_rx.answer);

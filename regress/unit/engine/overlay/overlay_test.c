@@ -50,7 +50,7 @@ send_frame(uint32_t to, uint64_t first, uint64_t last)
 	peername_put(NAME(1), bytes);
 	peername_put(first, at);
 	peername_put(last, at + PEERNAME_LEN);
-	inet_put16(at + 12, len);
+	be16enc(at + 12, len);
 	len += SLEEVE_PLAIN_HEADER + SLEEVE_FRAME_HEADER;
 	ATF_REQUIRE_EQ((ssize_t)len,
 	    sendto(world.nodes[1].df, bytes, len, 0, (struct sockaddr *)&sin,
