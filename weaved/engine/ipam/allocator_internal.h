@@ -3,14 +3,15 @@
  *
  *   allocator.c       gossip, election and disk
  *   request.c         requests from clients of this host
+ *   claim.c           their claims of given addresses
  *   release.c         their requests to release addresses
  *   donor.c           requests for addresses between peers
  *   transfer.c        rmpeer and reset
- *   reconcile.c           the addresses that the bridge's ports really have
+ *   reconcile.c       the addresses that the bridge's ports really have
  *   conflict.c        rings that contradict ours
- *   split_brain.c           split brain: rings with other seeds
+ *   split_brain.c     split brain: rings with other seeds
  *   duplicates.c      addresses that are in use twice
- *   host_ranges.c        ranges that the setting host-ranges assigns
+ *   host_ranges.c     ranges that the setting host-ranges assigns
  *   allocator_show.c  rows for the control protocol
  */
 #ifndef ENGINE_IPAM_ALLOCATOR_INTERNAL_H
@@ -364,6 +365,12 @@ uint64_t requests_tick(struct ipam *ipam, uint64_t now);
 void requests_free(struct ipam *ipam);
 /* Returns true if an allocation has failed, and nothing has improved since. */
 bool requests_would_fail(const struct ipam *ipam, uint64_t now);
+void request_await_ring(struct ipam *ipam, struct request *request);
+bool request_blocked_by_ring(struct ipam *ipam, struct request *request,
+    const struct owner *owner, uint64_t now);
+
+/* claim.c */
+void claim_try(struct ipam *ipam, struct request *request, uint64_t now);
 
 /* release.c */
 void release_try(struct ipam *ipam, struct request *request, uint64_t now);

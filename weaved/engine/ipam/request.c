@@ -1,5 +1,5 @@
 /*
- * Allocates and claims addresses for the clients of this host. release.c and
+ * Allocates addresses for the clients of this host. claim.c, release.c and
  * transfer.c use the same queue. A request is in one of two lists:
  *
  *   waiting  Not possible yet; request->reason says why. At its deadline the
@@ -22,12 +22,6 @@
  * 6. Otherwise ask a peer (donor.c), chosen at random and weighted by its free
  *    addresses. A donation changes the ring; after a denial we ask the next.
  * 7. If no peer has any, take the fixed address of a stopped container.
- *
- * A claim also obeys rule 1. It succeeds if the id has the address already, or
- * if the address is free in our ranges or outside the allocation range. It
- * fails if another id has it; only the record of a nameless port can be taken
- * over. If a peer owns the address, we ask for it. The claim then fails at a
- * denial, or after CLAIM_ROUTE_MS without a route.
  *
  * Invariant: no client and no peer learns of a change that a crash could undo.
  * If the save fails or misses the deadline, a decided request is undone and
@@ -71,13 +65,10 @@ struct round {
 };
 
 static void request_free(struct ipam *, struct requests *, struct request *);
-static bool ring_blocks_request(
-    struct ipam *, struct request *, const struct owner *, uint64_t);
 static void finish(struct ipam *, struct request *, const struct reason *);
 static struct ip_range subnet_range(struct subnet);
 static const struct owner *owned_in(
     const struct ipam *, const char *, struct ip_range);
-static void waiting_for_ring(struct ipam *, struct request *);
 static bool find_address(
     struct ipam *, struct request *, struct round *, uint32_t *);
 static void try_allocate(struct ipam *, struct request *, struct round *);
@@ -92,11 +83,6 @@ static bool has_denied(const struct ipam *, uint64_t, struct ip_range);
 static size_t list_candidates(
     struct ipam *, struct ip_range, struct candidate *);
 static int candidate_compare(const void *, const void *);
-static void try_claim(struct ipam *, struct request *, uint64_t);
-static bool rename_port(struct ipam *, struct request *, struct owner *);
-static void claim_elsewhere(
-    struct ipam *, struct request *, uint64_t, uint64_t);
-static void record_claim(struct ipam *, struct request *, bool, uint64_t);
 static bool hand_over_address(struct ipam *, const struct request *);
 static void take_back_address(struct ipam *, const struct request *);
 
@@ -424,7 +410,7 @@ requests_try(struct ipam *ipam, uint64_t now)
 	round.now = now;
 	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next)
 		if (request->kind == REQUEST_CLAIM)
-			try_claim(ipam, request, now);
+			claim_try(ipam, request, now);
 	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next)
 		if (request->kind == REQUEST_ALLOCATE)
 			try_allocate(ipam, request, &round);
@@ -456,15 +442,15 @@ requests_retry(struct ipam *ipam, uint64_t now)
 		if (request->kind == REQUEST_RELEASE)
 			release_try(ipam, request, now);
 		else if (request->kind == REQUEST_CLAIM)
-			try_claim(ipam, request, now);
+			claim_try(ipam, request, now);
 		else
 			try_allocate(ipam, request, &round);
 	}
 	return ipam->retry_at;
 }
 
-static void
-waiting_for_ring(struct ipam *ipam, struct request *request)
+void
+request_await_ring(struct ipam *ipam, struct request *request)
 {
 	if (ipam->lost)
 		reason_set(&request->reason, CAUSE_IPAM_LOST);
@@ -479,8 +465,8 @@ waiting_for_ring(struct ipam *ipam, struct request *request)
  * Returns true if our ring cannot be trusted now. Then the request waits, or
  * has been refused and freed. "owner" is the record of the address, or NULL.
  */
-static bool
-ring_blocks_request(struct ipam *ipam, struct request *request,
+bool
+request_blocked_by_ring(struct ipam *ipam, struct request *request,
     const struct owner *owner, uint64_t now)
 {
 	struct reason why;
@@ -574,7 +560,7 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 	const struct owner *owner = owned_in(ipam, request->owner, range);
 	uint32_t addr;
 
-	if (ring_blocks_request(ipam, request, owner, round->now))
+	if (request_blocked_by_ring(ipam, request, owner, round->now))
 		return;
 	/*
 	 * Our record may be stale, and the address is now in a peer's range.
@@ -587,7 +573,7 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 		request_decide(ipam, request, owner->addr, request->subnet.len,
 		    false, round->now);
 	else if (!ipam_has_ring(ipam) || round->now < ipam->hold_until)
-		waiting_for_ring(ipam, request);
+		request_await_ring(ipam, request);
 	else if (!find_address(ipam, request, round, &addr))
 		return;
 	else if (!owners_add(&ipam->owners, request->owner, addr,
@@ -813,126 +799,6 @@ ask_owners(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 		break;
 	}
 	free(list);
-}
-
-void
-ipam_claim(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
-    const char *owner, uint32_t addr, uint8_t len, uint64_t deadline,
-    uint64_t now)
-{
-	struct request *request =
-	    request_new(ipam, REQUEST_CLAIM, id, owner, deadline);
-
-	if (request == NULL)
-		return;
-	request->asker = asker;
-	request->addr = addr;
-	request->len = len;
-	requests_try(ipam, now);
-	ipam_commit(ipam, now);
-}
-
-/*
- * If the address is recorded for a bridge port, records it for request->owner
- * instead, and returns true. This need not be undone if the request fails,
- * because the address stays in use.
- */
-static bool
-rename_port(struct ipam *ipam, struct request *request, struct owner *owner)
-{
-	if ((request->asker != IPAM_RUNNING &&
-		request->asker != IPAM_BY_HAND) ||
-	    strncmp(owner->id, CTL_PORT_ID, strlen(CTL_PORT_ID)) != 0)
-		return false;
-	owners_remove(&ipam->owners, owner);
-	owners_add(&ipam->owners, request->owner, request->addr, request->len);
-	ipam_changed(ipam);
-	return true;
-}
-
-static void
-record_claim(
-    struct ipam *ipam, struct request *request, bool in_space, uint64_t now)
-{
-	if (!owners_add(
-		&ipam->owners, request->owner, request->addr, request->len)) {
-		if (in_space)
-			space_release(&ipam->space, request->addr, NULL);
-		request_fail(ipam, request, REASON(IPAM_ADDRESSES));
-		return;
-	}
-	if (in_space && request->asker < IPAM_RUNNING &&
-	    podid_is_container(request->owner))
-		space_fix(&ipam->space, request->addr);
-	ipam->counters.claims++;
-	request_decide(ipam, request, request->addr, request->len, true, now);
-}
-
-static void
-try_claim(struct ipam *ipam, struct request *request, uint64_t now)
-{
-	uint32_t addr = request->addr;
-	bool inside = addr >= ipam->universe.start && addr < ipam->universe.end;
-	struct owner *owner;
-	struct reason why;
-	uint64_t peer;
-
-	owner = inside ? owners_find_addr(&ipam->owners, addr)
-		       : owners_find(&ipam->owners, request->owner, addr);
-	if (inside && ring_blocks_request(ipam, request, owner, now))
-		return;
-	/*
-	 * Rescan first: the recorded owner may be gone, or a foreign port may
-	 * have taken the address since the last scan.
-	 */
-	if (inside &&
-	    (owner == NULL ? ipam->ports.foreign
-			   : ports_may_free(owner, true, now)) &&
-	    ports_await(ipam, request, now))
-		return;
-	if (owner != NULL &&
-	    (strcmp(owner->id, request->owner) == 0 ||
-		rename_port(ipam, request, owner)))
-		request_decide(ipam, request, addr, request->len, false, now);
-	else if (owner != NULL) {
-		reason_set_detail(&why, CAUSE_ADDRESS_OWNED, "%s", owner->id);
-		request_fail(ipam, request, &why);
-	} else if (!inside)
-		record_claim(ipam, request, false, now);
-	else if (!ipam_has_ring(ipam))
-		waiting_for_ring(ipam, request);
-	else if ((peer = ring_owner(&ipam->ring, addr)) != ipam->conf.name)
-		claim_elsewhere(ipam, request, peer, now);
-	else if (space_claim(&ipam->space, addr))
-		record_claim(ipam, request, true, now);
-	else
-		request_fail(ipam, request, REASON(ADDRESS_USED));
-}
-
-static void
-claim_elsewhere(
-    struct ipam *ipam, struct request *request, uint64_t peer, uint64_t now)
-{
-	struct ip_range range = {request->addr, request->addr + 1};
-	char text[IPAM_PEER_TEXT];
-
-	if (ipam->conf.host_ranges) {
-		request_fail(ipam, request, REASON(ADDRESS_NOT_ASSIGNED));
-		return;
-	}
-	ipam_peer_text(ipam, peer, text, sizeof(text));
-	if (ipam_request_space(ipam, peer, range)) {
-		request->lost = 0;
-		reason_set_detail(
-		    &request->reason, CAUSE_ADDRESS_ASKED, "%s", text);
-		return;
-	}
-	reason_set_detail(
-	    &request->reason, CAUSE_ADDRESS_UNREACHABLE, "%s", text);
-	if (request->lost == 0)
-		request->lost = now;
-	else if (now - request->lost >= CLAIM_ROUTE_MS)
-		request_fail(ipam, request, &request->reason);
 }
 
 /*

@@ -5,7 +5,7 @@
 
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile_internal.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/rule_expand.h"
 #include "weaved/kube/policy/tiers.h"
@@ -24,100 +24,9 @@ static const uint32_t capacity[TABLES] = {
 };
 #define SHARE_ALL 65536 /* "share" that allows the whole capacity */
 
-/*
- * Our record of a set that the netcfg process has. The set is made from one
- * interned value: a INTERN_PEERS, INTERN_NAMED_PORT, INTERN_DOMAIN,
- * INTERN_NETWORKS, INTERN_NETWORKS6 or INTERN_BRIDGES. The last stands for the
- * bridges that are missing (node_addresses.h) in the networks that are its only
- * part. Its data is the cluster's node_addresses_version, so that a change of
- * the nodes leads to a new set.
- */
-struct set {
-	TAILQ_ENTRY(set) entry;
-	struct intern *intern;
-	uint32_t number;
-	uint32_t refs; /* how many TERM_ROWs in chains use the set */
-	uint32_t n; /* number of members */
-	/*
-	 * The addresses that netcfg has in this set. If "intern" is a
-	 * INTERN_NAMED_PORT, "ports" has the port of each address, or 0 if the
-	 * address is not in the set. Otherwise, "bits" has a bit for each
-	 * address, which is 1 if the address is in the set. The index of an
-	 * address in "ports" or "bits" is the field "slot" of struct address.
-	 */
-	uint8_t *bits;
-	uint16_t *ports;
-	uint32_t capacity; /* how many slots fit into "bits" or "ports" */
-};
-
-/*
- * Our record of a chain that the netcfg process has. The chain is made from one
- * interned value, a INTERN_CHAIN, whose parts are TERM_ROWs. Each INTERN_ROW
- * allows connections with some peers on some ports. It has two parts: the
- * peers, a INTERN_BRIDGES or of a kind that a INTERN_PEER_LIST can contain, and
- * the ports, of a kind that a INTERN_PORT_LIST can contain. A row for unknown
- * pods has networks as its peers, and as a third part the pods to except. A row
- * for domainNames has a INTERN_DOMAIN there.
- *
- * The chain's data is its direction, and one more byte if it is tiered. In a
- * tiered chain the order of rows counts, and a row's data is its row_action.
- */
-struct chain {
-	TAILQ_ENTRY(chain) entry;
-	struct intern *intern;
-	uint32_t number;
-	uint32_t refs; /* number of pods that use the chain */
-	uint32_t n; /* number of rules */
-};
-
-struct compiler {
-	struct cluster *cluster;
-	compiler_send *send;
-	void *arg;
-	TAILQ_HEAD(set_list, set) sets;
-	TAILQ_HEAD(, chain) chains;
-	uint32_t last_set;
-	uint32_t last_chain;
-	uint32_t serial;
-	size_t isolated;
-	bool whole;
-	bool tiered; /* see struct policy_begin */
-	bool begun; /* POLICY_BEGIN has been sent for this change */
-	bool failed; /* there was no memory for this change */
-	bool full; /* this change exceeds even the limits of netcfg */
-	uint32_t used[TABLES]; /* what the rules take up in netcfg's tables */
-	/* part of room[] that one namespace may take up, in 1/SHARE_ALL */
-	uint32_t share;
-	/*
-	 * the namespace for whose pod rules are being added, or NULL if its use
-	 * is not counted, because only what has changed is sent
-	 */
-	struct namespace *charged;
-	struct policy_members added;
-	struct policy_members removed;
-	struct policy_ranges ranges;
-	struct policy_rules rules;
-};
-
 static void begin(struct compiler *);
-static void emit(struct compiler *, uint32_t, const void *, size_t);
 static void emit_number(struct compiler *, uint32_t, uint32_t);
-static void use(struct compiler *, enum table, uint32_t);
 static bool stopped(const struct compiler *);
-static void members_flush(struct compiler *, struct policy_members *);
-static void members_add(
-    struct compiler *, struct policy_members *, uint32_t, uint32_t, uint16_t);
-static bool set_grow(struct set *, uint32_t);
-static uint16_t set_want(const struct set *, const struct address *);
-static uint16_t set_has(const struct set *, uint32_t);
-static void set_record(struct set *, uint32_t, uint16_t);
-static void set_update(struct compiler *, struct set *, const struct address *);
-static void send_networks(
-    struct compiler *, struct set *, const struct intern *);
-static void set_add_pods(struct compiler *, struct set *);
-static void set_fill(struct compiler *, struct set *);
-static struct set *set_get(struct compiler *, struct intern *);
-static void set_free(struct compiler *, struct set *);
 static bool is_set(const struct intern *);
 static void add_rule(struct compiler *, const struct pod *,
     const struct intern *, enum direction, struct builder *);
@@ -187,7 +96,7 @@ compiler_restart(struct compiler *compiler)
 	while ((chain = TAILQ_FIRST(&compiler->chains)) != NULL)
 		chain_free(compiler, chain);
 	while ((set = TAILQ_FIRST(&compiler->sets)) != NULL)
-		set_free(compiler, set);
+		compiler_set_free(compiler, set);
 	compiler->last_set = compiler->last_chain = 0;
 	compiler->isolated = 0;
 	compiler->whole = true;
@@ -217,8 +126,9 @@ begin(struct compiler *compiler)
 	compiler->send(compiler->arg, POLICY_BEGIN, &message, sizeof(message));
 }
 
-static void
-emit(struct compiler *compiler, uint32_t type, const void *data, size_t len)
+void
+compiler_emit(
+    struct compiler *compiler, uint32_t type, const void *data, size_t len)
 {
 	begin(compiler);
 	compiler->send(compiler->arg, type, data, len);
@@ -229,15 +139,15 @@ emit_number(struct compiler *compiler, uint32_t type, uint32_t number)
 {
 	struct policy_number message = {number};
 
-	emit(compiler, type, &message, sizeof(message));
+	compiler_emit(compiler, type, &message, sizeof(message));
 }
 
 /*
  * Counts n new entries of a table. If the namespace that needs them exceeds its
  * share, refuses that namespace.
  */
-static void
-use(struct compiler *compiler, enum table table, uint32_t n)
+void
+compiler_use(struct compiler *compiler, enum table table, uint32_t n)
 {
 	struct namespace *charged = compiler->charged;
 
@@ -258,232 +168,6 @@ stopped(const struct compiler *compiler)
 {
 	return compiler->failed || compiler->full ||
 	    (compiler->charged != NULL && compiler->charged->refused);
-}
-
-static void
-members_flush(struct compiler *compiler, struct policy_members *members)
-{
-	if (members->n > 0)
-		emit(compiler, POLICY_MEMBERS, members,
-		    policy_members_len(members->n));
-	members->n = 0;
-}
-
-static void
-members_add(struct compiler *compiler, struct policy_members *members,
-    uint32_t first, uint32_t last, uint16_t port)
-{
-	members->members[members->n++] =
-	    (struct policy_member){.first = first, .last = last, .port = port};
-	if (members->n == POLICY_MEMBERS_MAX)
-		members_flush(compiler, members);
-}
-
-/* Grows the set to this many slots. */
-static bool
-set_grow(struct set *set, uint32_t slots)
-{
-	void *moved;
-
-	if (slots <= set->capacity)
-		return true;
-	if (set->intern->kind == INTERN_NAMED_PORT) {
-		moved = recallocarray(
-		    set->ports, set->capacity, slots, sizeof(*set->ports));
-		if (moved != NULL)
-			set->ports = moved;
-	} else {
-		moved = recallocarray(
-		    set->bits, (set->capacity + 7) / 8, (slots + 7) / 8, 1);
-		if (moved != NULL)
-			set->bits = moved;
-	}
-	if (moved != NULL)
-		set->capacity = slots;
-	return moved != NULL;
-}
-
-/*
- * For a set of named ports, returns the port that the set should have for this
- * address, or 0 for none. For other sets, returns 1 if the set should contain
- * the address, otherwise 0.
- */
-static uint16_t
-set_want(const struct set *set, const struct address *address)
-{
-	const struct pod *pod = address_owner(address);
-
-	if (pod == NULL)
-		return 0;
-	return set->intern->kind == INTERN_NAMED_PORT
-	    ? pod_port(pod, set->intern)
-	    : peers_have(set->intern, pod);
-}
-
-static uint16_t
-set_has(const struct set *set, uint32_t slot)
-{
-	return set->intern->kind == INTERN_NAMED_PORT
-	    ? set->ports[slot]
-	    : set->bits[slot / 8] >> slot % 8 & 1;
-}
-
-static void
-set_record(struct set *set, uint32_t slot, uint16_t value)
-{
-	uint8_t bit = (uint8_t)(1u << slot % 8);
-
-	if (set->intern->kind == INTERN_NAMED_PORT)
-		set->ports[slot] = value;
-	else if (value != 0)
-		set->bits[slot / 8] |= bit;
-	else
-		set->bits[slot / 8] &= (uint8_t)~bit;
-}
-
-static void
-set_update(
-    struct compiler *compiler, struct set *set, const struct address *address)
-{
-	bool named = set->intern->kind == INTERN_NAMED_PORT;
-	uint16_t want = set_want(set, address);
-	uint16_t has = set_has(set, address->slot);
-
-	if (want == has)
-		return;
-	if (has != 0) {
-		members_add(compiler, &compiler->removed, address->addr,
-		    address->addr, named ? has : 0);
-		compiler->used[TABLE_MEMBERS]--;
-		set->n--;
-	}
-	if (want != 0) {
-		members_add(compiler, &compiler->added, address->addr,
-		    address->addr, named ? want : 0);
-		use(compiler, TABLE_MEMBERS, 1);
-		set->n++;
-	}
-	set_record(set, address->slot, want);
-}
-
-static void
-send_networks(
-    struct compiler *compiler, struct set *set, const struct intern *networks)
-{
-	const bool ipv4 = networks->kind == INTERN_NETWORKS;
-	const struct policy_set message = {
-	    set->number, ipv4 ? POLICY_NETWORKS : POLICY_NETWORKS6};
-	struct policy_ranges *part = &compiler->ranges;
-	size_t n;
-	const struct policy_range *ranges = networks_ranges(networks, &n);
-
-	emit(compiler, POLICY_SET, &message, sizeof(message));
-	for (size_t i = 0; ipv4 && i < n; i++)
-		members_add(compiler, &compiler->added,
-		    ipaddr_ipv4(ranges[i].first), ipaddr_ipv4(ranges[i].last),
-		    0);
-	for (size_t i = 0; !ipv4 && i < n; i += part->n) {
-		part->set = set->number;
-		part->n = n - i < POLICY_RANGES_MAX ? (uint32_t)(n - i)
-						    : POLICY_RANGES_MAX;
-		memcpy(part->ranges, &ranges[i], part->n * sizeof(*ranges));
-		emit(compiler, POLICY_RANGES, part, policy_ranges_len(part->n));
-	}
-	set->n = (uint32_t)n;
-	use(compiler, TABLE_MEMBERS, set->n);
-}
-
-/*
- * Adds the matching pods to a set. Most policies name few namespaces, so the
- * pods of the others are skipped.
- */
-static void
-set_add_pods(struct compiler *compiler, struct set *set)
-{
-	struct namespace *namespace;
-	struct pod *pod;
-
-	RB_FOREACH(namespace, namespace_tree, &compiler->cluster->namespaces) {
-		if (set->intern->kind == INTERN_PEERS &&
-		    !peers_select(set->intern, namespace))
-			continue;
-		RB_FOREACH(pod, pod_tree, &namespace->pods)
-			if (pod->address != NULL)
-				set_update(compiler, set, pod->address);
-	}
-}
-
-/* Sends a new set and its members to the netcfg process. */
-static void
-set_fill(struct compiler *compiler, struct set *set)
-{
-	const struct cluster *cluster = compiler->cluster;
-	struct policy_set message = {set->number, POLICY_ADDRESSES};
-	struct intern *networks;
-
-	compiler->added.set = set->number;
-	if (intern_is_networks(set->intern)) {
-		networks = set->intern->kind == INTERN_BRIDGES
-		    ? node_addresses_missing(cluster, set->intern->parts[0])
-		    : intern_ref(set->intern);
-		if (networks != NULL)
-			send_networks(compiler, set, networks);
-		compiler->failed |= networks == NULL;
-		intern_unref(cluster->interns, networks);
-	} else if (set->intern->kind == INTERN_DOMAIN) {
-		message.kind = POLICY_DOMAIN;
-		memcpy(&message.domain, intern_data(set->intern),
-		    sizeof(message.domain));
-		emit(compiler, POLICY_SET, &message, sizeof(message));
-	} else {
-		if (set->intern->kind == INTERN_NAMED_PORT)
-			message.kind = POLICY_ADDRESS_PORTS;
-		emit(compiler, POLICY_SET, &message, sizeof(message));
-		set_add_pods(compiler, set);
-	}
-	members_flush(compiler, &compiler->added);
-}
-
-/*
- * Returns a new reference to the set for this interned value, or NULL if there
- * is no memory.
- */
-static struct set *
-set_get(struct compiler *compiler, struct intern *intern)
-{
-	struct set *set = intern->made;
-
-	if (set == NULL) {
-		if ((set = calloc(1, sizeof(*set))) == NULL)
-			return NULL;
-		set->intern = intern_ref(intern);
-		if (!intern_is_networks(intern) &&
-		    !set_grow(set, compiler->cluster->nslots)) {
-			intern_unref(compiler->cluster->interns, intern);
-			free(set);
-			return NULL;
-		}
-		intern->made = set;
-		set->number = ++compiler->last_set;
-		TAILQ_INSERT_TAIL(&compiler->sets, set, entry);
-		use(compiler, TABLE_SETS, 1);
-		set_fill(compiler, set);
-	}
-	set->refs++;
-	return set;
-}
-
-static void
-set_free(struct compiler *compiler, struct set *set)
-{
-	TAILQ_REMOVE(&compiler->sets, set, entry);
-	compiler->used[TABLE_SETS]--;
-	compiler->used[TABLE_MEMBERS] -= set->n;
-	set->intern->made = NULL;
-	intern_unref(compiler->cluster->interns, set->intern);
-	free(set->bits);
-	free(set->ports);
-	free(set);
 }
 
 static bool
@@ -593,7 +277,7 @@ chain_intern(
 static void
 rules_flush(struct compiler *compiler)
 {
-	emit(compiler, POLICY_RULES, &compiler->rules,
+	compiler_emit(compiler, POLICY_RULES, &compiler->rules,
 	    policy_rules_len(compiler->rules.n));
 	compiler->rules.n = 0;
 }
@@ -604,7 +288,7 @@ rules_add(struct compiler *compiler, const struct policy_rule *rule)
 	if (compiler->rules.n == POLICY_RULES_MAX)
 		rules_flush(compiler);
 	compiler->rules.rules[compiler->rules.n++] = *rule;
-	use(compiler, TABLE_RULES, 1);
+	compiler_use(compiler, TABLE_RULES, 1);
 }
 
 /*
@@ -698,7 +382,7 @@ chain_get(
 	chain->number = ++compiler->last_chain;
 	intern->made = chain;
 	TAILQ_INSERT_TAIL(&compiler->chains, chain, entry);
-	use(compiler, TABLE_CHAINS, 1);
+	compiler_use(compiler, TABLE_CHAINS, 1);
 	/*
 	 * chain_free() drops a reference to each set that exists, so count them
 	 * even if the chain is given up.
@@ -708,8 +392,8 @@ chain_get(
 			if (is_set(intern->parts[i]->parts[j]) &&
 			    (intern->parts[i]->parts[j]->made != NULL ||
 				!stopped(compiler)) &&
-			    set_get(compiler, intern->parts[i]->parts[j]) ==
-				NULL)
+			    compiler_set_get(
+				compiler, intern->parts[i]->parts[j]) == NULL)
 				compiler->failed = true;
 	if (compiler->failed)
 		return chain;
@@ -805,7 +489,7 @@ pod_send(struct compiler *compiler, struct address *address,
 		message.ingress = chains[INGRESS]->number;
 	if (chains[EGRESS] != NULL)
 		message.egress = chains[EGRESS]->number;
-	emit(compiler, POLICY_POD, &message, sizeof(message));
+	compiler_emit(compiler, POLICY_POD, &message, sizeof(message));
 }
 
 /*
@@ -842,7 +526,7 @@ remove_unused(struct compiler *compiler)
 	    set, &compiler->sets, set_list, entry, next_set)
 		if (set->refs == 0) {
 			emit_number(compiler, POLICY_SET_GONE, set->number);
-			set_free(compiler, set);
+			compiler_set_free(compiler, set);
 		}
 }
 
@@ -953,16 +637,16 @@ run(struct compiler *compiler)
 		    intern_is_networks(set->intern) ||
 		    set->intern->kind == INTERN_DOMAIN)
 			continue;
-		if (!set_grow(set, cluster->nslots)) {
+		if (!compiler_set_grow(set, cluster->nslots)) {
 			compiler->failed = true;
 			break;
 		}
 		compiler->added.set = compiler->removed.set = set->number;
 		for (address = cluster->changed; address != NULL;
 		    address = address->next_changed)
-			set_update(compiler, set, address);
-		members_flush(compiler, &compiler->removed);
-		members_flush(compiler, &compiler->added);
+			compiler_set_update(compiler, set, address);
+		compiler_members_flush(compiler, &compiler->removed);
+		compiler_members_flush(compiler, &compiler->added);
 	}
 	for (address = cluster->changed;
 	    address != NULL && !compiler->failed && !compiler->full;
@@ -977,7 +661,7 @@ run(struct compiler *compiler)
 	if (!compiler->begun)
 		return 0;
 	message.serial = compiler->serial;
-	emit(compiler, POLICY_COMMIT, &message, sizeof(message));
+	compiler_emit(compiler, POLICY_COMMIT, &message, sizeof(message));
 	compiler->whole = compiler->begun = false;
 	return message.serial;
 }

@@ -4,42 +4,21 @@
 #include <sodium.h>
 
 #include "common/ratelimit.h"
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/gossip/gossip_internal.h"
 
-#define TOPOLOGY "topology"
-#define IPAM "IPallocation"
-#define MULTICAST "weaved-multicast"
-#define PODS "weaved-pods"
-/* highest kind of message in an IPAM unicast (docs/protocol-weave.md 10.2) */
-#define IPAM_KIND_LAST 2
 #define HOPS_MAX 64 /* maximum number of random neighbours to send gossip to */
 /* bytes; GOSSIP_PASS_TOTAL does not limit messages shorter than this */
 #define GOSSIP_SMALL 65536
 
-/*
- * Data to pass on: the topology records of the peers in "names", or the bytes
- * in "blob".
- */
-struct payload {
-	const uint64_t *names;
-	size_t nnames;
-	struct blob *blob;
-};
-
-static struct blob *blob_new(const uint8_t *, size_t);
-static void blob_release(struct blob *);
 static struct gossip_item *item_new(
     struct channel *, uint8_t, uint64_t, uint64_t);
 static void item_free(struct gossip_item *);
 static struct gossip_item *item_find(const struct gossip_queue *,
     const struct channel *, uint8_t, uint64_t, uint64_t);
 static size_t item_add(struct gossip_item *, const struct payload *);
-static struct channel *channel_find(struct mesh *, const char *);
 static void enqueue(struct mesh *, struct connection *, struct channel *,
     uint8_t, uint64_t, const struct payload *);
 static void enqueue_to(struct mesh *, uint64_t, struct channel *, uint8_t,
-    uint64_t, const struct payload *);
-static void pass_on(struct mesh *, struct channel *, uint8_t, uint64_t,
     uint64_t, const struct payload *);
 static void pass_gossip(
     struct mesh *, struct channel *, uint64_t, const struct payload *);
@@ -47,13 +26,6 @@ static void pass_broadcast(
     struct mesh *, struct channel *, uint64_t, const struct payload *);
 static void defer(struct mesh *, struct channel *, uint8_t, uint64_t, uint64_t,
     const struct payload *);
-static bool receive_topology(struct mesh *, const struct connection *,
-    const struct envelope *, struct reason *, uint64_t);
-static void receive_unicast(struct mesh *, struct connection *,
-    struct envelope *, const uint8_t *, size_t, uint64_t);
-static bool unicast_harmful(const uint8_t *, size_t, struct envelope *);
-static void receive_other(struct mesh *, struct connection *, struct channel *,
-    const struct envelope *, uint64_t);
 static bool send_envelope(struct connection *, const struct gossip_item *,
     uint64_t, const uint8_t *, size_t);
 static void encoded_forget(struct gossip_encoded *);
@@ -73,8 +45,8 @@ pick(void *arg, uint32_t bound)
 	return randombytes_uniform(bound);
 }
 
-static struct blob *
-blob_new(const uint8_t *data, size_t len)
+struct blob *
+gossip_blob_new(const uint8_t *data, size_t len)
 {
 	struct blob *blob = malloc(sizeof(*blob) + len);
 
@@ -87,8 +59,8 @@ blob_new(const uint8_t *data, size_t len)
 	return blob;
 }
 
-static void
-blob_release(struct blob *blob)
+void
+gossip_blob_release(struct blob *blob)
 {
 	if (--blob->refs == 0)
 		free(blob);
@@ -116,7 +88,7 @@ item_free(struct gossip_item *item)
 
 	while ((link = TAILQ_FIRST(&item->blobs)) != NULL) {
 		TAILQ_REMOVE(&item->blobs, link, entry);
-		blob_release(link->blob);
+		gossip_blob_release(link->blob);
 		free(link);
 	}
 	nameset_free(&item->names);
@@ -216,8 +188,8 @@ gossip_queue_free(struct connection *conn)
  * Returns the channel with this name, and adds it first if it is new. Returns
  * NULL if there are too many channels to add one.
  */
-static struct channel *
-channel_find(struct mesh *mesh, const char *name)
+struct channel *
+gossip_find_channel(struct mesh *mesh, const char *name)
 {
 	struct gossip *gossip = &mesh->gossip;
 	struct channel *channel;
@@ -340,8 +312,8 @@ pass_broadcast(struct mesh *mesh, struct channel *channel, uint64_t source,
  * Gossip and broadcasts need up-to-date routes (docs/protocol-weave.md 4.2), so
  * they are deferred if the routes must first be computed again.
  */
-static void
-pass_on(struct mesh *mesh, struct channel *channel, uint8_t tag,
+void
+gossip_pass_on(struct mesh *mesh, struct channel *channel, uint8_t tag,
     uint64_t source, uint64_t except, const struct payload *payload)
 {
 	if (mesh->routes_due != 0)
@@ -412,7 +384,8 @@ gossip_send_names(
 	struct payload payload = {
 	    .names = names->names, .nnames = names->count};
 
-	pass_on(mesh, &mesh->gossip.topology, WIRE_GOSSIP, 0, except, &payload);
+	gossip_pass_on(
+	    mesh, &mesh->gossip.topology, WIRE_GOSSIP, 0, except, &payload);
 }
 
 void
@@ -498,8 +471,8 @@ gossip_tick(struct mesh *mesh, uint64_t now)
 		send_to_neighbours(mesh, now);
 		gossip_dns_send(mesh, NULL);
 		if (mesh->gossip.local.local)
-			pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP, 0, 0,
-			    &(struct payload){0});
+			gossip_pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP,
+			    0, 0, &(struct payload){0});
 	}
 	return next < mesh->gossip.periodic ? next : mesh->gossip.periodic;
 }
@@ -507,8 +480,8 @@ gossip_tick(struct mesh *mesh, uint64_t now)
 void
 gossip_broadcast(struct mesh *mesh, uint64_t source)
 {
-	pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP_BROADCAST, source, 0,
-	    &(struct payload){0});
+	gossip_pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP_BROADCAST, source,
+	    0, &(struct payload){0});
 }
 
 void
@@ -516,32 +489,32 @@ gossip_put_names(struct mesh *mesh, struct connection *conn, uint64_t source,
     uint64_t except, const uint8_t *data, size_t len)
 {
 	struct channel *channel = &mesh->gossip.channels[GOSSIP_NAMES];
-	const struct payload payload = {.blob = blob_new(data, len)};
+	const struct payload payload = {.blob = gossip_blob_new(data, len)};
 
 	if (payload.blob == NULL)
 		return;
 	if (conn != NULL)
 		enqueue(mesh, conn, channel, WIRE_GOSSIP, 0, &payload);
 	else if (source == PEERNAME_UNKNOWN)
-		pass_on(mesh, channel, WIRE_GOSSIP, 0, except, &payload);
+		gossip_pass_on(mesh, channel, WIRE_GOSSIP, 0, except, &payload);
 	else
-		pass_on(
+		gossip_pass_on(
 		    mesh, channel, WIRE_GOSSIP_BROADCAST, source, 0, &payload);
-	blob_release(payload.blob);
+	gossip_blob_release(payload.blob);
 }
 
 void
 gossip_broadcast_data(
     struct mesh *mesh, struct channel *channel, const uint8_t *data, size_t len)
 {
-	const struct payload payload = {.blob = blob_new(data, len)};
+	const struct payload payload = {.blob = gossip_blob_new(data, len)};
 
 	if (payload.blob == NULL)
 		return;
 	mesh->urgent = true;
-	pass_on(
+	gossip_pass_on(
 	    mesh, channel, WIRE_GOSSIP_BROADCAST, mesh->conf.name, 0, &payload);
-	blob_release(payload.blob);
+	gossip_blob_release(payload.blob);
 }
 
 void
@@ -571,204 +544,6 @@ gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
 		connection_send(conn, enc.data[0], enc.data + 1, enc.len - 1);
 	gob_encode_free(&enc);
 	return ok;
-}
-
-bool
-gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
-    size_t len, struct reason *reason, uint64_t now)
-{
-	struct channel *channel;
-	struct envelope env;
-
-	if (!envelope_parse(body, len, &env)) {
-		reason_set(reason, CAUSE_BAD_GOSSIP);
-		return false;
-	}
-	if (env.odd) {
-		mesh->channels_refused++;
-		return true;
-	}
-	if (env.tag == WIRE_GOSSIP_UNICAST) {
-		receive_unicast(mesh, conn, &env, body, len, now);
-		return true;
-	}
-	/*
-	 * Do not pass our own broadcast on when it comes back, because it would
-	 * circulate for ever.
-	 */
-	if (env.tag == WIRE_GOSSIP_BROADCAST && env.source == mesh->conf.name)
-		return true;
-	channel = channel_find(mesh, env.channel);
-	if (channel == NULL)
-		return true;
-	if (channel->topology)
-		return receive_topology(mesh, conn, &env, reason, now);
-	if (channel == &mesh->gossip.multicast &&
-	    env.tag == WIRE_GOSSIP_BROADCAST && mesh->ops->multicast != NULL)
-		mesh->ops->multicast(env.source, env.data, env.len, now);
-	if (channel == &mesh->gossip.pods && env.tag == WIRE_GOSSIP_BROADCAST)
-		mesh_pod_receive(mesh, conn, &env);
-	if (channel->local) /* ops->receive() informs other peers if needed */
-		mesh->gossip.ops->receive(mesh->gossip.arg,
-		    env.tag == WIRE_GOSSIP_BROADCAST ? env.source
-						     : PEERNAME_UNKNOWN,
-		    env.data, env.len, now);
-	else if (channel == &mesh->gossip.channels[GOSSIP_NAMES] &&
-	    mesh->gossip.names != NULL)
-		gossip_dns_receive(mesh, conn, &env, now);
-	else
-		receive_other(mesh, conn, channel, &env, now);
-	return true;
-}
-
-void
-gossip_learnt(
-    struct mesh *mesh, const struct topology_update *update, uint64_t now)
-{
-	uint32_t suppressed;
-
-	if (update->nfresh > 0 || update->left_out > 0)
-		mesh_collect_later(mesh, now);
-	mesh->left_out += update->left_out;
-	mesh->hostile += update->hostile;
-	if (update->left_out > 0 &&
-	    log_limit_pass(&mesh->log_caps, now, &suppressed))
-		log_warn("the mesh has too many peers; this host ignores %zu "
-			 "of them",
-		    update->left_out);
-	if (update->nfresh > 0) {
-		mesh_routes_changed(mesh, now);
-		mesh->targets_changed |=
-		    mesh->nneighbours + 1 < topology_count(mesh->topology);
-	}
-	if (topology_resolve_short_id(mesh->topology) || update->self_raised)
-		mesh_announce(mesh, PEERNAME_UNKNOWN, now);
-	/*
-	 * These peers have restarted, but their new records have lower versions
-	 * than their old ones. Announce the old records, so that each peer
-	 * gives its new record a higher version than the old one has.
-	 */
-	for (size_t i = 0; i < update->noutdone; i++)
-		mesh_announce(mesh, update->outdone[i], now);
-}
-
-static bool
-receive_topology(struct mesh *mesh, const struct connection *conn,
-    const struct envelope *env, struct reason *reason, uint64_t now)
-{
-	struct topology_update update;
-	struct payload payload = {0};
-	bool broadcast = env->tag == WIRE_GOSSIP_BROADCAST;
-
-	if (!broadcast && topology_stale(mesh->topology, env->data, env->len))
-		return true;
-	reason_set(reason, CAUSE_BAD_TOPOLOGY);
-	if (!topology_merge(mesh->topology, conn->features.name, env->data,
-		env->len, &update, reason->detail, sizeof(reason->detail)))
-		return false;
-	gossip_learnt(mesh, &update, now);
-	payload.names = broadcast ? update.named : update.fresh;
-	payload.nnames = broadcast ? update.nnamed : update.nfresh;
-	if (payload.nnames > 0)
-		pass_on(mesh, &mesh->gossip.topology, env->tag,
-		    broadcast ? env->source : 0, broadcast ? 0 : env->source,
-		    &payload);
-	topology_update_free(&update);
-	return true;
-}
-
-/*
- * Handles a message on a channel that this host does not use, but only passes
- * on. IPAM's channel is such a channel if IPAM is off on this host.
- */
-static void
-receive_other(struct mesh *mesh, struct connection *conn,
-    struct channel *channel, const struct envelope *env, uint64_t now)
-{
-	struct payload payload = {0};
-	bool broadcast = env->tag == WIRE_GOSSIP_BROADCAST;
-
-	if (ratelimit_wait(conn->relay_ratelimit, GOSSIP_PASS_CREDIT, now) >
-	    0) {
-		mesh->gossip_dropped++;
-		return;
-	}
-	if (surrogate_seen(mesh->gossip.seen, channel->name,
-		broadcast ? env->source : PEERNAME_UNKNOWN, env->data, env->len,
-		now))
-		return;
-	ratelimit_spend(&conn->relay_ratelimit, GOSSIP_PASS_PAUSE, now);
-	payload.blob = blob_new(env->data, env->len);
-	if (payload.blob == NULL)
-		return;
-	pass_on(mesh, channel, env->tag, broadcast ? env->source : 0,
-	    broadcast ? 0 : env->source, &payload);
-	blob_release(payload.blob);
-}
-
-/*
- * Returns true for unicasts that make a Weave Net router crash, stop receiving
- * (docs/protocol-weave.md 13), or close the connection to the peer that passed
- * them on.
- */
-static bool
-unicast_harmful(const uint8_t *body, size_t len, struct envelope *env)
-{
-	if (!envelope_parse_data(body, len, env) ||
-	    strcmp(env->channel, TOPOLOGY) == 0)
-		return true;
-	return strcmp(env->channel, IPAM) == 0 &&
-	    (env->len == 0 || env->data[0] > IPAM_KIND_LAST);
-}
-
-/*
- * A bad unicast is dropped but does not end the connection, because the
- * neighbour may only have passed it on.
- */
-static void
-receive_unicast(struct mesh *mesh, struct connection *conn,
-    struct envelope *env, const uint8_t *body, size_t len, uint64_t now)
-{
-	const struct gossip *gossip = &mesh->gossip;
-	struct connection *next =
-	    path_next_hop_conn(&mesh->paths, env->destination, conn);
-	const char *why = "this host has no route to that peer";
-	char name[PEERNAME_STRLEN];
-	uint32_t suppressed;
-
-	/*
-	 * A unicast is not returned to the neighbour it came from, because that
-	 * neighbour would send it here again.
-	 */
-	if (unicast_harmful(body, len, env)) {
-		why = "malformed";
-	} else if (env->destination == mesh->conf.name) {
-		if (strcmp(env->channel, SHORTCUT_CHANNEL) == 0)
-			shortcut_receive(&mesh->paths, env->source, env->data,
-			    env->len, now);
-		else if (strcmp(env->channel, REMOVAL_CHANNEL) == 0 &&
-		    mesh->ops->removal != NULL)
-			mesh->ops->removal(env->source, env->data, env->len);
-		else if (strcmp(env->channel, FLOWS_CHANNEL) == 0)
-			mesh_flows_receive(
-			    mesh, env->source, env->data, env->len);
-		else if (gossip->local.local &&
-		    strcmp(env->channel, gossip->local.name) == 0)
-			gossip->ops->unicast(
-			    gossip->arg, env->source, env->data, env->len, now);
-		return;
-	} else if (next != NULL &&
-	    connection_pending(next) > GOSSIP_PASS_OUTPUT) {
-		why = "the next peer on the path reads too slowly";
-		mesh->gossip_dropped++;
-	} else if (next != NULL && next != conn) {
-		connection_send(next, env->tag, body + 1, len - 1);
-		return;
-	}
-	if (log_limit_pass(&mesh->log_gossip, now, &suppressed))
-		log_warn("dropped a message that another peer sent to %s: %s "
-			 "(%u similar lines left out)",
-		    peername_format(env->destination, name), why, suppressed);
 }
 
 /*
@@ -923,7 +698,7 @@ send_blob(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
 	    conn, item, mesh->conf.name, link->blob->data, link->blob->len);
 	TAILQ_REMOVE(&item->blobs, link, entry);
 	conn->queued -= link->blob->len + sizeof(*link);
-	blob_release(link->blob);
+	gossip_blob_release(link->blob);
 	free(link);
 	return TAILQ_EMPTY(&item->blobs);
 }

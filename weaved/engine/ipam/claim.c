@@ -1,0 +1,138 @@
+/*
+ * Claims of a given address, which wait in the queue of request.c.
+ *
+ * A claim also obeys rule 1 of that file. It succeeds if the id has the address
+ * already, or if the address is free in our ranges or outside the range. It
+ * fails if another id has it; only the record of a nameless port can be taken
+ * over. If a peer owns the address, we ask for it. The claim then fails at a
+ * denial, or after CLAIM_ROUTE_MS without a route.
+ */
+#include <string.h>
+
+#include "common/podid.h"
+#include "weaved/engine/ipam/allocator_internal.h"
+
+static bool rename_port(struct ipam *, struct request *, struct owner *);
+static void record_claim(struct ipam *, struct request *, bool, uint64_t);
+static void claim_elsewhere(
+    struct ipam *, struct request *, uint64_t, uint64_t);
+
+void
+ipam_claim(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
+    const char *owner, uint32_t addr, uint8_t len, uint64_t deadline,
+    uint64_t now)
+{
+	struct request *request =
+	    request_new(ipam, REQUEST_CLAIM, id, owner, deadline);
+
+	if (request == NULL)
+		return;
+	request->asker = asker;
+	request->addr = addr;
+	request->len = len;
+	requests_try(ipam, now);
+	ipam_commit(ipam, now);
+}
+
+/*
+ * If the address is recorded for a bridge port, records it for request->owner
+ * instead, and returns true. This need not be undone if the request fails,
+ * because the address stays in use.
+ */
+static bool
+rename_port(struct ipam *ipam, struct request *request, struct owner *owner)
+{
+	if ((request->asker != IPAM_RUNNING &&
+		request->asker != IPAM_BY_HAND) ||
+	    strncmp(owner->id, CTL_PORT_ID, strlen(CTL_PORT_ID)) != 0)
+		return false;
+	owners_remove(&ipam->owners, owner);
+	owners_add(&ipam->owners, request->owner, request->addr, request->len);
+	ipam_changed(ipam);
+	return true;
+}
+
+static void
+record_claim(
+    struct ipam *ipam, struct request *request, bool in_space, uint64_t now)
+{
+	if (!owners_add(
+		&ipam->owners, request->owner, request->addr, request->len)) {
+		if (in_space)
+			space_release(&ipam->space, request->addr, NULL);
+		request_fail(ipam, request, REASON(IPAM_ADDRESSES));
+		return;
+	}
+	if (in_space && request->asker < IPAM_RUNNING &&
+	    podid_is_container(request->owner))
+		space_fix(&ipam->space, request->addr);
+	ipam->counters.claims++;
+	request_decide(ipam, request, request->addr, request->len, true, now);
+}
+
+void
+claim_try(struct ipam *ipam, struct request *request, uint64_t now)
+{
+	uint32_t addr = request->addr;
+	bool inside = addr >= ipam->universe.start && addr < ipam->universe.end;
+	struct owner *owner;
+	struct reason why;
+	uint64_t peer;
+
+	owner = inside ? owners_find_addr(&ipam->owners, addr)
+		       : owners_find(&ipam->owners, request->owner, addr);
+	if (inside && request_blocked_by_ring(ipam, request, owner, now))
+		return;
+	/*
+	 * Rescan first: the recorded owner may be gone, or a foreign port may
+	 * have taken the address since the last scan.
+	 */
+	if (inside &&
+	    (owner == NULL ? ipam->ports.foreign
+			   : ports_may_free(owner, true, now)) &&
+	    ports_await(ipam, request, now))
+		return;
+	if (owner != NULL &&
+	    (strcmp(owner->id, request->owner) == 0 ||
+		rename_port(ipam, request, owner)))
+		request_decide(ipam, request, addr, request->len, false, now);
+	else if (owner != NULL) {
+		reason_set_detail(&why, CAUSE_ADDRESS_OWNED, "%s", owner->id);
+		request_fail(ipam, request, &why);
+	} else if (!inside)
+		record_claim(ipam, request, false, now);
+	else if (!ipam_has_ring(ipam))
+		request_await_ring(ipam, request);
+	else if ((peer = ring_owner(&ipam->ring, addr)) != ipam->conf.name)
+		claim_elsewhere(ipam, request, peer, now);
+	else if (space_claim(&ipam->space, addr))
+		record_claim(ipam, request, true, now);
+	else
+		request_fail(ipam, request, REASON(ADDRESS_USED));
+}
+
+static void
+claim_elsewhere(
+    struct ipam *ipam, struct request *request, uint64_t peer, uint64_t now)
+{
+	struct ip_range range = {request->addr, request->addr + 1};
+	char text[IPAM_PEER_TEXT];
+
+	if (ipam->conf.host_ranges) {
+		request_fail(ipam, request, REASON(ADDRESS_NOT_ASSIGNED));
+		return;
+	}
+	ipam_peer_text(ipam, peer, text, sizeof(text));
+	if (ipam_request_space(ipam, peer, range)) {
+		request->lost = 0;
+		reason_set_detail(
+		    &request->reason, CAUSE_ADDRESS_ASKED, "%s", text);
+		return;
+	}
+	reason_set_detail(
+	    &request->reason, CAUSE_ADDRESS_UNREACHABLE, "%s", text);
+	if (request->lost == 0)
+		request->lost = now;
+	else if (now - request->lost >= CLAIM_ROUTE_MS)
+		request_fail(ipam, request, &request->reason);
+}

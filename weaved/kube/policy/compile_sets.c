@@ -1,0 +1,249 @@
+/* Keeps the address sets in netcfg equal to what the policies select. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/kube/policy/compile_internal.h"
+#include "weaved/kube/policy/networks.h"
+#include "weaved/kube/policy/node_addresses.h"
+#include "weaved/kube/policy/pod_ports.h"
+#include "weaved/kube/policy/rule_expand.h"
+#include "weaved/kube/policy/verdict.h"
+
+static void members_add(
+    struct compiler *, struct policy_members *, uint32_t, uint32_t, uint16_t);
+static uint16_t set_want(const struct set *, const struct address *);
+static uint16_t set_has(const struct set *, uint32_t);
+static void set_record(struct set *, uint32_t, uint16_t);
+static void send_networks(
+    struct compiler *, struct set *, const struct intern *);
+static void set_add_pods(struct compiler *, struct set *);
+static void set_fill(struct compiler *, struct set *);
+
+void
+compiler_members_flush(
+    struct compiler *compiler, struct policy_members *members)
+{
+	if (members->n > 0)
+		compiler_emit(compiler, POLICY_MEMBERS, members,
+		    policy_members_len(members->n));
+	members->n = 0;
+}
+
+static void
+members_add(struct compiler *compiler, struct policy_members *members,
+    uint32_t first, uint32_t last, uint16_t port)
+{
+	members->members[members->n++] =
+	    (struct policy_member){.first = first, .last = last, .port = port};
+	if (members->n == POLICY_MEMBERS_MAX)
+		compiler_members_flush(compiler, members);
+}
+
+/* Grows the set to this many slots. */
+bool
+compiler_set_grow(struct set *set, uint32_t slots)
+{
+	void *moved;
+
+	if (slots <= set->capacity)
+		return true;
+	if (set->intern->kind == INTERN_NAMED_PORT) {
+		moved = recallocarray(
+		    set->ports, set->capacity, slots, sizeof(*set->ports));
+		if (moved != NULL)
+			set->ports = moved;
+	} else {
+		moved = recallocarray(
+		    set->bits, (set->capacity + 7) / 8, (slots + 7) / 8, 1);
+		if (moved != NULL)
+			set->bits = moved;
+	}
+	if (moved != NULL)
+		set->capacity = slots;
+	return moved != NULL;
+}
+
+/*
+ * For a set of named ports, returns the port that the set should have for this
+ * address, or 0 for none. For other sets, returns 1 if the set should contain
+ * the address, otherwise 0.
+ */
+static uint16_t
+set_want(const struct set *set, const struct address *address)
+{
+	const struct pod *pod = address_owner(address);
+
+	if (pod == NULL)
+		return 0;
+	return set->intern->kind == INTERN_NAMED_PORT
+	    ? pod_port(pod, set->intern)
+	    : peers_have(set->intern, pod);
+}
+
+static uint16_t
+set_has(const struct set *set, uint32_t slot)
+{
+	return set->intern->kind == INTERN_NAMED_PORT
+	    ? set->ports[slot]
+	    : set->bits[slot / 8] >> slot % 8 & 1;
+}
+
+static void
+set_record(struct set *set, uint32_t slot, uint16_t value)
+{
+	uint8_t bit = (uint8_t)(1u << slot % 8);
+
+	if (set->intern->kind == INTERN_NAMED_PORT)
+		set->ports[slot] = value;
+	else if (value != 0)
+		set->bits[slot / 8] |= bit;
+	else
+		set->bits[slot / 8] &= (uint8_t)~bit;
+}
+
+void
+compiler_set_update(
+    struct compiler *compiler, struct set *set, const struct address *address)
+{
+	bool named = set->intern->kind == INTERN_NAMED_PORT;
+	uint16_t want = set_want(set, address);
+	uint16_t has = set_has(set, address->slot);
+
+	if (want == has)
+		return;
+	if (has != 0) {
+		members_add(compiler, &compiler->removed, address->addr,
+		    address->addr, named ? has : 0);
+		compiler->used[TABLE_MEMBERS]--;
+		set->n--;
+	}
+	if (want != 0) {
+		members_add(compiler, &compiler->added, address->addr,
+		    address->addr, named ? want : 0);
+		compiler_use(compiler, TABLE_MEMBERS, 1);
+		set->n++;
+	}
+	set_record(set, address->slot, want);
+}
+
+static void
+send_networks(
+    struct compiler *compiler, struct set *set, const struct intern *networks)
+{
+	const bool ipv4 = networks->kind == INTERN_NETWORKS;
+	const struct policy_set message = {
+	    set->number, ipv4 ? POLICY_NETWORKS : POLICY_NETWORKS6};
+	struct policy_ranges *part = &compiler->ranges;
+	size_t n;
+	const struct policy_range *ranges = networks_ranges(networks, &n);
+
+	compiler_emit(compiler, POLICY_SET, &message, sizeof(message));
+	for (size_t i = 0; ipv4 && i < n; i++)
+		members_add(compiler, &compiler->added,
+		    ipaddr_ipv4(ranges[i].first), ipaddr_ipv4(ranges[i].last),
+		    0);
+	for (size_t i = 0; !ipv4 && i < n; i += part->n) {
+		part->set = set->number;
+		part->n = n - i < POLICY_RANGES_MAX ? (uint32_t)(n - i)
+						    : POLICY_RANGES_MAX;
+		memcpy(part->ranges, &ranges[i], part->n * sizeof(*ranges));
+		compiler_emit(
+		    compiler, POLICY_RANGES, part, policy_ranges_len(part->n));
+	}
+	set->n = (uint32_t)n;
+	compiler_use(compiler, TABLE_MEMBERS, set->n);
+}
+
+/*
+ * Adds the matching pods to a set. Most policies name few namespaces, so the
+ * pods of the others are skipped.
+ */
+static void
+set_add_pods(struct compiler *compiler, struct set *set)
+{
+	struct namespace *namespace;
+	struct pod *pod;
+
+	RB_FOREACH(namespace, namespace_tree, &compiler->cluster->namespaces) {
+		if (set->intern->kind == INTERN_PEERS &&
+		    !peers_select(set->intern, namespace))
+			continue;
+		RB_FOREACH(pod, pod_tree, &namespace->pods)
+			if (pod->address != NULL)
+				compiler_set_update(
+				    compiler, set, pod->address);
+	}
+}
+
+/* Sends a new set and its members to the netcfg process. */
+static void
+set_fill(struct compiler *compiler, struct set *set)
+{
+	const struct cluster *cluster = compiler->cluster;
+	struct policy_set message = {set->number, POLICY_ADDRESSES};
+	struct intern *networks;
+
+	compiler->added.set = set->number;
+	if (intern_is_networks(set->intern)) {
+		networks = set->intern->kind == INTERN_BRIDGES
+		    ? node_addresses_missing(cluster, set->intern->parts[0])
+		    : intern_ref(set->intern);
+		if (networks != NULL)
+			send_networks(compiler, set, networks);
+		compiler->failed |= networks == NULL;
+		intern_unref(cluster->interns, networks);
+	} else if (set->intern->kind == INTERN_DOMAIN) {
+		message.kind = POLICY_DOMAIN;
+		memcpy(&message.domain, intern_data(set->intern),
+		    sizeof(message.domain));
+		compiler_emit(compiler, POLICY_SET, &message, sizeof(message));
+	} else {
+		if (set->intern->kind == INTERN_NAMED_PORT)
+			message.kind = POLICY_ADDRESS_PORTS;
+		compiler_emit(compiler, POLICY_SET, &message, sizeof(message));
+		set_add_pods(compiler, set);
+	}
+	compiler_members_flush(compiler, &compiler->added);
+}
+
+/*
+ * Returns a new reference to the set for this interned value, or NULL if there
+ * is no memory.
+ */
+struct set *
+compiler_set_get(struct compiler *compiler, struct intern *intern)
+{
+	struct set *set = intern->made;
+
+	if (set == NULL) {
+		if ((set = calloc(1, sizeof(*set))) == NULL)
+			return NULL;
+		set->intern = intern_ref(intern);
+		if (!intern_is_networks(intern) &&
+		    !compiler_set_grow(set, compiler->cluster->nslots)) {
+			intern_unref(compiler->cluster->interns, intern);
+			free(set);
+			return NULL;
+		}
+		intern->made = set;
+		set->number = ++compiler->last_set;
+		TAILQ_INSERT_TAIL(&compiler->sets, set, entry);
+		compiler_use(compiler, TABLE_SETS, 1);
+		set_fill(compiler, set);
+	}
+	set->refs++;
+	return set;
+}
+
+void
+compiler_set_free(struct compiler *compiler, struct set *set)
+{
+	TAILQ_REMOVE(&compiler->sets, set, entry);
+	compiler->used[TABLE_SETS]--;
+	compiler->used[TABLE_MEMBERS] -= set->n;
+	set->intern->made = NULL;
+	intern_unref(compiler->cluster->interns, set->intern);
+	free(set->bits);
+	free(set->ports);
+	free(set);
+}
