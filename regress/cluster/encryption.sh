@@ -166,9 +166,9 @@ step_scope_node_to_node() {
 	check_rows ${second:+pod-floating pod-second}
 }
 
-step_scope_test() {
+step_scope_test() {	# [pod]
 	kubectl weave test | tee "$work/test"
-	grep -q 'node to node, through the overlay *ok' "$work/test"
+	grep -q "${1:-node} to node, through the overlay *ok" "$work/test"
 }
 
 # Another program clears weaved's marks on node 1, which must not matter. Then only
@@ -177,7 +177,7 @@ step_scope_bypass() {
 	switch_to pod-to-node maxUnavailable=100%
 	nodes on 1 nft 'table inet other { chain pre { type filter hook prerouting priority 0;
 	    tcp dport 6785-6786 meta mark set 0 ct mark set 0; }; }'
-	step_scope_test
+	step_scope_test pod
 	nodes on 1 nft add rule inet other pre tcp dport 6785 drop
 	prints 'node1: traffic with the node node2 .* bypasses the overlay' kubectl weave test ||
 	    fail "the test missed cleartext"
