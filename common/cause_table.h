@@ -29,8 +29,9 @@
 	"on one of them"
 
 #define COMPARE \
-	"check that both hosts have the same password (source on this host: " \
-	"%s) and the same setting mesh in weaved.conf"
+	"if both hosts belong to one mesh, check that both have the same " \
+	"password (source on this host: %s) and the same setting mesh in " \
+	"weaved.conf"
 
 ROW(1, PASSWORD, password, PASSWORD, "password mismatch", COMPARE)
 ROW(2, DOWNGRADE, downgrade, VERSIONS,
@@ -72,10 +73,10 @@ ROW(21, VERSIONS_THEIRS, versions, VERSIONS,
     "hardened at the peer, which refuses version 2", "")
 ROW(22, PASSWORD_HERE, other, PASSWORD,
     "a password is set on this host, but not at the peer",
-    "the peer also needs the password of the mesh")
+    "if the peer belongs to this mesh, it also needs the password")
 ROW(23, PASSWORD_THERE, other, PASSWORD,
     "a password is set at the peer, but not set here",
-    "set the password of the mesh on this host")
+    "if this host belongs to the peer's mesh, set its password here")
 ROW(24, PASSWORD_MESH, password, PASSWORD,
     "password mismatch, or the hosts have different mesh names", COMPARE)
 ROW(25, PASSWORD_PEER, password, PASSWORD,
@@ -84,7 +85,8 @@ ROW(26, PASSWORD_CLOSED, closed, PASSWORD,
     "password mismatch, or the peer refused this host: it closed the "
     "connection in the handshake", COMPARE)
 ROW(27, PASSWORD_NONE, other, PASSWORD,
-    "this host has no password", "set the password of the mesh on this host")
+    "this host has no password",
+    "if this host belongs to the peer's mesh, set its password here")
 ROW(28, CLOSED_HEADER, closed, NONE,
     "the peer closed the connection immediately; is it stopping?", "")
 ROW(29, CLOSED_HANDSHAKE, closed, NONE,
@@ -191,8 +193,8 @@ ROW(78, HOST_KEY, refused_key, CONNECTION,
 ROW(79, HOST_KEY_PEER, refused_key, CONNECTION,
     "refused by the peer: this host does not have the key that the peer has "
     "pinned for it",
-    "if this host was reinstalled, run weavectl peer trust on the peer; if "
-    "it was evicted, it needs the new password")
+    "if this host was reinstalled, run weavectl peer trust HOST on the peer; "
+    "if it was evicted, it needs the new password")
 
 /* Why frames take no direct path to a peer. */
 ROW(100, PATH_UNUSED, other, NONE,
@@ -376,7 +378,8 @@ REFUSAL(279, PREV_LEFT,
 REFUSAL(280, NEXT_OTHER,
     "the file %s.next has another new password; remove that file first")
 REFUSAL(281, ROTATION_NOT_STAGED,
-    "no new password is staged; run weavectl password stage first")
+    "no new password is staged; first run weavectl password stage --generate, "
+    "or give that command the new one by --file FILE")
 REFUSAL(282, PASSWORD_NEITHER,
     "%s holds neither the old nor the new password; restore the one in use "
     "first")
@@ -996,10 +999,10 @@ FINDING(615, SCOPE_CLEARTEXT, WARNING, BY_NETCFG, NONE,
 
 /* Plain hosts. */
 FINDING(640, ALONE, WARNING, BY_ENGINE, CONNECTION,
-    "this host has had peers, such as %s at %s, but now has none",
-    "check the network, and weavectl peer connections there. If they have "
-    "moved, run weavectl peer add ADDRESS; if they are gone for good, "
-    "weavectl peer remove ID")
+    "this host has had peers, such as %s at %s%s, but now has none",
+    "see weavectl peer connections, and check the network. If they have "
+    "moved, run weavectl peer add ADDRESS with the new address; if they are "
+    "gone for good, weavectl peer remove ID")
 FINDING(641, IPAM_RESTORED, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because this host was restored from a backup, "
     "and only its peers know which addresses it has given away since",
@@ -1090,3 +1093,13 @@ FINDING(720, NODE_NO_ADDRESS, WARNING, BY_KUBE, NONE,
     "cluster may wait for it",
     "give the kubelet --node-ip, or see why the cloud controller has not "
     "initialized the Node")
+
+/* Hosts that have left, or are remembered. */
+FINDING(740, ALONE_REFUSED, WARNING, BY_ENGINE, PASSWORD,
+    "this host has no peers, and %s at %s refuses it: %s",
+    "if the mesh has changed its password, run weavectl join with a new token, "
+    "or copy its password file and restart weaved")
+FINDING(741, LEFT_MESH, WARNING, BY_PARENT, CONNECTION,
+    "this host has left its mesh, and has joined none since",
+    "run weavectl join, weavectl peer add ADDRESS or weavectl init; to retire "
+    "the host, disable weaved")

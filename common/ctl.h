@@ -77,6 +77,7 @@ enum ctl_type {
 	CTL_ATTACHED, /* struct ctl_attached; root only */
 	CTL_REMOVAL, /* struct ctl_removal; root only; see ctl_hosts.h */
 	CTL_ANSWERS, /* struct ctl_answers; root only; answer: CTL_ANSWER */
+	CTL_INVITE, /* struct ctl_invite (ctl_hosts.h); root only */
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */
@@ -150,6 +151,7 @@ enum ctl_type {
 	CTL_POLICY_NOTE, /* struct ctl_policy_note */
 	CTL_ANSWER, /* struct ctl_answer */
 	CTL_REFUSED, /* struct ctl_refused: part of CTL_SHOW_STATUS */
+	CTL_ABSENT, /* struct ctl_absent: part of CTL_SHOW_CONNECTIONS */
 	CTL_TYPE_MAX
 };
 
@@ -374,7 +376,8 @@ struct ctl_connection {
 	uint32_t state; /* enum ctl_connection_state */
 	uint8_t outbound;
 	uint8_t encrypted; /* 1 if frames are encrypted */
-	uint8_t direct; /* 1 if the operator gave the peer's address */
+	uint8_t direct; /* not 0 if the operator gave the peer's address */
+#define CTL_DIRECT_ADDED 2 /* only "peer add" did; set if has_peer is 0 */
 	uint8_t has_peer; /* 1 if the peer is connected */
 	/* "1.2.3.4:6783", or the target as the operator wrote it */
 	char address[CTL_TEXT_MAX];
@@ -764,6 +767,13 @@ struct ctl_absence {
 struct ctl_remembered {
 	uint64_t peer;
 	uint8_t addr[16]; /* as in struct ipaddr */
+};
+
+/* A host of the address book that is not in the mesh. */
+struct ctl_absent {
+	uint64_t peer;
+	char address[64];
+	char cause[CTL_TEXT_MAX]; /* why the last dial failed, or empty */
 };
 
 struct ctl_ipam_conflict {

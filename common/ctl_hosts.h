@@ -14,7 +14,8 @@
 struct ctl_hosts {
 	/* name of a peer whose key is to be forgotten, or 0 to list hosts */
 	uint64_t forget;
-	uint64_t from; /* first slot to list */
+	/* first slot to list; CTL_HOSTS_MAX lists those that are gone for good */
+	uint64_t from;
 };
 
 enum ctl_host_state {
@@ -59,6 +60,17 @@ struct ctl_evict {
 	uint8_t chosen[CTL_HOSTS_MAX / 8];
 };
 
+/*
+ * Makes the daemon dial an address during the next CTL_INVITE_MS. Nothing is
+ * saved, so the dials end with the client that repeats the request.
+ */
+#define CTL_INVITE_MS 1500
+struct ctl_invite {
+	uint8_t addr[16]; /* as in struct ipaddr */
+	uint16_t port;
+	uint16_t anybody; /* 0 accepts only a host that the daemon knows */
+};
+
 /* A dead peer that all hosts shall forget. */
 struct ctl_removal {
 	uint64_t peer;
@@ -70,9 +82,10 @@ struct ctl_removal {
 /* What a host has kept of that peer. These bits are also on the wire. */
 #define CTL_REMOVAL_CONFIGURED 0x01 /* a target in the setting peers */
 #define CTL_REMOVAL_NODE 0x02 /* a target that is a node of Kubernetes */
-#define CTL_REMOVAL_KEY 0x04 /* the pinned key, because of a setting */
+#define CTL_REMOVAL_KEY 0x04 /* the pinned key */
 #define CTL_REMOVAL_UNSAVED 0x08 /* something that it could not save */
 #define CTL_REMOVAL_ALIVE 0x10 /* all, because the peer is in the mesh */
+#define CTL_REMOVAL_TARGET 0x20 /* a target, for lack of a sealed notice */
 #define CTL_REMOVAL_SILENT 0x100 /* the host has not answered yet */
 
 struct ctl_removal_host {

@@ -307,6 +307,8 @@ text_connections(const struct report *report, FILE *out)
 {
 	const struct ctl_connection *row;
 	char address[TEXT_CLEAN_MAX], info[TEXT_INFO_MAX], via[OUTPUT_PATH_MAX];
+	char name[PEERNAME_STRLEN], cause[TEXT_CLEAN_MAX];
+	const struct ctl_absent *absent;
 	const struct ctl_path *path;
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
@@ -321,6 +323,12 @@ text_connections(const struct report *report, FILE *out)
 		fputc('\n', out);
 	}
 	output_paths_distant(report, out);
+	REPORT_FOREACH(absent, report, CTL_ABSENT)
+		fprintf(out, "-> %-21s %-11s %s%s%s\n",
+		    text_clean(absent->address, address), "absent",
+		    peername_format(absent->peer, name),
+		    absent->cause[0] == '\0' ? "" : ", ",
+		    text_clean(absent->cause, cause));
 }
 
 static void

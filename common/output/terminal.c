@@ -127,6 +127,7 @@ static void
 show_connections(const struct report *report, FILE *out)
 {
 	const struct ctl_connection *row;
+	const struct ctl_absent *absent;
 	const struct ctl_path *path;
 	char via[OUTPUT_PATH_MAX];
 
@@ -162,6 +163,10 @@ show_connections(const struct report *report, FILE *out)
 			    CLEAN(path->address),
 			    output_path_summary(path, via),
 			    path->why[0] == '\0' ? "" : ": ", CLEAN(path->why));
+	REPORT_FOREACH(absent, report, CTL_ABSENT)
+		fprintf(out, "%s\t-> %s\tabsent\t-\t%s\n",
+		    LABEL(absent->peer, ""), CLEAN(absent->address),
+		    absent->cause[0] == '\0' ? "-" : CLEAN(absent->cause));
 }
 
 static void

@@ -114,6 +114,7 @@ static const struct {
 	"the handler ends the name; an unknown peer gets an error"},
     {PROC_ENGINE, IMSG_FLOWS_COPY,
 	"an unknown node or excess length is ignored"},
+    {PROC_ENGINE, IMSG_INVITE, "the parent checks each address that is dialled"},
     {PROC_KUBE, IMSG_FLOWS, "a wrong offset or excess length gets an error"},
     {PROC_KUBE, IMSG_FLOWS_COPY,
 	"the handler ends the name, and ignores an excess length"},

@@ -46,6 +46,8 @@ static const struct request_kind kinds[] = {
 	check_target, "remove peers"},
     {CTL_REMOVAL, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_REMOVAL, NULL,
 	"remove peers"},
+    {CTL_INVITE, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_INVITE, NULL,
+	"join a mesh"},
     {CTL_RESET, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_RESET, NULL,
 	"give the addresses away"},
     {CTL_BENCH, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_BENCH, check_bench,

@@ -1,6 +1,6 @@
 /*
- * Loads and saves the address book (mesh/dialer/addrbook.h), and warns if none
- * of its hosts is connected.
+ * Loads, saves and shows the address book (mesh/dialer/addrbook.h), and warns
+ * if none of its hosts is connected. "weavectl join" fills it by invitations.
  */
 #include <stdlib.h>
 
@@ -23,6 +23,11 @@ static struct {
 	uint64_t due; /* earliest time of the next save */
 	struct log_problem problem;
 } file;
+
+static const char *cause_of(
+    const struct addrbook_entry *, char[CAUSE_TEXT_MAX]);
+static void show_absent(const struct addrbook_entry *);
+static void explain_alone(const struct addrbook *, struct reason *);
 
 void
 engine_addrbook_load(struct evbuffer *data)
@@ -82,8 +87,40 @@ engine_addrbook_tick(uint64_t now)
 void
 engine_addrbook_drop(uint64_t peer)
 {
-	addrbook_drop(mesh_addrbook(engine_mesh()), peer, (struct endpoint){0});
-	failover_cancel(mesh_paths(engine.mesh), peer);
+	mesh_addrbook_drop(engine_mesh(), peer);
+}
+
+void
+engine_addrbook_handle_invite(void *arg, struct imsg *imsg)
+{
+	const struct ctl_invite *request = imsg->data;
+	struct endpoint at = {.port = request->port};
+
+	memcpy(at.addr.bytes, request->addr, sizeof(request->addr));
+	mesh_invite(engine_mesh(), at, request->anybody != 0, proc_now());
+	engine_end(imsg->hdr.id, NULL);
+	engine_tick();
+}
+
+/* Returns why the last dial has failed, or an empty text. */
+static const char *
+cause_of(const struct addrbook_entry *entry, char text[CAUSE_TEXT_MAX])
+{
+	struct reason why;
+
+	reason_set_detail(&why, entry->cause, "%s", entry->detail);
+	return reason_text(&why, text);
+}
+
+static void
+show_absent(const struct addrbook_entry *entry)
+{
+	struct ctl_absent row = {entry->peer};
+	char text[CAUSE_TEXT_MAX];
+
+	endpoint_format(entry->at, row.address);
+	strlcpy(row.cause, cause_of(entry, text), sizeof(row.cause));
+	engine_emit(NULL, CTL_ABSENT, &row, sizeof(row));
 }
 
 void
@@ -91,12 +128,45 @@ engine_addrbook_show(uint32_t parts)
 {
 	const struct addrbook *book = mesh_addrbook(engine.mesh);
 
-	for (size_t i = 0; (parts & CTL_SHOW_RING) && i < book->count; i++) {
-		struct ctl_remembered row = {book->entries[i].peer};
+	for (size_t i = 0; i < book->count; i++) {
+		const struct addrbook_entry *entry = &book->entries[i];
+		struct ctl_remembered row = {entry->peer};
 
-		memcpy(row.addr, &book->entries[i].at.addr, sizeof(row.addr));
-		engine_emit(NULL, CTL_REMEMBERED, &row, sizeof(row));
+		memcpy(row.addr, &entry->at.addr, sizeof(row.addr));
+		if (parts & CTL_SHOW_RING)
+			engine_emit(NULL, CTL_REMEMBERED, &row, sizeof(row));
+		if ((parts & CTL_SHOW_CONNECTIONS) &&
+		    !mesh_peer_known(engine.mesh, entry->peer))
+			show_absent(entry);
 	}
+}
+
+/* Names a host that refuses our password, or else the latest host. */
+static void
+explain_alone(const struct addrbook *book, struct reason *why)
+{
+	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN], text[CAUSE_TEXT_MAX];
+	const struct addrbook_entry *entry = &book->entries[0];
+	bool refused = false;
+
+	for (size_t i = 0; i < book->count && !refused; i++) {
+		refused = book->entries[i].answered &&
+		    cause_topic(book->entries[i].cause) == TOPIC_PASSWORD;
+		if (refused)
+			entry = &book->entries[i];
+	}
+	peername_format(entry->peer, name);
+	endpoint_format(entry->at, at);
+	/* In a finding, the advice begins after the first semicolon. */
+	text[strcspn(cause_of(entry, text), ";")] = '\0';
+	if (refused)
+		reason_set_detail(
+		    why, CAUSE_ALONE_REFUSED, "%s\t%s\t%.200s", name, at, text);
+	else if (text[0] == '\0')
+		reason_set_detail(why, CAUSE_ALONE, "%s\t%s\t", name, at);
+	else
+		reason_set_detail(
+		    why, CAUSE_ALONE, "%s\t%s\t (%.150s)", name, at, text);
 }
 
 void
@@ -105,14 +175,11 @@ engine_addrbook_findings(uint64_t now)
 	static struct finding_slot slot;
 	static uint64_t connected; /* when we last had a neighbour */
 	const struct addrbook *book = mesh_addrbook(engine.mesh);
-	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN];
 	struct reason why = {0};
 
 	if (connected == 0 || !RB_EMPTY(mesh_paths(engine.mesh)->neighbours))
 		connected = now;
 	if (book->count > 0 && now >= connected + ALONE_MS)
-		reason_set_detail(&why, CAUSE_ALONE, "%s\t%s",
-		    peername_format(book->entries[0].peer, name),
-		    endpoint_format(book->entries[0].at, at));
+		explain_alone(book, &why);
 	finding_set(&slot, &why);
 }

@@ -145,6 +145,7 @@ parent_handle_node_add(void *arg, struct imsg *imsg)
 			parent_answer(imsg, REASON(TARGETS));
 			return;
 		}
+		target->discovered = true;
 		parent_send_target(target);
 	}
 	target->discovered = true;

@@ -81,6 +81,68 @@ TEST(removed_host_is_forgotten)
 	ATF_CHECK(has_saved(first, b));
 }
 
+static void
+meet_stranger(enum net_cipher cipher)
+{
+	begin(cipher, "", NULL);
+	host_stop(first);
+	host_stop(b);
+	SAYS(c, "reset", 0, "");
+	NET_WAIT(host_ended(c) != -1);
+	net_run(c->ns, "rm -r %s/state", c->directory);
+	host_option(c, "name", "5a:00:00:00:00:77");
+	if (cipher == NET_ENCRYPTED)
+		strlcpy(
+		    c->password, "that of another mesh", sizeof(c->password));
+	host_start(c);
+	host_start(b);
+	NET_WAIT(says(b, "peer connections", 0,
+	    "10.77.0.3:6783        absent      5a:00:00:00:00:03, the unknown peer"));
+	SAYS(c, "status", 0, "ok: 0 peers");
+	ATF_CHECK(!host_log_has(c, "connection added"));
+}
+
+TEST(stranger_at_a_remembered_address_is_not_disturbed)
+{
+	meet_stranger(NET_PLAIN);
+}
+
+TEST(stranger_with_another_password_is_not_disturbed)
+{
+	meet_stranger(NET_ENCRYPTED);
+}
+
+TEST(host_that_is_alone_names_the_refusal)
+{
+	begin(NET_ENCRYPTED, "", NULL);
+	host_stop(b);
+	SAYS(c, "peer forget 10.77.0.1", 0, "");
+	host_stop(first);
+	SAYS(c, "password stage --generate", 0, "");
+	SAYS(c, "password commit", 0, "");
+	SAYS(c, "password finish", 0, "");
+	host_start(b);
+	NET_WAIT(says(b, "status", 0, cause_words(CAUSE_ALONE_REFUSED)));
+	ATF_CHECK(strstr(out, "10.77.0.3:6783 refuses it: password") != NULL);
+}
+
+TEST(member_that_finds_a_host_full_is_no_warning)
+{
+	net = net_new(NET_ENCRYPTED);
+	first = net_host(net), b = net_host(net), c = net_host(net);
+	host_option(first, "connection-limit", "1");
+	host_peer(b, first->address);
+	host_peer(c, b->address);
+	host_option(c, "connection-limit", "2");
+	for (int i = 0; i < 3; i++)
+		host_start(&first[i]);
+	NET_WAIT(host_connected(first, b) && host_connected(b, c));
+	SAYS(c, "peer add 10.77.0.1", 0, "");
+	NET_WAIT(says(first, "peer connections", 0,
+	    "<- 10.77.0.3             failed      connection limit"));
+	NET_WAIT(says(first, "status", 0, "ok: 1 peer"));
+}
+
 TEST(full_disk_only_delays_the_save)
 {
 	struct host *late;

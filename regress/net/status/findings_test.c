@@ -902,6 +902,8 @@ static const enum cause exempt[] = {
     CAUSE_STATE_QUARANTINED, CAUSE_IPAM_SHUT_OUT,
     /* results_test.c has these notes about operations that succeed. */
     CAUSE_PASSWORD_PROVING, CAUSE_DEPARTED, CAUSE_DEPARTED_OWNER,
+    /* net/mesh/remember_test and setup/setup_test have these. */
+    CAUSE_ALONE_REFUSED, CAUSE_LEFT_MESH,
     /* net/kube/policy_names_test has these. */
     CAUSE_DOMAINS_KERNEL, CAUSE_DOMAINS_NO_SERVER, CAUSE_DOMAINS_UNGUARDED,
     CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST, CAUSE_DOMAINS_OTHER_SERVER,

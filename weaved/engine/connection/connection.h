@@ -311,9 +311,10 @@ struct connection_ops {
 	/*
 	 * Called only on a connection that we opened just to learn which peer
 	 * has the address that we dialled. Reports that peer, and returns true
-	 * if it is already a neighbour.
+	 * with a reason if it is already a neighbour, or a stranger.
 	 */
-	bool (*identified)(void *arg, struct connection *conn, uint64_t peer);
+	bool (*identified)(void *arg, struct connection *conn, uint64_t peer,
+	    struct reason *reason);
 	/*
 	 * Writes our features for this peer. Returns their length, or 0 on
 	 * failure.

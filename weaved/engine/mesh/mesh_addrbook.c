@@ -1,4 +1,7 @@
-/* Fills the address book (dialer/addrbook.h), and dials its absent hosts. */
+/*
+ * Fills the address book (dialer/addrbook.h), dials its absent hosts, and tells
+ * them from strangers.
+ */
 #include "weaved/engine/mesh/mesh_internal.h"
 
 static addrbook_absent is_absent;
@@ -28,6 +31,43 @@ mesh_addrbook_record(struct mesh *mesh, struct connection *conn)
 	if (!mesh->conf.nodes && ipaddr_is_dialable(at.addr))
 		addrbook_record(
 		    &mesh->addrbook, conn->features.name, at, is_absent, mesh);
+}
+
+void
+mesh_addrbook_drop(struct mesh *mesh, uint64_t peer)
+{
+	const struct addrbook_entry *entry =
+	    addrbook_find(&mesh->addrbook, peer);
+
+	if (entry != NULL)
+		dialer_remember(mesh->dialer, entry->at, peer);
+	addrbook_drop(&mesh->addrbook, peer, (struct endpoint){0});
+	failover_cancel(&mesh->paths, peer);
+}
+
+bool
+mesh_is_stranger(struct mesh *mesh, struct connection *conn, uint64_t peer,
+    struct reason *reason)
+{
+	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN];
+
+	if (!conn->outbound || conn->shortcut ||
+	    dialer_may_introduce(mesh->dialer, conn->dial, peer) ||
+	    path_of(conn)->successor == peer ||
+	    topology_find(mesh->topology, peer) != NULL ||
+	    addrbook_find(&mesh->addrbook, peer) != NULL)
+		return false;
+	reason_set_detail(reason, CAUSE_NAME_UNKNOWN, "%s at %s",
+	    peername_format(peer, name), endpoint_format(conn->remote, at));
+	return true;
+}
+
+void
+mesh_invite(struct mesh *mesh, struct endpoint at, bool anybody, uint64_t now)
+{
+	mesh->invited = true;
+	dialer_invite(mesh->dialer, at, anybody, now);
+	mesh_wake(mesh);
 }
 
 uint64_t

@@ -12,7 +12,8 @@
 
 static void update_watch(struct mesh *, struct connection *, bool, bool);
 static void on_watch(void *, struct connection *, bool, bool);
-static bool on_identified(void *, struct connection *, uint64_t);
+static bool on_identified(
+    void *, struct connection *, uint64_t, struct reason *);
 static bool on_message(void *, struct connection *, const uint8_t *, size_t,
     struct reason *, uint64_t);
 static bool on_shortcut_message(void *, struct connection *, const uint8_t *,
@@ -231,11 +232,15 @@ mesh_write_output(struct mesh *mesh, uint64_t now)
 }
 
 static bool
-on_identified(void *arg, struct connection *conn, uint64_t peer)
+on_identified(
+    void *arg, struct connection *conn, uint64_t peer, struct reason *reason)
 {
 	struct mesh *mesh = arg;
 
+	if (mesh_is_stranger(mesh, conn, peer, reason))
+		return true;
 	dialer_peer_answered(mesh->dialer, conn->dial, peer);
+	reason_set(reason, CAUSE_NEIGHBOUR);
 	return mesh_connection_to(mesh, peer) != NULL;
 }
 

@@ -2,6 +2,7 @@
  * Handles what the parent process sends: peers to dial, answers in key
  * exchanges, changes of passwords, and messages for the peer's parent process.
  */
+#include "weaved/engine/connection/handshake3.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*
@@ -91,6 +92,7 @@ handle_dialling(struct mesh *mesh, uint32_t type,
     const union parent_msg *parent_msg, uint64_t now)
 {
 	const struct imsg_resolved *found = &parent_msg->resolved;
+	const struct addrbook_entry *entry;
 	struct endpoint at;
 
 	mesh_wake(mesh);
@@ -101,6 +103,9 @@ handle_dialling(struct mesh *mesh, uint32_t type,
 			log_warn("cannot dial %s, because this host already "
 				 "dials the maximum number of peers",
 			    parent_msg->target.text);
+		if (parent_msg->target.added)
+			dialer_target_mark_added(
+			    mesh->dialer, parent_msg->target.target);
 		break;
 	case IMSG_TARGET_REMOVE:
 		for (size_t i = 0; dialer_target_address(
@@ -120,8 +125,9 @@ handle_dialling(struct mesh *mesh, uint32_t type,
 		if (mesh->conf.encrypted)
 			accept_limit_add_known(
 			    &mesh->accept_limit, parent_msg->old.at.addr, now);
+		entry = addrbook_find_at(&mesh->addrbook, parent_msg->old.at);
 		dialer_redial(mesh->dialer, parent_msg->old.at,
-		    PEERNAME_UNKNOWN,
+		    entry != NULL ? entry->peer : PEERNAME_UNKNOWN,
 		    mesh->redials < REDIALS_FREE
 			? 0
 			: (mesh->redials - REDIALS_FREE) * REDIALS_PAUSE,
@@ -142,6 +148,7 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 {
 	struct connection *conn =
 	    mesh_connection_mark_dirty(mesh, parent_msg->conn);
+	struct reason reason;
 	uint32_t handle = 0;
 
 	switch (type) {
@@ -163,6 +170,10 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 		    parent_msg->finished2.refusal, now);
 		break;
 	case IMSG_KX3_STARTED:
+		/* A stranger would count our share as a wrong password. */
+		if (conn != NULL && conn->shake != NULL &&
+		    mesh_is_stranger(mesh, conn, conn->shake->peer, &reason))
+			connection_end_reason(conn, &reason, now);
 		if (conn == NULL ||
 		    !connection_kx3_started(conn, &parent_msg->started3, now))
 			handle = parent_msg->started3.handle;

@@ -255,7 +255,7 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	memset(&row, 0, sizeof(row));
 	row.state = from->state;
 	row.outbound = 1;
-	row.direct = from->targeted;
+	row.direct = from->added ? CTL_DIRECT_ADDED : from->targeted;
 	strlcpy(row.address, from->address, sizeof(row.address));
 	strlcpy(row.overlay, "none", sizeof(row.overlay));
 	row.age = from->age;

@@ -39,9 +39,10 @@ addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
 		    absent(arg, book->entries[i].peer))
 			drop_at(book, i);
 	if ((i = index_of(book, peer)) < book->count) {
-		book->entries[i].refused_until = 0;
-		if (endpoint_equal(book->entries[i].at, at))
+		if (endpoint_equal(book->entries[i].at, at)) {
+			book->entries[i] = (struct addrbook_entry){peer, at};
 			return;
+		}
 		drop_at(book, i);
 	} else if (book->count == ADDRBOOK_MAX) {
 		while (i > 0 && !absent(arg, book->entries[i - 1].peer))
@@ -64,19 +65,58 @@ addrbook_drop(struct addrbook *book, uint64_t peer, struct endpoint at)
 			drop_at(book, i);
 }
 
-void
-addrbook_refused(struct addrbook *book, struct endpoint at, uint64_t now)
+const struct addrbook_entry *
+addrbook_find(const struct addrbook *book, uint64_t peer)
+{
+	const size_t i = index_of(book, peer);
+
+	return i < book->count ? &book->entries[i] : NULL;
+}
+
+const struct addrbook_entry *
+addrbook_find_at(const struct addrbook *book, struct endpoint at)
 {
 	for (size_t i = 0; i < book->count; i++)
 		if (endpoint_equal(book->entries[i].at, at))
-			book->entries[i].refused_until = now + ADDRBOOK_REFUSED;
+			return &book->entries[i];
+	return NULL;
+}
+
+/*
+ * The entry stays if a stranger has its address, because the peer may answer at
+ * the address of another entry.
+ */
+void
+addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
+    const struct reason *why, uint64_t now)
+{
+	const bool refused = cause_topic(why->cause) == TOPIC_PASSWORD ||
+	    cause_topic(why->cause) == TOPIC_VERSIONS;
+
+	for (size_t i = 0; i < book->count; i++) {
+		struct addrbook_entry *entry = &book->entries[i];
+
+		if (!endpoint_equal(entry->at, at))
+			continue;
+		entry->cause = why->cause;
+		strlcpy(entry->detail, why->detail, sizeof(entry->detail));
+		entry->answered = addrbook_find(book, peer) != NULL;
+		entry->refusals += refused && peer == PEERNAME_UNKNOWN;
+		if (why->cause == CAUSE_NAME_UNKNOWN ||
+		    entry->refusals >= ADDRBOOK_REFUSALS_MAX)
+			entry->paused_until = UINT64_MAX;
+		else if (refused)
+			entry->paused_until = now + ADDRBOOK_REFUSED;
+	}
 }
 
 void
 addrbook_reset_backoff(struct addrbook *book)
 {
-	for (size_t i = 0; i < book->count; i++)
-		book->entries[i].refused_until = 0;
+	for (size_t i = 0; i < book->count; i++) {
+		book->entries[i].paused_until = 0;
+		book->entries[i].refusals = 0;
+	}
 	book->round_at = 0;
 }
 
@@ -99,7 +139,7 @@ addrbook_next(struct addrbook *book, bool alone, addrbook_absent *absent,
 		const struct addrbook_entry *entry =
 		    &book->entries[book->next++];
 
-		if (now >= entry->refused_until && absent(arg, entry->peer)) {
+		if (now >= entry->paused_until && absent(arg, entry->peer)) {
 			book->dial_at = now;
 			*due = now + step;
 			return entry;

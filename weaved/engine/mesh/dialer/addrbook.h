@@ -3,6 +3,9 @@
  * daemon, so that the mesh depends on no target. A host that is in the book but
  * not in the topology is dialled until the operator removes or evicts it.
  *
+ * An address is not a host: it may be a stranger's by now. So such a dial accepts
+ * only a peer that is in the book or in the topology.
+ *
  * Only established connections make entries. Gossip does not, because a member
  * could then make all others dial any address for ever.
  *
@@ -16,6 +19,7 @@
 #include <stdio.h>
 
 #include "common/addr.h"
+#include "common/cause.h"
 
 #define ADDRBOOK_MAX 1024 /* beyond this many, the oldest entry is dropped */
 
@@ -27,12 +31,19 @@
 #define ADDRBOOK_ROUND_ALONE 4000
 /* Pause after a wrong password, so that we earn no penalty, ms. */
 #define ADDRBOOK_REFUSED 120000
+/* A host that refuses us this often without showing its ID is a stranger. */
+#define ADDRBOOK_REFUSALS_MAX 3
 
 struct addrbook {
 	struct addrbook_entry {
 		uint64_t peer;
 		struct endpoint at;
-		uint64_t refused_until;
+		uint64_t paused_until; /* UINT64_MAX if a stranger is there */
+		unsigned refusals; /* by a host that did not show its ID */
+		/* The last failure, and whether the peer had shown its ID. */
+		enum cause cause;
+		char detail[80];
+		bool answered;
 	} entries[ADDRBOOK_MAX]; /* the latest first */
 	size_t count;
 	uint64_t changes; /* grows whenever the file would change */
@@ -48,7 +59,17 @@ void addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
     addrbook_absent *absent, const void *arg);
 /* Drops the entry of this peer, and all entries at this address. */
 void addrbook_drop(struct addrbook *book, uint64_t peer, struct endpoint at);
-void addrbook_refused(struct addrbook *book, struct endpoint at, uint64_t now);
+/* These two return NULL if there is no such entry. */
+const struct addrbook_entry *addrbook_find(
+    const struct addrbook *book, uint64_t peer);
+const struct addrbook_entry *addrbook_find_at(
+    const struct addrbook *book, struct endpoint at);
+/*
+ * Records that a dial of this address has failed. "peer" is the ID that the
+ * host there has shown, or PEERNAME_UNKNOWN.
+ */
+void addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
+    const struct reason *why, uint64_t now);
 /* Ends all pauses. */
 void addrbook_reset_backoff(struct addrbook *book);
 /*

@@ -7,8 +7,8 @@
  *   CONNECTED  the connection is in our topology record
  *   SUSPENDED  a target's address that we need not dial at present
  *
- * Each dialer_run() recomputes which addresses are wanted: those of targets and
- * those from discovery, unless their peer is connected. An unwanted address
+ * Each dialer_run() recomputes which addresses are wanted: those of targets,
+ * invitations and discovery, unless their peer is connected. An unwanted address
  * that is idle and has no redial pending is suspended if it belongs to a
  * target, and forgotten otherwise. Targets are dialled first, with at most
  * DIALER_ATTEMPTS_MAX dials in progress. A failed dial or an ended connection
@@ -47,6 +47,7 @@
 
 #include <sodium.h>
 
+#include "common/ctl_hosts.h"
 #include "weaved/engine/mesh/dialer/dialer_internal.h"
 
 /* minimum interval between dialer_redial() dials of one address, ms */
@@ -262,6 +263,32 @@ dialer_is_recalling(const struct dialer *dialer, struct endpoint at)
 }
 
 void
+dialer_invite(
+    struct dialer *dialer, struct endpoint at, bool anybody, uint64_t now)
+{
+	struct attempt *attempt = attempt_want(dialer, at, now);
+
+	if (attempt == NULL || attempt->state == ATTEMPT_CONNECTED)
+		return;
+	/* An earlier failure may have had another password. */
+	if (now >= attempt->invited_until &&
+	    attempt->state == ATTEMPT_WAITING &&
+	    attempt->try_at != DIALER_NEVER) {
+		attempt_restart(attempt, now);
+		attempt_resume(attempt, now);
+	}
+	attempt->invited_until = now + CTL_INVITE_MS;
+	attempt->invites_anybody = anybody;
+	attempt->recalled = true;
+}
+
+bool
+dialer_is_inviting(const struct dialer *dialer)
+{
+	return dialer->invitations > 0;
+}
+
+void
 dialer_restart(struct dialer *dialer, uint64_t now)
 {
 	struct dialer_target *target;
@@ -299,11 +326,15 @@ dialer_address(const struct dialer *dialer, uint32_t dial, struct endpoint *at)
 }
 
 bool
-dialer_may_introduce(const struct dialer *dialer, uint32_t dial)
+dialer_may_introduce(const struct dialer *dialer, uint32_t dial, uint64_t peer)
 {
 	const struct attempt *attempt = attempt_by_dial(dialer, dial);
 
-	return attempt != NULL && attempt->may_introduce;
+	return attempt != NULL &&
+	    (attempt->may_introduce ||
+		(attempt->was_once &&
+		    (attempt->once_peer == PEERNAME_UNKNOWN ||
+			attempt->once_peer == peer)));
 }
 
 void
@@ -336,7 +367,7 @@ dialer_connected(struct dialer *dialer, uint32_t dial)
 	attempt_answered(dialer, attempt);
 	attempt->state = ATTEMPT_CONNECTED;
 	attempt->second = false;
-	attempt->identify_at = 0;
+	attempt->identify_at = attempt->invited_until = 0;
 }
 
 bool
@@ -456,13 +487,12 @@ dialer_refused(struct dialer *dialer, uint32_t dial,
 {
 	struct attempt *attempt = attempt_by_dial(dialer, dial);
 	bool second = attempt != NULL && attempt->second;
-	bool introduce = attempt != NULL && attempt->may_introduce;
 
 	dialer_ended(dialer, dial, reason, false, now);
 	if (attempt == NULL || second)
 		return;
 	attempt->second = true;
-	attempt->once = introduce && !attempt->targeted;
+	attempt->once = attempt->was_once && !attempt->targeted;
 	attempt->retry_at = attempt->try_at;
 	attempt->try_at = now;
 }
@@ -534,6 +564,7 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 		if (attempt == NULL)
 			continue;
 		attempt->targeted = true;
+		attempt->added |= target->added;
 		if (target->host[0] == '\0')
 			attempt->known = true;
 		else
@@ -619,9 +650,12 @@ find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 	struct attempt *attempt;
 	struct dialer_target *target;
 
+	dialer->invitations = 0;
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
-		attempt->wanted = attempt->targeted = attempt->known = false;
-		attempt->listed = false;
+		attempt->invited = now < attempt->invited_until;
+		dialer->invitations += attempt->invited;
+		attempt->wanted = attempt->known = attempt->invited;
+		attempt->targeted = attempt->added = attempt->listed = false;
 		attempt->owner = NULL;
 	}
 	TAILQ_FOREACH(target, &dialer->targets, entry)
@@ -698,7 +732,9 @@ static void
 attempt_dial(struct dialer *dialer, struct attempt *attempt, uint64_t now)
 {
 	attempt->state = ATTEMPT_DIALLING;
-	attempt->may_introduce = attempt->targeted || attempt->once;
+	attempt->may_introduce =
+	    attempt->targeted || (attempt->invited && attempt->invites_anybody);
+	attempt->was_once = attempt->once;
 	attempt->once = false;
 	attempt->try_at = now;
 	if (++dialer->last_dial == DIALER_IDS)
@@ -814,7 +850,8 @@ cap_backoff(struct dialer *dialer, uint64_t now)
 	struct attempt *attempt;
 
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
-		if (attempt->targeted && nobody_answered(&attempt->reason) &&
+		if ((attempt->targeted || attempt->invited) &&
+		    nobody_answered(&attempt->reason) &&
 		    attempt->state == ATTEMPT_WAITING &&
 		    attempt->try_at != DIALER_NEVER &&
 		    attempt->try_at > now + most)
@@ -836,6 +873,8 @@ dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 	if (view->alone)
 		cap_backoff(dialer, now);
 	next = dialer_lookup_new(dialer, now);
+	if (dialer->invitations > 0)
+		next = MIN(next, now + CTL_INVITE_MS);
 	at = dial_due(dialer, view, true, now);
 	if (at < next)
 		next = at;

@@ -150,6 +150,7 @@ struct dialer_row {
 	char address[CTL_TEXT_MAX];
 	uint32_t state; /* enum ctl_connection_state */
 	bool targeted;
+	bool added; /* see dialer_target_mark_added() */
 	uint32_t age; /* how long the address has been in this state, seconds */
 	uint32_t retry_in; /* seconds until the next dial, or CTL_RETRY_NEVER */
 	/* the peer that last answered at this address, or PEERNAME_UNKNOWN */
@@ -179,13 +180,18 @@ void dialer_free(struct dialer *dialer);
 int dialer_target_add(
     struct dialer *dialer, uint32_t id, const char *text, uint64_t now);
 void dialer_target_remove(struct dialer *dialer, uint32_t id);
+/* Records that "peer forget" would end the dials of this target for good. */
+void dialer_target_mark_added(struct dialer *dialer, uint32_t id);
 /*
  * Writes the ids of up to "max" targets at which this peer answered last. If no
- * peer has answered at "at", a target with that address counts, too. A target
- * that is connected at one of its addresses never counts.
+ * peer has answered at a target, it counts if it has the address "at", or that
+ * of dialer_remember(). A target that is connected at one of its addresses
+ * never counts.
  */
 void dialer_targets_of(const struct dialer *dialer, uint64_t peer,
     struct endpoint at, uint32_t *ids, size_t max);
+/* Call this when the address book drops the peer that it had at "at". */
+void dialer_remember(struct dialer *dialer, struct endpoint at, uint64_t peer);
 /* Gets the i-th address of a target. Returns false after the last one. */
 bool dialer_target_address(
     const struct dialer *dialer, uint32_t id, size_t i, struct endpoint *at);
@@ -207,8 +213,7 @@ void dialer_resolved(struct dialer *dialer, uint32_t id,
     const struct ipaddr *addrs, size_t naddrs, const char *error, uint64_t now);
 /*
  * Dials an address after "wait" ms, unless "peer" is given (not
- * PEERNAME_UNKNOWN) and is connected by then. The peer that answers is accepted
- * even if the topology does not contain it yet. If nobody answers, the dialer
+ * PEERNAME_UNKNOWN) and is connected by then. If nobody answers, the dialer
  * forgets the address, or tries again soon if the address belongs to a target
  * or was discovered.
  */
@@ -224,6 +229,13 @@ void dialer_recall(
     struct dialer *dialer, struct endpoint at, uint64_t peer, uint64_t now);
 /* Returns true if only dialer_recall() wants this address. */
 bool dialer_is_recalling(const struct dialer *dialer, struct endpoint at);
+/*
+ * Dials an address like a target, but only for CTL_INVITE_MS or until it is
+ * connected. With "anybody", the dial may introduce any peer.
+ */
+void dialer_invite(
+    struct dialer *dialer, struct endpoint at, bool anybody, uint64_t now);
+bool dialer_is_inviting(const struct dialer *dialer);
 
 /* Resets the backoff of all failed dials and look-ups. */
 void dialer_restart(struct dialer *dialer, uint64_t now);
@@ -237,10 +249,12 @@ void dialer_reset_backoff(struct dialer *dialer, uint64_t now);
 bool dialer_address(
     const struct dialer *dialer, uint32_t dial, struct endpoint *at);
 /*
- * Returns true if the peer that answers this dial is to be accepted even if the
- * topology does not contain it yet.
+ * Returns true if this peer, which has answered the dial, is to be accepted even
+ * if we do not know it. A target may introduce any peer. A redial may introduce
+ * only the peer that it names, if it names one.
  */
-bool dialer_may_introduce(const struct dialer *dialer, uint32_t dial);
+bool dialer_may_introduce(
+    const struct dialer *dialer, uint32_t dial, uint64_t peer);
 /*
  * Call this when the peer has answered at the dialled address. The address is
  * not dialled again while the peer is connected, with one exception: if the

@@ -35,6 +35,7 @@ struct dialer_target {
 	uint64_t ipv6_at; /* its IPv6 addresses wait until this time */
 	/* the operator added this target again, so dial without a pause */
 	bool restart;
+	bool added; /* see dialer_target_mark_added() */
 	bool resolving;
 	uint64_t asked_at;
 	uint64_t usable_until;
@@ -69,6 +70,11 @@ struct attempt {
 	struct ipaddr local;
 	/* accept the peer that answers, even if the topology lacks it */
 	bool may_introduce;
+	bool was_once; /* "once" has caused the current dial */
+	uint64_t invited_until; /* the address is wanted until this time */
+	bool invites_anybody;
+	/* the peer that the address book had here, or PEERNAME_UNKNOWN */
+	uint64_t remembered;
 	/*
 	 * the dial in progress or, if there is none, the next one uses the
 	 * second password
@@ -76,7 +82,7 @@ struct attempt {
 	bool second;
 	uint64_t retry_at; /* when to dial again if both passwords fail */
 	bool once; /* dial the address once, even if "wanted" is false */
-	bool recalled; /* dialer_recall() has added the address */
+	bool recalled; /* dialer_recall() or dialer_invite() has added it */
 	uint64_t once_peer;
 	uint64_t once_next; /* ignore dialer_redial() until this time */
 	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
@@ -88,6 +94,8 @@ struct attempt {
 	/* set by find_wanted() if this address should be dialled */
 	bool wanted;
 	bool targeted;
+	bool added; /* a target with that mark has this address */
+	bool invited;
 	bool known; /* the address does not come from looking up a host name */
 	/* the target whose host name resolved to this address */
 	struct dialer_target *owner;
@@ -112,6 +120,7 @@ struct dialer {
 	/* how many dials to discovered addresses are in progress */
 	size_t seeking;
 	uint32_t last_dial;
+	size_t invitations; /* attempts that are "invited" */
 	/* time of the last dial that attempt_await_name() has planned */
 	uint64_t name_at;
 };

@@ -23,6 +23,7 @@ show_attempt(
     const struct attempt *attempt, dialer_emit emit, void *arg, uint64_t now)
 {
 	struct dialer_row row = {.targeted = attempt->targeted,
+	    .added = attempt->added,
 	    .age = (uint32_t)((now - attempt->since) / 1000),
 	    .peer = attempt->peer,
 	    .expected = attempt->expected,
@@ -60,6 +61,7 @@ show_unresolved(const struct dialer_target *target, dialer_emit emit, void *arg,
 {
 	struct reason reason;
 	struct dialer_row row = {.targeted = true,
+	    .added = target->added,
 	    .age = (uint32_t)((now - target->since) / 1000),
 	    .reason = &reason};
 

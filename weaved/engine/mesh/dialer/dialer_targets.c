@@ -113,6 +113,15 @@ dialer_target_remove(struct dialer *dialer, uint32_t id)
 	free(target);
 }
 
+void
+dialer_target_mark_added(struct dialer *dialer, uint32_t id)
+{
+	struct dialer_target *target = target_find(dialer, id);
+
+	if (target != NULL)
+		target->added = true;
+}
+
 bool
 dialer_target_address(
     const struct dialer *dialer, uint32_t id, size_t i, struct endpoint *at)
@@ -251,6 +260,15 @@ dialer_lookup_new(struct dialer *dialer, uint64_t now)
 }
 
 void
+dialer_remember(struct dialer *dialer, struct endpoint at, uint64_t peer)
+{
+	struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	if (attempt != NULL)
+		attempt->remembered = peer;
+}
+
+void
 dialer_targets_of(const struct dialer *dialer, uint64_t peer,
     struct endpoint at, uint32_t *ids, size_t max)
 {
@@ -272,6 +290,8 @@ dialer_targets_of(const struct dialer *dialer, uint64_t peer,
 				last = attempt->peer != PEERNAME_UNKNOWN
 				    ? attempt->peer
 				    : attempt->bound;
+				if (last == PEERNAME_UNKNOWN)
+					last = attempt->remembered;
 			}
 			found |= last == PEERNAME_UNKNOWN
 			    ? endpoint_equal(to, at)

@@ -63,11 +63,33 @@ TEST(few_dead_hosts_are_dialled_once_a_round)
 	run_hour(false, dials);
 	ATF_CHECK(dials[1] == HOUR / ADDRBOOK_ROUND && dials[3] == dials[1]);
 	book.dial_at = book.round_at = 0;
-	addrbook_refused(&book, AT(3), 0);
+	addrbook_failed(&book, AT(3), 3, REASON(PASSWORD), 0);
 	run_hour(true, alone);
 	ATF_CHECK_EQ(HOUR / ADDRBOOK_ROUND_ALONE, alone[1]);
 	ATF_CHECK_EQ(
 	    ADDRBOOK_REFUSED / ADDRBOOK_ROUND_ALONE, alone[1] - alone[3]);
+}
+
+TEST(stranger_is_not_dialled_again)
+{
+	unsigned dials[8] = {0};
+
+	fill(7);
+	addrbook_failed(&book, AT(1), 9, REASON(NAME_UNKNOWN), 0);
+	for (int i = 0; i < ADDRBOOK_REFUSALS_MAX; i++) {
+		addrbook_failed(
+		    &book, AT(3), PEERNAME_UNKNOWN, REASON(PASSWORD_THERE), 0);
+		addrbook_failed(&book, AT(5), 5, REASON(PASSWORD), 0);
+		addrbook_failed(
+		    &book, AT(7), PEERNAME_UNKNOWN, REASON(DIAL), 0);
+	}
+	run_hour(false, dials);
+	ATF_CHECK(dials[1] == 0 && dials[3] == 0);
+	ATF_CHECK(dials[5] > 0 && dials[7] > dials[5]);
+	addrbook_reset_backoff(&book);
+	book.dial_at = 0;
+	run_hour(false, dials);
+	ATF_CHECK(dials[1] > 0 && dials[3] > 0);
 }
 
 TEST(full_book_drops_oldest_absent_host)
@@ -124,6 +146,43 @@ TEST(long_partition_heals_without_first_host)
 	sim_divide(&sim, 0);
 	sim_run(&sim, ADDRBOOK_ROUND + 15000);
 	ATF_CHECK(sim_is_formed(&sim));
+	sim_free(&sim);
+}
+
+/* Both meshes have the same password. */
+TEST(host_of_another_mesh_at_a_remembered_address_stays_apart)
+{
+	log_set_level(LOGLEVEL_ERROR);
+	sim_init(&sim, 3, 1);
+	sim_target(&sim, 1, 0);
+	for (size_t i = 0; i < 3; i++)
+		sim_start(&sim, i);
+	sim_run(&sim, 20000);
+	/* The first dial after the loss of the connection meets it, too. */
+	sim_stop(&sim, 1);
+	sim.hosts[1].conf.name += 100;
+	sim.hosts[1].targets[0] = 2;
+	sim_start(&sim, 1);
+	sim_run(&sim, HOUR);
+	ATF_CHECK_EQ(1, sim_hops(&sim, 1, 2));
+	ATF_CHECK_EQ(0, sim.hosts[0].mesh->nneighbours);
+	ATF_CHECK(sim.hosts[1].mesh->failed <= 3);
+	ATF_CHECK_EQ(0, sim.hosts[1].mesh->terminations);
+	sim_free(&sim);
+}
+
+TEST(known_host_is_accepted_at_the_address_of_another)
+{
+	log_set_level(LOGLEVEL_ERROR);
+	sim_init(&sim, 2, 1);
+	sim_start(&sim, 0);
+	sim_start(&sim, 1);
+	addrbook_record(mesh_addrbook(sim.hosts[0].mesh),
+	    sim.hosts[1].conf.name, AT(9), nobody, NULL);
+	addrbook_record(
+	    mesh_addrbook(sim.hosts[0].mesh), 7, AT(2), nobody, NULL);
+	sim_run(&sim, 20000);
+	ATF_CHECK_EQ(1, sim_hops(&sim, 0, 1));
 	sim_free(&sim);
 }
 

@@ -6,6 +6,7 @@
 
 #include <sodium.h>
 
+#include "common/ctl_hosts.h"
 #include "regress/lib/test.h"
 #include "weaved/engine/mesh/dialer/dialer.h"
 
@@ -105,7 +106,7 @@ TEST(target_gets_default_port)
 	ATF_CHECK_EQ(1, seen.count);
 	ATF_CHECK_EQ(PORT, seen.to.port);
 	ATF_CHECK(seen.direct);
-	ATF_CHECK(dialer_may_introduce(dialer, seen.dial));
+	ATF_CHECK(dialer_may_introduce(dialer, seen.dial, 7));
 	add(2, "10.0.0.2:77");
 	run();
 	ATF_CHECK_EQ(2, seen.count);
@@ -286,7 +287,7 @@ TEST(peer_held_elsewhere)
 	for (unsigned i = 0; i < 10; i++) {
 		ATF_CHECK_EQ(wait, wait_for_dial());
 		ATF_CHECK(dialer_is_identifying(dialer, seen.to));
-		ATF_CHECK(dialer_may_introduce(dialer, seen.dial));
+		ATF_CHECK(dialer_may_introduce(dialer, seen.dial, 7));
 		run();
 		dialer_peer_answered(dialer, seen.dial, 7);
 		dialer_ended(dialer, seen.dial, &ended, false, now);
@@ -329,7 +330,7 @@ TEST(discovered_peer_is_dialled_while_listed)
 	ATF_CHECK_EQ(1, seen.count);
 	ATF_CHECK_EQ(0x0a000001, ipaddr_ipv4(seen.to.addr));
 	ATF_CHECK(!seen.direct);
-	ATF_CHECK(!dialer_may_introduce(dialer, seen.dial));
+	ATF_CHECK(!dialer_may_introduce(dialer, seen.dial, 7));
 	dialer_ended(dialer, seen.dial, &ended, false, now);
 	view.nfound = 0;
 	ATF_CHECK_EQ(DIALER_NEVER, run());
@@ -592,7 +593,8 @@ TEST(redial_is_skipped_if_peer_connects)
 	now += 20;
 	run();
 	ATF_CHECK_EQ(1, seen.count);
-	ATF_CHECK(dialer_may_introduce(dialer, seen.dial));
+	ATF_CHECK(dialer_may_introduce(dialer, seen.dial, 7));
+	ATF_CHECK(!dialer_may_introduce(dialer, seen.dial, 8));
 	dialer_ended(dialer, seen.dial, &ended, false, now);
 	ATF_CHECK_EQ(DIALER_NEVER, run());
 
@@ -746,5 +748,58 @@ TEST(ipv4_first)
 	view.nheld = 0;
 	run();
 	ATF_CHECK(seen.count == 2 && ipaddr_is_ipv6(seen.to.addr));
+	dialer_free(dialer);
+}
+
+TEST(invitation_ends_by_itself)
+{
+	const struct endpoint at = {IPADDR4(0x0a000005), PORT};
+	struct dialer_row row = {0};
+
+	setup();
+	for (int anybody = 0; anybody < 2; anybody++) {
+		dialer_invite(dialer, at, anybody, now);
+		ATF_CHECK_EQ(now + CTL_INVITE_MS, run());
+		ATF_CHECK(dialer_is_inviting(dialer));
+		ATF_CHECK_EQ(
+		    anybody, dialer_may_introduce(dialer, seen.dial, 7));
+		now += CTL_INVITE_MS;
+		run();
+		dialer_show(dialer, keep_row, &row, now);
+		ATF_CHECK_STREQ("", row.address);
+		dialer_ended(dialer, seen.dial, &ended, false, now);
+		ATF_CHECK_EQ(DIALER_NEVER, run());
+	}
+	ATF_CHECK_EQ(2, seen.count);
+	dialer_free(dialer);
+}
+
+TEST(invitation_ends_with_the_connection)
+{
+	const struct endpoint at = {IPADDR4(0x0a000005), PORT};
+
+	setup();
+	dialer_invite(dialer, at, true, now);
+	run();
+	dialer_connected(dialer, seen.dial);
+	dialer_invite(dialer, at, true, now);
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	ATF_CHECK_EQ(DIALER_NEVER, run());
+	dialer_free(dialer);
+}
+
+TEST(target_belongs_to_the_peer_that_the_book_had_there)
+{
+	const struct endpoint at = {IPADDR4(0x0a000005), PORT};
+	uint32_t id = 0;
+
+	setup();
+	add(1, "10.0.0.5");
+	run();
+	dialer_remember(dialer, at, 7);
+	dialer_targets_of(dialer, 8, at, &id, 1);
+	ATF_CHECK_EQ(0, id);
+	dialer_targets_of(dialer, 7, (struct endpoint){0}, &id, 1);
+	ATF_CHECK_EQ(1, id);
 	dialer_free(dialer);
 }
