@@ -14,6 +14,8 @@ static bool change_target(struct call *, const char *);
 static bool find_peer(
     struct call *, const char *, struct report *, struct doctor *);
 static void await_dial(struct call *, const char *);
+static const char *find_target(
+    const struct report *, const char *, const struct doctor *);
 static int change_settings(struct call *, const void *, size_t);
 
 static bool
@@ -71,7 +73,28 @@ change_add(struct call *call)
 	return result;
 }
 
-/* A peer's nickname or ID stands for the target at that peer's address. */
+/*
+ * Returns the target that is written like the text, or else one that leads to
+ * the peer or address which the text names, or else the text.
+ */
+static const char *
+find_target(
+    const struct report *report, const char *text, const struct doctor *found)
+{
+	const struct ctl_target *row;
+	struct doctor target;
+
+	REPORT_FOREACH(row, report, CTL_TARGET)
+		if (strcmp(row->address, text) == 0)
+			return text;
+	REPORT_FOREACH(row, report, CTL_TARGET)
+		if (ipaddr_is_set(found->at.addr) &&
+		    doctor_find(report, row->address, &target) == CAUSE_NONE &&
+		    endpoint_equal(target.at, found->at))
+			return row->address;
+	return text;
+}
+
 int
 change_forget(struct call *call)
 {
@@ -79,27 +102,13 @@ change_forget(struct call *call)
 	int result = EXIT_DONE;
 
 	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
-		const struct ctl_target *row;
-		const char *target = *peer;
 		struct doctor found = {0};
-		struct endpoint at;
 
-		if (strlen(*peer) < CTL_TEXT_MAX && !endpoint_parse(*peer, &at))
+		if (strlen(*peer) < CTL_TEXT_MAX)
 			find_peer(call, *peer, &report, &found);
-		row = report.rows[CTL_TARGET].data;
-		for (size_t n = report.rows[CTL_TARGET].count; n > 0;
-		    n--, row++) {
-			if (strcmp(row->address, *peer) == 0) {
-				target = *peer;
-				break;
-			}
-			if (endpoint_parse(row->address, &at) &&
-			    ipaddr_equal(at.addr, found.at.addr) &&
-			    (at.port != 0 ? at.port : report.status.port) ==
-				found.at.port)
-				target = row->address;
-		}
-		if (change_target(call, target))
+		if (call->link == NULL && strlen(*peer) < CTL_TEXT_MAX)
+			return EXIT_FAILED;
+		if (change_target(call, find_target(&report, *peer, &found)))
 			continue;
 		if (found.peer != NULL)
 			print_error(

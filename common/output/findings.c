@@ -571,6 +571,7 @@ merge(void *arg, const struct finding *finding)
 {
 	const struct ctl_connection *row = finding->row;
 	char text[TEXT_CLEAN_MAX], whole[TEXT_CLEAN_MAX], more[32] = "";
+	char forget[TEXT_CLEAN_MAX + 128];
 	struct summary *summary = arg;
 	struct finding merged = *finding;
 	size_t n = row == NULL ? 0 : summary->counts[finding->number];
@@ -586,7 +587,13 @@ merge(void *arg, const struct finding *finding)
 		    n == 1 ? " is" : "s are", row->address,
 		    row->cause[0] != '\0' ? row->cause : text_state(row->state),
 		    finding->warning ? "" : ", but other hosts relay");
-		merged.advice = "run weavectl doctor";
+		snprintf(forget, sizeof(forget),
+		    "run weavectl doctor; if no member has that address any "
+		    "more, run weavectl peer forget %s",
+		    text_clean(row->address, text));
+		merged.advice = row->direct == CTL_DIRECT_ADDED
+		    ? forget
+		    : "run weavectl doctor";
 	} else if (row != NULL)
 		snprintf(whole, sizeof(whole), "%s%s: %s",
 		    row->nickname[0] != '\0' ? row->nickname : row->address,
