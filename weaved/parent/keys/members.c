@@ -146,7 +146,7 @@ keep_known(bool stable)
 
 		if (known->up || (stable && known->last_peer_time > now))
 			known->last_peer_time = now;
-		if (is_remembered(known, now))
+		if (is_remembered(known, now) && !known->left_until_return)
 			saved[n++] = (struct state_member){
 			    known->name, known->last_peer_time};
 	}
@@ -231,13 +231,18 @@ members_peer_up(uint64_t name, bool up)
 	keep_soon();
 }
 
+/* Saves immediately, because the next daemon would wait a day for the peer. */
 void
 members_left(uint64_t name)
 {
 	struct known *known = known_find(name);
+	const bool saved =
+	    is_remembered(known, time(NULL)) && !known->left_until_return;
 
 	known->left = known->left_until_return = true;
 	known->listed = false;
+	if (saved)
+		keep_known(false);
 }
 
 /*

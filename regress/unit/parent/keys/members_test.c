@@ -74,3 +74,14 @@ TEST(missing_hosts_are_advertised)
 		members_peer_up(NAME(100 + i), false);
 	ATF_CHECK_EQ(1, join(6, 6)->sent);
 }
+
+TEST(departure_survives_a_power_cut)
+{
+	struct state_member saved[ROTATION_PEERS_MAX];
+
+	setup();
+	join(2, 2);
+	say(join(3, 3), (struct session_body){.kind = ROTATE_MESH_LEAVE});
+	ATF_REQUIRE_EQ(1, state_load_members(parent.state, saved));
+	ATF_CHECK_EQ(NAME(2), saved[0].name);
+}
