@@ -101,7 +101,7 @@ WRAP_exempt = watch_loop_new netcfgpipe_send
 WRAP_legacy = open getsockopt setsockopt
 WRAP_port = netlink_query netlink_request
 WRAP_removal = proc_now mesh_peer_known mesh_targets_of mesh_removal_send \
-	  engine_addrbook_drop child_send
+	  engine_gone_removed child_send
 WRAP_weave_api = connect send
 $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)

@@ -21,13 +21,16 @@ static const struct {
     {CTL_REMOVAL_NODE,
 	"the cluster still lists it as a Node; run kubectl delete node"},
     {CTL_REMOVAL_KEY, "its key was kept; run this command there, too"},
+    {CTL_REMOVAL_TARGET,
+	"it is still dialled; run weavectl peer forget ADDRESS there"},
     {CTL_REMOVAL_UNSAVED,
 	"the state directory is not writable; fix that, "
 	"and run this command there"},
     {CTL_REMOVAL_ALIVE, "it is still connected; stop it, and repeat this"},
     {CTL_REMOVAL_SILENT,
 	"no answer, as from versions before 0.6; run "
-	"weavectl forget ADDRESS and hosts forget ID there"},
+	"weavectl forget ADDRESS there, if weavectl status targets lists it, "
+	"and weavectl hosts forget ID"},
 };
 
 static void print_tasks(const struct report *, const struct report *, FILE *);
@@ -60,6 +63,7 @@ remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
 	struct ctl_removal request = {peer, arc4random() | 1};
 	FILE *out = call->json ? stderr : stdout;
 	const struct ctl_connection *connection;
+	const struct ctl_remembered *remembered;
 	const struct ctl_removal_host *row;
 	struct report answers = {0};
 	char name[PEERNAME_STRLEN];
@@ -67,7 +71,13 @@ remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
 	struct endpoint at;
 	size_t n = 0;
 
-	/* A host that has restarted knows only the address of its target. */
+	/* A host may know only the address of its target, not the peer there. */
+	REPORT_FOREACH(remembered, report, CTL_REMEMBERED)
+		if (remembered->peer == peer) {
+			memcpy(request.addr, remembered->addr,
+			    sizeof(request.addr));
+			request.port = report->status.port;
+		}
 	REPORT_FOREACH(connection, report, CTL_CONNECTION)
 		if (connection->peer == peer &&
 		    (connection->outbound || request.port == 0) &&

@@ -69,6 +69,7 @@ static const struct {
 	"an unknown or connected peer is ignored"},
     {PROC_PARENT, IMSG_PEER_REMOVED,
 	"the peer and the targets are looked up"},
+    {PROC_PARENT, IMSG_REMOVAL, "any peer ID and any id are valid"},
     {PROC_PARENT, IMSG_IPAM_HIDE,
 	"an address that is not exposed is ignored"},
     {PROC_PARENT, IMSG_ESP_START,

@@ -288,6 +288,9 @@ control_ask(void *arg, enum clients_server server, uint32_t type, uint32_t id,
 	if (pipe == NULL ||
 	    (type != IMSG_SHOW_CANCEL && pipe_pending(pipe) > PENDING_MAX))
 		return false;
+	/* The parent does not take the engine's word for a removal. */
+	if (type == IMSG_REMOVAL)
+		child_send(type, 0, data, len);
 	pipe_send(pipe, type, id, -1, data, len);
 	return true;
 }

@@ -89,6 +89,16 @@ engine_gone_left(void *arg, struct imsg *imsg)
 }
 
 void
+engine_gone_removed(uint64_t peer)
+{
+	for (size_t i = 0; i < ngone_hosts; i++)
+		if (gone_hosts[i].row.peer == peer)
+			gone_hosts[i].present = 0;
+	mesh_forget_refusals(engine_mesh(), peer);
+	engine_addrbook_drop(peer);
+}
+
+void
 engine_gone_record_pod(uint64_t peer)
 {
 	struct other *other = find(peer);

@@ -2,8 +2,8 @@
  * "weavectl peer remove" tells all hosts that a dead peer was removed
  * (docs/protocol.md 20). Each host, this one included, drops the peer from its
  * address book, finds the targets at which it dials the peer, lets its parent
- * drop them and the peer's key (weaved/parent/keys/removal.h), and answers with
- * what it has kept.
+ * drop them and the peer's key, and answers with what it has kept. The parent
+ * does so only if it has a notice of its own (weaved/parent/keys/removal.h).
  *
  * No timer is needed: the client repeats its request, which sends the notice
  * to the hosts that have not answered yet, and returns the answers so far.
@@ -17,7 +17,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 
-/* Rate limit for the notices of all peers, which can cause disk writes, ms. */
+/* Rate limit for the notices of all peers, which go to the parent, ms. */
 #define NOTICE_PAUSE 50
 #define NOTICE_CREDIT 5000
 
@@ -79,7 +79,7 @@ obey(uint64_t origin, const struct wire *wire)
 		answer(origin, message.id, CTL_REMOVAL_ALIVE);
 		return;
 	}
-	engine_addrbook_drop(message.peer);
+	engine_gone_removed(message.peer);
 	mesh_targets_of(engine.mesh, message.peer, at, message.targets,
 	    REMOVAL_TARGETS_MAX);
 	child_send(IMSG_PEER_REMOVED, 0, &message, sizeof(message));

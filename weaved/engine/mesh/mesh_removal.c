@@ -15,3 +15,11 @@ mesh_targets_of(const struct mesh *mesh, uint64_t peer, struct endpoint at,
 {
 	dialer_targets_of(mesh->dialer, peer, at, ids, max);
 }
+
+void
+mesh_forget_refusals(struct mesh *mesh, uint64_t peer)
+{
+	for (size_t i = 0; i < MESH_REFUSALS_MAX; i++)
+		if (mesh->refusals[i].peer == peer)
+			mesh->refusals[i] = (struct refusal){0};
+}

@@ -655,7 +655,7 @@ forget(uint64_t name, struct reason *why)
 }
 
 uint32_t
-known_hosts_remove(uint64_t name)
+known_hosts_remove(uint64_t name, bool verified)
 {
 	const struct settings *set = &parent.conf->set;
 	const struct ctl_host *host = find(name);
@@ -665,8 +665,8 @@ known_hosts_remove(uint64_t name)
 		return 0;
 	if (sessions_of_peer(parent.sessions, name) != NULL)
 		return CTL_REMOVAL_ALIVE;
-	if (set->strict_keys || !set->mesh_rotation || set->nleaders > 0 ||
-	    known_hosts_pinned_only())
+	if (!verified || set->strict_keys || !set->mesh_rotation ||
+	    set->nleaders > 0 || known_hosts_pinned_only())
 		return CTL_REMOVAL_KEY;
 	forget(name, &why);
 	return why.cause == CAUSE_NONE ? 0 : CTL_REMOVAL_UNSAVED;

@@ -56,10 +56,10 @@ bool known_hosts_record(uint64_t name);
 void known_hosts_left(const struct session *session);
 /*
  * Forgets a peer that some member reports as removed, unless it is connected or
- * evicted, or this host lets no other host decide about keys. Returns what is
- * left to do, as in struct ctl_removal_host.
+ * evicted, the report is not verified, or this host lets no other host decide
+ * about keys. Returns what is left to do, as in struct ctl_removal_host.
  */
-uint32_t known_hosts_remove(uint64_t name);
+uint32_t known_hosts_remove(uint64_t name, bool verified);
 /*
  * Removes a peer's pin, and returns true if it had one. With "record", also
  * lists an unknown peer as evicted, so that the operator can repeat the

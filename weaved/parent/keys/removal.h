@@ -1,15 +1,26 @@
 /*
- * What this host does when the operator has removed a dead peer, here or on
- * another host. weaved/engine/engine_removal.c tells how the news spreads.
+ * What the parent does when the operator has removed a dead peer, here or on
+ * another host (docs/protocol.md 20).
+ *
+ * The engines spread the news (weaved/engine/engine_removal.c), but a broken
+ * engine could invent it. So the parents flood a notice of their own, the sealed
+ * message REMOVED. A parent drops key and targets of a peer only if it has that
+ * notice, or the operator's request, and only once for each.
  */
 #ifndef PARENT_KEYS_REMOVAL_H
 #define PARENT_KEYS_REMOVAL_H
 
+#include "weaved/parent/exchange/session.h"
 #include "weaved/privsep/dispatch.h"
 
+/* For IMSG_REMOVAL from control. The engine answers that request. */
+dispatch_handler removal_handle_request;
+/* Handles REMOVED from a session whose password is still accepted. */
+void removal_receive(
+    const struct session *from, const struct session_body *body);
 /*
- * The entry point for "this peer was removed" (IMSG_PEER_REMOVED): drops all
- * that the parent remembers of the peer, and answers with what it has kept.
+ * For IMSG_PEER_REMOVED from the engine: drops what the parent remembers of the
+ * peer, and answers with what it has kept.
  */
 dispatch_handler removal_handle;
 

@@ -6,6 +6,7 @@
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/removal.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -438,6 +439,9 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 	} else if (body->kind == ROTATE_MESH_EVICT) {
 		if (!is_revoked(from))
 			eviction_receive(from, body);
+	} else if (body->kind == ROTATE_MESH_REMOVED) {
+		if (!is_revoked(from))
+			removal_receive(from, body);
 	} else if (body->kind == ROTATE_MESH_MISSING) {
 		if (!is_revoked(from))
 			members_recv(body);

@@ -1,0 +1,127 @@
+/* The test plays an engine that reports removals, true and invented ones. */
+#include <sys/endian.h>
+
+#include "regress/lib/fakes/played_peers.h"
+#include "regress/lib/test.h"
+#include "weaved/parent/keys/removal.h"
+#include "weaved/parent/rotation/rotation.h"
+
+#define DEAD 3
+#define ID 77
+#define UNANSWERED UINT32_MAX
+
+static struct session *member;
+
+static uint32_t
+add_target(const char *text)
+{
+	struct target *target = targets_add(&parent.targets, text);
+
+	target->added = true;
+	return target->id;
+}
+
+static void
+begin(void)
+{
+	setup();
+	member = join(2, 2);
+	leave(join(DEAD, DEAD));
+}
+
+/* Returns what the parent has kept. */
+static uint32_t
+report_once(uint64_t peer, uint32_t id, uint32_t target)
+{
+	struct imsg_removal message = {
+	    NAME(peer), NAME(2), id, UNANSWERED, {target}};
+
+	removal_handle(NULL, &(struct imsg){.data = &message});
+	return message.left;
+}
+
+/* Repeats the report until the parent answers, as the origin's engine does. */
+static uint32_t
+report(uint64_t peer, uint32_t id, uint32_t target)
+{
+	uint32_t left;
+
+	while ((left = report_once(peer, id, target)) == UNANSWERED)
+		usleep(10000);
+	return left;
+}
+
+static struct session_body
+notice(uint64_t peer, uint32_t id)
+{
+	struct session_body body = {
+	    .kind = ROTATE_MESH_REMOVED, .len = 4 + PEERNAME_LEN};
+
+	be32enc(body.password, id);
+	peername_put(NAME(peer), body.password + 4);
+	return body;
+}
+
+TEST(invented_removal_keeps_key_and_target)
+{
+	begin();
+	say(member, notice(4, ID));
+	say(member, notice(DEAD, ID + 1));
+	ATF_CHECK_EQ(CTL_REMOVAL_KEY | CTL_REMOVAL_TARGET,
+	    report(DEAD, ID, add_target("10.0.0.3")));
+	ATF_CHECK(pinned(DEAD) && !TAILQ_EMPTY(&parent.targets));
+}
+
+TEST(sealed_notice_counts_once_and_may_come_late)
+{
+	uint32_t target;
+
+	begin();
+	target = add_target("10.0.0.3");
+	ATF_CHECK_EQ(UNANSWERED, report_once(DEAD, ID, target));
+	say(member, notice(DEAD, ID));
+	ATF_CHECK_EQ(0, report_once(DEAD, ID, target));
+	ATF_CHECK(!pinned(DEAD) && TAILQ_EMPTY(&parent.targets));
+	say(member, notice(DEAD, ID));
+	ATF_CHECK_EQ(0, report_once(DEAD, ID, add_target("10.0.0.4")));
+	ATF_CHECK(!TAILQ_EMPTY(&parent.targets));
+}
+
+TEST(notice_needs_pinned_key_and_accepted_password)
+{
+	struct session_body body = notice(DEAD, ID);
+
+	begin();
+	body.len++;
+	say(member, body);
+	member->keys.serial++;
+	say(member, notice(DEAD, ID));
+	say(join(2, 9), notice(DEAD, ID));
+	ATF_CHECK_EQ(CTL_REMOVAL_KEY, report(DEAD, ID, 0));
+}
+
+TEST(operators_request_is_flooded_once)
+{
+	struct ctl_removal request = {NAME(DEAD), ID};
+	uint64_t sent;
+
+	begin();
+	sent = member->sent;
+	for (int i = 0; i < 2; i++)
+		removal_handle_request(NULL, &(struct imsg){.data = &request});
+	say(member, notice(DEAD, ID));
+	ATF_CHECK_EQ(sent + 1, member->sent);
+	ATF_CHECK_EQ(0, report_once(DEAD, ID, 0));
+	ATF_CHECK(!pinned(DEAD));
+}
+
+TEST(parent_limits_the_rate_of_notices)
+{
+	unsigned answered = 0;
+
+	setup();
+	conf.set.encryption = CONF_ENCRYPTION_NONE;
+	for (uint32_t id = 1; id <= 10000; id++)
+		answered += report_once(DEAD, id, 0) != UNANSWERED;
+	ATF_CHECK_MSG(answered >= 100 && answered < 1000, "%u", answered);
+}
