@@ -41,6 +41,7 @@ struct plan {
 };
 
 static bool parse_options(char *const *, struct plan *);
+static char *const *next_host(char *const *);
 static bool name_hosts(char *const *, struct plan *);
 static void sort_hosts(struct plan *);
 static void print_group(const struct plan *, enum departure_reason,
@@ -79,6 +80,15 @@ parse_options(char *const *arg, struct plan *plan)
 	return peers > 0 && peers <= CTL_EVICT_MAX;
 }
 
+/* Skips the options. */
+static char *const *
+next_host(char *const *arg)
+{
+	while (*arg != NULL && **arg == '-')
+		arg += strcmp(*arg, "--known-for") == 0 ? 2 : 1;
+	return arg;
+}
+
 /*
  * Marks the hosts in the arguments as evicted, and other peer IDs with the same
  * host key.
@@ -88,11 +98,7 @@ name_hosts(char *const *arg, struct plan *plan)
 {
 	const struct ctl_host *host;
 
-	for (; *arg != NULL; arg++) {
-		if (**arg == '-') {
-			arg += strcmp(*arg, "--known-for") == 0;
-			continue;
-		}
+	for (; *(arg = next_host(arg)) != NULL; arg++) {
 		if ((host = hosts_find(&plan->report, *arg, false)) == NULL)
 			return false;
 		plan->request.names[plan->request.count++] = host->name;
@@ -323,6 +329,10 @@ evict_run(struct call *call)
 	done = call_query(call, CTL_EVICT, &plan.request, sizeof(plan.request),
 		   NULL) &&
 	    hosts_query(call, &plan.report);
+	/* Without a confirmation, a mistyped ID would spare the thief. */
+	for (char *const *arg = call->arguments;
+	    done && *(arg = next_host(arg)) != NULL; arg++)
+		done = hosts_add_gone(call, &plan.report, *arg, !plan.yes);
 	plan.hosts = plan.report.rows[CTL_HOST].data;
 	plan.n = plan.report.rows[CTL_HOST].count;
 	plan.fates = calloc(plan.n + 1, sizeof(*plan.fates));

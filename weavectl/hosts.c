@@ -20,6 +20,8 @@ static const char *const words[CTL_HOST_STATES] = {
 
 static int compare(const void *, const void *);
 static bool is_at(const struct report *, uint64_t, const char *);
+static bool is_called(
+    const struct report *, const struct ctl_host *, const char *);
 static const char *key_text(const struct ctl_host *, char[CTL_HOST_KEY_STRLEN]);
 static const char *word_of(const struct ctl_host *);
 static void print_table(const struct report *);
@@ -107,23 +109,63 @@ is_at(const struct report *report, uint64_t peer, const char *text)
 	return false;
 }
 
+/* A peer could take another one's ID or address as its nickname. */
+static bool
+is_called(
+    const struct report *report, const struct ctl_host *host, const char *text)
+{
+	struct endpoint at;
+	uint64_t name;
+
+	if (peername_parse(text, &name))
+		return host->name == name;
+	if (endpoint_parse(text, &at))
+		return is_at(report, host->name, text);
+	return *text != '\0' &&
+	    (strcmp(host->nickname, text) == 0 ||
+		strcmp(report_nickname(report, host->name), text) == 0);
+}
+
+bool
+hosts_add_gone(
+    struct call *call, struct report *report, const char *text, bool any_id)
+{
+	const struct ctl_hosts page = {.from = CTL_HOSTS_MAX};
+	struct ctl_host row = {.state = CTL_HOST_KEYLESS}, *known;
+	const struct ctl_host *host;
+	struct report gone = {0};
+	bool done;
+
+	REPORT_FOREACH(host, report, CTL_HOST)
+		if (is_called(report, host, text))
+			return true;
+	if (any_id)
+		peername_parse(text, &row.name);
+	done = call_query(call, CTL_HOSTS, &page, sizeof(page), &gone);
+	REPORT_FOREACH(host, &gone, CTL_HOST)
+		if (is_called(&gone, host, text))
+			row = *host;
+	report_free(&gone);
+	/* An earlier eviction has listed the host without its nickname. */
+	known = report->rows[CTL_HOST].data;
+	for (size_t i = 0; i < report->rows[CTL_HOST].count; i++)
+		if (known[i].name == row.name) {
+			strlcpy(known[i].nickname, text, CTL_HOST_NICKNAME);
+			return done;
+		}
+	if (row.name != 0)
+		report_add(report, CTL_HOST, &row, sizeof(row));
+	return done;
+}
+
 const struct ctl_host *
 hosts_find(const struct report *report, const char *text, bool prefer_gone)
 {
 	const struct ctl_host *host, *found = NULL, *gone = NULL;
 	size_t n = 0, ngone = 0;
-	struct endpoint at;
-	uint64_t name;
 
-	/* A peer could take another one's ID or address as its nickname. */
 	REPORT_FOREACH(host, report, CTL_HOST)
-		if (peername_parse(text, &name) ? host->name == name
-			: endpoint_parse(text, &at)
-			? is_at(report, host->name, text)
-			: *text != '\0' &&
-			    (strcmp(host->nickname, text) == 0 ||
-				strcmp(report_nickname(report, host->name),
-				    text) == 0)) {
+		if (is_called(report, host, text)) {
 			found = host;
 			n++;
 			if (hosts_peer(report, host->name) == NULL &&

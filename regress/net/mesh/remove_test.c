@@ -9,6 +9,7 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/test.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define SAYS(host, command, status, text) \
 	ATF_CHECK_MSG(says(host, command, status, text), "%s: %s", command, out)
@@ -87,6 +88,83 @@ TEST(address_suffices_without_password)
 	ATF_CHECK(!says(b, "peer targets", 0, dead->address));
 	SAYS(b, "peer forget host1", 0, "");
 	ATF_CHECK(!says(b, "peer targets", 0, a->address));
+}
+
+/* Host a knows the dead host by another address than the others do. */
+TEST(removal_works_after_all_have_restarted)
+{
+	begin(NET_ENCRYPTED, "no");
+	for (int i = 0; i < 3; i++)
+		host_stop(&a[i]);
+	net_run(a->ns,
+	    "sed -i '/ %s:/s/ .*/ 10.77.0.99:6783/' %s/state/address-book",
+	    dead->address, a->directory);
+	for (int i = 0; i < 3; i++)
+		host_start(&a[i]);
+	NET_WAIT(host_connected(a, b) && host_connected(a, c));
+	SAYS(a, "peer forget 10.77.0.4:6783", 0, "");
+	SAYS(a, "peer remove host4", 0, "on host3: delete it from peers");
+	NET_WAIT(says(b, "status", 0, "ok: 2 peers"));
+	ATF_CHECK(!says(b, "peer connections", 0, dead->address));
+}
+
+TEST(removal_ends_the_warnings)
+{
+	net = net_new(NET_ENCRYPTED);
+	a = net_host(net), dead = net_host(net);
+	host_peer(dead, a->address);
+	host_start(a);
+	host_start(dead);
+	NET_WAIT(net_full_mesh(net));
+	net_pod(a, 1376);
+	net_pod(dead, 1376);
+	NET_WAIT(net_pings_all(net));
+	host_kill(dead, SIGKILL);
+	NET_WAIT(says(a, "status", 0, cause_words(CAUSE_PODS_UNREACHABLE)));
+	SAYS(a, "peer remove host2", 0, "forgotten on 1 of 1");
+	SAYS(a, "status", 0, "ok: 0 peers");
+}
+
+TEST(removed_host_can_be_evicted)
+{
+	begin(NET_ENCRYPTED, "no");
+	SAYS(a, "peer remove host4", 0, "forgotten on");
+	SAYS(c, "leave", 0, "");
+	NET_WAIT(!says(b, "peer keys", 0, c->name));
+	host_stop(b);
+	host_start(b);
+	NET_WAIT(host_connected(b, a));
+	SAYS(b, "peer evict --yes host5", 1, "no host is called");
+	SAYS(b, "peer evict --yes host3 host4", 0, dead->name);
+	SAYS(b, "peer evict host4 5a:00:00:00:00:09 <<E 2>&1\ny\nE\n#", 0,
+	    "2 hosts have");
+	host_peer(dead, a->address);
+	host_start(dead);
+	NET_WAIT(host_has_cause(dead, CAUSE_PASSWORD));
+	ATF_CHECK(!host_connected(dead, a));
+}
+
+/* The parent of 0.6.0 neither sends the sealed notice nor needs it. */
+TEST(removal_beside_8f9ddc1e_says_what_remains)
+{
+	net = net_new(NET_ENCRYPTED);
+	a = net_host(net), b = net_host(net), c = net_host(net);
+	dead = net_host(net);
+	for (struct host *host = b; host <= dead; host++)
+		host_peer(host, a->address);
+	host_start(a);
+	host_start_release(b, "8f9ddc1e");
+	host_start(c);
+	host_start(dead);
+	NET_WAIT(net_full_mesh(net));
+	host_kill(c, SIGKILL);
+	host_kill(dead, SIGKILL);
+	for (struct host *host = a; host <= b; host++)
+		NET_WAIT(!says(host, "peer topology", 0, c->name) &&
+		    strstr(out, dead->name) == NULL);
+	SAYS(a, "peer remove host3", 0, "forgotten on 2 of 2");
+	SAYS(b, "peer remove host4", 0, "on host1: its key was kept");
+	SAYS(a, "peer remove host4", 0, "forgotten on 2 of 2");
 }
 
 static void

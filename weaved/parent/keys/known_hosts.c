@@ -1,6 +1,7 @@
 /*
  * The file "hosts" has a line "NAME KEY SINCE NICKNAME" for each peer, where
- * KEY is hexadecimal, "none" or "evicted", and a line "stolen MARKS".
+ * KEY is hexadecimal, "none" or "evicted", and a line "stolen MARKS". A line
+ * "gone NAME NICKNAME" lets the operator evict a forgotten host by nickname.
  */
 #include <errno.h>
 #include <sodium.h>
@@ -28,6 +29,9 @@
 
 static struct {
 	struct ctl_host all[CTL_HOSTS_MAX];
+	/* hosts that have left or were removed, the oldest first */
+	struct ctl_host gone[CTL_HOSTS_PAGE];
+	size_t ngone;
 	uint64_t serial; /* serial number of the latest pin */
 	time_t booted; /* time of the boot, by the clock at our last check */
 	struct marks stolen;
@@ -41,6 +45,7 @@ static bool has_pin(const struct ctl_host *);
 static struct ctl_host *find(uint64_t);
 static void announce(const struct ctl_host *, bool);
 static struct ctl_host *add(uint64_t);
+static void add_gone(const struct ctl_host *);
 static void follow_clock(void);
 static void on_clock(evutil_socket_t, short, void *);
 static void pin(struct ctl_host *, const uint8_t *);
@@ -113,6 +118,26 @@ add(uint64_t name)
 	announce(slot, false);
 	*slot = (struct ctl_host){.name = name};
 	return slot;
+}
+
+/* Drops an earlier entry of the host or, from a full list, the oldest. */
+static void
+add_gone(const struct ctl_host *host)
+{
+	struct ctl_host entry = {host->name, .state = CTL_HOST_KEYLESS};
+	size_t i = 0;
+
+	if (host->nickname[0] == '\0')
+		return;
+	memcpy(entry.nickname, host->nickname, sizeof(entry.nickname));
+	while (i < hosts.ngone && hosts.gone[i].name != entry.name)
+		i++;
+	if (i == CTL_HOSTS_PAGE)
+		i = 0;
+	if (i < hosts.ngone)
+		memmove(hosts.gone + i, hosts.gone + i + 1,
+		    (--hosts.ngone - i) * sizeof(entry));
+	hosts.gone[hosts.ngone++] = entry;
 }
 
 /*
@@ -248,6 +273,7 @@ known_hosts_read(FILE *file)
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
 		if (hosts.all[i].name != 0)
 			hosts.all[i] = (struct ctl_host){0};
+	hosts.ngone = 0;
 	hosts.stolen = stolen;
 	hosts.booted =
 	    -CLOCK_STEP; /* so that follow_clock() checks the dates */
@@ -260,6 +286,12 @@ known_hosts_read(FILE *file)
 		if (fields == 2 && strcmp(name, "stolen") == 0 &&
 		    unhex(&stolen, sizeof(stolen), key)) {
 			hosts.stolen = stolen;
+			continue;
+		}
+		if (sscanf(line, "gone %31s %47[!-~]", name, host.nickname) ==
+			2 &&
+		    peername_parse(name, &host.name)) {
+			add_gone(&host);
 			continue;
 		}
 		if (fields >= 3 && strcmp(key, "none") == 0)
@@ -342,6 +374,10 @@ known_hosts_save(void)
 							  : "none",
 		    (long long)host->since, host->nickname);
 	}
+	for (size_t i = 0; i < hosts.ngone; i++)
+		fprintf(out, "gone %s %s\n",
+		    peername_format(hosts.gone[i].name, name),
+		    hosts.gone[i].nickname);
 	hosts.changed = fclose(out) == EOF ||
 	    state_save_hosts(parent.state, text, len) == -1;
 	error = errno;
@@ -521,6 +557,7 @@ known_hosts_left(const struct session *session)
 	if (host == NULL || known_hosts_pinned_only() ||
 	    (has_pin(host) && !known_hosts_proved(session)))
 		return;
+	add_gone(host);
 	*host = (struct ctl_host){0};
 	warn_of_keys(host);
 	save_soon();
@@ -635,8 +672,10 @@ forget(uint64_t name, struct reason *why)
 	before = *host;
 	if (session != NULL && !known_hosts_pinned_only())
 		pin(host, session->key);
-	else
+	else {
+		add_gone(host);
 		*host = (struct ctl_host){0};
+	}
 	hosts.changed = true;
 	if (!known_hosts_save()) {
 		reason_set_detail(
@@ -697,5 +736,9 @@ known_hosts_handle(void *control, struct imsg *imsg)
 			pipe_row(
 			    pipe, imsg->hdr.id, CTL_HOST, &row, sizeof(row));
 	}
+	for (size_t i = 0; request->from == CTL_HOSTS_MAX && i < hosts.ngone;
+	    i++)
+		pipe_row(
+		    pipe, imsg->hdr.id, CTL_HOST, &hosts.gone[i], sizeof(row));
 	parent_answer_id(imsg->hdr.id, &why);
 }
