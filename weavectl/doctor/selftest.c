@@ -165,7 +165,7 @@ attach_both(struct call *call, struct selftest *test)
 	if (dns == NULL || !endpoint_parse(dns, &test->dns))
 		test->dns.port = 0;
 	json_decref(settings);
-	snprintf(test->name, sizeof(test->name), "weavectl-test-%08x", dice);
+	snprintf(test->name, sizeof(test->name), SELFTEST_NAME "%08x", dice);
 	for (unsigned i = 0; i < 2; i++) {
 		struct selftest_pod *pod = &test->pods[i];
 		char *words[] = {option, test->name, wanted, pod->path, NULL};

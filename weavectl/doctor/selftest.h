@@ -7,6 +7,8 @@
 
 #include "weavectl/doctor/doctor.h"
 
+#define SELFTEST_NAME "weavectl-test-" /* begins the DNS name of its pod */
+
 /* Runs in the namespace of an unguarded temporary pod with a default route. */
 typedef void selftest_visitor(
     void *arg, int host_ns, struct doctor_check *check);

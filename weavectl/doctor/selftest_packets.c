@@ -1,6 +1,9 @@
 /* The packets of "weavectl test". All come from its first pod. */
+#include <sys/ioctl.h>
+
 #include <err.h>
 #include <errno.h>
+#include <net/if_arp.h>
 #include <poll.h>
 #include <unistd.h>
 
@@ -339,6 +342,60 @@ present_cb(void *arg, uint32_t addr, const uint8_t mac[6])
 }
 
 /*
+ * Returns true if the pod still answers ARP. The temporary pods of another
+ * host's test vanish at any time.
+ */
+static bool
+is_still_there(struct sender *pod, uint64_t peer, uint32_t addr)
+{
+	struct arpreq entry = {.arp_dev = PODS_IFNAME};
+	const struct sockaddr_in at = {AF_INET, .sin_addr = {htonl(addr)}};
+	const int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	struct candidates list = {peer};
+
+	memcpy(&entry.arp_pa, &at, sizeof(at));
+	ioctl(fd, SIOCDARP, &entry);
+	close(fd);
+	add_candidate(pod, &list, addr);
+	/* The kernel repeats its request each second, in case of packet loss. */
+	for (int i = 0; !list.present[0] && i < TRIES * 1000000 / ARP_US; i++) {
+		usleep(ARP_US);
+		netlink_list_neighbours(
+		    pod->netlink, pod->link.index, present_cb, &list);
+	}
+	return list.present[0];
+}
+
+/* Returns a check without text if the pod has vanished meanwhile. */
+static struct doctor_check
+try_pod(struct sender *pod, uint64_t peer, uint32_t addr, const char *host)
+{
+	struct doctor_pings pings = {ipaddr_from_ipv4(addr)};
+	struct doctor_probe probe = {.any_service = true};
+	char name[DOCTOR_TEXT_MAX], text[IPV4_STRLEN];
+	struct doctor_check check = {"pods"};
+
+	snprintf(name, sizeof(name), "the pod %s on %s",
+	    ipv4_format(addr, text), host);
+	doctor_ping(&pings);
+	doctor_evaluate_pings(&pings, name, &check);
+	if (!pings.answers) {
+		doctor_probe(
+		    (struct endpoint){pings.to, DOCTOR_DISCARD}, true, &probe);
+		probe.rejected |= pings.error == ECONNREFUSED;
+		if (doctor_answered(&probe))
+			doctor_set_result(&check, DOCTOR_UNKNOWN,
+			    "%s answers TCP, but no ping", name);
+		doctor_advise(&check,
+		    "either its host's firewall blocks pods, or its own firewall or routes; run weavectl test on %s",
+		    host);
+	}
+	if (check.verdict != DOCTOR_OK && !is_still_there(pod, peer, addr))
+		check.text[0] = '\0';
+	return check;
+}
+
+/*
  * Pings a pod of the other host, because only a pod's answer passes that host's
  * bridge and firewall. Searches for a pod among the host's DNS records and its
  * lowest addresses.
@@ -347,14 +404,16 @@ static void
 try_pods(struct sender *pod, uint64_t peer, const char *host)
 {
 	const struct report *report = &pod->test->report;
-	char name[DOCTOR_TEXT_MAX], text[IPV4_STRLEN];
-	struct doctor_check check = {"pods", DOCTOR_UNKNOWN};
+	struct doctor_check check = {"pods", DOCTOR_UNKNOWN}, result;
+	char text[IPV4_STRLEN];
 	const struct ctl_ring_entry *entry;
 	struct candidates list = {peer};
 	const struct ctl_name *row;
 
 	REPORT_FOREACH(row, report, CTL_NAME)
-		if (row->peer == peer && row->primary)
+		if (row->peer == peer && row->primary &&
+		    strncmp(row->name, SELFTEST_NAME, strlen(SELFTEST_NAME)) !=
+			0)
 			add_candidate(pod, &list, row->addr);
 	if (list.n > 0) {
 		doctor_set_result(&check, DOCTOR_UNKNOWN,
@@ -372,27 +431,11 @@ try_pods(struct sender *pod, uint64_t peer, const char *host)
 	netlink_list_neighbours(
 	    pod->netlink, pod->link.index, present_cb, &list);
 	for (size_t i = 0; i < list.n && check.verdict != DOCTOR_OK; i++) {
-		struct doctor_pings pings = {ipaddr_from_ipv4(list.addrs[i])};
-		struct doctor_probe probe = {.any_service = true};
-
 		if (!list.present[i])
 			continue;
-		snprintf(name, sizeof(name), "the pod %s on %s",
-		    ipv4_format(list.addrs[i], text), host);
-		check.advice[0] = '\0';
-		doctor_ping(&pings);
-		doctor_evaluate_pings(&pings, name, &check);
-		if (pings.answers)
-			continue;
-		doctor_probe(
-		    (struct endpoint){pings.to, DOCTOR_DISCARD}, true, &probe);
-		probe.rejected |= pings.error == ECONNREFUSED;
-		if (doctor_answered(&probe))
-			doctor_set_result(&check, DOCTOR_UNKNOWN,
-			    "%s answers TCP, but no ping", name);
-		doctor_advise(&check,
-		    "either its host's firewall blocks pods, or its own firewall or routes; run weavectl test on %s",
-		    host);
+		result = try_pod(pod, peer, list.addrs[i], host);
+		if (result.text[0] != '\0')
+			check = result;
 	}
 	selftest_report(pod->test, &check);
 }
