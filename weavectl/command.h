@@ -82,8 +82,16 @@ struct json_t *settings_json(struct call *call);
 /* Converts the daemon's YAML. Each value is a string, or an array of them. */
 struct json_t *settings_parse(const char *text);
 
-/* setup/invite.c, setup/join.c */
+/* setup/invite.c, setup/join.c, setup/leave.c */
 command_run setup_init, setup_token, setup_join;
+/* Prints an error if an argument has a token, which no message may repeat. */
+bool setup_refuses_token(char *const *argv);
+/*
+ * After "leave", undoes init or join, and says what a start of the daemon would
+ * do. "settings" are those of the daemon that has left, or NULL.
+ */
+void setup_leave(const struct call *call, const struct ctl_status *status,
+    const struct json_t *settings);
 
 /* doctor/selftest.c */
 command_run selftest_run;

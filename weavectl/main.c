@@ -121,6 +121,8 @@ main(int argc, char *argv[])
 
 	if (streams_open() == -1)
 		return EXIT_FAILED;
+	if (setup_refuses_token(argv))
+		return EXIT_USAGE;
 	while ((c = getopt_long(argc, argv, "+hjs:vVw:", long_options, NULL)) !=
 	    -1) {
 		switch (c) {

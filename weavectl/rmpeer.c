@@ -1,4 +1,5 @@
 /* "weavectl peer remove" and "leave": hosts that leave the mesh. */
+#include <jansson.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -29,6 +30,7 @@ static int prune(struct call *);
 static void count_pod(void *, const struct pod_row *);
 static int give_addresses(struct call *, const struct report *);
 static int erase(struct call *, bool);
+static int leave(struct call *, const struct report *);
 
 static bool
 take_over(struct call *call, const char *peer)
@@ -400,17 +402,44 @@ erase(struct call *call, bool given)
  * weaved exits after that. Signals are blocked meanwhile, because between these
  * steps the pods use addresses that belong to that peer.
  */
+static int
+leave(struct call *call, const struct report *report)
+{
+	const bool has_ipam = report->rows[CTL_IPAM].count > 0;
+	json_t *settings = settings_json(call);
+	char error[POD_ERROR_MAX];
+	sigset_t signals;
+	unsigned pods = 0;
+	int result;
+
+	pod_list(report->status.bridge, count_pod, &pods, error);
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGHUP);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGPIPE);
+	sigaddset(&signals, SIGTERM);
+	sigprocmask(SIG_BLOCK, &signals, NULL);
+	result = has_ipam ? give_addresses(call, report) : EXIT_DONE;
+	if (result == EXIT_DONE)
+		result = erase(call, has_ipam);
+	if (result == EXIT_DONE && !call->json)
+		printf(
+		    "removed the bridge %s, the interfaces of %u pods, the "
+		    "TAP device %s, firewall rules and the state of weaved\n",
+		    report->status.bridge, pods, report->status.tap);
+	if (result == EXIT_DONE)
+		setup_leave(call, &report->status, settings);
+	json_decref(settings);
+	return result;
+}
+
 int
 leave_reset(struct call *call)
 {
 	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_IPAM};
-	char error[POD_ERROR_MAX];
-	struct report report = {0};
 	const struct ctl_process *process;
-	const struct ctl_ipam *ipam;
+	struct report report = {0};
 	int result = EXIT_FAILED;
-	unsigned pods = 0;
-	sigset_t signals;
 
 	if (call->arguments[0] != NULL &&
 	    strcmp(call->arguments[0], "--yes") != 0) {
@@ -418,36 +447,22 @@ leave_reset(struct call *call)
 		    "leave: unexpected argument: %.100s", call->arguments[0]);
 		return EXIT_USAGE;
 	}
+	if (call_connect(call, RESET_SECONDS * 1000) == NULL ||
+	    !call_query(call, CTL_SHOW, &show, sizeof(show), &report)) {
+		report_free(&report);
+		return EXIT_FAILED;
+	}
+	/* Without the driver, Docker takes long to remove its networks. */
+	REPORT_FOREACH(process, &report, CTL_PROCESS)
+		if (strcmp(process->name, "docker") == 0)
+			docker_networks_warn();
+	/* The daemon may close the connection during the prompt. */
+	ctlclient_close(call->link);
+	call->link = NULL;
 	if (confirm(call,
 		"This cuts off all pods of this host, and erases its identity and state.") &&
-	    call_connect(call, RESET_SECONDS * 1000) != NULL &&
-	    call_query(call, CTL_SHOW, &show, sizeof(show), &report)) {
-		REPORT_FOREACH(process, &report, CTL_PROCESS)
-			if (strcmp(process->name, "docker") == 0)
-				docker_networks_warn();
-		pod_list(report.status.bridge, count_pod, &pods, error);
-		ipam = report.rows[CTL_IPAM].data;
-		sigemptyset(&signals);
-		sigaddset(&signals, SIGHUP);
-		sigaddset(&signals, SIGINT);
-		sigaddset(&signals, SIGPIPE);
-		sigaddset(&signals, SIGTERM);
-		sigprocmask(SIG_BLOCK, &signals, NULL);
-		result =
-		    ipam != NULL ? give_addresses(call, &report) : EXIT_DONE;
-		if (result == EXIT_DONE)
-			result = erase(call, ipam != NULL);
-		if (result == EXIT_DONE && !call->json)
-			printf("removed the bridge %s, the interfaces of %u "
-			       "pods, the TAP device %s, firewall rules and "
-			       "the state of weaved\n",
-			    report.status.bridge, pods, report.status.tap);
-		if (result == EXIT_DONE && !call->json && fflush(stdout) == 0)
-			print_error(
-			    "this host rejoins the mesh when weaved starts "
-			    "again, as at the next boot; to prevent that, "
-			    "run: systemctl disable weaved");
-	}
+	    call_connect(call, RESET_SECONDS * 1000) != NULL)
+		result = leave(call, &report);
 	report_free(&report);
 	return result;
 }

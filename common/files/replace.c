@@ -1,5 +1,6 @@
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -53,4 +54,22 @@ replace_file(int directory, const char *name, const void *bytes, size_t len)
 	unlinkat(directory, temporary, 0);
 	errno = error;
 	return -1;
+}
+
+int
+replace_path(const char *path, const void *bytes, size_t len)
+{
+	char above[PATH_MAX], name[PATH_MAX];
+	int directory, result, error;
+
+	snprintf(above, sizeof(above), "%s", path);
+	snprintf(name, sizeof(name), "%s", path);
+	directory = open(dirname(above), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (directory == -1)
+		return -1;
+	result = replace_file(directory, basename(name), bytes, len);
+	error = errno;
+	close(directory);
+	errno = error;
+	return result;
 }

@@ -11,5 +11,7 @@
  */
 int replace_file(
     int directory, const char *name, const void *bytes, size_t len);
+/* The same for a file that is given by its path. */
+int replace_path(const char *path, const void *bytes, size_t len);
 
 #endif

@@ -248,13 +248,16 @@ step_readme() {
 }
 
 step_first_host() {
-	local n
+	local n address said
 
 	WEAVED='' begin trixie 3
 	on 2 systemctl is-active ssh
 	follow_readme '2 3'
 	eventually on 2 grep 10.0.1.13 /var/lib/weaved/address-book
 	eventually on 3 grep 10.0.1.12 /var/lib/weaved/address-book
+	address=$(on 1 weavectl ip expose)
+	on 2 weavectl ip expose
+	on 2 ping -c 1 -W 1 "${address%/*}"
 	hosts stop 1
 	eventually on 2 weavectl peer remove --yes host1
 	for n in 2 3; do hosts stop $n; done
@@ -264,6 +267,18 @@ step_first_host() {
 		on $n weavectl test
 	done
 	echo "ok: a power cut, after the first host is gone"
+
+	on 3 weavectl leave
+	! on 3 systemctl is-enabled weaved || fail "leave keeps the service enabled"
+	said=$(on 3 weavectl init 2>&1)
+	! grep sysv <<<"$said" || fail "init shows the messages of systemctl"
+	on 3 systemctl is-enabled weaved
+	[ "$(on 3 cat /etc/weaved/password)" != "$password" ] || fail "init has kept the old password"
+	on 3 sh -ec "echo '$(grep -o 'docker: yes' <<<"$said")' >>/etc/weaved/weaved.conf
+	    systemctl restart weaved
+	    $(grep 'docker network create' <<<"$said")
+	    docker run --rm --net=weave busybox ip address | grep 'inet 10.32.'"
+	echo "ok: leave, a new mesh, and the next step that init names"
 
 	on 3 sh -c 'echo "mtu: large" >>/etc/weaved/weaved.conf; ! systemctl restart weaved'
 	on 3 systemctl is-failed weaved

@@ -30,7 +30,7 @@ programs() {
 		#!/bin/sh
 		case $* in
 		'start weaved') [ ! -s /run/main.pid ] || exit 0 ;;
-		'enable weaved') exit 0 ;;
+		'enable weaved' | 'disable weaved') exit 0 ;;
 		'restart weaved' | 'stop weaved') ;;
 		*) echo "the test has no: systemctl $*"; exit 1 ;;
 		esac
@@ -502,7 +502,6 @@ readme_body() {
 
 	# These hosts have no line "peers". The last step rules out a fallback.
 	wire host1 eth2 172.20.0.11/24 host2 eth2 172.20.0.12/24
-	holds host2 'weavectl forget 10.0.1.11'
 	follow paths 'Prefer a private link'
 	for n in 1 2; do
 		holds host$n "echo 'listen: 172.20.0.1$n' >>/etc/weaved/weaved.conf && systemctl restart weaved"
@@ -547,7 +546,7 @@ join_body() {
 	holds host2 'ip route add 10.65.0.0/24 via 10.0.1.11'
 	refuses host2 overlaps 'weavectl join <../token'
 	holds host2 'ip route del 10.65.0.0/24 && ip link set eth0 down'
-	refuses host2 'no member answers' 'weavectl join <../token'
+	refuses host2 'no member answers' 'weavectl -w 2 join <../token'
 	holds host2 'ip link set eth0 up && printf "#" >>/etc/weaved/weaved.conf &&
 	    sed "s/.*/ & \r/" ../token | weavectl join && weavectl peer token >../second'
 	refuses host2 'another password' 'weavectl join <../old'

@@ -4,16 +4,23 @@
 #include <jansson.h>
 #include <net/if.h>
 #include <sodium.h>
+#include <unistd.h>
 
+#include "common/files/membership.h"
 #include "common/net/netcheck.h"
 #include "common/sockaddr.h"
 #include "weavectl/command.h"
+#include "weavectl/setup/programs.h"
 #include "weavectl/setup/service.h"
 
 #define PASSWORD_BYTES 32
 #define OWN_MAX (TOKEN_ADDRESSES - 2) /* leaves room for two other members */
+#define HEX4 "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
 /* Bridges of container engines, whose addresses repeat on every host. */
-#define LOCAL_LINKS "@(docker|br-|podman|cni|virbr|lx[cd]br|incusbr)*"
+#define LOCAL_LINKS \
+	"@(br-" HEX4 HEX4 HEX4 "|@(docker|podman|cni|virbr|lx[cd]br|incusbr)*)"
+/* Where systemd puts the credential that the unit describes. */
+#define CREDENTIAL "/run/credentials/weaved.service/password"
 
 /*
  * The ranges that init tries. They avoid the defaults of Docker, podman and
@@ -23,10 +30,36 @@ static const char *const ranges[] = {"10.32.0.0/12", "10.48.0.0/12",
     "10.64.0.0/12", "10.112.0.0/12", "10.160.0.0/12", "10.176.0.0/12",
     "10.208.0.0/12", "172.28.0.0/14", "198.18.0.0/15"};
 
+static bool parse_arguments(const struct call *, const char **, const char **);
 static const char *choose_range(const char *);
 static bool generate_password(struct service *);
+static bool choose_password(struct service *);
+static bool start_mesh(struct service *, const char *);
 static void add_own(struct token *, const struct report *, const char *, int);
-static bool fill(struct token *, const struct report *, const json_t *);
+static const char *password_path(const struct report *, const json_t *);
+static bool fill(
+    struct token *, const struct report *, const json_t *, const char *);
+static bool print_token(struct call *, const char *);
+
+/* "range" is NULL for a command that takes none. */
+static bool
+parse_arguments(
+    const struct call *call, const char **address, const char **range)
+{
+	for (char *const *arg = call->arguments; *arg != NULL; arg++)
+		if (strcmp(*arg, "--address") == 0 && arg[1] != NULL)
+			*address = *++arg;
+		else if (**arg != '-' && range != NULL && *range == NULL)
+			*range = *arg;
+		else {
+			print_error("%s: unexpected argument: %.100s; usage: "
+				    "weavectl %s %s",
+			    call->command->words, *arg, call->command->words,
+			    call->command->argument);
+			return false;
+		}
+	return true;
+}
 
 static const char *
 choose_range(const char *bridge)
@@ -68,33 +101,69 @@ generate_password(struct service *service)
 	return done;
 }
 
+/* With the password of a mesh that it has left, the host would rejoin that. */
+static bool
+choose_password(struct service *service)
+{
+	const char *path = service->password_file;
+
+	if (!service_has_password(service))
+		return generate_password(service);
+	if (!membership_has_left(service->state_directory, path)) {
+		print_error("keeping the password in %s", path);
+		return true;
+	}
+	print_error("%s has the password of the mesh that this host has left. "
+		    "For a new mesh, stop weaved, remove that file and any "
+		    "setting peers, and repeat this command",
+	    path);
+	return false;
+}
+
 /* A running mesh without a range keeps working without one. */
+static bool
+start_mesh(struct service *service, const char *range)
+{
+	const char *key = "ipalloc-range", *state = service->state_directory;
+	const bool left = membership_has_left(state, NULL);
+
+	if (range == NULL && !service->ran &&
+	    service_get(service->settings, key)[0] == '\0' &&
+	    (range = choose_range(service_get(service->settings, "bridge"))) ==
+		NULL)
+		return false;
+	if (!service_set(service, &key, &range, 1) || !choose_password(service))
+		return false;
+	membership_unmark_left(state);
+	if (!service_start(service, left)) {
+		if (left)
+			membership_mark_left(state);
+		return false;
+	}
+	if (range != NULL && service->call->terminal)
+		printf(
+		    "weaved runs, and gives pods addresses from %s.\n", range);
+	return true;
+}
+
 int
 setup_init(struct call *call)
 {
-	const char *range = call->arguments[0];
+	const char *address = NULL, *range = NULL;
 	struct service service;
-	bool done = service_open(&service, call);
+	bool done;
 
-	if (done && range == NULL && !service.ran &&
-	    service_get(service.settings, "ipalloc-range")[0] == '\0')
-		done = (range = choose_range(
-			    service_get(service.settings, "bridge"))) != NULL;
-	if (done && service_has_password(&service))
-		print_error(
-		    "keeping the password in %s", service.password_file);
-	else if (done)
-		done = generate_password(&service);
-	if (done && range != NULL)
-		done = service_set(&service, "ipalloc-range", range);
-	if (!done)
-		service_undo(&service, false);
-	done = done && service_start(&service, call);
-	if (done && range != NULL && call->terminal)
-		printf(
-		    "weaved runs, and gives pods addresses from %s.\n", range);
+	if (!parse_arguments(call, &address, &range))
+		return EXIT_USAGE;
+	done = service_open(&service, call) && start_mesh(&service, range);
+	if (done)
+		service_enable();
+	else
+		service_undo(&service);
+	if ((done = done && print_token(call, address)))
+		service_print_next(&service);
 	service_close(&service);
-	return done ? setup_token(call) : EXIT_FAILED;
+	return done ? EXIT_DONE : EXIT_FAILED;
 }
 
 /* "listen" is the value of that setting. */
@@ -129,23 +198,48 @@ add_own(struct token *token, const struct report *report, const char *listen,
 	freeifaddrs(all);
 }
 
+/*
+ * Returns NULL unless the daemon has one password, in a file. A child of the
+ * daemon has written the status, and must not choose which file root prints.
+ */
+static const char *
+password_path(const struct report *report, const json_t *settings)
+{
+	const char *configured = service_password_file(settings);
+
+	if (service_get(settings, "password-hardened")[0] != '\0')
+		return NULL;
+	if (strcmp(report->status.password_source, CREDENTIAL) == 0)
+		return CREDENTIAL;
+	return strcmp(report->status.password_source, configured) == 0
+	    ? configured
+	    : NULL;
+}
+
 static bool
-fill(struct token *token, const struct report *report, const json_t *settings)
+fill(struct token *token, const struct report *report, const json_t *settings,
+    const char *address)
 {
 	const char *listen = service_get(settings, "listen");
+	const char *path = password_path(report, settings);
 	const struct ctl_connection *row;
 	struct endpoint at;
 
-	if (report->status.password_source[0] != '/' ||
-	    service_get(settings, "password-hardened")[0] != '\0' ||
+	if (path == NULL ||
 	    strcmp(service_get(settings, "host-ranges"), "no") != 0) {
-		print_error("a token needs a mesh with one password in a file, "
-			    "and without host-ranges; copy the files instead");
+		print_error("a token needs a mesh with one password, in the "
+			    "configured file, and without host-ranges; copy "
+			    "the files instead");
 		return false;
 	}
 	for (size_t i = 0; i < TOKEN_KEYS; i++)
 		strlcpy(token->values[i], service_get(settings, token_keys[i]),
 		    TOKEN_VALUE_MAX);
+	if (address != NULL && !token_add_host(token, address)) {
+		print_error(
+		    "%.100s is no address that other hosts can dial", address);
+		return false;
+	}
 	add_own(token, report, listen, AF_INET);
 	add_own(token, report, listen, AF_INET6);
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
@@ -156,14 +250,14 @@ fill(struct token *token, const struct report *report, const json_t *settings)
 			    (struct endpoint){at.addr,
 				row->outbound ? at.port : report->status.port});
 	if (token->naddresses > 0)
-		return service_read_password(
-		    report->status.password_source, token->password);
-	print_error("this host has no address at which others could reach it");
+		return service_read_password(path, token->password);
+	print_error("this host has no address at which others could reach it; "
+		    "name one: weavectl peer token --address ADDRESS");
 	return false;
 }
 
-int
-setup_token(struct call *call)
+static bool
+print_token(struct call *call, const char *address)
 {
 	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS};
 	struct report report = {0};
@@ -172,10 +266,10 @@ setup_token(struct call *call)
 	char text[TOKEN_MAX];
 	bool done = call_query(call, CTL_SHOW, &show, sizeof(show), &report);
 
-	if (done && (settings = settings_json(call)) == NULL)
-		print_error("only root can get the token, and only from weaved "
-			    "0.5 or later");
-	if ((done = settings != NULL && fill(&token, &report, settings))) {
+	done = done &&
+	    (settings = programs_daemon_settings(call->path)) != NULL &&
+	    fill(&token, &report, settings, address);
+	if (done) {
 		token_format(&token, text);
 		if (call->terminal)
 			printf(
@@ -188,5 +282,18 @@ setup_token(struct call *call)
 	sodium_memzero(text, sizeof(text));
 	json_decref(settings);
 	report_free(&report);
-	return done ? EXIT_DONE : EXIT_FAILED;
+	return done;
+}
+
+int
+setup_token(struct call *call)
+{
+	const char *address = NULL;
+
+	if (!parse_arguments(call, &address, NULL))
+		return EXIT_USAGE;
+	if (geteuid() == 0)
+		return print_token(call, address) ? EXIT_DONE : EXIT_FAILED;
+	print_error("only root can get the token");
+	return EXIT_FAILED;
 }

@@ -1,241 +1,496 @@
 /*
- * "weavectl join" sets this host up from a token. It adds one member as a
- * target; the daemon finds the others, and keeps them in its address book.
+ * "weavectl join" sets this host up from a token. It has the daemon dial the
+ * token's addresses until one is connected. It adds no target, because the
+ * daemon keeps the members in its address book.
+ *
+ * A member that has missed a rotation stages the token's password beside its
+ * own, and gives up its own only when a host that it knows has proved the new
+ * one. So the token of another mesh does it no harm.
  */
-#include <sys/socket.h>
-
-#include <errno.h>
-#include <poll.h>
-#include <readpassphrase.h>
+#include <signal.h>
 #include <sodium.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "common/sockaddr.h"
+#include "common/ctl_hosts.h"
+#include "common/files/history.h"
+#include "common/files/membership.h"
 #include "weavectl/command.h"
+#include "weavectl/rotate.h"
+#include "weavectl/setup/prompt.h"
 #include "weavectl/setup/service.h"
 
-#define PROBE_MS 3000 /* for each address of the token */
-#define POLL_US 200000
+#define POLL_MS 100
+#define STAGGER_MS 400 /* between the first dials of two addresses */
+#define RECALL_MS 5000 /* in which the daemon dials the hosts that it knows */
+#define SETTLE_MS 5000 /* for a save, or for the steps of a rotation */
 
-enum outcome {
-	WAITING,
-	CONNECTED,
-	REFUSED,
-	FAILED
+/* How the token's password relates to that of this host. */
+enum relation {
+	PASSWORD_MISSING, /* this host has none */
+	PASSWORD_SAME,
+	PASSWORD_OUTDATED, /* this host had it before a rotation */
+	PASSWORD_OTHER
 };
 
-static bool read_token(struct token *);
-static bool answers(struct endpoint);
-static bool choose_member(const struct token *, struct ctl_target *);
-static bool check_password(const struct service *, const struct token *);
-static bool configure(struct service *, const struct token *);
-static enum outcome look(struct call *, char[CTL_CAUSE_MAX]);
-static enum outcome await_mesh(struct call *, const char *);
-static bool join(struct call *, struct service *, const struct token *);
+struct join {
+	struct call *call;
+	struct service service;
+	struct token token;
+	enum relation relation;
+	bool member; /* the host remembers other hosts */
+	struct report report; /* the latest */
+	/* for each address of the token: the last failure */
+	struct failure {
+		enum cause cause;
+		char text[CTL_CAUSE_MAX];
+		bool final; /* another dial would fail in the same way */
+	} failures[TOKEN_ADDRESSES];
+};
 
-/* Reads without stdio, whose buffer would keep the token. */
-static bool
-read_token(struct token *token)
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int);
+static void catch_signals(void (*)(int));
+static uint64_t now_ms(void);
+static bool compare_password(struct join *);
+static bool look(struct join *);
+static bool is_at(const struct ctl_connection *, struct endpoint);
+static const struct ctl_connection *find_connection(const struct join *);
+static bool reaches_issuer(const struct join *);
+static bool may_catch_up(const struct join *);
+static bool configure(struct join *);
+static bool take_step(struct join *, enum ctl_rotate_action, char *);
+static bool has_caught_up(struct join *);
+static bool invite(struct join *, size_t);
+static size_t record_failures(struct join *);
+static bool is_own_token(const struct join *);
+static void explain(const struct join *);
+static bool await_mesh(struct join *);
+static bool catch_up(struct join *);
+static bool remember(struct join *);
+static bool run(struct join *);
+static void test(struct call *);
+
+static void
+on_signal(int number)
 {
-	char text[TOKEN_MAX] = "";
-	const char *error;
-	size_t len = 0;
+	interrupted = 1;
+}
 
-	if (isatty(STDIN_FILENO))
-		readpassphrase("Token (not shown): ", text, sizeof(text), 0);
+/* Leaves alone the signals that the caller ignores, as nohup(1) does. */
+static void
+catch_signals(void (*handler)(int))
+{
+	static const int numbers[] = {SIGHUP, SIGINT, SIGTERM};
+
+	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+		if (signal(numbers[i], handler) == SIG_IGN)
+			signal(numbers[i], SIG_IGN);
+}
+
+static uint64_t
+now_ms(void)
+{
+	return clock_us(CLOCK_MONOTONIC) / 1000;
+}
+
+static bool
+compare_password(struct join *join)
+{
+	const char *path = join->service.password_file;
+	const char *theirs = join->token.password;
+	char ours[sizeof(join->token.password)] = "";
+
+	join->relation = PASSWORD_MISSING;
+	if (!service_has_password(&join->service))
+		return true;
+	if (!service_read_password(path, ours))
+		return false;
+	if (sodium_memcmp(ours, theirs, sizeof(ours)) == 0)
+		join->relation = PASSWORD_SAME;
+	else if (history_has(path, theirs, strlen(theirs)) &&
+	    history_has(path, ours, strlen(ours)))
+		join->relation = PASSWORD_OUTDATED;
 	else
-		while (len < sizeof(text) - 1 &&
-		    read(STDIN_FILENO, text + len, 1) == 1 && text[len] != '\n')
-			len++;
-	if ((error = token_parse(token, text)) != NULL)
-		print_error("%s", error);
-	sodium_memzero(text, sizeof(text));
-	return error == NULL;
-}
-
-/* A daemon ignores a connection that is closed before its first byte. */
-static bool
-answers(struct endpoint at)
-{
-	union sockaddr_ip to;
-	socklen_t len = sockaddr_put(at, &to);
-	struct pollfd wait = {
-	    socket(
-		to.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
-	    POLLOUT};
-	bool open;
-
-	if (wait.fd == -1)
-		return false;
-	open = (connect(wait.fd, &to.sa, len) == 0 || errno == EINPROGRESS) &&
-	    poll(&wait, 1, PROBE_MS) == 1 && wait.revents == POLLOUT;
-	close(wait.fd);
-	return open;
-}
-
-static bool
-choose_member(const struct token *token, struct ctl_target *target)
-{
-	char tried[TOKEN_ADDRESSES * (ENDPOINT_STRLEN + 1)] = "";
-
-	for (size_t i = 0; i < token->naddresses; i++) {
-		const struct endpoint at = token->addresses[i];
-
-		strlcat(tried, " ", sizeof(tried));
-		strlcat(
-		    tried, endpoint_format(at, target->address), sizeof(tried));
-		if (!answers(at))
-			continue;
-		/* As operators write it, and so can name it later. */
-		if (at.port == strtoul(token->values[TOKEN_PORT], NULL, 10))
-			ipaddr_format(at.addr, target->address);
-		return true;
-	}
-	print_error("no member answers at%s; open that port for TCP and UDP "
-		    "or, behind NAT, run: weavectl join ADDRESS",
-	    tried);
-	return false;
-}
-
-static bool
-check_password(const struct service *service, const struct token *token)
-{
-	char ours[sizeof(token->password)] = "";
-	bool same;
-
-	if (!service_has_password(service))
-		return true;
-	if (!service_read_password(service->password_file, ours))
-		return false;
-	same = sodium_memcmp(ours, token->password, sizeof(ours)) == 0;
+		join->relation = PASSWORD_OTHER;
 	sodium_memzero(ours, sizeof(ours));
-	if (!same)
-		print_error("%s has another password. If the token is old, get "
-			    "a new one. To move this host to another mesh, run "
-			    "weavectl leave, and remove that file",
-		    service->password_file);
-	return same;
+	return true;
 }
 
 static bool
-configure(struct service *service, const struct token *token)
-{
-	bool done = true;
-
-	for (size_t i = 0; done && i < TOKEN_KEYS; i++)
-		done = service_set(service, token_keys[i], token->values[i]);
-	if (done &&
-	    (service_has_password(service) ||
-		service_write_password(service, token->password)))
-		return true;
-	service_undo(service, false);
-	return false;
-}
-
-/* Writes to "why" what keeps a target from being connected, if known. */
-static enum outcome
-look(struct call *call, char why[CTL_CAUSE_MAX])
+look(struct join *join)
 {
 	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS};
-	const struct ctl_connection *row;
-	struct report report = {0};
-	enum outcome outcome = WAITING;
 
-	if (!call_query(call, CTL_SHOW, &show, sizeof(show), &report))
-		outcome = FAILED;
-	REPORT_FOREACH(row, &report, CTL_CONNECTION) {
-		if (row->state == CTL_ESTABLISHED)
-			outcome = CONNECTED;
-		if (outcome != WAITING || !row->outbound || !row->direct ||
-		    row->cause[0] == '\0')
-			continue;
-		strlcpy(why, row->cause, CTL_CAUSE_MAX);
-		if (cause_kind(report_cause(&report, row)) == CAUSE_PASSWORD)
-			outcome = REFUSED;
-	}
-	report_free(&report);
-	return outcome;
+	report_free(&join->report);
+	join->report = (struct report){0};
+	return call_query(
+	    join->call, CTL_SHOW, &show, sizeof(show), &join->report);
 }
 
-static enum outcome
-await_mesh(struct call *call, const char *target)
+static bool
+is_at(const struct ctl_connection *row, struct endpoint wanted)
 {
-	const uint64_t end =
-	    clock_us(CLOCK_MONOTONIC) + (uint64_t)call->seconds * 1000000;
-	char why[CTL_CAUSE_MAX] = "no answer";
-	enum outcome outcome;
+	struct endpoint at;
 
-	while ((outcome = look(call, why)) == WAITING &&
-	    clock_us(CLOCK_MONOTONIC) < end)
-		usleep(POLL_US);
-	if (outcome == WAITING)
-		print_error("not connected to %s: %s. weaved keeps trying; to "
-			    "see why, run: weavectl doctor",
-		    target, why);
-	else if (outcome == REFUSED)
-		print_error("%s refuses the token's password; to get the "
-			    "current token, run there: weavectl peer token",
-		    target);
-	return outcome;
+	return endpoint_parse(row->address, &at) &&
+	    ipaddr_equal(at.addr, wanted.addr) &&
+	    (!row->outbound || at.port == wanted.port);
+}
+
+/* Returns a connection that shows that the token has worked, or NULL. */
+static const struct ctl_connection *
+find_connection(const struct join *join)
+{
+	const struct ctl_connection *row;
+
+	REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
+		if (row->state == CTL_ESTABLISHED &&
+		    (join->relation != PASSWORD_OTHER ||
+			row->slot == CTL_SLOT_SECONDARY))
+			return row;
+	return NULL;
+}
+
+/* Returns true if a host of the token accepts this host's own password. */
+static bool
+reaches_issuer(const struct join *join)
+{
+	const struct ctl_connection *row;
+
+	/* A connection outlives the rotation that this host has missed. */
+	if (report_warning(&join->report, CAUSE_REAUTH_REFUSED) != NULL)
+		return false;
+	REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
+		for (size_t i = 0; i < join->token.naddresses; i++)
+			if (row->state == CTL_ESTABLISHED &&
+			    row->slot == CTL_SLOT_PRIMARY &&
+			    is_at(row, join->token.addresses[i]))
+				return true;
+	return false;
 }
 
 /*
- * If the mesh refuses the token's password, stops dialling and removes the new
- * password file. Otherwise the peer would rate-limit this host, and the file
- * would make a later join with the right token fail.
+ * Only the history of a password shows that a token is not older. An older one
+ * would let an evicted host in.
  */
 static bool
-join(struct call *call, struct service *service, const struct token *token)
+may_catch_up(const struct join *join)
 {
-	struct ctl_target target = {0};
-	char ignored[CTL_CAUSE_MAX];
-	enum outcome outcome;
-	bool member;
+	const struct service *service = &join->service;
+	const char *path = service->password_file;
 
-	if (!check_password(service, token))
-		return false;
-	member = service->ran && look(call, ignored) == CONNECTED;
-	if (!member &&
-	    !(call->arguments[0] != NULL
-		    ? call_copy_peer(call->arguments[0], target.address,
-			  sizeof(target.address))
-		    : choose_member(token, &target)))
-		return false;
-	ctlclient_close(call->link);
-	call->link = NULL;
-	if (!configure(service, token) || !service_start(service, call) ||
-	    (!member &&
-		!call_query(call, CTL_CONNECT, &target, sizeof(target), NULL)))
-		return false;
-	outcome = await_mesh(call, target.address);
-	if (outcome == REFUSED && service->password_written) {
-		call_query(call, CTL_FORGET, &target, sizeof(target), NULL);
-		service_undo(service, true);
+	if (!service_owns_password(path))
+		print_error("%s has another password, which weavectl has not "
+			    "written. If the token is old, get a new one. %s",
+		    path,
+		    join->member
+			? "If this host has missed a rotation, stop weaved, "
+			  "remove that file, and repeat this command"
+			: "Otherwise stop weaved, and remove that file");
+	else if (!join->member || reaches_issuer(join))
+		print_error("%s has another password. If the token is old, get "
+			    "a new one. To move this host to another mesh, "
+			    "first run: weavectl leave",
+		    path);
+	else
+		return true;
+	return false;
+}
+
+/* A member keeps its settings, which may be newer than the token. */
+static bool
+configure(struct join *join)
+{
+	const char *values[TOKEN_KEYS];
+
+	for (size_t i = 0; i < TOKEN_KEYS; i++)
+		values[i] = join->token.values[i];
+	if (values[TOKEN_SUBNET][0] == '\0')
+		values[TOKEN_SUBNET] = NULL;
+	return (join->member ||
+		   service_set(
+		       &join->service, token_keys, values, TOKEN_KEYS)) &&
+	    (join->relation != PASSWORD_MISSING ||
+		service_write_password(&join->service, join->token.password));
+}
+
+/* Takes a step of a rotation to the token's password, on this host. */
+static bool
+take_step(struct join *join, enum ctl_rotate_action action, char *error)
+{
+	struct ctl_rotate request = {action};
+	struct report ignored = {0};
+	int result;
+
+	if (action == CTL_ROTATE_STAGE) {
+		request.length = (uint16_t)strlen(join->token.password);
+		memcpy(request.password, join->token.password, request.length);
 	}
-	return outcome == CONNECTED;
+	ctlclient_set_timeout(join->call->link, ROTATE_SECONDS * 1000);
+	result = ctlclient_query(join->call->link, CTL_ROTATE, &request,
+	    sizeof(request), report_add, &ignored, error);
+	report_free(&ignored);
+	sodium_memzero(&request, sizeof(request));
+	return result == 0;
+}
+
+/* After an eviction, the daemon commits and finishes by itself. */
+static bool
+has_caught_up(struct join *join)
+{
+	return join->relation == PASSWORD_OTHER && compare_password(join) &&
+	    join->relation == PASSWORD_SAME;
+}
+
+/* A member that has a new password must stay in its own mesh. */
+static bool
+invite(struct join *join, size_t i)
+{
+	const struct endpoint at = join->token.addresses[i];
+	struct ctl_invite request = {.port = at.port,
+	    .anybody = !join->member || join->relation == PASSWORD_SAME ||
+		join->relation == PASSWORD_OUTDATED};
+
+	memcpy(request.addr, at.addr.bytes, sizeof(request.addr));
+	return call_query(
+	    join->call, CTL_INVITE, &request, sizeof(request), NULL);
+}
+
+/*
+ * Returns how many addresses are worth another dial. A daemon with two passwords
+ * tries the second one without a pause.
+ */
+static size_t
+record_failures(struct join *join)
+{
+	const struct ctl_connection *row;
+	size_t open = 0;
+
+	for (size_t i = 0; i < join->token.naddresses; i++) {
+		struct failure *failure = &join->failures[i];
+
+		REPORT_FOREACH(row, &join->report, CTL_CONNECTION) {
+			if (failure->final || !row->outbound ||
+			    row->state != CTL_FAILED || row->retry_in == 0 ||
+			    !is_at(row, join->token.addresses[i]))
+				continue;
+			failure->cause = report_cause(&join->report, row);
+			strlcpy(failure->text, row->cause, CTL_CAUSE_MAX);
+			failure->final =
+			    cause_kind(failure->cause) == CAUSE_PASSWORD ||
+			    failure->cause == CAUSE_OURSELF ||
+			    failure->cause == CAUSE_NAME_UNKNOWN;
+		}
+		open += !failure->final;
+	}
+	return open;
+}
+
+/* Returns true on the host that has run init, and still is alone. */
+static bool
+is_own_token(const struct join *join)
+{
+	for (size_t i = 0; i < join->token.naddresses; i++)
+		if (join->failures[i].cause != CAUSE_OURSELF)
+			return false;
+	return (join->relation == PASSWORD_SAME ||
+		   join->relation == PASSWORD_OUTDATED) &&
+	    !join->member &&
+	    !membership_has_left(join->service.state_directory, NULL);
+}
+
+static void
+explain(const struct join *join)
+{
+	char list[TOKEN_ADDRESSES * CTL_TEXT_MAX] = "", at[ENDPOINT_STRLEN];
+	const char *what = "no member answers";
+	const char *advice =
+	    "open that port for TCP and UDP or, behind NAT, run weavectl join "
+	    "ADDRESS with the address that is forwarded to a member";
+
+	for (size_t i = 0; i < join->token.naddresses; i++) {
+		const struct failure *failure = &join->failures[i];
+		const size_t len = strlen(list);
+
+		snprintf(list + len, sizeof(list) - len, "%s%s: %.150s",
+		    i > 0 ? "; " : "",
+		    endpoint_format(join->token.addresses[i], at),
+		    failure->cause != CAUSE_NONE ? failure->text : "no answer");
+		if (failure->cause == CAUSE_FAILURES) {
+			what = "this host has tried wrong passwords too often";
+			advice =
+			    "wait, or run on that host: weavectl config reload";
+		} else if (cause_topic(failure->cause) == TOPIC_PASSWORD) {
+			what = "a host refuses the token's password";
+			advice = "to get the current token, run on a member: "
+				 "weavectl peer token";
+		} else if (failure->cause == CAUSE_NAME_UNKNOWN) {
+			what = "this host is in a mesh, and knows no host of "
+			       "the token";
+			advice = "to move it to the token's mesh, first run: "
+				 "weavectl leave";
+		}
+	}
+	print_error("%s (%s); %s", what, list, advice);
+}
+
+/* A member may still be booting, so only a refusal ends the wait early. */
+static bool
+await_mesh(struct join *join)
+{
+	const uint64_t begun = now_ms();
+
+	for (uint64_t age = 0; !interrupted; age = now_ms() - begun) {
+		for (size_t i = 0; i < join->token.naddresses; i++)
+			if (!join->failures[i].final && age >= i * STAGGER_MS &&
+			    !invite(join, i))
+				return false;
+		usleep(POLL_MS * 1000);
+		if (!look(join))
+			return false;
+		if (find_connection(join) != NULL || has_caught_up(join) ||
+		    is_own_token(join))
+			return true;
+		if (age >= (uint64_t)join->call->seconds * 1000 ||
+		    (record_failures(join) == 0 && !is_own_token(join) &&
+			(!join->member || age >= RECALL_MS))) {
+			explain(join);
+			break;
+		}
+	}
+	return false;
+}
+
+static bool
+catch_up(struct join *join)
+{
+	char error[CTLCLIENT_ERROR_MAX];
+	uint64_t end;
+
+	if (!take_step(join, CTL_ROTATE_STAGE, error)) {
+		print_error("%s", error);
+		return false;
+	}
+	if (!await_mesh(join)) {
+		if (!take_step(join, CTL_ROTATE_ABORT, error))
+			print_error("%s; run: weavectl password abort", error);
+		return false;
+	}
+	/* The daemon refuses a step while it takes one itself. */
+	for (end = now_ms() + SETTLE_MS; now_ms() < end;
+	    usleep(POLL_MS * 1000)) {
+		take_step(join, CTL_ROTATE_COMMIT, error);
+		take_step(join, CTL_ROTATE_FINISH, error);
+		if (join->relation == PASSWORD_SAME || has_caught_up(join))
+			return true;
+	}
+	print_error("%s", error);
+	return false;
+}
+
+/*
+ * Makes sure that the host finds the mesh after a power cut. With "discovery:
+ * no" the daemon dials only targets.
+ */
+static bool
+remember(struct join *join)
+{
+	const struct ctl_connection *row = find_connection(join);
+	const uint64_t end = now_ms() + SETTLE_MS;
+	struct ctl_target target = {0};
+
+	if (row == NULL)
+		return true;
+	while (!membership_remembers(join->service.state_directory) &&
+	    now_ms() < end)
+		usleep(POLL_MS * 1000);
+	if (join->report.status.discovery || !row->outbound)
+		return true;
+	strlcpy(target.address, row->address, sizeof(target.address));
+	return call_query(
+	    join->call, CTL_CONNECT, &target, sizeof(target), NULL);
+}
+
+static bool
+run(struct join *join)
+{
+	struct service *service = &join->service;
+	const char *address = join->call->arguments[0];
+
+	join->member = membership_remembers(service->state_directory);
+	if (address != NULL) {
+		join->token.naddresses = 0;
+		if (!token_add_host(&join->token, address)) {
+			print_error(
+			    "%.100s is no address of another host", address);
+			return false;
+		}
+	}
+	if (!compare_password(join) || (service->ran && !look(join)))
+		return false;
+	if (join->relation == PASSWORD_OUTDATED)
+		print_error("the token has an earlier password of this mesh; "
+			    "keeping the current one");
+	if (join->relation == PASSWORD_OTHER)
+		return may_catch_up(join) && service_start(service, false) &&
+		    catch_up(join);
+	return find_connection(join) != NULL ||
+	    (configure(join) && service_start(service, false) &&
+		await_mesh(join) && remember(join));
+}
+
+/* What is wrong elsewhere in the mesh does not undo the join. */
+static void
+test(struct call *call)
+{
+	if (call->terminal)
+		puts("This host has joined the mesh. Testing it:");
+	fflush(stdout);
+	if (selftest_run(call) != EXIT_DONE)
+		print_error(
+		    "warning: this host has joined, but the test has "
+		    "found a problem; to repeat it, run: weavectl test");
+}
+
+bool
+setup_refuses_token(char *const *argv)
+{
+	bool joins = false;
+
+	for (; *argv != NULL; argv++) {
+		if (joins ? strstr(*argv, TOKEN_PREFIX) != NULL
+			  : token_is_in(*argv)) {
+			print_error("other users can see arguments; run "
+				    "weavectl join without the token, and "
+				    "paste it at the prompt");
+			return true;
+		}
+		joins |= strcmp(*argv, "join") == 0;
+	}
+	return false;
 }
 
 int
 setup_join(struct call *call)
 {
-	struct service service;
-	struct token token;
+	struct join join = {call};
 	bool done;
 
-	if (call->arguments[0] != NULL &&
-	    strncmp(call->arguments[0], TOKEN_PREFIX, strlen(TOKEN_PREFIX)) ==
-		0) {
-		print_error("other users can see arguments; run weavectl join "
-			    "without the token, and paste it at the prompt");
-		return EXIT_USAGE;
+	done = service_open(&join.service, call);
+	catch_signals(on_signal);
+	done = done && prompt_token(&join.token) && run(&join);
+	if (!done)
+		service_undo(&join.service);
+	catch_signals(SIG_DFL);
+	sodium_memzero(&join.token, sizeof(join.token));
+	report_free(&join.report);
+	if (done) {
+		service_enable();
+		test(call);
+		service_print_next(&join.service);
 	}
-	done = service_open(&service, call) && read_token(&token) &&
-	    join(call, &service, &token);
-	sodium_memzero(&token, sizeof(token));
-	service_close(&service);
-	if (done && call->terminal)
-		puts("This host has joined the mesh. Testing it:");
-	return done && fflush(stdout) == 0 ? selftest_run(call) : EXIT_FAILED;
+	service_close(&join.service);
+	return done ? EXIT_DONE : EXIT_FAILED;
 }

@@ -2,79 +2,30 @@
 
 #include <sys/file.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
-#include <libgen.h>
-#include <limits.h>
+#include <net/if.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/files/history.h"
+#include "common/files/membership.h"
+#include "common/files/replace.h"
 #include "version.h"
 #include "weavectl/command.h"
-#include "common/files/replace.h"
+#include "weavectl/setup/programs.h"
 
-#define CONF_DIRECTORY "/etc/weaved"
-#define CONF_FILE CONF_DIRECTORY "/weaved.conf"
-#define PASSWORD_FILE CONF_DIRECTORY "/password"
-#define SETTINGS_MAX (1 << 20) /* bytes that "weaved -nv" may print */
+#define OPTION_MAX (2 * TOKEN_VALUE_MAX) /* bytes of "key=value" */
+/* Bytes of the lines for weaved.conf. Quoting can double a value. */
+#define LINES_MAX (TOKEN_KEYS * 2 * OPTION_MAX)
 
-static bool run(const char *, const char *, const char *, char *);
-static bool has_systemd(void);
-static bool control(const char *);
-static bool load_settings(struct service *);
 static bool check_daemon(struct service *, const struct call *);
 static bool has_line(const char *);
-
-/*
- * Runs a program with up to two arguments. Its output goes to "output", which
- * has SETTINGS_MAX zeros, or else nowhere. It prints its own errors.
- */
-static bool
-run(const char *program, const char *first, const char *second, char *output)
-{
-	const char *inherited = getenv("PATH");
-	char path[PATH_MAX];
-	FILE *out = tmpfile();
-	int status = -1;
-	pid_t child;
-
-	/* After su(1) without "-", PATH lacks the directories of daemons. */
-	snprintf(path, sizeof(path), "%s:/usr/local/sbin:/usr/sbin:/sbin",
-	    inherited != NULL ? inherited : "/usr/bin:/bin");
-	if (out == NULL || (child = fork()) == -1) {
-		print_error("cannot run %s: %s", program, strerror(errno));
-	} else if (child == 0) {
-		dup2(fileno(out), STDOUT_FILENO);
-		closefrom(STDERR_FILENO + 1);
-		setenv("PATH", path, 1);
-		unsetenv("WEAVE_PASSWORD"); /* the service does not get it */
-		execlp(program, program, first, second, (char *)NULL);
-		print_error("cannot run %s: %s", program, strerror(errno));
-		_exit(EXIT_FAILED);
-	} else if (waitpid(child, &status, 0) == child && output != NULL &&
-	    pread(fileno(out), output, SETTINGS_MAX - 1, 0) == -1)
-		status = -1;
-	if (out != NULL)
-		fclose(out);
-	return status == 0;
-}
-
-static bool
-has_systemd(void)
-{
-	return access("/run/systemd/system", F_OK) == 0;
-}
-
-static bool
-control(const char *verb)
-{
-	return has_systemd() ? run("systemctl", verb, "weaved", NULL)
-			     : run("/etc/init.d/weaved", verb, NULL, NULL);
-}
+static void add_line(char[LINES_MAX], const char *, const char *);
+static bool append(struct service *, const char *, const json_t *);
 
 const char *
 service_get(const json_t *settings, const char *key)
@@ -84,19 +35,12 @@ service_get(const json_t *settings, const char *key)
 	return value != NULL ? value : "";
 }
 
-static bool
-load_settings(struct service *service)
+const char *
+service_password_file(const json_t *settings)
 {
-	char *text = calloc(1, SETTINGS_MAX);
+	const char *path = service_get(settings, "password-file");
 
-	if (text != NULL && run("weaved", "-nv", NULL, text))
-		service->settings = settings_parse(text);
-	free(text);
-	service->password_file =
-	    service_get(service->settings, "password-file");
-	if (service->password_file[0] == '\0')
-		service->password_file = PASSWORD_FILE;
-	return service->settings != NULL;
+	return path[0] != '\0' ? path : SERVICE_DIRECTORY "/password";
 }
 
 /* A running daemon may have its password from another source than the file. */
@@ -133,22 +77,28 @@ service_open(struct service *service, struct call *call)
 {
 	const char *socket;
 
-	*service = (struct service){.conf = -1};
+	*service = (struct service){call, .conf = -1};
 	if (geteuid() != 0) {
 		print_error("%s: only root can do that", call->command->words);
 		return false;
 	}
 	if (sodium_init() == -1 ||
-	    (mkdir(CONF_DIRECTORY, 0755) == -1 && errno != EEXIST) ||
-	    (service->conf = open(CONF_FILE,
+	    (mkdir(SERVICE_DIRECTORY, 0755) == -1 && errno != EEXIST) ||
+	    (service->conf = open(SERVICE_CONF,
 		 O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644)) == -1 ||
 	    flock(service->conf, LOCK_EX) == -1 ||
 	    (service->conf_size = lseek(service->conf, 0, SEEK_END)) == -1) {
-		print_error("%s: %s", CONF_FILE, strerror(errno));
+		print_error("%s: %s", SERVICE_CONF, strerror(errno));
 		return false;
 	}
-	if (!load_settings(service))
+	service->settings = programs_settings((const char *[]){NULL}, false);
+	if (service->settings == NULL)
 		return false;
+	service->password_file = service_password_file(service->settings);
+	service->state_directory =
+	    service_get(service->settings, "state-directory");
+	service->pristine = !membership_has_id(service->state_directory) &&
+	    if_nametoindex(service_get(service->settings, "bridge")) == 0;
 	socket = service_get(service->settings, "control-socket");
 	if (strcmp(call->path, socket) != 0)
 		print_error(
@@ -158,7 +108,7 @@ service_open(struct service *service, struct call *call)
 	    0)
 		print_error(
 		    "%s needs a password, but %s has \"encryption: none\"",
-		    call->command->words, CONF_FILE);
+		    call->command->words, SERVICE_CONF);
 	else
 		return check_daemon(service, call);
 	return false;
@@ -175,7 +125,7 @@ service_close(struct service *service)
 static bool
 has_line(const char *key)
 {
-	FILE *file = fopen(CONF_FILE, "re");
+	FILE *file = fopen(SERVICE_CONF, "re");
 	char line[256];
 	bool found = false;
 
@@ -188,35 +138,81 @@ has_line(const char *key)
 	return found;
 }
 
-/* Begins with a newline, because the file may lack its last one. */
-bool
-service_set(struct service *service, const char *key, const char *value)
+static void
+add_line(char lines[LINES_MAX], const char *key, const char *value)
 {
 	static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789./";
-	const char *now = service_get(service->settings, key);
-	const char *gap = service->conf_changed ? "" : "\n";
-	json_t *string;
-	char *quoted;
-	bool done;
+	const size_t len = strlen(lines);
+	json_t *string = json_string(value);
+	char *quoted = json_dumps(string, JSON_ENCODE_ANY);
 
-	if (strcmp(now, value) == 0)
-		return true;
-	if (has_line(key)) {
-		print_error("%s sets %s to \"%s\", but the mesh needs \"%s\"; "
-			    "remove that line",
-		    CONF_FILE, key, now, value);
-		return false;
-	}
-	quoted = json_dumps(string = json_string(value), JSON_ENCODE_ANY);
-	service->conf_changed = true;
-	done = quoted != NULL &&
-	    dprintf(service->conf, "%s%s: %s\n", gap, key,
-		value[strspn(value, plain)] == '\0' ? value : quoted) > 0 &&
-	    fsync(service->conf) == 0;
-	if (!done)
-		print_error("%s: %s", CONF_FILE, strerror(errno));
+	snprintf(lines + len, LINES_MAX - len, "%s: %s\n", key,
+	    quoted == NULL || value[strspn(value, plain)] == '\0' ? value
+								  : quoted);
 	free(quoted);
 	json_decref(string);
+}
+
+/*
+ * Appends the lines, and checks that the daemon then has the wanted settings. It
+ * does not if the file is indented, is JSON, or marks the end of its document.
+ * Begins with a newline, because the file may lack its last one.
+ */
+static bool
+append(struct service *service, const char *lines, const json_t *wanted)
+{
+	json_t *result;
+	bool done;
+
+	service->conf_changed = true;
+	if (dprintf(service->conf, "\n%s", lines) < 0 ||
+	    fsync(service->conf) == -1) {
+		print_error("%s: %s", SERVICE_CONF, strerror(errno));
+		return false;
+	}
+	result = programs_settings((const char *[]){NULL}, true);
+	if (!(done = json_equal(result, wanted))) {
+		print_error(
+		    "%s has a form to which no lines can be appended; "
+		    "put these settings into it, and repeat the command:",
+		    SERVICE_CONF);
+		fputs(lines, stderr);
+	}
+	json_decref(result);
+	return done;
+}
+
+bool
+service_set(struct service *service, const char *const *keys,
+    const char *const *values, size_t n)
+{
+	char options[TOKEN_KEYS][OPTION_MAX], lines[LINES_MAX] = "";
+	const char *arguments[2 * TOKEN_KEYS + 1] = {NULL}, **next = arguments;
+	json_t *wanted;
+	bool done;
+
+	for (size_t i = 0; i < n; i++) {
+		const char *now = service_get(service->settings, keys[i]);
+
+		if (values[i] == NULL || strcmp(now, values[i]) == 0)
+			continue;
+		if (has_line(keys[i])) {
+			print_error("%s sets %s to \"%s\", but this command "
+				    "needs \"%.100s\"; unless the host is in a "
+				    "mesh, remove that line",
+			    SERVICE_CONF, keys[i], now, values[i]);
+			return false;
+		}
+		add_line(lines, keys[i], values[i]);
+		snprintf(options[i], OPTION_MAX, "%s=%s", keys[i], values[i]);
+		*next++ = "-o";
+		*next++ = options[i];
+	}
+	if (next == arguments)
+		return true;
+	wanted = programs_settings(arguments, false);
+	done = wanted != NULL && append(service, lines, wanted);
+	json_decref(wanted);
 	return done;
 }
 
@@ -253,34 +249,46 @@ service_read_password(const char *path, char password[TOKEN_PASSWORD_MAX + 1])
 }
 
 bool
-service_write_password(struct service *service, const char *password)
+service_owns_password(const char *path)
 {
-	const char *path = service->password_file;
-	char line[TOKEN_PASSWORD_MAX + 2], copy[PATH_MAX];
-	int len = snprintf(line, sizeof(line), "%s\n", password), directory;
+	char password[TOKEN_PASSWORD_MAX + 1];
+	bool owned = access(path, F_OK) == 0 &&
+	    service_read_password(path, password) &&
+	    history_has(path, password, strlen(password));
 
-	strlcpy(copy, path, sizeof(copy));
-	directory = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	strlcpy(copy, path, sizeof(copy));
-	service->password_written = directory != -1 &&
-	    replace_file(directory, basename(copy), line, (size_t)len) == 0;
-	if (!service->password_written)
-		print_error("%s: %s", path, strerror(errno));
-	explicit_bzero(line, sizeof(line));
-	if (directory != -1)
-		close(directory);
-	return service->password_written;
+	explicit_bzero(password, sizeof(password));
+	return owned;
 }
 
 bool
-service_start(struct service *service, struct call *call)
+service_write_password(struct service *service, const char *password)
 {
-	if (!run("weaved", "-n", NULL, NULL)) {
-		service_undo(service, false);
+	const char *path = service->password_file;
+	char line[TOKEN_PASSWORD_MAX + 2];
+	const int len = snprintf(line, sizeof(line), "%s\n", password);
+	bool done;
+
+	service->password_written = true;
+	done = history_begin(path, password, strlen(password)) == 0 &&
+	    replace_path(path, line, (size_t)len) == 0;
+	if (!done)
+		print_error("%s: %s", path, strerror(errno));
+	explicit_bzero(line, sizeof(line));
+	return done;
+}
+
+/* A daemon that has not answered may be ending, so "start" would do nothing. */
+bool
+service_start(struct service *service, bool restart)
+{
+	struct call *call = service->call;
+
+	if (!programs_check())
 		return false;
-	}
-	if ((!has_systemd() || control("enable")) &&
-	    control(service->conf_changed ? "restart" : "start") &&
+	service->started = restart || service->conf_changed || !service->ran;
+	ctlclient_close(call->link);
+	call->link = NULL;
+	if ((!service->started || programs_control("restart")) &&
 	    call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL)
 		return true;
 	print_error("weaved does not start; to see why, run: journalctl -u "
@@ -289,14 +297,46 @@ service_start(struct service *service, struct call *call)
 }
 
 void
-service_undo(struct service *service, bool started)
+service_enable(void)
 {
-	if (started && !service->ran)
-		control("stop");
-	if (service->password_written)
+	if (programs_have_systemd() && !programs_control("enable"))
+		print_error("warning: weaved will not start at the next boot");
+}
+
+void
+service_undo(struct service *service)
+{
+	char ignored[CTLCLIENT_ERROR_MAX];
+	struct ctlclient *link = service->call->link;
+
+	if (service->started && service->pristine && link != NULL)
+		ctlclient_query(link, CTL_ERASE, NULL, 0, NULL, NULL, ignored);
+	if (service->started && !service->ran)
+		programs_control("stop");
+	if (service->password_written) {
 		unlink(service->password_file);
+		history_remove(service->password_file);
+	}
 	if (service->conf_changed &&
 	    ftruncate(service->conf, service->conf_size) == -1)
-		print_error("%s: %s", CONF_FILE, strerror(errno));
-	service->password_written = service->conf_changed = false;
+		print_error("%s: %s", SERVICE_CONF, strerror(errno));
+	if (service->started && service->ran)
+		programs_control("restart");
+}
+
+void
+service_print_next(const struct service *service)
+{
+	if (service->call->json || fflush(stdout) != 0)
+		return;
+	fprintf(stderr,
+	    "\nTo reach this host from the others through the mesh, give it an "
+	    "address there:\n"
+	    "    weavectl ip expose\n"
+	    "For a Docker network, %s:\n"
+	    "    docker network create -d weave --ipam-driver weave weave\n",
+	    strcmp(service_get(service->settings, "docker"), "yes") == 0
+		? "run"
+		: "add \"docker: yes\" to " SERVICE_CONF ",\n"
+		  "restart weaved, and run");
 }

@@ -11,16 +11,23 @@
 #include "weavectl/call.h"
 #include "weavectl/setup/token.h"
 
+#define SERVICE_DIRECTORY "/etc/weaved"
+#define SERVICE_CONF SERVICE_DIRECTORY "/weaved.conf"
+
 struct json_t;
 
 struct service {
+	struct call *call;
 	struct json_t *settings; /* as the daemon would read them */
 	const char *password_file;
+	const char *state_directory;
 	int conf; /* weaved.conf, locked against another init or join */
 	off_t conf_size; /* its size before the first change */
 	bool conf_changed;
 	bool password_written;
 	bool ran; /* the daemon answered before any change */
+	bool pristine; /* there was neither a peer ID nor a bridge */
+	bool started; /* service_start() has started or restarted the daemon */
 };
 
 /* Fails unless the caller is root, and the service is for a plain host. */
@@ -28,15 +35,29 @@ bool service_open(struct service *service, struct call *call);
 void service_close(struct service *service);
 /* Returns the value of a setting, or "". */
 const char *service_get(const struct json_t *settings, const char *key);
-/* Fails if the configuration file gives the setting another value. */
-bool service_set(struct service *service, const char *key, const char *value);
+const char *service_password_file(const struct json_t *settings);
+/*
+ * Adds up to TOKEN_KEYS settings, except those whose value is NULL. Fails if the
+ * configuration file gives one of them another value.
+ */
+bool service_set(struct service *service, const char *const *keys,
+    const char *const *values, size_t n);
 bool service_has_password(const struct service *service);
 bool service_read_password(
     const char *path, char password[TOKEN_PASSWORD_MAX + 1]);
+/* Returns true if init or join, or a later rotation, wrote that password. */
+bool service_owns_password(const char *path);
 bool service_write_password(struct service *service, const char *password);
-/* Checks the configuration, and enables and starts the service with it. */
-bool service_start(struct service *service, struct call *call);
-/* Undoes the changes of the files, and stops a daemon that runs with them. */
-void service_undo(struct service *service, bool started);
+/*
+ * Checks the configuration, and makes sure that the daemon runs with it.
+ * "restart" restarts the daemon even if the configuration is unchanged.
+ */
+bool service_start(struct service *service, bool restart);
+/* Makes the service start at each boot. */
+void service_enable(void);
+/* Returns the files and the daemon to their state before service_open(). */
+void service_undo(struct service *service);
+/* Prints on standard error what most operators do after init or join. */
+void service_print_next(const struct service *service);
 
 #endif

@@ -1,9 +1,17 @@
 #include "weavectl/setup/token.h"
 
+#include <netdb.h>
 #include <sodium.h>
+#include <stdlib.h>
+
+#include "common/sockaddr.h"
 
 #define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
-#define BLANKS " \t\r\n"
+#define LETTERS \
+	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+/* What terminals, mail and configuration files put into a long word. */
+#define BREAKS " \t\r\n\"'\\>"
+#define SECRET_FROM 48 /* characters of a token before its password, at least */
 #define BYTES_MAX                                                           \
 	(TOKEN_ADDRESSES * ENDPOINT_STRLEN + TOKEN_KEYS * TOKEN_VALUE_MAX + \
 	    TOKEN_PASSWORD_MAX + 2 + TOKEN_CHECK)
@@ -20,6 +28,9 @@ static void checksum(const char *, size_t, char[TOKEN_CHECK]);
 static bool take(const char **, const char *, char *, size_t);
 static bool is_printable(const char *);
 static bool parse_fields(struct token *, const char *, const char *);
+static bool decode(struct token *, const char *, size_t);
+static const char *skip_prefix(const char *);
+static bool parse_words(struct token *, const char *);
 
 void
 token_add_address(struct token *token, struct endpoint at)
@@ -29,6 +40,41 @@ token_add_address(struct token *token, struct endpoint at)
 			return;
 	if (token->naddresses < TOKEN_ADDRESSES)
 		token->addresses[token->naddresses++] = at;
+}
+
+bool
+token_add_host(struct token *token, const char *text)
+{
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+	const size_t before = token->naddresses;
+	char host[TOKEN_MAX], *colon;
+	struct addrinfo *found;
+	struct endpoint at = {0};
+	union sockaddr_ip one;
+
+	strlcpy(host, text, sizeof(host));
+	if (endpoint_parse(text, &at))
+		ipaddr_format(at.addr, host);
+	else if ((colon = strrchr(host, ':')) != NULL) {
+		*colon = '\0';
+		at.port = (uint16_t)strtonum(colon + 1, 1, UINT16_MAX, NULL);
+		if (at.port == 0)
+			return false;
+	}
+	if (at.port == 0)
+		at.port = (uint16_t)strtonum(
+		    token->values[TOKEN_PORT], 1, UINT16_MAX, NULL);
+	if (getaddrinfo(host, NULL, &hints, &found) != 0)
+		return false;
+	for (const struct addrinfo *row = found; row != NULL;
+	    row = row->ai_next) {
+		memcpy(&one, row->ai_addr, row->ai_addrlen);
+		at.addr = sockaddr_get(&one).addr;
+		if (ipaddr_is_dialable(at.addr))
+			token_add_address(token, at);
+	}
+	freeaddrinfo(found);
+	return token->naddresses > before;
 }
 
 static void
@@ -102,28 +148,79 @@ parse_fields(struct token *token, const char *at, const char *end)
 	    token->password[0] != '\0' && at == end;
 }
 
-const char *
-token_parse(struct token *token, const char *text)
+/* The name of a container can begin with the prefix, too. */
+bool
+token_is_in(const char *text)
+{
+	return (text = strstr(text, TOKEN_PREFIX)) != NULL &&
+	    strspn(text, LETTERS) >= SECRET_FROM;
+}
+
+static bool
+decode(struct token *token, const char *base64, size_t letters)
 {
 	char bytes[BYTES_MAX], check[TOKEN_CHECK];
-	const char *error = "the token is incomplete or damaged; copy it again";
+	bool done = false;
 	size_t len;
 
 	*token = (struct token){0};
-	text += strspn(text, BLANKS);
-	if (strncmp(text, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) != 0)
-		return "that is no join token, which begins with " TOKEN_PREFIX
-		       "; to get one, run on a member: weavectl peer token";
-	text += strlen(TOKEN_PREFIX);
-	if (sodium_base642bin((uint8_t *)bytes, sizeof(bytes), text,
-		strlen(text), BLANKS, &len, NULL, BASE64) == 0 &&
+	if (sodium_base642bin((uint8_t *)bytes, sizeof(bytes), base64, letters,
+		NULL, &len, NULL, BASE64) == 0 &&
 	    len > TOKEN_CHECK) {
 		len -= TOKEN_CHECK;
 		checksum(bytes, len, check);
-		if (memcmp(check, bytes + len, TOKEN_CHECK) == 0 &&
-		    parse_fields(token, bytes, bytes + len))
-			error = NULL;
+		done = memcmp(check, bytes + len, TOKEN_CHECK) == 0 &&
+		    parse_fields(token, bytes, bytes + len);
 	}
 	sodium_memzero(bytes, sizeof(bytes));
+	return done;
+}
+
+/* Returns what follows the prefix, or NULL if the text does not begin so. */
+static const char *
+skip_prefix(const char *text)
+{
+	for (const char *wanted = TOKEN_PREFIX; *wanted != '\0'; wanted++) {
+		if (*text++ != *wanted)
+			return NULL;
+		text += strspn(text, BREAKS);
+	}
+	return text;
+}
+
+/* Other words may follow the token. Only the checksum tells where it ends. */
+static bool
+parse_words(struct token *token, const char *text)
+{
+	char base64[TOKEN_MAX];
+	size_t len = 0, n;
+	bool done = false;
+
+	while (!done && (n = strspn(text, LETTERS)) > 0 &&
+	    len + n <= sizeof(base64)) {
+		memcpy(base64 + len, text, n);
+		len += n;
+		done = decode(token, base64, len);
+		text += n + strspn(text + n, BREAKS);
+	}
+	sodium_memzero(base64, sizeof(base64));
+	return done;
+}
+
+const char *
+token_parse(struct token *token, const char *text)
+{
+	const char *error =
+	    "that is no join token, which begins with " TOKEN_PREFIX
+	    "; to get one, run on a member: weavectl peer token";
+	const char *rest;
+
+	for (; *text != '\0'; text++) {
+		if ((rest = skip_prefix(text)) == NULL)
+			continue;
+		if (parse_words(token, rest))
+			return NULL;
+		error = "the token is incomplete or damaged; copy it again";
+	}
 	return error;
 }

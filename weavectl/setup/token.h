@@ -19,6 +19,7 @@
 #define TOKEN_ADDRESSES 6
 #define TOKEN_KEYS 6
 #define TOKEN_PORT 0 /* index of the key "port" */
+#define TOKEN_SUBNET 2 /* and that of "ipalloc-default-subnet" */
 #define TOKEN_VALUE_MAX 128 /* bytes, with NUL */
 #define TOKEN_PASSWORD_MAX 1024 /* bytes, as in the daemon */
 #define TOKEN_MAX 4000 /* bytes of the text; a terminal's line has 4095 */
@@ -35,8 +36,18 @@ struct token {
 
 /* Adds the address, unless the token has it already or is full. */
 void token_add_address(struct token *token, struct endpoint at);
+/*
+ * Adds the addresses of "HOST[:PORT]". The default port is that of the token's
+ * settings. Returns false if the host has no address that others could dial.
+ */
+bool token_add_host(struct token *token, const char *text);
 void token_format(const struct token *token, char text[TOKEN_MAX]);
-/* Ignores white space. Returns NULL, or what is wrong with the text. */
+/* Returns true if the text has so much of a token that it must not be shown. */
+bool token_is_in(const char *text);
+/*
+ * Finds the token in a text. It may be broken by white space and quotes. Returns
+ * NULL, or what is wrong with the text.
+ */
 const char *token_parse(struct token *token, const char *text);
 
 #endif

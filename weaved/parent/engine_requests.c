@@ -113,6 +113,8 @@ parent_handle_neighbour(void *arg, struct imsg *imsg)
 	struct endpoint *list = parent.neighbours;
 	size_t i;
 
+	if (message->up)
+		left_end();
 	for (i = 0; i < parent.nneighbours; i++)
 		if (endpoint_equal(list[i], at))
 			break;

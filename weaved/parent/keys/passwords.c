@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/files/history.h"
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/keys/known_hosts.h"
@@ -48,6 +49,7 @@ static struct keyring *version3(void);
 static uint64_t written_at(const struct password_source *);
 static void recall(struct passwords_read *, enum password_kind);
 static void keep(enum password_kind);
+static void record(const struct keyring *);
 static void apply(void);
 static void on_applied(void);
 static void reauthenticate(void);
@@ -557,6 +559,18 @@ passwords_accepts(uint32_t serial)
 		serial == keyring_slot(version3(), 1).serial);
 }
 
+/* Adds the password that a rotation has written to the file's history. */
+static void
+record(const struct keyring *keyring)
+{
+	const struct password_source *source = keyring_source(keyring);
+	const struct password *password = keyring_slot(keyring, 0).password;
+
+	if (source->origin == PASSWORD_FILE &&
+	    history_add(source->path, password->bytes, password->len) == -1)
+		log_warn_errno("cannot save the history of %s", source->path);
+}
+
 bool
 passwords_change(enum password_kind kind, enum ctl_rotate_action action,
     const struct password *password, bool generated, struct reason *why)
@@ -577,6 +591,8 @@ passwords_change(enum password_kind kind, enum ctl_rotate_action action,
 		done = keyring_finish(keyring, proc_now(), why);
 	else
 		done = keyring_abort(keyring, proc_now(), why);
+	if (done && action == CTL_ROTATE_COMMIT)
+		record(keyring);
 	if (done)
 		apply();
 	return done;

@@ -1,0 +1,22 @@
+/*
+ * The file FILE.history beside a password file has short hashes of the last
+ * passwords that "weavectl init" or "join", and later rotations, have written
+ * to FILE. It tells such a password from one that the operator has put there,
+ * and an outdated token from a new one.
+ */
+#ifndef COMMON_FILES_HISTORY_H
+#define COMMON_FILES_HISTORY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+/* In all functions, "file" is the path of the password file. */
+
+/* Replaces the history by this password. Returns -1 with errno on failure. */
+int history_begin(const char *file, const void *password, size_t len);
+/* Adds the password if there is a history. Returns -1 with errno on failure. */
+int history_add(const char *file, const void *password, size_t len);
+bool history_has(const char *file, const void *password, size_t len);
+void history_remove(const char *file);
+
+#endif

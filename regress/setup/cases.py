@@ -1,0 +1,239 @@
+"""Single cases of init, join and leave. Usage: run.sh cases.py CASE."""
+import json, sys
+from machines import Failure, begin, check, end, expect, read, wait, write
+
+CONF, PASSWORD = '/etc/weaved/weaved.conf', '/etc/weaved/password'
+OPERATORS = 'Qm7 the operator 4vLk9Rw1 chose this\n'
+
+
+def mesh(first, *others):
+    token = first.must('weavectl init')
+    for host in others:
+        host.must('weavectl join', token)
+    return token
+
+
+def await_ok(*hosts):
+    for host in hosts:
+        wait(lambda: f'{host} is ok: {host.verdict()}', lambda: host.verdict().startswith(f'ok: {len(hosts) - 1} peer'))
+
+
+def advice(host, beginning):
+    """Waits for a warning with this command, and returns the whole command."""
+    wait(lambda: f'{host} advises {beginning}: {host.verdict()}', lambda: beginning in host.verdict())
+    return beginning + ' ' + host.verdict().split(beginning)[1].split()[0]
+
+
+def join_adds_no_target(a, b, c):
+    mesh(a, b, c)
+    check(not b.must('weavectl peer targets'), 'join has left a target')
+    b.must('grep "2 peers must agree" /var/lib/log')
+    a.must('weavectl leave')
+    for host in b, c:
+        host.power_off()
+    for host in b, c:
+        host.boot()
+    await_ok(b, c)
+
+
+def join_keeps_a_target_without_discovery(a, b):
+    b.must(f'echo "discovery: no" >>{CONF}')
+    mesh(a, b)
+    b.must('weavectl peer targets', says=a.address)
+
+
+def warning_names_command_for_target_of_an_earlier_join(a, b):
+    mesh(a)
+    a.must('weavectl peer add 10.77.0.2 && systemctl restart weaved')
+    a.must(advice(a, 'weavectl peer forget'))
+    await_ok(a)
+    a.must(f'echo "peers: [10.77.0.2]" >>{CONF} && systemctl restart weaved')
+    wait('a warning without that advice', lambda: a.verdict().endswith('run weavectl doctor'))
+
+
+def failed_join_changes_nothing(a, b):
+    old = mesh(a)
+    a.must('weavectl password rotate --generate')
+    token = a.must('weavectl peer token')
+    b.refuses('weavectl -w 1 join 10.77.0.99', token, 'no member answers')
+    b.refuses('weavectl join 10.77.0.1:99999', token, 'no address')
+    b.refuses('weavectl -w 600 join', old, "refuses the token's password")
+    b.refuses('exec 3<&0; weavectl -w 600 join 10.77.0.99 <&3 & until weavectl peer connections | grep -q 0.99;'
+              'do sleep 0.1; done; kill $!; wait $!', token)
+    b.must('weavectl join localhost', token, 1, 'no address')
+    b.must('weavectl join', token)
+    await_ok(b, a)
+
+
+def join_tries_all_addresses_and_waits(a, b, stranger):
+    mesh(stranger)
+    a.must('ip link add lan up type veth peer name far && ip address add 10.77.0.2/32 dev lan')
+    token = a.must('weavectl init --address 10.77.0.3')
+    a.must('ip link delete lan && systemctl stop weaved')
+    join = b.start('weavectl join', token)
+    wait('a dial of the booting member', lambda: '10.77.0.1:6783        failed' in b.run('weavectl peer connections').out)
+    # Alone, it would take the whole range.
+    b.must('weavectl -w 1 ip allocate early', status=1)
+    a.must('systemctl start weaved')
+    expect(join)
+    await_ok(b, a)
+
+
+def join_succeeds_beside_a_dead_host(a, b, c):
+    token = mesh(a, b)
+    b.must('systemctl stop weaved')
+    wait('host2 is missed', lambda: 'host2' not in a.must('weavectl peer topology'))
+    c.must('weavectl join', token, says='warning: this host has joined')
+
+
+def repeated_join_keeps_later_settings(a, b):
+    token = mesh(a)
+    a.must('weavectl join', token)
+    b.must(f'printf "ipalloc-range: 10.32.0.0/12\\nipalloc-default-subnet: 10.32.0.0/16\\n" >>{CONF}')
+    b.must('weavectl join', token, says='weavectl ip expose')
+    a.must('weavectl password rotate --generate')
+    b.must(f'echo "mtu: 1300" >>{CONF} && systemctl stop weaved')
+    conf = b.snapshot()[0]
+    b.must('weavectl join', token, says='earlier password')
+    check(b.snapshot()[0] == conf, 'the files have changed')
+
+
+def member_takes_only_a_newer_token_of_its_mesh(a, b, stranger):
+    foreign, old = mesh(stranger), mesh(a, b)
+    b.must('weavectl ip expose 10.32.9.2/12 && ip netns add pod && weavectl pod attach 10.32.9.3/12 pod')
+    b.refuses('weavectl join', foreign, 'weavectl leave')
+    b.must('systemctl stop weaved')
+    a.must('for step in "stage --generate" commit finish; do weavectl password $step || exit; done')
+    b.must('weavectl join', a.must('weavectl peer token'))
+    check(b.password() == a.password(), 'the password is the old one')
+    b.must('[ ! -e /etc/weaved/password.prev ] && ip netns exec pod ping -c 1 10.32.9.2')
+    await_ok(stranger)
+    # An old token must not bring the evicted host back.
+    b.must('weavectl peer evict --yes host1')
+    b.refuses('weavectl -w 2 join', a.must('weavectl peer token'), 'earlier password')
+
+
+def init_after_leave_starts_a_new_mesh(a, b):
+    mesh(a, b)
+    a.must('weavectl password rotate --generate')
+    a.must('weavectl leave', says='the password is removed')
+    check(a.snapshot()[0].keys() == {'weaved.conf'}, 'secrets are left')
+    a.power_off()
+    a.boot()
+    check(not a.runs() and read(f'{a.disk}/var/disabled') is not None, 'the service is not disabled')
+    a.must('weavectl status', status=1, says='weavectl init')
+    a.must('weavectl init', says='docker network create')
+    check(a.password() != b.password() and read(f'{a.disk}/var/disabled') is None, 'this is no new mesh')
+    await_ok(a)
+
+
+def leave_keeps_the_operators_password(a, b):
+    write(f'{a.disk}/etc/password', OPERATORS, 0o600)
+    token = mesh(a, b)
+    a.must('weavectl leave', says='runs alone')
+    a.must('systemctl restart weaved')
+    check('has left its mesh' in a.verdict(), a.verdict())
+    a.refuses('weavectl init', says='has the password of the mesh that this host has left')
+    a.refuses('weavectl join', token, 'this host itself')
+    a.must('weavectl join', b.must('weavectl peer token'))
+    await_ok(a, b)
+    # The operator replaces what join has written.
+    write(f'{b.disk}/etc/password', 'Another ' + OPERATORS)
+    b.must('weavectl leave')
+    check(b.password() == 'Another ' + OPERATORS, 'the password is gone')
+    b.refuses('weavectl join', token, 'remove that file')
+    write(f'{b.disk}/etc/password', 'A third ' + OPERATORS)
+    b.must('weavectl init', says='keeping the password')
+    await_ok(b)
+
+
+def host_with_peers_rejoins_after_reset(a, b):
+    mesh(a, b)
+    b.must(f'echo "peers: [{a.address}]" >>{CONF} && weavectl reload && weavectl reset', says='rejoins')
+    b.must('systemctl restart weaved')
+    await_ok(b, a)
+
+
+def leave_of_a_second_daemon_spares_the_service(a):
+    mesh(a)
+    a.must('weaved -o port=6793 -o bridge=blue -o ipalloc-range=10.48.0.0/12 -o control-socket=/run/blue '
+           '-o state-directory=/var/lib/blue >/dev/null 2>&1')
+    a.must('weavectl -s /run/blue peer token', says='weaved1_')
+    a.must('weavectl -s /run/blue leave')
+    check(a.password() and a.runs(), 'the service has suffered')
+
+
+def token_has_only_the_configured_password(a):
+    mesh(a)
+    a.must(f'echo "password-file: /etc/weaved/other" >>{CONF}')
+    a.must('weavectl peer token', status=1, says='in the configured file')
+
+
+def uplinks_may_have_any_name(a, b):
+    a.must('ip link set eth0 down && ip link set eth0 name br-0123456789ab up')
+    a.must('weavectl init', status=1, says='peer token --address')
+    a.must('weavectl peer token --address 127.0.0.1', status=1, says='no address that')
+    a.must('weavectl peer token --address 10.77.0.1', says='weaved1_')
+    for name in 'bond0', 'br-lan':
+        a.must(f'old=$(ip -o address show to 10.77.0.1 | cut -d" " -f2) && ip link set $old down && '
+               f'ip link set $old name {name} up')
+        token = a.must('weavectl peer token')
+    b.must('weavectl join', token)
+
+
+def pasted_token_is_found_and_never_shown(a, b):
+    token = mesh(a).strip()
+    secret = token[-30:-10]
+    for command in 'join --token', 'join 10.77.0.1', 'jion', 'init', '--token=':
+        said = b.must(f'weavectl {command} {token} 2>&1'.replace('= ', '='), status=2, says='paste it')
+        check(secret not in said, said)
+    # The writer keeps the pipe open until join has ended.
+    paste = f'Paste this token.\n\n"{token[:50]}\n{token[50:]}"\nConnection closed.\n'
+    write(f'{b.disk}/var/paste', paste)
+    b.must('mkfifo /run/pipe && exec 3<>/run/pipe && cat /var/lib/paste >&3 && weavectl join <&3')
+    b.must('{ until grep -qs Token /run/screen; do sleep 0.1; done; cat /var/lib/paste; } |'
+           'script -qefc "weavectl join" /run/screen')
+    check(secret not in b.must('cat /run/screen'), 'the terminal shows the token')
+
+
+def join_names_settings_that_it_cannot_append(a, b):
+    token = mesh(a)
+    for form in '  guard: yes\n{}', 'guard: yes\n{}...\n':
+        write(f'{b.disk}/etc/weaved.conf', form.format(''))
+        b.refuses('weavectl join', token, '\nipalloc-range: 10.32.0.0/12\n')
+    write(f'{b.disk}/etc/weaved.conf', json.dumps({'guard': 'yes'}))
+    b.refuses('weavectl init', says='\nipalloc-range: 10.32.0.0/12\n')
+    b.refuses('weavectl init 10.32', says='ipalloc-range')
+    write(f'{b.disk}/etc/weaved.conf', json.dumps({'guard': 'yes', 'ipalloc-range': '10.32.0.0/12'}))
+    b.must('weavectl join', token)
+
+
+def first_ping_passes_a_dropping_chain(a):
+    mesh(a)
+    a.must('iptables-nft -P FORWARD DROP && ip netns add pod && weavectl pod attach 10.32.0.1/12 pod')
+    a.must('weavectl ip expose 10.32.0.100/12 && iptables-nft -S FORWARD', says='-i weave')
+
+
+def test_ignores_a_pod_that_vanishes(a, b):
+    mesh(a, b)
+    address = b.must('ip netns add pod && weavectl pod attach pod').split('/')[0]
+    b.must('''ip netns exec pod nft 'table ip t { chain c { type filter hook input priority 0; drop; }; }' ''')
+    a.must('weavectl test', status=1, says=f'the pod {address}')
+    watcher = b.start('ip netns exec pod tcpdump --immediate-mode -c 1 -ni ethwe icmp 2>/run/said && weavectl pod detach pod')
+    wait('tcpdump listens', lambda: 'listening' in b.run('cat /run/said').out)
+    a.must('weavectl test')
+    expect(watcher)
+
+
+def main():
+    case = globals()[sys.argv[1]]
+    hosts = begin(case.__code__.co_argcount)
+    try:
+        case(*hosts)
+    except Failure:
+        end(hosts, True)
+        raise
+    end(hosts, False)
+
+
+main()

@@ -1,0 +1,90 @@
+/*
+ * The end of "weavectl leave". If init or join has set the host up, removes the
+ * password, so that the host cannot return by accident, and the next init starts
+ * a new mesh. A host with the setting peers returns at its next start, and a
+ * password of the operator is never removed.
+ */
+#include <errno.h>
+#include <jansson.h>
+#include <limits.h>
+#include <unistd.h>
+
+#include "common/files/history.h"
+#include "weavectl/command.h"
+#include "weavectl/setup/programs.h"
+#include "weavectl/setup/service.h"
+
+static bool returns(const json_t *);
+static bool is_set_up(const struct call *, const char *);
+static bool remove_password(const char *);
+
+/* Returns true if a daemon with these settings finds its mesh again. */
+static bool
+returns(const json_t *settings)
+{
+	return json_array_size(json_object_get(settings, "peers")) > 0 ||
+	    strcmp(service_get(settings, "kubernetes"), "yes") == 0;
+}
+
+/*
+ * Returns true if the daemon was the service, and weavectl has written its
+ * password. The path comes from a child of the daemon, so it counts only if the
+ * configuration agrees.
+ */
+static bool
+is_set_up(const struct call *call, const char *path)
+{
+	json_t *settings = programs_settings((const char *[]){NULL}, true);
+	bool found = settings != NULL && !returns(settings) &&
+	    strcmp(service_get(settings, "control-socket"), call->path) == 0 &&
+	    strcmp(service_password_file(settings), path) == 0 &&
+	    service_owns_password(path);
+
+	json_decref(settings);
+	return found;
+}
+
+/* A rotation that is under way has more files. */
+static bool
+remove_password(const char *path)
+{
+	static const char *const suffixes[] = {".next", ".prev", ".pair", ""};
+	char file[PATH_MAX];
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
+		snprintf(file, sizeof(file), "%s%s", path, suffixes[i]);
+		if (unlink(file) == -1 && errno != ENOENT) {
+			print_error("%s: %s", file, strerror(errno));
+			return false;
+		}
+	}
+	history_remove(path);
+	return true;
+}
+
+void
+setup_leave(const struct call *call, const struct ctl_status *status,
+    const json_t *settings)
+{
+	const char *path = status->password_source, *outlook;
+
+	if (settings == NULL || returns(settings))
+		outlook =
+		    "this host rejoins the mesh when weaved starts again, "
+		    "as at the next boot; to prevent that, run: "
+		    "systemctl disable weaved";
+	else if (is_set_up(call, path) && programs_control("stop") &&
+	    remove_password(path)) {
+		if (programs_have_systemd())
+			programs_control("disable");
+		outlook =
+		    "the password is removed, so weaved starts again only "
+		    "after weavectl init or weavectl join";
+	} else
+		outlook =
+		    "the configuration and any password remain, so at its "
+		    "next start weaved runs alone until a member dials "
+		    "it; to prevent that, run: systemctl disable weaved";
+	if (!call->json && fflush(stdout) == 0)
+		print_error("%s", outlook);
+}

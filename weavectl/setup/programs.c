@@ -1,0 +1,155 @@
+#include "weavectl/setup/programs.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "weavectl/command.h"
+
+#define TEXT_MAX (1 << 20) /* bytes of the settings, or of the arguments */
+
+static bool run(const char *const *, char *, bool);
+static struct json_t *ask(const char *, const char *const *, bool);
+static pid_t find_parent(const char *);
+
+/*
+ * The program's output goes to "output", which has TEXT_MAX zeros, or else
+ * nowhere. The program prints its own errors, unless "quiet".
+ */
+static bool
+run(const char *const *argv, char *output, bool quiet)
+{
+	const char *inherited = getenv("PATH");
+	char path[PATH_MAX];
+	FILE *out = tmpfile();
+	int status = -1;
+	sigset_t none;
+	pid_t child;
+
+	/* After su(1) without "-", PATH lacks the directories of daemons. */
+	snprintf(path, sizeof(path), "%s:/usr/local/sbin:/usr/sbin:/sbin",
+	    inherited != NULL ? inherited : "/usr/bin:/bin");
+	if (out == NULL || (child = fork()) == -1) {
+		print_error("cannot run %s: %s", argv[0], strerror(errno));
+	} else if (child == 0) {
+		dup2(fileno(out), STDOUT_FILENO);
+		if (quiet)
+			dup2(open("/dev/null", O_WRONLY), STDERR_FILENO);
+		sigemptyset(&none); /* "leave" blocks signals */
+		sigprocmask(SIG_SETMASK, &none, NULL);
+		closefrom(STDERR_FILENO + 1);
+		setenv("PATH", path, 1);
+		setenv("SYSTEMD_LOG_LEVEL", "warning", 1);
+		unsetenv("WEAVE_PASSWORD"); /* the service does not get it */
+		execvp(argv[0], (char *const *)(uintptr_t)argv);
+		print_error("cannot run %s: %s", argv[0], strerror(errno));
+		_exit(EXIT_FAILED);
+	} else if (waitpid(child, &status, 0) == child && output != NULL &&
+	    pread(fileno(out), output, TEXT_MAX - 1, 0) == -1)
+		status = -1;
+	if (out != NULL)
+		fclose(out);
+	return status == 0;
+}
+
+static struct json_t *
+ask(const char *program, const char *const *arguments, bool quiet)
+{
+	char *text = calloc(1, TEXT_MAX);
+	struct json_t *settings = NULL;
+	const char **argv;
+	size_t n = 0;
+
+	while (arguments[n] != NULL)
+		n++;
+	if ((argv = calloc(n + 3, sizeof(*argv))) != NULL && text != NULL) {
+		argv[0] = program;
+		argv[1] = "-nv";
+		memcpy(argv + 2, arguments, n * sizeof(*argv));
+		if (run(argv, text, quiet))
+			settings = settings_parse(text);
+	}
+	free(argv);
+	free(text);
+	return settings;
+}
+
+struct json_t *
+programs_settings(const char *const *arguments, bool quiet)
+{
+	return ask("weaved", arguments, quiet);
+}
+
+/* Returns the root process that has made the socket, or 0. */
+static pid_t
+find_parent(const char *path)
+{
+	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	struct sockaddr_un at = {AF_UNIX};
+	struct ucred maker = {0};
+	socklen_t len = sizeof(maker);
+
+	if (fd == -1)
+		return 0;
+	strlcpy(at.sun_path, path, sizeof(at.sun_path));
+	if (connect(fd, (struct sockaddr *)&at, sizeof(at)) == 0)
+		getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &maker, &len);
+	close(fd);
+	return maker.uid == 0 ? maker.pid : 0;
+}
+
+struct json_t *
+programs_daemon_settings(const char *socket)
+{
+	static char line[TEXT_MAX];
+	struct json_t *settings = NULL;
+	const char **argv;
+	size_t len = 0, n = 0;
+	char path[64];
+	FILE *file;
+
+	snprintf(path, sizeof(path), "/proc/%d/cmdline", find_parent(socket));
+	if ((file = fopen(path, "re")) != NULL) {
+		len = fread(line, 1, sizeof(line) - 1, file);
+		fclose(file);
+	}
+	if (len == 0 || (argv = calloc(len + 1, sizeof(*argv))) == NULL) {
+		print_error("cannot find the process of weaved; run this "
+			    "command where weaved runs");
+		return NULL;
+	}
+	for (size_t at = 0; at < len; at += strlen(line + at) + 1)
+		argv[n++] = line + at;
+	settings = ask(line[0] == '/' ? line : "weaved", argv + 1, false);
+	free(argv);
+	return settings;
+}
+
+bool
+programs_check(void)
+{
+	return run((const char *[]){"weaved", "-n", NULL}, NULL, false);
+}
+
+bool
+programs_have_systemd(void)
+{
+	return access("/run/systemd/system", F_OK) == 0;
+}
+
+bool
+programs_control(const char *verb)
+{
+	const char *systemd[] = {"systemctl", verb, "weaved", NULL};
+	const char *script[] = {"/etc/init.d/weaved", verb, NULL};
+
+	return run(programs_have_systemd() ? systemd : script, NULL, false);
+}

@@ -1,0 +1,70 @@
+#include "weavectl/setup/prompt.h"
+
+#include <poll.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "weavectl/call.h"
+
+#define INPUT_MAX (4 * TOKEN_MAX) /* bytes, with the text around the token */
+#define PASTE_MS 500 /* a pause of this length ends a paste of several lines */
+
+static bool read_line(char[INPUT_MAX], size_t *, char);
+static void read_terminal(char[INPUT_MAX], const struct termios *);
+
+/*
+ * Appends a line, and returns false at the end of the input, which the character
+ * "end" marks, too. Avoids stdio, whose buffer would keep the token.
+ */
+static bool
+read_line(char text[INPUT_MAX], size_t *len, char end)
+{
+	struct pollfd input = {STDIN_FILENO, POLLIN};
+
+	/* Unlike read(2), poll(2) is not restarted after a signal. */
+	while (*len < INPUT_MAX - 1 && poll(&input, 1, -1) == 1 &&
+	    read(STDIN_FILENO, text + *len, 1) == 1 && text[*len] != end)
+		if (text[(*len)++] == '\n')
+			return true;
+	return false;
+}
+
+/* Takes the whole paste, so that the shell gets no part of it. */
+static void
+read_terminal(char text[INPUT_MAX], const struct termios *before)
+{
+	struct pollfd input = {STDIN_FILENO, POLLIN};
+	struct termios silent = *before;
+	size_t len = 0;
+
+	silent.c_lflag &= ~(tcflag_t)(ECHO | ICANON);
+	silent.c_cc[VMIN] = 1;
+	silent.c_cc[VTIME] = 0;
+	tcsetattr(STDIN_FILENO, TCSANOW, &silent);
+	fputs("Token (not shown): ", stderr);
+	while (read_line(text, &len, (char)before->c_cc[VEOF]) &&
+	    poll(&input, 1, PASTE_MS) == 1)
+		;
+	tcsetattr(STDIN_FILENO, TCSAFLUSH, before);
+	fputc('\n', stderr);
+}
+
+bool
+prompt_token(struct token *token)
+{
+	char text[INPUT_MAX] = "";
+	struct termios terminal;
+	const char *error;
+	size_t len = 0;
+
+	if (tcgetattr(STDIN_FILENO, &terminal) == 0)
+		read_terminal(text, &terminal);
+	else /* The writer may keep the pipe open after the token. */
+		while (read_line(text, &len, '\0') &&
+		    token_parse(token, text) != NULL)
+			;
+	if ((error = token_parse(token, text)) != NULL)
+		print_error("%s", error);
+	explicit_bzero(text, sizeof(text));
+	return error == NULL;
+}

@@ -1,0 +1,13 @@
+/* Reads the join token from a terminal, without echo, or from a pipe. */
+#ifndef WEAVECTL_SETUP_PROMPT_H
+#define WEAVECTL_SETUP_PROMPT_H
+
+#include "weavectl/setup/token.h"
+
+/*
+ * Prints an error and returns false if there is no token. A signal whose handler
+ * returns ends the input.
+ */
+bool prompt_token(struct token *token);
+
+#endif
