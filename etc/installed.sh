@@ -9,8 +9,7 @@ root=$1 units=$2 sbin=$3 bin=$4
 if [ -n "$root" ]; then
 	echo "Copy the files of $root to the host, and run there as root:"
 else
-	echo "To start weaved, write a password to /etc/weaved/password" \
-	    "(mode 0600), and run:"
+	echo "To start weaved, run:"
 fi
 if [ -n "$root" ] || ! getent group _weaved >/dev/null; then
 	for account in _weaved _weavednet; do
@@ -24,9 +23,9 @@ case $units in
 *) echo "    cp $units/weaved.service /etc/systemd/system" ;;
 esac
 echo "    systemctl daemon-reload"
+echo "Then run \"weavectl init\" on the first host, and \"weavectl join\" on the others."
+echo "Or write a password to /etc/weaved/password (mode 0600), and run:"
 echo "    systemctl enable --now weaved"
-[ -z "$root" ] ||
-    echo "The daemon needs a password in /etc/weaved/password (mode 0600)."
 for directory in "$sbin" "$bin"; do
 	case $directory in
 	/home/* | /root/* | /tmp/* | /var/tmp/*)

@@ -1,8 +1,10 @@
 /* Helpers that all commands use to query weaved and to print results. */
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/client/ctlip.h"
 #include "common/ctl_policy.h"
@@ -10,6 +12,8 @@
 #include "version.h"
 #include "weavectl/command.h"
 #include "weavectl/docker_networks.h"
+
+static bool is_new_host(const struct call *);
 
 void
 print_error(const char *fmt, ...)
@@ -46,6 +50,14 @@ call_copy_peer(const char *peer, char *field, size_t size)
 	return false;
 }
 
+static bool
+is_new_host(const struct call *call)
+{
+	return strcmp(call->path, CTL_SOCKET_PATH) == 0 &&
+	    access(call->path, F_OK) == -1 && errno == ENOENT &&
+	    access("/etc/weaved/password", F_OK) == -1 && errno == ENOENT;
+}
+
 struct ctlclient *
 call_connect(struct call *call, int timeout_ms)
 {
@@ -55,7 +67,11 @@ call_connect(struct call *call, int timeout_ms)
 		ctlclient_set_timeout(call->link, timeout_ms);
 	else if ((call->link = ctlclient_open(call->path, "weavectl " VERSION,
 		      timeout_ms, error)) == NULL)
-		print_error("%s", error);
+		print_error("%s%s", error,
+		    is_new_host(call)
+			? "; if this host is in no mesh yet, run weavectl init "
+			  "to start one, or weavectl join"
+			: "");
 	return call->link;
 }
 

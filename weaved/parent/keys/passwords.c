@@ -91,8 +91,11 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 		 conf, &read->source[PASSWORD_COMMON], error)) == NULL) {
 		if (error[0] == '\0')
 			snprintf(error, CONF_ERROR_MAX,
-			    "no password: write one to %s (mode 0600), %s, or "
+			    "no password: %swrite one to %s (mode 0600), %s, or "
 			    "set encryption: none",
+			    conf->set.kubernetes
+				? ""
+				: "run weavectl init or weavectl join, or ",
 			    PASSWORD_PATH, variable);
 		return false;
 	}
