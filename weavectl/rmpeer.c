@@ -322,8 +322,8 @@ leave_remove(struct call *call)
 			result = EXIT_FAILED;
 		else if (hosts_peer(&report, host->name) != NULL) {
 			print_error(
-			    "%s is still in the mesh; run weavectl leave on it or, to lock it out, weavectl peer evict here",
-			    *arg);
+			    "%s is still in the mesh; run weavectl leave on it or, to lock it out, run here: weavectl peer evict %s",
+			    *arg, *arg);
 			result = EXIT_FAILED;
 		} else if (!remove_host(call, &report, host))
 			result = EXIT_FAILED;

@@ -150,7 +150,7 @@ rotate_parse(const struct command *command, char *const *arguments,
 		} else if ((file = *++arguments) == NULL)
 			why = "FILE is missing";
 	}
-	if (message->action == CTL_ROTATE_RUN && sources > 0)
+	if (message->action == CTL_ROTATE_RUN)
 		message->mesh = 1;
 	if (why == NULL && !message->mesh && message->force)
 		why = "--mesh is missing";

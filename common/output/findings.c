@@ -292,7 +292,7 @@ check_departed(struct list *list)
 		    text_peer(gone->peer, gone->nickname, name),
 		    findings_departure_reason(list->report, gone->peer),
 		    row->direct
-			? "to stop dialling it, use weavectl peer forget, and remove it from the setting peers"
+			? "to stop dialling it, use weavectl peer forget ADDRESS, and remove it from the setting peers"
 			: "");
 		return true;
 	}

@@ -354,7 +354,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "25 percent of the addresses belong to peers that are gone"
-              description: "If they will not come back, run weavectl peer remove on one host."
+              description: "If they will not come back, run weavectl peer remove PEER on one host."
   - name: WeavedAllocationsWait
     interval: 1m
     input_series:

@@ -7,6 +7,10 @@ run() {			# script arguments...
 	    atf_fail "see the output"
 }
 
+printed_commands_are_valid_body() {
+	run printed.py
+}
+
 join_adds_no_target_body() {
 	run cases.py join_adds_no_target
 }

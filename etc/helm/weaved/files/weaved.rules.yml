@@ -186,7 +186,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} percent of the addresses belong to peers that are gone"
-          description: "If they will not come back, run weavectl peer remove on one host."
+          description: "If they will not come back, run weavectl peer remove PEER on one host."
 
       - alert: WeavedAllocationsWait
         expr: weave_ipam_pending_allocates + weave_ipam_pending_claims > 0
