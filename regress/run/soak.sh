@@ -55,6 +55,7 @@ flood	net/security/flood_test	traffic_survives_udp_flood	garbage at the UDP port
 garbage	net/security/garbage_test	mutated_udp_packets_are_harmless	ten million malformed packets at the UDP port
 policies	net/kube/policy_cluster_test	nothing_is_lost	allowed connections notice nothing while the API server is away
 chaos	chaos/chaos_test	random	operators, disks and networks do their worst to five hosts
+membership	setup/setup_test	random	a hundred random sequences of init, join, leave and removal in two meshes
 addresses	net/pods/ipam_live_test	restarting_hosts_give_no_address_twice	random requests for addresses
 cni	net/soak/cni_soak_test	add_and_del_leak_nothing	pods come and go while plugins and daemons are killed
 memory	net/soak/memory_soak_test	memory_stays_level	no process grows while pods come and go for hours, by quick clocks

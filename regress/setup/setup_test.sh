@@ -11,6 +11,13 @@ printed_commands_are_valid_body() {
 	run printed.py
 }
 
+random_body() {
+	seed=1 count=1
+	[ -z "${SOAK_SECONDS:-}" ] || seed=$(shuf -i 2-1000000 -n 1) count=100
+	echo "SOAK_SEED=${SOAK_SEED:=$seed}"
+	run sequences.py "$SOAK_SEED" "${SOAK_SEQUENCES:-$count}"
+}
+
 join_adds_no_target_body() {
 	run cases.py join_adds_no_target
 }
