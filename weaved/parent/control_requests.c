@@ -166,6 +166,7 @@ parent_handle_node_remove(void *arg, struct imsg *imsg)
 	    (target = targets_find(&parent.targets, text)) != NULL &&
 	    target->discovered) {
 		target->discovered = false;
+		parent.nodes_gone++;
 		if (!target->configured && !target->added) {
 			parent_send_target_end(target->id);
 			targets_remove(&parent.targets, target);
