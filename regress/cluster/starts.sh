@@ -38,7 +38,7 @@ step_first_packets() {
 	eventually 60 prints reached kubectl logs early
 	for n in $(seq $JOBS); do first_packet_job "job$n" $((n % 2 + 1)) client; done | kubectl create -f - >/dev/null
 	kubectl wait jobs --all --for condition=Complete --timeout 10m >/dev/null
-	[ "$(blocked_connections)" = 0 ] || fail "$(blocked_connections) packets of $JOBS Jobs were refused"
+	[ "$(blocked_connections)" = 0 ] || fail "packets were refused: $(kubectl weave policy denied)"
 	first_packet_job stranger 1 other | kubectl create -f - >/dev/null
 	kubectl wait job/stranger --for condition=Failed --timeout 2m >/dev/null
 	[ "$(blocked_connections)" != 0 ] || fail "the metric has missed a refusal"

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/local_pods.h"

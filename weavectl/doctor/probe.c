@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "common/in_cksum.h"
+#include "common/net/in_cksum.h"
 #include "common/net/netcheck.h"
 #include "common/net/netlink_lookup.h"
 #include "common/sockaddr.h"

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "common/in_cksum.h"
+#include "common/net/in_cksum.h"
 #include "weaved/health/packets.h"
 
 #define HOPS 64

@@ -9,7 +9,7 @@
 
 #include "common/log.h"
 #include "weaved/parent/logging.h"
-#include "weaved/parent/writer.h"
+#include "weaved/parent/state/writer.h"
 
 /* How long the caller waits for its line, ms. A crash then cannot lose it. */
 #define WAIT_MS 100

@@ -5,7 +5,7 @@
 #include "common/addr.h"
 #include "regress/lib/kube/large_cluster.h"
 #include "weaved/kube/policy/pod_ports.h"
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 
 #define NAMESPACES 100
 #define OURS 100 /* one pod in 100 is on our node */

@@ -9,7 +9,7 @@
 #include "regress/lib/kube/random_cluster.h"
 #include "regress/lib/kube/random_policies.h"
 #include "weaved/kube/policy/pod_ports.h"
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/tiers.h"

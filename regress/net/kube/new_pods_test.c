@@ -85,14 +85,14 @@ reaches_server(struct pod *pod)
 static void
 check_new_pods(void)
 {
-	struct pod *stranger = start_pod(b, "stranger", "other"), *impostor;
+	struct pod *other = start_pod(b, "stranger", "other"), *impostor;
 	struct pod *client;
 
 	schedule(c, "elsewhere", "client");
 	impostor = cni_pod_named(b, "elsewhere", "elsewhere");
 	client = start_pod(b, "client", "client");
 	NET_WAIT(reaches_server(client));
-	ATF_CHECK(!reaches_server(stranger));
+	ATF_CHECK(!reaches_server(other));
 	ATF_CHECK(!reaches_server(impostor));
 }
 

@@ -28,7 +28,7 @@
 
 /* Both the tests' library and kube have a struct pod. */
 #define pod kube_pod
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/tiers.h"
 #undef pod

@@ -8,7 +8,7 @@
 #include "weaved/kube/policy/announced.h"
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/enforce.h"
 #include "weaved/kube/policy/scope.h"
 #include "weaved/kube/policy/tiers.h"

@@ -12,7 +12,7 @@
 #include "common/cause.h"
 #include "weaved/parent/conf/conf.h"
 #include "weaved/parent/password/keyring.h"
-#include "weaved/parent/state.h"
+#include "weaved/parent/state/state.h"
 
 enum password_kind {
 	PASSWORD_COMMON,

@@ -23,7 +23,7 @@
 #define PARENT_SUPERVISOR_SUPERVISOR_H
 
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/state.h"
+#include "weaved/parent/state/state.h"
 
 #define SUPERVISOR_SOCKET ".handover" /* suffix of the control socket's path */
 

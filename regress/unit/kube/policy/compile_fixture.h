@@ -13,7 +13,7 @@
 #include "common/log.h"
 #include "regress/lib/kube/random_policies.h"
 #include "regress/lib/kube/fake_netcfg.h"
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/verdict.h"
 #include "weaved/netcfg/policy/mirror.h"

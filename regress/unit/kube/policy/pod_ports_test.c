@@ -11,7 +11,7 @@
 #include "regress/lib/kube/fake_netcfg.h"
 #include "regress/lib/test.h"
 #include "weaved/kube/policy/pod_ports.h"
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 
 #define ADDR(n) (0x0a200000u + (n))
 #define KEY POLICY_PORT_KEY

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "regress/lib/test.h"
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/tiers.h"

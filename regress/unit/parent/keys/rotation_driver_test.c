@@ -22,7 +22,7 @@
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/rotation/rotation.h"
-#include "weaved/parent/state.h"
+#include "weaved/parent/state/state.h"
 
 #define OLD "the password that all have now\n"
 #define NEW "a password that must not linger"

@@ -1,10 +1,10 @@
 /* What compile.c, which makes the chains, shares with compile_sets.c. */
-#ifndef KUBE_POLICY_COMPILE_INTERNAL_H
-#define KUBE_POLICY_COMPILE_INTERNAL_H
+#ifndef KUBE_POLICY_COMPILE_COMPILE_INTERNAL_H
+#define KUBE_POLICY_COMPILE_COMPILE_INTERNAL_H
 
 #include <sys/queue.h>
 
-#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/compile/compile.h"
 #include "weaved/shared/policy.h"
 
 /*

@@ -8,7 +8,7 @@
 #include "common/log.h"
 #include "common/ratelimit.h"
 #include "weaved/privsep/child.h"
-#include "weaved/parent/files.h"
+#include "weaved/parent/state/files.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/shared/ranges.h"
 

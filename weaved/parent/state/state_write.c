@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "common/files/replace.h"
-#include "weaved/parent/state_write.h"
+#include "weaved/parent/state/state_write.h"
 #include "weaved/weaved.h"
 
 struct job {

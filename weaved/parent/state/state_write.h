@@ -3,10 +3,10 @@
  * file's new contents supersede its writes that have not begun, so a stalled
  * disk keeps few in memory. If "writer" is NULL, the caller's thread writes.
  */
-#ifndef PARENT_STATE_WRITE_H
-#define PARENT_STATE_WRITE_H
+#ifndef PARENT_STATE_STATE_WRITE_H
+#define PARENT_STATE_STATE_WRITE_H
 
-#include "weaved/parent/writer.h"
+#include "weaved/parent/state/writer.h"
 
 #define STATE_WAIT_MS 4000 /* a disk that is busy for longer has stalled */
 

@@ -1,6 +1,6 @@
 /* The Internet checksum (RFC 1071) for probes. The engine has a faster one. */
-#ifndef COMMON_IN_CKSUM_H
-#define COMMON_IN_CKSUM_H
+#ifndef COMMON_NET_IN_CKSUM_H
+#define COMMON_NET_IN_CKSUM_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -8,8 +8,8 @@
  * namespaces that need most are refused, until the others fit. Isolated pods of
  * a refused namespace can have no connections.
  */
-#ifndef KUBE_POLICY_COMPILE_H
-#define KUBE_POLICY_COMPILE_H
+#ifndef KUBE_POLICY_COMPILE_COMPILE_H
+#define KUBE_POLICY_COMPILE_COMPILE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,8 +3,8 @@
  * so that the parent goes on with key exchanges. It runs jobs in their order.
  * Only the parent's main thread calls these functions.
  */
-#ifndef PARENT_WRITER_H
-#define PARENT_WRITER_H
+#ifndef PARENT_STATE_WRITER_H
+#define PARENT_STATE_WRITER_H
 
 #include <sys/queue.h>
 

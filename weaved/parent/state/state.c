@@ -15,7 +15,7 @@
 #include "common/ctl.h"
 #include "common/ipnet.h"
 #include "weaved/parent/rotation/rotation.h"
-#include "weaved/parent/state.h"
+#include "weaved/parent/state/state.h"
 
 #define STATE_NAME "name"
 #define STATE_MACHINE "machine"

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/kube/policy/compile_internal.h"
+#include "weaved/kube/policy/compile/compile_internal.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/pod_ports.h"

@@ -10,7 +10,7 @@
 
 #include "regress/lib/test.h"
 #include "weaved/parent/rotation/rotation.h"
-#include "weaved/parent/state.h"
+#include "weaved/parent/state/state.h"
 
 static struct state *opened; /* stays open until the process ends */
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "weaved/parent/writer.h"
+#include "weaved/parent/state/writer.h"
 
 #define STACK_SIZE (256u << 10)
 

@@ -4,8 +4,8 @@
  * addresses, password rotations, keys, the last neighbours, and IPAM's state.
  * If the disk stalls, saving fails with EBUSY and happens later (state_write.h).
  */
-#ifndef PARENT_STATE_H
-#define PARENT_STATE_H
+#ifndef PARENT_STATE_STATE_H
+#define PARENT_STATE_STATE_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -16,7 +16,7 @@
 #include "common/addr.h"
 #include "common/ctl.h"
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/state_write.h"
+#include "weaved/parent/state/state_write.h"
 #include "weaved/weaved.h"
 
 #define STATE_MACHINE_LEN 32

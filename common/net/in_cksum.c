@@ -1,6 +1,6 @@
 #include <arpa/inet.h>
 
-#include "common/in_cksum.h"
+#include "common/net/in_cksum.h"
 
 uint32_t
 in_cksum_add(uint32_t sum, const void *data, size_t len)

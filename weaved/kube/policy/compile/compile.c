@@ -5,7 +5,7 @@
 
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/node_addresses.h"
-#include "weaved/kube/policy/compile_internal.h"
+#include "weaved/kube/policy/compile/compile_internal.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/rule_expand.h"
 #include "weaved/kube/policy/tiers.h"
