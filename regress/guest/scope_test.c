@@ -33,10 +33,10 @@ esp_bytes(void)
 	    "ip -s xfrm state | awk '/\\(bytes\\).*\\(packets\\)/ && !/limit/ "
 	    "{ n += $1 } END { print n + 0 }' >%s/esp",
 	    a->directory);
-	snprintf(out, sizeof(out), "%s/esp", a->directory);
-	ATF_REQUIRE((file = fopen(out, "re")) != NULL);
-	ATF_REQUIRE(fgets(out, sizeof(out), file) != NULL);
-	bytes = strtol(out, NULL, 10);
+	snprintf(scratch, sizeof(scratch), "%s/esp", a->directory);
+	ATF_REQUIRE((file = fopen(scratch, "re")) != NULL);
+	ATF_REQUIRE(fgets(scratch, sizeof(scratch), file) != NULL);
+	bytes = strtol(scratch, NULL, 10);
 	fclose(file);
 	return bytes;
 }

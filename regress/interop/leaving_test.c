@@ -8,17 +8,9 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/hosts/weaver.h"
 #include "regress/lib/test.h"
-
-static char output[8192];
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, output, sizeof(output), command);
-	return strstr(output, text) != NULL;
-}
 
 /* The first host runs this release, or Weave Net if that is NULL. */
 static struct net *
@@ -57,7 +49,7 @@ leave(const char *release)
 	NET_WAIT(says(host, "rmpeer 5a:00:00:00:00:03", "16384 IPs taken"));
 	ATF_CHECK_MSG(
 	    says(host, "reset", "32768 IPs given to 5a:00:00:00:00:01"), "%s",
-	    output);
+	    printed);
 }
 RELEASES(RELEASE_CASE, leave)
 
@@ -91,7 +83,7 @@ TEST(duplicate_of_real_router_is_reported)
 	weaver_required();
 	net = start(NULL);
 	ATF_REQUIRE(weaver_http(&net->hosts[0], "PUT", "/ip/a/10.32.0.1/16",
-	    output, sizeof(output)));
+	    printed, sizeof(printed)));
 	net_pod(&net->hosts[0], 1376);
 	pod = net_pod(&net->hosts[1], 1376);
 	net_run(pod->ns, "ip address add 10.32.0.1/16 dev eth0");

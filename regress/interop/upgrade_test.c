@@ -8,21 +8,11 @@
 
 #include "regress/lib/clients/dig.h"
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
-
-static char out[1 << 14];
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	net_enter(host->ns);
-	host_ctl(host, out, sizeof(out), command);
-	net_leave(host->net);
-	return strstr(out, text) != NULL;
-}
 
 static void
 names(const char *release)
@@ -41,7 +31,7 @@ names(const char *release)
 	host_start(b);
 	snprintf(command, sizeof(command), "attach --name web 10.32.0.9/24 %s",
 	    net_path(ns));
-	ATF_REQUIRE_MSG(says(a, command, "10.32.0.9"), "%s", out);
+	ATF_REQUIRE_MSG(says(a, command, "10.32.0.9"), "%s", printed);
 	says(a, "dns-add 10.32.0.7 -h db", "");
 	NET_WAIT(dig_finds(b, "db web", "10.32.0.7\n10.32.0.9\n"));
 	/* Without host b, only the file can bring the names back. */
@@ -215,7 +205,7 @@ keys(const char *release)
 	NET_WAIT(host_connected(a, b));
 	ATF_CHECK_STREQ(before, known_keys(a));
 	NET_WAIT(says(a, "rotate-key status --mesh", c->name));
-	ATF_CHECK_MSG(
-	    strstr(out, cause_words(CAUSE_MESH_FORCE)) != NULL, "%s", out);
+	ATF_CHECK_MSG(strstr(printed, cause_words(CAUSE_MESH_FORCE)) != NULL,
+	    "%s", printed);
 }
 RELEASES_SINCE_0_3(RELEASE_CASE, keys)

@@ -72,7 +72,7 @@ hangs(const char *program, const char *caps, const char *words)
 
 	replace_program(program, "exec sleep 600");
 	if ((doctor = net_fork()) == 0)
-		_exit(!says(a, "doctor web cache:80", 1, words));
+		_exit(!exits_saying(a, "doctor web cache:80", 1, words));
 	NET_WAIT(has(pid = youngest(doctor), "Name", "sleep"));
 	ATF_REQUIRE(process_status(pid, "PPid", text, sizeof(text)));
 	witness = atoi(text);
@@ -106,5 +106,6 @@ TEST(program_reaches_no_file_secret_or_process)
 	    "$SECRET$(kill -0 $PPID && echo signalled)$(setsid echo left) # handle 2\"");
 	setenv("SECRET", "secret", 1);
 	ATF_CHECK_MSG(
-	    says(a, "doctor web cache:80", 1, "the rule 'tried'"), "%s", out);
+	    exits_saying(a, "doctor web cache:80", 1, "the rule 'tried'"), "%s",
+	    printed);
 }

@@ -9,18 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/test.h"
-
-static char output[65536];
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, output, sizeof(output), command);
-	return strstr(output, text) != NULL;
-}
 
 /*
  * Only the watches of namespaces and pods are refused; that of the nodes is
@@ -101,7 +93,7 @@ TEST(server_by_name)
 	kubeapi_node(api, "host2", host->address);
 	host_start(host);
 	NET_WAIT(says(host, "status", "cannot look up " KUBEAPI_NAME));
-	ATF_CHECK(strstr(output, "dnsPolicy") != NULL);
+	ATF_CHECK(strstr(printed, "dnsPolicy") != NULL);
 
 	close(silent);
 	net_write_file("hosts", "10.77.0.1 " KUBEAPI_NAME "\n");

@@ -278,7 +278,7 @@ TEST(switches_node_by_node)
 	    way_to(pa->ns, b->address, 80, b->ns, 80) == HIDDEN);
 	ATF_CHECK_EQ(CLEAR, exchange(ends));
 	ATF_REQUIRE(send(of_pod[0], TEXT, strlen(TEXT), 0) > 0);
-	NET_WAIT(recv(of_pod[0], out, 1, 0) == -1 && errno == ECONNRESET);
+	NET_WAIT(recv(of_pod[0], scratch, 1, 0) == -1 && errno == ECONNRESET);
 	ATF_CHECK_EQ(HIDDEN, read_wire());
 	restart_with(b, "node-to-node");
 	NET_WAIT(says(a, "status", "not encrypted: host4") &&
@@ -293,7 +293,7 @@ TEST(switches_node_by_node)
 	NET_WAIT(says(a, "status", "with 0 of 2"));
 	ATF_CHECK_EQ(CLEAR, exchange(ends));
 	check_removed(b);
-	ATF_REQUIRE_EQ(0, host_ctl(a, out, sizeof(out), "leave --yes"));
+	ATF_REQUIRE_EQ(0, host_ctl(a, printed, sizeof(printed), "leave --yes"));
 	check_removed(a);
 }
 
@@ -384,8 +384,8 @@ count_changes(int fd)
 	size_t n = 0;
 	ssize_t len;
 
-	while ((len = recv(fd, out, sizeof(out), MSG_DONTWAIT)) > 0)
-		for (struct nlmsghdr *hdr = (void *)out; NLMSG_OK(hdr, len);
+	while ((len = recv(fd, scratch, sizeof(scratch), MSG_DONTWAIT)) > 0)
+		for (struct nlmsghdr *hdr = (void *)scratch; NLMSG_OK(hdr, len);
 		    hdr = NLMSG_NEXT(hdr, len))
 			n++;
 	return n;

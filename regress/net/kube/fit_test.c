@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/hosts/net.h"
@@ -14,7 +15,6 @@
 static struct net *net;
 static struct kubeapi *api;
 static struct host *host;
-static char output[65536];
 
 static struct host *
 add_node(void)
@@ -39,16 +39,9 @@ begin(void)
 }
 
 static bool
-says(const char *command, const char *text)
-{
-	host_ctl(host, output, sizeof(output), command);
-	return strstr(output, text) != NULL;
-}
-
-static bool
 is_well(void)
 {
-	return host_ctl(host, output, sizeof(output), "doctor") == 0;
+	return host_ctl(host, printed, sizeof(printed), "doctor") == 0;
 }
 
 static bool
@@ -61,7 +54,7 @@ starts(const char *service, const char *range)
 	host->environment = variable;
 	host_option(host, "ipalloc-range", "%s", range);
 	host_launch(host);
-	NET_WAIT(host_ended(host) != -1 || says("status", "Version"));
+	NET_WAIT(host_ended(host) != -1 || says(host, "status", "Version"));
 	return host->pid != 0;
 }
 
@@ -76,7 +69,7 @@ TEST(range_with_service_address_is_refused)
 	/* Pods reach what is outside their subnet through the node. */
 	host_option(host, "ipalloc-default-subnet", "10.42.0.0/16");
 	ATF_REQUIRE(starts("10.43.0.1", "10.32.0.0/12"));
-	NET_WAIT(says("ip allocate x", "10.42."));
+	NET_WAIT(says(host, "ip allocate x", "10.42."));
 	NET_WAIT(is_well());
 	host_stop(host);
 	/* A node that has pods is not taken down. */
@@ -88,7 +81,7 @@ static void
 set_cidrs(const char *json, const char *named)
 {
 	kubeapi_node_has(api, "host2", json);
-	NET_WAIT(says("doctor", named == NULL ? "podCIDR" : named) ==
+	NET_WAIT(says(host, "doctor", named == NULL ? "podCIDR" : named) ==
 	    (named != NULL));
 	NET_WAIT(is_well());
 }
@@ -101,8 +94,8 @@ TEST(pod_cidr)
 	begin();
 	host_start(host);
 	set_cidrs(CIDRS("\"10.244.1.0/24\""), "podCIDR 10.244.1.0/24");
-	ATF_CHECK(strstr(output, "--cluster-cidr") != NULL);
-	ATF_CHECK(says("status", "10.244.1.0/24"));
+	ATF_CHECK(strstr(printed, "--cluster-cidr") != NULL);
+	ATF_CHECK(says(host, "status", "10.244.1.0/24"));
 	set_cidrs(CIDRS("\"10.47.255.0/24\""), NULL);
 	set_cidrs(CIDRS("\"10.48.0.0/24\""), "podCIDR 10.48.0.0/24");
 	set_cidrs(CIDRS("\"garbage\",7"), NULL);
@@ -144,12 +137,12 @@ TEST(foreign_nodes)
 		kubeapi_node_has(api, nodes[i][0], nodes[i][2]);
 	}
 	host_start(host);
-	NET_WAIT(says("status", "Status: ready"));
-	ATF_CHECK(says("ip allocate x", "10.32."));
+	NET_WAIT(says(host, "status", "Status: ready"));
+	ATF_CHECK(says(host, "ip allocate x", "10.32."));
 	kubeapi_node_has(api, "windows",
 	    "{\"metadata\":{\"labels\":{\"kubernetes.io/os\":\"linux\"}}}");
-	NET_WAIT(says("status targets", "10.77.0.80"));
-	ATF_CHECK_STREQ("10.77.0.80\n", output);
+	NET_WAIT(says(host, "status targets", "10.77.0.80"));
+	ATF_CHECK_STREQ("10.77.0.80\n", printed);
 }
 
 static void
@@ -181,8 +174,8 @@ TEST(pods_elsewhere)
 	list_pod("web", web->address);
 	list_pod("stray", web->address);
 	NET_WAIT(host_doctor_says(host, "neither encrypted nor isolated"));
-	ATF_CHECK(says("status", "shop/stray (10.32."));
-	ATF_CHECK_MSG(strstr(output, " more;") == NULL, "%s", output);
+	ATF_CHECK(says(host, "status", "shop/stray (10.32."));
+	ATF_CHECK_MSG(strstr(printed, " more;") == NULL, "%s", printed);
 	ATF_CHECK(host_log_has(host, "shop/stray"));
 	objects_delete(kubeapi_objects(api), "pods", "shop", "stray");
 	NET_WAIT(is_well());
@@ -194,11 +187,11 @@ TEST(pods_forbidden)
 	begin();
 	kubeapi_set_fault(api, KUBEAPI_FORBIDDEN);
 	host_start(host);
-	NET_WAIT(says("doctor", "does not let it list pods"));
+	NET_WAIT(says(host, "doctor", "does not let it list pods"));
 	NET_WAIT(is_well());
 	ATF_CHECK(!host_log_has(host, "cannot read"));
 	kubeapi_set_fault(api, KUBEAPI_FINE);
-	NET_WAIT(!says("doctor", "list pods"));
+	NET_WAIT(!says(host, "doctor", "list pods"));
 }
 
 /* Only the other node dials, so that its connection is listed as inbound. */
@@ -208,7 +201,7 @@ TEST(deleted_node)
 
 	begin();
 	host_start(host);
-	NET_WAIT(says("ip allocate x", "10.32."));
+	NET_WAIT(says(host, "ip allocate x", "10.32."));
 	other = add_node();
 	net_run(other->ns,
 	    "nft 'add table t; add chain t c { type filter hook input priority "
@@ -228,8 +221,8 @@ TEST(finish_again)
 	api = kubeapi_new(net_host(net));
 	host_start(host = add_node());
 	ATF_CHECK_EQ_MSG(0,
-	    host_ctl(host, output, sizeof(output), "rotate-key finish"), "%s",
-	    output);
+	    host_ctl(host, printed, sizeof(printed), "rotate-key finish"), "%s",
+	    printed);
 }
 
 /* The nodes' internal addresses lead nowhere. The status must not mind that. */
@@ -253,8 +246,8 @@ TEST(external_addresses)
 	NET_WAIT(host_connected(nodes[0], nodes[1]));
 	for (int i = 0; i < 2; i++) {
 		host = nodes[i];
-		NET_WAIT(says("status", "ok: 1 peer is connected"));
-		ATF_CHECK(says("status targets", nodes[1 - i]->address));
+		NET_WAIT(says(host, "status", "ok: 1 peer is connected"));
+		ATF_CHECK(says(host, "status targets", nodes[1 - i]->address));
 	}
 }
 
@@ -286,16 +279,16 @@ TEST(changed_range)
 	begin();
 	host_start(host);
 	NET_WAIT(bridge_has("10.32.0.1/12"));
-	ATF_REQUIRE(says("expose 192.168.9.1/24", "192.168.9.1"));
+	ATF_REQUIRE(says(host, "expose 192.168.9.1/24", "192.168.9.1"));
 	pod = net_namespace(net);
 	net_run(host->ns, "%s -s %s/ctl attach %s", net_program("weavectl"),
 	    host->directory, net_path(pod));
 	restart_with("10.64.0.0/16");
 	NET_WAIT(bridge_has("10.32.0.1/12 10.64.0.1/16 192.168.9.1/24"));
-	NET_WAIT(says("status", "previous ipalloc-range"));
+	NET_WAIT(says(host, "status", "previous ipalloc-range"));
 	net_run(pod, "ping -c 1 -w 30 10.32.0.1 && ip link delete ethwe");
 	NET_WAIT(bridge_has("10.64.0.1/16 192.168.9.1/24"));
-	ATF_CHECK(!says("status", "previous ipalloc-range"));
+	ATF_CHECK(!says(host, "status", "previous ipalloc-range"));
 	restart_with("10.64.0.0/14");
 	NET_WAIT(bridge_has("10.64.0.1/14 192.168.9.1/24"));
 	restart_with("10.32.0.0/12");
@@ -321,13 +314,13 @@ TEST(new_prefix_replaces_only_our_addresses)
 	net_run(host->ns, "%s -s %s/ctl attach %s", net_program("weavectl"),
 	    host->directory, net_path(pod));
 	restart_with("10.32.0.0/12,fd00:2::/64");
-	NET_WAIT(says("status", "keeps fd00:1::a20:1/108"));
+	NET_WAIT(says(host, "status", "keeps fd00:1::a20:1/108"));
 	net_run(pod,
 	    "ping -c 1 -w 30 fd00:1::a20:1 && "
 	    "ip -6 address flush dev ethwe scope global");
 	restart_with("10.32.0.0/12,fd00:2::/64");
 	NET_WAIT(bridge_has("10.32.0.1/12 fd00:2::a20:1/108 " OPERATORS));
-	NET_WAIT(!says("status", "previous ipalloc-range"));
+	NET_WAIT(!says(host, "status", "previous ipalloc-range"));
 	net_run(pod, "ip link delete ethwe");
 	restart_with("10.64.0.0/16,fd00:2::/64");
 	NET_WAIT(bridge_has("10.64.0.1/16 fd00:2::a40:1/112 " OPERATORS));

@@ -1,6 +1,7 @@
 /* Multicast beside network policies. */
 #include <string.h>
 
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/tenants.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/groups.h"
@@ -12,16 +13,6 @@
 static struct kubeapi *api;
 static struct host *node;
 static struct pod *camera, *viewer, *other;
-static char out[16384];
-
-static bool
-says(const char *command, const char *text)
-{
-	net_enter(node->ns);
-	host_ctl(node, out, sizeof(out), command);
-	net_leave(node->net);
-	return strstr(out, text) != NULL;
-}
 
 static void
 begin(void)
@@ -67,15 +58,16 @@ TEST(copy_for_a_bystander_is_no_refusal)
 		NET_WAIT(group_arrives(from, to));
 	ATF_CHECK(pod_sends_group(camera, viewer, "10.32.255.255", 100));
 	ATF_CHECK(!pod_sends_udp(camera, other, 100));
-	NET_WAIT(says("policy denied", "tv/camera to tv/other"));
-	ATF_CHECK_MSG(!strstr(out, GROUP) && !strstr(out, ".255"), "%s", out);
+	NET_WAIT(says(node, "policy denied", "tv/camera to tv/other"));
+	ATF_CHECK_MSG(
+	    !strstr(printed, GROUP) && !strstr(printed, ".255"), "%s", printed);
 	ATF_CHECK(!host_log_has(node, GROUP));
 	NET_WAIT(tenants_metric(node, BLOCKED) > blocked);
 	ATF_CHECK(tenants_metric(node, BLOCKED) < blocked + 100);
 
 	tenants_policy(api, "tv", "camera", "'policyTypes':['Egress']");
 	NET_WAIT(!group_arrives(from, to) &&
-	    says("policy denied", "tv/camera to " GROUP));
+	    says(node, "policy denied", "tv/camera to " GROUP));
 }
 
 /* Before Linux 6.14, doctor cannot see the groups of IPv4. */
@@ -91,20 +83,21 @@ TEST(doctor_names_the_policy_that_refuses_a_listener)
 	    "'ingress':[{'ports':[{'protocol':'UDP','port':5000}]}]");
 	NET_WAIT(!pod_pings(camera, viewer, 56));
 	group_join(viewer, GROUP6);
-	NET_WAIT(says(doctor, "has listeners on host2"));
-	ATF_CHECK_MSG(strstr(out, "no policy refuses"), "%s", out);
+	NET_WAIT(says(node, doctor, "has listeners on host2"));
+	ATF_CHECK_MSG(strstr(printed, "no policy refuses"), "%s", printed);
 	group_join(other, GROUP6);
-	ATF_CHECK_MSG(says(doctor,
+	ATF_CHECK_MSG(says(node, doctor,
 			  "tv/other has joined the group, but the policy "
 			  "tv/other refuses") &&
-		strstr(out, explain),
-	    "%s", out);
-	ATF_CHECK(says(explain, "refused"));
+		strstr(printed, explain),
+	    "%s", printed);
+	ATF_CHECK(says(node, explain, "refused"));
 	group_join(other, GROUP);
-	ATF_CHECK_MSG(says("doctor 10.32.0.1 " GROUP, "joined the group, but"),
-	    "%s", out);
+	ATF_CHECK_MSG(
+	    says(node, "doctor 10.32.0.1 " GROUP, "joined the group, but"),
+	    "%s", printed);
 	tenants_deny(api, "camera", "Admin");
-	NET_WAIT(says("doctor 10.32.0.1 " GROUP,
+	NET_WAIT(says(node, "doctor 10.32.0.1 " GROUP,
 	    "tv/camera is the sender, but the policy camera"));
 }
 
@@ -116,6 +109,6 @@ TEST(doctor_refers_to_the_host_of_a_listener)
 	host_start(far = tenants_node(api, node->net));
 	group_join(viewer, GROUP);
 	node = far;
-	NET_WAIT(says("doctor 10.32.0.1 " GROUP,
+	NET_WAIT(says(node, "doctor 10.32.0.1 " GROUP,
 	    "run weavectl doctor 10.32.0.1 " GROUP " on host2"));
 }

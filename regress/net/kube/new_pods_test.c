@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kube_net.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -15,14 +16,6 @@
 static struct kube_net it;
 static struct host *a, *b, *c;
 static struct pod *server;
-static char out[1 << 16];
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
 
 static void
 schedule(const struct host *host, const char *name, const char *role)

@@ -4,6 +4,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kube_net.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -14,14 +15,6 @@
 static struct kube_net it;
 static struct host *two, *three;
 static struct pod *b, *c;
-static char out[1 << 16];
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
 
 static bool
 pings(struct host *host, const struct pod *pod)
@@ -62,7 +55,7 @@ restart_without_server(void)
 	kubeapi_pause(it.api);
 	host_stop(two);
 	host_start(two);
-	host_ctl(two, out, sizeof(out), "connect 10.77.0.3");
+	host_ctl(two, printed, sizeof(printed), "connect 10.77.0.3");
 	NET_WAIT(pod_pings(b, c, 56));
 	ATF_CHECK(
 	    says(two, "-w 1 ip allocate x", cause_words(CAUSE_IPAM_MEMBERS)));
@@ -139,7 +132,7 @@ TEST(bad_annotations)
 
 	begin();
 	ATF_REQUIRE(says(two, "hosts range 10.0.0.0/8", "10.0.0.0/8 "));
-	strlcpy(ours, out + strlen("10.0.0.0/8 "), sizeof(ours));
+	strlcpy(ours, printed + strlen("10.0.0.0/8 "), sizeof(ours));
 	add_node("lender", "10.32.0.0/24", ours);
 	add_node("writer", "10.32.5.0/24",
 	    "5a:00:00:00:00:09 AAAAAAAAAAAAAAAAAAAAAAAAAAAAA\\n10.32.3.0/24 ");

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -93,15 +94,6 @@ pings(int ns, const char *address)
 	return net_try(ns, "ping -qc1 -W0.3 %s >/dev/null", address) == 0;
 }
 
-static bool
-says(const char *command, const char *text)
-{
-	char output[4096];
-
-	return host_ctl(&net->hosts[1], output, sizeof(output), command) == 0 &&
-	    strstr(output, text) != NULL;
-}
-
 /*
  * An ipBlock admits programs on the nodes that it has, although their packets
  * come from the addresses of their bridges.
@@ -120,17 +112,18 @@ TEST(ipblock_admits_node_by_bridge_address)
 	admit(
 	    "{'ipBlock': {'cidr': '10.77.0.0/24', 'except': ['10.77.0.4/32']}}");
 	NET_WAIT(!pings(hosts[2]->ns, db) && pings(hosts[1]->ns, db));
-	ATF_CHECK(
-	    says("policy explain 10.77.0.3 shop/db", "by ingress rule 1"));
-	ATF_CHECK(says("policy explain 10.77.0.4 shop/db", "refused"));
+	ATF_CHECK(exits_saying(&net->hosts[1],
+	    "policy explain 10.77.0.3 shop/db", 0, "by ingress rule 1"));
+	ATF_CHECK(exits_saying(
+	    &net->hosts[1], "policy explain 10.77.0.4 shop/db", 0, "refused"));
 	/* The rules follow if a node gets another address. */
 	kubeapi_node(api, "host3", "10.78.0.3");
 	NET_WAIT(!pings(hosts[1]->ns, db));
 	/* A block with the bridges' addresses admits the nodes as well. */
 	admit("{'ipBlock': {'cidr': '10.32.0.0/24'}}");
 	NET_WAIT(pings(hosts[2]->ns, db));
-	ATF_CHECK(
-	    says("policy explain 10.77.0.4 shop/db", "by ingress rule 1"));
+	ATF_CHECK(exits_saying(&net->hosts[1],
+	    "policy explain 10.77.0.4 shop/db", 0, "by ingress rule 1"));
 }
 
 /* A node that has lost the address of its bridge publishes it again. */
@@ -161,33 +154,40 @@ ip6map(const char *range)
 	NET_WAIT(!pings(other_ns, db));
 	ATF_CHECK(pings(web_ns, db));
 	net_run(other_ns, "bash -c 'echo >/dev/udp/%s/53'", db);
-	NET_WAIT(says("policy denied", "shop/other to shop/db:53/udp"));
-	ATF_CHECK(says("policy denied", "by ingress policies"));
-	ATF_CHECK(says("-j policy denied", db));
+	NET_WAIT(exits_saying(&net->hosts[1], "policy denied", 0,
+	    "shop/other to shop/db:53/udp"));
+	ATF_CHECK(exits_saying(
+	    &net->hosts[1], "policy denied", 0, "by ingress policies"));
+	ATF_CHECK(exits_saying(&net->hosts[1], "-j policy denied", 0, db));
 	snprintf(
 	    text, sizeof(text), "policy explain %s '[%s]:53/udp'", other, db);
-	ATF_CHECK(says(text, "refused\n  from shop/other (fd00:32::"));
+	ATF_CHECK(exits_saying(
+	    &net->hosts[1], text, 0, "refused\n  from shop/other (fd00:32::"));
 	snprintf(text, sizeof(text), "policy explain shop/web %s", db);
-	ATF_CHECK(says(text, "allowed\n  from shop/web (fd00:32::"));
+	ATF_CHECK(exits_saying(
+	    &net->hosts[1], text, 0, "allowed\n  from shop/web (fd00:32::"));
 	snprintf(text, sizeof(text),
 	    "{'ipBlock': {'cidr': '::/0', 'except': ['%s/128']}}", web);
 	admit(text);
 	NET_WAIT(pings(other_ns, db));
 	ATF_CHECK(!pings(web_ns, db));
-	ATF_CHECK(says("policy explain 2001:db8::1 shop/db",
-	    "allowed\n  from 2001:db8::1:"));
+	ATF_CHECK(
+	    exits_saying(&net->hosts[1], "policy explain 2001:db8::1 shop/db",
+		0, "allowed\n  from 2001:db8::1:"));
 }
 
 TEST(policies_hold_in_both_families)
 {
 	ip6map("10.32.0.0/24,fd00:32::/64");
-	ATF_CHECK(says("policy explain shop/other shop/db",
-	    "refused\n  from shop/other (10.32."));
+	ATF_CHECK(
+	    exits_saying(&net->hosts[1], "policy explain shop/other shop/db", 0,
+		"refused\n  from shop/other (10.32."));
 }
 
 TEST(policies_hold_with_ipv6_alone)
 {
 	ip6map("fd00:32::/64");
-	ATF_CHECK(says("policy explain shop/other shop/db",
-	    "allowed\n  from shop/other (fd00:32::"));
+	ATF_CHECK(
+	    exits_saying(&net->hosts[1], "policy explain shop/other shop/db", 0,
+		"allowed\n  from shop/other (fd00:32::"));
 }

@@ -16,6 +16,7 @@
 #include <time.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"
@@ -151,15 +152,6 @@ TEST(fast_path)
 	NET_WAIT(pod_pings(web, db, 56));
 }
 
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	static char output[65536];
-
-	return host_ctl(host, output, sizeof(output), command) == 0 &&
-	    strstr(output, text) != NULL;
-}
-
 /*
  * The daemon says whether policies are in force, which policy forbids a
  * connection, and which connections were refused.
@@ -181,18 +173,23 @@ TEST(daemon_explains)
 	NET_WAIT(pod_sends_udp(web, db, 100));
 	put_policy("closed", "db", NULL);
 	NET_WAIT(!pod_sends_udp(web, db, 100));
-	NET_WAIT(says(host, "policy", "IsolatedPods: 1 on this host"));
-	ATF_CHECK(says(host, "policy", "Status: in force"));
-	ATF_CHECK(says(host, "status", "Service: policy"));
-	ATF_CHECK(says(host, "policy explain shop/web shop/db:7777/udp",
-	    "isolated by shop/closed"));
-	ATF_CHECK(says(host, "policy explain shop/web shop/db", "refused"));
-	ATF_CHECK(says(host, "policy explain shop/db shop/web:80", "allowed"));
+	NET_WAIT(
+	    exits_saying(host, "policy", 0, "IsolatedPods: 1 on this host"));
+	ATF_CHECK(exits_saying(host, "policy", 0, "Status: in force"));
+	ATF_CHECK(exits_saying(host, "status", 0, "Service: policy"));
+	ATF_CHECK(exits_saying(host, "policy explain shop/web shop/db:7777/udp",
+	    0, "isolated by shop/closed"));
+	ATF_CHECK(exits_saying(
+	    host, "policy explain shop/web shop/db", 0, "refused"));
+	ATF_CHECK(exits_saying(
+	    host, "policy explain shop/db shop/web:80", 0, "allowed"));
 	snprintf(
 	    line, sizeof(line), "policy explain 192.0.2.1 %s:1", db->address);
-	ATF_CHECK(says(host, line, "to shop/db"));
-	ATF_CHECK(!says(host, "policy explain shop/web shop/none", ""));
-	NET_WAIT(says(host, "policy denied", "shop/web to shop/db:7777/udp"));
+	ATF_CHECK(exits_saying(host, line, 0, "to shop/db"));
+	ATF_CHECK(
+	    !exits_saying(host, "policy explain shop/web shop/none", 0, ""));
+	NET_WAIT(exits_saying(
+	    host, "policy denied", 0, "shop/web to shop/db:7777/udp"));
 	ATF_CHECK_EQ(1,
 	    web_metric(web_get(host, "127.0.0.1:6782", "/metrics"),
 		"weaved_policies_isolated_pods"));
@@ -226,7 +223,7 @@ TEST(new_pods)
 	web = cni_pod(host, "c1");
 	other = cni_pod(host, "c2");
 	put_pod(web, "web");
-	NET_WAIT(says(host, "policy", "Status: in force"));
+	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force"));
 	db = cni_pod_named(host, "c3", "db");
 	ATF_CHECK(!pod_sends_udp(other, db, 100));
 	NET_WAIT(pod_sends_udp(web, db, 100));
@@ -272,14 +269,14 @@ TEST(no_room)
 	    json_pack("{s:{s:s, s:s}, s:{s:s}, s:{s:s}}", "metadata",
 		"namespace", "greedy", "name", "greedy", "spec", "nodeName",
 		"host2", "status", "podIP", greedy->address));
-	NET_WAIT(says(host, "policy", "Refused: greedy"));
+	NET_WAIT(exits_saying(host, "policy", 0, "Refused: greedy"));
 	NET_WAIT(!pod_sends_udp(web, greedy, 100));
 	ATF_CHECK(pod_sends_udp(web, db, 100));
 	put_policy("closed", "db", NULL);
 	NET_WAIT(!pod_sends_udp(web, db, 100));
 	objects_delete(it.objects, "networkpolicies", "greedy", "large");
 	NET_WAIT(pod_sends_udp(web, greedy, 100));
-	NET_WAIT(says(host, "policy", "Status: in force\n"));
+	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force\n"));
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
 }
 
@@ -435,7 +432,7 @@ TEST(large_cluster)
 	fill_cluster();
 	start = net_now();
 	host_start(host);
-	NET_WAIT(says(host, "policy", "Status: in force"));
+	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force"));
 	printf("first sync, with the start of the daemon: %llu ms\n",
 	    (unsigned long long)(net_now() - start));
 	web = net_pod(host, 1376);
@@ -535,7 +532,7 @@ TEST(nothing_is_lost)
 		host_stop(host);
 		ATF_CHECK(!pod_sends_udp(other, db, 100));
 		host_start(host);
-		NET_WAIT(says(host, "policy", "Status: in force"));
+		NET_WAIT(exits_saying(host, "policy", 0, "Status: in force"));
 	}
 	kubeapi_pause(it.api);
 	net_run(host->ns, "nft flush ruleset");
@@ -572,11 +569,12 @@ TEST(without_permissions)
 	put_pod(db, "db");
 	put_policy("closed", "db", NULL);
 	NET_WAIT(pod_sends_udp(web, db, 100));
-	NET_WAIT(says(host, "policy", "does not let weaved read pods"));
+	NET_WAIT(
+	    exits_saying(host, "policy", 0, "does not let weaved read pods"));
 	ATF_CHECK(host_log_has(host, "network policies are off"));
 	kubeapi_set_fault(it.api, KUBEAPI_FINE);
 	NET_WAIT_LONG(120, !pod_sends_udp(web, db, 100));
-	NET_WAIT(says(host, "policy", "Status: in force"));
+	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force"));
 }
 
 /*
@@ -597,7 +595,7 @@ TEST(odd_objects)
 	host_start(host);
 	web = net_pod(host, 1376);
 	db = net_pod(host, 1376);
-	NET_WAIT(says(host, "policy", "Status: in force\n"));
+	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force\n"));
 	memset(large, '<', sizeof(large) - 1);
 	objects_put(it.objects, "pods",
 	    json_pack("{s:{s:s, s:s, s:{s:s}}}", "metadata", "namespace",
@@ -605,14 +603,16 @@ TEST(odd_objects)
 	put_pod(web, "web");
 	put_pod(db, "db");
 	put_policy("closed", "db", NULL);
-	NET_WAIT(says(host, "policy", "IsolatedPods: 1 on this host"));
+	NET_WAIT(
+	    exits_saying(host, "policy", 0, "IsolatedPods: 1 on this host"));
 	NET_WAIT(!pod_sends_udp(web, db, 100));
 	put_policy("zeros", "db",
 	    json_pack("[{s:[{s:{s:s, s:[s]}}]}]", "from", "ipBlock", "cidr",
 		"10.032.000.000/12", "except", "::ffff:10.047.0.0/112"));
 	NET_WAIT(pod_sends_udp(web, db, 100));
-	ATF_CHECK(says(host, "policy explain 10.47.0.1 shop/db", "refused"));
-	ATF_CHECK(says(host, "policy", "in a cluster of 4 pods"));
+	ATF_CHECK(exits_saying(
+	    host, "policy explain 10.47.0.1 shop/db", 0, "refused"));
+	ATF_CHECK(exits_saying(host, "policy", 0, "in a cluster of 4 pods"));
 	ATF_CHECK(!host_log_has(host, "cannot read the pods"));
 }
 
@@ -625,13 +625,15 @@ TEST(stuck_watch)
 	host = &it.net->hosts[1];
 	host_option(host, "metrics", "127.0.0.1:6782");
 	host_start(host);
-	NET_WAIT(says(host, "policy", "Status: in force\n"));
+	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force\n"));
 	kubeapi_pause(it.api);
-	NET_WAIT(says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
-	NET_WAIT(says(host, "policy", "may be outdated"));
+	NET_WAIT(
+	    exits_saying(host, "status", 0, cause_words(CAUSE_WATCH_STUCK)));
+	NET_WAIT(exits_saying(host, "policy", 0, "may be outdated"));
 	ATF_CHECK(host_doctor_says(host, cause_words(CAUSE_WATCH_STUCK)));
 	ATF_CHECK_EQ(200, web_get(host, "127.0.0.1:6782", "/readyz")->status);
 	kubeapi_resume(it.api);
-	NET_WAIT(says(host, "policy", "Status: in force\n"));
-	NET_WAIT(!says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
+	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force\n"));
+	NET_WAIT(
+	    !exits_saying(host, "status", 0, cause_words(CAUSE_WATCH_STUCK)));
 }

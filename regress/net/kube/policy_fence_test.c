@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -19,14 +20,6 @@ static struct objects *objects;
 static struct host *host;
 static struct pod *web, *db;
 static bool dual_stack; /* and with flows */
-static char output[65536];
-
-static bool
-says(const char *command, const char *text)
-{
-	host_ctl(host, output, sizeof(output), command);
-	return strstr(output, text) != NULL;
-}
 
 static void
 list_pod(const char *name)
@@ -101,22 +94,24 @@ TEST(deny_holds)
 	objects_define_tiers(objects, true);
 	NET_WAIT(!pod_sends_udp(web, db, 100));
 	ATF_CHECK(pod_sends_udp(db, web, 100));
-	NET_WAIT(says("policy", "ClusterPolicies: 1 in the tier Admin, 0"));
-	ATF_CHECK(says("-j policy", "\"Admin\": 1"));
-	ATF_CHECK(says("policy explain shop/web shop/db:80",
+	NET_WAIT(
+	    says(host, "policy", "ClusterPolicies: 1 in the tier Admin, 0"));
+	ATF_CHECK(says(host, "-j policy", "\"Admin\": 1"));
+	ATF_CHECK(says(host, "policy explain shop/web shop/db:80",
 	    "refused by egress rule 1 (stop) of the cluster policy fence, tier Admin"));
-	ATF_CHECK(says(
-	    "-j policy explain shop/web shop/db:80", "\"Name\": \"stop\""));
-	NET_WAIT(says("policy denied", "denied by egress rule 1 (stop)"));
-	ATF_CHECK(says("-j policy denied", "EgressClusterRules"));
+	ATF_CHECK(says(host, "-j policy explain shop/web shop/db:80",
+	    "\"Name\": \"stop\""));
+	NET_WAIT(says(host, "policy denied", "denied by egress rule 1 (stop)"));
+	ATF_CHECK(says(host, "-j policy denied", "EgressClusterRules"));
 
 	/* A new process meets a server that lacks the kind for a moment. */
 	objects_define_tiers(objects, false);
 	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
-	NET_WAIT(says("status", "answered 404"));
+	NET_WAIT(says(host, "status", "answered 404"));
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
 	NET_WAIT(pod_sends_udp(web, db, 100));
-	NET_WAIT(!has_rule("chain node") && !says("status", "answered 404"));
+	NET_WAIT(
+	    !has_rule("chain node") && !says(host, "status", "answered 404"));
 }
 
 /* Four answered SYNs mean that three rounds have been evaluated. */
@@ -135,14 +130,14 @@ TEST(health_check_passes_total_deny_unrecorded)
 	    "nft 'table bridge t { chain c { type filter hook forward priority 1000; "
 	    "oifname weave-hc ip protocol tcp counter; oifname weave-hc ip6 nexthdr tcp counter; }; }'");
 	NET_WAIT_LONG(120,
-	    says("status", "health check") ||
+	    says(host, "status", "health check") ||
 		net_try(host->ns,
 		    "nft list table bridge t | grep -q 'packets [0-3] '") != 0);
 	ATF_CHECK(!host_log_has(host, "health check"));
-	ATF_CHECK_MSG(
-	    says("-j policy flows", "7777") && strstr(output, "8080") == NULL,
-	    "%s", output);
-	ATF_CHECK_MSG(!says("-j policy denied", "8080"), "%s", output);
+	ATF_CHECK_MSG(says(host, "-j policy flows", "7777") &&
+		strstr(printed, "8080") == NULL,
+	    "%s", printed);
+	ATF_CHECK_MSG(!says(host, "-j policy denied", "8080"), "%s", printed);
 }
 
 static bool
@@ -187,7 +182,7 @@ TEST(own_node)
 		"namespace", "shop", "name", "closed", "spec", "podSelector",
 		"matchLabels", "app", "db", "policyTypes", "Egress"));
 	put_fence("Deny", "{\"nodes\":{}}");
-	NET_WAIT(says("policy", "IsolatedPods: 2") &&
+	NET_WAIT(says(host, "policy", "IsolatedPods: 2") &&
 	    !reaches_node(web, host->address));
 	ATF_CHECK(!reaches_node(web, gateway));
 	ATF_CHECK(!pings_link_local(1));
@@ -217,8 +212,10 @@ TEST(start_hook)
 	objects_put(objects, "networkpolicies",
 	    json_pack("{s:{s:s, s:s}, s:{}}", "metadata", "namespace", "shop",
 		"name", "closed", "spec"));
-	NET_WAIT(says("policy explain shop/hook shop/db:80", "postStart"));
-	ATF_CHECK(!says("policy explain shop/web shop/db:80", "postStart"));
+	NET_WAIT(
+	    says(host, "policy explain shop/hook shop/db:80", "postStart"));
+	ATF_CHECK(
+	    !says(host, "policy explain shop/web shop/db:80", "postStart"));
 }
 
 TEST(doctor_names_unenforced_cluster_policy)
@@ -227,15 +224,15 @@ TEST(doctor_names_unenforced_cluster_policy)
 	put_fence("Accept", "{\"domainNames\":[\"a.*.test\"]}");
 	NET_WAIT(host_doctor_says(host, "ClusterNetworkPolicy fence"));
 	objects_delete(objects, TIERS, NULL, "fence");
-	NET_WAIT(
-	    !says("status", "ClusterNetworkPolicy") && !has_rule("chain node"));
+	NET_WAIT(!says(host, "status", "ClusterNetworkPolicy") &&
+	    !has_rule("chain node"));
 	kubeapi_set_fault(api, KUBEAPI_NO_TIERS);
 	host_stop(host);
 	host_start(host);
-	NET_WAIT(
-	    says("doctor", "ClusterNetworkPolicies, they are not in force"));
-	NET_WAIT(says("policy", "Status: in force\n"));
-	ATF_CHECK(!says("-j policy", "ClusterPolicies"));
+	NET_WAIT(says(
+	    host, "doctor", "ClusterNetworkPolicies, they are not in force"));
+	NET_WAIT(says(host, "policy", "Status: in force\n"));
+	ATF_CHECK(!says(host, "-j policy", "ClusterPolicies"));
 }
 
 /* The policies that the guide offers do what it says. */
@@ -256,16 +253,16 @@ TEST(example_policies_work_as_documented)
 	json_array_foreach(list, i, policy)
 		objects_put(objects, TIERS, json_incref(policy));
 	json_decref(list);
-	NET_WAIT(says("policy", "1 in the tier Admin, 1 in Baseline"));
+	NET_WAIT(says(host, "policy", "1 in the tier Admin, 1 in Baseline"));
 	NET_WAIT(!pod_sends_udp(web, db, 100));
 	objects_put(objects, "networkpolicies",
 	    json_pack("{s:{s:s, s:s}, s:{s:[{}], s:[{}]}}", "metadata",
 		"namespace", "shop", "name", "open", "spec", "ingress",
 		"egress"));
 	NET_WAIT(pod_sends_udp(web, db, 100));
-	ATF_CHECK(says("policy explain shop/web 192.168.100.1",
+	ATF_CHECK(says(host, "policy explain shop/web 192.168.100.1",
 	    "refused by egress rule 1 (management)"));
-	ATF_CHECK(!says("status", "ClusterNetworkPolicy"));
+	ATF_CHECK(!says(host, "status", "ClusterNetworkPolicy"));
 }
 
 static void
@@ -299,7 +296,7 @@ TEST(deny_covers_unknown_pod_addresses)
 	net_run(web->ns, "ip address add %s/24 dev eth0", second);
 	net_run(host->ns, "ip address add %s/24 dev weave", own);
 	put_for_db("Pass");
-	NET_WAIT(says("policy", "IsolatedPods: 1"));
+	NET_WAIT(says(host, "policy", "IsolatedPods: 1"));
 	NET_WAIT(pings_db(web->ns, second));
 	put_for_db("Deny");
 	NET_WAIT(!pod_sends_udp(web, db, 100));
@@ -308,7 +305,7 @@ TEST(deny_covers_unknown_pod_addresses)
 	/* The node's probes pass, also from an address that it has not told. */
 	NET_WAIT(pings_db(host->ns, own));
 	objects_delete(objects, "pods", "shop", "web");
-	NET_WAIT(host_ctl(host, output, sizeof(output),
+	NET_WAIT(host_ctl(host, printed, sizeof(printed),
 		     "policy explain shop/web shop/db:80") != 0);
 	objects_delete(objects, "pods", "shop", "other");
 	NET_WAIT(!pings_db(other->ns, other->address));

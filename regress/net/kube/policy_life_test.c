@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -56,15 +57,6 @@ add_pod(const char *name, const char *conf)
 	pod = cni_pod_with(host, name, "shop", name, conf);
 	put_pod(name, name, 2026, "Running", pod->address);
 	return pod;
-}
-
-static bool
-says(const char *command, const char *text)
-{
-	char output[4096];
-
-	return host_ctl(host, output, sizeof(output), command) == 0 &&
-	    strstr(output, text) != NULL;
 }
 
 /* Waits until the node enforces all that the API server has said so far. */
@@ -132,7 +124,7 @@ restart(const char *process)
 	ATF_REQUIRE(pid > 0 && kill(pid, SIGKILL) == 0);
 	NET_WAIT(host_process(host, process) > 0 &&
 	    host_process(host, process) != pid);
-	NET_WAIT(says("policy", "Status: in force"));
+	NET_WAIT(exits_saying(host, "policy", 0, "Status: in force"));
 	catch_up();
 }
 
@@ -159,7 +151,7 @@ TEST(both_addresses_of_pod_are_isolated)
 	db = add_pod("db", TWO_ADDRESSES);
 	check_isolated(db, "10.32.0.71");
 	check_isolated(db, "10.32.0.72");
-	ATF_CHECK(says("policy", "IsolatedPods: 1 on"));
+	ATF_CHECK(exits_saying(host, "policy", 0, "IsolatedPods: 1 on"));
 }
 
 /* The pod's routes send the second address's packets through the first port. */
@@ -172,10 +164,11 @@ TEST(two_interfaces)
 	db = add_pod("db", CNI_CONF);
 	call("ADD", db, "net1", SECOND, second);
 	check_isolated(db, second);
-	ATF_CHECK(says("policy explain shop/db shop/web", db->address));
+	ATF_CHECK(exits_saying(
+	    host, "policy explain shop/db shop/web", 0, db->address));
 	restart("kube");
 	check_isolated(db, second);
-	ATF_CHECK(!says("guard", "Refused frames:\n"));
+	ATF_CHECK(!exits_saying(host, "guard", 0, "Refused frames:\n"));
 	call("DEL", db, "net1", SECOND, NULL);
 	check_isolated(db, db->address);
 }
@@ -202,7 +195,8 @@ TEST(deleted_pod_keeps_its_rules)
 	restart("kube");
 	ATF_CHECK(!pings(web, web->address, db->address, false));
 	ATF_CHECK(!pings(db, db->address, other->address, false));
-	ATF_CHECK(says("status", "pod shop/db can have no connections"));
+	ATF_CHECK(exits_saying(
+	    host, "status", 0, "pod shop/db can have no connections"));
 	/* After DEL, the address is free for a container that is no pod. */
 	call("DEL", db, "eth0", CNI_CONF, NULL);
 	next = cni_pod(host, "db");

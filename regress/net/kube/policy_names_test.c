@@ -13,6 +13,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/dns_answer.h"
@@ -30,20 +31,13 @@
 #define UNTRUSTED (six ? "fd00:96::12" : "10.96.0.12")
 
 static struct kubeapi *api;
+static char scratch[65536];
 static struct objects *objects;
 static struct host *host, *outside;
 static struct pod *web, *dns;
 static struct dns_message message;
 static int sink, name_server;
 static bool six;
-static char output[65536];
-
-static bool
-says(const char *command, const char *text)
-{
-	host_ctl(host, output, sizeof(output), command);
-	return strstr(output, text) != NULL;
-}
 
 static const char *
 far(int n)
@@ -83,12 +77,12 @@ deliver(int server, const char *address, int times)
 	socklen_t len = sizeof(from);
 
 	ATF_REQUIRE(send(s, "?", 1, 0) == 1 &&
-	    recvfrom(server, output, 1, 0, (struct sockaddr *)&from, &len) ==
+	    recvfrom(server, scratch, 1, 0, (struct sockaddr *)&from, &len) ==
 		1);
 	while (times-- > 0)
 		sendto(server, message.data, message.len, 0,
 		    (struct sockaddr *)&from, len);
-	ATF_REQUIRE(recv(s, output, 1, 0) == 1);
+	ATF_REQUIRE(recv(s, scratch, 1, 0) == 1);
 	close(s);
 }
 
@@ -110,7 +104,7 @@ static bool
 arrives(int ms)
 {
 	return poll(&(struct pollfd){sink, POLLIN}, 1, ms) == 1 &&
-	    recv(sink, output, 1, 0) == 1;
+	    recv(sink, scratch, 1, 0) == 1;
 }
 
 /* Sends a single datagram, and returns its socket. */
@@ -125,7 +119,7 @@ tcp_probe(const char *address)
 
 #define PASSES(address) (close(tcp_probe(address)), arrives(30000))
 #define REFUSED(address) (close(tcp_probe(address)), !arrives(400))
-#define WARNS(cause) says("status", cause_words(CAUSE_DOMAINS_##cause))
+#define WARNS(cause) says(host, "status", cause_words(CAUSE_DOMAINS_##cause))
 
 static json_t *
 policy(const char *pattern)
@@ -157,7 +151,7 @@ add_pod(const char *name)
 static bool
 is_learning(void)
 {
-	return says("policy", "Status: in force\n") &&
+	return says(host, "policy", "Status: in force\n") &&
 	    host_process(host, "learner") > 0 &&
 	    net_try(host->ns,
 		"grep -q 6783 /proc/net/netfilter/nfnetlink_queue") == 0;
@@ -221,7 +215,7 @@ by_tcp(void)
 
 	send(server, &(uint16_t){htons((uint16_t)message.len)}, 2, 0);
 	send(server, message.data, message.len, 0);
-	ATF_REQUIRE(recv(client, output, 2 + message.len, MSG_WAITALL) > 2);
+	ATF_REQUIRE(recv(client, scratch, 2 + message.len, MSG_WAITALL) > 2);
 }
 
 static void
@@ -352,17 +346,18 @@ TEST(explain_and_denied_know_domain_names)
 	begin(false);
 	lookup(GOOD, 600, far(1));
 	ATF_CHECK(PASSES(far(1)) && REFUSED(far(2)));
-	ATF_CHECK(says("policy explain shop/web " GOOD ":443/udp",
+	ATF_CHECK(says(host, "policy explain shop/web " GOOD ":443/udp",
 	    "allowed by egress rule 1"));
-	ATF_CHECK(says("policy explain shop/web good.test:443/udp",
+	ATF_CHECK(says(host, "policy explain shop/web good.test:443/udp",
 	    "refused by egress rule 2"));
-	ATF_CHECK(says(
-	    "policy explain shop/web 198.18.0.9:443/udp", "while DNS gives"));
-	NET_WAIT(says("policy denied", "policy-dns-grace"));
-	NET_WAIT(says("flows", "depends on egress domainNames of"));
+	ATF_CHECK(says(host, "policy explain shop/web 198.18.0.9:443/udp",
+	    "while DNS gives"));
+	NET_WAIT(says(host, "policy denied", "policy-dns-grace"));
+	NET_WAIT(says(host, "flows", "depends on egress domainNames of"));
 	ATF_REQUIRE(json_dump_file(policy("a.test"), "new.json", 0) == 0);
-	ATF_CHECK_MSG(says("-j policy try -f new.json", "\"Uncertain\": 1"),
-	    "%s", output);
+	ATF_CHECK_MSG(
+	    says(host, "-j policy try -f new.json", "\"Uncertain\": 1"), "%s",
+	    printed);
 }
 
 /* Returns a number that each transaction of nftables changes. */
@@ -444,7 +439,7 @@ TEST(held_datagrams_keep_one_source_port)
 	kill(learner, SIGCONT);
 	for (int i = 0; i < 3; i++) {
 		ATF_REQUIRE(
-		    recvfrom(sink, output, 1, 0, (struct sockaddr *)&from[i],
+		    recvfrom(sink, scratch, 1, 0, (struct sockaddr *)&from[i],
 			&(socklen_t){sizeof(*from)}) == 1);
 		ATF_CHECK_EQ(from[0].sin_port, from[i].sin_port);
 	}
@@ -455,15 +450,15 @@ TEST(wrong_name_server_is_named)
 	begin(false);
 	compose(GOOD, 600, far(1));
 	deliver(name_server, UNTRUSTED, 1);
-	NET_WAIT(says("status", "the name server 10.96.0.12"));
-	NET_WAIT(says(
-	    "policy explain shop/web " GOOD ":443/udp", "not in policy-dns"));
-	ATF_CHECK(strncmp(output, "refused\n", 8) == 0);
+	NET_WAIT(says(host, "status", "the name server 10.96.0.12"));
+	NET_WAIT(says(host, "policy explain shop/web " GOOD ":443/udp",
+	    "not in policy-dns"));
+	ATF_CHECK(strncmp(printed, "refused\n", 8) == 0);
 	lookup(GOOD, 600, far(1));
-	NET_WAIT(!says("status", "10.96.0.12") &&
-	    says("policy explain shop/web " GOOD ":443/udp",
+	NET_WAIT(!says(host, "status", "10.96.0.12") &&
+	    says(host, "policy explain shop/web " GOOD ":443/udp",
 		"only for addresses"));
-	ATF_CHECK(strncmp(output, "allowed\n", 8) == 0);
+	ATF_CHECK(strncmp(printed, "allowed\n", 8) == 0);
 }
 
 TEST(refusal_outlives_policy_and_table)
@@ -474,18 +469,18 @@ TEST(refusal_outlives_policy_and_table)
 	ATF_CHECK(REFUSED(far(1)));
 	NET_WAIT(host_log_has(host,
 	    "refused shop/web to api.bad.test (198.18.1.2) port 443/udp by egress rule 2 of the cluster policy names: the name is in no domainNames"));
-	ATF_CHECK(
-	    says("policy names *.good.test", GOOD " 198.18.1.3 for shop/web") &&
-	    strstr(output, "bad") == NULL);
-	ATF_CHECK(says("-j policy names", "api.bad.test"));
+	ATF_CHECK(says(host, "policy names *.good.test",
+		      GOOD " 198.18.1.3 for shop/web") &&
+	    strstr(printed, "bad") == NULL);
+	ATF_CHECK(says(host, "-j policy names", "api.bad.test"));
 	ATF_CHECK(REFUSED(far(1)));
 	objects_delete(objects, TIERS, NULL, "names");
 	NET_WAIT(host_process(host, "learner") == 0);
-	ATF_CHECK_MSG(says("policy denied",
+	ATF_CHECK_MSG(says(host, "policy denied",
 			  "shop/web to 198.18.1.2:443/udp: 2 packets") &&
-		strstr(output, "looked up api.bad.test") != NULL &&
-		strstr(output, "cluster policy names") != NULL,
-	    "%s", output);
+		strstr(printed, "looked up api.bad.test") != NULL &&
+		strstr(printed, "cluster policy names") != NULL,
+	    "%s", printed);
 }
 
 TEST(flood_of_refusals_is_counted)
@@ -493,8 +488,8 @@ TEST(flood_of_refusals_is_counted)
 	begin(false);
 	for (int i = 0; i < 2100; i++)
 		close(tcp_probe(far(i)));
-	NET_WAIT(says("status", cause_words(CAUSE_REFUSALS_FULL)));
-	ATF_CHECK(says("policy denied", "shop/web to 198.18."));
+	NET_WAIT(says(host, "status", cause_words(CAUSE_REFUSALS_FULL)));
+	ATF_CHECK(says(host, "policy denied", "shop/web to 198.18."));
 	NET_WAIT(host_log_has(host, "more connections; see"));
 	net_run(host->ns, "test $(grep -c 'refused shop/web' %s) -le 40",
 	    host->log);
@@ -544,7 +539,7 @@ TEST(refused_name_rules_leave_others_in_force)
 	host_stop(host);
 	table_own(host->net, host->ns, "inet weaved-test-of-names");
 	host_start(host);
-	NET_WAIT(WARNS(KERNEL) && says("policy", "Status: in force\n"));
+	NET_WAIT(WARNS(KERNEL) && says(host, "policy", "Status: in force\n"));
 	lookup(GOOD, 600, far(1));
 	ATF_CHECK(REFUSED(far(1)));
 	NET_WAIT(host_process(host, "learner") == 0);
@@ -561,7 +556,7 @@ TEST(back_to_73c48ae5)
 		if (strncmp(host->options[i], "policy-dns", 10) == 0)
 			host->options[i] = host->options[--host->noptions];
 	host_start_release(host, "73c48ae5");
-	NET_WAIT(says("policy", "Status: in force\n") && REFUSED(far(1)));
+	NET_WAIT(says(host, "policy", "Status: in force\n") && REFUSED(far(1)));
 }
 
 /* A full set keeps what it has, also in a restart. */
@@ -580,7 +575,7 @@ TEST(full_set_keeps_its_addresses)
 	compose("bad.test", 1, far(1));
 	NET_WAIT((deliver(name_server, SERVICE, 10000), WARNS(LOST)));
 	NET_WAIT((deliver(name_server, SERVICE, 1000),
-	    says("status", "pod shop/web gets more")));
+	    says(host, "status", "pod shop/web gets more")));
 	host_stop(host);
 	host_start(host);
 	NET_WAIT(is_learning());

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/kube/random_policies.h"
 #include "regress/lib/hosts/releases.h"
@@ -31,19 +32,7 @@ static struct host *host;
 static struct pod *pods[PODS];
 static int servers[PODS][PORTS];
 static const char *release; /* with which the host begins, or NULL */
-static char output[65536], conf[256];
-
-static int
-ctl(const char *command)
-{
-	return host_ctl(host, output, sizeof(output), command);
-}
-
-static bool
-says(const char *command, const char *text)
-{
-	return ctl(command) == 0 && strstr(output, text) != NULL;
-}
+static char conf[256];
 
 static void
 put_pod(const char *name, json_t *labels, const char *address)
@@ -106,7 +95,7 @@ begin(void)
 	random_seed(1);
 	for (int i = 0; i < PODS; i++)
 		add_pod(i);
-	NET_WAIT(says("flows", "Recorded for"));
+	NET_WAIT(exits_saying(host, "flows", 0, "Recorded for"));
 }
 
 /* Sends a datagram to each of n addresses, from this one upwards. */
@@ -156,7 +145,7 @@ try(const json_t *object, const char *option)
 	snprintf(path, sizeof(path), "%s/tried.json", host->directory);
 	ATF_REQUIRE(json_dump_file(object, path, 0) == 0);
 	snprintf(command, sizeof(command), "%s policy try -f %s", option, path);
-	return ctl(command);
+	return weavectl(host, command);
 }
 
 /* Returns true if exactly the flows that are not in the list pass. */
@@ -202,15 +191,16 @@ TEST(kernel_judges)
 
 		random_seed(seed);
 		object = policy(random_spec());
-		NET_WAIT(says("policy", "Policies: 0,") && all_pass_but(NULL));
+		NET_WAIT(exits_saying(host, "policy", 0, "Policies: 0,") &&
+		    all_pass_but(NULL));
 		status = try(object, "-j");
 		answer = json_loads(
-		    strchr(output, '{'), JSON_DISABLE_EOF_CHECK, NULL);
+		    strchr(printed, '{'), JSON_DISABLE_EOF_CHECK, NULL);
 		refused = json_object_get(answer, "Flows");
-		ATF_REQUIRE_MSG(refused != NULL, "%s", output);
-		ATF_REQUIRE_EQ(json_array_size(refused) > 0             ? 1
-			: strstr(output, "selects no workload") != NULL ? 2
-									: 0,
+		ATF_REQUIRE_MSG(refused != NULL, "%s", printed);
+		ATF_REQUIRE_EQ(json_array_size(refused) > 0              ? 1
+			: strstr(printed, "selects no workload") != NULL ? 2
+									 : 0,
 		    status);
 		ATF_REQUIRE_EQ(PODS * (PODS - 1) * PORTS * 2,
 		    json_integer_value(json_object_get(answer, "Passing")));
@@ -218,8 +208,8 @@ TEST(kernel_judges)
 		    json_array_size(refused));
 		stopped += json_array_size(refused);
 		objects_put(kubeapi_objects(api), "networkpolicies", object);
-		NET_WAIT(
-		    says("policy", "Policies: 1,") && all_pass_but(refused));
+		NET_WAIT(exits_saying(host, "policy", 0, "Policies: 1,") &&
+		    all_pass_but(refused));
 		objects_delete(
 		    kubeapi_objects(api), "networkpolicies", "shop", "tried");
 		json_decref(answer);
@@ -235,44 +225,46 @@ TEST(recorded_flows_are_listed_and_evaluated)
 
 	begin();
 	ATF_CHECK_EQ(2, try(deny, ""));
-	ATF_CHECK(strstr(output, "no flow of the namespace shop") != NULL);
+	ATF_CHECK(strstr(printed, "no flow of the namespace shop") != NULL);
 	NET_WAIT(pod_exchanges_tcp(pods[0], pods[1], 10));
 	/* A scan of closed ports leaves nothing. */
 	net_try(pods[2]->ns, "bash -c 'echo >/dev/tcp/%s/81' 2>/dev/null",
 	    pods[1]->address);
-	ATF_CHECK_MSG(
-	    says("flows -n shop", "shop/p0  shop/p1  7777/tcp"), "%s", output);
-	ATF_CHECK(strstr(output, "p2") == NULL);
-	ATF_CHECK(!says("flows -n other", "p0"));
+	ATF_CHECK_MSG(exits_saying(host, "flows -n shop", 0,
+			  "shop/p0  shop/p1  7777/tcp"),
+	    "%s", printed);
+	ATF_CHECK(strstr(printed, "p2") == NULL);
+	ATF_CHECK(!exits_saying(host, "flows -n other", 0, "p0"));
 	ATF_CHECK_EQ(1, try(deny, ""));
 	ATF_CHECK_MSG(
-	    strstr(output, "would refuse  shop/p0 to shop/p1:7777/tcp") !=
+	    strstr(printed, "would refuse  shop/p0 to shop/p1:7777/tcp") !=
 		    NULL &&
-		strstr(output, "shop/tried selects shop/p0, shop/p1") != NULL &&
-		strstr(output,
+		strstr(printed, "shop/tried selects shop/p0, shop/p1") !=
+		    NULL &&
+		strstr(printed,
 		    "no ingress rule allows it; isolated by shop/tried") !=
 		    NULL,
-	    "%s", output);
+	    "%s", printed);
 	ATF_CHECK(pod_exchanges_tcp(pods[0], pods[1], 10));
-	ATF_CHECK(
-	    says("flows", "allowed") && strstr(output, "refused") == NULL);
+	ATF_CHECK(exits_saying(host, "flows", 0, "allowed") &&
+	    strstr(printed, "refused") == NULL);
 	ATF_CHECK_EQ(2, try(by_job, ""));
-	ATF_CHECK(strstr(output, "shop/tried selects no workload") != NULL);
-	ATF_CHECK_EQ(2, ctl("policy try -f /dev/null"));
-	ATF_CHECK_EQ(2, ctl("policy try -f /dev/zero"));
-	ATF_CHECK(strstr(output, "larger than 1 MiB") != NULL);
+	ATF_CHECK(strstr(printed, "shop/tried selects no workload") != NULL);
+	ATF_CHECK_EQ(2, weavectl(host, "policy try -f /dev/null"));
+	ATF_CHECK_EQ(2, weavectl(host, "policy try -f /dev/zero"));
+	ATF_CHECK(strstr(printed, "larger than 1 MiB") != NULL);
 
 	objects_put(kubeapi_objects(api), "networkpolicies", json_incref(deny));
 	NET_WAIT(!talks(3, 1, 0, false, true));
-	NET_WAIT(says("flows", "shop/p3  shop/p1  80/udp") &&
-	    strstr(output, "allowed") == NULL);
+	NET_WAIT(exits_saying(host, "flows", 0, "shop/p3  shop/p1  80/udp") &&
+	    strstr(printed, "allowed") == NULL);
 	objects_put(kubeapi_objects(api), "clusternetworkpolicies",
 	    json_pack(
 		"{s:{s:s}, s:{s:s, s:i, s:{s:{}}, s:[{s:s, s:[{s:{}}]}]}}",
 		"metadata", "name", "all", "spec", "tier", "Admin", "priority",
 		1, "subject", "namespaces", "ingress", "action", "Accept",
 		"from", "namespaces"));
-	NET_WAIT(says("flows",
+	NET_WAIT(exits_saying(host, "flows", 0,
 	    "allowed by ingress rule 1 of ClusterNetworkPolicy all\n"));
 }
 
@@ -283,9 +275,9 @@ shown_number(const char *key)
 	json_t *answer, *value;
 	json_int_t n;
 
-	if (ctl("-j flows") != 0)
+	if (weavectl(host, "-j flows") != 0)
 		return -1;
-	value = json_object_get(answer = json_loads(output, 0, NULL), key);
+	value = json_object_get(answer = json_loads(printed, 0, NULL), key);
 	n = json_integer_value(value) + (json_int_t)json_array_size(value);
 	json_decref(answer);
 	return n;
@@ -310,11 +302,13 @@ TEST(flows_name_the_right_ends)
 		"host1", "hostNetwork", true, "status", "podIP", other));
 	put_pod(
 	    "p2", json_pack("{s:s}", "app", "\"\n\033[2J"), pods[2]->address);
-	NET_WAIT(says("-j policy", "\"Pods\": 6") &&
-	    talks(2, 3, 0, false, true) && says("flows", "shop/\""));
-	ATF_CHECK(strchr(output, '\033') == NULL);
-	ATF_CHECK(strstr(output, "\"\n") == NULL);
-	ATF_CHECK(says("-j flows", "\"app\": \"\\\"\\n\\u001B[2J\""));
+	NET_WAIT(exits_saying(host, "-j policy", 0, "\"Pods\": 6") &&
+	    talks(2, 3, 0, false, true) &&
+	    exits_saying(host, "flows", 0, "shop/\""));
+	ATF_CHECK(strchr(printed, '\033') == NULL);
+	ATF_CHECK(strstr(printed, "\"\n") == NULL);
+	ATF_CHECK(exits_saying(
+	    host, "-j flows", 0, "\"app\": \"\\\"\\n\\u001B[2J\""));
 
 	/* A Service has another address and port than its pod. */
 	net_run(host->ns,
@@ -325,21 +319,21 @@ TEST(flows_name_the_right_ends)
 	    pods[1]->address);
 	NET_WAIT(pod_exchanges_tcp(pods[0], pods[3], 10));
 	NET_WAIT((send_to(0, "::ffff:", other, 9100, 1),
-	    says("flows", "node host1  9100/udp")));
+	    exits_saying(host, "flows", 0, "node host1  9100/udp")));
 	send_to(0, "::ffff:", "10.96.0.10", 53, 1);
-	ATF_CHECK_MSG(says("flows", "shop/p1     81/udp") &&
-		strstr(output, "job") == NULL &&
-		strstr(output, "10.96.0.10") == NULL,
-	    "%s", output);
+	ATF_CHECK_MSG(exits_saying(host, "flows", 0, "shop/p1     81/udp") &&
+		strstr(printed, "job") == NULL &&
+		strstr(printed, "10.96.0.10") == NULL,
+	    "%s", printed);
 	/* IPVS takes the packets to its Services out of the hook for input. */
 	net_run(host->ns,
 	    "ip address add 10.96.0.11/32 dev lo && "
 	    "nft 'table inet ipvs { chain input { type filter hook input priority 99; "
 	    "ip daddr 10.96.0.11 drop; }; }'");
 	send_to(0, "::ffff:", "10.96.0.11", 53, 1);
-	ATF_CHECK(!says("flows", "10.96.0.11"));
+	ATF_CHECK(!exits_saying(host, "flows", 0, "10.96.0.11"));
 	/* Answers go to the client's port, but are no flows. */
-	ATF_CHECK(strstr(output, "\nshop/p3") == NULL);
+	ATF_CHECK(strstr(printed, "\nshop/p3") == NULL);
 }
 
 /* If the kernel claims to be old, the rules do without incoming interfaces. */
@@ -351,7 +345,7 @@ TEST(old_kernel)
 	    "sysctl -qw net.ipv4.ip_forward=1 && ! nft list chain " TABLE
 	    " passing | grep iif");
 	NET_WAIT((send_to(0, "::ffff:", "10.77.0.1", 9, 1),
-	    says("flows", "shop/p0  10.77.0.1")));
+	    exits_saying(host, "flows", 0, "shop/p0  10.77.0.1")));
 }
 
 /*
@@ -379,12 +373,14 @@ TEST(flood_loses_only_that_pods_flows)
 	lost = shown_number("Lost");
 	ATF_CHECK(lost > EXCESS / 2 && lost < EXCESS);
 	ATF_CHECK_EQ(3 + ADDRESSES_MAX, shown_number("Flows"));
-	ATF_CHECK(says("flows", "; shop/p0 has too many flows"));
+	ATF_CHECK(
+	    exits_saying(host, "flows", 0, "; shop/p0 has too many flows"));
 	ATF_CHECK_EQ(2, try(open, ""));
-	ATF_CHECK(strstr(output, "connections were not recorded") != NULL);
+	ATF_CHECK(strstr(printed, "connections were not recorded") != NULL);
 	NET_WAIT(pod_exchanges_tcp(pods[2], pods[3], 10));
-	ATF_CHECK(says("flows", "shop/p3") && shown_number("Lost") == lost);
-	ATF_CHECK(!says("flows -n other", "incomplete"));
+	ATF_CHECK(exits_saying(host, "flows", 0, "shop/p3") &&
+	    shown_number("Lost") == lost);
+	ATF_CHECK(!exits_saying(host, "flows -n other", 0, "incomplete"));
 
 	/*
 	 * A loss outlives a process that has not saved or reported it yet. The
@@ -417,7 +413,7 @@ TEST(record_survives_restart)
 {
 	begin();
 	NET_WAIT(talks(0, 1, 0, false, true));
-	ATF_REQUIRE(says("flows", "shop/p0"));
+	ATF_REQUIRE(exits_saying(host, "flows", 0, "shop/p0"));
 	NET_WAIT_LONG(90,
 	    net_try(host->ns, "grep -qs shop/p0 $(find %s -name flows)",
 		host->directory) == 0);
@@ -425,12 +421,12 @@ TEST(record_survives_restart)
 	NET_WAIT(talks(2, 3, 0, false, true));
 	NET_WAIT(second_age() >= 4);
 	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
-	NET_WAIT(says("flows", "shop/p2  shop/p3"));
+	NET_WAIT(exits_saying(host, "flows", 0, "shop/p2  shop/p3"));
 
 	host_stop(host);
 	net_run(host->ns, "nft delete table " TABLE);
 	host_start(host);
-	NET_WAIT(says("flows", "shop/p0  shop/p1  80/udp"));
+	NET_WAIT(exits_saying(host, "flows", 0, "shop/p0  shop/p1  80/udp"));
 
 	host_stop(host);
 	net_run(host->ns,
@@ -438,13 +434,13 @@ TEST(record_survives_restart)
 	    " && truncate -s -9 $(find %s -name flows)",
 	    host->directory);
 	host_start(host);
-	NET_WAIT(says("flows", "Recorded for"));
-	ATF_CHECK(strstr(output, "shop/p0") == NULL);
+	NET_WAIT(exits_saying(host, "flows", 0, "Recorded for"));
+	ATF_CHECK(strstr(printed, "shop/p0") == NULL);
 	ATF_CHECK(host_log_has(host, "record of flows is damaged"));
 
 	net_write_file(conf, "flows: no\n");
-	ATF_REQUIRE_EQ(0, ctl("reload"));
-	NET_WAIT(ctl("flows") != 0);
+	ATF_REQUIRE_EQ(0, weavectl(host, "reload"));
+	NET_WAIT(weavectl(host, "flows") != 0);
 	NET_WAIT(net_try(host->ns,
 		     "! nft list table " TABLE " >/dev/null 2>&1 && "
 		     "test ! -s $(find %s -name flows)",
@@ -467,7 +463,7 @@ upgraded(const char *commit)
 	send_to(0, "::ffff:", host->address, 9, 1);
 	for (int port = 1000; port < 1100; port++)
 		send_to(3, "::ffff:", "198.18.0.1", port, 1);
-	NET_WAIT(says("flows", "1099/udp"));
+	NET_WAIT(exits_saying(host, "flows", 0, "1099/udp"));
 	NET_WAIT_LONG(90,
 	    net_try(host->ns,
 		"grep -qs ,1099, $(find %s -name flows) /dev/null",
@@ -477,7 +473,7 @@ upgraded(const char *commit)
 	host_stop(host);
 	net_run(host->ns, "nft delete table " TABLE);
 	host_start(host);
-	NET_WAIT(says("flows", "1099/udp"));
+	NET_WAIT(exits_saying(host, "flows", 0, "1099/udp"));
 	net_run(host->ns, STABLE " | diff %s/before -", net_program("weavectl"),
 	    host->directory, host->directory);
 }

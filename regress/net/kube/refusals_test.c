@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/tenants.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -57,15 +58,6 @@ counted(const char *namespace, const char *direction)
 	return tenants_metric(node, series);
 }
 
-static bool
-says(const char *command, const char *text)
-{
-	static char out[1 << 18];
-
-	host_ctl(node, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
-
 TEST(scan_hides_no_other_client_and_is_counted_whole)
 {
 	begin();
@@ -74,8 +66,8 @@ TEST(scan_hides_no_other_client_and_is_counted_whole)
 	NET_WAIT(host_log_has(node, "refused shop/web to shop/db"));
 	NET_WAIT(counted("bank", "ingress") == SCAN &&
 	    counted("shop", "ingress") == 1);
-	ATF_CHECK(says("status", cause_words(CAUSE_REFUSALS_FULL)));
-	ATF_CHECK(!says("policy denied", ":: to"));
+	ATF_CHECK(says(node, "status", cause_words(CAUSE_REFUSALS_FULL)));
+	ATF_CHECK(!says(node, "policy denied", ":: to"));
 	NET_WAIT(host_log_has(node, "more packets, of too many different"));
 }
 
@@ -98,7 +90,7 @@ TEST(stream_hides_nothing_of_its_own_client)
 	send_to(web, target, SCAN, 0);
 	send_to(web, db, 1, 0);
 	NET_WAIT(host_log_has(node, "refused shop/web to shop/db"));
-	ATF_CHECK(!says("status", cause_words(CAUSE_REFUSALS_FULL)));
+	ATF_CHECK(!says(node, "status", cause_words(CAUSE_REFUSALS_FULL)));
 }
 
 TEST(deleted_namespace_leaves_the_metric)

@@ -54,7 +54,8 @@ datagram(int from, int to)
 	read_wire();
 	send(from, TEXT, strlen(TEXT), 0);
 	if (!is_ready(to, POLLIN, 10000) ||
-	    recvfrom(to, out, sizeof(out), 0, (void *)&peer, &len) == -1)
+	    recvfrom(to, scratch, sizeof(scratch), 0, (void *)&peer, &len) ==
+		-1)
 		return LOST;
 	ATF_REQUIRE(connect(to, (void *)&peer, len) == 0);
 	return read_wire();

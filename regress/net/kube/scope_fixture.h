@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kube_net.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -34,19 +35,12 @@ enum way {
 };
 
 static struct kube_net it;
+static char scratch[1 << 16];
 static struct host *outside, *a, *b, *c;
 static struct pod *pa, *pb, *pc;
 static int wire;
-static char out[1 << 16];
 static int source_port; /* of the next clients, or 0 */
 static char seen[NI_MAXHOST]; /* the client's address at the last server */
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
 
 /* Returns how TEXT has crossed the underlay since the last call. */
 static enum way
@@ -55,11 +49,11 @@ read_wire(void)
 	enum way way = HIDDEN;
 	ssize_t len;
 
-	while ((len = recv(wire, out, sizeof(out), MSG_DONTWAIT)) > 0)
-		if (memmem(out, (size_t)len, TEXT, strlen(TEXT)) == NULL)
+	while ((len = recv(wire, scratch, sizeof(scratch), MSG_DONTWAIT)) > 0)
+		if (memmem(scratch, (size_t)len, TEXT, strlen(TEXT)) == NULL)
 			continue;
-		else if (out[23] != IPPROTO_UDP ||
-		    memcmp(out + 36, "\x1a\x80", 2) != 0)
+		else if (scratch[23] != IPPROTO_UDP ||
+		    memcmp(scratch + 36, "\x1a\x80", 2) != 0)
 			way = CLEAR;
 		else if (way != CLEAR)
 			way = VXLAN;

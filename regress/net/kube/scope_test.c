@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -39,15 +40,6 @@ put_policy(void)
 		"metadata", "namespace", "shop", "name", "db", "spec",
 		"podSelector", "matchLabels", "app", "db", "ingress", "from",
 		"podSelector", "matchLabels", "app", "web"));
-}
-
-static bool
-says(const char *command, const char *text)
-{
-	char output[4096];
-
-	host_ctl(it.host, output, sizeof(output), command);
-	return strstr(output, text) != NULL;
 }
 
 static bool
@@ -90,21 +82,21 @@ begin(void)
 TEST(first_policy)
 {
 	begin();
-	ATF_CHECK(says("policy", "Policies: 0,"));
-	ATF_CHECK(says("policy explain shop/web shop/db:80",
+	ATF_CHECK(says(it.host, "policy", "Policies: 0,"));
+	ATF_CHECK(says(it.host, "policy explain shop/web shop/db:80",
 	    "from shop/web: allowed, because no policy"));
 	ATF_CHECK_EQ(0, objects_asked(it.objects));
 	objects_hold(it.objects, true);
 	put_policy();
 	NET_WAIT(!pod_sends_udp(it.other, it.db, 100));
-	NET_WAIT(says("policy", "not all in force"));
-	ATF_CHECK(says("policy explain shop/web shop/db:80",
+	NET_WAIT(says(it.host, "policy", "not all in force"));
+	ATF_CHECK(says(it.host, "policy explain shop/web shop/db:80",
 	    cause_words(CAUSE_POLICIES_READING)));
 	NET_WAIT(readyz(200, "ready"));
 	objects_hold(it.objects, false);
 	NET_WAIT(pod_sends_udp(it.web, it.db, 100));
 	ATF_CHECK(!pod_sends_udp(it.other, it.db, 100));
-	NET_WAIT(says("policy", "Status: in force\n"));
+	NET_WAIT(says(it.host, "policy", "Status: in force\n"));
 }
 
 /* Meanwhile the former rules stay, which admit a pod of another node. */
@@ -114,7 +106,7 @@ TEST(ready_after_reading)
 
 	begin();
 	put_policy();
-	NET_WAIT(says("policy", "cluster of 3 pods"));
+	NET_WAIT(says(it.host, "policy", "cluster of 3 pods"));
 	NET_WAIT(!pod_sends_udp(it.other, it.db, 100));
 	NET_WAIT(pod_sends_udp(it.web, it.db, 100));
 	asked = objects_asked(it.objects);
@@ -130,8 +122,8 @@ TEST(ready_after_reading)
 	/* A running node stays ready if kube restarts without a server. */
 	kubeapi_pause(it.api);
 	ATF_REQUIRE(kill(host_process(it.host, "kube"), SIGKILL) == 0);
-	NET_WAIT(says("policy", "weaved is reading"));
-	NET_WAIT(says("status", cause_words(CAUSE_WATCH_STUCK)));
-	ATF_CHECK(says("policy", "LastChange"));
+	NET_WAIT(says(it.host, "policy", "weaved is reading"));
+	NET_WAIT(says(it.host, "status", cause_words(CAUSE_WATCH_STUCK)));
+	ATF_CHECK(says(it.host, "policy", "LastChange"));
 	NET_WAIT(readyz(200, "ready"));
 }

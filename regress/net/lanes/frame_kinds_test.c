@@ -7,18 +7,10 @@
 
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/lanes.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define OVERHEAD 86 /* bytes, see docs/protocol-weave.md 7.1 */
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	char out[8192];
-
-	host_ctl(host, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
 
 /* The router between the hosts is a third host, without a daemon. */
 LANES_CASES(falling_mtu)

@@ -9,17 +9,9 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/hosts/sites.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/hosts/weaver.h"
 #include "regress/lib/test.h"
-
-static char out[1 << 16];
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
 
 /* Adds a host that dials this address. */
 static struct uplink *
@@ -127,8 +119,8 @@ TEST(nat_moves)
 	    "ip route add default via 10.78.2.1");
 	await_datagrams(a->host, b->host);
 	await_path(a->host, b->host, "direct");
-	ATF_CHECK_MSG(
-	    says(b->host, "status connections", "-- 10.78.2.9:"), "%s", out);
+	ATF_CHECK_MSG(says(b->host, "status connections", "-- 10.78.2.9:"),
+	    "%s", printed);
 }
 
 /* The default route still leads to the dead uplink. */
@@ -163,7 +155,7 @@ ipv4_dies(const char *release, bool given)
 		host_start_release(a->host, release);
 	talk(a->host, b->host, "direct");
 	NET_WAIT(says(a->host, "status connections", "10.78.2.2") &&
-	    strstr(out, "fd79") == NULL);
+	    strstr(printed, "fd79") == NULL);
 	b->faults[0] = FAULT_DEAD;
 	sites_apply();
 	await_datagrams(a->host, b->host);
@@ -198,7 +190,7 @@ other_family(bool six, enum access four)
 	talk(a->host, b->host, "direct");
 	ATF_CHECK_MSG(says(a->host, "status connections",
 			  six ? "-- 10.78.3.2:" : "-- [fd79:3::2]"),
-	    "%s", out);
+	    "%s", printed);
 }
 
 TEST(punch_by_ipv6)
@@ -284,7 +276,7 @@ temporary(const char *release)
 	talk(ends[0]->host, ends[1]->host, "direct");
 	ATF_CHECK_MSG(
 	    says(ends[1]->host, "status connections", "-- [fd79:2::2]:"), "%s",
-	    out);
+	    printed);
 }
 
 TEST(offers_stable_not_temporary_ipv6_address)

@@ -5,21 +5,15 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
-#define SAYS(host, command, status, text) \
-	ATF_CHECK_MSG(says(host, command, status, text), "%s: %s", command, out)
+#define SAYS(host, command, status, text)                                  \
+	ATF_CHECK_MSG(exits_saying(host, command, status, text), "%s: %s", \
+	    command, printed)
 
-static char out[16384];
 static struct net *net;
 static struct host *first, *b, *c;
-
-static bool
-says(struct host *host, const char *command, int status, const char *text)
-{
-	return host_ctl(host, out, sizeof(out), command) == status &&
-	    strstr(out, text) != NULL;
-}
 
 static bool
 has_saved(struct host *host, const struct host *other)
@@ -75,8 +69,8 @@ TEST(removed_host_is_forgotten)
 	host_kill(c, SIGKILL);
 	host_kill(first, SIGKILL);
 	host_start(first);
-	NET_WAIT(
-	    says(first, "peer remove 10.77.0.3", 0, "forgotten on 2 of 2"));
+	NET_WAIT(exits_saying(
+	    first, "peer remove 10.77.0.3", 0, "forgotten on 2 of 2"));
 	NET_WAIT(!has_saved(first, c) && !has_saved(b, c));
 	ATF_CHECK(has_saved(first, b));
 }
@@ -96,7 +90,7 @@ meet_stranger(enum net_cipher cipher)
 		    c->password, "that of another mesh", sizeof(c->password));
 	host_start(c);
 	host_start(b);
-	NET_WAIT(says(b, "peer connections", 0,
+	NET_WAIT(exits_saying(b, "peer connections", 0,
 	    "10.77.0.3:6783        absent      5a:00:00:00:00:03, the unknown peer"));
 	SAYS(c, "status", 0, "ok: 0 peers");
 	ATF_CHECK(!host_log_has(c, "connection added"));
@@ -122,8 +116,10 @@ TEST(host_that_is_alone_names_the_refusal)
 	SAYS(c, "password commit", 0, "");
 	SAYS(c, "password finish", 0, "");
 	host_start(b);
-	NET_WAIT(says(b, "status", 0, cause_words(CAUSE_ALONE_REFUSED)));
-	ATF_CHECK(strstr(out, "10.77.0.3:6783 refuses it: password") != NULL);
+	NET_WAIT(
+	    exits_saying(b, "status", 0, cause_words(CAUSE_ALONE_REFUSED)));
+	ATF_CHECK(
+	    strstr(printed, "10.77.0.3:6783 refuses it: password") != NULL);
 }
 
 TEST(member_that_finds_a_host_full_is_no_warning)
@@ -138,9 +134,9 @@ TEST(member_that_finds_a_host_full_is_no_warning)
 		host_start(&first[i]);
 	NET_WAIT(host_connected(first, b) && host_connected(b, c));
 	SAYS(c, "peer add 10.77.0.1", 0, "");
-	NET_WAIT(says(first, "peer connections", 0,
+	NET_WAIT(exits_saying(first, "peer connections", 0,
 	    "<- 10.77.0.3             failed      connection limit"));
-	NET_WAIT(says(first, "status", 0, "ok: 1 peer"));
+	NET_WAIT(exits_saying(first, "status", 0, "ok: 1 peer"));
 }
 
 TEST(full_disk_only_delays_the_save)
@@ -170,12 +166,13 @@ TEST(restored_host_waits_until_advice_is_followed)
 	host_stop(first);
 	net_run(first->ns, "touch %s/state/ipam", first->directory);
 	host_start(first);
-	NET_WAIT(says(first, "status", 0, cause_words(CAUSE_IPAM_RESTORED)));
+	NET_WAIT(
+	    exits_saying(first, "status", 0, cause_words(CAUSE_IPAM_RESTORED)));
 	SAYS(first, "status", 0, cause_words(CAUSE_ALONE));
 	SAYS(first, "-w 1 ip allocate y", 1, "--unreachable-for 1s");
 	SAYS(first, "peer remove --yes --unreachable-for 1s", 0, "forgotten");
 	SAYS(first, "ip allocate y", 0, "10.32.");
-	NET_WAIT(says(first, "status", 0, "ok: 0 peers"));
+	NET_WAIT(exits_saying(first, "status", 0, "ok: 0 peers"));
 }
 
 /* The release also starts on the new state, and the other way round. */
@@ -187,9 +184,10 @@ removal_beside(const char *release)
 	SAYS(b, "ip allocate x", 0, "10.32.");
 	SAYS(c, "ip claim y 10.32.0.200/24", 0, "");
 	host_kill(first, SIGKILL);
-	NET_WAIT(!says(b, "peer topology", 0, first->name));
+	NET_WAIT(!exits_saying(b, "peer topology", 0, first->name));
 	SAYS(b, "peer remove host1", 0, "on host3: no answer");
-	NET_WAIT(!has_saved(b, first) && !says(c, "ip owners", 0, "host1"));
+	NET_WAIT(
+	    !has_saved(b, first) && !exits_saying(c, "ip owners", 0, "host1"));
 	ATF_CHECK(host_connected(b, c));
 	host_stop(b);
 	host_stop(c);
@@ -211,8 +209,8 @@ TEST(reload_ends_backoff_and_penalty)
 	host_peer(b, first->address);
 	host_start(first);
 	host_start(b);
-	NET_WAIT(says(first, "config reload", 0, "") &&
-	    says(b, "config reload", 0, "") &&
+	NET_WAIT(exits_saying(first, "config reload", 0, "") &&
+	    exits_saying(b, "config reload", 0, "") &&
 	    net_try(b->ns, "[ $(grep -c 'handshake: %s' %s) -ge 10 ]",
 		cause_words(CAUSE_PASSWORD), b->log) == 0);
 }

@@ -8,22 +8,17 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
-#define SAYS(host, command, status, text) \
-	ATF_CHECK_MSG(says(host, command, status, text), "%s: %s", command, out)
+#define SAYS(host, command, status, text)                                  \
+	ATF_CHECK_MSG(exits_saying(host, command, status, text), "%s: %s", \
+	    command, printed)
 
-static char out[16384];
 static struct net *net;
+static char scratch[16384];
 static struct host *a, *b, *c, *dead;
-
-static bool
-says(struct host *host, const char *command, int status, const char *text)
-{
-	return host_ctl(host, out, sizeof(out), command) == status &&
-	    strstr(out, text) != NULL;
-}
 
 /* Hosts a and b have added the dead host; c has it in its configuration. */
 static void
@@ -46,11 +41,11 @@ begin(enum net_cipher cipher, const char *strict)
 	SAYS(b, add, 0, "");
 	NET_WAIT(net_full_mesh(net));
 	SAYS(dead, "ip allocate x", 0, "10.32.");
-	NET_WAIT(says(a, "ip owners", 0, dead->name));
+	NET_WAIT(exits_saying(a, "ip owners", 0, dead->name));
 	SAYS(a, "peer remove host4", 1, "still in the mesh");
 	host_kill(dead, SIGKILL);
 	for (int i = 0; i < 3; i++)
-		NET_WAIT(!says(&a[i], "peer topology", 0, dead->name));
+		NET_WAIT(!exits_saying(&a[i], "peer topology", 0, dead->name));
 }
 
 TEST(one_command_removes_dead_host_everywhere)
@@ -58,20 +53,21 @@ TEST(one_command_removes_dead_host_everywhere)
 	begin(NET_ENCRYPTED, "yes");
 	SAYS(b, "peer keys", 0, dead->name);
 	SAYS(a, "peer remove host4", 0, "forgotten on 2 of 3");
-	ATF_CHECK(strstr(out, "IPs taken over") != NULL);
-	ATF_CHECK(strstr(out, "on host3: delete it from peers") != NULL);
-	ATF_CHECK(strstr(out, "on host3: its key was kept") != NULL);
+	ATF_CHECK(strstr(printed, "IPs taken over") != NULL);
+	ATF_CHECK(strstr(printed, "on host3: delete it from peers") != NULL);
+	ATF_CHECK(strstr(printed, "on host3: its key was kept") != NULL);
 	host_stop(b);
 	host_start(b);
 	for (int i = 0; i < 3; i++) {
+		ATF_CHECK_EQ(i == 2,
+		    exits_saying(&a[i], "peer targets", 0, dead->address));
 		ATF_CHECK_EQ(
-		    i == 2, says(&a[i], "peer targets", 0, dead->address));
-		ATF_CHECK_EQ(i == 2, says(&a[i], "peer keys", 0, dead->name));
+		    i == 2, exits_saying(&a[i], "peer keys", 0, dead->name));
 	}
 	SAYS(b, "peer targets", 0, a->address);
 	SAYS(a, "peer remove host4", 1, "no host is called");
 	SAYS(c, "peer remove host4", 0, "forgotten on");
-	ATF_CHECK(!says(c, "peer keys", 0, dead->name));
+	ATF_CHECK(!exits_saying(c, "peer keys", 0, dead->name));
 }
 
 /* After its restart, b does not know who had the address. */
@@ -85,9 +81,9 @@ TEST(address_suffices_without_password)
 	NET_WAIT(host_connected(a, b));
 	snprintf(command, sizeof(command), "peer remove %s", dead->address);
 	SAYS(a, command, 0, "forgotten on 2 of 3");
-	ATF_CHECK(!says(b, "peer targets", 0, dead->address));
+	ATF_CHECK(!exits_saying(b, "peer targets", 0, dead->address));
 	SAYS(b, "peer forget host1", 0, "");
-	ATF_CHECK(!says(b, "peer targets", 0, a->address));
+	ATF_CHECK(!exits_saying(b, "peer targets", 0, a->address));
 }
 
 /* Host a knows the dead host by another address than the others do. */
@@ -104,8 +100,8 @@ TEST(removal_works_after_all_have_restarted)
 	NET_WAIT(host_connected(a, b) && host_connected(a, c));
 	SAYS(a, "peer forget 10.77.0.4:6783", 0, "");
 	SAYS(a, "peer remove host4", 0, "on host3: delete it from peers");
-	NET_WAIT(says(b, "status", 0, "ok: 2 peers"));
-	ATF_CHECK(!says(b, "peer connections", 0, dead->address));
+	NET_WAIT(exits_saying(b, "status", 0, "ok: 2 peers"));
+	ATF_CHECK(!exits_saying(b, "peer connections", 0, dead->address));
 }
 
 TEST(removal_ends_the_warnings)
@@ -120,7 +116,8 @@ TEST(removal_ends_the_warnings)
 	net_pod(dead, 1376);
 	NET_WAIT(net_pings_all(net));
 	host_kill(dead, SIGKILL);
-	NET_WAIT(says(a, "status", 0, cause_words(CAUSE_PODS_UNREACHABLE)));
+	NET_WAIT(
+	    exits_saying(a, "status", 0, cause_words(CAUSE_PODS_UNREACHABLE)));
 	SAYS(a, "peer remove host2", 0, "forgotten on 1 of 1");
 	SAYS(a, "status", 0, "ok: 0 peers");
 }
@@ -130,7 +127,7 @@ TEST(removed_host_can_be_evicted)
 	begin(NET_ENCRYPTED, "no");
 	SAYS(a, "peer remove host4", 0, "forgotten on");
 	SAYS(c, "leave", 0, "");
-	NET_WAIT(!says(b, "peer keys", 0, c->name));
+	NET_WAIT(!exits_saying(b, "peer keys", 0, c->name));
 	host_stop(b);
 	host_start(b);
 	NET_WAIT(host_connected(b, a));
@@ -160,8 +157,8 @@ TEST(removal_beside_8f9ddc1e_says_what_remains)
 	host_kill(c, SIGKILL);
 	host_kill(dead, SIGKILL);
 	for (struct host *host = a; host <= b; host++)
-		NET_WAIT(!says(host, "peer topology", 0, c->name) &&
-		    strstr(out, dead->name) == NULL);
+		NET_WAIT(!exits_saying(host, "peer topology", 0, c->name) &&
+		    strstr(printed, dead->name) == NULL);
 	SAYS(a, "peer remove host3", 0, "forgotten on 2 of 2");
 	SAYS(b, "peer remove host4", 0, "on host1: its key was kept");
 	SAYS(a, "peer remove host4", 0, "forgotten on 2 of 2");
@@ -223,9 +220,10 @@ TEST(containers_go_by_their_names)
 	if (net_fork() == 0) {
 		net_enter(ns);
 		while ((client = accept(fd, NULL, NULL)) != -1 &&
-		    read(client, out, sizeof(out) - 1) > 0) {
+		    read(client, scratch, sizeof(scratch) - 1) > 0) {
 			dprintf(client, "HTTP/1.0 200 OK\r\n\r\n");
-			if (strstr(out, "GET /containers/web/json") == out)
+			if (strstr(scratch, "GET /containers/web/json") ==
+			    scratch)
 				dprintf(client, "{\"State\":{\"Pid\":%d}}",
 				    getpid());
 			else

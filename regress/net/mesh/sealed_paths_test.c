@@ -21,6 +21,7 @@
 #include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define DELAY 50 /* of the bad line, ms in each direction */
@@ -31,7 +32,6 @@
 static struct net *net;
 static struct host *relay;
 static int middle;
-static char out[1 << 16];
 
 static void
 begin(void)
@@ -189,13 +189,6 @@ path_is(struct host *from, struct host *to, const char *kind, enum cause cause)
 	return passes && found;
 }
 
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
-
 /*
  * Returns true if the relay's engine holds a datagram that a pod has sent.
  * Looks three times, because the next long packet overwrites the buffer.
@@ -252,7 +245,8 @@ punch_and_cut(void)
 	ATF_CHECK(says(a, "status connections", "-- 10.78.3.2:6783 "));
 	NET_WAIT(host_connected(a, lan));
 	ATF_CHECK_MSG(
-	    host_ctl(a, out, sizeof(out), "doctor host4") == 0, "%s", out);
+	    host_ctl(a, printed, sizeof(printed), "doctor host4") == 0, "%s",
+	    printed);
 	NET_WAIT(pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
 
 	net_run(middle,
@@ -389,7 +383,7 @@ TEST(ipv6_firewalls)
 	require_direct(&net->hosts[1], &net->hosts[2]);
 	NET_WAIT(
 	    says(&net->hosts[1], "status connections", "(host3) mtu=1394\n"));
-	ATF_CHECK(strstr(out, "-- [fd77::3]:6783 ") != NULL);
+	ATF_CHECK(strstr(printed, "-- [fd77::3]:6783 ") != NULL);
 }
 
 /* A host behind NAT leads, and --force must not skip its distant peer. */
@@ -402,9 +396,9 @@ TEST(rotation_reaches_distant_peer)
 	b = behind(make_nat(3, "random", false), 3);
 	start();
 	NET_WAIT(says(a, "status peers", b->name));
-	ATF_REQUIRE_MSG(host_ctl(a, out, sizeof(out),
+	ATF_REQUIRE_MSG(host_ctl(a, printed, sizeof(printed),
 			    "rotate-key --mesh --force --generate") == 0,
-	    "%s", out);
+	    "%s", printed);
 	net_run(b->ns,
 	    "cmp %s/password %s/password && ! grep -q '%s' %s/password",
 	    a->directory, b->directory, NET_PASSWORD, b->directory);

@@ -10,14 +10,13 @@
 #include <unistd.h>
 
 #include "regress/lib/clients/dig.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define UPSTREAM "127.0.0.3"
 #define CONTAINER \
 	"0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
-
-static char out[1 << 14];
 
 static struct host *
 serving_host(struct net *net, const char *address)
@@ -32,25 +31,14 @@ serving_host(struct net *net, const char *address)
 }
 
 static void
-ctl(struct host *host, const char *command)
-{
-	int status;
-
-	net_enter(host->ns);
-	status = host_ctl(host, out, sizeof(out), command);
-	net_leave(host->net);
-	ATF_REQUIRE_MSG(status == 0, "%s: %s", command, out);
-}
-
-static void
 refused(struct host *host, const char *command, const char *why)
 {
-	ATF_CHECK(host_ctl(host, out, sizeof(out), command) != 0);
-	ATF_CHECK_MSG(strstr(out, why) != NULL, "%s: %s", command, out);
+	ATF_CHECK(host_ctl(host, printed, sizeof(printed), command) != 0);
+	ATF_CHECK_MSG(strstr(printed, why) != NULL, "%s: %s", command, printed);
 }
 
 static bool
-says(struct net *net, int ns, const char *arguments, const char *text)
+dig_says(struct net *net, int ns, const char *arguments, const char *text)
 {
 	return strstr(dig(net, ns, arguments), text) != NULL;
 }
@@ -63,7 +51,7 @@ attach(struct host *host, const char *options)
 
 	snprintf(
 	    command, sizeof(command), "attach %s %s", options, net_path(ns));
-	ctl(host, command);
+	weavectl_require(host, command);
 	return ns;
 }
 
@@ -117,46 +105,47 @@ TEST(registered_names_are_answered)
 	int ns = host->ns;
 
 	host_start(host);
-	ctl(host, "dns-add 10.32.0.7 -h Db");
+	weavectl_require(host, "dns-add 10.32.0.7 -h Db");
 	NET_WAIT(dig_finds(host, "db.WEAVE.local", "10.32.0.7\n"));
 	ATF_CHECK(
 	    dig_finds(host, "+tcp +keepopen db db", "10.32.0.7\n10.32.0.7\n"));
 	ATF_CHECK(dig_finds(host, "-x 10.32.0.7", "Db.weave.local.\n"));
-	ATF_CHECK(says(net, ns, "@127.0.0.1 db AAAA", "NOERROR"));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 db AAAA", "NOERROR"));
 	ATF_CHECK(dig_finds(host, "db AAAA", ""));
-	ATF_CHECK(says(net, ns, "@127.0.0.1 web", "NXDOMAIN"));
-	ATF_CHECK(says(net, ns, "@127.0.0.1 'a*b.weave.local'", "NXDOMAIN"));
-	ATF_CHECK(says(net, ns, "@127.0.0.1 +opcode=2 db", "NOTIMP"));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 web", "NXDOMAIN"));
+	ATF_CHECK(
+	    dig_says(net, ns, "@127.0.0.1 'a*b.weave.local'", "NXDOMAIN"));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 +opcode=2 db", "NOTIMP"));
 
 	for (int i = 1; i <= 40; i += 2) {
 		snprintf(command, sizeof(command),
 		    "dns-add 10.32.1.%d 10.32.1.%d -h many", i, i + 1);
-		ctl(host, command);
+		weavectl_require(host, command);
 	}
-	ATF_CHECK(says(net, ns, "@127.0.0.1 +ignore many", "ANSWER: 40,"));
-	ATF_CHECK(says(net, ns, "@127.0.0.1 +ignore +noedns many", " tc "));
-	ATF_CHECK(says(net, ns, "@127.0.0.1 +noedns many", "ANSWER: 40,"));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 +ignore many", "ANSWER: 40,"));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 +ignore +noedns many", " tc "));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 +noedns many", "ANSWER: 40,"));
 
-	ATF_CHECK(says(net, ns, "@127.0.0.1 example.test", "SERVFAIL"));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 example.test", "SERVFAIL"));
 	upstream_once(host, SOCK_DGRAM);
-	ATF_CHECK(says(net, ns, "@127.0.0.1 -x 10.32.0.8", "NOTAUTH"));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 -x 10.32.0.8", "NOTAUTH"));
 	upstream_once(host, SOCK_STREAM);
-	ATF_CHECK(says(net, ns, "@127.0.0.1 +tcp example.test", "NOTAUTH"));
+	ATF_CHECK(dig_says(net, ns, "@127.0.0.1 +tcp example.test", "NOTAUTH"));
 
 	refused(host, "dns-add 10.32.0.7 -h db.example", "in weave.local");
 	refused(host, "dns-add 10.32.0.777 -h db", "neither");
 	refused(host, "dns-add nobody -h db", "no address of nobody");
 	refused(host, "dns-remove", "missing");
-	ctl(host, "ip claim " CONTAINER " 10.32.0.9/24");
-	ctl(host, "dns-add 0123456789ab -h short");
+	weavectl_require(host, "ip claim " CONTAINER " 10.32.0.9/24");
+	weavectl_require(host, "dns-add 0123456789ab -h short");
 	ATF_CHECK(dig_finds(host, "short", "10.32.0.9\n"));
-	ctl(host, "dns-remove 0123");
+	weavectl_require(host, "dns-remove 0123");
 	ATF_CHECK(dig_finds(host, "short", ""));
-	ctl(host, "dns-remove -h many");
-	ctl(host, "status dns");
+	weavectl_require(host, "dns-remove -h many");
+	weavectl_require(host, "status dns");
 	ATF_CHECK_STREQ(
 	    "Db           10.32.0.7       weave:extern 5a:00:00:00:00:01\n",
-	    out);
+	    printed);
 	ATF_CHECK(!host_log_has(host, "restart"));
 }
 
@@ -177,7 +166,8 @@ TEST(resolv_conf)
 	host_option(host, "dns", "127.0.0.1:53");
 	host_start(host);
 	upstream_once(host, SOCK_DGRAM);
-	ATF_CHECK(says(net, host->ns, "@127.0.0.1 example.test", "NOTAUTH"));
+	ATF_CHECK(
+	    dig_says(net, host->ns, "@127.0.0.1 example.test", "NOTAUTH"));
 }
 
 /* Whichever process dies, names are answered again. */
@@ -187,7 +177,7 @@ TEST(names_survive_any_crash)
 	struct host *host = serving_host(net_new(NET_PLAIN), "127.0.0.1");
 
 	host_start(host);
-	ctl(host, "dns-add 10.32.0.7 -h db");
+	weavectl_require(host, "dns-add 10.32.0.7 -h db");
 	for (size_t i = 0; i < sizeof(processes) / sizeof(processes[0]); i++) {
 		pid_t old = host_process(host, processes[i]), pid;
 
@@ -215,19 +205,19 @@ TEST(names_pass_through_host_without_dns)
 	NET_WAIT(host_connected(b, middle));
 	host_start(a);
 	NET_WAIT(host_connected(a, middle));
-	ctl(a, "dns-add 10.32.0.7 10.32.0.8 -h db");
-	ctl(a, "dns-remove 10.32.0.8");
+	weavectl_require(a, "dns-add 10.32.0.7 10.32.0.8 -h db");
+	weavectl_require(a, "dns-remove 10.32.0.8");
 	NET_WAIT(dig_finds(b, "db", "10.32.0.7\n"));
 	ATF_CHECK_EQ(1, host_counter(a, "names.own"));
 	ATF_CHECK_EQ(0, host_counter(b, "names.own"));
-	ctl(b, "dns-lookup db");
-	ATF_CHECK_STREQ("10.32.0.7\n", out);
+	weavectl_require(b, "dns-lookup db");
+	ATF_CHECK_STREQ("10.32.0.7\n", printed);
 	host_kill(a, SIGKILL);
 	NET_WAIT(dig_finds(b, "db", ""));
 	host_start(a);
 	NET_WAIT(dig_finds(a, "db", "10.32.0.7\n"));
 	NET_WAIT(dig_finds(b, "db", "10.32.0.7\n"));
-	ctl(a, "dns-remove -h db");
+	weavectl_require(a, "dns-remove -h db");
 	NET_WAIT(dig_finds(b, "db", ""));
 }
 
@@ -239,27 +229,27 @@ TEST(attach_and_expose_register_names)
 	int web, job;
 
 	host_start(host);
-	ctl(host, "expose net:default -h gate");
+	weavectl_require(host, "expose net:default -h gate");
 	NET_WAIT(dig_finds(host, "gate", "10.32.0.1\n"));
 	web = attach(host, "--name web 10.32.0.7/24");
 	job = attach(host, "--name job 10.32.0.8/24");
 	attach(host, "--name kept 10.99.0.9/24");
 	attach(host, "--without-dns --name shy 10.32.0.10/24");
 	ATF_CHECK(dig_finds(host, "shy", ""));
-	ctl(host, "ps");
-	ATF_CHECK_MSG(
-	    strstr(out, "10.32.0.7/24 web.weave.local\n") != NULL, "%s", out);
+	weavectl_require(host, "ps");
+	ATF_CHECK_MSG(strstr(printed, "10.32.0.7/24 web.weave.local\n") != NULL,
+	    "%s", printed);
 	snprintf(command, sizeof(command), "detach %s", net_path(web));
-	ctl(host, command);
+	weavectl_require(host, command);
 	ATF_CHECK(dig_finds(host, "web", ""));
 	ATF_CHECK(dig_finds(host, "job", "10.32.0.8\n"));
 	net_run(job, "ip link del ethwe");
 	NET_WAIT(dig_finds(host, "job", ""));
 	ATF_CHECK(dig_finds(host, "kept", "10.99.0.9\n"));
-	ctl(host, "hide");
+	weavectl_require(host, "hide");
 	ATF_CHECK(dig_finds(host, "gate", ""));
-	ctl(host, "expose net:10.32.0.128/25");
-	ATF_CHECK_STREQ("10.32.0.129/25\n", out);
+	weavectl_require(host, "expose net:10.32.0.128/25");
+	ATF_CHECK_STREQ("10.32.0.129/25\n", printed);
 }
 
 TEST(server_answers_only_this_host_and_its_pods)
@@ -271,16 +261,17 @@ TEST(server_answers_only_this_host_and_its_pods)
 
 	host_peer(b, a->address);
 	host_start(a);
-	ctl(a, "expose 10.32.0.1/24 -h gate");
+	weavectl_require(a, "expose 10.32.0.1/24 -h gate");
 	near = attach(a, "");
 	host_start(b);
 	NET_WAIT(dig_finds(b, "gate", "10.32.0.1\n"));
 	far = attach(b, "");
-	NET_WAIT(says(net, a->ns, "@10.32.0.1 gate", "ANSWER: 1,"));
-	ATF_CHECK(says(net, near, "@10.32.0.1 gate", "ANSWER: 1,"));
-	ATF_CHECK(says(net, near, "@10.32.0.1 +tcp gate", "ANSWER: 1,"));
-	NET_WAIT(says(net, far, "@10.32.0.1 gate", "REFUSED"));
-	ATF_CHECK(says(net, far, "@10.32.0.1 +tcp example.test", "REFUSED"));
+	NET_WAIT(dig_says(net, a->ns, "@10.32.0.1 gate", "ANSWER: 1,"));
+	ATF_CHECK(dig_says(net, near, "@10.32.0.1 gate", "ANSWER: 1,"));
+	ATF_CHECK(dig_says(net, near, "@10.32.0.1 +tcp gate", "ANSWER: 1,"));
+	NET_WAIT(dig_says(net, far, "@10.32.0.1 gate", "REFUSED"));
+	ATF_CHECK(
+	    dig_says(net, far, "@10.32.0.1 +tcp example.test", "REFUSED"));
 
 	net_run(a->ns,
 	    "ip link add docker0 type veth peer eth0 netns %s && "
@@ -289,10 +280,10 @@ TEST(server_answers_only_this_host_and_its_pods)
 	net_run(docker,
 	    "ip addr add 172.17.0.2/16 dev eth0 && ip link set eth0 up && "
 	    "ip route add default via 172.17.0.1");
-	NET_WAIT(says(net, docker, "@10.32.0.1 gate", "ANSWER: 1,"));
+	NET_WAIT(dig_says(net, docker, "@10.32.0.1 gate", "ANSWER: 1,"));
 
 	net_run(b->ns, "ip route add 10.32.0.1 via %s", a->address);
 	net_run(b->ns, "ping -c 1 10.32.0.1");
-	ATF_CHECK(!says(net, b->ns, "@10.32.0.1 +time=1 gate", "status:"));
-	ATF_CHECK(!says(net, b->ns, "@10.32.0.1 +tcp gate", "status:"));
+	ATF_CHECK(!dig_says(net, b->ns, "@10.32.0.1 +time=1 gate", "status:"));
+	ATF_CHECK(!dig_says(net, b->ns, "@10.32.0.1 +tcp gate", "status:"));
 }

@@ -12,6 +12,7 @@
 
 #include "common/sockaddr.h"
 #include "regress/lib/clients/dig.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
@@ -34,24 +35,15 @@ prepare(const char *upstream)
 }
 
 static void
-ctl(const char *command)
-{
-	char out[1024];
-
-	ATF_REQUIRE_MSG(
-	    host_ctl(host, out, sizeof(out), command) == 0, "%s", out);
-}
-
-static void
 start(void)
 {
 	host_start(host);
-	ctl("dns-add 10.32.0.7 -h db");
+	weavectl_require(host, "dns-add 10.32.0.7 -h db");
 	NET_WAIT(dig_finds(host, "db", "10.32.0.7\n"));
 }
 
 static bool
-says(const char *question, const char *text)
+dig_says(const char *question, const char *text)
 {
 	char arguments[256];
 
@@ -133,11 +125,11 @@ TEST(failing_server_yields_to_next)
 		serve("127.0.0.3", tcp ? SOCK_STREAM : SOCK_DGRAM, SERVFAIL);
 	}
 	start();
-	ATF_CHECK(says("example.test", "SERVFAIL"));
+	ATF_CHECK(dig_says("example.test", "SERVFAIL"));
 	serve("127.0.0.4", SOCK_DGRAM, NOTAUTH);
 	serve("127.0.0.4", SOCK_STREAM, NOTAUTH);
-	ATF_CHECK(says("example.test", "NOTAUTH"));
-	ATF_CHECK(says("+tcp example.test", "NOTAUTH"));
+	ATF_CHECK(dig_says("example.test", "NOTAUTH"));
+	ATF_CHECK(dig_says("+tcp example.test", "NOTAUTH"));
 }
 
 /* The first server is silent, and the second has a link-local address. */
@@ -153,7 +145,7 @@ TEST(silent_server)
 	silent = port_53("127.0.0.2", SOCK_DGRAM, true);
 	serve("::", SOCK_DGRAM, NOTAUTH);
 	start();
-	ATF_CHECK(says("a.test b.test c.test", "NOTAUTH"));
+	ATF_CHECK(dig_says("a.test b.test c.test", "NOTAUTH"));
 	ATF_CHECK_EQ(1, traffic_drain(silent));
 }
 
@@ -162,34 +154,35 @@ TEST(answers_follow_dns_standards)
 	prepare(UPSTREAM);
 	serve(UPSTREAM, SOCK_DGRAM, NOTAUTH);
 	start();
-	ATF_CHECK(says("db MX", "NOERROR"));
-	ATF_CHECK(says("org MX", "NOTAUTH"));
-	ATF_CHECK(says("+edns=1 +noednsnegotiation db", "BADVERS"));
-	ATF_CHECK(says("+dnssec db", "flags: do;"));
-	ATF_CHECK(!says("db", "flags: do;"));
-	ATF_CHECK(says("+opcode=2 db", "OPT PSEUDOSECTION"));
-	ATF_CHECK(says("+header-only", "OPT PSEUDOSECTION"));
+	ATF_CHECK(dig_says("db MX", "NOERROR"));
+	ATF_CHECK(dig_says("org MX", "NOTAUTH"));
+	ATF_CHECK(dig_says("+edns=1 +noednsnegotiation db", "BADVERS"));
+	ATF_CHECK(dig_says("+dnssec db", "flags: do;"));
+	ATF_CHECK(!dig_says("db", "flags: do;"));
+	ATF_CHECK(dig_says("+opcode=2 db", "OPT PSEUDOSECTION"));
+	ATF_CHECK(dig_says("+header-only", "OPT PSEUDOSECTION"));
 
-	ctl("dns-add 10.32.0.9 -h localhost");
+	weavectl_require(host, "dns-add 10.32.0.9 -h localhost");
 	ATF_CHECK(dig_finds(
 	    host, "localhost A a.LocalHost AAAA", "127.0.0.1\n::1\n"));
-	ATF_CHECK(says("localhost MX", "ANSWER: 0, AUTHORITY: 1,"));
-	ATF_CHECK(says("notlocalhost.test", "NOTAUTH"));
+	ATF_CHECK(dig_says("localhost MX", "ANSWER: 0, AUTHORITY: 1,"));
+	ATF_CHECK(dig_says("notlocalhost.test", "NOTAUTH"));
 
-	ATF_CHECK(says("web.weave.local", "\nweave.local.\t\t1\tIN\tSOA\t"));
 	ATF_CHECK(
-	    says("db.weave.local AAAA", "\nweave.local.\t\t1\tIN\tSOA\t"));
-	ATF_CHECK(says("db AAAA", "\ndb.\t\t\t1\tIN\tSOA\t"));
-	ATF_CHECK(says("web", "\n.\t\t\t1\tIN\tSOA\t"));
-	ATF_CHECK(says("weave.local SOA", "ANSWER: 1, AUTHORITY: 0,"));
+	    dig_says("web.weave.local", "\nweave.local.\t\t1\tIN\tSOA\t"));
+	ATF_CHECK(
+	    dig_says("db.weave.local AAAA", "\nweave.local.\t\t1\tIN\tSOA\t"));
+	ATF_CHECK(dig_says("db AAAA", "\ndb.\t\t\t1\tIN\tSOA\t"));
+	ATF_CHECK(dig_says("web", "\n.\t\t\t1\tIN\tSOA\t"));
+	ATF_CHECK(dig_says("weave.local SOA", "ANSWER: 1, AUTHORITY: 0,"));
 
-	ctl("dns-add 10.32.0.8 -h a.db.shop.weave.local");
-	ATF_CHECK(says("SHOP.weave.local", "NOERROR"));
+	weavectl_require(host, "dns-add 10.32.0.8 -h a.db.shop.weave.local");
+	ATF_CHECK(dig_says("SHOP.weave.local", "NOERROR"));
 	ATF_CHECK(dig_finds(host, "db.shop.weave.local", ""));
-	ATF_CHECK(says("hop.weave.local", "NXDOMAIN"));
-	ATF_CHECK(says("shop MX", "NOTAUTH"));
-	ctl("dns-remove 10.32.0.8");
-	ATF_CHECK(says("shop.weave.local", "NXDOMAIN"));
+	ATF_CHECK(dig_says("hop.weave.local", "NXDOMAIN"));
+	ATF_CHECK(dig_says("shop MX", "NOTAUTH"));
+	weavectl_require(host, "dns-remove 10.32.0.8");
+	ATF_CHECK(dig_says("shop.weave.local", "NXDOMAIN"));
 }
 
 /* Only a container's addresses hide those of an outside name. */
@@ -201,17 +194,18 @@ TEST(only_containers_shadow_outside_names)
 	serve(UPSTREAM, SOCK_DGRAM, NOTAUTH);
 	serve(UPSTREAM, SOCK_STREAM, NOTAUTH);
 	start();
-	ctl("dns-add 10.32.0.8 -h api.shop.test.weave.local");
+	weavectl_require(
+	    host, "dns-add 10.32.0.8 -h api.shop.test.weave.local");
 	ATF_CHECK(dig_finds(host, "api.SHOP.test", "10.32.0.8\n"));
-	ATF_CHECK(says("api.shop.test AAAA", "ANSWER: 0, AUTHORITY: 1,"));
-	ATF_CHECK(says("api.shop.test MX", "NOTAUTH"));
-	ATF_CHECK(says("shop.test", "NOTAUTH"));
+	ATF_CHECK(dig_says("api.shop.test AAAA", "ANSWER: 0, AUTHORITY: 1,"));
+	ATF_CHECK(dig_says("api.shop.test MX", "NOTAUTH"));
+	ATF_CHECK(dig_says("shop.test", "NOTAUTH"));
 
 	/* Outside names are answered while nobody looks names up. */
 	ATF_REQUIRE((control = host_process(host, "control")) > 0);
 	kill(control, SIGSTOP);
-	ATF_CHECK(says("a.test", "NOTAUTH"));
-	ATF_CHECK(says("+tcp b.test", "NOTAUTH"));
+	ATF_CHECK(dig_says("a.test", "NOTAUTH"));
+	ATF_CHECK(dig_says("+tcp b.test", "NOTAUTH"));
 	kill(control, SIGCONT);
 }
 
@@ -237,7 +231,7 @@ TEST(not_starved)
 	client = port_53("127.0.0.1", SOCK_DGRAM, false);
 	for (int i = 0; i < 2 * PER_ADDRESS; i++)
 		send(client, query, sizeof(query) - 1, 0);
-	ATF_CHECK(says("db", "10.32.0.7"));
+	ATF_CHECK(dig_says("db", "10.32.0.7"));
 	relayed = traffic_drain(silent);
 	ATF_CHECK(relayed >= PER_ADDRESS);
 	ATF_CHECK(relayed <= PER_ADDRESS + traffic_drain(client));
@@ -261,8 +255,8 @@ TEST(tcp_clients_are_limited)
 		fd = port_53("127.0.0.1", SOCK_STREAM, false);
 	/* An accepted connection would stay for 10 s. */
 	ATF_CHECK(readable(fd, 8000) && recv(fd, &c, 1, 0) == 0);
-	ATF_CHECK(says("db", "10.32.0.7"));
-	ATF_CHECK(says("-b 127.0.0.9 +tcp db", "10.32.0.7"));
+	ATF_CHECK(dig_says("db", "10.32.0.7"));
+	ATF_CHECK(dig_says("-b 127.0.0.9 +tcp db", "10.32.0.7"));
 	ATF_CHECK(!host_log_has(host, "restart"));
 }
 
@@ -286,7 +280,7 @@ TEST(many_addresses)
 		    connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0);
 	}
 	ATF_CHECK(readable(fd, 8000) && recv(fd, &c, 1, 0) == 0);
-	ATF_CHECK(says("db", "10.32.0.7"));
+	ATF_CHECK(dig_says("db", "10.32.0.7"));
 }
 
 /* A query must not circle if dns-upstream names the server itself. */
@@ -296,7 +290,7 @@ TEST(own_upstream)
 	start();
 	net_run(host->ns,
 	    "nft 'table ip q { chain c { type filter hook input priority 0; udp dport 53 counter; }; }'");
-	ATF_CHECK(says("example.test", "SERVFAIL"));
+	ATF_CHECK(dig_says("example.test", "SERVFAIL"));
 	net_run(host->ns, "nft list table ip q | grep -q 'packets 1 '");
 }
 
@@ -322,7 +316,7 @@ TEST(port_taken)
 	host_peer(other, host->address);
 	host_start(host);
 	host_start(other);
-	ctl("dns-add 10.32.0.7 -h db");
+	weavectl_require(host, "dns-add 10.32.0.7 -h db");
 	NET_WAIT(dig_finds(other, "db", "10.32.0.7\n"));
 	ATF_CHECK(host_doctor_says(host, "127.0.0.1:53"));
 	ATF_CHECK_EQ(0, host_process(host, "dns"));

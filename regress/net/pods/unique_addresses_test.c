@@ -7,23 +7,9 @@
 #include <string.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
-
-static char output[8192];
-
-static int
-ctl(struct host *host, const char *command)
-{
-	return host_ctl(host, output, sizeof(output), command);
-}
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	ctl(host, command);
-	return strstr(output, text) != NULL;
-}
 
 /* The first host divides the range alone, and the others dial it. */
 static struct net *
@@ -42,7 +28,7 @@ start(size_t n)
 	NET_WAIT(net_full_mesh(net));
 	for (size_t i = 0; i < n; i++)
 		ATF_REQUIRE_EQ_MSG(
-		    0, ctl(&net->hosts[i], "expose"), "%s", output);
+		    0, weavectl(&net->hosts[i], "expose"), "%s", printed);
 	return net;
 }
 
@@ -59,7 +45,7 @@ TEST(unsaved_commands_change_no_address)
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
 
-	ATF_REQUIRE_EQ(0, ctl(a, "ip claim mine 10.32.0.9/16"));
+	ATF_REQUIRE_EQ(0, weavectl(a, "ip claim mine 10.32.0.9/16"));
 	block(a, "exposed", true);
 	ATF_CHECK(says(a, "hide", cause_words(CAUSE_UNCHANGED)));
 	ATF_CHECK(says(a, "expose 10.32.0.7/16", cause_words(CAUSE_UNCHANGED)));
@@ -70,8 +56,8 @@ TEST(unsaved_commands_change_no_address)
 	ATF_CHECK(says(a, "reset", cause_words(CAUSE_IPAM_DISK)));
 	ATF_CHECK(says(a, "ip list", "mine"));
 	block(a, "ipam", false);
-	ATF_CHECK_EQ(0, ctl(a, "ip allocate x"));
-	ATF_CHECK_EQ(1, ctl(b, "ip claim y 10.32.0.9/16"));
+	ATF_CHECK_EQ(0, weavectl(a, "ip allocate x"));
+	ATF_CHECK_EQ(1, weavectl(b, "ip claim y 10.32.0.9/16"));
 }
 
 TEST(unsaved_commands_change_no_name)
@@ -82,12 +68,12 @@ TEST(unsaved_commands_change_no_name)
 	host_option(host, "dns", "127.0.0.1:53");
 	host_option(host, "dns-upstream", "127.0.0.3:53");
 	host_start(host);
-	ATF_REQUIRE_EQ(0, ctl(host, "dns-add 10.32.0.7 -h stays"));
+	ATF_REQUIRE_EQ(0, weavectl(host, "dns-add 10.32.0.7 -h stays"));
 	block(host, "dns-names", true);
 	ATF_CHECK(says(host, "dns-add 10.32.0.8 -h fails", words));
 	ATF_CHECK(says(host, "dns-remove 10.32.0.7 -h stays", words));
 	ATF_CHECK(says(host, "status dns", "stays"));
-	ATF_CHECK(strstr(output, "fails") == NULL);
+	ATF_CHECK(strstr(printed, "fails") == NULL);
 }
 
 TEST(lone_reset_advises_peer_remove)
@@ -99,10 +85,10 @@ TEST(lone_reset_advises_peer_remove)
 	host_stop(a);
 	NET_WAIT(!host_connected(b, a));
 	snprintf(command, sizeof(command), "weavectl peer remove %s", b->name);
-	ATF_CHECK_EQ(0, ctl(b, "reset"));
-	ATF_CHECK_MSG(strstr(output, command) != NULL &&
-		strstr(output, "given to") == NULL,
-	    "%s", output);
+	ATF_CHECK_EQ(0, weavectl(b, "reset"));
+	ATF_CHECK_MSG(strstr(printed, command) != NULL &&
+		strstr(printed, "given to") == NULL,
+	    "%s", printed);
 }
 
 /* A system container joins the bridge while the daemon runs. */
@@ -135,11 +121,11 @@ TEST(emptied_state_gives_no_address_until_peer_returns)
 		host_start(a);
 		ATF_CHECK_MSG(
 		    says(a, "-w 1 ip allocate x", cause_words(CAUSE_IPAM_LOST)),
-		    "%s", output);
+		    "%s", printed);
 	}
 	ATF_CHECK(host_doctor_says(a, cause_words(CAUSE_IPAM_LOST)));
 	host_start(b);
-	ATF_CHECK_EQ_MSG(0, ctl(a, "ip allocate x"), "%s", output);
+	ATF_CHECK_EQ_MSG(0, weavectl(a, "ip allocate x"), "%s", printed);
 }
 
 /* A restored host waits longer for a peer than one that only restarts. */
@@ -154,9 +140,9 @@ TEST(restored_file)
 	host_start(a);
 	ATF_CHECK_MSG(
 	    says(a, "-w 4 ip allocate x", cause_words(CAUSE_IPAM_LISTENING)),
-	    "%s", output);
+	    "%s", printed);
 	host_start(b);
-	ATF_CHECK_EQ_MSG(0, ctl(a, "ip allocate x"), "%s", output);
+	ATF_CHECK_EQ_MSG(0, weavectl(a, "ip allocate x"), "%s", printed);
 }
 
 /* After rmpeer on one host, a rotation on another does not miss the peer. */
@@ -170,9 +156,9 @@ TEST(removed_member)
 	NET_WAIT(!host_connected(b, &net->hosts[2]));
 	NET_WAIT(says(b, "status ipam", "unreachable"));
 	snprintf(command, sizeof(command), "rmpeer %s", net->hosts[2].name);
-	NET_WAIT(ctl(a, command) == 0);
+	NET_WAIT(weavectl(a, command) == 0);
 	ATF_CHECK_EQ_MSG(
-	    0, ctl(b, "rotate-key --mesh --generate"), "%s", output);
+	    0, weavectl(b, "rotate-key --mesh --generate"), "%s", printed);
 }
 
 /* The bridge of a removed host returns with an address that a pod has now. */
@@ -182,11 +168,11 @@ TEST(returned_host)
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
 	char command[96];
 
-	ATF_REQUIRE_EQ(0, ctl(b, "expose 10.32.0.9/16"));
+	ATF_REQUIRE_EQ(0, weavectl(b, "expose 10.32.0.9/16"));
 	host_stop(b);
 	snprintf(command, sizeof(command), "rmpeer %s", b->name);
-	NET_WAIT(ctl(a, command) == 0);
-	ATF_REQUIRE_EQ(0, ctl(a, "ip claim x 10.32.0.9/16"));
+	NET_WAIT(weavectl(a, command) == 0);
+	ATF_REQUIRE_EQ(0, weavectl(a, "ip claim x 10.32.0.9/16"));
 	host_start(b);
 	NET_WAIT(
 	    net_try(b->ns, "ip address show weave | grep -q 10.32.0.9/") != 0);
@@ -201,7 +187,8 @@ TEST(gone_meanwhile)
 	host_stop(host);
 	net_run(pod->ns, "ip link delete eth0");
 	host_start(host);
-	NET_WAIT(ctl(host, "ip list") == 0 && strstr(output, "gone") == NULL);
+	NET_WAIT(
+	    weavectl(host, "ip list") == 0 && strstr(printed, "gone") == NULL);
 }
 
 TEST(duplicate_address_is_reported_on_both_hosts)
@@ -215,7 +202,7 @@ TEST(duplicate_address_is_reported_on_both_hosts)
 	    "ip address flush eth0 && ip address add %s/16 dev eth0",
 	    first->address);
 	NET_WAIT(says(a, "status", words) && says(b, "status", words));
-	ATF_CHECK(strstr(output, first->address) != NULL);
+	ATF_CHECK(strstr(printed, first->address) != NULL);
 	ATF_CHECK(host_doctor_says(a, "0a:58:0a:20:00:02"));
 	/* Now the address has only moved. */
 	net_run(first->ns, "ip address flush eth0");

@@ -12,23 +12,18 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define SUCCEEDS(host, command) \
-	ATF_REQUIRE_EQ_MSG(0, ctl(host, command), "%s", out)
-#define FAILS(host, command, text) \
-	ATF_REQUIRE_MSG(           \
-	    ctl(host, command) != 0 && strstr(out, text) != NULL, "%s", out)
+	ATF_REQUIRE_EQ_MSG(0, weavectl(host, command), "%s", printed)
+#define FAILS(host, command, text)                                         \
+	ATF_REQUIRE_MSG(                                                   \
+	    weavectl(host, command) != 0 && strstr(printed, text) != NULL, \
+	    "%s", printed)
 
-static char out[16384];
 static struct net *net;
 static struct host *h; /* h[1] is host 1 */
-
-static int
-ctl(struct host *host, const char *command)
-{
-	return host_ctl(host, out, sizeof(out), command);
-}
 
 /* Makes hosts that dial host 1, but does not start them. */
 static void
@@ -81,14 +76,14 @@ sees(struct host *host, const char *state, const struct host *other)
 	char line[64];
 
 	snprintf(line, sizeof(line), "%-10s%s", state, other->name);
-	return ctl(host, "hosts") == 0 && strstr(out, line) != NULL;
+	return weavectl(host, "hosts") == 0 && strstr(printed, line) != NULL;
 }
 
 static bool
 warns(struct host *host, enum cause cause)
 {
-	return ctl(host, "status") == 0 &&
-	    strstr(out, cause_words(cause)) != NULL;
+	return weavectl(host, "status") == 0 &&
+	    strstr(printed, cause_words(cause)) != NULL;
 }
 
 /* Hosts 1 to "last" must have one new password, and the others must not. */
@@ -115,9 +110,9 @@ begin(struct host *host, const char *command)
 	pid_t pid = net_fork();
 
 	if (pid == 0) {
-		int status = ctl(host, command);
+		int status = weavectl(host, command);
 
-		fprintf(stderr, "%s: %d: %s\n", command, status, out);
+		fprintf(stderr, "%s: %d: %s\n", command, status, printed);
 		_exit(status);
 	}
 	return pid;
@@ -172,8 +167,8 @@ release(const char *commit)
 	host_start_release(&h[2], commit);
 	NET_WAIT(host_connected(&h[1], &h[2]));
 	SUCCEEDS(&h[1], "evict --yes host3");
-	ATF_CHECK_MSG(
-	    strstr(out, "did not show its pinned key") != NULL, "%s", out);
+	ATF_CHECK_MSG(strstr(printed, "did not show its pinned key") != NULL,
+	    "%s", printed);
 	check_changed(1);
 	host_stop(&h[2]);
 	strlcpy(h[2].password, h[1].password, sizeof(h[2].password));
@@ -240,13 +235,14 @@ TEST(eviction_names_host_behind_the_thief)
 	/* Distant hosts meet without any traffic. */
 	NET_WAIT(sees(&h[1], "same", &h[2]));
 	FAILS(&h[1], "evict --yes host3", h[2].name);
-	ATF_CHECK(strstr(out, "--force") == NULL);
+	ATF_CHECK(strstr(printed, "--force") == NULL);
 	ATF_CHECK(!host_connected(&h[1], &h[3]));
 	ATF_CHECK(warns(&h[1], CAUSE_PASSWORD_STOLEN));
 	FAILS(&h[1], "rotate-key --mesh --generate",
 	    cause_words(CAUSE_EVICT_UNFINISHED));
 	SUCCEEDS(&h[1], "evict --yes host3");
-	ATF_CHECK_MSG(strstr(out, "not in the mesh now") != NULL, "%s", out);
+	ATF_CHECK_MSG(
+	    strstr(printed, "not in the mesh now") != NULL, "%s", printed);
 	check_changed(1);
 }
 
@@ -363,7 +359,7 @@ TEST(only_leaders_can_evict)
 	make(3);
 	host_start(&h[1]);
 	SUCCEEDS(&h[1], "hosts");
-	ATF_REQUIRE_EQ(1, sscanf(out, "this host %*s %63s", key));
+	ATF_REQUIRE_EQ(1, sscanf(printed, "this host %*s %63s", key));
 	host_stop(&h[1]);
 	for (int i = 1; i <= 2; i++)
 		host_option(&h[i], "rotation-leaders", "%s", key);
@@ -387,9 +383,10 @@ TEST(evict_validates_and_asks_first)
 	FAILS(&h[1], "evict --known-for 7 host2", "needs a time");
 	FAILS(&h[1], "evict --yes", "give 1 to 64");
 	FAILS(&h[1], "evict host2 </dev/null", "nothing was changed");
-	ATF_CHECK(strstr(out, h[3].name) != NULL && net_full_mesh(net));
+	ATF_CHECK(strstr(printed, h[3].name) != NULL && net_full_mesh(net));
 	SUCCEEDS(&h[1], "-j evict --known-for 1d host2 <<E 2>&1\ny\nE\n#");
-	ATF_CHECK_MSG(strstr(out, "\"Changed\": []") != NULL, "%s", out);
+	ATF_CHECK_MSG(
+	    strstr(printed, "\"Changed\": []") != NULL, "%s", printed);
 	check_changed(1);
 }
 
@@ -409,8 +406,8 @@ evict_without_third(struct pod *pods[2], const char *before)
 	if (before != NULL)
 		SUCCEEDS(&h[1], before);
 	host_stop(&h[3]);
-	NET_WAIT(
-	    ctl(&h[1], "status peers") == 0 && strstr(out, h[3].name) == NULL);
+	NET_WAIT(weavectl(&h[1], "status peers") == 0 &&
+	    strstr(printed, h[3].name) == NULL);
 	SUCCEEDS(&h[1], "evict --yes host2");
 	password(&h[1]);
 }
@@ -482,7 +479,8 @@ TEST(newcomer_knows_of_absent_member)
 	host_start(&h[4]);
 	NET_WAIT(sees(&h[3], "same", &h[4]) && sees(&h[3], "no key", &h[2]));
 	FAILS(&h[3], "evict host4 </dev/null", h[2].name);
-	ATF_CHECK_MSG(strstr(out, "not in the mesh now") != NULL, "%s", out);
+	ATF_CHECK_MSG(
+	    strstr(printed, "not in the mesh now") != NULL, "%s", printed);
 	FAILS(&h[3], "rotate-key status --mesh", h[2].name);
 	pid = begin(&h[3], "rotate-key --mesh --generate");
 	host_start(&h[2]);
@@ -508,10 +506,11 @@ TEST(old_relay)
 	third = net_pod(&h[3], PAIR_MTU);
 	/* The list outlasts the engine. */
 	kill(host_process(&h[1], "engine"), SIGKILL);
-	NET_WAIT(ctl(&h[1], "connect 10.77.0.3") == 0);
+	NET_WAIT(weavectl(&h[1], "connect 10.77.0.3") == 0);
 	NET_WAIT(pod_pings(third, pods[0], 100) &&
-	    pod_pings(third, pods[1], 100) && ctl(&h[1], "status peers") == 0 &&
-	    strstr(out, h[2].name) != NULL);
+	    pod_pings(third, pods[1], 100) &&
+	    weavectl(&h[1], "status peers") == 0 &&
+	    strstr(printed, h[2].name) != NULL);
 	for (int i = 0; i < 2; i++)
 		net_run(pods[i]->ns, "ip neigh replace %s dev eth0 lladdr %s",
 		    pods[!i]->address,
@@ -562,13 +561,13 @@ TEST(damaged_host_key_is_reported_and_restored)
 	}
 	/* The file of version 0.3.0 has no checksum. */
 	SUCCEEDS(&h[1], "hosts");
-	ATF_REQUIRE_EQ(1, sscanf(out, "this host %*s %63s", before));
+	ATF_REQUIRE_EQ(1, sscanf(printed, "this host %*s %63s", before));
 	host_stop(&h[1]);
 	net_run(
 	    net->host_ns, "truncate -s 38 %s/state/host-key", h[1].directory);
 	host_start(&h[1]);
 	ATF_CHECK(!warns(&h[1], CAUSE_OWN_KEY_LOST));
 	SUCCEEDS(&h[1], "hosts");
-	ATF_REQUIRE_EQ(1, sscanf(out, "this host %*s %63s", after));
+	ATF_REQUIRE_EQ(1, sscanf(printed, "this host %*s %63s", after));
 	ATF_CHECK_STREQ(before, after);
 }

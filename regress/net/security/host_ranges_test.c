@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
@@ -13,19 +14,12 @@
 
 static struct net *net;
 static struct host *one, *two, *three;
-static char file[160], out[1 << 16];
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
+static char file[160];
 
 static bool
 is_well(struct host *host)
 {
-	return host_ctl(host, out, sizeof(out), "doctor") == 0;
+	return host_ctl(host, printed, sizeof(printed), "doctor") == 0;
 }
 
 static void
@@ -41,7 +35,8 @@ edit(const char *script)
 {
 	net_run(one->ns, "sed -i '%s' %s", script, file);
 	for (struct host *host = one; host <= three; host++)
-		ATF_REQUIRE_EQ(0, host_ctl(host, out, sizeof(out), "reload"));
+		ATF_REQUIRE_EQ(
+		    0, host_ctl(host, printed, sizeof(printed), "reload"));
 }
 
 /* The hosts 1 and 3 dial host 2. Only the first "ranged" have the setting. */
@@ -226,7 +221,7 @@ TEST(edited_ranges_take_effect)
 	NET_WAIT(pings(a->ns, "192.168.5.1"));
 	ATF_CHECK(!SAYS(one, RANGES_NO_OWNER));
 	net_run(one->ns, "mv %s %s.away", file, file);
-	host_ctl(one, out, sizeof(out), "reload");
+	host_ctl(one, printed, sizeof(printed), "reload");
 	ATF_CHECK(SAYS(one, RANGES_UNREAD));
 	NET_WAIT(pod_pings(a, b, 56));
 	net_run(one->ns, "mv %s.away %s", file, file);
@@ -266,7 +261,7 @@ TEST(on_and_off)
 	cni_pod(one, "x");
 	cni_pod(three, "y");
 	/* Addresses that were in no range have an owner again. */
-	NET_WAIT(host_ctl(one, out, sizeof(out),
+	NET_WAIT(host_ctl(one, printed, sizeof(printed),
 		     "-w 5 ip claim z 10.44.0.9/12") == 0);
 	NET_WAIT(net_pings_all(net));
 	for (size_t i = 0; i < net->npods; i++)

@@ -20,6 +20,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/traffic/cleartext.h"
@@ -127,7 +128,6 @@ static void end_fault(struct window *);
 static unsigned sites_of(size_t);
 static void last_for(struct stable *, struct window *, void (*)(void));
 static bool stop_due(struct stable *, uint64_t);
-static void ctl(struct host *, const char *);
 static void add_pod(size_t);
 static void delete_pod(size_t);
 static void fault_reuse(size_t);
@@ -219,19 +219,6 @@ stop_due(struct stable *fault, uint64_t now)
 	return false;
 }
 
-static void
-ctl(struct host *host, const char *command)
-{
-	char out[1024];
-	int status;
-
-	net_enter(host->ns);
-	status = host_ctl(host, out, sizeof(out), command);
-	net_leave(net);
-	ATF_REQUIRE_MSG(
-	    status == 0, "host%d: %s: %s", host->number, command, out);
-}
-
 /* Attaches the pod of host number i to the network as a new container. */
 static void
 add_pod(size_t i)
@@ -282,7 +269,7 @@ fault_reuse(size_t i)
 static void
 move_address(size_t to)
 {
-	ctl(&net->hosts[to], "expose " MOVING_ADDRESS "/16");
+	weavectl_require(&net->hosts[to], "expose " MOVING_ADDRESS "/16");
 	shared->addresses[MOVING] = inet_addr(MOVING_ADDRESS);
 	moving_at = to;
 }
@@ -292,7 +279,7 @@ fault_move(size_t i)
 {
 	struct window *window = begin_fault("move", 1u << MOVING, ALL);
 
-	ctl(&net->hosts[moving_at], "hide " MOVING_ADDRESS);
+	weavectl_require(&net->hosts[moving_at], "hide " MOVING_ADDRESS);
 	move_address(i);
 	end_fault(window);
 }
@@ -506,7 +493,7 @@ fault_mtu(size_t i)
 	net_run(net->hosts[i].ns, "ip link set u0 mtu %d",
 	    random() % 2 == 0 ? 1500 : 9000);
 	write_mtu(i, 1376 - 100 * (int)(random() % 4));
-	ctl(&net->hosts[i], "reload");
+	weavectl_require(&net->hosts[i], "reload");
 	if (net->pods[i].mtu < mtus[i])
 		fault_reuse(i);
 }
@@ -811,7 +798,7 @@ require_clean(size_t i)
 	    DESCRIPTORS);
 	delete_pod(i);
 	if (moving_at == i)
-		ctl(host, "hide " MOVING_ADDRESS);
+		weavectl_require(host, "hide " MOVING_ADDRESS);
 	/* Only the bridge still has an address, as the gateway of the pods. */
 	list = host_show(host, "ip list");
 	json_array_foreach(list, n, row)

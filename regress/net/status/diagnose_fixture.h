@@ -14,6 +14,7 @@
 
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define OUTSIDE "10.77.0.3"
@@ -27,14 +28,6 @@
 static struct net *net;
 static struct host *a, *b, *outside;
 static struct pod *web, *db, *cache; /* 10.32.0.2, on b, and 10.32.0.3 */
-static char out[16384];
-
-static inline bool
-says(struct host *host, const char *command, int status, const char *words)
-{
-	return host_ctl(host, out, sizeof(out), command) == status &&
-	    strstr(out, words) != NULL;
-}
 
 static inline void
 listen_at(int ns, uint16_t port)
@@ -63,7 +56,7 @@ begin(bool both)
 		host_option(host, "dns-upstream", OUTSIDE ":53");
 		host_option(host, "health-target", OUTSIDE ":80");
 		host_start(host);
-		NET_WAIT(says(host, "ip expose", 0, "10.32."));
+		NET_WAIT(exits_saying(host, "ip expose", 0, "10.32."));
 		if (host == b)
 			db = guarded_pod(b, "shop", "db", "");
 		else {

@@ -166,13 +166,16 @@ is_diagnosed(const atf_tc_t *tc)
 	host_stop(a);
 	host_option(a, "health-check", "no");
 	host_start(a);
-	NET_WAIT(says(a, "status", 0, "ok: ") && says(a, "ip expose", 0, ""));
+	NET_WAIT(exits_saying(a, "status", 0, "ok: ") &&
+	    exits_saying(a, "ip expose", 0, ""));
 	net_run((int[]){a->ns, web->ns, cache->ns}[fault->place], "%s",
 	    fault->shell);
-	ATF_REQUIRE_MSG(says(a, fault->command, fault->status, fault->words) &&
-		(fault->more == NULL || strstr(out, fault->more) != NULL),
-	    "%s", out);
-	ATF_CHECK_MSG(strstr(out, "ok       firewall") == NULL, "%s", out);
+	ATF_REQUIRE_MSG(
+	    exits_saying(a, fault->command, fault->status, fault->words) &&
+		(fault->more == NULL || strstr(printed, fault->more) != NULL),
+	    "%s", printed);
+	ATF_CHECK_MSG(
+	    strstr(printed, "ok       firewall") == NULL, "%s", printed);
 	for (size_t i = 0; i < 3; i++)
 		net_run((int[]){a->ns, web->ns, cache->ns}[i],
 		    "! nft list tables | grep trace");
@@ -190,14 +193,15 @@ follow_advice(const char *client, const char *port, const char *rule)
 	    rule);
 	snprintf(command, sizeof(command), "doctor %s%s%s", client, db->address,
 	    port);
-	host_ctl(a, out, sizeof(out), command);
-	ATF_REQUIRE_MSG(strstr(out, "; run weavectl ") != NULL &&
-		sscanf(strstr(out, "; run weavectl "), "; run weavectl %[^\n]",
-		    command) == 1 &&
+	host_ctl(a, printed, sizeof(printed), command);
+	ATF_REQUIRE_MSG(strstr(printed, "; run weavectl ") != NULL &&
+		sscanf(strstr(printed, "; run weavectl "),
+		    "; run weavectl %[^\n]", command) == 1 &&
 		strstr(command, " on host2") != NULL,
-	    "%s", out);
+	    "%s", printed);
 	*strstr(command, " on host2") = '\0';
-	ATF_CHECK_MSG(says(b, command, 1, rule), "%s\n%s", command, out);
+	ATF_CHECK_MSG(
+	    exits_saying(b, command, 1, rule), "%s\n%s", command, printed);
 }
 
 static void
@@ -231,9 +235,10 @@ TEST(posing_pod_blames_nothing_and_leaves_client_its_address)
 	net_run(b->ns, RULE("ip", "forward", "ip saddr 10.32.0.3 drop"));
 	snprintf(
 	    command, sizeof(command), "doctor 10.32.0.2 %s:80", db->address);
-	ATF_CHECK_MSG(says(b, command, 0, "a new pod has sent in place of") &&
-		strstr(out, "answers reach this host") != NULL,
-	    "%s", out);
+	ATF_CHECK_MSG(
+	    exits_saying(b, command, 0, "a new pod has sent in place of") &&
+		strstr(printed, "answers reach this host") != NULL,
+	    "%s", printed);
 	ATF_CHECK(pod_pings(web, db, 56));
 }
 
@@ -252,9 +257,11 @@ TEST(doctor_does_not_change_next_address)
 {
 	begin(false);
 	ATF_REQUIRE_MSG(
-	    says(a, "doctor " OUTSIDE ":80", 0, "from a new pod"), "%s", out);
-	ATF_CHECK(!says(a, "ip list", 0, "netns"));
-	ATF_CHECK_MSG(says(a, "ip allocate x", 0, "10.32.0.4"), "%s", out);
+	    exits_saying(a, "doctor " OUTSIDE ":80", 0, "from a new pod"), "%s",
+	    printed);
+	ATF_CHECK(!exits_saying(a, "ip list", 0, "netns"));
+	ATF_CHECK_MSG(
+	    exits_saying(a, "ip allocate x", 0, "10.32.0.4"), "%s", printed);
 }
 
 TEST_SETUP()

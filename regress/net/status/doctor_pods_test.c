@@ -10,6 +10,7 @@
 
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define DROP(hook, rule)                                                    \
@@ -17,7 +18,6 @@
 	"0; " rule "; }; }'"
 
 static struct pair it;
-static char out[8192];
 
 /* Returns true if the last line begins with "step", and has these words. */
 static bool
@@ -27,10 +27,11 @@ ends(struct host *host, const char *target, const char *step, const char *words)
 	int status;
 
 	snprintf(command, sizeof(command), "doctor %s", target);
-	status = host_ctl(host, out, sizeof(out), command);
-	fprintf(stderr, "host%d# weavectl %s\n%s", host->number, command, out);
-	last = memrchr(out, '\n', strlen(out) - 1);
-	last = last == NULL ? out : last + 1;
+	status = host_ctl(host, printed, sizeof(printed), command);
+	fprintf(
+	    stderr, "host%d# weavectl %s\n%s", host->number, command, printed);
+	last = memrchr(printed, '\n', strlen(printed) - 1);
+	last = last == NULL ? printed : last + 1;
 	return status == (step[0] == 'p') &&
 	    strncmp(last, step, strlen(step)) == 0 &&
 	    strstr(last, words) != NULL;
@@ -39,13 +40,6 @@ ends(struct host *host, const char *target, const char *step, const char *words)
 #define WELL(host, target) NET_WAIT(ends(host, target, "ok       answer", ""))
 #define BROKEN(host, target, step, words) \
 	NET_WAIT(ends(host, target, "problem  " step, words))
-
-static void
-ctl(struct host *host, const char *command)
-{
-	ATF_REQUIRE_MSG(
-	    host_ctl(host, out, sizeof(out), command) == 0, "%s", out);
-}
 
 /* Pod "web" is on host a, and pod "db" on host b. Both hosts are exposed. */
 static void
@@ -70,7 +64,7 @@ begin(const char *range)
 	it.x = guarded_pod(it.a, "shop", "web", "");
 	it.y = guarded_pod(it.b, "shop", "db", "");
 	snprintf(command, sizeof(command), "dns-add %s -h db", it.y->address);
-	ctl(it.b, command);
+	weavectl_require(it.b, command);
 	WELL(it.a, "db");
 }
 
@@ -93,14 +87,15 @@ TEST(healthy_pod_passes_all_checks)
 
 	begin(NULL);
 	ATF_CHECK(ends(it.a, it.y->address, "ok       answer", "ping"));
-	ATF_CHECK(strstr(out, "belongs to host2\n") != NULL);
-	ATF_CHECK(strstr(out, "ok       path       to host2: direct") != NULL);
+	ATF_CHECK(strstr(printed, "belongs to host2\n") != NULL);
+	ATF_CHECK(
+	    strstr(printed, "ok       path       to host2: direct") != NULL);
 	ATF_CHECK(
 	    ends(it.a, "DB.weave.local", "ok       answer", it.y->address));
 	ATF_CHECK(ends(it.b, "shop/db", "ok       answer", it.y->address));
-	ATF_CHECK(strstr(out, "is the pod db on this host") != NULL);
+	ATF_CHECK(strstr(printed, "is the pod db on this host") != NULL);
 	ATF_CHECK(ends(it.a, "web db", "ok       answer", it.y->address));
-	ATF_CHECK(strstr(out, "the pod uses its own addresses") != NULL);
+	ATF_CHECK(strstr(printed, "the pod uses its own addresses") != NULL);
 	ATF_CHECK(ends(it.a, "web nobody", "problem  address", "neither"));
 	root = host_show(it.a, "doctor db");
 	ATF_CHECK_STREQ("ok", cni_text(root, "Result"));
@@ -109,14 +104,14 @@ TEST(healthy_pod_passes_all_checks)
 	cni_pod(it.a, "0123456789abcdef");
 	ATF_CHECK(ends(it.a, "01234567", "ok       answer", ""));
 	/* A peer stays a peer. */
-	host_ctl(it.a, out, sizeof(out), "doctor 10.77.0.2");
-	ATF_CHECK(strstr(out, "ok       peer ") == out);
+	host_ctl(it.a, printed, sizeof(printed), "doctor 10.77.0.2");
+	ATF_CHECK(strstr(printed, "ok       peer ") == printed);
 	/* In the DaemonSet's container, root may send neither pings nor ARP. */
 	net_run(it.a->ns,
 	    "setpriv --bounding-set=-net_raw,-sys_admin %s -s %s/ctl doctor web db | "
 	    "grep -c 'answers TCP' | grep -qx 2",
 	    net_program("weavectl"), it.a->directory);
-	ctl(it.a, "hide");
+	weavectl_require(it.a, "hide");
 	ATF_CHECK(ends(it.a, "db", "unknown  answer", "answers ARP"));
 }
 
@@ -130,7 +125,7 @@ TEST(ipv6_address_finds_its_host)
 	snprintf(addr6, sizeof(addr6), "fd00:32::%x:%x", b[0] << 8 | b[1],
 	    b[2] << 8 | b[3]);
 	WELL(it.a, addr6);
-	ATF_CHECK(strstr(out, "belongs to host2\n") != NULL);
+	ATF_CHECK(strstr(printed, "belongs to host2\n") != NULL);
 }
 
 TEST(at_the_pod)
@@ -220,10 +215,10 @@ TEST(outside_target_is_traced)
 	NET_WAIT(ends(it.a, far, "ok       masquerade", ""));
 	BROKEN(it.a, "192.0.2.1", "route", "no route");
 	BROKEN(it.a, "10.77.0.99", "answer", "does not even answer");
-	host_ctl(it.a, out, sizeof(out), "doctor 10.77.0.3:6783");
-	ATF_CHECK(strstr(out, "weavectl peer add 10.77.0.3") != NULL);
-	ctl(it.a, "hide");
+	host_ctl(it.a, printed, sizeof(printed), "doctor 10.77.0.3:6783");
+	ATF_CHECK(strstr(printed, "weavectl peer add 10.77.0.3") != NULL);
+	weavectl_require(it.a, "hide");
 	BROKEN(it.a, far, "route", "weavectl ip expose");
-	ctl(it.a, "expose --without-masquerade");
+	weavectl_require(it.a, "expose --without-masquerade");
 	BROKEN(it.a, far, "masquerade", "let weaved masquerade");
 }

@@ -4,6 +4,8 @@
 
 #include "regress/net/status/diagnose_fixture.h"
 
+static char scratch[16384];
+
 #define UNDO "nft delete table ip t"
 
 static const struct fault {
@@ -47,16 +49,17 @@ comes_and_goes(const atf_tc_t *tc)
 		fault++;
 	begin(false);
 	net_run(a->ns, "%s", fault->shell);
-	NET_WAIT(says(a, "status", 0, fault->words));
+	NET_WAIT(exits_saying(a, "status", 0, fault->words));
 	ATF_CHECK_MSG(
-	    strstr(out, cause_words(fault->cause)) != NULL, "%s", out);
+	    strstr(printed, cause_words(fault->cause)) != NULL, "%s", printed);
 	/* The advice names the rule, and does not repeat itself. */
-	if (strstr(out, "; weavectl test shows") != NULL)
-		ATF_CHECK_MSG(says(a, "test", 1, "in chain c of table ip t") &&
-			strstr(out, "weavectl test") == NULL,
-		    "%s", out);
+	if (strstr(printed, "; weavectl test shows") != NULL)
+		ATF_CHECK_MSG(
+		    exits_saying(a, "test", 1, "in chain c of table ip t") &&
+			strstr(printed, "weavectl test") == NULL,
+		    "%s", printed);
 	net_run(a->ns, "%s", fault->undo);
-	NET_WAIT(says(a, "status", 0, "ok: "));
+	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
 }
 
 /* Five resets of the outside connection mean that four rounds were judged. */
@@ -70,7 +73,7 @@ TEST(unusual_but_healthy_host_stays_ok)
 	NET_WAIT_LONG(120,
 	    net_try(a->ns, "nft list table inet t | grep -q 'packets [5-9]'") ==
 		0);
-	ATF_CHECK(says(a, "status", 0, "ok: "));
+	ATF_CHECK(exits_saying(a, "status", 0, "ok: "));
 	ATF_CHECK(!host_log_has(a, "health check"));
 	ATF_CHECK(!host_log_has(a, "drops forwarded"));
 	net_run(outside->ns, "! ss -Htn | grep :80");
@@ -87,14 +90,14 @@ TEST(port_is_hidden_and_restored)
 {
 	begin(false);
 	NET_WAIT(has_port());
-	ATF_CHECK(!says(a, "pod list", 0, "weave-hc"));
-	ATF_CHECK(!says(a, "pod guard", 0, "weave-hc"));
-	ATF_CHECK(!says(a, "ip list", 0, "10.32.0.32"));
+	ATF_CHECK(!exits_saying(a, "pod list", 0, "weave-hc"));
+	ATF_CHECK(!exits_saying(a, "pod guard", 0, "weave-hc"));
+	ATF_CHECK(!exits_saying(a, "ip list", 0, "10.32.0.32"));
 	net_run(a->ns, "ip link delete weave-hc");
 	NET_WAIT(
 	    net_try(a->ns,
 		"bridge fdb show dev weave-hc 2>&1 | grep -q ^0a:68") == 0);
-	ATF_CHECK(!says(a, "report", 0, "0a:68:"));
+	ATF_CHECK(!exits_saying(a, "report", 0, "0a:68:"));
 }
 
 static bool
@@ -138,7 +141,7 @@ static void
 reload(const char *file)
 {
 	net_write_file(a->file, file);
-	ATF_REQUIRE_MSG(says(a, "config reload", 0, ""), "%s", out);
+	ATF_REQUIRE_MSG(exits_saying(a, "config reload", 0, ""), "%s", printed);
 }
 
 TEST(check_that_is_off_has_no_process_and_no_device)
@@ -157,22 +160,22 @@ TEST(check_that_is_off_has_no_process_and_no_device)
 TEST(unused_target_gets_note)
 {
 	start_alone("10.32.0.0/30", "health-target: " OUTSIDE "\n");
-	NET_WAIT(says(a, "status", 0,
+	NET_WAIT(exits_saying(a, "status", 0,
 	    "Note: health-target " OUTSIDE
 	    ":443 is not checked, because this host is no gateway"));
-	NET_WAIT(says(a, "ip expose", 0, ""));
-	NET_WAIT(says(a, "status", 0, "two free addresses"));
+	NET_WAIT(exits_saying(a, "ip expose", 0, ""));
+	NET_WAIT(exits_saying(a, "status", 0, "two free addresses"));
 	reload("health-target: " OUTSIDE "\nhealth-check: no\n");
-	NET_WAIT(says(a, "status", 0, "because health-check is off"));
+	NET_WAIT(exits_saying(a, "status", 0, "because health-check is off"));
 	reload("health-check: no\n");
-	NET_WAIT(!says(a, "status", 0, "health-target"));
+	NET_WAIT(!exits_saying(a, "status", 0, "health-target"));
 }
 
 /* The check has used the last addresses, but pods get them and are reached. */
 TEST(pods_get_every_address_of_tiny_range)
 {
 	start_alone("10.32.0.0/29", "");
-	NET_WAIT(says(a, "ip expose", 0, "10.32.0.1/29"));
+	NET_WAIT(exits_saying(a, "ip expose", 0, "10.32.0.1/29"));
 	NET_WAIT(has_sent());
 	net_run(a->ns, "ip neigh | grep -q '^10.32.0.6 .* 0a:68:'");
 	for (int i = 0; i < 5; i++) {
@@ -193,7 +196,7 @@ full_size_is(int mtu)
 	start_alone("10.32.0.0/12", file);
 	net_run(a->ns,
 	    RULE("ip", "forward", "ip length %d udp sport 8080 counter"), mtu);
-	NET_WAIT(says(a, "ip allocate x", 0, ""));
+	NET_WAIT(exits_saying(a, "ip allocate x", 0, ""));
 	NET_WAIT(
 	    net_try(a->ns, "nft list table ip t | grep -q 'packets 0'") != 0);
 }
@@ -212,13 +215,13 @@ TEST(probe_has_largest_mtu)
 TEST(probes_overrule_misread_chain)
 {
 	start_alone("10.32.0.0/12", "");
-	NET_WAIT(says(a, "ip allocate x", 0, ""));
+	NET_WAIT(exits_saying(a, "ip allocate x", 0, ""));
 	net_run(a->ns,
 	    RULE("ip", "forward", "policy drop; ip daddr 10.32.0.0/12 accept"));
 	NET_WAIT(host_log_has(a, "drops forwarded"));
-	NET_WAIT(says(a, "status", 0, "ok: "));
+	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
 	net_run(a->ns, "nft flush table ip t");
-	NET_WAIT(says(a, "status", 0, "drops forwarded"));
+	NET_WAIT(exits_saying(a, "status", 0, "drops forwarded"));
 }
 
 static void
@@ -231,10 +234,10 @@ drop_ipv6(const char *range)
 	    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0 && " RULE(
 		"ip6", "forward", "tcp dport 8080 drop"));
 	host_start(a);
-	NET_WAIT(says(a, "ip allocate x", 0, ""));
-	NET_WAIT(says(a, "status", 0, "fails: IPv6 packets"));
+	NET_WAIT(exits_saying(a, "ip allocate x", 0, ""));
+	NET_WAIT(exits_saying(a, "status", 0, "fails: IPv6 packets"));
 	net_run(a->ns, "nft delete table ip6 t");
-	NET_WAIT(says(a, "status", 0, "ok: "));
+	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
 }
 
 TEST(dropped_ipv6_in_dual_stack_warns)
@@ -253,7 +256,8 @@ TEST(firewall_for_other_subnet_warns)
 	begin(false);
 	net_run(a->ns,
 	    RULE("ip", "forward", "policy drop; ip saddr 10.99.0.0/16 accept"));
-	NET_WAIT(says(a, "status", 0, "chain c of table ip t drops forwarded"));
+	NET_WAIT(exits_saying(
+	    a, "status", 0, "chain c of table ip t drops forwarded"));
 	ATF_CHECK(!host_log_has(a, "health check"));
 }
 
@@ -262,14 +266,14 @@ query_warns(const char *name)
 {
 	net_try(
 	    a->ns, "dig +tries=1 +time=1 @%s %s >/dev/null", a->address, name);
-	return says(a, "status", 0, "no upstream name server answers");
+	return exits_saying(a, "status", 0, "no upstream name server answers");
 }
 
 TEST(silent_upstream_server_warns)
 {
 	begin(false);
 	NET_WAIT(query_warns("example.org"));
-	NET_WAIT_LONG(60, says(a, "status", 0, "ok: "));
+	NET_WAIT_LONG(60, exits_saying(a, "status", 0, "ok: "));
 }
 
 /* Twice the time after which a silent server is a warning. */
@@ -279,7 +283,7 @@ queries_never_warn(void)
 	const uint64_t begun = net_now();
 
 	host_start(a);
-	NET_WAIT(says(a, "status", 0, "ok: "));
+	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
 	while (net_now() - begun < 20000) {
 		ATF_REQUIRE(!query_warns("example.org"));
 		net_pause_since(begun);
@@ -338,12 +342,12 @@ TEST(loss_of_large_packets_warns)
 	if (net_fork() == 0)
 		_exit(net_try(
 		    web->ns, "ping -qi 0.02 -s 900 -w 200 %s", db->address));
-	NET_WAIT(says(a, "status", 0, "loses packets again and again"));
-	ATF_CHECK_MSG(says(a, "doctor host2", 1, "loss 4") ||
-		strstr(out, "loss 5") != NULL,
-	    "%s", out);
+	NET_WAIT(exits_saying(a, "status", 0, "loses packets again and again"));
+	ATF_CHECK_MSG(exits_saying(a, "doctor host2", 1, "loss 4") ||
+		strstr(printed, "loss 5") != NULL,
+	    "%s", printed);
 	net_run(b->ns, UNDO);
-	NET_WAIT(says(a, "status", 0, "ok: "));
+	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
 }
 
 /* Sends by TCP from host a to host b as fast as it can, and never returns. */
@@ -362,8 +366,8 @@ back_up(uint16_t port)
 	(void)!connect(client, (const struct sockaddr *)&at, sizeof(at));
 	NET_WAIT((taken = accept(server, NULL, NULL)) != -1);
 	for (;; usleep(20000)) {
-		send(client, out, sizeof(out), MSG_DONTWAIT);
-		recv(taken, out, sizeof(out), MSG_DONTWAIT);
+		send(client, scratch, sizeof(scratch), MSG_DONTWAIT);
+		recv(taken, scratch, sizeof(scratch), MSG_DONTWAIT);
 	}
 }
 
@@ -382,8 +386,8 @@ TEST(backup_on_slow_link_never_warns)
 			back_up(port);
 	for (begun = net_now(); net_now() - begun < 45000; usleep(200000)) {
 		pod_pings(web, db, 56);
-		ATF_REQUIRE_MSG(
-		    !says(a, "status", 0, "loses packets"), "%s", out);
+		ATF_REQUIRE_MSG(!exits_saying(a, "status", 0, "loses packets"),
+		    "%s", printed);
 	}
 }
 
@@ -407,22 +411,22 @@ TEST(flapping_mac_warns)
 	    net_try(clones[1],
 		"ping -bqc 1 -W 0.01 -I eth0 255.255.255.255 >/dev/null 2>&1") >=
 		0 &&
-	    says(a, "status", 0, "02:00:00:00:00:99 keeps moving"));
-	NET_WAIT(!says(a, "status", 0, "keeps moving"));
+	    exits_saying(a, "status", 0, "02:00:00:00:00:99 keeps moving"));
+	NET_WAIT(!exits_saying(a, "status", 0, "keeps moving"));
 }
 
 TEST(flapping_peer_warns)
 {
 	begin(true);
 	for (int i = 0; i < 4; i++) {
-		ATF_CHECK(!says(a, "status", 0, "keeps dropping"));
+		ATF_CHECK(!exits_saying(a, "status", 0, "keeps dropping"));
 		host_kill(b, 9);
-		NET_WAIT(!says(a, "peer topology", 0, "host2"));
+		NET_WAIT(!exits_saying(a, "peer topology", 0, "host2"));
 		host_start(b);
 		NET_WAIT(host_connected(a, b));
 	}
-	NET_WAIT(says(a, "status", 0, "keeps dropping"));
-	NET_WAIT_LONG(70, !says(a, "status", 0, "keeps dropping"));
+	NET_WAIT(exits_saying(a, "status", 0, "keeps dropping"));
+	NET_WAIT_LONG(70, !exits_saying(a, "status", 0, "keeps dropping"));
 }
 
 TEST(address_warning_ends_when_owner_returns)
@@ -435,20 +439,20 @@ TEST(address_warning_ends_when_owner_returns)
 		host_option(host, "ipalloc-range", "10.32.0.0/29");
 		host_start(host);
 	}
-	NET_WAIT(says(b, "ip allocate far", 0, ""));
+	NET_WAIT(exits_saying(b, "ip allocate far", 0, ""));
 	for (int i = 0; i < 3; i++) {
 		char command[32];
 
 		snprintf(command, sizeof(command), "ip allocate x%d", i);
-		ATF_REQUIRE(says(a, command, 0, ""));
+		ATF_REQUIRE(exits_saying(a, command, 0, ""));
 	}
 	net_cut(a, b);
-	ATF_REQUIRE(!says(a, "-w 1 ip allocate y", 0, ""));
-	NET_WAIT(says(a, "status", 0, "got no address"));
-	NET_WAIT_LONG(120, says(a, "status", 0, "unreachable host"));
+	ATF_REQUIRE(!exits_saying(a, "-w 1 ip allocate y", 0, ""));
+	NET_WAIT(exits_saying(a, "status", 0, "got no address"));
+	NET_WAIT_LONG(120, exits_saying(a, "status", 0, "unreachable host"));
 	net_heal(net);
-	NET_WAIT(
-	    host_connected(a, b) && !says(a, "status", 0, "got no address"));
+	NET_WAIT(host_connected(a, b) &&
+	    !exits_saying(a, "status", 0, "got no address"));
 }
 
 TEST_SETUP()

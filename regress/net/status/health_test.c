@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
@@ -15,15 +16,6 @@
 
 #define HTTP "127.0.0.1:6782"
 #define NOTICED_MS 10000 /* a fault should show within this time */
-
-static char output[65536];
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, output, sizeof(output), command);
-	return strstr(output, text) != NULL;
-}
 
 static bool
 page_says(struct host *host, const char *path, int status, const char *text)
@@ -37,7 +29,7 @@ static bool
 is_well(struct host *host)
 {
 	return says(host, "status", "Status: in force\n") &&
-	    strstr(output, "weaved's") == NULL &&
+	    strstr(printed, "weaved's") == NULL &&
 	    page_says(host, "/readyz", 200, "ready");
 }
 
@@ -83,12 +75,12 @@ check_sent(struct host *host, const char *name, const char *text)
 	bool engine = strcmp(name, "engine") == 0;
 	char series[64];
 
-	ATF_CHECK_MSG(strstr(output, "parent: pid") != NULL, "%s", output);
-	ATF_CHECK(!engine || strstr(output, "Connections:") == NULL);
+	ATF_CHECK_MSG(strstr(printed, "parent: pid") != NULL, "%s", printed);
+	ATF_CHECK(!engine || strstr(printed, "Connections:") == NULL);
 	ATF_CHECK(says(host, "-j status", text));
-	ATF_CHECK_EQ(1, host_ctl(host, output, sizeof(output), "doctor"));
-	ATF_CHECK_MSG(strstr(output, text) != NULL, "%s", output);
-	ATF_CHECK_MSG(says(host, "doctor 10.77.0.1:6783", text), "%s", output);
+	ATF_CHECK_EQ(1, host_ctl(host, printed, sizeof(printed), "doctor"));
+	ATF_CHECK_MSG(strstr(printed, text) != NULL, "%s", printed);
+	ATF_CHECK_MSG(says(host, "doctor 10.77.0.1:6783", text), "%s", printed);
 	ATF_CHECK_EQ(!policies, says(host, "policy", "Status: in force"));
 	if (strcmp(name, "http") == 0)
 		return;

@@ -238,7 +238,7 @@ build(void)
 	host_start(a);
 	host_start(b);
 	for (int i = 0; i < 2; i++) {
-		NET_WAIT(says(&a[i], "ip expose", 0, ""));
+		NET_WAIT(exits_saying(&a[i], "ip expose", 0, ""));
 		pods[i][0] = guarded_pod(&a[i], "shop", "first", "");
 		/* A range without any free address is a true warning. */
 		pods[i][1] = i == 1 && strstr(site.range, "/29") != NULL
@@ -246,7 +246,8 @@ build(void)
 		    : guarded_pod(&a[i], "shop", "second", "");
 		if (site.ipv6)
 			listen_by_ipv6(pods[i][1]);
-		ATF_REQUIRE(site.exposed || says(&a[i], "ip hide", 0, ""));
+		ATF_REQUIRE(
+		    site.exposed || exits_saying(&a[i], "ip hide", 0, ""));
 	}
 	for (int i = 0; i < 2 && site.routed; i++)
 		route_back(&a[i]);
@@ -292,8 +293,8 @@ flows(void)
 static bool
 warns(void)
 {
-	return says(a, "status", 0, "Warning:") ||
-	    says(b, "status", 0, "Warning:");
+	return exits_saying(a, "status", 0, "Warning:") ||
+	    exits_saying(b, "status", 0, "Warning:");
 }
 
 /* A warning is lasting if it outlives another three rounds. */
@@ -334,7 +335,7 @@ draw(unsigned seed, struct outcome *outcome)
 	    0;
 	outcome->finished = true;
 	if (outcome->alarm)
-		printf("draw %u warns:\n%s", seed, out);
+		printf("draw %u warns:\n%s", seed, printed);
 }
 
 TEST(healthy_hosts_raise_no_alarm)

@@ -10,6 +10,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/quota.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define METRICS "127.0.0.1:6782"
@@ -52,19 +53,6 @@ lane_metric(struct host *host, size_t lane, const char *name)
 	return web_metric(web_get(host, METRICS, "/metrics"), series);
 }
 
-/* Returns true if weavectl exits with this status and prints these words. */
-static bool
-says(struct host *host, const char *command, int status, const char *words)
-{
-	char output[8192];
-	int result;
-
-	net_enter(host->ns);
-	result = host_ctl(host, output, sizeof(output), command);
-	net_leave(host->net);
-	return result == status && strstr(output, words) != NULL;
-}
-
 /*
  * Sends one flow as fast as the kernel takes it, until the process is killed.
  */
@@ -104,11 +92,13 @@ TEST(status_shows_each_lane)
 	NET_WAIT(lane_metric(pair.a, LANES - 1, "frames_in_total") > 0);
 	NET_WAIT(lane_metric(pair.a, LANES - 1, "busy_seconds_total") > 0);
 	ATF_CHECK_EQ(-1, lane_number(pair.a, LANES, "Port"));
-	ATF_CHECK(says(pair.a, "status", 0, "busy, sends from port 61010\n"));
-	ATF_CHECK(says(pair.a, "doctor", 0, "no problem"));
-	ATF_CHECK(!says(pair.a, "doctor", 0, "lanes"));
+	ATF_CHECK(
+	    exits_saying(pair.a, "status", 0, "busy, sends from port 61010\n"));
+	ATF_CHECK(exits_saying(pair.a, "doctor", 0, "no problem"));
+	ATF_CHECK(!exits_saying(pair.a, "doctor", 0, "lanes"));
 
-	ATF_CHECK(says(pair.b, "status", 0, "busy, sends from port 6783\n"));
+	ATF_CHECK(
+	    exits_saying(pair.b, "status", 0, "busy, sends from port 6783\n"));
 	ATF_CHECK(lane_number(pair.b, 0, "FramesOut") >= LANES);
 	ATF_CHECK_EQ(-1, lane_number(pair.b, 1, "Port"));
 	net_check(pair.net);
@@ -123,11 +113,11 @@ TEST(shared_port)
 	    "nft 'table inet strict { chain c { type filter hook input "
 	    "priority 0; udp dport 6783 udp sport != 6783 drop; }; }'");
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(says(pair.a, "doctor", 0,
+	NET_WAIT(exits_saying(pair.a, "doctor", 0,
 	    "note     lanes      lanes share port 6783 towards 1 of 1"));
 	NET_WAIT(lane_metric(pair.a, 1, "shared_peers") == 1);
 	ATF_CHECK_EQ(0, lane_metric(pair.a, 0, "shared_peers"));
-	ATF_CHECK(says(pair.a, "status", 0,
+	ATF_CHECK(exits_saying(pair.a, "status", 0,
 	    "port 61008 (to 1 of 1 peers from port 6783)"));
 	net_check(pair.net);
 }
@@ -145,10 +135,10 @@ TEST_WITH_CLEANUP(lane_at_cpu_quota_is_reported, quota_remove)
 	quota_enter(host_process(pair.a, "engine"));
 	quota_set(5);
 	pid = flood(pair.x, pair.y);
-	NET_WAIT(says(pair.a, "doctor", 1, "at their limit: 1 of 4)"));
+	NET_WAIT(exits_saying(pair.a, "doctor", 1, "at their limit: 1 of 4)"));
 	ATF_REQUIRE(kill(pid, SIGKILL) == 0 && waitpid(pid, NULL, 0) == pid);
 	quota_set(0);
 	/* A lane that sleeps must not keep showing its last load. */
-	NET_WAIT(says(pair.a, "doctor", 0, "no problem"));
+	NET_WAIT(exits_saying(pair.a, "doctor", 0, "no problem"));
 	net_check(pair.net);
 }

@@ -11,24 +11,16 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define RANGE "10.32.0.0/16"
 
 static struct net *net;
+static char scratch[1 << 17];
 static struct host *a, *b;
-static char out[1 << 17];
 
-static bool
-says(struct host *host, const char *command, int status, const char *words)
-{
-	int got = host_ctl(host, out, sizeof(out), command);
-
-	fprintf(
-	    stderr, "host%d# weavectl %s\n%.3000s", host->number, command, out);
-	return got == status && strstr(out, words) != NULL;
-}
-#define SAYS(...) ATF_REQUIRE(says(__VA_ARGS__))
+#define SAYS(...) ATF_REQUIRE(exits_saying(__VA_ARGS__))
 
 /* The hosts are a line; each has this range and this further setting. */
 static void
@@ -79,7 +71,7 @@ static bool
 is_clean(void)
 {
 	return net_try(a->ns, "ip link | grep -q vethwe") != 0 &&
-	    !says(a, "ip list", 0, "netns");
+	    !exits_saying(a, "ip list", 0, "netns");
 }
 
 /* As after the README's installation: no range, and no pod anywhere. */
@@ -108,15 +100,15 @@ TEST(test_checks_gateway_dns_and_peers)
 	begin(2, RANGE ",fd00:32::/64", "dns", "10.77.0.1:53");
 	SAYS(a, "expose", 0, "");
 	attach(b, "");
-	NET_WAIT(says(a, "test", 0, "ok       pods "));
-	ATF_CHECK(strstr(out, "ok       gateway    fd00:32:") != NULL);
-	ATF_CHECK(strstr(out, "resolves the second pod's name for the first") !=
-	    NULL);
-	ATF_CHECK(!says(a, "status dns", 0, "weavectl-test"));
+	NET_WAIT(exits_saying(a, "test", 0, "ok       pods "));
+	ATF_CHECK(strstr(printed, "ok       gateway    fd00:32:") != NULL);
+	ATF_CHECK(strstr(printed,
+		      "resolves the second pod's name for the first") != NULL);
+	ATF_CHECK(!exits_saying(a, "status dns", 0, "weavectl-test"));
 	filter(a, "input", "udp dport 53 drop");
 	filter(b, "forward", "ip saddr " RANGE " reject");
 	SAYS(a, "test", 1, "run weavectl test on host2");
-	ATF_CHECK(strstr(out, "problem  dns") != NULL);
+	ATF_CHECK(strstr(printed, "problem  dns") != NULL);
 	filter(a, "forward", "meta nfproto ipv6 drop");
 	SAYS(a, "test", 1, "problem  neighbour");
 	ATF_CHECK(is_clean());
@@ -137,7 +129,7 @@ TEST(interrupted_test_cleans_up)
 TEST(test_works_over_sealed_paths)
 {
 	begin(3, NULL, "sealed-only", "yes");
-	NET_WAIT(says(a, "test", 0, "host3 answers"));
+	NET_WAIT(exits_saying(a, "test", 0, "host3 answers"));
 }
 
 TEST(test_notices_outdated_host_ranges)
@@ -151,7 +143,7 @@ TEST(test_notices_outdated_host_ranges)
 	SAYS(b, "reload", 0, "");
 	SAYS(a, "test", 0, "host2 answers");
 	host_stop(b);
-	NET_WAIT(says(a, "status", 0, "1 unreachable host owns"));
+	NET_WAIT(exits_saying(a, "status", 0, "1 unreachable host owns"));
 }
 
 TEST(older_73c48ae5)
@@ -159,7 +151,7 @@ TEST(older_73c48ae5)
 	begin(2, NULL, NULL, NULL);
 	host_stop(b);
 	host_start_release(b, "73c48ae5");
-	NET_WAIT(says(a, "test", 0, "unknown  peer"));
+	NET_WAIT(exits_saying(a, "test", 0, "unknown  peer"));
 	SAYS(b, "test", 1, "too old");
 	SAYS(b, "report", 0, "Router");
 }
@@ -171,7 +163,7 @@ TEST(doctor_traces_from_client_pod)
 	attach(b, "--name proxy 10.32.0.2/24 10.32.1.2/24");
 	attach(b, "--name store 10.32.2.2/24");
 	SAYS(a, "expose 10.32.9.9/16", 0, "");
-	NET_WAIT(says(a, "doctor api store", 1, "api has no route"));
+	NET_WAIT(exits_saying(a, "doctor api store", 1, "api has no route"));
 	SAYS(a, "doctor api proxy", 0, "proxy at 10.32.1.2 belongs to host2");
 	SAYS(a, "doctor api proxy:80", 1, "refuses TCP port 80");
 	SAYS(a, "doctor api", 0, "outside its subnet");
@@ -183,7 +175,7 @@ TEST(doctor_traces_from_client_pod)
 	host_stop(a);
 	host_start(a);
 	SAYS(a, "doctor host2", 1, "cut off");
-	ATF_CHECK(strstr(out, "rmpeer") == NULL);
+	ATF_CHECK(strstr(printed, "rmpeer") == NULL);
 }
 
 /* Without the setting "dns", only Docker knows the names. */
@@ -202,7 +194,7 @@ TEST(docker_names)
 	    listen(fd, 1) == 0);
 	if (net_fork() == 0) {
 		fd = accept(fd, NULL, NULL);
-		_exit(read(fd, out, sizeof(out)) <= 0 ||
+		_exit(read(fd, scratch, sizeof(scratch)) <= 0 ||
 		    dprintf(fd,
 			"HTTP/1.0 200 OK\r\n\r\n[7,{\"Id\":\"abc\",\"Names\":[\"/shop-web-1\"],\"NetworkSettings\":{\"Networks\":{\"w\":{\"IPAddress\":\"10.32.0.7\"}}}}]") <
 			0);
@@ -215,10 +207,10 @@ TEST(docker_names)
 TEST(rotation_leaves_no_warning)
 {
 	begin(3, NULL, NULL, NULL);
-	NET_WAIT(says(a, "status peers", 0, "host3"));
+	NET_WAIT(exits_saying(a, "status peers", 0, "host3"));
 	SAYS(a, "rotate-key --mesh --generate", 0, "");
 	for (int i = 0; i < 3; i++)
-		ATF_CHECK(!says(&a[i], "status", 0, "Warning"));
+		ATF_CHECK(!exits_saying(&a[i], "status", 0, "Warning"));
 }
 
 TEST(departed_host_is_no_warning)
@@ -227,9 +219,9 @@ TEST(departed_host_is_no_warning)
 	SAYS(a, "ip allocate x", 0, "");
 	SAYS(a, "reset", 0, "");
 	/* The topology may lose the nickname before the news is verified. */
-	NET_WAIT(says(b, "status", 0, " has left the mesh"));
-	ATF_CHECK(strstr(out, a->name) != NULL);
-	ATF_CHECK(strstr(out, "Warning") == NULL);
+	NET_WAIT(exits_saying(b, "status", 0, " has left the mesh"));
+	ATF_CHECK(strstr(printed, a->name) != NULL);
+	ATF_CHECK(strstr(printed, "Warning") == NULL);
 }
 
 TEST(evicted_owner_advises_rmpeer)
@@ -238,12 +230,12 @@ TEST(evicted_owner_advises_rmpeer)
 	SAYS(b, "ip allocate x", 0, "");
 	SAYS(a, "evict --yes host2", 0, "");
 	NET_WAIT(
-	    says(a, "status", 0,
+	    exits_saying(a, "status", 0,
 		"was evicted, but still owns addresses; run weavectl peer remove host2") &&
 	    host_has_cause(a, CAUSE_PASSWORD));
-	ATF_CHECK(!says(a, "status", 0, "Warning"));
+	ATF_CHECK(!exits_saying(a, "status", 0, "Warning"));
 	SAYS(a, "rmpeer host2", 0, "");
-	ATF_CHECK(!says(a, "status", 0, "still owns"));
+	ATF_CHECK(!exits_saying(a, "status", 0, "still owns"));
 }
 
 TEST(settings_are_shown_without_password)
@@ -256,7 +248,7 @@ TEST(settings_are_shown_without_password)
 	begin(1, NULL, "peers", peers);
 	SAYS(a, "log error", 0, "");
 	SAYS(a, "settings", 0, "\nguard: yes\n");
-	ATF_CHECK(strstr(out, NET_PASSWORD) == NULL);
+	ATF_CHECK(strstr(printed, NET_PASSWORD) == NULL);
 	root = host_show(a, "report");
 	ATF_CHECK_STREQ("error", cni_text(root, "Settings.log"));
 	ATF_CHECK_STREQ(

@@ -12,6 +12,7 @@
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/played_kube.h"
 #include "regress/lib/traffic/groups.h"
 
@@ -21,9 +22,9 @@
 #define HOSTS 4
 
 static struct net *net;
+static char scratch[1 << 17];
 static struct host *hosts;
 static struct pod *pods[HOSTS];
-static char out[1 << 17];
 
 /* In a line, each host is connected only to the next. */
 static void
@@ -53,15 +54,6 @@ start(void)
 		    i + 1);
 	}
 	NET_WAIT(net_pings_all(net));
-}
-
-static bool
-says(struct host *host, const char *command, const char *text)
-{
-	net_enter(host->ns);
-	host_ctl(host, out, sizeof(out), command);
-	net_leave(net);
-	return strstr(out, text) != NULL;
 }
 
 static void
@@ -98,7 +90,7 @@ also_gets(int from, int to, struct host *other)
 	NET_WAIT(group_arrives(from, to));
 	traffic_drain(to);
 	for (int i = 0; i < 50; i++)
-		ATF_REQUIRE(send(from, out, 1000, 0) == 1000);
+		ATF_REQUIRE(send(from, scratch, 1000, 0) == 1000);
 	NET_WAIT((got += traffic_drain(to)) >= 50);
 	NET_WAIT(pod_pings(pods[0], pods[other->number - 1], 56));
 	return delivered(other) - before >= 50000;
@@ -158,7 +150,7 @@ TEST(stream_reaches_only_listeners)
 			    clock_us(CLOCK_MONOTONIC) - begun)
 				usleep(500);
 			else
-				sent += send(from, out, sizes[i], 0) > 0;
+				sent += send(from, scratch, sizes[i], 0) > 0;
 			got += traffic_drain(to[0]) + traffic_drain(to[1]);
 		}
 		for (ended = net_now();
@@ -339,7 +331,7 @@ TEST(isolated_pod_answers_queries)
 	kill(engine, SIGKILL);
 	NET_WAIT(host_process(pair.a, "engine") != engine &&
 	    says(pair.a, "multicast list", GROUP) &&
-	    strstr(out, GROUP6) != NULL);
+	    strstr(printed, GROUP6) != NULL);
 	ATF_CHECK(!pod_pings(pair.y, pair.x, 56));
 }
 
@@ -363,7 +355,7 @@ TEST(pod_gets_its_own_multicast_once)
 	NET_WAIT(group_arrives(from, others));
 	traffic_drain(own);
 	for (int i = 0; i < 10; i++)
-		ATF_REQUIRE(send(from, out, 100, 0) == 100);
+		ATF_REQUIRE(send(from, scratch, 100, 0) == 100);
 	NET_WAIT((got += traffic_drain(others)) >= 10);
 	ATF_CHECK_EQ(10, traffic_drain(own));
 }
@@ -389,11 +381,11 @@ TEST(doctor_names_listeners)
 	start_guarded(2, NULL, NULL);
 	await_flooded(hosts, 0);
 	ATF_CHECK_MSG(
-	    says(hosts, "doctor pod " GROUP, "no pod of any"), "%s", out);
+	    says(hosts, "doctor pod " GROUP, "no pod of any"), "%s", printed);
 	group_join(pods[1], GROUP);
 	NET_WAIT(says(hosts, "doctor pod " GROUP, "has listeners on host2"));
 	ATF_CHECK_MSG(
-	    says(hosts, "-j multicast list", "\"listener\""), "%s", out);
+	    says(hosts, "-j multicast list", "\"listener\""), "%s", printed);
 }
 
 /* No fragment waits for reassembly, and the pod's other traffic passes. */
@@ -419,7 +411,7 @@ check_limit(const char *key, const char *value, enum cause cause)
 
 		NET_WAIT(group_arrives(from, to));
 		for (int n = 0; n < 500; n++) {
-			ATF_REQUIRE(send(from, out, 30000, 0) == 30000);
+			ATF_REQUIRE(send(from, scratch, 30000, 0) == 30000);
 			got += traffic_drain(to);
 		}
 		ATF_CHECK_MSG(got > 5 && got < 60 + (net_now() - begun) / 50,
@@ -434,7 +426,7 @@ check_limit(const char *key, const char *value, enum cause cause)
 	NET_WAIT(says(hosts, "status", cause_words(cause)));
 	snprintf(
 	    advice, sizeof(advice), "tv/pod, which sends more than %s", key);
-	ATF_CHECK_MSG(strstr(out, advice) != NULL, "%s", out);
+	ATF_CHECK_MSG(strstr(printed, advice) != NULL, "%s", printed);
 	ATF_CHECK(says(hosts, "doctor other " GROUP, advice));
 	if (cause == CAUSE_GUARD_MULTICAST) {
 		ATF_CHECK(pod_sends_group(pods[0], other, "10.32.0.255", 100));
