@@ -990,7 +990,7 @@ FINDING(613, SCOPE_DIVERTED, WARNING, BY_NETCFG, NONE,
 FINDING(614, SCOPE_MISROUTED, WARNING, BY_NETCFG, NONE,
     "packets to the node %s are dropped, because their sender is bound to an "
     "interface, and would bypass the encryption",
-    "find the program with \"ss -anp | grep %%\"; bind it to an address "
+    "find the program with \"ss -anp | grep %\"; bind it to an address "
     "instead, or add its port to encryption-exempt-ports")
 FINDING(615, SCOPE_CLEARTEXT, WARNING, BY_NETCFG, NONE,
     "packets from the node %s are dropped, because they come in clear although "

@@ -335,6 +335,7 @@ TEST(socket_bound_to_interface_warns)
 	NET_WAIT(sends_and_warns(fd, a, CAUSE_SCOPE_MISROUTED));
 	ATF_CHECK(says(a, "status", "node 10.77.0.3 are dropped"));
 	ATF_CHECK_EQ(HIDDEN, read_wire());
+	ATF_CHECK(says(a, "status", "\"ss -anp | grep %\""));
 	net_run(a->ns, "ss -anp | grep %%");
 	NET_WAIT_LONG(60, !warns(a, CAUSE_SCOPE_MISROUTED));
 }
