@@ -237,7 +237,7 @@ from_nodes_to_terminating_pod() {
 	    -o 'jsonpath={..terminating}'
 	answers ending client1 "$(cluster_ip ending)" 80
 	answers ending 1 "$N2" ending
-	kubectl delete pod ending --grace-period 1 >/dev/null
+	kubectl delete pod ending --force >/dev/null 2>&1
 }
 
 # These clients keep their source ports, so conntrack remembers the old backend.
