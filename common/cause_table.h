@@ -8,6 +8,8 @@
  * FINDING(number, name, severity, the only process that may report it,
  *     line of weavectl doctor, what is wrong, advice)
  *
+ * A comment before a finding says what docs/findings.md prints for each "%s".
+ *
  * The metric words are permanent, too. Causes 1 to 19 have one each; later
  * causes reuse one of these words. There is a counter of failed handshakes for
  * each word of causes 1 to 13, and a counter of ended connections for each word
@@ -541,40 +543,50 @@ FINDING(393, IPAM_LOST, WARNING, BY_ENGINE, IPAM,
     "connect it to its mesh or, if no other host is left, remove ipam.damaged "
     "from its state-directory, set \"ipalloc-init: consensus=1\", and restart "
     "weaved")
+/* %s: HOST */
 FINDING(394, IPAM_SPLIT_BRAIN, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because this host's part of the mesh has "
     "divided the addresses apart from that of %s",
     "run weavectl leave on this host, set \"ipalloc-init: observer\", then "
     "start weaved and its containers again")
+/* %s: ADDRESS | POD | MAC | HOST */
 FINDING(395, ADDRESS_TWICE, WARNING, BY_ENGINE, IPAM,
     "the address %s is in use twice: here by %s, and by the MAC address %s on "
     "%s", "replace one of the two pods")
+/* %s: ADDRESS */
 FINDING(396, ADDRESS_TWICE_HERE, WARNING, BY_ENGINE, IPAM,
     "the address %s is in use twice on this host",
     "weavectl pod list shows where, replace one of the two pods")
+/* %s: SUBNET */
 FINDING(397, SUBNET_FULL, WARNING, BY_ENGINE, IPAM,
     "all addresses of the default subnet %s are in use",
     "remove containers, or set a larger ipalloc-default-subnet")
 
+/* %s: SYSCTL */
 FINDING(400, NO_FORWARDING, WARNING, BY_PARENT, NONE,
     "%s is 0, so pods cannot reach other networks through this host",
     "run: echo net.ipv4.ip_forward=1 | tee -a /etc/sysctl.d/weaved.conf | "
     "sysctl -p -")
+/* %s: SYSCTL */
 FINDING(401, NOT_BRIDGED, WARNING, BY_PARENT, NONE,
     "%s is not 1, so pods get no answers from services",
     "add br_netfilter to /etc/modules, and run: modprobe br_netfilter; "
     "sysctl -w "
     "net.bridge.bridge-nf-call-iptables=1")
+/* %s: BRIDGE | BRIDGE */
 FINDING(402, FIREWALLD, WARNING, BY_NETCFG, NONE,
     "firewalld rejects forwarded packets, including those of pods on %s",
     "run: firewall-cmd --permanent --zone=trusted --add-interface=%s && "
     "firewall-cmd --reload")
+/* %s: CHAIN | BRIDGE | RULES */
 FINDING(403, CHAIN_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops forwarded packets, including those of pods on %s",
     "add this to your saved firewall rules, and run: nft '%s'")
+/* %s: COMMAND */
 FINDING(404, WEAVE_FILTER, WARNING, BY_NETCFG, NONE,
     "old rules of Weave Net remain and may drop packets for pods",
     "to remove them, run: %s")
+/* %s: COMMAND */
 FINDING(405, WEAVE_NAT, WARNING, BY_NETCFG, NONE,
     "old rules of Weave Net still masquerade packets of pods that weaved "
     "would not masquerade", "to remove them, run: %s")
@@ -587,14 +599,21 @@ FINDING(407, WEAK_WEAVE, WARNING, BY_PARENT, NONE,
 FINDING(408, WEAK_MIXED, WARNING, BY_PARENT, NONE,
     "the password is weak: anyone who can connect to a Weave Net router of "
     "the mesh can guess it offline", "choose a longer one")
+/* %s: CHAIN | BRIDGE | RULES */
 FINDING(409, INPUT_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops packets that pods on %s send to this host",
     "add this to your saved firewall rules, and run: nft '%s'")
+/* %s: RANGE | OTHER-RANGE | HOST */
 FINDING(410, OTHER_RANGE, WARNING, BY_ENGINE, NONE,
     "ipalloc-range is %s here, but %s on %s: these hosts cannot share "
     "addresses", "set the same range on all")
+/*
+ * %s: FILE: has WHAT, which counts as part of the password; keep only the
+ * password itself
+ */
 FINDING(411, PASSWORD_STRAY, WARNING, BY_PARENT, NONE,
     "%s", "")
+/* %s: NUMBER */
 FINDING(412, PEERS_FULL, WARNING, BY_PARENT, NONE,
     "the cluster's list of peers has room for about %s nodes and is nearly "
     "full, and nodes beyond that will get no addresses for pods",
@@ -606,25 +625,30 @@ FINDING(413, POLICIES_BYPASSED, WARNING, BY_PARENT, NONE,
     "sysctl -w "
     "net.bridge.bridge-nf-call-iptables=1 "
     "net.bridge.bridge-nf-call-ip6tables=1")
+/* %s: CAUSE */
 FINDING(414, POLICIES_REFUSED, WARNING, BY_NETCFG, NONE,
     "network policies are not in force: %s", "weaved tries again")
 FINDING(415, FAST_RIGHT, NOTE, BY_PARENT, FAST,
     "fast path not usable: no permission to load BPF programs (CAP_BPF)", "")
 FINDING(416, FAST_PROGRAM, NOTE, BY_PARENT, FAST,
     "fast path not usable: this kernel refuses the BPF program", "")
+/* %s: DEVICE | ERROR */
 FINDING(417, FAST_DEVICE, NOTE, BY_PARENT, FAST,
     "fast path not usable: %s: %s", "")
 FINDING(418, FAST_VXLAN, NOTE, BY_PARENT, FAST,
     "fast path not usable: no VXLAN in this kernel", "")
+/* %s: PORT */
 FINDING(419, FAST_PORT, NOTE, BY_PARENT, FAST,
     "fast path not usable: UDP port %s is in use", "")
 FINDING(420, FAST_FILTER, NOTE, BY_PARENT, FAST,
     "fast path not usable: no tc-BPF in this kernel", "")
 FINDING(421, FAST_IPSEC, NOTE, BY_PARENT, FAST,
     "fast path not usable: no IPsec in this kernel", "")
+/* %s: PORT | HOST */
 FINDING(422, FAST_SILENT, NOTE, BY_ENGINE, FAST,
     "fast path not usable: UDP port %s is not open in both directions with %s",
     "")
+/* %s: NUMBER | HOST */
 FINDING(423, FAST_NARROW, NOTE, BY_ENGINE, FAST,
     "fast path not usable: packets of %s bytes are too long for the path to %s",
     "")
@@ -632,19 +656,24 @@ FINDING(424, FAST_ESP, NOTE, BY_PARENT, FAST,
     "fast path not usable: no ESP in this kernel", "")
 FINDING(425, FAST_AES_GCM, NOTE, BY_PARENT, FAST,
     "fast path not usable: no AES-GCM for ESP in this kernel", "")
+/* %s: HOST */
 FINDING(426, FAST_ID, NOTE, BY_ENGINE, FAST,
     "fast path not usable: it supports at most 4096 peers, and %s is not one "
     "of them", "")
+/* %s: PORT | HOST */
 FINDING(427, FAST_ESP_SILENT, NOTE, BY_ENGINE, FAST,
     "fast path not usable: IP protocol 50 (ESP) or UDP port %s is not open in "
     "both directions with %s", "")
+/* %s: CAUSE */
 FINDING(428, GUARD_FAILED, WARNING, BY_NETCFG, NONE,
     "the guard is not in force: %s",
     "it needs Linux 5.5 with nftables for bridges, and weaved tries again; "
     "\"guard: no\" turns it off")
+/* %s: CHAIN | BRIDGE | COMMAND */
 FINDING(429, IPTABLES_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops forwarded packets, including those of pods on %s",
     "add this to your saved firewall rules, and run: %s")
+/* %s: CAUSE */
 FINDING(430, POLICIES_PARTLY, WARNING, BY_NETCFG, NONE,
     "broadcasts, multicasts, frames with a VLAN tag and further addresses of "
     "pods get around network policies: %s",
@@ -652,6 +681,7 @@ FINDING(430, POLICIES_PARTLY, WARNING, BY_NETCFG, NONE,
     "(CONFIG_NF_TABLES_BRIDGE), and it tries again")
 REFUSAL(433, ENDPOINT_FAILED, "cannot make or remove the veth %s: %s")
 REFUSAL(434, NOT_DOCKERS, "the address or interface is not one of Docker's")
+/* %s: PORT | MTU | NUMBER */
 FINDING(435, MTU_MIXED, WARNING, BY_NETCFG, NONE,
     "port %s has the MTU %s, so it loses the larger packets of others, which "
     "have up to %s", "replace the pods whose MTU differs from the setting mtu")
@@ -660,34 +690,47 @@ FINDING(436, NO_FORWARDING6, WARNING, BY_PARENT, NONE,
     "run: echo net.ipv6.conf.all.forwarding=1 | tee -a "
     "/etc/sysctl.d/weaved.conf | sysctl -p -; if routers advertise this "
     "host's routes, first set net.ipv6.conf.INTERFACE.accept_ra=2 in that way")
+/* %s: FAMILY | RANGES */
 FINDING(437, CLUSTER_FAMILY, WARNING, BY_KUBE, NONE,
     "this node has %s in Kubernetes, but pods get no such addresses, so "
     "services of that family have no endpoints",
     "on all nodes, set ipalloc-range (IPALLOC_RANGE) to %s")
+/* %s: NAME */
 FINDING(445, PROCESS_SILENT, WARNING, BY_PARENT, NONE,
     "weaved's %s process does not answer", "if that lasts, restart weaved")
+/* %s: NAME */
 FINDING(446, PROCESS_DYING, WARNING, BY_PARENT, NONE,
     "weaved's %s process keeps dying", "see the log")
+/* %s: OBJECTS | ERROR */
 FINDING(447, WATCH_STUCK, WARNING, BY_KUBE, NONE,
     "weaved cannot read changes of the cluster's %s: %s",
     "check the API server and the network to it")
+/*
+ * %s: OBJECTS | NAME | the effect, such as "all pods of its namespace are
+ * isolated"
+ */
 FINDING(448, OBJECT_IGNORED, WARNING, BY_KUBE, NONE,
     "the list of %s is incomplete, because %s is invalid or too large, or "
     "there are too many", "%s")
+/* %s: POD */
 FINDING(449, POD_UNKNOWN, WARNING, BY_KUBE, NONE,
     "pod %s can have no connections, because its network policies are "
     "unknown: the API server does not list it",
     "if it is a static pod, see in the kubelet's log why it has no mirror pod")
+/* %s: HOST | PORT */
 FINDING(440, BY_TCP, WARNING, BY_ENGINE, NONE,
     "frames to %s go by TCP, which is slow, because UDP packets do not pass",
     "open UDP port %s in both directions")
+/* %s: NUMBER */
 FINDING(442, PORTS_SHORT, WARNING, BY_NETCFG, NONE,
     "the bridge is close to the kernel's limit of %s ports, beyond which pods "
     "cannot be attached on this host", "move pods to other hosts")
+/* %s: NUMBER | FAMILY */
 FINDING(443, NEIGHBOURS_SHORT, WARNING, BY_NETCFG, NONE,
     "the neighbour table, which all pods of this host share, is close to its "
     "limit of %s entries, beyond which packets are lost",
     "raise the sysctl net.%s.neigh.default.gc_thresh3 in /etc/sysctl.d")
+/* %s: NUMBER */
 FINDING(444, CONNTRACK_SHORT, WARNING, BY_NETCFG, NONE,
     "conntrack is close to its limit of %s connections, beyond which new "
     "connections are dropped",
@@ -695,15 +738,18 @@ FINDING(444, CONNTRACK_SHORT, WARNING, BY_NETCFG, NONE,
 
 FINDING(450, MOVED, NOTE, BY_NETCFG, NONE,
     "weaved took over from Weave Net here and removed its firewall rules", "")
+/* %s: SOME | ALL | LIMIT */
 FINDING(451, RELAYED, NOTE, BY_ENGINE, NONE,
     "this host is connected to %s of %s other hosts, and these relay traffic "
     "to the rest, because a host may have only %s connections "
     "(connection-limit)", "")
+/* %s: RANGE */
 FINDING(452, NO_RANGE, NOTE, BY_ENGINE, NONE,
     "other hosts assign addresses from %s, but this host has no "
     "ipalloc-range, so its pods may get addresses that are in use",
     "set the same range here")
 
+/* %s: HOST */
 FINDING(469, REAUTH_REFUSED, WARNING, BY_ENGINE, NONE,
     "%s now has another password than this host, so their connection may end "
     "within ten minutes",
@@ -714,16 +760,23 @@ FINDING(470, NO_STATUS, WARNING, BY_CLIENT, NONE,
     "the state of the mesh is unknown", "see the log")
 FINDING(471, NO_TAP, WARNING, BY_CLIENT, NONE,
     "weaved has not created its TAP device yet", "if that lasts, see the log")
+/* %s: NAME */
 FINDING(472, PROCESS_STARTING, WARNING, BY_CLIENT, NONE,
     "the %s process is still starting", "if that lasts, see the log")
 FINDING(473, GUARD_PENDING, WARNING, BY_CLIENT, NONE,
     "the guard is not in force", "see the log")
+/* %s: STATE */
 FINDING(474, POLICIES_STATE, WARNING, BY_CLIENT, NONE,
     "network policies: %s", "see weavectl policy")
+/*
+ * %s: retrying | TIME: CAUSE | depends on the cause, as in weavectl doctor HOST
+ */
 FINDING(475, NOT_ESTABLISHED, WARNING, BY_CLIENT, CONNECTION,
     "%s for %s", "%s")
+/* %s: HOST */
 FINDING(476, NO_PATH, WARNING, BY_CLIENT, CONNECTION,
     "no path leads to %s", "see weavectl peer list")
+/* %s: PATH-MTU | MTU | PATH-MTU */
 FINDING(477, PATH_NARROW, WARNING, BY_CLIENT, MTU,
     "the path allows only %s, but pods use %s; larger packets are fragmented "
     "or refused",
@@ -733,42 +786,55 @@ FINDING(478, PASSWORD_PREVIOUS, WARNING, BY_CLIENT, PASSWORD,
     "the connection has a password that this host no longer accepts, so it "
     "ends within ten minutes",
     "give both hosts the same password, and run weavectl config reload")
+/* %s: TIME | HOST */
 FINDING(479, KEYS_OLD, WARNING, BY_CLIENT, KEYS,
     "the keys are %s old, which is too old to send with",
     "%s does not renew the keys; see its log")
+/* %s: ERROR */
 FINDING(480, IPAM_UNSAVED, WARNING, BY_CLIENT, IPAM,
     "weaved cannot save which addresses are assigned: %s",
     "make room in the state-directory, or repair its file system")
+/* %s: RANGE */
 FINDING(481, RANGE_FULL, WARNING, BY_CLIENT, IPAM,
     "all addresses of %s are in use",
     "remove containers, or set a larger ipalloc-range on all hosts")
+/* %s: CAUSE */
 FINDING(482, PODS_WAIT, WARNING, BY_CLIENT, IPAM,
     "new pods get no address: %s", "see weavectl ip owners")
+/* %s: NUMBER | hosts own */
 FINDING(483, OWNERS_GONE, WARNING, BY_CLIENT, IPAM,
     "%s unreachable %s addresses", "see weavectl ip owners")
+/* %s: CONFLICT */
 FINDING(484, IPAM_CONFLICT, WARNING, BY_CLIENT, IPAM,
     "hosts disagree about addresses: %s",
     "weavectl(8) explains conflicts under ip owners")
+/* %s: NUMBER | LOAD | | , or more workers */
 FINDING(485, LANE_BUSY, WARNING, BY_CLIENT, LANES,
     "lane %s is %s% busy, which limits throughput%s",
     "if a CPU quota (cgroup) or other programs hold weaved back, give it more "
     "cores%s; one flow uses only one lane")
+/* %s: PORT | SOME | ALL | OTHER-PORT */
 FINDING(486, LANES_SHARE, NOTE, BY_CLIENT, LANES,
     "lanes share port %s towards %s of %s peers, because tests from their own "
     "ports, such as %s, get no answer; probably NAT or a firewall blocks "
     "them, or they take a link with a smaller MTU",
     "for more throughput, let the peers accept any source port")
+/* %s: MTU | OTHER-MTU | HOST | LOWER-MTU */
 FINDING(487, MTU_DIFFERS, NOTE, BY_CLIENT, MTU,
     "pods use %s here, but %s on %s, so larger packets are fragmented or "
     "refused", "set mtu: %s on all hosts")
+/* %s: PATH-MTU | MTU | PATH-MTU */
 FINDING(488, MTU_SMALL, NOTE, BY_CLIENT, MTU,
     "the paths to all peers allow %s, but pods use only %s",
     "for more throughput, set mtu: %s on all hosts")
 
+/* %s: FILE | how to set a real password */
 FINDING(500, PASSWORD_PUBLIC, WARNING, BY_PARENT, NONE,
     "ANYBODY CAN JOIN THIS MESH: the password in %s is a public text", "%s")
+/* %s: FILE | how to set a real password */
 FINDING(501, PASSWORD_KEPT, WARNING, BY_PARENT, NONE,
     "weaved keeps the previous password, because %s holds a public text", "%s")
+/* %s: DIRECTORY */
 FINDING(502, STATE_READ_ONLY, WARNING, BY_PARENT, NONE,
     "the state-directory %s is read-only, so new pods get no addresses and "
     "changes are not saved", "repair its file system")
@@ -777,9 +843,11 @@ FINDING(503, FAST_KERNEL, NOTE, BY_PARENT, FAST,
 FINDING(504, FAST_MEMORY, NOTE, BY_PARENT, FAST,
     "fast path not usable: before Linux 5.11 it needs more locked memory",
     "raise that limit (ulimit -l), or give weaved CAP_SYS_RESOURCE")
+/* %s: ADDRESS */
 FINDING(505, LISTEN_LOST, WARNING, BY_PARENT, NONE,
     "this host no longer has the address %s, so no peer can connect",
     "restore it, or change the setting listen and restart weaved")
+/* %s: ADDRESS | RANGE */
 FINDING(506, SERVICES_INSIDE, WARNING, BY_PARENT, NONE,
     "the Service address %s is inside ipalloc-range %s, so pods reach no "
     "Service and no DNS",
@@ -789,11 +857,13 @@ FINDING(507, NO_PLUGIN, WARNING, BY_KUBE, NONE,
     "this node is not Ready, because the kubelet finds no network plugin",
     "see the log of the container weave-cni, and check that it writes to the "
     "directories that the container runtime reads")
+/* %s: PODS */
 FINDING(508, PODS_ELSEWHERE, WARNING, BY_KUBE, NONE,
     "pods are not on weaved's network, so they are neither encrypted nor "
     "isolated: %s",
     "remove any other network's file from the node's CNI directory "
     "(/etc/cni/net.d), then delete these pods")
+/* %s: SUBNET | RANGE */
 FINDING(509, POD_CIDR, NOTE, BY_KUBE, CLUSTER,
     "this node's podCIDR %s is outside ipalloc-range %s",
     "if kube-proxy's --cluster-cidr is outside, too, then it masquerades "
@@ -802,21 +872,26 @@ FINDING(509, POD_CIDR, NOTE, BY_KUBE, CLUSTER,
 FINDING(510, PODS_UNCHECKED, NOTE, BY_KUBE, CLUSTER,
     "weaved cannot check that this node's pods have its network, because the "
     "API server does not let it list pods", "")
+/* %s: ADDRESS | ERROR */
 FINDING(511, DNS_PORT, WARNING, BY_PARENT, NONE,
     "names are not answered here, because weaved cannot listen on %s: %s",
     "free that port or change the setting dns, and restart weaved")
+/* %s: ADDRESS */
 FINDING(512, DNS_ADDRESS, WARNING, BY_PARENT, NONE,
     "no container can ask for names, because this host lacks the address %s",
     "start Docker if its bridge has it, or change the setting dns")
+/* %s: HOST | another key, or none | PEER-ID */
 FINDING(513, KEY_CHANGED, WARNING, BY_PARENT, NONE,
     "%s has %s, unlike before, so it may be an impostor",
     "if it was reinstalled or downgraded, run: weavectl peer trust %s")
 FINDING(514, PASSWORD_STOLEN, WARNING, BY_PARENT, NONE,
     "the password is marked as stolen, so only hosts with a pinned key can "
     "connect", "if no eviction is running, repeat weavectl peer evict")
+/* %s: HOST | CAUSE */
 FINDING(515, SEALED_ONLY, WARNING, BY_ENGINE, NONE,
     "sealed-only drops the packets for %s, because relays could read them: %s",
     "run weavectl doctor with that peer")
+/* %s: NAME */
 FINDING(516, TIERS_UNSUPPORTED, WARNING, BY_KUBE, NONE,
     "weaved does not understand all of the ClusterNetworkPolicy %s, "
     "and such a rule accepts nothing, or denies everything if "
@@ -828,18 +903,23 @@ FINDING(517, TIERS_FORBIDDEN, NOTE, BY_KUBE, CLUSTER,
 REFUSAL(518, NEEDS_PORT,
     "a ClusterNetworkPolicy decides by the port here; give one, as in "
     "shop/web:80")
+/* %s: NAME | FILE */
 FINDING(519, RESTART_DUE, WARNING, BY_PARENT, NONE,
     "the setting %s has changed in %s, which takes effect only after a restart",
     "run: systemctl restart weaved")
+/* %s: NAME | FILE */
 FINDING(520, RELOAD_DUE, WARNING, BY_PARENT, NONE,
     "the setting %s has changed in %s, but is not in force yet",
     "run: weavectl config reload")
+/* %s: FILE */
 FINDING(521, CONF_BROKEN, WARNING, BY_PARENT, NONE,
     "%s has an error now, so weaved would not start again",
     "correct what \"weaved -n\" names")
+/* %s: ADDRESS */
 FINDING(522, OLD_RANGE, WARNING, BY_NETCFG, NONE,
     "pods still have addresses of the previous ipalloc-range, so the bridge "
     "keeps %s", "replace these pods")
+/* %s: PEER-ID */
 FINDING(523, OWN_KEY_LOST, WARNING, BY_PARENT, NONE,
     "the file host-key in the state directory was damaged or missing, so this "
     "host has a new key, and its peers take it for an impostor",
@@ -847,19 +927,24 @@ FINDING(523, OWN_KEY_LOST, WARNING, BY_PARENT, NONE,
     "hosts, and restart weaved")
 
 /* The setting host-ranges. */
+/* %s: ERROR */
 FINDING(530, RANGES_UNREAD, WARNING, BY_PARENT, IPAM,
     "the file of host-ranges cannot be used, so weaved keeps the previous ranges: %s",
     "correct that, and run: weavectl config reload")
+/* %s: FILE | NUMBER */
 FINDING(531, RANGES_TOO_MANY, WARNING, BY_ENGINE, IPAM,
     "%s has more than %s ranges, so weaved keeps the previous ones",
     "use fewer and larger subnets")
+/* %s: NUMBER | FILE */
 FINDING(532, RANGES_MALFORMED, WARNING, BY_ENGINE, IPAM,
     "line %s of %s is malformed, so it is not in force",
     "write what \"weavectl ip range SUBNET\" prints on its host, and "
     "reload")
+/* %s: NUMBER | FILE */
 FINDING(533, RANGES_OVERLAP, WARNING, BY_ENGINE, IPAM,
     "the subnet in line %s of %s overlaps that of another line, so no host "
     "has either", "give each address to one host only")
+/* %s: FILE */
 FINDING(534, RANGES_NONE, WARNING, BY_ENGINE, IPAM,
     "host-ranges gives this host no range, so its pods get no addresses and "
     "no packets",
@@ -870,16 +955,19 @@ FINDING(535, RANGES_NO_POD_CIDR, WARNING, BY_ENGINE, IPAM,
     "get no addresses and no packets",
     "kube-controller-manager needs --allocate-node-cidrs, with a "
     "--cluster-cidr within that range")
+/* %s: HOST */
 FINDING(536, RANGES_OTHER_KEY, WARNING, BY_ENGINE, IPAM,
     "%s does not have the key that host-ranges lists for it, so no packets "
     "pass for its pods",
     "if it was reinstalled, replace its lines on all hosts, otherwise it is "
     "an impostor")
+/* %s: ADDRESS | HOST */
 FINDING(537, RANGES_SOURCE, WARNING, BY_ENGINE, IPAM,
     "packets from %s are dropped, because host-ranges does not give that "
     "address to their sender %s",
     "give both hosts the same ranges, and if they have them, distrust that "
     "host")
+/* %s: ADDRESS */
 FINDING(538, RANGES_OUTSIDE, WARNING, BY_ENGINE, IPAM,
     "the address %s is in use here, but outside the ranges of this host, so "
     "it is cut off from other hosts",
@@ -887,14 +975,18 @@ FINDING(538, RANGES_OUTSIDE, WARNING, BY_ENGINE, IPAM,
 FINDING(539, RANGES_FULL, WARNING, BY_ENGINE, IPAM,
     "all addresses in the ranges of this host are in use",
     "remove pods, or give this host another range")
+/* %s: ERROR */
 FINDING(540, RANGES_UNSAVED, WARNING, BY_KUBE, IPAM,
     "the ranges of the nodes cannot be saved, so older ones would hold after "
     "a restart: %s", "make room in the state directory")
+/* %s: HOST */
 FINDING(541, RANGES_UNLISTED, NOTE, BY_ENGINE, IPAM,
     "host-ranges gives %s no range, so that host can only relay", "")
+/* %s: ADDRESS */
 FINDING(542, RANGES_NO_OWNER, NOTE, BY_ENGINE, IPAM,
     "packets for %s are dropped, because host-ranges gives that address to no "
     "host", "")
+/* %s: ADDRESS */
 FINDING(543, RANGES_LOCAL_SOURCE, NOTE, BY_ENGINE, IPAM,
     "packets from %s do not leave this host, because host-ranges does not "
     "give it that address", "")
@@ -905,27 +997,38 @@ REFUSAL(545, IPAM_ASSIGNED,
     "its Node")
 
 /* Symptoms, whatever their cause. */
+/* %s: CAUSE */
 FINDING(550, NO_ADDRESS, WARNING, BY_ENGINE, IPAM,
     "a pod got no address, and the next one would get none either: %s",
     "see weavectl ip owners")
+/* %s: ERROR */
 FINDING(551, NOT_ATTACHED, WARNING, BY_NETCFG, NONE,
     "the last new pod could not be attached: %s",
     "fix that, and start a pod again")
+/* %s: HOST */
 FINDING(552, PATH_LOSES, WARNING, BY_ENGINE, CONNECTION,
     "the path to %s loses packets again and again",
     "look for a faulty or overloaded link between the hosts")
+/* %s: HOST */
 FINDING(553, PODS_UNREACHABLE, WARNING, BY_ENGINE, CONNECTION,
     "%s had pods, and has become unreachable within the last hour",
     "check that host, and the network to it")
+/* %s: FILE */
 FINDING(554, PASSWORD_STALE, WARNING, BY_PARENT, PASSWORD,
     "%s does not hold the password in use, so a restart may cut this host off",
     "restore the file or, if all hosts get this password, run: weavectl config reload")
+/* %s: FILE */
 FINDING(555, IDENTITY_STALE, WARNING, BY_PARENT, NONE,
     "%s was changed or removed, so peers may not recognise this host after a "
     "restart", "restore that file")
 FINDING(556, PASSWORD_PROVING, NOTE, BY_ENGINE, PASSWORD,
     "connections are changing to the new password", "")
+/*
+ * %s: HOST | was evicted, or has left the mesh | weavectl peer forget ADDRESS,
+ * if it is still dialled
+ */
 FINDING(557, DEPARTED, NOTE, BY_CLIENT, CONNECTION, "the host %s %s", "%s")
+/* %s: HOST | was evicted, or has left the mesh | weavectl peer remove HOST */
 FINDING(558, DEPARTED_OWNER, NOTE, BY_CLIENT, IPAM,
     "%s %s, but still owns addresses", "%s")
 ROW(559, PATH_NAT_EITHER, other, NONE,
@@ -935,6 +1038,7 @@ ROW(559, PATH_NAT_EITHER, other, NONE,
 
 
 /* State and policies. */
+/* %s: DIRECTORY | DIRECTORY | DIRECTORY */
 FINDING(580, STATE_QUARANTINED, WARNING, BY_PARENT, NONE,
     "the machine's UUID has changed, so weaved took this host for a copy, and "
     "set its previous identity and addresses aside",
@@ -946,6 +1050,7 @@ FINDING(581, IPAM_SHUT_OUT, WARNING, BY_ENGINE, IPAM,
     "host's saved addresses may be outdated",
     "copy the mesh's password to this host, and run weavectl config reload; if that "
     "peer has left the mesh, remove it with weavectl peer forget")
+/* %s: CAUSE */
 FINDING(585, DOMAINS_KERNEL, WARNING, BY_NETCFG, NONE,
     "policies with domainNames refuse connections that they should allow: %s",
     "fix that, and restart weaved")
@@ -959,45 +1064,55 @@ FINDING(587, DOMAINS_UNGUARDED, WARNING, BY_NETCFG, NONE,
 FINDING(588, DOMAINS_FULL, WARNING, BY_NETCFG, NONE,
     "a pattern of domainNames has no room for more addresses, so connections "
     "to new ones are refused", "use narrower patterns, or networks")
+/* %s: NUMBER */
 FINDING(589, DOMAINS_LOST, WARNING, BY_NETCFG, NONE,
     "DNS answers came too fast for domainNames, so at least %s have opened "
     "nothing", "let the pods cache their lookups")
 
 /* The host's kernel and firewall. */
+/* %s: ERROR */
 FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,
     "the firewall rules for pods could not be loaded: %s",
     "fix that, then run weavectl config reload")
 
 /* The password. */
+/* %s: the command that changes it on this host */
 FINDING(601, WEAK_PASSWORD, NOTE, BY_PARENT, NONE,
     "the password is weak, so it may be guessed", "%s")
 
 /* The setting encryption-scope. */
+/* %s: SCOPE | NODES */
 FINDING(610, SCOPE_NODES, WARNING, BY_KUBE, NONE,
     "%s traffic with these nodes is not encrypted: %s",
     "run the same version of weaved with the same encryption-scope there, and "
     "check that each node has its own InternalIP")
+/* %s: STEP | ERROR */
 FINDING(611, SCOPE_FAILED, WARNING, BY_NETCFG, NONE,
     "encryption-scope does not work, because weaved cannot %s: %s",
     "check the kernel's options, and the node's InternalIP")
+/* %s: SCOPE */
 FINDING(612, SCOPE_UNPUBLISHED, WARNING, BY_KUBE, NONE,
     "%s traffic of this node is not encrypted, because its Node does not have "
     "the annotation weaved/encryption-scope yet", "if this lasts, see the log")
+/* %s: ADDRESS | ROUTE */
 FINDING(613, SCOPE_DIVERTED, WARNING, BY_NETCFG, NONE,
     "encrypted traffic to the node %s is dropped, because it gets %s instead "
     "of the overlay",
     "run \"ip rule\", and give the rules before weaved's a priority above 3")
+/* %s: ADDRESS */
 FINDING(614, SCOPE_MISROUTED, WARNING, BY_NETCFG, NONE,
     "packets to the node %s are dropped, because their sender is bound to an "
     "interface, and would bypass the encryption",
     "find the program with \"ss -anp | grep %\"; bind it to an address "
     "instead, or add its port to encryption-exempt-ports")
+/* %s: ADDRESS */
 FINDING(615, SCOPE_CLEARTEXT, WARNING, BY_NETCFG, NONE,
     "packets from the node %s are dropped, because they come in clear although "
     "encryption-scope covers them",
     "check that weaved runs there, with the same encryption-exempt-ports")
 
 /* Plain hosts. */
+/* %s: PEER-ID | ADDRESS | */
 FINDING(640, ALONE, WARNING, BY_ENGINE, CONNECTION,
     "this host has had peers, such as %s at %s%s, but now has none",
     "see weavectl peer connections, and check the network. If they have "
@@ -1008,6 +1123,7 @@ FINDING(641, IPAM_RESTORED, WARNING, BY_ENGINE, IPAM,
     "and only its peers know which addresses it has given away since",
     "connect it by weavectl peer add ADDRESS or, if all other hosts are gone "
     "for good, run: weavectl peer remove --unreachable-for 1s")
+/* %s: CHAIN | the rule that admits port 53 */
 FINDING(642, DNS_DROPS, WARNING, BY_NETCFG, NONE,
     "chain %s drops the DNS queries of Docker's containers", "%s")
 REFUSAL(643, EXPOSE_NAME_SERVER,
@@ -1016,32 +1132,41 @@ REFUSAL(643, EXPOSE_NAME_SERVER,
     "afterwards")
 
 /* The health check, and lasting failures of real traffic. */
+/* %s: PROTOCOL */
 FINDING(660, HEALTH_BRIDGE, WARNING, BY_NETCFG, NONE,
     "the health check fails: %s packets of pods do not get through this "
     "host's bridge", "weavectl test shows where they are dropped")
+/* %s: ADDRESS */
 FINDING(661, HEALTH_SOURCE, WARNING, BY_NETCFG, NONE,
     "the health check fails: NAT changes the source address of packets between "
     "pods to %s", "exempt the pods' range from that rule of the table nat")
+/* %s: ADDRESS */
 FINDING(662, HEALTH_GATEWAY, WARNING, BY_NETCFG, NONE,
     "the health check fails: the pods' gateway %s does not answer ARP",
     "check the sysctls arp_ignore and rp_filter; weavectl test finds a rule "
     "that drops the request")
+/* %s: ADDRESS */
 FINDING(663, HEALTH_DNS, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods get no answer from the name server at %s",
     "weavectl test shows where the packets are dropped")
+/* %s: TARGET | TARGET */
 FINDING(664, HEALTH_TARGET, WARNING, BY_NETCFG, NONE,
     "the health check fails: pods cannot connect to health-target %s",
     "run: weavectl doctor %s")
+/* %s: ADDRESS | ROUTE */
 FINDING(665, POD_ROUTE, WARNING, BY_NETCFG, NONE,
     "this host does not reach its pod %s, for which it has %s",
     "the route must lead to the bridge, so check ip rule and ip route")
+/* %s: MAC */
 FINDING(666, MAC_FLAPS, WARNING, BY_ENGINE, NONE,
     "the MAC address %s keeps moving between hosts, so its packets are lost",
     "give each pod or virtual machine its own, or remove the loop between the "
     "hosts' bridges")
+/* %s: HOST */
 FINDING(667, PEER_FLAPS, WARNING, BY_ENGINE, CONNECTION,
     "the host %s keeps dropping out of the mesh",
     "see its log, and check the network to it")
+/* %s: PORT | ERROR */
 FINDING(668, HEALTH_PORT, WARNING, BY_NETCFG, NONE,
     "the health check cannot run, because weaved cannot make its port %s: %s",
     "if another device has that name, remove it; otherwise set health-check: no")
@@ -1049,22 +1174,27 @@ FINDING(669, DNS_UPSTREAM, WARNING, BY_NETCFG, NONE,
     "queries for outside names fail, because no upstream name server answers",
     "check the setting dns-upstream or /etc/resolv.conf, and the network to "
     "these servers")
+/* %s: CHAIN | TABLE */
 FINDING(670, CHAIN_MAY_DROP, NOTE, BY_NETCFG, NONE,
     "chain %s of table %s accepts packets only from some sources, which may "
     "not include the pods", "weavectl test finds out")
+/* %s: TARGET | CAUSE */
 FINDING(671, HEALTH_TARGET_UNUSED, NOTE, BY_NETCFG, NONE,
     "health-target %s is not checked, because %s", "")
 
 /* Multicast. */
+/* %s: POD */
 FINDING(690, GUARD_BROADCASTS, WARNING, BY_NETCFG, NONE,
     "the guard drops broadcasts or multicast of pod %s, which sends more than "
     "guard-broadcasts allows",
     "let the pod send less, or raise that setting")
+/* %s: POD */
 FINDING(691, GUARD_MULTICAST, WARNING, BY_NETCFG, NONE,
     "the guard drops multicast of pod %s, which sends more than "
     "guard-multicast allows", "let the pod send less, or raise that setting")
 
 /* A stalled disk or log. */
+/* %s: DIRECTORY */
 FINDING(692, STATE_STALLED, WARNING, BY_PARENT, NONE,
     "the disk of the state-directory %s does not complete writes, so new pods "
     "get no addresses and changes are not saved",
@@ -1074,10 +1204,12 @@ FINDING(693, LOG_STALLED, WARNING, BY_PARENT, NONE,
     "check journald, syslog or the container runtime")
 
 /* Egress by DNS name, and the log of refusals. */
+/* %s: ADDRESS */
 FINDING(700, DOMAINS_OTHER_SERVER, WARNING, BY_NETCFG, NONE,
     "pods ask the name server %s, which is not in policy-dns, so its answers "
     "open nothing for domainNames",
     "if you trust that server, add it to policy-dns")
+/* %s: POD */
 FINDING(701, DOMAINS_OVER_BUDGET, WARNING, BY_KUBE, NONE,
     "pod %s gets more or larger DNS answers than domainNames allow, so some of "
     "them open nothing", "let the pod cache its lookups")
@@ -1095,6 +1227,7 @@ FINDING(720, NODE_NO_ADDRESS, WARNING, BY_KUBE, NONE,
     "initialized the Node")
 
 /* Hosts that have left, or are remembered. */
+/* %s: PEER-ID | ADDRESS | CAUSE */
 FINDING(740, ALONE_REFUSED, WARNING, BY_ENGINE, PASSWORD,
     "this host has no peers, and %s at %s refuses it: %s",
     "if the mesh has changed its password, run weavectl join with a new token, "
