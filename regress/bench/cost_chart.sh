@@ -1,5 +1,5 @@
 #!/bin/sh
-# Draws the table "apps" of blocks.sh as a bar chart, for the README.
+# Draws the table "apps" of blocks.sh as a bar chart.
 #
 #   cost_chart.sh RAW SVG
 set -eu
