@@ -23,10 +23,10 @@ prose() {		# file
 	sed '/^<!-- bench: /,/^<!-- end -->$/d' "$1"
 }
 
-complete_head() {
+no_old_figure_survives_head() {
 	atf_set descr "no old figure survives, and the prose stays"
 }
-complete_body() {
+no_old_figure_survives_body() {
 	prepare
 	sed -i '/^<!-- bench: /a STALE' performance.md README.md
 	write raw
@@ -46,10 +46,10 @@ complete_body() {
 	atf_check -s exit:1 grep -E '.\| [0-9]+ (\||\(|/|ms|µs)|[0-9]\.[0-9]' same
 }
 
-prose_head() {
+prose_has_no_measured_figure_head() {
 	atf_set descr "the text around the blocks has no measured figure"
 }
-prose_body() {
+prose_has_no_measured_figure_body() {
 	prepare
 	# Fenced text is an example of output. Other commands have blocks, too.
 	prose before | sed '/^`\{3\}/,//d; /^<!-- measured: /,/^<!-- end -->$/d' >text
@@ -57,10 +57,10 @@ prose_body() {
 	    '[0-9] (µs|ns|[GM]bit|times)|[0-9]\.[0-9]+ (s|ms|%|Mi?B)|EPYC|Xeon' text
 }
 
-missing_head() {
+missing_value_leaves_pages_alone_head() {
 	atf_set descr "without a value that the pages show, they stay as they are"
 }
-missing_body() {
+missing_value_leaves_pages_alone_body() {
 	prepare
 	write raw
 	for key in 'machine processor' 'machine busy' 'weaved tcp8' \
@@ -80,10 +80,10 @@ missing_body() {
 	refused empty 'no value'
 }
 
-optional_head() {
+optional_peers_appear_only_if_measured_head() {
 	atf_set descr "optional peers have their lines only if measured"
 }
-optional_body() {
+optional_peers_appear_only_if_measured_body() {
 	prepare
 	write raw
 	atf_check -o inline:'2\n' grep -cE 'Weave Net 2.8.1(,| of)' after
@@ -96,10 +96,10 @@ optional_body() {
 	atf_check grep -q '^Newer versions .* not measured' README.md
 }
 
-markers_head() {
+broken_block_marker_is_an_error_head() {
 	atf_set descr "a block that is lost, unknown or without end is an error"
 }
-markers_body() {
+broken_block_marker_is_an_error_body() {
 	prepare
 	cp performance.md good
 	sed '/^<!-- bench: guard/d' good >performance.md
@@ -110,11 +110,11 @@ markers_body() {
 	refused raw 'block machine has no end'
 }
 
-unusual_head() {
+unusual_run_does_not_reach_pages_head() {
 	atf_set descr "a run with other settings does not reach the pages"
 	atf_set require.user root
 }
-unusual_body() {
+unusual_run_does_not_reach_pages_body() {
 	prepare
 	mkdir -p tree/regress tree/docs build
 	cp -r "$WEAVED_SRCDIR/regress/bench" tree/regress
@@ -138,10 +138,10 @@ unusual_body() {
 	atf_check -o match:'width="201" .*#33689e' -o match:'>0.56<' cat tree/docs/cost.svg
 }
 
-arithmetic_head() {
+medians_and_ratios_are_right_head() {
 	atf_set descr "medians and ratios"
 }
-arithmetic_body() {
+medians_and_ratios_are_right_body() {
 	{
 		printf 'a x %s\n' 100 9 20
 		printf 'b x %s\n' 50 1 4

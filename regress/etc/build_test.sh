@@ -13,7 +13,7 @@ program() {		# name script
 	chmod +x "$1"
 }
 
-missing_libraries_body() {
+missing_libraries_are_named_body() {
 	begin
 	export PKG_CONFIG_LIBDIR=/nonexistent PKG_CONFIG_PATH=
 	mkdir bin
@@ -28,7 +28,7 @@ missing_libraries_body() {
 	atf_check test ! -e b
 }
 
-unsupported_body() {
+unsupported_systems_are_refused_body() {
 	begin
 	atf_check -s exit:2 -e match:'not support 32-bit' ./mk CC='clang -target i686-linux-gnu' "$object"
 	mkdir musl
@@ -36,7 +36,7 @@ unsupported_body() {
 	atf_check -s exit:2 -e match:'not support musl' ./mk CC="cc -nostdinc -I$PWD/musl" "$object"
 }
 
-flags_body() {
+packager_flags_are_respected_body() {
 	begin
 	atf_check -o match:FORTIFY_SOURCE=2 ./mk -n CC='cc -U_FORTIFY_SOURCE' "$object"
 	for flags in CPPFLAGS=-D_FORTIFY_SOURCE=1 CFLAGS=-Wp,-D_FORTIFY_SOURCE=1; do
@@ -50,7 +50,7 @@ flags_body() {
 }
 
 # The plugin needs no static library, and an undefined symbol is an error.
-link_body() {
+plugin_links_without_static_libraries_body() {
 	begin
 	mkdir -p b/obj/weave-net
 	ar rcs b/libweaved.a
@@ -91,11 +91,11 @@ own_root() {
 	deps=$WEAVED_SRCDIR/etc/deps.sh
 }
 
-no_removal_head() {
+installing_removes_no_package_head() {
 	atf_set require.user root
 	atf_set require.progs apt-get
 }
-no_removal_body() {
+installing_removes_no_package_body() {
 	package runc
 	package rival 'Conflicts: containerd.io'
 	package docker-ce 'Depends: containerd.io'
@@ -110,11 +110,11 @@ no_removal_body() {
 	atf_check "$deps" docker-ce
 }
 
-no_service_head() {
+installing_enables_no_service_head() {
 	atf_set require.user root
 	atf_set require.progs 'apt-get deb-systemd-helper'
 }
-no_service_body() {
+installing_enables_no_service_body() {
 	mkdir -p server/DEBIAN server/lib/systemd/system server/etc/init.d
 	printf '[Install]\nWantedBy=multi-user.target\n' >server/lib/systemd/system/sample.service
 	program server/etc/init.d/sample "$(printf '%s\n' '### BEGIN INIT INFO' '# Provides: sample' \

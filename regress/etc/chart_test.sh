@@ -53,7 +53,7 @@ configuration() {
 	    "-o", "kubernetes-api=127.0.0.1:1"] | @sh' out.json)"
 }
 
-lint_body() {
+chart_passes_helm_lint_body() {
 	find_helm
 	atf_check -o not-match:'INFO|WARN|ERROR' helm lint --strict "$chart"
 	version=$(sed -n 's/^VERSION\t= //p' "$WEAVED_SRCDIR/Makefile")
@@ -63,7 +63,7 @@ lint_body() {
 }
 
 # The plain manifest is the chart's default.
-manifest_body() {
+manifest_is_default_of_chart_body() {
 	find_helm
 	manifest=$WEAVED_SRCDIR/etc/kubernetes/weaved.yaml
 	atf_check -o file:"$manifest" "$WEAVED_SRCDIR/etc/helm/manifest.sh"
@@ -74,7 +74,7 @@ manifest_body() {
 }
 
 # Tools such as Argo CD render at each sync, and see no cluster.
-repeatable_body() {
+rendering_is_repeatable_body() {
 	find_helm
 	for values in guard=true password.secret=mine password.value=one; do
 		render --set $values
@@ -93,7 +93,7 @@ differ() {		# program complaint
 }
 
 # The Secret is never part of a revision, and a retired password never returns.
-retired_body() {
+retired_password_never_returns_body() {
 	find_helm
 	: >out.json
 	in_cluster .
@@ -121,7 +121,7 @@ retired_body() {
 	says null .Secret
 }
 
-password_body() {
+password_is_made_once_body() {
 	find_helm
 	: >out.json
 	in_cluster .
@@ -149,7 +149,7 @@ password_body() {
 }
 
 # The daemon understands the values as they were meant.
-values_body() {
+daemon_understands_values_body() {
 	find_helm
 	cat >values.yaml <<-END
 	image: example/weaved:1
@@ -185,7 +185,7 @@ values_body() {
 	done
 }
 
-ranges_body() {
+range_with_services_is_refused_body() {
 	find_helm
 	: >out.json
 	for service in 10.32.0.1 10.47.255.1; do
@@ -210,7 +210,7 @@ ranges_body() {
 	done
 }
 
-host_ranges_body() {
+host_ranges_set_what_they_need_body() {
 	find_helm
 	render --set 'hostRanges=true,staticPodLabels={k8s-app}'
 	configuration >conf
@@ -233,7 +233,7 @@ may_read() {		# resources values
 	says "$1" '[.ClusterRole.rules[] | select(.verbs[0] == "list").resources[]] | join(" ")'
 }
 
-rights_body() {
+role_follows_features_body() {
 	find_helm
 	may_read 'nodes pods namespaces' policies=false
 	may_read 'nodes pods' policies=false,guard=false
@@ -246,7 +246,7 @@ rights_body() {
 	refuses kubeVersion --kube-version 1.18.0
 }
 
-pods_body() {
+values_reach_the_pods_body() {
 	find_helm
 	render --set maxUnavailable=10%,podLabels.team=net,podAnnotations.a=b \
 	    --set 'extraEnv[0].name=CONN_LIMIT' --set-string 'extraEnv[0].value=7'
@@ -263,7 +263,7 @@ pods_body() {
 	done
 }
 
-hand_over_body() {
+hand_over_sets_update_strategy_body() {
 	find_helm
 	update='"\(.DaemonSet.spec.updateStrategy.rollingUpdate) \(main.ports | length)"'
 	# "helm upgrade --reuse-values" from 0.3.0 has no such value.
@@ -293,7 +293,7 @@ snooping_follows_the_cluster_body() {
 }
 
 # The hook gets the daemon's settings, and avoids nodes that are down.
-upgrade_check_body() {
+check_hook_gets_daemon_settings_body() {
 	find_helm
 	: >out.json
 	in_cluster '.installed = true | .down = ["b"]'
@@ -464,7 +464,7 @@ ready() {
 }
 
 # The files readyz and metrics are the pages of the daemon that has the port.
-readiness_body() {
+probe_reads_pages_of_daemon_body() {
 	find_helm
 	render
 	probe=$(jq -r '.DaemonSet.spec.template.spec.containers[0].readinessProbe.exec.command[2]' \
@@ -503,7 +503,7 @@ readiness_body() {
 }
 
 # The names under "settings" are those of weaved.conf(5).
-setting_names_body() {
+settings_are_those_of_manual_body() {
 	"$WEAVED_BUILDDIR/weaved" -nv -f /dev/null -o encryption=none |
 	    sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' | LC_ALL=C sort >names
 	atf_check -o file:names jq -r '.properties.settings.propertyNames.enum | sort[]' \
@@ -577,7 +577,7 @@ released_8f9ddc1e_body() {
 	check_released 8f9ddc1e
 }
 
-monitoring_body() {
+monitoring_objects_get_labels_body() {
 	find_helm
 	render --set metrics.serviceMonitor=true,metrics.alerts=true \
 	    --set metrics.dashboard=true,metrics.labels.release=x
@@ -593,7 +593,7 @@ monitoring_body() {
 	says '[null,null]' '[.Service, variable("WEAVE_METRICS_ADDR")]'
 }
 
-bad_values_body() {
+bad_values_are_refused_body() {
 	find_helm
 	for bad in rnage=10.0.0.0/8 range=10.0.0.0 mtu=100 mtu=large fastPath=maybe \
 	    'image=a b' policies=1 'settings.a b=c' settings.a.b=c metrics.port=0 \

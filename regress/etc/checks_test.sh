@@ -1,6 +1,6 @@
 # The scripts that run the checks.
 
-once_body() {
+passed_check_does_not_run_again_body() {
 	export CHECK_LOCK="$PWD/lock"
 	unset FORCE KEEP
 	mkdir inputs
@@ -21,14 +21,14 @@ once_body() {
 	atf_check -s exit:1 -o match:^ran "$@"
 }
 
-alone_body() {
+checks_share_one_lock_body() {
 	export CHECK_LOCK="$PWD/lock"
 	alone=$WEAVED_SRCDIR/regress/run/alone.sh
 	atf_check -s exit:1 "$alone" "$alone" flock -n lock true
 	atf_check flock -n lock true
 }
 
-progress_body() {
+progress_keeps_errors_and_status_body() {
 	set -- "$WEAVED_SRCDIR/regress/run/progress.sh" building files \
 	    sh -c 'echo "  CC    a.o"; echo "a.c: error" >&2; exit 3'
 	atf_check -s exit:3 -o not-match:CC -o match:'a.c: error' -o match:'building: 1 files' "$@"
@@ -46,8 +46,8 @@ sample_suite() {
 	chmod +x regress/a_test
 }
 
-skips_head() { atf_set require.user root; }
-skips_body() {
+unlisted_skip_is_a_failure_head() { atf_set require.user root; }
+unlisted_skip_is_a_failure_body() {
 	sample_suite
 	atf_check -o match:'^skipped 2: why$' -o match:'^2 passed, 0 failed, 2 skipped$' regress/run/check.sh .
 	echo 'a_test:one why' >skips
@@ -56,8 +56,8 @@ skips_body() {
 }
 
 # Root in a container lacks these capabilities.
-no_capabilities_head() { atf_set require.user root; }
-no_capabilities_body() {
+root_without_capabilities_skips_hosts_head() { atf_set require.user root; }
+root_without_capabilities_skips_hosts_body() {
 	sample_suite
 	for capability in sys_admin net_admin; do
 		set -- setpriv --bounding-set -$capability --inh-caps -$capability

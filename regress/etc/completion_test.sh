@@ -14,10 +14,10 @@ offer() {
 		echo "${COMPREPLY[@]}"' bash "$@"
 }
 
-commands_head() {
+bash_completes_commands_and_options_head() {
 	atf_set descr "bash completes words and options of commands"
 }
-commands_body() {
+bash_completes_commands_and_options_body() {
 	offer "peer" pe
 	offer "list add remove lookup" dns ""
 	offer "claim" -s /run/blue.sock ip cl

@@ -66,13 +66,13 @@ fetch() {
 	ip netns exec "$1" curl -s -o /dev/null --max-time 3 "$2"
 }
 
-containers_head() {
+container_guide_works_head() {
 	atf_set descr "the commands of docs/containers.md work"
 	atf_set require.user root
 	atf_set require.progs "podman runc busybox curl nft"
 	atf_set timeout 300
 }
-containers_body() {
+container_guide_works_body() {
 	programs
 	here=c$$ there=d$$
 	namespace $here
@@ -107,7 +107,7 @@ containers_body() {
 		await "port $port" fetch $there "http://10.77.0.1:$port"
 	done
 }
-containers_cleanup() {
+container_guide_works_cleanup() {
 	here=$(head -n 1 namespaces)
 	# First the container that uses the namespace of another one.
 	for containers in desk --all; do

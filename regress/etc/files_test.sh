@@ -1,11 +1,11 @@
 # Tests files that are not compiled: manuals, scripts, the systemd unit, the
 # README.
 
-manuals_head() {
+manuals_are_clean_mdoc_head() {
 	atf_set descr "the manuals are clean mdoc"
 	atf_set require.progs mandoc
 }
-manuals_body() {
+manuals_are_clean_mdoc_body() {
 	for manual in weaved.conf.5 man/weaved.8 man/weavectl.8 \
 	    man/weave-net.8; do
 		manual=$WEAVED_SRCDIR/$manual
@@ -16,10 +16,10 @@ manuals_body() {
 	done
 }
 
-scripts_head() {
+every_script_parses_head() {
 	atf_set descr "every shell script parses"
 }
-scripts_body() {
+every_script_parses_body() {
 	cd "$WEAVED_SRCDIR" || atf_fail "no source tree"
 	for script in .ci/run etc/*.sh etc/*.init regress/*/*.sh; do
 		case $(head -n 1 "$script") in
@@ -29,11 +29,11 @@ scripts_body() {
 	done
 }
 
-unit_head() {
+systemd_unit_is_confined_head() {
 	atf_set descr "the systemd unit is exposed at most to 2.5"
 	atf_set require.progs systemd-analyze
 }
-unit_body() {
+systemd_unit_is_confined_body() {
 	atf_check -o save:report -e empty systemd-analyze security \
 	    --offline=true --no-pager --threshold=25 \
 	    "$WEAVED_SRCDIR/etc/systemd/weaved.service"
@@ -41,28 +41,28 @@ unit_body() {
 	    cat report
 }
 
-unit_rotates_head() {
+unit_lets_password_be_replaced_head() {
 	atf_set descr "under the unit the password file can be replaced"
 }
-unit_rotates_body() {
+unit_lets_password_be_replaced_body() {
 	unit=$WEAVED_SRCDIR/etc/systemd/weaved.service
 	atf_check -o ignore grep -x 'ProtectSystem=strict' "$unit"
 	atf_check -o ignore grep -x 'ReadWritePaths=-/etc/weaved' "$unit"
 }
 
-init_head() {
+rc_script_refuses_unknown_action_head() {
 	atf_set descr "the rc script refuses what it does not know"
 }
-init_body() {
+rc_script_refuses_unknown_action_body() {
 	atf_check -s exit:2 -e match:"start.stop.restart.reload.status" \
 	    "$WEAVED_SRCDIR/etc/weaved.init"
 	atf_check -s exit:2 -e ignore "$WEAVED_SRCDIR/etc/weaved.init" dance
 }
 
-readme_head() {
+readme_is_short_and_has_commands_head() {
 	atf_set descr "the README has at most 140 lines and its two commands"
 }
-readme_body() {
+readme_is_short_and_has_commands_body() {
 	cd "$WEAVED_SRCDIR" || atf_fail "no source tree"
 	atf_check test "$(wc -l <README.md)" -le 140
 	for target in demo check; do
@@ -71,10 +71,10 @@ readme_body() {
 	done
 }
 
-registered_head() {
+kyua_knows_every_program_head() {
 	atf_set descr "kyua knows every test program"
 }
-registered_body() {
+kyua_knows_every_program_body() {
 	atf_check -o save:list kyua --config=none list \
 	    --kyuafile="$WEAVED_SRCDIR/regress/Kyuafile" \
 	    --build-root="$WEAVED_BUILDDIR/regress"
@@ -89,10 +89,10 @@ registered_body() {
 	atf_check comm -23 sources known
 }
 
-includes_head() {
+lint_refuses_forbidden_include_head() {
 	atf_set descr "lint refuses what regress/lint/includes forbids"
 }
-includes_body() {
+lint_refuses_forbidden_include_body() {
 	lint=$WEAVED_SRCDIR/regress/lint/includes.sh
 	mkdir -p regress/lint common weavectl weave-net weaved/engine/ipam
 	cp "$WEAVED_SRCDIR/regress/lint/includes" regress/lint

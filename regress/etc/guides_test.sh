@@ -165,11 +165,11 @@ requirements() {
 	atf_set require.progs 'curl jq ping tcpdump'
 }
 
-hosts_head() {
+hosts_guide_works_head() {
 	atf_set descr "the commands of docs/hosts.md do what it says"
 	requirements
 }
-hosts_body() {
+hosts_guide_works_body() {
 	two_pods
 	holds host1 '! ip netns exec pod ping -c 1 198.51.100.1'
 	holds host1 'ip netns exec pod sh -c "grep -x 1 /proc/sys/net/ipv4/conf/eth*/arp_ignore"'
@@ -192,13 +192,13 @@ hosts_body() {
 	follow hosts 'Remove a host'
 	holds host1 'weavectl status ipam | grep 100.0%'
 }
-hosts_cleanup() { end; }
+hosts_guide_works_cleanup() { end; }
 
-recipes_head() {
+recipes_for_hosts_work_head() {
 	atf_set descr "a second mesh, an exit node, MSS clamping and a private link"
 	requirements
 }
-recipes_body() {
+recipes_for_hosts_work_body() {
 	two_pods
 	follow hosts 'One host in two meshes'
 	holds host1 'weavectl -s /run/weaved-blue.sock test'
@@ -220,13 +220,13 @@ recipes_body() {
 	holds host2 'ip link set eth2 down'
 	reaches host1 10.32.0.2
 }
-recipes_cleanup() { end; }
+recipes_for_hosts_work_cleanup() { end; }
 
-host_ranges_head() {
+host_ranges_guide_works_head() {
 	atf_set descr "the commands of docs/host-ranges.md do what it says"
 	requirements
 }
-host_ranges_body() {
+host_ranges_guide_works_body() {
 	begin
 	follow hosts 'Connect hosts by files'
 	follow host-ranges 'On plain hosts'
@@ -242,13 +242,13 @@ host_ranges_body() {
 	holds host1 'cp good /etc/weaved/ranges && weaved -n && weavectl reload'
 	connected
 }
-host_ranges_cleanup() { end; }
+host_ranges_guide_works_cleanup() { end; }
 
-operate_head() {
+operating_guides_work_head() {
 	atf_set descr "the commands of the guides for running hosts work"
 	requirements
 }
-operate_body() {
+operating_guides_work_body() {
 	two_pods
 	for page in troubleshooting monitoring ipv6; do
 		follow $page '.*'
@@ -274,13 +274,13 @@ operate_body() {
 	follow eviction 'Bring back a host that was absent'
 	connected
 }
-operate_cleanup() { end; }
+operating_guides_work_cleanup() { end; }
 
-clone_head() {
+clone_gets_new_peer_id_head() {
 	atf_set descr "a host that is prepared as a clone gets a new peer ID"
 	requirements
 }
-clone_body() {
+clone_gets_new_peer_id_body() {
 	begin
 	follow hosts 'Connect hosts by files'
 	on host2 'weavectl -j status' | jq -e .Router.Name >before || atf_fail "no ID"
@@ -289,7 +289,7 @@ clone_body() {
 	on host2 'weavectl -j status' | jq -e .Router.Name >after || atf_fail "no ID"
 	atf_check -s exit:1 cmp -s before after
 }
-clone_cleanup() { end; }
+clone_gets_new_peer_id_cleanup() { end; }
 
 new_machine() {		# host
 	holds "$1" 'systemctl stop weaved && ip link delete weave &&
@@ -340,34 +340,34 @@ restores() {		# [script of sed]
 	holds host1 'weavectl hosts | grep "^evicted.*router"'
 }
 
-restore_head() {
+backup_survives_new_machine_head() {
 	atf_set descr "a backup survives a new machine, password and eviction"
 	requirements
 }
-restore_body() {
+backup_survives_new_machine_body() {
 	begin
 	follow hosts 'Connect hosts by files'
 	restores
 }
-restore_cleanup() { end; }
+backup_survives_new_machine_cleanup() { end; }
 
-restore_ranges_head() {
+backup_with_host_ranges_restores_head() {
 	atf_set descr "the same with host ranges"
 	requirements
 }
-restore_ranges_body() {
+backup_with_host_ranges_restores_body() {
 	begin
 	follow hosts 'Connect hosts by files'
 	follow host-ranges 'On plain hosts'
 	restores '/^host2# scp/{p; s/password/ranges/}'
 }
-restore_ranges_cleanup() { end; }
+backup_with_host_ranges_restores_cleanup() { end; }
 
-restore_careless_head() {
+careless_restore_gets_advice_head() {
 	atf_set descr "the status says how to fix a restore of all files"
 	requirements
 }
-restore_careless_body() {
+careless_restore_gets_advice_body() {
 	begin
 	follow hosts 'Connect hosts by files'
 	back_up
@@ -389,13 +389,13 @@ restore_careless_body() {
 	holds host1 "$(advice host1 UUID rm)"
 	holds host1 '! weavectl status | grep UUID && grep vm1 /var/lib/weaved/original.*/ipam'
 }
-restore_careless_cleanup() { end; }
+careless_restore_gets_advice_cleanup() { end; }
 
-remedies_head() {
+advice_for_ring_faults_works_head() {
 	atf_set descr "the advice for a collision, two rings and a lost ring works"
 	requirements
 }
-remedies_body() {
+advice_for_ring_faults_works_body() {
 	conf=/etc/weaved/weaved.conf
 	begin
 	follow hosts 'Connect hosts by files'
@@ -418,13 +418,13 @@ remedies_body() {
 	holds host1 "rm /var/lib/weaved/ipam.damaged && echo '$setting' >>$conf &&
 	    systemctl restart weaved && weavectl ip allocate b"
 }
-remedies_cleanup() { end; }
+advice_for_ring_faults_works_cleanup() { end; }
 
-prune_head() {
+one_command_removes_replaced_hosts_head() {
 	atf_set descr "one command removes the hosts that were replaced"
 	requirements
 }
-prune_body() {
+one_command_removes_replaced_hosts_body() {
 	begin
 	follow hosts 'Connect hosts by files'
 	for _ in 1 2 3; do
@@ -448,13 +448,13 @@ prune_body() {
 	holds host1 'weavectl rmpeer host2'
 	holds host1 'weavectl status ipam | grep 100.0%'
 }
-prune_cleanup() { end; }
+one_command_removes_replaced_hosts_cleanup() { end; }
 
-headings_head() {
+sample_tables_have_real_columns_head() {
 	atf_set descr "the manual's samples of tables have the real columns"
 	requirements
 }
-headings_body() {
+sample_tables_have_real_columns_body() {
 	begin
 	echo 'dns: 10.0.1.11:53' >>host1/etc/weaved/weaved.conf
 	follow hosts 'Connect hosts by files'
@@ -469,13 +469,13 @@ headings_body() {
 		    tr -d '\r' | tr -s ' ' | grep -xF '$heading'"
 	done <samples
 }
-headings_cleanup() { end; }
+sample_tables_have_real_columns_cleanup() { end; }
 
-cleartext_head() {
+encryption_check_notices_cleartext_head() {
 	atf_set descr "the check of the encryption notices a mesh without it"
 	requirements
 }
-cleartext_body() {
+encryption_check_notices_cleartext_body() {
 	begin
 	echo 'encryption: none' | tee -a host?/etc/weaved/weaved.conf
 	follow hosts 'Connect hosts by files'
@@ -484,13 +484,13 @@ cleartext_body() {
 	holds host1 "$(grep ping steps)"
 	holds host1 "$(grep eth0 steps) | grep '^[1-9]'"
 }
-cleartext_cleanup() { end; }
+encryption_check_notices_cleartext_cleanup() { end; }
 
-readme_head() {
+readme_connects_two_hosts_head() {
 	atf_set descr "the README's commands for plain hosts connect them"
 	requirements
 }
-readme_body() {
+readme_connects_two_hosts_body() {
 	begin
 	awk '/^    apt install/ { out = "host" ++n "/script"; next } /^$/ { out = "" }
 	    out { print >out }' "$WEAVED_SRCDIR/README.md"
@@ -510,7 +510,7 @@ readme_body() {
 	holds host2 'ip link delete eth2'
 	await "the status warns" on host1 'weavectl status | head -1 | grep -v ^ok'
 }
-readme_cleanup() { end; }
+readme_connects_two_hosts_cleanup() { end; }
 
 # join must fail with this text, and leave the files as they were.
 refuses() {		# host text command
@@ -520,11 +520,11 @@ refuses() {		# host text command
 	rm -r before
 }
 
-join_head() {
+failed_join_changes_nothing_head() {
 	atf_set descr "init avoids routes and name servers; a failed join changes nothing"
 	requirements
 }
-join_body() {
+failed_join_changes_nothing_body() {
 	begin
 	holds host1 'ip route add 10.33.0.0/24 via 192.168.5.1 && rm -f /etc/resolv.conf &&
 	    echo nameserver 10.50.0.2 >/etc/resolv.conf'
@@ -555,13 +555,13 @@ join_body() {
 	holds router 'weavectl join 192.168.5.2 <../second'
 	await "all are connected" on host1 'weavectl status | grep "2 peers"'
 }
-join_cleanup() { end; }
+failed_join_changes_nothing_cleanup() { end; }
 
-weak_head() {
+advice_for_weak_password_works_head() {
 	atf_set descr "a short password draws a note, and its advice works"
 	requirements
 }
-weak_body() {
+advice_for_weak_password_works_body() {
 	begin
 	holds host1 'umask 077; echo Xk7#pq2 >/etc/weaved/password'
 	follow hosts 'Connect hosts by files'
@@ -580,7 +580,7 @@ weak_body() {
 	holds router 'WEAVE_PASSWORD=Xk7#pq2 systemctl start weaved &&
 	    weavectl status | grep "weak.*WEAVE_PASSWORD" | grep -v run:'
 }
-weak_cleanup() { end; }
+advice_for_weak_password_works_cleanup() { end; }
 
 weak_without_mesh_rotation_head() {
 	atf_set descr "the advice for a short password works where rotation is refused"
@@ -595,11 +595,11 @@ weak_without_mesh_rotation_body() {
 }
 weak_without_mesh_rotation_cleanup() { end; }
 
-faq_head() {
+faq_answers_are_true_head() {
 	atf_set descr "the answers of docs/faq.md are true"
 	requirements
 }
-faq_body() {
+faq_answers_are_true_body() {
 	two_pods
 	connects='ip netns exec pod curl -s -m 1 10.32.0.2:5432; [ $? = 7 ]'
 	holds host1 'ip netns add other && weavectl pod attach 10.32.0.3/12 other'
@@ -618,13 +618,13 @@ faq_body() {
 	holds host1 'systemctl start weaved'
 	reaches host1 10.32.0.2
 }
-faq_cleanup() { end; }
+faq_answers_are_true_cleanup() { end; }
 
-dynamic_address_head() {
+named_peer_is_found_at_new_address_head() {
 	atf_set descr "a peer that is known by its name is found at a new address"
 	requirements
 }
-dynamic_address_body() {
+named_peer_is_found_at_new_address_body() {
 	begin
 	holds host1 'umask 077; echo a long password for two hosts >/etc/weaved/password'
 	holds host1 'echo 10.0.1.12 home.example.org >>/etc/hosts'
@@ -640,12 +640,12 @@ dynamic_address_body() {
 	    ip address add 10.0.1.13/24 dev eth0 && systemctl start weaved'
 	await "the new address" on host1 'weavectl status connections | grep "10.0.1.13.* established"'
 }
-dynamic_address_cleanup() { end; }
+named_peer_is_found_at_new_address_cleanup() { end; }
 
-commands_head() {
+weavectl_has_commands_of_manual_head() {
 	atf_set descr "weavectl has each command that the manual names"
 }
-commands_body() {
+weavectl_has_commands_of_manual_body() {
 	cat "$WEAVED_SRCDIR/README.md" "$WEAVED_SRCDIR"/docs/*.md | tr -s '\n ' ' ' |
 	    grep -oE '`weavectl (-j )?[a-z][a-z-]*' | sed 's/.* //' | sort -u >names
 	atf_check grep -qx doctor names
@@ -654,10 +654,10 @@ commands_body() {
 	done <names
 }
 
-settings_head() {
+weaved_accepts_settings_of_guides_head() {
 	atf_set descr "weaved accepts the lines that the guides give for weaved.conf"
 }
-settings_body() {
+weaved_accepts_settings_of_guides_body() {
 	for page in ipv6 eviction migrate-docker; do
 		grep -E '^ {4,}[a-z-]+: ' "$WEAVED_SRCDIR/docs/$page.md" |
 		    sed 's/^ *//' >$page.conf

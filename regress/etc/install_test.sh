@@ -11,10 +11,10 @@ install_programs() {
 	run_make -o all install "$@" >/dev/null || atf_fail "make install"
 }
 
-install_head() {
+install_fills_destdir_head() {
 	atf_set descr "make install puts everything into DESTDIR"
 }
-install_body() {
+install_fills_destdir_body() {
 	install_programs
 	for file in usr/local/sbin/weaved usr/local/bin/weavectl \
 	    etc/init.d/weaved opt/cni/bin/weave-net opt/cni/bin/weave-ipam; do
@@ -36,10 +36,10 @@ install_body() {
 	done
 }
 
-prefix_head() {
+services_follow_prefix_head() {
 	atf_set descr "the unit and the rc script start what PREFIX says"
 }
-prefix_body() {
+services_follow_prefix_body() {
 	install_programs PREFIX=/opt/w
 	atf_check test -x root/opt/w/sbin/weaved
 	atf_check -o ignore grep '^ExecStart=/opt/w/sbin/weaved -d$' \
@@ -56,12 +56,12 @@ prefix_body() {
 	atf_check test -x root/cni/weave-net
 }
 
-rc_head() {
+rc_script_is_not_the_daemon_head() {
 	atf_set descr "the rc script does not take itself for the daemon"
 	atf_set require.user root
 }
 # shellcheck disable=SC2086 # a command with its arguments
-rc_body() {
+rc_script_is_not_the_daemon_body() {
 	install_programs PREFIX="$PWD/w"
 	mkdir -p w/sbin
 	printf '#!/bin/sh\necho started\n' >w/sbin/weaved
@@ -73,11 +73,11 @@ rc_body() {
 	atf_check -s exit:1 -e inline:"weaved does not run\n" $rc reload
 }
 
-restart_head() {
+rc_restart_spares_daemon_on_bad_configuration_head() {
 	atf_set descr "the rc script leaves a daemon alone that could not start"
 	atf_set require.user root
 }
-restart_body() {
+rc_restart_spares_daemon_on_bad_configuration_body() {
 	install_programs PREFIX="$PWD/w"
 	mkdir -p w/sbin
 	cat >w/sbin/weaved <<-'EOF'
@@ -106,11 +106,11 @@ restart_body() {
 }
 
 # The daemon may refuse a configuration that "weaved -n" accepts.
-reload_head() {
+rc_reload_fails_if_refused_head() {
 	atf_set descr "the rc script fails if the daemon refuses to reload"
 	atf_set require.user root
 }
-reload_body() {
+rc_reload_fails_if_refused_body() {
 	install_programs PREFIX="$PWD/w"
 	mkdir -p w/sbin w/bin
 	cat >w/sbin/weaved <<-'EOF'
@@ -137,20 +137,20 @@ reload_body() {
 	    unshare --net sh script
 }
 
-uninstall_head() {
+uninstall_leaves_no_file_head() {
 	atf_set descr "make uninstall leaves no file"
 }
-uninstall_body() {
+uninstall_leaves_no_file_body() {
 	install_programs
 	run_make uninstall >/dev/null || atf_fail "make uninstall"
 	atf_check find root -not -type d
 	atf_check test ! -e root/etc/weaved
 }
 
-running_head() {
+uninstall_names_running_daemon_head() {
 	atf_set descr "make uninstall names a daemon that still runs"
 }
-running_body() {
+uninstall_names_running_daemon_body() {
 	install_programs
 	cp "$(command -v sleep)" root/usr/local/sbin/weaved
 	root/usr/local/sbin/weaved 60 &
@@ -162,11 +162,11 @@ running_body() {
 }
 
 # The package managers are replaced: they find nothing and install nothing.
-packages_head() {
+deps_installs_only_what_building_needs_head() {
 	atf_set descr "make deps installs what building needs and no more"
 	atf_set require.user root
 }
-packages_body() {
+deps_installs_only_what_building_needs_body() {
 	printf '#!/bin/sh\n' >dpkg-query
 	cp dpkg-query apt-get
 	chmod +x dpkg-query apt-get
@@ -178,11 +178,11 @@ packages_body() {
 }
 
 # The replaced apt-get has no lists, and finds each lock taken once.
-locked_head() {
+installing_waits_for_lock_head() {
 	atf_set descr "installing waits for a lock, but not after other errors"
 	atf_set require.user root
 }
-locked_body() {
+installing_waits_for_lock_body() {
 	printf '#!/bin/sh\n' >dpkg-query
 	cat >apt-get <<-'END'
 		#!/bin/sh
@@ -204,11 +204,11 @@ locked_body() {
 
 # A machine keeps the packages of earlier versions, so a build that succeeds
 # here says nothing about a fresh one.
-releases_head() {
+packages_of_releases_are_installed_head() {
 	atf_set descr "the tests install all packages that the releases need"
 	atf_set require.progs git
 }
-releases_body() {
+packages_of_releases_are_installed_body() {
 	value() {	# variable, options of make
 		name=$1
 		shift
@@ -230,10 +230,10 @@ releases_body() {
 	done
 }
 
-configuration_head() {
+operator_files_are_kept_head() {
 	atf_set descr "neither install nor uninstall touch the operator's files"
 }
-configuration_body() {
+operator_files_are_kept_body() {
 	mkdir -p root/etc/weaved
 	echo "mtu: 1400" >root/etc/weaved/weaved.conf
 	echo secret >root/etc/weaved/password

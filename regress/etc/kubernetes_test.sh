@@ -27,10 +27,10 @@ environment() {
 	    e['name'], '?')) for e in main['env'])"
 }
 
-wellformed_head() {
+manifest_is_well_formed_head() {
 	atf_set require.progs python3
 }
-wellformed_body() {
+manifest_is_well_formed_body() {
 	for kind in ServiceAccount ClusterRole ClusterRoleBinding Role \
 	    RoleBinding DaemonSet Service; do
 		says "$kind" "docs['$kind']['kind']"
@@ -64,10 +64,10 @@ list(yaml.safe_load_all(open(sys.argv[1])))" \
 	    "$WEAVED_SRCDIR/etc/kubernetes/servicemonitor.yaml"
 }
 
-known_variables_head() {
+daemon_knows_variables_of_manifest_head() {
 	atf_set require.progs python3
 }
-known_variables_body() {
+daemon_knows_variables_of_manifest_body() {
 	environment | while IFS='=' read -r name _; do
 		grep -qa "$name" "$WEAVED_BUILDDIR/weaved" ||
 		    atf_fail "weaved does not know $name"
@@ -102,12 +102,12 @@ END
 }
 
 # Without one of the manifest's capabilities the daemon ends at the start.
-runs_head() {
+daemon_needs_each_capability_head() {
 	atf_set require.progs "python3 setpriv unshare"
 	atf_set require.user root
 	atf_set timeout 120
 }
-runs_body() {
+daemon_needs_each_capability_body() {
 	start_daemon
 	atf_check -o match:'Name: .*\(node-a\)' -o match:'Encryption: enabled' \
 	    -o match:'Range: 10.32.0.0/12' cat out
@@ -122,7 +122,7 @@ runs_body() {
 	atf_check -o match:"CapEff:.$wanted" -o match:"CapBnd:.$wanted" \
 	    cat "/proc/$parent/status"
 }
-runs_cleanup() {
+daemon_needs_each_capability_cleanup() {
 	[ ! -e pid ] || kill "$(cat pid)" 2>/dev/null || :
 }
 
@@ -139,10 +139,10 @@ fastdp_is() {
 	wait
 }
 
-fastdp_head() {
-	runs_head
+fastdp_choice_of_weave_net_is_followed_head() {
+	daemon_needs_each_capability_head
 }
-fastdp_body() {
+fastdp_choice_of_weave_net_is_followed_body() {
 	auto='Fastdp disabled, because .* set fast-path: yes'
 	fastdp_is "$auto" ''
 	fastdp_is "$auto" '{"fastdp": truely}'
@@ -153,11 +153,11 @@ fastdp_body() {
 	fastdp_is 'Fastdp (enabled;|disabled: .* in this kernel)' '{
 	    "encryption": false, "fastdp" : true }'
 }
-fastdp_cleanup() {
-	runs_cleanup
+fastdp_choice_of_weave_net_is_followed_cleanup() {
+	daemon_needs_each_capability_cleanup
 }
 
-install_cni_body() {
+install_cni_keeps_other_plugins_body() {
 	mkdir -p host/opt/cni/bin host/etc/cni/net.d from others
 	echo plugin >from/weave-net
 	echo portmap >others/portmap
@@ -225,7 +225,7 @@ while_waiting() {
 }
 
 # The node is Ready when it has a configuration, which must wait for the network.
-not_ready_body() {
+configuration_waits_for_network_body() {
 	fake_host
 	says "True" "{'name': 'WAIT_FOR_BRIDGE', 'value': 'weave'} in cni['env']"
 	while_waiting test ! -e $conf
@@ -241,7 +241,7 @@ not_ready_body() {
 }
 
 # The runtime takes the configuration whose name sorts first.
-other_network_body() {
+our_configuration_sorts_first_body() {
 	fake_host
 	echo '{"type": "bridge"}' >"${conf%/*}/87-podman.conflist"
 	echo '{"type": "multus"}' >"${conf%/*}/00-multus.conf"
@@ -254,7 +254,7 @@ other_network_body() {
 
 # A configuration of Weave Net or weaved 0.1 gets the capability "bandwidth", and
 # stays the same otherwise.
-older_configuration_body() {
+older_configuration_gets_bandwidth_body() {
 	fake_host
 	for ours in '"hairpinMode": false' \
 	    '"hairpinMode": false, "capabilities": {"ips": true, "mac": true}'; do
@@ -273,11 +273,11 @@ older_configuration_body() {
 
 # The host's directories may belong to another user. The manifest grants the
 # capability that this needs, and no other.
-other_owner_head() {
+foreign_directories_are_writable_head() {
 	atf_set require.progs "python3 setpriv"
 	atf_set require.user root
 }
-other_owner_body() {
+foreign_directories_are_writable_body() {
 	mkdir -p host/opt/cni/bin host/etc/cni/net.d from
 	echo plugin >from/weave-net
 	chown -R 1000 host
@@ -295,10 +295,10 @@ other_owner_body() {
 }
 
 # The image's plugin is linked statically, so it runs on a host without libraries.
-alone_head() {
+plugin_runs_without_libraries_head() {
 	atf_set require.user root
 }
-alone_body() {
+plugin_runs_without_libraries_body() {
 	case $WEAVED_BUILDDIR in
 	*/sanitize) atf_skip "a sanitized program is linked dynamically" ;;
 	esac
@@ -311,7 +311,7 @@ alone_body() {
 }
 
 # The script "weave", known from Weave Net, passes its arguments to weavectl.
-old_name_body() {
+weave_script_calls_weavectl_body() {
 	mkdir bin
 	printf '#!/bin/sh\necho "$@"\n' >bin/weavectl
 	chmod +x bin/weavectl
@@ -329,7 +329,7 @@ plugin() {		# file versions
 }
 
 # Another network has left plugins that lack the configuration's version.
-old_plugins_body() {
+outdated_plugins_are_replaced_body() {
 	fake_host
 	mkdir others
 	export CNI_OTHERS="$PWD/others"
@@ -359,7 +359,7 @@ limited_by() {
 }
 
 # The operator chains the plugin bandwidth while install-cni runs.
-chained_bandwidth_body() {
+chained_bandwidth_plugin_is_kept_body() {
 	fake_host
 	sh "$install" stay &
 	limited_by weave-net
@@ -386,7 +386,7 @@ plugin_becomes() {	# contents
 }
 
 # An update, whose daemon takes over and then fails.
-two_pods_body() {
+failed_update_keeps_cni_working_body() {
 	fake_host
 	echo 'inet 10.32.0.1/12' >address
 	mkdir next
@@ -410,7 +410,7 @@ two_pods_body() {
 }
 
 # The daemon is away for seven looks, answers once, and is then away for good.
-watch_daemon_body() {
+absent_daemon_marks_node_once_body() {
 	mkdir bin
 	printf 'the-token' >token
 	: >looks

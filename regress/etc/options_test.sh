@@ -1,9 +1,9 @@
 # Tests the options that all programs share.
 
-help_head() {
+help_prints_usage_head() {
 	atf_set descr "-h and --help print the usage and leave with 0"
 }
-help_body() {
+help_prints_usage_body() {
 	for program in weaved weavectl weave-net; do
 		for option in -h --help; do
 			atf_check -o match:"usage: $program" -e empty \
@@ -12,10 +12,10 @@ help_body() {
 	done
 }
 
-explained_head() {
+help_explains_every_option_head() {
 	atf_set descr "weavectl's help fits a screen, and explains every option"
 }
-explained_body() {
+help_explains_every_option_body() {
 	ctl=$WEAVED_BUILDDIR/weavectl
 	atf_check -o save:short "$ctl"
 	atf_check awk 'length > 80 || NR > 24 { exit 1 }' short
@@ -32,10 +32,10 @@ explained_body() {
 	done <commands
 }
 
-version_head() {
+version_option_prints_version_head() {
 	atf_set descr "-V and --version print the version and leave with 0"
 }
-version_body() {
+version_option_prints_version_body() {
 	for program in weaved weavectl weave-net; do
 		for option in -V --version; do
 			atf_check -o match:"^$program [0-9]+\.[0-9]+\.[0-9]+([+].+)?$" \
@@ -44,10 +44,10 @@ version_body() {
 	done
 }
 
-unknown_head() {
+unknown_option_exits_with_2_head() {
 	atf_set descr "an unknown option leaves with 2 and says so"
 }
-unknown_body() {
+unknown_option_exits_with_2_body() {
 	for program in weaved weavectl weave-net; do
 		for option in -% --dance; do
 			atf_check -s exit:2 -o empty -e not-empty \
@@ -56,29 +56,29 @@ unknown_body() {
 	done
 }
 
-subnet_head() {
+netcheck_explains_bad_subnet_head() {
 	atf_set descr "netcheck says what is wrong with a subnet"
 }
-subnet_body() {
+netcheck_explains_bad_subnet_body() {
 	atf_check -s exit:2 -e match:"10.32.0.1/12 is not .* host bits set" \
 	    "$WEAVED_BUILDDIR/weavectl" netcheck 10.32.0.1/12
 }
 
-long_head() {
+long_name_is_refused_head() {
 	atf_set descr "a name that is too long is refused, not cut"
 }
-long_body() {
+long_name_is_refused_body() {
 	for command in connect forget rmpeer bench; do
 		atf_check -s not-exit:0 -e match:"is too long: xxx" \
 		    "$WEAVED_BUILDDIR/weavectl" $command "$(printf 'x%0300d' 0 | tr 0 x)"
 	done
 }
 
-example_head() {
+example_configuration_is_valid_head() {
 	atf_set descr "the example configuration is valid, commented or not"
 	atf_set require.user root
 }
-example_body() {
+example_configuration_is_valid_body() {
 	sed -n '/^#[a-z-]*: /s/^#//p' "$WEAVED_SRCDIR/etc/weaved.conf" >all
 	atf_check test -s all
 	echo "password-file: $PWD/password" >>all
@@ -91,10 +91,10 @@ example_body() {
 	done
 }
 
-unwritten_head() {
+unwritten_output_is_a_failure_head() {
 	atf_set descr "output that could not be written is a failure"
 }
-unwritten_body() {
+unwritten_output_is_a_failure_body() {
 	for out in '&-' /dev/full; do
 		for command in "weaved -h" "weaved -V" "weaved -nv -f /dev/null" \
 		    "weaved -n -f /dev/null -o encryption=none" \

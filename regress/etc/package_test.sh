@@ -148,14 +148,14 @@ files() {
 	    ip -o link | cut -d: -f2; nft list tables' | sort
 }
 
-package_head() {
+package_installs_upgrades_and_purges_head() {
 	atf_set descr "the package connects a fresh host, upgrades beside" \
 	    "running pods, and leaves nothing behind"
 	atf_set require.user root
 	atf_set require.progs "mmdebstrap systemd-nspawn"
 	atf_set timeout 900
 }
-package_body() {
+package_installs_upgrades_and_purges_body() {
 	case $WEAVED_BUILDDIR in
 	*/sanitize) atf_skip "sanitized programs need more libraries" ;;
 	esac
@@ -266,15 +266,15 @@ package_body() {
 	atf_check ./host "/opt/w/bin/weavectl connect 10.77.0.1"
 	stop_host
 }
-package_cleanup() {
+package_installs_upgrades_and_purges_cleanup() {
 	end_namespaces
 }
 
-lintian_head() {
+lintian_finds_no_error_head() {
 	atf_set descr "lintian finds no error in the package"
 	atf_set require.progs lintian
 }
-lintian_body() {
+lintian_finds_no_error_body() {
 	case $WEAVED_BUILDDIR in
 	*/sanitize) atf_skip "sanitized programs are not packaged" ;;
 	esac

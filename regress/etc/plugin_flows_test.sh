@@ -56,7 +56,7 @@ cluster() {
 	    "metadata": {"name": "p"}, "spec": {}}' >p.json
 }
 
-flows_body() {
+flows_of_nodes_are_merged_body() {
 	cluster
 	change b.flows '.Flows[0] |= (.SecondsAgo = 5 | .Client.Labels.release = "2") | .Flows += [
 	    flow(app("\u001b[2J"); app("db"); 30000) + {EndPort: 40000, Allowed: false,
@@ -78,7 +78,7 @@ flows_body() {
 	atf_check -o not-match:delete cat calls
 }
 
-denied_body() {
+refusals_of_nodes_are_listed_body() {
 	cluster
 	jq -n '{Client: "shop/job", Server: "192.0.2.1", ServerAddress: "192.0.2.1", Port: 443,
 	    Protocol: "tcp", Packets: 1, SecondsAgo: 9} | [. + {ServerName: "a.org", DNS: "why",
@@ -97,7 +97,7 @@ denied_body() {
 	atf_check -o not-match:x/z cat out
 }
 
-try_body() {
+try_reports_broken_flows_body() {
 	cluster
 	change b.flows '.Selects = {"shop/p": ["shop/db"]} | .Flows += [flow(app("db"); app("web"); 1) +
 	    {Partly: true, IsolatedBy: {Egress: ["rule 1 of ClusterNetworkPolicy c"]}}]'
@@ -139,7 +139,7 @@ tried() {		# JSON
 	    .["$patch"] // empty]' a.input
 }
 
-forms_body() {
+try_takes_what_apply_takes_body() {
 	cluster
 	cat >chart.yaml <<-END
 	{apiVersion: v1, kind: Namespace, metadata: {name: new}}
@@ -172,7 +172,7 @@ forms_body() {
 	weave_says 2 'cannot prune' policy try -f p.json --prune
 }
 
-suggest_body() {
+suggest_allows_recorded_flows_body() {
 	cluster
 	change a.flows '.Flows += [flow(app("scan"); app("db"); 1) + {Allowed: false},
 	    flow(app("web") | del(.Kind) | .Labels.release = "0"; {Name: "other addresses"}; 25),
@@ -212,7 +212,7 @@ has_rules() {		# line...
 }
 
 # A selector has nothing that the next release may change, and no neighbour.
-selectors_body() {
+selectors_survive_next_release_body() {
 	cluster
 	change objects.json 'def cron($name; $labels): object("CronJob"; $name) +
 		{spec: {jobTemplate: {spec: {template: {metadata: {labels: $labels}}}}}};
@@ -234,7 +234,7 @@ selectors_body() {
 }
 
 # The rules hold when pods move, nodes are replaced, and new clients come.
-placement_body() {
+suggestions_survive_moving_pods_body() {
 	cluster
 	change objects.json '. += [deployment("hook", "lb", "local", "agent", "probed"),
 	    service("hook"; {ports: [{port: 443, targetPort: "hook"}]}),
@@ -266,7 +266,7 @@ placement_body() {
 }
 
 # The status is 0 unless the file changes something that policies depend on.
-changes_body() {
+try_fails_only_for_relevant_changes_body() {
 	cluster
 	change a.flows '.Flows = [] | .Selects = {"shop/p": []} | .Namespaces.shop = 0'
 	cp a.flows b.flows
@@ -288,7 +288,7 @@ changes_body() {
 }
 
 # Runs are one workload. Databases with their own clients are not.
-runs_body() {
+runs_are_one_workload_body() {
 	cluster
 	change objects.json '. += [range(2) as $i | object("Pod"; "pg\($i)-1") |
 	    .metadata.labels = {cluster: "pg\($i)"}]'

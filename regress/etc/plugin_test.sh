@@ -119,7 +119,7 @@ status_names_an_edit_that_breaks_the_daemonset_body() {
 	weave_says 2 'no pod of weaved .* an edit has removed .* rollout undo' status
 }
 
-healthy_body() {
+healthy_cluster_is_ok_body() {
 	cluster
 	change nodes.json '.items += [{"kubernetes.io/os": "windows"}, {type: "virtual-kubelet"},
 	    {"eks.amazonaws.com/compute-type": "fargate"} | {metadata: {name: "z", labels: .}}]'
@@ -129,7 +129,7 @@ healthy_body() {
 }
 
 # Node c runs 0.3, whose status has no list of findings.
-faults_body() {
+faults_of_older_node_are_derived_body() {
 	cluster
 	change c.status 'del(.Findings) | .Guard.On = false | .Warnings = ["odd\u001b[2J"]'
 	change b.status '.Guard.On = false'
@@ -148,7 +148,7 @@ faults_body() {
 }
 
 # Each finding of a node is said once, and not what follows from a node that is down.
-findings_body() {
+each_finding_is_said_once_body() {
 	cluster
 	change a.connections '.[0] += {State: "pending", Address: "10.0.0.2:6783", Cause: "no UDP"} |
 	    .[1] += {State: "failed", NickName: "", Address: "10.0.0.3:6783", Cause: "refused"}'
@@ -182,7 +182,7 @@ findings_body() {
 }
 
 # Pod web is on node a, and pod db, behind the Service store, on node b.
-way_body() {
+doctor_follows_path_between_pods_body() {
 	cluster
 	for pod in web,a,1 db,b,2; do
 		jq -n --arg pod $pod '$pod | split(",") | {metadata: {namespace: "shop", name: .[0]},
@@ -239,7 +239,7 @@ way_body() {
 }
 
 # "ok" means that pods get our network.
-pods_network_body() {
+ok_means_pods_get_our_network_body() {
 	cluster
 	echo '{"type": "multus"}' >a.cni/00-multus.conf
 	echo '{"type": "flannel"}' >b.cni/10-flannel.conflist
@@ -257,7 +257,7 @@ pods_network_body() {
 }
 
 # The old pod carries the traffic, so the node is not down.
-stuck_update_body() {
+stuck_update_is_no_node_down_body() {
 	cluster
 	change pods.json '.items += [.items[0] | .metadata = {name: "new", creationTimestamp: "2"} |
 	    .status.containerStatuses[0] += {ready: false, state: {waiting: {}}}]'
@@ -295,7 +295,7 @@ failed_check_is_a_note_body() {
 	weave_says 0 '^note: a, b, c: the check refused the last upgrade: weaved: mtu is wrong' status
 }
 
-cluster_policies_body() {
+unenforced_cluster_policies_are_named_body() {
 	cluster
 	echo '{"items": []}' >tiers.json
 	weave_says 0 'no problem found' doctor
@@ -305,7 +305,7 @@ cluster_policies_body() {
 	weave_says 1 '^problem  b, c: the ClusterNetworkPolicies are not in force' doctor
 }
 
-host_ranges_body() {
+doctor_checks_access_with_host_ranges_body() {
 	cluster
 	weave_says 0 'no problem found' doctor
 	atf_check -s exit:1 grep -e --as calls
@@ -321,7 +321,7 @@ host_ranges_body() {
 }
 
 # A node that does not answer is named, and the others are shown.
-down_body() {
+silent_node_is_named_body() {
 	cluster
 	echo '{"half' >a.status
 	rm b.status
@@ -340,7 +340,7 @@ down_body() {
 	weave_says 2 'is it installed' status
 }
 
-report_body() {
+report_has_no_password_body() {
 	cluster
 	change pods.json '.items[0].metadata.annotations = {applied: "hunter1"} |
 	    .items[0].spec.containers[0] += {args: ["--password", "hunter2", "--password=hunter3"],
@@ -359,7 +359,7 @@ report_body() {
 	atf_check -o not-match:secret cat calls
 }
 
-arguments_body() {
+arguments_reach_kubectl_and_weavectl_body() {
 	cluster
 	weave --context=x doctor --node b 'two words' -j --kubeconfig y
 	atf_check -o match:'^--context=x --kubeconfig=y .* pod/it .* weavectl -j doctor two words$' \
@@ -387,7 +387,7 @@ arguments_body() {
 }
 
 # No pod starts while a plugin of the chain is missing or too old.
-plugins_body() {
+missing_chained_plugin_is_named_body() {
 	cluster
 	rm a.bin/portmap
 	for node in b=0.4.0 c=1.0.0; do
@@ -399,7 +399,7 @@ plugins_body() {
 }
 
 # The pods of the test get what the cluster demands of pods, and nothing more.
-test_objects_body() {
+test_pods_meet_cluster_demands_body() {
 	cluster
 	weave test >out
 	atf_check -o not-match:'"(Secret|NetworkPolicy)"' -o match:'"Pod"' cat created

@@ -41,7 +41,7 @@ deleted() {
 	atf_check -o inline:"$1\n" sh -c "sed -n 's/.*delete.*not-found //p' calls | paste -sd ,"
 }
 
-absent_body() {
+absent_nodes_do_not_stop_rotation_body() {
 	cluster '.nodes.a.down = true | .nodes.c.idle = true'
 	rotate 0 '^The old password is refused on all 2 nodes'
 	atf_check -o match:'^a: down' -o match:'^b: restarted \(2 of 2\)' cat out
@@ -57,7 +57,7 @@ absent_body() {
 
 # Any user can read the arguments of a process. The command finds only programs
 # that first write down their arguments and environment.
-discreet_body() {
+password_is_in_no_argument_body() {
 	cluster
 	mkdir spies
 	for name in base64 cat cut date find grep head jq kubectl mkdir mktemp rm sed \
@@ -77,7 +77,7 @@ discreet_body() {
 }
 
 # A node that breaks stops the command, which then goes on with the same password.
-again_body() {
+interrupted_rotation_keeps_its_password_body() {
 	cluster '.nodes.a.breaks = true'
 	export KUBECTL_WEAVE_WAIT=0
 	rotate 1 'a is not ready'
@@ -88,7 +88,7 @@ again_body() {
 }
 
 # A request that fails does not count as the answer that the new pod is ready.
-failed_request_body() {
+failed_request_is_not_readiness_body() {
 	cluster '.nodes.a.breaks = true | .failures = 1'
 	export KUBECTL_WEAVE_WAIT=0
 	rotate 1 'a is not ready'
@@ -97,7 +97,7 @@ failed_request_body() {
 }
 
 # The DaemonSet replaces the pods. A broken node stops that, and is not deleted.
-hand_over_body() {
+broken_node_stops_hand_over_body() {
 	cluster '.daemonset.spec.updateStrategy.rollingUpdate = {maxSurge: 1, maxUnavailable: 0} |
 	    .secret.data["checksum-salt"] = "salt" | .nodes.b.breaks = true | .reordered = true'
 	export KUBECTL_WEAVE_WAIT=0
@@ -113,7 +113,7 @@ hand_over_body() {
 	    .nodes.c.checksum
 }
 
-late_body() {
+rotation_waits_for_old_connections_body() {
 	cluster '.nodes.a.slow = true | .nodes.b.former = 2 |
 	    .daemonset.spec.updateStrategy.rollingUpdate.maxUnavailable = "50%"'
 	rotate 0 '^b: waiting for connections with the old password'
@@ -121,14 +121,14 @@ late_body() {
 	says 0 .nodes.b.former
 }
 
-finish_body() {
+finish_names_node_with_old_password_body() {
 	cluster '.nodes.b.password = "eA==" | .nodes.b.keeps = true'
 	rotate 1 'b may still accept the old password' finish
 	deleted b-0
 	says $OLD .secret.data.it
 }
 
-first_body() {
+first_password_can_be_set_body() {
 	cluster 'del(.secret) | .nodes |= {a: (.a | .crashed = true)}'
 	rotate 1 'has no password' finish
 	rotate 0 'refused on all 1 nodes'
@@ -138,7 +138,7 @@ first_body() {
 }
 
 # A new pod takes over just when the command asks the old one.
-hiccup_body() {
+take_over_during_query_is_survived_body() {
 	cluster '.nodes.b.hiccup = true'
 	rotate 0 'refused on all 3 nodes'
 }
@@ -150,7 +150,7 @@ refuses() {		# pattern program
 	atf_check -s exit:1 grep delete calls
 }
 
-refusals_body() {
+unsuitable_daemonset_is_refused_body() {
 	refuses 'from a Secret' '.daemonset.spec.template.spec.containers[0].env = []'
 	refuses 'move from Weave Net' '.daemonset.spec.updateStrategy.type = "OnDelete"'
 	refuses 'b: weavectl does not answer' '.nodes.b.mute = true'

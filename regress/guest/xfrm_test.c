@@ -261,7 +261,7 @@ TEST(key_renewal_loses_and_leaks_nothing)
 }
 
 /* The kernel refuses a second key with the same SPI and address. */
-TEST(taken_spi)
+TEST(kernel_refuses_taken_spi)
 {
 	struct link link = make_link(NET_PLAIN);
 	struct xfrm_sa sa = {.peer = peer_of(&link, 0, true), .spi = 0x1234};

@@ -460,7 +460,7 @@ RELEASES(RELEASE_CASE, udp_stops)
  * which does not answer probes, so only missing TCP acknowledgements show that
  * it is dead.
  */
-TEST(makes_room)
+TEST(dead_old_peer_makes_room)
 {
 	struct host *a, *b, *c;
 	struct net *net;

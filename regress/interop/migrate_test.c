@@ -245,7 +245,7 @@ TEST(node_by_node)
  * container must still have the address that weaved assigned to it, even if
  * Weave Net had assigned this address to a container that no longer exists.
  */
-TEST(and_back)
+TEST(return_to_weave_net_keeps_addresses)
 {
 	unsigned first, second, ended;
 	struct host *host, router;

@@ -85,7 +85,7 @@ TEST(http_has_no_privilege_and_three_sockets)
  * On its pipe to the control process, the http process may only ask for the
  * status. If it sends any other request, it is killed and replaced.
  */
-TEST(taken_over)
+TEST(http_may_only_ask_for_status)
 {
 	struct pair pair = http_start();
 	struct ctl_target target = {.address = "192.0.2.7"};
@@ -129,7 +129,7 @@ TEST(taken_over)
  * another process has sent it an invalid message, the parent restarts only the
  * http process.
  */
-TEST(distrusts_nobody)
+TEST(http_cannot_end_other_processes)
 {
 	struct pair pair = http_start();
 	struct imsg_pipe message = {PROC_CONTROL};

@@ -82,7 +82,7 @@ run(enum proc_id proc, void (*unfiltered)(void), const struct call *call)
 }
 
 /* Somebody else could fill such a directory. */
-TEST(foreign_root)
+TEST(foreign_root_directory_is_refused)
 {
 	setup();
 	ATF_CHECK_EQ(CONFINED, run(PROC_ENGINE, NULL, NULL));
@@ -102,7 +102,7 @@ try_relative_path(void)
 }
 
 /* A working directory outside the root would lead to all files. */
-TEST(working_directory)
+TEST(working_directory_is_inside_root)
 {
 	setup();
 	ATF_REQUIRE(chdir("/etc") == 0);
@@ -153,7 +153,7 @@ try_signal(void)
  * Landlock must stop a child from reaching an abstract socket outside its
  * sandbox, and from signalling another child, although both have the same uid.
  */
-TEST(landlock_outside)
+TEST(landlock_scopes_sockets_and_signals)
 {
 	int s, ready[2];
 	char byte;

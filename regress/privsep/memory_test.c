@@ -77,7 +77,7 @@ engine_has(struct host *host, const uint8_t key[MEMBER_KEY])
  * the first 16 bytes of each secret, so that it also finds a secret whose end
  * was overwritten.
  */
-TEST(parents_secrets)
+TEST(children_lack_secrets_of_parent)
 {
 	static const char *const labels[] = {
 	    "confirm i", "confirm r", "esp", "parent i", "parent r", "reauth"};
@@ -109,7 +109,7 @@ TEST(parents_secrets)
  * After two rekeys no key of the first epoch is left. After the connection has
  * ended, no key at all is left.
  */
-TEST(past_keys)
+TEST(past_keys_are_wiped)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = daemon_start(net);
@@ -206,7 +206,7 @@ check_no_core(pid_t pid)
  * not dumps that are piped to a program such as systemd-coredump(8). Therefore
  * the processes must also be undumpable.
  */
-TEST(no_core)
+TEST(no_process_dumps_core)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	pid_t children[PROCESS_CHILDREN_MAX];
@@ -293,7 +293,7 @@ is_idle(pid_t pid)
  * For a signal, the kernel saves the registers on the stack. After an exchange
  * they often still hold the keys that went to the engine.
  */
-TEST(after_signal)
+TEST(signal_leaves_no_key_on_stack)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = daemon_start(net);
@@ -314,7 +314,7 @@ TEST(after_signal)
  * A daemon takes over the stretched key from the daemon before it. A core dump
  * must not contain that key.
  */
-TEST(kept_key)
+TEST(inherited_key_is_not_dumped)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);

@@ -167,7 +167,7 @@ TEST(parent_kills_invalid_sender)
  * Control characters in a log message are escaped, so that it cannot pretend to
  * be several lines.
  */
-TEST(one_line)
+TEST(log_message_stays_one_line)
 {
 	static const char text[] = "xyz\nerror parent: \rforged\033[0m";
 	uint8_t data[sizeof(uint32_t) + sizeof(text)];
@@ -220,7 +220,7 @@ TEST(netcfg_speaks_unasked)
  * The engine may give the host an address only if the host is a node of
  * Kubernetes.
  */
-TEST(engine_exposes)
+TEST(engine_exposes_only_on_kubernetes)
 {
 	const struct ctl_expose address = {.addr = 0x0a200001, .len = 12};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -353,7 +353,7 @@ child_begin(struct imsgbuf *pipe)
 }
 
 /* A child that gets an invalid message from the parent exits with status 1. */
-TEST(children_end)
+TEST(child_exits_on_invalid_message)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	int status;
@@ -703,7 +703,7 @@ gets_old_key(struct takeover *engine)
  * The parent gives the engine no key for a peer that has not yet proved that it
  * knows the password. The protocol "weave" is the only exception.
  */
-TEST(no_verifier)
+TEST(engine_gets_no_key_before_proof)
 {
 	static const char *const protocols[] = {"hardened", "mixed", "weave"};
 	struct net *net = net_new(NET_ENCRYPTED);

@@ -44,8 +44,8 @@ stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO
 stalled-share	net/security/attack_test	stalled_share	2000 that stop after their share
 stalled-old	net/security/attack_test	stalled_old	2000 that stop at version 2
 stranger-dials	unit/engine/connection/connection_unauthenticated_test	caller_cannot_test_guesses_offline	a stranger dials a node and guesses its password
-stranger-dialled	unit/engine/connection/connection_unauthenticated_test	listens_hardened	a node dials a stranger, who guesses its password
-stranger-dials-old	unit/engine/connection/connection_unauthenticated_test	dials_mixed	a stranger dials a node in mixed mode with version 2
+stranger-dialled	unit/engine/connection/connection_unauthenticated_test	listener_gets_only_key_share	a node dials a stranger, who guesses its password
+stranger-dials-old	unit/engine/connection/connection_unauthenticated_test	mixed_caller_gets_only_intro	a stranger dials a node in mixed mode with version 2
 stranger-dialled-old	unit/engine/connection/connection_unauthenticated_test	listener_gets_only_intro	a node in mixed mode dials a stranger with version 2
 rekey	net/soak/rekey_soak_test	rekeying_loses_no_packet	keys change every second under 50,000 packets a second
 rekey-none	net/soak/rekey_soak_test	long_lived_key_loses_no_packet	the same with one key for two minutes

@@ -184,7 +184,7 @@ BESIDE(newer_nft, 0)
  * outside, but the outside still cannot reach them. The firewall comes later
  * than the daemon, as when Docker is installed.
  */
-TEST(docker_alone)
+TEST(pods_pass_docker_firewall_outwards_only)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	struct host *outside = net_host(pair.net);

@@ -150,7 +150,7 @@ TEST(input_chain_must_pass_only_what_pods_need)
 }
 
 /* The policy accepts. Chain "c" has the hook, and may jump to chain "d". */
-TEST(last_rule)
+TEST(dropping_last_rule_is_found)
 {
 	static const struct {
 		const char *c, *d;

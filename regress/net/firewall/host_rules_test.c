@@ -74,7 +74,7 @@ TEST(invalid_packet_never_leaves_unmasqueraded)
 }
 
 /* Pods cannot send to the fast path's port of a host, but to that of a pod. */
-TEST(pod_vxlan)
+TEST(pods_cannot_reach_vxlan_port_of_host)
 {
 	static const char packet[33] = {0x08};
 	struct pair pair = start();
@@ -96,7 +96,7 @@ TEST(pod_vxlan)
  * A mark passes neither from a pod's packet to the VXLAN packet, nor back. The
  * VXLAN packets have no entries in conntrack.
  */
-TEST(fast_path)
+TEST(marks_do_not_cross_vxlan)
 {
 	struct pair pair = start();
 
@@ -122,7 +122,7 @@ TEST(fast_path)
  * A server outside keeps sending to a pod that is deleted, by DEL or with its
  * interface. The next pod with that address gets nothing of it.
  */
-TEST(stale_flow)
+TEST(new_pod_gets_no_stale_flow)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net), *outside = net_host(net);

@@ -89,7 +89,7 @@ set_cidrs(const char *json, const char *named)
 #define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
 
 /* This is only a note, because kube-proxy may not know the cluster's range. */
-TEST(pod_cidr)
+TEST(foreign_pod_cidr_is_a_note)
 {
 	begin();
 	host_start(host);
@@ -120,7 +120,7 @@ TEST(missing_plugin_is_reported)
 }
 
 /* Nodes that cannot run weaved are not dialled, and IPAM waits for none. */
-TEST(foreign_nodes)
+TEST(nodes_without_weaved_are_ignored)
 {
 	static const char *const nodes[][3] = {
 	    {"windows", "10.77.0.80",
@@ -158,7 +158,7 @@ list_pod(const char *name, const char *address)
  * The pod "old" is like those that Weave Net attached: its port has no record.
  * The other network has given "stray" an address that one of our pods has, too.
  */
-TEST(pods_elsewhere)
+TEST(pods_of_other_network_are_named)
 {
 	struct pod *web, *old;
 
@@ -182,7 +182,7 @@ TEST(pods_elsewhere)
 }
 
 /* Without the right to list pods, a note says what weaved cannot know. */
-TEST(pods_forbidden)
+TEST(unreadable_pods_are_a_note)
 {
 	begin();
 	kubeapi_set_fault(api, KUBEAPI_FORBIDDEN);
@@ -195,7 +195,7 @@ TEST(pods_forbidden)
 }
 
 /* Only the other node dials, so that its connection is listed as inbound. */
-TEST(deleted_node)
+TEST(deleted_node_raises_no_warning)
 {
 	struct host *other;
 
@@ -215,7 +215,7 @@ TEST(deleted_node)
 }
 
 /* With Kubernetes a node finishes by itself, so asking for that is no error. */
-TEST(finish_again)
+TEST(second_finish_is_no_error)
 {
 	net = net_new(NET_ENCRYPTED);
 	api = kubeapi_new(net_host(net));
@@ -226,7 +226,7 @@ TEST(finish_again)
 }
 
 /* The nodes' internal addresses lead nowhere. The status must not mind that. */
-TEST(external_addresses)
+TEST(external_addresses_connect_nodes)
 {
 	static char json[2][256];
 	struct host *nodes[2];
@@ -272,7 +272,7 @@ restart_with(const char *range)
  * The node's former address stays only as long as pods need it as their
  * gateway. The operator's address stays.
  */
-TEST(changed_range)
+TEST(old_gateway_stays_while_pods_need_it)
 {
 	int pod;
 

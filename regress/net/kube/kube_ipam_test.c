@@ -112,7 +112,7 @@ TEST(node_without_pods)
  * No host allocates addresses before it knows the list of nodes, because only
  * the list tells how many hosts must agree on who owns which addresses.
  */
-TEST(election_waits)
+TEST(election_waits_for_node_list)
 {
 	struct kube_net it = kube_net_new(2);
 	struct host *a, *b;
@@ -138,7 +138,7 @@ TEST(election_waits)
 /*
  * When a node is gone, exactly one of the other nodes takes over its addresses.
  */
-TEST(reclaimed_once)
+TEST(one_node_reclaims_addresses)
 {
 	struct kube_net it = kube_net_new(3);
 	struct host *a, *b, *c;
@@ -237,7 +237,7 @@ TEST(taken_out_begins_anew)
  * addresses of a removed peer, weaved leaves them to that router, unless the
  * router itself is missing from the list.
  */
-TEST(others_take)
+TEST(takeover_by_weave_net_is_respected)
 {
 	struct kube_net it = kube_net_new(1);
 	static const char map[] =

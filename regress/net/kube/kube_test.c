@@ -126,7 +126,7 @@ TEST(nodes_are_listed_in_pages)
  * The kube process survives whatever the server sends. When the server works
  * again, the list of nodes becomes correct again.
  */
-TEST(server_misbehaves)
+TEST(bad_server_answers_are_survived)
 {
 	struct kube_net it = kube_net_new(1);
 	static const struct {
@@ -169,7 +169,7 @@ TEST(server_misbehaves)
 }
 
 /* The kube process ends a request if the answer takes too long. */
-TEST(slow_server)
+TEST(slow_request_is_ended)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -186,7 +186,7 @@ TEST(slow_server)
  * If the server vanishes without closing its connections, the kube process
  * notices that soon. Otherwise it would wait for changes that never come.
  */
-TEST(server_vanishes)
+TEST(vanished_server_is_noticed)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -229,7 +229,7 @@ TEST(rotated_token_is_used_and_kept_secret)
  * A busy server says when it allows the next try, and the daemon waits that
  * long. Otherwise its first retry would come within a second.
  */
-TEST(busy_server)
+TEST(retry_after_is_obeyed)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -303,7 +303,7 @@ TEST(condition_is_set)
  * that iptables-nft can read, because otherwise it refuses the whole table. The
  * bridge may have a name that is a keyword of nft(8).
  */
-TEST(docker_drops)
+TEST(pods_pass_docker_forward_chain)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];

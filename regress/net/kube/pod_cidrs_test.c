@@ -100,7 +100,7 @@ TEST(reregistered_node_gets_new_range)
 }
 
 /* Only the node's annotation changes. */
-TEST(new_key)
+TEST(new_key_in_annotation_is_followed)
 {
 	begin();
 	host_stop(three);
@@ -126,7 +126,7 @@ add_node(const char *name, const char *cidr, const char *annotation)
 }
 
 /* Other nodes can neither lend us a range, nor write lines of their own. */
-TEST(bad_annotations)
+TEST(bad_annotations_give_no_range)
 {
 	char ours[62];
 

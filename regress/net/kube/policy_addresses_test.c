@@ -127,7 +127,7 @@ TEST(ipblock_admits_node_by_bridge_address)
 }
 
 /* A node that has lost the address of its bridge publishes it again. */
-TEST(registered_anew)
+TEST(lost_bridge_address_is_published_again)
 {
 	host_start(add_node("10.32.0.0/24"));
 	NET_WAIT(host_log_has(&net->hosts[1], "NetworkUnavailable is now"));

@@ -84,7 +84,7 @@ put_policy(const char *name, const char *app, json_t *rules)
 }
 
 /* One policy on one node. */
-TEST(policy_holds)
+TEST(one_policy_holds_on_one_node)
 {
 	struct pod *web, *db, *other;
 	struct host *host;
@@ -117,7 +117,7 @@ TEST(policy_holds)
  * Policies still apply, and a service can still be reached at its address, if
  * the kernel carries the frames between the nodes, without the daemon.
  */
-TEST(fast_path)
+TEST(policies_hold_on_fast_path)
 {
 	struct host *a, *b;
 	struct pod *web, *db;
@@ -156,7 +156,7 @@ TEST(fast_path)
  * The daemon says whether policies are in force, which policy forbids a
  * connection, and which connections were refused.
  */
-TEST(daemon_explains)
+TEST(daemon_explains_refusals)
 {
 	struct pod *web, *db;
 	struct host *host;
@@ -200,7 +200,7 @@ TEST(daemon_explains)
  * the API server does not know its address yet. After DEL, these policies do
  * not apply to the next pod that gets the same address.
  */
-TEST(new_pods)
+TEST(policies_hold_when_add_returns)
 {
 	struct cni_call call = {.command = "DEL",
 	    .container = "c3",
@@ -240,7 +240,7 @@ TEST(new_pods)
  * The policies of one namespace need more room than there is. Its isolated pods
  * can have no connections, and policies of other namespaces still change.
  */
-TEST(no_room)
+TEST(oversized_namespace_harms_only_itself)
 {
 	json_t *rules = json_array();
 	struct pod *web, *db, *greedy;
@@ -554,7 +554,7 @@ TEST(nothing_is_lost)
  * An older manifest does not give weaved the right to read policies. Until
  * weaved gets this right, the pods communicate as if there were no policies.
  */
-TEST(without_permissions)
+TEST(pods_talk_until_policies_are_readable)
 {
 	struct pod *web, *db;
 	struct host *host;
@@ -581,7 +581,7 @@ TEST(without_permissions)
  * What the API server accepts stops no watch: a NUL character, megabytes of
  * annotations, or a network with leading zeros.
  */
-TEST(odd_objects)
+TEST(odd_objects_stop_no_watch)
 {
 	static char large[5 << 20];
 	struct pod *web, *db;
@@ -617,7 +617,7 @@ TEST(odd_objects)
 }
 
 /* A watch that fails is named at once, but the node stays ready. */
-TEST(stuck_watch)
+TEST(failed_watch_is_named_but_node_is_ready)
 {
 	struct host *host;
 

@@ -145,7 +145,7 @@ status_has(struct host *host, const char *text)
  * Status and doctor warn while the kernel refuses the table for broadcasts and
  * VLAN tags. Here it does so because another program owns that table.
  */
-TEST(ports_refused)
+TEST(refused_bridge_table_is_reported)
 {
 	static const char warning[] = "broadcasts, multicasts";
 	struct pair pair = pair_new(NET_ENCRYPTED);

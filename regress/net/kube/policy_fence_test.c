@@ -81,7 +81,7 @@ has_rule(const char *text)
 }
 
 /* The kind comes later. A Deny holds against a NetworkPolicy that allows. */
-TEST(deny_holds)
+TEST(deny_beats_network_policy)
 {
 	begin(false);
 	ATF_CHECK(
@@ -163,7 +163,7 @@ pings_link_local(int number)
 }
 
 /* The node's other addresses are no way around a Deny, and probes go on. */
-TEST(own_node)
+TEST(node_addresses_do_not_bypass_deny)
 {
 	const char *gateway = "$(ip route | awk '/default/ { print $3 }')";
 	struct cni_call late;
@@ -205,7 +205,7 @@ TEST(own_node)
 	NET_WAIT(reaches_node(&pod, host->address));
 }
 
-TEST(start_hook)
+TEST(explain_mentions_start_hook)
 {
 	begin(true);
 	list_pod("hook");

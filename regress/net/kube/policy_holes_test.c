@@ -232,7 +232,7 @@ TEST(vlan_zero_and_unicast_mac_do_not_evade_rules)
 }
 
 /* Link-local addresses lead neither into an isolated pod nor out of it. */
-TEST(link_local)
+TEST(link_local_addresses_do_not_bypass_isolation)
 {
 	static const char *const targets[] = {"fe80::c", "fd00:32::a20:201"};
 	int in, out;

@@ -155,7 +155,7 @@ TEST(both_addresses_of_pod_are_isolated)
 }
 
 /* The pod's routes send the second address's packets through the first port. */
-TEST(two_interfaces)
+TEST(both_interfaces_are_isolated)
 {
 	char second[64];
 	struct pod *db;
@@ -239,7 +239,7 @@ TEST(waiting_pod_cannot_use_link_local)
 }
 
 /* Another IPAM plugin gives the pod only an address outside our ranges. */
-TEST(foreign_ipv6)
+TEST(foreign_ipv6_address_is_isolated)
 {
 	struct pod db;
 

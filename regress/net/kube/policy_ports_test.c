@@ -169,7 +169,7 @@ TEST(replies_stop_when_connection_is_forbidden)
 }
 
 /* No source address frees a pod from its rules, not even that of its node. */
-TEST(false_sources)
+TEST(forged_source_does_not_bypass_rules)
 {
 	start(false, true);
 	isolate(false, true);
@@ -181,7 +181,7 @@ TEST(false_sources)
 }
 
 /* With cluster policies, the rules let a pod reach its node, but only that. */
-TEST(tiered_table)
+TEST(tiered_table_admits_only_own_node)
 {
 	struct policy_begin begin = {.whole = 1, .tiered = 1};
 
@@ -218,7 +218,7 @@ TEST(dhcp_requests_pass_the_guard)
 }
 
 /* Also if pods get no IPv6 addresses. Other pods keep the use of theirs. */
-TEST(link_local)
+TEST(link_local_is_closed_only_for_isolated_pods)
 {
 	start(false, false);
 	isolate(true, true);
@@ -228,7 +228,7 @@ TEST(link_local)
 }
 
 /* Frames that are neither IP nor ARP have no verdict. */
-TEST(not_ip)
+TEST(frames_without_ip_are_dropped)
 {
 	start(false, false);
 	for (int i = 0; i < 4; i++) {
@@ -252,7 +252,7 @@ TEST(not_ip)
  * A pod takes VLAN 0 for no VLAN. Such frames are dropped at the ports of all
  * pods, because the pod at the other end may be isolated on another node.
  */
-TEST(vlan_zero)
+TEST(vlan_zero_is_dropped)
 {
 	static const char *const tags[] = {
 	    "\x81\0\0\0", "\x81\0\xa0\0", "\x88\xa8\0\0", "\x81\0\0\1"};
@@ -278,7 +278,7 @@ TEST(vlan_zero)
 }
 
 /* A waiting address is blocked with its twin, even before it has a port. */
-TEST(waiting_ipv6)
+TEST(waiting_address_is_blocked_in_both_families)
 {
 	start(false, true);
 	node_cease(it.one);
@@ -315,7 +315,7 @@ TEST(isolated_pod_resolves_link_local_neighbours)
 }
 
 /* A pod without a record cannot take the rules of an open address. */
-TEST(own_choice)
+TEST(unlabelled_pod_cannot_take_open_address)
 {
 	start(false, false);
 	node_cease(it.one);

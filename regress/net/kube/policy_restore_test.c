@@ -85,7 +85,7 @@ TEST(removed_rules_are_restored)
  * again, because another program may have changed them. It does not report a
  * change, because it cannot know whether there was one.
  */
-TEST(lost_messages)
+TEST(lost_notifications_rebuild_rules)
 {
 	struct scene it = scene_new();
 
@@ -160,7 +160,7 @@ flush_closed(struct scene *it)
  * Before netcfg restores these rules, the first policies come. From then on,
  * netcfg must enforce the policies, and no longer block all pods.
  */
-TEST(flushed_first)
+TEST(first_policies_hold_after_flush)
 {
 	struct scene it = scene_new();
 
@@ -179,7 +179,7 @@ TEST(flushed_first)
  * them, it learns that the kube process has no right to read policies. As no
  * policies will come then, netcfg must not block the pods again.
  */
-TEST(flushed_forbidden)
+TEST(flush_before_forbidden_policies_opens_pods)
 {
 	struct scene it = scene_new();
 
@@ -337,7 +337,7 @@ TEST(allowed_traffic_survives_changes)
 }
 
 /* A former table that cannot be removed would go on refusing connections. */
-TEST(not_removed)
+TEST(unremovable_old_table_is_noticed)
 {
 	struct scene it = scene_new();
 	FILE *owner;

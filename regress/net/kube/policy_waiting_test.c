@@ -38,7 +38,7 @@ host_with_policies(struct takeover *kube, struct node *node)
  * kube process has decided about it. A container that is not a pod of
  * Kubernetes is not blocked.
  */
-TEST(new_pod)
+TEST(new_pod_waits_for_its_rules)
 {
 	struct pod *x, *y, *z;
 	struct takeover kube;
@@ -78,7 +78,7 @@ TEST(new_pod)
  * pod. If the pod ends before that, a container outside Kubernetes that gets
  * the address next is not blocked.
  */
-TEST(address_returns)
+TEST(reused_address_does_not_stay_blocked)
 {
 	struct cni_call call = {.command = "DEL",
 	    .container = "c2",
@@ -138,7 +138,7 @@ TEST(new_pod_stays_blocked_across_restart)
  * kube has decided about pod x, but the table with its rules is not in force
  * yet. So x stays blocked, also when the last other address stops waiting.
  */
-TEST(during_rebuild)
+TEST(pod_stays_blocked_during_rebuild)
 {
 	const uint32_t other = 0x0a2000f0;
 	char why[CTLCLIENT_ERROR_MAX], path[256];

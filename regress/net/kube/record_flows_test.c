@@ -180,7 +180,7 @@ all_pass_but(const json_t *refused)
 }
 
 /* When a random policy is applied, exactly the predicted flows stop. */
-TEST(kernel_judges)
+TEST(kernel_stops_exactly_predicted_flows)
 {
 	size_t stopped = 0;
 
@@ -337,7 +337,7 @@ TEST(flows_name_the_right_ends)
 }
 
 /* If the kernel claims to be old, the rules do without incoming interfaces. */
-TEST(old_kernel)
+TEST(flows_are_recorded_on_old_kernel)
 {
 	ATF_REQUIRE(personality(UNAME26) != -1);
 	begin();

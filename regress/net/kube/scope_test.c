@@ -79,7 +79,7 @@ begin(void)
 }
 
 /* The first policy isolates its pod while the long list is still on its way. */
-TEST(first_policy)
+TEST(first_policy_isolates_before_list_is_read)
 {
 	begin();
 	ATF_CHECK(says(it.host, "policy", "Policies: 0,"));

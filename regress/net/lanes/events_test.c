@@ -98,7 +98,7 @@ TEST(lanes_recover_from_removed_tap)
 }
 
 /* Host a keeps its four workers. */
-TEST(other_numbers)
+TEST(peer_may_change_number_of_workers)
 {
 	static const struct {
 		int workers;

@@ -77,7 +77,7 @@ LANES_CASES(blocked_later)
  * only one byte too large. Other lanes, whose packets just fit, keep their
  * port.
  */
-TEST(narrow_link)
+TEST(lane_on_narrow_link_changes_port)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;

@@ -224,7 +224,7 @@ TEST(hung_engine_gives_host_back)
 }
 
 /* The new daemon has no valid token, so it would never learn of new nodes. */
-TEST(api_unreadable)
+TEST(daemon_without_token_gives_host_back)
 {
 	struct kubeapi *api;
 

@@ -78,7 +78,7 @@ require_minute(uint64_t begun)
 }
 
 /* The hosts leave their path for another VPN only when that is much faster. */
-TEST(other_vpn)
+TEST(other_vpn_is_used_only_if_much_faster)
 {
 	struct uplink *relay = first_host(), *a, *b;
 	struct wire_shape *vpn;
@@ -197,7 +197,7 @@ TEST(relay_beats_connection)
  * Both relays are near the first host. Only the second has a clean link to
  * the other host, whose uplink is lossy.
  */
-TEST(second_relay)
+TEST(faster_second_relay_is_chosen)
 {
 	struct uplink *first = first_host(), *second, *a, *b;
 
@@ -220,7 +220,7 @@ TEST(second_relay)
 }
 
 /* The round trip in the status follows a direct and a sealed path. */
-TEST(round_trip)
+TEST(status_shows_rtt_of_each_path)
 {
 	struct uplink *relay = first_host(), *a, *b;
 
@@ -237,7 +237,7 @@ TEST(round_trip)
 }
 
 /* Three hosts behind NAT go off, and the public host does not look for them. */
-TEST(no_scan)
+TEST(absent_hosts_behind_nat_are_not_scanned)
 {
 	struct uplink *public = first_host();
 

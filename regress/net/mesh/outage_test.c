@@ -142,7 +142,7 @@ TEST(replaced_daemon_redials_its_peers)
  * After a restart with other configured peers, a host does not dial its former
  * neighbours, because the operator may have moved it to another mesh.
  */
-TEST(other_peers)
+TEST(changed_peers_discard_old_neighbours)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *other = net_host(pair.net);

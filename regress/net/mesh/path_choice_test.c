@@ -62,7 +62,7 @@ kill_uplink(struct uplink *uplink)
 }
 
 /* The relay that carried their messages dies. */
-TEST(relay_dies)
+TEST(path_survives_death_of_relay)
 {
 	struct uplink *first, *second;
 	struct host *hosts[3];
@@ -87,7 +87,7 @@ TEST(relay_dies)
 }
 
 /* The old address stays, deprecated, but is no longer routed (RFC 8978). */
-TEST(prefix_changes)
+TEST(path_follows_new_ipv6_prefix)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *a = sites_host(ACCESS_NONE, ACCESS_PUBLIC);
@@ -105,7 +105,7 @@ TEST(prefix_changes)
 }
 
 /* The provider gives a NAT another address, unseen by the host behind it. */
-TEST(nat_moves)
+TEST(path_follows_new_nat_address)
 {
 	struct uplink *relay, *a, *b;
 
@@ -124,7 +124,7 @@ TEST(nat_moves)
 }
 
 /* The default route still leads to the dead uplink. */
-TEST(second_uplink)
+TEST(second_uplink_replaces_dead_one)
 {
 	struct uplink *a, *b;
 
@@ -326,7 +326,7 @@ TEST(udp_by_ipv6)
 }
 
 /* By IPv4 only tiny packets pass, which include pings and checks. */
-TEST(only_tiny)
+TEST(path_for_tiny_packets_is_replaced)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *a = sites_host(ACCESS_PUBLIC, ACCESS_PUBLIC);
@@ -403,7 +403,7 @@ TEST(punch_waits_for_stale_nat_mapping)
 }
 
 /* Frames go by TCP, and so no test of UDP shows that the uplink has died. */
-TEST(tcp_dies)
+TEST(dead_tcp_connection_is_replaced)
 {
 	struct uplink *a, *b;
 
@@ -436,7 +436,7 @@ TEST(only_udp_is_left)
 }
 
 /* Frames leave TCP when a relay joins that both hosts reach by UDP. */
-TEST(leaves_tcp)
+TEST(frames_leave_tcp_for_new_relay)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *a = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
@@ -455,7 +455,7 @@ TEST(leaves_tcp)
 }
 
 /* The host's link comes up just before the daemon starts. */
-TEST(listen_tentative)
+TEST(daemon_listens_on_tentative_address)
 {
 	struct host *host;
 

@@ -83,7 +83,7 @@ start_on(struct host *host, const char *machine, size_t *addresses)
  * UUID, or if no UUID was saved in the directory, the daemon cannot recognize a
  * copy, so it uses the saved name and addresses.
  */
-TEST(other_machine)
+TEST(state_of_other_machine_is_not_used)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -134,7 +134,7 @@ TEST(own_address_as_peer_is_harmless)
  * The status shows why two configured names give no connection: one resolves to
  * the host itself, the other does not exist.
  */
-TEST(by_name)
+TEST(status_explains_useless_names)
 {
 	struct addrinfo *list;
 	struct pair pair;

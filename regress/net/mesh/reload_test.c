@@ -115,7 +115,7 @@ few_descriptors(pid_t pid, int more)
  * If the parent has enough free descriptors for the socket of the http process,
  * but not for starting that process, it starts the process later.
  */
-TEST(http_later)
+TEST(http_starts_when_descriptors_are_free)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -141,7 +141,7 @@ TEST(http_later)
  * A running daemon continues if a reload finds an error that would prevent the
  * daemon from starting.
  */
-TEST(http_refused)
+TEST(bad_reload_keeps_daemon_running)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -223,7 +223,7 @@ write_peers(const char *first)
  * If the configuration has as many peers as weaved allows, a reload can still
  * replace one of them, and keeps all others.
  */
-TEST(many_peers)
+TEST(reload_replaces_peer_in_full_list)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

@@ -108,7 +108,7 @@ stream_require(const struct stream *stream)
  * the old daemon ends before the new one starts. Connections between pods of
  * the same node are not disturbed, and connections between nodes survive.
  */
-TEST(rolled_out)
+TEST(connections_survive_rolling_restart)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[] = {pair.a, pair.b};
@@ -142,7 +142,7 @@ TEST(rolled_out)
  * A supervisor can start the next daemon while child processes of the killed
  * one are still ending. The next daemon must work nevertheless.
  */
-TEST(killed_often)
+TEST(daemon_starts_beside_dying_children)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	int i;
@@ -160,7 +160,7 @@ TEST(killed_often)
  * Stretching the password takes longer than everything else at a start, so the
  * next daemon gets the stretched key from the one before.
  */
-TEST(stretched_key)
+TEST(stretched_key_is_passed_on)
 {
 	static const char taken[] = "using the key that weaved made";
 	struct pair pair = pair_new(NET_ENCRYPTED);

@@ -327,7 +327,7 @@ TEST(paths_form_despite_packet_loss)
 }
 
 /* UDP is blocked from the start, is opened, and is blocked again. */
-TEST(by_tcp)
+TEST(frames_use_tcp_while_udp_is_blocked)
 {
 	static const char block[] =
 	    "nft 'table ip b { chain f { type filter hook forward priority -1; "
@@ -364,7 +364,7 @@ TEST(by_tcp)
  * Hosts 2 and 3 accept only answers. Host 2 reaches host 1 by IPv6, and so does
  * host 3, which has IPv4, too.
  */
-TEST(ipv6_firewalls)
+TEST(ipv6_firewalls_are_punched)
 {
 	net = net_new(NET_ENCRYPTED);
 	relay = net_host(net);
@@ -406,7 +406,7 @@ TEST(rotation_reaches_distant_peer)
 }
 
 /* Host 4 agrees on no keys, as if the relay dropped those messages. */
-TEST(sealed_only)
+TEST(sealed_only_sends_nothing_readable)
 {
 	struct host *a, *b, *old;
 

@@ -63,7 +63,7 @@ TEST(connect_and_forget_survive_restart)
  * If the peers cannot be saved, for example because the disk is full, weavectl
  * says so, and nothing changes.
  */
-TEST(not_saved)
+TEST(unsaved_target_changes_nothing)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

@@ -131,7 +131,7 @@ await_monitor(struct host *host, const char *marker)
 }
 
 /* A new pod adds its own element to the guard, and touches no other. */
-TEST(guard_differences)
+TEST(new_pod_adds_only_its_guard_element)
 {
 	struct host *host = guarded_host(net_new(NET_PLAIN), 1);
 
@@ -217,7 +217,7 @@ TEST(reused_address_inherits_no_connection)
 }
 
 /* The warning follows a chain, although netcfg seldom lists all chains. */
-TEST(foreign_chains)
+TEST(warning_follows_foreign_chain)
 {
 	static const char *const mendings[] = {
 	    "nft chain inet t c '{ policy accept; }'",

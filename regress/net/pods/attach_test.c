@@ -209,7 +209,7 @@ TEST(detach_and_attach)
  * An address that was assigned, but could not be unblocked for its new owner,
  * must be released again.
  */
-TEST(not_unblocked)
+TEST(blocked_address_is_released_again)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	int ns = net_namespace(pair.net), result;
@@ -238,7 +238,7 @@ TEST(not_unblocked)
  * If a second address is refused, the first one stays assigned, because the pod
  * still has it.
  */
-TEST(second_refused)
+TEST(refused_second_address_keeps_first)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

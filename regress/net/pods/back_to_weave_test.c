@@ -276,7 +276,7 @@ TEST(claim_leaves_host_address_to_host)
  * "weavectl claim --weave-net" claims nothing if Weave Net's router does not
  * run, or if weaved listens at the address where that router would listen.
  */
-TEST(no_router)
+TEST(claim_without_router_claims_nothing)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

@@ -171,7 +171,7 @@ asker(struct host *host, unsigned number)
  * Pods that request addresses while the daemon starts must not get addresses
  * that are in use.
  */
-TEST(first_moment)
+TEST(starting_daemon_gives_no_used_address)
 {
 	struct host *host = new_host();
 	pid_t pids[4];
@@ -363,7 +363,7 @@ TEST(address_reassigned_by_weave_net_is_kept)
  * If netcfg dies while the engine waits for netcfg's list of addresses, the
  * engine asks the next netcfg.
  */
-TEST(netcfg_dies)
+TEST(next_netcfg_is_asked_for_addresses)
 {
 	struct host *host = new_host();
 	pid_t engine, netcfg;

@@ -55,7 +55,7 @@ TEST(works_with_bridge_and_host_local)
  * A pod can have IPv4 and IPv6 addresses, each with a gateway, even if the
  * container runtime, such as Docker, has disabled IPv6 in the pod's namespace.
  */
-TEST(dual_stack)
+TEST(pod_gets_both_families)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -82,7 +82,7 @@ TEST(dual_stack)
  * If another IPAM plugin returns a result that weave-net cannot use, weave-net
  * calls DEL of that plugin.
  */
-TEST(others_nonsense)
+TEST(bad_ipam_result_is_deleted)
 {
 	static const char *const results[] = {
 	    "{}", "{\"ips\": [{\"address\": \"10.40.0.1\"}]}"};
@@ -211,7 +211,7 @@ TEST(dhcp_plugin_gets_lease_from_pod)
  * If weave-net is not the first plugin in the list, its result also lists the
  * interfaces and addresses of the plugins before it.
  */
-TEST(after_others)
+TEST(result_keeps_earlier_plugins)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);

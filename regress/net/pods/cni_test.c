@@ -104,7 +104,7 @@ TEST(pods_on_three_hosts_reach_each_other)
  * If somebody deletes the bridge while the daemon is down, the daemon makes it
  * again and reattaches the pods.
  */
-TEST(bridge_deleted)
+TEST(deleted_bridge_is_made_again)
 {
 	struct host *host = one_host();
 	struct pod *x = cni_pod(host, "c1"), *y = cni_pod(host, "c2");
@@ -177,7 +177,7 @@ TEST(repeated_add_is_idempotent)
 }
 
 /* DEL removes whatever parts of an attachment are left. */
-TEST(half_made)
+TEST(del_removes_partial_attachment)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -432,7 +432,7 @@ TEST(check_notices_each_change)
  * CHECK ignores interfaces and addresses that other plugins in the list have
  * added.
  */
-TEST(check_list)
+TEST(check_ignores_other_plugins)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -492,7 +492,7 @@ TEST(concurrent_adds_all_succeed)
  * After a change of the range, the bridge's old address is not used as the
  * gateway of new pods.
  */
-TEST(other_range)
+TEST(old_bridge_address_is_no_gateway)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);

@@ -150,7 +150,7 @@ TEST(registered_names_are_answered)
 }
 
 /* The first server is the responder itself, and the second does not run. */
-TEST(resolv_conf)
+TEST(resolv_conf_skips_self_and_dead_server)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

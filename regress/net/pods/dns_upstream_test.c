@@ -133,7 +133,7 @@ TEST(failing_server_yields_to_next)
 }
 
 /* The first server is silent, and the second has a link-local address. */
-TEST(silent_server)
+TEST(silent_server_yields_to_link_local_one)
 {
 	int silent;
 
@@ -219,7 +219,7 @@ readable(int fd, int ms)
  * Queries that wait for a silent server are limited, and leave room for the
  * names of containers. After a while the oldest gives way to a new one.
  */
-TEST(not_starved)
+TEST(waiting_queries_do_not_starve_names)
 {
 	static const char query[] = "id\1\0\0\1\0\0\0\0\0\0\1a\4test\0\0\1\0\1";
 	int silent, client;
@@ -261,7 +261,7 @@ TEST(tcp_clients_are_limited)
 }
 
 /* More connections would use up the descriptors of the process. */
-TEST(many_addresses)
+TEST(connections_are_limited)
 {
 	struct sockaddr_in to = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}};
 	struct sockaddr_in from = {AF_INET};
@@ -284,7 +284,7 @@ TEST(many_addresses)
 }
 
 /* A query must not circle if dns-upstream names the server itself. */
-TEST(own_upstream)
+TEST(query_does_not_circle)
 {
 	prepare("127.0.0.1");
 	start();
@@ -305,7 +305,7 @@ TEST(absent_listen_address_is_reported)
 }
 
 /* The host still tells its names to the others. */
-TEST(port_taken)
+TEST(names_spread_although_port_is_taken)
 {
 	struct host *other;
 

@@ -259,7 +259,7 @@ start(struct container *container, struct host *host, const char *subnet,
 }
 
 /* Docker releases addresses that are not those of the calling container. */
-TEST(foreign_releases)
+TEST(foreign_addresses_are_not_released)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 	struct container db, other;
@@ -287,7 +287,7 @@ TEST(foreign_releases)
  * Others get the address of --ip only if no host has another one, also after a
  * restart. Host 1 has the lower half of the range.
  */
-TEST(fixed_addresses)
+TEST(fixed_address_is_given_away_last)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
@@ -312,7 +312,7 @@ TEST(fixed_addresses)
 }
 
 /* A copy of a container asks for the MAC address of the original. */
-TEST(copied_mac)
+TEST(copied_mac_address_is_handled)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 	struct container original, copy;
@@ -433,7 +433,7 @@ TEST(overlapping_networks_are_refused)
 }
 
 /* Alone, the first of two hosts has no addresses, so all requests wait. */
-TEST(too_many)
+TEST(waiting_requests_are_limited)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 2);
 	struct pollfd calls[1040];

@@ -241,7 +241,7 @@ TEST(hidden_twice)
  * If the kernel refuses the firewall rules for a change of an address, the
  * bridge keeps the address as it was. Here another program owns the table.
  */
-TEST(refused_rules)
+TEST(refused_rules_fail_expose)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -272,7 +272,7 @@ TEST(refused_rules)
 }
 
 /* An address that the host could not get is not kept for it. */
-TEST(too_many)
+TEST(refused_address_is_not_kept)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -424,7 +424,7 @@ mend_rule(struct host *host)
  * If the host blocks forwarding for pods, the log says what blocks it, both
  * when an address is exposed and when the daemon starts.
  */
-TEST(not_forwarded)
+TEST(blocked_forwarding_is_logged)
 {
 	struct pair pair = start();
 
@@ -472,7 +472,7 @@ TEST(not_forwarded)
 }
 
 /* Pods cannot reach their host if its firewall drops packets to the host. */
-TEST(not_accepted)
+TEST(blocked_input_is_reported)
 {
 	struct pair pair = start();
 
@@ -540,7 +540,7 @@ TEST(broadcasts_are_not_masqueraded)
  * With br_netfilter, the firewall can also block frames that the bridge
  * forwards. If it does, the status must show a warning.
  */
-TEST(not_bridged)
+TEST(blocked_bridging_is_reported)
 {
 	static const char file[] =
 	    "/proc/sys/net/bridge/bridge-nf-call-iptables";
@@ -685,7 +685,7 @@ TEST(bridge_address_of_weave_net_is_adopted)
 }
 
 /* The first request for an address makes the hosts divide the range. */
-TEST(first_division)
+TEST(first_request_divides_range)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char out[256];

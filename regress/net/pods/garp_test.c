@@ -86,7 +86,7 @@ attach(int host, int ns, const char *id, const char *ipv4, const char *ipv6,
  * entry is right, so only the announcement of each new pod can correct the
  * entry.
  */
-TEST(reused_address)
+TEST(neighbour_learns_reused_address)
 {
 	int host = new_namespace(), neighbour = new_namespace(), owner;
 	struct pod_links links;
@@ -134,7 +134,7 @@ attach_cost(int host)
 }
 
 /* To list the 400 other links once would take some 500 KB. */
-TEST(among_many)
+TEST(announcement_lists_no_other_links)
 {
 	int host = new_namespace();
 	size_t cost;

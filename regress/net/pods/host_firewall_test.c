@@ -191,7 +191,7 @@ TEST(rules_of_weave_net)
  * chain that drops packets: netcfg warns about that chain, but only after it
  * has checked its table.
  */
-TEST(lost_messages)
+TEST(lost_notifications_are_no_tampering)
 {
 	static const char restored[] =
 	    "another program changed table weaved-weave; restored it";
@@ -211,7 +211,7 @@ TEST(lost_messages)
 }
 
 /* Docker starts after the daemon, and is the first to use iptables-legacy. */
-TEST(legacy_later)
+TEST(later_legacy_firewall_is_noticed)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	char output[8192];

@@ -128,7 +128,7 @@ TEST(hosts_ignore_router_advertisements_of_pods)
  * In a container /proc/sys can be read-only, so accept_ra cannot be set to 0.
  * The firewall rule alone must then keep out router advertisements.
  */
-TEST(read_only)
+TEST(rule_alone_blocks_router_advertisements)
 {
 	struct pair pair = start();
 	int host_ns = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
@@ -159,7 +159,7 @@ is_port(struct host *host, const char *link)
 }
 
 /* When weaved replaces a Weave router on a node, the pods keep working. */
-TEST(weave_net)
+TEST(pods_survive_replacement_of_router)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	char name[64];

@@ -194,7 +194,7 @@ TEST(by_ipv6)
 }
 
 /* With IPv6 alone, only the twins show which addresses are in use. */
-TEST(state_lost)
+TEST(ipv6_addresses_show_what_is_in_use)
 {
 	struct host *host = one_host(ALONE);
 	char first[64], second[64];
@@ -224,7 +224,7 @@ TEST(wrong_ipv6_setup_is_reported)
 }
 
 /* On a narrow path, pods learn its MTU by IPv6 as they do by IPv4. */
-TEST(narrow_path)
+TEST(pods_learn_path_mtu_by_ipv6)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char first[64], second[64];
@@ -247,7 +247,7 @@ TEST(narrow_path)
 }
 
 /* Status and doctor name the range that the cluster needs. */
-TEST(cluster_family)
+TEST(status_names_range_that_cluster_needs)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct kubeapi *api = kubeapi_new(net_host(net));
@@ -268,7 +268,7 @@ TEST(cluster_family)
 }
 
 /* However narrow the host's link is, pods get an MTU that IPv6 accepts. */
-TEST(mtu_auto)
+TEST(automatic_mtu_suits_ipv6)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	char address[64];

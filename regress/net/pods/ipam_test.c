@@ -304,7 +304,7 @@ says_range(struct host *host, const struct host *other)
  * Two hosts with different ranges report the difference before any request
  * waits for an address. They stop reporting it once they have the same range.
  */
-TEST(other_range)
+TEST(different_ranges_are_reported)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net);
@@ -332,7 +332,7 @@ TEST(other_range)
  * let all these requests wait until the peers have divided the address range,
  * and must still answer "weavectl status" meanwhile.
  */
-TEST(many_wait)
+TEST(many_requests_wait_for_ring)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);

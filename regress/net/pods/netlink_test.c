@@ -121,7 +121,7 @@ TEST(interrupted_dump_is_retried)
  * If a namespace does not exist, the kernel reports that only at the end of the
  * dump. The error must not be missed.
  */
-TEST(late_error)
+TEST(error_at_end_of_dump_is_seen)
 {
 	struct netlink *netlink = start();
 
@@ -210,7 +210,7 @@ ignore_address(const struct ctl_expose *address)
  * address stays in the list of exposed ones. Otherwise IPAM could give it to
  * another host while this host still has it.
  */
-TEST(hide_refused)
+TEST(undeletable_address_stays_exposed)
 {
 	const struct links_conf conf = {.name = 0x020000000001,
 	    .mtu = 1400,

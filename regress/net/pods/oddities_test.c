@@ -31,7 +31,7 @@ start_with_pods(struct pair *pair)
 }
 
 /* VPN clients replace the default route by parts of it. */
-TEST(vpn_routes)
+TEST(split_default_routes_are_no_overlap)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

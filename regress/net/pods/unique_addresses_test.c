@@ -92,7 +92,7 @@ TEST(lone_reset_advises_peer_remove)
 }
 
 /* A system container joins the bridge while the daemon runs. */
-TEST(foreign_port)
+TEST(address_of_foreign_port_is_not_given)
 {
 	struct net *net = start(1);
 	struct host *host = &net->hosts[0];
@@ -129,7 +129,7 @@ TEST(emptied_state_gives_no_address_until_peer_returns)
 }
 
 /* A restored host waits longer for a peer than one that only restarts. */
-TEST(restored_file)
+TEST(restored_host_waits_for_peer)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -146,7 +146,7 @@ TEST(restored_file)
 }
 
 /* After rmpeer on one host, a rotation on another does not miss the peer. */
-TEST(removed_member)
+TEST(rotation_does_not_miss_removed_peer)
 {
 	struct net *net = start(3);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -162,7 +162,7 @@ TEST(removed_member)
 }
 
 /* The bridge of a removed host returns with an address that a pod has now. */
-TEST(returned_host)
+TEST(returned_host_gives_up_used_address)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -179,7 +179,7 @@ TEST(returned_host)
 }
 
 /* The pod of a runtime that could not reach the daemon is gone. */
-TEST(gone_meanwhile)
+TEST(address_of_vanished_pod_is_freed)
 {
 	struct host *host = &start(1)->hosts[0];
 	struct pod *pod = cni_pod(host, "gone");

@@ -322,7 +322,7 @@ TEST(rotation_under_way)
 }
 
 /* A follower must also shut out version 2, in which the thief needs no key. */
-TEST(mixed_follower)
+TEST(follower_shuts_out_version_2)
 {
 	pid_t pid;
 	int status;
@@ -450,7 +450,7 @@ upgraded(const char *commit)
 RELEASES_SINCE_0_4(RELEASE_CASE, upgraded)
 
 /* Host 3 has gone down with a staged password, which the thief knows. */
-TEST(absent_staged)
+TEST(staged_password_of_absent_host_is_dropped)
 {
 	struct pod *pods[2];
 
@@ -492,7 +492,7 @@ TEST(newcomer_knows_of_absent_member)
  * Host 3 runs a release that ignores what members tell of past evictions. It
  * stays connected to the thief, and relays his frames.
  */
-TEST(old_relay)
+TEST(old_relay_carries_nothing_of_thief)
 {
 	struct pod *pods[2], *third;
 
@@ -522,7 +522,7 @@ TEST(old_relay)
 }
 
 /* A host that speaks only version 2 is cut off, and gets the new password. */
-TEST(weave_host)
+TEST(version_2_host_is_cut_off)
 {
 	struct pod *a, *b;
 

@@ -169,7 +169,7 @@ TEST(stolen_mac_attracts_no_frames)
 }
 
 /* Usually, frames to this group skip the bridge's hooks and reach the host. */
-TEST(reserved_group)
+TEST(reserved_group_does_not_bypass_guard)
 {
 	begin(NULL, NULL);
 	net_run(web->ns,
@@ -205,7 +205,7 @@ TEST(self_assigned_address_never_counts)
 }
 
 /* Another program changes the guard's table, and no other. */
-TEST(table_changed)
+TEST(changed_table_is_restored)
 {
 	static const char *const changes[] = {"delete table " TABLE,
 	    "flush chain " TABLE " sources", "flush set " TABLE " ports",
@@ -359,7 +359,7 @@ TEST(namespace_annotation_exempts_pods)
 }
 
 /* Only the exempt namespaces count towards the limit of 250. */
-TEST(many_namespaces)
+TEST(only_exempt_namespaces_count)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct kubeapi *api = kubeapi_new(net_host(net));
@@ -409,7 +409,7 @@ TEST(budgets_are_per_pod_and_spare_arp)
 }
 
 /* With segmentation offload, a few frames carry far more than their budget. */
-TEST(budget_bytes)
+TEST(offloaded_frames_count_by_bytes)
 {
 	struct sockaddr_in all = {
 	    AF_INET, htons(TRAFFIC_PORT), {INADDR_BROADCAST}};
@@ -482,7 +482,7 @@ TEST(mac_from_chained_plugin_is_accepted)
 }
 
 /* While netcfg has not answered, the port is down, whatever the pod does. */
-TEST(first_frame)
+TEST(port_is_down_until_guarded)
 {
 	struct cni_call call = {.command = "ADD",
 	    .container = "new",
@@ -510,7 +510,7 @@ TEST(first_frame)
  * A pod whose kernel would choose a random link-local address gets the usual
  * one. If it takes a random one later, that is refused, but is no posing.
  */
-TEST(link_local)
+TEST(pod_gets_usual_link_local_address)
 {
 	static const char ping[] =
 	    "ping -qLc1 -W0.2 ff02::1%%eth0 >/dev/null 2>&1";
@@ -544,7 +544,7 @@ TEST(link_local)
 }
 
 /* A pod with the bridge's MAC address could pose as the host. */
-TEST(bridge_mac)
+TEST(pod_cannot_use_bridge_mac)
 {
 	struct netlink_link bridge;
 	struct netlink *netlink;
@@ -566,7 +566,7 @@ TEST(bridge_mac)
 }
 
 /* No pod starts while the kernel refuses the table, which has an owner. */
-TEST(table_refused)
+TEST(no_pod_starts_without_table)
 {
 	struct cni_call call = {.command = "ADD",
 	    .container = "c",
@@ -585,7 +585,7 @@ TEST(table_refused)
 }
 
 /* Another link has a name that the port's note needs, so the kernel refuses. */
-TEST(note_refused)
+TEST(refused_label_fails_attachment)
 {
 	struct pod *old;
 

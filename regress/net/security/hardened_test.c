@@ -84,7 +84,7 @@ TEST(both_ends_report_wrong_password)
  * The mesh's name is part of the key exchange, so hosts with different names
  * cannot connect.
  */
-TEST(wrong_mesh)
+TEST(different_mesh_names_do_not_connect)
 {
 	struct pair pair = pair_of("hardened", "hardened");
 
@@ -111,7 +111,7 @@ password_change(struct host *host, const char *password)
  * A new password applies to new connections. The daemon derives the password's
  * key in the background, and existing connections stay up.
  */
-TEST(new_password)
+TEST(new_password_keeps_open_connections)
 {
 	struct pair pair = pair_of("hardened", "hardened");
 

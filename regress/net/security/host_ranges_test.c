@@ -145,7 +145,7 @@ TEST(host_cannot_use_foreign_addresses)
 }
 
 /* A machine that has the name and the password of host 2, but not its key. */
-TEST(other_key)
+TEST(impostor_without_key_gets_no_packets)
 {
 	struct pod *a, *b;
 
@@ -166,7 +166,7 @@ TEST(other_key)
 }
 
 /* The announcement of the new pod does not reach host 1. */
-TEST(reused_address)
+TEST(reused_address_works_without_announcement)
 {
 	struct pod *a, *old, *new;
 

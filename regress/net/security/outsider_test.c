@@ -134,7 +134,7 @@ TEST(policies_drop_spoofed_packets_from_underlay)
 /*
  * Such pods send to other hosts through the underlay, with their own address.
  */
-TEST(not_masqueraded)
+TEST(unmasqueraded_pods_reach_other_hosts)
 {
 	make();
 	host_option(host, "masquerade-ipv6", "no");

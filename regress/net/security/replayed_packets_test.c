@@ -78,7 +78,7 @@ TEST(replay_on_same_connection_is_dropped)
 }
 
 /* Packets of an earlier connection are not accepted on the next one. */
-TEST(next_connection)
+TEST(replay_on_next_connection_is_dropped)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct record *record;
@@ -117,7 +117,7 @@ replay_epoch(struct host *host)
  * Packets of earlier epochs are not accepted, whether the daemon still has the
  * old keys or not.
  */
-TEST(other_epochs)
+TEST(replay_of_earlier_epoch_is_dropped)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct record *record;

@@ -393,7 +393,7 @@ TEST(generated_password_stays_in_parent)
  * The password can be rotated even if its file is a symbolic link that only
  * another program changes, as in a mounted Kubernetes Secret.
  */
-TEST(secret_mount)
+TEST(rotation_works_with_mounted_secret)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

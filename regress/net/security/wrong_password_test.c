@@ -46,7 +46,7 @@ TEST(wrong_password_is_named_on_both_hosts)
  * must report the carriage return, because nobody sees it when comparing the
  * passwords.
  */
-TEST(carriage_return)
+TEST(carriage_return_is_reported)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char output[4096];

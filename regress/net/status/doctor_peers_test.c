@@ -159,7 +159,7 @@ TEST(doctor_names_incompatible_versions)
  * If the peer's host runs no daemon, or there is no such host, the report says
  * so.
  */
-TEST(nobody_there)
+TEST(doctor_names_missing_daemon_or_host)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -231,7 +231,7 @@ TEST(sealed_path_says_nothing_about_udp)
 }
 
 /* The peer is silent, but the fault is on this host. */
-TEST(route_lost)
+TEST(doctor_names_missing_local_route)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

@@ -178,7 +178,7 @@ TEST(readyz_follows_connections)
  * A host is ready if it has no peers to wait for, or if the only peer in its
  * configuration is the host itself.
  */
-TEST(ready_alone)
+TEST(host_without_peers_is_ready)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 

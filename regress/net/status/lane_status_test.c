@@ -105,7 +105,7 @@ TEST(status_shows_each_lane)
 }
 
 /* The peer's firewall demands the mesh's port as source port, too. */
-TEST(shared_port)
+TEST(lanes_share_port_behind_strict_firewall)
 {
 	struct pair pair = pair_with_lanes();
 

@@ -179,7 +179,7 @@ TEST(doctor_traces_from_client_pod)
 }
 
 /* Without the setting "dns", only Docker knows the names. */
-TEST(docker_names)
+TEST(names_come_from_docker_without_dns)
 {
 	struct sockaddr_un at = {AF_UNIX};
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -83,7 +83,7 @@ TEST(fast_path_forwards_traffic)
  * overlay "sleeve" instead, and then return to the fast path. The connection
  * between the hosts does not end.
  */
-TEST(changes_over)
+TEST(sleeve_replaces_blocked_vxlan)
 {
 	struct pair pair = fast_pair();
 
@@ -101,7 +101,7 @@ TEST(changes_over)
 }
 
 /* A third host offers a route, which would end in the stalled daemon. */
-TEST(peer_stalls)
+TEST(fast_path_survives_stalled_peer)
 {
 	struct pair pair = fast_pair();
 	struct host *c = net_host(pair.net);
@@ -128,7 +128,7 @@ TEST(peer_stalls)
  * If a pod moves to another host, the others find it there, even if their
  * kernels still have its old host in the fast path's table.
  */
-TEST(pod_moves)
+TEST(moved_pod_is_found)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	struct host *c = net_host(pair.net);
@@ -341,7 +341,7 @@ TEST(port_in_use)
  * A killed router of Weave Net leaves its VXLAN device. The kernel accepts a
  * second device with the same port, but does not set it up.
  */
-TEST(weave_device)
+TEST(device_of_killed_router_is_replaced)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -381,7 +381,7 @@ TEST(no_vxlan_device_when_off)
  * also leaves no IPsec policy that would block the VXLAN port for other
  * programs.
  */
-TEST(without_esp)
+TEST(password_without_esp_uses_no_vxlan)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct reason why;

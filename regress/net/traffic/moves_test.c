@@ -53,7 +53,7 @@ knows_mac(const struct pod *pod, const char *mac)
  * An address moves from one host to another: "weavectl hide" removes it from
  * the first host, and "weavectl expose" adds it to the second.
  */
-TEST(exposed_elsewhere)
+TEST(exposed_address_moves_between_hosts)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *from = net_host(net), *to = net_host(net), *swap;

@@ -161,7 +161,7 @@ sends_all_sizes(struct pod *from, struct pod *to)
  * kernel then drops fragments that are larger than the bridge's MTU, so weaved
  * must set that MTU high enough.
  */
-TEST(weave_pods)
+TEST(pods_with_huge_mtu_keep_working)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct pod *old, *new, *weave, *fresh;
@@ -289,7 +289,7 @@ start_with_pods(struct pair *pair)
  * smaller MTU, running pods still get fragments, and so does a new one from its
  * host.
  */
-TEST(lowered_fragments)
+TEST(fragments_arrive_after_lower_mtu)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct pod *near, *new;

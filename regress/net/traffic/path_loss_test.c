@@ -72,7 +72,7 @@ sends_ipv6(struct pod *from, struct pod *to, size_t size)
  * must learn a smaller MTU. A limit of 1300 bytes, as in the next test, would
  * leave an MTU below 1280, which IPv6 does not accept.
  */
-TEST(hole_ipv6)
+TEST(ipv6_learns_mtu_of_black_hole)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -126,7 +126,7 @@ three_hosts(void)
  * Long nicknames make the gossip messages larger than what this path lets
  * through.
  */
-TEST(control_hole)
+TEST(control_connection_crosses_black_hole)
 {
 	struct net *net = three_hosts();
 
@@ -216,7 +216,7 @@ TEST(hung_peer_is_not_blamed_on_udp)
  * After an outage, TCP recovers later than UDP. As soon as UDP works, pods must
  * find each other by ARP, even if there is no third host that could relay.
  */
-TEST(tcp_stops)
+TEST(arp_works_before_tcp_recovers)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

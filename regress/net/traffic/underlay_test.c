@@ -92,7 +92,7 @@ TEST(daemon_waits_for_listen_address)
 }
 
 /* A host that listens on one address cannot follow a change, and says so. */
-TEST(listen_lost)
+TEST(lost_listen_address_is_reported)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	const char *said = "no longer has the address 10.77.0.2";
@@ -179,7 +179,7 @@ TEST(overlay_peer_ipv6)
 }
 
 /* Only the host that is dialled has the wrong route. */
-TEST(route_back)
+TEST(route_into_overlay_is_noticed)
 {
 	struct net *net = line(NET_ENCRYPTED, false);
 	struct host *b = &net->hosts[1], *c = &net->hosts[2];

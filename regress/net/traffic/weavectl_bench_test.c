@@ -141,7 +141,7 @@ TEST(relayed_peer_is_refused)
  * "weavectl bench" refuses to test the connection to an original Weave router,
  * because that router would deliver the test frames to a pod.
  */
-TEST(real_router)
+TEST(bench_refuses_real_router)
 {
 	struct net *net;
 	struct host *a, *b;

@@ -12,7 +12,7 @@
  * weavectl 0.1.0 chooses its advice by words that it finds in the daemon's
  * messages, so the sentences must keep these words.
  */
-TEST(old_client)
+TEST(sentences_keep_words_of_old_client)
 {
 	static const struct {
 		enum cause cause;
@@ -47,7 +47,7 @@ TEST(old_client)
 }
 
 /* A daemon of control protocol 1 sends these sentences, and no numbers. */
-TEST(old_daemon)
+TEST(sentences_of_old_daemon_are_recognized)
 {
 	static const struct {
 		enum cause cause;

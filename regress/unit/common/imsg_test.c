@@ -190,7 +190,7 @@ TEST(largest_and_too_large)
 /*
  * If the receiver does not read, only a limited number of messages is queued.
  */
-TEST(bounded_queue)
+TEST(queue_is_bounded)
 {
 	struct ends ends = ends_new();
 	size_t n = 0;

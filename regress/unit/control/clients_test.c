@@ -100,7 +100,7 @@ TEST(clients_with_same_id_get_own_answers)
  * After a crash of the control process, another process may still answer its
  * requests. The next control process must not take such an answer for its own.
  */
-TEST(new_ids)
+TEST(answers_to_predecessor_are_ignored)
 {
 	struct world worlds[2];
 
@@ -453,7 +453,7 @@ TEST(other_users_cannot_crowd_out_root)
  * The http process can always connect, even if the limit of clients is reached.
  * A new http process replaces the old one.
  */
-TEST(http_place)
+TEST(http_connects_beyond_limit)
 {
 	struct peer others[CLIENTS_MAX], first, second;
 	struct world world;
@@ -493,7 +493,7 @@ peer_row(struct world *world, struct peer *peer, uint32_t type)
  * The parent and kube are asked once for all clients, and the engine after
  * them. What the engine says about their parts does not count.
  */
-TEST(status_parts)
+TEST(each_process_is_asked_once)
 {
 	static const struct imsg_host_status host = {
 	    .conf.set = {.kubernetes = true, .expect_npc = true},
@@ -585,7 +585,7 @@ TEST(unterminated_nickname_is_refused)
 }
 
 /* Processes that do not answer delay only the first request. */
-TEST(status_late)
+TEST(silent_process_delays_only_first_request)
 {
 	const struct ctl_show ask = {CTL_SHOW_STATUS};
 	struct peer first, second;

@@ -129,7 +129,7 @@ TEST(bad_queries_get_their_error_codes)
 }
 
 /* A dot or NUL within a label must not make a name pass for another one. */
-TEST(odd_labels)
+TEST(odd_label_cannot_pose_as_other_name)
 {
 	struct dns_question question;
 
@@ -142,7 +142,7 @@ TEST(odd_labels)
 }
 
 /* Peers choose the names, and how many addresses a name has. */
-TEST(bad_rows)
+TEST(bad_names_of_peers_are_bounded)
 {
 	static const char query[] =
 	    "id\1\0" ONE "\0017\0010\00232\00210\7in-addr\4arpa\0\0\x0c\0\1";
@@ -207,7 +207,7 @@ TEST(error_has_opt_if_query_has)
 /*
  * An older host may seem to mark any name as primary, also the container's id.
  */
-TEST(best_name)
+TEST(reverse_lookup_picks_best_name)
 {
 	static const struct ctl_name rows[] = {
 	    {"0123456789abcdef", "0123456789ab.weave.local.", .primary = 1},

@@ -393,7 +393,7 @@ TEST(ready_needs_peer_and_tap)
  * policies isolate a pod of this host, the probe also fails if the kernel has
  * refused their rules, or if packets between pods bypass the rules.
  */
-TEST(network_policies)
+TEST(readiness_follows_policies)
 {
 	struct ctl_netpol row = {.changed = 1,
 	    .errors = 3,

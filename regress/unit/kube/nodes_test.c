@@ -97,7 +97,7 @@ TEST(wrong_json_types_give_no_address)
 /*
  * A name of the maximum length in Kubernetes is accepted, a longer one refused.
  */
-TEST(long_names)
+TEST(name_beyond_maximum_is_refused)
 {
 	char name[301], text[512];
 	struct node_info info;
@@ -119,7 +119,7 @@ TEST(long_names)
  * The node has ten thousand addresses, of which only the first 64 are
  * considered.
  */
-TEST(many_addresses)
+TEST(only_first_addresses_count)
 {
 	json_t *list = json_array(), *object;
 	struct node_info info;

@@ -77,7 +77,7 @@ TEST(malformed_config_map_is_refused)
 }
 
 /* An unreadable list is an error, so that it is never overwritten. */
-TEST(no_lists)
+TEST(unreadable_list_is_an_error)
 {
 	static const char *const lists[] = {"", "x", "7", "null", "[]",
 	    "{\"Peers\":7}", "{\"Peers\":{}}", "{\"Peers\":\"\"}",
@@ -110,7 +110,7 @@ TEST(no_lists)
  * When a peer is removed from the cluster's list, entries that do not describe
  * a peer stay in it.
  */
-TEST(odd_entries)
+TEST(odd_entries_survive_removal)
 {
 	static char list[2048], name[301];
 	struct peers peers = {0};

@@ -89,7 +89,7 @@ reap(struct spawn *spawn)
  * If a child cannot be started, for example because no descriptor is free, the
  * start is tried again after a pause.
  */
-TEST(start_fails)
+TEST(failed_start_is_retried)
 {
 	struct rlimit limit, none;
 	struct spawn *spawn = child();
@@ -184,7 +184,7 @@ engine(void)
  * If the engine reports again and again that the saved IPAM state is damaged,
  * only two lines are logged.
  */
-TEST(damaged_once)
+TEST(repeated_damage_is_logged_twice)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
@@ -235,7 +235,7 @@ TEST(saves_after_end)
 }
 
 /* A child can save only the files that the parent has sent to it. */
-TEST(saves_foreign)
+TEST(child_saves_only_its_files)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {.hdr.id = STATE_FILE_NAMES};
@@ -311,7 +311,7 @@ TEST(saves_when_cleared)
  * If the cluster's list of peers was deleted and created again, and this peer
  * is in the new list, the daemon saves the UID of the new list.
  */
-TEST(another_list)
+TEST(new_list_uid_is_saved)
 {
 	struct imsg_kube_member message = {.nodes = 3, .list = "abc"};
 	struct spawn *spawn = engine();
@@ -331,7 +331,7 @@ TEST(another_list)
  * cluster's list of peers. Each time, the parent tries to discard IPAM's saved
  * state. That must not fill the log, whether the parent succeeds or not.
  */
-TEST(cleared_once)
+TEST(repeated_removal_is_bounded)
 {
 	struct imsg_kube_member message = {.missing = 1, .list = "abc"};
 	struct spawn *spawn = engine();
@@ -364,7 +364,7 @@ live(struct spawn *spawn, time_t seconds, void (*end)(struct spawn *))
 }
 
 /* Only early deaths in a row count, and only until a child lives longer. */
-TEST(keeps_dying)
+TEST(only_early_deaths_count)
 {
 	struct spawn *spawn = child();
 

@@ -179,7 +179,7 @@ TEST_WITH(unparsable_quota_is_ignored, "require.user", "root")
 	stop_pretending();
 }
 
-TEST_WITH_CLEANUP(real_group, quota_remove)
+TEST_WITH_CLEANUP(workers_follow_cpu_quota, quota_remove)
 {
 	cores = 64;
 	quota_enter(getpid());

@@ -136,7 +136,7 @@ TEST(handler_frees_pipe)
  * A receiver that does not read is reported differently from one that has
  * closed the pipe.
  */
-TEST(full_queue)
+TEST(full_queue_differs_from_closed_pipe)
 {
 	struct seen seen = {.ended = -1};
 	static const uint8_t data[1024];

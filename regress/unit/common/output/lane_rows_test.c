@@ -109,7 +109,7 @@ TEST(lanes_appear_in_text_and_json)
 #define FLOW "; one flow uses only one lane\n"
 
 /* A released daemon sends no rows about lanes. */
-TEST(older_daemon)
+TEST(report_without_lanes_is_shown)
 {
 	lanes_new(0);
 	print(output_text);

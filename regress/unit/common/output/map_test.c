@@ -137,7 +137,7 @@ TEST(sample_mesh_has_expected_gaps)
 }
 
 /* A connection does not count if only one of its two ends reports it. */
-TEST(one_sided)
+TEST(one_sided_connection_does_not_count)
 {
 	const struct ctl_neighbours liar = {.peer = SAMPLE_NAME(3),
 	    .count = UINT32_MAX,

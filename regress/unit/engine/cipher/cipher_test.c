@@ -219,7 +219,7 @@ TEST(batches_match_reference)
  * A batch can be larger than the group of packets that an implementation
  * processes at once.
  */
-TEST(long_batch)
+TEST(long_batch_is_processed_whole)
 {
 	enum {
 		PACKETS = 200,

@@ -172,7 +172,7 @@ TEST(either_password_slot_connects)
  * If its first password is refused, the dialling node immediately tries the
  * second one. If that is refused, too, the node waits before it dials again.
  */
-TEST(second_dials)
+TEST(second_password_is_dialled_at_once)
 {
 	start("hardened", "hardened");
 	net.nodes[0].password = "newer";
@@ -362,7 +362,7 @@ TEST(downgrade_attack_is_detected)
  * The attacker changes the versions that one node offers. Both nodes would
  * still use version 3, but they must notice the change.
  */
-TEST(edited_header)
+TEST(edited_versions_are_noticed)
 {
 	struct man man = man_between("mixed", "mixed");
 
@@ -380,7 +380,7 @@ TEST(edited_header)
 }
 
 /* If an attacker forwards everything unchanged, the connection works. */
-TEST(passed_on)
+TEST(unchanged_forwarding_connects)
 {
 	struct man man = man_between("hardened", "mixed");
 
@@ -516,7 +516,7 @@ TEST(aegis_needs_both_sides)
  * checksums: if the attacker clears the flag by which a node offers one of
  * them, the handshake ends.
  */
-TEST(offer_cleared)
+TEST(cleared_offer_is_noticed)
 {
 	uint8_t frame[8192], *flag = frame + WIRE_LENGTH_LEN + HELLO_LEN - 1;
 
@@ -656,7 +656,7 @@ TEST(hello_with_our_name_is_refused)
 }
 
 /* The identity element and bytes that are not a point are refused. */
-TEST(refused_shares)
+TEST(invalid_shares_are_refused)
 {
 	uint8_t share[4 + 32], answer[1024];
 	size_t len;
@@ -796,7 +796,7 @@ TEST(stalled_handshakes_do_not_block_known_peer)
  * If the parent answers after the handshake has timed out, the node tells the
  * parent to release the handle of the key exchange.
  */
-TEST(parent_slow)
+TEST(late_parent_answer_releases_handle)
 {
 	start("hardened", "hardened");
 	net.nodes[0].kx_slow = true;

@@ -285,7 +285,7 @@ TEST(closed_without_features)
  * If the handshake times out before the parent answers, the key exchange is
  * cancelled.
  */
-TEST(late_key)
+TEST(timeout_cancels_key_exchange)
 {
 	int fd;
 

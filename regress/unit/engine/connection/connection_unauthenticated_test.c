@@ -447,7 +447,7 @@ run_listen(struct run *run, int try, size_t first, size_t second, uint8_t *buf,
  * nothing about the password. If the stranger answers with wrong guesses at the
  * password, it always gets the same refusal of six bytes.
  */
-TEST_WITH(listens_hardened, "timeout", "600")
+TEST_WITH(listener_gets_only_key_share, "timeout", "600")
 {
 	int tries = tries_or(HARDENED_TRIES);
 	uint8_t buf[8192];
@@ -521,7 +521,7 @@ old_crack(
 
 #define BATCH 100 /* simultaneous tries, because each lasts until a timeout */
 
-TEST(dials_mixed)
+TEST(mixed_caller_gets_only_intro)
 {
 	uint8_t buf[8192], secret[32];
 	int tries = tries_or(TRIES), fds[BATCH];

@@ -103,7 +103,7 @@ TEST(features_survive_round_trip)
  * The text that says why features were refused contains only printable
  * characters, whatever the peer sent.
  */
-TEST(printable_cause)
+TEST(cause_is_printable)
 {
 	json_t *file = vectors_load("handshake.json"), *map;
 	struct features features;

@@ -293,7 +293,7 @@ TEST(keys_are_renewed_hourly)
  * A reauthentication can be requested before it is due, but only by the node
  * that dialled.
  */
-TEST(on_demand)
+TEST(only_dialler_reauthenticates_early)
 {
 	struct session_keys before;
 
@@ -358,7 +358,7 @@ TEST(connection_survives_password_change)
  * The peer refuses the new password, but has it by the time we dial again with
  * the old one. Neither host gives up the old password while a session uses it.
  */
-TEST(second_password)
+TEST(old_password_stays_while_in_use)
 {
 	uint32_t old;
 
@@ -387,7 +387,7 @@ TEST(second_password)
  * its keys, both ends count the failure, and the next attempt follows after a
  * minute.
  */
-TEST(wrong_password)
+TEST(failed_attempt_keeps_keys)
 {
 	struct session_keys before;
 
@@ -419,7 +419,7 @@ TEST(wrong_password)
  * If the parent process answers too late, the re-authentication fails and is
  * repeated. If the parent never answers, the connection ends.
  */
-TEST(slow_parent)
+TEST(slow_parent_repeats_and_silent_one_ends)
 {
 	connect_pair(REKEY_INTERVAL);
 	net.nodes[1].kx_slow = true;
@@ -493,7 +493,7 @@ parent_send(size_t index, uint32_t session, const uint8_t *bytes, uint32_t len)
  * The engine relays messages between the parent processes of two hosts. It
  * accepts any content, but limits the rate.
  */
-TEST(parent_messages)
+TEST(parent_messages_are_rate_limited)
 {
 	uint8_t bytes[KX3_MESSAGE_MAX];
 
@@ -521,7 +521,7 @@ TEST(parent_messages)
 }
 
 /* When a connection ends for any reason, the parent's session ends, too. */
-TEST(sessions_end)
+TEST(session_ends_with_connection)
 {
 	struct sessions *sessions;
 	uint32_t first;
@@ -593,7 +593,7 @@ TEST(dialler_gives_up_after_failures)
 }
 
 /* The side that accepted insists, too, if the other one never begins. */
-TEST(left_out)
+TEST(listener_insists_on_reauthentication)
 {
 	connect_pair(REKEY_INTERVAL);
 	reauth_init(
@@ -608,7 +608,7 @@ TEST(left_out)
 }
 
 /* The connection lasts while the peer takes hours to get the new password. */
-TEST(slow_rollout)
+TEST(connection_outlasts_slow_rollout)
 {
 	connect_pair(REKEY_INTERVAL);
 	for (size_t i = 0; i < 2; i++) {

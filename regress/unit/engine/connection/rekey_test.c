@@ -221,7 +221,7 @@ same_keys(void)
 /*
  * An idle connection is rekeyed every two minutes, for an hour, and stays up.
  */
-TEST(by_time)
+TEST(idle_connection_is_rekeyed)
 {
 	uint8_t first[2][WIRE_KEY_LEN];
 	unsigned dials;

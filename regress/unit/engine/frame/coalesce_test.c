@@ -251,7 +251,7 @@ TEST(partial_checksums_are_joined)
  * A frame of a peer that never sends partial checksums remains as it is, even
  * if its wrong checksum looks like a partial one.
  */
-TEST(not_partial)
+TEST(full_checksum_is_left_alone)
 {
 	static uint8_t data[INET_FRAME_MAX];
 	size_t len = inet_frame_make(data, &tcp);
@@ -490,7 +490,7 @@ TEST(order_of_fragments)
  * With UDP coalescing off, datagrams between the same hosts do not prevent the
  * coalescing of TCP.
  */
-TEST(between_others)
+TEST(datagrams_do_not_split_tcp_runs)
 {
 	struct inet_frame a = tcp, b = udp;
 
@@ -549,7 +549,7 @@ TEST(order_holds_with_more_flows_than_slots)
  * Random flows are mixed and coalesced. Each flow must come out unchanged and
  * in order.
  */
-TEST(random_mix)
+TEST(random_flows_stay_intact)
 {
 	struct inet_frame frames[8];
 

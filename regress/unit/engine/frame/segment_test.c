@@ -142,7 +142,7 @@ TEST(tcp_segments_match_reference)
  * fields of other frames that look like one, nor bytes after a truncated
  * header.
  */
-TEST(partial_others)
+TEST(only_partial_tcp_checksum_is_completed)
 {
 	struct inet_frame frame = {.flags = 0x10, .payload = 40};
 
@@ -339,7 +339,7 @@ TEST(partial_checksums_are_completed)
  * vectors.
  */
 /* A folded sum is the remainder by 0xffff, but is 0 only for 0. */
-TEST(checksum_carries)
+TEST(folded_sum_is_zero_only_for_zero)
 {
 	static const uint16_t edges[] = {0, 1, 0xfffe, 0xffff};
 
@@ -390,7 +390,7 @@ TEST(checksum_is_right_at_any_alignment)
  * checksum_add() does not overflow with the longest frame, nor with the most
  * that it accepts.
  */
-TEST(checksum_long)
+TEST(long_sum_does_not_overflow)
 {
 	static uint8_t data[1 << 19];
 

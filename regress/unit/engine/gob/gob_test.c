@@ -267,7 +267,7 @@ static const struct gob_schema outer_schema = {
  * A present but empty map differs from a missing one, see
  * docs/protocol-weave.md 5.3.
  */
-TEST(empty_map)
+TEST(empty_map_differs_from_missing)
 {
 	struct gob_encoder enc;
 	struct gob_decoder dec;
@@ -350,7 +350,7 @@ TEST(malformed_streams_are_refused)
  * of the same name. If the decoder compared all of them, it would need minutes
  * for these few kilobytes.
  */
-TEST(repeated_fields)
+TEST(repeated_fields_are_cheap)
 {
 	static struct gob_field fields[5][100];
 	static struct gob_schema sent[5], known[5];
@@ -423,7 +423,7 @@ decoding_time(unsigned n)
  * A long definition must cost time only once, and not again with each short
  * value of that type.
  */
-TEST(many_values)
+TEST(long_definition_costs_only_once)
 {
 	double few = decoding_time(1), many = decoding_time(GOB_FIELDS_MAX);
 

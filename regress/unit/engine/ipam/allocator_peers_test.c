@@ -163,7 +163,7 @@ TEST(malformed_messages_are_counted)
  * Later it gets back, one by one, those that its pods use, unless another peer
  * uses them now.
  */
-TEST(removed_alive)
+TEST(removed_live_peer_reclaims_its_pods)
 {
 	uint32_t x, y, twice;
 	struct ctl_ipam status;
@@ -208,7 +208,7 @@ TEST(removed_alive)
  * If two peers take over the same range at the same time, both keep the
  * addresses that they have allocated from it.
  */
-TEST(removed_twice)
+TEST(double_takeover_keeps_allocations)
 {
 	uint32_t a, b;
 
@@ -238,7 +238,7 @@ TEST(removed_twice)
  * Two rings were created separately. If one is unused, it is discarded; if both
  * are in use, the conflict is reported, too.
  */
-TEST(two_rings)
+TEST(unused_second_ring_is_discarded)
 {
 	ipams_init(&net, 3, 1);
 	for (size_t i = 0; i < 3; i++) {
@@ -288,7 +288,7 @@ TEST(different_ranges_conflict_but_allocate)
  * Addresses found in use on the host are neither allocated nor donated, whether
  * the ring exists yet or not.
  */
-TEST(in_use)
+TEST(addresses_in_use_are_not_given)
 {
 	static const struct ipam_in_use list[] = {{"port:a", A(1), 24},
 	    {"port:b", A(3), 24}, {"port:c", A(200), 24},
@@ -336,7 +336,7 @@ TEST(in_use)
  * its address in use. The nodes whose port is gone release the address, so that
  * no conflict stays. Other addresses without a port are kept.
  */
-TEST(port_gone)
+TEST(migrated_machine_keeps_its_address)
 {
 	static const struct ipam_in_use vm = {"port:vm", A(9), 24};
 	uint64_t conflicts;

@@ -49,7 +49,7 @@ TEST(rolled_back_host_waits_for_ring)
 }
 
 /* An old ring with higher versions would take gifts back from their owners. */
-TEST(versions_stay)
+TEST(old_ring_takes_no_donation_back)
 {
 	struct ipam_state state;
 	const uint8_t *data;
@@ -110,7 +110,7 @@ TEST(restored_host_waits_until_others_are_removed)
 }
 
 /* The file of the addresses is damaged, or that of the host's name. */
-TEST(previous_member)
+TEST(damaged_state_waits_for_peers)
 {
 	struct ipam_node *node = &net.nodes[0];
 
@@ -149,7 +149,7 @@ TEST(previous_member)
 }
 
 /* A host that cannot save denies requests at once, so that others are asked. */
-TEST(full_donor)
+TEST(donor_that_cannot_save_denies_at_once)
 {
 	uint64_t begun;
 

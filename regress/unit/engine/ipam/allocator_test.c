@@ -192,7 +192,7 @@ TEST(pending_requests_are_shown)
  * If the number of nodes is not configured, the quorum is a majority of this
  * node and the peers that it dials.
  */
-TEST(guessed_quorum)
+TEST(quorum_is_majority_of_targets)
 {
 	ipams_init(&net, 3, 1);
 	for (size_t i = 0; i < 3; i++) {
@@ -330,7 +330,7 @@ TEST(bad_subnet_or_id_is_refused)
  * A change is saved to disk before the client gets its answer and before other
  * nodes learn of it.
  */
-TEST(disk_first)
+TEST(change_is_saved_before_it_is_known)
 {
 	struct subnet none = {0};
 
@@ -363,7 +363,7 @@ TEST(disk_first)
  * Even if a donor is killed before its donation is saved, no address belongs to
  * both the donor and the receiver.
  */
-TEST(donor_dies)
+TEST(killed_donor_leaves_no_double_owner)
 {
 	struct subnet none = {0};
 	uint32_t given;
@@ -539,7 +539,7 @@ TEST(any_damaged_byte_is_detected)
 }
 
 /* If the node's name or the range has changed, the saved state is discarded. */
-TEST(of_another)
+TEST(state_of_other_name_or_range_is_discarded)
 {
 	start(1);
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
@@ -651,7 +651,7 @@ TEST(cancelled_of_two)
  * A request is answered only when its address has been saved to disk. If the
  * address is released before that, the request fails.
  */
-TEST(released_meanwhile)
+TEST(release_before_save_fails_request)
 {
 	struct ipam_node *node = &net.nodes[0];
 	struct subnet none = {0};

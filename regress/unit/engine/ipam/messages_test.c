@@ -354,7 +354,7 @@ TEST(paxos_state_is_bounded)
 }
 
 /* A nickname that is too long is truncated. */
-TEST(nickname_cut)
+TEST(long_nickname_is_truncated)
 {
 	static const struct gob_schema map = {
 	    .kind = GOB_MAP, .key = &gob_uint, .elem = &gob_string};

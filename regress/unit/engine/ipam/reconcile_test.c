@@ -72,7 +72,7 @@ TEST(extra_address_of_pod_is_reserved)
 }
 
 /* After a power cut, this host and others can claim the pods' addresses. */
-TEST(power_cut)
+TEST(addresses_are_free_after_power_cut)
 {
 	ipams_start_seeded(&net, 2);
 	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/a"));
@@ -91,7 +91,7 @@ TEST(power_cut)
  * nobody needs it, but not before a pod that is being attached has had its
  * time.
  */
-TEST(deleted_meanwhile)
+TEST(address_of_deleted_pod_is_freed)
 {
 	ipams_start_seeded(&net, 1);
 	ipams_pod(&net, 0, "weave/eth0/stays");
@@ -132,7 +132,7 @@ TEST(unbridged_containers_keep_addresses)
 }
 
 /* The answer to a look arrives after its addresses have changed hands. */
-TEST(late_answer)
+TEST(late_scan_frees_no_reused_address)
 {
 	struct ipam_node *node = &net.nodes[0];
 	struct ipam_in_use old[2];

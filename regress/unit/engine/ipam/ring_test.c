@@ -198,7 +198,7 @@ TEST(merge_matches_vectors)
  * Another peer claims a range of ours that wraps around the end of the ring.
  * The claim is refused as long as we use an address in that range.
  */
-TEST(merge_edges)
+TEST(claim_of_used_wrapping_range_is_refused)
 {
 	struct ring ours, theirs;
 	struct space space;
@@ -318,7 +318,7 @@ TEST(merge_result_checked)
  * A merge fails if the result would have too many tokens. Here, no token is in
  * both rings, so the result would have all tokens of both.
  */
-TEST(merge_limit)
+TEST(merge_beyond_token_limit_fails)
 {
 	struct ip_range all = {START, START + (1 << 20)};
 	struct ring ours, theirs;

@@ -144,7 +144,7 @@ TEST(donation_matches_vectors)
  * Half of the free addresses are donated. Each chunk has half of them, so one
  * whole chunk is donated: the later one.
  */
-TEST(donate_half)
+TEST(half_of_free_addresses_are_donated)
 {
 	static const struct ip_range chunks[] = {{100, 102}, {110, 112}};
 	struct ip_range all = {0, 1000}, given;

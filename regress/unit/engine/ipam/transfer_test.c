@@ -70,7 +70,7 @@ drop_to_second(const struct ipams_message *message)
 }
 
 /* The second host seems to be there, but nothing arrives. */
-TEST(silent_successor)
+TEST(silent_successor_confirms_nothing)
 {
 	ipams_start_seeded(&net, 3);
 	net.drop = drop_to_second;
@@ -99,7 +99,7 @@ TEST(unconfirmed_transfer_is_reported)
 }
 
 /* The dead host has given addresses to a host that has not told us yet. */
-TEST(old_ring)
+TEST(takeover_respects_unseen_donation)
 {
 	ipams_start_seeded(&net, 3);
 	net.nodes[0].group = 1;

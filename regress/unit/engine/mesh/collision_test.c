@@ -150,7 +150,7 @@ TEST(name_becomes_free)
  * Node 2 is refused as a copy of node 1, and gets the name while node 1
  * reboots. It must give the name back, and the two must not take turns.
  */
-TEST(original_returns)
+TEST(copy_gives_name_back)
 {
 	uint64_t ended;
 

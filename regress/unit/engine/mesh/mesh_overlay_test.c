@@ -54,7 +54,7 @@ TEST(tcp_fallback_probes_connection)
 }
 
 /* Pods that send faster than TCP lose frames, and the connection stays. */
-TEST(queue_limit)
+TEST(full_tcp_queue_drops_frames)
 {
 	struct connection *conn = begin();
 

@@ -184,7 +184,7 @@ start_protocols(const char *const protocol[2])
  * has connected from the second. Node 0 still dials the first address from time
  * to time, which does not disturb the connection.
  */
-TEST(second_address)
+TEST(target_of_connected_peer_is_probed_rarely)
 {
 	unsigned dials, prepared;
 
@@ -471,7 +471,7 @@ node_clear(size_t index)
  * If a subnet is no longer trusted, its unencrypted connections are replaced by
  * encrypted ones.
  */
-TEST(trust_withdrawn)
+TEST(withdrawn_trust_encrypts_connections)
 {
 	struct ipnet subnet = ipnet_from_ipv4(MESHES_NET, 24);
 	size_t i;
@@ -582,7 +582,7 @@ static const struct mesh_channel local_channel = {
  * channel, so it does not pass on a's broadcast, but broadcasts its own state
  * to d.
  */
-TEST(local_channel)
+TEST(unknown_channel_is_passed_on)
 {
 	unsigned before;
 

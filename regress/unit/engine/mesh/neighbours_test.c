@@ -32,7 +32,7 @@ raw_claim(int fd, uint64_t uid, unsigned version)
  * raises its own version above that. Otherwise other nodes would keep the false
  * record.
  */
-TEST(false_record)
+TEST(false_record_is_outranked)
 {
 	int fd;
 
@@ -100,7 +100,7 @@ route_outlives(void)
 }
 
 /* Computing routes for invented peers must not use up the node's time. */
-TEST(invented_topology)
+TEST(invented_peers_cost_bounded_time)
 {
 	const uint64_t invented = UINT64_C(0x0c0000000000);
 	int fd;
@@ -127,7 +127,7 @@ TEST(invented_topology)
  * A neighbour reports more addresses of invented peers than the node can store.
  * The node must still dial the address of a real peer.
  */
-TEST(invented_addresses)
+TEST(invented_addresses_do_not_hide_real_one)
 {
 	const uint64_t far = UINT64_C(0x0d0000000000);
 	struct topology *topo;
@@ -205,7 +205,7 @@ close_in_handshake(uint32_t from)
  * before the other has read its name. The status does not show that as a
  * failure, whether it happens before or after the other connection is ready.
  */
-TEST(closed_duplicate)
+TEST(closed_duplicate_is_no_failure)
 {
 	meshes_init(&net);
 	meshes_start(&net, 2, NULL);
@@ -288,7 +288,7 @@ TEST(failure_beside_neighbour)
  * The status shows one line for that, and not also the accepted end of the
  * dial.
  */
-TEST(dials_itself)
+TEST(dial_to_self_is_one_line)
 {
 	meshes_init(&net);
 	meshes_start(&net, 1, NULL);

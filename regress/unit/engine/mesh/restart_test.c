@@ -76,7 +76,7 @@ TEST(graceful_restart_changes_no_topology)
 }
 
 /* As after a stop with a full disk. */
-TEST(without_neighbours)
+TEST(restart_works_without_saved_neighbours)
 {
 	stop_last(true, true);
 	start_last(0);

@@ -109,7 +109,7 @@ TEST(false_own_entries_are_corrected)
 }
 
 /* A name's host can outrank each version that another host has taken. */
-TEST(highest_version)
+TEST(owner_outranks_any_version)
 {
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, OTHER, 7};

@@ -278,7 +278,7 @@ TEST(cancelled_bench_has_no_result)
  * The number of answers in a second is limited, and so is the number of
  * sessions.
  */
-TEST(bounded_answers)
+TEST(answers_and_sessions_are_limited)
 {
 	struct path *path = path_new(PATH_MAX_FRAMES);
 	struct bench_frame frame = {.kind = BENCH_DATA, .asks = true};
@@ -308,7 +308,7 @@ TEST(bounded_answers)
  * Forged echoes change nothing. Some of them are answers to frames that were
  * never sent, others contain impossible values.
  */
-TEST(forged_echoes)
+TEST(forged_echoes_change_nothing)
 {
 	const struct bench_frame forged[] = {
 	    {BENCH_ECHO, false, SESSION + 1, 0, 5000000, 1, 70},

@@ -66,7 +66,7 @@ TEST(large_or_slow_packets_are_not_polled)
 }
 
 /* A large packet or a backlog of small ones ends the rest soon. */
-TEST(at_rest)
+TEST(load_ends_the_rest)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
@@ -83,7 +83,7 @@ TEST(at_rest)
 }
 
 /* Each packet comes too late for the wait, but soon enough to start another. */
-TEST(in_vain)
+TEST(useless_polling_backs_off)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
@@ -95,7 +95,7 @@ TEST(in_vain)
 }
 
 /* Each poll gives a time slice away to a task that wants the processor. */
-TEST(busy_core)
+TEST(polling_yields_to_other_tasks)
 {
 	struct lane lane = {.now = SECOND, .poll = 4000};
 

@@ -272,7 +272,7 @@ TEST(unknown_unicast_is_limited_per_pod)
 }
 
 /* A frame for an unknown MAC goes to the owner of its address, or nowhere. */
-TEST(sealed_only)
+TEST(sealed_only_does_not_flood_unicast)
 {
 	static const struct {
 		uint8_t bytes[60];

@@ -306,7 +306,7 @@ TEST(send_error_leaves_fast_path_immediately)
  * asks for new ones, once for each failure. If no packet arrives at all, new
  * keys would not help.
  */
-TEST(lost_keys)
+TEST(failed_fast_path_asks_for_new_keys)
 {
 	struct overlay *overlay = overlay_on_fast_path();
 	uint8_t packet[100] = {0};

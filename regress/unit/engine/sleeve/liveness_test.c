@@ -167,7 +167,7 @@ TEST(mtu_black_hole_is_detected)
  * If packets arrive from the peer, but nothing over TCP, then TCP is late. Only
  * if that lasts, something is wrong.
  */
-TEST(tcp_late)
+TEST(late_tcp_is_not_silence)
 {
 	path_start();
 	path.busy = path.talks = true;
@@ -260,7 +260,7 @@ TEST(requested_probe_gives_result)
 }
 
 /* UDP stays dead, but the peer is soon reached by another TCP connection. */
-TEST(speaks_again)
+TEST(peer_on_new_connection_is_alive)
 {
 	path_start();
 	path.busy = true;
@@ -275,7 +275,7 @@ TEST(speaks_again)
 }
 
 /* The peer's count stands still, but not every test brings news of it. */
-TEST(no_feedback)
+TEST(missing_feedback_is_no_loss)
 {
 	path_start();
 	path.busy = true;

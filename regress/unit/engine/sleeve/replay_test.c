@@ -34,7 +34,7 @@ TEST(window_matches_vectors)
  * A sequence number that was accepted is never accepted again, whatever the
  * order.
  */
-TEST(never_twice)
+TEST(no_number_is_accepted_twice)
 {
 	struct replay replay = {0};
 	uint8_t *last_seen = calloc(1, 6 * HALF);
@@ -61,7 +61,7 @@ TEST(never_twice)
 }
 
 /* Each sequence number within the window is accepted once, in any order. */
-TEST(late_ones)
+TEST(late_numbers_are_accepted_once)
 {
 	struct replay replay = {0};
 

@@ -213,7 +213,7 @@ OVERLAY_TEST(path_widens, "also to a size below that of the link")
 }
 
 /* Pods remember a smaller MTU for minutes, so they must never hear of one. */
-TEST(search_jumbo)
+TEST(jumbo_search_reports_no_smaller_mtu)
 {
 	struct pmtu pmtu;
 	bool ended;
@@ -275,7 +275,7 @@ discard(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
  * Anybody can forge ICMP errors with path MTUs that fall one by one. Each of
  * them makes us find another MTU.
  */
-TEST(falling_mtu)
+TEST(falling_icmp_mtus_are_survived)
 {
 	static const uint32_t pod_mtu = 1376;
 	const struct sleeve_ops none = {.send = discard};
@@ -309,7 +309,7 @@ TEST(falling_mtu)
  * The search for the MTU tries the same sizes as the original router was
  * observed to try (docs/protocol-weave.md 7.5).
  */
-TEST(search_candidates)
+TEST(search_tries_sizes_of_weave_net)
 {
 	static const uint32_t want[] = {
 	    1438, 995, 1216, 1327, 1271, 1243, 1229, 1236, 1239, 1237, 1238};

@@ -346,7 +346,7 @@ TEST(dead_path_is_detected_in_seconds)
 }
 
 /* Each end names the right direction, whichever of them sends frames. */
-TEST(one_way)
+TEST(one_way_loss_names_direction)
 {
 	begin();
 	for (unsigned senders = 1; senders <= 3; senders++) {
@@ -364,7 +364,7 @@ TEST(one_way)
 }
 
 /* The link has 128 kbit/s, and a queue of 4 s. */
-TEST(slow_link)
+TEST(slow_link_is_kept)
 {
 	shape(100, 0, 128, 64000);
 	begin();
@@ -399,7 +399,7 @@ TEST(random_loss_raises_no_suspicion)
  * The pod sends five times as much as the link carries. The queue often has
  * room for a small packet, and never for a test.
  */
-TEST(full_queue)
+TEST(full_queue_is_no_fault)
 {
 	shape(10, 0, 1000, 12500);
 	begin();
@@ -563,7 +563,7 @@ TEST(path_for_tiny_packets_only_is_left)
 }
 
 /* A request and its reply every 10 s cost no pings, but a lost request does. */
-TEST(rare_frames)
+TEST(rare_frames_cost_no_pings)
 {
 	uint64_t idle;
 

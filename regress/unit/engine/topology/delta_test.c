@@ -278,7 +278,7 @@ TEST(same_as_gossip)
  * A short message is enough to announce a large new record, or to send a few
  * changes of that record.
  */
-TEST(short_messages)
+TEST(large_record_needs_only_short_messages)
 {
 	struct topology *node = node_new(NAME, "n", 1);
 	struct topology *other = node_new(0x98, "", 2);
@@ -304,7 +304,7 @@ TEST(short_messages)
 }
 
 /* An answer that does not fit into one message continues in the next one. */
-TEST(long_answer)
+TEST(long_answer_continues)
 {
 	struct topology *hub = node_new(1, "hub", 1), *node;
 	struct topology *other = node_new(2, "", 2);

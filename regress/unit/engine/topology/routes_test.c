@@ -173,7 +173,7 @@ count_answers(struct routes *routes)
  * Each source of broadcasts needs its own search for routes. The rate of
  * searches is limited, so some sources get their routes later.
  */
-TEST(many_sources)
+TEST(route_searches_are_rate_limited)
 {
 	struct topology *topo = star(1);
 	struct routes *routes = routes_new();

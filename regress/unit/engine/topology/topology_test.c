@@ -175,7 +175,7 @@ merge_json(struct topology *topo, json_t *peers, struct topology_update *update,
  * that record's. But we ignore a false record with a version so high that other
  * nodes would accept no higher one.
  */
-TEST(hostile_version)
+TEST(hostile_version_is_ignored)
 {
 	struct topology *topo = lonely();
 	struct topology_update update;
@@ -414,7 +414,7 @@ conn_json(uint64_t peer, const char *addr)
  * does not check it. A malformed record must neither end our connection to that
  * router nor hide the other records.
  */
-TEST(odd_record)
+TEST(malformed_record_harms_only_itself)
 {
 	struct topology *topo = lonely();
 	struct topology_update update;
@@ -474,7 +474,7 @@ put_empty(struct gob_encoder *enc, uint64_t name, size_t conns)
  * message can contain very many such connections. The decoder must not allocate
  * memory for them.
  */
-TEST(empty_connections)
+TEST(empty_connections_take_no_memory)
 {
 	size_t count, most = TOPOLOGY_EDGES_MAX / TOPOLOGY_CONNS_MAX;
 	struct topology_record *records;

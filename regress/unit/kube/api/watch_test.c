@@ -233,7 +233,7 @@ TEST(list_then_watch)
 }
 
 /* The events can arrive in two pieces, divided anywhere. */
-TEST(cut_anywhere)
+TEST(events_may_be_split_anywhere)
 {
 	static const char events[] =
 	    EVENT("ADDED", "101", "b") EVENT("DELETED", "102", "a");
@@ -257,7 +257,7 @@ TEST(cut_anywhere)
  * Anything that is not an event ends the watch. The list is then read again, so
  * that nothing is missed.
  */
-TEST(no_events)
+TEST(non_event_causes_new_list)
 {
 	static const struct {
 		const char *line;
@@ -363,7 +363,7 @@ TEST(malformed_list_is_fetched_again)
 }
 
 /* Some API servers send null in place of an empty list of objects. */
-TEST(empty_list)
+TEST(null_is_an_empty_list)
 {
 	begin();
 	answer("{\"metadata\":{\"resourceVersion\":\"7\"},\"items\":null}");
@@ -454,7 +454,7 @@ TEST(unstorable_node_makes_list_incomplete)
  * The pause after a failure grows up to a limit, and is short again after a
  * success.
  */
-TEST(backs_off)
+TEST(pause_grows_and_resets)
 {
 	uint64_t waited, last = 0, longest = 0;
 
@@ -484,7 +484,7 @@ TEST(backs_off)
  * A proxy may drop the query string, so that the server always returns the
  * first page. The daemon must give up.
  */
-TEST(endless_list)
+TEST(endless_list_is_given_up)
 {
 	begin();
 	while (wait_get() == 0 || it.gets == 1) {
@@ -517,7 +517,7 @@ TEST(refused_at_once)
 }
 
 /* Successful but empty watches must not cause a busy loop. */
-TEST(empty_watches)
+TEST(empty_watches_cause_no_busy_loop)
 {
 	begin();
 	sync_one();
@@ -540,7 +540,7 @@ TEST(empty_watches)
 }
 
 /* If there are more nodes than the limit, those that are stored are correct. */
-TEST(too_many)
+TEST(nodes_within_limit_stay_correct)
 {
 	char *text = NULL;
 	size_t len;
@@ -587,7 +587,7 @@ repeat(const char *text, size_t times)
 }
 
 /* An event that never ends is given up, also if nothing of it is stored. */
-TEST(endless_event)
+TEST(endless_event_is_given_up)
 {
 	static char block[65536 + 1];
 
@@ -708,7 +708,7 @@ TEST(absent_server_is_reported_and_retried)
 }
 
 /* The families of the pods count, not those of the node's own addresses. */
-TEST(pod_families)
+TEST(families_come_from_pod_ranges)
 {
 	begin();
 	answer(LIST("1", "",

@@ -225,7 +225,7 @@ TEST(flow_is_evaluated_for_current_pods)
 }
 
 /* No address of the pods' range is a stranger. */
-TEST(late_pods)
+TEST(address_of_range_waits_for_its_pod)
 {
 	static const char inside[] = FROM("{'podSelector': {}}");
 
@@ -257,7 +257,7 @@ TEST(late_pods)
 }
 
 /* The flows of a pod's own node are no flows that a policy could refuse. */
-TEST(own_node)
+TEST(flows_of_own_node_are_left_out)
 {
 	static const char closed[] = POLICY(
 	    "x", "{'podSelector': {}, 'policyTypes': ['Ingress', 'Egress']}");
@@ -330,7 +330,7 @@ TEST(pods_of_workload_share_a_flow)
 }
 
 /* The runs of a CronJob are one workload, also without a lasting label. */
-TEST(cron_job)
+TEST(cron_job_is_one_workload)
 {
 	static const char *const jobs[] = {"backup-29808480", "backup-29808481",
 	    "backup-2", "backup-29808480x"};
@@ -353,7 +353,7 @@ TEST(cron_job)
 }
 
 /* The file replaces a policy of its name, and adds to the others. */
-TEST(present_policies)
+TEST(file_replaces_policy_of_same_name)
 {
 	json_t *open = json_loads(
 	    quoted(POLICY("x", "{'podSelector': {}, 'ingress': [{}]}")), 0,
@@ -535,7 +535,7 @@ TEST(many_ports_fold_into_ranges)
 }
 
 /* Strangers knock at a port that admits only one block of addresses. */
-TEST(refused_addresses)
+TEST(refused_outsiders_keep_admitted_block)
 {
 	begin();
 	for (unsigned i = 0; i < 100; i++)
@@ -600,7 +600,7 @@ put_labelled(const char *name, unsigned n, size_t bytes)
 }
 
 /* The answer says what was too large for the record, or for the answer. */
-TEST(too_large)
+TEST(answer_names_what_was_too_large)
 {
 	begin();
 	put_labelled("large", 3, 7000);
@@ -708,7 +708,7 @@ TEST(flow_that_only_a_name_could_allow_is_not_called_allowed)
 }
 
 /* The file has the format of weaved 0.3.0. */
-TEST(older_file)
+TEST(file_of_0_3_opens)
 {
 	static const char older[] =
 	    "{'Version':1,'Since':1799990000,'Lost':2,'LostAt':1799999000,'Ends':4}\n"

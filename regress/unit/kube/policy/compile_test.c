@@ -13,7 +13,7 @@ applied(const char *client, const char *server)
 }
 
 /* netcfg is told only what changes for the pods on this node. */
-TEST(small_changes)
+TEST(only_local_changes_are_sent)
 {
 	uint32_t before;
 
@@ -51,7 +51,7 @@ TEST(small_changes)
  * A policy can have more port ranges than fit into one rule, and more rules
  * than fit into one message.
  */
-TEST(long_lists)
+TEST(long_lists_span_rules_and_messages)
 {
 	json_t *ports = json_array(), *rules = json_array(), *policy;
 	char text[64];
@@ -136,7 +136,7 @@ put_many_rows(const char *namespace)
  * If the policies of one namespace need more room than netcfg has, its isolated
  * pods can have no connections, and the policies of other namespaces work.
  */
-TEST(no_room)
+TEST(oversized_namespace_harms_only_itself)
 {
 	char names[64];
 
@@ -203,7 +203,7 @@ TEST(no_room)
  * ignores some of its policies, which may be meant to isolate any of its pods,
  * so all its pods are isolated.
  */
-TEST(too_many)
+TEST(too_many_policies_isolate_namespace)
 {
 	json_t *policy = parse("{'metadata': {'namespace': 'x'}, 'spec': {"
 			       "'podSelector': {'matchLabels': {'app': 'a'}},"
@@ -363,7 +363,7 @@ compare(unsigned seed)
  * cluster's objects demand. It gets no message that contradicts earlier ones,
  * such as the removal of a member that is not in the set.
  */
-TEST(random_changes)
+TEST(rules_follow_random_changes)
 {
 	size_t sets, chains, pods, members;
 

@@ -131,7 +131,7 @@ TEST(refused_policies_back_off)
  * While the netcfg process does not run, no policies are sent to it. After its
  * restart, it gets all of them.
  */
-TEST(netcfg_restarts)
+TEST(new_netcfg_gets_all_policies)
 {
 	size_t before;
 
@@ -288,7 +288,7 @@ TEST(silent_server_makes_state_outdated)
  * namespace. All rules are sent again from time to time, because there may be
  * enough room later.
  */
-TEST(no_room)
+TEST(oversized_namespace_is_named)
 {
 	struct ctl_netpol policies = {0};
 	size_t len, before;
@@ -391,7 +391,7 @@ TEST(unlisted_pod_is_named)
  * A policy that is too large to read isolates its namespace, and is named. When
  * it has been deleted, the policies are read again.
  */
-TEST(huge_policy)
+TEST(huge_policy_isolates_its_namespace)
 {
 	static char filler[JSON_FILTER_KEPT_MAX];
 	struct reason stuck = {0}, ignored = {0}, unknown = {0};
@@ -422,7 +422,7 @@ TEST(huge_policy)
 }
 
 /* A pod cannot leave its isolation by becoming too large to read. */
-TEST(huge_pod)
+TEST(huge_pod_stays_isolated)
 {
 	static char filler[JSON_FILTER_KEPT_MAX];
 

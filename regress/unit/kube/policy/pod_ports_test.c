@@ -157,7 +157,7 @@ TEST(finished_at_start)
 }
 
 /* The plugin had announced the old pod, and a new one gets its name. */
-TEST(same_name)
+TEST(new_pod_may_reuse_name)
 {
 	begin();
 	ATF_REQUIRE(cluster_bind(cluster, "x", "a", ADDR(1), false));
@@ -174,7 +174,7 @@ TEST(same_name)
 }
 
 /* The API server still gives the address to a former pod. */
-TEST(stale_address)
+TEST(stale_address_yields_to_new_pod)
 {
 	begin();
 	put_pod("old", "free", 1, false);
@@ -191,7 +191,7 @@ TEST(stale_address)
 }
 
 /* Addresses that a pod has chosen itself never get its rules. */
-TEST(no_record)
+TEST(self_chosen_address_gets_no_rules)
 {
 	const struct policy_port port = {
 	    KEY(2), .n = 2, .addrs = {ADDR(2), ADDR(1)}};
@@ -208,7 +208,7 @@ TEST(no_record)
 }
 
 /* A record has only the beginning of a long name. */
-TEST(long_name)
+TEST(truncated_name_finds_its_pod)
 {
 	char name[254] = "";
 
@@ -222,7 +222,7 @@ TEST(long_name)
 }
 
 /* A namespace goes before its last pod is detached. Nothing is left over. */
-TEST(namespace_deleted)
+TEST(deleted_namespace_leaves_nothing)
 {
 	begin();
 	put_pod("a", "shut", 1, false);

@@ -189,7 +189,7 @@ TEST(tiers_come_and_go)
 }
 
 /* If the kernel has such rules, a new process does not believe one answer. */
-TEST(tiers_expected)
+TEST(expected_tiers_need_second_answer)
 {
 	for (unsigned status = 403; status <= 404; status++) {
 		uint64_t since;

@@ -273,7 +273,7 @@ TEST(node_selector_matches_all_node_addresses)
 }
 
 /* A node's programs also reach pods from the IPv6 address of its bridge. */
-TEST(nodes_ipv6)
+TEST(node_includes_ipv6_of_bridge)
 {
 	struct nodes *nodes = nodes_new("here");
 
@@ -326,7 +326,7 @@ record_rules(void *arg, uint32_t type, const void *data, size_t len)
 }
 
 /* A namespace that needs too much room does not get to its pods' node. */
-TEST(no_room)
+TEST(oversized_namespace_loses_its_node)
 {
 	json_t *rules = json_array(), *policy;
 	struct compiler *compiler;
@@ -404,7 +404,7 @@ TEST(unknown_address_may_be_any_pod)
 }
 
 /* Only an Accept in the tier Admin can have names. */
-TEST(domain_names)
+TEST(only_admin_accept_takes_names)
 {
 #define NAMES "{'domainNames':['*.a.org']}"
 	begin();

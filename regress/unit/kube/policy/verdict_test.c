@@ -187,7 +187,7 @@ TEST(each_field_passes_and_refuses)
  * Both ends must allow a connection. If an end has several policies, it is
  * enough that one of them allows the connection.
  */
-TEST(many_policies)
+TEST(one_policy_per_end_suffices)
 {
 	begin();
 	make_world();
@@ -261,7 +261,7 @@ TEST(what_is_a_pod)
  * If several pods claim an address, it belongs to the newest one that is not
  * being deleted.
  */
-TEST(claimed_twice)
+TEST(address_belongs_to_newest_pod)
 {
 	static const char old[] = ", 'creationTimestamp': "
 				  "'2026-01-01T00:00:00Z'";
@@ -304,7 +304,7 @@ TEST(claimed_twice)
  * Pods, policies and namespaces can come in any order, and can be created again
  * after they were deleted.
  */
-TEST(any_order)
+TEST(objects_may_come_in_any_order)
 {
 	begin();
 	put_policy("x", "p",

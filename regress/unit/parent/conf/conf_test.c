@@ -224,7 +224,7 @@ takes(const struct conf_key *key, const char *value)
 }
 
 /* A new key of a present type needs no test of its own. */
-TEST(all_keys)
+TEST(each_key_parses_by_its_type)
 {
 	char text[32];
 
@@ -286,7 +286,7 @@ TEST(unreadable_or_large_file_is_refused)
 }
 
 /* A newline in a file name is escaped in the error message. */
-TEST(one_line)
+TEST(newline_in_file_name_is_escaped)
 {
 	char error[CONF_ERROR_MAX];
 
@@ -295,7 +295,7 @@ TEST(one_line)
 }
 
 /* The file "defaults" has those of the releases, which must never change. */
-TEST(released_defaults)
+TEST(released_defaults_are_kept)
 {
 	char *path = source_path("regress/conf/defaults");
 	char *wanted = file_read(path), *rest = wanted, *line;

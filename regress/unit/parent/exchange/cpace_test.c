@@ -106,7 +106,7 @@ TEST(matches_vectors_of_draft)
  * such shares, and a valid one for comparison. The other invalid ones are from
  * RFC 9496.
  */
-TEST(invalid_shares)
+TEST(invalid_shares_are_refused)
 {
 	static const char *bad[] = {
 	    /* from the CPace draft: an invalid encoding, then the identity */
@@ -179,7 +179,7 @@ TEST(invalid_shares)
 }
 
 /* Any change of an input gives a different key. */
-TEST(binds_everything)
+TEST(any_change_gives_other_key)
 {
 	uint8_t isk[CPACE_ISK_LEN], other[CPACE_ISK_LEN], *shares[2];
 	struct cpace_transcript changed;

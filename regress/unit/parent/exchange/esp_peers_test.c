@@ -238,7 +238,7 @@ TEST(keys_are_renewed)
  * If the parent chooses an SPI that another program already uses, the parent
  * must choose a different SPI.
  */
-TEST(taken_spi)
+TEST(taken_spi_is_replaced)
 {
 	uint32_t taken;
 
@@ -333,7 +333,7 @@ TEST(netcfg_is_late)
  * A peer may connect again before its old connection has ended. When the old
  * one ends, the IPsec policies must stay, because the new one needs them.
  */
-TEST(same_addresses)
+TEST(policies_outlive_old_connection)
 {
 	struct imsg_esp_start message;
 

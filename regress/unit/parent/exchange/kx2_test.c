@@ -337,7 +337,7 @@ TEST(unknown_sources_displace_no_known_one)
  * "Listen first"), kx2_finish() returns the session key only if one of our
  * passwords decrypts that frame.
  */
-TEST(listen_first)
+TEST(key_needs_proof_by_first_frame)
 {
 	static const uint8_t text[] = "the features map";
 	uint8_t nonce[crypto_secretbox_NONCEBYTES] = {0};
@@ -417,7 +417,7 @@ TEST(listen_first_bad_lengths)
  * If the peer's first frame is required but missing, no key is returned,
  * because the key could be used to test guesses of the password.
  */
-TEST(frame_required)
+TEST(missing_frame_gives_no_key)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];
@@ -568,7 +568,7 @@ TEST(success_is_free)
  * the password. A success clears earlier failures, and from then on the peer
  * never waits longer than a minute.
  */
-TEST(lost_runs)
+TEST(interrupted_exchanges_lock_nobody_out)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint64_t now = 1000000;
@@ -606,7 +606,7 @@ TEST(lost_runs)
  * cannot tell a wrong password from a right one, so no exchange counts as
  * failed.
  */
-TEST(nothing_proved)
+TEST(unproved_exchange_is_no_failure)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];

@@ -213,7 +213,7 @@ TEST(handshake_leaves_no_secret)
 }
 
 /* If the peer's tag was wrong, the right tag must not be left on the stack. */
-TEST(wrong_tags)
+TEST(right_tag_leaves_no_residue)
 {
 	uint8_t tag[KX3_TAG_LEN];
 

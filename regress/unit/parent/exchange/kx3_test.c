@@ -698,7 +698,7 @@ reauthenticate(struct run *run)
 }
 
 /* Handshake and re-authentication prove the keys, if both hosts have one. */
-TEST(host_keys)
+TEST(exchanges_prove_host_keys)
 {
 	struct run run;
 

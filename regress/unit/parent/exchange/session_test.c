@@ -471,7 +471,7 @@ TEST(reauthentication_needs_common_password)
 }
 
 /* A negative verdict, or one for another reauthentication, changes nothing. */
-TEST(bad_verdicts)
+TEST(bad_verdicts_change_nothing)
 {
 	struct imsg_reauth_verdict message;
 	struct session_keys before;

@@ -192,7 +192,7 @@ TEST(thiefs_lease_does_not_block_eviction)
  * The thief could return by version 2 with the other password. So this host
  * shuts him out, but does not let the eviction succeed.
  */
-TEST(two_passwords)
+TEST(second_password_fails_eviction)
 {
 	static char hardened[] = "hardened";
 	struct session *leader;
@@ -359,7 +359,7 @@ TEST(absent_host_obeys_with_automatic_rotation)
 }
 
 /* The operator gives this host the new password by "rotate-key stage". */
-TEST(returns_staged)
+TEST(returning_host_drops_staged_password)
 {
 	struct session *thief, *member;
 	struct session_body body;
@@ -380,7 +380,7 @@ TEST(returns_staged)
 }
 
 /* An older release has left a staged password that the thief knows. */
-TEST(returns_marked)
+TEST(staged_password_of_old_release_is_dropped)
 {
 	struct session *thief;
 	struct session_body body;
@@ -408,7 +408,7 @@ foreign(uint8_t signer, uint64_t name)
 }
 
 /* What a thief could try with the news of a finished eviction. */
-TEST(over_refused)
+TEST(abuse_of_finished_eviction_is_refused)
 {
 	struct session_body real, body;
 	struct session *thief;
@@ -471,7 +471,7 @@ TEST(damaged_eviction_harms_only_itself)
 }
 
 /* More evictions than a host remembers must not circulate for ever. */
-TEST(flood_ends)
+TEST(many_evictions_do_not_circulate)
 {
 	struct session_body bodies[20];
 	struct session *member;
@@ -562,7 +562,7 @@ TEST(eviction_beyond_limit_of_hosts_is_refused)
 }
 
 /* A failed rotation ends the command, but the thief stays out. */
-TEST(gives_up)
+TEST(failed_rotation_keeps_thief_out)
 {
 	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
 
@@ -582,7 +582,7 @@ TEST(gives_up)
 /*
  * A host that returns can change none of its files, and still drops the thief.
  */
-TEST(full_disk)
+TEST(full_disk_still_drops_thief)
 {
 	struct session *thief, *member;
 	struct session_body body;
@@ -604,7 +604,7 @@ TEST(full_disk)
 }
 
 /* Adding the group's order to a signature must not make old news new. */
-TEST(altered_signature)
+TEST(altered_signature_is_not_new)
 {
 	static const uint8_t order[32] = {0xed, 0xd3, 0xf5, 0x5c, 0x1a, 0x63,
 	    0x12, 0x58, 0xd6, 0x9c, 0xf7, 0xa2, 0xde, 0xf9, 0xde,

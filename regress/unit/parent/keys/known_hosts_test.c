@@ -45,7 +45,7 @@ TEST(first_key_is_pinned)
 }
 
 /* The key lasts, but a copy of the machine, with its new name, has another. */
-TEST(own_key)
+TEST(own_key_lasts_but_not_in_copy)
 {
 	uint8_t key[KX3_KEY_LEN];
 
@@ -108,7 +108,7 @@ age(size_t slot)
 }
 
 /* A key that was pinned a moment ago must never look old. */
-TEST(wrong_clock)
+TEST(new_pin_never_looks_old)
 {
 	const time_t day = 86400, right = 1900000000 - time(NULL);
 

@@ -373,7 +373,7 @@ count(void *arg, enum log_level level, const char *line)
  * If another node already leads a rotation, the message names that node with
  * its nickname.
  */
-TEST(led_by)
+TEST(other_leader_is_named)
 {
 	static struct imsg_peers peers = {
 	    .n = 1, .peers = {{.name = PEER, .nickname = "host\n2"}}};
@@ -418,7 +418,7 @@ TEST(invalid_passwords_are_rate_limited)
  * An old password from before the daemon's restart is accepted only until its
  * time limit, even if a peer still uses it.
  */
-TEST_WITH(old_ends, "require.user", "root")
+TEST_WITH(old_password_expires_although_in_use, "require.user", "root")
 {
 	setup_after("the one of the last daemon", 500);
 	notify(parent_handle_session_up, session);

@@ -146,7 +146,7 @@ TEST_WITH(saved_key_is_found_but_not_readable, "require.user", "root")
  * A stored key is found only with the same password, mesh name, number of
  * rounds and state directory.
  */
-TEST_WITH(anything_else, "require.user", "root")
+TEST_WITH(key_needs_same_parameters, "require.user", "root")
 {
 	struct keyfile *file = setup(), *other;
 	struct kdf_input input = input_of(PASSWORD, "mesh");
@@ -247,7 +247,7 @@ TEST_WITH(no_key_is_stored_on_disk, "require.user", "root")
 }
 
 /* If the keys have no room, no part of them stays behind. */
-TEST_WITH(no_room, "require.user", "root")
+TEST_WITH(full_disk_leaves_no_part_of_key, "require.user", "root")
 {
 	const struct rlimit small = {10, RLIM_INFINITY};
 	struct keyfile *file = setup();

@@ -85,7 +85,7 @@ TEST(put_in_place)
  * If the password file is overwritten during a rotation, a reload fails. The
  * advice in its error message works.
  */
-TEST(written_over)
+TEST(overwritten_file_fails_reload_with_advice)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -181,7 +181,7 @@ TEST(revoked_password_expires_after_grace)
  * If a revoked password is set again within the grace period, for example to
  * correct a mistake, it keeps its serial. Sessions made with it continue.
  */
-TEST(comes_back)
+TEST(restored_password_keeps_its_serial)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -210,7 +210,7 @@ TEST(comes_back)
  * However many passwords are revoked within the grace period, each expires
  * exactly once.
  */
-TEST(many_drops)
+TEST(each_revoked_password_expires_once)
 {
 	char text[16];
 	uint32_t serial, given_up = 0, rx_count[32] = {0};

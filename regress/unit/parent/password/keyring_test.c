@@ -355,7 +355,7 @@ start_often(void)
  * Daemons that start or reload at the same time use the password files one
  * after the other.
  */
-TEST(at_once)
+TEST(daemons_use_files_in_turn)
 {
 	int status;
 	pid_t pid;
@@ -409,7 +409,7 @@ TEST(symlinked_file_rotates_in_memory)
  * password is written back to the password file. After a reload, the daemon
  * dials with the old password again.
  */
-TEST(taken_back)
+TEST(old_password_can_be_taken_back)
 {
 	struct password *old = password_from(OLD);
 	struct reason why;
@@ -673,7 +673,7 @@ TEST(environment_password_cannot_rotate)
  * not written to that file, because the other program may have it open and
  * could read the password.
  */
-TEST(foreign_temporary)
+TEST(foreign_temporary_file_gets_no_password)
 {
 	struct keyring *keyring;
 	char byte;

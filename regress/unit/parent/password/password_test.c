@@ -144,7 +144,7 @@ TEST(sources_have_documented_precedence)
  * The warning says which stray characters an editor left in the password file,
  * and gives a command that removes them.
  */
-TEST(stray_ends)
+TEST(stray_characters_are_named)
 {
 	static const struct {
 		const char *content;

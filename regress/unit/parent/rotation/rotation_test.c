@@ -198,7 +198,7 @@ TEST(second_staged_password_stops_rotation)
  * must not undo the change, and the answers must not tell the member whether it
  * has guessed the new password.
  */
-TEST(by_hand)
+TEST(excluded_member_cannot_lead)
 {
 	struct session_body say = {.kind = ROTATE_MESH_ASK, .len = 8};
 	struct sim_node *node = &nodes[1];
@@ -248,7 +248,7 @@ TEST(by_hand)
 /*
  * If there are two leaders, one waits for the other, and no node is locked out.
  */
-TEST(two_leaders)
+TEST(second_leader_waits)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
@@ -266,7 +266,7 @@ TEST(two_leaders)
  * Two nodes start rotations, at the same time or a little apart. One rotation
  * succeeds. The node whose rotation fails is soon told which node leads.
  */
-TEST(one_wins)
+TEST(one_of_two_rotations_wins)
 {
 	for (uint64_t seed = 0; seed < 120; seed++) {
 		int first = (int)(seed % 2), second = 1 - first, loser;
@@ -452,7 +452,7 @@ TEST(stale_and_forged_messages_are_ignored)
  * The other nodes must not continue from that number, because they would soon
  * run out of numbers.
  */
-TEST(far_generations)
+TEST(huge_generation_is_ignored)
 {
 	static const uint64_t claims[] = {
 	    UINT64_MAX, UINT64_MAX - 1, UINT64_C(1) << 33};
@@ -476,7 +476,7 @@ TEST(far_generations)
  * password, each with the highest possible generation. Later rotations of the
  * whole mesh must still work.
  */
-TEST(raised_generations)
+TEST(raised_generations_block_no_rotation)
 {
 	struct session_body body = {.kind = ROTATE_MESH_ASK, .len = 8};
 
@@ -525,7 +525,7 @@ TEST(missing_topology_fails_rotation)
  * then refuses because it follows another leader. Node 0 must give up after a
  * while and name that member.
  */
-TEST(never_done)
+TEST(leader_gives_up_on_stalling_member)
 {
 	const enum ctl_rotate_action goals[] = {
 	    CTL_ROTATE_FINISH, CTL_ROTATE_ABORT};
@@ -657,7 +657,7 @@ TEST(abort_beside_other)
  * A node finishes the rotation only when all nodes are able to finish it. A
  * forced rotation goes on without the nodes that are not able to.
  */
-TEST(one_waits)
+TEST(finish_waits_unless_forced)
 {
 	setup(1);
 	nodes[3].held = true;

@@ -230,7 +230,7 @@ TEST(erased_for_good)
  * The limit of the file's size has the same effect as a full disk: the kernel
  * first writes what fits, and reports the error only for the rest.
  */
-TEST(no_room)
+TEST(full_disk_keeps_old_file)
 {
 	const struct rlimit small = {5000, RLIM_INFINITY};
 	static const uint8_t large[16384];

@@ -259,7 +259,7 @@ TEST(relay_at_limit_is_no_problem)
 /*
  * If an address has several failed connections, the latest cause is reported.
  */
-TEST(last_cause)
+TEST(latest_cause_is_reported)
 {
 	struct ctl_connection rows[] = {failed("closed by the peer"),
 	    failed("password mismatch"), failed("connection limit reached")};
@@ -299,7 +299,7 @@ TEST(dead_host_is_not_blamed_on_udp)
  * If two hosts have the same name, as after copying a machine, the advice says
  * how one of them gets a new name.
  */
-TEST(same_name)
+TEST(duplicate_name_gets_advice)
 {
 	const struct ctl_connection row =
 	    failed("peer names collision: the peer has our name");
@@ -404,7 +404,7 @@ TEST(discovery_is_on)
  * A failed connection to an idle peer is no problem, even if the operator has
  * asked for it, unless it has failed for another reason than the network.
  */
-TEST(idle_peer)
+TEST(unreachable_idle_peer_is_no_problem)
 {
 	const struct ctl_path path = {.peer = NAME3,
 	    .via = NAME2,
@@ -434,7 +434,7 @@ TEST(idle_peer)
 }
 
 /* An invalid port makes the whole address invalid. */
-TEST(bad_port)
+TEST(bad_port_invalidates_address)
 {
 	struct report report = report_of(NULL);
 

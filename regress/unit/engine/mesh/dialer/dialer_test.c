@@ -244,7 +244,7 @@ TEST(never_until_asked)
  * A target that was given without a port is not dialled while we have a
  * connection that a peer opened from the target's IP address.
  */
-TEST(inbound_suffices)
+TEST(inbound_connection_satisfies_target)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000001), 40000}, false, 7};
 
@@ -341,7 +341,7 @@ TEST(discovered_peer_is_dialled_while_listed)
  * The dialer waits for the time in the field "wait" before it first dials a
  * discovered address. Meanwhile the status does not show the address.
  */
-TEST(found_waits)
+TEST(discovered_address_waits_before_dial)
 {
 	struct dialer_found found = {{IPADDR4(0x0a000001), PORT}, 7, 1000};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
@@ -363,7 +363,7 @@ TEST(found_waits)
  * view.seek discovered addresses at a time. A direct peer counts towards this
  * number only if its address has also been discovered.
  */
-TEST(seeks_few)
+TEST(discovered_dials_are_limited)
 {
 	static struct dialer_found found[20];
 
@@ -493,7 +493,7 @@ TEST(found_leave_room)
  * A target's name can have several addresses. The target counts as this node
  * only if all of them are this node's.
  */
-TEST(partly_ourself)
+TEST(target_is_self_only_with_all_addresses)
 {
 	struct ipaddr addrs[] = {IPADDR4(0x0a000001), IPADDR4(0x0a000002)};
 
@@ -631,7 +631,7 @@ TEST(network_change_resets_backoff)
  * A peer that was connected is dialled again and again while it restarts. These
  * attempts end after a failure that a restart does not explain.
  */
-TEST(peer_restarts)
+TEST(restarting_peer_is_redialled)
 {
 	const struct reason refused = {CAUSE_DIAL, "connection refused"};
 	struct endpoint at = {IPADDR4(0x0a000005), PORT};
@@ -728,7 +728,7 @@ TEST(malformed_targets_are_refused)
  * The IPv6 address of a name waits for its IPv4 address, and rests while that
  * one is connected.
  */
-TEST(ipv4_first)
+TEST(ipv6_address_waits_for_ipv4)
 {
 	struct ipaddr addrs[] = {{{0xfd, [15] = 1}}, IPADDR4(0x0a000001)};
 	struct dialer_held held = {

@@ -269,7 +269,7 @@ TEST(too_many_channels)
 }
 
 /* A peer that reads nothing is disconnected before it fills our memory. */
-TEST(slow_peer)
+TEST(peer_that_reads_nothing_is_closed)
 {
 	static uint8_t text[200000];
 	unsigned i;
@@ -381,7 +381,7 @@ TEST(broadcast_comes_back)
  * A malformed unicast does not end the connection, because the neighbour may
  * only have relayed it.
  */
-TEST(odd_unicast)
+TEST(malformed_unicast_keeps_connection)
 {
 	struct envelope env = {.tag = WIRE_GOSSIP_UNICAST,
 	    .source = RAW_NAME + 1,

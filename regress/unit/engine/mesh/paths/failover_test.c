@@ -109,7 +109,7 @@ TEST(old_connection_wins_if_alive)
 }
 
 /* A reload turns discovery off after the peer has told its addresses. */
-TEST(no_discovery)
+TEST(discovery_off_drops_announced_addresses)
 {
 	struct node *node = &net.nodes[1];
 	struct connection *conn;
@@ -162,7 +162,7 @@ dials_for(
 }
 
 /* Providers take many SYNs to private addresses for a scan. */
-TEST(private_addresses)
+TEST(private_addresses_are_dialled_rarely)
 {
 	const uint32_t public = 0xcb007101, nat = 0xc6336401, lan = 0xc0a80102;
 	const uint32_t ours = 0x0a090002;
@@ -180,7 +180,7 @@ TEST(private_addresses)
 }
 
 /* Each end announces once that UDP fails, and does not answer the other's. */
-TEST(both_suspect)
+TEST(udp_failure_is_announced_once)
 {
 	uint64_t version;
 	struct mesh *mesh;
@@ -256,7 +256,7 @@ TEST(unencrypted_hosts_offer_no_addresses)
 }
 
 /* A connection at a target's address wins, although its UID would lose. */
-TEST(plain_returns)
+TEST(connection_at_target_address_wins)
 {
 	struct connection *conn;
 	struct mesh *mesh;

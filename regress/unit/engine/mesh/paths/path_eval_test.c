@@ -305,7 +305,7 @@ TEST(default_route_moves)
 }
 
 /* A survey delays no repair, at whichever point the path dies. */
-TEST(dies_meanwhile)
+TEST(path_may_die_during_evaluation)
 {
 	links[USUAL].delay = links[BACKUP].delay = 10;
 	begin(0);
@@ -382,7 +382,7 @@ TEST(duplicate_keeps_home)
 }
 
 /* The peer has chosen by a late answer of the attempt before this one. */
-TEST(stale_choice)
+TEST(stale_choice_of_peer_is_corrected)
 {
 	const uint8_t round[2 + ENDPOINT_LEN] = {0, 1}, number = PUNCH_PAIRS;
 	struct punch *punch;

@@ -85,7 +85,7 @@ TEST(shortcut_forms_through_honest_relay)
 }
 
 /* Node 3 has the password, but must not get the keys for node 2's frames. */
-TEST(other_member)
+TEST(answer_of_other_member_is_refused)
 {
 	begin();
 	answer_by(3);
@@ -105,7 +105,7 @@ TEST(reflected_bytes_are_refused)
 }
 
 /* Node 3 proves its own name, and then gives node 2's in its features. */
-TEST(two_names)
+TEST(member_with_two_names_is_refused)
 {
 	begin();
 	carry(shortcut(1, 2), OPENER, 1, 3);
@@ -143,7 +143,7 @@ TEST(oversized_piece_opens_nothing)
 }
 
 /* A shortcut ignores gossip. On a connection, this message would end it. */
-TEST(no_gossip)
+TEST(shortcut_ignores_gossip)
 {
 	begin();
 	answer_by(2);
@@ -159,7 +159,7 @@ TEST(no_gossip)
  * WIRE_REFLEXIVE names one of our addresses by a number, which is too high
  * here.
  */
-TEST(seen_number)
+TEST(bad_address_number_is_ignored)
 {
 	uint8_t body[ENDPOINT_LEN + 1];
 	struct offer before;

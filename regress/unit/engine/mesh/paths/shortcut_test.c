@@ -85,7 +85,7 @@ TEST(distant_hosts_authenticate_periodically)
 }
 
 /* A shortcut without frames ends, so a mesh at rest pays little. */
-TEST(on_demand)
+TEST(idle_shortcut_ends)
 {
 	begin();
 	meshes_run(&net, 600000);
@@ -159,7 +159,7 @@ talk(unsigned seconds)
 }
 
 /* Bytes that a relay has lost come again, even if no later ones follow. */
-TEST(lost_bytes)
+TEST(lost_bytes_are_resent)
 {
 	struct connection *conn, *relay;
 	uint64_t stream;
@@ -292,7 +292,7 @@ TEST(dialler_chooses_address_pair)
 }
 
 /* The peer is done with an attempt, so that its further rounds never come. */
-TEST(abandoned_attempt)
+TEST(abandoned_attempt_times_out)
 {
 	begin();
 	talk(10);
@@ -306,7 +306,7 @@ TEST(abandoned_attempt)
 }
 
 /* A peer that says again and again that it has moved gets few attempts. */
-TEST(restless_peer)
+TEST(restless_peer_gets_few_attempts)
 {
 	static const uint8_t failed[] = {255, 0};
 
@@ -323,7 +323,7 @@ TEST(restless_peer)
 }
 
 /* Nodes 0 and 3 can relay between 1 and 2. */
-TEST(nearest_relay)
+TEST(nearest_relay_is_chosen)
 {
 	static const struct {
 		uint32_t rtt[2];
@@ -374,7 +374,7 @@ passed_to(size_t node, const struct connection *from)
  * Node 0 sends unicasts for node 3 on the detour 0 - 1 - 2 - 3. If node 2 were
  * old, its shortest route could lead back to node 0, and close a circle.
  */
-TEST(no_circle)
+TEST(detour_closes_no_circle)
 {
 	struct connection *ended;
 	unsigned straight;
@@ -490,7 +490,7 @@ TEST(invented_peers_are_bounded)
 }
 
 /* Relays would read its frames. The subnet has a shortcut's own address. */
-TEST(never_trusted)
+TEST(shortcut_is_never_unencrypted)
 {
 	begin();
 	for (size_t i = 1; i <= 2; i++) {
