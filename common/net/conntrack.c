@@ -127,6 +127,14 @@ walk(struct search *search, uint8_t family, const struct ipnet *source,
 	    check_entry, search);
 }
 
+static bool
+flush_source(const struct ipnet *address, bool reply)
+{
+	return netlink_request(sockets.deleter,
+		   request(IPCTNL_MSG_CT_DELETE, 0, AF_INET, address, reply)) !=
+	    -1;
+}
+
 /*
  * Lets the kernel find and delete the entries. That is much faster than a dump,
  * which locks even the empty buckets of the table. Returns false for IPv6, and
@@ -135,13 +143,12 @@ walk(struct search *search, uint8_t family, const struct ipnet *source,
 static bool
 flush(const struct search *search)
 {
-	for (size_t i = 0; i < 2 * search->n; i++) {
-		const struct ipnet *address = &search->addresses[i / 2];
+	for (size_t i = 0; i < search->n; i++) {
+		const struct ipnet *address = &search->addresses[i];
 
 		if (address->family != AF_INET ||
-		    netlink_request(sockets.deleter,
-			request(IPCTNL_MSG_CT_DELETE, 0, AF_INET, address,
-			    i % 2 != 0)) == -1)
+		    !flush_source(address, false) ||
+		    !flush_source(address, true))
 			return false;
 	}
 	return true;
@@ -166,12 +173,18 @@ forget(struct search *search)
 			walk(search, AF_UNSPEC, NULL, false);
 		return;
 	}
-	for (size_t i = 0; i < 2 * search->n; i++)
-		if (search->addresses[i / 2].family == AF_INET6)
+	for (size_t i = 0; i < search->n; i++) {
+		const struct ipnet *address = &search->addresses[i];
+
+		if (address->family == AF_INET6) {
 			ipv6 = true;
-		else if (!search->others)
-			walk(search, AF_INET, &search->addresses[i / 2],
-			    i % 2 != 0);
+			continue;
+		}
+		if (!search->others)
+			walk(search, AF_INET, address, false);
+		if (!search->others)
+			walk(search, AF_INET, address, true);
+	}
 	if (ipv6)
 		walk(search, AF_INET6, NULL, false);
 }

@@ -283,10 +283,11 @@ check_departed(struct list *list)
 	    row->peer == PEERNAME_UNKNOWN && endpoint_parse(row->address, &at);
 
 	REPORT_FOREACH(gone, list->report, CTL_DEPARTED) {
-		if ((nameless ? memcmp(gone->addr, at.addr.bytes,
-				    sizeof(gone->addr)) != 0
-			      : gone->peer != row->peer) ||
-		    (!gone->evicted && is_misconfiguration(cause)))
+		const bool matches = nameless
+		    ? memcmp(gone->addr, at.addr.bytes, sizeof(gone->addr)) == 0
+		    : gone->peer == row->peer;
+
+		if (!matches || (!gone->evicted && is_misconfiguration(cause)))
 			continue;
 		add_finding(list, CAUSE_DEPARTED, "%.100s\t%s\t%s",
 		    text_peer(gone->peer, gone->nickname, name),

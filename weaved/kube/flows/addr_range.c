@@ -5,6 +5,7 @@
 #include "weaved/kube/flows/addr_range.h"
 
 #define IPV4_SKIPPED (ADDR_RANGE_BITS - 32)
+#define POD_NETWORKS 2 /* the first of zones->networks: IPv4 and IPv6 */
 
 static struct addr_range addr_range_around(struct ipaddr, int);
 static struct addr_range addr_range_of(struct ipnet);
@@ -39,17 +40,17 @@ void
 zones_init(
     struct zones *zones, struct subnet range, const struct ip6map *ip6map)
 {
-	static const char *const private[ZONE_NETWORKS - 2] = {"10.0.0.0/8",
-	    "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12",
-	    "192.168.0.0/16", "224.0.0.0/3", "fc00::/7", "fe80::/10",
-	    "ff00::/8"};
+	static const char *const private[ZONE_NETWORKS - POD_NETWORKS] = {
+	    "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16",
+	    "172.16.0.0/12", "192.168.0.0/16", "224.0.0.0/3", "fc00::/7",
+	    "fe80::/10", "ff00::/8"};
 	struct ipnet net;
 
 	zones->networks[0] =
 	    addr_range_of(ipnet_from_ipv4(range.addr, range.len));
 	zones->networks[1] = addr_range_of(ip6map_subnet(ip6map));
-	for (size_t i = 2; i < ZONE_NETWORKS; i++)
-		if (ipnet_parse(private[i - 2], &net))
+	for (size_t i = POD_NETWORKS; i < ZONE_NETWORKS; i++)
+		if (ipnet_parse(private[i - POD_NETWORKS], &net))
 			zones->networks[i] = addr_range_of(net);
 }
 
@@ -60,7 +61,7 @@ zone_of(const struct zones *zones, struct ipaddr addr)
 		if (ipaddr_is_set(zones->networks[i].high) &&
 		    addr_range_covers(
 			zones->networks[i], (struct addr_range){addr, addr}))
-			return i < 2 ? ZONE_PODS : ZONE_PODS + i;
+			return i < POD_NETWORKS ? ZONE_PODS : ZONE_PODS + i;
 	return ZONE_PUBLIC;
 }
 

@@ -50,7 +50,8 @@ static void follow_clock(void);
 static void on_clock(evutil_socket_t, short, void *);
 static void pin(struct ctl_host *, const uint8_t *);
 static void save_soon(void);
-static void on_timer(evutil_socket_t, short, void *);
+static void on_save(evutil_socket_t, short, void *);
+static void end_grace(evutil_socket_t, short, void *);
 static void begin_grace(void);
 static void refuse_revoked(void);
 static bool unhex(void *, size_t, const char *);
@@ -197,7 +198,7 @@ save_soon(void)
 {
 	hosts.changed = true;
 	if (hosts.save == NULL) {
-		hosts.save = timer_new(parent.base, on_timer, NULL);
+		hosts.save = timer_new(parent.base, on_save, NULL);
 		hosts.clock = timer_new(parent.base, on_clock, NULL);
 		event_after(hosts.clock, CLOCK_MS);
 	}
@@ -205,15 +206,18 @@ save_soon(void)
 		event_after(hosts.save, SAVE_MS);
 }
 
-/* Callback of the save and grace timers; "grace" is not NULL for the latter. */
 static void
-on_timer(evutil_socket_t fd, short what, void *grace)
+on_save(evutil_socket_t fd, short what, void *arg)
+{
+	known_hosts_save();
+}
+
+static void
+end_grace(evutil_socket_t fd, short what, void *arg)
 {
 	struct session *session = NULL;
 
 	known_hosts_save();
-	if (grace == NULL)
-		return;
 	hosts.in_grace = false;
 	refuse_revoked();
 	/*
@@ -228,7 +232,7 @@ static void
 begin_grace(void)
 {
 	if (hosts.grace == NULL)
-		hosts.grace = timer_new(parent.base, on_timer, &hosts);
+		hosts.grace = timer_new(parent.base, end_grace, NULL);
 	hosts.in_grace = true;
 	event_after(hosts.grace, STOLEN_GRACE);
 }
@@ -414,8 +418,9 @@ warn_of_keys(const struct ctl_host *host)
 	char name[PEERNAME_STRLEN];
 	struct reason warning = {0};
 
-	for (size_t i = 0; host->state < CTL_HOST_OTHER && i < CTL_HOSTS_MAX;)
-		host = &hosts.all[i++];
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (host->state < CTL_HOST_OTHER)
+			host = &hosts.all[i];
 	peername_format(host->name, name);
 	if (host->state >= CTL_HOST_OTHER)
 		reason_set_detail(&warning, CAUSE_KEY_CHANGED, "%s(%s)\t%s\t%s",

@@ -230,11 +230,12 @@ tidy_pair(const struct password_files *files)
 	char name[NAME_MAX + 1];
 	struct stat st;
 
-	for (enum password_file i = PASSWORD_NEXT; i <= PASSWORD_PAIR; i++) {
+	for (enum password_file i = PASSWORD_NEXT; i <= PASSWORD_PREV; i++) {
 		files_name(files, suffixes[i], name);
-		if (i != PASSWORD_PAIR && fstatat(files->fd, name, &st, 0) == 0)
+		if (fstatat(files->fd, name, &st, 0) == 0)
 			return;
 	}
+	files_name(files, suffixes[PASSWORD_PAIR], name);
 	unlinkat(files->fd, name, 0);
 }
 
