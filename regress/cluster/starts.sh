@@ -20,7 +20,7 @@ first_packet_job() {	# name node role
 }
 
 step_first_packets() {
-	local n
+	local n before
 	pod server 3 "$image" 'httpd -p 80; sleep 3600'
 	kubectl expose pod server --port 80 >/dev/null
 	kubectl apply -f - >/dev/null <<-'END'
@@ -33,15 +33,17 @@ step_first_packets() {
 	"metadata": {"name": "dns", "namespace": "kube-system"},
 	"spec": {"podSelector": {}, "ingress": [{"from": [{"namespaceSelector": {}}]}]}}]}
 	END
+	# This pod finds out when the policies are in force on all nodes.
 	pod early 1 "$image" 'until nc -z -w 2 server.default.svc.cluster.local 80; do sleep 1; done
 	    echo reached; sleep 3600' --labels role=client
 	eventually 60 prints reached kubectl logs early
+	before=$(blocked_connections)
 	for n in $(seq $JOBS); do first_packet_job "job$n" $((n % 2 + 1)) client; done | kubectl create -f - >/dev/null
 	kubectl wait jobs --all --for condition=Complete --timeout 10m >/dev/null
-	[ "$(blocked_connections)" = 0 ] || fail "packets were refused: $(kubectl weave policy denied)"
+	[ "$(blocked_connections)" = "$before" ] || fail "packets were refused: $(kubectl weave policy denied)"
 	first_packet_job stranger 1 other | kubectl create -f - >/dev/null
 	kubectl wait job/stranger --for condition=Failed --timeout 2m >/dev/null
-	[ "$(blocked_connections)" != 0 ] || fail "the metric has missed a refusal"
+	[ "$(blocked_connections)" != "$before" ] || fail "the metric has missed a refusal"
 	kubectl delete jobs,networkpolicies,pods --all >/dev/null
 	system delete networkpolicy dns >/dev/null
 }
