@@ -126,7 +126,6 @@ static const struct {
     {PROC_KUBE, IMSG_LEARN_OVER,
 	"any address is valid, and the list is bounded"},
     {PROC_CONTROL, IMSG_FLOWS_COPY, "it is passed on unread"},
-    {PROC_CONTROL, IMSG_POD_ADDRESS, "it is passed on unread"},
     {PROC_DNS, IMSG_DNS_NETWORKS,
 	"count and prefix lengths are bounded where they are used"},
 };

@@ -24,7 +24,7 @@
 static dispatch_handler control_handle_pipe, control_handle_service,
     control_handle_socket, control_handle_row, control_handle_end,
     control_handle_finding, control_handle_host, control_handle_kube,
-    control_handle_mesh, control_handle_copy;
+    control_handle_mesh, control_handle_copy, control_handle_pod_address;
 static void control_malformed(enum clients_server);
 static void control_connect(enum clients_server, int);
 static void control_server_ended(void *, enum pipe_end);
@@ -61,8 +61,8 @@ static struct {
 #define COPY_DISPATCH                                                      \
 	DISPATCH(                                                          \
 	    IMSG_FLOWS_COPY, struct imsg_flows_copy, control_handle_copy), \
-	    DISPATCH(                                                      \
-		IMSG_POD_ADDRESS, struct pod_address, control_handle_copy)
+	    DISPATCH(IMSG_POD_ADDRESS, struct pod_address,                 \
+		control_handle_pod_address)
 
 static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,
@@ -223,6 +223,16 @@ control_handle_copy(void *arg, struct imsg *imsg)
 	control_ask(NULL,
 	    arg == SERVER(CLIENTS_ENGINE) ? CLIENTS_POLICIES : CLIENTS_ENGINE,
 	    imsg->hdr.type, 0, imsg->data, imsg->len);
+}
+
+/* Unchecked, a bad message would make its receiver blame this process. */
+static void
+control_handle_pod_address(void *arg, struct imsg *imsg)
+{
+	if (pod_address_valid(imsg->data))
+		control_handle_copy(arg, imsg);
+	else
+		control_malformed((enum clients_server)(uintptr_t)arg);
 }
 
 static void
