@@ -128,6 +128,8 @@ static const struct {
     {PROC_CONTROL, IMSG_FLOWS_COPY, "it is passed on unread"},
     {PROC_DNS, IMSG_DNS_NETWORKS,
 	"count and prefix lengths are bounded where they are used"},
+    {PROC_HEALTH, IMSG_HEALTH_ROUND,
+	"unknown probes are ignored, and the MTU is capped"},
 };
 /* clang-format on */
 
@@ -239,7 +241,7 @@ is_refused(
 	snprintf(marker, sizeof(marker), "(type %d,", NO_TYPE);
 	takeover_send(to->pipe, type, data, len);
 	takeover_send(to->pipe, NO_TYPE, NULL, 0);
-	/* The http process reports nothing, but exits. */
+	/* The processes http and health report nothing, but exit. */
 	NET_WAIT(strstr(read_log(), "sent an invalid message") != NULL ||
 	    !process_alive(receiver));
 	refused = strstr(read_log(), "sent an invalid message");

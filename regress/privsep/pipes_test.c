@@ -419,8 +419,8 @@ child_accuses(struct imsgbuf *parent, enum proc_id proc)
 
 /*
  * The test plays both the parent and the sender. The reader must report the
- * sender. The http process exits instead, and the learner and health close
- * the pipe, because the parent accepts no such report from these three.
+ * sender. Instead, http and health exit, and the learner closes the pipe,
+ * because the parent accepts no such report from these three.
  */
 static void
 check_link(enum proc_id reader, enum proc_id sender, uint32_t type)
@@ -443,7 +443,8 @@ check_link(enum proc_id reader, enum proc_id sender, uint32_t type)
 		imsgbuf_free(parent);
 		status = child_status(pid);
 		ATF_CHECK(WIFEXITED(status) &&
-		    WEXITSTATUS(status) == (reader == PROC_HTTP));
+		    WEXITSTATUS(status) ==
+			(reader == PROC_HTTP || reader == PROC_HEALTH));
 		imsgbuf_free(sibling);
 	}
 }

@@ -199,9 +199,12 @@ handle_tap(void *arg, struct imsg *imsg)
 	    watch_new(child_base(), imsg_take_fd(imsg), EV_READ, receive, NULL);
 }
 
+/* The parent accepts no report from us, but gives our successor a new pipe. */
 static void
 netcfg_ended(void *arg, enum pipe_end end)
 {
+	if (end == PIPE_BROKEN)
+		fatalx("cannot understand the netcfg process");
 	pipe_free(health.netcfg);
 	health.netcfg = NULL;
 }
