@@ -9,8 +9,8 @@
 
 /*
  * Makes the process nobody, with only CAP_NET_ADMIN, and with CAP_NET_RAW if it
- * needs iptables-legacy. It can then read only installed software. Returns false
- * on failure.
+ * needs iptables-legacy. It can then read only installed software. Returns
+ * false on failure.
  */
 bool confine_enter(bool legacy);
 /* Runs nft or iptables-legacy-save. Returns its output, or NULL. */

@@ -187,8 +187,8 @@ blame_routes(struct diagnosis *it)
 }
 
 /*
- * Reports risen counters and NAT, which prove no fault. Returns true if they can
- * explain the failure.
+ * Reports risen counters and NAT, which prove no fault. Returns true if they
+ * can explain the failure.
  */
 static bool
 report_evidence(struct diagnosis *it)

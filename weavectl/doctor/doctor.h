@@ -143,9 +143,9 @@ struct doctor_failure {
 struct call;
 
 /*
- * Makes the advice say where the probe is lost. Advice that the line has already
- * is a guess, which only evidence replaces. Returns true if a rule or a route is
- * the cause.
+ * Makes the advice say where the probe is lost. Advice that the line has
+ * already is a guess, which only evidence replaces. Returns true if a rule or a
+ * route is the cause.
  */
 bool doctor_diagnose(
     const struct doctor_failure *failure, struct doctor_check *check);

@@ -29,8 +29,8 @@ struct witness {
 };
 
 /*
- * Starts a witness in the namespace "ns", or in ours if that is -1. Returns when
- * it is ready for the probe, or has failed.
+ * Starts a witness in the namespace "ns", or in ours if that is -1. Returns
+ * when it is ready for the probe, or has failed.
  */
 void witness_start(
     struct witness *witness, int ns, const struct nftrace *probe);

@@ -211,7 +211,7 @@ TEST(probe_has_largest_mtu)
 	full_size_is(65521);
 }
 
-/* The chain seems to drop all, but the check's packets show that it does not. */
+/* The chain seems to drop all, but the probes show that it does not. */
 TEST(probes_overrule_misread_chain)
 {
 	start_alone("10.32.0.0/12", "");

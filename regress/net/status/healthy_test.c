@@ -202,7 +202,7 @@ route_back(struct host *host)
 
 		if (strcmp(cni_text(entry, "Peer"), host->name) != 0)
 			continue;
-		/* A share need not be a subnet, so route its lowest addresses. */
+		/* A share need not be a subnet, so route addresses. */
 		net_run(outside->ns,
 		    "seq %u %u | while read -r n; do echo route replace "
 		    "10.$((n >> 16 & 255)).$((n >> 8 & 255)).$((n & 255)) via %s; "

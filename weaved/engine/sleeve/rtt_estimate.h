@@ -75,7 +75,7 @@ unsigned estimate_loss(const struct estimate *estimate);
 /* Returns true if pings were lost on several occasions, the last one lately. */
 bool estimate_keeps_losing(const struct estimate *estimate);
 
-/* Returns true if any traffic fills a queue, as a backup does on a slow link. */
+/* Returns true if any traffic fills a queue, such as a backup. */
 bool estimate_queues(const struct estimate *estimate);
 /* Returns true if our own frames fill a queue, and so may cause the loss. */
 bool estimate_congested(const struct estimate *estimate, bool loaded);

@@ -5,7 +5,7 @@
  *    engine   finds two free addresses of this host, which IPAM may still
  *             give to pods; it then finds others
  *    parent   makes a TAP device, and gives it to the health process
- *    netcfg   makes that device a port, chooses the probes, and has the findings
+ *    netcfg   makes that device a port, chooses the probes, and warns
  *    health   sends the probes, and reads the answers
  *
  * The bridge floods nothing to the port.
@@ -37,6 +37,11 @@
 /* Pods need neither, so these only tell whether a firewall's rule fits them. */
 #define HOST_PROBES (BIT(PROBE_HOST_PING) | BIT(PROBE_HOST_TCP))
 #define BRIDGE_PROBES (BIT(PROBE_TCP) | BIT(PROBE_TCP6) | BIT(PROBE_UDP))
+
+struct search {
+	int bridge;
+	uint32_t pod;
+};
 
 static struct {
 	struct imsg_conf conf;
@@ -195,11 +200,6 @@ find_gateway(void)
 			return exposed[i].addr;
 	return 0;
 }
-
-struct search {
-	int bridge;
-	uint32_t pod;
-};
 
 /* Finds the address of one pod in the gateway's subnet. */
 static void
