@@ -85,6 +85,8 @@ TEST(chain_that_accepts_pods_is_not_reported)
 	    {"ip saddr 10.32.0.0/12 accept", true, true},
 	    {"ip6 saddr fd00::/64 accept", true, true},
 	    {"oifname { lo, weave } accept", true, true},
+	    {"ip daddr 10.32.0.0/12 accept", true, false},
+	    {"ip6 daddr fd00::/64 accept", true, false},
 	    {"iif lo accept; iifname \"eth*\" accept; ip ttl 1 accept"},
 	    {"iifname eth0 ip saddr 10.32.0.0/12 accept; tcp dport { 22, 80 } accept"},
 	};
@@ -118,23 +120,23 @@ TEST(source_address_does_not_count_if_health_check_fails)
 TEST(input_chain_must_pass_only_what_pods_need)
 {
 	static const struct {
-		bool inbound, dns, blocked;
+		bool inbound, blocked;
 		const char *rules;
 		bool warns;
 	} cases[] = {
-	    {false, false, false, ""},
-	    {false, true, false, "", true},
-	    {false, true, false, "udp dport 53 accept"},
-	    {true, false, false, "udp dport 53 accept", true},
-	    {true, false, true, "ip saddr 10.9.0.0/16 accept", true},
-	    {true, false, true, "ip saddr 10.32.0.0/12 tcp dport 6443 accept"},
+	    {false, false, ""},
+	    {false, true, "", true},
+	    {false, true, "udp dport 53 accept"},
+	    {true, false, "udp dport 53 accept", true},
+	    {true, true, "ip saddr 10.9.0.0/16 accept", true},
+	    {true, true, "ip saddr 10.32.0.0/12 tcp dport 6443 accept"},
 	};
 
 	start();
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		const struct foreign_needs needs = {"weave", .exposed = true,
-		    .inbound = cases[i].inbound, .dns = cases[i].dns,
-		    .ipv6 = !cases[i].inbound, .checked = true,
+		    .inbound = cases[i].inbound, .ipv6 = !cases[i].inbound,
+		    .checked = true,
 		    .blocked = (unsigned)cases[i].blocked << NF_INET_LOCAL_IN};
 		struct reason found[FOREIGN_KINDS];
 

@@ -685,9 +685,6 @@ static const struct fault faults[] = {
 	.options = {"protocol=mixed", ""}},
     {"weak", CAUSE_WEAK_PASSWORD, ALONE, .change = weak_password,
 	.options = {"protocol=hardened", ""}, .note = true},
-    {"input_drops", CAUSE_INPUT_DROPS, ALONE, "dns=10.77.0.1:53",
-	.shell = NFT("ip t", "chain c { type filter hook input priority 0; "
-	    "policy drop; iifname lo accept; };")},
     {"chain_may_drop", CAUSE_CHAIN_MAY_DROP, ALONE,
 	.shell = NFT("ip t", "chain c { type filter hook forward priority 0; "
 	    "policy drop; ip saddr 10.9.0.0/16 accept; };"), .note = true},
@@ -918,7 +915,7 @@ static const enum cause exempt[] = {
     CAUSE_HEALTH_BRIDGE, CAUSE_HEALTH_SOURCE, CAUSE_HEALTH_GATEWAY,
     CAUSE_HEALTH_DNS, CAUSE_HEALTH_TARGET, CAUSE_POD_ROUTE, CAUSE_MAC_FLAPS,
     CAUSE_PEER_FLAPS, CAUSE_HEALTH_PORT, CAUSE_DNS_UPSTREAM,
-    CAUSE_HEALTH_TARGET_UNUSED,
+    CAUSE_HEALTH_TARGET_UNUSED, CAUSE_INPUT_DROPS,
     /* stall_test.c has these. */
     CAUSE_STATE_STALLED, CAUSE_LOG_STALLED,
     /* These need another kernel. */

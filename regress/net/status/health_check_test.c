@@ -28,6 +28,9 @@ static const struct fault {
 	"gateway 10.32.0.1 does not answer ARP"},
     {"rejected_dns_warns", CAUSE_HEALTH_DNS,
 	RULE("ip", "input", "udp dport 53 reject"), UNDO, "10.77.0.1:53"},
+    {"input_chain_without_dns_warns", CAUSE_INPUT_DROPS,
+	RULE("ip", "input", "policy drop; tcp dport 22 accept"), UNDO,
+	"chain c of table ip t drops packets that pods"},
     {"reset_by_firewall_warns", CAUSE_HEALTH_TARGET,
 	RULE("ip", "forward", "oifname u0 tcp dport 80 reject with tcp reset"),
 	UNDO, "run: weavectl doctor " OUTSIDE ":80"},
@@ -217,7 +220,8 @@ TEST(probes_overrule_misread_chain)
 	start_alone("10.32.0.0/12", "");
 	NET_WAIT(exits_saying(a, "ip allocate x", 0, ""));
 	net_run(a->ns,
-	    RULE("ip", "forward", "policy drop; ip daddr 10.32.0.0/12 accept"));
+	    RULE("ip", "forward",
+		"policy drop; meta l4proto { tcp, udp } accept"));
 	NET_WAIT(host_log_has(a, "drops forwarded"));
 	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
 	net_run(a->ns, "nft flush table ip t");

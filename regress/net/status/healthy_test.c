@@ -268,6 +268,8 @@ talks(struct pod *from, struct pod *to)
 
 	snprintf(
 	    addr6, sizeof(addr6), "fd00:32::%x:%x", addr >> 16, addr & 0xffff);
+	if (from == to)
+		return true;
 	return pod_sends_udp(from, to, PAIR_MTU - 28) &&
 	    pod_exchanges_tcp(from, to, 5000) &&
 	    (!site.ipv6 || connects(from, addr6, 80));

@@ -34,6 +34,7 @@ static bool is_ipv4(struct bytes);
 static void read_verdict(struct bytes, struct foreign_rule *);
 static void read_states(const char *, struct bytes, struct foreign_rule *);
 static void read_other(const char *, struct bytes, struct foreign_rule *);
+static bool tests_destination(const char *, struct bytes);
 static bool tests_ports(const char *, struct bytes);
 static bool is_port_53(const char *, struct bytes, struct bytes);
 
@@ -242,6 +243,17 @@ read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
 }
 
 static bool
+tests_destination(const char *kind, struct bytes data)
+{
+	const uint32_t at = number(get(data, NFTA_PAYLOAD_OFFSET));
+
+	return strcmp(kind, "payload") == 0 &&
+	    number(get(data, NFTA_PAYLOAD_BASE)) ==
+	    NFT_PAYLOAD_NETWORK_HEADER &&
+	    (at == 16 || at == 24);
+}
+
+static bool
 tests_ports(const char *kind, struct bytes data)
 {
 	const char *match = text(get(data, NFTA_MATCH_NAME));
@@ -320,6 +332,7 @@ foreign_rule_parse(
 			rule->more |= !is_ipv4(get(expr, NFTA_EXPR_DATA));
 			continue;
 		}
+		rule->destination |= tests_destination(kind, data);
 		rule->ports |= tests_ports(kind, data);
 		rule->dns |= is_port_53(kind, data, exprs);
 		rule->origin |= tests_origin(kind, data, exprs);

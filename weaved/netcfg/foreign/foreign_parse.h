@@ -53,6 +53,7 @@ struct foreign_rule {
 	bool ports; /* one of them is a destination port */
 	bool dns; /* one of them is the destination port 53 */
 	bool origin; /* one of them is a source address or a link's index */
+	bool destination; /* one of them is a destination address */
 	bool by_map; /* a map has the verdict */
 	bool nflog; /* the rule sends packets to a logging program */
 	enum foreign_verdict verdict;

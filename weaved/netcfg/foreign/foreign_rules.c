@@ -216,15 +216,16 @@ program_for(const struct foreign_chain *chain)
 
 /*
  * Returns true if pods need more of an input chain than "passes". Outside
- * Kubernetes they need nothing of their host but its name server.
+ * Kubernetes they need nothing of their host but its name server, and the
+ * health check knows whether that answers.
  */
 static bool
 needs_input(const struct foreign_needs *needs,
     const struct foreign_chain *chain, unsigned passes)
 {
 	return needs->inbound ||
-	    (needs->dns && chain->family != NFPROTO_IPV6 &&
-		(passes & PASSES_DNS) == 0);
+	    ((needs->blocked & 1u << NF_INET_LOCAL_IN) != 0 &&
+		chain->family != NFPROTO_IPV6 && (passes & PASSES_DNS) == 0);
 }
 
 /*
@@ -378,6 +379,12 @@ walk_rule(const struct nlmsghdr *hdr, void *arg)
 	    (!listing->blocked ||
 		(rule.ports && listing->hook->hook == NF_INET_LOCAL_IN)))
 		rule.in = LINK_UNKNOWN;
+	/* A test of the destination may be for packets between pods. */
+	else if (rule.destination && !listing->blocked && rule.in == LINK_ANY &&
+	    rule.out == LINK_ANY && listing->hook->hook == NF_INET_FORWARD) {
+		rule.in = LINK_UNKNOWN;
+		rule.out = LINK_BRIDGE;
+	}
 	foreign_walk_rule(listing->walk, &rule);
 }
 

@@ -19,7 +19,6 @@ struct foreign_needs {
 	 * other networks can connect to pods, as the services of a cluster do
 	 */
 	bool inbound;
-	bool dns; /* pods query this host's name server */
 	bool docker_dns; /* Docker's containers query this host's name server */
 	bool ipv6; /* pods have IPv6 addresses */
 	bool checked; /* the health check runs */

@@ -60,7 +60,8 @@ static struct {
 	unsigned failures[HEALTH_PROBES];
 
 	/* what the scan of other programs' rules has last found */
-	struct reason forward_drops, input_drops;
+	bool input_drops;
+	struct reason forward_drops;
 	bool round_is_newer; /* the last round began after that */
 	unsigned passed; /* a bit for each answered probe of such a round */
 
@@ -81,7 +82,6 @@ static bool begin_round(void);
 static void count_failures(void);
 static unsigned find_blocked(void);
 static bool forwarding_is_proven(void);
-static bool input_is_proven(void);
 static void report_failure(void);
 static void report_unused_target(void);
 static dispatch_handler handle_result;
@@ -334,14 +334,6 @@ forwarding_is_proven(void)
 		    (bridged & BIT(PROBE_TCP6)) == 0));
 }
 
-/* The pods of a cluster need more of their node than its name server. */
-static bool
-input_is_proven(void)
-{
-	return !health.conf.set.kubernetes &&
-	    (health.passed & BIT(PROBE_DNS)) != 0;
-}
-
 void
 health_describe(struct foreign_needs *needs)
 {
@@ -353,19 +345,15 @@ void
 health_overrule(struct reason found[FOREIGN_KINDS])
 {
 	struct reason *forward = &found[FOREIGN_DROP];
-	struct reason *input = &found[FOREIGN_INPUT];
 
-	if (memcmp(forward, &health.forward_drops, sizeof(*forward)) != 0 ||
-	    memcmp(input, &health.input_drops, sizeof(*input)) != 0) {
+	health.input_drops = found[FOREIGN_INPUT].cause != CAUSE_NONE;
+	if (memcmp(forward, &health.forward_drops, sizeof(*forward)) != 0) {
 		health.forward_drops = *forward;
-		health.input_drops = *input;
 		health.round_is_newer = false;
 		health.passed = health.pause = 0;
 	}
 	if (forwarding_is_proven())
 		reason_set(forward, CAUSE_NONE);
-	if (input_is_proven())
-		reason_set(input, CAUSE_NONE);
 }
 
 /* Reports the first lasting failure, because later ones may follow from it. */
@@ -375,9 +363,9 @@ report_failure(void)
 	static struct finding_slot slot;
 	const struct settings *set = &health.conf.set;
 	const unsigned *failures = health.failures;
-	const bool explained = (health.forward_drops.cause != CAUSE_NONE &&
-				   !forwarding_is_proven()) ||
-	    (health.input_drops.cause != CAUSE_NONE && !input_is_proven());
+	const bool explained = health.input_drops ||
+	    (health.forward_drops.cause != CAUSE_NONE &&
+		!forwarding_is_proven());
 	struct reason why = health.route;
 	char text[ENDPOINT_STRLEN];
 
