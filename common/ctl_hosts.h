@@ -14,7 +14,7 @@
 struct ctl_hosts {
 	/* name of a peer whose key is to be forgotten, or 0 to list hosts */
 	uint64_t forget;
-	/* first slot to list; CTL_HOSTS_MAX lists those that are gone for good */
+	/* first slot to list; CTL_HOSTS_MAX lists the removed hosts */
 	uint64_t from;
 };
 

@@ -15,7 +15,7 @@ static bool find_peer(
     struct call *, const char *, struct report *, struct doctor *);
 static void await_dial(struct call *, const char *);
 static const char *find_target(
-    const struct report *, const char *, const struct doctor *);
+    const struct report *, const char *, struct endpoint);
 static int change_settings(struct call *, const void *, size_t);
 
 static bool
@@ -75,26 +75,35 @@ change_add(struct call *call)
 
 /*
  * Returns the target that is written like the text, or else one that leads to
- * the peer or address which the text names, or else the text.
+ * "wanted", or else the text.
  */
 static const char *
 find_target(
-    const struct report *report, const char *text, const struct doctor *found)
+    const struct report *report, const char *text, struct endpoint wanted)
 {
 	const struct ctl_target *row;
-	struct doctor target;
 
 	REPORT_FOREACH(row, report, CTL_TARGET)
 		if (strcmp(row->address, text) == 0)
 			return text;
-	REPORT_FOREACH(row, report, CTL_TARGET)
-		if (ipaddr_is_set(found->at.addr) &&
-		    doctor_find(report, row->address, &target) == CAUSE_NONE &&
-		    endpoint_equal(target.at, found->at))
+	REPORT_FOREACH(row, report, CTL_TARGET) {
+		struct doctor target = {0};
+
+		if (!endpoint_parse(row->address, &target.at))
+			doctor_find(report, row->address, &target);
+		if (target.at.port == 0)
+			target.at.port = report->status.port;
+		if (ipaddr_is_set(wanted.addr) &&
+		    endpoint_equal(target.at, wanted))
 			return row->address;
+	}
 	return text;
 }
 
+/*
+ * A peer's nickname or ID stands for the target at that peer's address. So does
+ * the address with its port, as warnings show it.
+ */
 int
 change_forget(struct call *call)
 {
@@ -103,12 +112,13 @@ change_forget(struct call *call)
 
 	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
 		struct doctor found = {0};
+		struct endpoint at = {0};
+		const bool address = endpoint_parse(*peer, &at);
 
-		if (strlen(*peer) < CTL_TEXT_MAX)
+		if (strlen(*peer) < CTL_TEXT_MAX && (!address || at.port != 0))
 			find_peer(call, *peer, &report, &found);
-		if (call->link == NULL && strlen(*peer) < CTL_TEXT_MAX)
-			return EXIT_FAILED;
-		if (change_target(call, find_target(&report, *peer, &found)))
+		if (change_target(call,
+			find_target(&report, *peer, address ? at : found.at)))
 			continue;
 		if (found.peer != NULL)
 			print_error(

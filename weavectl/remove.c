@@ -71,7 +71,7 @@ remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
 	struct endpoint at;
 	size_t n = 0;
 
-	/* A host may know only the address of its target, not the peer there. */
+	/* A host may not know which peer has the address of its target. */
 	REPORT_FOREACH(remembered, report, CTL_REMEMBERED)
 		if (remembered->peer == peer) {
 			memcpy(request.addr, remembered->addr,

@@ -42,9 +42,10 @@ def join_keeps_a_target_without_discovery(a, b):
     b.must('weavectl peer targets', says=a.address)
 
 
-def warning_names_command_for_target_of_an_earlier_join(a, b):
+def warning_names_command_for_target_of_an_earlier_join(a):
     mesh(a)
     a.must('weavectl peer add 10.77.0.2 && systemctl restart weaved')
+    a.must('weavectl peer forget 10.77.0.2:7000', status=1)
     a.must(advice(a, 'weavectl peer forget'))
     await_ok(a)
     a.must(f'echo "peers: [10.77.0.2]" >>{CONF} && systemctl restart weaved')

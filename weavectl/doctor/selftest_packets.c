@@ -357,7 +357,7 @@ is_still_there(struct sender *pod, uint64_t peer, uint32_t addr)
 	ioctl(fd, SIOCDARP, &entry);
 	close(fd);
 	add_candidate(pod, &list, addr);
-	/* The kernel repeats its request each second, in case of packet loss. */
+	/* In case of packet loss, the kernel asks again each second. */
 	for (int i = 0; !list.present[0] && i < TRIES * 1000000 / ARP_US; i++) {
 		usleep(ARP_US);
 		netlink_list_neighbours(

@@ -259,8 +259,8 @@ invite(struct join *join, size_t i)
 }
 
 /*
- * Returns how many addresses are worth another dial. A daemon with two passwords
- * tries the second one without a pause.
+ * Returns how many addresses are worth another dial. A daemon with two
+ * passwords tries the second one without a pause.
  */
 static size_t
 record_failures(struct join *join)

@@ -1,8 +1,8 @@
 /*
  * The end of "weavectl leave". If init or join has set the host up, removes the
- * password, so that the host cannot return by accident, and the next init starts
- * a new mesh. A host with the setting peers returns at its next start, and a
- * password of the operator is never removed.
+ * password, so that the host cannot return by accident, and the next init
+ * starts a new mesh. A host with the setting peers returns at its next start,
+ * and a password of the operator is never removed.
  */
 #include <errno.h>
 #include <jansson.h>

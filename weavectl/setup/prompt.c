@@ -13,8 +13,8 @@ static bool read_line(char[INPUT_MAX], size_t *, char);
 static void read_terminal(char[INPUT_MAX], const struct termios *);
 
 /*
- * Appends a line, and returns false at the end of the input, which the character
- * "end" marks, too. Avoids stdio, whose buffer would keep the token.
+ * Appends a line, and returns false at the end of the input, which the
+ * character "end" marks, too. Avoids stdio, whose buffer would keep the token.
  */
 static bool
 read_line(char text[INPUT_MAX], size_t *len, char end)

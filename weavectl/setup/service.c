@@ -154,9 +154,9 @@ add_line(char lines[LINES_MAX], const char *key, const char *value)
 }
 
 /*
- * Appends the lines, and checks that the daemon then has the wanted settings. It
- * does not if the file is indented, is JSON, or marks the end of its document.
- * Begins with a newline, because the file may lack its last one.
+ * Appends the lines, and checks that the daemon then has the wanted settings.
+ * It does not if the file is indented, is JSON, or marks the end of its
+ * document. Begins with a newline, because the file may lack its last one.
  */
 static bool
 append(struct service *service, const char *lines, const json_t *wanted)

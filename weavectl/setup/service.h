@@ -37,8 +37,8 @@ void service_close(struct service *service);
 const char *service_get(const struct json_t *settings, const char *key);
 const char *service_password_file(const struct json_t *settings);
 /*
- * Adds up to TOKEN_KEYS settings, except those whose value is NULL. Fails if the
- * configuration file gives one of them another value.
+ * Adds up to TOKEN_KEYS settings, except those whose value is NULL. Fails if
+ * the configuration file gives one of them another value.
  */
 bool service_set(struct service *service, const char *const *keys,
     const char *const *values, size_t n);

@@ -45,8 +45,8 @@ void token_format(const struct token *token, char text[TOKEN_MAX]);
 /* Returns true if the text has so much of a token that it must not be shown. */
 bool token_is_in(const char *text);
 /*
- * Finds the token in a text. It may be broken by white space and quotes. Returns
- * NULL, or what is wrong with the text.
+ * Finds the token in a text. It may be broken by white space and quotes.
+ * Returns NULL, or what is wrong with the text.
  */
 const char *token_parse(struct token *token, const char *text);
 

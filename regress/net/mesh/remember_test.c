@@ -76,7 +76,7 @@ TEST(removed_host_is_forgotten)
 }
 
 static void
-meet_stranger(enum net_cipher cipher)
+meet_outsider(enum net_cipher cipher)
 {
 	begin(cipher, "", NULL);
 	host_stop(first);
@@ -96,14 +96,14 @@ meet_stranger(enum net_cipher cipher)
 	ATF_CHECK(!host_log_has(c, "connection added"));
 }
 
-TEST(stranger_at_a_remembered_address_is_not_disturbed)
+TEST(outsider_at_a_remembered_address_is_not_disturbed)
 {
-	meet_stranger(NET_PLAIN);
+	meet_outsider(NET_PLAIN);
 }
 
-TEST(stranger_with_another_password_is_not_disturbed)
+TEST(outsider_with_another_password_is_not_disturbed)
 {
-	meet_stranger(NET_ENCRYPTED);
+	meet_outsider(NET_ENCRYPTED);
 }
 
 TEST(host_that_is_alone_names_the_refusal)

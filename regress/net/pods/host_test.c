@@ -402,7 +402,7 @@ TEST(reset_leaves_host_as_it_was)
 	    net_path(net_namespace(pair.net)));
 	/*
 	 * Keep the state directory from being removed, as systemd does. The
-	 * daemon must still save nothing in it after the reset.
+	 * daemon must still save only its mark "left" in it after the reset.
 	 */
 	net_run(host->ns, "touch %s/state/other", host->directory);
 	/* weavectl counts the pods of its own namespace. */
@@ -417,7 +417,7 @@ TEST(reset_leaves_host_as_it_was)
 	NET_WAIT((status = host_ended(host)) != -1);
 	ATF_CHECK_EQ(0, status);
 	ATF_CHECK(!host_log_has(host, "cannot save"));
-	net_run(host->ns, "cd %s && rm state/other && rmdir state",
+	net_run(host->ns, "cd %s && rm state/other state/left && rmdir state",
 	    host->directory);
 	net_run(host->ns, "ip link del p%d", pair.x->number);
 	describe(host, "after");

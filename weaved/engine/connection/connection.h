@@ -311,7 +311,7 @@ struct connection_ops {
 	/*
 	 * Called only on a connection that we opened just to learn which peer
 	 * has the address that we dialled. Reports that peer, and returns true
-	 * with a reason if it is already a neighbour, or a stranger.
+	 * with a reason if it is already a neighbour, or an outsider.
 	 */
 	bool (*identified)(void *arg, struct connection *conn, uint64_t peer,
 	    struct reason *reason);

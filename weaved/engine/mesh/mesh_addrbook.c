@@ -1,6 +1,6 @@
 /*
  * Fills the address book (dialer/addrbook.h), dials its absent hosts, and tells
- * them from strangers.
+ * them from outsiders.
  */
 #include "weaved/engine/mesh/mesh_internal.h"
 
@@ -46,7 +46,7 @@ mesh_addrbook_drop(struct mesh *mesh, uint64_t peer)
 }
 
 bool
-mesh_is_stranger(struct mesh *mesh, struct connection *conn, uint64_t peer,
+mesh_is_outsider(struct mesh *mesh, struct connection *conn, uint64_t peer,
     struct reason *reason)
 {
 	char name[PEERNAME_STRLEN], at[ENDPOINT_STRLEN];

@@ -237,7 +237,7 @@ on_identified(
 {
 	struct mesh *mesh = arg;
 
-	if (mesh_is_stranger(mesh, conn, peer, reason))
+	if (mesh_is_outsider(mesh, conn, peer, reason))
 		return true;
 	dialer_peer_answered(mesh->dialer, conn->dial, peer);
 	reason_set(reason, CAUSE_NEIGHBOUR);

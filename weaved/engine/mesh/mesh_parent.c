@@ -170,9 +170,9 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 		    parent_msg->finished2.refusal, now);
 		break;
 	case IMSG_KX3_STARTED:
-		/* A stranger would count our share as a wrong password. */
+		/* An outsider would count our share as a wrong password. */
 		if (conn != NULL && conn->shake != NULL &&
-		    mesh_is_stranger(mesh, conn, conn->shake->peer, &reason))
+		    mesh_is_outsider(mesh, conn, conn->shake->peer, &reason))
 			connection_end_reason(conn, &reason, now);
 		if (conn == NULL ||
 		    !connection_kx3_started(conn, &parent_msg->started3, now))

@@ -3,9 +3,9 @@
  * another host (docs/protocol.md 20).
  *
  * The engines spread the news (weaved/engine/engine_removal.c), but a broken
- * engine could invent it. So the parents flood a notice of their own, the sealed
- * message REMOVED. A parent drops key and targets of a peer only if it has that
- * notice, or the operator's request, and only once for each.
+ * engine could invent it. So the parents flood a notice of their own, the
+ * sealed message REMOVED. A parent drops key and targets of a peer only if it
+ * has that notice, or the operator's request, and only once for each.
  */
 #ifndef PARENT_KEYS_REMOVAL_H
 #define PARENT_KEYS_REMOVAL_H

@@ -83,8 +83,8 @@ addrbook_find_at(const struct addrbook *book, struct endpoint at)
 }
 
 /*
- * The entry stays if a stranger has its address, because the peer may answer at
- * the address of another entry.
+ * The entry stays if an outsider has its address, because the peer may answer
+ * at the address of another entry.
  */
 void
 addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,

@@ -3,8 +3,8 @@
  * daemon, so that the mesh depends on no target. A host that is in the book but
  * not in the topology is dialled until the operator removes or evicts it.
  *
- * An address is not a host: it may be a stranger's by now. So such a dial accepts
- * only a peer that is in the book or in the topology.
+ * An address is not a host: it may be an outsider's by now. So such a dial
+ * accepts only a peer that is in the book or in the topology.
  *
  * Only established connections make entries. Gossip does not, because a member
  * could then make all others dial any address for ever.
@@ -31,14 +31,14 @@
 #define ADDRBOOK_ROUND_ALONE 4000
 /* Pause after a wrong password, so that we earn no penalty, ms. */
 #define ADDRBOOK_REFUSED 120000
-/* A host that refuses us this often without showing its ID is a stranger. */
+/* A host that refuses us this often without showing its ID is an outsider. */
 #define ADDRBOOK_REFUSALS_MAX 3
 
 struct addrbook {
 	struct addrbook_entry {
 		uint64_t peer;
 		struct endpoint at;
-		uint64_t paused_until; /* UINT64_MAX if a stranger is there */
+		uint64_t paused_until; /* UINT64_MAX if an outsider is there */
 		unsigned refusals; /* by a host that did not show its ID */
 		/* The last failure, and whether the peer had shown its ID. */
 		enum cause cause;

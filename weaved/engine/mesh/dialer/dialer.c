@@ -8,9 +8,9 @@
  *   SUSPENDED  a target's address that we need not dial at present
  *
  * Each dialer_run() recomputes which addresses are wanted: those of targets,
- * invitations and discovery, unless their peer is connected. An unwanted address
- * that is idle and has no redial pending is suspended if it belongs to a
- * target, and forgotten otherwise. Targets are dialled first, with at most
+ * invitations and discovery, unless their peer is connected. An unwanted
+ * address that is idle and has no redial pending is suspended if it belongs to
+ * a target, and forgotten otherwise. Targets are dialled first, with at most
  * DIALER_ATTEMPTS_MAX dials in progress. A failed dial or an ended connection
  * leads back to WAITING:
  *

@@ -249,9 +249,9 @@ void dialer_reset_backoff(struct dialer *dialer, uint64_t now);
 bool dialer_address(
     const struct dialer *dialer, uint32_t dial, struct endpoint *at);
 /*
- * Returns true if this peer, which has answered the dial, is to be accepted even
- * if we do not know it. A target may introduce any peer. A redial may introduce
- * only the peer that it names, if it names one.
+ * Returns true if this peer, which has answered the dial, is to be accepted
+ * even if we do not know it. A target may introduce any peer. A redial may
+ * introduce only the peer that it names, if it names one.
  */
 bool dialer_may_introduce(
     const struct dialer *dialer, uint32_t dial, uint64_t peer);

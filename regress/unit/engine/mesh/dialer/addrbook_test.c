@@ -70,7 +70,7 @@ TEST(few_dead_hosts_are_dialled_once_a_round)
 	    ADDRBOOK_REFUSED / ADDRBOOK_ROUND_ALONE, alone[1] - alone[3]);
 }
 
-TEST(stranger_is_not_dialled_again)
+TEST(outsider_is_not_dialled_again)
 {
 	unsigned dials[8] = {0};
 
