@@ -37,11 +37,12 @@ check_links() {		# page
 }
 
 # Files in backquotes that begin with a folder of the source tree. Words in
-# capitals stand for any name, and "weaved/bridge-address" is an annotation.
+# capitals stand for any name, and two names in "weaved/" are annotations.
 check_files() {		# page
 	tr -s '\n' ' ' <"$1" | tr '`' '\n' | sed 's/ .*//' |
 	    grep -E '^(common|docs|etc|man|regress|weave-net|weavectl|weaved)/' |
-	    grep -v '[A-Z][A-Z]\|^weaved/bridge-address' | sort -u | while read -r name; do
+	    grep -v '[A-Z][A-Z]\|^weaved/bridge-address\|^weaved/outside-peers' |
+	    sort -u | while read -r name; do
 		# shellcheck disable=SC2086 # it may be a pattern
 		ls -d $name >/dev/null 2>&1 || echo "$1: there is no $name"
 	done

@@ -212,7 +212,7 @@ bool doctor_trace(struct call *call, const struct report *report,
  */
 void doctor_trace_from(struct call *call, const struct report *report,
     char *const texts[2], struct doctor_checks *checks, struct endpoint *at);
-/* If "to" is a multicast group, adds what policies do to the client's stream. */
+/* If "to" is a multicast group, adds what policies do to the stream. */
 void doctor_group_policies(struct call *call, const struct report *report,
     struct endpoint to, struct doctor_checks *checks);
 /* Appends RTT and loss to the path's line, as "weavectl status" prints them. */

@@ -1,6 +1,6 @@
 /*
- * Finds out whether network policies refuse a multicast stream, at its sender or
- * at a pod that has joined the group. Only its own host can see into a pod.
+ * Finds out whether network policies refuse a multicast stream, at its sender
+ * or at a pod that has joined the group. Only its own host can see into a pod.
  */
 #include <sys/socket.h>
 

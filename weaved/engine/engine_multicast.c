@@ -126,9 +126,9 @@ engine_multicast_receive(
 }
 
 void
-engine_multicast_handle_doubt(void *arg, struct imsg *imsg)
+engine_multicast_handle_probe(void *arg, struct imsg *imsg)
 {
-	snoop_doubt(&state.snoop, proc_now());
+	snoop_probe(&state.snoop, proc_now());
 	engine_tick();
 }
 
@@ -208,7 +208,7 @@ engine_multicast_tick(uint64_t now)
 	else if (!on && snoop->state != CTL_SNOOPING_OFF)
 		*snoop = (struct snoop){CTL_SNOOPING_OFF, .changed = true};
 	if (overflows != state.overflows)
-		snoop_doubt(snoop, now);
+		snoop_probe(snoop, now);
 	state.overflows = overflows;
 	if (snoop->state != CTL_SNOOPING_OFF)
 		next = snoop_tick(snoop, send_query, now);

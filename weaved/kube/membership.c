@@ -412,8 +412,8 @@ find_orphan(const struct membership *membership)
 
 /*
  * Adds the orphan under a node name that does not exist, so that the normal
- * takeover assigns it to one host. While a node is not listed, any orphan may be
- * its peer.
+ * takeover assigns it to one host. While a node is not listed, any orphan may
+ * be its peer.
  */
 static void
 list_orphan(struct membership *membership, uint64_t orphan, uint64_t now)

@@ -12,10 +12,10 @@
  * daemon starts even later. So the daemon finds the annotation, and starts with
  * no ranges instead of using those that were taken.
  *
- * Each pass also looks for orphans: unreachable owners of addresses that are not
- * in the list, such as the nodes of a previous cluster. They are taken over too.
- * A member of the mesh outside Kubernetes looks the same while it is down, so
- * another annotation has all unlisted owners that a node has ever reached.
+ * Each pass also looks for orphans: unreachable owners of addresses that are
+ * not in the list, such as the nodes of a previous cluster. They are taken over
+ * too. A member of the mesh outside Kubernetes looks the same while it is down,
+ * so another annotation has all unlisted owners that a node has ever reached.
  *
  * This code does no I/O: requests go through membership_ops, one at a time.
  * Times are in milliseconds.

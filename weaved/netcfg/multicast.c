@@ -50,7 +50,7 @@ static struct {
 	struct log_problem refused, firewall;
 } multicast;
 
-static void doubt(void);
+static void request_probe(void);
 static const struct link *find_link(const struct links *, int);
 static void keep_link(void *, const struct netlink_link *);
 static bool may_have_joined(const struct link *);
@@ -65,10 +65,10 @@ static bool firewall_has_dropped(void);
 static void poll_counters(evutil_socket_t, short, void *);
 
 static void
-doubt(void)
+request_probe(void)
 {
 	if (multicast.conf.set.multicast_snooping)
-		child_send(IMSG_MULTICAST_DOUBT, 0, NULL, 0);
+		child_send(IMSG_MULTICAST_PROBE, 0, NULL, 0);
 }
 
 static const struct link *
@@ -225,7 +225,7 @@ write_table(const struct links *links)
 		return;
 	}
 	log_solved(&multicast.refused);
-	doubt(); /* until now, nothing was counted */
+	request_probe(); /* until now, nothing was counted */
 }
 
 void
@@ -241,21 +241,21 @@ multicast_update(void)
 	links.bridge = bridge.index > 0 ? bridge.index : -1;
 	if (link_cache_list(keep_link, &links) == -1 || links.full) {
 		free(links.list);
-		doubt();
+		request_probe();
 		return;
 	}
 	for (size_t i = 0; i < links.n; i++)
 		joined |= may_have_joined(&links.list[i]);
 	if (joined)
-		doubt();
+		request_probe();
 	write_table(&links);
 	free(multicast.links.list);
 	multicast.links = links;
 }
 
 /*
- * Reads "sent" first, so that frames that pass meanwhile make the difference too
- * small, and never too large.
+ * Reads "sent" first, so that frames that pass meanwhile make the difference
+ * too small, and never too large.
  */
 static bool
 firewall_has_dropped(void)
@@ -286,7 +286,7 @@ poll_counters(evutil_socket_t fd, short what, void *arg)
 	netlink_get_link(links_netlink(), multicast.conf.tap, &tap);
 	if (firewall_has_dropped() || tap.tx_dropped != multicast.tap_dropped ||
 	    guard_dropped != multicast.guard_dropped)
-		doubt();
+		request_probe();
 	multicast.tap_dropped = tap.tx_dropped;
 	multicast.guard_dropped = guard_dropped;
 	event_after(multicast.timer, POLL_MS);

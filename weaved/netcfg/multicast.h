@@ -1,8 +1,8 @@
 /*
  * What multicast needs from the bridge. A table of the family "bridge" keeps
- * hairpin mode from returning a pod's multicast to that pod. With snooping, this
- * module also notices when a report may have been lost, and sends
- * IMSG_MULTICAST_DOUBT; engine/multicast/snoop.h lists the occasions.
+ * hairpin mode from returning a pod's multicast to that pod. With snooping,
+ * this module also notices when a report may have been lost, and sends
+ * IMSG_MULTICAST_PROBE; engine/multicast/snoop.h lists the occasions.
  */
 #ifndef NETCFG_MULTICAST_H
 #define NETCFG_MULTICAST_H

@@ -9,8 +9,8 @@
 #define GROUPS_PER_SOCKET 20 /* Linux's default limit */
 
 /*
- * Gives the pod a route to groups and a link-local IPv6 address. It then repeats
- * a join's report immediately, so that only a query can repair a loss.
+ * Gives the pod a route to groups and a link-local IPv6 address. It then
+ * repeats a join's report immediately, so that only a query can repair a loss.
  */
 void group_prepare(struct pod *pod);
 struct sockaddr_storage group_address(const char *group);

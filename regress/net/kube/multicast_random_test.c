@@ -40,7 +40,7 @@ static struct world {
 		struct pod *pod;
 		char name[16];
 		int sockets[GROUPS]; /* 0 unless it has joined */
-		uint32_t heard[GROUPS]; /* the last round */
+		uint32_t last_rx[GROUPS]; /* the last round */
 		int many[MANY / GROUPS_PER_SOCKET];
 	} members[PODS];
 } worlds[WORLDS];
@@ -188,21 +188,21 @@ stream_round(void)
 	usleep(ROUND_MS * 1000);
 	for (size_t i = 0; i < (size_t)PODS * GROUPS; i++) {
 		const size_t p = i / GROUPS, g = i % GROUPS;
-		uint32_t *heard[WORLDS];
+		uint32_t *last_rx[WORLDS];
 
 		for (size_t w = 0; w < WORLDS; w++) {
 			struct member *member = &worlds[w].members[p];
 
-			heard[w] = &member->heard[g];
+			last_rx[w] = &member->last_rx[g];
 			while (member->sockets[g] != 0 &&
-			    recv(member->sockets[g], heard[w], sizeof(rounds),
+			    recv(member->sockets[g], last_rx[w], sizeof(rounds),
 				MSG_DONTWAIT) > 0)
 				owed += w == FLOODING;
 		}
-		ATF_REQUIRE_MSG(
-		    *heard[FLOODING] <= MAX(*heard[SNOOPING], owed_from) + lag,
+		ATF_REQUIRE_MSG(*last_rx[FLOODING] <=
+			MAX(*last_rx[SNOOPING], owed_from) + lag,
 		    "pod %zu has not heard %s since round %u, but its twin in round %u",
-		    p, groups[g], *heard[SNOOPING], *heard[FLOODING]);
+		    p, groups[g], *last_rx[SNOOPING], *last_rx[FLOODING]);
 	}
 }
 
@@ -215,7 +215,7 @@ is_learning(void)
 	return strstr(out, "is learning") != NULL;
 }
 
-/* A firewall can make a doubt last, so do not wait for more than one. */
+/* A firewall can make a probe last, so do not wait for more than one. */
 static void
 stream_until_pruned(void)
 {

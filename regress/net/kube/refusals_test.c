@@ -1,4 +1,4 @@
-/* No pod, and no namespace of the past, blinds the log and metric of refusals. */
+/* No pod and no deleted namespace blinds the log and metric of refusals. */
 #include <sys/socket.h>
 
 #include <arpa/inet.h>

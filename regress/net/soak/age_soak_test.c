@@ -266,7 +266,7 @@ churn(unsigned seconds, unsigned pods, unsigned guests)
  * has a day's nodes, and the ring keeps the ranges that they got apart.
  */
 static void
-judge(const struct usage usage[PARTS], long pods, long guests)
+evaluate(const struct usage usage[PARTS], long pods, long guests)
 {
 	const struct usage *first = &usage[0], *middle = &usage[1],
 			   *last = &usage[2];
@@ -329,5 +329,5 @@ TEST_WITH(usage_follows_what_exists, "timeout", "900")
 			usage[i][n] = measure(nodes[i]);
 	}
 	for (size_t i = 0; i < NODES; i++)
-		judge(usage[i], pods, guests);
+		evaluate(usage[i], pods, guests);
 }

@@ -14,7 +14,7 @@ struct reading {
 };
 
 static void start_queries(struct snoop *, bool, uint64_t);
-static void doubt_group(struct snoop *, struct snoop_group *, uint64_t);
+static void probe_group(struct snoop *, struct snoop_group *, uint64_t);
 static igmp_record take_record;
 static void query_periodically(struct snoop *, snoop_query *, uint64_t);
 static void step(struct snoop *, snoop_query *, uint64_t);
@@ -24,7 +24,7 @@ snoop_start(struct snoop *snoop, uint64_t now)
 {
 	*snoop = (struct snoop){CTL_SNOOPING_LEARNING, true, .started = now,
 	    .periodic_due = now + SNOOP_INTERVAL, .step_due = UINT64_MAX};
-	snoop_doubt(snoop, now);
+	snoop_probe(snoop, now);
 }
 
 /*
@@ -42,7 +42,7 @@ start_queries(struct snoop *snoop, bool ipv6, uint64_t now)
 
 /* A full host gets all multicast anyway, and learns again afterwards. */
 void
-snoop_doubt(struct snoop *snoop, uint64_t now)
+snoop_probe(struct snoop *snoop, uint64_t now)
 {
 	if (now < snoop->full_until)
 		return;
@@ -52,7 +52,7 @@ snoop_doubt(struct snoop *snoop, uint64_t now)
 }
 
 static void
-doubt_group(struct snoop *snoop, struct snoop_group *group, uint64_t now)
+probe_group(struct snoop *snoop, struct snoop_group *group, uint64_t now)
 {
 	if (group->steps > 0)
 		return;
@@ -77,7 +77,7 @@ take_record(void *arg, struct ipaddr addr, enum igmp_change change)
 	if (change == IGMP_LEFT) {
 		/* Other pods may still listen. */
 		if (known)
-			doubt_group(snoop, group, reading->now);
+			probe_group(snoop, group, reading->now);
 		return;
 	}
 	if (!known && snoop->n == SNOOP_GROUPS_MAX) {
@@ -143,7 +143,7 @@ query_periodically(struct snoop *snoop, snoop_query *query, uint64_t now)
 		struct snoop_group *group = &snoop->groups[i];
 
 		if (group->silent)
-			doubt_group(snoop, group, now);
+			probe_group(snoop, group, now);
 		group->silent = true;
 	}
 	for (int ipv6 = 0; ipv6 < 2; ipv6++)
@@ -192,7 +192,7 @@ snoop_tick(struct snoop *snoop, snoop_query *query, uint64_t now)
 	}
 	if (snoop->state == CTL_SNOOPING_ROUTER ||
 	    snoop->state == CTL_SNOOPING_FULL)
-		snoop_doubt(snoop, now);
+		snoop_probe(snoop, now);
 	if (now >= snoop->periodic_due)
 		query_periodically(snoop, query, now);
 	if (now >= snoop->step_due)

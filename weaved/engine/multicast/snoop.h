@@ -9,8 +9,8 @@
  * nothing floods, and old and new hosts can relay for each other.
  *
  * Silence is no proof that nobody listens. Whenever a report may have been lost
- * or never sent, the host is in doubt: it asks for all multicast and queries
- * again, until the slowest listener has had time to answer. The occasions:
+ * or never sent, the host probes: it asks for all multicast and queries again,
+ * until the slowest listener has had time to answer. The occasions:
  *
  * Ports (netcfg/multicast.c notices these)
  *  1. A port joins the bridge with memberships, as a moved virtual machine
@@ -21,15 +21,15 @@
  *  4. The TAP's queue has overflowed.
  *  5. The engine's queue behind the TAP has overflowed.
  *  6. A firewall of the host has dropped a query or a report. If it goes on,
- *     it drops the new queries too, and so the doubt lasts.
+ *     it drops the new queries too, and so the probe lasts.
  *  7. The guard has refused a report.
  * Listeners
  *  8. The engine starts, or snooping is switched on.
  *  9. A router has fallen silent. Beside it we have sent no queries.
  * 10. The table of groups was full, and has refused reports.
  *
- * A listener's leave, or its silence after a periodic query, puts only that
- * group in doubt: the group stays until SNOOP_QUERIES more are unanswered.
+ * A listener's leave, or its silence after a periodic query, starts a probe
+ * for that group alone: it stays until SNOOP_QUERIES more are unanswered.
  * Waits count steps, not time, so that a stalled daemon forgets nothing.
  */
 #ifndef ENGINE_MULTICAST_SNOOP_H
@@ -41,7 +41,7 @@
 #define SNOOP_GROUPS_MAX 1024 /* with more, the host gets all multicast */
 #define SNOOP_QUERIES 3 /* that many in a row must be lost to lose a listener */
 #define SNOOP_INTERVAL 60000 /* between periodic queries, ms */
-#define SNOOP_STEP 1000 /* between the queries of a doubt, ms */
+#define SNOOP_STEP 1000 /* between the queries of a probe, ms */
 /*
  * Steps from the first query until silence counts, if a listener may use
  * IGMPv1. Such a listener takes up to 10 s, whatever the query demands.
@@ -75,7 +75,7 @@ struct snoop {
 
 void snoop_start(struct snoop *snoop, uint64_t now);
 /* Call this if a report may have been lost, and then snoop_tick(). */
-void snoop_doubt(struct snoop *snoop, uint64_t now);
+void snoop_probe(struct snoop *snoop, uint64_t now);
 /*
  * Reads a frame from the bridge ("local") or from a peer. Returns false if it
  * must not pass between the two. Call snoop_tick() if snoop->changed is set, or

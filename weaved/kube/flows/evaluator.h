@@ -59,8 +59,9 @@ struct stand_in *evaluator_stand_in(
     struct evaluator *evaluator, struct end *end);
 /*
  * These two need the stand-ins of the flow's ends. evaluate_present() returns
- * OUTCOME_PASSES if the current policies allow the flow's last connection between any
- * pods of its ends, or OUTCOME_UNCERTAIN if that depends on domainNames. It fills in DecidedBy unless "deciders" is NULL.
+ * OUTCOME_PASSES if the current policies allow the flow's last connection
+ * between any pods of its ends, or OUTCOME_UNCERTAIN if that depends on
+ * domainNames. It fills in DecidedBy unless "deciders" is NULL.
  * evaluate_dry_run() fills in IsolatedBy if the flow breaks.
  */
 enum outcome evaluate_present(const struct evaluator *evaluator,

@@ -339,7 +339,7 @@ renew(struct flow *flow, const struct flow *like)
 	flow->first = MIN(flow->first, like->first);
 	if (like->last < flow->last)
 		return;
-	flow->news = MAX(flow->news, FLOW_RENEWED);
+	flow->delta = MAX(flow->delta, FLOW_RENEWED);
 	flow->last = like->last;
 	flow->last_port = like->last_port;
 	memcpy(flow->last_addrs, like->last_addrs, sizeof(flow->last_addrs));
@@ -360,7 +360,7 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 	renew(&wide, like);
 	if (wide.port != flow->port || wide.end_port != flow->end_port ||
 	    !addr_range_covers(flow->addr_range, wide.addr_range)) {
-		wide.news = FLOW_CHANGED;
+		wide.delta = FLOW_CHANGED;
 		flows->changes++;
 	}
 	if (flow_compare(&wide, flow) == 0) {
@@ -370,7 +370,7 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 		other->addr_range =
 		    addr_range_join(other->addr_range, wide.addr_range);
 		renew(other, &wide);
-		other->news = FLOW_CHANGED;
+		other->delta = FLOW_CHANGED;
 		flow_free(flows, flow);
 	} else {
 		RB_REMOVE(flow_tree, &flows->all, flow);
@@ -486,7 +486,7 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 		return;
 	}
 	*flow = like;
-	flow->news = FLOW_CHANGED;
+	flow->delta = FLOW_CHANGED;
 	flow->ends[EGRESS]->refs++;
 	flow->ends[INGRESS]->refs++;
 	RB_INSERT(flow_tree, &flows->all, flow);

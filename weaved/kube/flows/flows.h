@@ -47,7 +47,7 @@ struct end {
 	void *made; /* scratch pointer for code that walks the flows */
 };
 
-enum flow_news {
+enum flow_delta {
 	FLOW_SAVED,
 	FLOW_RENEWED, /* only its last connection has changed */
 	FLOW_CHANGED
@@ -74,7 +74,7 @@ struct flow {
 	struct ipaddr last_addrs[DIRECTIONS];
 	uint16_t last_port;
 	int64_t first, last;
-	enum flow_news news; /* since flows_save() */
+	enum flow_delta delta; /* since flows_save() */
 };
 
 /* A connection that waits until the pods at its ends are known. */
@@ -169,16 +169,16 @@ const char *flows_awaits(
 void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
 
 /*
- * flows_file.c: writes the flows that have at least this news as a record, in
+ * flows_file.c: writes the flows that have at least this delta as a record, in
  * lines of JSON. FLOW_SAVED writes all; other records must follow that one.
  */
-void flows_save(struct flows *flows, enum flow_news least, FILE *file);
+void flows_save(struct flows *flows, enum flow_delta least, FILE *file);
 
 /* A piece of the file that follows its first record. */
 struct flows_piece {
 	char node[NODE_NAME_MAX]; /* whose record it is; empty for ours */
 	uint32_t id;
-	int64_t heard;
+	int64_t last_rx;
 	size_t offset, size; /* in that node's text */
 	const char *bytes;
 };

@@ -19,8 +19,8 @@
  *
  * The file begins with our first record. Pieces follow, each a line
  * [NODE, ID, HEARD, SIZE, OFFSET] and SIZE bytes, which replace that node's
- * text from OFFSET on. Our own NODE is empty. weaved 0.6 has no OFFSET; it reads
- * only first records, and stops at the first piece that extends a text.
+ * text from OFFSET on. Our own NODE is empty. weaved 0.6 has no OFFSET; it
+ * reads only first records, and stops at the first piece that extends a text.
  */
 #include <sys/param.h>
 
@@ -50,8 +50,8 @@ struct reader {
 };
 
 static void save_flow(const struct flow *, FILE *);
-static bool has_news(const struct flow *, enum flow_news);
-static void save_record(struct flows *, enum flow_news, json_t *, FILE *);
+static bool has_delta(const struct flow *, enum flow_delta);
+static void save_record(struct flows *, enum flow_delta, json_t *, FILE *);
 static json_t *next_line(struct reader *);
 static bool take_time(const struct reader *, json_int_t *);
 static bool load_losses(struct reader *, json_t *);
@@ -86,16 +86,16 @@ save_flow(const struct flow *flow, FILE *file)
 
 /* Any flow can carry a changed end. */
 static bool
-has_news(const struct flow *flow, enum flow_news least)
+has_delta(const struct flow *flow, enum flow_delta least)
 {
-	return flow->news >= least || flow->ends[EGRESS]->changed ||
+	return flow->delta >= least || flow->ends[EGRESS]->changed ||
 	    flow->ends[INGRESS]->changed;
 }
 
 /* Each end's "made" becomes its number plus 1, or 0 if it is not needed. */
 static void
 save_record(
-    struct flows *flows, enum flow_news least, json_t *losses, FILE *file)
+    struct flows *flows, enum flow_delta least, json_t *losses, FILE *file)
 {
 	json_int_t lost = 0, lost_at = 0;
 	struct flow *flow;
@@ -107,7 +107,7 @@ save_record(
 	RB_FOREACH(end, end_tree, &flows->ends)
 		end->made = NULL;
 	RB_FOREACH(flow, flow_tree, &flows->all)
-		if (has_news(flow, least))
+		if (has_delta(flow, least))
 			flow->ends[EGRESS]->made = flow->ends[INGRESS]->made =
 			    flow;
 	RB_FOREACH(end, end_tree, &flows->ends)
@@ -128,13 +128,13 @@ save_record(
 		if (end->made != NULL)
 			fprintf(file, "[%s,%s]\n", end->shown, end->pod);
 	RB_FOREACH(flow, flow_tree, &flows->all)
-		if (has_news(flow, least))
+		if (has_delta(flow, least))
 			save_flow(flow, file);
 	fputs("{}\n", file);
 }
 
 void
-flows_save(struct flows *flows, enum flow_news least, FILE *file)
+flows_save(struct flows *flows, enum flow_delta least, FILE *file)
 {
 	struct flow *flow;
 	struct end *end;
@@ -142,8 +142,8 @@ flows_save(struct flows *flows, enum flow_news least, FILE *file)
 	save_record(flows, least,
 	    least == FLOW_SAVED ? flows->losses : flows->new_losses, file);
 	RB_FOREACH(flow, flow_tree, &flows->all)
-		if (has_news(flow, least))
-			flow->news = FLOW_SAVED;
+		if (has_delta(flow, least))
+			flow->delta = FLOW_SAVED;
 	RB_FOREACH(end, end_tree, &flows->ends)
 		end->changed = false;
 	json_object_clear(flows->new_losses);
@@ -153,7 +153,7 @@ void
 flows_write_piece(const struct flows_piece *piece, FILE *file)
 {
 	fprintf(file, "[\"%s\",%u,%lld,%zu,%zu]\n", piece->node, piece->id,
-	    (long long)piece->heard, piece->size, piece->offset);
+	    (long long)piece->last_rx, piece->size, piece->offset);
 	fwrite(piece->bytes, 1, piece->size, file);
 }
 
@@ -162,17 +162,17 @@ flows_read_piece(const char **text, size_t *len, struct flows_piece *piece)
 {
 	struct reader reader = {.text = *text, .len = *len};
 	json_t *line = next_line(&reader);
-	json_int_t id, heard, size, offset = 0;
+	json_int_t id, last_rx, size, offset = 0;
 	const char *node;
 	const bool good =
 	    json_unpack(line, json_array_size(line) == 4 ? "[sIII]" : "[sIIII]",
-		&node, &id, &heard, &size, &offset) == 0 &&
-	    (node[0] == '\0' || node_name_valid(node)) && heard > 0 &&
-	    heard < TIME_MAX && offset >= 0 && size >= 0 &&
+		&node, &id, &last_rx, &size, &offset) == 0 &&
+	    (node[0] == '\0' || node_name_valid(node)) && last_rx > 0 &&
+	    last_rx < TIME_MAX && offset >= 0 && size >= 0 &&
 	    (size_t)size <= reader.len;
 
 	if (good) {
-		*piece = (struct flows_piece){"", (uint32_t)id, heard,
+		*piece = (struct flows_piece){"", (uint32_t)id, last_rx,
 		    (size_t)offset, (size_t)size, reader.text};
 		strlcpy(piece->node, node, sizeof(piece->node));
 		*text = reader.text + size;

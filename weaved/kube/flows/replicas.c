@@ -103,7 +103,7 @@ static void rank_candidate(const struct node_info *, const char *, void *);
 static void choose(struct replicas *, struct replica_node *);
 static void send_part(struct replicas *, struct replica_node *, int64_t);
 static bool must_begin_anew(const struct replicas *, int64_t);
-static bool write_ours(struct replicas *, enum flow_news);
+static bool write_ours(struct replicas *, enum flow_delta);
 static void renew_ours(struct replicas *, int64_t);
 static void save_text(const char *, int64_t, struct text *, FILE *);
 static bool load_piece(struct replicas *, const struct flows_piece *);
@@ -401,10 +401,10 @@ must_begin_anew(const struct replicas *replicas, int64_t now)
 
 /*
  * Appends a record to our text, or with FLOW_SAVED replaces the text. Without
- * memory the text becomes empty, because the news is lost.
+ * memory the text becomes empty, because the delta is lost.
  */
 static bool
-write_ours(struct replicas *replicas, enum flow_news least)
+write_ours(struct replicas *replicas, enum flow_delta least)
 {
 	struct text *ours = &replicas->ours, old = *ours;
 	FILE *file = open_memstream(&ours->bytes, &ours->size);
@@ -516,10 +516,10 @@ replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
 }
 
 static void
-save_text(const char *node, int64_t heard, struct text *text, FILE *file)
+save_text(const char *node, int64_t last_rx, struct text *text, FILE *file)
 {
 	struct flows_piece piece = {
-	    "", text->id, heard, text->saved, text->size - text->saved};
+	    "", text->id, last_rx, text->saved, text->size - text->saved};
 
 	if (piece.size == 0)
 		return;
@@ -534,7 +534,7 @@ bool
 replicas_save(struct replicas *replicas, bool anew, int64_t now, FILE *file)
 {
 	struct text *ours = &replicas->ours;
-	struct flows_piece empty = {.heard = now, .bytes = ""};
+	struct flows_piece empty = {.last_rx = now, .bytes = ""};
 	const char *node;
 	json_t *value;
 
@@ -592,7 +592,7 @@ load_piece(struct replicas *replicas, const struct flows_piece *piece)
 	text->id = piece->id;
 	if (piece->offset == 0)
 		text->digest = digest(0, bytes, first_size(bytes, text->size));
-	copy->last_rx = piece->heard;
+	copy->last_rx = piece->last_rx;
 	replicas->bytes += piece->size;
 	return true;
 }

@@ -4,8 +4,8 @@
  * new record, the replica nodes merge the flows into their own records, and so
  * pass them on to their own replica nodes.
  *
- * Changes are appended to the record's text, so that only they cross the mesh and
- * go to the disks. The text begins anew when it has doubled.
+ * Changes are appended to the record's text, so that only they cross the mesh
+ * and go to the disks. The text begins anew when it has doubled.
  *
  * docs/protocol.md 17 has the messages. This code does no I/O.
  */
@@ -36,9 +36,9 @@ void replicas_tick(struct replicas *replicas, int64_t now);
 void replicas_recv(struct replicas *replicas, const char *node,
     const uint8_t *data, size_t len, int64_t now);
 /*
- * Writes our text and the copies (flows_file.c) to an empty stream. Returns true
- * if that replaces the file, as it does with "anew". Otherwise it has only what
- * must be appended, which may be nothing.
+ * Writes our text and the copies (flows_file.c) to an empty stream. Returns
+ * true if that replaces the file, as it does with "anew". Otherwise it has only
+ * what must be appended, which may be nothing.
  */
 bool replicas_save(
     struct replicas *replicas, bool anew, int64_t now, FILE *file);

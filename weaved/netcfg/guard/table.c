@@ -19,9 +19,9 @@
 #define CUT_MAX 131072 /* refused datagrams that are remembered at a time */
 #define BRIEFLY "timeout 1s"
 /*
- * Reports a second beyond guard-broadcasts. A pod with IGMPv2 or MLDv1 sends one
- * for each group, of which a host tracks 1,024, and is queried once a second at
- * most. Its joins and leaves may be as many again.
+ * Reports a second beyond guard-broadcasts. A pod with IGMPv2 or MLDv1 sends
+ * one for each group, of which a host tracks 1,024, and is queried once a
+ * second at most. Its joins and leaves may be as many again.
  */
 #define REPORTS (2 * 1024)
 

@@ -5,11 +5,11 @@
 
 /*
  * An entry costs its client a token when it is made, and again for each
- * PAID_SECONDS in which it gets packets. So a client holds at most some 600 of
- * the POLICY_DENIED_MAX entries, however it scans.
+ * CHARGED_SECONDS in which it gets packets. So a client holds at most some 600
+ * of the POLICY_DENIED_MAX entries, however it scans.
  */
 #define CLIENT_LIMIT "limit rate over 4/second burst 256 packets"
-#define PAID_SECONDS 30
+#define CHARGED_SECONDS 30
 #define CLIENTS_MAX 8192
 #define EXCESS_MAX 512 /* entries of each set in "sums" */
 
@@ -53,15 +53,15 @@ denied_write(struct nft_batch *batch, const char *ip, const char *type,
 	snprintf(types, sizeof(types), "%s . %s . inet_proto . inet_service",
 	    type, type);
 	add_set(batch, "clients", suffix, type, CLIENTS_MAX);
-	add_set(batch, "paid", suffix, types, POLICY_DENIED_MAX);
+	add_set(batch, "charged", suffix, types, POLICY_DENIED_MAX);
 	add_set(batch, "denied", suffix, types, POLICY_DENIED_MAX);
 	nft_add_rule(batch, "record",
-	    "%s != @paid%s update @clients%s { %s saddr timeout 1m " CLIENT_LIMIT
+	    "%s != @charged%s update @clients%s { %s saddr timeout 1m " CLIENT_LIMIT
 	    " } goto excess",
 	    key, suffix, suffix, ip);
 	nft_add_rule(batch, "record",
-	    "%s != @paid%s update @paid%s { %s timeout %ds }", key, suffix,
-	    suffix, key, PAID_SECONDS);
+	    "%s != @charged%s update @charged%s { %s timeout %ds }", key,
+	    suffix, suffix, key, CHARGED_SECONDS);
 	nft_add_rule(batch, "record",
 	    "update @denied%s { %s timeout %ds counter } return", suffix, key,
 	    POLICY_DENIED_SECONDS);

@@ -2,7 +2,8 @@
  * The state directory. It has a lock and files that are replaced atomically:
  * the peer's name, the targets that the operator added, the exposed
  * addresses, password rotations, keys, the last neighbours, and IPAM's state.
- * If the disk stalls, saving fails with EBUSY and happens later (state_write.h).
+ * If the disk stalls, a save fails with EBUSY and is done later
+ * (state_write.h).
  */
 #ifndef PARENT_STATE_STATE_H
 #define PARENT_STATE_STATE_H

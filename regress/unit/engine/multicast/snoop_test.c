@@ -9,7 +9,7 @@
 #define GROUP 0xef010203
 #define PEER 5
 #define UID 77
-#define DOUBT (SNOOP_SLOW_STEPS * SNOOP_STEP) /* ms */
+#define PROBE (SNOOP_SLOW_STEPS * SNOOP_STEP) /* ms */
 
 enum {
 	QUERY = 0x11,
@@ -86,7 +86,7 @@ begin(void)
 	member = true;
 	losses = SNOOP_QUERIES - 1;
 	snoop_start(&snoop, now);
-	ATF_REQUIRE(run(DOUBT));
+	ATF_REQUIRE(run(PROBE));
 	ATF_REQUIRE_EQ(CTL_SNOOPING_ON, snoop.state);
 }
 
@@ -118,17 +118,17 @@ TEST(leaves_of_other_groups_do_not_hasten_the_end)
 	ATF_CHECK_EQ(0, snoop.n);
 }
 
-TEST(doubt_outlasts_an_igmpv1_listener)
+TEST(probe_outlasts_an_igmpv1_listener)
 {
 	slowness = 10000;
 	member = true;
 	snoop_start(&snoop, now);
-	ATF_CHECK(run(DOUBT));
+	ATF_CHECK(run(PROBE));
 	member = false;
 	ATF_REQUIRE(!run(3 * SNOOP_INTERVAL));
 	member = true; /* but its report is lost */
-	snoop_doubt(&snoop, now);
-	ATF_CHECK(run(DOUBT));
+	snoop_probe(&snoop, now);
+	ATF_CHECK(run(PROBE));
 	ATF_CHECK(snoop.state == CTL_SNOOPING_ON && snoop.n == 1);
 }
 
@@ -140,7 +140,7 @@ TEST(leave_with_igmpv2_waits_for_an_igmpv1_listener)
 	receive(JOIN_V2, GROUP, true);
 	receive(JOIN, GROUP, true);
 	receive(LEAVE, GROUP, true);
-	ATF_CHECK(run(2 * DOUBT));
+	ATF_CHECK(run(2 * PROBE));
 }
 
 TEST(many_leaves_cause_few_queries)
@@ -157,13 +157,13 @@ TEST(many_leaves_cause_few_queries)
 }
 
 /* Such a query would let listeners postpone their answers to the last one. */
-TEST(no_slow_query_during_a_doubt)
+TEST(no_slow_query_during_a_probe)
 {
 	begin();
 	now = snoop.periodic_due - 500;
-	snoop_doubt(&snoop, now);
+	snoop_probe(&snoop, now);
 	longest = 0;
-	run(DOUBT);
+	run(PROBE);
 	ATF_CHECK(longest > 0 && longest < SNOOP_STEP);
 }
 
@@ -178,8 +178,8 @@ TEST(too_many_groups_mean_all)
 	run(100);
 	ATF_CHECK_EQ(CTL_SNOOPING_FULL, snoop.state);
 	queries = 0;
-	snoop_doubt(&snoop, now);
-	run(DOUBT);
+	snoop_probe(&snoop, now);
+	run(PROBE);
 	ATF_CHECK_EQ(0, queries);
 	while (snoop.state == CTL_SNOOPING_FULL)
 		ATF_REQUIRE(run(100));
@@ -200,7 +200,7 @@ TEST(reports_pass_only_towards_routers)
 	member = false;
 	ATF_CHECK(run(SNOOP_ROUTER_TIME));
 	member = true;
-	ATF_CHECK(run(DOUBT));
+	ATF_CHECK(run(PROBE));
 	ATF_CHECK_EQ(CTL_SNOOPING_ON, snoop.state);
 }
 

@@ -103,7 +103,7 @@ TEST(moved_port_keeps_its_stream)
 }
 
 /* The other hosts would otherwise send all groups to a busy node. */
-TEST(new_pod_is_no_doubt_until_its_port_bounces)
+TEST(new_pod_starts_no_probe_until_its_port_bounces)
 {
 	const char *port;
 
@@ -134,7 +134,7 @@ TEST(join_while_the_bridge_blocks_a_port_is_learned)
 	await_stream(GROUP, to);
 }
 
-TEST(new_netcfg_is_in_doubt)
+TEST(new_netcfg_starts_a_probe)
 {
 	begin();
 	kill(host_process(far, "netcfg"), SIGKILL);
@@ -154,7 +154,7 @@ TEST(join_is_learned_after_the_tap_has_overflowed)
 	await_stream(GROUP, to);
 }
 
-TEST(overflow_of_the_engines_queue_is_a_doubt)
+TEST(overflow_of_the_engines_queue_starts_a_probe)
 {
 	pid_t engine;
 
@@ -176,7 +176,7 @@ TEST(join_is_learned_after_a_firewall_has_dropped_it)
 	await_stream(GROUP, to);
 }
 
-/* The near host ends its first doubt later than the far one would. */
+/* The near host ends its first probe later than the far one would. */
 static void
 check_flooded_behind(const char *hook, const char *rules, const char *group)
 {
@@ -232,7 +232,7 @@ TEST(queries_pass_a_firewall_for_pods_and_reverse_path_filters)
 	ATF_CHECK_EQ(2, host_counter(far, "multicast.groups"));
 }
 
-TEST(guard_admits_any_link_local_report_and_doubts_others)
+TEST(guard_admits_any_link_local_report_and_probes_for_others)
 {
 	begin();
 	net_run(listener->ns,
