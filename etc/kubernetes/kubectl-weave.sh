@@ -1028,7 +1028,8 @@ def time: (.lastTimestamp // .metadata.creationTimestamp // empty) | fromdateiso
 def edit: .[4].items[0].spec.template.spec // empty | select(.hostNetwork and .volumes | not) |
 	["hostNetwork", "volumes", "tolerations"] - keys | join(", ") |
 	"an edit has removed \(.) from the DaemonSet weave-net, as applying a shortened manifest does; " +
-	"undo it: kubectl -n kube-system rollout undo daemonset weave-net";
+	"undo it: kubectl -n kube-system rollout undo daemonset weave-net; " +
+	"with Helm 4, the next upgrade then needs --force-conflicts";
 [edit][0] as $edit |
 [.[2].items[] | select(.kind == "DaemonSet")][0] as $set |
 [.[2].items[] | select(.metadata.name == "weave-net-check")][0] as $check |

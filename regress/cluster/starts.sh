@@ -69,4 +69,6 @@ step_bad_edit() {
 	system rollout undo daemonset weave-net >/dev/null
 	rolled_out
 	eventually 90 kubectl weave status
+	install_chart --force-conflicts
+	rolled_out
 }
