@@ -1,4 +1,4 @@
-/* A pod's address from a peer. What is accepted must encode to the same bytes. */
+/* A pod's address from a peer. If accepted, it encodes to the same bytes. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -73,7 +73,7 @@ add_service(
 	    address, port, address, port, backend);
 }
 
-/* Replaces the NAT rules of start() by what kube-proxy makes in its mode IPVS. */
+/* Replaces the NAT rules of start() by those of kube-proxy's mode IPVS. */
 static void
 check_ipvs(const char *scope, enum way of_nodes)
 {

@@ -45,7 +45,7 @@ pseudo_sum(const struct health_packet *packet, size_t len)
 	    sum, packet->ipv6[1].bytes, sizeof(struct in6_addr));
 }
 
-/* Each put_ function writes a header and its payload, and returns their size. */
+/* Each put_ function writes a header and its payload, and returns the size. */
 static size_t
 put_udp(const struct health_packet *packet, uint8_t *out)
 {

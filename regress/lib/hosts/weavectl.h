@@ -7,7 +7,7 @@
 /* what the last of these functions has printed, with standard error */
 extern char printed[1 << 18];
 
-/* Runs weavectl in the host's network namespace, and returns its exit status. */
+/* Runs weavectl in the host's namespace, and returns its exit status. */
 int weavectl(struct host *host, const char *command);
 /* Ends the test unless weavectl succeeds. */
 void weavectl_require(struct host *host, const char *command);

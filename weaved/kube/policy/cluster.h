@@ -100,8 +100,7 @@ struct pod {
 	bool host_network;
 	bool done; /* the pod's phase is Succeeded or Failed */
 	bool leaving; /* the pod is being deleted */
-	bool
-	    bound; /* the pod's address comes from its node, not the API server */
+	bool bound; /* its address comes from its node, not the API server */
 	char *name; /* stored behind this structure */
 };
 

@@ -17,8 +17,8 @@
  * It fails closed. All of this stays in the kernel when the daemon ends, and a
  * new netcfg leaves it alone until kube has sent a whole list. The table drops
  * a covered packet that does not leave by the bridge, as after a flush of rules
- * or routes, and drops.c warns if that goes on. Since Linux 6.9, no other program can change the table while this
- * process lives.
+ * or routes, and drops.c warns if that goes on. Since Linux 6.9, no other
+ * program can change the table while this process lives.
  */
 #include <sys/socket.h>
 

@@ -29,7 +29,7 @@ struct writer;
  */
 struct writer *writer_start(void);
 void writer_add(struct writer *writer, struct writer_job *job);
-/* Takes back the first job that has not begun, and for which match() is true. */
+/* Takes back the first waiting job for which match() is true. */
 struct writer_job *writer_cancel(struct writer *writer,
     bool (*match)(const struct writer_job *, const void *), const void *arg);
 /*
