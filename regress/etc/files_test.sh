@@ -23,7 +23,7 @@ every_script_parses_body() {
 	cd "$WEAVED_SRCDIR" || atf_fail "no source tree"
 	for script in .ci/run etc/*.sh etc/*.init regress/*/*.sh; do
 		case $(head -n 1 "$script") in
-		*bash) atf_check bash -n "$script" ;;
+		*bash*) atf_check bash -n "$script" ;;
 		*) atf_check dash -n "$script" ;;
 		esac
 	done
