@@ -38,6 +38,7 @@ shift
 
 again_max=${AGAIN_MAX-5}
 suite=regress${SUITE:+/$SUITE}
+unset SUITE
 state=$WEAVED_BUILDDIR/kyua
 results=$state/results.db
 
