@@ -16,6 +16,7 @@
 #define TRIES 3 /* attempts to send a datagram, 1 s apart */
 /* maximum number of addresses to probe in search of a pod on another host */
 #define CANDIDATES 4
+#define SERVFAIL 2
 #define ARP_US 200000
 #define PROBLEMS_MAX 8 /* limit, because each failing host takes seconds */
 
@@ -221,14 +222,20 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	struct doctor_check check = {"dns"};
 	struct endpoint at = test->dns;
 	char text[ENDPOINT_STRLEN];
+	uint8_t answer[12]; /* the header, with the error code */
+	int code = SERVFAIL;
 	bool found;
 
 	if (routed && ipaddr_ipv4(at.addr) == 0)
 		at.addr = doctor_address(gateway);
-	/* The low bits of the fourth byte are the error code. */
-	found = deliver(fd, at, packet, (size_t)(end - packet), fd) &&
-	    recv(fd, packet, sizeof(packet), MSG_DONTWAIT) >= 12 &&
-	    (packet[3] & 0xf) == 0;
+	/* Resolvers repeat a query, too, if a busy server reports a failure. */
+	for (int i = 0; i < TRIES && code == SERVFAIL; i++)
+		code = deliver(fd, at, packet, (size_t)(end - packet), fd) &&
+			recv(fd, answer, sizeof(answer), MSG_DONTWAIT) ==
+			    sizeof(answer)
+		    ? answer[3] & 0xf
+		    : -1;
+	found = code == 0;
 	doctor_set_result(&check, found ? DOCTOR_OK : DOCTOR_PROBLEM,
 	    "%s %s the second pod's name for %s", endpoint_format(at, text),
 	    found ? "resolves" : "does not resolve",

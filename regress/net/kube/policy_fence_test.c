@@ -138,6 +138,9 @@ TEST(health_check_passes_total_deny_unrecorded)
 		strstr(printed, "8080") == NULL,
 	    "%s", printed);
 	ATF_CHECK_MSG(!says(host, "-j policy denied", "8080"), "%s", printed);
+	/* A pod that gets the check's address must not inherit its flows. */
+	net_run(host->ns,
+	    "seen=$(nft list set inet weaved-weave-network-flows seen) && ! echo $seen | grep 8080");
 }
 
 static bool

@@ -242,6 +242,18 @@ TEST(posing_pod_blames_nothing_and_leaves_client_its_address)
 	ATF_CHECK(pod_pings(web, db, 56));
 }
 
+/* The rule turns every other answer into SERVFAIL, as from a busy server. */
+TEST(test_repeats_query_that_has_failed)
+{
+	begin(false);
+	net_run(a->ns,
+	    "nft 'table ip t { chain c { type filter hook output priority 0; "
+	    "udp sport 53 numgen inc mod 2 0 @th,92,4 set 2 udp checksum set 0 counter; }; }'");
+	ATF_CHECK_MSG(exits_saying(a, "test", 0, "resolves the second pod"),
+	    "%s", printed);
+	net_run(a->ns, "nft list table ip t | grep -q 'packets 1 '");
+}
+
 TEST(killed_doctor_leaves_no_trace)
 {
 	begin(false);
