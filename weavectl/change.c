@@ -81,10 +81,10 @@ static const char *
 find_target(
     const struct report *report, const char *text, struct endpoint wanted)
 {
-	const struct ctl_target *row;
+	const struct ctl_target *row = report->rows[CTL_TARGET].data;
 
-	REPORT_FOREACH(row, report, CTL_TARGET)
-		if (strcmp(row->address, text) == 0)
+	for (size_t i = 0; i < report->rows[CTL_TARGET].count; i++)
+		if (strcmp(row[i].address, text) == 0)
 			return text;
 	REPORT_FOREACH(row, report, CTL_TARGET) {
 		struct doctor target = {0};

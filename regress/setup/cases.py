@@ -141,6 +141,7 @@ def leave_keeps_the_operators_password(a, b):
     # The operator replaces what join has written.
     write(f'{b.disk}/etc/password', 'Another ' + OPERATORS)
     b.must('weavectl leave')
+    wait('the daemon has ended', lambda: not b.runs())
     check(b.password() == 'Another ' + OPERATORS, 'the password is gone')
     b.refuses('weavectl join', token, 'remove that file')
     write(f'{b.disk}/etc/password', 'A third ' + OPERATORS)
