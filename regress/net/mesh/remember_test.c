@@ -198,7 +198,7 @@ removal_beside(const char *release)
 	SAYS(b, "ip list x", 0, "10.32.");
 	SAYS(c, "ip list y", 0, "10.32.0.200");
 }
-RELEASES_SINCE_0_5(RELEASE_CASE, removal_beside)
+RELEASE_CASE(removal_beside, c38b17fb)
 
 /* After the third failure b must wait 5 s, and then 10, 20 and 40 s. */
 TEST(reload_ends_backoff_and_penalty)
