@@ -83,6 +83,7 @@ static void talk_send(struct talk *, const void *, size_t);
 static void talk_answer(struct talk *, int, const char *);
 static bool talk_fault(struct talk *);
 static bool talk_stale(struct talk *);
+static bool talk_watches(struct talk *);
 static void talk_serve(struct talk *);
 static void serve_list(struct talk *, const char *);
 static void serve_watch(struct talk *, const char *);
@@ -230,6 +231,14 @@ talk_stale(struct talk *talk)
 	stale = talk->generation != talk->api->generation || talk->api->paused;
 	pthread_mutex_unlock(&talk->api->lock);
 	return stale;
+}
+
+/* Otherwise each client of the past would keep its threads. */
+static bool
+talk_watches(struct talk *talk)
+{
+	return !talk_stale(talk) &&
+	    poll(&(struct pollfd){talk->fd, POLLRDHUP}, 1, 0) == 0;
 }
 
 /*
@@ -531,7 +540,7 @@ serve_objects(struct talk *talk, const char *path)
 		return;
 	}
 	talk_send(talk, watch_head, sizeof(watch_head) - 1);
-	while (!talk_stale(talk)) {
+	while (talk_watches(talk)) {
 		text = objects_event(api->objects, path, &version);
 		if (text != NULL)
 			talk_chunk(talk, text);
@@ -566,7 +575,7 @@ serve_watch(struct talk *talk, const char *path)
 		talk_send(talk, "0\r\n\r\n", 5);
 		return;
 	}
-	while (!talk_stale(talk)) {
+	while (talk_watches(talk)) {
 		pthread_mutex_lock(&api->lock);
 		if (i == api->nevents) {
 			pthread_mutex_unlock(&api->lock);

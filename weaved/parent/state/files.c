@@ -1,6 +1,7 @@
 #include <sys/param.h>
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -390,10 +391,12 @@ save(evutil_socket_t fd, short what, void *arg)
 	}
 }
 
+/* A file can have megabytes, which free() alone would leave in the heap. */
 static void
 reap(evutil_socket_t fd, short what, void *writer)
 {
 	writer_reap(writer);
+	malloc_trim(0);
 }
 
 bool
