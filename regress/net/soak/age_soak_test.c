@@ -271,6 +271,8 @@ evaluate(const struct usage usage[PARTS], long pods, long guests)
 	const struct usage *first = &usage[0], *middle = &usage[1],
 			   *last = &usage[2];
 	const long flows = last->flows - first->flows;
+	/* A record that has doubled is written and sent whole, once. */
+	const long slack = 100000 + 2 * last->flows;
 
 	for (size_t i = 0; i < PROCESSES; i++) {
 		const long history = strcmp(processes[i], "kube") == 0
@@ -289,9 +291,9 @@ evaluate(const struct usage usage[PARTS], long pods, long guests)
 	ATF_CHECK(last->state <= first->state + 1000 + 2 * guests * 60);
 	ATF_CHECK(last->flows <= 100000 + PARTS * pods * 4000);
 	ATF_CHECK(
-	    last->written - middle->written <= first->written * 3 / 2 + 100000);
+	    last->written - middle->written <= first->written * 3 / 2 + slack);
 	ATF_CHECK(
-	    last->gossip - middle->gossip <= first->gossip * 3 / 2 + 100000);
+	    last->gossip - middle->gossip <= first->gossip * 3 / 2 + slack);
 }
 
 TEST_WITH(usage_follows_what_exists, "timeout", "900")
