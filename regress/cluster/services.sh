@@ -50,6 +50,7 @@ field() {		# kind name path
 node_ip() { field Node "node$1" '.status.addresses[] | select(.type == "InternalIP").address'; }
 pod_ip() { field Pod "$1" .status.podIP; }
 cluster_ip() { field Service "$1" .spec.clusterIP; }
+server_pid() { pgrep -f "$PWD/regress/cluster/probe.py serve $1 "; }
 
 # Prints "SERVER CLIENT" for each distinct answer. A Service's name as the port
 # stands for its NodePort.
@@ -57,7 +58,7 @@ probe() {		# client protocol address port [option of probe.py...]
 	local pid port=$4
 	case $1 in
 	[0-9]) pid=$(pgrep -P "$(cat "$CLUSTER/$1/pid")") ;;
-	*) pid=$(pgrep -f "$PWD/regress/cluster/probe.py serve $1 ") ;;
+	*) pid=$(server_pid "$1") ;;
 	esac
 	[[ $port == [0-9]* ]] || port=$(field Service "$4" ".spec.ports[] | select(.name == \"$2\").nodePort")
 	nsenter -t "$pid" -n /usr/bin/python3 -IS regress/cluster/probe.py "$2" "$3" "$port" "${@:5}"
@@ -237,7 +238,9 @@ from_nodes_to_terminating_pod() {
 	    -o 'jsonpath={..terminating}'
 	answers ending client1 "$(cluster_ip ending)" 80
 	answers ending 1 "$N2" ending
-	kubectl delete pod ending --force >/dev/null 2>&1
+	# After "delete --force", the kubelet would still wait out the grace period.
+	kill -KILL "$(server_pid ending)"
+	kubectl delete pod ending --ignore-not-found --timeout 2m >/dev/null
 }
 
 # These clients keep their source ports, so conntrack remembers the old backend.
