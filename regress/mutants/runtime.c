@@ -17,8 +17,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "common/files/landlock.h"
 #include "regress/mutants/runtime.h"
-#include "weaved/privsep/landlock.h"
 
 #ifndef HITS
 #define HITS "hits"

@@ -7,9 +7,9 @@
 
 #include <stdlib.h>
 
+#include "common/files/landlock.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/net/status/diagnose_fixture.h"
-#include "weaved/privsep/landlock.h"
 
 #define NET_ADMIN "0000000000001000"
 #define NET_ADMIN_AND_RAW "0000000000003000"

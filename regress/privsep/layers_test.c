@@ -19,8 +19,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/files/landlock.h"
 #include "regress/lib/test.h"
-#include "weaved/privsep/landlock.h"
 #include "weaved/privsep/sandbox.h"
 
 #define UID WEAVED_UID_FALLBACK

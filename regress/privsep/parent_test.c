@@ -15,10 +15,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/files/landlock.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/test.h"
-#include "weaved/privsep/landlock.h"
 #include "weaved/parent/confine.h"
 
 /* A confined process cannot write ATF's files, so it reports on stderr. */

@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/files/landlock.h"
 #include "regress/lib/test.h"
-#include "weaved/privsep/landlock.h"
 #include "weaved/privsep/sandbox.h"
 
 /*

@@ -16,10 +16,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/files/landlock.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/test.h"
-#include "weaved/privsep/landlock.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/weaved.h"
 

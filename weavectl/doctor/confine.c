@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/files/landlock.h"
 #include "weavectl/doctor/confine.h"
-#include "weaved/privsep/landlock.h"
 
 #define NOBODY 65534
 #define PROGRAM_MEMORY (UINT64_C(1) << 30) /* bytes */

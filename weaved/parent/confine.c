@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/privsep/landlock.h"
+#include "common/files/landlock.h"
 #include "weaved/parent/confine.h"
 #include "weaved/privsep/sandbox.h"
 

@@ -20,7 +20,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/privsep/landlock.h"
+#include "common/files/landlock.h"
 #include "weaved/privsep/sandbox.h"
 
 /*

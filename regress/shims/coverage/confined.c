@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/privsep/landlock.h"
+#include "common/files/landlock.h"
 
 int __real_landlock_enforce(int);
 int __wrap_landlock_enforce(int);

@@ -3,8 +3,8 @@
  * its children. The kernel's constants are repeated here, because older headers
  * lack them.
  */
-#ifndef PRIVSEP_LANDLOCK_H
-#define PRIVSEP_LANDLOCK_H
+#ifndef COMMON_FILES_LANDLOCK_H
+#define COMMON_FILES_LANDLOCK_H
 
 #include <stdint.h>
 

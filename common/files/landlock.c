@@ -1,7 +1,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "weaved/privsep/landlock.h"
+#include "common/files/landlock.h"
 
 /* system call numbers, the same on all architectures */
 #define CREATE_RULESET 444
