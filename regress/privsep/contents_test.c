@@ -234,19 +234,15 @@ static bool
 is_refused(
     const struct direction *to, uint32_t type, const void *data, size_t len)
 {
-	const pid_t receiver = host_process(host, proc_name(to->receiver));
 	const char *refused, *passed;
 	char marker[32];
 
 	snprintf(marker, sizeof(marker), "(type %d,", NO_TYPE);
 	takeover_send(to->pipe, type, data, len);
 	takeover_send(to->pipe, NO_TYPE, NULL, 0);
-	/* The processes http and health report nothing, but exit. */
-	NET_WAIT(strstr(read_log(), "sent an invalid message") != NULL ||
-	    !process_alive(receiver));
-	refused = strstr(read_log(), "sent an invalid message");
+	NET_WAIT((refused = strstr(read_log(), " sent an invalid ")) != NULL);
 	passed = strstr(log_text, marker);
-	return passed == NULL || (refused != NULL && refused < passed);
+	return passed == NULL || refused < passed;
 }
 
 static bool

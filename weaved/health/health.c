@@ -204,7 +204,7 @@ static void
 netcfg_ended(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
-		fatalx("cannot understand the netcfg process");
+		fatalx("the netcfg process sent an invalid message");
 	pipe_free(health.netcfg);
 	health.netcfg = NULL;
 }
