@@ -78,7 +78,7 @@ static void
 check_ipvs(const char *scope, enum way of_nodes)
 {
 	prepare(scope);
-	if (net_try(a->ns, "ipvsadm -n >/dev/null 2>&1") != 0)
+	if (net_try(a->ns, "ipvsadm -Ln >/dev/null 2>&1") != 0)
 		atf_tc_skip("this kernel has no IPVS");
 	start();
 	await_covered();
