@@ -51,6 +51,8 @@ struct spawn {
 	bool was_ready;
 	bool failed_at_start; /* the child exited before it was ever ready */
 	bool stopped;
+	/* the child was told to end, even if its successor is wanted by now */
+	bool dismissed;
 	/* the child was killed because it sent an invalid message */
 	bool protocol_error;
 	uint32_t restarts;
@@ -169,7 +171,7 @@ spawn_start(struct spawn *spawn)
 		return -1;
 	}
 	spawn->pid = pid;
-	spawn->ready = spawn->protocol_error = false;
+	spawn->ready = spawn->protocol_error = spawn->dismissed = false;
 	spawn->ticks = 0;
 	event_after(spawn->ping, SPAWN_PING_MS);
 	spawn->pipe = pipe_new(spawn->base, pair[0], spawn->ops->table,
@@ -241,7 +243,9 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	spawn->pipe = NULL;
 	if (spawn->stopped)
 		return true;
-	if (WIFSIGNALED(status))
+	if (spawn->dismissed)
+		spawn->deaths = 0;
+	else if (WIFSIGNALED(status))
 		log_error("the %s process was killed by signal %d (%s)", name,
 		    WTERMSIG(status), strsignal(WTERMSIG(status)));
 	else
@@ -295,7 +299,7 @@ spawn_start_or_retry(struct spawn *spawn)
 void
 spawn_stop(struct spawn *spawn)
 {
-	spawn->stopped = true;
+	spawn->stopped = spawn->dismissed = true;
 	spawn->ready = false;
 	evtimer_del(spawn->restart);
 	pipe_free(spawn->pipe);
