@@ -120,6 +120,13 @@ on_owns(void *arg, uint64_t peer)
 	return peer & 2;
 }
 
+/* One owner is alive, and the other is not. */
+static uint64_t
+on_owner(void *arg, size_t index)
+{
+	return index < 2 ? 0x102 + index : PEERNAME_UNKNOWN;
+}
+
 static void
 on_take(void *arg, uint64_t peer)
 {
@@ -130,7 +137,7 @@ on_take(void *arg, uint64_t peer)
 
 static const struct watcher_ops watcher_ops = {on_get, on_cancel, on_random};
 static const struct membership_ops membership_ops = {on_request, on_member,
-    on_peer_snapshot, on_alive, on_owns, on_take, on_random};
+    on_peer_snapshot, on_alive, on_owns, on_take, on_random, on_owner};
 
 /* Answers the waiting request, as the control process would. */
 static void

@@ -371,8 +371,8 @@ static bool
 update_outsiders(struct membership *membership)
 {
 	const struct membership_ops *ops = membership->ops;
-	char list[OUTSIDERS_MAX * PEERNAME_STRLEN + 1] = "",
-						    name[PEERNAME_STRLEN];
+	char list[OUTSIDERS_MAX * PEERNAME_STRLEN + 1] = "";
+	char name[PEERNAME_STRLEN];
 	bool changed = false;
 	size_t len = 0;
 	uint64_t peer;
