@@ -104,27 +104,6 @@ peername_format(uint64_t name, char buf[PEERNAME_STRLEN])
 	return buf;
 }
 
-uint64_t
-peername_get(const uint8_t bytes[PEERNAME_LEN])
-{
-	uint16_t high;
-	uint32_t low;
-
-	memcpy(&high, bytes, sizeof(high));
-	memcpy(&low, bytes + sizeof(high), sizeof(low));
-	return (uint64_t)be16toh(high) << 32 | be32toh(low);
-}
-
-void
-peername_put(uint64_t name, uint8_t bytes[PEERNAME_LEN])
-{
-	uint16_t high = htobe16((uint16_t)(name >> 32));
-	uint32_t low = htobe32((uint32_t)name);
-
-	memcpy(bytes, &high, sizeof(high));
-	memcpy(bytes + sizeof(high), &low, sizeof(low));
-}
-
 bool
 peername_is_mac(uint64_t name)
 {

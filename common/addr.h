@@ -5,6 +5,7 @@
 #ifndef COMMON_ADDR_H
 #define COMMON_ADDR_H
 
+#include <endian.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -24,14 +25,34 @@
 bool peername_parse(const char *text, uint64_t *name);
 /* Writes a peer name as "xx:xx:xx:xx:xx:xx" to buf. Returns buf. */
 const char *peername_format(uint64_t name, char buf[PEERNAME_STRLEN]);
-uint64_t peername_get(const uint8_t bytes[PEERNAME_LEN]);
-void peername_put(uint64_t name, uint8_t bytes[PEERNAME_LEN]);
 /*
  * Returns true if an interface can have this name as its MAC address. The
  * bridge uses our own name that way, so our name must pass this test. Names of
  * other peers need not pass it: they may be multicast addresses.
  */
 bool peername_is_mac(uint64_t name);
+
+/* These two are inline, because each datagram needs them several times. */
+static inline uint64_t
+peername_get(const uint8_t bytes[PEERNAME_LEN])
+{
+	uint16_t high;
+	uint32_t low;
+
+	memcpy(&high, bytes, sizeof(high));
+	memcpy(&low, bytes + sizeof(high), sizeof(low));
+	return (uint64_t)be16toh(high) << 32 | be32toh(low);
+}
+
+static inline void
+peername_put(uint64_t name, uint8_t bytes[PEERNAME_LEN])
+{
+	uint16_t high = htobe16((uint16_t)(name >> 32));
+	uint32_t low = htobe32((uint32_t)name);
+
+	memcpy(bytes, &high, sizeof(high));
+	memcpy(bytes + sizeof(high), &low, sizeof(low));
+}
 
 #define IPV4_STRLEN 16
 
