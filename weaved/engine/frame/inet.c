@@ -4,9 +4,6 @@
 #include "weaved/engine/frame/frame.h"
 
 #define ETHERTYPE 12
-#define ETHERTYPE_IPV4 0x0800
-#define ETHERTYPE_IPV6 0x86dd
-#define ETHERTYPE_VLAN 0x8100
 #define ETHERTYPE_QINQ 0x88a8
 #define VLAN_TAG 4
 #define VLAN_TAGS 2
@@ -25,7 +22,7 @@ find_ip(const uint8_t *data, size_t len, int most_tags, struct inet *inet)
 		    tags == most_tags)
 			break;
 	}
-	if (at + 2 > len || (type != ETHERTYPE_IPV4 && type != ETHERTYPE_IPV6))
+	if (at + 2 > len || (type != ETHERTYPE_IP && type != ETHERTYPE_IPV6))
 		return false;
 	inet->ipv6 = type == ETHERTYPE_IPV6;
 	inet->ip = (uint16_t)(at + 2);

@@ -8,9 +8,12 @@
 
 #include <sys/endian.h>
 
+#include <net/ethernet.h>
+#include <netinet/ip.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #define INET_TCP 6
 #define INET_UDP 17
@@ -20,6 +23,16 @@
 #define INET_FRAGMENT 0x3fff
 #define INET_TCP_MIN 20
 #define INET_UDP_HEADER 8
+
+/* Offsets of fields in the headers of TCP and UDP. */
+#define INET_TCP_SEQ 4
+#define INET_TCP_ACK 8
+#define INET_TCP_OFFSET 12
+#define INET_TCP_FLAGS 13
+#define INET_TCP_WINDOW 14
+#define INET_TCP_URGENT 18
+#define INET_UDP_LEN 4
+#define INET_UDP_CHECKSUM 6
 
 #define INET_FIN 0x01
 #define INET_PSH 0x08
@@ -55,6 +68,31 @@ bool inet_find_payload(const uint8_t *data, size_t len, struct inet *inet);
  * the length of the transport header and the payload together.
  */
 void inet_put_length(uint8_t *data, const struct inet *inet, size_t len);
+
+/*
+ * Returns true if two frames have the same Ethernet and IP headers, apart from
+ * the identification and checksum of IPv4. inet_find_whole() must have accepted
+ * "first", and "next" must be as long.
+ */
+static inline bool
+inet_same_headers(const uint8_t *first, const uint8_t *next, bool ipv6)
+{
+	/* Offsets in the frame. */
+	enum {
+		IP = ETHER_HDR_LEN,
+		ID = IP + offsetof(struct ip, ip_id),
+		FLAGS = IP + offsetof(struct ip, ip_off),
+		CHECKSUM = IP + offsetof(struct ip, ip_sum),
+		SOURCE = IP + offsetof(struct ip, ip_src),
+		END = IP + INET_IPV4
+	};
+
+	if (ipv6)
+		return memcmp(first, next, IP + INET_IPV6) == 0;
+	return memcmp(first, next, ID) == 0 &&
+	    memcmp(first + FLAGS, next + FLAGS, CHECKSUM - FLAGS) == 0 &&
+	    memcmp(first + SOURCE, next + SOURCE, END - SOURCE) == 0;
+}
 
 /* Returns the offset of the checksum in the transport header. */
 static inline size_t

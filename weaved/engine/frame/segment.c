@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "weaved/engine/frame/checksum.h"
-#include "weaved/engine/frame/csum_partial.h"
 
 #ifndef VIRTIO_NET_HDR_GSO_UDP_L4
 #define VIRTIO_NET_HDR_GSO_UDP_L4 5 /* since Linux 6.2 */
@@ -22,9 +21,9 @@
 
 static bool segment_type(struct inet *, uint8_t);
 static void segment_tcp(const struct segments *, size_t, uint8_t *);
-static uint64_t segment_pseudo(
-    const struct segments *, const uint8_t *, size_t);
-static void segment_headers(const struct segments *, size_t, uint8_t *);
+static uint64_t common_ipv4_sum(const struct segments *);
+static uint64_t common_pseudo_sum(const struct segments *);
+static void segment_ipv4(const struct segments *, size_t, size_t, uint8_t *);
 
 bool
 segment_wanted(const struct virtio_net_hdr *header)
@@ -54,6 +53,39 @@ segment_type(struct inet *inet, uint8_t type)
 	}
 }
 
+static uint64_t
+common_ipv4_sum(const struct segments *segments)
+{
+	const struct inet *inet = &segments->inet;
+	const uint8_t *ip = segments->data + inet->ip;
+	struct ip header;
+
+	memcpy(&header, ip, sizeof(header));
+	header.ip_len = header.ip_id = header.ip_sum = 0;
+	return checksum_add(checksum_words((uint8_t *)&header, INET_IPV4),
+	    ip + INET_IPV4, (size_t)(inet->transport - inet->ip) - INET_IPV4);
+}
+
+/*
+ * If the IP header has options or extension headers, its destination may be
+ * only the next hop. In that case the sum comes from the checksum field, where
+ * the kernel put it, because only the kernel knows the final destination.
+ */
+static uint64_t
+common_pseudo_sum(const struct segments *segments)
+{
+	const struct inet *inet = &segments->inet;
+	const uint8_t *transport = segments->data + inet->transport;
+	size_t len = segments->len - inet->transport;
+	uint16_t sum;
+
+	if (inet->transport == inet->ip + (inet->ipv6 ? INET_IPV6 : INET_IPV4))
+		return checksum_pseudo(
+		    segments->data + inet->ip, inet->ipv6, inet->protocol, 0);
+	memcpy(&sum, transport + inet_checksum_offset(inet), sizeof(sum));
+	return (uint64_t)sum + (uint16_t)~htons((uint16_t)len);
+}
+
 bool
 segment_init(struct segments *segments, const uint8_t *data, size_t len,
     const struct virtio_net_hdr *header)
@@ -76,9 +108,13 @@ segment_init(struct segments *segments, const uint8_t *data, size_t len,
 		    inet->ip + (size_t)(data[inet->ip] & 0x0f) * 4))
 		return false;
 	inet->transport = header->csum_start;
-	return inet_find_payload(data, len, inet) &&
-	    inet->payload + segments->size <= FRAME_MAX &&
-	    segment_count(segments) <= SEGMENTS_MAX;
+	if (!inet_find_payload(data, len, inet) ||
+	    inet->payload + segments->size > FRAME_MAX ||
+	    segment_count(segments) > SEGMENTS_MAX)
+		return false;
+	segments->ipv4_sum = inet->ipv6 ? 0 : common_ipv4_sum(segments);
+	segments->pseudo_sum = common_pseudo_sum(segments);
+	return true;
 }
 
 size_t
@@ -107,82 +143,76 @@ segment_total(const struct segments *segments)
 	    (segment_count(segments) - 1) * segments->inet.payload;
 }
 
+/*
+ * The next functions read the super-frame, and not their copy of its headers.
+ * Reading bytes that were just written in other pieces stalls the CPU.
+ */
+
+/* Sets the fields that differ in frame i, whose IP packet has len bytes. */
+static void
+segment_ipv4(const struct segments *segments, size_t i, size_t len, uint8_t *ip)
+{
+	const uint8_t *first = segments->data + segments->inet.ip;
+	uint16_t id =
+	    (uint16_t)(be16dec(first + offsetof(struct ip, ip_id)) + i);
+
+	be16enc(ip + offsetof(struct ip, ip_len), len);
+	be16enc(ip + offsetof(struct ip, ip_id), id);
+	checksum_put(ip + offsetof(struct ip, ip_sum),
+	    segments->ipv4_sum + htons((uint16_t)len) + htons(id), false);
+}
+
 static void
 segment_tcp(const struct segments *segments, size_t i, uint8_t *tcp)
 {
-	uint32_t seq = be32dec(tcp + 4) + (uint32_t)(i * segments->size);
+	const uint8_t *first = segments->data + segments->inet.transport;
+	uint8_t flags = first[INET_TCP_FLAGS];
 
-	be32enc(tcp + 4, seq);
 	if (segments->inet.payload + (i + 1) * segments->size < segments->len)
-		tcp[13] &= (uint8_t)~(INET_FIN | INET_PSH);
+		flags &= (uint8_t)~(INET_FIN | INET_PSH);
 	if (i != 0)
-		tcp[13] &= (uint8_t)~INET_CWR;
+		flags &= (uint8_t)~INET_CWR;
+	tcp[INET_TCP_FLAGS] = flags;
+	be32enc(tcp + INET_TCP_SEQ,
+	    be32dec(first + INET_TCP_SEQ) + (uint32_t)(i * segments->size));
 }
 
-/*
- * Returns the sum of the pseudo header for a frame of len bytes. If the IP
- * header has options or extension headers, its destination may be only the next
- * hop. In that case the sum comes from the checksum field, where the kernel put
- * it, because only the kernel knows the final destination.
- */
-static uint64_t
-segment_pseudo(const struct segments *segments, const uint8_t *ip, size_t len)
+const uint8_t *
+segment_write_headers(const struct segments *segments, size_t i, uint8_t *out)
 {
 	const struct inet *inet = &segments->inet;
-	const uint8_t *transport = segments->data + inet->transport;
-	size_t whole = segments->len - inet->transport;
-	uint16_t sum;
-
-	if (inet->transport == inet->ip + (inet->ipv6 ? INET_IPV6 : INET_IPV4))
-		return checksum_pseudo(ip, inet->ipv6, inet->protocol, len);
-	memcpy(&sum, transport + inet_checksum_offset(inet), sizeof(sum));
-	return (uint64_t)sum + (uint16_t)~htons((uint16_t)whole) +
-	    htons((uint16_t)len);
-}
-
-/* Writes all headers of frame i, but leaves the checksum of TCP or UDP as 0. */
-static void
-segment_headers(const struct segments *segments, size_t i, uint8_t *out)
-{
-	const struct inet *inet = &segments->inet;
-	uint8_t *ip = out + inet->ip, *transport = out + inet->transport;
-	size_t len = segment_len(segments, i) - inet->transport;
+	size_t len = segment_len(segments, i);
+	uint8_t *transport = out + inet->transport;
+	uint16_t transport_len = (uint16_t)(len - inet->transport);
+	uint16_t sum =
+	    checksum_fold(segments->pseudo_sum + htons(transport_len));
 
 	memcpy(out, segments->data, inet->payload);
-	if (!inet->ipv6)
-		be16enc(ip + 4, be16dec(ip + 4) + i);
-	inet_put_length(out, inet, len);
+	if (inet->ipv6)
+		inet_put_length(out, inet, transport_len);
+	else
+		segment_ipv4(segments, i, len - inet->ip, out + inet->ip);
 	if (inet->protocol == INET_TCP)
 		segment_tcp(segments, i, transport);
 	else
-		be16enc(transport + 4, len);
-	memset(transport + inet_checksum_offset(inet), 0, 2);
+		be16enc(transport + INET_UDP_LEN, transport_len);
+	memcpy(transport + inet_checksum_offset(inet), &sum, sizeof(sum));
+	return segments->data + inet->payload + i * segments->size;
 }
 
 void
 segment_write(const struct segments *segments, size_t i, uint8_t *out)
 {
 	const struct inet *inet = &segments->inet;
-	uint8_t *ip = out + inet->ip, *transport = out + inet->transport;
-	uint8_t *checksum = transport + inet_checksum_offset(inet);
-	size_t len = segment_len(segments, i) - inet->transport;
-	size_t header = (size_t)(inet->payload - inet->transport);
-	uint64_t sum;
+	uint8_t *transport = out + inet->transport;
+	const uint8_t *payload = segment_write_headers(segments, i, out);
+	uint64_t sum = checksum_copy(0, out + inet->payload, payload,
+	    segment_len(segments, i) - inet->payload);
 
-	segment_headers(segments, i, out);
-	sum =
-	    checksum_add(segment_pseudo(segments, ip, len), transport, header);
-	sum = checksum_copy(sum, out + inet->payload,
-	    segments->data + inet->payload + i * segments->size, len - header);
-	checksum_put(checksum, sum, inet->protocol == INET_UDP);
-}
-
-const uint8_t *
-segment_write_headers(const struct segments *segments, size_t i, uint8_t *out)
-{
-	segment_headers(segments, i, out);
-	csum_partial_put(out, segment_len(segments, i), &segments->inet);
-	return segments->data + segments->inet.payload + i * segments->size;
+	sum = checksum_add(
+	    sum, transport, (size_t)(inet->payload - inet->transport));
+	checksum_put(transport + inet_checksum_offset(inet), sum,
+	    inet->protocol == INET_UDP);
 }
 
 bool

@@ -23,6 +23,9 @@ struct segments {
 	size_t len;
 	size_t size; /* payload bytes of each frame except the last */
 	struct inet inet;
+	/* The parts of the checksums that all frames have in common. */
+	uint64_t ipv4_sum; /* header without length and identification */
+	uint64_t pseudo_sum; /* pseudo header without length */
 };
 
 /* Returns true if the frame is a super-frame, which must be cut. */
@@ -44,8 +47,7 @@ size_t segment_total(const struct segments *segments);
 void segment_write(const struct segments *segments, size_t i, uint8_t *out);
 /*
  * Writes only the headers of frame i, with a partial checksum (csum_partial.h).
- * Returns its payload, which is part of segments->data. csum_partial_possible()
- * must be true for segments->inet.
+ * Returns its payload, which is part of segments->data.
  */
 const uint8_t *segment_write_headers(
     const struct segments *segments, size_t i, uint8_t *out);
