@@ -1,6 +1,8 @@
 /*
  * Frames and packets to the peer (docs/protocol-weave.md 7.1 and 7.6 to 7.8).
  */
+#include <sys/param.h>
+
 #include <errno.h>
 #include <string.h>
 
@@ -14,6 +16,14 @@
 #define NONDF_PAYLOAD_MAX 65507
 #define LARGE_PACKET 512 /* a packet with more bytes might not fit every path */
 
+/* How a frame, or all frames of a super-frame, go into datagrams. */
+struct layout {
+	enum sleeve_path path;
+	size_t most; /* longest datagram, bytes */
+	size_t shared; /* longest datagram with several frames, bytes */
+	uint8_t ecn;
+};
+
 static bool sleeve_has_fragments(const struct sleeve *);
 static bool sleeve_fits_pods(
     const struct sleeve *, const struct frame *, size_t);
@@ -23,8 +33,10 @@ static bool sleeve_leaves_fragments(
 static void sleeve_close_datagram(struct sleeve *, enum sleeve_path);
 static bool sleeve_begin_datagram(
     struct sleeve *, enum sleeve_path, size_t, uint64_t);
-static uint8_t *sleeve_reserve(
-    struct sleeve *, enum sleeve_path, const struct frame *, size_t, uint64_t);
+static struct layout sleeve_layout(
+    const struct sleeve *, enum sleeve_path, const struct frame *);
+static uint8_t *sleeve_reserve(struct sleeve *, const struct layout *,
+    const struct frame *, size_t, uint64_t);
 static void sleeve_put_frame(
     struct sleeve *, enum sleeve_path, const struct frame *, uint64_t);
 static void sleeve_put_segments(
@@ -139,48 +151,61 @@ sleeve_begin_datagram(
 }
 
 /*
- * Reserves space in a datagram for a new frame of len bytes, which has the same
- * source and destination peers as "frame". Returns where to write the new
- * frame, or NULL if it was dropped.
- *
  * The datagram gets the frame's ECN field, unless the peer would lose the marks
  * that routers then set (RFC 6040, 4.1).
  */
+static struct layout
+sleeve_layout(const struct sleeve *sleeve, enum sleeve_path path,
+    const struct frame *frame)
+{
+	struct layout layout = {.path = path, .ecn = ECN_NONE};
+
+	if (sleeve->fallback_mtu != 0) {
+		layout.most = layout.shared = sleeve_header(sleeve) +
+		    SLEEVE_FRAME_HEADER + FRAME_ETHERNET + sleeve->fallback_mtu;
+	} else {
+		layout.most = pmtu_payload(&sleeve->pmtu);
+		layout.shared = pmtu_sure_payload(&sleeve->pmtu);
+	}
+	if (path == PATH_NODF)
+		layout.most = NONDF_PAYLOAD_MAX;
+	if (sleeve->conf.extended)
+		layout.ecn = ecn_get(frame->data, frame->len);
+	return layout;
+}
+
+/*
+ * Reserves space in a datagram for a new frame of len bytes, which has the same
+ * source and destination peers as "frame". Returns where to write the new
+ * frame, or NULL if it was dropped.
+ */
 static uint8_t *
-sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
+sleeve_reserve(struct sleeve *sleeve, const struct layout *layout,
     const struct frame *frame, size_t len, uint64_t now)
 {
+	enum sleeve_path path = layout->path;
 	size_t need = SLEEVE_FRAME_HEADER + len;
-	size_t header = sleeve_header(sleeve);
-	size_t payload = sleeve->fallback_mtu == 0 ? pmtu_payload(&sleeve->pmtu)
-						   : header +
-		SLEEVE_FRAME_HEADER + FRAME_ETHERNET + sleeve->fallback_mtu;
-	size_t most = path == PATH_DF ? payload : NONDF_PAYLOAD_MAX;
-	size_t shared = sleeve->fallback_mtu == 0
-	    ? pmtu_sure_payload(&sleeve->pmtu)
-	    : payload;
-	size_t size = header + need > shared ? header + need : shared;
-	uint8_t ecn =
-	    sleeve->conf.extended ? ecn_get(frame->data, frame->len) : ECN_NONE;
+	size_t alone = sleeve_header(sleeve) + need;
 
 	if (sleeve->path[path].packet != NULL &&
-	    sleeve->path[path].packet->ecn != ecn)
+	    sleeve->path[path].packet->ecn != layout->ecn)
 		sleeve_flush_path(sleeve, path, now);
-	if (sleeve->path[path].filled + need > shared ||
+	if (sleeve->path[path].filled + need > layout->shared ||
 	    sleeve->path[path].frames >= AGGREGATE_MAX)
 		sleeve_close_datagram(sleeve, path);
 	if (sleeve->path[path].filled == 0) {
-		if (header + need > most) {
+		if (alone > layout->most) {
 			sleeve_drop(sleeve,
 			    frame->broadcast ? DROP_TOO_BIG_BROADCAST
 					     : DROP_TOO_BIG);
 			return NULL;
 		}
-		if (!sleeve_begin_datagram(sleeve, path, size, now)) {
+		if (!sleeve_begin_datagram(
+			sleeve, path, MAX(alone, layout->shared), now)) {
 			sleeve_drop(sleeve, DROP_NO_BUFFER);
 			return NULL;
 		}
-		sleeve->path[path].packet->ecn = ecn;
+		sleeve->path[path].packet->ecn = layout->ecn;
 	}
 	sleeve->path[path].filled += need;
 	sleeve->path[path].frames++;
@@ -192,7 +217,8 @@ static void
 sleeve_put_frame(struct sleeve *sleeve, enum sleeve_path path,
     const struct frame *frame, uint64_t now)
 {
-	uint8_t *out = sleeve_reserve(sleeve, path, frame, frame->len, now);
+	const struct layout layout = sleeve_layout(sleeve, path, frame);
+	uint8_t *out = sleeve_reserve(sleeve, &layout, frame, frame->len, now);
 
 	if (out != NULL)
 		memcpy(out, frame->data, frame->len);
@@ -202,6 +228,7 @@ static void
 sleeve_put_segments(struct sleeve *sleeve, enum sleeve_path path,
     const struct frame *frame, uint64_t now)
 {
+	const struct layout layout = sleeve_layout(sleeve, path, frame);
 	const struct segments *segments = frame->segments;
 	bool partial =
 	    sleeve->conf.partial && csum_partial_possible(&segments->inet);
@@ -209,7 +236,7 @@ sleeve_put_segments(struct sleeve *sleeve, enum sleeve_path path,
 
 	for (size_t i = 0; i < count; i++) {
 		size_t len = segment_len(segments, i);
-		uint8_t *out = sleeve_reserve(sleeve, path, frame, len, now);
+		uint8_t *out = sleeve_reserve(sleeve, &layout, frame, len, now);
 
 		if (out == NULL)
 			continue;
