@@ -1,6 +1,8 @@
 /* A lane's receive path, from its UDP socket to the TAP. */
 #include "weaved/engine/overlay/overlay_internal.h"
 
+#include <sys/param.h>
+
 #include "weaved/engine/overlay/udp.h"
 
 /* Frames that wait for the TAP must leave this many buffers for other uses. */
@@ -22,9 +24,10 @@
 static size_t buffers_of(const struct virtio_net_hdr *, size_t);
 static void inject(struct lane *, const struct lane_incoming *);
 static void receive_batch(struct lane *, uint64_t);
-static void receive_datagram(struct lane *, struct sleeve_datagram, uint64_t);
+static void receive_datagram(
+    struct lane *, struct packet *, size_t, const struct endpoint *, uint64_t);
 static void receive_packet(
-    struct lane *, struct packet *, struct endpoint, uint64_t);
+    struct lane *, struct packet *, const struct endpoint *, uint64_t);
 static bool receive_all(struct lane *, size_t *, size_t *);
 static void limit_packets(struct lane *, size_t);
 static void renew(struct lane *, struct packet **);
@@ -165,42 +168,46 @@ receive_batch(struct lane *lane, uint64_t now)
 	lane_unlock(lane, now);
 }
 
+/* Moves the first len bytes of the packet into the batch, as a datagram. */
 static void
-receive_datagram(
-    struct lane *lane, struct sleeve_datagram datagram, uint64_t now)
+receive_datagram(struct lane *lane, struct packet *packet, size_t len,
+    const struct endpoint *from, uint64_t now)
 {
+	uint8_t *data = packet_pull(packet, len);
+	struct sleeve_datagram *datagram;
 	uint64_t name;
 
-	if (!sleeve_datagram_name(&datagram, &name)) {
+	if (len < PEERNAME_LEN) {
 		lane->drop[DROP_TRUNCATED]++;
 		return;
 	}
+	name = peername_get(data);
 	if (lane->nbatch == PACKET_DATAGRAMS || name != lane->batch_name)
 		receive_batch(lane, now);
 	lane->batch_name = name;
-	lane->batch[lane->nbatch++] = datagram;
+	datagram = &lane->batch[lane->nbatch++];
+	*datagram = (struct sleeve_datagram){.data = data + PEERNAME_LEN,
+	    .len = len - PEERNAME_LEN,
+	    .from = *from,
+	    .to = packet->local,
+	    .ecn = packet->ecn,
+	    .size = len};
 }
 
 static void
-receive_packet(struct lane *lane, struct packet *packet, struct endpoint from,
-    uint64_t now)
+receive_packet(struct lane *lane, struct packet *packet,
+    const struct endpoint *from, uint64_t now)
 {
-	struct sleeve_datagram datagram = {
-	    .from = from, .to = packet->local, .ecn = packet->ecn};
-	size_t segment = packet->segment;
+	size_t segment = packet->segment != 0 ? packet->segment : packet->len;
 
 	if (packet->len >= PACKET_DATA_MAX) {
 		lane->drop[DROP_TRUNCATED]++;
 		return;
 	}
-	do {
-		datagram.data = packet->data;
-		datagram.len = packet->len;
-		if (segment != 0 && segment < packet->len)
-			datagram.len = segment;
-		packet_pull(packet, datagram.len);
-		receive_datagram(lane, datagram, now);
-	} while (packet->len != 0);
+	do
+		receive_datagram(
+		    lane, packet, MIN(segment, packet->len), from, now);
+	while (packet->len != 0);
 }
 
 /*
@@ -290,7 +297,7 @@ lane_udp_readable(struct lane *lane, uint64_t now)
 	lane->queueing = bytes > LANE_BATCH_BYTES || !fq_empty(lane->remote);
 	lane->frames_in = 0;
 	for (size_t i = 0; i < count; i++)
-		receive_packet(lane, lane->in[i], lane->from[i], now);
+		receive_packet(lane, lane->in[i], &lane->from[i], now);
 	receive_batch(lane, now);
 	limit_packets(lane, count);
 	lane_received(lane, count);
