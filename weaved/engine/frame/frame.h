@@ -46,6 +46,12 @@ struct frame {
 	/* the frame may have a partial checksum (csum_partial.h) */
 	bool partial;
 	/*
+	 * The received frame goes to this host's bridge and nowhere else.
+	 * forward_remote() sets this, and the sleeve passes it on to the frames
+	 * with the same headers that follow in the batch.
+	 */
+	bool for_bridge;
+	/*
 	 * If not NULL, this is a super-frame, which must be cut into these
 	 * segments.
 	 */

@@ -431,8 +431,10 @@ forward_deliver(
 	if (forward_snoop(forward, frame, now))
 		forward->ops->inject(forward->arg, frame, now);
 	if (forward->choose != NULL ||
-	    mactable_lookup(forward->macs, frame->data, now) == forward->ours)
+	    mactable_lookup(forward->macs, frame->data, now) == forward->ours) {
+		frame->for_bridge = true;
 		return;
+	}
 	digest = frame_digest(frame);
 	forward->echoes[digest % FORWARD_ECHOES] =
 	    (struct forward_echo){digest, now + FORWARD_ECHO_TIME};
@@ -451,7 +453,9 @@ void
 forward_remote(
     struct forward *forward, uint64_t from, struct frame *frame, uint64_t now)
 {
-	if (!forward_knows(forward, frame->first) ||
+	if (frame->for_bridge) {
+		forward->ops->inject(forward->arg, frame, now);
+	} else if (!forward_knows(forward, frame->first) ||
 	    !forward_knows(forward, frame->last)) {
 		forward_drop(forward, DROP_UNKNOWN_PEER);
 	} else if (frame->last == forward->ours) {

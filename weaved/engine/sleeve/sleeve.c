@@ -24,6 +24,15 @@
  */
 #define ANSWERS_MAX 64
 
+/*
+ * Consecutive frames of a batch mostly have the same headers, because they were
+ * cut from one super-frame. If the first went only to the bridge, so do they.
+ */
+struct train {
+	struct frame first; /* its length is 0 if there is no train */
+	struct inet inet;
+};
+
 static void sleeve_bad_packet(struct sleeve *);
 static void sleeve_fragment_test(struct sleeve *, uint64_t);
 static void sleeve_answer(
@@ -33,8 +42,10 @@ static void sleeve_special(struct sleeve *, const struct sleeve_frame *,
 static void sleeve_heartbeat_received(struct sleeve *,
     const struct sleeve_frame *, const struct sleeve_datagram *, uint64_t);
 static bool sleeve_accept(struct sleeve *, enum sleeve_opened);
+static void sleeve_pass_frame(
+    struct sleeve *, struct frame *, struct train *, uint64_t);
 static void sleeve_receive_one(
-    struct sleeve *, struct sleeve_datagram *, uint64_t);
+    struct sleeve *, struct sleeve_datagram *, struct train *, uint64_t);
 static void sleeve_test_answered(struct sleeve *, uint32_t, uint64_t);
 static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
 static void sleeve_tick_liveness(struct sleeve *, uint64_t);
@@ -281,9 +292,36 @@ sleeve_accept(struct sleeve *sleeve, enum sleeve_opened opened)
 	}
 }
 
+/*
+ * Only TCP and UDP form trains, because the forwarding rules look further into
+ * other protocols.
+ */
 static void
-sleeve_receive_one(
-    struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now)
+sleeve_pass_frame(struct sleeve *sleeve, struct frame *frame,
+    struct train *train, uint64_t now)
+{
+	struct frame *first = &train->first;
+	struct inet *inet = &train->inet;
+	bool follows = frame->len == first->len &&
+	    frame->first == first->first && frame->last == first->last &&
+	    inet_same_headers(first->data, frame->data, inet->ipv6);
+
+	sleeve->frame_received = true;
+	frame->for_bridge = follows;
+	sleeve->ops->frame(sleeve->arg, frame, now);
+	if (follows)
+		return;
+	if (frame->for_bridge &&
+	    inet_find_whole(frame->data, frame->len, inet) &&
+	    (inet->protocol == INET_TCP || inet->protocol == INET_UDP))
+		*first = *frame;
+	else
+		first->len = 0;
+}
+
+static void
+sleeve_receive_one(struct sleeve *sleeve, struct sleeve_datagram *datagram,
+    struct train *train, uint64_t now)
 {
 	struct sleeve_frame in;
 	int more;
@@ -301,10 +339,9 @@ sleeve_receive_one(
 		else if (!ecn_decapsulate(
 			     datagram->data - in.len, in.len, datagram->ecn))
 			sleeve_drop(sleeve, DROP_CONGESTED);
-		else if (frame.class != FRAME_BAD) {
-			sleeve->frame_received = true;
-			sleeve->ops->frame(sleeve->arg, &frame, now);
-		} else if (frame.len != 0)
+		else if (frame.class != FRAME_BAD)
+			sleeve_pass_frame(sleeve, &frame, train, now);
+		else if (frame.len != 0)
 			sleeve_drop(sleeve, DROP_SHORT_FRAME);
 	}
 	if (more == -1)
@@ -324,6 +361,7 @@ sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
     size_t count, struct sleeve_opening *opening, uint64_t now)
 {
 	enum sleeve_opened *opened = opening->opened;
+	struct train train = {0};
 
 	if (!sleeve->confirmed || sleeve->failed)
 		return;
@@ -348,7 +386,7 @@ sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
 		 */
 		if (sleeve->conf.has_key && sleeve->has_rx)
 			sleeve->silence_due = now + SILENCE_MAX;
-		sleeve_receive_one(sleeve, &datagrams[i], now);
+		sleeve_receive_one(sleeve, &datagrams[i], &train, now);
 	}
 }
 
@@ -372,7 +410,7 @@ sleeve_receive_fallback(
 	if (!sleeve_accept(sleeve, opening.opened[0]))
 		return;
 	datagram->from = (struct endpoint){0};
-	sleeve_receive_one(sleeve, datagram, now);
+	sleeve_receive_one(sleeve, datagram, &(struct train){0}, now);
 	/* A malformed datagram has been counted as bad instead. */
 	sleeve->stats.fallback += sleeve_received(sleeve) - by_udp;
 	liveness_fallback(&sleeve->liveness, by_udp, now);

@@ -152,8 +152,11 @@ static struct last_seen saw;
 static struct forward host = {
     .ours = OURS, .counters = &counted, .ops = &ops, .arg = &saw};
 
-/* Hands the host a frame that entered the mesh at the peer "first". */
-static void
+/*
+ * Hands the host a frame that entered the mesh at the peer "first". Returns
+ * true if it went only to the bridge.
+ */
+static bool
 give(uint64_t first, const uint8_t bytes[60], uint64_t now)
 {
 	struct frame frame = {
@@ -166,6 +169,17 @@ give(uint64_t first, const uint8_t bytes[60], uint64_t now)
 		forward_local(&host, &frame, now);
 	else
 		forward_remote(&host, first, &frame, now);
+	return frame.for_bridge;
+}
+
+TEST(only_frame_to_local_mac_is_for_bridge_alone)
+{
+	const uint8_t to_pod[60] = {2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 8, 0};
+	const uint8_t from_pod[60] = {2, 0, 0, 0, 0, 2, 2, 0, 0, 0, 0, 1, 8, 0};
+
+	ATF_CHECK(!give(OTHER, to_pod, 1000));
+	give(OURS, from_pod, 1000);
+	ATF_CHECK(give(OTHER, to_pod, 1000));
 }
 
 /* Routers with one virtual MAC address hear each other, however often. */
