@@ -66,22 +66,33 @@ static void keep_learnt(void *, const uint8_t[6], int);
 static void match_neighbour(void *, uint32_t, const uint8_t[6]);
 static void report_learnt_addresses(struct scan *);
 
+/*
+ * The link comes from the cache, because a dump of a thousand links would hold
+ * up the next pod's start. The kernel does not report that the other end of a
+ * veth has moved to another namespace while it was down. So only a running
+ * pod's port is taken as it is.
+ */
 static void
-keep_port(void *arg, const struct netlink_link *link)
+keep_port(void *arg, const struct netlink_link *cached)
 {
 	struct scan *scan = arg;
+	struct netlink_link link = *cached;
 	struct port_addresses *port;
 
 	/* List a pod's port even if somebody has taken it out of the bridge. */
-	if ((link->master != scan->in_use->bridge &&
-		strncmp(link->alias, POD_ALIAS_PREFIX,
+	if ((link.master != scan->in_use->bridge &&
+		strncmp(link.alias, POD_ALIAS_PREFIX,
 		    sizeof(POD_ALIAS_PREFIX) - 1) != 0) ||
-	    strcmp(link->name, scan->in_use->tap) == 0 || health_is_port(link))
+	    strcmp(link.name, scan->in_use->tap) == 0 || health_is_port(&link))
 		return;
+	if ((!pod_is_port(&link) || (link.flags & IFF_RUNNING) == 0) &&
+	    netlink_get_link_of(scan->in_use->netlink, NETLINK_NSID_NONE,
+		cached->index, &link) == -1)
+		link = *cached;
 	if ((port = ARRAY_APPEND(scan->ports, scan->nports, SIZE_MAX)) == NULL)
 		scan->full = true;
 	else
-		port->link = *link;
+		port->link = link;
 }
 
 static bool
@@ -211,7 +222,7 @@ in_use_list(const struct in_use *in_use)
 	struct scan scan = {.in_use = in_use};
 	bool hidden = false, complete = true;
 
-	if (netlink_list_links(in_use->netlink, keep_port, &scan) == -1) {
+	if (link_cache_list(keep_port, &scan) == -1) {
 		log_warn_errno("cannot list the ports of the bridge");
 		complete = false;
 	}

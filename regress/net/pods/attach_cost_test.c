@@ -15,6 +15,7 @@
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/received.h"
 #include "regress/lib/test.h"
+#include "weaved/netcfg/in_use.h"
 #include "weaved/netcfg/link_cache.h"
 
 /* Makes more reports about the link "noise" than netcfg's sockets can hold. */
@@ -90,6 +91,45 @@ TEST(link_cache_follows_changes)
 	    ns, "ip link del one && ip link add name two index 98 type veth");
 	ATF_CHECK_EQ(0, scan("one").link.index);
 	ATF_CHECK_EQ(98, scan("two").link.index);
+}
+
+static uint32_t found_address;
+
+static void
+note_address(const struct imsg_in_use *row)
+{
+	if (row->addr != 0)
+		found_address = row->addr;
+}
+
+TEST(address_scan_dumps_no_links_and_follows_a_moved_veth)
+{
+	struct net *net = net_new(NET_PLAIN);
+	int ns = net_namespace(net), pod = net_namespace(net);
+	struct in_use in_use = {.bridge = 50,
+	    .tap = "",
+	    .range = {0x0a200000, 12},
+	    .ip6map = &(struct ip6map){0},
+	    .found = note_address};
+	size_t all;
+
+	net_run(ns,
+	    "ip link add br0 index 50 up type bridge && ip link add vethwepl1 "
+	    "up master br0 type veth peer name eth0 && for i in $(seq 40); do "
+	    "echo link add other$i type veth; done | ip -batch -");
+	net_enter(ns);
+	ATF_REQUIRE(link_cache_open(in_use.netlink = netlink_open(-1)));
+	net_leave(net);
+	received_take();
+	ATF_REQUIRE(in_use_list(&in_use));
+	all = received_take();
+
+	net_run(
+	    ns, "ip link set eth0 netns /proc/%d/fd/%d", (int)getpid(), pod);
+	net_run(pod, "ip address add 10.32.0.7/12 dev eth0");
+	ATF_REQUIRE(in_use_list(&in_use));
+	ATF_CHECK_EQ(0x0a200007, found_address);
+	ATF_CHECK(received_take() < all / 10);
 }
 
 /* The kernel drops the report that a pod's port has left the bridge. */
