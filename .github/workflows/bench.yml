@@ -10,7 +10,7 @@ jobs:
       - uses: actions/checkout@v4
         with: {persist-credentials: false}
       - uses: ./.github/actions/debian
-      - run: docker exec -e BENCH_PARTS=overlays -e BENCH_ROUNDS=9 debian make bench
+      - run: docker exec -e BENCH_PARTS=overlays -e BENCH_ROUNDS=5 debian make bench
       - run: |
           regress/bench/blocks.sh | sed -n '/^== machine/,/^== ratios/{/^== /s/.*//;p}' |
               awk -f regress/bench/figures.awk build/bench/raw.txt - | tee table.md >>"$GITHUB_STEP_SUMMARY"

@@ -53,15 +53,37 @@ test_app_single() {
 	redis single 1 6000
 }
 
-# One TCP stream without its first second, Mbit/s.
-test_app_bulk() {
-	rate=$(tcp $((2 * seconds)) -O 1) && echo "bulk $rate"
+# Prints Mbit/s of one TCP stream without its first second, if host a sends at
+# this rate.
+limited() {		# rate burst
+	within "$a" tc qdisc add dev under root tbf rate "$1" burst "$2" \
+	    latency 10ms || return
+	tcp $((2 * seconds)) -O 1
+	measured=$?
+	within "$a" tc qdisc delete dev under root && return $measured
 }
 
 test_app_gigabit() {
-	within "$a" tc qdisc add dev under root tbf rate 1gbit burst 512k \
-	    latency 10ms || return
-	rate=$(tcp $((2 * seconds)) -O 1)
-	within "$a" tc qdisc delete dev under root &&
-	    [ -n "$rate" ] && echo "gigabit $rate"
+	rate=$(limited 1gbit 512k) && echo "gigabit $rate"
+}
+
+# Prints how many bytes pod b has received.
+pod_bytes() {
+	ip -n "$to" -s -j link show | jq 'map(.stats64.rx.bytes) | add'
+}
+
+# Cards of 10 Gbit/s cut and join packets themselves. Also prints the CPU time
+# for a gigabyte, seconds: of all daemons, and of their busiest process.
+test_app_ten() {
+	offloads "$a" on on && offloads "$b" on on &&
+	    bytes=$(pod_bytes) && process_ticks >"$work/ticks" &&
+	    rate=$(limited 10gbit 4m) && after=$(process_ticks) &&
+	    bytes=$(($(pod_bytes) - bytes))
+	measured=$?
+	underlay && [ $measured = 0 ] || return
+	echo "ten $rate"
+	echo "$after" | paste - "$work/ticks" | awk -v hz="$hz" -v bytes="$bytes" '
+	    { used = ($1 - $2) / hz / bytes * 1e9; all += used }
+	    used > most { most = used }
+	    END { print "ten_cpu", all + 0; print "ten_engine", most + 0 }'
 }

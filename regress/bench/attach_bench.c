@@ -16,7 +16,7 @@
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/test.h"
 
-#define ROUNDS 9
+#define ROUNDS 15
 #define PAUSE_US 200000 /* lets the daemon and the kernel finish their work */
 
 struct side {

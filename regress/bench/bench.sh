@@ -15,6 +15,9 @@ cd "$(dirname "$0")/../.." || exit 2
 out=$build/bench
 here=regress/bench
 rounds=${BENCH_ROUNDS:-3}
+# A ratio gets more rounds, until its quartiles are narrow or up to this limit.
+limit=$((5 * rounds))
+range=$((2 * rounds + 1))-$limit
 seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
@@ -57,50 +60,59 @@ measure() {		# rounds tests peer...
 	$here/measure.sh "$build" "$count" "$seconds" "$@"
 }
 
-part_apps() {
-	measure $((2 * rounds + 1)) "$(printf 'app_%s ' gigabit keepalive redis \
-	    connect bulk download single)" vxlan-nat weaved-guard \
-	    wireguard-go-nat ${BENCH_OLD:+old-weaved-guard}
+# Compares with BENCH_OLD. Every three rounds have new daemons, so that no build
+# keeps a chance advantage, such as the place of its memory.
+compare() {		# tests peer...
+	for left in $(seq "$limit" -3 1); do
+		measure $((left < 3 ? left : 3)) "$@" || return
+	done
 }
 
+part_apps() {
+	tests=$(printf 'app_%s ' gigabit ten keepalive redis connect \
+	    download single)
+	if [ -n "${BENCH_OLD:-}" ]; then
+		compare "$tests" old-weaved-guard weaved-guard
+	else
+		measure "$range" "$tests" vxlan-nat weaved-guard wireguard-go-nat
+	fi
+}
+
+# Only one stream is shown as a ratio.
+# shellcheck disable=SC2086 # a list of words
 part_overlays() {
-	# shellcheck disable=SC2086 # a list of words
-	measure "$rounds" "rest request tcp1 tcp8 both udp64 load" $peers
+	measure "$range" tcp1 $peers &&
+	    measure "$rounds" "rest request tcp8 both udp64 load" $peers
 }
 
 part_lanes() {
-	measure $((2 * rounds)) "rest tcp1 tcp8 both memory" \
+	measure "$range" "rest tcp1 tcp8 both memory" \
 	    workers-1 workers-2 workers-4
 }
 
 part_quota() {
-	measure "$rounds" slow slow-1 slow-2 slow-4
+	measure "$range" slow slow-1 slow-2 slow-4
 }
 
-# Every three rounds have new daemons, so that no build keeps a chance
-# advantage, such as the place of its memory.
 part_compare() {
-	for left in $(seq "${BENCH_ROUNDS:-15}" -3 1); do
-		measure $((left < 3 ? left : 3)) \
-		    "rest request crowded tcp1 tcp8 udp64" \
-		    old-1 workers-1 old-4 workers-4 || return
-	done
+	compare "rest request crowded tcp1 tcp8 udp64" \
+	    old-1 workers-1 old-4 workers-4
 }
 
 part_way() {
-	measure $((2 * rounds)) "packet kilobyte" vxlan weaved-plain
+	measure "$range" "packet kilobyte" vxlan weaved-plain
 }
 
 part_ipv6() {
-	measure $((3 * rounds)) tcp1 weaved-ipv4 weaved-ipv6
+	measure "$range" tcp1 weaved-ipv4 weaved-ipv6
 }
 
 part_punched() {
-	measure $((3 * rounds)) tcp1 ordinary punched
+	measure "$range" tcp1 ordinary punched
 }
 
 part_shared() {
-	measure $((3 * rounds)) tcp8 shared-1 shared-4
+	measure "$range" tcp8 shared-1 shared-4
 }
 
 # These links need little processor time, so all are measured side by side.
@@ -108,7 +120,7 @@ part_links() {
 	running=
 	for link in 20-0 20-1 20-5 20-10 300-0 300-1 300-5 300-10; do
 		for peer in bare weaved wireguard-go; do
-			measure $((5 * rounds)) link "link-$link-$peer" \
+			measure "$limit" link "link-$link-$peer" \
 			    >"$out/link-$link-$peer.txt" &
 			running="$running $!"
 		done
@@ -123,8 +135,8 @@ part_links() {
 }
 
 part_guard() {
-	measure $((3 * rounds)) tcp1 unguarded-2 guard-2 &&
-	    measure $((3 * rounds)) local unguarded-2 guard-2 guard-500
+	measure "$range" tcp1 unguarded-2 guard-2 &&
+	    measure "$range" local unguarded-2 guard-2 guard-500
 }
 
 part_attach() {
@@ -139,7 +151,7 @@ part_scope() {
 }
 
 part_names() {
-	$here/names.sh "$build"
+	$here/names.sh "$build" "$limit"
 }
 
 # The last three columns are for batches.

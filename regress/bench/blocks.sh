@@ -27,26 +27,23 @@ across() {		# heading cell subject...
 }
 
 app() {			# metric heading unit
-	echo "| $2 | {vxlan-nat $1} $3 | {weaved-guard:vxlan-nat $1} |" \
-	    "{wireguard-go-nat:vxlan-nat $1} |"
+	echo "| $2 | {vxlan-nat $1} $3 | {%weaved-guard:vxlan-nat $1} |" \
+	    "{%wireguard-go-nat:vxlan-nat $1} | {#weaved-guard $1} |"
 }
 
-debian=fastd,nebula,openvpn,tinc,wireguard-go
-ours='{@ tcp1} | {@ tcp8} | {@ both} | {@ udp64_rate 1000} | {@ rest_p50} |'
-ours="$ours {@ request_p50} | {@ load_p99 1000}"
-theirs=$(echo "$ours" | sed 's|{@ \([^ }]*\)[^}]*}|& ({weaved/@ \1})|g')
-lost='{@ load_loss 0.01}'
+overlay='{@ tcp8} | {@ both} | {@ udp64_rate 1000} | {@ rest_p50} |'
+overlay="$overlay {@ request_p50} | {@ load_p99 1000} | {@ load_loss 0.01}"
 paths='weaved-plain weaved-daemon weaved'
 policies='policies-20 policies-1000'
 
 # shellcheck disable=SC2086 # lists of words
 cat <<END
 == headline
-With both hosts on {machine cores} cores, weaved carries **{~weaved tcp1 1000} Gbit/s** of encrypted TCP. That is
-?wireguard-go-new {~weaved/wireguard-go-new tcp1} times as much as wireguard-go of {machine wireguard}, and
-{~weaved/$debian tcp1} times as much as the best of Debian 12's fastd, nebula, openvpn, tinc and wireguard-go of 2022.
-?weave It is {~weaved/weave tcp1} times as much as Weave Net 2.8.1 of 2021 in user space.
-!wireguard-go-new Newer versions of wireguard-go are much faster, and were not measured.
+With both hosts on {machine cores} cores, one encrypted TCP stream gets **{~weaved-guard ten 1000} Gbit/s** on a link of 10 Gbit/s.
+That is {%weaved-guard:vxlan-nat ten} of what unencrypted VXLAN gets;
+?wireguard-go-new wireguard-go of {machine wireguard} gets {%wireguard-go-nat:vxlan-nat ten}.
+!wireguard-go-new wireguard-go of 2022 gets {%wireguard-go-nat:vxlan-nat ten}. Newer versions are much faster, and were not measured.
+In brackets are the quartiles of the rounds; [Performance](docs/performance.md) has the method and more figures.
 == machine
 | condition | value |
 |---|---|
@@ -55,61 +52,60 @@ With both hosts on {machine cores} cores, weaved carries **{~weaved tcp1 1000} G
 | software | {machine weaved}; {machine kernel}, TCP with {machine tcp}; {machine packages} |
 | other work | {machine busy} % of the machine, in the median before a round |
 == apps
-?wireguard-go-new | | unencrypted VXLAN | weaved | wireguard-go of {machine wireguard} |
-!wireguard-go-new | | unencrypted VXLAN | weaved | wireguard-go of 2022 |
-|---|--:|--:|--:|
+?wireguard-go-new | | unencrypted VXLAN | weaved | wireguard-go of {machine wireguard} | rounds |
+!wireguard-go-new | | unencrypted VXLAN | weaved | wireguard-go of 2022 | rounds |
+|---|--:|--:|--:|--:|
 $(app gigabit 'TCP on a link of 1 Gbit/s' Mbit/s
+app ten 'TCP on a link of 10 Gbit/s' Mbit/s
 app keepalive 'HTTP on 32 open connections' requests/s
 app redis 'Redis, 50 clients' requests/s
 app connect 'HTTP, a connection for each request' requests/s
-app bulk 'TCP without a limit' Mbit/s
 app download 'HTTP, downloads of 1 MB' files/s
 app single 'Redis, one client' requests/s)
 
-Medians of {#weaved-guard bulk} rounds' ratios.
+On the link of 10 Gbit/s, weaved's two daemons need {weaved-guard ten_cpu} s of CPU time for a gigabyte, and the busier engine {weaved-guard ten_engine} s.
+By calculation, one lane with a core of its own can therefore carry {~weaved-guard ten_engine 8/} Gbit/s.
 == overlays
-| overlay | TCP, Mbit/s | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | daemons' CPU time, s/GB * |
-|---|---|---|---|---|---|---|---|---|---|
-$(rows "$ours | $lost | {@ tcp1_cpu}" weaved=weaved
-rows "$theirs | $lost | -" 'vxlan=kernel VXLAN, not encrypted' \
+| overlay | TCP, Mbit/s | weaved, divided by that | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | daemons' CPU time, s/GB * |
+|---|---|---|---|---|---|---|---|---|---|---|
+$(rows "{@ tcp1} | | $overlay | {@ tcp1_cpu}" weaved=weaved
+rows "{@ tcp1} | {weaved:@ tcp1} | $overlay | -" \
+    'vxlan=kernel VXLAN, not encrypted' \
     '?wireguard-kernel=WireGuard in the kernel' \
     '?weaved-esp=weaved with fast-path: yes (ESP in the kernel)'
-rows "$theirs | $lost | {@ tcp1_cpu} ({weaved/@ tcp1_cpu})" fastd=fastd \
+rows "{@ tcp1} | {weaved:@ tcp1} | $overlay | {@ tcp1_cpu}" fastd=fastd \
     nebula=nebula openvpn=openvpn tinc=tinc \
     'wireguard-go=wireguard-go of 2022' \
     '?wireguard-go-new=wireguard-go of {machine wireguard}' \
     '?weave=Weave Net 2.8.1, encrypted')
 
-Medians of {#weaved tcp1} rounds.
+One stream has {#weaved tcp1} rounds, the other tests {#weaved tcp8}.
 !wireguard-kernel WireGuard in the kernel is missing, because this kernel lacks it.
 !weaved-esp weaved with ESP is missing, because this kernel lacks ESP.
 == ratios
 | compared | ratio | rounds |
 |---|---|---|
-$(rows '{@ tcp1} | {#punched tcp1}' \
-    'weaved-ipv6:weaved-ipv4=TCP by [IPv6](ipv6.md) between the hosts, to IPv4' \
-    'punched:ordinary=TCP on a [punched path](paths.md), to an ordinary connection')
+| TCP by [IPv6](ipv6.md) between the hosts, to IPv4 | {weaved-ipv6:weaved-ipv4 tcp1} | {#weaved-ipv6 tcp1} |
+| TCP on a [punched path](paths.md), to an ordinary connection | {punched:ordinary tcp1} | {#punched tcp1} |
 | time to look up a [name](containers.md#dns-names) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
 == links
 | round trip, loss in each direction | bare link, kbit/s | wireguard-go of 2022 | weaved | weaved, to wireguard-go |
 |---|---|---|---|---|
 $(for rtt in 20 300; do for loss in 0 1 5 10; do
 	rows '{@-bare link} | {@-wireguard-go link} | {@-weaved link} | '\
-'{@-weaved/@-wireguard-go link}' "link-$rtt-$loss=$rtt ms, $loss %"
+'{@-weaved:@-wireguard-go link}' "link-$rtt-$loss=$rtt ms, $loss %"
 done; done)
 
 Medians of {#link-20-0-weaved link} rounds. The link has 20 Mbit/s and a queue of 100 ms.
 == lanes
-| workers | TCP | 8 streams | both ways | round trip | engine's memory, MiB | 8 streams, slow threads, Mbit/s |
+| workers | TCP | 8 streams | both ways | round trip | 8 streams, slow threads | engine's memory, MiB |
 |---|---|---|---|---|---|---|
-$(rows '{workers-@/workers-1 tcp1} | {workers-@/workers-1 tcp8} | '\
-'{workers-@/workers-1 both} | {workers-@/workers-1 rest_p50} | '\
-'{workers-@ memory 1024} | '\
-'{slow-@ slow} ({slow-@/slow-1 slow})' 1=1 2=2 4=4)
+| 1 | 1 | 1 | 1 | 1 | 1 ({slow-1 slow} Mbit/s) | {workers-1 memory 1024} |
+$(rows '{workers-@:workers-1 tcp1} | {workers-@:workers-1 tcp8} | '\
+'{workers-@:workers-1 both} | {workers-@:workers-1 rest_p50} | '\
+'{slow-@:slow-1 slow} | {workers-@ memory 1024}' 2=2 4=4)
 
-Medians of {#workers-1 tcp1} rounds, in the last column of {#slow-1 slow}.
-If four lanes have to share one port towards a peer with one lane, eight streams get
-{shared-4:shared-1 tcp8} times what they get from one lane ({#shared-4 tcp8} rounds).
+If four lanes have to share one port towards a peer with one lane, the ratio for eight streams is {shared-4:shared-1 tcp8}.
 == fast-path
 | | kernel | daemon | daemon, encrypted |
 |---|---|---|---|
@@ -120,8 +116,8 @@ across 'round trip beside a TCP stream, median' '{@ load_p50 1000} ms' $paths
 across 'CPU time of both hosts, with kernel and pods, for a gigabyte of TCP' \
     '{@ tcp1_machine} s' $paths)
 
-Compared with a plain VXLAN device in the same bridge, the fast path needs {weaved-plain:vxlan kilobyte} times
-the CPU time for a TCP stream, and {weaved-plain:vxlan packet} times for small packets (medians of {#vxlan packet} rounds).
+Divided by that of a plain VXLAN device in the same bridge, the fast path's CPU time is {weaved-plain:vxlan kilobyte}
+for a TCP stream, and {weaved-plain:vxlan packet} for small packets.
 == ciphers
 | | 74 bytes | 142 bytes | 1404 bytes |
 |---|---|---|---|
@@ -148,28 +144,26 @@ $(across 'memory of the process netcfg | -' '{@ netcfg_kib 1024} MiB' $policies
 across 'a UDP packet between two pods of this host' '{@ packet_ns 1000} µs' \
     policies-0 $policies)
 == flows
-| between two pods of a host | without the record | with it | median of {#flows-on packet} rounds' ratios |
+| between two pods of a host | without the record | with it | ratio |
 |---|---|---|---|
 | a small packet | {flows-off packet 1000} µs | {flows-on packet 1000} µs | {flows-on:flows-off packet} |
 | one TCP stream | {flows-off stream 1000} Gbit/s | {flows-on stream 1000} Gbit/s | {flows-on:flows-off stream} |
 
 \`policy try\` takes {flows-on try_ms} ms to judge a full record of 16,384 flows.
 == attach
-| pods on the host | ADD, ms | by bridge and host-local | DEL, ms | by bridge and host-local |
+| pods on the host | ADD, ms | divided by the reference | DEL, ms | divided by the reference |
 |---|---|---|---|---|
-$(rows '{weaved-@ add} | {bridge-@ add} ({weaved-@:bridge-@ add}) | '\
-'{weaved-@ del} | {bridge-@ del} ({weaved-@:bridge-@ del})' 1=1 110=110 1000=1,000)
-
-Medians of {#weaved-1 add} rounds.
+$(rows '{weaved-@ add} | {weaved-@:bridge-@ add} | '\
+'{weaved-@ del} | {weaved-@:bridge-@ del}' 1=1 110=110 1000=1,000)
 == guard
-| with the guard, divided by without it | median of {#guard-2 packet} rounds' ratios |
+| with the guard, divided by without it | ratio |
 |---|---|
 $(rows '{@:unguarded-2 packet}' \
     'guard-2=time for a small packet between the two pods of a host' \
     'guard-500=the same, if the guarded host has 500 pods')
 | TCP throughput between hosts | {guard-2:unguarded-2 tcp1} |
 == scope
-| one TCP connection, divided by pod to pod | median of {#scope-pod-to-pod tcp1} rounds' ratios |
+| one TCP connection, divided by pod to pod | ratio |
 |---|---|
 $(rows '{scope-@:scope-pod-to-pod tcp1}' 'pod-to-node=pod to node' 'node-to-node=node to node')
 == multicast

@@ -13,26 +13,37 @@ function text(x, y, anchor, words) {
 	printf "<text x=\"%d\" y=\"%d\" text-anchor=\"%s\">%s</text>\n",
 	    x, y, anchor, words
 }
-function bar(y, width, colour, words) {
+# A cell is "70 % (68–72)": the bar is the median, the line the quartiles.
+function bar(y, cell, colour,	n) {
+	split(substr(cell, match(cell, /[0-9]/)), n, /[^0-9]+/)
 	printf "<rect x=\"270\" y=\"%d\" width=\"%d\" height=\"12\" " \
-	    "fill=\"%s\"/>\n", y, width, colour
-	text(275 + width, y + 10, "start", words)
+	    "fill=\"%s\"/>\n", y, 3 * n[1], colour
+	printf "<path d=\"M%d %dH%d\" stroke=\"black\"/>\n",
+	    270 + 3 * n[2], y + 6, 270 + 3 * n[3]
+	text(790, y + 10, "end", cell)
+}
+function legend(x, colour, words) {
+	printf "<rect x=\"%d\" y=\"32\" width=\"12\" height=\"12\" " \
+	    "fill=\"%s\"/>\n", x, colour
+	text(x + 17, 42, "start", words)
 }
 /^[|] [|]/ {
-	print "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"720\" " \
-	    "height=\"290\" font-family=\"sans-serif\" font-size=\"12\">"
-	print "<rect width=\"720\" height=\"290\" fill=\"white\"/>"
-	text(260, 25, "end", "speed, as a share of unencrypted VXLAN")
-	bar(8, 12, "#33689e", $4)
-	bar(22, 12, "#aaaaaa", $5)
-	print "<path d=\"M630 45V285\" stroke=\"#aaaaaa\"/>"
-	text(630, 40, "middle", "1.00")
-	y = 50
+	print "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"800\" " \
+	    "height=\"300\" font-family=\"sans-serif\" font-size=\"12\">"
+	print "<rect width=\"800\" height=\"300\" fill=\"white\"/>"
+	print "<text x=\"400\" y=\"18\" text-anchor=\"middle\" " \
+	    "font-weight=\"bold\">Speed as a share of unencrypted VXLAN: " \
+	    "median and quartiles</text>"
+	legend(270, "#6fa3d6", $4)
+	legend(350, "#bbbbbb", $5)
+	print "<path d=\"M570 50V295\" stroke=\"#888888\"/>"
+	text(570, 42, "middle", "100 %")
+	y = 58
 }
 /^[|] [A-Z]/ {
 	text(260, y + 17, "end", $2)
-	bar(y, 360 * $4, "#33689e", $4)
-	bar(y + 14, 360 * $5, "#aaaaaa", $5)
+	bar(y, $4, "#6fa3d6")
+	bar(y + 14, $5, "#bbbbbb")
 	y += 34
 }
 END { print "</svg>" }' >"$2"

@@ -1,15 +1,18 @@
 # Reads measured values, lines "SUBJECT METRIC VALUE", and fills them into a
-# template. With summary=1 it lists them instead. With digits=N it rounds each
-# figure to N digits.
+# template. With digits=N it rounds each figure to N digits. With summary=1 it
+# lists the values instead. With narrow=1 it only fails if the quartiles of a
+# ratio to the first subject differ by more than a tenth of its median.
 #
 #   awk -f figures.awk RAW TEMPLATE
 #   awk -v summary=1 -f figures.awk RAW
 #
 #   {A METRIC}		the median of subject A; for "machine" perhaps text
 #   {A METRIC 1000}	the same, divided by 1000
-#   {A/B METRIC}	A's median divided by B's; of "B,C" the higher one counts
-#   {A:B METRIC}	the median of the rounds' own ratios, which slow changes
-#			of the machine affect least
+#   {A:B METRIC}	the median and the quartiles of the rounds' own ratios,
+#			which slow changes of the machine affect least. If the
+#			quartiles enclose 1, "≈ 1" stands for the median
+#   {%A:B METRIC}	the same in per cent
+#   {A METRIC 8/}	8 divided by the median
 #   {#A METRIC}		the number of rounds
 #   {~...}		one of the above, rounded to two digits
 #   ?A LINE		a line that appears only if A was measured
@@ -28,24 +31,32 @@ function known(key) {
 	return key in count
 }
 
-# Leaves the values in "sorted". With "other", they are the ratios to that key.
-function median(key, other,	n, i, j, x) {
+# Puts the values into sorted[1] to sorted[nsorted]. With "other", they are the
+# ratios to the values of that key.
+function sort(key, other,	i, j, x) {
+	nsorted = 0
 	if (!known(key) || (other != "" && !known(other)))
-		return 0
+		return
 	for (i = 1; i <= count[key]; i++) {
 		if (other != "" && values[other, i] + 0 <= 0)
 			continue
 		x = values[key, i] / (other == "" ? 1 : values[other, i])
-		for (j = ++n; j > 1 && sorted[j - 1] > x; j--)
+		for (j = ++nsorted; j > 1 && sorted[j - 1] > x; j--)
 			sorted[j] = sorted[j - 1]
 		sorted[j] = x
 	}
-	return n ? (sorted[int((n + 1) / 2)] + sorted[int(n / 2) + 1]) / 2 : "-"
+}
+
+# Interpolates between the sorted values; 0.5 gives their median.
+function quantile(share,	at, i) {
+	if (nsorted == 0)
+		return 0
+	at = 1 + share * (nsorted - 1)
+	i = int(at)
+	return sorted[i] + (at - i) * (sorted[i + (at > i)] - sorted[i])
 }
 
 function number(x) {
-	if (x == "-")
-		return x
 	if (x <= 0)
 		return 0
 	if (digits)
@@ -65,8 +76,24 @@ function amount(x) {
 	return x
 }
 
-function figure(text,	word, pair, others, metric, i, x, best) {
+function ratio(key, other, percent,	low, middle, high, same) {
+	sort(key, other)
+	if (nsorted == 0)
+		return "-"
+	low = quantile(0.25)
+	middle = quantile(0.5)
+	high = quantile(0.75)
+	same = low <= 1 && high >= 1
+	if (percent)
+		return sprintf("%s%.0f %% (%.0f–%.0f)", same ? "≈ " : "",
+		    same ? 100 : 100 * middle, 100 * low, 100 * high)
+	return (same ? "≈ 1" : number(middle)) \
+	    " (" number(low) "–" number(high) ")"
+}
+
+function figure(text,	word, pair, metric, percent) {
 	rounded = sub(/^~/, "", text)
+	percent = sub(/^%/, "", text)
 	split(text, word, " ")
 	metric = " " word[2]
 	if ((word[1] metric) in texts)
@@ -74,14 +101,40 @@ function figure(text,	word, pair, others, metric, i, x, best) {
 	if (sub(/^#/, "", word[1]))
 		return known(word[1] metric) ? count[word[1] metric] : 0
 	if (split(word[1], pair, ":") == 2)
-		return number(median(pair[1] metric, pair[2] metric))
-	if (split(word[1], pair, "/") == 1)
-		return amount(median(word[1] metric) / (3 in word ? word[3] : 1))
-	for (i = split(pair[2], others, ","); i > 0; i--)
-		if ((x = median(others[i] metric)) > best + 0)
-			best = x
-	x = median(pair[1] metric)
-	return best ? number(x / best) : "-"
+		return ratio(pair[1] metric, pair[2] metric, percent)
+	sort(word[1] metric)
+	if (!(3 in word))
+		return amount(quantile(0.5))
+	if (word[3] ~ /\/$/)
+		return quantile(0.5) > 0 ? amount(word[3] / quantile(0.5)) : "-"
+	return amount(quantile(0.5) / word[3])
+}
+
+function print_summary(	row, m, s, name, key, low, middle, high) {
+	row = "%-13s %-18s %8s %8s %8s %6s  %s\n"
+	printf row, "", "", "median", "lowest", "highest", "rounds",
+	    "to first (quartiles)"
+	for (m = 1; m <= nmetrics; m++)
+		for (s = 1; s <= split(subjects[metrics[m]], name, " "); s++) {
+			key = name[s] " " metrics[m]
+			sort(key)
+			low = number(quantile(0))
+			middle = number(quantile(0.5))
+			high = number(quantile(1))
+			printf row, s == 1 ? metrics[m] : "", name[s], middle,
+			    low, high, count[key],
+			    s == 1 ? "" : ratio(key, name[1] " " metrics[m])
+		}
+}
+
+function all_narrow(	m, s, name) {
+	for (m = 1; m <= nmetrics; m++)
+		for (s = 2; s <= split(subjects[metrics[m]], name, " "); s++) {
+			sort(name[s] " " metrics[m], name[1] " " metrics[m])
+			if (quantile(0.75) - quantile(0.25) > quantile(0.5) / 10)
+				return 0
+		}
+	return 1
 }
 
 FILENAME == ARGV[1] && $1 == "machine" && $2 != "busy" && NF > 2 {
@@ -122,19 +175,7 @@ FILENAME == ARGV[1] {
 }
 
 END {
-	row = "%-13s %-18s %8s %8s %8s %8s %12s\n"
 	if (summary)
-		printf row, "", "", "median", "lowest", "highest", "to first",
-		    "by the round"
-	for (m = 1; summary && m <= nmetrics; m++)
-		for (s = 1; s <= split(subjects[metrics[m]], name, " "); s++) {
-			key = name[s] " " metrics[m]
-			x = number(median(key))
-			low = number(sorted[1])
-			high = number(sorted[count[key]])
-			printf row, s == 1 ? metrics[m] : "", name[s], x, low,
-			    high, figure(name[s] "/" name[1] " " metrics[m]),
-			    figure(name[s] ":" name[1] " " metrics[m])
-		}
-	exit failed
+		print_summary()
+	exit failed || (narrow && !all_narrow())
 }

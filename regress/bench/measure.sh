@@ -8,6 +8,8 @@
 #   measure.sh BUILD ROUNDS SECONDS "TEST..." PEER...
 #
 # A TEST is a function test_NAME below or in apps.sh; peers.sh has the peers.
+# If ROUNDS is a range such as 5-15, each test ends within it, as soon as the
+# quartiles of its ratios to the first peer are narrow.
 #
 #      eth0 of pod a                     eth0 of pod b    10.91.0.1  .2
 #            |                                 |
@@ -21,7 +23,7 @@ set -u
 export LC_ALL=C
 
 build=$(realpath "$1") || exit 2
-rounds=$2 seconds=$3 tests=$4
+least=${2%-*} most=${2#*-} seconds=$3 tests=$4
 shift 4
 cd "$(dirname "$0")/../.." || exit 2
 top=$(mktemp -d) || exit 1
@@ -129,18 +131,25 @@ pods() {
 	pod "$id-pa" "$a" "$over_a" && pod "$id-pb" "$b" "$over_b"
 }
 
-# The underlays:
-#   wire          no packet is larger than the MTU. On a veth that also requires
-#                 turning off each tx-*-segmentation feature, not only gso.
+# Whether packets of up to 64 KiB pass unsegmented, and whether the receiver
+# merges packets. A veth has a feature for each kind of segmentation.
+offloads() {		# namespace segmentation gro
+	# shellcheck disable=SC2046 # pairs of words
+	within "$1" ethtool -K under gso "$2" gro "$3" $(
+	    within "$1" ethtool -k under | sed -n \
+		"s/^[[:space:]]*\(tx-.*-segmentation\): o[nf]*\$/\1 $2/p") >/dev/null
+}
+
+#   wire          no packet is larger than the MTU.
 #   wire-gro      the receiver merges packets, as the driver of a real NIC does.
 #   veth-offload  packets of up to 64 KiB pass unsegmented.
-wire() {		# namespace gro
-	within "$1" ethtool -K under tso off gso off gro "$2" &&
-	    within "$1" ethtool -k under |
-	    sed -n 's/^[[:space:]]*\(tx-.*-segmentation\): on$/\1/p' |
-		while read -r feature; do
-			within "$1" ethtool -K under "$feature" off
-		done
+underlay() {
+	case ${BENCH_UNDERLAY:-wire-gro} in
+	wire) offloads "$a" off off && offloads "$b" off off ;;
+	wire-gro) offloads "$a" off on && offloads "$b" off on ;;
+	veth-offload) offloads "$a" on off && offloads "$b" on off ;;
+	*) die "no such underlay" ;;
+	esac
 }
 
 # The peer "link-RTT-LOSS-NAME" is NAME on a link of 20 Mbit/s with a queue of
@@ -166,12 +175,7 @@ hosts() {
 	    peer name under mtu 1500 netns "$b" || die "no underlay"
 	device "$a" under '' "$under_a" || die "no underlay"
 	device "$b" under '' "$under_b" || die "no underlay"
-	case ${BENCH_UNDERLAY:-wire-gro} in
-	wire) wire "$a" off && wire "$b" off ;;
-	wire-gro) wire "$a" on && wire "$b" on ;;
-	veth-offload) ;;
-	*) die "no such underlay" ;;
-	esac
+	underlay
 }
 
 family() {		# pid...
@@ -187,9 +191,14 @@ processes() {		# file in /proc/PID
 	sed "s|.*|/proc/&/$1|" "$work/processes" | xargs -r cat
 }
 
-daemon_ticks() {
+# Prints the CPU time of each process of the peer.
+process_ticks() {
 	stats=$(processes stat) && echo "$stats" | sed 's/.*) //' |
-	    awk '{ n += $12 + $13 } END { print n + 0 }'
+	    awk '{ print $12 + $13 }'
+}
+
+daemon_ticks() {
+	ticks=$(process_ticks) && echo "$ticks" | awk '{ n += $1 } END { print n }'
 }
 
 machine_ticks() {
@@ -344,6 +353,13 @@ test_memory() {
 	    awk '/^VmRSS/ && $2 > n { n = $2 } END { print "memory", n }'
 }
 
+scattered_tests() {
+	for test in $tests; do
+		awk -v narrow=1 -f regress/bench/figures.awk "$top/$test" ||
+		    echo "$test"
+	done
+}
+
 for n in $(seq $#); do
 	use "$n" "$@"
 	mkdir "$work" && : >"$work/daemons"
@@ -368,7 +384,7 @@ for n in $(seq $#); do
 	esac
 done
 sleep 2			# until the path MTUs are known
-for round in $(seq "$rounds"); do
+for round in $(seq "$most"); do
 	echo "machine busy $(busy)"
 	for turn in $(seq $#); do
 		use $(((round + turn - 2) % $# + 1)) "$@"
@@ -376,8 +392,10 @@ for round in $(seq "$rounds"); do
 			# Some peers lose the end of a test now and then.
 			values=$("test_$test") || values=$("test_$test") ||
 			    die "test $test failed twice"
-			echo "$values" | sed "s/^/$peer /"
+			echo "$values" | sed "s/^/$peer /" | tee -a "$top/$test"
 		done
 		peer_is_ready >/dev/null || die "has changed its path"
 	done
+	[ "$round" -lt "$least" ] || tests=$(scattered_tests)
+	[ -n "$tests" ] || break
 done

@@ -1,18 +1,18 @@
 #!/bin/sh
-# Measures a look-up by dig(1) among 10 and among 10,000 names, twice each.
+# Measures a look-up by dig(1) among 10 and among 10,000 names, in turns.
 # Prints lines "names-NUMBER lookup MICROSECONDS" with the medians. Needs root.
 #
-#   names.sh BUILD
+#   names.sh BUILD ROUNDS
 set -eu
 [ -n "${NAMES_INSIDE:-}" ] || NAMES_INSIDE=1 exec unshare -n "$0" "$@"
 build=$1
-queries=2000
+queries=500
 work=$(mktemp -d)
 pid=
 trap '[ -z "$pid" ] || kill "$pid"; wait; rm -rf "$work"' EXIT
 ip link set lo up
 
-for names in 10 10000 10 10000; do
+for names in $(yes '10 10000' | head -n "$2"); do
 	mkdir -p "$work/state"
 	chmod 700 "$work/state"
 	seq "$names" | awk '{ printf "10.32.%d.%d kept n%d.weave.local. id%d\n",

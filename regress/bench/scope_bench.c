@@ -13,7 +13,7 @@
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
-#define ROUNDS 9
+#define ROUNDS 15
 
 static bool
 is_covered(struct host *host)

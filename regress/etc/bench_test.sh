@@ -19,6 +19,12 @@ refused() {		# raw message
 	atf_check -o file:before cat performance.md README.md
 }
 
+figures() {		# template expected
+	echo "$1" >in
+	atf_check -o inline:"$2\n" \
+	    awk -f "$WEAVED_SRCDIR/regress/bench/figures.awk" raw in
+}
+
 prose() {		# file
 	sed '/^<!-- bench: /,/^<!-- end -->$/d' "$1"
 }
@@ -52,7 +58,9 @@ prose_has_no_measured_figure_head() {
 prose_has_no_measured_figure_body() {
 	prepare
 	# Fenced text is an example of output. Other commands have blocks, too.
-	prose before | sed '/^`\{3\}/,//d; /^<!-- measured: /,/^<!-- end -->$/d' >text
+	# The rate of a link is not measured.
+	prose before | sed '/^`\{3\}/,//d; /^<!-- measured: /,/^<!-- end -->$/d
+	    s,10 Gbit/s,,' >text
 	atf_check -s exit:1 grep -E \
 	    '[0-9] (µs|ns|[GM]bit|times)|[0-9]\.[0-9]+ (s|ms|%|Mi?B)|EPYC|Xeon' text
 }
@@ -68,7 +76,7 @@ missing_value_leaves_pages_alone_body() {
 	    'names-10 lookup' 'vxlan kilobyte' 'secretbox decrypt74' \
 	    'cluster kube_kib' 'guard-500 packet' 'mesh-100 heal' \
 	    'workers-4 both' 'slow-1 slow' 'flows-off stream' \
-	    'flows-on try_ms' 'machine wireguard'; do
+	    'flows-on try_ms' 'machine wireguard' 'weaved-guard ten_engine'; do
 		grep -v "^$key " raw >less
 		refused less "no value for $key"
 	done
@@ -86,14 +94,14 @@ optional_peers_appear_only_if_measured_head() {
 optional_peers_appear_only_if_measured_body() {
 	prepare
 	write raw
-	atf_check -o inline:'2\n' grep -cE 'Weave Net 2.8.1(,| of)' after
+	atf_check -o inline:'1\n' grep -c '^| Weave Net 2.8.1, enc' after
 	atf_check -o inline:'3\n' grep -c 'wireguard-go of 2025' after
-	atf_check -s exit:1 grep '^Newer versions' after
+	atf_check -s exit:1 grep 'Newer versions' after
 	grep -vE '^(weave|wireguard-go-new|machine wireguard) ' raw >less
 	write less
 	atf_check -s exit:1 grep -E \
-	    'Weave Net 2.8.1(,| of)|wireguard-go of 2025' after
-	atf_check grep -q '^Newer versions .* not measured' README.md
+	    'Weave Net 2.8.1, enc|wireguard-go of 2025' after
+	atf_check grep -q 'Newer versions .* not measured' README.md
 }
 
 broken_block_marker_is_an_error_head() {
@@ -135,7 +143,8 @@ unusual_run_does_not_reach_pages_body() {
 	atf_check -o match:'have the new figures' -e ignore \
 	    env -i PATH="$PATH" tree/regress/bench/bench.sh build
 	atf_check -s exit:1 cmp -s README.md tree/README.md
-	atf_check -o match:'width="201" .*#33689e' -o match:'>0.56<' cat tree/docs/cost.svg
+	atf_check -o match:'width="168" .*#6fa3d6' -o match:'>56 % \(56–56\)<' \
+	    cat tree/docs/cost.svg
 }
 
 medians_and_ratios_are_right_head() {
@@ -148,10 +157,22 @@ medians_and_ratios_are_right_body() {
 		printf 'c x %s\n' 1 2 30 8
 		echo 'z x 0'
 	} >raw
-	echo '{a x} {c x} {a x 1000} {#c x} {a/b x} {a/b,c x} {b:a x} {a/z x}' >in
-	atf_check -o inline:'20 5 0.02 4 5.00 4.00 0.20 -\n' \
-	    awk -f "$WEAVED_SRCDIR/regress/bench/figures.awk" raw in
-	echo '{~a x 6.2} {~a/b x} {~a x 0.165} {~a x 2.005} {~b/a x} {a x 6.2}' >in
-	atf_check -o inline:'3.2 5.0 120 10 0.20 3.23\n' \
-	    awk -f "$WEAVED_SRCDIR/regress/bench/figures.awk" raw in
+	figures '{a x} {c x} {a x 1000} {#c x} {a x 8/} {a:z x}' '20 5 0.02 4 0.4 -'
+	figures '{~a x 6.2} {~a x 0.165} {~a x 2.005} {a x 6.2}' '3.2 120 10 3.23'
+	figures '{a:b x} {%b:a x}' '5.00 (3.50–7.00) 20 % (16–35)'
+}
+
+difference_within_noise_is_shown_as_such_body() {
+	printf 'a x %s\n' 100 100 100 100 100 >raw
+	printf 'b x %s\n' 80 90 115 120 150 >>raw
+	figures '{b:a x} {%b:a x}' '≈ 1 (0.90–1.20) ≈ 100 % (90–120)'
+}
+
+outlier_leaves_quartiles_narrow_body() {
+	program=$WEAVED_SRCDIR/regress/bench/figures.awk
+	printf 'a x %s\n' 100 100 100 100 100 >raw
+	printf 'b x %s\n' 10 48 50 52 90 >>raw
+	atf_check awk -v narrow=1 -f "$program" raw
+	printf 'c x %s\n' 40 47 50 53 60 >>raw
+	atf_check -s exit:1 awk -v narrow=1 -f "$program" raw
 }
