@@ -1,3 +1,4 @@
+/* Per-source rate limit for inbound connections; see accept_limit.h. */
 #include <string.h>
 
 #include "weaved/engine/mesh/accept_limit.h"
@@ -5,7 +6,7 @@
 static size_t set_of(const struct accept_limit *, struct ipaddr);
 static struct accept_limit_source *source_find(
     struct accept_limit *, struct ipaddr);
-static uint64_t attempts_of(const struct accept_limit_source *, uint64_t);
+static uint64_t decayed_attempts(const struct accept_limit_source *, uint64_t);
 
 void
 accept_limit_init(struct accept_limit *accept_limit, uint64_t seed)
@@ -43,9 +44,9 @@ source_find(struct accept_limit *accept_limit, struct ipaddr addr)
 }
 
 static uint64_t
-attempts_of(const struct accept_limit_source *source, uint64_t now)
+decayed_attempts(const struct accept_limit_source *source, uint64_t now)
 {
-	uint64_t halvings = (now - source->at) / ACCEPT_LIMIT_HALF;
+	uint64_t halvings = (now - source->at) / ACCEPT_LIMIT_HALF_LIFE;
 
 	return halvings < 64 ? source->attempts >> halvings : 0;
 }
@@ -59,7 +60,7 @@ accept_limit_attempts(
 
 	for (size_t i = 0; i < ACCEPT_LIMIT_WAYS; i++)
 		if (ipaddr_equal(set[i].addr, addr))
-			return attempts_of(&set[i], now);
+			return decayed_attempts(&set[i], now);
 	return 0;
 }
 
@@ -69,8 +70,8 @@ accept_limit_allow(
 {
 	struct accept_limit_source *source = source_find(accept_limit, addr);
 
-	if (now - source->at >= ACCEPT_LIMIT_HALF) {
-		source->attempts = attempts_of(source, now);
+	if (now - source->at >= ACCEPT_LIMIT_HALF_LIFE) {
+		source->attempts = decayed_attempts(source, now);
 		source->at = now;
 	}
 	source->attempts++;

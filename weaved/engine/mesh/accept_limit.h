@@ -12,18 +12,20 @@
 
 #define ACCEPT_LIMIT_BURST 20 /* connections that an address may open at once */
 #define ACCEPT_LIMIT_INTERVAL 50 /* ms until a bucket gets its next token */
-#define ACCEPT_LIMIT_HALF \
-	8000 /* ms until an attempt counts only half as much */
+/* Half-life of the count of attempts, ms. */
+#define ACCEPT_LIMIT_HALF_LIFE 8000
+/* The buckets form a set-associative cache: sets, and entries in each set. */
 #define ACCEPT_LIMIT_SETS 64
 #define ACCEPT_LIMIT_WAYS 8
+/* maximum number of remembered addresses of authenticated peers */
 #define ACCEPT_LIMIT_KNOWN_SRCS 512
 /* ms for which accept_limit_is_known_src() remembers an address */
 #define ACCEPT_LIMIT_KNOWN_SRC 86400000
 
 struct accept_limit {
 	/*
-	 * Determines in which row of "sources" an address is kept. It is
-	 * random, so that an attacker cannot choose addresses that share a row.
+	 * Seed of the hash that maps an address to a set. It is random, so that
+	 * an attacker cannot choose addresses that share a set.
 	 */
 	uint64_t seed;
 	struct accept_limit_source {
@@ -36,10 +38,10 @@ struct accept_limit {
 		uint64_t busy;
 		/*
 		 * number of connection attempts; older ones count less, see
-		 * ACCEPT_LIMIT_HALF
+		 * ACCEPT_LIMIT_HALF_LIFE
 		 */
 		uint64_t attempts;
-		uint64_t at;
+		uint64_t at; /* when "attempts" last decayed */
 	} sources[ACCEPT_LIMIT_SETS][ACCEPT_LIMIT_WAYS];
 	struct accept_limit_known_src {
 		struct ipaddr addr; /* unset if the entry is free */

@@ -31,7 +31,7 @@
  * not alternate.
  */
 #define CLONE_YIELD 5000
-#define SHED_TRIES 3 /* maximum of candidates checked for shedding */
+#define SHED_TRIES 3 /* maximum number of candidates checked for shedding */
 
 static bool must_wait(const struct connection *, uint64_t);
 static size_t count_witnesses(const struct mesh *, const struct connection *);
@@ -78,18 +78,22 @@ collision_replace(struct mesh *mesh, struct connection *conn,
 		!ipaddr_equal(conn->local.addr, old->local.addr));
 	if (conn->moved && old->probed > now + CONNECTION_PROBE_MOVED)
 		old->probed = now + CONNECTION_PROBE_MOVED;
+	/* Rule 6: the old connection is dead. */
 	if (connection_silent(old, now) ||
 	    (conn->features.uid == old->features.uid &&
 		path_of(old)->stalled != 0)) {
 		connection_end(old, CAUSE_NO_ANSWER, now);
 		return true;
 	}
+	/* The probe is still unanswered, so the new connection waits. */
 	if (old->probed != 0 && must_wait(conn, now)) {
 		reason_set(reason, CAUSE_NONE);
 		return false;
 	}
+	/* Rule 7: the same process has answered. */
 	if (conn->features.uid == old->features.uid)
 		return false;
+	/* Rule 8: two hosts share one name. */
 	if (count_witnesses(mesh, conn) > count_witnesses(mesh, old)) {
 		set_collision(
 		    mesh, conn->remote.addr, old->remote.addr, reason, now);
@@ -131,6 +135,7 @@ count_witnesses(const struct mesh *mesh, const struct connection *conn)
 	return n;
 }
 
+/* Sends WIRE_COLLISION, if the peer understands it. */
 static void
 send_collision(struct connection *to, bool stays, struct ipaddr other)
 {
@@ -265,37 +270,41 @@ collision_find_sheddable(const struct mesh *mesh, size_t count)
 {
 	struct neighbour_tree tree = mesh->neighbours;
 	struct connection *conn, *best;
-	size_t n, most, below = SIZE_MAX;
+	size_t nconns, min_conns, below = SIZE_MAX;
 
 	for (unsigned i = 0; i < SHED_TRIES; i++) {
 		best = NULL;
-		most = count + 2;
+		min_conns = count + 2;
 		RB_FOREACH(conn, neighbour_tree, &tree) {
 			if (!conn->established || !connection_live(conn))
 				continue;
-			n = conn->record_of->nconns;
-			if (n >= most && n < below) {
+			nconns = conn->record_of->nconns;
+			if (nconns >= min_conns && nconns < below) {
 				best = conn;
-				most = n;
+				min_conns = nconns;
 			}
 		}
+		/*
+		 * If the best-connected peer needs us, try one with fewer
+		 * connections.
+		 */
 		if (best == NULL ||
 		    topology_is_redundant(mesh->topology, best->features.name))
 			return best;
-		below = most;
+		below = min_conns;
 	}
 	return NULL;
 }
 
 /*
- * Evicts a redundant connection in favour of "conn", but only if the peer of
+ * Sheds a redundant connection in favour of "conn", but only if the peer of
  * "conn" is not in the mesh yet or has few connections. Returns false if no
  * connection was ended.
  */
 static bool
 shed_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 {
-	uint32_t limit = htobe32((uint32_t)discovery_limit(mesh));
+	uint32_t wire_limit = htobe32((uint32_t)discovery_limit(mesh));
 	const struct topology_peer *peer =
 	    topology_find(mesh->topology, conn->features.name);
 	size_t count = peer == NULL ? 0 : peer->nconns;
@@ -309,8 +318,8 @@ shed_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 	    (sheddable = collision_find_sheddable(mesh, count)) == NULL)
 		return false;
 	if (sheddable->features.answers)
-		connection_send(sheddable, WIRE_FULL, (const uint8_t *)&limit,
-		    sizeof(limit));
+		connection_send(sheddable, WIRE_FULL,
+		    (const uint8_t *)&wire_limit, sizeof(wire_limit));
 	connection_writable(sheddable, now);
 	connection_end(sheddable, CAUSE_ROOM, now);
 	return true;
@@ -341,14 +350,14 @@ bool
 collision_make_room(struct mesh *mesh, struct connection *conn,
     struct reason *reason, uint64_t now)
 {
-	size_t held = mesh->nneighbours, most = discovery_limit(mesh);
-	uint32_t limit = htobe32((uint32_t)most);
+	size_t held = mesh->nneighbours, limit = discovery_limit(mesh);
+	uint32_t wire_limit = htobe32((uint32_t)limit);
 	bool waited = conn->state == CONNECTION_HELD;
 	struct connection *silent;
 
-	if (held < most)
+	if (held < limit)
 		return true;
-	if (held == most && (silent = find_silent(mesh, now)) != NULL) {
+	if (held == limit && (silent = find_silent(mesh, now)) != NULL) {
 		connection_end(silent, CAUSE_NO_ANSWER, now);
 		return true;
 	}
@@ -368,10 +377,10 @@ collision_make_room(struct mesh *mesh, struct connection *conn,
 	}
 	if (waited && shed_for(mesh, conn, now))
 		return true;
-	reason_set_detail(reason, CAUSE_LIMIT, "%u", (uint32_t)most);
+	reason_set_detail(reason, CAUSE_LIMIT, "%u", (uint32_t)limit);
 	if (conn->features.answers)
-		connection_send(
-		    conn, WIRE_FULL, (const uint8_t *)&limit, sizeof(limit));
+		connection_send(conn, WIRE_FULL, (const uint8_t *)&wire_limit,
+		    sizeof(wire_limit));
 	return false;
 }
 

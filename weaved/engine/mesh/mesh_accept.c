@@ -60,7 +60,7 @@ half_open_from(const struct mesh *mesh, struct ipaddr addr)
 }
 
 /*
- * Evicts a connection that is still in the handshake. Chooses the address that
+ * Closes a connection that is still in the handshake. Chooses the address that
  * has most such connections, or among equals the one that tried to connect most
  * often lately, and closes a random one of its connections. An honest peer has
  * only one connection in the handshake, and only for milliseconds.
@@ -123,6 +123,7 @@ mesh_accepted(struct mesh *mesh, int fd, struct endpoint local,
 		close(fd);
 		return;
 	}
+	/* Unknown IPv6 sources share one rate limit per prefix. */
 	if (!dialer_knows(mesh->dialer, source) &&
 	    !accept_limit_is_known_src(&mesh->accept_limit, source, now))
 		source = ipaddr_limit_key(source);

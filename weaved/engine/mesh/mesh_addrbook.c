@@ -1,6 +1,7 @@
 /*
- * Fills the address book (dialer/addrbook.h), dials its absent hosts, and tells
- * them from outsiders.
+ * Connects the address book (dialer/addrbook.h) to the mesh: records where
+ * neighbours are, dials the recorded hosts that are unreachable, and refuses a
+ * host of another mesh (an outsider) that answers such a dial.
  */
 #include "weaved/engine/mesh/mesh_internal.h"
 
@@ -25,6 +26,10 @@ mesh_addrbook_record(struct mesh *mesh, struct connection *conn)
 	const struct addresses *offered = &path_of(conn)->addresses;
 	struct endpoint at = path_dial_address(&mesh->paths, conn);
 
+	/*
+	 * An inbound connection does not show the peer's listening port, so use
+	 * the port that the peer advertises.
+	 */
 	for (size_t i = 0; i < offered->count && !conn->outbound; i++)
 		if (ipaddr_equal(offered->at[i].addr, at.addr))
 			at.port = offered->at[i].port;
@@ -80,7 +85,7 @@ mesh_addrbook_tick(struct mesh *mesh, uint64_t now)
 	    (entry = addrbook_next(&mesh->addrbook, mesh->nneighbours == 0,
 		 is_absent, mesh, now, &due)) == NULL)
 		return due;
-	/* The file may be older than the eviction. */
+	/* The stored address book may still list an evicted peer. */
 	if (nameset_has(&mesh->evicted_peers, entry->peer))
 		addrbook_drop(
 		    &mesh->addrbook, entry->peer, (struct endpoint){0});

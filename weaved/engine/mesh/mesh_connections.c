@@ -201,6 +201,11 @@ update_watch(struct mesh *mesh, struct connection *conn, bool read, bool write)
 	mesh->ops->watch(mesh->arg, conn->id, conn->fd, read, write);
 }
 
+/*
+ * Once a connection is up, its output is batched: mesh_write_output() writes it
+ * at the end of the tick. The event loop watches the socket for writability
+ * only if that write is incomplete.
+ */
 static void
 on_watch(void *arg, struct connection *conn, bool read, bool write)
 {
@@ -231,6 +236,10 @@ mesh_write_output(struct mesh *mesh, uint64_t now)
 	}
 }
 
+/*
+ * Returns true to end the dial, because the peer that has answered is an
+ * outsider or already connected.
+ */
 static bool
 on_identified(
     void *arg, struct connection *conn, uint64_t peer, struct reason *reason)
@@ -244,6 +253,7 @@ on_identified(
 	return mesh_connection_to(mesh, peer) != NULL;
 }
 
+/* Dispatches a message by its tag. Returns false to end the connection. */
 static bool
 on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
     struct reason *reason, uint64_t now)

@@ -1,6 +1,7 @@
 /*
  * Passes messages between the kube processes of two nodes, which store replicas
- * of each other's flow records. A node's name is its nickname.
+ * of each other's flow records. The name of a Kubernetes node is the peer's
+ * nickname.
  */
 #include <string.h>
 

@@ -7,7 +7,7 @@
  * ms without an answer over TCP after which the overlay learns that the peer is
  * silent
  */
-#define SILENT 1000
+#define SILENT_AFTER 1000
 /*
  * Datagrams are dropped while more bytes wait in a connection, so that gossip
  * and probes do not wait long behind them.
@@ -75,7 +75,7 @@ mesh_overlay_silent(
 	connection_probe(found, now);
 	if (found->shortcut)
 		path_probe(&mesh->paths, found->features.name, now);
-	return connection_silent(found, now + CONNECTION_PROBE - SILENT);
+	return connection_silent(found, now + CONNECTION_PROBE - SILENT_AFTER);
 }
 
 bool
@@ -127,7 +127,7 @@ mesh_broadcast_hops(
 }
 
 static bool
-claims(const struct topology_peer *peer, uint64_t other)
+announces_established(const struct topology_peer *peer, uint64_t other)
 {
 	const struct topology_conn *conn = topology_conn_find(peer, other);
 
@@ -144,7 +144,8 @@ mesh_any_relayed(const struct mesh *mesh, uint64_t source,
 
 	for (; from != NULL && peer != NULL; peer = topology_next(peer))
 		if (peer != from &&
-		    !(claims(from, peer->name) && claims(peer, source)) &&
+		    !(announces_established(from, peer->name) &&
+			announces_established(peer, source)) &&
 		    test(arg, peer->name))
 			return true;
 	return false;

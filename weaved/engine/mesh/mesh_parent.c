@@ -134,13 +134,14 @@ handle_dialling(struct mesh *mesh, uint32_t type,
 		    now);
 		mesh->redials++;
 		mesh->restarts.begun = now;
-		mesh->dial_last = 0; /* pods wait, so dial without a pause */
+		/* pod traffic is interrupted, so dial immediately */
+		mesh->dial_last = 0;
 	}
 }
 
 /*
  * Gives a connection the parent's answer. If the connection no longer waits for
- * it, lets the parent free the handle or session.
+ * it, asks the parent to free the handle or session.
  */
 static void
 handle_exchange(struct mesh *mesh, uint32_t type,
@@ -170,7 +171,10 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 		    parent_msg->finished2.refusal, now);
 		break;
 	case IMSG_KX3_STARTED:
-		/* An outsider would count our share as a wrong password. */
+		/*
+		 * Do not send our key share to a host of another mesh, which
+		 * would count it as a wrong password.
+		 */
 		if (conn != NULL && conn->shake != NULL &&
 		    mesh_is_outsider(mesh, conn, conn->shake->peer, &reason))
 			connection_end_reason(conn, &reason, now);

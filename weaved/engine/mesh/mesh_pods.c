@@ -1,4 +1,7 @@
-/* Broadcasts the addresses of new pods. A node's name is its nickname. */
+/*
+ * Sends and receives the broadcasts that announce a new pod's address. The name
+ * of a Kubernetes node is the peer's nickname.
+ */
 #include <string.h>
 
 #include "weaved/engine/mesh/mesh_internal.h"

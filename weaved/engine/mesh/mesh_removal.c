@@ -1,4 +1,4 @@
-/* What weaved/engine/engine_removal.c needs of gossip and dialer. */
+/* The mesh's functions for removing a dead peer (engine/engine_removal.c). */
 #include "weaved/engine/mesh/mesh_internal.h"
 
 void

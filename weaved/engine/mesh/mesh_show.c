@@ -7,7 +7,8 @@
 #define WARNINGS_MAX 5 /* maximum number of warnings of one kind */
 /* a path counts as in use for this long after its last frame, ms */
 #define IN_USE 30000
-#define REDIAL_SLACK 15000 /* ms, see refusal_shown() */
+/* time after which a peer's redial counts as overdue, ms */
+#define REDIAL_SLACK 15000
 
 struct show {
 	const struct mesh *mesh;
@@ -23,7 +24,7 @@ struct counting {
 };
 
 static enum ctl_connection_state state_of(const struct connection *, uint64_t);
-static bool is_needless(const struct mesh *, const struct dialer_row *);
+static bool failure_is_harmless(const struct mesh *, const struct dialer_row *);
 static void count_row(void *, const struct dialer_row *);
 static uint32_t age_of(const struct connection *, uint64_t, uint64_t);
 static enum ctl_slot slot_of(const struct mesh *, const struct connection *);
@@ -76,7 +77,7 @@ state_of(const struct connection *conn, uint64_t now)
  * restarting or frames reach it directly through a shortcut.
  */
 static bool
-is_needless(const struct mesh *mesh, const struct dialer_row *row)
+failure_is_harmless(const struct mesh *mesh, const struct dialer_row *row)
 {
 	const struct shortcut *shortcut =
 	    shortcut_find(&mesh->paths, row->expected);
@@ -94,7 +95,7 @@ count_row(void *arg, const struct dialer_row *row)
 	const struct counting *counting = arg;
 
 	counting->status->connections[row->state] +=
-	    !is_needless(counting->mesh, row);
+	    !failure_is_harmless(counting->mesh, row);
 }
 
 void
@@ -141,6 +142,7 @@ mesh_show_status(
 	}
 }
 
+/* Returns the seconds since "then", including the time spent in suspend. */
 static uint32_t
 age_of(const struct connection *conn, uint64_t then, uint64_t now)
 {
@@ -176,7 +178,7 @@ describe_keys(const struct show *show, const struct connection *conn,
 	const struct rekey *rekey = &conn->rekey;
 	uint64_t now = show->now;
 	uint64_t at = connection_key_time(conn, now);
-	bool renews = conn->version == WIRE_VERSION_NEW;
+	bool rekeys = conn->version == WIRE_VERSION_NEW;
 
 	row->has_key = conn->encrypted;
 	if (!conn->encrypted)
@@ -186,8 +188,8 @@ describe_keys(const struct show *show, const struct connection *conn,
 	row->key_age = row->auth_age;
 	row->rekey_in = CTL_RETRY_NEVER;
 	strlcpy(
-	    row->exchange, renews ? "cpace" : "x25519", sizeof(row->exchange));
-	if (!renews)
+	    row->exchange, rekeys ? "cpace" : "x25519", sizeof(row->exchange));
+	if (!rekeys)
 		return;
 	row->epoch = rekey->epoch;
 	row->key_age = age_of(conn, rekey->since, now);
@@ -250,7 +252,7 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	const struct show *show = arg;
 	struct ctl_connection row;
 
-	if (is_needless(show->mesh, from))
+	if (failure_is_harmless(show->mesh, from))
 		return;
 	memset(&row, 0, sizeof(row));
 	row.state = from->state;
@@ -529,6 +531,7 @@ show_counters(const struct show *show)
 	show_counter(show, "mesh.channels.relayed", mesh->gossip.nchannels);
 }
 
+/* Warns of neighbours whose frames use the TCP fallback. */
 static void
 show_by_tcp(const struct show *show)
 {
@@ -553,6 +556,7 @@ show_by_tcp(const struct show *show)
 	}
 }
 
+/* Warns of paths that are in use and have persistent packet loss. */
 static void
 show_losses(const struct show *show)
 {
@@ -560,26 +564,28 @@ show_losses(const struct show *show)
 	const struct paths *paths = &show->mesh->paths;
 	char name[PEERNAME_STRLEN];
 	struct connection *conn;
-	struct estimates both;
+	struct estimates estimates;
 	struct reason warning;
 	struct ctl_path path;
 	size_t n = 0;
-	bool loses;
+	bool lossy;
 
 	RB_FOREACH(conn, connection_tree, &tree) {
-		if (!path_measure(paths, conn, &both, show->now) ||
-		    both.active == 0 || show->now > both.active + IN_USE)
+		if (!path_measure(paths, conn, &estimates, show->now) ||
+		    estimates.active == 0 ||
+		    show->now > estimates.active + IN_USE)
 			continue;
 		path_describe(paths, conn->features.name, &path);
-		loses = path.kind == CTL_PATH_DIRECT
-		    ? estimate_keeps_losing(&both.direct) || both.frame_loss > 0
-		    : estimate_keeps_losing(&both.fallback);
-		/* A full queue drops packets, so that TCP slows down. */
+		lossy = path.kind == CTL_PATH_DIRECT
+		    ? estimate_keeps_losing(&estimates.direct) ||
+			estimates.frame_loss > 0
+		    : estimate_keeps_losing(&estimates.fallback);
+		/* Loss at a full queue is congestion, not a fault. */
 		if (estimate_queues(path.kind == CTL_PATH_DIRECT
-			    ? &both.direct
-			    : &both.fallback))
+			    ? &estimates.direct
+			    : &estimates.fallback))
 			continue;
-		if (!loses || n++ >= WARNINGS_MAX)
+		if (!lossy || n++ >= WARNINGS_MAX)
 			continue;
 		reason_set_detail(&warning, CAUSE_PATH_LOSES, "%s(%s)",
 		    peername_format(path.peer, name), path.nickname);
@@ -597,7 +603,7 @@ show_proving(const struct show *show)
 {
 	struct neighbour_tree tree = show->mesh->neighbours;
 	struct connection *conn;
-	bool waits = false;
+	bool pending = false;
 
 	RB_FOREACH(conn, neighbour_tree, &tree) {
 		if (slot_of(show->mesh, conn) != CTL_SLOT_PREVIOUS)
@@ -605,9 +611,9 @@ show_proving(const struct show *show)
 		if (conn->reauth.result == KX3_PASSWORD ||
 		    conn->version != WIRE_VERSION_NEW)
 			return;
-		waits = true;
+		pending = true;
 	}
-	if (waits && show->now < show->mesh->proofs_due)
+	if (pending && show->now < show->mesh->proofs_due)
 		show->found(show->arg, REASON(PASSWORD_PROVING));
 }
 
@@ -644,7 +650,10 @@ static bool
 has_other_password(const struct mesh *mesh, const struct connection *conn,
     struct reason *warning)
 {
-	/* If we have a newer password, the peer may well accept that one. */
+	/*
+	 * Ignore WIRE_REVOKED if the connection uses our secondary password and
+	 * re-authentication has succeeded: the peer may accept our primary one.
+	 */
 	bool revoked = conn->reauth.revoked > 0 &&
 	    (slot_of(mesh, conn) == CTL_SLOT_PRIMARY ||
 		conn->reauth.result != KX3_DONE);

@@ -1,4 +1,7 @@
-/* Timers of the mesh. */
+/*
+ * mesh_tick() runs the mesh's timers and deferred work. Each tick_*() function
+ * does its part if that is due, and returns when it is due next, or UINT64_MAX.
+ */
 #include <stdlib.h>
 
 #include "common/ratelimit.h"
@@ -64,8 +67,8 @@ mesh_tick(struct mesh *mesh, uint64_t now)
 }
 
 /*
- * If the time "due" of a connection has come, adds the connection to
- * mesh->changed, and also those that are due soon.
+ * Adds the connections whose timer has expired to mesh->changed. Also adds
+ * those that expire within CONNECTION_SLACK, to save wake-ups.
  */
 static void
 mark_due(struct mesh *mesh, uint64_t now)
@@ -150,6 +153,7 @@ tick_connections(struct mesh *mesh, uint64_t now)
 	return conn == NULL ? UINT64_MAX : conn->due;
 }
 
+/* Removes unreachable peers from the topology. */
 static uint64_t
 tick_collect(struct mesh *mesh, uint64_t now)
 {
@@ -212,6 +216,7 @@ tick_routes(struct mesh *mesh, uint64_t now)
 	return UINT64_MAX;
 }
 
+/* Announces the topology records that mesh_announce() has queued. */
 static uint64_t
 tick_update(struct mesh *mesh, uint64_t now)
 {
@@ -226,6 +231,7 @@ tick_update(struct mesh *mesh, uint64_t now)
 	return UINT64_MAX;
 }
 
+/* Lists the existing connections for the dialer. The caller frees the list. */
 static struct dialer_held *
 list_held(const struct mesh *mesh, size_t *count)
 {

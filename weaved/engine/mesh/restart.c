@@ -1,3 +1,12 @@
+/*
+ * Graceful restart; see restart.h.
+ *
+ * A stopping daemon sends DELTA_STOP. Its neighbours then wait GRACE ms for it,
+ * and answer the new daemon's connection with DELTA_RESTART_ACK. If that says
+ * that they have kept the old connection in their records, the new daemon stays
+ * quiet: it announces its record only when all neighbours are back, or after
+ * QUIET ms.
+ */
 #include <sys/param.h>
 
 #include "weaved/engine/mesh/mesh_internal.h"
@@ -5,7 +14,7 @@
 /* Times in ms. discovery_spread() is added to the first two. */
 #define GRACE 5000 /* how long we wait for a neighbour that has stopped */
 #define QUIET 3000 /* longest time that we hold back our own record */
-#define REJOIN 2000 /* see mesh_is_rejoining() */
+#define REJOIN 2000 /* longest time for which mesh_is_rejoining() is true */
 
 /* flags in DELTA_RESTART_ACK */
 #define RESTART_ACK_KEPT 0x01

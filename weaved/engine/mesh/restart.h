@@ -1,24 +1,25 @@
 /*
  * Graceful restart (docs/protocol.md 10). The neighbours of a daemon that
  * restarts leave the connection in their topology records. The new daemon
- * announces its own record only when it has its neighbours back. So one record
- * changes once, where otherwise every record would change three times.
+ * announces its own record only when it has its neighbours back. So a restart
+ * changes one record once, instead of every record three times.
  */
 #ifndef ENGINE_MESH_RESTART_H
 #define ENGINE_MESH_RESTART_H
 
 #include "weaved/engine/mesh/paths/paths.h"
 
-#define RESTARTS_MAX 64 /* further neighbours that stop count as gone */
+/* maximum number of restarting neighbours that we wait for */
+#define RESTARTS_MAX 64
 
 /* A neighbour whose daemon has stopped. */
 struct awaited {
 	uint64_t peer;
 	uint64_t uid; /* UID of the daemon that has stopped */
-	uint64_t until;
-	struct endpoint at;
+	uint64_t until; /* end of the grace period */
+	struct endpoint at; /* where the peer could be dialled */
 	bool kept; /* our record still has the old connection */
-	bool by_tcp;
+	bool by_tcp; /* the old connection used the TCP fallback */
 };
 
 struct restarts {
@@ -26,8 +27,8 @@ struct restarts {
 	size_t count;
 	/* The other fields are about this host's own restart. */
 	uint64_t begun; /* when we dialled our previous neighbours */
-	bool quiet; /* we hold back our record */
-	bool over; /* it is too late to become quiet */
+	bool quiet; /* we do not announce our own record yet */
+	bool over; /* end_quiet() has run, so "quiet" stays false */
 	bool joined; /* a connection has been established */
 };
 

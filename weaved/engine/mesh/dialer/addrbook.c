@@ -1,3 +1,6 @@
+/*
+ * The address book; see addrbook.h. It is an array with the newest entry first.
+ */
 #include "weaved/engine/mesh/dialer/addrbook.h"
 
 #include <sys/param.h>
@@ -45,6 +48,7 @@ addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
 		}
 		drop_at(book, i);
 	} else if (book->count == ADDRBOOK_MAX) {
+		/* Drop the oldest absent host, or else the oldest host. */
 		while (i > 0 && !absent(arg, book->entries[i - 1].peer))
 			i--;
 		drop_at(book, (i > 0 ? i : book->count) - 1);
@@ -83,8 +87,8 @@ addrbook_find_at(const struct addrbook *book, struct endpoint at)
 }
 
 /*
- * The entry stays if an outsider has its address, because the peer may answer
- * at the address of another entry.
+ * If an outsider answers, the entry is paused but kept, so that its peer is
+ * still accepted at the address of another entry.
  */
 void
 addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
@@ -171,7 +175,7 @@ addrbook_parse(
 		const char *end = memchr(text + at, '\n', len - at);
 		char line[LINE_MAX_LEN] = "";
 
-		if (end == NULL) /* the file was cut, perhaps inside a port */
+		if (end == NULL) /* truncated, perhaps in a port number */
 			return;
 		if ((n = (size_t)(end - text) - at) < sizeof(line))
 			memcpy(line, text + at, n);

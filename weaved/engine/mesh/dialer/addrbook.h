@@ -1,17 +1,19 @@
 /*
- * The address book: where each neighbour was last connected. It outlives the
- * daemon, so that the mesh depends on no target. A host that is in the book but
- * not in the topology is dialled until the operator removes or evicts it.
+ * The address book stores the address at which each neighbour was last
+ * connected. It is kept on disk, so that a restarted host can rejoin even if
+ * all its targets are gone. A host that is in the book but not in the topology
+ * (an absent host) is dialled until the operator removes or evicts it.
  *
- * An address is not a host: it may be an outsider's by now. So such a dial
- * accepts only a peer that is in the book or in the topology.
+ * The address may since have been given to a host of another mesh (an
+ * outsider). So such a dial accepts only a peer that is in the book or in the
+ * topology.
  *
- * Only established connections make entries. Gossip does not, because a member
- * could then make all others dial any address for ever.
+ * Only established connections create entries. Gossip does not, because a
+ * member could then make all others dial any address for ever.
  *
- * The dials go round the book under one timer, so their rate does not grow with
- * the number of dead hosts. As a file, the book is text: a line with the hash
- * of the configured peers, then a line "PEER-ID ADDRESS:PORT" for each host.
+ * One timer dials the entries round-robin, so the rate of dials does not grow
+ * with the number of dead hosts. The file is text: a line with the hash of the
+ * configured peers, then a line "PEER-ID ADDRESS:PORT" for each host.
  */
 #ifndef ENGINE_MESH_DIALER_ADDRBOOK_H
 #define ENGINE_MESH_DIALER_ADDRBOOK_H
@@ -29,7 +31,7 @@
 /* The same for a host without neighbours. */
 #define ADDRBOOK_STEP_ALONE 200
 #define ADDRBOOK_ROUND_ALONE 4000
-/* Pause after a wrong password, so that we earn no penalty, ms. */
+/* Pause after a wrong password, so that the peer does not lock us out, ms. */
 #define ADDRBOOK_REFUSED 120000
 /* A host that refuses us this often without showing its ID is an outsider. */
 #define ADDRBOOK_REFUSALS_MAX 3
@@ -39,7 +41,8 @@ struct addrbook {
 		uint64_t peer;
 		struct endpoint at;
 		uint64_t paused_until; /* UINT64_MAX if an outsider is there */
-		unsigned refusals; /* by a host that did not show its ID */
+		/* refusals by a host that did not send its ID */
+		unsigned refusals;
 		/* The last failure, and whether the peer had shown its ID. */
 		enum cause cause;
 		char detail[80];
@@ -54,7 +57,10 @@ struct addrbook {
 /* Returns true if the peer is to be dialled, because it is unreachable. */
 typedef bool addrbook_absent(const void *arg, uint64_t peer);
 
-/* Also drops absent hosts at this address, which the peer has taken over. */
+/*
+ * Adds or updates the peer's entry. Drops the entries of absent hosts at the
+ * same address, because the peer has taken that address over.
+ */
 void addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
     addrbook_absent *absent, const void *arg);
 /* Drops the entry of this peer, and all entries at this address. */

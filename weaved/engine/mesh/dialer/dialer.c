@@ -55,7 +55,7 @@
 
 static struct attempt *attempt_by_dial(
     const struct dialer *dialer, uint32_t dial);
-static struct attempt *attempt_want(
+static struct attempt *attempt_get(
     struct dialer *dialer, struct endpoint at, uint64_t now);
 static void attempt_drop(struct dialer *dialer, struct attempt *attempt);
 static void attempt_restart(struct attempt *attempt, uint64_t now);
@@ -82,13 +82,13 @@ static void want_found(struct dialer *dialer, const struct dialer_found *found,
     struct attempt **next, uint64_t now);
 static void find_wanted(
     struct dialer *dialer, const struct dialer_view *view, uint64_t now);
-static const struct dialer_held *peer_held(
+static const struct dialer_held *connection_of_peer(
     const struct dialer_view *view, uint64_t peer);
 static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
     bool targeted, uint64_t now);
 static void cap_backoff(struct dialer *dialer, uint64_t now);
 static void drop_unwanted(struct dialer *dialer);
-static bool is_held(const struct dialer_view *, struct ipaddr, bool);
+static bool is_connected_at(const struct dialer_view *, struct ipaddr, bool);
 static void want_target(struct dialer *dialer, struct dialer_target *target,
     const struct dialer_view *view, uint64_t now);
 
@@ -181,8 +181,11 @@ attempt_resume(struct attempt *attempt, uint64_t now)
 	reason_set(&attempt->reason, CAUSE_NONE);
 }
 
+/*
+ * Finds or creates the entry of this address. Returns NULL if there is no room.
+ */
 static struct attempt *
-attempt_want(struct dialer *dialer, struct endpoint at, uint64_t now)
+attempt_get(struct dialer *dialer, struct endpoint at, uint64_t now)
 {
 	struct attempt *attempt = dialer_attempt_at(dialer, at);
 
@@ -217,7 +220,7 @@ void
 dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
     uint32_t wait, uint64_t now)
 {
-	struct attempt *attempt = attempt_want(dialer, at, now);
+	struct attempt *attempt = attempt_get(dialer, at, now);
 
 	if (attempt == NULL || attempt->try_at == DIALER_NEVER ||
 	    (attempt->state != ATTEMPT_WAITING &&
@@ -248,7 +251,7 @@ dialer_recall(
 			attempt->interval =
 			    MIN(attempt->interval, DIALER_BACKOFF_RECALLED);
 		}
-	} else if ((attempt = attempt_want(dialer, at, now)) != NULL) {
+	} else if ((attempt = attempt_get(dialer, at, now)) != NULL) {
 		attempt->once = attempt->recalled = true;
 		attempt->once_peer = peer;
 	}
@@ -266,7 +269,7 @@ void
 dialer_invite(
     struct dialer *dialer, struct endpoint at, bool anybody, uint64_t now)
 {
-	struct attempt *attempt = attempt_want(dialer, at, now);
+	struct attempt *attempt = attempt_get(dialer, at, now);
 
 	if (attempt == NULL || attempt->state == ATTEMPT_CONNECTED)
 		return;
@@ -420,6 +423,7 @@ nobody_answered(const struct reason *reason)
 	    reason->cause == CAUSE_LOST || reason->cause == CAUSE_CLOSED_HEADER;
 }
 
+/* Records the failure, and schedules the next dial by the rules at the top. */
 static void
 attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 {
@@ -521,7 +525,7 @@ dialer_is_second(const struct dialer *dialer, uint32_t dial)
 }
 
 static const struct dialer_held *
-peer_held(const struct dialer_view *view, uint64_t peer)
+connection_of_peer(const struct dialer_view *view, uint64_t peer)
 {
 	if (peer == PEERNAME_UNKNOWN)
 		return NULL;
@@ -534,16 +538,22 @@ peer_held(const struct dialer_view *view, uint64_t peer)
 
 /* Returns true if a peer is connected at this address. */
 static bool
-is_held(const struct dialer_view *view, struct ipaddr addr, bool inbound)
+is_connected_at(
+    const struct dialer_view *view, struct ipaddr addr, bool inbound_only)
 {
 	for (size_t i = 0; i < view->nheld; i++)
-		if (!(inbound && view->held[i].outbound) &&
+		if (!(inbound_only && view->held[i].outbound) &&
 		    view->held[i].peer != PEERNAME_UNKNOWN &&
 		    ipaddr_equal(view->held[i].remote.addr, addr))
 			return true;
 	return false;
 }
 
+/*
+ * Marks the target's addresses as wanted. Skips an address from which a peer
+ * has connected to us, unless the target names a port. Skips IPv6 addresses
+ * while one of the target's IPv4 addresses is connected.
+ */
 static void
 want_target(struct dialer *dialer, struct dialer_target *target,
     const struct dialer_view *view, uint64_t now)
@@ -554,13 +564,13 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 
 	for (size_t i = 0; i < target->naddrs && target->has_ipv4; i++)
 		by_ipv4 |= ipaddr_is_ipv4(target->addrs[i]) &&
-		    is_held(view, target->addrs[i], false);
+		    is_connected_at(view, target->addrs[i], false);
 	for (size_t i = 0; i < target->naddrs; i++) {
 		bool ipv6 = ipaddr_is_ipv6(target->addrs[i]);
 
 		at.addr = target->addrs[i];
 		at.port = target->port != 0 ? target->port : dialer->port;
-		attempt = attempt_want(dialer, at, now);
+		attempt = attempt_get(dialer, at, now);
 		if (attempt == NULL)
 			continue;
 		attempt->targeted = true;
@@ -569,7 +579,8 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 			attempt->known = true;
 		else
 			attempt->owner = target;
-		if ((target->port != 0 || !is_held(view, at.addr, true)) &&
+		if ((target->port != 0 ||
+			!is_connected_at(view, at.addr, true)) &&
 		    !(ipv6 && by_ipv4))
 			attempt->wanted = true;
 		if (target->restart && attempt->state != ATTEMPT_DIALLING &&
@@ -629,7 +640,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 		if (dialer->nattempts >= DIALER_FOUND_MAX &&
 		    !drop_least_reliable(dialer, next))
 			return;
-		attempt = attempt_want(dialer, found->at, now);
+		attempt = attempt_get(dialer, found->at, now);
 		if (attempt == NULL)
 			return;
 		if (found->wait > 0)
@@ -643,6 +654,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 	attempt->expected = found->peer;
 }
 
+/* Recomputes which addresses should be dialled. */
 static void
 find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 {
@@ -681,13 +693,13 @@ find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 	 */
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
 		if (attempt->once &&
-		    peer_held(view, attempt->once_peer) != NULL)
+		    connection_of_peer(view, attempt->once_peer) != NULL)
 			attempt->once = false;
-		if ((held = peer_held(view, attempt->bound)) != NULL &&
+		if ((held = connection_of_peer(view, attempt->bound)) != NULL &&
 		    !ipaddr_equal(held->remote.addr, attempt->at.addr))
 			/* the peer has moved */
 			attempt->bound = PEERNAME_UNKNOWN;
-		held = peer_held(view, attempt->peer);
+		held = connection_of_peer(view, attempt->peer);
 		if (held != NULL)
 			attempt_identify(attempt, held, now);
 		else if (attempt->identify_at != 0) {
@@ -759,7 +771,7 @@ attempt_yields(
     struct attempt *attempt, const struct dialer_view *view, uint64_t now)
 {
 	if (!attempt->targeted && !attempt->once &&
-	    peer_held(view, attempt->expected) != NULL) {
+	    connection_of_peer(view, attempt->expected) != NULL) {
 		attempt->try_at = now + DIALER_YIELD;
 		return true;
 	}
@@ -804,6 +816,10 @@ attempt_due(struct dialer *dialer, struct attempt *attempt,
 	return true;
 }
 
+/*
+ * Dials the addresses that are due: those of targets if "targeted" is true,
+ * otherwise all others. Returns the time of the next dial.
+ */
 static uint64_t
 dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
     uint64_t now)
@@ -829,6 +845,7 @@ dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
 		if (attempt->state != ATTEMPT_WAITING)
 			continue;
 		at = attempt_time(attempt);
+		/* The dial is still due, so it waits for a DNS look-up. */
 		if (at <= now)
 			at = now + DIALER_RESOLVE;
 		if (at < next)
@@ -844,7 +861,7 @@ dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
 static void
 cap_backoff(struct dialer *dialer, uint64_t now)
 {
-	uint32_t most =
+	uint32_t cap =
 	    (uint32_t)MAX(DIALER_ALONE, dialer->ntargets * DIALER_ALONE_EACH);
 	struct dialer_target *target;
 	struct attempt *attempt;
@@ -854,13 +871,13 @@ cap_backoff(struct dialer *dialer, uint64_t now)
 		    nobody_answered(&attempt->reason) &&
 		    attempt->state == ATTEMPT_WAITING &&
 		    attempt->try_at != DIALER_NEVER &&
-		    attempt->try_at > now + most)
+		    attempt->try_at > now + cap)
 			attempt->try_at =
-			    now + most - randombytes_uniform(most / 2);
+			    now + cap - randombytes_uniform(cap / 2);
 	TAILQ_FOREACH(target, &dialer->targets, entry)
-		if (target->try_at > now + most)
+		if (target->try_at > now + cap)
 			target->try_at =
-			    now + most - randombytes_uniform(most / 2);
+			    now + cap - randombytes_uniform(cap / 2);
 }
 
 uint64_t

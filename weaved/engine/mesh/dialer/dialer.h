@@ -25,8 +25,10 @@
  * cannot dial us, so only we can restore the connection.
  */
 #define DIALER_BACKOFF_RECONNECT 100
+/* longest retry interval, ms */
 #define DIALER_BACKOFF_MAX 360000
-#define DIALER_BACKOFF_RECALLED 30000 /* longest one after dialer_recall() */
+/* longest retry interval after dialer_recall(), ms */
+#define DIALER_BACKOFF_RECALLED 30000
 /*
  * Longest backoff of a host without a neighbour, whose uplink may come up at
  * any time, ms: DIALER_ALONE, or DIALER_ALONE_EACH for each target if that is
@@ -180,7 +182,10 @@ void dialer_free(struct dialer *dialer);
 int dialer_target_add(
     struct dialer *dialer, uint32_t id, const char *text, uint64_t now);
 void dialer_target_remove(struct dialer *dialer, uint32_t id);
-/* Records that "peer forget" would end the dials of this target for good. */
+/*
+ * Marks a target that only "weavectl peer add" has named, so that "peer forget"
+ * can remove it permanently.
+ */
 void dialer_target_mark_added(struct dialer *dialer, uint32_t id);
 /*
  * Writes the ids of up to "max" targets at which this peer answered last. If no
@@ -190,7 +195,10 @@ void dialer_target_mark_added(struct dialer *dialer, uint32_t id);
  */
 void dialer_targets_of(const struct dialer *dialer, uint64_t peer,
     struct endpoint at, uint32_t *ids, size_t max);
-/* Call this when the address book drops the peer that it had at "at". */
+/*
+ * Records which peer had this address, for dialer_targets_of(). Call this when
+ * the address book drops the peer.
+ */
 void dialer_remember(struct dialer *dialer, struct endpoint at, uint64_t peer);
 /* Gets the i-th address of a target. Returns false after the last one. */
 bool dialer_target_address(
@@ -221,9 +229,10 @@ void dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
     uint32_t wait, uint64_t now);
 
 /*
- * Like dialer_redial(), for an absent host of the address book. Such hosts may
- * be dead for long, so dialer_show() omits the dial. An address that is dialled
- * anyway gets a shorter backoff, if nobody has answered there.
+ * Like dialer_redial(), for an absent host of the address book. Such a host may
+ * have been down for a long time, so dialer_show() omits the dial. If the
+ * dialer already has the address, and nobody has answered there, this only
+ * shortens its backoff.
  */
 void dialer_recall(
     struct dialer *dialer, struct endpoint at, uint64_t peer, uint64_t now);
@@ -231,7 +240,7 @@ void dialer_recall(
 bool dialer_is_recalling(const struct dialer *dialer, struct endpoint at);
 /*
  * Dials an address like a target, but only for CTL_INVITE_MS or until it is
- * connected. With "anybody", the dial may introduce any peer.
+ * connected. If "anybody" is true, any peer that answers is accepted.
  */
 void dialer_invite(
     struct dialer *dialer, struct endpoint at, bool anybody, uint64_t now);
@@ -250,8 +259,8 @@ bool dialer_address(
     const struct dialer *dialer, uint32_t dial, struct endpoint *at);
 /*
  * Returns true if this peer, which has answered the dial, is to be accepted
- * even if we do not know it. A target may introduce any peer. A redial may
- * introduce only the peer that it names, if it names one.
+ * even if we do not know it. At a target's address, any peer is accepted. A
+ * redial that names a peer accepts only that peer.
  */
 bool dialer_may_introduce(
     const struct dialer *dialer, uint32_t dial, uint64_t peer);

@@ -37,8 +37,8 @@ struct dialer_target {
 	bool restart;
 	bool added; /* see dialer_target_mark_added() */
 	bool resolving;
-	uint64_t asked_at;
-	uint64_t usable_until;
+	uint64_t asked_at; /* when the last look-up began */
+	uint64_t usable_until; /* after this time, look up the name again */
 	/*
 	 * when to look up the host name next; not used once an address of the
 	 * host is known
@@ -52,12 +52,13 @@ struct dialer_target {
 	char error[128];
 };
 
+/* The dialling state of one address and port; see the top of dialer.c. */
 struct attempt {
 	RB_ENTRY(attempt) entry;
 	struct endpoint at;
 	enum attempt_state state;
-	uint64_t try_at;
-	uint64_t interval;
+	uint64_t try_at; /* time of the next dial, or DIALER_NEVER */
+	uint64_t interval; /* current backoff interval, ms */
 	uint32_t dial; /* id of the dial, valid while dialling or connected */
 	uint64_t peer; /* the peer that last answered at this address */
 	/*
@@ -66,7 +67,10 @@ struct attempt {
 	 */
 	uint64_t identify_at;
 	uint64_t identify_wait;
-	uint64_t bound; /* the last established peer, and our address then */
+	/*
+	 * peer of the last established connection here, and its local address
+	 */
+	uint64_t bound;
 	struct ipaddr local;
 	/* accept the peer that answers, even if the topology lacks it */
 	bool may_introduce;
@@ -83,7 +87,7 @@ struct attempt {
 	uint64_t retry_at; /* when to dial again if both passwords fail */
 	bool once; /* dial the address once, even if "wanted" is false */
 	bool recalled; /* dialer_recall() or dialer_invite() has added it */
-	uint64_t once_peer;
+	uint64_t once_peer; /* the peer that this dial expects, if any */
 	uint64_t once_next; /* ignore dialer_redial() until this time */
 	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
 	uint64_t expected;
@@ -93,9 +97,9 @@ struct attempt {
 	bool sought; /* the current dial counts towards the limit view->seek */
 	/* set by find_wanted() if this address should be dialled */
 	bool wanted;
-	bool targeted;
-	bool added; /* a target with that mark has this address */
-	bool invited;
+	bool targeted; /* a target has this address */
+	bool added; /* see dialer_target_mark_added() */
+	bool invited; /* invited_until has not passed */
 	bool known; /* the address does not come from looking up a host name */
 	/* the target whose host name resolved to this address */
 	struct dialer_target *owner;

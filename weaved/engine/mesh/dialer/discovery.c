@@ -44,15 +44,15 @@
  * Applies only if there are more peers than connection-limit allows.
  */
 #define CONNS_SCANNED 4
-#define GOAL_MIN \
-	4 /* lowest discovery_goal(), unless connection-limit is lower */
+/* lowest discovery_goal(), unless connection-limit is lower */
+#define GOAL_MIN 4
 
 static bool dials_first(uint64_t, uint64_t);
 static bool has_enough(const struct mesh *);
 static bool is_far(const struct mesh *, const struct topology_peer *);
 static bool any_far(struct mesh *);
 static uint32_t wait_for(const struct mesh *, const struct topology_peer *);
-static void add(struct mesh *, const struct topology_conn *, uint32_t);
+static void add_address(struct mesh *, const struct topology_conn *, uint32_t);
 static void add_peer(struct mesh *, const struct topology_peer *, bool);
 static void add_placeholder(struct mesh *, const struct topology_peer *);
 static void add_unknown(struct mesh *, const struct topology_peer *);
@@ -126,8 +126,9 @@ wait_for(const struct mesh *mesh, const struct topology_peer *peer)
 	    : spread + HEAD_START + wait;
 }
 
+/* Adds the remote address of a gossiped connection to mesh->found. */
 static void
-add(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
+add_address(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 {
 	struct dialer_found *found = &mesh->found[mesh->nfound];
 	struct endpoint at;
@@ -159,8 +160,8 @@ add(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 static void
 add_peer(struct mesh *mesh, const struct topology_peer *peer, bool neighbours)
 {
-	bool any = discovery_is_crowded(mesh);
-	size_t most = any ? CONNS_SCANNED : peer->nconns;
+	bool crowded = discovery_is_crowded(mesh);
+	size_t most = crowded ? CONNS_SCANNED : peer->nconns;
 	uint32_t wait = wait_for(mesh, peer);
 
 	for (size_t i = 0; i < peer->nconns && i < most; i++) {
@@ -168,11 +169,11 @@ add_peer(struct mesh *mesh, const struct topology_peer *peer, bool neighbours)
 		    topology_find(mesh->topology, peer->conns[i].peer);
 		const struct topology_conn *conn;
 
-		if (far == NULL || (!any && (far->held > 0) != neighbours))
+		if (far == NULL || (!crowded && (far->held > 0) != neighbours))
 			continue;
 		conn = topology_conn_find(far, peer->name);
 		if (conn != NULL)
-			add(mesh, conn, wait);
+			add_address(mesh, conn, wait);
 	}
 }
 
@@ -193,7 +194,7 @@ add_placeholder(struct mesh *mesh, const struct topology_peer *peer)
 
 		if (conn == NULL)
 			continue;
-		add(mesh, conn, wait_for(mesh, peer));
+		add_address(mesh, conn, wait_for(mesh, peer));
 		return;
 	}
 }
@@ -208,7 +209,7 @@ add_unknown(struct mesh *mesh, const struct topology_peer *neighbour)
 	for (size_t i = 0; i < neighbour->nconns; i++)
 		if (topology_find(mesh->topology, neighbour->conns[i].peer) ==
 		    NULL)
-			add(mesh, &neighbour->conns[i], 0);
+			add_address(mesh, &neighbour->conns[i], 0);
 }
 
 /*

@@ -1,3 +1,4 @@
+/* Parses and encodes the header of gossip messages; see envelope.h. */
 #include <string.h>
 
 #include "common/addr.h"
@@ -7,7 +8,7 @@
 static bool next_value(struct gob_decoder *, const struct gob_schema *);
 static bool next_name(struct gob_decoder *, uint64_t *, struct envelope *);
 static bool next_channel(struct gob_decoder *, struct envelope *);
-static bool next_addresses(
+static bool parse_header(
     struct gob_decoder *, const uint8_t *, size_t, struct envelope *);
 static bool next_data(struct gob_decoder *, struct envelope *);
 
@@ -52,7 +53,7 @@ next_data(struct gob_decoder *dec, struct envelope *env)
 }
 
 static bool
-next_addresses(struct gob_decoder *dec, const uint8_t *message, size_t len,
+parse_header(struct gob_decoder *dec, const uint8_t *message, size_t len,
     struct envelope *env)
 {
 	memset(env, 0, sizeof(*env));
@@ -71,7 +72,7 @@ envelope_parse(const uint8_t *message, size_t len, struct envelope *env)
 {
 	struct gob_decoder dec;
 
-	return next_addresses(&dec, message, len, env) &&
+	return parse_header(&dec, message, len, env) &&
 	    (env->tag == WIRE_GOSSIP_UNICAST || next_data(&dec, env));
 }
 
@@ -80,7 +81,7 @@ envelope_parse_data(const uint8_t *message, size_t len, struct envelope *env)
 {
 	struct gob_decoder dec;
 
-	return next_addresses(&dec, message, len, env) && next_data(&dec, env);
+	return parse_header(&dec, message, len, env) && next_data(&dec, env);
 }
 
 bool

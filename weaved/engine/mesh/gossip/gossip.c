@@ -1,3 +1,9 @@
+/*
+ * The sending side of gossip; gossip.h describes the queues. gossip_pass_on()
+ * chooses the neighbours, enqueue() merges the data into the queue of each, and
+ * gossip_drain() encodes queued items as the connection's output buffer
+ * empties. While the routes are out of date, messages wait in a deferred queue.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,10 +43,10 @@ static bool send_blob(struct mesh *, struct connection *, struct gossip_item *);
 static bool send_state(
     struct mesh *, struct connection *, const struct gossip_item *);
 static struct gossip_item *next_item(const struct connection *);
-static uint32_t pick(void *, uint32_t);
+static uint32_t random_below(void *, uint32_t);
 
 static uint32_t
-pick(void *arg, uint32_t bound)
+random_below(void *arg, uint32_t bound)
 {
 	return randombytes_uniform(bound);
 }
@@ -284,7 +290,7 @@ pass_gossip(struct mesh *mesh, struct channel *channel, uint64_t except,
 	size_t i, n;
 
 	n = routes_random_neighbours(
-	    mesh->routes, except, pick, NULL, hops, HOPS_MAX);
+	    mesh->routes, except, random_below, NULL, hops, HOPS_MAX);
 	mesh->gossip.passing = true;
 	for (i = 0; i < n; i++)
 		enqueue_to(mesh, hops[i], channel, WIRE_GOSSIP, 0, payload);
@@ -440,7 +446,7 @@ send_to_neighbours(struct mesh *mesh, uint64_t now)
 	payload.names = names;
 	payload.blob = NULL;
 	n = routes_random_neighbours(
-	    mesh->routes, 0, pick, NULL, hops, HOPS_MAX);
+	    mesh->routes, 0, random_below, NULL, hops, HOPS_MAX);
 	while (n-- > 0) {
 		struct connection *conn = mesh_connection_to(mesh, hops[n]);
 
@@ -670,6 +676,7 @@ send_names(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
 	return item->names.count == 0;
 }
 
+/* Sends the current data of our own channel. Returns true: the item is done. */
 static bool
 send_state(
     struct mesh *mesh, struct connection *conn, const struct gossip_item *item)
@@ -687,6 +694,7 @@ send_state(
 	return true;
 }
 
+/* Sends the item's oldest blob. Returns true if none is left. */
 static bool
 send_blob(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
 {

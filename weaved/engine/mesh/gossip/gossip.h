@@ -21,7 +21,7 @@
 #include "weaved/engine/mesh/gossip/surrogate.h"
 #include "weaved/engine/topology/delta.h"
 
-#define GOSSIP_INTERVAL 30000
+#define GOSSIP_INTERVAL 30000 /* ms between rounds of periodic gossip */
 /* ms until we repeat an unchanged topology to a neighbour */
 #define GOSSIP_REPEAT 600000
 /* maximum number of channels that we do not use, but whose data we pass on */
@@ -52,7 +52,7 @@
 #define GOSSIP_DEFERRED_BYTES (32u << 20)
 
 #define GOSSIP_NAMES 1 /* index of "nameserver" in gossip.channels */
-#define GOSSIP_SKEWED_MAX 16
+#define GOSSIP_SKEWED_MAX 16 /* size of gossip.skewed */
 
 struct mesh;
 
@@ -109,7 +109,7 @@ struct gossip_encoded {
 
 struct gossip {
 	struct channel topology;
-	/* We read these two, and pass them on like any other. */
+	/* channels that this host both reads and relays */
 	struct channel multicast, pods;
 	/*
 	 * the channel that this host handles; its name is empty if there is
@@ -133,15 +133,15 @@ struct gossip {
 	const struct mesh_names *names; /* NULL if we only pass names on */
 	/* the latest Weave Net routers whose clocks were far from ours */
 	uint64_t skewed[GOSSIP_SKEWED_MAX];
-	size_t nskewed; /* total; the oldest is overwritten */
+	size_t nskewed; /* number ever added; the array is a ring buffer */
 	struct surrogate *seen;
 	struct gossip_queue deferred;
 	size_t ndeferred;
 	size_t deferred_bytes;
 	uint64_t periodic; /* time of the next periodic gossip */
 	/*
-	 * told[0] is the last message that we encoded in the format of Weave
-	 * Net, told[1] the last one that we encoded as a topology delta
+	 * encoded[0] is the last message that we encoded in the format of Weave
+	 * Net, encoded[1] the last one that we encoded as a topology delta
 	 */
 	struct gossip_encoded encoded[2];
 
@@ -172,7 +172,10 @@ bool gossip_receive(struct mesh *mesh, struct connection *conn,
 void gossip_send_all(struct mesh *mesh, struct connection *conn);
 /* Does the work of mesh_broadcast(), which mesh.h describes. */
 void gossip_broadcast(struct mesh *mesh, uint64_t source);
-/* Sends a message of "nameserver" to this neighbour, or as "source" says. */
+/*
+ * Sends a message of the channel "nameserver" to this neighbour. If conn is
+ * NULL, sends it as mesh_names_send() describes.
+ */
 void gossip_put_names(struct mesh *mesh, struct connection *conn,
     uint64_t source, uint64_t except, const uint8_t *data, size_t len);
 /* Sends a broadcast of this host on the channel "multicast" or "pods". */

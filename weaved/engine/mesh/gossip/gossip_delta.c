@@ -33,16 +33,17 @@
 
 static bool update_digest(struct mesh *);
 static uint64_t ask_pause(const struct mesh *);
-static void ask(struct mesh *, struct connection *, uint64_t, uint64_t);
+static void send_request(
+    struct mesh *, struct connection *, uint64_t, uint64_t);
 static void set_ahead(struct mesh *, struct connection *);
 static bool knows_more(struct mesh *, struct connection *);
-static bool take_records(struct mesh *, struct connection *, const uint8_t *,
+static bool recv_records(struct mesh *, struct connection *, const uint8_t *,
     size_t, struct reason *, uint64_t);
-static void take_digest(
+static void recv_digest(
     struct mesh *, struct connection *, const uint8_t *, size_t);
-static bool answer(
+static bool send_reply(
     struct mesh *, struct connection *, const uint8_t *, size_t, uint64_t);
-static bool take_answer(struct mesh *, struct connection *, const uint8_t *,
+static bool recv_reply(struct mesh *, struct connection *, const uint8_t *,
     size_t, struct reason *, uint64_t);
 
 /*
@@ -106,7 +107,8 @@ ask_pause(const struct mesh *mesh)
 
 /* Requests deltas for the peers whose names are above "after". */
 static void
-ask(struct mesh *mesh, struct connection *conn, uint64_t after, uint64_t now)
+send_request(
+    struct mesh *mesh, struct connection *conn, uint64_t after, uint64_t now)
 {
 	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REQUEST};
 	struct gob_encoder enc;
@@ -181,12 +183,12 @@ gossip_delta_tick(struct mesh *mesh, uint64_t now)
 	 * asking the others.
 	 */
 	set_ahead(mesh, conn);
-	ask(mesh, conn, PEERNAME_UNKNOWN, now);
+	send_request(mesh, conn, PEERNAME_UNKNOWN, now);
 	return gossip->ask_again;
 }
 
 static bool
-take_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
+recv_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
     size_t len, struct reason *reason, uint64_t now)
 {
 	struct topology_update update;
@@ -209,7 +211,7 @@ take_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
 }
 
 static void
-take_digest(struct mesh *mesh, struct connection *conn, const uint8_t *digest,
+recv_digest(struct mesh *mesh, struct connection *conn, const uint8_t *digest,
     size_t len)
 {
 	if (len != DELTA_DIGEST_LEN)
@@ -224,7 +226,7 @@ take_digest(struct mesh *mesh, struct connection *conn, const uint8_t *digest,
  * asks too often or does not read the answers.
  */
 static bool
-answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+send_reply(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
 	uint8_t head[1 + PEERNAME_LEN] = {DELTA_REPLY};
@@ -258,7 +260,7 @@ answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
  * us: if we remembered them, we would ask for them again and again.
  */
 static bool
-take_answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+recv_reply(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason, uint64_t now)
 {
 	uint64_t after;
@@ -270,14 +272,14 @@ take_answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		neighbour_of(conn)->has_digest = false;
 		delta_wants_free(&neighbour_of(conn)->wants);
 	}
-	if (!take_records(mesh, conn, body + PEERNAME_LEN, len - PEERNAME_LEN,
+	if (!recv_records(mesh, conn, body + PEERNAME_LEN, len - PEERNAME_LEN,
 		reason, now))
 		return false;
 	if (conn->id != mesh->gossip.asked)
 		return true;
 	mesh->gossip.ask_again = mesh->gossip.asked_at + ask_pause(mesh);
 	if (after > mesh->gossip.asked_after && len > ANSWER_PART)
-		ask(mesh, conn, after, now);
+		send_request(mesh, conn, after, now);
 	return true;
 }
 
@@ -290,14 +292,14 @@ gossip_delta(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		return false;
 	switch (body[0]) {
 	case DELTA_RECORDS:
-		return take_records(mesh, conn, body + 1, len - 1, reason, now);
+		return recv_records(mesh, conn, body + 1, len - 1, reason, now);
 	case DELTA_DIGEST:
-		take_digest(mesh, conn, body + 1, len - 1);
+		recv_digest(mesh, conn, body + 1, len - 1);
 		return true;
 	case DELTA_REQUEST:
-		return answer(mesh, conn, body + 1, len - 1, now);
+		return send_reply(mesh, conn, body + 1, len - 1, now);
 	case DELTA_REPLY:
-		return take_answer(mesh, conn, body + 1, len - 1, reason, now);
+		return recv_reply(mesh, conn, body + 1, len - 1, reason, now);
 	case DELTA_STOP:
 	case DELTA_RESTART_ACK:
 		restart_recv(mesh, conn, body, len, now);

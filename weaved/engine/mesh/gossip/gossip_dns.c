@@ -4,7 +4,7 @@
  */
 #include "weaved/engine/mesh/mesh_internal.h"
 
-struct audience {
+struct recipient {
 	struct mesh *mesh;
 	struct connection *conn;
 };
@@ -28,7 +28,7 @@ mesh_names_send(struct mesh *mesh, uint64_t source, uint64_t except,
 static void
 send_names(void *arg, const uint8_t *data, size_t len)
 {
-	const struct audience *to = arg;
+	const struct recipient *to = arg;
 
 	gossip_put_names(
 	    to->mesh, to->conn, PEERNAME_UNKNOWN, PEERNAME_UNKNOWN, data, len);
@@ -39,7 +39,7 @@ gossip_dns_send(struct mesh *mesh, struct connection *conn)
 {
 	if (mesh->gossip.names != NULL)
 		mesh->gossip.names->send_all(
-		    send_names, &(struct audience){mesh, conn});
+		    send_names, &(struct recipient){mesh, conn});
 }
 
 bool
@@ -51,6 +51,10 @@ gossip_dns_is_skewed(const struct mesh *mesh, const struct connection *conn)
 	return false;
 }
 
+/*
+ * Also tracks which Weave Net routers have a skewed clock. They get no names
+ * from us, because they would close the connection.
+ */
 void
 gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
     const struct envelope *env, uint64_t now)

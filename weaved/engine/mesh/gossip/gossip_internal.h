@@ -1,9 +1,10 @@
-/* What gossip.c, which sends, shares with gossip_receive.c. */
+/* Declarations shared by gossip.c (sending) and gossip_receive.c. */
 #ifndef ENGINE_MESH_GOSSIP_GOSSIP_INTERNAL_H
 #define ENGINE_MESH_GOSSIP_GOSSIP_INTERNAL_H
 
 #include "weaved/engine/mesh/mesh_internal.h"
 
+/* names of channels on the wire */
 #define TOPOLOGY "topology"
 #define IPAM "IPallocation"
 #define MULTICAST "weaved-multicast"
@@ -22,6 +23,10 @@ struct payload {
 struct blob *gossip_blob_new(const uint8_t *data, size_t len);
 void gossip_blob_release(struct blob *blob);
 struct channel *gossip_find_channel(struct mesh *mesh, const char *name);
+/*
+ * Sends WIRE_GOSSIP to random neighbours other than "except", or
+ * WIRE_GOSSIP_BROADCAST along the broadcast tree of "source".
+ */
 void gossip_pass_on(struct mesh *mesh, struct channel *channel, uint8_t tag,
     uint64_t source, uint64_t except, const struct payload *payload);
 

@@ -1,3 +1,4 @@
+/* A set of peer IDs as a sorted array. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,3 +1,7 @@
+/*
+ * Duplicate detection for relayed gossip; see surrogate.h. The entries are in a
+ * hash table for look-up, and in a list by age for expiry.
+ */
 #include <sys/queue.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,9 +78,11 @@ hash(const struct surrogate *sur, const char *channel, uint64_t source,
 }
 
 static struct seen_chain *
-chain_of(struct surrogate *sur, const uint8_t of[crypto_generichash_BYTES_MIN])
+chain_of(
+    struct surrogate *sur, const uint8_t digest[crypto_generichash_BYTES_MIN])
 {
-	return &sur->chains[(of[0] | (size_t)of[1] << 8) & (BUCKETS - 1)];
+	return &sur->chains[(digest[0] | (size_t)digest[1] << 8) &
+	    (BUCKETS - 1)];
 }
 
 static void
@@ -92,23 +98,23 @@ bool
 surrogate_seen(struct surrogate *sur, const char *channel, uint64_t source,
     const uint8_t *data, size_t len, uint64_t now)
 {
-	uint8_t of[crypto_generichash_BYTES_MIN];
+	uint8_t digest[crypto_generichash_BYTES_MIN];
 	struct seen *seen;
 
 	while ((seen = TAILQ_FIRST(&sur->list)) != NULL && seen->expires <= now)
 		forget(sur, seen);
-	hash(sur, channel, source, data, len, of);
-	LIST_FOREACH(seen, chain_of(sur, of), chain)
-		if (memcmp(seen->hash, of, sizeof(of)) == 0)
+	hash(sur, channel, source, data, len, digest);
+	LIST_FOREACH(seen, chain_of(sur, digest), chain)
+		if (memcmp(seen->hash, digest, sizeof(digest)) == 0)
 			return true;
 	if (sur->entries == SURROGATE_ENTRIES_MAX)
 		forget(sur, TAILQ_FIRST(&sur->list));
 	if ((seen = malloc(sizeof(*seen))) == NULL)
 		return true;
 	seen->expires = now + SURROGATE_LIFE;
-	memcpy(seen->hash, of, sizeof(of));
+	memcpy(seen->hash, digest, sizeof(digest));
 	TAILQ_INSERT_TAIL(&sur->list, seen, age);
-	LIST_INSERT_HEAD(chain_of(sur, of), seen, chain);
+	LIST_INSERT_HEAD(chain_of(sur, digest), seen, chain);
 	sur->entries++;
 	return false;
 }

@@ -11,9 +11,9 @@
 #include "weaved/engine/mesh/paths/paths.h"
 
 /* All times are in ms. */
-#define STALL 600 /* an unanswered probe of this age shows a dead path */
+#define STALL 600 /* a probe unanswered for this long suggests a dead path */
 #define WATCH_PAUSE 200 /* between later checks of the kernel's state */
-#define ALARM_PAUSE 5000
+#define ALARM_PAUSE 5000 /* rate limit of failover_alarm() */
 /*
  * A connection that has stalled for this long ends if other hosts reach its
  * peer, so that a shortcut can search for a direct path. That does not apply to
@@ -36,14 +36,17 @@
 #define PAUSE_AMBIGUOUS 1000
 #define PAUSE_AMBIGUOUS_MAX 600000
 /*
- * While UDP passes between the same addresses, TCP counts as late rather than
- * dead for this long.
+ * While UDP passes between the same addresses, we assume packet loss rather
+ * than a dead path for this long.
  */
 #define STALL_LOSSY 30000
 #define FAST_RETRY_AGE 60000
 /* a failover ends at this age, unless we have no neighbour */
-#define LIFE 600000
-/* These two leave most of the parent's limits (parent/dial.h) to the dialer. */
+#define FAILOVER_MAX_AGE 600000
+/*
+ * Maximum number of concurrent dials, and their rate limit. These leave most of
+ * the parent's allowance (parent/dial.h) to the dialer.
+ */
 #define DIALS_MAX 32
 #define DIAL_PAUSE 10
 /*
@@ -53,7 +56,10 @@
 #define HANDSHAKE_PAUSE 30000
 #define HANDSHAKE_CREDIT 60000
 
-/* The id of a dial is DIALER_IDS + ADDRESSES_MAX * failover + address. */
+/*
+ * Number of failover ids. A dial's id is DIALER_IDS + ADDRESSES_MAX * the
+ * failover's id + the index of the address.
+ */
 #define FAILOVER_IDS (DIALER_IDS / ADDRESSES_MAX)
 
 struct failover {
@@ -61,8 +67,8 @@ struct failover {
 	uint32_t id;
 	uint64_t peer;
 	uint64_t began;
-	uint64_t due;
-	struct addresses to;
+	uint64_t due; /* time of the next dial */
+	struct addresses to; /* the peer's addresses, the last used one first */
 	uint64_t ratelimit[ADDRESSES_MAX]; /* rate limits of handshakes */
 	/*
 	 * For addresses that are probably unreachable: when to dial them, and
@@ -207,6 +213,10 @@ failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 	struct path *peer = path_of(conn);
 	bool stalled;
 
+	/*
+	 * conn->probed is the probe's deadline, CONNECTION_PROBE after it was
+	 * sent. Wait until the probe is STALL ms old.
+	 */
 	if (conn->probed != 0 && peer->stalled == 0 &&
 	    now + CONNECTION_PROBE < conn->probed + STALL)
 		return conn->probed + STALL - CONNECTION_PROBE;
@@ -226,6 +236,7 @@ failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 		connection_close_later(conn, CAUSE_SILENT);
 	if (conn->probed == 0)
 		return UINT64_MAX;
+	/* Check less often once the probe has timed out. */
 	return now + (now < conn->probed ? 1 : 5) * WATCH_PAUSE;
 }
 
@@ -238,7 +249,8 @@ is_over(
 
 	if (conn != NULL)
 		return path_of(conn)->stalled == 0;
-	return now >= failover->began + LIFE && !RB_EMPTY(paths->neighbours);
+	return now >= failover->began + FAILOVER_MAX_AGE &&
+	    !RB_EMPTY(paths->neighbours);
 }
 
 static bool

@@ -1,6 +1,8 @@
 /*
- * Finds out at which addresses peers may reach this host, and exchanges such
- * addresses with the peers.
+ * Collects the addresses at which peers may reach this host, like the
+ * candidates of ICE (RFC 8445): our own addresses, and the reflexive ("outer")
+ * ones that peers see outside our NATs. Advertises our own addresses to the
+ * peers, and stores theirs.
  */
 #include <string.h>
 
@@ -18,8 +20,8 @@
  */
 #define CHANGE_PAUSE 1000
 #define CHANGE_CREDIT 5000
-#define ASK_PAUSE 5000 /* ms */
-#define ASK_NEIGHBOURS 2
+#define ASK_PAUSE 5000 /* ms between two queries for our reflexive addresses */
+#define ASK_NEIGHBOURS 2 /* how many neighbours are queried */
 
 static size_t count_of(const struct addresses *, struct ipaddr);
 static struct endpoint guess_reflexive(
@@ -28,7 +30,7 @@ static void list_own(struct paths *, struct addresses *);
 static void add_outer(struct paths *, struct endpoint, size_t);
 static void list_outer(struct paths *);
 static bool knows_outer(struct paths *);
-static void ask(struct paths *, uint64_t);
+static void query_reflexive(struct paths *, uint64_t);
 static bool is_same(const struct addresses *, const struct addresses *);
 
 /*
@@ -85,13 +87,13 @@ offer_is_hidden(
 	bool behind_nat = ipaddr_is_ipv4(at.addr) &&
 	    ipaddr_is_ipv4(conn->remote.addr) &&
 	    !offer_has(&path_of(conn)->addresses, conn->remote.addr);
-	bool inside = false;
+	bool has_private = false;
 
 	for (size_t i = 0; i < own->count; i++)
-		inside |= address_is_private(own->at[i].addr) &&
+		has_private |= address_is_private(own->at[i].addr) &&
 		    ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(at.addr);
 	return offer_is_ambiguous(paths, conn, at) &&
-	    paths->offer.outer.count == 0 && (!inside || behind_nat);
+	    paths->offer.outer.count == 0 && (!has_private || behind_nat);
 }
 
 void
@@ -226,7 +228,7 @@ knows_outer(struct paths *paths)
  * to some neighbours that we dialled.
  */
 static void
-ask(struct paths *paths, uint64_t now)
+query_reflexive(struct paths *paths, uint64_t now)
 {
 	const struct addresses *own = &paths->offer.own, *theirs;
 	struct connection *conn;
@@ -276,7 +278,7 @@ offer_tick(struct paths *paths, uint64_t now)
 		memset(offer->answers, 0, sizeof(offer->answers));
 	list_outer(paths);
 	if (now >= offer->ask_due && !knows_outer(paths))
-		ask(paths, now);
+		query_reflexive(paths, now);
 	if (is_same(&offer->own, &before.own) &&
 	    is_same(&offer->outer, &before.outer))
 		return UINT64_MAX;

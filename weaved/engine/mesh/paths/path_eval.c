@@ -10,27 +10,27 @@
 #include "weaved/engine/mesh/paths/paths.h"
 
 /* Pauses between two evaluations, ms. */
-#define PAUSE_AWAY 14000 /* while frames take a backup path */
+#define PAUSE_BACKUP 14000 /* while frames take a backup path */
 #define PAUSE_POOR 30000 /* while they take a slow or lossy one */
 #define PAUSE_LONG 300000 /* without frames, and between NATs */
 /* frames count as flowing until this many ms after the last one */
 #define FLOWING 10000
 
-#define ROUND_PAUSE 150 /* ms */
-#define ANSWER_WAIT 1000 /* ms after the last round */
+#define ROUND_PAUSE 150 /* ms between two rounds of checks */
+#define ANSWER_WAIT 1000 /* wait for answers after the last round, ms */
 /*
  * Hold-down: the preferred pair must also pass these rounds, so that the path
  * does not flap.
  */
 #define HOLD_DOWN_ROUNDS 36
 #define HOLD_DOWN_PAUSE 500
-#define HOLD_DOWN_MISSING \
-	4 /* consecutive lost checks that fail the hold-down */
+/* consecutive lost checks that fail the hold-down */
+#define HOLD_DOWN_MISSING 4
 
 struct candidate {
 	struct punch_pair pair;
 	uint8_t number; /* the peer's number for the pair */
-	bool peer_away; /* the peer does not prefer its address in the pair */
+	bool peer_backup; /* the peer does not prefer its address in the pair */
 	struct estimate estimate;
 };
 
@@ -41,8 +41,8 @@ struct path_eval {
 	unsigned last; /* after this many rounds, we decide */
 	uint64_t sent[PATH_EVAL_NUMBERS]; /* times of the latest rounds */
 	uint64_t due;
-	const struct candidate
-	    *hold_down; /* the preferred pair, if in hold-down */
+	/* the preferred pair, if in hold-down */
+	const struct candidate *hold_down;
 };
 
 static struct candidate *find(struct path_eval *, struct punch_pair);
@@ -59,7 +59,7 @@ path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	const struct path *peer = path_of(conn);
 	const struct punch *punch = &peer->punch;
-	bool wanted = punch->wanted != 0 && now < punch->wanted + FLOWING;
+	bool has_frames = punch->wanted != 0 && now < punch->wanted + FLOWING;
 	struct estimates path;
 	uint64_t pause;
 
@@ -74,25 +74,26 @@ path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 		/*
 		 * Incoming frames do not trigger a call, so poll again later.
 		 */
-		if (now >= punch->path_eval_ended + PAUSE_AWAY &&
+		if (now >= punch->path_eval_ended + PAUSE_BACKUP &&
 		    now >= path.active + FLOWING &&
 		    now < punch->path_eval_ended + PAUSE_LONG)
-			return now + PAUSE_AWAY;
-		pause = PAUSE_AWAY;
+			return now + PAUSE_BACKUP;
+		pause = PAUSE_BACKUP;
 	} else if (paths->offer.own.count + peer->addresses.count == 2)
 		pause = conn->outbound && punch_is_between_nats(paths, conn)
 		    ? PAUSE_LONG
 		    : UINT64_MAX;
-	else if (wanted && now < path.active + FLOWING &&
+	else if (has_frames && now < path.active + FLOWING &&
 	    (estimate_floor(&path.direct) > ESTIMATE_NEAR ||
 		estimate_lossy(&path.direct)))
 		pause = PAUSE_POOR;
 	else if (conn->outbound && punch_is_between_nats(paths, conn))
 		pause = PAUSE_LONG;
 	else
-		pause = wanted && punch->path_eval_ended == 0 ? 0 : UINT64_MAX;
+		pause =
+		    has_frames && punch->path_eval_ended == 0 ? 0 : UINT64_MAX;
 	if (pause == UINT64_MAX ||
-	    (pause == PAUSE_LONG && !wanted && punch->path_eval_ended != 0))
+	    (pause == PAUSE_LONG && !has_frames && punch->path_eval_ended != 0))
 		return UINT64_MAX;
 	return punch->path_eval_ended == 0 ? now
 					   : punch->path_eval_ended + pause;
@@ -153,26 +154,27 @@ path_eval_checked(struct paths *paths, struct connection *conn,
 	if ((candidate = find(path_eval, pair)) == NULL)
 		return;
 	age = (path_eval->rounds - 1 - round) % PATH_EVAL_NUMBERS;
-	candidate->peer_away = number >= PATH_EVAL_BACKUP;
+	candidate->peer_backup = number >= PATH_EVAL_BACKUP;
 	estimate_answer(&candidate->estimate,
 	    (uint16_t)(candidate->estimate.pings - 1 - age),
 	    (uint32_t)(now - path_eval->sent[round]) * 1000, now);
 }
 
 /*
- * The preferred pair has the lowest rank. Hosts that talk through NATs, as in a
- * cloud, may also reach each other at their own addresses, without NAT.
+ * Ranks a pair of addresses; lower is better. The rank is 0 for a preferred
+ * pair without NAT, 1 for a preferred pair through a NAT, and 2 or 3 if one or
+ * both ends use a backup address.
  */
 static unsigned
 rank(const struct paths *paths, struct connection *conn,
     const struct candidate *candidate)
 {
-	unsigned away = (unsigned)candidate->peer_away +
+	unsigned backup_ends = (unsigned)candidate->peer_backup +
 	    preferred_src_is_backup(paths, conn, candidate->pair.local);
 
-	return away > 0 ? 1 + away
-			: !offer_has(&path_of(conn)->addresses,
-			      candidate->pair.remote.addr);
+	return backup_ends > 0 ? 1 + backup_ends
+			       : !offer_has(&path_of(conn)->addresses,
+				     candidate->pair.remote.addr);
 }
 
 static bool

@@ -49,7 +49,7 @@
  */
 #define TCP_WAIT_NEW 3000
 #define TCP_WAIT_BROKEN 300
-#define RELAYS_MAX 8 /* most peer IDs in WIRE_RELAYS */
+#define RELAYS_MAX 8 /* maximum number of peer IDs in WIRE_RELAYS */
 #define RELAYS_PAUSE 5000 /* ms between two such messages */
 /*
  * Relays with an RTT below this many microseconds count as equally near. Each
@@ -98,6 +98,7 @@ path_used(struct paths *paths, struct connection *conn, uint64_t now)
 	peer->punch.wanted = now;
 	if (check_due && flows)
 		peer->check_due = now + CHECK_PAUSE;
+	/* Probe only if TCP has been idle for CHECK_PAUSE. */
 	if (check_due && flows && conn->added &&
 	    now + CONNECTION_SILENCE >= conn->deadline + CHECK_PAUSE)
 		connection_probe(conn, now);
@@ -112,12 +113,12 @@ path_used(struct paths *paths, struct connection *conn, uint64_t now)
 static bool
 can_relay(const struct connection *conn, uint64_t peer)
 {
-	const struct topology_conn *on =
+	const struct topology_conn *link =
 	    topology_conn_find(conn->record_of, peer);
 
 	return conn->overlay_up && conn->suspicion == CAUSE_NONE &&
-	    conn->peer_view != PEER_VIEW_WITHDRAWN && on != NULL &&
-	    on->established;
+	    conn->peer_view != PEER_VIEW_WITHDRAWN && link != NULL &&
+	    link->established;
 }
 
 uint64_t
@@ -292,6 +293,7 @@ path_distance(void *arg, uint64_t neighbour)
 					    : path_of(conn)->distance;
 }
 
+/* Returns the reason why frames to a peer do not take a direct UDP path. */
 static enum cause
 why_not_direct(const struct paths *paths, struct connection *conn,
     const struct shortcut *shortcut)
@@ -340,7 +342,7 @@ path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 	if (conn != NULL && path_of(conn)->has_fallback)
 		paths->ops->overlay_describe_path(
 		    paths->overlay, conn->id, row);
-	/* Even if our frames pass by UDP, those of the peer do not. */
+	/* Show TCP even if only the peer's frames need it. */
 	if (conn != NULL && conn->by_tcp && row->via == peer)
 		row->kind = CTL_PATH_TCP;
 	/*
@@ -369,16 +371,16 @@ path_describe_rtt(const struct paths *paths, const struct ctl_path *path,
 {
 	const struct connection *conn = connection_of(paths, path->peer);
 	const struct estimate *estimate;
-	struct estimates both;
+	struct estimates estimates;
 
-	if (conn == NULL || !path_measure(paths, conn, &both, now))
+	if (conn == NULL || !path_measure(paths, conn, &estimates, now))
 		return false;
-	estimate =
-	    path->kind == CTL_PATH_DIRECT ? &both.direct : &both.fallback;
+	estimate = path->kind == CTL_PATH_DIRECT ? &estimates.direct
+						 : &estimates.fallback;
 	*row = (struct ctl_rtt){
 	    path->peer, estimate->smoothed, estimate_loss(estimate)};
-	if (path->kind == CTL_PATH_DIRECT && both.frame_loss > row->loss)
-		row->loss = both.frame_loss;
+	if (path->kind == CTL_PATH_DIRECT && estimates.frame_loss > row->loss)
+		row->loss = estimates.frame_loss;
 	return estimate->samples > 0 && now < estimate->sampled + RTT_AGE;
 }
 

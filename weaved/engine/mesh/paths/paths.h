@@ -21,8 +21,10 @@
 #include "weaved/engine/topology/routes.h"
 #include "weaved/shared/address_rank.h"
 
-#define ADDRESSES_OWN 8 /* most addresses of its own that a host announces */
-#define ADDRESSES_MAX 16 /* most addresses including those of NATs */
+/* maximum number of own addresses that a host advertises */
+#define ADDRESSES_OWN 8
+/* maximum number of addresses, including the reflexive ones */
+#define ADDRESSES_MAX 16
 /*
  * A check with the number ADDRESSES_ASK + n asks the peer which source address
  * it sees for our n-th address.
@@ -37,8 +39,8 @@
 #define PATH_EVAL_ASK 64
 #define PATH_EVAL_PREFERRED (PATH_EVAL_ASK + PATH_EVAL_NUMBERS)
 #define PATH_EVAL_BACKUP (PATH_EVAL_PREFERRED + PATH_EVAL_NUMBERS)
-#define HOMES_MAX 256 /* saved preferences of ended connections */
-#define PUNCH_PAIRS 8 /* most pairs that wait for the peer's choice */
+#define SAVED_SRCS_MAX 256 /* maximum number of saved source preferences */
+#define PUNCH_PAIRS 8 /* maximum number of pairs that await the peer's choice */
 #define FAILOVERS_MAX 1024 /* beyond this many, the oldest failover ends */
 
 struct path_eval;
@@ -61,8 +63,9 @@ struct offer {
 };
 
 enum punch_state {
-	PUNCH_QUIET, /* no attempt runs */
-	PUNCH_CLIMBING, /* sends a round whenever the peer has reported one */
+	PUNCH_QUIET, /* no attempt is in progress */
+	/* sends rounds with a growing TTL, in step with the peer */
+	PUNCH_CLIMBING,
 	PUNCH_REPEATING, /* repeats the last round, and waits for the result */
 	PUNCH_MEASURING, /* the opened pairs are being evaluated */
 	PUNCH_DIRECT /* the last attempt has succeeded */
@@ -73,11 +76,12 @@ struct punch_pair {
 	struct endpoint remote;
 };
 
+/* State of UDP hole punching to one peer (punch.c). */
 struct punch {
 	enum punch_state state;
 	unsigned round; /* the round that we send next */
 	unsigned reports; /* PUNCH messages of the peer in this attempt */
-	bool sparing; /* this attempt leaves out the addresses of NATs */
+	bool skips_nats; /* this attempt leaves out the addresses of NATs */
 	/* attempts leave out the addresses of NATs until this time */
 	uint64_t skip_nat_until;
 	struct addresses targets; /* what the peer offers in this attempt */
@@ -107,16 +111,19 @@ struct punch {
 	enum cause missed; /* why the last of them failed */
 };
 
+/* The source address that we prefer towards one peer (preferred_src.c). */
 struct preferred_src {
 	uint64_t peer; /* PEERNAME_UNKNOWN until a path has worked */
 	struct ipaddr addr; /* our address on the first path */
 	struct endpoint remote; /* where the peer could be dialled then */
-	bool usual; /* "addr" was that of the default route */
+	/* "addr" was the source address of the default route */
+	bool follows_default;
 	struct ipaddr used; /* our address on the latest path */
 };
 
-struct homes {
-	struct preferred_src saved[HOMES_MAX];
+/* Source preferences of ended connections, as a ring buffer. */
+struct saved_srcs {
+	struct preferred_src list[SAVED_SRCS_MAX];
 	size_t next;
 };
 
@@ -134,11 +141,13 @@ struct path {
 	struct connection conn; /* must be first, see path_of() */
 	struct paths *paths;
 	bool has_fallback; /* the peer has sent WIRE_DATAGRAM */
-	struct endpoint
-	    reflexive; /* its last WIRE_REFLEXIVE; port 0 if there was none */
+	/*
+	 * our address as the peer sees it (WIRE_REFLEXIVE); port 0 if unknown
+	 */
+	struct endpoint reflexive;
 	bool sends_addresses; /* the peer has sent WIRE_ADDRESSES */
 	struct addresses addresses; /* the peer's addresses that we may use */
-	uint8_t reached; /* bit n: a check has come from addresses.at[n] */
+	uint8_t reached; /* bit n: a check has arrived from addresses.at[n] */
 	struct punch punch;
 	struct preferred_src preferred_src;
 	uint64_t probe_due; /* when frames that go by TCP next cause a probe */
@@ -159,7 +168,7 @@ path_of(struct connection *conn)
 	return (struct path *)conn;
 }
 
-/* What the paths ask of the mesh; mesh.c names the functions. */
+/* The mesh's functions that these files call; mesh.c fills in the table. */
 struct paths_calls {
 	void (*wake)(struct mesh *); /* the paths or the dialer have work */
 	void (*changed)(void *, struct connection *);
@@ -192,7 +201,7 @@ struct paths {
 	struct shortcuts shortcuts;
 	struct offer offer;
 	struct failovers failovers;
-	struct homes homes;
+	struct saved_srcs saved_srcs;
 	struct log_limit log_shortcuts, log_punches;
 };
 
@@ -207,7 +216,7 @@ bool offer_has(const struct addresses *list, struct ipaddr addr);
 bool offer_is_ambiguous(
     const struct paths *paths, struct connection *conn, struct endpoint at);
 /*
- * Returns true if "at" is doubtful and almost certainly unreachable: this host
+ * Returns true if "at" is ambiguous and almost certainly unreachable: this host
  * is behind no NAT, and either has no private address of that family or sees
  * the peer through a NAT.
  */
@@ -257,7 +266,7 @@ void punch_checked(struct paths *paths, uint32_t conn, struct ipaddr local,
     struct endpoint from, uint8_t number, uint64_t now);
 /* Reports the ICMP error "port unreachable", which anybody can forge. */
 void punch_refused(struct paths *paths, struct endpoint to, uint64_t now);
-/* Needs a connection that is up. Returns when to call it again. */
+/* Runs the timers of a connection that is up. Returns when to call it again. */
 uint64_t punch_tick(struct paths *paths, struct connection *conn, uint64_t now);
 
 /*

@@ -6,7 +6,7 @@
 #include "weaved/engine/mesh/paths/paths.h"
 
 static struct ipaddr default_route_src(const struct paths *, struct ipaddr);
-static struct ipaddr address_of(
+static struct ipaddr preferred_address(
     const struct paths *, const struct preferred_src *);
 static bool restore_preference(
     struct paths *, struct connection *, struct ipaddr);
@@ -27,10 +27,12 @@ default_route_src(const struct paths *paths, struct ipaddr like)
 	return like;
 }
 
+/* Returns the source address that is preferred now. */
 static struct ipaddr
-address_of(const struct paths *paths, const struct preferred_src *preferred_src)
+preferred_address(
+    const struct paths *paths, const struct preferred_src *preferred_src)
 {
-	return preferred_src->usual
+	return preferred_src->follows_default
 	    ? default_route_src(paths, preferred_src->addr)
 	    : preferred_src->addr;
 }
@@ -49,15 +51,16 @@ restore_preference(
 	const struct preferred_src *theirs;
 	struct connection *other;
 
-	for (size_t i = 0; i < HOMES_MAX; i++)
-		if (paths->homes.saved[i].peer == conn->features.name) {
-			*preferred_src = paths->homes.saved[i];
-			paths->homes.saved[i].peer = PEERNAME_UNKNOWN;
+	for (size_t i = 0; i < SAVED_SRCS_MAX; i++)
+		if (paths->saved_srcs.list[i].peer == conn->features.name) {
+			*preferred_src = paths->saved_srcs.list[i];
+			paths->saved_srcs.list[i].peer = PEERNAME_UNKNOWN;
 			return true;
 		}
 	RB_FOREACH(other, neighbour_tree, paths->neighbours) {
 		theirs = &path_of(other)->preferred_src;
-		if (theirs->usual && ipaddr_equal(theirs->used, local) &&
+		if (theirs->follows_default &&
+		    ipaddr_equal(theirs->used, local) &&
 		    ipaddr_is_ipv4(theirs->addr) == ipaddr_is_ipv4(local) &&
 		    preferred_src_is_backup(paths, other, local)) {
 			*preferred_src = *theirs;
@@ -69,11 +72,12 @@ restore_preference(
 }
 
 /*
- * A connection leaves the configured network if it arrives at another local
- * address than the target's connection did. A peer whose address has merely
- * changed still arrives at the same one. So does a node that comes through a
- * cloud's NAT; but in Kubernetes the targets follow each change, so there every
- * other address counts as leaving.
+ * Passes to address_rank() whether the connection has left the configured
+ * network, which is the network of an earlier connection to a target. Normally
+ * it has left if our local address differs from that connection's; a peer whose
+ * own address has changed still arrives at the same local address. In
+ * Kubernetes the targets follow each change of a node's address, so there the
+ * local address is not compared.
  */
 enum address_rank
 preferred_src_rank(const struct paths *paths, const struct connection *conn)
@@ -106,7 +110,7 @@ preferred_src_record(
 		!dialer_is_target(paths->dialer, preferred_src->remote))) {
 		preferred_src->remote = remote;
 		preferred_src->addr = first;
-		preferred_src->usual =
+		preferred_src->follows_default =
 		    ipaddr_equal(first, default_route_src(paths, first));
 	}
 	preferred_src->peer = conn->features.name;
@@ -119,7 +123,7 @@ preferred_src_is_backup(
 {
 	const struct preferred_src *preferred_src =
 	    &path_of(conn)->preferred_src;
-	struct ipaddr addr = address_of(paths, preferred_src);
+	struct ipaddr addr = preferred_address(paths, preferred_src);
 
 	return preferred_src->peer != PEERNAME_UNKNOWN &&
 	    !ipaddr_equal(local, addr) && offer_has(&paths->offer.own, addr);
@@ -144,8 +148,9 @@ preferred_src_save(struct paths *paths, struct connection *conn)
 		conn->suspicion != CAUSE_NONE || conn->lost ||
 		conn->reason.cause == CAUSE_ADDRESS_LOST ||
 		conn->reason.cause == CAUSE_DUPLICATE ||
-		!ipaddr_equal(
-		    preferred_src->used, address_of(paths, preferred_src))))
-		paths->homes.saved[paths->homes.next++ % HOMES_MAX] =
+		!ipaddr_equal(preferred_src->used,
+		    preferred_address(paths, preferred_src))))
+		paths->saved_srcs
+		    .list[paths->saved_srcs.next++ % SAVED_SRCS_MAX] =
 		    *preferred_src;
 }

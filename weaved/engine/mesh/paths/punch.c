@@ -26,7 +26,8 @@
 #define ROUND_FAILED 255 /* the sender has given up the attempt or the path */
 #define ROUND_PATH_EVAL 254 /* round 0 of a sender whose path works */
 #define ROUND_PATH_EVAL_DONE 253 /* the sender has ended an evaluation */
-#define OLD_CANDIDATES 4 /* most addresses that a peer without checks accepts */
+/* maximum number of addresses that a peer without checks accepts */
+#define OLD_CANDIDATES 4
 
 #define ROUNDS 5
 #define REPEATS 2 /* how often the last round is sent again */
@@ -35,40 +36,42 @@
  * They never come if the peer has chosen a pair that we could not use.
  */
 #define CLIMB_MAX 20000
-#define REPEAT_PAUSE 300 /* ms */
+#define REPEAT_PAUSE 300 /* ms between two repetitions of the last round */
 #define RESULT_WAIT 2000 /* ms from the last packet until we give up */
 /* ms that UDP gets to work at the addresses of a new connection */
 #define FIRST_WAIT 1000
-#define QUIET 14000 /* ms from a failure to the next attempt */
+#define RETRY_PAUSE 14000 /* ms from a failure to the next attempt */
 /*
  * A packet that arrives too early leaves a blocking conntrack entry in the NAT.
  * Linux keeps it until no packet has used it for 30 s, and refuses these
  * packets by ICMP. So the next attempt, but not the one after it, skips the
- * NATs' addresses. A firewall may drop the ICMP error. So every BACKUP_EVERY-th
- * attempt skips them too, and so does a neighbour's second one, because its
- * first heartbeats create such an entry.
+ * NATs' addresses. A firewall may drop the ICMP error. So every
+ * SKIP_NAT_EVERY-th attempt skips them too, and so does a neighbour's second
+ * one, because its first heartbeats create such an entry.
  */
-#define SKIP_NAT_MS (3 * QUIET / 2)
-#define BACKUP_EVERY 16
-/* pause instead of these rules for a peer without checks, ms */
-#define QUIET_OLD 35000
+#define SKIP_NAT_MS (3 * RETRY_PAUSE / 2)
+#define SKIP_NAT_EVERY 16
+/* ms between attempts with a peer that is too old for checks */
+#define RETRY_PAUSE_OLD 35000
 /*
  * Whatever the peer asks for, attempts are on average at least this many ms
  * apart.
  */
 #define ATTEMPT_PAUSE 5000
 #define ATTEMPT_CREDIT (2 * ATTEMPT_PAUSE)
-#define PATH_EVAL_MAX \
-	40000 /* ms until the accepting end abandons an evaluation */
+/* ms until the accepting end abandons an evaluation */
+#define PATH_EVAL_MAX 40000
 /* ms between two searches for a path without NAT */
 #define IMPROVE_PAUSE 300000
 
+/* TTL of the checks in each round */
 static const uint8_t ttls[ROUNDS] = {2, 3, 4, 5, 64};
 
 static bool is_running(const struct punch *);
 static bool has_no_path(struct connection *);
 static bool is_outer(struct connection *, struct endpoint);
-static void report(struct connection *, unsigned, const struct addresses *);
+static void report_round(
+    struct connection *, unsigned, const struct addresses *);
 static void send_checks(
     struct paths *, struct connection *, struct endpoint, uint8_t, uint64_t);
 static void send_round(struct paths *, struct connection *, uint64_t);
@@ -77,10 +80,10 @@ static enum cause diagnose(const struct paths *, const struct punch *);
 static void end_path_eval(struct punch *, uint64_t);
 static void give_up(struct paths *, struct connection *, enum cause, uint64_t);
 static void succeed(struct paths *, struct connection *, uint64_t);
-static void use(
+static void use_pair(
     struct paths *, struct connection *, struct punch_pair, uint64_t);
-static void begin(struct paths *, struct connection *, bool, uint64_t);
-static void take_round(
+static void begin_attempt(struct paths *, struct connection *, bool, uint64_t);
+static void recv_round(
     struct paths *, struct connection *, const uint8_t *, size_t, uint64_t);
 static uint64_t try_without_nat(struct paths *, struct connection *, uint64_t);
 static bool is_needed(const struct paths *, struct connection *, uint64_t);
@@ -183,6 +186,7 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 		punch->number = number;
 		return;
 	}
+	/* Find or add the pair. Its number is its index plus 1. */
 	if (!conn->outbound) {
 		while (i < punch->npairs &&
 		    !punch_pair_equal(punch->pairs[i], pair))
@@ -214,7 +218,8 @@ punch_refused(struct paths *paths, struct endpoint to, uint64_t now)
  * says that we do not punch.
  */
 static void
-report(struct connection *conn, unsigned round, const struct addresses *list)
+report_round(
+    struct connection *conn, unsigned round, const struct addresses *list)
 {
 	uint8_t body[MESSAGE_HEADER + ADDRESSES_MAX * ENDPOINT_LEN] = {
 	    (uint8_t)round};
@@ -239,6 +244,7 @@ send_checks(struct paths *paths, struct connection *conn, struct endpoint to,
 			    punch_has_checks(conn) ? 0 : -1, now);
 }
 
+/* Sends one round of checks to all of the peer's candidate addresses. */
 static void
 send_round(struct paths *paths, struct connection *conn, uint64_t now)
 {
@@ -248,13 +254,13 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 	for (size_t i = 0; i < punch->targets.count; i++) {
 		struct endpoint to = punch->targets.at[i];
 
-		if (!(punch->sparing && is_outer(conn, to)) &&
+		if (!(punch->skips_nats && is_outer(conn, to)) &&
 		    !(punch->path_eval != NULL &&
 			offer_is_hidden(paths, conn, to)))
 			send_checks(paths, conn, to, ttl, now);
 	}
 	if (++punch->round < ROUNDS) {
-		report(conn, punch->round, NULL);
+		report_round(conn, punch->round, NULL);
 		return;
 	}
 	punch->state = PUNCH_REPEATING;
@@ -290,7 +296,7 @@ diagnose(const struct paths *paths, const struct punch *punch)
 	int here = rate_nat(&paths->offer.outer, paths->conf->port);
 	int there = rate_nat(&punch->targets, punch->targets.at[0].port);
 
-	if (punch->sparing ||
+	if (punch->skips_nats ||
 	    (punch->misses == 0 && punch->missed == CAUSE_PATH_BROKEN))
 		return punch->missed;
 	if (here != there)
@@ -354,7 +360,8 @@ give_up(
 	paths->offer.stale = true;
 	paths->calls->wake(paths->mesh);
 	punch->missed = why;
-	punch->due = now + (punch_has_checks(conn) ? QUIET : QUIET_OLD);
+	punch->due =
+	    now + (punch_has_checks(conn) ? RETRY_PAUSE : RETRY_PAUSE_OLD);
 	if (conn->shortcut) {
 		conn->overlay_up = false;
 		conn->suspicion = CAUSE_NONE;
@@ -385,7 +392,7 @@ succeed(struct paths *paths, struct connection *conn, uint64_t now)
  * with large packets.
  */
 static void
-use(struct paths *paths, struct connection *conn, struct punch_pair pair,
+use_pair(struct paths *paths, struct connection *conn, struct punch_pair pair,
     uint64_t now)
 {
 	struct punch *punch = &path_of(conn)->punch;
@@ -405,8 +412,9 @@ use(struct paths *paths, struct connection *conn, struct punch_pair pair,
 	    paths->overlay, conn->id, pair.local, pair.remote, now);
 }
 
+/* Starts an attempt: sends the peer round 0, with our candidate addresses. */
 static void
-begin(struct paths *paths, struct connection *conn, bool is_path_eval,
+begin_attempt(struct paths *paths, struct connection *conn, bool is_path_eval,
     uint64_t now)
 {
 	struct punch *punch = &path_of(conn)->punch;
@@ -422,27 +430,33 @@ begin(struct paths *paths, struct connection *conn, bool is_path_eval,
 	punch->due = punch_has_checks(conn) ? now + CLIMB_MAX : UINT64_MAX;
 	punch->round = 0;
 	punch->npairs = 0;
-	punch->sparing = punch_has_checks(conn) && punch->misses > 0 &&
-	    (now < punch->skip_nat_until || punch->misses % BACKUP_EVERY == 0 ||
+	punch->skips_nats = punch_has_checks(conn) && punch->misses > 0 &&
+	    (now < punch->skip_nat_until ||
+		punch->misses % SKIP_NAT_EVERY == 0 ||
 		(!conn->shortcut && punch->misses == 1 &&
 		    punch_is_between_nats(paths, conn)));
 	if (punch->path_eval != NULL) {
-		punch->sparing = now < punch->skip_nat_until;
-		/* Ask again how NATs map the addresses that we avoid. */
+		punch->skips_nats = now < punch->skip_nat_until;
+		/* Query our reflexive addresses again. */
 		paths->offer.stale = true;
 		paths->calls->wake(paths->mesh);
 	}
 	if (list.count >= most)
 		list.count = most - (paths->offer.outer.count > 0);
-	for (size_t i = 0; i < paths->offer.outer.count && !punch->sparing; i++)
+	for (size_t i = 0; i < paths->offer.outer.count && !punch->skips_nats;
+	    i++)
 		offer_add(&list, most, paths->offer.outer.at[i]);
-	report(conn, punch->path_eval != NULL ? ROUND_PATH_EVAL : 0, &list);
+	report_round(
+	    conn, punch->path_eval != NULL ? ROUND_PATH_EVAL : 0, &list);
 	if (list.count == 0)
 		give_up(paths, conn, CAUSE_PATH_OFF_HERE, now);
 }
 
+/*
+ * Handles WIRE_PUNCH, in which the peer reports a round or the attempt's end.
+ */
 static void
-take_round(struct paths *paths, struct connection *conn, const uint8_t *body,
+recv_round(struct paths *paths, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
 	struct punch *punch = &path_of(conn)->punch;
@@ -494,10 +508,10 @@ punch_message(struct paths *paths, struct connection *conn, const uint8_t *body,
 	struct punch *punch = &path_of(conn)->punch;
 
 	if (body[0] == WIRE_PUNCH && (conn->shortcut || punch_has_checks(conn)))
-		take_round(paths, conn, body + 1, len - 1, now);
+		recv_round(paths, conn, body + 1, len - 1, now);
 	else if (body[0] == WIRE_CHOICE && !conn->outbound && len == 2 &&
 	    body[1] >= 1 && body[1] <= punch->npairs)
-		use(paths, conn, punch->pairs[body[1] - 1], now);
+		use_pair(paths, conn, punch->pairs[body[1] - 1], now);
 	else if (body[0] == WIRE_CHOICE && !conn->outbound &&
 	    is_running(punch) && punch->path_eval == NULL) {
 		/* The peer has ended this attempt with a stale number. */
@@ -548,7 +562,7 @@ static bool
 is_needed(const struct paths *paths, struct connection *conn, uint64_t now)
 {
 	const struct punch *punch = &path_of(conn)->punch;
-	bool wanted = punch->wanted != 0 && now < punch->wanted + QUIET;
+	bool wanted = punch->wanted != 0 && now < punch->wanted + RETRY_PAUSE;
 	const struct addresses *theirs = &path_of(conn)->addresses;
 
 	/* Hosts of one LAN must find each other before their uplink fails. */
@@ -589,7 +603,7 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 		if (!ratelimit_take(
 			&punch->path_evals_ratelimit, ATTEMPT_PAUSE, 0, now))
 			return punch->path_evals_ratelimit;
-		begin(paths, conn, true, now);
+		begin_attempt(paths, conn, true, now);
 		return UINT64_MAX;
 	}
 	if (punch->reports == 0 && !is_needed(paths, conn, now))
@@ -603,7 +617,7 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	if (due > now)
 		return due;
 	ratelimit_spend(&punch->ratelimit, ATTEMPT_PAUSE, now);
-	begin(paths, conn, false, now);
+	begin_attempt(paths, conn, false, now);
 	return UINT64_MAX;
 }
 
@@ -623,11 +637,11 @@ tick_path_eval(struct paths *paths, struct connection *conn, uint64_t now)
 		due = path_eval_tick(paths, conn, &pair, &number, now);
 	if (due > now)
 		return due;
-	report(conn, ROUND_PATH_EVAL_DONE, NULL);
+	report_round(conn, ROUND_PATH_EVAL_DONE, NULL);
 	end_path_eval(punch, now);
 	if (number != 0) {
 		connection_send(conn, WIRE_CHOICE, &number, 1);
-		use(paths, conn, pair, now);
+		use_pair(paths, conn, pair, now);
 	}
 	return now;
 }
@@ -642,7 +656,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	if (punch->path_eval != NULL &&
 	    (has_no_path(conn) ||
 		(punch->state == PUNCH_CLIMBING && now >= punch->due))) {
-		report(conn, ROUND_PATH_EVAL_DONE, NULL);
+		report_round(conn, ROUND_PATH_EVAL_DONE, NULL);
 		end_path_eval(punch, now);
 	}
 	if (punch->state == PUNCH_MEASURING &&
@@ -667,7 +681,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 			punch_is_between_nats(paths, conn) &&
 			!is_outer(conn, punch->pairs[0].remote))) {
 			connection_send(conn, WIRE_CHOICE, &punch->number, 1);
-			use(paths, conn, punch->pairs[0], now);
+			use_pair(paths, conn, punch->pairs[0], now);
 		}
 		punch->npairs = 0;
 	}
@@ -690,7 +704,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	if (punch->state != PUNCH_QUIET && !paths->conf->discovery)
 		why = CAUSE_PATH_OFF_HERE;
 	if (why != CAUSE_NONE) {
-		report(conn, ROUND_FAILED, NULL);
+		report_round(conn, ROUND_FAILED, NULL);
 		give_up(paths, conn, why, now);
 		return punch->due;
 	}

@@ -1,4 +1,17 @@
-/* Opens and ends shortcuts. */
+/*
+ * Opens and ends shortcuts (shortcut.h). A shortcut is opened for one of these
+ * reasons:
+ *
+ *   - frames pass to a peer that is not a neighbour (paths_want())
+ *   - the parent needs a session with every peer (shortcuts_reach_all())
+ *   - a periodic scan refreshes the parent's keys of peers (visit_distant())
+ *   - the peer opens it (shortcut_accept())
+ *
+ * The first three only set "waits"; shortcuts_tick() then starts the handshakes
+ * at a limited rate. A failed handshake is retried with exponential backoff. A
+ * shortcut ends when it is idle, when its peer restarts or leaves, or when the
+ * peer becomes a neighbour.
+ */
 #include <stdlib.h>
 
 #include <sodium.h>
@@ -8,10 +21,10 @@
 
 /*
  * After a failed handshake we wait RETRY_FIRST ms, and four times as long after
- * each further one. Old peers never answer.
+ * each further one. Peers without support for shortcuts never answer.
  */
 #define RETRY_FIRST 1000
-#define RETRY_MOST 600000
+#define RETRY_MAX 600000
 /*
  * We begin a handshake every OPEN_PAUSE ms, with bursts of OPEN_BURST, because
  * the parent refuses more than ten unfinished ones with unknown sources.
@@ -19,17 +32,20 @@
 #define OPEN_PAUSE UINT64_C(20)
 #define OPEN_BURST 4
 #define OPEN_WAIT 2000 /* ms for which shortcuts_reach_all() waits for a peer */
-#define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
+/* retries that it waits for if either parent process was busy */
+#define BUSY_TRIES 2
 #define DIAL_AGAIN 60000 /* ms between two dials of a direct path */
-#define DIAL_YIELD 1000 /* ms by which the end that opened it dials first */
+/* head start of the end that opened the shortcut for that dial, ms */
+#define DIAL_YIELD 1000
 #define VISIT_SCAN 10000 /* ms between two runs of visit_distant() */
 /* idle timeout of a shortcut that visit_distant() opened, ms */
 #define VISIT_IDLE 20000
-#define VISIT_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
+/* ms between two visits of one peer; the parent remembers a peer for a day */
+#define VISIT_AGAIN 21600000
 
 static struct shortcut *shortcut_get(struct paths *, uint64_t);
 static struct shortcut *shortcut_need(struct paths *, uint64_t, uint64_t);
-static bool is_coming(const struct shortcut *, uint64_t);
+static bool is_nearly_up(const struct shortcut *, uint64_t);
 static void shortcut_open(
     struct paths *, struct shortcut *, bool, uint64_t, uint64_t);
 static void visit_distant(struct paths *, uint64_t);
@@ -61,7 +77,9 @@ shortcuts_possible(const struct paths *paths)
 	    paths->conf->version_max == WIRE_VERSION_NEW;
 }
 
-/* Returns NULL if we can have no shortcut to this peer. */
+/*
+ * Finds or creates the peer's state. Returns NULL if no shortcut is possible.
+ */
 static struct shortcut *
 shortcut_get(struct paths *paths, uint64_t peer)
 {
@@ -120,7 +138,7 @@ paths_want(struct paths *paths, uint64_t peer, uint64_t now)
 
 /* Returns true if the shortcut is not up, but is likely to be in a moment. */
 static bool
-is_coming(const struct shortcut *shortcut, uint64_t now)
+is_nearly_up(const struct shortcut *shortcut, uint64_t now)
 {
 	if (shortcut->failures > 0)
 		return shortcut->failures <= BUSY_TRIES &&
@@ -146,7 +164,7 @@ shortcuts_reach_all(struct paths *paths, uint64_t now)
 	for (peer = topology_first(paths->topology); peer != NULL;
 	    peer = topology_next(peer)) {
 		shortcut = shortcut_need(paths, peer->name, now);
-		done &= shortcut == NULL || !is_coming(shortcut, now);
+		done &= shortcut == NULL || !is_nearly_up(shortcut, now);
 	}
 	return done;
 }
@@ -291,10 +309,10 @@ shortcut_failed(struct shortcut *shortcut, uint64_t now)
 	const struct connection *conn = shortcut->conn;
 	uint64_t pause = RETRY_FIRST;
 
-	for (unsigned i = 0; i < shortcut->failures && pause < RETRY_MOST; i++)
+	for (unsigned i = 0; i < shortcut->failures && pause < RETRY_MAX; i++)
 		pause *= 4;
 	shortcut->failures++;
-	shortcut->retry = now + (pause < RETRY_MOST ? pause : RETRY_MOST);
+	shortcut->retry = now + (pause < RETRY_MAX ? pause : RETRY_MAX);
 	shortcut->ended = (enum cause)conn->reason.cause;
 	if (shortcut->received == 0 &&
 	    shortcut->ended == CAUSE_HANDSHAKE_TIMEOUT)
@@ -362,23 +380,23 @@ uint64_t
 shortcut_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	struct shortcut *shortcut = path_of(conn)->shortcut;
-	uint64_t idle, due, again;
+	uint64_t idle_at, due, resend_at;
 
 	if (shortcut == NULL)
 		return UINT64_MAX;
-	idle = shortcut->wanted +
+	idle_at = shortcut->wanted +
 	    (shortcut->brief && conn->outbound ? VISIT_IDLE : SHORTCUT_IDLE);
-	if (now >= idle) {
+	if (now >= idle_at) {
 		connection_end(conn, CAUSE_PATH_UNUSED, now);
 		return UINT64_MAX;
 	}
-	due =
-	    conn->state == CONNECTION_UP ? punch_tick(paths, conn, now) : idle;
+	due = conn->state == CONNECTION_UP ? punch_tick(paths, conn, now)
+					   : idle_at;
 	dial_direct(paths, path_of(conn), now);
-	again = shortcut_request_resend(paths, shortcut, now);
-	if (again < due)
-		due = again;
-	return due < idle ? due : idle;
+	resend_at = shortcut_request_resend(paths, shortcut, now);
+	if (resend_at < due)
+		due = resend_at;
+	return due < idle_at ? due : idle_at;
 }
 
 void

@@ -25,12 +25,15 @@ struct shortcut {
 	uint64_t stream; /* random id of the connection's stream */
 	uint32_t sent, received; /* bytes of the stream, modulo 2^32 */
 	struct buffer kept; /* the last bytes sent, in case they get lost */
-	uint64_t
-	    repeats_ratelimit; /* rate limit for sending these bytes again */
+	uint64_t repeats_ratelimit; /* rate limit of retransmissions */
 	uint64_t resend_at; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
-	uint64_t visit; /* when the parent needs a new session with this peer */
-	uint64_t dial_due; /* see dial_direct() */
+	/*
+	 * when to open the shortcut again to refresh the parent's key of the
+	 * peer
+	 */
+	uint64_t visit;
+	uint64_t dial_due; /* earliest next TCP dial over the direct path */
 	bool brief; /* needed only to give the parent a session with the peer */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
 	bool frames; /* frames have used the connection, so punch for it */
@@ -39,7 +42,7 @@ struct shortcut {
 	uint64_t retry; /* do not open it before this time */
 	unsigned failures; /* handshakes that have failed in a row */
 	enum cause ended; /* why the last handshake failed or did not begin */
-	/* keeps the rate limit of punches between connections */
+	/* rate limit of punching, kept across connections */
 	uint64_t punch_ratelimit;
 };
 
@@ -57,7 +60,7 @@ struct shortcuts {
 	uint64_t ratelimit;
 };
 
-/* In shortcut.c. Returns NULL if the peer has not been distant. */
+/* In shortcut.c. Returns NULL if we have no shortcut state for this peer. */
 struct shortcut *shortcut_find(const struct paths *paths, uint64_t peer);
 /* Returns false if this host's settings allow no shortcuts. */
 bool shortcuts_possible(const struct paths *paths);
@@ -90,13 +93,14 @@ bool shortcut_join(
 void shortcut_ended(void *arg, struct connection *conn, uint64_t now);
 /*
  * Accepts a new stream, which replaces the present one. If both ends open one
- * at the same time, that of the lower name stays. Returns NULL if we refuse.
+ * at the same time, the stream of the peer with the lower ID stays. Returns
+ * NULL if we refuse.
  */
 struct shortcut *shortcut_accept(
     struct paths *paths, uint64_t peer, uint64_t stream, uint64_t now);
 
 /* In shortcut_stream.c. */
-/* Handles a unicast of SHORTCUT_CHANNEL; any member may have made it. */
+/* Handles a unicast of SHORTCUT_CHANNEL; any member could have forged it. */
 void shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now);
 /* A function of struct connection_ops. */

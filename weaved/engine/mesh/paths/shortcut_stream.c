@@ -11,8 +11,8 @@
 
 /* A piece of a stream: kind(1) stream(8) offset(4) bytes */
 #define PIECE_HEADER 13
-#define PIECE_MAX 4096 /* most bytes after the header */
-/* ms without an awaited answer until bytes count as lost */
+#define PIECE_MAX 4096 /* maximum number of bytes after the header */
+/* retransmission timeout, ms */
 #define RESEND_PAUSE 500
 /*
  * Rate limit (ratelimit.h) for retransmissions, ms. It is needed because a
@@ -23,17 +23,17 @@
 
 enum piece_kind {
 	PIECE_OPENER, /* bytes of the side that opened the stream */
-	PIECE_OTHER,
+	PIECE_ACCEPTOR, /* bytes of the side that accepted it */
 	PIECE_CLOSE,
-	PIECE_AGAIN /* asks for the bytes from this offset on */
+	PIECE_RESEND /* asks for the bytes from this offset on */
 };
 
 static bool send_piece(struct paths *, const struct shortcut *, enum piece_kind,
     uint32_t, const uint8_t *, size_t);
 static bool send_last(struct paths *, const struct shortcut *, size_t);
-static void take_bytes(struct paths *, struct shortcut *, uint32_t,
+static void recv_bytes(struct paths *, struct shortcut *, uint32_t,
     const uint8_t *, size_t, uint64_t);
-static void repeat_bytes(struct paths *, struct shortcut *, uint32_t, uint64_t);
+static void retransmit(struct paths *, struct shortcut *, uint32_t, uint64_t);
 
 static bool
 send_piece(struct paths *paths, const struct shortcut *shortcut,
@@ -65,7 +65,7 @@ send_last(struct paths *paths, const struct shortcut *shortcut, size_t len)
 	const struct buffer *kept = &shortcut->kept;
 
 	return send_piece(paths, shortcut,
-	    shortcut->conn->outbound ? PIECE_OPENER : PIECE_OTHER,
+	    shortcut->conn->outbound ? PIECE_OPENER : PIECE_ACCEPTOR,
 	    shortcut->sent - (uint32_t)len,
 	    len == 0 ? NULL : buffer_bytes(kept) + buffer_len(kept) - len, len);
 }
@@ -102,26 +102,26 @@ shortcut_write(void *arg, struct connection *conn)
  * peer that does not advertise its addresses is too old to retransmit.
  */
 static void
-take_bytes(struct paths *paths, struct shortcut *shortcut, uint32_t offset,
+recv_bytes(struct paths *paths, struct shortcut *shortcut, uint32_t offset,
     const uint8_t *data, size_t len, uint64_t now)
 {
 	struct connection *conn = shortcut->conn;
-	uint32_t had = shortcut->received - offset;
+	uint32_t overlap = shortcut->received - offset;
 
-	if (had < len) {
-		shortcut->received += (uint32_t)len - had;
+	if (overlap < len) {
+		shortcut->received += (uint32_t)len - overlap;
 		shortcut->resend_at = 0;
-		connection_input(conn, data + had, len - had, now);
-	} else if (had > INT32_MAX &&
+		connection_input(conn, data + overlap, len - overlap, now);
+	} else if (overlap > INT32_MAX &&
 	    (path_of(conn)->sends_addresses || connection_in_handshake(conn)))
 		send_piece(
-		    paths, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
-	else if (had > INT32_MAX)
+		    paths, shortcut, PIECE_RESEND, shortcut->received, NULL, 0);
+	else if (overlap > INT32_MAX)
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 }
 
 static void
-repeat_bytes(
+retransmit(
     struct paths *paths, struct shortcut *shortcut, uint32_t len, uint64_t now)
 {
 	if (len > buffer_len(&shortcut->kept))
@@ -142,7 +142,7 @@ shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
 	uint32_t offset;
 
 	if (len < PIECE_HEADER || len > PIECE_HEADER + PIECE_MAX ||
-	    data[0] > PIECE_AGAIN)
+	    data[0] > PIECE_RESEND)
 		return;
 	stream = be64dec(data + 1);
 	offset = be32dec(data + 9);
@@ -160,12 +160,12 @@ shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
 	paths->calls->changed(paths->mesh, conn);
 	if (data[0] == PIECE_CLOSE)
 		connection_end(conn, CAUSE_PATH_CLOSED, now);
-	else if (data[0] == PIECE_AGAIN)
-		repeat_bytes(paths, shortcut, shortcut->sent - offset, now);
-	else if (conn->outbound != (data[0] == PIECE_OTHER))
+	else if (data[0] == PIECE_RESEND)
+		retransmit(paths, shortcut, shortcut->sent - offset, now);
+	else if (conn->outbound != (data[0] == PIECE_ACCEPTOR))
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 	else
-		take_bytes(paths, shortcut, offset, data + PIECE_HEADER,
+		recv_bytes(paths, shortcut, offset, data + PIECE_HEADER,
 		    len - PIECE_HEADER, now);
 }
 
@@ -191,7 +191,7 @@ shortcut_request_resend(
 		path_probe(paths, shortcut->peer, now);
 		send_last(paths, shortcut, 0);
 		send_piece(
-		    paths, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
+		    paths, shortcut, PIECE_RESEND, shortcut->received, NULL, 0);
 	}
 	return shortcut->resend_at = now + RESEND_PAUSE;
 }
