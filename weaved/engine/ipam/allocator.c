@@ -1,3 +1,12 @@
+/*
+ * The core of IPAM (allocator.h): elects the first ring, merges the state that
+ * peers gossip, and saves the state. allocator_internal.h lists the other
+ * files.
+ *
+ * Every change calls ipam_changed(), which increments ipam->generation.
+ * ipam_commit() then starts a save. Announcements and answers carry the
+ * generation that they depend on, and are sent once that is on disk.
+ */
 #include <sys/param.h>
 
 #include <stdio.h>
@@ -9,7 +18,7 @@
 #include "common/array.h"
 #include "weaved/engine/ipam/store.h"
 
-#define SAVE_RETRY_MS 5000
+#define SAVE_RETRY_MS 5000 /* pause after a failed save */
 
 static bool restore(struct ipam *, struct store *);
 static void load(struct ipam *, const uint8_t *, size_t, const char **);
@@ -20,14 +29,14 @@ static void save(struct ipam *);
 static void publish(struct ipam *);
 static void send_removed(struct ipam *);
 static size_t count_full(const struct ring *);
-static void flush(struct ipam *);
+static void send_announcements(struct ipam *);
 static void propose(struct ipam *, uint64_t);
-static void conclude(struct ipam *, uint64_t);
+static void create_agreed_ring(struct ipam *, uint64_t);
 static void create_ring(struct ipam *, const uint64_t *, size_t, uint64_t);
 static void set_nickname(struct ipam *, uint64_t, const char *);
 static int name_compare(const void *, const void *);
 static void prune_nicknames(struct ipam *);
-static void handle_message(struct ipam *, uint64_t);
+static void end_ring_wait(struct ipam *, uint64_t);
 static bool receive(
     struct ipam *, uint64_t, const struct ipam_state *, uint64_t);
 static void receive_paxos(struct ipam *, const struct paxos_table *, uint64_t);
@@ -178,12 +187,16 @@ ipam_set_refused(struct ipam *ipam, bool refused)
 	ipam->refused = refused;
 }
 
+/* Ends the wait for a peer's ring that follows the start of the daemon. */
 static void
-handle_message(struct ipam *ipam, uint64_t now)
+end_ring_wait(struct ipam *ipam, uint64_t now)
 {
 	if (ipam_awaits_ring(ipam, now))
 		ipam->next_tick = ipam->hold_until = now + ipam->conf.hold_time;
-	/* A new file no longer looks restored to the next daemon. */
+	/*
+	 * Rewrite the file, so that the next start does not treat it as a
+	 * backup.
+	 */
 	if (ipam->conf.restored && !ipam->has_peer_ring)
 		ipam_changed(ipam);
 	ipam->has_peer_ring = true;
@@ -209,7 +222,7 @@ load(struct ipam *ipam, const uint8_t *data, size_t len, const char **damaged)
 		else if (ipam_has_ring(ipam))
 			ipam->conf.damaged = false;
 	} else if (is_shared(&store.state.ring)) {
-		/* Perhaps the file with our peer ID is the damaged one. */
+		/* We may have lost the file that stores our peer ID. */
 		*damaged = "it belongs to another peer name";
 		ipam->lost = true;
 	} else
@@ -382,7 +395,10 @@ ipam_peer_gone(struct ipam *ipam, uint64_t peer)
 	size_t i =
 	    ARRAY_LOWER_BOUND_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 
-	/* When an owner returns, that must end the warning about a failure. */
+	/*
+	 * Reset the baseline, so that the owner's return ends the warning about
+	 * a failed allocation (requests_would_fail()).
+	 */
 	if (ring_count_owned(&ipam->ring, peer) > 0)
 		ipam->failed.reachable = 0;
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer ||
@@ -450,11 +466,12 @@ save(struct ipam *ipam)
 	    .owners = ipam->owners,
 	    .space.fixed = ipam->space.fixed};
 	struct transfer *transfer = &ipam->transfer;
-	const bool transfers = transfer->step == TRANSFER_SAVING;
+	const bool transferring = transfer->step == TRANSFER_SAVING;
 	uint8_t *data = NULL;
 	size_t len;
 
-	if (transfers) {
+	/* Save the ring as it will be after the transfer; see transfer.c. */
+	if (transferring) {
 		if (!ring_copy(&store.state.ring, &ipam->ring))
 			return;
 		ring_transfer(&store.state.ring, transfer->from, transfer->to);
@@ -463,11 +480,11 @@ save(struct ipam *ipam)
 	}
 	if (encode_state(&store.state, &ipam->unpublished))
 		data = store_encode(&store, &len);
-	if (transfers)
+	if (transferring)
 		ring_free(&store.state.ring);
 	if (data == NULL)
 		return;
-	if (transfers)
+	if (transferring)
 		transfer->step = TRANSFER_WRITING;
 	ipam->saving = ipam->generation;
 	ipam->counters.saves++;
@@ -574,7 +591,7 @@ ipam_commit(struct ipam *ipam, uint64_t now)
 	if (ipam->saving == 0 && ipam->saved != ipam->generation &&
 	    now >= ipam->save_next)
 		save(ipam);
-	flush(ipam);
+	send_announcements(ipam);
 	requests_saved(ipam);
 }
 
@@ -600,8 +617,9 @@ ipam_announce(struct ipam *ipam, uint64_t peer, bool broadcast)
 		    (struct announcement){peer, ipam->generation, broadcast};
 }
 
+/* Sends the announcements whose state is on disk. */
 static void
-flush(struct ipam *ipam)
+send_announcements(struct ipam *ipam)
 {
 	size_t kept = 0, n = ipam->nannouncements;
 
@@ -706,13 +724,14 @@ propose(struct ipam *ipam, uint64_t now)
 			return;
 		}
 		ipam_changed(ipam);
-		conclude(ipam, now);
+		create_agreed_ring(ipam, now);
 	}
 	ipam_announce(ipam, ipam->conf.name, true);
 }
 
+/* Creates the first ring if the election has reached consensus. */
 static void
-conclude(struct ipam *ipam, uint64_t now)
+create_agreed_ring(struct ipam *ipam, uint64_t now)
 {
 	const struct paxos_claims *claims = paxos_consensus(&ipam->paxos);
 	uint64_t *peers;
@@ -827,7 +846,7 @@ receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 	if (state->has_ring) {
 		if (state->ring.nentries == 0)
 			return false;
-		handle_message(ipam, now);
+		end_ring_wait(ipam, now);
 		return conflict_merge(ipam, source, &state->ring, now);
 	}
 	if (ipam_has_ring(ipam)) {
@@ -839,7 +858,7 @@ receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 		 * one have none.
 		 */
 		if (!ipam->conf.damaged)
-			handle_message(ipam, now);
+			end_ring_wait(ipam, now);
 		receive_paxos(ipam, &state->paxos, now);
 	} else if (source != PEERNAME_UNKNOWN &&
 	    ipam->conf.init == IPAM_INIT_CONSENSUS)
@@ -864,7 +883,7 @@ receive_paxos(struct ipam *ipam, const struct paxos_table *theirs, uint64_t now)
 	ipam_changed(ipam);
 	if (paxos_think(&ipam->paxos) == 1)
 		ipam_announce(ipam, ipam->conf.name, true);
-	conclude(ipam, now);
+	create_agreed_ring(ipam, now);
 }
 
 uint64_t

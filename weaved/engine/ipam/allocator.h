@@ -65,7 +65,7 @@ struct ipam_conf {
 	 */
 	uint32_t count;
 	bool await; /* assign no addresses before ipam_set_members() */
-	/* share no ring; ipam_assign() says who has which range */
+	/* no shared ring; ipam_assign() sets each host's ranges */
 	bool host_ranges;
 	/* the host has rebooted since the stored state was written */
 	bool rebooted;
@@ -118,7 +118,7 @@ struct ipam_ops {
 	void (*broadcast)(void *arg, uint64_t source);
 	/* Returns true if the peer is in the topology. */
 	bool (*known)(void *arg, uint64_t peer);
-	/* The same, but false if the peer is kept only for its restart. */
+	/* Like "known", but false for a peer that is restarting. */
 	bool (*runs)(void *arg, uint64_t peer);
 	/*
 	 * Returns the number of peers that this host is configured to dial,
@@ -187,7 +187,9 @@ bool ipam_has_peer_ring(const struct ipam *ipam);
  * conf.listen does not end the wait for a ring.
  */
 void ipam_set_refused(struct ipam *ipam, bool refused);
-/* Says whether this host remembers others, even if they own no addresses. */
+/*
+ * Sets whether the address book lists other hosts, owners of addresses or not.
+ */
 void ipam_set_remembers(struct ipam *ipam, bool remembers);
 
 struct ipam_share {
@@ -266,7 +268,7 @@ void ipam_peer_gone(struct ipam *ipam, uint64_t peer);
  * wait. "id" names the owner of an address, see owners_valid_id().
  */
 
-/* Who asks for an address. */
+/* The kind of client that requests an address. */
 enum ipam_asker {
 	IPAM_POD, /* a pod that may or may not get a port on the bridge */
 	IPAM_BRIDGED, /* a pod that is about to get such a port */
@@ -334,7 +336,7 @@ uint64_t ipam_owner(const struct ipam *ipam, uint32_t addr);
 const struct ip_range *ipam_owned(
     const struct ipam *ipam, size_t *n, uint32_t *changes);
 
-/* Updates "addrs" as space_find_spare() does, for the default subnet. */
+/* Finds two unused addresses of the default subnet; see space_find_spare(). */
 void ipam_find_spare(const struct ipam *ipam, uint32_t addrs[2], uint64_t now);
 
 /*

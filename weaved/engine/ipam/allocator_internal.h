@@ -29,7 +29,7 @@
 /* longest message that the mesh accepts, bytes */
 #define MESSAGE_MAX (10u << 20)
 #define CONFLICTS_MAX 16 /* maximum number of conflicts that the status lists */
-#define CONFLICT_AGE_MS 600000
+#define CONFLICT_AGE_MS 600000 /* how long the status lists a conflict */
 /*
  * A claim fails if there is no route to the owner of the address for this long
  * (docs/protocol-weave.md 10.6).
@@ -43,10 +43,12 @@
  */
 #define RECLAIMS_AT_ONCE 16
 #define DENIALS_MAX 64 /* maximum number of denials that are remembered */
-#define TRANSFER_PEERS_MAX 64 /* most peers that are asked for their rings */
+/* maximum number of peers asked for their rings */
+#define TRANSFER_PEERS_MAX 64
 /* maximum number of peers' requests that wait for a scan of the ports */
 #define DEFERRED_MAX 64
-#define SUSPECTS_MAX 256 /* most addresses that are probed at the same time */
+/* maximum number of addresses probed at the same time */
+#define SUSPECTS_MAX 256
 
 enum request_kind {
 	REQUEST_ALLOCATE,
@@ -103,6 +105,7 @@ struct announcement {
 	struct ip_range wanted;
 };
 
+/* The running "rmpeer" or "reset"; see transfer.c. */
 struct transfer {
 	enum {
 		TRANSFER_IDLE,
@@ -131,7 +134,7 @@ struct suspect {
 	bool probed;
 	/* the last probe was answered on this host; on another host */
 	bool here, there;
-	uint8_t hits, misses;
+	uint8_t hits, misses; /* probes with and without both answers */
 	uint64_t mac, peer; /* sender of the last answer from another host */
 };
 
@@ -186,14 +189,14 @@ struct ipam {
 	} failed;
 	uint64_t free_when_full; /* see ipam_subnet_is_full() */
 	uint64_t next_tick;
-	uint64_t hold_until; /* when conf.settle has passed */
+	uint64_t hold_until; /* when conf.hold_time has passed */
 	/* when requests_retry() is due; UINT64_MAX if it has nothing to do */
 	uint64_t retry_at;
 	uint32_t reclaim; /* index of the next address for conflict_reclaim() */
 	/* when conflict_reclaim_new() is due, or UINT64_MAX */
 	uint64_t reclaim_at;
 	uint64_t changed_at; /* when the ring last changed, ms */
-	uint64_t started; /* ms */
+	uint64_t started; /* when IPAM started, ms */
 	bool refused; /* see ipam_set_refused() */
 	bool remembers; /* see ipam_set_remembers() */
 	bool has_peer_ring; /* a peer's ring has come since the start */
@@ -218,11 +221,12 @@ struct ipam {
 		uint64_t next; /* time of the next scan, ms */
 		struct log_problem log_full;
 	} ports;
+	/* peers' requests for space that wait for a scan */
 	struct deferred {
 		uint64_t peer;
 		struct ip_range range;
 		uint32_t scan;
-		uint64_t since; /* ms */
+		uint64_t since; /* when the request came, ms */
 	} deferred[DEFERRED_MAX];
 	size_t ndeferred;
 	struct transfer transfer;
@@ -230,7 +234,7 @@ struct ipam {
 		/* has no entries unless there is a split brain */
 		struct ring ring;
 		/* the last peer that sent that ring, and when, ms */
-		uint64_t peer, has_peer_ring;
+		uint64_t peer, last_rx;
 	} split_brain;
 	struct suspect suspects[SUSPECTS_MAX];
 	size_t nsuspects;
@@ -292,6 +296,7 @@ bool ipam_awaits_ring(const struct ipam *ipam, uint64_t now);
 enum cause ipam_wait_cause(const struct ipam *ipam, uint64_t now);
 /* Removes the record, and frees its address unless that has another owner. */
 void ipam_forget(struct ipam *ipam, struct owner *owner);
+/* Marks the state as changed, so that ipam_commit() saves it. */
 void ipam_changed(struct ipam *ipam);
 /*
  * Call this after every change. It starts to save the state. It also sends the
@@ -441,9 +446,12 @@ bool split_brain_lost(
 void split_brain_evaluate(struct ipam *ipam, uint64_t now);
 
 /* host_ranges.c */
-/* Returns true if this host has ranges, but none with this address of pods. */
+/*
+ * Returns true if host-ranges gives this host ranges, and this address of the
+ * allocation range is in none of them.
+ */
 bool host_ranges_is_outside(const struct ipam *ipam, uint32_t addr);
-/* Returns how many warnings it has written. */
+/* Writes the warnings about host-ranges to "list". Returns their number. */
 size_t host_ranges_warnings(const struct ipam *ipam, struct reason list[2]);
 
 /* duplicates.c */

@@ -15,10 +15,10 @@ struct share {
 };
 
 static int share_compare(const void *, const void *);
-static struct share *shares(const struct ipam *, size_t *);
+static struct share *list_shares(const struct ipam *, size_t *);
 static size_t count_waiting(const struct ipam *, enum request_kind);
 static bool all_unreachable(const struct ipam *);
-static enum ctl_ipam_state state(const struct ipam *);
+static enum ctl_ipam_state current_state(const struct ipam *);
 static void show_ipam(const struct ipam *, ipam_emit, void *);
 static void show_peer(
     const struct ipam *, const struct share *, ipam_emit, void *);
@@ -28,11 +28,11 @@ static void show_ring(const struct ipam *, ipam_emit, void *);
 static void show_pending(const struct ipam *, ipam_emit, void *);
 static void show_addresses(const struct ipam *, ipam_emit, void *);
 static void show_counters(const struct ipam *, ipam_emit, void *);
-static void print(char *, size_t, const char *);
+static void escape(char *, size_t, const char *);
 
 /* Makes text from the network safe to print. */
 static void
-print(char *out, size_t size, const char *text)
+escape(char *out, size_t size, const char *text)
 {
 	encode_text(out, size, text, VIS_CSTYLE | VIS_NL | VIS_TAB);
 }
@@ -50,7 +50,7 @@ share_compare(const void *a, const void *b)
  * names. The caller must free the list.
  */
 static struct share *
-shares(const struct ipam *ipam, size_t *n)
+list_shares(const struct ipam *ipam, size_t *n)
 {
 	const struct ring *ring = &ipam->ring;
 	struct share *list;
@@ -99,7 +99,7 @@ all_unreachable(const struct ipam *ipam)
 }
 
 static enum ctl_ipam_state
-state(const struct ipam *ipam)
+current_state(const struct ipam *ipam)
 {
 	if (ipam->left)
 		return CTL_IPAM_LEFT;
@@ -121,7 +121,7 @@ show_ipam(const struct ipam *ipam, ipam_emit emit, void *arg)
 {
 	struct ctl_ipam row = {0};
 
-	row.state = state(ipam);
+	row.state = current_state(ipam);
 	row.quorum = (uint32_t)ipam->paxos.quorum;
 	row.known = (uint32_t)ipam->paxos.known.n;
 	row.elector = ipam->conf.init != IPAM_INIT_OBSERVER;
@@ -134,7 +134,7 @@ show_ipam(const struct ipam *ipam, ipam_emit emit, void *arg)
 	row.range_len = ipam->conf.range.len;
 	row.subnet_addr = ipam->conf.subnet.addr;
 	row.subnet_len = ipam->conf.subnet.len;
-	print(row.save_error, sizeof(row.save_error), ipam->save_error);
+	escape(row.save_error, sizeof(row.save_error), ipam->save_error);
 	emit(arg, CTL_IPAM, &row, sizeof(row));
 }
 
@@ -176,7 +176,7 @@ show_peer(const struct ipam *ipam, const struct share *share, ipam_emit emit,
 	row.addresses = share->addresses;
 	row.self = share->peer == ipam->conf.name;
 	row.reachable = row.self || ipam->ops->known(ipam->arg, share->peer);
-	print(row.nickname, sizeof(row.nickname),
+	escape(row.nickname, sizeof(row.nickname),
 	    ipam_nickname(ipam, share->peer));
 	emit(arg, CTL_IPAM_PEER, &row, sizeof(row));
 }
@@ -187,7 +187,7 @@ show_peers(const struct ipam *ipam, ipam_emit emit, void *arg)
 	struct share *list;
 	size_t n;
 
-	if ((list = shares(ipam, &n)) == NULL)
+	if ((list = list_shares(ipam, &n)) == NULL)
 		return;
 	for (size_t i = 0; i < n; i++)
 		if (list[i].peer == ipam->conf.name)
@@ -215,7 +215,7 @@ show_conflicts(const struct ipam *ipam, ipam_emit emit, void *arg, uint64_t now)
 		row.first = (uint32_t)((now - conflict->since) / 1000);
 		row.last = (uint32_t)((now - conflict->last) / 1000);
 		row.count = conflict->count;
-		print(row.text, sizeof(row.text), conflict->text);
+		escape(row.text, sizeof(row.text), conflict->text);
 		emit(arg, CTL_IPAM_CONFLICT, &row, sizeof(row));
 	}
 }
@@ -315,7 +315,10 @@ ipam_owned(const struct ipam *ipam, size_t *n, uint32_t *changes)
 	return ipam->space.owned.items;
 }
 
-/* A ring that may be stale could lend the addresses of another host's pods. */
+/*
+ * Finds none while the ring may be stale, because another host's pods could be
+ * using addresses that look free.
+ */
 void
 ipam_find_spare(const struct ipam *ipam, uint32_t addrs[2], uint64_t now)
 {

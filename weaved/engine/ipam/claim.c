@@ -1,11 +1,12 @@
 /*
- * Claims of a given address, which wait in the queue of request.c.
+ * Handles claims: requests for one particular address. They wait in the queue
+ * of request.c, and obey rule 1 of that file.
  *
- * A claim also obeys rule 1 of that file. It succeeds if the id has the address
- * already, or if the address is free in our ranges or outside the range. It
- * fails if another id has it; only the record of a nameless port can be taken
- * over. If a peer owns the address, we ask for it. The claim then fails at a
- * denial, or after CLAIM_ROUTE_MS without a route.
+ * A claim succeeds if the id has the address already, if the address is free in
+ * our ranges, or if it is outside the IP allocation range. It fails if another
+ * id has the address, unless that is recorded only under the name of a bridge
+ * port. If a peer owns the address, we ask that peer for it. The claim then
+ * fails if the peer denies it, or after CLAIM_ROUTE_MS without a route.
  */
 #include <string.h>
 
@@ -14,7 +15,7 @@
 
 static bool rename_port(struct ipam *, struct request *, struct owner *);
 static void record_claim(struct ipam *, struct request *, bool, uint64_t);
-static void claim_elsewhere(
+static void claim_from_peer(
     struct ipam *, struct request *, uint64_t, uint64_t);
 
 void
@@ -63,6 +64,7 @@ record_claim(
 		request_fail(ipam, request, REASON(IPAM_ADDRESSES));
 		return;
 	}
+	/* A container that asks for a fixed address will want it again. */
 	if (in_space && request->asker < IPAM_RUNNING &&
 	    podid_is_container(request->owner))
 		space_fix(&ipam->space, request->addr);
@@ -104,7 +106,7 @@ claim_try(struct ipam *ipam, struct request *request, uint64_t now)
 	else if (!ipam_has_ring(ipam))
 		request_await_ring(ipam, request);
 	else if ((peer = ring_owner(&ipam->ring, addr)) != ipam->conf.name)
-		claim_elsewhere(ipam, request, peer, now);
+		claim_from_peer(ipam, request, peer, now);
 	else if (space_claim(&ipam->space, addr))
 		record_claim(ipam, request, true, now);
 	else
@@ -112,7 +114,7 @@ claim_try(struct ipam *ipam, struct request *request, uint64_t now)
 }
 
 static void
-claim_elsewhere(
+claim_from_peer(
     struct ipam *ipam, struct request *request, uint64_t peer, uint64_t now)
 {
 	struct ip_range range = {request->addr, request->addr + 1};

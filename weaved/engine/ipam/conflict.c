@@ -35,7 +35,7 @@ static bool break_ties(struct ring *, const struct ring *);
 static bool restore_last_range(struct ring *, const struct ring *);
 static void drop_last_range(const struct ring *, struct ring *);
 static const char *range_text(const struct ring *, char[RANGE_TEXT]);
-static void record_ring(
+static void record_ring_conflict(
     struct ipam *, uint64_t, const struct ring *, const char *, uint64_t);
 static bool request_back(struct ipam *, struct owner *);
 static bool drop_bridge_address(struct ipam *, struct owner *);
@@ -211,20 +211,20 @@ range_text(const struct ring *ring, char buf[RANGE_TEXT])
 }
 
 static void
-record_ring(struct ipam *ipam, uint64_t who, const struct ring *theirs,
-    const char *why, uint64_t now)
+record_ring_conflict(struct ipam *ipam, uint64_t sender,
+    const struct ring *theirs, const char *why, uint64_t now)
 {
 	char peer[IPAM_PEER_TEXT], received[RANGE_TEXT], own[RANGE_TEXT];
 
-	ipam_peer_text(ipam, who, peer, sizeof(peer));
+	ipam_peer_text(ipam, sender, peer, sizeof(peer));
 	if (theirs->start != ipam->ring.start || theirs->end != ipam->ring.end)
-		conflict_record(ipam, who, now,
+		conflict_record(ipam, sender, now,
 		    "Incompatible IP allocation ranges (received: %s, ours: "
 		    "%s) from %s",
 		    range_text(theirs, received), range_text(&ipam->ring, own),
 		    peer);
 	else
-		conflict_record(ipam, who, now, "%s, says %s", why, peer);
+		conflict_record(ipam, sender, now, "%s, says %s", why, peer);
 }
 
 bool
@@ -247,8 +247,9 @@ conflict_merge(
 	bool merged = error == NULL;
 
 	if (!merged)
-		record_ring(ipam, source == PEERNAME_UNKNOWN ? sender : source,
-		    theirs, error, now);
+		record_ring_conflict(ipam,
+		    source == PEERNAME_UNKNOWN ? sender : source, theirs, error,
+		    now);
 	if (split_brain)
 		split_brain_record(ipam, sender, theirs, now);
 	else if (!merged && fits && ipam_has_ring(ipam)) {

@@ -83,12 +83,13 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 	return true;
 }
 
+/* Answers a peer's request for space with a donation or a denial. */
 static void
 answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 {
-	const bool unsure = ipam_awaits_ring(ipam, now) ||
+	const bool ring_unsettled = ipam_awaits_ring(ipam, now) ||
 	    ipam->transfer.step > TRANSFER_ASKING;
-	const bool saves = ipam->save_error[0] == '\0';
+	const bool disk_works = ipam->save_error[0] == '\0';
 	const struct announcement *unsaved = unsaved_for(ipam, peer);
 
 	/*
@@ -99,7 +100,7 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 		deny(ipam, peer, range);
 		return;
 	}
-	if (!unsure && saves && donate(ipam, peer, range))
+	if (!ring_unsettled && disk_works && donate(ipam, peer, range))
 		return;
 	/*
 	 * Do not deny the request while a donation to this peer waits to be
@@ -107,9 +108,9 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 	 * denial makes a claim for one particular address fail, so send none if
 	 * we may be able to donate that address in a moment.
 	 */
-	if (saves && unsaved != NULL && unsaved->wanted.end != 0)
+	if (disk_works && unsaved != NULL && unsaved->wanted.end != 0)
 		return;
-	if (!unsure || range.end - range.start > 1)
+	if (!ring_unsettled || range.end - range.start > 1)
 		deny(ipam, peer, range);
 	ipam_announce(ipam, peer, false);
 }
@@ -125,7 +126,7 @@ donor_receive(
     struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 {
 	struct owner *owner = owners_find_addr(&ipam->owners, range.start);
-	bool waits = range.end - range.start == 1 && owner != NULL
+	bool needs_scan = range.end - range.start == 1 && owner != NULL
 	    ? ports_may_free(owner, true, now)
 	    : ipam->ports.foreign && space_count_free(&ipam->space, range) > 0;
 
@@ -133,17 +134,18 @@ donor_receive(
 	if (!ipam_has_ring(ipam))
 		return;
 	for (size_t i = 0; i < ipam->ndeferred; i++) {
-		struct deferred *one = &ipam->deferred[i];
+		struct deferred *deferred = &ipam->deferred[i];
 
-		if (one->peer != peer || one->range.start != range.start ||
-		    one->range.end != range.end)
+		if (deferred->peer != peer ||
+		    deferred->range.start != range.start ||
+		    deferred->range.end != range.end)
 			continue;
-		if (now < one->since + IPAM_TICK_MS / 2)
+		if (now < deferred->since + IPAM_TICK_MS / 2)
 			return;
-		*one = ipam->deferred[--ipam->ndeferred];
-		waits = false;
+		*deferred = ipam->deferred[--ipam->ndeferred];
+		needs_scan = false;
 	}
-	if (!waits || ipam->ndeferred == DEFERRED_MAX) {
+	if (!needs_scan || ipam->ndeferred == DEFERRED_MAX) {
 		answer(ipam, peer, range, now);
 		return;
 	}
@@ -168,12 +170,12 @@ donor_scanned(struct ipam *ipam, uint64_t now)
 	size_t kept = 0;
 
 	for (size_t i = 0; i < ipam->ndeferred; i++) {
-		const struct deferred one = ipam->deferred[i];
+		const struct deferred deferred = ipam->deferred[i];
 
-		if (one.scan > ipam->ports.answered)
-			ipam->deferred[kept++] = one;
+		if (deferred.scan > ipam->ports.answered)
+			ipam->deferred[kept++] = deferred;
 		else
-			answer(ipam, one.peer, one.range, now);
+			answer(ipam, deferred.peer, deferred.range, now);
 	}
 	ipam->ndeferred = kept;
 }

@@ -16,7 +16,7 @@
 #define MISSES 2
 
 static struct suspect *find(struct ipam *, uint32_t);
-static void suspect(struct ipam *, uint32_t);
+static void add_suspect(struct ipam *, uint32_t);
 static bool evaluate(struct ipam *, struct suspect *);
 static void describe(
     const struct ipam *, const struct suspect *, struct reason *);
@@ -31,7 +31,7 @@ find(struct ipam *ipam, uint32_t addr)
 }
 
 static void
-suspect(struct ipam *ipam, uint32_t addr)
+add_suspect(struct ipam *ipam, uint32_t addr)
 {
 	if (ipam->nsuspects < SUSPECTS_MAX && find(ipam, addr) == NULL)
 		ipam->suspects[ipam->nsuspects++] = (struct suspect){addr};
@@ -44,7 +44,7 @@ duplicates_suspect_all(struct ipam *ipam)
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
 	    owner = owners_next(owner, NULL))
-		suspect(ipam, owner->addr);
+		add_suspect(ipam, owner->addr);
 }
 
 void
@@ -57,7 +57,7 @@ duplicates_scanned(struct ipam *ipam)
 		const bool has = ports_has(ipam, owner);
 
 		if (has && conflict_contested(ipam, owner))
-			suspect(ipam, owner->addr);
+			add_suspect(ipam, owner->addr);
 		/*
 		 * Count consecutive scans, because an address that is moving
 		 * may be on two ports during one scan.
@@ -70,31 +70,33 @@ void
 ipam_recv_arp(
     struct ipam *ipam, uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
 {
-	struct suspect *one;
+	struct suspect *suspect;
 
 	if (owners_find_addr(&ipam->owners, addr) == NULL)
 		return;
 	if (!answer)
-		suspect(ipam, addr);
-	else if ((one = find(ipam, addr)) == NULL)
+		add_suspect(ipam, addr);
+	else if ((suspect = find(ipam, addr)) == NULL)
 		return;
 	else if (peer == ipam->conf.name)
-		one->here = true;
+		suspect->here = true;
 	else {
-		one->there = true;
-		one->mac = mac;
-		one->peer = peer;
+		suspect->there = true;
+		suspect->mac = mac;
+		suspect->peer = peer;
 	}
 }
 
 static void
-describe(const struct ipam *ipam, const struct suspect *one, struct reason *why)
+describe(
+    const struct ipam *ipam, const struct suspect *suspect, struct reason *why)
 {
-	const struct owner *owner = owners_find_addr(&ipam->owners, one->addr);
+	const struct owner *owner =
+	    owners_find_addr(&ipam->owners, suspect->addr);
 	char addr[IPV4_STRLEN], mac[PEERNAME_STRLEN], peer[IPAM_PEER_TEXT];
 	const char *id = owner != NULL ? owner->id : "a pod", *kind = "";
 
-	/* These ids of our own mean nothing to an operator. */
+	/* Replace internal ids by words that an operator understands. */
 	if (strncmp(id, PODID_NETNS, strlen(PODID_NETNS)) == 0)
 		id = "a namespace";
 	else if (strncmp(id, CTL_PORT_ID, strlen(CTL_PORT_ID)) == 0) {
@@ -102,23 +104,23 @@ describe(const struct ipam *ipam, const struct suspect *one, struct reason *why)
 		kind = "the port ";
 	}
 	reason_set_detail(why, CAUSE_ADDRESS_TWICE, "%s\t%s%.96s\t%s\t%.96s",
-	    ipv4_format(one->addr, addr), kind, id,
-	    peername_format(one->mac, mac),
-	    ipam_peer_text(ipam, one->peer, peer, sizeof(peer)));
+	    ipv4_format(suspect->addr, addr), kind, id,
+	    peername_format(suspect->mac, mac),
+	    ipam_peer_text(ipam, suspect->peer, peer, sizeof(peer)));
 }
 
 /*
  * Counts the answers to the last probe. Returns false if the address is fine.
  */
 static bool
-evaluate(struct ipam *ipam, struct suspect *one)
+evaluate(struct ipam *ipam, struct suspect *suspect)
 {
-	if (!one->probed)
+	if (!suspect->probed)
 		return true;
-	if (!one->here || !one->there)
-		return ++one->misses < MISSES;
-	one->misses = 0;
-	if (one->hits < HITS && ++one->hits == HITS)
+	if (!suspect->here || !suspect->there)
+		return ++suspect->misses < MISSES;
+	suspect->misses = 0;
+	if (suspect->hits < HITS && ++suspect->hits == HITS)
 		ipam->counters.duplicates++;
 	return true;
 }
@@ -136,11 +138,11 @@ duplicates_tick(struct ipam *ipam, uint64_t now)
 			ipam->suspects[kept++] = ipam->suspects[i];
 	ipam->nsuspects = kept;
 	for (size_t i = 0; i < kept; i++) {
-		struct suspect *one = &ipam->suspects[i];
+		struct suspect *suspect = &ipam->suspects[i];
 
-		one->here = one->there = false;
-		one->probed = true;
-		ipam->ops->probe(ipam->arg, one->addr);
+		suspect->here = suspect->there = false;
+		suspect->probed = true;
+		ipam->ops->probe(ipam->arg, suspect->addr);
 	}
 }
 

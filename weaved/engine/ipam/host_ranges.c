@@ -1,7 +1,7 @@
 /*
- * With the setting host-ranges, the peers do not share a ring. Each host makes
- * its own ring from the table, and neither saves it nor sends it to others.
- * Addresses that no host has belong to PEERNAME_UNKNOWN.
+ * With the setting host-ranges, the peers do not share a ring. Each host builds
+ * its own ring from the configured ranges, and neither saves it nor sends it to
+ * others. Unassigned addresses belong to PEERNAME_UNKNOWN.
  */
 #include <sys/param.h>
 

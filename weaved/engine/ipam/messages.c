@@ -1,3 +1,9 @@
+/*
+ * Encodes and decodes IPAM's messages (messages.h) in Go's gob format. The
+ * schemas below mirror Weave Net's Go types, whose names go on the wire. Plain
+ * fields are mapped by their offsets; lists and maps have a read_*() and a
+ * write_*() function.
+ */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,3 +1,4 @@
+/* The table of addresses in use, indexed by owner and by address. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -24,7 +24,7 @@ enum owner_port {
 	OWNER_PORT_UNKNOWN, /* the client has not said whether it makes one */
 	OWNER_PORT_COMING, /* the client is about to make it */
 	OWNER_PORT_NEVER, /* the container uses another interface */
-	OWNER_PORT_SEEN,
+	OWNER_PORT_SEEN, /* a scan has found the port */
 	/* no client has asked for the address; a port has it */
 	OWNER_PORT_FOUND,
 	OWNER_PORTS
@@ -41,11 +41,12 @@ struct owner {
 	enum owner_port port;
 
 	/*
-	 * The fields below are not saved. For the numbers of scans see
-	 * reconcile.c.
+	 * The fields below are not saved. Scans of the bridge ports are
+	 * numbered; see reconcile.c.
 	 */
 	uint64_t until; /* the address is kept without a port until then, ms */
-	uint32_t host_ranges; /* last scan begun before a client got it */
+	/* last scan that began before the address was assigned */
+	uint32_t assigned;
 	uint32_t attached; /* last scan that found the owner's port */
 	uint32_t listed; /* last scan that found the address on any port */
 	uint32_t holders; /* on how many ports that scan found it */

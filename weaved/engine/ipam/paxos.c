@@ -1,3 +1,9 @@
+/*
+ * Paxos by gossip (paxos.h). There are no separate prepare and accept messages:
+ * each host publishes its "claims", the highest proposal that it has promised
+ * and the one that it has accepted. paxos_update() merges the claims of others,
+ * and paxos_think() advances our own.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -257,6 +263,10 @@ paxos_update(struct paxos *paxos, const struct paxos_table *theirs)
 	return result;
 }
 
+/*
+ * Promises the highest known proposal. Accepts it if it is ours and a quorum
+ * has promised it, or if another host has accepted it.
+ */
 int
 paxos_think(struct paxos *paxos)
 {
@@ -399,6 +409,9 @@ paxos_consensus(const struct paxos *paxos)
 	return NULL;
 }
 
+/*
+ * Returns how many hosts have accepted the value that "origin" first proposed.
+ */
 static size_t
 origin_count(const struct paxos *paxos, const struct paxos_proposal *origin)
 {

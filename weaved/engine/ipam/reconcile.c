@@ -27,12 +27,13 @@
 #define ATTACH_MS 300000
 
 static bool is_port_id(const char *);
-static void scan(struct ipam *, uint64_t);
-static bool is_old(const struct owner *, const char *);
-static void mark(struct ipam *, const struct ipam_in_use *, uint32_t);
-static bool record(
+static void start_scan(struct ipam *, uint64_t);
+static bool record_is_outdated(const struct owner *, const char *);
+static void confirm_records(
+    struct ipam *, const struct ipam_in_use *, uint32_t);
+static bool record_address(
     struct ipam *, const struct ipam_in_use *, uint32_t, uint64_t);
-static void compare(
+static void apply_scan(
     struct ipam *, const struct ipam_in_use *, size_t, uint32_t, uint64_t);
 static bool is_exhausted(const struct ipam *);
 static bool is_wanted(const struct ipam *, const struct owner *);
@@ -82,7 +83,7 @@ ports_expect(
 		ipam_changed(ipam);
 	owner->port = port;
 	ipam->ports.any |= port == OWNER_PORT_COMING;
-	owner->host_ranges = ipam->ports.asked;
+	owner->assigned = ipam->ports.asked;
 	owner->until = now + ATTACH_MS;
 	if (ipam->ports.next > now + SCAN_SOON_MS)
 		ipam->ports.next = now + SCAN_SOON_MS;
@@ -113,7 +114,7 @@ ports_has(const struct ipam *ipam, const struct owner *owner)
 }
 
 static void
-scan(struct ipam *ipam, uint64_t now)
+start_scan(struct ipam *ipam, uint64_t now)
 {
 	ipam->ports.again = false;
 	ipam->ports.next = now + SCAN_MS;
@@ -124,7 +125,7 @@ void
 ipam_scan_ports(struct ipam *ipam, uint64_t now)
 {
 	if (ipam->ports.asked == ipam->ports.answered)
-		scan(ipam, now);
+		start_scan(ipam, now);
 	else
 		ipam->ports.again = true;
 }
@@ -140,7 +141,7 @@ uint64_t
 ports_tick(struct ipam *ipam, uint64_t now)
 {
 	if (now >= ipam->ports.next)
-		scan(ipam, now);
+		start_scan(ipam, now);
 	return ipam->ports.next;
 }
 
@@ -164,10 +165,11 @@ ports_await(struct ipam *ipam, struct request *request, uint64_t now)
  * the state file was restored from a backup.
  *
  * A port that weaved has not made has no container's id. It may still belong to
- * the owner: Weave Net names its ports after the beginning of that id.
+ * the owner: Weave Net names a port "vethwepl" plus a prefix of the container's
+ * id.
  */
 static bool
-is_old(const struct owner *owner, const char *id)
+record_is_outdated(const struct owner *owner, const char *id)
 {
 	static const char prefix[] = CTL_PORT_ID "vethwepl";
 	const size_t len = sizeof(prefix) - 1;
@@ -192,7 +194,8 @@ is_old(const struct owner *owner, const char *id)
  * router, lasts as long as the port has it.
  */
 static void
-mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
+confirm_records(
+    struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
 {
 	struct owner *owner;
 
@@ -202,8 +205,7 @@ mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
 		    owner->addr != row->addr)
 			continue;
 		owner->attached = number;
-		if (owner->host_ranges >= number ||
-		    !podid_is_container(owner->id))
+		if (owner->assigned >= number || !podid_is_container(owner->id))
 			continue;
 		/* A change from OWNER_PORT_COMING can be saved later. */
 		if (owner->port == OWNER_PORT_UNKNOWN)
@@ -218,14 +220,14 @@ mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
  * record was added.
  */
 static bool
-record(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number,
-    uint64_t now)
+record_address(struct ipam *ipam, const struct ipam_in_use *row,
+    uint32_t number, uint64_t now)
 {
 	struct owner *owner = owners_find_addr(&ipam->owners, row->addr);
 
 	if (owner != NULL &&
-	    (owner->attached == number || owner->host_ranges >= number ||
-		!is_old(owner, row->id)))
+	    (owner->attached == number || owner->assigned >= number ||
+		!record_is_outdated(owner, row->id)))
 		return false;
 	/* The container may have been detached while the scan was running. */
 	if (owner == NULL && ipam->ports.released >= number && !row->foreign)
@@ -246,8 +248,12 @@ record(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number,
 	return true;
 }
 
+/*
+ * Updates the records from the result of a scan, and counts on how many ports
+ * each address was found.
+ */
 static void
-compare(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
+apply_scan(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
     uint32_t number, uint64_t now)
 {
 	size_t recorded = 0;
@@ -257,7 +263,7 @@ compare(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 	ipam->ports.answered = number;
 	ipam->ports.foreign = ipam->ports.any = false;
 	for (size_t i = 0; i < n; i++)
-		mark(ipam, &list[i], number);
+		confirm_records(ipam, &list[i], number);
 	for (const struct ipam_in_use *row = list; row < list + n; row++) {
 		port += row > list && strcmp(row->id, row[-1].id) != 0;
 		ipam->ports.foreign |= row->foreign;
@@ -265,7 +271,7 @@ compare(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 		if (row->addr < ipam->universe.start ||
 		    row->addr >= ipam->universe.end)
 			continue;
-		recorded += record(ipam, row, number, now);
+		recorded += record_address(ipam, row, number, now);
 		if ((owner = owners_find_addr(&ipam->owners, row->addr)) ==
 		    NULL)
 			continue;
@@ -288,7 +294,7 @@ void
 ipam_set_in_use(
     struct ipam *ipam, const struct ipam_in_use *list, size_t n, uint64_t now)
 {
-	compare(ipam, list, n, ++ipam->ports.asked, now);
+	apply_scan(ipam, list, n, ++ipam->ports.asked, now);
 }
 
 /*
@@ -325,6 +331,7 @@ is_wanted(const struct ipam *ipam, const struct owner *owner)
 	    conflict_contested(ipam, owner);
 }
 
+/* Frees the addresses of containers that the last scan has not found. */
 static void
 free_gone(struct ipam *ipam, uint64_t now)
 {
@@ -339,7 +346,7 @@ free_gone(struct ipam *ipam, uint64_t now)
 		if (owner->attached == number || owner->listed == number) {
 			if (owner->port >= OWNER_PORT_SEEN)
 				owner->until = now + GONE_MS;
-		} else if (owner->host_ranges < number &&
+		} else if (owner->assigned < number &&
 		    ports_may_free(
 			owner, exhausted || is_wanted(ipam, owner), now)) {
 			ipam_forget(ipam, owner);
@@ -359,7 +366,7 @@ ipam_set_ports(struct ipam *ipam, uint32_t number,
 {
 	if (number <= ipam->ports.answered || number > ipam->ports.asked)
 		return;
-	compare(ipam, list, n, number, now);
+	apply_scan(ipam, list, n, number, now);
 	free_gone(ipam, now);
 	donor_scanned(ipam, now);
 	duplicates_scanned(ipam);

@@ -49,6 +49,7 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 		request_fail(ipam, request, &why);
 		return;
 	}
+	/* Remove the records, but keep copies for release_undo(). */
 	for (owner = owners_first(&ipam->owners, id); owner != NULL;
 	    owner = next) {
 		next = owners_next(owner, id);
@@ -74,7 +75,7 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 void
 release_undo(struct ipam *ipam, struct request *request)
 {
-	struct owner *owner, *back;
+	struct owner *owner, *restored;
 
 	for (owner = owners_first(&request->released, NULL); owner != NULL;
 	    owner = owners_next(owner, NULL)) {
@@ -82,9 +83,9 @@ release_undo(struct ipam *ipam, struct request *request)
 		    !space_claim(&ipam->space, owner->addr))
 			continue;
 		owners_add(&ipam->owners, owner->id, owner->addr, owner->len);
-		back = owners_find(&ipam->owners, owner->id, owner->addr);
-		if (back != NULL)
-			copy_lifetime(back, owner);
+		restored = owners_find(&ipam->owners, owner->id, owner->addr);
+		if (restored != NULL)
+			copy_lifetime(restored, owner);
 		ipam_changed(ipam);
 	}
 	owners_free(&request->released);

@@ -16,7 +16,7 @@
  *    also wait while our ring may be stale after a start or a transfer is
  *    being committed, and refuse a new address if we lose a split brain.
  * 2. If the id has an address in the subnet, return that again.
- * 3. Wait for the first ring, and for conf.settle to pass.
+ * 3. Wait for the first ring, and for conf.hold_time to pass.
  * 4. Take a free address of ours. Scan the ports first if any is foreign.
  * 5. Otherwise scan the ports, which frees addresses of dead containers.
  * 6. Otherwise ask a peer (donor.c), chosen at random and weighted by its free
@@ -55,9 +55,15 @@ struct asked {
 	struct reason reason;
 };
 #define ASKED_MAX 64
-#define FAILED_MS 600000 /* see requests_would_fail() */
-#define UNANSWERED_MS 45000 /* the same; longer than the kubelet pauses */
+/* how long a failure in another subnet than the default one counts, ms */
+#define FAILED_MS 600000
+/*
+ * How long a failure counts that peers could have prevented, ms. It is longer
+ * than the kubelet's pause between two attempts.
+ */
+#define UNANSWERED_MS 45000
 
+/* State of one pass over the waiting requests. */
 struct round {
 	uint64_t now;
 	struct asked asked[ASKED_MAX];
@@ -695,8 +701,9 @@ record_failure(
  * A failure in a subnet other than the default one expires after FAILED_MS,
  * because that subnet may never be requested again. If reachable peers have
  * free addresses, they were only silent or busy, and nothing shows when that
- * ends. So such a failure expires after UNANSWERED_MS. The exception is their
- * denial for a part of the range, because their addresses may lie outside it.
+ * ends. So such a failure expires after UNANSWERED_MS. That does not apply if
+ * they denied a subnet smaller than the whole range, because their free
+ * addresses may lie outside that subnet.
  */
 bool
 requests_would_fail(const struct ipam *ipam, uint64_t now)

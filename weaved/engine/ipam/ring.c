@@ -1,3 +1,8 @@
+/*
+ * The ring (ring.h), as an array of entries sorted by token. Most of this file
+ * is ring_merge(), which walks two rings in step and keeps the newer entry for
+ * each token. It fails if the result would take away addresses that we use.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,8 +60,8 @@ static void grant_end(struct ring *, uint32_t);
 
 /*
  * Returns true if version a is newer than b. The highest version is followed by
- * 0, as in Weave's own routers. Normal changes never get that far, but any peer
- * can send a version close to the highest one.
+ * 0, as in Weave Net. Normal changes never get that far, but any peer can send
+ * a version close to the highest one.
  */
 static bool
 version_newer(uint32_t a, uint32_t b)
@@ -493,6 +498,7 @@ insert(struct ring *ring, size_t i, uint32_t token, uint64_t peer)
 	ring->nentries++;
 }
 
+/* Gives "to" an entry at the start of the range, and creates it if needed. */
 static void
 grant_start(struct ring *ring, struct ip_range range, uint64_t to)
 {
@@ -517,6 +523,7 @@ grant_start(struct ring *ring, struct ip_range range, uint64_t to)
 		entry->free = room;
 }
 
+/* Gives "to" the further entries within the range. */
 static void
 grant_inside(struct ring *ring, struct ip_range range, uint64_t to)
 {
@@ -609,6 +616,7 @@ ring_owned(
 
 	if (last == 0)
 		return 0;
+	/* The last entry wraps around to the start of the ring. */
 	if (entries[--last].peer == peer && entries[0].token > ring->start) {
 		if (n < max)
 			ranges[n] =

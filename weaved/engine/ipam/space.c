@@ -1,3 +1,7 @@
+/*
+ * This host's owned and free addresses (space.h). The list_*() functions
+ * implement sets of addresses as sorted arrays of ranges.
+ */
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -312,7 +316,10 @@ space_release(struct space *space, uint32_t addr, const char *owner)
 	return true;
 }
 
-/* Some firewalls take addresses that end in 0 or 255 for broadcasts. */
+/*
+ * Avoids addresses that end in 0 or 255; some firewalls drop them as
+ * broadcasts.
+ */
 static bool
 is_spare(const struct space *space, uint32_t addr)
 {
@@ -364,16 +371,16 @@ space_in_use(const struct space *space, struct ip_range range)
 struct ip_range
 space_block(uint32_t start, uint32_t size)
 {
-	uint32_t most = UINT32_C(1) << (31 - __builtin_clz(size));
-	uint32_t half = most / 2, off = start & (most - 1);
+	uint32_t block = UINT32_C(1) << (31 - __builtin_clz(size));
+	uint32_t half = block / 2, misalign = start & (block - 1);
 
-	if (off != 0 && most - off <= size - most) {
-		start += most - off;
-	} else if (off != 0) {
-		start += half >= off ? half - off : most - off;
-		most = half;
+	if (misalign != 0 && block - misalign <= size - block) {
+		start += block - misalign;
+	} else if (misalign != 0) {
+		start += half >= misalign ? half - misalign : block - misalign;
+		block = half;
 	}
-	return (struct ip_range){start, start + most};
+	return (struct ip_range){start, start + block};
 }
 
 /*
@@ -416,6 +423,7 @@ space_donate(struct space *space, struct ip_range range, struct ip_range *given)
 	if (!found)
 		return false;
 	size = given->end - given->start;
+	/* Give only the upper half of a block that is most of what we have. */
 	if (size > list_count(&space->free, range) / 2)
 		given->start += size / 2;
 	/*

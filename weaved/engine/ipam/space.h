@@ -88,9 +88,10 @@ bool space_claim(struct space *space, uint32_t addr);
 bool space_release(struct space *space, uint32_t addr, const char *owner);
 
 /*
- * Finds two free addresses in "range" that look like those of the next pods,
- * and leaves them free: the last of the lowest SPACE_SPARE_AHEAD. Keeps those
- * that "addrs" has while both are free. Sets both to 0 if there are no two.
+ * Finds two free addresses in "range", and leaves them free. It takes the last
+ * two of the lowest SPACE_SPARE_AHEAD, which resemble those of real pods but
+ * will not be allocated soon. Keeps the two in "addrs" while both are free.
+ * Sets both to 0 if fewer than two are free.
  */
 #define SPACE_SPARE_AHEAD 32
 void space_find_spare(

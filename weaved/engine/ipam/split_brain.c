@@ -63,7 +63,7 @@ bool
 split_brain_is_known(const struct ipam *ipam, uint64_t now)
 {
 	return ipam->split_brain.ring.nentries > 0 &&
-	    now - ipam->split_brain.has_peer_ring < SPLIT_BRAIN_AGE_MS;
+	    now - ipam->split_brain.last_rx < SPLIT_BRAIN_AGE_MS;
 }
 
 bool
@@ -118,7 +118,7 @@ split_brain_record(
 	ring_free(&ipam->split_brain.ring);
 	ring_copy(&ipam->split_brain.ring, theirs);
 	ipam->split_brain.peer = peer;
-	ipam->split_brain.has_peer_ring = now;
+	ipam->split_brain.last_rx = now;
 	if (first)
 		duplicates_suspect_all(ipam);
 	split_brain_evaluate(ipam, now);

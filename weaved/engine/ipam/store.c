@@ -1,3 +1,4 @@
+/* Encodes and decodes IPAM's state file; store.h shows the format. */
 #include <sodium.h>
 #include <string.h>
 

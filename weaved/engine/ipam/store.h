@@ -3,19 +3,19 @@
  * written, the state that IPAM gossips, and the addresses in use on this host.
  * Numbers are big-endian. The number after a field is its length in bytes:
  *
- *	"weaved ipam 1\n"   BLAKE2b-256 of the rest
- *	name 8   start 4   end 4   uid 8
- *	length of the next two lines 4
- *	state as it is gossiped (messages.h)
- *	for each address that has an owner: enum owner_port 1; then "ports"
- *	number of addresses 4
- *	for each address: address 4, prefix 1, length of the id 1, id
+ * 	"weaved ipam 1\n"   BLAKE2b-256 of the rest
+ * 	name 8   start 4   end 4   uid 8
+ * 	length of the next two lines 4
+ * 	state as it is gossiped (messages.h)
+ * 	for each address that has an owner: enum owner_port 1; then "ports"
+ * 	number of addresses 4
+ * 	for each address: address 4, prefix 1, length of the id 1, id
  *
- * 128 is added to the prefix of an address that must never be reclaimed.
- * Each fixed address (space.h) has a further entry, with the id
- * "weave/fixed/address". Earlier releases take that for a container that is
- * gone, so they can read the file, too. They ignore what follows the state, and
- * write nothing there.
+ * 128 is added to the prefix of an address that must never be reclaimed. Each
+ * fixed address (space.h) has a further entry, with the id
+ * "weave/fixed/address". Earlier releases treat such an entry as a container
+ * that is gone, and they ignore the port states, so they can read the file,
+ * too.
  */
 #ifndef ENGINE_IPAM_STORE_H
 #define ENGINE_IPAM_STORE_H

@@ -21,7 +21,7 @@
 /* Longest wait for all peers' rings, and for the first of them, ms. */
 #define WAIT_ALL_MS 2000
 #define WAIT_ONE_MS 5000
-#define REPEATS_MAX 3
+#define REPEATS_MAX 3 /* how often a peer is asked again for its ring */
 
 static enum cause find_peer(const struct ipam *, const char *, uint64_t *);
 static enum cause check_removal(const struct ipam *, uint64_t);
@@ -48,14 +48,15 @@ find_peer(const struct ipam *ipam, const char *text, uint64_t *peer)
 	if (peername_parse(text, peer))
 		return CAUSE_NONE;
 	for (size_t i = 0; i < ipam->nnicknames; i++) {
-		const struct ipam_nickname *one = &ipam->nicknames[i];
+		const struct ipam_nickname *nickname = &ipam->nicknames[i];
 
-		if (strcmp(one->text, text) != 0)
+		if (strcmp(nickname->text, text) != 0)
 			continue;
 		if (found++ == 0)
-			*peer = one->peer;
-		if (check_removal(ipam, one->peer) == CAUSE_NONE && gone++ == 0)
-			*peer = one->peer;
+			*peer = nickname->peer;
+		if (check_removal(ipam, nickname->peer) == CAUSE_NONE &&
+		    gone++ == 0)
+			*peer = nickname->peer;
 	}
 	if (found == 0)
 		return CAUSE_IPAM_NO_PEER;
@@ -162,14 +163,14 @@ transfer_received(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
 	struct transfer *transfer = &ipam->transfer;
 
 	for (size_t i = 0; i < transfer->npeers; i++) {
-		struct transfer_peer *one = &transfer->peers[i];
+		struct transfer_peer *asked = &transfer->peers[i];
 
-		if (one->name != peer || one->answered)
+		if (asked->name != peer || asked->answered)
 			continue;
-		one->answered = transfer->step != TRANSFER_CONFIRMING ||
+		asked->answered = transfer->step != TRANSFER_CONFIRMING ||
 		    ring_count_owned(theirs, transfer->from) == 0;
-		if (!one->answered && one->repeats < REPEATS_MAX) {
-			one->repeats++;
+		if (!asked->answered && asked->repeats < REPEATS_MAX) {
+			asked->repeats++;
 			request_ring(ipam, peer);
 		}
 	}
@@ -185,6 +186,7 @@ choose_successor(const struct ipam *ipam)
 	return PEERNAME_UNKNOWN;
 }
 
+/* Returns until when we wait for the peers' rings; 0 if all have answered. */
 static uint64_t
 waits_until(const struct transfer *transfer)
 {
@@ -215,6 +217,7 @@ leave(struct ipam *ipam)
 	ipam->left = true;
 }
 
+/* Ends the step "asking". Finishes at once if there is nothing to transfer. */
 static void
 begin_saving(struct ipam *ipam)
 {
@@ -286,6 +289,7 @@ transfer_commit(struct ipam *ipam, uint64_t now)
 	ipam_ring_changed(ipam, now);
 }
 
+/* Ends the step "confirming", and answers the client. */
 static void
 conclude(struct ipam *ipam)
 {
@@ -307,7 +311,7 @@ void
 transfer_advance(struct ipam *ipam, uint64_t now)
 {
 	struct transfer *transfer = &ipam->transfer;
-	const bool held = transfer->step > TRANSFER_ASKING;
+	const bool was_committing = transfer->step > TRANSFER_ASKING;
 	const enum cause wait = ipam_wait_cause(ipam, now);
 	struct request *request;
 
@@ -316,7 +320,7 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 		conclude(ipam);
 	if (transfer->request == NULL && transfer->step <= TRANSFER_SAVING)
 		memset(transfer, 0, sizeof(*transfer));
-	if (held && transfer->step == TRANSFER_IDLE)
+	if (was_committing && transfer->step == TRANSFER_IDLE)
 		requests_try(ipam, now);
 	TAILQ_FOREACH(request, &ipam->waiting, entry) {
 		if (transfer->step != TRANSFER_IDLE)
@@ -324,8 +328,10 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 		if (request->kind != REQUEST_TRANSFER)
 			continue;
 		/*
-		 * A host that has just started cannot tell which peer is gone.
-		 * On a restored host, removing the others ends the wait.
+		 * Wait for a peer's ring, because a host that has just started
+		 * cannot tell which peer is gone. A host restored from a backup
+		 * is exempt: if its peers are all gone, rmpeer is the way to
+		 * end its wait.
 		 */
 		if (request->peer != ipam->conf.name && wait != CAUSE_NONE &&
 		    wait != CAUSE_IPAM_RESTORED) {
