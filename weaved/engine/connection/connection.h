@@ -44,7 +44,7 @@
 /* ms for the handshake, which lasts until the peer's features have arrived */
 #define CONNECTION_HANDSHAKE 10000
 #define CONNECTION_SILENCE 60000 /* ms until a silent connection ends */
-#define CONNECTION_HEARTBEAT 30000
+#define CONNECTION_HEARTBEAT 30000 /* ms between two heartbeats */
 /*
  * A heartbeat may be sent up to this many ms early. So the engine can send the
  * heartbeats of several connections together, and wakes up less often.
@@ -55,7 +55,7 @@
  * as the cause of a failure, ms.
  */
 #define CONNECTION_LOOPED 5000
-#define CONNECTION_LINGER 1000
+#define CONNECTION_LINGER 1000 /* ms that a failed connection stays open */
 #define CONNECTION_PROBE 2000 /* ms within which a peer must answer a probe */
 /* the same, if the peer has connected from another address */
 #define CONNECTION_PROBE_MOVED 1000
@@ -132,7 +132,7 @@ struct connection {
 	struct overlay *overlay;
 	bool outbound;
 	bool encrypted;
-	bool listen_first;
+	bool listen_first; /* version 2: the peer sends its features first */
 	/*
 	 * We opened this connection only to learn which peer now has the
 	 * address that we dialled. If that peer is a neighbour already, the
@@ -163,8 +163,8 @@ struct connection {
 	uint64_t uid;
 
 	uint64_t since; /* when the state that mesh_show() reports began */
-	uint64_t deadline;
-	uint64_t heartbeat;
+	uint64_t deadline; /* timeout of the current state */
+	uint64_t heartbeat; /* when to send the next one */
 	/*
 	 * deadline for the peer's answer to our probe, or 0 if none is awaited
 	 */

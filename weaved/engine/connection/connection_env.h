@@ -34,8 +34,8 @@ union parent_request {
 
 #define PAYLOAD_OF(type) __typeof__(((union parent_request *)0)->type)
 /*
- * Arguments for send_parent(). Compiles only if the payload belongs to the
- * type.
+ * Arguments for send_parent(). The conditional operator is a type check: it
+ * compiles only if the payload belongs to the type.
  */
 #define TO_PARENT(type, ...) \
 	type, 1 ? &(__VA_ARGS__) : (PAYLOAD_OF(type) *)0, sizeof(__VA_ARGS__)

@@ -3,7 +3,7 @@
 #include "weaved/engine/connection/connection_internal.h"
 
 #define VOLUME_POLL 5000 /* ms between two checks of the traffic volume */
-#define CONFIRM_POLL 10
+#define CONFIRM_POLL 10 /* ms between two calls of may_change() */
 
 static bool answer(struct connection *, uint64_t);
 static void receive_with_next(struct connection *, uint64_t);

@@ -1,3 +1,4 @@
+/* Encodes and decodes the features map (features.h), a gob map of strings. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -51,7 +52,7 @@ static const struct {
     [KEY_RANGE6] = {"Range6", false}};
 
 struct values {
-	bool there[KEYS];
+	bool present[KEYS];
 	char text[KEYS][VALUE_MAX];
 };
 
@@ -141,7 +142,7 @@ keep(struct values *values, const uint8_t *key, size_t keylen,
 			len = VALUE_MAX - 1;
 		memcpy(values->text[i], value, len);
 		values->text[i][len] = '\0';
-		values->there[i] = true;
+		values->present[i] = true;
 	}
 }
 
@@ -149,7 +150,7 @@ static bool
 check_required(const struct values *values, char *cause, size_t size)
 {
 	for (int i = 0; i < KEYS; i++)
-		if (keys[i].required && !values->there[i])
+		if (keys[i].required && !values->present[i])
 			return refuse(
 			    cause, size, "field %s is missing", keys[i].text);
 	return true;
@@ -176,6 +177,7 @@ static bool
 parse_trusted(
     const struct values *values, bool *trusted, char *cause, size_t size)
 {
+	/* As Go's strconv.ParseBool: six words for true, then six for false. */
 	static const char *const words[] = {"1", "t", "T", "TRUE", "true",
 	    "True", "0", "f", "F", "FALSE", "false", "False"};
 	const char *text = values->text[KEY_TRUSTED];
@@ -209,17 +211,17 @@ parse_values(const struct values *values, struct features *features,
 	    !parse_number(values, KEY_CONN_ID, UINT64_MAX, &features->conn_id,
 		cause, size))
 		return false;
-	if (values->there[KEY_SHORT_ID]) {
+	if (values->present[KEY_SHORT_ID]) {
 		if (!parse_number(values, KEY_SHORT_ID, SHORT_ID_MAX, &short_id,
 			cause, size))
 			return false;
 		features->short_id = (uint16_t)short_id;
 		features->has_short_id = true;
 	}
-	if (values->there[KEY_TRUSTED] &&
+	if (values->present[KEY_TRUSTED] &&
 	    !parse_trusted(values, &features->trusted, cause, size))
 		return false;
-	features->has_overlays = values->there[KEY_OVERLAYS];
+	features->has_overlays = values->present[KEY_OVERLAYS];
 	if (strlcpy(features->overlays, overlays, sizeof(features->overlays)) >=
 	    sizeof(features->overlays))
 		return refuse(cause, size, "list of overlays too long");
@@ -227,9 +229,9 @@ parse_values(const struct values *values, struct features *features,
 	    sizeof(features->nickname));
 	strlcpy(features->software, values->text[KEY_WEAVED],
 	    sizeof(features->software));
-	features->answers = values->there[KEY_PROBE];
-	features->extended = values->there[KEY_EXTENDED];
-	features->pings = values->there[KEY_PINGS];
+	features->answers = values->present[KEY_PROBE];
+	features->extended = values->present[KEY_EXTENDED];
+	features->pings = values->present[KEY_PINGS];
 	if (!subnet_parse(values->text[KEY_RANGE], &features->range))
 		features->range = (struct subnet){0};
 	if (!ipnet_parse(values->text[KEY_RANGE6], &features->range6))
@@ -258,6 +260,7 @@ put_map(struct gob_encoder *enc, const struct features *features)
 {
 	char name[PEERNAME_STRLEN], range[IPNET_STRLEN];
 
+	/* Six keys are always sent, the others only if they are set. */
 	gob_encode_count(enc,
 	    6u + features->has_short_id + features->has_overlays +
 		(features->software[0] != '\0') + features->answers +

@@ -1,9 +1,17 @@
+/*
+ * The state machine of the version 3 handshake (handshake3.h).
+ *
+ * hs->header and hs->hello are indexed by role: 0 for the side that dialled, 1
+ * for the side that accepted. So [!hs->outbound] is what we send, and
+ * [hs->outbound] is what the peer sent.
+ */
 #include <string.h>
 
 #include <sodium.h>
 
 #include "weaved/engine/connection/handshake3.h"
 
+/* A REJECT frame is REJECT_MARK and one byte with the reason. */
 #define REJECT_LEN 2
 #define REJECT_MARK 0xff
 
@@ -26,6 +34,7 @@ static handshake3_action do_begin, do_header, do_hello, do_share, do_answer,
     do_confirm, do_started, do_finished, do_refused, do_sealed, do_joined,
     do_reject, do_timeout, do_hangup, do_hangup_late;
 
+/* table entries for the two events that can end the handshake in any state */
 #define ENDS [HANDSHAKE3_TIMEOUT] = do_timeout, [HANDSHAKE3_HANGUP] = do_hangup
 
 /*
@@ -278,6 +287,10 @@ do_finished(struct handshake3 *hs, const uint8_t *data, size_t len)
 	return HANDSHAKE3_SEND | HANDSHAKE3_KEYS;
 }
 
+/*
+ * Our parent refused to continue. A REJECT frame has codes only for the reasons
+ * up to HANDSHAKE3_HOST_KEY; for the others we just close the connection.
+ */
 static unsigned
 do_refused(struct handshake3 *hs, const uint8_t *data, size_t len)
 {
@@ -303,6 +316,7 @@ do_joined(struct handshake3 *hs, const uint8_t *data, size_t len)
 	return 0;
 }
 
+/* The peer refused us. Maps its code to a HANDSHAKE3_PEER_* reason. */
 static unsigned
 do_reject(struct handshake3 *hs, const uint8_t *data, size_t len)
 {

@@ -1,9 +1,16 @@
+/*
+ * The state machine of re-authentication (reauth.h). The take_*() functions
+ * each handle one step from the peer. reauth_started() and reauth_finished()
+ * handle the replies of the parent. All return REAUTH_* flags for the caller to
+ * act on.
+ */
 #include <string.h>
 
 #include <sodium.h>
 
 #include "weaved/engine/connection/reauth.h"
 
+/* A REJECT is REJECT_MARK and one byte with the reason (enum kx3_result). */
 #define REJECT_MARK 0xff
 #define REJECT_LEN 2
 
@@ -61,6 +68,11 @@ reauth_running(const struct reauth *reauth)
 	return reauth->state != REAUTH_IDLE;
 }
 
+/*
+ * Builds a message in reauth->body: the step (1 byte), the number of the
+ * re-authentication (4 bytes, big-endian) and the data. Starts the response
+ * timer.
+ */
 static unsigned
 send_step(struct reauth *reauth, enum step step, const uint8_t *data,
     size_t len, uint64_t now)

@@ -1,3 +1,4 @@
+/* Encrypts and decrypts the bodies of TCP messages; see record.h. */
 #include <string.h>
 
 #include <sodium.h>

@@ -1,3 +1,4 @@
+/* The messages and key derivation of a rekeying; see rekey.h. */
 #include <string.h>
 
 #include <sodium.h>

@@ -5,7 +5,7 @@
  * new public key of the side that dialled, and EB that of the other side:
  *
  * 	dialled                        accepted
- * 	ASKED  -- REKEY(e+1, EA) -->   HEARD
+ * 	ASKED  -- REKEY(e+1, EA) -->   RECEIVED
  * 	IDLE   <- REKEY_OK(e+1, EB) -- ANSWERED
  * 	IDLE   -- REKEY_DONE(e+1) -->  IDLE
  *
@@ -67,7 +67,8 @@ struct rekey {
 	/* in state ASKED: our ephemeral secret key */
 	uint8_t secret[REKEY_KEY_LEN];
 	/*
-	 * in state ASKED: our ephemeral public key; in state HEARD: the peer's
+	 * in state ASKED: our ephemeral public key; in state RECEIVED: the
+	 * peer's
 	 */
 	uint8_t public_key[REKEY_KEY_LEN];
 	struct rekey_keys next; /* keys of the next epoch, once they are made */
@@ -99,8 +100,8 @@ void rekey_request(struct rekey *rekey, uint8_t body[REKEY_BODY_LEN]);
  */
 bool rekey_recv(struct rekey *rekey, const uint8_t *body, size_t len);
 /*
- * The accepting side, in state HEARD, writes a REKEY_OK message to "answer" and
- * the new keys to rekey->next.
+ * The accepting side, in state RECEIVED, writes a REKEY_OK message to "answer"
+ * and the new keys to rekey->next.
  */
 bool rekey_answer(
     struct rekey *rekey, uint8_t answer[REKEY_BODY_LEN], uint64_t now);

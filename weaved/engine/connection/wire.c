@@ -8,7 +8,7 @@ _Static_assert(WIRE_KEY_LEN == crypto_secretbox_KEYBYTES, "key");
 _Static_assert(WIRE_NONCE_LEN == crypto_secretbox_NONCEBYTES, "nonce");
 _Static_assert(WIRE_TAG == crypto_secretbox_MACBYTES, "tag");
 
-#define WORD_LEN 5
+#define MAGIC_LEN 5
 
 /*
  * Flags in byte 0 of the nonce: NONCE_OUTBOUND is set if the sender opened the
@@ -17,24 +17,24 @@ _Static_assert(WIRE_TAG == crypto_secretbox_MACBYTES, "tag");
 #define NONCE_OUTBOUND 0x80
 #define NONCE_TCP 0x40
 
-static const uint8_t word[WORD_LEN] = {'w', 'e', 'a', 'v', 'e'};
+static const uint8_t magic[MAGIC_LEN] = {'w', 'e', 'a', 'v', 'e'};
 
 void
 wire_header_put(
     uint8_t header[WIRE_HEADER_LEN], uint8_t lowest, uint8_t highest)
 {
-	memcpy(header, word, WORD_LEN);
-	header[WORD_LEN] = lowest;
-	header[WORD_LEN + 1] = highest;
+	memcpy(header, magic, MAGIC_LEN);
+	header[MAGIC_LEN] = lowest;
+	header[MAGIC_LEN + 1] = highest;
 }
 
 bool
 wire_header_get(
     const uint8_t header[WIRE_HEADER_LEN], uint8_t *lowest, uint8_t *highest)
 {
-	*lowest = header[WORD_LEN];
-	*highest = header[WORD_LEN + 1];
-	return memcmp(header, word, WORD_LEN) == 0 && *lowest <= *highest;
+	*lowest = header[MAGIC_LEN];
+	*highest = header[MAGIC_LEN + 1];
+	return memcmp(header, magic, MAGIC_LEN) == 0 && *lowest <= *highest;
 }
 
 void

@@ -48,6 +48,11 @@ gob_encode_raw(struct gob_encoder *enc, const void *data, size_t len)
 	enc->len += len;
 }
 
+/*
+ * Writes gob's form of an unsigned integer and returns its length. A value
+ * below 128 is one byte. Others are the negated byte count, then the value in
+ * big-endian order.
+ */
 static size_t
 uint_put(uint64_t value, uint8_t bytes[UINT_LEN_MAX])
 {
@@ -75,6 +80,7 @@ gob_encode_uint(struct gob_encoder *enc, uint64_t value)
 	gob_encode_raw(enc, bytes, uint_put(value, bytes));
 }
 
+/* The lowest bit is the sign. A negative value is sent as its complement. */
 void
 gob_encode_int(struct gob_encoder *enc, int64_t value)
 {
@@ -143,6 +149,10 @@ gob_encode_end(struct gob_encoder *enc)
 	enc->len += n;
 }
 
+/*
+ * Returns the type id, or 0 if a composite type has none yet. The ids of the
+ * basic types are fixed by Go.
+ */
 static int64_t
 schema_id(const struct gob_encoder *enc, const struct gob_schema *schema)
 {

@@ -1,3 +1,4 @@
+/* Encodes and decodes the gob messages that carry DNS names; see entries.h. */
 #include <string.h>
 
 #include "weaved/engine/names/entries.h"

@@ -1,3 +1,9 @@
+/*
+ * The table of DNS names (table.h). Each entry has a version, and the higher
+ * version wins a merge. A deleted entry stays for a while as a tombstone, so
+ * that its deletion spreads. Three trees index the entries: by name, by address
+ * for reverse lookups, and by the name read backwards, for subdomains.
+ */
 #include <sys/queue.h>
 #include <sys/tree.h>
 
@@ -23,7 +29,10 @@ struct node {
 	RB_ENTRY(node) by_ending; /* likewise */
 	LIST_ENTRY(node) own;
 	SLIST_ENTRY(node) queue;
-	bool queued; /* once at most: two equal entries crash Weave Net */
+	/*
+	 * never queue it twice: two equal entries in a message crash Weave Net
+	 */
+	bool queued;
 	bool pod;
 	bool primary; /* only for own entries; see change_own() */
 	bool missed; /* its port or its host was missing in the last check */
@@ -38,7 +47,7 @@ struct names {
 	RB_HEAD(ending_tree, node) by_ending;
 	LIST_HEAD(, node) own;
 	struct queue dirty; /* own entries to broadcast */
-	size_t nown; /* with deleted entries, like nothers */
+	size_t nown; /* own entries; this and "nothers" include deleted ones */
 	size_t nothers;
 	size_t nlive; /* own entries that are not deleted */
 	uint64_t changes;

@@ -2,8 +2,8 @@
  * The names of all hosts' containers, merged as Weave Net does it
  * (docs/protocol-weave.md 11). "wall" is the time of day, seconds since 1970.
  *
- * Names can arrive before the topology has their host. So the table takes them,
- * and hides them while their host is unknown.
+ * Names can arrive before the topology has their host. So the table stores
+ * them, but hides them while their host is unknown.
  */
 #ifndef ENGINE_NAMES_TABLE_H
 #define ENGINE_NAMES_TABLE_H
@@ -11,7 +11,8 @@
 #include "weaved/engine/names/entries.h"
 
 #define NAMES_OWN_MAX 16384 /* maximum number of names of this host */
-#define NAMES_OTHERS_MAX 65536 /* of all other hosts, with deleted ones */
+/* maximum number of other hosts' names, including deleted ones */
+#define NAMES_OTHERS_MAX 65536
 #define NAMES_FOUND_MAX 1024 /* maximum number of results of a look-up */
 #define NAMES_CLOCK_S 900 /* largest difference between two hosts' clocks */
 

@@ -1,3 +1,8 @@
+/*
+ * Encodes and merges topology deltas (delta.h). The put_*() functions encode,
+ * the take_*() functions parse, and the merge_*() functions rebuild whole
+ * records for topology_merge_records().
+ */
 #include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -182,17 +187,17 @@ static void
 put_gone(
     struct gob_encoder *enc, const struct topology_peer *peer, uint64_t since)
 {
-	size_t n = count_gone(peer, since), once = 0;
+	size_t n = count_gone(peer, since), nunique = 0;
 	uint64_t names[TOPOLOGY_GONE_MAX];
 
 	for (size_t i = 0; i < n; i++)
 		names[i] = peer->gone[peer->ngone - n + i].peer;
 	sort_array(names, n, sizeof(*names), name_compare);
 	for (size_t i = 0; i < n; i++)
-		if (once == 0 || names[once - 1] != names[i])
-			names[once++] = names[i];
-	bytes_put_uint(enc, once, 1);
-	for (size_t i = 0; i < once; i++)
+		if (nunique == 0 || names[nunique - 1] != names[i])
+			names[nunique++] = names[i];
+	bytes_put_uint(enc, nunique, 1);
+	for (size_t i = 0; i < nunique; i++)
 		put_name(enc, names[i]);
 }
 

@@ -27,7 +27,7 @@ enum delta_kind {
 	DELTA_REQUEST,
 	DELTA_REPLY,
 	DELTA_STOP, /* the sender stops, and may be back in a moment */
-	/* restart ack: the sender has waited for the receiver */
+	/* the sender has waited for the receiver's restart */
 	DELTA_RESTART_ACK
 };
 

@@ -1,3 +1,8 @@
+/*
+ * Computes routes by breadth-first search; see routes.h. Unicast routes need
+ * one search from this host. Broadcast routes need one from each source, so
+ * they are computed on first use, and cached until the topology changes.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,9 +19,9 @@ struct hops {
 	size_t count;
 	bool known;
 	/*
-	 * NULL until routes_any_behind() needs it. For each peer, the next in
-	 * a list that begins at a next hop, and has all peers that get the
-	 * broadcast through that hop. CHAIN_END ends a list.
+	 * Linked lists, as an array of "next" indices: the list that begins at
+	 * a next hop has all peers that get the broadcast through that hop.
+	 * CHAIN_END ends a list. NULL until routes_any_behind() needs it.
 	 */
 	uint16_t *chain;
 };
@@ -455,16 +460,16 @@ routes_prefer_near(
 	struct table *table = routes->table;
 	struct graph *graph = &table->graphs[ROUTES_ESTABLISHED];
 	const uint64_t *own = graph->edges + table->self * table->words;
-	uint8_t far[TOPOLOGY_PEERS_MAX] = {0};
+	uint8_t distances[TOPOLOGY_PEERS_MAX] = {0};
 	uint32_t peer, relay, *next;
 	uint64_t both;
 
 	for (peer = set_next(own, table->words, 0); peer != NOBODY;
 	    peer = set_next(own, table->words, peer + 1))
-		far[peer] = distance(arg, table->names[peer]);
+		distances[peer] = distance(arg, table->names[peer]);
 	for (peer = 0; peer < table->npeers; peer++) {
 		next = &graph->next[peer];
-		if (*next == NOBODY || *next == peer || far[*next] == 0)
+		if (*next == NOBODY || *next == peer || distances[*next] == 0)
 			continue;
 		for (size_t i = 0; i < table->words; i++)
 			for (both =
@@ -472,7 +477,7 @@ routes_prefer_near(
 			    both != 0; both &= both - 1) {
 				relay = (uint32_t)(i * WORD_BITS) +
 				    (uint32_t)__builtin_ctzll(both);
-				if (far[relay] < far[*next])
+				if (distances[relay] < distances[*next])
 					*next = relay;
 			}
 	}
@@ -548,11 +553,11 @@ broadcast_fill(struct routes *routes, const struct graph *graph,
 void
 routes_tick(struct routes *routes, uint64_t now)
 {
-	uint64_t ratelimit = (now - routes->now) * SEARCH_RATE;
+	uint64_t credit = (now - routes->now) * SEARCH_RATE;
 
 	routes->now = now;
 	routes->searched -=
-	    ratelimit < routes->searched ? ratelimit : routes->searched;
+	    credit < routes->searched ? credit : routes->searched;
 }
 
 size_t
@@ -593,7 +598,10 @@ expand_chain(struct search *search, uint32_t peer, uint16_t *chain, bool link)
 	search_expand(search, peer);
 }
 
-/* Visits the peers in the order in which each of them finds its next hops. */
+/*
+ * Builds hops->chain, by the same search order that each peer uses to find its
+ * next hops. Returns NULL if searches are over their limit, or memory is short.
+ */
 static uint16_t *
 chain_new(struct routes *routes, uint32_t source)
 {

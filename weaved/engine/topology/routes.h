@@ -72,9 +72,10 @@ bool routes_detour(const struct routes *routes, uint64_t name,
 size_t routes_broadcast(struct routes *routes, enum routes_graph graph,
     uint64_t source, const uint64_t **hops);
 /*
- * Returns true if test() does for "hop", which is one of our next hops for the
- * frames that "source" broadcasts, or for a peer that gets these frames through
- * that hop. Also returns true if there were too many computations lately.
+ * Returns true if test() is true for "hop", which is one of our next hops for
+ * the frames that "source" broadcasts, or for a peer that gets these frames
+ * through that hop. Also returns true if there were too many computations
+ * lately.
  */
 bool routes_any_behind(struct routes *routes, uint64_t source, uint64_t hop,
     bool (*test)(void *arg, uint64_t peer), void *arg);

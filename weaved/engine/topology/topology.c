@@ -1,3 +1,7 @@
+/*
+ * The table of peers, our own record, and short ids. topology_internal.h lists
+ * the other files.
+ */
 #include <endian.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -6,7 +10,7 @@
 #include "common/array.h"
 #include "weaved/engine/topology/topology_internal.h"
 
-#define SHORT_ID_DRAWS 10
+#define SHORT_ID_DRAWS 10 /* random tries before we list the free ids */
 /* ms until a new record has reached nearly all peers */
 #define STABLE_MS 2000
 

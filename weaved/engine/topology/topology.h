@@ -89,8 +89,8 @@ struct topology_peer {
 	 * record (delta.h). We know all changes since the version "oldest".
 	 */
 	uint64_t oldest;
-	struct topology_gone
-	    *gone; /* removed connections, in order of removal */
+	/* removed connections, in order of removal */
+	struct topology_gone *gone;
 	size_t ngone;
 	/*
 	 * Versions that this record had some seconds ago. Nearly all peers have

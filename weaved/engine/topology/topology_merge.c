@@ -49,13 +49,13 @@ static bool record_hostile(const struct merge *, const struct topology_peer *,
     const struct topology_record *);
 static bool record_foreign(const struct merge *, const struct topology_peer *,
     const struct topology_record *);
-static const char *create(struct merge *, uint64_t, bool);
+static const char *create_placeholder(struct merge *, uint64_t, bool);
 static const char *create_far_ends(
     struct merge *, const struct topology_record *);
 static const char *merge_prepare(struct merge *);
-static void conns_date(
+static void set_conn_versions(
     struct topology_peer *, const struct topology_record *, uint64_t);
-static void record_date(
+static void track_changes(
     struct topology *, struct topology_peer *, struct topology_record *);
 static void merge_record(
     struct topology *, struct topology_peer *, struct topology_record *);
@@ -169,7 +169,7 @@ record_foreign(const struct merge *merge, const struct topology_peer *peer,
  * and the neighbour only passed it on.
  */
 static const char *
-create(struct merge *merge, uint64_t name, bool fresh)
+create_placeholder(struct merge *merge, uint64_t name, bool fresh)
 {
 	struct topology_peer *peer;
 
@@ -202,7 +202,8 @@ create_far_ends(struct merge *merge, const struct topology_record *record)
 	for (size_t i = 0; i < record->nconns && error == NULL; i++)
 		if (!record->derived ||
 		    record->conns[i].version == record->version)
-			error = create(merge, record->conns[i].peer, false);
+			error = create_placeholder(
+			    merge, record->conns[i].peer, false);
 	return error;
 }
 
@@ -228,7 +229,7 @@ merge_prepare(struct merge *merge)
 		if (!record_foreign(merge, peer, record))
 			continue;
 		if (peer == NULL)
-			error = create(merge, record->name, true);
+			error = create_placeholder(merge, record->name, true);
 		else if (record->name == merge->from &&
 		    far_ahead(peer->version, record->version))
 			peer->fresh = true;
@@ -243,8 +244,8 @@ merge_prepare(struct merge *merge)
  * changed. Also remembers the connections that the new record no longer has.
  */
 static void
-conns_date(struct topology_peer *peer, const struct topology_record *record,
-    uint64_t version)
+set_conn_versions(struct topology_peer *peer,
+    const struct topology_record *record, uint64_t version)
 {
 	const struct topology_conn *old;
 	struct topology_conn *conn;
@@ -279,7 +280,7 @@ conns_date(struct topology_peer *peer, const struct topology_record *record,
  * both records have the same version number, because their contents may differ.
  */
 static void
-record_date(struct topology *topo, struct topology_peer *peer,
+track_changes(struct topology *topo, struct topology_peer *peer,
     struct topology_record *record)
 {
 	bool same = record->version == peer->version;
@@ -288,7 +289,7 @@ record_date(struct topology *topo, struct topology_peer *peer,
 	if (!peer->fresh && record->uid == peer->uid &&
 	    record->version > peer->version &&
 	    strcmp(record->nickname, peer->nickname) == 0) {
-		conns_date(peer, record, record->version);
+		set_conn_versions(peer, record, record->version);
 		return;
 	}
 	for (size_t i = 0; i < record->nconns; i++)
@@ -304,7 +305,7 @@ static void
 merge_record(struct topology *topo, struct topology_peer *peer,
     struct topology_record *record)
 {
-	record_date(topo, peer, record);
+	track_changes(topo, peer, record);
 	topo->nedges += record->nconns - peer->nconns;
 	free(peer->conns);
 	peer->conns = record->conns;
