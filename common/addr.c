@@ -1,3 +1,4 @@
+/* Parses, formats and classifies peer names and IP addresses; see addr.h. */
 #include <arpa/inet.h>
 #include <endian.h>
 #include <stdio.h>
@@ -5,7 +6,7 @@
 
 #include "common/addr.h"
 
-#define IPV4_AT 12 /* where struct ipaddr has the bytes of an IPv4 address */
+#define IPV4_OFFSET 12 /* offset of an IPv4 address in struct ipaddr */
 #define SITE_LEN 8 /* bytes of a /64 */
 
 static int hex_digit(char);
@@ -107,6 +108,7 @@ peername_format(uint64_t name, char buf[PEERNAME_STRLEN])
 bool
 peername_is_mac(uint64_t name)
 {
+	/* Bit 40 is the multicast bit of a MAC address. */
 	return name != PEERNAME_UNKNOWN && (name >> 40 & 1) == 0;
 }
 
@@ -173,7 +175,7 @@ ipaddr_is_ipv4(struct ipaddr addr)
 {
 	static const struct ipaddr mapped = IPADDR4(0);
 
-	return memcmp(addr.bytes, mapped.bytes, IPV4_AT) == 0;
+	return memcmp(addr.bytes, mapped.bytes, IPV4_OFFSET) == 0;
 }
 
 bool
@@ -187,7 +189,7 @@ ipaddr_ipv4(struct ipaddr addr)
 {
 	uint32_t low;
 
-	memcpy(&low, addr.bytes + IPV4_AT, sizeof(low));
+	memcpy(&low, addr.bytes + IPV4_OFFSET, sizeof(low));
 	return ipaddr_is_ipv4(addr) ? be32toh(low) : 0;
 }
 
@@ -215,19 +217,22 @@ ipaddr_needs_zone(struct ipaddr addr)
 static struct ipaddr
 nat64_extract(struct ipaddr addr)
 {
-	static const uint8_t nat64[IPV4_AT] = {0, 0x64, 0xff, 0x9b};
-	struct ipaddr four = IPADDR4(0);
+	static const uint8_t nat64[IPV4_OFFSET] = {0, 0x64, 0xff, 0x9b};
+	struct ipaddr ipv4 = IPADDR4(0);
 
-	memcpy(four.bytes + IPV4_AT, addr.bytes + IPV4_AT, sizeof(uint32_t));
-	return memcmp(addr.bytes, nat64, IPV4_AT) == 0 ? four : addr;
+	memcpy(ipv4.bytes + IPV4_OFFSET, addr.bytes + IPV4_OFFSET,
+	    sizeof(uint32_t));
+	return memcmp(addr.bytes, nat64, IPV4_OFFSET) == 0 ? ipv4 : addr;
 }
 
+/* Multicast is 224.0.0.0/4 and ff00::/8. */
 bool
 ipaddr_is_group(struct ipaddr addr)
 {
 	return ipaddr_ipv4(addr) >> 28 == 0xe || addr.bytes[0] == 0xff;
 }
 
+/* Link-local multicast is 224.0.0.0/24, and IPv6 scopes up to 2. */
 bool
 ipaddr_is_wide_group(struct ipaddr addr)
 {
@@ -241,7 +246,8 @@ ipaddr_is_unicast(struct ipaddr addr)
 {
 	addr = nat64_extract(addr);
 	if (ipaddr_is_ipv4(addr))
-		return addr.bytes[IPV4_AT] != 0 && addr.bytes[IPV4_AT] < 224;
+		return addr.bytes[IPV4_OFFSET] != 0 &&
+		    addr.bytes[IPV4_OFFSET] < 224;
 	return ipaddr_is_loopback(addr) ||
 	    (addr.bytes[0] != 0 && addr.bytes[0] != 0xff);
 }
@@ -266,6 +272,7 @@ ipaddr_is_dialable(struct ipaddr addr)
 	for (size_t i = 0; i < sizeof(clouds) / sizeof(clouds[0]); i++)
 		if (memcmp(addr.bytes, clouds[i], SITE_LEN) == 0)
 			return false;
+	/* 0xa9fe is 169.254.0.0/16, the link-local range of IPv4. */
 	return ipaddr_is_unicast(addr) && !ipaddr_is_loopback(addr) &&
 	    !ipaddr_needs_zone(addr) && ipaddr_ipv4(addr) >> 16 != 0xa9fe &&
 	    !ipaddr_equal(addr, scaleway);
@@ -295,11 +302,11 @@ ipaddr_hash(struct ipaddr addr, uint64_t seed)
 bool
 ipaddr_parse(const char *text, struct ipaddr *addr)
 {
-	uint32_t four;
+	uint32_t ipv4;
 
-	if (!ipv4_parse(text, &four))
+	if (!ipv4_parse(text, &ipv4))
 		return inet_pton(AF_INET6, text, addr->bytes) == 1;
-	*addr = ipaddr_from_ipv4(four);
+	*addr = ipaddr_from_ipv4(ipv4);
 	return true;
 }
 

@@ -96,7 +96,7 @@ ipaddr_equal(struct ipaddr a, struct ipaddr b)
 bool ipaddr_is_ipv4(struct ipaddr addr);
 /* Returns false for ::, too. */
 bool ipaddr_is_ipv6(struct ipaddr addr);
-/* Returns the IPv4 address in host byte order, or 0 if addr is none. */
+/* Returns the IPv4 address in host byte order, or 0 if addr is not IPv4. */
 uint32_t ipaddr_ipv4(struct ipaddr addr);
 /* Returns false for :: and for 0.0.0.0. */
 bool ipaddr_is_set(struct ipaddr addr);
@@ -110,9 +110,9 @@ bool ipaddr_is_group(struct ipaddr addr);
 bool ipaddr_is_wide_group(struct ipaddr addr);
 /*
  * Returns true if we may connect to this address although the operator has not
- * named it. False for loopback addresses, where this host's own services
- * listen, for link-local ones and others where a cloud hands out the host's
- * credentials, and for addresses that no host can have.
+ * named it. Returns false for loopback addresses, where this host's own
+ * services listen. Also returns false for link-local addresses, for those of
+ * cloud metadata services, and for addresses that no host can have.
  */
 bool ipaddr_is_dialable(struct ipaddr addr);
 /*

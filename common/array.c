@@ -3,12 +3,12 @@
 
 #include "common/array.h"
 
-#define FIRST 8 /* initial capacity, elements */
+#define INITIAL_CAPACITY 8 /* initial capacity, elements */
 
 bool
 array_reserve(void *items, size_t *size, size_t want, size_t elem, size_t max)
 {
-	size_t capacity = *size < FIRST ? FIRST : *size;
+	size_t capacity = *size < INITIAL_CAPACITY ? INITIAL_CAPACITY : *size;
 	void *array;
 
 	if (want > max || want > SIZE_MAX / 2)
@@ -28,7 +28,7 @@ array_reserve(void *items, size_t *size, size_t want, size_t elem, size_t max)
 void *
 array_append(void *items, size_t *n, size_t elem, size_t max)
 {
-	size_t size = FIRST;
+	size_t size = INITIAL_CAPACITY;
 	char *array;
 
 	while (size < *n)

@@ -1,3 +1,4 @@
+/* Looks up causes in cause_table.h, and fills in their sentences. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -54,7 +55,7 @@ static const struct {
     {"netcfg ended", CAUSE_NETCFG_ENDED},
 };
 
-/* Numbers in the gaps between the parts of the table have no cause. */
+/* The table's numbering has gaps; those numbers are unknown. */
 static bool
 is_known(enum cause cause)
 {

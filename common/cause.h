@@ -18,6 +18,11 @@ enum cause {
 };
 /* clang-format on */
 
+/*
+ * The first causes of the table are the "kinds" that metrics count. Those below
+ * CAUSE_HANDSHAKE_END can fail a handshake. Those from CAUSE_UP_BEGIN and below
+ * CAUSE_KINDS_END can end a connection that is up.
+ */
 #define CAUSE_HANDSHAKE_END CAUSE_OVERLAY
 #define CAUSE_UP_BEGIN CAUSE_OTHER
 #define CAUSE_KINDS_END CAUSE_VERSIONS_OURS

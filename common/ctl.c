@@ -1,3 +1,8 @@
+/*
+ * Validates messages of the control protocol (ctl.h). For each type, the table
+ * "formats" has the exact size, the strings that must end with NUL, and the
+ * process that may send it.
+ */
 #include <string.h>
 
 #include "common/ctl.h"
@@ -205,6 +210,7 @@ const struct ctl_refusal_name ctl_refusals[CTL_REFUSALS] = {
 bool
 ctl_expose_ok(const struct ctl_expose *expose)
 {
+	/* Refuse 0.0.0.0/8, loopback, and multicast or reserved addresses. */
 	return expose->len >= 1 && expose->len <= 32 &&
 	    expose->no_masquerade <= 1 && expose->addr >> 24 != 0 &&
 	    expose->addr >> 24 != 127 && expose->addr >> 28 < 14;

@@ -67,7 +67,8 @@ enum ctl_type {
 	CTL_NAME_REMOVE, /* root only */
 	CTL_NAME_LOOKUP, /* answer: CTL_NAME */
 	CTL_NAME_LIST, /* answer: CTL_NAME */
-	CTL_ENDPOINT, /* struct ctl_endpoint (docker.h); that process only */
+	/* struct ctl_endpoint (docker.h); the docker process only */
+	CTL_ENDPOINT,
 	/* These two are in ctl_hosts.h. */
 	CTL_HOSTS, /* struct ctl_hosts; root only; answer: CTL_HOST */
 	CTL_EVICT, /* struct ctl_evict; root only; answered like CTL_ROTATE */
@@ -142,7 +143,10 @@ enum ctl_type {
 	/* These two are parts of CTL_SHOW_CONNECTIONS. */
 	CTL_DEPARTED, /* struct ctl_departed */
 	CTL_SOFTWARE, /* struct ctl_software */
-	/* struct ctl_decider; "doubt" is 1 if DNS answers decide the verdict */
+	/*
+	 * struct ctl_decider; "uncertain" is 1 if DNS answers decide the
+	 * verdict
+	 */
 	CTL_DOMAIN_RULE,
 	CTL_MULTICAST, /* struct ctl_multicast: part of CTL_SHOW_MULTICAST */
 	CTL_REMOVAL_HOST, /* struct ctl_removal_host (ctl_hosts.h) */
@@ -155,6 +159,7 @@ enum ctl_type {
 	CTL_TYPE_MAX
 };
 
+/* The first type of row that needs control protocol 3, 4 and 5. */
 #define CTL_ROWS_3 CTL_SUBNET6
 #define CTL_ROWS_4 CTL_TIERS
 #define CTL_ROWS_5 (CTL_DECIDER + 1)
@@ -225,10 +230,10 @@ struct ctl_end {
 	char text[CTL_CAUSE_MAX];
 };
 
-/* Which multicast a host gets: that of its groups, or else why it gets all. */
+/* Whether a host gets only the multicast of its groups, or why it gets all. */
 enum ctl_snooping {
 	CTL_SNOOPING_ON,
-	CTL_SNOOPING_OFF, /* the host does not snoop, or has not told us */
+	CTL_SNOOPING_OFF, /* the host does not snoop, or has not reported yet */
 	CTL_SNOOPING_LEARNING,
 	CTL_SNOOPING_ROUTER,
 	CTL_SNOOPING_FULL,
@@ -377,7 +382,8 @@ struct ctl_connection {
 	uint8_t outbound;
 	uint8_t encrypted; /* 1 if frames are encrypted */
 	uint8_t direct; /* not 0 if the operator gave the peer's address */
-#define CTL_DIRECT_ADDED 2 /* only "peer add" did; set if has_peer is 0 */
+/* value of "direct" for an unconnected target that only "peer add" has given */
+#define CTL_DIRECT_ADDED 2
 	uint8_t has_peer; /* 1 if the peer is connected */
 	/* "1.2.3.4:6783", or the target as the operator wrote it */
 	char address[CTL_TEXT_MAX];
@@ -484,12 +490,12 @@ ctl_daemon_mac(uint64_t peer)
 	return (peer ^ UINT64_C(0xfcffff000000)) | CTL_MAC_LOCAL;
 }
 
-/* Together these rows are the text of a configuration file. */
+/* A part of the settings, in the format of the configuration file. */
 struct ctl_settings_text {
 	char text[8000];
 };
 
-/* Reports the result of attaching a pod to the daemon. */
+/* Tells the daemon whether a pod could be attached. */
 struct ctl_attached {
 	char error[CTL_TEXT_MAX]; /* empty after a success */
 };
@@ -532,8 +538,8 @@ struct ctl_ports {
 /* Which traffic between nodes takes the overlay. Only in Kubernetes. */
 struct ctl_scope {
 	uint32_t setting; /* enum encryption_scope */
-	uint32_t
-	    in_force; /* enum encryption_scope: what this node has published */
+	/* enum encryption_scope: what this node has published */
+	uint32_t in_force;
 	uint32_t nodes; /* other nodes of the cluster */
 	uint32_t covered; /* those with which the setting is in force */
 	uint32_t ipv4, ipv6; /* 1 if the node's address of that family counts */
@@ -664,7 +670,7 @@ struct ctl_counter {
 };
 
 #define CTL_IP_ID_MAX 192
-#define CTL_IP_WAIT_MAX 600000 /* ms */
+#define CTL_IP_WAIT_MAX 600000 /* longest wait for an address, ms */
 
 /* Will the container that asks for an address have a port on the bridge? */
 enum ctl_ip_port {

@@ -1,4 +1,7 @@
-/* The messages of the control protocol (ctl.h) about the keys of hosts. */
+/*
+ * The messages of the control protocol (ctl.h) about other hosts: their pinned
+ * keys, and their eviction, invitation and removal.
+ */
 #ifndef COMMON_CTL_HOSTS_H
 #define COMMON_CTL_HOSTS_H
 
@@ -28,9 +31,10 @@ enum ctl_host_state {
 	 * has proved last.
 	 */
 	CTL_HOST_UNSEEN, /* nothing since the daemon started */
-	CTL_HOST_SAME,
-	CTL_HOST_OTHER,
-	CTL_HOST_NONE,
+	CTL_HOST_SAME, /* the pinned key */
+	CTL_HOST_OTHER, /* a different key */
+	CTL_HOST_NONE, /* that it has no key */
+
 	CTL_HOST_STATES
 };
 
@@ -61,8 +65,9 @@ struct ctl_evict {
 };
 
 /*
- * Makes the daemon dial an address during the next CTL_INVITE_MS. Nothing is
- * saved, so the dials end with the client that repeats the request.
+ * Makes the daemon dial an address during the next CTL_INVITE_MS. The client
+ * repeats the request. Nothing is saved, so the dials stop when the client
+ * exits.
  */
 #define CTL_INVITE_MS 1500
 struct ctl_invite {
@@ -74,18 +79,21 @@ struct ctl_invite {
 /* A dead peer that all hosts shall forget. */
 struct ctl_removal {
 	uint64_t peer;
-	uint32_t id; /* random; a repeated request has the same */
+	uint32_t id; /* random; the same when the request is repeated */
 	uint32_t port; /* with "addr": where the peer was dialled, or zeros */
 	uint8_t addr[16];
 };
 
-/* What a host has kept of that peer. These bits are also on the wire. */
+/*
+ * What a host could not remove of that peer. These bits are also on the wire.
+ */
 #define CTL_REMOVAL_CONFIGURED 0x01 /* a target in the setting peers */
 #define CTL_REMOVAL_NODE 0x02 /* a target that is a node of Kubernetes */
 #define CTL_REMOVAL_KEY 0x04 /* the pinned key */
 #define CTL_REMOVAL_UNSAVED 0x08 /* something that it could not save */
-#define CTL_REMOVAL_ALIVE 0x10 /* all, because the peer is in the mesh */
-#define CTL_REMOVAL_TARGET 0x20 /* a target, for lack of a sealed notice */
+#define CTL_REMOVAL_ALIVE 0x10 /* everything: the peer is in the mesh */
+/* a target of "peer add", which only a verified request may remove */
+#define CTL_REMOVAL_TARGET 0x20
 #define CTL_REMOVAL_SILENT 0x100 /* the host has not answered yet */
 
 struct ctl_removal_host {

@@ -133,7 +133,7 @@ struct ctl_policy_address {
 };
 
 enum ctl_note {
-	CTL_NOTE_DNS, /* a sentence on how DNS answers bear on the verdict */
+	CTL_NOTE_DNS, /* a sentence on how DNS answers affect the verdict */
 	CTL_NOTE_NAME, /* the name for which the client got this address */
 	CTL_NOTE_ISOLATED /* a NetworkPolicy that isolates this end */
 };
@@ -158,8 +158,8 @@ struct ctl_answer {
 	char client[CTL_OBJECT_MAX]; /* a pod, or an address */
 };
 
-#define CTL_REFUSED_MAX \
-	110 /* namespaces; the kubelet's default limit of pods */
+/* maximum number of CTL_REFUSED rows; the kubelet's default limit of pods */
+#define CTL_REFUSED_MAX 110
 
 /* Packets that the policies of one namespace's pods have refused. */
 struct ctl_refused {
@@ -185,11 +185,11 @@ struct ctl_decider {
 	uint32_t rule; /* counted from 1 */
 	uint8_t baseline; /* 1 for the tier Baseline, 0 for Admin */
 	uint8_t action; /* enum ctl_action */
-	uint8_t
-	    uncertain; /* 1 if the rule denies only because a fact is unknown */
+	/* 1 if the rule denies only because a fact is unknown */
+	uint8_t uncertain;
 	uint8_t pad;
 	char policy[256];
-	char name[104]; /* of the rule, or empty */
+	char name[104]; /* name of the rule, or empty */
 };
 
 /*

@@ -2,7 +2,8 @@
 
 #include "common/docker.h"
 
-#define ADOPTED CTL_PORT_ID DOCKER_PORT_PREFIX
+/* prefix of the id of a container that IPAM knows only by its bridge port */
+#define PORT_OWNER_PREFIX CTL_PORT_ID DOCKER_PORT_PREFIX
 
 bool
 docker_is_id(const char *text, size_t digits)
@@ -16,7 +17,7 @@ docker_is_owner(const char *id)
 {
 	return strncmp(id, DOCKER_OWNER_PREFIX, strlen(DOCKER_OWNER_PREFIX)) ==
 	    0 ||
-	    strncmp(id, ADOPTED, strlen(ADOPTED)) == 0;
+	    strncmp(id, PORT_OWNER_PREFIX, strlen(PORT_OWNER_PREFIX)) == 0;
 }
 
 bool

@@ -1,3 +1,7 @@
+/*
+ * The list of findings (finding.h), kept by mark and sweep: finding_add() marks
+ * an entry as NEW or AGAIN, and finding_commit() removes the unmarked ones.
+ */
 #include <sys/queue.h>
 
 #include <string.h>
@@ -7,7 +11,7 @@
 #include "common/log.h"
 #include "common/ratelimit.h"
 
-/* Peers can cause findings, so each number has a rate limit in the log. */
+/* Peers can trigger findings, so logging is rate-limited for each cause. */
 #define LOG_EVERY_MS UINT64_C(60000)
 #define LOG_BURST 10
 

@@ -1,6 +1,7 @@
 /*
- * The warnings and notes of this process, each a FINDING() of cause_table.h.
- * The status shows them, and the log has the beginning and the end of each.
+ * Findings are the current warnings and notes of this process; each is a
+ * FINDING() of cause_table.h. The status lists them, and the log records when
+ * each begins and ends.
  */
 #ifndef COMMON_FINDING_H
 #define COMMON_FINDING_H
@@ -22,8 +23,9 @@ typedef void finding_take(void *arg, const struct reason *why);
 /* Replaces what the slot holds. CAUSE_NONE empties it. */
 void finding_set(struct finding_slot *slot, const struct reason *why);
 /*
- * The same for a check with several results: add each, with the slot as "arg",
- * then commit. That ends the findings which were not added again.
+ * For a check with several results: call finding_add() for each, with the slot
+ * as "arg", and then finding_commit(). That ends the slot's earlier findings
+ * which were not added again.
  */
 finding_take finding_add;
 void finding_commit(struct finding_slot *slot);

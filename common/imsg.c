@@ -1,3 +1,4 @@
+/* Message framing and descriptor passing over a stream socket; see imsg.h. */
 #include <sys/queue.h>
 #include <sys/socket.h>
 #include <sys/uio.h>

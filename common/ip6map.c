@@ -1,3 +1,4 @@
+/* Maps pods' IPv4 addresses to IPv6 and back; see ip6map.h. */
 #include <sys/socket.h>
 
 #include <endian.h>
@@ -6,7 +7,8 @@
 
 #include "common/ip6map.h"
 
-#define LOW_AT (IP6MAP_PREFIX_BITS / 8)
+/* offset of the embedded IPv4 address, bytes */
+#define EMBED_OFFSET (IP6MAP_PREFIX_BITS / 8)
 
 static uint32_t low_word(const struct ipnet *);
 
@@ -15,7 +17,7 @@ low_word(const struct ipnet *net)
 {
 	uint32_t low;
 
-	memcpy(&low, net->bytes + LOW_AT, sizeof(low));
+	memcpy(&low, net->bytes + EMBED_OFFSET, sizeof(low));
 	return be32toh(low);
 }
 
@@ -37,11 +39,12 @@ const char *
 ip6map_format(const struct ip6map *ip6map, char buf[IP6MAP_STRLEN])
 {
 	const struct subnet range = {ip6map->range_addr, ip6map->range_len};
-	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
+	char range_text[SUBNET_STRLEN], prefix_text[IPNET_STRLEN];
 
 	snprintf(buf, IP6MAP_STRLEN, "%s%s%s",
-	    ip6map->only ? "" : subnet_format(range, four),
-	    ip6map->only ? "" : ",", ipnet_format(&ip6map->prefix, six));
+	    ip6map->only ? "" : subnet_format(range, range_text),
+	    ip6map->only ? "" : ",",
+	    ipnet_format(&ip6map->prefix, prefix_text));
 	return buf;
 }
 
@@ -57,7 +60,7 @@ ip6_embed(const struct ip6map *ip6map, uint32_t addr, uint8_t len)
 	if (addr6.len > IP6MAP_PREFIX_BITS)
 		addr &= UINT32_MAX >> (addr6.len - IP6MAP_PREFIX_BITS);
 	low = htobe32(low_word(&addr6) | addr);
-	memcpy(addr6.bytes + LOW_AT, &low, sizeof(low));
+	memcpy(addr6.bytes + EMBED_OFFSET, &low, sizeof(low));
 	if (addr6.len < IP6MAP_PREFIX_BITS + len)
 		addr6.len = (uint8_t)(IP6MAP_PREFIX_BITS + len);
 	return addr6;
@@ -75,11 +78,13 @@ ip6_extract(const struct ip6map *ip6map, const uint8_t addr[16])
 	const struct ipnet *prefix = &ip6map->prefix;
 	uint32_t first = ip6map->range_addr, low;
 
-	if (prefix->family == 0 || memcmp(addr, prefix->bytes, LOW_AT) != 0)
+	if (prefix->family == 0 ||
+	    memcmp(addr, prefix->bytes, EMBED_OFFSET) != 0)
 		return 0;
 	if (prefix->len > IP6MAP_PREFIX_BITS)
 		first &= UINT32_MAX >> (prefix->len - IP6MAP_PREFIX_BITS);
-	memcpy(&low, addr + LOW_AT, sizeof(low));
+	memcpy(&low, addr + EMBED_OFFSET, sizeof(low));
+	/* For a mapped address, this leaves only the host bits of the range. */
 	low = be32toh(low) ^ (low_word(prefix) | first);
 	return low >> (32 - ip6map->range_len) == 0 ? ip6map->range_addr | low
 						    : 0;

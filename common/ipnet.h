@@ -33,7 +33,7 @@ const char *ipnet_format_address(
 size_t ipnet_size(const struct ipnet *net); /* 4 or 16 bytes */
 /* Returns true if address is in the subnet of net. */
 bool ipnet_contains(const struct ipnet *net, const struct ipnet *address);
-/* Returns true if one of n subnets contains the address of this host. */
+/* Returns true if one of the n subnets contains the address. */
 bool ipnet_any_contains(const struct ipnet *nets, size_t n, struct ipaddr addr);
 void ipnet_clear_host_bits(struct ipnet *net);
 bool ipnet_has_host_bits(const struct ipnet *net);

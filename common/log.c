@@ -1,3 +1,4 @@
+/* Formats log lines and passes them to the current sink; see log.h. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>

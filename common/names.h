@@ -1,4 +1,4 @@
-/* The names of containers in the DNS, as the control protocol has them. */
+/* DNS names of containers, and the control protocol's message for them. */
 #ifndef COMMON_NAMES_H
 #define COMMON_NAMES_H
 
@@ -24,7 +24,7 @@
  * names_complete() refuses gives CAUSE_NAME_SYNTAX.
  */
 struct ctl_name {
-	char id[CTL_IP_ID_MAX]; /* the container's */
+	char id[CTL_IP_ID_MAX]; /* id of the container */
 	char name[NAMES_SIZE];
 	uint64_t peer; /* in rows: the host that announces the name */
 	uint32_t addr;

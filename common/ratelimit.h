@@ -1,9 +1,8 @@
 /*
- * Rate limiters (GCRA). The state of a limiter is one time, "ratelimit",
- * initially
- * 0. Each action advances that time by its cost. An action may begin while
- * "ratelimit" is at most "credit" ahead of the clock, so that a short burst is
- * possible. All values have the unit of "now".
+ * Rate limiters (GCRA). The state of a limiter is one time, "ratelimit", which
+ * starts at 0. Each action advances that time by its cost. An action may begin
+ * while "ratelimit" is at most "credit" ahead of the clock, so that a short
+ * burst is possible. All values have the unit of "now".
  */
 #ifndef COMMON_RATELIMIT_H
 #define COMMON_RATELIMIT_H

@@ -1,3 +1,4 @@
+/* Heapsort; sort.h says why qsort(3) is not used. */
 #include <stdbool.h>
 #include <stdint.h>
 

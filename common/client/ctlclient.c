@@ -1,3 +1,7 @@
+/*
+ * The client side of the control protocol (ctl.h), for weavectl and the CNI
+ * plugin. All calls block until the answer is complete or the time is up.
+ */
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -18,7 +22,7 @@
 
 /* How long after connecting we retry requests to a starting daemon, ms. */
 #define START_MS 5000
-#define PAUSE_MS 50
+#define PAUSE_MS 50 /* pause between these retries */
 
 struct ctlclient {
 	struct imsgbuf *buf;
@@ -28,7 +32,7 @@ struct ctlclient {
 	uint32_t id; /* id of the current request */
 	enum cause refusal; /* why the daemon refused the request */
 	bool has_rows; /* the caller has received part of the answer */
-	uint64_t repeat_until;
+	uint64_t repeat_until; /* end of START_MS */
 };
 
 static int ctlclient_connect(const char *, int, char *);

@@ -1,3 +1,4 @@
+/* IPAM requests of weavectl and the CNI plugin; see ctlip.h. */
 #include <errno.h>
 #include <net/if.h>
 #include <string.h>
@@ -15,7 +16,7 @@ struct list {
 	void *arg;
 };
 
-struct has {
+struct search {
 	const char *id;
 	uint32_t addr;
 	bool found;
@@ -172,11 +173,11 @@ ctlip_guard(void *client, int port, char *error, size_t size)
 static void
 find_address(void *arg, const struct ctl_address *row)
 {
-	struct has *has = arg;
+	struct search *search = arg;
 
-	if (strcmp(row->id, has->id) == 0 &&
-	    (has->addr == 0 || row->addr == has->addr))
-		has->found = true;
+	if (strcmp(row->id, search->id) == 0 &&
+	    (search->addr == 0 || row->addr == search->addr))
+		search->found = true;
 }
 
 /* Also succeeds if "id" did not own the address. */
@@ -184,14 +185,14 @@ int
 ctlip_release(struct ctlclient *client, const char *id, uint32_t addr,
     char error[CTLCLIENT_ERROR_MAX])
 {
-	struct has has = {.id = id, .addr = addr};
+	struct search search = {.id = id, .addr = addr};
 	const struct ctl_ip ip = {.addr = addr};
 	char ignored[CTLCLIENT_ERROR_MAX];
 	struct ctl_ip_answer row;
 
 	if (ctlip_query(client, CTL_IP_RELEASE, ip, id, &row, error) == 0 ||
-	    (ctlip_list(client, find_address, &has, ignored) == 0 &&
-		!has.found))
+	    (ctlip_list(client, find_address, &search, ignored) == 0 &&
+		!search.found))
 		return 0;
 	return -1;
 }

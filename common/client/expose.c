@@ -1,3 +1,4 @@
+/* Adds and removes this host's own overlay address; see expose.h. */
 #include <string.h>
 
 #include "common/client/expose.h"

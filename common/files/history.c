@@ -1,3 +1,4 @@
+/* The password history; see history.h. */
 #include "common/files/history.h"
 
 #include <sys/param.h>
@@ -13,7 +14,7 @@
 #define HASH_LEN crypto_generichash_BYTES_MIN
 #define HASHES_MAX 256 /* the oldest hashes beyond this number are dropped */
 
-/* The file is the used part of "hashes". */
+/* On disk, the file is the first "count" elements of "hashes". */
 struct history {
 	char path[PATH_MAX];
 	uint8_t hashes[HASHES_MAX][HASH_LEN]; /* the latest first */

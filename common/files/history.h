@@ -1,8 +1,9 @@
 /*
- * The file FILE.history beside a password file has short hashes of the last
- * passwords that "weavectl init" or "join", and later rotations, have written
- * to FILE. It tells such a password from one that the operator has put there,
- * and an outdated token from a new one.
+ * The password history. FILE.history, beside the password file FILE, holds
+ * short hashes of the recent passwords that "weavectl init", "join" and later
+ * rotations have written to FILE. weavectl uses it to distinguish its own
+ * passwords from one that the operator has put there, and an outdated join
+ * token from a new one.
  */
 #ifndef COMMON_FILES_HISTORY_H
 #define COMMON_FILES_HISTORY_H

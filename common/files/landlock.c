@@ -1,3 +1,4 @@
+/* Landlock by raw system calls, because the C library has no wrappers. */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -20,18 +21,19 @@ landlock_version(void)
 }
 
 int
-landlock_deny(struct landlock_access allowed)
+landlock_deny(struct landlock_access denied)
 {
+	/* the file rights that each version of the ABI knows */
 	static const uint64_t known[] = {
 	    0, 0x1fff, 0x3fff, 0x7fff, 0x7fff, LANDLOCK_FILES};
 	int version = landlock_version();
 
-	allowed.files &= known[version < 5 ? version : 5];
+	denied.files &= known[version < 5 ? version : 5];
 	if (version < 4)
-		allowed.network = 0;
+		denied.network = 0;
 	if (version < 6)
-		allowed.outside = 0;
-	return (int)syscall(CREATE_RULESET, &allowed, sizeof(allowed), 0);
+		denied.outside = 0;
+	return (int)syscall(CREATE_RULESET, &denied, sizeof(denied), 0);
 }
 
 void

@@ -33,10 +33,10 @@ struct landlock_access {
 /* Returns the kernel's version of Landlock (ABI), or 0 if it has none. */
 int landlock_version(void);
 /*
- * Begins a set of rules that denies those of these rights that the kernel
- * knows. Returns its descriptor, or -1.
+ * Creates a ruleset that denies these rights, as far as the kernel knows them.
+ * Returns its descriptor, or -1.
  */
-int landlock_deny(struct landlock_access allowed);
+int landlock_deny(struct landlock_access denied);
 /* Allows rights to a file, or below a directory, if that exists. */
 void landlock_allow(int rules, const char *path, uint64_t files);
 /* Puts the rules in force and closes them. Returns -1 on failure. */

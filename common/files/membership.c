@@ -28,7 +28,7 @@ membership_has_id(const char *directory)
 	return access(path_of(directory, "name", path), F_OK) == 0;
 }
 
-/* The hosts follow the first line. */
+/* The address book has a header line, and then one line for each host. */
 bool
 membership_remembers(const char *directory)
 {

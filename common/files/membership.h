@@ -1,7 +1,7 @@
 /*
- * What the state directory says about the mesh of this host, for the daemon and
- * for "weavectl init" and "join". The only file that outlives "weavectl leave"
- * there is the empty file "left".
+ * Reads from the state directory whether this host is, or was, a member of a
+ * mesh. Used by the daemon, and by "weavectl init" and "join". "weavectl leave"
+ * erases that directory and leaves only an empty marker file, "left".
  */
 #ifndef COMMON_FILES_MEMBERSHIP_H
 #define COMMON_FILES_MEMBERSHIP_H

@@ -34,7 +34,7 @@ int
 replace_file(int directory, const char *name, const void *bytes, size_t len)
 {
 	char temporary[NAME_MAX + sizeof(TEMPORARY)];
-	int fd, failed, error;
+	int fd, result, error;
 
 	snprintf(temporary, sizeof(temporary), "%s" TEMPORARY, name);
 	if (unlinkat(directory, temporary, 0) == -1 && errno != ENOENT)
@@ -43,10 +43,10 @@ replace_file(int directory, const char *name, const void *bytes, size_t len)
 	    O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
 	if (fd == -1)
 		return -1;
-	failed = write_all(fd, bytes, len);
+	result = write_all(fd, bytes, len);
 	error = errno;
 	close(fd);
-	if (failed == 0) {
+	if (result == 0) {
 		if (renameat(directory, temporary, directory, name) == 0)
 			return fsync(directory);
 		error = errno;
@@ -59,12 +59,12 @@ replace_file(int directory, const char *name, const void *bytes, size_t len)
 int
 replace_path(const char *path, const void *bytes, size_t len)
 {
-	char above[PATH_MAX], name[PATH_MAX];
+	char parent[PATH_MAX], name[PATH_MAX];
 	int directory, result, error;
 
-	snprintf(above, sizeof(above), "%s", path);
+	snprintf(parent, sizeof(parent), "%s", path);
 	snprintf(name, sizeof(name), "%s", path);
-	directory = open(dirname(above), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	directory = open(dirname(parent), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (directory == -1)
 		return -1;
 	result = replace_file(directory, basename(name), bytes, len);

@@ -1,4 +1,4 @@
-/* Replaces files so that they are never incomplete. */
+/* Replaces files atomically, by writing a new file and renaming it. */
 #ifndef COMMON_FILES_REPLACE_H
 #define COMMON_FILES_REPLACE_H
 

@@ -1,3 +1,4 @@
+/* Sends ARP probes on the daemon's bridge; see acd.h. */
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
@@ -41,7 +42,7 @@ probe(int fd, const struct netlink_link *bridge, uint32_t addr, uint8_t *mac)
 	struct ether_arp arp = {
 	    .ea_hdr = {htons(ARPHRD_ETHER), htons(ETHERTYPE_IP), ETH_ALEN,
 		sizeof(addr), htons(ARPOP_REQUEST)}};
-	struct sockaddr_ll all = {.sll_family = AF_PACKET,
+	struct sockaddr_ll broadcast = {.sll_family = AF_PACKET,
 	    .sll_protocol = htons(ETHERTYPE_ARP),
 	    .sll_ifindex = bridge->index,
 	    .sll_halen = ETH_ALEN};
@@ -51,10 +52,11 @@ probe(int fd, const struct netlink_link *bridge, uint32_t addr, uint8_t *mac)
 	addr = htonl(addr);
 	memcpy(arp.arp_sha, bridge->mac, ETH_ALEN);
 	memcpy(arp.arp_tpa, &addr, sizeof(addr));
-	memset(all.sll_addr, 0xff, ETH_ALEN);
-	if (bind(fd, (const struct sockaddr *)&all, sizeof(all)) == -1 ||
-	    sendto(fd, &arp, sizeof(arp), 0, (const struct sockaddr *)&all,
-		sizeof(all)) == -1)
+	memset(broadcast.sll_addr, 0xff, ETH_ALEN);
+	if (bind(fd, (const struct sockaddr *)&broadcast, sizeof(broadcast)) ==
+		-1 ||
+	    sendto(fd, &arp, sizeof(arp), 0,
+		(const struct sockaddr *)&broadcast, sizeof(broadcast)) == -1)
 		return false;
 	for (; now < until && poll(&pfd, 1, (int)(until - now)) == 1;
 	    now = clock_ms(CLOCK_MONOTONIC))

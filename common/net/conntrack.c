@@ -1,3 +1,9 @@
+/*
+ * Deletes conntrack entries by address, over ctnetlink. There are three
+ * methods, from the fastest to the slowest: the kernel deletes by filter (Linux
+ * 6.12), it dumps by filter (Linux 5.8), or it dumps the whole table. After a
+ * dump, the matching entries are deleted one by one.
+ */
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
@@ -31,9 +37,10 @@ static bool is_from(const struct search *, const struct nlattr *);
 static void check_entry(struct nlmsghdr *, void *);
 static void count_cb(struct nlmsghdr *, void *);
 static struct nl_msg *request(int, int, uint8_t, const struct ipnet *, bool);
-static void walk(struct search *, uint8_t, const struct ipnet *, bool);
+static void dump_and_delete(
+    struct search *, uint8_t, const struct ipnet *, bool);
 static bool flush(const struct search *);
-static void forget(struct search *);
+static void delete_by_dump(struct search *);
 
 /* Returns true if one of the addresses is the source in this tuple. */
 static bool
@@ -119,8 +126,8 @@ request(
 }
 
 static void
-walk(struct search *search, uint8_t family, const struct ipnet *source,
-    bool reply)
+dump_and_delete(struct search *search, uint8_t family,
+    const struct ipnet *source, bool reply)
 {
 	netlink_query(sockets.lister,
 	    request(IPCTNL_MSG_CT_GET, NLM_F_DUMP, family, source, reply),
@@ -156,10 +163,10 @@ flush(const struct search *search)
 
 /*
  * Dumps the entries and deletes those of the addresses. Before Linux 5.8 the
- * kernel ignores the filter, so the first walk checks all entries.
+ * kernel ignores the filter, so the first dump checks all entries.
  */
 static void
-forget(struct search *search)
+delete_by_dump(struct search *search)
 {
 	const struct nfgenmsg all = {AF_UNSPEC, NFNETLINK_V0};
 	uint32_t count = 1;
@@ -170,7 +177,7 @@ forget(struct search *search)
 	    &count);
 	if (count <= FULL_DUMP_MAX) {
 		if (count > 0)
-			walk(search, AF_UNSPEC, NULL, false);
+			dump_and_delete(search, AF_UNSPEC, NULL, false);
 		return;
 	}
 	for (size_t i = 0; i < search->n; i++) {
@@ -181,12 +188,12 @@ forget(struct search *search)
 			continue;
 		}
 		if (!search->others)
-			walk(search, AF_INET, address, false);
+			dump_and_delete(search, AF_INET, address, false);
 		if (!search->others)
-			walk(search, AF_INET, address, true);
+			dump_and_delete(search, AF_INET, address, true);
 	}
 	if (ipv6)
-		walk(search, AF_INET6, NULL, false);
+		dump_and_delete(search, AF_INET6, NULL, false);
 }
 
 void
@@ -214,7 +221,7 @@ conntrack_forget(const struct ipnet *addresses, size_t n)
 		conntrack_open();
 	if (sockets.lister != NULL && sockets.deleter != NULL &&
 	    !flush(&search))
-		forget(&search);
+		delete_by_dump(&search);
 	if (!kept) {
 		netlink_close(sockets.lister);
 		netlink_close(sockets.deleter);

@@ -1,3 +1,4 @@
+/* Gratuitous ARP and unsolicited neighbour advertisements; see garp.h. */
 #include <sys/socket.h>
 
 #include <arpa/inet.h>

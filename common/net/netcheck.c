@@ -1,3 +1,4 @@
+/* Checks an address range against this host's routes and name servers. */
 #include <errno.h>
 #include <linux/rtnetlink.h>
 #include <stdio.h>
@@ -91,7 +92,9 @@ netcheck_configured(struct netlink *netlink, struct subnet range,
 	return false;
 }
 
-/* With systemd-resolved, the first file names only its stub. */
+/*
+ * With systemd-resolved, /etc/resolv.conf names only the local stub resolver.
+ */
 uint32_t
 netcheck_name_server(struct subnet subnet)
 {

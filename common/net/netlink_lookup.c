@@ -1,3 +1,4 @@
+/* Looks up a route, and lists a link's stable addresses (netlink_lookup.h). */
 #include "common/net/netlink_lookup.h"
 
 #include <sys/socket.h>

@@ -1,3 +1,12 @@
+/*
+ * Attaches pods to the bridge, checks them and detaches them; see pod.h.
+ * Functions get a netlink socket for either end of the veth pair: "host" in the
+ * caller's namespace, "inside" in the pod's.
+ *
+ * attach() first removes old ports of the same id. make_port() then creates the
+ * pair, and labels and guards the port before it sets the port up. Last,
+ * make_inside() gives the pod its addresses and routes.
+ */
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 
@@ -26,10 +35,10 @@ _Static_assert(sizeof(POD_ALIAS_PREFIX) + CTL_IP_ID_MAX <= NETLINK_ALIAS_MAX,
     "an alias has room for an id");
 
 /*
- * Links to be removed. They are collected first, because they cannot be removed
- * while they are being listed.
+ * The ports that belong to one id. They are collected first, because they
+ * cannot be removed while they are being listed.
  */
-struct stale_ports {
+struct matches {
 	const char *id;
 	int indices[NAMES_MAX];
 	size_t n;
@@ -44,8 +53,8 @@ struct wanted {
 static void alias_of(const char *, char[NETLINK_ALIAS_MAX]);
 static void port_name(const char *, uint8_t, char[IF_NAMESIZE]);
 static bool is_port_of(const struct netlink_link *, const char *);
-static void match_stale_port(void *, const struct netlink_link *);
-static int find_stale_ports(struct netlink *, struct stale_ports *, bool);
+static void match_port(void *, const struct netlink_link *);
+static int find_ports(struct netlink *, struct matches *, bool);
 static int find_port(struct netlink *, const char *, struct netlink_link *);
 static int remove_ports(struct netlink *, const char *, bool, char *);
 static bool is_weave_net_link(
@@ -173,12 +182,12 @@ is_port_of(const struct netlink_link *link, const char *id)
 }
 
 static void
-match_stale_port(void *arg, const struct netlink_link *link)
+match_port(void *arg, const struct netlink_link *link)
 {
-	struct stale_ports *stale_ports = arg;
+	struct matches *matches = arg;
 
-	if (stale_ports->n < NAMES_MAX && is_port_of(link, stale_ports->id))
-		stale_ports->indices[stale_ports->n++] = link->index;
+	if (matches->n < NAMES_MAX && is_port_of(link, matches->id))
+		matches->indices[matches->n++] = link->index;
 }
 
 /*
@@ -188,64 +197,61 @@ match_stale_port(void *arg, const struct netlink_link *link)
  * no port was found by name.
  */
 static int
-find_stale_ports(
-    struct netlink *host, struct stale_ports *stale_ports, bool adopted)
+find_ports(struct netlink *host, struct matches *matches, bool adopted)
 {
 	struct netlink_link link;
 	char name[IF_NAMESIZE];
 
 	for (uint8_t i = 0; i < NAMES_MAX; i++) {
-		port_name(stale_ports->id, i, name);
+		port_name(matches->id, i, name);
 		if (netlink_get_link(host, name, &link) == 0)
-			match_stale_port(stale_ports, &link);
+			match_port(matches, &link);
 		else if (errno != ENODEV)
 			return -1;
 	}
-	return stale_ports->n == 0 && adopted
-	    ? netlink_list_links(host, match_stale_port, stale_ports)
+	return matches->n == 0 && adopted
+	    ? netlink_list_links(host, match_port, matches)
 	    : 0;
 }
 
 static int
 find_port(struct netlink *host, const char *id, struct netlink_link *port)
 {
-	struct stale_ports stale_ports = {.id = id};
+	struct matches matches = {.id = id};
 
-	if (find_stale_ports(host, &stale_ports, true) == -1 ||
-	    stale_ports.n != 1)
+	if (find_ports(host, &matches, true) == -1 || matches.n != 1)
 		return -1;
 	return netlink_get_link_of(
-	    host, NETLINK_NSID_NONE, stale_ports.indices[0], port);
+	    host, NETLINK_NSID_NONE, matches.indices[0], port);
 }
 
 /*
- * Returns the number of ports removed, or -1. See find_stale_ports() for
+ * Returns the number of ports removed, or -1. See find_ports() for
  * "adopted".
  */
 static int
 remove_ports(struct netlink *netlink, const char *id, bool adopted, char *error)
 {
-	struct stale_ports stale_ports = {.id = id};
+	struct matches matches = {.id = id};
 
-	if (find_stale_ports(netlink, &stale_ports, adopted) == -1)
+	if (find_ports(netlink, &matches, adopted) == -1)
 		return pod_fail(error, "cannot list the network interfaces: %s",
 		    strerror(errno));
-	for (size_t i = 0; i < stale_ports.n; i++) {
+	for (size_t i = 0; i < matches.n; i++) {
 		struct port_label label;
 
-		if (port_read(netlink, stale_ports.indices[i], &label) == -1)
+		if (port_read(netlink, matches.indices[i], &label) == -1)
 			label.naddresses = 0;
 		/* The link may have disappeared with the pod's namespace. */
-		if (netlink_delete_link(netlink, stale_ports.indices[i]) ==
-			-1 &&
+		if (netlink_delete_link(netlink, matches.indices[i]) == -1 &&
 		    errno != ENODEV)
 			return pod_fail(error,
 			    "cannot remove the veth of %s: %s", id,
 			    strerror(errno));
-		shaper_remove(netlink, stale_ports.indices[i]);
+		shaper_remove(netlink, matches.indices[i]);
 		conntrack_forget(label.addresses, label.naddresses);
 	}
-	return (int)stale_ports.n;
+	return (int)matches.n;
 }
 
 /*
@@ -336,16 +342,16 @@ has_link(struct netlink *inside, const char *ifname)
 bool
 pod_attached(const char *id, int ns, const char *ifname)
 {
-	struct stale_ports stale_ports = {.id = id};
+	struct matches matches = {.id = id};
 	struct netlink *netlink = netlink_open(-1);
 	struct netlink *inside = ns == -1 ? NULL : netlink_open(ns);
 
 	if (netlink != NULL)
-		find_stale_ports(netlink, &stale_ports,
+		find_ports(netlink, &matches,
 		    inside == NULL || has_link(inside, ifname));
 	netlink_close(inside);
 	netlink_close(netlink);
-	return stale_ports.n > 0;
+	return matches.n > 0;
 }
 
 /*

@@ -1,3 +1,7 @@
+/*
+ * Stores the port label as altnames of the bridge port; see port_label.h. An
+ * "entry" is one altname, "weaved.IFINDEX.KEY=VALUE".
+ */
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -13,7 +17,7 @@
 
 #define ENTRY_MAX 128 /* the kernel's ALTIFNAMSIZ */
 #define ENTRIES_MAX 64
-/* a bit for each 01:80:c2:00:00:0X but 01, which the bridge always drops */
+/* Forward 01:80:c2:00:00:0X, one bit for each X. The kernel refuses X = 1. */
 #define GROUP_FWD_MASK 0xfffd
 
 enum key {

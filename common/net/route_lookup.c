@@ -1,3 +1,4 @@
+/* Route lookups by RTM_GETROUTE, like "ip route get"; see route_lookup.h. */
 #include "common/net/route_lookup.h"
 
 #include <sys/socket.h>
@@ -9,8 +10,8 @@
 
 /* A route or an ip rule. Their messages have the same layout. */
 struct entry {
-	uint8_t
-	    type; /* RTN_; the action of a rule that drops has the same value */
+	/* RTN_*; for a rule that drops, the action has the same value */
+	uint8_t type;
 	struct ipnet dst, src;
 	uint32_t table, priority, index;
 };
@@ -58,7 +59,10 @@ find_dropping(struct nlmsghdr *hdr, void *arg)
 		search->best = entry;
 }
 
-/* For such routes and rules, a lookup returns only an error. */
+/*
+ * Describes the route, or else the ip rule, that drops the packet. A lookup
+ * returns only an error for these, so this searches a dump.
+ */
 static void
 name_dropping(struct netlink *netlink, struct search *search, char *text)
 {

@@ -1,3 +1,4 @@
+/* Limits a pod's bandwidth with TBF qdiscs; see shaper.h. */
 #include <sys/param.h>
 #include <sys/socket.h>
 
@@ -17,7 +18,7 @@
 #include "common/net/shaper.h"
 
 #define PREFIX "ifbwe" /* followed by the port's index */
-#define BURSTS_A_SECOND 10
+#define BURSTS_A_SECOND 10 /* default burst: 100 ms of traffic */
 #define QUEUES_A_SECOND 20 /* queue limit: 50 ms of traffic, ... */
 #define QUEUE_FRAMES 32 /* ... but at least this many frames */
 #define FRAME_EXTRA 18 /* Ethernet header and a VLAN tag */

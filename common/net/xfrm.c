@@ -1,3 +1,4 @@
+/* Installs and removes IPsec policies and keys by XFRM netlink; see xfrm.h. */
 #include <sys/socket.h>
 
 #include <arpa/inet.h>

@@ -1,3 +1,4 @@
+/* Prints "weavectl config compliance", as text and as JSON. */
 #include <jansson.h>
 #include <string.h>
 
@@ -197,10 +198,10 @@ static void
 text_relays(const struct report *report, FILE *out)
 {
 	const struct ctl_path *path;
-	unsigned keyed = 0;
+	unsigned end_to_end = 0;
 
 	REPORT_FOREACH(path, report, CTL_PATH)
-		keyed += path->kind == CTL_PATH_SEALED ||
+		end_to_end += path->kind == CTL_PATH_SEALED ||
 		    (path->kind == CTL_PATH_DIRECT && !path->neighbour);
 	if (count_readable(report) > 0)
 		fprintf(out,
@@ -211,12 +212,12 @@ text_relays(const struct report *report, FILE *out)
 		fprintf(out,
 		    "Unicast packets for %zu more hosts are blocked by sealed-only.\n",
 		    output_path_count(report, CTL_PATH_BLOCKED));
-	if (keyed > 0 && report->rows[CTL_RANGES].count > 0)
+	if (end_to_end > 0 && report->rows[CTL_RANGES].count > 0)
 		fprintf(out,
 		    "Packets for %u more hosts are encrypted from end to end. "
 		    "Relays can drop them.\n",
-		    keyed);
-	else if (keyed > 0)
+		    end_to_end);
+	else if (end_to_end > 0)
 		fprintf(out,
 		    "Unicast packets for %u more hosts are encrypted from end to "
 		    "end.\n"
@@ -224,7 +225,7 @@ text_relays(const struct report *report, FILE *out)
 		    "packets, and can\n"
 		    "drop packets. Root on a relay has the password, and can "
 		    "undo this protection.\n",
-		    keyed);
+		    end_to_end);
 }
 
 /* Peers without encryption come first. */

@@ -1,3 +1,9 @@
+/*
+ * Derives the list of findings (findings.h) from a report. Each check_*()
+ * function examines one area and calls add_finding(), which takes the text and
+ * the advice from cause_table.h. findings_summary() walks the list twice: first
+ * to count equal findings about connections, then to print one line for each.
+ */
 #include <sys/param.h>
 
 #include <ctype.h>
@@ -9,7 +15,7 @@
 #include "common/output/policy.h"
 
 #define CONFLICT_NEW 60 /* older IPAM conflicts count as resolved, s */
-#define NEVER_USED 2 /* no pod gets the first and the last address */
+#define RESERVED_ADDRESSES 2 /* no pod gets the first and the last address */
 #define LOAD_LIMIT 85 /* load at which a lane is at its limit, per cent */
 /* a key of this age no longer encrypts frames (docs/protocol.md 6), s */
 #define KEY_OLD 180
@@ -56,7 +62,7 @@ static void check_lanes(struct list *);
 static const char *name_peer(
     const struct report *, uint64_t, char[TEXT_PEER_MAX]);
 static void check_mtu(struct list *);
-static findings_take count, merge;
+static findings_take count_finding, merge_finding;
 
 static void
 emit_finding(struct list *list, enum cause number, bool warning,
@@ -188,6 +194,7 @@ has_reconnected(const struct report *report, const struct ctl_connection *row)
 	struct endpoint at;
 	size_t len = 0;
 
+	/* Make the prefix "ADDRESS:", which matches any port. */
 	if (endpoint_parse(row->address, &at)) {
 		at.port = 1;
 		len = strlen(endpoint_format(at, host)) - 1;
@@ -317,7 +324,8 @@ check_missing(struct list *list)
 		is_deleted_node(report, row) || check_departed(list)))
 		return;
 	/*
-	 * An unknown source, or an idle peer behind NAT, needs no connection.
+	 * No finding for an unknown source, or for an idle peer that has a
+	 * relay.
 	 */
 	if (!row->has_peer && !row->direct &&
 	    cause_topic(cause) == TOPIC_NONE &&
@@ -346,7 +354,7 @@ static void
 check_connection(struct list *list)
 {
 	const struct ctl_connection *row = list->row;
-	unsigned pods = list->report->status.mtu;
+	unsigned pod_mtu = list->report->status.mtu;
 	unsigned least = findings_least_mtu(list->report);
 	char age[TEXT_AGE_MAX];
 
@@ -354,10 +362,10 @@ check_connection(struct list *list)
 		check_missing(list);
 		return;
 	}
-	if (row->mtu != 0 && row->mtu < pods && pods != MTU_WEAVE &&
-	    pods > least)
+	if (row->mtu != 0 && row->mtu < pod_mtu && pod_mtu != MTU_WEAVE &&
+	    pod_mtu > least)
 		add_finding(list, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu,
-		    pods, MAX(row->mtu, least));
+		    pod_mtu, MAX(row->mtu, least));
 	if (row->has_key && row->slot == CTL_SLOT_PREVIOUS &&
 	    !report_has_note(list->report, CAUSE_PASSWORD_PROVING))
 		add_finding(list, CAUSE_PASSWORD_PREVIOUS, "%s", "");
@@ -444,7 +452,7 @@ check_ipam(struct list *list)
 		add_finding(list, CAUSE_IPAM_UNSAVED, "%.300s",
 		    text_clean(ipam->save_error, text));
 	else if (shared && report->rows[CTL_RING_ENTRY].count > 0 &&
-	    free <= NEVER_USED)
+	    free <= RESERVED_ADDRESSES)
 		add_finding(list, CAUSE_RANGE_FULL, "%s",
 		    text_subnet(
 			&(struct ctl_subnet){ipam->range_addr, ipam->range_len},
@@ -509,29 +517,30 @@ name_peer(const struct report *report, uint64_t peer, char buf[TEXT_PEER_MAX])
 static void
 check_mtu(struct list *list)
 {
-	uint32_t pods = list->report->status.mtu, least = pods;
+	uint32_t pod_mtu = list->report->status.mtu, least = pod_mtu;
 	const struct ctl_peer_mtu *advertised, *other = NULL;
 	const struct ctl_connection *row;
 	char name[TEXT_PEER_MAX];
-	uint32_t fits = UINT16_MAX;
+	uint32_t path_mtu = UINT16_MAX;
 	size_t differ = 0;
 
 	REPORT_FOREACH(advertised, list->report, CTL_PEER_MTU) {
-		if (advertised->mtu != pods && differ++ == 0)
+		if (advertised->mtu != pod_mtu && differ++ == 0)
 			other = advertised;
 		least = (uint32_t)MIN(least, advertised->mtu);
 	}
-	if (other != NULL && pods != MTU_WEAVE)
+	if (other != NULL && pod_mtu != MTU_WEAVE)
 		add_finding(list, CAUSE_MTU_DIFFERS, "%u\t%u\t%.300s%s\t%u",
-		    pods, (unsigned)other->mtu,
+		    pod_mtu, (unsigned)other->mtu,
 		    name_peer(list->report, other->peer, name),
 		    differ > 1 ? ", and more hosts differ" : "", least);
 	REPORT_FOREACH(row, list->report, CTL_CONNECTION)
 		if (row->state == CTL_ESTABLISHED)
-			fits = MIN(fits, row->mtu);
-	if (fits != UINT16_MAX && fits > pods && fits >= pods + pods / 4)
-		add_finding(
-		    list, CAUSE_MTU_SMALL, "%u\t%u\t%u", fits, pods, fits);
+			path_mtu = MIN(path_mtu, row->mtu);
+	if (path_mtu != UINT16_MAX && path_mtu > pod_mtu &&
+	    path_mtu >= pod_mtu + pod_mtu / 4)
+		add_finding(list, CAUSE_MTU_SMALL, "%u\t%u\t%u", path_mtu,
+		    pod_mtu, path_mtu);
 }
 
 size_t
@@ -555,7 +564,7 @@ findings_list(const struct report *report, findings_take *take, void *arg)
  * the first whose cause is known.
  */
 static void
-count(void *arg, const struct finding *finding)
+count_finding(void *arg, const struct finding *finding)
 {
 	struct summary *summary = arg;
 	enum cause number = finding->number;
@@ -567,8 +576,9 @@ count(void *arg, const struct finding *finding)
 		summary->shown[number] = finding->row;
 }
 
+/* Passes on one finding for each group that count_finding() has found. */
 static void
-merge(void *arg, const struct finding *finding)
+merge_finding(void *arg, const struct finding *finding)
 {
 	const struct ctl_connection *row = finding->row;
 	char text[TEXT_CLEAN_MAX], whole[TEXT_CLEAN_MAX], more[32] = "";
@@ -611,8 +621,8 @@ findings_summary(
 {
 	struct summary summary = {{report, take, arg}, warnings};
 
-	findings_list(report, count, &summary);
-	findings_list(report, merge, &summary);
+	findings_list(report, count_finding, &summary);
+	findings_list(report, merge_finding, &summary);
 	return summary.list.warnings;
 }
 

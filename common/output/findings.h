@@ -17,8 +17,8 @@
 struct finding {
 	enum cause number;
 	/*
-	 * true if pods suffer or are less protected, now or soon; false for a
-	 * note
+	 * true if pod traffic is affected or less protected, now or soon; false
+	 * for a note
 	 */
 	bool warning;
 	const char *subject; /* such as "host", "connection" or "ipam" */
@@ -49,8 +49,8 @@ const char *findings_ok(const struct report *report, char buf[TEXT_TIME_MAX]);
 const char *findings_line(
     const struct finding *finding, char buf[TEXT_CLEAN_MAX]);
 /*
- * Returns true if the pods do not suffer from a connection that has failed for
- * this cause, because their frames take "path". "path" may be NULL.
+ * Returns true if pod traffic is not affected by a connection that has failed
+ * for this cause, because frames take "path". "path" may be NULL.
  */
 bool findings_relayed(
     const struct report *report, const struct ctl_path *path, enum cause cause);

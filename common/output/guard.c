@@ -1,3 +1,4 @@
+/* Prints "weavectl pod guard", as text and as JSON. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <string.h>

@@ -631,10 +631,10 @@ json_addresses(const struct report *report)
 }
 
 static json_t *
-json_rtt(uint32_t samples, uint32_t median, uint32_t most)
+json_rtt(uint32_t samples, uint32_t median, uint32_t p99)
 {
 	return json_pack("{s:o, s:o, s:o}", "Samples", json_number(samples),
-	    "Median", json_number(median), "Percentile99", json_number(most));
+	    "Median", json_number(median), "Percentile99", json_number(p99));
 }
 
 static json_t *

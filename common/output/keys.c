@@ -1,3 +1,4 @@
+/* Prints "weavectl peer sessions" as text. */
 #include "common/output/keys.h"
 #include "common/output/text.h"
 

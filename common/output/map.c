@@ -1,3 +1,8 @@
+/*
+ * Builds the map of the mesh (map.h). The connections go into an adjacency
+ * matrix of bits. A breadth-first search over it finds the relay for each
+ * "gap", which is a pair of hosts without a direct connection.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -130,7 +135,10 @@ compare_nicknames(const void *left, const void *right, void *arg)
 	    hosts[*(const uint32_t *)right].nickname);
 }
 
-/* Peers choose their nicknames, so two of them can have the same. */
+/*
+ * Returns true if no other host has the nickname of map->order[i]. The order
+ * must be sorted by nickname.
+ */
 static bool
 is_unique(const struct map *map, size_t i)
 {
@@ -262,14 +270,14 @@ first_bit(size_t w, uint64_t word)
 }
 
 /*
- * Finds the neighbours of host "one" that are not in the set "seen" yet, and
- * adds them to the sets "seen" and "level". Returns how many it found.
+ * Finds the neighbours of "host" that are not in the set "seen" yet, and adds
+ * them to the sets "seen" and "level". Returns how many it found.
  */
 static size_t
-expand(const struct matrix *matrix, uint32_t from, uint32_t one,
+expand(const struct matrix *matrix, uint32_t from, uint32_t host,
     uint32_t *relays, uint64_t *seen, uint64_t *level)
 {
-	const uint64_t *row = matrix_row(matrix, one);
+	const uint64_t *row = matrix_row(matrix, host);
 	size_t n = 0;
 
 	for (size_t w = 0; w < matrix->words; w++) {
@@ -280,7 +288,7 @@ expand(const struct matrix *matrix, uint32_t from, uint32_t one,
 		for (; found != 0; found &= found - 1, n++) {
 			uint32_t to = first_bit(w, found);
 
-			relays[to] = one == from ? to : relays[one];
+			relays[to] = host == from ? to : relays[host];
 		}
 	}
 	return n;

@@ -46,15 +46,15 @@ struct map_host {
 	const struct ctl_connection *connection;
 	/* path of our frames to the host; NULL if the daemon reports none */
 	const struct ctl_path *path;
-	const struct ctl_rtt
-	    *rtt_stats; /* RTT and loss of that path, or NULL */
+	/* RTT and loss of that path, or NULL */
+	const struct ctl_rtt *rtt_stats;
 	uint32_t rtt; /* RTT, microseconds, or 0 if unknown */
 	const char *address; /* of a connection to the host, or NULL */
 	uint32_t used; /* how many of its addresses in IPAM are assigned */
 	/* "used" is known; with host-ranges, only for this host */
 	bool counted;
-	uint32_t
-	    position; /* position among all hosts sorted by label, from 0 */
+	/* position among all hosts sorted by label, from 0 */
+	uint32_t position;
 };
 
 /* Two hosts that are not connected directly. Each field is a host's index. */

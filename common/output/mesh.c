@@ -1,3 +1,4 @@
+/* Prints "weavectl peer list" from the map (map.h), as text and as JSON. */
 #include <jansson.h>
 #include <string.h>
 
@@ -193,7 +194,7 @@ is_peer(const struct map_host *host)
 static void
 text_peers(const struct map *map, bool steady, FILE *out)
 {
-	int names = widen(0, "Peer"), path_width = widen(0, "Path");
+	int name_width = widen(0, "Peer"), path_width = widen(0, "Path");
 	char buf[OUTPUT_PATH_MAX];
 
 	if (map->reached < 2)
@@ -201,19 +202,20 @@ text_peers(const struct map *map, bool steady, FILE *out)
 	for (size_t i = 0; i < map->count; i++) {
 		if (!is_peer(&map->hosts[i]))
 			continue;
-		names = widen(names, map->hosts[i].label);
+		name_width = widen(name_width, map->hosts[i].label);
 		path_width = widen(
 		    path_width, output_mesh_path(map, &map->hosts[i], buf));
 	}
-	fprintf(out, "\n%-*s  %-*s%s\n", names, "Peer", steady ? 0 : path_width,
-	    "Path", steady ? "" : "  Round trip      Sent  Received");
+	fprintf(out, "\n%-*s  %-*s%s\n", name_width, "Peer",
+	    steady ? 0 : path_width, "Path",
+	    steady ? "" : "  Round trip      Sent  Received");
 	for (size_t i = 0; i < map->count; i++) {
 		const struct map_host *host = &map->hosts[map->order[i]];
 		struct mesh_figures figures = output_mesh_figures(host);
 
 		if (!is_peer(host))
 			continue;
-		fprintf(out, "%-*s  %-*s", names, host->label,
+		fprintf(out, "%-*s  %-*s", name_width, host->label,
 		    steady ? 0 : path_width, output_mesh_path(map, host, buf));
 		if (!steady)
 			fprintf(out, "  %10s  %8s  %8s", figures.rtt,

@@ -1,4 +1,4 @@
-/* "weavectl peer list": the mesh at one glance. */
+/* "weavectl peer list": an overview of the mesh. */
 #ifndef COMMON_OUTPUT_MESH_H
 #define COMMON_OUTPUT_MESH_H
 

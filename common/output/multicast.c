@@ -1,3 +1,4 @@
+/* Prints "weavectl multicast list", as text and as JSON. */
 #include <string.h>
 
 #include "common/output/multicast.h"

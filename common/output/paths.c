@@ -1,3 +1,4 @@
+/* Formats the paths to peers, as text and as JSON. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,4 +1,7 @@
-/* Prints the views of a report as text for people. */
+/*
+ * Prints the views of a report as plain text, which is what a pipe or a file
+ * gets.
+ */
 #include <stdarg.h>
 #include <string.h>
 
@@ -366,13 +369,13 @@ text_targets(const struct report *report, FILE *out)
 
 static void
 text_rtt(FILE *out, const char *label, uint32_t samples, uint32_t median,
-    uint32_t most)
+    uint32_t p99)
 {
 	if (samples == 0)
 		text_line(out, label, "no answers");
 	else
 		text_line(out, label,
-		    "median %u us, 99%% below %u us (%u samples)", median, most,
+		    "median %u us, 99%% below %u us (%u samples)", median, p99,
 		    samples);
 }
 

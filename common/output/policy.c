@@ -1,3 +1,8 @@
+/*
+ * Prints the answers of "weavectl policy status", "explain", "denied" and
+ * "names", as text and as JSON. Extra rows refer to one end of a connection by
+ * its "position": twice the connection's index, plus 1 for the server.
+ */
 #include <netinet/in.h>
 
 #include <jansson.h>
@@ -502,7 +507,7 @@ protocol_name(uint8_t protocol)
 
 /*
  * Says which side's policies refused the connection. The policies may have
- * changed before weaved judged it, so perhaps neither side refuses it.
+ * changed before weaved evaluated it, so perhaps neither side refuses it.
  */
 static const char *
 refused_by(const struct ctl_denial *row)

@@ -1,3 +1,6 @@
+/*
+ * Stores the daemon's answer as one array for each type of row; see report.h.
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,7 +10,7 @@
 static bool rows_add(struct rows *, const void *, size_t);
 static const char *add_warning(struct report *, const char *);
 static bool is_fault(const struct ctl_cause *);
-static const char *explain(struct report *, const struct ctl_cause *);
+static const char *add_cause(struct report *, const struct ctl_cause *);
 static void sort_connections(struct report *);
 static int compare_addresses(const void *, const void *);
 static int compare_connections(const void *, const void *);
@@ -86,18 +89,27 @@ report_has_note(const struct report *report, enum cause cause)
 	return false;
 }
 
+/*
+ * Adds a CTL_CAUSE row: a note, or the cause of the warning or connection that
+ * was added last.
+ */
 static const char *
-explain(struct report *report, const struct ctl_cause *cause)
+add_cause(struct report *report, const struct ctl_cause *cause)
 {
 	size_t n = report->causes.count;
 	struct ctl_connection *rows = report->rows[CTL_CONNECTION].data;
 	struct rows *warnings = &report->rows[REPORT_WARNINGS];
 	struct ctl_cause *last = warnings->data;
 
+	/* A fault follows the CTL_PROCESS row of its process. */
 	if (is_fault(cause))
 		report->failing |= 1u
 		    << (report->rows[CTL_PROCESS].count - 1) % 32;
 	if (cause->of == CTL_STATUS || cause->of == CTL_WARNING) {
+		/*
+		 * Replace the entry for which add_warning() has guessed the
+		 * cause.
+		 */
 		if (warnings->count > 0 && last[warnings->count - 1].of == 0)
 			warnings->count--;
 		return rows_add(warnings, cause, sizeof(*cause)) ? NULL
@@ -134,7 +146,7 @@ report_add(void *arg, uint32_t type, const void *row, size_t len)
 	if (type == CTL_WARNING)
 		return add_warning(report, row);
 	if (type == CTL_CAUSE)
-		return explain(report, row);
+		return add_cause(report, row);
 	/*
 	 * An older daemon sends no cause numbers, but its sentences are fixed,
 	 * so they identify the cause.

@@ -30,7 +30,7 @@ struct rows {
 struct report {
 	time_t now; /* when the report was made, to convert ages to times */
 	bool has_status;
-	/* the text of the mesh leaves out figures that change all the time */
+	/* "peer list" omits the figures that change all the time */
 	bool steady;
 	bool verbose; /* the status on a terminal has all details */
 	struct ctl_status status;
@@ -44,8 +44,8 @@ struct report {
 	/* bit i: the process of the i-th CTL_PROCESS is silent or dying */
 	uint32_t failing;
 	size_t bytes;
-	struct json_t
-	    *settings; /* caller-owned, for the JSON report, or NULL */
+	/* caller-owned, for the JSON report, or NULL */
+	struct json_t *settings;
 };
 
 /*

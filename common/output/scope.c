@@ -1,3 +1,4 @@
+/* Prints the state of the setting encryption-scope, as text and as JSON. */
 #include <sys/param.h>
 
 #include "common/output/scope.h"

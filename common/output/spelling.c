@@ -5,6 +5,7 @@
 
 #define WORD_MAX 32
 
+/* Computes the Levenshtein distance, keeping only one row of the matrix. */
 size_t
 edit_distance(const char *a, const char *b)
 {

@@ -1,3 +1,4 @@
+/* Aligned tables and colours for a terminal; see table.h. */
 #include <sys/param.h>
 
 #include <stdbool.h>
@@ -9,14 +10,14 @@
 #define COLUMNS_MAX 10
 #define COLUMN_MAX 48 /* a longer cell does not widen its column */
 
-static void pass(struct table *, int[COLUMNS_MAX], FILE *);
+static void measure_or_print(struct table *, int[COLUMNS_MAX], FILE *);
 
 void
 table_paint(enum table_colour colour, const char *text, FILE *out)
 {
-	const char *no = getenv("NO_COLOR"), *term = getenv("TERM");
+	const char *no_color = getenv("NO_COLOR"), *term = getenv("TERM");
 
-	if ((no != NULL && *no != '\0') ||
+	if ((no_color != NULL && *no_color != '\0') ||
 	    (term != NULL && strcmp(term, "dumb") == 0))
 		fputs(text, out);
 	else
@@ -44,10 +45,10 @@ table_begin(struct table *table, const char *heading, FILE *out)
  * sequences for colours have no width.
  */
 static void
-pass(struct table *table, int widths[COLUMNS_MAX], FILE *out)
+measure_or_print(struct table *table, int widths[COLUMNS_MAX], FILE *out)
 {
 	int column = 0, width = 0;
-	bool colour = false;
+	bool in_escape = false;
 
 	for (const char *c = table->text; *c != '\0'; c++) {
 		if (*c == '\t' && out == NULL && width <= COLUMN_MAX)
@@ -57,9 +58,9 @@ pass(struct table *table, int widths[COLUMNS_MAX], FILE *out)
 			    out, "%*s", MAX(widths[column] - width, 0) + 2, "");
 		else if (out != NULL)
 			fputc(*c, out);
-		colour |= *c == '\033';
-		width += !colour;
-		colour &= *c != 'm';
+		in_escape |= *c == '\033';
+		width += !in_escape;
+		in_escape &= *c != 'm';
 		if (*c == '\t' || *c == '\n') {
 			column =
 			    *c == '\n' ? 0 : MIN(column + 1, COLUMNS_MAX - 1);
@@ -76,8 +77,8 @@ table_end(struct table *table)
 	if (table->cells == NULL)
 		return;
 	if (fclose(table->cells) == 0) {
-		pass(table, widths, NULL);
-		pass(table, widths, table->out);
+		measure_or_print(table, widths, NULL);
+		measure_or_print(table, widths, table->out);
 	}
 	free(table->text);
 }

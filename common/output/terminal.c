@@ -1,4 +1,7 @@
-/* The views that a terminal gets instead of the text for programs. */
+/*
+ * Prints the views of a report for a terminal, with tables and colours. Views
+ * that are missing here fall back to plain.c.
+ */
 #include <string.h>
 
 #include "common/ctl_policy.h"

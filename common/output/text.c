@@ -1,3 +1,4 @@
+/* Formats peers, times, sizes and states for output; see text.h. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -186,16 +187,16 @@ text_node_step(uint32_t step)
 bool
 text_trusted(const struct report *report, size_t i, char buf[IPNET_STRLEN])
 {
-	const struct rows *four = &report->rows[CTL_SUBNET];
-	const struct rows *six = &report->rows[CTL_SUBNET6];
+	const struct rows *ipv4 = &report->rows[CTL_SUBNET];
+	const struct rows *ipv6 = &report->rows[CTL_SUBNET6];
 
-	if (i >= four->count + six->count)
+	if (i >= ipv4->count + ipv6->count)
 		return false;
-	if (i < four->count)
-		text_subnet((const struct ctl_subnet *)four->data + i, buf);
+	if (i < ipv4->count)
+		text_subnet((const struct ctl_subnet *)ipv4->data + i, buf);
 	else
 		ipnet_format(
-		    (const struct ipnet *)six->data + (i - four->count), buf);
+		    (const struct ipnet *)ipv6->data + (i - ipv4->count), buf);
 	return true;
 }
 

@@ -36,7 +36,7 @@ const char *text_peer(
 /* Returns the nickname, or the peer ID if the nickname is empty. */
 const char *text_label(
     uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
-/* Copies clean text, with only the nickname of each text_peer() in it. */
+/* Copies sanitized text, and shortens each "ID(nickname)" to the nickname. */
 const char *text_nicknames(const char *text, char buf[TEXT_CLEAN_MAX]);
 /* Returns the name that a CTL_PORT row has for the id, or else the short id. */
 const char *text_pod(
