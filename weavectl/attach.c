@@ -1,4 +1,13 @@
-/* "weavectl pod attach" and "pod detach": connect namespaces to the bridge. */
+/*
+ * "weavectl pod attach" and "pod detach" connect a network namespace to the
+ * bridge, and disconnect it. weavectl creates the veth pair itself, as root,
+ * and asks the daemon only for addresses. The namespace's id in IPAM is made of
+ * its inode number and the boot id.
+ *
+ * Attaching has three steps: release the addresses that dead namespaces have
+ * left, obtain the new addresses, and configure the interface. If that fails,
+ * the new addresses are released again.
+ */
 #include <sys/file.h>
 #include <sys/stat.h>
 
@@ -24,7 +33,7 @@
  * number of tries if weavectl can continue without the lock; together they take
  * 5 s
  */
-#define FEW_TRIES 100
+#define LOCK_TRIES_OPTIONAL 100
 
 /* A request to attach or detach a network namespace. */
 struct request {
@@ -86,9 +95,10 @@ static int obtain(
 static bool is_in(const struct ipnet *, size_t, const struct ipnet *);
 static size_t expand(const struct request *, const struct ipnet *, size_t,
     struct ipnet[2 * POD_ADDRESSES_MAX]);
-static int change(struct request *, const struct ipnet *, bool, char *);
-static int add(struct request *, const struct ipnet *, size_t, char *);
-static void undo(
+static int change_address(struct request *, const struct ipnet *, bool, char *);
+static int configure_interface(
+    struct request *, const struct ipnet *, size_t, char *);
+static void release_new(
     struct request *, const struct owned *, const struct ipnet *, size_t);
 static int obtain_all(
     struct request *, char *const *, struct ipnet *, size_t *, char *);
@@ -100,6 +110,7 @@ static int detach_all(struct request *, char *);
 static void print_addresses(
     const struct request *, const struct ipnet *, size_t);
 
+/* Writes "@" and the beginning of the kernel's boot id. */
 static void
 boot_suffix(char suffix[BOOT_LEN + 2])
 {
@@ -141,6 +152,7 @@ open_request(struct request *request, char *const *arguments, char *error)
 	struct pod *pod = &request->pod;
 	struct stat st;
 
+	/* NETNS is the last argument. */
 	while (arguments[1] != NULL)
 		arguments++;
 	if (pods_check_root(error) == -1 ||
@@ -176,6 +188,7 @@ open_request(struct request *request, char *const *arguments, char *error)
 	return 0;
 }
 
+/* Parses "[ip:]ADDRESS/LENGTH", "net:SUBNET" or "net:default". */
 static int
 parse_wanted(const struct request *request, const char *text,
     struct wanted *wanted, char *error)
@@ -269,10 +282,10 @@ release_gone(struct request *request)
  * it too, and keep the lock.
  */
 static int
-lock(int ns, int how, int most, char *error)
+lock(int ns, int how, int max_tries, char *error)
 {
 	for (int tries = 0; flock(ns, how | LOCK_NB) == -1; tries++) {
-		if (errno != EWOULDBLOCK || tries == most)
+		if (errno != EWOULDBLOCK || tries == max_tries)
 			return ctlclient_fail(error,
 			    "another program has locked the namespace: %s",
 			    strerror(errno));
@@ -299,7 +312,7 @@ begin_attachment(struct request *request)
 	if (host != -1 && flock(host, LOCK_EX | LOCK_NB) == 0)
 		release_gone(request);
 	if (host != -1)
-		lock(host, LOCK_SH, FEW_TRIES, ignored);
+		lock(host, LOCK_SH, LOCK_TRIES_OPTIONAL, ignored);
 	return host;
 }
 
@@ -416,20 +429,22 @@ is_in(const struct ipnet *list, size_t n, const struct ipnet *address)
 
 /*
  * Gets all addresses for which the arguments ask, or one in the default subnet
- * if they ask for none. If this fails, "list" has the addresses that undo()
- * must release. That includes one that was assigned but could not be unblocked.
+ * if they ask for none. If this fails, "list" has the addresses that
+ * release_new() must release. That includes one that was assigned but could not
+ * be unblocked.
  */
 static int
 obtain_all(struct request *request, char *const *arguments, struct ipnet *list,
     size_t *n, char *error)
 {
-	char subnet[] = "net:default", *one[] = {subnet, arguments[0], NULL};
+	char subnet[] = "net:default",
+	     *default_args[] = {subnet, arguments[0], NULL};
 	struct wanted wanted;
 	int result = 0;
 
 	*n = 0;
 	if (arguments[1] == NULL)
-		arguments = one;
+		arguments = default_args;
 	for (; result == 0 && arguments[1] != NULL; arguments++) {
 		struct ipnet address = {0};
 
@@ -469,7 +484,7 @@ expand(const struct request *request, const struct ipnet *list, size_t n,
  * interface, or removes both.
  */
 static int
-change(struct request *request, const struct ipnet *address, bool adds,
+change_address(struct request *request, const struct ipnet *address, bool adds,
     char *error)
 {
 	struct ipnet all[2 * POD_ADDRESSES_MAX];
@@ -502,7 +517,8 @@ avoid_mac(void *arg, const struct pod_row *row)
  * all other addresses that IPAM has assigned to this network namespace.
  */
 static int
-add(struct request *request, const struct ipnet *list, size_t n, char *error)
+configure_interface(
+    struct request *request, const struct ipnet *list, size_t n, char *error)
 {
 	struct pod *pod = &request->pod;
 	const struct ipnet multicast = ipnet_from_ipv4(UINT32_C(0xe0000000), 4);
@@ -514,7 +530,8 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 
 	if (pod_attached(request->id, request->pod.ns, request->pod.ifname)) {
 		for (i = 0; i < n; i++)
-			if (change(request, &list[i], true, error) == -1)
+			if (change_address(request, &list[i], true, error) ==
+			    -1)
 				break;
 		if (i == n)
 			return 0;
@@ -545,8 +562,9 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 	return result;
 }
 
+/* Releases the addresses in "list" that the namespace did not have before. */
 static void
-undo(struct request *request, const struct owned *before,
+release_new(struct request *request, const struct owned *before,
     const struct ipnet *list, size_t n)
 {
 	char ignored[CTLCLIENT_ERROR_MAX];
@@ -652,8 +670,8 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 		result = adopt(&request, error);
 	if (result == 0 &&
 	    (obtain_all(&request, arguments, list, &n, error) == -1 ||
-		add(&request, list, n, error) == -1)) {
-		undo(&request, &before, list, n);
+		configure_interface(&request, list, n, error) == -1)) {
+		release_new(&request, &before, list, n);
 		result = -1;
 	}
 	if (result == 0 && request.name != NULL)
@@ -680,6 +698,7 @@ is_wanted(const struct request *request, const struct wanted *wanted,
 	return ipnet_contains(&subnet, address);
 }
 
+/* Collects the addresses that are configured on the pod's interface. */
 static void
 keep_inside(void *arg, const struct pod_row *row)
 {
@@ -697,6 +716,7 @@ keep_inside(void *arg, const struct pod_row *row)
 	}
 }
 
+/* Removes the given addresses, and the interface too if none is left. */
 static int
 detach_some(struct request *request, char *const *arguments, char *error)
 {
@@ -719,7 +739,7 @@ detach_some(struct request *request, char *const *arguments, char *error)
 	if (n == 0)
 		return ctlclient_refuse(error, REASON(ADDRESS_NONE));
 	for (size_t i = 0; i < n && n < owned.n; i++)
-		if (change(request, &gone[i], false, error) == -1)
+		if (change_address(request, &gone[i], false, error) == -1)
 			return -1;
 	if (n == owned.n && pod_detach(request->id, -1, NULL, error) == -1)
 		return -1;
@@ -770,7 +790,7 @@ pods_detach(struct ctlclient *client, char *const *arguments, bool json,
 	 * Do not wait for long: a process in the namespace can also have locked
 	 * it, and must not prevent the removal.
 	 */
-	lock(request.pod.ns, LOCK_EX, FEW_TRIES, ignored);
+	lock(request.pod.ns, LOCK_EX, LOCK_TRIES_OPTIONAL, ignored);
 	if (adopt(&request, error) == -1)
 		result = -1;
 	else if (arguments[1] != NULL)

@@ -50,6 +50,7 @@ call_copy_peer(const char *peer, char *field, size_t size)
 	return false;
 }
 
+/* Returns true if this host has neither a control socket nor a password. */
 static bool
 is_new_host(const struct call *call)
 {

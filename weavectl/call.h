@@ -23,8 +23,8 @@ struct call {
 	char *const *arguments; /* the list ends with NULL */
 	const char *path; /* path of the control socket */
 	int seconds; /* how long to wait for an address, s */
-	bool released; /* the user typed a form that 0.5.0 had */
-	const char *hint; /* from the alias that the user typed, or NULL */
+	bool released; /* the user typed the command as 0.5.0 spelled it */
+	const char *hint; /* advice that belongs to the typed alias, or NULL */
 	bool json;
 	bool terminal; /* the text goes to a terminal */
 	bool verbose;
@@ -35,9 +35,9 @@ struct call {
 void print_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 /*
- * Says that the arguments name nothing, and returns the exit status: a failure,
- * except in the forms of 0.5.0, whose status 0 scripts may rely on. With -j,
- * those stay silent.
+ * Reports that the arguments match nothing, and returns the exit status. That
+ * is a failure, unless the user typed a command of 0.5.0: scripts may rely on
+ * its status 0 and, with -j, on its silence.
  */
 int call_nothing(const struct call *call, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));

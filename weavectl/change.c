@@ -7,8 +7,9 @@
 #include "weavectl/command.h"
 #include "weavectl/doctor/doctor.h"
 
-#define DIAL_ROUNDS 15 /* how often a terminal waits for the first dial */
-#define DIAL_ROUND_US 200000
+/* On a terminal, "peer add" polls this often for the new connection. */
+#define DIAL_POLLS 15
+#define DIAL_POLL_US 200000
 
 static bool change_target(struct call *, const char *);
 static bool find_peer(
@@ -46,8 +47,8 @@ await_dial(struct call *call, const char *text)
 	struct report report = {0};
 	struct doctor found = {0};
 
-	for (int i = 0; i < DIAL_ROUNDS && !doctor_established(&found); i++) {
-		usleep(DIAL_ROUND_US);
+	for (int i = 0; i < DIAL_POLLS && !doctor_established(&found); i++) {
+		usleep(DIAL_POLL_US);
 		if (!find_peer(call, text, &report, &found))
 			break;
 	}
@@ -74,8 +75,8 @@ change_add(struct call *call)
 }
 
 /*
- * Returns the target that is written like the text, or else one that leads to
- * "wanted", or else the text.
+ * Returns the target to forget: "text" if a target is spelled that way, else
+ * the target that has the address "wanted", else "text" unchanged.
  */
 static const char *
 find_target(
@@ -101,8 +102,8 @@ find_target(
 }
 
 /*
- * A peer's nickname or ID stands for the target at that peer's address. So does
- * the address with its port, as warnings show it.
+ * Besides a target's own text, accepts the nickname or ID of the peer at that
+ * target, or its address and port as warnings print them.
  */
 int
 change_forget(struct call *call)
@@ -130,7 +131,10 @@ change_forget(struct call *call)
 	return result;
 }
 
-/* Tells only a terminal if nothing changed, because services reload often. */
+/*
+ * Sends the request. Reports that no setting has changed only on a terminal,
+ * because service managers reload often.
+ */
 static int
 change_settings(struct call *call, const void *data, size_t len)
 {

@@ -53,11 +53,11 @@ name_pod(const struct claim *claim, const struct cni_cache_address *row,
     const char *id)
 {
 	struct port_label label = {0};
-	char weave[IF_NAMESIZE] = POD_PORT_PREFIX;
+	char weave_port[IF_NAMESIZE] = POD_PORT_PREFIX;
 
 	if (row->pod_namespace == NULL || row->pod_name == NULL)
 		return;
-	strlcat(weave, row->container, sizeof(weave));
+	strlcat(weave_port, row->container, sizeof(weave_port));
 	strlcpy(label.namespace, row->pod_namespace, sizeof(label.namespace));
 	strlcpy(label.name, row->pod_name, sizeof(label.name));
 	for (size_t i = 0; i < claim->npods; i++) {
@@ -65,7 +65,7 @@ name_pod(const struct claim *claim, const struct cni_cache_address *row,
 
 		if (strcmp(pod->id, id) == 0 ||
 		    (pod->port.alias[0] == '\0' &&
-			strcmp(pod->port.name, weave) == 0))
+			strcmp(pod->port.name, weave_port) == 0))
 			port_write(claim->netlink, pod->port.index, &label,
 			    PORT_NAMES);
 	}
@@ -75,7 +75,7 @@ static void
 claim_address(void *arg, const struct cni_cache_address *row)
 {
 	char id[CTL_IP_ID_MAX], text[IPNET_STRLEN];
-	struct ipnet four = row->address, *address = &four;
+	struct ipnet ipv4 = row->address, *address = &ipv4;
 	struct claim *claim = arg;
 
 	if (claim->ip6map->only)

@@ -45,10 +45,11 @@ struct claim {
 	struct netlink *netlink;
 };
 
-static void keep(void *, const struct cni_cache_address *);
+static void add_pod(void *, const struct cni_cache_address *);
 static const char *find_owner(const struct claim *, const struct ipnet *);
 static const char *find_pod(const struct claim *, const char *);
-static bool take(struct claim *, const struct pod_address *, const char *);
+static bool release_stale(
+    struct claim *, const struct pod_address *, const char *);
 static bool claim_one(struct claim *, const struct pod_address *);
 static void print(const struct claim *, const struct pod_address *);
 
@@ -57,30 +58,30 @@ static void print(const struct claim *, const struct pod_address *);
  * has characters that cannot be part of a request to Weave Net.
  */
 static void
-keep(void *arg, const struct cni_cache_address *row)
+add_pod(void *arg, const struct cni_cache_address *row)
 {
 	static const char letters[] = "abcdefghijklmnopqrstuvwxyz"
 				      "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
-	struct pod_address *moved;
+	struct pod_address *pod;
 	struct claim *claim = arg;
 
 	if (row->address.family != AF_INET ||
 	    !subnet_contains(claim->api.range, ipnet_ipv4(&row->address)))
 		return;
-	moved = reallocarray(claim->list, claim->n + 1, sizeof(*moved));
-	if (moved == NULL) {
+	pod = reallocarray(claim->list, claim->n + 1, sizeof(*pod));
+	if (pod == NULL) {
 		claim->problem = "no memory";
 		return;
 	}
-	claim->list = moved;
-	moved += claim->n;
-	moved->address = row->address;
+	claim->list = pod;
+	pod += claim->n;
+	pod->address = row->address;
 	if (row->pod_namespace != NULL && row->pod_name != NULL)
-		snprintf(moved->name, sizeof(moved->name), "-n %s %s",
+		snprintf(pod->name, sizeof(pod->name), "-n %s %s",
 		    row->pod_namespace, row->pod_name);
 	else
-		strlcpy(moved->name, row->container, sizeof(moved->name));
-	if (strlcpy(moved->container, row->container, CONTAINER_MAX) >=
+		strlcpy(pod->name, row->container, sizeof(pod->name));
+	if (strlcpy(pod->container, row->container, CONTAINER_MAX) >=
 		CONTAINER_MAX ||
 	    row->container[strspn(row->container, letters)] != '\0')
 		claim->problem = "the id of a container is too long or has "
@@ -135,7 +136,8 @@ find_pod(const struct claim *claim, const char *container)
  * delete a pod, because both use the same address.
  */
 static bool
-take(struct claim *claim, const struct pod_address *pod, const char *owner)
+release_stale(
+    struct claim *claim, const struct pod_address *pod, const char *owner)
 {
 	char error[CTLCLIENT_ERROR_MAX], address[IPNET_STRLEN];
 	char first[TEXT_CLEAN_MAX], second[TEXT_CLEAN_MAX];
@@ -170,7 +172,7 @@ claim_one(struct claim *claim, const struct pod_address *pod)
 
 	if (owner != NULL && strcmp(owner, pod->container) == 0)
 		return true;
-	if (owner != NULL && !take(claim, pod, owner))
+	if (owner != NULL && !release_stale(claim, pod, owner))
 		return false;
 	ipnet_format(&pod->address, address);
 	if (weave_api_claim(&claim->api, pod->container, address, error) == 0)
@@ -208,8 +210,8 @@ claim_weave(struct call *call)
 		print_error(
 		    "cannot read the network interfaces: %s", strerror(errno));
 	else if (weave_api_open(&claim.api, call->seconds, error) == -1 ||
-	    (found = cni_cache_read(call->arguments[0], keep, &claim, error)) ==
-		-1 ||
+	    (found = cni_cache_read(
+		 call->arguments[0], add_pod, &claim, error)) == -1 ||
 	    weave_api_list(&claim.api, &claim.owned, error) == -1)
 		print_error("%s", error);
 	else if (claim.problem != NULL)

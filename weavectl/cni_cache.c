@@ -1,3 +1,4 @@
+/* Reads the container runtime's cache of CNI results; see cni_cache.h. */
 #include <sys/stat.h>
 
 #include <dirent.h>
@@ -105,6 +106,7 @@ result_report(const json_t *root, result_found *found, void *arg)
 	}
 }
 
+/* Returns 1 on success, 0 if the directory is missing, or -1 on failure. */
 static int
 read_directory(
     const char *directory, result_found *found, void *arg, char *error)

@@ -1,4 +1,7 @@
-/* The commands of weavectl, in tables that help and completion use too. */
+/*
+ * The commands of weavectl. The parser, the help and shell completion all use
+ * the tables in commands.c.
+ */
 #ifndef WEAVECTL_COMMAND_H
 #define WEAVECTL_COMMAND_H
 
@@ -13,8 +16,8 @@
 /* Carries out a command and returns the exit status. */
 typedef int command_run(struct call *call);
 /*
- * Returns 0, or -1 with the reason in "error". Returns 1, and says so in
- * "error", if the arguments name nothing.
+ * Returns 0, or -1 with the reason in "error". Returns 1, with a message in
+ * "error", if the arguments match nothing.
  */
 typedef int command_local(struct ctlclient *link, char *const *arguments,
     bool json, FILE *out, char error[CTLCLIENT_ERROR_MAX]);
@@ -44,7 +47,8 @@ struct command {
 /* Another name for a command. */
 struct alias {
 	const char *words;
-	const char *command; /* its words, or NULL if there is only a hint */
+	/* words of the command, or NULL if there is only a hint */
+	const char *command;
 	unsigned flags;
 #define RELEASED 0x1 /* scripts for 0.5.0 may use it */
 #define IN_FULL 0x2 /* it cannot be shortened */
@@ -84,11 +88,15 @@ struct json_t *settings_parse(const char *text);
 
 /* setup/invite.c, setup/join.c, setup/leave.c */
 command_run setup_init, setup_token, setup_join;
-/* Prints an error if an argument has a token, which no message may repeat. */
+/*
+ * Prints an error and returns true if an argument contains a join token. Call
+ * this first, so that no error message repeats the token.
+ */
 bool setup_refuses_token(char *const *argv);
 /*
- * After "leave", undoes init or join, and says what a start of the daemon would
- * do. "settings" are those of the daemon that has left, or NULL.
+ * After "leave", undoes init or join, and explains what will happen at the
+ * daemon's next start. "settings" are those of the daemon that has left, or
+ * NULL.
  */
 void setup_leave(const struct call *call, const struct ctl_status *status,
     const struct json_t *settings);

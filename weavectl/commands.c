@@ -12,6 +12,7 @@
 
 #define NEW_PASSWORD "[--file FILE | --generate]"
 
+/* A command that only shows something, and accepts --watch. */
 #define VIEW(words, phrase, parts, ...)                                        \
 	{(words), "[" WATCH "]", (phrase), "", show_status, CTL_SHOW, (parts), \
 	    __VA_ARGS__}
@@ -242,14 +243,14 @@ static const struct alias aliases[] = {
     {"reload", "config reload", RELEASED},
     {"help", "help", RELEASED},
 
-    /* A noun alone lists. */
+    /* A noun without a verb runs the noun's default command. */
     {"peer", "peer list"},
     {"pod", "pod list"},
     {"ip", "ip list"},
     {"password", "password status"},
     {"config", "config show"},
 
-    /* What users of other programs try. */
+    /* Commands that users know from other programs. */
     {"ping", "doctor", IN_FULL},
     {"show", "status", IN_FULL},
     {"list", "peer list", IN_FULL},

@@ -1,3 +1,4 @@
+/* Queries Docker's API over its UNIX socket; see docker_networks.h. */
 #include <sys/socket.h>
 #include <sys/un.h>
 
@@ -16,12 +17,12 @@
 #define SCHEME "unix://"
 #define REQUEST "GET %s HTTP/1.0\r\nHost: docker\r\n\r\n"
 #define TIMEOUT_S 5
-#define WHY \
+#define DELAY_WARNING \
 	"each start of Docker will wait a minute or more for weaved's driver"
-#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define ALNUM "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
 static json_t *ask_docker(const char *);
-static bool is_ours(const json_t *);
+static bool uses_our_driver(const json_t *);
 static const char *shell_safe_name(const json_t *);
 
 /*
@@ -50,9 +51,9 @@ ask_docker(const char *path)
 	return json;
 }
 
-/* The object is a network, or its member IPAM. */
+/* Returns true if this network, or its "IPAM" member, names our driver. */
 static bool
-is_ours(const json_t *object)
+uses_our_driver(const json_t *object)
 {
 	const char *driver =
 	    json_string_value(json_object_get(object, "Driver"));
@@ -72,8 +73,8 @@ shell_safe_name(const json_t *network)
 		const char *word = json_string_value(
 		    json_object_get(network, i == 0 ? "Name" : "Id"));
 
-		if (word != NULL && strspn(word, LETTERS) > 0 &&
-		    word[strspn(word, LETTERS "_.-")] == '\0')
+		if (word != NULL && strspn(word, ALNUM) > 0 &&
+		    word[strspn(word, ALNUM "_.-")] == '\0')
 			return word;
 	}
 	return NULL;
@@ -87,15 +88,15 @@ docker_networks_warn(void)
 
 	if (!json_is_array(networks))
 		print_error(
-		    "if Docker has networks of the driver weave, " WHY
+		    "if Docker has networks of the driver weave, " DELAY_WARNING
 		    "; find them with: docker network ls -f driver=weave -f driver=weavemesh");
 	json_array_foreach(networks, i, network) {
-		if ((!is_ours(network) &&
-			!is_ours(json_object_get(network, "IPAM"))) ||
+		if ((!uses_our_driver(network) &&
+			!uses_our_driver(json_object_get(network, "IPAM"))) ||
 		    shell_safe_name(network) == NULL)
 			continue;
 		if (n++ == 0)
-			fputs("weavectl: " WHY
+			fputs("weavectl: " DELAY_WARNING
 			      " until its networks are gone; remove "
 			      "their containers, and run: docker network rm",
 			    stderr);
@@ -116,6 +117,7 @@ docker_networks_name(struct report *report)
 	struct ctl_name row = {.primary = 1};
 	size_t i;
 
+	/* Ask Docker only if weaved runs its Docker driver. */
 	REPORT_FOREACH(process, report, CTL_PROCESS)
 		if (ipam != NULL && strcmp(process->name, "docker") == 0)
 			list = ask_docker("/containers/json");
@@ -172,8 +174,8 @@ docker_networks_pid(const char *container)
 	json_int_t pid = 0;
 	json_t *answer;
 
-	if (strspn(container, LETTERS) == 0 || strlen(container) > 128 ||
-	    container[strspn(container, LETTERS "_.-")] != '\0')
+	if (strspn(container, ALNUM) == 0 || strlen(container) > 128 ||
+	    container[strspn(container, ALNUM "_.-")] != '\0')
 		return 0;
 	snprintf(path, sizeof(path), "/containers/%s/json", container);
 	answer = ask_docker(path);

@@ -1,4 +1,6 @@
-/* Docker's networks that depend on weaved's driver. */
+/*
+ * Queries of Docker's API: networks that use weaved's driver, and containers.
+ */
 #ifndef WEAVECTL_DOCKER_NETWORKS_H
 #define WEAVECTL_DOCKER_NETWORKS_H
 

@@ -10,14 +10,18 @@
 #include "weavectl/hosts.h"
 #include "weavectl/rotate.h"
 
-enum departure_reason {
+/* What the eviction does to a host. */
+enum fate {
 	UNAFFECTED, /* this host, and hosts that were evicted earlier */
 	EVICTED,
 	CHOSEN, /* gets the new password; after the eviction: has it */
-	/* this value and the next: cut off, and all hosts forget the key */
-	TOO_NEW,
-	KEYLESS,
-	ABSENT,
+	/*
+	 * The remaining hosts are cut off: they get no new password. With the
+	 * first two values, all hosts also forget the key.
+	 */
+	TOO_NEW, /* its key was pinned less than --known-for ago */
+	KEYLESS, /* it is in the mesh, but has shown no key */
+	ABSENT, /* it is not in the mesh now */
 	UNPROVED, /* was chosen, but has not shown its pinned key */
 	FATES
 };
@@ -31,9 +35,9 @@ static const char *const reasons[FATES] = {
 
 struct plan {
 	struct report report;
-	const struct ctl_host *hosts;
+	const struct ctl_host *hosts; /* the first is this host */
 	size_t n;
-	enum departure_reason *fates; /* one for each host */
+	enum fate *fates; /* one for each host */
 	bool *finished; /* for each host: it has confirmed the new password */
 	bool yes;
 	uint64_t known_for; /* seconds */
@@ -42,14 +46,13 @@ struct plan {
 
 static bool parse_options(char *const *, struct plan *);
 static char *const *next_host(char *const *);
-static bool name_hosts(char *const *, struct plan *);
-static void sort_hosts(struct plan *);
-static void print_group(const struct plan *, enum departure_reason,
-    enum departure_reason, FILE *, const char *, const char *);
+static bool mark_evicted(char *const *, struct plan *);
+static void classify_hosts(struct plan *);
+static void print_group(const struct plan *, enum fate, enum fate, FILE *,
+    const char *, const char *);
 static bool confirm(const struct plan *, FILE *);
 static const char *take_row(void *, uint32_t, const void *, size_t);
-static json_t *names_json(
-    const struct plan *, enum departure_reason, enum departure_reason);
+static json_t *names_json(const struct plan *, enum fate, enum fate);
 static void print_result(struct plan *, bool);
 static void forget_keyless(struct call *, const struct plan *);
 static bool execute(struct call *, struct plan *);
@@ -94,7 +97,7 @@ next_host(char *const *arg)
  * host key.
  */
 static bool
-name_hosts(char *const *arg, struct plan *plan)
+mark_evicted(char *const *arg, struct plan *plan)
 {
 	const struct ctl_host *host;
 
@@ -118,7 +121,7 @@ name_hosts(char *const *arg, struct plan *plan)
  * little later.
  */
 static void
-sort_hosts(struct plan *plan)
+classify_hosts(struct plan *plan)
 {
 	struct ctl_evict *request = &plan->request;
 
@@ -126,19 +129,18 @@ sort_hosts(struct plan *plan)
 	for (size_t i = 1; i < plan->n; i++) {
 		const struct ctl_host *host = &plan->hosts[i];
 		bool present = hosts_peer(&plan->report, host->name) != NULL;
-		enum departure_reason *departure_reason = &plan->fates[i];
+		enum fate *fate = &plan->fates[i];
 		bool named = false;
 
-		if (*departure_reason == EVICTED ||
-		    host->state == CTL_HOST_EVICTED)
+		if (*fate == EVICTED || host->state == CTL_HOST_EVICTED)
 			;
 		else if (host->state < CTL_HOST_UNSEEN)
-			*departure_reason = present ? KEYLESS : ABSENT;
+			*fate = present ? KEYLESS : ABSENT;
 		else if (hosts_age(host) < plan->known_for)
-			*departure_reason = TOO_NEW;
+			*fate = TOO_NEW;
 		else
-			*departure_reason = present ? CHOSEN : ABSENT;
-		if (*departure_reason == CHOSEN && host->slot < CTL_HOSTS_MAX)
+			*fate = present ? CHOSEN : ABSENT;
+		if (*fate == CHOSEN && host->slot < CTL_HOSTS_MAX)
 			request->chosen[host->slot / 8] |=
 			    (uint8_t)(1u << host->slot % 8);
 		for (size_t j = 0; j < request->count; j++)
@@ -147,9 +149,8 @@ sort_hosts(struct plan *plan)
 		 * Evict keyless hosts too: an attacker can hide a key from this
 		 * host and present it to others.
 		 */
-		if ((*departure_reason == EVICTED ||
-			*departure_reason == TOO_NEW ||
-			*departure_reason == KEYLESS) &&
+		if ((*fate == EVICTED || *fate == TOO_NEW ||
+			*fate == KEYLESS) &&
 		    !named && request->count < CTL_EVICT_MAX)
 			request->names[request->count++] = host->name;
 	}
@@ -157,14 +158,13 @@ sort_hosts(struct plan *plan)
 
 /* Lists the hosts classified as "first" to "last", if there are any. */
 static void
-print_group(const struct plan *plan, enum departure_reason first,
-    enum departure_reason last, FILE *out, const char *heading,
-    const char *file)
+print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
+    const char *heading, const char *file)
 {
 	for (size_t i = 1; i < plan->n; i++) {
-		enum departure_reason departure_reason = plan->fates[i];
+		enum fate fate = plan->fates[i];
 
-		if (departure_reason < first || departure_reason > last)
+		if (fate < first || fate > last)
 			continue;
 		if (heading != NULL)
 			fprintf(out,
@@ -173,9 +173,9 @@ print_group(const struct plan *plan, enum departure_reason first,
 		heading = NULL;
 		fputs("  ", out);
 		hosts_print(&plan->report, &plan->hosts[i], out);
-		if (reasons[departure_reason] != NULL)
-			fprintf(out, " - %s", reasons[departure_reason]);
-		else if (departure_reason == CHOSEN &&
+		if (reasons[fate] != NULL)
+			fprintf(out, " - %s", reasons[fate]);
+		else if (fate == CHOSEN &&
 		    plan->hosts[i].state >= CTL_HOST_OTHER)
 			fputs(" - only if it shows this key again", out);
 		fputc('\n', out);
@@ -211,8 +211,7 @@ take_row(void *arg, uint32_t type, const void *data, size_t len)
 }
 
 static json_t *
-names_json(const struct plan *plan, enum departure_reason first,
-    enum departure_reason last)
+names_json(const struct plan *plan, enum fate first, enum fate last)
 {
 	char name[PEERNAME_STRLEN];
 	json_t *list = json_array();
@@ -329,7 +328,10 @@ evict_run(struct call *call)
 	done = call_query(call, CTL_EVICT, &plan.request, sizeof(plan.request),
 		   NULL) &&
 	    hosts_query(call, &plan.report);
-	/* Without a confirmation, a mistyped ID would spare the thief. */
+	/*
+	 * Accept an unknown peer ID only if the operator confirms, because a
+	 * mistyped ID would leave the stolen host in the mesh.
+	 */
 	for (char *const *arg = call->arguments;
 	    done && *(arg = next_host(arg)) != NULL; arg++)
 		done = hosts_add_gone(call, &plan.report, *arg, !plan.yes);
@@ -341,9 +343,9 @@ evict_run(struct call *call)
 		print_error("out of memory");
 		done = false;
 	}
-	done = done && name_hosts(call->arguments, &plan);
+	done = done && mark_evicted(call->arguments, &plan);
 	if (done)
-		sort_hosts(&plan);
+		classify_hosts(&plan);
 	done = done && confirm(&plan, call->json ? stderr : stdout) &&
 	    execute(call, &plan);
 	free(plan.fates);

@@ -1,6 +1,7 @@
 /*
  * "weavectl policy flows" lists recorded flows; "weavectl policy try" is a dry
- * run of policies against them.
+ * run of policies against them. The daemon evaluates the flows and answers in
+ * JSON, so this file only filters and formats that answer.
  */
 #include <sys/param.h>
 
@@ -13,18 +14,19 @@
 #include "common/output/text.h"
 #include "weavectl/command.h"
 
-#define ANSWER_MS 30000
+#define ANSWER_MS 30000 /* timeout of a request */
 #define PORT_TEXT_MAX 32
-#define NAMES_SHOWN 8
+#define NAMES_SHOWN 8 /* maximum number of workloads listed per policy */
+/* exit statuses of "policy try" */
 #define EXIT_WOULD_REFUSE 1
 #define EXIT_UNCERTAIN 2
 
 static const char *take_text(void *, uint32_t, const void *, size_t);
 static json_t *parse_answer(char *);
 static json_t *ask(struct call *, const struct ctl_flows *);
-static json_int_t number(const json_t *, const char *);
+static json_int_t member_int(const json_t *, const char *);
 static const char *name_of(const json_t *, const char *, char[TEXT_CLEAN_MAX]);
-static bool touches(const json_t *, const char *);
+static bool concerns_namespace(const json_t *, const char *);
 static void keep_namespace(json_t *, const char *, const char *);
 static const char *port_of(const json_t *, char[PORT_TEXT_MAX]);
 static void print_flow(const json_t *, FILE *);
@@ -45,8 +47,8 @@ take_text(void *file, uint32_t type, const void *row, size_t len)
 }
 
 /*
- * Returns the JSON object of the last line, with the other lines as its member
- * "Flows".
+ * The answer has one JSON object per line: the flows, and last a summary.
+ * Returns the summary, with the flows added as its member "Flows".
  */
 static json_t *
 parse_answer(char *text)
@@ -100,7 +102,7 @@ ask(struct call *call, const struct ctl_flows *request)
 }
 
 static json_int_t
-number(const json_t *object, const char *key)
+member_int(const json_t *object, const char *key)
 {
 	return json_integer_value(json_object_get(object, key));
 }
@@ -121,7 +123,7 @@ name_of(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
 
 /* Returns true if a flow, or an entry of "Losses", concerns the namespace. */
 static bool
-touches(const json_t *flow, const char *namespace)
+concerns_namespace(const json_t *flow, const char *namespace)
 {
 	const json_t *namespaces = json_object_get(flow, "Namespaces"), *one;
 	char text[TEXT_CLEAN_MAX];
@@ -145,14 +147,14 @@ static void
 keep_namespace(json_t *answer, const char *key, const char *namespace)
 {
 	json_t *kept = json_array(), *item;
-	json_int_t lost = number(answer, "Lost");
+	json_int_t lost = member_int(answer, "Lost");
 	size_t i;
 
 	json_array_foreach(json_object_get(answer, key), i, item)
-		if (touches(item, namespace))
+		if (concerns_namespace(item, namespace))
 			json_array_append(kept, item);
 		else
-			lost -= number(item, "Lost");
+			lost -= member_int(item, "Lost");
 	json_object_set_new(answer, key, kept);
 	json_object_set_new(answer, "Lost", json_integer(lost));
 }
@@ -162,11 +164,11 @@ port_of(const json_t *flow, char buf[PORT_TEXT_MAX])
 {
 	char protocol[TEXT_CLEAN_MAX], end[16] = "";
 
-	if (number(flow, "EndPort") != 0)
-		snprintf(
-		    end, sizeof(end), "-%u", (unsigned)number(flow, "EndPort"));
+	if (member_int(flow, "EndPort") != 0)
+		snprintf(end, sizeof(end), "-%u",
+		    (unsigned)member_int(flow, "EndPort"));
 	snprintf(buf, PORT_TEXT_MAX, "%u%s/%.4s%s",
-	    (unsigned)number(flow, "Port"), end,
+	    (unsigned)member_int(flow, "Port"), end,
 	    name_of(flow, "Protocol", protocol),
 	    json_is_true(json_object_get(flow, "IPv6")) ? "6" : "");
 	return buf;
@@ -220,7 +222,7 @@ print_table(const json_t *flows)
 		const bool depends =
 		    json_is_true(json_object_get(flow, "DependsOnNames"));
 
-		text_age((uint64_t)number(flow, "SecondsAgo"), age);
+		text_age((uint64_t)member_int(flow, "SecondsAgo"), age);
 		strlcat(age, " ago", sizeof(age));
 		printf("%-*s  %-*s  %-*s  %-10s  %s", widths[0],
 		    name_of(flow, "Client", client), widths[1],
@@ -244,11 +246,12 @@ print_losses(const json_t *answer, const char *prefix, FILE *out)
 	const json_t *loss;
 	size_t i;
 
-	if (number(answer, "Lost") > 0) {
+	if (member_int(answer, "Lost") > 0) {
 		fprintf(out,
 		    "%s%lld packets or connections were not recorded, the last %s ago",
-		    prefix, (long long)number(answer, "Lost"),
-		    text_age((uint64_t)number(answer, "LostSecondsAgo"), age));
+		    prefix, (long long)member_int(answer, "Lost"),
+		    text_age(
+			(uint64_t)member_int(answer, "LostSecondsAgo"), age));
 		json_array_foreach(json_object_get(answer, "Losses"), i, loss)
 			if (*name_of(loss, "By", by) != '\0' &&
 			    json_object_get(culprits, by) == NULL) {
@@ -258,11 +261,12 @@ print_losses(const json_t *answer, const char *prefix, FILE *out)
 		fputc('\n', out);
 	}
 	json_decref(culprits);
-	if (number(answer, "Omitted") > 0)
+	if (member_int(answer, "Omitted") > 0)
 		fprintf(out,
 		    "%s%lld flows were left out, because the answer was too large or too slow\n",
-		    prefix, (long long)number(answer, "Omitted"));
-	return number(answer, "Lost") > 0 || number(answer, "Omitted") > 0;
+		    prefix, (long long)member_int(answer, "Omitted"));
+	return member_int(answer, "Lost") > 0 ||
+	    member_int(answer, "Omitted") > 0;
 }
 
 int
@@ -295,7 +299,8 @@ flows_show(struct call *call)
 	} else {
 		print_table(json_object_get(answer, "Flows"));
 		printf("Recorded for %s.\n",
-		    text_age((uint64_t)number(answer, "RecordedSeconds"), age));
+		    text_age(
+			(uint64_t)member_int(answer, "RecordedSeconds"), age));
 		print_losses(answer, "incomplete: ", stdout);
 	}
 	json_decref(answer);
@@ -346,7 +351,7 @@ print_refusal(const json_t *flow)
 	printf("would refuse  ");
 	print_flow(flow, stdout);
 	printf(", last seen %s ago%s\n",
-	    text_age((uint64_t)number(flow, "SecondsAgo"), age),
+	    text_age((uint64_t)member_int(flow, "SecondsAgo"), age),
 	    json_is_true(json_object_get(flow, "Partly"))
 		? ", for some of its pods, ports or addresses"
 		: "");
@@ -379,7 +384,7 @@ print_selects(json_t *answer, bool only_uncertain, FILE *out)
 	char text[TEXT_CLEAN_MAX];
 	const json_t *names, *name;
 	const char *policy;
-	bool idle = false;
+	bool any_empty = false;
 	size_t i;
 
 	json_object_foreach(json_object_get(answer, "Selects"), policy, names) {
@@ -395,13 +400,13 @@ print_selects(json_t *answer, bool only_uncertain, FILE *out)
 				fprintf(out, "%s %s", i > 0 ? "," : "",
 				    text_clean(json_string_value(name), text));
 		fputs(i > NAMES_SHOWN ? " and more\n" : "\n", out);
-		idle |= none;
+		any_empty |= none;
 	}
-	if (number(answer, "LeftOut") > 0 && !only_uncertain)
+	if (member_int(answer, "LeftOut") > 0 && !only_uncertain)
 		fprintf(out,
 		    "left out      %lld objects that are no policies\n",
-		    (long long)number(answer, "LeftOut"));
-	return idle;
+		    (long long)member_int(answer, "LeftOut"));
+	return any_empty;
 }
 
 /* Prints why the answer may miss refused flows, and returns the exit status. */
@@ -415,7 +420,7 @@ conclude(json_t *answer, FILE *out)
 	size_t i;
 
 	uncertain |= print_losses(answer, "cannot tell   ", out);
-	if (number(answer, "Passing") == 0 &&
+	if (member_int(answer, "Passing") == 0 &&
 	    json_object_size(json_object_get(answer, "Namespaces")) == 0) {
 		fputs("cannot tell   no flow has been recorded\n", out);
 		uncertain = true;
@@ -428,21 +433,21 @@ conclude(json_t *answer, FILE *out)
 			    text_clean(namespace, clean));
 			uncertain = true;
 		}
-	if (number(answer, "Waiting") > 0)
+	if (member_int(answer, "Waiting") > 0)
 		fputs(
 		    "cannot tell   a pod has talked that the API server does not list yet; try again in a minute\n",
 		    out);
-	if (number(answer, "Uncertain") > 0)
+	if (member_int(answer, "Uncertain") > 0)
 		fprintf(out,
 		    "cannot tell   %lld flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames\n",
-		    (long long)number(answer, "Uncertain"));
+		    (long long)member_int(answer, "Uncertain"));
 	json_array_foreach(json_object_get(answer, "Doubts"), i, flow) {
 		fprintf(out, "%14s", "");
 		print_flow(flow, out);
 		fputc('\n', out);
 	}
 	uncertain |=
-	    number(answer, "Waiting") + number(answer, "Uncertain") > 0;
+	    member_int(answer, "Waiting") + member_int(answer, "Uncertain") > 0;
 	if (json_array_size(json_object_get(answer, "Flows")) > 0)
 		return EXIT_WOULD_REFUSE;
 	return uncertain ? EXIT_UNCERTAIN : EXIT_DONE;
@@ -462,7 +467,7 @@ flows_print_trial(json_t *answer)
 	printf(
 	    "%zu flows would be refused. Recorded for %s. Nothing was changed.\n",
 	    json_array_size(flows),
-	    text_age((uint64_t)number(answer, "RecordedSeconds"), age));
+	    text_age((uint64_t)member_int(answer, "RecordedSeconds"), age));
 	return status;
 }
 

@@ -5,7 +5,7 @@
 #include "weavectl/parse.h"
 
 #define COLUMN 34 /* column of the help where descriptions start */
-#define SHORT_COLUMN 16 /* the same in the short help */
+#define SHORT_COLUMN 16 /* the same column in the short help */
 #define USAGE "usage: weavectl [-hjvV] [-s socket] [-w seconds] command\n"
 
 static void print_line(const char *, const char *, const char *);
@@ -50,7 +50,7 @@ help_usage(FILE *out)
 	    out);
 }
 
-/* Shell completion reads this list. */
+/* Prints "help --all". Shell completion parses this output. */
 static void
 print_all(void)
 {

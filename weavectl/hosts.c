@@ -1,4 +1,8 @@
-/* "weavectl peer keys": the keys that this host has pinned. */
+/*
+ * "weavectl peer keys", "peer trust" and "ip range", which work with the host
+ * keys that this host has pinned. Also finds hosts by ID, address or nickname
+ * for "peer evict" and "peer remove".
+ */
 #include <jansson.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -8,7 +12,7 @@
 #include "common/output/text.h"
 #include "weavectl/hosts.h"
 
-static const char *const words[CTL_HOST_STATES] = {
+static const char *const state_names[CTL_HOST_STATES] = {
     [CTL_HOST_OWN] = "this host",
     [CTL_HOST_KEYLESS] = "no key",
     [CTL_HOST_EVICTED] = "evicted",
@@ -20,10 +24,10 @@ static const char *const words[CTL_HOST_STATES] = {
 
 static int compare(const void *, const void *);
 static bool is_at(const struct report *, uint64_t, const char *);
-static bool is_called(
+static bool host_matches(
     const struct report *, const struct ctl_host *, const char *);
 static const char *key_text(const struct ctl_host *, char[CTL_HOST_KEY_STRLEN]);
-static const char *word_of(const struct ctl_host *);
+static const char *state_name(const struct ctl_host *);
 static void print_table(const struct report *);
 static json_t *host_json(const struct report *, const struct ctl_host *);
 
@@ -109,9 +113,13 @@ is_at(const struct report *report, uint64_t peer, const char *text)
 	return false;
 }
 
-/* A peer could take another one's ID or address as its nickname. */
+/*
+ * Returns true if "text" names this host. Text that parses as a peer ID or an
+ * address is never matched as a nickname, because a peer could choose another
+ * one's ID or address as its nickname.
+ */
 static bool
-is_called(
+host_matches(
     const struct report *report, const struct ctl_host *host, const char *text)
 {
 	struct endpoint at;
@@ -137,13 +145,13 @@ hosts_add_gone(
 	bool done;
 
 	REPORT_FOREACH(host, report, CTL_HOST)
-		if (is_called(report, host, text))
+		if (host_matches(report, host, text))
 			return true;
 	if (any_id)
 		peername_parse(text, &row.name);
 	done = call_query(call, CTL_HOSTS, &page, sizeof(page), &gone);
 	REPORT_FOREACH(host, &gone, CTL_HOST)
-		if (is_called(&gone, host, text))
+		if (host_matches(&gone, host, text))
 			row = *host;
 	report_free(&gone);
 	/* An earlier eviction has listed the host without its nickname. */
@@ -165,7 +173,7 @@ hosts_find(const struct report *report, const char *text, bool prefer_gone)
 	size_t n = 0, ngone = 0;
 
 	REPORT_FOREACH(host, report, CTL_HOST)
-		if (is_called(report, host, text)) {
+		if (host_matches(report, host, text)) {
 			found = host;
 			n++;
 			if (hosts_peer(report, host->name) == NULL &&
@@ -208,15 +216,16 @@ key_text(const struct ctl_host *host, char text[CTL_HOST_KEY_STRLEN])
 }
 
 static const char *
-word_of(const struct ctl_host *host)
+state_name(const struct ctl_host *host)
 {
-	return host->state < CTL_HOST_STATES ? words[host->state] : "unknown";
+	return host->state < CTL_HOST_STATES ? state_names[host->state]
+					     : "unknown";
 }
 
 void
 hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
 {
-	const char *now = report_nickname(report, host->name);
+	const char *current = report_nickname(report, host->name);
 	char peer[TEXT_PEER_MAX], key[CTL_HOST_KEY_STRLEN], age[TEXT_AGE_MAX];
 
 	fprintf(out, "%-30s", text_peer(host->name, host->nickname, peer));
@@ -224,9 +233,10 @@ hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
 		fprintf(out, " %s", key);
 	if (host->state >= CTL_HOST_UNSEEN)
 		fprintf(out, " known for %s", text_age(hosts_age(host), age));
-	if (*now != '\0' &&
-	    strncmp(now, host->nickname, sizeof(host->nickname) - 1) != 0)
-		fprintf(out, " (now calls itself %s)", text_clean(now, peer));
+	if (*current != '\0' &&
+	    strncmp(current, host->nickname, sizeof(host->nickname) - 1) != 0)
+		fprintf(
+		    out, " (now calls itself %s)", text_clean(current, peer));
 }
 
 /* Shows the ID, too, because peers choose their nicknames. */
@@ -241,20 +251,20 @@ print_table(const struct report *report)
 	    table_begin(&table, "HOST\tID\tSTATE\tKNOWN FOR\tKEY", stdout);
 
 	REPORT_FOREACH(host, report, CTL_HOST) {
-		const char *now = report_nickname(report, host->name);
+		const char *current = report_nickname(report, host->name);
 
 		fprintf(out, "%s\t%s\t%s\t%s\t%s",
 		    text_clean(host->nickname, name),
-		    peername_format(host->name, id), word_of(host),
+		    peername_format(host->name, id), state_name(host),
 		    host->state >= CTL_HOST_UNSEEN
 			? text_age(hosts_age(host), age)
 			: "-",
 		    key_text(host, key) != NULL ? key : "-");
-		if (*now != '\0' &&
-		    strncmp(now, host->nickname, sizeof(host->nickname) - 1) !=
-			0)
+		if (*current != '\0' &&
+		    strncmp(current, host->nickname,
+			sizeof(host->nickname) - 1) != 0)
 			fprintf(out, " (now calls itself %s)",
-			    text_clean(now, name));
+			    text_clean(current, name));
 		fputc('\n', out);
 	}
 	table_end(&table);
@@ -272,7 +282,7 @@ host_json(const struct report *report, const struct ctl_host *host)
 	    "Pinned",
 	    host->state >= CTL_HOST_UNSEEN ? text_time_utc(host->since, since)
 					   : NULL,
-	    "State", word_of(host), "InMesh",
+	    "State", state_name(host), "InMesh",
 	    hosts_peer(report, host->name) != NULL);
 }
 
@@ -288,7 +298,7 @@ hosts_show(struct call *call)
 		if (done && call->json)
 			json_array_append_new(list, host_json(&report, host));
 		else if (done && !call->terminal) {
-			printf("%-10s", word_of(host));
+			printf("%-10s", state_name(host));
 			hosts_print(&report, host, stdout);
 			putchar('\n');
 		}

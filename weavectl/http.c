@@ -1,3 +1,4 @@
+/* A minimal blocking HTTP client; see http.h. */
 #include <sys/time.h>
 
 #include <errno.h>
@@ -13,6 +14,9 @@
 
 static char *read_all(int);
 
+/*
+ * Reads until EOF. Returns a string that the caller frees, or NULL with errno.
+ */
 static char *
 read_all(int s)
 {

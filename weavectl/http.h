@@ -1,13 +1,13 @@
-/* The HTTP client with which weavectl asks Docker and Weave Net. */
+/* A minimal HTTP client, for the APIs of Docker and Weave Net. */
 #ifndef WEAVECTL_HTTP_H
 #define WEAVECTL_HTTP_H
 
 #include <sys/socket.h>
 
 /*
- * Sends a request for HTTP/1.0, and reads until the server closes the
- * connection. Each step may take "seconds". Returns the answer with its header,
- * which the caller frees, or NULL with errno.
+ * Sends an HTTP/1.0 request, and reads until the server closes the connection.
+ * Each step may take "seconds". Returns the answer with its header, which the
+ * caller frees, or NULL with errno.
  */
 char *http_ask(const struct sockaddr *to, socklen_t to_len, int seconds,
     const char *request);

@@ -1,4 +1,7 @@
-/* Commands for the addresses of containers and of this host. */
+/*
+ * The commands "weavectl ip allocate", "claim", "release", "expose", "hide" and
+ * "check".
+ */
 #include <stdlib.h>
 #include <string.h>
 
@@ -128,7 +131,7 @@ ip_run(struct call *call)
 	const struct ctl_address *row;
 	struct ctl_ip_answer answer;
 	struct report before = {0};
-	bool done, held = false;
+	bool done, already_held = false;
 	struct ctl_ip ip;
 
 	if (!parse_ip(call, &ip))
@@ -144,13 +147,14 @@ ip_run(struct call *call)
 	    ip_query(call, request, &ip, sizeof(ip), &answer);
 	row = before.rows[CTL_ADDRESS].data;
 	for (size_t i = 0; i < before.rows[CTL_ADDRESS].count; i++)
-		held |= row[i].addr == ip.addr && strcmp(row[i].id, ip.id) == 0;
+		already_held |=
+		    row[i].addr == ip.addr && strcmp(row[i].id, ip.id) == 0;
 	report_free(&before);
 	if (!done)
 		return EXIT_FAILED;
 	if (request == CTL_IP_ALLOCATE)
 		print_address(call, answer.addr, answer.len);
-	else if (held)
+	else if (already_held)
 		print_error("nothing changed: %s has that address", ip.id);
 	return EXIT_DONE;
 }
@@ -201,6 +205,10 @@ parse_expose(struct call *call, struct exposure *wanted)
 	return true;
 }
 
+/*
+ * Gives the bridge an address. First allocates it from the given subnet, or
+ * checks by ARP that the given address is unused.
+ */
 static int
 expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
     char *error)

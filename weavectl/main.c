@@ -1,4 +1,7 @@
-/* weavectl, the command for operators: options and exit status. */
+/*
+ * weavectl, the command for operators. This file parses the global options,
+ * finds the command (parse.c) and runs it.
+ */
 #include <getopt.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,3 +1,4 @@
+/* "weavectl dns": adds, removes, looks up and lists the mesh's DNS names. */
 #include <jansson.h>
 #include <string.h>
 
@@ -13,7 +14,7 @@ struct change {
 	const char *name;
 	const char *prefix; /* the id as typed, or NULL */
 	char id[CTL_IP_ID_MAX];
-	bool ambiguous;
+	bool ambiguous; /* several ids begin with "prefix" */
 	uint32_t addrs[POD_ADDRESSES_MAX];
 	size_t naddrs;
 	bool typed; /* the user gave addresses */
@@ -21,7 +22,7 @@ struct change {
 
 static bool looks_like_address(const char *);
 static bool parse_change(const struct call *, struct change *);
-static void id_cb(struct change *, const char *);
+static void match_id(struct change *, const char *);
 static void owner_cb(void *, const struct ctl_address *);
 static void address_cb(void *, const struct ctl_address *);
 static int find_container(struct ctlclient *, struct change *, char *);
@@ -66,19 +67,20 @@ parse_change(const struct call *call, struct change *change)
 	bool adds = call->command->request == CTL_NAME_ADD;
 	const char *problem = NULL;
 	char *const *word;
-	bool named = call->released; /* no word without an option is the name */
+	/* if true, only --name can give the name */
+	bool needs_option = call->released;
 	uint32_t addr;
 
 	for (word = call->arguments; *word != NULL; word++)
-		named |= strcmp(*word, "--name") == 0;
+		needs_option |= strcmp(*word, "--name") == 0;
 	for (word = call->arguments; *word != NULL && problem == NULL; word++) {
 		if (strcmp(*word, "--name") == 0 && word[1] != NULL)
 			change->name = *++word;
 		else if (ipv4_parse(*word, &addr) && addr != 0 &&
 		    change->naddrs < POD_ADDRESSES_MAX)
 			change->addrs[change->naddrs++] = addr;
-		else if (!named && change->name == NULL && **word != '-' &&
-		    !looks_like_address(*word))
+		else if (!needs_option && change->name == NULL &&
+		    **word != '-' && !looks_like_address(*word))
 			change->name = *word;
 		else if (change->prefix == NULL && **word != '-' &&
 		    !looks_like_address(*word) && **word != '\0' &&
@@ -105,7 +107,7 @@ parse_change(const struct call *call, struct change *change)
  * pod list" prints shortened IDs.
  */
 static void
-id_cb(struct change *change, const char *id)
+match_id(struct change *change, const char *id)
 {
 	if (strlen(id) != TEXT_CONTAINER_LEN ||
 	    strncmp(id, change->prefix, strlen(change->prefix)) != 0)
@@ -118,7 +120,7 @@ id_cb(struct change *change, const char *id)
 static void
 owner_cb(void *change, const struct ctl_address *row)
 {
-	id_cb(change, row->id);
+	match_id(change, row->id);
 }
 
 static void
@@ -140,7 +142,7 @@ find_container(struct ctlclient *client, struct change *change, char *error)
 	const struct ctl_name *rows = report.rows[CTL_NAME].data;
 
 	for (size_t i = 0; i < report.rows[CTL_NAME].count; i++)
-		id_cb(change, rows[i].id);
+		match_id(change, rows[i].id);
 	report_free(&report);
 	if (result == -1 || ctlip_list(client, owner_cb, change, error) == -1)
 		return -1;
@@ -218,7 +220,10 @@ names_change(struct call *call)
 		return EXIT_FAILED;
 	before = count_names(call);
 	result = apply_change(call, &change, error);
-	/* A single word that removes nothing is tried as the other kind. */
+	/*
+	 * A single argument can be a name or a pod. If nothing was removed, try
+	 * the other meaning.
+	 */
 	if (!adds && call->arguments[1] == NULL && !change.typed &&
 	    count_names(call) == before) {
 		change = (struct change){change.prefix, change.name};

@@ -1,3 +1,9 @@
+/*
+ * Finds the command that the user typed; see parse.h. The command line is
+ * compared with every row of the tables of commands and aliases, and the row
+ * that matches the most words wins. The aliases for 0.5.0 are tried first, so
+ * that abbreviations in old scripts keep their meaning.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -56,7 +62,9 @@ parse_alias(const struct alias *alias)
 	return command;
 }
 
-/* Takes the i-th of all commands and aliases. Returns false after the last. */
+/*
+ * Fills in the i-th of all commands and aliases. Returns false after the last.
+ */
 static bool
 row_at(size_t i, struct match *row)
 {
@@ -108,11 +116,16 @@ fits(struct match *row, char *const *args)
 		row->exact &= strlen(args[i]) == len;
 	}
 	row->words = i;
-	/* A noun is no abbreviation: "dns" does not begin "dns-add". */
+	/*
+	 * A whole noun is not an abbreviation: "dns" does not match "dns-add".
+	 */
 	for (size_t j = 0; i == 1 && !row->exact && command_at(j) != NULL; j++)
 		if (parse_has_noun(command_at(j), args[0]))
 			return false;
-	/* After a noun comes a verb or an option: "pod atach" lists no pod. */
+	/*
+	 * Only a verb or an option may follow a noun, so that the typo "pod
+	 * atach" is not taken as "pod list atach".
+	 */
 	if (row->command != NULL && args[i] != NULL && args[i][0] != '-' &&
 	    parse_has_noun(row->command, row->name.words))
 		return false;
@@ -166,76 +179,78 @@ find(char *const *args, unsigned flags, struct match *best, char *error)
 	return !ambiguous && best->words > 0;
 }
 
-/* Adds the nearest command to the error, or else where to find all. */
+/* Adds the most similar command to the error, or else a pointer to the help. */
 static void
 suggest(char *const *args, char *error)
 {
-	char two[64], verbs[CHOICES_MAX] = "";
+	char two_words[64], verbs[CHOICES_MAX] = "";
 	const char *nearest = NULL;
 	size_t best = SIZE_MAX, used = strlen(error);
 	struct match row;
 
-	snprintf(
-	    two, sizeof(two), "%s %s", args[0], args[1] == NULL ? "" : args[1]);
+	snprintf(two_words, sizeof(two_words), "%s %s", args[0],
+	    args[1] == NULL ? "" : args[1]);
 	for (size_t i = 0; command_at(i) != NULL; i++)
 		if (parse_has_noun(command_at(i), args[0]))
 			add_choice(
 			    verbs, strchr(command_at(i)->words, ' ') + 1);
 	for (size_t i = 0; row_at(i, &row); i++) {
 		const char *verb = strchr(row.name.words, ' ');
-		size_t d = verb != NULL ? edit_distance(two, row.name.words)
-		    : verbs[0] == '\0'  ? edit_distance(args[0], row.name.words)
-					: SIZE_MAX;
+		size_t distance = verb != NULL
+		    ? edit_distance(two_words, row.name.words)
+		    : verbs[0] == '\0' ? edit_distance(args[0], row.name.words)
+				       : SIZE_MAX;
 
 		if (verb != NULL && verbs[0] == '\0' &&
 		    strcmp(verb + 1, args[0]) == 0)
-			d = 0; /* the noun was left out */
-		if (row.command != NULL && d <= 2 && d < best &&
-		    d <= strlen(row.name.words) / 2) {
-			best = d;
+			distance = 0; /* the noun was left out */
+		if (row.command != NULL && distance <= 2 && distance < best &&
+		    distance <= strlen(row.name.words) / 2) {
+			best = distance;
 			nearest = row.command->words;
 		}
 	}
 	if (verbs[0] != '\0' && args[1] != NULL)
 		used = (size_t)snprintf(
-		    error, PARSE_ERROR_MAX, "unknown command: %s", two);
+		    error, PARSE_ERROR_MAX, "unknown command: %s", two_words);
 	if (nearest != NULL)
 		snprintf(error + used, PARSE_ERROR_MAX - used,
 		    "; did you mean \"weavectl %s\"?", nearest);
 	else if (verbs[0] != '\0')
 		snprintf(error, PARSE_ERROR_MAX, "%s: use one of: %s",
-		    args[1] == NULL ? args[0] : two, verbs);
+		    args[1] == NULL ? args[0] : two_words, verbs);
 	else
 		strlcat(error, "; see weavectl help", PARSE_ERROR_MAX);
 }
 
 /*
- * Sets *least and *most to the number of arguments that a usage text such as
- * "ID [SUBNET]" allows: words in brackets are optional, and "..." allows any
- * number. Returns the first required argument that is missing if n arguments
- * were given, or NULL if none is missing.
+ * Sets *min_args and *max_args to the number of arguments that a usage text
+ * such as "ID [SUBNET]" allows: words in brackets are optional, and "..."
+ * allows any number. Returns the first required argument that is missing if n
+ * arguments were given, or NULL if none is missing.
  */
 static const char *
-count_arguments(const char *argument, size_t n, size_t *least, size_t *most)
+count_arguments(
+    const char *argument, size_t n, size_t *min_args, size_t *max_args)
 {
 	const char *word, *found = NULL;
 	size_t len;
 	int depth = 0;
 
-	*least = *most = 0;
+	*min_args = *max_args = 0;
 	if (argument == NULL)
 		return NULL;
-	while ((word = word_at(argument, *most, &len)) != NULL) {
+	while ((word = word_at(argument, *max_args, &len)) != NULL) {
 		if (depth == 0 && word[0] == '|')
 			break;
-		if (depth == 0 && word[0] != '[' && (*least)++ == n)
+		if (depth == 0 && word[0] != '[' && (*min_args)++ == n)
 			found = word;
 		for (size_t i = 0; i < len; i++)
 			depth += (word[i] == '[') - (word[i] == ']');
-		++*most;
+		++*max_args;
 	}
 	if (strstr(argument, "...") != NULL)
-		*most = SIZE_MAX;
+		*max_args = SIZE_MAX;
 	return found;
 }
 
@@ -245,7 +260,7 @@ check(const struct match *row, char *const *args, char *error)
 {
 	const struct command *command = row->command;
 	const char *missing;
-	size_t n = 0, least, most;
+	size_t n = 0, min_args, max_args;
 
 	if (command == NULL) {
 		snprintf(error, PARSE_ERROR_MAX, "%s", row->name.hint);
@@ -253,24 +268,24 @@ check(const struct match *row, char *const *args, char *error)
 	}
 	for (args += row->words; args[n] != NULL;)
 		n++;
-	missing = count_arguments(command->argument, n, &least, &most);
+	missing = count_arguments(command->argument, n, &min_args, &max_args);
 	if (command->run == show_status && n > 0 && strcmp(args[0], WATCH) != 0)
-		most = 0;
+		max_args = 0;
 	if (command->removes && !row->exact)
 		snprintf(error, PARSE_ERROR_MAX,
 		    "%s is never run by an abbreviation: type it in full",
 		    command->words);
-	else if (n < least)
+	else if (n < min_args)
 		snprintf(error, PARSE_ERROR_MAX,
 		    "%s: %.*s is missing; usage: weavectl %s %s%s%s",
 		    command->words, (int)strcspn(missing, " ."), missing,
 		    command->words, command->argument,
 		    row->name.hint != NULL ? "; " : "",
 		    row->name.hint != NULL ? row->name.hint : "");
-	else if (n > most)
+	else if (n > max_args)
 		snprintf(error, PARSE_ERROR_MAX,
 		    "%s: unexpected argument: %.100s; usage: weavectl %s%s%s",
-		    command->words, args[most], command->words,
+		    command->words, args[max_args], command->words,
 		    command->argument != NULL ? " " : "",
 		    command->argument != NULL ? command->argument : "");
 	else

@@ -1,7 +1,7 @@
 /*
- * The commands attach, detach and ps. weavectl itself, as root, connects
- * network namespaces of this host to the bridge. The addresses come from the
- * daemon.
+ * The commands "pod attach", "pod detach" and "pod list". weavectl itself, as
+ * root, connects network namespaces of this host to the bridge. The addresses
+ * come from the daemon.
  */
 #ifndef WEAVECTL_PODS_H
 #define WEAVECTL_PODS_H
@@ -27,7 +27,7 @@ struct pods_row {
 	char port[IF_NAMESIZE];
 	struct ipnet addresses[POD_ADDRESSES_MAX];
 	size_t naddresses;
-	char names[CTL_CAUSE_MAX]; /* in the DNS, each after a space */
+	char names[CTL_CAUSE_MAX]; /* DNS names, each preceded by a space */
 };
 
 /*

@@ -1,4 +1,8 @@
-/* "weavectl pod list": the pods of this host, with their addresses. */
+/*
+ * "weavectl pod list": the pods of this host, with their addresses. The rows
+ * are merged from the bridge's own addresses, the bridge's ports and IPAM's
+ * allocations; then the DNS names are added.
+ */
 #include <sys/stat.h>
 
 #include <jansson.h>
@@ -19,7 +23,7 @@
 struct listing {
 	struct pods_row *list;
 	size_t n;
-	bool full;
+	bool no_memory;
 	char *const *ids;
 	const struct ip6map *ip6map;
 };
@@ -72,7 +76,7 @@ new_row(struct listing *rows, const char *id, const char *netns)
 	if (!is_asked(rows->ids, id, netns))
 		return NULL;
 	if ((row = ARRAY_APPEND(rows->list, rows->n, SIZE_MAX)) == NULL)
-		rows->full = true;
+		rows->no_memory = true;
 	else {
 		strlcpy(row->id, id, sizeof(row->id));
 		strlcpy(row->netns, netns, sizeof(row->netns));
@@ -240,7 +244,7 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
 	    pod_list(status.status.bridge, keep_pod, &rows, error) == -1 ||
 	    ctlip_list(client, keep_allocated, &rows, error) == -1)
 		;
-	else if (rows.full)
+	else if (rows.no_memory)
 		ctlclient_fail(error, "no memory");
 	else {
 		keep_names(&rows, client);

@@ -1,6 +1,6 @@
 /*
- * "weavectl peer remove", after the addresses are taken over: makes all hosts
- * forget a dead one, and says what is left to do.
+ * The last step of "weavectl peer remove" (rmpeer.c): makes all hosts forget a
+ * dead peer, and prints what the operator still has to do by hand.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -9,9 +9,10 @@
 #include "common/output/text.h"
 #include "weavectl/hosts.h"
 
-#define ROUNDS 20 /* requests until a host counts as silent */
-#define ROUND_US 150000
+#define ROUNDS 20 /* number of polls after which a host counts as silent */
+#define ROUND_US 150000 /* pause between two polls */
 
+/* What is left to do on a host whose answer has this flag. */
 static const struct {
 	uint32_t flag;
 	const char *advice;
@@ -71,7 +72,10 @@ remove_everywhere(struct call *call, const struct report *report, uint64_t peer)
 	struct endpoint at;
 	size_t n = 0;
 
-	/* A host may not know which peer has the address of its target. */
+	/*
+	 * Send the peer's address too, because another host may have it as a
+	 * target without knowing which peer is there.
+	 */
 	REPORT_FOREACH(remembered, report, CTL_REMEMBERED)
 		if (remembered->peer == peer) {
 			memcpy(request.addr, remembered->addr,

@@ -1,4 +1,14 @@
-/* "weavectl peer remove" and "leave": hosts that leave the mesh. */
+/*
+ * Commands for hosts that leave the mesh:
+ *
+ *   ip reclaim    leave_rmpeer() takes over the addresses of dead hosts
+ *   peer remove   leave_remove() does that too, and makes all hosts forget
+ *                 them (remove.c)
+ *   leave         leave_reset() gives this host's addresses to a peer, and
+ *                 erases its bridge and state
+ *
+ * With --unreachable-for, the first two choose the dead hosts themselves.
+ */
 #include <jansson.h>
 #include <signal.h>
 #include <string.h>
@@ -10,8 +20,8 @@
 #include "weavectl/docker_networks.h"
 #include "weavectl/hosts.h"
 
-#define RESET_SECONDS 70
-#define ERASE_TRIES 30 /* one a second */
+#define RESET_SECONDS 70 /* timeout of the requests of "leave" */
+#define ERASE_TRIES 30 /* attempts of erase(), one a second */
 
 static bool take_over(struct call *, const char *);
 static void add_host(struct report *, uint64_t, const char *);
@@ -26,7 +36,7 @@ static bool remove_host(
     struct call *, const struct report *, const struct ctl_host *);
 static bool confirm(struct call *, const char *);
 static bool remove_absent(struct call *, const struct report *, uint64_t);
-static int prune(struct call *);
+static int remove_unreachable(struct call *);
 static void count_pod(void *, const struct pod_row *);
 static int give_addresses(struct call *, const struct report *);
 static int erase(struct call *, bool);
@@ -57,7 +67,7 @@ leave_rmpeer(struct call *call)
 
 	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (strncmp(*arg, "--", 2) == 0)
-			return prune(call);
+			return remove_unreachable(call);
 	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
 		const struct ctl_host *host = NULL;
 		char name[PEERNAME_STRLEN];
@@ -125,6 +135,10 @@ ask_absent(struct call *call, struct report *report)
 	return error == NULL;
 }
 
+/*
+ * Returns for how many seconds the peer has been unreachable. The row of peer 0
+ * holds the default.
+ */
 static uint64_t
 absence_of(const struct report *report, uint64_t peer)
 {
@@ -170,6 +184,10 @@ is_remembered(const struct report *report, uint64_t peer)
 	return false;
 }
 
+/*
+ * Returns true if the host has been unreachable for that long, and there is
+ * something to remove: its key, its addresses or its address book entry.
+ */
 static bool
 is_absent(
     const struct report *report, const struct ctl_host *host, uint64_t seconds)
@@ -190,13 +208,13 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 	size_t n = 0;
 
 	REPORT_FOREACH(host, report, CTL_HOST) {
-		const bool goes = is_absent(report, host, seconds);
+		const bool removed = is_absent(report, host, seconds);
 
-		n += goes;
+		n += removed;
 		if (is_absent(report, host, 0))
 			fprintf(out,
 			    "%-6s %-30s %u IPs, unreachable for at least %s\n",
-			    goes ? "remove" : "keep",
+			    removed ? "remove" : "keep",
 			    text_peer(host->name, host->nickname, peer),
 			    addresses_of(report, host->name),
 			    text_age(absence_of(report, host->name), age));
@@ -246,31 +264,32 @@ remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 {
 	char name[PEERNAME_STRLEN];
 	const struct ctl_host *host;
-	struct report now = {0};
+	struct report fresh = {0};
 	bool asked, done;
 
 	/* The daemon may have closed the connection meanwhile. */
 	ctlclient_close(call->link);
 	call->link = NULL;
-	done = asked = ask_absent(call, &now);
+	done = asked = ask_absent(call, &fresh);
 	REPORT_FOREACH(host, listed, CTL_HOST) {
 		if (!asked || !is_absent(listed, host, seconds))
 			continue;
 		peername_format(host->name, name);
-		if (!is_absent(&now, host, seconds))
+		if (!is_absent(&fresh, host, seconds))
 			print_error(
 			    "%s is skipped, because it may have returned",
 			    name);
-		else if (remove_host(call, &now, host))
+		else if (remove_host(call, &fresh, host))
 			continue;
 		done = false;
 	}
-	report_free(&now);
+	report_free(&fresh);
 	return done;
 }
 
+/* Handles --unreachable-for: lists the hosts, asks, and removes them. */
 static int
-prune(struct call *call)
+remove_unreachable(struct call *call)
 {
 	struct report report = {0};
 	bool yes = false, valid = true, done;
@@ -306,9 +325,9 @@ leave_remove(struct call *call)
 		if (**arg != '-')
 			result = EXIT_DONE;
 		else if (strcmp(*arg, "--yes") != 0)
-			return prune(call);
+			return remove_unreachable(call);
 	if (result == EXIT_USAGE)
-		return prune(call);
+		return remove_unreachable(call);
 	if (!confirm(call,
 		"If such a host still runs, other pods can get the addresses of its pods."))
 		return EXIT_FAILED;
@@ -452,7 +471,9 @@ leave_reset(struct call *call)
 		report_free(&report);
 		return EXIT_FAILED;
 	}
-	/* Without the driver, Docker takes long to remove its networks. */
+	/*
+	 * Warn now, because Docker removes networks slowly without the driver.
+	 */
 	REPORT_FOREACH(process, &report, CTL_PROCESS)
 		if (strcmp(process->name, "docker") == 0)
 			docker_networks_warn();

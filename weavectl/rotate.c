@@ -1,3 +1,7 @@
+/*
+ * "weavectl password ...": parses the options, reads the new password, and
+ * sends one step of a rotation to the daemon.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -111,6 +115,7 @@ take_option(const char *text, bool password, struct ctl_rotate *message,
 	return false;
 }
 
+/* Prints rows that report progress immediately, and collects the others. */
 static const char *
 rotate_row(void *report, uint32_t type, const void *data, size_t len)
 {

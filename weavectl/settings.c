@@ -1,4 +1,7 @@
-/* "weavectl config show": the daemon sends them as a configuration file. */
+/*
+ * "weavectl config show". The daemon sends its settings as YAML, in the format
+ * of weaved.conf. This file also converts them to JSON.
+ */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>

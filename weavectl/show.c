@@ -23,6 +23,7 @@ static void explain_absence(void);
 static bool parse_bench(char *const *, struct ctl_bench *);
 static bool find_peer(struct call *, struct ctl_bench *);
 
+/* Fetches the rows that the command shows. Prints an error on failure. */
 static bool
 ask(struct call *call, struct report *report)
 {
@@ -41,7 +42,7 @@ ask(struct call *call, struct report *report)
 		for (char *const *arg = call->arguments; *arg != NULL; arg++) {
 			char text[ENDPOINT_STRLEN];
 
-			/* without "/udp" */
+			/* Strip a suffix such as "/udp". */
 			snprintf(text, sizeof(text), "%.*s",
 			    (int)strcspn(*arg, "/"), *arg);
 			if (endpoint_parse(text, &at) &&

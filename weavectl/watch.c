@@ -68,6 +68,9 @@ redraw(const char *head, const char *text)
 
 	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0)
 		rows = size.ws_row;
+	/*
+	 * Turn line wrap off and go to the top. "\033[K" clears the line's end.
+	 */
 	printf("\033[?7l\033[H%s\033[K\n", head);
 	for (unsigned row = 2; *text != '\0' && row < rows; row++) {
 		int len = (int)strcspn(text, "\n");
@@ -75,6 +78,7 @@ redraw(const char *head, const char *text)
 		printf("%.*s\033[K\n", len, text);
 		text += len + (text[len] == '\n');
 	}
+	/* Clear the rest of the screen, and turn line wrap on again. */
 	printf("\033[J\033[?7h");
 }
 

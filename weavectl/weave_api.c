@@ -1,3 +1,4 @@
+/* A client for the HTTP API of Weave Net's router; see weave_api.h. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -9,9 +10,9 @@
 #include "weavectl/http.h"
 #include "weavectl/weave_api.h"
 
-#define ADDRESS "127.0.0.1:6784"
+#define DEFAULT_ADDRESS "127.0.0.1:6784"
 /* asks for {{.IPAM.Range}}, encoded for a URL */
-#define RANGE "/report?format=%7B%7B.IPAM.Range%7D%7D"
+#define RANGE_QUERY "/report?format=%7B%7B.IPAM.Range%7D%7D"
 
 static int ask(
     const struct weave_api *, const char *, const char *, char **, char *);
@@ -62,12 +63,12 @@ weave_api_open(
 	int result;
 
 	if (address == NULL || address[0] == '\0')
-		address = ADDRESS;
+		address = DEFAULT_ADDRESS;
 	api->seconds = seconds;
 	if (!endpoint_parse(address, &api->address) || api->address.port == 0)
 		return ctlclient_fail(error,
-		    "WEAVE_HTTP_ADDR is not an address such as " ADDRESS);
-	if (ask(api, "GET", RANGE, &range, error) == -1)
+		    "WEAVE_HTTP_ADDR is not an address such as " DEFAULT_ADDRESS);
+	if (ask(api, "GET", RANGE_QUERY, &range, error) == -1)
 		return -1;
 	result = range != NULL && subnet_parse(range, &api->range)
 	    ? 0

@@ -1,4 +1,8 @@
-/* "weavectl init" and "weavectl peer token": a new mesh, and its token. */
+/*
+ * "weavectl init" starts a new mesh: it chooses an address range, generates a
+ * password and starts the service. Both it and "weavectl peer token" print the
+ * token (token.h) with which other hosts join.
+ */
 #include <fnmatch.h>
 #include <ifaddrs.h>
 #include <jansson.h>
@@ -14,7 +18,10 @@
 #include "weavectl/setup/service.h"
 
 #define PASSWORD_BYTES 32
-#define OWN_MAX (TOKEN_ADDRESSES - 2) /* leaves room for two other members */
+/*
+ * maximum number of own addresses in a token, which leaves room for two peers
+ */
+#define OWN_MAX (TOKEN_ADDRESSES - 2)
 #define HEX4 "[0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
 /* Bridges of container engines, whose addresses repeat on every host. */
 #define LOCAL_LINKS \
@@ -37,11 +44,11 @@ static bool choose_password(struct service *);
 static bool start_mesh(struct service *, const char *);
 static void add_own(struct token *, const struct report *, const char *, int);
 static const char *password_path(const struct report *, const json_t *);
-static bool fill(
+static bool fill_token(
     struct token *, const struct report *, const json_t *, const char *);
 static bool print_token(struct call *, const char *);
 
-/* "range" is NULL for a command that takes none. */
+/* "range" is NULL for a command that takes no range. */
 static bool
 parse_arguments(
     const struct call *call, const char **address, const char **range)
@@ -101,7 +108,10 @@ generate_password(struct service *service)
 	return done;
 }
 
-/* With the password of a mesh that it has left, the host would rejoin that. */
+/*
+ * Generates a password, or keeps the existing one. Refuses the password of a
+ * mesh that this host has left, because the host would rejoin that mesh.
+ */
 static bool
 choose_password(struct service *service)
 {
@@ -120,7 +130,10 @@ choose_password(struct service *service)
 	return false;
 }
 
-/* A running mesh without a range keeps working without one. */
+/*
+ * Configures and starts the daemon. Chooses a range only if none is given or
+ * configured, and the daemon was not running before.
+ */
 static bool
 start_mesh(struct service *service, const char *range)
 {
@@ -166,7 +179,10 @@ setup_init(struct call *call)
 	return done ? EXIT_DONE : EXIT_FAILED;
 }
 
-/* "listen" is the value of that setting. */
+/*
+ * Adds this host's addresses to the token: that of the setting "listen" if it
+ * names one, otherwise the interfaces' addresses of this family.
+ */
 static void
 add_own(struct token *token, const struct report *report, const char *listen,
     int family)
@@ -181,15 +197,15 @@ add_own(struct token *token, const struct report *report, const char *listen,
 	}
 	if (getifaddrs(&all) == -1)
 		return;
-	for (const struct ifaddrs *one = all;
-	    one != NULL && token->naddresses < OWN_MAX; one = one->ifa_next) {
-		if (one->ifa_addr == NULL ||
-		    one->ifa_addr->sa_family != family ||
-		    (one->ifa_flags & IFF_UP) == 0 ||
-		    strcmp(one->ifa_name, report->status.bridge) == 0 ||
-		    fnmatch(LOCAL_LINKS, one->ifa_name, FNM_EXTMATCH) == 0)
+	for (const struct ifaddrs *ifa = all;
+	    ifa != NULL && token->naddresses < OWN_MAX; ifa = ifa->ifa_next) {
+		if (ifa->ifa_addr == NULL ||
+		    ifa->ifa_addr->sa_family != family ||
+		    (ifa->ifa_flags & IFF_UP) == 0 ||
+		    strcmp(ifa->ifa_name, report->status.bridge) == 0 ||
+		    fnmatch(LOCAL_LINKS, ifa->ifa_name, FNM_EXTMATCH) == 0)
 			continue;
-		memcpy(&own, one->ifa_addr,
+		memcpy(&own, ifa->ifa_addr,
 		    family == AF_INET ? sizeof(own.sin) : sizeof(own.sin6));
 		at.addr = sockaddr_get(&own).addr;
 		if (ipaddr_is_dialable(at.addr))
@@ -199,8 +215,10 @@ add_own(struct token *token, const struct report *report, const char *listen,
 }
 
 /*
- * Returns NULL unless the daemon has one password, in a file. A child of the
- * daemon has written the status, and must not choose which file root prints.
+ * Returns the daemon's password file, or NULL unless it has exactly one
+ * password, in a file. The path in the status comes from an unprivileged
+ * process, which must not choose the file that root reads. So only the
+ * configured path and CREDENTIAL are accepted.
  */
 static const char *
 password_path(const struct report *report, const json_t *settings)
@@ -217,8 +235,8 @@ password_path(const struct report *report, const json_t *settings)
 }
 
 static bool
-fill(struct token *token, const struct report *report, const json_t *settings,
-    const char *address)
+fill_token(struct token *token, const struct report *report,
+    const json_t *settings, const char *address)
 {
 	const char *listen = service_get(settings, "listen");
 	const char *path = password_path(report, settings);
@@ -268,7 +286,7 @@ print_token(struct call *call, const char *address)
 
 	done = done &&
 	    (settings = programs_daemon_settings(call->path)) != NULL &&
-	    fill(&token, &report, settings, address);
+	    fill_token(&token, &report, settings, address);
 	if (done) {
 		token_format(&token, text);
 		if (call->terminal)

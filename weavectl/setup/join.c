@@ -1,11 +1,13 @@
 /*
- * "weavectl join" sets this host up from a token. It has the daemon dial the
- * token's addresses until one is connected. It adds no target, because the
- * daemon keeps the members in its address book.
+ * "weavectl join" sets this host up from a token. It writes the settings and
+ * the password, starts the daemon, and makes it dial the token's addresses
+ * until one is connected. It adds no target, because the daemon keeps the
+ * members in its address book.
  *
- * A member that has missed a rotation stages the token's password beside its
- * own, and gives up its own only when a host that it knows has proved the new
- * one. So the token of another mesh does it no harm.
+ * A member that has missed a password rotation also uses "join", to catch up.
+ * It stages the token's password beside its own, and drops its own only after a
+ * host that it knows has authenticated with the new one. So the token of
+ * another mesh does it no harm.
  */
 #include <signal.h>
 #include <sodium.h>
@@ -22,8 +24,8 @@
 
 #define POLL_MS 100
 #define STAGGER_MS 400 /* between the first dials of two addresses */
-#define RECALL_MS 5000 /* in which the daemon dials the hosts that it knows */
-#define SETTLE_MS 5000 /* for a save, or for the steps of a rotation */
+#define RECALL_MS 5000 /* time for the daemon to dial its address book */
+#define SETTLE_MS 5000 /* timeout for a save, or for a rotation's steps */
 
 /* How the token's password relates to that of this host. */
 enum relation {
@@ -39,7 +41,7 @@ struct join {
 	struct token token;
 	enum relation relation;
 	bool member; /* the host remembers other hosts */
-	struct report report; /* the latest */
+	struct report report; /* the daemon's latest status */
 	/* for each address of the token: the last failure */
 	struct failure {
 		enum cause cause;
@@ -54,7 +56,7 @@ static void on_signal(int);
 static void catch_signals(void (*)(int));
 static uint64_t now_ms(void);
 static bool compare_password(struct join *);
-static bool look(struct join *);
+static bool refresh_report(struct join *);
 static bool is_at(const struct ctl_connection *, struct endpoint);
 static const struct ctl_connection *find_connection(const struct join *);
 static bool reaches_issuer(const struct join *);
@@ -65,10 +67,10 @@ static bool has_caught_up(struct join *);
 static bool invite(struct join *, size_t);
 static size_t record_failures(struct join *);
 static bool is_own_token(const struct join *);
-static void explain(const struct join *);
+static void print_failures(const struct join *);
 static bool await_mesh(struct join *);
 static bool catch_up(struct join *);
-static bool remember(struct join *);
+static bool persist_membership(struct join *);
 static bool run(struct join *);
 static void test(struct call *);
 
@@ -119,7 +121,7 @@ compare_password(struct join *join)
 }
 
 static bool
-look(struct join *join)
+refresh_report(struct join *join)
 {
 	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS};
 
@@ -159,7 +161,9 @@ reaches_issuer(const struct join *join)
 {
 	const struct ctl_connection *row;
 
-	/* A connection outlives the rotation that this host has missed. */
+	/*
+	 * An existing connection proves nothing if its re-authentication fails.
+	 */
 	if (report_warning(&join->report, CAUSE_REAUTH_REFUSED) != NULL)
 		return false;
 	REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
@@ -172,8 +176,10 @@ reaches_issuer(const struct join *join)
 }
 
 /*
- * Only the history of a password shows that a token is not older. An older one
- * would let an evicted host in.
+ * Returns true if this host may replace its password by the token's, and
+ * otherwise prints why not. That needs the history that weavectl keeps of its
+ * passwords, because only that shows that the token is not outdated. An
+ * outdated password would let an evicted host back in.
  */
 static bool
 may_catch_up(const struct join *join)
@@ -199,7 +205,10 @@ may_catch_up(const struct join *join)
 	return false;
 }
 
-/* A member keeps its settings, which may be newer than the token. */
+/*
+ * Writes the token's settings and password. A member keeps its own settings,
+ * which may be newer than the token.
+ */
 static bool
 configure(struct join *join)
 {
@@ -236,7 +245,10 @@ take_step(struct join *join, enum ctl_rotate_action action, char *error)
 	return result == 0;
 }
 
-/* After an eviction, the daemon commits and finishes by itself. */
+/*
+ * Returns true if the password file now has the token's password. After an
+ * eviction, the daemon completes the rotation by itself.
+ */
 static bool
 has_caught_up(struct join *join)
 {
@@ -244,7 +256,10 @@ has_caught_up(struct join *join)
 	    join->relation == PASSWORD_SAME;
 }
 
-/* A member that has a new password must stay in its own mesh. */
+/*
+ * Makes the daemon dial the token's i-th address. A member that is trying a new
+ * password accepts only hosts that it knows, so that it stays in its mesh.
+ */
 static bool
 invite(struct join *join, size_t i)
 {
@@ -266,7 +281,7 @@ static size_t
 record_failures(struct join *join)
 {
 	const struct ctl_connection *row;
-	size_t open = 0;
+	size_t nopen = 0;
 
 	for (size_t i = 0; i < join->token.naddresses; i++) {
 		struct failure *failure = &join->failures[i];
@@ -283,12 +298,12 @@ record_failures(struct join *join)
 			    failure->cause == CAUSE_OURSELF ||
 			    failure->cause == CAUSE_NAME_UNKNOWN;
 		}
-		open += !failure->final;
+		nopen += !failure->final;
 	}
-	return open;
+	return nopen;
 }
 
-/* Returns true on the host that has run init, and still is alone. */
+/* Returns true if this host has issued the token itself, and is still alone. */
 static bool
 is_own_token(const struct join *join)
 {
@@ -302,7 +317,7 @@ is_own_token(const struct join *join)
 }
 
 static void
-explain(const struct join *join)
+print_failures(const struct join *join)
 {
 	char list[TOKEN_ADDRESSES * CTL_TEXT_MAX] = "", at[ENDPOINT_STRLEN];
 	const char *what = "no member answers";
@@ -336,7 +351,10 @@ explain(const struct join *join)
 	print_error("%s (%s); %s", what, list, advice);
 }
 
-/* A member may still be booting, so only a refusal ends the wait early. */
+/*
+ * Dials the token's addresses until one connects or the time is up. Only
+ * refusals end the wait early, because a silent member may still be booting.
+ */
 static bool
 await_mesh(struct join *join)
 {
@@ -348,7 +366,7 @@ await_mesh(struct join *join)
 			    !invite(join, i))
 				return false;
 		usleep(POLL_MS * 1000);
-		if (!look(join))
+		if (!refresh_report(join))
 			return false;
 		if (find_connection(join) != NULL || has_caught_up(join) ||
 		    is_own_token(join))
@@ -356,13 +374,14 @@ await_mesh(struct join *join)
 		if (age >= (uint64_t)join->call->seconds * 1000 ||
 		    (record_failures(join) == 0 && !is_own_token(join) &&
 			(!join->member || age >= RECALL_MS))) {
-			explain(join);
+			print_failures(join);
 			break;
 		}
 	}
 	return false;
 }
 
+/* Rotates this host to the token's password, if the mesh accepts that. */
 static bool
 catch_up(struct join *join)
 {
@@ -391,11 +410,12 @@ catch_up(struct join *join)
 }
 
 /*
- * Makes sure that the host finds the mesh after a power cut. With "discovery:
- * no" the daemon dials only targets.
+ * Makes sure that the host finds the mesh after a power cut: waits until the
+ * address book is on disk. With "discovery: no" the daemon dials only targets,
+ * so also adds the peer as a target.
  */
 static bool
-remember(struct join *join)
+persist_membership(struct join *join)
 {
 	const struct ctl_connection *row = find_connection(join);
 	const uint64_t end = now_ms() + SETTLE_MS;
@@ -428,7 +448,7 @@ run(struct join *join)
 			return false;
 		}
 	}
-	if (!compare_password(join) || (service->ran && !look(join)))
+	if (!compare_password(join) || (service->ran && !refresh_report(join)))
 		return false;
 	if (join->relation == PASSWORD_OUTDATED)
 		print_error("the token has an earlier password of this mesh; "
@@ -438,10 +458,10 @@ run(struct join *join)
 		    catch_up(join);
 	return find_connection(join) != NULL ||
 	    (configure(join) && service_start(service, false) &&
-		await_mesh(join) && remember(join));
+		await_mesh(join) && persist_membership(join));
 }
 
-/* What is wrong elsewhere in the mesh does not undo the join. */
+/* Runs "weavectl test". A failure only warns, and does not undo the join. */
 static void
 test(struct call *call)
 {

@@ -1,8 +1,8 @@
 /*
- * The end of "weavectl leave". If init or join has set the host up, removes the
- * password, so that the host cannot return by accident, and the next init
- * starts a new mesh. A host with the setting peers returns at its next start,
- * and a password of the operator is never removed.
+ * The last step of "weavectl leave". If init or join has set the host up,
+ * removes the password, so that the host cannot rejoin by accident, and the
+ * next init starts a new mesh. The password is kept if the operator wrote it,
+ * or if the settings make the host rejoin anyway.
  */
 #include <errno.h>
 #include <jansson.h>
@@ -14,13 +14,13 @@
 #include "weavectl/setup/programs.h"
 #include "weavectl/setup/service.h"
 
-static bool returns(const json_t *);
+static bool will_rejoin(const json_t *);
 static bool is_set_up(const struct call *, const char *);
 static bool remove_password(const char *);
 
 /* Returns true if a daemon with these settings finds its mesh again. */
 static bool
-returns(const json_t *settings)
+will_rejoin(const json_t *settings)
 {
 	return json_array_size(json_object_get(settings, "peers")) > 0 ||
 	    strcmp(service_get(settings, "kubernetes"), "yes") == 0;
@@ -35,7 +35,7 @@ static bool
 is_set_up(const struct call *call, const char *path)
 {
 	json_t *settings = programs_settings((const char *[]){NULL}, true);
-	bool found = settings != NULL && !returns(settings) &&
+	bool found = settings != NULL && !will_rejoin(settings) &&
 	    strcmp(service_get(settings, "control-socket"), call->path) == 0 &&
 	    strcmp(service_password_file(settings), path) == 0 &&
 	    service_owns_password(path);
@@ -44,7 +44,7 @@ is_set_up(const struct call *call, const char *path)
 	return found;
 }
 
-/* A rotation that is under way has more files. */
+/* Also removes the files of an unfinished rotation. */
 static bool
 remove_password(const char *path)
 {
@@ -68,7 +68,7 @@ setup_leave(const struct call *call, const struct ctl_status *status,
 {
 	const char *path = status->password_source, *outlook;
 
-	if (settings == NULL || returns(settings))
+	if (settings == NULL || will_rejoin(settings))
 		outlook =
 		    "this host rejoins the mesh when weaved starts again, "
 		    "as at the next boot; to prevent that, run: "

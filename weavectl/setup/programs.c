@@ -1,3 +1,4 @@
+/* Runs weaved and the service manager; see programs.h. */
 #include "weavectl/setup/programs.h"
 
 #include <sys/socket.h>
@@ -21,8 +22,9 @@ static struct json_t *ask(const char *, const char *const *, bool);
 static pid_t find_parent(const char *);
 
 /*
- * The program's output goes to "output", which has TEXT_MAX zeros, or else
- * nowhere. The program prints its own errors, unless "quiet".
+ * Runs a program, and returns true if it succeeds. Its standard output goes to
+ * "output", a zeroed buffer of TEXT_MAX bytes, or is discarded if that is NULL.
+ * "quiet" also discards its standard error.
  */
 static bool
 run(const char *const *argv, char *output, bool quiet)
@@ -60,6 +62,7 @@ run(const char *const *argv, char *output, bool quiet)
 	return status == 0;
 }
 
+/* Runs "PROGRAM -nv ARGUMENTS", and parses the settings that it prints. */
 static struct json_t *
 ask(const char *program, const char *const *arguments, bool quiet)
 {
@@ -88,22 +91,25 @@ programs_settings(const char *const *arguments, bool quiet)
 	return ask("weaved", arguments, quiet);
 }
 
-/* Returns the root process that has made the socket, or 0. */
+/*
+ * Returns the pid of the process that listens on the socket if it is root, or
+ * 0.
+ */
 static pid_t
 find_parent(const char *path)
 {
 	const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_un at = {AF_UNIX};
-	struct ucred maker = {0};
-	socklen_t len = sizeof(maker);
+	struct ucred listener = {0};
+	socklen_t len = sizeof(listener);
 
 	if (fd == -1)
 		return 0;
 	strlcpy(at.sun_path, path, sizeof(at.sun_path));
 	if (connect(fd, (struct sockaddr *)&at, sizeof(at)) == 0)
-		getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &maker, &len);
+		getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &listener, &len);
 	close(fd);
-	return maker.uid == 0 ? maker.pid : 0;
+	return listener.uid == 0 ? listener.pid : 0;
 }
 
 struct json_t *

@@ -1,5 +1,5 @@
 /*
- * The programs that the commands for the set-up run: weaved, to read its
+ * Runs other programs for init, join and leave: weaved, to read and check its
  * configuration, and the service manager.
  */
 #ifndef WEAVECTL_SETUP_PROGRAMS_H
@@ -15,8 +15,9 @@ struct json_t;
  */
 struct json_t *programs_settings(const char *const *arguments, bool quiet);
 /*
- * The same with the arguments of the daemon at this control socket. The kernel
- * tells them, so a compromised child of the daemon cannot change the result.
+ * Like programs_settings(), with the arguments of the daemon that runs at this
+ * control socket. They are read from /proc, so a compromised child of the
+ * daemon cannot change the result.
  */
 struct json_t *programs_daemon_settings(const char *socket);
 /* Checks the configuration and the password. Prints what is wrong. */

@@ -1,3 +1,4 @@
+/* Reads the join token from standard input; see prompt.h. */
 #include "weavectl/setup/prompt.h"
 
 #include <poll.h>
@@ -13,8 +14,8 @@ static bool read_line(char[INPUT_MAX], size_t *, char);
 static void read_terminal(char[INPUT_MAX], const struct termios *);
 
 /*
- * Appends a line, and returns false at the end of the input, which the
- * character "end" marks, too. Avoids stdio, whose buffer would keep the token.
+ * Appends a line to "text". Returns false at EOF, or at the character "end".
+ * Avoids stdio, whose buffer would keep the token.
  */
 static bool
 read_line(char text[INPUT_MAX], size_t *len, char end)
@@ -29,7 +30,7 @@ read_line(char text[INPUT_MAX], size_t *len, char end)
 	return false;
 }
 
-/* Takes the whole paste, so that the shell gets no part of it. */
+/* Reads without echo. Consumes the whole paste, so that the shell gets none. */
 static void
 read_terminal(char text[INPUT_MAX], const struct termios *before)
 {

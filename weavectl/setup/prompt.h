@@ -5,8 +5,8 @@
 #include "weavectl/setup/token.h"
 
 /*
- * Prints an error and returns false if there is no token. A signal whose
- * handler returns ends the input.
+ * Prints an error and returns false if there is no token. A caught signal ends
+ * the input.
  */
 bool prompt_token(struct token *token);
 

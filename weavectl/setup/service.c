@@ -1,3 +1,7 @@
+/*
+ * Changes the installed service for init and join; see service.h. weaved.conf
+ * is only appended to, so that service_undo() can restore it by truncating it.
+ */
 #include "weavectl/setup/service.h"
 
 #include <sys/file.h>
@@ -43,7 +47,10 @@ service_password_file(const json_t *settings)
 	return path[0] != '\0' ? path : SERVICE_DIRECTORY "/password";
 }
 
-/* A running daemon may have its password from another source than the file. */
+/*
+ * Sets service->ran. Fails if a running daemon has its password from another
+ * source than the configured file.
+ */
 static bool
 check_daemon(struct service *service, const struct call *call)
 {
@@ -192,15 +199,15 @@ service_set(struct service *service, const char *const *keys,
 	bool done;
 
 	for (size_t i = 0; i < n; i++) {
-		const char *now = service_get(service->settings, keys[i]);
+		const char *current = service_get(service->settings, keys[i]);
 
-		if (values[i] == NULL || strcmp(now, values[i]) == 0)
+		if (values[i] == NULL || strcmp(current, values[i]) == 0)
 			continue;
 		if (has_line(keys[i])) {
 			print_error("%s sets %s to \"%s\", but this command "
 				    "needs \"%.100s\"; unless the host is in a "
 				    "mesh, remove that line",
-			    SERVICE_CONF, keys[i], now, values[i]);
+			    SERVICE_CONF, keys[i], current, values[i]);
 			return false;
 		}
 		add_line(lines, keys[i], values[i]);
@@ -277,7 +284,9 @@ service_write_password(struct service *service, const char *password)
 	return done;
 }
 
-/* A daemon that has not answered may be ending, so "start" would do nothing. */
+/*
+ * Uses "restart", because "start" would do nothing while a daemon is exiting.
+ */
 bool
 service_start(struct service *service, bool restart)
 {

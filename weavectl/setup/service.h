@@ -25,12 +25,15 @@ struct service {
 	off_t conf_size; /* its size before the first change */
 	bool conf_changed;
 	bool password_written;
-	bool ran; /* the daemon answered before any change */
+	bool ran; /* the daemon was running before any change */
 	bool pristine; /* there was neither a peer ID nor a bridge */
 	bool started; /* service_start() has started or restarted the daemon */
 };
 
-/* Fails unless the caller is root, and the service is for a plain host. */
+/*
+ * Locks and reads the configuration. Fails if the caller is not root, or if the
+ * configuration or a running daemon does not suit init and join.
+ */
 bool service_open(struct service *service, struct call *call);
 void service_close(struct service *service);
 /* Returns the value of a setting, or "". */

@@ -1,3 +1,4 @@
+/* Encodes and decodes the join token; token.h shows the format. */
 #include "weavectl/setup/token.h"
 
 #include <netdb.h>
@@ -9,9 +10,10 @@
 #define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
 #define LETTERS \
 	"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-/* What terminals, mail and configuration files put into a long word. */
+/* Characters that terminals, mail and quoting insert into a long word. */
 #define BREAKS " \t\r\n\"'\\>"
-#define SECRET_FROM 48 /* characters of a token before its password, at least */
+/* minimum number of characters that precede the password in a token */
+#define SECRET_FROM 48
 #define BYTES_MAX                                                           \
 	(TOKEN_ADDRESSES * ENDPOINT_STRLEN + TOKEN_KEYS * TOKEN_VALUE_MAX + \
 	    TOKEN_PASSWORD_MAX + 2 + TOKEN_CHECK)
@@ -50,7 +52,7 @@ token_add_host(struct token *token, const char *text)
 	char host[TOKEN_MAX], *colon;
 	struct addrinfo *found;
 	struct endpoint at = {0};
-	union sockaddr_ip one;
+	union sockaddr_ip sa;
 
 	strlcpy(host, text, sizeof(host));
 	if (endpoint_parse(text, &at))
@@ -68,8 +70,8 @@ token_add_host(struct token *token, const char *text)
 		return false;
 	for (const struct addrinfo *row = found; row != NULL;
 	    row = row->ai_next) {
-		memcpy(&one, row->ai_addr, row->ai_addrlen);
-		at.addr = sockaddr_get(&one).addr;
+		memcpy(&sa, row->ai_addr, row->ai_addrlen);
+		at.addr = sockaddr_get(&sa).addr;
 		if (ipaddr_is_dialable(at.addr))
 			token_add_address(token, at);
 	}
@@ -148,7 +150,7 @@ parse_fields(struct token *token, const char *at, const char *end)
 	    token->password[0] != '\0' && at == end;
 }
 
-/* The name of a container can begin with the prefix, too. */
+/* The prefix alone is not enough, because a container's name can contain it. */
 bool
 token_is_in(const char *text)
 {
@@ -176,7 +178,7 @@ decode(struct token *token, const char *base64, size_t letters)
 	return done;
 }
 
-/* Returns what follows the prefix, or NULL if the text does not begin so. */
+/* Returns what follows the prefix, or NULL if the text lacks the prefix. */
 static const char *
 skip_prefix(const char *text)
 {

@@ -15,11 +15,11 @@
 #include "common/addr.h"
 
 #define TOKEN_PREFIX "weaved1_"
-#define TOKEN_CHECK 4
-#define TOKEN_ADDRESSES 6
+#define TOKEN_CHECK 4 /* length of the checksum, bytes */
+#define TOKEN_ADDRESSES 6 /* maximum number of addresses */
 #define TOKEN_KEYS 6
 #define TOKEN_PORT 0 /* index of the key "port" */
-#define TOKEN_SUBNET 2 /* and that of "ipalloc-default-subnet" */
+#define TOKEN_SUBNET 2 /* index of the key "ipalloc-default-subnet" */
 #define TOKEN_VALUE_MAX 128 /* bytes, with NUL */
 #define TOKEN_PASSWORD_MAX 1024 /* bytes, as in the daemon */
 #define TOKEN_MAX 4000 /* bytes of the text; a terminal's line has 4095 */
@@ -42,7 +42,10 @@ void token_add_address(struct token *token, struct endpoint at);
  */
 bool token_add_host(struct token *token, const char *text);
 void token_format(const struct token *token, char text[TOKEN_MAX]);
-/* Returns true if the text has so much of a token that it must not be shown. */
+/*
+ * Returns true if the text has enough of a token to reveal part of the
+ * password.
+ */
 bool token_is_in(const char *text);
 /*
  * Finds the token in a text. It may be broken by white space and quotes.
