@@ -1,3 +1,4 @@
+/* Gets, checks and releases the addresses of an attachment; see addresses.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,9 +23,9 @@ struct owned {
 };
 
 static int require_ipam(struct call *, struct cni_error *);
-static bool is_for_host(struct ipnet);
+static bool is_host_address(struct ipnet);
 static int claim(struct call *, struct result *, char *);
-static int own_add(struct call *, struct result *, struct cni_error *);
+static int weaved_add(struct call *, struct result *, struct cni_error *);
 static int delegated_add(
     struct call *, struct result *, json_t **, struct cni_error *);
 static int delegate(struct call *, enum cni_command, struct cni_error *);
@@ -45,7 +46,7 @@ require_ipam(struct call *call, struct cni_error *error)
 }
 
 static bool
-is_for_host(struct ipnet address)
+is_host_address(struct ipnet address)
 {
 	uint32_t addr = ipnet_ipv4(&address);
 
@@ -87,7 +88,7 @@ claim(struct call *call, struct result *result, char *why)
 			ip->address.len = conf->subnet.len != 0
 			    ? conf->subnet.len
 			    : call->status.ipam.subnet_len;
-		if (!is_for_host(ip->address))
+		if (!is_host_address(ip->address))
 			return ctlclient_fail(why,
 			    "%s is the subnet's own or its broadcast address; choose another",
 			    ipnet_format(&ip->address, text));
@@ -100,7 +101,7 @@ claim(struct call *call, struct result *result, char *why)
 }
 
 static int
-own_add(struct call *call, struct result *result, struct cni_error *error)
+weaved_add(struct call *call, struct result *result, struct cni_error *error)
 {
 	const struct netconf *conf = &call->conf;
 	char why[CTLCLIENT_ERROR_MAX], ignored[CTLCLIENT_ERROR_MAX];
@@ -170,7 +171,7 @@ addresses_add(struct call *call, struct result *result, json_t **held,
 	if (call->conf.ipam_type != NULL)
 		status = delegated_add(call, result, held, error);
 	else if ((status = require_ipam(call, error)) == 0)
-		status = own_add(call, result, error);
+		status = weaved_add(call, result, error);
 	if (call->conf.dns != NULL)
 		result->dns = call->conf.dns;
 	return status;
@@ -220,10 +221,10 @@ match_owned(void *arg, const struct ctl_address *row)
 	if (strcmp(row->id, owned->id) != 0)
 		return;
 	for (size_t i = 0; i < owned->prev->nips; i++) {
-		struct ipnet four = owned->prev->ips[i].address;
+		struct ipnet ipv4 = owned->prev->ips[i].address;
 
-		ip6_unmap(owned->ip6map, &four);
-		if (four.family == AF_INET && ipnet_ipv4(&four) == row->addr)
+		ip6_unmap(owned->ip6map, &ipv4);
+		if (ipv4.family == AF_INET && ipnet_ipv4(&ipv4) == row->addr)
 			owned->has[i] = true;
 	}
 }

@@ -1,3 +1,4 @@
+/* Connects the CNI plugin to the daemon, and waits for one that is starting. */
 #include <sys/param.h>
 #include <sys/stat.h>
 
@@ -30,7 +31,8 @@ static int connect_daemon(struct call *, const char *, char *);
  * Returns how long STATUS waits, ms. containerd makes the node NotReady if
  * STATUS fails once, so it must outlast a restart. But after a boot the kubelet
  * starts the daemon's pod only when STATUS has answered. So STATUS waits only
- * if the time stamp shows that the daemon has answered a moment ago.
+ * if the daemon has answered a moment ago, which the mtime of the file "stamp"
+ * shows.
  */
 static int64_t
 status_wait(const char *stamp)

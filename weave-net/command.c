@@ -1,3 +1,8 @@
+/*
+ * The CNI commands ADD, DEL, CHECK, STATUS and GC. The net_*() functions
+ * implement them for the plugin weave-net, which creates the pod's interface,
+ * and the ipam_*() functions for weave-ipam, which only assigns addresses.
+ */
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -38,7 +43,7 @@ static void add_interfaces(
 static int attach(const struct pod *, struct pod_links *, struct cni_error *);
 static int shape(
     const struct netconf *, const struct pod_links *, struct cni_error *);
-static int make(const struct call *, struct pod *, struct pod_links *,
+static int configure_pod(const struct call *, struct pod *, struct pod_links *,
     struct result *, struct cni_error *);
 static int add(
     struct call *, int, struct result *, json_t **, struct cni_error *);
@@ -145,13 +150,13 @@ rate_gateway(const struct ipnet *pod, const struct ipnet *address)
 
 /*
  * Sets *gateway to the bridge's address that rate_gateway() rates highest, and
- * *rate to its rating. If several addresses have this rating, takes the first
- * of them. Before the call, *rate is the lowest rating that the caller accepts;
- * if no address reaches it, nothing changes.
+ * *rating to its rating. If several addresses have this rating, takes the first
+ * of them. Before the call, *rating is the lowest rating that the caller
+ * accepts; if no address reaches it, nothing changes.
  */
 static int
 find_gateway(const struct call *call, const struct ipnet *pod,
-    struct ipnet *gateway, int *rate, struct cni_error *error)
+    struct ipnet *gateway, int *rating, struct cni_error *error)
 {
 	struct ipnet list[POD_ADDRESSES_MAX];
 	char why[POD_ERROR_MAX];
@@ -163,9 +168,9 @@ find_gateway(const struct call *call, const struct ipnet *pod,
 		ip6_unmap(&call->status.ip6map, &list[i]);
 	for (int i = n - 1; i >= 0; i--)
 		if (list[i].family == pod->family &&
-		    rate_gateway(pod, &list[i]) >= *rate) {
+		    rate_gateway(pod, &list[i]) >= *rating) {
 			*gateway = list[i];
-			*rate = rate_gateway(pod, &list[i]);
+			*rating = rate_gateway(pod, &list[i]);
 		}
 	return 0;
 }
@@ -211,14 +216,14 @@ choose_gateway(
 	const struct ctl_expose any = {0};
 	char why[CTLCLIENT_ERROR_MAX];
 	struct ctl_expose got;
-	int rate = 0;
+	int rating = 0;
 
 	if (first->gateway.family != 0 || result->nroutes > 0)
 		return 0;
 	if (find_gateway(
-		call, &first->address, &first->gateway, &rate, error) == -1)
+		call, &first->address, &first->gateway, &rating, error) == -1)
 		return -1;
-	if (rate > 0 || first->address.family != AF_INET ||
+	if (rating > 0 || first->address.family != AF_INET ||
 	    !call->status.has_ipam)
 		return 0;
 	if (call->conf.route_priority != 0 && call->conf.subnet.len != 0 &&
@@ -250,6 +255,10 @@ gateway_of(const struct result *result, const struct netlink_route *route)
 	return NULL;
 }
 
+/*
+ * Adds a default route if the result has no routes. Otherwise fills in the
+ * gateway of each route that names none.
+ */
 static int
 complete_routes(
     const struct call *call, struct result *result, struct cni_error *error)
@@ -285,6 +294,7 @@ complete_routes(
 	return 0;
 }
 
+/* Lists bridge, port and pod interface; the addresses belong to the third. */
 static void
 add_interfaces(const struct call *call, struct result *result,
     const struct pod_links *links)
@@ -341,7 +351,7 @@ shape(const struct netconf *conf, const struct pod_links *links,
  * interface yet, makes it first.
  */
 static int
-make(const struct call *call, struct pod *pod, struct pod_links *links,
+configure_pod(const struct call *call, struct pod *pod, struct pod_links *links,
     struct result *result, struct cni_error *error)
 {
 	char why[POD_ERROR_MAX];
@@ -387,7 +397,8 @@ add(struct call *call, int ns, struct result *result, json_t **held,
 		return -1;
 	if ((status = addresses_add(call, result, held, error)) == 0 &&
 	    ((status = policy_block(call, result, error)) == -1 ||
-		(status = make(call, &pod, &links, result, error)) == -1))
+		(status = configure_pod(call, &pod, &links, result, error)) ==
+		    -1))
 		addresses_del(call, &ignored);
 	/*
 	 * If this ADD has failed, remove the interface, even one that an

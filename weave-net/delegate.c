@@ -1,3 +1,4 @@
+/* Runs another IPAM plugin as a child process; see delegate.h. */
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
@@ -33,7 +34,7 @@ static int find(const char *, const char *, char[PATH_MAX]);
 static int start(struct child *, const char *, struct cni_error *);
 static void close_end(int *);
 static void write_stdin(struct child *);
-static int drain(struct child *);
+static int read_stdout(struct child *);
 static int exchange_io(struct child *);
 static bool wait_until_ended(const struct child *);
 static int finish(struct child *, int);
@@ -117,7 +118,7 @@ write_stdin(struct child *child)
 }
 
 static int
-drain(struct child *child)
+read_stdout(struct child *child)
 {
 	ssize_t n = read(child->out, child->output + child->len,
 	    DELEGATE_OUTPUT_MAX - child->len);
@@ -145,7 +146,7 @@ exchange_io(struct child *child)
 			continue;
 		if (fds[1].fd != -1 && fds[1].revents != 0)
 			write_stdin(child);
-		if (fds[0].revents != 0 && drain(child) == -1)
+		if (fds[0].revents != 0 && read_stdout(child) == -1)
 			return -1;
 	}
 	return 0;

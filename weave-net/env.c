@@ -1,3 +1,4 @@
+/* Reads and validates the CNI_* environment variables; see env.h. */
 #include <net/if.h>
 #include <stdlib.h>
 #include <string.h>

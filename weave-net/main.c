@@ -90,14 +90,14 @@ print(json_t *root)
 }
 
 /*
- * Runs the command. Sets *shown to the CNI version in whose format main()
- * prints an error.
+ * Runs the command. Sets *error_version to the CNI version in whose format
+ * main() prints an error.
  */
 static int
-run(enum program program, struct call *call, const char **shown,
+run(enum program program, struct call *call, const char **error_version,
     struct cni_error *error)
 {
-	struct cni_error undecoded = {0};
+	struct cni_error parse_error = {0};
 	enum netconf_version version;
 	json_t *output = NULL;
 	char *input;
@@ -105,16 +105,16 @@ run(enum program program, struct call *call, const char **shown,
 
 	if ((input = read_input(&len, error)) == NULL)
 		return -1;
-	call->conf.root = netconf_load(input, len, &undecoded);
+	call->conf.root = netconf_load(input, len, &parse_error);
 	free(input);
 	if (netconf_find_version(call->conf.root, &version))
-		*shown = netconf_version_text(version);
+		*error_version = netconf_version_text(version);
 	if (env_read(&call->env, error) == -1)
 		return -1;
 	/* VERSION needs no input, so that people can run it by hand. */
 	if (call->conf.root == NULL &&
 	    (call->env.command != COMMAND_VERSION || len > 0)) {
-		*error = undecoded;
+		*error = parse_error;
 		return -1;
 	}
 	if (call->env.command == COMMAND_VERSION)
@@ -157,7 +157,7 @@ int
 main(int argc, char *argv[])
 {
 	const char *name = argc > 0 ? basename(argv[0]) : "weave-net";
-	const char *shown = netconf_version_text(VERSION_1_1_0);
+	const char *error_version = netconf_version_text(VERSION_1_1_0);
 	struct cni_error error = {0};
 	struct call call = {0};
 	int c, result;
@@ -185,8 +185,8 @@ main(int argc, char *argv[])
 			print(json_pack("{ss}", "error", error.msg));
 	} else if ((result = run(strcmp(name, "weave-ipam") == 0 ? PROGRAM_IPAM
 								 : PROGRAM_NET,
-			&call, &shown, &error)) == -1)
-		print(cni_error_json(&error, shown));
+			&call, &error_version, &error)) == -1)
+		print(cni_error_json(&error, error_version));
 	call_close(&call);
 	netconf_free(&call.conf);
 	return streams_flush(name) && result == 0 ? 0 : 1;

@@ -1,3 +1,8 @@
+/*
+ * Parses and checks the CNI network configuration (netconf.h). Each parse_*()
+ * function reads one group of keys. On an error it fills in "error" and returns
+ * -1.
+ */
 #include <sys/socket.h>
 
 #include <stdio.h>
@@ -14,9 +19,9 @@ static const char *const versions[VERSIONS] = {
 };
 
 static bool within_limits(json_t *, unsigned);
-static int wrong(struct cni_error *, const char *, const char *);
+static int invalid_key(struct cni_error *, const char *, const char *);
 static int parse_version(struct netconf *, struct cni_error *);
-static int parse_refused(json_t *, struct cni_error *);
+static int refuse_unsupported(json_t *, struct cni_error *);
 static int parse_link(struct netconf *, struct cni_error *);
 static int parse_subnet(struct netconf *, json_t *, struct cni_error *);
 static int parse_ipam(struct netconf *, struct cni_error *);
@@ -24,7 +29,7 @@ static int parse_ips(struct netconf *, json_t *, struct cni_error *);
 static int parse_bandwidth(struct netconf *, json_t *, struct cni_error *);
 static int parse_runtime(struct netconf *, struct cni_error *);
 static int parse_dns(struct netconf *, struct cni_error *);
-static int parse_valid(struct netconf *, struct cni_error *);
+static int parse_attachments(struct netconf *, struct cni_error *);
 static int parse_route(json_t *, struct netlink_route *, struct cni_error *);
 
 const char *
@@ -78,7 +83,7 @@ netconf_load(const char *data, size_t len, struct cni_error *error)
 }
 
 static int
-wrong(struct cni_error *error, const char *key, const char *what)
+invalid_key(struct cni_error *error, const char *key, const char *what)
 {
 	return cni_fail(error, CNI_CONFIG, NULL,
 	    "invalid network configuration: \"%s\" %s", key, what);
@@ -101,7 +106,7 @@ netconf_get(json_t *object, const char *key, json_type type, json_t **value,
 		return 0;
 	if (json_typeof(item) != type &&
 	    (type != JSON_TRUE || !json_is_false(item)))
-		return wrong(error, key, types[type]);
+		return invalid_key(error, key, types[type]);
 	*value = item;
 	return 0;
 }
@@ -120,18 +125,18 @@ netconf_string(json_t *object, const char *key, const char **value,
 }
 
 int
-netconf_number(json_t *object, const char *key, json_int_t most,
-    uint32_t *value, struct cni_error *error)
+netconf_number(json_t *object, const char *key, json_int_t max, uint32_t *value,
+    struct cni_error *error)
 {
 	json_t *item = NULL;
 	char range[64];
 
 	if (netconf_get(object, key, JSON_INTEGER, &item, error) == -1)
 		return -1;
-	if (json_integer_value(item) < 0 || json_integer_value(item) > most) {
+	if (json_integer_value(item) < 0 || json_integer_value(item) > max) {
 		snprintf(range, sizeof(range),
-		    "must be from 0 to %" JSON_INTEGER_FORMAT, most);
-		return wrong(error, key, range);
+		    "must be from 0 to %" JSON_INTEGER_FORMAT, max);
+		return invalid_key(error, key, range);
 	}
 	if (item != NULL)
 		*value = (uint32_t)json_integer_value(item);
@@ -147,7 +152,8 @@ parse_route(json_t *item, struct netlink_route *route, struct cni_error *error)
 	memset(route, 0, sizeof(*route));
 	route->scope = -1;
 	if (!json_is_object(item))
-		return wrong(error, "routes", "must be an array of objects");
+		return invalid_key(
+		    error, "routes", "must be an array of objects");
 	if (netconf_string(item, "dst", &dst, error) == -1 ||
 	    netconf_string(item, "gw", &gw, error) == -1 ||
 	    netconf_number(item, "mtu", UINT16_MAX, &route->mtu, error) == -1 ||
@@ -163,11 +169,12 @@ parse_route(json_t *item, struct netlink_route *route, struct cni_error *error)
 		route->scope = (int)scope;
 	if (dst == NULL || !ipnet_parse(dst, &route->dst) ||
 	    ipnet_has_host_bits(&route->dst))
-		return wrong(error, "dst", "of a route must be a subnet");
+		return invalid_key(error, "dst", "of a route must be a subnet");
 	if (gw != NULL &&
 	    (!ipnet_parse_address(gw, &route->gw) ||
 		route->gw.family != route->dst.family))
-		return wrong(error, "gw", "of a route must be an address");
+		return invalid_key(
+		    error, "gw", "of a route must be an address");
 	return 0;
 }
 
@@ -182,7 +189,7 @@ netconf_routes(json_t *object, struct netlink_route *routes, size_t *n,
 	if (netconf_get(object, "routes", JSON_ARRAY, &list, error) == -1)
 		return -1;
 	if (json_array_size(list) > POD_ROUTES_MAX)
-		return wrong(error, "routes", "has too many items");
+		return invalid_key(error, "routes", "has too many items");
 	json_array_foreach(list, i, item)
 		if (parse_route(item, &routes[(*n)++], error) == -1)
 			return -1;
@@ -241,7 +248,7 @@ parse_version(struct netconf *conf, struct cni_error *error)
 
 /* Refuses the same options as Weave Net, with the same messages. */
 static int
-parse_refused(json_t *root, struct cni_error *error)
+refuse_unsupported(json_t *root, struct cni_error *error)
 {
 	json_t *gateway = NULL, *masquerade = NULL;
 
@@ -283,11 +290,12 @@ parse_link(struct netconf *conf, struct cni_error *error)
 		    "invalid characters in network name, or longer than %d",
 		    NETCONF_NAME_MAX);
 	if (conf->bridge != NULL && !env_valid_ifname(conf->bridge))
-		return wrong(error, "bridge", "is not an interface name");
+		return invalid_key(error, "bridge", "is not an interface name");
 	if (conf->control != NULL && conf->control[0] != '/')
-		return wrong(error, "controlSocket", "is not an absolute path");
+		return invalid_key(
+		    error, "controlSocket", "is not an absolute path");
 	if (conf->mtu != 0 && conf->mtu < 552)
-		return wrong(error, "mtu", "must be from 552 to 65535");
+		return invalid_key(error, "mtu", "must be from 552 to 65535");
 	return 0;
 }
 
@@ -302,10 +310,10 @@ parse_subnet(struct netconf *conf, json_t *ipam, struct cni_error *error)
 		return -1;
 	if (subnet != NULL &&
 	    (!subnet_parse(subnet, &conf->subnet) || conf->subnet.len == 0))
-		return wrong(error, "subnet",
+		return invalid_key(error, "subnet",
 		    "is not an IPv4 subnet (example: 10.32.0.0/12)");
 	if (gateway != NULL && !ipnet_parse_address(gateway, &conf->gateway))
-		return wrong(error, "gateway", "is not an IP address");
+		return invalid_key(error, "gateway", "is not an IP address");
 	return 0;
 }
 
@@ -329,7 +337,7 @@ parse_ipam(struct netconf *conf, struct cni_error *error)
 	/* Refuse "weave-net", because the plugin would call itself. */
 	if (strcmp(conf->ipam_type, "weave-net") == 0 ||
 	    !env_valid_name(conf->ipam_type, NETCONF_NAME_MAX))
-		return wrong(
+		return invalid_key(
 		    error, "type", "of \"ipam\" is not the name of a plugin");
 	return 0;
 }
@@ -345,14 +353,15 @@ parse_ips(struct netconf *conf, json_t *list, struct cni_error *error)
 		const char *text = json_string_value(item);
 
 		if (conf->nips == NETCONF_IPS_MAX)
-			return wrong(error, "ips", "has too many items");
+			return invalid_key(error, "ips", "has too many items");
 		ip = &conf->ips[conf->nips++];
 		if (text == NULL)
-			return wrong(error, "ips", "must be strings");
+			return invalid_key(error, "ips", "must be strings");
 		if (ipnet_parse(text, ip) && ip->len > 0)
 			continue;
 		if (!ipnet_parse_address(text, ip))
-			return wrong(error, "ips", "must be IP addresses");
+			return invalid_key(
+			    error, "ips", "must be IP addresses");
 		ip->len = 0;
 	}
 	return 0;
@@ -385,7 +394,7 @@ parse_bandwidth(struct netconf *conf, json_t *runtime, struct cni_error *error)
 				continue;
 			if (!json_is_integer(value) ||
 			    json_integer_value(value) < 0)
-				return wrong(error, keys[i].key,
+				return invalid_key(error, keys[i].key,
 				    "must be a number of bits, 0 or more");
 			*keys[i].value = (uint64_t)json_integer_value(value);
 		}
@@ -415,7 +424,7 @@ parse_runtime(struct netconf *conf, struct cni_error *error)
 	conf->has_mac = true;
 	if (!netconf_parse_mac(mac, conf->mac) || (conf->mac[0] & 1) != 0 ||
 	    memcmp(conf->mac, "\0\0\0\0\0", 6) == 0)
-		return wrong(error, "mac",
+		return invalid_key(error, "mac",
 		    "must be a unicast MAC address (example: "
 		    "0a:58:0a:20:00:01)");
 	return 0;
@@ -440,7 +449,7 @@ parse_dns(struct netconf *conf, struct cni_error *error)
 			return -1;
 		json_array_foreach(list, j, item)
 			if (!json_is_string(item))
-				return wrong(
+				return invalid_key(
 				    error, lists[i], "must be strings");
 	}
 	return 0;
@@ -451,7 +460,7 @@ parse_dns(struct netconf *conf, struct cni_error *error)
  * libcni use different keys for this list.
  */
 static int
-parse_valid(struct netconf *conf, struct cni_error *error)
+parse_attachments(struct netconf *conf, struct cni_error *error)
 {
 	static const char *const keys[] = {
 	    "cni.dev/attachments", NETCONF_VALID};
@@ -475,14 +484,14 @@ netconf_parse(struct netconf *conf, json_t *root, struct cni_error *error)
 	memset(conf, 0, sizeof(*conf));
 	conf->root = root;
 	if (parse_version(conf, error) == -1 ||
-	    parse_refused(root, error) == -1 || parse_link(conf, error) == -1 ||
-	    parse_ipam(conf, error) == -1 || parse_runtime(conf, error) == -1 ||
-	    parse_dns(conf, error) == -1)
+	    refuse_unsupported(root, error) == -1 ||
+	    parse_link(conf, error) == -1 || parse_ipam(conf, error) == -1 ||
+	    parse_runtime(conf, error) == -1 || parse_dns(conf, error) == -1)
 		return -1;
 	if (netconf_get(root, "prevResult", JSON_OBJECT, &conf->prev, error) ==
 	    -1)
 		return -1;
-	return parse_valid(conf, error);
+	return parse_attachments(conf, error);
 }
 
 void

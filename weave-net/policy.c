@@ -5,6 +5,7 @@
 #include "weave-net/policy.h"
 
 #define ADD_MS 5000 /* how long ADD waits for a pod's policies, ms */
+/* how long DEL waits for weaved to remove them, ms */
 #define DEL_MS 1000
 #define ADDRESSES_MAX 8 /* maximum number of addresses of a pod */
 
@@ -15,7 +16,7 @@ struct owned {
 	size_t n;
 };
 
-static bool name_pod(const struct call *, struct ctl_pod *);
+static bool get_pod_name(const struct call *, struct ctl_pod *);
 static void notify_daemon(const struct call *, struct ctl_pod *, uint32_t, int);
 static void match_owned(void *, const struct ctl_address *);
 
@@ -25,7 +26,7 @@ static void match_owned(void *, const struct ctl_address *);
  * network policies.
  */
 static bool
-name_pod(const struct call *call, struct ctl_pod *pod)
+get_pod_name(const struct call *call, struct ctl_pod *pod)
 {
 	memset(pod, 0, sizeof(*pod));
 	return call->daemon != NULL &&
@@ -41,7 +42,7 @@ policy_block(const struct call *call, const struct result *result,
 {
 	char why[CTLCLIENT_ERROR_MAX];
 	struct ctl_pod pod;
-	bool named = name_pod(call, &pod);
+	bool named = get_pod_name(call, &pod);
 
 	for (size_t i = 0; i < result->nips && call->daemon != NULL; i++) {
 		const struct ipnet *address = &result->ips[i].address;
@@ -97,18 +98,19 @@ policy_await(const struct call *call, const struct result *result)
 {
 	struct ctl_pod pod;
 
-	if (!name_pod(call, &pod))
+	if (!get_pod_name(call, &pod))
 		return;
 	/*
-	 * Send only the first address, the podIP. The port label has them all.
+	 * Send only the first address, which Kubernetes uses as the podIP. The
+	 * label of the pod's port lists all of them.
 	 */
 	for (size_t i = 0; i < result->nips && pod.addr == 0; i++) {
-		struct ipnet four = result->ips[i].address;
+		struct ipnet ipv4 = result->ips[i].address;
 
 		if (call->status.ip6map.only)
-			ip6_unmap(&call->status.ip6map, &four);
-		if (four.family == AF_INET)
-			notify_daemon(call, &pod, ipnet_ipv4(&four), ADD_MS);
+			ip6_unmap(&call->status.ip6map, &ipv4);
+		if (ipv4.family == AF_INET)
+			notify_daemon(call, &pod, ipnet_ipv4(&ipv4), ADD_MS);
 	}
 }
 
@@ -128,7 +130,7 @@ policy_forget(const struct call *call)
 	char why[CTLCLIENT_ERROR_MAX];
 	struct ctl_pod pod;
 
-	if (!name_pod(call, &pod))
+	if (!get_pod_name(call, &pod))
 		return;
 	ctlip_list(call->daemon, match_owned, &owned, why);
 	pod.gone = 1;

@@ -1,3 +1,8 @@
+/*
+ * Converts between struct result and the JSON of a CNI result. The build_*()
+ * functions write the JSON. The parse_*() functions read it, from "prevResult"
+ * or from the output of an IPAM plugin.
+ */
 #include <sys/socket.h>
 
 #include <string.h>
