@@ -7,12 +7,11 @@
  *   CONNECTED  the connection is in our topology record
  *   SUSPENDED  a target's address that we need not dial at present
  *
- * Each dialer_run() recomputes which addresses are wanted: those of targets,
- * invitations and discovery, unless their peer is connected. An unwanted
- * address that is idle and has no redial pending is suspended if it belongs to
- * a target, and forgotten otherwise. Targets are dialled first, with at most
- * DIALER_ATTEMPTS_MAX dials in progress. A failed dial or an ended connection
- * leads back to WAITING:
+ * Each dialer_run() recomputes which addresses are wanted (dialer_wanted.c). An
+ * unwanted address that is idle and has no redial pending is suspended if it
+ * belongs to a target, and forgotten otherwise. Targets are dialled first, with
+ * at most DIALER_ATTEMPTS_MAX dials in progress. A failed dial or an ended
+ * connection leads back to WAITING:
  *
  * 1. The pause is random, from 0.5 to 1.5 intervals. The interval starts at
  *    DIALER_BACKOFF_FIRST, and grows by half each time up to
@@ -55,11 +54,6 @@
 
 static struct attempt *attempt_by_dial(
     const struct dialer *dialer, uint32_t dial);
-static struct attempt *attempt_get(
-    struct dialer *dialer, struct endpoint at, uint64_t now);
-static void attempt_drop(struct dialer *dialer, struct attempt *attempt);
-static void attempt_restart(struct attempt *attempt, uint64_t now);
-static void attempt_resume(struct attempt *attempt, uint64_t now);
 static void attempt_answered(struct dialer *dialer, struct attempt *attempt);
 static bool attempt_yields(
     struct attempt *attempt, const struct dialer_view *view, uint64_t now);
@@ -67,8 +61,6 @@ static bool attempt_ready(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static void attempt_dial(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
-static void attempt_identify(
-    struct attempt *attempt, const struct dialer_held *held, uint64_t now);
 static uint64_t attempt_time(const struct attempt *attempt);
 static bool nobody_answered(const struct reason *reason);
 static void attempt_fail(
@@ -77,20 +69,9 @@ static void attempt_await_name(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static bool attempt_due(struct dialer *dialer, struct attempt *attempt,
     const struct dialer_view *view, uint64_t now);
-static bool drop_least_reliable(struct dialer *dialer, struct attempt **next);
-static void want_found(struct dialer *dialer, const struct dialer_found *found,
-    struct attempt **next, uint64_t now);
-static void find_wanted(
-    struct dialer *dialer, const struct dialer_view *view, uint64_t now);
-static const struct dialer_held *connection_of_peer(
-    const struct dialer_view *view, uint64_t peer);
 static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
     bool targeted, uint64_t now);
 static void cap_backoff(struct dialer *dialer, uint64_t now);
-static void drop_unwanted(struct dialer *dialer);
-static bool is_connected_at(const struct dialer_view *, struct ipaddr, bool);
-static void want_target(struct dialer *dialer, struct dialer_target *target,
-    const struct dialer_view *view, uint64_t now);
 
 RB_GENERATE(attempt_tree, attempt, entry, attempt_compare)
 
@@ -155,7 +136,7 @@ attempt_by_dial(const struct dialer *dialer, uint32_t dial)
 	return NULL;
 }
 
-static void
+void
 attempt_drop(struct dialer *dialer, struct attempt *attempt)
 {
 	RB_REMOVE(attempt_tree, &dialer->attempts, attempt);
@@ -163,28 +144,21 @@ attempt_drop(struct dialer *dialer, struct attempt *attempt)
 	free(attempt);
 }
 
-static void
+void
 attempt_restart(struct attempt *attempt, uint64_t now)
 {
 	attempt->try_at = now;
 	attempt->interval = DIALER_BACKOFF_FIRST;
 }
 
-/*
- * Called when the peer of this address has lost its other connection to us.
- * Clears the time and cause of the last failure, which are stale by then.
- */
-static void
+void
 attempt_resume(struct attempt *attempt, uint64_t now)
 {
 	attempt->since = now;
 	reason_set(&attempt->reason, CAUSE_NONE);
 }
 
-/*
- * Finds or creates the entry of this address. Returns NULL if there is no room.
- */
-static struct attempt *
+struct attempt *
 attempt_get(struct dialer *dialer, struct endpoint at, uint64_t now)
 {
 	struct attempt *attempt = dialer_attempt_at(dialer, at);
@@ -382,28 +356,6 @@ dialer_is_identifying(const struct dialer *dialer, struct endpoint at)
 	    attempt->identify_at != 0;
 }
 
-/*
- * Called while the peer that last answered at this address is connected. If it
- * is connected at another address, plans a dial that shows which peer has this
- * address now.
- */
-static void
-attempt_identify(
-    struct attempt *attempt, const struct dialer_held *held, uint64_t now)
-{
-	if (attempt->state == ATTEMPT_DIALLING)
-		return;
-	if (!attempt->wanted || !attempt->targeted ||
-	    attempt->try_at == DIALER_NEVER ||
-	    ipaddr_equal(held->remote.addr, attempt->at.addr)) {
-		attempt->wanted = false;
-		attempt->identify_at = 0;
-	} else if (attempt->identify_at == 0) {
-		attempt->identify_wait = DIALER_IDENTIFY_FIRST;
-		attempt->identify_at = now + attempt->identify_wait;
-	}
-}
-
 static uint64_t
 attempt_time(const struct attempt *attempt)
 {
@@ -524,208 +476,6 @@ dialer_is_second(const struct dialer *dialer, uint32_t dial)
 	return attempt != NULL && attempt->second;
 }
 
-static const struct dialer_held *
-connection_of_peer(const struct dialer_view *view, uint64_t peer)
-{
-	if (peer == PEERNAME_UNKNOWN)
-		return NULL;
-	for (size_t i = 0; i < view->nheld; i++) {
-		if (view->held[i].peer == peer)
-			return &view->held[i];
-	}
-	return NULL;
-}
-
-/* Returns true if a peer is connected at this address. */
-static bool
-is_connected_at(
-    const struct dialer_view *view, struct ipaddr addr, bool inbound_only)
-{
-	for (size_t i = 0; i < view->nheld; i++)
-		if (!(inbound_only && view->held[i].outbound) &&
-		    view->held[i].peer != PEERNAME_UNKNOWN &&
-		    ipaddr_equal(view->held[i].remote.addr, addr))
-			return true;
-	return false;
-}
-
-/*
- * Marks the target's addresses as wanted. Skips an address from which a peer
- * has connected to us, unless the target names a port. Skips IPv6 addresses
- * while one of the target's IPv4 addresses is connected.
- */
-static void
-want_target(struct dialer *dialer, struct dialer_target *target,
-    const struct dialer_view *view, uint64_t now)
-{
-	struct attempt *attempt;
-	struct endpoint at;
-	bool by_ipv4 = false;
-
-	for (size_t i = 0; i < target->naddrs && target->has_ipv4; i++)
-		by_ipv4 |= ipaddr_is_ipv4(target->addrs[i]) &&
-		    is_connected_at(view, target->addrs[i], false);
-	for (size_t i = 0; i < target->naddrs; i++) {
-		bool ipv6 = ipaddr_is_ipv6(target->addrs[i]);
-
-		at.addr = target->addrs[i];
-		at.port = target->port != 0 ? target->port : dialer->port;
-		attempt = attempt_get(dialer, at, now);
-		if (attempt == NULL)
-			continue;
-		attempt->targeted = true;
-		attempt->added |= target->added;
-		if (target->host[0] == '\0')
-			attempt->known = true;
-		else
-			attempt->owner = target;
-		if ((target->port != 0 ||
-			!is_connected_at(view, at.addr, true)) &&
-		    !(ipv6 && by_ipv4))
-			attempt->wanted = true;
-		if (target->restart && attempt->state != ATTEMPT_DIALLING &&
-		    attempt->state != ATTEMPT_CONNECTED)
-			attempt_restart(attempt, now);
-		if (ipv6 && attempt->state == ATTEMPT_WAITING &&
-		    attempt->try_at < target->ipv6_at)
-			attempt->try_at = target->ipv6_at;
-	}
-	if (target->naddrs > 0)
-		target->restart = false;
-}
-
-/*
- * Evicts an address in favour of a new one from the list of discovered
- * addresses. The caller goes through that list, beginning with the most
- * reliable address, and sets "wanted" for each address that it keeps. An
- * address whose "wanted" is still false is therefore less reliable than the new
- * one, or not in the list, and can be dropped. The search for such an address
- * begins at *next.
- */
-static bool
-drop_least_reliable(struct dialer *dialer, struct attempt **next)
-{
-	struct attempt *attempt;
-
-	while ((attempt = *next) != NULL) {
-		*next = RB_NEXT(attempt_tree, &dialer->attempts, attempt);
-		if (attempt->wanted || attempt->targeted || attempt->once ||
-		    attempt->state != ATTEMPT_WAITING)
-			continue;
-		attempt_drop(dialer, attempt);
-		return true;
-	}
-	return false;
-}
-
-/*
- * Adds an address from gossip to those that we dial. Ignores loopback,
- * multicast and broadcast addresses: other hosts choose what gossip contains,
- * and must not be able to make us dial such addresses.
- */
-static void
-want_found(struct dialer *dialer, const struct dialer_found *found,
-    struct attempt **next, uint64_t now)
-{
-	struct attempt *attempt = dialer_attempt_at(dialer, found->at);
-
-	if (!ipaddr_is_dialable(found->at.addr) || found->at.port == 0)
-		return;
-	if (found->wait == DIALER_IDLE) {
-		if (attempt != NULL)
-			attempt->wanted = false;
-		return;
-	}
-	if (attempt == NULL) {
-		if (dialer->nattempts >= DIALER_FOUND_MAX &&
-		    !drop_least_reliable(dialer, next))
-			return;
-		attempt = attempt_get(dialer, found->at, now);
-		if (attempt == NULL)
-			return;
-		if (found->wait > 0)
-			attempt->try_at =
-			    (now + found->wait) / DIALER_GROUP * DIALER_GROUP +
-			    DIALER_GROUP;
-	}
-	attempt->wanted = true;
-	attempt->known = true;
-	attempt->listed = true;
-	attempt->expected = found->peer;
-}
-
-/* Recomputes which addresses should be dialled. */
-static void
-find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
-{
-	const struct dialer_held *held;
-	struct attempt *attempt;
-	struct dialer_target *target;
-
-	dialer->invitations = 0;
-	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
-		attempt->invited = now < attempt->invited_until;
-		dialer->invitations += attempt->invited;
-		attempt->wanted = attempt->known = attempt->invited;
-		attempt->targeted = attempt->added = attempt->listed = false;
-		attempt->owner = NULL;
-	}
-	TAILQ_FOREACH(target, &dialer->targets, entry)
-		want_target(dialer, target, view, now);
-	attempt = RB_MIN(attempt_tree, &dialer->attempts);
-	for (size_t i = 0; i < view->nfound; i++)
-		want_found(dialer, &view->found[i], &attempt, now);
-	for (size_t i = 0; i < view->nheld; i++) {
-		held = &view->held[i];
-		if ((attempt = dialer_attempt_at(dialer, held->remote)) != NULL)
-			attempt->wanted = attempt->once = false;
-		else if (!held->outbound)
-			attempt = dialer_attempt_at(dialer,
-			    (struct endpoint){held->remote.addr, dialer->port});
-		if (attempt != NULL && ipaddr_is_set(held->local)) {
-			attempt->bound = held->peer;
-			attempt->local = held->local;
-		}
-	}
-	/*
-	 * Do not keep dialling a peer that is already connected: each time,
-	 * either the new connection or the old one would be ended at once.
-	 */
-	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
-		if (attempt->once &&
-		    connection_of_peer(view, attempt->once_peer) != NULL)
-			attempt->once = false;
-		if ((held = connection_of_peer(view, attempt->bound)) != NULL &&
-		    !ipaddr_equal(held->remote.addr, attempt->at.addr))
-			/* the peer has moved */
-			attempt->bound = PEERNAME_UNKNOWN;
-		held = connection_of_peer(view, attempt->peer);
-		if (held != NULL)
-			attempt_identify(attempt, held, now);
-		else if (attempt->identify_at != 0) {
-			attempt->identify_at = 0;
-			attempt_resume(attempt, now);
-		}
-	}
-}
-
-static void
-drop_unwanted(struct dialer *dialer)
-{
-	struct attempt *attempt, *next;
-
-	RB_FOREACH_SAFE(attempt, attempt_tree, &dialer->attempts, next) {
-		if (attempt->wanted || attempt->once ||
-		    attempt->state == ATTEMPT_DIALLING ||
-		    attempt->state == ATTEMPT_CONNECTED)
-			continue;
-		if (attempt->targeted)
-			attempt->state = ATTEMPT_SUSPENDED;
-		else
-			attempt_drop(dialer, attempt);
-	}
-}
-
 /*
  * Returns false if the address may be out of date. Then also starts a look-up
  * of the host name from which the address came.
@@ -771,7 +521,7 @@ attempt_yields(
     struct attempt *attempt, const struct dialer_view *view, uint64_t now)
 {
 	if (!attempt->targeted && !attempt->once &&
-	    connection_of_peer(view, attempt->expected) != NULL) {
+	    dialer_connection_of_peer(view, attempt->expected) != NULL) {
 		attempt->try_at = now + DIALER_YIELD;
 		return true;
 	}
@@ -885,8 +635,8 @@ dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 {
 	uint64_t at, next;
 
-	find_wanted(dialer, view, now);
-	drop_unwanted(dialer);
+	dialer_find_wanted(dialer, view, now);
+	dialer_drop_unwanted(dialer);
 	if (view->alone)
 		cap_backoff(dialer, now);
 	next = dialer_lookup_new(dialer, now);

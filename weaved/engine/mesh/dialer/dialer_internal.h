@@ -1,6 +1,7 @@
 /*
- * Declarations shared by the files of the dialer: dialer.c (addresses, and when
- * to dial them), dialer_targets.c (targets) and dialer_show.c.
+ * Declarations shared by the files of the dialer: dialer_targets.c (targets),
+ * dialer_wanted.c (which addresses to dial), dialer.c (when to dial them) and
+ * dialer_show.c.
  */
 #ifndef ENGINE_MESH_DIALER_DIALER_INTERNAL_H
 #define ENGINE_MESH_DIALER_DIALER_INTERNAL_H
@@ -93,9 +94,9 @@ struct attempt {
 	uint64_t expected;
 	/* how often we waited for an inbound connection from this address */
 	unsigned yields;
-	bool listed; /* find_wanted() got this address from view->found */
+	bool listed; /* this address is in view->found */
 	bool sought; /* the current dial counts towards the limit view->seek */
-	/* set by find_wanted() if this address should be dialled */
+	/* set by dialer_find_wanted() if this address should be dialled */
 	bool wanted;
 	bool targeted; /* a target has this address */
 	bool added; /* see dialer_target_mark_added() */
@@ -136,10 +137,32 @@ RB_PROTOTYPE(attempt_tree, attempt, entry, attempt_compare)
 struct attempt *dialer_attempt_at(
     const struct dialer *dialer, struct endpoint at);
 /*
+ * Finds or creates the entry of this address. Returns NULL if there is no room.
+ */
+struct attempt *attempt_get(
+    struct dialer *dialer, struct endpoint at, uint64_t now);
+void attempt_drop(struct dialer *dialer, struct attempt *attempt);
+/* Makes the next dial due at "now", and resets the backoff. */
+void attempt_restart(struct attempt *attempt, uint64_t now);
+/*
+ * Called when the peer of this address has lost its other connection to us.
+ * Clears the time and cause of the last failure, which are stale by then.
+ */
+void attempt_resume(struct attempt *attempt, uint64_t now);
+/*
  * Returns a random time, half to one and a half intervals from now, and makes
  * the next interval longer.
  */
 uint64_t dialer_back_off(uint64_t *interval, uint64_t now);
+
+/* In dialer_wanted.c. Returns NULL if the peer is not connected. */
+const struct dialer_held *dialer_connection_of_peer(
+    const struct dialer_view *view, uint64_t peer);
+/* Recomputes which addresses should be dialled. */
+void dialer_find_wanted(
+    struct dialer *dialer, const struct dialer_view *view, uint64_t now);
+/* Forgets idle addresses that are not wanted, or suspends those of targets. */
+void dialer_drop_unwanted(struct dialer *dialer);
 
 /* In dialer_targets.c. */
 void dialer_targets_free(struct dialer *dialer);

@@ -1,0 +1,240 @@
+/*
+ * Decides which addresses the dialer should dial: those of targets, invitations
+ * and discovery, unless their peer is connected. The result is in the flags of
+ * each struct attempt, above all "wanted". dialer.c decides when to dial.
+ */
+#include "weaved/engine/mesh/dialer/dialer_internal.h"
+
+static bool is_connected_at(const struct dialer_view *, struct ipaddr, bool);
+static void want_target(struct dialer *dialer, struct dialer_target *target,
+    const struct dialer_view *view, uint64_t now);
+static bool drop_least_reliable(struct dialer *dialer, struct attempt **next);
+static void want_found(struct dialer *dialer, const struct dialer_found *found,
+    struct attempt **next, uint64_t now);
+static void attempt_identify(
+    struct attempt *attempt, const struct dialer_held *held, uint64_t now);
+
+const struct dialer_held *
+dialer_connection_of_peer(const struct dialer_view *view, uint64_t peer)
+{
+	if (peer == PEERNAME_UNKNOWN)
+		return NULL;
+	for (size_t i = 0; i < view->nheld; i++) {
+		if (view->held[i].peer == peer)
+			return &view->held[i];
+	}
+	return NULL;
+}
+
+/* Returns true if a peer is connected at this address. */
+static bool
+is_connected_at(
+    const struct dialer_view *view, struct ipaddr addr, bool inbound_only)
+{
+	for (size_t i = 0; i < view->nheld; i++)
+		if (!(inbound_only && view->held[i].outbound) &&
+		    view->held[i].peer != PEERNAME_UNKNOWN &&
+		    ipaddr_equal(view->held[i].remote.addr, addr))
+			return true;
+	return false;
+}
+
+/*
+ * Marks the target's addresses as wanted. Skips an address from which a peer
+ * has connected to us, unless the target names a port. Skips IPv6 addresses
+ * while one of the target's IPv4 addresses is connected.
+ */
+static void
+want_target(struct dialer *dialer, struct dialer_target *target,
+    const struct dialer_view *view, uint64_t now)
+{
+	struct attempt *attempt;
+	struct endpoint at;
+	bool by_ipv4 = false;
+
+	for (size_t i = 0; i < target->naddrs && target->has_ipv4; i++)
+		by_ipv4 |= ipaddr_is_ipv4(target->addrs[i]) &&
+		    is_connected_at(view, target->addrs[i], false);
+	for (size_t i = 0; i < target->naddrs; i++) {
+		bool ipv6 = ipaddr_is_ipv6(target->addrs[i]);
+
+		at.addr = target->addrs[i];
+		at.port = target->port != 0 ? target->port : dialer->port;
+		attempt = attempt_get(dialer, at, now);
+		if (attempt == NULL)
+			continue;
+		attempt->targeted = true;
+		attempt->added |= target->added;
+		if (target->host[0] == '\0')
+			attempt->known = true;
+		else
+			attempt->owner = target;
+		if ((target->port != 0 ||
+			!is_connected_at(view, at.addr, true)) &&
+		    !(ipv6 && by_ipv4))
+			attempt->wanted = true;
+		if (target->restart && attempt->state != ATTEMPT_DIALLING &&
+		    attempt->state != ATTEMPT_CONNECTED)
+			attempt_restart(attempt, now);
+		if (ipv6 && attempt->state == ATTEMPT_WAITING &&
+		    attempt->try_at < target->ipv6_at)
+			attempt->try_at = target->ipv6_at;
+	}
+	if (target->naddrs > 0)
+		target->restart = false;
+}
+
+/*
+ * Evicts an address in favour of a new one from the list of discovered
+ * addresses. The caller goes through that list, beginning with the most
+ * reliable address, and sets "wanted" for each address that it keeps. An
+ * address whose "wanted" is still false is therefore less reliable than the new
+ * one, or not in the list, and can be dropped. The search for such an address
+ * begins at *next.
+ */
+static bool
+drop_least_reliable(struct dialer *dialer, struct attempt **next)
+{
+	struct attempt *attempt;
+
+	while ((attempt = *next) != NULL) {
+		*next = RB_NEXT(attempt_tree, &dialer->attempts, attempt);
+		if (attempt->wanted || attempt->targeted || attempt->once ||
+		    attempt->state != ATTEMPT_WAITING)
+			continue;
+		attempt_drop(dialer, attempt);
+		return true;
+	}
+	return false;
+}
+
+/*
+ * Adds an address from gossip to those that we dial. Ignores loopback,
+ * multicast and broadcast addresses: other hosts choose what gossip contains,
+ * and must not be able to make us dial such addresses.
+ */
+static void
+want_found(struct dialer *dialer, const struct dialer_found *found,
+    struct attempt **next, uint64_t now)
+{
+	struct attempt *attempt = dialer_attempt_at(dialer, found->at);
+
+	if (!ipaddr_is_dialable(found->at.addr) || found->at.port == 0)
+		return;
+	if (found->wait == DIALER_IDLE) {
+		if (attempt != NULL)
+			attempt->wanted = false;
+		return;
+	}
+	if (attempt == NULL) {
+		if (dialer->nattempts >= DIALER_FOUND_MAX &&
+		    !drop_least_reliable(dialer, next))
+			return;
+		attempt = attempt_get(dialer, found->at, now);
+		if (attempt == NULL)
+			return;
+		if (found->wait > 0)
+			attempt->try_at =
+			    (now + found->wait) / DIALER_GROUP * DIALER_GROUP +
+			    DIALER_GROUP;
+	}
+	attempt->wanted = true;
+	attempt->known = true;
+	attempt->listed = true;
+	attempt->expected = found->peer;
+}
+
+/*
+ * Called while the peer that last answered at this address is connected. If it
+ * is connected at another address, plans a dial that shows which peer has this
+ * address now.
+ */
+static void
+attempt_identify(
+    struct attempt *attempt, const struct dialer_held *held, uint64_t now)
+{
+	if (attempt->state == ATTEMPT_DIALLING)
+		return;
+	if (!attempt->wanted || !attempt->targeted ||
+	    attempt->try_at == DIALER_NEVER ||
+	    ipaddr_equal(held->remote.addr, attempt->at.addr)) {
+		attempt->wanted = false;
+		attempt->identify_at = 0;
+	} else if (attempt->identify_at == 0) {
+		attempt->identify_wait = DIALER_IDENTIFY_FIRST;
+		attempt->identify_at = now + attempt->identify_wait;
+	}
+}
+
+void
+dialer_find_wanted(
+    struct dialer *dialer, const struct dialer_view *view, uint64_t now)
+{
+	const struct dialer_held *held;
+	struct attempt *attempt;
+	struct dialer_target *target;
+
+	dialer->invitations = 0;
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
+		attempt->invited = now < attempt->invited_until;
+		dialer->invitations += attempt->invited;
+		attempt->wanted = attempt->known = attempt->invited;
+		attempt->targeted = attempt->added = attempt->listed = false;
+		attempt->owner = NULL;
+	}
+	TAILQ_FOREACH(target, &dialer->targets, entry)
+		want_target(dialer, target, view, now);
+	attempt = RB_MIN(attempt_tree, &dialer->attempts);
+	for (size_t i = 0; i < view->nfound; i++)
+		want_found(dialer, &view->found[i], &attempt, now);
+	for (size_t i = 0; i < view->nheld; i++) {
+		held = &view->held[i];
+		if ((attempt = dialer_attempt_at(dialer, held->remote)) != NULL)
+			attempt->wanted = attempt->once = false;
+		else if (!held->outbound)
+			attempt = dialer_attempt_at(dialer,
+			    (struct endpoint){held->remote.addr, dialer->port});
+		if (attempt != NULL && ipaddr_is_set(held->local)) {
+			attempt->bound = held->peer;
+			attempt->local = held->local;
+		}
+	}
+	/*
+	 * Do not keep dialling a peer that is already connected: each time,
+	 * either the new connection or the old one would be ended at once.
+	 */
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
+		if (attempt->once &&
+		    dialer_connection_of_peer(view, attempt->once_peer) != NULL)
+			attempt->once = false;
+		if ((held = dialer_connection_of_peer(view, attempt->bound)) !=
+			NULL &&
+		    !ipaddr_equal(held->remote.addr, attempt->at.addr))
+			/* the peer has moved */
+			attempt->bound = PEERNAME_UNKNOWN;
+		held = dialer_connection_of_peer(view, attempt->peer);
+		if (held != NULL)
+			attempt_identify(attempt, held, now);
+		else if (attempt->identify_at != 0) {
+			attempt->identify_at = 0;
+			attempt_resume(attempt, now);
+		}
+	}
+}
+
+void
+dialer_drop_unwanted(struct dialer *dialer)
+{
+	struct attempt *attempt, *next;
+
+	RB_FOREACH_SAFE(attempt, attempt_tree, &dialer->attempts, next) {
+		if (attempt->wanted || attempt->once ||
+		    attempt->state == ATTEMPT_DIALLING ||
+		    attempt->state == ATTEMPT_CONNECTED)
+			continue;
+		if (attempt->targeted)
+			attempt->state = ATTEMPT_SUSPENDED;
+		else
+			attempt_drop(dialer, attempt);
+	}
+}
