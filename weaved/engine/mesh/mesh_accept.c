@@ -69,7 +69,7 @@ static void
 half_open_displace(struct mesh *mesh, uint64_t now)
 {
 	struct connection *conn, *victim = NULL;
-	uint64_t count, most = 0;
+	uint64_t count, score, highest = 0;
 	uint32_t ties = 0;
 
 	RB_FOREACH(conn, connection_tree, &mesh->connections) {
@@ -81,14 +81,15 @@ half_open_displace(struct mesh *mesh, uint64_t now)
 		    accept_limit_is_known_src(
 			&mesh->accept_limit, conn->remote.addr, now))
 			continue;
-		count = count << 32 |
+		/* Rank by the count first, and by the attempts second. */
+		score = count << 32 |
 		    (uint32_t)accept_limit_attempts(
 			&mesh->accept_limit, neighbour_of(conn)->source, now);
-		if (count < most)
+		if (score < highest)
 			continue;
-		if (count > most)
+		if (score > highest)
 			ties = 0;
-		most = count;
+		highest = score;
 		if (randombytes_uniform(++ties) == 0)
 			victim = conn;
 	}

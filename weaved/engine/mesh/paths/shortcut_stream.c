@@ -9,8 +9,14 @@
 #include "common/ratelimit.h"
 #include "weaved/engine/mesh/paths/paths.h"
 
-/* A piece of a stream: kind(1) stream(8) offset(4) bytes */
-#define PIECE_HEADER 13
+/* A unicast carries one piece of a stream: this header, then the bytes. */
+struct piece_header {
+	uint8_t kind; /* enum piece_kind */
+	uint8_t stream[8];
+	uint8_t offset[4]; /* position in the stream of the first byte */
+};
+
+#define PIECE_HEADER sizeof(struct piece_header)
 #define PIECE_MAX 4096 /* maximum number of bytes after the header */
 /* retransmission timeout, ms */
 #define RESEND_PAUSE 500
@@ -40,10 +46,11 @@ send_piece(struct paths *paths, const struct shortcut *shortcut,
     enum piece_kind kind, uint32_t offset, const uint8_t *data, size_t len)
 {
 	uint8_t piece[PIECE_HEADER + PIECE_MAX];
+	struct piece_header header = {.kind = (uint8_t)kind};
 
-	piece[0] = (uint8_t)kind;
-	be64enc(piece + 1, shortcut->stream);
-	be32enc(piece + 9, offset);
+	be64enc(header.stream, shortcut->stream);
+	be32enc(header.offset, offset);
+	memcpy(piece, &header, PIECE_HEADER);
 	if (len > 0)
 		memcpy(piece + PIECE_HEADER, data, len);
 	return paths->calls->unicast(paths->mesh, SHORTCUT_CHANNEL,
@@ -137,32 +144,35 @@ shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now)
 {
 	struct shortcut *shortcut = shortcut_find(paths, peer);
+	struct piece_header header;
 	struct connection *conn;
 	uint64_t stream;
 	uint32_t offset;
 
-	if (len < PIECE_HEADER || len > PIECE_HEADER + PIECE_MAX ||
-	    data[0] > PIECE_RESEND)
+	if (len < PIECE_HEADER || len > PIECE_HEADER + PIECE_MAX)
 		return;
-	stream = be64dec(data + 1);
-	offset = be32dec(data + 9);
+	memcpy(&header, data, PIECE_HEADER);
+	if (header.kind > PIECE_RESEND)
+		return;
+	stream = be64dec(header.stream);
+	offset = be32dec(header.offset);
 	if (shortcut == NULL || shortcut->conn == NULL ||
 	    shortcut->stream != stream) {
 		shortcut = NULL;
-		if (data[0] == PIECE_OPENER && offset == 0)
+		if (header.kind == PIECE_OPENER && offset == 0)
 			shortcut = shortcut_accept(paths, peer, stream, now);
-		else if (data[0] != PIECE_CLOSE)
+		else if (header.kind != PIECE_CLOSE)
 			shortcut_send_close(paths, peer, stream);
 		if (shortcut == NULL)
 			return;
 	}
 	conn = shortcut->conn;
 	paths->calls->changed(paths->mesh, conn);
-	if (data[0] == PIECE_CLOSE)
+	if (header.kind == PIECE_CLOSE)
 		connection_end(conn, CAUSE_PATH_CLOSED, now);
-	else if (data[0] == PIECE_RESEND)
+	else if (header.kind == PIECE_RESEND)
 		retransmit(paths, shortcut, shortcut->sent - offset, now);
-	else if (conn->outbound != (data[0] == PIECE_ACCEPTOR))
+	else if (conn->outbound != (header.kind == PIECE_ACCEPTOR))
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 	else
 		recv_bytes(paths, shortcut, offset, data + PIECE_HEADER,
