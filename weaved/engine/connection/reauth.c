@@ -4,6 +4,8 @@
  * handle the replies of the parent. All return REAUTH_* flags for the caller to
  * act on.
  */
+#include <sys/endian.h>
+
 #include <string.h>
 
 #include <sodium.h>
@@ -77,11 +79,8 @@ static unsigned
 send_step(struct reauth *reauth, enum step step, const uint8_t *data,
     size_t len, uint64_t now)
 {
-	uint32_t count = reauth->count;
-
 	reauth->body[0] = (uint8_t)step;
-	for (size_t i = REAUTH_HEAD_LEN - 1; i > 0; i--, count >>= 8)
-		reauth->body[i] = (uint8_t)count;
+	be32enc(reauth->body + 1, reauth->count);
 	memcpy(reauth->body + REAUTH_HEAD_LEN, data, len);
 	reauth->len = REAUTH_HEAD_LEN + len;
 	reauth->silent = now + REAUTH_SILENCE;
@@ -153,23 +152,24 @@ unsigned
 reauth_message(
     struct reauth *reauth, const uint8_t *body, size_t len, uint64_t now)
 {
-	uint32_t count = 0;
+	const uint8_t *data;
+	uint32_t count;
 
 	if (len < REAUTH_HEAD_LEN)
 		return REAUTH_CLOSE;
-	for (size_t i = 1; i < REAUTH_HEAD_LEN; i++)
-		count = count << 8 | body[i];
+	count = be32dec(body + 1);
+	data = body + REAUTH_HEAD_LEN;
 	len -= REAUTH_HEAD_LEN;
 	if (body[0] == STEP_SHARE)
-		return take_share(reauth, count, body + REAUTH_HEAD_LEN, len);
+		return take_share(reauth, count, data, len);
 	if (count != reauth->count)
 		return REAUTH_CLOSE;
 	if (body[0] == STEP_ANSWER)
-		return take_answer(reauth, body + REAUTH_HEAD_LEN, len, now);
+		return take_answer(reauth, data, len, now);
 	if (body[0] == STEP_CONFIRM)
-		return take_confirm(reauth, body + REAUTH_HEAD_LEN, len, now);
+		return take_confirm(reauth, data, len, now);
 	if (body[0] == STEP_RESULT)
-		return take_result(reauth, body + REAUTH_HEAD_LEN, len, now);
+		return take_result(reauth, data, len, now);
 	return REAUTH_CLOSE;
 }
 

@@ -1,4 +1,6 @@
 /* Encrypts and decrypts the bodies of TCP messages; see record.h. */
+#include <sys/endian.h>
+
 #include <string.h>
 
 #include <sodium.h>
@@ -14,6 +16,8 @@
  *	+------+-----+---------+---------+---------+
  */
 #define NONCE_TCP3 0x54
+#define NONCE_EPOCH_AT 2
+#define NONCE_COUNTER_AT 16
 
 static void nonce3_put(
     uint8_t[WIRE_NONCE_LEN], const struct record_flow *, bool);
@@ -65,18 +69,11 @@ static void
 nonce3_put(uint8_t nonce[WIRE_NONCE_LEN], const struct record_flow *flow,
     bool from_initiator)
 {
-	uint64_t counter = flow->counter;
-	uint32_t epoch = flow->epoch;
-
 	memset(nonce, 0, WIRE_NONCE_LEN);
 	nonce[0] = NONCE_TCP3;
 	nonce[1] = from_initiator ? 0 : 1;
-	for (size_t i = 6; i > 2; i--, epoch >>= 8)
-		nonce[i - 1] = (uint8_t)epoch;
-	for (size_t i = WIRE_NONCE_LEN; i > WIRE_NONCE_LEN - 8; i--) {
-		nonce[i - 1] = (uint8_t)counter;
-		counter >>= 8;
-	}
+	be32enc(nonce + NONCE_EPOCH_AT, flow->epoch);
+	be64enc(nonce + NONCE_COUNTER_AT, flow->counter);
 }
 
 void

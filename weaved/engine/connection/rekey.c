@@ -1,4 +1,6 @@
 /* The messages and key derivation of a rekeying; see rekey.h. */
+#include <sys/endian.h>
+
 #include <string.h>
 
 #include <sodium.h>
@@ -13,7 +15,6 @@
 _Static_assert(REKEY_KEY_LEN == KEYLABEL_LEN, "keys");
 _Static_assert(REKEY_KEY_LEN == crypto_scalarmult_BYTES, "X25519");
 
-static void put_epoch(uint8_t[EPOCH_LEN], uint32_t);
 static bool is_next(const struct rekey *, const uint8_t *);
 static void make_pair(uint8_t[REKEY_KEY_LEN], uint8_t[REKEY_KEY_LEN]);
 static bool make_next(struct rekey *, const uint8_t *, const uint8_t *,
@@ -49,20 +50,10 @@ renew_times(struct rekey *rekey, uint64_t now)
 	rekey->due = now + rekey->interval + randombytes_uniform(jitter + 1);
 }
 
-static void
-put_epoch(uint8_t out[EPOCH_LEN], uint32_t epoch)
-{
-	for (size_t i = EPOCH_LEN; i > 0; i--, epoch >>= 8)
-		out[i - 1] = (uint8_t)epoch;
-}
-
 static bool
 is_next(const struct rekey *rekey, const uint8_t *body)
 {
-	uint8_t epoch[EPOCH_LEN];
-
-	put_epoch(epoch, rekey->epoch + 1);
-	return memcmp(body, epoch, sizeof(epoch)) == 0;
+	return be32dec(body) == rekey->epoch + 1;
 }
 
 static void
@@ -96,7 +87,7 @@ make_next(struct rekey *rekey, const uint8_t *secret, const uint8_t *peer,
 	p += REKEY_KEY_LEN;
 	memcpy(p, public_b, REKEY_KEY_LEN);
 	p += REKEY_KEY_LEN;
-	put_epoch(p, rekey->epoch + 1);
+	be32enc(p, rekey->epoch + 1);
 	memcpy(p + EPOCH_LEN, rekey->th, REKEY_HASH_LEN);
 	memcpy(p + EPOCH_LEN + REKEY_HASH_LEN, rekey->ra, REKEY_KEY_LEN);
 	if (ok) {
@@ -119,7 +110,7 @@ void
 rekey_request(struct rekey *rekey, uint8_t body[REKEY_BODY_LEN])
 {
 	make_pair(rekey->secret, rekey->public_key);
-	put_epoch(body, rekey->epoch + 1);
+	be32enc(body, rekey->epoch + 1);
 	memcpy(body + EPOCH_LEN, rekey->public_key, REKEY_KEY_LEN);
 	rekey->state = REKEY_ASKED;
 }
@@ -144,7 +135,7 @@ rekey_answer(struct rekey *rekey, uint8_t answer[REKEY_BODY_LEN], uint64_t now)
 	bool ok;
 
 	make_pair(secret, ours);
-	put_epoch(answer, rekey->epoch + 1);
+	be32enc(answer, rekey->epoch + 1);
 	ok = make_next(rekey, secret, peer, peer, ours);
 	sodium_memzero(secret, sizeof(secret));
 	rekey->state = REKEY_ANSWERED;
@@ -164,7 +155,7 @@ rekey_complete(struct rekey *rekey, const uint8_t *body, size_t len,
 		return false;
 	ok = make_next(rekey, rekey->secret, peer, rekey->public_key, peer);
 	sodium_memzero(rekey->secret, sizeof(rekey->secret));
-	put_epoch(done, rekey->epoch + 1);
+	be32enc(done, rekey->epoch + 1);
 	rekey->state = REKEY_IDLE;
 	renew_times(rekey, now);
 	return ok;

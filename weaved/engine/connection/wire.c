@@ -1,3 +1,5 @@
+#include <sys/endian.h>
+
 #include <string.h>
 
 #include <sodium.h>
@@ -40,17 +42,13 @@ wire_header_get(
 void
 wire_length_put(size_t len, uint8_t bytes[WIRE_LENGTH_LEN])
 {
-	bytes[0] = (uint8_t)(len >> 24);
-	bytes[1] = (uint8_t)(len >> 16);
-	bytes[2] = (uint8_t)(len >> 8);
-	bytes[3] = (uint8_t)len;
+	be32enc(bytes, (uint32_t)len);
 }
 
 size_t
 wire_length_get(const uint8_t bytes[WIRE_LENGTH_LEN])
 {
-	return (size_t)bytes[0] << 24 | (size_t)bytes[1] << 16 |
-	    (size_t)bytes[2] << 8 | bytes[3];
+	return be32dec(bytes);
 }
 
 void
@@ -58,10 +56,7 @@ wire_nonce_put(bool outbound, uint64_t counter, uint8_t nonce[WIRE_NONCE_LEN])
 {
 	memset(nonce, 0, WIRE_NONCE_LEN);
 	nonce[0] = (uint8_t)(NONCE_TCP | (outbound ? NONCE_OUTBOUND : 0));
-	for (size_t i = WIRE_NONCE_LEN; i > WIRE_NONCE_LEN - 8; i--) {
-		nonce[i - 1] = (uint8_t)counter;
-		counter >>= 8;
-	}
+	be64enc(nonce + WIRE_NONCE_LEN - sizeof(counter), counter);
 }
 
 void
