@@ -9,13 +9,27 @@
 #define FIRST_ID 65
 #define UINT_LEN_MAX 9
 
+/* Fields of Go's wireType, counted from 0. */
+enum {
+	FIELD_ARRAY,
+	FIELD_SLICE,
+	FIELD_STRUCT,
+	FIELD_MAP
+};
+
+/* Fields of a {Name, Id} structure. */
+enum {
+	FIELD_NAME,
+	FIELD_ID
+};
+
 static bool reserve(struct gob_encoder *, size_t);
 static size_t uint_put(uint64_t, uint8_t[UINT_LEN_MAX]);
 static void message_begin(struct gob_encoder *);
 static int64_t schema_id(const struct gob_encoder *, const struct gob_schema *);
 static void schema_collect(struct gob_encoder *, const struct gob_schema *);
+static void name_and_id_encode(struct gob_encoder *, const char *, int64_t);
 static void schema_define(struct gob_encoder *, const struct gob_schema *);
-static void members_define(struct gob_encoder *, const struct gob_schema *);
 
 void
 gob_encode_init(struct gob_encoder *enc, size_t max)
@@ -197,54 +211,60 @@ schema_collect(struct gob_encoder *enc, const struct gob_schema *schema)
 		schema_collect(enc, schema->fields[i].schema);
 }
 
+/* Writes a {Name, Id} structure: a CommonType, or one field of a structure. */
+static void
+name_and_id_encode(struct gob_encoder *enc, const char *name, int64_t id)
+{
+	struct gob_fields fields = {0};
+
+	if (name != NULL) {
+		gob_encode_field(enc, &fields, FIELD_NAME);
+		gob_encode_text(enc, name);
+	}
+	gob_encode_field(enc, &fields, FIELD_ID);
+	gob_encode_int(enc, id);
+	gob_encode_struct_end(enc);
+}
+
 /*
- * Writes one type definition: a wireType with one field set
- * (docs/protocol-weave.md 5.4).
+ * Writes one type definition (docs/protocol-weave.md 5.4). It is a wireType
+ * with one field set. That field is a structure with a CommonType and then,
+ * depending on the kind, the list of fields, the key type and the element type.
  */
 static void
 schema_define(struct gob_encoder *enc, const struct gob_schema *schema)
 {
+	struct gob_fields wire_type = {0}, type = {0};
+
 	message_begin(enc);
 	gob_encode_int(enc, -schema_id(enc, schema));
-	gob_encode_uint(enc,
-	    schema->kind == GOB_SLICE        ? 2
-		: schema->kind == GOB_STRUCT ? 3
-					     : 4);
-	gob_encode_uint(enc, 1); /* number of the field CommonType */
-	if (schema->name != NULL) {
-		gob_encode_uint(enc, 1);
-		gob_encode_text(enc, schema->name);
+	if (schema->kind == GOB_SLICE)
+		gob_encode_field(enc, &wire_type, FIELD_SLICE);
+	else if (schema->kind == GOB_STRUCT)
+		gob_encode_field(enc, &wire_type, FIELD_STRUCT);
+	else
+		gob_encode_field(enc, &wire_type, FIELD_MAP);
+
+	gob_encode_field(enc, &type, type.next);
+	name_and_id_encode(enc, schema->name, schema_id(enc, schema));
+	if (schema->kind == GOB_STRUCT) {
+		gob_encode_field(enc, &type, type.next);
+		gob_encode_count(enc, schema->nfields);
+		for (unsigned i = 0; i < schema->nfields; i++)
+			name_and_id_encode(enc, schema->fields[i].name,
+			    schema_id(enc, schema->fields[i].schema));
 	}
-	gob_encode_uint(enc, schema->name != NULL ? 1 : 2);
-	gob_encode_int(enc, schema_id(enc, schema));
-	gob_encode_uint(enc, 0);
-	if (schema->kind == GOB_STRUCT)
-		members_define(enc, schema);
 	if (schema->key != NULL) {
-		gob_encode_uint(enc, 1);
+		gob_encode_field(enc, &type, type.next);
 		gob_encode_int(enc, schema_id(enc, schema->key));
 	}
 	if (schema->elem != NULL) {
-		gob_encode_uint(enc, 1);
+		gob_encode_field(enc, &type, type.next);
 		gob_encode_int(enc, schema_id(enc, schema->elem));
 	}
-	gob_encode_uint(enc, 0);
-	gob_encode_uint(enc, 0);
+	gob_encode_struct_end(enc); /* of "type" */
+	gob_encode_struct_end(enc); /* of "wire_type" */
 	gob_encode_end(enc);
-}
-
-static void
-members_define(struct gob_encoder *enc, const struct gob_schema *schema)
-{
-	gob_encode_uint(enc, 1);
-	gob_encode_uint(enc, schema->nfields);
-	for (unsigned i = 0; i < schema->nfields; i++) {
-		gob_encode_uint(enc, 1);
-		gob_encode_text(enc, schema->fields[i].name);
-		gob_encode_uint(enc, 1);
-		gob_encode_int(enc, schema_id(enc, schema->fields[i].schema));
-		gob_encode_uint(enc, 0);
-	}
 }
 
 void
