@@ -217,6 +217,7 @@ ipaddr_needs_zone(struct ipaddr addr)
 static struct ipaddr
 nat64_extract(struct ipaddr addr)
 {
+	/* the well-known prefix, 64:ff9b::/96 */
 	static const uint8_t nat64[IPV4_OFFSET] = {0, 0x64, 0xff, 0x9b};
 	struct ipaddr ipv4 = IPADDR4(0);
 
@@ -241,6 +242,7 @@ ipaddr_is_wide_group(struct ipaddr addr)
 				  : (addr.bytes[1] & 0xf) > 2);
 }
 
+/* Refuses 0.0.0.0/8 and 224.0.0.0/3; in IPv6, ::/8 except ::1, and ff00::/8. */
 bool
 ipaddr_is_unicast(struct ipaddr addr)
 {

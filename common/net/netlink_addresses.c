@@ -32,6 +32,7 @@ change_address(struct netlink *netlink, int type, int flags, int index,
 
 	netlink_put(msg, IFA_LOCAL, address->bytes, ipnet_size(address));
 	netlink_put(msg, IFA_ADDRESS, address->bytes, ipnet_size(address));
+	/* A /31 or /32 has no broadcast address. */
 	if (type == RTM_NEWADDR && address->family == AF_INET &&
 	    address->len < 31)
 		NETLINK_PUT(msg, IFA_BROADCAST, uint32_t,

@@ -1,4 +1,9 @@
-/* Decodes Go's gob format, within limits. */
+/*
+ * Decodes Go's gob format, within limits. A stream first defines its types, and
+ * then has values of these types. The define*() functions record the
+ * definitions. The check*() functions compare a type with the schema that the
+ * caller expects. The skip*() functions pass over values that the schema lacks.
+ */
 #include <string.h>
 
 #include "weaved/engine/gob/gob.h"
@@ -171,6 +176,10 @@ define(struct gob_decoder *dec, int64_t id)
 	return true;
 }
 
+/*
+ * Reads the structure for one kind of type. It has at most 3 fields: field 1 is
+ * always CommonType, and define_part() reads the others.
+ */
 static bool
 define_as(struct gob_decoder *dec, struct gob_type *type, uint64_t kind)
 {
@@ -259,6 +268,7 @@ define_members(struct gob_decoder *dec, struct gob_type *type)
 	return true;
 }
 
+/* Reads one field of a structure's definition: 1 is its name, 2 its type id. */
 static bool
 define_member(struct gob_decoder *dec, struct gob_member *member)
 {

@@ -5,6 +5,7 @@ void
 ipam_release(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
     const char *name, uint32_t addr, uint64_t now)
 {
+	/* The request expires after a minute. */
 	struct request *request =
 	    request_new(ipam, REQUEST_RELEASE, id, name, now + 60000);
 
