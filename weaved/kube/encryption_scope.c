@@ -8,10 +8,11 @@
  * setting. The annotation outlives daemon and reboot, and only a lower setting
  * lowers it, so the other nodes do not fall back to cleartext if a node fails.
  *
- * Each node has one covered address in each family: the first, which Kubernetes
- * gives to pods with hostNetwork. Version 0.6 covers the last. So a second
- * annotation says that a node covers the first, and two nodes use their last
- * addresses until both have it.
+ * An address is "covered" if traffic with it takes the overlay. Each node has
+ * one covered address in each family: its first, which Kubernetes gives to pods
+ * with hostNetwork. Version 0.6 covers the last. So a second annotation says
+ * that a node covers the first, and two nodes use their last addresses until
+ * both have it.
  */
 #include <sys/param.h>
 
@@ -26,13 +27,14 @@
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/privsep/child.h"
 
-#define NAMED_MAX 5 /* nodes that a finding names */
+#define NAMED_MAX 5 /* most nodes that a warning names */
 
 _Static_assert(POLICY_TOTAL_NODES_MAX >= 2 * NODES_MAX, "room for all nodes");
 
+/* An address of another node that may become covered. */
 struct candidate {
 	struct ipaddr addr;
-	size_t own; /* index of our address that the node covers */
+	size_t own; /* index into scope.own: our address as that node sees it */
 	const struct node_info *node;
 };
 
@@ -45,16 +47,19 @@ static struct {
 	const struct nodes *nodes;
 	void (*reconcile)(void);
 	bool changed; /* the nodes have changed since the list was made */
-	bool sent; /* netcfg has this list: */
-	struct policy_node *list;
+	bool sent; /* netcfg has been sent the current "list" and "own" */
+	struct policy_node *list; /* covered addresses of other nodes, sorted */
 	size_t n;
-	struct ipaddr own[POLICY_OWN_MAX];
+	struct ipaddr own[POLICY_OWN_MAX]; /* our covered addresses */
 	bool leaving;
 	bool pending; /* netcfg has not answered that list yet */
-	bool answered, ready; /* what netcfg has said */
-	uint32_t others, covered; /* numbers of nodes */
+	/* netcfg has answered; it has set up the kernel */
+	bool answered, ready;
+	/* number of other nodes; how many of them are covered */
+	uint32_t others, covered;
 	uint32_t lacking; /* nodes that could be covered, but are not */
-	char names[CTL_TEXT_MAX]; /* the first of these */
+	/* names of the first NAMED_MAX lacking nodes */
+	char names[CTL_TEXT_MAX];
 } scope;
 
 static uint32_t own_scope(void);
@@ -69,7 +74,10 @@ static void count_nodes(void);
 static size_t make_list(struct policy_node *);
 static void send_list(void);
 
-/* Our own Node may be missing while it registers again. */
+/*
+ * Returns the scope in force: the lower of our annotation and our setting. Our
+ * own Node may be missing while it registers again.
+ */
 static uint32_t
 own_scope(void)
 {
@@ -80,6 +88,7 @@ own_scope(void)
 	    : MIN(own->scope, (uint32_t)child_settings()->scope);
 }
 
+/* Returns the scope in force between this node and the given one. */
 static uint32_t
 pair_scope(const struct node_info *node)
 {
@@ -91,6 +100,9 @@ pair_scope(const struct node_info *node)
 	return MIN(own_scope(), node->scope);
 }
 
+/*
+ * Returns true if both nodes cover their first addresses, not their last ones.
+ */
 static bool
 pair_covers_first(const struct node_info *node)
 {
@@ -122,7 +134,10 @@ encryption_scope_address(const struct node_info *node, size_t index)
 	return addr;
 }
 
-/* Returns the index of the node's last address in a family, 0 or 1. */
+/*
+ * Returns the index of the node's last address. "family" is 0 for IPv4, 1 for
+ * IPv6; it is also the index of the first address.
+ */
 static size_t
 last_index(const struct node_info *node, size_t family)
 {
@@ -171,11 +186,12 @@ compare_listed(const void *addr, const void *node)
 	    ((const struct policy_node *)node)->addr);
 }
 
+/* Counts a node as covered or lacking, for the status. */
 static void
 count_node(const struct node_info *node, const char *detail, void *arg)
 {
 	const size_t len = strlen(scope.names);
-	bool listed = false, by_last = false;
+	bool listed = false, uses_last_address = false;
 
 	if (node == nodes_own(scope.nodes))
 		return;
@@ -185,13 +201,14 @@ count_node(const struct node_info *node, const char *detail, void *arg)
 		    &addr, scope.list, scope.n, sizeof(*entry), compare_listed);
 
 		listed |= entry != NULL && entry->bridge == node->bridge;
-		by_last |= ipaddr_is_set(scope.own[i]) &&
+		uses_last_address |= ipaddr_is_set(scope.own[i]) &&
 		    !pair_covers_first(node) &&
 		    (last_index(node, i) != i ||
 			ipaddr_is_set(scope.own[POLICY_OWN_LAST + i]));
 	}
 	scope.others++;
-	if (listed && !by_last && pair_scope(node) == child_settings()->scope)
+	if (listed && !uses_last_address &&
+	    pair_scope(node) == child_settings()->scope)
 		scope.covered++;
 	else if (!node->foreign && scope.lacking++ < NAMED_MAX)
 		snprintf(scope.names + len, sizeof(scope.names) - len, "%s%s",
@@ -209,7 +226,10 @@ count_nodes(void)
 	nodes_each(scope.nodes, count_node, NULL);
 }
 
-/* Returns the number of addresses. "list" has room for two of each node. */
+/*
+ * Fills "list" with the covered addresses, each once, and returns their number.
+ * "list" has room for two addresses of each node.
+ */
 static size_t
 make_list(struct policy_node *list)
 {
@@ -222,14 +242,15 @@ make_list(struct policy_node *list)
 	nodes_each(scope.nodes, add_candidate, &all);
 	sort_array(all.list, all.n, sizeof(*all.list), compare_candidates);
 	for (size_t i = 0; i < all.n; i++) {
-		const struct candidate *it = &all.list[i];
-		const uint32_t pair = pair_scope(it->node);
+		const struct candidate *candidate = &all.list[i];
+		const uint32_t pair = pair_scope(candidate->node);
 
 		if (pair != SCOPE_POD_TO_POD &&
-		    (i == 0 || !ipaddr_equal(it[-1].addr, it->addr)))
-			list[n++] =
-			    (struct policy_node){it->addr, it->node->bridge,
-				pair == SCOPE_NODE_TO_NODE, (uint32_t)it->own};
+		    (i == 0 ||
+			!ipaddr_equal(candidate[-1].addr, candidate->addr)))
+			list[n++] = (struct policy_node){candidate->addr,
+			    candidate->node->bridge, pair == SCOPE_NODE_TO_NODE,
+			    (uint32_t)candidate->own};
 	}
 	free(all.list);
 	return n;

@@ -8,15 +8,18 @@
 /* reconcile() is called when netcfg has answered. */
 void encryption_scope_start(const struct nodes *nodes, void (*reconcile)(void));
 void encryption_scope_nodes_changed(void);
-/* While this is set, the node covers and publishes nothing. */
+/*
+ * While the node is leaving the mesh, it covers no address and publishes no
+ * scope.
+ */
 void encryption_scope_set_leaving(bool leaving);
 /* Sends netcfg the list of addresses if it has changed. */
 void encryption_scope_send(void);
 /* Sends the list to a new netcfg. */
 void encryption_scope_repeat(void);
-/* Takes netcfg's answer. */
+/* Handles netcfg's answer to the list: whether the kernel is set up. */
 void encryption_scope_set_ready(bool ready);
-/* Returns false while encryption_scope_to_publish() awaits that answer. */
+/* Returns false while encryption_scope_to_publish() awaits netcfg's answer. */
 bool encryption_scope_is_settled(void);
 /* Returns the enum encryption_scope that belongs into our Node's annotation. */
 uint32_t encryption_scope_to_publish(void);

@@ -15,7 +15,7 @@ static struct {
 
 static void list_begin(void *);
 static void list_end(void *);
-static const char *name_of(const json_t *);
+static const char *namespace_name(const json_t *);
 static enum watch_result list_put(void *, const json_t *);
 static bool list_remove(void *, const json_t *);
 static void exempt_reconcile(void);
@@ -50,7 +50,7 @@ list_end(void *store)
 
 /* Returns the namespace's name, or NULL if it is empty or too long. */
 static const char *
-name_of(const json_t *object)
+namespace_name(const json_t *object)
 {
 	const json_t *name =
 	    json_object_get(json_object_get(object, "metadata"), "name");
@@ -77,7 +77,7 @@ list_put(void *store, const json_t *object)
 		return WATCH_CHANGED;
 	if (list->n == EXEMPT_MAX)
 		return WATCH_LEFT_OUT;
-	strlcpy(list->namespaces[list->n++], name_of(object),
+	strlcpy(list->namespaces[list->n++], namespace_name(object),
 	    sizeof(list->namespaces[0]));
 	return WATCH_CHANGED;
 }
@@ -86,7 +86,7 @@ static bool
 list_remove(void *store, const json_t *object)
 {
 	struct policy_exempt *list = &exempt.list;
-	const char *name = name_of(object);
+	const char *name = namespace_name(object);
 
 	for (size_t i = 0; name != NULL && i < list->n; i++) {
 		if (strcmp(list->namespaces[i], name) != 0)

@@ -15,21 +15,23 @@ static struct {
 	const struct nodes *nodes; /* NULL without the setting */
 	void (*reconcile)(void);
 	struct event *timer;
+	/* "PEER-ID HOST-KEY", for our annotation */
 	char identity[NODE_HOST_MAX];
-	uint64_t name;
+	uint64_t name; /* our peer ID */
 	char *text; /* table last sent to the parent, unless saving it failed */
+	/* a save is in progress; the parent has answered at least one */
 	bool saving, delivered;
 	struct reason unsaved;
 } table;
 
-static void loaded(struct evbuffer *);
+static void on_file_loaded(struct evbuffer *);
 static void saved(const char *);
 static void write_node(const struct node_info *, const char *, void *);
 static void write_table(evutil_socket_t, short, void *);
 
 /* Ignores the saved table; only the engine needs it. */
 static void
-loaded(struct evbuffer *file)
+on_file_loaded(struct evbuffer *file)
 {
 }
 
@@ -63,7 +65,7 @@ host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
 	    peername_format(conf->name, name),
 	    sodium_bin2base64(key, sizeof(key), conf->host_key, CTL_HOST_KEY,
 		sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
-	child_on_file(STATE_FILE_RANGES, loaded, saved);
+	child_on_file(STATE_FILE_RANGES, on_file_loaded, saved);
 }
 
 const char *

@@ -6,7 +6,7 @@
 #include "weaved/kube/legacy_config.h"
 
 #define KUBE_CONFIG_MAX 4096 /* longest text, bytes */
-#define UNUSED_MAX 400
+#define UNUSED_MAX 400 /* size of the list of unused settings, bytes */
 
 static void list_unused(const json_t *, char[UNUSED_MAX]);
 

@@ -16,9 +16,9 @@ struct local_pod {
 	char name[NAME_LEN];
 	struct ipnet addrs[2];
 	bool listed; /* the list that is being read has this pod */
-	bool sought; /* the current scan has not found its port yet */
-	bool evaluated; /* it has been part of a complete scan */
-	bool asked; /* it is part of the current scan */
+	bool port_missing; /* the current scan has not found its port yet */
+	bool scanned; /* it has been part of a complete scan */
+	bool in_scan; /* it is part of the current scan */
 	unsigned misses; /* consecutive scans without its port */
 };
 
@@ -76,12 +76,13 @@ static bool
 pod_name(const json_t *pod, char text[NAME_LEN])
 {
 	const json_t *meta = json_object_get(pod, "metadata");
-	const char *in = json_string_value(json_object_get(meta, "namespace"));
+	const char *namespace =
+	    json_string_value(json_object_get(meta, "namespace"));
 	const char *name = json_string_value(json_object_get(meta, "name"));
 
-	return in != NULL && name != NULL && node_name_valid(in) &&
-	    node_name_valid(name) &&
-	    snprintf(text, NAME_LEN, "%s/%s", in, name) < NAME_LEN;
+	return namespace != NULL && name != NULL &&
+	    node_name_valid(namespace) && node_name_valid(name) &&
+	    snprintf(text, NAME_LEN, "%s/%s", namespace, name) < NAME_LEN;
 }
 
 /*
@@ -191,7 +192,7 @@ uint64_t
 local_pods_due(const struct local_pods *local_pods)
 {
 	for (size_t i = 0; i < local_pods->n; i++)
-		if (!local_pods->list[i].evaluated ||
+		if (!local_pods->list[i].scanned ||
 		    local_pods->list[i].misses % MISSES_TO_WARN != 0)
 			return local_pods->scan_began + LOCAL_PODS_SOON_MS;
 	return local_pods->n == 0
@@ -204,7 +205,8 @@ local_pods_begin(struct local_pods *local_pods, uint64_t now)
 {
 	local_pods->scan_began = now;
 	for (size_t i = 0; i < local_pods->n; i++)
-		local_pods->list[i].asked = local_pods->list[i].sought = true;
+		local_pods->list[i].in_scan = local_pods->list[i].port_missing =
+		    true;
 }
 
 /*
@@ -229,9 +231,9 @@ void
 local_pods_port(struct local_pods *local_pods, const struct ctl_port *port)
 {
 	for (size_t i = 0; i < local_pods->n; i++)
-		if (local_pods->list[i].sought &&
+		if (local_pods->list[i].port_missing &&
 		    is_at_port(&local_pods->list[i], port))
-			local_pods->list[i].sought = false;
+			local_pods->list[i].port_missing = false;
 }
 
 void
@@ -240,10 +242,10 @@ local_pods_end(struct local_pods *local_pods)
 	for (size_t i = 0; i < local_pods->n; i++) {
 		struct local_pod *pod = &local_pods->list[i];
 
-		if (!pod->asked)
+		if (!pod->in_scan)
 			continue;
-		pod->evaluated = true;
-		if (!pod->sought)
+		pod->scanned = true;
+		if (!pod->port_missing)
 			pod->misses = 0;
 		else if (pod->misses < MISSES_TO_WARN)
 			pod->misses++;

@@ -10,7 +10,7 @@
 
 #define MAPS "/api/v1/namespaces/kube-system/configmaps"
 #define MAP MAPS "/weave-net"
-#define NODE_OF "/api/v1/nodes?fieldSelector=metadata.name%%3D%s"
+#define NODE_QUERY "/api/v1/nodes?fieldSelector=metadata.name%%3D%s"
 #define NEW_MAP                                                 \
 	"{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\","        \
 	"\"metadata\":{\"name\":\"weave-net\",\"namespace\":\"" \
@@ -20,8 +20,8 @@
 #define BACKOFF_MAX_MS 60000
 /* longest delay of the next try if another peer changed the ConfigMap */
 #define CONFLICT_MS 2000
-#define SOON_MS 5000
-#define PERIOD_MS 600000
+#define SOON_MS 5000 /* longest delay of a pass after a node has gone */
+#define PERIOD_MS 600000 /* shortest interval between routine passes */
 /* delay of the next try if a peer's ranges cannot be taken yet */
 #define AGAIN_MS 30000
 /* first delay of the next try if it is not known who owns which addresses */
@@ -62,10 +62,10 @@ struct membership {
 	enum membership_state state;
 	uint64_t due;
 	uint64_t backoff;
-	uint64_t hold; /* the server allows no request before this time */
+	uint64_t not_before; /* the server allows no request before this time */
 	struct peers peers;
 	bool complete; /* no node is missing in the list of nodes */
-	bool cleared;
+	bool cleared; /* the parent has answered MEMBERSHIP_CLEARING */
 	/* this process has made sure that this host is in the list of peers */
 	bool joined;
 	bool snapshot_done; /* the engine has reported all peers in this pass */
@@ -76,7 +76,8 @@ struct membership {
 	 * cluster, or the peer was this host under a previous name
 	 */
 	bool node_is_gone;
-	bool later; /* a peer is gone, but its ranges cannot be taken yet */
+	/* a peer is gone, but its ranges cannot be taken yet */
+	bool takeover_deferred;
 	/*
 	 * we have taken over the ranges of the peer in the field "taking", and
 	 * must now remove that peer from the cluster's list
@@ -85,13 +86,13 @@ struct membership {
 	uint64_t
 	    orphans_due; /* when to list the orphans that were seen, or 0 */
 	uint64_t not_ready; /* the last delay of wait_not_ready(), or 0 */
-	bool again; /* a node has gone during this pass */
+	bool node_deleted; /* a node has gone during this pass */
 	size_t at; /* index in "peers" of the next peer to check */
 	struct log_limit limit;
 };
 
 static void wait_until(struct membership *, uint64_t);
-static void fail(struct membership *, const char *, uint64_t);
+static void retry_later(struct membership *, const char *, uint64_t);
 static void read_map(struct membership *);
 static void put_map(struct membership *, enum membership_state, bool, uint64_t);
 static void handle_map(struct membership *, uint64_t);
@@ -147,7 +148,7 @@ wait_until(struct membership *membership, uint64_t due)
 }
 
 static void
-fail(struct membership *membership, const char *error, uint64_t now)
+retry_later(struct membership *membership, const char *error, uint64_t now)
 {
 	uint32_t half, suppressed;
 	uint64_t from;
@@ -157,7 +158,8 @@ fail(struct membership *membership, const char *error, uint64_t now)
 	if (membership->backoff > BACKOFF_MAX_MS)
 		membership->backoff = BACKOFF_MAX_MS;
 	half = (uint32_t)membership->backoff / 2;
-	from = now + half < membership->hold ? membership->hold : now + half;
+	from = now + half < membership->not_before ? membership->not_before
+						   : now + half;
 	wait_until(
 	    membership, from + membership->ops->random(membership->arg, half));
 	if (log_limit_pass(&membership->limit, now, &suppressed))
@@ -171,8 +173,9 @@ membership_tick(struct membership *membership, bool complete, uint64_t now)
 {
 	membership->complete = complete;
 	if (membership->state == MEMBERSHIP_IDLE && membership->due <= now) {
-		membership->snapshot_done = membership->later = false;
-		membership->again = false;
+		membership->snapshot_done = membership->takeover_deferred =
+		    false;
+		membership->node_deleted = false;
 		membership->at = 0;
 		read_map(membership);
 	}
@@ -189,8 +192,8 @@ membership_check_soon(struct membership *membership, uint64_t now)
 {
 	uint64_t due = now + membership->ops->random(membership->arg, SOON_MS);
 
-	membership->again = true;
-	if (due < membership->due && due >= membership->hold)
+	membership->node_deleted = true;
+	if (due < membership->due && due >= membership->not_before)
 		membership->due = due;
 }
 
@@ -201,6 +204,10 @@ read_map(struct membership *membership)
 	membership->ops->request(membership->arg, "GET", MAP, NULL);
 }
 
+/*
+ * Writes our copy of the ConfigMap, and enters "state". "good" is false if the
+ * change to that copy has failed for lack of memory.
+ */
 static void
 put_map(struct membership *membership, enum membership_state state, bool good,
     uint64_t now)
@@ -208,7 +215,7 @@ put_map(struct membership *membership, enum membership_state state, bool good,
 	char *body = good ? peers_format(&membership->peers) : NULL;
 
 	if (body == NULL) {
-		fail(membership, "no memory", now);
+		retry_later(membership, "no memory", now);
 		return;
 	}
 	membership->state = state;
@@ -317,6 +324,7 @@ is_left_to_other(const struct membership *membership, uint64_t peer)
 	    peers_has_peer(&membership->peers, new_owner);
 }
 
+/* Returns true if each node that can run weaved is in the list of peers. */
 static bool
 lists_all_nodes(const struct membership *membership)
 {
@@ -329,7 +337,10 @@ lists_all_nodes(const struct membership *membership)
 	return membership->complete && n >= nodes_members(membership->nodes);
 }
 
-/* The delay grows, because IPAM may be off, or a node never run weaved. */
+/*
+ * Retries later. The delay grows, because the wait may never end: IPAM may be
+ * off, or a node may never run weaved.
+ */
 static void
 wait_not_ready(struct membership *membership, uint64_t now)
 {
@@ -338,7 +349,7 @@ wait_not_ready(struct membership *membership, uint64_t now)
 	    : MIN(2 * membership->not_ready, PERIOD_MS);
 	wait_until(membership,
 	    now +
-		(membership->again || membership->later
+		(membership->node_deleted || membership->takeover_deferred
 			? NOT_READY_MS
 			: membership->not_ready));
 }
@@ -380,12 +391,13 @@ update_outsiders(struct membership *membership)
 	for (size_t i = 0; len < sizeof(list) - 1 &&
 	    (peer = ops->owner(membership->arg, i)) != PEERNAME_UNKNOWN;
 	    i++) {
-		const bool was = is_outsider(membership, peer);
-		const bool is = !peers_has_peer(&membership->peers, peer) &&
-		    (was || ops->alive(membership->arg, peer));
+		const bool was_outsider = is_outsider(membership, peer);
+		const bool outsider =
+		    !peers_has_peer(&membership->peers, peer) &&
+		    (was_outsider || ops->alive(membership->arg, peer));
 
-		changed |= is != was;
-		if (is)
+		changed |= outsider != was_outsider;
+		if (outsider)
 			len += (size_t)snprintf(list + len, sizeof(list) - len,
 			    "%s ", peername_format(peer, name));
 	}
@@ -394,7 +406,10 @@ update_outsiders(struct membership *membership)
 		annotations(membership), OUTSIDERS, json_string(list)) == 0;
 }
 
-/* Returns PEERNAME_UNKNOWN if there is none. */
+/*
+ * Returns an owner of addresses that is unlisted, unreachable and no outsider,
+ * or PEERNAME_UNKNOWN.
+ */
 static uint64_t
 find_orphan(const struct membership *membership)
 {
@@ -412,8 +427,8 @@ find_orphan(const struct membership *membership)
 
 /*
  * Adds the orphan under a node name that does not exist, so that the normal
- * takeover assigns it to one host. While a node is not listed, any orphan may
- * be its peer.
+ * takeover assigns it to one host. Waits while any node is missing from the
+ * list of peers, because the orphan may be that node's peer.
  */
 static void
 list_orphan(struct membership *membership, uint64_t orphan, uint64_t now)
@@ -434,7 +449,7 @@ list_orphan(struct membership *membership, uint64_t orphan, uint64_t now)
 static void
 reconcile(struct membership *membership, uint64_t now)
 {
-	uint32_t period = membership->later ? AGAIN_MS : PERIOD_MS;
+	uint32_t period = membership->takeover_deferred ? AGAIN_MS : PERIOD_MS;
 	uint64_t orphan;
 
 	if (!membership->snapshot_done) {
@@ -451,7 +466,7 @@ reconcile(struct membership *membership, uint64_t now)
 		return;
 	}
 	membership->orphans_due = membership->not_ready = 0;
-	if (membership->again)
+	if (membership->node_deleted)
 		period = SOON_MS / 2;
 	wait_until(membership,
 	    now + period + membership->ops->random(membership->arg, period));
@@ -483,7 +498,7 @@ next_peer(struct membership *membership, uint64_t now)
 		}
 		if (membership->ops->alive(membership->arg, entry.peer) ||
 		    is_left_to_other(membership, entry.peer)) {
-			membership->later = true;
+			membership->takeover_deferred = true;
 			continue;
 		}
 		membership->taking = entry.peer;
@@ -504,9 +519,9 @@ next_peer(struct membership *membership, uint64_t now)
 static void
 ask_node(struct membership *membership)
 {
-	char path[sizeof(NODE_OF) + NODE_NAME_MAX];
+	char path[sizeof(NODE_QUERY) + NODE_NAME_MAX];
 
-	snprintf(path, sizeof(path), NODE_OF, membership->taking_node);
+	snprintf(path, sizeof(path), NODE_QUERY, membership->taking_node);
 	membership->state = MEMBERSHIP_ASKING;
 	membership->ops->request(membership->arg, "GET", path, NULL);
 }
@@ -518,7 +533,8 @@ handle_nodes(
 	size_t count;
 
 	if (!node_list_count(data, len, &count)) {
-		fail(membership, "the API server sent no list of nodes", now);
+		retry_later(
+		    membership, "the API server sent no list of nodes", now);
 		return;
 	}
 	if (count == 0) {
@@ -526,7 +542,7 @@ handle_nodes(
 		take_peer(membership, now);
 		return;
 	}
-	membership->later = true;
+	membership->takeover_deferred = true;
 	membership->at++;
 	next_peer(membership, now);
 }
@@ -589,7 +605,7 @@ membership_taken(struct membership *membership, const char *error, uint64_t now)
 	if (membership->state != MEMBERSHIP_TAKING)
 		return;
 	if (error != NULL) {
-		fail(membership, error, now);
+		retry_later(membership, error, now);
 		return;
 	}
 	membership->taken = true;
@@ -628,36 +644,36 @@ answer_refused(struct membership *membership, unsigned status, uint64_t now)
 void
 membership_hold(struct membership *membership, uint64_t until)
 {
-	membership->hold = until;
+	membership->not_before = until;
 }
 
 void
 membership_done(struct membership *membership, unsigned status,
     const char *data, size_t len, const char *error, uint64_t now)
 {
-	enum membership_state was = membership->state;
+	enum membership_state state = membership->state;
 
-	if (was == MEMBERSHIP_IDLE)
+	if (state == MEMBERSHIP_IDLE)
 		return;
 	if (status != HTTP_OK && status != HTTP_CREATED) {
 		if (!answer_refused(membership, status, now))
-			fail(membership,
+			retry_later(membership,
 			    error == NULL ? "no answer from the API server"
 					  : error,
 			    now);
 		return;
 	}
-	if (was == MEMBERSHIP_ASKING) {
+	if (state == MEMBERSHIP_ASKING) {
 		handle_nodes(membership, data, len, now);
 		return;
 	}
 	if (!peers_parse(&membership->peers, data, len)) {
-		fail(membership, "ConfigMap kube-system/weave-net is malformed",
-		    now);
+		retry_later(membership,
+		    "ConfigMap kube-system/weave-net is malformed", now);
 		return;
 	}
 	legacy_config_log(membership->peers.map);
-	switch (was) {
+	switch (state) {
 	case MEMBERSHIP_ANNOTATING:
 		/* If the peer has come back meanwhile, it keeps its ranges. */
 		if (!membership->ops->alive(

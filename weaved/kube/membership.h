@@ -15,7 +15,8 @@
  * Each pass also looks for orphans: unreachable owners of addresses that are
  * not in the list, such as the nodes of a previous cluster. They are taken over
  * too. A member of the mesh outside Kubernetes looks the same while it is down,
- * so another annotation has all unlisted owners that a node has ever reached.
+ * so another annotation lists these "outsiders": all unlisted owners that any
+ * node has ever reached. Their ranges are never taken.
  *
  * This code does no I/O: requests go through membership_ops, one at a time.
  * Times are in milliseconds.
@@ -98,6 +99,7 @@ void membership_hold(struct membership *membership, uint64_t until);
  */
 void membership_done(struct membership *membership, unsigned status,
     const char *data, size_t len, const char *error, uint64_t now);
+/* Call this when the parent has answered the op member() with "missing" set. */
 void membership_cleared(struct membership *membership, uint64_t now);
 /*
  * Call this when the engine has answered the op peer_snapshot(). "ready" is

@@ -41,16 +41,16 @@ static void
 find_family(const struct node_info *own, struct reason *why)
 {
 	const struct settings *set = child_settings();
-	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
+	char range4[SUBNET_STRLEN], prefix6[IPNET_STRLEN];
 
-	subnet_format(set->ipalloc_range, four);
+	subnet_format(set->ipalloc_range, range4);
 	if (own->ipv6 && set->ip6map.prefix.family == 0)
 		reason_set_detail(why, CAUSE_CLUSTER_FAMILY,
-		    "IPv6\t%s%sfd00:32::/64", own->ipv4 ? four : "",
+		    "IPv6\t%s%sfd00:32::/64", own->ipv4 ? range4 : "",
 		    own->ipv4 ? "," : "");
 	else if (own->ipv4 && set->ip6map.only)
 		reason_set_detail(why, CAUSE_CLUSTER_FAMILY, "IPv4\t%s,%s",
-		    four, ipnet_format(&set->ip6map.prefix, six));
+		    range4, ipnet_format(&set->ip6map.prefix, prefix6));
 }
 
 /*
@@ -69,18 +69,18 @@ find_pod_cidr(const struct node_info *own, struct reason *why)
 	    set->ipalloc_range.len, ours);
 
 	for (size_t i = 0; i < n && why->cause == CAUSE_NONE; i++) {
-		bool six = ours[i].family == AF_INET6;
+		bool ipv6 = ours[i].family == AF_INET6;
 		const struct ipnet *range =
-		    six ? &set->ip6map.prefix : &ours[i];
+		    ipv6 ? &set->ip6map.prefix : &ours[i];
 		struct ipnet near = *range;
 
-		if (six && near.len > 48)
+		if (ipv6 && near.len > 48)
 			near.len = 48;
-		if (own->cidrs[six].family != 0 &&
-		    !ipnet_contains(&near, &own->cidrs[six]) &&
-		    !ipnet_contains(&own->cidrs[six], range))
+		if (own->cidrs[ipv6].family != 0 &&
+		    !ipnet_contains(&near, &own->cidrs[ipv6]) &&
+		    !ipnet_contains(&own->cidrs[ipv6], range))
 			reason_set_detail(why, CAUSE_POD_CIDR, "%s\t%s",
-			    ipnet_format(&own->cidrs[six], theirs),
+			    ipnet_format(&own->cidrs[ipv6], theirs),
 			    ipnet_format(range, text));
 	}
 }

@@ -12,7 +12,7 @@
  *  1. A new node, or one whose addresses have changed, is dialled at its
  *     first address only.
  *  2. So is a node that has no other address. Without encryption, so is a
- *     node that has ever been connected at its first address ("shares"),
+ *     node that has ever been connected at its first address ("same_network"),
  *     because its frames must not leave that network; see address_rank().
  *  3. A connected node is dialled only at the address of its connection, or
  *     at the first address if the connection's is not one of its own.
@@ -23,11 +23,11 @@
  *  5. A node that is not connected is dialled at its first address, too. If
  *     that is stuck (sync_targets.c), it is probed, and the node is dialled at
  *     all addresses once it seems to be in another network:
- *     a. if the first address has failed for TIMEOUT; or earlier
+ *     a. if the first address has failed for FIRST_TIMEOUT_MS; or earlier
  *     b. if the probe gets no answer, or connects although the daemon has not
  *        reached the node there. A refusal suggests a host that is booting.
- *     Rule b is skipped if "shares" is set, and without encryption also if
- *     the first address is in our own /24 or /64.
+ *     Rule b is skipped if "same_network" is set, and without encryption also
+ *     if the first address is in our own /24 or /64.
  *
  * The pause between two probes is a quarter of the time for which the address
  * has failed, at most TCP_PROBE_PAUSE_MAX. Our own node, and nodes that cannot
@@ -51,7 +51,7 @@
 #define DIAL_FIRST 1u /* values of "dialled" in struct node */
 #define DIAL_ALL ((1u << NODE_ADDRS_MAX) - 1)
 /* how long to wait for a first address that is probably the right one, ms */
-#define TIMEOUT 120000
+#define FIRST_TIMEOUT_MS 120000
 #define TCP_PROBE_PAUSE_MAX 300000 /* longest pause between probes, ms */
 #define CONDITIONS_MAX 64
 #define LABELS_BYTES_MAX 16384 /* longest labels of a node, as JSON */
@@ -61,17 +61,18 @@ struct node {
 	RB_ENTRY(node) entry;
 	struct node_info info;
 	char *detail; /* see nodes_each(), or NULL */
-	uint32_t round;
+	uint32_t round; /* last list in which the node was seen */
 	unsigned dialled; /* a bit for each index of node_addr() */
 	bool connected; /* connected since the last nodes_choose() */
-	bool stays; /* the same, at a further InternalIP */
-	bool shares; /* has been connected at its first address */
-	uint64_t failed; /* since when that address fails, ms, or 0 */
+	/* likewise, and at another InternalIP than its first */
+	bool keep_address;
+	bool same_network; /* has been connected at its first address */
+	uint64_t failing_since; /* since when that address fails, ms, or 0 */
 	uint64_t tcp_probe_due; /* when to probe that address again, ms */
 };
 
 /* The first and the last of some addresses; unset if there are none. */
-struct ends {
+struct first_last {
 	struct ipaddr first, last;
 };
 
@@ -80,17 +81,17 @@ RB_HEAD(node_tree, node);
 struct nodes {
 	struct node_tree tree;
 	size_t count;
-	uint32_t round;
+	uint32_t round; /* counts the lists read; see nodes_end() */
 	bool listed;
-	bool choice;
+	bool have_choice;
 	char own[NODE_NAME_MAX];
 };
 
 static int node_compare(const struct node *, const struct node *);
 static bool address_parse(const json_t *, struct ipaddr *);
 static bool entry_parse(const json_t *, const char *, struct ipaddr *);
-static struct ends node_ends(const json_t *, const char *, bool);
-static struct ends node_preferred(const json_t *, bool);
+static struct first_last node_first_last(const json_t *, const char *, bool);
+static struct first_last node_preferred(const json_t *, bool);
 static void node_addresses(const json_t *, struct node_info *);
 static const char *node_annotation(const json_t *, const char *);
 static struct ipaddr node_addr(const struct node_info *, size_t);
@@ -181,11 +182,11 @@ static bool
 address_parse(const json_t *json, struct ipaddr *addr)
 {
 	const char *text = json_string_value(json);
-	uint32_t four;
+	uint32_t ipv4;
 
-	if (text == NULL || !kube_ipv4_parse(text, '\0', &four))
+	if (text == NULL || !kube_ipv4_parse(text, '\0', &ipv4))
 		return text != NULL && ipaddr_parse(text, addr);
-	*addr = ipaddr_from_ipv4(four);
+	*addr = ipaddr_from_ipv4(ipv4);
 	return true;
 }
 
@@ -195,19 +196,20 @@ address_parse(const json_t *json, struct ipaddr *addr)
 static bool
 entry_parse(const json_t *entry, const char *type, struct ipaddr *addr)
 {
-	const char *is = json_string_value(json_object_get(entry, "type"));
+	const char *entry_type =
+	    json_string_value(json_object_get(entry, "type"));
 
-	return is != NULL && strcmp(is, type) == 0 &&
+	return entry_type != NULL && strcmp(entry_type, type) == 0 &&
 	    address_parse(json_object_get(entry, "address"), addr) &&
 	    ipaddr_is_unicast(*addr) && !ipaddr_is_loopback(*addr) &&
 	    !ipaddr_needs_zone(*addr);
 }
 
-static struct ends
-node_ends(const json_t *status, const char *type, bool ipv4)
+static struct first_last
+node_first_last(const json_t *status, const char *type, bool ipv4)
 {
 	const json_t *list = json_object_get(status, "addresses");
-	struct ends ends = {0};
+	struct first_last first_last = {0};
 	struct ipaddr addr;
 
 	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
@@ -215,21 +217,25 @@ node_ends(const json_t *status, const char *type, bool ipv4)
 		if (!entry_parse(json_array_get(list, i), type, &addr) ||
 		    ipaddr_is_ipv4(addr) != ipv4)
 			continue;
-		if (!ipaddr_is_set(ends.first))
-			ends.first = addr;
-		ends.last = addr;
+		if (!ipaddr_is_set(first_last.first))
+			first_last.first = addr;
+		first_last.last = addr;
 	}
-	return ends;
+	return first_last;
 }
 
-static struct ends
+/*
+ * Returns the InternalIPs of one family or, if there is none, the ExternalIPs.
+ */
+static struct first_last
 node_preferred(const json_t *status, bool ipv4)
 {
-	const struct ends internal = node_ends(status, "InternalIP", ipv4);
+	const struct first_last internal =
+	    node_first_last(status, "InternalIP", ipv4);
 
 	return ipaddr_is_set(internal.first)
 	    ? internal
-	    : node_ends(status, "ExternalIP", ipv4);
+	    : node_first_last(status, "ExternalIP", ipv4);
 }
 
 static struct ipaddr
@@ -276,8 +282,8 @@ node_others(const json_t *status, const char *type, struct node_info *info)
 static void
 node_addresses(const json_t *status, struct node_info *info)
 {
-	const struct ends ipv4 = node_preferred(status, true);
-	const struct ends ipv6 = node_preferred(status, false);
+	const struct first_last ipv4 = node_preferred(status, true);
+	const struct first_last ipv6 = node_preferred(status, false);
 
 	info->addr = ipaddr_is_set(ipv4.first) ? ipv4.first : ipv6.first;
 	info->addr6 = ipv6.first;
@@ -307,9 +313,10 @@ node_families(const json_t *object, struct node_info *info)
 	}
 	if (info->ipv4 || info->ipv6)
 		return;
-	info->ipv4 = ipaddr_is_set(node_ends(status, "InternalIP", true).first);
+	info->ipv4 =
+	    ipaddr_is_set(node_first_last(status, "InternalIP", true).first);
 	info->ipv6 =
-	    ipaddr_is_set(node_ends(status, "InternalIP", false).first);
+	    ipaddr_is_set(node_first_last(status, "InternalIP", false).first);
 }
 
 /* Returns true for nodes that cannot run weaved: Windows and virtual nodes. */
@@ -515,15 +522,15 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 		nodes->count++;
 	}
 	if (!ipaddr_equal(node->info.addr, info->addr)) {
-		node->shares = false;
-		node->failed = node->tcp_probe_due = 0;
+		node->same_network = false;
+		node->failing_since = node->tcp_probe_due = 0;
 	}
 	node->info = *info;
 	node->info.rolled_back = rolled_back;
 	node->round = nodes->round;
 	if (!same_addrs)
 		node->dialled = DIAL_FIRST;
-	nodes->choice |= ipaddr_is_set(info->others[0]);
+	nodes->have_choice |= ipaddr_is_set(info->others[0]);
 	return same ? WATCH_SAME : WATCH_CHANGED;
 }
 
@@ -633,6 +640,7 @@ nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
 	/* List one address of each node before any further addresses. */
 	for (int more = 0; more < 2; more++)
 		RB_FOREACH(node, node_tree, &tree) {
+			/* "dialled" without its lowest bit */
 			unsigned rest = node->dialled & (node->dialled - 1);
 			unsigned bits = more ? rest : node->dialled ^ rest;
 
@@ -663,14 +671,14 @@ nodes_connected(struct nodes *nodes, const char *name, struct ipaddr addr)
 	node->dialled = index < NODE_ADDRS_MAX ? 1u << index : DIAL_FIRST;
 	node->connected = true;
 	if (index == 0) {
-		node->shares = true;
-		node->failed = node->tcp_probe_due = 0;
+		node->same_network = true;
+		node->failing_since = node->tcp_probe_due = 0;
 	} else if (index < NODE_ADDRS_MAX)
-		node->stays = node->info.internal[index - 1];
+		node->keep_address = node->info.internal[index - 1];
 }
 
 bool
-nodes_runs(struct nodes *nodes, const char *name, const char *version)
+nodes_set_version(struct nodes *nodes, const char *name, const char *version)
 {
 	static const char old[] = "0.6.";
 	struct node *node = nodes_find(nodes, name);
@@ -693,21 +701,22 @@ node_tcp_probe(struct node *node, const struct nodes_view *view)
 {
 	enum tcp_probe result = TCP_PROBE_PENDING;
 
-	if (node->failed == 0)
-		node->failed = view->now;
+	if (node->failing_since == 0)
+		node->failing_since = view->now;
 	if (view->now >= node->tcp_probe_due)
 		result = view->tcp_probe(node->info.addr);
 	if (result != TCP_PROBE_PENDING)
 		node->tcp_probe_due = view->now +
-		    MIN((view->now - node->failed) / 4, TCP_PROBE_PAUSE_MAX);
+		    MIN((view->now - node->failing_since) / 4,
+			TCP_PROBE_PAUSE_MAX);
 	return result;
 }
 
 /*
  * Returns true if the node seems to be in another network, rather than booting.
  * A host that refuses the connection has probably not started its daemon yet.
- * After our own restart "shares" is unset, so only similar addresses suggest a
- * shared network.
+ * After our own restart "same_network" is unset, so only similar addresses
+ * suggest a shared network.
  */
 static bool
 node_is_in_other_network(struct node *node, const struct node_info *own,
@@ -715,9 +724,9 @@ node_is_in_other_network(struct node *node, const struct node_info *own,
 {
 	enum tcp_probe result = node_tcp_probe(node, view);
 
-	if (view->now >= node->failed + TIMEOUT)
+	if (view->now >= node->failing_since + FIRST_TIMEOUT_MS)
 		return true;
-	if (node->shares ||
+	if (node->same_network ||
 	    (!view->encrypted && own != NULL &&
 		address_is_near(own->addr, node->info.addr)))
 		return false;
@@ -731,11 +740,11 @@ nodes_choose(struct nodes *nodes, const struct nodes_view *view)
 	struct node *node;
 
 	RB_FOREACH(node, node_tree, &nodes->tree) {
-		if (node->stays)
-			node->failed = node->tcp_probe_due = 0;
+		if (node->keep_address)
+			node->failing_since = node->tcp_probe_due = 0;
 		else if (!ipaddr_is_set(node->info.others[0]) ||
 		    address_rank(ADDRESS_FOUND, view->encrypted,
-			node->shares) == RANK_FORBIDDEN ||
+			node->same_network) == RANK_FORBIDDEN ||
 		    (node->connected && node->dialled != DIAL_FIRST &&
 			node_tcp_probe(node, view) == TCP_PROBE_OPEN))
 			node->dialled = DIAL_FIRST;
@@ -745,14 +754,14 @@ nodes_choose(struct nodes *nodes, const struct nodes_view *view)
 				node_is_in_other_network(node, own, view)
 			    ? DIAL_ALL
 			    : DIAL_FIRST;
-		node->connected = node->stays = false;
+		node->connected = node->keep_address = false;
 	}
 }
 
 bool
 nodes_have_choice(const struct nodes *nodes)
 {
-	return nodes->choice;
+	return nodes->have_choice;
 }
 
 static void

@@ -49,7 +49,7 @@ struct node_info {
 	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
 	uint32_t scope; /* enum encryption_scope, from NODE_SCOPE_ANNOTATION */
 	bool covers_first; /* from NODE_COVERS_ANNOTATION */
-	bool rolled_back; /* see nodes_runs() */
+	bool rolled_back; /* it runs 0.6 again; see nodes_set_version() */
 	char host[NODE_HOST_MAX]; /* from NODE_HOST_ANNOTATION, or empty */
 	/* families of its podCIDRs or, without any, of its InternalIPs */
 	bool ipv4, ipv6;
@@ -121,6 +121,7 @@ bool nodes_own_available(const struct nodes *nodes);
  */
 size_t nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max);
 
+/* What nodes_choose() needs to know about this host and the network. */
 struct nodes_view {
 	uint64_t now; /* ms */
 	bool encrypted;
@@ -138,10 +139,12 @@ struct nodes_view {
 void nodes_connected(struct nodes *nodes, const char *name, struct ipaddr addr);
 void nodes_choose(struct nodes *nodes, const struct nodes_view *view);
 /*
- * Takes the version of a connected peer, because NODE_COVERS_ANNOTATION stays
- * when a node goes back to 0.6. Returns true if "rolled_back" has changed.
+ * Records the version of a connected peer. NODE_COVERS_ANNOTATION stays when a
+ * node is rolled back to 0.6, so only the version shows that. Returns true if
+ * "rolled_back" has changed.
  */
-bool nodes_runs(struct nodes *nodes, const char *name, const char *version);
+bool nodes_set_version(
+    struct nodes *nodes, const char *name, const char *version);
 /* Returns true if a node has been seen with more than one address. */
 bool nodes_have_choice(const struct nodes *nodes);
 

@@ -13,9 +13,10 @@
 #include "weaved/privsep/child.h"
 
 #define REQUEST_SECONDS 30
-/* interval between attempts to set the node's condition NetworkUnavailable */
-#define CONDITION_MS 15000
-#define SCOPE_AGAIN_MS 1000 /* the same if a published scope gets lost */
+/* interval between attempts to write the Node */
+#define WRITE_MS 15000
+/* shorter delay if our published scope has been removed */
+#define SCOPE_AGAIN_MS 1000
 #define ANNOTATIONS_MAX 320 /* size of our annotations as JSON, bytes */
 
 static struct {
@@ -23,26 +24,25 @@ static struct {
 	const struct nodes *nodes;
 	const char *name;
 	void (*reconcile)(void);
-	struct api_call *condition;
-	uint64_t condition_at;
+	struct api_call *call; /* the PATCH in progress, or NULL */
+	uint64_t write_at; /* earliest time of the next attempt */
 	uint32_t bridge; /* the host's overlay address, or 0 */
-	/* what we put into our node's annotation, until the watch shows it */
+	/* bridge address that we have written, until the watch shows it */
 	uint32_t annotated;
-	uint32_t annotating; /* what the request in progress puts there */
+	uint32_t annotating; /* bridge address in the PATCH in progress */
 } own_node;
 
 static bool bridge_is_needed(void);
-static bool annotation_is_due(void);
+static bool bridge_is_due(void);
 static bool identity_is_due(void);
 static bool scope_is_due(void);
 static void add_annotation(char[ANNOTATIONS_MAX], const char *, const char *);
 static void add_scope(char[ANNOTATIONS_MAX]);
-static bool condition_is_due(void);
-static void condition_answer_data(void *, const void *, size_t);
-static void condition_answer_done(void *, unsigned, unsigned, const char *);
+static bool write_is_due(void);
+static void patch_data(void *, const void *, size_t);
+static void patch_done(void *, unsigned, unsigned, const char *);
 
-static const struct api_ops condition_answer = {
-    condition_answer_data, condition_answer_done};
+static const struct api_ops patch_ops = {patch_data, patch_done};
 
 void
 own_node_start(struct api *api, const struct nodes *nodes, const char *name,
@@ -63,17 +63,17 @@ own_node_set_bridge(uint32_t bridge)
 bool
 own_node_begin(uint64_t now)
 {
-	if (!condition_is_due() || !encryption_scope_is_settled() ||
-	    own_node.condition != NULL || own_node.condition_at > now)
+	if (!write_is_due() || !encryption_scope_is_settled() ||
+	    own_node.call != NULL || own_node.write_at > now)
 		return false;
-	own_node.condition_at = now + CONDITION_MS;
+	own_node.write_at = now + WRITE_MS;
 	return true;
 }
 
 uint64_t
 own_node_due(void)
 {
-	return condition_is_due() ? own_node.condition_at : UINT64_MAX;
+	return write_is_due() ? own_node.write_at : UINT64_MAX;
 }
 
 /*
@@ -88,10 +88,9 @@ own_node_changed(void)
 	if (own != NULL && own->bridge == own_node.annotated)
 		own_node.annotated = 0;
 	/* Traffic is in clear if our scope gets lost, so repair that soon. */
-	if (own != NULL && own->scope != SCOPE_POD_TO_POD &&
-	    !condition_is_due())
-		own_node.condition_at =
-		    MIN(own_node.condition_at, proc_now() + SCOPE_AGAIN_MS);
+	if (own != NULL && own->scope != SCOPE_POD_TO_POD && !write_is_due())
+		own_node.write_at =
+		    MIN(own_node.write_at, proc_now() + SCOPE_AGAIN_MS);
 }
 
 /* Other nodes need our bridge's address for network policies and routes. */
@@ -102,7 +101,7 @@ bridge_is_needed(void)
 }
 
 static bool
-annotation_is_due(void)
+bridge_is_due(void)
 {
 	const struct node_info *own = nodes_own(own_node.nodes);
 
@@ -132,9 +131,9 @@ scope_is_due(void)
 }
 
 static bool
-condition_is_due(void)
+write_is_due(void)
 {
-	return !nodes_own_available(own_node.nodes) || annotation_is_due() ||
+	return !nodes_own_available(own_node.nodes) || bridge_is_due() ||
 	    identity_is_due() || scope_is_due();
 }
 
@@ -176,7 +175,7 @@ own_node_write(uint64_t now)
 	text_time_utc(time(NULL), at);
 	snprintf(path, sizeof(path), "/api/v1/nodes/%s/status", own_node.name);
 	own_node.annotating = bridge_is_needed() ? own_node.bridge : 0;
-	if (annotation_is_due())
+	if (bridge_is_due())
 		add_annotation(list, NODE_BRIDGE_ANNOTATION,
 		    own_node.bridge == 0 ? ""
 					 : ipv4_format(own_node.bridge, addr));
@@ -194,11 +193,11 @@ own_node_write(uint64_t now)
 	    "\"message\":\"Weave pod has set this\","
 	    "\"lastHeartbeatTime\":\"%s\",\"lastTransitionTime\":\"%s\"}]}}",
 	    metadata, at, at);
-	own_node.condition = api_start(own_node.api, "PATCH", path,
+	own_node.call = api_start(own_node.api, "PATCH", path,
 	    "application/strategic-merge-patch+json", body, REQUEST_SECONDS,
-	    &condition_answer, NULL, error);
-	own_node.condition_at = now + CONDITION_MS;
-	if (own_node.condition == NULL)
+	    &patch_ops, NULL, error);
+	own_node.write_at = now + WRITE_MS;
+	if (own_node.call == NULL)
 		log_warn(
 		    "node %s: cannot set the condition NetworkUnavailable: %s",
 		    own_node.name, error);
@@ -206,17 +205,16 @@ own_node_write(uint64_t now)
 
 /* The server answers with the whole Node, which is not needed. */
 static void
-condition_answer_data(void *arg, const void *data, size_t len)
+patch_data(void *arg, const void *data, size_t len)
 {
 }
 
 static void
-condition_answer_done(
-    void *arg, unsigned status, unsigned wait, const char *error)
+patch_done(void *arg, unsigned status, unsigned wait, const char *error)
 {
-	own_node.condition = NULL;
-	if (own_node.condition_at < proc_now() + wait * UINT64_C(1000))
-		own_node.condition_at = proc_now() + wait * UINT64_C(1000);
+	own_node.call = NULL;
+	if (own_node.write_at < proc_now() + wait * UINT64_C(1000))
+		own_node.write_at = proc_now() + wait * UINT64_C(1000);
 	if (error == NULL)
 		own_node.annotated = own_node.annotating;
 	if (error == NULL)

@@ -228,17 +228,17 @@ peers_remove(struct peers *peers, uint64_t peer)
 {
 	json_t *object = annotations(peers), *value;
 	char key[KEY_MAX], name[PEERNAME_STRLEN];
-	const char *at;
+	const char *annotation;
 	void *next;
 
 	new_owner_key(peer, key);
 	json_object_del(object, key);
 	peername_format(peer, name);
-	json_object_foreach_safe(object, next, at,
-	    value) if (strncmp(at, PREFIX, sizeof(PREFIX) - 1) == 0 &&
+	json_object_foreach_safe(object, next, annotation,
+	    value) if (strncmp(annotation, PREFIX, sizeof(PREFIX) - 1) == 0 &&
 	    json_is_string(value) &&
 	    strcmp(json_string_value(value), name) == 0)
-	    json_object_del(object, at);
+	    json_object_del(object, annotation);
 	for (size_t i = json_array_size(peers->list); i-- > 0;)
 		if (entry_is(json_array_get(peers->list, i), peer))
 			json_array_remove(peers->list, i);

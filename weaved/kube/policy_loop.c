@@ -19,15 +19,19 @@
  */
 #define PENDING_MAX 1000
 
-#define QUESTIONS_MAX 64 /* maximum number of pending requests */
-#define POLL_MS 10000 /* for refusals that netcfg's counter does not show */
+#define REQUESTS_MAX 64 /* maximum number of pending requests */
+/*
+ * Interval for asking netcfg for refused connections, because its counter of
+ * blocked packets does not show all of them, ms.
+ */
+#define POLL_MS 10000
 #define WARN_MS 50000 /* how long a limit that was reached is reported */
-#define GREEDY_MAX 4
-#define LIST_MAX \
-	(IMSG_QUEUE_MAX - 512) /* rows of a list that wait in the pipe */
+#define OVER_BUDGET_MAX 4
+/* Rows of a list are dropped while this many messages wait in the pipe. */
+#define LIST_MAX (IMSG_QUEUE_MAX - 512)
 
-struct questions {
-	uint32_t ids[QUESTIONS_MAX];
+struct request_ids {
+	uint32_t ids[REQUESTS_MAX];
 	size_t n;
 };
 
@@ -35,13 +39,17 @@ static struct {
 	const struct nodes *nodes;
 	bool nodes_changed;
 	bool polling; /* netcfg is answering POLICY_DENIED_ASK */
-	uint64_t poll_at, full_until; /* ms */
+	/*
+	 * When to ask next; until when to warn that the kernel's table is full,
+	 * ms.
+	 */
+	uint64_t poll_at, full_until;
 	struct pipe *learner;
 	/* pods that have exceeded the learner's budget */
-	struct greedy {
+	struct over_budget {
 		struct ipaddr addr;
 		uint64_t until; /* ms */
-	} greedy[GREEDY_MAX];
+	} over_budget[OVER_BUDGET_MAX];
 	void (*warn)(struct reason *, struct reason *);
 	struct event *timer;
 	bool connected; /* netcfg is connected and has reported its ports */
@@ -51,14 +59,14 @@ static struct {
 	/*
 	 * IDs of the requests for refused connections that netcfg is answering
 	 */
-	struct questions asked;
-	struct questions waiting; /* IDs of requests not sent to netcfg yet */
+	struct request_ids asked;
+	struct request_ids waiting; /* IDs of requests not sent to netcfg yet */
 	struct ctl_tiers tiers;
 	bool has_tiers;
 } policies;
 
 static dispatch_handler handle_status, handle_explain, handle_pod,
-    handle_denied, handle_answers, handle_learned, handle_over,
+    handle_denied, handle_answers, handle_learned, handle_over_budget,
     handle_pod_address;
 
 static void policies_reconcile(void);
@@ -80,7 +88,7 @@ static void denied_ask(void);
 static void denied_row(const struct policy_denied *);
 static void denied_end(const struct reason *);
 static void learner_ended(void *, enum pipe_end);
-static void check_names(void);
+static void update_names_problem(void);
 static void warn_of_limits(struct finding_slot *);
 static void netcfg_gone(enum pipe_end);
 static void netcfg_answer(uint32_t, const void *);
@@ -107,7 +115,7 @@ static const struct dispatch_entry service_table[] = {
 
 static const struct dispatch_entry learner_table[] = {
     DISPATCH(IMSG_LEARNED, struct learned, handle_learned),
-    DISPATCH(IMSG_LEARN_OVER, struct ipaddr, handle_over),
+    DISPATCH(IMSG_LEARN_OVER, struct ipaddr, handle_over_budget),
 };
 
 static const struct netcfgpipe_ops netcfgpipe_ops = {
@@ -232,7 +240,7 @@ netcfg_answer(uint32_t type, const void *data)
 		if (state->blocked != policies.netcfg.blocked)
 			policies.poll_at = 0;
 		policies.netcfg = *state;
-		check_names();
+		update_names_problem();
 		if (policies.netcfg.tiered)
 			enforcer_expect_tiers(policies.enforcer);
 		if (!policies.connected) {
@@ -388,8 +396,9 @@ pod_announce(void *arg, const struct pod_address *pod)
 }
 
 /*
- * The engine has checked that the address is its sender's, but a peer chooses
- * its own nickname. With host ranges, only the podCIDR ties the two together.
+ * Returns false if the announcing node cannot have the address. The engine has
+ * checked that the address belongs to the sending peer, but a peer can claim
+ * any node's name. With host ranges, the node's podCIDR disproves that.
  */
 static bool
 node_has_address(const struct pod_address *pod)
@@ -418,10 +427,10 @@ handle_pod_address(void *arg, struct imsg *imsg)
 static void
 handle_denied(void *arg, struct imsg *imsg)
 {
-	struct questions *waiting = &policies.waiting;
+	struct request_ids *waiting = &policies.waiting;
 
 	if (!policies.connected || policies.enforcer == NULL ||
-	    waiting->n == QUESTIONS_MAX) {
+	    waiting->n == REQUESTS_MAX) {
 		service_end(imsg->hdr.id,
 		    policies.enforcer == NULL ? REASON(NO_KUBE)
 					      : REASON(POLICIES_READING));
@@ -448,7 +457,10 @@ denied_ask(void)
 	netcfgpipe_send(POLICY_DENIED_ASK, NULL, 0);
 }
 
-/* The kernel keeps the entry until we know the pods and policies. */
+/*
+ * Ignores the entry until pods and policies are known; the kernel reports it
+ * again.
+ */
 static void
 denied_row(const struct policy_denied *denied)
 {
@@ -525,23 +537,26 @@ handle_learned(void *arg, struct imsg *imsg)
 		learner_ended(NULL, PIPE_BROKEN);
 }
 
+/* Notes a pod that has exceeded the learner's budget. */
 static void
-handle_over(void *arg, struct imsg *imsg)
+handle_over_budget(void *arg, struct imsg *imsg)
 {
 	const struct ipaddr *addr = imsg->data;
-	struct greedy *slot = policies.greedy;
+	struct over_budget *slot = policies.over_budget;
 
-	for (struct greedy *it = slot; it < policies.greedy + GREEDY_MAX &&
+	for (struct over_budget *it = slot;
+	    it < policies.over_budget + OVER_BUDGET_MAX &&
 	    ipaddr_compare(slot->addr, *addr) != 0;
 	    it++)
 		if (it->until < slot->until ||
 		    ipaddr_compare(it->addr, *addr) == 0)
 			slot = it;
-	*slot = (struct greedy){*addr, proc_now() + WARN_MS};
+	*slot = (struct over_budget){*addr, proc_now() + WARN_MS};
 }
 
+/* Records why domainNames cannot work on this host, if there is a reason. */
 static void
-check_names(void)
+update_names_problem(void)
 {
 	struct cluster *cluster = enforcer_cluster(policies.enforcer);
 	const size_t size = sizeof(cluster->names_problem);
@@ -567,11 +582,11 @@ warn_of_limits(struct finding_slot *slot)
 	char pod[CTL_OBJECT_MAX];
 	struct reason why;
 
-	for (size_t i = 0; i < GREEDY_MAX; i++) {
-		if (policies.greedy[i].until <= proc_now())
+	for (size_t i = 0; i < OVER_BUDGET_MAX; i++) {
+		if (policies.over_budget[i].until <= proc_now())
 			continue;
 		explain_address(enforcer_cluster(policies.enforcer),
-		    policies.greedy[i].addr, pod);
+		    policies.over_budget[i].addr, pod);
 		reason_set_detail(&why, CAUSE_DOMAINS_OVER_BUDGET, "%s", pod);
 		finding_add(slot, &why);
 	}
@@ -579,6 +594,7 @@ warn_of_limits(struct finding_slot *slot)
 		finding_add(slot, REASON(REFUSALS_FULL));
 }
 
+/* Updates the findings. Runs at each ping of the parent. */
 static void
 policies_check(void)
 {
@@ -590,7 +606,7 @@ policies_check(void)
 		policies.has_tiers = enforcer_describe_tiers(policies.enforcer,
 		    &policies.tiers, &forbidden, &unsupported);
 		enforcer_warn(policies.enforcer, &stuck, &ignored, &unknown);
-		check_names();
+		update_names_problem();
 		warn_of_limits(&slot);
 		refusals_tick(enforcer_cluster(policies.enforcer), proc_now());
 		denied_ask();

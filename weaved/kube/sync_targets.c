@@ -139,19 +139,19 @@ sync_targets_applied(
 {
 	size_t at =
 	    index_of(sync_targets->applied, sync_targets->napplied, addr);
-	bool there = at < sync_targets->napplied &&
+	bool present = at < sync_targets->napplied &&
 	    ipaddr_equal(sync_targets->applied[at], addr);
 	struct ipaddr *slot = sync_targets->applied + at;
-	size_t behind = (sync_targets->napplied - at) * sizeof(*slot);
+	size_t tail_bytes = (sync_targets->napplied - at) * sizeof(*slot);
 
-	if (add == there)
+	if (add == present)
 		return;
 	if (add) {
-		memmove(slot + 1, slot, behind);
+		memmove(slot + 1, slot, tail_bytes);
 		*slot = addr;
 		sync_targets->napplied++;
 	} else {
-		memmove(slot, slot + 1, behind - sizeof(*slot));
+		memmove(slot, slot + 1, tail_bytes - sizeof(*slot));
 		sync_targets->napplied--;
 	}
 }

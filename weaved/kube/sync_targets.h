@@ -26,7 +26,8 @@ struct sync_targets {
 	    applied[2 * SYNC_TARGETS_MAX]; /* daemon's targets, sorted */
 	size_t napplied;
 	/*
-	 * for each address in "applied": dialling it will find no further node
+	 * For each address in "applied": it has been dialled for STUCK_S, so it
+	 * has failed or leads to a node that is already connected.
 	 */
 	bool stuck[2 * SYNC_TARGETS_MAX];
 };

@@ -13,30 +13,30 @@
 static struct round {
 	uint16_t port;
 	size_t count;
-	struct test {
+	struct probe {
 		struct ipaddr addr;
 		int fd; /* -1 if the result is known */
 		enum tcp_probe result;
-	} tests[TCP_PROBES_MAX];
+	} probes[TCP_PROBES_MAX];
 } running, ended;
 
-static void finish(struct test *, int);
+static void finish(struct probe *, int);
 
 static void
-finish(struct test *test, int error)
+finish(struct probe *probe, int error)
 {
-	test->result = error == 0   ? TCP_PROBE_OPEN
+	probe->result = error == 0  ? TCP_PROBE_OPEN
 	    : error == ECONNREFUSED ? TCP_PROBE_REFUSED
 				    : TCP_PROBE_SILENT;
-	close(test->fd);
-	test->fd = -1;
+	close(probe->fd);
+	probe->fd = -1;
 }
 
 void
 tcp_probe_round(uint16_t port)
 {
 	for (size_t i = 0; i < running.count; i++) {
-		struct pollfd done = {running.tests[i].fd, POLLOUT};
+		struct pollfd done = {running.probes[i].fd, POLLOUT};
 		int error = ETIMEDOUT;
 		socklen_t len = sizeof(error);
 
@@ -44,7 +44,7 @@ tcp_probe_round(uint16_t port)
 			continue;
 		if (poll(&done, 1, 0) == 1)
 			getsockopt(done.fd, SOL_SOCKET, SO_ERROR, &error, &len);
-		finish(&running.tests[i], error);
+		finish(&running.probes[i], error);
 	}
 	ended = running;
 	running = (struct round){port};
@@ -53,23 +53,23 @@ tcp_probe_round(uint16_t port)
 enum tcp_probe
 tcp_probe(struct ipaddr addr)
 {
-	struct test *test = running.tests + running.count;
+	struct probe *probe = running.probes + running.count;
 	union sockaddr_ip to;
 	socklen_t len =
 	    sockaddr_put((struct endpoint){addr, running.port}, &to);
 
 	for (size_t i = 0; i < ended.count; i++)
-		if (ipaddr_equal(ended.tests[i].addr, addr))
-			return ended.tests[i].result;
+		if (ipaddr_equal(ended.probes[i].addr, addr))
+			return ended.probes[i].result;
 	if (running.count == TCP_PROBES_MAX)
 		return TCP_PROBE_PENDING;
 	running.count++;
-	*test = (struct test){addr,
+	*probe = (struct probe){addr,
 	    socket(
 		to.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
 	    TCP_PROBE_SILENT};
-	if (test->fd != -1 && connect(test->fd, &to.sa, len) == -1 &&
+	if (probe->fd != -1 && connect(probe->fd, &to.sa, len) == -1 &&
 	    errno != EINPROGRESS)
-		finish(test, errno);
+		finish(probe, errno);
 	return TCP_PROBE_PENDING;
 }

@@ -14,7 +14,11 @@
 #include "weaved/kube/uninstall.h"
 #include "weaved/privsep/child.h"
 
-#define LEAVING_MS 60000 /* longer than Helm and the kubelet need to end us */
+/*
+ * The scope is restored after this time, which is longer than Helm and the
+ * kubelet need to stop the daemon, ms.
+ */
+#define LEAVING_MS 60000
 
 static struct {
 	bool listing;
@@ -26,7 +30,7 @@ static void list_begin(void *);
 static void list_end(void *);
 static enum watch_result list_put(void *, const json_t *);
 static bool list_remove(void *, const json_t *);
-static void come_back(evutil_socket_t, short, void *);
+static void restore_scope(evutil_socket_t, short, void *);
 
 static const struct watch_kind kind = {
     .path = "/api/v1/namespaces/kube-system/configmaps",
@@ -73,7 +77,7 @@ list_remove(void *store, const json_t *object)
 }
 
 static void
-come_back(evutil_socket_t fd, short what, void *arg)
+restore_scope(evutil_socket_t fd, short what, void *arg)
 {
 	log_info("weaved was not uninstalled; restoring the encryption-scope");
 	encryption_scope_set_leaving(false);
@@ -84,6 +88,6 @@ void
 uninstall_watch(void (*reconcile)(void))
 {
 	uninstall.reconcile = reconcile;
-	uninstall.timer = timer_new(child_base(), come_back, NULL);
+	uninstall.timer = timer_new(child_base(), restore_scope, NULL);
 	watch_loop_new(&kind, NULL, NULL, NULL, reconcile);
 }

@@ -12,17 +12,17 @@
 bool
 answer_add(struct answer *answer, const void *data, size_t len, size_t max)
 {
-	char *moved;
+	char *grown;
 
 	if (answer->cut)
 		return false;
 	if (len > max - answer->len ||
-	    (moved = realloc(answer->data, answer->len + len + 1)) == NULL) {
+	    (grown = realloc(answer->data, answer->len + len + 1)) == NULL) {
 		answer_clear(answer);
 		answer->cut = true;
 		return false;
 	}
-	answer->data = moved;
+	answer->data = grown;
 	memcpy(answer->data + answer->len, data, len);
 	answer->len += len;
 	return true;
@@ -46,9 +46,10 @@ answer_refusal(
     const struct answer *answer, unsigned status, char *text, size_t size)
 {
 	json_t *root = json_loadb(answer_text(answer), answer->len, 0, NULL);
-	const char *said = json_string_value(json_object_get(root, "message"));
+	const char *message =
+	    json_string_value(json_object_get(root, "message"));
 
 	snprintf(text, size, "the API server answered %u%s%s", status,
-	    said == NULL ? "" : ": ", said == NULL ? "" : said);
+	    message == NULL ? "" : ": ", message == NULL ? "" : message);
 	json_decref(root);
 }

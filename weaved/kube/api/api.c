@@ -29,7 +29,8 @@
 #define RESOLVE_MAX 8 /* maximum number of the API server's addresses to try */
 #define URL_MAX 8192
 #define HTTP_UNAUTHORIZED 401
-#define CA_CACHE_TIMEOUT 321 /* an option of libcurl 7.87 and later */
+/* CURLOPT_CA_CACHE_TIMEOUT, which libcurl's headers have only from 7.87 on */
+#define OPT_CA_CACHE_TIMEOUT 321
 
 struct api {
 	struct curl_library curl;
@@ -46,7 +47,7 @@ struct api {
 	char *ca;
 	size_t ca_len;
 	char *header; /* the HTTP header "Authorization: Bearer TOKEN" */
-	bool inside; /* libcurl is running one of our callbacks */
+	bool in_callback; /* libcurl is running one of our callbacks */
 };
 
 struct api_call {
@@ -73,7 +74,7 @@ static void api_action(struct api *, curl_socket_t, int);
 static void api_collect(struct api *);
 static void call_finish(struct api_call *, CURLcode);
 static void call_free(struct api_call *);
-static bool call_set(
+static bool call_set_options(
     struct api_call *, const char *, const char *, const char *, unsigned);
 static bool call_set_headers(struct api_call *, const char *);
 static char *file_read(int, size_t, size_t *);
@@ -288,12 +289,13 @@ api_action(struct api *api, curl_socket_t fd, int what)
 {
 	int running;
 
-	api->inside = true;
+	api->in_callback = true;
 	api->curl.multi_socket_action(api->multi, fd, what, &running);
-	api->inside = false;
+	api->in_callback = false;
 	api_collect(api);
 }
 
+/* Finishes the calls that libcurl reports as done. */
 static void
 api_collect(struct api *api)
 {
@@ -431,7 +433,7 @@ trust_cb(CURL *easy, void *context, void *arg)
  * service account's CA.
  */
 static bool
-call_set(struct api_call *call, const char *method, const char *path,
+call_set_options(struct api_call *call, const char *method, const char *path,
     const char *type, unsigned seconds)
 {
 	const struct curl_library *curl = &call->api->curl;
@@ -456,7 +458,7 @@ call_set(struct api_call *call, const char *method, const char *path,
 	SET(CURLOPT_SSL_CTX_FUNCTION, trust_cb);
 	SET(CURLOPT_SSL_CTX_DATA, call->api);
 	/* Disable the CA cache, which would keep an old CA in use for a day. */
-	curl->easy_setopt(call->easy, (CURLoption)CA_CACHE_TIMEOUT, 0L);
+	curl->easy_setopt(call->easy, (CURLoption)OPT_CA_CACHE_TIMEOUT, 0L);
 	SET(CURLOPT_NOSIGNAL, 1L);
 	SET(CURLOPT_TIMEOUT, (long)seconds);
 	SET(CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
@@ -496,7 +498,7 @@ api_start(struct api *api, const char *method, const char *path,
 		(call->resolve = api->curl.slist_append(NULL, api->resolved)) ==
 		    NULL) ||
 	    (call->easy = api->curl.easy_init()) == NULL ||
-	    !call_set(call, method, path, type, seconds) ||
+	    !call_set_options(call, method, path, type, seconds) ||
 	    api->curl.multi_add_handle(api->multi, call->easy) != CURLM_OK) {
 		call_free(call);
 		return NULL;
@@ -513,6 +515,6 @@ void
 api_cancel(struct api *api, struct api_call *call)
 {
 	call->ops = NULL;
-	if (!api->inside)
+	if (!api->in_callback)
 		call_free(call);
 }

@@ -13,7 +13,7 @@
 /* Beyond JSON_FILTER_KEPT_MAX, only small fields and punctuation are kept. */
 #define TEXT_MAX (JSON_FILTER_KEPT_MAX + (1u << 20))
 /* A field up to this size is always kept: it may be a pod's node or address. */
-#define SMALL 4096
+#define SMALL_FIELD_MAX 4096
 #define ITEM_DEPTH 3 /* {"items":[{ */
 #define OBJECT_DEPTH 2 /* {"object":{ */
 
@@ -130,7 +130,7 @@ json_filter_put(struct json_filter *filter, char c)
 	if (filter->drop)
 		return true;
 	if (filter->len >= JSON_FILTER_KEPT_MAX && filter->field != 0 &&
-	    filter->len - filter->field > SMALL) {
+	    filter->len - filter->field > SMALL_FIELD_MAX) {
 		filter->damaged = true;
 		return json_filter_drop(
 		    filter, filter->field, field_depth(filter));
@@ -160,6 +160,10 @@ json_filter_quoted(struct json_filter *filter, char c)
 		return false;
 	if (!last || filter->drop)
 		return true;
+	/*
+	 * Replace the escapes of NUL and of non-ASCII characters with that of
+	 * "?". Any hex number above 007f sorts after "007g".
+	 */
 	digits = filter->text + filter->len - 4;
 	if (memcmp(digits, "0000", 4) == 0 || memcmp(digits, "007g", 4) > 0)
 		memcpy(digits, (const char[]){'0', '0', '3', 'f'}, 4);
@@ -198,7 +202,10 @@ json_filter_member(struct json_filter *filter)
 	return json_filter_drop(filter, filter->string, filter->depth);
 }
 
-/* Called after a closing bracket. */
+/*
+ * Called after a closing bracket. If the bracket completes an item, a page or
+ * an event, parses its text into *json.
+ */
 static enum json_filter_result
 json_filter_close(struct json_filter *filter, json_t **json)
 {

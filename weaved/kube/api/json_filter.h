@@ -15,7 +15,10 @@
 #include <jansson.h>
 
 #define JSON_FILTER_KEPT_MAX (4u << 20) /* bytes of the fields that we read */
-/* bytes of a whole object; the server accepts 3 MiB, and escapes take 6 each */
+/*
+ * Size limit of a whole object, bytes. The API server accepts 3 MiB, and a JSON
+ * escape turns one byte into six.
+ */
 #define JSON_FILTER_OBJECT_MAX (64u << 20)
 #define JSON_FILTER_DEPTH_MAX 16 /* nesting depth of a field that we read */
 
@@ -33,7 +36,7 @@ struct json_filter {
 	/* a field of the last item or event was too large, and is missing */
 	bool damaged;
 	const char *const *fields;
-	bool list;
+	bool list; /* reading a page of a list, not a stream of events */
 	char *text; /* the JSON that is kept */
 	size_t len;
 	size_t capacity;
@@ -41,9 +44,9 @@ struct json_filter {
 	size_t depth;
 	/* depth of the member that is dropped or kept as a whole, or 0 */
 	size_t member;
-	bool drop;
-	bool quoted;
-	bool escaped;
+	bool drop; /* that member is being dropped */
+	bool quoted; /* inside a string */
+	bool escaped; /* the previous byte was a backslash in a string */
 	unsigned digits; /* digits of \uXXXX that are still to come */
 	size_t string; /* where the last string begins in "text" */
 	size_t item; /* where the present item begins */

@@ -10,7 +10,7 @@
 #define BACKOFF_MAX_MS 30000
 /* maximum backoff if the server is unreachable; retries cost it nothing */
 #define BACKOFF_UNREACHABLE_MS 4000
-#define ABSENT_MS 180000 /* after this long without the server, list again */
+#define RELIST_MS 180000 /* after this long without the server, list again */
 #define STEADY_MS 10000 /* a watch that lasts this long has worked */
 #define NAME_MAX_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
 #define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
@@ -33,7 +33,7 @@ enum watcher_state {
 /* The objects of the server that this process has not stored. */
 struct omission {
 	char first[NAME_MAX_LEN]; /* empty if there are none */
-	bool more;
+	bool more; /* further objects were left out */
 };
 
 struct watcher {
@@ -45,9 +45,10 @@ struct watcher {
 	void *event_arg;
 	enum watcher_state state;
 	bool synced; /* a complete list has been read at least once */
-	struct omission omitted; /* from the caller's list */
-	struct omission omitting; /* from the list being read */
-	bool freed; /* an object was deleted while the list was incomplete */
+	struct omission omitted; /* objects missing from the caller's list */
+	struct omission omitting; /* the same for the list being read */
+	/* an object was deleted while the list was incomplete */
+	bool refill_due;
 	bool expired; /* the last failure was only an outdated version */
 	/*
 	 * The watch broke or was silent, so etcd may have been restored from a
@@ -56,15 +57,18 @@ struct watcher {
 	 * server's version.
 	 */
 	bool stale;
-	uint64_t begun; /* when the server accepted the present watch, or 0 */
+	/* when the server accepted the present watch, or 0 */
+	uint64_t watch_began;
 	/* HTTP status because of which the list counts as empty, or 0 */
 	unsigned absent_status;
 	bool expected; /* see watcher_expect() */
-	uint64_t absent_since; /* when a series of such answers began, or 0 */
-	uint64_t retry_at; /* while watching: the idle timeout */
+	/* when the server first answered with such a status, or 0 */
+	uint64_t absent_since;
+	/* time of the next request; while watching, the idle timeout */
+	uint64_t retry_at;
 	uint64_t
 	    last_rx; /* see watcher_last_rx(), or 0 before the first tick */
-	uint64_t hold; /* the server allows no request before this time */
+	uint64_t not_before; /* the server allows no request before this time */
 	/* last delay after a failure, ms, or 0 after a success */
 	uint64_t backoff;
 	/*
@@ -80,7 +84,7 @@ struct watcher {
 	char selector[SELECTOR_MAX]; /* empty if all objects are wanted */
 	bool selected; /* the last complete list was read with a selector */
 	struct json_filter filter;
-	bool paged; /* the present page of the list is complete */
+	bool page_complete; /* the present page of the list is complete */
 	struct log_limit limit;
 	struct log_problem problem; /* about objects that were left out */
 	char error[WATCH_ERROR_MAX];
@@ -89,9 +93,9 @@ struct watcher {
 static void watcher_notify(struct watcher *, enum watch_event, uint64_t);
 static void watcher_get(struct watcher *, uint64_t);
 static void watcher_fail(struct watcher *, const char *, uint64_t, uint64_t);
-static void watcher_refuse(struct watcher *, const char *, uint64_t);
+static void watcher_reject(struct watcher *, const char *, uint64_t);
 static void watcher_expire(struct watcher *, const char *, uint64_t);
-static void watcher_recv(struct watcher *, uint64_t);
+static void watcher_note_rx(struct watcher *, uint64_t);
 static void object_name(const json_t *, char[NAME_MAX_LEN]);
 static void watcher_clear_omitted(struct watcher *, const json_t *);
 static bool watcher_put(struct watcher *, const json_t *);
@@ -101,15 +105,16 @@ static bool continue_take(struct watcher *, const json_t *);
 static const char *list_take(
     struct watcher *, enum json_filter_result, const json_t *);
 static void list_done(struct watcher *, uint64_t);
-static bool watcher_skip(struct watcher *, unsigned, uint64_t);
+static bool watcher_check_absent(struct watcher *, unsigned, uint64_t);
 static const char *event_take(struct watcher *, const json_t *, uint64_t);
 
-static const char no_list[] = "the API server's answer is not a list";
-static const char other_kind[] = "another kind of object"; /* never shown */
-static const char no_event[] = "the API server sent a malformed change";
-static const char gone_back[] =
+static const char err_no_list[] = "the API server's answer is not a list";
+/* Only compared by address; users never see this text. */
+static const char err_other_kind[] = "another kind of object";
+static const char err_bad_event[] = "the API server sent a malformed change";
+static const char err_version_back[] =
     "the API server's version has gone back, as after a restore of etcd";
-static const char discarded[] =
+static const char err_discarded[] =
     "the API server has discarded changes that weaved still needs";
 
 struct watcher *
@@ -153,10 +158,10 @@ watcher_listen(struct watcher *watcher, watch_listener *on_event, void *arg)
 }
 
 static void
-watcher_notify(struct watcher *watcher, enum watch_event on_event, uint64_t now)
+watcher_notify(struct watcher *watcher, enum watch_event event, uint64_t now)
 {
 	if (watcher->on_event != NULL)
-		watcher->on_event(watcher->event_arg, on_event, now);
+		watcher->on_event(watcher->event_arg, event, now);
 }
 
 bool
@@ -248,6 +253,10 @@ watcher_tick(struct watcher *watcher, uint64_t now)
 	return watcher->state != WATCH_LISTING ? watcher->retry_at : UINT64_MAX;
 }
 
+/*
+ * Starts the next request: a check of the server's version if ours may be
+ * stale, else the watch, or the next page if the list is incomplete.
+ */
 static void
 watcher_get(struct watcher *watcher, uint64_t now)
 {
@@ -258,8 +267,8 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	watcher->stale &= !list;
 	json_filter_begin(
 	    &watcher->filter, watcher->kind->fields, list || watcher->stale);
-	watcher->paged = false;
-	watcher->begun = 0;
+	watcher->page_complete = false;
+	watcher->watch_began = 0;
 	if (watcher->stale) {
 		watcher->state = WATCH_LISTING;
 		watcher->listed = 0;
@@ -286,7 +295,7 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	if (watcher->next[0] == '\0') {
 		watcher->kind->begin(watcher->store);
 		watcher->omitting = (struct omission){0};
-		watcher->freed = false;
+		watcher->refill_due = false;
 		watcher->listed = 0;
 	}
 	/*
@@ -322,8 +331,8 @@ watcher_fail(
 		watcher->backoff = max;
 	half = (uint32_t)watcher->backoff / 2;
 	watcher->retry_at = now + half;
-	if (watcher->retry_at < watcher->hold)
-		watcher->retry_at = watcher->hold;
+	if (watcher->retry_at < watcher->not_before)
+		watcher->retry_at = watcher->not_before;
 	watcher->retry_at += watcher->ops->random(watcher->arg, half);
 	watcher->state = WATCH_WAITING;
 	if (error[0] != '\0' &&
@@ -335,7 +344,7 @@ watcher_fail(
 
 /* Rejects an unusable answer, and schedules a new read of the whole list. */
 static void
-watcher_refuse(struct watcher *watcher, const char *error, uint64_t now)
+watcher_reject(struct watcher *watcher, const char *error, uint64_t now)
 {
 	watcher->ops->cancel(watcher->arg);
 	watcher->version[0] = watcher->next[0] = '\0';
@@ -351,12 +360,16 @@ static void
 watcher_expire(struct watcher *watcher, const char *error, uint64_t now)
 {
 	watcher->backoff = 0;
-	watcher_refuse(watcher, error, now);
+	watcher_reject(watcher, error, now);
 	watcher->expired = true;
 }
 
+/*
+ * Notes that the server has answered: restarts the idle timer, clears the
+ * error.
+ */
 static void
-watcher_recv(struct watcher *watcher, uint64_t now)
+watcher_note_rx(struct watcher *watcher, uint64_t now)
 {
 	watcher->last_rx = now;
 	watcher->retry_at = now + WATCH_QUIET_MS;
@@ -367,11 +380,12 @@ static void
 object_name(const json_t *object, char text[NAME_MAX_LEN])
 {
 	const json_t *meta = json_object_get(object, "metadata");
-	const char *in = json_string_value(json_object_get(meta, "namespace"));
+	const char *namespace =
+	    json_string_value(json_object_get(meta, "namespace"));
 	const char *name = json_string_value(json_object_get(meta, "name"));
 
-	snprintf(text, NAME_MAX_LEN, "%.63s%s%.253s", in == NULL ? "" : in,
-	    in == NULL ? "" : "/",
+	snprintf(text, NAME_MAX_LEN, "%.63s%s%.253s",
+	    namespace == NULL ? "" : namespace, namespace == NULL ? "" : "/",
 	    name == NULL || name[0] == '\0' ? "one of them" : name);
 }
 
@@ -391,7 +405,7 @@ watcher_clear_omitted(struct watcher *watcher, const json_t *object)
 	if (strcmp(name, watcher->omitted.first) != 0)
 		return;
 	if (watcher->omitted.more)
-		watcher->freed = true;
+		watcher->refill_due = true;
 	else if (watcher->kind->refill)
 		watcher->version[0] = '\0';
 	else
@@ -462,9 +476,9 @@ version_check(struct watcher *watcher, const json_t *list)
 	    json_object_get(list, "metadata"), "resourceVersion"));
 
 	if (text == NULL)
-		return no_list;
-	watcher->paged = true;
-	return strverscmp(text, watcher->version) < 0 ? gone_back : NULL;
+		return err_no_list;
+	watcher->page_complete = true;
+	return strverscmp(text, watcher->version) < 0 ? err_version_back : NULL;
 }
 
 /*
@@ -506,8 +520,8 @@ list_take(
 {
 	const json_t *items = json_object_get(json, "items");
 
-	if (json == NULL || watcher->paged)
-		return no_list;
+	if (json == NULL || watcher->page_complete)
+		return err_no_list;
 	/* A list this long may be endless. */
 	if (++watcher->listed > 4 * watcher->kind->max)
 		return "the API server's list is far longer than weaved supports";
@@ -520,17 +534,18 @@ list_take(
 		return version_check(watcher, json);
 	if (watcher->kind->optional && !watcher->expected &&
 	    json_is_object(json) && items == NULL)
-		return other_kind;
-	watcher->paged = (json_is_array(items) || json_is_null(items)) &&
+		return err_other_kind;
+	watcher->page_complete =
+	    (json_is_array(items) || json_is_null(items)) &&
 	    version_take(watcher, json) && continue_take(watcher, json);
-	return watcher->paged ? NULL : no_list;
+	return watcher->page_complete ? NULL : err_no_list;
 }
 
 static void
 list_done(struct watcher *watcher, uint64_t now)
 {
-	if (!watcher->paged) {
-		watcher_refuse(watcher, no_list, now);
+	if (!watcher->page_complete) {
+		watcher_reject(watcher, err_no_list, now);
 		return;
 	}
 	if (watcher->stale)
@@ -538,7 +553,7 @@ list_done(struct watcher *watcher, uint64_t now)
 	else if (watcher->next[0] == '\0') {
 		watcher->kind->end(watcher->store);
 		watcher->omitted = watcher->omitting;
-		watcher_recv(watcher, now);
+		watcher_note_rx(watcher, now);
 		watcher->backoff = 0;
 		watcher->synced = true;
 		watcher->selected = watcher->selector[0] != '\0';
@@ -556,20 +571,20 @@ event_take(struct watcher *watcher, const json_t *event, uint64_t now)
 	const json_t *object = json_object_get(event, "object");
 
 	if (type == NULL || !json_is_object(object))
-		return no_event;
+		return err_bad_event;
 	if (strcmp(type, "ERROR") == 0)
 		return json_integer_value(json_object_get(object, "code")) ==
 			HTTP_GONE
-		    ? discarded
+		    ? err_discarded
 		    : "the API server reported an error instead of a change";
 	if (!version_take(watcher, object))
 		return "the API server sent a change without a resourceVersion";
 	if (strcmp(type, "DELETED") == 0) {
-		watcher->freed |=
+		watcher->refill_due |=
 		    !watcher_complete(watcher) && watcher->kind->refill;
 		watcher_clear_omitted(watcher, object);
 		if (watcher->kind->remove(watcher->store, object))
-			watcher_notify(watcher, WATCH_WENT, now);
+			watcher_notify(watcher, WATCH_DELETED, now);
 	} else if ((strcmp(type, "ADDED") == 0 ||
 		       strcmp(type, "MODIFIED") == 0) &&
 	    watcher_put(watcher, object))
@@ -589,9 +604,9 @@ watcher_data(
 
 	if (watcher->state == WATCH_WAITING)
 		return;
-	if (!listing && watcher->begun == 0) {
-		watcher->begun = now;
-		watcher_recv(watcher, now);
+	if (!listing && watcher->watch_began == 0) {
+		watcher->watch_began = now;
+		watcher_note_rx(watcher, now);
 	}
 	while (error == NULL && (listing || watcher->version[0] != '\0') &&
 	    (part = json_filter_read(&watcher->filter, &next, end, &json)) !=
@@ -602,32 +617,34 @@ watcher_data(
 			      : event_take(watcher, json, now);
 		json_decref(json);
 		if (!listing && error == NULL)
-			watcher_recv(watcher, now);
+			watcher_note_rx(watcher, now);
 	}
-	if (error == discarded || error == gone_back)
+	if (error == err_discarded || error == err_version_back)
 		watcher_expire(watcher, error, now);
-	else if (error == other_kind) {
+	else if (error == err_other_kind) {
 		watcher->ops->cancel(watcher->arg);
-		watcher_skip(watcher, HTTP_NOT_FOUND, now);
+		watcher_check_absent(watcher, HTTP_NOT_FOUND, now);
 	} else if (error != NULL)
-		watcher_refuse(watcher, error, now);
+		watcher_reject(watcher, error, now);
 	else if (!listing && watcher->version[0] == '\0')
-		watcher->retry_at = now; /* see watcher_clear_omitted() */
+		/* watcher_clear_omitted() wants the list read again. */
+		watcher->retry_at = now;
 }
 
 void
 watcher_hold(struct watcher *watcher, uint64_t until)
 {
-	watcher->hold = until;
+	watcher->not_before = until;
 }
 
 /*
- * Returns true if this answer has emptied an optional list. Such an answer is
- * the only sign that objects were deleted together with their kind while we
- * were not watching.
+ * Handles the HTTP status 404 or 403 for an optional kind, whose list then
+ * counts as empty. Such an answer is the only sign that objects were deleted
+ * together with their kind while we were not watching. Returns true if it has
+ * emptied the list.
  */
 static bool
-watcher_skip(struct watcher *watcher, unsigned status, uint64_t now)
+watcher_check_absent(struct watcher *watcher, unsigned status, uint64_t now)
 {
 	const bool forbidden = status == HTTP_FORBIDDEN &&
 	    (!watcher->synced || !watcher->expected);
@@ -661,29 +678,30 @@ watcher_done(
     struct watcher *watcher, unsigned status, const char *error, uint64_t now)
 {
 	bool listing = watcher->state == WATCH_LISTING;
-	bool steady = watcher->begun != 0 && now - watcher->begun >= STEADY_MS;
+	bool steady = watcher->watch_began != 0 &&
+	    now - watcher->watch_began >= STEADY_MS;
 	char text[WATCH_ERROR_MAX];
 
 	if (watcher->state == WATCH_WAITING)
 		return;
 	if (steady)
 		watcher->backoff = 0;
-	if (watcher_skip(watcher, status, now))
+	if (watcher_check_absent(watcher, status, now))
 		return;
 	if (status == HTTP_OK && error == NULL) {
 		watcher->expected = true;
 		if (listing)
 			list_done(watcher, now);
 		else if (json_filter_is_inside(&watcher->filter))
-			watcher_refuse(watcher, no_event, now);
+			watcher_reject(watcher, err_bad_event, now);
 		else {
 			/*
 			 * The watch ended normally. If it was short, delay the
 			 * next one.
 			 */
-			if (watcher->freed)
+			if (watcher->refill_due)
 				watcher->version[0] = '\0';
-			watcher_recv(watcher, now);
+			watcher_note_rx(watcher, now);
 			watcher->state = WATCH_WAITING;
 			watcher->retry_at = steady ? now
 						   : now + BACKOFF_MS +
@@ -704,7 +722,7 @@ watcher_done(
 	 * After a long outage, list again: a restored server's version may have
 	 * overtaken ours, which hides the restore.
 	 */
-	if ((listing && !watcher->stale) || now - watcher->last_rx > ABSENT_MS)
+	if ((listing && !watcher->stale) || now - watcher->last_rx > RELIST_MS)
 		watcher->version[0] = watcher->next[0] = '\0';
 	watcher->stale = true;
 	watcher_fail(watcher, error,

@@ -88,7 +88,7 @@ struct watcher_ops {
 enum watch_event {
 	WATCH_LISTED, /* a list has been read completely */
 	WATCH_PUT, /* an object was added, changed or left out */
-	WATCH_WENT, /* an object was deleted */
+	WATCH_DELETED, /* an object was deleted */
 	WATCH_FORBIDDEN /* the server has denied permission to read */
 };
 

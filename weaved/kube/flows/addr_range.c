@@ -4,12 +4,13 @@
 
 #include "weaved/kube/flows/addr_range.h"
 
-#define IPV4_SKIPPED (ADDR_RANGE_BITS - 32)
+#define IPV4_MAPPED_BITS (ADDR_RANGE_BITS - 32)
 #define POD_NETWORKS 2 /* the first of zones->networks: IPv4 and IPv6 */
 
 static struct addr_range addr_range_around(struct ipaddr, int);
 static struct addr_range addr_range_of(struct ipnet);
 
+/* Returns the prefix of this length that contains the address. */
 static struct addr_range
 addr_range_around(struct ipaddr addr, int length)
 {
@@ -30,8 +31,8 @@ addr_range_of(struct ipnet net)
 	if (net.len == 0)
 		return (struct addr_range){0};
 	if (net.family == AF_INET)
-		return addr_range_around(
-		    ipaddr_from_ipv4(ipnet_ipv4(&net)), IPV4_SKIPPED + net.len);
+		return addr_range_around(ipaddr_from_ipv4(ipnet_ipv4(&net)),
+		    IPV4_MAPPED_BITS + net.len);
 	memcpy(addr.bytes, net.bytes, sizeof(addr.bytes));
 	return addr_range_around(addr, net.len);
 }
@@ -92,7 +93,7 @@ addr_range_format(struct addr_range addr_range, char buf[IPNET_STRLEN])
 
 	snprintf(buf, IPNET_STRLEN, "%s/%d", ipaddr_format(first, text),
 	    addr_range_length(addr_range) -
-		(ipaddr_is_ipv4(first) ? IPV4_SKIPPED : 0));
+		(ipaddr_is_ipv4(first) ? IPV4_MAPPED_BITS : 0));
 	return buf;
 }
 

@@ -53,52 +53,56 @@ dry_run_deletes(const json_t *policy)
 static const char *
 take_object(struct dry_run *dry_run, json_t *object, const json_t *list)
 {
-	const bool typed = json_object_get(object, "kind") == NULL;
-	const json_t *type = typed ? list : object;
-	const bool tiered =
-	    has_text(type, "kind",
-		typed ? "ClusterNetworkPolicyList" : "ClusterNetworkPolicy") &&
+	const bool in_typed_list = json_object_get(object, "kind") == NULL;
+	const json_t *type = in_typed_list ? list : object;
+	const bool cluster_wide = has_text(type, "kind",
+				      in_typed_list ? "ClusterNetworkPolicyList"
+						    : "ClusterNetworkPolicy") &&
 	    has_text(type, "apiVersion", "policy.networking.k8s.io/v1alpha2");
-	const char *in = tiered ? "" : object_name(object, "namespace");
+	const char *namespace_name =
+	    cluster_wide ? "" : object_name(object, "namespace");
 	const char *name = object_name(object, "name");
 	char key[2 * NODE_NAME_MAX];
 
-	if (!tiered &&
-	    (!has_text(
-		 type, "kind", typed ? "NetworkPolicyList" : "NetworkPolicy") ||
+	if (!cluster_wide &&
+	    (!has_text(type, "kind",
+		 in_typed_list ? "NetworkPolicyList" : "NetworkPolicy") ||
 		!has_text(type, "apiVersion", "networking.k8s.io/v1"))) {
 		dry_run->left_out++;
 		return json_object_get(object, "items") != NULL
 		    ? "the file has a list inside a list"
 		    : NULL;
 	}
-	if (in == NULL || name == NULL)
+	if (namespace_name == NULL || name == NULL)
 		return "each policy needs a name, and a NetworkPolicy needs a namespace";
 	if (!dry_run_deletes(object) &&
 	    !json_is_object(json_object_get(object, "spec")))
 		return "each policy needs a spec";
-	snprintf(key, sizeof(key), "%s%s%s", in, tiered ? "" : "/", name);
+	snprintf(key, sizeof(key), "%s%s%s", namespace_name,
+	    cluster_wide ? "" : "/", name);
 	if (json_object_get(dry_run->policies, key) != NULL)
 		return "the file has two policies with the same name";
 	if (json_object_set(dry_run->policies, key, object) == -1)
 		return NO_MEMORY;
-	dry_run->has_tiers |= tiered;
-	return tiered ? NULL : add_policy(dry_run, object);
+	dry_run->has_tiers |= cluster_wide;
+	return cluster_wide ? NULL : add_policy(dry_run, object);
 }
 
+/* Adds a NetworkPolicy of the file to the dry run's copy of its namespace. */
 static const char *
 add_policy(struct dry_run *dry_run, const json_t *object)
 {
-	const char *in = object_name(object, "namespace");
+	const char *namespace_name = object_name(object, "namespace");
 	const char *name = object_name(object, "name");
-	struct namespace *namespace = dry_run_namespace(dry_run, in);
+	struct namespace *namespace =
+	    dry_run_namespace(dry_run, namespace_name);
 	struct interns *interns = dry_run->real->interns;
 	struct policy *policy;
 	struct intern *intern;
 
 	if (namespace == NULL) {
 		if (dry_run->nnamespaces == DRY_RUN_NAMESPACES_MAX ||
-		    (intern = intern_text(interns, in)) == NULL)
+		    (intern = intern_text(interns, namespace_name)) == NULL)
 			return "the file has policies of more than 100 namespaces";
 		namespace = &dry_run->namespaces[dry_run->nnamespaces++];
 		*namespace = dry_run_present(dry_run->real, intern);

@@ -28,12 +28,13 @@ struct dry_run {
 const char *dry_run_read(struct dry_run *dry_run, struct cluster *real,
     const char *file, size_t len);
 void dry_run_clear(struct dry_run *dry_run);
+/* Returns true if the policy is marked with "$patch": "delete". */
 bool dry_run_deletes(const json_t *policy);
 /* Returns NULL if the file has no NetworkPolicy of this namespace. */
 struct namespace *dry_run_namespace(struct dry_run *dry_run, const char *name);
 /*
- * Returns a shallow copy, or an empty namespace if the cluster has none of this
- * name.
+ * Returns a shallow copy of the real cluster's namespace, or an empty namespace
+ * if the cluster has none of this name.
  */
 struct namespace dry_run_present(struct cluster *real, struct intern *name);
 

@@ -53,12 +53,13 @@ struct sample {
 	uint16_t port;
 };
 
-enum passage {
+enum sample_verdict {
 	REFUSED,
 	BY_NAME, /* depends on DNS answers, which are not recorded */
 	PASSES
 };
 
+/* Counts the samples of a flow. "named" are those that become BY_NAME. */
 struct tally {
 	size_t evaluated, passing, broken, named;
 	json_t *reasons; /* why the first broken sample is refused */
@@ -80,18 +81,21 @@ static void find_pods(const struct evaluator *, struct stand_in *);
 static json_t *name_decider(const struct side *);
 static void add_deciders(const struct connection *, bool, json_t *);
 static void add_reasons(const struct connection *, json_t *);
-static enum passage passes(
+static enum sample_verdict evaluate_sample(
     const struct evaluator *, const struct sample *, bool, json_t *);
 static void try_sample(
     const struct evaluator *, const struct sample *, struct tally *);
 static uint32_t next_port(const struct evaluator *, const struct sample *);
 static bool next_addr(const struct evaluator *, struct sample *);
-static bool seen_breaks(const struct evaluator *, struct sample);
+static bool observed_breaks(const struct evaluator *, struct sample);
 static enum outcome try_pods(
     const struct evaluator *, struct sample, struct tally *);
 static bool choose_pods(struct sample *, size_t);
 static struct sample last_sample(const struct flow *);
 
+/*
+ * Appends a value at which a verdict may change to an array of the evaluator.
+ */
 #define MARK(evaluator, array, value)                                      \
 	do {                                                               \
 		__typeof__((evaluator)->array) slot = ARRAY_APPEND(        \
@@ -147,6 +151,9 @@ mark_addr_range(struct evaluator *evaluator, struct addr_range addr_range)
 	MARK(evaluator, addrs, addr_range_next(addr_range.high));
 }
 
+/*
+ * Marks all label texts, port ranges and address ranges in a part of a policy.
+ */
 static void
 mark_intern(struct evaluator *evaluator, const struct intern *intern)
 {
@@ -208,7 +215,7 @@ evaluator_begin(
 
 	*evaluator = (struct evaluator){flows, dry_run};
 	RB_FOREACH(end, end_tree, &flows->ends) {
-		end->made = NULL;
+		end->scratch = NULL;
 		if (strcmp(end->namespace, marked) == 0)
 			continue;
 		if ((name = intern_text(interns, marked = end->namespace)) ==
@@ -286,6 +293,7 @@ pod_signature(const struct evaluator *evaluator, const struct pod *pod)
 	return builder_finish(&builder, INTERN_VALUES);
 }
 
+/* Gives the stand-in one running pod of its workload for each signature. */
 static void
 find_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
 {
@@ -316,7 +324,7 @@ struct stand_in *
 evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 {
 	struct cluster *cluster = evaluator->flows->cluster;
-	struct stand_in *stand_in = end->made;
+	struct stand_in *stand_in = end->scratch;
 	const struct namespace *dry_run;
 	struct namespace *namespaces;
 	const char *addr;
@@ -349,7 +357,7 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	find_pods(evaluator, stand_in);
 	if (stand_in->npods == 0)
 		stand_in->pods[stand_in->npods++] = &stand_in->last;
-	return end->made = stand_in;
+	return end->scratch = stand_in;
 }
 
 /* Names the cluster policy's rule that decided, or returns NULL if none did. */
@@ -412,13 +420,15 @@ add_reasons(const struct connection *connection, json_t *reasons)
 }
 
 /*
- * Evaluates a connection with or without the file's policies. "reasons" may be
- * NULL; it gets IsolatedBy with the file, and DecidedBy without the file.
+ * Evaluates a sample with the current policies or, if "with_file" is set, with
+ * those of the dry run. Unless "reasons" is NULL, adds to it the deciding rules
+ * in the first case, and the refusing policies in the second.
  */
-static enum passage
-passes(const struct evaluator *evaluator, const struct sample *sample,
+static enum sample_verdict
+evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
     bool with_file, json_t *reasons)
 {
+	/* A placeholder: the verdict only asks whether a pod has an address. */
 	static struct address claimed;
 	const struct cluster *cluster = evaluator->flows->cluster;
 	const struct flow *flow = sample->flow;
@@ -431,7 +441,7 @@ passes(const struct evaluator *evaluator, const struct sample *sample,
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		struct conn_end *conn_end =
 		    i == INGRESS ? &connection.server : &connection.client;
-		struct stand_in *stand_in = flow->ends[i]->made;
+		struct stand_in *stand_in = flow->ends[i]->scratch;
 		const enum end_kind kind = flow->ends[i]->kind;
 
 		pods[i] = *sample->pods[i];
@@ -475,19 +485,20 @@ static void
 try_sample(const struct evaluator *evaluator, const struct sample *sample,
     struct tally *tally)
 {
-	const enum passage now = passes(evaluator, sample, false, NULL);
-	enum passage then;
+	const enum sample_verdict before =
+	    evaluate_sample(evaluator, sample, false, NULL);
+	enum sample_verdict after;
 
 	tally->evaluated++;
-	if (now == REFUSED)
+	if (before == REFUSED)
 		return;
 	tally->passing++;
-	then = passes(evaluator, sample, true,
+	after = evaluate_sample(evaluator, sample, true,
 	    json_object_size(tally->reasons) == 0 ? tally->reasons : NULL);
-	tally->broken += then == REFUSED;
+	tally->broken += after == REFUSED;
 	/* No NetworkPolicy can refuse what the tier Admin accepts. */
-	tally->named +=
-	    then == BY_NAME && (now == PASSES || evaluator->dry_run->has_tiers);
+	tally->named += after == BY_NAME &&
+	    (before == PASSES || evaluator->dry_run->has_tiers);
 }
 
 /* Returns the next higher port that a policy may treat differently. */
@@ -546,7 +557,7 @@ next_addr(const struct evaluator *evaluator, struct sample *sample)
  * rather than one that merely lies within the flow's ranges.
  */
 static bool
-seen_breaks(const struct evaluator *evaluator, struct sample sample)
+observed_breaks(const struct evaluator *evaluator, struct sample sample)
 {
 	const struct flow *flow = sample.flow;
 	struct tally tally = {0};
@@ -594,8 +605,8 @@ try_pods(
 		return OUTCOME_UNCERTAIN;
 	if (tally->broken == tally->passing)
 		return OUTCOME_BREAKS;
-	return seen_breaks(evaluator, last) ? OUTCOME_BREAKS_SOME
-					    : OUTCOME_UNCERTAIN;
+	return observed_breaks(evaluator, last) ? OUTCOME_BREAKS_SOME
+						: OUTCOME_UNCERTAIN;
 }
 
 /* Chooses the pair of pods with this number. Returns false after the last. */
@@ -603,7 +614,8 @@ static bool
 choose_pods(struct sample *sample, size_t number)
 {
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct stand_in *stand_in = sample->flow->ends[i]->made;
+		const struct stand_in *stand_in =
+		    sample->flow->ends[i]->scratch;
 
 		sample->pods[i] = stand_in->pods[number % stand_in->npods];
 		number /= stand_in->npods;
@@ -611,6 +623,7 @@ choose_pods(struct sample *sample, size_t number)
 	return number == 0;
 }
 
+/* Returns the flow's most recent connection, without its pods. */
 static struct sample
 last_sample(const struct flow *flow)
 {
@@ -627,35 +640,38 @@ evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
     json_t *deciders)
 {
 	struct sample sample = last_sample(flow);
-	enum passage passage = REFUSED;
+	enum sample_verdict sample_verdict = REFUSED;
 
-	for (size_t i = 0; passage == REFUSED && choose_pods(&sample, i); i++) {
+	for (size_t i = 0; sample_verdict == REFUSED && choose_pods(&sample, i);
+	    i++) {
 		json_object_clear(deciders);
-		passage = passes(evaluator, &sample, false, deciders);
+		sample_verdict =
+		    evaluate_sample(evaluator, &sample, false, deciders);
 	}
-	return passage == REFUSED ? OUTCOME_REFUSED_NOW
-	    : passage == PASSES   ? OUTCOME_PASSES
-				  : OUTCOME_UNCERTAIN;
+	return sample_verdict == REFUSED ? OUTCOME_REFUSED_NOW
+	    : sample_verdict == PASSES   ? OUTCOME_PASSES
+					 : OUTCOME_UNCERTAIN;
 }
 
 enum outcome
 evaluate_dry_run(
     const struct evaluator *evaluator, const struct flow *flow, json_t *reasons)
 {
-	const struct stand_in *client = flow->ends[EGRESS]->made,
-			      *server = flow->ends[INGRESS]->made;
+	const struct stand_in *client = flow->ends[EGRESS]->scratch,
+			      *server = flow->ends[INGRESS]->scratch;
 	enum outcome worst = client->more || server->more ? OUTCOME_UNCERTAIN
 							  : OUTCOME_REFUSED_NOW;
 	struct sample sample = last_sample(flow);
 	struct tally tally = {.reasons = reasons};
-	bool spared = false;
+	bool any_passes = false;
 
 	for (size_t i = 0; choose_pods(&sample, i); i++) {
 		const enum outcome outcome =
 		    try_pods(evaluator, sample, &tally);
 
-		spared |= outcome == OUTCOME_PASSES;
+		any_passes |= outcome == OUTCOME_PASSES;
 		worst = outcome > worst ? outcome : worst;
 	}
-	return worst == OUTCOME_BREAKS && spared ? OUTCOME_BREAKS_SOME : worst;
+	return worst == OUTCOME_BREAKS && any_passes ? OUTCOME_BREAKS_SOME
+						     : worst;
 }

@@ -13,9 +13,11 @@
 /* most pods of a workload that policies may treat differently */
 #define EVALUATOR_PODS_MAX 16
 
-/* The pods that represent an end of a flow. The end's "made" points to this. */
+/*
+ * The pods that represent an end of a flow. The end's "scratch" points to this.
+ */
 struct stand_in {
-	json_t *shown;
+	json_t *shown; /* the end as users see it */
 	struct ipaddr addr; /* address of a node */
 	/*
 	 * the running pods that policies treat differently, or only "last" if
@@ -23,9 +25,10 @@ struct stand_in {
 	 */
 	const struct pod *pods[EVALUATOR_PODS_MAX];
 	size_t npods;
-	bool more; /* there are more pods that differ */
+	bool more; /* more than EVALUATOR_PODS_MAX pods differ */
 	struct pod last; /* the workload's last pod in the record */
-	struct namespace namespaces[2]; /* without and with the file */
+	/* [0] as it is now, [1] with the dry run's policies */
+	struct namespace namespaces[2];
 	struct stand_in *next;
 };
 
@@ -37,9 +40,9 @@ struct evaluator {
 	uint64_t *texts; /* pointers to the keys and values in selectors */
 	/* the first port of each range, and the port after its end */
 	uint32_t *ports;
-	struct ipaddr *addrs; /* the same for addresses */
+	struct ipaddr *addrs; /* likewise, the boundaries of address ranges */
 	size_t ntexts, nports, naddrs;
-	bool failed;
+	bool failed; /* an array could not grow */
 };
 
 enum outcome {
@@ -58,11 +61,15 @@ void evaluator_end(struct evaluator *evaluator);
 struct stand_in *evaluator_stand_in(
     struct evaluator *evaluator, struct end *end);
 /*
- * These two need the stand-ins of the flow's ends. evaluate_present() returns
- * OUTCOME_PASSES if the current policies allow the flow's last connection
- * between any pods of its ends, or OUTCOME_UNCERTAIN if that depends on
- * domainNames. It fills in DecidedBy unless "deciders" is NULL.
- * evaluate_dry_run() fills in IsolatedBy if the flow breaks.
+ * Both functions require evaluator_stand_in() for the flow's two ends.
+ *
+ * evaluate_present() returns OUTCOME_PASSES if the current policies allow the
+ * flow's last connection between any pods of its ends, or OUTCOME_UNCERTAIN if
+ * that depends on domainNames. Unless "deciders" is NULL, it adds the deciding
+ * rules there, for the JSON member DecidedBy.
+ *
+ * evaluate_dry_run() adds the refusing policies to "reasons" if the flow
+ * breaks, for the JSON member IsolatedBy.
  */
 enum outcome evaluate_present(const struct evaluator *evaluator,
     const struct flow *flow, json_t *deciders);

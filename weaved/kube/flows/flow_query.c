@@ -12,44 +12,47 @@
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
-#define NAMES_MAX 32 /* most entries in the lists of Selects and Doubts */
+#define NAMES_MAX 32 /* most entries in the JSON lists Selects and Doubts */
 
 struct query {
 	struct flows *flows;
 	struct dry_run *dry_run; /* NULL if the flows are only listed */
 	struct evaluator evaluator;
 	int64_t now;
-	uint64_t until; /* ms */
+	uint64_t deadline; /* CLOCK_MONOTONIC, ms */
 	FILE *out;
-	json_int_t passing, uncertain, omitted;
+	json_int_t passing, uncertain, omitted; /* numbers of flows */
 	/* the file's namespaces, each with its number of flows that pass now */
 	json_t *namespaces;
 	json_t *uncertain_flows, *from_own_node;
 	size_t bytes; /* approximate length of from_own_node */
 };
 
-/* One of the file's policies; the other pointer is NULL. */
-struct selecting {
+/*
+ * A policy of the file, and what it selects. Either "policy" or "tiered" is
+ * set.
+ */
+struct selection {
 	const struct policy *policy;
 	const struct tiered *tiered;
 	json_t *names; /* its keys are the selected workloads */
 };
 
 static void print_line(json_t *, FILE *);
-static bool is_late(const struct query *);
-static bool concerns(const struct query *, const char *);
+static bool past_deadline(const struct query *);
+static bool affects_namespace(const struct query *, const char *);
 static json_t *show_addresses(const struct query *, const struct flow *);
 static json_t *show_end(const struct query *, const struct flow *, int);
 static json_t *show_flow(const struct query *, const struct flow *, bool);
 static void list_flow(struct query *, const struct flow *);
 static void try_flow(struct query *, const struct flow *);
-static bool selects(const struct selecting *, const struct pod *);
-static void select_running(struct selecting *, struct namespace *);
+static bool selects(const struct selection *, const struct pod *);
+static void select_running(struct selection *, struct namespace *);
 static json_t *list_selected(struct query *, const char *, const json_t *);
 static json_t *list_selects(struct query *);
 static void add_losses(const struct query *, json_t *);
 static json_t *summary(struct query *);
-static void visit(struct query *, const struct flow *);
+static void visit_flow(struct query *, const struct flow *);
 static void answer(struct flows *, struct dry_run *, int64_t, FILE *);
 
 /* Prints the object as one line, and frees it. */
@@ -62,13 +65,17 @@ print_line(json_t *object, FILE *out)
 }
 
 static bool
-is_late(const struct query *query)
+past_deadline(const struct query *query)
 {
-	return clock_ms(CLOCK_MONOTONIC) > query->until;
+	return clock_ms(CLOCK_MONOTONIC) > query->deadline;
 }
 
+/*
+ * Returns true if the query is about this namespace's flows. A list is about
+ * all.
+ */
 static bool
-concerns(const struct query *query, const char *namespace)
+affects_namespace(const struct query *query, const char *namespace)
 {
 	return query->dry_run == NULL || query->dry_run->has_tiers ||
 	    json_object_get(query->namespaces, namespace) != NULL;
@@ -115,7 +122,7 @@ show_addresses(const struct query *query, const struct flow *flow)
 static json_t *
 show_end(const struct query *query, const struct flow *flow, int side)
 {
-	const struct stand_in *stand_in = flow->ends[side]->made;
+	const struct stand_in *stand_in = flow->ends[side]->scratch;
 
 	if (flow->ends[side]->kind == END_ADDRESSES &&
 	    flow->is.zone != ZONE_ANY)
@@ -157,6 +164,9 @@ list_flow(struct query *query, const struct flow *flow)
 	print_line(line, query->out);
 }
 
+/*
+ * Evaluates a flow with the dry run's policies, and prints it if they break it.
+ */
 static void
 try_flow(struct query *query, const struct flow *flow)
 {
@@ -165,7 +175,8 @@ try_flow(struct query *query, const struct flow *flow)
 	json_t *reasons = json_object(), *line, *count;
 	enum outcome outcome = OUTCOME_REFUSED_NOW;
 
-	if (concerns(query, client) || concerns(query, server))
+	if (affects_namespace(query, client) ||
+	    affects_namespace(query, server))
 		outcome = evaluate_dry_run(&query->evaluator, flow, reasons);
 	else if (evaluate_present(&query->evaluator, flow, NULL) !=
 	    OUTCOME_REFUSED_NOW)
@@ -191,19 +202,19 @@ try_flow(struct query *query, const struct flow *flow)
 }
 
 static bool
-selects(const struct selecting *it, const struct pod *pod)
+selects(const struct selection *selection, const struct pod *pod)
 {
-	if (json_object_size(it->names) == NAMES_MAX)
+	if (json_object_size(selection->names) == NAMES_MAX)
 		return false;
-	if (it->tiered != NULL)
-		return peers_have(it->tiered->spec.maybe, pod);
-	return pod->namespace->name == it->policy->namespace->name &&
-	    (policy_isolates(it->policy, pod, INGRESS) ||
-		policy_isolates(it->policy, pod, EGRESS));
+	if (selection->tiered != NULL)
+		return peers_have(selection->tiered->spec.maybe, pod);
+	return pod->namespace->name == selection->policy->namespace->name &&
+	    (policy_isolates(selection->policy, pod, INGRESS) ||
+		policy_isolates(selection->policy, pod, EGRESS));
 }
 
 static void
-select_running(struct selecting *it, struct namespace *namespace)
+select_running(struct selection *selection, struct namespace *namespace)
 {
 	const struct intern *last = NULL;
 	struct pod *pod;
@@ -211,11 +222,11 @@ select_running(struct selecting *it, struct namespace *namespace)
 
 	RB_FOREACH(pod, pod_tree, &namespace->pods) {
 		if (pod->host_network || (last != NULL && pod->owner == last) ||
-		    !selects(it, pod))
+		    !selects(selection, pod))
 			continue;
 		last = pod->owner;
 		shown = workload_describe(pod);
-		json_object_set(it->names,
+		json_object_set(selection->names,
 		    json_string_value(json_object_get(shown, "Name")),
 		    json_true());
 		json_decref(shown);
@@ -226,42 +237,44 @@ select_running(struct selecting *it, struct namespace *namespace)
 static json_t *
 list_selected(struct query *query, const char *key, const json_t *object)
 {
-	struct selecting it = {.names = json_object()};
+	struct selection selection = {.names = json_object()};
 	json_t *list = json_array(), *value;
 	struct namespace *namespace;
 	struct policy *policy;
 	const char *name;
 
 	if ((name = strchr(key, '/')) == NULL) {
-		TAILQ_FOREACH(it.tiered, &query->dry_run->cluster.tiers, entry)
-			if (strcmp(it.tiered->name, key) == 0)
+		TAILQ_FOREACH(
+		    selection.tiered, &query->dry_run->cluster.tiers, entry)
+			if (strcmp(selection.tiered->name, key) == 0)
 				break;
 		RB_FOREACH(namespace, namespace_tree,
 		    &query->flows->cluster->namespaces)
-			select_running(&it, namespace);
+			select_running(&selection, namespace);
 	} else {
 		namespace = dry_run_namespace(
 		    query->dry_run, object_name(object, "namespace"));
 		RB_FOREACH(policy, policy_tree, &namespace->policies)
 			if (strcmp(policy->name, name + 1) == 0)
-				it.policy = policy;
-		select_running(&it, namespace);
+				selection.policy = policy;
+		select_running(&selection, namespace);
 	}
 	for (const struct stand_in *stand_in = query->evaluator.stand_ins;
 	    stand_in != NULL; stand_in = stand_in->next)
 		if (stand_in->pods[0] == &stand_in->last &&
 		    json_object_get(stand_in->shown, "Namespace") != NULL &&
-		    selects(&it, &stand_in->last))
-			json_object_set(it.names,
+		    selects(&selection, &stand_in->last))
+			json_object_set(selection.names,
 			    json_string_value(
 				json_object_get(stand_in->shown, "Name")),
 			    json_true());
-	json_object_foreach(it.names, name, value)
+	json_object_foreach(selection.names, name, value)
 		json_array_append_new(list, json_string(name));
-	json_decref(it.names);
+	json_decref(selection.names);
 	return list;
 }
 
+/* Returns the workloads that each policy of the file selects. */
 static json_t *
 list_selects(struct query *query)
 {
@@ -270,7 +283,7 @@ list_selects(struct query *query)
 	const char *key;
 
 	json_object_foreach(query->dry_run->policies, key, object)
-		if (is_late(query))
+		if (past_deadline(query))
 			query->omitted++;
 		else if (!dry_run_deletes(object))
 			json_object_set_new(
@@ -278,7 +291,7 @@ list_selects(struct query *query)
 	return all;
 }
 
-/* Adds the losses that concern the question, and their sum. */
+/* Adds to the summary what the record has lost in the affected namespaces. */
 static void
 add_losses(const struct query *query, json_t *summary)
 {
@@ -293,7 +306,8 @@ add_losses(const struct query *query, json_t *summary)
 		namespaces = json_object_get(loss, "Namespaces");
 		counts = json_array_size(namespaces) == 0;
 		json_array_foreach(namespaces, i, namespace)
-			counts |= concerns(query, json_string_value(namespace));
+			counts |= affects_namespace(
+			    query, json_string_value(namespace));
 		if (!counts)
 			continue;
 		ago = query->now -
@@ -311,6 +325,7 @@ add_losses(const struct query *query, json_t *summary)
 	json_object_set_new(summary, "Losses", list);
 }
 
+/* Returns the last line of the answer. */
 static json_t *
 summary(struct query *query)
 {
@@ -330,8 +345,8 @@ summary(struct query *query)
 			const char *namespace =
 			    flows_awaits(flows, &flows->waiting[i]);
 
-			waiting +=
-			    namespace != NULL && concerns(query, namespace);
+			waiting += namespace != NULL &&
+			    affects_namespace(query, namespace);
 		}
 		more = json_pack("{s:o, s:O, s:I, s:I}", "Selects", selected,
 		    "Doubts", query->uncertain_flows, "Waiting", waiting,
@@ -363,10 +378,10 @@ flow_query_fail(const char *error, FILE *out)
  * from that node are listed separately.
  */
 static void
-visit(struct query *query, const struct flow *flow)
+visit_flow(struct query *query, const struct flow *flow)
 {
 	if ((size_t)ftell(query->out) + query->bytes > FLOW_QUERY_BYTES_MAX ||
-	    is_late(query) ||
+	    past_deadline(query) ||
 	    evaluator_stand_in(&query->evaluator, flow->ends[EGRESS]) == NULL ||
 	    evaluator_stand_in(&query->evaluator, flow->ends[INGRESS]) ==
 		NULL) {
@@ -397,7 +412,7 @@ answer(struct flows *flows, struct dry_run *dry_run, int64_t now, FILE *out)
 		    json_integer(0));
 	if (evaluator_begin(&query.evaluator, flows, dry_run)) {
 		RB_FOREACH(flow, flow_tree, &flows->all)
-			visit(&query, flow);
+			visit_flow(&query, flow);
 		print_line(summary(&query), out);
 	} else
 		flow_query_fail("no memory", out);

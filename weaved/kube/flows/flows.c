@@ -15,13 +15,13 @@
 static int end_compare(const struct end *, const struct end *);
 static int group_compare(const struct flow *, const struct flow *);
 static int flow_compare(const struct flow *, const struct flow *);
-static char *dump(const json_t *);
+static char *dump_limited(const json_t *);
 static char *end_key(const json_t *);
 static size_t end_size(const struct end *);
 static void end_clear(struct end *);
 static void keep_shared_labels(struct end *, json_t *, const struct end *);
 static const char *quota_namespace(const struct flow *);
-static bool count(struct flows *, const struct flow *, int, json_int_t);
+static bool charge_quota(struct flows *, const struct flow *, int, json_int_t);
 static void lose_flow(struct flows *, const struct flow *);
 static struct flow *in_group(struct flow *, const struct flow *);
 static struct flow *group_first(struct flows *, const struct flow *);
@@ -101,7 +101,7 @@ flows_free(struct flows *flows)
 
 /* Returns NULL if the object's text is too long. */
 static char *
-dump(const json_t *object)
+dump_limited(const json_t *object)
 {
 	char *text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
 
@@ -123,7 +123,7 @@ end_key(const json_t *shown)
 		kind, kind == NULL ? json_object_get(shown, "Labels") : NULL,
 		json_object_get(shown, "Namespace"),
 		json_object_get(shown, "Address"));
-	char *text = dump(key);
+	char *text = dump_limited(key);
 
 	json_decref(key);
 	return text;
@@ -143,6 +143,7 @@ end_clear(struct end *end)
 	free(end->pod);
 }
 
+/* Reduces the end's labels to those that it shares with the known end. */
 static void
 keep_shared_labels(struct end *end, json_t *shown, const struct end *known)
 {
@@ -151,7 +152,7 @@ keep_shared_labels(struct end *end, json_t *shown, const struct end *known)
 	workload_keep_shared(shown, before);
 	json_decref(before);
 	free(end->shown);
-	end->shown = dump(shown);
+	end->shown = dump_limited(shown);
 }
 
 struct end *
@@ -163,9 +164,9 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 		: json_object_get(shown, "Node") != NULL ? END_NODE
 							 : END_ADDRESSES,
 	    .key = end_key(shown),
-	    .shown = dump(shown),
-	    .pod = pod != NULL ? dump(pod) : strdup("{}")};
-	struct end *end = NULL, old = {0};
+	    .shown = dump_limited(shown),
+	    .pod = pod != NULL ? dump_limited(pod) : strdup("{}")};
+	struct end *end = NULL, unused = {0};
 
 	strlcpy(new.namespace, namespace != NULL ? namespace : "",
 	    sizeof(new.namespace));
@@ -177,14 +178,14 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 	json_decref(pod);
 	if (new.key == NULL || new.shown == NULL || new.pod == NULL ||
 	    flows->bytes + end_size(&new) > ENDS_MAX) {
-		old = new;
+		unused = new;
 	} else if (end != NULL) {
 		if (strcmp(end->shown, new.shown) != 0) {
 			end->changed = true;
 			flows->changes++;
 		}
 		flows->bytes += end_size(&new) - end_size(end);
-		old = *end;
+		unused = *end;
 		end->key = new.key;
 		end->shown = new.shown;
 		end->pod = new.pod;
@@ -193,8 +194,8 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 		flows->bytes += end_size(end);
 		RB_INSERT(end_tree, &flows->ends, end);
 	} else
-		old = new;
-	end_clear(&old);
+		unused = new;
+	end_clear(&unused);
 	if (end != NULL)
 		end->refs++;
 	return end;
@@ -264,16 +265,17 @@ quota_namespace(const struct flow *flow)
 
 /*
  * Adds n to the flow count of the namespace that causes this flow. Does nothing
- * and returns false if the count would exceed "most".
+ * and returns false if the count would exceed "limit".
  */
 static bool
-count(struct flows *flows, const struct flow *flow, int n, json_int_t most)
+charge_quota(
+    struct flows *flows, const struct flow *flow, int n, json_int_t limit)
 {
 	const char *namespace = quota_namespace(flow);
 	const json_int_t used =
 	    json_integer_value(json_object_get(flows->used, namespace)) + n;
 
-	return used <= most &&
+	return used <= limit &&
 	    (used == 0 ? json_object_del(flows->used, namespace)
 		       : json_object_set_new_nocheck(
 			     flows->used, namespace, json_integer(used))) == 0;
@@ -286,17 +288,17 @@ count(struct flows *flows, const struct flow *flow, int n, json_int_t most)
 static void
 lose_flow(struct flows *flows, const struct flow *flow)
 {
-	const struct end *most = NULL;
+	const struct end *busiest = NULL;
 	struct end *end;
 	json_t *shown;
 
 	RB_FOREACH(end, end_tree, &flows->ends)
 		if (end->kind == END_WORKLOAD &&
-		    (most == NULL || end->refs > most->refs) &&
+		    (busiest == NULL || end->refs > busiest->refs) &&
 		    (flows->n >= FLOWS_MAX ||
 			strcmp(end->namespace, quota_namespace(flow)) == 0))
-			most = end;
-	shown = most != NULL ? json_loads(most->shown, 0, NULL) : NULL;
+			busiest = end;
+	shown = busiest != NULL ? json_loads(busiest->shown, 0, NULL) : NULL;
 	flows_lose(flows, 1, flow->ends[EGRESS]->namespace,
 	    flow->ends[INGRESS]->namespace,
 	    shown != NULL ? json_string_value(json_object_get(shown, "Name"))
@@ -327,12 +329,15 @@ flow_free(struct flows *flows, struct flow *flow)
 {
 	RB_REMOVE(flow_tree, &flows->all, flow);
 	flows->n--;
-	count(flows, flow, -1, FLOWS_EACH_MAX);
+	charge_quota(flows, flow, -1, FLOWS_EACH_MAX);
 	flows_drop(flows, flow->ends[EGRESS]);
 	flows_drop(flows, flow->ends[INGRESS]);
 	free(flow);
 }
 
+/*
+ * Merges the times of "like" into the flow, and its last connection if newer.
+ */
 static void
 renew(struct flow *flow, const struct flow *like)
 {
@@ -410,12 +415,15 @@ closest(struct flow *flow, size_t n)
 	return best;
 }
 
-/* Returns a flow of the group to fold with the next one, or NULL. */
+/*
+ * If the group exceeds a limit, returns the flow to fold with its successor;
+ * otherwise NULL. Refused flows have half the limits.
+ */
 static struct flow *
 fold_candidate(struct flows *flows, const struct flow *like)
 {
 	struct flow *first = group_first(flows, like), *same = first;
-	const size_t part = like->is.passed ? 1 : 2;
+	const size_t divisor = like->is.passed ? 1 : 2;
 	size_t n = 0, nsame = 0;
 
 	for (struct flow *flow = first; flow != NULL; flow = GROUP_NEXT(flow)) {
@@ -423,11 +431,11 @@ fold_candidate(struct flows *flows, const struct flow *like)
 			same = flow;
 			nsame = 0;
 		}
-		if (++nsame > FLOWS_ADDRESSES_MAX / part)
+		if (++nsame > FLOWS_ADDRESSES_MAX / divisor)
 			return closest(same, nsame);
 		n++;
 	}
-	return n > FLOWS_GROUP_MAX / part ? closest(first, n) : NULL;
+	return n > FLOWS_GROUP_MAX / divisor ? closest(first, n) : NULL;
 }
 
 /*
@@ -438,19 +446,19 @@ fold_candidate(struct flows *flows, const struct flow *like)
 static bool
 merge_opposite_verdict(struct flows *flows, struct flow *like)
 {
-	struct flow key = *like, *addr6;
+	struct flow key = *like, *opposite;
 
 	key.is.passed = !like->is.passed;
-	if ((addr6 = RB_FIND(flow_tree, &flows->all, &key)) == NULL ||
-	    addr6->end_port != like->end_port ||
-	    !ipaddr_equal(addr6->addr_range.high, like->addr_range.high))
+	if ((opposite = RB_FIND(flow_tree, &flows->all, &key)) == NULL ||
+	    opposite->end_port != like->end_port ||
+	    !ipaddr_equal(opposite->addr_range.high, like->addr_range.high))
 		return false;
-	if (addr6->is.passed) {
-		renew(addr6, like);
+	if (opposite->is.passed) {
+		renew(opposite, like);
 		return true;
 	}
-	renew(like, addr6);
-	flow_free(flows, addr6);
+	renew(like, opposite);
+	flow_free(flows, opposite);
 	return false;
 }
 
@@ -461,7 +469,7 @@ merge_opposite_verdict(struct flows *flows, struct flow *like)
 void
 flows_put(struct flows *flows, const struct flow *given, bool fold)
 {
-	const int part = given->is.passed ? 1 : 2;
+	const int divisor = given->is.passed ? 1 : 2;
 	struct flow like = *given, *flow, *next, gone;
 
 	if (merge_opposite_verdict(flows, &like))
@@ -477,9 +485,9 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 		widen(flows, flow, &like);
 		return;
 	}
-	if (flows->n >= (size_t)(FLOWS_MAX / part) ||
+	if (flows->n >= (size_t)(FLOWS_MAX / divisor) ||
 	    (flow = malloc(sizeof(*flow))) == NULL ||
-	    !count(flows, &like, 1, FLOWS_EACH_MAX / part)) {
+	    !charge_quota(flows, &like, 1, FLOWS_EACH_MAX / divisor)) {
 		free(flow);
 		if (like.is.passed)
 			lose_flow(flows, &like);

@@ -19,12 +19,12 @@
 #include "weaved/shared/policy.h"
 
 #define FLOWS_MAX 16384
-#define FLOWS_EACH_MAX 4096 /* flows that the pods of one namespace cause */
+#define FLOWS_EACH_MAX 4096 /* most flows charged to one namespace */
 /* Beyond these limits, flows are folded. A group is defined in struct flow. */
 #define FLOWS_GROUP_MAX 64
 #define FLOWS_ADDRESSES_MAX 16 /* flows of a group with the same port */
 #define FLOWS_KEEP_SECONDS (8 * 86400) /* long enough for weekly jobs */
-#define FLOWS_ENDED_MAX 1024
+#define FLOWS_ENDED_MAX 1024 /* deleted pods whose addresses are remembered */
 /* how long a connection waits for the API server to list a pod at its ends */
 #define FLOWS_WAIT_SECONDS 60
 
@@ -43,8 +43,8 @@ struct end {
 	char *shown; /* the JSON object that users see */
 	char *pod; /* JSON: workload_sample() of the last pod */
 	char namespace[64]; /* empty unless the end is a workload */
-	bool changed; /* "shown" has, since flows_save() */
-	void *made; /* scratch pointer for code that walks the flows */
+	bool changed; /* "shown" has changed since flows_save() */
+	void *scratch; /* scratch pointer for code that walks the flows */
 };
 
 enum flow_delta {
@@ -73,8 +73,8 @@ struct flow {
 	/* the last connection */
 	struct ipaddr last_addrs[DIRECTIONS];
 	uint16_t last_port;
-	int64_t first, last;
-	enum flow_delta delta; /* since flows_save() */
+	int64_t first, last; /* when the flow was first and last seen */
+	enum flow_delta delta; /* what has changed since flows_save() */
 };
 
 /* A connection that waits until the pods at its ends are known. */
@@ -133,8 +133,12 @@ void flows_free(struct flows *flows);
  * "pod" may be NULL. Returns NULL if a limit is reached.
  */
 struct end *flows_end(struct flows *flows, json_t *shown, json_t *pod);
+/* Releases a reference from flows_end(). "end" may be NULL. */
 void flows_drop(struct flows *flows, struct end *end);
-/* Adds the flow, or renews one that covers it. Counts a loss if it fails. */
+/*
+ * Adds the flow, or renews one that covers it. With "fold", also merges flows
+ * of its group that exceed the limits. Counts a loss if the record is full.
+ */
 void flows_put(struct flows *flows, const struct flow *flow, bool fold);
 /*
  * Counts n lost packets or connections. The namespaces and the culprit may be
@@ -170,7 +174,8 @@ void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
 
 /*
  * flows_file.c: writes the flows that have at least this delta as a record, in
- * lines of JSON. FLOW_SAVED writes all; other records must follow that one.
+ * lines of JSON. FLOW_SAVED writes a full snapshot; the other values write
+ * increments, which must follow a snapshot.
  */
 void flows_save(struct flows *flows, enum flow_delta least, FILE *file);
 

@@ -42,11 +42,12 @@ struct reader {
 	struct flows *flows;
 	const char *text;
 	size_t len;
-	int64_t now; /* 0 unless the record is another node's */
+	/* the current time if we adopt another node's record; 0 for our own */
+	int64_t now;
 	struct loaded_end *ends;
 	size_t nends;
-	unsigned records; /* that were read */
-	json_t *losses; /* the last value of each */
+	unsigned records; /* number of records read so far */
+	json_t *losses; /* for each key, the loss in the latest record */
 };
 
 static void save_flow(const struct flow *, FILE *);
@@ -73,8 +74,8 @@ save_flow(const struct flow *flow, FILE *file)
 
 	fprintf(file,
 	    "[%zu,%zu,%d,%d,%d,%d,%d,%lld,%lld,\"%s\",\"%s\",%d,%d,%d,\"%s\",\"%s\"]\n",
-	    (size_t)flow->ends[EGRESS]->made - 1,
-	    (size_t)flow->ends[INGRESS]->made - 1, flow->is.further[EGRESS],
+	    (size_t)flow->ends[EGRESS]->scratch - 1,
+	    (size_t)flow->ends[INGRESS]->scratch - 1, flow->is.further[EGRESS],
 	    flow->is.further[INGRESS], flow->is.protocol, flow->port,
 	    flow->is.passed, (long long)flow->first, (long long)flow->last,
 	    ipaddr_format(flow->last_addrs[EGRESS], texts[0]),
@@ -84,7 +85,10 @@ save_flow(const struct flow *flow, FILE *file)
 	    addr_ranges ? ipaddr_format(flow->addr_range.high, texts[3]) : "");
 }
 
-/* Any flow can carry a changed end. */
+/*
+ * Returns true if the flow must be written. Ends are written only with their
+ * flows, so a changed end counts, too.
+ */
 static bool
 has_delta(const struct flow *flow, enum flow_delta least)
 {
@@ -92,7 +96,10 @@ has_delta(const struct flow *flow, enum flow_delta least)
 	    flow->ends[INGRESS]->changed;
 }
 
-/* Each end's "made" becomes its number plus 1, or 0 if it is not needed. */
+/*
+ * Writes one record. Sets each end's "scratch" to its number in the record plus
+ * 1, or to NULL if no written flow uses it.
+ */
 static void
 save_record(
     struct flows *flows, enum flow_delta least, json_t *losses, FILE *file)
@@ -105,14 +112,14 @@ save_record(
 	uintptr_t n = 0;
 
 	RB_FOREACH(end, end_tree, &flows->ends)
-		end->made = NULL;
+		end->scratch = NULL;
 	RB_FOREACH(flow, flow_tree, &flows->all)
 		if (has_delta(flow, least))
-			flow->ends[EGRESS]->made = flow->ends[INGRESS]->made =
-			    flow;
+			flow->ends[EGRESS]->scratch =
+			    flow->ends[INGRESS]->scratch = flow;
 	RB_FOREACH(end, end_tree, &flows->ends)
-		if (end->made != NULL)
-			end->made = (void *)++n;
+		if (end->scratch != NULL)
+			end->scratch = (void *)++n;
 	json_object_foreach(flows->losses, key, loss) {
 		lost += json_integer_value(json_object_get(loss, "Lost"));
 		lost_at = MAX(
@@ -125,7 +132,7 @@ save_record(
 	json_dumpf(losses, file, JSON_COMPACT);
 	fputs("}\n", file);
 	RB_FOREACH(end, end_tree, &flows->ends)
-		if (end->made != NULL)
+		if (end->scratch != NULL)
 			fprintf(file, "[%s,%s]\n", end->shown, end->pod);
 	RB_FOREACH(flow, flow_tree, &flows->all)
 		if (has_delta(flow, least))
@@ -248,7 +255,10 @@ load_header(struct reader *reader, json_t *line, json_int_t *nends)
 	    (lost > 0 && !take_time(reader, &lost_at)) || *nends < 0 ||
 	    *nends > ENDS_MAX)
 		return false;
-	/* Forget what the writer has, so that its later flows have room. */
+	/*
+	 * Expire the flows that the writer had expired, to make room for its
+	 * later ones.
+	 */
 	if (reader->now == 0 && reader->records > 0 && since > flows->since)
 		flows_expire(flows, since + FLOWS_KEEP_SECONDS);
 	flows->since = reader->now != 0 ? MIN(flows->since, since) : since;
@@ -312,42 +322,44 @@ load_addr_range(const struct reader *reader, struct flow *flow, bool single,
 static bool
 load_flow(struct reader *reader, json_t *line)
 {
-	int at[DIRECTIONS], further[DIRECTIONS], protocol, ports[3], passed,
-	    own_node;
+	int end_index[DIRECTIONS], further[DIRECTIONS], protocol, ports[3],
+	    passed, own_node;
 	const char *addrs[DIRECTIONS], *bounds[2] = {"", ""};
-	const bool older = json_array_size(line) == 11;
+	const bool version_03 = json_array_size(line) == 11;
 	json_int_t first, last;
 	struct flow flow = {0};
 	enum direction outside;
 
-	if (json_unpack(line, older ? "[iiiiiiiIIss]" : "[iiiiiiiIIssiiiss]",
-		&at[EGRESS], &at[INGRESS], &further[EGRESS], &further[INGRESS],
-		&protocol, &ports[0], &passed, &first, &last, &addrs[EGRESS],
-		&addrs[INGRESS], &ports[1], &ports[2], &own_node, &bounds[0],
-		&bounds[1]) == -1 ||
+	if (json_unpack(line,
+		version_03 ? "[iiiiiiiIIss]" : "[iiiiiiiIIssiiiss]",
+		&end_index[EGRESS], &end_index[INGRESS], &further[EGRESS],
+		&further[INGRESS], &protocol, &ports[0], &passed, &first, &last,
+		&addrs[EGRESS], &addrs[INGRESS], &ports[1], &ports[2],
+		&own_node, &bounds[0], &bounds[1]) == -1 ||
 	    !take_time(reader, &first) || !take_time(reader, &last))
 		return false;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		if ((size_t)at[i] >= reader->nends ||
+		if ((size_t)end_index[i] >= reader->nends ||
 		    !ipaddr_parse(addrs[i], &flow.last_addrs[i]))
 			return false;
-		flow.ends[i] = reader->ends[at[i]].end;
+		flow.ends[i] = reader->ends[end_index[i]].end;
 		flow.is.further[i] = further[i] != 0;
 	}
 	flow.is.protocol = (uint8_t)protocol;
 	flow.is.ipv6 = ipaddr_is_ipv6(flow.last_addrs[INGRESS]);
 	flow.is.passed = passed != 0;
-	flow.is.own_node =
-	    older ? reader->ends[at[INGRESS]].our_node : own_node != 0;
+	flow.is.own_node = version_03
+	    ? reader->ends[end_index[INGRESS]].our_node
+	    : own_node != 0;
 	flow.port = (uint16_t)ports[0];
-	flow.end_port = (uint16_t)ports[older ? 0 : 1];
-	flow.last_port = (uint16_t)ports[older ? 0 : 2];
+	flow.end_port = (uint16_t)ports[version_03 ? 0 : 1];
+	flow.last_port = (uint16_t)ports[version_03 ? 0 : 2];
 	flow.first = first;
 	flow.last = last;
 	if (flow.end_port < flow.port ||
 	    ((outside = flow_outside(&flow)) != DIRECTIONS &&
-		!load_addr_range(
-		    reader, &flow, reader->ends[at[outside]].address, bounds)))
+		!load_addr_range(reader, &flow,
+		    reader->ends[end_index[outside]].address, bounds)))
 		return false;
 	if (last >= reader->now - FLOWS_KEEP_SECONDS)
 		flows_put(reader->flows, &flow,
@@ -390,7 +402,11 @@ load_records(struct reader *reader)
 	return good;
 }
 
-/* A crash can cut or garble the last piece of our file. */
+/*
+ * Loads the records at the start of the text and, from our own file, those in
+ * our later pieces. Damage in a piece is no error, because a crash can cut or
+ * garble the last one.
+ */
 static bool
 load(struct reader *reader)
 {

@@ -16,17 +16,18 @@
 
 #define READ_MS 10000 /* interval for reading the kernel's table */
 /*
- * The kernel remembers a connection for a minute, also across a restart of
- * weaved.
+ * Interval for saving the record. A restart of weaved loses nothing, because
+ * the kernel remembers each connection for a minute.
  */
 #define SAVE_SECONDS 30
-#define QUESTIONS_MAX 4
+#define QUERIES_MAX 4
 
-struct question {
+/* A CTL_FLOWS request that waits for netcfg's latest connections. */
+struct query {
 	uint32_t id;
 	char *file; /* policies for a dry run, or NULL */
 	size_t len;
-	bool asked; /* netcfg was polled after this request arrived */
+	bool polled; /* netcfg was polled after this request arrived */
 };
 
 static struct {
@@ -35,35 +36,36 @@ static struct {
 	struct enforcer *enforcer;
 	const struct nodes *nodes;
 	struct flows *flows; /* NULL while the setting is off */
-	struct replicas *replicas; /* likewise */
+	struct replicas *replicas; /* NULL while "flows" is NULL */
 	struct evbuffer *saved; /* the parent's file; NULL until it has come */
 	struct event *timer;
 	bool connected;
-	bool asking; /* netcfg's answer is pending */
+	bool polling; /* netcfg's answer is pending */
 	bool stopped; /* netcfg knows that the setting is off */
-	bool saving;
+	bool saving; /* the parent has not confirmed the last write yet */
 	int64_t saved_at;
 	bool intact; /* the file has all that we have sent, so we may append */
 	struct log_problem unsaved;
-	struct question questions[QUESTIONS_MAX];
-	size_t nquestions;
-	/* the file that is being received */
-	struct question next;
-	uint32_t token;
-	bool stale; /* no part has come since the last tick */
+	struct query queries[QUERIES_MAX];
+	size_t nqueries;
+	/* the dry run's file that a client is sending in parts */
+	struct query upload;
+	uint32_t token; /* identifies that client's upload */
+	/* no part of the upload has come since the last tick */
+	bool upload_idle;
 } recorder;
 
-static void loaded(struct evbuffer *);
+static void on_file_loaded(struct evbuffer *);
 static void saved(const char *);
 static void save(int64_t);
 static replicas_send send_copy;
-static void begin(struct cluster *);
+static void start_record(struct cluster *);
 static void pod_ends(const struct pod *);
-static void follow_setting(void);
+static void apply_setting(void);
 static bool knows_pods(void);
-static void ask(void);
+static void poll_netcfg(void);
 static void tick(evutil_socket_t, short, void *);
-static void answer(struct question *, const char *);
+static void answer(struct query *, const char *);
 static void answer_all(const char *);
 static const char *take_part(const struct ctl_flows *);
 
@@ -73,7 +75,7 @@ recorder_init(struct pipe *const *control, void (*reconcile)(void))
 	recorder.reconcile = reconcile;
 	recorder.control = control;
 	recorder.timer = timer_new(child_base(), tick, NULL);
-	child_on_file(STATE_FILE_FLOWS, loaded, saved);
+	child_on_file(STATE_FILE_FLOWS, on_file_loaded, saved);
 }
 
 void
@@ -85,7 +87,7 @@ recorder_start(struct enforcer *enforcer, const struct nodes *nodes)
 }
 
 static void
-loaded(struct evbuffer *file)
+on_file_loaded(struct evbuffer *file)
 {
 	if ((recorder.saved = evbuffer_new()) == NULL ||
 	    evbuffer_add_buffer(recorder.saved, file) == -1)
@@ -113,15 +115,15 @@ save(int64_t now)
 	char *text = NULL;
 	size_t len = 0;
 	FILE *file = open_memstream(&text, &len);
-	bool anew;
+	bool rewrite;
 
 	if (file == NULL)
 		return;
-	anew = recorder.flows == NULL ||
+	rewrite = recorder.flows == NULL ||
 	    replicas_save(recorder.replicas, !recorder.intact, now, file);
 	recorder.intact = fclose(file) == 0;
-	if (recorder.intact && (anew || len > 0)) {
-		if (!anew)
+	if (recorder.intact && (rewrite || len > 0)) {
+		if (!rewrite)
 			child_send(IMSG_FILE_APPEND, STATE_FILE_FLOWS, NULL, 0);
 		child_save(STATE_FILE_FLOWS, (const uint8_t *)text, len);
 		recorder.saving = true;
@@ -166,7 +168,7 @@ recorder_handle_copy(void *arg, struct imsg *imsg)
 
 /* Makes the record, from the saved one if there is any. */
 static void
-begin(struct cluster *cluster)
+start_record(struct cluster *cluster)
 {
 	const struct subnet range = child_settings()->ipalloc_range;
 	const size_t len = evbuffer_get_length(recorder.saved);
@@ -191,7 +193,7 @@ begin(struct cluster *cluster)
 
 /* Applies the setting "flows". Turning it off deletes the record. */
 static void
-follow_setting(void)
+apply_setting(void)
 {
 	struct cluster *cluster = enforcer_cluster(recorder.enforcer);
 	const size_t len = evbuffer_get_length(recorder.saved);
@@ -205,9 +207,9 @@ follow_setting(void)
 		save(time(NULL));
 	}
 	if (on && recorder.flows == NULL)
-		begin(cluster);
+		start_record(cluster);
 	evbuffer_drain(recorder.saved, len);
-	cluster->unclaims = recorder.flows != NULL ? pod_ends : NULL;
+	cluster->on_unclaim = recorder.flows != NULL ? pod_ends : NULL;
 	if (cluster->wants_all != on) {
 		cluster->wants_all = on;
 		recorder.reconcile();
@@ -222,9 +224,9 @@ knows_pods(void)
 }
 
 static void
-ask(void)
+poll_netcfg(void)
 {
-	if (!recorder.connected || recorder.asking)
+	if (!recorder.connected || recorder.polling)
 		return;
 	if (recorder.flows == NULL) {
 		if (!recorder.stopped)
@@ -235,10 +237,10 @@ ask(void)
 	if (!knows_pods())
 		return;
 	netcfgpipe_send(POLICY_FLOW_LOG_REQUEST, NULL, 0);
-	recorder.asking = true;
+	recorder.polling = true;
 	recorder.stopped = false;
-	for (size_t i = 0; i < recorder.nquestions; i++)
-		recorder.questions[i].asked = true;
+	for (size_t i = 0; i < recorder.nqueries; i++)
+		recorder.queries[i].polled = true;
 }
 
 static void
@@ -248,16 +250,16 @@ tick(evutil_socket_t fd, short what, void *arg)
 
 	if (recorder.enforcer == NULL || recorder.saved == NULL)
 		return;
-	follow_setting();
+	apply_setting();
 	/* Begin to record as soon as the pods are known. */
 	event_after(recorder.timer,
 	    recorder.flows == NULL || knows_pods() ? READ_MS : READ_MS / 50);
-	ask();
-	if (recorder.stale) {
-		free(recorder.next.file);
-		recorder.next = (struct question){0};
+	poll_netcfg();
+	if (recorder.upload_idle) {
+		free(recorder.upload.file);
+		recorder.upload = (struct query){0};
 	}
-	recorder.stale = true;
+	recorder.upload_idle = true;
 	if (recorder.flows != NULL && !recorder.saving &&
 	    llabs(now - recorder.saved_at) >= SAVE_SECONDS)
 		save(now);
@@ -267,7 +269,7 @@ void
 recorder_connected(bool connected)
 {
 	recorder.connected = connected;
-	recorder.asking = recorder.stopped = false;
+	recorder.polling = recorder.stopped = false;
 	if (connected)
 		event_after(recorder.timer, 0);
 	else
@@ -293,7 +295,7 @@ recorder_recv(uint32_t type, const void *data)
 				    now);
 		return;
 	}
-	recorder.asking = false;
+	recorder.polling = false;
 	if (recorder.flows == NULL || !end->recording) {
 		if (recorder.flows != NULL)
 			flows_lose(recorder.flows, 1, "", "", "", now);
@@ -304,17 +306,17 @@ recorder_recv(uint32_t type, const void *data)
 	flows_retry(recorder.flows, now);
 	replicas_adopt(recorder.replicas, now);
 	replicas_tick(recorder.replicas, now);
-	for (size_t i = 0; i < recorder.nquestions; i++)
-		if (recorder.questions[i].asked)
-			answer(&recorder.questions[i], NULL);
+	for (size_t i = 0; i < recorder.nqueries; i++)
+		if (recorder.queries[i].polled)
+			answer(&recorder.queries[i], NULL);
 		else
-			recorder.questions[n++] = recorder.questions[i];
-	if ((recorder.nquestions = n) > 0)
-		ask();
+			recorder.queries[n++] = recorder.queries[i];
+	if ((recorder.nqueries = n) > 0)
+		poll_netcfg();
 }
 
 static void
-answer(struct question *question, const char *error)
+answer(struct query *query, const char *error)
 {
 	struct pipe *control = *recorder.control;
 	char *text = NULL;
@@ -327,8 +329,8 @@ answer(struct question *question, const char *error)
 	if (good && error != NULL)
 		flow_query_fail(error, out);
 	else if (good)
-		flow_query_run(recorder.flows, question->file, question->len,
-		    time(NULL), out);
+		flow_query_run(
+		    recorder.flows, query->file, query->len, time(NULL), out);
 	good = good && fclose(out) == 0;
 	for (size_t at = 0; good && at < len;
 	    at += sizeof(struct ctl_flows_text) - 1) {
@@ -336,46 +338,45 @@ answer(struct question *question, const char *error)
 
 		memcpy(
 		    row.text, text + at, MIN(len - at, sizeof(row.text) - 1));
-		pipe_row(
-		    control, question->id, CTL_FLOWS_TEXT, &row, sizeof(row));
+		pipe_row(control, query->id, CTL_FLOWS_TEXT, &row, sizeof(row));
 	}
 	if (control != NULL)
-		pipe_send(control, IMSG_END, question->id, -1,
+		pipe_send(control, IMSG_END, query->id, -1,
 		    good ? REASON(NONE) : REASON(NO_MEMORY),
 		    sizeof(struct reason));
 	free(text);
-	free(question->file);
+	free(query->file);
 }
 
 static void
 answer_all(const char *error)
 {
-	while (recorder.nquestions > 0)
-		answer(&recorder.questions[--recorder.nquestions], error);
+	while (recorder.nqueries > 0)
+		answer(&recorder.queries[--recorder.nqueries], error);
 }
 
 /* Appends a part of the dry run's file. Returns NULL, or an error message. */
 static const char *
 take_part(const struct ctl_flows *request)
 {
-	struct question *next = &recorder.next;
+	struct query *upload = &recorder.upload;
 
 	if (request->offset == 0) {
-		if (next->file == NULL &&
-		    (next->file = malloc(CTL_FLOWS_FILE_MAX)) == NULL)
+		if (upload->file == NULL &&
+		    (upload->file = malloc(CTL_FLOWS_FILE_MAX)) == NULL)
 			return "no memory";
-		next->len = 0;
+		upload->len = 0;
 		recorder.token = request->token;
 	}
-	if (next->file == NULL || request->token != recorder.token ||
-	    request->offset != next->len)
+	if (upload->file == NULL || request->token != recorder.token ||
+	    request->offset != upload->len)
 		return "another file is being tried; try again";
 	if (request->len > sizeof(request->data) ||
-	    next->len + request->len > CTL_FLOWS_FILE_MAX)
+	    upload->len + request->len > CTL_FLOWS_FILE_MAX)
 		return "the file is larger than 1 MiB";
-	memcpy(next->file + next->len, request->data, request->len);
-	next->len += request->len;
-	recorder.stale = false;
+	memcpy(upload->file + upload->len, request->data, request->len);
+	upload->len += request->len;
+	recorder.upload_idle = false;
 	return NULL;
 }
 
@@ -383,35 +384,35 @@ void
 recorder_handle_request(void *arg, struct imsg *imsg)
 {
 	const struct ctl_flows *request = imsg->data;
-	struct question question = {imsg->hdr.id};
+	struct query query = {imsg->hdr.id};
 	const char *error = NULL;
 
 	if (recorder.enforcer != NULL && recorder.saved != NULL)
-		follow_setting();
+		apply_setting();
 	if (recorder.enforcer == NULL || !child_settings()->flows)
 		error =
 		    "no flows are recorded; that needs the settings flows and expect-npc";
 	else if (recorder.flows == NULL || !recorder.connected || !knows_pods())
 		error =
 		    "weaved is still reading the cluster's pods and policies; try again";
-	else if (recorder.nquestions == QUESTIONS_MAX)
+	else if (recorder.nqueries == QUERIES_MAX)
 		error = "weaved is busy with other questions; try again";
 	else if (request->action != CTL_FLOWS_LIST)
 		error = take_part(request);
 	if (error != NULL) {
-		answer(&question, error);
+		answer(&query, error);
 		return;
 	}
 	if (request->action == CTL_FLOWS_PART) {
-		pipe_send(*recorder.control, IMSG_END, question.id, -1,
+		pipe_send(*recorder.control, IMSG_END, query.id, -1,
 		    REASON(NONE), sizeof(struct reason));
 		return;
 	}
 	if (request->action != CTL_FLOWS_LIST) {
-		question.file = recorder.next.file;
-		question.len = recorder.next.len;
-		recorder.next = (struct question){0};
+		query.file = recorder.upload.file;
+		query.len = recorder.upload.len;
+		recorder.upload = (struct query){0};
 	}
-	recorder.questions[recorder.nquestions++] = question;
-	ask();
+	recorder.queries[recorder.nqueries++] = query;
+	poll_netcfg();
 }

@@ -9,24 +9,29 @@
 #define REPLICA_NODES 2
 /* replace a replica node that does not answer for this long */
 #define SILENCE_SECONDS 30
-#define RETRY_SECONDS 3
+#define RETRY_SECONDS 3 /* retransmission interval */
 #define CHECK_SECONDS 300 /* interval for checking that a replica exists */
 /* interval for expiring flows, and for writing those that were only renewed */
 #define REFRESH_SECONDS 3600
-#define ANEW_SECONDS 86400 /* our text begins anew at least this often */
-#define BYTES_PER_SECOND 20000 /* limits how often a large text begins anew */
+#define COMPACT_SECONDS 86400 /* our text is compacted at least this often */
+/*
+ * A large text is compacted less often, so that snapshots stay below this rate.
+ */
+#define BYTES_PER_SECOND 20000
 /* A text or the file may have this much more than twice what it needs. */
 #define SLACK_BYTES 65536
 /* a replica that its owner has not checked for this long may be evicted */
 #define STALE_SECONDS 3600
+/* A creation timestamp up to its hour. */
 #define HOUR_LEN sizeof("2026-12-23T19")
 
 enum kind {
-	/* from the record's owner; the bytes from "offset" on follow */
+	/* Data from the record's owner: the text's bytes from "offset" on. */
 	KIND_PART,
 	/*
-	 * from the replica node, which has the bytes before "offset"; a byte
-	 * follows if it can extend a copy
+	 * Acknowledgement from the replica node: it has the bytes before
+	 * "offset". One more byte follows if it supports increments; weaved 0.6
+	 * sends none.
 	 */
 	KIND_HAVE
 };
@@ -36,31 +41,34 @@ struct header {
 	uint32_t kind;
 	uint32_t id; /* id of the record */
 	uint32_t digest; /* hash of the text's first record */
-	uint32_t size, offset;
+	uint32_t size, offset; /* length of the text, and position in it */
 };
 
+/* A node's snapshot and its increments; see flows_file.c. */
 struct text {
 	uint32_t id, digest;
 	size_t size, len; /* "len" of "size" bytes have arrived */
 	char *bytes;
-	size_t saved; /* how many of them the file has */
+	size_t saved; /* bytes already written to our file */
 };
 
+/* The replica that we store for another node. */
 struct copy {
 	char node[NODE_NAME_MAX];
-	struct text whole, coming;
-	bool extends; /* "coming" has begun with the bytes of "whole" */
+	struct text complete, incoming;
+	bool extends; /* "incoming" began as a copy of "complete" */
 	int64_t last_rx;
 };
 
+/* A node that stores a replica of our text. */
 struct replica_node {
 	char node[NODE_NAME_MAX]; /* empty if none is chosen */
 	uint32_t failures; /* previous replica nodes that timed out */
-	size_t has; /* how many bytes of our text it has */
-	size_t size; /* how many it is to get before we offer more */
-	bool older; /* it runs weaved 0.6, which reads only the first record */
-	int64_t asked; /* when we last sent something */
-	int64_t awaited; /* since when we wait for an answer, or 0 */
+	size_t acked; /* bytes of our text that it has acknowledged */
+	size_t size; /* length of our text when this transfer began */
+	bool is_v06; /* it runs weaved 0.6, which reads only the first record */
+	int64_t last_tx; /* when we last sent something */
+	int64_t waiting_since; /* since when we wait for an answer, or 0 */
 };
 
 struct replicas {
@@ -69,9 +77,10 @@ struct replicas {
 	replicas_send *send;
 	void *arg;
 	struct text ours;
-	size_t first; /* size of the first record in "ours" */
+	size_t first; /* size of the snapshot in "ours" */
 	uint64_t ours_changes; /* flows->changes when "ours" last grew */
-	int64_t begun, refreshed; /* times of "ours" */
+	/* when "ours" was last compacted and refreshed */
+	int64_t compacted, refreshed;
 	struct replica_node replica_nodes[REPLICA_NODES];
 	struct copy list[REPLICAS_MAX];
 	size_t n;
@@ -80,6 +89,7 @@ struct replicas {
 	size_t file_size;
 };
 
+/* State of the search for a replica node. */
 struct choice {
 	const struct replicas *replicas;
 	const struct replica_node *replica_node;
@@ -89,8 +99,8 @@ struct choice {
 };
 
 static uint32_t digest(uint32_t, const void *, size_t);
-static size_t first_size(const char *, size_t);
-static void send_changes(
+static size_t snapshot_size(const char *, size_t);
+static void send_message(
     struct replicas *, const char *, struct header, const char *, size_t);
 static void text_clear(struct replicas *, struct text *);
 static void copy_forget(struct replicas *, struct copy *);
@@ -100,11 +110,11 @@ static void adopt(struct replicas *, struct copy *, int64_t);
 static void take_part(struct replicas *, const char *, struct header,
     const uint8_t *, size_t, int64_t);
 static void rank_candidate(const struct node_info *, const char *, void *);
-static void choose(struct replicas *, struct replica_node *);
+static void choose_replica_node(struct replicas *, struct replica_node *);
 static void send_part(struct replicas *, struct replica_node *, int64_t);
-static bool must_begin_anew(const struct replicas *, int64_t);
+static bool must_compact(const struct replicas *, int64_t);
 static bool write_ours(struct replicas *, enum flow_delta);
-static void renew_ours(struct replicas *, int64_t);
+static void update_ours(struct replicas *, int64_t);
 static void save_text(const char *, int64_t, struct text *, FILE *);
 static bool load_piece(struct replicas *, const struct flows_piece *);
 
@@ -117,9 +127,9 @@ digest(uint32_t hash, const void *data, size_t len)
 	return hash;
 }
 
-/* Returns the size of the text's first record. */
+/* Returns the size of the text's first record, which is its snapshot. */
 static size_t
-first_size(const char *text, size_t len)
+snapshot_size(const char *text, size_t len)
 {
 	const char *end = len > 0 ? memmem(text, len, "\n{}\n", 4) : NULL;
 
@@ -156,7 +166,7 @@ replicas_free(struct replicas *replicas)
 }
 
 static void
-send_changes(struct replicas *replicas, const char *node, struct header header,
+send_message(struct replicas *replicas, const char *node, struct header header,
     const char *bytes, size_t len)
 {
 	uint8_t message[REPLICAS_MESSAGE_MAX];
@@ -181,8 +191,8 @@ static void
 copy_forget(struct replicas *replicas, struct copy *copy)
 {
 	json_object_set_nocheck(replicas->forgotten, copy->node, json_true());
-	text_clear(replicas, &copy->whole);
-	text_clear(replicas, &copy->coming);
+	text_clear(replicas, &copy->complete);
+	text_clear(replicas, &copy->incoming);
 	*copy = replicas->list[--replicas->n];
 }
 
@@ -222,7 +232,8 @@ make_space(
 			struct copy *copy = &replicas->list[i];
 
 			if (strcmp(copy->node, node) == 0) {
-				bytes -= copy->whole.size + copy->coming.size;
+				bytes -=
+				    copy->complete.size + copy->incoming.size;
 				continue;
 			}
 			n++;
@@ -241,9 +252,9 @@ make_space(
 static void
 adopt(struct replicas *replicas, struct copy *copy, int64_t now)
 {
-	if (copy->whole.bytes != NULL)
-		flows_adopt(
-		    replicas->flows, copy->whole.bytes, copy->whole.len, now);
+	if (copy->complete.bytes != NULL)
+		flows_adopt(replicas->flows, copy->complete.bytes,
+		    copy->complete.len, now);
 }
 
 void
@@ -277,21 +288,21 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 	    (copy = copy_get(replicas, node)) == NULL)
 		return;
 	copy->last_rx = now;
-	text = copy->whole.digest == header.digest &&
-		copy->whole.size == header.size
-	    ? &copy->whole
-	    : &copy->coming;
+	text = copy->complete.digest == header.digest &&
+		copy->complete.size == header.size
+	    ? &copy->complete
+	    : &copy->incoming;
 	if (text->digest != header.digest || text->size != header.size) {
 		text_clear(replicas, text);
 		if ((text->bytes = malloc(header.size)) == NULL)
 			return;
 		copy->extends = header.offset > 0 &&
-		    copy->whole.bytes != NULL &&
-		    header.digest == copy->whole.digest &&
-		    header.size > copy->whole.size;
+		    copy->complete.bytes != NULL &&
+		    header.digest == copy->complete.digest &&
+		    header.size > copy->complete.size;
 		if (copy->extends)
-			memcpy(text->bytes, copy->whole.bytes,
-			    text->len = copy->whole.size);
+			memcpy(text->bytes, copy->complete.bytes,
+			    text->len = copy->complete.size);
 		text->id = header.id;
 		text->digest = header.digest;
 		replicas->bytes += text->size = header.size;
@@ -302,15 +313,15 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 	}
 	header.kind = KIND_HAVE;
 	header.offset = (uint32_t)text->len;
-	if (text == &copy->coming && text->len == text->size) {
-		if (text->id != copy->whole.id)
+	if (text == &copy->incoming && text->len == text->size) {
+		if (text->id != copy->complete.id)
 			adopt(replicas, copy, now);
-		text->saved = copy->extends ? copy->whole.saved : 0;
-		text_clear(replicas, &copy->whole);
-		copy->whole = *text;
+		text->saved = copy->extends ? copy->complete.saved : 0;
+		text_clear(replicas, &copy->complete);
+		copy->complete = *text;
 		*text = (struct text){0};
 	}
-	send_changes(replicas, node, header, "", 1);
+	send_message(replicas, node, header, "", 1);
 }
 
 /*
@@ -339,7 +350,7 @@ rank_candidate(const struct node_info *node, const char *detail, void *arg)
 	    strncmp(node->created, choice->own->created, HOUR_LEN - 1) < 0)
 		rank += UINT64_C(1) << 33;
 	if (strcmp(node->name, replica_node->node) == 0)
-		rank = 1; /* it has timed out */
+		rank = 1; /* the node being replaced is the last resort */
 	if (rank > choice->best) {
 		choice->best = rank;
 		choice->node = node->name;
@@ -347,7 +358,8 @@ rank_candidate(const struct node_info *node, const char *detail, void *arg)
 }
 
 static void
-choose(struct replicas *replicas, struct replica_node *replica_node)
+choose_replica_node(
+    struct replicas *replicas, struct replica_node *replica_node)
 {
 	struct choice choice = {
 	    replicas, replica_node, nodes_own(replicas->nodes), .node = ""};
@@ -369,39 +381,40 @@ send_part(
 {
 	const struct text *ours = &replicas->ours;
 
-	if (replica_node->has == replica_node->size && !replica_node->older)
+	if (replica_node->acked == replica_node->size && !replica_node->is_v06)
 		replica_node->size = ours->size;
-	replica_node->asked = now;
-	if (replica_node->awaited == 0)
-		replica_node->awaited = now;
-	send_changes(replicas, replica_node->node,
+	replica_node->last_tx = now;
+	if (replica_node->waiting_since == 0)
+		replica_node->waiting_since = now;
+	send_message(replicas, replica_node->node,
 	    (struct header){KIND_PART, ours->id, ours->digest,
-		(uint32_t)replica_node->size, (uint32_t)replica_node->has},
-	    ours->bytes + replica_node->has,
-	    MIN(replica_node->size - replica_node->has,
+		(uint32_t)replica_node->size, (uint32_t)replica_node->acked},
+	    ours->bytes + replica_node->acked,
+	    MIN(replica_node->size - replica_node->acked,
 		REPLICAS_MESSAGE_MAX - sizeof(struct header)));
 }
 
 static bool
-must_begin_anew(const struct replicas *replicas, int64_t now)
+must_compact(const struct replicas *replicas, int64_t now)
 {
-	const int64_t age = llabs(now - replicas->begun);
+	const int64_t age = llabs(now - replicas->compacted);
 	const size_t size = replicas->ours.size;
-	bool older = false;
+	bool is_v06 = false;
 
 	for (size_t i = 0; i < REPLICA_NODES; i++)
-		older |= replicas->replica_nodes[i].older;
+		is_v06 |= replicas->replica_nodes[i].is_v06;
 	if (age < (int64_t)replicas->first / BYTES_PER_SECOND)
 		return false;
-	return age >= ANEW_SECONDS ||
+	return age >= COMPACT_SECONDS ||
 	    size > 2 * replicas->first + SLACK_BYTES ||
 	    (size > replicas->first &&
-		(older || size > REPLICAS_BYTES_MAX / 2));
+		(is_v06 || size > REPLICAS_BYTES_MAX / 2));
 }
 
 /*
- * Appends a record to our text, or with FLOW_SAVED replaces the text. Without
- * memory the text becomes empty, because the delta is lost.
+ * Appends an increment to our text, or with FLOW_SAVED replaces the text by a
+ * snapshot. If memory runs out, empties the text, because the increment is
+ * lost.
  */
 static bool
 write_ours(struct replicas *replicas, enum flow_delta least)
@@ -423,8 +436,9 @@ write_ours(struct replicas *replicas, enum flow_delta least)
 	return false;
 }
 
+/* Appends the record's changes to our text, and compacts the text when due. */
 static void
-renew_ours(struct replicas *replicas, int64_t now)
+update_ours(struct replicas *replicas, int64_t now)
 {
 	const bool refresh =
 	    llabs(now - replicas->refreshed) >= REFRESH_SECONDS;
@@ -437,18 +451,18 @@ renew_ours(struct replicas *replicas, int64_t now)
 	if (ours->bytes != NULL &&
 	    (refresh || replicas->ours_changes != replicas->flows->changes))
 		write_ours(replicas, refresh ? FLOW_RENEWED : FLOW_CHANGED);
-	if ((ours->bytes != NULL && !must_begin_anew(replicas, now)) ||
+	if ((ours->bytes != NULL && !must_compact(replicas, now)) ||
 	    !write_ours(replicas, FLOW_SAVED))
 		return;
 	ours->id = replicas->flows->id;
 	ours->digest = digest(0, ours->bytes, ours->size);
 	ours->saved = 0;
 	replicas->first = ours->size;
-	replicas->begun = now;
+	replicas->compacted = now;
 	for (size_t i = 0; i < REPLICA_NODES; i++) {
 		struct replica_node *replica_node = &replicas->replica_nodes[i];
 
-		replica_node->has = replica_node->asked = 0;
+		replica_node->acked = replica_node->last_tx = 0;
 		replica_node->size = ours->size;
 	}
 }
@@ -456,24 +470,24 @@ renew_ours(struct replicas *replicas, int64_t now)
 void
 replicas_tick(struct replicas *replicas, int64_t now)
 {
-	renew_ours(replicas, now);
+	update_ours(replicas, now);
 	for (size_t i = 0; replicas->ours.bytes != NULL && i < REPLICA_NODES;
 	    i++) {
 		struct replica_node *replica_node = &replicas->replica_nodes[i];
-		const bool silent = replica_node->awaited != 0 &&
-		    llabs(now - replica_node->awaited) >= SILENCE_SECONDS;
-		int64_t pause = CHECK_SECONDS;
+		const bool silent = replica_node->waiting_since != 0 &&
+		    llabs(now - replica_node->waiting_since) >= SILENCE_SECONDS;
+		int64_t interval = CHECK_SECONDS;
 
 		replica_node->failures += silent;
 		if (silent || !nodes_has(replicas->nodes, replica_node->node))
-			choose(replicas, replica_node);
-		if (replica_node->awaited != 0)
-			pause = RETRY_SECONDS;
-		else if (replica_node->has < replicas->ours.size &&
-		    !replica_node->older)
-			pause = 0;
+			choose_replica_node(replicas, replica_node);
+		if (replica_node->waiting_since != 0)
+			interval = RETRY_SECONDS;
+		else if (replica_node->acked < replicas->ours.size &&
+		    !replica_node->is_v06)
+			interval = 0;
 		if (replica_node->node[0] != '\0' &&
-		    llabs(now - replica_node->asked) >= pause)
+		    llabs(now - replica_node->last_tx) >= interval)
 			send_part(replicas, replica_node, now);
 	}
 }
@@ -500,17 +514,17 @@ replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
 		 * Ignore duplicate acknowledgements, which would double the
 		 * traffic.
 		 */
-		if (replica_node->awaited == 0 ||
+		if (replica_node->waiting_since == 0 ||
 		    strcmp(replica_node->node, node) != 0 ||
 		    header.digest != replicas->ours.digest ||
 		    header.size != replica_node->size ||
 		    header.offset > replica_node->size ||
-		    (header.offset == replica_node->has &&
+		    (header.offset == replica_node->acked &&
 			header.offset < replica_node->size))
 			continue;
-		replica_node->awaited = 0;
-		replica_node->older = len == sizeof(header);
-		if ((replica_node->has = header.offset) < replica_node->size)
+		replica_node->waiting_since = 0;
+		replica_node->is_v06 = len == sizeof(header);
+		if ((replica_node->acked = header.offset) < replica_node->size)
 			send_part(replicas, replica_node, now);
 	}
 }
@@ -529,22 +543,24 @@ save_text(const char *node, int64_t last_rx, struct text *text, FILE *file)
 	text->saved = text->size;
 }
 
-/* Our own piece comes last, so that weaved 0.6 reads the others. */
+/*
+ * Our own piece comes last, because weaved 0.6 stops reading at an increment.
+ */
 bool
-replicas_save(struct replicas *replicas, bool anew, int64_t now, FILE *file)
+replicas_save(struct replicas *replicas, bool rewrite, int64_t now, FILE *file)
 {
 	struct text *ours = &replicas->ours;
 	struct flows_piece empty = {.last_rx = now, .bytes = ""};
 	const char *node;
 	json_t *value;
 
-	renew_ours(replicas, now);
+	update_ours(replicas, now);
 	if (ours->bytes == NULL)
 		return false;
-	anew = anew || ours->saved == 0 ||
+	rewrite = rewrite || ours->saved == 0 ||
 	    replicas->file_size >
 		2 * (ours->size + replicas->bytes) + SLACK_BYTES;
-	if (anew) {
+	if (rewrite) {
 		replicas->file_size = 0;
 		json_object_clear(replicas->forgotten);
 		fwrite(ours->bytes, 1, ours->saved = replicas->first, file);
@@ -556,13 +572,13 @@ replicas_save(struct replicas *replicas, bool anew, int64_t now, FILE *file)
 	json_object_clear(replicas->forgotten);
 	for (struct copy *copy = replicas->list;
 	    copy < replicas->list + replicas->n; copy++) {
-		if (anew)
-			copy->whole.saved = 0;
-		save_text(copy->node, copy->last_rx, &copy->whole, file);
+		if (rewrite)
+			copy->complete.saved = 0;
+		save_text(copy->node, copy->last_rx, &copy->complete, file);
 	}
 	save_text("", now, ours, file);
 	replicas->file_size += (size_t)ftell(file);
-	return anew;
+	return rewrite;
 }
 
 /* An empty piece removes the copy. Returns false if the piece does not fit. */
@@ -575,7 +591,7 @@ load_piece(struct replicas *replicas, const struct flows_piece *piece)
 
 	if (copy == NULL)
 		return false;
-	text = &copy->whole;
+	text = &copy->complete;
 	if (piece->offset == 0)
 		text_clear(replicas, text);
 	if (piece->size == 0) {
@@ -591,7 +607,8 @@ load_piece(struct replicas *replicas, const struct flows_piece *piece)
 	text->len = text->size += piece->size;
 	text->id = piece->id;
 	if (piece->offset == 0)
-		text->digest = digest(0, bytes, first_size(bytes, text->size));
+		text->digest =
+		    digest(0, bytes, snapshot_size(bytes, text->size));
 	copy->last_rx = piece->last_rx;
 	replicas->bytes += piece->size;
 	return true;
@@ -600,7 +617,7 @@ load_piece(struct replicas *replicas, const struct flows_piece *piece)
 void
 replicas_load(struct replicas *replicas, const char *file, size_t len)
 {
-	const size_t first = first_size(file, len);
+	const size_t first = snapshot_size(file, len);
 	struct flows_piece piece;
 
 	if (first == len)

@@ -4,8 +4,9 @@
  * new record, the replica nodes merge the flows into their own records, and so
  * pass them on to their own replica nodes.
  *
- * Changes are appended to the record's text, so that only they cross the mesh
- * and go to the disks. The text begins anew when it has doubled.
+ * A node's "text" is an append-only log: a snapshot of its record, followed by
+ * increments. So only changes cross the mesh and go to the disks. When the text
+ * has doubled, it is compacted into a new snapshot.
  *
  * docs/protocol.md 17 has the messages. This code does no I/O.
  */
@@ -36,12 +37,13 @@ void replicas_tick(struct replicas *replicas, int64_t now);
 void replicas_recv(struct replicas *replicas, const char *node,
     const uint8_t *data, size_t len, int64_t now);
 /*
- * Writes our text and the copies (flows_file.c) to an empty stream. Returns
- * true if that replaces the file, as it does with "anew". Otherwise it has only
- * what must be appended, which may be nothing.
+ * Writes our text and the replicas of other nodes to an empty stream, in the
+ * format of flows_file.c. Returns true if the output replaces the file;
+ * "rewrite" forces that. Otherwise the output must be appended, and may be
+ * empty.
  */
 bool replicas_save(
-    struct replicas *replicas, bool anew, int64_t now, FILE *file);
+    struct replicas *replicas, bool rewrite, int64_t now, FILE *file);
 /* Loading stops at the first damaged piece. */
 void replicas_load(struct replicas *replicas, const char *file, size_t len);
 

@@ -14,24 +14,25 @@
 
 /* how long an ended pod counts as the holder of its free address */
 #define ENDED_SECONDS 120
-#define WAITING_MAX 4096
-#define UNLISTED_MAX 1024
+#define WAITING_MAX 4096 /* connections that wait for their pods to be listed */
+#define UNLISTED_MAX 1024 /* addresses in flows->unlisted */
 
 /* The holder of an address at some time. At most one pointer is not NULL. */
 struct holder {
-	struct end *ended;
+	struct end *ended; /* a pod that has lost the address since */
 	const struct pod *pod;
 	const struct bridge *node;
 	bool ours; /* it is a pod of our node */
-	bool further;
-	bool open; /* the API server may yet list a pod with this address */
+	bool further; /* the address is not the pod's primary one */
+	/* the API server may yet list a pod with this address */
+	bool may_be_listed;
 };
 
 static size_t find_ended(const struct flows *, uint32_t, int64_t);
 static const struct bridge *find_node(const struct cluster *, struct ipaddr);
 static struct holder find_holder(const struct flows *, struct ipaddr, int64_t);
 static const char *namespace_of(const struct holder *);
-static struct end *end_of(
+static struct end *holder_end(
     struct flows *, const struct holder *, struct ipaddr, enum direction);
 static bool resolve(struct flows *, const struct waiting *, bool);
 
@@ -80,31 +81,35 @@ find_node(const struct cluster *cluster, struct ipaddr addr)
 	return node;
 }
 
+/*
+ * Finds who had the address at the time "at": a pod, a node, or nobody known.
+ */
 static struct holder
 find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
 {
-	const uint32_t four = explain_conn_end(flows->cluster, addr).addr;
-	const struct address *key = address_find(flows->cluster, four);
+	const uint32_t ipv4 = explain_conn_end(flows->cluster, addr).addr;
+	const struct address *address = address_find(flows->cluster, ipv4);
 	struct holder holder = {0};
 	size_t i;
 
-	holder.ours = key != NULL && !POLICY_IS_PORT(four) &&
-	    pod_ports_subject(flows->cluster, key, &holder.pod);
+	holder.ours = address != NULL && !POLICY_IS_PORT(ipv4) &&
+	    pod_ports_subject(flows->cluster, address, &holder.pod);
 	if (holder.pod == NULL &&
 	    (holder.node = find_node(flows->cluster, addr)) != NULL)
 		return holder;
-	holder.open =
+	holder.may_be_listed =
 	    holder.pod == NULL && zone_of(&flows->zones, addr) == ZONE_PODS;
-	i = find_ended(flows, four,
+	i = find_ended(flows, ipv4,
 	    holder.pod != NULL && holder.pod->address != NULL
 		? at
 		: at - ENDED_SECONDS);
 	if (i < FLOWS_ENDED_MAX)
 		return (struct holder){flows->ended[i].end,
 		    .ours = flows->ended[i].ours,
-		    .open = holder.open && flows->ended[i].at < at};
+		    .may_be_listed =
+			holder.may_be_listed && flows->ended[i].at < at};
 	holder.ours &= holder.pod != NULL;
-	holder.further = holder.pod != NULL && pod_addr(holder.pod) != four;
+	holder.further = holder.pod != NULL && pod_addr(holder.pod) != ipv4;
 	return holder;
 }
 
@@ -119,7 +124,7 @@ namespace_of(const struct holder *holder)
 
 /* Returns a reference to the holder's end, or NULL if a limit is reached. */
 static struct end *
-end_of(struct flows *flows, const struct holder *holder, struct ipaddr addr,
+holder_end(struct flows *flows, const struct holder *holder, struct ipaddr addr,
     enum direction side)
 {
 	const struct bridge *node = holder->node;
@@ -169,7 +174,7 @@ resolve(struct flows *flows, const struct waiting *logged, bool may_wait)
 	flow.first = flow.last = logged->at - connection->ago;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		holders[i] = find_holder(flows, flow.last_addrs[i], flow.last);
-		if (holders[i].open && may_wait)
+		if (holders[i].may_be_listed && may_wait)
 			return false;
 	}
 	if (!holders[EGRESS].ours && !holders[INGRESS].ours)
@@ -177,7 +182,7 @@ resolve(struct flows *flows, const struct waiting *logged, bool may_wait)
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		const struct ipaddr addr = flow.last_addrs[i];
 
-		flow.ends[i] = end_of(flows, &holders[i], addr, i);
+		flow.ends[i] = holder_end(flows, &holders[i], addr, i);
 		flow.is.further[i] = holders[i].further;
 		flow.is.own_node |= holders[i].node != NULL &&
 		    holders[i].node->node == flows->cluster->node;
@@ -254,8 +259,8 @@ flows_retry(struct flows *flows, int64_t now)
 }
 
 /*
- * Does not count a connection that waits for a pod that has just ended, or for
- * an address that has timed out before without becoming a pod's.
+ * Returns NULL for a connection that waits for a pod that has just ended, or
+ * for an address that has timed out before without becoming a pod's.
  */
 const char *
 flows_awaits(const struct flows *flows, const struct waiting *waiting)
@@ -270,7 +275,7 @@ flows_awaits(const struct flows *flows, const struct waiting *waiting)
 		const struct holder holder =
 		    find_holder(flows, addr, waiting->at - connection->ago);
 
-		if (holder.open &&
+		if (holder.may_be_listed &&
 		    (holder.ended != NULL ||
 			json_object_get(flows->unlisted,
 			    ipaddr_format(addr, text)) != NULL))

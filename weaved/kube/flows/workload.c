@@ -9,7 +9,7 @@
  * Labels that change between pods or releases of one workload. Records of
  * weaved 0.3 omit them.
  */
-static const char *const changing[] = {"pod-template-hash",
+static const char *const volatile_labels[] = {"pod-template-hash",
     "pod-template-generation", "controller-revision-hash",
     "rollouts-pod-template-hash", "controller-uid", "job-name",
     "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name",
@@ -17,19 +17,19 @@ static const char *const changing[] = {"pod-template-hash",
     "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index",
     "app.kubernetes.io/version", "helm.sh/chart", NULL};
 /* Labels that name a workload without an owner, the best first. */
-static const char *const naming[] = {
+static const char *const name_labels[] = {
     "app.kubernetes.io/name", "app", "k8s-app", "name", "run", NULL};
 
-static bool is_changing(const char *);
+static bool is_volatile(const char *);
 static const char *label_text(const struct pod *, uint32_t, int);
 static json_t *name_by_labels(const struct pod *, json_t *, const char *);
 static json_t *named_ports(const struct pod *);
 
 static bool
-is_changing(const char *key)
+is_volatile(const char *key)
 {
-	for (size_t i = 0; changing[i] != NULL; i++)
-		if (strcmp(key, changing[i]) == 0)
+	for (size_t i = 0; volatile_labels[i] != NULL; i++)
+		if (strcmp(key, volatile_labels[i]) == 0)
 			return true;
 	return false;
 }
@@ -41,20 +41,25 @@ label_text(const struct pod *pod, uint32_t label, int part)
 	return intern_string(pod->labels->parts[label]->parts[part]);
 }
 
+/*
+ * Names a workload that has no owner: by one of name_labels, else by its
+ * alphabetically first stable label, else by its Job, else by the pod's name.
+ */
 static json_t *
 name_by_labels(const struct pod *pod, json_t *stable, const char *job)
 {
 	const char *namespace = intern_string(pod->namespace->name);
-	const char *part = json_string_value(
+	const char *component = json_string_value(
 	    json_object_get(stable, "app.kubernetes.io/component"));
 	const char *key, *first = NULL;
 	json_t *value;
 
-	for (size_t i = 0; naming[i] != NULL; i++)
-		if ((value = json_object_get(stable, naming[i])) != NULL)
+	for (size_t i = 0; name_labels[i] != NULL; i++)
+		if ((value = json_object_get(stable, name_labels[i])) != NULL)
 			return json_sprintf("%s/%s%s%s", namespace,
-			    json_string_value(value), part != NULL ? "-" : "",
-			    part != NULL ? part : "");
+			    json_string_value(value),
+			    component != NULL ? "-" : "",
+			    component != NULL ? component : "");
 	json_object_foreach(stable, key, value)
 		if (first == NULL || strcmp(key, first) < 0)
 			first = key;
@@ -78,7 +83,7 @@ workload_describe(const struct pod *pod)
 
 		if (strcmp(key, "job-name") == 0)
 			job = label_text(pod, i, 1);
-		if (!is_changing(key))
+		if (!is_volatile(key))
 			json_object_set_new(
 			    stable, key, json_string(label_text(pod, i, 1)));
 	}
@@ -157,7 +162,7 @@ workload_has(const json_t *workload, const struct pod *pod)
 		    json_object_get(labels, label_text(pod, i, 0)));
 		if (value != NULL && strcmp(value, label_text(pod, i, 1)) == 0)
 			n++;
-		else if (!is_changing(label_text(pod, i, 0)))
+		else if (!is_volatile(label_text(pod, i, 0)))
 			return false;
 	}
 	return n == json_object_size(labels) &&

@@ -4,10 +4,10 @@
 #include "weaved/kube/policy/announced.h"
 #include "weaved/kube/policy/ip_owner.h"
 
-/* An announcement that has come before the API server's word of the pod. */
+/* An announcement that arrived before the API server listed the pod. */
 struct early_address {
 	TAILQ_ENTRY(early_address) entry;
-	struct pod_address said;
+	struct pod_address announcement;
 };
 
 static bool is_about(const struct pod_address *, const struct pod *);
@@ -39,34 +39,35 @@ announced_describe(const struct cluster *cluster, const struct ctl_pod *bound,
 }
 
 static bool
-is_about(const struct pod_address *said, const struct pod *pod)
+is_about(const struct pod_address *announcement, const struct pod *pod)
 {
-	return said->created == pod->created &&
-	    strcmp(said->name, pod->name) == 0 &&
-	    strcmp(said->namespace, intern_string(pod->namespace->name)) == 0 &&
-	    strcmp(said->node, intern_string(pod->node)) == 0;
+	return announcement->created == pod->created &&
+	    strcmp(announcement->name, pod->name) == 0 &&
+	    strcmp(announcement->namespace,
+		intern_string(pod->namespace->name)) == 0 &&
+	    strcmp(announcement->node, intern_string(pod->node)) == 0;
 }
 
 static void
 early_forget(struct cluster *cluster, struct early_address *early)
 {
 	TAILQ_REMOVE(&cluster->early, early, entry);
-	cluster->nearly--;
+	cluster->early_count--;
 	free(early);
 }
 
 static bool
-early_add(struct cluster *cluster, const struct pod_address *said)
+early_add(struct cluster *cluster, const struct pod_address *announcement)
 {
 	struct early_address *early = malloc(sizeof(*early));
 
 	if (early == NULL)
 		return false;
-	if (cluster->nearly == ANNOUNCED_EARLY_MAX)
+	if (cluster->early_count == ANNOUNCED_EARLY_MAX)
 		early_forget(cluster, TAILQ_FIRST(&cluster->early));
-	early->said = *said;
+	early->announcement = *announcement;
 	TAILQ_INSERT_TAIL(&cluster->early, early, entry);
-	cluster->nearly++;
+	cluster->early_count++;
 	return true;
 }
 
@@ -78,7 +79,10 @@ assign(struct cluster *cluster, struct pod *pod, uint32_t addr)
 	return pod_claim(cluster, pod);
 }
 
-/* Ends the earlier announcement of this address, of which there is only one. */
+/*
+ * Withdraws the earlier announcement of this address; there is at most one.
+ * Returns false if there is no memory.
+ */
 static bool
 withdraw(struct cluster *cluster, uint32_t addr)
 {
@@ -86,7 +90,7 @@ withdraw(struct cluster *cluster, uint32_t addr)
 	struct early_address *early;
 
 	TAILQ_FOREACH(early, &cluster->early, entry)
-		if (early->said.addr == addr) {
+		if (early->announcement.addr == addr) {
 			early_forget(cluster, early);
 			return true;
 		}
@@ -98,19 +102,21 @@ withdraw(struct cluster *cluster, uint32_t addr)
 }
 
 bool
-announced_take(struct cluster *cluster, const struct pod_address *said)
+announced_take(struct cluster *cluster, const struct pod_address *announcement)
 {
-	struct pod *pod = cluster_pod(cluster, said->namespace, said->name);
+	struct pod *pod =
+	    cluster_pod(cluster, announcement->namespace, announcement->name);
 
-	if (strcmp(said->node, intern_string(cluster->node)) == 0)
+	if (strcmp(announcement->node, intern_string(cluster->node)) == 0)
 		return true;
-	if (!withdraw(cluster, said->addr))
+	if (!withdraw(cluster, announcement->addr))
 		return false;
-	if (said->gone)
+	if (announcement->gone)
 		return true;
-	if (pod == NULL || !is_about(said, pod))
-		return early_add(cluster, said);
-	return said->listed != pod->addr || assign(cluster, pod, said->addr);
+	if (pod == NULL || !is_about(announcement, pod))
+		return early_add(cluster, announcement);
+	return announcement->listed != pod->addr ||
+	    assign(cluster, pod, announcement->addr);
 }
 
 void
@@ -119,10 +125,10 @@ announced_catch_up(struct cluster *cluster, struct pod *pod)
 	struct early_address *early, *next;
 
 	TAILQ_FOREACH_SAFE(early, &cluster->early, entry, next) {
-		if (!is_about(&early->said, pod))
+		if (!is_about(&early->announcement, pod))
 			continue;
-		if (early->said.listed == pod->addr)
-			pod->announced = early->said.addr;
+		if (early->announcement.listed == pod->addr)
+			pod->announced = early->announcement.addr;
 		early_forget(cluster, early);
 	}
 }

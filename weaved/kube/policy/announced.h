@@ -18,7 +18,7 @@
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/shared/pod_address.h"
 
-/* announcements that wait for their pod; the oldest gives way */
+/* announcements that wait for their pod; the oldest is dropped first */
 #define ANNOUNCED_EARLY_MAX 256
 
 /*
@@ -27,8 +27,9 @@
  */
 bool announced_describe(const struct cluster *cluster,
     const struct ctl_pod *bound, struct pod_address *out);
-/* Returns false if there is no memory. */
-bool announced_take(struct cluster *cluster, const struct pod_address *said);
+/* Applies another node's announcement. Returns false if there is no memory. */
+bool announced_take(
+    struct cluster *cluster, const struct pod_address *announcement);
 /* Call this between pod_unclaim() and pod_claim() when a pod has changed. */
 void announced_catch_up(struct cluster *cluster, struct pod *pod);
 void announced_free(struct cluster *cluster);

@@ -4,9 +4,14 @@
 
 #include "weaved/kube/policy/answers.h"
 
+/* The table is a set-associative cache, hashed by client and address. */
 #define BUCKETS 512
-#define WAYS 16
-#define OWN_MAX 4 /* in a full bucket, a client with more replaces its own */
+#define WAYS 16 /* entries in a bucket */
+/*
+ * If a bucket is full, a client with this many entries in it replaces one of
+ * its own.
+ */
+#define OWN_MAX 4
 
 static struct dns_answer answers[BUCKETS * WAYS];
 
@@ -23,6 +28,10 @@ bucket_of(struct ipaddr client, struct ipaddr addr)
 	return answers + hash % BUCKETS * WAYS;
 }
 
+/*
+ * Returns the entry to overwrite: one with the same client, address and name,
+ * else a free or the oldest one. See OWN_MAX.
+ */
 static struct dns_answer *
 slot_for(const struct learned *learned, struct ipaddr addr)
 {
@@ -30,16 +39,17 @@ slot_for(const struct learned *learned, struct ipaddr addr)
 	struct dns_answer *oldest = bucket, *own = bucket;
 	size_t n = 0;
 
-	for (struct dns_answer *it = bucket; it < bucket + WAYS; it++) {
-		if (it->at < oldest->at)
-			oldest = it;
-		if (ipaddr_compare(it->client, learned->client) != 0)
+	for (struct dns_answer *entry = bucket; entry < bucket + WAYS;
+	    entry++) {
+		if (entry->at < oldest->at)
+			oldest = entry;
+		if (ipaddr_compare(entry->client, learned->client) != 0)
 			continue;
-		if (ipaddr_compare(it->addr, addr) == 0 &&
-		    strcmp(it->name, learned->name) == 0)
-			return it;
-		if (n++ == 0 || it->at < own->at)
-			own = it;
+		if (ipaddr_compare(entry->addr, addr) == 0 &&
+		    strcmp(entry->name, learned->name) == 0)
+			return entry;
+		if (n++ == 0 || entry->at < own->at)
+			own = entry;
 	}
 	return oldest->at != 0 && n >= OWN_MAX ? own : oldest;
 }
@@ -50,11 +60,11 @@ answers_add(const struct learned *learned, uint32_t grace, uint64_t now)
 	const uint64_t seconds = MIN(learned->ttl, DOMAIN_TTL_MAX) + grace;
 
 	for (size_t i = 0; i < learned->naddrs; i++) {
-		struct dns_answer *it = slot_for(learned, learned->addrs[i]);
+		struct dns_answer *entry = slot_for(learned, learned->addrs[i]);
 
-		*it = (struct dns_answer){learned->client, learned->addrs[i],
+		*entry = (struct dns_answer){learned->client, learned->addrs[i],
 		    now, now + 1000 * seconds, learned->nids > 0};
-		strlcpy(it->name, learned->name, sizeof(it->name));
+		strlcpy(entry->name, learned->name, sizeof(entry->name));
 	}
 }
 
@@ -63,19 +73,20 @@ answers_find(struct ipaddr client, struct ipaddr addr)
 {
 	const struct dns_answer *bucket = bucket_of(client, addr), *last = NULL;
 
-	for (const struct dns_answer *it = bucket; it < bucket + WAYS; it++)
-		if (it->at > (last != NULL ? last->at : 0) &&
-		    ipaddr_compare(it->client, client) == 0 &&
-		    ipaddr_compare(it->addr, addr) == 0)
-			last = it;
+	for (const struct dns_answer *entry = bucket; entry < bucket + WAYS;
+	    entry++)
+		if (entry->at > (last != NULL ? last->at : 0) &&
+		    ipaddr_compare(entry->client, client) == 0 &&
+		    ipaddr_compare(entry->addr, addr) == 0)
+			last = entry;
 	return last;
 }
 
 const struct dns_answer *
-answers_next(const struct dns_answer *it)
+answers_next(const struct dns_answer *previous)
 {
-	for (size_t i = it == NULL ? 0 : (size_t)(it - answers) + 1;
-	    i < sizeof(answers) / sizeof(*it); i++)
+	for (size_t i = previous == NULL ? 0 : (size_t)(previous - answers) + 1;
+	    i < sizeof(answers) / sizeof(*previous); i++)
 		if (answers[i].at != 0)
 			return &answers[i];
 	return NULL;

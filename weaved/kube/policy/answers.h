@@ -10,15 +10,20 @@
 struct dns_answer {
 	struct ipaddr client, addr;
 	uint64_t at, until; /* when it came, and when TTL and grace end, ms */
-	bool matched; /* by a pattern on this host */
+	bool matched; /* a domainNames pattern on this host matches the name */
 	char name[DOMAIN_SIZE];
 };
 
-/* "grace" is in s. */
+/*
+ * Stores the addresses of an answer. "grace" is added to the TTL, in seconds.
+ */
 void answers_add(const struct learned *learned, uint32_t grace, uint64_t now);
 /* Returns the client's last answer with the address, or NULL. */
 const struct dns_answer *answers_find(struct ipaddr client, struct ipaddr addr);
-/* Returns the answer after "it", the first one for NULL, or NULL at the end. */
-const struct dns_answer *answers_next(const struct dns_answer *it);
+/*
+ * Returns the answer after "previous", the first one for NULL, or NULL at the
+ * end.
+ */
+const struct dns_answer *answers_next(const struct dns_answer *previous);
 
 #endif

@@ -23,7 +23,7 @@ static int namespace_compare(
 static void mark_ours_dirty(struct cluster *, struct namespace *);
 static struct namespace *namespace_get(struct cluster *, const char *);
 static void namespace_release(struct cluster *, struct namespace *);
-static void namespace_label(
+static void namespace_set_labels(
     struct cluster *, struct namespace *, struct intern *);
 static void pod_forget(struct cluster *, struct pod *);
 static struct policy *policy_find(struct namespace *, const char *);
@@ -235,7 +235,7 @@ namespace_release(struct cluster *cluster, struct namespace *namespace)
 
 /* Sets the namespace's labels. Takes over the reference to them. */
 static void
-namespace_label(
+namespace_set_labels(
     struct cluster *cluster, struct namespace *namespace, struct intern *labels)
 {
 	struct pod *pod;
@@ -315,8 +315,8 @@ pod_new(struct cluster *cluster, struct namespace *namespace, const char *name)
 static void
 pod_forget(struct cluster *cluster, struct pod *pod)
 {
-	pod_unplace(cluster, pod);
-	pod_renew(pod);
+	pod_forget_binding(cluster, pod);
+	pod_reset_known(pod);
 	pod_unclaim(cluster, pod);
 	RB_REMOVE(pod_tree, &pod->namespace->pods, pod);
 	cluster->npods--;
@@ -367,17 +367,17 @@ static enum watch_result
 pods_put(void *store, const json_t *object)
 {
 	struct cluster *cluster = store;
-	const char *in = object_name(object, "namespace");
+	const char *namespace_name = object_name(object, "namespace");
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
 	struct pod *pod, parsed;
-	bool good, missed;
+	bool good, ended_unseen;
 
-	if (in == NULL || name == NULL ||
-	    (namespace = namespace_get(cluster, in)) == NULL)
+	if (namespace_name == NULL || name == NULL ||
+	    (namespace = namespace_get(cluster, namespace_name)) == NULL)
 		return WATCH_LEFT_OUT;
 	good = pod_parse(cluster, object, &parsed);
-	pod = cluster_pod(cluster, in, name);
+	pod = cluster_pod(cluster, namespace_name, name);
 	/* A new pod with this name must not change the rules of the old one. */
 	if (good && pod != NULL && pod->held > 0 &&
 	    pod->created != parsed.created) {
@@ -397,12 +397,12 @@ pods_put(void *store, const json_t *object)
 		return WATCH_SAME;
 	}
 	if (pod->created != parsed.created)
-		pod_renew(pod);
+		pod_reset_known(pod);
 	/*
 	 * The API server may list a short job's address only after the job
 	 * ended.
 	 */
-	missed = pod->labels != NULL && pod->addr == 0 && parsed.done &&
+	ended_unseen = pod->labels != NULL && pod->addr == 0 && parsed.done &&
 	    parsed.addr != 0 && !pod_is_ours(cluster, pod) &&
 	    cluster_pod_at(cluster, parsed.addr) == NULL;
 	pod_unclaim(cluster, pod);
@@ -417,10 +417,10 @@ pods_put(void *store, const json_t *object)
 	pod->created = parsed.created;
 	pod->host_network = parsed.host_network;
 	pod->done = parsed.done;
-	pod->leaving = parsed.leaving;
+	pod->terminating = parsed.terminating;
 	announced_catch_up(cluster, pod);
-	if (missed && !pod->host_network && cluster->unclaims != NULL)
-		cluster->unclaims(pod);
+	if (ended_unseen && !pod->host_network && cluster->on_unclaim != NULL)
+		cluster->on_unclaim(pod);
 	if (pod->held > 0)
 		pod_ports_mark_dirty(cluster, namespace, pod);
 	return pod_claim(cluster, pod) ? WATCH_CHANGED : WATCH_LEFT_OUT;
@@ -430,13 +430,13 @@ static bool
 pods_remove(void *store, const json_t *object)
 {
 	struct cluster *cluster = store;
-	const char *in = object_name(object, "namespace");
+	const char *namespace_name = object_name(object, "namespace");
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
 	struct pod *pod;
 
-	if (in == NULL || name == NULL ||
-	    (pod = cluster_pod(cluster, in, name)) == NULL)
+	if (namespace_name == NULL || name == NULL ||
+	    (pod = cluster_pod(cluster, namespace_name, name)) == NULL)
 		return false;
 	namespace = pod->namespace;
 	pod_forget(cluster, pod);
@@ -472,7 +472,7 @@ namespaces_end(void *store)
 
 	RB_FOREACH_SAFE(namespace, namespace_tree, &cluster->namespaces, next)
 		if (namespace->round != cluster->namespaces_round) {
-			namespace_label(cluster, namespace, NULL);
+			namespace_set_labels(cluster, namespace, NULL);
 			namespace_release(cluster, namespace);
 		}
 }
@@ -496,7 +496,7 @@ namespaces_put(void *store, const json_t *object)
 	}
 	same = labels == namespace->labels;
 	namespace->round = cluster->namespaces_round;
-	namespace_label(cluster, namespace, labels);
+	namespace_set_labels(cluster, namespace, labels);
 	return same ? WATCH_SAME : WATCH_CHANGED;
 }
 
@@ -509,7 +509,7 @@ namespaces_remove(void *store, const json_t *object)
 
 	if (name == NULL || (namespace = namespace_find(cluster, name)) == NULL)
 		return false;
-	namespace_label(cluster, namespace, NULL);
+	namespace_set_labels(cluster, namespace, NULL);
 	namespace_release(cluster, namespace);
 	return true;
 }
@@ -590,14 +590,14 @@ static enum watch_result
 policies_put(void *store, const json_t *object)
 {
 	struct cluster *cluster = store;
-	const char *in = object_name(object, "namespace");
+	const char *namespace_name = object_name(object, "namespace");
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
 	struct policy *policy;
 	struct spec spec;
 
-	if (in == NULL || name == NULL ||
-	    (namespace = namespace_get(cluster, in)) == NULL)
+	if (namespace_name == NULL || name == NULL ||
+	    (namespace = namespace_get(cluster, namespace_name)) == NULL)
 		return WATCH_LEFT_OUT;
 	if (!spec_parse(cluster->interns, namespace->name,
 		json_object_get(object, "spec"), &spec) ||
@@ -624,13 +624,13 @@ static bool
 policies_remove(void *store, const json_t *object)
 {
 	struct cluster *cluster = store;
-	const char *in = object_name(object, "namespace");
+	const char *namespace_name = object_name(object, "namespace");
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
 	struct policy *policy;
 
-	if (in == NULL || name == NULL ||
-	    (namespace = namespace_find(cluster, in)) == NULL ||
+	if (namespace_name == NULL || name == NULL ||
+	    (namespace = namespace_find(cluster, namespace_name)) == NULL ||
 	    (policy = policy_find(namespace, name)) == NULL)
 		return false;
 	policy_forget(cluster, policy);
@@ -646,11 +646,11 @@ static void
 policies_skipped(void *store, const json_t *object)
 {
 	struct cluster *cluster = store;
-	const char *in = object_name(object, "namespace");
+	const char *namespace_name = object_name(object, "namespace");
 	struct namespace *namespace;
 
-	if (in == NULL || object_name(object, "name") == NULL ||
-	    (namespace = namespace_get(cluster, in)) == NULL)
+	if (namespace_name == NULL || object_name(object, "name") == NULL ||
+	    (namespace = namespace_get(cluster, namespace_name)) == NULL)
 		return;
 	namespace->incomplete = true;
 	namespace->incomplete_round = cluster->policies_round;

@@ -84,7 +84,7 @@ struct pod {
 	struct intern *labels;
 	/*
 	 * The pod's named ports: an interned list with one INTERN_POD_PORT for
-	 * each port. A INTERN_POD_PORT has the port's name as its only part,
+	 * each port. An INTERN_POD_PORT has the port's name as its only part,
 	 * and a struct pod_port as its data.
 	 */
 	struct intern *ports;
@@ -99,7 +99,7 @@ struct pod {
 	bool deleted;
 	bool host_network;
 	bool done; /* the pod's phase is Succeeded or Failed */
-	bool leaving; /* the pod is being deleted */
+	bool terminating; /* the pod is being deleted */
 	bool bound; /* its address comes from its node, not the API server */
 	char *name; /* stored behind this structure */
 };
@@ -185,7 +185,7 @@ struct cluster {
 	TAILQ_HEAD(, binding)
 	bindings; /* in the order in which they were added */
 	TAILQ_HEAD(, early_address) early; /* see announced.c */
-	size_t nearly;
+	size_t early_count;
 	TAILQ_HEAD(, tiered) tiers; /* see tiers.h */
 	/* number of policies in the tiers Admin and Baseline */
 	size_t ntiered[2];
@@ -198,10 +198,14 @@ struct cluster {
 	size_t npods;
 	bool only_ours; /* the pods of other nodes are missing; see scope.h */
 	bool wants_all; /* read those pods even without a policy */
-	/* if not NULL, is called when a pod loses its address */
-	void (*unclaims)(const struct pod *);
+	/* called when a pod loses its address, unless NULL */
+	void (*on_unclaim)(const struct pod *);
 	size_t nnamespaces;
 	size_t npolicies;
+	/*
+	 * Mark and sweep: each new list of a kind starts a round. An object
+	 * whose "round" is older at the end of the list has been deleted.
+	 */
 	uint32_t pods_round;
 	uint32_t namespaces_round;
 	uint32_t policies_round;

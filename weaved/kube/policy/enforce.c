@@ -51,7 +51,7 @@ struct enforcer {
 	void *arg;
 	struct cluster *cluster;
 	struct compiler *compiler;
-	/* the last is for cluster policies; see enforcer_watch_tiers() */
+	/* one for each list, and a last one for cluster policies */
 	struct watcher *watchers[ENFORCER_LISTS + 1];
 	size_t nwatchers;
 	bool expects_tiers;
@@ -84,18 +84,18 @@ struct enforcer {
 	struct log_problem no_room;
 };
 
-static watch_listener enforcer_recv, enforcer_recv_tiers;
+static watch_listener enforcer_event, enforcer_tiers_event;
 static void enforcer_forbid(struct enforcer *, uint64_t);
 static bool lists_synced(const struct enforcer *);
 static void enforcer_watch_tiers(struct enforcer *);
 static void enforcer_send(void *, uint32_t, const void *, size_t);
-static void enforcer_forget(struct enforcer *);
+static void enforcer_clear_queue(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
 static void wait_announce(const struct enforcer *, struct wait *);
 static void wait_end(struct enforcer *, struct wait *, bool);
 static void wait_expire(struct enforcer *, struct wait *);
 static void enforcer_run(struct enforcer *, uint64_t);
-static void enforcer_refuse(struct enforcer *, uint64_t);
+static void enforcer_note_refused(struct enforcer *, uint64_t);
 static uint64_t enforcer_select(struct enforcer *, uint64_t);
 static uint64_t enforcer_check_outdated(struct enforcer *, uint64_t);
 
@@ -127,7 +127,7 @@ enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 	}
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
 		enforcer->watchers[i] = ops->watch(
-		    arg, kinds[i], enforcer->cluster, enforcer_recv, enforcer);
+		    arg, kinds[i], enforcer->cluster, enforcer_event, enforcer);
 	enforcer->nwatchers = ENFORCER_LISTS;
 	enforcer_select(enforcer, 0);
 	return enforcer;
@@ -138,7 +138,7 @@ enforcer_free(struct enforcer *enforcer)
 {
 	if (enforcer == NULL)
 		return;
-	enforcer_forget(enforcer);
+	enforcer_clear_queue(enforcer);
 	while (!TAILQ_EMPTY(&enforcer->waits))
 		wait_end(enforcer, TAILQ_FIRST(&enforcer->waits), false);
 	compiler_free(enforcer->compiler);
@@ -147,7 +147,7 @@ enforcer_free(struct enforcer *enforcer)
 }
 
 static void
-enforcer_recv(void *arg, enum watch_event event, uint64_t now)
+enforcer_event(void *arg, enum watch_event event, uint64_t now)
 {
 	struct enforcer *enforcer = arg;
 
@@ -159,10 +159,10 @@ enforcer_recv(void *arg, enum watch_event event, uint64_t now)
 
 /* NetworkPolicies stay on even if we may not read the cluster policies. */
 static void
-enforcer_recv_tiers(void *arg, enum watch_event event, uint64_t now)
+enforcer_tiers_event(void *arg, enum watch_event event, uint64_t now)
 {
 	if (event != WATCH_FORBIDDEN)
-		enforcer_recv(arg, event, now);
+		enforcer_event(arg, event, now);
 }
 
 /*
@@ -217,7 +217,7 @@ enforcer_watch_tiers(struct enforcer *enforcer)
 	    !lists_synced(enforcer))
 		return;
 	watcher = enforcer->ops->watch(enforcer->arg, &tiers_watch,
-	    enforcer->cluster, enforcer_recv_tiers, enforcer);
+	    enforcer->cluster, enforcer_tiers_event, enforcer);
 	enforcer->watchers[enforcer->nwatchers++] = watcher;
 	if (enforcer->expects_tiers)
 		watcher_expect(watcher);
@@ -299,7 +299,7 @@ enforcer_drained(struct enforcer *enforcer)
 
 /* Forgets the messages that have not been sent. */
 static void
-enforcer_forget(struct enforcer *enforcer)
+enforcer_clear_queue(struct enforcer *enforcer)
 {
 	struct message *message;
 
@@ -313,7 +313,7 @@ enforcer_forget(struct enforcer *enforcer)
 void
 enforcer_connected(struct enforcer *enforcer, uint64_t now)
 {
-	enforcer_forget(enforcer);
+	enforcer_clear_queue(enforcer);
 	compiler_restart(enforcer->compiler);
 	pod_ports_sweep(enforcer->cluster);
 	enforcer->connected = true;
@@ -325,7 +325,7 @@ enforcer_connected(struct enforcer *enforcer, uint64_t now)
 void
 enforcer_disconnected(struct enforcer *enforcer)
 {
-	enforcer_forget(enforcer);
+	enforcer_clear_queue(enforcer);
 	compiler_restart(enforcer->compiler);
 	pod_ports_mark_stale(enforcer->cluster);
 	enforcer->connected = false;
@@ -338,6 +338,7 @@ enforcer_port(
 {
 	if (!pod_ports_put(enforcer->cluster, port))
 		enforcer->ops->no_memory(enforcer->arg);
+	/* Send immediately, unless a refused change waits for its retry. */
 	if (enforcer->backoff == 0 || enforcer->due == UINT64_MAX)
 		enforcer->due = now;
 }
@@ -382,7 +383,7 @@ enforcer_result(
  * Records and logs the namespaces whose rules did not fit in the last change.
  */
 static void
-enforcer_refuse(struct enforcer *enforcer, uint64_t now)
+enforcer_note_refused(struct enforcer *enforcer, uint64_t now)
 {
 	compiler_refused(
 	    enforcer->compiler, enforcer->refused, sizeof(enforcer->refused));
@@ -411,7 +412,7 @@ enforcer_run(struct enforcer *enforcer, uint64_t now)
 	if (failed)
 		enforcer->ops->no_memory(enforcer->arg);
 	enforcer->isolated = compiler_isolated(enforcer->compiler);
-	enforcer_refuse(enforcer, now);
+	enforcer_note_refused(enforcer, now);
 	TAILQ_FOREACH_SAFE(wait, &enforcer->waits, entry, next) {
 		if (!wait_ready(enforcer, wait))
 			continue;
@@ -455,7 +456,10 @@ enforcer_bind(struct enforcer *enforcer, uint32_t id, const struct ctl_pod *pod,
 		enforcer->due = now;
 }
 
-/* The pod may send its first packet in a few milliseconds. */
+/*
+ * Skips ENFORCE_GATHER_MS, because the pod may send its first packet in a few
+ * milliseconds.
+ */
 void
 enforcer_announced(
     struct enforcer *enforcer, const struct pod_address *pod, uint64_t now)
@@ -482,7 +486,10 @@ wait_ready(const struct enforcer *enforcer, const struct wait *wait)
 		    wait->pod.name) != NULL);
 }
 
-/* This waits until the API server has listed the pod, but not for netcfg. */
+/*
+ * Announces the pod's address to the other nodes as soon as the API server has
+ * listed the pod, without waiting for netcfg.
+ */
 static void
 wait_announce(const struct enforcer *enforcer, struct wait *wait)
 {
@@ -599,7 +606,7 @@ enforcer_set_nodes(
 		enforcer->ops->no_memory(enforcer->arg);
 	if (enforcer->cluster->changed != NULL ||
 	    enforcer->cluster->tiers_changed)
-		enforcer_recv(enforcer, WATCH_PUT, now);
+		enforcer_event(enforcer, WATCH_PUT, now);
 }
 
 /*

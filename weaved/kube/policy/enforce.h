@@ -27,7 +27,7 @@
  */
 #define ENFORCE_GATHER_MS 20
 #define ENFORCE_CONFIRM_MS 2000 /* a change counts as unconfirmed after this */
-#define ENFORCE_BIND_MS 10000
+#define ENFORCE_BIND_MS 10000 /* longest wait for a new pod's policies */
 /*
  * Interval for sending all rules again while a namespace is refused, because
  * its rules may fit now, ms.
@@ -111,7 +111,7 @@ void enforcer_result(struct enforcer *enforcer,
  */
 void enforcer_bind(struct enforcer *enforcer, uint32_t id,
     const struct ctl_pod *pod, uint64_t now);
-/* Takes what another node has announced; see announced.h. */
+/* Handles another node's announcement of a pod's address; see announced.h. */
 void enforcer_announced(
     struct enforcer *enforcer, const struct pod_address *pod, uint64_t now);
 /*

@@ -20,8 +20,8 @@ static const struct pod *pod_of_node(
 static bool conn_end_find(const struct cluster *, const char *, bool,
     struct conn_end *, struct reason *);
 static bool conn_end_name(const char *, bool, struct conn_end *);
-static void send_named(const struct connection *, const struct side *, uint32_t,
-    explain_row *, void *);
+static void send_domain_rule(const struct connection *, const struct side *,
+    uint32_t, explain_row *, void *);
 static void send_address(
     const struct conn_end *, uint32_t, explain_row *, void *);
 static void send_deciders(const struct side *, uint32_t, explain_row *, void *);
@@ -95,9 +95,9 @@ explain_conn_end(const struct cluster *cluster, struct ipaddr addr)
 }
 
 /*
- * Fills in *party from "text", which names a pod as "NAMESPACE/NAME" or gives
- * an address. An address need not belong to a pod, but must be of the family
- * that "ipv6" says.
+ * Fills in *conn_end from "text", which names a pod as "NAMESPACE/NAME" or
+ * gives an address. An address need not belong to a pod, but must be of the
+ * family that "ipv6" says.
  */
 static bool
 conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
@@ -161,8 +161,9 @@ conn_end_name(const char *text, bool ipv6, struct conn_end *conn_end)
 	    domain_parse(text, &id);
 }
 
+/* Sends the rule whose domainNames may allow the connection, if it matters. */
 static void
-send_named(const struct connection *connection, const struct side *side,
+send_domain_rule(const struct connection *connection, const struct side *side,
     uint32_t position, explain_row *row, void *arg)
 {
 	const struct intern *rule = side->named.rule;
@@ -193,6 +194,7 @@ send_address(const struct conn_end *conn_end, uint32_t position,
 		row(arg, CTL_POLICY_ADDRESS, &address, sizeof(address));
 }
 
+/* Sends the matching rules of the tiers Admin and Baseline. */
 static void
 send_deciders(
     const struct side *side, uint32_t position, explain_row *row, void *arg)
@@ -314,7 +316,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	}
 	row(arg, CTL_END_VERDICT, &answer, sizeof(answer));
 	send_address(conn_end, direction == INGRESS, row, arg);
-	send_named(connection, &side, 0, row, arg);
+	send_domain_rule(connection, &side, 0, row, arg);
 	send_deciders(&side, direction == INGRESS, row, arg);
 	if (conn_end->pod == NULL || side.verdict == VERDICT_NO_POD ||
 	    side.verdict == VERDICT_HOST_NETWORK)
@@ -340,7 +342,7 @@ send_note(uint32_t position, enum ctl_note kind, explain_row *row, void *arg,
 	row(arg, CTL_POLICY_NOTE, &note, sizeof(note));
 }
 
-/* Says so if DNS answers decide the verdict for a name or an address. */
+/* Sends a note if DNS answers decide the verdict for a name or an address. */
 static void
 explain_dns(const struct cluster *cluster, const struct connection *connection,
     explain_row *row, void *arg)
@@ -468,20 +470,20 @@ explain_answers(const struct cluster *cluster, const char *pattern,
 
 	if (pattern[0] != '\0' && !domain_parse(pattern, &wanted))
 		return false;
-	for (const struct dns_answer *it = NULL;
-	    (it = answers_next(it)) != NULL;) {
-		struct ctl_answer answer = {.matched = it->matched};
+	for (const struct dns_answer *entry = NULL;
+	    (entry = answers_next(entry)) != NULL;) {
+		struct ctl_answer answer = {.matched = entry->matched};
 
-		if (it->until <= now ||
+		if (entry->until <= now ||
 		    (pattern[0] != '\0' &&
 			memmem(ids,
-			    domain_patterns(it->name, ids) * sizeof(wanted),
+			    domain_patterns(entry->name, ids) * sizeof(wanted),
 			    &wanted, sizeof(wanted)) == NULL))
 			continue;
-		answer.left = (uint32_t)((it->until - now) / 1000);
-		memcpy(answer.addr, it->addr.bytes, sizeof(answer.addr));
-		strlcpy(answer.name, it->name, sizeof(answer.name));
-		explain_address(cluster, it->client, answer.client);
+		answer.left = (uint32_t)((entry->until - now) / 1000);
+		memcpy(answer.addr, entry->addr.bytes, sizeof(answer.addr));
+		strlcpy(answer.name, entry->name, sizeof(answer.name));
+		explain_address(cluster, entry->client, answer.client);
 		row(arg, CTL_ANSWER, &answer, sizeof(answer));
 	}
 	return true;
@@ -515,7 +517,10 @@ explain_denial(const struct cluster *cluster,
 		answer.refused_by |= CTL_REFUSED_BY_EGRESS;
 	if (ingress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
-	/* A sum has no port. If only one end is known, that has refused. */
+	/*
+	 * A summary entry has no protocol or port, so policies cannot be
+	 * evaluated for it. If it has only one address, that end has refused.
+	 */
 	if (denied->protocol == 0)
 		answer.refused_by = !ipaddr_is_set(denied->server) ||
 			(ipaddr_is_set(denied->client) &&
@@ -525,7 +530,7 @@ explain_denial(const struct cluster *cluster,
 	row(arg, CTL_DENIAL, &answer, sizeof(answer));
 	send_address(&connection.client, 0, row, arg);
 	send_address(&connection.server, 1, row, arg);
-	send_named(&connection, &egress, 0, row, arg);
+	send_domain_rule(&connection, &egress, 0, row, arg);
 	if (dns != NULL)
 		send_note(1, CTL_NOTE_NAME, row, arg, "%s", dns->name);
 	if (egress.verdict == VERDICT_DENIED)

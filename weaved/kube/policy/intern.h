@@ -77,7 +77,7 @@ struct intern *intern_ref(struct intern *intern);
 /* Releases a reference. The value may be NULL. */
 void intern_unref(struct interns *interns, struct intern *intern);
 const void *intern_data(const struct intern *intern);
-/* Returns the text of a INTERN_TEXT. */
+/* Returns the text of an INTERN_TEXT. */
 const char *intern_string(const struct intern *intern);
 
 /*

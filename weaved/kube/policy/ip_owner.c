@@ -146,7 +146,7 @@ cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
 	cluster->nbindings++;
 	if (pod == NULL)
 		return true;
-	pod_renew(pod);
+	pod_reset_known(pod);
 	pod_unclaim(cluster, pod);
 	return pod_claim(cluster, pod);
 }
@@ -237,8 +237,8 @@ pod_unclaim(struct cluster *cluster, struct pod *pod)
 
 	if (pod->address == NULL)
 		return;
-	if (cluster->unclaims != NULL)
-		cluster->unclaims(pod);
+	if (cluster->on_unclaim != NULL)
+		cluster->on_unclaim(pod);
 	link = &pod->address->claims;
 	while (*link != pod)
 		link = &(*link)->next_claim;
@@ -248,7 +248,7 @@ pod_unclaim(struct cluster *cluster, struct pod *pod)
 }
 
 void
-pod_unplace(struct cluster *cluster, const struct pod *pod)
+pod_forget_binding(struct cluster *cluster, const struct pod *pod)
 {
 	struct binding *binding = !pod->bound || pod->announced != 0
 	    ? NULL
@@ -260,7 +260,7 @@ pod_unplace(struct cluster *cluster, const struct pod *pod)
 }
 
 void
-pod_renew(struct pod *pod)
+pod_reset_known(struct pod *pod)
 {
 	if (pod->address != NULL && pod->address->known == pod)
 		pod->address->known = NULL;
@@ -278,8 +278,8 @@ claim_is_better(const struct pod *a, const struct pod *b)
 
 	if (a->bound != b->bound)
 		return a->bound;
-	if (a->leaving != b->leaving)
-		return b->leaving;
+	if (a->terminating != b->terminating)
+		return b->terminating;
 	if (a->created != b->created)
 		return a->created > b->created;
 	order = strcmp(intern_string(a->namespace->name),

@@ -1,6 +1,6 @@
 /*
- * Keeps track of which pod has which address. This is the part that only
- * cluster.c, pod_ports.c and flows.c need; cluster.h declares the rest.
+ * Keeps track of which pod has which address. This is the part that only the
+ * files of policy/ and flows/ need; cluster.h declares the rest.
  */
 #ifndef KUBE_POLICY_IP_OWNER_H
 #define KUBE_POLICY_IP_OWNER_H
@@ -24,11 +24,11 @@ void pod_unclaim(struct cluster *cluster, struct pod *pod);
  * message is sent again. Call this when a new pod has taken over the pod's
  * name, or when the pod has been started again.
  */
-void pod_renew(struct pod *pod);
+void pod_reset_known(struct pod *pod);
 /*
  * Call this before a pod is removed. Its address must not pass to the next pod
  * with the same name.
  */
-void pod_unplace(struct cluster *cluster, const struct pod *pod);
+void pod_forget_binding(struct cluster *cluster, const struct pod *pod);
 
 #endif

@@ -8,7 +8,7 @@
 /*
  * The operators in the requirements of a label selector, such as "In". A
  * INTERN_REQUIREMENT stores its operator as one byte of data, and has two
- * parts: the label's key and a INTERN_VALUES.
+ * parts: the label's key and an INTERN_VALUES.
  */
 enum relation {
 	IN,
@@ -49,7 +49,7 @@ text_new(struct interns *interns, const char *text)
 	    : intern_text(interns, text);
 }
 
-/* Discards the builder's contents and returns a INTERN_UNKNOWN instead. */
+/* Discards the builder's contents and returns an INTERN_UNKNOWN instead. */
 static struct intern *
 unknown_new(struct builder *builder)
 {

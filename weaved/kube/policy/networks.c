@@ -10,7 +10,7 @@
 
 #define BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
 
-static struct ipaddr step(struct ipaddr, int);
+static struct ipaddr addr_step(struct ipaddr, int);
 static int compare_ranges(const void *, const void *);
 static int compare_address(const void *, const void *);
 static const struct policy_range *merge(struct builder *, size_t *);
@@ -20,7 +20,7 @@ static bool cidr_parse(const json_t *, struct policy_range *);
 
 /* Returns the next address if "by" is 1, or the previous one if it is -1. */
 static struct ipaddr
-step(struct ipaddr addr, int by)
+addr_step(struct ipaddr addr, int by)
 {
 	for (size_t i = sizeof(addr.bytes); i-- > 0;) {
 		addr.bytes[i] = (uint8_t)(addr.bytes[i] + by);
@@ -58,7 +58,8 @@ merge(struct builder *builder, size_t *kept)
 	for (size_t i = 0; i < n; i++)
 		if (last == NULL ||
 		    (ipaddr_compare(ranges[i].first, last->last) > 0 &&
-			!ipaddr_equal(ranges[i].first, step(last->last, 1)))) {
+			!ipaddr_equal(
+			    ranges[i].first, addr_step(last->last, 1)))) {
 			last = &ranges[(*kept)++];
 			*last = ranges[i];
 		} else if (ipaddr_compare(ranges[i].last, last->last) > 0)
@@ -87,6 +88,7 @@ widen(struct policy_range *range, int len)
 	}
 }
 
+/* Adds to "networks" the parts of the range "rest" that are not in "except". */
 static void
 subtract(
     struct builder *networks, struct policy_range rest, struct builder *except)
@@ -99,11 +101,11 @@ subtract(
 		    ipaddr_compare(holes[i].first, rest.last) > 0)
 			continue;
 		if (ipaddr_compare(holes[i].first, rest.first) > 0)
-			networks_add(
-			    networks, rest.first, step(holes[i].first, -1));
+			networks_add(networks, rest.first,
+			    addr_step(holes[i].first, -1));
 		if (ipaddr_compare(holes[i].last, rest.last) >= 0)
 			return;
-		rest.first = step(holes[i].last, 1);
+		rest.first = addr_step(holes[i].last, 1);
 	}
 	networks_add(networks, rest.first, rest.last);
 }
@@ -118,7 +120,7 @@ cidr_parse(const json_t *json, struct policy_range *range)
 	const char *text = json_string_value(json), *slash, *error;
 	char address[IPADDR_STRLEN];
 	uint32_t ipv4;
-	int len, skipped;
+	int len, mapped_bits;
 
 	if (text == NULL || (slash = strchr(text, '/')) == NULL)
 		return false;
@@ -128,8 +130,9 @@ cidr_parse(const json_t *json, struct policy_range *range)
 	else if (slash - text >= IPADDR_STRLEN ||
 	    !ipaddr_parse(address, &range->first))
 		return false;
-	skipped = strchr(text, ':') == NULL ? BITS - 32 : 0;
-	len = skipped + (int)strtonum(slash + 1, 0, BITS - skipped, &error);
+	mapped_bits = strchr(text, ':') == NULL ? BITS - 32 : 0;
+	len = mapped_bits +
+	    (int)strtonum(slash + 1, 0, BITS - mapped_bits, &error);
 	if (error != NULL || (ipaddr_is_ipv4(range->first) && len < BITS - 32))
 		return false;
 	widen(range, len);
@@ -146,19 +149,19 @@ networks_parse(const json_t *block, struct builder *ipv4, struct builder *ipv6)
 	const json_t *list = json_object_get(block, "except");
 	struct builder except = {ipv4->interns}, *networks;
 	struct policy_range rest, range;
-	bool left;
+	bool valid;
 
 	if (!cidr_parse(json_object_get(block, "cidr"), &rest))
 		return;
 	networks = ipaddr_is_ipv4(rest.first) ? ipv4 : ipv6;
-	left = list == NULL || json_is_null(list) || json_is_array(list);
-	for (size_t i = 0; left && i < json_array_size(list); i++) {
-		left = cidr_parse(json_array_get(list, i), &range) &&
+	valid = list == NULL || json_is_null(list) || json_is_array(list);
+	for (size_t i = 0; valid && i < json_array_size(list); i++) {
+		valid = cidr_parse(json_array_get(list, i), &range) &&
 		    ipaddr_is_ipv4(range.first) == (networks == ipv4);
-		if (left)
+		if (valid)
 			networks_add(&except, range.first, range.last);
 	}
-	if (left)
+	if (valid)
 		subtract(networks, rest, &except);
 	networks->failed |= except.failed;
 	builder_discard(&except);

@@ -5,7 +5,8 @@
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/networks.h"
 
-struct filling {
+/* The new contents of cluster->bridges, while they are being collected. */
+struct node_table {
 	struct cluster *cluster;
 	struct bridge *list;
 	size_t n;
@@ -23,8 +24,8 @@ static bool is_missing(const struct bridge *, const struct intern *);
 static void
 add_node(const struct node_info *info, const char *detail, void *arg)
 {
-	struct filling *filling = arg;
-	struct cluster *cluster = filling->cluster;
+	struct node_table *node_table = arg;
+	struct cluster *cluster = node_table->cluster;
 	const struct ipnet addr6 =
 	    ip6_embed(&cluster->ip6map, info->bridge, 32);
 	struct bridge both[] = {
@@ -32,15 +33,15 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 
 	memcpy(both[1].bridge.bytes, addr6.bytes, sizeof(addr6.bytes));
 	for (int i = 0; i < 2; i++) {
-		networks_add(&filling->taken[i], both[i].addr, both[i].addr);
+		networks_add(&node_table->taken[i], both[i].addr, both[i].addr);
 		networks_add(
-		    &filling->taken[i], both[i].bridge, both[i].bridge);
+		    &node_table->taken[i], both[i].bridge, both[i].bridge);
 		if (i == 0 ? !ipaddr_is_ipv4(info->addr)
 			   : !ipaddr_is_set(info->addr6))
 			continue;
 		both[i].node = intern_text(cluster->interns, info->name);
-		filling->failed |= both[i].node == NULL;
-		filling->list[filling->n++] = both[i];
+		node_table->failed |= both[i].node == NULL;
+		node_table->list[node_table->n++] = both[i];
 	}
 }
 
@@ -89,7 +90,7 @@ set_for_pods(
 bool
 node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 {
-	struct filling new = {
+	struct node_table new = {
 	    cluster, .taken = {{cluster->interns}, {cluster->interns}}};
 
 	if (nodes != NULL && nodes_count(nodes) > 0) {

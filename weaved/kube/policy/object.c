@@ -11,8 +11,9 @@
 static uint32_t time_parse(const char *);
 static uint32_t ip_parse(const struct ip6map *, const json_t *);
 static uint32_t addr_parse(const struct ip6map *, const json_t *);
-static void pod_ports(struct interns *, const json_t *, bool, struct builder *);
-static int stem_without(const char *, const json_t *, const char *);
+static void add_named_ports(
+    struct interns *, const json_t *, bool, struct builder *);
+static int length_without_hash(const char *, const json_t *, const char *);
 static struct intern *owner_parse(struct interns *, const json_t *);
 
 const char *const namespace_fields[] = {"metadata.labels", NULL};
@@ -89,17 +90,18 @@ addr_parse(const struct ip6map *ip6map, const json_t *status)
  * those that end before the pod's other containers start.
  */
 static void
-pod_ports(struct interns *interns, const json_t *containers, bool init,
+add_named_ports(struct interns *interns, const json_t *containers, bool init,
     struct builder *ports)
 {
 	for (size_t i = 0; i < json_array_size(containers); i++) {
 		const json_t *container = json_array_get(containers, i);
 		const json_t *list = json_object_get(container, "ports");
-		const char *restarts = json_string_value(
+		const char *restart_policy = json_string_value(
 		    json_object_get(container, "restartPolicy"));
 
 		if (init &&
-		    (restarts == NULL || strcmp(restarts, "Always") != 0))
+		    (restart_policy == NULL ||
+			strcmp(restart_policy, "Always") != 0))
 			continue;
 		for (size_t j = 0; j < json_array_size(list); j++) {
 			const json_t *item = json_array_get(list, j);
@@ -138,7 +140,7 @@ job_stem(const char *job)
  * the rest. Otherwise returns 0.
  */
 static int
-stem_without(const char *name, const json_t *meta, const char *label)
+length_without_hash(const char *name, const json_t *meta, const char *label)
 {
 	const char *hash = json_string_value(
 	    json_object_get(json_object_get(meta, "labels"), label));
@@ -182,9 +184,10 @@ owner_parse(struct interns *interns, const json_t *meta)
 			return NULL;
 		kind = "CronJob";
 	} else if (strcmp(kind, "ReplicaSet") == 0) {
-		if ((len = stem_without(name, meta, "pod-template-hash")) > 0)
+		if ((len = length_without_hash(
+			 name, meta, "pod-template-hash")) > 0)
 			kind = "Deployment";
-		else if ((len = stem_without(
+		else if ((len = length_without_hash(
 			      name, meta, "rollouts-pod-template-hash")) > 0)
 			kind = "Rollout";
 	}
@@ -204,10 +207,10 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 	const char *node = json_string_value(json_object_get(spec, "nodeName"));
 	struct builder ports = {cluster->interns};
 
-	pod_ports(cluster->interns, json_object_get(spec, "containers"), false,
-	    &ports);
-	pod_ports(cluster->interns, json_object_get(spec, "initContainers"),
-	    true, &ports);
+	add_named_ports(cluster->interns, json_object_get(spec, "containers"),
+	    false, &ports);
+	add_named_ports(cluster->interns,
+	    json_object_get(spec, "initContainers"), true, &ports);
 	*pod = (struct pod){
 	    .labels =
 		labels_parse(cluster->interns, json_object_get(meta, "labels")),
@@ -222,7 +225,7 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 	    .done = phase != NULL &&
 		(strcmp(phase, "Succeeded") == 0 ||
 		    strcmp(phase, "Failed") == 0),
-	    .leaving =
+	    .terminating =
 		json_is_string(json_object_get(meta, "deletionTimestamp")),
 	};
 	return pod->labels != NULL && pod->ports != NULL && pod->node != NULL;
@@ -243,5 +246,5 @@ pod_equal(const struct pod *a, const struct pod *b)
 	return a->labels == b->labels && a->ports == b->ports &&
 	    a->node == b->node && a->owner == b->owner && a->addr == b->addr &&
 	    a->created == b->created && a->host_network == b->host_network &&
-	    a->done == b->done && a->leaving == b->leaving;
+	    a->done == b->done && a->terminating == b->terminating;
 }

@@ -1,7 +1,9 @@
 /*
  * Decides which pod owns an address (ip_owner.c) and a bridge port (this file).
- * The API server lags behind the node: it lists a new pod's address late, and
- * an ended pod's for too long. So the node's own knowledge has priority.
+ * A "key" is an address, or the number that stands for a port in netcfg's rules
+ * (shared/policy.h). The API server lags behind the node: it lists a new pod's
+ * address late, and an ended pod's for too long. So the node's own knowledge
+ * has priority.
  *
  * Which address does a pod claim? See addr_to_claim().
  *
@@ -40,29 +42,30 @@
 #include "weaved/kube/policy/pod_ports.h"
 #include "weaved/kube/policy/ip_owner.h"
 
-static bool is_named(const struct attached_port *);
-static bool names(const struct attached_port *, const struct pod *);
-static bool lists(const struct attached_port *, uint32_t);
+static bool label_has_name(const struct attached_port *);
+static bool label_names(const struct attached_port *, const struct pod *);
+static bool label_lists(const struct attached_port *, uint32_t);
 static bool sandbox_lists(
     const struct cluster *, const struct attached_port *, uint32_t);
 static uint32_t key_at(const struct attached_port *, size_t);
 static void mark_dirty(struct cluster *, const struct attached_port *, bool);
-static void hold(struct cluster *, struct attached_port *, struct pod *);
-static void release(struct cluster *, const struct attached_port *);
-static void forget(struct cluster *, struct attached_port *);
+static void port_set_pod(
+    struct cluster *, struct attached_port *, struct pod *);
+static void port_release_keys(struct cluster *, const struct attached_port *);
+static void port_free(struct cluster *, struct attached_port *);
 static struct pod *pod_by_address(
     const struct cluster *, const struct attached_port *);
 static struct pod *pod_by_fallback(
     const struct cluster *, const struct attached_port *);
 
 static bool
-is_named(const struct attached_port *port)
+label_has_name(const struct attached_port *port)
 {
 	return port->reported.namespace[0] != '\0';
 }
 
 static bool
-names(const struct attached_port *port, const struct pod *pod)
+label_names(const struct attached_port *port, const struct pod *pod)
 {
 	return strcmp(port->reported.namespace,
 		   intern_string(pod->namespace->name)) == 0 &&
@@ -71,7 +74,7 @@ names(const struct attached_port *port, const struct pod *pod)
 }
 
 static bool
-lists(const struct attached_port *port, uint32_t addr)
+label_lists(const struct attached_port *port, uint32_t addr)
 {
 	for (size_t i = 0; i < port->reported.n; i++)
 		if (port->reported.addrs[i] == addr)
@@ -89,10 +92,10 @@ sandbox_lists(const struct cluster *cluster, const struct attached_port *port,
 	const struct attached_port *other;
 
 	if (port->reported.sandbox == 0)
-		return lists(port, addr);
+		return label_lists(port, addr);
 	TAILQ_FOREACH(other, &cluster->ports, entry)
 		if (other->reported.sandbox == port->reported.sandbox &&
-		    other->reported.labelled && lists(other, addr))
+		    other->reported.labelled && label_lists(other, addr))
 			return true;
 	return false;
 }
@@ -127,8 +130,12 @@ mark_dirty(
 	}
 }
 
+/*
+ * Makes "pod", which may be NULL, the port's pod, and holds a reference to it.
+ */
 static void
-hold(struct cluster *cluster, struct attached_port *port, struct pod *pod)
+port_set_pod(
+    struct cluster *cluster, struct attached_port *port, struct pod *pod)
 {
 	if (pod == port->pod)
 		return;
@@ -144,7 +151,7 @@ hold(struct cluster *cluster, struct attached_port *port, struct pod *pod)
 
 /* Unbinds all keys from the port. pod_ports_bind() assigns them again. */
 static void
-release(struct cluster *cluster, const struct attached_port *port)
+port_release_keys(struct cluster *cluster, const struct attached_port *port)
 {
 	mark_dirty(cluster, port, true);
 	for (size_t i = 0; key_at(port, i) != 0; i++) {
@@ -156,10 +163,10 @@ release(struct cluster *cluster, const struct attached_port *port)
 }
 
 static void
-forget(struct cluster *cluster, struct attached_port *port)
+port_free(struct cluster *cluster, struct attached_port *port)
 {
-	release(cluster, port);
-	hold(cluster, port, NULL);
+	port_release_keys(cluster, port);
+	port_set_pod(cluster, port, NULL);
 	TAILQ_REMOVE(&cluster->ports, port, entry);
 	cluster->nports--;
 	free(port);
@@ -175,11 +182,11 @@ pod_ports_put(struct cluster *cluster, const struct policy_port *reported)
 			break;
 	if (reported->gone) {
 		if (port != NULL)
-			forget(cluster, port);
+			port_free(cluster, port);
 		return true;
 	}
 	if (port != NULL)
-		release(cluster, port);
+		port_release_keys(cluster, port);
 	else if (cluster->nports == BINDINGS_MAX ||
 	    (port = calloc(1, sizeof(*port))) == NULL)
 		return false;
@@ -208,7 +215,7 @@ pod_ports_sweep(struct cluster *cluster)
 
 	TAILQ_FOREACH_SAFE(port, &cluster->ports, entry, next)
 		if (port->stale)
-			forget(cluster, port);
+			port_free(cluster, port);
 		else
 			port->old = true;
 }
@@ -226,7 +233,7 @@ pod_by_address(const struct cluster *cluster, const struct attached_port *port)
 		    cluster_pod_at(cluster, port->reported.addrs[i]);
 
 		if (pod != NULL && pod_is_ours(cluster, pod) &&
-		    (!is_named(port) || names(port, pod)))
+		    (!label_has_name(port) || label_names(port, pod)))
 			return pod;
 	}
 	return NULL;
@@ -246,10 +253,10 @@ pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
 	TAILQ_FOREACH(other, &cluster->ports, entry)
 		if (other->found && port->reported.sandbox != 0 &&
 		    other->reported.sandbox == port->reported.sandbox &&
-		    (!is_named(port) || names(port, other->pod)))
+		    (!label_has_name(port) || label_names(port, other->pod)))
 			return other->pod;
 	/* A pod that runs with another address cannot own an unnamed port. */
-	if (!is_named(port))
+	if (!label_has_name(port))
 		return pod != NULL && pod->address == NULL &&
 			(pod->done || pod->deleted)
 		    ? pod
@@ -259,7 +266,7 @@ pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
 	pod =
 	    cluster_pod(cluster, port->reported.namespace, port->reported.name);
 	return pod != NULL && pod_is_ours(cluster, pod) &&
-		((!pod->leaving && !pod->done) ||
+		((!pod->terminating && !pod->done) ||
 		    sandbox_lists(cluster, port, pod->addr))
 	    ? pod
 	    : NULL;
@@ -276,10 +283,11 @@ pod_ports_bind(struct cluster *cluster)
 	TAILQ_FOREACH(port, &cluster->ports, entry)
 		if ((port->found =
 			    (pod = pod_by_address(cluster, port)) != NULL))
-			hold(cluster, port, pod);
+			port_set_pod(cluster, port, pod);
 	TAILQ_FOREACH(port, &cluster->ports, entry) {
 		if (!port->found)
-			hold(cluster, port, pod_by_fallback(cluster, port));
+			port_set_pod(
+			    cluster, port, pod_by_fallback(cluster, port));
 		for (size_t i = 0; key_at(port, i) != 0; i++) {
 			if ((key = address_get(cluster, key_at(port, i))) ==
 			    NULL)
@@ -317,8 +325,8 @@ pod_ports_has(
 	const struct attached_port *port;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
-		if (port->reported.labelled && lists(port, addr) &&
-		    names(port, pod))
+		if (port->reported.labelled && label_lists(port, addr) &&
+		    label_names(port, pod))
 			return true;
 	return false;
 }
@@ -329,7 +337,7 @@ pod_ports_subject(const struct cluster *cluster, const struct address *key,
     const struct pod **pod)
 {
 	if (key->port != NULL &&
-	    (key->port->pod != NULL || is_named(key->port))) {
+	    (key->port->pod != NULL || label_has_name(key->port))) {
 		*pod = key->port->pod;
 		return true;
 	}

@@ -15,7 +15,7 @@ struct attached_port {
 	TAILQ_ENTRY(attached_port) entry;
 	struct policy_port reported;
 	struct pod *pod; /* NULL while no pod is known */
-	bool stale; /* stale; see pod_ports_mark_stale() */
+	bool stale; /* not reported since pod_ports_mark_stale() */
 	bool old; /* it was there at the last pod_ports_sweep() */
 	/* the API server lists "pod" with one of the port's addresses */
 	bool found;

@@ -13,9 +13,12 @@
 #define RECORDS_MAX 4096
 /* If the table is full, a client with this many replaces one of its own. */
 #define OWN_MAX 256
-#define ROWS_MAX 16
-#define KEPT_MS 600000
-/* The kernel forgets a connection after this pause; its times are rounded. */
+#define ROWS_MAX 16 /* rows stored with one connection */
+#define KEEP_MS 600000 /* a record is listed this long after its last packet */
+/*
+ * A connection that is idle for this long counts as a new one, because the
+ * kernel's entry may have expired. Two seconds allow for rounded times.
+ */
 #define PAUSE_MS (UINT64_C(1000) * (POLICY_DENIED_SECONDS - 2))
 /* The rate limit of the log: lines in a period, and lines for one client. */
 #define PERIOD_MS 10000
@@ -33,6 +36,7 @@ struct row {
 	};
 };
 
+/* What explain_denial() says about a connection. */
 struct evaluation {
 	struct ctl_denial denial;
 	size_t n;
@@ -41,24 +45,25 @@ struct evaluation {
 
 static struct record {
 	struct policy_denied denied; /* as last reported */
-	uint64_t last, logged; /* times of the last packet and line */
-	struct evaluation *evaluated;
+	uint64_t last, logged; /* times of the last packet and log line */
+	struct evaluation *evaluation;
 } records[RECORDS_MAX];
 static size_t nrecords;
 
+/* The current period of the log's rate limit. */
 static struct {
 	uint64_t since;
 	size_t lines, omitted;
 	uint64_t excess; /* packets that the kernel has only summed up */
 } period;
 
-static struct ctl_refused counted[CTL_REFUSED_MAX];
-static uint64_t counted_at[CTL_REFUSED_MAX]; /* 0 for an unused row */
+static struct ctl_refused counters[CTL_REFUSED_MAX];
+static uint64_t counter_updated[CTL_REFUSED_MAX]; /* 0 for an unused row */
 
 static explain_row keep_row;
 static struct record *find(const struct policy_denied *);
-static struct record *make_room(struct ipaddr, uint64_t);
-static void count(const char *, bool, uint64_t, uint64_t);
+static struct record *record_alloc(struct ipaddr, uint64_t);
+static void count_namespace(const char *, bool, uint64_t, uint64_t);
 static bool is_listed(const struct record *);
 static void append(char[LOG_LINE_MAX], const char *, ...)
     __attribute__((format(printf, 2, 3)));
@@ -76,15 +81,15 @@ static void add_packets(struct record *, uint64_t, bool, uint64_t);
 static void
 keep_row(void *arg, uint32_t type, const void *data, size_t len)
 {
-	struct evaluation *evaluated = arg;
-	struct row *row = &evaluated->rows[evaluated->n];
+	struct evaluation *evaluation = arg;
+	struct row *row = &evaluation->rows[evaluation->n];
 
 	if (type == CTL_DENIAL)
-		memcpy(&evaluated->denial, data, len);
-	else if (evaluated->n < ROWS_MAX) {
+		memcpy(&evaluation->denial, data, len);
+	else if (evaluation->n < ROWS_MAX) {
 		*row = (struct row){type, (uint32_t)len};
 		memcpy((char *)row + offsetof(struct row, position), data, len);
-		evaluated->n++;
+		evaluation->n++;
 	}
 }
 
@@ -94,62 +99,75 @@ find(const struct policy_denied *denied)
 {
 	struct record *newest = NULL;
 
-	for (struct record *it = records; it < records + nrecords; it++)
-		if (it->denied.port == denied->port &&
-		    it->denied.protocol == denied->protocol &&
-		    ipaddr_compare(it->denied.server, denied->server) == 0 &&
-		    ipaddr_compare(it->denied.client, denied->client) == 0 &&
-		    (newest == NULL || it->last > newest->last))
-			newest = it;
+	for (struct record *record = records; record < records + nrecords;
+	    record++)
+		if (record->denied.port == denied->port &&
+		    record->denied.protocol == denied->protocol &&
+		    ipaddr_compare(record->denied.server, denied->server) ==
+			0 &&
+		    ipaddr_compare(record->denied.client, denied->client) ==
+			0 &&
+		    (newest == NULL || record->last > newest->last))
+			newest = record;
 	return newest;
 }
 
-/* Returns an empty record. */
+/*
+ * Returns an empty record. Reuses an expired one if there is any; in a full
+ * table, the oldest one. See OWN_MAX.
+ */
 static struct record *
-make_room(struct ipaddr client, uint64_t now)
+record_alloc(struct ipaddr client, uint64_t now)
 {
 	struct record *oldest = records, *own = records;
 	size_t n = 0;
 
-	for (struct record *it = records; it < records + nrecords; it++) {
-		if (it->last < oldest->last)
-			oldest = it;
-		if (ipaddr_compare(it->denied.client, client) == 0 &&
-		    (n++ == 0 || it->last < own->last))
-			own = it;
+	for (struct record *record = records; record < records + nrecords;
+	    record++) {
+		if (record->last < oldest->last)
+			oldest = record;
+		if (ipaddr_compare(record->denied.client, client) == 0 &&
+		    (n++ == 0 || record->last < own->last))
+			own = record;
 	}
-	if (nrecords == 0 || oldest->last + KEPT_MS >= now) {
+	if (nrecords == 0 || oldest->last + KEEP_MS >= now) {
 		if (nrecords < RECORDS_MAX)
 			return &records[nrecords++];
-		/* The kernel would report a recent connection again. */
+		/*
+		 * Spare a recent record, because the kernel would report it
+		 * again.
+		 */
 		if (n >= OWN_MAX && own->last + PAUSE_MS < now)
 			oldest = own;
 	}
-	free(oldest->evaluated);
+	free(oldest->evaluation);
 	*oldest = (struct record){0};
 	return oldest;
 }
 
-/* A new namespace replaces the one whose last refusal is the oldest. */
+/*
+ * Adds packets to the counter of the pod's namespace. If all counters are in
+ * use, a new namespace replaces the one whose last refusal is the oldest.
+ */
 static void
-count(const char *pod, bool ingress, uint64_t packets, uint64_t now)
+count_namespace(const char *pod, bool ingress, uint64_t packets, uint64_t now)
 {
-	struct ctl_refused fresh = {0};
+	struct ctl_refused new_counter = {0};
 	size_t at, oldest = 0;
 
 	if (strchr(pod, '/') == NULL)
 		return;
-	snprintf(fresh.namespace, sizeof(fresh.namespace), "%.*s",
+	snprintf(new_counter.namespace, sizeof(new_counter.namespace), "%.*s",
 	    (int)strcspn(pod, "/"), pod);
 	for (at = 0; at < CTL_REFUSED_MAX &&
-	    strcmp(counted[at].namespace, fresh.namespace) != 0;
+	    strcmp(counters[at].namespace, new_counter.namespace) != 0;
 	    at++)
-		if (counted_at[at] < counted_at[oldest])
+		if (counter_updated[at] < counter_updated[oldest])
 			oldest = at;
 	if (at == CTL_REFUSED_MAX)
-		counted[at = oldest] = fresh;
-	counted[at].packets[ingress] += packets;
-	counted_at[at] = now;
+		counters[at = oldest] = new_counter;
+	counters[at].packets[ingress] += packets;
+	counter_updated[at] = now;
 }
 
 static void
@@ -166,20 +184,20 @@ append(char line[LOG_LINE_MAX], const char *format, ...)
 static void
 log_record(const struct record *record)
 {
-	const struct evaluation *evaluated = record->evaluated;
-	const struct ctl_denial *denial = &evaluated->denial;
+	const struct evaluation *evaluation = record->evaluation;
+	const struct ctl_denial *denial = &evaluation->denial;
 	const char *server = denial->server, *cause = NULL;
 	char by[LOG_LINE_MAX] = "", addr[IPADDR_STRLEN];
 
-	for (const struct row *row = evaluated->rows;
-	    row < evaluated->rows + evaluated->n; row++) {
+	for (const struct row *row = evaluation->rows;
+	    row < evaluation->rows + evaluation->n; row++) {
 		const char *lead = by[0] == '\0' ? " by" : " and";
-		const char *way = row->position ? "ingress" : "egress";
+		const char *direction = row->position ? "ingress" : "egress";
 
 		if (row->type == CTL_DECIDER &&
 		    row->decider.action == CTL_DENY) {
-			append(
-			    by, "%s %s rule %u", lead, way, row->decider.rule);
+			append(by, "%s %s rule %u", lead, direction,
+			    row->decider.rule);
 			if (row->decider.name[0] != '\0')
 				append(by, " (%s)", row->decider.name);
 			append(by, " of the cluster policy %s",
@@ -187,7 +205,7 @@ log_record(const struct record *record)
 		} else if (row->type != CTL_POLICY_NOTE)
 			continue;
 		else if (row->note.kind == CTL_NOTE_ISOLATED)
-			append(by, "%s the %s policy %s", lead, way,
+			append(by, "%s the %s policy %s", lead, direction,
 			    row->note.text);
 		else if (row->note.kind == CTL_NOTE_DNS)
 			cause = row->note.text;
@@ -226,9 +244,9 @@ refusals_tick(const struct cluster *cluster, uint64_t now)
 {
 	end_period(now);
 	for (size_t i = 0; i < CTL_REFUSED_MAX; i++)
-		if (namespace_find(cluster, counted[i].namespace) == NULL) {
-			counted[i] = (struct ctl_refused){0};
-			counted_at[i] = 0;
+		if (namespace_find(cluster, counters[i].namespace) == NULL) {
+			counters[i] = (struct ctl_refused){0};
+			counter_updated[i] = 0;
 		}
 }
 
@@ -249,14 +267,20 @@ may_log(struct ipaddr client, uint64_t now)
 	return true;
 }
 
+/*
+ * Returns false for the kernel's summary entries and for allowed connections.
+ */
 static bool
 is_listed(const struct record *record)
 {
 	return record->denied.protocol != 0 &&
-	    record->evaluated->denial.refused_by != 0;
+	    record->evaluation->denial.refused_by != 0;
 }
 
-/* The kernel's counter begins anew with a new table. */
+/*
+ * Returns the packets since the last report. The kernel's counter restarts when
+ * netcfg replaces the table.
+ */
 static uint64_t
 new_packets(const struct record *record, const struct policy_denied *denied)
 {
@@ -269,41 +293,43 @@ new_packets(const struct record *record, const struct policy_denied *denied)
 static bool
 has_same_pods(const struct record *record, const struct ctl_denial *denial)
 {
-	return strcmp(record->evaluated->denial.client, denial->client) == 0 &&
-	    strcmp(record->evaluated->denial.server, denial->server) == 0;
+	return strcmp(record->evaluation->denial.client, denial->client) == 0 &&
+	    strcmp(record->evaluation->denial.server, denial->server) == 0;
 }
 
 /* Returns NULL if there is no memory. */
 static struct evaluation *
-copy_evaluation(const struct evaluation *evaluated)
+copy_evaluation(const struct evaluation *evaluation)
 {
 	const size_t size = offsetof(struct evaluation, rows) +
-	    evaluated->n * sizeof(struct row);
+	    evaluation->n * sizeof(struct row);
 	struct evaluation *copy = malloc(size);
 
-	return copy != NULL ? memcpy(copy, evaluated, size) : NULL;
+	return copy != NULL ? memcpy(copy, evaluation, size) : NULL;
 }
 
-/* The record takes "copy", and keeps its count of packets. */
+/*
+ * Replaces the record's evaluation by "copy", but keeps its count of packets.
+ */
 static void
 set_evaluation(struct record *record, struct evaluation *copy)
 {
 	copy->denial.packets =
-	    record->evaluated != NULL ? record->evaluated->denial.packets : 0;
-	free(record->evaluated);
-	record->evaluated = copy;
+	    record->evaluation != NULL ? record->evaluation->denial.packets : 0;
+	free(record->evaluation);
+	record->evaluation = copy;
 }
 
 static void
 add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
 {
-	struct ctl_denial *denial = &record->evaluated->denial;
+	struct ctl_denial *denial = &record->evaluation->denial;
 
 	denial->packets += packets;
 	if (denial->refused_by & CTL_REFUSED_BY_EGRESS)
-		count(denial->client, false, packets, now);
+		count_namespace(denial->client, false, packets, now);
 	else
-		count(denial->server, true, packets, now);
+		count_namespace(denial->server, true, packets, now);
 	if (record->denied.protocol == 0)
 		period.excess += packets;
 	else if (is_new && may_log(record->denied.client, now)) {
@@ -314,7 +340,8 @@ add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
 
 /*
  * If the policies do not refuse the connection any more, its earlier evaluation
- * stands. A connection gets another line after a pause, or with another pod.
+ * stands. A connection is logged again after a pause, or if other pods now have
+ * its addresses.
  */
 void
 refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
@@ -322,32 +349,32 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
 {
 	const uint64_t at = now - MIN(now, UINT64_C(1000) * denied->ago);
 	struct record *const known = find(denied), *record = known;
-	const bool goes_on = known != NULL && at < known->last + PAUSE_MS;
+	const bool continues = known != NULL && at < known->last + PAUSE_MS;
 	const bool was_refused =
-	    goes_on && known->evaluated->denial.refused_by != 0;
+	    continues && known->evaluation->denial.refused_by != 0;
 	const uint64_t packets =
-	    goes_on ? new_packets(known, denied) : denied->packets;
-	struct evaluation evaluated, *copy;
+	    continues ? new_packets(known, denied) : denied->packets;
+	struct evaluation evaluation, *copy;
 	bool other_pods = false;
 
 	if (packets == 0)
 		return;
-	evaluated.n = 0;
-	explain_denial(cluster, denied, now, keep_row, &evaluated);
-	if (!was_refused || evaluated.denial.refused_by != 0) {
-		if ((copy = copy_evaluation(&evaluated)) == NULL)
+	evaluation.n = 0;
+	explain_denial(cluster, denied, now, keep_row, &evaluation);
+	if (!was_refused || evaluation.denial.refused_by != 0) {
+		if ((copy = copy_evaluation(&evaluation)) == NULL)
 			return;
 		other_pods =
-		    known != NULL && !has_same_pods(known, &evaluated.denial);
+		    known != NULL && !has_same_pods(known, &evaluation.denial);
 		if (other_pods)
 			known->last = MIN(known->last, at - 1);
 		if (known == NULL || other_pods)
-			record = make_room(denied->client, now);
+			record = record_alloc(denied->client, now);
 		set_evaluation(record, copy);
 	}
 	record->denied = *denied;
 	record->last = MAX(record->last, at);
-	if (record->evaluated->denial.refused_by != 0)
+	if (record->evaluation->denial.refused_by != 0)
 		add_packets(record, packets, !was_refused || other_pods, now);
 }
 
@@ -365,16 +392,18 @@ refusals_list(uint64_t now, explain_row *send, void *arg)
 	uint32_t position = 0;
 
 	sort_array(records, nrecords, sizeof(*records), newest_first);
-	for (const struct record *it = records; it < records + nrecords; it++) {
-		struct evaluation *evaluated = it->evaluated;
+	for (const struct record *record = records; record < records + nrecords;
+	    record++) {
+		struct evaluation *evaluation = record->evaluation;
 
-		if (it->last + KEPT_MS < now || !is_listed(it))
+		if (record->last + KEEP_MS < now || !is_listed(record))
 			continue;
-		evaluated->denial.ago = (uint32_t)((now - it->last) / 1000);
-		send(arg, CTL_DENIAL, &evaluated->denial,
-		    sizeof(evaluated->denial));
-		for (size_t i = 0; i < evaluated->n; i++) {
-			struct row row = evaluated->rows[i];
+		evaluation->denial.ago =
+		    (uint32_t)((now - record->last) / 1000);
+		send(arg, CTL_DENIAL, &evaluation->denial,
+		    sizeof(evaluation->denial));
+		for (size_t i = 0; i < evaluation->n; i++) {
+			struct row row = evaluation->rows[i];
 
 			row.position += position;
 			send(arg, row.type, &row.position, row.len);
@@ -386,5 +415,5 @@ refusals_list(uint64_t now, explain_row *send, void *arg)
 void
 refusals_count(struct ctl_refused counts[CTL_REFUSED_MAX])
 {
-	memcpy(counts, counted, sizeof(counted));
+	memcpy(counts, counters, sizeof(counters));
 }

@@ -1,7 +1,12 @@
 /*
- * The record of refused connections. Each is judged when netcfg first reports
- * it, so that its entry and its line in the log outlive pods, policies and the
- * kernel's table. All times are in ms.
+ * The record of refused connections, for "weavectl policy denied", the log and
+ * the counters by namespace.
+ *
+ * The kernel counts refused packets by client, server, protocol and port, and
+ * netcfg reports these entries periodically. Each connection is evaluated
+ * against the policies when it is reported, and the result is stored. So its
+ * record still names the pods and policies after they, or the kernel's table,
+ * are gone. All times are in ms.
  */
 #ifndef KUBE_POLICY_REFUSALS_H
 #define KUBE_POLICY_REFUSALS_H
@@ -9,8 +14,9 @@
 #include "weaved/kube/policy/explain.h"
 
 /*
- * Takes an entry of the kernel. Only its new packets count, and none that the
- * policies allow, such as those of a pod that was not known yet.
+ * Handles an entry of the kernel's table. Counts only the packets since the
+ * last report, and only if the policies refuse the connection: the kernel also
+ * drops allowed packets while a new pod is not known yet.
  */
 void refusals_take(const struct cluster *cluster,
     const struct policy_denied *denied, uint64_t now);

@@ -25,7 +25,7 @@ intern_is_networks(const struct intern *intern)
 }
 
 /*
- * Adds to "peers" the parts of a INTERN_PEER_LIST that need rows, and the
+ * Adds to "peers" the parts of an INTERN_PEER_LIST that need rows, and the
  * bridges that they admit.
  */
 static void
@@ -50,7 +50,10 @@ list_peers(const struct cluster *cluster, const struct intern *list,
 	}
 }
 
-/* "except" may be NULL, or a INTERN_DOMAIN. */
+/*
+ * Adds one row. "except" is NULL, the known pods to exclude, or the
+ * INTERN_DOMAIN that the server must match; see struct chain.
+ */
 static void
 add_row(const struct intern *rule, struct intern *peers, struct intern *ports,
     struct intern *except, struct builder *rows)
@@ -96,6 +99,10 @@ add_domains(const struct cluster *cluster, const struct intern *rule,
 {
 	if (ports != NULL && ports->kind == INTERN_NAMED_PORT)
 		return;
+	/*
+	 * Parts 0 and 1 are the outside IPv4 and IPv6 networks; the patterns
+	 * follow.
+	 */
 	for (uint32_t i = 2; i < domains->nparts; i++)
 		for (int j = 0; j <= (cluster->ip6map.prefix.family != 0); j++)
 			add_row(rule, domains->parts[j], ports,

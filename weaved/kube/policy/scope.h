@@ -21,7 +21,7 @@
  * before it lists all pods: at most this long for each node of the cluster, ms.
  */
 #define SCOPE_SPREAD_MS 10
-/* the same limit if the policy may isolate our pods */
+/* the limit for each node if the policy may isolate our pods, ms */
 #define SCOPE_URGENT_MS 1
 /* All pods are read for this long after the last policy has gone, ms. */
 #define SCOPE_LINGER_MS 600000

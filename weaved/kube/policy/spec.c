@@ -32,10 +32,10 @@ static struct intern *namespaces_parse(
 static void peer_parse(
     struct interns *, struct intern *, const json_t *, struct builder *);
 static void group_peers(struct builder *, struct builder *);
-static struct intern *constant(struct interns *, enum intern_kind);
+static struct intern *intern_empty(struct interns *, enum intern_kind);
 static bool is_given(const json_t *, const char *);
 static void port_parse(const json_t *, struct builder *, struct builder *);
-static bool policy_type(const json_t *, enum direction);
+static bool has_policy_type(const json_t *, enum direction);
 static struct intern *rules_parse(
     struct interns *, struct intern *, const json_t *, enum direction);
 
@@ -132,7 +132,7 @@ peer_parse(struct interns *interns, struct intern *namespace,
 }
 
 static struct intern *
-constant(struct interns *interns, enum intern_kind kind)
+intern_empty(struct interns *interns, enum intern_kind kind)
 {
 	struct builder builder = {interns};
 
@@ -149,7 +149,7 @@ is_given(const json_t *item, const char *field)
 
 /*
  * Groups the peers of a rule: the items of its "from" or "to" that select pods.
- * Each group is a INTERN_PEERS, for which netcfg gets a set of addresses. A
+ * Each group is an INTERN_PEERS, for which netcfg gets a set of addresses. A
  * peer with a selector of namespaces is a group of its own, because policies in
  * many namespaces can share its set. The other peers select pods of the
  * policy's own namespace, so policies in other namespaces have no use for a set
@@ -194,7 +194,7 @@ spec_peers(
 
 	if (list == NULL || json_is_null(list) ||
 	    (json_is_array(list) && json_array_size(list) == 0))
-		builder_add(&all, constant(interns, INTERN_EVERYBODY));
+		builder_add(&all, intern_empty(interns, INTERN_EVERYBODY));
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *item = json_array_get(list, i);
 		bool selects = is_given(item, "podSelector") ||
@@ -297,11 +297,11 @@ struct intern *
 spec_ports(struct interns *interns, const json_t *json)
 {
 	struct builder list = {interns}, numbers[NPROTOCOLS];
-	const struct range *all;
+	const struct range *first;
 
 	if (json == NULL || json_is_null(json) ||
 	    (json_is_array(json) && json_array_size(json) == 0))
-		builder_add(&list, constant(interns, INTERN_ANY_PORT));
+		builder_add(&list, intern_empty(interns, INTERN_ANY_PORT));
 	for (size_t i = 0; i < NPROTOCOLS; i++) {
 		numbers[i] = (struct builder){interns};
 		builder_add_range(
@@ -311,14 +311,19 @@ spec_ports(struct interns *interns, const json_t *json)
 		port_parse(json_array_get(json, i), &list, numbers);
 	for (size_t i = 0; i < NPROTOCOLS; i++) {
 		builder_merge_ranges(&numbers[i]);
-		if (numbers[i].failed || numbers[i].len <= sizeof(*all)) {
+		/*
+		 * Skip a protocol without ports; its builder has only the
+		 * protocol's range.
+		 */
+		if (numbers[i].failed || numbers[i].len <= sizeof(*first)) {
 			list.failed |= numbers[i].failed;
 			builder_discard(&numbers[i]);
 			continue;
 		}
-		all = (const struct range *)(const void *)numbers[i].data + 1;
-		if (all->first == 0 && all->last == PORT_MAX)
-			numbers[i].len = sizeof(*all);
+		first = (const struct range *)(const void *)numbers[i].data + 1;
+		/* A single range of all ports is stored as no range. */
+		if (first->first == 0 && first->last == PORT_MAX)
+			numbers[i].len = sizeof(*first);
 		builder_add(&list, builder_finish(&numbers[i], INTERN_PORTS));
 	}
 	builder_sort(&list);
@@ -349,7 +354,7 @@ rules_parse(struct interns *interns, struct intern *namespace,
 
 /* Returns true if the policy isolates pods in this direction. */
 static bool
-policy_type(const json_t *json, enum direction direction)
+has_policy_type(const json_t *json, enum direction direction)
 {
 	const json_t *types = json_object_get(json, "policyTypes");
 	const char *type;
@@ -375,7 +380,7 @@ spec_parse(struct interns *interns, struct intern *namespace,
 	    selector_parse(interns, json_object_get(json, "podSelector"));
 	good = spec->pods != NULL;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		spec->isolates[i] = policy_type(json, i);
+		spec->isolates[i] = has_policy_type(json, i);
 		spec->rules[i] = rules_parse(interns, namespace,
 		    spec->isolates[i] ? json_object_get(json, fields[i]) : NULL,
 		    i);

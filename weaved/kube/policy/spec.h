@@ -3,7 +3,7 @@
  * which are interned too, and of data (intern.h). If this version does not
  * understand an item of a rule, that item admits nobody.
  *
- * INTERN_RULES has the rules in their order. A INTERN_RULE has two parts:
+ * INTERN_RULES has the rules in their order. An INTERN_RULE has two parts:
  *    INTERN_PEER_LIST, which has any number of these parts:
  *      INTERN_EVERYBODY
  *      INTERN_PEERS: any number of INTERN_PEER, each with two parts: first the
@@ -11,10 +11,10 @@
  *        selector of pods; if it has data, unknown labels match
  *      INTERN_NETWORKS, INTERN_NETWORKS6: see networks.h
  *      INTERN_UNKNOWN_PODS: the addresses of the pods' range that no known pod
- *        or node has; its only part is a INTERN_PEERS of all pods
- *      INTERN_DOMAINS: a INTERN_NETWORKS and a INTERN_NETWORKS6 with the
+ *        or node has; its only part is an INTERN_PEERS of all pods
+ *      INTERN_DOMAINS: an INTERN_NETWORKS and an INTERN_NETWORKS6 with the
  *      addresses
- *        outside the cluster, then a INTERN_DOMAIN for each pattern, whose
+ *        outside the cluster, then an INTERN_DOMAIN for each pattern, whose
  *        data is a struct domain_pattern
  *    INTERN_PORT_LIST, which has any number of these parts:
  *      INTERN_ANY_PORT: all ports of all protocols, and protocols without ports
@@ -42,7 +42,7 @@ struct range {
 #define PORT_NAME_MAX 64 /* size of a port's name with NUL, bytes */
 
 /*
- * Begins the data of a INTERN_RULE or INTERN_ROW. A rule or row without data
+ * Begins the data of an INTERN_RULE or INTERN_ROW. A rule or row without data
  * accepts.
  */
 struct row_action {
@@ -71,7 +71,7 @@ struct spec {
 };
 
 /*
- * Reads the field "spec" of a policy. "namespace" is a INTERN_TEXT with the
+ * Reads the field "spec" of a policy. "namespace" is an INTERN_TEXT with the
  * name of the policy's namespace. Returns false if there is no memory.
  */
 bool spec_parse(struct interns *interns, struct intern *namespace,
@@ -93,7 +93,7 @@ uint8_t ports_protocol(const struct intern *ports);
 /* Returns the ranges of INTERN_PORTS, and their number in *n. */
 const struct range *ports_ranges(const struct intern *ports, size_t *n);
 bool ranges_have(const struct range *ranges, size_t n, uint32_t number);
-/* Returns a INTERN_PORTS with only this port, or with all ports for 0. */
+/* Returns an INTERN_PORTS with only this port, or with all ports for 0. */
 struct intern *ports_new(
     struct interns *interns, uint8_t protocol, uint16_t port);
 

@@ -116,6 +116,7 @@ pods_finish(struct peers *peers)
 {
 	builder_sort(&peers->pods);
 	if (peers->maybe)
+		/* Any data makes unknown labels match; see spec.h. */
 		builder_add_data(&peers->pods, "?", 1);
 	return builder_finish(&peers->pods, INTERN_PEERS);
 }
@@ -134,7 +135,7 @@ unknown_pods_new(struct interns *interns)
 }
 
 /*
- * Adds a INTERN_NODE. The node's address in the overlay counts, too, because
+ * Adds an INTERN_NODE. The node's address in the overlay counts, too, because
  * pods can reach the node's programs there.
  */
 static void
@@ -162,13 +163,16 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 	json_decref(json);
 }
 
-/* Adds the addresses of the nodes that the selector matches. */
+/*
+ * Adds the addresses of the nodes that the selector matches. Returns false if
+ * the selector is not understood.
+ */
 static bool
 nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 {
 	struct intern *selector = strict_selector(cluster->interns, json);
 	struct node_list list = {cluster, {cluster->interns}};
-	const bool known = selector == NULL || !labels_unknown(selector);
+	const bool understood = selector == NULL || !labels_unknown(selector);
 
 	if (cluster->node_peers == NULL) {
 		if (cluster->nodes != NULL)
@@ -193,13 +197,13 @@ nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 			    addrs[j], addrs[j]);
 	}
 	intern_unref(cluster->interns, selector);
-	return known;
+	return understood;
 }
 
 static bool
 networks_list_parse(json_t *list, struct peers *peers)
 {
-	bool known = json_array_size(list) > 0;
+	bool understood = json_array_size(list) > 0;
 
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		json_t *block =
@@ -207,10 +211,10 @@ networks_list_parse(json_t *list, struct peers *peers)
 		size_t before = peers->ipv4.len + peers->ipv6.len;
 
 		networks_parse(block, &peers->ipv4, &peers->ipv6);
-		known &= peers->ipv4.len + peers->ipv6.len > before;
+		understood &= peers->ipv4.len + peers->ipv6.len > before;
 		json_decref(block);
 	}
-	return known;
+	return understood;
 }
 
 /*
@@ -243,7 +247,7 @@ outside_new(struct cluster *cluster, bool ipv6)
 	    &rest, ipv6 ? INTERN_NETWORKS6 : INTERN_NETWORKS);
 }
 
-/* Adds a INTERN_DOMAINS. Returns false unless all patterns are understood. */
+/* Adds an INTERN_DOMAINS. Returns false unless all patterns are understood. */
 static bool
 domains_parse(
     struct cluster *cluster, const json_t *list, struct builder *peers)
@@ -266,13 +270,14 @@ domains_parse(
 
 /*
  * Reads "from" or "to" for an Accept, a Deny, or the Deny that follows a Pass.
- * Clears *known unless all of it is understood. On ingress no later rule of the
- * tier can accept an unknown pod, so a Pass need not deny unknown pods there.
+ * Clears *understood unless all of it is understood. On ingress no later rule
+ * of the tier can accept an unknown pod, so a Pass need not deny unknown pods
+ * there.
  */
 static struct intern *
 peer_list_parse(struct cluster *cluster, const json_t *list,
     enum direction direction, enum policy_action action, struct tier_spec *spec,
-    bool *known)
+    bool *understood)
 {
 	struct interns *interns = cluster->interns;
 	struct peers peers = {
@@ -280,7 +285,7 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 	struct builder all = {interns};
 	json_t *value;
 
-	*known &= json_array_size(list) > 0;
+	*understood &= json_array_size(list) > 0;
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *item = json_array_get(list, i);
 		bool addresses =
@@ -289,17 +294,17 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 		if (addresses &&
 		    (value = json_object_get(item, "nodes")) != NULL) {
 			spec->names_nodes = true;
-			*known &= nodes_parse(cluster, value, &peers);
+			*understood &= nodes_parse(cluster, value, &peers);
 		} else if (addresses && action == POLICY_ACCEPT &&
 		    !spec->baseline &&
 		    (value = json_object_get(item, "domainNames")) != NULL) {
 			spec->names_nodes = true;
-			*known &= domains_parse(cluster, value, &all);
+			*understood &= domains_parse(cluster, value, &all);
 		} else if (addresses &&
 		    (value = json_object_get(item, "networks")) != NULL)
-			*known &= networks_list_parse(value, &peers);
+			*understood &= networks_list_parse(value, &peers);
 		else
-			*known &= pods_parse(item, &peers);
+			*understood &= pods_parse(item, &peers);
 	}
 	if (peers.pods.nparts > 0 &&
 	    (action == POLICY_DENY ||
@@ -357,14 +362,16 @@ protocol_translate(json_t *item, json_t *ports)
 }
 
 static struct intern *
-protocols_parse(struct interns *interns, json_t *list, bool *known)
+protocols_parse(struct interns *interns, json_t *list, bool *understood)
 {
 	json_t *ports = json_array();
 	struct intern *intern;
 
-	*known &= list == NULL || json_is_null(list) || json_is_array(list);
+	*understood &=
+	    list == NULL || json_is_null(list) || json_is_array(list);
 	for (size_t i = 0; i < json_array_size(list); i++)
-		*known &= protocol_translate(json_array_get(list, i), ports);
+		*understood &=
+		    protocol_translate(json_array_get(list, i), ports);
 	intern = spec_ports(interns, ports);
 	json_decref(ports);
 	return intern;
@@ -388,8 +395,10 @@ rule_new(struct interns *interns, struct intern *peers, struct intern *ports,
 }
 
 /*
- * An unsupported Deny or Pass denies everything, as the API demands. Only the
- * pod's node is still admitted, for the kubelet's probes.
+ * Adds the INTERN_RULEs for one rule of the policy; see tier_spec.h. An
+ * unsupported Accept is omitted. An unsupported Deny or Pass denies everything,
+ * as the API demands; only the pod's node is still admitted, for the kubelet's
+ * probes.
  */
 static void
 rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
@@ -400,19 +409,19 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	const bool accept = is_word(json, "action", "Accept");
 	const bool pass = is_word(json, "action", "Pass");
 	const bool deny = is_word(json, "action", "Deny");
-	bool known = (accept || pass || deny) &&
+	bool understood = (accept || pass || deny) &&
 	    HAS_ONLY(json, "name", "action", "protocols", field);
 	struct interns *interns = cluster->interns;
 	struct intern *ports = protocols_parse(
-	    interns, json_object_get(json, "protocols"), &known);
+	    interns, json_object_get(json, "protocols"), &understood);
 	struct intern *peers = peer_list_parse(cluster, list, direction,
-	    deny ? POLICY_DENY : POLICY_ACCEPT, spec, &known);
+	    deny ? POLICY_DENY : POLICY_ACCEPT, spec, &understood);
 	struct tier_rule data = {
-	    {POLICY_DENY, spec->baseline}, 1, !known || pass, number};
+	    {POLICY_DENY, spec->baseline}, 1, !understood || pass, number};
 
 	for (uint32_t i = 0; pass && peers != NULL && i < peers->nparts; i++)
-		known &= peers->parts[i]->kind != INTERN_DOMAINS;
-	if (known && !deny) {
+		understood &= peers->parts[i]->kind != INTERN_DOMAINS;
+	if (understood && !deny) {
 		builder_add(rules,
 		    rule_new(interns, peers, intern_ref(ports), json,
 			(struct tier_rule){
@@ -421,15 +430,15 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 			    .number = number}));
 		peers = accept ? NULL
 			       : peer_list_parse(cluster, list, direction,
-				     POLICY_PASS, spec, &known);
+				     POLICY_PASS, spec, &understood);
 	}
-	if (known && !accept) {
+	if (understood && !accept) {
 		builder_add(rules, rule_new(interns, peers, ports, json, data));
 		return;
 	}
 	intern_unref(interns, peers);
 	intern_unref(interns, ports);
-	spec->unsupported |= !known;
+	spec->unsupported |= !understood;
 	if (accept)
 		return;
 	if (direction == INGRESS)
@@ -440,11 +449,11 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 }
 
 /*
- * Parses the subject. "bound" is false if the tier or priority is unknown.
+ * Parses the subject. "ordered" is false if the tier or priority is unknown.
  * Then no pod counts as certainly selected, so the policy can only deny.
  */
 static void
-subject_parse(struct interns *interns, const json_t *json, bool bound,
+subject_parse(struct interns *interns, const json_t *json, bool ordered,
     struct tier_spec *spec)
 {
 	struct peers sure = {{interns}}, maybe = {{interns}, .maybe = true};
@@ -452,11 +461,11 @@ subject_parse(struct interns *interns, const json_t *json, bool bound,
 
 	if (!pods_parse(json, &maybe)) {
 		maybe.pods.failed |= !pods_parse(all, &maybe);
-		bound = false;
+		ordered = false;
 	}
-	if (bound)
+	if (ordered)
 		pods_parse(json, &sure);
-	spec->unsupported |= !bound;
+	spec->unsupported |= !ordered;
 	spec->sure = pods_finish(&sure);
 	spec->maybe = pods_finish(&maybe);
 	json_decref(all);
@@ -468,14 +477,14 @@ tier_spec_parse(struct cluster *cluster, json_t *json, struct tier_spec *spec)
 {
 	const json_t *priority = json_object_get(json, "priority");
 	const bool baseline = is_word(json, "tier", "Baseline");
-	const bool bound = json_is_integer(priority) &&
+	const bool ordered = json_is_integer(priority) &&
 	    (baseline || is_word(json, "tier", "Admin"));
 	bool good;
 
 	*spec = (struct tier_spec){.baseline = baseline,
-	    .priority = bound ? json_integer_value(priority) : -1};
+	    .priority = ordered ? json_integer_value(priority) : -1};
 	subject_parse(
-	    cluster->interns, json_object_get(json, "subject"), bound, spec);
+	    cluster->interns, json_object_get(json, "subject"), ordered, spec);
 	good = spec->sure != NULL && spec->maybe != NULL;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		json_t *list =

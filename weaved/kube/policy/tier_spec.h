@@ -5,7 +5,7 @@
  * or a part of the policy. So Accept and Pass apply only if they certainly
  * match. Deny applies if it may match. Each Pass is followed by such a Deny,
  * for the connections that the Pass might match. So a rule becomes zero, one or
- * two TERM_RULEs. An address of the pods' range that no known pod or node has
+ * two INTERN_RULEs. An address of the pods' range that no known pod or node has
  * counts as an unknown pod. It may belong to any pod: as a second address, or
  * because the API server does not list the pod.
  */
@@ -15,7 +15,8 @@
 #include "weaved/kube/policy/cluster.h"
 
 /*
- * The data of a INTERN_RULE. Its third part is the rule's name, a INTERN_TEXT.
+ * The data of an INTERN_RULE. Its third part is the rule's name, an
+ * INTERN_TEXT.
  */
 struct tier_rule {
 	struct row_action row;
@@ -32,7 +33,7 @@ struct tier_spec {
 	bool baseline; /* true for the tier Baseline, false for Admin */
 	bool unsupported; /* a part of the policy is unsupported */
 	bool names_nodes;
-	bool has_unknown_pods; /* a rule has a INTERN_UNKNOWN_PODS */
+	bool has_unknown_pods; /* a rule has an INTERN_UNKNOWN_PODS */
 	json_int_t priority;
 	/*
 	 * INTERN_PEERS: the pods that the subject selects, certainly or maybe

@@ -5,11 +5,11 @@
 
 static bool may_match(const struct intern *, const struct intern *, bool);
 static bool peer_selects(const struct intern *, const struct namespace *, bool);
-static bool peer_is(const struct intern *, const struct pod *, bool);
+static bool peer_has_pod(const struct intern *, const struct pod *, bool);
 static bool peer_list_has(
     const struct intern *, const struct conn_end *, enum direction);
 static bool domains_have(const struct intern *, const char *);
-static bool may_name(const struct intern *, const struct connection *);
+static bool may_match_by_dns(const struct intern *, const struct connection *);
 static bool has_unknown_pod(
     const struct intern *, const struct connection *, enum direction);
 static bool port_admits(const struct intern *, const struct connection *, bool);
@@ -68,7 +68,7 @@ peers_select(const struct intern *peers, const struct namespace *namespace)
 }
 
 static bool
-peer_is(const struct intern *peer, const struct pod *pod, bool maybe)
+peer_has_pod(const struct intern *peer, const struct pod *pod, bool maybe)
 {
 	return peer_selects(peer, pod->namespace, maybe) &&
 	    may_match(peer->parts[1], pod->labels, maybe);
@@ -78,7 +78,7 @@ bool
 peers_have(const struct intern *peers, const struct pod *pod)
 {
 	for (uint32_t i = 0; i < peers->nparts; i++)
-		if (peer_is(peers->parts[i], pod, peers->len > 0))
+		if (peer_has_pod(peers->parts[i], pod, peers->len > 0))
 			return true;
 	return false;
 }
@@ -103,6 +103,9 @@ domains_have(const struct intern *domains, const char *name)
 	return false;
 }
 
+/*
+ * Returns true if the list admits this end. has_unknown_pod() handles the rest.
+ */
 static bool
 peer_list_has(const struct intern *list, const struct conn_end *conn_end,
     enum direction direction)
@@ -134,7 +137,7 @@ peer_list_has(const struct intern *list, const struct conn_end *conn_end,
 }
 
 /*
- * Returns true if the list has a INTERN_UNKNOWN_PODS, and the other end is an
+ * Returns true if the list has an INTERN_UNKNOWN_PODS, and the other end is an
  * unknown pod.
  */
 static bool
@@ -212,7 +215,7 @@ rule_admits(const struct intern *rule, const struct connection *connection,
 
 /* Returns true if a DNS answer could make the rule match. */
 static bool
-may_name(const struct intern *rule, const struct connection *connection)
+may_match_by_dns(const struct intern *rule, const struct connection *connection)
 {
 	const struct intern *peers = rule->parts[0], *ports = rule->parts[1];
 	const struct ipaddr addr = conn_end_address(&connection->server);
@@ -244,7 +247,8 @@ evaluate_tier(const struct connection *connection, enum direction direction,
 	const struct intern *rule;
 
 	while ((rule = tiers_next(&walk)) != NULL) {
-		if (side->named.rule == NULL && may_name(rule, connection))
+		if (side->named.rule == NULL &&
+		    may_match_by_dns(rule, connection))
 			side->named = (struct decider){walk.policy, rule};
 		if (!rule_admits(rule, connection, direction))
 			continue;
@@ -257,6 +261,7 @@ evaluate_tier(const struct connection *connection, enum direction direction,
 	return POLICY_PASS;
 }
 
+/* Evaluates the NetworkPolicies of the pod's namespace. */
 static void
 evaluate_namespace(const struct connection *connection,
     enum direction direction, struct side *side)
@@ -284,6 +289,11 @@ evaluate_namespace(const struct connection *connection,
 	}
 }
 
+/*
+ * The first verdict wins, in this order: the tier Admin, NetworkPolicies, the
+ * tier Baseline. Only a cluster policy's Deny can refuse the pod itself or its
+ * node.
+ */
 struct side
 verdict_side(const struct connection *connection, enum direction direction)
 {

@@ -100,7 +100,7 @@ const struct decider *verdict_decider(const struct side *side);
  */
 bool policy_isolates(const struct policy *policy, const struct pod *pod,
     enum direction direction);
-/* Returns true if the pod is among "peers", a INTERN_PEERS. */
+/* Returns true if the pod is among "peers", an INTERN_PEERS. */
 bool peers_have(const struct intern *peers, const struct pod *pod);
 /* Returns true if these peers can include pods of this namespace. */
 bool peers_select(

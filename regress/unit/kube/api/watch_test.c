@@ -60,8 +60,8 @@ static void
 it_event(void *arg, enum watch_event on_event, uint64_t now)
 {
 	it.synced += on_event == WATCH_LISTED;
-	it.changed += on_event == WATCH_PUT || on_event == WATCH_WENT;
-	it.went += on_event == WATCH_WENT;
+	it.changed += on_event == WATCH_PUT || on_event == WATCH_DELETED;
+	it.went += on_event == WATCH_DELETED;
 }
 
 static uint32_t

@@ -72,7 +72,7 @@ begin(void)
 	log_set_level(LOGLEVEL_ERROR);
 	ATF_REQUIRE((cluster = cluster_new("here")) != NULL);
 	ATF_REQUIRE((flows = flows_new(cluster, RANGE, NOW - 100)) != NULL);
-	cluster->unclaims = pod_ends;
+	cluster->on_unclaim = pod_ends;
 	put_pod("x", "web-1", "web", 1);
 	put_pod("x", "db-1", "db", 2);
 }
@@ -80,7 +80,7 @@ begin(void)
 static void
 end(void)
 {
-	cluster->unclaims = NULL;
+	cluster->on_unclaim = NULL;
 	flows_free(flows);
 	cluster_free(cluster);
 	free(text);

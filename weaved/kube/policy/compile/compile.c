@@ -26,11 +26,11 @@ static const uint32_t capacity[TABLES] = {
 
 static void begin(struct compiler *);
 static void emit_number(struct compiler *, uint32_t, uint32_t);
-static bool stopped(const struct compiler *);
+static bool must_stop(const struct compiler *);
 static bool is_set(const struct intern *);
 static void add_rule(struct compiler *, const struct pod *,
     const struct intern *, enum direction, struct builder *);
-static void add_last(struct builder *, enum policy_action, bool);
+static void add_default_row(struct builder *, enum policy_action, bool);
 static bool add_tier(struct compiler *, const struct pod *, enum direction,
     bool, struct builder *);
 static struct intern *chain_finish(
@@ -49,8 +49,8 @@ static void pod_send(
     struct compiler *, struct address *, struct chain *const[DIRECTIONS]);
 static void namespace_drop_rules(struct compiler *, struct namespace *);
 static void remove_unused(struct compiler *);
-static void forget_use(struct compiler *);
-static void follow_tiers(struct compiler *);
+static void reset_usage(struct compiler *);
+static void apply_tier_changes(struct compiler *);
 static bool fits(const struct compiler *);
 static uint32_t run(struct compiler *);
 
@@ -162,9 +162,9 @@ compiler_use(struct compiler *compiler, enum table table, uint32_t n)
 		charged->refused = true;
 }
 
-/* Returns true if it is useless to add more rules for the present pod. */
+/* Returns true if no more rules must be added for the current pod. */
 static bool
-stopped(const struct compiler *compiler)
+must_stop(const struct compiler *compiler)
 {
 	return compiler->failed || compiler->full ||
 	    (compiler->charged != NULL && compiler->charged->refused);
@@ -178,11 +178,12 @@ is_set(const struct intern *intern)
 	    intern->kind == INTERN_DOMAIN || intern_is_networks(intern);
 }
 
+/* Adds the rule's rows. If the pod has too many, refuses its namespace. */
 static void
 add_rule(struct compiler *compiler, const struct pod *pod,
     const struct intern *rule, enum direction direction, struct builder *rows)
 {
-	if (stopped(compiler) ||
+	if (must_stop(compiler) ||
 	    rows_add(compiler->cluster, pod, rule, direction, rows))
 		return;
 	if (compiler->charged != NULL)
@@ -193,7 +194,7 @@ add_rule(struct compiler *compiler, const struct pod *pod,
 
 /* Adds the row that ends one of the two lists of a tiered chain. */
 static void
-add_last(struct builder *rows, enum policy_action action, bool lower)
+add_default_row(struct builder *rows, enum policy_action action, bool lower)
 {
 	struct builder row = {rows->interns}, empty = {rows->interns};
 
@@ -204,7 +205,9 @@ add_last(struct builder *rows, enum policy_action action, bool lower)
 	builder_add(rows, builder_finish(&row, INTERN_ROW));
 }
 
-/* Returns true if a rule of this tier applies to the pod. */
+/*
+ * Adds the rows of one tier's rules for the pod. Returns true if any applies.
+ */
 static bool
 add_tier(struct compiler *compiler, const struct pod *pod,
     enum direction direction, bool baseline, struct builder *rows)
@@ -219,6 +222,7 @@ add_tier(struct compiler *compiler, const struct pod *pod,
 	return any;
 }
 
+/* Interns the rows as an INTERN_CHAIN; struct chain describes its data. */
 static struct intern *
 chain_finish(struct compiler *compiler, struct builder *rows,
     enum direction direction, bool tiered)
@@ -265,11 +269,12 @@ chain_intern(
 	if (!isolated && !tiered)
 		return NULL;
 	if (tiered && pod->namespace->refused)
-		add_last(&rows,
+		add_default_row(&rows,
 		    direction == EGRESS ? POLICY_DENY : POLICY_REFUSE, false);
 	else if (tiered) {
-		add_last(&rows, POLICY_PASS, false);
-		add_last(&rows, isolated ? POLICY_REFUSE : POLICY_ACCEPT, true);
+		add_default_row(&rows, POLICY_PASS, false);
+		add_default_row(
+		    &rows, isolated ? POLICY_REFUSE : POLICY_ACCEPT, true);
 	}
 	return chain_finish(compiler, &rows, direction, tiered);
 }
@@ -299,10 +304,10 @@ static void
 row_send(struct compiler *compiler, const struct intern *row)
 {
 	const struct intern *peers = row->parts[0], *ports = row->parts[1];
-	const struct row_action *does = intern_data(row);
+	const struct row_action *action = intern_data(row);
 	struct policy_rule rule = {
-	    .action = row->len > 0 ? does->action : POLICY_ACCEPT,
-	    .lower = row->len > 0 ? does->lower : compiler->rules.tiered};
+	    .action = row->len > 0 ? action->action : POLICY_ACCEPT,
+	    .lower = row->len > 0 ? action->lower : compiler->rules.tiered};
 	const struct range *ranges = NULL;
 	const struct set *set;
 	size_t n = 0;
@@ -364,7 +369,7 @@ chain_get(
 	    : chain_finish(
 		  compiler, &(struct builder){interns}, direction, false);
 	struct chain *chain;
-	uint32_t rules;
+	uint32_t rules_before;
 
 	if (intern == NULL)
 		return NULL;
@@ -391,7 +396,7 @@ chain_get(
 		for (uint32_t j = 0; j < intern->parts[i]->nparts; j++)
 			if (is_set(intern->parts[i]->parts[j]) &&
 			    (intern->parts[i]->parts[j]->made != NULL ||
-				!stopped(compiler)) &&
+				!must_stop(compiler)) &&
 			    compiler_set_get(
 				compiler, intern->parts[i]->parts[j]) == NULL)
 				compiler->failed = true;
@@ -400,13 +405,13 @@ chain_get(
 	compiler->rules.chain = chain->number;
 	compiler->rules.egress = direction == EGRESS;
 	compiler->rules.tiered = intern->len > 1;
-	rules = compiler->used[TABLE_RULES];
+	rules_before = compiler->used[TABLE_RULES];
 	if (has_domains(intern))
 		rules_add(
 		    compiler, &(struct policy_rule){.action = POLICY_LEARN});
-	for (uint32_t i = 0; i < intern->nparts && !stopped(compiler); i++)
+	for (uint32_t i = 0; i < intern->nparts && !must_stop(compiler); i++)
 		row_send(compiler, intern->parts[i]);
-	chain->n = compiler->used[TABLE_RULES] - rules;
+	chain->n = compiler->used[TABLE_RULES] - rules_before;
 	rules_flush(compiler);
 	return chain;
 }
@@ -466,7 +471,7 @@ pod_update(struct compiler *compiler, struct address *address)
 	    (chains[INGRESS] != NULL || chains[EGRESS] != NULL);
 	compiler->isolated += address->counted;
 	if (!ours || pod == NULL || address->known == pod ||
-	    (pod->leaving && address->port == NULL))
+	    (pod->terminating && address->port == NULL))
 		return;
 	emit_number(compiler, POLICY_KNOWN, address->addr);
 	address->known = pod;
@@ -548,7 +553,7 @@ compiler_refused(const struct compiler *compiler, char *names, size_t size)
 
 /* Gives refused namespaces another chance, and counts again what each needs. */
 static void
-forget_use(struct compiler *compiler)
+reset_usage(struct compiler *compiler)
 {
 	struct namespace *namespace;
 
@@ -573,7 +578,7 @@ fits(const struct compiler *compiler)
  * fixed chains of netcfg's table, so all rules are sent again.
  */
 static void
-follow_tiers(struct compiler *compiler)
+apply_tier_changes(struct compiler *compiler)
 {
 	struct cluster *cluster = compiler->cluster;
 	struct namespace *namespace;
@@ -600,7 +605,7 @@ compiler_run(struct compiler *compiler, bool *failed)
 {
 	uint32_t serial;
 
-	follow_tiers(compiler);
+	apply_tier_changes(compiler);
 	compiler->share = SHARE_ALL;
 	while ((serial = run(compiler)) == 0 && !compiler->failed &&
 	    !fits(compiler)) {
@@ -613,8 +618,9 @@ compiler_run(struct compiler *compiler, bool *failed)
 }
 
 /*
- * Returns the serial of the change, or 0 if nothing has changed or the change
- * cannot be completed.
+ * Makes one attempt: updates the sets' members, then the pods' chains, then
+ * removes what is unused. Returns the serial of the change, or 0 if nothing has
+ * changed or the change cannot be completed.
  */
 static uint32_t
 run(struct compiler *compiler)
@@ -628,7 +634,7 @@ run(struct compiler *compiler)
 		return 0;
 	if (compiler->whole) {
 		begin(compiler);
-		forget_use(compiler);
+		reset_usage(compiler);
 		cluster_mark_ours_dirty(cluster);
 	}
 	compiler->removed.gone = 1;

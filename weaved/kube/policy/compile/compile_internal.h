@@ -9,7 +9,7 @@
 
 /*
  * Our record of a set that the netcfg process has. The set is made from one
- * interned value: a INTERN_PEERS, INTERN_NAMED_PORT, INTERN_DOMAIN,
+ * interned value: an INTERN_PEERS, INTERN_NAMED_PORT, INTERN_DOMAIN,
  * INTERN_NETWORKS, INTERN_NETWORKS6 or INTERN_BRIDGES. The last stands for the
  * bridges that are missing (node_addresses.h) in the networks that are its only
  * part. Its data is the cluster's node_addresses_version, so that a change of
@@ -19,7 +19,7 @@ struct set {
 	TAILQ_ENTRY(set) entry;
 	struct intern *intern;
 	uint32_t number;
-	uint32_t refs; /* how many TERM_ROWs in chains use the set */
+	uint32_t refs; /* how many INTERN_ROWs in chains use the set */
 	uint32_t n; /* number of members */
 	/*
 	 * The addresses that netcfg has in this set. If "intern" is a
@@ -35,12 +35,12 @@ struct set {
 
 /*
  * Our record of a chain that the netcfg process has. The chain is made from one
- * interned value, a INTERN_CHAIN, whose parts are TERM_ROWs. Each INTERN_ROW
+ * interned value, an INTERN_CHAIN, whose parts are INTERN_ROWs. Each INTERN_ROW
  * allows connections with some peers on some ports. It has two parts: the
- * peers, a INTERN_BRIDGES or of a kind that a INTERN_PEER_LIST can contain, and
- * the ports, of a kind that a INTERN_PORT_LIST can contain. A row for unknown
- * pods has networks as its peers, and as a third part the pods to except. A row
- * for domainNames has a INTERN_DOMAIN there.
+ * peers, an INTERN_BRIDGES or of a kind that an INTERN_PEER_LIST can contain,
+ * and the ports, of a kind that an INTERN_PORT_LIST can contain. A row for
+ * unknown pods has networks as its peers, and as a third part the pods to
+ * except. A row for domainNames has an INTERN_DOMAIN there.
  *
  * The chain's data is its direction, and one more byte if it is tiered. In a
  * tiered chain the order of rows counts, and a row's data is its row_action.
@@ -59,23 +59,24 @@ struct compiler {
 	void *arg;
 	TAILQ_HEAD(set_list, set) sets;
 	TAILQ_HEAD(, chain) chains;
-	uint32_t last_set;
+	uint32_t last_set; /* numbers last given to a set and to a chain */
 	uint32_t last_chain;
 	uint32_t serial;
 	size_t isolated;
-	bool whole;
+	bool whole; /* this change sends all rules, not only differences */
 	bool tiered; /* see struct policy_begin */
 	bool begun; /* POLICY_BEGIN has been sent for this change */
 	bool failed; /* there was no memory for this change */
 	bool full; /* this change exceeds even the limits of netcfg */
 	uint32_t used[TABLES]; /* what the rules take up in netcfg's tables */
-	/* part of room[] that one namespace may take up, in 1/SHARE_ALL */
+	/* part of capacity[] that one namespace may take up, in 1/SHARE_ALL */
 	uint32_t share;
 	/*
 	 * the namespace for whose pod rules are being added, or NULL if its use
 	 * is not counted, because only what has changed is sent
 	 */
 	struct namespace *charged;
+	/* Messages to netcfg that are being filled. */
 	struct policy_members added;
 	struct policy_members removed;
 	struct policy_ranges ranges;

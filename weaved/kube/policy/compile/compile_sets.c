@@ -43,24 +43,24 @@ members_add(struct compiler *compiler, struct policy_members *members,
 bool
 compiler_set_grow(struct set *set, uint32_t slots)
 {
-	void *moved;
+	void *grown;
 
 	if (slots <= set->capacity)
 		return true;
 	if (set->intern->kind == INTERN_NAMED_PORT) {
-		moved = recallocarray(
+		grown = recallocarray(
 		    set->ports, set->capacity, slots, sizeof(*set->ports));
-		if (moved != NULL)
-			set->ports = moved;
+		if (grown != NULL)
+			set->ports = grown;
 	} else {
-		moved = recallocarray(
+		grown = recallocarray(
 		    set->bits, (set->capacity + 7) / 8, (slots + 7) / 8, 1);
-		if (moved != NULL)
-			set->bits = moved;
+		if (grown != NULL)
+			set->bits = grown;
 	}
-	if (moved != NULL)
+	if (grown != NULL)
 		set->capacity = slots;
-	return moved != NULL;
+	return grown != NULL;
 }
 
 /*
@@ -101,6 +101,7 @@ set_record(struct set *set, uint32_t slot, uint16_t value)
 		set->bits[slot / 8] &= (uint8_t)~bit;
 }
 
+/* Adds the address to the set or removes it, as its pod now requires. */
 void
 compiler_set_update(
     struct compiler *compiler, struct set *set, const struct address *address)
