@@ -1,4 +1,7 @@
-/* Settings of the bridge that only netcfg changes. Both return 0 or -1. */
+/*
+ * Settings of the bridge that only netcfg changes. All functions return 0, or
+ * -1 with errno.
+ */
 #ifndef NETCFG_BRIDGE_H
 #define NETCFG_BRIDGE_H
 
@@ -17,7 +20,10 @@ int bridge_stop_snooping(struct netlink *netlink, int bridge);
  */
 int bridge_set_route_mtu(struct netlink *netlink, int bridge,
     const struct ctl_expose *address, uint32_t mtu);
-/* Lets the port get only frames for the MAC addresses that it has sent from. */
+/*
+ * Turns off flooding to the port, so that it gets only frames for the MAC
+ * addresses that the bridge has learned there.
+ */
 int bridge_stop_flooding(struct netlink *netlink, int port);
 
 #endif

@@ -21,7 +21,7 @@
 #define SEARCH_CREDIT_US 2000000
 
 /* The IPv4 addresses of one namespace, without those of loopback. */
-struct reading {
+struct addresses {
 	struct ipnet list[DNS_NETWORKS_MAX];
 	size_t n;
 };
@@ -41,37 +41,38 @@ static struct {
 	} *seen;
 	size_t nseen, size;
 	uint64_t ratelimit;
-} askers;
+} clients;
 
 static void keep_address(void *, const struct ipnet *);
-static void read_namespace(int, struct reading *);
+static void read_namespace(int, struct addresses *);
 static void keep_port(void *, const struct netlink_link *);
 static bool search(void);
 static bool find(uint32_t, struct imsg_dns_networks *);
-static dispatch_handler handle_asker, handle_silent;
+static dispatch_handler handle_client, handle_silent;
 static void ended(void *, enum pipe_end);
 
 static const struct dispatch_entry table[] = {
-    DISPATCH(IMSG_DNS_CLIENT, uint32_t, handle_asker),
+    DISPATCH(IMSG_DNS_CLIENT, uint32_t, handle_client),
     DISPATCH_EMPTY(IMSG_DNS_SILENT, handle_silent),
 };
 
 static void
 keep_address(void *arg, const struct ipnet *address)
 {
-	struct reading *reading = arg;
+	struct addresses *addresses = arg;
 
 	if (address->family == AF_INET && address->bytes[0] != 127 &&
-	    reading->n < DNS_NETWORKS_MAX)
-		reading->list[reading->n++] = *address;
+	    addresses->n < DNS_NETWORKS_MAX)
+		addresses->list[addresses->n++] = *address;
 }
 
 /* A namespace that has gone has no addresses. */
 static void
-read_namespace(int nsid, struct reading *reading)
+read_namespace(int nsid, struct addresses *addresses)
 {
-	reading->n = 0;
-	netlink_list_addresses(links_netlink(), nsid, 0, keep_address, reading);
+	addresses->n = 0;
+	netlink_list_addresses(
+	    links_netlink(), nsid, 0, keep_address, addresses);
 }
 
 static void
@@ -88,31 +89,31 @@ keep_port(void *arg, const struct netlink_link *link)
 static bool
 search(void)
 {
-	uint64_t begun = clock_us(CLOCK_MONOTONIC);
+	uint64_t started = clock_us(CLOCK_MONOTONIC);
 	struct netlink_link bridge;
-	struct reading reading;
+	struct addresses addresses;
 	struct search found = {0};
 
-	if (ratelimit_wait(askers.ratelimit, SEARCH_CREDIT_US, begun) > 0 ||
+	if (ratelimit_wait(clients.ratelimit, SEARCH_CREDIT_US, started) > 0 ||
 	    netlink_get_link(
 		links_netlink(), child_settings()->bridge, &bridge) == -1)
 		return false;
 	found.bridge = bridge.index;
 	netlink_list_links(links_netlink(), keep_port, &found);
-	askers.nseen = 0;
+	clients.nseen = 0;
 	for (size_t i = 0; i < found.n; i++) {
-		read_namespace(found.nsids[i], &reading);
-		if (!ARRAY_RESERVE(askers.seen, askers.size,
-			askers.nseen + reading.n, SIZE_MAX))
+		read_namespace(found.nsids[i], &addresses);
+		if (!ARRAY_RESERVE(clients.seen, clients.size,
+			clients.nseen + addresses.n, SIZE_MAX))
 			break;
-		for (size_t j = 0; j < reading.n; j++) {
-			askers.seen[askers.nseen].addr =
-			    ipnet_ipv4(&reading.list[j]);
-			askers.seen[askers.nseen++].nsid = found.nsids[i];
+		for (size_t j = 0; j < addresses.n; j++) {
+			clients.seen[clients.nseen].addr =
+			    ipnet_ipv4(&addresses.list[j]);
+			clients.seen[clients.nseen++].nsid = found.nsids[i];
 		}
 	}
-	ratelimit_spend(&askers.ratelimit,
-	    SEARCH_SHARE * (clock_us(CLOCK_MONOTONIC) - begun), begun);
+	ratelimit_spend(&clients.ratelimit,
+	    SEARCH_SHARE * (clock_us(CLOCK_MONOTONIC) - started), started);
 	return true;
 }
 
@@ -123,25 +124,25 @@ search(void)
 static bool
 find(uint32_t addr, struct imsg_dns_networks *answer)
 {
-	struct reading reading = {0};
-	bool there = false;
+	struct addresses addresses = {0};
+	bool still_there = false;
 
-	for (size_t i = 0; i < askers.nseen && reading.n == 0; i++)
-		if (askers.seen[i].addr == addr)
-			read_namespace(askers.seen[i].nsid, &reading);
-	for (size_t i = 0; i < reading.n; i++)
-		there |= ipnet_ipv4(&reading.list[i]) == addr;
-	for (size_t i = 0; there && i < reading.n; i++) {
-		ipnet_clear_host_bits(&reading.list[i]);
-		answer->list[i].addr = ipnet_ipv4(&reading.list[i]);
-		answer->list[i].len = reading.list[i].len;
+	for (size_t i = 0; i < clients.nseen && addresses.n == 0; i++)
+		if (clients.seen[i].addr == addr)
+			read_namespace(clients.seen[i].nsid, &addresses);
+	for (size_t i = 0; i < addresses.n; i++)
+		still_there |= ipnet_ipv4(&addresses.list[i]) == addr;
+	for (size_t i = 0; still_there && i < addresses.n; i++) {
+		ipnet_clear_host_bits(&addresses.list[i]);
+		answer->list[i].addr = ipnet_ipv4(&addresses.list[i]);
+		answer->list[i].len = addresses.list[i].len;
 		answer->n++;
 	}
-	return there;
+	return still_there;
 }
 
 static void
-handle_asker(void *arg, struct imsg *imsg)
+handle_client(void *arg, struct imsg *imsg)
 {
 	const uint32_t *addr = imsg->data;
 	struct imsg_dns_networks answer;
@@ -149,7 +150,7 @@ handle_asker(void *arg, struct imsg *imsg)
 	memset(&answer, 0, sizeof(answer));
 	if (!find(*addr, &answer) && search())
 		find(*addr, &answer);
-	pipe_send(askers.pipe, IMSG_DNS_NETWORKS, imsg->hdr.id, -1, &answer,
+	pipe_send(clients.pipe, IMSG_DNS_NETWORKS, imsg->hdr.id, -1, &answer,
 	    sizeof(answer));
 }
 
@@ -164,16 +165,16 @@ ended(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
 		child_protocol_error(PROC_DNS);
-	pipe_free(askers.pipe);
-	askers.pipe = NULL;
+	pipe_free(clients.pipe);
+	clients.pipe = NULL;
 }
 
 void
 dns_subnets_connect(int fd)
 {
-	pipe_free(askers.pipe);
-	askers.pipe = pipe_new(child_base(), fd, table,
+	pipe_free(clients.pipe);
+	clients.pipe = pipe_new(child_base(), fd, table,
 	    sizeof(table) / sizeof(table[0]), ended, NULL);
-	if (askers.pipe == NULL)
+	if (clients.pipe == NULL)
 		fatal("cannot use the pipe to the dns process");
 }

@@ -15,14 +15,14 @@ struct search {
 	struct netlink_link port; /* its index is 0 if there is none */
 };
 
-struct asker {
+struct requester {
 	struct pipe *pipe;
 	uint32_t id; /* id of the request */
 };
 
 static void match_owner(void *, const struct netlink_link *);
 static void remove_unused(const char *, struct reason *);
-static void notify_ended(void *, const struct netlink_link *);
+static void report_ended(void *, const struct netlink_link *);
 static int remove_pair(const char *);
 static int make_pair(
     const struct ctl_endpoint *, const char *, const char *, struct reason *);
@@ -92,8 +92,9 @@ match_owner(void *arg, const struct netlink_link *link)
 }
 
 /*
- * Docker moves the inner end back to the host when a container ends. The kernel
- * reports no such move, so the port is read again.
+ * Removes the owner's pair if its container has ended; otherwise sets *why.
+ * Docker then moves the inner end back to the host. The kernel reports no such
+ * move, so the port is read again.
  */
 static void
 remove_unused(const char *owner, struct reason *why)
@@ -115,15 +116,16 @@ remove_unused(const char *owner, struct reason *why)
  * container is on the host, too, but has never been up.
  */
 static void
-notify_ended(void *arg, const struct netlink_link *link)
+report_ended(void *arg, const struct netlink_link *link)
 {
-	const struct asker *asker = arg;
+	const struct requester *requester = arg;
 	struct ctl_port row = {0};
 
 	pod_port_id(link, row.id);
 	if (docker_is_owner(row.id) && link->nsid == NETLINK_NSID_NONE &&
 	    link->carrier_ups > 0)
-		pipe_row(asker->pipe, asker->id, CTL_PORT, &row, sizeof(row));
+		pipe_row(requester->pipe, requester->id, CTL_PORT, &row,
+		    sizeof(row));
 }
 
 void
@@ -131,7 +133,7 @@ endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
     struct reason *why)
 {
 	const struct ctl_endpoint *endpoint = imsg->data;
-	struct asker asker = {pipe, imsg->hdr.id};
+	struct requester requester = {pipe, imsg->hdr.id};
 	char name[IF_NAMESIZE];
 
 	reason_set(why, CAUSE_NONE);
@@ -139,7 +141,7 @@ endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
 		if (endpoint->owner[0] != '\0')
 			remove_unused(endpoint->owner, why);
 		else if (netlink_list_links(
-			     links_netlink(), notify_ended, &asker) == -1)
+			     links_netlink(), report_ended, &requester) == -1)
 			reason_set_detail(
 			    why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return;

@@ -6,12 +6,12 @@
 #include "weaved/privsep/child.h"
 #include "weaved/netcfg/esp.h"
 
-static struct xfrm_peer direction(const struct imsg_esp_peer *, bool);
+static struct xfrm_peer xfrm_peer_of(const struct imsg_esp_peer *, bool);
 static void remove_keys(
     const struct xfrm_peer *, const uint32_t *, size_t, bool);
 
 static struct xfrm_peer
-direction(const struct imsg_esp_peer *peer, bool inbound)
+xfrm_peer_of(const struct imsg_esp_peer *peer, bool inbound)
 {
 	return (struct xfrm_peer){.local = peer->local,
 	    .remote = peer->remote,
@@ -30,7 +30,8 @@ esp_handle_key(void *arg, struct imsg *imsg)
 	struct imsg_esp_installed answer = {.number = key->peer.number,
 	    .inbound = key->inbound,
 	    .spi = key->spi};
-	struct xfrm_sa sa = {.peer = direction(&key->peer, key->inbound != 0),
+	struct xfrm_sa sa = {
+	    .peer = xfrm_peer_of(&key->peer, key->inbound != 0),
 	    .spi = key->spi,
 	    .life = key->life};
 
@@ -58,11 +59,12 @@ remove_keys(
 			log_warn_errno("cannot remove an ESP key");
 }
 
+/* Allows cleartext with this peer, in both directions. */
 void
 esp_handle_clear(void *arg, struct imsg *imsg)
 {
 	for (int inbound = 0; inbound < 2; inbound++) {
-		struct xfrm_peer peer = direction(imsg->data, inbound != 0);
+		struct xfrm_peer peer = xfrm_peer_of(imsg->data, inbound != 0);
 
 		if (xfrm_allow_clear(&peer) == -1)
 			log_warn_errno("cannot set an IPsec policy");
@@ -73,8 +75,8 @@ void
 esp_handle_remove(void *arg, struct imsg *imsg)
 {
 	const struct imsg_esp_remove *remove = imsg->data;
-	const struct xfrm_peer in = direction(&remove->peer, true);
-	const struct xfrm_peer out = direction(&remove->peer, false);
+	const struct xfrm_peer in = xfrm_peer_of(&remove->peer, true);
+	const struct xfrm_peer out = xfrm_peer_of(&remove->peer, false);
 
 	remove_keys(&in, remove->in, 2, remove->shared == 0);
 	remove_keys(&out, &remove->out, 1, remove->shared == 0);

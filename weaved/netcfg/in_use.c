@@ -32,7 +32,7 @@ struct port_addresses {
  * A MAC address that the bridge has learnt on a port. Used only for ports where
  * we cannot read the addresses of the interface at the other end of the link.
  */
-struct learnt {
+struct learned {
 	uint8_t mac[6];
 	struct port_addresses *port;
 };
@@ -41,8 +41,8 @@ struct scan {
 	const struct in_use *in_use;
 	struct port_addresses *ports;
 	size_t nports;
-	struct learnt *learnt;
-	size_t nlearnt;
+	struct learned *learned;
+	size_t nlearned;
 	char id[CTL_IP_ID_MAX]; /* owner of the addresses that are being read */
 	/* the port whose addresses are being read, or NULL for the bridge */
 	struct port_addresses *port;
@@ -62,9 +62,9 @@ static void report(struct scan *, uint32_t, uint8_t);
 static void add_row(struct scan *, uint32_t, uint8_t);
 static void report_address(void *, const struct ipnet *);
 static void report_pod_addresses(struct scan *, struct port_addresses *);
-static void keep_learnt(void *, const uint8_t[6], int);
+static void keep_learned(void *, const uint8_t[6], int);
 static void match_neighbour(void *, uint32_t, const uint8_t[6]);
-static void report_learnt_addresses(struct scan *);
+static void report_learned_addresses(struct scan *);
 
 /*
  * The link comes from the cache, because a dump of a thousand links would hold
@@ -137,12 +137,12 @@ static void
 report_address(void *arg, const struct ipnet *net)
 {
 	struct scan *scan = arg;
-	struct ipnet four = *net;
+	struct ipnet ipv4 = *net;
 
 	if (scan->in_use->ip6map->only)
-		ip6_unmap(scan->in_use->ip6map, &four);
-	if (four.family == AF_INET)
-		report(scan, ipnet_ipv4(&four), four.len);
+		ip6_unmap(scan->in_use->ip6map, &ipv4);
+	if (ipv4.family == AF_INET)
+		report(scan, ipnet_ipv4(&ipv4), ipv4.len);
 }
 
 /*
@@ -169,22 +169,22 @@ report_pod_addresses(struct scan *scan, struct port_addresses *port)
 }
 
 static void
-keep_learnt(void *arg, const uint8_t mac[6], int index)
+keep_learned(void *arg, const uint8_t mac[6], int index)
 {
 	struct scan *scan = arg;
-	struct learnt *learnt;
+	struct learned *learned;
 
 	for (size_t i = 0; i < scan->nports; i++) {
 		if (scan->ports[i].link.index != index ||
 		    !scan->ports[i].hidden)
 			continue;
-		learnt = ARRAY_APPEND(scan->learnt, scan->nlearnt, SIZE_MAX);
-		if (learnt == NULL) {
+		learned = ARRAY_APPEND(scan->learned, scan->nlearned, SIZE_MAX);
+		if (learned == NULL) {
 			scan->full = true;
 			return;
 		}
-		learnt->port = &scan->ports[i];
-		memcpy(learnt->mac, mac, 6);
+		learned->port = &scan->ports[i];
+		memcpy(learned->mac, mac, 6);
 	}
 }
 
@@ -193,9 +193,9 @@ match_neighbour(void *arg, uint32_t addr, const uint8_t mac[6])
 {
 	struct scan *scan = arg;
 
-	for (size_t i = 0; i < scan->nlearnt; i++)
-		if (memcmp(scan->learnt[i].mac, mac, 6) == 0) {
-			scan->port = scan->learnt[i].port;
+	for (size_t i = 0; i < scan->nlearned; i++)
+		if (memcmp(scan->learned[i].mac, mac, 6) == 0) {
+			scan->port = scan->learned[i].port;
 			pod_port_id(&scan->port->link, scan->id);
 			report(scan, addr, scan->in_use->range.len);
 			return;
@@ -203,13 +203,13 @@ match_neighbour(void *arg, uint32_t addr, const uint8_t mac[6])
 }
 
 static void
-report_learnt_addresses(struct scan *scan)
+report_learned_addresses(struct scan *scan)
 {
 	const struct in_use *in_use = scan->in_use;
 
 	if (netlink_list_fdb(
-		in_use->netlink, in_use->bridge, keep_learnt, scan) == -1 ||
-	    (scan->nlearnt > 0 &&
+		in_use->netlink, in_use->bridge, keep_learned, scan) == -1 ||
+	    (scan->nlearned > 0 &&
 		netlink_list_neighbours(in_use->netlink, in_use->bridge,
 		    match_neighbour, scan) == -1))
 		log_warn_errno(
@@ -231,7 +231,7 @@ in_use_list(const struct in_use *in_use)
 		hidden |= scan.ports[i].hidden;
 	}
 	if (hidden)
-		report_learnt_addresses(&scan);
+		report_learned_addresses(&scan);
 	for (size_t i = 0; i < scan.nports; i++)
 		if (scan.ports[i].reported == 0) {
 			scan.port = &scan.ports[i];
@@ -248,10 +248,13 @@ in_use_list(const struct in_use *in_use)
 		    "too many addresses are in use behind the bridge; IPAM may "
 		    "assign some of them a second time");
 	free(scan.ports);
-	free(scan.learnt);
+	free(scan.learned);
 	return complete && !scan.full;
 }
 
+/*
+ * Hashes the indexes and flags of the foreign ports; the factor is FNV's prime.
+ */
 static void
 digest_port(void *arg, const struct netlink_link *link)
 {

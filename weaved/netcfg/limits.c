@@ -16,9 +16,9 @@
 
 static struct mnl_socket *route, *netfilter;
 
-static void ask(struct mnl_socket *, uint16_t, uint16_t, struct usage *);
+static void query(struct mnl_socket *, uint16_t, uint16_t, struct usage *);
 static uint32_t number_of(const struct nlmsghdr *, uint16_t, size_t);
-static int take(const struct nlmsghdr *, void *);
+static int read_usage(const struct nlmsghdr *, void *);
 
 void
 limits_open(void)
@@ -49,7 +49,7 @@ number_of(const struct nlmsghdr *message, uint16_t type, size_t offset)
 }
 
 static int
-take(const struct nlmsghdr *message, void *arg)
+read_usage(const struct nlmsghdr *message, void *arg)
 {
 	const struct ndtmsg *table = mnl_nlmsg_get_payload(message);
 	struct usage *usage = arg;
@@ -76,7 +76,7 @@ take(const struct nlmsghdr *message, void *arg)
 
 /* The kernel answers synchronously, so the socket is read until it is empty. */
 static void
-ask(struct mnl_socket *socket, uint16_t type, uint16_t flags,
+query(struct mnl_socket *socket, uint16_t type, uint16_t flags,
     struct usage *usage)
 {
 	_Alignas(struct nlmsghdr) char buf[32768];
@@ -90,15 +90,15 @@ ask(struct mnl_socket *socket, uint16_t type, uint16_t flags,
 	    mnl_socket_sendto(socket, request, request->nlmsg_len) == -1)
 		return;
 	while ((len = mnl_socket_recvfrom(socket, buf, sizeof(buf))) > 0)
-		mnl_cb_run(buf, (size_t)len, 0, 0, take, usage);
+		mnl_cb_run(buf, (size_t)len, 0, 0, read_usage, usage);
 }
 
 void
 limits_read(struct usage usage[LIMITS])
 {
-	ask(route, RTM_GETNEIGHTBL, NLM_F_DUMP, usage);
-	ask(netfilter, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET_STATS, 0,
-	    usage);
+	query(route, RTM_GETNEIGHTBL, NLM_F_DUMP, usage);
+	query(netfilter, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET_STATS,
+	    0, usage);
 }
 
 void

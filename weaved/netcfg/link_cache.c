@@ -12,7 +12,7 @@
  * socket buffer for the notifications of some hundred pods that start together,
  * bytes
  */
-#define REPORTS_SIZE (4 << 20)
+#define MONITOR_SIZE (4 << 20)
 
 struct entry {
 	bool stale; /* the link must be read again */
@@ -23,26 +23,26 @@ struct entry {
 
 static struct {
 	struct netlink *netlink;
-	int reports;
+	int monitor; /* netlink socket for the notifications about links */
 	bool complete; /* no link is missing from the list */
 	struct entry *list; /* by ascending index */
 	size_t n, capacity;
-} kept;
+} cache;
 
 static struct entry *find(int, bool);
 static void keep(void *, const struct netlink_link *);
-static void read_reports(void);
+static void read_notifications(void);
 static int read_stale(void);
 
 bool
 link_cache_open(struct netlink *netlink)
 {
 	const struct sockaddr_nl links = {AF_NETLINK, .nl_groups = RTMGRP_LINK};
-	const int size = REPORTS_SIZE;
+	const int size = MONITOR_SIZE;
 	int fd = netlink_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
 
-	kept.netlink = netlink;
-	kept.reports = fd;
+	cache.netlink = netlink;
+	cache.monitor = fd;
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size));
 	return bind(fd, (const struct sockaddr *)&links, sizeof(links)) == 0;
 }
@@ -50,7 +50,7 @@ link_cache_open(struct netlink *netlink)
 void
 link_cache_forget(void)
 {
-	kept.complete = false;
+	cache.complete = false;
 }
 
 /*
@@ -61,20 +61,20 @@ static struct entry *
 find(int index, bool add)
 {
 	size_t at = ARRAY_LOWER_BOUND_BY(
-	    kept.list, kept.n, link.index, (uint32_t)index);
+	    cache.list, cache.n, link.index, (uint32_t)index);
 
-	if (at < kept.n && kept.list[at].link.index == index)
-		return &kept.list[at];
+	if (at < cache.n && cache.list[at].link.index == index)
+		return &cache.list[at];
 	if (!add)
 		return NULL;
-	if (!ARRAY_RESERVE(kept.list, kept.capacity, kept.n + 1, SIZE_MAX)) {
+	if (!ARRAY_RESERVE(cache.list, cache.capacity, cache.n + 1, SIZE_MAX)) {
 		link_cache_forget();
 		return NULL;
 	}
-	memmove(&kept.list[at + 1], &kept.list[at],
-	    (kept.n++ - at) * sizeof(*kept.list));
-	kept.list[at] = (struct entry){.link.index = index};
-	return &kept.list[at];
+	memmove(&cache.list[at + 1], &cache.list[at],
+	    (cache.n++ - at) * sizeof(*cache.list));
+	cache.list[at] = (struct entry){.link.index = index};
+	return &cache.list[at];
 }
 
 static void
@@ -92,7 +92,7 @@ keep(void *arg, const struct netlink_link *link)
  * buffer is full.
  */
 static void
-read_reports(void)
+read_notifications(void)
 {
 	struct {
 		struct nlmsghdr hdr;
@@ -101,12 +101,12 @@ read_reports(void)
 	struct entry *entry;
 	ssize_t len;
 
-	while ((len = recv(kept.reports, &report, sizeof(report),
+	while ((len = recv(cache.monitor, &report, sizeof(report),
 		    MSG_DONTWAIT)) != -1 ||
 	    errno == ENOBUFS)
 		if (len != (ssize_t)sizeof(report))
 			link_cache_forget();
-		else if (kept.complete &&
+		else if (cache.complete &&
 		    (entry = find(report.head.ifi_index, true)) != NULL)
 			entry->stale = true;
 }
@@ -122,15 +122,16 @@ read_stale(void)
 	int error = 0;
 	size_t n = 0;
 
-	for (size_t i = 0; i < kept.n; i++) {
-		struct entry *entry = &kept.list[i];
+	for (size_t i = 0; i < cache.n; i++) {
+		struct entry *entry = &cache.list[i];
 		struct netlink_link link;
 
 		if (entry->stale ||
 		    ((entry->link.flags & IFF_UP) == 0 &&
 			entry->link.master != 0)) {
-			if (netlink_get_link_of(kept.netlink, NETLINK_NSID_NONE,
-				entry->link.index, &link) == 0)
+			if (netlink_get_link_of(cache.netlink,
+				NETLINK_NSID_NONE, entry->link.index,
+				&link) == 0)
 				*entry = (struct entry){.link = link};
 			else if (errno == ENODEV)
 				continue;
@@ -138,9 +139,9 @@ read_stale(void)
 				error = errno;
 		}
 		if (n++ != i)
-			kept.list[n - 1] = *entry;
+			cache.list[n - 1] = *entry;
 	}
-	kept.n = n;
+	cache.n = n;
 	errno = error;
 	return error == 0 ? 0 : -1;
 }
@@ -148,20 +149,20 @@ read_stale(void)
 int
 link_cache_list(void (*found)(void *, const struct netlink_link *), void *arg)
 {
-	read_reports();
-	if (!kept.complete) {
-		kept.n = 0;
-		kept.complete = true;
-		if (netlink_list_links(kept.netlink, keep, NULL) == -1)
+	read_notifications();
+	if (!cache.complete) {
+		cache.n = 0;
+		cache.complete = true;
+		if (netlink_list_links(cache.netlink, keep, NULL) == -1)
 			link_cache_forget();
-		else if (!kept.complete)
+		else if (!cache.complete)
 			errno = ENOMEM;
 	} else if (read_stale() == -1)
 		return -1;
-	if (!kept.complete)
+	if (!cache.complete)
 		return -1;
-	for (size_t i = 0; i < kept.n; i++)
-		found(arg, &kept.list[i].link);
+	for (size_t i = 0; i < cache.n; i++)
+		found(arg, &cache.list[i].link);
 	return 0;
 }
 
@@ -174,7 +175,7 @@ link_cache_label(int index, struct port_label *label)
 		memcpy(label, &entry->label, sizeof(*label));
 		return 0;
 	}
-	if (port_read(kept.netlink, index, label) == -1)
+	if (port_read(cache.netlink, index, label) == -1)
 		return -1;
 	if (entry != NULL) {
 		memcpy(&entry->label, label, sizeof(*label));

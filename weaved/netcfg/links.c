@@ -67,7 +67,7 @@ static bool adopt_bridge(char *);
 static bool is_still_up(const struct netlink_link *);
 static bool is_orphan(const struct netlink_link *);
 static void orphan_cb(void *, const struct netlink_link *);
-static void taken_cb(void *, const struct netlink_link *);
+static void detached_cb(void *, const struct netlink_link *);
 static void move_ports(const struct ports *);
 static bool has_mac(const struct netlink_link *);
 static bool set_mac(const struct netlink_link *, char *);
@@ -75,8 +75,8 @@ static bool set_mtu_and_up(const struct netlink_link *, uint32_t, char *);
 static bool attach_tap(char *);
 static bool set_bridge_mtu(struct netlink_link *, char *);
 static bool add_port(struct ports *, const struct netlink_link *);
-static void report_new_port(void *, const struct netlink_link *);
-static void report_new_ports(void);
+static void scan_port(void *, const struct netlink_link *);
+static void scan_ports(void);
 static struct ctl_expose *find_exposed(const struct ctl_expose *);
 static bool put_address(const struct ctl_expose *, struct reason *);
 static bool drop_address(const struct ctl_expose *, struct reason *);
@@ -179,6 +179,10 @@ is_bridge(const struct netlink_link *link, char *error)
 		link->kind);
 }
 
+/*
+ * Returns true if links_setup() has run and the link is up. Logs if it went
+ * down.
+ */
 static bool
 is_still_up(const struct netlink_link *link)
 {
@@ -217,7 +221,7 @@ orphan_cb(void *arg, const struct netlink_link *link)
  * listed: if they are taken out, they stay out.
  */
 static void
-taken_cb(void *taken, const struct netlink_link *listed)
+detached_cb(void *detached, const struct netlink_link *listed)
 {
 	const struct bridge_port *port;
 	struct netlink_link link;
@@ -229,7 +233,7 @@ taken_cb(void *taken, const struct netlink_link *listed)
 	    links.conf.bridge);
 	link = *listed;
 	link.hairpin = port->hairpin;
-	add_port(taken, &link);
+	add_port(detached, &link);
 }
 
 /*
@@ -364,14 +368,14 @@ adopt_bridge(char *error)
 		old_ports = links.ports;
 		links.ports = (struct ports){0};
 	} else
-		link_cache_list(taken_cb, &old_ports);
+		link_cache_list(detached_cb, &old_ports);
 	if (!links.set_up)
 		link_cache_list(orphan_cb, &old_ports);
 	if ((is_new || !links.set_up) &&
 	    bridge_stop_snooping(links.netlink, bridge.index) == -1)
 		log_warn_errno(
 		    "cannot switch off multicast snooping on %s", name);
-	report_new_ports();
+	scan_ports();
 	choose_mtu();
 	done = (!is_new && is_still_up(&bridge) && has_mac(&bridge) &&
 		   bridge.mtu == bridge_mtu()) ||
@@ -482,42 +486,47 @@ add_port(struct ports *ports, const struct netlink_link *link)
 }
 
 static void
-report_new_port(void *arg, const struct netlink_link *link)
+scan_port(void *arg, const struct netlink_link *link)
 {
-	struct ports *now = arg;
+	struct ports *current = arg;
 
-	if ((link->index != now->master && link->master != now->master) ||
-	    !add_port(now, link))
+	if ((link->index != current->master &&
+		link->master != current->master) ||
+	    !add_port(current, link))
 		return;
-	if (link->master == now->master && !health_is_port(link) &&
+	if (link->master == current->master && !health_is_port(link) &&
 	    strcmp(link->name, links.conf.tap) != 0) {
-		now->mtu = MAX(now->mtu, MIN(link->mtu, MTU_MAX));
-		if (now->smallest.mtu == 0 || link->mtu < now->smallest.mtu)
-			now->smallest = *link;
+		current->mtu = MAX(current->mtu, MIN(link->mtu, MTU_MAX));
+		if (current->smallest.mtu == 0 ||
+		    link->mtu < current->smallest.mtu)
+			current->smallest = *link;
 	}
-	now->weave |= link->mtu == POD_MTU_WEAVE && pod_is_port(link);
+	current->weave |= link->mtu == POD_MTU_WEAVE && pod_is_port(link);
 	if (find_port(&links.ports, link->index) == NULL)
 		links.conf.found(link->index);
 }
 
+/*
+ * Rebuilds links.ports, and calls conf.found() for each link that is new there.
+ */
 static void
-report_new_ports(void)
+scan_ports(void)
 {
-	struct ports now = {.master = links.bridge};
+	struct ports current = {.master = links.bridge};
 
-	if (link_cache_list(report_new_port, &now) == -1)
+	if (link_cache_list(scan_port, &current) == -1)
 		log_warn_errno("cannot list the network interfaces");
 	/*
 	 * If the bridge itself is missing from the new list, it is being
 	 * deleted. In this case keep the old list, because it says which ports
 	 * must be moved to the new bridge.
 	 */
-	if (!ports_have(&now, now.master)) {
-		free(now.list);
+	if (!ports_have(&current, current.master)) {
+		free(current.list);
 		return;
 	}
 	free(links.ports.list);
-	links.ports = now;
+	links.ports = current;
 }
 
 /*
@@ -695,13 +704,13 @@ static void
 adopt_address(void *arg, const struct ipnet *net)
 {
 	struct ctl_expose address = {0};
-	struct ipnet four = *net;
+	struct ipnet ipv4 = *net;
 
-	ip6_unmap(&links.conf.ip6map, &four);
-	if (four.family != AF_INET)
+	ip6_unmap(&links.conf.ip6map, &ipv4);
+	if (ipv4.family != AF_INET)
 		return;
-	address.addr = ipnet_ipv4(&four);
-	address.len = four.len;
+	address.addr = ipnet_ipv4(&ipv4);
+	address.len = ipv4.len;
 	if (!ctl_expose_ok(&address) || address.addr >> 16 == LINK_LOCAL ||
 	    find_exposed(&address) != NULL ||
 	    links.conf.nexposed == CTL_EXPOSE_MAX)
@@ -790,7 +799,7 @@ links_setup(char error[CTL_CAUSE_MAX])
 	    !adopt_bridge(error))
 		return false;
 	remove_weave_net_links();
-	report_new_ports();
+	scan_ports();
 	if (!attach_tap(error))
 		return false;
 	if (links.conf.adopt)
@@ -798,7 +807,7 @@ links_setup(char error[CTL_CAUSE_MAX])
 		    links.bridge, adopt_address, NULL);
 	if (!restore_addresses(error))
 		return false;
-	report_new_ports();
+	scan_ports();
 	links.set_up = true;
 	return true;
 }
@@ -844,7 +853,7 @@ pod_cb(void *arg, const struct netlink_link *link)
 		add_port(arg, link);
 }
 
-/* The list also contains the bridge itself. */
+/* Subtracts the bridge itself, which is in the list, too. */
 uint32_t
 links_ports(void)
 {

@@ -34,8 +34,8 @@
 #include "weaved/netcfg/links.h"
 
 struct old_ip6 {
-	const struct ctl_expose *of;
-	struct ipnet present; /* current IPv6 address for "of", if any */
+	const struct ctl_expose *ipv4;
+	struct ipnet present; /* current IPv6 address for "ipv4", if any */
 	struct ipnet found; /* previous IPv6 address; family 0 if none */
 };
 
@@ -89,48 +89,49 @@ ip6map_around(const struct ipnet *address, uint8_t len)
 }
 
 /*
- * Finds a previous IPv6 address for "of". Whatever the prefix, it has the same
- * prefix length and host bits.
+ * Finds a previous IPv6 address for "ipv4". Whatever the prefix, it has the
+ * same prefix length and host bits.
  */
 static void
 ip6_cb(void *arg, const struct ipnet *address)
 {
-	struct old_ip6 *addr6 = arg;
-	const struct ip6map ip6map = ip6map_around(address, addr6->of->len);
-	struct ipnet four = *address;
+	struct old_ip6 *old = arg;
+	const struct ip6map ip6map = ip6map_around(address, old->ipv4->len);
+	struct ipnet unmapped = *address;
 
-	if (address->len == IP6MAP_PREFIX_BITS + addr6->of->len &&
-	    !ipnet_equal_address(address, &addr6->present) &&
-	    ip6_unmap(&ip6map, &four) &&
-	    (uint32_t)((uint64_t)(ipnet_ipv4(&four) ^ addr6->of->addr)
-		<< addr6->of->len) == 0)
-		addr6->found = *address;
+	/* The shift discards the network bits, and leaves the host bits. */
+	if (address->len == IP6MAP_PREFIX_BITS + old->ipv4->len &&
+	    !ipnet_equal_address(address, &old->present) &&
+	    ip6_unmap(&ip6map, &unmapped) &&
+	    (uint32_t)((uint64_t)(ipnet_ipv4(&unmapped) ^ old->ipv4->addr)
+		<< old->ipv4->len) == 0)
+		old->found = *address;
 }
 
 /*
- * Handles a previous IPv6 address for "of". The saved state has only IPv4
+ * Handles a previous IPv6 address for "ipv4". The saved state has only IPv4
  * addresses, so it must be searched for on the bridge.
  */
 static void
 check_ip6(
-    struct in_use bridge, const struct ctl_expose *of, struct reason *warning)
+    struct in_use bridge, const struct ctl_expose *ipv4, struct reason *warning)
 {
-	struct old_ip6 addr6 = {
-	    of, ip6_embed(bridge.ip6map, of->addr, of->len)};
+	struct old_ip6 old = {
+	    ipv4, ip6_embed(bridge.ip6map, ipv4->addr, ipv4->len)};
 	char text[IPNET_STRLEN];
 	struct ip6map old_range;
 
 	netlink_list_addresses(
-	    bridge.netlink, NETLINK_NSID_NONE, bridge.bridge, ip6_cb, &addr6);
-	if (addr6.found.family == 0)
+	    bridge.netlink, NETLINK_NSID_NONE, bridge.bridge, ip6_cb, &old);
+	if (old.found.family == 0)
 		return;
-	ipnet_format(&addr6.found, text);
-	old_range = ip6map_around(&addr6.found, of->len);
+	ipnet_format(&old.found, text);
+	old_range = ip6map_around(&old.found, ipv4->len);
 	bridge.ip6map = &old_range;
-	if (has_pods(bridge, (struct subnet){0, of->len}))
+	if (has_pods(bridge, (struct subnet){0, ipv4->len}))
 		reason_set_detail(warning, CAUSE_OLD_RANGE, "%s", text);
 	else if (netlink_delete_address(
-		     bridge.netlink, bridge.bridge, &addr6.found) == 0)
+		     bridge.netlink, bridge.bridge, &old.found) == 0)
 		log_info("removed address %s of this host, because it is no "
 			 "longer in ipalloc-range",
 		    text);

@@ -111,7 +111,7 @@ write_sources(struct nft_batch *batch, const struct rules *rules)
 	write_exempt(batch, rules, "sources", "daddr", "fib daddr type local");
 	for (size_t i = 0; i < n; i++) {
 		bool ipv6 = nets[i].family == AF_INET6;
-		bool hidden =
+		bool masqueraded =
 		    masquerades(rules) && (!ipv6 || rules->masquerade6);
 
 		ipnet_clear_host_bits(&nets[i]);
@@ -120,7 +120,7 @@ write_sources(struct nft_batch *batch, const struct rules *rules)
 		    "counter drop",
 		    rules->bridge, ipv6 ? "ip6" : "ip",
 		    ipnet_format(&nets[i], net),
-		    hidden ? "" : "fib daddr type != local ");
+		    masqueraded ? "" : "fib daddr type != local ");
 	}
 }
 

@@ -91,17 +91,17 @@ underlay_mtu(
     struct netlink *netlink, int bridge, struct ipaddr listen, bool encrypted)
 {
 	/* Looking up documentation addresses finds the default routes. */
-	const struct ipaddr tries[] = {
+	const struct ipaddr destinations[] = {
 	    listen, IPADDR4(0xcb007101), {{0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
-	uint32_t around = encrypted ? OVERHEAD_ENCRYPTED : OVERHEAD_PLAIN;
+	uint32_t overhead = encrypted ? OVERHEAD_ENCRYPTED : OVERHEAD_PLAIN;
 	struct search search = {netlink, bridge,
 	    ipaddr_is_set(listen) && !ipaddr_is_ipv4(listen), 0};
 	struct netlink_route route;
 	struct netlink_link link;
 
 	for (size_t i = 0; i < 3 && search.payload_mtu == 0; i++)
-		if (ipaddr_is_dialable(tries[i]) &&
-		    netlink_lookup(netlink, tries[i], &route) == 0 &&
+		if (ipaddr_is_dialable(destinations[i]) &&
+		    netlink_lookup(netlink, destinations[i], &route) == 0 &&
 		    netlink_get_link_of(
 			netlink, NETLINK_NSID_NONE, route.index, &link) == 0)
 			link_cb(&search, &link);
@@ -109,7 +109,8 @@ underlay_mtu(
 		link_cache_list(link_cb, &search);
 	if (search.payload_mtu == 0)
 		return 0;
-	return MIN(MAX(search.payload_mtu, MTU_MIN + around) - around, MTU_MAX);
+	return MIN(
+	    MAX(search.payload_mtu, MTU_MIN + overhead) - overhead, MTU_MAX);
 }
 
 static int
@@ -130,21 +131,21 @@ has(const struct addresses *addresses, const struct ipaddr *addr)
 bool
 underlay_compare(struct netlink *netlink, void (*changed)(struct ipaddr, bool))
 {
-	struct addresses now = {0};
+	struct addresses current = {0};
 
-	if (netlink_list_sources(netlink, add_address, &now) == -1 ||
-	    now.incomplete) {
-		free(now.list);
+	if (netlink_list_sources(netlink, add_address, &current) == -1 ||
+	    current.incomplete) {
+		free(current.list);
 		return false;
 	}
-	sort_array(now.list, now.n, sizeof(*now.list), compare);
+	sort_array(current.list, current.n, sizeof(*current.list), compare);
 	for (size_t i = 0; i < known.n; i++)
-		if (!has(&now, &known.list[i]))
+		if (!has(&current, &known.list[i]))
 			changed(known.list[i], true);
-	for (size_t i = 0; i < now.n; i++)
-		if (!has(&known, &now.list[i]))
-			changed(now.list[i], false);
+	for (size_t i = 0; i < current.n; i++)
+		if (!has(&known, &current.list[i]))
+			changed(current.list[i], false);
 	free(known.list);
-	known = now;
+	known = current;
 	return true;
 }

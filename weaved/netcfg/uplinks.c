@@ -23,15 +23,15 @@ add_address(void *arg, struct ipaddr addr)
 {
 	struct search *search = arg;
 	size_t n = search->count[0] + search->count[1];
-	bool six = !ipaddr_is_ipv4(addr);
+	bool ipv6 = !ipaddr_is_ipv4(addr);
 
 	for (size_t i = 0; i < n; i++)
 		if (ipaddr_equal(search->found.addrs[i], addr))
 			return;
-	if (!ipaddr_is_dialable(addr) || (six && !search->ipv6) ||
-	    search->count[six] == UPLINKS_MAX / 2)
+	if (!ipaddr_is_dialable(addr) || (ipv6 && !search->ipv6) ||
+	    search->count[ipv6] == UPLINKS_MAX / 2)
 		return;
-	search->count[six]++;
+	search->count[ipv6]++;
 	search->found.addrs[n] = addr;
 }
 
@@ -58,14 +58,15 @@ static void
 add_links(struct search *search)
 {
 	/* Looking up documentation addresses finds the default routes. */
-	const struct ipaddr far[] = {
+	const struct ipaddr documentation[] = {
 	    IPADDR4(0xcb007101), {{0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
 	struct netlink_route route;
 	struct netlink_link link;
 
 	search->routed = true;
 	for (size_t i = 0; i < 2; i++)
-		if (netlink_lookup(search->netlink, far[i], &route) == 0 &&
+		if (netlink_lookup(search->netlink, documentation[i], &route) ==
+			0 &&
 		    netlink_get_link_of(search->netlink, NETLINK_NSID_NONE,
 			route.index, &link) == 0)
 			add_link(search, &link);

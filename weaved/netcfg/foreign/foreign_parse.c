@@ -1,6 +1,7 @@
 /*
- * This uses libmnl alone, because libnftnl refuses a rule with an expression
- * that it does not know, and ends the process if an attribute has changed.
+ * Parses other programs' nftables rules. This uses libmnl alone, because
+ * libnftnl refuses a rule with an expression that it does not know, and ends
+ * the process if an attribute has changed.
  */
 #include <netinet/in.h>
 
@@ -33,7 +34,7 @@ static bool tests_origin(const char *, struct bytes, struct bytes);
 static bool is_ipv4(struct bytes);
 static void read_verdict(struct bytes, struct foreign_rule *);
 static void read_states(const char *, struct bytes, struct foreign_rule *);
-static void read_other(const char *, struct bytes, struct foreign_rule *);
+static void read_expression(const char *, struct bytes, struct foreign_rule *);
 static bool tests_destination(const char *, struct bytes);
 static bool tests_ports(const char *, struct bytes);
 static bool is_port_53(const char *, struct bytes, struct bytes);
@@ -149,15 +150,16 @@ read_link(struct bytes cmp, const char *bridge)
 static bool
 tests_origin(const char *kind, struct bytes data, struct bytes rest)
 {
-	const uint32_t at = number(get(data, NFTA_PAYLOAD_OFFSET)),
+	const uint32_t offset = number(get(data, NFTA_PAYLOAD_OFFSET)),
 		       loopback = 1;
 	struct bytes value = {0};
 
 	if (strcmp(kind, "payload") == 0)
 		return number(get(data, NFTA_PAYLOAD_BASE)) ==
 		    NFT_PAYLOAD_NETWORK_HEADER &&
-		    (at == 12 ||
-			(at == 8 && number(get(data, NFTA_PAYLOAD_LEN)) > 1));
+		    (offset == 12 ||
+			(offset == 8 &&
+			    number(get(data, NFTA_PAYLOAD_LEN)) > 1));
 	next(&rest, &(uint16_t){0}, &value);
 	value = get(
 	    get(get(value, NFTA_EXPR_DATA), NFTA_CMP_DATA), NFTA_DATA_VALUE);
@@ -220,7 +222,7 @@ read_states(const char *module, struct bytes match, struct foreign_rule *rule)
 
 /* Reads an expression that is not about an interface. */
 static void
-read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
+read_expression(const char *kind, struct bytes data, struct foreign_rule *rule)
 {
 	const char *match =
 	    strcmp(kind, "match") == 0 ? text(get(data, NFTA_MATCH_NAME)) : "";
@@ -245,12 +247,12 @@ read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
 static bool
 tests_destination(const char *kind, struct bytes data)
 {
-	const uint32_t at = number(get(data, NFTA_PAYLOAD_OFFSET));
+	const uint32_t offset = number(get(data, NFTA_PAYLOAD_OFFSET));
 
 	return strcmp(kind, "payload") == 0 &&
 	    number(get(data, NFTA_PAYLOAD_BASE)) ==
 	    NFT_PAYLOAD_NETWORK_HEADER &&
-	    (at == 16 || at == 24);
+	    (offset == 16 || offset == 24);
 }
 
 static bool
@@ -341,7 +343,7 @@ foreign_rule_parse(
 		if (loaded != NULL && strcmp(kind, "cmp") == 0)
 			*loaded = read_link(data, bridge);
 		else if (loaded == NULL || strcmp(kind, "lookup") != 0)
-			read_other(kind, data, rule);
+			read_expression(kind, data, rule);
 		loaded = NULL;
 	}
 	return true;

@@ -35,7 +35,11 @@ struct scan {
 struct listing {
 	const struct foreign_chain *hook;
 	const char *bridge;
-	bool blocked; /* pods are known to fail each test of the origin */
+	/*
+	 * The health check has lost probes at this hook, so assume that pods
+	 * fail any test of their source or destination address.
+	 */
+	bool blocked;
 	struct foreign_walk *walk;
 };
 
@@ -53,7 +57,7 @@ static void hook_cb(const struct nlmsghdr *, void *);
 static void rule_cb(const struct nlmsghdr *, void *);
 static bool scan(
     struct scan *, const char *, uint8_t, const char *, const char *);
-static void accept_in(const struct foreign_needs *, uint8_t);
+static void add_accept_rules(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
 static bool needs_input(
     const struct foreign_needs *, const struct foreign_chain *, unsigned);
@@ -155,10 +159,10 @@ scan(struct scan *result, const char *bridge, uint8_t family, const char *table,
  * are accepted, as Docker does for its own containers.
  */
 static void
-accept_in(const struct foreign_needs *needs, uint8_t family)
+add_accept_rules(const struct foreign_needs *needs, uint8_t family)
 {
 	struct hooks hooks = {needs};
-	char said[CAUSE_TEXT_MAX];
+	char text[CAUSE_TEXT_MAX];
 	struct nft_batch batch;
 	struct scan has;
 	struct reason why;
@@ -189,15 +193,15 @@ accept_in(const struct foreign_needs *needs, uint8_t family)
 		log_info("iptables drops forwarded packets; added rules to its "
 			 "chain FORWARD that accept those of pods");
 	else
-		log_warn("%s", reason_text(&why, said));
+		log_warn("%s", reason_text(&why, text));
 }
 
 void
 foreign_rules_accept(const struct foreign_needs *needs)
 {
-	accept_in(needs, NFPROTO_IPV4);
+	add_accept_rules(needs, NFPROTO_IPV4);
 	if (needs->ipv6)
-		accept_in(needs, NFPROTO_IPV6);
+		add_accept_rules(needs, NFPROTO_IPV6);
 }
 
 /* Returns the iptables(8) that makes chains with these names, or NULL. */
@@ -215,9 +219,9 @@ program_for(const struct foreign_chain *chain)
 }
 
 /*
- * Returns true if pods need more of an input chain than "passes". Outside
- * Kubernetes they need nothing of their host but its name server, and the
- * health check knows whether that answers.
+ * Returns true if an input chain with these PASSES_ bits lacks something that
+ * pods need. Outside Kubernetes they need only their host's name server, and
+ * the health check knows whether that answers.
  */
 static bool
 needs_input(const struct foreign_needs *needs,
@@ -374,12 +378,15 @@ walk_rule(const struct nlmsghdr *hdr, void *arg)
 
 	if (!foreign_rule_parse(hdr, listing->bridge, &rule))
 		return;
-	/* The probes to this host try few ports, so pods may pass at others. */
+	/*
+	 * Pods may pass a test of the origin, unless probes were lost. Even
+	 * then they may reach this host at ports that the probes did not try.
+	 */
 	if (rule.origin && rule.in == LINK_ANY &&
 	    (!listing->blocked ||
 		(rule.ports && listing->hook->hook == NF_INET_LOCAL_IN)))
 		rule.in = LINK_UNKNOWN;
-	/* A test of the destination may be for packets between pods. */
+	/* A test of the destination may be meant for packets between pods. */
 	else if (rule.destination && !listing->blocked && rule.in == LINK_ANY &&
 	    rule.out == LINK_ANY && listing->hook->hook == NF_INET_FORWARD) {
 		rule.in = LINK_UNKNOWN;
@@ -438,12 +445,13 @@ check_origin(const struct foreign_needs *needs,
     const struct foreign_chain *chain, struct reason *note)
 {
 	const struct listing listing = {chain, needs->bridge, true};
-	struct reason worst[FOREIGN_KINDS] = {0};
+	struct reason found_if_blocked[FOREIGN_KINDS] = {0};
 
 	foreign_rules_warn(needs, chain,
-	    foreign_walk(list_chain, &listing, chain->name), NULL, worst);
-	if (worst[FOREIGN_DROP].cause != CAUSE_NONE ||
-	    worst[FOREIGN_INPUT].cause != CAUSE_NONE)
+	    foreign_walk(list_chain, &listing, chain->name), NULL,
+	    found_if_blocked);
+	if (found_if_blocked[FOREIGN_DROP].cause != CAUSE_NONE ||
+	    found_if_blocked[FOREIGN_INPUT].cause != CAUSE_NONE)
 		reason_set_detail(note, CAUSE_CHAIN_MAY_DROP, "%.64s\t%.64s",
 		    chain->name, chain->table);
 }
@@ -536,7 +544,7 @@ static bool
 remove_from(uint8_t family, const char *table, const char *bridge, bool all)
 {
 	struct removal removal = {.table = table, .bridge = bridge, .all = all};
-	char said[CAUSE_TEXT_MAX];
+	char text[CAUSE_TEXT_MAX];
 	struct reason why;
 
 	nft_begin(&removal.batch, family, table);
@@ -552,7 +560,7 @@ remove_from(uint8_t family, const char *table, const char *bridge, bool all)
 	if (!nft_commit(&removal.batch, &why)) {
 		log_warn(
 		    "cannot remove the rules of Weave Net from table %s: %s",
-		    table, reason_text(&why, said));
+		    table, reason_text(&why, text));
 		return false;
 	}
 	if (removal.found)

@@ -22,7 +22,8 @@ struct foreign_needs {
 	bool docker_dns; /* Docker's containers query this host's name server */
 	bool ipv6; /* pods have IPv6 addresses */
 	bool checked; /* the health check runs */
-	unsigned blocked; /* a bit for each hook at which it fails */
+	/* a bit for each netfilter hook at which its probes are lost */
+	unsigned blocked;
 };
 
 /* Of each kind of harmful rules, only one is reported. */

@@ -12,7 +12,7 @@
  */
 struct foreign_walk {
 	bool from_bridge; /* the jump to this chain has tested for the bridge */
-	bool left; /* no packet gets to the next rule */
+	bool ended; /* no packet gets to the next rule */
 	bool returns; /* some packets may have left the chain */
 	unsigned passes;
 	struct jump {
@@ -29,10 +29,11 @@ static unsigned follow(
     foreign_lister *, const void *, const char *, bool, size_t *);
 
 /*
- * A rule for packets from the bridge counts even if it has further conditions,
- * because its author has then decided what pods may do. So does a rule that may
- * be for them, because a warning must not rest on a guess; the health check
- * notices if that chain drops them after all.
+ * Returns the PASSES_ bits that an accepting rule gives. A rule for packets
+ * from the bridge counts even if it has further conditions, because its author
+ * has then decided what pods may do. So does a rule that may match them,
+ * because a warning must not rest on a guess; the health check notices if that
+ * chain drops them after all.
  */
 static unsigned
 accepted(const struct foreign_rule *rule, bool from_bridge)
@@ -59,7 +60,8 @@ foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 	    !rule->state && !rule->more;
 	struct jump *jump;
 
-	if (walk->left || rule->in == LINK_NOT_BRIDGE || rule->in == LINK_OTHER)
+	if (walk->ended || rule->in == LINK_NOT_BRIDGE ||
+	    rule->in == LINK_OTHER)
 		return;
 	switch (rule->verdict) {
 	case VERDICT_ACCEPT:
@@ -88,9 +90,10 @@ foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 			walk->passes |= accepted(rule, true);
 		return;
 	}
-	walk->left = always;
+	walk->ended = always;
 }
 
+/* Returns the PASSES_ bits of a chain and of those that it jumps to. */
 static unsigned
 follow(foreign_lister *list, const void *table, const char *chain,
     bool from_bridge, size_t *chains)

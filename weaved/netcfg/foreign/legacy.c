@@ -26,11 +26,12 @@
  * begins at the offset info.hook_entry[hook] and ends with its policy, at the
  * offset info.underflow[hook]. Each other chain begins with an entry whose
  * target is ERROR and has the chain's name. A rule that jumps to the chain
- * contains the offset of the entry after the ERROR one.
+ * contains the offset of the entry after the ERROR one. A negative value there
+ * is a verdict, stored as -NF_DROP - 1 and so on.
  */
 struct rule {
 	unsigned offset;
-	unsigned moved; /* the rule's offset in the new table */
+	unsigned new_offset; /* the rule's offset in the new table */
 	bool weave; /* the rule is in a chain of Weave Net */
 	bool gone;
 };
@@ -48,6 +49,7 @@ static const char *const tables[] = {"filter", "nat", "mangle"};
 
 static struct {
 	int socket;
+	/* for each of "tables": the kernel has it */
 	bool has[sizeof(tables) / sizeof(tables[0])];
 } legacy = {.socket = -1};
 
@@ -65,7 +67,7 @@ static bool must_remove(const struct table *, const struct rule *);
 static bool read_table(struct table *, const char *);
 static bool list_rules(struct table *);
 static bool mark_rules(struct table *);
-static unsigned moved_to(const struct table *, unsigned);
+static unsigned new_offset_of(const struct table *, unsigned);
 static unsigned move_rules(struct table *);
 static void restore_counters(const struct table *, struct xt_counters_info *);
 static bool write_table(struct table *);
@@ -230,6 +232,9 @@ must_remove(const struct table *table, const struct rule *rule)
 		return false;
 	if (!drops_by_default(table, NF_INET_FORWARD))
 		return true;
+	/*
+	 * Turn Weave Net's final DROP into ACCEPT; see legacy_remove_weave().
+	 */
 	*verdict = -NF_ACCEPT - 1;
 	return false;
 }
@@ -306,11 +311,11 @@ mark_rules(struct table *table)
 
 /* Returns where the rule at "offset" will be in the new table. */
 static unsigned
-moved_to(const struct table *table, unsigned offset)
+new_offset_of(const struct table *table, unsigned offset)
 {
 	const struct rule *rule = find_rule(table, offset);
 
-	return rule == NULL ? 0 : rule->moved;
+	return rule == NULL ? 0 : rule->new_offset;
 }
 
 /*
@@ -326,15 +331,15 @@ move_rules(struct table *table)
 	for (size_t i = 0; i < table->nrules; i++) {
 		struct rule *rule = &table->rules[i];
 
-		rule->moved = to;
+		rule->new_offset = to;
 		if (!rule->gone)
 			to += entry_at(table, rule->offset)->next_offset;
 	}
 	for (unsigned i = 0; i < NF_INET_NUMHOOKS; i++) {
 		if ((info->valid_hooks & 1U << i) == 0)
 			continue;
-		info->hook_entry[i] = moved_to(table, info->hook_entry[i]);
-		info->underflow[i] = moved_to(table, info->underflow[i]);
+		info->hook_entry[i] = new_offset_of(table, info->hook_entry[i]);
+		info->underflow[i] = new_offset_of(table, info->underflow[i]);
 	}
 	for (size_t i = 0; i < table->nrules; i++) {
 		const struct rule *rule = &table->rules[i];
@@ -344,9 +349,10 @@ move_rules(struct table *table)
 		if (rule->gone)
 			continue;
 		if (verdict != NULL && *verdict >= 0)
-			*verdict = (int)moved_to(table, (unsigned)*verdict);
-		memmove(
-		    entry_at(table, rule->moved), entry, entry->next_offset);
+			*verdict =
+			    (int)new_offset_of(table, (unsigned)*verdict);
+		memmove(entry_at(table, rule->new_offset), entry,
+		    entry->next_offset);
 		n++;
 	}
 	info->size = to;
@@ -382,7 +388,7 @@ static bool
 write_table(struct table *table)
 {
 	const struct ipt_getinfo *info = &table->info;
-	unsigned left = move_rules(table);
+	unsigned remaining = move_rules(table);
 	struct ipt_replace *new = calloc(1, sizeof(*new) + info->size);
 	struct xt_counters_info *counters = calloc(1,
 	    sizeof(*counters) + info->num_entries * sizeof(struct xt_counters));
@@ -391,7 +397,7 @@ write_table(struct table *table)
 	if (counters != NULL && new != NULL) {
 		memcpy(new->name, info->name, sizeof(new->name));
 		new->valid_hooks = info->valid_hooks;
-		new->num_entries = left;
+		new->num_entries = remaining;
 		new->size = info->size;
 		memcpy(
 		    new->hook_entry, info->hook_entry, sizeof(new->hook_entry));
@@ -401,7 +407,7 @@ write_table(struct table *table)
 		memcpy(new->entries, table->entries->entrytable, new->size);
 		done = setsockopt(legacy.socket, IPPROTO_IP, IPT_SO_SET_REPLACE,
 			   new, (socklen_t)(sizeof(*new) + new->size)) == 0;
-		counters->num_counters = left;
+		counters->num_counters = remaining;
 		if (done)
 			restore_counters(table, counters);
 	}

@@ -1,3 +1,15 @@
+/*
+ * A frame from a guarded port takes these chains. Each ends in "accept", or in
+ * "refuse", which counts the frame by port and reason, and drops it.
+ *
+ *   sources     the hook; accepts common unicast frames immediately
+ *   guarded     checks the MAC address and the EtherType
+ *   budgets     rate limits for broadcast and multicast
+ *   from_ipv4, from_ipv6, from_arp, discovery
+ *               check the addresses of the protocol
+ *
+ * Raw fields such as "@nh,384,128" give an offset and a length in bits.
+ */
 #include <sys/socket.h>
 
 #include <stdio.h>
@@ -17,11 +29,13 @@
 #define DATAGRAM_FRAMES 128
 #define DATAGRAM_BYTES (DATAGRAM_FRAMES * 576)
 #define CUT_MAX 131072 /* refused datagrams that are remembered at a time */
+/* life of a debt, and of an entry for a refused datagram */
 #define BRIEFLY "timeout 1s"
 /*
- * Reports a second beyond guard-broadcasts. A pod with IGMPv2 or MLDv1 sends
- * one for each group, of which a host tracks 1,024, and is queried once a
- * second at most. Its joins and leaves may be as many again.
+ * IGMP and MLD reports per second that a pod may send in addition to
+ * guard-broadcasts. With IGMPv2 or MLDv1 it sends one for each group, a host
+ * tracks 1,024 groups, and it queries at most once a second. Joins and leaves
+ * may double that.
  */
 #define REPORTS (2 * 1024)
 
@@ -43,7 +57,7 @@
 
 /* What a port may send of one kind of frames, in each protocol. */
 struct budget {
-	const char *name; /* of its chain; its sets begin with this */
+	const char *name; /* name of its chain, and prefix of its sets */
 	enum ctl_refusal kind;
 	/* A rate of 0 is no limit. */
 	struct bucket {
@@ -73,6 +87,7 @@ static void write_address(
 static void read_refused(const struct nft_element *, void *);
 static void read_claimed(const struct nft_element *, void *);
 
+/* The sets that netcfg fills, and those that the rules fill. */
 static const struct {
 	const char *name;
 	const char *type;
@@ -109,7 +124,10 @@ guard_table_name(const char *bridge, char name[GUARD_TABLE_MAX])
 	return name;
 }
 
-/* The mark selects the counter in the chain "refuse". */
+/*
+ * Adds a rule that refuses what matches. The mark selects the counter in the
+ * chain "refuse".
+ */
 static void
 refuse(struct nft_batch *batch, const char *chain, const char *condition,
     enum ctl_refusal kind)
@@ -212,6 +230,7 @@ static void
 add_ipv6(struct nft_batch *batch)
 {
 	static const char chain[] = "from_ipv6";
+	/* Hop-by-hop options, routing, fragment, destination options. */
 	static const int extensions[] = {0, 43, 44, 60};
 	char second[64];
 
@@ -227,6 +246,7 @@ add_ipv6(struct nft_batch *batch)
 	/* A fragment other than the first has no header of ICMPv6. */
 	nft_add_rule(batch, chain,
 	    "ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0 " OWN_IPV6 " accept");
+	/* Router advertisement and redirect. */
 	refuse(batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
 	/* MLD reports count whichever link-local address they have, if any. */
 	nft_add_rule(batch, chain, "ip6 saddr :: " GUARD_MLD_REPORT " accept");
@@ -280,8 +300,8 @@ add_limits(struct nft_batch *batch, const struct budget *budget,
  * The first fragment decides for the whole datagram, because the remains of
  * datagrams would fill the reassembly memory that all pods and the host share.
  * So later fragments pass even if the budget is spent. The port is then in debt
- * for a second, and may begin no fragmented datagram. Only fragments that have
- * no first one can reach the cap.
+ * for a second, and may begin no fragmented datagram. A second, higher limit
+ * (the sets "_cap") stops a flood of later fragments that have no first one.
  */
 static void
 add_fragments(struct nft_batch *batch, const struct budget *budget)
@@ -352,6 +372,10 @@ add_budgets(struct nft_batch *batch, const struct settings *set)
 	const struct budget reports =
 	    frame_budget("reports", frames == 0 ? 0 : frames + REPORTS);
 
+	/*
+	 * "cut" refuses a first fragment, and remembers to refuse the later
+	 * ones.
+	 */
 	nft_add_chain(batch, "cut");
 	for (size_t i = 0; i < sizeof(fragments) / sizeof(fragments[0]); i++) {
 		nft_add_set(batch, fragments[i].set, fragments[i].type,

@@ -30,11 +30,14 @@
 #include <linux/netfilter.h>
 
 #define FAILURES 3 /* failed rounds in a row that are a warning */
-#define CALM_TICKS 4 /* ticks between rounds while no probe fails */
+#define INTERVAL_TICKS 4 /* ticks between rounds while no probe fails */
 #define PORTS_MAX (POD_PORTS_MAX - 23) /* leave the last ports to pods */
 
 #define BIT(probe) (1u << (probe))
-/* Pods need neither, so these only tell whether a firewall's rule fits them. */
+/*
+ * Pods do not need these to pass. They only show whether a firewall's input
+ * rules match pods.
+ */
 #define HOST_PROBES (BIT(PROBE_HOST_PING) | BIT(PROBE_HOST_TCP))
 #define BRIDGE_PROBES (BIT(PROBE_TCP) | BIT(PROBE_TCP6) | BIT(PROBE_UDP))
 
@@ -46,7 +49,7 @@ struct search {
 static struct {
 	struct imsg_conf conf;
 	struct pipe *pipe; /* to the health process, or NULL */
-	struct imsg_spare spare;
+	struct imsg_spare spare; /* the two free addresses for the probes */
 
 	int port; /* interface index; 0 until the parent has made the device */
 	unsigned port_failures;
@@ -57,12 +60,12 @@ static struct {
 	struct imsg_health_round round; /* the last one */
 	bool has_result;
 	struct imsg_health_result result;
-	unsigned failures[HEALTH_PROBES];
+	unsigned failures[HEALTH_PROBES]; /* consecutive losses of each probe */
 
 	/* what the scan of other programs' rules has last found */
 	bool input_drops;
 	struct reason forward_drops;
-	bool round_is_newer; /* the last round began after that */
+	bool round_is_newer; /* the last round began after that scan */
 	unsigned passed; /* a bit for each answered probe of such a round */
 
 	struct reason route;
@@ -113,7 +116,10 @@ is_enabled(void)
 	return settings_want_health(&health.conf.set);
 }
 
-/* Otherwise the bridge would flood the first probes to the pods. */
+/*
+ * Gives the engine's MAC address a static FDB entry. Otherwise the bridge would
+ * flood the first probes to the pods.
+ */
 static void
 pin_engine(const char *tap)
 {
@@ -215,7 +221,10 @@ find_pod(void *arg, const struct netlink_link *link)
 		search->pod = ipnet_ipv4(label.addresses);
 }
 
-/* A route for a part of the range can hit the pods and miss our address. */
+/*
+ * Checks that the host routes a pod's address to the bridge. A foreign route
+ * for a part of the range can divert pods but miss the probes' addresses.
+ */
 static void
 check_route(void)
 {
@@ -251,7 +260,10 @@ choose_probes(uint32_t gateway)
 	probes |= BIT(PROBE_ARP);
 	if (set->kubernetes)
 		probes |= BIT(PROBE_HOST_PING);
-	/* Only then, because firewalls log packets for closed ports. */
+	/*
+	 * Try TCP only if the ping fails, because firewalls log packets for
+	 * closed ports.
+	 */
 	if (health.failures[PROBE_HOST_PING] > 0)
 		probes |= BIT(PROBE_HOST_TCP);
 	if (set->dns.port != 0 && !ipaddr_is_loopback(set->dns.addr))
@@ -320,7 +332,11 @@ find_blocked(void)
 	return blocked;
 }
 
-/* Only the target shows that a gateway forwards, and only for IPv4. */
+/*
+ * Returns true if the probes show that the firewall forwards all that pods
+ * need. For a gateway, only the probe of health-target shows that, and only for
+ * IPv4.
+ */
 static bool
 forwarding_is_proven(void)
 {
@@ -436,7 +452,7 @@ health_tick(void)
 		check_route();
 		if (begin_round()) {
 			health.idle = 0;
-			health.pause = CALM_TICKS - 1;
+			health.pause = INTERVAL_TICKS - 1;
 		} else {
 			health.idle++;
 			health.passed = 0;

@@ -21,8 +21,8 @@ bool health_tick(void);
 /* Sets needs->checked and needs->blocked. */
 void health_describe(struct foreign_needs *needs);
 /*
- * Takes the result of that scan. Removes a warning about a firewall if later
- * probes have shown that pods get through.
+ * Takes the result of foreign_rules_scan(). Removes its warning about a
+ * firewall if later probes have shown that pods get through.
  */
 void health_overrule(struct reason found[FOREIGN_KINDS]);
 /* Warns for DNS_SILENT_MS that no upstream name server answers. */

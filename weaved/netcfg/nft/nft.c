@@ -36,7 +36,8 @@ struct answer {
 	bool ended; /* the kernel has confirmed the request or ended the list */
 	bool interrupted; /* the rules changed while the kernel listed them */
 	int error; /* the first errno */
-	uint32_t refused; /* sequence number of the message with that error */
+	/* sequence number, and so offset, of the message with that error */
+	uint32_t refused;
 };
 
 /* A search for changes that other programs have made to our tables. */
@@ -51,6 +52,7 @@ struct element_visitor {
 	void *arg;
 };
 
+/* Words in our rules that need an optional feature, and its kernel option. */
 static const struct {
 	const char *words, *option;
 } features[NFT_FEATURES] = {
@@ -83,7 +85,7 @@ static const char *table_of(const struct nlmsghdr *);
 static void name_features(
     const struct nft_batch *, const struct answer *, char[FEATURES_MAX]);
 static void change_cb(const struct nlmsghdr *, void *);
-static struct answer ask(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
+static struct answer query(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
     const char *, visitor *, void *);
 static int report_element(struct nftnl_set_elem *, void *);
 static void time_cb(const struct nft_element *, void *);
@@ -143,9 +145,12 @@ nft_open(void)
 	mnl_socket_setsockopt(nft.socket, NETLINK_CAP_ACK, &on, sizeof(on));
 	set_buffer(nft.socket, SO_SNDBUFFORCE, SO_SNDBUF, BATCH_MAX);
 	set_buffer(nft.monitor, SO_RCVBUFFORCE, SO_RCVBUF, MONITOR_SIZE);
-	/* The sockets exist also in a kernel that has only iptables-legacy. */
+	/*
+	 * The sockets also exist in a kernel that has only iptables-legacy, so
+	 * test with a request. query() sends only while "usable" is set.
+	 */
 	nft.usable = true;
-	nft.usable = ask(NFT_MSG_GETGEN, NLM_F_ACK, NFPROTO_UNSPEC, NULL, 0,
+	nft.usable = query(NFT_MSG_GETGEN, NLM_F_ACK, NFPROTO_UNSPEC, NULL, 0,
 	    NULL, NULL, NULL)
 			 .ended;
 	return nft.usable;
@@ -347,7 +352,7 @@ nft_same_hooks(void)
 
 /* Queries a table, or the object in it that has this name. */
 static struct answer
-ask(uint16_t type, uint16_t flags, uint8_t family, const char *table,
+query(uint16_t type, uint16_t flags, uint8_t family, const char *table,
     uint16_t attribute, const char *name, visitor *found, void *arg)
 {
 	char buf[REQUEST_MAX] __attribute__((aligned(8))) = {0};
@@ -369,8 +374,8 @@ bool
 nft_get_chain(uint8_t family, const char *table, const char *chain,
     visitor *found, void *arg)
 {
-	return ask(NFT_MSG_GETCHAIN, NLM_F_ACK, family, table, NFTA_CHAIN_NAME,
-	    chain, found, arg)
+	return query(NFT_MSG_GETCHAIN, NLM_F_ACK, family, table,
+	    NFTA_CHAIN_NAME, chain, found, arg)
 	    .ended;
 }
 
@@ -384,7 +389,7 @@ bool
 nft_dump(uint16_t type, uint8_t family, const char *table, const char *chain,
     visitor *found, void *arg)
 {
-	struct answer answer = ask(type, NLM_F_DUMP, family, table,
+	struct answer answer = query(type, NLM_F_DUMP, family, table,
 	    NFTA_RULE_CHAIN, chain, found, arg);
 
 	return answer.ended && !answer.interrupted;
@@ -439,7 +444,7 @@ nft_each_element(uint8_t family, const char *table, const char *set,
 {
 	struct element_visitor visit = {found, arg};
 
-	return ask(NFT_MSG_GETSETELEM, NLM_F_DUMP, family, table,
+	return query(NFT_MSG_GETSETELEM, NLM_F_DUMP, family, table,
 	    NFTA_SET_ELEM_LIST_SET, set, report_elements, &visit)
 	    .ended;
 }
@@ -447,11 +452,12 @@ nft_each_element(uint8_t family, const char *table, const char *set,
 bool
 nft_has_set(uint8_t family, const char *table, const char *set)
 {
-	return ask(NFT_MSG_GETSET, NLM_F_ACK, family, table, NFTA_SET_NAME, set,
-	    NULL, NULL)
+	return query(NFT_MSG_GETSET, NLM_F_ACK, family, table, NFTA_SET_NAME,
+	    set, NULL, NULL)
 	    .ended;
 }
 
+/* Adds 1, because a result of 0 means that the element is missing. */
 static void
 time_cb(const struct nft_element *element, void *left)
 {

@@ -54,7 +54,7 @@ static const struct type types[] = {
     {"verdict", NFT_DATA_VERDICT, 0, 0},
 };
 
-static bool have(struct nft_batch *, bool);
+static bool check_alloc(struct nft_batch *, bool);
 static bool reserve(struct nft_batch *);
 static struct nlmsghdr *begin_message(struct nft_batch *, uint16_t, uint16_t);
 static void put_elements(struct nft_batch *);
@@ -74,7 +74,7 @@ nft_fail(struct nft_batch *batch, const char *what, const char *text)
 
 /* Returns "allocated". If that is false, the transaction will fail. */
 static bool
-have(struct nft_batch *batch, bool allocated)
+check_alloc(struct nft_batch *batch, bool allocated)
 {
 	if (!allocated)
 		reason_set(&batch->failure, CAUSE_NO_MEMORY);
@@ -102,7 +102,7 @@ reserve(struct nft_batch *batch)
 	if (batch->capacity - batch->len >= MESSAGE_MAX)
 		return true;
 	capacity = 2 * batch->len + MESSAGE_MAX + MESSAGE_MAX / 8;
-	if (!have(
+	if (!check_alloc(
 		batch, (messages = realloc(batch->messages, capacity)) != NULL))
 		return false;
 	batch->messages = messages;
@@ -249,12 +249,13 @@ nft_add_hook(struct nft_batch *batch, const char *name, const char *type,
 {
 	struct nftnl_chain *chain = nftnl_chain_alloc();
 
-	if (!have(batch, chain != NULL))
+	if (!check_alloc(batch, chain != NULL))
 		return;
 	nftnl_chain_set_u32(chain, NFTNL_CHAIN_HOOKNUM, hook);
 	nftnl_chain_set_s32(chain, NFTNL_CHAIN_PRIO, priority);
 	nftnl_chain_set_u32(chain, NFTNL_CHAIN_POLICY, NF_ACCEPT);
-	have(batch, nftnl_chain_set_str(chain, NFTNL_CHAIN_TYPE, type) == 0);
+	check_alloc(
+	    batch, nftnl_chain_set_str(chain, NFTNL_CHAIN_TYPE, type) == 0);
 	nft_add_chain(batch, name);
 	if (batch->failure.cause == CAUSE_NONE)
 		nftnl_chain_nlmsg_build_payload(
@@ -282,7 +283,7 @@ nft_put_rule(struct nft_batch *batch, uint16_t type, uint16_t flags,
 {
 	struct nlmsghdr *hdr;
 
-	if (!have(batch, rule != NULL))
+	if (!check_alloc(batch, rule != NULL))
 		return;
 	put_named(batch, type, NFTA_RULE_CHAIN, chain);
 	if (batch->failure.cause == CAUSE_NONE) {
@@ -372,7 +373,7 @@ nft_add_set(struct nft_batch *batch, const char *name, const char *type,
 	struct nftnl_set *set = nftnl_set_alloc();
 	struct nlmsghdr *hdr;
 
-	if (!have(batch, set != NULL))
+	if (!check_alloc(batch, set != NULL))
 		return;
 	if (!describe_set(set, type, flags))
 		nft_fail(batch, "cannot make a set of this type", type);
@@ -438,9 +439,9 @@ new_element(struct nft_batch *batch, uint16_t type, const char *name,
 	    (batch->nelements >= ELEMENTS_MAX && !end) ||
 	    strcmp(nftnl_set_get_str(set, NFTNL_SET_NAME), name) != 0) {
 		put_elements(batch);
-		if (!have(batch, (set = nftnl_set_alloc()) != NULL))
+		if (!check_alloc(batch, (set = nftnl_set_alloc()) != NULL))
 			return NULL;
-		if (!have(batch,
+		if (!check_alloc(batch,
 			nftnl_set_set_str(set, NFTNL_SET_NAME, name) == 0 &&
 			    nftnl_set_set_str(
 				set, NFTNL_SET_TABLE, batch->table) == 0)) {
@@ -452,7 +453,7 @@ new_element(struct nft_batch *batch, uint16_t type, const char *name,
 		batch->elements = set;
 		batch->elements_type = type;
 	}
-	if (!have(batch, (elem = nftnl_set_elem_alloc()) != NULL))
+	if (!check_alloc(batch, (elem = nftnl_set_elem_alloc()) != NULL))
 		return NULL;
 	nftnl_set_elem_set(elem, NFTNL_SET_ELEM_KEY, key->data, key->len);
 	if (end)
@@ -476,7 +477,7 @@ nft_add_element(
 	if (element->jump != NULL) {
 		nftnl_set_elem_set_u32(
 		    elem, NFTNL_SET_ELEM_VERDICT, (uint32_t)NFT_JUMP);
-		have(batch,
+		check_alloc(batch,
 		    strlen(element->jump) <= NAME_MAX_LEN &&
 			nftnl_set_elem_set_str(
 			    elem, NFTNL_SET_ELEM_CHAIN, element->jump) == 0);
@@ -496,7 +497,7 @@ nft_add_element(
 		strlcpy(comment + 2, element->comment, sizeof(comment) - 2);
 		len = (uint32_t)strlen(comment + 2) + 1;
 		comment[1] = (char)len;
-		have(batch,
+		check_alloc(batch,
 		    nftnl_set_elem_set(
 			elem, NFTNL_SET_ELEM_USERDATA, comment, 2 + len) == 0);
 	}

@@ -30,7 +30,7 @@ struct copy {
 };
 
 /* The attributes to send back. The kernel refuses others, such as handles. */
-static const uint32_t kept[NFT_MSG_NEWSETELEM + 1] = {
+static const uint32_t copied_attributes[NFT_MSG_NEWSETELEM + 1] = {
     [NFT_MSG_NEWCHAIN] = BIT(NFTA_CHAIN_TABLE) | BIT(NFTA_CHAIN_NAME) |
 	BIT(NFTA_CHAIN_HOOK) | BIT(NFTA_CHAIN_POLICY) | BIT(NFTA_CHAIN_TYPE),
     [NFT_MSG_NEWRULE] = BIT(NFTA_RULE_TABLE) | BIT(NFTA_RULE_CHAIN) |
@@ -100,7 +100,7 @@ send_back(const struct nlmsghdr *from, void *arg)
 		NULL)
 		return;
 	for (uint16_t i = 0; i < 32; i++)
-		if ((kept[type] & BIT(i)) &&
+		if ((copied_attributes[type] & BIT(i)) &&
 		    (attr = attribute(from, i)) != NULL)
 			mnl_attr_put(to, attr->nla_type,
 			    mnl_attr_get_payload_len(attr),
@@ -124,8 +124,9 @@ keep_bound(const struct nft_element *element, void *arg)
 }
 
 /*
- * An update can give an element more time than its first timeout, and the
- * kernel would refuse that. Less than a jiffy would mean "never expires".
+ * Copies an element, with its remaining time as its timeout: an update can give
+ * it more time than its first timeout, which the kernel would refuse. Uses at
+ * least 20 ms, because less than a jiffy would mean "never expires".
  */
 static void
 copy_fresh(const struct nft_element *element, void *arg)

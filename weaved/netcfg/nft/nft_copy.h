@@ -1,3 +1,4 @@
+/* Copies one of our tables, to change whether this process owns it. */
 #ifndef NETCFG_NFT_NFT_COPY_H
 #define NETCFG_NFT_NFT_COPY_H
 
@@ -5,7 +6,7 @@
 
 /* The name of a set begins with this if the copy must have its elements. */
 #define NFT_KEPT "kept_"
-/* The same, for a set that rules update with different timeouts. */
+/* The same, for a set whose elements have individual timeouts. */
 #define NFT_FRESH "name_"
 
 /*

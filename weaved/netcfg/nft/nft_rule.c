@@ -154,7 +154,7 @@ static const struct {
 
 struct rule {
 	struct nft_batch *batch;
-	struct nftnl_rule *made;
+	struct nftnl_rule *nftnl;
 	const char *rest; /* the text that is not translated yet */
 	/* the protocols that the rule has tested for so far, or 0 */
 	uint16_t network;
@@ -180,7 +180,7 @@ static bool take_range(struct rule *, const struct field *, struct range *);
 static bool parse_number(const char *, uint64_t *);
 static bool parse_value(const struct field *, char *, struct nft_key *);
 static struct nftnl_expr *new_expr(const char *);
-static struct nftnl_expr *add(struct rule *, const char *);
+static struct nftnl_expr *add_expr(struct rule *, const char *);
 static void compare(struct rule *, uint32_t, const void *, uint32_t);
 static void bitwise(struct rule *, const struct nft_key *, const uint8_t *);
 static void mask(struct rule *, const struct nft_key *);
@@ -200,7 +200,7 @@ static bool match(struct rule *);
 static struct nftnl_expr *take_stateful(struct rule *);
 static bool update(struct rule *);
 static bool match_states(struct rule *, uint16_t);
-static bool numbered(struct rule *, const char *, uint16_t);
+static bool add_numbered_expr(struct rule *, const char *, uint16_t);
 static bool xt_queue(struct rule *);
 static void load_value(struct rule *, const struct nft_key *, uint32_t);
 static bool snat(struct rule *, uint32_t);
@@ -372,18 +372,18 @@ new_expr(const char *kind)
 }
 
 static struct nftnl_expr *
-add(struct rule *rule, const char *kind)
+add_expr(struct rule *rule, const char *kind)
 {
 	struct nftnl_expr *expr = new_expr(kind);
 
-	nftnl_rule_add_expr(rule->made, expr);
+	nftnl_rule_add_expr(rule->nftnl, expr);
 	return expr;
 }
 
 static void
 compare(struct rule *rule, uint32_t op, const void *value, uint32_t len)
 {
-	struct nftnl_expr *expr = add(rule, "cmp");
+	struct nftnl_expr *expr = add_expr(rule, "cmp");
 
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_CMP_SREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_CMP_OP, op);
@@ -391,15 +391,15 @@ compare(struct rule *rule, uint32_t op, const void *value, uint32_t len)
 }
 
 static void
-bitwise(struct rule *rule, const struct nft_key *bits, const uint8_t *flipped)
+bitwise(struct rule *rule, const struct nft_key *bits, const uint8_t *xor_bits)
 {
-	struct nftnl_expr *expr = add(rule, "bitwise");
+	struct nftnl_expr *expr = add_expr(rule, "bitwise");
 
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_SREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_DREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_LEN, bits->len);
 	nftnl_expr_set(expr, NFTNL_EXPR_BITWISE_MASK, bits->data, bits->len);
-	nftnl_expr_set(expr, NFTNL_EXPR_BITWISE_XOR, flipped, bits->len);
+	nftnl_expr_set(expr, NFTNL_EXPR_BITWISE_XOR, xor_bits, bits->len);
 }
 
 static void
@@ -415,19 +415,19 @@ load_field(struct rule *rule, const struct field *field, uint32_t to)
 
 	switch (field->source) {
 	case META:
-		expr = add(rule, "meta");
+		expr = add_expr(rule, "meta");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_META_KEY, field->key);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_META_DREG, to);
 		break;
 	case PACKET:
-		expr = add(rule, "payload");
+		expr = add_expr(rule, "payload");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_BASE, field->key);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_OFFSET, field->at);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_LEN, field->len);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_DREG, to);
 		break;
 	case CT:
-		expr = add(rule, "ct");
+		expr = add_expr(rule, "ct");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_KEY, field->key);
 		if (field->at != 0)
 			nftnl_expr_set_u8(
@@ -435,12 +435,12 @@ load_field(struct rule *rule, const struct field *field, uint32_t to)
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_DREG, to);
 		break;
 	case ROUTE:
-		expr = add(rule, "rt");
+		expr = add_expr(rule, "rt");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_RT_KEY, field->key);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_RT_DREG, to);
 		break;
 	case FIB:
-		expr = add(rule, "fib");
+		expr = add_expr(rule, "fib");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_FLAGS, field->key);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_RESULT,
 		    field->key & NFTA_FIB_F_IIF ? NFT_FIB_RESULT_OIF
@@ -495,7 +495,7 @@ load(struct rule *rule, const struct key *key)
 static struct nftnl_expr *
 lookup(struct rule *rule, const char *set, bool negated)
 {
-	struct nftnl_expr *expr = add(rule, "lookup");
+	struct nftnl_expr *expr = add_expr(rule, "lookup");
 
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_LOOKUP_SREG, REGISTER);
 	nftnl_expr_set_str(expr, NFTNL_EXPR_LOOKUP_SET, set);
@@ -660,12 +660,12 @@ assign(struct rule *rule, const struct field *field)
 	else
 		return false;
 	if (field->source == CT) {
-		expr = add(rule, "ct");
+		expr = add_expr(rule, "ct");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_KEY, field->key);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_SREG, REGISTER);
 		return field->key == NFT_CT_LABELS || field->key == NFT_CT_MARK;
 	}
-	expr = add(rule, "meta");
+	expr = add_expr(rule, "meta");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_META_KEY, field->key);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_META_SREG, REGISTER);
 	return field->source == META;
@@ -757,7 +757,7 @@ update(struct rule *rule)
 	    !take_key(rule, &key))
 		return false;
 	load(rule, &key);
-	expr = add(rule, "dynset");
+	expr = add_expr(rule, "dynset");
 	nftnl_expr_set_str(expr, NFTNL_EXPR_DYNSET_SET_NAME, set + 1);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_SREG_KEY, REGISTER);
@@ -788,7 +788,7 @@ update(struct rule *rule)
 static bool
 match_states(struct rule *rule, uint16_t states)
 {
-	struct nftnl_expr *expr = add(rule, "match");
+	struct nftnl_expr *expr = add_expr(rule, "match");
 	const uint32_t size = XT_ALIGN(sizeof(struct xt_conntrack_mtinfo3));
 	struct xt_conntrack_mtinfo3 *info = calloc(1, size);
 
@@ -805,13 +805,13 @@ match_states(struct rule *rule, uint16_t states)
 
 /* Parses a number, and adds an expression with that as its only attribute. */
 static bool
-numbered(struct rule *rule, const char *kind, uint16_t attribute)
+add_numbered_expr(struct rule *rule, const char *kind, uint16_t attribute)
 {
 	uint32_t number;
 
 	if (!take_number(rule, "", &number))
 		return false;
-	nftnl_expr_set_u16(add(rule, kind), attribute, (uint16_t)number);
+	nftnl_expr_set_u16(add_expr(rule, kind), attribute, (uint16_t)number);
 	return true;
 }
 
@@ -819,7 +819,7 @@ numbered(struct rule *rule, const char *kind, uint16_t attribute)
 static bool
 xt_queue(struct rule *rule)
 {
-	struct nftnl_expr *expr = add(rule, "target");
+	struct nftnl_expr *expr = add_expr(rule, "target");
 	const uint32_t size = XT_ALIGN(sizeof(struct xt_NFQ_info_v3));
 	struct xt_NFQ_info_v3 *info;
 	uint32_t number;
@@ -836,7 +836,7 @@ xt_queue(struct rule *rule)
 static bool
 verdict(struct rule *rule, int code, bool has_chain)
 {
-	struct nftnl_expr *expr = add(rule, "immediate");
+	struct nftnl_expr *expr = add_expr(rule, "immediate");
 	char chain[WORD_MAX];
 
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, NFT_REG_VERDICT);
@@ -849,7 +849,7 @@ verdict(struct rule *rule, int code, bool has_chain)
 static void
 load_value(struct rule *rule, const struct nft_key *value, uint32_t to)
 {
-	struct nftnl_expr *expr = add(rule, "immediate");
+	struct nftnl_expr *expr = add_expr(rule, "immediate");
 
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, to);
 	nftnl_expr_set(expr, NFTNL_EXPR_IMM_DATA, value->data, value->len);
@@ -874,7 +874,7 @@ snat(struct rule *rule, uint32_t family)
 		load_value(rule, &ports.first, NFT_REG_2);
 		load_value(rule, &ports.last, NFT_REG_3);
 	}
-	expr = add(rule, "nat");
+	expr = add_expr(rule, "nat");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_TYPE, NFT_NAT_SNAT);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_FAMILY, family);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_NAT_REG_ADDR_MIN, NFT_REG_1);
@@ -898,13 +898,13 @@ clamp_mss(struct rule *rule)
 
 	load_field(rule, &(struct field){.source = ROUTE, .key = NFT_RT_TCPMSS},
 	    REGISTER);
-	expr = add(rule, "byteorder");
+	expr = add_expr(rule, "byteorder");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_SREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_DREG, REGISTER);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_OP, NFT_BYTEORDER_HTON);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_LEN, 2);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_BYTEORDER_SIZE, 2);
-	expr = add(rule, "exthdr");
+	expr = add_expr(rule, "exthdr");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_OP, NFT_EXTHDR_OP_TCPOPT);
 	nftnl_expr_set_u8(expr, NFTNL_EXPR_EXTHDR_TYPE, TCPOPT_MAXSEG);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_OFFSET, 2);
@@ -937,9 +937,9 @@ statement(struct rule *rule)
 	if (take(rule, "xt ct status dnat"))
 		return match_states(rule, XT_CONNTRACK_STATE_DNAT);
 	if (take(rule, "log group"))
-		return numbered(rule, "log", NFTNL_EXPR_LOG_GROUP);
+		return add_numbered_expr(rule, "log", NFTNL_EXPR_LOG_GROUP);
 	if (take(rule, "queue num"))
-		return numbered(rule, "queue", NFTNL_EXPR_QUEUE_NUM);
+		return add_numbered_expr(rule, "queue", NFTNL_EXPR_QUEUE_NUM);
 	if (take(rule, "xt queue num"))
 		return xt_queue(rule);
 	if (take(rule, "snat ip to"))
@@ -949,12 +949,12 @@ statement(struct rule *rule)
 	if (take(rule, "tcp option maxseg size set rt mtu"))
 		return clamp_mss(rule);
 	if (take(rule, "notrack"))
-		add(rule, "notrack");
+		add_expr(rule, "notrack");
 	else if (take(rule, "masquerade fully-random"))
-		nftnl_expr_set_u32(add(rule, "masq"), NFTNL_EXPR_MASQ_FLAGS,
-		    NF_NAT_RANGE_PROTO_RANDOM_FULLY);
+		nftnl_expr_set_u32(add_expr(rule, "masq"),
+		    NFTNL_EXPR_MASQ_FLAGS, NF_NAT_RANGE_PROTO_RANDOM_FULLY);
 	else if ((stateful = take_stateful(rule)) != NULL)
-		nftnl_rule_add_expr(rule->made, stateful);
+		nftnl_rule_add_expr(rule->nftnl, stateful);
 	else
 		return match(rule);
 	return true;
@@ -969,12 +969,12 @@ put_rule(struct nft_batch *batch, const char *chain, uint16_t flags,
 	int len = vsnprintf(text, sizeof(text), format, ap);
 	bool ok = len > 0 && len < TEXT_MAX;
 
-	while (ok && rule.made != NULL && rule.rest[0] != '\0')
+	while (ok && rule.nftnl != NULL && rule.rest[0] != '\0')
 		ok = statement(&rule);
 	if (!ok)
 		nft_fail(batch, "cannot translate this rule", text);
 	nft_put_rule(
-	    batch, NFT_MSG_NEWRULE, NLM_F_CREATE | flags, chain, rule.made);
+	    batch, NFT_MSG_NEWRULE, NLM_F_CREATE | flags, chain, rule.nftnl);
 	nft_record_features(batch, text);
 }
 

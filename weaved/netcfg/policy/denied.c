@@ -4,16 +4,20 @@
 #include "weaved/netcfg/policy/denied.h"
 
 /*
- * An entry costs its client a token when it is made, and again for each
- * CHARGED_SECONDS in which it gets packets. So a client holds at most some 600
- * of the POLICY_DENIED_MAX entries, however it scans.
+ * Each client has a token bucket. An entry costs a token when it is made, and
+ * another for each CHARGED_SECONDS in which it gets packets. So even a scanning
+ * client holds at most about 600 of the POLICY_DENIED_MAX entries.
  */
 #define CLIENT_LIMIT "limit rate over 4/second burst 256 packets"
 #define CHARGED_SECONDS 30
 #define CLIENTS_MAX 8192
 #define EXCESS_MAX 512 /* entries of each set in "sums" */
 
-/* Sums of further packets, by the ends that are isolated pods of this host. */
+/*
+ * Packets beyond the limits are only summed up: by both addresses, by the
+ * client's or by the server's, depending on which are isolated pods of this
+ * host.
+ */
 static const struct sum {
 	const char *set;
 	bool client, server;
@@ -41,7 +45,10 @@ add_set(struct nft_batch *batch, const char *set, const char *suffix,
 	nft_add_set(batch, name, type, NFT_SET_EVAL | NFT_SET_TIMEOUT, size);
 }
 
-/* All keys have the same layout, so that report() reads them. */
+/*
+ * The keys of the sums repeat fields, so that all keys have the same layout and
+ * report() can read them.
+ */
 void
 denied_write(struct nft_batch *batch, const char *ip, const char *type,
     const char *suffix)
@@ -85,7 +92,10 @@ report(const struct nft_element *element, void *arg)
 {
 	const struct listener *listener = arg;
 	struct policy_denied denied = {.packets = element->packets};
-	/* The key is client . server . protocol . port. */
+	/*
+	 * The key is client . server . protocol . port; the last two take 4
+	 * bytes each.
+	 */
 	const size_t len = (element->key.len - 8) / 2;
 	const uint8_t *key = element->key.data, *rest;
 

@@ -12,8 +12,9 @@
 void denied_write(struct nft_batch *batch, const char *ip, const char *type,
     const char *suffix);
 /*
- * Calls "found" for the sums of the packets that denied_list() lacks, with the
- * protocol 0. An end that is no isolated pod of this host has no address.
+ * Calls "found" for the summary entries, which have the protocol 0. They count
+ * the packets that exceeded the limits of denied_list(). An end that is not an
+ * isolated pod of this host has no address there.
  */
 void denied_list_excess(
     const char *table, void (*found)(const struct policy_denied *denied));

@@ -26,8 +26,12 @@
  */
 #define BUDGET "timeout 1m limit rate over 1200/second burst 6000 packets"
 #define COUNT "{ meta protocol timeout 1m counter }"
+/* matches a connection's first packet */
 #define FIRST "ct status & confirmed == 0"
-/* Conntrack labels. */
+/*
+ * Conntrack labels: a pattern might accept the connection once its address is
+ * known; its first packet has been queued before.
+ */
 #define MAY_MATCH "0x20"
 #define WAS_HELD "0x40"
 #define WAITED "0x6783" /* priority of a datagram that has been queued */
@@ -35,6 +39,7 @@
 #define FILL_MARK 0x67830000u
 #define FILL_PRIORITY (-500) /* before other programs can set that mark */
 #define LIFETIME_BITS_MAX 20 /* 2^20 s is more than any TTL and grace */
+/* The set of name servers that pods use although they are not in policy-dns. */
 #define OTHER_SERVERS "names_other"
 
 /* The payload of a datagram that adds an address to a fresh set. */
@@ -47,6 +52,7 @@ struct fill {
 
 static int fill_socket = -1;
 
+/* The set into which inherit() copies elements. */
 struct successor {
 	struct nft_batch *batch;
 	bool kept;
@@ -83,8 +89,8 @@ set_name(const struct domain_id *id, const char *prefix, bool ipv6,
 
 /* Makes a chain that ends early for pods that exceed their budget. */
 static void
-write_limited(struct nft_batch *batch, const char *chain, const char *pod,
-    const char *beyond)
+write_limited(struct nft_batch *batch, const char *chain, const char *pod_field,
+    const char *over_action)
 {
 	char set[NAME_SIZE];
 
@@ -94,13 +100,14 @@ write_limited(struct nft_batch *batch, const char *chain, const char *pod,
 		    set, sizeof(set), "%s_budget%s", chain, families[i].suffix);
 		nft_add_set(batch, set, families[i].type, DYNAMIC, PODS_MAX);
 		nft_add_rule(batch, chain, "update @%s { %s %s " BUDGET " } %s",
-		    set, families[i].ip, pod, beyond);
+		    set, families[i].ip, pod_field, over_action);
 	}
 }
 
 /*
- * The queue has no "bypass" flag, which would accept packets while no process
- * listens.
+ * Writes the chain "copies", which passes DNS answers to the learner by nflog,
+ * and the chain "hold", which queues a packet. The queue has no "bypass" flag,
+ * because that would accept packets while no process listens.
  */
 static void
 write_shared(struct nft_batch *batch, const char *queue)
@@ -147,7 +154,10 @@ domain_probe(struct reason *why)
 	return NULL;
 }
 
-/* NodeLocal DNSCache answers from this host, without connection tracking. */
+/*
+ * The chain "cached" is for NodeLocal DNSCache, which answers from this host
+ * without connection tracking.
+ */
 void
 domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
@@ -219,7 +229,11 @@ domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 		    families[i].ip, families[i].ip, families[i].suffix);
 }
 
-/* Adds or removes the chain that reads a struct fill behind a UDP header. */
+/*
+ * Adds or removes the chain that reads a struct fill behind a UDP header. The
+ * offsets count bits from that header: 192 is "bits", 224 is "addr", and 320 is
+ * the IPv4 part of "addr".
+ */
 static void
 write_fill(
     struct nft_batch *batch, const struct domain_id *id, bool ipv6, bool add)

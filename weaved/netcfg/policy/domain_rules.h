@@ -5,13 +5,14 @@
  * connections outlive the TTL.
  *
  * DNS never waits: the kernel only copies answers. If a first packet might have
- * matched a pattern and is about to be refused, the kernel holds it once.
+ * matched a pattern and is about to be refused, the kernel queues it once,
+ * until the learner has read all earlier answers.
  *
- * Each transaction makes all readers of nftables, such as kube-proxy, begin
- * again. So netcfg fills a fresh set from the packet path: it sends a marked
- * datagram to itself, and a rule in the output hook adds the address in that
- * datagram and drops it. A rule has only one timeout, so a lifetime is rounded
- * up to a power of two.
+ * Each transaction interrupts the dumps of all readers of nftables, such as
+ * kube-proxy. So netcfg fills a fresh set from the packet path: it sends a
+ * marked datagram to itself, and a rule in the output hook adds the address in
+ * that datagram and drops it. A rule has only one timeout, so a lifetime is
+ * rounded up to a power of two.
  *
  * Each pod's chain also has a set of the servers that a pattern has accepted in
  * the last second, so that packets of open connections skip the patterns.
@@ -25,8 +26,10 @@
 /* Sets that count, for a minute, the packets that exceeded a limit. */
 #define DOMAIN_FULL "names_full"
 #define DOMAIN_FLOOD "names_flood"
-#define DOMAIN_SETS 4 /* of each pattern */
-#define DOMAIN_RULES 40 /* about as many rules come with these sets */
+/* sets of each pattern: fresh and kept, for IPv4 and IPv6 */
+#define DOMAIN_SETS 4
+/* approximate number of rules that come with these sets */
+#define DOMAIN_RULES 40
 
 /* Returns the value for ruleset_conf.queue, or NULL and the reason. */
 const char *domain_probe(struct reason *why);
@@ -34,6 +37,7 @@ const char *domain_probe(struct reason *why);
 void domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf);
 /* Adds the hooks. They must exist only in the table that is in force. */
 void domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf);
+/* Adds or deletes the sets of one pattern. */
 void domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct domain_id *id, bool add);
 /*

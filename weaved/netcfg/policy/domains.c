@@ -17,7 +17,8 @@
 
 #include <linux/netfilter/nfnetlink_queue.h>
 
-#define HELD_MAX 8192 /* packets; more than the burst of one pod */
+/* length of the kernel's queue; more than the burst of one pod */
+#define HELD_MAX 8192
 #define WARN_MS 50000 /* how long a loss is reported */
 #define TIMEOUT_MS 5000 /* timeout for the parent's socket, ms */
 #define REQUEST_SIZE 128
@@ -27,7 +28,11 @@ static struct {
 	struct pipe *pipe;
 	bool requested, wanted, bound;
 	uint32_t error; /* errno of binding the queue */
-	uint64_t asked_at, full_until, lost_until; /* ms */
+	/*
+	 * When "wanted" last changed; until when to warn of full sets and of
+	 * lost answers, ms.
+	 */
+	uint64_t asked_at, full_until, lost_until;
 	struct ipaddr other_server; /* see domain_other_server() */
 } learner = {-1};
 
@@ -46,7 +51,7 @@ static void handle_learned(void *, struct imsg *);
 static void handle_held(void *, struct imsg *);
 static void handle_bound(void *, struct imsg *);
 static void handle_lost(void *, struct imsg *);
-static void check(struct finding_slot *, const char *);
+static void collect_findings(struct finding_slot *, const char *);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_LEARNED, struct learned, handle_learned),
@@ -238,8 +243,9 @@ handle_learned(void *arg, struct imsg *imsg)
 }
 
 /*
- * The batch verdict also covers earlier packets, which may be left from a
- * crash.
+ * The learner has read all answers before this packet, so let the rules
+ * evaluate it again. The batch verdict also covers earlier packets, which may
+ * be left from a crash.
  */
 static void
 handle_held(void *arg, struct imsg *imsg)
@@ -270,7 +276,7 @@ handle_lost(void *arg, struct imsg *imsg)
 }
 
 static void
-check(struct finding_slot *slot, const char *live)
+collect_findings(struct finding_slot *slot, const char *live)
 {
 	const uint64_t now = proc_now(),
 		       lost = denied_count(NFPROTO_INET, live, DOMAIN_FLOOD) +
@@ -323,6 +329,6 @@ domains_check(void)
 		notify_parent();
 	learner.other_server = (struct ipaddr){0};
 	if (learner.wanted && ruleset_sync_table() != NULL)
-		check(&slot, ruleset_sync_table());
+		collect_findings(&slot, ruleset_sync_table());
 	finding_commit(&slot);
 }

@@ -6,8 +6,9 @@
 #include "weaved/netcfg/policy/flow_log.h"
 
 #define PRIORITY 96 /* after the policies, so only allowed packets count */
-#define FLOW_LOG_MAX 16384 /* most elements in "flow_log", for each family */
-/* the same for "spare", which is used when "flow_log" is full */
+/* most elements in the set "seen", for each family */
+#define FLOW_LOG_MAX 16384
+/* the same for "spare", which is used when "seen" is full */
 #define OVERFLOW_MAX 8192
 /*
  * How fast one address may fill "spare". A server gets more, because it has
@@ -15,7 +16,7 @@
  */
 #define CLIENT_LIMIT "limit rate over 4/second burst 256 packets"
 #define SERVER_LIMIT "limit rate over 16/second burst 1024 packets"
-#define LOSERS_MAX 4096
+#define LOSERS_MAX 4096 /* most elements in "losers", "clients" and "servers" */
 /* lifetime of an element after its last packet; "1m" in the rules */
 #define FLOW_LOG_SECONDS 60
 
@@ -27,7 +28,7 @@ static struct {
 	uint64_t lost; /* the kernel's count of lost packets at that time */
 	/* the answer that is being made */
 	struct pipe *kube;
-	uint32_t newer; /* report only elements newer than this, s */
+	uint32_t max_age; /* report only elements newer than this, s */
 	uint64_t losers; /* pairs of pods that have lost packets */
 	uint64_t share; /* the packets that count for each of them */
 	struct policy_flow_log part;
@@ -78,8 +79,8 @@ add_set(struct nft_batch *batch, const char *set, const struct family *family,
 }
 
 /*
- * A packet passes only the first rule, unless the set "flow_log" is full. Then
- * each address gets a share of the set "spare", so that one pod cannot hide the
+ * A packet passes only the first rule, unless the set "seen" is full. Then each
+ * address gets a share of the set "spare", so that one pod cannot hide the
  * flows of all others. The set "losers" has the pods whose packets could not be
  * logged. It does not name other addresses, because these would fill it.
  */
@@ -87,7 +88,7 @@ static void
 write_family(
     struct nft_batch *batch, const struct family *family, const char *range)
 {
-	const char *s = family->suffix;
+	const char *suffix = family->suffix;
 	char client[32], server[32], key[112];
 
 	snprintf(client, sizeof(client), "ct original %s saddr", family->ip);
@@ -101,25 +102,29 @@ write_family(
 	add_set(batch, "losers", family, "inet_proto . inet_proto", LOSERS_MAX);
 	add_set(batch, "clients", family, NULL, LOSERS_MAX);
 	add_set(batch, "servers", family, NULL, LOSERS_MAX);
-	nft_add_rule(
-	    batch, "note", "update @seen%s { %s timeout 1m } accept", s, key);
+	nft_add_rule(batch, "note", "update @seen%s { %s timeout 1m } accept",
+	    suffix, key);
 	nft_add_rule(batch, "full",
 	    "%s != @spare%s update @clients%s { %s timeout 1m " CLIENT_LIMIT
 	    " } goto lose",
-	    key, s, s, client);
+	    key, suffix, suffix, client);
 	nft_add_rule(batch, "full",
 	    "%s != @spare%s update @servers%s { %s timeout 1m " SERVER_LIMIT
 	    " } goto lose",
-	    key, s, s, server);
-	nft_add_rule(
-	    batch, "full", "update @spare%s { %s timeout 1m } accept", s, key);
+	    key, suffix, suffix, server);
+	nft_add_rule(batch, "full", "update @spare%s { %s timeout 1m } accept",
+	    suffix, key);
+	/*
+	 * Three rules: both ends are pods, only the server is, only the client
+	 * is.
+	 */
 	for (int i = 0; i < 3; i++)
 		nft_add_rule(batch, "lose",
 		    "%s %s %s %s %s %s update @losers%s "
 		    "{ %s . %s . meta l4proto . meta l4proto timeout 1m } accept",
 		    client, i == 1 ? "!=" : "==", range, server,
-		    i == 2 ? "!=" : "==", range, s, i == 1 ? server : client,
-		    i == 2 ? client : server);
+		    i == 2 ? "!=" : "==", range, suffix,
+		    i == 1 ? server : client, i == 2 ? client : server);
 	if (!ruleset_knows_iif())
 		nft_add_rule(
 		    batch, "passing", "%s %s goto pods", client, range);
@@ -128,7 +133,7 @@ write_family(
 static void
 write_exempt(struct nft_batch *batch)
 {
-	const struct ipnet six =
+	const struct ipnet addr6 =
 	    ip6_embed(&child_settings()->ip6map, flow_log.exempt, 32);
 	char text[IPNET_STRLEN];
 
@@ -136,9 +141,9 @@ write_exempt(struct nft_batch *batch)
 		return;
 	nft_add_rule(batch, "exempt", "ct original ip saddr %s accept",
 	    ipv4_format(flow_log.exempt, text));
-	if (six.family != 0)
+	if (addr6.family != 0)
 		nft_add_rule(batch, "exempt", "ct original ip6 saddr %s accept",
-		    ipnet_format_address(&six, text));
+		    ipnet_format_address(&addr6, text));
 }
 
 /*
@@ -212,7 +217,7 @@ flush(void)
 static void
 add(const struct policy_denied *connection)
 {
-	if (connection->ago > flow_log.newer)
+	if (connection->ago > flow_log.max_age)
 		return;
 	flow_log.part.list[flow_log.part.n++] = *connection;
 	if (flow_log.part.n == POLICY_FLOW_LOG_MAX)
@@ -222,7 +227,7 @@ add(const struct policy_denied *connection)
 static void
 count_loser(const struct policy_denied *pair)
 {
-	flow_log.losers += pair->ago <= flow_log.newer;
+	flow_log.losers += pair->ago <= flow_log.max_age;
 }
 
 static void
@@ -277,33 +282,33 @@ flow_log_report(
 	struct policy_flow_log_end end = {0};
 	char table[RULESET_TABLE_MAX];
 	uint64_t lost, now = proc_now();
-	bool there;
+	bool exists;
 
 	table_name(conf->bridge, table);
 	flow_log.kube = kube;
-	flow_log.newer = flow_log.has_reported
+	flow_log.max_age = flow_log.has_reported
 	    ? (uint32_t)((now - flow_log.read_at) / 1000 + 1)
 	    : FLOW_LOG_SECONDS;
 	flow_log.has_reported = true;
 	flow_log.part.kind = POLICY_FLOW_LOG_PASSED;
-	there = read_sets(table, "seen", add);
+	exists = read_sets(table, "seen", add);
 	read_sets(table, "spare", add);
 	flush();
 	flow_log.part.kind = POLICY_FLOW_LOG_REFUSED;
 	if (policies != NULL)
 		denied_list(policies, add);
 	flush();
-	lost = there ? denied_count(NFPROTO_INET, table, "lost") : 0;
+	lost = exists ? denied_count(NFPROTO_INET, table, "lost") : 0;
 	end.lost = report_losses(
 	    table, lost - (lost >= flow_log.lost ? flow_log.lost : 0));
 	/* The table was removed, or its elements have expired unread. */
 	if (flow_log.made &&
-	    (!there || now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL))
+	    (!exists || now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL))
 		end.lost++;
 	flow_log.lost = lost;
 	flow_log.read_at = now;
 	/* Recreate a table of an earlier process, so that we own it. */
-	if (!there || !flow_log.made)
+	if (!exists || !flow_log.made)
 		flow_log.made = make_table(conf);
 	end.recording = flow_log.made;
 	pipe_send(kube, POLICY_FLOW_LOG_END, 0, -1, &end, sizeof(end));

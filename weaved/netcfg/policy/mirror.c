@@ -5,14 +5,9 @@
 #include "common/array.h"
 #include "weaved/netcfg/policy/mirror.h"
 
-/*
- * Searches a list for the element whose first field is this number. The list
- * must be sorted by that field. Returns true and the element's index, or false
- * and the index at which to insert such an element.
- */
 static bool find(const void *, size_t, size_t, uint32_t, size_t *);
 static void *reserve(void *, size_t *, size_t, size_t, size_t);
-static uint64_t key(uint32_t, const struct policy_member *);
+static uint64_t member_key(uint32_t, const struct policy_member *);
 static size_t find_key(const struct mirror_set *, uint64_t);
 static bool fits(const struct mirror_set *, uint64_t);
 static int add_set(struct mirror *, const struct policy_set *);
@@ -23,7 +18,7 @@ static int remove_members(
     struct mirror *, struct mirror_set *, const struct policy_members *);
 static int change_members(struct mirror *, const struct policy_members *);
 static int add_ranges(struct mirror *, const struct policy_ranges *);
-static bool rule_fits(const struct mirror *, const struct policy_rule *);
+static bool rule_is_valid(const struct mirror *, const struct policy_rule *);
 static void count_refs(struct mirror *, const struct policy_rule *, int);
 static int add_rules(struct mirror *, const struct policy_rules *);
 static int remove_chain(struct mirror *, uint32_t);
@@ -53,6 +48,11 @@ mirror_free(struct mirror *mirror)
 	free(mirror);
 }
 
+/*
+ * Searches a list for the element whose first field is this number. The list
+ * must be sorted by that field. Returns true and the element's index, or false
+ * and the index at which to insert such an element.
+ */
 static bool
 find(const void *list, size_t n, size_t size, uint32_t number, size_t *pos)
 {
@@ -84,8 +84,9 @@ reserve(void *list, size_t *capacity, size_t n, size_t more, size_t size)
 	return grown;
 }
 
+/* Returns the member as mirror_set.members stores it. */
 static uint64_t
-key(uint32_t kind, const struct policy_member *member)
+member_key(uint32_t kind, const struct policy_member *member)
 {
 	return (uint64_t)member->first << 32 |
 	    (kind == POLICY_NETWORKS ? member->last : member->port);
@@ -226,7 +227,7 @@ add_members(struct mirror *mirror, struct mirror_set *set,
 		return ENOMEM;
 	set->members = members;
 	for (size_t j = 0; j < message->n; j++) {
-		wanted = key(set->kind, &message->members[j]);
+		wanted = member_key(set->kind, &message->members[j]);
 		if (!fits(set, wanted)) {
 			memcpy(&undo, message, policy_members_len(j));
 			undo.n = (uint16_t)j;
@@ -251,7 +252,7 @@ remove_members(struct mirror *mirror, struct mirror_set *set,
 	size_t i;
 
 	for (size_t j = 0; j < message->n; j++) {
-		wanted = key(set->kind, &message->members[j]);
+		wanted = member_key(set->kind, &message->members[j]);
 		i = find_key(set, wanted);
 		if (i == set->n || set->members[i] != wanted) {
 			memcpy(&undo, message, policy_members_len(j));
@@ -317,8 +318,12 @@ add_ranges(struct mirror *mirror, const struct policy_ranges *message)
 	return 0;
 }
 
+/*
+ * Returns true if the sets that the rule uses exist, and are of the right
+ * kinds.
+ */
 static bool
-rule_fits(const struct mirror *mirror, const struct policy_rule *rule)
+rule_is_valid(const struct mirror *mirror, const struct policy_rule *rule)
 {
 	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
 	const struct mirror_set *servers = mirror_set(mirror, rule->servers);
@@ -364,7 +369,7 @@ add_rules(struct mirror *mirror, const struct policy_rules *message)
 	known = find(mirror->chains, mirror->nchains, sizeof(*chains),
 	    message->chain, &i);
 	for (size_t j = 0; j < message->n; j++)
-		if (!rule_fits(mirror, &message->rules[j]))
+		if (!rule_is_valid(mirror, &message->rules[j]))
 			return EINVAL;
 	if (message->tiered > mirror->tiered ||
 	    (known &&

@@ -158,6 +158,7 @@ read_port(
 	return true;
 }
 
+/* Links the ports that lead into the same sandbox to a ring. */
 static void
 link_siblings(struct scan *scan)
 {

@@ -34,25 +34,26 @@ struct staged {
 };
 
 /* What happens to the current change. */
-enum progress {
+enum change_state {
 	CHANGE_NONE,
-	CHANGE_COMES, /* the kube process is sending the change */
-	CHANGE_WAITS, /* the whole change has come, but the filter is busy */
-	CHANGE_APPLIED /* the filter has the change and will report back */
+	CHANGE_RECEIVING, /* the kube process is sending the change */
+	/* the whole change has come, but ruleset_sync.c is busy */
+	CHANGE_WAITING,
+	CHANGE_APPLIED /* ruleset_sync.c has the change and will report back */
 };
 
 static struct {
 	struct event_base *base;
 	void (*changed)(void);
 	struct pipe *pipe; /* pipe to the kube process, or NULL */
-	enum progress progress;
+	enum change_state change_state;
 	/*
 	 * our copy of the policies is the same as that of the kube process, so
 	 * that process may send changes instead of all policies
 	 */
-	bool exact;
+	bool in_sync;
 	bool bypassed; /* the rules do not see packets between pods */
-	struct event *count;
+	struct event *poll_state;
 	struct policy_state state; /* as last reported to the kube process */
 	uint8_t tables; /* see struct policy_denied */
 	uint32_t serial;
@@ -77,12 +78,12 @@ static void commit(void);
 static void answer(uint32_t);
 static void report_denied(const struct policy_denied *);
 static void send_denied(void);
-static void filter_retiring(void);
-static void filter_idle(uint32_t);
-static void filter_changed(void);
+static void sync_retiring(void);
+static void sync_idle(uint32_t);
+static void sync_changed(void);
 static void send_port(const struct policy_port *);
 static void send_state(void);
-static void count(evutil_socket_t, short, void *);
+static void poll_state(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
     handle_forbidden, handle_denied_ask, handle_exempt, handle_flow_log,
     handle_nodes;
@@ -107,16 +108,16 @@ static const struct dispatch_entry table[] = {
 };
 
 static const struct ruleset_sync_ops ops = {
-    filter_idle, filter_changed, send_port, filter_retiring};
+    sync_idle, sync_changed, send_port, sync_retiring};
 
 bool
 requests_init(struct event_base *base, void (*changed)(void))
 {
 	kube.base = base;
 	kube.changed = changed;
-	kube.count = event_new(base, -1, EV_PERSIST, count, NULL);
+	kube.poll_state = event_new(base, -1, EV_PERSIST, poll_state, NULL);
 	ruleset_sync_init(base, &ops);
-	return kube.count != NULL;
+	return kube.poll_state != NULL;
 }
 
 void
@@ -127,7 +128,7 @@ requests_connect(int fd)
 	    sizeof(table) / sizeof(table[0]), kube_ended, NULL);
 	if (kube.pipe == NULL)
 		fatal("cannot use the pipe to the kube process");
-	event_after(kube.count, COUNT_MS);
+	event_after(kube.poll_state, COUNT_MS);
 	flow_log_repeat();
 	ports_list(send_port);
 	send_state();
@@ -136,7 +137,7 @@ requests_connect(int fd)
 void
 requests_stop(void)
 {
-	if (kube.exact || kube.progress != CHANGE_NONE)
+	if (kube.in_sync || kube.change_state != CHANGE_NONE)
 		kube_ended(NULL, PIPE_EOF);
 }
 
@@ -158,10 +159,10 @@ kube_ended(void *arg, enum pipe_end end)
 		log_error("the process kube sent an invalid message");
 		child_protocol_error(PROC_KUBE);
 	}
-	event_del(kube.count);
+	event_del(kube.poll_state);
 	pipe_free(kube.pipe);
 	kube.pipe = NULL;
-	kube.exact = false;
+	kube.in_sync = false;
 	forget_change();
 }
 
@@ -173,7 +174,7 @@ forget_change(void)
 	kube.next = NULL;
 	kube.staged = NULL;
 	kube.len = kube.capacity = kube.lines = 0;
-	kube.progress = CHANGE_NONE;
+	kube.change_state = CHANGE_NONE;
 	kube.refusal = 0;
 }
 
@@ -183,9 +184,9 @@ forget_change(void)
  * process.
  */
 static bool
-check(bool timely, const struct imsg *imsg)
+check(bool expected, const struct imsg *imsg)
 {
-	if (timely && policy_valid(imsg->hdr.type, imsg->data, imsg->len))
+	if (expected && policy_valid(imsg->hdr.type, imsg->data, imsg->len))
 		return true;
 	kube_ended(NULL, PIPE_BROKEN);
 	return false;
@@ -196,13 +197,13 @@ handle_begin(void *arg, struct imsg *imsg)
 {
 	const struct policy_begin *begin = imsg->data;
 
-	if (!check(kube.progress == CHANGE_NONE
-		    ? begin->whole || kube.exact
-		    : kube.progress == CHANGE_COMES && begin->whole,
+	if (!check(kube.change_state == CHANGE_NONE
+		    ? begin->whole || kube.in_sync
+		    : kube.change_state == CHANGE_RECEIVING && begin->whole,
 		imsg))
 		return;
 	forget_change();
-	kube.progress = CHANGE_COMES;
+	kube.change_state = CHANGE_RECEIVING;
 	kube.serial = begin->serial;
 	if (begin->whole && (kube.next = mirror_new()) == NULL)
 		kube.refusal = ENOMEM;
@@ -246,7 +247,8 @@ stage(const struct imsg *imsg)
 static void
 handle_change(void *arg, struct imsg *imsg)
 {
-	if (!check(kube.progress == CHANGE_COMES, imsg) || kube.refusal != 0)
+	if (!check(kube.change_state == CHANGE_RECEIVING, imsg) ||
+	    kube.refusal != 0)
 		return;
 	kube.refusal = kube.next == NULL || imsg->hdr.type == POLICY_KNOWN
 	    ? stage(imsg)
@@ -260,11 +262,11 @@ handle_commit(void *arg, struct imsg *imsg)
 {
 	const struct policy_serial *message = imsg->data;
 
-	if (!check(
-		kube.progress == CHANGE_COMES && message->serial == kube.serial,
+	if (!check(kube.change_state == CHANGE_RECEIVING &&
+		    message->serial == kube.serial,
 		imsg))
 		return;
-	kube.progress = CHANGE_WAITS;
+	kube.change_state = CHANGE_WAITING;
 	if (!ruleset_sync_busy())
 		commit();
 }
@@ -317,7 +319,7 @@ commit(void)
 		answer((uint32_t)kube.refusal);
 		return;
 	}
-	kube.progress = CHANGE_APPLIED;
+	kube.change_state = CHANGE_APPLIED;
 	if (next != NULL) {
 		kube.next = NULL;
 		apply_staged(NULL);
@@ -343,7 +345,7 @@ answer(uint32_t error)
 {
 	const struct policy_result result = {kube.serial, error};
 
-	kube.exact = error == 0;
+	kube.in_sync = error == 0;
 	forget_change();
 	if (kube.pipe != NULL)
 		pipe_send(
@@ -351,16 +353,16 @@ answer(uint32_t error)
 }
 
 static void
-filter_idle(uint32_t error)
+sync_idle(uint32_t error)
 {
-	if (kube.progress == CHANGE_APPLIED)
+	if (kube.change_state == CHANGE_APPLIED)
 		answer(kube.refusal != 0 ? (uint32_t)kube.refusal : error);
-	else if (kube.progress == CHANGE_WAITS)
+	else if (kube.change_state == CHANGE_WAITING)
 		commit();
 }
 
 static void
-filter_changed(void)
+sync_changed(void)
 {
 	send_state();
 	kube.changed();
@@ -392,7 +394,7 @@ send_state(void)
 }
 
 static void
-count(evutil_socket_t fd, short what, void *arg)
+poll_state(evutil_socket_t fd, short what, void *arg)
 {
 	struct policy_state state = {.bypassed = kube.bypassed};
 
@@ -429,7 +431,7 @@ send_denied(void)
 }
 
 static void
-filter_retiring(void)
+sync_retiring(void)
 {
 	send_denied();
 	kube.tables++;

@@ -82,7 +82,7 @@ static bool key_of(
     const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
 static bool pod_key(
     const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
-static const char *named(const char *, enum form, char[NAME_SIZE]);
+static const char *form_name(const char *, enum form, char[NAME_SIZE]);
 static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
 static const char *chain_name(uint32_t, char[NAME_SIZE]);
 static const char *lower_name(uint32_t, char[NAME_SIZE]);
@@ -157,7 +157,7 @@ pod_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
 }
 
 static const char *
-named(const char *set, enum form form, char buf[NAME_SIZE])
+form_name(const char *set, enum form form, char buf[NAME_SIZE])
 {
 	snprintf(buf, NAME_SIZE, "%s%s", set, forms[form].suffix);
 	return buf;
@@ -208,15 +208,15 @@ write_sets(struct nft_batch *batch, enum form form)
 	const char *type = forms[form].type;
 	char name[NAME_SIZE], text[64];
 
-	nft_add_set(batch, named("waiting", form, name), type, 0, 0);
+	nft_add_set(batch, form_name("waiting", form, name), type, 0, 0);
 	snprintf(text, sizeof(text), "%s : verdict", type);
-	nft_add_set(batch, named("ingress", form, name), text, 0, 0);
-	nft_add_set(batch, named("egress", form, name), text, 0, 0);
+	nft_add_set(batch, form_name("ingress", form, name), text, 0, 0);
+	nft_add_set(batch, form_name("egress", form, name), text, 0, 0);
 	if (form >= FAMILIES)
 		return;
-	nft_add_set(batch, named("isolated", form, name), type, 0, 0);
+	nft_add_set(batch, form_name("isolated", form, name), type, 0, 0);
 	snprintf(text, sizeof(text), "%s . %s", type, type);
-	nft_add_set(batch, named("itself", form, name), text, 0, 0);
+	nft_add_set(batch, form_name("itself", form, name), text, 0, 0);
 }
 
 static void
@@ -337,7 +337,10 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_chain(batch, "stateless");
 	nft_add_rule(batch, "stateless", "ct state related accept");
 	nft_add_rule(batch, "stateless", "fib saddr type local accept");
-	/* UDP and TCP skip four rules. A set would cost as much as those. */
+	/*
+	 * The chain "link" lets UDP and TCP skip its four rules. A set lookup
+	 * would cost as much as those rules.
+	 */
 	nft_add_chain(batch, "link");
 	nft_add_rule(batch, "stateless",
 	    "meta l4proto != 17 meta l4proto != 6 jump link");
@@ -374,9 +377,9 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 void
 ruleset_enforce(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
-	const bool ip6map = has_form(conf, FORM_IP6);
+	const bool ipv6 = has_form(conf, FORM_IP6);
 
-	if (ip6map) {
+	if (ipv6) {
 		nft_add_chain(batch, "twins");
 		nft_add_rule(
 		    batch, "twins", "ct original ip6 saddr vmap @egress_6");
@@ -390,7 +393,7 @@ ruleset_enforce(struct nft_batch *batch, const struct ruleset_conf *conf)
 	nft_add_rule(batch, "enforce", "jump wait");
 	nft_add_rule(batch, "enforce", "ct original ip saddr vmap @egress");
 	nft_add_rule(batch, "enforce", "ct reply ip saddr vmap @ingress");
-	if (ip6map)
+	if (ipv6)
 		nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump twins");
 	nft_add_rule(batch, "enforce", "meta priority != 0 jump ports");
 	/*
@@ -679,7 +682,7 @@ write_element(struct nft_batch *batch, const char *set, enum form form,
 {
 	char name[NAME_SIZE];
 
-	named(set, form, name);
+	form_name(set, form, name);
 	if (add)
 		nft_add_element(batch, name, &(struct nft_element){key});
 	else
@@ -698,7 +701,7 @@ write_entry(struct nft_batch *batch, const char *map, enum form form,
 
 	if (before == after)
 		return;
-	named(map, form, name);
+	form_name(map, form, name);
 	if (before != 0)
 		nft_delete_element(batch, name, &key);
 	if (after != 0)
@@ -711,9 +714,9 @@ ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct policy_pod *before, const struct policy_pod *after)
 {
 	static const struct policy_pod none;
-	bool was = before != NULL;
-	bool is = after->ingress != 0 || after->egress != 0;
-	struct nft_key key, twice;
+	bool was_isolated = before != NULL;
+	bool is_isolated = after->ingress != 0 || after->egress != 0;
+	struct nft_key key, self_pair;
 
 	if (before == NULL)
 		before = &none;
@@ -724,12 +727,12 @@ ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
 		    after->ingress);
 		write_entry(
 		    batch, "egress", form, key, before->egress, after->egress);
-		if (was == is || form >= FAMILIES)
+		if (was_isolated == is_isolated || form >= FAMILIES)
 			continue;
-		twice = key;
-		nft_key_add(&twice, key.data, key.len);
-		write_element(batch, "isolated", form, key, is);
-		write_element(batch, "itself", form, twice, is);
+		self_pair = key;
+		nft_key_add(&self_pair, key.data, key.len);
+		write_element(batch, "isolated", form, key, is_isolated);
+		write_element(batch, "itself", form, self_pair, is_isolated);
 	}
 }
 
@@ -760,7 +763,7 @@ ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
 	nft_flush_chain(batch, "wait");
 	for (enum form form = 0;
 	    closed && form < FAMILIES && has_form(conf, form); form++) {
-		named("waiting", form, name);
+		form_name("waiting", form, name);
 		nft_add_rule(batch, "wait",
 		    "ct original %s saddr @%s jump refuse", forms[form].ip,
 		    name);

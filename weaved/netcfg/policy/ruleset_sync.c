@@ -76,7 +76,7 @@
 #define RETRY_MS 5000 /* delay after the kernel refused a new table, ms */
 /* how many addresses of new pods can wait for the kube process */
 #define WAITING_MAX 2048
-#define WAITS UINT32_MAX /* chain number of a pod that waits */
+#define CHAIN_WAITING UINT32_MAX /* chain number of a pod that waits */
 
 enum table_state {
 	TABLE_NONE,
@@ -111,7 +111,7 @@ static struct {
 	bool forbidden; /* we may not read policies, so pods are open */
 	bool building; /* a new table is being built beside the one in force */
 	struct cursor cursor;
-	bool named; /* the last table has, or once had, domainNames */
+	bool has_domains; /* the last table has, or once had, domainNames */
 	bool restoring; /* another program's changes are not undone yet */
 	struct event *step; /* timer that calls step() */
 	uint64_t restored_at; /* ms */
@@ -123,7 +123,7 @@ static struct {
 	size_t nwaiting;
 } syncer;
 
-static const char *name(int, char[RULESET_TABLE_MAX]);
+static const char *table_name(int, char[RULESET_TABLE_MAX]);
 static void begin(struct nft_batch *, int);
 static bool remove_table(int);
 static bool has_chain(int, const char *);
@@ -156,7 +156,7 @@ ruleset_sync_init(struct event_base *base, const struct ruleset_sync_ops *ops)
 }
 
 static const char *
-name(int table, char buf[RULESET_TABLE_MAX])
+table_name(int table, char buf[RULESET_TABLE_MAX])
 {
 	return ruleset_table_name(syncer.conf.bridge, (unsigned)table, buf);
 }
@@ -167,7 +167,7 @@ begin(struct nft_batch *batch, int table)
 {
 	char buf[RULESET_TABLE_MAX];
 
-	nft_begin(batch, NFPROTO_INET, name(table, buf));
+	nft_begin(batch, NFPROTO_INET, table_name(table, buf));
 }
 
 static bool
@@ -185,7 +185,7 @@ has_chain(int table, const char *chain)
 {
 	char buf[RULESET_TABLE_MAX];
 
-	return nft_has_chain(NFPROTO_INET, name(table, buf), chain);
+	return nft_has_chain(NFPROTO_INET, table_name(table, buf), chain);
 }
 
 static void
@@ -329,10 +329,10 @@ copy_tables(bool owned, struct reason *why)
 	/* A change to any table interrupts the dump, so try again. */
 	for (int i = 0; i < COPY_TRIES && !done; i++)
 		done = nft_copy(
-		    NFPROTO_INET, name(syncer.live, table), owned, why);
+		    NFPROTO_INET, table_name(syncer.live, table), owned, why);
 	return done &&
 	    (!nft_has_chain(
-		 NFPROTO_BRIDGE, name(RULESET_PORTS, table), "frames") ||
+		 NFPROTO_BRIDGE, table_name(RULESET_PORTS, table), "frames") ||
 		nft_copy(NFPROTO_BRIDGE, table, owned, why));
 }
 
@@ -347,7 +347,7 @@ take_over(void)
 	char table[RULESET_TABLE_MAX], text[CAUSE_TEXT_MAX];
 	struct reason why;
 
-	name(syncer.live, table);
+	table_name(syncer.live, table);
 	nft_each_element(NFPROTO_INET, table, "waiting", record_waiting, table);
 	nft_each_element(
 	    NFPROTO_INET, table, "waiting_to", record_waiting, NULL);
@@ -404,20 +404,24 @@ ruleset_sync_end(void)
 	copy_tables(false, &syncer.problem);
 }
 
+/* Implements ports_chains of ports.h. */
 static struct policy_pod
 chains_of(uint32_t key)
 {
 	const struct policy_pod *pod;
 
 	if (syncer.state != TABLE_NONE && find_waiting(key) < syncer.nwaiting)
-		return (struct policy_pod){key, WAITS, WAITS};
+		return (struct policy_pod){key, CHAIN_WAITING, CHAIN_WAITING};
 	if (syncer.state == TABLE_NONE || syncer.mirror == NULL)
 		return (struct policy_pod){0};
 	pod = mirror_pod(syncer.mirror, key);
 	return pod != NULL ? *pod : (struct policy_pod){key};
 }
 
-/* An older weaved's tables stay as they are, because they work as a pair. */
+/*
+ * Updates the table of ports.h. An older weaved's tables stay as they are,
+ * because they work only as a pair.
+ */
 static void
 write_ports(bool whole)
 {
@@ -579,17 +583,17 @@ write_chain(struct nft_batch *batch, size_t *left)
  * table gets no rules for them.
  */
 static void
-prepare_domains(bool named)
+prepare_domains(bool has_domains)
 {
 	static struct finding_slot slot;
 	struct reason why = {0}, warning = {0};
 	char text[CAUSE_TEXT_MAX];
 
-	syncer.named = named;
-	syncer.conf.queue = named ? domain_probe(&why) : NULL;
+	syncer.has_domains = has_domains;
+	syncer.conf.queue = has_domains ? domain_probe(&why) : NULL;
 	if (syncer.conf.queue != NULL)
 		domains_want(true);
-	else if (named)
+	else if (has_domains)
 		reason_set_detail(&warning, CAUSE_DOMAINS_KERNEL, "%.300s",
 		    reason_text(&why, text));
 	finding_set(&slot, &warning);
@@ -599,7 +603,7 @@ prepare_domains(bool named)
 void
 ruleset_sync_add_domain(struct nft_batch *batch, const struct policy_set *set)
 {
-	if (!syncer.named) {
+	if (!syncer.has_domains) {
 		prepare_domains(true);
 		if (syncer.conf.queue != NULL) {
 			domain_frame(batch, &syncer.conf);
@@ -623,7 +627,7 @@ update_domains(void)
 void
 ruleset_sync_servers_changed(void)
 {
-	if (syncer.named)
+	if (syncer.has_domains)
 		build_after(0);
 }
 
@@ -708,8 +712,8 @@ step(evutil_socket_t fd, short what, void *arg)
 		ports_inherit(syncer.conf.bridge);
 		write_ports(false);
 		/*
-		 * Report that the filter is idle again. The first policies may
-		 * have come while it was busy, and can be applied now.
+		 * Report that we are idle again. The first policies may have
+		 * come meanwhile, and can be applied now.
 		 */
 		syncer.ops->idle(0);
 		return;
@@ -823,7 +827,8 @@ ruleset_sync_table(void)
 {
 	static char table[RULESET_TABLE_MAX];
 
-	return syncer.state == TABLE_POLICIES ? name(syncer.live, table) : NULL;
+	return syncer.state == TABLE_POLICIES ? table_name(syncer.live, table)
+					      : NULL;
 }
 
 const struct ruleset_conf *

@@ -19,8 +19,8 @@ struct netlink;
 struct ruleset_sync_ops {
 	/*
 	 * Called when the kernel has accepted the rules for all policies that
-	 * the filter was given (error is 0), or has refused them (error is an
-	 * errno). The filter can then take the next change.
+	 * this module was given (error is 0), or has refused them (error is an
+	 * errno). It can then take the next change.
 	 */
 	void (*idle)(uint32_t error);
 	/*
@@ -72,7 +72,7 @@ void ruleset_sync_open(void);
 bool ruleset_sync_busy(void);
 /*
  * Enforces the policies in "mirror" (see mirror.h) in place of the previous
- * ones. The mirror then belongs to the filter, which frees it.
+ * ones. The mirror then belongs to this module, which frees it.
  */
 void ruleset_sync_replace(struct mirror *mirror);
 /*

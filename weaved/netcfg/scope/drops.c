@@ -19,7 +19,8 @@ static struct kind {
 	const char *field; /* the other node's address */
 	enum cause cause;
 	uint64_t packets; /* at the last check */
-	unsigned rises; /* since the sets were empty */
+	/* checks with new drops since the sets were last empty */
+	unsigned rises;
 } kinds[] = {
     {"misrouted", {"misrouted", "misrouted6"}, "daddr", CAUSE_SCOPE_MISROUTED},
     {"cleartext", {"cleartext", "cleartext6"}, "saddr", CAUSE_SCOPE_CLEARTEXT},
@@ -38,17 +39,17 @@ static struct ipaddr address_of(const struct nft_key *);
 void
 scope_drops_write(struct nft_batch *batch)
 {
-	for (const struct kind *it = kinds; it < kinds + KINDS; it++) {
-		nft_add_chain(batch, it->chain);
+	for (const struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
+		nft_add_chain(batch, kind->chain);
 		for (size_t i = 0; i < 2; i++) {
-			nft_add_set(batch, it->sets[i],
+			nft_add_set(batch, kind->sets[i],
 			    i == 0 ? "ipv4_addr" : "ipv6_addr",
 			    NFT_SET_TIMEOUT | NFT_SET_EVAL, ADDRESSES_MAX);
-			nft_add_rule(batch, it->chain,
+			nft_add_rule(batch, kind->chain,
 			    "update @%s { %s %s " TIMEOUT " counter }",
-			    it->sets[i], i == 0 ? "ip" : "ip6", it->field);
+			    kind->sets[i], i == 0 ? "ip" : "ip6", kind->field);
 		}
-		nft_add_rule(batch, it->chain, "counter drop");
+		nft_add_rule(batch, kind->chain, "counter drop");
 	}
 }
 
@@ -82,19 +83,19 @@ scope_drops_check(const char *table, struct reason *why)
 	char text[IPADDR_STRLEN];
 
 	reason_set(why, CAUSE_NONE);
-	for (struct kind *it = kinds; it < kinds + KINDS; it++) {
+	for (struct kind *kind = kinds; kind < kinds + KINDS; kind++) {
 		struct sum sum = {0};
 
 		for (size_t i = 0; i < 2; i++)
 			nft_each_element(
-			    NFPROTO_INET, table, it->sets[i], add_up, &sum);
+			    NFPROTO_INET, table, kind->sets[i], add_up, &sum);
 		if (sum.packets == 0)
-			it->rises = 0;
-		else if (sum.packets > it->packets)
-			it->rises++;
-		it->packets = sum.packets;
-		if (it->rises >= RISES_MIN && why->cause == CAUSE_NONE)
-			reason_set_detail(why, it->cause, "%s",
+			kind->rises = 0;
+		else if (sum.packets > kind->packets)
+			kind->rises++;
+		kind->packets = sum.packets;
+		if (kind->rises >= RISES_MIN && why->cause == CAUSE_NONE)
+			reason_set_detail(why, kind->cause, "%s",
 			    ipaddr_format(address_of(&sum.most.key), text));
 	}
 }

@@ -131,7 +131,11 @@ scope_ingress_setup(struct netlink *netlink, const struct netlink_link *bridge,
 	const struct tcmsg qdisc = {.tcm_ifindex = tap->index,
 	    .tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0),
 	    .tcm_parent = TC_H_CLSACT};
-	/* Offsets count from the IP header. This is ICMPv6 with 255 hops. */
+	/*
+	 * Each key is mask, value and offset from the IP header. "discovery"
+	 * matches ICMPv6 with hop limit 255; "ours" the bridge's MAC address as
+	 * destination.
+	 */
 	const struct tc_u32_key discovery[KEYS] = {
 	    {htonl(0xffff), htonl(IPPROTO_ICMPV6 << 8 | 255), 4}};
 	const struct tc_u32_key ours[KEYS] = {
@@ -167,17 +171,17 @@ find_reachable(struct nlmsghdr *hdr, void *arg)
 {
 	struct neighbours *found = arg;
 	const struct ndmsg *head = nlmsg_data(hdr);
-	struct nlattr *in[NDA_MAX + 1];
+	struct nlattr *attrs[NDA_MAX + 1];
 	struct ipnet *net;
 
 	if (hdr->nlmsg_type != RTM_NEWNEIGH ||
-	    nlmsg_parse(hdr, sizeof(*head), in, NDA_MAX, NULL) != 0 ||
+	    nlmsg_parse(hdr, sizeof(*head), attrs, NDA_MAX, NULL) != 0 ||
 	    head->ndm_ifindex != found->bridge ||
 	    head->ndm_state != NUD_REACHABLE ||
 	    (net = ARRAY_APPEND(found->list, found->n, NEIGHBOURS_MAX)) == NULL)
 		return;
 	*net = (struct ipnet){head->ndm_family};
-	nla_memcpy(net->bytes, in[NDA_DST], sizeof(net->bytes));
+	nla_memcpy(net->bytes, attrs[NDA_DST], sizeof(net->bytes));
 }
 
 /* Makes the kernel send a unicast probe to each neighbour that is in use. */

@@ -25,7 +25,10 @@
 #include "weaved/netcfg/scope/scope_internal.h"
 
 #define PRIORITY_USUAL 83
-/* Leaves the priorities 1 and 0 to the next two rules of another program. */
+/*
+ * We never move before a rule at or below this priority. That leaves the
+ * priorities 1 and 0 to the next two rules of another program.
+ */
 #define PRIORITY_LOWEST 3
 #define RULES_MAX 8 /* our rules that one pass finds; normally there are two */
 #define MARK_BOTH (SCOPE_MARK | SCOPE_MARK_ONWARD)
@@ -57,18 +60,18 @@ static void find_stale(void *, const struct netlink_route *);
 static void
 find_rule(struct nlmsghdr *hdr, void *arg)
 {
-	struct nlattr *in[FRA_MAX + 1];
+	struct nlattr *attrs[FRA_MAX + 1];
 	struct rules *rules = arg;
 	struct rule rule = {0};
 	uint32_t mask = 0;
 
-	if (nlmsg_parse(hdr, sizeof(struct fib_rule_hdr), in, FRA_MAX, NULL) !=
-	    0)
+	if (nlmsg_parse(
+		hdr, sizeof(struct fib_rule_hdr), attrs, FRA_MAX, NULL) != 0)
 		return;
-	nla_memcpy(&rule.priority, in[FRA_PRIORITY], sizeof(rule.priority));
-	nla_memcpy(&rule.mark, in[FRA_FWMARK], sizeof(rule.mark));
-	nla_memcpy(&mask, in[FRA_FWMASK], sizeof(mask));
-	nla_memcpy(&rule.table, in[FRA_TABLE], sizeof(rule.table));
+	nla_memcpy(&rule.priority, attrs[FRA_PRIORITY], sizeof(rule.priority));
+	nla_memcpy(&rule.mark, attrs[FRA_FWMARK], sizeof(rule.mark));
+	nla_memcpy(&mask, attrs[FRA_FWMASK], sizeof(mask));
+	nla_memcpy(&rule.table, attrs[FRA_TABLE], sizeof(rule.table));
 	if (rule.table == SCOPE_TABLE ||
 	    (rule.table == RT_TABLE_MAIN && rule.mark == MARK_BOTH &&
 		mask == MARK_BOTH)) {

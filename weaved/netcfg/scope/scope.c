@@ -49,18 +49,19 @@ static struct {
 	bool owned; /* other programs cannot change the table */
 	bool listed; /* kube has sent a whole list */
 	bool written; /* the kernel's table has that list */
-	struct scope_list list, coming;
+	struct scope_list list, incoming;
 	size_t next; /* index of the route to check next */
 	size_t traced; /* index of the node whose packets are traced next */
 	int bridge; /* interface index, or 0 */
 	int tap; /* index of the TAP that has our filter, or 0 */
 	uint64_t refresh_at; /* ms */
 	bool ready; /* as last reported */
-	bool is_local[2]; /* this host has the first two of list.own */
+	/* for IPv4 and IPv6: this host has that address of list.own */
+	bool is_local[2];
 	/* what has failed; a route that fails harms only its own node */
-	struct reason of_links, of_table, of_rules, of_route, shown;
-	struct reason of_trace, of_drops; /* what other programs cause */
-	struct ipaddr unrouted; /* the address that "of_route" is about */
+	struct reason links_error, table_error, rules_error, route_error, shown;
+	struct reason trace_error, drops_error; /* what other programs cause */
+	struct ipaddr unrouted; /* the address that "route_error" is about */
 } scope;
 
 static void fail(struct reason *, const char *, const char *);
@@ -90,9 +91,10 @@ static void
 report(bool always)
 {
 	static struct finding_slot slot;
-	struct reason why = scope.of_table.cause != CAUSE_NONE ? scope.of_table
-	    : scope.of_links.cause != CAUSE_NONE               ? scope.of_links
-							       : scope.of_rules;
+	struct reason why = scope.table_error.cause != CAUSE_NONE
+	    ? scope.table_error
+	    : scope.links_error.cause != CAUSE_NONE ? scope.links_error
+						    : scope.rules_error;
 	char text[IPADDR_STRLEN];
 	bool ready;
 
@@ -105,11 +107,11 @@ report(bool always)
 		scope.report(ready);
 	scope.ready = ready;
 	if (why.cause == CAUSE_NONE)
-		why = scope.of_route;
+		why = scope.route_error;
 	if (why.cause == CAUSE_NONE)
-		why = scope.of_trace;
+		why = scope.trace_error;
 	if (why.cause == CAUSE_NONE)
-		why = scope.of_drops;
+		why = scope.drops_error;
 	finding_set(&slot, &why);
 	if (memcmp(&why, &scope.shown, sizeof(why)) != 0)
 		scope.changed();
@@ -135,10 +137,11 @@ set_up_links(void)
 
 	scope.is_local[0] = scope.is_local[1] = false;
 	netlink_list_addresses(netlink, NETLINK_NSID_NONE, 0, find_own, NULL);
-	reason_set(&scope.of_links, CAUSE_NONE);
+	reason_set(&scope.links_error, CAUSE_NONE);
 	if (netlink_get_link(netlink, scope.conf.set.bridge, &bridge) == -1 ||
 	    netlink_get_link(netlink, scope.conf.tap, &tap) == -1) {
-		fail(&scope.of_links, "find bridge and TAP", strerror(errno));
+		fail(
+		    &scope.links_error, "find bridge and TAP", strerror(errno));
 		return;
 	}
 	if (bridge.index == scope.bridge && tap.index == scope.tap &&
@@ -149,19 +152,19 @@ set_up_links(void)
 	if (scope_ingress_setup(netlink, &bridge, &tap) == 0)
 		scope.tap = tap.index;
 	else
-		fail(&scope.of_links, "add a tc filter (u32 and mirred)",
+		fail(&scope.links_error, "add a tc filter (u32 and mirred)",
 		    strerror(errno));
 }
 
 static void
 set_up_rules(void)
 {
-	reason_set(&scope.of_rules, CAUSE_NONE);
+	reason_set(&scope.rules_error, CAUSE_NONE);
 	for (int i = 0; i < 2; i++)
 		if (ipaddr_is_set(scope.list.own[i]) &&
 		    scope_rules_place(
 			links_netlink(), i == 1, scope.conf.set.bridge) == -1)
-			fail(&scope.of_rules, "add a routing rule",
+			fail(&scope.rules_error, "add a routing rule",
 			    strerror(errno));
 }
 
@@ -178,10 +181,10 @@ add_route(const struct policy_node *node, bool replace)
 	if (error != 0 && error != EEXIST) {
 		snprintf(what, sizeof(what), "add a route to %s",
 		    ipaddr_format(node->addr, text));
-		fail(&scope.of_route, what, strerror(error));
+		fail(&scope.route_error, what, strerror(error));
 		scope.unrouted = node->addr;
 	} else if (ipaddr_equal(scope.unrouted, node->addr))
-		reason_set(&scope.of_route, CAUSE_NONE);
+		reason_set(&scope.route_error, CAUSE_NONE);
 	return error == 0;
 }
 
@@ -198,9 +201,9 @@ commit(struct nft_batch *batch)
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
 
-	reason_set(&scope.of_table, CAUSE_NONE);
+	reason_set(&scope.table_error, CAUSE_NONE);
 	if (!(scope.written = nft_commit(batch, &why)))
-		fail(&scope.of_table, "load its firewall rules",
+		fail(&scope.table_error, "load its firewall rules",
 		    reason_text(&why, text));
 }
 
@@ -238,21 +241,21 @@ write_changes(const struct scope_list *old)
 		    : j == new->n
 		    ? -1
 		    : ipaddr_compare(old->nodes[i].addr, new->nodes[j].addr);
-		const struct policy_node *was =
+		const struct policy_node *removed =
 		    order <= 0 ? &old->nodes[i++] : NULL;
-		const struct policy_node *is =
+		const struct policy_node *added =
 		    order >= 0 ? &new->nodes[j++] : NULL;
 
-		if (order == 0 && memcmp(was, is, sizeof(*is)) == 0)
+		if (order == 0 && memcmp(removed, added, sizeof(*added)) == 0)
 			continue;
 		changes++;
 		if (order <= 0)
-			scope_table_delete(&batch, was);
+			scope_table_delete(&batch, removed);
 		if (order < 0)
-			scope_route_delete(links_netlink(), was->addr);
+			scope_route_delete(links_netlink(), removed->addr);
 		else {
-			add_route(is, true);
-			scope_table_add(&batch, is);
+			add_route(added, true);
+			scope_table_add(&batch, added);
 		}
 	}
 	if (changes > 0)
@@ -271,7 +274,7 @@ trace_route(void)
 	char route[ROUTE_TEXT_MAX], text[IPADDR_STRLEN];
 	const struct policy_node *node;
 
-	reason_set(&scope.of_trace, CAUSE_NONE);
+	reason_set(&scope.trace_error, CAUSE_NONE);
 	if (scope.list.n == 0)
 		return;
 	node = &scope.list.nodes[scope.traced % scope.list.n];
@@ -281,7 +284,7 @@ trace_route(void)
 		node->addr, SCOPE_MARK, route) == scope.bridge)
 		scope.traced++;
 	else
-		reason_set_detail(&scope.of_trace, CAUSE_SCOPE_DIVERTED,
+		reason_set_detail(&scope.trace_error, CAUSE_SCOPE_DIVERTED,
 		    "%s\t%s", ipaddr_format(node->addr, text),
 		    route[0] != '\0' ? route : "no route");
 }
@@ -296,7 +299,7 @@ check(evutil_socket_t fd, short what, void *arg)
 	bool missing = false;
 
 	event_after(scope.timer, CHECK_MS);
-	if (scope.tap == 0 || scope.of_links.cause != CAUSE_NONE)
+	if (scope.tap == 0 || scope.links_error.cause != CAUSE_NONE)
 		set_up_links();
 	if (scope.listed && !scope.written)
 		write_all();
@@ -309,7 +312,7 @@ check(evutil_socket_t fd, short what, void *arg)
 		add_routes();
 	}
 	trace_route();
-	scope_drops_check(scope.table, &scope.of_drops);
+	scope_drops_check(scope.table, &scope.drops_error);
 	if (proc_now() >= scope.refresh_at) {
 		scope.refresh_at = proc_now() + REFRESH_MS;
 		scope_ingress_refresh(links_netlink(), scope.bridge);
@@ -326,7 +329,10 @@ is_wanted(void)
 		ipaddr_is_set(scope.list.own[1]));
 }
 
-/* A daemon outside Kubernetes must not disturb another one on its host. */
+/*
+ * Removes table, rules, routes and filters. Outside Kubernetes it leaves the
+ * kernel alone, because they may belong to another daemon on this host.
+ */
 static void
 remove_all(void)
 {
@@ -338,8 +344,8 @@ remove_all(void)
 
 	scope.on = scope.written = false;
 	scope.tap = 0;
-	scope.of_links = scope.of_table = scope.of_rules = scope.of_trace =
-	    scope.of_drops = (struct reason){0};
+	scope.links_error = scope.table_error = scope.rules_error =
+	    scope.trace_error = scope.drops_error = (struct reason){0};
 	event_del(scope.timer);
 	if (!scope.conf.set.kubernetes)
 		return;
@@ -399,31 +405,31 @@ scope_configure(const struct imsg_conf *conf)
 bool
 scope_take_nodes(const struct policy_nodes *part)
 {
-	struct scope_list *coming = &scope.coming, old = scope.list;
+	struct scope_list *incoming = &scope.incoming, old = scope.list;
 	struct policy_node *node;
 
 	if (part->first) {
-		free(coming->nodes);
-		*coming = (struct scope_list){0};
-		memcpy(coming->own, part->own, sizeof(part->own));
+		free(incoming->nodes);
+		*incoming = (struct scope_list){0};
+		memcpy(incoming->own, part->own, sizeof(part->own));
 	}
-	if (memcmp(coming->own, part->own, sizeof(part->own)) != 0)
+	if (memcmp(incoming->own, part->own, sizeof(part->own)) != 0)
 		return false;
 	for (size_t i = 0; i < part->n; i++) {
-		if ((coming->n > 0 &&
-			ipaddr_compare(coming->nodes[coming->n - 1].addr,
+		if ((incoming->n > 0 &&
+			ipaddr_compare(incoming->nodes[incoming->n - 1].addr,
 			    part->nodes[i].addr) >= 0) ||
-		    (node = ARRAY_APPEND(coming->nodes, coming->n,
+		    (node = ARRAY_APPEND(incoming->nodes, incoming->n,
 			 POLICY_TOTAL_NODES_MAX)) == NULL)
 			return false;
 		*node = part->nodes[i];
 	}
 	if (!part->last)
 		return true;
-	scope.list = *coming;
-	*coming = (struct scope_list){0};
+	scope.list = *incoming;
+	*incoming = (struct scope_list){0};
 	scope.listed = true;
-	reason_set(&scope.of_route, CAUSE_NONE);
+	reason_set(&scope.route_error, CAUSE_NONE);
 	if (scope.written && memcmp(old.own, part->own, sizeof(old.own)) == 0)
 		write_changes(&old);
 	else

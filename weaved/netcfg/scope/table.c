@@ -53,17 +53,21 @@
 #define MARK NUMBER(SCOPE_MARK)
 #define LABEL "0x10" /* domain_rules.c has the next two bits */
 #define LABELLED "ct label & " LABEL " != 0"
-/* Version 0.6 has only this, and connections outlive updates and rollbacks. */
+/*
+ * Version 0.6 uses a conntrack mark instead of the label. It counts too,
+ * because connections outlive updates and rollbacks.
+ */
 #define CT_MARKED "ct mark & " MARK " != 0"
 #define FROM_HOST "iif 0"
 #define WITH_PORTS "meta l4proto { tcp, udp }"
+/* The byte at bit 104 has TCP's flags: 0x02 is SYN, 0x10 is ACK. */
 #define TCP_SYN "meta l4proto tcp @th,104,8 & 0x02 != 0"
 /* any segment but the one that opens a connection */
 #define TCP_LATER "meta l4proto tcp @th,104,8 & 0x12 != 0x02"
 #define UNKNOWN "ct state invalid,untracked"
 
 #define PROTO_VRRP 112
-#define TEST_PORT 6785
+#define TEST_PORT 6785 /* the port of "kubectl weave test" */
 #define FIRST_SOURCE_PORT 1024
 
 /* UDP has no start that conntrack could miss, so we remember its flows. */
@@ -112,7 +116,10 @@ static void write_leave(struct nft_batch *, const struct side *);
 static void write_forward(
     struct nft_batch *, const struct settings *, const struct side *, size_t);
 
-/* "own" is an index of the field with that name in struct policy_nodes. */
+/*
+ * Names a set or chain for one of our addresses. "own" is that address's index
+ * in struct policy_nodes.
+ */
 static const char *
 name_of(const char *stem, size_t own, char name[NAME_MAX_LEN])
 {
@@ -290,7 +297,10 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	nft_add_rule(batch, chain, "meta mark set meta mark & %#x",
 	    ~(unsigned)SCOPE_MARK);
 
-	/* These are below the overlay. VRRP may be inside AH. */
+	/*
+	 * Exempt the mesh's own packets, ESP, VRRP (also inside AH) and
+	 * neighbour discovery.
+	 */
 	nft_add_rule(batch, chain, FROM_HOST " udp dport %u return", set->port);
 	nft_add_rule(batch, chain,
 	    FROM_HOST " meta l4proto udp th sport %u return", set->port);
@@ -325,7 +335,10 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	nft_add_rule(batch, chain, "%s daddr @%s goto cover", ip, side->hosts);
 	nft_add_rule(batch, chain, CT_MARKED " goto cover");
 
-	/* A pod has its node's address here, so these may be replies to one. */
+	/*
+	 * Masquerading gives a pod its node's address, so what follows may be
+	 * replies to a pod.
+	 */
 	nft_add_rule(batch, chain, "%s saddr != %s return", ip, side->own);
 	nft_add_rule(batch, chain, UNKNOWN " goto cover");
 	nft_add_rule(batch, chain, "ct state new " TCP_LATER " goto cover");
@@ -424,30 +437,30 @@ write_leave(struct nft_batch *batch, const struct side *side)
 
 /*
  * A NodePort may send a packet from a node of one side on to a node of another.
- * So each step is done for all sides before the next one.
+ * So each step is done for all sides (struct side) before the next one.
  */
 static void
 write_forward(struct nft_batch *batch, const struct settings *set,
     const struct side *sides, size_t n)
 {
 	/* Undo what other programs have done to our bits since "arrive". */
-	for (const struct side *it = sides; it < sides + n; it++) {
+	for (const struct side *side = sides; side < sides + n; side++) {
 		nft_add_rule(batch, "forward",
-		    "%s saddr @%s iifname \"%s\" " LABELLED " jump tag", it->ip,
-		    it->nodes, set->bridge);
+		    "%s saddr @%s iifname \"%s\" " LABELLED " jump tag",
+		    side->ip, side->nodes, set->bridge);
 		nft_add_rule(batch, "forward",
 		    "%s saddr @%s iifname != \"%s\" "
 		    "meta mark set meta mark & %#x",
-		    it->ip, it->nodes, set->bridge, ~(unsigned)SCOPE_MARK);
+		    side->ip, side->nodes, set->bridge, ~(unsigned)SCOPE_MARK);
 	}
-	for (const struct side *it = sides; it < sides + n; it++)
-		nft_add_rule(batch, "forward", "%s daddr @%s jump %s", it->ip,
-		    it->nodes, it->select);
-	for (const struct side *it = sides; it < sides + n; it++)
+	for (const struct side *side = sides; side < sides + n; side++)
+		nft_add_rule(batch, "forward", "%s daddr @%s jump %s", side->ip,
+		    side->nodes, side->select);
+	for (const struct side *side = sides; side < sides + n; side++)
 		nft_add_rule(batch, "forward",
 		    "%s saddr @%s iifname \"%s\" " LABELLED " meta mark & " MARK
 		    " == 0 meta mark set meta mark | %#x",
-		    it->ip, it->nodes, set->bridge,
+		    side->ip, side->nodes, set->bridge,
 		    SCOPE_MARK | SCOPE_MARK_ONWARD);
 }
 
