@@ -17,7 +17,7 @@
 #include "weaved/privsep/sandbox.h"
 
 #define REPLACE (LANDLOCK_WRITE | LANDLOCK_MAKE_FILE | LANDLOCK_REMOVE_FILE)
-#define SETTINGS "/proc/sys/net"
+#define SYSCTL_DIR "/proc/sys/net"
 #define NAMESPACES                                                   \
 	(CLONE_NEWUSER | CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWPID | \
 	    CLONE_NEWIPC | CLONE_NEWUTS | CLONE_NEWCGROUP)
@@ -92,8 +92,8 @@ limit_files(const struct conf *conf, const char *const *passwords)
 	 * A rule belongs to an inode, and /proc makes a new one for a directory
 	 * that has left the kernel's cache. So keep the directory open.
 	 */
-	if (open(SETTINGS, O_PATH | O_CLOEXEC) != -1)
-		landlock_allow(rules, SETTINGS, LANDLOCK_WRITE);
+	if (open(SYSCTL_DIR, O_PATH | O_CLOEXEC) != -1)
+		landlock_allow(rules, SYSCTL_DIR, LANDLOCK_WRITE);
 	landlock_allow(rules, "/proc/self/exe", LANDLOCK_EXECUTE);
 	/*
 	 * The kernel executes the loader, too. Allow its directory, because an

@@ -32,17 +32,21 @@ parent_copy_target(const struct imsg *imsg, char *text, char *error)
 	return conf_check_peer(text, error);
 }
 
+/*
+ * Saves the targets that the operator has added, as they will be once "changed"
+ * is added or, if "added" is false, removed. Returns false with errno.
+ */
 bool
-parent_save_targets(const struct target *same, bool with)
+parent_save_targets(const struct target *changed, bool added)
 {
 	const char *texts[CONF_PEERS_MAX];
 	struct target *target;
 	size_t n = 0;
 
-	if (with == same->added)
+	if (added == changed->added)
 		return true;
 	TAILQ_FOREACH(target, &parent.targets, entry)
-		if ((target == same ? with : target->added) &&
+		if ((target == changed ? added : target->added) &&
 		    n < CONF_PEERS_MAX)
 			texts[n++] = target->text;
 	return state_save_targets(parent.state, texts, n) == 0;

@@ -44,14 +44,14 @@
  * Upper limit of TCP's retransmission timeout, ms. Without a limit it doubles
  * with each attempt, and a connection recovers late after an outage.
  */
-#define TCP_RETRY 2000
+#define TCP_RTO_LIMIT 2000
 #ifndef TCP_RTO_MAX_MS
 #define TCP_RTO_MAX_MS 44 /* since Linux 6.15 */
 #endif
 /*
  * TCP_USER_TIMEOUT, ms. Without it, the kernel would give up after a fixed
- * number of retransmissions, which TCP_RETRY makes too soon. The value is large
- * enough that the engine closes a silent connection first.
+ * number of retransmissions, which TCP_RTO_LIMIT makes too soon. The value is
+ * large enough that the engine closes a silent connection first.
  */
 #define TCP_GIVE_UP 120000
 /* size of a UDP socket's buffer for each direction, bytes */
@@ -85,7 +85,7 @@ void
 descriptors_setup_stream(int fd)
 {
 	int on = 1, segment = TCP_SEGMENT;
-	int retry = TCP_RETRY, give_up = TCP_GIVE_UP;
+	int retry = TCP_RTO_LIMIT, give_up = TCP_GIVE_UP;
 
 	/* Send small gossip messages at once. */
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
@@ -269,7 +269,7 @@ descriptors_steer(int fd, uint16_t port, uint32_t lanes)
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip),
 	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x60, 3, 0),
-	    /* X = length of the IP header, A = last byte of the source */
+	    /* IPv4, then IPv6: X = header length, A = last byte of source */
 	    BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ip),
 	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + 15),
 	    BPF_STMT(BPF_JMP | BPF_JA, 2),
@@ -338,16 +338,17 @@ descriptors_await_udp(struct endpoint at, char *error)
  * all sockets of the mesh's port enable IP_RECVERR.
  */
 static int
-descriptors_make_udp(struct endpoint at, int discover, bool own, char *error)
+descriptors_make_udp(
+    struct endpoint at, int discover, bool send_only, char *error)
 {
 	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
 	struct sock_fprog drop_all = {1, &drop};
-	int buffer = UDP_BUFFER, fd, on = 1, errors = !own;
+	int buffer = UDP_BUFFER, fd, on = 1, errors = !send_only;
 
 	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
-	if ((own &&
+	if ((send_only &&
 		setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &drop_all,
 		    sizeof(drop_all)) == -1) ||
 	    setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover,
@@ -456,9 +457,10 @@ descriptors_open_lanes(
 }
 
 /*
- * Sets UDP_GRO on LANE_NODF, too, although it receives no packets. Before the
- * kernel coalesces packets, it checks the option on one socket of the reuseport
- * group, which may be that one.
+ * Enables the UDP offloads that are configured and supported. Sets UDP_GRO on
+ * LANE_NODF, too, although it receives no packets: before the kernel coalesces
+ * packets, it checks the option on one socket of the reuseport group, which may
+ * be that one.
  */
 static void
 descriptors_offload_udp(struct descriptors *fds, const struct conf *conf)

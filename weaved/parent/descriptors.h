@@ -63,8 +63,8 @@ int descriptors_renew_tap(struct descriptors *fds, const struct conf *conf,
 int descriptors_open_health(const char *bridge);
 void descriptors_close_health(void);
 /*
- * Returns a listening UNIX socket, or -1 with an error that names "key". gid:
- * group that may connect. Replaces an old socket on which no process listens.
+ * Returns a listening UNIX socket, or -1 with an error that names "key". The
+ * group "gid" may connect. Replaces an old socket on which no process listens.
  */
 int descriptors_open_unix(const char *path, uint32_t gid, const char *key,
     char error[CONF_ERROR_MAX]);

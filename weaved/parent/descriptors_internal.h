@@ -4,7 +4,7 @@
 
 #include "weaved/parent/descriptors.h"
 
-#define BUSY_TRIES 200
+#define BUSY_TRIES 200 /* attempts to get a busy socket or device */
 #define LISTEN_BACKLOG 128
 
 /* Writes "WHAT NAME: " and the text of errno to "error". Returns -1. */

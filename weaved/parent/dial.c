@@ -81,7 +81,7 @@ dial_connect(const struct connector *connector, const struct imsg_dial *request)
 	union sockaddr_ip from, name;
 	socklen_t from_len = sockaddr_put((struct endpoint){source, 0}, &from);
 	socklen_t len = sockaddr_put(request->to, &name);
-	int fd, stable = IPV6_PREFER_SRC_PUBLIC;
+	int fd, prefer_public = IPV6_PREFER_SRC_PUBLIC;
 
 	if (ipaddr_is_ipv4(connector->source) !=
 		ipaddr_is_ipv4(request->to.addr) &&
@@ -99,8 +99,8 @@ dial_connect(const struct connector *connector, const struct imsg_dial *request)
 	 * ones.
 	 */
 	if (name.sa.sa_family == AF_INET6)
-		setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &stable,
-		    sizeof(stable));
+		setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES,
+		    &prefer_public, sizeof(prefer_public));
 	if ((ipaddr_is_set(source) && bind(fd, &from.sa, from_len) == -1) ||
 	    (connect(fd, &name.sa, len) == -1 && errno != EINPROGRESS)) {
 		int saved_errno = errno;

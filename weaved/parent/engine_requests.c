@@ -105,6 +105,7 @@ parent_handle_resolved(void *arg, struct imsg *imsg)
 	    sizeof(*message));
 }
 
+/* Keeps the list of neighbours' addresses, which a new engine dials first. */
 void
 parent_handle_neighbour(void *arg, struct imsg *imsg)
 {

@@ -28,8 +28,8 @@ static struct {
 	 */
 	bool lost;
 	/* address from IPAM for this host; own.addr is 0 if there is none */
-	struct ctl_expose own;
-	bool hidden; /* the operator has removed the address in "own" */
+	struct ctl_expose assigned;
+	bool hidden; /* the operator has removed the address in "assigned" */
 	bool old_unused; /* no pod needs an address of the old range */
 } host;
 
@@ -37,7 +37,7 @@ static bool save(void);
 static struct ctl_expose *find(uint32_t);
 static void forget(uint32_t);
 static void keep(const struct ctl_expose *);
-static void expose_own(void);
+static void expose_assigned(void);
 static void hide_old(void);
 static void hide_lost(void);
 static struct subnet subnet_of(const struct ctl_expose *);
@@ -101,6 +101,7 @@ forget(uint32_t addr)
 			host.now.exposed[i] = host.now.exposed[--host.now.n];
 }
 
+/* Adds an address to the exposed ones, or updates it. Does nothing if full. */
 static void
 keep(const struct ctl_expose *address)
 {
@@ -135,16 +136,16 @@ exposed_prepare(const struct netcfg_request *request, struct reason *why)
  * ends before it has answered, its successor is asked again.
  */
 static void
-expose_own(void)
+expose_assigned(void)
 {
-	const struct ctl_expose *present = find(host.own.addr);
+	const struct ctl_expose *present = find(host.assigned.addr);
 
-	if (host.own.addr != 0 &&
+	if (host.assigned.addr != 0 &&
 	    (present == NULL ||
 		(present->origin != CTL_ORIGIN_IPAM &&
 		    !present->no_masquerade)) &&
 	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
-		parent_request_netcfg(IMSG_EXPOSE, &host.own);
+		parent_request_netcfg(IMSG_EXPOSE, &host.assigned);
 }
 
 /*
@@ -154,10 +155,10 @@ expose_own(void)
 static void
 hide_old(void)
 {
-	const struct ctl_expose *own = find(host.own.addr);
+	const struct ctl_expose *assigned = find(host.assigned.addr);
 
-	if (!host.old_unused || own == NULL ||
-	    own->origin == CTL_ORIGIN_PREVIOUS)
+	if (!host.old_unused || assigned == NULL ||
+	    assigned->origin == CTL_ORIGIN_PREVIOUS)
 		return;
 	host.old_unused = false;
 	for (size_t i = 0; i < host.now.n; i++)
@@ -221,10 +222,10 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
 		return;
 	}
 	if (!host.hidden)
-		host.own = (struct ctl_expose){.addr = address->addr,
+		host.assigned = (struct ctl_expose){.addr = address->addr,
 		    .len = address->len,
 		    .origin = CTL_ORIGIN_IPAM};
-	expose_own();
+	expose_assigned();
 	exposed_notify_kube();
 }
 
@@ -239,13 +240,13 @@ void
 exposed_notify_kube(void)
 {
 	const struct conf *conf = parent.conf;
-	const uint32_t addr =
-	    conf->set.expose.addr != 0 ? conf->set.expose.addr : host.own.addr;
+	const uint32_t addr = conf->set.expose.addr != 0 ? conf->set.expose.addr
+							 : host.assigned.addr;
 	const struct imsg_kube_exposed message = {host.hidden ? 0 : addr};
 
 	if (conf->set.ipalloc_range.len == 0 || conf->set.expose.addr != 0
 		? parent.host_ready
-		: host.hidden || find(host.own.addr) != NULL)
+		: host.hidden || find(host.assigned.addr) != NULL)
 		spawn_send(parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1,
 		    &message, sizeof(message));
 }
@@ -288,10 +289,11 @@ exposed_configured(void)
 		host.adopt = false;
 	parent_watch_host(host.now.n > 0);
 	hide_lost();
-	expose_own();
+	expose_assigned();
 	exposed_notify_kube();
 }
 
+/* Handles netcfg's answer to a request to add or remove an address. */
 void
 exposed_answered(const struct netcfg_request *request, struct reason *why)
 {
@@ -303,8 +305,8 @@ exposed_answered(const struct netcfg_request *request, struct reason *why)
 		keep(&request->address);
 	else if (done) {
 		forget(addr);
-		if (addr == 0 || addr == host.own.addr) {
-			host.own.addr = 0;
+		if (addr == 0 || addr == host.assigned.addr) {
+			host.assigned.addr = 0;
 			host.hidden = request->id != 0;
 		}
 	}
@@ -331,9 +333,10 @@ exposed_answered(const struct netcfg_request *request, struct reason *why)
 static struct subnet
 subnet_of(const struct ctl_expose *address)
 {
-	const uint32_t hosts = (uint32_t)(UINT64_C(0xffffffff) >> address->len);
+	const uint32_t host_mask =
+	    (uint32_t)(UINT64_C(0xffffffff) >> address->len);
 
-	return (struct subnet){address->addr & ~hosts, address->len};
+	return (struct subnet){address->addr & ~host_mask, address->len};
 }
 
 bool

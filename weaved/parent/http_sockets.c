@@ -13,6 +13,7 @@ struct http_socket {
 	int fd;
 };
 
+/* The sockets in use, and those prepared for a new configuration. */
 static struct {
 	struct http_socket now[HTTP_ENDPOINTS];
 	struct http_socket next[HTTP_ENDPOINTS];

@@ -20,12 +20,12 @@ static struct {
 	 * netcfg has already made one list of the addresses in use. It has
 	 * logged any problems with that list, and must not log them again.
 	 */
-	bool again;
+	bool quiet;
 	/*
 	 * number of requests that netcfg has not answered; only the last answer
 	 * is used
 	 */
-	unsigned asked;
+	unsigned pending;
 	/* the engine's ids of the current and the next request, or 0 */
 	uint32_t number, next;
 	struct imsg_in_use *list;
@@ -49,11 +49,11 @@ ask(void)
 {
 	struct spawn *netcfg = parent.procs[PROC_NETCFG];
 	const struct imsg_scan scan = {parent.conf->set.ipalloc_range.addr,
-	    parent.conf->set.ipalloc_range.len, request.again};
+	    parent.conf->set.ipalloc_range.len, request.quiet};
 
 	if (spawn_pipe(netcfg) == NULL)
 		return;
-	request.asked++;
+	request.pending++;
 	request.number = request.next;
 	request.next = 0;
 	spawn_send(netcfg, IMSG_NETCFG_SCAN, 0, -1, &scan, sizeof(scan));
@@ -77,10 +77,11 @@ parent_handle_ipam_scan(void *arg, struct imsg *imsg)
 {
 	if (imsg->hdr.id != 0)
 		request.next = imsg->hdr.id;
-	if (request.asked == 0)
+	if (request.pending == 0)
 		ask();
 }
 
+/* Passes an empty message of netcfg on to the engine. */
 void
 parent_handle_for_engine(void *arg, struct imsg *imsg)
 {
@@ -92,16 +93,16 @@ parent_handle_for_engine(void *arg, struct imsg *imsg)
 void
 in_use_netcfg_gone(void)
 {
-	request.asked = 0;
+	request.pending = 0;
 	clear();
 }
 
 void
 in_use_netcfg_ready(void)
 {
-	if (request.wanted && request.asked == 0)
+	if (request.wanted && request.pending == 0)
 		in_use_query();
-	else if (request.next != 0 && request.asked == 0)
+	else if (request.next != 0 && request.pending == 0)
 		ask();
 }
 
@@ -121,7 +122,7 @@ parent_handle_in_use(void *arg, struct imsg *imsg)
 {
 	const struct imsg_in_use *address = imsg->data;
 
-	if (request.asked == 0 || request.n == IN_USE_MAX ||
+	if (request.pending == 0 || request.n == IN_USE_MAX ||
 	    address->len > 32 ||
 	    memchr(address->id, '\0', sizeof(address->id)) == NULL)
 		spawn_protocol_error(arg);
@@ -135,22 +136,22 @@ parent_handle_netcfg_scanned(void *arg, struct imsg *imsg)
 	struct spawn *engine = parent.procs[PROC_ENGINE];
 	const struct imsg_scanned *message = imsg->data;
 
-	if (request.asked == 0) {
+	if (request.pending == 0) {
 		spawn_protocol_error(arg);
 		return;
 	}
-	request.again = true;
-	if (--request.asked == 0 && request.wanted) {
+	request.quiet = true;
+	if (--request.pending == 0 && request.wanted) {
 		request.wanted = false;
 		parent_start_engine();
-	} else if (request.asked == 0 && message->complete &&
+	} else if (request.pending == 0 && message->complete &&
 	    parent.engine_started) {
 		in_use_send(engine);
 		spawn_send(
 		    engine, IMSG_IN_USE_END, request.number, -1, NULL, 0);
 	}
 	clear();
-	if (request.asked == 0 && request.next != 0)
+	if (request.pending == 0 && request.next != 0)
 		ask();
 }
 

@@ -11,10 +11,13 @@
 #include "weaved/parent/logging.h"
 #include "weaved/parent/state/writer.h"
 
-/* How long the caller waits for its line, ms. A crash then cannot lose it. */
+/*
+ * How long the caller waits until its line is written, so that a crash cannot
+ * lose it, ms.
+ */
 #define WAIT_MS 100
-#define EXIT_MS 1000 /* the same for the last lines */
-#define STALLED_MS 5000
+#define EXIT_MS 1000 /* how long exit waits for the last lines, ms */
+#define STALLED_MS 5000 /* a write that takes this long counts as a stall */
 #define QUEUE_MAX 256 /* lines that wait for a stalled reader */
 
 /* Where lines go. */
@@ -73,7 +76,10 @@ free_line(struct writer_job *job)
 	free(job);
 }
 
-/* The supervisor, and a daemon that is starting, have no thread. */
+/*
+ * Returns true if a line can be logged without blocking. The supervisor, and a
+ * daemon that is starting, have no writer thread, so they poll standard error.
+ */
 static bool
 has_room(void)
 {

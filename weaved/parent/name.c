@@ -57,6 +57,7 @@ is_copied(void)
 	    memcmp(here, there, sizeof(here)) != 0;
 }
 
+/* Returns a random MAC address that is unicast and locally administered. */
 static uint64_t
 make_name(void)
 {
@@ -83,26 +84,26 @@ parent_warn_quarantine(void)
 bool
 parent_choose_name(char error[CONF_ERROR_MAX])
 {
-	uint64_t kept = state_load_name(parent.state), bridge;
+	uint64_t saved = state_load_name(parent.state), bridge;
 	uint8_t machine[STATE_MACHINE_LEN];
 	char text[PEERNAME_STRLEN];
 	bool copied;
 
 	parent.name = parent.conf->set.name;
-	copied = parent.name == PEERNAME_UNKNOWN && kept != PEERNAME_UNKNOWN &&
+	copied = parent.name == PEERNAME_UNKNOWN && saved != PEERNAME_UNKNOWN &&
 	    is_copied();
 	if (parent.name == PEERNAME_UNKNOWN && !copied)
-		parent.name = kept;
+		parent.name = saved;
 	if (parent.name == PEERNAME_UNKNOWN) {
 		bridge = descriptors_bridge_name(parent.conf->set.bridge);
 		parent.name =
-		    copied && bridge == kept ? PEERNAME_UNKNOWN : bridge;
+		    copied && bridge == saved ? PEERNAME_UNKNOWN : bridge;
 	}
 	if (parent.name == PEERNAME_UNKNOWN)
 		parent.name = make_name();
 	if (copied)
 		log_warn("%s has changed, so this machine is a copy of %s",
-		    PRODUCT_UUID, peername_format(kept, text));
+		    PRODUCT_UUID, peername_format(saved, text));
 	if (copied && state_quarantine(parent.state) == -1) {
 		snprintf(error, CONF_ERROR_MAX,
 		    "state-directory %s: cannot set another machine's files aside: %s",
@@ -110,7 +111,7 @@ parent_choose_name(char error[CONF_ERROR_MAX])
 		return false;
 	}
 	parent_warn_quarantine();
-	if (parent.name != kept &&
+	if (parent.name != saved &&
 	    state_save_name(parent.state, parent.name) == -1)
 		log_warn_errno("cannot save the peer name");
 	else if (read_machine(machine) &&

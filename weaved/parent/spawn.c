@@ -50,8 +50,11 @@ struct spawn {
 	/* the child has been ready at least once since the parent started */
 	bool was_ready;
 	bool failed_at_start; /* the child exited before it was ever ready */
-	bool stopped;
-	/* the child was told to end, even if its successor is wanted by now */
+	bool stopped; /* do not restart the child */
+	/*
+	 * spawn_stop() ended this instance, even if a successor is wanted by
+	 * now
+	 */
 	bool dismissed;
 	/* the child was killed because it sent an invalid message */
 	bool protocol_error;
@@ -362,6 +365,7 @@ spawn_ping(evutil_socket_t fd, short what, void *arg)
 
 	if (spawn->ticks++ == 0)
 		spawn_send(spawn, IMSG_PING, 0, -1, NULL, 0);
+	/* The resolver gets more time, unless a signal has stopped it. */
 	if (spawn->proc == PROC_RESOLVER &&
 	    waitid(P_PID, (id_t)spawn->pid, &stopped,
 		WSTOPPED | WNOHANG | WNOWAIT) == 0 &&
@@ -405,12 +409,14 @@ spawn_fault(const struct spawn *spawn)
 static bool
 spawn_may_log(struct spawn *spawn)
 {
-	uint64_t second = proc_now() / 1000, back = second - spawn->log_second;
+	uint64_t second = proc_now() / 1000,
+		 refill = second - spawn->log_second;
 
-	back *= log_get_level() == LOGLEVEL_DEBUG ? SPAWN_LOG_RATE_DEBUG
-						  : SPAWN_LOG_RATE;
+	refill *= log_get_level() == LOGLEVEL_DEBUG ? SPAWN_LOG_RATE_DEBUG
+						    : SPAWN_LOG_RATE;
 	spawn->log_second = second;
-	spawn->log_lines -= back < spawn->log_lines ? back : spawn->log_lines;
+	spawn->log_lines -=
+	    refill < spawn->log_lines ? refill : spawn->log_lines;
 	if (spawn->log_lines == SPAWN_LOG_LINES) {
 		spawn->log_lost++;
 		return false;

@@ -31,11 +31,11 @@
 
 static struct {
 	/*
-	 * the warning HOST_DROP from netcfg; shown only if firewall rules apply
-	 * to pods' traffic
+	 * netcfg's warning that the host's firewall drops forwarded packets;
+	 * shown only if firewall rules apply to pods' traffic
 	 */
 	struct reason drop;
-	bool exposed;
+	bool exposed; /* the host has an address on the bridge */
 	/*
 	 * whether packets between pods bypass the firewall rules, as last sent
 	 * to the netcfg process
@@ -50,6 +50,9 @@ static void detect_bypass(void);
 static void detect_legacy(void);
 static void poll_cb(evutil_socket_t, short, void *);
 
+/*
+ * Returns true unless the setting is 0. Returns "missing" if it cannot be read.
+ */
 static bool
 is_on(const char *path, bool missing)
 {
@@ -122,20 +125,20 @@ detect_legacy(void)
 {
 	struct spawn *netcfg = parent.procs[PROC_NETCFG];
 	char names[256] = "";
-	static bool warned;
+	static bool found;
 	int fd;
 
-	if (warned || spawn_pipe(netcfg) == NULL ||
+	if (found || spawn_pipe(netcfg) == NULL ||
 	    (fd = open(LEGACY_TABLES, O_RDONLY | O_CLOEXEC)) == -1)
 		return;
-	warned = read(fd, names, sizeof(names) - 1) > 0 &&
+	found = read(fd, names, sizeof(names) - 1) > 0 &&
 	    strstr(names, "filter\n") != NULL;
 	close(fd);
-	if (warned &&
-	    (fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) != -1)
+	if (found && (fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) != -1)
 		spawn_send(netcfg, IMSG_NETCFG_LEGACY, 0, fd, NULL, 0);
 }
 
+/* Reads the settings again, and updates the warnings about them. */
 static void
 poll_cb(evutil_socket_t fd, short what, void *arg)
 {

@@ -7,7 +7,7 @@
 
 #include "weaved/parent/workers.h"
 
-#define AUTO_MAX 4
+#define AUTO_MAX 4 /* most lanes that "workers auto" chooses */
 #define CGROUPS "/sys/fs/cgroup"
 
 static unsigned long read_number(const char *, const char *, const char *, int);

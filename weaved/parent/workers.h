@@ -1,10 +1,15 @@
-/* How many lanes the engine gets: the setting "workers" of weaved.conf(5). */
+/*
+ * Decides how many lanes (data path threads) the engine gets, from the setting
+ * "workers" of weaved.conf(5).
+ */
 #ifndef PARENT_WORKERS_H
 #define PARENT_WORKERS_H
 
 #include "weaved/parent/conf/conf.h"
 
-/* Both functions read /proc and /sys, which the confined parent cannot. */
+/*
+ * Call both functions before the parent is confined: they read /proc and /sys.
+ */
 
 /* Returns 1 to CTL_LANES_MAX. */
 unsigned workers_count(const struct conf *conf);

@@ -246,7 +246,7 @@ arguments_flag(struct arguments *args, const char *name, const char *value)
 {
 	size_t len = value == NULL ? strlen(name) : (size_t)(value - name - 1);
 	const struct setting *flag = flag_find(name, len);
-	char cause[CONF_CAUSE_MAX], idle[96];
+	char cause[CONF_CAUSE_MAX], ignored[96];
 
 	if (len == 8 && strncmp(name, "password", len) == 0)
 		return conf_cause(args->cause,
@@ -262,8 +262,9 @@ arguments_flag(struct arguments *args, const char *name, const char *value)
 		return conf_cause(
 		    args->cause, "--%s: a value is missing", flag->name);
 	if (args->on_ignored != NULL && setting_key(flag) == NULL) {
-		snprintf(idle, sizeof(idle), "EXTRA_ARGS --%s", flag->name);
-		args->on_ignored(idle);
+		snprintf(
+		    ignored, sizeof(ignored), "EXTRA_ARGS --%s", flag->name);
+		args->on_ignored(ignored);
 	}
 	if (setting_apply(flag, args->conf, value, ",", cause))
 		return true;

@@ -47,7 +47,8 @@ struct conf_word {
 struct conf_key {
 	const char *name;
 	const struct conf_type *type;
-	size_t count; /* subnet lists: offset of their count field */
+	/* for a list of subnets: offset of the field with its length */
+	size_t count;
 	size_t offset; /* offset of the key's field in struct conf */
 	size_t size; /* size of the key's field in struct conf, bytes */
 	uint32_t min; /* smallest number, or least length of a text in bytes */
@@ -187,6 +188,7 @@ bool conf_text_check_mesh(const char *text, char cause[CONF_CAUSE_MAX]);
  * appended, also for the TAP device.
  */
 bool conf_text_check_bridge(const char *text, char cause[CONF_CAUSE_MAX]);
+/* Writes the reason why a value is refused to "cause". Returns false. */
 bool conf_cause(char cause[CONF_CAUSE_MAX], const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -18,9 +18,9 @@
  * In an IPv6-only network, IPAM internally allocates from this IPv4 range, or
  * from its first part.
  */
-#define NUMBERS_ADDR 0x0a200000
-#define NUMBERS_LEN 12
-#define COUNT_MAX 1024
+#define INTERNAL_ADDR 0x0a200000
+#define INTERNAL_LEN 12
+#define COUNT_MAX 1024 /* largest N in "consensus=N" */
 
 static bool expose_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
@@ -109,6 +109,7 @@ subnet_read(const struct conf_key *key, struct conf *conf, const char *text,
 		return conf_cause(cause,
 		    "%s: the prefix length must be from %d to %d", text,
 		    RANGE_MIN, RANGE_MAX);
+	/* Refuse 224.0.0.0/3, 0.0.0.0/8 and 127.0.0.0/8. */
 	if (subnet.addr >> 28 >= 14 ||
 	    (text[0] != '\0' &&
 		(subnet.addr >> 24 == 0 || subnet.addr >> 24 == 127)))
@@ -130,32 +131,36 @@ subnet_print(
 }
 
 /*
- * Parses the IPv6 prefix into *twins, which already has the IPv4 range if there
- * is one.
+ * Parses the IPv6 prefix into *ip6map, which already has the IPv4 range if
+ * there is one.
  */
 static bool
 prefix_read(struct ip6map *ip6map, const char *text, char cause[CONF_CAUSE_MAX])
 {
 	const struct ipnet *prefix = &ip6map->prefix;
-	int most = IP6MAP_PREFIX_BITS +
+	int max_len = IP6MAP_PREFIX_BITS +
 	    (ip6map->range_len == 0 ? RANGE_MAX : ip6map->range_len);
 
 	if (!conf_net_parse(text, &ip6map->prefix, cause))
 		return false;
+	/*
+	 * Refuse ::/8, and fe00::/7 with the link-local and multicast
+	 * addresses.
+	 */
 	if (prefix->bytes[0] == 0 || prefix->bytes[0] >= 0xfe)
 		return conf_cause(
 		    cause, "%s is reserved; hosts cannot use it", text);
-	if (prefix->len > most)
+	if (prefix->len > max_len)
 		return conf_cause(cause,
 		    "%s is too small: the prefix length must be at most %d",
-		    text, most);
+		    text, max_len);
 	if (ip6map->range_len != 0)
 		return true;
 	ip6map->only = 1;
-	ip6map->range_addr = NUMBERS_ADDR;
-	ip6map->range_len = prefix->len > IP6MAP_PREFIX_BITS + NUMBERS_LEN
+	ip6map->range_addr = INTERNAL_ADDR;
+	ip6map->range_len = prefix->len > IP6MAP_PREFIX_BITS + INTERNAL_LEN
 	    ? (uint8_t)(prefix->len - IP6MAP_PREFIX_BITS)
-	    : NUMBERS_LEN;
+	    : INTERNAL_LEN;
 	return true;
 }
 

@@ -355,11 +355,11 @@ static bool
 endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	struct endpoint *endpoint = field(key, conf), got = {0};
+	struct endpoint *endpoint = field(key, conf), parsed = {0};
 	char full[ENDPOINT_STRLEN];
 
 	if (text[0] == '\0') {
-		*endpoint = got;
+		*endpoint = parsed;
 		return true;
 	}
 	if (text[0] == '/')
@@ -367,18 +367,18 @@ endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
 		    cause, "UNIX sockets are not supported; use ADDRESS:PORT");
 	snprintf(full, sizeof(full), "%s%s",
 	    text[0] == ':' && text[1] != ':' ? "0.0.0.0" : "", text);
-	if (strlen(text) < sizeof(full) && endpoint_parse(full, &got) &&
-	    (ipaddr_parse(text, &got.addr) || text[strlen(text) - 1] == ']'))
-		got.port = key->port;
-	if (got.port == 0)
+	if (strlen(text) < sizeof(full) && endpoint_parse(full, &parsed) &&
+	    (ipaddr_parse(text, &parsed.addr) || text[strlen(text) - 1] == ']'))
+		parsed.port = key->port;
+	if (parsed.port == 0)
 		return conf_cause(cause,
 		    "\"%.64s\" is not an IP address and port (example: "
 		    "127.0.0.1:%u)",
 		    text, key->port);
-	if (!is_bindable(got.addr))
+	if (!is_bindable(parsed.addr))
 		return conf_cause(
 		    cause, "%s cannot be an address of this host", text);
-	*endpoint = got;
+	*endpoint = parsed;
 	return true;
 }
 

@@ -61,7 +61,8 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	    .len = len,
 	    .error = error};
 	const char *nul = len == 0 ? NULL : memchr(data, '\0', len);
-	size_t mark = len >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+	size_t bom_len =
+	    len >= 3 && memcmp(data, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 	int status;
 
 	if (is_utf16(data, len))
@@ -84,7 +85,7 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	 * the first line.
 	 */
 	yaml_parser_set_input_string(
-	    &r.parser, (const unsigned char *)data + mark, len - mark);
+	    &r.parser, (const unsigned char *)data + bom_len, len - bom_len);
 	status = stream_read(&r);
 	yaml_event_delete(&r.event);
 	yaml_parser_delete(&r.parser);

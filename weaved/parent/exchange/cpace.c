@@ -4,6 +4,7 @@
 
 #include "weaved/parent/exchange/cpace.h"
 
+/* The draft's domain separation identifiers. */
 #define DSI "CPaceRistretto255"
 #define DSI_ISK "CPaceRistretto255_ISK"
 /*
@@ -66,6 +67,7 @@ hash_padding(struct crypto_hash_sha512_state *state, size_t prs_len)
 {
 	static const uint8_t zeros[HASH_BLOCK];
 	uint8_t length[LENGTH_MAX];
+	/* The two single bytes are the lengths of DSI and of zpad. */
 	size_t used =
 	    1 + 1 + strlen(DSI) + put_length(length, prs_len) + prs_len;
 

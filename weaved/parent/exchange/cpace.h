@@ -27,6 +27,10 @@ struct cpace_transcript {
 	struct cpace_bytes data_b;
 };
 
+/*
+ * Derives the generator from the password-related string (PRS), the channel
+ * identifier and the session identifier.
+ */
 void cpace_generator(uint8_t generator[CPACE_LEN], struct cpace_bytes prs,
     struct cpace_bytes channel, struct cpace_bytes sid);
 /*

@@ -43,7 +43,7 @@ struct esp_peers {
 };
 
 static struct esp_peer *find(struct esp_peers *, uint32_t);
-static struct imsg_esp_peer ends(
+static struct imsg_esp_peer imsg_peer_of(
     const struct esp_peers *, const struct esp_peer *);
 static void install(
     struct esp_peers *, struct esp_peer *, bool, const struct esp_message *);
@@ -78,7 +78,7 @@ find(struct esp_peers *peers, uint32_t conn)
 }
 
 static struct imsg_esp_peer
-ends(const struct esp_peers *peers, const struct esp_peer *peer)
+imsg_peer_of(const struct esp_peers *peers, const struct esp_peer *peer)
 {
 	return (struct imsg_esp_peer){.local = peer->local,
 	    .remote = peer->remote,
@@ -96,7 +96,7 @@ install(struct esp_peers *peers, struct esp_peer *peer, bool inbound,
 {
 	const struct session *session =
 	    sessions_find(peers->sessions, peer->session);
-	struct imsg_esp_key key = {.peer = ends(peers, peer),
+	struct imsg_esp_key key = {.peer = imsg_peer_of(peers, peer),
 	    .inbound = inbound,
 	    .spi = message->spi,
 	    .old_spi = inbound ? peer->in[1] : peer->out,
@@ -176,7 +176,7 @@ static void
 begin(struct esp_peers *peers, struct esp_peer *peer)
 {
 	const struct imsg_esp_conn ready = {.conn = peer->conn};
-	const struct imsg_esp_peer clear = ends(peers, peer);
+	const struct imsg_esp_peer clear = imsg_peer_of(peers, peer);
 
 	if (peer->trusted) {
 		peers->ops->netcfg(IMSG_ESP_CLEAR, &clear, sizeof(clear));
@@ -296,7 +296,8 @@ is_shared(const struct esp_peers *peers, const struct esp_peer *peer)
 static void
 end(struct esp_peers *peers, struct esp_peer *peer)
 {
-	const struct imsg_esp_remove remove = {.peer = ends(peers, peer),
+	const struct imsg_esp_remove remove = {
+	    .peer = imsg_peer_of(peers, peer),
 	    .shared = is_shared(peers, peer),
 	    .in = {peer->in[0], peer->in[1]},
 	    .out = peer->out};

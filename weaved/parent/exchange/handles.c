@@ -88,20 +88,20 @@ handles_unfinished(const struct handles *handles, struct ipaddr addr)
  * sources evict only unknown sources, and known ones only known ones.
  */
 static struct handle *
-handles_slot(struct handles *handles, const struct handle *run)
+handles_slot(struct handles *handles, const struct handle *wanted)
 {
-	size_t first = run->outbound ? HANDLES_INBOUND_MAX
-	    : run->unknown_src       ? 0
-				     : HANDLES_UNKNOWN_SRCS_MAX;
-	size_t end = run->outbound ? HANDLES_MAX
-	    : run->unknown_src     ? HANDLES_UNKNOWN_SRCS_MAX
-				   : HANDLES_INBOUND_MAX;
+	size_t first = wanted->outbound ? HANDLES_INBOUND_MAX
+	    : wanted->unknown_src       ? 0
+					: HANDLES_UNKNOWN_SRCS_MAX;
+	size_t end = wanted->outbound ? HANDLES_MAX
+	    : wanted->unknown_src     ? HANDLES_UNKNOWN_SRCS_MAX
+				      : HANDLES_INBOUND_MAX;
 	struct handle *victim;
 
 	for (size_t i = first; i < end; i++)
 		if (handle_at(handles, i)->id == 0)
 			return handle_at(handles, i);
-	if (run->outbound)
+	if (wanted->outbound)
 		return NULL;
 	victim = handle_at(
 	    handles, first + randombytes_uniform((uint32_t)(end - first)));
@@ -113,7 +113,7 @@ void *
 handles_start(struct handles *handles, const struct kx_remote *remote,
     bool charge, uint64_t now, enum penalty_verdict *refused)
 {
-	struct handle run = {.addr = remote->addr,
+	struct handle wanted = {.addr = remote->addr,
 	    .outbound = remote->outbound,
 	    .unknown_src = penalty_is_unknown_src(&handles->penalty,
 		remote->addr, remote->outbound, remote->known, now),
@@ -121,27 +121,28 @@ handles_start(struct handles *handles, const struct kx_remote *remote,
 	enum penalty_verdict verdict = PENALTY_NONE;
 	struct handle *slot;
 
-	run.source = run.unknown_src && !run.outbound
-	    ? ipaddr_limit_key(run.addr)
-	    : run.addr;
+	wanted.source = wanted.unknown_src && !wanted.outbound
+	    ? ipaddr_limit_key(wanted.addr)
+	    : wanted.addr;
 	handles_expire(handles, now);
 	*refused = PENALTY_ALL;
-	if (!penalty_may_start(&handles->penalty, run.unknown_src, now) ||
-	    (!run.outbound &&
-		handles_unfinished(handles, run.source) >= HANDLES_SOURCE_MAX))
+	if (!penalty_may_start(&handles->penalty, wanted.unknown_src, now) ||
+	    (!wanted.outbound &&
+		handles_unfinished(handles, wanted.source) >=
+		    HANDLES_SOURCE_MAX))
 		return NULL;
 	if (charge)
-		verdict = handles_charge(handles, &run, now);
+		verdict = handles_charge(handles, &wanted, now);
 	if (verdict != PENALTY_NONE) {
 		*refused = verdict;
 		return NULL;
 	}
-	if ((slot = handles_slot(handles, &run)) == NULL)
+	if ((slot = handles_slot(handles, &wanted)) == NULL)
 		return NULL;
 	do
-		run.id = randombytes_random();
-	while (run.id == 0 || handle_by_id(handles, run.id) != NULL);
-	*slot = run;
+		wanted.id = randombytes_random();
+	while (wanted.id == 0 || handle_by_id(handles, wanted.id) != NULL);
+	*slot = wanted;
 	return slot;
 }
 

@@ -18,8 +18,8 @@ struct kx2 {
 };
 
 static enum cause refusal_cause(enum penalty_verdict);
-static bool keys_open_frame(const struct kx2_peer *, const uint8_t *);
-static enum cause keys_try(const struct kx2 *, const struct exchange *,
+static bool opens_frame(const struct kx2_peer *, const uint8_t *);
+static enum cause try_passwords(const struct kx2 *, const struct exchange *,
     const struct kx2_peer *, uint8_t *, uint32_t *);
 
 struct kx2 *
@@ -68,7 +68,8 @@ kx2_set_passwords(
 void
 kx2_forget_failures(struct kx2 *keys)
 {
-	penalty_reset(&keys->handles.penalty, keys->handles.penalty.two);
+	penalty_reset(
+	    &keys->handles.penalty, keys->handles.penalty.two_passwords);
 }
 
 void
@@ -151,7 +152,7 @@ kx2_derive_session(const uint8_t private_key[KX2_LEN],
  * has the peer's direction and counter 0 (docs/protocol-weave.md 1.3).
  */
 static bool
-keys_open_frame(const struct kx2_peer *peer, const uint8_t *session)
+opens_frame(const struct kx2_peer *peer, const uint8_t *session)
 {
 	uint8_t nonce[crypto_secretbox_NONCEBYTES] = {0};
 	uint8_t plain[KX2_FRAME_MAX];
@@ -174,7 +175,7 @@ keys_open_frame(const struct kx2_peer *peer, const uint8_t *session)
  * with a newline, the router treats this newline as part of the password.
  */
 static enum cause
-keys_try(const struct kx2 *keys, const struct exchange *exchange,
+try_passwords(const struct kx2 *keys, const struct exchange *exchange,
     const struct kx2_peer *peer, uint8_t *session, uint32_t *serial)
 {
 	for (size_t i = 0; i < 2 * PASSWORD_SLOTS; i++) {
@@ -186,7 +187,7 @@ keys_try(const struct kx2 *keys, const struct exchange *exchange,
 		if (!kx2_derive_session(exchange->secret, peer->key, password,
 			password->newline != (i % 2 == 1), session))
 			return CAUSE_KEY;
-		if (peer->frame == NULL || keys_open_frame(peer, session))
+		if (peer->frame == NULL || opens_frame(peer, session))
 			return CAUSE_NONE;
 		sodium_memzero(session, KX2_LEN);
 	}
@@ -214,7 +215,7 @@ kx2_finish(struct kx2 *keys, uint64_t now, uint32_t id,
 		 &keys->handles, &exchange->handle, now)) != PENALTY_NONE)
 		refusal = refusal_cause(verdict);
 	else
-		refusal = keys_try(keys, exchange, peer, session, serial);
+		refusal = try_passwords(keys, exchange, peer, session, serial);
 	handles_end(
 	    &keys->handles, &exchange->handle, refusal == CAUSE_NONE, now);
 	return refusal;

@@ -1,3 +1,18 @@
+/*
+ * A handshake has three frames. The names are those of docs/protocol.md 3:
+ * "prs" is the stretched password, "sid" the session identifier, "th" the
+ * transcript hash, "isk" CPace's result, and "prk" the key from which all
+ * others are derived.
+ *
+ *   initiator                              responder
+ *   start_outbound()    ---- share ---->
+ *                       <--- answer ----   start_inbound()
+ *   finish_outbound()   - confirmation ->  finish_inbound()
+ *
+ * The answer is a count, followed by a share and a tag for each of the
+ * responder's passwords. The confirmation is the index of the matching slot,
+ * followed by the initiator's tag.
+ */
 #include <sodium.h>
 
 #include <stdio.h>
@@ -103,7 +118,8 @@ kx3_set_slots(struct kx3 *kx3, const uint8_t *primary, const uint8_t *secondary)
 void
 kx3_forget_failures(struct kx3 *kx3)
 {
-	penalty_reset(&kx3->handles.penalty, kx3->handles.penalty.two);
+	penalty_reset(
+	    &kx3->handles.penalty, kx3->handles.penalty.two_passwords);
 }
 
 void
@@ -597,7 +613,7 @@ finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
 {
 	uint8_t prk[HKDF_KEY_LEN], tag[KX3_TAG_LEN], *th = outcome->th;
 	const uint8_t *answer = finish->frame;
-	uint8_t slots = answer[0], fits = KX3_SLOTS_MAX;
+	uint8_t slots = answer[0], match = KX3_SLOTS_MAX;
 	bool ok = true;
 
 	if (finish->len < 1 || slots < 1 || slots > KX3_SLOTS_MAX ||
@@ -612,22 +628,22 @@ finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
 		    ok;
 		make_tag(tag, prk, th, false, i);
 		if (sodium_memcmp(tag, slot.tag, sizeof(tag)) == 0 &&
-		    fits == KX3_SLOTS_MAX) {
-			fits = i;
+		    match == KX3_SLOTS_MAX) {
+			match = i;
 			memcpy(outcome->prk, prk, sizeof(prk));
 		}
 	}
-	if (ok && fits < slots) {
-		outcome->slot = fits;
+	if (ok && match < slots) {
+		outcome->slot = match;
 		outcome->serial = exchange->serial[0];
-		out[0] = fits;
-		make_tag(out + 1, outcome->prk, th, true, fits);
+		out[0] = match;
+		make_tag(out + 1, outcome->prk, th, true, match);
 	}
 	sodium_memzero(prk, sizeof(prk));
 	sodium_memzero(tag, sizeof(tag));
 	if (!ok)
 		return KX3_SHARE;
-	return fits < slots ? KX3_DONE : KX3_PASSWORD;
+	return match < slots ? KX3_DONE : KX3_PASSWORD;
 }
 
 static enum kx3_result
@@ -635,14 +651,14 @@ finish_inbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
     struct outcome *outcome)
 {
 	uint8_t tag[KX3_TAG_LEN], index = finish->frame[0];
-	bool fits;
+	bool matches;
 
 	if (finish->len != KX3_CONFIRM_LEN || index >= exchange->slots)
 		return KX3_MALFORMED;
 	make_tag(tag, exchange->prk[index], exchange->th, true, index);
-	fits = sodium_memcmp(tag, finish->frame + 1, sizeof(tag)) == 0;
+	matches = sodium_memcmp(tag, finish->frame + 1, sizeof(tag)) == 0;
 	sodium_memzero(tag, sizeof(tag));
-	if (!fits)
+	if (!matches)
 		return KX3_PASSWORD;
 	outcome->slot = index;
 	outcome->serial = exchange->serial[index];

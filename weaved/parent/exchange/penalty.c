@@ -2,7 +2,7 @@
 
 #include "weaved/parent/exchange/penalty.h"
 
-#define INTERVAL (1000 / PENALTY_RATE)
+#define INTERVAL (1000 / PENALTY_RATE) /* ms that each failure adds to "busy" */
 /*
  * how far into the future failures may move the field "busy", ms; this is far
  * enough for PENALTY_RATE failures at once
@@ -185,11 +185,11 @@ penalty_refund(struct penalty *penalty, struct ipaddr charged,
 {
 	struct penalty_source *source =
 	    source_get(penalty, charged, outbound, now);
-	bool others =
-	    !ipaddr_equal(charged, addr) || (penalty->two && !outbound);
+	bool keep_earlier = !ipaddr_equal(charged, addr) ||
+	    (penalty->two_passwords && !outbound);
 
 	source->failures =
-	    others && source->failures > 0 ? source->failures - 1 : 0;
+	    keep_earlier && source->failures > 0 ? source->failures - 1 : 0;
 	source->failed = source->before;
 	source_get(penalty, addr, outbound, now)->success = now;
 	if (penalty->busy >= INTERVAL)
@@ -197,9 +197,9 @@ penalty_refund(struct penalty *penalty, struct ipaddr charged,
 }
 
 void
-penalty_reset(struct penalty *penalty, bool two)
+penalty_reset(struct penalty *penalty, bool two_passwords)
 {
-	penalty->two = two;
+	penalty->two_passwords = two_passwords;
 	for (size_t i = 0; i < PENALTY_SETS; i++)
 		for (size_t j = 0; j < PENALTY_WAYS; j++)
 			penalty->sources[i][j].failures = 0;

@@ -85,7 +85,7 @@ struct penalty {
 	 * had begun too many, or had failed too often
 	 */
 	uint64_t throttled;
-	bool two; /* two passwords are accepted */
+	bool two_passwords; /* two passwords are accepted */
 	struct penalty_source {
 		struct ipaddr addr;
 		bool outbound;
@@ -132,9 +132,9 @@ enum penalty_verdict penalty_charge(struct penalty *penalty, struct ipaddr addr,
 void penalty_refund(struct penalty *penalty, struct ipaddr charged,
     struct ipaddr addr, bool outbound, uint64_t now);
 /*
- * Forgets all failures, after a reload or a change of the passwords. "two" says
- * whether two passwords are accepted now.
+ * Forgets all failures, after a reload or a change of the passwords.
+ * "two_passwords" says whether two passwords are accepted now.
  */
-void penalty_reset(struct penalty *penalty, bool two);
+void penalty_reset(struct penalty *penalty, bool two_passwords);
 
 #endif

@@ -6,13 +6,13 @@
 #define INDEX_MASK (SESSIONS_MAX - 1)
 #define COUNT_LEN 4
 #define COUNTER_LEN 8
-#define BOX_AT (COUNT_LEN + COUNTER_LEN)
+#define BOX_OFFSET (COUNT_LEN + COUNTER_LEN)
 #define NONCE_MARK 0x50
 
 _Static_assert((SESSIONS_MAX & INDEX_MASK) == 0, "a power of two");
 _Static_assert(SESSION_KEY_LEN == crypto_secretbox_KEYBYTES, "keys");
 _Static_assert(SESSION_MESSAGE_LEN ==
-	BOX_AT + crypto_secretbox_MACBYTES + SESSION_BODY_LEN,
+	BOX_OFFSET + crypto_secretbox_MACBYTES + SESSION_BODY_LEN,
     "the drawing");
 
 /* All sessions, in locked memory. */
@@ -225,7 +225,7 @@ session_seal(struct session *session, const struct session_body *body,
 	put_number(message + COUNT_LEN, COUNTER_LEN, session->sent++);
 	make_nonce(nonce, session->outbound, message);
 	encode(body, text);
-	crypto_secretbox_easy(message + BOX_AT, text, sizeof(text), nonce,
+	crypto_secretbox_easy(message + BOX_OFFSET, text, sizeof(text), nonce,
 	    session->keys.parent[!session->outbound]);
 	sodium_memzero(text, sizeof(text));
 	return true;
@@ -296,7 +296,7 @@ session_open(struct session *session, const uint8_t *message, size_t len,
 	if (key == NULL || counter < *expected || counter == UINT64_MAX)
 		return false;
 	make_nonce(nonce, !session->outbound, message);
-	ok = crypto_secretbox_open_easy(text, message + BOX_AT,
+	ok = crypto_secretbox_open_easy(text, message + BOX_OFFSET,
 		 sizeof(text) + crypto_secretbox_MACBYTES, nonce, key) == 0;
 	if (ok) {
 		*expected = counter + 1;

@@ -82,7 +82,8 @@ static struct {
 		FINISHING,
 		ROTATING
 	} phase;
-	struct session_body own;
+	struct session_body own; /* our signed EVICT */
+	/* the hosts that the operator has chosen to stay */
 	struct chosen {
 		uint64_t name;
 		uint8_t key[KX3_KEY_LEN];
@@ -94,7 +95,7 @@ static struct {
 	struct event *timer;
 } eviction;
 
-static struct chosen *chosen_of(const struct session *);
+static struct chosen *find_chosen(const struct session *);
 static void send_as(
     struct session *, const struct session_body *, enum evict_step);
 static bool is_signed(const struct session_body *);
@@ -108,13 +109,13 @@ static bool has_other_password(void);
 static bool give_up_others(size_t, const struct marks *);
 static bool may_relay(void);
 static bool catch_up(const struct session_body *, size_t);
-static enum cause refusal(const struct ctl_evict *);
-static bool choose(const struct ctl_evict *);
+static enum cause check_request(const struct ctl_evict *);
+static bool choose_hosts(const struct ctl_evict *);
 static void lead(evutil_socket_t, short, void *);
 
 /* Returns NULL unless the peer has proved a key that the operator chose. */
 static struct chosen *
-chosen_of(const struct session *session)
+find_chosen(const struct session *session)
 {
 	for (size_t i = 0; session != NULL && i < eviction.nchosen; i++)
 		if (eviction.chosen[i].name == session->peer &&
@@ -380,7 +381,7 @@ eviction_receive(struct session *from, const struct session_body *body)
 	    (const void *)(body->password + EVICT_MARKS);
 	size_t slot = from->keys.serial !=
 	    keyring_slot(passwords_keyring(passwords_kind3()), 0).serial;
-	struct chosen *chosen = chosen_of(from);
+	struct chosen *chosen = find_chosen(from);
 	char name[ROTATION_NAME_MAX];
 	struct reason why;
 
@@ -458,7 +459,7 @@ eviction_may_send(struct session *to, const struct session_body *body)
 {
 	if (!eviction_leading())
 		return true;
-	if (chosen_of(to) == NULL)
+	if (find_chosen(to) == NULL)
 		return false;
 	if (body->kind == ROTATE_MESH_ASK)
 		send_as(to, &eviction.own, EVICT_LEADING);
@@ -473,7 +474,7 @@ bool
 eviction_may_receive(
     const struct session *from, const struct session_body *body)
 {
-	const struct chosen *chosen = chosen_of(from);
+	const struct chosen *chosen = find_chosen(from);
 
 	return !eviction_leading() ||
 	    (chosen != NULL &&
@@ -508,8 +509,9 @@ lead(evutil_socket_t fd, short what, void *arg)
 		    eviction.phase == ROTATING);
 }
 
+/* Returns why this host cannot lead the eviction, or CAUSE_NONE. */
 static enum cause
-refusal(const struct ctl_evict *request)
+check_request(const struct ctl_evict *request)
 {
 	const struct settings *set = &parent.conf->set;
 	const uint8_t *key = kx3_host_key(parent.kx3);
@@ -534,7 +536,7 @@ refusal(const struct ctl_evict *request)
 
 /* Returns false if the request chooses too many hosts. */
 static bool
-choose(const struct ctl_evict *request)
+choose_hosts(const struct ctl_evict *request)
 {
 	size_t n = 0;
 
@@ -566,10 +568,10 @@ eviction_handle(void *arg, struct imsg *imsg)
 	uint8_t hash[KX3_KEY_LEN];
 	struct reason why;
 
-	reason_set(&why, refusal(request));
+	reason_set(&why, check_request(request));
 	if (why.cause == CAUSE_NONE &&
 	    keyring_may_generate(passwords_keyring(passwords_kind3()), &why) &&
-	    request->count > 0 && !choose(request))
+	    request->count > 0 && !choose_hosts(request))
 		reason_set(&why, CAUSE_EVICT_MANY);
 	if (why.cause != CAUSE_NONE || request->count == 0) {
 		parent_answer_id(imsg->hdr.id, &why);

@@ -12,15 +12,19 @@
 #include "weaved/privsep/dispatch.h"
 #include "weaved/parent/rotation/rotation.h"
 
-/* Where the parts of EVICT's text begin; the signer's key is first. */
+/*
+ * Offsets in EVICT's text, which is carried in session_body.password: the
+ * signer's key, its signature, the marks of the stolen passwords, the evicted
+ * peer IDs.
+ */
 #define EVICT_SIGNATURE 32
 #define EVICT_MARKS 96
 #define EVICT_NAMES 128
 /* Values of EVICT's field "step", which is not signed. */
 enum evict_step {
-	EVICT_PASSED,
+	EVICT_PASSED, /* passed on by a host that has obeyed it */
 	EVICT_LEADING, /* the signer leads now, and wants EVICT_DONE */
-	EVICT_DONE,
+	EVICT_DONE, /* answers EVICT_LEADING: the sender has obeyed */
 	EVICT_OVER /* the sender has given up the stolen passwords */
 };
 

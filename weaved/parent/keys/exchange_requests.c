@@ -13,7 +13,7 @@
 #include "weaved/parent/parent_internal.h"
 
 static void report_refusals(void);
-static void renewed(const struct session *);
+static void session_renewed(const struct session *);
 
 /* Logs, rate-limited, how many key exchanges were throttled. */
 static void
@@ -204,7 +204,7 @@ parent_handle_reauth_start(void *arg, struct imsg *imsg)
 
 /* After a re-authentication the peer may use another password. */
 static void
-renewed(const struct session *session)
+session_renewed(const struct session *session)
 {
 	if (session == NULL || !session->up)
 		return;
@@ -228,14 +228,14 @@ parent_handle_reauth_finish(void *arg, struct imsg *imsg)
 	spawn_send(
 	    arg, IMSG_REAUTH_FINISHED, 0, -1, &finished, sizeof(finished));
 	sodium_memzero(&finished, sizeof(finished));
-	renewed(session);
+	session_renewed(session);
 	report_refusals();
 }
 
 void
 parent_handle_reauth_verdict(void *arg, struct imsg *imsg)
 {
-	renewed(kx3_reauth_verdict(parent.kx3, imsg->data, proc_now()));
+	session_renewed(kx3_reauth_verdict(parent.kx3, imsg->data, proc_now()));
 }
 
 /*

@@ -35,7 +35,7 @@ static struct {
 	uint64_t serial; /* serial number of the latest pin */
 	time_t booted; /* time of the boot, by the clock at our last check */
 	struct marks stolen;
-	bool changed; /* since the last save */
+	bool changed; /* changed since the last save */
 	bool in_grace; /* STOLEN_GRACE is running */
 	struct event *save, *grace, *clock;
 } hosts;
@@ -55,7 +55,7 @@ static void end_grace(evutil_socket_t, short, void *);
 static void begin_grace(void);
 static void refuse_revoked(void);
 static bool unhex(void *, size_t, const char *);
-static void warn_of_keys(const struct ctl_host *);
+static void update_key_warning(const struct ctl_host *);
 static void refuse(struct session *);
 static bool has_mark(const struct marks *, const uint8_t *);
 static void forget(uint64_t, struct reason *);
@@ -121,7 +121,10 @@ add(uint64_t name)
 	return slot;
 }
 
-/* Drops an earlier entry of the host or, from a full list, the oldest. */
+/*
+ * Appends the host to hosts.gone. Drops its earlier entry or, from a full list,
+ * the oldest.
+ */
 static void
 add_gone(const struct ctl_host *host)
 {
@@ -162,6 +165,10 @@ follow_clock(void)
 
 		if (host->name == 0)
 			continue;
+		/*
+		 * The lower half of a serial is 0 for a pin loaded from the
+		 * file.
+		 */
 		if ((uint32_t)host->serial != 0)
 			host->since += step;
 		else if (host->since < EARLIEST && now >= EARLIEST)
@@ -281,6 +288,7 @@ known_hosts_read(FILE *file)
 	hosts.stolen = stolen;
 	hosts.booted =
 	    -CLOCK_STEP; /* so that follow_clock() checks the dates */
+	/* The upper half of each serial identifies this run of the daemon. */
 	hosts.serial = (uint64_t)randombytes_random() << 32;
 	for (size_t n = 0; file != NULL && fgets(line, sizeof(line), file);) {
 		struct ctl_host host = {.serial = hosts.serial};
@@ -412,7 +420,7 @@ known_hosts_listed(uint64_t serial)
  * if affected, otherwise any other affected host.
  */
 static void
-warn_of_keys(const struct ctl_host *host)
+update_key_warning(const struct ctl_host *host)
 {
 	static struct finding_slot changed;
 	char name[PEERNAME_STRLEN];
@@ -472,7 +480,7 @@ known_hosts_admit(const struct session *session, const char *nickname)
 	    (session->up ||
 		sessions_of_peer(parent.sessions, host->name) == NULL)) {
 		host->state = state;
-		warn_of_keys(host);
+		update_key_warning(host);
 	}
 	if (state >= CTL_HOST_OTHER)
 		return !strict;
@@ -564,7 +572,7 @@ known_hosts_left(const struct session *session)
 		return;
 	add_gone(host);
 	*host = (struct ctl_host){0};
-	warn_of_keys(host);
+	update_key_warning(host);
 	save_soon();
 }
 
@@ -580,7 +588,7 @@ known_hosts_evict(uint64_t name, bool record)
 	pin(host, no_key);
 	host->state = CTL_HOST_EVICTED;
 	announce(host, true);
-	warn_of_keys(host);
+	update_key_warning(host);
 	/* Later rotations must not wait for this peer. */
 	members_left(name);
 	members_peer_up(name, false);
@@ -690,7 +698,7 @@ forget(uint64_t name, struct reason *why)
 	}
 	announce(&before, false);
 	log_info("forgot the key of %s", peername_format(name, text));
-	warn_of_keys(host);
+	update_key_warning(host);
 	known_hosts_sweep();
 	if (session == NULL) {
 		members_left(name);

@@ -11,19 +11,22 @@
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
-/* a rotation must reach all peers connected in the last REMEMBERED seconds */
-#define REMEMBERED 86400
+/* a rotation must reach all peers that were connected within this time */
+#define REMEMBER_SECONDS 86400
 /*
  * delay before a changed list of peers is saved, ms; often several peers
  * connect at once, and one save is enough for all of them
  */
-#define KEEP_SOON 10000
+#define SAVE_SOON_MS 10000
 /*
  * time between saves of the list of peers while no peer comes or goes, ms; each
  * save updates the times when the peers were last connected
  */
-#define KEEP_EVERY 3600000
-/* An entry of MISSING: name(6), and minutes since it was connected(2) */
+#define SAVE_EVERY_MS 3600000
+/*
+ * Length of an entry in the message MISSING: the peer ID, and two bytes with
+ * the minutes since that peer was last connected.
+ */
 #define MISSING_LEN (PEERNAME_LEN + 2)
 
 /*
@@ -58,16 +61,17 @@ struct known {
 static struct {
 	struct known known[ROTATION_PEERS_MAX];
 	size_t nknown;
-	struct event *keep; /* timer for saving the list */
-	bool keep_soon; /* the timer is set to KEEP_SOON, not to KEEP_EVERY */
+	struct event *save_timer; /* timer for saving the list */
+	/* the timer is set to SAVE_SOON_MS, not to SAVE_EVERY_MS */
+	bool save_soon;
 } members;
 
 static bool known_matters_less(const struct known *, const struct known *);
-static struct known *known_find(uint64_t);
+static struct known *known_get(uint64_t);
 static bool is_remembered(const struct known *, time_t);
-static void keep_known(bool);
-static void on_keep(evutil_socket_t, short, void *);
-static void keep_soon(void);
+static void save_known(bool);
+static void on_save_timer(evutil_socket_t, short, void *);
+static void save_soon(void);
 
 void
 members_start(void)
@@ -76,16 +80,16 @@ members_start(void)
 	size_t n = state_load_members(parent.state, saved);
 
 	for (size_t i = 0; i < n; i++)
-		known_find(saved[i].name)->last_peer_time =
+		known_get(saved[i].name)->last_peer_time =
 		    saved[i].last_peer_time;
-	members.keep = timer_new(parent.base, on_keep, NULL);
+	members.save_timer = timer_new(parent.base, on_save_timer, NULL);
 }
 
 void
 members_free(void)
 {
-	if (members.keep != NULL)
-		event_free(members.keep);
+	if (members.save_timer != NULL)
+		event_free(members.save_timer);
 	memset(&members, 0, sizeof(members));
 }
 
@@ -104,8 +108,9 @@ known_matters_less(const struct known *a, const struct known *b)
 	return a->last_peer_time < b->last_peer_time;
 }
 
+/* Finds or adds a peer. In a full list, replaces the least important one. */
 static struct known *
-known_find(uint64_t name)
+known_get(uint64_t name)
 {
 	struct known *least = &members.known[0], *known;
 
@@ -126,16 +131,16 @@ static bool
 is_remembered(const struct known *known, time_t now)
 {
 	return known->last_peer_time != 0 &&
-	    now - known->last_peer_time < REMEMBERED;
+	    now - known->last_peer_time < REMEMBER_SECONDS;
 }
 
 /*
  * Saves which peers were connected recently, and when each of them was last
- * connected. If "stable" is true, we trust this host's clock. Then a time that
- * lies in the future must be wrong, and the present time replaces it.
+ * connected. If "trust_clock" is true, we trust this host's clock. Then a time
+ * that lies in the future must be wrong, and the present time replaces it.
  */
 static void
-keep_known(bool stable)
+save_known(bool trust_clock)
 {
 	struct state_member saved[ROTATION_PEERS_MAX];
 	time_t now = time(NULL);
@@ -144,7 +149,7 @@ keep_known(bool stable)
 	for (size_t i = 0; i < members.nknown; i++) {
 		struct known *known = &members.known[i];
 
-		if (known->up || (stable && known->last_peer_time > now))
+		if (known->up || (trust_clock && known->last_peer_time > now))
 			known->last_peer_time = now;
 		if (is_remembered(known, now) && !known->left_until_return)
 			saved[n++] = (struct state_member){
@@ -155,19 +160,19 @@ keep_known(bool stable)
 }
 
 static void
-on_keep(evutil_socket_t fd, short what, void *arg)
+on_save_timer(evutil_socket_t fd, short what, void *arg)
 {
-	keep_known(!members.keep_soon);
-	members.keep_soon = false;
-	event_after(members.keep, KEEP_EVERY);
+	save_known(!members.save_soon);
+	members.save_soon = false;
+	event_after(members.save_timer, SAVE_EVERY_MS);
 }
 
 static void
-keep_soon(void)
+save_soon(void)
 {
-	if (!members.keep_soon)
-		event_after(members.keep, KEEP_SOON);
-	members.keep_soon = true;
+	if (!members.save_soon)
+		event_after(members.save_timer, SAVE_SOON_MS);
+	members.save_soon = true;
 }
 
 void
@@ -184,7 +189,7 @@ members_handle_part(void *arg, struct imsg *imsg)
 		if (message->peers[i].name == parent.name)
 			continue;
 		message->peers[i].nickname[IMSG_NICKNAME_MAX - 1] = '\0';
-		known = known_find(message->peers[i].name);
+		known = known_get(message->peers[i].name);
 		known->fresh = true;
 		/*
 		 * Weave routers take no part in rotations, because they cannot
@@ -222,27 +227,27 @@ members_engine_gone(void)
 void
 members_peer_up(uint64_t name, bool up)
 {
-	struct known *known = known_find(name);
+	struct known *known = known_get(name);
 
 	known->up = up;
 	known->left &= !up;
 	known->left_until_return &= !up;
 	known->last_peer_time = known->left ? 0 : time(NULL);
-	keep_soon();
+	save_soon();
 }
 
 /* Saves immediately, because the next daemon would wait a day for the peer. */
 void
 members_left(uint64_t name)
 {
-	struct known *known = known_find(name);
+	struct known *known = known_get(name);
 	const bool saved =
 	    is_remembered(known, time(NULL)) && !known->left_until_return;
 
 	known->left = known->left_until_return = true;
 	known->listed = false;
 	if (saved)
-		keep_known(false);
+		save_known(false);
 }
 
 /*
@@ -251,7 +256,7 @@ members_left(uint64_t name)
 void
 members_on_connect(struct session *session)
 {
-	known_find(session->peer)->via_shortcut =
+	known_get(session->peer)->via_shortcut =
 	    be16dec(session->addr.bytes) == 0x0100;
 	members_send(session);
 }
@@ -300,13 +305,14 @@ members_recv(const struct session_body *missing)
 		    60 * (time_t)be16dec(missing->password + at + PEERNAME_LEN);
 		struct known *known;
 
-		if (name == 0 || name == parent.name || age >= REMEMBERED ||
-		    (known = known_find(name))->left_until_return ||
+		if (name == 0 || name == parent.name ||
+		    age >= REMEMBER_SECONDS ||
+		    (known = known_get(name))->left_until_return ||
 		    known->last_peer_time >= time(NULL) - age ||
 		    !known_hosts_record(name))
 			continue;
 		known->last_peer_time = time(NULL) - age;
-		keep_soon();
+		save_soon();
 	}
 }
 

@@ -47,9 +47,9 @@ static bool needs_common(const struct conf *);
 static bool needs_hardened(const struct conf *);
 static struct keyring *version3(void);
 static uint64_t written_at(const struct password_source *);
-static void recall(struct passwords_read *, enum password_kind);
-static void keep(enum password_kind);
-static void record(const struct keyring *);
+static void load_keyring(struct passwords_read *, enum password_kind);
+static void save_for_restart(enum password_kind);
+static void add_to_history(const struct keyring *);
 static void apply(void);
 static void on_applied(void);
 static void reauthenticate(void);
@@ -213,7 +213,7 @@ passwords_forget(void)
  * is still accepted for a while.
  */
 static void
-recall(struct passwords_read *read, enum password_kind kind)
+load_keyring(struct passwords_read *read, enum password_kind kind)
 {
 	struct prev_password_entry entries[PREV_PASSWORDS_MAX];
 	const struct password *old, *last;
@@ -242,12 +242,12 @@ recall(struct passwords_read *read, enum password_kind kind)
 }
 
 /*
- * Saves the passwords of this kind, which recall() reads after a restart.
+ * Saves the passwords of this kind, which load_keyring() reads after a restart.
  * Leaves out a new password that no peer has accepted, because it may be a
  * mistake.
  */
 static void
-keep(enum password_kind kind)
+save_for_restart(enum password_kind kind)
 {
 	struct prev_password_entry entries[PREV_PASSWORDS_MAX] = {{NULL, 0}};
 	struct keyring *keyring = passwords.keyring[kind];
@@ -275,7 +275,7 @@ passwords_accepted(uint32_t serial)
 		if (serial != 0 && serial != passwords.accepted[i] &&
 		    serial == keyring_slot(passwords.keyring[i], 0).serial) {
 			passwords.accepted[i] = serial;
-			keep(i);
+			save_for_restart(i);
 		}
 }
 
@@ -292,7 +292,7 @@ passwords_start(struct passwords_read *read)
 {
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		if (read->password[i] != NULL)
-			recall(read, i);
+			load_keyring(read, i);
 	apply();
 }
 
@@ -446,7 +446,7 @@ apply(void)
 		 * Replace the saved passwords, so that the next daemon does not
 		 * accept one that was revoked.
 		 */
-		keep(i);
+		save_for_restart(i);
 	}
 	/*
 	 * Limit what a compromised engine could exploit. If the protocol allows
@@ -564,7 +564,7 @@ passwords_accepts(uint32_t serial)
 
 /* Adds the password that a rotation has written to the file's history. */
 static void
-record(const struct keyring *keyring)
+add_to_history(const struct keyring *keyring)
 {
 	const struct password_source *source = keyring_source(keyring);
 	const struct password *password = keyring_slot(keyring, 0).password;
@@ -595,7 +595,7 @@ passwords_change(enum password_kind kind, enum ctl_rotate_action action,
 	else
 		done = keyring_abort(keyring, proc_now(), why);
 	if (done && action == CTL_ROTATE_COMMIT)
-		record(keyring);
+		add_to_history(keyring);
 	if (done)
 		apply();
 	return done;

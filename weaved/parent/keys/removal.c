@@ -10,13 +10,16 @@
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/privsep/child.h"
 
-/* Rate limit for new notices, because each can cause disk writes, ms. */
+/*
+ * Token bucket for new notices, because each can cause disk writes: the cost of
+ * one, and the burst, ms.
+ */
 #define NOTICE_PAUSE 50
 #define NOTICE_CREDIT 5000
 /* How long a notice is valid, ms. The client repeats its request for 3 s. */
 #define NOTICE_LIFE 10000
 #define NOTICES_MAX ((NOTICE_CREDIT + NOTICE_LIFE) / NOTICE_PAUSE + 1)
-/* How long the engine's notice waits for the sealed one, ms. */
+/* How long the engine's report of a removal waits for the sealed notice, ms. */
 #define SEALED_WAIT 1000
 
 /* The text of REMOVED. */
@@ -29,13 +32,13 @@ static struct notice {
 	uint64_t peer;
 	uint32_t id; /* as in struct ctl_removal */
 	uint64_t since;
-	bool verified;
+	bool verified; /* confirmed by a sealed notice or by our operator */
 	bool done;
-	uint32_t left; /* if done: what was kept */
+	uint32_t left; /* if done: CTL_REMOVAL_ bits for what was not removed */
 } notices[NOTICES_MAX];
 
 static struct notice *find_or_add(uint64_t, uint32_t);
-static void verify(uint64_t, uint32_t);
+static void mark_verified(uint64_t, uint32_t);
 static uint32_t stop_dialling(struct target *, bool);
 static bool is_plain(void);
 static uint32_t obey(const struct imsg_removal *, bool);
@@ -60,9 +63,12 @@ find_or_add(uint64_t peer, uint32_t id)
 	return notice;
 }
 
-/* Forwards a notice only once, so that the flood ends. */
+/*
+ * Marks the removal as confirmed, and floods it. Does so only once, so that the
+ * flood ends.
+ */
 static void
-verify(uint64_t peer, uint32_t id)
+mark_verified(uint64_t peer, uint32_t id)
 {
 	struct session_body body = {
 	    .kind = ROTATE_MESH_REMOVED, .len = sizeof(struct wire)};
@@ -85,7 +91,7 @@ removal_handle_request(void *arg, struct imsg *imsg)
 {
 	const struct ctl_removal *request = imsg->data;
 
-	verify(request->peer, request->id);
+	mark_verified(request->peer, request->id);
 }
 
 void
@@ -94,7 +100,7 @@ removal_receive(const struct session *from, const struct session_body *body)
 	const struct wire *wire = (const struct wire *)body->password;
 
 	if (body->len == sizeof(*wire) && known_hosts_proved(from))
-		verify(peername_get(wire->peer), be32dec(wire->id));
+		mark_verified(peername_get(wire->peer), be32dec(wire->id));
 }
 
 /* Returns what is left to do, as in struct ctl_removal_host. */
@@ -119,7 +125,7 @@ stop_dialling(struct target *target, bool verified)
 
 /*
  * Without a password no notice is sealed, and any host of the network can send
- * the engine one. So the engine's word then suffices for targets.
+ * the engine one. So the engine's report then suffices to remove targets.
  */
 static bool
 is_plain(void)

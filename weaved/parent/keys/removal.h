@@ -2,10 +2,11 @@
  * What the parent does when the operator has removed a dead peer, here or on
  * another host (docs/protocol.md 20).
  *
- * The engines spread the news (weaved/engine/engine_removal.c), but a broken
- * engine could invent it. So the parents flood a notice of their own, the
- * sealed message REMOVED. A parent drops key and targets of a peer only if it
- * has that notice, or the operator's request, and only once for each.
+ * The engines gossip the removal (weaved/engine/engine_removal.c), but a
+ * compromised engine could forge that. So the parents flood a notice of their
+ * own, the sealed message REMOVED. A parent forgets a peer's key and stops
+ * dialling it only after that notice or its own operator's request, and only
+ * once for each.
  */
 #ifndef PARENT_KEYS_REMOVAL_H
 #define PARENT_KEYS_REMOVAL_H

@@ -15,7 +15,7 @@
 #define LIST_MS 1000 /* time between requests for the engine's list of peers */
 #define RENEW_MS 20000 /* minimum time between re-authentications */
 /* time between checks whether an old password can be given up, ms */
-#define OLD_EVERY 10000
+#define OLD_CHECK_MS 10000
 /*
  * In the callbacks of rotation.h, arg is not a pointer but a password's kind.
  */
@@ -53,10 +53,10 @@ static bool change_here(enum password_kind, enum ctl_rotate_action,
 static bool has_finished(const struct ctl_rotate *);
 static void give_up_old(enum password_kind);
 static bool all_have_new(enum password_kind);
-static void on_old(evutil_socket_t, short, void *);
-static void view(void);
+static void check_old_passwords(evutil_socket_t, short, void *);
+static void update_view(void);
 static void tick(evutil_socket_t, short, void *);
-static enum cause refusal(const struct ctl_rotate *);
+static enum cause check_request(const struct ctl_rotate *);
 static bool lead(uint32_t, const struct ctl_rotate *, const struct password *,
     struct reason *);
 
@@ -231,11 +231,11 @@ rotation_driver_start(void)
 			fatalx("no memory for rotations");
 	}
 	driver.timer = timer_new(parent.base, tick, NULL);
-	driver.old = timer_new(parent.base, on_old, NULL);
+	driver.old = timer_new(parent.base, check_old_passwords, NULL);
 	members_start();
 	eviction_start();
 	rotation_driver_configure();
-	on_old(-1, 0, NULL);
+	check_old_passwords(-1, 0, NULL);
 }
 
 void
@@ -311,7 +311,7 @@ rotation_driver_step(enum ctl_rotate_action action)
 
 /*
  * Revokes the previous daemon's password. While an earlier change is not in use
- * yet, this is left to the next on_old().
+ * yet, this is left to the next check_old_passwords().
  */
 static void
 give_up_old(enum password_kind kind)
@@ -349,9 +349,9 @@ all_have_new(enum password_kind kind)
  * also given up when all of them have the new password.
  */
 static void
-on_old(evutil_socket_t fd, short what, void *arg)
+check_old_passwords(evutil_socket_t fd, short what, void *arg)
 {
-	uint64_t wait = OLD_EVERY, left;
+	uint64_t wait = OLD_CHECK_MS, left;
 	bool any = false;
 
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
@@ -371,8 +371,9 @@ on_old(evutil_socket_t fd, short what, void *arg)
 		    parent.procs[PROC_ENGINE], IMSG_PEERS, 0, -1, NULL, 0);
 }
 
+/* Gives the rotation that we lead the hosts that it has to reach. */
 static void
-view(void)
+update_view(void)
 {
 	struct rotation *rotation = driver.rotation[driver.leading];
 	struct rotation_peer peers[ROTATION_PEERS_MAX];
@@ -390,7 +391,7 @@ rotation_driver_peer_up(const struct session *session)
 	members_peer_up(session->peer, session->up);
 	if (session->up)
 		passwords_accepted(session->keys.serial);
-	view();
+	update_view();
 }
 
 void
@@ -401,7 +402,7 @@ rotation_driver_handle_peers_end(void *arg, struct imsg *imsg)
 		if (keyring_from_start(passwords_keyring(i)) && all_have_new(i))
 			give_up_old(i);
 	driver.waiting = false;
-	view();
+	update_view();
 }
 
 /* Timer of a rotation that this host leads: retransmits its messages. */
@@ -426,7 +427,7 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 {
 	struct rotation *rotation =
 	    driver.rotation[(body->kind & HARDENED_BIT) != 0];
-	const struct session_body no = {
+	const struct session_body refusal = {
 	    .kind = ROTATE_MESH_REFUSE | (body->kind & HARDENED_BIT),
 	    .step = ROTATE_MESH_DISABLED};
 
@@ -445,10 +446,10 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 	} else if (body->kind == ROTATE_MESH_MISSING) {
 		if (!is_revoked(from))
 			members_recv(body);
-		view();
+		update_view();
 	} else if (body->kind <= ROTATE_MESH_RELEASE &&
 	    !known_hosts_may_lead(from->key))
-		rotation_driver_send(from, &no);
+		rotation_driver_send(from, &refusal);
 	else if (eviction_may_receive(from, body)) {
 		/*
 		 * Send our list of absent hosts first; the leader must know
@@ -476,7 +477,7 @@ rotation_driver_leave(void)
 
 /* Returns why the request is refused now, or CAUSE_NONE. */
 static enum cause
-refusal(const struct ctl_rotate *message)
+check_request(const struct ctl_rotate *message)
 {
 	if (message->action >= CTL_ROTATE_ACTION_MAX || message->hardened > 1 ||
 	    (message->action == CTL_ROTATE_RUN && !message->mesh) ||
@@ -592,7 +593,7 @@ rotation_driver_handle(void *arg, struct imsg *imsg)
 	uint32_t id = imsg->hdr.id;
 	struct reason why;
 
-	reason_set(&why, refusal(message));
+	reason_set(&why, check_request(message));
 	if (why.cause != CAUSE_NONE ||
 	    ((generate || given) &&
 		(password = new_password(generate ? NULL : message->password,

@@ -22,12 +22,12 @@ struct stretched {
 
 static struct {
 	struct stretched stretched[PASSWORD_SLOTS];
-	/* the keys are still being computed, so log when they are ready */
+	/* a key had to be computed, so log when all are ready */
 	bool worked;
 	void (*done)(void); /* called when the new passwords are in use */
 	struct event *slice;
 	struct keyfile *file;
-} hardened;
+} stretcher;
 
 /* What stretch_ahead() has computed, and from what. */
 static struct {
@@ -49,26 +49,26 @@ static void run_slice(evutil_socket_t, short, void *);
 void
 stretch_free(void)
 {
-	if (hardened.slice != NULL)
-		event_free(hardened.slice);
+	if (stretcher.slice != NULL)
+		event_free(stretcher.slice);
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
-		stretched_free(&hardened.stretched[i]);
-	keyfile_free(hardened.file);
-	memset(&hardened, 0, sizeof(hardened));
+		stretched_free(&stretcher.stretched[i]);
+	keyfile_free(stretcher.file);
+	memset(&stretcher, 0, sizeof(stretcher));
 }
 
 void
 stretch_keep(const char *control_socket, const uint8_t *secret)
 {
-	hardened.file = keyfile_new(control_socket, secret);
+	stretcher.file = keyfile_new(control_socket, secret);
 }
 
 void
 stretch_forget(void)
 {
-	keyfile_remove(hardened.file);
-	keyfile_free(hardened.file);
-	hardened.file = NULL;
+	keyfile_remove(stretcher.file);
+	keyfile_free(stretcher.file);
+	stretcher.file = NULL;
 }
 
 static struct kdf_input
@@ -128,7 +128,7 @@ stretch(const struct password_slot *slot, const struct stretched *before)
 			return before[i];
 	input = input_of(slot->password, mesh, salt);
 	if ((stretched.key.kdf = kdf_new(&input)) == NULL ||
-	    !keyfile_find(hardened.file, &input, &stretched.key))
+	    !keyfile_find(stretcher.file, &input, &stretched.key))
 		fatalx("no memory for the password");
 	if (ahead.kdf != NULL && strcmp(ahead.set.mesh, mesh) == 0 &&
 	    password_equal(ahead.password, slot->password))
@@ -149,24 +149,24 @@ stretch_passwords(
 {
 	struct stretched before[PASSWORD_SLOTS];
 
-	memcpy(before, hardened.stretched, sizeof(before));
+	memcpy(before, stretcher.stretched, sizeof(before));
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
-		hardened.stretched[i] = stretch(&slots[i], before);
+		stretcher.stretched[i] = stretch(&slots[i], before);
 	forget_ahead();
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
-		if (before[i].key.kdf != hardened.stretched[0].key.kdf &&
-		    before[i].key.kdf != hardened.stretched[1].key.kdf)
+		if (before[i].key.kdf != stretcher.stretched[0].key.kdf &&
+		    before[i].key.kdf != stretcher.stretched[1].key.kdf)
 			stretched_free(&before[i]);
-	hardened.done = done;
+	stretcher.done = done;
 	if (parent.base == NULL) {
 		while (!work(UINT32_MAX))
 			;
 		take_results();
 		return;
 	}
-	if (hardened.slice == NULL)
-		hardened.slice = timer_new(parent.base, run_slice, NULL);
-	event_after(hardened.slice, 0);
+	if (stretcher.slice == NULL)
+		stretcher.slice = timer_new(parent.base, run_slice, NULL);
+	event_after(stretcher.slice, 0);
 }
 
 /*
@@ -177,9 +177,9 @@ static bool
 work(uint32_t rounds)
 {
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
-		if (hardened.stretched[i].key.kdf != NULL &&
-		    kdf_result(hardened.stretched[i].key.kdf) == NULL) {
-			kdf_run(hardened.stretched[i].key.kdf, rounds);
+		if (stretcher.stretched[i].key.kdf != NULL &&
+		    kdf_result(stretcher.stretched[i].key.kdf) == NULL) {
+			kdf_run(stretcher.stretched[i].key.kdf, rounds);
 			return false;
 		}
 	return true;
@@ -192,27 +192,27 @@ take_results(void)
 	const uint8_t *prs[PASSWORD_SLOTS];
 
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
-		keys[i] = hardened.stretched[i].key;
+		keys[i] = stretcher.stretched[i].key;
 		prs[i] = keys[i].kdf == NULL ? NULL : kdf_result(keys[i].kdf);
 	}
-	keyfile_save(hardened.file, keys);
+	keyfile_save(stretcher.file, keys);
 	kx3_set_slots(parent.kx3, prs[0], prs[1]);
-	kx3_set_serials(parent.kx3, hardened.stretched[0].serial,
-	    hardened.stretched[1].serial);
-	hardened.done();
+	kx3_set_serials(parent.kx3, stretcher.stretched[0].serial,
+	    stretcher.stretched[1].serial);
+	stretcher.done();
 }
 
 static void
 run_slice(evutil_socket_t fd, short what, void *arg)
 {
 	if (!work(KDF_SLICE)) {
-		hardened.worked = true;
-		event_after(hardened.slice, 0);
+		stretcher.worked = true;
+		event_after(stretcher.slice, 0);
 		return;
 	}
-	if (hardened.worked)
+	if (stretcher.worked)
 		log_info("the key made from the password is ready; new "
 			 "connections use that key");
-	hardened.worked = false;
+	stretcher.worked = false;
 	take_results();
 }

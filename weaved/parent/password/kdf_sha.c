@@ -152,6 +152,10 @@ schedule(words a, words b, words c, words d)
 INLINE void
 finish(struct state state, words hash[2])
 {
+	/*
+	 * The padding: one bit, and the length of both blocks' 96 bytes in
+	 * bits.
+	 */
 	words text[4] = {hash[0], hash[1], {0x80000000}, {0, 0, 0, 8 * 96}};
 	struct state begun = state;
 

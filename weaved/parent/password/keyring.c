@@ -48,6 +48,10 @@ make_mark(const struct password *password, uint8_t mark[crypto_shorthash_BYTES])
 	    mark, (const uint8_t *)password->bytes, password->len, key);
 }
 
+/*
+ * Returns a new serial or, for a revoked password that is accepted again, its
+ * old one. The password's sessions then continue.
+ */
 uint32_t
 keyring_serial_of(struct keyring *keyring, const struct password *password)
 {
@@ -228,24 +232,24 @@ keyring_source(const struct keyring *keyring)
 void
 keyring_revoke(struct keyring *keyring, size_t index, uint64_t now)
 {
-	struct drop *each, *source = &keyring->drops[0], *first = NULL;
+	struct drop *drop, *entry = &keyring->drops[0], *oldest = NULL;
 	size_t waiting = 0;
 
 	for (size_t i = 0; i < DROPS_MAX; i++) {
-		each = &keyring->drops[i];
-		if (each->serial == 0)
-			source = each;
-		else if (each->at > now) {
+		drop = &keyring->drops[i];
+		if (drop->serial == 0)
+			entry = drop;
+		else if (drop->at > now) {
 			waiting++;
-			if (first == NULL || each->at < first->at)
-				first = each;
+			if (oldest == NULL || drop->at < oldest->at)
+				oldest = drop;
 		}
 	}
 	if (waiting == DROPS_WAITING)
-		first->at = now;
-	source->serial = keyring->serial[index];
-	source->at = now + KEYRING_GRACE;
-	make_mark(keyring->password[index], source->mark);
+		oldest->at = now;
+	entry->serial = keyring->serial[index];
+	entry->at = now + KEYRING_GRACE;
+	make_mark(keyring->password[index], entry->mark);
 	password_free(keyring->password[index]);
 	keyring->password[index] = NULL;
 	keyring->serial[index] = 0;

@@ -37,7 +37,7 @@
 struct keyring;
 
 /*
- * Makes the structure, which then owns the password. *place says where the
+ * Makes the structure, which then owns the password. *source says where the
  * password was read. If an earlier daemon left the files of an unfinished
  * rotation, tidies them up and continues that rotation. Returns NULL if there
  * is no memory.
@@ -97,9 +97,9 @@ bool keyring_may_finish(const struct keyring *keyring);
 bool keyring_may_generate(const struct keyring *keyring, struct reason *why);
 /*
  * Call this when the configuration has been read again. "password" is the
- * password that was read, and *place says where. The caller still owns both. If
- * the password files show another step of the current rotation, continues from
- * that step.
+ * password that was read, and *source says where. The caller still owns both.
+ * If the password files show another step of the current rotation, continues
+ * from that step.
  *
  * If this host does not accept "password" yet, or if "password" is the old one
  * that was given to keyring_accept_old(), the host dials with "password" from

@@ -11,7 +11,7 @@
 
 #include "weaved/parent/password/password.h"
 
-static struct password *password_check_file(int, const char *, char *);
+static struct password *password_read_fd(int, const char *, char *);
 static bool password_candidate(
     const struct conf *, size_t, struct password_source *, bool *);
 static struct password *password_take_environment(
@@ -114,7 +114,7 @@ password_error(char *error, const char *path, const char *what)
 }
 
 static struct password *
-password_check_file(int fd, const char *path, char *error)
+password_read_fd(int fd, const char *path, char *error)
 {
 	struct password *password;
 	struct stat st;
@@ -170,38 +170,38 @@ password_read(const char *path, char error[CONF_ERROR_MAX])
 		password_error(error, path, strerror(errno));
 		return NULL;
 	}
-	password = password_check_file(fd, path, error);
+	password = password_read_fd(fd, path, error);
 	close(fd);
 	return password;
 }
 
 /*
- * Sets *place to the password file of this rank: 0 is that of option -o, 1
+ * Sets *source to the password file of this rank: 0 is that of option -o, 1
  * systemd's credential, 2 that of the configuration, 3 the default. Returns
- * false if there is no path for this rank. *must is set if the operator named
- * the file, so that it has to exist.
+ * false if there is no path for this rank. *required is set if the operator
+ * named the file, so that it has to exist.
  */
 static bool
 password_candidate(const struct conf *conf, size_t rank,
-    struct password_source *source, bool *must)
+    struct password_source *source, bool *required)
 {
 	const char *directory = getenv("CREDENTIALS_DIRECTORY");
 	char *path = source->path;
 
-	*must = true;
+	*required = true;
 	path[0] = '\0';
 	source->origin = PASSWORD_FILE;
 	if (rank == 0 && conf->password_file_option)
 		strlcpy(path, conf->password_file, sizeof(source->path));
 	else if (rank == 1 && directory != NULL && directory[0] != '\0') {
-		*must = false;
+		*required = false;
 		source->origin = PASSWORD_CREDENTIAL;
 		snprintf(path, sizeof(source->path), "%s/password", directory);
 	} else if (rank == 2 && conf->password_file != NULL &&
 	    !conf->password_file_option)
 		strlcpy(path, conf->password_file, sizeof(source->path));
 	else if (rank == 3) {
-		*must = false;
+		*required = false;
 		strlcpy(path, PASSWORD_PATH, sizeof(source->path));
 	}
 	return path[0] != '\0';
@@ -226,15 +226,15 @@ struct password *
 password_load(const struct conf *conf, struct password_source *source,
     char error[CONF_ERROR_MAX])
 {
-	bool must;
+	bool required;
 
 	error[0] = '\0';
 	for (size_t rank = 0; rank <= 3; rank++) {
 		if (rank == 1 && from_environment != NULL)
 			return password_take_environment(source, error);
-		if (!password_candidate(conf, rank, source, &must))
+		if (!password_candidate(conf, rank, source, &required))
 			continue;
-		if (!must && access(source->path, F_OK) == -1 &&
+		if (!required && access(source->path, F_OK) == -1 &&
 		    errno == ENOENT)
 			continue;
 		return password_read(source->path, error);
@@ -247,12 +247,12 @@ bool
 password_exists(const struct conf *conf)
 {
 	struct password_source source;
-	bool must;
+	bool required;
 
 	if (from_environment != NULL)
 		return true;
 	for (size_t rank = 0; rank <= 3; rank++)
-		if (password_candidate(conf, rank, &source, &must) &&
+		if (password_candidate(conf, rank, &source, &required) &&
 		    access(source.path, F_OK) == 0)
 			return true;
 	return false;
@@ -358,6 +358,10 @@ password_bits(const struct password *password)
 		distinct += !seen[c];
 		seen[c] = true;
 	}
+	/*
+	 * Only digits: 3 bits; only lower case: 4; other letters and digits: 5;
+	 * else 6.
+	 */
 	per_char = classes <= 1 ? 3 : classes <= 2 ? 4 : classes <= 7 ? 5 : 6;
 	explicit_bzero(seen, sizeof(seen));
 	if (distinct < 5)

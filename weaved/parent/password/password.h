@@ -58,7 +58,7 @@ struct password_source {
  */
 void password_init(void);
 /*
- * Reads the password, and writes to *place where it came from. If there is no
+ * Reads the password, and writes to *source where it came from. If there is no
  * password, returns NULL with an empty error. If the password cannot be used,
  * returns NULL with the reason in error. password_free() wipes the password.
  */

@@ -40,7 +40,7 @@ struct box {
 	uint8_t sealed[crypto_secretbox_MACBYTES + sizeof(struct text)];
 };
 
-static struct password *take(const struct text *, size_t);
+static struct password *entry_password(const struct text *, size_t);
 static bool is_better(const struct prev_password_entry *,
     const struct prev_password_entry *, uint64_t);
 
@@ -74,7 +74,7 @@ prev_password_free(struct prev_password_file *previous)
 }
 
 static struct password *
-take(const struct text *text, size_t i)
+entry_password(const struct text *text, size_t i)
 {
 	size_t len = text->entries[i].len;
 	struct password *password;
@@ -104,7 +104,7 @@ prev_password_load(const struct prev_password_file *previous,
 		sizeof(box.sealed), box.nonce, previous->key) == 0)
 		for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
 			entries[i] = (struct prev_password_entry){
-			    take(text, i), text->entries[i].ends};
+			    entry_password(text, i), text->entries[i].ends};
 	sodium_free(text);
 }
 

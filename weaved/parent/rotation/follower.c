@@ -23,10 +23,10 @@
  */
 #define GENERATION_JUMP (UINT64_C(1) << 20)
 
-static void keep(struct rotation *);
+static void save_record(struct rotation *);
 static bool change(struct rotation *, enum ctl_rotate_action);
 static void count_finished(struct rotation_saved *);
-static bool follows(struct rotation *, uint64_t, bool, uint64_t);
+static bool grant_lease(struct rotation *, uint64_t, bool, uint64_t);
 static bool keeps_lead(const struct rotation *, uint64_t);
 static void name_leader(const struct rotation *, uint64_t,
     const struct session_body *, struct session_body *);
@@ -74,7 +74,7 @@ rotation_finishing(struct rotation *rotation, bool finishing)
 	    rotation->record.finishing == finishing)
 		return;
 	rotation->record.finishing = finishing;
-	keep(rotation);
+	save_record(rotation);
 }
 
 void
@@ -84,7 +84,7 @@ rotation_set_disabled(struct rotation *rotation, bool disabled)
 }
 
 static void
-keep(struct rotation *rotation)
+save_record(struct rotation *rotation)
 {
 	rotation->ops->keep(rotation->arg, &rotation->record);
 }
@@ -132,7 +132,7 @@ rotation_reconcile(struct rotation *rotation)
 		return;
 	if (step != CTL_ROTATION_BEFORE) {
 		record->finishing = false;
-		keep(rotation);
+		save_record(rotation);
 		return;
 	}
 	if (record->finishing) {
@@ -141,7 +141,7 @@ rotation_reconcile(struct rotation *rotation)
 	}
 	record->finishing = false;
 	memset(record->id, 0, sizeof(record->id));
-	keep(rotation);
+	save_record(rotation);
 }
 
 /*
@@ -151,7 +151,8 @@ rotation_reconcile(struct rotation *rotation)
  * still gets our state.
  */
 static bool
-follows(struct rotation *rotation, uint64_t peer, bool revoked, uint64_t now)
+grant_lease(
+    struct rotation *rotation, uint64_t peer, bool revoked, uint64_t now)
 {
 	if (rotation->leader != 0 && rotation->leader != peer &&
 	    now < rotation->leader_until)
@@ -187,9 +188,9 @@ name_leader(const struct rotation *rotation, uint64_t peer,
 	uint64_t leader =
 	    rotation->leader == rotation->name ? 0 : rotation->leader;
 
-	memcpy(out->password, body->password, RUN_LEN);
+	memcpy(out->password, body->password, NONCE_LEN);
 	peername_put(keeps_lead(rotation, peer) ? rotation->name : leader,
-	    out->password + RUN_LEN);
+	    out->password + NONCE_LEN);
 	out->len = REFUSAL_LEN;
 }
 
@@ -245,7 +246,7 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 		record->generation = body->generation;
 		record->finishing = rotation_has_password(
 		    rotation, 0, body->password, body->len);
-		keep(rotation);
+		save_record(rotation);
 		done = record->finishing ||
 		    rotation->ops->change(rotation->arg, CTL_ROTATE_STAGE,
 			body->password, body->len);
@@ -258,7 +259,7 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 		return ROTATE_MESH_OTHER;
 	memcpy(record->id, body->rotation, sizeof(record->id));
 	record->generation = body->generation;
-	keep(rotation);
+	save_record(rotation);
 	return 0;
 }
 
@@ -270,13 +271,13 @@ static uint8_t
 obey_finish(struct rotation *rotation)
 {
 	rotation->record.finishing = true;
-	keep(rotation);
+	save_record(rotation);
 	if (change(rotation, CTL_ROTATE_FINISH)) {
 		rotation_reconcile(rotation);
 		return 0;
 	}
 	rotation->record.finishing = false;
-	keep(rotation);
+	save_record(rotation);
 	return ROTATE_MESH_FAILED;
 }
 
@@ -319,15 +320,15 @@ answer(struct rotation *rotation, const struct session_body *body,
 	memset(out, 0, sizeof(*out));
 	out->kind = refusal != 0 ? ROTATE_MESH_REFUSE : ROTATE_MESH_STATE;
 	out->step = refusal;
-	out->len = RUN_LEN;
-	memcpy(out->password, rotation->leader_run, RUN_LEN);
+	out->len = NONCE_LEN;
+	memcpy(out->password, rotation->leader_nonce, NONCE_LEN);
 	memcpy(out->rotation, record->id, sizeof(out->rotation));
 	out->generation = record->generation;
 	if (refusal != 0)
 		return;
 	out->step = (uint8_t)step_of(rotation);
 	if (out->step == CTL_ROTATION_COMMITTED &&
-	    body->kind != ROTATE_MESH_STAGE && body->len == RUN_LEN + 1 &&
+	    body->kind != ROTATE_MESH_STAGE && body->len == NONCE_LEN + 1 &&
 	    !rotation->ops->may_finish(rotation->arg))
 		out->password[out->len++] = 1;
 	if (out->step != CTL_ROTATION_BEFORE)
@@ -367,12 +368,12 @@ rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
 		refusal = ROTATE_MESH_LED;
 	else if ((body->kind == ROTATE_MESH_ASK &&
 		     keeps_lead(rotation, peer)) ||
-	    !follows(rotation, peer, revoked, now))
+	    !grant_lease(rotation, peer, revoked, now))
 		refusal = ROTATE_MESH_LED;
 	else if (body->kind != ROTATE_MESH_ASK)
 		refusal = obey(rotation, body);
 	else
-		memcpy(rotation->leader_run, body->password, RUN_LEN);
+		memcpy(rotation->leader_nonce, body->password, NONCE_LEN);
 	if (refusal == 0 && step_of(rotation) == ROTATION_CHANGING)
 		return false;
 	answer(rotation, body, refusal, out);

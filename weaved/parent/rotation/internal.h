@@ -11,12 +11,12 @@
  * length of the random number by which a leader recognises answers to its own
  * requests
  */
-#define RUN_LEN 8
+#define NONCE_LEN 8
 /*
  * length of an answer that refuses a leader's request and names the leader that
  * the host follows instead
  */
-#define REFUSAL_LEN (RUN_LEN + PEERNAME_LEN)
+#define REFUSAL_LEN (NONCE_LEN + PEERNAME_LEN)
 
 enum phase {
 	PHASE_NONE,
@@ -60,7 +60,7 @@ struct rotation {
 	uint64_t leader; /* host that may command this one, or 0 */
 	uint64_t leader_until;
 	/* random number that our leader sent, and that our answers repeat */
-	uint8_t leader_run[RUN_LEN];
+	uint8_t leader_nonce[NONCE_LEN];
 	/* wrong guesses at the password since this rotation began */
 	uint8_t guesses;
 
@@ -72,7 +72,8 @@ struct rotation {
 	bool granted; /* all hosts have accepted us as leader at least once */
 	bool finished; /* this host has finished the rotation that it leads */
 	bool acted; /* this host has sent a command as leader */
-	uint8_t run[RUN_LEN];
+	/* our random number, which valid answers repeat */
+	uint8_t nonce[NONCE_LEN];
 	enum rotation_kind command;
 	uint64_t deadline;
 	uint8_t id[SESSION_ROTATION_LEN];

@@ -63,8 +63,8 @@ static void send_to(
     struct rotation *, struct member *, enum rotation_kind, uint64_t);
 static bool counts(const struct rotation *, const struct member *);
 static bool is_fresh(const struct member *, uint64_t);
-static enum ctl_rotation_step target(enum rotation_kind);
-static bool is_due(const struct rotation *, const struct member *);
+static enum ctl_rotation_step target_step(enum rotation_kind);
+static bool must_obey(const struct rotation *, const struct member *);
 static void ask(struct rotation *, uint64_t);
 static enum cause fault(const struct rotation *, const struct member *);
 static void drive_asking(struct rotation *, uint64_t);
@@ -115,14 +115,14 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 		    ? body->step
 		    : ROTATE_MESH_FAILED;
 		member->leader = body->len == REFUSAL_LEN &&
-			memcmp(body->password, rotation->run, RUN_LEN) == 0
-		    ? peername_get(body->password + RUN_LEN)
+			memcmp(body->password, rotation->nonce, NONCE_LEN) == 0
+		    ? peername_get(body->password + NONCE_LEN)
 		    : 0;
 		return;
 	}
-	if (body->step > CTL_ROTATION_FINISHED || body->len < RUN_LEN ||
-	    body->len > RUN_LEN + 1 ||
-	    memcmp(body->password, rotation->run, RUN_LEN) != 0)
+	if (body->step > CTL_ROTATION_FINISHED || body->len < NONCE_LEN ||
+	    body->len > NONCE_LEN + 1 ||
+	    memcmp(body->password, rotation->nonce, NONCE_LEN) != 0)
 		return;
 	if (!member->answered || member->step != body->step)
 		rotation->ops->progress(
@@ -139,7 +139,7 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 	 */
 	if (rotation->phase != PHASE_ACTING ||
 	    rotation->command != ROTATE_MESH_STAGE)
-		member->waits = body->len > RUN_LEN;
+		member->waits = body->len > NONCE_LEN;
 	memcpy(member->id, body->rotation, sizeof(member->id));
 	member->generation = body->generation;
 }
@@ -161,8 +161,8 @@ send_to(struct rotation *rotation, struct member *member,
 		body.len = (uint16_t)rotation->len;
 		memcpy(body.password, rotation->password, rotation->len);
 	} else {
-		body.len = RUN_LEN + 1;
-		memcpy(body.password, rotation->run, RUN_LEN);
+		body.len = NONCE_LEN + 1;
+		memcpy(body.password, rotation->nonce, NONCE_LEN);
 	}
 	member->sent_at = now;
 	if (member->name != rotation->name)
@@ -193,7 +193,7 @@ is_fresh(const struct member *member, uint64_t now)
 }
 
 static enum ctl_rotation_step
-target(enum rotation_kind command)
+target_step(enum rotation_kind command)
 {
 	switch (command) {
 	case ROTATE_MESH_COMMIT:
@@ -212,10 +212,10 @@ target(enum rotation_kind command)
  * member that joined late, because we do not know its state yet.
  */
 static bool
-is_due(const struct rotation *rotation, const struct member *member)
+must_obey(const struct rotation *rotation, const struct member *member)
 {
 	enum ctl_rotation_step step = member->step,
-			       to = target(rotation->command);
+			       to = target_step(rotation->command);
 
 	if (!counts(rotation, member) || !member->answered)
 		return false;
@@ -282,7 +282,7 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 		    rotation->arg, step == CTL_ROTATION_STAGED, &len);
 	rotation->len = len <= SESSION_PASSWORD_MAX ? len : 0;
 	memcpy(rotation->password, password, rotation->len);
-	randombytes_buf(rotation->run, sizeof(rotation->run));
+	randombytes_buf(rotation->nonce, sizeof(rotation->nonce));
 	rotation->members[0] =
 	    (struct member){.name = rotation->name, .up = true};
 	rotation->nmembers = 1;
@@ -462,7 +462,7 @@ drive_acting(struct rotation *rotation, uint64_t now)
 			rotation->phase = PHASE_ASKING;
 			return;
 		}
-		if (!is_due(rotation, member))
+		if (!must_obey(rotation, member))
 			continue;
 		complete = false;
 		if (member->up && now >= member->sent_at + ROTATION_RESEND)
@@ -472,7 +472,7 @@ drive_acting(struct rotation *rotation, uint64_t now)
 		 * done.
 		 */
 		if (i == 0 &&
-		    (is_due(rotation, member) || member->refused != 0))
+		    (must_obey(rotation, member) || member->refused != 0))
 			break;
 	}
 	if (complete)
@@ -548,7 +548,7 @@ join_rotation(struct rotation *rotation)
 	 * Change the nonce, so that late answers to the ASK without the id do
 	 * not count.
 	 */
-	randombytes_buf(rotation->run, sizeof(rotation->run));
+	randombytes_buf(rotation->nonce, sizeof(rotation->nonce));
 	return false;
 }
 
@@ -700,7 +700,7 @@ on_deadline(struct rotation *rotation, uint64_t now)
 		struct member *member = &rotation->members[i];
 
 		if (!counts(rotation, member) ||
-		    !(acting ? is_due(rotation, member)
+		    !(acting ? must_obey(rotation, member)
 			     : !is_fresh(member, now)))
 			continue;
 		if (rotation->force && i > 0 && member->refused == 0) {

@@ -33,7 +33,7 @@ static const char *const paths[DOCKER_QUESTIONS] = {
 
 static int sockets[DRIVERS];
 
-static int ask(const struct imsg_docker_ask *);
+static int send_request(const struct imsg_docker_ask *);
 
 bool
 docker_open(char error[CONF_ERROR_MAX])
@@ -84,16 +84,16 @@ docker_start(struct spawn *docker)
  * ignores whatever the child writes after our request.
  */
 static int
-ask(const struct imsg_docker_ask *message)
+send_request(const struct imsg_docker_ask *message)
 {
 	struct sockaddr_un sun = {.sun_family = AF_UNIX};
-	bool one = message->question == DOCKER_INSPECT;
+	bool inspect = message->question == DOCKER_INSPECT;
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	char request[256];
 	int len = snprintf(request, sizeof(request),
 	    "GET %s%s%s HTTP/1.0\r\nHost: docker\r\n\r\n",
-	    paths[message->question], one ? message->container : "",
-	    one ? "/json" : "");
+	    paths[message->question], inspect ? message->container : "",
+	    inspect ? "/json" : "");
 	int error;
 
 	snprintf(sun.sun_path, sizeof(sun.sun_path), "%s/docker.sock",
@@ -125,7 +125,8 @@ parent_handle_docker_request(void *arg, struct imsg *imsg)
 	}
 	/* If DNS names are off, the child needs no data from Docker. */
 	errno = 0;
-	if (parent.conf->set.dns.port != 0 && (fd = ask(message)) != -1) {
+	if (parent.conf->set.dns.port != 0 &&
+	    (fd = send_request(message)) != -1) {
 		spawn_send(arg, IMSG_DOCKER_ANSWER, imsg->hdr.id, fd, NULL, 0);
 		return;
 	}

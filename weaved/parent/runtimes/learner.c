@@ -19,6 +19,7 @@ static int answers_fd = -1;
 static bool bind_group(uint16_t);
 static void close_answers(void);
 
+/* Binds the socket to an nflog group. Returns false if the kernel refuses. */
 static bool
 bind_group(uint16_t group)
 {
@@ -47,7 +48,10 @@ close_answers(void)
 	answers_fd = -1;
 }
 
-/* In a hand-over, the old daemon still holds one of the two nflog groups. */
+/*
+ * Binds whichever of the two nflog groups is free, because in a hand-over the
+ * old daemon still holds the other one.
+ */
 void
 learner_open(void)
 {

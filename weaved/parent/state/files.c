@@ -23,7 +23,7 @@
 /* A write, which can outlive the file's owner. */
 struct saving {
 	enum state_file which;
-	uint64_t begun; /* ms */
+	uint64_t started; /* ms */
 };
 
 static struct file {
@@ -32,7 +32,8 @@ static struct file {
 	size_t len;
 	size_t capacity;
 	bool append; /* the data extends the file */
-	bool whole; /* the owner waits until we have saved the data */
+	/* all data has come, and the owner waits until we have saved it */
+	bool complete;
 	struct saving *saving; /* the write that has begun, or NULL */
 	bool discard;
 } files[STATE_FILES];
@@ -65,7 +66,7 @@ static void send_parts(
 static void set_ranges(uint8_t *, size_t);
 static void quarantine_ipam(void);
 static void answer(enum state_file, int);
-static void charge(uint64_t);
+static void charge_save(uint64_t);
 static state_written saved;
 static void save_ranges(struct file *);
 static void begin_saving(enum state_file);
@@ -288,14 +289,14 @@ files_handle(void *child, struct imsg *imsg)
 	struct file *file =
 	    imsg->hdr.id < STATE_FILES ? &files[imsg->hdr.id] : NULL;
 
-	if (file == NULL || file->owner != child || file->whole ||
+	if (file == NULL || file->owner != child || file->complete ||
 	    (imsg->hdr.type == IMSG_FILE_APPEND &&
 		imsg->hdr.id != STATE_FILE_FLOWS))
 		spawn_protocol_error(child);
 	else if (imsg->hdr.type == IMSG_FILE_APPEND)
 		file->append = true;
 	else if (imsg->hdr.type != IMSG_FILE_PART) {
-		file->whole = true;
+		file->complete = true;
 		if (save_limit.timer == NULL)
 			save_limit.timer = timer_new(parent.base, save, NULL);
 		event_after(save_limit.timer,
@@ -322,12 +323,15 @@ answer(enum state_file which, int error)
 	    file->owner, IMSG_FILE_SAVED, which, -1, &message, sizeof(message));
 }
 
-/* A stall must not delay the saves after it for as long again. */
+/*
+ * Charges a save to the rate limit. The cost is capped, so that a stalled disk
+ * does not delay later saves for as long again.
+ */
 static void
-charge(uint64_t begun)
+charge_save(uint64_t started)
 {
 	ratelimit_spend(&save_limit.ratelimit,
-	    2 * MIN(proc_now() - begun + 1, STATE_WAIT_MS), begun);
+	    2 * MIN(proc_now() - started + 1, STATE_WAIT_MS), started);
 }
 
 static void
@@ -335,7 +339,7 @@ saved(void *arg, int error)
 {
 	struct saving *saving = arg;
 
-	charge(saving->begun);
+	charge_save(saving->started);
 	if (files[saving->which].saving == saving)
 		answer(saving->which, error);
 	free(saving);
@@ -348,14 +352,14 @@ saved(void *arg, int error)
 static void
 save_ranges(struct file *file)
 {
-	const uint64_t begun = proc_now();
+	const uint64_t started = proc_now();
 	int error = 0;
 
 	set_ranges(file->data, file->len);
 	if (state_save_file(
 		parent.state, STATE_FILE_RANGES, file->data, file->len) == -1)
 		error = errno;
-	charge(begun);
+	charge_save(started);
 	answer(STATE_FILE_RANGES, error);
 }
 
@@ -382,7 +386,7 @@ static void
 save(evutil_socket_t fd, short what, void *arg)
 {
 	for (enum state_file i = 0; i < STATE_FILES; i++) {
-		if (!files[i].whole || files[i].saving != NULL)
+		if (!files[i].complete || files[i].saving != NULL)
 			continue;
 		if (i == STATE_FILE_RANGES)
 			save_ranges(&files[i]);

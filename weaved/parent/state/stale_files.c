@@ -27,9 +27,12 @@ struct identity {
 	uint8_t hash[crypto_generichash_BYTES]; /* zeros until it was read */
 };
 
-/* Any client can cause a check, so a file is read only if it has changed. */
+/*
+ * Returns true if the file must be read again. Any client can cause a check, so
+ * a file is read only after a reload, or if stat(2) shows a change.
+ */
 static bool
-is_due(struct watched *watched, const char *path, bool reloaded)
+has_changed(struct watched *watched, const char *path, bool reloaded)
 {
 	const struct stat seen = watched->seen;
 	struct stat file = {0};
@@ -53,7 +56,7 @@ check_conf(bool reloaded)
 	struct reason why = {0};
 	struct conf *conf;
 
-	if (!is_due(&file, path, reloaded))
+	if (!has_changed(&file, path, reloaded))
 		return;
 	if ((conf = conf_load(source, error)) == NULL)
 		reason_set_detail(&why, CAUSE_CONF_BROKEN, "%s", path);
@@ -72,7 +75,7 @@ check_ranges(bool reloaded)
 	const char *path = parent.conf->set.host_ranges;
 	struct reason why = {0};
 
-	if (path[0] != '/' || !is_due(&file, path, reloaded))
+	if (path[0] != '/' || !has_changed(&file, path, reloaded))
 		return;
 	if (files_ranges_differ())
 		reason_set_detail(
@@ -101,7 +104,7 @@ check_password(enum password_kind kind, bool reloaded)
 	compared[kind] = serials;
 	path = keyring_source(keyring)->path;
 	if (keyring_source(keyring)->origin == PASSWORD_ENVIRONMENT ||
-	    !is_due(&files[kind], path, reloaded))
+	    !has_changed(&files[kind], path, reloaded))
 		return;
 	if ((password = password_read(path, error)) == NULL)
 		reason_set_detail(&why, CAUSE_CONF_BROKEN, "%.300s", path);
@@ -122,7 +125,7 @@ check_identity(struct identity *identity)
 
 	snprintf(path, sizeof(path), "%s/%s", parent.conf->state_directory,
 	    identity->name);
-	if (!is_due(&identity->file, path, false))
+	if (!has_changed(&identity->file, path, false))
 		return;
 	if (conf_file_read(path, IDENTITY_MAX, &data, &len, error) == 0) {
 		crypto_generichash(

@@ -342,20 +342,25 @@ state_host_seed(const struct state *state, uint64_t name,
 	    state->dir, STATE_HOST_KEY, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	ssize_t len = fd == -1 ? -1 : read(fd, &file, sizeof(file));
 	int result = len == -1 && errno != ENOENT ? -1 : 0;
-	bool whole;
+	bool intact;
 
 	if (fd != -1)
 		close(fd);
 	crypto_generichash(
 	    check, sizeof(check), file.bytes, sizeof(file.bytes), NULL, 0);
-	whole = len == sizeof(file.bytes)
+	/* A file of version 0.3.0 is shorter, as it has no checksum. */
+	intact = len == sizeof(file.bytes)
 	    ? peername_get(file.bytes) != 0
 	    : memcmp(check, file.check, sizeof(check)) == 0;
-	*lost = result == 0 && !whole &&
+	/*
+	 * A missing seed counts as lost if peers' keys were saved, unless
+	 * state_quarantine() has moved it.
+	 */
+	*lost = result == 0 && !intact &&
 	    (fd != -1 ||
 		(state_has(state, STATE_HOSTS) &&
 		    !state_has_quarantine(state)));
-	if (result == 0 && (!whole || peername_get(file.bytes) != name)) {
+	if (result == 0 && (!intact || peername_get(file.bytes) != name)) {
 		randombytes_buf(file.bytes, sizeof(file.bytes));
 		peername_put(name, file.bytes);
 		crypto_generichash(file.check, sizeof(file.check), file.bytes,
@@ -377,7 +382,7 @@ state_read_hosts(const struct state *state)
 int
 state_save_hosts(const struct state *state, const char *text, size_t len)
 {
-	/* The last pins are saved at exit, which may follow state_erase(). */
+	/* The peers' keys are saved at exit, which may follow state_erase(). */
 	if (state->dir == -1)
 		return 0;
 	return state_replace(state, STATE_HOSTS, text, len);
@@ -437,7 +442,10 @@ state_save_targets(
 		return -1;
 	old = state_load(state, STATE_TARGETS, STATE_FILE_MAX, &old_len);
 	result = state_replace(state, STATE_TARGETS, bytes, len);
-	/* The caller refuses the change, so a late write must not make it. */
+	/*
+	 * After EBUSY the write stays queued, but the caller reports failure.
+	 * So queue the old contents, which undo the change.
+	 */
 	if (result == -1 && errno == EBUSY)
 		state_replace(state, STATE_TARGETS, old, old_len);
 	free(old);
@@ -494,7 +502,10 @@ state_save_neighbours(const struct state *state, const char *key,
 	return result;
 }
 
-/* Parses a line such as "10.32.0.1/12", which may end in one of two words. */
+/*
+ * Parses a line such as "10.32.0.1/12", which may end in " no-masquerade" or "
+ * ipam".
+ */
 static bool
 state_parse_exposed(char *line, struct ctl_expose *exposed)
 {
@@ -668,7 +679,10 @@ state_load(const struct state *state, const char *name, size_t max, size_t *len)
 	return NULL;
 }
 
-/* The child's predecessor may have left a save behind. */
+/*
+ * Waits for pending writes first, because the child's previous instance may
+ * have started a save.
+ */
 uint8_t *
 state_load_file(
     const struct state *state, enum state_file which, size_t max, size_t *len)
@@ -700,20 +714,20 @@ state_has_ipam(const struct state *state)
 void
 state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 {
-	struct timespec now, up;
+	struct timespec now, uptime;
 	struct statx st = {0};
 	bool exists = statx(state->dir, STATE_IPAM, AT_SYMLINK_NOFOLLOW,
 			  STATX_BASIC_STATS | STATX_BTIME, &st) == 0;
-	int64_t made = st.stx_mask & STATX_BTIME ? st.stx_btime.tv_sec
-						 : st.stx_ctime.tv_sec;
+	int64_t created = st.stx_mask & STATX_BTIME ? st.stx_btime.tv_sec
+						    : st.stx_ctime.tv_sec;
 
 	conf->rebooted = exists && clock_gettime(CLOCK_REALTIME, &now) == 0 &&
-	    clock_gettime(CLOCK_BOOTTIME, &up) == 0 &&
-	    st.stx_mtime.tv_sec < now.tv_sec - up.tv_sec;
+	    clock_gettime(CLOCK_BOOTTIME, &uptime) == 0 &&
+	    st.stx_mtime.tv_sec < now.tv_sec - uptime.tv_sec;
 	conf->had_peers = state_has(state, STATE_HAD_PEERS);
-	conf->copied = exists
-	    ? made > st.stx_mtime.tv_sec + 1 || state_has(state, STATE_RESTORED)
-	    : conf->had_peers;
+	conf->copied = exists ? created > st.stx_mtime.tv_sec + 1 ||
+		state_has(state, STATE_RESTORED)
+			      : conf->had_peers;
 	conf->damaged = state_has(state, STATE_IPAM_DAMAGED);
 }
 
@@ -800,7 +814,7 @@ state_erase(struct state *state, const char *directory)
 	    STATE_ADDRBOOK, STATE_RESTORED, STATE_SECRET, STATE_LOCK};
 	char temporary[64];
 
-	/* However long it takes, no write may follow the removal. */
+	/* Wait without a timeout, or a late write would recreate a file. */
 	if (state->writer != NULL)
 		writer_wait(state->writer, UINT32_MAX);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

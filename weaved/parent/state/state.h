@@ -41,8 +41,8 @@ bool state_lock(const struct state *state);
 void state_unlock(const struct state *state);
 bool state_is_read_only(const struct state *state);
 /*
- * Leaves further writes to a thread, whose jobs the caller must reap. Returns
- * NULL with errno.
+ * Starts the thread that does all further writes. The caller must call
+ * writer_reap() on it. Returns NULL with errno.
  */
 struct writer *state_start(struct state *state);
 /* Call this only after state_start(). */
@@ -148,18 +148,19 @@ int state_save_members(
     const struct state *state, const struct state_member *members, size_t n);
 
 /*
- * Loads a child's file, unparsed. The caller must free it. Returns NULL
- * with errno, which is ENOENT if no state was saved and EFBIG if the state has
- * more than max bytes.
+ * Loads the file that a child process has saved, unparsed. The caller must free
+ * it. Returns NULL with errno, which is ENOENT if no state was saved and EFBIG
+ * if the state has more than max bytes.
  */
 uint8_t *state_load_file(
     const struct state *state, enum state_file which, size_t max, size_t *len);
 bool state_has_ipam(const struct state *state);
-/* Sets the fields rebooted, copied, damaged and met. */
+/* Sets the fields rebooted, copied, damaged and had_peers. */
 void state_describe_ipam(const struct state *state, struct imsg_conf *conf);
 /*
- * If IPAM's file was restored, records that until state_save_had_peers(),
- * because the next save erases the evidence. Returns 0, or -1 with errno.
+ * If IPAM's file was restored from a backup, creates a marker file, because the
+ * next save erases the evidence. state_save_had_peers() removes the marker.
+ * Returns 0, or -1 with errno.
  */
 int state_keep_restored(const struct state *state);
 /* Records that this host has had peers. Returns 0, or -1 with errno. */

@@ -22,13 +22,13 @@ struct job {
 
 static int append(const struct state_write *);
 static int perform(const struct state_write *);
-static void run(struct writer_job *);
-static void done(struct writer_job *);
+static void job_run(struct writer_job *);
+static void job_done(struct writer_job *);
 static bool has_name(const struct writer_job *, const void *);
-static struct job *add(
+static struct job *job_add(
     struct writer *, const struct state_write *, state_written *, void *);
 
-/* After a failure the file may end in a part of the data. */
+/* Appends to a file. A failure may leave a part of the data in it. */
 static int
 append(const struct state_write *change)
 {
@@ -39,7 +39,7 @@ append(const struct state_write *change)
 
 	if (fd == -1)
 		return -1;
-	errno = ENOSPC; /* a short write sets none */
+	errno = ENOSPC; /* a short write does not set errno */
 	if (fstat(fd, &st) == 0 &&
 	    (size_t)st.st_size + change->len > STATE_FILE_MAX)
 		error = EFBIG;
@@ -72,16 +72,16 @@ perform(const struct state_write *change)
 }
 
 static void
-run(struct writer_job *head)
+job_run(struct writer_job *head)
 {
 	struct job *job = (struct job *)head;
 
 	job->error = perform(&job->write) == -1 ? errno : 0;
 }
 
-/* The data may be a secret. */
+/* Reports the result, and wipes the job, whose data may be a secret. */
 static void
-done(struct writer_job *head)
+job_done(struct writer_job *head)
 {
 	struct job *job = (struct job *)head;
 
@@ -96,9 +96,12 @@ has_name(const struct writer_job *job, const void *name)
 	return strcmp(((const struct job *)job)->write.name, name) == 0;
 }
 
-/* Returns NULL if there is no memory. */
+/*
+ * Queues a copy of the change. Unless that appends, cancels the file's queued
+ * writes. Returns NULL if there is no memory.
+ */
 static struct job *
-add(struct writer *writer, const struct state_write *change,
+job_add(struct writer *writer, const struct state_write *change,
     state_written *written, void *arg)
 {
 	struct job *job = malloc(sizeof(*job) + change->len);
@@ -106,18 +109,19 @@ add(struct writer *writer, const struct state_write *change,
 
 	if (job == NULL)
 		return NULL;
-	*job = (struct job){{run, done}, *change, ECANCELED, written, arg};
+	*job =
+	    (struct job){{job_run, job_done}, *change, ECANCELED, written, arg};
 	job->write.data = job->data;
 	if (change->len > 0)
 		memcpy(job->data, change->data, change->len);
 	while (change->action != STATE_APPEND &&
 	    (older = writer_cancel(writer, has_name, change->name)) != NULL)
-		done(older);
+		job_done(older);
 	writer_add(writer, &job->job);
 	return job;
 }
 
-/* The job stays in memory until the event loop reaps it. */
+/* Reading job->error is safe, because only the event loop frees the job. */
 int
 state_write(struct writer *writer, const struct state_write *change)
 {
@@ -125,7 +129,7 @@ state_write(struct writer *writer, const struct state_write *change)
 
 	if (writer == NULL)
 		return perform(change);
-	if ((job = add(writer, change, NULL, NULL)) == NULL)
+	if ((job = job_add(writer, change, NULL, NULL)) == NULL)
 		return -1;
 	errno = writer_wait(writer, STATE_WAIT_MS) ? job->error : EBUSY;
 	return errno == 0 ? 0 : -1;
@@ -137,6 +141,6 @@ state_write_later(struct writer *writer, const struct state_write *change,
 {
 	if (writer == NULL)
 		written(arg, perform(change) == -1 ? errno : 0);
-	else if (add(writer, change, written, arg) == NULL)
+	else if (job_add(writer, change, written, arg) == NULL)
 		written(arg, ENOMEM);
 }

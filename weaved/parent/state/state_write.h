@@ -1,7 +1,8 @@
 /*
- * Changes of the state directory, by a thread (writer.h) and in their order. A
- * file's new contents supersede its writes that have not begun, so a stalled
- * disk keeps few in memory. If "writer" is NULL, the caller's thread writes.
+ * Writes to the state directory. A thread (writer.h) does them in the order of
+ * the calls. Replacing, renaming to or removing a file cancels its queued
+ * writes, so few pile up in memory while the disk stalls. If "writer" is NULL,
+ * the caller's thread writes.
  */
 #ifndef PARENT_STATE_STATE_WRITE_H
 #define PARENT_STATE_STATE_WRITE_H
@@ -18,10 +19,10 @@ struct state_write {
 		STATE_RENAME
 	} action;
 	int dir;
-	const char *name; /* a constant */
+	const char *name; /* is not copied, so must be a constant string */
 	const void *data; /* is copied */
 	size_t len;
-	const char *from; /* for STATE_RENAME; a constant */
+	const char *from; /* old name for STATE_RENAME; a constant string */
 };
 
 /* "error" is an errno, or 0 if the change is on disk. */
@@ -32,7 +33,11 @@ typedef void state_written(void *arg, int error);
  * disk has stalled; the change is then made later.
  */
 int state_write(struct writer *writer, const struct state_write *change);
-/* Does not wait. Calls written() exactly once, mostly from writer_reap(). */
+/*
+ * Queues the change and returns. written() is called exactly once: by
+ * writer_reap(), or earlier if the change is cancelled or cannot be queued, or
+ * if "writer" is NULL.
+ */
 void state_write_later(struct writer *writer, const struct state_write *change,
     state_written *written, void *arg);
 

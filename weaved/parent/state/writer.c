@@ -16,8 +16,9 @@ struct writer {
 	pthread_mutex_t lock; /* for all that follows */
 	pthread_cond_t changed;
 	TAILQ_HEAD(, writer_job) waiting, finished;
-	bool busy; /* a job waits or runs */
-	uint64_t busy_since, job_since; /* ms */
+	bool busy; /* a job is queued or running */
+	/* when "busy" was set, and when the current job began, ms */
+	uint64_t busy_since, job_since;
 };
 
 static void *writer_main(void *);

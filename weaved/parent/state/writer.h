@@ -1,7 +1,8 @@
 /*
- * A thread that does writes which may never return, to the log or to the disk,
- * so that the parent goes on with key exchanges. It runs jobs in their order.
- * Only the parent's main thread calls these functions.
+ * A thread for writes that may block forever, to the log or to the disk, so
+ * that the parent can continue with key exchanges meanwhile. It runs jobs in
+ * the order in which they were added. Only the parent's main thread calls these
+ * functions.
  */
 #ifndef PARENT_STATE_WRITER_H
 #define PARENT_STATE_WRITER_H
@@ -12,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* The first member of the caller's own structure. */
+/* A job. The caller embeds it as the first member of its own structure. */
 struct writer_job {
 	/* Runs in the thread, and so may touch only the job. */
 	void (*run)(struct writer_job *job);
@@ -24,12 +25,12 @@ struct writer_job {
 struct writer;
 
 /*
- * Call this once the parent is confined, because capabilities and Landlock bind
- * only later threads. Returns NULL with errno.
+ * Call this once the parent is confined, because capabilities and Landlock
+ * apply only to threads that are created afterwards. Returns NULL with errno.
  */
 struct writer *writer_start(void);
 void writer_add(struct writer *writer, struct writer_job *job);
-/* Takes back the first waiting job for which match() is true. */
+/* Removes and returns the first waiting job for which match() is true. */
 struct writer_job *writer_cancel(struct writer *writer,
     bool (*match)(const struct writer_job *, const void *), const void *arg);
 /*

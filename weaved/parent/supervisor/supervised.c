@@ -14,10 +14,10 @@ static uint64_t started;
 
 static bool is_healthy(void);
 static bool has_most_neighbours(void);
-static void answer(evutil_socket_t, short, void *);
+static void answer_health_check(evutil_socket_t, short, void *);
 
 bool
-kept_await_start(int supervisor, bool (*prepare)(void))
+supervised_await_start(int supervisor, bool (*prepare)(void))
 {
 	char byte;
 
@@ -59,8 +59,12 @@ has_most_neighbours(void)
 	    (limit != 0 && 2 * parent.nneighbours > limit);
 }
 
+/*
+ * Answers the supervisor only if this daemon is healthy and has reached a peer,
+ * or needs none. Stops the daemon if the supervisor has closed the socket.
+ */
 static void
-answer(evutil_socket_t supervisor, short what, void *arg)
+answer_health_check(evutil_socket_t supervisor, short what, void *arg)
 {
 	char byte;
 
@@ -77,8 +81,8 @@ answer(evutil_socket_t supervisor, short what, void *arg)
 }
 
 void
-kept_watch(int supervisor)
+supervised_watch(int supervisor)
 {
 	started = proc_now();
-	watch_new(parent.base, supervisor, EV_READ, answer, NULL);
+	watch_new(parent.base, supervisor, EV_READ, answer_health_check, NULL);
 }

@@ -54,11 +54,15 @@ static struct {
 	int (*run)(int);
 	char path[2 * sizeof(((struct sockaddr_un *)NULL)->sun_path)];
 	enum role role;
-	int record;
+	int record; /* the file with our role */
 	int signals;
 	int listener;
 	int predecessor; /* connection to the previous supervisor */
 	int next; /* connection from the supervisor that succeeds us */
+	/*
+	 * the parent process that runs the daemon, and the one that is prepared
+	 * to
+	 */
 	struct supervised running, successor;
 } supervisor = {.listener = -1,
     .predecessor = -1,
@@ -68,10 +72,10 @@ static struct {
 
 static void close_fd(int *);
 static bool send_byte(int, enum supervisor_message);
-static int handle_message(int);
+static int recv_byte(int);
 static void set_role(enum role);
 static enum role open_record(const char *);
-static void record_end(struct supervised *, pid_t, int);
+static void record_exit(struct supervised *, pid_t, int);
 static void reap(void);
 static void stop(struct supervised *);
 static void leave(int) __attribute__((noreturn));
@@ -79,7 +83,7 @@ static void handle_signal(void);
 static int await(int, int, int);
 static void fork_successor(void);
 static void prepare_successor(void);
-static void ask(void);
+static void request_handover(void);
 static void acquire(void);
 static void start(void);
 static bool accept_request(void);
@@ -103,7 +107,7 @@ send_byte(int fd, enum supervisor_message message)
 
 /* Returns the byte that has arrived, or -1. */
 static int
-handle_message(int fd)
+recv_byte(int fd)
 {
 	unsigned char byte;
 
@@ -140,7 +144,7 @@ open_record(const char *path)
 }
 
 static void
-record_end(struct supervised *supervised, pid_t pid, int status)
+record_exit(struct supervised *supervised, pid_t pid, int status)
 {
 	if (pid != supervised->pid)
 		return;
@@ -163,8 +167,8 @@ reap(void)
 	pid_t pid;
 
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-		record_end(&supervisor.running, pid, status);
-		record_end(&supervisor.successor, pid, status);
+		record_exit(&supervisor.running, pid, status);
+		record_exit(&supervisor.successor, pid, status);
 	}
 }
 
@@ -272,12 +276,12 @@ prepare_successor(void)
 {
 	send_byte(supervisor.successor.fd, SUPERVISOR_PREPARE);
 	while (supervisor.successor.pid != 0 &&
-	    handle_message(supervisor.successor.fd) != SUPERVISOR_PREPARE)
+	    recv_byte(supervisor.successor.fd) != SUPERVISOR_PREPARE)
 		await(supervisor.successor.fd, -1, -1);
 }
 
 static void
-ask(void)
+request_handover(void)
 {
 	struct sockaddr_un sun = {.sun_family = AF_UNIX};
 
@@ -302,16 +306,16 @@ ask(void)
 static void
 acquire(void)
 {
-	const bool asks = supervisor.role == ROLE_STARTING;
+	const bool may_request = supervisor.role == ROLE_STARTING;
 
 	if (supervisor.role == ROLE_FAILED)
 		log_warn("another weaved runs, and this one does not take over "
 			 "again, because it has failed before; see its earlier "
 			 "log, and replace its pod for another attempt");
 	do {
-		if (asks && supervisor.predecessor == -1 &&
+		if (may_request && supervisor.predecessor == -1 &&
 		    supervisor.successor.pid != 0)
-			ask();
+			request_handover();
 		if (await(supervisor.predecessor, -1, LOCK_MS) != -1)
 			close_fd(&supervisor.predecessor);
 	} while (!state_lock(supervisor.state));
@@ -351,7 +355,7 @@ accept_request(void)
 	if (getsockopt(
 		supervisor.next, SOL_SOCKET, SO_PEERCRED, &client, &len) == 0 &&
 	    client.uid == 0 && await(supervisor.next, -1, ANSWER_MS) != -1 &&
-	    handle_message(supervisor.next) == SUPERVISOR_REQUEST) {
+	    recv_byte(supervisor.next) == SUPERVISOR_REQUEST) {
 		if (supervisor.successor.pid == 0)
 			fork_successor();
 		prepare_successor();
@@ -371,8 +375,8 @@ accept_request(void)
 static void
 serve(void)
 {
-	const uint64_t begun = clock_ms(CLOCK_MONOTONIC);
-	uint64_t now, worked = begun;
+	const uint64_t started = clock_ms(CLOCK_MONOTONIC);
+	uint64_t now, last_healthy = started;
 	bool has_worked = false;
 	int fd, answer;
 
@@ -392,13 +396,13 @@ serve(void)
 		if (!has_worked)
 			set_role(ROLE_ACTIVE);
 		now = clock_ms(CLOCK_MONOTONIC);
-		while ((answer = handle_message(supervisor.running.fd)) != -1) {
+		while ((answer = recv_byte(supervisor.running.fd)) != -1) {
 			has_worked |= answer == SUPERVISOR_WORKS;
 			if (answer == SUPERVISOR_WORKS ||
-			    (!has_worked && now < begun + CONNECT_MS))
-				worked = now;
+			    (!has_worked && now < started + CONNECT_MS))
+				last_healthy = now;
 		}
-		if (now - worked > PROBATION_MS) {
+		if (now - last_healthy > PROBATION_MS) {
 			log_error("this weaved does not work, so it gives the "
 				  "host back to the one that ran before");
 			leave(1);
@@ -424,7 +428,7 @@ become_standby(void)
 	stop(&supervisor.running);
 	state_unlock(supervisor.state);
 	poll(&next, 1, ANSWER_MS);
-	if (handle_message(supervisor.next) != SUPERVISOR_TOOK)
+	if (recv_byte(supervisor.next) != SUPERVISOR_TOOK)
 		close_fd(&supervisor.next);
 }
 
