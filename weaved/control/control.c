@@ -45,7 +45,8 @@ static struct {
 	struct event *listen;
 	struct event *timer;
 	struct event *events[CLIENTS_SLOTS];
-	uint64_t paused; /* time from which clients are accepted again, ms */
+	/* time from which clients are accepted again, ms */
+	uint64_t paused_until;
 } control;
 
 /* The argument of the handlers of answers: the process that sent the answer. */
@@ -216,7 +217,10 @@ control_handle_mesh(void *arg, struct imsg *imsg)
 		control_malformed(CLIENTS_ENGINE);
 }
 
-/* Relays what nodes' kube processes tell each other, from or to the engine. */
+/*
+ * Relays a message between the engine and kube. The kube processes of different
+ * nodes exchange these messages over the mesh.
+ */
 static void
 control_handle_copy(void *arg, struct imsg *imsg)
 {
@@ -225,7 +229,10 @@ control_handle_copy(void *arg, struct imsg *imsg)
 	    imsg->hdr.type, 0, imsg->data, imsg->len);
 }
 
-/* Unchecked, a bad message would make its receiver blame this process. */
+/*
+ * Validates the message before relaying it, because its receiver would report
+ * this process for a malformed one.
+ */
 static void
 control_handle_pod_address(void *arg, struct imsg *imsg)
 {
@@ -298,7 +305,10 @@ control_ask(void *arg, enum clients_server server, uint32_t type, uint32_t id,
 	if (pipe == NULL ||
 	    (type != IMSG_SHOW_CANCEL && pipe_pending(pipe) > PENDING_MAX))
 		return false;
-	/* The parent does not take the engine's word for a removal. */
+	/*
+	 * Send the parent a copy, so that it knows that the operator asked for
+	 * the removal. It does not trust the engine's report alone.
+	 */
 	if (type == IMSG_REMOVAL)
 		child_send(type, 0, data, len);
 	pipe_send(pipe, type, id, -1, data, len);
@@ -317,7 +327,7 @@ control_accept(evutil_socket_t listener, short what, void *arg)
 		    errno == ENOMEM) {
 			log_warn_errno(
 			    "cannot accept clients; trying again in a second");
-			control.paused = proc_now() + ACCEPT_PAUSE_MS;
+			control.paused_until = proc_now() + ACCEPT_PAUSE_MS;
 		}
 	} else if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &cred, &len) == -1)
 		close(fd);
@@ -355,13 +365,13 @@ control_update(void)
 	uint64_t next = clients_tick(control.clients, now);
 
 	if (control.listen != NULL) {
-		if (clients_full(control.clients) || control.paused > now)
+		if (clients_full(control.clients) || control.paused_until > now)
 			event_del(control.listen);
 		else if (event_add(control.listen, NULL) == -1)
 			fatal("cannot use the control socket");
 	}
-	if (control.paused > now && control.paused < next)
-		next = control.paused;
+	if (control.paused_until > now && control.paused_until < next)
+		next = control.paused_until;
 	event_del(control.timer);
 	if (next == UINT64_MAX)
 		return;

@@ -20,6 +20,7 @@ struct request_kind {
 	 */
 	uint32_t relayed;
 	request_check *check;
+	/* names the request in "permission denied" messages */
 	const char *action;
 };
 

@@ -26,8 +26,10 @@ struct status_findings {
 struct status {
 	struct imsg_host_status host;
 	struct {
+		/* from the last complete answer */
 		struct status_findings shown;
-		struct status_findings coming; /* from an answer in progress */
+		/* from an answer in progress */
+		struct status_findings incoming;
 	} of_host, of_kube;
 	struct imsg_kube_status kube;
 	/* deadline of each process's answer, or 0 if none is pending */

@@ -1,3 +1,11 @@
+/*
+ * First collects the container's names and addresses in a list. Then, for each
+ * address, a chain of requests to the engine follows:
+ *
+ *	next_address, owner_found	check that our driver assigned it
+ *	ask_names, names_found		remove its stale names, one by one
+ *	add_next			add its names, one by one
+ */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -17,20 +25,21 @@ static struct {
 		uint32_t addr;
 		bool primary;
 	} list[NAMES_MAX];
+	/* length of the list, and index of the next name to add */
 	size_t n, next;
 	struct ctl_name stale; /* a name to remove, unless its addr is 0 */
 	void (*done)(const char *);
 } dns_register;
 
-static void keep(const char *, uint32_t, bool);
-static void keep_label(const json_t *, uint32_t, bool);
-static void keep_network(const json_t *, const json_t *);
+static void collect_name(const char *, uint32_t, bool);
+static void collect_label(const json_t *, uint32_t, bool);
+static void collect_network(const json_t *, const json_t *);
 static void find_stale(uint32_t, const void *);
 static request_done next_address, owner_found, ask_names, names_found, add_next;
 
 /* Adds a name to the list. Skips names that Docker allows but DNS does not. */
 static void
-keep(const char *name, uint32_t addr, bool primary)
+collect_name(const char *name, uint32_t addr, bool primary)
 {
 	if (dns_register.n == NAMES_MAX ||
 	    !names_complete(name, dns_register.list[dns_register.n].name))
@@ -43,17 +52,17 @@ keep(const char *name, uint32_t addr, bool primary)
  * Adds a name to the list, and appends the domain unless the name ends in it.
  */
 static void
-keep_label(const json_t *label, uint32_t addr, bool primary)
+collect_label(const json_t *label, uint32_t addr, bool primary)
 {
 	const char *text = json_string_value(label);
 	char name[NAMES_SIZE];
 
 	if (text != NULL && names_complete_label(text + (*text == '/'), name))
-		keep(name, addr, primary);
+		collect_name(name, addr, primary);
 }
 
 static void
-keep_network(const json_t *description, const json_t *network)
+collect_network(const json_t *description, const json_t *network)
 {
 	const json_t *config = json_object_get(description, "Config"), *alias;
 	const char *host =
@@ -68,14 +77,14 @@ keep_network(const json_t *description, const json_t *network)
 
 	if (address == NULL || !ipv4_parse(address, &addr) || addr == 0)
 		return;
-	keep_label(json_object_get(description, "Name"), addr, true);
-	keep_label(json_object_get(config, "Hostname"), addr, false);
+	collect_label(json_object_get(description, "Name"), addr, true);
+	collect_label(json_object_get(config, "Hostname"), addr, false);
 	if (host != NULL && domain != NULL && *domain != '\0') {
 		snprintf(name, sizeof(name), "%s.%s", host, domain);
-		keep(name, addr, false);
+		collect_name(name, addr, false);
 	}
 	json_array_foreach(json_object_get(network, "Aliases"), i, alias) {
-		keep_label(alias, addr, false);
+		collect_label(alias, addr, false);
 	}
 }
 
@@ -190,7 +199,7 @@ dns_register_container(
 	if (json_is_false(json_object_get(state, "Running")))
 		networks = NULL;
 	json_object_foreach(networks, key, network) {
-		keep_network(description, network);
+		collect_network(description, network);
 	}
 	if (dns_register.n == NAMES_MAX)
 		log_warn("container %.12s gets only its first %d names", id,

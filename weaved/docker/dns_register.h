@@ -1,4 +1,7 @@
-/* Registers the names that are in Docker's description of a container. */
+/*
+ * Registers a container's names in weaved's DNS, from the answer to Docker's
+ * "inspect" request.
+ */
 #ifndef DOCKER_DNS_REGISTER_H
 #define DOCKER_DNS_REGISTER_H
 

@@ -18,7 +18,7 @@
 #define HEADERS_MAX 8192 /* of a call, bytes */
 #define BODY_MAX (16 << 20) /* bytes; a call lists all published ports */
 
-static dispatch_handler handle_pipe, handle_listen, handle_runs;
+static dispatch_handler handle_pipe, handle_listen, handle_docker_runs;
 
 static struct evhttp *server;
 
@@ -26,7 +26,7 @@ static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,
     DISPATCH_WITH_FD(IMSG_PIPE, struct imsg_pipe, handle_pipe),
     DISPATCH_FD(IMSG_DOCKER_LISTEN, handle_listen),
-    DISPATCH_EMPTY(IMSG_DOCKER_RUNS, handle_runs),
+    DISPATCH_EMPTY(IMSG_DOCKER_RUNS, handle_docker_runs),
     DISPATCH_FD(IMSG_DOCKER_ANSWER, watcher_handle_answer),
     DISPATCH(
 	IMSG_DOCKER_FAILED, struct imsg_docker_failed, watcher_handle_failed),
@@ -50,7 +50,7 @@ handle_listen(void *arg, struct imsg *imsg)
 }
 
 static void
-handle_runs(void *arg, struct imsg *imsg)
+handle_docker_runs(void *arg, struct imsg *imsg)
 {
 	watcher_start();
 }

@@ -1,3 +1,13 @@
+/*
+ * A handler checks the JSON input of a call, and either answers at once or
+ * sends a request to the daemon (queue.h). The call then continues in the
+ * request's callback. These are the longer chains:
+ *
+ *	RequestAddress	request_address, release_stale_owner, ask_address,
+ *			address_granted
+ *	CreateEndpoint	create_endpoint, address_checked, mac_reserved,
+ *			make_endpoint, endpoint_made
+ */
 #include <sys/socket.h>
 
 #include <event2/buffer.h>
@@ -45,9 +55,9 @@ typedef void call_handler(struct call *);
 
 static call_handler activate, request_pool, request_address, release_address,
     create_network, create_endpoint, delete_endpoint, join;
-static request_done pool_checked, old_found, ask_address, address_granted,
-    owner_found, options_checked, address_checked, mac_reserved, endpoint_made,
-    finished;
+static request_done pool_checked, release_stale_owner, ask_address,
+    address_granted, owner_found, options_checked, address_checked,
+    mac_reserved, endpoint_made, finished;
 static const char *text_of(const json_t *, const char *);
 static void reply_text(struct call *, int, const char *);
 static void reply(struct call *, json_t *);
@@ -184,7 +194,10 @@ is_default(const struct request *request, struct subnet subnet)
 	    subnet.len == request->ipam.subnet_len;
 }
 
-/* Docker makes this call at its start if it has containers in our networks. */
+/*
+ * Docker activates the driver when it starts, if it has containers in our
+ * networks.
+ */
 static void
 activate(struct call *call)
 {
@@ -215,9 +228,9 @@ pool_checked(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
 	const char *pool = text_of(call->input, "Pool");
-	const char *part = text_of(call->input, "SubPool");
+	const char *sub_pool = text_of(call->input, "SubPool");
 	const struct ctl_ipam *ipam = &request->ipam;
-	const struct subnet all = {ipam->range_addr, ipam->range_len};
+	const struct subnet ipalloc_range = {ipam->range_addr, ipam->range_len};
 	struct subnet subnet = {ipam->subnet_addr, ipam->subnet_len}, range;
 	char id[64], first[SUBNET_STRLEN], second[SUBNET_STRLEN];
 	bool valid = *pool == '\0' || subnet_parse(pool, &subnet);
@@ -225,10 +238,11 @@ pool_checked(struct request *request, const char *error)
 	range = subnet;
 	if (error != NULL)
 		refuse(call, "%s", error);
-	else if (!valid || (*part != '\0' && !subnet_parse(part, &range)) ||
-	    !is_within(range, subnet) || !is_within(range, all))
+	else if (!valid ||
+	    (*sub_pool != '\0' && !subnet_parse(sub_pool, &range)) ||
+	    !is_within(range, subnet) || !is_within(range, ipalloc_range))
 		refuse(call, "the subnet must be within %s (ipalloc-range)",
-		    subnet_format(all, first));
+		    subnet_format(ipalloc_range, first));
 	else {
 		snprintf(id, sizeof(id), "weave-%s-%s",
 		    subnet_format(subnet, first), subnet_format(range, second));
@@ -275,7 +289,7 @@ request_address(struct call *call)
 		    "%s is the subnet's own or its broadcast address; choose another",
 		    wanted);
 	else
-		queue_lookup(&call->request, call->wanted, old_found);
+		queue_lookup(&call->request, call->wanted, release_stale_owner);
 }
 
 /*
@@ -284,7 +298,7 @@ request_address(struct call *call)
  * again.
  */
 static void
-old_found(struct request *request, const char *error)
+release_stale_owner(struct request *request, const char *error)
 {
 	const char *id = request->address.id;
 
@@ -300,18 +314,19 @@ ask_address(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
 	struct ctl_ip *ip = &request->data.ip;
-	bool claims = call->wanted != 0;
+	bool is_claim = call->wanted != 0;
 
 	/* The previous owner's address may have been released meanwhile. */
 	if (error != NULL && request->cause != CAUSE_ADDRESS_NONE) {
 		finished(request, error);
 		return;
 	}
-	*ip = (struct ctl_ip){.addr = claims ? call->wanted : call->range.addr,
-	    .len = claims ? call->subnet.len : call->range.len};
+	*ip =
+	    (struct ctl_ip){.addr = is_claim ? call->wanted : call->range.addr,
+		.len = is_claim ? call->subnet.len : call->range.len};
 	snprintf(
 	    ip->id, sizeof(ip->id), "%s%x", driver.owner, driver.nowners++);
-	queue_send(request, claims ? CTL_IP_CLAIM : CTL_IP_ALLOCATE,
+	queue_send(request, is_claim ? CTL_IP_CLAIM : CTL_IP_ALLOCATE,
 	    sizeof(*ip), address_granted);
 }
 
@@ -349,8 +364,9 @@ release_address(struct call *call)
 }
 
 /*
- * Docker names only the address, which may be one that it got before a reboot.
- * If a running container has the address now, queue_release() fails.
+ * Releases the address through its owner. Docker passes only the address, which
+ * it may have got before a reboot. If a running container has the address now,
+ * queue_release() fails.
  */
 static void
 owner_found(struct request *request, const char *error)
@@ -396,6 +412,7 @@ options_checked(struct request *request, const char *error)
 
 	json_object_foreach(options, key, value) {
 		const char *text = text_of(options, key);
+		/* As in Go, "1", "t" and "true" are true; so is no value. */
 		bool on = *text == '\0' || strchr("1tT", *text) != NULL;
 
 		if (error != NULL ||
@@ -460,7 +477,7 @@ address_checked(struct request *request, const char *error)
 	struct call *call = (struct call *)request;
 	const char *given =
 	    text_of(json_object_get(call->input, "Interface"), "MacAddress");
-	const struct subnet all = {
+	const struct subnet ipalloc_range = {
 	    request->ipam.range_addr, request->ipam.range_len};
 	struct ctl_endpoint *endpoint = &call->endpoint;
 	struct ctl_ip *ip = &request->data.ip;
@@ -480,8 +497,9 @@ address_checked(struct request *request, const char *error)
 		    sizeof(endpoint->owner));
 		*ip = (struct ctl_ip){.addr = (uint32_t)mac, .len = 32};
 		strlcpy(ip->id, endpoint->owner, sizeof(ip->id));
+		/* Claim the IP address that the given MAC address encodes. */
 		if (mac >> 32 == CTL_MAC_PREFIX && ip->addr != endpoint->addr &&
-		    subnet_contains(all, ip->addr))
+		    subnet_contains(ipalloc_range, ip->addr))
 			queue_send(
 			    request, CTL_IP_CLAIM, sizeof(*ip), mac_reserved);
 		else
@@ -580,9 +598,10 @@ delete_endpoint(struct call *call)
 }
 
 /*
- * We name no gateway, so Docker adds a second interface for the outside world.
- * Only the default subnet gets the route for multicast, because Docker fails to
- * add that route twice to a container.
+ * Returns the interface that Docker must move into the container. The answer
+ * has no gateway, so Docker adds a second interface for the outside world. Only
+ * the default subnet gets the route for multicast, because Docker fails to add
+ * that route twice to a container.
  */
 static void
 join(struct call *call)

@@ -16,12 +16,12 @@ static struct {
 	size_t released;
 } orphans;
 
-static void keep(uint32_t, const void *);
-static request_done listed, tried;
-static void try_next(void);
+static void collect_port(uint32_t, const void *);
+static request_done list_done, release_done;
+static void release_next(void);
 
 static void
-keep(uint32_t type, const void *row)
+collect_port(uint32_t type, const void *row)
 {
 	const struct ctl_port *port = row;
 
@@ -30,41 +30,42 @@ keep(uint32_t type, const void *row)
 		orphans.list[orphans.n++] = *port;
 }
 
+/* A CTL_ENDPOINT request without an owner lists the orphans. */
 void
 orphans_remove(void)
 {
 	orphans.n = 0;
 	orphans.request = (struct request){.deadline = proc_now() + REQUEST_MS,
-	    .row = keep,
+	    .row = collect_port,
 	    .data.endpoint = {.owner = ""}};
 	queue_send(&orphans.request, CTL_ENDPOINT, sizeof(struct ctl_endpoint),
-	    listed);
+	    list_done);
 }
 
 /* Retries if the request timed out because weaved was slow to start. */
 static void
-listed(struct request *request, const char *error)
+list_done(struct request *request, const char *error)
 {
 	if (error != NULL && proc_now() >= request->deadline)
 		orphans_remove();
 	else
-		try_next();
+		release_next();
 }
 
 static void
-tried(struct request *request, const char *error)
+release_done(struct request *request, const char *error)
 {
 	orphans.released += error == NULL;
-	try_next();
+	release_next();
 }
 
 static void
-try_next(void)
+release_next(void)
 {
 	if (orphans.n > 0) {
 		orphans.request.deadline = proc_now() + REQUEST_MS;
-		queue_release(
-		    &orphans.request, orphans.list[--orphans.n].id, tried);
+		queue_release(&orphans.request, orphans.list[--orphans.n].id,
+		    release_done);
 		return;
 	}
 	if (orphans.released > 0)

@@ -23,9 +23,9 @@ static struct {
 
 static void send_next(void);
 static void tick(evutil_socket_t, short, void *);
-static void take(struct request *, uint32_t, const void *);
+static void store_row(struct request *, uint32_t, const void *);
 static bool must_repeat(const struct request *, const char *);
-static void end(struct request *, const char *);
+static void end_request(struct request *, const char *);
 static void sent_row(uint32_t, const void *, size_t);
 static void sent_done(const char *);
 static bool async_answer(uint32_t, uint32_t, const void *);
@@ -79,7 +79,7 @@ send_next(void)
 static void
 tick(evutil_socket_t fd, short what, void *arg)
 {
-	struct requests late = TAILQ_HEAD_INITIALIZER(late);
+	struct requests expired = TAILQ_HEAD_INITIALIZER(expired);
 	struct request *request, *next;
 	uint64_t now = proc_now();
 
@@ -87,16 +87,17 @@ tick(evutil_socket_t fd, short what, void *arg)
 	TAILQ_FOREACH_SAFE(request, &queue.waiting, entry, next)
 		if (request->deadline <= now) {
 			TAILQ_REMOVE(&queue.waiting, request, entry);
-			TAILQ_INSERT_TAIL(&late, request, entry);
+			TAILQ_INSERT_TAIL(&expired, request, entry);
 		}
-	TAILQ_FOREACH_SAFE(request, &late, entry, next)
+	TAILQ_FOREACH_SAFE(request, &expired, entry, next)
 		request->done(
 		    request, "weaved is busy or starting; see weavectl status");
 	send_next();
 }
 
+/* Copies what the caller needs from a row of the answer into the request. */
 static void
-take(struct request *request, uint32_t type, const void *row)
+store_row(struct request *request, uint32_t type, const void *row)
 {
 	const struct ctl_ip_answer *answer = row;
 	const struct ctl_address *address = row;
@@ -116,7 +117,11 @@ take(struct request *request, uint32_t type, const void *row)
 		request->row(type, row);
 }
 
-/* An engine that has not started IPAM yet lists no addresses; ask again. */
+/*
+ * Returns true if the request failed only because a process is busy or
+ * restarting. An engine that has not started IPAM yet answers without an error,
+ * but with no address range.
+ */
 static bool
 must_repeat(const struct request *request, const char *error)
 {
@@ -131,7 +136,7 @@ must_repeat(const struct request *request, const char *error)
 }
 
 static void
-end(struct request *request, const char *error)
+end_request(struct request *request, const char *error)
 {
 	if (must_repeat(request, error))
 		TAILQ_INSERT_TAIL(&queue.paused, request, entry);
@@ -143,7 +148,7 @@ end(struct request *request, const char *error)
 static void
 sent_row(uint32_t type, const void *row, size_t len)
 {
-	take(queue.sent, type, row);
+	store_row(queue.sent, type, row);
 }
 
 static void
@@ -152,7 +157,7 @@ sent_done(const char *error)
 	struct request *request = queue.sent;
 
 	queue.sent = NULL;
-	end(request, error);
+	end_request(request, error);
 }
 
 static bool
@@ -168,9 +173,9 @@ async_answer(uint32_t id, uint32_t type, const void *data)
 		return false;
 	if (type == CTL_END) {
 		TAILQ_REMOVE(&queue.async, request, entry);
-		end(request, result->status == 0 ? NULL : result->text);
+		end_request(request, result->status == 0 ? NULL : result->text);
 	} else
-		take(request, type, data);
+		store_row(request, type, data);
 	return true;
 }
 

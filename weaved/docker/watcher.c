@@ -16,7 +16,7 @@
  * After this many seconds, we inspect the other containers first.
  */
 #define INSPECT_SECONDS 2
-#define AGAIN_MS 1000 /* pause after weaved has refused names */
+#define RETRY_MS 1000 /* pause before a failed container is tried again */
 #define TRIES_MAX 60 /* for one container */
 
 struct container {
@@ -41,14 +41,14 @@ static struct {
 	struct log_limit limit;
 } watcher;
 
-static void print_error(const char *, const char *);
+static void log_failure(const char *, const char *);
 static void ask(enum docker_question, const char *);
 static void enqueue(const char *, unsigned);
 static void inspect_next(evutil_socket_t, short, void *);
 static void inspected(const char *);
 static json_t *parse(char *, size_t);
-static void take_event(char *, size_t);
-static void answered(struct question *, const char *);
+static void handle_event(char *, size_t);
+static void request_ended(struct question *, const char *);
 static void readable(struct bufferevent *, void *);
 static void ended(struct bufferevent *, short, void *);
 static struct question *question_of(const struct imsg *);
@@ -61,7 +61,7 @@ watcher_init(void)
 }
 
 static void
-print_error(const char *what, const char *why)
+log_failure(const char *what, const char *why)
 {
 	uint32_t suppressed;
 
@@ -96,7 +96,7 @@ enqueue(const char *id, unsigned tries)
 		return;
 	if (watcher.nwaiting == WAITING_MAX ||
 	    (container = calloc(1, sizeof(*container))) == NULL) {
-		print_error("keep up with Docker", "too many events");
+		log_failure("keep up with Docker", "too many events");
 		return;
 	}
 	strlcpy(container->id, id, sizeof(container->id));
@@ -133,12 +133,12 @@ inspected(const char *error)
 	if (again)
 		enqueue(container->id, container->tries + 1);
 	else if (error != NULL)
-		print_error("register a container", error);
+		log_failure("register a container", error);
 	/* Pause only if the next container has failed before, too. */
 	event_after(watcher.timer,
 	    again && TAILQ_FIRST(&watcher.waiting) != NULL &&
 		    TAILQ_FIRST(&watcher.waiting)->tries > 0
-		? AGAIN_MS
+		? RETRY_MS
 		: 0);
 	free(container);
 }
@@ -164,7 +164,7 @@ parse(char *text, size_t len)
  * need no event, because names are removed with their address.
  */
 static void
-take_event(char *line, size_t len)
+handle_event(char *line, size_t len)
 {
 	json_t *event = parse(line, len);
 	const char *type, *id, *container = NULL;
@@ -177,32 +177,34 @@ take_event(char *line, size_t len)
 
 /* Completes a request. "error" is NULL if Docker has closed the connection. */
 static void
-answered(struct question *question, const char *error)
+request_ended(struct question *question, const char *error)
 {
-	bool one = question == &watcher.questions[DOCKER_INSPECT];
-	bool list = question == &watcher.questions[DOCKER_LIST];
+	bool is_inspect = question == &watcher.questions[DOCKER_INSPECT];
+	bool is_list = question == &watcher.questions[DOCKER_LIST];
 	json_t *root = NULL, *item;
 	struct evbuffer *input;
 	size_t i;
 
-	if (error == NULL && question->status == 200 && (one || list)) {
+	if (error == NULL && question->status == 200 &&
+	    (is_inspect || is_list)) {
 		input = bufferevent_get_input(question->answer);
 		root = parse((char *)evbuffer_pullup(input, -1),
 		    evbuffer_get_length(input));
 		if (root == NULL)
 			error = "Docker's answer is not JSON";
-	} else if (error == NULL && question->status != (one ? 404 : 200))
+	} else if (error == NULL &&
+	    question->status != (is_inspect ? 404 : 200))
 		error = "Docker has refused the request";
 	if (question->answer != NULL)
 		bufferevent_free(question->answer);
 	*question = (struct question){0};
-	if (one && error == NULL)
+	if (is_inspect && error == NULL)
 		dns_register_container(watcher.current->id, root, inspected);
-	else if (one)
+	else if (is_inspect)
 		inspected(error);
 	else if (error != NULL)
-		print_error(
-		    list ? "list them" : "follow Docker's events", error);
+		log_failure(
+		    is_list ? "list them" : "follow Docker's events", error);
 	else
 		json_array_foreach(root, i, item) {
 			enqueue(
@@ -220,7 +222,7 @@ readable(struct bufferevent *answer, void *arg)
 {
 	struct evbuffer *input = bufferevent_get_input(answer);
 	struct question *question = arg;
-	bool events = question == &watcher.questions[DOCKER_EVENTS];
+	bool is_events = question == &watcher.questions[DOCKER_EVENTS];
 	struct evbuffer_ptr end;
 	char *line, head[sizeof("HTTP/1.0 200")] = "";
 	size_t len;
@@ -232,22 +234,22 @@ readable(struct bufferevent *answer, void *arg)
 		question->status = strcmp(head + 8, " 200") == 0 ? 200
 		    : strcmp(head + 8, " 404") == 0              ? 404
 								 : -1;
-		if (events && question->status == 200)
+		if (is_events && question->status == 200)
 			ask(DOCKER_LIST, "");
 	}
-	while (events && question->status == 200 &&
+	while (is_events && question->status == 200 &&
 	    (line = evbuffer_readln(input, &len, EVBUFFER_EOL_LF)) != NULL) {
-		take_event(line, len);
+		handle_event(line, len);
 		free(line);
 	}
 	if (evbuffer_get_length(input) > ANSWER_MAX)
-		answered(question, "Docker's answer is too long");
+		request_ended(question, "Docker's answer is too long");
 }
 
 static void
 ended(struct bufferevent *answer, short what, void *arg)
 {
-	answered(arg,
+	request_ended(arg,
 	    what & BEV_EVENT_EOF           ? NULL
 		: what & BEV_EVENT_TIMEOUT ? "Docker does not answer"
 					   : strerror(errno));
@@ -280,8 +282,8 @@ watcher_handle_answer(void *arg, struct imsg *imsg)
 }
 
 /*
- * Error 0 means that names are disabled. The request then stays pending, so
- * that we never send another.
+ * Error 0 means that DNS names are turned off. The request then stays pending,
+ * so that we never send another.
  */
 void
 watcher_handle_failed(void *arg, struct imsg *imsg)
@@ -289,5 +291,5 @@ watcher_handle_failed(void *arg, struct imsg *imsg)
 	const struct imsg_docker_failed *message = imsg->data;
 
 	if (message->error != 0)
-		answered(question_of(imsg), strerror((int)message->error));
+		request_ended(question_of(imsg), strerror((int)message->error));
 }

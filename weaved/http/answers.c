@@ -64,7 +64,7 @@ static void answers_serve(size_t);
 static void answers_send(
     struct evhttp_request *, const char *, int, struct evbuffer *);
 static void answers_tick(evutil_socket_t, short, void *);
-static void answers_wait(void);
+static void answers_start_timer(void);
 
 static const struct ctlpipe_ops ctlpipe_ops = {
     .software = "weaved http",
@@ -257,7 +257,7 @@ answers_next(void)
 		show.parts = views[last].parts;
 		ctlpipe_query(CTL_SHOW, &show, sizeof(show));
 	}
-	answers_wait();
+	answers_start_timer();
 }
 
 void
@@ -353,17 +353,17 @@ answers_tick(evutil_socket_t fd, short what, void *arg)
 			free(waiter);
 		}
 	}
-	answers_wait();
+	answers_start_timer();
 }
 
 static void
-answers_wait(void)
+answers_start_timer(void)
 {
-	bool wanted = false;
+	bool needed = false;
 
 	for (size_t i = 0; i < VIEWS; i++)
-		wanted = wanted || state.answers[i].body != NULL ||
+		needed = needed || state.answers[i].body != NULL ||
 		    !TAILQ_EMPTY(&state.answers[i].waiters);
-	if (wanted && !event_pending(state.timer, EV_TIMEOUT, NULL))
+	if (needed && !event_pending(state.timer, EV_TIMEOUT, NULL))
 		event_after(state.timer, TICK_MS);
 }

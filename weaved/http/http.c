@@ -168,12 +168,14 @@ http_evict_client(struct endpoint_server *endpoint, uint64_t now)
 		struct connection *oldest = NULL;
 
 		for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
-			struct connection *one = &endpoint->connections[i];
+			struct connection *connection =
+			    &endpoint->connections[i];
 
-			if (one->evictable_at <= now &&
+			if (connection->evictable_at <= now &&
 			    (oldest == NULL ||
-				one->evictable_at < oldest->evictable_at))
-				oldest = one;
+				connection->evictable_at <
+				    oldest->evictable_at))
+				oldest = connection;
 		}
 		if (oldest == NULL)
 			return;

@@ -218,6 +218,7 @@ static const struct counter_family counter_families[] = {
 	"All other events that weaved counts."},
 };
 
+/* Prints the help text and the type of a metric family. */
 static void
 family(FILE *out, const char *name, const char *type, const char *help)
 {
@@ -230,13 +231,13 @@ family(FILE *out, const char *name, const char *type, const char *help)
  * so only quotes and backslashes need escaping.
  */
 static void
-label(FILE *out, char before, const char *key, const char *text)
+label(FILE *out, char separator, const char *key, const char *text)
 {
 	char clean[TEXT_CLEAN_MAX];
 
 	text_clean(text, clean);
 	clean[METRICS_LABEL_MAX] = '\0';
-	fprintf(out, "%c%s=\"", before, key);
+	fprintf(out, "%c%s=\"", separator, key);
 	for (const char *c = clean; *c != '\0'; c++) {
 		if (*c == '"' || *c == '\\')
 			fputc('\\', out);
@@ -246,11 +247,11 @@ label(FILE *out, char before, const char *key, const char *text)
 }
 
 static void
-label_name(FILE *out, char before, const char *key, uint64_t name)
+label_name(FILE *out, char separator, const char *key, uint64_t name)
 {
 	char text[PEERNAME_STRLEN];
 
-	label(out, before, key, peername_format(name, text));
+	label(out, separator, key, peername_format(name, text));
 }
 
 /*
@@ -266,6 +267,7 @@ value(FILE *out, double number)
 		fprintf(out, " %.9g\n", number);
 }
 
+/* Prints a metric family that has one value and no labels. */
 static void
 single(FILE *out, const char *name, const char *type, const char *help,
     double number)
@@ -327,14 +329,14 @@ print_weave_ipam(const struct report *report, FILE *out)
 	const struct ctl_ipam none = {0}, *ipam = report->rows[CTL_IPAM].data;
 	const struct ctl_ipam_peer *peer;
 	size_t unreachable = 0;
-	double lost = 0;
+	double unreachable_ips = 0;
 
 	if (ipam == NULL)
 		ipam = &none;
 	REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
 		if (!peer->reachable && !peer->self) {
 			unreachable++;
-			lost += peer->addresses;
+			unreachable_ips += peer->addresses;
 		}
 	family(out, "weave_ips", "gauge", "Number of IP addresses.");
 	fputs("weave_ips{state=\"local-used\"}", out);
@@ -345,7 +347,7 @@ print_weave_ipam(const struct report *report, FILE *out)
 	    "Number of unreachable peers.", (double)unreachable);
 	single(out, "weave_ipam_unreachable_percentage", "gauge",
 	    "Percentage of IP addresses owned  by unreachable peers.",
-	    ipam->total == 0 ? 0 : lost * 100 / ipam->total);
+	    ipam->total == 0 ? 0 : unreachable_ips * 100 / ipam->total);
 	single(out, "weave_ipam_pending_allocates", "gauge",
 	    "Number of pending allocates.", ipam->pending_allocates);
 	single(out, "weave_ipam_pending_claims", "gauge",
@@ -532,6 +534,10 @@ print_guard(const struct report *report, FILE *out)
 	}
 }
 
+/*
+ * Returns the family's value in a row: a 64-bit or 32-bit field divided by its
+ * unit, or else whether the field's first byte is set.
+ */
 static double
 number_of(const void *row, const struct number_family *family)
 {
@@ -550,25 +556,30 @@ number_of(const void *row, const struct number_family *family)
 	return *at != 0;
 }
 
+/*
+ * weaved_process_up is computed, not read from the row. report->failing has one
+ * bit for each process, in the order of the rows.
+ */
 static void
 print_processes(const struct report *report, FILE *out)
 {
 	const struct ctl_process *row;
 
 	for (size_t f = 0; f < COUNT(process_families); f++) {
-		const struct number_family *now = &process_families[f];
+		const struct number_family *metric = &process_families[f];
 		uint32_t failing = report->failing;
 
-		family(out, now->name, now->type, now->help);
+		family(out, metric->name, metric->type, metric->help);
 		REPORT_FOREACH(row, report, CTL_PROCESS) {
-			fputs(now->name, out);
+			fputs(metric->name, out);
 			label(out, '{', "process", row->name);
 			fputc('}', out);
 			value(out,
-			    now->offset == offsetof(struct ctl_process, sandbox)
+			    metric->offset ==
+				    offsetof(struct ctl_process, sandbox)
 				? row->pid != 0 && (failing & 1) == 0 &&
 				    strcmp(row->sandbox, CTL_STARTING) != 0
-				: number_of(row, now));
+				: number_of(row, metric));
 			failing >>= 1;
 		}
 	}
@@ -580,12 +591,13 @@ print_lanes(const struct report *report, FILE *out)
 	const struct ctl_lane *row;
 
 	for (size_t f = 0; f < COUNT(lane_families); f++) {
-		const struct number_family *now = &lane_families[f];
+		const struct number_family *metric = &lane_families[f];
 
-		family(out, now->name, now->type, now->help);
+		family(out, metric->name, metric->type, metric->help);
 		REPORT_FOREACH(row, report, CTL_LANE) {
-			fprintf(out, "%s{lane=\"%u\"}", now->name, row->number);
-			value(out, number_of(row, now));
+			fprintf(
+			    out, "%s{lane=\"%u\"}", metric->name, row->number);
+			value(out, number_of(row, metric));
 		}
 	}
 }
@@ -636,23 +648,23 @@ counter_family_of(const char *name)
 static void
 print_counters(const struct report *report, FILE *out)
 {
-	const struct counter_family *now = counter_families;
+	const struct counter_family *metric = counter_families;
 	const struct ctl_counter *rows = report->rows[CTL_COUNTER].data;
 	size_t n = report->rows[CTL_COUNTER].count;
 
 	if (n > COUNTERS_MAX)
 		n = COUNTERS_MAX;
-	for (; now < counter_families + COUNT(counter_families); now++) {
-		if (now->name == NULL)
+	for (; metric < counter_families + COUNT(counter_families); metric++) {
+		if (metric->name == NULL)
 			continue;
-		family(out, now->name, now->type, now->help);
+		family(out, metric->name, metric->type, metric->help);
 		for (size_t i = 0; i < n; i++) {
-			if (counter_family_of(rows[i].name) != now)
+			if (counter_family_of(rows[i].name) != metric)
 				continue;
-			fputs(now->name, out);
-			if (now->label != NULL) {
-				label(out, '{', now->label,
-				    rows[i].name + strlen(now->prefix));
+			fputs(metric->name, out);
+			if (metric->label != NULL) {
+				label(out, '{', metric->label,
+				    rows[i].name + strlen(metric->prefix));
 				fputc('}', out);
 			}
 			value(out, (double)rows[i].value);
@@ -824,18 +836,18 @@ print_peers(const struct report *report, FILE *out)
 
 	print_peer_info(&peers, out);
 	for (size_t f = 0; f < COUNT(peer_families); f++) {
-		const struct number_family *now = &peer_families[f];
+		const struct number_family *metric = &peer_families[f];
 
-		family(out, now->name, now->type, now->help);
+		family(out, metric->name, metric->type, metric->help);
 		for (size_t i = 0; i < peers.count; i++) {
-			fputs(now->name, out);
+			fputs(metric->name, out);
 			label_name(out, '{', "peer", peers.list[i].peer);
 			fputc('}', out);
 			value(out,
-			    now->offset ==
+			    metric->offset ==
 				    offsetof(struct ctl_connection, state)
 				? peers.list[i].state == CTL_ESTABLISHED
-				: number_of(&peers.list[i], now));
+				: number_of(&peers.list[i], metric));
 		}
 	}
 	print_peer_drops(report, &peers, out);

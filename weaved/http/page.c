@@ -16,19 +16,20 @@
 
 /*
  * The picture has this host in the middle and the others on a circle. The
- * picture's coordinates go from -500 to 500. If at most ROOMY hosts are on the
- * circle, their labels are horizontal and have two lines. If there are more
+ * picture's coordinates go from -500 to 500. If at most FEW_HOSTS hosts are on
+ * the circle, their labels are horizontal and have two lines. If there are more
  * hosts, each label has one line, which points away from the middle.
  */
-#define ROOMY 8
-#define RADIUS_ROOMY 250.0
+#define FEW_HOSTS 8
+#define RADIUS_FEW 250.0
 #define RADIUS 300.0
-#define EDGE 490.0
+#define EDGE 490.0 /* radius at which labels must end */
 #define BEND 0.35 /* curvature of an arc, relative to its length */
 #define FONT_MAX 26.0
 #define FONT_WIDTH 0.62 /* width of a letter, relative to the font's height */
 
-#define WHY "<tr class=\"why\"><td><td colspan=\"7\">" /* a row below a host */
+/* a row below a host */
+#define WHY_ROW "<tr class=\"why\"><td><td colspan=\"7\">"
 
 struct point {
 	double x;
@@ -137,18 +138,18 @@ put(FILE *out, const char *text)
 }
 
 /*
- * Prints text like put(), but no more than "most" characters. If the text is
+ * Prints text like put(), but no more than "max" characters. If the text is
  * longer, its end is replaced by an ellipsis. text_clean() leaves only ASCII,
  * so each byte is a character.
  */
 static void
-put_short(FILE *out, const char *text, size_t most)
+put_short(FILE *out, const char *text, size_t max)
 {
 	char clean[TEXT_CLEAN_MAX];
 	size_t len = strlen(text_clean(text, clean));
 
-	for (size_t i = 0; i < len && i < most; i++) {
-		if (len > most && i == most - 1) {
+	for (size_t i = 0; i < len && i < max; i++) {
+		if (len > max && i == max - 1) {
 			fputs("&hellip;", out);
 			return;
 		}
@@ -190,7 +191,7 @@ put_path(FILE *out, const struct map *map, const struct map_host *host)
 static double
 radius_of(const struct map *map)
 {
-	return map->count - 1 <= ROOMY ? RADIUS_ROOMY : RADIUS;
+	return map->count - 1 <= FEW_HOSTS ? RADIUS_FEW : RADIUS;
 }
 
 /*
@@ -219,8 +220,10 @@ layout_hosts(const struct map *map)
 }
 
 /*
- * A relay's line is an arc, so that it covers neither this host nor one of its
- * straight connections. Near the rim it bends inwards, away from the labels.
+ * Draws a relayed path as an arc, so that it covers neither this host nor one
+ * of its straight connections. x and y are the middle of the chord, and dx and
+ * dy are perpendicular to it. The arc bends away from the centre, but near the
+ * rim it bends inwards, away from the labels.
  */
 static void
 draw_arc(FILE *out, const struct map *map, struct point from, struct point to)
@@ -246,17 +249,17 @@ static void
 draw_lines(FILE *out, const struct map *map, const struct point *points)
 {
 	/*
-	 * With many hosts, lines that begin at the centre of the map would form
-	 * a blot there.
+	 * With many hosts, leave out the inner part of each line, or the lines
+	 * would form a blot at the centre.
 	 */
-	double begin = map->count > 32 ? 0.3 : 0;
+	double inner = map->count > 32 ? 0.3 : 0;
 	size_t end, groups = 0;
 
 	fputs("<path d=\"", out);
 	for (size_t i = 0; i < map->count; i++)
 		if (map->hosts[i].reach == MAP_DIRECT)
 			fprintf(out, "M%.0f %.0fL%.0f %.0f",
-			    points[i].x * begin, points[i].y * begin,
+			    points[i].x * inner, points[i].y * inner,
 			    points[i].x, points[i].y);
 	fputs("\"/>\n", out);
 	for (size_t i = 0; i < map->ngaps && groups++ < GROUPS_MAX; i = end) {
@@ -293,6 +296,11 @@ draw_mark(FILE *out, const struct map_host *host)
 	}
 }
 
+/*
+ * Draws a host's name beside its mark. With few hosts, a second line shows the
+ * round-trip time or the kind of path. With many, the font shrinks so that all
+ * labels fit on the circle, and each is rotated to point outwards.
+ */
 static void
 draw_label(FILE *out, const struct map *map, const struct map_host *host,
     struct point at)
@@ -300,32 +308,32 @@ draw_label(FILE *out, const struct map *map, const struct map_host *host,
 	size_t others = map->count - 1;
 	double font = 2 * M_PI * radius_of(map) / (double)others * 0.9, x = 20,
 	       y = 8;
-	bool left = at.x < -1, roomy = others <= ROOMY;
+	bool left = at.x < -1, few = others <= FEW_HOSTS;
 	const char *anchor = left ? "end" : "start";
 	char delay[TEXT_DELAY_MAX];
 
-	if (roomy || font > FONT_MAX)
+	if (few || font > FONT_MAX)
 		font = FONT_MAX;
-	if (fabs(at.x) < 1 && (roomy || host->reach == MAP_SELF)) {
+	if (fabs(at.x) < 1 && (few || host->reach == MAP_SELF)) {
 		anchor = "middle";
 		x = 0;
 		y = at.y < 0 ? -50 : 46;
 	}
 	if (host->reach == MAP_SELF)
 		font = FONT_MAX;
-	else if (!roomy)
+	else if (!few)
 		y = font / 3;
 	fprintf(out,
 	    "<text font-size=\"%.0f\" text-anchor=\"%s\" x=\"%.0f\" "
 	    "y=\"%.0f\"",
 	    font, anchor, left ? -x : x, y);
-	if (!roomy && host->reach != MAP_SELF)
+	if (!few && host->reach != MAP_SELF)
 		fprintf(out, " transform=\"rotate(%.1f)\"",
 		    at.angle + (left ? 180 : 0));
 	fputc('>', out);
 	put_short(out, host->label,
 	    (size_t)((EDGE - radius_of(map) - 20) / (font * FONT_WIDTH)));
-	if (roomy && host->reach != MAP_SELF) {
+	if (few && host->reach != MAP_SELF) {
 		fprintf(out, "<tspan class=\"more\" x=\"%.0f\" dy=\"1.2em\">",
 		    left ? -x : x);
 		if (host->reach == MAP_DIRECT)
@@ -363,7 +371,7 @@ static void
 draw(FILE *out, const struct map *map)
 {
 	struct point *points = layout_hosts(map);
-	bool many = map->count > ROOMY + 1;
+	bool many = map->count > FEW_HOSTS + 1;
 	int height = many ? 1000 : 680;
 
 	if (points == NULL)
@@ -375,9 +383,9 @@ draw(FILE *out, const struct map *map)
 	    height / 2, map->count <= 3 ? height / 2 + 70 : height,
 	    many ? " class=\"many\"" : "");
 	draw_lines(out, map, points);
-	for (int path = MAP_SELF; path <= MAP_GONE; path++)
+	for (int reach = MAP_SELF; reach <= MAP_GONE; reach++)
 		for (size_t i = 0; i < map->count; i++)
-			if (map->hosts[i].reach == (enum map_reach)path)
+			if (map->hosts[i].reach == (enum map_reach)reach)
 				draw_host(out, map, &map->hosts[i], points[i]);
 	fputs("</svg>\n", out);
 	free(points);
@@ -453,9 +461,10 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 	for (size_t i = 0; i < sizeof(cells) / sizeof(cells[0]); i++)
 		fprintf(out, "<td class=\"number\">%s", cells[i]);
 	if (host->reach == MAP_GONE && host->addresses > 0)
-		fprintf(out, WHY "still owns %u addresses", host->addresses);
+		fprintf(
+		    out, WHY_ROW "still owns %u addresses", host->addresses);
 	else if (host->reach != MAP_GONE && why[0] != '\0') {
-		fputs(WHY, out);
+		fputs(WHY_ROW, out);
 		put(out, why);
 	}
 	fputc('\n', out);
@@ -469,10 +478,10 @@ list_hosts(FILE *out, const struct map *map)
 	    "<h2>Hosts</h2>\n<table id=\"hosts\"><tr><th>Host<th>Connection"
 	    "<th>Address<th title=\"addresses in use, with those of the host itself\">Pods<th>Round trip<th>Loss<th>Sent<th>Received\n",
 	    out);
-	for (int path = MAP_GONE; path >= MAP_SELF; path--)
+	for (int reach = MAP_GONE; reach >= MAP_SELF; reach--)
 		for (size_t i = 0; i < map->count; i++)
 			if (map->hosts[map->order[i]].reach ==
-			    (enum map_reach)path)
+			    (enum map_reach)reach)
 				list_host(out, map, &map->hosts[map->order[i]]);
 	fputs("</table>\n", out);
 }
@@ -526,7 +535,10 @@ put_finding(void *out, const struct finding *finding)
 	fputc('\n', out);
 }
 
-/* A host knows only how its own connections are encrypted. */
+/*
+ * Prints how many of this host's connections are encrypted, and with which
+ * ciphers. It cannot know that of other hosts' connections.
+ */
 static void
 put_encryption(FILE *out, const struct report *report)
 {

@@ -8,18 +8,19 @@
 #include "weaved/http/page.h"
 #include "weaved/http/views.h"
 
-#define FRESH 1000 /* time for which an answer may be sent again, ms */
+#define CACHE_MS 1000 /* time for which an answer may be sent again, ms */
 /*
  * time for which the answer to /report may be sent again, ms; longer than
- * FRESH, because this answer can have megabytes and is costly to make
+ * CACHE_MS, because this answer can have megabytes and is costly to make
  */
-#define FRESH_REPORT 5000
+#define REPORT_CACHE_MS 5000
 /*
- * A process hangs, and is not just busy, if all probes of so many seconds have
- * found it silent. Probes that are further apart than the gap prove nothing.
+ * /healthz fails if all probes during HANG_S seconds have found a process
+ * silent; a shorter silence may be overload. The count starts again if two
+ * probes are more than PROBE_GAP_S apart.
  */
-#define HANGS_AFTER 15
-#define PROBE_GAP_MAX 120
+#define HANG_S 15
+#define PROBE_GAP_S 120
 
 #define TEXT "text/plain; charset=utf-8"
 #define HTML "text/html; charset=utf-8"
@@ -34,26 +35,31 @@ static int print_readyz(const struct report *, FILE *);
 #define READY_PARTS (CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS | CTL_SHOW_TARGETS)
 
 /* The last fields of a view that shows the same text as weavectl. */
-#define SAME(view) FRESH, false, TEXT, output_text, (view), NULL
+#define LIKE_WEAVECTL(view) CACHE_MS, false, TEXT, output_text, (view), NULL
 
 const struct view views[VIEWS] = {
-    {"/", MAP_PARTS, FRESH, false, HTML, .print = page_print, .refresh = "10"},
-    {"/metrics", READY_PARTS | FINDINGS_PARTS | CTL_SHOW_COUNTERS, FRESH, true,
-	"text/plain; version=0.0.4; charset=utf-8", .print = print_metrics},
-    {"/healthz", CTL_SHOW_STATUS, FRESH, true, TEXT, .print = print_healthz},
-    {"/readyz", READY_PARTS, FRESH, true, TEXT, .print = print_readyz},
-    {"/status", FINDINGS_PARTS, SAME(OUTPUT_STATUS)},
+    {"/", MAP_PARTS, CACHE_MS, false, HTML, .print = page_print,
+	.refresh = "10"},
+    {"/metrics", READY_PARTS | FINDINGS_PARTS | CTL_SHOW_COUNTERS, CACHE_MS,
+	true, "text/plain; version=0.0.4; charset=utf-8",
+	.print = print_metrics},
+    {"/healthz", CTL_SHOW_STATUS, CACHE_MS, true, TEXT, .print = print_healthz},
+    {"/readyz", READY_PARTS, CACHE_MS, true, TEXT, .print = print_readyz},
+    {"/status", FINDINGS_PARTS, LIKE_WEAVECTL(OUTPUT_STATUS)},
     {"/status/connections", CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS,
-	SAME(OUTPUT_CONNECTIONS)},
-    {"/status/peers", CTL_SHOW_STATUS | CTL_SHOW_PEERS, SAME(OUTPUT_PEERS)},
+	LIKE_WEAVECTL(OUTPUT_CONNECTIONS)},
+    {"/status/peers", CTL_SHOW_STATUS | CTL_SHOW_PEERS,
+	LIKE_WEAVECTL(OUTPUT_PEERS)},
     {"/status/targets", CTL_SHOW_STATUS | CTL_SHOW_TARGETS,
-	SAME(OUTPUT_TARGETS)},
-    {"/status/ipam", CTL_SHOW_STATUS | CTL_SHOW_IPAM, SAME(OUTPUT_IPAM)},
-    {"/status/keys", CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS, SAME(OUTPUT_KEYS)},
-    {"/status/mesh", MAP_PARTS, SAME(OUTPUT_MESH)},
-    {"/status/mesh.json", MAP_PARTS, FRESH, false, JSON, output_json,
+	LIKE_WEAVECTL(OUTPUT_TARGETS)},
+    {"/status/ipam", CTL_SHOW_STATUS | CTL_SHOW_IPAM,
+	LIKE_WEAVECTL(OUTPUT_IPAM)},
+    {"/status/keys", CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS,
+	LIKE_WEAVECTL(OUTPUT_KEYS)},
+    {"/status/mesh", MAP_PARTS, LIKE_WEAVECTL(OUTPUT_MESH)},
+    {"/status/mesh.json", MAP_PARTS, CACHE_MS, false, JSON, output_json,
 	OUTPUT_MESH, NULL},
-    {"/report", CTL_SHOW_ALL, FRESH_REPORT, false, JSON, output_json,
+    {"/report", CTL_SHOW_ALL, REPORT_CACHE_MS, false, JSON, output_json,
 	OUTPUT_REPORT, NULL},
 };
 
@@ -83,8 +89,9 @@ print_metrics(const struct report *report, FILE *out)
 }
 
 /*
- * Returns the warning about a process that hangs, if a restart may cure that.
- * The resolver hangs with its name server, and the parent with its disk.
+ * Returns the warning about a process that hangs, if a restart may cure that. A
+ * restart does not help if the resolver waits for a name server, or if the disk
+ * has stalled.
  */
 static const struct ctl_cause *
 find_hanging(const struct report *report)
@@ -100,18 +107,24 @@ find_hanging(const struct report *report)
 	return NULL;
 }
 
-/* This is called only after the engine has answered. */
+/*
+ * The liveness probe. Fails if a process hangs. If the engine does not answer,
+ * the request fails before this function is called.
+ */
 static int
 print_healthz(const struct report *report, FILE *out)
 {
-	static time_t first, last; /* probes that found a silent process */
+	/*
+	 * times of the first and the latest probe that found a silent process
+	 */
+	static time_t first, last;
 	const struct ctl_cause *hanging = find_hanging(report);
 	char clean[TEXT_CLEAN_MAX];
 
-	if (last == 0 || llabs(report->now - last) > PROBE_GAP_MAX)
+	if (last == 0 || llabs(report->now - last) > PROBE_GAP_S)
 		first = report->now;
 	last = hanging != NULL ? report->now : 0;
-	if (hanging == NULL || report->now - first < HANGS_AFTER) {
+	if (hanging == NULL || report->now - first < HANG_S) {
 		fputs("ok\n", out);
 		return 200;
 	}

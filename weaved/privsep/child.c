@@ -12,19 +12,20 @@
 #include "weaved/privsep/child.h"
 #include "weaved/privsep/sandbox.h"
 
+/* queued messages above which child_is_congested() is true */
 #define PENDING_MAX (IMSG_QUEUE_MAX / 2)
 
 static struct {
 	enum proc_id proc;
 	struct event_base *base;
 	struct pipe *pipe;
-	void (*last)(void);
-	void (*callback)(void);
+	void (*at_end)(void);
+	void (*at_ping)(void);
 	void (*prepare)(const struct imsg_start *);
 	const struct imsg_start *start; /* valid during child_start() */
 	bool started;
 	struct imsg_conf conf;
-	void (*changed)(const struct imsg_conf *);
+	void (*at_conf)(const struct imsg_conf *);
 	struct child_file {
 		struct evbuffer *parts; /* NULL once the file is loaded */
 		void (*loaded)(struct evbuffer *);
@@ -65,9 +66,9 @@ proc_now(void)
 uint64_t
 proc_slept(void)
 {
-	uint64_t now = proc_now(), since = clock_ms(CLOCK_BOOTTIME);
+	uint64_t now = proc_now(), since_boot = clock_ms(CLOCK_BOOTTIME);
 
-	return since > now ? since - now : 0;
+	return since_boot > now ? since_boot - now : 0;
 }
 
 struct event_base *
@@ -99,8 +100,8 @@ child_log(void *arg, enum log_level level, const char *line)
 static void
 child_pipe_ended(void *arg, enum pipe_end end)
 {
-	if (child.last != NULL)
-		child.last();
+	if (child.at_end != NULL)
+		child.at_end();
 	exit(end == PIPE_EOF ? 0 : 1);
 }
 
@@ -135,9 +136,9 @@ child_run(void)
 }
 
 void
-child_at_end(void (*last)(void))
+child_at_end(void (*at_end)(void))
 {
-	child.last = last;
+	child.at_end = at_end;
 }
 
 void
@@ -174,6 +175,10 @@ child_on_file(enum state_file which, void (*loaded)(struct evbuffer *),
 		fatalx("out of memory");
 }
 
+/*
+ * Handles IMSG_FILE_PART and IMSG_FILE_END while a file is loaded, and
+ * IMSG_FILE_SAVED afterwards.
+ */
 void
 child_handle_file(void *arg, struct imsg *imsg)
 {
@@ -235,8 +240,8 @@ void
 child_configure(void *arg, struct imsg *imsg)
 {
 	memcpy(&child.conf, imsg->data, sizeof(child.conf));
-	if (child.changed != NULL)
-		child.changed(&child.conf);
+	if (child.at_conf != NULL)
+		child.at_conf(&child.conf);
 }
 
 const struct settings *
@@ -246,23 +251,23 @@ child_settings(void)
 }
 
 void
-child_at_conf(void (*changed)(const struct imsg_conf *))
+child_at_conf(void (*at_conf)(const struct imsg_conf *))
 {
-	child.changed = changed;
+	child.at_conf = at_conf;
 }
 
 void
-child_at_ping(void (*callback)(void))
+child_at_ping(void (*at_ping)(void))
 {
-	child.callback = callback;
+	child.at_ping = at_ping;
 }
 
 void
 child_ping(void *arg, struct imsg *imsg)
 {
 	child_send(IMSG_PING, 0, NULL, 0);
-	if (child.callback != NULL)
-		child.callback();
+	if (child.at_ping != NULL)
+		child.at_ping();
 }
 
 void

@@ -51,14 +51,14 @@ struct event_base *child_base(void);
 /* Returns the settings of the last IMSG_CONF; all are zero before the first. */
 const struct settings *child_settings(void);
 /* Sets a function to be called after each IMSG_CONF. */
-void child_at_conf(void (*changed)(const struct imsg_conf *conf));
+void child_at_conf(void (*callback)(const struct imsg_conf *conf));
 /* Sets a function that checks for findings at each ping from the parent. */
 void child_at_ping(void (*callback)(void));
 /*
  * Sets a function to be called when the parent has gone, before this process
  * exits.
  */
-void child_at_end(void (*last)(void));
+void child_at_end(void (*callback)(void));
 /*
  * Sets a function to be called inside the sandbox, just before new threads are
  * forbidden and the system call filter is installed.

@@ -17,10 +17,10 @@ struct pipe {
 	void (*drained)(void *);
 	void *arg;
 	struct lock_call wake; /* calls pipe_wake() */
-	bool dead;
-	bool dispatching;
-	bool freed;
-	bool overflow;
+	bool dead; /* has ended or was freed: call no more handlers */
+	bool dispatching; /* a callback runs, so pipe_free() must defer */
+	bool freed; /* destroy the pipe when that callback returns */
+	bool overflow; /* a message was lost, so the pipe must end */
 };
 
 static void pipe_event(evutil_socket_t, short, void *);

@@ -120,12 +120,12 @@ static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
 static const char *const common_calls[] = {CALLS_COMMON, CALLS_SANITIZE NULL};
 
 struct sandbox_profile {
-	const char *const *calls;
+	const char *const *calls; /* system calls that seccomp allows */
 	bool empty_root;
 	/* directories that Landlock lets the process read */
 	const char *const *readable;
 	uint64_t caps; /* the capabilities that the process keeps */
-	const char *caps_detail;
+	const char *caps_detail; /* describes them in the status */
 	bool connects; /* Landlock lets the process connect by TCP */
 };
 
@@ -166,17 +166,17 @@ static const int parent_caps[] = {
     CAP_KILL, /* to signal children that have another uid */
 };
 
-static bool sandbox_root(void);
+static bool sandbox_chroot(void);
 static bool sandbox_caps_bounding(uint64_t);
 static bool sandbox_caps_set(uint64_t);
 static bool sandbox_caps_are(uint64_t);
-static bool sandbox_uid(uint32_t, uint32_t);
+static bool sandbox_drop_root(uint32_t, uint32_t);
 static void sandbox_follow_link(int, const char *);
 static int sandbox_landlock(const struct sandbox_profile *);
 static bool sandbox_seccomp(const struct sandbox_profile *);
 static bool sandbox_add_calls(scmp_filter_ctx, const char *const *);
 static int sandbox_add_call(scmp_filter_ctx, const char *);
-static void sandbox_limit(int, rlim_t);
+static void sandbox_set_rlimit(int, rlim_t);
 static void sandbox_add_detail(char[CTL_TEXT_MAX], const char *);
 
 const char *const *
@@ -186,7 +186,7 @@ sandbox_allowed(enum proc_id proc)
 }
 
 static void
-sandbox_limit(int resource, rlim_t value)
+sandbox_set_rlimit(int resource, rlim_t value)
 {
 	struct rlimit limit = {value, value};
 
@@ -198,7 +198,7 @@ sandbox_limit(int resource, rlim_t value)
  * belongs to root and its mode lets nobody write to it.
  */
 static bool
-sandbox_root(void)
+sandbox_chroot(void)
 {
 	struct stat st;
 
@@ -208,6 +208,7 @@ sandbox_root(void)
 	return chroot(EMPTY_ROOT) == 0 && chdir("/") == 0;
 }
 
+/* Drops all capabilities except "keep" from the bounding set. */
 static bool
 sandbox_caps_bounding(uint64_t keep)
 {
@@ -255,7 +256,7 @@ sandbox_caps_are(uint64_t caps)
 }
 
 static bool
-sandbox_uid(uint32_t uid, uint32_t gid)
+sandbox_drop_root(uint32_t uid, uint32_t gid)
 {
 	if (setgroups(0, NULL) == -1 || setresgid(gid, gid, gid) == -1 ||
 	    setresuid(uid, uid, uid) == -1)
@@ -421,9 +422,10 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 	int landlock;
 
 	text[0] = '\0';
+	/* Each measure is added to "text" if it works, or else to "missing". */
 	if (profile->empty_root)
 		sandbox_add_detail(
-		    sandbox_root() ? text : missing, "empty root");
+		    sandbox_chroot() ? text : missing, "empty root");
 	if (!sandbox_caps_bounding(0))
 		sandbox_add_detail(missing, "bounding set");
 	/*
@@ -432,7 +434,8 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 	 */
 	prctl(PR_SET_KEEPCAPS, profile->caps != 0);
 	snprintf(detail, sizeof(detail), "uid %u", uid);
-	sandbox_add_detail(sandbox_uid(uid, gid) ? text : missing, detail);
+	sandbox_add_detail(
+	    sandbox_drop_root(uid, gid) ? text : missing, detail);
 	prctl(PR_SET_KEEPCAPS, 0);
 	sandbox_add_detail(
 	    sandbox_caps_set(profile->caps) && sandbox_caps_are(profile->caps)
@@ -444,8 +447,8 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 	    "no new privileges");
 	prctl(PR_SET_DUMPABLE, 0);
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	sandbox_limit(RLIMIT_CORE, 0);
-	sandbox_limit(RLIMIT_FSIZE, 0);
+	sandbox_set_rlimit(RLIMIT_CORE, 0);
+	sandbox_set_rlimit(RLIMIT_FSIZE, 0);
 	if ((landlock = sandbox_landlock(profile)) > 0) {
 		snprintf(detail, sizeof(detail), "landlock %d", landlock);
 		sandbox_add_detail(text, detail);
@@ -453,7 +456,7 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 		sandbox_add_detail(missing, "landlock");
 	if (prepare != NULL)
 		prepare();
-	sandbox_limit(RLIMIT_NPROC, 0);
+	sandbox_set_rlimit(RLIMIT_NPROC, 0);
 	sandbox_add_detail(
 	    sandbox_seccomp(profile) ? text : missing, "seccomp");
 	if (missing[0] == '\0')
@@ -470,7 +473,7 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 int
 sandbox_hide_parent(void)
 {
-	sandbox_limit(RLIMIT_CORE, 0);
+	sandbox_set_rlimit(RLIMIT_CORE, 0);
 	return prctl(PR_SET_DUMPABLE, 0);
 }
 

@@ -7,6 +7,10 @@
 static bool normalise(const char *, char[DOMAIN_SIZE]);
 static struct domain_id hash(const char *);
 
+/*
+ * Copies a name in lower case and without a final dot. Returns false if it is
+ * too long or has an empty label.
+ */
 static bool
 normalise(const char *text, char name[DOMAIN_SIZE])
 {
@@ -70,6 +74,10 @@ domain_learned_valid(const struct learned *learned)
 	    learned->name[strspn(learned->name, DOMAIN_CHARACTERS "?")] == '\0';
 }
 
+/*
+ * "b.a.org" is matched by itself, "*.a.org" and "*.org". Each wildcard is built
+ * in place, by writing "*" before a dot.
+ */
 size_t
 domain_patterns(const char *text, struct domain_id ids[DOMAIN_IDS_MAX])
 {

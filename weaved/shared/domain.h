@@ -1,6 +1,7 @@
 /*
- * The patterns of domainNames: "a.org", or "*.a.org" for all names below it.
- * Processes exchange only their hashes, so that netcfg need not read names.
+ * The patterns of the field domainNames in cluster network policies: "a.org",
+ * or "*.a.org" for all names below it. Processes exchange only their hashes, so
+ * that netcfg need not read names.
  */
 #ifndef DOMAIN_H
 #define DOMAIN_H
@@ -9,19 +10,23 @@
 
 #define DOMAIN_SIZE 256 /* of a name or pattern with NUL, bytes */
 #define DOMAIN_IDS_MAX 128 /* patterns that can match one name */
-/* Our number for nfqueue, and the first of our two groups of nflog. */
+/* The number of our nfqueue, and of the first of our two nflog groups. */
 #define DOMAIN_GROUP 6783
 #define DOMAIN_BIND_SEQ 1 /* marks the request that binds the queue */
-#define LEARNED_MAX 64
+#define LEARNED_MAX 64 /* patterns, and addresses, in a struct learned */
 #define DOMAIN_TTL_MAX 86400 /* a longer TTL counts as this, s */
-#define DOMAIN_WIDER_MAX 7
-#define DOMAIN_LIST_MAX 1024
+#define DOMAIN_WIDER_MAX 7 /* wildcards that are kept for one pattern */
+#define DOMAIN_LIST_MAX 1024 /* patterns in one message */
 
+/* The hash of a pattern. */
 struct domain_id {
 	uint8_t bytes[12];
 };
 
-/* A pattern, and the widest patterns that cover it; unused ones are zero. */
+/*
+ * A pattern, and the wildcards that cover it, the widest first: "*.org" and
+ * "*.a.org" for "b.a.org". Unused entries are zero.
+ */
 struct domain_pattern {
 	struct domain_id id;
 	struct domain_id wider[DOMAIN_WIDER_MAX];
@@ -40,8 +45,11 @@ struct learned {
 	uint16_t nids, naddrs;
 	struct domain_id ids[LEARNED_MAX];
 	struct ipaddr addrs[LEARNED_MAX];
-	struct ipaddr client;
-	/* of the question; "?" replaces what a host name cannot have */
+	struct ipaddr client; /* the pod that sent the query */
+	/*
+	 * the name that was queried; "?" replaces characters that a host name
+	 * cannot have
+	 */
 	char name[DOMAIN_SIZE];
 };
 

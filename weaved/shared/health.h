@@ -9,15 +9,18 @@
 
 #include "weaved/shared/settings.h"
 
-#define HEALTH_PORT_NAME "%.11s-hc" /* takes the bridge's name */
+#define HEALTH_PORT_NAME "%.11s-hc" /* format; %s is the bridge's name */
 #define HEALTH_ROUND_MS 4000 /* time for the answers of a round */
 
 enum health_probe {
-	/* to the engine, which reflects them */
+	/* probes to the engine, which sends them back */
 	PROBE_TCP,
 	PROBE_TCP6,
-	PROBE_UDP, /* of the pods' MTU */
-	/* to our own port, by hairpin mode, to see the source address */
+	PROBE_UDP, /* a packet as large as the pods' MTU */
+	/*
+	 * a probe that returns to our own port, through hairpin mode, and so
+	 * reveals whether the host rewrites source addresses
+	 */
 	PROBE_SOURCE,
 	/* to the gateway */
 	PROBE_ARP,

@@ -3,8 +3,8 @@
 #include "common/addr.h"
 #include "weaved/shared/hello.h"
 
-#define WORD_LEN 2
-#define ROLE_AT WORD_LEN
+#define MAGIC_LEN 2
+#define ROLE_AT MAGIC_LEN
 #define NONCE_AT (ROLE_AT + 1)
 #define NAME_AT (NONCE_AT + HELLO_NONCE_LEN)
 #define FLAGS_AT (NAME_AT + PEERNAME_LEN)
@@ -12,7 +12,7 @@
 
 static uint32_t flags_get(const uint8_t *);
 
-static const uint8_t word[WORD_LEN] = {'W', '3'};
+static const uint8_t magic[MAGIC_LEN] = {'W', '3'};
 
 _Static_assert(FLAGS_AT + FLAGS_LEN == HELLO_LEN, "layout of HELLO");
 
@@ -20,7 +20,7 @@ void
 hello_put(uint8_t out[HELLO_LEN], enum hello_role role, uint64_t name,
     const uint8_t nonce[HELLO_NONCE_LEN])
 {
-	memcpy(out, word, WORD_LEN);
+	memcpy(out, magic, MAGIC_LEN);
 	out[ROLE_AT] = (uint8_t)role;
 	memcpy(out + NONCE_AT, nonce, HELLO_NONCE_LEN);
 	peername_put(name, out + NAME_AT);
@@ -54,7 +54,7 @@ bool
 hello_looks_like(const uint8_t *body, size_t len)
 {
 	return len >= HELLO_LEN && len <= HELLO_MAX &&
-	    memcmp(body, word, WORD_LEN) == 0;
+	    memcmp(body, magic, MAGIC_LEN) == 0;
 }
 
 const uint8_t *

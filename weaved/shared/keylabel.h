@@ -10,7 +10,10 @@
 #define KEYLABEL_HASH_LEN 64
 #define KEYLABEL_MAX 15 /* maximum length of a label, bytes */
 
-/* Computes Expand(prk, "weaved/3 " ‖ label ‖ 0x00 ‖ th, 32). */
+/*
+ * Computes HKDF-Expand(prk, "weaved/3 " ‖ label ‖ 0x00 ‖ th, 32). "prk" is the
+ * handshake's pseudorandom key, and "th" its transcript hash.
+ */
 void keylabel_derive(uint8_t key[KEYLABEL_LEN], const uint8_t prk[KEYLABEL_LEN],
     const char *label, const uint8_t th[KEYLABEL_HASH_LEN]);
 /*

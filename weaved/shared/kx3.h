@@ -15,11 +15,11 @@
 
 /* Rounds of PBKDF2 that stretch a password (docs/protocol.md 3). */
 #define KDF_ROUNDS 600000
-#define KX3_PRS_LEN 32 /* length of the result, bytes */
+#define KX3_PRS_LEN 32 /* length of a stretched password, bytes */
 
-#define KX3_HEADER_LEN 7
-#define KX3_SHARE_LEN 32
-#define KX3_TAG_LEN 32
+#define KX3_HEADER_LEN 7 /* the protocol header that precedes HELLO */
+#define KX3_SHARE_LEN 32 /* a side's public value in CPace */
+#define KX3_TAG_LEN 32 /* a side's proof that it has the same key */
 #define KX3_SLOTS_MAX 2 /* maximum number of passwords accepted at once */
 #define KX3_ANSWER_MAX (1 + KX3_SLOTS_MAX * (KX3_SHARE_LEN + KX3_TAG_LEN))
 #define KX3_CONFIRM_LEN (1 + KX3_TAG_LEN)

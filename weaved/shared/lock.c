@@ -26,7 +26,7 @@ lock_take(void)
 	pthread_mutex_lock(&mutex);
 	while (is_loop && (call = SLIST_FIRST(&calls)) != NULL) {
 		SLIST_REMOVE_HEAD(&calls, entry);
-		call->waits = false;
+		call->queued = false;
 		call->function(call->arg);
 	}
 }
@@ -43,8 +43,8 @@ lock_call(struct lock_call *call)
 {
 	if (!started || is_loop) {
 		call->function(call->arg);
-	} else if (!call->waits) {
-		call->waits = true;
+	} else if (!call->queued) {
+		call->queued = true;
 		SLIST_INSERT_HEAD(&calls, call, entry);
 	}
 }

@@ -16,7 +16,7 @@
 struct lock_call {
 	void (*function)(void *arg);
 	void *arg;
-	bool waits;
+	bool queued;
 	SLIST_ENTRY(lock_call) entry;
 };
 
@@ -33,7 +33,7 @@ void lock_release(void);
  * the lock, defers the call until the loop's thread next gets the lock.
  */
 void lock_call(struct lock_call *call);
-/* Returns true if calls wait, so that the loop's thread must be woken. */
+/* Returns true if calls are queued, so that the loop's thread must be woken. */
 bool lock_calls_wait(void);
 
 #endif

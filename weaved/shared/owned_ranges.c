@@ -3,15 +3,15 @@
 bool
 owned_ranges_ok(const struct imsg_owned_ranges *local)
 {
-	uint32_t last = 0;
+	uint32_t previous_end = 0;
 
 	if (local->n > OWNED_RANGES_MAX || local->on > 1)
 		return false;
 	for (size_t i = 0; i < local->n; i++) {
-		if (local->ranges[i].start < last ||
+		if (local->ranges[i].start < previous_end ||
 		    local->ranges[i].start >= local->ranges[i].end)
 			return false;
-		last = local->ranges[i].end;
+		previous_end = local->ranges[i].end;
 	}
 	return true;
 }

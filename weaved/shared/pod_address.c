@@ -3,7 +3,10 @@
 
 #include "weaved/shared/pod_address.h"
 
-/* Namespace and name follow, each with a NUL. Further bytes are ignored. */
+/*
+ * The start of an announcement on the wire, in network byte order. Namespace
+ * and name follow, each with a NUL. Further bytes are ignored.
+ */
 struct head {
 	uint32_t addr, gone, listed, created;
 };

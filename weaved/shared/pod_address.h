@@ -1,7 +1,7 @@
 /*
- * What a node tells the others when one of its pods gets or loses an address
- * (docs/protocol.md, "Pods' addresses"). It passes from kube to the engine, and
- * from the other nodes' engines to their kube.
+ * The announcement that a node broadcasts when one of its pods gets or loses an
+ * address (docs/protocol.md, "Pods' addresses"). It passes from kube to the
+ * engine, and from the other nodes' engines to their kube.
  */
 #ifndef SHARED_POD_ADDRESS_H
 #define SHARED_POD_ADDRESS_H
@@ -15,7 +15,7 @@ struct pod_address {
 	uint32_t gone; /* 1 if the pod has lost the address */
 	/* The pod as the sender's API server shows it: */
 	uint32_t listed; /* its address there, or 0 */
-	uint32_t created; /* as in struct pod; names are used again */
+	uint32_t created; /* creation time, because pod names are reused */
 	char namespace[64];
 	char name[256];
 	char

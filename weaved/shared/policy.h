@@ -74,7 +74,10 @@ enum policy_type {
 	 */
 	POLICY_PORT,
 	POLICY_STATE, /* struct policy_state: at the start and after changes */
-	/* struct policy_denied; also unasked, before a pod or table goes */
+	/*
+	 * struct policy_denied; also sent without a request, before a pod or
+	 * table is removed
+	 */
 	POLICY_DENIED,
 	POLICY_DENIED_END, /* no data: end of the list of refused connections */
 
@@ -92,9 +95,9 @@ enum policy_type {
 
 	/* from kube, struct policy_nodes: for the setting encryption-scope */
 	POLICY_NODES,
-	/* from netcfg, no data: the kernel has what the scope needs, ... */
+	/* from netcfg, no data: the kernel is set up for the scope */
 	POLICY_NODES_READY,
-	POLICY_NODES_FAILED, /* ... or it does not */
+	POLICY_NODES_FAILED, /* from netcfg, no data: that has failed */
 
 	POLICY_TYPE_MAX
 };

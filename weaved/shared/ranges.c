@@ -14,25 +14,26 @@
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define MULTICAST 0xe0000000 /* start of multicast; no host addresses above */
 
-static void record(uint32_t *, uint32_t);
-static uint32_t last_of(struct subnet);
+static void record_fault(uint32_t *, uint32_t);
+static uint32_t last_address(struct subnet);
 static bool parse_owner(const char *, const char *, struct range *);
 static bool has_range(const char *, size_t);
 static size_t line_length(const char *, size_t);
 static bool add_line(struct ranges *, const char *, size_t, uint32_t);
 static int compare(const void *, const void *);
-static void drop_repeated(struct ranges *);
-static void keep_disjoint(struct ranges *);
+static void drop_duplicates(struct ranges *);
+static void drop_overlapping(struct ranges *);
 
+/* Keeps the lowest line number with a fault in *first. */
 static void
-record(uint32_t *first, uint32_t line)
+record_fault(uint32_t *first, uint32_t line)
 {
 	if (*first == 0 || line < *first)
 		*first = line;
 }
 
 static uint32_t
-last_of(struct subnet subnet)
+last_address(struct subnet subnet)
 {
 	return subnet.addr | (uint32_t)(UINT64_C(0xffffffff) >> subnet.len);
 }
@@ -89,7 +90,7 @@ static bool
 add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 {
 	const char *comment = memchr(text, '#', len), *end = text + len;
-	char line[256], net[32], name[32], key[64], more;
+	char line[256], net[32], name[32], key[64], extra;
 	struct subnet subnet;
 	struct range *range;
 	int fields;
@@ -97,31 +98,31 @@ add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
 	if (comment != NULL)
 		len = (size_t)(comment - text);
 	snprintf(line, sizeof(line), "%.*s", (int)MIN(len, sizeof(line)), text);
-	fields = sscanf(line, "%31s %31s %63s %c", net, name, key, &more);
+	fields = sscanf(line, "%31s %31s %63s %c", net, name, key, &extra);
 	if (strlen(line) != len) { /* it is too long, or has a NUL */
-		record(&ranges->malformed, number);
+		record_fault(&ranges->malformed, number);
 		fields = MIN(fields, 1);
 	}
 	if (fields < 1)
 		return true;
 	if (comment != NULL && has_range(comment, (size_t)(end - comment)))
-		record(&ranges->malformed, number);
+		record_fault(&ranges->malformed, number);
 	/*
 	 * Reject address 0, which stands for IPv6 addresses without an IPv4
 	 * mapping.
 	 */
 	if (!subnet_parse(net, &subnet) || subnet.addr == 0 ||
-	    last_of(subnet) >= MULTICAST) {
-		record(&ranges->malformed, number);
+	    last_address(subnet) >= MULTICAST) {
+		record_fault(&ranges->malformed, number);
 		return true;
 	}
 	if ((range = ARRAY_APPEND(ranges->list, ranges->n, RANGES_MAX)) == NULL)
 		return false;
 	range->first = subnet.addr;
-	range->last = last_of(subnet);
+	range->last = last_address(subnet);
 	range->line = number;
 	if (fields > 1 && (fields != 3 || !parse_owner(name, key, range)))
-		record(&ranges->malformed, number);
+		record_fault(&ranges->malformed, number);
 	return true;
 }
 
@@ -135,7 +136,7 @@ compare(const void *left, const void *right)
 
 /* Removes duplicate lines, so that they do not count as overlapping. */
 static void
-drop_repeated(struct ranges *ranges)
+drop_duplicates(struct ranges *ranges)
 {
 	struct range *list = ranges->list;
 	size_t kept = 1;
@@ -148,22 +149,26 @@ drop_repeated(struct ranges *ranges)
 	ranges->n = kept;
 }
 
+/*
+ * Removes all ranges that overlap another, and those without an owner. The list
+ * must be sorted.
+ */
 static void
-keep_disjoint(struct ranges *ranges)
+drop_overlapping(struct ranges *ranges)
 {
-	uint32_t taken = 0; /* the highest address of the ranges so far */
+	uint32_t highest = 0; /* the highest address of the ranges so far */
 	size_t kept = 0;
 
 	for (size_t i = 0; i < ranges->n; i++) {
 		const struct range range = ranges->list[i];
 
-		if (range.first <= taken ||
+		if (range.first <= highest ||
 		    (i + 1 < ranges->n &&
 			ranges->list[i + 1].first <= range.last))
-			record(&ranges->overlapping, range.line);
+			record_fault(&ranges->overlapping, range.line);
 		else if (range.peer != PEERNAME_UNKNOWN)
 			ranges->list[kept++] = range;
-		taken = MAX(taken, range.last);
+		highest = MAX(highest, range.last);
 	}
 	ranges->n = kept;
 }
@@ -171,9 +176,11 @@ keep_disjoint(struct ranges *ranges)
 bool
 ranges_parse(struct ranges *ranges, const char *text, size_t len)
 {
-	const size_t mark = strlen(BYTE_ORDER_MARK);
+	const size_t bom_len = strlen(BYTE_ORDER_MARK);
 	size_t at =
-	    len >= mark && memcmp(text, BYTE_ORDER_MARK, mark) == 0 ? mark : 0;
+	    len >= bom_len && memcmp(text, BYTE_ORDER_MARK, bom_len) == 0
+	    ? bom_len
+	    : 0;
 
 	*ranges = (struct ranges){0};
 	for (uint32_t number = 1; at < len; number++) {
@@ -189,9 +196,9 @@ ranges_parse(struct ranges *ranges, const char *text, size_t len)
 	if (ranges->n > 1) {
 		sort_array(
 		    ranges->list, ranges->n, sizeof(*ranges->list), compare);
-		drop_repeated(ranges);
+		drop_duplicates(ranges);
 	}
-	keep_disjoint(ranges);
+	drop_overlapping(ranges);
 	return true;
 }
 
