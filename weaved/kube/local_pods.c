@@ -193,7 +193,8 @@ local_pods_due(const struct local_pods *local_pods)
 {
 	for (size_t i = 0; i < local_pods->n; i++)
 		if (!local_pods->list[i].scanned ||
-		    local_pods->list[i].misses % MISSES_TO_WARN != 0)
+		    (local_pods->list[i].misses > 0 &&
+			local_pods->list[i].misses < MISSES_TO_WARN))
 			return local_pods->scan_began + LOCAL_PODS_SOON_MS;
 	return local_pods->n == 0
 	    ? UINT64_MAX

@@ -184,8 +184,10 @@ address_parse(const json_t *json, struct ipaddr *addr)
 	const char *text = json_string_value(json);
 	uint32_t ipv4;
 
-	if (text == NULL || !kube_ipv4_parse(text, '\0', &ipv4))
-		return text != NULL && ipaddr_parse(text, addr);
+	if (text == NULL)
+		return false;
+	if (!kube_ipv4_parse(text, '\0', &ipv4))
+		return ipaddr_parse(text, addr);
 	*addr = ipaddr_from_ipv4(ipv4);
 	return true;
 }
@@ -307,7 +309,10 @@ node_families(const json_t *object, struct node_info *info)
 
 		if (text == NULL)
 			continue;
-		*(strchr(text, ':') == NULL ? &info->ipv4 : &info->ipv6) = true;
+		if (strchr(text, ':') == NULL)
+			info->ipv4 = true;
+		else
+			info->ipv6 = true;
 		if (ipnet_parse(text, &net))
 			info->cidrs[net.family == AF_INET6] = net;
 	}
@@ -580,8 +585,9 @@ nodes_members(const struct nodes *nodes)
 	size_t n = 0;
 
 	RB_FOREACH(node, node_tree, &tree)
-		n += !node->info.foreign ||
-		    strcmp(node->info.name, nodes->own) == 0;
+		if (!node->info.foreign ||
+		    strcmp(node->info.name, nodes->own) == 0)
+			n++;
 	return n;
 }
 

@@ -215,13 +215,12 @@ patch_done(void *arg, unsigned status, unsigned wait, const char *error)
 	own_node.call = NULL;
 	if (own_node.write_at < proc_now() + wait * UINT64_C(1000))
 		own_node.write_at = proc_now() + wait * UINT64_C(1000);
-	if (error == NULL)
+	if (error == NULL) {
 		own_node.annotated = own_node.annotating;
-	if (error == NULL)
 		log_info(
 		    "node %s: the condition NetworkUnavailable is now False",
 		    own_node.name);
-	else
+	} else
 		log_warn(
 		    "node %s: cannot set the condition NetworkUnavailable: %s",
 		    own_node.name, error);

@@ -544,13 +544,17 @@ handle_over_budget(void *arg, struct imsg *imsg)
 	const struct ipaddr *addr = imsg->data;
 	struct over_budget *slot = policies.over_budget;
 
-	for (struct over_budget *it = slot;
-	    it < policies.over_budget + OVER_BUDGET_MAX &&
-	    ipaddr_compare(slot->addr, *addr) != 0;
-	    it++)
-		if (it->until < slot->until ||
-		    ipaddr_compare(it->addr, *addr) == 0)
-			slot = it;
+	/* Take the pod's own entry, or else the one that expires first. */
+	for (size_t i = 0; i < OVER_BUDGET_MAX; i++) {
+		struct over_budget *entry = &policies.over_budget[i];
+
+		if (ipaddr_compare(entry->addr, *addr) == 0) {
+			slot = entry;
+			break;
+		}
+		if (entry->until < slot->until)
+			slot = entry;
+	}
 	*slot = (struct over_budget){*addr, proc_now() + WARN_MS};
 }
 

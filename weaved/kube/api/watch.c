@@ -262,9 +262,11 @@ watcher_get(struct watcher *watcher, uint64_t now)
 {
 	char path[PATH_MAX_LEN];
 	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
+	const char *start = "";
 	unsigned seconds;
 
-	watcher->stale &= !list;
+	if (list)
+		watcher->stale = false;
 	json_filter_begin(
 	    &watcher->filter, watcher->kind->fields, list || watcher->stale);
 	watcher->page_complete = false;
@@ -303,13 +305,12 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	 * by node; otherwise it may read every object from etcd. But the cache
 	 * does not paginate, and may be older than what we have already.
 	 */
+	if (watcher->next[0] != '\0')
+		start = "&continue=";
+	else if (watcher->selector[0] != '\0' && !watcher->synced)
+		start = "&resourceVersion=0";
 	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
-	    watcher->selector, watcher->kind->page,
-	    watcher->next[0] != '\0' ? "&continue="
-		: watcher->selector[0] != '\0' && !watcher->synced
-		? "&resourceVersion=0"
-		: "",
-	    watcher->next);
+	    watcher->selector, watcher->kind->page, start, watcher->next);
 	watcher->ops->get(watcher->arg, path, GET_SECONDS);
 }
 
@@ -611,10 +612,13 @@ watcher_data(
 	while (error == NULL && (listing || watcher->version[0] != '\0') &&
 	    (part = json_filter_read(&watcher->filter, &next, end, &json)) !=
 		JSON_FILTER_MORE) {
-		error = part == JSON_FILTER_ENDLESS
-		    ? "the API server sent an object larger than 64 MiB"
-		    : listing ? list_take(watcher, part, json)
-			      : event_take(watcher, json, now);
+		if (part == JSON_FILTER_ENDLESS)
+			error =
+			    "the API server sent an object larger than 64 MiB";
+		else if (listing)
+			error = list_take(watcher, part, json);
+		else
+			error = event_take(watcher, json, now);
 		json_decref(json);
 		if (!listing && error == NULL)
 			watcher_note_rx(watcher, now);

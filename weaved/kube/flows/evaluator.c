@@ -43,6 +43,7 @@
 #include "weaved/kube/policy/tiers.h"
 
 #define MARKS_MAX (1u << 21) /* elements in each array of struct evaluator */
+#define REASONS_MAX 8 /* most isolating policies named for one side */
 #define SAMPLES_MAX 16384 /* most connections evaluated for one flow */
 
 /* One of the connections that a flow stands for. */
@@ -218,8 +219,8 @@ evaluator_begin(
 		end->scratch = NULL;
 		if (strcmp(end->namespace, marked) == 0)
 			continue;
-		if ((name = intern_text(interns, marked = end->namespace)) ==
-		    NULL)
+		marked = end->namespace;
+		if ((name = intern_text(interns, marked)) == NULL)
 			return false;
 		namespace = dry_run_present(flows->cluster, name);
 		mark_namespace(evaluator, &namespace);
@@ -306,8 +307,9 @@ find_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
 		if (pod->address == NULL || !workload_has(stand_in->shown, pod))
 			continue;
 		signature = pod_signature(evaluator, pod);
-		for (i = 0; i < n && known[i] != signature;)
-			i++;
+		for (i = 0; i < n; i++)
+			if (known[i] == signature)
+				break;
 		stand_in->more |= signature == NULL || i == EVALUATOR_PODS_MAX;
 		if (i < n || stand_in->more) {
 			intern_unref(interns, signature);
@@ -316,7 +318,8 @@ find_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
 		known[n] = signature;
 		stand_in->pods[n++] = pod;
 	}
-	for (stand_in->npods = n; n > 0;)
+	stand_in->npods = n;
+	while (n > 0)
 		intern_unref(interns, known[--n]);
 }
 
@@ -357,7 +360,8 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	find_pods(evaluator, stand_in);
 	if (stand_in->npods == 0)
 		stand_in->pods[stand_in->npods++] = &stand_in->last;
-	return end->scratch = stand_in;
+	end->scratch = stand_in;
+	return stand_in;
 }
 
 /* Names the cluster policy's rule that decided, or returns NULL if none did. */
@@ -408,7 +412,7 @@ add_reasons(const struct connection *connection, json_t *reasons)
 		if (denied)
 			json_array_append_new(names, name_decider(&side));
 		RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
-			if (!denied && json_array_size(names) < 8 &&
+			if (!denied && json_array_size(names) < REASONS_MAX &&
 			    policy_isolates(policy, pod, i))
 				json_array_append_new(names,
 				    json_sprintf("%s/%s",
@@ -648,9 +652,9 @@ evaluate_present(const struct evaluator *evaluator, const struct flow *flow,
 		sample_verdict =
 		    evaluate_sample(evaluator, &sample, false, deciders);
 	}
-	return sample_verdict == REFUSED ? OUTCOME_REFUSED_NOW
-	    : sample_verdict == PASSES   ? OUTCOME_PASSES
-					 : OUTCOME_UNCERTAIN;
+	if (sample_verdict == REFUSED)
+		return OUTCOME_REFUSED_NOW;
+	return sample_verdict == PASSES ? OUTCOME_PASSES : OUTCOME_UNCERTAIN;
 }
 
 enum outcome

@@ -12,6 +12,8 @@
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
+/* approximate size of a listed flow without its server's name, bytes */
+#define FLOW_OVERHEAD 200
 #define NAMES_MAX 32 /* most entries in the JSON lists Selects and Doubts */
 
 struct query {
@@ -45,6 +47,7 @@ static json_t *show_addresses(const struct query *, const struct flow *);
 static json_t *show_end(const struct query *, const struct flow *, int);
 static json_t *show_flow(const struct query *, const struct flow *, bool);
 static void list_flow(struct query *, const struct flow *);
+static void count_passing(struct query *, const char *);
 static void try_flow(struct query *, const struct flow *);
 static bool selects(const struct selection *, const struct pod *);
 static void select_running(struct selection *, struct namespace *);
@@ -164,6 +167,15 @@ list_flow(struct query *query, const struct flow *flow)
 	print_line(line, query->out);
 }
 
+/* Counts a passing flow, if the file has a policy of this namespace. */
+static void
+count_passing(struct query *query, const char *namespace)
+{
+	json_t *count = json_object_get(query->namespaces, namespace);
+
+	json_integer_set(count, json_integer_value(count) + 1);
+}
+
 /*
  * Evaluates a flow with the dry run's policies, and prints it if they break it.
  */
@@ -172,7 +184,7 @@ try_flow(struct query *query, const struct flow *flow)
 {
 	const char *client = flow->ends[EGRESS]->namespace,
 		   *server = flow->ends[INGRESS]->namespace;
-	json_t *reasons = json_object(), *line, *count;
+	json_t *reasons = json_object(), *line;
 	enum outcome outcome = OUTCOME_REFUSED_NOW;
 
 	if (affects_namespace(query, client) ||
@@ -182,11 +194,10 @@ try_flow(struct query *query, const struct flow *flow)
 	    OUTCOME_REFUSED_NOW)
 		outcome = OUTCOME_PASSES;
 	query->passing += outcome != OUTCOME_REFUSED_NOW;
-	for (int i = strcmp(client, server) == 0;
-	    outcome != OUTCOME_REFUSED_NOW && i < 2; i++) {
-		count = json_object_get(
-		    query->namespaces, i == 0 ? client : server);
-		json_integer_set(count, json_integer_value(count) + 1);
+	if (outcome != OUTCOME_REFUSED_NOW) {
+		count_passing(query, server);
+		if (strcmp(client, server) != 0)
+			count_passing(query, client);
 	}
 	if (outcome == OUTCOME_UNCERTAIN && query->uncertain++ < NAMES_MAX)
 		json_array_append_new(
@@ -391,7 +402,8 @@ visit_flow(struct query *query, const struct flow *flow)
 			return;
 		json_array_append_new(
 		    query->from_own_node, show_flow(query, flow, true));
-		query->bytes += strlen(flow->ends[INGRESS]->shown) + 200;
+		query->bytes +=
+		    strlen(flow->ends[INGRESS]->shown) + FLOW_OVERHEAD;
 	} else if (query->dry_run == NULL)
 		list_flow(query, flow);
 	else if (flow->is.passed)
@@ -401,9 +413,14 @@ visit_flow(struct query *query, const struct flow *flow)
 static void
 answer(struct flows *flows, struct dry_run *dry_run, int64_t now, FILE *out)
 {
-	struct query query = {flows, dry_run, .now = now,
-	    clock_ms(CLOCK_MONOTONIC) + FLOW_QUERY_MS, out,
-	    .namespaces = json_object(), json_array(), json_array()};
+	struct query query = {.flows = flows,
+	    .dry_run = dry_run,
+	    .now = now,
+	    .deadline = clock_ms(CLOCK_MONOTONIC) + FLOW_QUERY_MS,
+	    .out = out,
+	    .namespaces = json_object(),
+	    .uncertain_flows = json_array(),
+	    .from_own_node = json_array()};
 	struct flow *flow;
 
 	for (size_t i = 0; dry_run != NULL && i < dry_run->nnamespaces; i++)

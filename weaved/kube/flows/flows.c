@@ -32,6 +32,7 @@ static int distance(const struct flow *, const struct flow *);
 static struct flow *closest(struct flow *, size_t);
 static struct flow *fold_candidate(struct flows *, const struct flow *);
 static bool merge_opposite_verdict(struct flows *, struct flow *);
+static struct flow *find_covering(struct flows *, const struct flow *);
 
 RB_GENERATE(end_tree, end, entry, end_compare)
 RB_GENERATE(flow_tree, flow, entry, flow_compare)
@@ -215,9 +216,11 @@ flows_drop(struct flows *flows, struct end *end)
 enum direction
 flow_outside(const struct flow *flow)
 {
-	return flow->ends[EGRESS]->kind == END_ADDRESSES ? EGRESS
-	    : flow->ends[INGRESS]->kind == END_ADDRESSES ? INGRESS
-							 : DIRECTIONS;
+	if (flow->ends[EGRESS]->kind == END_ADDRESSES)
+		return EGRESS;
+	if (flow->ends[INGRESS]->kind == END_ADDRESSES)
+		return INGRESS;
+	return DIRECTIONS;
 }
 
 void
@@ -258,9 +261,9 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
 static const char *
 quota_namespace(const struct flow *flow)
 {
-	return flow
-	    ->ends[flow->ends[EGRESS]->kind == END_WORKLOAD ? EGRESS : INGRESS]
-	    ->namespace;
+	if (flow->ends[EGRESS]->kind == END_WORKLOAD)
+		return flow->ends[EGRESS]->namespace;
+	return flow->ends[INGRESS]->namespace;
 }
 
 /*
@@ -275,10 +278,12 @@ charge_quota(
 	const json_int_t used =
 	    json_integer_value(json_object_get(flows->used, namespace)) + n;
 
-	return used <= limit &&
-	    (used == 0 ? json_object_del(flows->used, namespace)
-		       : json_object_set_new_nocheck(
-			     flows->used, namespace, json_integer(used))) == 0;
+	if (used > limit)
+		return false;
+	if (used == 0)
+		return json_object_del(flows->used, namespace) == 0;
+	return json_object_set_new_nocheck(
+		   flows->used, namespace, json_integer(used)) == 0;
 }
 
 /*
@@ -462,6 +467,24 @@ merge_opposite_verdict(struct flows *flows, struct flow *like)
 	return false;
 }
 
+/* Returns a flow of the group whose ports and prefix cover "like", or NULL. */
+static struct flow *
+find_covering(struct flows *flows, const struct flow *like)
+{
+	for (struct flow *flow = group_first(flows, like); flow != NULL;
+	    flow = GROUP_NEXT(flow)) {
+		const struct addr_range joined =
+		    addr_range_join(flow->addr_range, like->addr_range);
+
+		if (flow->port <= like->port &&
+		    flow->end_port >= like->end_port &&
+		    addr_range_length(joined) >=
+			addr_range_length(flow->addr_range))
+			return flow;
+	}
+	return NULL;
+}
+
 /*
  * Refused flows may use only half of the capacity, so that a port scan cannot
  * crowd out real flows.
@@ -475,12 +498,7 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 	if (merge_opposite_verdict(flows, &like))
 		return;
 	if ((flow = RB_FIND(flow_tree, &flows->all, &like)) == NULL && fold)
-		for (flow = group_first(flows, &like); flow != NULL &&
-		    (flow->port > like.port || flow->end_port < like.end_port ||
-			addr_range_length(addr_range_join(
-			    flow->addr_range, like.addr_range)) <
-			    addr_range_length(flow->addr_range));)
-			flow = GROUP_NEXT(flow);
+		flow = find_covering(flows, &like);
 	if (flow != NULL) {
 		widen(flows, flow, &like);
 		return;

@@ -322,8 +322,9 @@ load_addr_range(const struct reader *reader, struct flow *flow, bool single,
 static bool
 load_flow(struct reader *reader, json_t *line)
 {
-	int end_index[DIRECTIONS], further[DIRECTIONS], protocol, ports[3],
-	    passed, own_node;
+	int end_index[DIRECTIONS], further[DIRECTIONS], protocol, passed,
+	    own_node;
+	int port, end_port, last_port;
 	const char *addrs[DIRECTIONS], *bounds[2] = {"", ""};
 	const bool version_03 = json_array_size(line) == 11;
 	json_int_t first, last;
@@ -333,8 +334,8 @@ load_flow(struct reader *reader, json_t *line)
 	if (json_unpack(line,
 		version_03 ? "[iiiiiiiIIss]" : "[iiiiiiiIIssiiiss]",
 		&end_index[EGRESS], &end_index[INGRESS], &further[EGRESS],
-		&further[INGRESS], &protocol, &ports[0], &passed, &first, &last,
-		&addrs[EGRESS], &addrs[INGRESS], &ports[1], &ports[2],
+		&further[INGRESS], &protocol, &port, &passed, &first, &last,
+		&addrs[EGRESS], &addrs[INGRESS], &end_port, &last_port,
 		&own_node, &bounds[0], &bounds[1]) == -1 ||
 	    !take_time(reader, &first) || !take_time(reader, &last))
 		return false;
@@ -351,9 +352,9 @@ load_flow(struct reader *reader, json_t *line)
 	flow.is.own_node = version_03
 	    ? reader->ends[end_index[INGRESS]].our_node
 	    : own_node != 0;
-	flow.port = (uint16_t)ports[0];
-	flow.end_port = (uint16_t)ports[version_03 ? 0 : 1];
-	flow.last_port = (uint16_t)ports[version_03 ? 0 : 2];
+	flow.port = (uint16_t)port;
+	flow.end_port = (uint16_t)(version_03 ? port : end_port);
+	flow.last_port = (uint16_t)(version_03 ? port : last_port);
 	flow.first = first;
 	flow.last = last;
 	if (flow.end_port < flow.port ||
@@ -377,12 +378,16 @@ load_record(struct reader *reader)
 		NULL;
 
 	json_decref(line);
-	for (; good && reader->nends < (size_t)nends; json_decref(line))
-		good = load_end(reader, line = next_line(reader));
-	for (bool last = false; good && !last; json_decref(line)) {
+	while (good && reader->nends < (size_t)nends) {
 		line = next_line(reader);
-		last = json_is_object(line);
+		good = load_end(reader, line);
+		json_decref(line);
+	}
+	for (bool last = false; good && !last;) {
+		line = next_line(reader);
+		last = json_is_object(line); /* "{}" ends the record */
 		good = last || load_flow(reader, line);
+		json_decref(line);
 	}
 	while (reader->nends > 0)
 		flows_drop(reader->flows, reader->ends[--reader->nends].end);

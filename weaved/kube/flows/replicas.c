@@ -300,12 +300,14 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 		    copy->complete.bytes != NULL &&
 		    header.digest == copy->complete.digest &&
 		    header.size > copy->complete.size;
-		if (copy->extends)
-			memcpy(text->bytes, copy->complete.bytes,
-			    text->len = copy->complete.size);
+		if (copy->extends) {
+			text->len = copy->complete.size;
+			memcpy(text->bytes, copy->complete.bytes, text->len);
+		}
 		text->id = header.id;
 		text->digest = header.digest;
-		replicas->bytes += text->size = header.size;
+		text->size = header.size;
+		replicas->bytes += text->size;
 	}
 	if (header.offset == text->len && len <= text->size - text->len) {
 		memcpy(text->bytes + text->len, bytes, len);
@@ -336,6 +338,8 @@ rank_candidate(const struct node_info *node, const char *detail, void *arg)
 	const struct replica_node *replica_node = choice->replica_node;
 	const struct replica_node *replica_nodes =
 	    choice->replicas->replica_nodes;
+	const bool is_first = replica_node == &replica_nodes[0];
+	const struct replica_node *other = &replica_nodes[is_first ? 1 : 0];
 	uint64_t rank =
 	    digest(digest(choice->replicas->flows->id, node->name,
 		       strlen(node->name)),
@@ -343,10 +347,9 @@ rank_candidate(const struct node_info *node, const char *detail, void *arg)
 	    UINT64_C(1);
 
 	if (node->foreign || strcmp(node->name, choice->own->name) == 0 ||
-	    strcmp(node->name,
-		replica_nodes[replica_node == replica_nodes].node) == 0)
+	    strcmp(node->name, other->node) == 0)
 		return;
-	if (replica_node == replica_nodes && replica_node->failures % 2 == 0 &&
+	if (is_first && replica_node->failures % 2 == 0 &&
 	    strncmp(node->created, choice->own->created, HOUR_LEN - 1) < 0)
 		rank += UINT64_C(1) << 33;
 	if (strcmp(node->name, replica_node->node) == 0)
@@ -478,7 +481,8 @@ replicas_tick(struct replicas *replicas, int64_t now)
 		    llabs(now - replica_node->waiting_since) >= SILENCE_SECONDS;
 		int64_t interval = CHECK_SECONDS;
 
-		replica_node->failures += silent;
+		if (silent)
+			replica_node->failures++;
 		if (silent || !nodes_has(replicas->nodes, replica_node->node))
 			choose_replica_node(replicas, replica_node);
 		if (replica_node->waiting_since != 0)
@@ -563,7 +567,8 @@ replicas_save(struct replicas *replicas, bool rewrite, int64_t now, FILE *file)
 	if (rewrite) {
 		replicas->file_size = 0;
 		json_object_clear(replicas->forgotten);
-		fwrite(ours->bytes, 1, ours->saved = replicas->first, file);
+		fwrite(ours->bytes, 1, replicas->first, file);
+		ours->saved = replicas->first;
 	}
 	json_object_foreach(replicas->forgotten, node, value) {
 		strlcpy(empty.node, node, sizeof(empty.node));
@@ -604,7 +609,8 @@ load_piece(struct replicas *replicas, const struct flows_piece *piece)
 		return false;
 	memcpy(bytes + text->size, piece->bytes, piece->size);
 	text->bytes = bytes;
-	text->len = text->size += piece->size;
+	text->size += piece->size;
+	text->len = text->size;
 	text->id = piece->id;
 	if (piece->offset == 0)
 		text->digest =

@@ -320,7 +320,8 @@ pod_forget(struct cluster *cluster, struct pod *pod)
 	pod_unclaim(cluster, pod);
 	RB_REMOVE(pod_tree, &pod->namespace->pods, pod);
 	cluster->npods--;
-	if ((pod->deleted = pod->held > 0))
+	pod->deleted = pod->held > 0;
+	if (pod->deleted)
 		return;
 	pod_clear(cluster->interns, pod);
 	free(pod);

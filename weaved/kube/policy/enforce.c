@@ -625,15 +625,20 @@ enforcer_describe(const struct enforcer *enforcer,
 
 	for (size_t i = 0; i < enforcer->nwatchers; i++)
 		complete &= watcher_complete(enforcer->watchers[i]);
-	policies->state = refused ? CTL_NETPOL_REFUSED
-	    : enforcer->changed != 0 && enforcer->unconfirmed
-	    ? CTL_NETPOL_UNCONFIRMED
-	    : enforcer->changed != 0 && !complete ? CTL_NETPOL_INCOMPLETE
-	    : enforcer->changed != 0 && enforcer->refused[0] != '\0'
-	    ? CTL_NETPOL_NO_ROOM
-	    : enforcer->changed != 0 ? CTL_NETPOL_ENFORCED
-	    : enforcer->forbidden    ? CTL_NETPOL_FORBIDDEN
-				     : CTL_NETPOL_READING;
+	if (refused)
+		policies->state = CTL_NETPOL_REFUSED;
+	else if (enforcer->changed == 0 && enforcer->forbidden)
+		policies->state = CTL_NETPOL_FORBIDDEN;
+	else if (enforcer->changed == 0)
+		policies->state = CTL_NETPOL_READING;
+	else if (enforcer->unconfirmed)
+		policies->state = CTL_NETPOL_UNCONFIRMED;
+	else if (!complete)
+		policies->state = CTL_NETPOL_INCOMPLETE;
+	else if (enforcer->refused[0] != '\0')
+		policies->state = CTL_NETPOL_NO_ROOM;
+	else
+		policies->state = CTL_NETPOL_ENFORCED;
 	policies->isolated = (uint32_t)enforcer->isolated;
 	policies->policies = (uint32_t)cluster->npolicies;
 	policies->pods = (uint32_t)cluster->npods;

@@ -250,11 +250,12 @@ pod_unclaim(struct cluster *cluster, struct pod *pod)
 void
 pod_forget_binding(struct cluster *cluster, const struct pod *pod)
 {
-	struct binding *binding = !pod->bound || pod->announced != 0
-	    ? NULL
-	    : binding_find(
-		  cluster, intern_string(pod->namespace->name), pod->name);
+	struct binding *binding;
 
+	if (!pod->bound || pod->announced != 0)
+		return;
+	binding = binding_find(
+	    cluster, intern_string(pod->namespace->name), pod->name);
 	if (binding != NULL && pod->addr != 0 && pod_addr(pod) == pod->addr)
 		binding_forget(cluster, binding);
 }

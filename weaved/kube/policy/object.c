@@ -180,7 +180,8 @@ owner_parse(struct interns *interns, const json_t *meta)
 	    strcmp(kind, "Node") == 0)
 		return NULL;
 	if (strcmp(kind, "Job") == 0) {
-		if (name[len = job_stem(name)] == '\0')
+		len = job_stem(name);
+		if (name[len] == '\0')
 			return NULL;
 		kind = "CronJob";
 	} else if (strcmp(kind, "ReplicaSet") == 0) {
@@ -191,8 +192,11 @@ owner_parse(struct interns *interns, const json_t *meta)
 			      name, meta, "rollouts-pod-template-hash")) > 0)
 			kind = "Rollout";
 	}
-	if (len == 0)
-		len = (int)strlen(name) - (name[strlen(name) - 1] == '-');
+	if (len == 0) {
+		len = (int)strlen(name);
+		if (name[len - 1] == '-') /* as a generateName ends */
+			len--;
+	}
 	snprintf(text, sizeof(text), "%s/%.*s", kind, len, name);
 	return intern_text(interns, text);
 }

@@ -280,10 +280,12 @@ pod_ports_bind(struct cluster *cluster)
 	struct attached_port *port;
 	struct pod *pod;
 
-	TAILQ_FOREACH(port, &cluster->ports, entry)
-		if ((port->found =
-			    (pod = pod_by_address(cluster, port)) != NULL))
+	TAILQ_FOREACH(port, &cluster->ports, entry) {
+		pod = pod_by_address(cluster, port);
+		port->found = pod != NULL;
+		if (port->found)
 			port_set_pod(cluster, port, pod);
+	}
 	TAILQ_FOREACH(port, &cluster->ports, entry) {
 		if (!port->found)
 			port_set_pod(

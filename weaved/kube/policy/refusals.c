@@ -164,8 +164,10 @@ count_namespace(const char *pod, bool ingress, uint64_t packets, uint64_t now)
 	    at++)
 		if (counter_updated[at] < counter_updated[oldest])
 			oldest = at;
-	if (at == CTL_REFUSED_MAX)
-		counters[at = oldest] = new_counter;
+	if (at == CTL_REFUSED_MAX) {
+		at = oldest;
+		counters[at] = new_counter;
+	}
 	counters[at].packets[ingress] += packets;
 	counter_updated[at] = now;
 }
@@ -257,8 +259,9 @@ may_log(struct ipaddr client, uint64_t now)
 
 	end_period(now);
 	for (size_t i = 0; i < nrecords && period.lines < LINES_MAX; i++)
-		own += records[i].logged >= period.since &&
-		    ipaddr_compare(records[i].denied.client, client) == 0;
+		if (records[i].logged >= period.since &&
+		    ipaddr_compare(records[i].denied.client, client) == 0)
+			own++;
 	if (period.lines == LINES_MAX || own >= OWN_LINES_MAX) {
 		period.omitted++;
 		return false;

@@ -97,6 +97,8 @@ static void
 add_domains(const struct cluster *cluster, const struct intern *rule,
     const struct intern *domains, struct intern *ports, struct builder *rows)
 {
+	const int families = cluster->ip6map.prefix.family != 0 ? 2 : 1;
+
 	if (ports != NULL && ports->kind == INTERN_NAMED_PORT)
 		return;
 	/*
@@ -104,7 +106,7 @@ add_domains(const struct cluster *cluster, const struct intern *rule,
 	 * follow.
 	 */
 	for (uint32_t i = 2; i < domains->nparts; i++)
-		for (int j = 0; j <= (cluster->ip6map.prefix.family != 0); j++)
+		for (int j = 0; j < families; j++)
 			add_row(rule, domains->parts[j], ports,
 			    domains->parts[i], rows);
 }

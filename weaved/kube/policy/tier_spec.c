@@ -416,8 +416,10 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	    interns, json_object_get(json, "protocols"), &understood);
 	struct intern *peers = peer_list_parse(cluster, list, direction,
 	    deny ? POLICY_DENY : POLICY_ACCEPT, spec, &understood);
-	struct tier_rule data = {
-	    {POLICY_DENY, spec->baseline}, 1, !understood || pass, number};
+	struct tier_rule data = {.row = {POLICY_DENY, spec->baseline},
+	    .guards = 1,
+	    .uncertain = !understood || pass,
+	    .number = number};
 
 	for (uint32_t i = 0; pass && peers != NULL && i < peers->nparts; i++)
 		understood &= peers->parts[i]->kind != INTERN_DOMAINS;

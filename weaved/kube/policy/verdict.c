@@ -338,7 +338,9 @@ verdict_passes(const struct connection *connection)
 const struct decider *
 verdict_decider(const struct side *side)
 {
-	const struct decider *last = &side->tiers[side->tiers[1].rule != NULL];
+	const struct decider *admin = &side->tiers[0];
+	const struct decider *baseline = &side->tiers[1];
+	const struct decider *last = baseline->rule != NULL ? baseline : admin;
 
 	return last->rule != NULL && side->policy == NULL &&
 		(side->verdict == VERDICT_ADMITTED ||

@@ -216,9 +216,11 @@ add_tier(struct compiler *compiler, const struct pod *pod,
 	const struct intern *rule;
 	bool any = false;
 
-	for (; (rule = tiers_next(&walk)) != NULL; any = true)
+	while ((rule = tiers_next(&walk)) != NULL) {
+		any = true;
 		if (!pod->namespace->refused)
 			add_rule(compiler, pod, rule, direction, rows);
+	}
 	return any;
 }
 
@@ -230,7 +232,7 @@ chain_finish(struct compiler *compiler, struct builder *rows,
 	const uint8_t data[2] = {direction == EGRESS};
 	struct intern *intern;
 
-	builder_add_data(rows, data, 1 + tiered);
+	builder_add_data(rows, data, tiered ? 2 : 1);
 	intern = builder_finish(rows, INTERN_CHAIN);
 	compiler->failed |= intern == NULL;
 	return intern;
@@ -393,13 +395,14 @@ chain_get(
 	 * even if the chain is given up.
 	 */
 	for (uint32_t i = 0; i < intern->nparts; i++)
-		for (uint32_t j = 0; j < intern->parts[i]->nparts; j++)
-			if (is_set(intern->parts[i]->parts[j]) &&
-			    (intern->parts[i]->parts[j]->made != NULL ||
-				!must_stop(compiler)) &&
-			    compiler_set_get(
-				compiler, intern->parts[i]->parts[j]) == NULL)
+		for (uint32_t j = 0; j < intern->parts[i]->nparts; j++) {
+			struct intern *part = intern->parts[i]->parts[j];
+
+			if (is_set(part) &&
+			    (part->made != NULL || !must_stop(compiler)) &&
+			    compiler_set_get(compiler, part) == NULL)
 				compiler->failed = true;
+		}
 	if (compiler->failed)
 		return chain;
 	compiler->rules.chain = chain->number;
@@ -581,14 +584,15 @@ static void
 apply_tier_changes(struct compiler *compiler)
 {
 	struct cluster *cluster = compiler->cluster;
+	const bool tiered = !TAILQ_EMPTY(&cluster->tiers);
 	struct namespace *namespace;
 
 	if (!cluster->tiers_changed)
 		return;
 	cluster->tiers_changed = false;
-	if (compiler->tiered == TAILQ_EMPTY(&cluster->tiers))
+	if (compiler->tiered != tiered)
 		compiler_restart(compiler);
-	compiler->tiered = !TAILQ_EMPTY(&cluster->tiers);
+	compiler->tiered = tiered;
 	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces)
 	namespace->refused = false;
 	cluster_mark_ours_dirty(cluster);
@@ -630,7 +634,8 @@ run(struct compiler *compiler)
 	struct address *address;
 	struct set *set;
 
-	if ((compiler->failed = !pod_ports_bind(cluster)))
+	compiler->failed = !pod_ports_bind(cluster);
+	if (compiler->failed)
 		return 0;
 	if (compiler->whole) {
 		begin(compiler);
