@@ -21,7 +21,7 @@ struct requester {
 };
 
 static void match_owner(void *, const struct netlink_link *);
-static void remove_unused(const char *, struct reason *);
+static bool remove_unused(const char *);
 static void report_ended(void *, const struct netlink_link *);
 static int remove_pair(const char *);
 static int make_pair(
@@ -92,23 +92,25 @@ match_owner(void *arg, const struct netlink_link *link)
 }
 
 /*
- * Removes the owner's pair if its container has ended; otherwise sets *why.
+ * Removes the owner's pair if its container has ended; else returns false.
  * Docker then moves the inner end back to the host. The kernel reports no such
  * move, so the port is read again.
  */
-static void
-remove_unused(const char *owner, struct reason *why)
+static bool
+remove_unused(const char *owner)
 {
 	struct search search = {owner};
 
-	if (link_cache_list(match_owner, &search) == -1 ||
-	    (search.port.index != 0 &&
-		((netlink_get_link_of(links_netlink(), NETLINK_NSID_NONE,
-		      search.port.index, &search.port) == -1 &&
-		     errno != ENODEV) ||
-		    search.port.nsid != NETLINK_NSID_NONE ||
-		    remove_pair(search.port.name) == -1)))
-		reason_set_detail(why, CAUSE_ADDRESS_OWNED, "%s", owner);
+	if (link_cache_list(match_owner, &search) == -1)
+		return false;
+	if (search.port.index == 0)
+		return true;
+	if (netlink_get_link_of(links_netlink(), NETLINK_NSID_NONE,
+		search.port.index, &search.port) == -1 &&
+	    errno != ENODEV)
+		return false;
+	return search.port.nsid == NETLINK_NSID_NONE &&
+	    remove_pair(search.port.name) == 0;
 }
 
 /*
@@ -137,11 +139,15 @@ endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
 	char name[IF_NAMESIZE];
 
 	reason_set(why, CAUSE_NONE);
+	if (endpoint->tag[0] == '\0' && endpoint->owner[0] != '\0') {
+		if (!remove_unused(endpoint->owner))
+			reason_set_detail(
+			    why, CAUSE_ADDRESS_OWNED, "%s", endpoint->owner);
+		return;
+	}
 	if (endpoint->tag[0] == '\0') {
-		if (endpoint->owner[0] != '\0')
-			remove_unused(endpoint->owner, why);
-		else if (netlink_list_links(
-			     links_netlink(), report_ended, &requester) == -1)
+		if (netlink_list_links(
+			links_netlink(), report_ended, &requester) == -1)
 			reason_set_detail(
 			    why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return;

@@ -52,10 +52,10 @@ static int
 read_usage(const struct nlmsghdr *message, void *arg)
 {
 	const struct ndtmsg *table = mnl_nlmsg_get_payload(message);
-	struct usage *usage = arg;
+	struct usage *all = arg, *usage;
 
 	if (message->nlmsg_type != RTM_NEWNEIGHTBL) {
-		usage += LIMIT_CONNTRACK;
+		usage = &all[LIMIT_CONNTRACK];
 		usage->used =
 		    ntohl(number_of(message, CTA_STATS_GLOBAL_ENTRIES, 0));
 		usage->max =
@@ -65,8 +65,8 @@ read_usage(const struct nlmsghdr *message, void *arg)
 		 * Only the table's own message has NDTA_THRESH3; the others
 		 * describe single links.
 		 */
-		usage += table->ndtm_family == AF_INET6 ? LIMIT_NEIGHBOURS6
-							: LIMIT_NEIGHBOURS;
+		usage = table->ndtm_family == AF_INET6 ? &all[LIMIT_NEIGHBOURS6]
+						       : &all[LIMIT_NEIGHBOURS];
 		usage->used = number_of(message, NDTA_CONFIG,
 		    offsetof(struct ndt_config, ndtc_entries));
 		usage->max = number_of(message, NDTA_THRESH3, 0);

@@ -138,8 +138,9 @@ read_stale(void)
 			else
 				error = errno;
 		}
-		if (n++ != i)
-			cache.list[n - 1] = *entry;
+		if (n != i)
+			cache.list[n] = *entry;
+		n++;
 	}
 	cache.n = n;
 	errno = error;

@@ -678,13 +678,14 @@ links_hide(const struct ctl_expose *address, struct reason *why)
 	struct ctl_expose *known;
 	char text[IPV4_STRLEN];
 
-	for (; address->addr == 0 && links.conf.nexposed > 0;
-	    links.conf.nexposed--)
-		if (!drop_address(
-			&links.conf.exposed[links.conf.nexposed - 1], why))
-			return false;
-	if (address->addr == 0)
+	if (address->addr == 0) {
+		for (; links.conf.nexposed > 0; links.conf.nexposed--) {
+			known = &links.conf.exposed[links.conf.nexposed - 1];
+			if (!drop_address(known, why))
+				return false;
+		}
 		return true;
+	}
 	if ((known = find_exposed(address)) == NULL) {
 		reason_set_detail(why, CAUSE_NOT_EXPOSED, "%s",
 		    ipv4_format(address->addr, text));

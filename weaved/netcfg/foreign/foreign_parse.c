@@ -4,6 +4,8 @@
  * the process if an attribute has changed.
  */
 #include <netinet/in.h>
+#include <netinet/ip.h>
+#include <netinet/ip6.h>
 
 #include <endian.h>
 #include <libmnl/libmnl.h>
@@ -14,9 +16,12 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/xt_conntrack.h>
 #include <linux/netfilter/xt_tcpudp.h>
+#include <stddef.h>
 #include <string.h>
 
 #include "weaved/netcfg/foreign/foreign_parse.h"
+
+#define DEST_PORT_OFFSET 2 /* in the headers of TCP, UDP and SCTP */
 
 /* A sequence of attributes, or the value of one. Empty if it is missing. */
 struct bytes {
@@ -131,12 +136,14 @@ read_link(struct bytes cmp, const char *bridge)
 	const struct bytes name = get(get(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
 	const uint32_t op = number(get(cmp, NFTA_CMP_OP));
 
-	if (strcmp(text(name), bridge) != 0)
-		return (op == NFT_CMP_EQ) ==
-			(name.len > 0 &&
-			    strncmp(name.at, bridge, name.len) == 0)
-		    ? LINK_UNKNOWN
-		    : LINK_OTHER;
+	if (strcmp(text(name), bridge) != 0) {
+		const bool is_prefix =
+		    name.len > 0 && strncmp(name.at, bridge, name.len) == 0;
+
+		/* The bridge passes "== PREFIX" and "!= OTHER". */
+		return (op == NFT_CMP_EQ) == is_prefix ? LINK_UNKNOWN
+						       : LINK_OTHER;
+	}
 	if (op == NFT_CMP_EQ)
 		return LINK_BRIDGE;
 	return op == NFT_CMP_NEQ ? LINK_NOT_BRIDGE : LINK_OTHER;
@@ -157,8 +164,9 @@ tests_origin(const char *kind, struct bytes data, struct bytes rest)
 	if (strcmp(kind, "payload") == 0)
 		return number(get(data, NFTA_PAYLOAD_BASE)) ==
 		    NFT_PAYLOAD_NETWORK_HEADER &&
-		    (offset == 12 ||
-			(offset == 8 &&
+		    (offset == offsetof(struct iphdr, saddr) ||
+			/* At that offset, a single byte is IPv4's TTL. */
+			(offset == offsetof(struct ip6_hdr, ip6_src) &&
 			    number(get(data, NFTA_PAYLOAD_LEN)) > 1));
 	next(&rest, &(uint16_t){0}, &value);
 	value = get(
@@ -252,7 +260,8 @@ tests_destination(const char *kind, struct bytes data)
 	return strcmp(kind, "payload") == 0 &&
 	    number(get(data, NFTA_PAYLOAD_BASE)) ==
 	    NFT_PAYLOAD_NETWORK_HEADER &&
-	    (offset == 16 || offset == 24);
+	    (offset == offsetof(struct iphdr, daddr) ||
+		offset == offsetof(struct ip6_hdr, ip6_dst));
 }
 
 static bool
@@ -263,7 +272,7 @@ tests_ports(const char *kind, struct bytes data)
 	if (strcmp(kind, "payload") == 0)
 		return number(get(data, NFTA_PAYLOAD_BASE)) ==
 		    NFT_PAYLOAD_TRANSPORT_HEADER &&
-		    number(get(data, NFTA_PAYLOAD_OFFSET)) == 2;
+		    number(get(data, NFTA_PAYLOAD_OFFSET)) == DEST_PORT_OFFSET;
 	return strcmp(kind, "match") == 0 &&
 	    (strcmp(match, "tcp") == 0 || strcmp(match, "udp") == 0 ||
 		strcmp(match, "multiport") == 0);
@@ -289,7 +298,7 @@ is_port_53(const char *kind, struct bytes data, struct bytes rest)
 	if (strcmp(kind, "payload") != 0 ||
 	    number(get(data, NFTA_PAYLOAD_BASE)) !=
 		NFT_PAYLOAD_TRANSPORT_HEADER ||
-	    number(get(data, NFTA_PAYLOAD_OFFSET)) != 2 ||
+	    number(get(data, NFTA_PAYLOAD_OFFSET)) != DEST_PORT_OFFSET ||
 	    !next(&rest, &type, &data))
 		return false;
 	data = get(data, NFTA_EXPR_DATA);

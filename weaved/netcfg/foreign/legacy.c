@@ -426,8 +426,12 @@ remove_from(const char *name, const char *bridge, bool all)
 	struct table table = {.bridge = bridge, .all = all};
 	int result = -1;
 
-	if (read_table(&table, name) && list_rules(&table))
-		result = !mark_rules(&table) ? 0 : write_table(&table) ? 1 : -1;
+	if (read_table(&table, name) && list_rules(&table)) {
+		if (!mark_rules(&table))
+			result = 0;
+		else if (write_table(&table))
+			result = 1;
+	}
 	free(table.rules);
 	free(table.entries);
 	return result;

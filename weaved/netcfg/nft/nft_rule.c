@@ -174,6 +174,7 @@ struct range {
 static bool take(struct rule *, const char *);
 static bool take_word(struct rule *, char[WORD_MAX]);
 static bool take_number(struct rule *, const char *, uint32_t *);
+static bool take_duration(struct rule *, uint64_t *);
 static bool take_field(struct rule *, struct field *);
 static bool take_key(struct rule *, struct key *);
 static bool take_range(struct rule *, const struct field *, struct range *);
@@ -231,7 +232,9 @@ take_word(struct rule *rule, char word[WORD_MAX])
 
 	if (len == 0 || len >= WORD_MAX)
 		return false;
-	strlcpy(word, rule->rest, len + (rule->rest[len - 1] != ','));
+	strlcpy(word, rule->rest, len + 1);
+	if (word[len - 1] == ',')
+		word[len - 1] = '\0';
 	rule->rest += len + strspn(rule->rest + len, " ");
 	return true;
 }
@@ -246,6 +249,24 @@ take_number(struct rule *rule, const char *unit, uint32_t *number)
 		return false;
 	*number = (uint32_t)strtoul(word, &end, 10);
 	return end != word && strcmp(end, unit) == 0;
+}
+
+/* Parses a time in minutes, seconds or milliseconds, such as "30s". */
+static bool
+take_duration(struct rule *rule, uint64_t *ms)
+{
+	char word[WORD_MAX], *unit;
+
+	if (!take_word(rule, word))
+		return false;
+	*ms = (uint32_t)strtoul(word, &unit, 10);
+	if (strcmp(unit, "m") == 0)
+		*ms *= 60000;
+	else if (strcmp(unit, "s") == 0)
+		*ms *= 1000;
+	else if (strcmp(unit, "ms") != 0)
+		return false;
+	return unit != word;
 }
 
 static bool
@@ -750,7 +771,7 @@ update(struct rule *rule)
 {
 	struct nftnl_expr *expr, *stateful;
 	char set[WORD_MAX];
-	uint32_t time;
+	uint64_t ms;
 	struct key key;
 
 	if (!take_word(rule, set) || set[0] != '@' || !take(rule, "{") ||
@@ -762,19 +783,9 @@ update(struct rule *rule)
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_SREG_KEY, REGISTER);
 	if (take(rule, "timeout")) {
-		const char *unit =
-		    rule->rest + strspn(rule->rest, "0123456789");
-		const uint64_t ms = unit[0] == 's' ? 1000
-		    : strncmp(unit, "ms", 2) == 0  ? 1
-						   : 60000;
-
-		if (!take_number(rule,
-			ms == 1000    ? "s"
-			    : ms == 1 ? "ms"
-				      : "m",
-			&time))
+		if (!take_duration(rule, &ms))
 			return false;
-		nftnl_expr_set_u64(expr, NFTNL_EXPR_DYNSET_TIMEOUT, time * ms);
+		nftnl_expr_set_u64(expr, NFTNL_EXPR_DYNSET_TIMEOUT, ms);
 	}
 	if ((stateful = take_stateful(rule)) != NULL)
 		nftnl_expr_set(expr, NFTNL_EXPR_DYNSET_EXPR, stateful, 0);

@@ -162,6 +162,7 @@ void
 domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	const struct settings *set = child_settings();
+	const int nfamilies = conf->ip6map.prefix.family != 0 ? 2 : 1;
 	char net[IPNET_STRLEN];
 
 	write_shared(batch, conf->queue);
@@ -186,7 +187,7 @@ domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf)
 		    "%s saddr %s %s daddr @isolated%s goto copies", ip, net, ip,
 		    families[ipv6].suffix);
 	}
-	for (int i = 0; i <= (conf->ip6map.prefix.family != 0); i++) {
+	for (int i = 0; i < nfamilies; i++) {
 		const char *ip = families[i].ip, *suffix = families[i].suffix;
 		char name[NAME_SIZE];
 
@@ -290,8 +291,10 @@ inherit(const struct nft_element *element, void *arg)
 	struct nft_element copy = {
 	    element->key, .expires = MAX(element->expires, 20)};
 
-	copy.timeout =
-	    MAX(copy.expires, successor->kept * UINT64_C(60000) * KEPT_MINUTES);
+	copy.timeout = copy.expires;
+	if (successor->kept)
+		copy.timeout =
+		    MAX(copy.expires, UINT64_C(60000) * KEPT_MINUTES);
 	if ((*successor->count)++ < ADDRESSES_MAX)
 		nft_add_element(successor->batch, successor->set, &copy);
 }
@@ -304,12 +307,13 @@ domain_inherit(struct nft_batch *batch, const char *table,
 	char set[NAME_SIZE];
 
 	for (int i = 0; i < DOMAIN_SETS; i++) {
-		const char *prefix = i / 2 ? NFT_KEPT : NFT_FRESH;
-		struct successor successor = {batch, i / 2, &counts[i]};
+		const bool kept = i / 2, ipv6 = i % 2;
+		const char *prefix = kept ? NFT_KEPT : NFT_FRESH;
+		struct successor successor = {batch, kept, &counts[i]};
 
-		set_name(to, prefix, i % 2, successor.set);
+		set_name(to, prefix, ipv6, successor.set);
 		nft_each_element(NFPROTO_INET, table,
-		    set_name(from, prefix, i % 2, set), inherit, &successor);
+		    set_name(from, prefix, ipv6, set), inherit, &successor);
 	}
 }
 

@@ -26,7 +26,9 @@
 static struct {
 	int socket; /* only the learner reads from it */
 	struct pipe *pipe;
-	bool requested, wanted, bound;
+	bool wanted; /* the table in force needs the learner */
+	bool requested; /* the parent has been notified at least once */
+	bool bound; /* the socket is bound to the queue */
 	uint32_t error; /* errno of binding the queue */
 	/*
 	 * When "wanted" last changed; until when to warn of full sets and of
@@ -104,14 +106,16 @@ static void
 send_patterns(void)
 {
 	struct domain_list part = {.first = 1};
+	size_t i = 0;
 
-	for (size_t i = 0; learner.pipe != NULL && !part.last; part.first = 0) {
+	while (learner.pipe != NULL && !part.last) {
 		for (part.n = 0; part.n < DOMAIN_LIST_MAX && i < npatterns; i++)
 			part.ids[part.n++] = patterns[i].id;
 		part.last = i == npatterns;
 		pipe_send(learner.pipe, IMSG_LEARN_PATTERNS, 0, -1, &part,
 		    sizeof(part));
 		pipe_flush(learner.pipe);
+		part.first = 0;
 	}
 }
 

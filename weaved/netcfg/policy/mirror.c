@@ -371,7 +371,7 @@ add_rules(struct mirror *mirror, const struct policy_rules *message)
 	for (size_t j = 0; j < message->n; j++)
 		if (!rule_is_valid(mirror, &message->rules[j]))
 			return EINVAL;
-	if (message->tiered > mirror->tiered ||
+	if ((message->tiered && !mirror->tiered) ||
 	    (known &&
 		(mirror->chains[i].egress != message->egress ||
 		    mirror->chains[i].tiered != message->tiered)))

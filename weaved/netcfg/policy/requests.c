@@ -237,10 +237,14 @@ stage(const struct imsg *imsg)
 	kube.len += len;
 	if (imsg->hdr.type == POLICY_SET && set->kind == POLICY_DOMAIN)
 		kube.lines += DOMAIN_RULES;
-	kube.lines += imsg->hdr.type == POLICY_MEMBERS ? members->n
-	    : imsg->hdr.type == POLICY_RANGES          ? ranges->n
-	    : imsg->hdr.type == POLICY_RULES           ? rules->n
-						       : 1;
+	if (imsg->hdr.type == POLICY_MEMBERS)
+		kube.lines += members->n;
+	else if (imsg->hdr.type == POLICY_RANGES)
+		kube.lines += ranges->n;
+	else if (imsg->hdr.type == POLICY_RULES)
+		kube.lines += rules->n;
+	else
+		kube.lines++;
 	return 0;
 }
 

@@ -597,15 +597,19 @@ write_rule(struct nft_batch *batch, const struct mirror *mirror,
 		    rule->action == POLICY_DENY ? "deny" : "refuse");
 	snprintf(match, sizeof(match), "%s%s%s%s%s%s", protocol, peers, except,
 	    servers, ports, list ? "} " : "");
-	(rule->lower ? lower_name : chain_name)(chain->number, name);
+	if (rule->lower)
+		lower_name(chain->number, name);
+	else
+		chain_name(chain->number, name);
 	if (rule->action == POLICY_LEARN)
 		domain_learn(batch, name);
 	else if (domain != NULL)
 		domain_accept(
 		    batch, name, &domain->domain.id, form == FORM_IP6, match);
+	else if (chain->tiered)
+		nft_add_rule(batch, name, "%s%s", match, verdict);
 	else
-		(chain->tiered ? nft_add_rule : nft_insert_rule)(
-		    batch, name, "%s%s", match, verdict);
+		nft_insert_rule(batch, name, "%s%s", match, verdict);
 }
 
 /* A rule without a set applies to both families, and is written only once. */

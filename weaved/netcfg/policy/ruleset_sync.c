@@ -541,7 +541,7 @@ write_set(struct nft_batch *batch, size_t *left)
 	struct cursor *cursor = &syncer.cursor;
 	const struct mirror_set *set = &syncer.mirror->sets[cursor->i];
 	const struct policy_set make = {set->number, set->kind, set->domain};
-	size_t n = set->n - cursor->j < *left ? set->n - cursor->j : *left;
+	size_t n = MIN(set->n - cursor->j, *left);
 
 	if (cursor->j == 0)
 		ruleset_set(batch, &syncer.conf, &make);
@@ -564,13 +564,13 @@ write_chain(struct nft_batch *batch, size_t *left)
 	struct cursor *cursor = &syncer.cursor;
 	const struct mirror_chain *chain = &syncer.mirror->chains[cursor->i];
 	size_t most = *left / RULE_WEIGHT + 1;
-	size_t n = chain->n - cursor->j < most ? chain->n - cursor->j : most;
+	size_t n = MIN(chain->n - cursor->j, most);
 
 	if (cursor->j == 0)
 		ruleset_chain(batch, chain->number, chain->tiered);
 	ruleset_rules(batch, &syncer.conf, syncer.mirror, chain, cursor->j,
 	    cursor->j + n);
-	*left -= n * RULE_WEIGHT < *left ? n * RULE_WEIGHT : *left;
+	*left -= MIN(*left, n * RULE_WEIGHT);
 	cursor->j += n;
 	if (cursor->j == chain->n) {
 		cursor->i++;
@@ -652,17 +652,21 @@ write_slice(struct nft_batch *batch)
 	 * Sets, chains and pods also count towards SLICE_MAX, because each
 	 * takes as much time as a member or a rule.
 	 */
-	for (; cursor->at == CURSOR_SETS && left > 0; left -= left > 0) {
+	while (cursor->at == CURSOR_SETS && left > 0) {
 		if (cursor->i < mirror->nsets)
 			write_set(batch, &left);
 		else
 			*cursor = (struct cursor){.at = CURSOR_CHAINS};
+		if (left > 0)
+			left--;
 	}
-	for (; cursor->at == CURSOR_CHAINS && left > 0; left -= left > 0) {
+	while (cursor->at == CURSOR_CHAINS && left > 0) {
 		if (cursor->i < mirror->nchains)
 			write_chain(batch, &left);
 		else
 			*cursor = (struct cursor){.at = CURSOR_PODS};
+		if (left > 0)
+			left--;
 	}
 	for (; cursor->at == CURSOR_PODS && left > 0; left--) {
 		if (cursor->i < mirror->npods)

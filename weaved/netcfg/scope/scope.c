@@ -237,15 +237,20 @@ write_changes(const struct scope_list *old)
 
 	nft_begin(&batch, NFPROTO_INET, scope.table);
 	for (size_t i = 0, j = 0; i < old->n || j < new->n;) {
-		const int order = i == old->n ? 1
-		    : j == new->n
-		    ? -1
-		    : ipaddr_compare(old->nodes[i].addr, new->nodes[j].addr);
-		const struct policy_node *removed =
-		    order <= 0 ? &old->nodes[i++] : NULL;
-		const struct policy_node *added =
-		    order >= 0 ? &new->nodes[j++] : NULL;
+		const struct policy_node *removed = NULL, *added = NULL;
+		int order;
 
+		if (i == old->n)
+			order = 1;
+		else if (j == new->n)
+			order = -1;
+		else
+			order = ipaddr_compare(
+			    old->nodes[i].addr, new->nodes[j].addr);
+		if (order <= 0)
+			removed = &old->nodes[i++];
+		if (order >= 0)
+			added = &new->nodes[j++];
 		if (order == 0 && memcmp(removed, added, sizeof(*added)) == 0)
 			continue;
 		changes++;
