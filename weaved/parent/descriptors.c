@@ -129,13 +129,16 @@ descriptors_bind(int fd, struct endpoint at)
 	socklen_t len = sockaddr_put(at, &name);
 	int tries = 0;
 
-	while (bind(fd, &name.sa, len) == -1)
-		if (!descriptors_wait_retry(&tries,
-			errno == EADDRINUSE ? BUSY_TRIES
-			    : errno == EADDRNOTAVAIL && ipaddr_is_ipv6(at.addr)
-			    ? ADDRESS_TRIES
-			    : 0))
+	while (bind(fd, &name.sa, len) == -1) {
+		int most = 0;
+
+		if (errno == EADDRINUSE)
+			most = BUSY_TRIES;
+		else if (errno == EADDRNOTAVAIL && ipaddr_is_ipv6(at.addr))
+			most = ADDRESS_TRIES;
+		if (!descriptors_wait_retry(&tries, most))
 			return -1;
+	}
 	return 0;
 }
 

@@ -112,7 +112,8 @@ keep(const struct ctl_expose *address)
 	if (i == CTL_EXPOSE_MAX)
 		return;
 	host.now.exposed[i] = *address;
-	host.now.n += i == host.now.n;
+	if (i == host.now.n)
+		host.now.n++;
 }
 
 bool
@@ -243,10 +244,13 @@ exposed_notify_kube(void)
 	const uint32_t addr = conf->set.expose.addr != 0 ? conf->set.expose.addr
 							 : host.assigned.addr;
 	const struct imsg_kube_exposed message = {host.hidden ? 0 : addr};
+	bool ready;
 
-	if (conf->set.ipalloc_range.len == 0 || conf->set.expose.addr != 0
-		? parent.host_ready
-		: host.hidden || find(host.assigned.addr) != NULL)
+	if (conf->set.ipalloc_range.len == 0 || conf->set.expose.addr != 0)
+		ready = parent.host_ready;
+	else
+		ready = host.hidden || find(host.assigned.addr) != NULL;
+	if (ready)
 		spawn_send(parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1,
 		    &message, sizeof(message));
 }

@@ -90,14 +90,19 @@ handles_unfinished(const struct handles *handles, struct ipaddr addr)
 static struct handle *
 handles_slot(struct handles *handles, const struct handle *wanted)
 {
-	size_t first = wanted->outbound ? HANDLES_INBOUND_MAX
-	    : wanted->unknown_src       ? 0
-					: HANDLES_UNKNOWN_SRCS_MAX;
-	size_t end = wanted->outbound ? HANDLES_MAX
-	    : wanted->unknown_src     ? HANDLES_UNKNOWN_SRCS_MAX
-				      : HANDLES_INBOUND_MAX;
+	size_t first, end;
 	struct handle *victim;
 
+	if (wanted->outbound) {
+		first = HANDLES_INBOUND_MAX;
+		end = HANDLES_MAX;
+	} else if (wanted->unknown_src) {
+		first = 0;
+		end = HANDLES_UNKNOWN_SRCS_MAX;
+	} else {
+		first = HANDLES_UNKNOWN_SRCS_MAX;
+		end = HANDLES_INBOUND_MAX;
+	}
 	for (size_t i = first; i < end; i++)
 		if (handle_at(handles, i)->id == 0)
 			return handle_at(handles, i);

@@ -448,7 +448,8 @@ eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX])
 		bool up = session != NULL &&
 		    memcmp(session->key, chosen->key, KX3_KEY_LEN) == 0;
 
-		if ((chosen->awaited |= up))
+		chosen->awaited |= up;
+		if (chosen->awaited)
 			peers[n++] = (struct rotation_peer){chosen->name, up};
 	}
 	return n;

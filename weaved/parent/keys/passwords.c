@@ -221,7 +221,8 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 	bool known;
 
 	prev_password_load(passwords.previous[kind], entries);
-	last = entries[entries[0].password == NULL].password;
+	last = entries[0].password != NULL ? entries[0].password
+					   : entries[1].password;
 	if (is_refused(read, kind, last, &passwords.kept))
 		**password = *last;
 	passwords.keyring[kind] = keyring_new(&read->source[kind], *password);

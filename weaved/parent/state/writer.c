@@ -114,12 +114,13 @@ bool
 writer_wait(struct writer *writer, uint64_t ms)
 {
 	struct timespec until;
+	uint64_t deadline;
 	bool idle;
 
 	pthread_mutex_lock(&writer->lock);
-	ms += writer->busy_since;
-	until =
-	    (struct timespec){(time_t)(ms / 1000), (long)(ms % 1000) * 1000000};
+	deadline = writer->busy_since + ms;
+	until = (struct timespec){
+	    (time_t)(deadline / 1000), (long)(deadline % 1000) * 1000000};
 	while (writer->busy &&
 	    pthread_cond_clockwait(
 		&writer->changed, &writer->lock, CLOCK_MONOTONIC, &until) == 0)
