@@ -144,7 +144,7 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	xt ct state established,related		for tables of iptables(8)
  *	xt ct status dnat			the same
  *
- * nft_rule.c lists the fields and the names of values. "@nh,64,32" is a raw
+ * nft_fields.c lists the fields and the names of values. "@nh,64,32" is a raw
  * field, as are those with "@ll" and "@th"; it must consist of whole bytes. As
  * in nft(8), a field such as "ip saddr" implies a test of the protocol.
  */

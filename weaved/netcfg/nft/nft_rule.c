@@ -7,7 +7,6 @@
 #include <libnftnl/expr.h>
 #include <libnftnl/rule.h>
 #include <net/ethernet.h>
-#include <netinet/ether.h>
 #include <netinet/tcp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -15,15 +14,14 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/netcfg/nft/nft_fields.h"
 #include "weaved/netcfg/nft/nft_internal.h"
 
 #include <linux/netfilter/nf_conntrack_common.h>
-#include <linux/netfilter/nf_conntrack_tuple_common.h>
 #include <linux/netfilter/nf_nat.h>
 #include <linux/netfilter/x_tables.h>
 #include <linux/netfilter/xt_NFQUEUE.h>
 #include <linux/netfilter/xt_conntrack.h>
-#include <linux/rtnetlink.h>
 
 #define TEXT_MAX 512
 #define WORD_MAX 96
@@ -31,126 +29,6 @@
 #define PARTS_MAX 4 /* fields in one key */
 #define LIST_MAX 16 /* values between "{" and "}" */
 #define REGISTER NFT_REG32_00
-
-enum source {
-	META,
-	PACKET,
-	CT,
-	ROUTE,
-	FIB
-};
-
-enum form {
-	NUMBER, /* in network byte order */
-	NATIVE, /* a number in the byte order of the host */
-	FLAGS, /* like NATIVE; matches if any of the given bits is set */
-	ADDRESS,
-	NAME /* an interface name, in quotes */
-};
-
-struct field {
-	const char *name;
-	enum source source;
-	uint32_t key; /* what the source loads; for PACKET, from which header */
-	uint32_t at; /* PACKET: the offset; CT: 1 + the direction, or 0 */
-	uint32_t len;
-	enum form form;
-	uint16_t network; /* the packet must have this ETHERTYPE_, or 0 */
-	uint8_t transport; /* the packet must have this IPPROTO_, or 0 */
-	const char *type; /* for a set of its values, see nft_add_set() */
-};
-
-#define LL PACKET, NFT_PAYLOAD_LL_HEADER
-#define NH PACKET, NFT_PAYLOAD_NETWORK_HEADER
-#define TH PACKET, NFT_PAYLOAD_TRANSPORT_HEADER
-#define ORIGINAL (1 + IP_CT_DIR_ORIGINAL)
-#define REPLY (1 + IP_CT_DIR_REPLY)
-
-static const struct field fields[] = {
-    {"iif", META, NFT_META_IIF, 0, 4, NATIVE},
-    {"oif", META, NFT_META_OIF, 0, 4, NATIVE},
-    {"iifname", META, NFT_META_IIFNAME, 0, 16, NAME},
-    {"oifname", META, NFT_META_OIFNAME, 0, 16, NAME},
-    {"meta l4proto", META, NFT_META_L4PROTO, 0, 1, .type = "inet_proto"},
-    {"meta mark", META, NFT_META_MARK, 0, 4, NATIVE},
-    {"meta nfproto", META, NFT_META_NFPROTO, 0, 1},
-    {"meta priority", META, NFT_META_PRIORITY, 0, 4, NATIVE},
-    {"meta protocol", META, NFT_META_PROTOCOL, 0, 2, .type = "ether_type"},
-    {"ether daddr", LL, 0, 6, ADDRESS},
-    {"ether saddr", LL, 6, 6, ADDRESS},
-    {"ether type", LL, 12, 2, .type = "ether_type"},
-    {"arp htype", NH, 0, 2, NUMBER, ETHERTYPE_ARP},
-    {"arp ptype", NH, 2, 2, NUMBER, ETHERTYPE_ARP},
-    {"arp hlen", NH, 4, 1, NUMBER, ETHERTYPE_ARP},
-    {"arp plen", NH, 5, 1, NUMBER, ETHERTYPE_ARP},
-    {"arp operation", NH, 6, 2, NUMBER, ETHERTYPE_ARP},
-    {"arp saddr ether", NH, 8, 6, ADDRESS, ETHERTYPE_ARP},
-    {"arp saddr ip", NH, 14, 4, ADDRESS, ETHERTYPE_ARP},
-    {"ip id", NH, 4, 2, NUMBER, ETHERTYPE_IP},
-    {"ip frag-off", NH, 6, 2, NUMBER, ETHERTYPE_IP},
-    {"ip protocol", NH, 9, 1, NUMBER, ETHERTYPE_IP, 0, "inet_proto"},
-    {"ip saddr", NH, 12, 4, ADDRESS, ETHERTYPE_IP},
-    {"ip daddr", NH, 16, 4, ADDRESS, ETHERTYPE_IP},
-    {"ip6 length", NH, 4, 2, NUMBER, ETHERTYPE_IPV6},
-    {"ip6 nexthdr", NH, 6, 1, NUMBER, ETHERTYPE_IPV6, 0, "inet_proto"},
-    {"ip6 hoplimit", NH, 7, 1, NUMBER, ETHERTYPE_IPV6},
-    {"ip6 saddr", NH, 8, 16, ADDRESS, ETHERTYPE_IPV6},
-    {"ip6 daddr", NH, 24, 16, ADDRESS, ETHERTYPE_IPV6},
-    {"icmp type", TH, 0, 1, NUMBER, ETHERTYPE_IP, IPPROTO_ICMP},
-    {"icmpv6 type", TH, 0, 1, NUMBER, ETHERTYPE_IPV6, IPPROTO_ICMPV6,
-	"icmpv6_type"},
-    {"th sport", TH, 0, 2, .type = "inet_service"},
-    {"th dport", TH, 2, 2, .type = "inet_service"},
-    {"udp dport", TH, 2, 2, NUMBER, 0, IPPROTO_UDP, "inet_service"},
-    {"ct state", CT, NFT_CT_STATE, 0, 4, FLAGS},
-    {"ct status", CT, NFT_CT_STATUS, 0, 4, FLAGS},
-    {"ct mark", CT, NFT_CT_MARK, 0, 4, NATIVE},
-    {"ct label", CT, NFT_CT_LABELS, 0, 16},
-    {"ct original ip daddr", CT, NFT_CT_DST_IP, ORIGINAL, 4, ADDRESS},
-    {"ct original ip6 daddr", CT, NFT_CT_DST_IP6, ORIGINAL, 16, ADDRESS},
-    {"ct original proto-dst", CT, NFT_CT_PROTO_DST, ORIGINAL, 2},
-    {"ct direction", CT, NFT_CT_DIRECTION, 0, 1},
-    {"ct original ip saddr", CT, NFT_CT_SRC_IP, ORIGINAL, 4, ADDRESS},
-    {"ct original ip6 saddr", CT, NFT_CT_SRC_IP6, ORIGINAL, 16, ADDRESS},
-    {"ct reply ip saddr", CT, NFT_CT_SRC_IP, REPLY, 4, ADDRESS},
-    {"ct reply ip6 saddr", CT, NFT_CT_SRC_IP6, REPLY, 16, ADDRESS},
-    {"ct reply proto-src", CT, NFT_CT_PROTO_SRC, REPLY, 2,
-	.type = "inet_service"},
-    {"rt ip nexthop", ROUTE, NFT_RT_NEXTHOP4, 0, 4, ADDRESS, ETHERTYPE_IP},
-    {"rt ip6 nexthop", ROUTE, NFT_RT_NEXTHOP6, 0, 16, ADDRESS, ETHERTYPE_IPV6},
-    {"fib saddr type", FIB, NFTA_FIB_F_SADDR, 0, 4, NATIVE},
-    {"fib daddr type", FIB, NFTA_FIB_F_DADDR, 0, 4, NATIVE},
-    /* 0 unless the route to the source leaves by the incoming interface */
-    {"fib saddr . iif oif", FIB, NFTA_FIB_F_SADDR | NFTA_FIB_F_IIF, 0, 4,
-	NATIVE},
-};
-
-static const struct {
-	const char *name;
-	uint32_t value;
-} names[] = {
-    {"ip", ETHERTYPE_IP},
-    {"ip6", ETHERTYPE_IPV6},
-    {"arp", ETHERTYPE_ARP},
-    {"vlan", ETHERTYPE_VLAN},
-    {"ipv4", NFPROTO_IPV4},
-    {"ipv6", NFPROTO_IPV6},
-    {"igmp", IPPROTO_IGMP},
-    {"tcp", IPPROTO_TCP},
-    {"udp", IPPROTO_UDP},
-    {"icmpv6", IPPROTO_ICMPV6},
-    {"sctp", IPPROTO_SCTP},
-    {"nd-router-advert", 134},
-    {"invalid", NF_CT_STATE_INVALID_BIT},
-    {"established", NF_CT_STATE_BIT(IP_CT_ESTABLISHED)},
-    {"related", NF_CT_STATE_BIT(IP_CT_RELATED)},
-    {"new", NF_CT_STATE_BIT(IP_CT_NEW)},
-    {"untracked", NF_CT_STATE_UNTRACKED_BIT},
-    {"confirmed", IPS_CONFIRMED},
-    {"original", IP_CT_DIR_ORIGINAL},
-    {"reply", IP_CT_DIR_REPLY},
-    {"local", RTN_LOCAL},
-};
 
 struct rule {
 	struct nft_batch *batch;
@@ -178,8 +56,6 @@ static bool take_duration(struct rule *, uint64_t *);
 static bool take_field(struct rule *, struct field *);
 static bool take_key(struct rule *, struct key *);
 static bool take_range(struct rule *, const struct field *, struct range *);
-static bool parse_number(const char *, uint64_t *);
-static bool parse_value(const struct field *, char *, struct nft_key *);
 static struct nftnl_expr *new_expr(const char *);
 static struct nftnl_expr *add_expr(struct rule *, const char *);
 static void compare(struct rule *, uint32_t, const void *, uint32_t);
@@ -278,9 +154,9 @@ take_field(struct rule *rule, struct field *field)
 	char word[WORD_MAX], *end;
 	unsigned long at, len;
 
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
-		if (take(rule, fields[i].name)) {
-			*field = fields[i];
+	for (size_t i = 0; i < nft_nfields; i++)
+		if (take(rule, nft_fields[i].name)) {
+			*field = nft_fields[i];
 			return true;
 		}
 	for (uint32_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
@@ -309,54 +185,6 @@ take_key(struct rule *rule, struct key *key)
 	return true;
 }
 
-static bool
-parse_number(const char *text, uint64_t *number)
-{
-	char *end;
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (strcmp(text, names[i].name) == 0) {
-			*number = names[i].value;
-			return true;
-		}
-	*number = strtoull(text, &end, 0);
-	return text[0] >= '0' && text[0] <= '9' && *end == '\0';
-}
-
-static bool
-parse_value(const struct field *field, char *text, struct nft_key *value)
-{
-	size_t len = strlen(text);
-	uint64_t number = 0, part;
-	uint32_t native;
-
-	*value = (struct nft_key){.len = field->len};
-	if (field->form == NAME) {
-		if (len < 3 || len - 2 >= field->len || text[0] != '"' ||
-		    text[len - 1] != '"')
-			return false;
-		memcpy(value->data, text + 1, len - 2);
-		return true;
-	}
-	if (field->form == ADDRESS && field->len == ETHER_ADDR_LEN)
-		return ether_aton_r(text, (void *)value->data) != NULL;
-	if (field->form == ADDRESS)
-		return inet_pton(field->len == 4 ? AF_INET : AF_INET6, text,
-			   value->data) == 1;
-	while (text != NULL) {
-		if (!parse_number(
-			strsep(&text, field->form == FLAGS ? "," : ""), &part))
-			return false;
-		number |= part;
-	}
-	native = (uint32_t)number;
-	for (uint32_t i = field->len; i-- > 0; number >>= 8)
-		value->data[i] = (uint8_t)number;
-	if (field->form != NUMBER)
-		memcpy(value->data, &native, sizeof(native));
-	return number == 0;
-}
-
 /* Only a field in network byte order can have ranges. */
 static bool
 take_range(struct rule *rule, const struct field *field, struct range *range)
@@ -368,10 +196,10 @@ take_range(struct rule *rule, const struct field *field, struct range *range)
 	if (field->form == NUMBER && word[0] >= '0' && word[0] <= '9' &&
 	    (last = strchr(word, '-')) != NULL) {
 		*last++ = '\0';
-		return parse_value(field, word, &range->first) &&
-		    parse_value(field, last, &range->last);
+		return nft_parse_value(field, word, &range->first) &&
+		    nft_parse_value(field, last, &range->last);
 	}
-	if (!parse_value(field, word, &range->first))
+	if (!nft_parse_value(field, word, &range->first))
 		return false;
 	range->last = range->first;
 	return true;
@@ -577,8 +405,8 @@ match_prefix(struct rule *rule, const struct field *field, bool negated)
 	uint64_t n;
 
 	if (!take_word(rule, word) ||
-	    !parse_value(field, strsep(&length, "/"), &address) ||
-	    length == NULL || !parse_number(length, &n) ||
+	    !nft_parse_value(field, strsep(&length, "/"), &address) ||
+	    length == NULL || !nft_parse_number(length, &n) ||
 	    n > UINT64_C(8) * field->len)
 		return false;
 	for (uint64_t i = 0; i < n; i++)
