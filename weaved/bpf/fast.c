@@ -124,9 +124,13 @@ find_transport(struct __sk_buff *skb, __u32 *at)
 	return protocol;
 }
 
-/* Returns true if this host may have sent the packet to a peer of the mesh. */
+/*
+ * Returns true if the packet may be the mesh's own traffic: it comes from this
+ * host, and from the mesh's port or to a peer's (for UDP, the VXLAN port, which
+ * is one higher).
+ */
 static __always_inline int
-may_be_own(struct __sk_buff *skb)
+may_be_mesh_traffic(struct __sk_buff *skb)
 {
 	__be16 ports[2] = {0};
 	__u8 protocol;
@@ -180,23 +184,27 @@ fast_out(struct __sk_buff *skb)
 {
 	unsigned char data[ETH_HLEN] = {0};
 	struct key key = {.tunnel_ttl = KEY_TTL};
-	struct fast_mac *source, *unused;
+	struct fast_mac *source, *destination;
 	__u32 zero = 0, self = fast.self, id;
 	struct fast_links *to = bpf_map_lookup_elem(&links, &zero);
 	struct fast_peer *peer;
 	__u64 hop;
 
+	/*
+	 * Only untagged unicast frames from a known local MAC address qualify.
+	 */
 	if (to == NULL || bpf_skb_load_bytes(skb, 0, data, sizeof(data)) != 0 ||
 	    self >= FAST_IDS || (data[0] & 1) != 0 || skb->vlan_present ||
 	    is_too_long(skb) || mac_find(data + ETH_ALEN, &source) != self)
 		return TC_ACT_OK;
-	id = mac_find(data, &unused);
-	if (id >= FAST_IDS || id == self || may_be_own(skb))
+	id = mac_find(data, &destination);
+	if (id >= FAST_IDS || id == self || may_be_mesh_traffic(skb))
 		return TC_ACT_OK;
 	peer = &fast.peers[id];
 	hop = *(volatile __u64 *)&peer->hop;
 	if (hop == 0)
 		return TC_ACT_OK;
+	/* The VNI has the short ids of the receiver and of the sender. */
 	key.tunnel_id = id << ID_BITS | self;
 	key.remote_ipv4 = hop >> 32;
 	key.local_ipv4 = (__u32)hop;
@@ -216,7 +224,7 @@ int
 fast_in(struct __sk_buff *skb)
 {
 	unsigned char data[ETH_HLEN] = {0};
-	struct fast_mac *source, *unused;
+	struct fast_mac *source, *destination;
 	struct key key = {0};
 	struct fast_miss miss = {0};
 	__u32 zero = 0, self = fast.self, id;
@@ -233,14 +241,19 @@ fast_in(struct __sk_buff *skb)
 		return TC_ACT_SHOT;
 	id = key.tunnel_id & (FAST_IDS - 1);
 	peer = &fast.peers[id];
+	/*
+	 * Deliver a unicast frame for this host, if it comes from its peer's
+	 * address and both MAC addresses are where the table has them.
+	 */
 	if (key.tunnel_id >> ID_BITS == self && (data[0] & 1) == 0 &&
 	    *(volatile __u64 *)&peer->hop >> 32 == key.remote_ipv4 &&
-	    !is_too_long(skb) && mac_find(data, &unused) == self &&
+	    !is_too_long(skb) && mac_find(data, &destination) == self &&
 	    mac_find(data + ETH_ALEN, &source) == id) {
 		count(skb, source, &peer->packets_in, &peer->bytes_in);
 		skb->mark = 0;
 		return bpf_redirect(to->tap, BPF_F_INGRESS);
 	}
+	/* Pass all other frames to the engine, behind a struct fast_miss. */
 	miss.vni = bpf_htonl(key.tunnel_id);
 	miss.from = bpf_htonl(key.remote_ipv4);
 	if (bpf_skb_change_head(skb, sizeof(miss), 0) != 0 ||

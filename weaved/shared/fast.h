@@ -71,7 +71,8 @@ struct fast_miss {
 
 /*
  * Returns the first of the FAST_WAYS slots in which the address may be. The
- * last of them is still within the table.
+ * last of them is still within the table. Fibonacci hashing gives 16 bits,
+ * which are then scaled to the number of slots.
  */
 static inline __u32
 fast_slot(__u64 mac)
