@@ -67,8 +67,12 @@ descriptors_open_unix(
 	    : bind(fd, (struct sockaddr *)&sun, sizeof(sun));
 	umask(mask);
 	if (setegid(getgid()) == -1 || bound == -1 ||
-	    chmod(sun.sun_path, 0660) == -1 || listen(fd, LISTEN_BACKLOG) == -1)
-		return descriptors_fail(error, key, path);
+	    chmod(sun.sun_path, 0660) == -1 ||
+	    listen(fd, LISTEN_BACKLOG) == -1) {
+		descriptors_fail(error, key, path);
+		close(fd);
+		return -1;
+	}
 	return fd;
 }
 

@@ -16,7 +16,7 @@
 /* A child that ran at least this long is restarted without delay. */
 #define SPAWN_STEADY_MS 10000
 #define SPAWN_BACKOFF_MS 100 /* delay before the second restart in a row */
-#define SPAWN_BACKOFF_MAX_MS 10000
+#define SPAWN_BACKOFF_MAX_MS 10000 /* the delay doubles until it passes this */
 #define SPAWN_PING_MS 2000
 #define SPAWN_SILENT_TICKS 3 /* ticks without an answer that count as silence */
 /* the same for the resolver, which a lookup can block for a long time */
