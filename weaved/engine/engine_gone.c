@@ -10,41 +10,41 @@
 
 /* how long a host with pods is reported as missing, ms */
 #define MISSED_MS 3600000
-#define MISSED_MAX 5
+#define MISSED_MAX 5 /* most hosts that are reported as missing */
 /* A host that is still in the mesh this long after leaving has rejoined, ms. */
 #define LEAVING_MS 10000
 
-struct other {
+struct gone_host {
 	struct ctl_departed row;
 	uint64_t left; /* when it announced that it leaves, ms, or 0 */
 	uint64_t present; /* when it was last in the mesh with pods, or 0 */
 };
 
-static struct other *gone_hosts;
+static struct gone_host *gone_hosts;
 static size_t ngone_hosts;
 
 /*
  * Returns the peer's entry, and adds one if needed. In a full table it replaces
  * a host that has left or was evicted. Returns NULL if there is none.
  */
-static struct other *
+static struct gone_host *
 find(uint64_t peer)
 {
-	struct other *other;
+	struct gone_host *host;
 
 	for (size_t i = 0; i < ngone_hosts; i++)
 		if (gone_hosts[i].row.peer == peer)
 			return &gone_hosts[i];
-	other = ARRAY_APPEND(gone_hosts, ngone_hosts, MESH_PEERS_MAX);
-	for (size_t i = 0; other == NULL && i < ngone_hosts; i++)
+	host = ARRAY_APPEND(gone_hosts, ngone_hosts, MESH_PEERS_MAX);
+	for (size_t i = 0; host == NULL && i < ngone_hosts; i++)
 		if (gone_hosts[i].row.evicted || gone_hosts[i].left != 0)
-			other = &gone_hosts[i];
-	if (other == NULL)
+			host = &gone_hosts[i];
+	if (host == NULL)
 		return NULL;
-	*other = (struct other){{peer}};
-	path_print_nickname(mesh_paths(engine_mesh()), peer,
-	    other->row.nickname, sizeof(other->row.nickname));
-	return other;
+	*host = (struct gone_host){{peer}};
+	path_print_nickname(mesh_paths(engine_mesh()), peer, host->row.nickname,
+	    sizeof(host->row.nickname));
+	return host;
 }
 
 static void
@@ -63,13 +63,13 @@ void
 engine_gone_evicted(void *arg, struct imsg *imsg)
 {
 	const struct imsg_evicted *message = imsg->data;
-	struct other *other = find(message->peer);
+	struct gone_host *host = find(message->peer);
 
-	if (other != NULL) {
-		other->row.evicted = message->evicted;
-		other->present = 0;
+	if (host != NULL) {
+		host->row.evicted = message->evicted;
+		host->present = 0;
 		mesh_show(engine.mesh, CTL_SHOW_CONNECTIONS, record_address,
-		    &other->row, proc_now());
+		    &host->row, proc_now());
 	}
 	if (message->evicted)
 		engine_addrbook_drop(message->peer);
@@ -80,10 +80,10 @@ void
 engine_gone_left(void *arg, struct imsg *imsg)
 {
 	const uint64_t peer = *(const uint64_t *)imsg->data;
-	struct other *other = find(peer);
+	struct gone_host *host = find(peer);
 
-	if (other != NULL)
-		other->left = proc_now();
+	if (host != NULL)
+		host->left = proc_now();
 	engine_addrbook_drop(peer);
 	engine_tick();
 }
@@ -101,10 +101,10 @@ engine_gone_removed(uint64_t peer)
 void
 engine_gone_record_pod(uint64_t peer)
 {
-	struct other *other = find(peer);
+	struct gone_host *host = find(peer);
 
-	if (other != NULL)
-		other->present = proc_now();
+	if (host != NULL)
+		host->present = proc_now();
 }
 
 void
@@ -115,21 +115,21 @@ engine_gone_findings(uint64_t now)
 	struct reason why;
 
 	for (size_t i = ngone_hosts, n = 0; i-- > 0;) {
-		struct other *other = &gone_hosts[i];
-		bool known = mesh_peer_known(engine.mesh, other->row.peer);
+		struct gone_host *host = &gone_hosts[i];
+		bool known = mesh_peer_known(engine.mesh, host->row.peer);
 
-		if (known && now > other->left + LEAVING_MS)
-			other->left = 0;
-		if (other->row.evicted || other->left != 0)
+		if (known && now > host->left + LEAVING_MS)
+			host->left = 0;
+		if (host->row.evicted || host->left != 0)
 			continue;
-		if (other->present == 0 || now > other->present + MISSED_MS)
-			*other = gone_hosts[--ngone_hosts];
+		if (host->present == 0 || now > host->present + MISSED_MS)
+			*host = gone_hosts[--ngone_hosts];
 		else if (known)
-			other->present = now;
+			host->present = now;
 		else if (n++ < MISSED_MAX) {
 			reason_set_detail(&why, CAUSE_PODS_UNREACHABLE,
-			    "%s(%s)", peername_format(other->row.peer, name),
-			    other->row.nickname);
+			    "%s(%s)", peername_format(host->row.peer, name),
+			    host->row.nickname);
 			finding_add(&missing, &why);
 		}
 	}

@@ -74,8 +74,9 @@ wants(void *group, uint64_t peer)
 }
 
 /*
- * While routes change, or do not lead to the hop, that hop may take itself for
- * the relay of any listener that the source does not reach directly.
+ * Returns true if the hop must get the group although no listener is known to
+ * be behind it. While routes change, or none leads to the hop, it may be the
+ * relay of any listener that the source does not reach directly.
  */
 static bool
 is_path_uncertain(uint64_t source, uint64_t hop, struct ipaddr group)
@@ -227,13 +228,15 @@ engine_multicast_tick(uint64_t now)
 		state.repeat = true;
 		state.announce_due = now;
 	}
+	/* Postpone an announcement that exceeds the rate limit. */
 	if (now >= state.announce_due)
 		state.announce_due =
 		    now + ratelimit_wait(state.ratelimit, ANNOUNCE_CREDIT, now);
 	if (now >= state.announce_due)
 		announce(now);
 	state.last.source = PEERNAME_UNKNOWN;
-	if ((state.unsettled = now < mesh_routes_settled(engine.mesh)))
+	state.unsettled = now < mesh_routes_settled(engine.mesh);
+	if (state.unsettled)
 		next = MIN(next, mesh_routes_settled(engine.mesh));
 	return MIN(next, state.announce_due);
 }
@@ -284,7 +287,8 @@ engine_multicast_show(uint32_t parts)
 		    {"multicast.flooded", state.flooded},
 		    {"multicast.pruned", state.pruned}};
 
-		for (size_t i = 0; i < 3; i++)
+		for (size_t i = 0; i < sizeof(counters) / sizeof(counters[0]);
+		    i++)
 			engine_emit(
 			    NULL, CTL_COUNTER, &counters[i], sizeof(*counters));
 	}

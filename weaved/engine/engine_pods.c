@@ -16,8 +16,8 @@ engine_handle_pod_address(void *arg, struct imsg *imsg)
 }
 
 /*
- * A peer may speak only for its own addresses. Host ranges promise that also
- * against a hostile peer, which could name any source in what it passes on.
+ * Accepts an announcement only for an address that the peer owns. A relay could
+ * forge the sender, so with host ranges it must come directly from the peer.
  */
 void
 engine_pass_pod_address(

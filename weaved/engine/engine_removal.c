@@ -26,12 +26,13 @@ enum {
 	ANSWER
 };
 
+/* A notice or its answer, as sent between hosts. */
 struct wire {
 	uint8_t kind;
-	uint8_t left; /* in an answer */
-	uint8_t id[4];
+	uint8_t left; /* in an answer: what the host has kept, CTL_REMOVAL_* */
+	uint8_t id[4]; /* chosen by the client */
 	uint8_t peer[PEERNAME_LEN];
-	uint8_t addr[16];
+	uint8_t addr[16]; /* the removed peer's address, or zeros */
 	uint8_t port[2];
 };
 
@@ -40,13 +41,13 @@ static struct wire notice;
 static struct ctl_removal_host *answers;
 static size_t nanswers;
 
-static struct ctl_removal_host *answer_of(uint64_t);
-static void answer(uint64_t, uint32_t, uint32_t);
-static void obey(uint64_t, const struct wire *);
-static void ask(void *, uint64_t, const char *, uint32_t);
+static struct ctl_removal_host *find_answer(uint64_t);
+static void send_answer(uint64_t, uint32_t, uint32_t);
+static void handle_notice(uint64_t, const struct wire *);
+static void notify_host(void *, uint64_t, const char *, uint32_t);
 
 static struct ctl_removal_host *
-answer_of(uint64_t host)
+find_answer(uint64_t host)
 {
 	for (size_t i = 0; i < nanswers; i++)
 		if (answers[i].host == host)
@@ -55,7 +56,7 @@ answer_of(uint64_t host)
 }
 
 static void
-answer(uint64_t origin, uint32_t id, uint32_t left)
+send_answer(uint64_t origin, uint32_t id, uint32_t left)
 {
 	struct wire wire = {ANSWER, (uint8_t)left};
 
@@ -68,7 +69,7 @@ answer(uint64_t origin, uint32_t id, uint32_t left)
 }
 
 static void
-obey(uint64_t origin, const struct wire *wire)
+handle_notice(uint64_t origin, const struct wire *wire)
 {
 	struct imsg_removal message = {
 	    peername_get(wire->peer), origin, be32dec(wire->id)};
@@ -76,7 +77,7 @@ obey(uint64_t origin, const struct wire *wire)
 
 	memcpy(at.addr.bytes, wire->addr, sizeof(wire->addr));
 	if (mesh_peer_known(engine.mesh, message.peer)) {
-		answer(origin, message.id, CTL_REMOVAL_ALIVE);
+		send_answer(origin, message.id, CTL_REMOVAL_ALIVE);
 		return;
 	}
 	engine_gone_removed(message.peer);
@@ -97,10 +98,10 @@ engine_removal_receive(uint64_t source, const uint8_t *data, size_t len)
 	memcpy(&wire, data, len);
 	if (wire.kind == NOTICE &&
 	    ratelimit_take(&ratelimit, NOTICE_PAUSE, NOTICE_CREDIT, proc_now()))
-		obey(source, &wire);
+		handle_notice(source, &wire);
 	else if (wire.kind == ANSWER &&
 	    memcmp(wire.id, notice.id, sizeof(wire.id)) == 0 &&
-	    (row = answer_of(source)) != NULL)
+	    (row = find_answer(source)) != NULL)
 		row->left = wire.left;
 }
 
@@ -109,14 +110,15 @@ engine_removal_handle_done(void *arg, struct imsg *imsg)
 {
 	const struct imsg_removal *message = imsg->data;
 
-	answer(message->origin, message->id, message->left);
+	send_answer(message->origin, message->id, message->left);
 	engine_tick();
 }
 
+/* Notifies a host unless it has answered, and emits its row. */
 static void
-ask(void *arg, uint64_t host, const char *nickname, uint32_t version)
+notify_host(void *arg, uint64_t host, const char *nickname, uint32_t version)
 {
-	struct ctl_removal_host *row = answer_of(host);
+	struct ctl_removal_host *row = find_answer(host);
 
 	if (row == NULL) {
 		if ((row = ARRAY_APPEND(answers, nanswers, MESH_PEERS_MAX)) ==
@@ -125,7 +127,7 @@ ask(void *arg, uint64_t host, const char *nickname, uint32_t version)
 		*row = (struct ctl_removal_host){host, CTL_REMOVAL_SILENT};
 	}
 	if (row->left == CTL_REMOVAL_SILENT && host == engine.conf.name)
-		obey(host, &notice);
+		handle_notice(host, &notice);
 	else if (row->left == CTL_REMOVAL_SILENT)
 		mesh_removal_send(
 		    engine.mesh, host, (uint8_t *)&notice, sizeof(notice));
@@ -145,8 +147,8 @@ engine_removal_handle_request(void *arg, struct imsg *imsg)
 	be16enc(notice.port, (uint16_t)request->port);
 	engine.show_id = imsg->hdr.id;
 	engine.rows_lost = false;
-	ask(NULL, engine.conf.name, "", 0);
-	mesh_each_peer(engine.mesh, ask, NULL);
+	notify_host(NULL, engine.conf.name, "", 0);
+	mesh_each_peer(engine.mesh, notify_host, NULL);
 	engine_end(imsg->hdr.id, NULL);
 	engine_tick();
 }

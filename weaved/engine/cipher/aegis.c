@@ -1,3 +1,7 @@
+/*
+ * Selects an implementation of AEGIS-256, feeds it batches of packets, and
+ * tests it; see aegis.h.
+ */
 #include <sodium.h>
 #include <string.h>
 

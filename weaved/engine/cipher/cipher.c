@@ -1,3 +1,7 @@
+/*
+ * Derives keys, selects an implementation of XSalsa20-Poly1305, and tests it;
+ * see cipher.h.
+ */
 #include "weaved/engine/cipher/cipher.h"
 
 #include <sodium.h>

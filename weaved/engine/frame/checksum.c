@@ -1,3 +1,4 @@
+/* The Internet checksum, with vector instructions; see checksum.h. */
 #include "weaved/engine/frame/checksum.h"
 
 #include <string.h>

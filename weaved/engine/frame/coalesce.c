@@ -1,3 +1,8 @@
+/*
+ * Joins frames for the TAP; see coalesce.h. Each new frame is a candidate. It
+ * joins the flow that holds the frames before it, or else that flow is written
+ * out and the candidate begins a new one.
+ */
 #include "weaved/engine/frame/coalesce.h"
 
 #include <linux/virtio_net.h>

@@ -1,3 +1,4 @@
+/* The names by which reports and metrics show the reasons for drops. */
 #include "weaved/engine/frame/counters.h"
 
 const char *

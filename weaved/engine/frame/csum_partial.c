@@ -1,3 +1,4 @@
+/* Recognises, writes and completes partial checksums; see csum_partial.h. */
 #include "weaved/engine/frame/csum_partial.h"
 
 #include <string.h>

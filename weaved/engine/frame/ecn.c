@@ -1,3 +1,4 @@
+/* Reads a frame's ECN field, and merges the datagram's into it; see ecn.h. */
 #include "weaved/engine/frame/ecn.h"
 
 #include "weaved/engine/frame/inet.h"

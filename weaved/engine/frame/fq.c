@@ -1,3 +1,4 @@
+/* Fair queueing by deficit round-robin; see fq.h. */
 #include "weaved/engine/frame/fq.h"
 
 #include <sys/queue.h>

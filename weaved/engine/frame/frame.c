@@ -1,3 +1,4 @@
+/* Classifies frames, and makes ICMP errors and IPv4 fragments; see frame.h. */
 #include "weaved/engine/frame/frame.h"
 
 #include <string.h>

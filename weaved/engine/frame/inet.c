@@ -1,3 +1,4 @@
+/* Finds the headers of IP, TCP and UDP in a frame; see inet.h. */
 #include "weaved/engine/frame/inet.h"
 
 #include "weaved/engine/frame/checksum.h"

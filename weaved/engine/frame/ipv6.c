@@ -1,3 +1,4 @@
+/* Answers or fragments IPv6 packets that are too big; see ipv6.h. */
 #include "weaved/engine/frame/ipv6.h"
 
 #include <sys/param.h>

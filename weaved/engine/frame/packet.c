@@ -1,3 +1,4 @@
+/* The pool of packet buffers, and the datagrams in a packet; see packet.h. */
 #include "weaved/engine/frame/packet.h"
 
 #include <stdlib.h>

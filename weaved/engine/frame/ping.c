@@ -1,3 +1,4 @@
+/* Recognises and answers ICMP echo requests to the daemon; see ping.h. */
 #include <sys/endian.h>
 
 #include <net/ethernet.h>

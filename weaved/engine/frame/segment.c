@@ -1,3 +1,4 @@
+/* Cuts the TAP's super-frames into frames; see segment.h. */
 #include "weaved/engine/frame/segment.h"
 
 #include <arpa/inet.h>

@@ -1,3 +1,4 @@
+/* Parses and builds ARP messages, and remembers recent requests; see arp.h. */
 #include "weaved/engine/overlay/arp.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* The test frames and phases of "weavectl bench"; see bench.h. */
 #include "weaved/engine/overlay/bench.h"
 
 #include <endian.h>

@@ -1,13 +1,14 @@
+/* Decides when a lane polls instead of sleeping; see busy_poll.h. */
 #include "weaved/engine/overlay/busy_poll.h"
 
 #include <sys/param.h>
 
-#define MISSES_MAX 16
+#define MISSES_MAX 16 /* net futile waits after which polling pauses */
 
-static void idle(struct busy_poll *, uint64_t);
+static void pause_polling(struct busy_poll *, uint64_t);
 
 static void
-idle(struct busy_poll *busy_poll, uint64_t now)
+pause_polling(struct busy_poll *busy_poll, uint64_t now)
 {
 	busy_poll->pause = now < busy_poll->resume + busy_poll->pause
 	    ? MIN(2 * busy_poll->pause, BUSY_POLL_PAUSE_MAX)
@@ -23,18 +24,19 @@ busy_poll_batch(
 {
 	if (bytes == 0)
 		return;
+	/* A successful wait outweighs two futile ones. */
 	if (busy_poll->waiting && start <= busy_poll->last + BUSY_POLL_WAIT)
 		busy_poll->misses -= MIN(busy_poll->misses, 2);
 	else if (busy_poll->waiting && ++busy_poll->misses == MISSES_MAX)
-		idle(busy_poll, end);
+		pause_polling(busy_poll, end);
 	if (bytes > BUSY_POLL_SMALL || start > busy_poll->last + BUSY_POLL_SOON)
 		busy_poll->batches = 0;
 	else if (busy_poll->batches < BUSY_POLL_BATCHES)
 		busy_poll->batches++;
 	if (bytes > BUSY_POLL_SMALL || busy_poll->batches == BUSY_POLL_BATCHES)
-		busy_poll->calm = 0;
-	else if (busy_poll->calm < BUSY_POLL_IDLE_BATCHES)
-		busy_poll->calm++;
+		busy_poll->idle_batches = 0;
+	else if (busy_poll->idle_batches < BUSY_POLL_IDLE_BATCHES)
+		busy_poll->idle_batches++;
 	busy_poll->waiting = false;
 	busy_poll->last = end;
 }
@@ -52,12 +54,12 @@ busy_poll_wanted(struct busy_poll *busy_poll, uint64_t now)
 bool
 busy_poll_is_idle(const struct busy_poll *busy_poll)
 {
-	return busy_poll->calm == BUSY_POLL_IDLE_BATCHES;
+	return busy_poll->idle_batches == BUSY_POLL_IDLE_BATCHES;
 }
 
 void
 busy_poll_polled(struct busy_poll *busy_poll, uint64_t start, uint64_t end)
 {
 	if (end - start > BUSY_POLL_LOST)
-		idle(busy_poll, end);
+		pause_polling(busy_poll, end);
 }

@@ -14,7 +14,7 @@
 /* Polling begins after this many small batches in quick succession. */
 #define BUSY_POLL_BATCHES 8
 #define BUSY_POLL_SMALL 2048 /* maximum size of a small batch, bytes */
-#define BUSY_POLL_SOON 400
+#define BUSY_POLL_SOON 400 /* longest pause between these batches */
 #define BUSY_POLL_WAIT 100 /* how long the lane polls for the next packet */
 /* If one poll takes longer, another task has had the processor. */
 #define BUSY_POLL_LOST 1000
@@ -28,10 +28,10 @@
 /* Begins as all zeros. */
 struct busy_poll {
 	uint64_t last; /* end of the last batch that read something */
-	unsigned
-	    batches; /* small batches in a row, at most BUSY_POLL_BATCHES */
-	unsigned
-	    calm; /* batches towards idle, at most BUSY_POLL_IDLE_BATCHES */
+	/* quick small batches in a row, at most BUSY_POLL_BATCHES */
+	unsigned batches;
+	/* small batches without polling, at most BUSY_POLL_IDLE_BATCHES */
+	unsigned idle_batches;
 	bool waiting; /* the lane has polled since "last" */
 	/* rises with each futile wait, and falls with each successful one */
 	unsigned misses;

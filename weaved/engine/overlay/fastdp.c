@@ -1,3 +1,4 @@
+/* Tracks by heartbeats whether the fast path to a peer works; see fastdp.h. */
 #include "weaved/engine/overlay/fastdp.h"
 
 /*

@@ -1,3 +1,7 @@
+/*
+ * Reads and writes the table that the kernel's fast path shares with the
+ * engine; see fasttable.h.
+ */
 #include "weaved/engine/overlay/fasttable.h"
 
 #include <sys/mman.h>

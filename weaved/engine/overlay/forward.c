@@ -1,3 +1,7 @@
+/*
+ * Decides where a frame goes; see forward.h. forward_local() handles frames
+ * from the TAP, and forward_remote() those from neighbours.
+ */
 #include "weaved/engine/overlay/forward.h"
 
 #include <sys/endian.h>

@@ -1,3 +1,7 @@
+/*
+ * The table of MAC addresses: a hash table for look-up, and a list by age for
+ * expiry; see mactable.h.
+ */
 #include "weaved/engine/overlay/mactable.h"
 
 #include <sys/queue.h>

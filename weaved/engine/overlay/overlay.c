@@ -1,3 +1,4 @@
+/* Creates the overlay, ends batches and runs timers; see overlay.h. */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <stdlib.h>

@@ -7,6 +7,8 @@
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
+#include <sys/endian.h>
+
 #include <string.h>
 
 /* MTU assumed for a path that we cannot test, based on Ethernet. */
@@ -14,12 +16,13 @@
 #define MTU_LEAST 552 /* lowest MTU that we accept for a peer's first hop */
 /* bytes by which a frame grows if it is sealed inside another one */
 #define SEAL_COST (FRAME_ETHERNET + SLEEVE_SEALED_HEADER + SLEEVE_FRAME_HEADER)
-#define MTU_AT 10 /* offset of the sender's MTU in the outer frame */
+#define MTU_OFFSET 10 /* offset of the sender's MTU in the outer frame */
 #define WANT_PAUSE 1000 /* ms between two reports that frames pass */
 #define DETOUR_IDLE 60000 /* ms without frames that end a detour */
 
 _Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
 
+/* Ethernet header of an outer frame; its source address ends with the MTU. */
 static const uint8_t header[FRAME_ETHERNET] = {
     FORWARD_OUTER_FRAME_MAC, 0x02, 'W', 'e', 'a', 0, 0, 0x88, 0xb5};
 
@@ -28,7 +31,7 @@ static uint32_t hop_mtu(const struct overlay_conn *);
 static uint32_t sealed_mtu(
     const struct overlay_conn *, const struct overlay_conn *);
 static bool may_seal(const struct overlay_conn *);
-static struct overlay_conn *outer_frame_of(struct overlay_conn *);
+static struct overlay_conn *fallback_hop(struct overlay_conn *);
 static void compare_paths(struct overlay_conn *, uint64_t);
 static void record_use(struct overlay_conn *, uint64_t);
 static void send_sealed(
@@ -88,19 +91,20 @@ may_seal(const struct overlay_conn *conn)
  * the relay that the peer is measuring.
  */
 static struct overlay_conn *
-outer_frame_of(struct overlay_conn *conn)
+fallback_hop(struct overlay_conn *conn)
 {
 	struct overlay *overlay = conn->overlay;
-	struct overlay_conn *relay,
-	    *hop = overlay_conn_of_peer(
-		overlay, overlay_route_next_hop(overlay, conn->peer));
+	struct overlay_conn *hop = overlay_conn_of_peer(
+	    overlay, overlay_route_next_hop(overlay, conn->peer));
+	struct overlay_conn *relay;
 
-	if (hop != conn || !sleeve_works(conn->sleeve) ||
-	    (relay = overlay_conn_of_peer(overlay,
-		 overlay->came_by != PEERNAME_UNKNOWN ? overlay->came_by
-						      : conn->relay)) == NULL)
+	if (hop != conn || !sleeve_works(conn->sleeve))
 		return hop;
-	return sleeve_works(relay->sleeve) ? relay : hop;
+	/* UDP to the neighbour works, so this is a detour or a test of one. */
+	relay = overlay_conn_of_peer(overlay,
+	    overlay->came_by != PEERNAME_UNKNOWN ? overlay->came_by
+						 : conn->relay);
+	return relay != NULL && sleeve_works(relay->sleeve) ? relay : hop;
 }
 
 /*
@@ -122,12 +126,13 @@ compare_paths(struct overlay_conn *conn, uint64_t now)
 		return;
 	lossy = works && conn->has_key && conn->fast_id == FAST_IDS &&
 	    estimate_impaired(&paths.direct);
-	conn->detour = lossy && outer_frame_of(conn) != conn &&
+	conn->detour = lossy && fallback_hop(conn) != conn &&
 	    estimate_better(&paths.fallback,
 		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &paths.direct,
 		paths.loaded);
+	/* Give up the relay under test if it is needless, or no better. */
 	if (works && !conn->detour &&
-	    (!lossy || outer_frame_of(conn) == conn ||
+	    (!lossy || fallback_hop(conn) == conn ||
 		estimate_missing(&paths.fallback) >= ESTIMATE_MISSING ||
 		estimate_loss(&paths.fallback) >
 		    estimate_loss(&paths.direct) / 4)) {
@@ -137,7 +142,7 @@ compare_paths(struct overlay_conn *conn, uint64_t now)
 		conn->relay = overlay->ops->relay(
 		    overlay->conf.paths, conn->peer, conn->relay);
 	}
-	if ((hop = outer_frame_of(conn)) == NULL || (works && hop == conn))
+	if ((hop = fallback_hop(conn)) == NULL || (works && hop == conn))
 		return;
 	sleeve_ping_fallback(conn->sleeve, now);
 	/* Beside slight loss, only many pings show that a relay is cleaner. */
@@ -145,6 +150,7 @@ compare_paths(struct overlay_conn *conn, uint64_t now)
 		sleeve_ping_fallback(conn->sleeve, now);
 }
 
+/* Reports to the mesh that frames use this connection, and checks its path. */
 static void
 record_use(struct overlay_conn *conn, uint64_t now)
 {
@@ -167,7 +173,7 @@ fallback_choose(
 
 	if (own && frame->last == hop->peer) {
 		record_use(hop, now);
-		if (hop->detour && (conn = outer_frame_of(hop)) != hop &&
+		if (hop->detour && (conn = fallback_hop(hop)) != hop &&
 		    conn != NULL) {
 			sleeve_set_fallback(
 			    hop->sleeve, sealed_mtu(hop, conn), now);
@@ -215,8 +221,7 @@ send_sealed(struct overlay_conn *conn, struct overlay_conn *hop,
 
 	sleeve_set_fallback(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
 	memcpy(data, header, sizeof(header));
-	data[MTU_AT] = (uint8_t)(hop_mtu(hop) >> 8);
-	data[MTU_AT + 1] = (uint8_t)hop_mtu(hop);
+	be16enc(data + MTU_OFFSET, (uint16_t)hop_mtu(hop));
 	frame_decode(&frame);
 	sleeve_send(hop->sleeve, &frame, now);
 	overlay_conn_mark_dirty(hop);
@@ -227,7 +232,7 @@ fallback_send(void *arg, struct packet *packet, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 	struct overlay *overlay = conn->overlay;
-	struct overlay_conn *hop = outer_frame_of(conn);
+	struct overlay_conn *hop = fallback_hop(conn);
 
 	for (; packet->next < packet->count; packet_sent(packet, 1)) {
 		if (hop == conn && !conn->shortcut)
@@ -263,8 +268,7 @@ fallback_receive_frame(
 {
 	struct overlay *overlay = arg;
 	struct overlay_conn *conn = overlay_conn_of_peer(overlay, frame->first);
-	uint32_t mtu =
-	    (uint32_t)frame->data[MTU_AT] << 8 | frame->data[MTU_AT + 1];
+	uint32_t mtu = be16dec(frame->data + MTU_OFFSET);
 
 	/* The peer has a shortcut that we have lost; a new one replaces it. */
 	if (conn == NULL && overlay->ops->want != NULL)
@@ -311,7 +315,7 @@ fallback_tick(struct overlay_conn *conn, uint64_t now)
 {
 	struct overlay *overlay = conn->overlay;
 	struct endpoint remote = sleeve_remote(conn->sleeve);
-	uint8_t last_seen[ENDPOINT_LEN];
+	uint8_t reflexive[ENDPOINT_LEN];
 
 	if (!conn->accepts_fallback)
 		return;
@@ -335,12 +339,12 @@ fallback_tick(struct overlay_conn *conn, uint64_t now)
 	sleeve_set_fallback(conn->sleeve, 0, now);
 	if (!endpoint_equal(remote, conn->last_reported)) {
 		conn->last_reported = remote;
-		endpoint_put(remote, last_seen);
+		endpoint_put(remote, reflexive);
 		if (conn->shortcut)
 			overlay->ops->established(overlay->mesh, conn->id, now);
 		else
 			overlay->ops->control(overlay->mesh, conn->id,
-			    WIRE_REFLEXIVE, last_seen, sizeof(last_seen), now);
+			    WIRE_REFLEXIVE, reflexive, sizeof(reflexive), now);
 	}
 }
 
@@ -389,7 +393,7 @@ overlay_describe_path(
 		return;
 	hop = overlay_conn_of_peer(
 	    overlay, overlay_route_next_hop(overlay, conn->peer));
-	relay = conn->detour ? outer_frame_of(conn) : NULL;
+	relay = conn->detour ? fallback_hop(conn) : NULL;
 	row->bytes_sent = sleeve_stats(conn->sleeve)->bytes_sent;
 	row->bytes_received = sleeve_stats(conn->sleeve)->bytes_received;
 	if (hop == conn && needs_tcp(conn)) {

@@ -19,7 +19,7 @@
 
 #define UDP_DATA_MAX 65507 /* bytes in the largest UDP packet */
 /* bytes around the IP packet of a pod: IP, UDP, VXLAN and Ethernet headers */
-#define VXLAN_AROUND 50
+#define VXLAN_OVERHEAD 50
 
 struct overlay_fast {
 	struct fast *table;
@@ -36,16 +36,16 @@ struct overlay_fast {
 static bool mirror_put(void *, const uint8_t *, uint64_t);
 static void mirror_remove(void *, const uint8_t *);
 static uint64_t mirror_used(void *, const uint8_t *);
-static void renew(struct overlay *, uint64_t);
+static void update_table(struct overlay *, uint64_t);
 static void update_hop(struct overlay_conn *, uint64_t);
 static void send_heartbeat(struct overlay_conn *, uint64_t);
 static void explain(const struct overlay_conn *, struct reason *);
 static void log_state(struct overlay_conn *, uint64_t);
 static void renew_keys(struct overlay_conn *, uint64_t);
 static struct overlay_conn *conn_at(struct overlay *, uint32_t, uint64_t);
-static void take_heartbeat(
+static void recv_heartbeat(
     struct overlay_conn *, const struct packet *, uint32_t, uint64_t);
-static void take_miss(struct overlay *, struct packet *, uint64_t);
+static void recv_miss(struct overlay *, struct packet *, uint64_t);
 
 static const struct mactable_mirror mirror = {
     .put = mirror_put,
@@ -135,7 +135,7 @@ mirror_used(void *arg, const uint8_t *mac)
  * owner would otherwise lead to the new one.
  */
 static void
-renew(struct overlay *overlay, uint64_t now)
+update_table(struct overlay *overlay, uint64_t now)
 {
 	struct overlay_fast *fast = overlay->fast;
 	bool moved = false;
@@ -173,7 +173,7 @@ overlay_fast_renew(struct overlay *overlay, uint64_t now)
 	if (version == fast->version)
 		return;
 	fast->version = version;
-	renew(overlay, now);
+	update_table(overlay, now);
 }
 
 /*
@@ -356,7 +356,7 @@ explain(const struct overlay_conn *conn, struct reason *why)
 		reason_set_detail(why, CAUSE_FAST_ID, "%s", peer);
 	else if (conn->fastdp.mtu_exceeded)
 		reason_set_detail(why, CAUSE_FAST_NARROW, "%u\t%s",
-		    overlay->conf.mtu + VXLAN_AROUND, peer);
+		    overlay->conf.mtu + VXLAN_OVERHEAD, peer);
 	else
 		reason_set_detail(why,
 		    conn->has_key ? CAUSE_FAST_ESP_SILENT : CAUSE_FAST_SILENT,
@@ -486,7 +486,7 @@ conn_at(struct overlay *overlay, uint32_t addr, uint64_t first)
  * was made.
  */
 static void
-take_heartbeat(struct overlay_conn *conn, const struct packet *packet,
+recv_heartbeat(struct overlay_conn *conn, const struct packet *packet,
     uint32_t from, uint64_t now)
 {
 	const struct overlay_message report = {OVERLAY_FASTDP, FASTDP_RECEIVED};
@@ -505,7 +505,7 @@ take_heartbeat(struct overlay_conn *conn, const struct packet *packet,
 }
 
 static void
-take_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
+recv_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 {
 	struct overlay_fast *fast = overlay->fast;
 	struct overlay_conn *conn;
@@ -537,7 +537,7 @@ take_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 	if (vxlan_is_special(packet->data, packet->len)) {
 		conn = overlay_conn_of_peer(overlay, frame.first);
 		if (conn != NULL && conn->fastdp.on)
-			take_heartbeat(conn, packet, from, now);
+			recv_heartbeat(conn, packet, from, now);
 		else
 			overlay_drop(overlay, DROP_BAD_SPECIAL);
 		return;
@@ -569,7 +569,7 @@ lane_miss_readable(struct lane *lane, uint64_t now)
 		count++;
 	now = lane_lock(lane, now);
 	for (size_t i = 0; i < count; i++)
-		take_miss(overlay, lane->in[i], now);
+		recv_miss(overlay, lane->in[i], now);
 	overlay_end_batch(overlay, now);
 	lane_unlock(lane, now);
 	lane_received(lane, count);

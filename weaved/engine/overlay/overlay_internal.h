@@ -94,8 +94,8 @@ struct overlay_conn {
 	uint64_t want_due; /* when to report again that frames use it */
 	bool detour; /* UDP works, but is so lossy that frames take a relay */
 	uint64_t relay; /* the relay for that, if the peer is a neighbour */
-	struct endpoint
-	    last_reported; /* the peer's address when we last reported it */
+	/* the peer's address when we last reported it */
+	struct endpoint last_reported;
 	bool is_dirty;
 	uint64_t due;
 	/* number of this connection's packets that wait for a socket */
@@ -382,7 +382,7 @@ void ranged_send(void *overlay, struct frame *frame, uint64_t now);
  */
 struct overlay_conn *fallback_choose(
     struct overlay_conn *hop, const struct frame *frame, uint64_t now);
-/* See sleeve_ops.carry and forward_ops.fallback. */
+/* See sleeve_ops.send_fallback and forward_ops.fallback. */
 void fallback_send(void *conn, struct packet *packet, uint64_t now);
 void fallback_receive_frame(
     void *overlay, uint64_t neighbour, const struct frame *frame, uint64_t now);

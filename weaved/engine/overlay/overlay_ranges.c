@@ -20,10 +20,10 @@
 /* length of a neighbour solicitation or advertisement */
 #define DISCOVERY_LEN 24
 #define DISCOVERY_HOPS 255 /* kernels ignore neighbour discovery with fewer */
-#define RECENT 55000 /* how long a dropped frame is reported, ms */
+#define REPORT_MS 55000 /* how long a dropped frame is reported, ms */
 
 /* The kind of receiver that a frame has. */
-enum aim {
+enum dest {
 	DEST_NONE,
 	DEST_OWNER, /* the owner of the address "to" */
 	DEST_ALL,
@@ -42,9 +42,9 @@ struct ends {
 };
 
 static bool is_link_local(const uint8_t *);
-static enum aim read_ipv6(
+static enum dest read_ipv6(
     const struct overlay *, const uint8_t *, size_t, struct ends *);
-static enum aim read_ends(
+static enum dest read_ends(
     const struct overlay *, const struct frame *, struct ends *);
 static bool owns(const struct overlay *, struct range_holder *, uint32_t);
 static void send_to(struct overlay_conn *, struct frame *, uint64_t);
@@ -57,24 +57,24 @@ is_link_local(const uint8_t *addr)
 	return be16dec(addr) == 0xfe80;
 }
 
-static enum aim
+static enum dest
 read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
     struct ends *ends)
 {
 	const uint8_t *source = ip + 8, *destination = ip + 24, *icmp = ip + 40;
-	enum aim aim = destination[0] == 0xff ? DEST_ALL : DEST_OWNER;
+	enum dest dest = destination[0] == 0xff ? DEST_ALL : DEST_OWNER;
 	uint32_t target;
 
 	ends->from = ip6_extract(&overlay->conf.ip6map, source);
 	ends->to = ip6_extract(&overlay->conf.ip6map, destination);
 	if (ip[7] != DISCOVERY_HOPS || ip[6] == IPPROTO_TCP ||
 	    ip[6] == IPPROTO_UDP)
-		return aim;
+		return dest;
 	/* Other headers could hide neighbour discovery. */
 	if (ip[6] != IPPROTO_ICMPV6 || len == INET_IPV6)
 		return DEST_NONE;
 	if (icmp[0] < ND_ROUTER_SOLICIT || icmp[0] > ND_REDIRECT)
-		return aim;
+		return dest;
 	if (len < INET_IPV6 + DISCOVERY_LEN)
 		return DEST_NONE;
 	target = ip6_extract(&overlay->conf.ip6map, icmp + 8);
@@ -87,7 +87,7 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 	    (ends->from != target && !is_link_local(source)))
 		return DEST_NONE;
 	ends->from = target;
-	return is_link_local(destination) ? DEST_MAC : aim;
+	return is_link_local(destination) ? DEST_MAC : dest;
 }
 
 /*
@@ -95,7 +95,7 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
  * enough to send it to all hosts; otherwise one false entry in a pod's
  * neighbour table would expose that pod's packets to all hosts.
  */
-static inline enum aim
+static inline enum dest
 read_ends(
     const struct overlay *overlay, const struct frame *frame, struct ends *ends)
 {
@@ -107,7 +107,8 @@ read_ends(
 	if (frame->class == FRAME_IPV4) {
 		ends->from = be32dec(packet + 12);
 		ends->to = be32dec(packet + 16);
-		return ends->to >> 29 == 7 ? DEST_ALL : DEST_OWNER;
+		/* From 224.0.0.0 on, addresses are multicast or broadcast. */
+		return ends->to >= INADDR_UNSPEC_GROUP ? DEST_ALL : DEST_OWNER;
 	}
 	if (len >= INET_IPV6 && be16dec(packet - 2) == ETHERTYPE_IPV6)
 		return read_ipv6(overlay, packet, len, ends);
@@ -166,7 +167,7 @@ ranged_accepts(
 {
 	struct overlay *overlay = conn->overlay;
 	struct ends ends = {0};
-	enum aim aim;
+	enum dest dest;
 
 	/*
 	 * A frame with our peer ID as its source is forged; if we relayed it,
@@ -178,15 +179,15 @@ ranged_accepts(
 		return true;
 	if (frame->first != conn->peer || frame->last != overlay->conf.name)
 		return false;
-	if ((aim = read_ends(overlay, frame, &ends)) == DEST_NONE)
+	if ((dest = read_ends(overlay, frame, &ends)) == DEST_NONE)
 		return bench_is_frame(frame->data, frame->len);
 	if (ends.sourceless ? conn->holder.range != NULL
 			    : owns(overlay, &conn->holder, ends.from))
-		return aim != DEST_OWNER ||
+		return dest != DEST_OWNER ||
 		    owns(overlay, &overlay->ranged.own, ends.to);
 	if (ends.from != 0)
 		conn->holder.dropped =
-		    (struct range_drop){ends.from, now + RECENT};
+		    (struct range_drop){ends.from, now + REPORT_MS};
 	return false;
 }
 
@@ -230,7 +231,7 @@ drop_ownerless(struct overlay *overlay, uint32_t addr, uint64_t now)
 	overlay_drop(overlay, DROP_NO_OWNER);
 	if (addr != 0)
 		overlay->ranged.ownerless =
-		    (struct range_drop){addr, now + RECENT};
+		    (struct range_drop){addr, now + REPORT_MS};
 }
 
 void
@@ -242,24 +243,24 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 	uint64_t peer = PEERNAME_UNKNOWN;
 	struct overlay_conn *conn;
 	struct ends ends = {0};
-	enum aim aim = read_ends(overlay, frame, &ends);
+	enum dest dest = read_ends(overlay, frame, &ends);
 
 	/*
 	 * Other hosts would drop such frames, and report us as misconfigured.
 	 */
-	if (aim == DEST_NONE ||
+	if (dest == DEST_NONE ||
 	    !(ends.sourceless || owns(overlay, own, ends.from))) {
 		overlay_drop(overlay, DROP_LOCAL_SOURCE);
-		if (ends.from != 0 && aim != DEST_NONE)
+		if (ends.from != 0 && dest != DEST_NONE)
 			own->dropped =
-			    (struct range_drop){ends.from, now + RECENT};
+			    (struct range_drop){ends.from, now + REPORT_MS};
 		return;
 	}
-	if (aim == DEST_ALL) {
+	if (dest == DEST_ALL) {
 		send_to_all(overlay, frame, now);
 		return;
 	}
-	if (aim == DEST_MAC)
+	if (dest == DEST_MAC)
 		peer = mactable_lookup(overlay->macs, frame->data, now);
 	else if ((range = ranges_find(&overlay->ranged.table, ends.to)) != NULL)
 		peer = range->peer;

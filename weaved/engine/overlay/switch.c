@@ -1,3 +1,7 @@
+/*
+ * Encodes and decodes control messages for a connection's overlays; see
+ * switch.h.
+ */
 #include "weaved/engine/overlay/switch.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Reads and writes frames of a TAP device, with or without a virtio header. */
 #include "weaved/engine/overlay/tap.h"
 
 #include <errno.h>

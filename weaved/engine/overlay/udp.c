@@ -1,3 +1,7 @@
+/*
+ * Sends and receives UDP packets with their control messages, and reads the
+ * socket's error queue.
+ */
 #include "weaved/engine/overlay/udp.h"
 
 #include <sys/socket.h>

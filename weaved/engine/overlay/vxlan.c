@@ -1,3 +1,4 @@
+/* The VXLAN header and the heartbeats of the fast path; see vxlan.h. */
 #include <sys/types.h>
 
 #include <endian.h>

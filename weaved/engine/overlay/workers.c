@@ -1,3 +1,7 @@
+/*
+ * The threads that run the lanes, and how each waits for packets; see
+ * workers.h.
+ */
 #include "weaved/engine/overlay/workers.h"
 
 #include <sys/epoll.h>

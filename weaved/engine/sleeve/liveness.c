@@ -1,3 +1,7 @@
+/*
+ * Detects a failed UDP path by tests that the peer answers over TCP; see
+ * liveness.h.
+ */
 #include "weaved/engine/sleeve/liveness.h"
 
 #include <string.h>
@@ -30,7 +34,7 @@
 /* The same after this many ms in which frames have come only by a fallback. */
 #define FALLBACK 2500
 
-static void liveness_speaks(struct liveness *);
+static void liveness_tcp_answered(struct liveness *);
 static void liveness_evaluate(struct liveness *, uint64_t, bool);
 
 void
@@ -59,7 +63,7 @@ liveness_heartbeat(struct liveness *liveness, uint64_t received, uint64_t now)
  * more tests must fail.
  */
 static void
-liveness_speaks(struct liveness *liveness)
+liveness_tcp_answered(struct liveness *liveness)
 {
 	if (liveness->mute)
 		liveness->silent = 0;
@@ -75,7 +79,7 @@ liveness_small_acked(struct liveness *liveness, bool mute, uint64_t reached)
 		liveness->mute = true;
 		return;
 	}
-	liveness_speaks(liveness);
+	liveness_tcp_answered(liveness);
 	if (liveness->small <= 1) {
 		liveness->reached = 0;
 		return;
@@ -110,7 +114,7 @@ liveness_fallback(struct liveness *liveness, uint64_t received, uint64_t now)
 void
 liveness_answered(struct liveness *liveness, bool large, uint64_t now)
 {
-	liveness_speaks(liveness);
+	liveness_tcp_answered(liveness);
 	liveness->small = 0;
 	if (large) {
 		liveness->large = 0;

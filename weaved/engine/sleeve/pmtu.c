@@ -1,3 +1,4 @@
+/* Finds the path MTU by a search with test packets; see pmtu.h. */
 #include "weaved/engine/sleeve/pmtu.h"
 
 #include <sys/param.h>
@@ -40,7 +41,7 @@ static uint32_t pmtu_payload_at(const struct pmtu *, uint32_t);
 static void pmtu_test(struct pmtu *, enum pmtu_state, uint32_t, uint64_t);
 static void pmtu_idle(struct pmtu *, uint64_t);
 static uint32_t pmtu_next(const struct pmtu *);
-static bool pmtu_search_on(struct pmtu *, uint64_t);
+static bool pmtu_continue_search(struct pmtu *, uint64_t);
 static void pmtu_check_done(struct pmtu *, uint64_t);
 static bool pmtu_check_failed(struct pmtu *, uint64_t);
 static bool pmtu_verdict(struct pmtu *, bool, uint64_t);
@@ -139,7 +140,7 @@ pmtu_next(const struct pmtu *pmtu)
 
 /* Returns true if the search has ended. Otherwise starts its next step. */
 static bool
-pmtu_search_on(struct pmtu *pmtu, uint64_t now)
+pmtu_continue_search(struct pmtu *pmtu, uint64_t now)
 {
 	if (pmtu->good + 1 >= pmtu->bad ||
 	    pmtu->good + pmtu->overhead >= pmtu->path) {
@@ -181,7 +182,7 @@ pmtu_check_failed(struct pmtu *pmtu, uint64_t now)
 	pmtu->good = good;
 	pmtu->bad = pmtu->mtu;
 	pmtu->verified = false;
-	pmtu_search_on(pmtu, now);
+	pmtu_continue_search(pmtu, now);
 	return true;
 }
 
@@ -217,7 +218,7 @@ pmtu_verdict(struct pmtu *pmtu, bool good, uint64_t now)
 	} else {
 		pmtu->bad = pmtu->candidate;
 	}
-	return pmtu_search_on(pmtu, now);
+	return pmtu_continue_search(pmtu, now);
 }
 
 bool

@@ -1,3 +1,4 @@
+/* The replay window: two bitmaps of sequence numbers; see replay.h. */
 #include "weaved/engine/sleeve/replay.h"
 
 #include <sys/mman.h>

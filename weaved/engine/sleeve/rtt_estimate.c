@@ -1,3 +1,8 @@
+/*
+ * Estimates RTT and loss from pings, and compares paths by them; see
+ * rtt_estimate.h. Bit n of estimate.answered is set if the nth last ping was
+ * answered. Loss is counted per thousand.
+ */
 #include "weaved/engine/sleeve/rtt_estimate.h"
 
 #include <sys/param.h>
@@ -65,6 +70,7 @@ estimate_answer(
 
 	if (age >= estimate->known || (estimate->answered >> age & 1) != 0)
 		return;
+	/* After an outage, forget all but OUTAGE of its lost pings. */
 	if (now >= estimate->sampled + STALE &&
 	    (estimate->answered >> age) % (2u << OUTAGE) == 0)
 		estimate->known =
@@ -78,6 +84,7 @@ estimate_sample(struct estimate *estimate, uint32_t rtt, uint64_t now)
 {
 	uint64_t error;
 
+	/* The smoothing is that of TCP (RFC 6298). */
 	rtt = MAX(rtt, 1);
 	if (estimate->samples == 0) {
 		estimate->smoothed = estimate->lowest = rtt;
@@ -155,6 +162,7 @@ estimate_congested(const struct estimate *estimate, bool loaded)
 	    estimate_floor(estimate) > estimate->lowest + ESTIMATE_NEAR / 2;
 }
 
+/* Returns true if the loss reaches the limit, and is not over. */
 static bool
 loses(const struct estimate *estimate, unsigned limit)
 {
@@ -174,6 +182,7 @@ estimate_impaired(const struct estimate *estimate)
 	return loses(estimate, IMPAIRED / 2);
 }
 
+/* Returns true if the relay passes the test that IMPAIRED describes. */
 static bool
 is_clean_beside(const struct estimate *relay, const struct estimate *direct)
 {
@@ -222,6 +231,7 @@ estimate_keeps_losing(const struct estimate *estimate)
 {
 	unsigned gaps = 0;
 
+	/* A gap is a lost ping that an answered one follows. */
 	for (unsigned i = 1; i < estimate->known && (gaps > 0 || i < LATELY);
 	    i++)
 		gaps += (estimate->answered >> (i - 1) & 3) == 1;

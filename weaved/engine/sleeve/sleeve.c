@@ -1,3 +1,7 @@
+/*
+ * Receives the datagrams of one connection, sends its heartbeats, and keeps its
+ * state; see sleeve.h.
+ */
 #include <sys/endian.h>
 
 #include <stdlib.h>
@@ -700,7 +704,7 @@ sleeve_suspicion(const struct sleeve *sleeve)
 void
 sleeve_test(struct sleeve *sleeve, uint64_t now)
 {
-	sleeve->pings.asked_wide = true;
+	sleeve->pings.full_test_wanted = true;
 	sleeve_probe_small(sleeve, now);
 }
 

@@ -1,3 +1,7 @@
+/*
+ * The keys, sequence numbers and replay windows of a connection's epochs; see
+ * sleeve_cipher.h.
+ */
 #include <endian.h>
 #include <sodium.h>
 #include <string.h>

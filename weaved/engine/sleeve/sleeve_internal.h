@@ -41,29 +41,31 @@ struct pings {
 	uint64_t active; /* when a frame was last sent or received */
 	uint64_t burst; /* when frames began after a pause */
 	bool frame_received; /* a frame has been received since then */
-	uint64_t flowed; /* "active" of struct estimates */
+	/* when a frame last passed after frames had flowed for a while */
+	uint64_t streaming;
 	bool asked; /* ping soon, even without frames */
-	bool asked_wide; /* also test the MTU and all ports */
+	bool full_test_wanted; /* also test the MTU and all ports */
 
 	/*
 	 * pings since the peer last confirmed a packet, and when the first of
 	 * them was sent
 	 */
 	unsigned unanswered;
-	uint64_t probed_at;
-	unsigned denials; /* messages since then that confirmed nothing */
+	uint64_t unanswered_since;
+	unsigned stale_reports; /* messages since then that confirmed nothing */
 	unsigned recovered; /* confirmed pings since the path became suspect */
 	/* When we last called ops->silent(), and what that has shown. */
-	uint64_t probed;
-	uint64_t reached;
-	bool reaches, mute;
+	uint64_t tcp_probed;
+	uint64_t reached; /* the peer's count of our packets, as told by TCP */
+	bool reaching; /* that count has risen */
+	bool tcp_silent;
 	unsigned retries; /* of tests of the MTU, since one has passed */
 	unsigned tiny; /* small pings that have passed meanwhile */
 
-	uint64_t
-	    last_large_tx; /* when a large packet with frames was last sent */
-	uint64_t widened; /* when the large tests last ran */
-	uint64_t bytes_widened; /* stats.bytes_sent at that time */
+	/* when a large packet with frames was last sent */
+	uint64_t last_large_tx;
+	uint64_t large_tested; /* when the large tests last ran */
+	uint64_t bytes_large_tested; /* stats.bytes_sent at that time */
 	uint64_t counted; /* when the next two were copied from "stats" */
 	uint64_t bytes_sent, bytes_received;
 	uint64_t loaded_until; /* see struct estimates */
@@ -116,7 +118,7 @@ struct sleeve {
 	/* No test from the mesh's port was answered since the last round. */
 	bool unanswered;
 	bool busy; /* frames were sent since the last test of the path */
-	bool last_large_tx; /* one of the packets with these frames was large */
+	bool last_large_tx; /* one of their packets was large */
 	bool frame_received; /* frames were received since then */
 	/*
 	 * start of the one-second interval in which "answers" counts our
@@ -177,7 +179,7 @@ void sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
     uint64_t now);
 /*
  * Sends a special frame of len bytes, which begins with "head" and ends with
- * zeros, by UDP or by ops->carry().
+ * zeros, by UDP or by ops->send_fallback().
  */
 void sleeve_send_padded(struct sleeve *sleeve, enum sleeve_path path,
     bool fallback, const uint8_t *head, size_t head_len, size_t len,
@@ -193,10 +195,10 @@ void sleeve_send_special_from(struct sleeve *sleeve, unsigned lane, size_t len,
 /* Call this with each round of tests from the mesh's port. */
 void sleeve_test_ports(struct sleeve *sleeve, uint64_t now);
 /*
- * The same for the lanes that have sent frames. With "wide", the packets are
+ * The same for the lanes that have sent frames. With "large", the packets are
  * large.
  */
-void sleeve_test_used_ports(struct sleeve *sleeve, bool wide, uint64_t now);
+void sleeve_test_used_ports(struct sleeve *sleeve, bool large, uint64_t now);
 /* Takes the answer to any test. Returns true if it was a port's test. */
 bool sleeve_port_answered(struct sleeve *sleeve, uint32_t mtu);
 void sleeve_forget_ports(struct sleeve *sleeve);

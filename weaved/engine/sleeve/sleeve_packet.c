@@ -1,3 +1,4 @@
+/* Builds, encrypts, decrypts and parses datagrams; see sleeve_packet.h. */
 #include "weaved/engine/sleeve/sleeve_packet.h"
 
 #include <endian.h>

@@ -46,7 +46,7 @@ sleeve_follow(
     struct sleeve *sleeve, struct ipaddr to, struct endpoint from, uint64_t now)
 {
 	struct ipaddr local = sleeve->conf.shortcut ? to : sleeve->conf.local;
-	bool six = ipaddr_is_ipv6(from.addr), answers;
+	bool ipv6 = ipaddr_is_ipv6(from.addr), is_new;
 
 	if (sleeve->conf.shortcut &&
 	    !sleeve->ops->may_answer(sleeve->arg, from))
@@ -54,16 +54,18 @@ sleeve_follow(
 	if (sleeve->conf.chosen) {
 		if (!ipaddr_equal(to, sleeve->conf.local))
 			return false;
-	} else if (sleeve->conf.shortcut
-		? !six && ipaddr_is_ipv6(sleeve->conf.remote.addr)
-		: six != ipaddr_is_ipv6(local))
+	} else if (sleeve->conf.shortcut) {
+		if (!ipv6 && ipaddr_is_ipv6(sleeve->conf.remote.addr))
+			return false;
+	} else if (ipv6 != ipaddr_is_ipv6(local)) {
 		return false;
+	}
 	if (endpoint_equal(sleeve->conf.remote, from))
 		return true;
-	answers = !ipaddr_is_set(sleeve->conf.remote.addr) ||
+	is_new = !ipaddr_is_set(sleeve->conf.remote.addr) ||
 	    !ipaddr_equal(sleeve->conf.local, local);
 	sleeve_set_path(sleeve, local, from, now);
-	if (answers)
+	if (is_new)
 		sleeve_heartbeat(sleeve, now);
 	return true;
 }

@@ -28,7 +28,7 @@
  * 5. The path is also suspect if SLEEVE_TINY small pings pass while all tests
  *    of the MTU fail. Then it stays suspect until such a test passes.
  * 6. A suspect path is pinged every LOST_PAUSE ms, or less often after a long
- *    idle outage. It is up again after BACK confirmed pings.
+ *    idle outage. It is up again after RECOVER_PINGS confirmed pings.
  *
  * A path that loses only large packets stays up, and pmtu.c searches for a
  * smaller MTU. This detector drives that by pmtu_try(), and pauses it while the
@@ -91,18 +91,18 @@ enum ping_purpose {
  * ping.
  */
 #define RETRIES 2
-#define BACK 3 /* confirmed pings until the path is up again */
+#define RECOVER_PINGS 3 /* confirmed pings until the path is up again */
 /*
- * Large tests run only while large frames are sent: after WIDE_PAUSE, or with
- * the next ping after WIDE_BYTES. So they take little of a slow link's
+ * Large tests run only while large frames are sent: after LARGE_PAUSE, or with
+ * the next ping after LARGE_BYTES. So they take little of a slow link's
  * bandwidth.
  */
-#define WIDE_PAUSE 5000
-#define WIDE_BYTES 262144
+#define LARGE_PAUSE 5000
+#define LARGE_BYTES 262144
 /* time without large frames after which we stop raising the MTU */
 #define IDLE 300000
 #define LOAD_RATE 32 /* rate from which frames may fill a queue, bytes per ms */
-#define LOAD_MEMORY 10000
+#define LOAD_MEMORY 10000 /* how long the path then counts as loaded */
 
 static uint32_t microseconds(struct sleeve *, uint64_t);
 static void send_message(
@@ -110,14 +110,14 @@ static void send_message(
 static void send_ping(
     struct sleeve *, bool, enum ping_purpose, uint32_t, size_t, uint64_t);
 static void confirm(struct sleeve *, uint64_t);
-static void take_answer(struct sleeve *, const uint8_t *, bool, uint64_t);
+static void recv_answer(struct sleeve *, const uint8_t *, bool, uint64_t);
 static bool is_rx_silent(const struct pings *, uint64_t);
-static unsigned timeout(const struct pings *);
-static void ask_by_tcp(struct sleeve *, uint64_t);
+static unsigned lost_limit(const struct pings *);
+static void probe_by_tcp(struct sleeve *, uint64_t);
 static void evaluate(struct sleeve *, uint64_t);
 static void record_load(struct sleeve *, uint64_t);
-static void ping_anew(struct sleeve *, uint64_t);
-static void ping_again(struct sleeve *, uint64_t);
+static void ping_first(struct sleeve *, uint64_t);
+static void ping_retry(struct sleeve *, uint64_t);
 static uint64_t ping_due(const struct sleeve *);
 static uint64_t tick_mtu(struct sleeve *, uint64_t);
 
@@ -166,7 +166,7 @@ sleeve_ping_start(struct sleeve *sleeve, uint64_t now)
 	    .began = now,
 	    .last_rx = now,
 	    .last_large_tx = now,
-	    .widened = now,
+	    .large_tested = now,
 	    .reported = pings->reported,
 	    .asked = true};
 }
@@ -207,17 +207,17 @@ confirm(struct sleeve *sleeve, uint64_t now)
 	struct pings *pings = &sleeve->pings;
 
 	if (sleeve->suspicion != CAUSE_NONE && pings->unanswered > 0 &&
-	    pings->tiny < SLEEVE_TINY && ++pings->recovered == BACK) {
+	    pings->tiny < SLEEVE_TINY && ++pings->recovered == RECOVER_PINGS) {
 		pings->direct.known = 0; /* do not count the outage as loss */
 		sleeve_suspect(sleeve, CAUSE_NONE, now);
 	}
-	pings->unanswered = pings->denials = 0;
+	pings->unanswered = pings->stale_reports = 0;
 	pings->reached = 0;
-	pings->reaches = pings->mute = false;
+	pings->reaching = pings->tcp_silent = false;
 }
 
 static void
-take_answer(
+recv_answer(
     struct sleeve *sleeve, const uint8_t *answer, bool fallback, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
@@ -242,8 +242,10 @@ take_answer(
 		    estimate_congested(
 			&pings->direct, now < pings->loaded_until))
 			break;
-		pings->asked |= ++pings->tiny < SLEEVE_TINY;
-		if (pings->tiny >= SLEEVE_TINY) {
+		/* Rule 5: small pings pass, but no test of the MTU does. */
+		if (++pings->tiny < SLEEVE_TINY) {
+			pings->asked = true;
+		} else {
 			pings->recovered = 0;
 			sleeve_suspect(sleeve, CAUSE_UDP_SENT, now);
 		}
@@ -289,9 +291,9 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		frame_loss_report(&pings->frames, pings->reported, now);
 		confirm(sleeve, now);
 	} else if (!fallback && pings->unanswered > 0)
-		pings->denials++;
+		pings->stale_reports++;
 	if (in[AT_KIND] == KIND_ANSWER) {
-		take_answer(sleeve, in, fallback, now);
+		recv_answer(sleeve, in, fallback, now);
 		return true;
 	}
 	/*
@@ -316,12 +318,15 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 static bool
 is_rx_silent(const struct pings *pings, uint64_t now)
 {
-	return 2 * pings->last_rx <= pings->probed_at + now;
+	return 2 * pings->last_rx <= pings->unanswered_since + now;
 }
 
-/* Returns how many pings in a row are too many to be lost by chance. */
+/*
+ * Returns how many pings in a row are too many to be lost by chance: LOST, and
+ * one more for each 4 % of loss.
+ */
 static unsigned
-timeout(const struct pings *pings)
+lost_limit(const struct pings *pings)
 {
 	return LOST + estimate_loss(&pings->direct) / 40;
 }
@@ -331,45 +336,48 @@ timeout(const struct pings *pings)
  * UDP fails.
  */
 static void
-ask_by_tcp(struct sleeve *sleeve, uint64_t now)
+probe_by_tcp(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 	uint64_t reached = 0;
-	bool mute = sleeve->ops->silent(sleeve->arg, &reached, now);
+	bool tcp_silent = sleeve->ops->silent(sleeve->arg, &reached, now);
 
 	/*
 	 * After an outage of both TCP and UDP, allow UDP some more pings to
 	 * recover.
 	 */
-	if (pings->mute && !mute)
-		pings->unanswered = MIN(pings->unanswered, LOST - BACK);
-	pings->mute = mute;
+	if (pings->tcp_silent && !tcp_silent)
+		pings->unanswered =
+		    MIN(pings->unanswered, LOST - RECOVER_PINGS);
+	pings->tcp_silent = tcp_silent;
 	/* The first count may date from before the unconfirmed pings. */
-	if (reached != 0 && pings->probed > pings->probed_at) {
-		pings->reaches =
+	if (reached != 0 && pings->tcp_probed > pings->unanswered_since) {
+		pings->reaching =
 		    pings->reached != 0 && reached != pings->reached;
 		pings->reached = reached;
 	}
-	pings->probed = now;
+	pings->tcp_probed = now;
 }
 
+/* Makes the path suspect by rules 3 and 4. */
 static void
 evaluate(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 
-	if (pings->unanswered < timeout(pings) ||
-	    (pings->unanswered < LOST_UNREPORTED && pings->denials < 2 &&
+	if (pings->unanswered < lost_limit(pings) ||
+	    (pings->unanswered < LOST_UNREPORTED && pings->stale_reports < 2 &&
 		!is_rx_silent(pings, now)))
 		return;
 	pings->recovered = 0;
 	sleeve_suspect(sleeve,
-	    pings->mute          ? CAUSE_SILENT
-		: pings->reaches ? CAUSE_UDP_RECEIVED
-				 : CAUSE_UDP_SENT,
+	    pings->tcp_silent     ? CAUSE_SILENT
+		: pings->reaching ? CAUSE_UDP_RECEIVED
+				  : CAUSE_UDP_SENT,
 	    now);
 }
 
+/* Records whether our own traffic is enough to fill a queue on the path. */
 static void
 record_load(struct sleeve *sleeve, uint64_t now)
 {
@@ -392,15 +400,15 @@ record_load(struct sleeve *sleeve, uint64_t now)
  * with it.
  */
 static void
-ping_anew(struct sleeve *sleeve, uint64_t now)
+ping_first(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
-	uint64_t bytes = sleeve->stats.bytes_sent - pings->bytes_widened;
-	bool wide = pings->last_large_tx > pings->widened &&
-	    (now >= pings->widened + WIDE_PAUSE || bytes >= WIDE_BYTES);
+	uint64_t bytes = sleeve->stats.bytes_sent - pings->bytes_large_tested;
+	bool large = pings->last_large_tx > pings->large_tested &&
+	    (now >= pings->large_tested + LARGE_PAUSE || bytes >= LARGE_BYTES);
 
 	record_load(sleeve, now);
-	pings->probed_at = now;
+	pings->unanswered_since = now;
 	if (pings->retries > RETRIES)
 		send_ping(sleeve, false, FOR_MTU, 0,
 		    FRAME_ETHERNET +
@@ -409,28 +417,29 @@ ping_anew(struct sleeve *sleeve, uint64_t now)
 		    now);
 	send_ping(sleeve, false, FOR_ESTIMATE,
 	    estimate_ping(&pings->direct, now), 0, now);
-	if (wide || pings->asked_wide) {
-		pings->widened = now;
-		pings->bytes_widened = sleeve->stats.bytes_sent;
+	if (large || pings->full_test_wanted) {
+		pings->large_tested = now;
+		pings->bytes_large_tested = sleeve->stats.bytes_sent;
 		pmtu_check(&sleeve->pmtu, now);
 	}
-	if (pings->asked_wide)
+	if (pings->full_test_wanted)
 		sleeve_test_ports(sleeve, now);
-	else if (wide && now >= sleeve->probe_due)
+	else if (large && now >= sleeve->probe_due)
 		sleeve_probe(sleeve, now);
 	else
-		sleeve_test_used_ports(sleeve, wide, now);
-	pings->asked_wide = false;
+		sleeve_test_used_ports(sleeve, large, now);
+	pings->full_test_wanted = false;
 }
 
+/* Repeats an unconfirmed ping (rule 2). */
 static void
-ping_again(struct sleeve *sleeve, uint64_t now)
+ping_retry(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 
-	if (now >= pings->probed + LOST_PAUSE &&
-	    (pings->denials > 0 || is_rx_silent(pings, now)))
-		ask_by_tcp(sleeve, now);
+	if (now >= pings->tcp_probed + LOST_PAUSE &&
+	    (pings->stale_reports > 0 || is_rx_silent(pings, now)))
+		probe_by_tcp(sleeve, now);
 	evaluate(sleeve, now);
 	/*
 	 * Send a heartbeat, so that the peer learns our new port if a NAT has
@@ -441,22 +450,22 @@ ping_again(struct sleeve *sleeve, uint64_t now)
 	send_ping(sleeve, false, FOR_PROBE, 0, 0, now);
 }
 
+/* Returns when the next ping is due by rules 1, 2 and 6, or UINT64_MAX. */
 static uint64_t
 ping_due(const struct sleeve *sleeve)
 {
 	const struct pings *pings = &sleeve->pings;
 	uint64_t timeout = estimate_timeout(&pings->direct);
+	bool long_outage = pings->unanswered + pings->tiny > LOST_LONG;
+	bool idle =
+	    !pings->asked && pings->pinged > pings->active + SLEEVE_HEARTBEAT;
 
 	if (sleeve->suspicion != CAUSE_NONE)
 		return pings->pinged +
-		    (pings->unanswered + pings->tiny > LOST_LONG &&
-				!pings->asked &&
-				pings->pinged > pings->active + SLEEVE_HEARTBEAT
-			    ? SLEEVE_HEARTBEAT
-			    : LOST_PAUSE);
-	if (pings->unanswered == 0 && (pings->asked || pings->asked_wide))
+		    (long_outage && idle ? SLEEVE_HEARTBEAT : LOST_PAUSE);
+	if (pings->unanswered == 0 && (pings->asked || pings->full_test_wanted))
 		return pings->pinged + LOST_PAUSE;
-	if (pings->unanswered == 0 && pings->flowed > pings->pinged)
+	if (pings->unanswered == 0 && pings->streaming > pings->pinged)
 		return pings->pinged + BUSY_PAUSE;
 	/* A single frame needs a ping only if no frame comes back. */
 	if (pings->unanswered == 0)
@@ -522,7 +531,7 @@ sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 			pings->burst = now;
 			pings->frame_received = false;
 		} else if (now >= pings->burst + BUSY_PAUSE * 3 / 4)
-			pings->flowed = now;
+			pings->streaming = now;
 		pings->frame_received |= sleeve->frame_received;
 		pings->active = now;
 	}
@@ -534,9 +543,9 @@ sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 		return UINT64_MAX;
 	if (now >= (due = ping_due(sleeve))) {
 		if (pings->unanswered == 0)
-			ping_anew(sleeve, now);
+			ping_first(sleeve, now);
 		else
-			ping_again(sleeve, now);
+			ping_retry(sleeve, now);
 		pings->unanswered++;
 		pings->pinged = now;
 		pings->asked = false;
@@ -551,7 +560,7 @@ sleeve_ping_tested(const struct sleeve *sleeve)
 {
 	return sleeve->suspicion != CAUSE_NONE ||
 	    !ipaddr_is_set(sleeve->conf.remote.addr) ||
-	    (!sleeve->pings.asked_wide && sleeve->pings.unanswered == 0 &&
+	    (!sleeve->pings.full_test_wanted && sleeve->pings.unanswered == 0 &&
 		pmtu_is_done(&sleeve->pmtu));
 }
 
@@ -565,10 +574,10 @@ sleeve_estimates(
 	    .local = sleeve->conf.local,
 	    .remote = sleeve->conf.remote,
 	    .fallback = pings->fallback,
-	    .active = pings->flowed,
+	    .active = pings->streaming,
 	    .frame_loss = frame_loss_get(&pings->frames, now),
 	    .loaded = now < pings->loaded_until,
-	    .lively = sleeve_works(sleeve) && pings->denials < 2 &&
+	    .lively = sleeve_works(sleeve) && pings->stale_reports < 2 &&
 		now < pings->last_rx + BUSY_PAUSE +
 			MAX(estimate_timeout(&pings->direct), ANSWER_WAIT)};
 	return sleeve->conf.pings;

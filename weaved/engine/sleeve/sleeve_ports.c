@@ -31,7 +31,7 @@ static void test_port(struct sleeve *, unsigned, bool, uint64_t);
  * of lane 0 get lost.
  */
 static void
-test_port(struct sleeve *sleeve, unsigned lane, bool wide, uint64_t now)
+test_port(struct sleeve *sleeve, unsigned lane, bool large, uint64_t now)
 {
 	uint32_t mtu = sleeve->pmtu.mtu == PMTU_UNLIMITED
 	    ? *sleeve->conf.pod_mtu
@@ -43,7 +43,7 @@ test_port(struct sleeve *sleeve, unsigned lane, bool wide, uint64_t now)
 		sleeve->port_rounds[lane]--;
 	if (!sleeve->unanswered && mtu >= PORT_MTU_MIN)
 		sleeve_send_special_from(sleeve, lane, len + FRAME_ETHERNET,
-		    wide ? (mtu - len) / SLEEVE_FRAME_HEADER : 0, now);
+		    large ? (mtu - len) / SLEEVE_FRAME_HEADER : 0, now);
 }
 
 void
@@ -57,13 +57,13 @@ sleeve_test_ports(struct sleeve *sleeve, uint64_t now)
 
 /* A small test keeps a port in use only if its last test was answered. */
 void
-sleeve_test_used_ports(struct sleeve *sleeve, bool wide, uint64_t now)
+sleeve_test_used_ports(struct sleeve *sleeve, bool large, uint64_t now)
 {
 	for (unsigned lane = 1; lane <= sleeve->conf.ports; lane++)
 		if ((sleeve->ports_used >> lane & 1) != 0 &&
-		    (wide || sleeve->port_rounds[lane] > 0))
+		    (large || sleeve->port_rounds[lane] > 0))
 			test_port(sleeve, lane,
-			    wide || sleeve->port_rounds[lane] < PORT_ROUNDS,
+			    large || sleeve->port_rounds[lane] < PORT_ROUNDS,
 			    now);
 	sleeve->ports_used = 0;
 	sleeve->unanswered = true;
