@@ -1,7 +1,9 @@
 /* Connects multicast snooping (multicast/snoop.h) to overlay and mesh. */
+#include <sys/endian.h>
 #include <sys/param.h>
 
 #include <netinet/in.h>
+#include <net/ethernet.h>
 #include <string.h>
 
 #include "common/ratelimit.h"
@@ -56,11 +58,16 @@ engine_multicast_snoop(const struct frame *frame, uint64_t now)
 	struct snoop *snoop = &state.snoop;
 	const uint64_t due = snoop->step_due;
 	const bool changed = snoop->changed;
+	const bool local = frame->first == engine.conf.name;
 	bool pass;
 
 	if (snoop->state == CTL_SNOOPING_OFF)
 		return true;
-	pass = snoop_frame(snoop, frame, frame->first == engine.conf.name, now);
+	/* Hypervisors announce a migrated guest by RARP. */
+	if (local &&
+	    be16dec(frame->data + FRAME_ETHERNET - 2) == ETHERTYPE_REVARP)
+		snoop_probe(snoop, now);
+	pass = snoop_frame(snoop, frame, local, now);
 	if (engine.lanes > 1 &&
 	    (snoop->changed != changed || snoop->step_due != due))
 		workers_wake(engine.mesh);

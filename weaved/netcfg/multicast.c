@@ -1,6 +1,11 @@
+/*
+ * The tables for multicast, and the events after which a report may have been
+ * lost; see multicast.h.
+ */
 #include <net/if.h>
 #include <netinet/in.h>
 
+#include <limits.h>
 #include <linux/netfilter_bridge.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,13 +45,13 @@ struct links {
 static struct {
 	struct imsg_conf conf;
 	char table[32]; /* empty unless configured */
-	bool made; /* the table has the rules for "conf", and "links" */
+	bool made; /* the tables have the rules for "conf", and "links" */
 	struct links links;
 	struct event *timer;
 	/* the counters at the last poll */
 	uint32_t tap_dropped;
 	uint64_t guard_dropped;
-	int64_t firewall_dropped;
+	int64_t bridge_dropped, input_dropped; /* by a firewall */
 	struct log_problem refused, firewall;
 } multicast;
 
@@ -60,7 +65,11 @@ static void write_counters(
 static void write_rules(struct nft_batch *);
 static void write_missing(
     struct nft_batch *, const struct links *, const struct links *, bool);
+static void write_input_hook(struct nft_batch *, const char *, int);
+static bool commit_input_table(struct reason *);
+static bool tables_exist(void);
 static void write_table(const struct links *);
+static bool drops_have_risen(uint8_t, int64_t *);
 static bool firewall_has_dropped(void);
 static void poll_counters(evutil_socket_t, short, void *);
 
@@ -197,6 +206,53 @@ write_missing(struct nft_batch *batch, const struct links *links,
 	}
 }
 
+static void
+write_input_hook(struct nft_batch *batch, const char *name, int priority)
+{
+	const struct settings *set = &multicast.conf.set;
+	char count[64];
+
+	snprintf(
+	    count, sizeof(count), "update @%s { meta protocol counter }", name);
+	nft_add_set(batch, name, "ether_type", NFT_SET_EVAL, 2);
+	nft_add_hook(batch, name, "filter", NF_INET_LOCAL_IN, priority);
+	nft_add_rule(batch, name,
+	    "iifname \"%s\" ip daddr 224.0.0.1 ip protocol igmp ip saddr != 0.0.0.0 %s",
+	    set->bridge, count);
+	if (set->ip6map.prefix.family != 0)
+		nft_add_rule(batch, name, "iifname \"%s\" icmpv6 type 130 %s",
+		    set->bridge, count);
+}
+
+/*
+ * The host's own programs get queries through the input chains of its firewall,
+ * which the bridge's hooks do not see. So a table of the family "inet" counts
+ * the queries before and after these chains.
+ */
+static bool
+commit_input_table(struct reason *why)
+{
+	struct nft_batch batch;
+
+	nft_begin(&batch, NFPROTO_INET, multicast.table);
+	if (multicast.conf.set.multicast_snooping) {
+		nft_replace_table(&batch);
+		write_input_hook(&batch, "sent", INT_MIN + 1);
+		write_input_hook(&batch, "passed", INT_MAX - 1);
+	} else {
+		nft_remove_table(&batch);
+	}
+	return nft_commit(&batch, why);
+}
+
+static bool
+tables_exist(void)
+{
+	return nft_has_chain(NFPROTO_BRIDGE, multicast.table, "forward") &&
+	    (!multicast.conf.set.multicast_snooping ||
+		nft_has_chain(NFPROTO_INET, multicast.table, "passed"));
+}
+
 /* Writes only the differences from multicast.links, if the table is there. */
 static void
 write_table(const struct links *links)
@@ -205,8 +261,7 @@ write_table(const struct links *links)
 	struct nft_batch batch;
 	struct reason why;
 
-	if (multicast.made &&
-	    nft_has_chain(NFPROTO_BRIDGE, multicast.table, "forward")) {
+	if (multicast.made && tables_exist()) {
 		nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
 		write_missing(&batch, &multicast.links, links, false);
 		write_missing(&batch, links, &multicast.links, true);
@@ -216,8 +271,8 @@ write_table(const struct links *links)
 	nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
 	write_rules(&batch);
 	write_missing(&batch, links, &(struct links){0}, true);
-	multicast.made = nft_commit(&batch, &why);
-	multicast.firewall_dropped = 0;
+	multicast.made = nft_commit(&batch, &why) && commit_input_table(&why);
+	multicast.bridge_dropped = multicast.input_dropped = 0;
 	if (!multicast.made) {
 		log_problem(&multicast.refused,
 		    "pods may get their own multicast twice, and snooping does not notice firewalls: %s",
@@ -258,16 +313,31 @@ multicast_update(void)
  * too small, and never too large.
  */
 static bool
+drops_have_risen(uint8_t family, int64_t *known)
+{
+	const uint64_t sent = denied_count(family, multicast.table, "sent");
+	const int64_t dropped =
+	    (int64_t)(sent - denied_count(family, multicast.table, "passed"));
+
+	if (dropped <= *known)
+		return false;
+	*known = dropped;
+	return true;
+}
+
+/* A host without an address in the mesh has no listeners of its own. */
+static bool
 firewall_has_dropped(void)
 {
-	const uint64_t sent =
-	    denied_count(NFPROTO_BRIDGE, multicast.table, "sent");
-	const int64_t dropped = (int64_t)(sent -
-	    denied_count(NFPROTO_BRIDGE, multicast.table, "passed"));
+	const bool on_bridge =
+	    drops_have_risen(NFPROTO_BRIDGE, &multicast.bridge_dropped);
+	const bool at_input =
+	    drops_have_risen(NFPROTO_INET, &multicast.input_dropped);
+	size_t exposed;
 
-	if (dropped <= multicast.firewall_dropped)
+	links_exposed(&exposed);
+	if (!on_bridge && !(at_input && exposed > 0))
 		return false;
-	multicast.firewall_dropped = dropped;
 	log_problem(&multicast.firewall,
 	    "a firewall has dropped IGMP or MLD on the bridge; while it does, this host gets all multicast");
 	return true;
@@ -280,8 +350,7 @@ poll_counters(evutil_socket_t fd, short what, void *arg)
 	    denied_count(NFPROTO_BRIDGE, guard_table(), GUARD_LOST);
 	struct netlink_link tap = {0};
 
-	if (multicast.made &&
-	    !nft_has_chain(NFPROTO_BRIDGE, multicast.table, "forward"))
+	if (multicast.made && !tables_exist())
 		multicast_update();
 	netlink_get_link(links_netlink(), multicast.conf.tap, &tap);
 	if (firewall_has_dropped() || tap.tx_dropped != multicast.tap_dropped ||
@@ -317,6 +386,9 @@ multicast_erase(void)
 
 	event_del(multicast.timer);
 	nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
+	nft_remove_table(&batch);
+	nft_commit(&batch, &ignored);
+	nft_begin(&batch, NFPROTO_INET, multicast.table);
 	nft_remove_table(&batch);
 	nft_commit(&batch, &ignored);
 	multicast.table[0] = '\0';

@@ -14,7 +14,7 @@ void multicast_configure(const struct imsg_conf *conf);
  * Call this when links or tables have changed, before the links are repaired.
  */
 void multicast_update(void);
-/* Removes the table, and does nothing more until multicast_configure(). */
+/* Removes the tables, and does nothing more until multicast_configure(). */
 void multicast_erase(void);
 
 #endif

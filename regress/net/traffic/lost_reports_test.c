@@ -2,6 +2,10 @@
  * The occasions on which a report may have been lost, as multicast/snoop.h
  * numbers them. The unit test has 8 to 10.
  */
+#include <net/ethernet.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <netpacket/packet.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -100,6 +104,25 @@ TEST(moved_port_keeps_its_stream)
 	await_stream(GROUP, to);
 	settle();
 	await_stream(GROUP, to);
+}
+
+/* Its new port has been up since long before, while memory was copied. */
+TEST(rarp_of_a_migrated_guest_starts_a_probe)
+{
+	struct sockaddr_ll to = {AF_PACKET, htons(ETH_P_RARP), .sll_halen = 6,
+	    .sll_addr = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
+	int s;
+
+	begin();
+	net_enter(listener->ns);
+	s = socket(AF_PACKET, SOCK_DGRAM, 0);
+	to.sll_ifindex = (int)if_nametoindex("eth0");
+	net_leave(net);
+	ATF_REQUIRE_EQ(46,
+	    sendto(s, (uint8_t[46]){0}, 46, 0, (struct sockaddr *)&to,
+		sizeof(to)));
+	SOON(learns());
+	ATF_CHECK_EQ(1, host_counter(near, "multicast.flooded"));
 }
 
 /* The other hosts would otherwise send all groups to a busy node. */
@@ -203,6 +226,26 @@ TEST(host_gets_all_while_its_firewall_drops_igmp)
 TEST(host_gets_all_while_its_firewall_drops_mld)
 {
 	check_flooded_behind("forward", "ip6 nexthdr 0 drop", GROUP6);
+}
+
+/* Only a host with an address can have listeners behind its input chain. */
+TEST(exposed_host_gets_all_while_its_input_chain_drops_queries)
+{
+	char out[4096];
+
+	start("10.32.0.0/16");
+	firewall("input", "ip protocol igmp drop");
+	host_stop(far);
+	host_start(far);
+	NET_WAIT(net_full_mesh(net));
+	settle();
+	ATF_REQUIRE_EQ(0, host_ctl(far, out, sizeof(out), "ip expose"));
+	host_stop(far);
+	host_start(far);
+	NET_WAIT(host_log_has(far, "a firewall has dropped IGMP or MLD"));
+	ATF_CHECK(learns());
+	net_run(far->ns, "nft delete table inet firewall");
+	NET_WAIT(!learns());
 }
 
 /* One pod has the first query's source, and the other no route to it. */
