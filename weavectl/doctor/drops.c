@@ -12,19 +12,27 @@
 #define COUNTERS_MAX 16384
 #define PROC_NET "/proc/thread-self/net/"
 
+static struct drop_counter *
+find(const struct drops *drops, int index, const char *name)
+{
+	for (size_t i = 0; i < drops->n; i++)
+		if (drops->list[i].index == index &&
+		    strcmp(drops->list[i].name, name) == 0)
+			return &drops->list[i];
+	return NULL;
+}
+
 /*
  * Counters can share a name, such as those of a link's queues, and are then
- * summed. A counter that is new in the second pass has no known rise.
+ * summed. A counter that is new in the second pass has no known rise. The sum
+ * is unsigned, because a pod can set its rules' counters to any value.
  */
 static void
 take(struct drops *drops, int index, const char *name, uint64_t value)
 {
-	struct drop_counter *counter = drops->list;
+	struct drop_counter *counter = find(drops, index, name);
 
-	while (counter < drops->list + drops->n &&
-	    (counter->index != index || strcmp(counter->name, name) != 0))
-		counter++;
-	if (counter == drops->list + drops->n) {
+	if (counter == NULL) {
 		if (drops->second ||
 		    (counter = ARRAY_APPEND(
 			 drops->list, drops->n, COUNTERS_MAX)) == NULL)
@@ -32,7 +40,8 @@ take(struct drops *drops, int index, const char *name, uint64_t value)
 		*counter = (struct drop_counter){index};
 		strlcpy(counter->name, name, sizeof(counter->name));
 	}
-	counter->rise += drops->second ? (int64_t)value : -(int64_t)value;
+	counter->rise = (int64_t)((uint64_t)counter->rise +
+	    (drops->second ? value : -value));
 }
 
 static void
