@@ -97,7 +97,11 @@ $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 	  $(OUT)/obj/regress/lib/fakes/fake_mesh.o
 
 # These fuzzers replace the functions by which their parser gets its input.
+WRAP_diagnosis = confine_end confine_run fopen netlink_dump \
+	  netlink_dump_unbuffered netlink_get_link_of netlink_query recv
 WRAP_exempt = watch_loop_new netcfgpipe_send
+WRAP_health = arc4random child_base child_init child_run pipe_new pipe_send \
+	  timer_new writev
 WRAP_legacy = open getsockopt setsockopt
 WRAP_port = netlink_query netlink_request
 WRAP_removal = proc_now mesh_peer_known mesh_targets_of mesh_removal_send \

@@ -1,24 +1,25 @@
 /*
- * Objects of a malicious API server, from which network policies are compiled.
- * The input is a list of objects, each with one byte for what happens to it
- * (see enum kind), a length of two bytes, and that many bytes of JSON. Each
- * message for the netcfg process must be valid. If everything is compiled
- * again, as after a restart of that process, the same number of pods must be
- * isolated. The pods also go to the check of this node's ports.
+ * What network policies are made of, in any order (steps.h): objects of a
+ * malicious API server as JSON, and the messages of other nodes and processes.
+ * Each message for the netcfg process and each row for a client must be valid.
+ * If everything is compiled again, as after a restart of netcfg, the same number
+ * of pods must be isolated. The pods also go to the check of this node's ports.
  */
 #include <sys/socket.h>
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "common/log.h"
+#include "regress/fuzz/steps.h"
+#include "weaved/kube/policy/announced.h"
+#include "weaved/kube/policy/answers.h"
 #include "weaved/kube/policy/compile/compile.h"
 #include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/refusals.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/local_pods.h"
+#include "weaved/netcfg/scope/scope.h"
 #include "weaved/shared/policy.h"
 
-#define STEPS_MAX 200
+#define GRACE 60 /* policy-dns-grace, s */
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
@@ -34,6 +35,11 @@ enum kind {
 	PUT_TIERED,
 	REMOVE_TIERED,
 	PUT_NODE,
+	ANNOUNCEMENT, /* of a pod's address by the node "there", as on the wire */
+	DNS_ANSWER, /* struct learned */
+	REFUSAL, /* struct policy_denied */
+	SCOPE_NODES, /* struct policy_nodes, as netcfg gets it */
+	WAIT, /* one byte: seconds */
 	KINDS
 };
 
@@ -43,14 +49,9 @@ static struct {
 	struct nodes *nodes;
 	struct local_pods *local_pods;
 	bool begun;
-} it;
-
-static void
-require(bool good)
-{
-	if (!good)
-		abort();
-}
+	/* ms; never goes back, because refusals and answers outlive an input */
+	uint64_t now;
+} it = {.now = 1};
 
 static void
 on_send(void *arg, uint32_t type, const void *data, size_t len)
@@ -89,7 +90,7 @@ ask(void)
 	struct reason why;
 
 	explain(it.cluster, &question, on_row, NULL, &why);
-	explain_denial(it.cluster, &denied, 0, on_row, NULL);
+	explain_denial(it.cluster, &denied, it.now, on_row, NULL);
 }
 
 /* A pod that is missing twice gets a warning, whose detail is plain text. */
@@ -113,36 +114,124 @@ peer_snapshot(void)
 }
 
 static void
-step(enum kind kind, const char *data, size_t len)
+take_object(const struct step *step)
 {
 	static const struct watch_kind *const kinds[] = {
 	    &pods_watch, &namespaces_watch, &policies_watch};
-	json_t *object;
+	const enum kind kind = step->kind;
+	json_t *object = json_loadb(step->data, step->len, 0, NULL);
 
-	if (kind == COMPILE)
+	if (object == NULL)
+		return;
+	if (kind == PUT_NODE) {
+		nodes_watch.put(it.nodes, object);
+		require(tiers_set_nodes(it.cluster, it.nodes));
+	} else if (kind == PUT_TIERED)
+		tiers_watch.put(it.cluster, object);
+	else if (kind == REMOVE_TIERED)
+		tiers_watch.remove(it.cluster, object);
+	else if (kind < REMOVE_POD)
+		kinds[kind]->put(it.cluster, object);
+	else
+		kinds[kind - REMOVE_POD]->remove(it.cluster, object);
+	if (kind == PUT_POD)
+		local_pods_watch.put(it.local_pods, object);
+	else if (kind == REMOVE_POD)
+		local_pods_watch.remove(it.local_pods, object);
+	json_decref(object);
+}
+
+/* A node can give an address only to a pod that runs on it. */
+static void
+take_announcement(const struct step *step)
+{
+	struct pod_address said;
+	const struct pod *pod;
+
+	if (!pod_address_decode(&said, step->data, step->len))
+		return;
+	strlcpy(said.node, "there", sizeof(said.node));
+	require(announced_take(it.cluster, &said));
+	pod = cluster_pod(it.cluster, said.namespace, said.name);
+	require(pod == NULL || pod->announced == 0 ||
+	    strcmp(intern_string(pod->node), said.node) == 0);
+}
+
+static void
+take_dns_answer(const struct step *step)
+{
+	struct learned learned;
+
+	step_fill(step, &learned, sizeof(learned));
+	if (!domain_learned_valid(&learned))
+		return;
+	answers_add(&learned, GRACE, it.now);
+	if (learned.naddrs > 0)
+		require(answers_find(learned.client,
+			    learned.addrs[learned.naddrs - 1]) != NULL);
+}
+
+static void
+take_refusal(const struct step *step)
+{
+	struct policy_denied denied;
+
+	step_fill(step, &denied, sizeof(denied));
+	refusals_take(it.cluster, &denied, it.now);
+}
+
+/* netcfg is not configured, and so leaves the kernel alone. */
+static void
+take_scope_nodes(const struct step *step)
+{
+	struct policy_nodes part;
+
+	step_fill(step, &part, sizeof(part));
+	if (policy_valid(POLICY_NODES, &part, sizeof(part)))
+		scope_take_nodes(&part);
+}
+
+static void
+pass_time(const struct step *step)
+{
+	uint8_t seconds;
+
+	step_fill(step, &seconds, sizeof(seconds));
+	it.now += UINT64_C(1000) * seconds;
+	refusals_tick(it.cluster, it.now);
+	refusals_list(it.now, on_row, NULL);
+}
+
+static void
+take(const struct step *step)
+{
+	switch (step->kind) {
+	case COMPILE:
 		compile();
-	else if (kind == LIST_PODS) {
+		break;
+	case LIST_PODS:
 		pods_watch.begin(it.cluster);
 		pods_watch.end(it.cluster);
 		local_pods_watch.begin(it.local_pods);
 		local_pods_watch.end(it.local_pods);
-	} else if ((object = json_loadb(data, len, 0, NULL)) != NULL) {
-		if (kind == PUT_NODE) {
-			nodes_watch.put(it.nodes, object);
-			require(tiers_set_nodes(it.cluster, it.nodes));
-		} else if (kind == PUT_TIERED)
-			tiers_watch.put(it.cluster, object);
-		else if (kind == REMOVE_TIERED)
-			tiers_watch.remove(it.cluster, object);
-		else if (kind < REMOVE_POD)
-			kinds[kind]->put(it.cluster, object);
-		else
-			kinds[kind - REMOVE_POD]->remove(it.cluster, object);
-		if (kind == PUT_POD)
-			local_pods_watch.put(it.local_pods, object);
-		else if (kind == REMOVE_POD)
-			local_pods_watch.remove(it.local_pods, object);
-		json_decref(object);
+		break;
+	case ANNOUNCEMENT:
+		take_announcement(step);
+		break;
+	case DNS_ANSWER:
+		take_dns_answer(step);
+		break;
+	case REFUSAL:
+		take_refusal(step);
+		break;
+	case SCOPE_NODES:
+		take_scope_nodes(step);
+		break;
+	case WAIT:
+		pass_time(step);
+		break;
+	default:
+		take_object(step);
 	}
 }
 
@@ -163,15 +252,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	it.compiler = compiler_new(it.cluster, on_send, NULL);
 	require(it.compiler != NULL);
 	it.begun = false;
-	for (unsigned i = 0; i < STEPS_MAX && size >= 3; i++) {
-		size_t len = (size_t)data[1] << 8 | data[2];
-
-		if (len > size - 3)
-			len = size - 3;
-		step(data[0] % KINDS, (const char *)data + 3, len);
-		data += 3 + len;
-		size -= 3 + len;
-	}
+	steps_run(data, size, KINDS, take);
 	compile();
 	ask();
 	peer_snapshot();
