@@ -311,10 +311,8 @@ doctor_diagnose(
 		    (struct place){"in the server", failure->server_ns};
 	for (at = it.places; at < it.places + it.n; at++)
 		usable &= (at->netlink = netlink_open(at->ns)) != NULL;
-	/* Without the bridge, we are not in the daemon's network namespace. */
 	if (usable &&
-	    netlink_get_link(
-		it.host->netlink, failure->status->bridge, &bridge) == 0) {
+	    doctor_find_bridge(it.host->netlink, failure->status, &bridge)) {
 		it.bridge = bridge.index;
 		for (at = it.places; at < it.places + it.n; at++)
 			witness_start(&at->witness, at->ns,

@@ -177,6 +177,12 @@ void doctor_evaluate_pings(const struct doctor_pings *pings, const char *whom,
 bool doctor_is_resolved(struct netlink *netlink, struct ipaddr addr);
 /* Makes a socket of the family of "to". Binds it to "from", if that is set. */
 int doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol);
+/*
+ * Finds the daemon's bridge. Returns false if "netlink" is NULL, or lacks the
+ * bridge and so is not in the daemon's network namespace.
+ */
+bool doctor_find_bridge(struct netlink *netlink,
+    const struct ctl_status *status, struct netlink_link *bridge);
 /* Returns the namespace with this id, or -1. "hint" may be its name. */
 int doctor_open_ns(struct netlink *netlink, int nsid, const char *hint);
 /* Writes the header of an ICMP request whose payload is all zeros. */

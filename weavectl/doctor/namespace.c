@@ -1,12 +1,20 @@
 /*
- * Finds a pod's network namespace from its nsid, which is all that netlink
- * reports.
+ * Recognises the daemon's network namespace by its bridge, and finds that of a
+ * pod from its nsid, which is all that netlink reports.
  */
 #include <glob.h>
 #include <unistd.h>
 
 #include "common/net/pod.h"
 #include "weavectl/doctor/doctor.h"
+
+bool
+doctor_find_bridge(struct netlink *netlink, const struct ctl_status *status,
+    struct netlink_link *bridge)
+{
+	return netlink != NULL &&
+	    netlink_get_link(netlink, status->bridge, bridge) == 0;
+}
 
 static int
 open_if(struct netlink *netlink, const char *name, int wanted)

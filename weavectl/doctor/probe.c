@@ -190,9 +190,7 @@ doctor_find_route(struct doctor *doctor)
 	if (doctor_established(doctor) || !ipaddr_is_set(doctor->at.addr) ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return;
-	/* Without the bridge, we are not in the daemon's network namespace. */
-	if (netlink_get_link(netlink, doctor->report->status.bridge, &link) ==
-	    0) {
+	if (doctor_find_bridge(netlink, &doctor->report->status, &link)) {
 		if (netlink_lookup(netlink, doctor->at.addr, &route) == -1)
 			doctor->probe.no_route = errno == ENETUNREACH;
 		else if (route.index == link.index)
@@ -213,8 +211,7 @@ doctor_no_default_route(const struct report *report)
 	struct netlink *netlink = netlink_open(-1);
 	struct netlink_link link;
 	bool found = false;
-	bool known = netlink != NULL &&
-	    netlink_get_link(netlink, report->status.bridge, &link) == 0 &&
+	bool known = doctor_find_bridge(netlink, &report->status, &link) &&
 	    netlink_list_routes(netlink, find_default, &found) == 0;
 
 	netlink_close(netlink);
@@ -225,7 +222,6 @@ bool
 doctor_range_is_free(const struct report *report, char *error, size_t size)
 {
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
-	const char *bridge = report->status.bridge;
 	struct netlink *netlink;
 	struct netlink_link link;
 	bool is_free;
@@ -233,11 +229,10 @@ doctor_range_is_free(const struct report *report, char *error, size_t size)
 	if (report->rows[CTL_IPAM].count == 0 ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return true;
-	/* Without the bridge, we are not in the daemon's network namespace. */
-	is_free = netlink_get_link(netlink, bridge, &link) == -1 ||
+	is_free = !doctor_find_bridge(netlink, &report->status, &link) ||
 	    netcheck_configured(netlink,
 		(struct subnet){ipam->range_addr, ipam->range_len},
-		report_ip6map(report), bridge, error, size);
+		report_ip6map(report), report->status.bridge, error, size);
 	netlink_close(netlink);
 	return is_free;
 }

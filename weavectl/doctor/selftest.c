@@ -394,9 +394,9 @@ selftest_for_doctor(struct call *call, const struct report *report,
 	struct selftest test = {*report, .visitor = visitor, .arg = arg};
 	struct netlink *netlink = netlink_open(-1);
 	struct netlink_link bridge;
-	/* With another bridge, we are not in the daemon's network namespace. */
-	bool obstacle = netlink == NULL ||
-	    netlink_get_link(netlink, report->status.bridge, &bridge) == -1 ||
+	/* The test adds ports, so the bridge must not be another daemon's. */
+	bool obstacle =
+	    !doctor_find_bridge(netlink, &report->status, &bridge) ||
 	    peername_get(bridge.mac) != report->status.name;
 
 	netlink_close(netlink);

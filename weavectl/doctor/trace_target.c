@@ -233,15 +233,11 @@ is_meant_as_peer(struct trace *trace)
 	return trace->probe.has_header;
 }
 
-/*
- * Resolves the target. Fails without the bridge, because this is then not the
- * daemon's network namespace.
- */
+/* Resolves the target. Fails outside the daemon's network namespace. */
 bool
 trace_open(struct trace *trace, const char *text, bool peers)
 {
-	return trace->netlink != NULL &&
-	    netlink_get_link(trace->netlink, trace->report->status.bridge,
-		&trace->bridge) == 0 &&
+	return doctor_find_bridge(
+		   trace->netlink, &trace->report->status, &trace->bridge) &&
 	    locate(trace, text, peers);
 }
