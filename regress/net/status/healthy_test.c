@@ -1,18 +1,16 @@
 /*
  * Draws unusual but healthy hosts at random. If real pods pass all their
  * traffic, the status must have no lasting warning.
- * SOAK_SEED is the first draw; "make soak" makes 200 draws.
+ * "make soak" makes 200 draws.
  */
-#include <sys/mman.h>
 #include <sys/param.h>
-#include <sys/wait.h>
 
 #include <arpa/inet.h>
 #include <stdlib.h>
 
 #include "regress/net/status/diagnose_fixture.h"
+#include "regress/net/status/draws_fixture.h"
 
-#define PICK(...) pick((const char *const[]){__VA_ARGS__, NULL})
 #define PARALLEL 20 /* draws mostly wait */
 #define DRAWS 8
 #define NOTICE_MS 30000 /* time for the health check's three failed rounds */
@@ -29,16 +27,6 @@ static struct {
 
 static struct pod *pods[2][2];
 static FILE *story; /* describes the draw */
-
-static const char *
-pick(const char *const *words)
-{
-	long n = 1;
-
-	while (words[n] != NULL)
-		n++;
-	return words[random() % n];
-}
 
 static bool
 chance(long one_in)
@@ -316,8 +304,9 @@ keeps_warning(uint64_t since)
 }
 
 static void
-draw(unsigned seed, struct outcome *outcome)
+draw(unsigned seed, void *arg)
 {
+	struct outcome *outcome = arg;
 	char text[2048] = "";
 
 	ATF_REQUIRE((story = fmemopen(text, sizeof(text), "w")) != NULL);
@@ -342,25 +331,10 @@ draw(unsigned seed, struct outcome *outcome)
 
 TEST(healthy_hosts_raise_no_alarm)
 {
-	const char *seed = getenv("SOAK_SEED"), *count = getenv("SOAK_DRAWS");
-	const unsigned first = seed == NULL ? 1 : (unsigned)atol(seed);
-	const unsigned usual = getenv("SOAK_SECONDS") != NULL ? 200 : DRAWS;
-	const unsigned n = count != NULL ? (unsigned)atol(count) : usual;
-	struct outcome *all = mmap(NULL, n * sizeof(*all),
-	    PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	const unsigned n = draws_count(DRAWS, 200);
+	const struct outcome *all = draws_run(n, PARALLEL, sizeof(*all), draw);
 	unsigned finished = 0, checked = 0, alarms = 0;
 
-	ATF_REQUIRE(all != MAP_FAILED);
-	for (unsigned i = 0; i < n + PARALLEL; i++) {
-		int status = 0;
-
-		if (i >= PARALLEL && wait(&status) != -1)
-			ATF_CHECK_EQ(0, status);
-		if (i < n && net_fork() == 0) {
-			draw(first + i, &all[i]);
-			exit(0);
-		}
-	}
 	for (unsigned i = 0; i < n; i++) {
 		finished += all[i].finished;
 		checked += all[i].checked;

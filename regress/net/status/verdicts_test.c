@@ -3,11 +3,8 @@
  * "weavectl test" or "doctor A B" must fail exactly if real traffic of pods
  * does. The status must notice most faults that hit all pods of a host, and
  * doctor must name most.
- * SOAK_SEED is the first draw; "make soak" makes 100 draws.
+ * "make soak" makes 100 draws.
  */
-#include <sys/mman.h>
-#include <sys/wait.h>
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,8 +13,8 @@
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/test.h"
+#include "regress/net/status/draws_fixture.h"
 
-#define PICK(...) pick((const char *const[]){__VA_ARGS__, NULL})
 #define PARALLEL 12 /* draws mostly wait */
 #define DRAWS 4
 #define NOTICE_MS 45000 /* time for the health check's three failed rounds */
@@ -32,16 +29,6 @@ static struct net *net;
 static struct pod *pods[2][2], gateways[2];
 static char fault[512], said[3][4096];
 static char culprit[64]; /* what doctor must print */
-
-static const char *
-pick(const char *const *words)
-{
-	long n = 1;
-
-	while (words[n] != NULL)
-		n++;
-	return words[random() % n];
-}
 
 static void
 begin(void)
@@ -362,8 +349,9 @@ is_named(int which)
 
 /* weaved repairs much, so a verdict counts only if the traffic is steady. */
 static void
-draw(unsigned seed, struct outcome *outcome)
+draw(unsigned seed, void *arg)
 {
+	struct outcome *outcome = arg;
 	uint64_t since;
 	bool before;
 	int which;
@@ -396,26 +384,11 @@ draw(unsigned seed, struct outcome *outcome)
 
 TEST(verdicts_match_real_traffic)
 {
-	const char *seed = getenv("SOAK_SEED"), *count = getenv("SOAK_DRAWS");
-	unsigned first = seed == NULL ? 1 : (unsigned)strtoul(seed, NULL, 10);
-	unsigned n = count != NULL ? (unsigned)strtoul(count, NULL, 10)
-	    : getenv("SOAK_SECONDS") != NULL ? 100
-					     : DRAWS;
-	struct outcome *all = mmap(NULL, n * sizeof(*all),
-	    PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	const unsigned n = draws_count(DRAWS, 100);
+	const struct outcome *all = draws_run(n, PARALLEL, sizeof(*all), draw);
 	unsigned broken = 0, right = 0, named = 0, wide = 0, noticed = 0;
 	unsigned healthy = 0, alarms = 0;
-	int status, failures = 0;
 
-	ATF_REQUIRE(all != MAP_FAILED);
-	for (unsigned i = 0; i < n + PARALLEL; i++) {
-		if (i >= PARALLEL && wait(&status) != -1)
-			failures += status != 0;
-		if (i < n && net_fork() == 0) {
-			draw(first + i, &all[i]);
-			exit(0);
-		}
-	}
 	for (unsigned i = 0; i < n; i++) {
 		if (!all[i].evaluated)
 			continue;
@@ -435,5 +408,4 @@ TEST(verdicts_match_real_traffic)
 	ATF_CHECK(n < 100 || 10 * noticed >= 9 * wide);
 	ATF_CHECK(n < 100 || 10 * named >= 8 * broken);
 	ATF_CHECK_EQ(n, right);
-	ATF_CHECK_EQ(0, failures);
 }
