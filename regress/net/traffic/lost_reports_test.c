@@ -22,6 +22,7 @@
 static struct net *net;
 static struct host *near, *far; /* the sender is near */
 static struct pod *sender, *listener;
+static const char *guard = "yes";
 
 static bool
 learns(void)
@@ -47,6 +48,7 @@ start(const char *range)
 		struct host *host = guarded_host(net, 2);
 
 		host_option(host, "ipalloc-range", "%s", range);
+		host_option(host, "guard", "%s", guard);
 		host_option(host, "multicast-snooping", "yes");
 		host_start(host);
 	}
@@ -273,6 +275,39 @@ TEST(queries_pass_a_firewall_for_pods_and_reverse_path_filters)
 	settle();
 	ATF_CHECK_EQ(1, host_counter(near, "multicast.groups"));
 	ATF_CHECK_EQ(2, host_counter(far, "multicast.groups"));
+}
+
+/*
+ * A switch passes reports and unknown groups only to ports with a querier. By
+ * RFC 4541 a query from 0.0.0.0 does not count, so this switch drops it.
+ */
+TEST(guest_behind_a_snooping_switch_sends_and_listens)
+{
+	struct pod guest;
+
+	guard = "no"; /* it admits only one MAC address at a port */
+	begin();
+	guest = *listener;
+	guest.ns = net_namespace(net);
+	net_run(listener->ns,
+	    "nft 'table netdev rfc4541 { chain c { type filter hook ingress "
+	    "device eth0 priority 0; ip saddr 0.0.0.0 drop; }; }' && "
+	    "ip address flush dev eth0 && "
+	    "ip link add switch up type bridge mcast_snooping 1 && "
+	    "ip link add guest up master switch type veth peer eth0 netns %s && "
+	    "ip link set eth0 down && ip link set eth0 up master switch",
+	    net_path(guest.ns));
+	net_run(guest.ns,
+	    "ip link set eth0 up && ip address add %s/16 dev eth0",
+	    guest.address);
+	group_prepare(&guest);
+	SOON(net_try(listener->ns,
+		 "bridge -d mdb show | grep -q '^router ports.* eth0'") == 0);
+	settle();
+	await_stream(GROUP, join(&guest, GROUP));
+	listener = sender;
+	sender = &guest;
+	await_stream("239.1.2.4", join(listener, "239.1.2.4"));
 }
 
 TEST(guard_admits_any_link_local_report_and_probes_for_others)
