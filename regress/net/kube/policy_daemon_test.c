@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/kube/played_kube.h"
@@ -132,15 +133,6 @@ TEST(bridge_netfilter_is_enabled_or_reported)
 	NET_WAIT(host_has_cause(pair.a, CAUSE_POLICIES_BYPASSED));
 }
 
-static bool
-status_has(struct host *host, const char *text)
-{
-	char out[8192];
-
-	ATF_REQUIRE_EQ(0, host_ctl(host, out, sizeof(out), "status"));
-	return strstr(out, text) != NULL;
-}
-
 /*
  * Status and doctor warn while the kernel refuses the table for broadcasts and
  * VLAN tags. Here it does so because another program owns that table.
@@ -154,8 +146,9 @@ TEST(refused_bridge_table_is_reported)
 
 	pair_option_all(&pair);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(status_has(pair.a, warning));
+	NET_WAIT(exits_saying(pair.a, "status", 0, warning));
 	ATF_CHECK(host_doctor_says(pair.a, warning));
 	pclose(owner);
-	NET_WAIT(!status_has(pair.a, warning));
+	NET_WAIT(weavectl(pair.a, "status") == 0 &&
+	    strstr(printed, warning) == NULL);
 }

@@ -8,18 +8,10 @@
 
 #include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/hosts/weaver.h"
 #include "regress/lib/clients/web.h"
 #include "regress/lib/test.h"
-
-static char out[8192];
-
-static bool
-shows(struct host *host, const char *command, const char *text)
-{
-	host_ctl(host, out, sizeof(out), command);
-	return strstr(out, text) != NULL;
-}
 
 /* The headers of IPv6 take 20 bytes more from the MTU. */
 TEST(mesh_works_on_ipv6_only_underlay)
@@ -29,10 +21,11 @@ TEST(mesh_works_on_ipv6_only_underlay)
 	host_option(pair.a, "metrics", "[::]:6782");
 	pair_start(&pair, PAIR_MTU);
 	pair_require(&pair);
-	NET_WAIT(shows(pair.b, "status connections", "mtu=1394"));
-	ATF_CHECK(strstr(out, "[fd77::1]:6783") != NULL);
-	ATF_CHECK_EQ(0, host_ctl(pair.b, out, sizeof(out), "doctor fd77::1"));
-	ATF_CHECK_MSG(strstr(out, "fd77::1 answers a ping") != NULL, "%s", out);
+	NET_WAIT(says(pair.b, "status connections", "mtu=1394"));
+	ATF_CHECK(strstr(printed, "[fd77::1]:6783") != NULL);
+	ATF_CHECK_EQ(0, weavectl(pair.b, "doctor fd77::1"));
+	ATF_CHECK_MSG(
+	    strstr(printed, "fd77::1 answers a ping") != NULL, "%s", printed);
 	ATF_CHECK_EQ(
 	    200, web_get(pair.b, "[fd77::1]:6782", "/metrics")->status);
 	ATF_CHECK_EQ(
@@ -40,7 +33,7 @@ TEST(mesh_works_on_ipv6_only_underlay)
 
 	net_set_mtu(pair.net, 1280);
 	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 100000) &&
-	    shows(pair.a, "status connections", "mtu=1174"));
+	    says(pair.a, "status connections", "mtu=1174"));
 	net_check(pair.net);
 }
 
@@ -77,11 +70,11 @@ TEST(subnet_trusts_only_its_family)
 	pair_start(&pair, PAIR_MTU);
 	host_start(four);
 	pair_require(&pair);
-	ATF_CHECK(shows(pair.b, "status", "10.0.0.0/8, fd77::/64"));
-	ATF_CHECK(shows(pair.b, "compliance", "10.0.0.0/8, fd77::/64"));
-	ATF_CHECK(shows(pair.b, "status connections", "unencrypted"));
+	ATF_CHECK(says(pair.b, "status", "10.0.0.0/8, fd77::/64"));
+	ATF_CHECK(says(pair.b, "compliance", "10.0.0.0/8, fd77::/64"));
+	ATF_CHECK(says(pair.b, "status connections", "unencrypted"));
 	NET_WAIT(host_connected(four, pair.a));
-	ATF_CHECK(!shows(four, "status connections", "unencrypted"));
+	ATF_CHECK(!says(four, "status connections", "unencrypted"));
 }
 
 /*
@@ -107,16 +100,14 @@ TEST(hosts_without_common_family_are_relayed)
 	NET_WAIT(host_connected(late, six) && host_connected(late, four));
 	NET_WAIT(net_pings_all(net));
 	NET_WAIT(host_log_has(six, "no common address family"));
-	NET_WAIT(!shows(six, "status connections", "10.77."));
-	ATF_CHECK_EQ_MSG(0,
-	    host_ctl(six, out, sizeof(out), "doctor 5a:00:00:00:00:02"), "%s",
-	    out);
-	ATF_CHECK(strstr(out, "no common address family") != NULL);
+	NET_WAIT(!says(six, "status connections", "10.77."));
+	ATF_CHECK_EQ_MSG(
+	    0, weavectl(six, "doctor 5a:00:00:00:00:02"), "%s", printed);
+	ATF_CHECK(strstr(printed, "no common address family") != NULL);
 
-	ATF_REQUIRE_EQ(
-	    0, host_ctl(late, out, sizeof(out), "connect 10.77.0.1"));
-	NET_WAIT(shows(late, "status connections", "10.77.0.1:6783") &&
-	    strstr(out, "[fd77::1]") == NULL && host_connected(late, both));
+	ATF_REQUIRE_EQ(0, weavectl(late, "connect 10.77.0.1"));
+	NET_WAIT(says(late, "status connections", "10.77.0.1:6783") &&
+	    strstr(printed, "[fd77::1]") == NULL && host_connected(late, both));
 	net_check(net);
 }
 

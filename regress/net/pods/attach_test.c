@@ -14,36 +14,14 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define RANGE "10.32.0.0/24"
 
-static char output[8192];
-
-static int ctl(struct host *, const char *, ...)
-    __attribute__((format(printf, 2, 3)));
 static void expect(struct host *, int, const char *, const char *, ...)
     __attribute__((format(printf, 4, 5)));
 static unsigned long long number_of(int);
-
-/*
- * Runs "weavectl COMMAND" in the host's namespace and returns its exit status.
- */
-static int
-ctl(struct host *host, const char *fmt, ...)
-{
-	char command[512];
-	va_list ap;
-	int status;
-
-	va_start(ap, fmt);
-	vsnprintf(command, sizeof(command), fmt, ap);
-	va_end(ap);
-	net_enter(host->ns);
-	status = host_ctl(host, output, sizeof(output), command);
-	net_leave(host->net);
-	return status;
-}
 
 static void
 expect(struct host *host, int status, const char *text, const char *fmt, ...)
@@ -55,10 +33,10 @@ expect(struct host *host, int status, const char *text, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(command, sizeof(command), fmt, ap);
 	va_end(ap);
-	got = ctl(host, "%s", command);
-	ATF_REQUIRE_EQ_MSG(status, got, "%s: %s", command, output);
-	ATF_REQUIRE_MSG(strstr(output, text) != NULL, "%s: %s instead of %s",
-	    command, output, text);
+	got = weavectl(host, command);
+	ATF_REQUIRE_EQ_MSG(status, got, "%s: %s", command, printed);
+	ATF_REQUIRE_MSG(strstr(printed, text) != NULL, "%s: %s instead of %s",
+	    command, printed, text);
 }
 
 static unsigned long long
@@ -97,10 +75,10 @@ TEST(attach_is_idempotent_and_detach_undoes_it)
 	}
 	NET_WAIT(host_connected(pair.a, pair.b));
 	expect(pair.a, 0, "10.32.0.", "attach %s", cni_netns(x->ns));
-	ATF_REQUIRE(sscanf(output, "%15[^/]", x->address) == 1);
+	ATF_REQUIRE(sscanf(printed, "%15[^/]", x->address) == 1);
 	expect(
 	    pair.b, 0, "10.32.0.", "attach net:default %s", cni_netns(y->ns));
-	ATF_REQUIRE(sscanf(output, "%15[^/]", y->address) == 1);
+	ATF_REQUIRE(sscanf(printed, "%15[^/]", y->address) == 1);
 	ATF_CHECK(strcmp(x->address, y->address) != 0);
 	NET_WAIT(pod_pings(x, y, 56));
 	net_run(x->ns,
@@ -115,9 +93,9 @@ TEST(attach_is_idempotent_and_detach_undoes_it)
 	NET_WAIT(pod_pings(x, y, 56));
 	expect(pair.a, 0, x->address, "detach %s", cni_netns(x->ns));
 	expect(pair.a, 0, "", "ps");
-	ATF_CHECK_STREQ("", output);
+	ATF_CHECK_STREQ("", printed);
 	expect(pair.a, 0, "", "ip list");
-	ATF_CHECK_STREQ("", output);
+	ATF_CHECK_STREQ("", printed);
 	net_run(x->ns, "! ip link show ethwe 2>/dev/null");
 	expect(pair.a, 0, "", "detach %s", cni_netns(x->ns));
 	net_check(pair.net);
@@ -136,14 +114,14 @@ TEST(reused_inode_inherits_no_address)
 
 	expect(host, 0, "10.32.0.", "attach %s", cni_netns(ns));
 	expect(host, 0, "netns:", "ip list");
-	ATF_REQUIRE(sscanf(strstr(output, "netns:"), "%79s", id) == 1);
+	ATF_REQUIRE(sscanf(strstr(printed, "netns:"), "%79s", id) == 1);
 	expect(host, 0, "10.32.0.", "detach %s", cni_netns(ns));
 	expect(host, 0, "", "ip claim %s 10.32.0.66/24", id);
 	expect(
 	    host, 0, "10.32.0.7/24", "attach 10.32.0.7/24 %s", cni_netns(ns));
 	net_run(ns, "test $(ip -o -4 addr show dev ethwe | wc -l) = 1");
 	expect(host, 0, "", "ip list");
-	ATF_CHECK(strstr(output, "10.32.0.66") == NULL);
+	ATF_CHECK(strstr(printed, "10.32.0.66") == NULL);
 }
 
 /*
@@ -169,7 +147,7 @@ TEST(twice_at_once)
 		ATF_CHECK_EQ(0, result);
 		net_run(ns, "test $(ip -o -4 addr show dev ethwe | wc -l) = 2");
 		expect(host, 0, "10.32.0.7", "ip list");
-		ATF_CHECK(strstr(output, "10.32.0.8") != NULL);
+		ATF_CHECK(strstr(printed, "10.32.0.8") != NULL);
 		expect(host, 0, "10.32.0.7", "detach %s", cni_netns(ns));
 	}
 }
@@ -199,7 +177,7 @@ TEST(detach_and_attach)
 		ATF_CHECK_EQ(0, result);
 		if (net_try(ns, "ip addr show dev ethwe | grep -q 10.32.0.8")) {
 			expect(host, 0, "", "ip list");
-			ATF_REQUIRE_STREQ("", output);
+			ATF_REQUIRE_STREQ("", printed);
 		} else
 			expect(host, 0, "10.32.0.8", "ip list");
 	}
@@ -225,13 +203,13 @@ TEST(blocked_address_is_released_again)
 		expect(pair.a, 1, "", "attach 10.32.0.77/24 %s", cni_netns(ns));
 		_exit(0);
 	}
-	NET_WAIT(ctl(pair.a, "ip list") == 0 &&
-	    strstr(output, "10.32.0.77") != NULL);
+	NET_WAIT(weavectl(pair.a, "ip list") == 0 &&
+	    strstr(printed, "10.32.0.77") != NULL);
 	ATF_REQUIRE(kill(netcfg, SIGKILL) == 0);
 	ATF_REQUIRE(waitpid(other, &result, 0) == other);
 	ATF_CHECK_EQ(0, result);
 	expect(pair.a, 0, "ready", "ip list");
-	ATF_CHECK_MSG(strstr(output, "10.32.0.77") == NULL, "%s", output);
+	ATF_CHECK_MSG(strstr(printed, "10.32.0.77") == NULL, "%s", printed);
 }
 
 /*
@@ -280,10 +258,10 @@ TEST(attach_assigns_all_addresses_or_none)
 	expect(host, 1, cause_words(CAUSE_ADDRESS_OWNED),
 	    "attach 10.32.0.9/24 10.32.0.7/24 %s", cni_netns(other));
 	expect(host, 0, "", "ip list");
-	ATF_CHECK(strstr(output, "10.32.0.9") == NULL);
+	ATF_CHECK(strstr(printed, "10.32.0.9") == NULL);
 	expect(host, 0, "10.32.0.65/26", "detach net:10.32.0.64/26 %s", path);
 	expect(host, 0, "10.32.0.7/24", "-j detach ip:10.32.0.7/24 %s", path);
-	ATF_CHECK(strstr(output, "\"ID\": \"netns:") != NULL);
+	ATF_CHECK(strstr(printed, "\"ID\": \"netns:") != NULL);
 	expect(host, 1, cause_words(CAUSE_ADDRESS_NONE),
 	    "detach 10.32.0.7/24 %s", path);
 	net_run(ns, "test $(ip -o -4 addr show dev ethwe | wc -l) = 1");
@@ -327,7 +305,7 @@ TEST(attach_assigns_all_addresses_or_none)
 	expect(host, 0, "10.32.0.", "ip allocate netns:1@00000000");
 	expect(host, 0, "10.32.0.", "attach %s", path);
 	expect(host, 0, "netns:", "ip list");
-	ATF_CHECK(strstr(output, "@00000000") == NULL);
+	ATF_CHECK(strstr(printed, "@00000000") == NULL);
 }
 
 /*
@@ -353,9 +331,9 @@ TEST(addresses_of_dead_containers_are_reclaimed)
 		net_run(ns, "ip link del ethwe");
 	}
 	expect(host, 0, "mine", "ip list");
-	gone = strstr(output, "netns:");
+	gone = strstr(printed, "netns:");
 	ATF_REQUIRE(gone != NULL);
-	ATF_CHECK_MSG(strstr(gone + 1, "netns:") == NULL, "%s", output);
+	ATF_CHECK_MSG(strstr(gone + 1, "netns:") == NULL, "%s", printed);
 }
 
 TEST(attach_needs_an_address_without_ipam)
@@ -414,15 +392,15 @@ of_weave_net(bool ipam)
 	    "ip -o address show dev ethwe | grep -q 10.32.0.8/24");
 	snprintf(id, sizeof(id), "netns:%llu@", number_of(ns));
 	expect(host, 0, "02:00:00:00:00:07 10.32.0.7/24 10.32.0.8/24", "ps");
-	ATF_CHECK_MSG(strncmp(output, id, strlen(id)) == 0, "%s", output);
-	ATF_CHECK_MSG(strstr(output, "port:") == NULL, "%s", output);
+	ATF_CHECK_MSG(strncmp(printed, id, strlen(id)) == 0, "%s", printed);
+	ATF_CHECK_MSG(strstr(printed, "port:") == NULL, "%s", printed);
 	expect(host, 0, "", "ip list");
-	ATF_CHECK_MSG(strstr(output, "port:") == NULL, "%s", output);
+	ATF_CHECK_MSG(strstr(printed, "port:") == NULL, "%s", printed);
 	expect(host, 0, "10.32.0.8/24", "detach 10.32.0.8/24 %s", path);
 	expect(host, 0, "10.32.0.7/24", "detach %s", path);
 	net_run(ns, "! ip link show ethwe 2>/dev/null");
 	expect(host, 0, "", "ps");
-	ATF_CHECK_STREQ("", output);
+	ATF_CHECK_STREQ("", printed);
 }
 
 TEST(containers_of_weave_net_are_managed)

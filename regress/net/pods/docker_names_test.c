@@ -5,18 +5,10 @@
 
 #include "regress/lib/clients/dig.h"
 #include "regress/lib/clients/docker.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define ALL "10.32.0.0/24"
-
-static bool
-reports(struct host *host, const char *command, const char *text)
-{
-	static char output[65536];
-
-	return host_ctl(host, output, sizeof(output), command) == 0 &&
-	    strstr(output, text) != NULL;
-}
 
 static struct host *
 named_host(void)
@@ -60,8 +52,8 @@ TEST(container_name_and_hostname_are_registered)
 
 	docker_send_event(host, "nonsense");
 	start(&db, host, "first", ALL, "10.32.0.1");
-	NET_WAIT(reports(host, "dns-lookup first", "10.32.0.1"));
-	ATF_REQUIRE(reports(host, "expose 10.32.0.200/24", ""));
+	NET_WAIT(exits_saying(host, "dns-lookup first", 0, "10.32.0.1"));
+	ATF_REQUIRE(exits_saying(host, "expose 10.32.0.200/24", 0, ""));
 	pretend(host, DOCKER_LOCKED, "{}");
 	pretend(host, db.number,
 	    "{\"Name\":\"/re.named\",\"Config\":{\"Env\":[\"\\u0000\"],\"Hostname\":"
@@ -70,14 +62,14 @@ TEST(container_name_and_hostname_are_registered)
 	    "[\"foreign\"]},\"other\":{\"IPAddress\":\"10.32.0.200\",\"Aliases\":"
 	    "[\"foreign\"]},\"weave\":{\"IPAddress\":\"10.32.0.1\",\"Aliases\":"
 	    "[7,\"no good\",\"service\"]}}}}");
-	NET_WAIT(reports(host, "dns-lookup service", "10.32.0.1"));
-	ATF_CHECK(
-	    reports(host, "dns-lookup re.named.weave.local", "10.32.0.1"));
-	ATF_CHECK(reports(host, "dns-lookup node", "10.32.0.1"));
-	ATF_CHECK(
-	    reports(host, "dns-lookup node.shop.weave.local", "10.32.0.1"));
-	ATF_CHECK(!reports(host, "status dns", "first"));
-	ATF_CHECK(!reports(host, "status dns", "foreign"));
+	NET_WAIT(exits_saying(host, "dns-lookup service", 0, "10.32.0.1"));
+	ATF_CHECK(exits_saying(
+	    host, "dns-lookup re.named.weave.local", 0, "10.32.0.1"));
+	ATF_CHECK(exits_saying(host, "dns-lookup node", 0, "10.32.0.1"));
+	ATF_CHECK(exits_saying(
+	    host, "dns-lookup node.shop.weave.local", 0, "10.32.0.1"));
+	ATF_CHECK(!exits_saying(host, "status dns", 0, "first"));
+	ATF_CHECK(!exits_saying(host, "status dns", 0, "foreign"));
 }
 
 /* A name lives as long as its container has the address. */
@@ -91,29 +83,29 @@ TEST(name_ends_with_its_address)
 	char text[256];
 
 	start(&db, host, "db", ALL, "10.32.0.7");
-	NET_WAIT(reports(host, "dns-lookup db", "10.32.0.7"));
-	ATF_REQUIRE(reports(host, "dns-add 10.32.0.7 -h manual", ""));
+	NET_WAIT(exits_saying(host, "dns-lookup db", 0, "10.32.0.7"));
+	ATF_REQUIRE(exits_saying(host, "dns-add 10.32.0.7 -h manual", 0, ""));
 	container_stop(&db);
-	ATF_CHECK(!reports(host, "dns-lookup db", "10.32.0.7"));
+	ATF_CHECK(!exits_saying(host, "dns-lookup db", 0, "10.32.0.7"));
 	start(&shop, host, "shop", ALL, "10.32.0.7");
-	NET_WAIT(reports(host, "dns-lookup shop", "10.32.0.7"));
+	NET_WAIT(exits_saying(host, "dns-lookup shop", 0, "10.32.0.7"));
 
 	/* A stopped container's description still has the address. */
 	snprintf(text, sizeof(text), gone, "false");
 	pretend(host, 500, text);
 	start(&last, host, "last", ALL, "");
-	NET_WAIT(reports(host, "dns-lookup last", "10.32.0."));
-	ATF_CHECK(!reports(host, "status dns", "gone"));
+	NET_WAIT(exits_saying(host, "dns-lookup last", 0, "10.32.0."));
+	ATF_CHECK(!exits_saying(host, "status dns", 0, "gone"));
 
 	/* An outdated description is read just before a container starts. */
 	snprintf(text, sizeof(text), gone, "true");
 	pretend(host, 500, text);
-	NET_WAIT(reports(host, "dns-lookup gone", "10.32.0.7"));
+	NET_WAIT(exits_saying(host, "dns-lookup gone", 0, "10.32.0.7"));
 	docker_describe(host, 500, NULL);
 	container_rename(&shop, "shop");
-	NET_WAIT(reports(host, "dns-lookup shop", "10.32.0.7"));
-	ATF_CHECK(!reports(host, "status dns", "gone"));
-	ATF_CHECK(reports(host, "dns-lookup manual", "10.32.0.7"));
+	NET_WAIT(exits_saying(host, "dns-lookup shop", 0, "10.32.0.7"));
+	ATF_CHECK(!exits_saying(host, "status dns", 0, "gone"));
+	ATF_CHECK(exits_saying(host, "dns-lookup manual", 0, "10.32.0.7"));
 }
 
 TEST(renames_during_restart_are_noticed)
@@ -122,16 +114,16 @@ TEST(renames_during_restart_are_noticed)
 	struct container web;
 
 	start(&web, host, "blue", ALL, "10.32.0.7");
-	NET_WAIT(reports(host, "dns-lookup blue", "10.32.0.7"));
+	NET_WAIT(exits_saying(host, "dns-lookup blue", 0, "10.32.0.7"));
 	docker_start(host);
 	container_rename(&web, "green");
-	NET_WAIT(reports(host, "dns-lookup green", "10.32.0.7"));
-	ATF_CHECK(!reports(host, "status dns", "blue"));
+	NET_WAIT(exits_saying(host, "dns-lookup green", 0, "10.32.0.7"));
+	ATF_CHECK(!exits_saying(host, "status dns", 0, "blue"));
 	host_stop(host);
 	container_rename(&web, "red");
 	host_start(host);
-	NET_WAIT(reports(host, "dns-lookup red", "10.32.0.7"));
-	ATF_CHECK(!reports(host, "status dns", "green"));
+	NET_WAIT(exits_saying(host, "dns-lookup red", 0, "10.32.0.7"));
+	ATF_CHECK(!exits_saying(host, "status dns", 0, "green"));
 }
 
 /* Gives the container Docker's second interface, as port N of its bridge. */
@@ -167,16 +159,16 @@ TEST(container_gets_addresses_in_own_networks)
 	start(&back, host, "api", "10.32.0.32/28", "10.32.0.33");
 	start(&proxy, host, "proxy", "10.32.0.16/28", "");
 	start(&db, host, "db", "10.32.0.32/28", "");
-	NET_WAIT(reports(host, "dns-lookup db", "10.32.0."));
+	NET_WAIT(exits_saying(host, "dns-lookup db", 0, "10.32.0."));
 	add_gateway(&proxy, 1);
 	NET_WAIT(is_sent(&proxy, "", "10.32.0.17"));
 	NET_WAIT(is_sent(&proxy, "+tcp", "10.32.0.17"));
 
 	/* A name with dots hides the outside one only in its own network. */
-	ATF_REQUIRE(
-	    reports(host, "dns-add 10.32.0.18 -h in.test.weave.local", ""));
-	ATF_REQUIRE(
-	    reports(host, "dns-add 10.32.0.34 -h out.test.weave.local", ""));
+	ATF_REQUIRE(exits_saying(
+	    host, "dns-add 10.32.0.18 -h in.test.weave.local", 0, ""));
+	ATF_REQUIRE(exits_saying(
+	    host, "dns-add 10.32.0.34 -h out.test.weave.local", 0, ""));
 	NET_WAIT(is_sent(&proxy, "out.test in.test", "10.32.0.17 10.32.0.18"));
 
 	/* Another container gets the same address on Docker's bridge. */
@@ -195,7 +187,7 @@ TEST(container_gets_addresses_in_own_networks)
 	ATF_CHECK(is_sent(&db, "", ""));
 
 	/* An address outside the range is in none of the networks. */
-	ATF_REQUIRE(reports(host, "dns add api 192.0.2.7", ""));
+	ATF_REQUIRE(exits_saying(host, "dns add api 192.0.2.7", 0, ""));
 	NET_WAIT(is_sent(&db, "", "192.0.2.7"));
 }
 
@@ -209,7 +201,7 @@ TEST(long_answer_of_docker_is_survived)
 	start(&web, host, "web", ALL, "");
 	NET_WAIT(host_log_has(host, "Docker's answer is too long"));
 	container_rename(&web, "shop");
-	NET_WAIT(reports(host, "dns-lookup shop", "10.32.0."));
+	NET_WAIT(exits_saying(host, "dns-lookup shop", 0, "10.32.0."));
 }
 
 /* All hosts give the container's own name, also after a restart of its host. */

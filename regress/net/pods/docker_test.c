@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/docker.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
@@ -62,15 +63,6 @@ stop(struct pod *pod)
 	    docker_call(pod->host, "IpamDriver.ReleaseAddress",
 		"{'PoolID':'" DOCKER_POOL "','Address':'%s'}", pod->address),
 	    " {}");
-}
-
-static bool
-reports(struct host *host, const char *command, const char *text)
-{
-	static char output[65536];
-
-	return host_ctl(host, output, sizeof(output), command) == 0 &&
-	    strstr(output, text) != NULL;
 }
 
 TEST(containers_on_two_hosts_reach_each_other)
@@ -130,7 +122,7 @@ TEST(reused_address_inherits_no_connection)
 	struct pod *x, *y;
 
 	host_start(host);
-	ATF_REQUIRE(reports(host, "expose 10.32.0.200/24", ""));
+	ATF_REQUIRE(exits_saying(host, "expose 10.32.0.200/24", 0, ""));
 	x = run(host, 1, "10.32.0.1");
 	y = run(host, 2, "10.32.0.2");
 	for (int i = 0; i < 2; i++) {
@@ -231,7 +223,7 @@ TEST(invalid_requests_are_refused)
 	struct stat st;
 
 	host_start(host);
-	ATF_REQUIRE(reports(host, "expose 10.32.0.200/24", ""));
+	ATF_REQUIRE(exits_saying(host, "expose 10.32.0.200/24", 0, ""));
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
 		DOCKER_HAS(docker_call(host, cases[i][0], "%s", cases[i][1]),
 		    cases[i][2]);
@@ -361,7 +353,8 @@ TEST(slow_request_blocks_no_other)
 		    docker_begin(a, "IpamDriver.RequestAddress",
 			"{'PoolID':'weave-10.32.0.128/25-10.32.0.128/25'}"),
 		    POLLIN};
-	NET_WAIT(reports(a, "-j status ipam", "\"PendingAllocates\": 12"));
+	NET_WAIT(
+	    exits_saying(a, "-j status ipam", 0, "\"PendingAllocates\": 12"));
 	container_stop(&other);
 	ATF_REQUIRE(container_start(&other));
 	/* The requests also outlast the processes on their way. */
@@ -370,15 +363,16 @@ TEST(slow_request_blocks_no_other)
 
 		ATF_REQUIRE(pid > 0 && kill(pid, SIGKILL) == 0);
 		ATF_REQUIRE(start(&other, a, ALL, ""));
-		NET_WAIT(
-		    reports(a, "-j status ipam", "\"PendingAllocates\": 12"));
+		NET_WAIT(exits_saying(
+		    a, "-j status ipam", 0, "\"PendingAllocates\": 12"));
 	}
 	ATF_CHECK_EQ(0, poll(calls, 12, 0));
 	host_start(b);
 	for (size_t i = 0; i < 12; i++)
 		DOCKER_HAS(
 		    docker_finish(calls[i].fd), "{\"Address\":\"10.32.0.");
-	ATF_CHECK(reports(a, "-j status ipam", "\"PendingAllocates\": 0"));
+	ATF_CHECK(
+	    exits_saying(a, "-j status ipam", 0, "\"PendingAllocates\": 0"));
 }
 
 /*
@@ -409,8 +403,8 @@ TEST(only_orphans_are_removed)
 	net_run(host->ns,
 	    "awk '/^voluntary_ctxt/ {print; exit $2 > 100}' /proc/%d/status",
 	    (int)host_process(host, "docker"));
-	ATF_CHECK(!reports(host, "report", "\"10.32.0.1/24"));
-	ATF_CHECK(reports(host, "report", "\"10.32.0.4/24"));
+	ATF_CHECK(!exits_saying(host, "report", 0, "\"10.32.0.1/24"));
+	ATF_CHECK(exits_saying(host, "report", 0, "\"10.32.0.4/24"));
 	net_run(host->ns, "test $(ip -o link | grep -c ': vethwl') = 2");
 }
 

@@ -16,6 +16,7 @@
 #include "common/ctl.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define ADDRESS "10.32.9.1"
@@ -23,7 +24,6 @@
 
 static struct pair start(void);
 static bool warns(struct host *, enum cause, const char *);
-static const char *ctl(struct host *, const char *);
 static bool pings(int, const char *);
 static bool has(struct host *, const char *);
 static bool has_table(struct host *, const char *);
@@ -32,16 +32,6 @@ static void give(struct pod *, const char *, char[16]);
 static bool sees(struct pod *, struct host *, const char *, const char *);
 
 static char conf_file[256]; /* path of host a's configuration */
-static char output[8192];
-static int status;
-
-static const char *
-ctl(struct host *host, const char *command)
-{
-	status = host_ctl(host, output, sizeof(output), command);
-	output[strcspn(output, "\n")] = '\0';
-	return output;
-}
 
 /* Starts the pair. The pod on host a uses the host as its default router. */
 static struct pair
@@ -98,10 +88,10 @@ give(struct pod *pod, const char *subnet, char address[16])
 	snprintf(command, sizeof(command), "ip allocate %.16s %.24s", subnet,
 	    subnet);
 	command[strcspn(command, "/")] = '-';
-	ctl(pod->host, command);
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
-	output[strcspn(output, "/")] = '\0';
-	strlcpy(address, output, 16);
+	weavectl_line(pod->host, "%s", command);
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
+	printed[strcspn(printed, "/")] = '\0';
+	strlcpy(address, printed, 16);
 	net_run(pod->ns, "ip address add %s/32 dev eth0", address);
 }
 
@@ -145,20 +135,20 @@ TEST(expose_allocates_and_hide_releases)
 	char first[64];
 
 	ATF_CHECK(!has(pair.a, "10.32."));
-	snprintf(first, sizeof(first), "%s", ctl(pair.a, "expose"));
-	ATF_REQUIRE_MSG(
-	    status == 0 && strstr(first, "/16") != NULL, "%s", output);
+	snprintf(first, sizeof(first), "%s", weavectl_line(pair.a, "expose"));
+	ATF_REQUIRE_MSG(weavectl_status == 0 && strstr(first, "/16") != NULL,
+	    "%s", printed);
 	ATF_CHECK(has(pair.a, first));
-	ATF_CHECK_STREQ(first, ctl(pair.a, "expose"));
-	ctl(pair.a, "ip list weave:expose");
-	ATF_CHECK_MSG(strstr(output, first) != NULL, "%s", output);
-	ctl(pair.a, "hide");
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
+	ATF_CHECK_STREQ(first, weavectl_line(pair.a, "expose"));
+	weavectl_line(pair.a, "ip list weave:expose");
+	ATF_CHECK_MSG(strstr(printed, first) != NULL, "%s", printed);
+	weavectl_line(pair.a, "hide");
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 	ATF_CHECK(!has(pair.a, "10.32."));
-	ATF_CHECK(
-	    strstr(ctl(pair.a, "ip list weave:expose"), "no address") != NULL);
-	ctl(pair.a, "hide");
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
+	ATF_CHECK(strstr(weavectl_line(pair.a, "ip list weave:expose"),
+		      "no address") != NULL);
+	weavectl_line(pair.a, "hide");
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 }
 
 /*
@@ -172,24 +162,24 @@ TEST(hidden_and_reload)
 	char first[64];
 	int result = -1;
 
-	snprintf(first, sizeof(first), "%s", ctl(pair.a, "expose"));
-	ATF_REQUIRE_MSG(has(pair.a, first), "%s", output);
+	snprintf(first, sizeof(first), "%s", weavectl_line(pair.a, "expose"));
+	ATF_REQUIRE_MSG(has(pair.a, first), "%s", printed);
 	kill(netcfg, SIGSTOP);
 	if ((client = net_fork()) == 0) {
-		ctl(pair.a, "hide");
-		_exit(status);
+		weavectl_line(pair.a, "hide");
+		_exit(weavectl_status);
 	}
 	for (int i = 0; i < 20; i++) {
-		ctl(pair.a, "reload");
-		ATF_CHECK_EQ_MSG(0, status, "%s", output);
+		weavectl_line(pair.a, "reload");
+		ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 		net_pause();
 	}
 	kill(netcfg, SIGCONT);
 	NET_WAIT(waitpid(client, &result, WNOHANG) == client);
 	ATF_CHECK_EQ(0, result);
 	/* This command is answered only after all earlier commands are done. */
-	ctl(pair.a, "expose " ADDRESS "/16");
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 	ATF_CHECK(!has(pair.a, first));
 }
 
@@ -210,19 +200,19 @@ hide_beside(const char *command)
 	host_option(host, "ipalloc-init", "consensus=1");
 	host_start(host);
 	for (int i = 0; i < 30; i++) {
-		ctl(host, "expose");
-		ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+		weavectl_line(host, "expose");
+		ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 		if ((other = net_fork()) == 0) {
-			ctl(host, "hide");
-			_exit(status);
+			weavectl_line(host, "hide");
+			_exit(weavectl_status);
 		}
-		ctl(host, command);
-		ATF_CHECK_EQ_MSG(0, status, "%s", output);
+		weavectl_line(host, "%s", command);
+		ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 		ATF_REQUIRE(waitpid(other, &result, 0) == other);
 		ATF_CHECK_EQ(0, result);
-		ctl(host, "ip list weave:expose");
+		weavectl_line(host, "ip list weave:expose");
 		ATF_REQUIRE(
-		    !has(host, "10.32.") || strstr(output, "10.32.") != NULL);
+		    !has(host, "10.32.") || strstr(printed, "10.32.") != NULL);
 	}
 }
 
@@ -249,8 +239,8 @@ TEST(refused_rules_fail_expose)
 	FILE *owner;
 
 	host_start(host);
-	ctl(host, "expose " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(host, "expose " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	netcfg = host_process(host, "netcfg");
 	kill(netcfg, SIGSTOP);
 	net_enter(host->ns);
@@ -262,11 +252,11 @@ TEST(refused_rules_fail_expose)
 	fflush(owner);
 	NET_WAIT(has_table(host, "flags owner"));
 	kill(netcfg, SIGCONT);
-	ctl(host, "expose " ADDRESS "/12");
-	ATF_CHECK_EQ_MSG(1, status, "%s", output);
+	weavectl_line(host, "expose " ADDRESS "/12");
+	ATF_CHECK_EQ_MSG(1, weavectl_status, "%s", printed);
 	ATF_CHECK(has(host, ADDRESS "/16"));
-	ctl(host, "expose 10.32.9.2/16");
-	ATF_CHECK_EQ_MSG(1, status, "%s", output);
+	weavectl_line(host, "expose 10.32.9.2/16");
+	ATF_CHECK_EQ_MSG(1, weavectl_status, "%s", printed);
 	ATF_CHECK(!has(host, "10.32.9.2"));
 	pclose(owner);
 }
@@ -283,14 +273,15 @@ TEST(refused_address_is_not_kept)
 	host_start(host);
 	for (int i = 1; i <= CTL_EXPOSE_MAX + 1; i++) {
 		snprintf(command, sizeof(command), "expose 10.32.1.%d/16", i);
-		ctl(host, command);
-		ATF_CHECK_EQ_MSG(i > CTL_EXPOSE_MAX, status, "%s", output);
+		weavectl_line(host, "%s", command);
+		ATF_CHECK_EQ_MSG(
+		    i > CTL_EXPOSE_MAX, weavectl_status, "%s", printed);
 	}
-	ctl(host, "expose 10.32.1.1/16");
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
-	status = host_ctl(host, output, sizeof(output), "ip list weave:expose");
-	ATF_CHECK(strstr(output, "10.32.1.1/") != NULL);
-	ATF_CHECK_MSG(strstr(output, "10.32.1.17/") == NULL, "%s", output);
+	weavectl_line(host, "expose 10.32.1.1/16");
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
+	weavectl(host, "ip list weave:expose");
+	ATF_CHECK(strstr(printed, "10.32.1.1/") != NULL);
+	ATF_CHECK_MSG(strstr(printed, "10.32.1.17/") == NULL, "%s", printed);
 }
 
 /*
@@ -301,19 +292,19 @@ TEST(unusable_address_is_refused)
 {
 	struct pair pair = start();
 
-	ctl(pair.a, "ip claim pod " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
-	ctl(pair.a, "expose " ADDRESS "/16");
-	ATF_CHECK(status == 1);
+	weavectl_line(pair.a, "ip claim pod " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
+	ATF_CHECK(weavectl_status == 1);
 	ATF_CHECK(!has(pair.a, ADDRESS));
-	ctl(pair.a, "expose 127.0.0.1/8");
-	ATF_CHECK(status == 1);
-	ctl(pair.a, "expose 10.32.9.1");
-	ATF_CHECK_EQ(2, status);
-	ctl(pair.a, "hide 10.32.9.9");
-	ATF_CHECK_EQ(1, status);
-	ATF_CHECK_MSG(strstr(output, cause_words(CAUSE_NOT_EXPOSED)) != NULL,
-	    "%s", output);
+	weavectl_line(pair.a, "expose 127.0.0.1/8");
+	ATF_CHECK(weavectl_status == 1);
+	weavectl_line(pair.a, "expose 10.32.9.1");
+	ATF_CHECK_EQ(2, weavectl_status);
+	weavectl_line(pair.a, "hide 10.32.9.9");
+	ATF_CHECK_EQ(1, weavectl_status);
+	ATF_CHECK_MSG(strstr(printed, cause_words(CAUSE_NOT_EXPOSED)) != NULL,
+	    "%s", printed);
 }
 
 /*
@@ -328,7 +319,8 @@ TEST(outside_traffic_is_masqueraded)
 
 	net_run(
 	    outside->ns, "ip route add 10.32.0.0/16 via %s", pair.a->address);
-	ATF_REQUIRE_STREQ(ADDRESS "/16", ctl(pair.a, "expose " ADDRESS "/16"));
+	ATF_REQUIRE_STREQ(
+	    ADDRESS "/16", weavectl_line(pair.a, "expose " ADDRESS "/16"));
 	NET_WAIT(pings(pair.x->ns, ADDRESS));
 	NET_WAIT(pings(pair.y->ns, ADDRESS));
 	NET_WAIT(pings(pair.a->ns, pair.y->address));
@@ -340,8 +332,8 @@ TEST(outside_traffic_is_masqueraded)
 	net_run(outside->ns, "ip route del 10.32.0.0/16");
 	NET_WAIT(pings(pair.x->ns, outside->address));
 
-	ctl(pair.a, "expose --without-masquerade " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "expose --without-masquerade " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	ATF_CHECK(!has_table(pair.a, "masquerade"));
 	ATF_CHECK(!pings(pair.x->ns, outside->address));
 	NET_WAIT(pings(pair.y->ns, ADDRESS));
@@ -362,15 +354,16 @@ TEST(no_masq_local)
 
 	net_run(
 	    outside->ns, "ip route add 10.32.0.0/16 via %s", pair.a->address);
-	ATF_REQUIRE_STREQ(ADDRESS "/16", ctl(pair.a, "expose " ADDRESS "/16"));
+	ATF_REQUIRE_STREQ(
+	    ADDRESS "/16", weavectl_line(pair.a, "expose " ADDRESS "/16"));
 	give(pair.x, "10.32.20.0/24", x);
 	give(pair.y, "10.32.30.0/24", y);
 	NET_WAIT(sees(pair.x, outside, x, ADDRESS));
 	NET_WAIT(sees(pair.y, outside, y, ADDRESS));
 
 	net_write_file(conf_file, "no-masq-local: yes\n");
-	ctl(pair.a, "reload");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "reload");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	NET_WAIT(sees(pair.x, outside, x, outside->address));
 	/*
 	 * Each host owns half of the range. This subnet is in b's half, so host
@@ -385,8 +378,8 @@ TEST(no_masq_local)
 	NET_WAIT(sees(pair.x, outside, other, outside->address));
 
 	net_write_file(conf_file, "no-masq-local: no\n");
-	ctl(pair.a, "reload");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "reload");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	NET_WAIT(sees(pair.x, outside, other, ADDRESS));
 }
 
@@ -428,13 +421,13 @@ TEST(blocked_forwarding_is_logged)
 {
 	struct pair pair = start();
 
-	ctl(pair.a, "expose " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	ATF_CHECK(!host_log_has(pair.a, cause_words(CAUSE_NO_FORWARDING)));
 	ATF_CHECK(!host_log_has(pair.a, cause_words(CAUSE_CHAIN_DROPS)));
 	net_run(pair.a->ns, "echo 0 >/proc/sys/net/ipv4/ip_forward");
-	ctl(pair.a, "expose " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	ATF_CHECK(host_log_has(pair.a, cause_words(CAUSE_NO_FORWARDING)));
 	net_run(pair.a->ns,
 	    "nft 'table ip first { chain forward { type filter hook forward "
@@ -484,12 +477,12 @@ TEST(blocked_input_is_reported)
 	    "nft 'table ip filter { chain INPUT { type filter hook input "
 	    "priority filter; policy drop; tcp dport 22 accept; "
 	    "iifname u0 accept; iifname lo accept; }; }'");
-	ctl(pair.a, "expose " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	NET_WAIT(warns(pair.a, CAUSE_INPUT_DROPS, "weave"));
 	ATF_CHECK(net_try(pair.x->ns, "ping -c1 -W1 " ADDRESS) != 0);
-	ATF_CHECK_EQ(1, host_ctl(pair.a, output, sizeof(output), "doctor"));
-	ATF_CHECK(strstr(output, cause_words(CAUSE_INPUT_DROPS)) != NULL);
+	ATF_CHECK_EQ(1, weavectl(pair.a, "doctor"));
+	ATF_CHECK(strstr(printed, cause_words(CAUSE_INPUT_DROPS)) != NULL);
 	/* The command in the warning solves the problem. */
 	mend_rule(pair.a);
 	NET_WAIT(!warns(pair.a, CAUSE_INPUT_DROPS, ""));
@@ -501,7 +494,7 @@ TEST(blocked_input_is_reported)
 	net_run(pair.a->ns, "nft flush chain ip filter INPUT");
 	net_run(pair.a->ns, "nft add rule ip filter INPUT iifname u0 accept");
 	NET_WAIT(warns(pair.a, CAUSE_INPUT_DROPS, ""));
-	ctl(pair.a, "hide " ADDRESS "/16");
+	weavectl_line(pair.a, "hide " ADDRESS "/16");
 	NET_WAIT(!warns(pair.a, CAUSE_INPUT_DROPS, ""));
 }
 
@@ -521,8 +514,8 @@ TEST(broadcasts_are_not_masqueraded)
 	char text[16];
 	int s, on = 1;
 
-	ctl(pair.a, "expose " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	pfd.fd = traffic_udp(pair.y, TRAFFIC_PORT);
 	s = traffic_udp(pair.x, 0);
 	ATF_REQUIRE(
@@ -575,10 +568,10 @@ TEST(configured_address_is_claimed)
 	host_option(host, "expose", "10.32.0.1/24");
 	host_start(host);
 	ATF_CHECK(has(host, "10.32.0.1"));
-	ctl(host, "ip allocate x");
-	ATF_CHECK_STREQ("10.32.0.2/24", output);
-	ctl(host, "ip list");
-	ATF_CHECK_MSG(strstr(output, "weave:expose") != NULL, "%s", output);
+	weavectl_line(host, "ip allocate x");
+	ATF_CHECK_STREQ("10.32.0.2/24", printed);
+	weavectl_line(host, "ip list");
+	ATF_CHECK_MSG(strstr(printed, "weave:expose") != NULL, "%s", printed);
 }
 
 TEST(exposed_address_is_restored)
@@ -586,8 +579,8 @@ TEST(exposed_address_is_restored)
 	struct pair pair = start();
 	pid_t old;
 
-	ctl(pair.a, "expose " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	/* If netcfg dies, the address and the rules stay. */
 	ATF_REQUIRE((old = host_process(pair.a, "netcfg")) > 0);
 	kill(old, SIGSTOP);
@@ -615,8 +608,8 @@ TEST(exposed_address_is_restored)
 	host_start(pair.a);
 	ATF_CHECK(is_exposed(pair.a));
 	NET_WAIT(pings(pair.y->ns, ADDRESS));
-	ctl(pair.a, "hide " ADDRESS);
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "hide " ADDRESS);
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 	host_stop(pair.a);
 	host_start(pair.a);
 	ATF_CHECK(!has(pair.a, ADDRESS));
@@ -631,8 +624,8 @@ TEST(flushed_rules_are_restored)
 	    "flush chain " TABLE " postrouting"};
 	size_t i;
 
-	ctl(pair.a, "expose " ADDRESS "/16");
-	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
+	ATF_REQUIRE_EQ_MSG(0, weavectl_status, "%s", printed);
 	/*
 	 * The daemon must not take its own changes for those of another
 	 * program.
@@ -712,7 +705,7 @@ TEST(no_masq_subnets)
 	host_option(pair.a, "no-masq-subnets",
 	    "10.77.0.200/32,10.32.0.0/12,fd00:7::/64");
 	host_start(pair.a);
-	ctl(pair.a, "expose " ADDRESS "/16");
+	weavectl_line(pair.a, "expose " ADDRESS "/16");
 	net_run(outside->ns,
 	    "ip route add 10.32.0.0/16 via %s && "
 	    "ip address add 10.77.0.200/24 dev u0 && "

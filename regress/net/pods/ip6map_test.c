@@ -5,6 +5,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/ipv6.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/test.h"
@@ -12,8 +13,6 @@
 #define BOTH "10.32.0.0/12,fd00:32::/64"
 #define ALONE "fd00:32::/64"
 #define PING "ping -c 1 -W 1 %s >/dev/null 2>&1"
-
-static char out[8192];
 
 static void
 prepare(struct host *host, const char *range)
@@ -35,15 +34,6 @@ one_host(const char *range)
 	host_option(host, "guard", "yes");
 	host_start(host);
 	return host;
-}
-
-static bool
-shows(struct host *host, const char *command, const char *text)
-{
-	net_enter(host->ns);
-	host_ctl(host, out, sizeof(out), command);
-	net_leave(host->net);
-	return strstr(out, text) != NULL;
 }
 
 /* Calls the plugin. "more" has further members of the configuration. */
@@ -124,11 +114,10 @@ two_hosts(const char *range, size_t count)
 	    net_try(x, "ping -c 1 -W 0.5 -I fd00:32::a20:999 %s >/dev/null",
 		second) != 0);
 	net_run(x, "ip address delete fd00:32::a20:999/108 dev eth0");
-	ATF_CHECK(shows(pair.a, "status", range));
-	ATF_CHECK(shows(pair.a, "ip list", first));
-	ATF_CHECK(shows(pair.a, "ps", first));
-	ATF_CHECK_EQ_MSG(
-	    0, host_ctl(pair.a, out, sizeof(out), "doctor"), "%s", out);
+	ATF_CHECK(says(pair.a, "status", range));
+	ATF_CHECK(says(pair.a, "ip list", first));
+	ATF_CHECK(says(pair.a, "ps", first));
+	ATF_CHECK_EQ_MSG(0, weavectl(pair.a, "doctor"), "%s", printed);
 
 	net_run(pair.a->ns, "ip -6 address flush dev weave scope global");
 	NET_WAIT(net_try(pair.a->ns, PING, second) == 0);
@@ -143,7 +132,7 @@ two_hosts(const char *range, size_t count)
 	ATF_CHECK_EQ(0,
 	    run(pair.a, "GC", NULL, x, ", \"cni.dev/valid-attachments\": []")
 		->status);
-	ATF_CHECK(!shows(pair.a, "ip list", first));
+	ATF_CHECK(!says(pair.a, "ip list", first));
 }
 
 TEST(dual_stack_pods_reach_each_other)
@@ -164,21 +153,20 @@ TEST(by_ipv6)
 	const struct cni_answer *answer;
 	char line[256];
 
-	ATF_CHECK(shows(host, "expose fd00:32::a20:9/108",
+	ATF_CHECK(says(host, "expose fd00:32::a20:9/108",
 	    "10.32.0.9/12 fd00:32::a20:9/108"));
 	snprintf(line, sizeof(line),
 	    "attach fd00:32::a20:7/108 10.32.0.8/12 %s", cni_netns(ns));
 	ATF_CHECK_MSG(
-	    shows(host, line, "10.32.0.7/12 fd00:32::a20:7/108 10.32.0.8/12"),
-	    "%s", out);
+	    says(host, line, "10.32.0.7/12 fd00:32::a20:7/108 10.32.0.8/12"),
+	    "%s", printed);
 	NET_WAIT(net_try(ns, PING, "fd00:32::a20:9") == 0);
 	snprintf(line, sizeof(line), "detach 10.32.0.7/12 %s", cni_netns(ns));
-	ATF_CHECK_MSG(shows(host, line, "fd00:32::a20:7/108"), "%s", out);
+	ATF_CHECK_MSG(says(host, line, "fd00:32::a20:7/108"), "%s", printed);
 	net_run(
 	    ns, "ip address | grep -q a20:8/ && ! ip address | grep a20:7/");
-	ATF_CHECK(shows(host, "ip claim x fd00:32::1/108", "mapped to IPv6"));
-	ATF_CHECK_EQ(
-	    0, host_ctl(host, out, sizeof(out), "hide fd00:32::a20:9"));
+	ATF_CHECK(says(host, "ip claim x fd00:32::1/108", "mapped to IPv6"));
+	ATF_CHECK_EQ(0, weavectl(host, "hide fd00:32::a20:9"));
 	net_run(host->ns, "! ip address show weave | grep fd00:32");
 
 	answer = run(host, "ADD", "x", pod,
@@ -258,9 +246,9 @@ TEST(status_names_range_that_cluster_needs)
 	kubeapi_node(api, "host2", host->address);
 	host_start(host);
 	NET_WAIT(host_doctor_says(host, "(IPALLOC_RANGE) to " BOTH));
-	ATF_CHECK(shows(host, "status", "IPALLOC_RANGE"));
+	ATF_CHECK(says(host, "status", "IPALLOC_RANGE"));
 	kubeapi_node(api, "host2", "fd77::2");
-	NET_WAIT(!shows(host, "status", "IPALLOC_RANGE"));
+	NET_WAIT(!says(host, "status", "IPALLOC_RANGE"));
 	host_stop(host);
 	host_option(host, "ipalloc-range", "10.32.0.0/12");
 	host_start(host);

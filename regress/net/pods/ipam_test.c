@@ -11,33 +11,14 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 
 #define RANGE "10.32.0.0/24"
 
 static struct net *start(size_t, const char *);
 static uint32_t allocate(struct host *, const char *);
-static const char *ctl(struct host *, const char *, ...)
-    __attribute__((format(printf, 2, 3)));
 static json_int_t owned(struct host *, const struct host *);
-
-static char output[8192];
-static int status;
-
-/* Runs "weavectl COMMAND" and returns the first line of its output. */
-static const char *
-ctl(struct host *host, const char *fmt, ...)
-{
-	char command[256];
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(command, sizeof(command), fmt, ap);
-	va_end(ap);
-	status = host_ctl(host, output, sizeof(output), command);
-	output[strcspn(output, "\n")] = '\0';
-	return output;
-}
 
 /*
  * Allocates an address 10.32.0.N/24 and returns N. On failure, returns 0 and
@@ -48,8 +29,9 @@ allocate(struct host *host, const char *id)
 {
 	unsigned last = 0;
 
-	ctl(host, "ip allocate %s", id);
-	if (status != 0 || sscanf(output, "10.32.0.%u/24", &last) != 1)
+	weavectl_line(host, "ip allocate %s", id);
+	if (weavectl_status != 0 ||
+	    sscanf(printed, "10.32.0.%u/24", &last) != 1)
 		return 0;
 	return last;
 }
@@ -97,10 +79,10 @@ TEST(hosts_share_one_range)
 	uint32_t x, y;
 
 	x = allocate(a, "x");
-	ATF_REQUIRE_MSG(x != 0, "%s", output);
+	ATF_REQUIRE_MSG(x != 0, "%s", printed);
 	ATF_CHECK_EQ(x, allocate(a, "x"));
 	y = allocate(c, "y");
-	ATF_REQUIRE_MSG(y != 0, "%s", output);
+	ATF_REQUIRE_MSG(y != 0, "%s", printed);
 	ATF_CHECK(x != y);
 	NET_WAIT(owned(a, a) + owned(a, &net->hosts[1]) + owned(a, c) == 256 &&
 	    owned(c, c) == owned(a, c) && owned(c, a) == owned(a, a));
@@ -112,23 +94,23 @@ TEST(hosts_share_one_range)
 		"%s -s %s/ctl status | "
 		"grep -q 'Range: 10.32.0.0/24'",
 		net_program("weavectl"), a->directory));
-	ctl(a, "ip list x");
-	ATF_CHECK(strstr(output, " x") != NULL);
-	ctl(a, "ip release x");
-	ATF_CHECK_EQ(0, status);
-	ctl(a, "ip release x");
-	ATF_CHECK_EQ(1, status);
+	weavectl_line(a, "ip list x");
+	ATF_CHECK(strstr(printed, " x") != NULL);
+	weavectl_line(a, "ip release x");
+	ATF_CHECK_EQ(0, weavectl_status);
+	weavectl_line(a, "ip release x");
+	ATF_CHECK_EQ(1, weavectl_status);
 	/*
 	 * Host a can claim a free address that another host owns, but not one
 	 * that is in use there.
 	 */
-	ctl(a, "ip claim z 10.32.0.%u/24", y);
-	ATF_CHECK_EQ(1, status);
+	weavectl_line(a, "ip claim z 10.32.0.%u/24", y);
+	ATF_CHECK_EQ(1, weavectl_status);
 	ATF_CHECK_MSG(
-	    strstr(output, cause_words(CAUSE_ADDRESS_USED_THERE)) != NULL, "%s",
-	    output);
-	ctl(a, "ip claim z 10.32.0.%u/24", y + 9);
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
+	    strstr(printed, cause_words(CAUSE_ADDRESS_USED_THERE)) != NULL,
+	    "%s", printed);
+	weavectl_line(a, "ip claim z 10.32.0.%u/24", y + 9);
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 	net_check(net);
 }
 
@@ -181,15 +163,15 @@ TEST(rmpeer_takes_only_dead_hosts_range)
 	struct net *net = start(2, "consensus=2");
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
 
-	ATF_REQUIRE_MSG(allocate(a, "x") != 0, "%s", output);
+	ATF_REQUIRE_MSG(allocate(a, "x") != 0, "%s", printed);
 	NET_WAIT(owned(a, a) == 128 && owned(b, b) == 128);
-	ctl(a, "rmpeer %s", b->name);
-	ATF_CHECK_EQ(1, status);
-	ATF_CHECK(strstr(output, cause_words(CAUSE_IPAM_ALIVE)) != NULL);
+	weavectl_line(a, "rmpeer %s", b->name);
+	ATF_CHECK_EQ(1, weavectl_status);
+	ATF_CHECK(strstr(printed, cause_words(CAUSE_IPAM_ALIVE)) != NULL);
 	host_kill(b, SIGKILL);
-	NET_WAIT((ctl(a, "rmpeer %s", b->name), status == 0));
+	NET_WAIT(weavectl_format(a, "rmpeer %s", b->name) == 0);
 	ATF_CHECK_MSG(
-	    strstr(output, "128 IPs taken over from") != NULL, "%s", output);
+	    strstr(printed, "128 IPs taken over from") != NULL, "%s", printed);
 	ATF_CHECK_EQ(256, owned(a, a));
 	net_check(net);
 }
@@ -198,12 +180,14 @@ TEST(reset_gives_range_to_peer)
 {
 	struct net *net = start(2, "consensus=2");
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+	int status;
 
-	ATF_REQUIRE_MSG(allocate(a, "x") != 0, "%s", output);
+	ATF_REQUIRE_MSG(allocate(a, "x") != 0, "%s", printed);
 	NET_WAIT(owned(b, b) == 128);
-	ctl(a, "reset");
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
-	ATF_CHECK_MSG(strstr(output, "128 IPs given to") != NULL, "%s", output);
+	weavectl_line(a, "reset");
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
+	ATF_CHECK_MSG(
+	    strstr(printed, "128 IPs given to") != NULL, "%s", printed);
 	NET_WAIT(owned(b, b) == 256);
 	NET_WAIT((status = host_ended(a)) != -1);
 	ATF_CHECK_EQ(0, status);
@@ -220,11 +204,12 @@ TEST(refusals_name_their_cause)
 	host_start(a);
 	host_start(b);
 	ATF_CHECK_EQ(0, allocate(b, "x"));
-	ATF_CHECK(strstr(output, cause_words(CAUSE_IPAM_OFF)) != NULL);
-	ctl(a, "-w 1 ip allocate x");
-	ATF_CHECK_EQ(1, status);
-	ATF_CHECK_MSG(strstr(output, cause_words(CAUSE_IPAM_CONSENSUS)) != NULL,
-	    "%s", output);
+	ATF_CHECK(strstr(printed, cause_words(CAUSE_IPAM_OFF)) != NULL);
+	weavectl_line(a, "-w 1 ip allocate x");
+	ATF_CHECK_EQ(1, weavectl_status);
+	ATF_CHECK_MSG(
+	    strstr(printed, cause_words(CAUSE_IPAM_CONSENSUS)) != NULL, "%s",
+	    printed);
 }
 
 /* A damaged state file is renamed for inspection, and the log says so. */
@@ -233,7 +218,7 @@ TEST(damaged_state_file_is_quarantined)
 	struct net *net = start(1, "consensus=1");
 	struct host *a = &net->hosts[0];
 
-	ATF_REQUIRE_MSG(allocate(a, "x") == 1, "%s", output);
+	ATF_REQUIRE_MSG(allocate(a, "x") == 1, "%s", printed);
 	host_stop(a);
 	net_run(a->ns,
 	    "f=$(find %s -name ipam) && printf x | "
@@ -242,15 +227,15 @@ TEST(damaged_state_file_is_quarantined)
 	host_start(a);
 	NET_WAIT(host_log_has(a, "damaged and was renamed to ipam.damaged"));
 	net_run(a->ns, "find %s -name ipam.damaged | grep -q .", a->directory);
-	ctl(a, "ip list");
-	ATF_CHECK_STREQ("", output);
+	weavectl_line(a, "ip list");
+	ATF_CHECK_STREQ("", printed);
 }
 
 static bool
 records_range(struct host *host)
 {
-	return host_ctl(host, output, sizeof(output), "status") == 0 &&
-	    strstr(output, cause_words(CAUSE_NO_RANGE)) != NULL;
+	return weavectl(host, "status") == 0 &&
+	    strstr(printed, cause_words(CAUSE_NO_RANGE)) != NULL;
 }
 
 /*
@@ -320,8 +305,8 @@ TEST(different_ranges_are_reported)
 	host_option(b, "ipalloc-range", RANGE);
 	host_start(b);
 	NET_WAIT(host_connected(a, b) && host_connected(b, a));
-	ctl(a, "doctor");
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
+	weavectl_line(a, "doctor");
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 }
 
 #define PODS 110 /* as many as Kubernetes allows on a node */
@@ -347,6 +332,6 @@ TEST(many_requests_wait_for_ring)
 	    PODS, net_program("weavectl"), host->directory);
 	NET_WAIT(web_metric(web_get(host, METRICS, "/metrics"),
 		     "weave_ipam_pending_allocates") == PODS);
-	ctl(host, "status");
-	ATF_CHECK_EQ_MSG(0, status, "%s", output);
+	weavectl_line(host, "status");
+	ATF_CHECK_EQ_MSG(0, weavectl_status, "%s", printed);
 }

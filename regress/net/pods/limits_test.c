@@ -6,24 +6,9 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/test.h"
 #include "weaved/netcfg/limits.h"
-
-static char output[8192];
-
-/* Runs weavectl in the host's namespace, and returns its exit status. */
-static int
-ctl(struct host *host, const char *command, const char *last)
-{
-	char line[256];
-	int status;
-
-	snprintf(line, sizeof(line), "%s %s", command, last);
-	net_enter(host->ns);
-	status = host_ctl(host, output, sizeof(output), line);
-	net_leave(host->net);
-	return status;
-}
 
 /* Adds ports to the bridge, two for each of these numbers. */
 static void
@@ -46,14 +31,15 @@ TEST(nearly_full_bridge_is_reported)
 	add_ports(host, 1, 420);
 	NET_WAIT(host_doctor_says(host, words));
 	ATF_CHECK(
-	    ctl(host, "status", "") == 0 && strstr(output, words) != NULL);
-	ATF_CHECK_MSG(
-	    ctl(host, "attach 10.32.0.1/24", net_path(net_namespace(net))) == 0,
-	    "%s", output);
+	    weavectl(host, "status") == 0 && strstr(printed, words) != NULL);
+	ATF_CHECK_MSG(weavectl_format(host, "attach 10.32.0.1/24 %s",
+			  net_path(net_namespace(net))) == 0,
+	    "%s", printed);
 	add_ports(host, 421, 512);
-	ATF_CHECK_EQ(
-	    1, ctl(host, "attach 10.32.0.2/24", net_path(net_namespace(net))));
-	ATF_CHECK_MSG(strstr(output, "1023 ports") != NULL, "%s", output);
+	ATF_CHECK_EQ(1,
+	    weavectl_format(
+		host, "attach 10.32.0.2/24 %s", net_path(net_namespace(net))));
+	ATF_CHECK_MSG(strstr(printed, "1023 ports") != NULL, "%s", printed);
 	net_run(host->ns, "ip link delete group 7");
 	NET_WAIT(!host_doctor_says(host, words));
 }
@@ -118,15 +104,19 @@ TEST(attach_refuses_address_in_use)
 	strlcpy(there, net_path(net_namespace(pair.net)), sizeof(there));
 	/* An address of one's own is no duplicate. */
 	for (int i = 0; i < 2; i++) {
-		ATF_REQUIRE_EQ(0, ctl(pair.b, "expose", "10.32.9.1/16"));
-		ATF_REQUIRE_EQ(0, ctl(pair.b, "attach 10.32.9.2/16", there));
+		ATF_REQUIRE_EQ(0, weavectl(pair.b, "expose 10.32.9.1/16"));
+		ATF_REQUIRE_EQ(0,
+		    weavectl_format(pair.b, "attach 10.32.9.2/16 %s", there));
 	}
-	ATF_CHECK_EQ(1, ctl(pair.a, "expose", "10.32.9.1/16"));
-	ATF_CHECK_MSG(strstr(output, pair.b->name) != NULL, "%s", output);
-	ATF_CHECK_EQ(1, ctl(pair.a, "expose", "10.32.9.2/16"));
-	ATF_CHECK_EQ(1, ctl(pair.a, "attach 10.32.9.1/16", here));
-	ATF_CHECK_EQ(1, ctl(pair.a, "attach 10.32.9.2/16", here));
-	ATF_CHECK_MSG(strstr(output, "is in use") != NULL, "%s", output);
-	ATF_REQUIRE_EQ(0, ctl(pair.b, "detach", there));
-	ATF_CHECK_EQ(0, ctl(pair.a, "attach 10.32.9.2/16", here));
+	ATF_CHECK_EQ(1, weavectl(pair.a, "expose 10.32.9.1/16"));
+	ATF_CHECK_MSG(strstr(printed, pair.b->name) != NULL, "%s", printed);
+	ATF_CHECK_EQ(1, weavectl(pair.a, "expose 10.32.9.2/16"));
+	ATF_CHECK_EQ(
+	    1, weavectl_format(pair.a, "attach 10.32.9.1/16 %s", here));
+	ATF_CHECK_EQ(
+	    1, weavectl_format(pair.a, "attach 10.32.9.2/16 %s", here));
+	ATF_CHECK_MSG(strstr(printed, "is in use") != NULL, "%s", printed);
+	ATF_REQUIRE_EQ(0, weavectl_format(pair.b, "detach %s", there));
+	ATF_CHECK_EQ(
+	    0, weavectl_format(pair.a, "attach 10.32.9.2/16 %s", here));
 }

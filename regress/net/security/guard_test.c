@@ -16,6 +16,7 @@
 
 #include "common/net/netlink.h"
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/table_owner.h"
 #include "regress/lib/test.h"
@@ -26,7 +27,6 @@
 #define TABLE "bridge weaved-guard-weave"
 #define NEW_MAC "02:00:00:00:00:42"
 
-static char output[16384];
 static struct host *host;
 static struct pod *web, *db;
 
@@ -39,25 +39,6 @@ begin(const char *key, const char *value)
 	host_start(host);
 	web = guarded_pod(host, "shop", "web", "");
 	db = guarded_pod(host, "shop", "db", "");
-}
-
-static int
-ctl(const char *command, const char *argument)
-{
-	char line[512];
-	int status;
-
-	snprintf(line, sizeof(line), "%s %s", command, argument);
-	net_enter(host->ns);
-	status = host_ctl(host, output, sizeof(output), line);
-	net_leave(host->net);
-	return status;
-}
-
-static bool
-says(const char *command, const char *text)
-{
-	return ctl(command, "") == 0 && strstr(output, text) != NULL;
 }
 
 static bool
@@ -115,24 +96,26 @@ TEST(status_and_metrics_show_refusals)
 	    net_try(web->ns,
 		"ping -qLc1 -W1 -Mdont -s3000 ff02::1%%eth0 >/dev/null 2>&1") ==
 	    0);
-	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
+	ATF_CHECK_MSG(
+	    !exits_saying(host, "guard", 0, "Refused"), "%s", printed);
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	ATF_CHECK_EQ(1, guarded_number(host, "shop/web", "Refused.address"));
 	ATF_CHECK_EQ(0, guarded_number(host, "shop/db", "Refused.address"));
-	ATF_CHECK(
-	    says("guard", "shop/web") && says("guard", "posed as " OTHER));
+	ATF_CHECK(exits_saying(host, "guard", 0, "shop/web") &&
+	    exits_saying(host, "guard", 0, "posed as " OTHER));
 	NET_WAIT(host_log_has(host, "frames of pod shop/web"));
 	NET_WAIT(
 	    web_metric(web_get(host, "127.0.0.1:6782", "/metrics"),
 		"weaved_guard_refused_frames_total{reason=\"address\"}") == 1);
 	for (size_t i = 0; i < 3; i++)
-		ATF_CHECK_MSG(
-		    says(commands[i], "Guard: on for 2 of this host's 2"), "%s",
-		    output);
+		ATF_CHECK_MSG(exits_saying(host, commands[i], 0,
+				  "Guard: on for 2 of this host's 2"),
+		    "%s", printed);
 	restart("no");
 	for (size_t i = 0; i < 3; i++)
 		ATF_CHECK_MSG(
-		    says(commands[i], "Guard: off: pods"), "%s", output);
+		    exits_saying(host, commands[i], 0, "Guard: off: pods"),
+		    "%s", printed);
 }
 
 /* A pod that takes its neighbour's MAC address gets none of its frames. */
@@ -200,7 +183,7 @@ TEST(self_assigned_address_never_counts)
 		"test $(bridge fdb | grep -c 'vethwe.*sticky master') = 2 && "
 		"test $(bridge -d link | grep -c 'learning off flood off') = "
 		"2") == 0);
-	ATF_REQUIRE_EQ(0, ctl("reset", ""));
+	ATF_REQUIRE_EQ(0, weavectl(host, "reset"));
 	net_run(host->ns, "! nft list tables | grep guard");
 }
 
@@ -227,9 +210,9 @@ TEST(status_needs_netcfg_to_confirm)
 	begin(NULL, NULL);
 	netcfg = host_process(host, "netcfg");
 	ATF_REQUIRE(kill(netcfg, SIGSTOP) == 0);
-	NET_WAIT(says("status", "Guard: on, but not"));
+	NET_WAIT(exits_saying(host, "status", 0, "Guard: on, but not"));
 	ATF_REQUIRE(kill(netcfg, SIGCONT) == 0);
-	NET_WAIT(says("status", "Guard: on for 2"));
+	NET_WAIT(exits_saying(host, "status", 0, "Guard: on for 2"));
 }
 
 /* Pods that ran before the guard, also those of Weave Net, and the way back. */
@@ -248,7 +231,7 @@ TEST(running_pods_are_adopted)
 	restart("yes");
 	ATF_CHECK(!guarded_poses(old, OTHER, db));
 	ATF_CHECK(guarded_poses(machine, OTHER, db) && is("vnet0", "foreign"));
-	ATF_CHECK(says("guard", "weaved did not attach it"));
+	ATF_CHECK(exits_saying(host, "guard", 0, "weaved did not attach it"));
 	/* A pod has no address if it has given it to its virtual machine. */
 	net_run(host->ns,
 	    "ip link add vethwepl1234567 master weave type veth peer name eth0 netns %s",
@@ -273,10 +256,10 @@ TEST(reload_switches_guard)
 	web = other_pod("vethwepl0123456", "10.32.0.50");
 	db = other_pod("vethwepl1234567", "10.32.0.51");
 	net_write_file(path, "guard: yes\n");
-	ATF_REQUIRE_EQ(0, ctl("reload", ""));
+	ATF_REQUIRE_EQ(0, weavectl(host, "reload"));
 	NET_WAIT(!guarded_poses(web, OTHER, db));
 	net_write_file(path, "guard: no\n");
-	ATF_REQUIRE_EQ(0, ctl("reload", ""));
+	ATF_REQUIRE_EQ(0, weavectl(host, "reload"));
 	NET_WAIT(guarded_poses(web, OTHER, db));
 }
 
@@ -291,17 +274,24 @@ TEST(exemption_granted_while_off_holds)
 	ATF_CHECK(
 	    guarded_poses(router, OTHER, db) && is("shop/router", "exempt"));
 	attached = new_pod("10.32.0.60");
-	ATF_REQUIRE_EQ(0, ctl("attach 10.32.0.60/24", cni_netns(attached->ns)));
+	ATF_REQUIRE_EQ(0,
+	    weavectl_format(
+		host, "attach 10.32.0.60/24 %s", cni_netns(attached->ns)));
 	ATF_CHECK(!guarded_poses(attached, OTHER, db));
-	ATF_REQUIRE_EQ(0, ctl("attach " OTHER "/24", cni_netns(attached->ns)));
+	ATF_REQUIRE_EQ(0,
+	    weavectl_format(
+		host, "attach " OTHER "/24 %s", cni_netns(attached->ns)));
 	ATF_CHECK(guarded_poses(attached, OTHER, db));
-	ATF_REQUIRE_EQ(0, ctl("detach " OTHER "/24", cni_netns(attached->ns)));
+	ATF_REQUIRE_EQ(0,
+	    weavectl_format(
+		host, "detach " OTHER "/24 %s", cni_netns(attached->ns)));
 	ATF_CHECK(!guarded_poses(attached, OTHER, db));
-	ATF_REQUIRE_EQ(
-	    0, ctl("attach --no-guard 10.32.0.60/24", cni_netns(attached->ns)));
+	ATF_REQUIRE_EQ(0,
+	    weavectl_format(host, "attach --no-guard 10.32.0.60/24 %s",
+		cni_netns(attached->ns)));
 	ATF_CHECK(guarded_poses(attached, OTHER, db));
-	ATF_CHECK(says("guard", "on for 2 of this host's 4"));
-	ATF_CHECK(ctl("attach --no-guard", "") != 0);
+	ATF_CHECK(exits_saying(host, "guard", 0, "on for 2 of this host's 4"));
+	ATF_CHECK(weavectl(host, "attach --no-guard") != 0);
 }
 
 static void
@@ -344,7 +334,8 @@ TEST(namespace_annotation_exempts_pods)
 	    "\"cniArgs\": [[\"K8S_POD_NAMESPACE\", \"routers\"], "
 	    "[\"K8S_POD_NAME\", \"old\"]], "
 	    "\"result\": {\"ips\": [{\"address\": \"10.32.0.50/24\"}]}}");
-	ATF_REQUIRE_EQ_MSG(0, ctl("claim", host->directory), "%s", output);
+	ATF_REQUIRE_EQ_MSG(0,
+	    weavectl_format(host, "claim %s", host->directory), "%s", printed);
 	NET_WAIT(guarded_poses(old, OTHER, db));
 	/* The exception holds while the API server is away. */
 	kubeapi_pause(api);
@@ -448,7 +439,8 @@ TEST(hairpin_to_own_service_passes)
 	strlcpy(service.address, "10.96.0.1", sizeof(service.address));
 	NET_WAIT(pod_pings(web, &service, 56));
 	NET_WAIT(pod_pings(db, &service, 56));
-	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
+	ATF_CHECK_MSG(
+	    !exits_saying(host, "guard", 0, "Refused"), "%s", printed);
 }
 
 /* A later plugin changes the MAC address; the runtime's CHECK confirms it. */
@@ -529,7 +521,8 @@ TEST(pod_gets_usual_link_local_address)
 			{"CNI_ARGS=K8S_POD_NAME=random"}})
 		->status);
 	NET_WAIT(net_try(pod->ns, ping) == 0);
-	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
+	ATF_CHECK_MSG(
+	    !exits_saying(host, "guard", 0, "Refused"), "%s", printed);
 	net_run(pod->ns,
 	    "ip link set eth0 down && sysctl -qw net.ipv6.conf.eth0.addr_gen_mode=3 && "
 	    "ip link set eth0 up");
@@ -540,7 +533,8 @@ TEST(pod_gets_usual_link_local_address)
 	ATF_CHECK(guarded_number(host, "random", "Refused.protocol") > 0);
 	ATF_CHECK_EQ(0, guarded_number(host, "random", "Refused.address"));
 	ATF_CHECK_EQ(0, guarded_number(host, "random", "Refused.neighbour"));
-	ATF_CHECK_MSG(!says("guard", "posed as"), "%s", output);
+	ATF_CHECK_MSG(
+	    !exits_saying(host, "guard", 0, "posed as"), "%s", printed);
 }
 
 /* A pod with the bridge's MAC address could pose as the host. */
@@ -595,9 +589,11 @@ TEST(refused_label_fails_attachment)
 	    "ip link add other type bridge && ip link property add dev other altname "
 	    "weaved.$(ip -o link show vethwepl0123456 | cut -d: -f1).address=10.32.0.50");
 	restart("yes");
-	NET_WAIT(says("status", "vethwepl0123456: File exists"));
+	NET_WAIT(
+	    exits_saying(host, "status", 0, "vethwepl0123456: File exists"));
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	net_run(host->ns, "ip link delete other");
-	NET_WAIT(!says("status", "vethwepl0123456: File exists"));
+	NET_WAIT(
+	    !exits_saying(host, "status", 0, "vethwepl0123456: File exists"));
 	ATF_CHECK(!guarded_poses(old, OTHER, db));
 }

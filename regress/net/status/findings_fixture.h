@@ -12,6 +12,7 @@
 #include "regress/lib/clients/web.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/hosts/weavectl.h"
 #include "regress/lib/kube/kubeapi.h"
 
 #define RANGE "ipalloc-range=10.32.0.0/16"
@@ -124,12 +125,6 @@ await(struct host *host, enum cause cause, char severity, unsigned seconds)
 }
 
 static void
-ctl(struct host *host, const char *command)
-{
-	NET_WAIT(host_ctl(host, out, sizeof(out), command) == 0);
-}
-
-static void
 set_options(struct host *host, const char *text)
 {
 	char key[64], value[64];
@@ -184,7 +179,7 @@ begin(const struct fault *fault)
 		    "cd %s && for n in 1 2; do %s -s $n/ctl hosts range 10.32.$n.0/24; done >ranges",
 		    net->directory, net_program("weavectl"));
 	for (struct host *host = a; scene == RANGES && host <= b; host++)
-		ctl(host, "reload");
+		weavectl_await(host, "reload");
 	if (running > 1)
 		NET_WAIT(
 		    host_connections(b, "established", NULL) == running - 1);
@@ -203,7 +198,8 @@ change(const struct fault *fault, bool on)
 		host_stop(a);
 	set_options(a, fault->options[!on]);
 	if (fault->shell[0] != NULL)
-		net_run(a->ns, "cd %s && ctl() { %s -s ctl \"$@\"; } && %s",
+		net_run(a->ns,
+		    "cd %s && weavectl_await() { %s -s ctl \"$@\"; } && %s",
 		    a->directory, net_program("weavectl"), fault->shell[!on]);
 	if (fault->node[0] != NULL)
 		kubeapi_node_has(api, "host1", fault->node[!on]);

@@ -47,7 +47,7 @@ reload_with(struct host *host, const char *password)
 {
 	snprintf(out, sizeof(out), "%s/password", host->directory);
 	net_write_file(out, password);
-	ctl(host, "reload");
+	weavectl_await(host, "reload");
 }
 
 static void
@@ -60,7 +60,7 @@ static void
 peer_stops(bool on)
 {
 	if (on) {
-		ctl(b, "ip allocate x");
+		weavectl_await(b, "ip allocate x");
 		host_stop(b);
 	} else
 		host_start(b);
@@ -175,7 +175,7 @@ static void
 peer_is_reinstalled(bool on)
 {
 	if (!on) {
-		ctl(a, "hosts forget host2");
+		weavectl_await(a, "hosts forget host2");
 		return;
 	}
 	host_stop(b);
@@ -199,7 +199,7 @@ static void
 two_rings(struct host *winner, struct host *loser, bool on)
 {
 	if (!on) {
-		ctl(loser, "reset");
+		weavectl_await(loser, "reset");
 		NET_WAIT(host_ended(loser) != -1);
 		host_option(loser, "ipalloc-init", "observer");
 		host_start(loser);
@@ -228,11 +228,11 @@ static void
 peer_fills_subnet(bool on)
 {
 	if (!on) {
-		ctl(b, "ip release y");
+		weavectl_await(b, "ip release y");
 		return;
 	}
-	ctl(b, "ip allocate x");
-	ctl(b, "ip allocate y");
+	weavectl_await(b, "ip allocate x");
+	weavectl_await(b, "ip allocate y");
 	ATF_REQUIRE(host_ctl(a, out, sizeof(out), "-w 2 ip allocate z") != 0);
 }
 
@@ -487,7 +487,7 @@ sysctls_are_hidden(bool on)
 static void
 services_are_inside(bool on)
 {
-	ctl(a, "ip allocate x");
+	weavectl_await(a, "ip allocate x");
 	a->environment = on ? "KUBERNETES_SERVICE_HOST=10.32.0.99" : NULL;
 	restart(a, NULL);
 }
@@ -569,7 +569,7 @@ peer_sends(bool on)
 {
 	if (!on)
 		return;
-	ctl(b, "expose 10.32.2.1/16");
+	weavectl_await(b, "expose 10.32.2.1/16");
 	if (net_fork() == 0)
 		for (;; net_pause())
 			net_try(b->ns, "ping -qc 1 -W 1 10.32.1.1 >/dev/null");
