@@ -6,12 +6,13 @@
 #include "weaved/privsep/child.h"
 #include "weaved/dns/addr_filter.h"
 
-#define TIMEOUT_MS 1000 /* resolvers retry after 2 s at the earliest */
+#define TIMEOUT_MS 4000 /* glibc and musl wait 5 s for an answer */
 #define UNANSWERED_MAX 512 /* more pending requests mean that netcfg hangs */
 
 struct addr_filter {
 	LIST_ENTRY(addr_filter) entry;
 	uint32_t id; /* request id, or 0 once done() has been called */
+	uint32_t asker;
 	bool strict;
 	struct event *timer;
 	addr_filter_done *done;
@@ -26,6 +27,7 @@ static struct {
 	size_t unanswered;
 } state;
 
+static void ask(const struct addr_filter *);
 static void finish(struct addr_filter *, const struct dns_found *);
 static void time_out(evutil_socket_t, short, void *);
 static void keep_reachable(
@@ -36,6 +38,14 @@ static void ended(void *, enum pipe_end);
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_DNS_NETWORKS, struct imsg_dns_networks, handle_networks),
 };
+
+static void
+ask(const struct addr_filter *addr_filter)
+{
+	pipe_send(state.pipe, IMSG_DNS_CLIENT, addr_filter->id, -1,
+	    &addr_filter->asker, sizeof(addr_filter->asker));
+	state.unanswered++;
+}
 
 static void
 finish(struct addr_filter *addr_filter, const struct dns_found *found)
@@ -91,7 +101,7 @@ handle_networks(void *arg, struct imsg *imsg)
 		}
 }
 
-/* Pending requests need no cleanup here, because their timers end them. */
+/* Pending requests wait for the next netcfg, until their timers end them. */
 static void
 ended(void *arg, enum pipe_end end)
 {
@@ -99,17 +109,23 @@ ended(void *arg, enum pipe_end end)
 		child_protocol_error(PROC_NETCFG);
 	pipe_free(state.pipe);
 	state.pipe = NULL;
+	state.unanswered = 0;
 }
 
 void
 addr_filter_connect(int fd)
 {
+	const struct addr_filter *addr_filter;
+
 	pipe_free(state.pipe);
 	state.unanswered = 0;
 	state.pipe = pipe_new(child_base(), fd, table,
 	    sizeof(table) / sizeof(table[0]), ended, NULL);
 	if (state.pipe == NULL)
 		fatal("cannot use the pipe to the netcfg process");
+	LIST_FOREACH(addr_filter, &state.all, entry)
+		if (addr_filter->id != 0)
+			ask(addr_filter);
 }
 
 struct pipe *
@@ -124,12 +140,13 @@ addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
 {
 	struct addr_filter *addr_filter;
 
-	if (state.pipe == NULL || state.unanswered == UNANSWERED_MAX ||
+	if (state.unanswered >= UNANSWERED_MAX ||
 	    (addr_filter = malloc(sizeof(*addr_filter))) == NULL)
 		return NULL;
 	if (++state.last_id == 0)
 		state.last_id = 1;
 	*addr_filter = (struct addr_filter){.id = state.last_id,
+	    .asker = asker,
 	    .strict = strict,
 	    .timer = timer_new(child_base(), time_out, addr_filter),
 	    .done = done,
@@ -137,9 +154,8 @@ addr_filter_query(uint32_t asker, bool strict, const struct dns_found *found,
 	    .found = *found};
 	LIST_INSERT_HEAD(&state.all, addr_filter, entry);
 	event_after(addr_filter->timer, TIMEOUT_MS);
-	pipe_send(state.pipe, IMSG_DNS_CLIENT, addr_filter->id, -1, &asker,
-	    sizeof(asker));
-	state.unanswered++;
+	if (state.pipe != NULL)
+		ask(addr_filter);
 	return addr_filter;
 }
 

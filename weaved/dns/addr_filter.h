@@ -24,7 +24,7 @@ struct pipe *addr_filter_pipe(void);
  * container with the address "asker". If its networks are unknown, done() gets
  * all addresses. If no address is in them, done() gets those outside
  * ipalloc-range, which belong to no network, or none if "strict" is true.
- * Returns NULL if netcfg cannot be asked now.
+ * Returns NULL if netcfg has too many requests already.
  */
 struct addr_filter *addr_filter_query(uint32_t asker, bool strict,
     const struct dns_found *found, addr_filter_done *done, void *arg);

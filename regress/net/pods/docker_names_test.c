@@ -191,6 +191,31 @@ TEST(container_gets_addresses_in_own_networks)
 	NET_WAIT(is_sent(&db, "", "192.0.2.7"));
 }
 
+/* The answer is late, but it has only the address in the client's network. */
+TEST(query_waits_while_netcfg_stalls_or_restarts)
+{
+	static const char *const signals[] = {"CONT", "KILL"};
+	struct host *host = named_host();
+	struct container front, back, db;
+
+	net_run(host->ns,
+	    "ip link add docker_gwbridge up type bridge && ip address add 172.18.0.1/16 dev docker_gwbridge");
+	start(&front, host, "api", "10.32.0.16/28", "10.32.0.17");
+	start(&back, host, "api", "10.32.0.32/28", "10.32.0.33");
+	start(&db, host, "db", "10.32.0.32/28", "");
+	add_gateway(&db, 1);
+	NET_WAIT(exits_saying(host, "dns-lookup api", 0, "10.32.0.17") &&
+	    is_sent(&db, "", "10.32.0.33"));
+	for (size_t i = 0; i < 2; i++) {
+		const pid_t netcfg = host_process(host, "netcfg");
+
+		ATF_REQUIRE(netcfg > 0 && kill(netcfg, SIGSTOP) == 0);
+		net_run(host->ns, "{ sleep 1.5 && kill -%s %d; } &", signals[i],
+		    (int)netcfg);
+		ATF_CHECK_MSG(is_sent(&db, "", "10.32.0.33"), "%s", signals[i]);
+	}
+}
+
 TEST(long_answer_of_docker_is_survived)
 {
 	struct host *host = named_host();
