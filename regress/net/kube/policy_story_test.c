@@ -306,6 +306,12 @@ replace_node(struct actor *node, bool await_copy)
 			net->directory, node->host->directory, MARK) == 0);
 	add_node();
 	await_nodes();
+	/* The other nodes read these flows only when the Node has gone. */
+	EACH_ACTOR(pod)
+		for (unsigned port = 0; port < PORTS; port++)
+			if (pod->pod != NULL &&
+			    drawn[NODE][pod->conn_end][port])
+				send_to(node, pod->address, 80 + port);
 	node->alive = false;
 	EACH_ACTOR(pod)
 		if (pod->pod != NULL && pod->host == old.host)

@@ -92,6 +92,9 @@ flows_free(struct flows *flows)
 		flow_free(flows, RB_ROOT(&flows->all));
 	for (size_t i = 0; i < FLOWS_ENDED_MAX; i++)
 		flows_drop(flows, flows->ended[i].end);
+	for (size_t i = 0; i < MIN(flows->next_deleted, FLOWS_DELETED_MAX); i++)
+		intern_unref(
+		    flows->cluster->interns, flows->deleted[i].node.node);
 	json_decref(flows->used);
 	json_decref(flows->unlisted);
 	json_decref(flows->losses);

@@ -25,6 +25,7 @@
 #define FLOWS_ADDRESSES_MAX 16 /* flows of a group with the same port */
 #define FLOWS_KEEP_SECONDS (8 * 86400) /* long enough for weekly jobs */
 #define FLOWS_ENDED_MAX 1024 /* deleted pods whose addresses are remembered */
+#define FLOWS_DELETED_MAX 128 /* the same for nodes */
 /* how long a connection waits for the API server to list a pod at its ends */
 #define FLOWS_WAIT_SECONDS 60
 
@@ -105,6 +106,12 @@ struct flows {
 		struct end *end;
 	} ended[FLOWS_ENDED_MAX];
 	size_t next_ended;
+	/* nodes that have gone, whose last connections may still be unread */
+	struct deleted_node {
+		struct bridge node;
+		int64_t at;
+	} deleted[FLOWS_DELETED_MAX];
+	size_t next_deleted;
 	struct waiting *waiting;
 	size_t nwaiting;
 	/* its keys are addresses for which no pod was listed in time */
@@ -171,6 +178,9 @@ const char *flows_awaits(
     const struct flows *flows, const struct waiting *waiting);
 /* Call this before a pod loses its address. */
 void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
+/* Call this when a node has gone. */
+void flows_node_ends(
+    struct flows *flows, const struct bridge *node, int64_t now);
 
 /*
  * flows_file.c: writes the flows that have at least this delta as a record, in

@@ -61,6 +61,7 @@ static void save(int64_t);
 static replicas_send send_copy;
 static void start_record(struct cluster *);
 static void pod_ends(const struct pod *);
+static void node_ends(const struct bridge *);
 static void apply_setting(void);
 static bool knows_pods(void);
 static void poll_netcfg(void);
@@ -138,6 +139,12 @@ pod_ends(const struct pod *pod)
 	flows_pod_ends(recorder.flows, pod, time(NULL));
 }
 
+static void
+node_ends(const struct bridge *node)
+{
+	flows_node_ends(recorder.flows, node, time(NULL));
+}
+
 _Static_assert(
     sizeof(((struct imsg_flows_copy *)0)->data) == REPLICAS_MESSAGE_MAX,
     "a message fits");
@@ -210,6 +217,7 @@ apply_setting(void)
 		start_record(cluster);
 	evbuffer_drain(recorder.saved, len);
 	cluster->on_unclaim = recorder.flows != NULL ? pod_ends : NULL;
+	cluster->loses_node = recorder.flows != NULL ? node_ends : NULL;
 	if (cluster->wants_all != on) {
 		cluster->wants_all = on;
 		recorder.reconcile();

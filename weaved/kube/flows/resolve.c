@@ -14,6 +14,7 @@
 
 /* how long an ended pod counts as the holder of its free address */
 #define ENDED_SECONDS 120
+#define ROUNDING_SECONDS 2 /* how late the time of a connection can be */
 #define WAITING_MAX 4096 /* connections that wait for their pods to be listed */
 #define UNLISTED_MAX 1024 /* addresses in flows->unlisted */
 
@@ -29,7 +30,8 @@ struct holder {
 };
 
 static size_t find_ended(const struct flows *, uint32_t, int64_t);
-static const struct bridge *find_node(const struct cluster *, struct ipaddr);
+static const struct bridge *find_node(
+    const struct flows *, struct ipaddr, int64_t);
 static struct holder find_holder(const struct flows *, struct ipaddr, int64_t);
 static const char *namespace_of(const struct holder *);
 static struct end *holder_end(
@@ -47,6 +49,17 @@ flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now)
 	flows->ended[i].at = now;
 	flows->ended[i].end =
 	    flows_end(flows, workload_describe(pod), workload_sample(pod));
+}
+
+void
+flows_node_ends(struct flows *flows, const struct bridge *node, int64_t now)
+{
+	struct deleted_node *slot =
+	    &flows->deleted[flows->next_deleted++ % FLOWS_DELETED_MAX];
+
+	intern_unref(flows->cluster->interns, slot->node.node);
+	*slot = (struct deleted_node){*node, now};
+	intern_ref(node->node);
 }
 
 /*
@@ -69,15 +82,22 @@ find_ended(const struct flows *flows, uint32_t addr, int64_t after)
 	return found;
 }
 
-/* Returns the node that has this address, perhaps on its bridge, or NULL. */
+/* Returns the node that had this address, perhaps on its bridge, or NULL. */
 static const struct bridge *
-find_node(const struct cluster *cluster, struct ipaddr addr)
+find_node(const struct flows *flows, struct ipaddr addr, int64_t at)
 {
+	const struct cluster *cluster = flows->cluster;
 	const struct bridge *node = node_addresses_find(cluster, addr);
 
 	for (size_t i = 0; node == NULL && i < cluster->nbridges; i++)
 		if (ipaddr_equal(cluster->bridges[i].bridge, addr))
 			node = &cluster->bridges[i];
+	for (size_t i = 0;
+	    node == NULL && i < MIN(flows->next_deleted, FLOWS_DELETED_MAX);
+	    i++)
+		if (at <= flows->deleted[i].at + ROUNDING_SECONDS &&
+		    ipaddr_equal(flows->deleted[i].node.bridge, addr))
+			node = &flows->deleted[i].node;
 	return node;
 }
 
@@ -95,7 +115,7 @@ find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
 	holder.ours = address != NULL && !POLICY_IS_PORT(ipv4) &&
 	    pod_ports_subject(flows->cluster, address, &holder.pod);
 	if (holder.pod == NULL &&
-	    (holder.node = find_node(flows->cluster, addr)) != NULL)
+	    (holder.node = find_node(flows, addr, at)) != NULL)
 		return holder;
 	holder.may_be_listed =
 	    holder.pod == NULL && zone_of(&flows->zones, addr) == ZONE_PODS;

@@ -200,6 +200,8 @@ struct cluster {
 	bool wants_all; /* read those pods even without a policy */
 	/* called when a pod loses its address, unless NULL */
 	void (*on_unclaim)(const struct pod *);
+	/* if not NULL, is called for each address of a node that has gone */
+	void (*loses_node)(const struct bridge *);
 	size_t nnamespaces;
 	size_t npolicies;
 	/*

@@ -92,6 +92,8 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 {
 	struct node_table new = {
 	    cluster, .taken = {{cluster->interns}, {cluster->interns}}};
+	struct bridge *old = cluster->bridges;
+	const size_t nold = cluster->nbridges;
 
 	if (nodes != NULL && nodes_count(nodes) > 0) {
 		new.list = calloc(2 * nodes_count(nodes), sizeof(*new.list));
@@ -107,9 +109,12 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 		cluster->node_addresses_version++;
 		cluster_mark_ours_dirty(cluster);
 	}
-	free_list(cluster, cluster->bridges, cluster->nbridges);
 	cluster->bridges = new.list;
 	cluster->nbridges = new.n;
+	for (size_t i = 0; cluster->loses_node != NULL && i < nold; i++)
+		if (node_addresses_find(cluster, old[i].addr) == NULL)
+			cluster->loses_node(&old[i]);
+	free_list(cluster, old, nold);
 	for (int i = 0; i < 2; i++)
 		new.failed |= !set_for_pods(
 		    cluster, &new.taken[i], i == 1, nodes != NULL);

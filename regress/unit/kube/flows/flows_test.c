@@ -67,12 +67,19 @@ pod_ends(const struct pod *pod)
 }
 
 static void
+node_ends(const struct bridge *node)
+{
+	flows_node_ends(flows, node, NOW);
+}
+
+static void
 begin(void)
 {
 	log_set_level(LOGLEVEL_ERROR);
 	ATF_REQUIRE((cluster = cluster_new("here")) != NULL);
 	ATF_REQUIRE((flows = flows_new(cluster, RANGE, NOW - 100)) != NULL);
 	cluster->on_unclaim = pod_ends;
+	cluster->loses_node = node_ends;
 	put_pod("x", "web-1", "web", 1);
 	put_pod("x", "db-1", "db", 2);
 }
@@ -81,6 +88,7 @@ static void
 end(void)
 {
 	cluster->on_unclaim = NULL;
+	cluster->loses_node = NULL;
 	flows_free(flows);
 	cluster_free(cluster);
 	free(text);
@@ -274,6 +282,32 @@ TEST(flows_of_own_node_are_left_out)
 	ATF_CHECK_STREQ("harmless", verdict(closed));
 	remember(ADDR(1), OUTSIDE(2), 6443, true, NOW);
 	ATF_CHECK_EQ(1, count(closed, "IsolatedBy"));
+	nodes_free(nodes);
+	end();
+}
+
+/* The kernel's log is read every few seconds, and a Node can go meanwhile. */
+TEST(last_flows_of_deleted_node_wait_for_no_pod)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	begin();
+	nodes_put(nodes,
+	    &(struct node_info){
+		"there", IPADDR4(OUTSIDE(2)), .bridge = ADDR(9)});
+	ATF_REQUIRE(node_addresses_set(cluster, nodes));
+	ATF_REQUIRE(node_addresses_set(cluster, nodes));
+	ATF_CHECK_EQ(0, flows->next_deleted);
+	nodes_delete(nodes, "there");
+	ATF_REQUIRE(node_addresses_set(cluster, nodes));
+	remember(ADDR(9), ADDR(1), 80, true, NOW - 5);
+	remember(ADDR(9), ADDR(1), 81, true, NOW + 1);
+	ATF_CHECK_EQ(2, count(NULL, "'node there'"));
+	ATF_CHECK_EQ(1, count(DENY, "'Waiting':0"));
+	/* Another address, or the same one later, may be a new pod's. */
+	remember(ADDR(8), ADDR(1), 82, true, NOW - 5);
+	remember(ADDR(9), ADDR(1), 83, true, NOW + 5);
+	ATF_CHECK_EQ(1, count(DENY, "'Waiting':2"));
 	nodes_free(nodes);
 	end();
 }
