@@ -1,7 +1,7 @@
 /*
  * The file with the record of flows, then a zero byte, then steps (steps.h):
- * files for "policy try", messages of another node, time and saves. Each line of
- * an answer must be JSON. What was saved, whole or by appending, must load.
+ * files for "policy try", messages of another node, time and saves. Each line
+ * of an answer must be JSON. What was saved, whole or by appending, must load.
  */
 #include "common/log.h"
 #include "regress/fuzz/steps.h"

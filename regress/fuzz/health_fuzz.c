@@ -1,7 +1,7 @@
 /*
  * Runs the health process, whose port gets frames during and between rounds
- * (steps.h). It reports only probes that were asked for, and pods cannot make it
- * send more than one reset for each probe.
+ * (steps.h). It reports only probes that were asked for, and pods cannot make
+ * it send more than one reset for each probe.
  */
 #include <sys/uio.h>
 

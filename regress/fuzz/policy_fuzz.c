@@ -2,8 +2,9 @@
  * What network policies are made of, in any order (steps.h): objects of a
  * malicious API server as JSON, and the messages of other nodes and processes.
  * Each message for the netcfg process and each row for a client must be valid.
- * If everything is compiled again, as after a restart of netcfg, the same number
- * of pods must be isolated. The pods also go to the check of this node's ports.
+ * If everything is compiled again, as after a restart of netcfg, the same
+ * number of pods must be isolated. The pods also go to the check of this node's
+ * ports.
  */
 #include <sys/socket.h>
 
@@ -35,7 +36,7 @@ enum kind {
 	PUT_TIERED,
 	REMOVE_TIERED,
 	PUT_NODE,
-	ANNOUNCEMENT, /* of a pod's address by the node "there", as on the wire */
+	ANNOUNCEMENT, /* of a pod's address, by the node "there" */
 	DNS_ANSWER, /* struct learned */
 	REFUSAL, /* struct policy_denied */
 	SCOPE_NODES, /* struct policy_nodes, as netcfg gets it */
