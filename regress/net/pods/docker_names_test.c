@@ -191,12 +191,22 @@ TEST(container_gets_addresses_in_own_networks)
 	NET_WAIT(is_sent(&db, "", "192.0.2.7"));
 }
 
+/* Stops a process of the daemon, and sends it this signal 1.5 s later. */
+static void
+stall(struct host *host, const char *process, const char *signal)
+{
+	const pid_t pid = host_process(host, process);
+
+	ATF_REQUIRE(pid > 0 && kill(pid, SIGSTOP) == 0);
+	net_run(host->ns, "{ sleep 1.5 && kill -%s %d; } &", signal, (int)pid);
+}
+
 /* The answer is late, but it has only the address in the client's network. */
 TEST(query_waits_while_netcfg_stalls_or_restarts)
 {
-	static const char *const signals[] = {"CONT", "KILL"};
 	struct host *host = named_host();
 	struct container front, back, db;
+	pid_t netcfg;
 
 	net_run(host->ns,
 	    "ip link add docker_gwbridge up type bridge && ip address add 172.18.0.1/16 dev docker_gwbridge");
@@ -206,14 +216,15 @@ TEST(query_waits_while_netcfg_stalls_or_restarts)
 	add_gateway(&db, 1);
 	NET_WAIT(exits_saying(host, "dns-lookup api", 0, "10.32.0.17") &&
 	    is_sent(&db, "", "10.32.0.33"));
-	for (size_t i = 0; i < 2; i++) {
-		const pid_t netcfg = host_process(host, "netcfg");
-
-		ATF_REQUIRE(netcfg > 0 && kill(netcfg, SIGSTOP) == 0);
-		net_run(host->ns, "{ sleep 1.5 && kill -%s %d; } &", signals[i],
-		    (int)netcfg);
-		ATF_CHECK_MSG(is_sent(&db, "", "10.32.0.33"), "%s", signals[i]);
-	}
+	stall(host, "netcfg", "CONT");
+	ATF_CHECK(is_sent(&db, "", "10.32.0.33"));
+	stall(host, "netcfg", "KILL");
+	ATF_CHECK(is_sent(&db, "", "10.32.0.33"));
+	/* This query comes while there is no netcfg. */
+	stall(host, "parent", "CONT");
+	ATF_REQUIRE((netcfg = host_process(host, "netcfg")) > 0);
+	kill(netcfg, SIGKILL);
+	ATF_CHECK(is_sent(&db, "", "10.32.0.33"));
 }
 
 TEST(long_answer_of_docker_is_survived)

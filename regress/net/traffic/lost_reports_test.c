@@ -279,7 +279,8 @@ TEST(queries_pass_a_firewall_for_pods_and_reverse_path_filters)
 
 /*
  * A switch passes reports and unknown groups only to ports with a querier. By
- * RFC 4541 a query from 0.0.0.0 does not count, so this switch drops it.
+ * RFC 4541 a query from 0.0.0.0 does not count, so this switch drops it. It
+ * also drops MLD, whose queries would mark the port too.
  */
 TEST(guest_behind_a_snooping_switch_sends_and_listens)
 {
@@ -291,7 +292,8 @@ TEST(guest_behind_a_snooping_switch_sends_and_listens)
 	guest.ns = net_namespace(net);
 	net_run(listener->ns,
 	    "nft 'table netdev rfc4541 { chain c { type filter hook ingress "
-	    "device eth0 priority 0; ip saddr 0.0.0.0 drop; }; }' && "
+	    "device eth0 priority 0; ip saddr 0.0.0.0 drop; "
+	    "meta protocol ip6 drop; }; }' && "
 	    "ip address flush dev eth0 && "
 	    "ip link add switch up type bridge mcast_snooping 1 && "
 	    "ip link add guest up master switch type veth peer eth0 netns %s && "
