@@ -11,7 +11,8 @@
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/inet.h"
 
-#define HEADER 8 /* bytes before the records, or before an MLDv1 address */
+/* bytes before the records, or before an MLDv1 address */
+#define MESSAGE_HEADER 8
 #define ALL_HOSTS_MAC UINT64_C(0x01005e000001)
 #define ALL_NODES_MAC UINT64_C(0x333300000001)
 
@@ -86,8 +87,8 @@ struct packet_view {
 static struct ipaddr address_at(const uint8_t *, size_t);
 static void view_ipv4(const uint8_t *, struct packet_view *);
 static size_t view_ipv6(const uint8_t *, size_t, struct packet_view *);
-static bool view(const struct frame *, struct packet_view *);
-static void note(
+static bool view_packet(const struct frame *, struct packet_view *);
+static void report_group(
     const uint8_t *, size_t, enum igmp_change, igmp_record *, void *);
 static void read_records(const struct packet_view *, igmp_record *, void *);
 static enum igmp_kind read_message(
@@ -132,8 +133,11 @@ view_ipv6(const uint8_t *ip, size_t len, struct packet_view *packet)
 	return sizeof(header) + (size_t)(options.ip6h_len + 1) * 8;
 }
 
+/*
+ * Returns false unless the frame has an IP packet for a multicast MAC address.
+ */
 static bool
-view(const struct frame *frame, struct packet_view *packet)
+view_packet(const struct frame *frame, struct packet_view *packet)
 {
 	struct ether_header ether;
 	const uint8_t *ip;
@@ -162,7 +166,7 @@ view(const struct frame *frame, struct packet_view *packet)
 }
 
 static void
-note(const uint8_t *bytes, size_t width, enum igmp_change change,
+report_group(const uint8_t *bytes, size_t width, enum igmp_change change,
     igmp_record *record, void *arg)
 {
 	struct ipaddr group = address_at(bytes, width);
@@ -171,14 +175,16 @@ note(const uint8_t *bytes, size_t width, enum igmp_change change,
 		record(arg, group, change);
 }
 
-/* The header of such a report ends with the number of its records. */
+/*
+ * The header of an IGMPv3 or MLDv2 report ends with the number of its records.
+ */
 static void
 read_records(const struct packet_view *packet, igmp_record *record, void *arg)
 {
 	struct group_record head;
-	size_t at = HEADER;
+	size_t at = MESSAGE_HEADER;
 
-	for (size_t n = be16dec(packet->payload + HEADER - 2);
+	for (size_t n = be16dec(packet->payload + MESSAGE_HEADER - 2);
 	    n > 0 && at + sizeof(head) + packet->width <= packet->len; n--) {
 		enum igmp_change change = IGMP_JOINED;
 		size_t sources;
@@ -190,7 +196,8 @@ read_records(const struct packet_view *packet, igmp_record *record, void *arg)
 		    (sources == 0 &&
 			(head.type == IS_INCLUDE || head.type == TO_INCLUDE)))
 			change = IGMP_LEFT;
-		note(packet->payload + at, packet->width, change, record, arg);
+		report_group(
+		    packet->payload + at, packet->width, change, record, arg);
 		at +=
 		    (1 + sources) * packet->width + (size_t)head.aux_words * 4;
 	}
@@ -200,16 +207,17 @@ static enum igmp_kind
 read_message(const struct packet_view *packet, igmp_record *record, void *arg)
 {
 	const bool ipv4 = packet->width == 4;
-	const size_t group = ipv4 ? 4 : HEADER;
+	const size_t group_at = ipv4 ? 4 : MESSAGE_HEADER;
 	enum igmp_change change = ipv4 ? IGMP_JOINED_OLD : IGMP_JOINED;
 	uint8_t type;
 
 	if (packet->protocol == IPPROTO_PIM)
 		return IGMP_ROUTER;
 	if (packet->protocol != (ipv4 ? IPPROTO_IGMP : IPPROTO_ICMPV6) ||
-	    packet->len < HEADER)
+	    packet->len < MESSAGE_HEADER)
 		return IGMP_OTHER;
 	type = packet->payload[0];
+	/* A type of IGMP has another meaning in ICMPv6, and the reverse. */
 	if (ipv4 != (type < MLD_QUERY))
 		return IGMP_OTHER;
 	switch (type) {
@@ -226,9 +234,9 @@ read_message(const struct packet_view *packet, igmp_record *record, void *arg)
 	case MLD1_DONE:
 		if (type == IGMP2_LEAVE || type == MLD1_DONE)
 			change = IGMP_LEFT;
-		if (packet->len >= group + packet->width)
-			note(packet->payload + group, packet->width, change,
-			    record, arg);
+		if (packet->len >= group_at + packet->width)
+			report_group(packet->payload + group_at, packet->width,
+			    change, record, arg);
 		return IGMP_REPORT;
 	case IGMP3_REPORT:
 	case MLD2_REPORT:
@@ -244,8 +252,8 @@ igmp_read(const struct frame *frame, igmp_record *record, void *arg)
 {
 	struct packet_view packet;
 
-	return view(frame, &packet) ? read_message(&packet, record, arg)
-				    : IGMP_OTHER;
+	return view_packet(frame, &packet) ? read_message(&packet, record, arg)
+					   : IGMP_OTHER;
 }
 
 bool
@@ -253,7 +261,7 @@ igmp_data_group(const struct frame *frame, struct ipaddr *group)
 {
 	struct packet_view packet;
 
-	if (!view(frame, &packet) || packet.protocol == IPPROTO_IGMP ||
+	if (!view_packet(frame, &packet) || packet.protocol == IPPROTO_IGMP ||
 	    read_message(&packet, NULL, NULL) != IGMP_OTHER)
 		return false;
 	*group = packet.to;

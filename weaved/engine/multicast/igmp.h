@@ -1,6 +1,7 @@
 /*
  * Reads and writes IGMP (RFC 2236, 3376) and its IPv6 form, MLD (RFC 2710,
- * 3810). Of source filters, only "some sources" or "perhaps none" is kept.
+ * 3810). Source filters are ignored: a record means that its sender listens to
+ * the group, or that it may have left.
  */
 #ifndef ENGINE_MULTICAST_IGMP_H
 #define ENGINE_MULTICAST_IGMP_H
@@ -25,8 +26,8 @@ enum igmp_change {
 typedef void igmp_record(void *arg, struct ipaddr group, enum igmp_change);
 
 /*
- * Tells what any decoded frame is. For a report, calls record() for each group
- * that is not link-local.
+ * Classifies a frame that frame_decode() has seen. For a report, calls record()
+ * for each group that is not link-local.
  */
 enum igmp_kind igmp_read(
     const struct frame *frame, igmp_record *record, void *arg);

@@ -9,6 +9,15 @@
 
 #define KNOWS_ROUTER 1 /* a flag */
 
+/* Begins an announcement. The groups follow, in ascending order. */
+struct header {
+	uint64_t uid, serial; /* big-endian */
+	uint8_t state; /* enum ctl_snooping */
+	uint8_t flags;
+} __attribute__((packed));
+
+_Static_assert(sizeof(struct header) == LISTENERS_HEADER, "size on the wire");
+
 static int compare_groups(const void *, const void *);
 static void read_groups(struct listener *, const uint8_t *, size_t);
 
@@ -22,12 +31,12 @@ size_t
 listeners_encode(uint8_t out[LISTENERS_MESSAGE_MAX], const struct snoop *snoop,
     uint64_t uid, uint64_t serial, uint64_t now)
 {
-	size_t len = LISTENERS_HEADER;
+	const struct header header = {htobe64(uid), htobe64(serial),
+	    (uint8_t)snoop->state,
+	    now < snoop->any_router_until ? KNOWS_ROUTER : 0};
+	size_t len = sizeof(header);
 
-	be64enc(out, uid);
-	be64enc(out + 8, serial);
-	out[16] = (uint8_t)snoop->state;
-	out[17] = now < snoop->any_router_until ? KNOWS_ROUTER : 0;
+	memcpy(out, &header, sizeof(header));
 	for (size_t i = 0; snoop->state == CTL_SNOOPING_ON && i < snoop->n;
 	    i++) {
 		memcpy(
@@ -37,7 +46,9 @@ listeners_encode(uint8_t out[LISTENERS_MESSAGE_MAX], const struct snoop *snoop,
 	return len;
 }
 
-/* If the groups are malformed, or memory is short, the peer gets all. */
+/*
+ * If the groups are malformed, or memory is short, the peer gets all multicast.
+ */
 static void
 read_groups(struct listener *entry, const uint8_t *data, size_t len)
 {
@@ -63,12 +74,17 @@ listeners_receive(struct listeners *listeners, uint64_t peer, uint64_t uid,
 	size_t at =
 	    ARRAY_LOWER_BOUND_BY(listeners->list, listeners->n, peer, peer);
 	struct listener *entry;
+	struct header header;
 
-	if (len < LISTENERS_HEADER || uid == 0 || be64dec(data) != uid)
+	if (len < sizeof(header))
+		return NULL;
+	memcpy(&header, data, sizeof(header));
+	if (uid == 0 || be64toh(header.uid) != uid)
 		return NULL;
 	if (listeners_find(listeners, peer) != NULL) {
 		entry = &listeners->list[at];
-		if (entry->uid == uid && entry->serial >= be64dec(data + 8))
+		if (entry->uid == uid &&
+		    entry->serial >= be64toh(header.serial))
 			return NULL;
 		free(entry->groups);
 	} else {
@@ -79,13 +95,13 @@ listeners_receive(struct listeners *listeners, uint64_t peer, uint64_t uid,
 		memmove(
 		    entry + 1, entry, (listeners->n++ - at) * sizeof(*entry));
 	}
-	*entry = (struct listener){peer, uid, be64dec(data + 8),
+	*entry = (struct listener){peer, uid, be64toh(header.serial),
 	    now + LISTENERS_LIFETIME,
-	    data[16] < CTL_SNOOPING_STATES ? data[16] : CTL_SNOOPING_OFF,
-	    (data[17] & KNOWS_ROUTER) != 0};
+	    header.state < CTL_SNOOPING_STATES ? header.state
+					       : CTL_SNOOPING_OFF,
+	    (header.flags & KNOWS_ROUTER) != 0};
 	if (entry->state == CTL_SNOOPING_ON)
-		read_groups(
-		    entry, data + LISTENERS_HEADER, len - LISTENERS_HEADER);
+		read_groups(entry, data + sizeof(header), len - sizeof(header));
 	return entry;
 }
 

@@ -15,6 +15,7 @@ struct reading {
 
 static void start_queries(struct snoop *, bool, uint64_t);
 static void probe_group(struct snoop *, struct snoop_group *, uint64_t);
+static size_t find_position(const struct snoop *, struct ipaddr);
 static igmp_record take_record;
 static void query_periodically(struct snoop *, snoop_query *, uint64_t);
 static void step(struct snoop *, snoop_query *, uint64_t);
@@ -29,8 +30,8 @@ snoop_start(struct snoop *snoop, uint64_t now)
 
 /*
  * All queries are general ones, because a pod answers one of these for all its
- * groups in a few frames. Does not hasten a step that is due later, because
- * listeners need their time to answer the last query.
+ * groups in a few frames. A step that is already scheduled keeps its time,
+ * because listeners need that time to answer the last query.
  */
 static void
 start_queries(struct snoop *snoop, bool ipv6, uint64_t now)
@@ -40,7 +41,9 @@ start_queries(struct snoop *snoop, bool ipv6, uint64_t now)
 		snoop->step_due = now;
 }
 
-/* A full host gets all multicast anyway, and learns again afterwards. */
+/*
+ * While its table is full, the host gets all multicast. It probes afterwards.
+ */
 void
 snoop_probe(struct snoop *snoop, uint64_t now)
 {
@@ -60,20 +63,32 @@ probe_group(struct snoop *snoop, struct snoop_group *group, uint64_t now)
 	start_queries(snoop, !ipaddr_is_ipv4(group->addr), now);
 }
 
+/* Returns the index at which the group is, or would be inserted. */
+static size_t
+find_position(const struct snoop *snoop, struct ipaddr addr)
+{
+	size_t low = 0, high = snoop->n;
+
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (ipaddr_compare(snoop->groups[middle].addr, addr) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
 static void
 take_record(void *arg, struct ipaddr addr, enum igmp_change change)
 {
 	const struct reading *reading = arg;
 	struct snoop *snoop = reading->snoop;
-	struct snoop_group *group = snoop->groups, *end = group + snoop->n;
-	bool known;
+	const size_t at = find_position(snoop, addr);
+	struct snoop_group *group = &snoop->groups[at];
+	const bool known = at < snoop->n && ipaddr_equal(group->addr, addr);
 
-	for (size_t n = snoop->n; n > 0; n /= 2)
-		if (ipaddr_compare(group[n / 2].addr, addr) < 0) {
-			group += n / 2 + 1;
-			n--;
-		}
-	known = group < end && ipaddr_equal(group->addr, addr);
 	if (change == IGMP_LEFT) {
 		/* Other pods may still listen. */
 		if (known)
@@ -87,8 +102,7 @@ take_record(void *arg, struct ipaddr addr, enum igmp_change change)
 		return;
 	}
 	if (!known) {
-		memmove(
-		    group + 1, group, (size_t)(end - group) * sizeof(*group));
+		memmove(group + 1, group, (snoop->n - at) * sizeof(*group));
 		snoop->n++;
 		snoop->changed = true;
 	}
@@ -123,7 +137,10 @@ snoop_frame(
 	}
 }
 
-/* The router may be ours, and have sent its last query before we started. */
+/*
+ * The router may be on our own bridge, and have sent its last query before we
+ * started. So assume that, until it would have sent another one.
+ */
 void
 snoop_router_rumour(struct snoop *snoop, uint64_t now)
 {
@@ -134,7 +151,10 @@ snoop_router_rumour(struct snoop *snoop, uint64_t now)
 	snoop->any_router_until = MAX(snoop->any_router_until, until);
 }
 
-/* The query of a step serves too, and a later one would delay its answers. */
+/*
+ * During a probe, its next query stands for the periodic one, whose long
+ * response time would delay the answers.
+ */
 static void
 query_periodically(struct snoop *snoop, snoop_query *query, uint64_t now)
 {
@@ -153,18 +173,24 @@ query_periodically(struct snoop *snoop, snoop_query *query, uint64_t now)
 			snoop->queries[ipv6] = MAX(snoop->queries[ipv6], 1);
 }
 
+/*
+ * Advances the probes, removes unanswered groups, and sends the next queries.
+ */
 static void
 step(struct snoop *snoop, snoop_query *query, uint64_t now)
 {
-	bool waits = snoop->learning > 0 && --snoop->learning > 0;
 	size_t kept = 0;
+	bool unfinished;
 
+	if (snoop->learning > 0)
+		snoop->learning--;
+	unfinished = snoop->learning > 0;
 	for (size_t i = 0; i < snoop->n; i++) {
 		struct snoop_group group = snoop->groups[i];
 
 		if (group.steps > 0 && --group.steps == 0)
 			continue;
-		waits |= group.steps > 0;
+		unfinished |= group.steps > 0;
 		snoop->groups[kept++] = group;
 	}
 	snoop->changed |= kept < snoop->n;
@@ -173,9 +199,9 @@ step(struct snoop *snoop, snoop_query *query, uint64_t now)
 		if (snoop->queries[ipv6] > 0) {
 			snoop->queries[ipv6]--;
 			query(ipv6, STEP_DELAY, now);
-			waits = true;
+			unfinished = true;
 		}
-	snoop->step_due = waits ? now + SNOOP_STEP : UINT64_MAX;
+	snoop->step_due = unfinished ? now + SNOOP_STEP : UINT64_MAX;
 }
 
 uint64_t
@@ -183,7 +209,7 @@ snoop_tick(struct snoop *snoop, snoop_query *query, uint64_t now)
 {
 	enum ctl_snooping state = CTL_SNOOPING_ON;
 
-	/* The router is the querier, and some would fall silent beside us. */
+	/* Send no queries, because some routers would then stop theirs. */
 	if (now < snoop->router_until) {
 		snoop->changed |= snoop->state != CTL_SNOOPING_ROUTER;
 		snoop->state = CTL_SNOOPING_ROUTER;

@@ -26,12 +26,12 @@
  *  7. The guard has refused a report.
  * Listeners
  *  8. The engine starts, or snooping is switched on.
- *  9. A router has fallen silent. Beside it we have sent no queries.
+ *  9. A router has fallen silent. While it was there, we sent no queries.
  * 10. The table of groups was full, and has refused reports.
  *
  * A listener's leave, or its silence after a periodic query, starts a probe
  * for that group alone: it stays until SNOOP_QUERIES more are unanswered.
- * Waits count steps, not time, so that a stalled daemon forgets nothing.
+ * Timeouts count steps, not time, so that a stalled daemon forgets no group.
  */
 #ifndef ENGINE_MULTICAST_SNOOP_H
 #define ENGINE_MULTICAST_SNOOP_H
@@ -48,7 +48,7 @@
  * IGMPv1. Such a listener takes up to 10 s, whatever the query demands.
  */
 #define SNOOP_SLOW_STEPS 12
-/* How long a silent router counts, ms. Routers query every 125 s. */
+/* How long a router is remembered, ms. Routers query every 125 s. */
 #define SNOOP_ROUTER_TIME 300000
 
 /* Sends a general query to the bridge, to be answered within "delay" ms. */
@@ -63,7 +63,7 @@ struct snoop {
 	uint64_t started, periodic_due, step_due;
 	uint64_t router_until; /* a router is on this host's bridge */
 	uint64_t any_router_until; /* a router is on any host's bridge */
-	uint64_t full_until;
+	uint64_t full_until; /* the table has refused a group recently */
 	size_t n;
 	struct snoop_group {
 		struct ipaddr addr;
