@@ -1,6 +1,7 @@
 #include <sys/endian.h>
 #include <sys/param.h>
 
+#include <arpa/inet.h>
 #include <arpa/nameser.h>
 #include <ctype.h>
 #include <string.h>
@@ -13,8 +14,7 @@
 #define CHAIN_MAX 16 /* most names in a CNAME chain */
 #define POINTERS_MAX 32 /* compression pointers in one name */
 #define RECORDS_MAX 1024 /* further records of the answer section are ignored */
-#define FLAGS_MASK 0xf80f /* QR, opcode and response code */
-#define FLAGS_GOOD 0x8000
+#define POINTER_OFFSET 0x3fff /* these bits of a compression pointer */
 
 struct cursor {
 	const uint8_t *data;
@@ -57,15 +57,16 @@ read_name(struct cursor *in, char name[DOMAIN_SIZE])
 	while (at < in->len) {
 		size_t label = in->data[at++];
 
+		/* The name ends in the message with its first pointer. */
 		if (pointers == 0)
-			in->at = at + (label >= NS_CMPRSFLGS);
+			in->at = label >= NS_CMPRSFLGS ? at + 1 : at;
 		if (label == 0) {
 			name[n] = '\0';
 			return true;
 		}
 		if (label >= NS_CMPRSFLGS && at < in->len &&
 		    pointers++ < POINTERS_MAX) {
-			at = be16dec(in->data + at - 1) & 0x3fff;
+			at = be16dec(in->data + at - 1) & POINTER_OFFSET;
 			continue;
 		}
 		if (label > NS_MAXLABEL || at + label > in->len ||
@@ -84,20 +85,28 @@ read_name(struct cursor *in, char name[DOMAIN_SIZE])
 static bool
 read_record(struct cursor *in, struct record *record)
 {
-	const uint8_t *fields;
+	struct {
+		uint16_t type, class;
+		uint32_t ttl;
+		uint16_t len;
+	} fields;
 
 	if (!read_name(in, record->name) || in->at + NS_RRFIXEDSZ > in->len)
 		return false;
-	fields = in->data + in->at;
-	record->type = be16dec(fields + 2) == ns_c_in ? be16dec(fields) : 0;
+	memcpy(&fields, in->data + in->at, NS_RRFIXEDSZ);
+	record->type = ntohs(fields.class) == ns_c_in ? ntohs(fields.type) : 0;
 	/* A TTL with the top bit set counts as 0 (RFC 2181 8). */
-	record->ttl = be32dec(fields + 4) > INT32_MAX ? 0 : be32dec(fields + 4);
-	record->len = be16dec(fields + 8);
+	record->ttl = ntohl(fields.ttl) > INT32_MAX ? 0 : ntohl(fields.ttl);
+	record->len = ntohs(fields.len);
 	record->at = in->at + NS_RRFIXEDSZ;
 	in->at = record->at + record->len;
 	return in->at <= in->len;
 }
 
+/*
+ * Passes on the addresses found so far, with LEARNED_MAX patterns at a time. If
+ * no pattern matches, passes them on once, for the log of refusals.
+ */
 static void
 report(struct chain *chain)
 {
@@ -177,25 +186,28 @@ copy_name(const char *name, char to[DOMAIN_SIZE])
 	}
 }
 
+/* Returns the length of the message, or 0 if it is malformed. */
 static size_t
 read_message(struct cursor in, struct chain *chain)
 {
-	const uint8_t *data = in.data;
 	struct record record;
+	HEADER header;
 
-	for (size_t n = be16dec(data + 4); n > 0; n--, chain->work++)
+	memcpy(&header, in.data, NS_HFIXEDSZ);
+	for (size_t n = ntohs(header.qdcount); n > 0; n--, chain->work++)
 		if (!read_name(&in, chain->name) ||
 		    (in.at += NS_QFIXEDSZ) > in.len)
 			return 0;
 	copy_name(chain->name, chain->found.name);
 	chain->first = in;
-	chain->records = MIN(be16dec(data + 6), RECORDS_MAX);
-	for (int n = be16dec(data + 6) + be16dec(data + 8) + be16dec(data + 10);
+	chain->records = MIN(ntohs(header.ancount), RECORDS_MAX);
+	for (int n = ntohs(header.ancount) + ntohs(header.nscount) +
+		ntohs(header.arcount);
 	    n > 0; n--, chain->work++)
 		if (!read_record(&in, &record))
 			return 0;
-	if ((be16dec(data + 2) & FLAGS_MASK) == FLAGS_GOOD &&
-	    be16dec(data + 4) == 1)
+	if (header.qr && header.opcode == ns_o_query &&
+	    header.rcode == ns_r_noerror && ntohs(header.qdcount) == 1)
 		for (int i = 0; i < CHAIN_MAX && follow(chain); i++)
 			continue;
 	return in.at;

@@ -14,8 +14,8 @@ struct reader {
 
 /*
  * Reads the message at the start of the data. Returns its length, or 0 if it is
- * malformed or its client is over the budget. Each name on the chain of CNAMEs
- * from the question counts.
+ * malformed or its client is over the budget. Patterns are matched against the
+ * question's name, and against each CNAME that it leads to.
  */
 size_t answer_read(
     const uint8_t *data, size_t len, const struct reader *reader);

@@ -4,12 +4,12 @@
 #include "weaved/learner/budget.h"
 
 #define BUCKETS 512
-#define WAYS 8
+#define BUCKET_SIZE 8
 
 static struct account {
 	struct ipaddr client;
-	uint64_t full_at; /* when the budget is whole, ms * BUDGET_RATE */
-} accounts[BUCKETS][WAYS];
+	uint64_t full_at; /* when the budget is refilled, ms * BUDGET_RATE */
+} accounts[BUCKETS][BUCKET_SIZE];
 
 static struct account *find(struct ipaddr);
 
@@ -17,10 +17,12 @@ static struct account *find(struct ipaddr);
 static struct account *
 find(struct ipaddr client)
 {
-	struct account *bucket = accounts[be16dec(client.bytes + 14) % BUCKETS];
+	const uint16_t last_bits =
+	    be16dec(client.bytes + sizeof(client.bytes) - 2);
+	struct account *bucket = accounts[last_bits % BUCKETS];
 	struct account *least = bucket;
 
-	for (struct account *it = bucket; it < bucket + WAYS; it++) {
+	for (struct account *it = bucket; it < bucket + BUCKET_SIZE; it++) {
 		if (ipaddr_compare(it->client, client) == 0)
 			return it;
 		if (it->full_at < least->full_at)

@@ -21,6 +21,7 @@
 #include <linux/netfilter/nfnetlink_queue.h>
 
 #define KUBE_PENDING_MAX 256 /* messages; kube does not get further ones */
+#define NETCFG_PENDING_MAX 16 /* messages; with more, reading pauses */
 
 static struct pipe *netcfg, *kube;
 static bool has_patterns; /* netcfg has sent a whole list */
@@ -115,7 +116,7 @@ receive(evutil_socket_t fd, short what, void *arg)
 	const struct nlmsghdr *hdr = (void *)buf;
 	int left;
 
-	if (!has_patterns || pipe_pending(netcfg) > 16) {
+	if (!has_patterns || pipe_pending(netcfg) > NETCFG_PENDING_MAX) {
 		event_del(readable);
 		return;
 	}

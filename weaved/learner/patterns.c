@@ -9,16 +9,17 @@
 
 #define PATTERNS_MAX 32768 /* as many as netcfg can have sets */
 #define BUCKETS 1024
-#define WAYS 16
+#define BUCKET_SIZE 16
 
 static struct domain_id wanted[PATTERNS_MAX];
 static size_t nwanted;
 
+/* The targets of CNAMEs, each with a pattern that has led to it. */
 static struct alias {
 	struct domain_id target, pattern;
 	struct ipaddr client;
 	uint64_t until; /* ms */
-} aliases[BUCKETS][WAYS];
+} aliases[BUCKETS][BUCKET_SIZE];
 
 static int compare(const void *, const void *);
 static void add(struct matches *, const struct domain_id *, uint64_t);
@@ -73,7 +74,7 @@ patterns_match(const char *name, uint64_t now, struct matches *matches)
 	for (size_t i = 0; i < n; i++)
 		add(matches, &ids[i], UINT64_MAX);
 	bucket = aliases[be16dec(ids[0].bytes) % BUCKETS];
-	for (const struct alias *it = bucket; it < bucket + WAYS; it++)
+	for (const struct alias *it = bucket; it < bucket + BUCKET_SIZE; it++)
 		if (it->until > now && compare(&it->target, &ids[0]) == 0)
 			add(matches, &it->pattern, it->until);
 	return n;
@@ -84,21 +85,24 @@ static void
 remember(const struct alias *alias, uint64_t now)
 {
 	struct alias *bucket = aliases[be16dec(alias->target.bytes) % BUCKETS];
-	struct alias *first = bucket, *own = NULL;
+	struct alias *oldest = bucket, *own = NULL;
 
-	for (struct alias *it = bucket; it < bucket + WAYS; it++) {
+	for (struct alias *it = bucket; it < bucket + BUCKET_SIZE; it++) {
 		if (compare(&it->target, &alias->target) == 0 &&
 		    compare(&it->pattern, &alias->pattern) == 0) {
 			it->until = MAX(it->until, alias->until);
 			return;
 		}
-		if (it->until < first->until)
-			first = it;
+		if (it->until < oldest->until)
+			oldest = it;
 		if (ipaddr_compare(it->client, alias->client) == 0 &&
 		    (own == NULL || it->until < own->until))
 			own = it;
 	}
-	*(first->until > now && own != NULL ? own : first) = *alias;
+	if (oldest->until > now && own != NULL)
+		*own = *alias;
+	else
+		*oldest = *alias;
 }
 
 void

@@ -1,7 +1,10 @@
 #include <sys/endian.h>
 
 #include <netinet/in.h>
+#include <netinet/ip.h>
+#include <netinet/ip6.h>
 #include <netinet/tcp.h>
+#include <netinet/udp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +15,8 @@
 #define WINDOW (96 << 10) /* unread bytes of a stream; a message has 64 KiB */
 
 struct ends {
-	uint8_t server[16], client[16], ports[4];
+	uint8_t server[16], client[16]; /* IPv4 uses the first four bytes */
+	uint16_t server_port, client_port;
 };
 
 /*
@@ -24,7 +28,8 @@ static struct stream {
 	uint64_t used; /* LRU stamp; 0 if the slot is free */
 	uint32_t seq; /* sequence number of data[0], the start of a message */
 	uint8_t *data, *arrived; /* arrived[i] is 1 if data[i] is known */
-	size_t len, whole; /* "whole" bytes have no gap */
+	size_t len;
+	size_t contiguous; /* the bytes before this offset have all arrived */
 } streams[STREAMS_MAX];
 
 static void stream_clear(struct stream *);
@@ -34,6 +39,7 @@ static bool stream_add(struct stream *, uint32_t, const uint8_t *, size_t);
 static void stream_read(struct stream *, struct reader *);
 static void read_segment(
     struct ends *, const uint8_t *, size_t, struct reader *);
+static void read_datagrams(const uint8_t *, size_t, struct reader *);
 
 static void
 stream_clear(struct stream *stream)
@@ -98,8 +104,9 @@ stream_add(struct stream *stream, uint32_t seq, const uint8_t *data, size_t len)
 	}
 	memcpy(stream->data + end - len, data, len);
 	memset(stream->arrived + end - len, 1, len);
-	while (stream->whole < stream->len && stream->arrived[stream->whole])
-		stream->whole++;
+	while (stream->contiguous < stream->len &&
+	    stream->arrived[stream->contiguous])
+		stream->contiguous++;
 	return true;
 }
 
@@ -108,77 +115,101 @@ stream_read(struct stream *stream, struct reader *reader)
 {
 	size_t at = 0, len;
 
-	for (; at + 2 <= stream->whole; at += 2 + len) {
+	for (; at + 2 <= stream->contiguous; at += 2 + len) {
 		len = be16dec(stream->data + at);
-		if (at + 2 + len > stream->whole)
+		if (at + 2 + len > stream->contiguous)
 			break;
 		answer_read(stream->data + at + 2, len, reader);
 	}
 	stream->seq += (uint32_t)at;
-	stream->whole -= at;
+	stream->contiguous -= at;
 	stream->len -= at;
 	memmove(stream->data, stream->data + at, stream->len);
 	memmove(stream->arrived, stream->arrived + at, stream->len);
 }
 
 static void
-read_segment(
-    struct ends *ends, const uint8_t *tcp, size_t len, struct reader *reader)
+read_segment(struct ends *ends, const uint8_t *segment, size_t len,
+    struct reader *reader)
 {
 	static uint64_t segments;
-	const size_t header = (size_t)(tcp[12] >> 4) * 4;
-	const uint8_t flags = tcp[13];
-	uint32_t seq = be32dec(tcp + 4);
 	struct stream *stream;
+	struct tcphdr tcp;
+	size_t header;
+	uint32_t seq;
 
-	if (header < sizeof(struct tcphdr) || header > len)
+	if (len < sizeof(tcp))
+		return;
+	memcpy(&tcp, segment, sizeof(tcp));
+	header = (size_t)tcp.th_off * 4;
+	if (header < sizeof(tcp) || header > len)
 		return;
 	len -= header;
-	memcpy(ends->ports, tcp, sizeof(ends->ports));
+	seq = ntohl(tcp.th_seq);
+	ends->server_port = tcp.th_sport;
+	ends->client_port = tcp.th_dport;
 	stream = stream_find(ends);
-	if (flags & TH_SYN) {
+	if (tcp.th_flags & TH_SYN) {
 		stream_clear(stream);
 		*stream = (struct stream){*ends, .seq = ++seq};
 	} else if (stream->used == 0 ||
 	    memcmp(&stream->ends, ends, sizeof(*ends)) != 0)
 		return;
 	stream->used = ++segments;
-	if (stream_add(stream, seq, tcp + header, len))
+	if (stream_add(stream, seq, segment + header, len))
 		stream_read(stream, reader);
-	if ((flags & TH_RST) ||
-	    ((flags & TH_FIN) && stream->seq == (uint32_t)(seq + len)))
+	if ((tcp.th_flags & TH_RST) ||
+	    ((tcp.th_flags & TH_FIN) && stream->seq == (uint32_t)(seq + len)))
 		stream_clear(stream);
+}
+
+/*
+ * The engine coalesces datagrams, and the copy does not have their lengths, so
+ * parse one message after another.
+ */
+static void
+read_datagrams(const uint8_t *udp, size_t len, struct reader *reader)
+{
+	for (size_t at = sizeof(struct udphdr), n; at < len; at += n)
+		if ((n = answer_read(udp + at, len - at, reader)) == 0)
+			break;
 }
 
 void
 replies_read(const uint8_t *packet, size_t len, struct reader *reader)
 {
 	struct ends ends = {0};
-	size_t at = 40, n;
+	union {
+		struct iphdr v4;
+		struct ip6_hdr v6;
+	} ip;
 	uint8_t protocol;
+	size_t header;
 
-	if (len < at)
+	/* With IPv4 too, a shorter packet is neither TCP nor a DNS message. */
+	if (len < sizeof(ip))
 		return;
-	if (packet[0] >> 4 == 6) {
-		protocol = packet[6];
-		memcpy(ends.server, packet + 8, 16);
-		memcpy(ends.client, packet + 24, 16);
-		memcpy(&reader->client, packet + 24, 16);
+	memcpy(&ip, packet, sizeof(ip));
+	if (ip.v4.version == 6) {
+		protocol = ip.v6.ip6_nxt;
+		header = sizeof(ip.v6);
+		memcpy(ends.server, &ip.v6.ip6_src, sizeof(ip.v6.ip6_src));
+		memcpy(ends.client, &ip.v6.ip6_dst, sizeof(ip.v6.ip6_dst));
+		memcpy(&reader->client, &ip.v6.ip6_dst, sizeof(ip.v6.ip6_dst));
 	} else {
 		/* Skip fragments; conntrack has normally reassembled them. */
-		protocol = (be16dec(packet + 6) & 0x3fff) == 0 ? packet[9] : 0;
-		at = (size_t)(packet[0] & 0xf) * 4;
-		memcpy(ends.server, packet + 12, 4);
-		memcpy(ends.client, packet + 16, 4);
-		reader->client = ipaddr_from_ipv4(be32dec(packet + 16));
+		if ((ntohs(ip.v4.frag_off) & (IP_MF | IP_OFFMASK)) != 0)
+			return;
+		protocol = ip.v4.protocol;
+		header = (size_t)ip.v4.ihl * 4;
+		memcpy(ends.server, &ip.v4.saddr, sizeof(ip.v4.saddr));
+		memcpy(ends.client, &ip.v4.daddr, sizeof(ip.v4.daddr));
+		reader->client = ipaddr_from_ipv4(ntohl(ip.v4.daddr));
 	}
-	if (protocol == IPPROTO_TCP && at + sizeof(struct tcphdr) <= len)
-		read_segment(&ends, packet + at, len - at, reader);
-	/*
-	 * The engine coalesces datagrams, and the copy does not have their
-	 * lengths, so parse one message after another.
-	 */
-	for (at += 8; protocol == IPPROTO_UDP && at < len; at += n)
-		if ((n = answer_read(packet + at, len - at, reader)) == 0)
-			break;
+	if (header > len)
+		return;
+	if (protocol == IPPROTO_TCP)
+		read_segment(&ends, packet + header, len - header, reader);
+	else if (protocol == IPPROTO_UDP)
+		read_datagrams(packet + header, len - header, reader);
 }
