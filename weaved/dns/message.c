@@ -9,6 +9,13 @@
 #include "common/addr.h"
 #include "weaved/dns/message.h"
 
+/* The offsets of the header's fields. Four count the entries of a section. */
+#define AT_FLAGS 2
+#define AT_QUESTIONS 4
+#define AT_ANSWERS 6
+#define AT_AUTHORITIES 8
+#define AT_ADDITIONALS 10
+
 #define FLAG_ANSWER 0x8000
 #define FLAG_OPCODE 0x7800
 #define FLAG_AUTHORITY 0x0400
@@ -33,7 +40,7 @@
 #define RECORD_LEN 12 /* length of our records without their data, bytes */
 /* length of a record's fields between its name and its data, bytes */
 #define FIELDS_LEN 10
-#define OPT_LEN 11
+#define OPT_LEN (1 + FIELDS_LEN) /* its name is the root */
 #define PLAIN_UDP_MAX 512 /* longest answer by UDP without EDNS, bytes */
 #define EDNS_UDP_MAX 1232 /* with EDNS; avoids fragmentation */
 #define TTL_S 1
@@ -41,6 +48,15 @@
 #define LOCALHOST "localhost."
 /* length of the short container id in Docker and podman */
 #define SHORT_ID_DIGITS 12
+
+/* The fields of an OPT record after its name (RFC 6891 6.1.2), big-endian. */
+struct opt_fields {
+	uint16_t type, udp_size;
+	uint8_t upper_code, version;
+	uint16_t flags, data_len;
+};
+
+_Static_assert(sizeof(struct opt_fields) == FIELDS_LEN, "size on the wire");
 
 static uint16_t get16(const uint8_t *);
 static uint8_t *put16(uint8_t *, size_t);
@@ -117,7 +133,7 @@ read_reverse(char *name, uint32_t *addr)
  * other types it may also be a top-level domain.
  */
 static void
-classify(char *name, bool internet, struct dns_question *question)
+classify(char *name, bool class_in, struct dns_question *question)
 {
 	const char *dot = strchr(name, '.');
 	bool single = dot != NULL && dot[1] == '\0';
@@ -125,18 +141,18 @@ classify(char *name, bool internet, struct dns_question *question)
 	    question->type == TYPE_AAAA || question->type == TYPE_ANY;
 
 	question->in_domain = names_in_zone(name, NAMES_DOMAIN);
-	if (internet && names_in_zone(name, LOCALHOST))
+	if (class_in && names_in_zone(name, LOCALHOST))
 		question->kind = DNS_LOCALHOST;
 	else if (question->in_domain || (single && address)) {
 		question->kind = DNS_NAME;
-		if (!internet)
+		if (!class_in)
 			question->error = DNS_REFUSED;
-	} else if (single && internet)
+	} else if (single && class_in)
 		question->kind = DNS_SHORT;
-	else if (question->type == TYPE_PTR && internet &&
+	else if (question->type == TYPE_PTR && class_in &&
 	    read_reverse(name, &question->addr))
 		question->kind = DNS_ADDRESS;
-	else if (dot != NULL && address && internet) {
+	else if (dot != NULL && address && class_in) {
 		name[strlen(name) - 1] = '\0';
 		if (names_complete_label(name, question->name))
 			question->kind = DNS_DOTTED;
@@ -154,6 +170,7 @@ skip_name(const uint8_t *query, size_t len, size_t at)
 {
 	while (at < len && query[at] != 0 && query[at] < POINTER)
 		at += 1 + (size_t)query[at];
+	/* A name ends with a pointer of two bytes, or with an empty label. */
 	return at + (at < len && query[at] != 0 ? 2 : 1);
 }
 
@@ -165,29 +182,32 @@ skip_name(const uint8_t *query, size_t len, size_t at)
 static enum dns_code
 read_options(const uint8_t *query, size_t len, struct dns_question *question)
 {
-	const size_t others = (size_t)get16(query + 6) + get16(query + 8);
+	const size_t others =
+	    (size_t)get16(query + AT_ANSWERS) + get16(query + AT_AUTHORITIES);
 	enum dns_code error = DNS_NOERROR;
 	size_t at = DNS_HEADER_LEN, name;
+	struct opt_fields fields; /* all records have its type and data_len */
 
-	for (size_t i = get16(query + 4); i > 0 && at < len; i--)
+	for (size_t i = get16(query + AT_QUESTIONS); i > 0 && at < len; i--)
 		at = skip_name(query, len, at) + 4;
-	for (size_t i = 0; i < others + get16(query + 10); i++) {
+	for (size_t i = 0; i < others + get16(query + AT_ADDITIONALS); i++) {
 		name = at;
 		if ((at = skip_name(query, len, at)) + FIELDS_LEN > len)
 			break;
-		if (i >= others && get16(query + at) == TYPE_OPT) {
+		memcpy(&fields, query + at, sizeof(fields));
+		if (i >= others && ntohs(fields.type) == TYPE_OPT) {
 			if (question->edns || query[name] != 0)
 				error = DNS_FORMERR;
-			else if (query[at + 5] != 0)
+			else if (fields.version != 0)
 				error = DNS_BADVERS;
 			question->edns = true;
 			question->udp_max =
-			    MIN(MAX(get16(query + at + 2), PLAIN_UDP_MAX),
+			    MIN(MAX(ntohs(fields.udp_size), PLAIN_UDP_MAX),
 				EDNS_UDP_MAX);
 			question->dnssec =
-			    (get16(query + at + 6) & OPT_DNSSEC) != 0;
+			    (ntohs(fields.flags) & OPT_DNSSEC) != 0;
 		}
-		at += FIELDS_LEN + (size_t)get16(query + at + 8);
+		at += FIELDS_LEN + (size_t)ntohs(fields.data_len);
 	}
 	return error;
 }
@@ -202,14 +222,15 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 
 	*question = (struct dns_question){
 	    .udp_max = PLAIN_UDP_MAX, .end = DNS_HEADER_LEN};
-	if (len < DNS_HEADER_LEN || (get16(query + 2) & FLAG_ANSWER) != 0)
+	if (len < DNS_HEADER_LEN ||
+	    (get16(query + AT_FLAGS) & FLAG_ANSWER) != 0)
 		return false;
 	options = read_options(query, len, question);
 	name_len =
 	    read_name(query + DNS_HEADER_LEN, len - DNS_HEADER_LEN, name);
-	if ((get16(query + 2) & FLAG_OPCODE) != 0)
+	if ((get16(query + AT_FLAGS) & FLAG_OPCODE) != 0)
 		question->error = DNS_NOTIMP;
-	else if (get16(query + 4) != 1 || name_len == 0 ||
+	else if (get16(query + AT_QUESTIONS) != 1 || name_len == 0 ||
 	    DNS_HEADER_LEN + name_len + 4 > len)
 		question->error = DNS_FORMERR;
 	if (question->error != DNS_NOERROR)
@@ -320,28 +341,37 @@ put_answers(uint8_t *at, size_t capacity, const struct dns_question *question,
 	size_t len;
 
 	if (question->kind == DNS_LOCALHOST) {
-		if ((*n = ipv4 || question->type == TYPE_AAAA) == 1)
-			at = ipv4
-			    ? put_record(at, TYPE_A, "\177\0\0\1", 4)
-			    : put_record(at, TYPE_AAAA, &in6addr_loopback, 16);
+		if (ipv4) {
+			at = put_record(
+			    at, TYPE_A, &(uint32_t){htonl(INADDR_LOOPBACK)}, 4);
+			*n = 1;
+		} else if (question->type == TYPE_AAAA) {
+			at = put_record(at, TYPE_AAAA, &in6addr_loopback, 16);
+			*n = 1;
+		}
 	} else if (found->naddrs == 0) {
-		if (strcasecmp(question->name, NAMES_DOMAIN) == 0) {
-			if ((*n = question->type == TYPE_SOA) == 1)
-				at = put_soa(at, question, false);
-		} else if (!found->below)
-			/* NXDOMAIN also denies all names below (RFC 8020). */
+		const bool is_domain =
+		    strcasecmp(question->name, NAMES_DOMAIN) == 0;
+
+		if (is_domain && question->type == TYPE_SOA) {
+			at = put_soa(at, question, false);
+			*n = 1;
+		}
+		/* NXDOMAIN also denies all names below (RFC 8020). */
+		if (!is_domain && !found->below)
 			*flags |= DNS_NXDOMAIN;
 	} else if (question->kind == DNS_ADDRESS) {
 		/* A PTR question is short, so even the longest name fits. */
-		if ((*n = (len = write_name(found->name, name)) > 0) == 1)
+		if ((len = write_name(found->name, name)) > 0) {
 			at = put_record(at, TYPE_PTR, name, len);
-		else
+			*n = 1;
+		} else
 			*flags |= DNS_SERVFAIL;
 	} else if (ipv4) {
-		for (; *n < MIN(found->naddrs, capacity / (RECORD_LEN + 4));
-		    ++*n)
-			at = put_record(at, TYPE_A,
-			    &(uint32_t){htonl(found->addrs[*n])}, 4);
+		*n = MIN(found->naddrs, capacity / (RECORD_LEN + 4));
+		for (size_t i = 0; i < *n; i++)
+			at = put_record(
+			    at, TYPE_A, &(uint32_t){htonl(found->addrs[i])}, 4);
 		if (*n < found->naddrs)
 			*flags |= FLAG_TRUNCATED;
 	}
@@ -356,7 +386,8 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	size_t capacity = (tcp ? DNS_ANSWER_MAX : question->udp_max) -
 	    question->end - (question->edns ? OPT_LEN : 0);
 	unsigned flags = FLAG_ANSWER | FLAG_CAN_RECURSE |
-	    (get16(query + 2) & (FLAG_OPCODE | FLAG_RECURSE | FLAG_UNCHECKED));
+	    (get16(query + AT_FLAGS) &
+		(FLAG_OPCODE | FLAG_RECURSE | FLAG_UNCHECKED));
 	uint8_t *at = out + question->end;
 	bool negative = false;
 	size_t n = 0;
@@ -371,15 +402,18 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	}
 	if (negative)
 		at = put_soa(at, question, (flags & FLAG_CODE) == DNS_NXDOMAIN);
-	put16(out + 2, flags);
-	put16(out + 4, question->end > DNS_HEADER_LEN);
-	put16(put16(put16(out + 6, n), negative), question->edns);
+	put16(out + AT_FLAGS, flags);
+	put16(out + AT_QUESTIONS, question->end > DNS_HEADER_LEN ? 1 : 0);
+	put16(out + AT_ANSWERS, n);
+	put16(out + AT_AUTHORITIES, negative ? 1 : 0);
+	put16(out + AT_ADDITIONALS, question->edns ? 1 : 0);
 	if (question->edns) {
-		memset(at, 0, OPT_LEN);
-		put16(put16(at + 1, TYPE_OPT), EDNS_UDP_MAX);
-		at[5] = (uint8_t)(code >> 4);
-		put16(at + 7, question->dnssec ? OPT_DNSSEC : 0);
-		at += OPT_LEN;
+		const struct opt_fields opt = {htons(TYPE_OPT),
+		    htons(EDNS_UDP_MAX), (uint8_t)(code >> 4),
+		    .flags = htons(question->dnssec ? OPT_DNSSEC : 0)};
+
+		at += write_name("", at);
+		at = mempcpy(at, &opt, sizeof(opt));
 	}
 	return (size_t)(at - out);
 }
@@ -399,15 +433,15 @@ dns_classify(
 	unsigned code;
 
 	if (len < DNS_HEADER_LEN || get16(answer) != get16(query) ||
-	    (get16(answer + 2) & FLAG_ANSWER) == 0)
+	    (get16(answer + AT_FLAGS) & FLAG_ANSWER) == 0)
 		return DNS_UNRELATED;
-	code = get16(answer + 2) & FLAG_CODE;
+	code = get16(answer + AT_FLAGS) & FLAG_CODE;
 	if (code == DNS_SERVFAIL || code == DNS_NOTIMP || code == DNS_REFUSED)
 		verdict = DNS_TRY_NEXT;
-	if (get16(answer + 4) == 0 &&
+	if (get16(answer + AT_QUESTIONS) == 0 &&
 	    (verdict == DNS_TRY_NEXT || code == DNS_FORMERR))
 		return verdict;
-	if (get16(answer + 4) != 1 || len < end + 4 ||
+	if (get16(answer + AT_QUESTIONS) != 1 || len < end + 4 ||
 	    memcmp(answer + end, query + end, 4) != 0)
 		return DNS_UNRELATED;
 	for (size_t i = DNS_HEADER_LEN; i < end; i++)

@@ -1,7 +1,7 @@
 /*
  * A healthy server can time out on one broken domain. So a client's failed
  * query only triggers a probe for the root zone, which every server has cached
- * or refuses immediately. netcfg has the finding, and ends it by a timer.
+ * or refuses immediately. netcfg raises the warning, and ends it by a timer.
  */
 #include "weaved/privsep/child.h"
 #include "weaved/dns/addr_filter.h"
@@ -13,7 +13,7 @@
 
 static struct {
 	struct upstream *probe;
-	uint64_t first, last; /* failed probes of this outage, ms */
+	uint64_t first, last; /* times of this outage's failed probes, ms */
 } outage;
 
 static void

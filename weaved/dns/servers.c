@@ -3,17 +3,20 @@
 #include <string.h>
 
 static bool parse_line(char *, struct server *);
+static struct server *pick(struct servers *, unsigned *, bool, uint64_t);
 
 static bool
 parse_line(char *line, struct server *server)
 {
-	const char *key = strtok_r(line, " \t", &line), *addr;
-	char *zone = key == NULL ? NULL : strtok_r(NULL, " \t\r;#", &line);
+	const char *key = strtok_r(line, " \t", &line);
+	char *addr, *zone;
 
 	*server = (struct server){.at.port = 53};
-	if (zone == NULL || strcmp(key, "nameserver") != 0)
+	if (key == NULL || strcmp(key, "nameserver") != 0 ||
+	    (addr = strtok_r(NULL, " \t\r;#", &line)) == NULL)
 		return false;
-	addr = strsep(&zone, "%");
+	if ((zone = strchr(addr, '%')) != NULL)
+		*zone++ = '\0';
 	return ipaddr_parse(addr, &server->at.addr) &&
 	    (zone == NULL ||
 		(!ipaddr_is_ipv4(server->at.addr) &&
@@ -40,23 +43,31 @@ servers_parse(struct servers *servers, char *text, struct endpoint self)
 	}
 }
 
+/* Returns the first server that has not been tried, or NULL. */
+static struct server *
+pick(struct servers *servers, unsigned *tried, bool also_silent, uint64_t now)
+{
+	for (size_t i = 0; i < servers->n; i++) {
+		struct server *server = &servers->list[i];
+
+		if ((*tried & 1u << i) != 0 ||
+		    (now < server->retry && !also_silent))
+			continue;
+		/* One query tests whether a silent server is back. */
+		if (server->retry != 0)
+			server->retry = now + SERVERS_RETRY;
+		*tried |= 1u << i;
+		return server;
+	}
+	return NULL;
+}
+
 struct server *
 servers_next(struct servers *servers, unsigned *tried, uint64_t now)
 {
-	for (int silent = 0; silent < 2; silent++)
-		for (size_t i = 0; i < servers->n; i++) {
-			struct server *server = &servers->list[i];
+	struct server *server = pick(servers, tried, false, now);
 
-			if ((*tried & 1u << i) != 0 ||
-			    (now < server->retry && !silent))
-				continue;
-			/* One query tests whether a silent server is back. */
-			if (server->retry != 0)
-				server->retry = now + SERVERS_RETRY;
-			*tried |= 1u << i;
-			return server;
-		}
-	return NULL;
+	return server != NULL ? server : pick(servers, tried, true, now);
 }
 
 void

@@ -42,6 +42,7 @@ static void read_servers(void);
 static void close_socket(struct upstream *);
 static uint32_t zone_index(int, const char *);
 static bool send_query(struct upstream *);
+static bool has_tried_all(const struct upstream *);
 static bool ask_next(struct upstream *);
 static void failed(evutil_socket_t, short, void *);
 static bool take_answer(struct upstream *, const uint8_t *, size_t);
@@ -78,7 +79,7 @@ upstream_init(struct endpoint fixed, struct endpoint self)
 	if (fixed.port == 0)
 		return;
 	servers.list[0].at = fixed;
-	servers.n = !endpoint_equal(fixed, self);
+	servers.n = endpoint_equal(fixed, self) ? 0 : 1;
 	read_at = UINT64_MAX;
 }
 
@@ -169,6 +170,14 @@ send_query(struct upstream *upstream)
 	return bufferevent_enable(upstream->stream, EV_READ) == 0;
 }
 
+static bool
+has_tried_all(const struct upstream *upstream)
+{
+	const unsigned all = (1u << servers.n) - 1;
+
+	return upstream->tried >= all;
+}
+
 /* Returns false if no server is left that can be asked. */
 static bool
 ask_next(struct upstream *upstream)
@@ -179,9 +188,8 @@ ask_next(struct upstream *upstream)
 		close_socket(upstream);
 		if (send_query(upstream))
 			return event_after(upstream->timer,
-				   upstream->tried + 1 < 1u << servers.n
-				       ? NEXT_MS
-				       : LAST_MS) == 0;
+				   has_tried_all(upstream) ? LAST_MS
+							   : NEXT_MS) == 0;
 	}
 	return false;
 }
@@ -210,7 +218,7 @@ take_answer(struct upstream *upstream, const uint8_t *answer, size_t len)
 	if (verdict == DNS_UNRELATED)
 		return false;
 	server_answered(upstream->server, proc_now());
-	if (verdict == DNS_FINAL || upstream->tried + 1 >= 1u << servers.n)
+	if (verdict == DNS_FINAL || has_tried_all(upstream))
 		upstream->done(upstream->arg, answer, len);
 	else if (!ask_next(upstream))
 		upstream->done(upstream->arg, NULL, 0);
