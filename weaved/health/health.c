@@ -24,7 +24,10 @@
 #include "weaved/privsep/child.h"
 #include "weaved/shared/health.h"
 
-#define DISCARD 9
+#define DISCARD_PORT 9
+/* the source ports of the probes */
+#define FIRST_PORT 32768
+#define PORTS 16384
 
 static struct {
 	struct pipe *netcfg;
@@ -40,8 +43,8 @@ static void send_packet(const struct health_packet *);
 static struct health_packet make_probe(
     enum health_probe, const struct imsg_health_round *);
 static void end_round(evutil_socket_t, short, void *);
-static bool answers(const struct health_packet *, unsigned);
-static void take(const struct health_packet *);
+static bool is_awaited_answer(const struct health_packet *, unsigned);
+static void take_packet(const struct health_packet *);
 static void close_tap(void);
 static void receive(evutil_socket_t, short, void *);
 static void netcfg_ended(void *, enum pipe_end);
@@ -73,20 +76,22 @@ static struct health_packet
 make_probe(enum health_probe probe, const struct imsg_health_round *round)
 {
 	const struct settings *set = child_settings();
-	const uint32_t second = round->spare.addrs[1];
+	const uint32_t engine_addr = round->spare.addrs[1];
 	const struct health_end own = {health.own.mac, health.own.addr,
 	    (uint16_t)(health.own.port + probe)};
 	const struct health_end engine = {
-	    ctl_daemon_mac(health.name), second, CTL_PING_PORT};
-	const struct health_end host = {health.name, round->gateway, DISCARD};
+	    ctl_daemon_mac(health.name), engine_addr, CTL_PING_PORT};
+	const struct health_end host = {
+	    health.name, round->gateway, DISCARD_PORT};
 	const struct health_packet probes[HEALTH_PROBES] = {
 	    [PROBE_TCP] = {IPPROTO_TCP, TH_SYN, own, engine, own.port},
 	    [PROBE_TCP6] = {IPPROTO_TCP, TH_SYN, own, engine, own.port,
 		.ipv6 = {ip6_embed(&set->ip6map, own.addr, 32),
-		    ip6_embed(&set->ip6map, second, 32)}},
+		    ip6_embed(&set->ip6map, engine_addr, 32)}},
 	    [PROBE_UDP] = {IPPROTO_UDP, 0, own, engine,
 		.size = MIN(round->mtu, HEALTH_IP_MAX)},
-	    [PROBE_SOURCE] = {IPPROTO_UDP, 0, own, {own.mac, second, own.port}},
+	    [PROBE_SOURCE] = {IPPROTO_UDP, 0, own,
+		{own.mac, engine_addr, own.port}},
 	    [PROBE_ARP] = {0, ARPOP_REQUEST, own, host},
 	    [PROBE_HOST_PING] = {IPPROTO_ICMP, ICMP_ECHO, own, host},
 	    [PROBE_HOST_TCP] = {IPPROTO_TCP, TH_SYN, own, host, own.port},
@@ -108,7 +113,7 @@ handle_round(void *arg, struct imsg *imsg)
 
 	/* New ports, so that conntrack does not know the packets. */
 	health.own.port =
-	    (uint16_t)(32768 + (health.own.port + HEALTH_PROBES) % 16384);
+	    (uint16_t)(FIRST_PORT + (health.own.port + HEALTH_PROBES) % PORTS);
 	health.own.addr = round->spare.addrs[0];
 	health.result = (struct imsg_health_result){round->probes};
 	for (enum health_probe i = 0; i < HEALTH_PROBES; i++)
@@ -129,9 +134,12 @@ end_round(evutil_socket_t fd, short what, void *arg)
 		    &health.result, sizeof(health.result));
 }
 
-/* A reset counts only from the host, because a firewall can send one. */
+/*
+ * A TCP reset answers only the probe to the host's closed port. For other
+ * probes it may come from a firewall.
+ */
 static bool
-answers(const struct health_packet *got, unsigned probe)
+is_awaited_answer(const struct health_packet *got, unsigned probe)
 {
 	if (probe >= HEALTH_PROBES || (health.result.lost & 1u << probe) == 0)
 		return false;
@@ -143,7 +151,7 @@ answers(const struct health_packet *got, unsigned probe)
 }
 
 static void
-take(const struct health_packet *got)
+take_packet(const struct health_packet *got)
 {
 	const unsigned probe = got->protocol == 0
 	    ? PROBE_ARP
@@ -151,7 +159,7 @@ take(const struct health_packet *got)
 	struct health_packet reset = {IPPROTO_TCP, TH_RST, health.own,
 	    {health.name, got->from.addr, got->from.port}, got->seq};
 
-	if (!answers(got, probe))
+	if (!is_awaited_answer(got, probe))
 		return;
 	if (probe == PROBE_SOURCE && got->from.addr != health.own.addr) {
 		health.result.source = got->from.addr;
@@ -188,7 +196,7 @@ receive(evutil_socket_t fd, short what, void *arg)
 		close_tap(); /* the device has been removed */
 	if (len > 0 && evtimer_pending(health.deadline, NULL) &&
 	    health_decode(frame, MIN((size_t)len, sizeof(frame)), &packet))
-		take(&packet);
+		take_packet(&packet);
 }
 
 static void
@@ -199,7 +207,10 @@ handle_tap(void *arg, struct imsg *imsg)
 	    watch_new(child_base(), imsg_take_fd(imsg), EV_READ, receive, NULL);
 }
 
-/* The parent accepts no report from us, but gives our successor a new pipe. */
+/*
+ * This process cannot report a protocol error to the parent, so it exits. The
+ * parent gives its successor a new pipe.
+ */
 static void
 netcfg_ended(void *arg, enum pipe_end end)
 {

@@ -14,9 +14,9 @@
 #include "common/net/in_cksum.h"
 #include "weaved/health/packets.h"
 
-#define HOPS 64
+#define HOP_LIMIT 64
 
-/* for the address of "weave.local", which needs no upstream server */
+/* A DNS query for "weave.local", which needs no upstream server. */
 static const char query[] = "\0\0\0\0\0\1\0\0\0\0\0\0\5weave\5local\0\0\1\0\1";
 
 static uint32_t pseudo_sum(const struct health_packet *, size_t);
@@ -97,7 +97,7 @@ put_ipv4(const struct health_packet *packet, uint8_t *out)
 	struct iphdr ip = {.version = 4,
 	    .ihl = sizeof(ip) / 4,
 	    .frag_off = htons(IP_DF),
-	    .ttl = HOPS,
+	    .ttl = HOP_LIMIT,
 	    .protocol = packet->protocol,
 	    .saddr = htonl(packet->from.addr),
 	    .daddr = htonl(packet->to.addr)};
@@ -124,7 +124,7 @@ put_ipv6(const struct health_packet *packet, uint8_t *out)
 	ip.ip6_flow = htonl(6u << 28); /* the version */
 	ip.ip6_plen = htons((uint16_t)len);
 	ip.ip6_nxt = IPPROTO_TCP;
-	ip.ip6_hlim = HOPS;
+	ip.ip6_hlim = HOP_LIMIT;
 	memcpy(&ip.ip6_src, packet->ipv6[0].bytes, sizeof(ip.ip6_src));
 	memcpy(&ip.ip6_dst, packet->ipv6[1].bytes, sizeof(ip.ip6_dst));
 	memcpy(out, &ip, sizeof(ip));
@@ -195,7 +195,7 @@ get_transport(const uint8_t *data, size_t len, struct health_packet *packet)
 	return true;
 }
 
-/* No answer has IP options. */
+/* Refuses IP options, because no answer to a probe has them. */
 static bool
 get_ipv4(const uint8_t *data, size_t len, struct health_packet *packet)
 {
