@@ -34,7 +34,8 @@ static const char *const files[] = {"/etc/ld.so.cache", "/etc/nsswitch.conf",
 
 /*
  * No list of allowed calls would fit every build of the programs. These would
- * reach other processes of nobody, outlive doctor, or bypass the filter.
+ * reach other processes of the user nobody, outlive doctor, or bypass the
+ * filter.
  */
 static const char *const forbidden[] = {"kill", "tkill", "tgkill",
     "rt_sigqueueinfo", "rt_tgsigqueueinfo", "pidfd_open", "ptrace",
@@ -69,7 +70,9 @@ wipe_environment(void)
 	environ = kept;
 }
 
-/* Keeps those of the capabilities that the process has, also for programs. */
+/*
+ * Keeps only these capabilities, and passes them on to programs that it runs.
+ */
 static bool
 drop_root(uint32_t caps)
 {
@@ -159,7 +162,7 @@ bool
 confine_enter(bool legacy)
 {
 	wipe_environment();
-	/* A change of the user would clear the signal, so that comes first. */
+	/* Change the user first, because that would clear the death signal. */
 	return drop_root(
 		   1u << CAP_NET_ADMIN | (legacy ? 1u << CAP_NET_RAW : 0)) &&
 	    prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
@@ -207,7 +210,7 @@ confine_run(const char *const argv[])
 	return fopencookie(NULL, "r", (cookie_io_functions_t){read_output});
 }
 
-/* A program that is late ends with the witness. */
+/* Does not wait for a program that hangs; it is killed with the witness. */
 bool
 confine_end(FILE *output)
 {

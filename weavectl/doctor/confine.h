@@ -8,8 +8,8 @@
 #define CONFINE_PROGRAM_S 4 /* time for one program */
 
 /*
- * Makes the process nobody, with only CAP_NET_ADMIN, and with CAP_NET_RAW if it
- * needs iptables-legacy. It can then read only installed software. Returns
+ * Switches to the user nobody, with only CAP_NET_ADMIN, and with CAP_NET_RAW if
+ * it needs iptables-legacy. It can then read only installed software. Returns
  * false on failure.
  */
 bool confine_enter(bool legacy);

@@ -9,7 +9,9 @@
 #include <sys/param.h>
 
 #include <netinet/icmp6.h>
+#include <netinet/ip6.h>
 #include <netinet/ip_icmp.h>
+#include <netinet/udp.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -19,16 +21,24 @@
 #include "weavectl/doctor/doctor.h"
 #include "weavectl/doctor/witness.h"
 
-/* Together longer than the pause between ARP requests, which is 1 s. */
+/* The probes go on for longer than the 1 s between two ARP requests. */
 #define REPEATS 24
 #define PAUSE_US 50000
 
+enum {
+	TCP,
+	UDP,
+	PING,
+	SOCKETS
+};
+
+/* A network namespace on the path of the probe. */
 struct place {
 	const char *name;
 	int ns; /* -1 for the sender's */
 	struct netlink *netlink;
 	struct witness witness;
-	struct testimony said;
+	struct witness_result result;
 };
 
 struct diagnosis {
@@ -40,12 +50,12 @@ struct diagnosis {
 	char text[DOCTOR_TEXT_MAX];
 };
 
-static bool say(struct diagnosis *, const char *, ...)
+static bool append_clause(struct diagnosis *, const char *, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Appends a clause, and returns true. */
+/* Extends the advice. Returns true, which callers pass on as "found". */
 static bool
-say(struct diagnosis *it, const char *fmt, ...)
+append_clause(struct diagnosis *it, const char *fmt, ...)
 {
 	size_t len =
 	    it->text[0] == '\0' ? 0 : strlcat(it->text, "; ", sizeof(it->text));
@@ -80,7 +90,7 @@ dial(const struct diagnosis *it, int type, int protocol, uint16_t port)
 
 	sockaddr_put((struct endpoint){it->from, port}, &from);
 	/* That option permits a foreign source address. */
-	if (ipaddr_is_set(it->failure->pose))
+	if (ipaddr_is_set(it->failure->spoofed))
 		setsockopt(fd,
 		    ipaddr_is_ipv4(it->to) ? IPPROTO_IP : IPPROTO_IPV6,
 		    ipaddr_is_ipv4(it->to) ? IP_TRANSPARENT : IPV6_TRANSPARENT,
@@ -95,30 +105,35 @@ static void
 send_probes(struct diagnosis *it, uint16_t port)
 {
 	const unsigned kinds = it->failure->kinds;
-	const bool four = ipaddr_is_ipv4(it->to);
+	const bool ipv4 = ipaddr_is_ipv4(it->to);
 	uint8_t data[9000] = {0};
 	const size_t mtu = MIN(doctor_path_mtu(it->failure->to), sizeof(data));
+	const size_t header =
+	    ipv4 ? sizeof(struct iphdr) : sizeof(struct ip6_hdr);
 	const size_t len =
-	    kinds & DOCTOR_FULL ? MAX(mtu, 64) - (four ? 20 : 40) : 8;
-	const int fds[] = {
-	    kinds & DOCTOR_TCP ? dial(it, SOCK_STREAM, 0, port) : -1,
-	    kinds & DOCTOR_UDP ? dial(it, SOCK_DGRAM, 0, port) : -1,
-	    kinds & DOCTOR_PING
-		? dial(it, SOCK_RAW, four ? IPPROTO_ICMP : IPPROTO_ICMPV6, 0)
-		: -1};
+	    kinds & DOCTOR_FULL ? MAX(mtu, 64) - header : ICMP_MINLEN;
+	const int icmp = ipv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6;
+	int fds[SOCKETS] = {-1, -1, -1};
 	bool dropped = false;
 
-	doctor_put_icmp(data, four ? ICMP_ECHO : ICMP6_ECHO_REQUEST, port, 0);
+	if (kinds & DOCTOR_TCP)
+		fds[TCP] = dial(it, SOCK_STREAM, 0, port);
+	if (kinds & DOCTOR_UDP)
+		fds[UDP] = dial(it, SOCK_DGRAM, 0, port);
+	if (kinds & DOCTOR_PING)
+		fds[PING] = dial(it, SOCK_RAW, icmp, 0);
+	doctor_put_icmp(data, ipv4 ? ICMP_ECHO : ICMP6_ECHO_REQUEST, port, 0);
 	for (int i = 0; i < REPEATS && !dropped; i++) {
 		if (i == 0 || (kinds & DOCTOR_FULL))
-			(void)send(fds[1], data, len - 8, 0);
-		(void)send(fds[2], data, len, 0);
+			(void)send(
+			    fds[UDP], data, len - sizeof(struct udphdr), 0);
+		(void)send(fds[PING], data, len, 0);
 		usleep(PAUSE_US);
 		for (struct place *at = it->places; at < it->places + it->n;
 		    at++)
 			dropped |= witness_is_done(&at->witness);
 	}
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < SOCKETS; i++)
 		if (fds[i] != -1)
 			close(fds[i]);
 }
@@ -129,10 +144,10 @@ blame_rule(struct diagnosis *it)
 	char rule[TEXT_CLEAN_MAX];
 
 	for (struct place *at = it->places; at < it->places + it->n; at++)
-		if (at->said.dropped[0] != '\0')
-			return say(it, "%s, %s drops the %s", at->name,
-			    text_clean(at->said.dropped, rule),
-			    at->said.dropped_answer ? "answer" : "packet");
+		if (at->result.dropped[0] != '\0')
+			return append_clause(it, "%s, %s drops the %s",
+			    at->name, text_clean(at->result.dropped, rule),
+			    at->result.dropped_answer ? "answer" : "packet");
 	return false;
 }
 
@@ -150,14 +165,14 @@ blame_route(struct diagnosis *it, const struct place *at, struct ipaddr from,
 	    (out != ROUTE_NONE && (wanted == 0 || out == wanted)))
 		return false;
 	if (route[0] != '\0')
-		return say(it, "%s, packets for %s take %s%s", at->name,
-		    address, text_clean(route, clean),
+		return append_clause(it, "%s, packets for %s take %s%s",
+		    at->name, address, text_clean(route, clean),
 		    out == ROUTE_NONE ? ""
 				      : ", which does not lead to the bridge");
 	if (in == 0)
-		return say(
+		return append_clause(
 		    it, "%s, there is no route to %s", at->name, address);
-	return say(it,
+	return append_clause(it,
 	    "%s, the kernel does not route packets for %s that arrive by %s; see "
 	    "its sysctls forwarding and rp_filter",
 	    at->name, address, link_name(at, in));
@@ -198,27 +213,28 @@ report_evidence(struct diagnosis *it)
 	bool explains = false;
 
 	for (struct place *at = it->places; at < it->places + it->n; at++) {
-		const struct testimony *said = &at->said;
-		const struct endpoint now = said->destination;
+		const struct witness_result *result = &at->result;
+		const struct endpoint new_to = result->destination;
 
-		if (said->counter[0] != '\0' &&
+		if (result->counter[0] != '\0' &&
 		    (!(failure->kinds & DOCTOR_REFUSED) ||
-			strstr(said->counter, " -j REJECT") != NULL))
-			explains = say(it,
+			strstr(result->counter, " -j REJECT") != NULL))
+			explains = append_clause(it,
 			    "%s, the counter '%s'%s%s has risen meanwhile",
-			    at->name, text_clean(said->counter, text),
-			    said->counter_link == 0 ? "" : " at ",
-			    link_name(at, said->counter_link));
-		if (said->translated[0] == '\0')
+			    at->name, text_clean(result->counter, text),
+			    result->counter_link == 0 ? "" : " at ",
+			    link_name(at, result->counter_link));
+		if (result->translated[0] == '\0')
 			continue;
-		say(it, "%s, %s translates the packet to %s > %s", at->name,
-		    text_clean(said->translated, text),
-		    ipaddr_format(said->source, from),
-		    now.port == failure->to.port ? ipaddr_format(now.addr, to)
-						 : endpoint_format(now, to));
+		append_clause(it, "%s, %s translates the packet to %s > %s",
+		    at->name, text_clean(result->translated, text),
+		    ipaddr_format(result->source, from),
+		    new_to.port == failure->to.port
+			? ipaddr_format(new_to.addr, to)
+			: endpoint_format(new_to, to));
 		/* Masquerading is normal on the way out. */
 		explains |=
-		    failure->inside || !endpoint_equal(now, failure->to);
+		    failure->inside || !endpoint_equal(new_to, failure->to);
 	}
 	return explains;
 }
@@ -228,41 +244,42 @@ static void
 report_progress(struct diagnosis *it, bool guess)
 {
 	const struct doctor_failure *failure = it->failure;
-	const struct testimony *trace = &it->host->said;
+	const struct witness_result *host = &it->host->result;
 	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN];
-	const bool left = !trace->answered &&
-	    strcmp(link_name(it->host, trace->out), failure->status->tap) == 0;
+	const bool left = !host->answered &&
+	    strcmp(link_name(it->host, host->out), failure->status->tap) == 0;
 
-	if (!trace->traced)
-		say(it,
+	if (!host->traced)
+		append_clause(it,
 		    "to trace the packet, doctor needs root and Linux 5.13");
 	else if (left)
-		say(it, DOCTOR_LEFT);
-	else if (!trace->answered && trace->out != 0)
-		say(it,
+		append_clause(it, DOCTOR_LEFT);
+	else if (!host->answered && host->out != 0)
+		append_clause(it,
 		    "the packet leaves by %s with the source %s, and no answer comes",
-		    link_name(it->host, trace->out),
-		    ipaddr_format(trace->source, from));
-	else if (guess && trace->answered)
-		say(it,
+		    link_name(it->host, host->out),
+		    ipaddr_format(host->source, from));
+	else if (guess && host->answered)
+		append_clause(it,
 		    "answers reach this host, and no rule of nftables drops them");
-	else if (guess && trace->seen)
-		say(it,
+	else if (guess && host->seen)
+		append_clause(it,
 		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh and bridge link");
 	else if (guess) {
 		route_lookup(
 		    it->places->netlink, failure->from, it->to, 0, text);
-		say(it,
+		append_clause(it,
 		    "the packet takes %s, and does not enter the bridge; ARP may have failed, see ip neigh",
 		    text_clean(text, (char[TEXT_CLEAN_MAX]){0}));
 	}
 	if (guess && !failure->inside && it->places != it->host &&
-	    trace->out != 0 && !trace->answered &&
-	    ipaddr_equal(trace->source, it->from))
-		say(it, "look for a notrack rule, or " DOCTOR_MASQUERADE);
+	    host->out != 0 && !host->answered &&
+	    ipaddr_equal(host->source, it->from))
+		append_clause(
+		    it, "look for a notrack rule, or " DOCTOR_MASQUERADE);
 	/* An ARP request may have left, if no packet was seen. */
-	if (failure->elsewhere != NULL && (left || !trace->seen))
-		say(it, "%s", failure->elsewhere);
+	if (failure->elsewhere != NULL && (left || !host->seen))
+		append_clause(it, "%s", failure->elsewhere);
 }
 
 /* Returns true if a rule or a route is the cause. "guess" may be empty. */
@@ -276,13 +293,13 @@ explain(struct diagnosis *it, const char *guess)
 	if ((evidence = report_evidence(it)) || guess[0] == '\0')
 		report_progress(it, !evidence);
 	else {
-		say(it, "%s", guess);
+		append_clause(it, "%s", guess);
 		/* A rule of the other host may have caused that, too. */
 		if (it->failure->elsewhere != NULL)
-			say(it, "%s", it->failure->elsewhere);
+			append_clause(it, "%s", it->failure->elsewhere);
 	}
 	/* No NAT belongs between pods. */
-	return it->failure->inside && it->host->said.translated[0] != '\0';
+	return it->failure->inside && it->host->result.translated[0] != '\0';
 }
 
 bool
@@ -300,8 +317,8 @@ doctor_diagnose(
 	if (getsockname(fd, &own.sa, &(socklen_t){sizeof(own)}) == 0)
 		it.from = sockaddr_get(&own).addr;
 	close(fd);
-	if (ipaddr_is_set(failure->pose))
-		it.from = failure->pose;
+	if (ipaddr_is_set(failure->spoofed))
+		it.from = failure->spoofed;
 	if (failure->host_ns != -1)
 		it.places[it.n++] = (struct place){"in the client", -1};
 	it.host = &it.places[it.n++];
@@ -321,7 +338,7 @@ doctor_diagnose(
 				at == it.host ? bridge.index : 0});
 		send_probes(&it, port);
 		for (at = it.places; at < it.places + it.n; at++)
-			witness_finish(&at->witness, &at->said);
+			witness_finish(&at->witness, &at->result);
 		certain = explain(&it, check->advice);
 		if (certain || !failure->only_certain)
 			doctor_advise(check, "%s", it.text);

@@ -86,7 +86,7 @@ find_gone(struct doctor *doctor)
 static bool
 resolve_target(const char *text, struct endpoint *at)
 {
-	const struct addrinfo four = {.ai_family = AF_INET};
+	const struct addrinfo only_ipv4 = {.ai_family = AF_INET};
 	const char *colon = strrchr(text, ':');
 	const char *error = NULL;
 	char host[CTL_TEXT_MAX];
@@ -101,7 +101,7 @@ resolve_target(const char *text, struct endpoint *at)
 		at->port = (uint16_t)strtonum(colon + 1, 1, UINT16_MAX, &error);
 	}
 	if (error != NULL || host[0] == '\0' ||
-	    (getaddrinfo(host, NULL, &four, &found) != 0 &&
+	    (getaddrinfo(host, NULL, &only_ipv4, &found) != 0 &&
 		getaddrinfo(host, NULL, NULL, &found) != 0))
 		return false;
 	memcpy(&name, found->ai_addr, found->ai_addrlen);
@@ -220,7 +220,9 @@ row_rank(const struct ctl_connection *row)
 		return 4;
 	if (row->state == CTL_PENDING)
 		return 3;
-	return row->cause[0] == '\0' ? 0 : row->outbound ? 2 : 1;
+	if (row->cause[0] == '\0')
+		return 0;
+	return row->outbound ? 2 : 1;
 }
 
 /*
@@ -318,7 +320,8 @@ doctor_run(struct call *call, struct report *report)
 {
 	char *const *targets = call->arguments;
 	const bool json = call->json;
-	struct doctor doctor = {report, targets[targets[1] != NULL]};
+	struct doctor doctor = {
+	    report, targets[1] != NULL ? targets[1] : targets[0]};
 	struct doctor_checks checks = {.count = 0};
 	char error[TEXT_CLEAN_MAX];
 	struct reason why;

@@ -137,7 +137,8 @@ struct doctor_failure {
 	struct ipaddr from; /* may be unset */
 	const char *elsewhere; /* advice if no cause is on this host, or NULL */
 	bool only_certain; /* advise only if a rule or route is the cause */
-	struct ipaddr pose; /* send with this address of another host's pod */
+	struct ipaddr
+	    spoofed; /* send with this address of another host's pod */
 };
 
 struct call;

@@ -28,7 +28,7 @@ find(const struct drops *drops, int index, const char *name)
  * is unsigned, because a pod can set its rules' counters to any value.
  */
 static void
-take(struct drops *drops, int index, const char *name, uint64_t value)
+take_counter(struct drops *drops, int index, const char *name, uint64_t value)
 {
 	struct drop_counter *counter = find(drops, index, name);
 
@@ -52,8 +52,8 @@ take_link(struct nlmsghdr *hdr, void *drops)
 
 	nla_memcpy(&stats, nlmsg_find_attr(hdr, sizeof(*head), IFLA_STATS64),
 	    sizeof(stats));
-	take(drops, head->ifi_index, "rx_dropped", stats.rx_dropped);
-	take(drops, head->ifi_index, "tx_dropped", stats.tx_dropped);
+	take_counter(drops, head->ifi_index, "rx_dropped", stats.rx_dropped);
+	take_counter(drops, head->ifi_index, "tx_dropped", stats.tx_dropped);
 }
 
 /* What a tc filter drops counts for its qdisc. */
@@ -69,7 +69,7 @@ take_qdisc(struct nlmsghdr *hdr, void *drops)
 	nla_memcpy(&stats, nlmsg_find_attr(hdr, sizeof(*head), TCA_STATS),
 	    sizeof(stats));
 	snprintf(name, sizeof(name), "qdisc %s dropped", kind);
-	take(drops, head->tcm_ifindex, name, stats.drops);
+	take_counter(drops, head->tcm_ifindex, name, stats.drops);
 }
 
 /* Takes a line such as "Udp: InErrors NoPorts", and that of its values. */
@@ -89,7 +89,7 @@ take_snmp_line(struct drops *drops, char *names, char *values)
 		if (strstr(wanted, text) == NULL)
 			continue;
 		snprintf(text, sizeof(text), "%s %s", protocol, name);
-		take(drops, 0, text, strtoull(value, NULL, 10));
+		take_counter(drops, 0, text, strtoull(value, NULL, 10));
 	}
 }
 
@@ -113,7 +113,7 @@ take_ipsec(struct drops *drops)
 	uint64_t value;
 
 	while (file != NULL && fscanf(file, "%63s %" SCNu64, name, &value) == 2)
-		take(drops, 0, name, value);
+		take_counter(drops, 0, name, value);
 	if (file != NULL)
 		rewind(file);
 }
@@ -139,7 +139,7 @@ take_table(struct drops *drops, const char *program, const char *table)
 			    strchr(line, ' '));
 		else
 			continue;
-		take(drops, 0, rule, value);
+		take_counter(drops, 0, rule, value);
 	}
 	return confine_end(list);
 }

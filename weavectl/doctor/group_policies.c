@@ -51,8 +51,9 @@ find_group(struct nlmsghdr *hdr, void *arg)
 }
 
 /*
- * Returns 1 or 0, or -1 if the kernel does not tell, as for IPv4 before Linux
- * 6.14. In the DaemonSet's pod we cannot enter other namespaces instead.
+ * Returns 1 if the pod has joined, 0 if not, or -1 if the kernel does not tell,
+ * as for IPv4 before Linux 6.14. In the DaemonSet's pod we cannot enter other
+ * namespaces instead.
  */
 static int
 has_joined(const struct stream *stream, const struct netlink_link *port)

@@ -165,14 +165,14 @@ doctor_host(
 {
 	struct host host = {
 	    .report = report, .json = json ? json_array() : NULL};
-	struct doctor_check well = {"host"};
+	struct doctor_check all_ok = {"host"};
 
 	findings_list(report, report_finding, &host);
 	report_routes(&host);
 	for (size_t i = 0; tried != NULL && i < tried->count; i++)
 		if (tried->list[i].verdict == DOCTOR_PROBLEM)
 			add_line(&host, "", &tried->list[i]);
-	doctor_set_result(&well, DOCTOR_OK, "no problem found; %s",
+	doctor_set_result(&all_ok, DOCTOR_OK, "no problem found; %s",
 	    findings_ok(report, (char[TEXT_TIME_MAX]){0}));
 	if (json)
 		output_json_print(json_pack("{s:n, s:s, s:o}", "Peer", "Result",
@@ -180,6 +180,6 @@ doctor_host(
 				      "Checks", host.json),
 		    stdout);
 	else if (host.problems == 0)
-		doctor_line("", &well, stdout);
+		doctor_line("", &all_ok, stdout);
 	return host.problems > 0;
 }

@@ -21,7 +21,8 @@ static const char *const verdicts[] = {
 struct doctor_check *
 doctor_add(struct doctor_checks *checks, const char *name)
 {
-	checks->count += checks->count < DOCTOR_CHECKS_MAX;
+	if (checks->count < DOCTOR_CHECKS_MAX)
+		checks->count++;
 	checks->list[checks->count - 1] = (struct doctor_check){name};
 	return &checks->list[checks->count - 1];
 }

@@ -12,7 +12,11 @@
 #include <libnftnl/common.h>
 #include <libnftnl/expr.h>
 #include <libnftnl/rule.h>
+#include <netinet/if_ether.h>
 #include <netinet/in.h>
+#include <netinet/ip.h>
+#include <netinet/ip6.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -30,6 +34,17 @@
 #define LAST 100000
 #define LINKS_MAX 32 /* links whose ingress hook is traced */
 
+union ip_header {
+	struct iphdr v4;
+	struct ip6_hdr v6;
+};
+
+/* The beginning of a TCP or UDP header, or of a ping. */
+struct ports {
+	uint16_t source, destination;
+	uint16_t ping_id;
+};
+
 struct batch {
 	struct nftrace *trace;
 	uint8_t family;
@@ -46,7 +61,8 @@ begin_message(struct batch *batch, uint16_t type)
 }
 
 static struct nftnl_expr *
-add(struct nftnl_rule *rule, const char *kind, uint16_t register_attribute)
+add_expression(
+    struct nftnl_rule *rule, const char *kind, uint16_t register_attribute)
 {
 	struct nftnl_expr *expr = nftnl_expr_alloc(kind);
 
@@ -58,50 +74,85 @@ add(struct nftnl_rule *rule, const char *kind, uint16_t register_attribute)
 }
 
 static void
-match(struct nftnl_rule *rule, uint32_t base, uint32_t at, const void *value,
-    uint32_t len)
+match_bytes(struct nftnl_rule *rule, uint32_t base, uint32_t at,
+    const void *value, uint32_t len)
 {
-	struct nftnl_expr *expr = add(rule, "payload", NFTNL_EXPR_PAYLOAD_DREG);
+	struct nftnl_expr *expr =
+	    add_expression(rule, "payload", NFTNL_EXPR_PAYLOAD_DREG);
 
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_BASE, base);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_OFFSET, at);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_LEN, len);
-	expr = add(rule, "cmp", NFTNL_EXPR_CMP_SREG);
+	expr = add_expression(rule, "cmp", NFTNL_EXPR_CMP_SREG);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_CMP_OP, NFT_CMP_EQ);
 	nftnl_expr_set(expr, NFTNL_EXPR_CMP_DATA, value, len);
 }
 
-/*
- * Traces packets for "to" that have the probe's port at this offset of their
- * transport header. If "port_at" is -1, traces ARP from "from" for "to".
- */
-static void
-add_rule(struct batch *batch, const char *chain, struct ipaddr from,
-    struct ipaddr to, int port_at)
+static struct nftnl_rule *
+begin_rule(const struct batch *batch, const char *chain)
 {
-	const uint32_t network = NFT_PAYLOAD_NETWORK_HEADER;
-	const bool four = ipaddr_is_ipv4(to);
-	struct nlmsghdr *hdr = begin_message(batch, NFT_MSG_NEWRULE);
 	struct nftnl_rule *rule = nftnl_rule_alloc();
 
 	if (rule == NULL)
 		abort();
 	nftnl_rule_set_str(rule, NFTNL_RULE_TABLE, batch->trace->table);
 	nftnl_rule_set_str(rule, NFTNL_RULE_CHAIN, chain);
-	match(rule, network, four && port_at != -1 ? 16 : 24,
-	    to.bytes + (four ? 12 : 0), four ? 4 : 16);
-	if (port_at == -1)
-		match(rule, network, 14, from.bytes + 12, 4);
-	else
-		match(rule, NFT_PAYLOAD_TRANSPORT_HEADER, (uint32_t)port_at,
-		    &(uint16_t){htons(batch->trace->port)}, 2);
-	nftnl_expr_set_u8(add(rule, "immediate", NFTNL_EXPR_IMM_DREG),
+	return rule;
+}
+
+/* Appends "meta nftrace set 1", and moves the rule into the batch. */
+static void
+end_rule(struct batch *batch, struct nftnl_rule *rule)
+{
+	struct nlmsghdr *hdr = begin_message(batch, NFT_MSG_NEWRULE);
+
+	nftnl_expr_set_u8(
+	    add_expression(rule, "immediate", NFTNL_EXPR_IMM_DREG),
 	    NFTNL_EXPR_IMM_DATA, 1);
-	nftnl_expr_set_u32(add(rule, "meta", NFTNL_EXPR_META_SREG),
+	nftnl_expr_set_u32(add_expression(rule, "meta", NFTNL_EXPR_META_SREG),
 	    NFTNL_EXPR_META_KEY, NFT_META_NFTRACE);
 	nftnl_rule_nlmsg_build_payload(hdr, rule);
 	nftnl_rule_free(rule);
 	batch->len += hdr->nlmsg_len;
+}
+
+static void
+match_ipv4(struct nftnl_rule *rule, uint32_t at, struct ipaddr addr)
+{
+	const uint32_t value = htonl(ipaddr_ipv4(addr));
+
+	match_bytes(
+	    rule, NFT_PAYLOAD_NETWORK_HEADER, at, &value, sizeof(value));
+}
+
+static void
+trace_arp(struct batch *batch, const char *chain, struct ipaddr from,
+    struct ipaddr to)
+{
+	struct nftnl_rule *rule = begin_rule(batch, chain);
+
+	match_ipv4(rule, offsetof(struct ether_arp, arp_tpa), to);
+	match_ipv4(rule, offsetof(struct ether_arp, arp_spa), from);
+	end_rule(batch, rule);
+}
+
+/* Traces packets that have the probe's port at this offset of struct ports. */
+static void
+trace_port(
+    struct batch *batch, const char *chain, struct ipaddr to, uint32_t port_at)
+{
+	struct nftnl_rule *rule = begin_rule(batch, chain);
+	const uint16_t port = htons(batch->trace->port);
+
+	if (ipaddr_is_ipv4(to))
+		match_ipv4(rule, offsetof(struct iphdr, daddr), to);
+	else
+		match_bytes(rule, NFT_PAYLOAD_NETWORK_HEADER,
+		    offsetof(struct ip6_hdr, ip6_dst), to.bytes,
+		    sizeof(to.bytes));
+	match_bytes(
+	    rule, NFT_PAYLOAD_TRANSPORT_HEADER, port_at, &port, sizeof(port));
+	end_rule(batch, rule);
 }
 
 static void
@@ -122,13 +173,15 @@ add_chain(struct batch *batch, uint32_t hook, int priority, const char *device)
 		mnl_attr_put_strz(hdr, NFTA_HOOK_DEV, device);
 	mnl_attr_nest_end(hdr, nest);
 	batch->len += hdr->nlmsg_len;
-	/* ARP, then the ports of TCP and UDP, then the identifier of a ping */
-	for (int i = ipaddr_is_ipv4(trace->to) ? 0 : 1; i < 3; i++) {
-		add_rule(
-		    batch, name, trace->from, trace->to, (int[]){-1, 0, 4}[i]);
-		add_rule(
-		    batch, name, trace->to, trace->from, (int[]){-1, 2, 4}[i]);
+	if (ipaddr_is_ipv4(trace->to)) {
+		trace_arp(batch, name, trace->from, trace->to);
+		trace_arp(batch, name, trace->to, trace->from);
 	}
+	trace_port(batch, name, trace->to, offsetof(struct ports, source));
+	trace_port(
+	    batch, name, trace->from, offsetof(struct ports, destination));
+	trace_port(batch, name, trace->to, offsetof(struct ports, ping_id));
+	trace_port(batch, name, trace->from, offsetof(struct ports, ping_id));
 }
 
 static void
@@ -138,7 +191,9 @@ add_ingress(void *batch, const struct netlink_link *link)
 		add_chain(batch, NF_NETDEV_INGRESS, FIRST, link->name);
 }
 
-/* Returns false if the kernel refuses. It answers only then. */
+/*
+ * Returns false if the kernel refuses, which is the only case with an answer.
+ */
 static bool
 add_table(struct nftrace *trace, uint8_t family, struct netlink *netlink)
 {
@@ -195,7 +250,7 @@ nftrace_begin(struct nftrace *trace, struct netlink *netlink)
 
 /* Copies up to "size" bytes of an attribute, and returns their number. */
 static size_t
-get(const struct nlmsghdr *event, int type, void *value, size_t size)
+get_attribute(const struct nlmsghdr *event, int type, void *value, size_t size)
 {
 	const struct nlattr *attr =
 	    netlink_attribute(event, sizeof(struct nfgenmsg), type);
@@ -208,30 +263,48 @@ get(const struct nlmsghdr *event, int type, void *value, size_t size)
 	return size;
 }
 
+/* Returns true if the request has the addresses and the port as it was sent. */
+static bool
+is_as_sent(const struct nftrace *trace, struct ipaddr source,
+    struct ipaddr destination, uint16_t port)
+{
+	return ipaddr_equal(source, trace->from) &&
+	    ipaddr_equal(destination, trace->to) && port == trace->to_port;
+}
+
 /* Notes the state in which a packet has reached a chain of ours. */
 static void
-take_packet(struct nftrace *trace, const uint8_t ip[40], uint16_t port, int out)
+take_packet(
+    struct nftrace *trace, const union ip_header *ip, uint16_t port, int out)
 {
-	const size_t len = ipaddr_is_ipv4(trace->to) ? 4 : 16;
-	struct ipaddr source = trace->from, destination = trace->to;
-	const uint8_t protocol = ip[len == 4 ? 9 : 6];
+	struct ipaddr source, destination;
+	uint8_t protocol;
 
+	if (ipaddr_is_ipv4(trace->to)) {
+		protocol = ip->v4.protocol;
+		source = ipaddr_from_ipv4(ntohl(ip->v4.saddr));
+		destination = ipaddr_from_ipv4(ntohl(ip->v4.daddr));
+	} else {
+		protocol = ip->v6.ip6_nxt;
+		memcpy(&source, &ip->v6.ip6_src, sizeof(source));
+		memcpy(&destination, &ip->v6.ip6_dst, sizeof(destination));
+	}
 	if (protocol != IPPROTO_TCP && protocol != IPPROTO_UDP)
 		port = trace->to_port;
-	memcpy(source.bytes + 16 - len, ip + (len == 4 ? 12 : 8), len);
-	memcpy(destination.bytes + 16 - len, ip + (len == 4 ? 16 : 24), len);
-	if ((trace->answering = ipaddr_equal(destination, trace->from))) {
+	trace->answering = ipaddr_equal(destination, trace->from);
+	if (trace->answering) {
 		trace->answered = true;
 		return;
 	}
-	if ((!ipaddr_equal(source, trace->from) ||
-		!ipaddr_equal(destination, trace->to) ||
-		port != trace->to_port) &&
-	    trace->destination_port == trace->to_port &&
-	    ipaddr_equal(trace->source, trace->from) &&
-	    ipaddr_equal(trace->destination, trace->to) &&
+	/*
+	 * At the first change, the last accepting rule has done the NAT.
+	 * weaved's own rules do not count.
+	 */
+	if (!is_as_sent(trace, source, destination, port) &&
+	    is_as_sent(trace, trace->source, trace->destination,
+		trace->destination_port) &&
 	    trace->translated.family == 0 &&
-	    strncmp(trace->accepted.table, "weaved-", 7) != 0)
+	    strncmp(trace->accepted.table, "weaved-", strlen("weaved-")) != 0)
 		trace->translated = trace->accepted;
 	trace->seen = true;
 	trace->source = source;
@@ -247,37 +320,48 @@ take_event(struct nftrace *trace, const struct nlmsghdr *event)
 {
 	const struct nfgenmsg *head = mnl_nlmsg_get_payload(event);
 	struct nftrace_rule rule = {head->nfgen_family};
-	uint32_t id = 0, out = 0, verdict[2] = {0, UINT32_MAX};
-	uint16_t ports[3] = {0}, port = htons(trace->port);
-	uint8_t ip[40] = {0};
+	const uint16_t port = htons(trace->port);
+	struct {
+		struct nlattr nested;
+		uint32_t code;
+	} verdict = {.code = UINT32_MAX};
+	union ip_header ip = {.v6 = {{{0}}}};
+	struct ports ports = {0};
+	uint32_t id = 0, out = 0;
 	bool own;
 
-	get(event, NFTA_TRACE_TABLE, rule.table, sizeof(rule.table) - 1);
-	get(event, NFTA_TRACE_CHAIN, rule.chain, sizeof(rule.chain) - 1);
-	get(event, NFTA_TRACE_RULE_HANDLE, &rule.handle, sizeof(rule.handle));
-	get(event, NFTA_TRACE_ID, &id, sizeof(id));
-	get(event, NFTA_TRACE_OIF, &out, sizeof(out));
-	get(event, NFTA_TRACE_TRANSPORT_HEADER, ports, sizeof(ports));
-	get(event, NFTA_TRACE_NETWORK_HEADER, ip, sizeof(ip));
-	/* The verdict is nested, so its code follows another header. */
-	get(event, NFTA_TRACE_VERDICT, verdict, sizeof(verdict));
-	get(event, NFTA_TRACE_POLICY, &verdict[1], sizeof(verdict[1]));
+	get_attribute(
+	    event, NFTA_TRACE_TABLE, rule.table, sizeof(rule.table) - 1);
+	get_attribute(
+	    event, NFTA_TRACE_CHAIN, rule.chain, sizeof(rule.chain) - 1);
+	get_attribute(
+	    event, NFTA_TRACE_RULE_HANDLE, &rule.handle, sizeof(rule.handle));
+	get_attribute(event, NFTA_TRACE_ID, &id, sizeof(id));
+	get_attribute(event, NFTA_TRACE_OIF, &out, sizeof(out));
+	get_attribute(
+	    event, NFTA_TRACE_TRANSPORT_HEADER, &ports, sizeof(ports));
+	get_attribute(event, NFTA_TRACE_NETWORK_HEADER, &ip, sizeof(ip));
+	get_attribute(event, NFTA_TRACE_VERDICT, &verdict, sizeof(verdict));
+	get_attribute(
+	    event, NFTA_TRACE_POLICY, &verdict.code, sizeof(verdict.code));
 	rule.handle = be64toh(rule.handle);
 	own = strcmp(rule.table, trace->table) == 0;
-	if ((own && rule.handle != 0) || ports[0] == port || ports[1] == port ||
-	    ports[2] == port)
+	if ((own && rule.handle != 0) || ports.source == port ||
+	    ports.destination == port || ports.ping_id == port)
 		trace->id = id;
 	if (id != trace->id)
 		return; /* somebody else traces, too */
-	if (own && ip[0] >> 4 != 0)
-		take_packet(trace, ip, ntohs(ports[1]), (int)ntohl(out));
+	if (own && ip.v4.version != 0)
+		take_packet(
+		    trace, &ip, ntohs(ports.destination), (int)ntohl(out));
 	if (own)
 		trace->accepted = (struct nftrace_rule){0};
-	else if ((ntohl(verdict[1]) & NF_VERDICT_MASK) == NF_DROP) {
+	else if ((ntohl(verdict.code) & NF_VERDICT_MASK) == NF_DROP) {
 		trace->dropped = rule;
 		/* "reject" sends its answer before this event. */
-		trace->dropped_answer = trace->answering && ports[0] != port;
-	} else if (ntohl(verdict[1]) == NF_ACCEPT && rule.handle != 0)
+		trace->dropped_answer =
+		    trace->answering && ports.source != port;
+	} else if (ntohl(verdict.code) == NF_ACCEPT && rule.handle != 0)
 		trace->accepted = rule;
 }
 

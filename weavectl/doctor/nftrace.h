@@ -16,8 +16,8 @@ struct nftrace_rule {
 struct nftrace {
 	/* The caller sets these. */
 	struct ipaddr from, to;
-	uint16_t
-	    port; /* the probe's source port, or the identifier of its pings */
+	/* the probe's source port, or the identifier of its pings */
+	uint16_t port;
 	uint16_t to_port;
 	int bridge; /* index of the pods' bridge, or 0 */
 
@@ -33,8 +33,8 @@ struct nftrace {
 	bool answering; /* our latest packet is an answer */
 	char table[32];
 	uint32_t id; /* the kernel's number for our latest packet */
-	struct nftrace_rule
-	    accepted; /* since that packet passed a chain of ours */
+	/* the last rule that has accepted that packet since a chain of ours */
+	struct nftrace_rule accepted;
 };
 
 /* Traces in the caller's namespace. Closing trace->fd ends the trace. */

@@ -1,5 +1,4 @@
 /* Measures loss on a path with a series of pings, half of them full-size. */
-#include <sys/endian.h>
 #include <sys/param.h>
 
 #include <errno.h>
@@ -49,6 +48,7 @@ struct neighbour {
 static void find_resolved(struct nlmsghdr *, void *);
 static void begin_round(struct series *);
 static void send_echo(struct series *, unsigned, bool);
+static void take_reply(struct series *);
 static void receive(struct series *, unsigned, unsigned);
 
 static void
@@ -82,33 +82,46 @@ send_echo(struct series *series, unsigned number, bool full)
 		result->error = errno;
 }
 
+static void
+take_reply(struct series *series)
+{
+	uint8_t packet[128];
+	const ssize_t n = recv(series->fd, packet, sizeof(packet), 0);
+	struct icmp echo;
+	unsigned number;
+	size_t header;
+
+	if (n == -1)
+		series->result->error = errno;
+	if (n < ECHO_LEN)
+		return;
+	/* A raw socket of IPv6 does not return the IP header. */
+	header = series->ipv6 ? 0 : (size_t)(packet[0] & 0xf) * 4;
+	if ((size_t)n < header + ECHO_LEN)
+		return;
+	memcpy(&echo, packet + header, ECHO_LEN);
+	number = ntohs(echo.icmp_seq);
+	if (echo.icmp_type !=
+		(series->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) ||
+	    ntohs(echo.icmp_id) != series->id || number >= ROUND ||
+	    series->answered[number])
+		return;
+	series->answered[number] = true;
+	series->answers++;
+}
+
 /* Waits until the round has "wanted" answers, for at most "ms". */
 static void
 receive(struct series *series, unsigned wanted, unsigned ms)
 {
-	uint64_t now = clock_ms(CLOCK_MONOTONIC), end = now + ms;
+	uint64_t now = clock_ms(CLOCK_MONOTONIC);
+	const uint64_t end = now + ms;
 	struct pollfd wait = {series->fd, POLLIN};
-	uint8_t packet[128];
 
-	for (; series->answers < wanted && now < end &&
-	    poll(&wait, 1, (int)(end - now)) == 1;
-	    now = clock_ms(CLOCK_MONOTONIC)) {
-		ssize_t n = recv(series->fd, packet, sizeof(packet), 0);
-		const uint8_t *echo = packet;
-		unsigned number;
-
-		if (n == -1)
-			series->result->error = errno;
-		if (n > 0 && !series->ipv6)
-			echo += (size_t)(packet[0] & 0xf) * 4;
-		if (n < echo + ECHO_LEN - packet ||
-		    echo[0] !=
-			(series->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) ||
-		    be16dec(echo + 4) != series->id ||
-		    (number = be16dec(echo + 6)) >= ROUND)
-			continue;
-		series->answers += !series->answered[number];
-		series->answered[number] = true;
+	while (series->answers < wanted && now < end &&
+	    poll(&wait, 1, (int)(end - now)) == 1) {
+		take_reply(series);
+		now = clock_ms(CLOCK_MONOTONIC);
 	}
 }
 

@@ -1,4 +1,5 @@
 /* Tests whether TCP, UDP and ICMP reach a peer, for "weavectl doctor". */
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -57,7 +58,7 @@ static void on_tcp(struct attempt *);
 static void on_header(struct attempt *);
 static void on_udp(struct attempt *);
 static void on_icmp(struct attempt *);
-static void take_stamp(struct doctor_probe *, const uint8_t *);
+static void take_stamp(struct doctor_probe *, uint32_t);
 static bool is_done(const struct attempt *);
 
 void
@@ -160,7 +161,9 @@ begin_udp(struct attempt *attempt)
 	}
 }
 
-/* A name server answers only a query, so its port gets one, for the root. */
+/*
+ * A name server ignores other data, so port 53 gets a query for the root's NS.
+ */
 int
 doctor_probe_udp(struct ipaddr from, struct endpoint to)
 {
@@ -244,11 +247,11 @@ doctor_path_mtu(struct endpoint at)
 	socklen_t to_len = sockaddr_put(at, &to);
 	int fd = socket(to.sa.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0), mtu = 0;
 	socklen_t len = sizeof(mtu);
-	bool six = to.sa.sa_family == AF_INET6;
+	bool ipv6 = to.sa.sa_family == AF_INET6;
 
 	if (fd == -1 || connect(fd, &to.sa, to_len) == -1 ||
-	    getsockopt(fd, six ? IPPROTO_IPV6 : IPPROTO_IP,
-		six ? IPV6_MTU : IP_MTU, &mtu, &len) == -1)
+	    getsockopt(fd, ipv6 ? IPPROTO_IPV6 : IPPROTO_IP,
+		ipv6 ? IPV6_MTU : IP_MTU, &mtu, &len) == -1)
 		mtu = 0;
 	if (fd != -1)
 		close(fd);
@@ -350,6 +353,7 @@ static void
 on_icmp(struct attempt *attempt)
 {
 	struct doctor_probe *probe = attempt->probe;
+	struct icmp icmp = {0};
 	uint8_t packet[256];
 	size_t header;
 	ssize_t n;
@@ -358,19 +362,20 @@ on_icmp(struct attempt *attempt)
 	probe->rejected |= n == -1 && errno == ECONNREFUSED;
 	/* A raw socket of IPv6 does not return the IP header. */
 	header = n < ECHO_LEN || attempt->ipv6 ? 0 : (packet[0] & 0xfu) * 4u;
-	if (n == -1 || (size_t)n < header + ECHO_LEN ||
-	    packet[header + 4] != IDENTIFIER >> 8 ||
-	    packet[header + 5] != (IDENTIFIER & 0xff))
+	if (n == -1 || (size_t)n < header + ECHO_LEN)
 		return;
-	if (packet[header] ==
+	memcpy(&icmp, packet + header, MIN((size_t)n - header, sizeof(icmp)));
+	if (ntohs(icmp.icmp_id) != IDENTIFIER)
+		return;
+	if (icmp.icmp_type ==
 		(attempt->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) &&
 	    !probe->has_echo) {
 		probe->has_echo = true;
 		probe->echo =
 		    (uint32_t)(clock_us(CLOCK_MONOTONIC) - attempt->sent);
-	} else if (packet[header] == ICMP_TSTAMPREPLY &&
+	} else if (icmp.icmp_type == ICMP_TSTAMPREPLY &&
 	    (size_t)n >= header + STAMP_LEN)
-		take_stamp(probe, packet + header + STAMP_LEN - 4);
+		take_stamp(probe, ntohl(icmp.icmp_ttime));
 	if (probe->has_echo &&
 	    (probe->has_clock || attempt->ipv6 || probe->any_service))
 		end_test(attempt, WAIT_ICMP);
@@ -382,11 +387,8 @@ on_icmp(struct attempt *attempt)
  * day too large, and is corrected.
  */
 static void
-take_stamp(struct doctor_probe *probe, const uint8_t *p)
+take_stamp(struct doctor_probe *probe, uint32_t theirs)
 {
-	uint32_t theirs = (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 |
-	    (uint32_t)p[2] << 8 | p[3];
-
 	/*
 	 * A peer that cannot give the ms since midnight UTC sets the highest
 	 * bit, so that the value is larger than any time of day.
@@ -419,9 +421,9 @@ doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe)
 {
 	static void (*const ready[WAITS])(struct attempt *) = {
 	    on_tcp, on_icmp, on_udp};
-	uint64_t end = clock_us(CLOCK_MONOTONIC) +
-	    DOCTOR_PROBE_MS * UINT64_C(1000),
-		 now;
+	const uint64_t end =
+	    clock_us(CLOCK_MONOTONIC) + DOCTOR_PROBE_MS * UINT64_C(1000);
+	uint64_t now;
 	struct attempt attempt = {
 	    .ipv6 = !ipaddr_is_ipv4(at.addr), .probe = probe};
 

@@ -23,17 +23,17 @@
  * peer add"
  */
 #define CONNECT_S 5
-#define SPARE \
-	32 /* free addresses that this host needs for doctor to take two */
+/* free addresses that this host needs for doctor to take two */
+#define SPARE 32
 
 static bool make_namespace(struct selftest_pod *);
-static bool change(struct call *, command_local *, char **, char *);
+static bool run_pod_command(struct call *, command_local *, char **, char *);
 static bool detach(struct call *, struct selftest_pod *);
-static bool ask(struct call *, struct selftest *);
+static bool refresh_report(struct call *, struct selftest *);
 static bool would_seed_ring(const struct report *, const json_t *);
 static bool attach_both(struct call *, struct selftest *);
 static bool is_member(const struct report *, const struct ctl_connection *);
-static findings_take explain;
+static findings_take report_finding;
 static int run(struct call *, struct selftest *);
 static int run_for_doctor(struct call *, struct selftest *);
 static int supervise(struct call *, struct selftest *);
@@ -76,14 +76,17 @@ make_namespace(struct selftest_pod *pod)
 
 /* Runs "attach" or "detach". "text" gets its output or its error. */
 static bool
-change(struct call *call, command_local *command, char **arguments, char *text)
+run_pod_command(
+    struct call *call, command_local *command, char **arguments, char *text)
 {
 	char printed[CTLCLIENT_ERROR_MAX] = "";
 	FILE *out = fmemopen(printed, sizeof(printed), "w");
 	int result;
 
-	if (out == NULL)
-		return ctlclient_refuse(text, REASON(NO_MEMORY)) == 0;
+	if (out == NULL) {
+		ctlclient_refuse(text, REASON(NO_MEMORY));
+		return false;
+	}
 	result = command(call->link, arguments, false, out, text);
 	fclose(out);
 	if (result == 0)
@@ -96,7 +99,8 @@ detach(struct call *call, struct selftest_pod *pod)
 {
 	char text[CTLCLIENT_ERROR_MAX];
 
-	if (change(call, pods_detach, (char *[]){pod->path, NULL}, text))
+	if (run_pod_command(
+		call, pods_detach, (char *[]){pod->path, NULL}, text))
 		return true;
 	print_error("cannot release the address of a temporary pod: %s", text);
 	return false;
@@ -104,7 +108,7 @@ detach(struct call *call, struct selftest_pod *pod)
 
 /* Refreshes the report, after the daemon has tested its connections. */
 static bool
-ask(struct call *call, struct selftest *test)
+refresh_report(struct call *call, struct selftest *test)
 {
 	const struct ctl_show show = {DOCTOR_PARTS | CTL_SHOW_TEST};
 	struct report *report = &test->report;
@@ -160,17 +164,19 @@ attach_both(struct call *call, struct selftest *test)
 	    ? ", a fixed one, because this host has not joined a mesh yet"
 	    : "";
 	struct doctor_check check = {"address"};
-	uint32_t dice = arc4random();
+	uint32_t random_bits = arc4random();
 
 	if (dns == NULL || !endpoint_parse(dns, &test->dns))
 		test->dns.port = 0;
 	json_decref(settings);
-	snprintf(test->name, sizeof(test->name), SELFTEST_NAME "%08x", dice);
+	snprintf(
+	    test->name, sizeof(test->name), SELFTEST_NAME "%08x", random_bits);
 	for (unsigned i = 0; i < 2; i++) {
 		struct selftest_pod *pod = &test->pods[i];
-		char *words[] = {option, test->name, wanted, pod->path, NULL};
+		char *plain[] = {wanted, pod->path, NULL};
+		char *named[] = {option, test->name, wanted, pod->path, NULL};
 		char *unguarded[] = {no_guard, wanted, pod->path, NULL};
-		char *rest = text;
+		char **arguments = plain, *rest = text;
 
 		if (test->claimed.addr != 0)
 			subnet_format((struct subnet){test->claimed.addr + i,
@@ -179,12 +185,12 @@ attach_both(struct call *call, struct selftest *test)
 		else if (fixed[0] != '\0')
 			snprintf(wanted, sizeof(wanted), "%d.%d.%u.%u/30",
 			    CTL_TEST_PREFIX >> 8, CTL_TEST_PREFIX & 0xff,
-			    dice >> 24, (dice & 0xfc) + 1 + i);
-		if (!change(call, pods_attach,
-			test->visitor != NULL               ? unguarded
-			    : i == 1 && test->dns.port != 0 ? words
-							    : words + 2,
-			text)) {
+			    random_bits >> 24, (random_bits & 0xfc) + 1 + i);
+		if (test->visitor != NULL)
+			arguments = unguarded;
+		else if (i == 1 && test->dns.port != 0)
+			arguments = named;
+		if (!run_pod_command(call, pods_attach, arguments, text)) {
 			doctor_set_result(&check, DOCTOR_PROBLEM,
 			    "cannot attach a pod: %s", text);
 			break;
@@ -223,7 +229,7 @@ is_member(const struct report *report, const struct ctl_connection *failed)
  * warnings are only notes that help to explain a failure.
  */
 static void
-explain(void *arg, const struct finding *finding)
+report_finding(void *arg, const struct finding *finding)
 {
 	const struct ctl_connection *row = finding->row;
 	struct doctor_check check = {finding->subject};
@@ -237,7 +243,7 @@ explain(void *arg, const struct finding *finding)
 	if (!finding->warning)
 		return;
 	doctor_set_finding(&check, finding);
-	/* The lines above are what that advice promises. */
+	/* Do not advise the command that is running. */
 	if (strstr(check.advice, "weavectl test") == check.advice)
 		check.advice[0] = '\0';
 	doctor_set_result(&check, missing ? DOCTOR_PROBLEM : DOCTOR_NOTE,
@@ -249,19 +255,19 @@ explain(void *arg, const struct finding *finding)
 static int
 run(struct call *call, struct selftest *test)
 {
-	bool well;
+	bool passed;
 
-	if (!ask(call, test))
+	if (!refresh_report(call, test))
 		return EXIT_FAILED;
 	test->lines = call->json ? json_array() : NULL;
-	well = attach_both(call, test);
-	for (size_t i = 0; well && i < test->pods[0].naddresses; i++)
-		well = selftest_local(test, i);
-	if (well && !detach(call, &test->pods[1]))
+	passed = attach_both(call, test);
+	for (size_t i = 0; passed && i < test->pods[0].naddresses; i++)
+		passed = selftest_local(test, i);
+	if (passed && !detach(call, &test->pods[1]))
 		test->problems++;
-	for (size_t i = 0; well && i < test->pods[0].naddresses; i++)
+	for (size_t i = 0; passed && i < test->pods[0].naddresses; i++)
 		selftest_hosts(test, i);
-	findings_list(&test->report, explain, test);
+	findings_list(&test->report, report_finding, test);
 	if (call->json)
 		output_json_print(json_pack("{s:s, s:o}", "Result",
 				      test->problems > 0 ? "problem" : "ok",
@@ -274,16 +280,16 @@ run(struct call *call, struct selftest *test)
 static int
 run_for_doctor(struct call *call, struct selftest *test)
 {
-	bool well = attach_both(call, test);
+	bool passed = attach_both(call, test);
 
-	if (!well)
-		test->checks->count =
-		    0; /* perhaps a pod has one of the addresses */
+	/* That is no fault, because a pod may have one of the addresses. */
+	if (!passed)
+		test->checks->count = 0;
 	else if (test->visitor != NULL)
 		selftest_visit(test);
 	else
-		for (size_t i = 0; well && i < test->pods[0].naddresses; i++)
-			well = selftest_local(test, i);
+		for (size_t i = 0; passed && i < test->pods[0].naddresses; i++)
+			passed = selftest_local(test, i);
 	return EXIT_DONE;
 }
 
@@ -311,8 +317,8 @@ supervise(struct call *call, struct selftest *test)
 		return -1;
 	if (child == 0) {
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		_exit(
-		    (test->checks != NULL ? run_for_doctor : run)(call, test));
+		_exit(test->checks != NULL ? run_for_doctor(call, test)
+					   : run(call, test));
 	}
 	ctlclient_close(call->link);
 	call->link = NULL;

@@ -1,6 +1,7 @@
 /* The packets of "weavectl test". All come from its first pod. */
 #include <sys/ioctl.h>
 
+#include <arpa/nameser.h>
 #include <err.h>
 #include <errno.h>
 #include <net/if_arp.h>
@@ -16,7 +17,6 @@
 #define TRIES 3 /* attempts to send a datagram, 1 s apart */
 /* maximum number of addresses to probe in search of a pod on another host */
 #define CANDIDATES 4
-#define SERVFAIL 2
 #define ARP_US 200000
 #define PROBLEMS_MAX 8 /* limit, because each failing host takes seconds */
 
@@ -202,6 +202,18 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 	selftest_report(pod->test, &check);
 }
 
+/* Returns the answer's response code, or -1 if no answer comes. */
+static int
+query_dns(int fd, struct endpoint server, const uint8_t *query, size_t len)
+{
+	HEADER answer;
+
+	if (!deliver(fd, server, query, len, fd) ||
+	    recv(fd, &answer, sizeof(answer), MSG_DONTWAIT) != sizeof(answer))
+		return -1;
+	return answer.rcode;
+}
+
 /*
  * Resolves the second pod's name. If the pod has no gateway on this host, sends
  * the query from the host, because such containers reach the name server over
@@ -210,8 +222,12 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 static void
 try_dns(struct sender *pod, const struct ipnet *gateway)
 {
+	/* the rest of the name, then type A and class IN */
 	static const char rest[] = "\5weave\5local\0\0\1\0\1";
 	struct selftest *test = pod->test;
+	/*
+	 * a header that counts one question, then the length of its first label
+	 */
 	uint8_t packet[512] = {[5] = 1, [12] = (uint8_t)strlen(test->name)};
 	uint8_t *end = mempcpy(mempcpy(packet + 13, test->name, packet[12]),
 	    rest, sizeof(rest) - 1);
@@ -222,7 +238,6 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	struct doctor_check check = {"dns"};
 	struct endpoint at = test->dns;
 	char text[ENDPOINT_STRLEN];
-	uint8_t answer[12]; /* the header, with the error code */
 	int code = SERVFAIL;
 	bool found;
 
@@ -230,12 +245,8 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 		at.addr = doctor_address(gateway);
 	/* Resolvers repeat a query, too, if a busy server reports a failure. */
 	for (int i = 0; i < TRIES && code == SERVFAIL; i++)
-		code = deliver(fd, at, packet, (size_t)(end - packet), fd) &&
-			recv(fd, answer, sizeof(answer), MSG_DONTWAIT) ==
-			    sizeof(answer)
-		    ? answer[3] & 0xf
-		    : -1;
-	found = code == 0;
+		code = query_dns(fd, at, packet, (size_t)(end - packet));
+	found = code == NOERROR;
 	doctor_set_result(&check, found ? DOCTOR_OK : DOCTOR_PROBLEM,
 	    "%s %s the second pod's name for %s", endpoint_format(at, text),
 	    found ? "resolves" : "does not resolve",
@@ -268,14 +279,14 @@ selftest_local(struct selftest *test, size_t family)
 	struct sender pod = enter(test, family);
 	const struct ipnet *gateway =
 	    pod.gateway.family != 0 ? &pod.gateway : NULL;
-	bool well = try_neighbour(&pod);
+	bool passed = try_neighbour(&pod);
 
-	if (well)
+	if (passed)
 		try_gateway(&pod, gateway);
-	if (well && family == 0 && test->dns.port != 0)
+	if (passed && family == 0 && test->dns.port != 0)
 		try_dns(&pod, gateway);
 	leave(&pod);
-	return well;
+	return passed;
 }
 
 /*

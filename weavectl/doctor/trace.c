@@ -29,7 +29,7 @@ static void advise_other_host(
     const struct trace *, unsigned, char[DOCTOR_TEXT_MAX]);
 static int open_ns(const struct trace *);
 static bool can_enter(const struct trace *);
-static selftest_visitor pose;
+static selftest_visitor send_as_client;
 static const struct doctor_check *try_as_client(
     struct call *, const struct trace *, const struct trace *);
 static void walk_for_client(
@@ -75,7 +75,9 @@ can_enter(const struct trace *trace)
 	return ns != -1;
 }
 
-/* There, try_as_client() sends the same packets again. */
+/*
+ * On the pod's host, that command makes try_as_client() send the same packets.
+ */
 static void
 advise_other_host(
     const struct trace *trace, unsigned kinds, char advice[DOCTOR_TEXT_MAX])
@@ -105,7 +107,7 @@ trace_diagnose(const struct trace *trace, int host_ns, struct ipaddr from,
 {
 	struct doctor_failure failure = {&trace->report->status, host_ns,
 	    open_ns(trace), trace->at, kinds, trace->inside, from,
-	    .pose = trace->pose};
+	    .spoofed = trace->spoofed};
 	char elsewhere[DOCTOR_TEXT_MAX];
 	bool certain;
 
@@ -156,7 +158,7 @@ try_udp(const struct trace *trace, int host_ns, struct ipaddr from,
 
 /* Returns the probes to trace if the target has not answered at all. */
 unsigned
-trace_any_port(const struct trace *trace)
+trace_probe_kinds(const struct trace *trace)
 {
 	return trace->udp         ? DOCTOR_UDP
 	    : trace->at.port != 0 ? DOCTOR_TCP
@@ -164,7 +166,7 @@ trace_any_port(const struct trace *trace)
 }
 
 void
-trace_say_port(
+trace_report_answer(
     const struct trace *trace, int host_ns, struct doctor_check *check)
 {
 	const struct doctor_probe *found = &trace->probe;
@@ -251,9 +253,9 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 	trace_probe(trace, from, found);
 	if (!doctor_answered(found) && !trace->udp)
 		trace_diagnose(
-		    trace, host_ns, from, trace_any_port(trace), check);
+		    trace, host_ns, from, trace_probe_kinds(trace), check);
 	else if (trace->at.port != 0 || !trace->inside)
-		trace_say_port(trace, host_ns, check);
+		trace_report_answer(trace, host_ns, check);
 	else if (!pings.answers ||
 	    (found->tcp_error != 0 && found->tcp_error != ECONNREFUSED)) {
 		doctor_set_result(check, DOCTOR_UNKNOWN, "%s answers %s",
@@ -339,13 +341,14 @@ note_lookup(const struct trace *trace, struct doctor_checks *checks)
  * so only the trace shows what becomes of them.
  */
 static void
-pose(void *arg, int host_ns, struct doctor_check *check)
+send_as_client(void *arg, int host_ns, struct doctor_check *check)
 {
 	const struct trace *trace = arg;
 
 	/* Without a port, the client may have missed only large packets. */
 	if (trace_diagnose(trace, host_ns, (struct ipaddr){0},
-		trace_any_port(trace) | (trace->at.port == 0 ? DOCTOR_FULL : 0),
+		trace_probe_kinds(trace) |
+		    (trace->at.port == 0 ? DOCTOR_FULL : 0),
 		check))
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "packets from %s to %s do not get through", trace->sender,
@@ -366,7 +369,7 @@ try_as_client(
 {
 	const struct ctl_ipam *ipam = to->report->rows[CTL_IPAM].data;
 	const struct doctor_checks *tried;
-	struct trace posed = *to;
+	struct trace target = *to;
 	struct ipnet server = to->net;
 
 	ip6_unmap(report_ip6map(to->report), &server);
@@ -377,9 +380,9 @@ try_as_client(
 		(struct subnet){ipam->subnet_addr, ipam->subnet_len},
 		ipnet_ipv4(&server)))
 		return NULL;
-	posed.sender = from->address;
-	posed.pose = from->at.addr;
-	tried = selftest_for_doctor(call, to->report, pose, &posed);
+	target.sender = from->address;
+	target.spoofed = from->at.addr;
+	tried = selftest_for_doctor(call, to->report, send_as_client, &target);
 	return tried == NULL ? NULL : &tried->list[tried->count - 1];
 }
 
@@ -429,7 +432,7 @@ doctor_trace_from(struct call *call, const struct report *report,
 	if (!known || !trace_open(&to, texts[1], false))
 		doctor_set_result(doctor_add(checks, "address"), DOCTOR_PROBLEM,
 		    "%s is neither an address nor a pod that this host knows now",
-		    text_clean(texts[known], name));
+		    text_clean(texts[known ? 1 : 0], name));
 	else if (to.client != NULL && (host_ns = netlink_enter(ns)) != -1) {
 		const bool group = ipaddr_is_group(to.at.addr);
 

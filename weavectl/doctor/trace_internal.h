@@ -17,7 +17,7 @@ struct trace {
 	struct ipnet net; /* the same address */
 	char address[IPADDR_STRLEN];
 	const char *sender; /* the client's address, or "" for this host */
-	struct ipaddr pose; /* as in struct doctor_failure */
+	struct ipaddr spoofed; /* as in struct doctor_failure */
 	bool inside; /* the address is in the pods' network */
 	/* this host's address in that network, or unset */
 	struct ipaddr gateway;
@@ -43,8 +43,8 @@ bool trace_diagnose(const struct trace *trace, int host_ns, struct ipaddr from,
     unsigned kinds, struct doctor_check *check);
 bool trace_diagnose_underlay(
     const struct trace *trace, unsigned kinds, struct doctor_check *check);
-unsigned trace_any_port(const struct trace *trace);
-void trace_say_port(
+unsigned trace_probe_kinds(const struct trace *trace);
+void trace_report_answer(
     const struct trace *trace, int host_ns, struct doctor_check *check);
 void trace_try_from_new_pod(void *arg, int host_ns, struct doctor_check *check);
 

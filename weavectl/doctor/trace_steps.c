@@ -169,6 +169,7 @@ step_link(struct trace *trace, struct doctor_check *check)
 static void
 step_path(struct trace *trace, struct doctor_check *check)
 {
+	/* A later check is more basic, and so replaces an earlier one. */
 	static const char *const causes[] = {"path", "connection", "peer",
 	    "udp", "password", "versions", "tcp", "address"};
 	size_t n = sizeof(causes) / sizeof(causes[0]);
@@ -302,7 +303,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	int found = ask_pod(trace, mac);
 
 	if (doctor_answered(&trace->probe))
-		trace_say_port(trace, -1, check);
+		trace_report_answer(trace, -1, check);
 	else if (trace->behind_gateway && !trace->probe.tried_ports) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "this host does not route %s to the bridge",
@@ -332,7 +333,8 @@ step_answer(struct trace *trace, struct doctor_check *check)
 		    trace->address,
 		    found == 1 ? "answers ARP, but neither a ping nor TCP"
 			       : "does not answer");
-		trace_diagnose(trace, -1, none, trace_any_port(trace), check);
+		trace_diagnose(
+		    trace, -1, none, trace_probe_kinds(trace), check);
 	}
 	if (policies && trace->probe.tcp_error == ETIMEDOUT &&
 	    (found == 1 || trace->probe.no_cap_net_raw) &&
@@ -393,13 +395,13 @@ step_outside(struct trace *trace, struct doctor_check *check)
 	if (!trace->probe.tried_ports)
 		trace_probe(trace, (struct ipaddr){0}, &trace->probe);
 	if (doctor_answered(&trace->probe) || trace->udp) {
-		trace_say_port(trace, -1, check);
+		trace_report_answer(trace, -1, check);
 		return;
 	}
 	doctor_set_result(check, DOCTOR_PROBLEM,
 	    "%s does not even answer this host", trace->address);
 	trace_diagnose(
-	    trace, -1, (struct ipaddr){0}, trace_any_port(trace), check);
+	    trace, -1, (struct ipaddr){0}, trace_probe_kinds(trace), check);
 }
 
 /*

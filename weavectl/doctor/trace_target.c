@@ -45,13 +45,15 @@ is_conclusive(const struct trace *trace)
 static bool
 is_named(const struct trace *trace, const char *id, const char *name)
 {
-	size_t len = strlen(trace->name);
+	const size_t len = strlen(trace->name);
+	const bool may_be_prefix = len >= ID_SHORT;
 
 	if (strrchr(id, '/') != NULL) /* see podid_make() */
 		id = strrchr(id, '/') + 1;
 	return len > 0 &&
 	    (strcasecmp(name, trace->name) == 0 ||
-		strncmp(id, trace->name, len + (len < ID_SHORT)) == 0) &&
+		strcmp(id, trace->name) == 0 ||
+		(may_be_prefix && strncmp(id, trace->name, len) == 0)) &&
 	    !is_conclusive(trace);
 }
 

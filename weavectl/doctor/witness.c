@@ -17,7 +17,7 @@
 
 static bool enter(int, int);
 static void watch(struct nftrace *);
-static void testify(struct nftrace);
+static void witness_main(struct nftrace);
 
 /* Leaves the process no descriptor of doctor, such as a socket of the host. */
 static bool
@@ -34,7 +34,10 @@ enter(int ns, int fd)
 	return true;
 }
 
-/* Reads the trace until a rule drops the probe, or doctor has sent all. */
+/*
+ * Reads the trace until a rule drops the probe, or doctor has sent its last
+ * probe.
+ */
 static void
 watch(struct nftrace *trace)
 {
@@ -47,11 +50,11 @@ watch(struct nftrace *trace)
 }
 
 static void
-testify(struct nftrace trace)
+witness_main(struct nftrace trace)
 {
 	struct drops drops = {0};
 	struct netlink *netlink;
-	struct testimony said = {0};
+	struct witness_result result = {0};
 
 	drops_open(&drops);
 	if (!confine_enter(drops_has_legacy(&drops)) ||
@@ -62,16 +65,16 @@ testify(struct nftrace trace)
 	watch(&trace);
 	drops_count(&drops, netlink);
 	close(trace.fd);
-	said = (struct testimony){trace.fd != -1, trace.seen, trace.answered,
-	    trace.dropped_answer, trace.out, trace.source,
+	result = (struct witness_result){trace.fd != -1, trace.seen,
+	    trace.answered, trace.dropped_answer, trace.out, trace.source,
 	    {trace.destination, trace.destination_port},
 	    .counter_link = drops.most.index};
-	strlcpy(said.counter, drops.most.name, sizeof(said.counter));
+	strlcpy(result.counter, drops.most.name, sizeof(result.counter));
 	if (trace.dropped.family != 0)
-		nftrace_describe(&trace.dropped, said.dropped);
+		nftrace_describe(&trace.dropped, result.dropped);
 	else if (trace.translated.family != 0)
-		nftrace_describe(&trace.translated, said.translated);
-	send(DOCTOR_FD, &said, sizeof(said), MSG_NOSIGNAL);
+		nftrace_describe(&trace.translated, result.translated);
+	send(DOCTOR_FD, &result, sizeof(result), MSG_NOSIGNAL);
 }
 
 void
@@ -85,7 +88,7 @@ witness_start(struct witness *witness, int ns, const struct nftrace *probe)
 		return;
 	if ((witness->pid = fork()) == 0) {
 		if (enter(ns, pair[1]))
-			testify(*probe);
+			witness_main(*probe);
 		_exit(0);
 	}
 	close(pair[1]);
@@ -104,14 +107,14 @@ witness_is_done(const struct witness *witness)
 }
 
 void
-witness_finish(struct witness *witness, struct testimony *said)
+witness_finish(struct witness *witness, struct witness_result *result)
 {
 	if (shutdown(witness->fd, SHUT_WR) == -1 ||
-	    recv(witness->fd, said, sizeof(*said), 0) != sizeof(*said))
-		*said = (struct testimony){0};
-	said->dropped[sizeof(said->dropped) - 1] = '\0';
-	said->translated[sizeof(said->translated) - 1] = '\0';
-	said->counter[sizeof(said->counter) - 1] = '\0';
+	    recv(witness->fd, result, sizeof(*result), 0) != sizeof(*result))
+		*result = (struct witness_result){0};
+	result->dropped[sizeof(result->dropped) - 1] = '\0';
+	result->translated[sizeof(result->translated) - 1] = '\0';
+	result->counter[sizeof(result->counter) - 1] = '\0';
 	if (witness->fd != -1)
 		close(witness->fd);
 	if (witness->pid == -1)

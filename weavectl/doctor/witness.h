@@ -12,7 +12,7 @@
 #include "weavectl/doctor/nftrace.h"
 
 /* The fields are as in struct nftrace. Texts are empty if nothing was found. */
-struct testimony {
+struct witness_result {
 	uint8_t traced; /* 0 if the kernel cannot trace */
 	uint8_t seen, answered, dropped_answer;
 	int32_t out;
@@ -36,7 +36,7 @@ void witness_start(
     struct witness *witness, int ns, const struct nftrace *probe);
 /* Returns true if the witness has seen a rule drop the probe. */
 bool witness_is_done(const struct witness *witness);
-/* Ends the witness. If it has failed or takes too long, *said is all zero. */
-void witness_finish(struct witness *witness, struct testimony *said);
+/* Ends the witness. If it has failed or takes too long, *result is all zero. */
+void witness_finish(struct witness *witness, struct witness_result *result);
 
 #endif
