@@ -198,8 +198,7 @@ change(const struct fault *fault, bool on)
 		host_stop(a);
 	set_options(a, fault->options[!on]);
 	if (fault->shell[0] != NULL)
-		net_run(a->ns,
-		    "cd %s && weavectl_await() { %s -s ctl \"$@\"; } && %s",
+		net_run(a->ns, "cd %s && ctl() { %s -s ctl \"$@\"; } && %s",
 		    a->directory, net_program("weavectl"), fault->shell[!on]);
 	if (fault->node[0] != NULL)
 		kubeapi_node_has(api, "host1", fault->node[!on]);
