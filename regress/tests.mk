@@ -110,6 +110,10 @@ WRAP_weave_api = connect send
 $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)
 
+WRAP_flow_log = denied_count denied_read nft_commit pipe_send proc_now
+$(OUT)/regress/unit/netcfg/policy/flow_log_test: private ALL_LDFLAGS += \
+	  $(foreach f,$(WRAP_flow_log),-Wl,--wrap=$f)
+
 # regress/lib/fakes/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
 $(OUT)/regress/unit/engine/mesh/mesh_growth_test $(OUT)/regress/unit/engine/mesh/mesh_large_test \

@@ -28,7 +28,6 @@ static struct {
 	uint64_t lost; /* the kernel's count of lost packets at that time */
 	/* the answer that is being made */
 	struct pipe *kube;
-	uint32_t max_age; /* report only elements newer than this, s */
 	uint64_t losers; /* pairs of pods that have lost packets */
 	uint64_t share; /* the packets that count for each of them */
 	struct policy_flow_log part;
@@ -47,6 +46,7 @@ static void write_family(
 static void write_exempt(struct nft_batch *);
 static bool make_table(const struct ruleset_conf *);
 static void flush(void);
+static bool is_new(const struct policy_denied *);
 static void add(const struct policy_denied *);
 static void count_loser(const struct policy_denied *);
 static void add_loser(const struct policy_denied *);
@@ -214,10 +214,18 @@ flush(void)
 	flow_log.part.n = 0;
 }
 
+/* Reads the clock each time, because elements age during a long dump. */
+static bool
+is_new(const struct policy_denied *element)
+{
+	return !flow_log.has_reported ||
+	    element->ago <= (proc_now() - flow_log.read_at) / 1000 + 1;
+}
+
 static void
 add(const struct policy_denied *connection)
 {
-	if (connection->ago > flow_log.max_age)
+	if (!is_new(connection))
 		return;
 	flow_log.part.list[flow_log.part.n++] = *connection;
 	if (flow_log.part.n == POLICY_FLOW_LOG_MAX)
@@ -227,7 +235,7 @@ add(const struct policy_denied *connection)
 static void
 count_loser(const struct policy_denied *pair)
 {
-	flow_log.losers += pair->ago <= flow_log.max_age;
+	flow_log.losers += is_new(pair);
 }
 
 static void
@@ -286,10 +294,6 @@ flow_log_report(
 
 	table_name(conf->bridge, table);
 	flow_log.kube = kube;
-	flow_log.max_age = flow_log.has_reported
-	    ? (uint32_t)((now - flow_log.read_at) / 1000 + 1)
-	    : FLOW_LOG_SECONDS;
-	flow_log.has_reported = true;
 	flow_log.part.kind = POLICY_FLOW_LOG_PASSED;
 	exists = read_sets(table, "seen", add);
 	read_sets(table, "spare", add);
@@ -307,6 +311,7 @@ flow_log_report(
 		end.lost++;
 	flow_log.lost = lost;
 	flow_log.read_at = now;
+	flow_log.has_reported = true;
 	/* Recreate a table of an earlier process, so that we own it. */
 	if (!exists || !flow_log.made)
 		flow_log.made = make_table(conf);
