@@ -373,8 +373,9 @@ TEST(flood_loses_only_that_pods_flows)
 	lost = shown_number("Lost");
 	ATF_CHECK(lost > EXCESS / 2 && lost < EXCESS);
 	ATF_CHECK_EQ(3 + ADDRESSES_MAX, shown_number("Flows"));
-	ATF_CHECK(
-	    exits_saying(host, "flows", 0, "; shop/p0 has too many flows"));
+	ATF_CHECK_MSG(
+	    exits_saying(host, "flows", 0, "; shop/p0 has too many flows"),
+	    "%s", printed);
 	ATF_CHECK_EQ(2, try(open, ""));
 	ATF_CHECK(strstr(printed, "connections were not recorded") != NULL);
 	NET_WAIT(pod_exchanges_tcp(pods[2], pods[3], 10));

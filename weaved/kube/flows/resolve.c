@@ -251,9 +251,14 @@ flows_count_lost(
 	const int64_t at = now - connection->ago;
 	const struct holder client = find_holder(flows, connection->client, at);
 	const struct holder server = find_holder(flows, connection->server, at);
-	const struct pod *pod = client.pod != NULL ? client.pod : server.pod;
-	json_t *culprit = pod != NULL ? workload_describe(pod) : NULL;
+	const struct holder *blamed =
+	    *namespace_of(&client) != '\0' ? &client : &server;
+	json_t *culprit = NULL;
 
+	if (blamed->pod != NULL)
+		culprit = workload_describe(blamed->pod);
+	else if (blamed->ended != NULL)
+		culprit = json_loads(blamed->ended->shown, 0, NULL);
 	flows_lose(flows, MAX(connection->packets, 1), namespace_of(&client),
 	    namespace_of(&server),
 	    culprit != NULL

@@ -312,6 +312,18 @@ TEST(last_flows_of_deleted_node_wait_for_no_pod)
 	end();
 }
 
+TEST(loss_names_pod_that_has_ended_since)
+{
+	begin();
+	put_pod("x", "web-1", "web", 0);
+	flows_count_lost(flows,
+	    &(struct policy_denied){
+		IPADDR4(ADDR(1)), IPADDR4(ADDR(2)), .ago = 1},
+	    NOW);
+	ATF_CHECK_EQ(1, count(NULL, "'By':'x/web"));
+	end();
+}
+
 /* The answer names what each policy selects, and counts the other objects. */
 TEST(answer_names_selected_workloads)
 {
