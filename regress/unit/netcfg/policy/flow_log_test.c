@@ -75,13 +75,16 @@ report_after(uint64_t ms)
 	flow_log_report(NULL, &(struct ruleset_conf){"weave"}, NULL);
 }
 
-TEST(old_flow_is_reported_once)
+TEST(old_flow_is_reported_once_to_each_kube)
 {
-	last_packet = now - 50000;
+	last_packet = now - 30000;
 	report_after(0);
 	ATF_CHECK_EQ(1, reported[POLICY_FLOW_LOG_PASSED]);
 	report_after(10000);
 	ATF_CHECK_EQ(0, reported[POLICY_FLOW_LOG_PASSED]);
+	flow_log_repeat();
+	report_after(0);
+	ATF_CHECK_EQ(1, reported[POLICY_FLOW_LOG_PASSED]);
 }
 
 /* The other sets age while a large set "seen" is read. */
