@@ -115,6 +115,7 @@ TEST(rarp_of_a_migrated_guest_starts_a_probe)
 	    .sll_addr = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
 	int s;
 
+	guard = "no"; /* it refuses RARP, and does not cover guests */
 	begin();
 	net_enter(listener->ns);
 	s = socket(AF_PACKET, SOCK_DGRAM, 0);
