@@ -378,9 +378,13 @@ step_forwarding(struct trace *trace, struct doctor_check *check)
 	const char *name = trace->net.family == AF_INET
 	    ? "net/ipv4/ip_forward"
 	    : "net/ipv6/conf/all/forwarding";
+	char bridge[64];
 
+	/* IPv4 can also be forwarded for single interfaces. */
+	snprintf(bridge, sizeof(bridge), "net/ipv4/conf/%s/forwarding",
+	    trace->bridge.name);
 	doctor_set_result(check, DOCTOR_OK, "this host forwards packets");
-	if (is_on(name))
+	if (is_on(name) || (trace->net.family == AF_INET && is_on(bridge)))
 		return;
 	doctor_set_result(
 	    check, DOCTOR_PROBLEM, "this host does not forward packets");

@@ -46,6 +46,7 @@ static struct {
 
 static bool is_on(const char *, bool);
 static bool switch_on(const char *);
+static bool forwards_ipv4(void);
 static void detect_bypass(void);
 static void detect_legacy(void);
 static void poll_cb(evutil_socket_t, short, void *);
@@ -85,6 +86,17 @@ switch_on(const char *path)
 		log_info(
 		    "changed %s to 1, because network policies need it", path);
 	return done;
+}
+
+/* Forwarding can also be switched on for single interfaces. */
+static bool
+forwards_ipv4(void)
+{
+	char path[64];
+
+	snprintf(path, sizeof(path), "/proc/sys/net/ipv4/conf/%s/forwarding",
+	    parent.conf->set.bridge);
+	return is_on(FORWARDING, true) || is_on(path, false);
 }
 
 /*
@@ -158,7 +170,7 @@ poll_cb(evutil_socket_t fd, short what, void *arg)
 		    parent.conf->state_directory);
 	finding_set(&read_only, &warning);
 	reason_set(&warning, CAUSE_NONE);
-	if (sysctls.exposed && !ip6map->only && !is_on(FORWARDING, true))
+	if (sysctls.exposed && !ip6map->only && !forwards_ipv4())
 		reason_set_detail(&warning, CAUSE_NO_FORWARDING, FORWARDING);
 	finding_set(&forwarding, &warning);
 	finding_set(&forwarding6,
