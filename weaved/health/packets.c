@@ -15,6 +15,7 @@
 #include "weaved/health/packets.h"
 
 #define HOP_LIMIT 64
+#define MSS 1220 /* fits the smallest MTU of IPv6 */
 
 /* A DNS query for "weave.local", which needs no upstream server. */
 static const char query[] = "\0\0\0\0\0\1\0\0\0\0\0\0\5weave\5local\0\0\1\0\1";
@@ -64,20 +65,29 @@ put_udp(const struct health_packet *packet, uint8_t *out)
 	return len;
 }
 
+/* A SYN has the option MSS, because some firewalls drop those without. */
 static size_t
 put_tcp(const struct health_packet *packet, uint8_t *out)
 {
-	struct tcphdr tcp = {.th_sport = htons(packet->from.port),
+	struct {
+		struct tcphdr tcp;
+		uint8_t option, option_len;
+		uint16_t mss;
+	} header = {.option = TCPOPT_MAXSEG,
+	    .option_len = TCPOLEN_MAXSEG,
+	    .mss = htons(MSS)};
+	const size_t len =
+	    packet->kind & TH_SYN ? sizeof(header) : sizeof(header.tcp);
+
+	header.tcp = (struct tcphdr){.th_sport = htons(packet->from.port),
 	    .th_dport = htons(packet->to.port),
 	    .th_seq = htonl(packet->seq),
-	    .th_off = sizeof(tcp) / 4,
+	    .th_off = len / 4,
 	    .th_flags = packet->kind,
 	    .th_win = UINT16_MAX};
-
-	tcp.th_sum =
-	    in_cksum(pseudo_sum(packet, sizeof(tcp)), &tcp, sizeof(tcp));
-	memcpy(out, &tcp, sizeof(tcp));
-	return sizeof(tcp);
+	header.tcp.th_sum = in_cksum(pseudo_sum(packet, len), &header, len);
+	memcpy(out, &header, len);
+	return len;
 }
 
 static size_t

@@ -71,6 +71,7 @@ TEST(unusual_but_healthy_host_stays_ok)
 	begin(false);
 	net_run(a->ns,
 	    "nft 'table inet t { chain c { type filter hook prerouting priority 0; icmp type echo-request drop; "
+	    "tcp flags == syn tcp option maxseg missing drop; "
 	    "tcp dport 80 tcp flags rst counter; }; chain f { type filter hook forward priority 0; policy drop; "
 	    "ct state established accept; iifname { lo, weave } accept; }; }'");
 	NET_WAIT_LONG(120,
@@ -80,6 +81,20 @@ TEST(unusual_but_healthy_host_stays_ok)
 	ATF_CHECK(!host_log_has(a, "health check"));
 	ATF_CHECK(!host_log_has(a, "drops forwarded"));
 	net_run(outside->ns, "! ss -Htn | grep :80");
+}
+
+TEST(forwarding_for_each_interface_is_enough)
+{
+	begin(false);
+	net_run(a->ns, "sysctl -qw net.ipv4.ip_forward=0");
+	NET_WAIT(
+	    exits_saying(a, "status", 0, cause_words(CAUSE_NO_FORWARDING)));
+	net_run(a->ns,
+	    "sysctl -qw net.ipv4.conf.weave.forwarding=1 net.ipv4.conf.u0.forwarding=1");
+	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
+	ATF_CHECK_MSG(
+	    exits_saying(a, "doctor " OUTSIDE ":80", 0, "this host forwards"),
+	    "%s", printed);
 }
 
 static bool
