@@ -165,7 +165,7 @@ moved(struct host *host, size_t h, const unsigned had[HOSTS],
 	NET_WAIT(net_pings_all(host->net));
 }
 
-TEST(node_by_node)
+TEST(cluster_migrates_node_by_node)
 {
 	unsigned had[HOSTS];
 	long ring[HOSTS];

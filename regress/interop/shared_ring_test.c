@@ -285,12 +285,12 @@ taken_over(size_t gone)
 	net_check(net);
 }
 
-TEST(real_taken_over)
+TEST(weaved_takes_over_from_dead_router)
 {
 	taken_over(0);
 }
 
-TEST(weaved_taken_over)
+TEST(router_takes_over_from_dead_weaved)
 {
 	taken_over(3);
 }

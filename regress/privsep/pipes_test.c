@@ -627,7 +627,7 @@ flood_answers_old(struct takeover *engine, struct flood *flood)
 	}
 }
 
-TEST(key_interface_old)
+TEST(parent_limits_guesses_by_version_2)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);

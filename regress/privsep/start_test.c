@@ -82,7 +82,7 @@ TEST(parent_seccomp_fails)
 	parent_unconfined("missing: seccomp");
 }
 
-TEST(strict_without_landlock)
+TEST(strict_sandbox_needs_landlock)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -120,7 +120,7 @@ refused(const char *path)
 	    "%s", error);
 }
 
-TEST(root_of_children)
+TEST(root_of_children_is_checked)
 {
 	char error[CONF_ERROR_MAX];
 	struct stat st;

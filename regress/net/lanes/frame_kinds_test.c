@@ -153,7 +153,7 @@ LANES_CASES(relay_passes_plain_frames)
 	relay(NET_PLAIN);
 }
 
-LANES_CASES(by_tcp)
+LANES_CASES(frames_pass_by_tcp)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;

@@ -29,7 +29,7 @@ unblock(struct host *host)
 	net_run(host->ns, "nft delete table inet block");
 }
 
-TEST(one_port_open)
+TEST(one_open_port_is_enough)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 
@@ -56,7 +56,7 @@ TEST(blocked_from_start)
 	lanes_finish(pair.net, load);
 }
 
-LANES_CASES(blocked_later)
+LANES_CASES(lanes_leave_blocked_ports)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);
@@ -94,7 +94,7 @@ TEST(lane_on_narrow_link_changes_port)
 	lanes_finish(pair.net, load);
 }
 
-TEST(port_in_use)
+TEST(lane_skips_port_in_use)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct pod program = {.net = pair.net, .ns = pair.a->ns};

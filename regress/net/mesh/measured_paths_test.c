@@ -288,7 +288,7 @@ TEST(idle_connection_stays_within_budget)
 	idle(NET_ENCRYPTED);
 }
 
-TEST(idle_plain)
+TEST(idle_plain_connection_stays_within_budget)
 {
 	idle(NET_PLAIN);
 }

@@ -193,13 +193,13 @@ other_family(bool six, enum access four)
 	    "%s", printed);
 }
 
-TEST(punch_by_ipv6)
+TEST(hosts_punch_by_ipv6)
 {
 	other_family(false, ACCESS_RANDOM);
 }
 
 /* No connection shows the address of the NAT. */
-TEST(punch_by_ipv4)
+TEST(hosts_punch_by_ipv4)
 {
 	other_family(true, ACCESS_NAT_OPEN);
 }
@@ -284,7 +284,7 @@ TEST(offers_stable_not_temporary_ipv6_address)
 	temporary(NULL);
 }
 
-TEST(temporary_old_peer)
+TEST(lasting_address_is_offered_to_old_peer)
 {
 	temporary("6bd124bc");
 }

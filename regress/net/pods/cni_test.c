@@ -604,7 +604,7 @@ TEST(del_without_daemon)
 	ATF_CHECK_EQ(0, ports(host));
 }
 
-TEST(add_before_daemon)
+TEST(add_waits_for_daemon)
 {
 	struct host *host = one_host();
 	struct cni_call call = call_of(host, "ADD", net_namespace(host->net));

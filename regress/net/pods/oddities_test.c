@@ -122,7 +122,7 @@ notified(struct host *host, const char *mode)
 	return out;
 }
 
-TEST(ready_for_systemd)
+TEST(systemd_is_notified_only_after_a_start)
 {
 	struct host *host = net_host(net_new(NET_ENCRYPTED));
 

@@ -198,7 +198,7 @@ TEST(new_nodes_return_to_private_network)
 	nodes_return(NET_ENCRYPTED);
 }
 
-TEST(nodes_return_plain)
+TEST(plain_nodes_return_to_private_network)
 {
 	nodes_return(NET_PLAIN);
 }

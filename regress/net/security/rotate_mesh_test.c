@@ -356,12 +356,12 @@ killed(unsigned seed)
 	net_check(net);
 }
 
-TEST(killed_then_on)
+TEST(rotation_completes_after_kills)
 {
 	killed(2);
 }
 
-TEST(killed_then_back)
+TEST(rotation_is_undone_after_kills)
 {
 	killed(3);
 }

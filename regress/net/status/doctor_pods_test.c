@@ -128,7 +128,7 @@ TEST(ipv6_address_finds_its_host)
 	ATF_CHECK(strstr(printed, "belongs to host2\n") != NULL);
 }
 
-TEST(at_the_pod)
+TEST(faults_inside_the_pod_are_named)
 {
 	begin(NULL);
 	net_run(it.x->ns, "ip link set eth0 mtu 1300");

@@ -325,7 +325,7 @@ without(struct pair *pair, enum cause cause)
 	ATF_CHECK_MSG(strstr(output, cause_words(cause)) != NULL, "%s", output);
 }
 
-TEST(port_in_use)
+TEST(taken_vxlan_port_is_reported)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 

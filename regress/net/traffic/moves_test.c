@@ -134,12 +134,12 @@ shared_mac(enum net_cipher cipher)
 	}
 }
 
-TEST(shared_mac_sleeve)
+TEST(shared_mac_keeps_working)
 {
 	shared_mac(NET_ENCRYPTED);
 }
 
-TEST(shared_mac_fast)
+TEST(shared_mac_keeps_working_on_fast_path)
 {
 	shared_mac(NET_PLAIN);
 }

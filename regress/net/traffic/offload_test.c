@@ -69,12 +69,16 @@ without(enum net_cipher cipher, unsigned off, const char *shown)
 		without(NET_ENCRYPTED, off, shown); \
 	}
 
-OFFLOAD_TEST(all, 0, "tap, tap-udp, udp-send, udp-receive, coalesce")
-OFFLOAD_TEST(no_tap, 1, "udp-send, udp-receive")
-OFFLOAD_TEST(no_udp_send, 2, "tap, tap-udp, udp-receive, coalesce")
-OFFLOAD_TEST(no_udp_receive, 4, "tap, tap-udp, udp-send, coalesce")
-OFFLOAD_TEST(no_coalesce, 8, "tap, tap-udp, udp-send, udp-receive")
-OFFLOAD_TEST(none, 15, "none")
+OFFLOAD_TEST(traffic_passes_with_all_offloads, 0,
+    "tap, tap-udp, udp-send, udp-receive, coalesce")
+OFFLOAD_TEST(traffic_passes_without_tap_offload, 1, "udp-send, udp-receive")
+OFFLOAD_TEST(
+    traffic_passes_without_udp_send, 2, "tap, tap-udp, udp-receive, coalesce")
+OFFLOAD_TEST(
+    traffic_passes_without_udp_receive, 4, "tap, tap-udp, udp-send, coalesce")
+OFFLOAD_TEST(
+    traffic_passes_without_coalescing, 8, "tap, tap-udp, udp-send, udp-receive")
+OFFLOAD_TEST(traffic_passes_without_any_offload, 15, "none")
 
 TEST(unencrypted_traffic_passes_without_offloads)
 {

@@ -69,12 +69,12 @@ TEST(renumbered_host_is_found_again)
 	renumbered(NET_ENCRYPTED, false);
 }
 
-TEST(new_address_fast)
+TEST(renumbered_host_is_found_on_fast_path)
 {
 	renumbered(NET_PLAIN, false);
 }
 
-TEST(new_address_ipv6)
+TEST(renumbered_host_is_found_by_ipv6)
 {
 	renumbered(NET_ENCRYPTED, true);
 }
@@ -168,12 +168,12 @@ TEST(peer_is_not_dialled_through_overlay)
 	dialled_in_overlay(NET_ENCRYPTED, false);
 }
 
-TEST(overlay_peer_fast)
+TEST(peer_is_not_dialled_through_fast_path)
 {
 	dialled_in_overlay(NET_PLAIN, false);
 }
 
-TEST(overlay_peer_ipv6)
+TEST(peer_is_not_dialled_through_overlay_by_ipv6)
 {
 	dialled_in_overlay(NET_ENCRYPTED, true);
 }
@@ -230,12 +230,12 @@ TEST(connection_routed_into_overlay_is_reported)
 	route_comes(NET_ENCRYPTED, false);
 }
 
-TEST(later_route_fast)
+TEST(later_route_into_fast_path_is_reported)
 {
 	route_comes(NET_PLAIN, false);
 }
 
-TEST(later_route_ipv6)
+TEST(later_ipv6_route_into_overlay_is_reported)
 {
 	route_comes(NET_ENCRYPTED, true);
 }

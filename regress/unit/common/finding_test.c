@@ -30,7 +30,7 @@ add(unsigned detail)
 	finding_add(&slot, &why);
 }
 
-TEST(beginning_and_end)
+TEST(beginning_and_end_are_logged_once)
 {
 	unsigned n = 0;
 

@@ -47,7 +47,7 @@ next(struct imsgbuf *buf, struct imsg *imsg)
 	return got;
 }
 
-TEST(order_and_content)
+TEST(messages_arrive_whole_and_in_order)
 {
 	struct ends ends = ends_new();
 	struct imsg imsg;
@@ -170,7 +170,7 @@ TEST(bad_headers_are_protocol_errors)
 	}
 }
 
-TEST(largest_and_too_large)
+TEST(only_too_large_message_is_refused)
 {
 	static uint8_t data[IMSG_MAX];
 	struct ends ends = ends_new();
@@ -205,7 +205,7 @@ TEST(queue_is_bounded)
 	ends_free(&ends);
 }
 
-TEST(end_of_file)
+TEST(closed_pipe_gives_end_of_file)
 {
 	struct ends ends = ends_new();
 	struct imsg imsg;

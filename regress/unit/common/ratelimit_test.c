@@ -13,7 +13,7 @@ burst(uint64_t *ratelimit, uint64_t now)
 	return n;
 }
 
-TEST(burst_then_rate)
+TEST(rate_applies_after_a_burst)
 {
 	uint64_t ratelimit = 0;
 

@@ -590,7 +590,7 @@ TEST(compliance_matches_golden_files)
 	report_free(&report);
 }
 
-TEST(rotation_of_mesh)
+TEST(mesh_rotation_shows_each_host)
 {
 	const struct ctl_rotation row = {.step = CTL_ROTATION_STAGED,
 	    .source = "/etc/weaved/password",

@@ -49,7 +49,7 @@ TEST(messages_are_handled_as_by_weave_net)
 	json_decref(file);
 }
 
-TEST(blank_and_control)
+TEST(empty_message_is_ignored)
 {
 	static const uint8_t control[] = {7, 0, 3, 5, 0x9e};
 	unsigned before;

@@ -185,7 +185,7 @@ TEST(byte_by_byte)
 	teardown(fd);
 }
 
-TEST(what_we_write)
+TEST(header_is_that_of_weave_net)
 {
 	uint8_t got[8];
 	int fd;
@@ -215,7 +215,7 @@ TEST(handshake_times_out_after_10_s)
 	teardown(fd);
 }
 
-TEST(low_order_key)
+TEST(low_order_key_is_refused)
 {
 	uint8_t intro[7 + 1 + 32] = "weave\2\2\1";
 	int fd;

@@ -162,7 +162,7 @@ TEST(turn_never_comes)
 	meshes_free(&net);
 }
 
-TEST(mute_on_wrong_password)
+TEST(listener_stays_silent_on_wrong_password)
 {
 	uint8_t key[32];
 	int fd;
@@ -173,7 +173,7 @@ TEST(mute_on_wrong_password)
 	check_mute(fd, CAUSE_PASSWORD);
 }
 
-TEST(mute_on_rubbish)
+TEST(listener_stays_silent_on_rubbish)
 {
 	uint8_t key[32];
 	int fd;
@@ -184,7 +184,7 @@ TEST(mute_on_rubbish)
 	check_mute(fd, CAUSE_BAD_FEATURES);
 }
 
-TEST(mute_on_long_frame)
+TEST(listener_stays_silent_on_long_frame)
 {
 	static const uint8_t text[WIRE_FIRST_FRAME_MAX];
 	uint8_t key[32];

@@ -163,7 +163,7 @@ TEST(value_is_kept)
 	nodes_free(paxos);
 }
 
-TEST(same_name_twice)
+TEST(restarted_peer_counts_once_in_consensus)
 {
 	struct paxos old, new;
 

@@ -89,7 +89,7 @@ TEST(middle_node_relays)
 	meshes_free(&net);
 }
 
-TEST(partition_and_heal)
+TEST(partition_heals)
 {
 	meshes_start(&net, 3, "s3cr3t");
 	node_target(&net, 1, 0);
@@ -409,7 +409,7 @@ TEST(password_on_one_side)
 	meshes_free(&net);
 }
 
-TEST(no_common_overlay)
+TEST(peer_without_common_overlay_is_refused)
 {
 	meshes_init(&net);
 	strlcpy(net.nodes[1].overlays, "awsvpc", sizeof(net.nodes[1].overlays));

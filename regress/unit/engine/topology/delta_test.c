@@ -413,7 +413,7 @@ TEST(malformed_delta_is_refused)
 }
 
 /* A message can have more records than we can keep in memory. */
-TEST(too_many_records)
+TEST(excess_records_are_left_out)
 {
 	struct topology *other = node_new(0x98, "", 2);
 	struct topology_update update;

@@ -191,7 +191,7 @@ TEST(long_absence_causes_new_list)
 	end();
 }
 
-TEST(list_then_watch)
+TEST(watch_continues_from_list)
 {
 	static const char events[] = EVENT("ADDED", "101", "b")
 	    EVENT("MODIFIED", "102", "b") EVENT("BOOKMARK", "150", "")

@@ -21,7 +21,7 @@ precedence_file(void)
 	return "a.conf";
 }
 
-TEST(environment_over_file)
+TEST(environment_overrides_file)
 {
 	struct conf_source source = {.file = precedence_file(),
 	    ENVIRONMENT("WEAVE_MTU=2000", "CONN_LIMIT=20",
@@ -45,7 +45,7 @@ TEST(empty_environment_is_unset)
 	conf_expect(source_load(&source), "peers:\n  - file\ndiscovery");
 }
 
-TEST(options_over_environment)
+TEST(options_override_environment)
 {
 	const char *options[] = {"mtu=3000", "mtu=4000", "peers=a", "peers=b,c",
 	    "trusted-subnets=10.0.0.0/8,10.1.0.0/16", "connection-limit=40"};
@@ -247,7 +247,7 @@ TEST(flags_without_effect)
 	ATF_CHECK_STREQ(wanted, idle_names);
 }
 
-TEST(password_file_option)
+TEST(option_overrides_password_file)
 {
 	const char *options[] = {"password-file=/option", "password-file="};
 	struct conf_source source = {

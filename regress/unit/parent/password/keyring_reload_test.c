@@ -28,7 +28,7 @@ TEST(reload_follows_rotation_of_shared_file)
 	keyring_free(b);
 }
 
-TEST(reload_at_once)
+TEST(reload_switches_password_immediately)
 {
 	struct reason why;
 	struct keyring *keyring;

@@ -75,7 +75,7 @@ TEST_WITH(unsafe_or_invalid_files_are_refused, "require.user", "root")
 	check_file(longest, PASSWORD_MAX + 2, 0600, "longer than 1024");
 }
 
-TEST(not_a_file)
+TEST(only_regular_file_is_read)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX];
 	char directory[] = "d", fifo[] = "f", missing[] = "m";

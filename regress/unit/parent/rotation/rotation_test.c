@@ -8,7 +8,7 @@ check_why(int i, enum cause cause, const char *detail)
 	ATF_CHECK_STREQ(detail, nodes[i].why.detail);
 }
 
-TEST(all_the_way)
+TEST(one_command_finishes_rotation)
 {
 	setup(1);
 	ATF_REQUIRE(lead(2, CTL_ROTATE_FINISH, 7, false));
@@ -24,7 +24,7 @@ TEST(all_the_way)
 	teardown();
 }
 
-TEST(step_by_step)
+TEST(any_node_can_lead_next_step)
 {
 	setup(1);
 	ATF_CHECK(!lead(0, CTL_ROTATE_COMMIT, 0, false));

@@ -150,7 +150,7 @@ TEST(members_are_kept)
 	ATF_CHECK_EQ(9, got[1].last_peer_time);
 }
 
-TEST(one_daemon_each)
+TEST(second_daemon_is_refused)
 {
 	char error[CONF_ERROR_MAX];
 
