@@ -19,7 +19,7 @@ static struct {
 	bool failed;
 	/* what the last save had */
 	uint64_t changes;
-	char key[sizeof(engine.message.peers_key)];
+	char key[sizeof(engine.parent_conf.peers_key)];
 	uint64_t due; /* earliest time of the next save */
 	struct log_problem problem;
 } file;
@@ -36,9 +36,9 @@ engine_addrbook_load(struct evbuffer *data)
 	const char *text = (const char *)evbuffer_pullup(data, -1);
 
 	if (text != NULL)
-		addrbook_parse(book, engine.message.peers_key, text,
+		addrbook_parse(book, engine.parent_conf.peers_key, text,
 		    evbuffer_get_length(data));
-	memcpy(file.key, engine.message.peers_key, sizeof(file.key));
+	memcpy(file.key, engine.parent_conf.peers_key, sizeof(file.key));
 	file.loaded = true;
 	engine_addrbook_drop(engine.conf.name);
 }
@@ -61,7 +61,7 @@ uint64_t
 engine_addrbook_tick(uint64_t now)
 {
 	const struct addrbook *book = mesh_addrbook(engine.mesh);
-	const char *key = engine.message.peers_key;
+	const char *key = engine.parent_conf.peers_key;
 	char *text = NULL;
 	size_t len;
 	FILE *out;

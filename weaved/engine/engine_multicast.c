@@ -148,7 +148,7 @@ engine_multicast_handle_probe(void *arg, struct imsg *imsg)
 static uint32_t
 query_source(void)
 {
-	const struct settings *set = &engine.message.set;
+	const struct settings *set = &engine.parent_conf.set;
 	const struct subnet pods = set->ipalloc_subnet.len != 0
 	    ? set->ipalloc_subnet
 	    : set->ipalloc_range;
@@ -202,7 +202,7 @@ uint64_t
 engine_multicast_tick(uint64_t now)
 {
 	const uint64_t version = mesh_routes_version(engine.mesh);
-	const bool on = engine.message.set.multicast_snooping;
+	const bool on = engine.parent_conf.set.multicast_snooping;
 	const uint64_t overflows = overlay_local_overflows(engine.overlay);
 	struct snoop *snoop = &state.snoop;
 	uint64_t next = UINT64_MAX;

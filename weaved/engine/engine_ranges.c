@@ -65,7 +65,7 @@ engine_ranges_load(struct evbuffer *file)
 static void
 report_fault(enum cause cause, uint64_t peer, uint32_t addr)
 {
-	const char *source = engine.message.set.host_ranges;
+	const char *source = engine.parent_conf.set.host_ranges;
 	char nickname[NICKNAME_SHOWN], name[PEERNAME_STRLEN];
 	char host[NICKNAME_SHOWN + PEERNAME_STRLEN + 2], text[IPV4_STRLEN];
 	struct reason why;
@@ -93,7 +93,7 @@ report_fault(enum cause cause, uint64_t peer, uint32_t addr)
 void
 engine_ranges_show(uint32_t parts)
 {
-	const struct settings *set = &engine.message.set;
+	const struct settings *set = &engine.parent_conf.set;
 	struct ctl_ranges row = {(uint32_t)ranges.table.n, ranges.own};
 
 	if (!settings_have_ranges(set) || (parts & CTL_SHOW_STATUS) == 0)
@@ -105,10 +105,10 @@ engine_ranges_show(uint32_t parts)
 void
 engine_ranges_findings(uint64_t now)
 {
-	const char *source = engine.message.set.host_ranges;
+	const char *source = engine.parent_conf.set.host_ranges;
 	struct reason why;
 
-	if (!settings_have_ranges(&engine.message.set))
+	if (!settings_have_ranges(&engine.parent_conf.set))
 		return;
 	reason_set_detail(
 	    &why, CAUSE_RANGES_TOO_MANY, "%s\t%d", source, RANGES_MAX);

@@ -74,7 +74,7 @@ engine_handle_lane(void *arg, struct imsg *imsg)
 		return;
 	if (message->lane == 0)
 		engine.tap_fd = fd;
-	if (!workers_run(engine.overlay, message->lane))
+	if (!workers_attach_lane(engine.overlay, message->lane))
 		fatal("cannot use epoll");
 }
 
@@ -94,7 +94,7 @@ engine_handle_fast_miss(void *arg, struct imsg *imsg)
 	engine.miss_fd = imsg_take_fd(imsg);
 	if (!overlay_set_fast(engine.overlay, engine.table_fd, engine.miss_fd))
 		fatal("cannot use the fast path's table");
-	overlay_use_fast(engine.overlay, engine.message.fast);
+	overlay_use_fast(engine.overlay, engine.parent_conf.fast);
 	if (!workers_watch_miss(engine.miss_fd))
 		fatal("cannot use epoll");
 }

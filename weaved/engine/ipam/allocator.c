@@ -85,6 +85,10 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 		load(ipam, stored, len, damaged);
 	ipam->conf.damaged |= *damaged != NULL;
 	ipam->conf.restored &= ipam_has_ring(ipam);
+	/*
+	 * If we have lost a ring that peers may share, we must get it from
+	 * them, and not elect a new one.
+	 */
 	ipam->lost |= ipam->conf.damaged && !ipam_has_ring(ipam) &&
 	    (conf->had_peers || conf->nseeds > 1);
 	if (ipam->lost)
@@ -141,9 +145,10 @@ ipam_has_peers(const struct ipam *ipam)
 }
 
 /*
- * A host without a ring waits only if it may have had a ring before. A host
- * with a damaged state file always waits, because it may not know whether it
- * had peers.
+ * Returns why we still wait for a peer's ring after the start, or CAUSE_NONE. A
+ * host without a ring waits only if it may have had a ring before. A host with
+ * a damaged state file always waits, because it may not know whether it had
+ * peers.
  */
 enum cause
 ipam_wait_cause(const struct ipam *ipam, uint64_t now)
@@ -202,6 +207,11 @@ end_ring_wait(struct ipam *ipam, uint64_t now)
 	ipam->has_peer_ring = true;
 }
 
+/*
+ * Decodes the saved state, and uses it if it is of this peer and this range.
+ * Sets *damaged to the reason if the state is unusable, and not merely
+ * obsolete.
+ */
 static void
 load(struct ipam *ipam, const uint8_t *data, size_t len, const char **damaged)
 {
@@ -456,6 +466,10 @@ ipam_changed(struct ipam *ipam)
 	ipam->generation++;
 }
 
+/*
+ * Starts to write the state to disk; ipam_saved() gets the result. Without
+ * memory it does nothing, and the next ipam_commit() tries again.
+ */
 static void
 save(struct ipam *ipam)
 {
@@ -866,6 +880,7 @@ receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 	return false;
 }
 
+/* Merges what a peer knows of the election, and takes our next step in it. */
 static void
 receive_paxos(struct ipam *ipam, const struct paxos_table *theirs, uint64_t now)
 {

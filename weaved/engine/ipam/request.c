@@ -78,7 +78,7 @@ static const struct owner *owned_in(
 static bool find_address(
     struct ipam *, struct request *, struct round *, uint32_t *);
 static void try_allocate(struct ipam *, struct request *, struct round *);
-static void find_space(struct ipam *, struct request *, struct round *);
+static void ask_once_per_round(struct ipam *, struct request *, struct round *);
 static void ask_owners(struct ipam *, struct subnet, struct reason *);
 static bool covers(const struct ring *, size_t, struct ip_range);
 static uint64_t count_reachable(const struct ipam *, struct subnet);
@@ -518,6 +518,7 @@ ipam_allocate(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 	ipam_commit(ipam, now);
 }
 
+/* Returns the record of an address that this id has in the range, or NULL. */
 static const struct owner *
 owned_in(const struct ipam *ipam, const char *id, struct ip_range range)
 {
@@ -550,7 +551,7 @@ find_address(struct ipam *ipam, struct request *request, struct round *round,
 		return true;
 	if (ipam->owners.n > 0 && ports_await(ipam, request, round->now))
 		return false;
-	find_space(ipam, request, round);
+	ask_once_per_round(ipam, request, round);
 	if (request->reason.cause == CAUSE_IPAM_FULL &&
 	    request->subnet.addr == ipam->conf.subnet.addr &&
 	    request->subnet.len == ipam->conf.subnet.len)
@@ -559,6 +560,7 @@ find_address(struct ipam *ipam, struct request *request, struct round *round,
 	    space_allocate_fixed(&ipam->space, range, addr);
 }
 
+/* Takes an allocation through the steps at the top of this file. */
 static void
 try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 {
@@ -600,7 +602,8 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
  * already been done in this round for another request with the same subnet.
  */
 static void
-find_space(struct ipam *ipam, struct request *request, struct round *round)
+ask_once_per_round(
+    struct ipam *ipam, struct request *request, struct round *round)
 {
 	struct asked *asked = NULL;
 
@@ -669,6 +672,7 @@ ipam_subnet_is_full(const struct ipam *ipam)
 		&ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
 }
 
+/* Adds up the free addresses of reachable peers' entries in the subnet. */
 static uint64_t
 count_reachable(const struct ipam *ipam, struct subnet subnet)
 {
@@ -685,6 +689,7 @@ count_reachable(const struct ipam *ipam, struct subnet subnet)
 	return sum;
 }
 
+/* Remembers a failed allocation for requests_would_fail(). */
 static void
 record_failure(
     struct ipam *ipam, const struct request *request, const struct reason *why)

@@ -36,7 +36,7 @@ static void show_proving(const struct show *);
 static void show_blocked(const struct show *);
 static bool has_other_password(
     const struct mesh *, const struct connection *, struct reason *);
-static void show_warnings(const struct show *);
+static void show_mismatches(const struct show *);
 static void show_relayed(const struct show *);
 static void show_no_range(const struct show *);
 static void show_connection(const struct show *, const struct connection *);
@@ -61,7 +61,7 @@ static void show_counter(const struct show *, const char *, uint64_t);
 static void show_causes(const struct show *);
 static void show_counters(const struct show *);
 
-static void show_failure(
+static void emit_connection(
     const struct show *, struct ctl_connection *, const struct reason *);
 
 static enum ctl_connection_state
@@ -169,7 +169,8 @@ slot_of(const struct mesh *mesh, const struct connection *conn)
 }
 
 /*
- * With protocol version 2, keys are as old as the connection and never change.
+ * Fills in the row's fields about keys. With protocol version 2, keys are as
+ * old as the connection and never change.
  */
 static void
 describe_keys(const struct show *show, const struct connection *conn,
@@ -222,7 +223,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	describe_keys(show, conn, &row);
 	show->mesh->ops->overlay_describe(show->mesh->overlay, conn->id, &row);
 	reason_set(&reason, neighbour_suspicion(conn, show->now));
-	show_failure(show, &row, &reason);
+	emit_connection(show, &row, &reason);
 	connection_print(software.version, sizeof(software.version),
 	    conn->features.software);
 	show->emit(show->arg, CTL_SOFTWARE, &software, sizeof(software));
@@ -230,7 +231,7 @@ show_connection(const struct show *show, const struct connection *conn)
 
 /* Shows a connection and, if it is not established, the reason. */
 static void
-show_failure(const struct show *show, struct ctl_connection *row,
+emit_connection(const struct show *show, struct ctl_connection *row,
     const struct reason *reason)
 {
 	struct ctl_cause cause = {.cause = reason->cause, .of = CTL_CONNECTION};
@@ -263,7 +264,7 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	row.age = from->age;
 	row.peer = from->peer != PEERNAME_UNKNOWN ? from->peer : from->expected;
 	row.retry_in = from->retry_in;
-	show_failure(show, &row, from->reason);
+	emit_connection(show, &row, from->reason);
 }
 
 /*
@@ -301,7 +302,7 @@ show_refusals(const struct show *show)
 		row.age = (uint32_t)((show->now - refusal->at) / 1000);
 		row.peer = refusal->peer;
 		row.retry_in = CTL_RETRY_NEVER;
-		show_failure(show, &row, &refusal->reason);
+		emit_connection(show, &row, &refusal->reason);
 	}
 }
 
@@ -667,8 +668,9 @@ has_other_password(const struct mesh *mesh, const struct connection *conn,
 	return true;
 }
 
+/* Warns of neighbours that have another range or another password. */
 static void
-show_warnings(const struct show *show)
+show_mismatches(const struct show *show)
 {
 	struct connection_tree tree = show->mesh->connections;
 	struct connection *conn;
@@ -733,7 +735,7 @@ mesh_findings(
 	struct show show = {
 	    .mesh = mesh, .found = take, .arg = arg, .now = now};
 
-	show_warnings(&show);
+	show_mismatches(&show);
 	show_blocked(&show);
 	show_by_tcp(&show);
 	show_losses(&show);

@@ -9,7 +9,7 @@
 #include "weaved/engine/overlay/udp.h"
 
 #define WAITING_MAX 96 /* maximum number of packets that wait for a socket */
-#define WAITING_PEER 12 /* maximum number of waiting packets per connection */
+#define WAITING_PER_CONN 12 /* how many of them one connection may have */
 /*
  * extra slots beyond WAITING_MAX, only for packets that keep connections alive
  */
@@ -99,7 +99,7 @@ socket_may_wait(struct overlay *overlay, const struct overlay_socket *sock,
 	if (packet->urgent)
 		return sock->count < WAITING_MAX + WAITING_URGENT;
 	return sock->count < WAITING_MAX && conn != NULL &&
-	    conn->waiting < WAITING_PEER;
+	    conn->waiting < WAITING_PER_CONN;
 }
 
 static void

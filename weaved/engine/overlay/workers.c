@@ -35,14 +35,16 @@
  * that task's CPU. An epoll inside another one does not pass the hint on.
  *
  * For an idle lane the hint is right, and saves the time to wake an idle CPU.
- * So a worker then waits for its socket and its TAP directly.
+ * So while lane->idle is set, a thread waits on "inner" itself. Worker 0 waits
+ * in the event loop, so it hands its socket and its TAP to that loop instead.
  */
 struct worker {
-	struct lane *lane; /* NULL until workers_run() */
+	struct lane *lane; /* NULL until workers_attach_lane() */
 	int inner;
 	int outer; /* unused by worker 0, because the event loop waits for it */
 	struct busy_poll busy_poll;
-	bool idle; /* of worker 0: "inner" does not watch socket and TAP */
+	/* only worker 0: the event loop, not "inner", watches socket and TAP */
+	bool in_loop;
 	bool writing; /* "inner" watches the socket for EPOLLOUT */
 };
 
@@ -50,16 +52,17 @@ static struct worker workers[CTL_LANES_MAX];
 static _Thread_local struct worker *self;
 static pthread_barrier_t all_started;
 static bool may_poll;
-static workers_watch *watch_directly;
+static workers_watch *loop_watch;
+/* TAP with the frames that the fast path leaves to us; worker 0 reads it */
 static int miss_fd = -1;
 static int wake_fd = -1; /* eventfd(2) by which the others wake worker 0 */
 static bool woken; /* worker 0 has not run since the last wake-up */
 
 static bool watch(int, int, int, uint32_t);
 static uint64_t worker_serve(const struct epoll_event *, int);
-static void worker_run_batch(struct epoll_event *, int);
+static void serve_and_poll(struct epoll_event *, int);
 static void watch_socket(void);
-static void set_idle(bool);
+static void set_in_loop(bool);
 static void *worker_main(void *);
 static bool worker_spawn(struct worker *);
 
@@ -109,13 +112,17 @@ worker_serve(const struct epoll_event *ready, int n)
 	return end;
 }
 
-/* Each poll first yields, because the pod may need this CPU to answer. */
+/*
+ * Serves the ready descriptors, and then polls for more packets while that is
+ * worthwhile, for at most POLL_MAX. Each poll first yields, because the pod may
+ * need this CPU to answer.
+ */
 static void
-worker_run_batch(struct epoll_event *ready, int n)
+serve_and_poll(struct epoll_event *ready, int n)
 {
 	uint64_t now = worker_serve(ready, n), until = now + POLL_MAX, before;
 
-	while (may_poll && !self->idle && now < until &&
+	while (may_poll && !self->in_loop && now < until &&
 	    !lane_has_work(self->lane) &&
 	    busy_poll_wanted(&self->busy_poll, now)) {
 		sched_yield();
@@ -140,8 +147,8 @@ worker_main(void *arg)
 	prctl(PR_SET_NAME, name);
 	pthread_barrier_wait(&all_started);
 	/*
-	 * No event comes before workers_run(). Taking the lock makes the writes
-	 * of that function visible to this thread.
+	 * No event comes before workers_attach_lane(). Taking the lock makes
+	 * the writes of that function visible to this thread.
 	 */
 	while (epoll_wait(self->outer, &event, 1, -1) != 1)
 		continue;
@@ -154,7 +161,7 @@ worker_main(void *arg)
 			epoll_wait(self->outer, &event, 1, -1);
 			timeout = 0;
 		}
-		worker_run_batch(
+		serve_and_poll(
 		    ready, epoll_wait(self->inner, ready, READY_MAX, timeout));
 	}
 	return NULL;
@@ -171,9 +178,9 @@ worker_spawn(struct worker *worker)
 }
 
 int
-workers_start(unsigned count, bool poll, workers_watch *directly)
+workers_start(unsigned count, bool poll, workers_watch *watch_in_loop)
 {
-	watch_directly = directly;
+	loop_watch = watch_in_loop;
 	may_poll = poll;
 	self = workers;
 	self->inner = epoll_create1(EPOLL_CLOEXEC);
@@ -201,11 +208,12 @@ workers_start(unsigned count, bool poll, workers_watch *directly)
 }
 
 /*
- * Worker 0 watches LANE_NODF for errors. It waits for edges, because a socket
- * that never receives can keep EPOLLERR after its error queue was read.
+ * Each worker watches its socket and its TAP. Worker 0 also watches LANE_NODF
+ * for errors. It waits for edges, because a socket that never receives can keep
+ * EPOLLERR after its error queue was read.
  */
 bool
-workers_run(struct overlay *overlay, unsigned number)
+workers_attach_lane(struct overlay *overlay, unsigned number)
 {
 	struct worker *worker = &workers[number];
 	struct lane *lane = worker->lane = overlay_lane(overlay, number);
@@ -230,19 +238,19 @@ static void
 watch_socket(void)
 {
 	watch(self->inner, EPOLL_CTL_MOD, self->lane->sockets[LANE_DF].fd,
-	    (self->idle ? 0 : EPOLLIN) | (self->writing ? EPOLLOUT : 0));
+	    (self->in_loop ? 0 : EPOLLIN) | (self->writing ? EPOLLOUT : 0));
 }
 
 /* Moves the socket and the TAP of worker 0 to the event loop, or back. */
 static void
-set_idle(bool idle)
+set_in_loop(bool in_loop)
 {
-	self->idle = idle;
+	self->in_loop = in_loop;
 	watch_socket();
-	watch(
-	    self->inner, EPOLL_CTL_MOD, self->lane->tap.fd, idle ? 0 : EPOLLIN);
-	watch_directly(
-	    self->lane->sockets[LANE_DF].fd, self->lane->tap.fd, idle);
+	watch(self->inner, EPOLL_CTL_MOD, self->lane->tap.fd,
+	    in_loop ? 0 : EPOLLIN);
+	loop_watch(
+	    self->lane->sockets[LANE_DF].fd, self->lane->tap.fd, in_loop);
 }
 
 void
@@ -253,12 +261,12 @@ workers_run_batch(int fd)
 	if (self->lane == NULL)
 		return;
 	lock_release();
-	worker_run_batch(
+	serve_and_poll(
 	    ready, fd != -1 ? 1 : epoll_wait(self->inner, ready, READY_MAX, 0));
 	lock_take();
 	woken = false;
-	if (self->idle != self->lane->idle)
-		set_idle(!self->idle);
+	if (self->in_loop != self->lane->idle)
+		set_in_loop(!self->in_loop);
 }
 
 void

@@ -18,17 +18,17 @@
 typedef void workers_watch(int udp, int tap, bool on);
 
 /*
- * Prepares "count" workers, which wait for workers_run(). Call this in a
- * callback of the event loop, before the system call filter is installed.
+ * Prepares "count" workers, which wait for workers_attach_lane(). Call this in
+ * a callback of the event loop, before the system call filter is installed.
  * Returns a descriptor that is readable when workers_run_batch() is due, or -1
  * with errno. "poll" allows the workers to poll; see busy_poll.h.
  */
-int workers_start(unsigned count, bool poll, workers_watch *directly);
+int workers_start(unsigned count, bool poll, workers_watch *watch_in_loop);
 /*
  * Starts a worker, after its lane has got all descriptors. Returns false with
  * errno on failure.
  */
-bool workers_run(struct overlay *overlay, unsigned number);
+bool workers_attach_lane(struct overlay *overlay, unsigned number);
 /* Makes lane 0 read the TAP that overlay_set_fast() was given, too. */
 bool workers_watch_miss(int fd);
 /*

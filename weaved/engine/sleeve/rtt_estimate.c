@@ -56,7 +56,7 @@ static bool is_clean_beside(const struct estimate *, const struct estimate *);
 uint16_t
 estimate_ping(struct estimate *estimate, uint64_t now)
 {
-	estimate->known = (uint8_t)MIN(estimate->known + 1,
+	estimate->history_len = (uint8_t)MIN(estimate->history_len + 1,
 	    now < estimate->sampled + STALE ? PINGS_MANY : ESTIMATE_PINGS);
 	estimate->answered <<= 1;
 	return estimate->pings++;
@@ -68,13 +68,14 @@ estimate_answer(
 {
 	uint16_t age = (uint16_t)(estimate->pings - 1 - number);
 
-	if (age >= estimate->known || (estimate->answered >> age & 1) != 0)
+	if (age >= estimate->history_len ||
+	    (estimate->answered >> age & 1) != 0)
 		return;
 	/* After an outage, forget all but OUTAGE of its lost pings. */
 	if (now >= estimate->sampled + STALE &&
 	    (estimate->answered >> age) % (2u << OUTAGE) == 0)
-		estimate->known =
-		    (uint8_t)MIN(estimate->known, age + 1 + OUTAGE);
+		estimate->history_len =
+		    (uint8_t)MIN(estimate->history_len, age + 1 + OUTAGE);
 	estimate->answered |= UINT64_C(1) << age;
 	estimate_sample(estimate, rtt, now);
 }
@@ -128,8 +129,8 @@ estimate_missing(const struct estimate *estimate)
 {
 	unsigned count = 0;
 
-	while (
-	    count < estimate->known && (estimate->answered >> count & 1) == 0)
+	while (count < estimate->history_len &&
+	    (estimate->answered >> count & 1) == 0)
 		count++;
 	return count;
 }
@@ -143,9 +144,9 @@ estimate_loss(const struct estimate *estimate)
 {
 	unsigned first = estimate_missing(estimate), lost = 0;
 
-	for (unsigned i = first; i < estimate->known; i++)
+	for (unsigned i = first; i < estimate->history_len; i++)
 		lost += (estimate->answered >> i & 1) == 0;
-	return lost * 1000 / MAX(estimate->known - first, ESTIMATE_PINGS);
+	return lost * 1000 / MAX(estimate->history_len - first, ESTIMATE_PINGS);
 }
 
 bool
@@ -188,7 +189,7 @@ is_clean_beside(const struct estimate *relay, const struct estimate *direct)
 {
 	unsigned first = estimate_missing(relay), end = first;
 
-	while (end < relay->known && (relay->answered >> end & 1) != 0)
+	while (end < relay->history_len && (relay->answered >> end & 1) != 0)
 		end++;
 	return loses(direct, IMPAIRED) && estimate_keeps_losing(direct) &&
 	    (end - first) * estimate_loss(direct) >= CLEAN_RUN * 1000;
@@ -209,7 +210,7 @@ estimate_better(const struct estimate *other, enum standing standing,
 	unsigned loss = estimate_loss(other), before = estimate_loss(used);
 	bool near = estimate_floor(other) <= (2 * rtt + ESTIMATE_NEAR) * 9 / 10;
 
-	if (other->known < ESTIMATE_PINGS || used->samples == 0 ||
+	if (other->history_len < ESTIMATE_PINGS || used->samples == 0 ||
 	    estimate_missing(other) >= ESTIMATE_MISSING)
 		return false;
 	if (standing == OTHER_DETOUR)
@@ -232,8 +233,8 @@ estimate_keeps_losing(const struct estimate *estimate)
 	unsigned gaps = 0;
 
 	/* A gap is a lost ping that an answered one follows. */
-	for (unsigned i = 1; i < estimate->known && (gaps > 0 || i < LATELY);
-	    i++)
+	for (unsigned i = 1;
+	    i < estimate->history_len && (gaps > 0 || i < LATELY); i++)
 		gaps += (estimate->answered >> (i - 1) & 3) == 1;
 	return gaps >= GAPS;
 }

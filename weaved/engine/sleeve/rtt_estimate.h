@@ -25,7 +25,7 @@ struct estimate {
 	uint32_t recent[ESTIMATE_RECENT];
 	uint32_t samples; /* number of RTT samples so far */
 	uint16_t pings; /* number of the next ping */
-	uint8_t known; /* how many bits of "answered" are valid */
+	uint8_t history_len; /* how many bits of "answered" are valid */
 	uint64_t answered; /* bit 0: the last ping was answered, and so on */
 	uint64_t sampled; /* time of the last answer */
 };

@@ -18,7 +18,9 @@
  * the connection is established, and every SLEEVE_HEARTBEAT ms afterwards.
  */
 #define HEARTBEAT_FAST 500
+/* the connection fails after this long without a sign of life */
 #define SILENCE_MAX 60000
+/* time between two calls of sleeve_probe() */
 #define PROBE_INTERVAL 300000
 #define HEARTBEAT_LEN (FRAME_ETHERNET + 8)
 #define FRAGMENT_TEST_LEN 60001
@@ -225,6 +227,11 @@ sleeve_heartbeat_received(struct sleeve *sleeve,
 	sleeve->ops->control(sleeve->arg, SLEEVE_ESTABLISHED, NULL, 0, now);
 }
 
+/*
+ * Handles a frame that is meant for the sleeve itself. Apart from pings, its
+ * length tells what it is: a heartbeat, a check of a pair of addresses, a
+ * fragmentation test, or otherwise an MTU test.
+ */
 static void
 sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
     const struct sleeve_datagram *datagram, uint64_t now)
@@ -297,8 +304,8 @@ sleeve_accept(struct sleeve *sleeve, enum sleeve_opened opened)
 }
 
 /*
- * Only TCP and UDP form trains, because the forwarding rules look further into
- * other protocols.
+ * Passes a frame on, and notes whether it begins a train. Only TCP and UDP form
+ * trains, because the forwarding rules look further into other protocols.
  */
 static void
 sleeve_pass_frame(struct sleeve *sleeve, struct frame *frame,
@@ -517,6 +524,7 @@ sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now)
 		    peername_format(sleeve->conf.peer, peer), sleeve->pmtu.mtu);
 }
 
+/* Handles SLEEVE_MTU_VERIFIED, which answers a port test or an MTU test. */
 static void
 sleeve_test_answered(struct sleeve *sleeve, uint32_t mtu, uint64_t now)
 {

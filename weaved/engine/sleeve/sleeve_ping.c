@@ -208,7 +208,8 @@ confirm(struct sleeve *sleeve, uint64_t now)
 
 	if (sleeve->suspicion != CAUSE_NONE && pings->unanswered > 0 &&
 	    pings->tiny < SLEEVE_TINY && ++pings->recovered == RECOVER_PINGS) {
-		pings->direct.known = 0; /* do not count the outage as loss */
+		pings->direct.history_len =
+		    0; /* do not count the outage as loss */
 		sleeve_suspect(sleeve, CAUSE_NONE, now);
 	}
 	pings->unanswered = pings->stale_reports = 0;

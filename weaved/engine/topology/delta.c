@@ -249,6 +249,7 @@ put_record(struct topology *topo, const struct topology_peer *peer,
 		put_whole(peer, enc);
 	if (enc->failed)
 		return;
+	/* Fill in the length, which was written as 0 above. */
 	len = htobe32((uint32_t)(enc->len - start));
 	memcpy(enc->data + start - LENGTH_LEN, &len, LENGTH_LEN);
 }
@@ -363,10 +364,11 @@ take_conn(struct reading *reading, uint64_t last, struct topology_conn *conn)
 static bool
 is_known(const struct topology_peer *peer)
 {
-	return !peer->fresh && !peer->stale &&
+	return !peer->accept_next && !peer->stale &&
 	    (peer->uid != 0 || peer->version != 0 || peer->nconns != 0);
 }
 
+/* Returns true if "entry" describes the very record that we have. */
 static bool
 is_same(struct topology *topo, const struct topology_peer *peer,
     const struct delta_entry *entry)
@@ -547,7 +549,7 @@ merge_changes(struct merging *merging, struct reading *in,
 		record->nconns = 0;
 	}
 	memcpy(record->nickname, peer->nickname, sizeof(record->nickname));
-	record->derived = true;
+	record->from_delta = true;
 	topology_hash(record->uid, record->has_short_id, record->conns,
 	    record->nconns, record->check);
 	if (record->left_out ||
@@ -596,6 +598,10 @@ merge_record(struct merging *merging, const struct delta_entry *entry)
 	if (merging->in.error != NULL)
 		return;
 	contents.end = contents.p + len;
+	/*
+	 * A record of this host that is not ours may make us raise our version.
+	 * Its header is enough for that.
+	 */
 	if (peer == topology_self(merging->topo) &&
 	    (entry->version != peer->version || entry->uid != peer->uid)) {
 		add_record(merging, &header);

@@ -15,9 +15,9 @@
  * has an edge.
  */
 struct hops {
-	uint64_t *names;
+	uint64_t *names; /* our next hops for the broadcasts of one source */
 	size_t count;
-	bool known;
+	bool computed; /* "names" and "count" are valid */
 	/*
 	 * Linked lists, as an array of "next" indices: the list that begins at
 	 * a next hop has all peers that get the broadcast through that hop.
@@ -212,6 +212,11 @@ table_alloc(struct table *table)
 	return true;
 }
 
+/*
+ * Builds the graphs and their unicast routes. If the old table has the same
+ * peers, and so the same numbers, copies its edges and redoes only those of
+ * peers whose records have changed.
+ */
 static bool
 table_fill(
     struct table *table, const struct table *old, const struct topology *topo)
@@ -411,21 +416,25 @@ search_next_level(struct search *search)
 	return set_next(search->level, search->words, 0) != NOBODY;
 }
 
+/*
+ * Like search_expand(), and also sets the next hop of each new peer: a
+ * neighbour is its own next hop, and any other peer inherits that of "peer".
+ */
 static void
 expand_unicast(const struct table *table, struct graph *graph,
     struct search *search, uint32_t peer)
 {
 	const uint64_t *edges = search->edges + peer * search->words;
-	uint64_t fresh;
+	uint64_t unseen;
 	uint32_t far;
 
 	for (size_t i = 0; i < search->words; i++) {
-		fresh = edges[i] & ~search->seen[i];
-		search->seen[i] |= fresh;
-		search->next[i] |= fresh;
-		for (; fresh != 0; fresh &= fresh - 1) {
+		unseen = edges[i] & ~search->seen[i];
+		search->seen[i] |= unseen;
+		search->next[i] |= unseen;
+		for (; unseen != 0; unseen &= unseen - 1) {
 			far = (uint32_t)(i * WORD_BITS) +
-			    (uint32_t)__builtin_ctzll(fresh);
+			    (uint32_t)__builtin_ctzll(unseen);
 			graph->next[far] =
 			    peer == table->self ? far : graph->next[peer];
 		}
@@ -483,17 +492,18 @@ routes_prefer_near(
 	}
 }
 
+/* Adds the unseen neighbours of this peer to the next level. */
 static void
 search_expand(struct search *search, uint32_t peer)
 {
 	const uint64_t *edges = search->edges + peer * search->words;
-	uint64_t fresh;
+	uint64_t unseen;
 
 	search->scanned += search->words;
 	for (size_t i = 0; i < search->words; i++) {
-		fresh = edges[i] & ~search->seen[i];
-		search->seen[i] |= fresh;
-		search->next[i] |= fresh;
+		unseen = edges[i] & ~search->seen[i];
+		search->seen[i] |= unseen;
+		search->next[i] |= unseen;
 	}
 }
 
@@ -519,6 +529,11 @@ search_until(struct search *search, uint32_t last)
 	return false;
 }
 
+/*
+ * Finds our next hops for a broadcast from "source": our neighbours that a
+ * search from the source has not seen yet when it comes to this host. Returns
+ * false if there is no memory.
+ */
 static bool
 broadcast_fill(struct routes *routes, const struct graph *graph,
     uint32_t source, struct hops *hops)
@@ -530,7 +545,7 @@ broadcast_fill(struct routes *routes, const struct graph *graph,
 
 	if (!search_begin(&search, table, graph, source))
 		return false;
-	hops->known = true;
+	hops->computed = true;
 	if (search_until(&search, table->self)) {
 		for (size_t i = 0; i < table->words; i++) {
 			search.next[i] = edges[i] & ~search.seen[i];
@@ -538,16 +553,16 @@ broadcast_fill(struct routes *routes, const struct graph *graph,
 			    (size_t)__builtin_popcountll(search.next[i]);
 		}
 		hops->names = calloc(hops->count + 1, sizeof(uint64_t));
-		hops->known = hops->names != NULL;
+		hops->computed = hops->names != NULL;
 		hops->count = 0;
 		for (far = set_next(search.next, table->words, 0);
-		    far != NOBODY && hops->known;
+		    far != NOBODY && hops->computed;
 		    far = set_next(search.next, table->words, far + 1))
 			hops->names[hops->count++] = table->names[far];
 	}
 	routes->searched += search.scanned;
 	search_end(&search);
-	return hops->known;
+	return hops->computed;
 }
 
 void
@@ -565,19 +580,19 @@ routes_broadcast(struct routes *routes, enum routes_graph g, uint64_t source,
     const uint64_t **hops)
 {
 	struct table *table = routes->table;
-	struct hops *known;
+	struct hops *cached;
 	uint32_t peer;
 
 	*hops = NULL;
 	if (table == NULL || (peer = table_find(table, source)) == NOBODY)
 		return 0;
-	known = &table->graphs[g].broadcasts[peer];
-	if (!known->known &&
+	cached = &table->graphs[g].broadcasts[peer];
+	if (!cached->computed &&
 	    (routes->searched > SEARCH_MAX ||
-		!broadcast_fill(routes, &table->graphs[g], peer, known)))
+		!broadcast_fill(routes, &table->graphs[g], peer, cached)))
 		return 0;
-	*hops = known->names;
-	return known->count;
+	*hops = cached->names;
+	return cached->count;
 }
 
 /* Like search_expand(). If "link" is set, lists the new peers after "peer". */
@@ -585,13 +600,13 @@ static void
 expand_chain(struct search *search, uint32_t peer, uint16_t *chain, bool link)
 {
 	const uint64_t *edges = search->edges + peer * search->words;
-	uint64_t fresh;
+	uint64_t unseen;
 	size_t far;
 
 	for (size_t i = 0; link && i < search->words; i++)
-		for (fresh = edges[i] & ~search->seen[i]; fresh != 0;
-		    fresh &= fresh - 1) {
-			far = i * WORD_BITS + (size_t)__builtin_ctzll(fresh);
+		for (unseen = edges[i] & ~search->seen[i]; unseen != 0;
+		    unseen &= unseen - 1) {
+			far = i * WORD_BITS + (size_t)__builtin_ctzll(unseen);
 			chain[far] = chain[peer];
 			chain[peer] = (uint16_t)far;
 		}
@@ -615,6 +630,7 @@ chain_new(struct routes *routes, uint32_t source)
 		&search, table, &table->graphs[ROUTES_ESTABLISHED], source))
 		return NULL;
 	if ((chain = calloc(table->npeers, sizeof(*chain))) != NULL) {
+		/* Set all entries to CHAIN_END. */
 		memset(chain, 0xff, table->npeers * sizeof(*chain));
 		do {
 			for (peer = set_next(search.level, search.words, 0);
@@ -663,6 +679,10 @@ routes_detour(const struct routes *routes, uint64_t name,
 	    !search_begin(&search, table, &table->graphs[ROUTES_ESTABLISHED],
 		table->self))
 		return false;
+	/*
+	 * Begin only with the usable neighbours, and without the direct
+	 * connection to the peer.
+	 */
 	search_expand(&search, table->self);
 	for (uint32_t i = set_next(search.next, table->words, 0); i != NOBODY;
 	    i = set_next(search.next, table->words, i + 1)) {

@@ -54,7 +54,7 @@ topology_peer_new(struct topology *topo, uint64_t name)
 void
 topology_peer_remove(struct topology *topo, struct topology_peer *peer)
 {
-	topo->has_stale = false;
+	topo->has_noop = false;
 	topo->changes++;
 	RB_REMOVE(peer_tree, &topo->peers, peer);
 	topo->npeers--;
@@ -75,7 +75,7 @@ topology_new(uint64_t name, const char *nickname, uint64_t uid,
 	RB_INIT(&topo->peers);
 	topo->random = random;
 	topo->arg = arg;
-	crypto_shorthash_keygen(topo->stale_key);
+	crypto_shorthash_keygen(topo->noop_key);
 	if ((topo->self = topology_peer_new(topo, name)) == NULL) {
 		free(topo);
 		return NULL;

@@ -73,7 +73,7 @@ struct topology_peer {
 	 */
 	uint64_t search;
 	/* for topology_merge.c: accept the next record, whatever its version */
-	bool fresh;
+	bool accept_next;
 	unsigned held; /* number of our live connections to this peer */
 	/* hops from this host to the peer; see topology_measure() */
 	unsigned hops;
@@ -208,7 +208,7 @@ void topology_update_free(struct topology_update *update);
  * merged, and that one changed nothing. Merging it again would change nothing
  * either. In a quiet mesh, most payloads are like this.
  */
-bool topology_stale(
+bool topology_is_noop(
     const struct topology *topo, const uint8_t *data, size_t len);
 
 /*
@@ -300,8 +300,8 @@ struct topology_record {
 	 * neighbour sent has the version of this record in its field "version".
 	 * All other connections are copied from the older record.
 	 */
-	bool derived;
-	/* if "derived" is set: the record's hash, made by topology_hash() */
+	bool from_delta;
+	/* with "from_delta": the record's hash, made by topology_hash() */
 	uint8_t check[TOPOLOGY_CHECK_LEN];
 };
 

@@ -25,10 +25,10 @@ struct topology {
 	topology_random random;
 	void *arg;
 	uint64_t owners[SHORT_IDS];
-	uint8_t stale_key[crypto_shorthash_KEYBYTES];
+	uint8_t noop_key[crypto_shorthash_KEYBYTES];
 	/* hash of the last topology message, if it changed nothing */
-	uint8_t stale[crypto_shorthash_BYTES];
-	bool has_stale;
+	uint8_t noop_hash[crypto_shorthash_BYTES];
+	bool has_noop;
 };
 
 int peer_compare(const struct topology_peer *a, const struct topology_peer *b);

@@ -28,7 +28,7 @@ struct merge {
 	size_t left_out;
 	uint64_t from; /* the neighbour that sent the update */
 	/* a peer that had a short id has another one now, or none */
-	bool short_ids;
+	bool short_ids_changed;
 	/*
 	 * a record has a far lower version than the one that we have of the
 	 * same peer; we accept such a record only from that peer itself
@@ -47,7 +47,7 @@ static bool record_wanted(
     const struct topology_peer *, const struct topology_record *);
 static bool record_hostile(const struct merge *, const struct topology_peer *,
     const struct topology_record *);
-static bool record_foreign(const struct merge *, const struct topology_peer *,
+static bool record_usable(const struct merge *, const struct topology_peer *,
     const struct topology_record *);
 static const char *create_placeholder(struct merge *, uint64_t, bool);
 static const char *create_far_ends(
@@ -60,7 +60,7 @@ static void track_changes(
 static void merge_record(
     struct topology *, struct topology_peer *, struct topology_record *);
 static void merge_apply(struct merge *, struct topology_update *);
-static const char *merge_records(struct merge *, struct topology_update *);
+static const char *prepare_and_apply(struct merge *, struct topology_update *);
 
 /*
  * If gossip has a newer record of this host than our own, raises our version
@@ -110,6 +110,10 @@ conns_compare(const struct topology_conn *a, size_t na,
 	return 0;
 }
 
+/*
+ * Returns true if the record is newer than the one that we have. Equal versions
+ * are ordered by their contents, so that all peers keep the same record.
+ */
 static bool
 record_newer(
     const struct topology_peer *peer, const struct topology_record *record)
@@ -134,7 +138,7 @@ static bool
 record_wanted(
     const struct topology_peer *peer, const struct topology_record *record)
 {
-	return peer->fresh || record_newer(peer, record);
+	return peer->accept_next || record_newer(peer, record);
 }
 
 /*
@@ -154,7 +158,7 @@ record_hostile(const struct merge *merge, const struct topology_peer *peer,
 
 /* Returns true if the record is believable and does not describe this host. */
 static bool
-record_foreign(const struct merge *merge, const struct topology_peer *peer,
+record_usable(const struct merge *merge, const struct topology_peer *peer,
     const struct topology_record *record)
 {
 	return record->name != PEERNAME_UNKNOWN && peer != merge->topo->self &&
@@ -169,7 +173,7 @@ record_foreign(const struct merge *merge, const struct topology_peer *peer,
  * and the neighbour only passed it on.
  */
 static const char *
-create_placeholder(struct merge *merge, uint64_t name, bool fresh)
+create_placeholder(struct merge *merge, uint64_t name, bool accept_next)
 {
 	struct topology_peer *peer;
 
@@ -184,11 +188,16 @@ create_placeholder(struct merge *merge, uint64_t name, bool fresh)
 	if (merge->created == NULL ||
 	    (peer = topology_peer_new(merge->topo, name)) == NULL)
 		return "out of memory";
-	peer->fresh = fresh;
+	peer->accept_next = accept_next;
 	merge->created[merge->ncreated++] = name;
 	return NULL;
 }
 
+/*
+ * Adds placeholders for the peers to which the record lists connections, if we
+ * will accept the record. Of a record made from a delta, only the connections
+ * that the delta brought can name new peers.
+ */
 static const char *
 create_far_ends(struct merge *merge, const struct topology_record *record)
 {
@@ -197,10 +206,10 @@ create_far_ends(struct merge *merge, const struct topology_record *record)
 	const char *error = NULL;
 
 	if (peer == NULL || !record_wanted(peer, record) ||
-	    !record_foreign(merge, peer, record))
+	    !record_usable(merge, peer, record))
 		return NULL;
 	for (size_t i = 0; i < record->nconns && error == NULL; i++)
-		if (!record->derived ||
+		if (!record->from_delta ||
 		    record->conns[i].version == record->version)
 			error = create_placeholder(
 			    merge, record->conns[i].peer, false);
@@ -226,13 +235,13 @@ merge_prepare(struct merge *merge)
 		struct topology_peer *peer =
 		    topology_peer_find(merge->topo, record->name);
 
-		if (!record_foreign(merge, peer, record))
+		if (!record_usable(merge, peer, record))
 			continue;
 		if (peer == NULL)
 			error = create_placeholder(merge, record->name, true);
 		else if (record->name == merge->from &&
 		    far_ahead(peer->version, record->version))
-			peer->fresh = true;
+			peer->accept_next = true;
 	}
 	for (size_t i = 0; i < merge->count && error == NULL; i++)
 		error = create_far_ends(merge, &merge->records[i]);
@@ -262,7 +271,7 @@ set_conn_versions(struct topology_peer *peer,
 			continue;
 		}
 		conn = &record->conns[at++];
-		if (!record->derived)
+		if (!record->from_delta)
 			conn->version = conn->established == old->established &&
 				conn->outbound == old->outbound &&
 				strcmp(conn->addr, old->addr) == 0
@@ -286,7 +295,7 @@ track_changes(struct topology *topo, struct topology_peer *peer,
 	bool same = record->version == peer->version;
 
 	topology_record_changes(topo, peer);
-	if (!peer->fresh && record->uid == peer->uid &&
+	if (!peer->accept_next && record->uid == peer->uid &&
 	    record->version > peer->version &&
 	    strcmp(record->nickname, peer->nickname) == 0) {
 		set_conn_versions(peer, record, record->version);
@@ -295,7 +304,7 @@ track_changes(struct topology *topo, struct topology_peer *peer,
 	for (size_t i = 0; i < record->nconns; i++)
 		record->conns[i].version = record->version;
 	peer->ngone = 0;
-	peer->oldest = record->version + (same && !peer->fresh);
+	peer->oldest = record->version + (same && !peer->accept_next);
 }
 
 /*
@@ -317,11 +326,15 @@ merge_record(struct topology *topo, struct topology_peer *peer,
 	peer->has_short_id = record->has_short_id;
 	peer->short_id = record->short_id;
 	strlcpy(peer->nickname, record->nickname, sizeof(peer->nickname));
-	peer->fresh = false;
-	peer->checked = record->derived;
+	peer->accept_next = false;
+	peer->checked = record->from_delta;
 	memcpy(peer->check, record->check, sizeof(peer->check));
 }
 
+/*
+ * Takes over the records that we want, and notes in "update" what became of
+ * each record.
+ */
 static void
 merge_apply(struct merge *merge, struct topology_update *update)
 {
@@ -339,7 +352,7 @@ merge_apply(struct merge *merge, struct topology_update *update)
 		if (peer == NULL) /* the name is 0, or the table is full */
 			continue;
 		update->named[update->nnamed++] = record->name;
-		if (peer->stale && !record->derived) {
+		if (peer->stale && !record->from_delta) {
 			peer->stale = false;
 			merge->topo->changes++;
 		}
@@ -353,7 +366,7 @@ merge_apply(struct merge *merge, struct topology_update *update)
 			merge->left_out++;
 		} else if (record_wanted(peer, record)) {
 			had_short_id = peer->has_short_id;
-			merge->short_ids |= had_short_id &&
+			merge->short_ids_changed |= had_short_id &&
 			    (!record->has_short_id ||
 				peer->short_id != record->short_id);
 			merge_record(merge->topo, peer, record);
@@ -366,12 +379,13 @@ merge_apply(struct merge *merge, struct topology_update *update)
 		}
 	}
 	update->left_out = merge->left_out;
-	if (merge->short_ids)
+	if (merge->short_ids_changed)
 		topology_short_ids_update(merge->topo);
 }
 
+/* If the preparation fails, removes its placeholders again. */
 static const char *
-merge_records(struct merge *merge, struct topology_update *update)
+prepare_and_apply(struct merge *merge, struct topology_update *update)
 {
 	const char *error = "out of memory";
 
@@ -392,16 +406,20 @@ merge_records(struct merge *merge, struct topology_update *update)
 }
 
 bool
-topology_stale(const struct topology *topo, const uint8_t *data, size_t len)
+topology_is_noop(const struct topology *topo, const uint8_t *data, size_t len)
 {
 	uint8_t hash[crypto_shorthash_BYTES];
 
-	if (!topo->has_stale)
+	if (!topo->has_noop)
 		return false;
-	crypto_shorthash(hash, data, len, topo->stale_key);
-	return memcmp(hash, topo->stale, sizeof(hash)) == 0;
+	crypto_shorthash(hash, data, len, topo->noop_key);
+	return memcmp(hash, topo->noop_hash, sizeof(hash)) == 0;
 }
 
+/*
+ * Merges the decoded records. Sets has_noop if the merge had no effect, so that
+ * the same payload need not be merged again.
+ */
 static bool
 merge_all(struct merge *merge, struct topology_update *update, char *cause,
     size_t size)
@@ -410,8 +428,8 @@ merge_all(struct merge *merge, struct topology_update *update, char *cause,
 
 	memset(update, 0, sizeof(*update));
 	if (merge->count > 0)
-		error = merge_records(merge, update);
-	merge->topo->has_stale = error == NULL && update->nfresh == 0 &&
+		error = prepare_and_apply(merge, update);
+	merge->topo->has_noop = error == NULL && update->nfresh == 0 &&
 	    update->noutdone == 0 && update->left_out == 0 &&
 	    update->hostile == 0 && !update->self_raised && !merge->contested;
 	if (error != NULL) {
@@ -434,8 +452,8 @@ topology_merge(struct topology *topo, uint64_t from, const uint8_t *data,
 		return false;
 	ok = merge_all(&merge, update, cause, size);
 	topology_records_free(merge.records, merge.count);
-	if (topo->has_stale)
-		crypto_shorthash(topo->stale, data, len, topo->stale_key);
+	if (topo->has_noop)
+		crypto_shorthash(topo->noop_hash, data, len, topo->noop_key);
 	return ok;
 }
 
@@ -446,10 +464,14 @@ topology_merge_records(struct topology *topo, uint64_t from,
 {
 	struct merge merge = {
 	    .topo = topo, .from = from, .records = records, .count = count};
-	bool had_stale = topo->has_stale, ok;
+	bool had_noop = topo->has_noop, ok;
 
 	ok = merge_all(&merge, update, cause, size);
-	topo->has_stale = had_stale && topo->has_stale;
+	/*
+	 * There is no payload to hash here. The hash of the last one stays
+	 * valid only if this merge had no effect either.
+	 */
+	topo->has_noop = had_noop && topo->has_noop;
 	return ok;
 }
 

@@ -346,7 +346,7 @@ OVERLAY_TEST(every_error, "errors are read, whichever socket gets them")
 	overlay_set_fd(overlay, 0, LANE_NODF, fds.lanes[0][LANE_NODF]);
 	overlay_set_fd(overlay, 0, LANE_TAP, tap[0]);
 	ready.fd = workers_start(1, false, NULL);
-	ATF_REQUIRE(workers_run(overlay, 0));
+	ATF_REQUIRE(workers_attach_lane(overlay, 0));
 	for (uint16_t port = 1; port <= 40; port++) {
 		struct sockaddr_in closed = address(LOOPBACK + 1, port);
 

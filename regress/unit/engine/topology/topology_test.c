@@ -276,7 +276,7 @@ sent_by(struct topology *topo, uint64_t from, uint64_t version)
 	uint8_t *payload = peers_payload(peers, &len);
 	bool taken;
 
-	taken = !topology_stale(topo, payload, len) &&
+	taken = !topology_is_noop(topo, payload, len) &&
 	    topology_merge(
 		topo, from, payload, len, &update, cause, sizeof(cause)) &&
 	    update.nfresh == 1;
@@ -546,7 +546,7 @@ is_stale(struct topology *topo, uint64_t version)
 	    json_pack("[o]", peer_json("0a:00:00:00:00:02", 2, version));
 	size_t len;
 	uint8_t *payload = peers_payload(peers, &len);
-	bool stale = topology_stale(topo, payload, len);
+	bool stale = topology_is_noop(topo, payload, len);
 
 	free(payload);
 	json_decref(peers);

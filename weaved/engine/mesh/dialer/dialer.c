@@ -54,10 +54,10 @@
 
 static struct attempt *attempt_by_dial(
     const struct dialer *dialer, uint32_t dial);
-static void attempt_answered(struct dialer *dialer, struct attempt *attempt);
+static void attempt_dial_done(struct dialer *dialer, struct attempt *attempt);
 static bool attempt_yields(
     struct attempt *attempt, const struct dialer_view *view, uint64_t now);
-static bool attempt_ready(
+static bool attempt_is_resolved(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static void attempt_dial(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
@@ -67,7 +67,7 @@ static void attempt_fail(
     struct attempt *attempt, const struct reason *reason, uint64_t now);
 static void attempt_await_name(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
-static bool attempt_due(struct dialer *dialer, struct attempt *attempt,
+static bool attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
     const struct dialer_view *view, uint64_t now);
 static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
     bool targeted, uint64_t now);
@@ -327,7 +327,7 @@ dialer_peer_answered(struct dialer *dialer, uint32_t dial, uint64_t peer)
  * Updates the counts of dials in progress when a dial has completed or failed.
  */
 static void
-attempt_answered(struct dialer *dialer, struct attempt *attempt)
+attempt_dial_done(struct dialer *dialer, struct attempt *attempt)
 {
 	dialer->dialling--;
 	dialer->seeking -= attempt->sought;
@@ -341,7 +341,7 @@ dialer_connected(struct dialer *dialer, uint32_t dial)
 
 	if (attempt == NULL || attempt->state != ATTEMPT_DIALLING)
 		return;
-	attempt_answered(dialer, attempt);
+	attempt_dial_done(dialer, attempt);
 	attempt->state = ATTEMPT_CONNECTED;
 	attempt->second = false;
 	attempt->identify_at = attempt->invited_until = 0;
@@ -356,6 +356,7 @@ dialer_is_identifying(const struct dialer *dialer, struct endpoint at)
 	    attempt->identify_at != 0;
 }
 
+/* Returns when the next dial is due, which may be one that only identifies. */
 static uint64_t
 attempt_time(const struct attempt *attempt)
 {
@@ -429,7 +430,7 @@ dialer_ended(struct dialer *dialer, uint32_t dial, const struct reason *reason,
 	if (attempt == NULL)
 		return;
 	if (attempt->state == ATTEMPT_DIALLING)
-		attempt_answered(dialer, attempt);
+		attempt_dial_done(dialer, attempt);
 	attempt_fail(attempt, reason, now);
 	if (never)
 		attempt->try_at = DIALER_NEVER;
@@ -481,7 +482,8 @@ dialer_is_second(const struct dialer *dialer, uint32_t dial)
  * of the host name from which the address came.
  */
 static bool
-attempt_ready(struct dialer *dialer, struct attempt *attempt, uint64_t now)
+attempt_is_resolved(
+    struct dialer *dialer, struct attempt *attempt, uint64_t now)
 {
 	if (attempt->known || attempt->once || attempt->owner == NULL ||
 	    now <= attempt->owner->usable_until)
@@ -544,7 +546,7 @@ attempt_yields(
  * are already in progress.
  */
 static bool
-attempt_due(struct dialer *dialer, struct attempt *attempt,
+attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
     const struct dialer_view *view, uint64_t now)
 {
 	struct reason reason;
@@ -561,7 +563,7 @@ attempt_due(struct dialer *dialer, struct attempt *attempt,
 		return false;
 	if (attempt_yields(attempt, view, now))
 		return true;
-	if (attempt_ready(dialer, attempt, now))
+	if (attempt_is_resolved(dialer, attempt, now))
 		attempt_dial(dialer, attempt, now);
 	return true;
 }
@@ -590,7 +592,7 @@ dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
 		    dialer->seeking >= view->seek)
 			continue;
 		if (attempt_time(attempt) <= now &&
-		    !attempt_due(dialer, attempt, view, now))
+		    !attempt_try_dial(dialer, attempt, view, now))
 			return next;
 		if (attempt->state != ATTEMPT_WAITING)
 			continue;
@@ -665,12 +667,12 @@ dialer_knows(const struct dialer *dialer, struct ipaddr addr)
 }
 
 struct ipaddr
-dialer_bound(struct dialer *dialer, uint64_t peer)
+dialer_local_address(struct dialer *dialer, uint64_t peer)
 {
 	struct attempt *attempt;
 
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
-		if (attempt->targeted && attempt->bound == peer)
+		if (attempt->targeted && attempt->established_peer == peer)
 			return attempt->local;
 	return (struct ipaddr){0};
 }

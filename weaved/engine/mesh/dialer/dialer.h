@@ -322,7 +322,7 @@ bool dialer_is_target(const struct dialer *dialer, struct endpoint at);
  * Returns the local address that we used towards a target at which this peer
  * answered, or an unset address.
  */
-struct ipaddr dialer_bound(struct dialer *dialer, uint64_t peer);
+struct ipaddr dialer_local_address(struct dialer *dialer, uint64_t peer);
 void dialer_show(
     const struct dialer *dialer, dialer_emit emit, void *arg, uint64_t now);
 

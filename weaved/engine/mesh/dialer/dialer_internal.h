@@ -71,7 +71,7 @@ struct attempt {
 	/*
 	 * peer of the last established connection here, and its local address
 	 */
-	uint64_t bound;
+	uint64_t established_peer;
 	struct ipaddr local;
 	/* accept the peer that answers, even if the topology lacks it */
 	bool may_introduce;

@@ -289,7 +289,7 @@ dialer_targets_of(const struct dialer *dialer, uint64_t peer,
 				    attempt->state == ATTEMPT_SUSPENDED;
 				last = attempt->peer != PEERNAME_UNKNOWN
 				    ? attempt->peer
-				    : attempt->bound;
+				    : attempt->established_peer;
 				if (last == PEERNAME_UNKNOWN)
 					last = attempt->remembered;
 			}

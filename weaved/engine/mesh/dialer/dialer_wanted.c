@@ -195,7 +195,7 @@ dialer_find_wanted(
 			attempt = dialer_attempt_at(dialer,
 			    (struct endpoint){held->remote.addr, dialer->port});
 		if (attempt != NULL && ipaddr_is_set(held->local)) {
-			attempt->bound = held->peer;
+			attempt->established_peer = held->peer;
 			attempt->local = held->local;
 		}
 	}
@@ -207,11 +207,11 @@ dialer_find_wanted(
 		if (attempt->once &&
 		    dialer_connection_of_peer(view, attempt->once_peer) != NULL)
 			attempt->once = false;
-		if ((held = dialer_connection_of_peer(view, attempt->bound)) !=
-			NULL &&
+		if ((held = dialer_connection_of_peer(
+			 view, attempt->established_peer)) != NULL &&
 		    !ipaddr_equal(held->remote.addr, attempt->at.addr))
 			/* the peer has moved */
-			attempt->bound = PEERNAME_UNKNOWN;
+			attempt->established_peer = PEERNAME_UNKNOWN;
 		held = dialer_connection_of_peer(view, attempt->peer);
 		if (held != NULL)
 			attempt_identify(attempt, held, now);

@@ -102,7 +102,7 @@ receive_topology(struct mesh *mesh, const struct connection *conn,
 	struct payload payload = {0};
 	bool broadcast = env->tag == WIRE_GOSSIP_BROADCAST;
 
-	if (!broadcast && topology_stale(mesh->topology, env->data, env->len))
+	if (!broadcast && topology_is_noop(mesh->topology, env->data, env->len))
 		return true;
 	reason_set(reason, CAUSE_BAD_TOPOLOGY);
 	if (!topology_merge(mesh->topology, conn->features.name, env->data,

@@ -82,7 +82,8 @@ restore_preference(
 enum address_rank
 preferred_src_rank(const struct paths *paths, const struct connection *conn)
 {
-	struct ipaddr local = dialer_bound(paths->dialer, conn->features.name);
+	struct ipaddr local =
+	    dialer_local_address(paths->dialer, conn->features.name);
 	bool given =
 	    dialer_is_target(paths->dialer, path_dial_address(paths, conn));
 
