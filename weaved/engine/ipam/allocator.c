@@ -41,6 +41,7 @@ static bool receive(
     struct ipam *, uint64_t, const struct ipam_state *, uint64_t);
 static void receive_paxos(struct ipam *, const struct paxos_table *, uint64_t);
 static void bad_message(struct ipam *, uint64_t, const char *, uint64_t);
+static bool may_share_ring(const struct ipam *);
 
 bool
 ipam_has_ring(const struct ipam *ipam)
@@ -145,18 +146,25 @@ ipam_has_peers(const struct ipam *ipam)
 }
 
 /*
- * Returns why we still wait for a peer's ring after the start, or CAUSE_NONE. A
- * host without a ring waits only if it may have had a ring before. A host with
- * a damaged state file always waits, because it may not know whether it had
- * peers.
+ * Returns true if peers may have a newer ring than ours. A host with a damaged
+ * state file must assume so, because it may not know whether it had peers.
+ */
+static bool
+may_share_ring(const struct ipam *ipam)
+{
+	if (ipam->conf.damaged)
+		return true;
+	return ipam_has_ring(ipam) ? ipam_has_peers(ipam)
+				   : ipam->conf.had_peers;
+}
+
+/*
+ * Returns why we still wait for a peer's ring after the start, or CAUSE_NONE.
  */
 enum cause
 ipam_wait_cause(const struct ipam *ipam, uint64_t now)
 {
-	if (ipam->has_peer_ring ||
-	    !(ipam->conf.damaged ||
-		(ipam_has_ring(ipam) ? ipam_has_peers(ipam)
-				     : ipam->conf.had_peers)))
+	if (ipam->has_peer_ring || !may_share_ring(ipam))
 		return CAUSE_NONE;
 	if (ipam->refused)
 		return CAUSE_IPAM_SHUT_OUT;
@@ -904,7 +912,7 @@ receive_paxos(struct ipam *ipam, const struct paxos_table *theirs, uint64_t now)
 uint64_t
 ipam_tick(struct ipam *ipam, uint64_t now)
 {
-	uint64_t next, retry;
+	uint64_t next, retry, scan;
 
 	if (now >= ipam->next_tick) {
 		ipam->next_tick = now < ipam->hold_until ? ipam->hold_until
@@ -925,6 +933,6 @@ ipam_tick(struct ipam *ipam, uint64_t now)
 	next = requests_tick(ipam, now);
 	ipam_commit(ipam, now);
 	next = MIN(MIN(next, retry), MIN(ipam->next_tick, ipam->reclaim_at));
-	retry = ports_tick(ipam, now);
-	return MIN(next, MIN(retry, transfer_due(ipam)));
+	scan = ports_tick(ipam, now);
+	return MIN(next, MIN(scan, transfer_due(ipam)));
 }

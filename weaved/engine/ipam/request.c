@@ -91,6 +91,7 @@ static size_t list_candidates(
 static int candidate_compare(const void *, const void *);
 static bool hand_over_address(struct ipam *, const struct request *);
 static void take_back_address(struct ipam *, const struct request *);
+static bool is_default_subnet(const struct ipam *, struct subnet);
 
 static struct ip_range
 subnet_range(struct subnet subnet)
@@ -98,6 +99,13 @@ subnet_range(struct subnet subnet)
 	uint32_t size = UINT32_C(1) << (32 - subnet.len);
 
 	return (struct ip_range){subnet.addr, subnet.addr + size};
+}
+
+static bool
+is_default_subnet(const struct ipam *ipam, struct subnet subnet)
+{
+	return subnet.addr == ipam->conf.subnet.addr &&
+	    subnet.len == ipam->conf.subnet.len;
 }
 
 struct ip_range
@@ -403,7 +411,8 @@ requests_try(struct ipam *ipam, uint64_t now)
 		if (request->kind == REQUEST_RELEASE)
 			release_try(ipam, request, now);
 	TAILQ_FOREACH(request, &ipam->waiting, entry) {
-		if (request->kind > REQUEST_CLAIM)
+		if (request->kind != REQUEST_ALLOCATE &&
+		    request->kind != REQUEST_CLAIM)
 			continue;
 		needed = true;
 		if (ipam->conf.await)
@@ -553,8 +562,7 @@ find_address(struct ipam *ipam, struct request *request, struct round *round,
 		return false;
 	ask_once_per_round(ipam, request, round);
 	if (request->reason.cause == CAUSE_IPAM_FULL &&
-	    request->subnet.addr == ipam->conf.subnet.addr &&
-	    request->subnet.len == ipam->conf.subnet.len)
+	    is_default_subnet(ipam, request->subnet))
 		ipam->free_when_full = count_offered(ipam);
 	return request->reason.cause == CAUSE_IPAM_FULL &&
 	    space_allocate_fixed(&ipam->space, range, addr);
@@ -719,8 +727,7 @@ requests_would_fail(const struct ipam *ipam, uint64_t now)
 	uint64_t reachable;
 
 	if (ipam->failed.why.cause == CAUSE_NONE ||
-	    ((subnet.addr != ipam->conf.subnet.addr ||
-		 subnet.len != ipam->conf.subnet.len) &&
+	    (!is_default_subnet(ipam, subnet) &&
 		now > ipam->failed.deadline + FAILED_MS))
 		return false;
 	if (ipam->conf.await || ipam_awaits_ring(ipam, now))

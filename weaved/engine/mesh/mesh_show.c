@@ -94,8 +94,8 @@ count_row(void *arg, const struct dialer_row *row)
 {
 	const struct counting *counting = arg;
 
-	counting->status->connections[row->state] +=
-	    !failure_is_harmless(counting->mesh, row);
+	if (!failure_is_harmless(counting->mesh, row))
+		counting->status->connections[row->state]++;
 }
 
 void
@@ -128,8 +128,8 @@ mesh_show_status(
 	dialer_show(
 	    mesh->dialer, count_row, &(struct counting){mesh, status}, now);
 	for (size_t i = 0; i < MESH_REFUSALS_MAX; i++)
-		status->connections[CTL_FAILED] +=
-		    refusal_shown(mesh, &mesh->refusals[i], now);
+		if (refusal_shown(mesh, &mesh->refusals[i], now))
+			status->connections[CTL_FAILED]++;
 	status->peers = (uint32_t)topology_count(mesh->topology);
 	for (peer = topology_first(mesh->topology); peer != NULL;
 	    peer = topology_next(peer)) {
@@ -276,13 +276,15 @@ static bool
 refusal_shown(
     const struct mesh *mesh, const struct refusal *refusal, uint64_t now)
 {
+	const bool stopped =
+	    cause_topic(refusal->reason.cause) == TOPIC_PASSWORD &&
+	    refusal->peer == PEERNAME_UNKNOWN &&
+	    now >
+		refusal->at + REDIAL_SLACK + 2 * (refusal->at - refusal->first);
+
 	return ipaddr_is_set(refusal->addr) &&
 	    !restart_keeps(mesh, refusal->peer) &&
-	    now <= refusal->at + MESH_REFUSAL_AGE &&
-	    (cause_topic(refusal->reason.cause) != TOPIC_PASSWORD ||
-		refusal->peer != PEERNAME_UNKNOWN ||
-		now <= refusal->at + REDIAL_SLACK +
-			2 * (refusal->at - refusal->first));
+	    now <= refusal->at + MESH_REFUSAL_AGE && !stopped;
 }
 
 static void
@@ -514,7 +516,8 @@ show_counters(const struct show *show)
 	uint64_t clear = 0;
 
 	RB_FOREACH(conn, connection_tree, &tree)
-		clear += conn->established && conn->encrypted && conn->trusted;
+		if (conn->established && conn->encrypted && conn->trusted)
+			clear++;
 	show_counter(show, "mesh.connections.clear", clear);
 	show_counter(show, "mesh.terminations", mesh->terminations);
 	show_counter(show, "mesh.handshake.failed", mesh->failed);
@@ -569,7 +572,8 @@ show_losses(const struct show *show)
 	struct reason warning;
 	struct ctl_path path;
 	size_t n = 0;
-	bool lossy;
+	const struct estimate *used;
+	bool direct, lossy;
 
 	RB_FOREACH(conn, connection_tree, &tree) {
 		if (!path_measure(paths, conn, &estimates, show->now) ||
@@ -577,14 +581,12 @@ show_losses(const struct show *show)
 		    show->now > estimates.active + IN_USE)
 			continue;
 		path_describe(paths, conn->features.name, &path);
-		lossy = path.kind == CTL_PATH_DIRECT
-		    ? estimate_keeps_losing(&estimates.direct) ||
-			estimates.frame_loss > 0
-		    : estimate_keeps_losing(&estimates.fallback);
+		direct = path.kind == CTL_PATH_DIRECT;
+		used = direct ? &estimates.direct : &estimates.fallback;
+		lossy = estimate_keeps_losing(used) ||
+		    (direct && estimates.frame_loss > 0);
 		/* Loss at a full queue is congestion, not a fault. */
-		if (estimate_queues(path.kind == CTL_PATH_DIRECT
-			    ? &estimates.direct
-			    : &estimates.fallback))
+		if (estimate_queues(used))
 			continue;
 		if (!lossy || n++ >= WARNINGS_MAX)
 			continue;

@@ -274,7 +274,7 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
     size_t *from, bool whole, struct gob_encoder *enc)
 {
 	const struct topology_peer *peer;
-	size_t start = enc->len, before;
+	size_t start = enc->len, before, nconns;
 	enum form form;
 	uint64_t since;
 
@@ -286,10 +286,9 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
 		since =
 		    peer->stable > peer->oldest ? peer->stable : peer->oldest;
 		form = whole ? FORM_WHOLE : form_of(peer, since);
-		if (!whole &&
-		    (form == FORM_WHOLE
-			    ? peer->nconns
-			    : count_changed(peer, since)) > CHANGES_MAX)
+		nconns = form == FORM_WHOLE ? peer->nconns
+					    : count_changed(peer, since);
+		if (!whole && nconns > CHANGES_MAX)
 			form = FORM_NOTICE;
 		put_record(topo, peer, since, form, enc);
 		if (enc->failed)

@@ -292,8 +292,6 @@ static void
 track_changes(struct topology *topo, struct topology_peer *peer,
     struct topology_record *record)
 {
-	bool same = record->version == peer->version;
-
 	topology_record_changes(topo, peer);
 	if (!peer->accept_next && record->uid == peer->uid &&
 	    record->version > peer->version &&
@@ -304,7 +302,13 @@ track_changes(struct topology *topo, struct topology_peer *peer,
 	for (size_t i = 0; i < record->nconns; i++)
 		record->conns[i].version = record->version;
 	peer->ngone = 0;
-	peer->oldest = record->version + (same && !peer->accept_next);
+	peer->oldest = record->version;
+	/*
+	 * Neighbours that have this version may have the contents that we
+	 * replace, so no delta can start from it.
+	 */
+	if (record->version == peer->version && !peer->accept_next)
+		peer->oldest++;
 }
 
 /*

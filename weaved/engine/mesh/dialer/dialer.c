@@ -144,6 +144,12 @@ attempt_drop(struct dialer *dialer, struct attempt *attempt)
 	free(attempt);
 }
 
+bool
+attempt_is_self(const struct attempt *attempt)
+{
+	return attempt->try_at == DIALER_NEVER;
+}
+
 void
 attempt_restart(struct attempt *attempt, uint64_t now)
 {
@@ -196,7 +202,7 @@ dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
 {
 	struct attempt *attempt = attempt_get(dialer, at, now);
 
-	if (attempt == NULL || attempt->try_at == DIALER_NEVER ||
+	if (attempt == NULL || attempt_is_self(attempt) ||
 	    (attempt->state != ATTEMPT_WAITING &&
 		attempt->state != ATTEMPT_SUSPENDED) ||
 	    now < attempt->once_next)
@@ -249,8 +255,7 @@ dialer_invite(
 		return;
 	/* An earlier failure may have had another password. */
 	if (now >= attempt->invited_until &&
-	    attempt->state == ATTEMPT_WAITING &&
-	    attempt->try_at != DIALER_NEVER) {
+	    attempt->state == ATTEMPT_WAITING && !attempt_is_self(attempt)) {
 		attempt_restart(attempt, now);
 		attempt_resume(attempt, now);
 	}
@@ -273,7 +278,7 @@ dialer_restart(struct dialer *dialer, uint64_t now)
 
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
 		if (attempt->state == ATTEMPT_WAITING &&
-		    attempt->try_at != DIALER_NEVER &&
+		    !attempt_is_self(attempt) &&
 		    attempt->reason.cause != CAUSE_NONE)
 			attempt_restart(attempt, now);
 	TAILQ_FOREACH(target, &dialer->targets, entry)
@@ -622,8 +627,7 @@ cap_backoff(struct dialer *dialer, uint64_t now)
 		if ((attempt->targeted || attempt->invited) &&
 		    nobody_answered(&attempt->reason) &&
 		    attempt->state == ATTEMPT_WAITING &&
-		    attempt->try_at != DIALER_NEVER &&
-		    attempt->try_at > now + cap)
+		    !attempt_is_self(attempt) && attempt->try_at > now + cap)
 			attempt->try_at =
 			    now + cap - randombytes_uniform(cap / 2);
 	TAILQ_FOREACH(target, &dialer->targets, entry)

@@ -58,7 +58,7 @@ struct attempt {
 	RB_ENTRY(attempt) entry;
 	struct endpoint at;
 	enum attempt_state state;
-	uint64_t try_at; /* time of the next dial, or DIALER_NEVER */
+	uint64_t try_at; /* time of the next dial; see attempt_is_self() */
 	uint64_t interval; /* current backoff interval, ms */
 	uint32_t dial; /* id of the dial, valid while dialling or connected */
 	uint64_t peer; /* the peer that last answered at this address */
@@ -142,6 +142,11 @@ struct attempt *dialer_attempt_at(
 struct attempt *attempt_get(
     struct dialer *dialer, struct endpoint at, uint64_t now);
 void attempt_drop(struct dialer *dialer, struct attempt *attempt);
+/*
+ * Returns true if a host with our own peer ID answered here, normally this host
+ * itself. Then try_at is DIALER_NEVER.
+ */
+bool attempt_is_self(const struct attempt *attempt);
 /* Makes the next dial due at "now", and resets the backoff. */
 void attempt_restart(struct attempt *attempt, uint64_t now);
 /*

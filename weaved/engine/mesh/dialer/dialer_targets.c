@@ -19,6 +19,9 @@ static struct dialer_target *target_find(
 static bool target_parse(struct dialer_target *target, const char *text);
 static uint64_t target_tick(
     struct dialer *dialer, struct dialer_target *target, uint64_t now);
+static struct endpoint target_endpoint(
+    const struct dialer *dialer, const struct dialer_target *target, size_t i);
+static uint64_t last_peer(const struct attempt *attempt);
 
 void
 dialer_targets_free(struct dialer *dialer)
@@ -122,6 +125,15 @@ dialer_target_mark_added(struct dialer *dialer, uint32_t id)
 		target->added = true;
 }
 
+/* Returns the target's i-th address, with our own port if it gives none. */
+static struct endpoint
+target_endpoint(
+    const struct dialer *dialer, const struct dialer_target *target, size_t i)
+{
+	return (struct endpoint){
+	    target->addrs[i], target->port != 0 ? target->port : dialer->port};
+}
+
 bool
 dialer_target_address(
     const struct dialer *dialer, uint32_t id, size_t i, struct endpoint *at)
@@ -130,8 +142,7 @@ dialer_target_address(
 
 	if (target == NULL || i >= target->naddrs)
 		return false;
-	*at = (struct endpoint){
-	    target->addrs[i], target->port != 0 ? target->port : dialer->port};
+	*at = target_endpoint(dialer, target, i);
 	return true;
 }
 
@@ -150,11 +161,10 @@ dialer_targets_self(const struct dialer *dialer)
 	size_t n = 0;
 
 	TAILQ_FOREACH(target, &dialer->targets, entry) {
-		bool all = target->naddrs > 0;
+		bool all_self = target->naddrs > 0;
 
-		at.port = target->port != 0 ? target->port : dialer->port;
 		for (size_t i = 0; i < target->naddrs; i++) {
-			at.addr = target->addrs[i];
+			at = target_endpoint(dialer, target, i);
 			/*
 			 * Skip loopback addresses, which /etc/hosts may have
 			 * for the host's own name, and IPv6 addresses that we
@@ -165,10 +175,11 @@ dialer_targets_self(const struct dialer *dialer)
 				(target->has_ipv4 && ipaddr_is_ipv6(at.addr))))
 				continue;
 			attempt = dialer_attempt_at(dialer, at);
-			all = all && attempt != NULL &&
-			    attempt->try_at == DIALER_NEVER;
+			all_self = all_self && attempt != NULL &&
+			    attempt_is_self(attempt);
 		}
-		n += all;
+		if (all_self)
+			n++;
 	}
 	return n;
 }
@@ -268,6 +279,22 @@ dialer_remember(struct dialer *dialer, struct endpoint at, uint64_t peer)
 		attempt->remembered = peer;
 }
 
+/*
+ * Returns the peer that was last at this address, by the most recent evidence
+ * that we have, or PEERNAME_UNKNOWN. "attempt" can be NULL.
+ */
+static uint64_t
+last_peer(const struct attempt *attempt)
+{
+	if (attempt == NULL)
+		return PEERNAME_UNKNOWN;
+	if (attempt->peer != PEERNAME_UNKNOWN)
+		return attempt->peer;
+	if (attempt->established_peer != PEERNAME_UNKNOWN)
+		return attempt->established_peer;
+	return attempt->remembered;
+}
+
 void
 dialer_targets_of(const struct dialer *dialer, uint64_t peer,
     struct endpoint at, uint32_t *ids, size_t max)
@@ -278,24 +305,20 @@ dialer_targets_of(const struct dialer *dialer, uint64_t peer,
 		bool found = false, in_use = false;
 
 		for (size_t i = 0; i < target->naddrs; i++) {
-			const struct endpoint to = {target->addrs[i],
-			    target->port != 0 ? target->port : dialer->port};
+			const struct endpoint to =
+			    target_endpoint(dialer, target, i);
 			const struct attempt *attempt =
 			    dialer_attempt_at(dialer, to);
-			uint64_t last = PEERNAME_UNKNOWN;
+			const uint64_t last = last_peer(attempt);
 
-			if (attempt != NULL) {
-				in_use |= attempt->state == ATTEMPT_CONNECTED ||
-				    attempt->state == ATTEMPT_SUSPENDED;
-				last = attempt->peer != PEERNAME_UNKNOWN
-				    ? attempt->peer
-				    : attempt->established_peer;
-				if (last == PEERNAME_UNKNOWN)
-					last = attempt->remembered;
-			}
-			found |= last == PEERNAME_UNKNOWN
-			    ? endpoint_equal(to, at)
-			    : last == peer;
+			if (attempt != NULL &&
+			    (attempt->state == ATTEMPT_CONNECTED ||
+				attempt->state == ATTEMPT_SUSPENDED))
+				in_use = true;
+			if (last != PEERNAME_UNKNOWN)
+				found |= last == peer;
+			else
+				found |= endpoint_equal(to, at);
 		}
 		if (found && !in_use && max > 0) {
 			*ids++ = target->id;

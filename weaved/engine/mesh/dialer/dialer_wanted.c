@@ -156,7 +156,7 @@ attempt_identify(
 	if (attempt->state == ATTEMPT_DIALLING)
 		return;
 	if (!attempt->wanted || !attempt->targeted ||
-	    attempt->try_at == DIALER_NEVER ||
+	    attempt_is_self(attempt) ||
 	    ipaddr_equal(held->remote.addr, attempt->at.addr)) {
 		attempt->wanted = false;
 		attempt->identify_at = 0;
