@@ -23,7 +23,8 @@
  * are not joined
  */
 #define ETHERNET 14
-#define MACS 12
+/* bytes of both MAC addresses */
+#define MACS_LEN 12
 #define IPV6_FRAGMENT 44 /* type of IPv6's extension header for fragments */
 #define IPV4_DF 0x4000
 #define HEADER_MAX (ETHERNET + INET_IPV6 + 60)
@@ -72,17 +73,17 @@ struct candidate {
 static uint64_t mix(uint64_t, const uint8_t *, size_t);
 static uint64_t flow_key(const struct candidate *);
 static bool flow_same(const struct flow *, const struct candidate *);
-static bool flow_next_ipv4(const struct flow *, const uint8_t *);
+static bool flow_continues_ipv4(const struct flow *, const uint8_t *);
 static bool same_options(const struct flow *, const struct candidate *);
-static bool flow_next_tcp(const struct flow *, const struct candidate *);
-static bool flow_next(const struct flow *, const struct candidate *);
+static bool flow_continues_tcp(const struct flow *, const struct candidate *);
+static bool flow_continues(const struct flow *, const struct candidate *);
 static bool flow_is_superseded(const struct flow *, const struct candidate *);
 static void flow_start(struct flow *, const struct candidate *);
 static void flow_add(struct flow *, const struct candidate *);
 static void flow_seal(struct flow *);
 static size_t candidate_payload(const struct candidate *);
 static bool candidate_parse(const struct coalesce *, struct candidate *);
-static bool candidate_joins(const struct candidate *);
+static bool candidate_is_joinable(const struct candidate *);
 static bool candidate_ends(const struct candidate *, const struct flow *);
 static size_t coalesce_find(const struct coalesce *, const struct candidate *);
 static struct virtio_net_hdr needs_checksum(const struct inet *);
@@ -144,8 +145,8 @@ candidate_payload(const struct candidate *c)
 
 /*
  * Finds the TCP or UDP flow of a frame. Returns false if frames of that kind
- * are never joined. If it returns true, candidate_joins() must still check
- * whether this frame can be joined.
+ * are never joined. If it returns true, candidate_is_joinable() must still
+ * check whether this frame can be joined.
  */
 static bool
 candidate_parse(const struct coalesce *coalesce, struct candidate *c)
@@ -161,9 +162,13 @@ candidate_parse(const struct coalesce *coalesce, struct candidate *c)
 	return true;
 }
 
-/* Returns true if the frame may be part of a super-frame, or is a pure ACK. */
+/*
+ * Returns true if the frame may be part of a super-frame, or is a pure ACK. Its
+ * checksums must be right, because the kernel does not verify those of a
+ * super-frame.
+ */
 static bool
-candidate_joins(const struct candidate *c)
+candidate_is_joinable(const struct candidate *c)
 {
 	const struct inet *inet = &c->inet;
 	const uint8_t *ip = c->data + inet->ip;
@@ -225,8 +230,12 @@ flow_same(const struct flow *flow, const struct candidate *c)
 		4) == 0;
 }
 
+/*
+ * Compares TOS, TTL and the fragment field. Without DF, the identification must
+ * also follow that of the flow's last frame.
+ */
 static bool
-flow_next_ipv4(const struct flow *flow, const uint8_t *ip)
+flow_continues_ipv4(const struct flow *flow, const uint8_t *ip)
 {
 	const uint8_t *first = flow->first + ETHERNET;
 	uint16_t id = (uint16_t)(flow->id + 1);
@@ -252,7 +261,7 @@ same_options(const struct flow *flow, const struct candidate *c)
 }
 
 static bool
-flow_next_tcp(const struct flow *flow, const struct candidate *c)
+flow_continues_tcp(const struct flow *flow, const struct candidate *c)
 {
 	const uint8_t *tcp = c->data + c->inet.transport;
 	const uint8_t *first = flow->first + c->inet.transport;
@@ -270,7 +279,7 @@ flow_next_tcp(const struct flow *flow, const struct candidate *c)
  * must be able to cut the super-frame into the same frames again.
  */
 static bool
-flow_next(const struct flow *flow, const struct candidate *c)
+flow_continues(const struct flow *flow, const struct candidate *c)
 {
 	const uint8_t *ip = c->data + ETHERNET, *first = flow->first + ETHERNET;
 	size_t payload = candidate_payload(c);
@@ -278,15 +287,16 @@ flow_next(const struct flow *flow, const struct candidate *c)
 	if (payload == 0 || payload > flow->size ||
 	    flow->inet.payload != c->inet.payload ||
 	    c->inet.payload - ETHERNET + flow->payload + payload > PACKET_MAX ||
-	    memcmp(flow->first, c->data, MACS) != 0)
+	    memcmp(flow->first, c->data, MACS_LEN) != 0)
 		return false;
 	if (!c->inet.ipv6) {
-		if (!flow_next_ipv4(flow, ip))
+		if (!flow_continues_ipv4(flow, ip))
 			return false;
 	} else if (memcmp(ip, first, 4) != 0 || ip[7] != first[7]) {
+		/* Traffic class, flow label or hop limit differ. */
 		return false;
 	}
-	return c->inet.protocol != INET_TCP || flow_next_tcp(flow, c);
+	return c->inet.protocol != INET_TCP || flow_continues_tcp(flow, c);
 }
 
 /*
@@ -383,6 +393,7 @@ flow_seal(struct flow *flow)
  * Finding and writing flows.
  */
 
+/* Returns the index of the frame's flow, or coalesce->used if there is none. */
 static size_t
 coalesce_find(const struct coalesce *coalesce, const struct candidate *c)
 {
@@ -463,10 +474,10 @@ coalesce_put(
 		return;
 	}
 	c.partial = partial && csum_partial_is(data, len, &c.inet);
-	joins = candidate_joins(&c);
+	joins = candidate_is_joinable(&c);
 	i = coalesce_find(coalesce, &c);
 	known = i < coalesce->used;
-	if (known && joins && flow_next(coalesce->active[i], &c)) {
+	if (known && joins && flow_continues(coalesce->active[i], &c)) {
 		flow_add(coalesce->active[i], &c);
 		if (candidate_ends(&c, coalesce->active[i]))
 			coalesce_write_flow(coalesce, i);

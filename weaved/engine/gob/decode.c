@@ -98,6 +98,7 @@ read_uint(struct gob_decoder *dec, uint64_t *value)
 	return true;
 }
 
+/* The lowest bit says whether the other bits must be complemented. */
 static bool
 read_int(struct gob_decoder *dec, int64_t *value)
 {
@@ -430,6 +431,10 @@ gob_decode_next(struct gob_decoder *dec, const struct gob_schema *schema,
 		dec->limit = dec->p + len;
 		if (!read_int(dec, &id))
 			break;
+		/*
+		 * A positive id begins a value, a negative one a definition. A
+		 * value that is not a structure begins with a 0.
+		 */
 		if (id > 0) {
 			if (!check_top(dec, schema, id))
 				break;

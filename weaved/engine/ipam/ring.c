@@ -26,7 +26,7 @@ struct merge {
 	 * true if the last entry in "result" was taken from "ours" and names us
 	 * as the owner
 	 */
-	bool before_ours;
+	bool in_our_range;
 	bool changed;
 };
 
@@ -42,7 +42,8 @@ static int peer_compare(const void *, const void *);
 static size_t peers_unique(uint64_t *, size_t);
 static const char *divide(
     struct ring *, struct ip_range, const uint64_t *, size_t);
-static const char *check_alike(const struct ring *, const struct ring *);
+static const char *check_same_division(
+    const struct ring *, const struct ring *);
 static bool tokens_in_use(const struct merge *, uint32_t, uint32_t);
 static void keep_ours(struct merge *);
 static void take_theirs(struct merge *);
@@ -50,7 +51,7 @@ static const char *merge_walk(struct merge *);
 static const char *merge_only_theirs(struct merge *);
 static const char *merge_same_token(struct merge *);
 static const char *merge_same_version(struct merge *);
-static const char *merge_higher(struct merge *);
+static const char *merge_theirs_newer(struct merge *);
 static const char *merge_finish(struct merge *, struct ring *);
 static bool owns(const struct ring *, struct ip_range);
 static void insert(struct ring *, size_t, uint32_t, uint64_t);
@@ -215,7 +216,10 @@ ring_divide(struct ring *ring, const uint64_t *peers, size_t npeers)
 	return error;
 }
 
-/* Recurses at most 32 times, because each step halves the range. */
+/*
+ * Gives each half of the peers one half of the range. Recurses at most 32
+ * times, because each step halves the range.
+ */
 static const char *
 divide(
     struct ring *ring, struct ip_range range, const uint64_t *peers, size_t n)
@@ -248,7 +252,7 @@ ring_merge(struct ring *ours, const struct ring *theirs,
 
 	*changed = false;
 	if ((error = ring_check(theirs)) != NULL ||
-	    (error = check_alike(ours, theirs)) != NULL)
+	    (error = check_same_division(ours, theirs)) != NULL)
 		return error;
 	merge.result = calloc(
 	    ours->nentries + theirs->nentries + 1, sizeof(*merge.result));
@@ -272,7 +276,7 @@ ring_seeds_differ(const struct ring *a, const struct ring *b)
 }
 
 static const char *
-check_alike(const struct ring *ours, const struct ring *theirs)
+check_same_division(const struct ring *ours, const struct ring *theirs)
 {
 	if (ring_seeds_differ(ours, theirs))
 		return "IP allocation was seeded by different peers";
@@ -326,7 +330,7 @@ static void
 keep_ours(struct merge *merge)
 {
 	merge->result[merge->n] = merge->ours->entries[merge->i++];
-	merge->before_ours =
+	merge->in_our_range =
 	    merge->result[merge->n++].peer == merge->ours->peer;
 }
 
@@ -334,17 +338,21 @@ static void
 take_theirs(struct merge *merge)
 {
 	merge->result[merge->n++] = merge->theirs->entries[merge->j++];
-	merge->before_ours = false;
+	merge->in_our_range = false;
 	merge->changed = true;
 }
 
+/*
+ * Merges a token that only the peer's ring has. It must not take from a range
+ * of ours any addresses that we use.
+ */
 static const char *
 merge_only_theirs(struct merge *merge)
 {
 	const struct ring *ours = merge->ours;
 	const struct ring_entry *their = &merge->theirs->entries[merge->j];
 
-	if (merge->before_ours && their->peer != ours->peer &&
+	if (merge->in_our_range && their->peer != ours->peer &&
 	    (merge->i == ours->nentries ||
 		tokens_in_use(
 		    merge, their->token, ours->entries[merge->i].token)))
@@ -360,7 +368,7 @@ merge_same_token(struct merge *merge)
 	const struct ring_entry *their = &merge->theirs->entries[merge->j];
 
 	if (version_newer(their->version, our->version))
-		return merge_higher(merge);
+		return merge_theirs_newer(merge);
 	if (their->version == our->version && their->peer != our->peer)
 		return merge_same_version(merge);
 	keep_ours(merge);
@@ -370,7 +378,7 @@ merge_same_token(struct merge *merge)
 
 /*
  * Merges two entries for the same token that have the same version number but
- * different owners.
+ * different owners. The one with more free addresses wins, and in a tie ours.
  */
 static const char *
 merge_same_version(struct merge *merge)
@@ -398,7 +406,7 @@ merge_same_version(struct merge *merge)
  * version, but some other peers do so, too.
  */
 static const char *
-merge_higher(struct merge *merge)
+merge_theirs_newer(struct merge *merge)
 {
 	const struct ring_entry *our = &merge->ours->entries[merge->i];
 	const struct ring_entry *their = &merge->theirs->entries[merge->j];
@@ -469,6 +477,7 @@ ring_grant(struct ring *ring, struct ip_range range, uint64_t to)
 	return NULL;
 }
 
+/* Returns true if ring->peer owns all addresses of the range. */
 static bool
 owns(const struct ring *ring, struct ip_range range)
 {

@@ -65,7 +65,7 @@ struct batch {
 /* A message that is being merged. */
 struct merge {
 	struct names *names;
-	struct queue passed;
+	struct queue to_relay; /* entries that were new to us */
 	int64_t wall;
 	bool full;
 };
@@ -198,6 +198,10 @@ forget(struct names *names, struct node *node)
 	free(node);
 }
 
+/*
+ * Sets the time of deletion; 0 makes the entry live. Only live entries are in
+ * the trees by address and by ending.
+ */
 static void
 set_tombstone(struct names *names, struct node *node, int64_t tombstone)
 {
@@ -306,12 +310,12 @@ names_check_pods(
 	struct node *node;
 
 	LIST_FOREACH(node, &names->own, own) {
-		bool missed = node->missed;
+		bool missed_before = node->missed;
 
 		if (!node->pod || node->entry.tombstone != 0)
 			continue;
 		node->missed = !has_port(node->entry.id, node->entry.addr);
-		if (missed && node->missed)
+		if (missed_before && node->missed)
 			change_own(names, node, wall);
 	}
 }
@@ -346,7 +350,9 @@ is_known(const struct names *names, const struct node *node)
 	    names->known(node->entry.origin);
 }
 
-/* Returns false if the entry is deleted or hidden. */
+/*
+ * Emits the entry as a row. Returns false instead if it is deleted or hidden.
+ */
 static bool
 show(const struct names *names, const struct node *node, names_row *emit,
     void *arg)
@@ -483,13 +489,17 @@ merge_own(struct merge *merge, const struct name_entry *theirs)
 	}
 }
 
+/*
+ * Merges one received entry. For another host's name, the higher version wins,
+ * and then the later deletion.
+ */
 static void
 merge_entry(void *arg, const struct name_entry *theirs)
 {
 	struct merge *merge = arg;
 	struct names *names = merge->names;
 	struct node *node;
-	int order = 1;
+	int order = 1; /* positive if their entry wins, as a new one does */
 
 	if (theirs->version > merge->wall + VERSION_AHEAD)
 		return;
@@ -514,7 +524,7 @@ merge_entry(void *arg, const struct name_entry *theirs)
 	if (order > 0) {
 		node->entry.version = theirs->version;
 		set_tombstone(names, node, theirs->tombstone);
-		enqueue(&merge->passed, node);
+		enqueue(&merge->to_relay, node);
 	}
 }
 
@@ -531,7 +541,7 @@ names_receive(struct names *names, const uint8_t *data, size_t len,
 	    timestamp > wall + NAMES_CLOCK_S)
 		return NAMES_CLOCK;
 	entries_decode(data, len, &timestamp, merge_entry, &merge);
-	send_queue(&merge.passed, pass, arg, wall);
+	send_queue(&merge.to_relay, pass, arg, wall);
 	return merge.full ? NAMES_FULL : NAMES_MERGED;
 }
 
@@ -572,10 +582,10 @@ names_sweep(struct names *names, int64_t wall)
 			(own && names->nown - names->nlive > NAMES_OWN_MAX));
 
 		if (!own) {
-			bool missed = node->missed;
+			bool missed_before = node->missed;
 
 			node->missed = !is_known(names, node);
-			gone = gone || (missed && node->missed);
+			gone = gone || (missed_before && node->missed);
 		}
 		if (gone && !node->queued)
 			forget(names, node);

@@ -11,7 +11,7 @@
 #define DRAIN_MS 300 /* ms to wait for the last echoes */
 #define PING_MS 10 /* ms between frames while there is no load */
 #define ASK_US 2500 /* under load: microseconds between requests for an echo */
-#define DECIDE_MS 50
+#define DECIDE_MS 50 /* ms between two changes of the rate */
 #define RATE_FIRST 1250000 /* first rate under load, bytes per second */
 #define RATE_LEAST 125000
 /*
@@ -66,11 +66,11 @@ struct bench {
 	 * counts for throughput, when the load ends, and when the measurement
 	 * ends, ms.
 	 */
-	uint64_t start;
-	uint64_t load;
-	uint64_t half;
-	uint64_t stop;
-	uint64_t end;
+	uint64_t start_at;
+	uint64_t load_at;
+	uint64_t count_at;
+	uint64_t stop_at;
+	uint64_t end_at;
 	uint64_t sequence;
 	uint64_t rate; /* rate at which we send now, bytes per second */
 	uint64_t rate_max;
@@ -86,9 +86,9 @@ struct bench {
 	struct bench_mark decided;
 	/*
 	 * The throughput is computed from two echoes: the last one before the
-	 * time "half", and the last one before the time "stop".
+	 * time "count_at", and the last one before the time "stop_at".
 	 */
-	struct bench_mark half_mark;
+	struct bench_mark count_mark;
 	struct bench_mark stop_mark;
 	struct bench_samples idle;
 	struct bench_samples loaded;
@@ -111,7 +111,7 @@ static struct bench_session *bench_session(
 static void bench_data(
     struct bench *, uint64_t, const struct bench_frame *, size_t, uint64_t);
 static int samples_compare(const void *, const void *);
-static uint32_t samples_part(struct bench_samples *, unsigned);
+static uint32_t samples_percentile(struct bench_samples *, unsigned);
 
 static void
 put64(uint8_t *out, uint64_t value)
@@ -203,24 +203,25 @@ bench_start(struct bench *bench, uint64_t peer, uint64_t session, size_t len,
 	bench->peer = peer;
 	bench->session = session;
 	bench->len = len;
-	bench->start = now;
-	bench->load = now + seconds * 200;
-	bench->half = now + seconds * 600;
-	bench->stop = now + seconds * 1000;
-	bench->end = bench->stop + DRAIN_MS;
+	bench->start_at = now;
+	/* A fifth of the time is idle; the second half of the load counts. */
+	bench->load_at = now + seconds * 200;
+	bench->count_at = now + seconds * 600;
+	bench->stop_at = now + seconds * 1000;
+	bench->end_at = bench->stop_at + DRAIN_MS;
 	bench->sequence = 0;
 	bench->rate_max = mbits * UINT64_C(125000);
 	bench->rate =
 	    RATE_FIRST < bench->rate_max ? RATE_FIRST : bench->rate_max;
 	bench->tokens = 0;
-	bench->last_filled = bench->load;
+	bench->last_filled = bench->load_at;
 	bench->next_ping = now;
 	bench->last_asked = 0;
-	bench->next_decision = bench->load + DECIDE_MS;
+	bench->next_decision = bench->load_at + DECIDE_MS;
 	bench->worst_rtt = 0;
 	bench->idle_rtt = 0;
 	bench->last = bench->decided = (struct bench_mark){0};
-	bench->half_mark = bench->stop_mark = (struct bench_mark){0};
+	bench->count_mark = bench->stop_mark = (struct bench_mark){0};
 	bench->idle.count = bench->loaded.count = 0;
 	return true;
 }
@@ -289,7 +290,7 @@ bench_load(struct bench *bench, uint64_t now)
 	bool asks;
 
 	if (bench->idle_rtt == 0)
-		bench->idle_rtt = samples_part(&bench->idle, 50);
+		bench->idle_rtt = samples_percentile(&bench->idle, 50);
 	bench_decide(bench, now);
 	bench->tokens += (now - bench->last_filled) * bench->rate;
 	bench->last_filled = now;
@@ -310,12 +311,12 @@ bench_tick(struct bench *bench, uint64_t now)
 {
 	if (!bench->running)
 		return UINT64_MAX;
-	if (now >= bench->end) {
+	if (now >= bench->end_at) {
 		bench->running = false;
 		bench->done = true;
 		return UINT64_MAX;
 	}
-	if (now >= bench->load && now < bench->stop) {
+	if (now >= bench->load_at && now < bench->stop_at) {
 		bench_load(bench, now);
 		return now + 1;
 	}
@@ -337,7 +338,7 @@ bench_echoed(struct bench *bench, const struct bench_frame *frame, uint64_t now)
 	uint64_t clock = bench->ops->clock(bench->arg);
 	uint64_t us = clock - frame->stamp;
 	struct bench_samples *samples =
-	    now < bench->load ? &bench->idle : &bench->loaded;
+	    now < bench->load_at ? &bench->idle : &bench->loaded;
 
 	if (!bench->running || frame->session != bench->session ||
 	    frame->sequence >= bench->sequence ||
@@ -349,11 +350,11 @@ bench_echoed(struct bench *bench, const struct bench_frame *frame, uint64_t now)
 		return;
 	bench->last = (struct bench_mark){
 	    clock, frame->sequence + 1, frame->frames, frame->bytes};
-	if (now < bench->half)
-		bench->half_mark = bench->last;
+	if (now < bench->count_at)
+		bench->count_mark = bench->last;
 	if (us > bench->worst_rtt)
 		bench->worst_rtt = us;
-	if (now >= bench->stop)
+	if (now >= bench->stop_at)
 		return;
 	bench->stop_mark = bench->last;
 	if (samples->count < SAMPLES_MAX)
@@ -451,7 +452,7 @@ samples_compare(const void *a, const void *b)
 
 /* Returns this percentile of the samples. */
 static uint32_t
-samples_part(struct bench_samples *samples, unsigned percent)
+samples_percentile(struct bench_samples *samples, unsigned percent)
 {
 	if (samples->count == 0)
 		return 0;
@@ -463,7 +464,7 @@ samples_part(struct bench_samples *samples, unsigned percent)
 bool
 bench_result(struct bench *bench, struct ctl_bench_result *row)
 {
-	const struct bench_mark *from = &bench->half_mark;
+	const struct bench_mark *from = &bench->count_mark;
 	const struct bench_mark *to = &bench->stop_mark, *all = &bench->last;
 
 	if (!bench->done)
@@ -472,7 +473,7 @@ bench_result(struct bench *bench, struct ctl_bench_result *row)
 	memset(row, 0, sizeof(*row));
 	row->peer = bench->peer;
 	row->frame = (uint32_t)bench->len;
-	row->seconds = (uint32_t)((bench->stop - bench->start) / 1000);
+	row->seconds = (uint32_t)((bench->stop_at - bench->start_at) / 1000);
 	row->mbits = (uint32_t)(bench->rate_max / 125000);
 	row->sent = all->sent;
 	row->received = all->frames < all->sent ? all->frames : all->sent;
@@ -481,9 +482,9 @@ bench_result(struct bench *bench, struct ctl_bench_result *row)
 		    (to->at - from->at);
 	row->idle_samples = (uint32_t)bench->idle.count;
 	row->load_samples = (uint32_t)bench->loaded.count;
-	row->idle_median = samples_part(&bench->idle, 50);
-	row->idle_99 = samples_part(&bench->idle, 99);
-	row->load_median = samples_part(&bench->loaded, 50);
-	row->load_99 = samples_part(&bench->loaded, 99);
+	row->idle_median = samples_percentile(&bench->idle, 50);
+	row->idle_99 = samples_percentile(&bench->idle, 99);
+	row->load_median = samples_percentile(&bench->loaded, 50);
+	row->load_99 = samples_percentile(&bench->loaded, 99);
 	return true;
 }

@@ -24,7 +24,7 @@
 static void forward_drop(struct forward *, enum overlay_drop);
 static void forward_towards(
     struct forward *, uint64_t, struct frame *, uint64_t);
-static uint64_t forward_guess(struct forward *, const struct frame *);
+static uint64_t forward_guess_owner(struct forward *, const struct frame *);
 static void forward_flood(struct forward *, uint64_t, struct frame *, uint64_t);
 static void forward_learn(struct forward *, const struct frame *, uint64_t);
 static uint64_t frame_digest(const struct frame *);
@@ -36,7 +36,7 @@ static void forward_deliver(
 static bool forward_knows(struct forward *, uint64_t);
 static bool forward_answer_ping(
     struct forward *, const struct frame *, uint64_t);
-static uint64_t forward_pinged(struct forward *, const struct frame *);
+static uint64_t forward_pinged_peer(struct forward *, const struct frame *);
 static bool forward_recv_arp(struct forward *, const struct frame *);
 static bool mac_is_group(const uint8_t *);
 static bool forward_snoop(struct forward *, const struct frame *, uint64_t);
@@ -54,6 +54,7 @@ mac_is_group(const uint8_t *mac)
 	return (mac[0] & 1) != 0;
 }
 
+/* Shows a multicast frame to snooping. Returns false if it must not pass. */
 static bool
 forward_snoop(struct forward *forward, const struct frame *frame, uint64_t now)
 {
@@ -61,6 +62,10 @@ forward_snoop(struct forward *forward, const struct frame *frame, uint64_t now)
 	    forward->snoop(frame, now);
 }
 
+/*
+ * Sends a frame to the next hop towards frame->last, but never back to the
+ * neighbour "from".
+ */
 static void
 forward_towards(
     struct forward *forward, uint64_t from, struct frame *frame, uint64_t now)
@@ -80,7 +85,7 @@ forward_towards(
  * message goes, or PEERNAME_UNKNOWN.
  */
 static uint64_t
-forward_guess(struct forward *forward, const struct frame *frame)
+forward_guess_owner(struct forward *forward, const struct frame *frame)
 {
 	const uint8_t *packet = frame->data + FRAME_ETHERNET;
 	uint16_t type = be16dec(packet - 2);
@@ -117,7 +122,7 @@ forward_flood(
 		 * the likely owner; its answer teaches us the MAC.
 		 */
 		frame->last = frame->first == forward->ours
-		    ? forward_guess(forward, frame)
+		    ? forward_guess_owner(forward, frame)
 		    : PEERNAME_UNKNOWN;
 		if (frame->last == PEERNAME_UNKNOWN ||
 		    frame->last == forward->ours)
@@ -219,6 +224,10 @@ forward_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
 	return true;
 }
 
+/*
+ * Limits the flooding of unicast frames to unknown addresses. Each copy after
+ * the first is charged to the source MAC.
+ */
 static bool
 forward_may_flood(
     struct forward *forward, const struct frame *frame, uint64_t now)
@@ -259,7 +268,7 @@ forward_answer_ping(
 
 /* Returns the peer whose daemon is pinged, or PEERNAME_UNKNOWN. */
 static uint64_t
-forward_pinged(struct forward *forward, const struct frame *frame)
+forward_pinged_peer(struct forward *forward, const struct frame *frame)
 {
 	/* ctl_daemon_mac() is its own inverse, except for one bit. */
 	uint64_t peer = ctl_daemon_mac(peername_get(frame->data));
@@ -386,7 +395,7 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	}
 	peer = mactable_lookup(forward->macs, dst, now);
 	if (peer == PEERNAME_UNKNOWN)
-		peer = forward_pinged(forward, frame);
+		peer = forward_pinged_peer(forward, frame);
 	if (peer == forward->ours) {
 		forward_drop(forward, DROP_LOCAL_LOCAL);
 	} else if (peer != PEERNAME_UNKNOWN) {
@@ -399,6 +408,11 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	}
 }
 
+/*
+ * Handles a frame whose last peer is this host: one for the daemon itself, or
+ * one for the bridge. Unless its destination is known to be here, it may be a
+ * broadcast, and is passed on too.
+ */
 static void
 forward_deliver(
     struct forward *forward, uint64_t from, struct frame *frame, uint64_t now)

@@ -23,9 +23,12 @@
 
 struct overlay_fast {
 	struct fast *table;
-	int miss;
-	bool on;
-	/* mesh_routes_version() when the table was last brought up to date */
+	int miss; /* TAP with the frames that the kernel leaves to us */
+	bool on; /* see overlay_use_fast() */
+	/*
+	 * mesh_routes_version() when the table was last brought up to date; 0
+	 * forces an update
+	 */
 	uint64_t version;
 	/*
 	 * the owner of each short id when the table was last brought up to date
@@ -39,7 +42,7 @@ static uint64_t mirror_used(void *, const uint8_t *);
 static void update_table(struct overlay *, uint64_t);
 static void update_hop(struct overlay_conn *, uint64_t);
 static void send_heartbeat(struct overlay_conn *, uint64_t);
-static void explain(const struct overlay_conn *, struct reason *);
+static void explain_failure(const struct overlay_conn *, struct reason *);
 static void log_state(struct overlay_conn *, uint64_t);
 static void renew_keys(struct overlay_conn *, uint64_t);
 static struct overlay_conn *conn_at(struct overlay *, uint32_t, uint64_t);
@@ -138,7 +141,7 @@ static void
 update_table(struct overlay *overlay, uint64_t now)
 {
 	struct overlay_fast *fast = overlay->fast;
-	bool moved = false;
+	bool owner_changed = false;
 	struct overlay_conn *conn;
 	uint32_t self;
 
@@ -146,11 +149,12 @@ update_table(struct overlay *overlay, uint64_t now)
 		uint64_t owner =
 		    overlay->ops->short_id_owner(overlay->mesh, (uint16_t)id);
 
-		moved |= owner != fast->owners[id];
+		owner_changed |= owner != fast->owners[id];
 		fast->owners[id] = owner;
 	}
 	self = overlay->ops->short_id(overlay->mesh, overlay->conf.name);
-	if (moved) {
+	if (owner_changed) {
+		/* FAST_IDS means no id, which stops the kernel's forwarding. */
 		fast->table->self = FAST_IDS;
 		mactable_renew_mirror(overlay->macs);
 	}
@@ -305,6 +309,10 @@ overlay_fast_counts(struct overlay_conn *conn)
 	return &conn->fast_counts;
 }
 
+/*
+ * Sends a heartbeat by VXLAN. It is as large as the MTU, so that it also tests
+ * the MTU; but it is small on an idle path to a peer that answers pings.
+ */
 static void
 send_heartbeat(struct overlay_conn *conn, uint64_t now)
 {
@@ -346,7 +354,7 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 }
 
 static void
-explain(const struct overlay_conn *conn, struct reason *why)
+explain_failure(const struct overlay_conn *conn, struct reason *why)
 {
 	const struct overlay *overlay = conn->overlay;
 	char peer[PEERNAME_STRLEN];
@@ -374,7 +382,7 @@ overlay_fast_problem(
 		return;
 	OVERLAY_FOREACH(conn, overlay, by_peer)
 		if (fastdp_fails(&conn->fastdp, now)) {
-			explain(conn, why);
+			explain_failure(conn, why);
 			return;
 		}
 }
@@ -398,7 +406,7 @@ log_state(struct overlay_conn *conn, uint64_t now)
 	    !fastdp_fails(&conn->fastdp, now))
 		return;
 	conn->fast_failed = true;
-	explain(conn, &why);
+	explain_failure(conn, &why);
 	log_info("%s", reason_text(&why, text));
 }
 
@@ -417,6 +425,7 @@ renew_keys(struct overlay_conn *conn, uint64_t now)
 	if (!conn->fast_failed) {
 		conn->fast_received = received;
 	} else if (conn->has_key && received > conn->fast_received) {
+		/* No count exceeds this, so we ask only once. */
 		conn->fast_received = UINT64_MAX;
 		conn->overlay->ops->reauth(conn->overlay->mesh, conn->id, now);
 	}
@@ -504,6 +513,10 @@ recv_heartbeat(struct overlay_conn *conn, const struct packet *packet,
 	overlay_conn_mark_dirty(conn);
 }
 
+/*
+ * Handles a heartbeat or a frame that came by VXLAN, and that the kernel left
+ * to us.
+ */
 static void
 recv_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 {

@@ -116,9 +116,9 @@ struct sleeve {
 	uint8_t port_rounds[CTL_LANES_MAX];
 	uint64_t ports_due; /* when to test the ports of an idle connection */
 	/* No test from the mesh's port was answered since the last round. */
-	bool unanswered;
+	bool mesh_port_silent;
 	bool busy; /* frames were sent since the last test of the path */
-	bool last_large_tx; /* one of their packets was large */
+	bool sent_large; /* one of their packets was large */
 	bool frame_received; /* frames were received since then */
 	/*
 	 * start of the one-second interval in which "answers" counts our

@@ -208,8 +208,8 @@ confirm(struct sleeve *sleeve, uint64_t now)
 
 	if (sleeve->suspicion != CAUSE_NONE && pings->unanswered > 0 &&
 	    pings->tiny < SLEEVE_TINY && ++pings->recovered == RECOVER_PINGS) {
-		pings->direct.history_len =
-		    0; /* do not count the outage as loss */
+		/* Do not count the outage as loss. */
+		pings->direct.history_len = 0;
 		sleeve_suspect(sleeve, CAUSE_NONE, now);
 	}
 	pings->unanswered = pings->stale_reports = 0;
@@ -217,6 +217,9 @@ confirm(struct sleeve *sleeve, uint64_t now)
 	pings->reaching = pings->tcp_silent = false;
 }
 
+/*
+ * Takes the RTT from an answer, and the result of the test that its ping made.
+ */
 static void
 recv_answer(
     struct sleeve *sleeve, const uint8_t *answer, bool fallback, uint64_t now)
@@ -235,7 +238,7 @@ recv_answer(
 	if (!sleeve->established || rtt / 1000 > now - pings->began + 1)
 		return;
 	confirm(sleeve, now);
-	sleeve->unanswered = false;
+	sleeve->mesh_port_silent = false;
 	switch (answer[AT_PURPOSE]) {
 	case FOR_ESTIMATE:
 		estimate_answer(&pings->direct, number, rtt, now);
@@ -269,8 +272,9 @@ recv_answer(
 }
 
 /*
- * Each message reports how many of our packets have arrived. So frames prove
- * that the path works, even if an overloaded link drops most pings.
+ * Handles an answer, or answers a ping. Each message reports how many of our
+ * packets have arrived. So frames prove that the path works, even if an
+ * overloaded link drops most pings.
  */
 bool
 sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
@@ -488,6 +492,7 @@ sleeve_ping_idle(struct sleeve *sleeve, uint64_t now)
 	    now > pings->last_rx + SLEEVE_HEARTBEAT;
 }
 
+/* Sends the tests that pmtu.c wants. Returns when to call again. */
 static uint64_t
 tick_mtu(struct sleeve *sleeve, uint64_t now)
 {
@@ -527,6 +532,7 @@ sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 
 	if (received != pings->received)
 		pings->last_rx = now;
+	/* For rule 1, tell a flow of frames from a lone frame after a pause. */
 	if (sleeve->busy || sleeve->frame_received) {
 		if (now >= pings->active + ESTIMATE_GAP) {
 			pings->burst = now;
@@ -536,10 +542,10 @@ sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 		pings->frame_received |= sleeve->frame_received;
 		pings->active = now;
 	}
-	if (sleeve->last_large_tx)
+	if (sleeve->sent_large)
 		pings->last_large_tx = now;
 	pings->received = received;
-	sleeve->busy = sleeve->frame_received = sleeve->last_large_tx = false;
+	sleeve->busy = sleeve->frame_received = sleeve->sent_large = false;
 	if (!sleeve->established)
 		return UINT64_MAX;
 	if (now >= (due = ping_due(sleeve))) {

@@ -41,7 +41,7 @@ test_port(struct sleeve *sleeve, unsigned lane, bool large, uint64_t now)
 
 	if (sleeve->port_rounds[lane] > 0)
 		sleeve->port_rounds[lane]--;
-	if (!sleeve->unanswered && mtu >= PORT_MTU_MIN)
+	if (!sleeve->mesh_port_silent && mtu >= PORT_MTU_MIN)
 		sleeve_send_special_from(sleeve, lane, len + FRAME_ETHERNET,
 		    large ? (mtu - len) / SLEEVE_FRAME_HEADER : 0, now);
 }
@@ -52,7 +52,7 @@ sleeve_test_ports(struct sleeve *sleeve, uint64_t now)
 	sleeve->ports_due = now + PORT_IDLE;
 	for (unsigned lane = 1; lane <= sleeve->conf.ports; lane++)
 		test_port(sleeve, lane, true, now);
-	sleeve->unanswered = true;
+	sleeve->mesh_port_silent = true;
 }
 
 /* A small test keeps a port in use only if its last test was answered. */
@@ -66,7 +66,7 @@ sleeve_test_used_ports(struct sleeve *sleeve, bool large, uint64_t now)
 			    large || sleeve->port_rounds[lane] < PORT_ROUNDS,
 			    now);
 	sleeve->ports_used = 0;
-	sleeve->unanswered = true;
+	sleeve->mesh_port_silent = true;
 }
 
 bool
@@ -76,7 +76,7 @@ sleeve_port_answered(struct sleeve *sleeve, uint32_t mtu)
 
 	if (mtu < PORT_TEST || lane > sleeve->conf.ports ||
 	    sleeve->pmtu.mtu < PORT_MTU_MIN) {
-		sleeve->unanswered = false;
+		sleeve->mesh_port_silent = false;
 		return false;
 	}
 	sleeve->port_rounds[lane] = PORT_ROUNDS;
@@ -88,7 +88,7 @@ sleeve_forget_ports(struct sleeve *sleeve)
 {
 	memset(sleeve->port_rounds, 0, sizeof(sleeve->port_rounds));
 	sleeve->ports_due = 0;
-	sleeve->unanswered = false;
+	sleeve->mesh_port_silent = false;
 }
 
 bool

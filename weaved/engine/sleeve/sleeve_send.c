@@ -24,11 +24,11 @@ struct layout {
 	uint8_t ecn;
 };
 
-static bool sleeve_has_fragments(const struct sleeve *);
+static bool sleeve_fragments_arrive(const struct sleeve *);
 static bool sleeve_fits_pods(
     const struct sleeve *, const struct frame *, size_t);
 static uint32_t sleeve_limit(const struct sleeve *, const struct frame *);
-static bool sleeve_leaves_fragments(
+static bool sleeve_kernel_may_fragment(
     const struct sleeve *, const struct frame *, size_t);
 static void sleeve_close_datagram(struct sleeve *, enum sleeve_path);
 static bool sleeve_begin_datagram(
@@ -63,7 +63,7 @@ static void sleeve_keep_order(struct sleeve *, const struct frame *, uint64_t);
  * Returns true if fragments are known to arrive on the path that frames take.
  */
 static bool
-sleeve_has_fragments(const struct sleeve *sleeve)
+sleeve_fragments_arrive(const struct sleeve *sleeve)
 {
 	return sleeve->stack_fragments && sleeve->fallback_mtu == 0;
 }
@@ -100,10 +100,10 @@ sleeve_limit(const struct sleeve *sleeve, const struct frame *frame)
  * Returns true if the kernel may fragment the packet that carries this frame.
  */
 static bool
-sleeve_leaves_fragments(
+sleeve_kernel_may_fragment(
     const struct sleeve *sleeve, const struct frame *frame, size_t len)
 {
-	return !frame->df && sleeve_has_fragments(sleeve) &&
+	return !frame->df && sleeve_fragments_arrive(sleeve) &&
 	    sleeve_fits_pods(sleeve, frame, len);
 }
 
@@ -279,9 +279,13 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 	}
 	if (!packet->urgent) {
 		packet->to = sleeve->conf.remote;
-		sleeve->last_large_tx |= len > LARGE_PACKET;
+		sleeve->sent_large |= len > LARGE_PACKET;
 	}
 	packet->local = sleeve->conf.local;
+	/*
+	 * An urgent packet has one special frame, whose sender chose the
+	 * address; no port means the fallback.
+	 */
 	fallback =
 	    packet->urgent ? packet->to.port == 0 : sleeve->fallback_mtu != 0;
 	if (!fallback && !packet->urgent)
@@ -498,7 +502,7 @@ sleeve_send_large(
 	}
 	if (answer.len != 0 && !group)
 		sleeve_drop(sleeve, DROP_TOO_BIG_ANSWERED);
-	else if (!sleeve_has_fragments(sleeve) &&
+	else if (!sleeve_fragments_arrive(sleeve) &&
 	    ipv6_can_fragment(frame, sleeve_mtu(sleeve)))
 		sleeve_send_fragments(sleeve, frame, now);
 	else
@@ -554,6 +558,7 @@ sleeve_send_completed(
 	packet_put(*sleeve->pool, packet);
 }
 
+/* Cuts an IP packet into fragments that fit the path, and sends them. */
 static void
 sleeve_send_fragments(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
@@ -593,25 +598,26 @@ sleeve_send_segments(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
 	struct segments segments = *frame->segments;
-	struct frame whole = *frame;
+	struct frame recut = *frame;
 	size_t most = sleeve_limit(sleeve, frame) + (size_t)FRAME_ETHERNET;
 	size_t first = segment_len(&segments, 0);
 	bool too_big = first > most;
 	enum sleeve_path path =
 	    frame->class == FRAME_IPV4 ? PATH_DF : PATH_NODF;
 
-	whole.segments = &segments;
-	if (sleeve_leaves_fragments(sleeve, frame, first) &&
+	recut.segments = &segments;
+	if (sleeve_kernel_may_fragment(sleeve, frame, first) &&
 	    (!too_big || frame->class == FRAME_IPV4)) {
 		sleeve_put_segments(sleeve, PATH_NODF, frame, now);
 	} else if (!too_big) {
 		sleeve_put_segments(sleeve, path, frame, now);
 	} else if (frame->df && !frame->broadcast) {
+		/* One ICMP error is enough; the rest is dropped. */
 		sleeve_send_singly(sleeve, frame, 1, now);
 	} else if (segments.inet.protocol == INET_TCP &&
 	    segments.inet.payload < most) {
 		segments.size = most - segments.inet.payload;
-		sleeve_put_segments(sleeve, path, &whole, now);
+		sleeve_put_segments(sleeve, path, &recut, now);
 	} else {
 		sleeve_send_singly(
 		    sleeve, frame, segment_count(&segments), now);
@@ -630,8 +636,9 @@ sleeve_keep_order(
 {
 	size_t len = frame->segments != NULL ? segment_len(frame->segments, 0)
 					     : frame->len;
-	enum sleeve_path path =
-	    sleeve_leaves_fragments(sleeve, frame, len) ? PATH_NODF : PATH_DF;
+	enum sleeve_path path = sleeve_kernel_may_fragment(sleeve, frame, len)
+	    ? PATH_NODF
+	    : PATH_DF;
 
 	if (frame->class != FRAME_IPV4 || path == sleeve->last_ipv4_path)
 		return;
@@ -665,7 +672,7 @@ sleeve_send(struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 		sleeve_refuse_too_big(sleeve, frame, now);
 	else if (frame->df)
 		sleeve_put_frame(sleeve, PATH_DF, frame, now);
-	else if (sleeve_leaves_fragments(sleeve, frame, frame->len))
+	else if (sleeve_kernel_may_fragment(sleeve, frame, frame->len))
 		sleeve_put_frame(sleeve, PATH_NODF, frame, now);
 	else if (too_big)
 		sleeve_send_fragments(sleeve, frame, now);

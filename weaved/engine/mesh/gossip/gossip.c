@@ -241,6 +241,10 @@ has_space(const struct mesh *mesh, const struct connection *to, size_t len)
 	return total <= GOSSIP_PASS_TOTAL;
 }
 
+/*
+ * Merges the payload into a neighbour's queue, and sends what the connection
+ * can take. A neighbour whose queue grows too long is disconnected.
+ */
 static void
 enqueue(struct mesh *mesh, struct connection *conn, struct channel *channel,
     uint8_t tag, uint64_t source, const struct payload *payload)
@@ -330,6 +334,10 @@ gossip_pass_on(struct mesh *mesh, struct channel *channel, uint8_t tag,
 		pass_broadcast(mesh, channel, source, payload);
 }
 
+/*
+ * Keeps a message until gossip_routed(). If too much waits, sends it all by the
+ * old routes.
+ */
 static void
 defer(struct mesh *mesh, struct channel *channel, uint8_t tag, uint64_t source,
     uint64_t except, const struct payload *payload)
@@ -338,6 +346,7 @@ defer(struct mesh *mesh, struct channel *channel, uint8_t tag, uint64_t source,
 	struct gossip_item *item;
 
 	item = item_find(&gossip->deferred, channel, tag, source, except);
+	/* Merged updates from different neighbours are news to each of them. */
 	if (item != NULL && item->except != except)
 		item->except = PEERNAME_UNKNOWN;
 	if (item == NULL) {
@@ -365,6 +374,7 @@ gossip_routed(struct mesh *mesh)
 		payload.names = item->names.names;
 		payload.nnames = item->names.count;
 		payload.blob = NULL;
+		/* Pass on each blob, or pass on once if the item has none. */
 		link = TAILQ_FIRST(&item->blobs);
 		do {
 			if (link != NULL)
@@ -676,7 +686,11 @@ send_names(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
 	return item->names.count == 0;
 }
 
-/* Sends the current data of our own channel. Returns true: the item is done. */
+/*
+ * Sends the current data of our own channel. While "passing" is set, one
+ * message goes to several neighbours, so the data is fetched only once. Returns
+ * true, because the item is done.
+ */
 static bool
 send_state(
     struct mesh *mesh, struct connection *conn, const struct gossip_item *item)

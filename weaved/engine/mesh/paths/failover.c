@@ -71,10 +71,10 @@ struct failover {
 	struct addresses to; /* the peer's addresses, the last used one first */
 	uint64_t ratelimit[ADDRESSES_MAX]; /* rate limits of handshakes */
 	/*
-	 * For addresses that are probably unreachable: when to dial them, and
-	 * the pause after that.
+	 * For addresses that are probably unreachable: when to dial them
+	 * (UINT64_MAX for never), and the pause after that.
 	 */
-	uint64_t later[ADDRESSES_MAX];
+	uint64_t not_before[ADDRESSES_MAX];
 	uint32_t pause[ADDRESSES_MAX];
 	uint16_t round; /* bit n: this round dials the n-th address */
 	size_t next; /* the pair to dial next, see next_pair() */
@@ -139,7 +139,7 @@ failover_begin(struct paths *paths, struct connection *conn, uint64_t now)
 			continue;
 		failover->pause[n] = PAUSE_AMBIGUOUS;
 		if (offer_is_hidden(paths, conn, advertised->at[i]))
-			failover->later[n] = UINT64_MAX;
+			failover->not_before[n] = UINT64_MAX;
 	}
 	TAILQ_INSERT_HEAD(&paths->failovers.list, failover, entry);
 	paths->calls->wake(paths->mesh);
@@ -240,6 +240,7 @@ failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 	return now + (now < conn->probed ? 1 : 5) * WATCH_PAUSE;
 }
 
+/* Returns true if the peer has a working connection again, or if we give up. */
 static bool
 is_over(
     const struct paths *paths, const struct failover *failover, uint64_t now)
@@ -274,15 +275,16 @@ is_alternative(
 	return count > 1 && ipaddr_is_ipv4(from) == ipaddr_is_ipv4(to);
 }
 
+/* Chooses the addresses for this round, and extends their pauses. */
 static void
 begin_round(struct failover *failover, uint64_t now)
 {
 	failover->round = 0;
 	for (size_t i = 0; i < failover->to.count; i++) {
-		if (now < failover->later[i])
+		if (now < failover->not_before[i])
 			continue;
 		failover->round |= (uint16_t)(1u << i);
-		failover->later[i] = now + failover->pause[i];
+		failover->not_before[i] = now + failover->pause[i];
 		if (failover->pause[i] < PAUSE_AMBIGUOUS_MAX)
 			failover->pause[i] *= 3;
 	}
@@ -322,6 +324,7 @@ next_pair(const struct paths *paths, struct failover *failover,
 	return false;
 }
 
+/* Dials the next pair, or plans the next round after the last pair. */
 static void
 dial_next(struct paths *paths, struct failover *failover, uint64_t now)
 {
@@ -362,6 +365,7 @@ failovers_tick(struct paths *paths, uint64_t now)
 		    ratelimit_wait(
 			all->ratelimit, DIALS_MAX * DIAL_PAUSE, now) == 0) {
 			dial_next(paths, failover, now);
+			/* Take turns, because the dials are limited. */
 			TAILQ_REMOVE(&all->list, failover, entry);
 			TAILQ_INSERT_TAIL(&all->list, failover, entry);
 		}
@@ -438,7 +442,7 @@ failover_avoids(const struct paths *paths, uint64_t peer, struct ipaddr addr)
 	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
 		for (size_t i = 0;
 		    failover->peer == peer && i < failover->to.count; i++)
-			if (failover->later[i] == UINT64_MAX &&
+			if (failover->not_before[i] == UINT64_MAX &&
 			    ipaddr_equal(failover->to.at[i].addr, addr))
 				return true;
 	return false;

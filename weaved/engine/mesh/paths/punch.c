@@ -69,7 +69,7 @@ static const uint8_t ttls[ROUNDS] = {2, 3, 4, 5, 64};
 
 static bool is_running(const struct punch *);
 static bool has_no_path(struct connection *);
-static bool is_outer(struct connection *, struct endpoint);
+static bool is_nat_address(struct connection *, struct endpoint);
 static void report_round(
     struct connection *, unsigned, const struct addresses *);
 static void send_checks(
@@ -125,7 +125,7 @@ has_no_path(struct connection *conn)
 
 /* Returns true if this address of the peer is that of a NAT. */
 static bool
-is_outer(struct connection *conn, struct endpoint at)
+is_nat_address(struct connection *conn, struct endpoint at)
 {
 	return !offer_has(&path_of(conn)->addresses, at.addr);
 }
@@ -141,10 +141,12 @@ punch_may_answer(const struct paths *paths, uint64_t peer, struct endpoint from)
 }
 
 /*
- * The end that dialled sends checks with the number 0. The other end answers
- * with its number for the pair, which shows that both directions work. Its own
- * checks with the number 0 show the end that dialled which port a NAT has given
- * the sender.
+ * Handles a check that has arrived. The end that dialled sends checks with the
+ * number 0. The other end answers with its number for the pair, which shows
+ * that both directions work. Its own checks with the number 0 show the end that
+ * dialled which port a NAT has given the sender. Numbers from PATH_EVAL_ASK on
+ * belong to path evaluation, and those from ADDRESSES_ASK on ask for the
+ * sender's reflexive address.
  */
 void
 punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
@@ -208,7 +210,8 @@ punch_refused(struct paths *paths, struct endpoint to, uint64_t now)
 
 	RB_FOREACH(conn, connection_tree, paths->connections) {
 		punch = &path_of(conn)->punch;
-		if (offer_has(&punch->targets, to.addr) && is_outer(conn, to))
+		if (offer_has(&punch->targets, to.addr) &&
+		    is_nat_address(conn, to))
 			punch->skip_nat_until = now + SKIP_NAT_MS;
 	}
 }
@@ -254,7 +257,7 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 	for (size_t i = 0; i < punch->targets.count; i++) {
 		struct endpoint to = punch->targets.at[i];
 
-		if (!(punch->skips_nats && is_outer(conn, to)) &&
+		if (!(punch->skips_nats && is_nat_address(conn, to)) &&
 		    !(punch->path_eval != NULL &&
 			offer_is_hidden(paths, conn, to)))
 			send_checks(paths, conn, to, ttl, now);
@@ -312,7 +315,7 @@ punch_is_between_nats(const struct paths *paths, struct connection *conn)
 
 	return paths->offer.outer.count > 0 &&
 	    path_of(conn)->addresses.count > 0 &&
-	    is_outer(
+	    is_nat_address(
 		conn, punch->chosen.port != 0 ? punch->chosen : conn->remote);
 }
 
@@ -441,6 +444,7 @@ begin_attempt(struct paths *paths, struct connection *conn, bool is_path_eval,
 		paths->offer.stale = true;
 		paths->calls->wake(paths->mesh);
 	}
+	/* Leave room for one reflexive address. */
 	if (list.count >= most)
 		list.count = most - (paths->offer.outer.count > 0);
 	for (size_t i = 0; i < paths->offer.outer.count && !punch->skips_nats;
@@ -580,7 +584,10 @@ is_needed(const struct paths *paths, struct connection *conn, uint64_t now)
 		punch_is_between_nats(paths, conn));
 }
 
-/* Begins an attempt if the peer has begun one, or if we need a path. */
+/*
+ * Begins an attempt if the peer has begun one, or if we need a path. Begins an
+ * evaluation instead if the path works. Returns when to call again.
+ */
 static uint64_t
 begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 {
@@ -679,7 +686,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 		if (is_running(punch) ||
 		    (!conn->features.pings &&
 			punch_is_between_nats(paths, conn) &&
-			!is_outer(conn, punch->pairs[0].remote))) {
+			!is_nat_address(conn, punch->pairs[0].remote))) {
 			connection_send(conn, WIRE_CHOICE, &punch->number, 1);
 			use_pair(paths, conn, punch->pairs[0], now);
 		}

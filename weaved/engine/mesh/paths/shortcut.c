@@ -264,6 +264,9 @@ shortcut_accept(
 	struct shortcut *shortcut = shortcut_get(paths, peer);
 	struct connection *old = shortcut == NULL ? NULL : shortcut->conn;
 
+	/*
+	 * If both ends open a shortcut at once, that of the lower peer ID wins.
+	 */
 	if (old != NULL && old->outbound && connection_in_handshake(old) &&
 	    paths->conf->name < peer)
 		return NULL;
