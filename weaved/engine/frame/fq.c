@@ -52,10 +52,15 @@ TAILQ_HEAD(flow_queue, flow);
 struct fq {
 	struct packet_pool *pool;
 	uint64_t seed;
+	/*
+	 * unused entries: for copied frames, and for frames that stay in their
+	 * packet ("parts")
+	 */
 	struct waiting_queue free_copies, free_parts;
 	/* Frames that fq_next() returned, kept until fq_done(). */
 	struct waiting_queue given;
 	size_t count;
+	/* active flows; those that have just become active are served first */
 	struct flow_queue fresh, old;
 	struct flow *current; /* the flow whose frame fq_next() returned last */
 	struct flow flows[FLOWS];
@@ -216,6 +221,7 @@ fq_release(struct fq *fq, struct waiting *waiting)
 	    entry);
 }
 
+/* Returns the active flow with the highest cost of this kind of frames. */
 static struct flow *
 fq_longest(struct fq *fq, bool parts)
 {
@@ -252,6 +258,10 @@ fq_drop_longest(struct fq *fq, bool parts)
 	return dropped;
 }
 
+/*
+ * Takes an unused entry of this kind. If there is none, drops frames, and adds
+ * their number to *dropped.
+ */
 static struct waiting *
 fq_get(struct fq *fq, bool parts, uint64_t *dropped)
 {

@@ -40,6 +40,10 @@ static void record_ring_conflict(
 static bool request_back(struct ipam *, struct owner *);
 static bool drop_bridge_address(struct ipam *, struct owner *);
 
+/*
+ * Returns the entry of a recent conflict with this text, or else reuses the
+ * oldest entry.
+ */
 static struct conflict *
 conflict_slot(struct ipam *ipam, const char *text, uint64_t now)
 {
@@ -189,6 +193,10 @@ merge_yielding(struct ipam *ipam, const struct ring *theirs, bool *changed)
 	done = restore_last_range(&ours, &other);
 	restored = ours.nentries != n;
 	drop_last_range(&ours, &other);
+	/*
+	 * With an empty space, no address counts as in use, so the merge
+	 * yields.
+	 */
 	done = done && ring_merge(&ours, &other, &unused, changed) == NULL;
 	*changed |= restored;
 	if (done && *changed) {
@@ -275,7 +283,8 @@ conflict_contested(const struct ipam *ipam, const struct owner *owner)
 
 /*
  * Requests a contested address from the peer whose range contains it. Returns
- * false if there is no route to that peer.
+ * false if there is no route to that peer. Sends nothing, but returns true, if
+ * we have left the ring or RECLAIM_ENTRIES forbids the request.
  */
 static bool
 request_back(struct ipam *ipam, struct owner *owner)

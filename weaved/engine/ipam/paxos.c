@@ -198,6 +198,10 @@ accept_value(struct paxos_claims *own, const struct paxos_claims *other)
 	return true;
 }
 
+/*
+ * Takes over what is newer in "theirs". Returns 1 if anything was, 0 if not,
+ * and -1 if memory is short.
+ */
 static int
 claims_update(struct paxos_claims *ours, const struct paxos_claims *theirs)
 {
@@ -294,7 +298,10 @@ paxos_think(struct paxos *paxos)
 	return changed || !proposal_equal(&own->accepted, &before);
 }
 
-/* Raises our promise to the highest known one. */
+/*
+ * Raises our promise to the highest known one. Returns 1 if it has changed, 0
+ * if not, and -1 if the table is full or memory is short.
+ */
 static int
 promise_highest(struct paxos *paxos)
 {
@@ -385,6 +392,7 @@ promised_best(const struct paxos *paxos, const struct paxos_proposal *promise,
 	return best;
 }
 
+/* Returns the claims of a host that has accepted this proposal, or NULL. */
 static const struct paxos_claims *
 accepted_as(const struct paxos *paxos, const struct paxos_proposal *proposal)
 {

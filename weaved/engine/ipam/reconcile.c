@@ -265,6 +265,7 @@ apply_scan(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 	for (size_t i = 0; i < n; i++)
 		confirm_records(ipam, &list[i], number);
 	for (const struct ipam_in_use *row = list; row < list + n; row++) {
+		/* The rows of one port follow each other; number the ports. */
 		port += row > list && strcmp(row->id, row[-1].id) != 0;
 		ipam->ports.foreign |= row->foreign;
 		ipam->ports.any |= strcmp(row->id, CTL_EXPOSE_ID) != 0;
@@ -318,6 +319,10 @@ is_exhausted(const struct ipam *ipam)
 		   &ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
 }
 
+/*
+ * Returns true if a client or a peer asks for this very address, or if it lies
+ * in the range of another peer.
+ */
 static bool
 is_wanted(const struct ipam *ipam, const struct owner *owner)
 {

@@ -236,11 +236,16 @@ find_released(const struct space *space, uint32_t addr)
 	return i;
 }
 
+/*
+ * Takes the lowest free address that is not fixed, and that no other owner has
+ * released lately. If there is none, takes the one that was released longest
+ * ago.
+ */
 bool
 space_allocate(struct space *space, struct ip_range range, const char *owner,
     uint32_t *addr)
 {
-	const uint64_t own = hash(owner);
+	const uint64_t owner_hash = hash(owner);
 	size_t oldest = space->nreleased;
 
 	for (size_t i = list_find(&space->free, range.start);
@@ -254,7 +259,7 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 			if (list_contains(&space->fixed, next))
 				continue;
 			if (at == space->nreleased ||
-			    space->released[at].owner == own)
+			    space->released[at].owner == owner_hash)
 				return space_claim(space, *addr = next);
 			oldest = MIN(oldest, at);
 		}
@@ -414,6 +419,7 @@ space_donate(struct space *space, struct ip_range range, struct ip_range *given)
 {
 	struct range_list ordinary = {0};
 	uint32_t size;
+	/* Give fixed addresses only if no others are free. */
 	bool found = range.start < range.end &&
 	    ((list_subtract(&ordinary, &space->free, &space->fixed) &&
 		 choose_block(&ordinary, range, given)) ||

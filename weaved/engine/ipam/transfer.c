@@ -63,6 +63,7 @@ find_peer(const struct ipam *ipam, const char *text, uint64_t *peer)
 	return found == 1 || gone == 1 ? CAUSE_NONE : CAUSE_IPAM_NICKNAME;
 }
 
+/* Returns why rmpeer must not remove this peer, or CAUSE_NONE. */
 static enum cause
 check_removal(const struct ipam *ipam, uint64_t peer)
 {
@@ -122,6 +123,9 @@ request_ring(struct ipam *ipam, uint64_t peer)
 	return ipam_request_space(ipam, peer, (struct ip_range){end, end + 1});
 }
 
+/*
+ * Asks a running peer for its ring, at most once, and waits for it from now on.
+ */
 static void
 ask(struct ipam *ipam, uint64_t peer)
 {
@@ -154,8 +158,9 @@ ask_all(struct ipam *ipam, uint64_t now)
 }
 
 /*
- * If the peer's ring lacks our transfer, the peer sent it before our updated
- * ring arrived there. Request the peer's ring again.
+ * Notes that a peer has sent its ring. While we confirm, a ring that lacks our
+ * transfer is no answer: the peer sent it before our updated ring arrived
+ * there, so we request it again.
  */
 void
 transfer_received(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
@@ -199,6 +204,7 @@ waits_until(const struct transfer *transfer)
 	return transfer->asked + (answered > 0 ? WAIT_ALL_MS : WAIT_ONE_MS);
 }
 
+/* Answers the client, if it still waits, and ends the transfer. */
 static void
 finish(struct ipam *ipam, uint64_t peer, uint32_t count)
 {
@@ -209,6 +215,7 @@ finish(struct ipam *ipam, uint64_t peer, uint32_t count)
 	memset(&ipam->transfer, 0, sizeof(ipam->transfer));
 }
 
+/* After "reset": forgets our addresses, and refuses all other requests. */
 static void
 leave(struct ipam *ipam)
 {
@@ -318,6 +325,10 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 	if (transfer->step == TRANSFER_CONFIRMING &&
 	    now >= waits_until(transfer))
 		conclude(ipam);
+	/*
+	 * If the request has ended before anything was written, drop the
+	 * transfer.
+	 */
 	if (transfer->request == NULL && transfer->step <= TRANSFER_SAVING)
 		memset(transfer, 0, sizeof(*transfer));
 	if (was_committing && transfer->step == TRANSFER_IDLE)
@@ -346,6 +357,7 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 	if (transfer->step != TRANSFER_ASKING || now < waits_until(transfer))
 		return;
 	begin_saving(ipam);
+	/* That may have ended the request; then begin the next one. */
 	if (transfer->request == NULL)
 		transfer_advance(ipam, now);
 }

@@ -39,7 +39,7 @@ static void send_collision(struct connection *, bool, struct ipaddr);
 static void set_collision(
     struct mesh *, struct ipaddr, struct ipaddr, struct reason *, uint64_t);
 static void record_original(struct mesh *, struct ipaddr, uint64_t);
-static bool is_original(const struct mesh *, struct ipaddr, uint64_t);
+static bool we_are_clone_of(const struct mesh *, struct ipaddr, uint64_t);
 static void yield_name(
     struct mesh *, struct connection *, const struct reason *, uint64_t);
 static struct connection *find_silent(const struct mesh *, uint64_t);
@@ -193,7 +193,7 @@ record_original(struct mesh *mesh, struct ipaddr addr, uint64_t now)
  * original gets one, too, before its clone yields.
  */
 static bool
-is_original(const struct mesh *mesh, struct ipaddr addr, uint64_t now)
+we_are_clone_of(const struct mesh *mesh, struct ipaddr addr, uint64_t now)
 {
 	return ipaddr_equal(addr, mesh->original.addr) &&
 	    mesh->original.last - mesh->original.first >= CLONE_AFTER &&
@@ -217,6 +217,10 @@ yield_name(struct mesh *mesh, struct connection *conn,
 			connection_end_reason(other, reason, now);
 }
 
+/*
+ * The peer has met two hosts with our name. If it has refused us, we note that.
+ * If it has kept us, but we know that we are the clone, we yield.
+ */
 bool
 collision_duplicate_id(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, struct reason *reason, uint64_t now)
@@ -226,7 +230,7 @@ collision_duplicate_id(struct mesh *mesh, struct connection *conn,
 	if (len != COLLISION_LEN && len != COLLISION6_LEN)
 		return true;
 	memcpy(other.bytes + COLLISION6_LEN - len, body + 1, len - 1);
-	if (body[0] == 0 || is_original(mesh, other, now)) {
+	if (body[0] == 0 || we_are_clone_of(mesh, other, now)) {
 		set_collision(mesh, other, conn->local.addr, reason, now);
 		if (body[0] == 0)
 			record_original(mesh, other, now);
@@ -265,33 +269,35 @@ collision_at_limit(const struct mesh *mesh, uint64_t now)
 	    (held > limit || find_silent(mesh, now) == NULL);
 }
 
+/*
+ * Tries the best-connected neighbour first. If that one needs our connection,
+ * searches again among those with fewer connections. Only SHED_TRIES are tried,
+ * because each check searches the topology. A candidate needs two connections
+ * more than "count", so that it is no worse off afterwards than the new peer.
+ */
 struct connection *
 collision_find_sheddable(const struct mesh *mesh, size_t count)
 {
 	struct neighbour_tree tree = mesh->neighbours;
 	struct connection *conn, *best;
-	size_t nconns, min_conns, below = SIZE_MAX;
+	size_t nconns, most_conns, below = SIZE_MAX;
 
 	for (unsigned i = 0; i < SHED_TRIES; i++) {
 		best = NULL;
-		min_conns = count + 2;
+		most_conns = count + 2;
 		RB_FOREACH(conn, neighbour_tree, &tree) {
 			if (!conn->established || !connection_live(conn))
 				continue;
 			nconns = conn->record_of->nconns;
-			if (nconns >= min_conns && nconns < below) {
+			if (nconns >= most_conns && nconns < below) {
 				best = conn;
-				min_conns = nconns;
+				most_conns = nconns;
 			}
 		}
-		/*
-		 * If the best-connected peer needs us, try one with fewer
-		 * connections.
-		 */
 		if (best == NULL ||
 		    topology_is_redundant(mesh->topology, best->features.name))
 			return best;
-		below = min_conns;
+		below = most_conns;
 	}
 	return NULL;
 }

@@ -52,6 +52,9 @@ needs_tcp(const struct overlay_conn *conn)
 		sleeve_suspicion(conn->sleeve) == CAUSE_UDP_SENT);
 }
 
+/*
+ * Returns the MTU towards a neighbour, or an assumed one while it is unknown.
+ */
 static uint32_t
 hop_mtu(const struct overlay_conn *hop)
 {
@@ -88,7 +91,7 @@ may_seal(const struct overlay_conn *conn)
 /*
  * Returns the next hop for this connection's fallback datagrams, or NULL. If
  * that is the peer itself, they go by TCP. The answer to a ping returns through
- * the relay that the peer is measuring.
+ * the relay that the peer is measuring (overlay->came_by).
  */
 static struct overlay_conn *
 fallback_hop(struct overlay_conn *conn)
@@ -118,24 +121,24 @@ compare_paths(struct overlay_conn *conn, uint64_t now)
 {
 	bool works = sleeve_works(conn->sleeve), lossy;
 	struct overlay *overlay = conn->overlay;
-	struct estimates paths;
+	struct estimates measured;
 	struct overlay_conn *hop;
 
 	if (!conn->accepts_fallback ||
-	    !sleeve_estimates(conn->sleeve, &paths, now))
+	    !sleeve_estimates(conn->sleeve, &measured, now))
 		return;
 	lossy = works && conn->has_key && conn->fast_id == FAST_IDS &&
-	    estimate_impaired(&paths.direct);
+	    estimate_impaired(&measured.direct);
 	conn->detour = lossy && fallback_hop(conn) != conn &&
-	    estimate_better(&paths.fallback,
-		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &paths.direct,
-		paths.loaded);
+	    estimate_better(&measured.fallback,
+		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &measured.direct,
+		measured.loaded);
 	/* Give up the relay under test if it is needless, or no better. */
 	if (works && !conn->detour &&
 	    (!lossy || fallback_hop(conn) == conn ||
-		estimate_missing(&paths.fallback) >= ESTIMATE_MISSING ||
-		estimate_loss(&paths.fallback) >
-		    estimate_loss(&paths.direct) / 4)) {
+		estimate_missing(&measured.fallback) >= ESTIMATE_MISSING ||
+		estimate_loss(&measured.fallback) >
+		    estimate_loss(&measured.direct) / 4)) {
 		sleeve_forget_fallback(conn->sleeve);
 		if (!lossy)
 			return;
@@ -146,7 +149,7 @@ compare_paths(struct overlay_conn *conn, uint64_t now)
 		return;
 	sleeve_ping_fallback(conn->sleeve, now);
 	/* Beside slight loss, only many pings show that a relay is cleaner. */
-	if (works && !conn->detour && !estimate_lossy(&paths.direct))
+	if (works && !conn->detour && !estimate_lossy(&measured.direct))
 		sleeve_ping_fallback(conn->sleeve, now);
 }
 
@@ -183,6 +186,7 @@ fallback_choose(
 	sleeve_set_fallback(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
 	if (!own || frame->last == hop->peer)
 		return hop;
+	/* Our own frame goes through a relay, so seal it for its last peer. */
 	conn = overlay_conn_of_peer(overlay, frame->last);
 	if (conn == NULL && overlay->ops->want != NULL)
 		overlay->ops->want(overlay->conf.paths, frame->last, now);

@@ -14,8 +14,8 @@
  * extra slots beyond WAITING_MAX, only for packets that keep connections alive
  */
 #define WAITING_URGENT 8
-#define WAITING_BATCH 16
-#define ERRORS_BATCH 64
+#define WAITING_BATCH 16 /* waiting packets sent per wake-up */
+#define ERRORS_BATCH 64 /* errors read per call */
 
 static struct overlay_socket *socket_of(struct lane *, int);
 static struct overlay_socket *socket_for(
@@ -26,8 +26,8 @@ static void socket_count_waiting(struct overlay *, const struct packet *, int);
 static void socket_wait(struct overlay *, struct overlay_socket *,
     struct packet *, struct sleeve_result *);
 static void socket_path_mtu(struct overlay *, struct udp_error, uint64_t);
-static int socket_try(int, const struct packet *, unsigned, size_t);
-static int socket_send_again(
+static int socket_try_twice(int, const struct packet *, unsigned, size_t);
+static int socket_retry_datagram(
     struct overlay *, int, const struct packet *, int, uint32_t *, uint64_t);
 static void socket_run_refused(struct overlay *, int);
 static unsigned socket_run_max(const struct overlay *);
@@ -35,7 +35,7 @@ static bool socket_push(struct overlay *, const struct overlay_socket *,
     struct packet *, struct sleeve_result *, uint64_t);
 static void socket_submit(struct overlay *, struct overlay_socket *,
     struct packet *, struct sleeve_result *, uint64_t);
-static bool socket_send_all(const struct lane_outgoing *);
+static bool socket_send_outgoing(const struct lane_outgoing *);
 
 void
 overlay_socket_init(struct overlay_socket *sock, enum lane_fd kind)
@@ -112,6 +112,9 @@ socket_count_waiting(
 		conn->waiting += (unsigned)change;
 }
 
+/*
+ * Queues the packet until the socket is writable, or drops it if too many wait.
+ */
 static void
 socket_wait(struct overlay *overlay, struct overlay_socket *sock,
     struct packet *packet, struct sleeve_result *result)
@@ -160,6 +163,7 @@ lane_udp_writable(struct lane *lane, int fd, uint64_t now)
 	lane_unlock(lane, now);
 }
 
+/* Passes a reported path MTU to all connections to that address. */
 static void
 socket_path_mtu(struct overlay *overlay, struct udp_error error, uint64_t now)
 {
@@ -210,7 +214,8 @@ lane_udp_errors(struct lane *lane, int fd, uint64_t now)
  * tries twice.
  */
 static int
-socket_try(int fd, const struct packet *packet, unsigned count, size_t len)
+socket_try_twice(
+    int fd, const struct packet *packet, unsigned count, size_t len)
 {
 	int error = udp_send(fd, packet, count, len);
 
@@ -225,13 +230,13 @@ socket_try(int fd, const struct packet *packet, unsigned count, size_t len)
  * error queue confirms that it is too big.
  */
 static int
-socket_send_again(struct overlay *overlay, int fd, const struct packet *packet,
-    int error, uint32_t *path_mtu, uint64_t now)
+socket_retry_datagram(struct overlay *overlay, int fd,
+    const struct packet *packet, int error, uint32_t *path_mtu, uint64_t now)
 {
 	*path_mtu = overlay_read_errors(overlay, fd, packet->to.addr, now);
 	if (error == EMSGSIZE && *path_mtu != 0)
 		return error;
-	error = socket_try(fd, packet, 1, packet->lens[packet->next]);
+	error = socket_try_twice(fd, packet, 1, packet->lens[packet->next]);
 	if (error == EMSGSIZE)
 		*path_mtu =
 		    overlay_read_errors(overlay, fd, packet->to.addr, now);
@@ -245,13 +250,13 @@ socket_send_again(struct overlay *overlay, int fd, const struct packet *packet,
  * are returned at once.
  */
 static int
-socket_run_again(struct overlay *overlay, int fd, const struct packet *packet,
+socket_retry_run(struct overlay *overlay, int fd, const struct packet *packet,
     unsigned count, size_t len, int error, uint64_t now)
 {
 	if (error == EIO || error == EINVAL || error == ENOBUFS)
 		return error;
 	overlay_read_errors(overlay, fd, packet->to.addr, now);
-	return socket_try(fd, packet, count, len);
+	return socket_try_twice(fd, packet, count, len);
 }
 
 /*
@@ -290,7 +295,8 @@ socket_push(struct overlay *overlay, const struct overlay_socket *sock,
 {
 	const struct overlay_socket *sockets = overlay->lane->sockets;
 	bool own = sock->own;
-	unsigned singly = 0, count;
+	unsigned singly = 0; /* datagrams left of a refused run */
+	unsigned count;
 	int error, fd = sock->fd;
 	size_t len;
 
@@ -304,7 +310,7 @@ socket_push(struct overlay *overlay, const struct overlay_socket *sock,
 			continue;
 		}
 		if (error != 0 && error != EAGAIN && count > 1)
-			error = socket_run_again(
+			error = socket_retry_run(
 			    overlay, fd, packet, count, len, error, now);
 		if (error != 0 && error != EAGAIN && count > 1) {
 			socket_run_refused(overlay, error);
@@ -312,7 +318,7 @@ socket_push(struct overlay *overlay, const struct overlay_socket *sock,
 			continue;
 		}
 		if (error != 0 && error != EAGAIN && error != ENOBUFS)
-			error = socket_send_again(
+			error = socket_retry_datagram(
 			    overlay, fd, packet, error, &result->path_mtu, now);
 		/* A packet can wait only in the queue of its own socket. */
 		if (error == EAGAIN && fd != sock->fd)
@@ -335,6 +341,10 @@ socket_push(struct overlay *overlay, const struct overlay_socket *sock,
 	return true;
 }
 
+/*
+ * Sends the packet, or queues it. Only an urgent packet may overtake those that
+ * wait.
+ */
 static void
 socket_submit(struct overlay *overlay, struct overlay_socket *sock,
     struct packet *packet, struct sleeve_result *result, uint64_t now)
@@ -398,7 +408,7 @@ overlay_socket_defer(void *arg, bool df, struct packet *packet,
 
 /* Returns false if some of the packet's datagrams are left. */
 static bool
-socket_send_all(const struct lane_outgoing *out)
+socket_send_outgoing(const struct lane_outgoing *out)
 {
 	struct packet *packet = out->packet;
 	unsigned count;
@@ -425,7 +435,7 @@ overlay_socket_send_deferred(struct lane *lane)
 			sleeve_cipher_seal(&out->sealing, out->packet,
 			    lane->overlay->conf.name);
 		/* After a failure, later packets wait, to keep the order. */
-		passes = passes && socket_send_all(out);
+		passes = passes && socket_send_outgoing(out);
 	}
 }
 

@@ -41,6 +41,9 @@ static enum sleeve_opened accept_one(struct sleeve_cipher *,
 static struct sleeve_epoch *epoch_of(struct sleeve_cipher *, uint64_t);
 static bool peek_field(const struct sleeve_datagram *, uint64_t *);
 
+/*
+ * Only two epochs exist at a time, so even and odd numbers have one slot each.
+ */
 static struct sleeve_epoch *
 epoch_at(struct sleeve_cipher *cipher, uint32_t number)
 {
@@ -71,6 +74,9 @@ make_key(struct cipher_key *key, const uint8_t raw[CIPHER_KEY_LEN], bool aegis,
 		cipher_key_derive(key, raw, prefix);
 }
 
+/*
+ * keys[0] is for the packets of the end that dialled, keys[1] for the others.
+ */
 static void
 epoch_set_keys(const struct sleeve_cipher *cipher, struct sleeve_epoch *epoch,
     const uint8_t keys[2][CIPHER_KEY_LEN])
@@ -251,6 +257,7 @@ key_of(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
 	return NULL;
 }
 
+/* Checks a decrypted datagram against the replay window of its epoch. */
 static enum sleeve_opened
 accept_one(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
     const struct sleeve_opening *opening, uint64_t now)
@@ -339,6 +346,7 @@ sleeve_cipher_confirmed(const struct sleeve_cipher *cipher)
 	return cipher->epochs[cipher->newest & 1].has_rx;
 }
 
+/* Wipes an expired epoch, except for its sending keys if we still use them. */
 static void
 epoch_stop_receiving(struct sleeve_cipher *cipher, struct sleeve_epoch *epoch)
 {

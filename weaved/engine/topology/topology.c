@@ -186,6 +186,10 @@ topology_record_changes(struct topology *topo, struct topology_peer *peer)
 	peer->checked = false;
 	if (topo->now < peer->stable_at)
 		return;
+	/*
+	 * "next_stable" has had time to spread. After a further STABLE_MS
+	 * without a change, so has the present version.
+	 */
 	peer->stable = topo->now < peer->stable_at + STABLE_MS
 	    ? peer->next_stable
 	    : peer->version;
@@ -223,6 +227,9 @@ topology_gone_add(struct topology_peer *peer, uint64_t name, uint64_t version)
 		peer->oldest = version;
 		return;
 	}
+	/*
+	 * Make room: forget what nearly all peers know, or else the older half.
+	 */
 	if (peer->ngone == TOPOLOGY_GONE_MAX) {
 		while (old < peer->ngone &&
 		    peer->gone[old].version <= peer->stable)
@@ -473,8 +480,8 @@ topology_names(const struct topology *topo, size_t *count)
 }
 
 /*
- * If the table is full, removes a random peer. So nobody can keep a real peer
- * from joining by filling the table with invented ones.
+ * If the table is full, removes a random peer (reservoir sampling). So nobody
+ * can keep a real peer from joining by filling the table with invented ones.
  */
 bool
 topology_evict(struct topology *topo, uint64_t *name)

@@ -311,7 +311,9 @@ why_not_direct(const struct paths *paths, struct connection *conn,
 	return shortcut->frames ? CAUSE_PATH_TRYING : CAUSE_PATH_UNUSED;
 }
 
-/* Returns the connection or the shortcut to this peer, or NULL. */
+/*
+ * Returns the connection to this peer, or its shortcut if that is up, or NULL.
+ */
 static struct connection *
 connection_of(const struct paths *paths, uint64_t peer)
 {
