@@ -290,11 +290,12 @@ static bool
 request_back(struct ipam *ipam, struct owner *owner)
 {
 	owner->asked = ring_owner(&ipam->ring, owner->addr);
-	return ipam->left ||
+	if (ipam->left ||
 	    (owner->port == OWNER_PORT_FOUND &&
-		ipam->ring.nentries >= RECLAIM_ENTRIES) ||
-	    ipam_request_space(ipam, owner->asked,
-		(struct ip_range){owner->addr, owner->addr + 1});
+		ipam->ring.nentries >= RECLAIM_ENTRIES))
+		return true;
+	return ipam_request_space(ipam, owner->asked,
+	    (struct ip_range){owner->addr, owner->addr + 1});
 }
 
 void

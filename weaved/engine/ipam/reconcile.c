@@ -266,7 +266,8 @@ apply_scan(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 		confirm_records(ipam, &list[i], number);
 	for (const struct ipam_in_use *row = list; row < list + n; row++) {
 		/* The rows of one port follow each other; number the ports. */
-		port += row > list && strcmp(row->id, row[-1].id) != 0;
+		if (row > list && strcmp(row->id, row[-1].id) != 0)
+			port++;
 		ipam->ports.foreign |= row->foreign;
 		ipam->ports.any |= strcmp(row->id, CTL_EXPOSE_ID) != 0;
 		if (row->addr < ipam->universe.start ||

@@ -21,6 +21,7 @@
 /* Longest wait for all peers' rings, and for the first of them, ms. */
 #define WAIT_ALL_MS 2000
 #define WAIT_ONE_MS 5000
+#define TRANSFER_WAIT_MS 60000 /* deadline of a request for a transfer */
 #define REPEATS_MAX 3 /* how often a peer is asked again for its ring */
 
 static enum cause find_peer(const struct ipam *, const char *, uint64_t *);
@@ -91,7 +92,8 @@ ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
 		request_refuse(ipam, id, &why);
 		return;
 	}
-	request = request_new(ipam, REQUEST_TRANSFER, id, "-", now + 60000);
+	request = request_new(
+	    ipam, REQUEST_TRANSFER, id, "-", now + TRANSFER_WAIT_MS);
 	if (request != NULL)
 		request->peer = peer;
 	ipam_commit(ipam, now);
@@ -100,8 +102,8 @@ ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
 void
 ipam_reset(struct ipam *ipam, uint32_t id, uint64_t now)
 {
-	struct request *request =
-	    request_new(ipam, REQUEST_TRANSFER, id, "-", now + 60000);
+	struct request *request = request_new(
+	    ipam, REQUEST_TRANSFER, id, "-", now + TRANSFER_WAIT_MS);
 
 	if (request != NULL)
 		request->peer = ipam->conf.name;

@@ -128,9 +128,10 @@ count_witnesses(const struct mesh *mesh, const struct connection *conn)
 		const struct topology_conn *link =
 		    topology_conn_find(peer, conn->features.name);
 
-		n += peer != topology_self(mesh->topology) && link != NULL &&
+		if (peer != topology_self(mesh->topology) && link != NULL &&
 		    link->established && endpoint_parse(link->addr, &at) &&
-		    ipaddr_equal(at.addr, conn->remote.addr);
+		    ipaddr_equal(at.addr, conn->remote.addr))
+			n++;
 	}
 	return n;
 }
@@ -226,13 +227,15 @@ collision_duplicate_id(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, struct reason *reason, uint64_t now)
 {
 	struct ipaddr other = IPADDR4(0);
+	bool refused;
 
 	if (len != COLLISION_LEN && len != COLLISION6_LEN)
 		return true;
 	memcpy(other.bytes + COLLISION6_LEN - len, body + 1, len - 1);
-	if (body[0] == 0 || we_are_clone_of(mesh, other, now)) {
+	refused = body[0] == 0;
+	if (refused || we_are_clone_of(mesh, other, now)) {
 		set_collision(mesh, other, conn->local.addr, reason, now);
-		if (body[0] == 0)
+		if (refused)
 			record_original(mesh, other, now);
 		else
 			yield_name(mesh, conn, reason, now);

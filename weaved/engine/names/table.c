@@ -268,7 +268,8 @@ names_add(struct names *names, const struct ctl_name *name, int64_t wall)
 		names->changes++;
 		change_own(names, node, 0);
 	}
-	names->changes += node->pod != (name->pod != 0);
+	if (node->pod != (name->pod != 0))
+		names->changes++;
 	node->pod = name->pod != 0;
 	node->missed = false;
 	return true;

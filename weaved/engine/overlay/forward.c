@@ -136,7 +136,8 @@ forward_flood(
 		frame->last = hops[i];
 		if (hops[i] == from || !forward_is_wanted(forward, frame, true))
 			continue;
-		forward->copies += sent++ > 0;
+		if (sent++ > 0)
+			forward->copies++;
 		forward->ops->send(forward->arg, hops[i], frame, now);
 	}
 	if (frame->first == forward->ours)

@@ -210,11 +210,10 @@ path_relays(struct paths *paths, struct connection *conn, const uint8_t *body,
 uint64_t
 path_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	uint64_t due = conn->since +
-	    (conn->established || path_of(conn)->successor != 0 ||
-			path_of(conn)->was_tcp
-		    ? TCP_WAIT_BROKEN
-		    : TCP_WAIT_NEW);
+	bool had_path = conn->established || path_of(conn)->successor != 0 ||
+	    path_of(conn)->was_tcp;
+	uint64_t due =
+	    conn->since + (had_path ? TCP_WAIT_BROKEN : TCP_WAIT_NEW);
 	uint64_t hop = paths->calls->next_hop(paths->mesh, conn->features.name);
 	char buf[CONNECTION_STRLEN];
 

@@ -67,6 +67,13 @@
 /* TTL of the checks in each round */
 static const uint8_t ttls[ROUNDS] = {2, 3, 4, 5, 64};
 
+/* How much a NAT rewrites ports, from least to most. */
+enum nat_rating {
+	NAT_KEEPS_PORT,
+	NAT_CHANGES_PORT, /* as for the second host behind any NAT */
+	NAT_MANY_PORTS /* one address was seen with several ports */
+};
+
 static bool is_running(const struct punch *);
 static bool has_no_path(struct connection *);
 static bool is_nat_address(struct connection *, struct endpoint);
@@ -75,7 +82,7 @@ static void report_round(
 static void send_checks(
     struct paths *, struct connection *, struct endpoint, uint8_t, uint64_t);
 static void send_round(struct paths *, struct connection *, uint64_t);
-static int rate_nat(const struct addresses *, uint16_t);
+static enum nat_rating rate_nat(const struct addresses *, uint16_t);
 static enum cause diagnose(const struct paths *, const struct punch *);
 static void end_path_eval(struct punch *, uint64_t);
 static void give_up(struct paths *, struct connection *, enum cause, uint64_t);
@@ -195,7 +202,8 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 			i++;
 		if (i == PUNCH_PAIRS)
 			return;
-		punch->npairs += i == punch->npairs;
+		if (i == punch->npairs)
+			punch->npairs++;
 		punch->pairs[i++] = pair;
 	}
 	paths->ops->overlay_punch(
@@ -271,23 +279,20 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 	    (punch->round < ROUNDS + REPEATS ? REPEAT_PAUSE : RESULT_WAIT);
 }
 
-/*
- * Rates how much a NAT rewrites ports. Returns 0 if all addresses have this
- * port, 1 if not, as with the second host behind any NAT, and 2 if one address
- * was seen with several ports.
- */
-static int
+/* Rates a NAT by the addresses that it gave to packets from this port. */
+static enum nat_rating
 rate_nat(const struct addresses *reflexive, uint16_t port)
 {
-	int rating = 0;
+	enum nat_rating rating = NAT_KEEPS_PORT;
 
 	for (size_t i = 0; i < reflexive->count; i++) {
-		rating |= reflexive->at[i].port != port;
+		if (reflexive->at[i].port != port)
+			rating = NAT_CHANGES_PORT;
 		for (size_t j = 0; j < i; j++)
 			if (ipaddr_equal(
 				reflexive->at[i].addr, reflexive->at[j].addr) &&
 			    reflexive->at[i].port != reflexive->at[j].port)
-				return 2;
+				return NAT_MANY_PORTS;
 	}
 	return rating;
 }
@@ -296,8 +301,9 @@ rate_nat(const struct addresses *reflexive, uint16_t port)
 static enum cause
 diagnose(const struct paths *paths, const struct punch *punch)
 {
-	int here = rate_nat(&paths->offer.outer, paths->conf->port);
-	int there = rate_nat(&punch->targets, punch->targets.at[0].port);
+	enum nat_rating here = rate_nat(&paths->offer.outer, paths->conf->port);
+	enum nat_rating there =
+	    rate_nat(&punch->targets, punch->targets.at[0].port);
 
 	if (punch->skips_nats ||
 	    (punch->misses == 0 && punch->missed == CAUSE_PATH_BROKEN))
@@ -305,7 +311,8 @@ diagnose(const struct paths *paths, const struct punch *punch)
 	if (here != there)
 		return here > there ? CAUSE_PATH_NAT_HERE
 				    : CAUSE_PATH_NAT_THERE;
-	return here > 0 ? CAUSE_PATH_NAT_EITHER : CAUSE_PATH_BLOCKED;
+	return here != NAT_KEEPS_PORT ? CAUSE_PATH_NAT_EITHER
+				      : CAUSE_PATH_BLOCKED;
 }
 
 bool
@@ -446,7 +453,7 @@ begin_attempt(struct paths *paths, struct connection *conn, bool is_path_eval,
 	}
 	/* Leave room for one reflexive address. */
 	if (list.count >= most)
-		list.count = most - (paths->offer.outer.count > 0);
+		list.count = paths->offer.outer.count > 0 ? most - 1 : most;
 	for (size_t i = 0; i < paths->offer.outer.count && !punch->skips_nats;
 	    i++)
 		offer_add(&list, most, paths->offer.outer.at[i]);
@@ -464,31 +471,35 @@ recv_round(struct paths *paths, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
 	struct punch *punch = &path_of(conn)->punch;
+	uint8_t round;
+	bool declines;
 
 	if (len < MESSAGE_HEADER ||
 	    len != MESSAGE_HEADER + (size_t)body[1] * ENDPOINT_LEN)
 		return;
-	if (body[0] == ROUND_PATH_EVAL_DONE && !is_running(punch) &&
+	round = body[0];
+	/* Round 0 without addresses: the peer does not punch. */
+	declines = round == 0 && body[1] == 0;
+	if (round == ROUND_PATH_EVAL_DONE && !is_running(punch) &&
 	    punch->peer_evaluates)
 		punch->reports = 0;
-	if (body[0] == ROUND_PATH_EVAL_DONE || body[0] == ROUND_FAILED ||
-	    (body[0] == 0 && body[1] == 0))
+	if (round == ROUND_PATH_EVAL_DONE || round == ROUND_FAILED || declines)
 		end_path_eval(punch, now);
-	if (body[0] == ROUND_FAILED && punch->state == PUNCH_QUIET) {
+	if (round == ROUND_FAILED && punch->state == PUNCH_QUIET) {
 		punch->reports = 0;
-	} else if (body[0] == ROUND_FAILED) {
+	} else if (round == ROUND_FAILED) {
 		give_up(paths, conn,
 		    punch->state == PUNCH_DIRECT ? CAUSE_PATH_BROKEN
 						 : diagnose(paths, punch),
 		    now);
-	} else if (body[0] == 0 && body[1] == 0) {
+	} else if (declines) {
 		if (punch->state != PUNCH_QUIET)
 			give_up(paths, conn, CAUSE_PATH_OFF_THERE, now);
 		else if (paths->conf->discovery)
 			punch->missed = CAUSE_PATH_OFF_THERE;
-	} else if ((body[0] == 0 || body[0] == ROUND_PATH_EVAL) &&
+	} else if ((round == 0 || round == ROUND_PATH_EVAL) &&
 	    punch->reports == 0) {
-		punch->peer_evaluates = body[0] == ROUND_PATH_EVAL;
+		punch->peer_evaluates = round == ROUND_PATH_EVAL;
 		if (!punch->peer_evaluates) {
 			free(punch->path_eval);
 			punch->path_eval = NULL;
@@ -501,7 +512,7 @@ recv_round(struct paths *paths, struct connection *conn, const uint8_t *body,
 		 */
 		if (conn->outbound && !conn->shortcut)
 			offer_add(&punch->targets, ADDRESSES_MAX, conn->remote);
-	} else if (body[0] == punch->reports && body[0] < ROUNDS)
+	} else if (round == punch->reports && round < ROUNDS)
 		punch->reports++;
 }
 
@@ -594,8 +605,9 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	struct punch *punch = &path_of(conn)->punch;
 	uint64_t due =
 	    now + ratelimit_wait(punch->ratelimit, ATTEMPT_CREDIT, now);
+	const bool peer_began = punch->reports != 0;
 
-	if (punch->reports == 0 && !has_no_path(conn)) {
+	if (!peer_began && !has_no_path(conn)) {
 		punch->due = punch->misses = 0;
 		if (!conn->features.pings)
 			return try_without_nat(paths, conn, now);
@@ -605,21 +617,19 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	/*
 	 * Evaluations have their own rate limit, so that they delay no repair.
 	 */
-	if (!has_no_path(conn) &&
-	    (punch->reports == 0 || punch->peer_evaluates)) {
+	if (!has_no_path(conn) && (!peer_began || punch->peer_evaluates)) {
 		if (!ratelimit_take(
 			&punch->path_evals_ratelimit, ATTEMPT_PAUSE, 0, now))
 			return punch->path_evals_ratelimit;
 		begin_attempt(paths, conn, true, now);
 		return UINT64_MAX;
 	}
-	if (punch->reports == 0 && !is_needed(paths, conn, now))
+	if (!peer_began && !is_needed(paths, conn, now))
 		return UINT64_MAX;
-	if ((punch->reports == 0 || punch->peer_evaluates) && !conn->shortcut &&
+	if ((!peer_began || punch->peer_evaluates) && !conn->shortcut &&
 	    !conn->established && due < conn->since + FIRST_WAIT)
 		due = conn->since + FIRST_WAIT;
-	if ((punch->reports == 0 || !punch_has_checks(conn)) &&
-	    due < punch->due)
+	if ((!peer_began || !punch_has_checks(conn)) && due < punch->due)
 		due = punch->due;
 	if (due > now)
 		return due;

@@ -51,6 +51,7 @@ static void shortcut_open(
 static void visit_distant(struct paths *, uint64_t);
 static void shortcut_failed(struct shortcut *, uint64_t);
 static void dial_direct(struct paths *, struct path *, uint64_t);
+static size_t count_distant(const struct paths *);
 
 RB_GENERATE(shortcut_tree, shortcut, entry, shortcut_compare)
 
@@ -150,6 +151,14 @@ is_nearly_up(const struct shortcut *shortcut, uint64_t now)
 		now < shortcut->opened + OPEN_WAIT);
 }
 
+/* Returns the number of peers that are not our neighbours. */
+static size_t
+count_distant(const struct paths *paths)
+{
+	return topology_count(paths->topology) - 1 -
+	    topology_self(paths->topology)->nconns;
+}
+
 bool
 shortcuts_reach_all(struct paths *paths, uint64_t now)
 {
@@ -157,9 +166,7 @@ shortcuts_reach_all(struct paths *paths, uint64_t now)
 	const struct shortcut *shortcut;
 	bool done = true;
 
-	if (topology_count(paths->topology) - 1 -
-		topology_self(paths->topology)->nconns >
-	    SHORTCUTS_MAX)
+	if (count_distant(paths) > SHORTCUTS_MAX)
 		return true;
 	for (peer = topology_first(paths->topology); peer != NULL;
 	    peer = topology_next(peer)) {
@@ -212,9 +219,7 @@ visit_distant(struct paths *paths, uint64_t now)
 	struct shortcut *shortcut;
 
 	paths->shortcuts.check_at = now + VISIT_SCAN;
-	if (topology_count(paths->topology) - 1 -
-		topology_self(paths->topology)->nconns >
-	    SHORTCUTS_MAX)
+	if (count_distant(paths) > SHORTCUTS_MAX)
 		return;
 	for (peer = topology_first(paths->topology); peer != NULL;
 	    peer = topology_next(peer))
