@@ -65,6 +65,7 @@ static enum cause run_request(uint32_t, struct ctl_name *);
 
 static const struct mesh_names channel = {channel_send, channel_receive};
 
+/* Returns true if the mesh has this peer or awaits it; its names then count. */
 static bool
 is_known(uint64_t peer)
 {
@@ -335,6 +336,7 @@ engine_names_tick(uint64_t now)
 	if (now >= state.scan_at) {
 		state.scan_at = now + PORTS_MS;
 		if (names_has_pods(state.table))
+			/* engine_names_check_pods() gets the result. */
 			child_send(IMSG_IPAM_SCAN, 0, NULL, 0);
 	}
 	if (now >= state.sweep_at) {

@@ -87,6 +87,7 @@ send_step(struct reauth *reauth, enum step step, const uint8_t *data,
 	return REAUTH_SEND;
 }
 
+/* Ends the exchange, and plans another try. The old keys stay in use. */
 static unsigned
 fail(struct reauth *reauth, uint8_t result, bool by_peer, uint64_t now)
 {
@@ -320,6 +321,7 @@ reauth_text(const struct reauth *reauth)
 	};
 
 	if (reauth->by_peer)
+		/* The entry KX3_DONE serves for reasons that we do not know. */
 		return theirs[reauth->result > KX3_REJECT_MAX ? KX3_DONE
 							      : reauth->result];
 	return reauth->result < KX3_RESULT_MAX ? ours[reauth->result]

@@ -85,6 +85,7 @@ count_waiting(const struct ipam *ipam, enum request_kind kind)
 	return n;
 }
 
+/* Returns true if we own no range, and can reach no peer that owns one. */
 static bool
 all_unreachable(const struct ipam *ipam)
 {
@@ -181,6 +182,7 @@ show_peer(const struct ipam *ipam, const struct share *share, ipam_emit emit,
 	emit(arg, CTL_IPAM_PEER, &row, sizeof(row));
 }
 
+/* Shows the owners of addresses, this host first. */
 static void
 show_peers(const struct ipam *ipam, ipam_emit emit, void *arg)
 {

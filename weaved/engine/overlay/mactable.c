@@ -22,7 +22,7 @@ struct mac_entry {
 	uint8_t mac[6];
 	uint64_t peer;
 	uint64_t last_seen;
-	uint64_t spent; /* when its credit is full again, us */
+	uint64_t credit_full_at; /* us; see mactable_spend() */
 	bool left_out; /* the mirror could not take the MAC */
 };
 
@@ -53,10 +53,11 @@ struct mactable {
 static struct mac_chain *mac_chain(const struct mactable *, const uint8_t *);
 static struct mac_entry **mac_recent(struct mactable *, const uint8_t *);
 static struct mac_entry *mac_find(struct mactable *, const uint8_t *);
-static uint64_t mac_used(const struct mactable *, const struct mac_entry *);
+static uint64_t mac_last_used(
+    const struct mactable *, const struct mac_entry *);
 static bool mac_expired(
     const struct mactable *, const struct mac_entry *, uint64_t);
-static void mac_put(const struct mactable *, struct mac_entry *);
+static void mac_mirror(const struct mactable *, struct mac_entry *);
 static void mac_remove(struct mactable *, struct mac_entry *);
 static void mac_evict(struct mactable *);
 static void mac_insert(struct mactable *, const uint8_t *, uint64_t, uint64_t);
@@ -116,8 +117,8 @@ mactable_renew_mirror(struct mactable *table)
 	struct mac_entry *entry;
 
 	TAILQ_FOREACH(entry, &table->used, age) {
-		entry->last_seen = mac_used(table, entry);
-		mac_put(table, entry);
+		entry->last_seen = mac_last_used(table, entry);
+		mac_mirror(table, entry);
 	}
 }
 
@@ -159,7 +160,7 @@ mac_find(struct mactable *table, const uint8_t *mac)
  * without showing it to us, the mirror (struct mactable_mirror) knows the time.
  */
 static uint64_t
-mac_used(const struct mactable *table, const struct mac_entry *entry)
+mac_last_used(const struct mactable *table, const struct mac_entry *entry)
 {
 	uint64_t used = 0;
 
@@ -169,19 +170,20 @@ mac_used(const struct mactable *table, const struct mac_entry *entry)
 }
 
 /*
- * mac_used() may return a time after "now", so do not subtract that time from
- * "now": the unsigned difference would be huge.
+ * Asks the mirror only if our own time is too old. mac_last_used() may return a
+ * time after "now", so do not subtract it from "now": the unsigned difference
+ * would be huge.
  */
 static bool
 mac_expired(
     const struct mactable *table, const struct mac_entry *entry, uint64_t now)
 {
 	return entry->last_seen + MACTABLE_AGE <= now &&
-	    mac_used(table, entry) + MACTABLE_AGE <= now;
+	    mac_last_used(table, entry) + MACTABLE_AGE <= now;
 }
 
 static void
-mac_put(const struct mactable *table, struct mac_entry *entry)
+mac_mirror(const struct mactable *table, struct mac_entry *entry)
 {
 	entry->left_out = table->mirror != NULL &&
 	    !table->mirror->put(table->mirror_arg, entry->mac, entry->peer);
@@ -216,7 +218,7 @@ mac_evict(struct mactable *table)
 	if (!TAILQ_EMPTY(&table->free))
 		return;
 	while ((entry = TAILQ_FIRST(&table->used)) != NULL &&
-	    (used = mac_used(table, entry)) > entry->last_seen)
+	    (used = mac_last_used(table, entry)) > entry->last_seen)
 		mac_refresh(table, entry, used);
 	if (entry != NULL)
 		mac_remove(table, entry);
@@ -236,10 +238,10 @@ mac_insert(
 	memcpy(entry->mac, mac, 6);
 	entry->peer = peer;
 	entry->last_seen = now;
-	entry->spent = 0;
+	entry->credit_full_at = 0;
 	LIST_INSERT_HEAD(mac_chain(table, mac), entry, chain);
 	TAILQ_INSERT_TAIL(&table->used, entry, age);
-	mac_put(table, entry);
+	mac_mirror(table, entry);
 }
 
 static void
@@ -266,7 +268,7 @@ mactable_learn(
 	mac_refresh(table, entry, now);
 	if (entry->peer != peer) {
 		entry->peer = peer;
-		mac_put(table, entry);
+		mac_mirror(table, entry);
 	}
 	return before;
 }
@@ -279,11 +281,12 @@ mactable_spend(
 
 	if (entry == NULL)
 		return false;
-	if (entry->spent < now * 1000)
-		entry->spent = now * 1000;
-	if (entry->spent + us > (now + 1000) * 1000)
+	if (entry->credit_full_at < now * 1000)
+		entry->credit_full_at = now * 1000;
+	/* The credit is one second. */
+	if (entry->credit_full_at + us > (now + 1000) * 1000)
 		return false;
-	entry->spent += us;
+	entry->credit_full_at += us;
 	return true;
 }
 
@@ -328,11 +331,11 @@ mactable_sweep(struct mactable *table, uint64_t now)
 		if (mac_expired(table, entry, now))
 			mac_remove(table, entry);
 		else
-			mac_refresh(table, entry, mac_used(table, entry));
+			mac_refresh(table, entry, mac_last_used(table, entry));
 	}
 	TAILQ_FOREACH(entry, &table->used, age)
 		if (entry->left_out)
-			mac_put(table, entry);
+			mac_mirror(table, entry);
 }
 
 void
@@ -344,7 +347,7 @@ mactable_walk(const struct mactable *table, uint64_t now,
 	const struct mac_entry *entry;
 
 	TAILQ_FOREACH(entry, &table->used, age) {
-		uint64_t used = mac_used(table, entry);
+		uint64_t used = mac_last_used(table, entry);
 
 		if (used + MACTABLE_AGE > now)
 			visit(arg, entry->mac, entry->peer,

@@ -57,6 +57,10 @@ is_link_local(const uint8_t *addr)
 	return be16dec(addr) == 0xfe80;
 }
 
+/*
+ * Like read_ends(), for IPv6. Of neighbour discovery, only solicitations and
+ * advertisements pass, and their target address counts.
+ */
 static enum dest
 read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
     struct ends *ends)
@@ -116,9 +120,11 @@ read_ends(
 		return DEST_NONE;
 	ends->from = be32dec(packet + 14);
 	ends->to = be32dec(packet + 24);
+	/* Gratuitous ARP concerns all hosts. */
 	return ends->from == ends->to ? DEST_ALL : DEST_OWNER;
 }
 
+/* Returns true if the address is in a range of this host. Caches that range. */
 static inline bool
 owns(const struct overlay *overlay, struct range_holder *host, uint32_t addr)
 {

@@ -8,8 +8,8 @@
 #define UDP_PAYLOAD_MAX 65507
 #define PATH_USUAL 1500 /* the MTU of most paths, whatever a host's link has */
 #define PATH_MIN (68 + 58) /* without the headers of IP and UDP */
-#define ASSUMED_GOOD 552
-#define TRIES 8
+#define ASSUMED_GOOD 552 /* MTU that a search accepts without a test */
+#define TICK_TRIES 8 /* unanswered tries until pmtu_tick() gives a size up */
 /*
  * ms to wait for an answer to the first try; after each further try, we wait
  * twice as long as before
@@ -38,11 +38,11 @@
 #define CONTROL_PROBE_MAX 480 /* fits PATH_SURE */
 
 static uint32_t pmtu_payload_at(const struct pmtu *, uint32_t);
-static void pmtu_test(struct pmtu *, enum pmtu_state, uint32_t, uint64_t);
+static void pmtu_begin_test(struct pmtu *, enum pmtu_state, uint32_t, uint64_t);
 static void pmtu_idle(struct pmtu *, uint64_t);
 static uint32_t pmtu_next(const struct pmtu *);
 static bool pmtu_continue_search(struct pmtu *, uint64_t);
-static void pmtu_check_done(struct pmtu *, uint64_t);
+static void pmtu_check_passed(struct pmtu *, uint64_t);
 static bool pmtu_check_failed(struct pmtu *, uint64_t);
 static bool pmtu_verdict(struct pmtu *, bool, uint64_t);
 
@@ -78,7 +78,7 @@ pmtu_sure_payload(const struct pmtu *pmtu)
 }
 
 static void
-pmtu_test(
+pmtu_begin_test(
     struct pmtu *pmtu, enum pmtu_state state, uint32_t candidate, uint64_t now)
 {
 	pmtu->state = state;
@@ -88,6 +88,9 @@ pmtu_test(
 	pmtu->due = now;
 }
 
+/*
+ * Stops testing. If the kernel's path MTU allows more, plans to try that later.
+ */
 static void
 pmtu_idle(struct pmtu *pmtu, uint64_t now)
 {
@@ -114,7 +117,7 @@ pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 	pmtu->bad = mtu + 1;
 	pmtu->verified = false;
 	pmtu->mtu = mtu;
-	pmtu_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
+	pmtu_begin_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
 	return true;
 }
 
@@ -148,7 +151,7 @@ pmtu_continue_search(struct pmtu *pmtu, uint64_t now)
 		pmtu_idle(pmtu, now);
 		return true;
 	}
-	pmtu_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
+	pmtu_begin_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
 	/*
 	 * Lower the MTU in use only if a test has failed, because pods remember
 	 * a smaller MTU for minutes.
@@ -159,11 +162,11 @@ pmtu_continue_search(struct pmtu *pmtu, uint64_t now)
 }
 
 static void
-pmtu_check_done(struct pmtu *pmtu, uint64_t now)
+pmtu_check_passed(struct pmtu *pmtu, uint64_t now)
 {
 	pmtu_idle(pmtu, now);
 	if (pmtu->path > pmtu->mtu + pmtu->overhead)
-		pmtu_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
 }
 
 /*
@@ -198,7 +201,7 @@ pmtu_verdict(struct pmtu *pmtu, bool good, uint64_t now)
 		return false;
 	case PMTU_CHECK:
 		if (good)
-			pmtu_check_done(pmtu, now);
+			pmtu_check_passed(pmtu, now);
 		else
 			pmtu_check_failed(pmtu, now);
 		return false;
@@ -240,7 +243,7 @@ void
 pmtu_check(struct pmtu *pmtu, uint64_t now)
 {
 	if (pmtu_is_done(pmtu))
-		pmtu_test(pmtu, PMTU_CHECK, pmtu->mtu, now);
+		pmtu_begin_test(pmtu, PMTU_CHECK, pmtu->mtu, now);
 }
 
 bool
@@ -256,8 +259,8 @@ pmtu_tick(struct pmtu *pmtu, uint64_t now, bool *ended)
 	if (now < pmtu->due)
 		return 0;
 	if (pmtu->state == PMTU_IDLE)
-		pmtu_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
-	if (pmtu->tries == TRIES) {
+		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+	if (pmtu->tries == TICK_TRIES) {
 		*ended = pmtu_verdict(pmtu, false, now);
 		if (pmtu->state == PMTU_IDLE)
 			return 0;
@@ -275,7 +278,7 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 	if (now < pmtu->due)
 		return try;
 	if (pmtu->state == PMTU_IDLE)
-		pmtu_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
 	if (pmtu->strikes == STRIKES ||
 	    (pmtu->state == PMTU_GROW && pmtu->tries == GROW_TRIES))
 		try.ended = pmtu_verdict(pmtu, false, now);
@@ -299,7 +302,9 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 }
 
 /*
- * The last try keeps its whole timeout, in case the control probes overtook it.
+ * If all control probes of a try arrive but the try does not, its size was the
+ * problem, which is a strike. The last strike keeps its whole timeout, in case
+ * the control probes overtook the try.
  */
 void
 pmtu_control_probe_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now)

@@ -108,7 +108,10 @@ dials_first(uint64_t self, uint64_t peer)
 	return (hash[0] & 1) == (self < peer);
 }
 
-/* Returns how long to wait before we dial this peer for the first time, ms. */
+/*
+ * Returns how long to wait before we dial this peer for the first time, ms, or
+ * DIALER_IDLE if we need no connection to it.
+ */
 static uint32_t
 wait_for(const struct mesh *mesh, const struct topology_peer *peer)
 {
@@ -152,26 +155,28 @@ add_address(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 }
 
 /*
- * Adds to mesh->found the addresses at which other hosts see this peer. If
- * "neighbours" is true, looks only at the records of our neighbours, otherwise
- * only at those of the other hosts. In a crowded mesh, ignores "neighbours" and
- * looks at only a few records.
+ * Adds to mesh->found the addresses at which other hosts see this peer. With
+ * "by_neighbours", looks only at the records of our neighbours (which are
+ * "held"), otherwise only at those of the other hosts. In a crowded mesh,
+ * ignores "by_neighbours" and looks at only a few records.
  */
 static void
-add_peer(struct mesh *mesh, const struct topology_peer *peer, bool neighbours)
+add_peer(
+    struct mesh *mesh, const struct topology_peer *peer, bool by_neighbours)
 {
 	bool crowded = discovery_is_crowded(mesh);
 	size_t most = crowded ? CONNS_SCANNED : peer->nconns;
 	uint32_t wait = wait_for(mesh, peer);
 
 	for (size_t i = 0; i < peer->nconns && i < most; i++) {
-		const struct topology_peer *far =
+		const struct topology_peer *other =
 		    topology_find(mesh->topology, peer->conns[i].peer);
 		const struct topology_conn *conn;
 
-		if (far == NULL || (!crowded && (far->held > 0) != neighbours))
+		if (other == NULL ||
+		    (!crowded && (other->held > 0) != by_neighbours))
 			continue;
-		conn = topology_conn_find(far, peer->name);
+		conn = topology_conn_find(other, peer->name);
 		if (conn != NULL)
 			add_address(mesh, conn, wait);
 	}

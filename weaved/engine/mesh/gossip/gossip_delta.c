@@ -134,7 +134,10 @@ set_ahead(struct mesh *mesh, struct connection *conn)
 	conn->is_ahead = true;
 }
 
-/* Returns true if the neighbour still seems to know more than we do. */
+/*
+ * Returns true if the neighbour still seems to know more than we do: its last
+ * digest differs from ours, or it has announced records that we lack.
+ */
 static bool
 knows_more(struct mesh *mesh, struct connection *conn)
 {

@@ -153,6 +153,7 @@ guess_reflexive(const struct paths *paths, const struct connection *conn)
 	return at;
 }
 
+/* Lists the addresses of our uplinks, then those that our connections use. */
 static void
 list_own(struct paths *paths, struct addresses *list)
 {
@@ -207,7 +208,7 @@ list_outer(struct paths *paths)
 
 /*
  * Returns false if we may have a reflexive IPv4 address that no connection
- * reveals.
+ * reveals. With several IPv4 addresses of our own, that is always possible.
  */
 static bool
 knows_outer(struct paths *paths)
