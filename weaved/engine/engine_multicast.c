@@ -31,7 +31,8 @@ static struct {
 	uint64_t announce_due, ratelimit;
 	bool repeat; /* the next announcement must be repeated soon */
 	uint64_t routes_version, sweep_due;
-	uint64_t pruned, flooded; /* counters */
+	uint64_t pruned; /* copies of frames that we have not sent */
+	uint64_t flooded; /* hosts that get all groups, at the last count */
 	uint64_t overflows; /* the last result of overlay_local_overflows() */
 	unsigned queries; /* how many were sent for IPv4 */
 	bool unsettled; /* peers may disagree about routes */

@@ -130,6 +130,7 @@ read_map(struct gob_decoder *dec, struct values *values)
 	return true;
 }
 
+/* Stores the value if we know its key. */
 static void
 keep(struct values *values, const uint8_t *key, size_t keylen,
     const uint8_t *value, size_t len)

@@ -277,6 +277,9 @@ nickname_compare(const void *a, const void *b)
 	return (x->peer > y->peer) - (x->peer < y->peer);
 }
 
+/*
+ * Sorts a decoded state's tables. Returns an error if a peer is in one twice.
+ */
 static const char *
 state_finish(struct ipam_state *state)
 {

@@ -262,6 +262,10 @@ list_held(const struct mesh *mesh, size_t *count)
 	return held;
 }
 
+/*
+ * Runs the dialer with a view of our connections and of the discovered
+ * addresses, when a dial is due or something has changed.
+ */
 static uint64_t
 tick_dialer(struct mesh *mesh, uint64_t now)
 {

@@ -186,8 +186,9 @@ withdraw(struct mesh *mesh, struct awaited *awaited, uint64_t now)
 }
 
 /*
- * Another peer ID has connected from this address, so the awaited host has
- * probably come back under that ID, and its pods' MAC addresses with it.
+ * Ends the wait for a peer at this address, because another peer ID has
+ * connected from there. The awaited host has probably come back under that ID,
+ * and its pods' MAC addresses with it.
  */
 static void
 stop_waiting_at(struct mesh *mesh, struct endpoint at, uint64_t now)
@@ -284,6 +285,7 @@ restart_tick(struct mesh *mesh, uint64_t now)
 		const struct connection *conn =
 		    mesh_connection_to(mesh, awaited->peer);
 
+		/* The wait ends, too, once the new daemon's record is here. */
 		if (now >= awaited->until ||
 		    nameset_has(&mesh->evicted_peers, awaited->peer) ||
 		    (conn != NULL && conn->established &&

@@ -150,6 +150,10 @@ leave(struct lane *lane, uint64_t now)
 	struct overlay *overlay = lane->overlay;
 
 	overlay_end_batch(overlay, now);
+	/*
+	 * Wake the engine's thread if we have left it work, or an earlier
+	 * timer.
+	 */
 	if (lane->number != 0 &&
 	    (overlay->due < overlay->promised || lock_calls_wait() ||
 		overlay->ops->urgent(overlay->mesh)))
@@ -252,6 +256,7 @@ read_tap(struct lane *lane)
 	return bytes;
 }
 
+/* Forwards one batch of the frames that wait in lane->local. */
 static void
 serve_local(struct lane *lane, uint64_t now)
 {

@@ -163,7 +163,10 @@ estimate_congested(const struct estimate *estimate, bool loaded)
 	    estimate_floor(estimate) > estimate->lowest + ESTIMATE_NEAR / 2;
 }
 
-/* Returns true if the loss reaches the limit, and is not over. */
+/*
+ * Returns true if the loss reaches the limit, and is not over: one of the
+ * RECOVERED pings before the last one has no answer.
+ */
 static bool
 loses(const struct estimate *estimate, unsigned limit)
 {
@@ -207,23 +210,24 @@ estimate_better(const struct estimate *other, enum standing standing,
 {
 	uint64_t latest = other->recent[(other->samples - 1) % ESTIMATE_RECENT];
 	uint64_t rtt = loaded ? used->lowest : estimate_floor(used);
-	unsigned loss = estimate_loss(other), before = estimate_loss(used);
-	bool near = estimate_floor(other) <= (2 * rtt + ESTIMATE_NEAR) * 9 / 10;
+	unsigned loss = estimate_loss(other), used_loss = estimate_loss(used);
+	bool similar_rtt =
+	    estimate_floor(other) <= (2 * rtt + ESTIMATE_NEAR) * 9 / 10;
 
 	if (other->history_len < ESTIMATE_PINGS || used->samples == 0 ||
 	    estimate_missing(other) >= ESTIMATE_MISSING)
 		return false;
 	if (standing == OTHER_DETOUR)
-		return loss <= before / 2 &&
-		    loses(used, (near ? IMPAIRED : LOSSY) / 2);
-	if (loss <= before / 4 && !estimate_congested(used, loaded) &&
+		return loss <= used_loss / 2 &&
+		    loses(used, (similar_rtt ? IMPAIRED : LOSSY) / 2);
+	if (loss <= used_loss / 4 && !estimate_congested(used, loaded) &&
 	    (estimate_lossy(used) ||
-		(standing == OTHER_RELAY && near &&
+		(standing == OTHER_RELAY && similar_rtt &&
 		    is_clean_beside(other, used))))
 		return true;
 	if (standing == OTHER_PREFERRED)
-		return loss <= before + LOSS_SLACK && near;
-	return standing == OTHER_PAIR && loss <= before &&
+		return loss <= used_loss + LOSS_SLACK && similar_rtt;
+	return standing == OTHER_PAIR && loss <= used_loss &&
 	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < rtt;
 }
 

@@ -133,6 +133,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 		attempt = attempt_get(dialer, found->at, now);
 		if (attempt == NULL)
 			return;
+		/* Round up, so that dials fall due together. */
 		if (found->wait > 0)
 			attempt->try_at =
 			    (now + found->wait) / DIALER_GROUP * DIALER_GROUP +
@@ -187,6 +188,7 @@ dialer_find_wanted(
 	attempt = RB_MIN(attempt_tree, &dialer->attempts);
 	for (size_t i = 0; i < view->nfound; i++)
 		want_found(dialer, &view->found[i], &attempt, now);
+	/* An address with a connection needs no dial. Note its peer, too. */
 	for (size_t i = 0; i < view->nheld; i++) {
 		held = &view->held[i];
 		if ((attempt = dialer_attempt_at(dialer, held->remote)) != NULL)

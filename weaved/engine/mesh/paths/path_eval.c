@@ -38,7 +38,7 @@ struct path_eval {
 	struct candidate pairs[1 + PUNCH_PAIRS]; /* the first one is in use */
 	size_t count;
 	unsigned rounds; /* how many have been sent */
-	unsigned last; /* after this many rounds, we decide */
+	unsigned max_rounds; /* after this many rounds, we decide */
 	uint64_t sent[PATH_EVAL_NUMBERS]; /* times of the latest rounds */
 	uint64_t due;
 	/* the preferred pair, if in hold-down */
@@ -70,6 +70,10 @@ path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 	if (!punch_has_checks(conn) || paths->offer.own.count == 0 ||
 	    peer->addresses.count == 0)
 		return UINT64_MAX;
+	/*
+	 * Choose the pause; UINT64_MAX means that we have no reason to
+	 * evaluate.
+	 */
 	if (preferred_src_is_backup(paths, conn, path.local)) {
 		/*
 		 * Incoming frames do not trigger a call, so poll again later.
@@ -80,6 +84,7 @@ path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 			return now + PAUSE_BACKUP;
 		pause = PAUSE_BACKUP;
 	} else if (paths->offer.own.count + peer->addresses.count == 2)
+		/* Each end has one address, so only a NAT offers a choice. */
 		pause = conn->outbound && punch_is_between_nats(paths, conn)
 		    ? PAUSE_LONG
 		    : UINT64_MAX;
@@ -110,7 +115,7 @@ path_eval_new(struct paths *paths, struct connection *conn, uint64_t now)
 		return NULL;
 	path_eval->pairs[path_eval->count++].pair =
 	    (struct punch_pair){path.local, path.remote};
-	path_eval->last = ESTIMATE_PINGS;
+	path_eval->max_rounds = ESTIMATE_PINGS;
 	return path_eval;
 }
 
@@ -143,6 +148,10 @@ path_eval_checked(struct paths *paths, struct connection *conn,
 
 	if (path_eval == NULL)
 		return;
+	/*
+	 * Answer a question, and say whether we prefer our address in this
+	 * pair.
+	 */
 	if (number < PATH_EVAL_PREFERRED) {
 		round += preferred_src_is_backup(paths, conn, pair.local)
 		    ? PATH_EVAL_BACKUP
@@ -232,9 +241,9 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 		    (int)(PATH_EVAL_ASK + round), now);
 	}
 	path_eval->due = now +
-	    (path_eval->rounds == path_eval->last  ? ANSWER_WAIT
-		    : path_eval->hold_down != NULL ? HOLD_DOWN_PAUSE
-						   : ROUND_PAUSE);
+	    (path_eval->rounds == path_eval->max_rounds ? ANSWER_WAIT
+		    : path_eval->hold_down != NULL      ? HOLD_DOWN_PAUSE
+							: ROUND_PAUSE);
 }
 
 uint64_t
@@ -253,10 +262,14 @@ path_eval_tick(struct paths *paths, struct connection *conn,
 		estimate_missing(&path_eval->hold_down->estimate) >=
 		    HOLD_DOWN_MISSING))
 		return 0;
-	if (path_eval->rounds == path_eval->last) {
+	if (path_eval->rounds == path_eval->max_rounds) {
 		if (!path_measure(paths, conn, &path, now) ||
 		    (best = choose(paths, conn, &path)) == NULL)
 			return 0;
+		/*
+		 * A pair that is only preferred, not much better, must pass the
+		 * hold-down.
+		 */
 		if (path_eval->hold_down != NULL ||
 		    estimate_better(&best->estimate, OTHER_PAIR,
 			&path_eval->pairs[0].estimate, path.loaded)) {
@@ -265,7 +278,7 @@ path_eval_tick(struct paths *paths, struct connection *conn,
 			return 0;
 		}
 		path_eval->hold_down = best;
-		path_eval->last += HOLD_DOWN_ROUNDS;
+		path_eval->max_rounds += HOLD_DOWN_ROUNDS;
 	}
 	send_round(paths, conn, now);
 	return path_eval->due;
