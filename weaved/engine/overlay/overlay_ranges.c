@@ -226,7 +226,8 @@ send_to_all(struct overlay *overlay, struct frame *frame, uint64_t now)
 		    conn != overlay_conn_of_peer(overlay, conn->peer) ||
 		    !forward_is_wanted(&overlay->forward, frame, false))
 			continue;
-		overlay->forward.copies += sent++ > 0;
+		if (sent++ > 0)
+			overlay->forward.copies++;
 		send_to(conn, frame, now);
 	}
 }

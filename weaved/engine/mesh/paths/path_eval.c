@@ -180,10 +180,12 @@ rank(const struct paths *paths, struct connection *conn,
 {
 	unsigned backup_ends = (unsigned)candidate->peer_backup +
 	    preferred_src_is_backup(paths, conn, candidate->pair.local);
+	bool through_nat =
+	    !offer_has(&path_of(conn)->addresses, candidate->pair.remote.addr);
 
-	return backup_ends > 0 ? 1 + backup_ends
-			       : !offer_has(&path_of(conn)->addresses,
-				     candidate->pair.remote.addr);
+	if (backup_ends > 0)
+		return 1 + backup_ends;
+	return through_nat ? 1 : 0;
 }
 
 static bool
