@@ -112,6 +112,7 @@ engine_accept_again(void)
 	event_add(engine.accept, NULL);
 }
 
+/* Returns false if accept4(2) fails, as when no connection waits. */
 static bool
 engine_accept_one(uint64_t now)
 {

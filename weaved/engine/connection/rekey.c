@@ -50,6 +50,7 @@ renew_times(struct rekey *rekey, uint64_t now)
 	rekey->due = now + rekey->interval + randombytes_uniform(jitter + 1);
 }
 
+/* Returns true if the message is about the epoch after the current one. */
 static bool
 is_next(const struct rekey *rekey, const uint8_t *body)
 {

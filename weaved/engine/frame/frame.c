@@ -55,6 +55,9 @@ put_checksum(uint8_t *p, size_t len, size_t at)
 	put16(p + at, ~sum & 0xffff);
 }
 
+/*
+ * Checks the lengths of the options. Type 0 ends the list; type 1 is padding.
+ */
 static bool
 ip_options_valid(const uint8_t *p, size_t len)
 {
@@ -161,8 +164,8 @@ frame_too_big(
 	memcpy(ip + 16, from + 12, 4);
 	put_checksum(ip, IP_MIN, 10);
 
-	icmp[0] = 3;
-	icmp[1] = 4;
+	icmp[0] = 3; /* destination unreachable */
+	icmp[1] = 4; /* fragmentation needed */
 	put16(icmp + 6, mtu);
 	memcpy(icmp + ICMP_HEADER, from, quoted);
 	put_checksum(icmp, icmp_len, 2);

@@ -54,6 +54,7 @@ segment_type(struct inet *inet, uint8_t type)
 	}
 }
 
+/* Sums the fields of the IPv4 header that are the same in all frames. */
 static uint64_t
 common_ipv4_sum(const struct segments *segments)
 {
@@ -68,9 +69,10 @@ common_ipv4_sum(const struct segments *segments)
 }
 
 /*
- * If the IP header has options or extension headers, its destination may be
- * only the next hop. In that case the sum comes from the checksum field, where
- * the kernel put it, because only the kernel knows the final destination.
+ * Sums the pseudo header without its length. If the IP header has options or
+ * extension headers, its destination may be only the next hop. In that case the
+ * sum comes from the checksum field, where the kernel put it, because only the
+ * kernel knows the final destination.
  */
 static uint64_t
 common_pseudo_sum(const struct segments *segments)
@@ -163,6 +165,10 @@ segment_ipv4(const struct segments *segments, size_t i, size_t len, uint8_t *ip)
 	    segments->ipv4_sum + htons((uint16_t)len) + htons(id), false);
 }
 
+/*
+ * Sets the sequence number of frame i. Only the last frame keeps FIN and PSH,
+ * and only the first one CWR.
+ */
 static void
 segment_tcp(const struct segments *segments, size_t i, uint8_t *tcp)
 {
@@ -228,6 +234,6 @@ segment_complete(uint8_t *data, size_t len, const struct virtio_net_hdr *header)
 		return false;
 	/* The checksum field already contains the sum of the pseudo header. */
 	checksum_put(data + at, checksum_add(0, data + start, len - start),
-	    header->csum_offset == 6);
+	    header->csum_offset == INET_UDP_CHECKSUM);
 	return true;
 }

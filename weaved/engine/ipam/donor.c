@@ -59,6 +59,7 @@ deny(struct ipam *ipam, uint64_t peer, struct ip_range range)
 	ipam->counters.denials_sent++;
 }
 
+/* Gives a peer free addresses of the range. Returns false if we cannot. */
 static bool
 donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 {
@@ -118,8 +119,8 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 /*
  * Handles a peer's request for addresses. Scans the ports first if the
  * container that had the wanted address may be gone, or if a foreign port may
- * have taken an address that seems free. A repeated request is answered without
- * waiting for the scan.
+ * have taken an address that seems free. A request that is repeated after half
+ * a tick is answered without waiting for the scan.
  */
 void
 donor_receive(

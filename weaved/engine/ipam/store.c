@@ -11,6 +11,7 @@
 #define HEADER_LEN (MAGIC_LEN + HASH_LEN)
 /* flag in the byte of the prefix length: the address must never be reclaimed */
 #define KEPT 0x80
+/* owner under which the addresses of space.fixed are stored */
 #define FIXED_ID "weave/fixed/address"
 #define PORTS_END "ports"
 #define PORTS_END_LEN (sizeof(PORTS_END) - 1)

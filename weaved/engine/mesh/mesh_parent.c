@@ -17,7 +17,7 @@ union parent_msg {
 	struct imsg_target target;
 	struct imsg_target_id target_id;
 	struct imsg_resolved resolved;
-	struct imsg_neighbour old;
+	struct imsg_neighbour redial;
 	struct imsg_host_address address;
 	struct imsg_uplinks uplinks;
 	struct imsg_passwords passwords;
@@ -30,8 +30,8 @@ union parent_msg {
 	struct imsg_kx2_finished finished2;
 	struct imsg_kx3_started started3;
 	struct imsg_kx3_finished finished3;
-	struct imsg_reauth_started restarted;
-	struct imsg_reauth_finished refinished;
+	struct imsg_reauth_started reauth_started;
+	struct imsg_reauth_finished reauth_finished;
 };
 
 static void notify_revoked(struct mesh *, struct connection *);
@@ -123,10 +123,11 @@ handle_dialling(struct mesh *mesh, uint32_t type,
 		break;
 	default: /* IMSG_REDIAL */
 		if (mesh->conf.encrypted)
-			accept_limit_add_known(
-			    &mesh->accept_limit, parent_msg->old.at.addr, now);
-		entry = addrbook_find_at(&mesh->addrbook, parent_msg->old.at);
-		dialer_redial(mesh->dialer, parent_msg->old.at,
+			accept_limit_add_known(&mesh->accept_limit,
+			    parent_msg->redial.at.addr, now);
+		entry =
+		    addrbook_find_at(&mesh->addrbook, parent_msg->redial.at);
+		dialer_redial(mesh->dialer, parent_msg->redial.at,
 		    entry != NULL ? entry->peer : PEERNAME_UNKNOWN,
 		    mesh->redials < REDIALS_FREE
 			? 0
@@ -150,7 +151,7 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 	struct connection *conn =
 	    mesh_connection_mark_dirty(mesh, parent_msg->conn);
 	struct reason reason;
-	uint32_t handle = 0;
+	uint32_t unwanted_handle = 0;
 
 	switch (type) {
 	case IMSG_KX2_STARTED:
@@ -180,7 +181,7 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 			connection_end_reason(conn, &reason, now);
 		if (conn == NULL ||
 		    !connection_kx3_started(conn, &parent_msg->started3, now))
-			handle = parent_msg->started3.handle;
+			unwanted_handle = parent_msg->started3.handle;
 		break;
 	case IMSG_KX3_FINISHED:
 		if (conn != NULL)
@@ -196,17 +197,17 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 	case IMSG_REAUTH_STARTED:
 		if (conn == NULL ||
 		    !connection_reauth_started(
-			conn, &parent_msg->restarted, now))
-			handle = parent_msg->restarted.handle;
+			conn, &parent_msg->reauth_started, now))
+			unwanted_handle = parent_msg->reauth_started.handle;
 		break;
 	default: /* IMSG_REAUTH_FINISHED */
 		if (conn != NULL)
 			connection_reauth_finished(
-			    conn, &parent_msg->refinished, now);
+			    conn, &parent_msg->reauth_finished, now);
 	}
-	if (handle != 0)
-		MESH_SEND_PARENT(
-		    mesh, IMSG_KX3_CANCEL, (struct imsg_kx3_cancel){handle});
+	if (unwanted_handle != 0)
+		MESH_SEND_PARENT(mesh, IMSG_KX3_CANCEL,
+		    (struct imsg_kx3_cancel){unwanted_handle});
 }
 
 void
@@ -248,6 +249,7 @@ mesh_handle_parent(
 		mesh->urgent = true;
 		break;
 	case IMSG_SESSION_REFUSED:
+		/* Session 0 stands for all connections of version 2. */
 		RB_FOREACH(conn, connection_tree, &mesh->connections)
 			if (parent_msg->refused.session != 0
 				? conn->session == parent_msg->refused.session

@@ -113,6 +113,7 @@ show_connections(const struct overlay *overlay, const struct show_arg *show)
 	}
 }
 
+/* The lane's load is that of the last complete period. */
 static void
 show_lane(const struct lane *lane, const struct show_arg *show)
 {

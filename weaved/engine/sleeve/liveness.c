@@ -144,17 +144,17 @@ liveness_has_result(const struct liveness *liveness, uint64_t received)
 }
 
 /*
- * Decides which direction of the UDP path, if any, counts as broken. "over"
- * is true if the peer's time to answer the last test has passed.
+ * Decides which direction of the UDP path, if any, counts as broken.
+ * "timed_out" is true if the peer's time to answer the last test has passed.
  */
 static void
-liveness_evaluate(struct liveness *liveness, uint64_t received, bool over)
+liveness_evaluate(struct liveness *liveness, uint64_t received, bool timed_out)
 {
 	bool silent =
 	    liveness->silent >= SILENT && received == liveness->received;
 	bool late = liveness->mute && received != liveness->rx_at_test;
 
-	if (over && liveness->small >= (late ? LOST_MUTE : LOST)) {
+	if (timed_out && liveness->small >= (late ? LOST_MUTE : LOST)) {
 		liveness->lost = true;
 		liveness->answers = 0;
 		liveness->cause =

@@ -113,6 +113,9 @@ recv_bytes(struct paths *paths, struct shortcut *shortcut, uint32_t offset,
     const uint8_t *data, size_t len, uint64_t now)
 {
 	struct connection *conn = shortcut->conn;
+	/*
+	 * Above INT32_MAX, this is negative: bytes before the piece are lost.
+	 */
 	uint32_t overlap = shortcut->received - offset;
 
 	if (overlap < len) {
@@ -127,6 +130,7 @@ recv_bytes(struct paths *paths, struct shortcut *shortcut, uint32_t offset,
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 }
 
+/* Sends the last "len" bytes again, or ends the shortcut if they are gone. */
 static void
 retransmit(
     struct paths *paths, struct shortcut *shortcut, uint32_t len, uint64_t now)
