@@ -33,7 +33,7 @@
  */
 #define ADDRESS_TRIES 1000
 /* pause between tries to open a busy socket or device, ns */
-#define BUSY_PAUSE 5000000
+#define BUSY_PAUSE_NS 5000000
 /*
  * Maximum size of a segment of a control connection, bytes. Every host must
  * accept IP packets of 576 bytes (RFC 791, 3.1), so segments of this size pass
@@ -57,7 +57,7 @@
 /* size of a UDP socket's buffer for each direction, bytes */
 #define UDP_BUFFER (8 * 1024 * 1024)
 /* The lanes' source ports begin above Linux's ephemeral port range. */
-#define LANE_PORTS 61000
+#define LANE_PORT_FIRST 61000
 
 static int descriptors_socket(struct endpoint, int);
 static int descriptors_bind(int, struct endpoint);
@@ -65,9 +65,10 @@ static int descriptors_open_dns_socket(struct endpoint, int);
 static int descriptors_open_tcp(struct endpoint, char *);
 static int descriptors_bind_udp(int, struct endpoint, char *);
 static int descriptors_await_udp(struct endpoint, char *);
-static int descriptors_make_udp(struct endpoint, int, bool, char *);
-static int descriptors_open_udp(struct endpoint, int, char *);
-static int descriptors_open_own(int[LANE_FDS], struct endpoint, int, char *);
+static int descriptors_unbound_udp(struct endpoint, int, bool, char *);
+static int descriptors_open_mesh_udp(struct endpoint, int, char *);
+static int descriptors_open_source_port(
+    int[LANE_FDS], struct endpoint, int, char *);
 static int descriptors_open_lanes(
     struct descriptors *, struct endpoint, bool, char *);
 static int descriptors_steer(int, uint16_t, uint32_t);
@@ -102,7 +103,7 @@ descriptors_setup_stream(int fd)
 bool
 descriptors_wait_retry(int *tries, int most)
 {
-	const struct timespec pause = {.tv_nsec = BUSY_PAUSE};
+	const struct timespec pause = {.tv_nsec = BUSY_PAUSE_NS};
 
 	if (++*tries >= most)
 		return false;
@@ -122,6 +123,10 @@ descriptors_socket(struct endpoint at, int type)
 	return fd;
 }
 
+/*
+ * Binds fd. Retries for a while if the port is busy, or if an IPv6 address is
+ * not usable yet.
+ */
 static int
 descriptors_bind(int fd, struct endpoint at)
 {
@@ -142,6 +147,7 @@ descriptors_bind(int fd, struct endpoint at)
 	return 0;
 }
 
+/* Returns the mesh's listening socket, or -1. */
 static int
 descriptors_open_tcp(struct endpoint at, char *error)
 {
@@ -194,10 +200,16 @@ descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
 		close(fd);
 		return -1;
 	}
+	/* Sharing was needed only to bind beside our old socket. */
 	setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &off, sizeof(off));
 	return fd;
 }
 
+/*
+ * "tcp" is 1 or 0, and also the value of SO_REUSEADDR: for UDP that option
+ * would let another program bind the same port. Returns -1 with errno on
+ * failure.
+ */
 static int
 descriptors_open_dns_socket(struct endpoint at, int tcp)
 {
@@ -271,7 +283,7 @@ descriptors_steer(int fd, uint16_t port, uint32_t lanes)
 	const uint32_t ip = (uint32_t)SKF_NET_OFF;
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip),
-	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x60, 3, 0),
+	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x60, 3, 0), /* IPv6? */
 	    /* IPv4, then IPv6: X = header length, A = last byte of source */
 	    BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ip),
 	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + 15),
@@ -335,13 +347,14 @@ descriptors_await_udp(struct endpoint at, char *error)
 }
 
 /*
- * A dual-stack socket needs both the IPv4 and the IPv6 options, because the
- * latter do not affect its IPv4 packets. The values of "discover" are the same
- * for both. The kernel may deliver an ICMP error to any socket of the port, so
- * all sockets of the mesh's port enable IP_RECVERR.
+ * Makes a UDP socket with the engine's options. "discover" is the value of
+ * IP_MTU_DISCOVER, and is the same for IPv6. A dual-stack socket needs both the
+ * IPv4 and the IPv6 options, because the latter do not affect its IPv4 packets.
+ * The kernel may deliver an ICMP error to any socket of the port, so all
+ * sockets of the mesh's port enable IP_RECVERR.
  */
 static int
-descriptors_make_udp(
+descriptors_unbound_udp(
     struct endpoint at, int discover, bool send_only, char *error)
 {
 	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
@@ -380,9 +393,9 @@ descriptors_make_udp(
 
 /* Opens a socket of the mesh's port. */
 static int
-descriptors_open_udp(struct endpoint at, int discover, char *error)
+descriptors_open_mesh_udp(struct endpoint at, int discover, char *error)
 {
-	int fd = descriptors_make_udp(at, discover, false, error), on = 1;
+	int fd = descriptors_unbound_udp(at, discover, false, error), on = 1;
 
 	if (fd == -1)
 		return -1;
@@ -397,11 +410,11 @@ descriptors_open_udp(struct endpoint at, int discover, char *error)
  * program's reuseport group.
  */
 static int
-descriptors_open_own(
+descriptors_open_source_port(
     int fds[LANE_FDS], struct endpoint at, int discover, char *error)
 {
-	int df = descriptors_make_udp(at, discover, true, error);
-	int nodf = descriptors_make_udp(at, IP_PMTUDISC_DONT, true, error);
+	int df = descriptors_unbound_udp(at, discover, true, error);
+	int nodf = descriptors_unbound_udp(at, IP_PMTUDISC_DONT, true, error);
 	union sockaddr_ip name;
 	socklen_t len;
 	int on = 1;
@@ -410,8 +423,8 @@ descriptors_open_own(
 	fds[LANE_OWN_NODF] = nodf;
 	if (df == -1 || nodf == -1)
 		return -1;
-	for (uint32_t port =
-		 LANE_PORTS + (uint16_t)(at.port - LANE_PORTS) % CTL_LANES_MAX;
+	for (uint32_t port = LANE_PORT_FIRST +
+		(uint16_t)(at.port - LANE_PORT_FIRST) % CTL_LANES_MAX;
 	    port <= UINT16_MAX; port += CTL_LANES_MAX) {
 		at.port = (uint16_t)port;
 		len = sockaddr_put(at, &name);
@@ -427,9 +440,10 @@ descriptors_open_own(
 }
 
 /*
- * With an encryption-scope, the overlay carries packets for the peers' own
- * addresses. The kernel may then store the overlay's MTU as the path MTU to a
- * peer. Our sockets must ignore that, or the two would lower each other.
+ * Opens the UDP sockets of all lanes. "scoped" means that, by the setting
+ * encryption-scope, the overlay carries packets for the peers' own addresses.
+ * The kernel may then store the overlay's MTU as the path MTU to a peer. Our
+ * sockets must ignore that, or the two would lower each other.
  */
 static int
 descriptors_open_lanes(
@@ -443,17 +457,18 @@ descriptors_open_lanes(
 		const struct endpoint own = {at.addr, (uint16_t)(at.port + i)};
 		int *lane = fds->lanes[i];
 
-		lane[LANE_DF] = descriptors_open_udp(at, discover, error);
+		lane[LANE_DF] = descriptors_open_mesh_udp(at, discover, error);
 		if (lane[LANE_DF] == -1 ||
 		    (i > 0 &&
-			descriptors_open_own(lane, own, discover, error) == -1))
+			descriptors_open_source_port(
+			    lane, own, discover, error) == -1))
 			return -1;
 	}
 	if (descriptors_steer(fds->lanes[0][LANE_DF], at.port, fds->nlanes) ==
 	    -1)
 		return descriptors_fail(error, "UDP",
 		    "cannot attach the BPF program that chooses the socket");
-	nodf = descriptors_open_udp(at, IP_PMTUDISC_DONT, error);
+	nodf = descriptors_open_mesh_udp(at, IP_PMTUDISC_DONT, error);
 	for (uint32_t i = 0; i < fds->nlanes; i++)
 		fds->lanes[i][LANE_NODF] = nodf;
 	return nodf == -1 ? -1 : 0;
@@ -504,6 +519,7 @@ descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
 	struct endpoint at = {conf->set.listen.addr, conf->set.port};
 	int fd = -1;
 
+	/* Use IPv4 alone without a password, or if the kernel has no IPv6. */
 	if (conf->set.listen.automatic &&
 	    (conf->set.encryption == CONF_ENCRYPTION_NONE ||
 		(fd = descriptors_socket(at, SOCK_STREAM)) == -1))

@@ -15,7 +15,7 @@ struct list {
 };
 
 static struct {
-	struct list now;
+	struct list current;
 	struct list saved; /* what the file has, unless "adopt" is true */
 	/*
 	 * no exposed addresses were ever saved, so take over those that the
@@ -26,17 +26,17 @@ static struct {
 	 * pending: remove this host's addresses in IPAM's range, which other
 	 * peers now own
 	 */
-	bool lost;
-	/* address from IPAM for this host; own.addr is 0 if there is none */
+	bool must_hide_lost;
+	/* address from IPAM for this host; its addr is 0 if there is none */
 	struct ctl_expose assigned;
-	bool hidden; /* the operator has removed the address in "assigned" */
+	bool assigned_hidden; /* the operator has removed that address */
 	bool old_unused; /* no pod needs an address of the old range */
 } host;
 
-static bool save(void);
-static struct ctl_expose *find(uint32_t);
-static void forget(uint32_t);
-static void keep(const struct ctl_expose *);
+static bool list_save(void);
+static struct ctl_expose *list_find(uint32_t);
+static void list_remove(uint32_t);
+static void list_put(const struct ctl_expose *);
 static void expose_assigned(void);
 static void hide_old(void);
 static void hide_lost(void);
@@ -50,31 +50,35 @@ exposed_load(void)
 	    ? set->ipalloc_subnet
 	    : set->ipalloc_range;
 
-	host.adopt = state_load_exposed(
-			 parent.state, host.now.exposed, &host.now.n) == -1;
-	host.saved = host.now;
-	for (struct ctl_expose *at = host.now.exposed;
-	    at < host.now.exposed + host.now.n; at++)
+	host.adopt = state_load_exposed(parent.state, host.current.exposed,
+			 &host.current.n) == -1;
+	host.saved = host.current;
+	/*
+	 * An assigned address that no longer fits belongs to a previous range.
+	 */
+	for (struct ctl_expose *at = host.current.exposed;
+	    at < host.current.exposed + host.current.n; at++)
 		if (at->origin == CTL_ORIGIN_IPAM && pods.len != 0 &&
 		    (at->len != pods.len || !subnet_contains(pods, at->addr)))
 			at->origin = CTL_ORIGIN_PREVIOUS;
 	if (parent.conf->set.expose.addr != 0)
-		keep(&parent.conf->set.expose);
+		list_put(&parent.conf->set.expose);
 }
 
 /* Saves the list if it has changed. Returns false with errno on failure. */
 static bool
-save(void)
+list_save(void)
 {
-	const struct list *now = &host.now;
+	const struct list *current = &host.current;
 	int error;
 
-	if (!host.adopt && now->n == host.saved.n &&
-	    memcmp(now->exposed, host.saved.exposed,
-		now->n * sizeof(now->exposed[0])) == 0)
+	if (!host.adopt && current->n == host.saved.n &&
+	    memcmp(current->exposed, host.saved.exposed,
+		current->n * sizeof(current->exposed[0])) == 0)
 		return true;
-	if (state_save_exposed(parent.state, now->exposed, now->n) == 0) {
-		host.saved = *now;
+	if (state_save_exposed(parent.state, current->exposed, current->n) ==
+	    0) {
+		host.saved = *current;
 		return true;
 	}
 	error = errno;
@@ -84,51 +88,57 @@ save(void)
 }
 
 static struct ctl_expose *
-find(uint32_t addr)
+list_find(uint32_t addr)
 {
-	for (size_t i = 0; i < host.now.n; i++)
-		if (host.now.exposed[i].addr == addr)
-			return &host.now.exposed[i];
+	for (size_t i = 0; i < host.current.n; i++)
+		if (host.current.exposed[i].addr == addr)
+			return &host.current.exposed[i];
 	return NULL;
 }
 
 /* Removes an address from the exposed ones, or all of them if addr is 0. */
 static void
-forget(uint32_t addr)
+list_remove(uint32_t addr)
 {
-	for (size_t i = host.now.n; i-- > 0;)
-		if (addr == 0 || host.now.exposed[i].addr == addr)
-			host.now.exposed[i] = host.now.exposed[--host.now.n];
+	for (size_t i = host.current.n; i-- > 0;)
+		if (addr == 0 || host.current.exposed[i].addr == addr)
+			host.current.exposed[i] =
+			    host.current.exposed[--host.current.n];
 }
 
 /* Adds an address to the exposed ones, or updates it. Does nothing if full. */
 static void
-keep(const struct ctl_expose *address)
+list_put(const struct ctl_expose *address)
 {
 	size_t i = 0;
 
-	while (i < host.now.n && host.now.exposed[i].addr != address->addr)
+	while (
+	    i < host.current.n && host.current.exposed[i].addr != address->addr)
 		i++;
 	if (i == CTL_EXPOSE_MAX)
 		return;
-	host.now.exposed[i] = *address;
-	if (i == host.now.n)
-		host.now.n++;
+	host.current.exposed[i] = *address;
+	if (i == host.current.n)
+		host.current.n++;
 }
 
+/*
+ * Saves the list as it will be after the request, so that nothing changes if it
+ * cannot be saved. The list in memory changes only when netcfg answers.
+ */
 bool
 exposed_prepare(const struct netcfg_request *request, struct reason *why)
 {
-	const struct list before = host.now;
+	const struct list before = host.current;
 	bool saved;
 
 	if (request->type == IMSG_EXPOSE)
-		keep(&request->address);
+		list_put(&request->address);
 	else
-		forget(request->address.addr);
-	if (!(saved = save()))
+		list_remove(request->address.addr);
+	if (!(saved = list_save()))
 		reason_set_detail(why, CAUSE_UNCHANGED, "%s", strerror(errno));
-	host.now = before;
+	host.current = before;
 	return saved;
 }
 
@@ -139,7 +149,7 @@ exposed_prepare(const struct netcfg_request *request, struct reason *why)
 static void
 expose_assigned(void)
 {
-	const struct ctl_expose *present = find(host.assigned.addr);
+	const struct ctl_expose *present = list_find(host.assigned.addr);
 
 	if (host.assigned.addr != 0 &&
 	    (present == NULL ||
@@ -156,15 +166,16 @@ expose_assigned(void)
 static void
 hide_old(void)
 {
-	const struct ctl_expose *assigned = find(host.assigned.addr);
+	const struct ctl_expose *assigned = list_find(host.assigned.addr);
 
 	if (!host.old_unused || assigned == NULL ||
 	    assigned->origin == CTL_ORIGIN_PREVIOUS)
 		return;
 	host.old_unused = false;
-	for (size_t i = 0; i < host.now.n; i++)
-		if (host.now.exposed[i].origin == CTL_ORIGIN_PREVIOUS)
-			parent_request_netcfg(IMSG_HIDE, &host.now.exposed[i]);
+	for (size_t i = 0; i < host.current.n; i++)
+		if (host.current.exposed[i].origin == CTL_ORIGIN_PREVIOUS)
+			parent_request_netcfg(
+			    IMSG_HIDE, &host.current.exposed[i]);
 }
 
 void
@@ -183,20 +194,22 @@ hide_lost(void)
 {
 	const struct conf *conf = parent.conf;
 
-	if (!host.lost || spawn_pipe(parent.procs[PROC_NETCFG]) == NULL)
+	if (!host.must_hide_lost ||
+	    spawn_pipe(parent.procs[PROC_NETCFG]) == NULL)
 		return;
-	host.lost = false;
-	for (size_t i = 0; i < host.now.n; i++)
-		if (subnet_contains(
-			conf->set.ipalloc_range, host.now.exposed[i].addr) &&
-		    host.now.exposed[i].addr != conf->set.expose.addr)
-			parent_request_netcfg(IMSG_HIDE, &host.now.exposed[i]);
+	host.must_hide_lost = false;
+	for (size_t i = 0; i < host.current.n; i++)
+		if (subnet_contains(conf->set.ipalloc_range,
+			host.current.exposed[i].addr) &&
+		    host.current.exposed[i].addr != conf->set.expose.addr)
+			parent_request_netcfg(
+			    IMSG_HIDE, &host.current.exposed[i]);
 }
 
 void
 exposed_lost(void)
 {
-	host.lost = true;
+	host.must_hide_lost = true;
 	hide_lost();
 }
 
@@ -206,7 +219,7 @@ parent_handle_ipam_hide(void *arg, struct imsg *imsg)
 	struct ctl_expose address = {.len = 32};
 
 	memcpy(&address.addr, imsg->data, sizeof(address.addr));
-	if (find(address.addr) != NULL &&
+	if (list_find(address.addr) != NULL &&
 	    address.addr != parent.conf->set.expose.addr &&
 	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
 		parent_request_netcfg(IMSG_HIDE, &address);
@@ -222,7 +235,7 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
 		spawn_protocol_error(arg);
 		return;
 	}
-	if (!host.hidden)
+	if (!host.assigned_hidden)
 		host.assigned = (struct ctl_expose){.addr = address->addr,
 		    .len = address->len,
 		    .origin = CTL_ORIGIN_IPAM};
@@ -243,13 +256,15 @@ exposed_notify_kube(void)
 	const struct conf *conf = parent.conf;
 	const uint32_t addr = conf->set.expose.addr != 0 ? conf->set.expose.addr
 							 : host.assigned.addr;
-	const struct imsg_kube_exposed message = {host.hidden ? 0 : addr};
+	const struct imsg_kube_exposed message = {
+	    host.assigned_hidden ? 0 : addr};
 	bool ready;
 
 	if (conf->set.ipalloc_range.len == 0 || conf->set.expose.addr != 0)
 		ready = parent.host_ready;
 	else
-		ready = host.hidden || find(host.assigned.addr) != NULL;
+		ready = host.assigned_hidden ||
+		    list_find(host.assigned.addr) != NULL;
 	if (ready)
 		spawn_send(parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1,
 		    &message, sizeof(message));
@@ -266,7 +281,7 @@ parent_handle_netcfg_adopted(void *arg, struct imsg *imsg)
 		spawn_protocol_error(arg);
 		return;
 	}
-	keep(&adopted);
+	list_put(&adopted);
 	log_info("keeping the address %s, which bridge %s already had, as if "
 		 "weavectl ip expose had added it",
 	    ipv4_format(adopted.addr, text), parent.conf->set.bridge);
@@ -281,23 +296,26 @@ exposed_adopts(void)
 void
 exposed_send(struct spawn *netcfg)
 {
-	for (size_t i = 0; i < host.now.n; i++)
+	for (size_t i = 0; i < host.current.n; i++)
 		spawn_send(netcfg, IMSG_NETCFG_ADDRESS, 0, -1,
-		    &host.now.exposed[i], sizeof(host.now.exposed[i]));
+		    &host.current.exposed[i], sizeof(host.current.exposed[i]));
 }
 
 void
 exposed_configured(void)
 {
-	if (save())
+	if (list_save())
 		host.adopt = false;
-	parent_watch_host(host.now.n > 0);
+	parent_watch_host(host.current.n > 0);
 	hide_lost();
 	expose_assigned();
 	exposed_notify_kube();
 }
 
-/* Handles netcfg's answer to a request to add or remove an address. */
+/*
+ * Handles netcfg's answer to a request to add or remove an address. The
+ * request's id is 0 if the parent itself made it, and not the operator.
+ */
 void
 exposed_answered(const struct netcfg_request *request, struct reason *why)
 {
@@ -306,16 +324,16 @@ exposed_answered(const struct netcfg_request *request, struct reason *why)
 	char text[CAUSE_TEXT_MAX];
 
 	if (done && request->type == IMSG_EXPOSE)
-		keep(&request->address);
+		list_put(&request->address);
 	else if (done) {
-		forget(addr);
+		list_remove(addr);
 		if (addr == 0 || addr == host.assigned.addr) {
 			host.assigned.addr = 0;
-			host.hidden = request->id != 0;
+			host.assigned_hidden = request->id != 0;
 		}
 	}
-	parent_watch_host(host.now.n > 0);
-	if (!save() && done)
+	parent_watch_host(host.current.n > 0);
+	if (!list_save() && done)
 		reason_set(why, CAUSE_NOT_SAVED);
 	if (request->id != 0)
 		parent_answer_id(request->id, why);
@@ -352,8 +370,10 @@ exposed_hides_name_server(const struct ctl_expose *address, struct reason *why)
 	if (server == 0 || server == address->addr ||
 	    parent.conf->set.ip6map.only)
 		return false;
-	for (size_t i = 0; i < host.now.n; i++)
-		if (subnet_contains(subnet_of(&host.now.exposed[i]), server))
+	/* Nothing changes if the bridge has a route to the server already. */
+	for (size_t i = 0; i < host.current.n; i++)
+		if (subnet_contains(
+			subnet_of(&host.current.exposed[i]), server))
 			return false;
 	reason_set_detail(
 	    why, CAUSE_EXPOSE_NAME_SERVER, "%s", ipv4_format(server, text));

@@ -33,7 +33,7 @@
  * it starts), and how many a second in the long run. The rate is higher at
  * level debug, because the operator asked for these lines.
  */
-#define SPAWN_LOG_LINES 3000
+#define SPAWN_LOG_BURST 3000
 #define SPAWN_LOG_RATE 5
 #define SPAWN_LOG_RATE_DEBUG 200
 
@@ -50,7 +50,7 @@ struct spawn {
 	/* the child has been ready at least once since the parent started */
 	bool was_ready;
 	bool failed_at_start; /* the child exited before it was ever ready */
-	bool stopped; /* do not restart the child */
+	bool no_restart; /* set by spawn_stop(), cleared by spawn_start() */
 	/*
 	 * spawn_stop() ended this instance, even if a successor is wanted by
 	 * now
@@ -64,13 +64,13 @@ struct spawn {
 	 * of time keeps a stall of the parent from looking like a hung child.
 	 */
 	uint32_t ticks;
-	bool silent;
+	bool silent; /* the child does not answer pings */
 	uint32_t deaths; /* consecutive short-lived instances */
 	uint64_t lived; /* how long the last child lived, ms */
 	uint64_t started; /* time of the last start or attempt, ms */
 	uint64_t backoff; /* delay before the next restart, ms */
-	uint64_t log_second;
-	/* log lines counted against SPAWN_LOG_LINES; decreases with time */
+	uint64_t log_second; /* when log_lines was last updated, s */
+	/* log lines counted against SPAWN_LOG_BURST; decreases with time */
 	uint64_t log_lines;
 	uint32_t log_lost; /* lines dropped since the last logged one */
 	char sandbox[CTL_TEXT_MAX];
@@ -80,8 +80,8 @@ static void spawn_exec(enum proc_id, int) __attribute__((noreturn));
 static void spawn_pipe_ended(void *, enum pipe_end);
 static void spawn_restart(evutil_socket_t, short, void *);
 static void spawn_ping(evutil_socket_t, short, void *);
-static void spawn_schedule(struct spawn *);
-static void spawn_raise_files(void);
+static void spawn_schedule_restart(struct spawn *);
+static void spawn_set_file_limit(void);
 static bool spawn_may_log(struct spawn *);
 
 struct spawn *
@@ -106,7 +106,7 @@ spawn_new(struct event_base *base, enum proc_id proc,
 }
 
 static void
-spawn_raise_files(void)
+spawn_set_file_limit(void)
 {
 	struct rlimit limit;
 
@@ -133,7 +133,7 @@ spawn_exec(enum proc_id proc, int fd)
 
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
-	spawn_raise_files();
+	spawn_set_file_limit();
 	/*
 	 * Move fd above 3, because the calls below overwrite the descriptors 0
 	 * to 3.
@@ -160,7 +160,7 @@ spawn_start(struct spawn *spawn)
 	int pair[2];
 	pid_t pid;
 
-	spawn->stopped = false;
+	spawn->no_restart = false;
 	if (spawn->pid > 0)
 		return 0; /* spawn_reap() will soon start a new child. */
 	spawn->started = proc_now();
@@ -244,7 +244,7 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	event_del(spawn->ping);
 	pipe_free(spawn->pipe);
 	spawn->pipe = NULL;
-	if (spawn->stopped)
+	if (spawn->no_restart)
 		return true;
 	if (spawn->dismissed)
 		spawn->deaths = 0;
@@ -259,14 +259,15 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	    spawn->lived < SPAWN_SHORT_LIFE_MS ? spawn->deaths + 1 : 1;
 	spawn->failed_at_start = !spawn->was_ready && WIFEXITED(status);
 	spawn->ops->gone(spawn);
-	if (spawn->stopped)
+	/* The callback may have stopped the whole daemon. */
+	if (spawn->no_restart)
 		return true;
-	spawn_schedule(spawn);
+	spawn_schedule_restart(spawn);
 	return true;
 }
 
 static void
-spawn_schedule(struct spawn *spawn)
+spawn_schedule_restart(struct spawn *spawn)
 {
 	if (spawn->restarts == 0 ||
 	    proc_now() - spawn->started >= SPAWN_STEADY_MS)
@@ -283,7 +284,7 @@ spawn_restart(evutil_socket_t fd, short what, void *arg)
 {
 	struct spawn *spawn = arg;
 
-	if (spawn->stopped)
+	if (spawn->no_restart)
 		return;
 	spawn->restarts++;
 	spawn_start_or_retry(spawn);
@@ -295,14 +296,14 @@ spawn_start_or_retry(struct spawn *spawn)
 	if (spawn_start(spawn) == -1) {
 		log_warn_errno("cannot start the %s process; trying again",
 		    proc_name(spawn->proc));
-		spawn_schedule(spawn);
+		spawn_schedule_restart(spawn);
 	}
 }
 
 void
 spawn_stop(struct spawn *spawn)
 {
-	spawn->stopped = spawn->dismissed = true;
+	spawn->no_restart = spawn->dismissed = true;
 	spawn->ready = false;
 	evtimer_del(spawn->restart);
 	pipe_free(spawn->pipe);
@@ -355,7 +356,10 @@ spawn_describe(const struct spawn *spawn, struct ctl_process *row)
 	    sizeof(row->sandbox));
 }
 
-/* A silent child is not killed, because somebody may be debugging it. */
+/*
+ * Sends a ping if the last one was answered, and notices a silent child. That
+ * child is not killed, because somebody may be debugging it.
+ */
 static void
 spawn_ping(evutil_socket_t fd, short what, void *arg)
 {
@@ -406,6 +410,10 @@ spawn_fault(const struct spawn *spawn)
 	return CAUSE_NONE;
 }
 
+/*
+ * Limits the child's log lines by a leaky bucket. Returns false if this line
+ * must be dropped.
+ */
 static bool
 spawn_may_log(struct spawn *spawn)
 {
@@ -417,7 +425,7 @@ spawn_may_log(struct spawn *spawn)
 	spawn->log_second = second;
 	spawn->log_lines -=
 	    refill < spawn->log_lines ? refill : spawn->log_lines;
-	if (spawn->log_lines == SPAWN_LOG_LINES) {
+	if (spawn->log_lines == SPAWN_LOG_BURST) {
 		spawn->log_lost++;
 		return false;
 	}
@@ -465,6 +473,7 @@ spawn_handle_ready(void *arg, struct imsg *imsg)
 		return;
 	}
 	spawn->ready = spawn->was_ready = true;
+	/* This message counts as an answer to a ping. */
 	spawn_handle_ping(spawn, NULL);
 	encode_text(spawn->sandbox, sizeof(spawn->sandbox), ready->sandbox,
 	    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
