@@ -25,7 +25,7 @@
 #include "weaved/netcfg/underlay.h"
 
 /* 169.254/16: automatic addresses, which no operator chose */
-#define LINK_LOCAL 0xa9fe
+#define LINK_LOCAL_HIGH16 0xa9fe
 
 struct bridge_port {
 	int index;
@@ -38,7 +38,7 @@ struct ports {
 	size_t n;
 	uint32_t mtu; /* largest MTU of a pod's port, at most MTU_MAX */
 	struct netlink_link smallest; /* port with the smallest MTU, if any */
-	bool weave; /* the MTU of some pod is POD_MTU_WEAVE */
+	bool has_weave_mtu; /* the MTU of some pod is POD_MTU_WEAVE */
 };
 
 #define WEAVE_NET_LINKS_MAX 4
@@ -53,8 +53,10 @@ static struct {
 	struct nl_sock *monitor;
 	struct links_conf conf;
 	int bridge; /* interface index of the bridge */
-	bool set_up;
-	bool route_mtu; /* the bridge's routes may have an MTU of their own */
+	/* links_setup() has succeeded, so any difference is now damage */
+	bool setup_done;
+	/* the bridge's routes may have an MTU of their own */
+	bool routes_have_mtu;
 	/* the bridge and its ports, all already reported to conf.found() */
 	struct ports ports;
 } links;
@@ -66,9 +68,9 @@ static bool is_bridge(const struct netlink_link *, char *);
 static bool adopt_bridge(char *);
 static bool is_still_up(const struct netlink_link *);
 static bool is_orphan(const struct netlink_link *);
-static void orphan_cb(void *, const struct netlink_link *);
-static void detached_cb(void *, const struct netlink_link *);
-static void move_ports(const struct ports *);
+static void collect_orphan(void *, const struct netlink_link *);
+static void collect_detached(void *, const struct netlink_link *);
+static void attach_ports(const struct ports *);
 static bool has_mac(const struct netlink_link *);
 static bool set_mac(const struct netlink_link *, char *);
 static bool set_mtu_and_up(const struct netlink_link *, uint32_t, char *);
@@ -81,14 +83,15 @@ static struct ctl_expose *find_exposed(const struct ctl_expose *);
 static bool put_address(const struct ctl_expose *, struct reason *);
 static bool drop_address(const struct ctl_expose *, struct reason *);
 static void adopt_address(void *, const struct ipnet *);
-static void address_cb(void *, const struct ipnet *);
+static void count_present(void *, const struct ipnet *);
 static bool restore_addresses(char *);
-static void weave_net_link_cb(void *, const struct netlink_link *);
+static void collect_weave_net_link(void *, const struct netlink_link *);
 static void remove_weave_net_links(void);
-static void pod_cb(void *, const struct netlink_link *);
+static void collect_pod_link(void *, const struct netlink_link *);
 static bool ports_have(const struct ports *, int);
 static const struct bridge_port *find_port(const struct ports *, int);
 
+/* Writes a message to "error", and returns false. */
 static bool
 fail(char *error, const char *fmt, ...)
 {
@@ -128,7 +131,8 @@ links_fd(void)
 
 /*
  * Reads only the head of each notification, because the kernel drops some under
- * load; the caller reads the current state instead. Ignores link-local
+ * load; the caller reads the current state instead. A lost or short
+ * notification counts as a change of addresses. Ignores IPv6 link-local
  * addresses, because each new port gets one.
  */
 bool
@@ -186,9 +190,9 @@ is_bridge(const struct netlink_link *link, char *error)
 static bool
 is_still_up(const struct netlink_link *link)
 {
-	if (links.set_up && (link->flags & IFF_UP) == 0)
+	if (links.setup_done && (link->flags & IFF_UP) == 0)
 		log_warn("%s was down; setting it up", link->name);
-	return links.set_up && (link->flags & IFF_UP) != 0;
+	return links.setup_done && (link->flags & IFF_UP) != 0;
 }
 
 /* Returns true if this is a pod's link that belongs to no bridge. */
@@ -202,11 +206,11 @@ is_orphan(const struct netlink_link *link)
 
 /*
  * If this is a pod's link that lost its bridge while this process did not run,
- * adds it to the list of ports that move_ports() will attach to the bridge.
+ * adds it to the list of ports that attach_ports() will attach to the bridge.
  * Hairpin mode is assumed, because it is the default.
  */
 static void
-orphan_cb(void *arg, const struct netlink_link *link)
+collect_orphan(void *arg, const struct netlink_link *link)
 {
 	struct netlink_link orphan = *link;
 
@@ -221,7 +225,7 @@ orphan_cb(void *arg, const struct netlink_link *link)
  * listed: if they are taken out, they stay out.
  */
 static void
-detached_cb(void *detached, const struct netlink_link *listed)
+collect_detached(void *detached, const struct netlink_link *listed)
 {
 	const struct bridge_port *port;
 	struct netlink_link link;
@@ -241,7 +245,7 @@ detached_cb(void *detached, const struct netlink_link *listed)
  * instance because somebody deleted the bridge in which they were.
  */
 static void
-move_ports(const struct ports *ports)
+attach_ports(const struct ports *ports)
 {
 	struct netlink_link link;
 
@@ -269,16 +273,17 @@ move_ports(const struct ports *ports)
 static uint32_t
 bridge_mtu(void)
 {
-	return links.ports.weave ? POD_MTU_WEAVE
-				 : MAX(links.ports.mtu, links.conf.mtu);
+	return links.ports.has_weave_mtu ? POD_MTU_WEAVE
+					 : MAX(links.ports.mtu, links.conf.mtu);
 }
 
+/* Gives the bridge a fixed MTU, and sets it up. */
 static bool
 set_bridge_mtu(struct netlink_link *bridge, char *error)
 {
 	uint32_t mtu = bridge_mtu();
 
-	links.route_mtu |= bridge->mtu > mtu;
+	links.routes_have_mtu |= bridge->mtu > mtu;
 	/*
 	 * Until somebody changes the bridge's MTU, the kernel keeps it equal to
 	 * the smallest MTU of the bridge's ports. Setting the value that the
@@ -298,16 +303,18 @@ set_bridge_mtu(struct netlink_link *bridge, char *error)
 static void
 set_route_mtu(void)
 {
-	bool needed = !links.ports.weave && links.ports.mtu > links.conf.mtu;
+	bool needed =
+	    !links.ports.has_weave_mtu && links.ports.mtu > links.conf.mtu;
 
 	/* Go backwards, so that a subnet's first address stays the source. */
 	for (size_t i = links.conf.nexposed;
-	    i > 0 && (needed || links.route_mtu); i--)
+	    i > 0 && (needed || links.routes_have_mtu); i--)
 		bridge_set_route_mtu(links.netlink, links.bridge,
 		    &links.conf.exposed[i - 1], needed ? links.conf.mtu : 0);
-	links.route_mtu = needed;
+	links.routes_have_mtu = needed;
 }
 
+/* Adjusts the MTU of new pods to the host's link, and to IPv6's minimum. */
 static void
 choose_mtu(void)
 {
@@ -343,14 +350,14 @@ adopt_bridge(char *error)
 {
 	const char *name = links.conf.bridge;
 	struct netlink_link bridge;
-	struct ports old_ports = {0};
+	struct ports to_attach = {0};
 	uint8_t mac[PEERNAME_LEN];
 	bool is_new, done;
 
 	if (!get_link(name, &bridge, error))
 		return false;
 	if (bridge.index == 0) {
-		if (links.set_up)
+		if (links.setup_done)
 			log_warn(
 			    "bridge %s was removed; creating it again", name);
 		peername_put(links.conf.name, mac);
@@ -364,14 +371,15 @@ adopt_bridge(char *error)
 		return false;
 	is_new = bridge.index != links.bridge;
 	links.bridge = bridge.index;
+	/* Collect the ports that have lost their bridge. */
 	if (is_new) {
-		old_ports = links.ports;
+		to_attach = links.ports;
 		links.ports = (struct ports){0};
 	} else
-		link_cache_list(detached_cb, &old_ports);
-	if (!links.set_up)
-		link_cache_list(orphan_cb, &old_ports);
-	if ((is_new || !links.set_up) &&
+		link_cache_list(collect_detached, &to_attach);
+	if (!links.setup_done)
+		link_cache_list(collect_orphan, &to_attach);
+	if ((is_new || !links.setup_done) &&
 	    bridge_stop_snooping(links.netlink, bridge.index) == -1)
 		log_warn_errno(
 		    "cannot switch off multicast snooping on %s", name);
@@ -381,8 +389,8 @@ adopt_bridge(char *error)
 		   bridge.mtu == bridge_mtu()) ||
 	    (set_mac(&bridge, error) && set_bridge_mtu(&bridge, error));
 	if (done)
-		move_ports(&old_ports);
-	free(old_ports.list);
+		attach_ports(&to_attach);
+	free(to_attach.list);
 	return done;
 }
 
@@ -400,7 +408,7 @@ set_mac(const struct netlink_link *bridge, char *error)
 
 	if (has_mac(bridge))
 		return true;
-	if (links.set_up)
+	if (links.setup_done)
 		log_warn(
 		    "another program changed the MAC address of %s; restoring "
 		    "it",
@@ -441,7 +449,7 @@ attach_tap(char *error)
 	if (!get_link(links.conf.tap, &tap, error))
 		return false;
 	if (tap.index == 0)
-		return links.set_up ||
+		return links.setup_done ||
 		    fail(error, "there is no device %s", links.conf.tap);
 	if (tap.master == links.bridge && tap.mtu == mtu && is_still_up(&tap))
 		return true;
@@ -453,6 +461,7 @@ attach_tap(char *error)
 	return set_mtu_and_up(&tap, mtu, error);
 }
 
+/* Unlike find_port(), this also works on a list that is not sorted. */
 static bool
 ports_have(const struct ports *ports, int index)
 {
@@ -485,6 +494,10 @@ add_port(struct ports *ports, const struct netlink_link *link)
 	return port != NULL;
 }
 
+/*
+ * Adds the link to the list if it is the bridge or one of its ports. The MTUs
+ * of our own ports, the TAP and that of the health check, do not count.
+ */
 static void
 scan_port(void *arg, const struct netlink_link *link)
 {
@@ -501,7 +514,8 @@ scan_port(void *arg, const struct netlink_link *link)
 		    link->mtu < current->smallest.mtu)
 			current->smallest = *link;
 	}
-	current->weave |= link->mtu == POD_MTU_WEAVE && pod_is_port(link);
+	current->has_weave_mtu |=
+	    link->mtu == POD_MTU_WEAVE && pod_is_port(link);
 	if (find_port(&links.ports, link->index) == NULL)
 		links.conf.found(link->index);
 }
@@ -536,7 +550,7 @@ scan_ports(void)
  * deleted, the kernel deletes the other, too.
  */
 static void
-weave_net_link_cb(void *arg, const struct netlink_link *link)
+collect_weave_net_link(void *arg, const struct netlink_link *link)
 {
 	struct weave_net_links *found = arg;
 
@@ -552,7 +566,7 @@ remove_weave_net_links(void)
 {
 	struct weave_net_links found = {0};
 
-	link_cache_list(weave_net_link_cb, &found);
+	link_cache_list(collect_weave_net_link, &found);
 	for (size_t i = 0; i < found.n; i++)
 		if (netlink_delete_link(links.netlink, found.links[i].index) ==
 		    0)
@@ -567,6 +581,7 @@ remove_weave_net_links(void)
 			    found.links[i].name);
 }
 
+/* Adds the address to the bridge, in its IPv4 and mapped IPv6 forms. */
 static bool
 put_address(const struct ctl_expose *address, struct reason *why)
 {
@@ -712,7 +727,8 @@ adopt_address(void *arg, const struct ipnet *net)
 		return;
 	address.addr = ipnet_ipv4(&ipv4);
 	address.len = ipv4.len;
-	if (!ctl_expose_ok(&address) || address.addr >> 16 == LINK_LOCAL ||
+	if (!ctl_expose_ok(&address) ||
+	    address.addr >> 16 == LINK_LOCAL_HIGH16 ||
 	    find_exposed(&address) != NULL ||
 	    links.conf.nexposed == CTL_EXPOSE_MAX)
 		return;
@@ -729,7 +745,7 @@ struct present {
 };
 
 static void
-address_cb(void *arg, const struct ipnet *net)
+count_present(void *arg, const struct ipnet *net)
 {
 	struct present *present = arg;
 	struct ipnet nets[2];
@@ -745,6 +761,7 @@ address_cb(void *arg, const struct ipnet *net)
 	}
 }
 
+/* Adds each exposed address of which the bridge lacks a form. */
 static bool
 restore_addresses(char *error)
 {
@@ -753,7 +770,7 @@ restore_addresses(char *error)
 	struct reason why;
 
 	if (netlink_list_addresses(links.netlink, NETLINK_NSID_NONE,
-		links.bridge, address_cb, &present) == -1)
+		links.bridge, count_present, &present) == -1)
 		return fail(error, "cannot list the addresses of %s: %s",
 		    links.conf.bridge, strerror(errno));
 	for (size_t i = 0; i < links.conf.nexposed; i++) {
@@ -765,7 +782,7 @@ restore_addresses(char *error)
 			reason_text(&why, error);
 			return false;
 		}
-		if (links.set_up)
+		if (links.setup_done)
 			log_warn("%s had lost an address; added it again",
 			    links.conf.bridge);
 	}
@@ -777,7 +794,7 @@ void
 links_configure(const struct links_conf *conf)
 {
 	links.conf = *conf;
-	links.set_up = false;
+	links.setup_done = false;
 	link_cache_forget();
 }
 
@@ -800,6 +817,7 @@ links_setup(char error[CTL_CAUSE_MAX])
 	    !adopt_bridge(error))
 		return false;
 	remove_weave_net_links();
+	/* Scan again, because ports have been attached and removed. */
 	scan_ports();
 	if (!attach_tap(error))
 		return false;
@@ -808,8 +826,9 @@ links_setup(char error[CTL_CAUSE_MAX])
 		    links.bridge, adopt_address, NULL);
 	if (!restore_addresses(error))
 		return false;
+	/* The TAP is a port now, too. */
 	scan_ports();
-	links.set_up = true;
+	links.setup_done = true;
 	return true;
 }
 
@@ -820,7 +839,7 @@ links_describe(struct in_use *in_use)
 	    .bridge = links.bridge,
 	    .tap = links.conf.tap,
 	    .ip6map = &links.conf.ip6map};
-	return links.set_up;
+	return links.setup_done;
 }
 
 bool
@@ -830,7 +849,7 @@ links_in_use(
 	const struct in_use in_use = {links.netlink, links.bridge,
 	    links.conf.tap, range, &links.conf.ip6map, quiet, found};
 
-	return links.set_up && in_use_list(&in_use);
+	return links.setup_done && in_use_list(&in_use);
 }
 
 bool
@@ -846,7 +865,7 @@ links_foreign_changed(void)
  * whose names begin with "vethwe".
  */
 static void
-pod_cb(void *arg, const struct netlink_link *link)
+collect_pod_link(void *arg, const struct netlink_link *link)
 {
 	if (link->master == links.bridge && strcmp(link->kind, "veth") == 0 &&
 	    (pod_is_port(link) ||
@@ -866,9 +885,9 @@ links_erase(struct reason *why)
 {
 	struct ports pods = {0};
 
-	links.set_up = false;
+	links.setup_done = false;
 	reason_set(why, CAUSE_NONE);
-	if (link_cache_list(pod_cb, &pods) == -1) {
+	if (link_cache_list(collect_pod_link, &pods) == -1) {
 		reason_set_detail(why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return false;
 	}
@@ -893,7 +912,7 @@ links_repair(void)
 {
 	char error[CTL_CAUSE_MAX];
 
-	if (!links.set_up)
+	if (!links.setup_done)
 		return;
 	if (!adopt_bridge(error) || !attach_tap(error) ||
 	    !restore_addresses(error))

@@ -31,7 +31,11 @@ struct link {
 	int index;
 	uint32_t carrier_ups;
 	bool forwards; /* as a port of our bridge */
-	bool fresh; /* a pod's port that has come up once at most */
+	/*
+	 * A pod's port that has come up once at most, and that did not forward
+	 * at the last update.
+	 */
+	bool fresh;
 	bool hairpin; /* a pod's port in that mode */
 };
 
@@ -39,13 +43,13 @@ struct links {
 	int bridge;
 	struct link *list; /* by ascending index */
 	size_t n;
-	bool full;
+	bool incomplete; /* memory ran out */
 };
 
 static struct {
 	struct imsg_conf conf;
 	char table[32]; /* empty unless configured */
-	bool made; /* the tables have the rules for "conf", and "links" */
+	bool in_sync; /* the tables match "conf" and "links" */
 	struct links links;
 	struct event *timer;
 	/* the counters at the last poll */
@@ -57,13 +61,13 @@ static struct {
 
 static void request_probe(void);
 static const struct link *find_link(const struct links *, int);
-static void keep_link(void *, const struct netlink_link *);
-static bool may_have_joined(const struct link *);
-static void write_hook(struct nft_batch *, const char *, uint32_t);
+static void collect_link(void *, const struct netlink_link *);
+static bool may_have_missed_reports(const struct link *);
+static void write_multicast_hook(struct nft_batch *, const char *, uint32_t);
 static void write_counters(
     struct nft_batch *, const char *, const char *, bool);
 static void write_rules(struct nft_batch *);
-static void write_missing(
+static void write_hairpin_changes(
     struct nft_batch *, const struct links *, const struct links *, bool);
 static void write_input_hook(struct nft_batch *, const char *, int);
 static bool commit_input_table(struct reason *);
@@ -73,6 +77,7 @@ static bool drops_have_risen(uint8_t, int64_t *);
 static bool firewall_has_dropped(void);
 static void poll_counters(evutil_socket_t, short, void *);
 
+/* Asks the engine to query the listeners, because a report may be lost. */
 static void
 request_probe(void)
 {
@@ -91,7 +96,7 @@ find_link(const struct links *links, int index)
 }
 
 static void
-keep_link(void *arg, const struct netlink_link *found)
+collect_link(void *arg, const struct netlink_link *found)
 {
 	const struct link *known = find_link(&multicast.links, found->index);
 	struct links *links = arg;
@@ -99,7 +104,7 @@ keep_link(void *arg, const struct netlink_link *found)
 	struct link *link = ARRAY_APPEND(links->list, links->n, SIZE_MAX);
 
 	if (link == NULL) {
-		links->full = true;
+		links->incomplete = true;
 		return;
 	}
 	*link = (struct link){found->index, found->carrier_ups,
@@ -111,7 +116,7 @@ keep_link(void *arg, const struct netlink_link *found)
 
 /* Returns true if the bridge may have missed reports from behind this link. */
 static bool
-may_have_joined(const struct link *link)
+may_have_missed_reports(const struct link *link)
 {
 	const struct link *known = find_link(&multicast.links, link->index);
 
@@ -120,8 +125,9 @@ may_have_joined(const struct link *link)
 		known->carrier_ups != link->carrier_ups);
 }
 
+/* Adds a chain whose further rules see no unicast frames. */
 static void
-write_hook(struct nft_batch *batch, const char *chain, uint32_t hook)
+write_multicast_hook(struct nft_batch *batch, const char *chain, uint32_t hook)
 {
 	nft_add_hook(batch, chain, "filter", hook, PRIORITY);
 	nft_add_rule(batch, chain, "@ll,0,8 & 0x01 == 0x00 accept");
@@ -170,15 +176,15 @@ write_rules(struct nft_batch *batch)
 {
 	nft_replace_table(batch);
 	nft_add_set(batch, "hairpin", "iface_index . iface_index", 0, 0);
-	write_hook(batch, "forward", NF_BR_FORWARD);
+	write_multicast_hook(batch, "forward", NF_BR_FORWARD);
 	nft_add_rule(batch, "forward", "iif . oif @hairpin drop");
 	if (!multicast.conf.set.multicast_snooping)
 		return;
 	nft_add_set(batch, "sent", "ether_type", NFT_SET_EVAL, 2);
 	nft_add_set(batch, "passed", "ether_type", NFT_SET_EVAL, 2);
-	write_hook(batch, "prerouting", NF_BR_PRE_ROUTING);
-	write_hook(batch, "input", NF_BR_LOCAL_IN);
-	write_hook(batch, "postrouting", NF_BR_POST_ROUTING);
+	write_multicast_hook(batch, "prerouting", NF_BR_PRE_ROUTING);
+	write_multicast_hook(batch, "input", NF_BR_LOCAL_IN);
+	write_multicast_hook(batch, "postrouting", NF_BR_POST_ROUTING);
 	write_counters(batch, "prerouting", "sent", false);
 	write_counters(batch, "input", "passed", false);
 	write_counters(batch, "forward", "sent", true);
@@ -187,7 +193,7 @@ write_rules(struct nft_batch *batch)
 
 /* Adds or deletes the ports in hairpin mode that are not so in "others". */
 static void
-write_missing(struct nft_batch *batch, const struct links *links,
+write_hairpin_changes(struct nft_batch *batch, const struct links *links,
     const struct links *others, bool add)
 {
 	for (const struct link *link = links->list;
@@ -261,19 +267,20 @@ write_table(const struct links *links)
 	struct nft_batch batch;
 	struct reason why;
 
-	if (multicast.made && tables_exist()) {
+	if (multicast.in_sync && tables_exist()) {
 		nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
-		write_missing(&batch, &multicast.links, links, false);
-		write_missing(&batch, links, &multicast.links, true);
+		write_hairpin_changes(&batch, &multicast.links, links, false);
+		write_hairpin_changes(&batch, links, &multicast.links, true);
 		if (nft_commit(&batch, &why))
 			return;
 	}
 	nft_begin(&batch, NFPROTO_BRIDGE, multicast.table);
 	write_rules(&batch);
-	write_missing(&batch, links, &(struct links){0}, true);
-	multicast.made = nft_commit(&batch, &why) && commit_input_table(&why);
+	write_hairpin_changes(&batch, links, &(struct links){0}, true);
+	multicast.in_sync =
+	    nft_commit(&batch, &why) && commit_input_table(&why);
 	multicast.bridge_dropped = multicast.input_dropped = 0;
-	if (!multicast.made) {
+	if (!multicast.in_sync) {
 		log_problem(&multicast.refused,
 		    "pods may get their own multicast twice, and snooping does not notice firewalls: %s",
 		    reason_text(&why, text));
@@ -288,20 +295,20 @@ multicast_update(void)
 {
 	struct netlink_link bridge = {.index = -1};
 	struct links links = {0};
-	bool joined = false;
+	bool missed = false;
 
 	if (multicast.table[0] == '\0')
 		return;
 	netlink_get_link(links_netlink(), multicast.conf.set.bridge, &bridge);
 	links.bridge = bridge.index > 0 ? bridge.index : -1;
-	if (link_cache_list(keep_link, &links) == -1 || links.full) {
+	if (link_cache_list(collect_link, &links) == -1 || links.incomplete) {
 		free(links.list);
 		request_probe();
 		return;
 	}
 	for (size_t i = 0; i < links.n; i++)
-		joined |= may_have_joined(&links.list[i]);
-	if (joined)
+		missed |= may_have_missed_reports(&links.list[i]);
+	if (missed)
 		request_probe();
 	write_table(&links);
 	free(multicast.links.list);
@@ -309,8 +316,9 @@ multicast_update(void)
 }
 
 /*
- * Reads "sent" first, so that frames that pass meanwhile make the difference
- * too small, and never too large.
+ * Returns true, and updates *known, if a firewall has dropped more than *known
+ * frames. Reads "sent" first, so that frames that pass meanwhile make the
+ * difference too small, and never too large.
  */
 static bool
 drops_have_risen(uint8_t family, int64_t *known)
@@ -325,7 +333,11 @@ drops_have_risen(uint8_t family, int64_t *known)
 	return true;
 }
 
-/* A host without an address in the mesh has no listeners of its own. */
+/*
+ * Returns true if a firewall has dropped queries or reports since the last
+ * poll. Drops at the input count only if the host has an address in the mesh,
+ * because otherwise it has no listeners of its own.
+ */
 static bool
 firewall_has_dropped(void)
 {
@@ -343,6 +355,7 @@ firewall_has_dropped(void)
 	return true;
 }
 
+/* Requests a probe if a firewall, the TAP or the guard has dropped frames. */
 static void
 poll_counters(evutil_socket_t fd, short what, void *arg)
 {
@@ -350,7 +363,7 @@ poll_counters(evutil_socket_t fd, short what, void *arg)
 	    denied_count(NFPROTO_BRIDGE, guard_table(), GUARD_LOST);
 	struct netlink_link tap = {0};
 
-	if (multicast.made && !tables_exist())
+	if (multicast.in_sync && !tables_exist())
 		multicast_update();
 	netlink_get_link(links_netlink(), multicast.conf.tap, &tap);
 	if (firewall_has_dropped() || tap.tx_dropped != multicast.tap_dropped ||
@@ -366,7 +379,7 @@ multicast_configure(const struct imsg_conf *conf)
 {
 	if (conf->set.multicast_snooping !=
 	    multicast.conf.set.multicast_snooping)
-		multicast.made = false;
+		multicast.in_sync = false;
 	multicast.conf = *conf;
 	snprintf(multicast.table, sizeof(multicast.table),
 	    "weaved-%s-multicast", conf->set.bridge);

@@ -140,6 +140,7 @@ write_untracked(struct nft_batch *batch, const struct rules *rules)
 	nft_add_rule(batch, "output", VXLAN " notrack", rules->vxlan_port);
 }
 
+/* Returns true if any exposed address wants masquerading. */
 static bool
 masquerades(const struct rules *rules)
 {
@@ -149,7 +150,10 @@ masquerades(const struct rules *rules)
 	return false;
 }
 
-/* Writes the IPv4 or IPv6 addresses of this host's pods as a set. */
+/*
+ * Exempts connections to this host's pods from masquerading, by a set of their
+ * IPv4 or IPv6 addresses.
+ */
 static void
 write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 {
@@ -176,6 +180,7 @@ write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 	    ipv6 ? "ip6" : "ip", set);
 }
 
+/* Writes the rules for one subnet; write_postrouting() gives the reasons. */
 static void
 write_masquerade(
     struct nft_batch *batch, const char *bridge, const struct ipnet *subnet)
