@@ -23,8 +23,9 @@
 
 static dispatch_handler control_handle_pipe, control_handle_service,
     control_handle_socket, control_handle_row, control_handle_end,
-    control_handle_finding, control_handle_host, control_handle_kube,
-    control_handle_mesh, control_handle_copy, control_handle_pod_address;
+    control_handle_finding, control_handle_host_status,
+    control_handle_kube_status, control_handle_mesh_status,
+    control_handle_relay, control_handle_pod_address;
 static void control_malformed(enum clients_server);
 static void control_connect(enum clients_server, int);
 static void control_server_ended(void *, enum pipe_end);
@@ -33,7 +34,7 @@ static void control_watch(void *, unsigned, int, bool, bool);
 static bool control_ask(
     void *, enum clients_server, uint32_t, uint32_t, const void *, size_t);
 static void control_accept(evutil_socket_t, short, void *);
-static void control_ready(evutil_socket_t, short, void *);
+static void control_client_ready(evutil_socket_t, short, void *);
 static void control_tick(evutil_socket_t, short, void *);
 static void control_update(void);
 static void control_flush_at_exit(void);
@@ -41,7 +42,7 @@ static void control_flush_at_exit(void);
 static struct {
 	struct clients *clients;
 	/* NULL for CLIENTS_PARENT, because child_send() sends to the parent */
-	struct pipe *servers[CLIENTS_SERVERS];
+	struct pipe *pipes[CLIENTS_SERVERS];
 	struct event *listen;
 	struct event *timer;
 	struct event *events[CLIENTS_SLOTS];
@@ -59,10 +60,10 @@ static struct {
 	    DISPATCH(IMSG_END, struct reason, control_handle_end)
 #define FINDING_DISPATCH \
 	DISPATCH(IMSG_FINDING, struct reason, control_handle_finding)
-#define COPY_DISPATCH                                                      \
-	DISPATCH(                                                          \
-	    IMSG_FLOWS_COPY, struct imsg_flows_copy, control_handle_copy), \
-	    DISPATCH(IMSG_POD_ADDRESS, struct pod_address,                 \
+#define RELAY_DISPATCH                                                      \
+	DISPATCH(                                                           \
+	    IMSG_FLOWS_COPY, struct imsg_flows_copy, control_handle_relay), \
+	    DISPATCH(IMSG_POD_ADDRESS, struct pod_address,                  \
 		control_handle_pod_address)
 
 static const struct dispatch_entry table[] = {
@@ -72,15 +73,17 @@ static const struct dispatch_entry table[] = {
     DISPATCH_WITH_FD(IMSG_SERVICE, struct imsg_pipe, control_handle_service),
     DISPATCH_FD(IMSG_SOCKETS_CONTROL, control_handle_socket),
     FINDING_DISPATCH,
-    DISPATCH(IMSG_HOST_STATUS, struct imsg_host_status, control_handle_host),
+    DISPATCH(
+	IMSG_HOST_STATUS, struct imsg_host_status, control_handle_host_status),
 };
 
 static const struct dispatch_entry server_tables[CLIENTS_SERVERS][6] = {
-    [CLIENTS_ENGINE] = {ANSWER_DISPATCH, COPY_DISPATCH, FINDING_DISPATCH,
-	DISPATCH(
-	    IMSG_MESH_STATUS, struct imsg_mesh_status, control_handle_mesh)},
-    [CLIENTS_POLICIES] = {ANSWER_DISPATCH, COPY_DISPATCH, FINDING_DISPATCH,
-	DISPATCH(IMSG_POLICIES, struct imsg_kube_status, control_handle_kube)},
+    [CLIENTS_ENGINE] = {ANSWER_DISPATCH, RELAY_DISPATCH, FINDING_DISPATCH,
+	DISPATCH(IMSG_MESH_STATUS, struct imsg_mesh_status,
+	    control_handle_mesh_status)},
+    [CLIENTS_POLICIES] = {ANSWER_DISPATCH, RELAY_DISPATCH, FINDING_DISPATCH,
+	DISPATCH(IMSG_POLICIES, struct imsg_kube_status,
+	    control_handle_kube_status)},
     [CLIENTS_NETCFG] = {ANSWER_DISPATCH},
 };
 
@@ -93,8 +96,8 @@ static const struct {
     [CLIENTS_NETCFG] = {PROC_NETCFG, 2},
 };
 
-/* Our own processes that are clients. */
-static const enum clients_who processes[PROC_MAX] = {
+/* The kind of client that each of our processes is, or 0 if it is none. */
+static const enum clients_who client_kinds[PROC_MAX] = {
     [PROC_HTTP] = CLIENTS_HTTP,
     [PROC_KUBE] = CLIENTS_KUBE,
     [PROC_DNS] = CLIENTS_DNS,
@@ -107,14 +110,15 @@ static const struct clients_ops clients_ops = {
     .ask = control_ask,
 };
 
+/* Takes a pipe to a process that is either a client or a server. */
 static void
 control_handle_pipe(void *arg, struct imsg *imsg)
 {
 	const struct imsg_pipe *message = imsg->data;
 
-	if (message->proc < PROC_MAX && processes[message->proc] != 0) {
+	if (message->proc < PROC_MAX && client_kinds[message->proc] != 0) {
 		clients_set_process(control.clients, imsg_take_fd(imsg),
-		    processes[message->proc], proc_now());
+		    client_kinds[message->proc], proc_now());
 		control_update();
 		return;
 	}
@@ -125,6 +129,7 @@ control_handle_pipe(void *arg, struct imsg *imsg)
 	    imsg_take_fd(imsg));
 }
 
+/* kube is both client and server. This takes the pipe on which it serves. */
 static void
 control_handle_service(void *arg, struct imsg *imsg)
 {
@@ -135,15 +140,18 @@ control_handle_service(void *arg, struct imsg *imsg)
 	control_connect(CLIENTS_POLICIES, imsg_take_fd(imsg));
 }
 
-/* Takes over fd, a new pipe to a server. */
+/*
+ * Takes over fd, a new pipe to a server. Fails the requests that were sent on
+ * the old one.
+ */
 static void
 control_connect(enum clients_server server, int fd)
 {
-	pipe_free(control.servers[server]);
-	control.servers[server] =
+	pipe_free(control.pipes[server]);
+	control.pipes[server] =
 	    pipe_new(child_base(), fd, server_tables[server],
 		servers[server].entries, control_server_ended, SERVER(server));
-	if (control.servers[server] == NULL)
+	if (control.pipes[server] == NULL)
 		fatal("cannot use the pipe to another process of weaved");
 	clients_server_gone(control.clients, server, proc_now());
 	control_update();
@@ -195,14 +203,14 @@ control_handle_finding(void *arg, struct imsg *imsg)
 }
 
 static void
-control_handle_host(void *arg, struct imsg *imsg)
+control_handle_host_status(void *arg, struct imsg *imsg)
 {
 	status_set_host(clients_status(control.clients), imsg->data);
 	control_update();
 }
 
 static void
-control_handle_kube(void *arg, struct imsg *imsg)
+control_handle_kube_status(void *arg, struct imsg *imsg)
 {
 	if (!status_set_kube(clients_status(control.clients), imsg->data))
 		control_malformed(CLIENTS_POLICIES);
@@ -210,7 +218,7 @@ control_handle_kube(void *arg, struct imsg *imsg)
 }
 
 static void
-control_handle_mesh(void *arg, struct imsg *imsg)
+control_handle_mesh_status(void *arg, struct imsg *imsg)
 {
 	if (!clients_mesh_status(
 		control.clients, imsg->hdr.id, imsg->data, proc_now()))
@@ -222,7 +230,7 @@ control_handle_mesh(void *arg, struct imsg *imsg)
  * nodes exchange these messages over the mesh.
  */
 static void
-control_handle_copy(void *arg, struct imsg *imsg)
+control_handle_relay(void *arg, struct imsg *imsg)
 {
 	control_ask(NULL,
 	    arg == SERVER(CLIENTS_ENGINE) ? CLIENTS_POLICIES : CLIENTS_ENGINE,
@@ -237,11 +245,12 @@ static void
 control_handle_pod_address(void *arg, struct imsg *imsg)
 {
 	if (pod_address_valid(imsg->data))
-		control_handle_copy(arg, imsg);
+		control_handle_relay(arg, imsg);
 	else
 		control_malformed((enum clients_server)(uintptr_t)arg);
 }
 
+/* Reports a server for an invalid answer, and closes the pipe to it. */
 static void
 control_malformed(enum clients_server server)
 {
@@ -259,8 +268,8 @@ control_server_ended(void *arg, enum pipe_end end)
 
 	if (end == PIPE_BROKEN)
 		child_protocol_error(servers[server].proc);
-	pipe_free(control.servers[server]);
-	control.servers[server] = NULL;
+	pipe_free(control.pipes[server]);
+	control.pipes[server] = NULL;
 	clients_server_gone(control.clients, server, proc_now());
 	control_update();
 }
@@ -269,7 +278,7 @@ static void
 control_protocol_error(void *arg, enum clients_who who)
 {
 	for (enum proc_id i = 0; i < PROC_MAX; i++)
-		if (processes[i] == who)
+		if (client_kinds[i] == who)
 			child_protocol_error(i);
 }
 
@@ -288,15 +297,15 @@ control_watch(void *arg, unsigned slot, int fd, bool read, bool write)
 	}
 	if (what == 0)
 		return;
-	*event = watch_new(
-	    child_base(), fd, what, control_ready, (void *)(uintptr_t)slot);
+	*event = watch_new(child_base(), fd, what, control_client_ready,
+	    (void *)(uintptr_t)slot);
 }
 
 static bool
 control_ask(void *arg, enum clients_server server, uint32_t type, uint32_t id,
     const void *data, size_t len)
 {
-	struct pipe *pipe = control.servers[server];
+	struct pipe *pipe = control.pipes[server];
 
 	if (server == CLIENTS_PARENT) {
 		child_send(type, id, data, len);
@@ -337,7 +346,7 @@ control_accept(evutil_socket_t listener, short what, void *arg)
 }
 
 static void
-control_ready(evutil_socket_t fd, short what, void *arg)
+control_client_ready(evutil_socket_t fd, short what, void *arg)
 {
 	unsigned slot = (unsigned)(uintptr_t)arg;
 
