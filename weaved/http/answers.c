@@ -39,7 +39,7 @@ struct answer {
 };
 
 static struct {
-	bool started; /* the control process has been connected once */
+	bool was_connected; /* to the control process, at any time */
 	struct event *timer;
 	struct answer answers[VIEWS];
 	/*
@@ -47,18 +47,18 @@ static struct {
 	 */
 	size_t asked;
 	struct report report;
-	const char *refused; /* why report_add() refused a row, or NULL */
+	const char *row_error; /* why report_add() refused a row, or NULL */
 } state;
 
 static void control_ready(void);
 static void control_gone(enum pipe_end);
 static void control_row(uint32_t, const void *, size_t);
 static void control_done(const char *);
-static void answers_next(void);
-static void answers_cache(size_t, int, const char *, char *, size_t);
+static void answers_ask_next(void);
+static void answers_complete(size_t, int, const char *, char *, size_t);
 static void answers_print(size_t);
 static void answers_fail(size_t, const char *);
-static void answers_drop(struct answer *);
+static void answers_uncache(struct answer *);
 static void answers_free_text(const void *, size_t, void *);
 static void answers_serve(size_t);
 static void answers_send(
@@ -87,8 +87,8 @@ answers_init(void)
 static void
 control_ready(void)
 {
-	state.started = true;
-	answers_next();
+	state.was_connected = true;
+	answers_ask_next();
 }
 
 /*
@@ -110,17 +110,21 @@ control_gone(enum pipe_end end)
 static void
 control_row(uint32_t type, const void *row, size_t len)
 {
-	if (state.refused == NULL)
-		state.refused = report_add(&state.report, type, row, len);
+	if (state.row_error == NULL)
+		state.row_error = report_add(&state.report, type, row, len);
 }
 
+/*
+ * Answers with the page, or else with the most telling error: a fault in the
+ * report explains a failure better than "error" does.
+ */
 static void
 control_done(const char *error)
 {
 	if (error != NULL && report_fault(&state.report) != NULL)
 		error = report_fault(&state.report);
 	if (error == NULL)
-		error = state.refused;
+		error = state.row_error;
 	if (error == NULL && !state.report.has_status)
 		error = "weaved did not send its status";
 	if (error != NULL)
@@ -135,14 +139,17 @@ answers_free_text(const void *data, size_t len, void *text)
 	free(text);
 }
 
-/* Takes over the buffer "text", which is freed when the answer is dropped. */
+/*
+ * Ends the request for view i: caches its answer, sends it to the waiting
+ * clients, and asks for the next view. Takes over the buffer "text".
+ */
 static void
-answers_cache(
+answers_complete(
     size_t i, int status, const char *content_type, char *text, size_t len)
 {
 	struct answer *answer = &state.answers[i];
 
-	answers_drop(answer);
+	answers_uncache(answer);
 	if ((answer->body = evbuffer_new()) == NULL ||
 	    evbuffer_add_reference(
 		answer->body, text, len, answers_free_text, text) == -1)
@@ -151,10 +158,10 @@ answers_cache(
 	answer->content_type = content_type;
 	answer->until = proc_now() + views[i].fresh;
 	report_free(&state.report);
-	state.refused = NULL;
+	state.row_error = NULL;
 	state.asked = VIEWS;
 	answers_serve(i);
-	answers_next();
+	answers_ask_next();
 }
 
 static void
@@ -172,7 +179,7 @@ answers_print(size_t i)
 	status = view_print(&views[i], &state.report, out);
 	if (fclose(out) != 0)
 		fatal("no memory for an answer");
-	answers_cache(i, status, views[i].content_type, text, len);
+	answers_complete(i, status, views[i].content_type, text, len);
 }
 
 static void
@@ -183,11 +190,11 @@ answers_fail(size_t i, const char *why)
 
 	if (len == -1)
 		fatal("no memory for an answer");
-	answers_cache(i, HTTP_SERVUNAVAIL, TEXT, text, (size_t)len);
+	answers_complete(i, HTTP_SERVUNAVAIL, TEXT, text, (size_t)len);
 }
 
 static void
-answers_drop(struct answer *answer)
+answers_uncache(struct answer *answer)
 {
 	if (answer->body != NULL)
 		evbuffer_free(answer->body);
@@ -243,7 +250,7 @@ answers_serve(size_t i)
  * round-robin, so that none starves the others.
  */
 static void
-answers_next(void)
+answers_ask_next(void)
 {
 	static size_t last;
 
@@ -277,7 +284,7 @@ answers_query(const struct view *view, struct evhttp_request *request)
 	waiter->request = request;
 	waiter->deadline = proc_now() + ANSWERS_MS;
 	TAILQ_INSERT_TAIL(&answer->waiters, waiter, entry);
-	answers_next();
+	answers_ask_next();
 }
 
 void
@@ -330,7 +337,7 @@ answers_reply(struct evhttp_request *request, int status, const char *fmt, ...)
 /*
  * Expires cached answers, and fails HTTP requests that have timed out. A
  * request to the engine stays pending even if no client waits for it any more:
- * answers_next() sends the next one only after the engine has answered.
+ * answers_ask_next() sends the next one only after the engine has answered.
  */
 static void
 answers_tick(evutil_socket_t fd, short what, void *arg)
@@ -342,12 +349,12 @@ answers_tick(evutil_socket_t fd, short what, void *arg)
 		struct answer *answer = &state.answers[i];
 
 		if (answer->body != NULL && now >= answer->until)
-			answers_drop(answer);
+			answers_uncache(answer);
 		while ((waiter = TAILQ_FIRST(&answer->waiters)) != NULL &&
 		    now >= waiter->deadline) {
 			TAILQ_REMOVE(&answer->waiters, waiter, entry);
 			answers_reply(waiter->request, HTTP_SERVUNAVAIL, "%s",
-			    state.started
+			    state.was_connected
 				? "weaved's control process does not answer"
 				: "weaved is starting");
 			free(waiter);

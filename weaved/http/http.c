@@ -29,7 +29,7 @@
 #define REQUEST_MS 10000 /* time for a whole request to arrive, ms */
 /* Time for the client to take the reply, counted from the request. */
 #define REPLY_MS 60000
-#define SWEEP_MS 500
+#define SWEEP_MS 500 /* how often to look for connections to close, ms */
 /* how often to look for connections to close while an endpoint is full, ms */
 #define SWEEP_FULL_MS 50
 /*
@@ -58,7 +58,7 @@ struct connection {
 
 struct endpoint_server {
 	struct evhttp *http;
-	struct evhttp_bound_socket *bound; /* NULL if the endpoint is off */
+	struct evhttp_bound_socket *listener; /* NULL if it is off */
 	struct connection connections[CONNECTIONS_MAX];
 };
 
@@ -70,14 +70,14 @@ static struct {
 static dispatch_handler http_handle_listen, http_handle_close, http_handle_pipe;
 static struct endpoint_server *http_endpoint(struct imsg *);
 static void http_init_endpoint(struct endpoint_server *);
-static void http_close(struct endpoint_server *);
+static void http_stop_listening(struct endpoint_server *);
 static struct bufferevent *http_accepted(struct event_base *, void *);
-static bool connection_is_over(const struct connection *);
-static void connection_end(const struct connection *);
+static bool connection_is_closed(const struct connection *);
+static void connection_shut_down(const struct connection *);
 static bool http_sweep_endpoint(struct endpoint_server *);
-static void http_evict_client(struct endpoint_server *, uint64_t);
+static void http_evict_clients(struct endpoint_server *, uint64_t);
 static void http_sweep(evutil_socket_t, short, void *);
-static void http_gone(struct evhttp_connection *, void *);
+static void http_client_gone(struct evhttp_connection *, void *);
 static void http_request(struct evhttp_request *, void *);
 
 static const struct dispatch_entry table[] = {
@@ -104,9 +104,10 @@ http_handle_listen(void *arg, struct imsg *imsg)
 	struct endpoint_server *endpoint = http_endpoint(imsg);
 	int fd = imsg_take_fd(imsg);
 
-	http_close(endpoint);
-	endpoint->bound = evhttp_accept_socket_with_handle(endpoint->http, fd);
-	if (endpoint->bound == NULL)
+	http_stop_listening(endpoint);
+	endpoint->listener =
+	    evhttp_accept_socket_with_handle(endpoint->http, fd);
+	if (endpoint->listener == NULL)
 		fatal("cannot use the listening socket");
 	http_sweep(-1, 0, NULL);
 }
@@ -114,15 +115,15 @@ http_handle_listen(void *arg, struct imsg *imsg)
 static void
 http_handle_close(void *arg, struct imsg *imsg)
 {
-	http_close(http_endpoint(imsg));
+	http_stop_listening(http_endpoint(imsg));
 }
 
 static void
-http_close(struct endpoint_server *endpoint)
+http_stop_listening(struct endpoint_server *endpoint)
 {
-	if (endpoint->bound != NULL)
-		evhttp_del_accept_socket(endpoint->http, endpoint->bound);
-	endpoint->bound = NULL;
+	if (endpoint->listener != NULL)
+		evhttp_del_accept_socket(endpoint->http, endpoint->listener);
+	endpoint->listener = NULL;
 }
 
 static void
@@ -135,8 +136,9 @@ http_handle_pipe(void *arg, struct imsg *imsg)
 	ctlpipe_connect(imsg_take_fd(imsg));
 }
 
+/* Returns true if libevent has freed the connection; see struct connection. */
 static bool
-connection_is_over(const struct connection *connection)
+connection_is_closed(const struct connection *connection)
 {
 	bufferevent_data_cb readable, writable;
 	bufferevent_event_cb event;
@@ -150,7 +152,7 @@ connection_is_over(const struct connection *connection)
  * connection.
  */
 static void
-connection_end(const struct connection *connection)
+connection_shut_down(const struct connection *connection)
 {
 	bufferevent_setwatermark(connection->bev, EV_READ, 0, 0);
 	shutdown(bufferevent_getfd(connection->bev), SHUT_RDWR);
@@ -162,7 +164,7 @@ connection_end(const struct connection *connection)
  * immediately.
  */
 static void
-http_evict_client(struct endpoint_server *endpoint, uint64_t now)
+http_evict_clients(struct endpoint_server *endpoint, uint64_t now)
 {
 	for (unsigned n = 0; n < EVICT_MAX; n++) {
 		struct connection *oldest = NULL;
@@ -179,7 +181,7 @@ http_evict_client(struct endpoint_server *endpoint, uint64_t now)
 		}
 		if (oldest == NULL)
 			return;
-		connection_end(oldest);
+		connection_shut_down(oldest);
 		oldest->evictable_at = UINT64_MAX;
 	}
 }
@@ -197,25 +199,26 @@ http_sweep_endpoint(struct endpoint_server *endpoint)
 	for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
 		struct connection *connection = &endpoint->connections[i];
 
-		if (connection->bev != NULL && connection_is_over(connection)) {
+		if (connection->bev != NULL &&
+		    connection_is_closed(connection)) {
 			bufferevent_decref(connection->bev);
 			connection->bev = NULL;
 		}
 		if (connection->bev == NULL)
 			full = false;
 		else if (now >= connection->deadline)
-			connection_end(connection);
+			connection_shut_down(connection);
 	}
 	if (full)
-		http_evict_client(endpoint, now);
-	if (endpoint->bound == NULL)
+		http_evict_clients(endpoint, now);
+	if (endpoint->listener == NULL)
 		return full;
 	if (full)
 		evconnlistener_disable(
-		    evhttp_bound_socket_get_listener(endpoint->bound));
+		    evhttp_bound_socket_get_listener(endpoint->listener));
 	else
 		evconnlistener_enable(
-		    evhttp_bound_socket_get_listener(endpoint->bound));
+		    evhttp_bound_socket_get_listener(endpoint->listener));
 	return full;
 }
 
@@ -269,14 +272,14 @@ http_accepted(struct event_base *base, void *arg)
 	slot->evictable_at = proc_now() + REQUEST_FULL_MS;
 	if (free_slots == 1)
 		evconnlistener_disable(
-		    evhttp_bound_socket_get_listener(endpoint->bound));
+		    evhttp_bound_socket_get_listener(endpoint->listener));
 	if (free_slots == 1 || !event_pending(server.sweep, EV_TIMEOUT, NULL))
 		event_after(server.sweep, SWEEP_FULL_MS);
 	return slot->bev;
 }
 
 static void
-http_gone(struct evhttp_connection *connection, void *request)
+http_client_gone(struct evhttp_connection *connection, void *request)
 {
 	answers_forget(request);
 }
@@ -292,7 +295,7 @@ http_request(struct evhttp_request *request, void *arg)
 	const char *path = uri == NULL ? NULL : evhttp_uri_get_path(uri);
 	const char *query = uri == NULL ? NULL : evhttp_uri_get_query(uri);
 	bool metrics = endpoint == &server.endpoints[HTTP_METRICS];
-	bool links = metrics && path != NULL && strcmp(path, "/") == 0;
+	bool wants_index = metrics && path != NULL && strcmp(path, "/") == 0;
 	const struct view *view =
 	    path == NULL ? NULL : view_find(path, metrics);
 	enum evhttp_cmd_type command = evhttp_request_get_command(request);
@@ -305,7 +308,7 @@ http_request(struct evhttp_request *request, void *arg)
 			endpoint->connections[i].evictable_at =
 			    proc_now() + REPLY_FULL_MS;
 		}
-	if (view == NULL && !links)
+	if (view == NULL && !wants_index)
 		answers_reply(request, HTTP_NOTFOUND,
 		    "there is no such page; / has links to all pages");
 	else if (command != EVHTTP_REQ_GET && command != EVHTTP_REQ_HEAD) {
@@ -317,14 +320,15 @@ http_request(struct evhttp_request *request, void *arg)
 		answers_reply(request, HTTP_BADREQUEST,
 		    "parameters and templates are not supported; /report "
 		    "returns everything as JSON");
-	else if (links)
+	else if (wants_index)
 		answers_links(request);
 	else {
 		if (view->refresh != NULL)
 			evhttp_add_header(
 			    evhttp_request_get_output_headers(request),
 			    "Refresh", view->refresh);
-		evhttp_connection_set_closecb(connection, http_gone, request);
+		evhttp_connection_set_closecb(
+		    connection, http_client_gone, request);
 		answers_query(view, request);
 	}
 }

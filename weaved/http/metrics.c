@@ -18,7 +18,7 @@ struct peers {
 	/* one connection for each peer, sorted by name */
 	struct ctl_connection *list;
 	size_t count;
-	size_t omitted;
+	size_t omitted; /* peers beyond METRICS_PEERS_MAX */
 };
 
 /*
@@ -36,7 +36,7 @@ struct number_family {
 
 #define NUMBER_OF(row, field, unit) \
 	offsetof(struct row, field), sizeof(((struct row *)0)->field), (unit)
-#define NUMBER(field, unit) NUMBER_OF(ctl_connection, field, (unit))
+#define PEER_NUMBER(field, unit) NUMBER_OF(ctl_connection, field, (unit))
 
 /* A metric family for those counters of the engine that "prefix" selects. */
 struct counter_family {
@@ -52,13 +52,14 @@ struct counter_family {
 	const char *help;
 };
 
-static void family(FILE *, const char *, const char *, const char *);
-static void label(FILE *, char, const char *, const char *);
-static void label_name(FILE *, char, const char *, uint64_t);
-static void value(FILE *, double);
-static void single(FILE *, const char *, const char *, const char *, double);
+static void print_family(FILE *, const char *, const char *, const char *);
+static void print_label(FILE *, char, const char *, const char *);
+static void print_peer_label(FILE *, char, const char *, uint64_t);
+static void print_value(FILE *, double);
+static void print_single(
+    FILE *, const char *, const char *, const char *, double);
 static int compare_peers(const void *, const void *);
-static void peer_add(struct ctl_connection *, const struct ctl_connection *);
+static void peer_merge(struct ctl_connection *, const struct ctl_connection *);
 static struct peers peers_collect(const struct report *);
 static const char *path_type(const struct ctl_connection *);
 static void print_weave_connections(const struct report *, FILE *);
@@ -85,46 +86,48 @@ static double number_of(const void *, const struct number_family *);
 
 static const struct number_family peer_families[] = {
     {"weaved_peer_up", "gauge",
-	"Whether a connection to the peer is established.", NUMBER(state, 1)},
+	"Whether a connection to the peer is established.",
+	PEER_NUMBER(state, 1)},
     {"weaved_peer_state_seconds", "gauge",
 	"Seconds since the connection to the peer entered its present state.",
-	NUMBER(age, 1)},
+	PEER_NUMBER(age, 1)},
     {"weaved_peer_encrypted", "gauge",
-	"Whether frames to the peer are encrypted.", NUMBER(encrypted, 1)},
+	"Whether frames to the peer are encrypted.", PEER_NUMBER(encrypted, 1)},
     {"weaved_peer_mtu_bytes", "gauge",
 	"Largest packet of a pod that the path to the peer allows, 0 if "
 	"unknown.",
-	NUMBER(mtu, 1)},
+	PEER_NUMBER(mtu, 1)},
     {"weaved_peer_rtt_seconds", "gauge",
 	"Lowest round-trip time of the TCP connection in the last minutes, 0 "
 	"if unknown.",
-	NUMBER(rtt, 1e6)},
+	PEER_NUMBER(rtt, 1e6)},
     {"weaved_peer_key_age_seconds", "gauge",
 	"Age of the encryption keys, 0 without a password.",
-	NUMBER(key_age, 1)},
+	PEER_NUMBER(key_age, 1)},
     {"weaved_peer_authentication_age_seconds", "gauge",
 	"Time since the peer last proved that it knows the password.",
-	NUMBER(auth_age, 1)},
+	PEER_NUMBER(auth_age, 1)},
     {"weaved_peer_rekeys_total", "counter",
 	"How often the keys of this connection were renewed.",
-	NUMBER(epoch, 1)},
+	PEER_NUMBER(epoch, 1)},
     {"weaved_peer_sent_bytes_total", "counter",
-	"Bytes of UDP payload sent to the peer.", NUMBER(bytes_sent, 1)},
+	"Bytes of UDP payload sent to the peer.", PEER_NUMBER(bytes_sent, 1)},
     {"weaved_peer_received_bytes_total", "counter",
 	"Bytes of UDP payload received from the peer.",
-	NUMBER(bytes_received, 1)},
+	PEER_NUMBER(bytes_received, 1)},
     {"weaved_peer_sent_packets_total", "counter", "Packets sent to the peer.",
-	NUMBER(packets_sent, 1)},
+	PEER_NUMBER(packets_sent, 1)},
     {"weaved_peer_received_packets_total", "counter",
-	"Packets received from the peer.", NUMBER(packets_received, 1)},
+	"Packets received from the peer.", PEER_NUMBER(packets_received, 1)},
     {"weaved_peer_drops_total", "counter",
-	"Dropped packets and frames from and to the peer.", NUMBER(drops, 1)},
+	"Dropped packets and frames from and to the peer.",
+	PEER_NUMBER(drops, 1)},
     {"weaved_peer_authentication_failures_total", "counter",
 	"Packets from the peer that could not be decrypted or parsed.",
-	NUMBER(bad_packets, 1)},
+	PEER_NUMBER(bad_packets, 1)},
     {"weaved_peer_replays_total", "counter",
 	"Replayed packets from the peer, which were dropped.",
-	NUMBER(replays, 1)},
+	PEER_NUMBER(replays, 1)},
 };
 
 static const struct number_family process_families[] = {
@@ -220,7 +223,7 @@ static const struct counter_family counter_families[] = {
 
 /* Prints the help text and the type of a metric family. */
 static void
-family(FILE *out, const char *name, const char *type, const char *help)
+print_family(FILE *out, const char *name, const char *type, const char *help)
 {
 	fprintf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
@@ -231,7 +234,7 @@ family(FILE *out, const char *name, const char *type, const char *help)
  * so only quotes and backslashes need escaping.
  */
 static void
-label(FILE *out, char separator, const char *key, const char *text)
+print_label(FILE *out, char separator, const char *key, const char *text)
 {
 	char clean[TEXT_CLEAN_MAX];
 
@@ -247,11 +250,11 @@ label(FILE *out, char separator, const char *key, const char *text)
 }
 
 static void
-label_name(FILE *out, char separator, const char *key, uint64_t name)
+print_peer_label(FILE *out, char separator, const char *key, uint64_t name)
 {
 	char text[PEERNAME_STRLEN];
 
-	label(out, separator, key, peername_format(name, text));
+	print_label(out, separator, key, peername_format(name, text));
 }
 
 /*
@@ -259,7 +262,7 @@ label_name(FILE *out, char separator, const char *key, uint64_t name)
  * Counters above 2^53 are rounded, because "number" is a double.
  */
 static void
-value(FILE *out, double number)
+print_value(FILE *out, double number)
 {
 	if (number == (double)(int64_t)number)
 		fprintf(out, " %" PRId64 "\n", (int64_t)number);
@@ -269,12 +272,12 @@ value(FILE *out, double number)
 
 /* Prints a metric family that has one value and no labels. */
 static void
-single(FILE *out, const char *name, const char *type, const char *help,
+print_single(FILE *out, const char *name, const char *type, const char *help,
     double number)
 {
-	family(out, name, type, help);
+	print_family(out, name, type, help);
 	fputs(name, out);
-	value(out, number);
+	print_value(out, number);
 }
 
 /* Returns "unknown" if there is no overlay yet, as Weave does. */
@@ -305,17 +308,18 @@ print_weave_connections(const struct report *report, FILE *out)
 			if (strcmp(types[t], path_type(row)) == 0)
 				counts[row->state][t][row->encrypted != 0]++;
 	}
-	family(out, "weave_connections", "gauge",
+	print_family(out, "weave_connections", "gauge",
 	    "Number of peer-to-peer connections.");
 	for (uint32_t s = 0; s < CTL_STATE_MAX; s++)
 		for (size_t t = 0; t < 3; t++)
 			for (size_t e = 0; e < 2; e++) {
 				fputs("weave_connections", out);
-				label(out, '{', "state", text_state(s));
-				label(out, ',', "type", types[t]);
-				label(out, ',', "encryption", encryption[e]);
+				print_label(out, '{', "state", text_state(s));
+				print_label(out, ',', "type", types[t]);
+				print_label(
+				    out, ',', "encryption", encryption[e]);
 				fputc('}', out);
-				value(out, counts[s][t][e]);
+				print_value(out, counts[s][t][e]);
 			}
 }
 
@@ -338,19 +342,19 @@ print_weave_ipam(const struct report *report, FILE *out)
 			unreachable++;
 			unreachable_ips += peer->addresses;
 		}
-	family(out, "weave_ips", "gauge", "Number of IP addresses.");
+	print_family(out, "weave_ips", "gauge", "Number of IP addresses.");
 	fputs("weave_ips{state=\"local-used\"}", out);
-	value(out, ipam->active);
-	single(out, "weave_max_ips", "gauge",
+	print_value(out, ipam->active);
+	print_single(out, "weave_max_ips", "gauge",
 	    "Size of IP address space used by allocator.", ipam->total);
-	single(out, "weave_ipam_unreachable_count", "untyped",
+	print_single(out, "weave_ipam_unreachable_count", "untyped",
 	    "Number of unreachable peers.", (double)unreachable);
-	single(out, "weave_ipam_unreachable_percentage", "gauge",
+	print_single(out, "weave_ipam_unreachable_percentage", "gauge",
 	    "Percentage of IP addresses owned  by unreachable peers.",
 	    ipam->total == 0 ? 0 : unreachable_ips * 100 / ipam->total);
-	single(out, "weave_ipam_pending_allocates", "gauge",
+	print_single(out, "weave_ipam_pending_allocates", "gauge",
 	    "Number of pending allocates.", ipam->pending_allocates);
-	single(out, "weave_ipam_pending_claims", "gauge",
+	print_single(out, "weave_ipam_pending_claims", "gauge",
 	    "Number of pending claims.", ipam->pending_claims);
 }
 
@@ -359,18 +363,18 @@ print_build(const struct report *report, FILE *out)
 {
 	const struct ctl_status *status = &report->status;
 
-	family(out, "weaved_build_info", "gauge",
+	print_family(out, "weaved_build_info", "gauge",
 	    "Version of the running daemon.");
 	fputs("weaved_build_info", out);
-	label(out, '{', "version", status->version);
+	print_label(out, '{', "version", status->version);
 	fputs("} 1\n", out);
-	family(out, "weaved_node_info", "gauge",
+	print_family(out, "weaved_node_info", "gauge",
 	    "Name and nickname of this peer.");
 	fputs("weaved_node_info", out);
-	label_name(out, '{', "peer", status->name);
-	label(out, ',', "nickname", status->nickname);
-	label(out, ',', "protocol", status->protocol);
-	label(out, ',', "encryption", status->encryption ? "yes" : "");
+	print_peer_label(out, '{', "peer", status->name);
+	print_label(out, ',', "nickname", status->nickname);
+	print_label(out, ',', "protocol", status->protocol);
+	print_label(out, ',', "encryption", status->encryption ? "yes" : "");
 	fputs("} 1\n", out);
 }
 
@@ -380,14 +384,14 @@ print_fast_path(const struct report *report, FILE *out)
 	const struct ctl_cause *row;
 	bool found = false;
 
-	family(out, "weaved_fast_path_unusable", "gauge",
+	print_family(out, "weaved_fast_path_unusable", "gauge",
 	    "Whether something keeps the fast path from being used, and what.");
 	REPORT_FOREACH(row, report, REPORT_NOTES) {
 		if (cause_topic((enum cause)row->cause) != TOPIC_FAST)
 			continue;
 		found = true;
 		fputs("weaved_fast_path_unusable", out);
-		label(out, '{', "reason", row->text);
+		print_label(out, '{', "reason", row->text);
 		fputs("} 1\n", out);
 	}
 	if (!found)
@@ -409,10 +413,10 @@ print_findings(const struct report *report, FILE *out)
 {
 	uint32_t counts[CAUSE_MAX][2] = {0};
 
-	single(out, "weaved_warning", "gauge",
+	print_single(out, "weaved_warning", "gauge",
 	    "Whether the status has a warning.",
 	    findings_list(report, count_finding, counts) > 0);
-	family(out, "weaved_findings", "gauge",
+	print_family(out, "weaved_findings", "gauge",
 	    "Warnings and notes of the status, by their number.");
 	for (enum cause i = 0; i < CAUSE_MAX; i++)
 		for (size_t warning = 0; warning < 2; warning++)
@@ -430,28 +434,28 @@ print_node(const struct report *report, FILE *out)
 	const struct ctl_status *status = &report->status;
 	char why[READY_WHY_MAX];
 
-	single(out, "weaved_ready", "gauge",
+	print_single(out, "weaved_ready", "gauge",
 	    "Whether this host is ready. If not, the page /readyz says why.",
 	    view_ready(report, why));
-	single(out, "weaved_uptime_seconds", "gauge",
+	print_single(out, "weaved_uptime_seconds", "gauge",
 	    "Time since weaved's engine process started.",
 	    (double)status->uptime);
 	print_findings(report, out);
 	print_fast_path(report, out);
-	single(out, "weaved_mtu_bytes", "gauge", "MTU of bridge and pods.",
-	    status->mtu);
-	single(out, "weaved_targets", "gauge", "Peers that the operator named.",
-	    status->targets);
-	single(out, "weaved_known_peers", "gauge",
+	print_single(out, "weaved_mtu_bytes", "gauge",
+	    "MTU of bridge and pods.", status->mtu);
+	print_single(out, "weaved_targets", "gauge",
+	    "Peers that the operator named.", status->targets);
+	print_single(out, "weaved_known_peers", "gauge",
 	    "Known peers of the mesh, including this one.", status->peers);
-	family(out, "weaved_mesh_links", "gauge",
+	print_family(out, "weaved_mesh_links", "gauge",
 	    "Connections in the mesh. A connection that both peers report "
 	    "counts twice.");
 	fprintf(out,
 	    "weaved_mesh_links{state=\"established\"} %u\n"
 	    "weaved_mesh_links{state=\"pending\"} %u\n",
 	    status->peer_established, status->peer_pending);
-	single(out, "weaved_connection_limit", "gauge",
+	print_single(out, "weaved_connection_limit", "gauge",
 	    "Maximum number of connections, 0 for no limit.",
 	    status->connection_limit);
 }
@@ -469,41 +473,43 @@ print_policies(const struct report *report, FILE *out)
 
 	if (row == NULL)
 		return;
-	single(out, "weavenpc_blocked_connections_total", "counter",
+	print_single(out, "weavenpc_blocked_connections_total", "counter",
 	    "Packets of new connections that network policies refused.",
 	    (double)row->blocked);
-	single(out, "weavenpc_policy_enforcement_errors", "untyped",
+	print_single(out, "weavenpc_policy_enforcement_errors", "untyped",
 	    "Changes of network policies that the kernel refused.",
 	    row->errors);
-	single(out, "weaved_policies_enforced", "gauge",
+	print_single(out, "weaved_policies_enforced", "gauge",
 	    "Whether all network policies are in force.",
 	    row->state == CTL_NETPOL_ENFORCED);
-	single(out, "weaved_policies_isolated_pods", "gauge",
+	print_single(out, "weaved_policies_isolated_pods", "gauge",
 	    "Pods of this host that a network policy isolates.", row->isolated);
-	single(out, "weaved_policies", "gauge",
+	print_single(out, "weaved_policies", "gauge",
 	    "Network policies in the cluster.", row->policies);
-	single(out, "weaved_policies_restored_total", "counter",
+	print_single(out, "weaved_policies_restored_total", "counter",
 	    "How often weaved restored the rules for network policies, because "
 	    "another program had changed them.",
 	    row->restored);
-	single(out, "weaved_policies_change_timestamp_seconds", "gauge",
+	print_single(out, "weaved_policies_change_timestamp_seconds", "gauge",
 	    "When the last change of network policies came into force, 0 if none "
 	    "has.",
 	    (double)row->changed);
-	single(out, "weaved_policies_outdated_timestamp_seconds", "gauge",
+	print_single(out, "weaved_policies_outdated_timestamp_seconds", "gauge",
 	    "Since when weaved has not been able to read changes from the API "
 	    "server, so that policies may be outdated, 0 if it can read them.",
 	    (double)row->outdated_since);
-	family(out, refused, "counter",
+	print_family(out, refused, "counter",
 	    "Packets that the policies of a namespace's pods refused, by "
 	    "direction.");
 	REPORT_FOREACH(counts, report, CTL_REFUSED)
 		for (size_t i = 0; i < 2; i++) {
 			fputs(refused, out);
-			label(out, '{', "pod_namespace", counts->namespace);
-			label(out, ',', "direction", i ? "ingress" : "egress");
+			print_label(
+			    out, '{', "pod_namespace", counts->namespace);
+			print_label(
+			    out, ',', "direction", i ? "ingress" : "egress");
 			fputc('}', out);
-			value(out, (double)counts->packets[i]);
+			print_value(out, (double)counts->packets[i]);
 		}
 }
 
@@ -515,22 +521,22 @@ print_guard(const struct report *report, FILE *out)
 
 	if (row == NULL)
 		return;
-	single(out, "weaved_guard_enabled", "gauge",
+	print_single(out, "weaved_guard_enabled", "gauge",
 	    "Whether the setting guard is on.", row->on);
 	if (!row->on)
 		return;
-	single(out, "weaved_guard_in_force", "gauge",
+	print_single(out, "weaved_guard_in_force", "gauge",
 	    "Whether the kernel has the guard's rules.", row->in_force);
-	single(out, "weaved_guard_unguarded_ports", "gauge",
+	print_single(out, "weaved_guard_unguarded_ports", "gauge",
 	    "Ports of the bridge that are exempt from the guard or not pods.",
 	    row->unguarded);
-	family(out, refused, "counter",
+	print_family(out, refused, "counter",
 	    "Frames of this host's pods that the guard refused.");
 	for (size_t i = 0; i < CTL_REFUSALS; i++) {
 		fputs(refused, out);
-		label(out, '{', "reason", ctl_refusals[i].word);
+		print_label(out, '{', "reason", ctl_refusals[i].word);
 		fputc('}', out);
-		value(out, (double)row->refused[i]);
+		print_value(out, (double)row->refused[i]);
 	}
 }
 
@@ -569,12 +575,12 @@ print_processes(const struct report *report, FILE *out)
 		const struct number_family *metric = &process_families[f];
 		uint32_t failing = report->failing;
 
-		family(out, metric->name, metric->type, metric->help);
+		print_family(out, metric->name, metric->type, metric->help);
 		REPORT_FOREACH(row, report, CTL_PROCESS) {
 			fputs(metric->name, out);
-			label(out, '{', "process", row->name);
+			print_label(out, '{', "process", row->name);
 			fputc('}', out);
-			value(out,
+			print_value(out,
 			    metric->offset ==
 				    offsetof(struct ctl_process, sandbox)
 				? row->pid != 0 && (failing & 1) == 0 &&
@@ -593,11 +599,11 @@ print_lanes(const struct report *report, FILE *out)
 	for (size_t f = 0; f < COUNT(lane_families); f++) {
 		const struct number_family *metric = &lane_families[f];
 
-		family(out, metric->name, metric->type, metric->help);
+		print_family(out, metric->name, metric->type, metric->help);
 		REPORT_FOREACH(row, report, CTL_LANE) {
 			fprintf(
 			    out, "%s{lane=\"%u\"}", metric->name, row->number);
-			value(out, number_of(row, metric));
+			print_value(out, number_of(row, metric));
 		}
 	}
 }
@@ -616,23 +622,24 @@ print_ipam(const struct report *report, FILE *out)
 	};
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
 
-	family(out, "weaved_ipam_state", "gauge",
+	print_family(out, "weaved_ipam_state", "gauge",
 	    "1 for the present state of IP allocation, 0 for the other states. "
 	    "If IP allocation is off, all states are 0.");
 	for (uint32_t i = 0; i < CTL_IPAM_STATE_MAX; i++)
 		fprintf(out, "weaved_ipam_state{state=\"%s\"} %d\n", states[i],
 		    ipam != NULL && ipam->state == i);
-	single(out, "weaved_ipam_owned_ips", "gauge",
+	print_single(out, "weaved_ipam_owned_ips", "gauge",
 	    "IP addresses that this peer owns.",
 	    ipam != NULL ? ipam->owned : 0);
-	single(out, "weaved_ipam_unsaved", "gauge",
+	print_single(out, "weaved_ipam_unsaved", "gauge",
 	    "1 if the state of IP allocation cannot be saved.",
 	    ipam != NULL && ipam->save_error[0] != '\0');
-	single(out, "weaved_ipam_conflicts", "gauge",
+	print_single(out, "weaved_ipam_conflicts", "gauge",
 	    "Recent conflicts in IP allocation.",
 	    (double)report->rows[CTL_IPAM_CONFLICT].count);
 }
 
+/* Always finds a family, because the last one matches every name. */
 static const struct counter_family *
 counter_family_of(const char *name)
 {
@@ -657,27 +664,28 @@ print_counters(const struct report *report, FILE *out)
 	for (; metric < counter_families + COUNT(counter_families); metric++) {
 		if (metric->name == NULL)
 			continue;
-		family(out, metric->name, metric->type, metric->help);
+		print_family(out, metric->name, metric->type, metric->help);
 		for (size_t i = 0; i < n; i++) {
 			if (counter_family_of(rows[i].name) != metric)
 				continue;
 			fputs(metric->name, out);
 			if (metric->label != NULL) {
-				label(out, '{', metric->label,
+				print_label(out, '{', metric->label,
 				    rows[i].name + strlen(metric->prefix));
 				fputc('}', out);
 			}
-			value(out, (double)rows[i].value);
+			print_value(out, (double)rows[i].value);
 		}
 	}
 }
 
 /*
- * Merges two connections to the same peer into *peer: keeps the state of the
- * better one and adds up the counters.
+ * Merges two connections to the same peer into *peer: adds up the counters, and
+ * keeps all else of the better one. That is the one with the lower state number
+ * or, in the same state, the older one.
  */
 static void
-peer_add(struct ctl_connection *peer, const struct ctl_connection *row)
+peer_merge(struct ctl_connection *peer, const struct ctl_connection *row)
 {
 	bool better = row->state != peer->state ? row->state < peer->state
 						: row->age > peer->age;
@@ -720,7 +728,7 @@ peers_collect(const struct report *report)
 	qsort(peers.list, peers.count, sizeof(peers.list[0]), compare_peers);
 	for (size_t i = 0; i < peers.count; i++) {
 		if (kept > 0 && peers.list[kept - 1].peer == peers.list[i].peer)
-			peer_add(&peers.list[kept - 1], &peers.list[i]);
+			peer_merge(&peers.list[kept - 1], &peers.list[i]);
 		else
 			peers.list[kept++] = peers.list[i];
 	}
@@ -739,20 +747,22 @@ print_peer_info(const struct peers *peers, FILE *out)
 {
 	char version[16];
 
-	family(out, "weaved_peer_info", "gauge",
+	print_family(out, "weaved_peer_info", "gauge",
 	    "Names, address and versions of the peer.");
 	for (size_t i = 0; i < peers->count; i++) {
 		const struct ctl_connection *row = &peers->list[i];
 
 		snprintf(version, sizeof(version), "%u", row->version);
 		fputs("weaved_peer_info", out);
-		label_name(out, '{', "peer", row->peer);
-		label(out, ',', "nickname", row->nickname);
-		label(out, ',', "address", row->address);
-		label(out, ',', "direction", row->outbound ? "out" : "in");
-		label(out, ',', "path", path_type(row));
-		label(out, ',', "protocol", version);
-		label(out, ',', "software", row->weaved ? "weaved" : "weave");
+		print_peer_label(out, '{', "peer", row->peer);
+		print_label(out, ',', "nickname", row->nickname);
+		print_label(out, ',', "address", row->address);
+		print_label(
+		    out, ',', "direction", row->outbound ? "out" : "in");
+		print_label(out, ',', "path", path_type(row));
+		print_label(out, ',', "protocol", version);
+		print_label(
+		    out, ',', "software", row->weaved ? "weaved" : "weave");
 		fputs("} 1\n", out);
 	}
 }
@@ -778,7 +788,7 @@ print_peer_drops(
 	const struct ctl_drop *rows = report->rows[CTL_DROP].data;
 	size_t n = report->rows[CTL_DROP].count, next;
 
-	family(out, "weaved_peer_drops_by_reason_total", "counter",
+	print_family(out, "weaved_peer_drops_by_reason_total", "counter",
 	    "Packets and frames from and to the peer that were dropped, by "
 	    "reason.");
 	for (size_t i = 0; i < n; i = next) {
@@ -791,10 +801,10 @@ print_peer_drops(
 		if (!peer_is_listed(peers, rows[i].peer))
 			continue;
 		fputs("weaved_peer_drops_by_reason_total", out);
-		label_name(out, '{', "peer", rows[i].peer);
-		label(out, ',', "reason", rows[i].reason);
+		print_peer_label(out, '{', "peer", rows[i].peer);
+		print_label(out, ',', "reason", rows[i].reason);
 		fputc('}', out);
-		value(out, (double)count);
+		print_value(out, (double)count);
 	}
 }
 
@@ -809,12 +819,12 @@ print_paths(const struct report *report, FILE *out)
 	const struct ctl_path *path;
 	size_t n = 0;
 
-	family(out, "weaved_paths", "gauge",
+	print_family(out, "weaved_paths", "gauge",
 	    "Peers by the path that this host's frames take to them.");
 	for (enum ctl_path_kind kind = 0; kind < CTL_PATH_KINDS; kind++)
 		fprintf(out, "weaved_paths{path=\"%s\"} %zu\n",
 		    output_path_word(kind), output_path_count(report, kind));
-	family(out, "weaved_peer_path", "gauge",
+	print_family(out, "weaved_peer_path", "gauge",
 	    "The path that this host's frames take to the peer.");
 	REPORT_FOREACH(path, report, CTL_PATH) {
 		if (path->cause == CAUSE_PATH_UNUSED ||
@@ -822,9 +832,9 @@ print_paths(const struct report *report, FILE *out)
 		    n++ >= METRICS_PEERS_MAX)
 			continue;
 		fputs("weaved_peer_path", out);
-		label_name(out, '{', "peer", path->peer);
-		label(out, ',', "nickname", path->nickname);
-		label(out, ',', "path", output_path_word(path->kind));
+		print_peer_label(out, '{', "peer", path->peer);
+		print_label(out, ',', "nickname", path->nickname);
+		print_label(out, ',', "path", output_path_word(path->kind));
 		fputs("} 1\n", out);
 	}
 }
@@ -838,12 +848,12 @@ print_peers(const struct report *report, FILE *out)
 	for (size_t f = 0; f < COUNT(peer_families); f++) {
 		const struct number_family *metric = &peer_families[f];
 
-		family(out, metric->name, metric->type, metric->help);
+		print_family(out, metric->name, metric->type, metric->help);
 		for (size_t i = 0; i < peers.count; i++) {
 			fputs(metric->name, out);
-			label_name(out, '{', "peer", peers.list[i].peer);
+			print_peer_label(out, '{', "peer", peers.list[i].peer);
 			fputc('}', out);
-			value(out,
+			print_value(out,
 			    metric->offset ==
 				    offsetof(struct ctl_connection, state)
 				? peers.list[i].state == CTL_ESTABLISHED
@@ -852,7 +862,7 @@ print_peers(const struct report *report, FILE *out)
 	}
 	print_peer_drops(report, &peers, out);
 	print_paths(report, out);
-	single(out, "weaved_omitted_peers", "gauge",
+	print_single(out, "weaved_omitted_peers", "gauge",
 	    "Peers without metrics of their own, because there are too many "
 	    "peers.",
 	    (double)peers.omitted);
@@ -863,7 +873,7 @@ void
 metrics_print(const struct report *report, FILE *out)
 {
 	print_weave_connections(report, out);
-	single(out, "weave_connection_terminations_total", "counter",
+	print_single(out, "weave_connection_terminations_total", "counter",
 	    "Number of peer-to-peer connections terminated.",
 	    (double)report->status.terminations);
 	print_weave_ipam(report, out);

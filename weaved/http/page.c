@@ -22,7 +22,7 @@
  */
 #define FEW_HOSTS 8
 #define RADIUS_FEW 250.0
-#define RADIUS 300.0
+#define RADIUS_MANY 300.0
 #define EDGE 490.0 /* radius at which labels must end */
 #define BEND 0.35 /* curvature of an arc, relative to its length */
 #define FONT_MAX 26.0
@@ -37,9 +37,9 @@ struct point {
 	double angle; /* degrees, clockwise from the right */
 };
 
-static void put(FILE *, const char *);
-static void put_short(FILE *, const char *, size_t);
-static const char *path_class(const struct map_host *);
+static void put_escaped(FILE *, const char *);
+static void put_truncated(FILE *, const char *, size_t);
+static const char *reach_class(const struct map_host *);
 static void put_path(FILE *, const struct map *, const struct map_host *);
 static double radius_of(const struct map *);
 static struct point *layout_hosts(const struct map *);
@@ -50,7 +50,7 @@ static void draw_label(
     FILE *, const struct map *, const struct map_host *, struct point);
 static void draw_host(
     FILE *, const struct map *, const struct map_host *, struct point);
-static void draw(FILE *, const struct map *);
+static void draw_map(FILE *, const struct map *);
 static void list_group(FILE *, const struct map *, size_t, size_t);
 static void list_relayed(FILE *, const struct map *);
 static void list_host(FILE *, const struct map *, const struct map_host *);
@@ -132,18 +132,18 @@ page_policy(void)
  * act as markup.
  */
 static void
-put(FILE *out, const char *text)
+put_escaped(FILE *out, const char *text)
 {
-	put_short(out, text, SIZE_MAX);
+	put_truncated(out, text, SIZE_MAX);
 }
 
 /*
- * Prints text like put(), but no more than "max" characters. If the text is
- * longer, its end is replaced by an ellipsis. text_clean() leaves only ASCII,
- * so each byte is a character.
+ * Prints text like put_escaped(), but no more than "max" characters. If the
+ * text is longer, its end is replaced by an ellipsis. text_clean() leaves only
+ * ASCII, so each byte is a character.
  */
 static void
-put_short(FILE *out, const char *text, size_t max)
+put_truncated(FILE *out, const char *text, size_t max)
 {
 	char clean[TEXT_CLEAN_MAX];
 	size_t len = strlen(text_clean(text, clean));
@@ -167,8 +167,9 @@ put_short(FILE *out, const char *text, size_t max)
 	}
 }
 
+/* Returns the CSS class for the way in which this host reaches "host". */
 static const char *
-path_class(const struct map_host *host)
+reach_class(const struct map_host *host)
 {
 	static const char *const classes[] = {
 	    [MAP_SELF] = "self",
@@ -185,13 +186,13 @@ put_path(FILE *out, const struct map *map, const struct map_host *host)
 {
 	char path[OUTPUT_PATH_MAX];
 
-	put(out, output_mesh_path(map, host, path));
+	put_escaped(out, output_mesh_path(map, host, path));
 }
 
 static double
 radius_of(const struct map *map)
 {
-	return map->count - 1 <= FEW_HOSTS ? RADIUS_FEW : RADIUS;
+	return map->count - 1 <= FEW_HOSTS ? RADIUS_FEW : RADIUS_MANY;
 }
 
 /*
@@ -314,6 +315,7 @@ draw_label(FILE *out, const struct map *map, const struct map_host *host,
 
 	if (few || font > FONT_MAX)
 		font = FONT_MAX;
+	/* On the vertical axis, centre the label above or below the mark. */
 	if (fabs(at.x) < 1 && (few || host->reach == MAP_SELF)) {
 		anchor = "middle";
 		x = 0;
@@ -331,7 +333,7 @@ draw_label(FILE *out, const struct map *map, const struct map_host *host,
 		fprintf(out, " transform=\"rotate(%.1f)\"",
 		    at.angle + (left ? 180 : 0));
 	fputc('>', out);
-	put_short(out, host->label,
+	put_truncated(out, host->label,
 	    (size_t)((EDGE - radius_of(map) - 20) / (font * FONT_WIDTH)));
 	if (few && host->reach != MAP_SELF) {
 		fprintf(out, "<tspan class=\"more\" x=\"%.0f\" dy=\"1.2em\">",
@@ -342,7 +344,7 @@ draw_label(FILE *out, const struct map *map, const struct map_host *host,
 		    host->path->kind != CTL_PATH_READABLE)
 			fputs(output_path_word(host->path->kind), out);
 		else
-			fputs(path_class(host), out);
+			fputs(reach_class(host), out);
 		fputs("</tspan>", out);
 	}
 	fputs("</text>", out);
@@ -356,8 +358,8 @@ draw_host(FILE *out, const struct map *map, const struct map_host *host,
 	fprintf(out,
 	    "<a href=\"#h%zu\" class=\"%s\"><g transform=\"translate(%.1f "
 	    "%.1f)\"><title>",
-	    (size_t)(host - map->hosts), path_class(host), at.x, at.y);
-	put(out, host->label);
+	    (size_t)(host - map->hosts), reach_class(host), at.x, at.y);
+	put_escaped(out, host->label);
 	fputs(": ", out);
 	put_path(out, map, host);
 	fputs("</title>", out);
@@ -368,10 +370,13 @@ draw_host(FILE *out, const struct map *map, const struct map_host *host,
 
 /* Draws hosts with a problem last, so that other hosts do not cover them. */
 static void
-draw(FILE *out, const struct map *map)
+draw_map(FILE *out, const struct map *map)
 {
 	struct point *points = layout_hosts(map);
 	bool many = map->count > FEW_HOSTS + 1;
+	/*
+	 * With three hosts or fewer, the view box omits most of the lower half.
+	 */
 	int height = many ? 1000 : 680;
 
 	if (points == NULL)
@@ -404,7 +409,7 @@ list_group(FILE *out, const struct map *map, size_t first, size_t end)
 	for (size_t i = first; i < end && i < first + NAMES_MAX; i++) {
 		if (i > first)
 			fputs(", ", out);
-		put(out, map->hosts[map->gaps[i].other].label);
+		put_escaped(out, map->hosts[map->gaps[i].other].label);
 	}
 	if (n > NAMES_MAX)
 		fprintf(out, " and %zu more", n - NAMES_MAX);
@@ -423,11 +428,11 @@ list_relayed(FILE *out, const struct map *map)
 	for (; i < map->ngaps && groups++ < GROUPS_MAX; i = end) {
 		end = map_group_end(map, i);
 		fputs("<tr><td>", out);
-		put(out, map->hosts[map->gaps[i].host].label);
+		put_escaped(out, map->hosts[map->gaps[i].host].label);
 		fputs("<td>", out);
 		list_group(out, map, i, end);
 		fputs("<td>", out);
-		put(out, map->hosts[map->gaps[i].relay].label);
+		put_escaped(out, map->hosts[map->gaps[i].relay].label);
 		fputc('\n', out);
 	}
 	fputs("</table>\n", out);
@@ -436,6 +441,7 @@ list_relayed(FILE *out, const struct map *map)
 		    (unsigned long long)(map->missing - i));
 }
 
+/* Prints a host's table row, and below it any explanation of its state. */
 static void
 list_host(FILE *out, const struct map *map, const struct map_host *host)
 {
@@ -451,9 +457,9 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 				 : "";
 
 	fprintf(out, "<tr id=\"h%zu\" class=\"%s\" title=\"%s\"><td>",
-	    (size_t)(host - map->hosts), path_class(host),
+	    (size_t)(host - map->hosts), reach_class(host),
 	    peername_format(host->name, name));
-	put(out, host->label);
+	put_escaped(out, host->label);
 	fputs("<td>", out);
 	put_path(out, map, host);
 	if (host->counted)
@@ -465,7 +471,7 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 		    out, WHY_ROW "still owns %u addresses", host->addresses);
 	else if (host->reach != MAP_GONE && why[0] != '\0') {
 		fputs(WHY_ROW, out);
-		put(out, why);
+		put_escaped(out, why);
 	}
 	fputc('\n', out);
 }
@@ -500,9 +506,9 @@ list_failed(FILE *out, const struct report *report)
 			      "<table id=\"failed\"><tr><th>Address<th>Cause\n",
 			    out);
 		fputs("<tr><td>", out);
-		put(out, row->address);
+		put_escaped(out, row->address);
 		fputs("<td>", out);
-		put(out, row->cause);
+		put_escaped(out, row->cause);
 		fputc('\n', out);
 	}
 	if (n > 0)
@@ -511,6 +517,7 @@ list_failed(FILE *out, const struct report *report)
 		fprintf(out, "<p>and %zu more\n", n - FAILED_MAX);
 }
 
+/* Prints relative links to all pages except this one, "/". */
 static void
 list_pages(FILE *out)
 {
@@ -531,7 +538,7 @@ put_finding(void *out, const struct finding *finding)
 		? "<p class=\"warning\"><strong>Warning:</strong> "
 		: "<p><strong>Note:</strong> ",
 	    out);
-	put(out, findings_line(finding, line));
+	put_escaped(out, findings_line(finding, line));
 	fputc('\n', out);
 }
 
@@ -565,7 +572,7 @@ put_encryption(FILE *out, const struct report *report)
 	}
 	fprintf(out, "<p>Encrypted: %zu of this host's %zu connection%s",
 	    encrypted, all, all == 1 ? "" : "s");
-	put(out, ciphers);
+	put_escaped(out, ciphers);
 	if (readable > 0)
 		fprintf(out, "; relays can read the packets for %zu host%s",
 		    readable, readable == 1 ? "" : "s");
@@ -590,10 +597,10 @@ page_print(const struct report *report, FILE *out)
 	    "<meta name=\"viewport\" content=\"width=device-width\">\n"
 	    "<title>",
 	    out);
-	put(out, report->status.nickname);
+	put_escaped(out, report->status.nickname);
 	fprintf(out, " - weaved</title>\n<style>%s</style></head>\n<body><h1>",
 	    style);
-	put(out, report->status.nickname);
+	put_escaped(out, report->status.nickname);
 	fputs("</h1>\n", out);
 	if (findings_summary(report, true, put_finding, out) == 0)
 		fprintf(out, "<p class=\"ok\"><strong>ok:</strong> %s\n",
@@ -603,7 +610,7 @@ page_print(const struct report *report, FILE *out)
 	output_mesh_head(map, out);
 	put_encryption(out, report);
 	fputs("<main><div>\n", out);
-	draw(out, map);
+	draw_map(out, map);
 	fputs("</div><div>\n", out);
 	list_relayed(out, map);
 	list_hosts(out, map);
