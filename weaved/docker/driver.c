@@ -5,7 +5,7 @@
  *
  *	RequestAddress	request_address, release_stale_owner, ask_address,
  *			address_granted
- *	CreateEndpoint	create_endpoint, address_checked, mac_reserved,
+ *	CreateEndpoint	create_endpoint, prepare_endpoint, mac_reserved,
  *			make_endpoint, endpoint_made
  */
 #include <sys/socket.h>
@@ -55,16 +55,16 @@ typedef void call_handler(struct call *);
 
 static call_handler activate, request_pool, request_address, release_address,
     create_network, create_endpoint, delete_endpoint, join;
-static request_done pool_checked, release_stale_owner, ask_address,
-    address_granted, owner_found, options_checked, address_checked,
-    mac_reserved, endpoint_made, finished;
-static const char *text_of(const json_t *, const char *);
+static request_done answer_pool, release_stale_owner, ask_address,
+    address_granted, release_by_owner, check_options, prepare_endpoint,
+    mac_reserved, endpoint_made, reply_outcome;
+static const char *string_member(const json_t *, const char *);
 static void reply_text(struct call *, int, const char *);
 static void reply(struct call *, json_t *);
 static void refuse(struct call *, const char *, ...)
     __attribute__((format(printf, 2, 3)));
 static bool is_within(struct subnet, struct subnet);
-static bool is_default(const struct request *, struct subnet);
+static bool is_default_subnet(const struct request *, struct subnet);
 static bool read_pool_id(struct call *);
 static struct recent *find_recent(const char *);
 static bool has_overlap(const struct recent *);
@@ -103,17 +103,20 @@ static const struct {
 };
 
 static struct {
-	size_t ncalls;
-	/* An address's owner in IPAM is this text, followed by a counter. */
-	char owner[sizeof(DOCKER_OWNER_PREFIX) + 8];
-	uint32_t nowners;
+	size_t ncalls; /* unanswered calls */
+	/*
+	 * An address's owner in IPAM is this prefix, which is random for each
+	 * process, followed by the serial number.
+	 */
+	char owner_prefix[sizeof(DOCKER_OWNER_PREFIX) + 8];
+	uint32_t owner_serial;
 	struct recent recent[RECENT_MAX]; /* the latest endpoints */
-	size_t nrecent; /* counts all endpoints */
+	size_t endpoints_made; /* modulo RECENT_MAX: the next entry */
 } driver;
 
 /* Returns the member, or an empty text if it is missing or no string. */
 static const char *
-text_of(const json_t *object, const char *key)
+string_member(const json_t *object, const char *key)
 {
 	const char *text = json_string_value(json_object_get(object, key));
 
@@ -169,8 +172,9 @@ refuse(struct call *call, const char *fmt, ...)
 	reply(call, json_pack("{ssss}", "Err", text, "Error", text));
 }
 
+/* Ends the call with the error, or with an empty answer if there is none. */
 static void
-finished(struct request *request, const char *error)
+reply_outcome(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
 
@@ -188,7 +192,7 @@ is_within(struct subnet inner, struct subnet outer)
 
 /* queue_lookup() must have filled request->ipam. */
 static bool
-is_default(const struct request *request, struct subnet subnet)
+is_default_subnet(const struct request *request, struct subnet subnet)
 {
 	return subnet.addr == request->ipam.subnet_addr &&
 	    subnet.len == request->ipam.subnet_len;
@@ -215,7 +219,7 @@ request_pool(struct call *call)
 		refuse(call,
 		    "weaved's driver has no options for IPAM; leave out --ipam-opt");
 	else
-		queue_lookup(&call->request, 0, pool_checked);
+		queue_lookup(&call->request, 0, answer_pool);
 }
 
 /*
@@ -224,11 +228,11 @@ request_pool(struct call *call)
  * route of the host, as the real subnet does after "weavectl ip expose".
  */
 static void
-pool_checked(struct request *request, const char *error)
+answer_pool(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
-	const char *pool = text_of(call->input, "Pool");
-	const char *sub_pool = text_of(call->input, "SubPool");
+	const char *pool = string_member(call->input, "Pool");
+	const char *sub_pool = string_member(call->input, "SubPool");
 	const struct ctl_ipam *ipam = &request->ipam;
 	const struct subnet ipalloc_range = {ipam->range_addr, ipam->range_len};
 	struct subnet subnet = {ipam->subnet_addr, ipam->subnet_len}, range;
@@ -254,12 +258,13 @@ pool_checked(struct request *request, const char *error)
 	}
 }
 
+/* Parses the id from answer_pool() into call->subnet and call->range. */
 static bool
 read_pool_id(struct call *call)
 {
 	char subnet[SUBNET_STRLEN], range[SUBNET_STRLEN], rest;
 
-	return sscanf(text_of(call->input, "PoolID"),
+	return sscanf(string_member(call->input, "PoolID"),
 		   "weave-%18[0-9./]-%18[0-9./]%c", subnet, range,
 		   &rest) == 2 &&
 	    subnet_parse(subnet, &call->subnet) &&
@@ -270,14 +275,15 @@ static void
 request_address(struct call *call)
 {
 	const json_t *options = json_object_get(call->input, "Options");
-	const char *wanted = text_of(call->input, "Address");
+	const char *wanted = string_member(call->input, "Address");
 
-	if (driver.owner[0] == '\0')
-		snprintf(driver.owner, sizeof(driver.owner),
+	if (driver.owner_prefix[0] == '\0')
+		snprintf(driver.owner_prefix, sizeof(driver.owner_prefix),
 		    DOCKER_OWNER_PREFIX "%08x", randombytes_random());
 	if (!read_pool_id(call))
 		refuse(call, "the pool is not weaved's; " USE_IPAM);
-	else if (strcmp(text_of(options, "RequestAddressType"), GATEWAY) == 0)
+	else if (strcmp(string_member(options, "RequestAddressType"),
+		     GATEWAY) == 0)
 		refuse(call, "weaved's driver sets no gateway; leave it out");
 	else if (*wanted == '\0')
 		ask_address(&call->request, NULL);
@@ -294,8 +300,8 @@ request_address(struct call *call)
 
 /*
  * The address may still be recorded for a container that exited while the
- * driver was down. Release it, or a container with --ip could never start
- * again.
+ * driver was down; such an owner has another process's prefix. Release the
+ * address, or a container with --ip could never start again.
  */
 static void
 release_stale_owner(struct request *request, const char *error)
@@ -303,12 +309,13 @@ release_stale_owner(struct request *request, const char *error)
 	const char *id = request->address.id;
 
 	if (error != NULL || *id == '\0' ||
-	    strncmp(id, driver.owner, strlen(driver.owner)) == 0)
+	    strncmp(id, driver.owner_prefix, strlen(driver.owner_prefix)) == 0)
 		ask_address(request, error);
 	else
 		queue_release(request, id, ask_address);
 }
 
+/* Claims the address that the user wants, or allocates any of the range. */
 static void
 ask_address(struct request *request, const char *error)
 {
@@ -318,14 +325,14 @@ ask_address(struct request *request, const char *error)
 
 	/* The previous owner's address may have been released meanwhile. */
 	if (error != NULL && request->cause != CAUSE_ADDRESS_NONE) {
-		finished(request, error);
+		reply_outcome(request, error);
 		return;
 	}
 	*ip =
 	    (struct ctl_ip){.addr = is_claim ? call->wanted : call->range.addr,
 		.len = is_claim ? call->subnet.len : call->range.len};
-	snprintf(
-	    ip->id, sizeof(ip->id), "%s%x", driver.owner, driver.nowners++);
+	snprintf(ip->id, sizeof(ip->id), "%s%x", driver.owner_prefix,
+	    driver.owner_serial++);
 	queue_send(request, is_claim ? CTL_IP_CLAIM : CTL_IP_ALLOCATE,
 	    sizeof(*ip), address_granted);
 }
@@ -346,21 +353,22 @@ address_granted(struct request *request, const char *error)
 }
 
 /*
- * When a network is removed, Docker releases its gateway, which is the subnet's
- * first address. A container of a larger network may have that address.
+ * Releases an address, except the network's gateway. When a network is removed,
+ * Docker releases that gateway, which is the subnet's first address; but a
+ * container of a larger network may have that address.
  */
 static void
 release_address(struct call *call)
 {
 	uint32_t addr;
 
-	if (!ipv4_parse(text_of(call->input, "Address"), &addr))
+	if (!ipv4_parse(string_member(call->input, "Address"), &addr))
 		refuse(call, "the address is not one of IPv4");
 	else if (read_pool_id(call) && addr == call->subnet.addr &&
 	    !subnet_has_host(call->subnet, addr))
-		finished(&call->request, NULL);
+		reply_outcome(&call->request, NULL);
 	else
-		queue_lookup(&call->request, addr, owner_found);
+		queue_lookup(&call->request, addr, release_by_owner);
 }
 
 /*
@@ -369,12 +377,12 @@ release_address(struct call *call)
  * queue_release() fails.
  */
 static void
-owner_found(struct request *request, const char *error)
+release_by_owner(struct request *request, const char *error)
 {
 	if (error != NULL || request->address.id[0] == '\0')
-		finished(request, error);
+		reply_outcome(request, error);
 	else
-		queue_release(request, request->address.id, finished);
+		queue_release(request, request->address.id, reply_outcome);
 }
 
 /* With Docker's own IPAM, all hosts would assign the same addresses. */
@@ -384,10 +392,10 @@ create_network(struct call *call)
 	const json_t *pool =
 	    json_array_get(json_object_get(call->input, "IPv4Data"), 0);
 
-	if (strncmp(text_of(pool, "AddressSpace"), "weave", 5) != 0)
+	if (strncmp(string_member(pool, "AddressSpace"), "weave", 5) != 0)
 		refuse(call, "addresses must come from weaved; " USE_IPAM);
 	else
-		queue_lookup(&call->request, 0, options_checked);
+		queue_lookup(&call->request, 0, check_options);
 }
 
 /*
@@ -395,23 +403,23 @@ create_network(struct call *call)
  * is accepted if it asks for what the network gets anyway.
  */
 static void
-options_checked(struct request *request, const char *error)
+check_options(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
 	json_t *options =
 	    json_object_get(json_object_get(call->input, "Options"),
 		"com.docker.network.generic");
-	const char *pool =
-	    text_of(json_array_get(json_object_get(call->input, "IPv4Data"), 0),
-		"Pool");
+	const char *pool = string_member(
+	    json_array_get(json_object_get(call->input, "IPv4Data"), 0),
+	    "Pool");
 	struct subnet subnet;
 	bool multicast = !subnet_parse(pool, &subnet) || subnet.len == 0 ||
-	    is_default(request, subnet);
+	    is_default_subnet(request, subnet);
 	const json_t *value;
 	const char *key;
 
 	json_object_foreach(options, key, value) {
-		const char *text = text_of(options, key);
+		const char *text = string_member(options, key);
 		/* As in Go, "1", "t" and "true" are true; so is no value. */
 		bool on = *text == '\0' || strchr("1tT", *text) != NULL;
 
@@ -428,14 +436,14 @@ options_checked(struct request *request, const char *error)
 			: "leave it out");
 		return;
 	}
-	finished(request, error);
+	reply_outcome(request, error);
 }
 
 /* Refuses the call and returns false if it names no endpoint. */
 static bool
 read_tag(struct call *call, char tag[DOCKER_TAG_DIGITS + 1])
 {
-	const char *id = text_of(call->input, "EndpointID");
+	const char *id = string_member(call->input, "EndpointID");
 
 	if (!docker_is_id(id, DOCKER_ID_DIGITS)) {
 		refuse(call, "the endpoint's id is invalid");
@@ -452,7 +460,7 @@ create_endpoint(struct call *call)
 	struct ipnet address;
 	uint32_t addr;
 
-	if (!ipnet_parse(text_of(interface, "Address"), &address) ||
+	if (!ipnet_parse(string_member(interface, "Address"), &address) ||
 	    address.family != AF_INET) {
 		refuse(call, "the container has no IPv4 address; " USE_IPAM);
 		return;
@@ -460,7 +468,7 @@ create_endpoint(struct call *call)
 	addr = ipnet_ipv4(&address);
 	ipnet_clear_host_bits(&address);
 	call->subnet = (struct subnet){ipnet_ipv4(&address), address.len};
-	queue_lookup(&call->request, addr, address_checked);
+	queue_lookup(&call->request, addr, prepare_endpoint);
 }
 
 /*
@@ -472,11 +480,11 @@ create_endpoint(struct call *call)
  * third container, on any host, gets the same MAC address.
  */
 static void
-address_checked(struct request *request, const char *error)
+prepare_endpoint(struct request *request, const char *error)
 {
 	struct call *call = (struct call *)request;
-	const char *given =
-	    text_of(json_object_get(call->input, "Interface"), "MacAddress");
+	const char *given = string_member(
+	    json_object_get(call->input, "Interface"), "MacAddress");
 	const struct subnet ipalloc_range = {
 	    request->ipam.range_addr, request->ipam.range_len};
 	struct ctl_endpoint *endpoint = &call->endpoint;
@@ -544,14 +552,14 @@ endpoint_made(struct request *request, const char *error)
 
 	if (error == NULL) {
 		struct recent *recent =
-		    &driver.recent[driver.nrecent++ % RECENT_MAX];
+		    &driver.recent[driver.endpoints_made++ % RECENT_MAX];
 
 		*recent = (struct recent){.subnet = call->subnet,
-		    .multicast = is_default(request, call->subnet)};
+		    .multicast = is_default_subnet(request, call->subnet)};
 		memcpy(recent->tag, endpoint->tag, sizeof(recent->tag));
 	}
-	if (error != NULL || *text_of(interface, "MacAddress") != '\0')
-		finished(request, error);
+	if (error != NULL || *string_member(interface, "MacAddress") != '\0')
+		reply_outcome(request, error);
 	else
 		reply(call,
 		    json_pack("{s{ss}}", "Interface", "MacAddress",
@@ -592,9 +600,10 @@ delete_endpoint(struct call *call)
 		return;
 	if ((recent = find_recent(call->endpoint.tag)) != NULL)
 		*recent = (struct recent){0};
+	/* An endpoint without an address asks for its removal. */
 	call->request.data.endpoint = call->endpoint;
-	queue_send(
-	    &call->request, CTL_ENDPOINT, sizeof(call->endpoint), finished);
+	queue_send(&call->request, CTL_ENDPOINT, sizeof(call->endpoint),
+	    reply_outcome);
 }
 
 /*
@@ -613,7 +622,8 @@ join(struct call *call)
 	if (!read_tag(call, tag))
 		return;
 	if ((recent = find_recent(tag)) != NULL) {
-		strlcpy(recent->sandbox, text_of(call->input, "SandboxKey"),
+		strlcpy(recent->sandbox,
+		    string_member(call->input, "SandboxKey"),
 		    sizeof(recent->sandbox));
 		if (has_overlap(recent)) {
 			refuse(call,

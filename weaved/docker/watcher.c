@@ -29,14 +29,14 @@ struct container {
 struct question {
 	bool asked;
 	struct bufferevent *answer;
-	int status; /* HTTP status, or 0 until the headers are complete */
+	int status; /* 200, 404, -1 for others; 0 until the headers end */
 };
 
 static struct {
 	struct question questions[DOCKER_QUESTIONS];
 	TAILQ_HEAD(, container) waiting;
 	size_t nwaiting;
-	struct container *current;
+	struct container *current; /* being inspected, or NULL */
 	struct event *timer;
 	struct log_limit limit;
 } watcher;
@@ -45,12 +45,12 @@ static void log_failure(const char *, const char *);
 static void ask(enum docker_question, const char *);
 static void enqueue(const char *, unsigned);
 static void inspect_next(evutil_socket_t, short, void *);
-static void inspected(const char *);
-static json_t *parse(char *, size_t);
+static void inspect_done(const char *);
+static json_t *parse_json(char *, size_t);
 static void handle_event(char *, size_t);
 static void request_ended(struct question *, const char *);
-static void readable(struct bufferevent *, void *);
-static void ended(struct bufferevent *, short, void *);
+static void answer_readable(struct bufferevent *, void *);
+static void answer_event(struct bufferevent *, short, void *);
 static struct question *question_of(const struct imsg *);
 
 void
@@ -108,8 +108,9 @@ enqueue(const char *id, unsigned tries)
 }
 
 /*
- * Sends no request after the event stream has ended, because Docker is stopping
- * then, and a new connection would make systemd start it again.
+ * Inspects the first waiting container. Sends no request after the event stream
+ * has ended, because Docker is stopping then, and a new connection would make
+ * systemd start it again.
  */
 static void
 inspect_next(evutil_socket_t fd, short what, void *arg)
@@ -123,8 +124,9 @@ inspect_next(evutil_socket_t fd, short what, void *arg)
 	ask(DOCKER_INSPECT, watcher.current->id);
 }
 
+/* Ends the inspection of watcher.current, and queues a retry if it failed. */
 static void
-inspected(const char *error)
+inspect_done(const char *error)
 {
 	struct container *container = watcher.current;
 	bool again = error != NULL && container->tries < TRIES_MAX;
@@ -148,7 +150,7 @@ inspected(const char *error)
  * image with such a label would make the list of all containers unreadable.
  */
 static json_t *
-parse(char *text, size_t len)
+parse_json(char *text, size_t len)
 {
 	static const char nul[] = "\\u0000";
 	const size_t n = strlen(nul);
@@ -166,7 +168,7 @@ parse(char *text, size_t len)
 static void
 handle_event(char *line, size_t len)
 {
-	json_t *event = parse(line, len);
+	json_t *event = parse_json(line, len);
 	const char *type, *id, *container = NULL;
 
 	if (json_unpack(event, "{sss{sss?{s?s}}}", "Type", &type, "Actor", "ID",
@@ -175,7 +177,11 @@ handle_event(char *line, size_t len)
 	json_decref(event);
 }
 
-/* Completes a request. "error" is NULL if Docker has closed the connection. */
+/*
+ * Completes a request: registers the inspected container, or queues all listed
+ * ones. "error" is NULL if Docker has closed the connection. For an inspection,
+ * 404 is no error, because the container may be gone.
+ */
 static void
 request_ended(struct question *question, const char *error)
 {
@@ -188,7 +194,7 @@ request_ended(struct question *question, const char *error)
 	if (error == NULL && question->status == 200 &&
 	    (is_inspect || is_list)) {
 		input = bufferevent_get_input(question->answer);
-		root = parse((char *)evbuffer_pullup(input, -1),
+		root = parse_json((char *)evbuffer_pullup(input, -1),
 		    evbuffer_get_length(input));
 		if (root == NULL)
 			error = "Docker's answer is not JSON";
@@ -199,9 +205,9 @@ request_ended(struct question *question, const char *error)
 		bufferevent_free(question->answer);
 	*question = (struct question){0};
 	if (is_inspect && error == NULL)
-		dns_register_container(watcher.current->id, root, inspected);
+		dns_register_container(watcher.current->id, root, inspect_done);
 	else if (is_inspect)
-		inspected(error);
+		inspect_done(error);
 	else if (error != NULL)
 		log_failure(
 		    is_list ? "list them" : "follow Docker's events", error);
@@ -214,11 +220,12 @@ request_ended(struct question *question, const char *error)
 }
 
 /*
- * Lists the containers only after the event stream has started, so that no
- * container is missed.
+ * Reads the HTTP status, and the events as they come; other answers wait for
+ * request_ended(). Lists the containers only after the event stream has
+ * started, so that no container is missed.
  */
 static void
-readable(struct bufferevent *answer, void *arg)
+answer_readable(struct bufferevent *answer, void *arg)
 {
 	struct evbuffer *input = bufferevent_get_input(answer);
 	struct question *question = arg;
@@ -247,7 +254,7 @@ readable(struct bufferevent *answer, void *arg)
 }
 
 static void
-ended(struct bufferevent *answer, short what, void *arg)
+answer_event(struct bufferevent *answer, short what, void *arg)
 {
 	request_ended(arg,
 	    what & BEV_EVENT_EOF           ? NULL
@@ -275,7 +282,8 @@ watcher_handle_answer(void *arg, struct imsg *imsg)
 	    child_base(), imsg_take_fd(imsg), BEV_OPT_CLOSE_ON_FREE);
 	if (question->answer == NULL)
 		fatal("no memory for Docker's answer");
-	bufferevent_setcb(question->answer, readable, NULL, ended, question);
+	bufferevent_setcb(
+	    question->answer, answer_readable, NULL, answer_event, question);
 	if (imsg->hdr.id == DOCKER_INSPECT)
 		bufferevent_set_timeouts(question->answer, &limit, NULL);
 	bufferevent_enable(question->answer, EV_READ);
