@@ -117,7 +117,7 @@ static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
     "ioctl SIOCGIFINDEX", /* the interface of a link-local server */
     NULL};
 
-static const char *const common_calls[] = {CALLS_COMMON, CALLS_SANITIZE NULL};
+static const char *const minimal_calls[] = {CALLS_COMMON, CALLS_SANITIZE NULL};
 
 struct sandbox_profile {
 	const char *const *calls; /* system calls that seccomp allows */
@@ -149,8 +149,8 @@ static const struct sandbox_profile profiles[PROC_MAX] = {
 	"only CAP_NET_ADMIN"},
     [PROC_HTTP] = {http_calls, true, no_paths, 0, NO_CAPS},
     [PROC_DOCKER] = {http_calls, true, no_paths, 0, NO_CAPS},
-    [PROC_LEARNER] = {common_calls, true, no_paths, 0, NO_CAPS},
-    [PROC_HEALTH] = {common_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_LEARNER] = {minimal_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_HEALTH] = {minimal_calls, true, no_paths, 0, NO_CAPS},
     [PROC_KUBE] = {kube_calls, false, resolver_paths, 0, NO_CAPS, true},
     [PROC_DNS] = {dns_calls, false, resolver_paths, 0, NO_CAPS, true},
 };
@@ -167,7 +167,7 @@ static const int parent_caps[] = {
 };
 
 static bool sandbox_chroot(void);
-static bool sandbox_caps_bounding(uint64_t);
+static bool sandbox_limit_bounding_set(uint64_t);
 static bool sandbox_caps_set(uint64_t);
 static bool sandbox_caps_are(uint64_t);
 static bool sandbox_drop_root(uint32_t, uint32_t);
@@ -177,7 +177,7 @@ static bool sandbox_seccomp(const struct sandbox_profile *);
 static bool sandbox_add_calls(scmp_filter_ctx, const char *const *);
 static int sandbox_add_call(scmp_filter_ctx, const char *);
 static void sandbox_set_rlimit(int, rlim_t);
-static void sandbox_add_detail(char[CTL_TEXT_MAX], const char *);
+static void sandbox_add_measure(char[CTL_TEXT_MAX], const char *);
 
 const char *const *
 sandbox_allowed(enum proc_id proc)
@@ -210,7 +210,7 @@ sandbox_chroot(void)
 
 /* Drops all capabilities except "keep" from the bounding set. */
 static bool
-sandbox_caps_bounding(uint64_t keep)
+sandbox_limit_bounding_set(uint64_t keep)
 {
 	/* The kernel may know more capabilities than our headers. */
 	for (int cap = 0; cap < 64; cap++) {
@@ -279,6 +279,9 @@ sandbox_follow_link(int rules, const char *file)
 
 	strlcpy(path, file, sizeof(path));
 	for (int i = 0;; i++) {
+		/*
+		 * Follow the chain; "directory" ends as that of the real file.
+		 */
 		len = readlink(path, target, sizeof(target));
 		if (i > LINKS_MAX || realpath(dirname(path), directory) == NULL)
 			return;
@@ -287,6 +290,7 @@ sandbox_follow_link(int rules, const char *file)
 		snprintf(path, sizeof(path), "%s/%.*s",
 		    target[0] == '/' ? "" : directory, (int)len, target);
 	}
+	/* A second slash means that the directory is not at the top level. */
 	if (strchr(directory + 1, '/') != NULL)
 		landlock_allow(rules, directory, LANDLOCK_READ_FILE);
 	else
@@ -322,8 +326,10 @@ sandbox_landlock(const struct sandbox_profile *profile)
 }
 
 /*
- * Adds a rule for one system call. If a call is harmless only with certain
- * arguments, the rule allows only those.
+ * Adds the rule for one entry of a list of calls. If a call is harmless only
+ * with certain arguments, the rule allows only those. "mmap EACCES" allows
+ * nothing: it makes mapping a file as code fail instead of killing the process.
+ * Returns 0 or a negative errno.
  */
 static int
 sandbox_add_call(scmp_filter_ctx ctx, const char *name)
@@ -405,8 +411,9 @@ sandbox_seccomp(const struct sandbox_profile *profile)
 	return done;
 }
 
+/* Appends the name of a measure to a comma-separated list. */
 static void
-sandbox_add_detail(char text[CTL_TEXT_MAX], const char *what)
+sandbox_add_measure(char text[CTL_TEXT_MAX], const char *what)
 {
 	if (text[0] != '\0')
 		strlcat(text, ", ", CTL_TEXT_MAX);
@@ -424,25 +431,25 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 	text[0] = '\0';
 	/* Each measure is added to "text" if it works, or else to "missing". */
 	if (profile->empty_root)
-		sandbox_add_detail(
+		sandbox_add_measure(
 		    sandbox_chroot() ? text : missing, "empty root");
-	if (!sandbox_caps_bounding(0))
-		sandbox_add_detail(missing, "bounding set");
+	if (!sandbox_limit_bounding_set(0))
+		sandbox_add_measure(missing, "bounding set");
 	/*
 	 * Keep the permitted capabilities across the change of uid;
 	 * sandbox_caps_set() then reduces them to the profile's.
 	 */
 	prctl(PR_SET_KEEPCAPS, profile->caps != 0);
 	snprintf(detail, sizeof(detail), "uid %u", uid);
-	sandbox_add_detail(
+	sandbox_add_measure(
 	    sandbox_drop_root(uid, gid) ? text : missing, detail);
 	prctl(PR_SET_KEEPCAPS, 0);
-	sandbox_add_detail(
+	sandbox_add_measure(
 	    sandbox_caps_set(profile->caps) && sandbox_caps_are(profile->caps)
 		? text
 		: missing,
 	    profile->caps_detail);
-	sandbox_add_detail(
+	sandbox_add_measure(
 	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 ? text : missing,
 	    "no new privileges");
 	prctl(PR_SET_DUMPABLE, 0);
@@ -451,13 +458,13 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 	sandbox_set_rlimit(RLIMIT_FSIZE, 0);
 	if ((landlock = sandbox_landlock(profile)) > 0) {
 		snprintf(detail, sizeof(detail), "landlock %d", landlock);
-		sandbox_add_detail(text, detail);
+		sandbox_add_measure(text, detail);
 	} else if (landlock == -1 || policy == SANDBOX_STRICT)
-		sandbox_add_detail(missing, "landlock");
+		sandbox_add_measure(missing, "landlock");
 	if (prepare != NULL)
 		prepare();
 	sandbox_set_rlimit(RLIMIT_NPROC, 0);
-	sandbox_add_detail(
+	sandbox_add_measure(
 	    sandbox_seccomp(profile) ? text : missing, "seccomp");
 	if (missing[0] == '\0')
 		return true;
@@ -485,7 +492,7 @@ sandbox_limit_parent(void)
 	for (size_t i = 0; i < sizeof(parent_caps) / sizeof(parent_caps[0]);
 	    i++)
 		keep |= UINT64_C(1) << parent_caps[i];
-	if (!sandbox_caps_bounding(keep) || !sandbox_caps_set(keep))
+	if (!sandbox_limit_bounding_set(keep) || !sandbox_caps_set(keep))
 		return -1;
 	/*
 	 * Make the process undumpable again, because a change of uid or gid has
