@@ -216,12 +216,13 @@ descriptors_open_dns_socket(struct endpoint at, int tcp)
 	int fd = descriptors_socket(at, tcp ? SOCK_STREAM : SOCK_DGRAM), error;
 	const int on = 1;
 
-	if (fd == -1 ||
-	    (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &tcp, sizeof(tcp)) == 0 &&
-		setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) == 0 &&
-		setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == 0 &&
-		descriptors_bind(fd, at) == 0 &&
-		(!tcp || listen(fd, LISTEN_BACKLOG) == 0)))
+	if (fd == -1)
+		return -1;
+	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &tcp, sizeof(tcp)) == 0 &&
+	    setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) == 0 &&
+	    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == 0 &&
+	    descriptors_bind(fd, at) == 0 &&
+	    (!tcp || listen(fd, LISTEN_BACKLOG) == 0))
 		return fd;
 	error = errno;
 	close(fd);

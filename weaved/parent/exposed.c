@@ -150,11 +150,11 @@ static void
 expose_assigned(void)
 {
 	const struct ctl_expose *present = list_find(host.assigned.addr);
+	/* Take over an entry of another origin, unless it has no_masquerade. */
+	const bool needs_request = present == NULL ||
+	    (present->origin != CTL_ORIGIN_IPAM && !present->no_masquerade);
 
-	if (host.assigned.addr != 0 &&
-	    (present == NULL ||
-		(present->origin != CTL_ORIGIN_IPAM &&
-		    !present->no_masquerade)) &&
+	if (host.assigned.addr != 0 && needs_request &&
 	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
 		parent_request_netcfg(IMSG_EXPOSE, &host.assigned);
 }
