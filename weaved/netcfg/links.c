@@ -352,7 +352,7 @@ adopt_bridge(char *error)
 	struct netlink_link bridge;
 	struct ports to_attach = {0};
 	uint8_t mac[PEERNAME_LEN];
-	bool is_new, done;
+	bool is_new, intact, done;
 
 	if (!get_link(name, &bridge, error))
 		return false;
@@ -385,8 +385,9 @@ adopt_bridge(char *error)
 		    "cannot switch off multicast snooping on %s", name);
 	scan_ports();
 	choose_mtu();
-	done = (!is_new && is_still_up(&bridge) && has_mac(&bridge) &&
-		   bridge.mtu == bridge_mtu()) ||
+	intact = !is_new && is_still_up(&bridge) && has_mac(&bridge) &&
+	    bridge.mtu == bridge_mtu();
+	done = intact ||
 	    (set_mac(&bridge, error) && set_bridge_mtu(&bridge, error));
 	if (done)
 		attach_ports(&to_attach);
@@ -756,8 +757,8 @@ count_present(void *arg, const struct ipnet *net)
 		    &links.conf.ip6map, exposed->addr, exposed->len, nets);
 
 		while (n-- > 0)
-			present->count[i] +=
-			    memcmp(net, &nets[n], sizeof(*net)) == 0;
+			if (memcmp(net, &nets[n], sizeof(*net)) == 0)
+				present->count[i]++;
 	}
 }
 
@@ -774,9 +775,10 @@ restore_addresses(char *error)
 		return fail(error, "cannot list the addresses of %s: %s",
 		    links.conf.bridge, strerror(errno));
 	for (size_t i = 0; i < links.conf.nexposed; i++) {
-		if (present.count[i] ==
-		    ip6map_expand(&links.conf.ip6map,
-			links.conf.exposed[i].addr, 0, nets))
+		const size_t forms = ip6map_expand(
+		    &links.conf.ip6map, links.conf.exposed[i].addr, 0, nets);
+
+		if (present.count[i] == forms)
 			continue;
 		if (!put_address(&links.conf.exposed[i], &why)) {
 			reason_text(&why, error);
