@@ -69,6 +69,7 @@ static void print_fast_path(const struct report *, FILE *);
 static findings_take count_finding;
 static void print_findings(const struct report *, FILE *);
 static void print_node(const struct report *, FILE *);
+static bool process_is_up(const struct ctl_process *, bool);
 static void print_processes(const struct report *, FILE *);
 static void print_lanes(const struct report *, FILE *);
 static void print_ipam(const struct report *, FILE *);
@@ -562,6 +563,13 @@ number_of(const void *row, const struct number_family *family)
 	return *at != 0;
 }
 
+static bool
+process_is_up(const struct ctl_process *row, bool failing)
+{
+	return row->pid != 0 && !failing &&
+	    strcmp(row->sandbox, CTL_STARTING) != 0;
+}
+
 /*
  * weaved_process_up is computed, not read from the row. report->failing has one
  * bit for each process, in the order of the rows.
@@ -573,6 +581,8 @@ print_processes(const struct report *report, FILE *out)
 
 	for (size_t f = 0; f < COUNT(process_families); f++) {
 		const struct number_family *metric = &process_families[f];
+		const bool is_up_metric =
+		    metric->offset == offsetof(struct ctl_process, sandbox);
 		uint32_t failing = report->failing;
 
 		print_family(out, metric->name, metric->type, metric->help);
@@ -581,11 +591,8 @@ print_processes(const struct report *report, FILE *out)
 			print_label(out, '{', "process", row->name);
 			fputc('}', out);
 			print_value(out,
-			    metric->offset ==
-				    offsetof(struct ctl_process, sandbox)
-				? row->pid != 0 && (failing & 1) == 0 &&
-				    strcmp(row->sandbox, CTL_STARTING) != 0
-				: number_of(row, metric));
+			    is_up_metric ? process_is_up(row, failing & 1)
+					 : number_of(row, metric));
 			failing >>= 1;
 		}
 	}
@@ -847,6 +854,9 @@ print_peers(const struct report *report, FILE *out)
 	print_peer_info(&peers, out);
 	for (size_t f = 0; f < COUNT(peer_families); f++) {
 		const struct number_family *metric = &peer_families[f];
+		/* weaved_peer_up is computed from the state. */
+		const bool is_up_metric =
+		    metric->offset == offsetof(struct ctl_connection, state);
 
 		print_family(out, metric->name, metric->type, metric->help);
 		for (size_t i = 0; i < peers.count; i++) {
@@ -854,8 +864,7 @@ print_peers(const struct report *report, FILE *out)
 			print_peer_label(out, '{', "peer", peers.list[i].peer);
 			fputc('}', out);
 			print_value(out,
-			    metric->offset ==
-				    offsetof(struct ctl_connection, state)
+			    is_up_metric
 				? peers.list[i].state == CTL_ESTABLISHED
 				: number_of(&peers.list[i], metric));
 		}

@@ -231,9 +231,9 @@ draw_arc(FILE *out, const struct map *map, struct point from, struct point to)
 {
 	double x = (from.x + to.x) / 2, y = (from.y + to.y) / 2;
 	double dx = (to.y - from.y) * BEND, dy = (from.x - to.x) * BEND;
-	double side =
-	    (dx * x + dy * y < -1) != (hypot(x, y) > 0.7 * radius_of(map)) ? -1
-									   : 1;
+	bool points_inwards = dx * x + dy * y < -1;
+	bool near_rim = hypot(x, y) > 0.7 * radius_of(map);
+	double side = points_inwards == near_rim ? 1 : -1;
 
 	fprintf(out,
 	    "<path class=\"by\" d=\"M%.0f %.0fQ%.0f %.0f %.0f %.0f\"/>\n",
@@ -450,12 +450,12 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 	char name[PEERNAME_STRLEN], pods[16] = "-";
 	const char *const cells[] = {figures.address, pods, figures.rtt,
 	    figures.loss, figures.sent, figures.received};
-	const char *why =
-	    host->reach == MAP_RELAYED && row != NULL && row->cause[0] != '\0'
-	    ? row->cause
-	    : host->path != NULL ? host->path->why
-				 : "";
+	const char *why = "";
 
+	if (host->reach == MAP_RELAYED && row != NULL && row->cause[0] != '\0')
+		why = row->cause;
+	else if (host->path != NULL)
+		why = host->path->why;
 	fprintf(out, "<tr id=\"h%zu\" class=\"%s\" title=\"%s\"><td>",
 	    (size_t)(host - map->hosts), reach_class(host),
 	    peername_format(host->name, name));
@@ -560,8 +560,10 @@ put_encryption(FILE *out, const struct report *report)
 		return;
 	}
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
-		all += row->state == CTL_ESTABLISHED;
-		if (row->state != CTL_ESTABLISHED || !row->encrypted)
+		if (row->state != CTL_ESTABLISHED)
+			continue;
+		all++;
+		if (!row->encrypted)
 			continue;
 		encrypted++;
 		if (strstr(ciphers, row->cipher) != NULL)
