@@ -100,12 +100,12 @@ static void send_as(
     struct session *, const struct session_body *, enum evict_step);
 static bool is_signed(const struct session_body *);
 static struct session_body stored_eviction(size_t);
-static bool is_kept(const struct session_body *);
-static void keep(const struct session_body *);
+static bool is_stored(const struct session_body *);
+static void store_eviction(const struct session_body *);
 static bool evict_names(const struct session_body *, bool, bool);
 static void flood(const struct session_body *, enum evict_step);
 static void obey(const struct session_body *, bool);
-static bool has_other_password(void);
+static bool warn_of_other_password(void);
 static bool give_up_others(size_t, const struct marks *);
 static bool may_relay(void);
 static bool catch_up(const struct session_body *, size_t);
@@ -190,7 +190,7 @@ eviction_start(void)
 }
 
 static bool
-is_kept(const struct session_body *body)
+is_stored(const struct session_body *body)
 {
 	for (size_t i = 0; i < KEPT_MAX; i++)
 		if (be16dec(eviction.kept[i].len) == body->len &&
@@ -201,11 +201,11 @@ is_kept(const struct session_body *body)
 }
 
 static void
-keep(const struct session_body *body)
+store_eviction(const struct session_body *body)
 {
 	struct kept *kept = eviction.kept;
 
-	if (is_kept(body))
+	if (is_stored(body))
 		return;
 	memmove(kept + 1, kept, (KEPT_MAX - 1) * sizeof(*kept));
 	be16enc(kept->len, body->len);
@@ -218,8 +218,9 @@ keep(const struct session_body *body)
 
 /*
  * Evicts the peers that the message names. Returns true if one of them had a
- * pinned key. With "late", skips connected peers, because they have been given
- * the new password since the eviction.
+ * pinned key. With "own", we lead the eviction, and also record unknown peers.
+ * With "late", skips connected peers, because they have been given the new
+ * password since the eviction.
  */
 static bool
 evict_names(const struct session_body *body, bool own, bool late)
@@ -262,7 +263,7 @@ obey(const struct session_body *body, bool own)
 	    known_hosts_mark((const void *)(body->password + EVICT_MARKS));
 
 	changed |= evict_names(body, own, false);
-	keep(body);
+	store_eviction(body);
 	if (!changed)
 		return;
 	known_hosts_sweep();
@@ -271,7 +272,7 @@ obey(const struct session_body *body, bool own)
 
 /* Returns true, and warns, if version 2 has a password of its own here. */
 static bool
-has_other_password(void)
+warn_of_other_password(void)
 {
 	static struct log_problem problem;
 
@@ -337,10 +338,11 @@ catch_up(const struct session_body *body, size_t slot)
 {
 	const struct marks *marks =
 	    (const void *)(body->password + EVICT_MARKS);
-	bool changed = !is_kept(body),
-	     obeyed = !changed && known_hosts_pinned_only();
+	const bool is_new = !is_stored(body);
+	const bool obeyed = !is_new && known_hosts_pinned_only();
+	bool changed;
 
-	if (!changed && !known_hosts_accept_any(marks))
+	if (!is_new && !known_hosts_accept_any(marks))
 		return true;
 	if (!give_up_others(slot, marks)) {
 		known_hosts_mark(marks);
@@ -348,15 +350,16 @@ catch_up(const struct session_body *body, size_t slot)
 		known_hosts_sweep();
 		return false;
 	}
+	/* keyring_next() shows that a revoked password has a grace period. */
 	if (!obeyed &&
 	    keyring_next(passwords_keyring(passwords_kind3())) !=
 		KEYRING_NEVER) {
 		log_warn("this host has missed an eviction, so it ends all "
 			 "connections that have proved an earlier password");
-		has_other_password();
+		warn_of_other_password();
 		known_hosts_end_revoked();
 	}
-	if (!changed)
+	if (!is_new)
 		return true;
 	/*
 	 * After a restore from backup, even an eviction that we led is new to
@@ -367,7 +370,7 @@ catch_up(const struct session_body *body, size_t slot)
 		memcmp(body->password, kx3_host_key(parent.kx3), KX3_KEY_LEN) ==
 		    0) &&
 	    evict_names(body, false, true);
-	keep(body);
+	store_eviction(body);
 	if (changed || may_relay())
 		flood(body, EVICT_OVER);
 	return true;
@@ -379,6 +382,7 @@ eviction_receive(struct session *from, const struct session_body *body)
 	const uint8_t *signer = body->password;
 	const struct marks *marks =
 	    (const void *)(body->password + EVICT_MARKS);
+	/* 0 if the sender proved the password that we dial with, else 1 */
 	size_t slot = from->keys.serial !=
 	    keyring_slot(passwords_keyring(passwords_kind3()), 0).serial;
 	struct chosen *chosen = find_chosen(from);
@@ -407,7 +411,7 @@ eviction_receive(struct session *from, const struct session_body *body)
 	reason_set_detail(&why, CAUSE_EVICT_OTHER, "%s", name);
 	rotation_driver_yield(from->peer, &why);
 	/* Do not confirm while our passwords change: one may be unmarked. */
-	if (!has_other_password() && !passwords_changing())
+	if (!warn_of_other_password() && !passwords_changing())
 		send_as(from, body, EVICT_DONE);
 }
 
@@ -498,6 +502,7 @@ eviction_continues(enum cause cause)
 	return true;
 }
 
+/* Runs the current phase's rotation, once our passwords are settled. */
 static void
 lead(evutil_socket_t fd, short what, void *arg)
 {
@@ -535,7 +540,11 @@ check_request(const struct ctl_evict *request)
 	return passwords_changing() ? CAUSE_PASSWORD_CHANGING : CAUSE_NONE;
 }
 
-/* Returns false if the request chooses too many hosts. */
+/*
+ * Lists the hosts that stay: those that the operator chose and does not evict,
+ * if their key was pinned before the operator saw the list. Returns false if
+ * there are too many.
+ */
 static bool
 choose_hosts(const struct ctl_evict *request)
 {
@@ -574,6 +583,7 @@ eviction_handle(void *arg, struct imsg *imsg)
 	    keyring_may_generate(passwords_keyring(passwords_kind3()), &why) &&
 	    request->count > 0 && !choose_hosts(request))
 		reason_set(&why, CAUSE_EVICT_MANY);
+	/* A request without names only asks whether we could evict. */
 	if (why.cause != CAUSE_NONE || request->count == 0) {
 		parent_answer_id(imsg->hdr.id, &why);
 		return;
