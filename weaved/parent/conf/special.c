@@ -12,8 +12,9 @@
 #include "weaved/parent/conf/key.h"
 
 /* shortest prefix length; leaves 2^24 addresses, so 32-bit counts suffice */
-#define RANGE_MIN 8
-#define RANGE_MAX 30 /* longest prefix length, which leaves four addresses */
+#define RANGE_PREFIX_MIN 8
+/* longest prefix length, which leaves four addresses */
+#define RANGE_PREFIX_MAX 30
 /*
  * In an IPv6-only network, IPAM internally allocates from this IPv4 range, or
  * from its first part.
@@ -105,10 +106,10 @@ subnet_read(const struct conf_key *key, struct conf *conf, const char *text,
 	if (text[0] != '\0' && !conf_subnet_parse(text, &subnet, cause))
 		return false;
 	if (text[0] != '\0' &&
-	    (subnet.len < RANGE_MIN || subnet.len > RANGE_MAX))
+	    (subnet.len < RANGE_PREFIX_MIN || subnet.len > RANGE_PREFIX_MAX))
 		return conf_cause(cause,
 		    "%s: the prefix length must be from %d to %d", text,
-		    RANGE_MIN, RANGE_MAX);
+		    RANGE_PREFIX_MIN, RANGE_PREFIX_MAX);
 	/* Refuse 224.0.0.0/3, 0.0.0.0/8 and 127.0.0.0/8. */
 	if (subnet.addr >> 28 >= 14 ||
 	    (text[0] != '\0' &&
@@ -139,7 +140,7 @@ prefix_read(struct ip6map *ip6map, const char *text, char cause[CONF_CAUSE_MAX])
 {
 	const struct ipnet *prefix = &ip6map->prefix;
 	int max_len = IP6MAP_PREFIX_BITS +
-	    (ip6map->range_len == 0 ? RANGE_MAX : ip6map->range_len);
+	    (ip6map->range_len == 0 ? RANGE_PREFIX_MAX : ip6map->range_len);
 
 	if (!conf_net_parse(text, &ip6map->prefix, cause))
 		return false;

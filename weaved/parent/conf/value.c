@@ -18,7 +18,7 @@
 static void *field(const struct conf_key *, struct conf *);
 static const void *field_const(const struct conf_key *, const struct conf *);
 static int utf8_next(const char **);
-static bool number_parse(const char *, uint32_t, uint32_t, uint32_t *,
+static bool parse_in_range(const char *, uint32_t, uint32_t, uint32_t *,
     const char *, char[CONF_CAUSE_MAX]);
 static bool length_check(
     const struct conf_key *, const char *, char[CONF_CAUSE_MAX]);
@@ -26,7 +26,7 @@ static const char *yesno_spelling(const char *);
 static bool host_check(const char *, char[CONF_CAUSE_MAX]);
 static bool host_label_check(const char *, size_t);
 static bool is_bindable(struct ipaddr);
-static bool host_numeric(const char *);
+static bool host_is_numeric(const char *);
 static bool peer_check_ipv6(const char *, char[CONF_CAUSE_MAX]);
 static bool peer_check(const char *, char[CONF_CAUSE_MAX]);
 static bool text_is_plain(const char *);
@@ -43,6 +43,7 @@ conf_cause(char cause[CONF_CAUSE_MAX], const char *fmt, ...)
 	return false;
 }
 
+/* Returns the member of "conf" that holds the value of this key. */
 static void *
 field(const struct conf_key *key, struct conf *conf)
 {
@@ -150,7 +151,7 @@ length_check(
  * after the text "what", which may be empty.
  */
 static bool
-number_parse(const char *text, uint32_t min, uint32_t max, uint32_t *number,
+parse_in_range(const char *text, uint32_t min, uint32_t max, uint32_t *number,
     const char *what, char cause[CONF_CAUSE_MAX])
 {
 	uint64_t n = 0;
@@ -352,8 +353,8 @@ const struct conf_type conf_type_listen = {
  * value means all IPv4 addresses. Without a port it means the key's usual one.
  */
 static bool
-endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
-    char cause[CONF_CAUSE_MAX])
+endpoint_value_parse(const struct conf_key *key, struct conf *conf,
+    const char *text, char cause[CONF_CAUSE_MAX])
 {
 	struct endpoint *endpoint = field(key, conf), parsed = {0};
 	char full[ENDPOINT_STRLEN];
@@ -367,6 +368,7 @@ endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
 		    cause, "UNIX sockets are not supported; use ADDRESS:PORT");
 	snprintf(full, sizeof(full), "%s%s",
 	    text[0] == ':' && text[1] != ':' ? "0.0.0.0" : "", text);
+	/* Use the key's port if the text is only an address. */
 	if (strlen(text) < sizeof(full) && endpoint_parse(full, &parsed) &&
 	    (ipaddr_parse(text, &parsed.addr) || text[strlen(text) - 1] == ']'))
 		parsed.port = key->port;
@@ -394,15 +396,15 @@ endpoint_print(
 }
 
 const struct conf_type conf_type_endpoint = {
-    .parse = endpoint_read, .print = endpoint_print};
+    .parse = endpoint_value_parse, .print = endpoint_print};
 
 static bool
-number_parse_item(const struct conf_key *key, struct conf *conf,
-    const char *text, char cause[CONF_CAUSE_MAX])
+number_parse(const struct conf_key *key, struct conf *conf, const char *text,
+    char cause[CONF_CAUSE_MAX])
 {
 	uint32_t number;
 
-	if (!number_parse(text, key->min, key->max, &number, "", cause))
+	if (!parse_in_range(text, key->min, key->max, &number, "", cause))
 		return false;
 	if (key->size == sizeof(uint16_t))
 		*(uint16_t *)field(key, conf) = (uint16_t)number;
@@ -423,7 +425,7 @@ number_print(
 }
 
 const struct conf_type conf_type_number = {
-    .parse = number_parse_item, .print = number_print};
+    .parse = number_parse, .print = number_print};
 
 static bool
 ports_parse(const struct conf_key *key, struct conf *conf, const char *text,
@@ -438,7 +440,7 @@ ports_parse(const struct conf_key *key, struct conf *conf, const char *text,
 	while ((item = conf_item_next(&rest, ",")) != NULL) {
 		if (item[0] == '\0')
 			continue;
-		if (!number_parse(item, 1, UINT16_MAX, &port, "", cause))
+		if (!parse_in_range(item, 1, UINT16_MAX, &port, "", cause))
 			return false;
 		if (ports.n == CTL_EXEMPT_PORTS_MAX)
 			return conf_cause(
@@ -469,7 +471,7 @@ auto_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
 	if (strcasecmp(text, "auto") != 0)
-		return number_parse_item(key, conf, text, cause);
+		return number_parse(key, conf, text, cause);
 	*(uint32_t *)field(key, conf) = 0;
 	return true;
 }
@@ -492,7 +494,7 @@ budget_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
 	if (strcasecmp(text, "shared") != 0)
-		return number_parse_item(key, conf, text, cause);
+		return number_parse(key, conf, text, cause);
 	*(uint32_t *)field(key, conf) = CONF_BUDGET_SHARED;
 	return true;
 }
@@ -549,6 +551,7 @@ yesno_print(
 const struct conf_type conf_type_yesno = {
     .parse = yesno_parse, .print = yesno_print};
 
+/* Writes an error that lists the valid words. Returns false. */
 static bool
 word_refuse(
     const struct conf_key *key, const char *text, char cause[CONF_CAUSE_MAX])
@@ -623,7 +626,7 @@ host_label_check(const char *label, size_t len)
  * address, because no top-level domain is a number.
  */
 static bool
-host_numeric(const char *host)
+host_is_numeric(const char *host)
 {
 	const char *last = strrchr(host, '.');
 
@@ -637,7 +640,7 @@ host_check(const char *host, char cause[CONF_CAUSE_MAX])
 	const char *label = host;
 	uint32_t addr;
 
-	if (host_numeric(host)) {
+	if (host_is_numeric(host)) {
 		if (!ipv4_parse(host, &addr))
 			return conf_cause(
 			    cause, "\"%.64s\" is not an IPv4 address", host);
@@ -654,6 +657,10 @@ host_check(const char *host, char cause[CONF_CAUSE_MAX])
 	return true;
 }
 
+/*
+ * An address with a zone ("%") is not parsed. It leaves "at" zero, and so gets
+ * the message about link-local addresses.
+ */
 static bool
 peer_check_ipv6(const char *text, char cause[CONF_CAUSE_MAX])
 {
@@ -674,6 +681,7 @@ peer_check_ipv6(const char *text, char cause[CONF_CAUSE_MAX])
 	return true;
 }
 
+/* Checks HOST, HOST:PORT, an IPv6 address, or [IPV6]:PORT. */
 static bool
 peer_check(const char *text, char cause[CONF_CAUSE_MAX])
 {
@@ -682,6 +690,7 @@ peer_check(const char *text, char cause[CONF_CAUSE_MAX])
 	size_t len = colon == NULL ? strlen(text) : (size_t)(colon - text);
 	uint32_t port;
 
+	/* IPv6 has brackets, or several colons with hex digits before them. */
 	if (text[0] == '[' ||
 	    (colon != strrchr(text, ':') &&
 		strspn(text, "0123456789abcdefABCDEF") == len))
@@ -697,7 +706,7 @@ peer_check(const char *text, char cause[CONF_CAUSE_MAX])
 	if (!host_check(host, cause))
 		return false;
 	return colon == NULL ||
-	    number_parse(colon + 1, 1, UINT16_MAX, &port, what, cause);
+	    parse_in_range(colon + 1, 1, UINT16_MAX, &port, what, cause);
 }
 
 bool

@@ -43,14 +43,14 @@ struct slot {
 };
 
 static enum kx3_result result_of(enum penalty_verdict);
-static enum kx3_result run_read(
+static enum kx3_result run_from_message(
     struct kx3 *, const struct imsg_kx3_start *, struct run *);
-static void run_sid(struct run *, const struct imsg_kx3_start *);
-static void run_frames(
+static void make_sid(struct run *, const struct imsg_kx3_start *);
+static void hash_frames(
     crypto_hash_sha512_state *, const char *, const struct imsg_kx3_start *);
 static void transcript_end(
     crypto_hash_sha512_state, const uint8_t *, size_t, uint8_t[KX3_HASH_LEN]);
-static void run_generator(
+static void make_generator(
     const struct kx3 *, const struct run *, size_t, uint8_t[CPACE_LEN]);
 static enum kx3_result start_outbound(
     struct kx3 *, const struct run *, struct exchange *, struct opening *);
@@ -192,6 +192,10 @@ kx3_throttled(const struct kx3 *kx3)
 	return kx3->handles.penalty.throttled;
 }
 
+/*
+ * Finds an exchange, but only one of the expected kind: a re-authentication if
+ * "session" is true, or else a handshake.
+ */
 struct exchange *
 kx3_exchange(struct kx3 *kx3, uint32_t id, bool session, uint64_t now)
 {
@@ -215,7 +219,8 @@ result_of(enum penalty_verdict verdict)
  * the peer's HELLO another one. If our HELLO has a host key, that must be ours.
  */
 static enum kx3_result
-run_read(struct kx3 *kx3, const struct imsg_kx3_start *start, struct run *run)
+run_from_message(
+    struct kx3 *kx3, const struct imsg_kx3_start *start, struct run *run)
 {
 	const uint8_t *ours, *theirs;
 	struct hello hello[2];
@@ -248,15 +253,15 @@ run_read(struct kx3 *kx3, const struct imsg_kx3_start *start, struct run *run)
 	run->share = start->share;
 	run->aegis =
 	    (hello_agreed(start->hello[0], start->hello[1]) & HELLO_AEGIS) != 0;
-	run_sid(run, start);
+	make_sid(run, start);
 	kx3_run_channel(kx3, run);
-	run_frames(&run->transcript, LABEL "th", start);
+	hash_frames(&run->transcript, LABEL "th", start);
 	return KX3_DONE;
 }
 
 /* Begins a hash with the label, both headers and both HELLOs. */
 static void
-run_frames(crypto_hash_sha512_state *state, const char *label,
+hash_frames(crypto_hash_sha512_state *state, const char *label,
     const struct imsg_kx3_start *start)
 {
 	crypto_hash_sha512_init(state);
@@ -268,12 +273,12 @@ run_frames(crypto_hash_sha512_state *state, const char *label,
 }
 
 static void
-run_sid(struct run *run, const struct imsg_kx3_start *start)
+make_sid(struct run *run, const struct imsg_kx3_start *start)
 {
 	uint8_t hash[crypto_hash_sha512_BYTES];
 	crypto_hash_sha512_state state;
 
-	run_frames(&state, LABEL "sid", start);
+	hash_frames(&state, LABEL "sid", start);
 	crypto_hash_sha512_final(&state, hash);
 	memcpy(run->sid, hash, sizeof(run->sid));
 }
@@ -310,7 +315,7 @@ transcript_end(crypto_hash_sha512_state state, const uint8_t *answer,
 }
 
 static void
-run_generator(const struct kx3 *kx3, const struct run *run, size_t slot,
+make_generator(const struct kx3 *kx3, const struct run *run, size_t slot,
     uint8_t generator[CPACE_LEN])
 {
 	const struct cpace_bytes prs = {kx3->secrets->prs[slot], KX3_PRS_LEN};
@@ -350,6 +355,7 @@ kx3_run_begin(struct kx3 *kx3, const struct run *run, uint64_t now,
 	exchange->aegis = run->aegis;
 	memcpy(exchange->sid, run->sid, sizeof(exchange->sid));
 	memcpy(exchange->key, run->key, sizeof(exchange->key));
+	/* With host keys, "ss" is their X25519 secret; see make_prk(). */
 	if (!sodium_is_zero(run->key, KX3_KEY_LEN) &&
 	    (crypto_sign_ed25519_pk_to_curve25519(point, run->key) != 0 ||
 		crypto_scalarmult(exchange->ss, kx3->secrets->x25519, point) !=
@@ -378,7 +384,7 @@ kx3_start(struct kx3 *kx3, const struct imsg_kx3_start *start, bool known,
 
 	memset(started, 0, sizeof(*started));
 	started->conn = start->conn;
-	result = run_read(kx3, start, &run);
+	result = run_from_message(kx3, start, &run);
 	run.remote.known = known;
 	if (result == KX3_DONE)
 		result = kx3_run_begin(kx3, &run, now, &opening);
@@ -398,7 +404,7 @@ start_outbound(struct kx3 *kx3, const struct run *run,
 	if (!kx3->secrets->has[run->slot])
 		return KX3_PASSWORD;
 	exchange->serial[0] = kx3->serial[run->slot];
-	run_generator(kx3, run, run->slot, generator);
+	make_generator(kx3, run, run->slot, generator);
 	crypto_core_ristretto255_scalar_random(exchange->scalar);
 	ok = cpace_share(exchange->share, exchange->scalar, generator);
 	sodium_memzero(generator, sizeof(generator));
@@ -426,7 +432,7 @@ make_shares(const struct kx3 *kx3, const struct run *run,
 	for (size_t i = 0; i < KX3_SLOTS_MAX; i++) {
 		if (!kx3->secrets->has[i])
 			continue;
-		run_generator(kx3, run, i, generator);
+		make_generator(kx3, run, i, generator);
 		crypto_core_ristretto255_scalar_random(scalars[n]);
 		if (!cpace_share(answer + 1 + n * (KX3_SHARE_LEN + KX3_TAG_LEN),
 			scalars[n], generator))
@@ -457,6 +463,7 @@ start_inbound(struct kx3 *kx3, const struct run *run, struct exchange *exchange,
 		ok = make_prk(exchange, scalars[i], run->share, &slot,
 			 exchange->prk[i]) &&
 		    ok;
+		/* This is slot.tag, without the const. */
 		make_tag(answer + (slot.tag - answer), exchange->prk[i],
 		    exchange->th, false, i);
 	}
@@ -468,7 +475,10 @@ start_inbound(struct kx3 *kx3, const struct run *run, struct exchange *exchange,
 	return ok ? KX3_DONE : KX3_SHARE;
 }
 
-/* Returns false if the peer's share is invalid. */
+/*
+ * Derives prk from CPace's result and, if both hosts have host keys, from their
+ * shared secret. Returns false if the peer's share is invalid.
+ */
 static bool
 make_prk(const struct exchange *exchange, const uint8_t *scalar,
     const uint8_t *peer_share, const struct slot *slot,
@@ -561,6 +571,7 @@ kx3_run_end(struct kx3 *kx3, struct exchange *exchange,
 	outcome->outbound = exchange->handle.outbound;
 	outcome->aegis = exchange->aegis;
 	memcpy(outcome->key, exchange->key, sizeof(outcome->key));
+	/* An inbound exchange was charged when it began. */
 	if (outcome->outbound)
 		result = result_of(
 		    handles_charge(&kx3->handles, &exchange->handle, now));

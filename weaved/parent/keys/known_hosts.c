@@ -42,9 +42,9 @@ static struct {
 static const uint8_t no_key[KX3_KEY_LEN];
 
 static bool has_pin(const struct ctl_host *);
-static struct ctl_host *find(uint64_t);
-static void announce(const struct ctl_host *, bool);
-static struct ctl_host *add(uint64_t);
+static struct ctl_host *find_host(uint64_t);
+static void announce_eviction(const struct ctl_host *, bool);
+static struct ctl_host *add_host(uint64_t);
 static void add_gone(const struct ctl_host *);
 static void follow_clock(void);
 static void on_clock(evutil_socket_t, short, void *);
@@ -56,10 +56,11 @@ static void begin_grace(void);
 static void refuse_revoked(void);
 static bool unhex(void *, size_t, const char *);
 static void update_key_warning(const struct ctl_host *);
-static void refuse(struct session *);
+static void refuse_session(struct session *);
 static bool has_mark(const struct marks *, const uint8_t *);
-static void forget(uint64_t, struct reason *);
+static void forget_host(uint64_t, struct reason *);
 
+/* All states from CTL_HOST_UNSEEN on have a pinned key. */
 static bool
 has_pin(const struct ctl_host *host)
 {
@@ -68,7 +69,7 @@ has_pin(const struct ctl_host *host)
 
 /* Finds the host with this peer ID, or a free slot if "name" is 0. */
 static struct ctl_host *
-find(uint64_t name)
+find_host(uint64_t name)
 {
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
 		if (hosts.all[i].name == name)
@@ -81,7 +82,7 @@ find(uint64_t name)
  * begins or ends.
  */
 static void
-announce(const struct ctl_host *host, bool begins)
+announce_eviction(const struct ctl_host *host, bool begins)
 {
 	const struct imsg_evicted message = {host->name, begins};
 
@@ -94,7 +95,7 @@ void
 known_hosts_announce(void)
 {
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
-		announce(&hosts.all[i], true);
+		announce_eviction(&hosts.all[i], true);
 }
 
 /*
@@ -104,9 +105,9 @@ known_hosts_announce(void)
  * replaced.
  */
 static struct ctl_host *
-add(uint64_t name)
+add_host(uint64_t name)
 {
-	struct ctl_host *slot = find(0);
+	struct ctl_host *slot = find_host(0);
 	bool full = slot == NULL;
 
 	for (size_t i = 0; full && i < CTL_HOSTS_MAX; i++)
@@ -116,7 +117,7 @@ add(uint64_t name)
 			slot = &hosts.all[i];
 	if (slot == NULL)
 		return NULL;
-	announce(slot, false);
+	announce_eviction(slot, false);
 	*slot = (struct ctl_host){.name = name};
 	return slot;
 }
@@ -179,6 +180,7 @@ follow_clock(void)
 	}
 }
 
+/* known_hosts_save() also follows the clock. */
 static void
 on_clock(evutil_socket_t fd, short what, void *arg)
 {
@@ -191,7 +193,7 @@ static void
 pin(struct ctl_host *host, const uint8_t *key)
 {
 	follow_clock();
-	announce(host, false);
+	announce_eviction(host, false);
 	memcpy(host->key, key, KX3_KEY_LEN);
 	host->state =
 	    sodium_is_zero(key, KX3_KEY_LEN) ? CTL_HOST_KEYLESS : CTL_HOST_SAME;
@@ -251,7 +253,7 @@ refuse_revoked(void)
 
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
 		if (!passwords_accepts(session->keys.serial))
-			refuse(session);
+			refuse_session(session);
 }
 
 /*
@@ -262,7 +264,7 @@ void
 known_hosts_end_revoked(void)
 {
 	refuse_revoked();
-	refuse(NULL);
+	refuse_session(NULL);
 	begin_grace();
 }
 
@@ -313,9 +315,12 @@ known_hosts_read(FILE *file)
 		else if (fields >= 3 && unhex(host.key, KX3_KEY_LEN, key) &&
 		    !sodium_is_zero(host.key, KX3_KEY_LEN))
 			host.state = CTL_HOST_UNSEEN;
+		/*
+		 * The state is still CTL_HOST_OWN (0) if the key was invalid.
+		 */
 		if (host.state == CTL_HOST_OWN || n == CTL_HOSTS_MAX ||
 		    !peername_parse(name, &host.name) ||
-		    find(host.name) != NULL)
+		    find_host(host.name) != NULL)
 			log_warn("ignored a damaged line among the saved keys");
 		else {
 			host.since = since;
@@ -416,8 +421,9 @@ known_hosts_listed(uint64_t serial)
 }
 
 /*
- * Updates the warning about a changed or missing host key. It names this host
- * if affected, otherwise any other affected host.
+ * Updates the warning about a changed or missing host key, which the states
+ * from CTL_HOST_OTHER on mean. It names "host" if that is affected, otherwise
+ * any other affected host.
  */
 static void
 update_key_warning(const struct ctl_host *host)
@@ -441,7 +447,7 @@ update_key_warning(const struct ctl_host *host)
 bool
 known_hosts_proved(const struct session *session)
 {
-	const struct ctl_host *host = find(session->peer);
+	const struct ctl_host *host = find_host(session->peer);
 
 	return has_pin(host) &&
 	    memcmp(host->key, session->key, KX3_KEY_LEN) == 0;
@@ -452,7 +458,7 @@ known_hosts_admit(const struct session *session, const char *nickname)
 {
 	bool keyless = sodium_is_zero(session->key, KX3_KEY_LEN);
 	bool strict = parent.conf->set.strict_keys;
-	struct ctl_host *host = find(session->peer);
+	struct ctl_host *host = find_host(session->peer);
 	enum ctl_host_state state = known_hosts_proved(session) ? CTL_HOST_SAME
 	    : keyless                                           ? CTL_HOST_NONE
 		      : CTL_HOST_OTHER;
@@ -466,8 +472,9 @@ known_hosts_admit(const struct session *session, const char *nickname)
 		(hosts.in_grace && !passwords_accepts(session->keys.serial))))
 		return false;
 	if (session->peer == 0 ||
-	    (host == NULL && (host = add(session->peer)) == NULL))
+	    (host == NULL && (host = add_host(session->peer)) == NULL))
 		return !strict;
+	/* Trust on first use: pin the key that the peer shows. */
 	if (!has_pin(host)) {
 		if (!keyless || host->state != CTL_HOST_KEYLESS) {
 			host->nickname[0] = '\0';
@@ -484,6 +491,7 @@ known_hosts_admit(const struct session *session, const char *nickname)
 	}
 	if (state >= CTL_HOST_OTHER)
 		return !strict;
+	/* Keep the first nickname, made safe for the file. */
 	if (nickname == NULL || *nickname == '\0' || *host->nickname != '\0')
 		return true;
 	for (size_t i = 0; i + 1 < CTL_HOST_NICKNAME && nickname[i] != 0; i++) {
@@ -500,7 +508,7 @@ known_hosts_admit(const struct session *session, const char *nickname)
  * key.
  */
 static void
-refuse(struct session *session)
+refuse_session(struct session *session)
 {
 	const struct imsg_session message = {session == NULL ? 0 : session->id};
 
@@ -520,9 +528,9 @@ known_hosts_sweep(void)
 
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
 		if (!known_hosts_admit(session, NULL))
-			refuse(session);
+			refuse_session(session);
 	if (known_hosts_pinned_only() && parent.engine_started)
-		refuse(NULL);
+		refuse_session(NULL);
 }
 
 bool
@@ -549,19 +557,19 @@ known_hosts_may_lead(const uint8_t key[KX3_KEY_LEN])
 bool
 known_hosts_record(uint64_t name)
 {
-	struct ctl_host *host = find(name);
+	struct ctl_host *host = find_host(name);
 
 	if (host != NULL)
 		return host->state != CTL_HOST_EVICTED;
-	if (find(0) != NULL)
-		pin(add(name), no_key);
+	if (find_host(0) != NULL)
+		pin(add_host(name), no_key);
 	return true;
 }
 
 void
 known_hosts_left(const struct session *session)
 {
-	struct ctl_host *host = find(session->peer);
+	struct ctl_host *host = find_host(session->peer);
 
 	/*
 	 * Keep the pin during an eviction. Otherwise the peer could stay
@@ -579,15 +587,15 @@ known_hosts_left(const struct session *session)
 bool
 known_hosts_evict(uint64_t name, bool record)
 {
-	struct ctl_host *host = find(name);
+	struct ctl_host *host = find_host(name);
 	bool had = has_pin(host);
 
 	if (name == 0 || (host != NULL && host->state == CTL_HOST_EVICTED) ||
-	    (host == NULL && (!record || (host = add(name)) == NULL)))
+	    (host == NULL && (!record || (host = add_host(name)) == NULL)))
 		return false;
 	pin(host, no_key);
 	host->state = CTL_HOST_EVICTED;
-	announce(host, true);
+	announce_eviction(host, true);
 	update_key_warning(host);
 	/* Later rotations must not wait for this peer. */
 	members_left(name);
@@ -671,10 +679,10 @@ known_hosts_passwords_changed(void)
  * saved.
  */
 static void
-forget(uint64_t name, struct reason *why)
+forget_host(uint64_t name, struct reason *why)
 {
 	const struct session *session = sessions_of_peer(parent.sessions, name);
-	struct ctl_host *host = find(name), before;
+	struct ctl_host *host = find_host(name), before;
 	char text[PEERNAME_STRLEN];
 
 	if (host == NULL) {
@@ -696,7 +704,7 @@ forget(uint64_t name, struct reason *why)
 		*host = before;
 		return;
 	}
-	announce(&before, false);
+	announce_eviction(&before, false);
 	log_info("forgot the key of %s", peername_format(name, text));
 	update_key_warning(host);
 	known_hosts_sweep();
@@ -710,7 +718,7 @@ uint32_t
 known_hosts_remove(uint64_t name, bool verified)
 {
 	const struct settings *set = &parent.conf->set;
-	const struct ctl_host *host = find(name);
+	const struct ctl_host *host = find_host(name);
 	struct reason why = {0};
 
 	if (name == 0 || host == NULL || host->state == CTL_HOST_EVICTED)
@@ -720,10 +728,14 @@ known_hosts_remove(uint64_t name, bool verified)
 	if (!verified || set->strict_keys || !set->mesh_rotation ||
 	    set->nleaders > 0 || known_hosts_pinned_only())
 		return CTL_REMOVAL_KEY;
-	forget(name, &why);
+	forget_host(name, &why);
 	return why.cause == CAUSE_NONE ? 0 : CTL_REMOVAL_UNSAVED;
 }
 
+/*
+ * Forgets a key, or lists one page of hosts. The first page begins with this
+ * host, and the page at CTL_HOSTS_MAX has the hosts that have gone.
+ */
 void
 known_hosts_handle(void *control, struct imsg *imsg)
 {
@@ -736,7 +748,7 @@ known_hosts_handle(void *control, struct imsg *imsg)
 	memcpy(row.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
 	strlcpy(row.nickname, parent.conf->set.nickname, sizeof(row.nickname));
 	if (request->forget != 0) {
-		forget(request->forget, &why);
+		forget_host(request->forget, &why);
 		parent_send_conf(); /* makes the engine dial immediately */
 	} else if (request->from == 0)
 		pipe_row(pipe, imsg->hdr.id, CTL_HOST, &row, sizeof(row));

@@ -23,7 +23,7 @@ static struct {
 	 * when this daemon stops accepting the old password that the previous
 	 * daemon left, ms of CLOCK_BOOTTIME
 	 */
-	uint64_t ends[PASSWORD_KINDS];
+	uint64_t old_until[PASSWORD_KINDS];
 	struct event *expiry;
 	/*
 	 * Serials of the passwords for protocol version 3, kept to notice when
@@ -33,19 +33,19 @@ static struct {
 	uint32_t primary;
 	uint32_t second;
 	/* the last change has not reached the key exchanges yet */
-	bool busy;
+	bool changing;
 	/*
 	 * When the file of each password in use was written, seconds since
 	 * 1970, or 0 if unknown. Saved here, because the file may have been
 	 * written again since we read it.
 	 */
 	uint64_t written[PASSWORD_KINDS];
-	struct reason kept; /* why the source's password is not in use */
+	struct reason not_used; /* why the source's password is not in use */
 } passwords;
 
 static bool needs_common(const struct conf *);
 static bool needs_hardened(const struct conf *);
-static struct keyring *version3(void);
+static struct keyring *version3_keyring(void);
 static uint64_t written_at(const struct password_source *);
 static void load_keyring(struct passwords_read *, enum password_kind);
 static void save_for_restart(enum password_kind);
@@ -110,6 +110,7 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 	return false;
 }
 
+/* A warning about a placeholder is the more serious, and is not replaced. */
 static void
 check_password(const struct password *password,
     const struct password_source *source, struct reason *warning)
@@ -131,7 +132,7 @@ check_password(const struct password *password,
  * well-known placeholder and would replace a secret one.
  */
 static bool
-is_refused(const struct passwords_read *read, size_t kind,
+is_placeholder_downgrade(const struct passwords_read *read, size_t kind,
     const struct password *previous, struct reason *warning)
 {
 	const char *advice = password_is_placeholder(read->password[kind]);
@@ -159,8 +160,8 @@ passwords_check(struct reason *warning)
 			check_password(
 			    keyring_slot(passwords.keyring[i], 0).password,
 			    keyring_source(passwords.keyring[i]), warning);
-	if (passwords.kept.cause != CAUSE_NONE)
-		*warning = passwords.kept;
+	if (passwords.not_used.cause != CAUSE_NONE)
+		*warning = passwords.not_used;
 }
 
 void
@@ -223,13 +224,14 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 	prev_password_load(passwords.previous[kind], entries);
 	last = entries[0].password != NULL ? entries[0].password
 					   : entries[1].password;
-	if (is_refused(read, kind, last, &passwords.kept))
+	/* Go on with the last password instead of a placeholder. */
+	if (is_placeholder_downgrade(read, kind, last, &passwords.not_used))
 		**password = *last;
 	passwords.keyring[kind] = keyring_new(&read->source[kind], *password);
 	if (passwords.keyring[kind] == NULL)
 		fatalx("no memory for the password");
 	old = prev_password_choose(entries, *password, prev_password_now(),
-	    &passwords.ends[kind], &known);
+	    &passwords.old_until[kind], &known);
 	if (known)
 		passwords.accepted[kind] =
 		    keyring_slot(passwords.keyring[kind], 0).serial;
@@ -262,7 +264,7 @@ save_for_restart(enum password_kind kind)
 	if ((old = keyring_old_held(keyring)) != NULL) {
 		entries[1].password = password_copy(old);
 		if (keyring_from_start(keyring))
-			entries[1].ends = passwords.ends[kind];
+			entries[1].ends = passwords.old_until[kind];
 	}
 	prev_password_save(passwords.previous[kind], entries);
 	for (size_t i = 0; i < PREV_PASSWORDS_MAX; i++)
@@ -283,7 +285,7 @@ passwords_accepted(uint32_t serial)
 uint64_t
 passwords_old_left(enum password_kind kind)
 {
-	uint64_t now = prev_password_now(), ends = passwords.ends[kind];
+	uint64_t now = prev_password_now(), ends = passwords.old_until[kind];
 
 	return ends > now ? ends - now : 0;
 }
@@ -297,6 +299,7 @@ passwords_start(struct passwords_read *read)
 	apply();
 }
 
+/* Reloads copies of the keyrings, and uses them only if all succeed. */
 bool
 passwords_reload(
     struct passwords_read *read, const struct conf *conf, struct reason *why)
@@ -312,7 +315,7 @@ passwords_reload(
 	}
 	for (size_t i = 0; done && i < PASSWORD_KINDS; i++) {
 		if (passwords.keyring[i] == NULL ||
-		    is_refused(read, i,
+		    is_placeholder_downgrade(read, i,
 			keyring_slot(passwords.keyring[i], 0).password, &kept))
 			continue;
 		next[i] = keyring_copy(passwords.keyring[i], why);
@@ -331,8 +334,8 @@ passwords_reload(
 			changed = true;
 	}
 	passwords_unread(read);
-	if (done && memcmp(&kept, &passwords.kept, sizeof(kept)) != 0) {
-		passwords.kept = kept;
+	if (done && memcmp(&kept, &passwords.not_used, sizeof(kept)) != 0) {
+		passwords.not_used = kept;
 		parent_passwords_changed();
 	}
 	if (changed)
@@ -367,7 +370,7 @@ passwords_kind3(void)
 }
 
 static struct keyring *
-version3(void)
+version3_keyring(void)
 {
 	return passwords.keyring[passwords_kind3()];
 }
@@ -436,8 +439,9 @@ apply(void)
 	const struct password_slot common[PASSWORD_SLOTS] = {
 	    keyring_slot(passwords.keyring[PASSWORD_COMMON], 0),
 	    keyring_slot(passwords.keyring[PASSWORD_COMMON], 1)};
-	const struct password_slot hardened[PASSWORD_SLOTS] = {
-	    keyring_slot(version3(), 0), keyring_slot(version3(), 1)};
+	const struct password_slot version3[PASSWORD_SLOTS] = {
+	    keyring_slot(version3_keyring(), 0),
+	    keyring_slot(version3_keyring(), 1)};
 
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
 		passwords.written[i] = passwords.keyring[i] == NULL
@@ -459,15 +463,15 @@ apply(void)
 	if (!kx2_set_passwords(
 		parent.kx2, protocol == CONF_PROTOCOL_HARDENED ? none : common))
 		fatalx("no memory for the password");
-	passwords.busy = true;
+	passwords.changing = true;
 	stretch_passwords(
-	    protocol == CONF_PROTOCOL_WEAVE ? none : hardened, on_applied);
+	    protocol == CONF_PROTOCOL_WEAVE ? none : version3, on_applied);
 }
 
 static void
 on_applied(void)
 {
-	passwords.busy = false;
+	passwords.changing = false;
 	known_hosts_passwords_changed();
 	passwords_announce();
 	reauthenticate();
@@ -488,13 +492,13 @@ on_applied(void)
 static void
 reauthenticate(void)
 {
-	uint32_t primary = keyring_slot(version3(), 0).serial;
-	uint32_t second = keyring_slot(version3(), 1).serial;
-	bool gone = passwords.second != 0 && passwords.second != primary &&
-	    passwords.second != second;
+	uint32_t primary = keyring_slot(version3_keyring(), 0).serial;
+	uint32_t second = keyring_slot(version3_keyring(), 1).serial;
+	bool second_revoked = passwords.second != 0 &&
+	    passwords.second != primary && passwords.second != second;
 
-	if ((passwords.primary != primary || gone) && passwords.primary != 0 &&
-	    parent.engine_started)
+	if ((passwords.primary != primary || second_revoked) &&
+	    passwords.primary != 0 && parent.engine_started)
 		spawn_send(
 		    parent.procs[PROC_ENGINE], IMSG_REAUTH_ALL, 0, -1, NULL, 0);
 	passwords.primary = primary;
@@ -511,12 +515,14 @@ passwords_announce(void)
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
 		message.version2[i] =
 		    keyring_slot(passwords.keyring[PASSWORD_COMMON], i).serial;
-		message.version3[i] = keyring_slot(version3(), i).serial;
+		message.version3[i] =
+		    keyring_slot(version3_keyring(), i).serial;
 	}
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_PASSWORDS, 0, -1, &message,
 	    sizeof(message));
 }
 
+/* Sets the timer for the next revoked password whose sessions must end. */
 static void
 watch_expiry(void)
 {
@@ -552,15 +558,15 @@ expire(evutil_socket_t fd, short what, void *arg)
 bool
 passwords_changing(void)
 {
-	return passwords.busy;
+	return passwords.changing;
 }
 
 bool
 passwords_accepts(uint32_t serial)
 {
 	return serial != 0 &&
-	    (serial == keyring_slot(version3(), 0).serial ||
-		serial == keyring_slot(version3(), 1).serial);
+	    (serial == keyring_slot(version3_keyring(), 0).serial ||
+		serial == keyring_slot(version3_keyring(), 1).serial);
 }
 
 /* Adds the password that a rotation has written to the file's history. */

@@ -13,7 +13,7 @@
 /* bit in the "kind" of messages that rotate PASSWORD_HARDENED */
 #define HARDENED_BIT 0x40
 #define LIST_MS 1000 /* time between requests for the engine's list of peers */
-#define RENEW_MS 20000 /* minimum time between re-authentications */
+#define REAUTH_MS 20000 /* minimum time between re-authentications */
 /* time between checks whether an old password can be given up, ms */
 #define OLD_CHECK_MS 10000
 /*
@@ -25,17 +25,17 @@
 static struct {
 	struct rotation *rotation[PASSWORD_KINDS];
 	struct event *timer;
-	struct event *old; /* timer for giving up an old password */
-	uint64_t listed; /* when the engine was last asked for its peers */
-	bool waiting; /* the engine's first list of peers is not complete yet */
-	uint64_t renewed; /* time of our last IMSG_REAUTH_ALL */
+	struct event *old_timer; /* for giving up an old password */
+	uint64_t peers_asked_at; /* time of our last IMSG_PEERS from tick() */
+	bool awaits_peers; /* the engine's first list is not complete yet */
+	uint64_t reauth_at; /* time of our last IMSG_REAUTH_ALL */
 	/*
 	 * IDs of the pending control requests, or 0, and the kinds of their
 	 * passwords. One request is for the whole mesh; the local one waits
 	 * until its change is in use.
 	 */
-	uint32_t request, local_request;
-	enum password_kind leading, local;
+	uint32_t mesh_request, local_request;
+	enum password_kind mesh_kind, local_kind;
 } driver;
 
 static bool is_revoked(const struct session *);
@@ -50,7 +50,7 @@ static void op_ended(void *, const struct reason *, const char *);
 static struct password *new_password(const uint8_t *, size_t, struct reason *);
 static bool change_here(enum password_kind, enum ctl_rotate_action,
     const struct password *, bool, struct reason *);
-static bool has_finished(const struct ctl_rotate *);
+static bool is_moot_finish(const struct ctl_rotate *);
 static void give_up_old(enum password_kind);
 static bool all_have_new(enum password_kind);
 static void check_old_passwords(evutil_socket_t, short, void *);
@@ -77,6 +77,7 @@ static const struct rotation_ops ops = {
  * a while, although an attacker may know the password. Until the side that
  * dialled has re-authenticated the session, the peer may ask for the state of
  * our rotation, but must neither change that state nor learn the next password.
+ * So this function also asks the engine to re-authenticate.
  */
 static bool
 is_revoked(const struct session *session)
@@ -85,8 +86,8 @@ is_revoked(const struct session *session)
 
 	if (passwords_accepts(session->keys.serial))
 		return false;
-	if (driver.renewed == 0 || now - driver.renewed >= RENEW_MS) {
-		driver.renewed = now;
+	if (driver.reauth_at == 0 || now - driver.reauth_at >= REAUTH_MS) {
+		driver.reauth_at = now;
 		spawn_send(
 		    parent.procs[PROC_ENGINE], IMSG_REAUTH_ALL, 0, -1, NULL, 0);
 	}
@@ -194,9 +195,10 @@ op_progress(const struct ctl_rotation_node *node)
 		log_debug(LOG_PREFIX "%s: %s",
 		    peername_format(node->peer, name),
 		    rotation_step_text((enum ctl_rotation_step)node->step));
-	if (driver.request != 0 && !eviction_prepares())
-		pipe_row(spawn_pipe(parent.procs[PROC_CONTROL]), driver.request,
-		    CTL_ROTATION_NODE, node, sizeof(*node));
+	if (driver.mesh_request != 0 && !eviction_prepares())
+		pipe_row(spawn_pipe(parent.procs[PROC_CONTROL]),
+		    driver.mesh_request, CTL_ROTATION_NODE, node,
+		    sizeof(*node));
 }
 
 static void
@@ -210,11 +212,11 @@ op_ended(void *arg, const struct reason *why, const char *step)
 		log_info(LOG_PREFIX "%s", step);
 	else
 		log_warn(LOG_PREFIX "%s", reason_text(why, text));
-	if (driver.request == 0)
+	if (driver.mesh_request == 0)
 		return;
-	passwords_answer_row(driver.request, KIND(arg));
-	parent_answer_id(driver.request, why);
-	driver.request = 0;
+	passwords_answer_row(driver.mesh_request, KIND(arg));
+	parent_answer_id(driver.mesh_request, why);
+	driver.mesh_request = 0;
 }
 
 void
@@ -231,7 +233,7 @@ rotation_driver_start(void)
 			fatalx("no memory for rotations");
 	}
 	driver.timer = timer_new(parent.base, tick, NULL);
-	driver.old = timer_new(parent.base, check_old_passwords, NULL);
+	driver.old_timer = timer_new(parent.base, check_old_passwords, NULL);
 	members_start();
 	eviction_start();
 	rotation_driver_configure();
@@ -244,7 +246,7 @@ rotation_driver_free(void)
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
 		rotation_free(driver.rotation[i]);
 	event_free(driver.timer);
-	event_free(driver.old);
+	event_free(driver.old_timer);
 	memset(&driver, 0, sizeof(driver));
 	members_free();
 }
@@ -262,15 +264,15 @@ void
 rotation_driver_engine_gone(void)
 {
 	members_engine_gone();
-	driver.listed = 0;
-	driver.waiting = true;
-	rotation_wait_view(driver.rotation[driver.leading]);
+	driver.peers_asked_at = 0;
+	driver.awaits_peers = true;
+	rotation_wait_view(driver.rotation[driver.mesh_kind]);
 }
 
 void
 rotation_driver_control_gone(void)
 {
-	driver.request = driver.local_request = 0;
+	driver.mesh_request = driver.local_request = 0;
 }
 
 void
@@ -279,7 +281,10 @@ rotation_driver_finishing(enum password_kind kind)
 	rotation_finishing(driver.rotation[kind], true);
 }
 
-/* Takes a step that no leader has commanded. */
+/*
+ * Takes a step that no leader has commanded. Saves the intent to finish first,
+ * for crash recovery, and takes it back if the step fails.
+ */
 static bool
 change_here(enum password_kind kind, enum ctl_rotate_action action,
     const struct password *password, bool generated, struct reason *why)
@@ -365,7 +370,7 @@ check_old_passwords(evutil_socket_t fd, short what, void *arg)
 	}
 	if (!any)
 		return;
-	event_after(driver.old, wait);
+	event_after(driver.old_timer, wait);
 	if (parent.engine_started)
 		spawn_send(
 		    parent.procs[PROC_ENGINE], IMSG_PEERS, 0, -1, NULL, 0);
@@ -375,10 +380,10 @@ check_old_passwords(evutil_socket_t fd, short what, void *arg)
 static void
 update_view(void)
 {
-	struct rotation *rotation = driver.rotation[driver.leading];
+	struct rotation *rotation = driver.rotation[driver.mesh_kind];
 	struct rotation_peer peers[ROTATION_PEERS_MAX];
 
-	if (!driver.waiting && rotation_leading(rotation))
+	if (!driver.awaits_peers && rotation_leading(rotation))
 		rotation_view(rotation, peers,
 		    eviction_leading() ? eviction_view(peers)
 				       : members_list(peers, false),
@@ -401,7 +406,7 @@ rotation_driver_handle_peers_end(void *arg, struct imsg *imsg)
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		if (keyring_from_start(passwords_keyring(i)) && all_have_new(i))
 			give_up_old(i);
-	driver.waiting = false;
+	driver.awaits_peers = false;
 	update_view();
 }
 
@@ -410,12 +415,12 @@ static void
 tick(evutil_socket_t fd, short what, void *arg)
 {
 	uint64_t now = proc_now();
-	uint64_t next = rotation_tick(driver.rotation[driver.leading], now);
+	uint64_t next = rotation_tick(driver.rotation[driver.mesh_kind], now);
 
 	if (next == UINT64_MAX)
 		return;
-	if (now - driver.listed >= LIST_MS) {
-		driver.listed = now;
+	if (now - driver.peers_asked_at >= LIST_MS) {
+		driver.peers_asked_at = now;
 		spawn_send(
 		    parent.procs[PROC_ENGINE], IMSG_PEERS, 0, -1, NULL, 0);
 	}
@@ -447,7 +452,7 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 		if (!is_revoked(from))
 			members_recv(body);
 		update_view();
-	} else if (body->kind <= ROTATE_MESH_RELEASE &&
+	} else if (body->kind <= ROTATE_MESH_RELEASE && /* from a leader */
 	    !known_hosts_may_lead(from->key))
 		rotation_driver_send(from, &refusal);
 	else if (eviction_may_receive(from, body)) {
@@ -495,7 +500,7 @@ check_request(const struct ctl_rotate *message)
 	if (message->mesh && parent.conf->set.protocol == CONF_PROTOCOL_WEAVE)
 		return CAUSE_MESH_VERSION;
 	if (message->mesh &&
-	    (rotation_leading(driver.rotation[driver.leading]) ||
+	    (rotation_leading(driver.rotation[driver.mesh_kind]) ||
 		eviction_leading()))
 		return CAUSE_MESH_LEADING;
 	if (message->mesh && known_hosts_pinned_only() &&
@@ -525,11 +530,11 @@ lead(uint32_t request, const struct ctl_rotate *message,
 		password == NULL ? 0 : password->len, message->force,
 		proc_now(), why))
 		return false;
-	driver.leading = kind;
-	driver.request = request;
+	driver.mesh_kind = kind;
+	driver.mesh_request = request;
 	/* Wait for the engine's list of peers, so that none is overlooked. */
-	driver.listed = 0;
-	driver.waiting = true;
+	driver.peers_asked_at = 0;
+	driver.awaits_peers = true;
 	rotation_wait_view(driver.rotation[kind]);
 	tick(-1, 0, NULL);
 	return true;
@@ -540,7 +545,7 @@ lead(uint32_t request, const struct ctl_rotate *message,
  * finishes rotations automatically and none is in progress.
  */
 static bool
-has_finished(const struct ctl_rotate *message)
+is_moot_finish(const struct ctl_rotate *message)
 {
 	const struct settings *set = &parent.conf->set;
 
@@ -565,7 +570,7 @@ rotation_driver_take_over(uint32_t request)
 
 	reason_set_detail(&why, CAUSE_EVICT_OTHER, "this host");
 	rotation_driver_yield(parent.name, &why);
-	driver.request = request;
+	driver.mesh_request = request;
 }
 
 void
@@ -576,7 +581,7 @@ rotation_driver_evict(enum ctl_rotate_action goal, bool generate)
 	struct reason why;
 
 	if ((generate && (password = new_password(NULL, 0, &why)) == NULL) ||
-	    !lead(driver.request, &message, password, &why))
+	    !lead(driver.mesh_request, &message, password, &why))
 		op_ended((void *)(uintptr_t)message.hardened, &why, "");
 	password_free(password);
 }
@@ -603,7 +608,7 @@ rotation_driver_handle(void *arg, struct imsg *imsg)
 		if (!lead(id, message, password, &why))
 			parent_answer_id(id, &why);
 	} else if (message->action == CTL_ROTATE_STATUS ||
-	    has_finished(message)) {
+	    is_moot_finish(message)) {
 		for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 			if (passwords_keyring(i) != NULL)
 				passwords_answer_row(id, i);
@@ -611,7 +616,7 @@ rotation_driver_handle(void *arg, struct imsg *imsg)
 	} else if (change_here(message->hardened, message->action, password,
 		       generate, &why)) {
 		driver.local_request = id;
-		driver.local = message->hardened;
+		driver.local_kind = message->hardened;
 	} else
 		parent_answer_id(id, &why);
 	password_free(password);
@@ -628,7 +633,7 @@ rotation_driver_applied(void)
 {
 	if (driver.local_request == 0)
 		return;
-	passwords_answer_row(driver.local_request, driver.local);
+	passwords_answer_row(driver.local_request, driver.local_kind);
 	parent_answer_id(driver.local_request, REASON(NONE));
 	driver.local_request = 0;
 }

@@ -16,12 +16,12 @@ static bool may_stage(
     const struct keyring *, const struct password *, bool, struct reason *);
 static bool with_files(const struct keyring *, files_step *,
     const struct password *, struct reason *);
-static files_step stage_files, commit_files, undo_files, unstage_files,
+static files_step stage_files, commit_files, uncommit_files, unstage_files,
     finish_files;
 static bool source_holds_new(const struct keyring *, struct reason *);
-static bool move_over(struct password_files *, enum password_file,
+static bool swap_in_file(struct password_files *, enum password_file,
     enum password_file, const struct password *, struct reason *);
-static void recover(struct keyring *);
+static void resume_rotation(struct keyring *);
 
 static uint32_t
 next_serial(void)
@@ -88,6 +88,7 @@ keyring_files_state(const struct password_files *files)
 	    password_files_second(files, PASSWORD_PREV);
 	struct found found = {CTL_ROTATION_BEFORE, now, NULL};
 
+	/* A rotation has exactly one of the two files. */
 	if ((next == NULL) == (prev == NULL))
 		return found;
 	found.step =
@@ -108,7 +109,7 @@ keyring_new(const struct password_source *source, struct password *password)
 	keyring->password[0] = password;
 	keyring->serial[0] = next_serial();
 	if (source->origin == PASSWORD_FILE)
-		recover(keyring);
+		resume_rotation(keyring);
 	return keyring;
 }
 
@@ -128,7 +129,7 @@ keyring_free(struct keyring *keyring)
  * rotation.
  */
 static void
-recover(struct keyring *keyring)
+resume_rotation(struct keyring *keyring)
 {
 	struct password_files files;
 	char text[CAUSE_TEXT_MAX];
@@ -354,7 +355,7 @@ stage_files(const struct keyring *keyring, struct password_files *files,
  * again with the given password.
  */
 static bool
-move_over(struct password_files *files, enum password_file keep,
+swap_in_file(struct password_files *files, enum password_file keep,
     enum password_file take, const struct password *password,
     struct reason *why)
 {
@@ -403,7 +404,7 @@ commit_files(const struct keyring *keyring, struct password_files *files,
 	if (files->file[PASSWORD_NEXT] != NULL &&
 	    !password_equal(files->file[PASSWORD_NEXT], new))
 		return fail(why, CAUSE_NEXT_OTHER, path);
-	return move_over(files, PASSWORD_PREV, PASSWORD_NEXT, new, why);
+	return swap_in_file(files, PASSWORD_PREV, PASSWORD_NEXT, new, why);
 }
 
 bool
@@ -429,7 +430,8 @@ keyring_abort(struct keyring *keyring, uint64_t now, struct reason *why)
 		if (keyring->from_start)
 			return fail(why, CAUSE_ROTATION_NO_ABORT, "");
 		if (!keyring->held &&
-		    !with_files(keyring, undo_files, keyring->password[1], why))
+		    !with_files(
+			keyring, uncommit_files, keyring->password[1], why))
 			return false;
 		swap(keyring);
 		keyring->step = CTL_ROTATION_STAGED;
@@ -453,7 +455,7 @@ unstage_files(const struct keyring *keyring, struct password_files *files,
 }
 
 static bool
-undo_files(const struct keyring *keyring, struct password_files *files,
+uncommit_files(const struct keyring *keyring, struct password_files *files,
     const struct password *old, struct reason *why)
 {
 	const char *path = keyring->source.path;
@@ -466,7 +468,7 @@ undo_files(const struct keyring *keyring, struct password_files *files,
 		return fail(why, CAUSE_PREV_GONE, path);
 	if (!password_equal(files->file[PASSWORD_PREV], old))
 		return fail(why, CAUSE_PREV_OTHER, path);
-	return move_over(files, PASSWORD_NEXT, PASSWORD_PREV, old, why);
+	return swap_in_file(files, PASSWORD_NEXT, PASSWORD_PREV, old, why);
 }
 
 void
@@ -501,6 +503,10 @@ keyring_may_finish(const struct keyring *keyring)
 	return !keyring->held || source_holds_new(keyring, &why);
 }
 
+/*
+ * Returns true if a restart would read the new password. Otherwise, finishing
+ * would lock this host out at its next start.
+ */
 static bool
 source_holds_new(const struct keyring *keyring, struct reason *why)
 {

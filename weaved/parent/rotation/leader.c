@@ -36,6 +36,8 @@
  * A phase times out after ROTATION_WAIT (60 s), or STATUS_WAIT (5 s) for a
  * status query. Another leader can get the lease ROTATION_LEASE (45 s) after
  * the holder's last message.
+ *
+ * members[0] is always this host.
  */
 #include <sodium.h>
 #include <stdio.h>
@@ -61,24 +63,25 @@ static bool goes_forward(enum ctl_rotate_action);
 static struct member *member_find(struct rotation *, uint64_t);
 static void send_to(
     struct rotation *, struct member *, enum rotation_kind, uint64_t);
-static bool counts(const struct rotation *, const struct member *);
+static bool takes_part(const struct rotation *, const struct member *);
 static bool is_fresh(const struct member *, uint64_t);
 static enum ctl_rotation_step target_step(enum rotation_kind);
 static bool must_obey(const struct rotation *, const struct member *);
-static void ask(struct rotation *, uint64_t);
+static void begin_asking(struct rotation *, uint64_t);
 static enum cause fault(const struct rotation *, const struct member *);
 static void drive_asking(struct rotation *, uint64_t);
 static void drive_acting(struct rotation *, uint64_t);
 static void decide(struct rotation *, uint64_t);
 static void decide_forward(struct rotation *, enum ctl_rotation_step, uint64_t);
 static bool all_may_finish(struct rotation *);
-static const struct member *find_other(const struct rotation *);
+static const struct member *find_in_other_rotation(const struct rotation *);
 static void decide_abort(struct rotation *, enum ctl_rotation_step, uint64_t);
-static bool join_rotation(struct rotation *);
+static bool know_abort_target(struct rotation *);
 static bool choose_rotation(struct rotation *);
-static void act(struct rotation *, enum rotation_kind, uint64_t);
+static void begin_acting(struct rotation *, enum rotation_kind, uint64_t);
 static void on_deadline(struct rotation *, uint64_t);
-static void stop(struct rotation *, const struct reason *, const char *);
+static void stop_leading(
+    struct rotation *, const struct reason *, const char *);
 static void stop_for(struct rotation *, const struct member *, enum cause);
 static size_t put_name(char *, size_t, uint64_t, size_t);
 static size_t put_leader(
@@ -108,6 +111,7 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 	if (rotation->phase == PHASE_NONE || member == NULL)
 		return;
 	if (body->kind == ROTATE_MESH_REFUSE) {
+		/* Refusing a command counts as a changed answer. */
 		member->changes += rotation->phase == PHASE_ACTING;
 		member->answered = false;
 		member->refused =
@@ -124,6 +128,7 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 	    body->len > NONCE_LEN + 1 ||
 	    memcmp(body->password, rotation->nonce, NONCE_LEN) != 0)
 		return;
+	/* The message is a valid STATE for our nonce. */
 	if (!member->answered || member->step != body->step)
 		rotation->ops->progress(
 		    &(struct ctl_rotation_node){peer, body->step, 1});
@@ -178,7 +183,7 @@ send_to(struct rotation *rotation, struct member *member,
  * rotation ignores hosts that take part in another one.
  */
 static bool
-counts(const struct rotation *rotation, const struct member *member)
+takes_part(const struct rotation *rotation, const struct member *member)
 {
 	return !member->skipped &&
 	    !(rotation->goal == CTL_ROTATE_ABORT && member->answered &&
@@ -217,10 +222,11 @@ must_obey(const struct rotation *rotation, const struct member *member)
 	enum ctl_rotation_step step = member->step,
 			       to = target_step(rotation->command);
 
-	if (!counts(rotation, member) || !member->answered)
+	if (!takes_part(rotation, member) || !member->answered)
 		return false;
 	if (rotation->goal == CTL_ROTATE_ABORT)
 		return step > to && step != CTL_ROTATION_FINISHED;
+	/* STAGE also gives our id to a host that is there already. */
 	return step < to ||
 	    (rotation->command == ROTATE_MESH_STAGE &&
 		!same(member->id, rotation->id));
@@ -286,7 +292,7 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 	rotation->members[0] =
 	    (struct member){.name = rotation->name, .up = true};
 	rotation->nmembers = 1;
-	ask(rotation, now);
+	begin_asking(rotation, now);
 	return true;
 }
 
@@ -295,7 +301,7 @@ rotation_yield(
     struct rotation *rotation, uint64_t peer, const struct reason *why)
 {
 	if (rotation->phase != PHASE_NONE)
-		stop(rotation, why, "");
+		stop_leading(rotation, why, "");
 	if (rotation->leader != peer)
 		rotation->leader = 0;
 }
@@ -346,7 +352,7 @@ rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
 }
 
 static void
-ask(struct rotation *rotation, uint64_t now)
+begin_asking(struct rotation *rotation, uint64_t now)
 {
 	rotation->phase = PHASE_ASKING;
 	rotation->deadline = now +
@@ -375,7 +381,7 @@ fault(const struct rotation *rotation, const struct member *member)
 	 */
 	if (member->changes > CHANGES_MAX)
 		return CAUSE_MESH_TURNS;
-	if (!counts(rotation, member))
+	if (!takes_part(rotation, member))
 		return CAUSE_NONE;
 	if (member->refused == ROTATE_MESH_FAILED)
 		return CAUSE_MESH_FAILED;
@@ -384,6 +390,7 @@ fault(const struct rotation *rotation, const struct member *member)
 	if (member->refused == ROTATE_MESH_OTHER &&
 	    (goes_forward(rotation->goal) || same(rotation->id, none)))
 		return CAUSE_MESH_OTHER;
+	/* That host leads a rotation itself, and we have not won yet. */
 	if (member->refused == ROTATE_MESH_LED &&
 	    member->leader == member->name && !rotation->granted &&
 	    rotation->goal != CTL_ROTATE_STATUS)
@@ -421,6 +428,7 @@ rotation_drive(struct rotation *rotation, uint64_t now)
 		drive_asking(rotation, now);
 }
 
+/* Asks hosts whose state is missing or old, and decides once all are known. */
 static void
 drive_asking(struct rotation *rotation, uint64_t now)
 {
@@ -429,7 +437,7 @@ drive_asking(struct rotation *rotation, uint64_t now)
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		struct member *member = &rotation->members[i];
 
-		if (!counts(rotation, member))
+		if (!takes_part(rotation, member))
 			continue;
 		if (member->up && now >= member->sent_at + ROTATION_RESEND &&
 		    (!member->answered || now - member->answered_at >= REASK))
@@ -444,6 +452,7 @@ drive_asking(struct rotation *rotation, uint64_t now)
 		on_deadline(rotation, now);
 }
 
+/* Sends the command to hosts that lack its step, until none is left. */
 static void
 drive_acting(struct rotation *rotation, uint64_t now)
 {
@@ -476,7 +485,7 @@ drive_acting(struct rotation *rotation, uint64_t now)
 			break;
 	}
 	if (complete)
-		ask(rotation, now);
+		begin_asking(rotation, now);
 	else if (now >= rotation->deadline)
 		on_deadline(rotation, now);
 }
@@ -493,17 +502,17 @@ decide(struct rotation *rotation, uint64_t now)
 	enum ctl_rotation_step high = CTL_ROTATION_BEFORE;
 
 	if (rotation->goal == CTL_ROTATE_STATUS) {
-		stop(rotation, REASON(NONE), "all nodes have answered");
+		stop_leading(rotation, REASON(NONE), "all nodes have answered");
 		return;
 	}
 	rotation->granted = true;
-	if (rotation->goal == CTL_ROTATE_ABORT ? !join_rotation(rotation)
+	if (rotation->goal == CTL_ROTATE_ABORT ? !know_abort_target(rotation)
 					       : !choose_rotation(rotation))
 		return;
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		const struct member *member = &rotation->members[i];
 
-		if (!counts(rotation, member) || !member->answered)
+		if (!takes_part(rotation, member) || !member->answered)
 			continue;
 		if (member->step < low)
 			low = member->step;
@@ -524,7 +533,7 @@ decide(struct rotation *rotation, uint64_t now)
  * which of them have finished it and which never began it.
  */
 static bool
-join_rotation(struct rotation *rotation)
+know_abort_target(struct rotation *rotation)
 {
 	if (!same(rotation->id, none))
 		return true;
@@ -563,7 +572,7 @@ choose_rotation(struct rotation *rotation)
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		const struct member *member = &rotation->members[i];
 
-		if (!counts(rotation, member) || !member->answered)
+		if (!takes_part(rotation, member) || !member->answered)
 			continue;
 		if ((member->step == CTL_ROTATION_STAGED ||
 			member->step == CTL_ROTATION_COMMITTED) &&
@@ -580,7 +589,7 @@ choose_rotation(struct rotation *rotation)
 	if (same(rotation->id, none))
 		randombytes_buf(rotation->id, sizeof(rotation->id));
 	if (rotation->len == 0) {
-		stop(rotation, REASON(MESH_TOO_LONG), "");
+		stop_leading(rotation, REASON(MESH_TOO_LONG), "");
 		return false;
 	}
 	return true;
@@ -594,29 +603,29 @@ static void
 decide_forward(
     struct rotation *rotation, enum ctl_rotation_step low, uint64_t now)
 {
-	bool adopted = true;
+	bool all_have_our_id = true;
 
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		const struct member *member = &rotation->members[i];
 
-		if (counts(rotation, member) && member->answered &&
+		if (takes_part(rotation, member) && member->answered &&
 		    member->step != CTL_ROTATION_BEFORE &&
 		    !same(member->id, rotation->id))
-			adopted = false;
+			all_have_our_id = false;
 	}
-	if (low == CTL_ROTATION_BEFORE || !adopted)
-		act(rotation, ROTATE_MESH_STAGE, now);
+	if (low == CTL_ROTATION_BEFORE || !all_have_our_id)
+		begin_acting(rotation, ROTATE_MESH_STAGE, now);
 	else if (low == CTL_ROTATION_STAGED &&
 	    rotation->goal > CTL_ROTATE_STAGE)
-		act(rotation, ROTATE_MESH_COMMIT, now);
+		begin_acting(rotation, ROTATE_MESH_COMMIT, now);
 	else if (low == CTL_ROTATION_COMMITTED &&
 	    rotation->goal > CTL_ROTATE_COMMIT) {
 		if (all_may_finish(rotation))
-			act(rotation, ROTATE_MESH_FINISH, now);
+			begin_acting(rotation, ROTATE_MESH_FINISH, now);
 	} else if (rotation->finished && !rotation->acted)
-		stop(rotation, REASON(MESH_ALL_FINISHED), "");
+		stop_leading(rotation, REASON(MESH_ALL_FINISHED), "");
 	else
-		stop(rotation, REASON(NONE), rotation_step_text(low));
+		stop_leading(rotation, REASON(NONE), rotation_step_text(low));
 }
 
 /*
@@ -630,7 +639,7 @@ all_may_finish(struct rotation *rotation)
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		struct member *member = &rotation->members[i];
 
-		if (!counts(rotation, member) || !member->answered ||
+		if (!takes_part(rotation, member) || !member->answered ||
 		    !member->waits)
 			continue;
 		if (!rotation->force || i == 0) {
@@ -644,11 +653,11 @@ all_may_finish(struct rotation *rotation)
 
 /* Returns a host that an abort has left in another rotation, or NULL. */
 static const struct member *
-find_other(const struct rotation *rotation)
+find_in_other_rotation(const struct rotation *rotation)
 {
 	for (size_t i = 0; i < rotation->nmembers; i++)
 		if (!rotation->members[i].skipped &&
-		    !counts(rotation, &rotation->members[i]))
+		    !takes_part(rotation, &rotation->members[i]))
 			return &rotation->members[i];
 	return NULL;
 }
@@ -660,19 +669,20 @@ decide_abort(
 	const struct member *other;
 
 	if (high == CTL_ROTATION_FINISHED)
-		stop(rotation, REASON(MESH_NO_ABORT), "");
+		stop_leading(rotation, REASON(MESH_NO_ABORT), "");
 	else if (high == CTL_ROTATION_COMMITTED)
-		act(rotation, ROTATE_MESH_UNCOMMIT, now);
+		begin_acting(rotation, ROTATE_MESH_UNCOMMIT, now);
 	else if (high == CTL_ROTATION_STAGED)
-		act(rotation, ROTATE_MESH_UNSTAGE, now);
-	else if ((other = find_other(rotation)) != NULL)
+		begin_acting(rotation, ROTATE_MESH_UNSTAGE, now);
+	else if ((other = find_in_other_rotation(rotation)) != NULL)
 		stop_for(rotation, other, CAUSE_MESH_OTHER);
 	else
-		stop(rotation, REASON(NONE), rotation_step_text(high));
+		stop_leading(rotation, REASON(NONE), rotation_step_text(high));
 }
 
 static void
-act(struct rotation *rotation, enum rotation_kind command, uint64_t now)
+begin_acting(
+    struct rotation *rotation, enum rotation_kind command, uint64_t now)
 {
 	rotation->phase = PHASE_ACTING;
 	rotation->acted = true;
@@ -699,7 +709,7 @@ on_deadline(struct rotation *rotation, uint64_t now)
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		struct member *member = &rotation->members[i];
 
-		if (!counts(rotation, member) ||
+		if (!takes_part(rotation, member) ||
 		    !(acting ? must_obey(rotation, member)
 			     : !is_fresh(member, now)))
 			continue;
@@ -723,13 +733,14 @@ on_deadline(struct rotation *rotation, uint64_t now)
 	reason_set_detail(&why,
 	    force_helps ? CAUSE_MESH_FORCE : CAUSE_MESH_MISSING, "%s", text);
 	if (count > 0)
-		stop(rotation, &why, "");
+		stop_leading(rotation, &why, "");
 	else if (!acting && rotation->awaits_view)
-		stop(rotation, REASON(MESH_BLIND), "");
+		stop_leading(rotation, REASON(MESH_BLIND), "");
 	else
-		ask(rotation, now);
+		begin_asking(rotation, now);
 }
 
+/* Appends a peer ID to a list that has "before" names so far. */
 static size_t
 put_name(char *out, size_t size, uint64_t name, size_t before)
 {
@@ -763,7 +774,7 @@ stop_for(
 
 	rotation->ops->describe(member->name, name);
 	reason_set_detail(&why, cause, "%s", name);
-	stop(rotation, &why, "");
+	stop_leading(rotation, &why, "");
 }
 
 /*
@@ -771,7 +782,8 @@ stop_for(
  * before our lease ends.
  */
 static void
-stop(struct rotation *rotation, const struct reason *why, const char *step)
+stop_leading(
+    struct rotation *rotation, const struct reason *why, const char *step)
 {
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		struct member *member = &rotation->members[i];

@@ -41,8 +41,9 @@
 #define STATE_EVICTIONS "evictions"
 #define STATE_ORIGINAL "original" /* directory; see state_quarantine() */
 
-#define STATE_NO_MASQUERADE "no-masquerade"
-#define STATE_FROM_IPAM "ipam"
+/* not files, but words in the file STATE_EXPOSED */
+#define WORD_NO_MASQUERADE "no-masquerade"
+#define WORD_FROM_IPAM "ipam"
 
 struct state {
 	int dir; /* descriptor of the directory, or -1 after state_erase() */
@@ -58,9 +59,9 @@ static bool state_is_private(int);
 static int state_open_lock(int);
 static int state_replace(
     const struct state *, const char *, const void *, size_t);
-static uint8_t *state_load(
+static uint8_t *state_read_whole(
     const struct state *, const char *, size_t, size_t *);
-static FILE *state_read(const struct state *, const char *);
+static FILE *state_fopen(const struct state *, const char *);
 static bool state_has(const struct state *, const char *);
 static const char *state_rotation_file(bool);
 static bool state_parse_exposed(char *, struct ctl_expose *);
@@ -211,7 +212,7 @@ state_replace(
 }
 
 static FILE *
-state_read(const struct state *state, const char *name)
+state_fopen(const struct state *state, const char *name)
 {
 	int fd = openat(state->dir, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	FILE *file;
@@ -226,7 +227,7 @@ state_read(const struct state *state, const char *name)
 uint64_t
 state_load_name(const struct state *state)
 {
-	FILE *file = state_read(state, STATE_NAME);
+	FILE *file = state_fopen(state, STATE_NAME);
 	uint64_t name = PEERNAME_UNKNOWN;
 	char line[64];
 
@@ -255,7 +256,7 @@ bool
 state_load_machine(
     const struct state *state, uint8_t machine[STATE_MACHINE_LEN])
 {
-	FILE *file = state_read(state, STATE_MACHINE);
+	FILE *file = state_fopen(state, STATE_MACHINE);
 	size_t len;
 
 	if (file == NULL)
@@ -297,6 +298,7 @@ state_quarantine(const struct state *state)
 
 	snprintf(path, sizeof(path), STATE_ORIGINAL ".%012llx",
 	    (unsigned long long)state_load_name(state));
+	/* Move an earlier quarantine out of the way first. */
 	if ((state_has_quarantine(state) &&
 		renameat(dir, STATE_ORIGINAL, dir, path) == -1) ||
 	    (mkdirat(dir, STATE_ORIGINAL, 0700) == -1 && errno != EEXIST))
@@ -312,7 +314,7 @@ state_quarantine(const struct state *state)
 int
 state_secret(const struct state *state, uint8_t *secret, size_t size)
 {
-	FILE *file = state_read(state, STATE_SECRET);
+	FILE *file = state_fopen(state, STATE_SECRET);
 	size_t len = 0;
 
 	if (file != NULL) {
@@ -376,7 +378,7 @@ state_host_seed(const struct state *state, uint64_t name,
 FILE *
 state_read_hosts(const struct state *state)
 {
-	return state_read(state, STATE_HOSTS);
+	return state_fopen(state, STATE_HOSTS);
 }
 
 int
@@ -391,7 +393,7 @@ state_save_hosts(const struct state *state, const char *text, size_t len)
 FILE *
 state_read_evictions(const struct state *state)
 {
-	return state_read(state, STATE_EVICTIONS);
+	return state_fopen(state, STATE_EVICTIONS);
 }
 
 int
@@ -403,7 +405,7 @@ state_save_evictions(const struct state *state, const void *data, size_t len)
 size_t
 state_load_targets(const struct state *state, char ***targets)
 {
-	FILE *file = state_read(state, STATE_TARGETS);
+	FILE *file = state_fopen(state, STATE_TARGETS);
 	char line[CTL_TEXT_MAX], error[CONF_ERROR_MAX];
 	size_t n = 0;
 
@@ -440,7 +442,7 @@ state_save_targets(
 		fprintf(out, "%s\n", targets[i]);
 	if (fclose(out) == EOF)
 		return -1;
-	old = state_load(state, STATE_TARGETS, STATE_FILE_MAX, &old_len);
+	old = state_read_whole(state, STATE_TARGETS, STATE_FILE_MAX, &old_len);
 	result = state_replace(state, STATE_TARGETS, bytes, len);
 	/*
 	 * After EBUSY the write stays queued, but the caller reports failure.
@@ -457,7 +459,7 @@ size_t
 state_take_neighbours(const struct state *state, const char *key,
     struct endpoint *list, size_t max)
 {
-	FILE *file = state_read(state, STATE_NEIGHBOURS);
+	FILE *file = state_fopen(state, STATE_NEIGHBOURS);
 	time_t now = time(NULL);
 	char line[64] = "";
 	struct stat st;
@@ -465,6 +467,7 @@ state_take_neighbours(const struct state *state, const char *key,
 
 	if (file == NULL)
 		return 0;
+	/* Take nothing from a file that is too old or has another key. */
 	if (fstat(fileno(file), &st) == -1 || st.st_mtime > now ||
 	    now - st.st_mtime > STATE_NEIGHBOURS_S ||
 	    fgets(line, sizeof(line), file) == NULL ||
@@ -503,8 +506,8 @@ state_save_neighbours(const struct state *state, const char *key,
 }
 
 /*
- * Parses a line such as "10.32.0.1/12", which may end in " no-masquerade" or "
- * ipam".
+ * Parses a line such as "10.32.0.1/12", which may end in the word
+ * "no-masquerade" or "ipam".
  */
 static bool
 state_parse_exposed(char *line, struct ctl_expose *exposed)
@@ -521,8 +524,8 @@ state_parse_exposed(char *line, struct ctl_expose *exposed)
 	exposed->addr = ipnet_ipv4(&net);
 	exposed->len = net.len;
 	exposed->no_masquerade =
-	    word != NULL && strcmp(word, STATE_NO_MASQUERADE) == 0;
-	if (word != NULL && strcmp(word, STATE_FROM_IPAM) == 0)
+	    word != NULL && strcmp(word, WORD_NO_MASQUERADE) == 0;
+	if (word != NULL && strcmp(word, WORD_FROM_IPAM) == 0)
 		exposed->origin = CTL_ORIGIN_IPAM;
 	return ctl_expose_ok(exposed);
 }
@@ -531,7 +534,7 @@ int
 state_load_exposed(const struct state *state,
     struct ctl_expose exposed[CTL_EXPOSE_MAX], size_t *n)
 {
-	FILE *file = state_read(state, STATE_EXPOSED);
+	FILE *file = state_fopen(state, STATE_EXPOSED);
 	char line[CTL_TEXT_MAX];
 
 	*n = 0;
@@ -556,9 +559,9 @@ state_save_exposed(
 
 		strlcat(text, ipnet_format(&address, net), sizeof(text));
 		if (exposed[i].no_masquerade)
-			strlcat(text, " " STATE_NO_MASQUERADE, sizeof(text));
+			strlcat(text, " " WORD_NO_MASQUERADE, sizeof(text));
 		else if (exposed[i].origin != CTL_ORIGIN_OPERATOR)
-			strlcat(text, " " STATE_FROM_IPAM, sizeof(text));
+			strlcat(text, " " WORD_FROM_IPAM, sizeof(text));
 		strlcat(text, "\n", sizeof(text));
 	}
 	return state_replace(state, STATE_EXPOSED, text, strlen(text));
@@ -578,7 +581,7 @@ void
 state_load_rotation(
     const struct state *state, bool hardened, struct rotation_saved *record)
 {
-	FILE *file = state_read(state, state_rotation_file(hardened));
+	FILE *file = state_fopen(state, state_rotation_file(hardened));
 	char id[2 * SESSION_ROTATION_LEN + 1];
 	char finished[2 * SESSION_ROTATION_LEN + 1];
 	unsigned long long generation, last;
@@ -621,7 +624,7 @@ state_save_rotation(const struct state *state, bool hardened,
 size_t
 state_load_members(const struct state *state, struct state_member *members)
 {
-	FILE *file = state_read(state, STATE_MEMBERS);
+	FILE *file = state_fopen(state, STATE_MEMBERS);
 	char name[PEERNAME_STRLEN];
 	long long last_peer_time;
 	size_t n = 0;
@@ -651,9 +654,10 @@ state_save_members(
 }
 
 static uint8_t *
-state_load(const struct state *state, const char *name, size_t max, size_t *len)
+state_read_whole(
+    const struct state *state, const char *name, size_t max, size_t *len)
 {
-	FILE *file = state_read(state, name);
+	FILE *file = state_fopen(state, name);
 	uint8_t *data = NULL;
 	struct stat st;
 	int error = 0;
@@ -689,7 +693,7 @@ state_load_file(
 {
 	if (state->writer != NULL)
 		writer_wait(state->writer, STATE_WAIT_MS);
-	return state_load(state, child_files[which], max, len);
+	return state_read_whole(state, child_files[which], max, len);
 }
 
 static bool
@@ -707,9 +711,11 @@ state_has_ipam(const struct state *state)
 }
 
 /*
- * Programs that restore a backup set the file's mtime, but neither its birth
- * time nor its ctime. The ctime is the second choice, because chmod(1) and a
- * rename after a slow fsync(2) advance it, too.
+ * IPAM's file counts as copied if it was created later than it was last
+ * modified, or if it is missing although this host has had peers. Programs that
+ * restore a backup set the file's mtime, but neither its birth time nor its
+ * ctime. The ctime is the second choice, because chmod(1) and a rename after a
+ * slow fsync(2) advance it, too.
  */
 void
 state_describe_ipam(const struct state *state, struct imsg_conf *conf)
@@ -775,7 +781,7 @@ state_save_file_later(const struct state *state, enum state_file which,
 void
 state_load_list(const struct state *state, char *uid, size_t size)
 {
-	FILE *file = state_read(state, STATE_LIST);
+	FILE *file = state_fopen(state, STATE_LIST);
 
 	uid[0] = '\0';
 	if (file == NULL)
