@@ -58,31 +58,31 @@ static bool take_key(struct rule *, struct key *);
 static bool take_range(struct rule *, const struct field *, struct range *);
 static struct nftnl_expr *new_expr(const char *);
 static struct nftnl_expr *add_expr(struct rule *, const char *);
-static void compare(struct rule *, uint32_t, const void *, uint32_t);
-static void bitwise(struct rule *, const struct nft_key *, const uint8_t *);
-static void mask(struct rule *, const struct nft_key *);
+static void add_compare(struct rule *, uint32_t, const void *, uint32_t);
+static void add_bitwise(struct rule *, const struct nft_key *, const uint8_t *);
+static void add_mask(struct rule *, const struct nft_key *);
 static void load_field(struct rule *, const struct field *, uint32_t);
 static void load_meta(struct rule *, uint32_t);
-static void load(struct rule *, const struct key *);
-static struct nftnl_expr *lookup(struct rule *, const char *, bool);
+static void load_key(struct rule *, const struct key *);
+static struct nftnl_expr *add_lookup(struct rule *, const char *, bool);
 static bool lookup_map(struct rule *, uint32_t);
 static bool match_list(struct rule *, const struct field *, bool);
 static bool match_prefix(struct rule *, const struct field *, bool);
 static bool match_value(struct rule *, const struct field *, bool, bool);
 static bool set_bits(struct rule *, const struct field *);
 static bool keep_bits(struct rule *, const struct field *);
-static bool transform(struct rule *, const struct field *);
-static bool assign(struct rule *, const struct field *);
-static bool match(struct rule *);
+static bool take_transform(struct rule *, const struct field *);
+static bool take_assignment(struct rule *, const struct field *);
+static bool field_statement(struct rule *);
 static struct nftnl_expr *take_stateful(struct rule *);
-static bool update(struct rule *);
+static bool update_statement(struct rule *);
 static bool match_states(struct rule *, uint16_t);
 static bool add_numbered_expr(struct rule *, const char *, uint16_t);
 static bool xt_queue(struct rule *);
 static void load_value(struct rule *, const struct nft_key *, uint32_t);
 static bool snat(struct rule *, uint32_t);
 static bool clamp_mss(struct rule *);
-static bool verdict(struct rule *, int, bool);
+static bool add_verdict(struct rule *, int, bool);
 static bool statement(struct rule *);
 static void put_rule(struct nft_batch *, const char *, uint16_t, const char *,
     va_list) __attribute__((format(printf, 4, 0)));
@@ -145,6 +145,7 @@ take_duration(struct rule *rule, uint64_t *ms)
 	return unit != word;
 }
 
+/* Parses a named field, or a raw one such as "@th,OFFSET,LENGTH" in bits. */
 static bool
 take_field(struct rule *rule, struct field *field)
 {
@@ -173,6 +174,7 @@ take_field(struct rule *rule, struct field *field)
 	return false;
 }
 
+/* Parses one field, or several that are joined by ".". */
 static bool
 take_key(struct rule *rule, struct key *key)
 {
@@ -185,7 +187,10 @@ take_key(struct rule *rule, struct key *key)
 	return true;
 }
 
-/* Only a field in network byte order can have ranges. */
+/*
+ * Parses a value or "FIRST-LAST". Only a field in network byte order can have
+ * ranges.
+ */
 static bool
 take_range(struct rule *rule, const struct field *field, struct range *range)
 {
@@ -230,7 +235,7 @@ add_expr(struct rule *rule, const char *kind)
 }
 
 static void
-compare(struct rule *rule, uint32_t op, const void *value, uint32_t len)
+add_compare(struct rule *rule, uint32_t op, const void *value, uint32_t len)
 {
 	struct nftnl_expr *expr = add_expr(rule, "cmp");
 
@@ -239,8 +244,10 @@ compare(struct rule *rule, uint32_t op, const void *value, uint32_t len)
 	nftnl_expr_set(expr, NFTNL_EXPR_CMP_DATA, value, len);
 }
 
+/* Sets the register to (register & bits) ^ xor_bits. */
 static void
-bitwise(struct rule *rule, const struct nft_key *bits, const uint8_t *xor_bits)
+add_bitwise(
+    struct rule *rule, const struct nft_key *bits, const uint8_t *xor_bits)
 {
 	struct nftnl_expr *expr = add_expr(rule, "bitwise");
 
@@ -252,9 +259,9 @@ bitwise(struct rule *rule, const struct nft_key *bits, const uint8_t *xor_bits)
 }
 
 static void
-mask(struct rule *rule, const struct nft_key *bits)
+add_mask(struct rule *rule, const struct nft_key *bits)
 {
-	bitwise(rule, bits, (const uint8_t[VALUE_MAX]){0});
+	add_bitwise(rule, bits, (const uint8_t[VALUE_MAX]){0});
 }
 
 static void
@@ -278,6 +285,7 @@ load_field(struct rule *rule, const struct field *field, uint32_t to)
 	case CT:
 		expr = add_expr(rule, "ct");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_KEY, field->key);
+		/* "at" is the direction plus 1, or 0 for none. */
 		if (field->at != 0)
 			nftnl_expr_set_u8(
 			    expr, NFTNL_EXPR_CT_DIR, (uint8_t)(field->at - 1));
@@ -307,7 +315,7 @@ load_meta(struct rule *rule, uint32_t key)
 
 /* Tests for the protocols that the key's fields imply, then loads the key. */
 static void
-load(struct rule *rule, const struct key *key)
+load_key(struct rule *rule, const struct key *key)
 {
 	uint32_t to = REGISTER;
 
@@ -322,17 +330,18 @@ load(struct rule *rule, const struct key *key)
 			rule->network = field->network;
 			if (rule->batch->family == NFPROTO_BRIDGE) {
 				load_meta(rule, NFT_META_PROTOCOL);
-				compare(rule, NFT_CMP_EQ, &type, sizeof(type));
+				add_compare(
+				    rule, NFT_CMP_EQ, &type, sizeof(type));
 			} else {
 				load_meta(rule, NFT_META_NFPROTO);
-				compare(rule, NFT_CMP_EQ, &family, 1);
+				add_compare(rule, NFT_CMP_EQ, &family, 1);
 			}
 		}
 		if (field->transport != 0 &&
 		    field->transport != rule->transport) {
 			rule->transport = field->transport;
 			load_meta(rule, NFT_META_L4PROTO);
-			compare(rule, NFT_CMP_EQ, &field->transport, 1);
+			add_compare(rule, NFT_CMP_EQ, &field->transport, 1);
 		}
 	}
 	for (size_t i = 0; i < key->n; i++) {
@@ -342,7 +351,7 @@ load(struct rule *rule, const struct key *key)
 }
 
 static struct nftnl_expr *
-lookup(struct rule *rule, const char *set, bool negated)
+add_lookup(struct rule *rule, const char *set, bool negated)
 {
 	struct nftnl_expr *expr = add_expr(rule, "lookup");
 
@@ -363,10 +372,11 @@ lookup_map(struct rule *rule, uint32_t to)
 	if (!take_word(rule, word) || word[0] != '@')
 		return false;
 	nftnl_expr_set_u32(
-	    lookup(rule, word + 1, false), NFTNL_EXPR_LOOKUP_DREG, to);
+	    add_lookup(rule, word + 1, false), NFTNL_EXPR_LOOKUP_DREG, to);
 	return true;
 }
 
+/* Parses what follows "{", and matches it by an anonymous set. */
 static bool
 match_list(struct rule *rule, const struct field *field, bool negated)
 {
@@ -392,11 +402,12 @@ match_list(struct rule *rule, const struct field *field, bool negated)
 		else
 			nft_add_element(rule->batch, NFT_ANONYMOUS,
 			    &(struct nft_element){list[i].first});
-	nftnl_expr_set_u32(lookup(rule, NFT_ANONYMOUS, negated),
+	nftnl_expr_set_u32(add_lookup(rule, NFT_ANONYMOUS, negated),
 	    NFTNL_EXPR_LOOKUP_SET_ID, rule->batch->nsets);
 	return true;
 }
 
+/* Parses and matches "ADDRESS/LENGTH". */
 static bool
 match_prefix(struct rule *rule, const struct field *field, bool negated)
 {
@@ -414,13 +425,17 @@ match_prefix(struct rule *rule, const struct field *field, bool negated)
 	for (uint32_t i = 0; i < field->len; i++)
 		address.data[i] &= bits.data[i];
 	if (n < UINT64_C(8) * field->len)
-		mask(rule, &bits);
-	compare(
+		add_mask(rule, &bits);
+	add_compare(
 	    rule, negated ? NFT_CMP_NEQ : NFT_CMP_EQ, address.data, field->len);
 	return true;
 }
 
-/* "plain" is true if the rule has neither a mask nor an operator. */
+/*
+ * Parses and matches a value or a range. "plain" is true if the rule has
+ * neither a mask nor an operator; flags then match if any of them is set. A
+ * range cannot be negated.
+ */
 static bool
 match_value(
     struct rule *rule, const struct field *field, bool negated, bool plain)
@@ -432,16 +447,20 @@ match_value(
 	if (!take_range(rule, field, &range))
 		return false;
 	if (memcmp(value, range.last.data, field->len) != 0) {
-		compare(rule, NFT_CMP_GTE, value, field->len);
-		compare(rule, NFT_CMP_LTE, range.last.data, field->len);
+		add_compare(rule, NFT_CMP_GTE, value, field->len);
+		add_compare(rule, NFT_CMP_LTE, range.last.data, field->len);
 		return !negated;
 	}
 	if (field->form == FLAGS && plain) {
-		mask(rule, &range.first);
-		compare(rule, NFT_CMP_NEQ, zero, field->len);
+		add_mask(rule, &range.first);
+		add_compare(rule, NFT_CMP_NEQ, zero, field->len);
 		return true;
 	}
-	compare(rule, negated ? NFT_CMP_NEQ : NFT_CMP_EQ, value, field->len);
+	add_compare(
+	    rule, negated ? NFT_CMP_NEQ : NFT_CMP_EQ, value, field->len);
+	/*
+	 * Remember a tested protocol, so that load_key() does not repeat that.
+	 */
 	if (!plain)
 		return true;
 	if (strcmp(field->name, "ether type") == 0 ||
@@ -455,7 +474,7 @@ match_value(
 	return true;
 }
 
-/* Parses what follows "|". */
+/* Parses what follows "|", and computes (register & ~bits) ^ bits. */
 static bool
 set_bits(struct rule *rule, const struct field *field)
 {
@@ -465,7 +484,7 @@ set_bits(struct rule *rule, const struct field *field)
 		return false;
 	for (uint32_t i = 0; i < field->len; i++)
 		bits.last.data[i] = (uint8_t)~bits.first.data[i];
-	bitwise(rule, &bits.last, bits.first.data);
+	add_bitwise(rule, &bits.last, bits.first.data);
 	return true;
 }
 
@@ -477,13 +496,13 @@ keep_bits(struct rule *rule, const struct field *field)
 
 	if (!take_range(rule, field, &bits))
 		return false;
-	mask(rule, &bits.first);
+	add_mask(rule, &bits.first);
 	return true;
 }
 
 /* Parses what follows "FIELD set KEY". */
 static bool
-transform(struct rule *rule, const struct field *field)
+take_transform(struct rule *rule, const struct field *field)
 {
 	if (take(rule, "|"))
 		return set_bits(rule, field);
@@ -494,15 +513,15 @@ transform(struct rule *rule, const struct field *field)
 
 /* Parses what follows "FIELD set". */
 static bool
-assign(struct rule *rule, const struct field *field)
+take_assignment(struct rule *rule, const struct field *field)
 {
 	struct nftnl_expr *expr;
 	struct range range;
 	struct key key;
 
 	if (take_key(rule, &key)) {
-		load(rule, &key);
-		if (!transform(rule, field))
+		load_key(rule, &key);
+		if (!take_transform(rule, field))
 			return false;
 	} else if (take_range(rule, field, &range))
 		load_value(rule, &range.first, REGISTER);
@@ -522,7 +541,7 @@ assign(struct rule *rule, const struct field *field)
 
 /* Parses a statement that begins with a field. */
 static bool
-match(struct rule *rule)
+field_statement(struct rule *rule)
 {
 	struct key key;
 	const struct field *field = &key.parts[0];
@@ -532,8 +551,8 @@ match(struct rule *rule)
 	if (!take_key(rule, &key))
 		return false;
 	if (key.n == 1 && take(rule, "set"))
-		return assign(rule, field);
-	load(rule, &key);
+		return take_assignment(rule, field);
+	load_key(rule, &key);
 	if (take(rule, "vmap"))
 		return lookup_map(rule, NFT_REG_VERDICT);
 	if (key.n == 1 && take(rule, "&")) {
@@ -544,7 +563,7 @@ match(struct rule *rule)
 	if ((negated = take(rule, "!=")) || take(rule, "=="))
 		plain = false;
 	if (rule->rest[0] == '@' && take_word(rule, word)) {
-		lookup(rule, word + 1, negated);
+		add_lookup(rule, word + 1, negated);
 		return true;
 	}
 	if (key.n > 1)
@@ -595,7 +614,7 @@ take_stateful(struct rule *rule)
 
 /* Parses what follows "update". */
 static bool
-update(struct rule *rule)
+update_statement(struct rule *rule)
 {
 	struct nftnl_expr *expr, *stateful;
 	char set[WORD_MAX];
@@ -605,7 +624,7 @@ update(struct rule *rule)
 	if (!take_word(rule, set) || set[0] != '@' || !take(rule, "{") ||
 	    !take_key(rule, &key))
 		return false;
-	load(rule, &key);
+	load_key(rule, &key);
 	expr = add_expr(rule, "dynset");
 	nftnl_expr_set_str(expr, NFTNL_EXPR_DYNSET_SET_NAME, set + 1);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
@@ -673,7 +692,7 @@ xt_queue(struct rule *rule)
 }
 
 static bool
-verdict(struct rule *rule, int code, bool has_chain)
+add_verdict(struct rule *rule, int code, bool has_chain)
 {
 	struct nftnl_expr *expr = add_expr(rule, "immediate");
 	char chain[WORD_MAX];
@@ -752,23 +771,24 @@ clamp_mss(struct rule *rule)
 	return true;
 }
 
+/* Translates the next statement. Returns false if it is not understood. */
 static bool
 statement(struct rule *rule)
 {
 	struct nftnl_expr *stateful;
 
 	if (take(rule, "accept"))
-		return verdict(rule, NF_ACCEPT, false);
+		return add_verdict(rule, NF_ACCEPT, false);
 	if (take(rule, "drop"))
-		return verdict(rule, NF_DROP, false);
+		return add_verdict(rule, NF_DROP, false);
 	if (take(rule, "return"))
-		return verdict(rule, NFT_RETURN, false);
+		return add_verdict(rule, NFT_RETURN, false);
 	if (take(rule, "jump"))
-		return verdict(rule, NFT_JUMP, true);
+		return add_verdict(rule, NFT_JUMP, true);
 	if (take(rule, "goto"))
-		return verdict(rule, NFT_GOTO, true);
+		return add_verdict(rule, NFT_GOTO, true);
 	if (take(rule, "update"))
-		return update(rule);
+		return update_statement(rule);
 	if (take(rule, "xt ct state established,related"))
 		return match_states(rule,
 		    XT_CONNTRACK_STATE_BIT(IP_CT_ESTABLISHED) |
@@ -795,7 +815,7 @@ statement(struct rule *rule)
 	else if ((stateful = take_stateful(rule)) != NULL)
 		nftnl_rule_add_expr(rule->nftnl, stateful);
 	else
-		return match(rule);
+		return field_statement(rule);
 	return true;
 }
 

@@ -78,9 +78,9 @@ static const struct {
 };
 
 static bool has_form(const struct ruleset_conf *, enum form);
-static bool key_of(
+static bool encode_key(
     const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
-static bool pod_key(
+static bool encode_pod_key(
     const struct ruleset_conf *, enum form, uint32_t, struct nft_key *);
 static const char *form_name(const char *, enum form, char[NAME_SIZE]);
 static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
@@ -90,12 +90,12 @@ static void write_sets(struct nft_batch *, enum form);
 static void write_refuse(struct nft_batch *, enum form);
 static void write_neighbours(struct nft_batch *, const char *, const char *);
 static void write_stateless(struct nft_batch *, enum form);
-static void write_ports(struct nft_batch *);
+static void write_port_chains(struct nft_batch *);
 static void write_routed(struct nft_batch *, const struct ruleset_conf *);
 static bool set_has_form(const struct ruleset_conf *, uint32_t, enum form);
-static void write_member(struct nft_batch *, const struct ruleset_conf *,
+static void write_set_member(struct nft_batch *, const struct ruleset_conf *,
     const struct mirror_set *, enum form, struct policy_member, bool);
-static void write_range(struct nft_batch *, const struct ruleset_conf *,
+static void write_range6(struct nft_batch *, const struct ruleset_conf *,
     uint32_t, const struct policy_range *);
 static void write_rule(struct nft_batch *, const struct mirror *,
     const struct mirror_chain *, const struct policy_rule *, enum form);
@@ -103,7 +103,7 @@ static bool rule_has_form(const struct ruleset_conf *, const struct mirror *,
     const struct policy_rule *, enum form);
 static void write_element(
     struct nft_batch *, const char *, enum form, struct nft_key, bool);
-static void write_entry(struct nft_batch *, const char *, enum form,
+static void write_map_entry(struct nft_batch *, const char *, enum form,
     struct nft_key, uint32_t, uint32_t);
 static void change_set(struct nft_batch *, const struct ruleset_conf *,
     const struct mirror_set *, const struct policy_members *);
@@ -121,6 +121,7 @@ ruleset_table_name(
 	return buf;
 }
 
+/* Returns true if the table has sets of this form. */
 static bool
 has_form(const struct ruleset_conf *conf, enum form form)
 {
@@ -128,9 +129,12 @@ has_form(const struct ruleset_conf *conf, enum form form)
 	    (form == FORM_IP6 ? conf->ip6map.prefix.family != 0 : !conf->older);
 }
 
-/* Returns false if the pod's key does not have this form. */
+/*
+ * Encodes an address or a port's key in this form. Returns false if the table
+ * or the address lacks that form.
+ */
 static bool
-key_of(const struct ruleset_conf *conf, enum form form, uint32_t addr,
+encode_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
     struct nft_key *key)
 {
 	const uint32_t priority =
@@ -147,13 +151,16 @@ key_of(const struct ruleset_conf *conf, enum form form, uint32_t addr,
 	return key->len > 0 && has_form(conf, form);
 }
 
-/* Like key_of(), but a port has only the forms of ports, and vice versa. */
+/*
+ * Like encode_key(), but gives a port only the forms of ports, and an address
+ * only those of addresses.
+ */
 static bool
-pod_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
+encode_pod_key(const struct ruleset_conf *conf, enum form form, uint32_t addr,
     struct nft_key *key)
 {
 	return POLICY_IS_PORT(addr) == (form >= FAMILIES) &&
-	    key_of(conf, form, addr, key);
+	    encode_key(conf, form, addr, key);
 }
 
 static const char *
@@ -219,6 +226,7 @@ write_sets(struct nft_batch *batch, enum form form)
 	nft_add_set(batch, form_name("itself", form, name), text, 0, 0);
 }
 
+/* Exempts a pod's connections to itself, and adds the rules that record. */
 static void
 write_refuse(struct nft_batch *batch, enum form form)
 {
@@ -247,6 +255,7 @@ write_neighbours(
 	    batch, chain, "ip protocol igmp ip daddr 224.0.0.0/4 %s", verdict);
 }
 
+/* Drops packets without a connection from and to isolated or new pods. */
 static void
 write_stateless(struct nft_batch *batch, enum form form)
 {
@@ -269,7 +278,7 @@ write_stateless(struct nft_batch *batch, enum form form)
  * one more check.
  */
 static void
-write_ports(struct nft_batch *batch)
+write_port_chains(struct nft_batch *batch)
 {
 	nft_add_chain(batch, "replies");
 	nft_add_rule(batch, "replies", "meta priority vmap @ingress_from");
@@ -363,7 +372,7 @@ ruleset_table(struct nft_batch *batch, const struct ruleset_conf *conf)
 	    "ct state new update @blocked { meta protocol counter }");
 	nft_add_rule(batch, "deny", "drop");
 
-	write_ports(batch);
+	write_port_chains(batch);
 	write_routed(batch, conf);
 	nft_add_chain(batch, "wait");
 }
@@ -471,7 +480,10 @@ ruleset_block_all(struct nft_batch *batch, const char *bridge)
 	nft_add_rule(batch, "outward", "iifname \"%s\" jump closed", bridge);
 }
 
-/* A set of networks has only its own family. */
+/*
+ * Returns true if a set of this kind exists in this address family. A set of
+ * networks has only its own family; domain_rules.c makes those of domains.
+ */
 static bool
 set_has_form(const struct ruleset_conf *conf, uint32_t kind, enum form form)
 {
@@ -498,9 +510,12 @@ ruleset_set(struct nft_batch *batch, const struct ruleset_conf *conf,
 	}
 }
 
-/* A set of networks never loses members. */
+/*
+ * Adds a member to one form of the set, or deletes it. "add" is ignored for a
+ * set of networks, which never loses members.
+ */
 static void
-write_member(struct nft_batch *batch, const struct ruleset_conf *conf,
+write_set_member(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct mirror_set *set, enum form form, struct policy_member member,
     bool add)
 {
@@ -510,7 +525,7 @@ write_member(struct nft_batch *batch, const struct ruleset_conf *conf,
 	char name[NAME_SIZE];
 
 	if (!set_has_form(conf, set->kind, form) ||
-	    !key_of(conf, form, member.first, &element.key))
+	    !encode_key(conf, form, member.first, &element.key))
 		return;
 	set_name(set->number, form, name);
 	if (set->kind == POLICY_ADDRESS_PORTS)
@@ -524,7 +539,7 @@ write_member(struct nft_batch *batch, const struct ruleset_conf *conf,
 }
 
 static void
-write_range(struct nft_batch *batch, const struct ruleset_conf *conf,
+write_range6(struct nft_batch *batch, const struct ruleset_conf *conf,
     uint32_t set, const struct policy_range *range)
 {
 	struct nft_key first = {0}, last = {0};
@@ -543,15 +558,19 @@ ruleset_members(struct nft_batch *batch, const struct ruleset_conf *conf,
 {
 	if (set->kind == POLICY_NETWORKS6) {
 		for (size_t i = from; i < end; i++)
-			write_range(batch, conf, set->number, &set->ranges[i]);
+			write_range6(batch, conf, set->number, &set->ranges[i]);
 		return;
 	}
 	for (enum form form = 0; form < FAMILIES; form++)
 		for (size_t i = from; i < end; i++)
-			write_member(batch, conf, set, form,
+			write_set_member(batch, conf, set, form,
 			    mirror_member(set, i), true);
 }
 
+/*
+ * Writes one rule of a pod's chain for one address family. Each of the texts
+ * below is an optional match, and stays empty if the rule lacks it.
+ */
 static void
 write_rule(struct nft_batch *batch, const struct mirror *mirror,
     const struct mirror_chain *chain, const struct policy_rule *rule,
@@ -612,7 +631,10 @@ write_rule(struct nft_batch *batch, const struct mirror *mirror,
 		nft_insert_rule(batch, name, "%s%s", match, verdict);
 }
 
-/* A rule without a set applies to both families, and is written only once. */
+/*
+ * Returns true if the rule must be written for this family. A rule without a
+ * set applies to both families, and is written only once, as FORM_IPV4.
+ */
 static bool
 rule_has_form(const struct ruleset_conf *conf, const struct mirror *mirror,
     const struct policy_rule *rule, enum form form)
@@ -698,7 +720,7 @@ write_element(struct nft_batch *batch, const char *set, enum form form,
  * 0 means that the map has no entry for the key.
  */
 static void
-write_entry(struct nft_batch *batch, const char *map, enum form form,
+write_map_entry(struct nft_batch *batch, const char *map, enum form form,
     struct nft_key key, uint32_t before, uint32_t after)
 {
 	char name[NAME_SIZE], chain[NAME_SIZE];
@@ -725,11 +747,11 @@ ruleset_pod(struct nft_batch *batch, const struct ruleset_conf *conf,
 	if (before == NULL)
 		before = &none;
 	for (enum form form = 0; form < FORMS; form++) {
-		if (!pod_key(conf, form, after->addr, &key))
+		if (!encode_pod_key(conf, form, after->addr, &key))
 			continue;
-		write_entry(batch, "ingress", form, key, before->ingress,
+		write_map_entry(batch, "ingress", form, key, before->ingress,
 		    after->ingress);
-		write_entry(
+		write_map_entry(
 		    batch, "egress", form, key, before->egress, after->egress);
 		if (was_isolated == is_isolated || form >= FAMILIES)
 			continue;
@@ -752,7 +774,7 @@ ruleset_waiting(struct nft_batch *batch, const struct ruleset_conf *conf,
 	struct nft_key key;
 
 	for (enum form form = 0; form < FORMS; form++) {
-		if (!pod_key(conf, form, addr, &key))
+		if (!encode_pod_key(conf, form, addr, &key))
 			continue;
 		/*
 		 * The kernel refuses to delete a missing element, so add it
@@ -791,7 +813,7 @@ change_set(struct nft_batch *batch, const struct ruleset_conf *conf,
 			nft_delete_set(
 			    batch, set_name(set->number, form, name));
 		for (size_t i = 0; members != NULL && i < members->n; i++)
-			write_member(batch, conf, set, form,
+			write_set_member(batch, conf, set, form,
 			    members->members[i], !members->gone);
 	}
 }
@@ -823,7 +845,7 @@ ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
 		break;
 	case POLICY_RANGES:
 		for (size_t i = 0; i < ranges->n; i++)
-			write_range(
+			write_range6(
 			    batch, conf, ranges->set, &ranges->ranges[i]);
 		break;
 	case POLICY_RULES:
@@ -846,7 +868,7 @@ ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
 				domain_forget(
 				    batch, chain_name(number->number, name));
 		break;
-	default:
+	default: /* the message is a struct policy_pod */
 		ruleset_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);
 		break;
 	}

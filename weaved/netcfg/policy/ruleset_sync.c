@@ -21,9 +21,9 @@
  *  5. If a step fails, the table in force stays, and the build starts over
  *     after RETRY_MS. "building" is clear during that pause.
  *  6. An external change causes a build after DEBOUNCE_MS, or after
- *     REPAIR_HOLDOFF_MS if the changes repeat. "restoring" only makes finish()
- *     log and count it. Without a mirror, a removed table is replaced by
- *     block-all.
+ *     REPAIR_HOLDOFF_MS if the changes repeat. "restoring" only makes
+ *     build_done() log and count it. Without a mirror, a removed table is
+ *     replaced by block-all.
  *  7. ruleset_sync_stop() removes all tables.
  *
  * Single pods are blocked independently of that state. syncer.waiting lists the
@@ -72,7 +72,7 @@
  * no event reports these addresses, ms.
  */
 #define PORTS_MS 5000
-#define COPY_TRIES 3
+#define COPY_TRIES 3 /* see copy_tables() */
 #define RETRY_MS 5000 /* delay after the kernel refused a new table, ms */
 /* how many addresses of new pods can wait for the kube process */
 #define WAITING_MAX 2048
@@ -107,7 +107,7 @@ static struct {
 	struct mirror
 	    *mirror; /* NULL before the first ruleset_sync_replace() */
 	enum table_state state;
-	int live; /* slot of the table in force; unused in TABLE_NONE */
+	int live_slot; /* of the table in force, 0 or 1; unused in TABLE_NONE */
 	bool forbidden; /* we may not read policies, so pods are open */
 	bool building; /* a new table is being built beside the one in force */
 	struct cursor cursor;
@@ -115,9 +115,10 @@ static struct {
 	bool restoring; /* another program's changes are not undone yet */
 	struct event *step; /* timer that calls step() */
 	uint64_t restored_at; /* ms */
-	uint32_t refused, restored;
+	uint32_t nrefused; /* transactions that the kernel refused */
+	uint32_t nrestored; /* repairs after other programs' changes */
 	uint64_t blocked; /* packets blocked by tables that were replaced */
-	struct reason problem;
+	struct reason problem; /* the kernel's last refusal, if unsolved */
 	/* the keys that are blocked until the kube process has decided */
 	uint32_t waiting[WAITING_MAX + POD_PORTS_MAX];
 	size_t nwaiting;
@@ -139,8 +140,8 @@ static void prepare_domains(bool);
 static void update_domains(void);
 static void write_slice(struct nft_batch *);
 static void step(evutil_socket_t, short, void *);
-static void finish(int);
-static void fail(void);
+static void build_done(int);
+static void build_failed(void);
 static bool set_waiting(uint32_t, bool, struct reason *);
 static ports_chains chains_of;
 static ports_listener port_changed;
@@ -197,7 +198,7 @@ block_all_pods(void)
 	ruleset_block_all(&batch, syncer.conf.bridge);
 	syncer.state =
 	    nft_commit(&batch, &syncer.problem) ? TABLE_BLOCK_ALL : TABLE_NONE;
-	syncer.live = 0;
+	syncer.live_slot = 0;
 	syncer.live_conf.owned = false;
 	if (syncer.state == TABLE_BLOCK_ALL)
 		log_info(
@@ -206,8 +207,10 @@ block_all_pods(void)
 }
 
 /*
- * Takes over a key that an earlier process has blocked. An older weaved also
- * blocked addresses of pods that had gone, and gave them a comment.
+ * Takes over a key that an earlier process has blocked. "is_address" is not
+ * NULL for addresses, which are in network byte order. Skips elements with a
+ * comment: those are addresses of pods that had gone, which an older weaved
+ * blocked, too.
  */
 static void
 record_waiting(const struct nft_element *element, void *is_address)
@@ -259,7 +262,7 @@ set_waiting(uint32_t key, bool block, struct reason *why)
 		return false;
 	}
 	if (syncer.state == TABLE_POLICIES) {
-		begin(&batch, syncer.live);
+		begin(&batch, syncer.live_slot);
 		ruleset_waiting(&batch, &syncer.live_conf, key, block,
 		    block ? syncer.nwaiting > 0
 			  : outdated || syncer.nwaiting > 1);
@@ -320,16 +323,16 @@ copy_tables(bool owned, struct reason *why)
 	bool done = false;
 
 	/* nft_copy() would misread the intervals that weaved 0.1 wrote. */
-	if (!has_chain(syncer.live, "senders") &&
-	    !has_chain(syncer.live, "strays")) {
+	if (!has_chain(syncer.live_slot, "senders") &&
+	    !has_chain(syncer.live_slot, "strays")) {
 		reason_set_detail(
 		    why, CAUSE_NFTABLES, "weaved 0.1 made the table");
 		return false;
 	}
 	/* A change to any table interrupts the dump, so try again. */
 	for (int i = 0; i < COPY_TRIES && !done; i++)
-		done = nft_copy(
-		    NFPROTO_INET, table_name(syncer.live, table), owned, why);
+		done = nft_copy(NFPROTO_INET,
+		    table_name(syncer.live_slot, table), owned, why);
 	return done &&
 	    (!nft_has_chain(
 		 NFPROTO_BRIDGE, table_name(RULESET_PORTS, table), "frames") ||
@@ -347,12 +350,12 @@ take_over(void)
 	char table[RULESET_TABLE_MAX], text[CAUSE_TEXT_MAX];
 	struct reason why;
 
-	table_name(syncer.live, table);
+	table_name(syncer.live_slot, table);
 	nft_each_element(NFPROTO_INET, table, "waiting", record_waiting, table);
 	nft_each_element(
 	    NFPROTO_INET, table, "waiting_to", record_waiting, NULL);
-	live->older = !has_chain(syncer.live, "senders");
-	if (!has_chain(syncer.live, "twins"))
+	live->older = !has_chain(syncer.live_slot, "senders");
+	if (!has_chain(syncer.live_slot, "twins"))
 		live->ip6map = (struct ip6map){0};
 	ports_inherit(live->bridge);
 	if (syncer.conf.owned && !(live->owned = copy_tables(true, &why)))
@@ -376,7 +379,7 @@ ruleset_sync_start(const struct ruleset_conf *conf, struct netlink *netlink)
 	syncer.netlink = netlink;
 	for (int i = 0; i < RULESET_TABLES; i++)
 		if (has_chain(i, "enforce")) {
-			syncer.live = i;
+			syncer.live_slot = i;
 			syncer.state = has_chain(i, "closed") ? TABLE_BLOCK_ALL
 							      : TABLE_POLICIES;
 		}
@@ -385,8 +388,8 @@ ruleset_sync_start(const struct ruleset_conf *conf, struct netlink *netlink)
 	else if (syncer.state == TABLE_POLICIES)
 		take_over();
 	domains_changed(NULL);
-	domains_want(
-	    syncer.state != TABLE_NONE && has_chain(syncer.live, DOMAIN_CHAIN));
+	domains_want(syncer.state != TABLE_NONE &&
+	    has_chain(syncer.live_slot, DOMAIN_CHAIN));
 	ruleset_sync_ports_changed();
 	if (syncer.mirror != NULL)
 		build_after(0);
@@ -400,7 +403,7 @@ ruleset_sync_end(void)
 	    syncer.state != TABLE_POLICIES)
 		return;
 	/* The other table may be partly built. */
-	remove_table(!syncer.live);
+	remove_table(!syncer.live_slot);
 	copy_tables(false, &syncer.problem);
 }
 
@@ -435,8 +438,10 @@ write_ports(bool whole)
 }
 
 /*
- * A port that was made while netcfg was not running is not "fresh". It counts
- * as new nevertheless if the plugin has asked to block one of its addresses.
+ * Unblocks the addresses of a port that has gone, and blocks a new port of
+ * Kubernetes; if that fails, builds a new table. A port that was made while
+ * netcfg was not running is not "fresh". It counts as new nevertheless if the
+ * plugin has asked to block one of its addresses.
  */
 static void
 port_changed(const struct policy_port *port, bool fresh)
@@ -504,7 +509,7 @@ void
 ruleset_sync_open(void)
 {
 	syncer.forbidden = syncer.mirror == NULL;
-	if (syncer.state != TABLE_BLOCK_ALL || !remove_table(syncer.live))
+	if (syncer.state != TABLE_BLOCK_ALL || !remove_table(syncer.live_slot))
 		return;
 	syncer.state = TABLE_NONE;
 	if (syncer.mirror == NULL) {
@@ -558,6 +563,7 @@ write_set(struct nft_batch *batch, size_t *left)
 	}
 }
 
+/* Like write_set(), for the rules of a chain. */
 static void
 write_chain(struct nft_batch *batch, size_t *left)
 {
@@ -615,6 +621,7 @@ ruleset_sync_add_domain(struct nft_batch *batch, const struct policy_set *set)
 		domains_inherit(batch, &set->domain.id);
 }
 
+/* Tells the code for DNS answers about the mirror's current patterns. */
 static void
 update_domains(void)
 {
@@ -676,6 +683,7 @@ write_slice(struct nft_batch *batch)
 			cursor->at = CURSOR_END;
 		cursor->i++;
 	}
+	/* Only the last transaction puts the table in force. */
 	if (cursor->at != CURSOR_END)
 		return;
 	for (size_t i = 0; i < syncer.nwaiting; i++)
@@ -698,7 +706,7 @@ write_slice(struct nft_batch *batch)
 static void
 step(evutil_socket_t fd, short what, void *arg)
 {
-	int next = syncer.state == TABLE_NONE ? 0 : !syncer.live;
+	int next = syncer.state == TABLE_NONE ? 0 : !syncer.live_slot;
 	struct nft_batch batch;
 
 	syncer.building = true;
@@ -711,7 +719,7 @@ step(evutil_socket_t fd, short what, void *arg)
 		 */
 		syncer.building = false;
 		if (syncer.state == TABLE_NONE ||
-		    !has_chain(syncer.live, "enforce"))
+		    !has_chain(syncer.live_slot, "enforce"))
 			block_all_pods();
 		ports_inherit(syncer.conf.bridge);
 		write_ports(false);
@@ -725,21 +733,22 @@ step(evutil_socket_t fd, short what, void *arg)
 	begin(&batch, next);
 	write_slice(&batch);
 	if (!nft_commit(&batch, &syncer.problem))
-		fail();
+		build_failed();
 	else if (syncer.cursor.at != CURSOR_END)
 		event_after(syncer.step, 0);
 	else
-		finish(next);
+		build_done(next);
 }
 
+/* Makes the new table in slot "live" the one in force, and removes the old. */
 static void
-finish(int live)
+build_done(int live)
 {
 	if (ruleset_sync_table() != NULL)
 		syncer.blocked +=
 		    denied_count(NFPROTO_INET, ruleset_sync_table(), "blocked");
 	syncer.ops->retiring();
-	syncer.live = live;
+	syncer.live_slot = live;
 	syncer.live_conf = syncer.conf;
 	syncer.state = TABLE_POLICIES;
 	syncer.building = false;
@@ -749,11 +758,11 @@ finish(int live)
 	 * Until it is removed, the old table refuses what the new one allows.
 	 */
 	if (!remove_table(!live)) {
-		fail();
+		build_failed();
 		return;
 	}
 	if (syncer.restoring) {
-		syncer.restored++;
+		syncer.nrestored++;
 		log_info("another program changed the rules for network "
 			 "policies; weaved restored them");
 	}
@@ -774,10 +783,11 @@ finish(int live)
  * new.
  */
 static void
-fail(void)
+build_failed(void)
 {
-	syncer.refused++;
+	syncer.nrefused++;
 	build_after(RETRY_MS);
+	/* Accept changes during the pause; step() sets this again. */
 	syncer.building = false;
 	syncer.ops->changed();
 	syncer.ops->idle(EIO);
@@ -818,7 +828,7 @@ ruleset_sync_change(struct nft_batch *batch)
 			syncer.ops->idle(0);
 			return;
 		}
-		syncer.refused++;
+		syncer.nrefused++;
 		log_warn("the kernel refused a change of the rules for network "
 			 "policies (%s); rebuilding the ruleset",
 		    reason_text(&syncer.problem, text));
@@ -831,8 +841,9 @@ ruleset_sync_table(void)
 {
 	static char table[RULESET_TABLE_MAX];
 
-	return syncer.state == TABLE_POLICIES ? table_name(syncer.live, table)
-					      : NULL;
+	return syncer.state == TABLE_POLICIES
+	    ? table_name(syncer.live_slot, table)
+	    : NULL;
 }
 
 const struct ruleset_conf *
@@ -874,11 +885,11 @@ ruleset_sync_state(struct policy_state *state)
 	state->enforced = syncer.mirror != NULL && syncer.state != TABLE_NONE &&
 	    syncer.problem.cause == CAUSE_NONE;
 	state->closed = syncer.state == TABLE_BLOCK_ALL;
-	state->tiered =
-	    syncer.state != TABLE_NONE && has_chain(syncer.live, RULESET_NODE);
+	state->tiered = syncer.state != TABLE_NONE &&
+	    has_chain(syncer.live_slot, RULESET_NODE);
 	domains_state(state);
-	state->refused = syncer.refused;
-	state->restored = syncer.restored;
+	state->refused = syncer.nrefused;
+	state->restored = syncer.nrestored;
 	state->blocked = syncer.blocked;
 	if (ruleset_sync_table() != NULL)
 		state->blocked +=
