@@ -21,7 +21,7 @@
  */
 #define INTERNAL_ADDR 0x0a200000
 #define INTERNAL_LEN 12
-#define COUNT_MAX 1024 /* largest N in "consensus=N" */
+#define CONSENSUS_MAX 1024 /* largest N in "consensus=N" */
 
 static bool expose_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
@@ -251,10 +251,10 @@ count_read(struct conf_ipalloc_init *init, const char *text,
 {
 	const char *error;
 
-	init->count = (uint32_t)strtonum(text, 1, COUNT_MAX, &error);
+	init->count = (uint32_t)strtonum(text, 1, CONSENSUS_MAX, &error);
 	return error == NULL ||
 	    conf_cause(cause, "\"%.32s\" is not a number of peers from 1 to %d",
-		text, COUNT_MAX);
+		text, CONSENSUS_MAX);
 }
 
 static bool
@@ -326,6 +326,7 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 	    subnet_format(conf->set.ipalloc_range, range));
 }
 
+/* Also forces the settings that host-ranges depends on. */
 int
 conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX])
 {
@@ -419,6 +420,7 @@ conf_text_check_server(const char *text, char cause[CONF_CAUSE_MAX])
 	if (inet_pton(AF_INET6, host, &addr) != 1)
 		return conf_cause(
 		    cause, "\"%.64s\" is not an IPv6 address", host);
+	/* Check the port alone, behind a valid dummy host name. */
 	snprintf(peer, sizeof(peer), "server%s", end + 1);
 	return server_check(peer, cause);
 }

@@ -259,6 +259,7 @@ node_check(struct reader *r)
 static int
 stream_read(struct reader *r)
 {
+	/* Skip the stream's start; a document or the stream's end follows. */
 	if (reader_next(r) == -1 || reader_next(r) == -1)
 		return -1;
 	if (r->event.type == YAML_STREAM_END_EVENT)
@@ -423,7 +424,10 @@ scalar_text(struct reader *r, const struct conf_key *key)
 	return NULL;
 }
 
-/* Sets the key's whole value, or adds one item to its list. */
+/*
+ * Sets the key's whole value, or adds one item to its list. "text" is NULL if
+ * scalar_text() has already reported an error.
+ */
 static int
 value_set(
     struct reader *r, const struct conf_key *key, const char *text, bool item)

@@ -14,7 +14,7 @@
  * nobody can guess it, we accept only this many wrong passwords, and then
  * refuse all.
  */
-#define GUESSES_FREE 3
+#define GUESSES_MAX 3
 /*
  * Each rotation has a number, its generation, which must be higher than
  * finished_generation. A finished rotation raises finished_generation by at
@@ -25,7 +25,7 @@
 
 static void save_record(struct rotation *);
 static bool change(struct rotation *, enum ctl_rotate_action);
-static void count_finished(struct rotation_saved *);
+static void raise_finished_generation(struct rotation_saved *);
 static bool grant_lease(struct rotation *, uint64_t, bool, uint64_t);
 static bool keeps_lead(const struct rotation *, uint64_t);
 static void name_leader(const struct rotation *, uint64_t,
@@ -35,7 +35,7 @@ static bool may_join(struct rotation *, const struct session_body *);
 static uint8_t obey(struct rotation *, const struct session_body *);
 static uint8_t obey_stage(struct rotation *, const struct session_body *);
 static uint8_t obey_finish(struct rotation *);
-static void answer(struct rotation *, const struct session_body *, uint8_t,
+static void make_answer(struct rotation *, const struct session_body *, uint8_t,
     struct session_body *);
 
 struct rotation *
@@ -107,7 +107,7 @@ rotation_has_password(const struct rotation *rotation, size_t slot,
 }
 
 static void
-count_finished(struct rotation_saved *record)
+raise_finished_generation(struct rotation_saved *record)
 {
 	uint64_t last = record->finished_generation;
 
@@ -130,14 +130,16 @@ rotation_reconcile(struct rotation *rotation)
 	if (same(record->id, none) || step == ROTATION_CHANGING ||
 	    (step != CTL_ROTATION_BEFORE && !record->finishing))
 		return;
+	/* We meant to finish, but the rotation is still on. */
 	if (step != CTL_ROTATION_BEFORE) {
 		record->finishing = false;
 		save_record(rotation);
 		return;
 	}
+	/* The rotation is over: it was finished, or else aborted. */
 	if (record->finishing) {
 		memcpy(record->finished, record->id, sizeof(record->finished));
-		count_finished(record);
+		raise_finished_generation(record);
 	}
 	record->finishing = false;
 	memset(record->id, 0, sizeof(record->id));
@@ -219,8 +221,9 @@ may_join(struct rotation *rotation, const struct session_body *body)
 {
 	bool staged = step_of(rotation) == CTL_ROTATION_STAGED;
 
-	if (began_by_hand(rotation) && rotation->guesses == GUESSES_FREE)
+	if (began_by_hand(rotation) && rotation->guesses == GUESSES_MAX)
 		return false;
+	/* The new password is in slot 1 while staged, and in slot 0 later. */
 	if (rotation_has_password(rotation, staged, body->password, body->len))
 		return true;
 	rotation->guesses += began_by_hand(rotation);
@@ -229,7 +232,7 @@ may_join(struct rotation *rotation, const struct session_body *body)
 
 /*
  * Stages the new password, unless the operator, or another daemon that uses the
- * same password file, has done so already.
+ * same password file, has done so already. Like obey(), returns a refusal or 0.
  */
 static uint8_t
 obey_stage(struct rotation *rotation, const struct session_body *body)
@@ -244,6 +247,7 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 			return ROTATE_MESH_OLD;
 		memcpy(record->id, body->rotation, sizeof(record->id));
 		record->generation = body->generation;
+		/* If we use that password already, we have finished. */
 		record->finishing = rotation_has_password(
 		    rotation, 0, body->password, body->len);
 		save_record(rotation);
@@ -282,8 +286,9 @@ obey_finish(struct rotation *rotation)
 }
 
 /*
- * Obeys a command. A command that does not fit our current step changes
- * nothing, and our answer then reports that step to the leader.
+ * Obeys a command, and returns 0 or an enum rotation_refusal. A command that
+ * does not fit our current step changes nothing, and our answer then reports
+ * that step to the leader.
  */
 static uint8_t
 obey(struct rotation *rotation, const struct session_body *body)
@@ -311,8 +316,9 @@ obey(struct rotation *rotation, const struct session_body *body)
 	return done ? 0 : ROTATE_MESH_FAILED;
 }
 
+/* Writes REFUSE, or our STATE if "refusal" is 0. */
 static void
-answer(struct rotation *rotation, const struct session_body *body,
+make_answer(struct rotation *rotation, const struct session_body *body,
     uint8_t refusal, struct session_body *out)
 {
 	const struct rotation_saved *record = &rotation->record;
@@ -327,6 +333,10 @@ answer(struct rotation *rotation, const struct session_body *body,
 	if (refusal != 0)
 		return;
 	out->step = (uint8_t)step_of(rotation);
+	/*
+	 * If the leader has sent a byte after its nonce, we may add one, too.
+	 * It means that we cannot finish yet.
+	 */
 	if (out->step == CTL_ROTATION_COMMITTED &&
 	    body->kind != ROTATE_MESH_STAGE && body->len == NONCE_LEN + 1 &&
 	    !rotation->ops->may_finish(rotation->arg))
@@ -348,7 +358,7 @@ rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
 	uint8_t refusal = 0;
 
 	if (rotation->disabled && peer != rotation->name) {
-		answer(rotation, body, ROTATE_MESH_DISABLED, out);
+		make_answer(rotation, body, ROTATE_MESH_DISABLED, out);
 		return true;
 	}
 	if (body->kind == ROTATE_MESH_RELEASE) {
@@ -374,9 +384,10 @@ rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
 		refusal = obey(rotation, body);
 	else
 		memcpy(rotation->leader_nonce, body->password, NONCE_LEN);
+	/* Answer the repeated command, when the change is in use. */
 	if (refusal == 0 && step_of(rotation) == ROTATION_CHANGING)
 		return false;
-	answer(rotation, body, refusal, out);
+	make_answer(rotation, body, refusal, out);
 	if (refusal == ROTATE_MESH_LED && body->kind == ROTATE_MESH_ASK)
 		name_leader(rotation, peer, body, out);
 	return true;

@@ -35,7 +35,7 @@ static struct file {
 	/* all data has come, and the owner waits until we have saved it */
 	bool complete;
 	struct saving *saving; /* the write that has begun, or NULL */
-	bool discard;
+	bool discard; /* see files_discard() */
 } files[STATE_FILES];
 
 /*
@@ -65,13 +65,13 @@ static void send_parts(
     struct spawn *, enum state_file, const uint8_t *, size_t);
 static void set_ranges(uint8_t *, size_t);
 static void quarantine_ipam(void);
-static void answer(enum state_file, int);
+static void finish_save(enum state_file, int);
 static void charge_save(uint64_t);
-static state_written saved;
+static state_written write_done;
 static void save_ranges(struct file *);
 static void begin_saving(enum state_file);
-static void save(evutil_socket_t, short, void *);
-static void reap(evutil_socket_t, short, void *);
+static void start_saves(evutil_socket_t, short, void *);
+static void reap_writes(evutil_socket_t, short, void *);
 
 static void
 send_parts(
@@ -283,6 +283,10 @@ files_discard(enum state_file which)
 	files[which].discard = true;
 }
 
+/*
+ * Collects a file: IMSG_FILE_PART adds data, IMSG_FILE_APPEND selects
+ * appending, and IMSG_FILE_END schedules the save.
+ */
 void
 files_handle(void *child, struct imsg *imsg)
 {
@@ -298,7 +302,8 @@ files_handle(void *child, struct imsg *imsg)
 	else if (imsg->hdr.type != IMSG_FILE_PART) {
 		file->complete = true;
 		if (save_limit.timer == NULL)
-			save_limit.timer = timer_new(parent.base, save, NULL);
+			save_limit.timer =
+			    timer_new(parent.base, start_saves, NULL);
 		event_after(save_limit.timer,
 		    ratelimit_wait(
 			save_limit.ratelimit, SAVE_BURST_MS, proc_now()));
@@ -312,8 +317,9 @@ files_handle(void *child, struct imsg *imsg)
 	}
 }
 
+/* Tells the owner the result, and resets the file for its next save. */
 static void
-answer(enum state_file which, int error)
+finish_save(enum state_file which, int error)
 {
 	const struct imsg_file_saved message = {(uint32_t)error};
 	struct file *file = &files[which];
@@ -335,19 +341,21 @@ charge_save(uint64_t started)
 }
 
 static void
-saved(void *arg, int error)
+write_done(void *arg, int error)
 {
 	struct saving *saving = arg;
 
 	charge_save(saving->started);
+	/* No answer is due if the owner has gone meanwhile. */
 	if (files[saving->which].saving == saving)
-		answer(saving->which, error);
+		finish_save(saving->which, error);
 	free(saving);
 }
 
 /*
- * Traffic depends on the ranges, so kube must be able to send the next ones
- * while the disk stalls. It gets an error then.
+ * Passes the ranges to the engine, and saves them with a short wait. Traffic
+ * depends on the ranges, so kube must be able to send the next ones while the
+ * disk stalls. It gets an error then.
  */
 static void
 save_ranges(struct file *file)
@@ -360,7 +368,7 @@ save_ranges(struct file *file)
 		parent.state, STATE_FILE_RANGES, file->data, file->len) == -1)
 		error = errno;
 	charge_save(started);
-	answer(STATE_FILE_RANGES, error);
+	finish_save(STATE_FILE_RANGES, error);
 }
 
 static void
@@ -371,19 +379,19 @@ begin_saving(enum state_file which)
 
 	file->data = NULL;
 	if (file->discard)
-		answer(which, 0);
+		finish_save(which, 0);
 	else if ((file->saving = malloc(sizeof(*file->saving))) == NULL)
-		answer(which, ENOMEM);
+		finish_save(which, ENOMEM);
 	else {
 		*file->saving = (struct saving){which, proc_now()};
 		state_save_file_later(parent.state, which, file->append, data,
-		    file->len, saved, file->saving);
+		    file->len, write_done, file->saving);
 	}
 	free(data);
 }
 
 static void
-save(evutil_socket_t fd, short what, void *arg)
+start_saves(evutil_socket_t fd, short what, void *arg)
 {
 	for (enum state_file i = 0; i < STATE_FILES; i++) {
 		if (!files[i].complete || files[i].saving != NULL)
@@ -397,7 +405,7 @@ save(evutil_socket_t fd, short what, void *arg)
 
 /* A file can have megabytes, which free() alone would leave in the heap. */
 static void
-reap(evutil_socket_t fd, short what, void *writer)
+reap_writes(evutil_socket_t fd, short what, void *writer)
 {
 	writer_reap(writer);
 	malloc_trim(0);
@@ -409,8 +417,8 @@ files_start(void)
 	struct writer *writer = state_start(parent.state);
 
 	if (writer != NULL)
-		watch_new(
-		    parent.base, writer_fd(writer), EV_READ, reap, writer);
+		watch_new(parent.base, writer_fd(writer), EV_READ, reap_writes,
+		    writer);
 	return writer != NULL;
 }
 

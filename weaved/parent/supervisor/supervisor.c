@@ -58,17 +58,14 @@ static struct {
 	int signals;
 	int listener;
 	int predecessor; /* connection to the previous supervisor */
-	int next; /* connection from the supervisor that succeeds us */
-	/*
-	 * the parent process that runs the daemon, and the one that is prepared
-	 * to
-	 */
-	struct supervised running, successor;
+	int successor; /* connection from the supervisor that succeeds us */
+	struct supervised running; /* the parent that runs the daemon */
+	struct supervised backup; /* the parent that waits to be started */
 } supervisor = {.listener = -1,
     .predecessor = -1,
-    .next = -1,
+    .successor = -1,
     .running.fd = -1,
-    .successor.fd = -1};
+    .backup.fd = -1};
 
 static void close_fd(int *);
 static bool send_byte(int, enum supervisor_message);
@@ -81,11 +78,11 @@ static void stop(struct supervised *);
 static void leave(int) __attribute__((noreturn));
 static void handle_signal(void);
 static int await(int, int, int);
-static void fork_successor(void);
-static void prepare_successor(void);
+static void fork_backup(void);
+static void prepare_backup(void);
 static void request_handover(void);
-static void acquire(void);
-static void start(void);
+static void acquire_lock(void);
+static void start_daemon(void);
 static bool accept_request(void);
 static void serve(void);
 static void become_standby(void);
@@ -168,7 +165,7 @@ reap(void)
 
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
 		record_exit(&supervisor.running, pid, status);
-		record_exit(&supervisor.successor, pid, status);
+		record_exit(&supervisor.backup, pid, status);
 	}
 }
 
@@ -196,8 +193,8 @@ leave(int status)
 	if (supervisor.role == ROLE_ACTIVE)
 		set_role(ROLE_FAILED);
 	stop(&supervisor.running);
-	if (supervisor.successor.pid != 0)
-		kill(supervisor.successor.pid, SIGKILL);
+	if (supervisor.backup.pid != 0)
+		kill(supervisor.backup.pid, SIGKILL);
 	if (supervisor.listener != -1)
 		unlink(supervisor.path);
 	exit(status);
@@ -228,7 +225,7 @@ await(int a, int b, int ms)
 {
 	const struct supervised *needed = supervisor.role == ROLE_ACTIVE
 	    ? &supervisor.running
-	    : &supervisor.successor;
+	    : &supervisor.backup;
 	struct pollfd fds[] = {
 	    {supervisor.signals, POLLIN}, {a, POLLIN}, {b, POLLIN}};
 
@@ -240,22 +237,22 @@ await(int a, int b, int ms)
 	return fds[1].revents != 0 ? a : fds[2].revents != 0 ? b : -1;
 }
 
+/* Forks a parent process, which waits for our orders on a socket. */
 static void
-fork_successor(void)
+fork_backup(void)
 {
 	sigset_t none;
 	int pair[2];
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == -1 ||
-	    (supervisor.successor.pid = fork()) == -1) {
+	    (supervisor.backup.pid = fork()) == -1) {
 		log_warn_errno("cannot start a parent process");
-		supervisor.successor =
-		    (struct supervised){.fd = -1, .status = 1};
+		supervisor.backup = (struct supervised){.fd = -1, .status = 1};
 		return;
 	}
-	if (supervisor.successor.pid != 0) {
+	if (supervisor.backup.pid != 0) {
 		close(pair[1]);
-		supervisor.successor.fd = pair[0];
+		supervisor.backup.fd = pair[0];
 		return;
 	}
 	close(pair[0]);
@@ -263,7 +260,7 @@ fork_successor(void)
 	close_fd(&supervisor.signals);
 	close_fd(&supervisor.listener);
 	close_fd(&supervisor.predecessor);
-	close_fd(&supervisor.next);
+	close_fd(&supervisor.successor);
 	close_fd(&supervisor.running.fd);
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
@@ -272,12 +269,12 @@ fork_successor(void)
 
 /* Returns when the backup parent is prepared, or has exited. */
 static void
-prepare_successor(void)
+prepare_backup(void)
 {
-	send_byte(supervisor.successor.fd, SUPERVISOR_PREPARE);
-	while (supervisor.successor.pid != 0 &&
-	    recv_byte(supervisor.successor.fd) != SUPERVISOR_PREPARE)
-		await(supervisor.successor.fd, -1, -1);
+	send_byte(supervisor.backup.fd, SUPERVISOR_PREPARE);
+	while (supervisor.backup.pid != 0 &&
+	    recv_byte(supervisor.backup.fd) != SUPERVISOR_PREPARE)
+		await(supervisor.backup.fd, -1, -1);
 }
 
 static void
@@ -304,7 +301,7 @@ request_handover(void)
 
 /* Waits for the lock, with a prepared parent. */
 static void
-acquire(void)
+acquire_lock(void)
 {
 	const bool may_request = supervisor.role == ROLE_STARTING;
 
@@ -314,26 +311,28 @@ acquire(void)
 			 "log, and replace its pod for another attempt");
 	do {
 		if (may_request && supervisor.predecessor == -1 &&
-		    supervisor.successor.pid != 0)
+		    supervisor.backup.pid != 0)
 			request_handover();
+		/* It sends nothing, so a readable socket has been closed. */
 		if (await(supervisor.predecessor, -1, LOCK_MS) != -1)
 			close_fd(&supervisor.predecessor);
 	} while (!state_lock(supervisor.state));
 	send_byte(supervisor.predecessor, SUPERVISOR_TOOK);
 }
 
+/* With the lock: starts the backup parent, and listens for successors. */
 static void
-start(void)
+start_daemon(void)
 {
 	char error[CONF_ERROR_MAX];
 
 	if (supervisor.role == ROLE_STANDBY)
 		log_warn("the other weaved has ended, so this one runs again");
 	set_role(ROLE_ACTIVE);
-	supervisor.running = supervisor.successor;
-	supervisor.successor = (struct supervised){.fd = -1};
+	supervisor.running = supervisor.backup;
+	supervisor.backup = (struct supervised){.fd = -1};
 	send_byte(supervisor.running.fd, SUPERVISOR_START);
-	close_fd(&supervisor.next);
+	close_fd(&supervisor.successor);
 	if (descriptors_make_root(error) == -1 ||
 	    (supervisor.listener = descriptors_open_unix(
 		 supervisor.path, 0, "socket", error)) == -1)
@@ -342,7 +341,7 @@ start(void)
 
 /*
  * Accepts a connection. Returns true if it is a hand-over request from root;
- * "next" is then the connection.
+ * "successor" is then the connection.
  */
 static bool
 accept_request(void)
@@ -350,20 +349,21 @@ accept_request(void)
 	struct ucred client;
 	socklen_t len = sizeof(client);
 
-	supervisor.next =
+	supervisor.successor =
 	    accept4(supervisor.listener, NULL, NULL, SOCK_CLOEXEC);
-	if (getsockopt(
-		supervisor.next, SOL_SOCKET, SO_PEERCRED, &client, &len) == 0 &&
-	    client.uid == 0 && await(supervisor.next, -1, ANSWER_MS) != -1 &&
-	    recv_byte(supervisor.next) == SUPERVISOR_REQUEST) {
-		if (supervisor.successor.pid == 0)
-			fork_successor();
-		prepare_successor();
+	if (getsockopt(supervisor.successor, SOL_SOCKET, SO_PEERCRED, &client,
+		&len) == 0 &&
+	    client.uid == 0 &&
+	    await(supervisor.successor, -1, ANSWER_MS) != -1 &&
+	    recv_byte(supervisor.successor) == SUPERVISOR_REQUEST) {
+		if (supervisor.backup.pid == 0)
+			fork_backup();
+		prepare_backup();
 		/* The other supervisor may have exited meanwhile. */
-		if (await(supervisor.next, -1, 0) == -1)
+		if (await(supervisor.successor, -1, 0) == -1)
 			return true;
 	}
-	close_fd(&supervisor.next);
+	close_fd(&supervisor.successor);
 	return false;
 }
 
@@ -419,7 +419,7 @@ serve(void)
 static void
 become_standby(void)
 {
-	struct pollfd next = {supervisor.next, POLLIN};
+	struct pollfd next = {supervisor.successor, POLLIN};
 
 	log_info("stepping aside for another weaved");
 	set_role(ROLE_STANDBY);
@@ -428,8 +428,8 @@ become_standby(void)
 	stop(&supervisor.running);
 	state_unlock(supervisor.state);
 	poll(&next, 1, ANSWER_MS);
-	if (recv_byte(supervisor.next) != SUPERVISOR_TOOK)
-		close_fd(&supervisor.next);
+	if (recv_byte(supervisor.successor) != SUPERVISOR_TOOK)
+		close_fd(&supervisor.successor);
 }
 
 void
@@ -453,17 +453,17 @@ supervisor_run(const char *record, const struct conf *conf, struct state *state,
 	if (sigprocmask(SIG_BLOCK, &signals, NULL) == -1 ||
 	    (supervisor.signals = signalfd(-1, &signals, SFD_CLOEXEC)) == -1)
 		fatal("cannot wait for signals");
-	fork_successor();
+	fork_backup();
 	if (!state_lock(state)) {
-		prepare_successor();
+		prepare_backup();
 		if (supervisor.role == ROLE_STARTING)
 			await(-1, -1, QUIET_MS);
-		acquire();
+		acquire_lock();
 	}
 	for (;;) {
-		start();
+		start_daemon();
 		serve();
 		become_standby();
-		acquire();
+		acquire_lock();
 	}
 }
