@@ -53,9 +53,9 @@ struct removal {
 };
 
 static bool is_shell_safe(const char *);
-static void hook_cb(const struct nlmsghdr *, void *);
-static void rule_cb(const struct nlmsghdr *, void *);
-static bool scan(
+static void collect_hook(const struct nlmsghdr *, void *);
+static void scan_rule(const struct nlmsghdr *, void *);
+static bool scan_chain(
     struct scan *, const char *, uint8_t, const char *, const char *);
 static void add_accept_rules(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
@@ -73,7 +73,7 @@ static void check_origin(const struct foreign_needs *,
 static bool must_remove(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
 static void remove_chain(const struct nlmsghdr *, void *);
-static bool remove_from(uint8_t, const char *, const char *, bool);
+static bool remove_from_table(uint8_t, const char *, const char *, bool);
 
 /* Returns true if the name has no character that a shell or nft interprets. */
 static bool
@@ -92,8 +92,9 @@ foreign_rules_is_weave(const char *name)
 	    (name[5] == '\0' || name[5] == '-') && is_shell_safe(name);
 }
 
+/* Keeps another program's forward or input chain, if pods' packets pass it. */
 static void
-hook_cb(const struct nlmsghdr *hdr, void *arg)
+collect_hook(const struct nlmsghdr *hdr, void *arg)
 {
 	struct hooks *hooks = arg;
 	struct foreign_chain chain;
@@ -108,11 +109,12 @@ hook_cb(const struct nlmsghdr *hdr, void *arg)
 }
 
 /*
- * The chain of a firewalld zone is called filter_FWD_ZONE, or filter_FWDI_ZONE
- * before version 1.0 of firewalld. The rule for the default zone is the last.
+ * Adds what one rule does to the struct scan. The chain of a firewalld zone is
+ * called filter_FWD_ZONE, or filter_FWDI_ZONE before version 1.0 of firewalld.
+ * The rule for the default zone is the last.
  */
 static void
-rule_cb(const struct nlmsghdr *hdr, void *arg)
+scan_rule(const struct nlmsghdr *hdr, void *arg)
 {
 	struct scan *scan = arg;
 	struct foreign_rule rule;
@@ -144,14 +146,17 @@ rule_cb(const struct nlmsghdr *hdr, void *arg)
  * then reports that change, and netcfg scans again.
  */
 static bool
-scan(struct scan *result, const char *bridge, uint8_t family, const char *table,
-    const char *chain)
+scan_chain(struct scan *result, const char *bridge, uint8_t family,
+    const char *table, const char *chain)
 {
 	*result = (struct scan){bridge};
-	return nft_dump(NFT_MSG_GETRULE, family, table, chain, rule_cb, result);
+	return nft_dump(
+	    NFT_MSG_GETRULE, family, table, chain, scan_rule, result);
 }
 
 /*
+ * Appends the missing accept rules to a chain FORWARD that drops by default.
+ *
  * The rules are at the end of the chain, so that they accept only packets that
  * its other rules have not dropped. iptables-nft must be able to read them;
  * otherwise it would refuse to work on the whole table. An operator who
@@ -166,26 +171,26 @@ add_accept_rules(const struct foreign_needs *needs, uint8_t family)
 	struct nft_batch batch;
 	struct scan has;
 	struct reason why;
-	bool to, replies, published;
+	bool add_to, add_replies, add_published;
 
-	nft_get_chain(family, "filter", "FORWARD", hook_cb, &hooks);
+	nft_get_chain(family, "filter", "FORWARD", collect_hook, &hooks);
 	if (hooks.n == 0 || !hooks.chains[0].drops ||
-	    !scan(&has, needs->bridge, family, "filter", "FORWARD"))
+	    !scan_chain(&has, needs->bridge, family, "filter", "FORWARD"))
 		return;
-	to = needs->inbound && !has.to;
-	replies = !needs->inbound && needs->exposed && !has.replies;
-	published = !needs->inbound && needs->exposed && !has.published;
-	if (has.from && !to && !replies && !published)
+	add_to = needs->inbound && !has.to;
+	add_replies = !needs->inbound && needs->exposed && !has.replies;
+	add_published = !needs->inbound && needs->exposed && !has.published;
+	if (has.from && !add_to && !add_replies && !add_published)
 		return;
 	nft_begin(&batch, family, "filter");
 	if (!has.from)
 		nft_add_rule(&batch, "FORWARD", "iifname \"%s\" counter accept",
 		    needs->bridge);
-	if (to || replies)
+	if (add_to || add_replies)
 		nft_add_rule(&batch, "FORWARD",
 		    "oifname \"%s\" %s counter accept", needs->bridge,
-		    to ? "" : "xt ct state established,related");
-	if (published)
+		    add_to ? "" : "xt ct state established,related");
+	if (add_published)
 		nft_add_rule(&batch, "FORWARD",
 		    "oifname \"%s\" xt ct status dnat counter accept",
 		    needs->bridge);
@@ -303,7 +308,7 @@ detect_firewalld(
 	struct scan has;
 
 	for (size_t i = 0; i < sizeof(chains) / sizeof(chains[0]); i++) {
-		scan(&has, bridge, NFPROTO_INET, "firewalld", chains[i]);
+		scan_chain(&has, bridge, NFPROTO_INET, "firewalld", chains[i]);
 		if (has.zone[0] == '\0')
 			continue;
 		if (has.own_zone ||
@@ -320,6 +325,7 @@ detect_firewalld(
 	return false;
 }
 
+/* Warns of rules that still jump to Weave Net's chains. */
 static void
 detect_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 {
@@ -335,7 +341,7 @@ detect_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 	struct scan has;
 
 	for (size_t i = 0; i < sizeof(chains) / sizeof(chains[0]); i++) {
-		scan(&has, bridge, NFPROTO_IPV4, chains[i].table,
+		scan_chain(&has, bridge, NFPROTO_IPV4, chains[i].table,
 		    chains[i].chain);
 		if (has.to_weave)
 			reason_set_detail(&found[chains[i].which],
@@ -362,10 +368,10 @@ find_hooks(struct hooks *hooks)
 		for (size_t i = 0; i < known.n; i++)
 			nft_get_chain(known.chains[i].family,
 			    known.chains[i].table, known.chains[i].name,
-			    hook_cb, hooks);
+			    collect_hook, hooks);
 	else {
 		complete = nft_dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, NULL,
-		    NULL, hook_cb, hooks);
+		    NULL, collect_hook, hooks);
 		known = *hooks;
 	}
 }
@@ -423,8 +429,9 @@ check_dns(const struct foreign_chain *chain, struct reason *warning)
 	snprintf(rule, sizeof(rule),
 	    "insert rule %s %.64s %.64s iifname \"" DOCKER_BRIDGE "\"", family,
 	    table, name);
+	/* Only the existence of this chain matters: it shows that ufw runs. */
 	if (nft_get_chain(
-		chain->family, table, "ufw-user-input", hook_cb, &none))
+		chain->family, table, "ufw-user-input", collect_hook, &none))
 		reason_set_detail(warning, CAUSE_DNS_DROPS,
 		    "INPUT of ufw\trun: ufw allow in on " DOCKER_BRIDGE
 		    " to any port 53");
@@ -465,10 +472,10 @@ foreign_rules_scan(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
 	struct hooks hooks = {needs};
-	bool zones;
+	bool has_zones;
 
 	memset(found, 0, FOREIGN_KINDS * sizeof(found[0]));
-	zones = detect_firewalld(needs, found);
+	has_zones = detect_firewalld(needs, found);
 	find_hooks(&hooks);
 	for (size_t i = 0; i < hooks.n; i++) {
 		const struct foreign_chain *chain = &hooks.chains[i];
@@ -476,7 +483,7 @@ foreign_rules_scan(
 		    chain, needs->bridge, needs->blocked & 1u << chain->hook};
 
 		/* firewalld has the second table only while it reloads. */
-		if ((zones && strcmp(chain->table, "firewalld") == 0) ||
+		if ((has_zones && strcmp(chain->table, "firewalld") == 0) ||
 		    strcmp(chain->table, "firewalld_policy_drop") == 0)
 			continue;
 		foreign_rules_warn(needs, chain,
@@ -494,6 +501,10 @@ foreign_rules_scan(
 	detect_weave(needs->bridge, found);
 }
 
+/*
+ * Returns true if the rule must be deleted by itself. Rules inside Weave Net's
+ * chains go with their chain.
+ */
 static bool
 must_remove(const struct foreign_rule *rule, bool all)
 {
@@ -539,9 +550,13 @@ remove_chain(const struct nlmsghdr *hdr, void *arg)
 	}
 }
 
-/* The kernel deletes a chain only after all rules that jump to it. */
+/*
+ * Empties Weave Net's chains, deletes the rules that jump to them, and only
+ * then the chains, as the kernel demands. Returns true if it removed any.
+ */
 static bool
-remove_from(uint8_t family, const char *table, const char *bridge, bool all)
+remove_from_table(
+    uint8_t family, const char *table, const char *bridge, bool all)
 {
 	struct removal removal = {.table = table, .bridge = bridge, .all = all};
 	char text[CAUSE_TEXT_MAX];
@@ -576,8 +591,10 @@ foreign_rules_remove_weave(const char *bridge, bool all)
 	bool removed = false;
 
 	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
-		removed |= remove_from(NFPROTO_IPV4, tables[i], bridge, all);
+		removed |=
+		    remove_from_table(NFPROTO_IPV4, tables[i], bridge, all);
 	if (all)
-		removed |= remove_from(NFPROTO_IPV6, "filter", bridge, all);
+		removed |=
+		    remove_from_table(NFPROTO_IPV6, "filter", bridge, all);
 	return removed;
 }

@@ -32,8 +32,8 @@
 struct rule {
 	unsigned offset;
 	unsigned new_offset; /* the rule's offset in the new table */
-	bool weave; /* the rule is in a chain of Weave Net */
-	bool gone;
+	bool in_weave_chain; /* the rule is in a chain of Weave Net */
+	bool gone; /* to be removed */
 };
 
 struct table {
@@ -45,6 +45,7 @@ struct table {
 	bool all; /* true to remove all rules about the bridge */
 };
 
+/* "filter" must be first, because legacy.has[0] stands for it. */
 static const char *const tables[] = {"filter", "nat", "mangle"};
 
 static struct {
@@ -56,24 +57,25 @@ static struct {
 static struct ipt_entry *entry_at(const struct table *, unsigned);
 static struct xt_entry_target *target_of(struct ipt_entry *);
 static int *verdict_of(struct ipt_entry *);
-static const char *chain_of(struct ipt_entry *);
+static const char *chain_begun_by(struct ipt_entry *);
 static struct rule *find_rule(const struct table *, unsigned);
-static bool is_in(const struct table *, const struct rule *, unsigned);
+static bool is_in_hook(const struct table *, const struct rule *, unsigned);
 static bool is_jump(const struct table *, struct ipt_entry *, unsigned);
 static bool drops_by_default(const struct table *, unsigned);
-static bool is_about(const struct table *, const struct ipt_entry *);
+static bool names_bridge(const struct table *, const struct ipt_entry *);
 static bool has_only_output(const struct table *, const struct ipt_entry *);
 static bool must_remove(const struct table *, const struct rule *);
 static bool read_table(struct table *, const char *);
 static bool list_rules(struct table *);
 static bool mark_rules(struct table *);
 static unsigned new_offset_of(const struct table *, unsigned);
-static unsigned move_rules(struct table *);
+static unsigned compact_rules(struct table *);
 static void restore_counters(const struct table *, struct xt_counters_info *);
 static bool write_table(struct table *);
 static int remove_from(const char *, const char *, bool);
 static enum foreign_link link_of(const char *, bool, const char *);
-static void describe(const struct table *, unsigned, struct foreign_rule *);
+static void describe_rule(
+    const struct table *, unsigned, struct foreign_rule *);
 static foreign_lister list_chain;
 
 void
@@ -134,7 +136,7 @@ verdict_of(struct ipt_entry *entry)
 
 /* Returns the name of the chain that begins with this entry, or NULL. */
 static const char *
-chain_of(struct ipt_entry *entry)
+chain_begun_by(struct ipt_entry *entry)
 {
 	struct xt_entry_target *target = target_of(entry);
 
@@ -156,7 +158,7 @@ find_rule(const struct table *table, unsigned offset)
 
 /* Returns true if the rule is in the chain of this hook. */
 static bool
-is_in(const struct table *table, const struct rule *rule, unsigned hook)
+is_in_hook(const struct table *table, const struct rule *rule, unsigned hook)
 {
 	return (table->info.valid_hooks & 1U << hook) != 0 &&
 	    rule->offset >= table->info.hook_entry[hook] &&
@@ -186,7 +188,7 @@ drops_by_default(const struct table *table, unsigned hook)
 }
 
 static bool
-is_about(const struct table *table, const struct ipt_entry *entry)
+names_bridge(const struct table *table, const struct ipt_entry *entry)
 {
 	return strncmp(entry->ip.iniface, table->bridge, IFNAMSIZ) == 0 ||
 	    strncmp(entry->ip.outiface, table->bridge, IFNAMSIZ) == 0;
@@ -209,25 +211,28 @@ has_only_output(const struct table *table, const struct ipt_entry *entry)
 /*
  * Returns true for a rule that Weave Net added to a chain of somebody else: a
  * jump to one of its own chains, or a rule that logs or drops the packets that
- * its own chains have not accepted.
+ * its own chains have not accepted. If the chain drops by default, changes that
+ * dropping rule instead, and returns false.
  */
 static bool
 must_remove(const struct table *table, const struct rule *rule)
 {
 	struct ipt_entry *entry = entry_at(table, rule->offset);
-	bool forward = is_in(table, rule, NF_INET_FORWARD);
+	bool forward = is_in_hook(table, rule, NF_INET_FORWARD);
 	const struct rule *to;
 	int *verdict = verdict_of(entry);
 
 	if (is_jump(table, entry, rule->offset))
 		return (to = find_rule(table, (unsigned)*verdict)) != NULL &&
-		    to->weave;
-	if (table->all && (forward || is_in(table, rule, NF_INET_LOCAL_IN)))
-		return is_about(table, entry);
+		    to->in_weave_chain;
+	if (table->all &&
+	    (forward || is_in_hook(table, rule, NF_INET_LOCAL_IN)))
+		return names_bridge(table, entry);
 	if (!forward || !has_only_output(table, entry))
 		return false;
 	if (verdict == NULL)
 		return strcmp(target_of(entry)->u.user.name, "NFLOG") == 0;
+	/* Only a DROP without further matches is that of Weave Net. */
 	if (entry->target_offset != sizeof(*entry) || *verdict != -NF_DROP - 1)
 		return false;
 	if (!drops_by_default(table, NF_INET_FORWARD))
@@ -261,6 +266,7 @@ read_table(struct table *table, const char *name)
 		   entries, &len) == 0;
 }
 
+/* Fills table->rules. Returns false with errno if the table is malformed. */
 static bool
 list_rules(struct table *table)
 {
@@ -295,14 +301,14 @@ mark_rules(struct table *table)
 	const char *chain;
 
 	for (size_t i = 0; i < table->nrules; i++) {
-		chain = chain_of(entry_at(table, table->rules[i].offset));
+		chain = chain_begun_by(entry_at(table, table->rules[i].offset));
 		if (chain != NULL)
 			weave = foreign_rules_is_weave(chain);
-		table->rules[i].weave = weave;
+		table->rules[i].in_weave_chain = weave;
 		found |= weave;
 	}
 	for (size_t i = 0; (found || table->all) && i < table->nrules; i++) {
-		table->rules[i].gone = table->rules[i].weave ||
+		table->rules[i].gone = table->rules[i].in_weave_chain ||
 		    must_remove(table, &table->rules[i]);
 		marked |= table->rules[i].gone;
 	}
@@ -323,7 +329,7 @@ new_offset_of(const struct table *table, unsigned offset)
  * Returns how many rules remain in it.
  */
 static unsigned
-move_rules(struct table *table)
+compact_rules(struct table *table)
 {
 	struct ipt_getinfo *info = &table->info;
 	unsigned to = 0, n = 0;
@@ -388,7 +394,7 @@ static bool
 write_table(struct table *table)
 {
 	const struct ipt_getinfo *info = &table->info;
-	unsigned remaining = move_rules(table);
+	unsigned remaining = compact_rules(table);
 	struct ipt_replace *new = calloc(1, sizeof(*new) + info->size);
 	struct xt_counters_info *counters = calloc(1,
 	    sizeof(*counters) + info->num_entries * sizeof(struct xt_counters));
@@ -464,6 +470,7 @@ legacy_remove_weave(const char *bridge, bool all)
 	return removed;
 }
 
+/* Classifies an interface match. A final "+" is the wildcard of iptables. */
 static enum foreign_link
 link_of(const char *name, bool negated, const char *bridge)
 {
@@ -483,7 +490,8 @@ link_of(const char *name, bool negated, const char *bridge)
  * its offset.
  */
 static void
-describe(const struct table *table, unsigned offset, struct foreign_rule *rule)
+describe_rule(
+    const struct table *table, unsigned offset, struct foreign_rule *rule)
 {
 	struct ipt_entry *entry = entry_at(table, offset);
 	const struct xt_entry_match *match = (const void *)entry->elems;
@@ -498,9 +506,11 @@ describe(const struct table *table, unsigned offset, struct foreign_rule *rule)
 		ip->outiface, ip->invflags & IPT_INV_VIA_OUT, table->bridge),
 	    .more = ip->smsk.s_addr != 0 || ip->dmsk.s_addr != 0 ||
 		ip->proto != 0 || (ip->flags & IPT_F_FRAG)};
+	/* A source subnet may be that of the pods. */
 	if (rule->in == LINK_ANY && ip->smsk.s_addr != 0 &&
 	    ip->smsk.s_addr != UINT32_MAX)
 		rule->in = LINK_UNKNOWN;
+	/* Any match but a single comment is a further condition. */
 	if (matches > 0 &&
 	    (match->u.match_size != matches ||
 		strcmp(match->u.user.name, "comment") != 0))
@@ -533,9 +543,9 @@ list_chain(const void *arg, const char *chain, struct foreign_walk *walk)
 
 	for (; at != NULL && at < table->rules + table->nrules; at++) {
 		if (at->offset == table->info.underflow[NF_INET_FORWARD] ||
-		    chain_of(entry_at(table, at->offset)) != NULL)
+		    chain_begun_by(entry_at(table, at->offset)) != NULL)
 			break;
-		describe(table, at->offset, &rule);
+		describe_rule(table, at->offset, &rule);
 		foreign_walk_rule(walk, &rule);
 	}
 }

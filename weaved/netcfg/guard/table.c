@@ -22,7 +22,7 @@
 
 #define RECORDS_MAX 8192 /* elements of each set that the rules fill */
 #define RECORD_MS 60000 /* life of such an element */
-#define RECORD "timeout 1m"
+#define RECORD_TIMEOUT "timeout 1m"
 #define BURST_SECONDS 5
 #define FRAME_BYTES 1500 /* bytes that a budget allows per frame */
 /* the largest datagram, in fragments for the smallest MTU */
@@ -30,14 +30,14 @@
 #define DATAGRAM_BYTES (DATAGRAM_FRAMES * 576)
 #define CUT_MAX 131072 /* refused datagrams that are remembered at a time */
 /* life of a debt, and of an entry for a refused datagram */
-#define BRIEFLY "timeout 1s"
+#define SHORT_TIMEOUT "timeout 1s"
 /*
  * IGMP and MLD reports per second that a pod may send in addition to
  * guard-broadcasts. With IGMPv2 or MLDv1 it sends one for each group, a host
  * tracks 1,024 groups, and it queries at most once a second. Joins and leaves
  * may double that.
  */
-#define REPORTS (2 * 1024)
+#define REPORT_RATE (2 * 1024)
 
 /*
  * The rules test "ether type", because "meta protocol" is the type of a tagged
@@ -52,6 +52,7 @@
 /* link-local addresses without the ff:fe of one that is made from a MAC */
 #define RANDOM_SOURCE "ip6 saddr fe80::/10 @nh,152,16 != 0xfffe"
 #define RANDOM_TARGET "@nh,384,16 0xfe80 @nh,472,16 != 0xfffe"
+/* type and length of the first option, and the MAC address in it */
 #define OPTION "@nh,512,16"
 #define OPTION_MAC "@nh,528,48"
 
@@ -65,7 +66,7 @@ struct budget {
 	} frames, bytes;
 };
 
-static void refuse(
+static void add_refusal(
     struct nft_batch *, const char *, const char *, enum ctl_refusal);
 static void record_claim(
     struct nft_batch *, const char *, const char *, const char *, const char *);
@@ -105,7 +106,11 @@ static const struct {
       {"claimed6", "iface_index . ipv6_addr"},
 };
 
-/* How to recognize fragments, and the datagram to which they belong. */
+/*
+ * How to recognize fragments, and the datagram to which they belong, for IPv4
+ * and IPv6. The types give only the sizes: "inet_service" holds IPv4's
+ * identification, and the second "ipv4_addr" that of IPv6.
+ */
 static const struct {
 	const char *first, *later;
 	const char *set, *type, *key;
@@ -129,7 +134,7 @@ guard_table_name(const char *bridge, char name[GUARD_TABLE_MAX])
  * chain "refuse".
  */
 static void
-refuse(struct nft_batch *batch, const char *chain, const char *condition,
+add_refusal(struct nft_batch *batch, const char *chain, const char *condition,
     enum ctl_refusal kind)
 {
 	nft_add_rule(batch, chain, "%s%smeta mark set %d goto refuse",
@@ -145,9 +150,9 @@ record_claim(struct nft_batch *batch, const char *chain, const char *condition,
     const char *set, const char *field)
 {
 	nft_add_rule(batch, chain,
-	    "%s%supdate @noting { iif " RECORD
+	    "%s%supdate @noting { iif " RECORD_TIMEOUT
 	    " limit rate 1/second burst 2 packets } "
-	    "update @%s { iif . %s " RECORD " }",
+	    "update @%s { iif . %s " RECORD_TIMEOUT " }",
 	    condition, condition[0] != '\0' ? " " : "", set, field);
 }
 
@@ -156,9 +161,9 @@ add_ipv4(struct nft_batch *batch)
 {
 	nft_add_chain(batch, "from_ipv4");
 	/* ICMP's redirect and router advertisement */
-	refuse(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 5",
+	add_refusal(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 5",
 	    CTL_REFUSED_ROUTER);
-	refuse(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 9",
+	add_refusal(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 9",
 	    CTL_REFUSED_ROUTER);
 	nft_add_rule(batch, "from_ipv4", OWN_IPV4 " accept");
 	/* A DHCP client has no address yet; check its chaddr instead. */
@@ -166,7 +171,7 @@ add_ipv4(struct nft_batch *batch)
 	    "ip saddr 0.0.0.0 ip frag-off & 0x3fff == 0 ip protocol 17 "
 	    "th sport 68 th dport 67 iif . @th,288,48 @macs accept");
 	record_claim(batch, "from_ipv4", "", "claimed4", "ip saddr");
-	refuse(batch, "from_ipv4", "", CTL_REFUSED_ADDRESS);
+	add_refusal(batch, "from_ipv4", "", CTL_REFUSED_ADDRESS);
 }
 
 static void
@@ -184,7 +189,7 @@ add_arp(struct nft_batch *batch)
 	    "iif . arp saddr ether @macs accept",
 	    ethernet);
 	record_claim(batch, "from_arp", "", "claimed4", "arp saddr ip");
-	refuse(batch, "from_arp", "", CTL_REFUSED_NEIGHBOUR);
+	add_refusal(batch, "from_arp", "", CTL_REFUSED_NEIGHBOUR);
 }
 
 /*
@@ -203,14 +208,14 @@ add_discovery(struct nft_batch *batch)
 
 	nft_add_chain(batch, chain);
 	/* Neither in fragments nor behind extension headers (RFC 6980). */
-	refuse(batch, chain, "ip6 nexthdr != 58", CTL_REFUSED_NEIGHBOUR);
+	add_refusal(batch, chain, "ip6 nexthdr != 58", CTL_REFUSED_NEIGHBOUR);
 	/* Duplicate address detection, with or without a nonce (RFC 7527). */
 	nft_add_rule(batch, chain, "%s ip6 length 24 accept", duplicate);
 	nft_add_rule(batch, chain, "%s ip6 length 32 " OPTION " 0x0e01 accept",
 	    duplicate);
 	record_claim(batch, chain, false_target, "claimed6", TARGET);
-	refuse(batch, chain, false_target, CTL_REFUSED_NEIGHBOUR);
-	refuse(batch, chain, "iif . ether saddr . ip6 saddr != @ipv6",
+	add_refusal(batch, chain, false_target, CTL_REFUSED_NEIGHBOUR);
+	add_refusal(batch, chain, "iif . ether saddr . ip6 saddr != @ipv6",
 	    CTL_REFUSED_NEIGHBOUR);
 	nft_add_rule(batch, chain, "icmpv6 type 133 ip6 length 8 accept");
 	nft_add_rule(batch, chain,
@@ -223,7 +228,7 @@ add_discovery(struct nft_batch *batch)
 	nft_add_rule(batch, chain,
 	    "icmpv6 type 136 ip6 length 32 " OPTION " 0x0201 iif . " OPTION_MAC
 	    " @macs accept");
-	refuse(batch, chain, "", CTL_REFUSED_NEIGHBOUR);
+	add_refusal(batch, chain, "", CTL_REFUSED_NEIGHBOUR);
 }
 
 static void
@@ -241,13 +246,14 @@ add_ipv6(struct nft_batch *batch)
 		snprintf(second, sizeof(second),
 		    "ip6 nexthdr { 0, 43, 44, 60 } @nh,320,8 %d",
 		    extensions[i]);
-		refuse(batch, chain, second, CTL_REFUSED_PROTOCOL);
+		add_refusal(batch, chain, second, CTL_REFUSED_PROTOCOL);
 	}
 	/* A fragment other than the first has no header of ICMPv6. */
 	nft_add_rule(batch, chain,
 	    "ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0 " OWN_IPV6 " accept");
 	/* Router advertisement and redirect. */
-	refuse(batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
+	add_refusal(
+	    batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
 	/* MLD reports count whichever link-local address they have, if any. */
 	nft_add_rule(batch, chain, "ip6 saddr :: " GUARD_MLD_REPORT " accept");
 	nft_add_rule(
@@ -257,10 +263,10 @@ add_ipv6(struct nft_batch *batch)
 	 * Nothing shows which pod owns it, so it cannot be allowed. But it does
 	 * not count as spoofing.
 	 */
-	refuse(batch, chain,
+	add_refusal(batch, chain,
 	    RANDOM_SOURCE " iif . ether saddr . ip6 saddr != @ipv6",
 	    CTL_REFUSED_PROTOCOL);
-	refuse(batch, chain,
+	add_refusal(batch, chain,
 	    "ip6 saddr :: icmpv6 type 135 " RANDOM_TARGET
 	    " iif . ether saddr . " TARGET " != @ipv6",
 	    CTL_REFUSED_PROTOCOL);
@@ -268,7 +274,7 @@ add_ipv6(struct nft_batch *batch)
 	    batch, chain, "icmpv6 type { 133, 135, 136 } goto discovery");
 	nft_add_rule(batch, chain, OWN_IPV6 " accept");
 	record_claim(batch, chain, "", "claimed6", "ip6 saddr");
-	refuse(batch, chain, "", CTL_REFUSED_ADDRESS);
+	add_refusal(batch, chain, "", CTL_REFUSED_ADDRESS);
 }
 
 /*
@@ -284,13 +290,13 @@ add_limits(struct nft_batch *batch, const struct budget *budget,
 
 	if (frames->rate != 0)
 		nft_add_rule(batch, chain,
-		    "update @%s_frames%s { iif . ether type " RECORD
+		    "update @%s_frames%s { iif . ether type " RECORD_TIMEOUT
 		    " limit rate over %u/second burst %u packets } %s",
 		    budget->name, suffix,
 		    frames->rate + slack * DATAGRAM_FRAMES,
 		    frames->burst + slack * DATAGRAM_FRAMES, action);
 	nft_add_rule(batch, chain,
-	    "update @%s_bytes%s { iif . ether type " RECORD
+	    "update @%s_bytes%s { iif . ether type " RECORD_TIMEOUT
 	    " limit rate over %u bytes/second burst %u bytes } %s",
 	    budget->name, suffix, bytes->rate + slack * DATAGRAM_BYTES,
 	    bytes->burst + slack * DATAGRAM_BYTES, action);
@@ -325,7 +331,8 @@ add_fragments(struct nft_batch *batch, const struct budget *budget)
 	    budget->kind);
 	add_limits(batch, budget, chain, "_cap", 4, action);
 	snprintf(action, sizeof(action),
-	    "update @%s_debt { iif . ether type " BRIEFLY " }", budget->name);
+	    "update @%s_debt { iif . ether type " SHORT_TIMEOUT " }",
+	    budget->name);
 	add_limits(batch, budget, chain, "", 0, action);
 }
 
@@ -350,6 +357,7 @@ add_budget(struct nft_batch *batch, const struct budget *budget)
 	add_limits(batch, budget, budget->name, "", 0, text);
 }
 
+/* Returns a budget of this many frames a second, and of their bytes. */
 static struct budget
 frame_budget(const char *name, uint32_t frames)
 {
@@ -370,7 +378,7 @@ add_budgets(struct nft_batch *batch, const struct settings *set)
 	const uint32_t frames = set->guard_broadcasts;
 	const struct budget broadcasts = frame_budget("broadcasts", frames);
 	const struct budget reports =
-	    frame_budget("reports", frames == 0 ? 0 : frames + REPORTS);
+	    frame_budget("reports", frames == 0 ? 0 : frames + REPORT_RATE);
 
 	/*
 	 * "cut" refuses a first fragment, and remembers to refuse the later
@@ -380,7 +388,8 @@ add_budgets(struct nft_batch *batch, const struct settings *set)
 	for (size_t i = 0; i < sizeof(fragments) / sizeof(fragments[0]); i++) {
 		nft_add_set(batch, fragments[i].set, fragments[i].type,
 		    NFT_SET_EVAL | NFT_SET_TIMEOUT, CUT_MAX);
-		nft_add_rule(batch, "cut", "%s update @%s { %s " BRIEFLY " }",
+		nft_add_rule(batch, "cut",
+		    "%s update @%s { %s " SHORT_TIMEOUT " }",
 		    fragments[i].first, fragments[i].set, fragments[i].key);
 	}
 	nft_add_rule(batch, "cut", "goto refuse");
@@ -436,7 +445,7 @@ guard_table_make(struct nft_batch *batch, const struct settings *set)
 	    GUARD_MLD_REPORT " update @" GUARD_LOST
 			     " { meta protocol counter }");
 	nft_add_rule(batch, "refuse",
-	    "update @refused { iif . meta mark " RECORD " counter }");
+	    "update @refused { iif . meta mark " RECORD_TIMEOUT " counter }");
 	nft_add_rule(batch, "refuse", "drop");
 	add_ipv4(batch);
 	add_arp(batch);
@@ -444,14 +453,15 @@ guard_table_make(struct nft_batch *batch, const struct settings *set)
 	add_ipv6(batch);
 	add_budgets(batch, set);
 	nft_add_chain(batch, "guarded");
-	refuse(batch, "guarded", "iif . ether saddr != @macs", CTL_REFUSED_MAC);
+	add_refusal(
+	    batch, "guarded", "iif . ether saddr != @macs", CTL_REFUSED_MAC);
 	/*
 	 * Refuse other EtherTypes first, because each would get its own budget.
 	 */
-	refuse(batch, "guarded", "ether type != { ip, arp, ip6 }",
+	add_refusal(batch, "guarded", "ether type != { ip, arp, ip6 }",
 	    CTL_REFUSED_PROTOCOL);
 	/* 01:80:c2:00:00:0X is for bridges; see port_pin(). */
-	refuse(batch, "guarded",
+	add_refusal(batch, "guarded",
 	    "ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00",
 	    CTL_REFUSED_PROTOCOL);
 	nft_add_rule(batch, "guarded", TO_MULTICAST " jump budgets");

@@ -29,7 +29,7 @@
 /* Must be included after the C library's network headers. */
 #include <linux/netfilter.h>
 
-#define FAILURES 3 /* failed rounds in a row that are a warning */
+#define WARN_AFTER 3 /* failed rounds in a row that are a warning */
 #define INTERVAL_TICKS 4 /* ticks between rounds while no probe fails */
 #define PORTS_MAX (POD_PORTS_MAX - 23) /* leave the last ports to pods */
 
@@ -55,8 +55,8 @@ static struct {
 	unsigned port_failures;
 	int port_error;
 
-	unsigned pause; /* ticks until the next round */
-	unsigned idle; /* ticks since the last round, if none could begin */
+	unsigned ticks_to_round; /* ticks until the next round */
+	unsigned missed_rounds; /* rounds in a row that could not begin */
 	struct imsg_health_round round; /* the last one */
 	bool has_result;
 	struct imsg_health_result result;
@@ -68,7 +68,7 @@ static struct {
 	bool round_is_newer; /* the last round began after that scan */
 	unsigned passed; /* a bit for each answered probe of such a round */
 
-	struct reason route;
+	struct reason route; /* the warning of check_route() */
 	uint64_t dns_outage_until; /* ms */
 } health;
 
@@ -88,7 +88,7 @@ static bool forwarding_is_proven(void);
 static void report_failure(void);
 static void report_unused_target(void);
 static dispatch_handler handle_result;
-static void ended(void *, enum pipe_end);
+static void pipe_ended(void *, enum pipe_end);
 
 static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_HEALTH_RESULT, struct imsg_health_result, handle_result),
@@ -148,6 +148,7 @@ reconcile_port(void)
 		    netlink, NETLINK_NSID_NONE, health.port, &link);
 	if (!is_enabled() || health.pipe == NULL || !links_describe(&host))
 		return false;
+	/* Give way to pods. Our own port does not count. */
 	if (links_ports() > PORTS_MAX + (link.index != 0)) {
 		if (link.index != 0)
 			netlink_delete_link(netlink, link.index);
@@ -311,8 +312,9 @@ count_failures(void)
 	for (unsigned i = 0; i < HEALTH_PROBES; i++)
 		health.failures[i] = lost & BIT(i) ? health.failures[i] + 1 : 0;
 	health.passed = health.round_is_newer ? health.round.probes & ~lost : 0;
+	/* Repeat at once after a loss; after the first lost ping, with TCP. */
 	if ((lost & ~HOST_PROBES) != 0 || health.failures[PROBE_HOST_PING] == 1)
-		health.pause = 0;
+		health.ticks_to_round = 0;
 }
 
 /*
@@ -325,9 +327,10 @@ find_blocked(void)
 	const unsigned *failures = health.failures;
 	unsigned blocked = 0;
 
-	if (MAX(failures[PROBE_TCP], failures[PROBE_TCP6]) >= FAILURES - 1)
+	if (MAX(failures[PROBE_TCP], failures[PROBE_TCP6]) >= WARN_AFTER - 1)
 		blocked |= 1u << NF_INET_FORWARD;
-	if (failures[PROBE_DNS] >= FAILURES - 1 || failures[PROBE_HOST_TCP] > 0)
+	if (failures[PROBE_DNS] >= WARN_AFTER - 1 ||
+	    failures[PROBE_HOST_TCP] > 0)
 		blocked |= 1u << NF_INET_LOCAL_IN;
 	return blocked;
 }
@@ -353,7 +356,7 @@ forwarding_is_proven(void)
 void
 health_describe(struct foreign_needs *needs)
 {
-	needs->checked = is_enabled() && health.idle < FAILURES;
+	needs->checked = is_enabled() && health.missed_rounds < WARN_AFTER;
 	needs->blocked = find_blocked();
 }
 
@@ -363,10 +366,11 @@ health_overrule(struct reason found[FOREIGN_KINDS])
 	struct reason *forward = &found[FOREIGN_DROP];
 
 	health.input_drops = found[FOREIGN_INPUT].cause != CAUSE_NONE;
+	/* Probes from before a change of the firewall prove nothing. */
 	if (memcmp(forward, &health.forward_drops, sizeof(*forward)) != 0) {
 		health.forward_drops = *forward;
 		health.round_is_newer = false;
-		health.passed = health.pause = 0;
+		health.passed = health.ticks_to_round = 0;
 	}
 	if (forwarding_is_proven())
 		reason_set(forward, CAUSE_NONE);
@@ -385,27 +389,28 @@ report_failure(void)
 	struct reason why = health.route;
 	char text[ENDPOINT_STRLEN];
 
-	if (health.port_failures >= FAILURES)
+	if (health.port_failures >= WARN_AFTER)
 		reason_set_detail(&why, CAUSE_HEALTH_PORT, "%s\t%s",
 		    port_name(text), strerror(health.port_error));
 	else if (why.cause != CAUSE_NONE || explained)
-		;
-	else if (failures[PROBE_SOURCE] >= FAILURES &&
+		; /* the warning about a route or a firewall is enough */
+	else if (failures[PROBE_SOURCE] >= WARN_AFTER &&
 	    health.result.source != 0)
 		reason_set_detail(&why, CAUSE_HEALTH_SOURCE, "%s",
 		    ipv4_format(health.result.source, text));
-	else if (MAX(failures[PROBE_TCP], failures[PROBE_UDP]) >= FAILURES)
+	else if (MAX(failures[PROBE_TCP], failures[PROBE_UDP]) >= WARN_AFTER)
 		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "%s",
-		    failures[PROBE_TCP] >= FAILURES ? "TCP" : "full-size UDP");
-	else if (failures[PROBE_TCP6] >= FAILURES)
+		    failures[PROBE_TCP] >= WARN_AFTER ? "TCP"
+						      : "full-size UDP");
+	else if (failures[PROBE_TCP6] >= WARN_AFTER)
 		reason_set_detail(&why, CAUSE_HEALTH_BRIDGE, "IPv6");
-	else if (failures[PROBE_ARP] >= FAILURES)
+	else if (failures[PROBE_ARP] >= WARN_AFTER)
 		reason_set_detail(&why, CAUSE_HEALTH_GATEWAY, "%s",
 		    ipv4_format(health.round.gateway, text));
-	else if (failures[PROBE_DNS] >= FAILURES)
+	else if (failures[PROBE_DNS] >= WARN_AFTER)
 		reason_set_detail(&why, CAUSE_HEALTH_DNS, "%s",
 		    endpoint_format(set->dns, text));
-	else if (failures[PROBE_TARGET] >= FAILURES)
+	else if (failures[PROBE_TARGET] >= WARN_AFTER)
 		reason_set_detail(&why, CAUSE_HEALTH_TARGET, "%s\t%s",
 		    endpoint_format(set->health_target, text), text);
 	else if (set->health_check && proc_now() < health.dns_outage_until)
@@ -429,7 +434,7 @@ report_unused_target(void)
 	else if (find_gateway() == 0)
 		because = "this host is no gateway for pods; see weavectl help "
 			  "ip expose";
-	else if (health.idle >= FAILURES)
+	else if (health.missed_rounds >= WARN_AFTER)
 		because = "the health check needs a bridge port and two free "
 			  "addresses of this host";
 	if (set->health_target.port != 0 && because != NULL)
@@ -446,15 +451,15 @@ health_tick(void)
 	if (health.has_result)
 		count_failures();
 	health.has_result = false;
-	if (health.pause > 0)
-		health.pause--;
+	if (health.ticks_to_round > 0)
+		health.ticks_to_round--;
 	else {
 		check_route();
 		if (begin_round()) {
-			health.idle = 0;
-			health.pause = INTERVAL_TICKS - 1;
+			health.missed_rounds = 0;
+			health.ticks_to_round = INTERVAL_TICKS - 1;
 		} else {
-			health.idle++;
+			health.missed_rounds++;
 			health.passed = 0;
 			memset(health.failures, 0, sizeof(health.failures));
 		}
@@ -462,14 +467,14 @@ health_tick(void)
 	report_failure();
 	report_unused_target();
 	return blocked != find_blocked() || passed != health.passed ||
-	    health.idle == FAILURES;
+	    health.missed_rounds == WARN_AFTER;
 }
 
 void
 health_configure(const struct imsg_conf *conf)
 {
 	health.conf = *conf;
-	health.pause = 0;
+	health.ticks_to_round = 0;
 	if (!is_enabled())
 		health.port_failures = 0;
 	flow_log_exempt(is_enabled() ? health.spare.addrs[0] : 0);
@@ -477,7 +482,7 @@ health_configure(const struct imsg_conf *conf)
 }
 
 static void
-ended(void *arg, enum pipe_end end)
+pipe_ended(void *arg, enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
 		child_protocol_error(PROC_HEALTH);
@@ -490,7 +495,7 @@ health_connect(int fd)
 {
 	pipe_free(health.pipe);
 	health.pipe = pipe_new(child_base(), fd, table,
-	    sizeof(table) / sizeof(table[0]), ended, NULL);
+	    sizeof(table) / sizeof(table[0]), pipe_ended, NULL);
 	if (health.pipe == NULL)
 		fatal("cannot use the pipe to the health process");
 	/* A new process needs the device, so ask for it again. */

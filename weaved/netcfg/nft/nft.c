@@ -33,18 +33,18 @@ typedef void visitor(const struct nlmsghdr *, void *);
 struct answer {
 	visitor *found; /* gets each message with data, or NULL */
 	void *arg;
-	bool ended; /* the kernel has confirmed the request or ended the list */
+	bool succeeded; /* the request is confirmed, or the list has ended */
 	bool interrupted; /* the rules changed while the kernel listed them */
 	int error; /* the first errno */
 	/* sequence number, and so offset, of the message with that error */
-	uint32_t refused;
+	uint32_t refused_at;
 };
 
 /* A search for changes that other programs have made to our tables. */
 struct watch {
 	const char *const *tables;
 	size_t n;
-	unsigned external_change;
+	unsigned changed_tables; /* a bit for each of "tables" */
 };
 
 struct element_visitor {
@@ -152,7 +152,7 @@ nft_open(void)
 	nft.usable = true;
 	nft.usable = query(NFT_MSG_GETGEN, NLM_F_ACK, NFPROTO_UNSPEC, NULL, 0,
 	    NULL, NULL, NULL)
-			 .ended;
+			 .succeeded;
 	return nft.usable;
 }
 
@@ -198,10 +198,10 @@ answer_cb(const struct nlmsghdr *hdr, void *arg)
 		if (answer->found != NULL)
 			answer->found(hdr, answer->arg);
 	} else if (*error == 0)
-		answer->ended = true;
+		answer->succeeded = true;
 	else if (answer->error == 0) {
 		answer->error = -*error;
-		answer->refused = hdr->nlmsg_seq;
+		answer->refused_at = hdr->nlmsg_seq;
 	}
 }
 
@@ -217,7 +217,7 @@ transact(const void *request, size_t len, struct answer *answer)
 	if (!receive(nft.socket, answer_cb, answer) && answer->error == 0)
 		answer->error = ENOBUFS;
 	if (answer->error != 0)
-		answer->ended = false;
+		answer->succeeded = false;
 }
 
 /*
@@ -260,7 +260,7 @@ name_features(const struct nft_batch *batch, const struct answer *answer,
 	if (answer->error != ENOENT && answer->error != EOPNOTSUPP)
 		return;
 	for (size_t i = 0; i < NFT_FEATURES; i++) {
-		if (batch->first_use[i] != answer->refused)
+		if (batch->first_use[i] != answer->refused_at)
 			continue;
 		strlcat(text,
 		    text[0] == '\0' ? " (that needs CONFIG_" : " and CONFIG_",
@@ -295,11 +295,11 @@ nft_send(const struct nft_batch *batch, size_t len, struct reason *why)
 		return false;
 	}
 	transact(batch->messages, len, &answer);
-	if (answer.ended)
+	if (answer.succeeded)
 		return true;
-	hdr = (const void *)(batch->messages + answer.refused);
+	hdr = (const void *)(batch->messages + answer.refused_at);
 	name_features(batch, &answer, needs);
-	if (answer.refused < len && table_of(hdr)[0] != '\0')
+	if (answer.refused_at < len && table_of(hdr)[0] != '\0')
 		reason_set_detail(why, CAUSE_NFTABLES, "%s table %s: %s%s",
 		    changes[NFNL_MSG_TYPE(hdr->nlmsg_type)], table_of(hdr),
 		    strerror(answer.error), needs);
@@ -324,7 +324,7 @@ change_cb(const struct nlmsghdr *hdr, void *arg)
 		nft.same_hooks = false;
 	for (size_t i = 0; i < watch->n; i++)
 		if (strcmp(table, watch->tables[i]) == 0)
-			watch->external_change |= 1U << i;
+			watch->changed_tables |= 1U << i;
 }
 
 unsigned
@@ -336,7 +336,7 @@ nft_external_changes(const char *const *tables, size_t n, bool *lost)
 		*lost = true;
 		nft.same_hooks = false;
 	}
-	return watch.external_change;
+	return watch.changed_tables;
 }
 
 bool
@@ -376,7 +376,7 @@ nft_get_chain(uint8_t family, const char *table, const char *chain,
 {
 	return query(NFT_MSG_GETCHAIN, NLM_F_ACK, family, table,
 	    NFTA_CHAIN_NAME, chain, found, arg)
-	    .ended;
+	    .succeeded;
 }
 
 bool
@@ -392,7 +392,7 @@ nft_dump(uint16_t type, uint8_t family, const char *table, const char *chain,
 	struct answer answer = query(type, NLM_F_DUMP, family, table,
 	    NFTA_RULE_CHAIN, chain, found, arg);
 
-	return answer.ended && !answer.interrupted;
+	return answer.succeeded && !answer.interrupted;
 }
 
 static int
@@ -446,7 +446,7 @@ nft_each_element(uint8_t family, const char *table, const char *set,
 
 	return query(NFT_MSG_GETSETELEM, NLM_F_DUMP, family, table,
 	    NFTA_SET_ELEM_LIST_SET, set, report_elements, &visit)
-	    .ended;
+	    .succeeded;
 }
 
 bool
@@ -454,7 +454,7 @@ nft_has_set(uint8_t family, const char *table, const char *set)
 {
 	return query(NFT_MSG_GETSET, NLM_F_ACK, family, table, NFTA_SET_NAME,
 	    set, NULL, NULL)
-	    .ended;
+	    .succeeded;
 }
 
 /* Adds 1, because a result of 0 means that the element is missing. */

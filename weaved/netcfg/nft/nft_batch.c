@@ -55,9 +55,9 @@ static const struct type types[] = {
 };
 
 static bool check_alloc(struct nft_batch *, bool);
-static bool reserve(struct nft_batch *);
+static bool finish_message(struct nft_batch *);
 static struct nlmsghdr *begin_message(struct nft_batch *, uint16_t, uint16_t);
-static void put_elements(struct nft_batch *);
+static void flush_elements(struct nft_batch *);
 static void put_named(struct nft_batch *, uint16_t, uint16_t, const char *);
 static bool read_type(const char **, struct type *);
 static bool describe_set(struct nftnl_set *, const char *, uint32_t);
@@ -86,7 +86,7 @@ check_alloc(struct nft_batch *batch, bool allocated)
  * transaction has failed.
  */
 static bool
-reserve(struct nft_batch *batch)
+finish_message(struct nft_batch *batch)
 {
 	size_t capacity;
 	char *messages;
@@ -110,11 +110,14 @@ reserve(struct nft_batch *batch)
 	return true;
 }
 
-/* Returns NULL if the transaction has failed. */
+/*
+ * Begins a message. Its sequence number is its offset, so that an error
+ * identifies it. Returns NULL if the transaction has failed.
+ */
 static struct nlmsghdr *
 begin_message(struct nft_batch *batch, uint16_t type, uint16_t flags)
 {
-	if (!reserve(batch))
+	if (!finish_message(batch))
 		return NULL;
 	batch->last = batch->len;
 	return nftnl_nlmsg_build_hdr(batch->messages + batch->last, type,
@@ -126,7 +129,7 @@ begin_message(struct nft_batch *batch, uint16_t type, uint16_t flags)
  * begun.
  */
 static void
-put_elements(struct nft_batch *batch)
+flush_elements(struct nft_batch *batch)
 {
 	struct nlmsghdr *hdr;
 
@@ -147,7 +150,7 @@ nft_begin(struct nft_batch *batch, uint8_t family, const char *table)
 	memset(batch, 0, sizeof(*batch));
 	batch->family = family;
 	strlcpy(batch->table, table, sizeof(batch->table));
-	if (reserve(batch))
+	if (finish_message(batch))
 		nftnl_batch_begin(batch->messages, 0);
 }
 
@@ -165,10 +168,10 @@ nft_commit(struct nft_batch *batch, struct reason *why)
 	struct nlmsghdr *hdr;
 	bool done = false;
 
-	put_elements(batch);
-	if (!reserve(batch))
+	flush_elements(batch);
+	if (!finish_message(batch))
 		*why = batch->failure;
-	else if (batch->last == 0)
+	else if (batch->last == 0) /* an empty transaction */
 		done = true;
 	else {
 		/* The kernel confirms this after it has applied all changes. */
@@ -191,7 +194,7 @@ put_named(struct nft_batch *batch, uint16_t type, uint16_t attribute,
 {
 	struct nlmsghdr *hdr;
 
-	put_elements(batch);
+	flush_elements(batch);
 	if ((hdr = begin_message(batch, type, 0)) == NULL)
 		return;
 	mnl_attr_put_strz(hdr, NFTA_TABLE_NAME, batch->table);
@@ -333,6 +336,7 @@ read_type(const char **text, struct type *type)
 	}
 }
 
+/* Gives the set its flags, and the types in a text such as "KEY : VALUE". */
 static bool
 describe_set(struct nftnl_set *set, const char *text, uint32_t flags)
 {
@@ -438,7 +442,7 @@ new_element(struct nft_batch *batch, uint16_t type, const char *name,
 	if (set == NULL || batch->elements_type != type ||
 	    (batch->nelements >= ELEMENTS_MAX && !end) ||
 	    strcmp(nftnl_set_get_str(set, NFTNL_SET_NAME), name) != 0) {
-		put_elements(batch);
+		flush_elements(batch);
 		if (!check_alloc(batch, (set = nftnl_set_alloc()) != NULL))
 			return NULL;
 		if (!check_alloc(batch,
@@ -470,6 +474,7 @@ nft_add_element(
 {
 	struct nftnl_set_elem *elem =
 	    new_element(batch, NFT_MSG_NEWSETELEM, set, &element->key, false);
+	/* user data: a byte for the type, one for the length, and the text */
 	char comment[2 + NAME_MAX_LEN + 1] = {NFT_COMMENT};
 
 	if (elem == NULL)
@@ -538,6 +543,6 @@ nft_put_bound(struct nft_batch *batch, const char *set,
 struct nlmsghdr *
 nft_put(struct nft_batch *batch, uint16_t type, uint16_t flags)
 {
-	put_elements(batch);
+	flush_elements(batch);
 	return begin_message(batch, type, flags);
 }

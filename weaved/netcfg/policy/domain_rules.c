@@ -24,10 +24,10 @@
  * Rate limit per pod, for copied answers and for queued packets. It is above
  * the learner's budget, so that the learner notices the pod.
  */
-#define BUDGET "timeout 1m limit rate over 1200/second burst 6000 packets"
-#define COUNT "{ meta protocol timeout 1m counter }"
+#define POD_BUDGET "timeout 1m limit rate over 1200/second burst 6000 packets"
+#define COUNT_PACKET "{ meta protocol timeout 1m counter }"
 /* matches a connection's first packet */
-#define FIRST "ct status & confirmed == 0"
+#define FIRST_PACKET "ct status & confirmed == 0"
 /*
  * Conntrack labels: a pattern might accept the connection once its address is
  * known; its first packet has been queued before.
@@ -52,7 +52,7 @@ struct fill {
 
 static int fill_socket = -1;
 
-/* The set into which inherit() copies elements. */
+/* The set into which copy_element() copies elements. */
 struct successor {
 	struct nft_batch *batch;
 	bool kept;
@@ -71,7 +71,7 @@ static void write_limited(
 static void write_shared(struct nft_batch *, const char *);
 static void write_fill(
     struct nft_batch *, const struct domain_id *, bool, bool);
-static void inherit(const struct nft_element *, void *);
+static void copy_element(const struct nft_element *, void *);
 static void report_set(const struct nlmsghdr *, void *);
 static void take_address(const struct nft_element *, void *);
 static bool send_fill(const struct domain_id *, struct ipaddr, uint64_t);
@@ -99,8 +99,9 @@ write_limited(struct nft_batch *batch, const char *chain, const char *pod_field,
 		snprintf(
 		    set, sizeof(set), "%s_budget%s", chain, families[i].suffix);
 		nft_add_set(batch, set, families[i].type, DYNAMIC, PODS_MAX);
-		nft_add_rule(batch, chain, "update @%s { %s %s " BUDGET " } %s",
-		    set, families[i].ip, pod_field, over_action);
+		nft_add_rule(batch, chain,
+		    "update @%s { %s %s " POD_BUDGET " } %s", set,
+		    families[i].ip, pod_field, over_action);
 	}
 }
 
@@ -115,7 +116,7 @@ write_shared(struct nft_batch *batch, const char *queue)
 	nft_add_set(batch, DOMAIN_FULL, "ether_type", DYNAMIC, 8);
 	nft_add_set(batch, DOMAIN_FLOOD, "ether_type", DYNAMIC, 8);
 	write_limited(batch, "copies", "daddr",
-	    "update @" DOMAIN_FLOOD " " COUNT " return");
+	    "update @" DOMAIN_FLOOD " " COUNT_PACKET " return");
 	for (int i = 0; i < 2; i++)
 		nft_add_rule(batch, "copies", "log group %d", DOMAIN_GROUP + i);
 	write_limited(batch, "hold", "saddr", "return");
@@ -167,8 +168,8 @@ domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf)
 
 	write_shared(batch, conf->queue);
 	nft_insert_rule(batch, "deny",
-	    "ct label & " MAY_MATCH " != 0 ct label & " WAS_HELD " == 0 " FIRST
-	    " jump hold");
+	    "ct label & " MAY_MATCH " != 0 ct label & " WAS_HELD
+	    " == 0 " FIRST_PACKET " jump hold");
 	nft_add_chain(batch, DOMAIN_CHAIN);
 	nft_add_chain(batch, "cached");
 	nft_add_set(batch, "fill", "ipv6_addr : verdict", 0, 0);
@@ -255,7 +256,7 @@ write_fill(
 		    "@th,192,8 %d update @%s { %s timeout %ds } drop", bits,
 		    set_name(id, NFT_FRESH, ipv6, set),
 		    ipv6 ? "@th,224,128" : "@th,320,32", 1 << bits);
-	nft_add_rule(batch, chain, "update @" DOMAIN_FULL " " COUNT);
+	nft_add_rule(batch, chain, "update @" DOMAIN_FULL " " COUNT_PACKET);
 	nft_add_rule(batch, chain, "drop");
 	nft_add_element(batch, "fill", &entry);
 }
@@ -285,7 +286,7 @@ domain_sets(struct nft_batch *batch, const struct ruleset_conf *conf,
  * so use at least 20 ms.
  */
 static void
-inherit(const struct nft_element *element, void *arg)
+copy_element(const struct nft_element *element, void *arg)
 {
 	const struct successor *successor = arg;
 	struct nft_element copy = {
@@ -313,10 +314,12 @@ domain_inherit(struct nft_batch *batch, const char *table,
 
 		set_name(to, prefix, ipv6, successor.set);
 		nft_each_element(NFPROTO_INET, table,
-		    set_name(from, prefix, ipv6, set), inherit, &successor);
+		    set_name(from, prefix, ipv6, set), copy_element,
+		    &successor);
 	}
 }
 
+/* Reports the pattern of a fresh IPv4 set; each pattern has exactly one. */
 static void
 report_set(const struct nlmsghdr *hdr, void *arg)
 {
@@ -353,17 +356,18 @@ take_address(const struct nft_element *element, void *arg)
 struct ipaddr
 domain_other_server(const char *table)
 {
-	struct ipaddr other = {0}, served = {0};
+	struct ipaddr other = {0}, pod_answered = {0};
 
 	nft_each_element(
 	    NFPROTO_INET, table, OTHER_SERVERS "_6", take_address, &other);
 	nft_each_element(
 	    NFPROTO_INET, table, OTHER_SERVERS, take_address, &other);
+	/* A pod has a budget only if a server of policy-dns has answered it. */
 	nft_each_element(
-	    NFPROTO_INET, table, "copies_budget", take_address, &served);
-	nft_each_element(
-	    NFPROTO_INET, table, "copies_budget_6", take_address, &served);
-	return ipaddr_is_set(served) ? (struct ipaddr){0} : other;
+	    NFPROTO_INET, table, "copies_budget", take_address, &pod_answered);
+	nft_each_element(NFPROTO_INET, table, "copies_budget_6", take_address,
+	    &pod_answered);
+	return ipaddr_is_set(pod_answered) ? (struct ipaddr){0} : other;
 }
 
 /*
@@ -409,7 +413,11 @@ domain_forget(struct nft_batch *batch, const char *chain)
 	nft_delete_set(batch, name);
 }
 
-/* If the kept set is full, a connection is refused rather than cut later. */
+/*
+ * Writes three rules: for open connections to a kept address, for connections
+ * to a fresh one, and one that labels other first packets as worth holding. If
+ * the kept set is full, a connection is refused rather than cut later.
+ */
 void
 domain_accept(struct nft_batch *batch, const char *chain,
     const struct domain_id *id, bool ipv6, const char *match)
@@ -426,8 +434,8 @@ domain_accept(struct nft_batch *batch, const char *chain,
 	nft_add_rule(batch, chain, "%s @%s %sfib daddr type != local %s",
 	    server, fresh, match, keep);
 	nft_add_rule(batch, chain,
-	    FIRST " %sfib daddr type != local ct label set " MAY_MATCH
-		  " %s @%s update @" DOMAIN_FULL " " COUNT,
+	    FIRST_PACKET " %sfib daddr type != local ct label set " MAY_MATCH
+			 " %s @%s update @" DOMAIN_FULL " " COUNT_PACKET,
 	    match, server, fresh);
 }
 
@@ -468,12 +476,12 @@ domain_admit(const char *table, const struct domain_id *id,
     const struct learned *learned, uint64_t ms)
 {
 	char set[NAME_SIZE];
-	const bool fills =
+	const bool has_fill_chain =
 	    nft_has_chain(NFPROTO_INET, table, set_name(id, FILL, false, set));
 	struct nft_batch batch;
 	struct reason why;
 
-	if (!fills &&
+	if (!has_fill_chain &&
 	    !nft_has_set(
 		NFPROTO_INET, table, set_name(id, NFT_FRESH, false, set)))
 		return true;
@@ -485,12 +493,13 @@ domain_admit(const char *table, const struct domain_id *id,
 
 		nft_key_add(&element.key, addr->bytes + 16 - len, len);
 		set_name(id, NFT_FRESH, len == 16, set);
+		/* Skip what is unusable, lasts long enough, or was sent. */
 		if (!ipaddr_is_dialable(*addr) ||
 		    (len == 16 &&
 			child_settings()->ip6map.prefix.family == 0) ||
 		    nft_time_left(NFPROTO_INET, table, set, &element.key) >=
 			MAX(ms, 1) ||
-		    (fills && send_fill(id, *addr, ms)))
+		    (has_fill_chain && send_fill(id, *addr, ms)))
 			continue;
 		/*
 		 * Add, delete, add: the element may expire at any moment, and

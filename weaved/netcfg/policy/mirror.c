@@ -5,11 +5,11 @@
 #include "common/array.h"
 #include "weaved/netcfg/policy/mirror.h"
 
-static bool find(const void *, size_t, size_t, uint32_t, size_t *);
+static bool find_by_number(const void *, size_t, size_t, uint32_t, size_t *);
 static void *reserve(void *, size_t *, size_t, size_t, size_t);
 static uint64_t member_key(uint32_t, const struct policy_member *);
 static size_t find_key(const struct mirror_set *, uint64_t);
-static bool fits(const struct mirror_set *, uint64_t);
+static bool may_insert(const struct mirror_set *, uint64_t);
 static int add_set(struct mirror *, const struct policy_set *);
 static int remove_set(struct mirror *, uint32_t);
 static int add_members(
@@ -54,7 +54,8 @@ mirror_free(struct mirror *mirror)
  * and the index at which to insert such an element.
  */
 static bool
-find(const void *list, size_t n, size_t size, uint32_t number, size_t *pos)
+find_by_number(
+    const void *list, size_t n, size_t size, uint32_t number, size_t *pos)
 {
 	*pos = array_lower_bound(list, n, size, 0, sizeof(number), number);
 	return *pos < n &&
@@ -116,9 +117,13 @@ find_key(const struct mirror_set *set, uint64_t wanted)
 	return ARRAY_LOWER_BOUND(set->members, set->n, wanted);
 }
 
-/* Returns true if the member is not in the set and overlaps no range there. */
+/*
+ * Returns true if the member is not in the set and overlaps no range there. A
+ * range must end before the next one begins, and begin after the previous one
+ * ends.
+ */
 static bool
-fits(const struct mirror_set *set, uint64_t wanted)
+may_insert(const struct mirror_set *set, uint64_t wanted)
 {
 	size_t i = find_key(set, wanted);
 
@@ -135,7 +140,8 @@ mirror_set(const struct mirror *mirror, uint32_t set)
 {
 	size_t i;
 
-	return find(mirror->sets, mirror->nsets, sizeof(*mirror->sets), set, &i)
+	return find_by_number(
+		   mirror->sets, mirror->nsets, sizeof(*mirror->sets), set, &i)
 	    ? &mirror->sets[i]
 	    : NULL;
 }
@@ -145,8 +151,8 @@ mirror_chain(const struct mirror *mirror, uint32_t chain)
 {
 	size_t i;
 
-	return find(mirror->chains, mirror->nchains, sizeof(*mirror->chains),
-		   chain, &i)
+	return find_by_number(mirror->chains, mirror->nchains,
+		   sizeof(*mirror->chains), chain, &i)
 	    ? &mirror->chains[i]
 	    : NULL;
 }
@@ -156,7 +162,7 @@ mirror_pod(const struct mirror *mirror, uint32_t addr)
 {
 	size_t i;
 
-	return find(
+	return find_by_number(
 		   mirror->pods, mirror->npods, sizeof(*mirror->pods), addr, &i)
 	    ? &mirror->pods[i]
 	    : NULL;
@@ -168,7 +174,8 @@ add_set(struct mirror *mirror, const struct policy_set *message)
 	struct mirror_set *sets;
 	size_t i;
 
-	if (find(mirror->sets, mirror->nsets, sizeof(*sets), message->set, &i))
+	if (find_by_number(
+		mirror->sets, mirror->nsets, sizeof(*sets), message->set, &i))
 		return EINVAL;
 	if (mirror->nsets == POLICY_SETS_MAX)
 		return ENOSPC;
@@ -195,7 +202,7 @@ remove_set(struct mirror *mirror, uint32_t number)
 	struct mirror_set *sets = mirror->sets;
 	size_t i;
 
-	if (!find(sets, mirror->nsets, sizeof(*sets), number, &i))
+	if (!find_by_number(sets, mirror->nsets, sizeof(*sets), number, &i))
 		return EINVAL;
 	if (sets[i].refs > 0)
 		return EINVAL;
@@ -209,7 +216,7 @@ remove_set(struct mirror *mirror, uint32_t number)
 
 /*
  * Adds all members in the message to the set, or none if a limit is reached or
- * fits() refuses one of them.
+ * may_insert() refuses one of them.
  */
 static int
 add_members(struct mirror *mirror, struct mirror_set *set,
@@ -228,7 +235,7 @@ add_members(struct mirror *mirror, struct mirror_set *set,
 	set->members = members;
 	for (size_t j = 0; j < message->n; j++) {
 		wanted = member_key(set->kind, &message->members[j]);
-		if (!fits(set, wanted)) {
+		if (!may_insert(set, wanted)) {
 			memcpy(&undo, message, policy_members_len(j));
 			undo.n = (uint16_t)j;
 			remove_members(mirror, set, &undo);
@@ -243,6 +250,7 @@ add_members(struct mirror *mirror, struct mirror_set *set,
 	return 0;
 }
 
+/* Removes all members in the message, or none if one of them is missing. */
 static int
 remove_members(struct mirror *mirror, struct mirror_set *set,
     const struct policy_members *message)
@@ -273,7 +281,8 @@ change_members(struct mirror *mirror, const struct policy_members *message)
 	struct mirror_set *set;
 	size_t i;
 
-	if (!find(mirror->sets, mirror->nsets, sizeof(*set), message->set, &i))
+	if (!find_by_number(
+		mirror->sets, mirror->nsets, sizeof(*set), message->set, &i))
 		return EINVAL;
 	set = &mirror->sets[i];
 	if (set->kind == POLICY_NETWORKS6 || set->kind == POLICY_DOMAIN)
@@ -281,6 +290,7 @@ change_members(struct mirror *mirror, const struct policy_members *message)
 	for (i = 0; i < message->n; i++) {
 		const struct policy_member *member = &message->members[i];
 
+		/* Only networks have ranges; only address-ports have a port. */
 		if ((set->kind != POLICY_NETWORKS &&
 			member->first != member->last) ||
 		    (set->kind == POLICY_ADDRESS_PORTS) != (member->port != 0))
@@ -290,6 +300,7 @@ change_members(struct mirror *mirror, const struct policy_members *message)
 			     : add_members(mirror, set, message);
 }
 
+/* Appends IPv6 ranges, which must lie above those that the set has. */
 static int
 add_ranges(struct mirror *mirror, const struct policy_ranges *message)
 {
@@ -297,7 +308,8 @@ add_ranges(struct mirror *mirror, const struct policy_ranges *message)
 	struct mirror_set *set;
 	size_t i;
 
-	if (!find(mirror->sets, mirror->nsets, sizeof(*set), message->set, &i))
+	if (!find_by_number(
+		mirror->sets, mirror->nsets, sizeof(*set), message->set, &i))
 		return EINVAL;
 	set = &mirror->sets[i];
 	if (set->kind != POLICY_NETWORKS6 ||
@@ -353,11 +365,12 @@ count_refs(struct mirror *mirror, const struct policy_rule *rule, int n)
 	size_t at;
 
 	for (size_t i = 0; i < 4; i++)
-		if (find(mirror->sets, mirror->nsets, sizeof(*mirror->sets),
-			sets[i], &at))
+		if (find_by_number(mirror->sets, mirror->nsets,
+			sizeof(*mirror->sets), sets[i], &at))
 			mirror->sets[at].refs += (size_t)n;
 }
 
+/* Appends rules to a chain, and makes the chain if it is new. */
 static int
 add_rules(struct mirror *mirror, const struct policy_rules *message)
 {
@@ -366,7 +379,7 @@ add_rules(struct mirror *mirror, const struct policy_rules *message)
 	bool known;
 	size_t i;
 
-	known = find(mirror->chains, mirror->nchains, sizeof(*chains),
+	known = find_by_number(mirror->chains, mirror->nchains, sizeof(*chains),
 	    message->chain, &i);
 	for (size_t j = 0; j < message->n; j++)
 		if (!rule_is_valid(mirror, &message->rules[j]))
@@ -415,7 +428,8 @@ remove_chain(struct mirror *mirror, uint32_t number)
 	struct mirror_chain *chains = mirror->chains;
 	size_t i;
 
-	if (!find(chains, mirror->nchains, sizeof(*chains), number, &i))
+	if (!find_by_number(
+		chains, mirror->nchains, sizeof(*chains), number, &i))
 		return EINVAL;
 	for (size_t j = 0; j < mirror->npods; j++)
 		if (mirror->pods[j].ingress == number ||
@@ -439,6 +453,7 @@ is_chain_for(const struct mirror *mirror, uint32_t number, uint32_t egress)
 	return number == 0 || (chain != NULL && chain->egress == egress);
 }
 
+/* Sets a pod's chains. A pod without any is not isolated, and is removed. */
 static int
 change_pod(struct mirror *mirror, const struct policy_pod *message)
 {
@@ -446,7 +461,8 @@ change_pod(struct mirror *mirror, const struct policy_pod *message)
 	bool known, isolated = message->ingress != 0 || message->egress != 0;
 	size_t i;
 
-	known = find(pods, mirror->npods, sizeof(*pods), message->addr, &i);
+	known = find_by_number(
+	    pods, mirror->npods, sizeof(*pods), message->addr, &i);
 	if (!is_chain_for(mirror, message->ingress, 0) ||
 	    !is_chain_for(mirror, message->egress, 1) || (!known && !isolated))
 		return EINVAL;

@@ -27,7 +27,7 @@ struct entry {
 };
 
 /* A port that is one end of a veth. */
-struct isolated_port {
+struct veth_port {
 	int index;
 	int peer, nsid; /* the other end, see struct netlink_link */
 	struct policy_port reported;
@@ -38,9 +38,9 @@ struct isolated_port {
 struct scan {
 	const struct ruleset_conf *conf;
 	int bridge;
-	struct isolated_port *ports; /* by ascending index */
+	struct veth_port *ports; /* by ascending index */
 	size_t n;
-	bool full;
+	bool incomplete; /* memory ran out */
 	struct policy_port *port; /* whose addresses are being read */
 };
 
@@ -49,14 +49,14 @@ static struct {
 	bool scanned;
 	struct entry *entries; /* by ascending index */
 	size_t n;
-	bool made; /* the kernel's table has these entries */
+	bool in_sync; /* the kernel's table has these entries */
 	struct reason problem; /* why the kernel refused the last attempt */
 } table;
 
-static void keep_port(void *, const struct netlink_link *);
-static const struct isolated_port *find_port(const struct scan *, int);
-static void keep_address(void *, const struct ipnet *);
-static bool read_port(struct netlink *, struct scan *, struct isolated_port *);
+static void collect_port(void *, const struct netlink_link *);
+static const struct veth_port *find_port(const struct scan *, int);
+static void collect_address(void *, const struct ipnet *);
+static bool read_port(struct netlink *, struct scan *, struct veth_port *);
 static void link_siblings(struct scan *);
 static void write_own(
     struct nft_batch *, const char *, const char *, const char *);
@@ -65,28 +65,27 @@ static void write_element(
     struct nft_batch *, const char *, struct nft_element, bool);
 static void write_entry(struct nft_batch *, const struct ruleset_conf *,
     const struct entry *, bool);
-static void write_missing(struct nft_batch *, const struct ruleset_conf *,
+static void write_differing(struct nft_batch *, const struct ruleset_conf *,
     const struct entry *, size_t, const struct entry *, size_t, bool);
 static void add_own(struct entry *, struct policy_pod, struct policy_pod);
 static void fill_entry(
-    struct entry *, const struct isolated_port *, ports_chains *);
+    struct entry *, const struct veth_port *, ports_chains *);
 
 static void
-keep_port(void *arg, const struct netlink_link *link)
+collect_port(void *arg, const struct netlink_link *link)
 {
 	struct scan *scan = arg;
-	struct isolated_port *port;
+	struct veth_port *port;
 
 	if (link->master != scan->bridge || strcmp(link->kind, "veth") != 0)
 		return;
 	if ((port = ARRAY_APPEND(scan->ports, scan->n, SIZE_MAX)) != NULL)
-		*port =
-		    (struct isolated_port){link->index, link->peer, link->nsid};
+		*port = (struct veth_port){link->index, link->peer, link->nsid};
 	else
-		scan->full = true;
+		scan->incomplete = true;
 }
 
-static const struct isolated_port *
+static const struct veth_port *
 find_port(const struct scan *scan, int index)
 {
 	size_t i =
@@ -98,7 +97,7 @@ find_port(const struct scan *scan, int index)
 
 /* Stores an IPv4 address. An IPv6 address counts as the one that it embeds. */
 static void
-keep_address(void *arg, const struct ipnet *address)
+collect_address(void *arg, const struct ipnet *address)
 {
 	struct scan *scan = arg;
 	struct policy_port *port = scan->port;
@@ -123,10 +122,9 @@ keep_address(void *arg, const struct ipnet *address)
  * ask for one by DHCP, and no container runs in it yet.
  */
 static bool
-read_port(
-    struct netlink *netlink, struct scan *scan, struct isolated_port *port)
+read_port(struct netlink *netlink, struct scan *scan, struct veth_port *port)
 {
-	const struct isolated_port *known = find_port(&table.last, port->index);
+	const struct veth_port *known = find_port(&table.last, port->index);
 	struct policy_port *reported = scan->port = &port->reported;
 	struct port_label label;
 
@@ -136,13 +134,14 @@ read_port(
 		return known != NULL;
 	}
 	reported->key = POLICY_PORT_KEY(port->index);
+	/* 0 stands for no namespace. */
 	reported->sandbox = (uint32_t)(port->nsid - NETLINK_NSID_NONE);
 	reported->labelled = label.naddresses > 0;
 	strlcpy(
 	    reported->namespace, label.namespace, sizeof(reported->namespace));
 	strlcpy(reported->name, label.name, sizeof(reported->name));
 	for (size_t i = 0; i < label.naddresses; i++)
-		keep_address(scan, &label.addresses[i]);
+		collect_address(scan, &label.addresses[i]);
 	if (reported->labelled)
 		return true;
 	if (known == NULL && label.has_mac && label.namespace[0] != '\0')
@@ -154,7 +153,7 @@ read_port(
 		    sizeof(reported->addrs));
 	} else
 		netlink_list_addresses(
-		    netlink, port->nsid, port->peer, keep_address, scan);
+		    netlink, port->nsid, port->peer, collect_address, scan);
 	return true;
 }
 
@@ -173,6 +172,7 @@ link_siblings(struct scan *scan)
 		uint16_t *slot = &last[sandbox % (POD_PORTS_MAX + 1)];
 		size_t j = sandbox == 0 ? 0 : *slot;
 
+		/* Sandboxes can share a slot, so search backwards from it. */
 		while (j > 0 && scan->ports[j - 1].reported.sandbox != sandbox)
 			j--;
 		scan->ports[i].sibling = j > 0 ? scan->ports[j - 1].sibling : i;
@@ -188,13 +188,13 @@ ports_scan(struct netlink *netlink, const struct ruleset_conf *conf,
 {
 	struct scan scan = {conf}, before = table.last;
 	struct netlink_link bridge;
-	const struct isolated_port *known;
+	const struct veth_port *known;
 	size_t n = 0;
 
 	if (netlink_get_link(netlink, conf->bridge, &bridge) == -1)
 		return false;
 	scan.bridge = bridge.index;
-	if (link_cache_list(keep_port, &scan) == -1 || scan.full) {
+	if (link_cache_list(collect_port, &scan) == -1 || scan.incomplete) {
 		free(scan.ports);
 		return false;
 	}
@@ -353,7 +353,7 @@ write_entry(struct nft_batch *batch, const struct ruleset_conf *conf,
 
 /* Adds or deletes those of the n entries that are not among the m others. */
 static void
-write_missing(struct nft_batch *batch, const struct ruleset_conf *conf,
+write_differing(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct entry *entries, size_t n, const struct entry *others, size_t m,
     bool add)
 {
@@ -366,6 +366,9 @@ write_missing(struct nft_batch *batch, const struct ruleset_conf *conf,
 	}
 }
 
+/*
+ * Adds the address to the entry if it is known and has the chains of the port.
+ */
 static void
 add_own(struct entry *entry, struct policy_pod port, struct policy_pod address)
 {
@@ -384,10 +387,10 @@ add_own(struct entry *entry, struct policy_pod port, struct policy_pod address)
  */
 static void
 fill_entry(
-    struct entry *entry, const struct isolated_port *port, ports_chains *chains)
+    struct entry *entry, const struct veth_port *port, ports_chains *chains)
 {
 	const struct policy_pod pod = chains(port->reported.key);
-	const struct isolated_port *from = port;
+	const struct veth_port *from = port;
 
 	entry->index = port->index;
 	entry->ingress = pod.ingress != 0;
@@ -412,25 +415,25 @@ ports_write(const struct ruleset_conf *conf, ports_chains *chains, bool whole)
 	for (size_t i = 0; i < n; i++)
 		fill_entry(&entries[i], &table.last.ports[i], chains);
 	ruleset_table_name(conf->bridge, RULESET_PORTS, name);
-	if (table.made && !whole) {
+	if (table.in_sync && !whole) {
 		nft_begin(&batch, NFPROTO_BRIDGE, name);
-		write_missing(
+		write_differing(
 		    &batch, conf, table.entries, table.n, entries, n, false);
-		write_missing(
+		write_differing(
 		    &batch, conf, entries, n, table.entries, table.n, true);
-		table.made = nft_commit(&batch, &why);
+		table.in_sync = nft_commit(&batch, &why);
 	}
-	if (!table.made || whole) {
+	if (!table.in_sync || whole) {
 		nft_begin(&batch, NFPROTO_BRIDGE, name);
 		write_rules(&batch, conf);
-		write_missing(&batch, conf, entries, n, NULL, 0, true);
-		table.made = nft_commit(&batch, &why);
+		write_differing(&batch, conf, entries, n, NULL, 0, true);
+		table.in_sync = nft_commit(&batch, &why);
 	}
 	free(table.entries);
 	table.entries = entries;
 	table.n = n;
 	reason_set(&table.problem, CAUSE_NONE);
-	if (!table.made)
+	if (!table.in_sync)
 		reason_set_detail(&table.problem, CAUSE_POLICIES_PARTLY,
 		    "%.250s", reason_text(&why, text));
 }
@@ -441,7 +444,7 @@ ports_inherit(const char *bridge)
 	char name[RULESET_TABLE_MAX];
 
 	ruleset_table_name(bridge, RULESET_PORTS, name);
-	table.made = nft_has_chain(NFPROTO_BRIDGE, name, "senders");
+	table.in_sync = nft_has_chain(NFPROTO_BRIDGE, name, "senders");
 }
 
 const struct reason *

@@ -20,9 +20,9 @@
  * larger change a new table is built step by step, so that netcfg can answer
  * other requests meanwhile.
  */
-#define RULESET_MAX 5000
+#define CHANGE_WEIGHT_MAX 5000
 #define STAGED_MAX (16u << 20) /* maximum size of one change, bytes */
-#define COUNT_MS 1000 /* interval for reports of refused packets, ms */
+#define POLL_MS 1000 /* interval of poll_state(), ms */
 
 /*
  * The head of a stored message. Messages are stored until the change to which
@@ -55,9 +55,9 @@ static struct {
 	bool bypassed; /* the rules do not see packets between pods */
 	struct event *poll_state;
 	struct policy_state state; /* as last reported to the kube process */
-	uint8_t tables; /* see struct policy_denied */
-	uint32_t serial;
-	int refusal; /* errno with which the change was refused, or 0 */
+	uint8_t table_serial; /* see struct policy_denied */
+	uint32_t serial; /* of the current change */
+	int error; /* errno with which the change was refused, or 0 */
 	/*
 	 * our new copy of the policies if the change replaces them all,
 	 * otherwise NULL
@@ -66,12 +66,12 @@ static struct {
 	/* the waiting messages, each as a "struct staged" and then its data */
 	uint8_t *staged;
 	size_t len, capacity;
-	size_t lines; /* number of set members and rules in waiting messages */
+	size_t weight; /* number of set members and rules in waiting messages */
 } kube;
 
 static void kube_ended(void *, enum pipe_end);
 static void forget_change(void);
-static bool check(bool, const struct imsg *);
+static bool check_message(bool, const struct imsg *);
 static int stage(const struct imsg *);
 static int apply_staged(struct nft_batch *);
 static void commit(void);
@@ -128,7 +128,7 @@ requests_connect(int fd)
 	    sizeof(table) / sizeof(table[0]), kube_ended, NULL);
 	if (kube.pipe == NULL)
 		fatal("cannot use the pipe to the kube process");
-	event_after(kube.poll_state, COUNT_MS);
+	event_after(kube.poll_state, POLL_MS);
 	flow_log_repeat();
 	ports_list(send_port);
 	send_state();
@@ -173,9 +173,9 @@ forget_change(void)
 	free(kube.staged);
 	kube.next = NULL;
 	kube.staged = NULL;
-	kube.len = kube.capacity = kube.lines = 0;
+	kube.len = kube.capacity = kube.weight = 0;
 	kube.change_state = CHANGE_NONE;
-	kube.refusal = 0;
+	kube.error = 0;
 }
 
 /*
@@ -184,7 +184,7 @@ forget_change(void)
  * process.
  */
 static bool
-check(bool expected, const struct imsg *imsg)
+check_message(bool expected, const struct imsg *imsg)
 {
 	if (expected && policy_valid(imsg->hdr.type, imsg->data, imsg->len))
 		return true;
@@ -192,12 +192,16 @@ check(bool expected, const struct imsg *imsg)
 	return false;
 }
 
+/*
+ * Begins a change. A partial one needs both sides in sync. A whole one may also
+ * replace a change that is still arriving.
+ */
 static void
 handle_begin(void *arg, struct imsg *imsg)
 {
 	const struct policy_begin *begin = imsg->data;
 
-	if (!check(kube.change_state == CHANGE_NONE
+	if (!check_message(kube.change_state == CHANGE_NONE
 		    ? begin->whole || kube.in_sync
 		    : kube.change_state == CHANGE_RECEIVING && begin->whole,
 		imsg))
@@ -206,7 +210,7 @@ handle_begin(void *arg, struct imsg *imsg)
 	kube.change_state = CHANGE_RECEIVING;
 	kube.serial = begin->serial;
 	if (begin->whole && (kube.next = mirror_new()) == NULL)
-		kube.refusal = ENOMEM;
+		kube.error = ENOMEM;
 	else if (begin->whole)
 		kube.next->tiered = begin->tiered;
 }
@@ -236,28 +240,32 @@ stage(const struct imsg *imsg)
 	memcpy(kube.staged + kube.len + sizeof(head), imsg->data, imsg->len);
 	kube.len += len;
 	if (imsg->hdr.type == POLICY_SET && set->kind == POLICY_DOMAIN)
-		kube.lines += DOMAIN_RULES;
+		kube.weight += DOMAIN_RULES;
 	if (imsg->hdr.type == POLICY_MEMBERS)
-		kube.lines += members->n;
+		kube.weight += members->n;
 	else if (imsg->hdr.type == POLICY_RANGES)
-		kube.lines += ranges->n;
+		kube.weight += ranges->n;
 	else if (imsg->hdr.type == POLICY_RULES)
-		kube.lines += rules->n;
+		kube.weight += rules->n;
 	else
-		kube.lines++;
+		kube.weight++;
 	return 0;
 }
 
+/*
+ * A whole change goes straight into the new mirror. A partial one is staged, as
+ * is POLICY_KNOWN, which does not concern the mirror.
+ */
 static void
 handle_change(void *arg, struct imsg *imsg)
 {
-	if (!check(kube.change_state == CHANGE_RECEIVING, imsg) ||
-	    kube.refusal != 0)
+	if (!check_message(kube.change_state == CHANGE_RECEIVING, imsg) ||
+	    kube.error != 0)
 		return;
-	kube.refusal = kube.next == NULL || imsg->hdr.type == POLICY_KNOWN
+	kube.error = kube.next == NULL || imsg->hdr.type == POLICY_KNOWN
 	    ? stage(imsg)
 	    : mirror_apply(kube.next, imsg->hdr.type, imsg->data);
-	if (kube.refusal == EINVAL)
+	if (kube.error == EINVAL)
 		kube_ended(NULL, PIPE_BROKEN);
 }
 
@@ -266,7 +274,7 @@ handle_commit(void *arg, struct imsg *imsg)
 {
 	const struct policy_serial *message = imsg->data;
 
-	if (!check(kube.change_state == CHANGE_RECEIVING &&
+	if (!check_message(kube.change_state == CHANGE_RECEIVING &&
 		    message->serial == kube.serial,
 		imsg))
 		return;
@@ -319,8 +327,8 @@ commit(void)
 	struct mirror *next = kube.next;
 	struct nft_batch changes, *batch = NULL;
 
-	if (kube.refusal != 0) {
-		answer((uint32_t)kube.refusal);
+	if (kube.error != 0) {
+		answer((uint32_t)kube.error);
 		return;
 	}
 	kube.change_state = CHANGE_APPLIED;
@@ -330,16 +338,16 @@ commit(void)
 		ruleset_sync_replace(next);
 		return;
 	}
-	if (kube.lines <= RULESET_MAX && ruleset_sync_table() != NULL) {
+	if (kube.weight <= CHANGE_WEIGHT_MAX && ruleset_sync_table() != NULL) {
 		batch = &changes;
 		nft_begin(batch, NFPROTO_INET, ruleset_sync_table());
 	}
-	kube.refusal = apply_staged(batch);
-	if (batch != NULL && kube.refusal != 0) {
+	kube.error = apply_staged(batch);
+	if (batch != NULL && kube.error != 0) {
 		nft_cancel(batch);
 		batch = NULL;
 	}
-	if (kube.refusal == EINVAL)
+	if (kube.error == EINVAL)
 		kube_ended(NULL, PIPE_BROKEN);
 	ruleset_sync_change(batch);
 }
@@ -360,7 +368,7 @@ static void
 sync_idle(uint32_t error)
 {
 	if (kube.change_state == CHANGE_APPLIED)
-		answer(kube.refusal != 0 ? (uint32_t)kube.refusal : error);
+		answer(kube.error != 0 ? (uint32_t)kube.error : error);
 	else if (kube.change_state == CHANGE_WAITING)
 		commit();
 }
@@ -397,6 +405,7 @@ send_state(void)
 	pipe_send(kube.pipe, POLICY_STATE, 0, -1, &state, sizeof(state));
 }
 
+/* Sends the state if it has changed, as when packets were refused. */
 static void
 poll_state(evutil_socket_t fd, short what, void *arg)
 {
@@ -410,7 +419,7 @@ poll_state(evutil_socket_t fd, short what, void *arg)
 static void
 handle_forbidden(void *arg, struct imsg *imsg)
 {
-	if (check(true, imsg))
+	if (check_message(true, imsg))
 		ruleset_sync_open();
 }
 
@@ -419,7 +428,7 @@ report_denied(const struct policy_denied *denied)
 {
 	struct policy_denied message = *denied;
 
-	message.table = kube.tables;
+	message.table = kube.table_serial;
 	if (pipe_pending(kube.pipe) < IMSG_QUEUE_MAX * 3 / 4)
 		pipe_send(
 		    kube.pipe, POLICY_DENIED, 0, -1, &message, sizeof(message));
@@ -434,17 +443,18 @@ send_denied(void)
 	denied_list(ruleset_sync_table(), report_denied);
 }
 
+/* Sends the old table's refusals before they are lost with it. */
 static void
 sync_retiring(void)
 {
 	send_denied();
-	kube.tables++;
+	kube.table_serial++;
 }
 
 static void
 handle_denied_ask(void *arg, struct imsg *imsg)
 {
-	if (!check(true, imsg))
+	if (!check_message(true, imsg))
 		return;
 	send_denied();
 	pipe_send(kube.pipe, POLICY_DENIED_END, 0, -1, NULL, 0);
@@ -453,14 +463,14 @@ handle_denied_ask(void *arg, struct imsg *imsg)
 static void
 handle_exempt(void *arg, struct imsg *imsg)
 {
-	if (check(true, imsg))
+	if (check_message(true, imsg))
 		guard_exempt(imsg->data);
 }
 
 static void
 handle_nodes(void *arg, struct imsg *imsg)
 {
-	if (check(true, imsg) && !scope_take_nodes(imsg->data))
+	if (check_message(true, imsg) && !scope_take_nodes(imsg->data))
 		kube_ended(NULL, PIPE_BROKEN);
 }
 

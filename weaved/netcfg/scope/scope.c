@@ -40,17 +40,17 @@
 
 static struct {
 	void (*changed)(void);
-	void (*report)(bool);
+	void (*report_ready)(bool);
 	struct event *timer;
 	struct imsg_conf conf;
 	char table[NFT_TABLE_MAXNAMELEN];
 	bool configured; /* the bridge is up, and "conf" is valid */
 	bool on; /* configured, and is_wanted() */
 	bool owned; /* other programs cannot change the table */
-	bool listed; /* kube has sent a whole list */
+	bool has_list; /* kube has sent a whole list */
 	bool written; /* the kernel's table has that list */
 	struct scope_list list, incoming;
-	size_t next; /* index of the route to check next */
+	size_t next_route; /* index of the route to check next */
 	size_t traced; /* index of the node whose packets are traced next */
 	int bridge; /* interface index, or 0 */
 	int tap; /* index of the TAP that has our filter, or 0 */
@@ -64,8 +64,8 @@ static struct {
 	struct ipaddr unrouted; /* the address that "route_error" is about */
 } scope;
 
-static void fail(struct reason *, const char *, const char *);
-static void report(bool);
+static void set_failure(struct reason *, const char *, const char *);
+static void update_status(bool);
 static void find_own(void *, const struct ipnet *);
 static void set_up_links(void);
 static void set_up_rules(void);
@@ -81,14 +81,18 @@ static void remove_all(void);
 static void apply(void);
 
 static void
-fail(struct reason *why, const char *what, const char *error)
+set_failure(struct reason *why, const char *what, const char *error)
 {
 	reason_set_detail(why, CAUSE_SCOPE_FAILED, "%s\t%.200s", what, error);
 }
 
-/* Updates the finding. Tells kube after a change, or if "always" is true. */
+/*
+ * Updates the finding, which shows the most serious error, and tells kube
+ * whether we are ready: after a change, or if "always" is true. Errors of
+ * single routes and those that other programs cause do not affect readiness.
+ */
 static void
-report(bool always)
+update_status(bool always)
 {
 	static struct finding_slot slot;
 	struct reason why = scope.table_error.cause != CAUSE_NONE
@@ -100,11 +104,12 @@ report(bool always)
 
 	for (int i = 0; i < 2 && why.cause == CAUSE_NONE; i++)
 		if (ipaddr_is_set(scope.list.own[i]) && !scope.is_local[i])
-			fail(&why, "find the node's address on this host",
+			set_failure(&why,
+			    "find the node's address on this host",
 			    ipaddr_format(scope.list.own[i], text));
 	ready = scope.written && why.cause == CAUSE_NONE;
-	if (scope.listed && (always || ready != scope.ready))
-		scope.report(ready);
+	if (scope.has_list && (always || ready != scope.ready))
+		scope.report_ready(ready);
 	scope.ready = ready;
 	if (why.cause == CAUSE_NONE)
 		why = scope.route_error;
@@ -118,6 +123,7 @@ report(bool always)
 	scope.shown = why;
 }
 
+/* Sets scope.is_local if this address of the host is the listed one. */
 static void
 find_own(void *arg, const struct ipnet *net)
 {
@@ -129,6 +135,10 @@ find_own(void *arg, const struct ipnet *net)
 	    memcmp(own->bytes + sizeof(own->bytes) - len, net->bytes, len) == 0;
 }
 
+/*
+ * Checks that the host has its listed addresses, and adds the filter of the TAP
+ * unless it is in place.
+ */
 static void
 set_up_links(void)
 {
@@ -140,7 +150,7 @@ set_up_links(void)
 	reason_set(&scope.links_error, CAUSE_NONE);
 	if (netlink_get_link(netlink, scope.conf.set.bridge, &bridge) == -1 ||
 	    netlink_get_link(netlink, scope.conf.tap, &tap) == -1) {
-		fail(
+		set_failure(
 		    &scope.links_error, "find bridge and TAP", strerror(errno));
 		return;
 	}
@@ -152,8 +162,8 @@ set_up_links(void)
 	if (scope_ingress_setup(netlink, &bridge, &tap) == 0)
 		scope.tap = tap.index;
 	else
-		fail(&scope.links_error, "add a tc filter (u32 and mirred)",
-		    strerror(errno));
+		set_failure(&scope.links_error,
+		    "add a tc filter (u32 and mirred)", strerror(errno));
 }
 
 static void
@@ -164,7 +174,7 @@ set_up_rules(void)
 		if (ipaddr_is_set(scope.list.own[i]) &&
 		    scope_rules_place(
 			links_netlink(), i == 1, scope.conf.set.bridge) == -1)
-			fail(&scope.rules_error, "add a routing rule",
+			set_failure(&scope.rules_error, "add a routing rule",
 			    strerror(errno));
 }
 
@@ -181,7 +191,7 @@ add_route(const struct policy_node *node, bool replace)
 	if (error != 0 && error != EEXIST) {
 		snprintf(what, sizeof(what), "add a route to %s",
 		    ipaddr_format(node->addr, text));
-		fail(&scope.route_error, what, strerror(error));
+		set_failure(&scope.route_error, what, strerror(error));
 		scope.unrouted = node->addr;
 	} else if (ipaddr_equal(scope.unrouted, node->addr))
 		reason_set(&scope.route_error, CAUSE_NONE);
@@ -203,7 +213,7 @@ commit(struct nft_batch *batch)
 
 	reason_set(&scope.table_error, CAUSE_NONE);
 	if (!(scope.written = nft_commit(batch, &why)))
-		fail(&scope.table_error, "load its firewall rules",
+		set_failure(&scope.table_error, "load its firewall rules",
 		    reason_text(&why, text));
 }
 
@@ -247,6 +257,9 @@ write_changes(const struct scope_list *old)
 		else
 			order = ipaddr_compare(
 			    old->nodes[i].addr, new->nodes[j].addr);
+		/*
+		 * Equal addresses are both removed and added, if they differ.
+		 */
 		if (order <= 0)
 			removed = &old->nodes[i++];
 		if (order >= 0)
@@ -306,12 +319,13 @@ check(evutil_socket_t fd, short what, void *arg)
 	event_after(scope.timer, CHECK_MS);
 	if (scope.tap == 0 || scope.links_error.cause != CAUSE_NONE)
 		set_up_links();
-	if (scope.listed && !scope.written)
+	if (scope.has_list && !scope.written)
 		write_all();
 	set_up_rules();
 	for (size_t i = 0; i < CHECK_ROUTES && i < scope.list.n; i++)
 		missing |= add_route(
-		    &scope.list.nodes[scope.next++ % scope.list.n], false);
+		    &scope.list.nodes[scope.next_route++ % scope.list.n],
+		    false);
 	if (missing) {
 		log_info("routes to other nodes were missing; restored them");
 		add_routes();
@@ -322,7 +336,7 @@ check(evutil_socket_t fd, short what, void *arg)
 		scope.refresh_at = proc_now() + REFRESH_MS;
 		scope_ingress_refresh(links_netlink(), scope.bridge);
 	}
-	report(false);
+	update_status(false);
 }
 
 /* A list without an address of this node means that nothing is covered. */
@@ -330,7 +344,7 @@ static bool
 is_wanted(void)
 {
 	return scope.conf.set.scope != SCOPE_POD_TO_POD &&
-	    (!scope.listed || ipaddr_is_set(scope.list.own[0]) ||
+	    (!scope.has_list || ipaddr_is_set(scope.list.own[0]) ||
 		ipaddr_is_set(scope.list.own[1]));
 }
 
@@ -380,20 +394,20 @@ apply(void)
 		scope.on = true;
 		scope.owned = nft_can_own();
 		event_after(scope.timer, CHECK_MS);
-		if (scope.listed)
+		if (scope.has_list)
 			write_all();
 		else
 			set_up_links();
 	} else
 		remove_all();
-	report(true);
+	update_status(true);
 }
 
 void
 scope_init(void (*changed)(void), void (*report_ready)(bool))
 {
 	scope.changed = changed;
-	scope.report = report_ready;
+	scope.report_ready = report_ready;
 	scope.timer = timer_new(child_base(), check, NULL);
 }
 
@@ -433,7 +447,7 @@ scope_take_nodes(const struct policy_nodes *part)
 		return true;
 	scope.list = *incoming;
 	*incoming = (struct scope_list){0};
-	scope.listed = true;
+	scope.has_list = true;
 	reason_set(&scope.route_error, CAUSE_NONE);
 	if (scope.written && memcmp(old.own, part->own, sizeof(old.own)) == 0)
 		write_changes(&old);
@@ -441,7 +455,7 @@ scope_take_nodes(const struct policy_nodes *part)
 		scope.written = false;
 	free(old.nodes);
 	if (scope.written)
-		report(true);
+		update_status(true);
 	else if (scope.configured)
 		apply();
 	return true;
@@ -453,7 +467,7 @@ scope_links_changed(void)
 	if (!scope.on)
 		return;
 	set_up_links();
-	report(false);
+	update_status(false);
 }
 
 const char *
@@ -465,10 +479,10 @@ scope_table(void)
 void
 scope_restore(void)
 {
-	if (!scope.on || !scope.listed || (scope.owned && scope.written))
+	if (!scope.on || !scope.has_list || (scope.owned && scope.written))
 		return;
 	write_all();
-	report(false);
+	update_status(false);
 }
 
 void

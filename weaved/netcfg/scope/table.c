@@ -48,9 +48,9 @@
 
 #include "weaved/netcfg/scope/scope_internal.h"
 
-#define TEXT(number) #number
-#define NUMBER(macro) TEXT(macro)
-#define MARK NUMBER(SCOPE_MARK)
+#define STRINGIFY(number) #number
+#define EXPAND_TO_TEXT(macro) STRINGIFY(macro)
+#define MARK EXPAND_TO_TEXT(SCOPE_MARK)
 #define LABEL "0x10" /* domain_rules.c has the next two bits */
 #define LABELLED "ct label & " LABEL " != 0"
 /*
@@ -86,7 +86,7 @@ struct side {
 	bool ipv6;
 	const char *ip;
 	char own[IPADDR_STRLEN], pods[IPNET_STRLEN];
-	char nodes[NAME_MAX_LEN], hosts[NAME_MAX_LEN], udp[NAME_MAX_LEN];
+	char nodes[NAME_MAX_LEN], hosts[NAME_MAX_LEN], udp_flows[NAME_MAX_LEN];
 	char select[NAME_MAX_LEN], replies[NAME_MAX_LEN], arrive[NAME_MAX_LEN];
 };
 
@@ -170,7 +170,7 @@ make_side(struct side *side, const struct settings *set,
 	ipnet_format(&pods, side->pods);
 	name_of("nodes", own, side->nodes);
 	name_of("hosts", own, side->hosts);
-	name_of("flows", own, side->udp);
+	name_of("flows", own, side->udp_flows);
 	name_of("select", own, side->select);
 	name_of("replies", own, side->replies);
 	name_of("from_node", own, side->arrive);
@@ -206,6 +206,7 @@ static void
 write_common(struct nft_batch *batch, const struct settings *set)
 {
 	nft_add_set(batch, "exempt", "inet_service", 0, 0);
+	/* The last round adds the port of the mesh. */
 	for (size_t i = 0; i <= set->exempt_ports.n; i++) {
 		const uint16_t port =
 		    htons(i < set->exempt_ports.n ? set->exempt_ports.list[i]
@@ -217,6 +218,9 @@ write_common(struct nft_batch *batch, const struct settings *set)
 	}
 	scope_drops_write(batch);
 
+	/*
+	 * "tag" marks a packet for the overlay; "cover" labels its flow, too.
+	 */
 	nft_add_chain(batch, "tag");
 	nft_add_rule(batch, "tag",
 	    "meta mark set meta mark & %#x meta mark set meta mark | " MARK,
@@ -260,8 +264,8 @@ write_sets(struct nft_batch *batch, const struct side *side)
 	nft_add_set(batch, side->hosts, type, 0, 0);
 	/* the other node's address and port, and our port */
 	snprintf(flow, sizeof(flow), "%s . inet_service . inet_service", type);
-	nft_add_set(batch, side->udp, flow, NFT_SET_TIMEOUT | NFT_SET_EVAL,
-	    UDP_FLOWS_MAX);
+	nft_add_set(batch, side->udp_flows, flow,
+	    NFT_SET_TIMEOUT | NFT_SET_EVAL, UDP_FLOWS_MAX);
 }
 
 /*
@@ -287,6 +291,10 @@ write_replies(struct nft_batch *batch, const struct side *side)
 	nft_add_rule(batch, chain, CT_MARKED " goto cover");
 }
 
+/*
+ * Writes the chain that decides, for a packet to another node, between the
+ * overlay ("goto cover") and the underlay ("return").
+ */
 static void
 write_select(struct nft_batch *batch, const struct settings *set,
     const struct side *side)
@@ -317,7 +325,7 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	nft_add_rule(batch, chain, LABELLED " goto cover");
 	nft_add_rule(batch, chain,
 	    "meta l4proto udp %s daddr . th dport . th sport @%s goto cover",
-	    ip, side->udp);
+	    ip, side->udp_flows);
 
 	nft_add_rule(batch, chain, WITH_PORTS " th dport @exempt return");
 	nft_add_rule(
@@ -347,6 +355,10 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	    side->select);
 }
 
+/*
+ * Writes the chain for packets from other nodes. It labels what came by the
+ * overlay, and drops what should have.
+ */
 static void
 write_arrive(struct nft_batch *batch, const struct settings *set,
     const struct side *side)
@@ -362,7 +374,7 @@ write_arrive(struct nft_batch *batch, const struct settings *set,
 	nft_add_rule(batch, chain,
 	    "%s meta l4proto udp ct direction original %s saddr != @%s "
 	    "update @%s { %s saddr . th sport . th dport " UDP_TIMEOUT " }",
-	    by_overlay, ip, side->hosts, side->udp, ip);
+	    by_overlay, ip, side->hosts, side->udp_flows, ip);
 	nft_add_rule(batch, chain,
 	    "%s ct state new,established ct mark set ct mark | " MARK,
 	    by_overlay);
@@ -387,7 +399,10 @@ write_arrive(struct nft_batch *batch, const struct settings *set,
 	    "meta l4proto tcp ct original proto-dst %u drop", TEST_PORT);
 }
 
-/* Pods that are not masqueraded outside the overlay keep their address. */
+/*
+ * Gives packets for other nodes this node's address. Pods that are not
+ * masqueraded outside the overlay keep theirs.
+ */
 static void
 write_snat(struct nft_batch *batch, const struct settings *set,
     const struct side *side)
@@ -432,7 +447,7 @@ write_leave(struct nft_batch *batch, const struct side *side)
 	nft_add_rule(batch, "leave",
 	    "meta l4proto udp %s daddr . th dport . th sport @%s "
 	    "update @%s { %s daddr . th dport . th sport " UDP_TIMEOUT " }",
-	    ip, side->udp, side->udp, ip);
+	    ip, side->udp_flows, side->udp_flows, ip);
 }
 
 /*
