@@ -239,6 +239,7 @@ conf_key_set(const struct conf_key *key, struct conf *conf, const char *text,
 					 : strdup(text);
 	if (copy == NULL)
 		return conf_cause(cause, "out of memory");
+	/* Such a type parses the whole list itself. */
 	if (key->type->commas)
 		good = conf_key_parse(key, conf, copy, cause);
 	else {
@@ -269,6 +270,7 @@ conf_key_parse(const struct conf_key *key, struct conf *conf, const char *text,
 	return true;
 }
 
+/* Like strsep(3), but strips blanks and quotes around the item. */
 char *
 conf_item_next(char **rest, const char *separators)
 {

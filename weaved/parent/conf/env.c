@@ -18,7 +18,7 @@ enum setting_kind {
 	SETTING_VALUE,
 	SETTING_YESNO, /* "false", "0" and "no" mean no, all others yes */
 	SETTING_NOT, /* like SETTING_YESNO, but sets the key to the opposite */
-	SETTING_OFF, /* like SETTING_NOT, but "no" leaves the key unchanged */
+	SETTING_OFF, /* yes sets the key to no; no leaves it unchanged */
 	SETTING_IGNORED /* accepted for Weave Net's sake; takes no value */
 };
 
@@ -66,7 +66,10 @@ static const struct setting variables[] = {
     {"WEAVEEXEC_DOCKER_ARGS", SETTING_IGNORED, NULL},
 };
 
-/* Flags of Weave Net's router, weaver(1), without their dashes. */
+/*
+ * Flags of Weave Net's router, weaver(1), without their dashes. A SETTING_VALUE
+ * without a key is ignored, too, but takes a value.
+ */
 static const struct setting flags[] = {
     {"conn-limit", SETTING_VALUE, "connection-limit"},
     {"expect-npc", SETTING_YESNO, "expect-npc"},
@@ -172,6 +175,7 @@ setting_key(const struct setting *setting)
 	return setting->key == NULL ? NULL : conf_key_find(setting->key);
 }
 
+/* Returns the text as "yes" or "no"; for SETTING_NOT, the opposite. */
 static const char *
 yesno(enum setting_kind kind, const char *text)
 {

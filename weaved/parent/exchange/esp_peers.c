@@ -42,16 +42,16 @@ struct esp_peers {
 	struct esp_peer peers[SESSIONS_MAX];
 };
 
-static struct esp_peer *find(struct esp_peers *, uint32_t);
+static struct esp_peer *find_peer(struct esp_peers *, uint32_t);
 static struct imsg_esp_peer imsg_peer_of(
     const struct esp_peers *, const struct esp_peer *);
-static void install(
+static void install_key(
     struct esp_peers *, struct esp_peer *, bool, const struct esp_message *);
 static void make_offer(struct esp_peers *, struct esp_peer *);
 static void accept_theirs(struct esp_peers *, struct esp_peer *);
-static void begin(struct esp_peers *, struct esp_peer *);
+static void begin_peer(struct esp_peers *, struct esp_peer *);
 static bool is_shared(const struct esp_peers *, const struct esp_peer *);
-static void end(struct esp_peers *, struct esp_peer *);
+static void end_peer(struct esp_peers *, struct esp_peer *);
 
 struct esp_peers *
 esp_peers_new(
@@ -69,7 +69,7 @@ esp_peers_new(
 }
 
 static struct esp_peer *
-find(struct esp_peers *peers, uint32_t conn)
+find_peer(struct esp_peers *peers, uint32_t conn)
 {
 	for (size_t i = 0; i < SESSIONS_MAX; i++)
 		if (peers->peers[i].used && peers->peers[i].conn == conn)
@@ -91,7 +91,7 @@ imsg_peer_of(const struct esp_peers *peers, const struct esp_peer *peer)
  * if the session has ended.
  */
 static void
-install(struct esp_peers *peers, struct esp_peer *peer, bool inbound,
+install_key(struct esp_peers *peers, struct esp_peer *peer, bool inbound,
     const struct esp_message *message)
 {
 	const struct session *session =
@@ -125,7 +125,7 @@ make_offer(struct esp_peers *peers, struct esp_peer *peer)
 	do
 		peer->offer.spi = randombytes_random();
 	while (peer->offer.spi < ESP_SPI_MIN);
-	install(peers, peer, true, &peer->offer);
+	install_key(peers, peer, true, &peer->offer);
 	peer->in[1] = peer->in[0];
 	peer->in[0] = peer->offer.spi;
 }
@@ -137,7 +137,8 @@ esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
 	    sessions_find(peers->sessions, start->session);
 	struct esp_peer *peer = NULL;
 
-	if (find(peers, start->conn) != NULL ||
+	/* The connection must be new, and match the session that it names. */
+	if (find_peer(peers, start->conn) != NULL ||
 	    (!start->trusted && start->session != 0 &&
 		(session == NULL || session->peer != start->peer ||
 		    !ipaddr_equal(
@@ -163,7 +164,7 @@ esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
 	peer->remote = start->remote;
 	memcpy(peer->key, start->key, sizeof(peer->key));
 	if (peers->enabled)
-		begin(peers, peer);
+		begin_peer(peers, peer);
 	return true;
 }
 
@@ -173,7 +174,7 @@ esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
  * the nonce and SPI of the key for sending, makes that key, too.
  */
 static void
-begin(struct esp_peers *peers, struct esp_peer *peer)
+begin_peer(struct esp_peers *peers, struct esp_peer *peer)
 {
 	const struct imsg_esp_conn ready = {.conn = peer->conn};
 	const struct imsg_esp_peer clear = imsg_peer_of(peers, peer);
@@ -195,7 +196,7 @@ esp_peers_enable(struct esp_peers *peers, bool enabled)
 	if (enabled && !peers->enabled)
 		for (size_t i = 0; i < SESSIONS_MAX; i++)
 			if (peers->peers[i].used)
-				begin(peers, &peers->peers[i]);
+				begin_peer(peers, &peers->peers[i]);
 	peers->enabled = enabled;
 }
 
@@ -211,11 +212,12 @@ accept_theirs(struct esp_peers *peers, struct esp_peer *peer)
 	struct session *session = sessions_find(peers->sessions, peer->session);
 
 	peer->theirs.spi = 0;
+	/* Version 2 has no session, and one key for the whole connection. */
 	if (session == NULL ? peer->out != 0 : session->keys.esp_used)
 		return;
 	if (session != NULL)
 		session->keys.esp_used = true;
-	install(peers, peer, false, &message);
+	install_key(peers, peer, false, &message);
 	peer->out = message.spi;
 }
 
@@ -223,7 +225,7 @@ void
 esp_peers_message(
     struct esp_peers *peers, const struct imsg_esp_message *message)
 {
-	struct esp_peer *peer = find(peers, message->conn);
+	struct esp_peer *peer = find_peer(peers, message->conn);
 	struct esp_message parsed;
 
 	if (peer == NULL || peer->trusted ||
@@ -251,6 +253,7 @@ esp_peers_installed(
 	if (!peer->used ||
 	    installed->spi != (installed->inbound ? peer->in[0] : peer->out))
 		return;
+	/* That SPI is taken, so undo the offer and make another. */
 	if (installed->inbound && installed->error == EEXIST) {
 		peer->in[0] = peer->in[1];
 		peer->in[1] = 0;
@@ -294,7 +297,7 @@ is_shared(const struct esp_peers *peers, const struct esp_peer *peer)
 }
 
 static void
-end(struct esp_peers *peers, struct esp_peer *peer)
+end_peer(struct esp_peers *peers, struct esp_peer *peer)
 {
 	const struct imsg_esp_remove remove = {
 	    .peer = imsg_peer_of(peers, peer),
@@ -309,10 +312,10 @@ end(struct esp_peers *peers, struct esp_peer *peer)
 void
 esp_peers_end(struct esp_peers *peers, uint32_t conn)
 {
-	struct esp_peer *peer = find(peers, conn);
+	struct esp_peer *peer = find_peer(peers, conn);
 
 	if (peer != NULL)
-		end(peers, peer);
+		end_peer(peers, peer);
 }
 
 void
@@ -320,5 +323,5 @@ esp_peers_clear(struct esp_peers *peers)
 {
 	for (size_t i = 0; i < SESSIONS_MAX; i++)
 		if (peers->peers[i].used)
-			end(peers, &peers->peers[i]);
+			end_peer(peers, &peers->peers[i]);
 }

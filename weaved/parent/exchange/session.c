@@ -51,7 +51,10 @@ sessions_clear(struct sessions *sessions)
 	sodium_memzero(sessions, sizeof(*sessions));
 }
 
-/* The low bits of an id are the index of its entry. */
+/*
+ * The low bits of an id are the index of its entry. The others are random, and
+ * not all 0, so that no id is 0.
+ */
 struct session *
 sessions_add(struct sessions *sessions)
 {
@@ -111,6 +114,7 @@ session_renew(struct session *session, const struct session_keys *keys,
 	session->has_previous = true;
 	session->previous_count = session->count;
 	session->previous_expected = session->expected;
+	/* The peer seals with parent[1] if we dialled, else with parent[0]. */
 	memcpy(session->previous, session->keys.parent[session->outbound],
 	    SESSION_KEY_LEN);
 	session->keys = *keys;

@@ -53,8 +53,8 @@ struct known {
 	/* the peer is in the engine's list, and is no router of Weave Net */
 	bool listed;
 	/* the peer is in the engine's list, and is a router of Weave Net */
-	bool weave;
-	bool fresh; /* the peer is in the list that the engine is sending */
+	bool is_weave_net;
+	bool in_new_list; /* in the list that the engine is sending */
 	char nickname[IMSG_NICKNAME_MAX]; /* as sent by the peer, unchecked */
 };
 
@@ -127,6 +127,7 @@ known_get(uint64_t name)
 	return least;
 }
 
+/* Returns true if the peer was connected in the last REMEMBER_SECONDS. */
 static bool
 is_remembered(const struct known *known, time_t now)
 {
@@ -159,6 +160,7 @@ save_known(bool trust_clock)
 		log_warn_errno("cannot save the list of the mesh's peers");
 }
 
+/* Trusts the clock only in the hourly save, not in one soon after a change. */
 static void
 on_save_timer(evutil_socket_t fd, short what, void *arg)
 {
@@ -190,13 +192,13 @@ members_handle_part(void *arg, struct imsg *imsg)
 			continue;
 		message->peers[i].nickname[IMSG_NICKNAME_MAX - 1] = '\0';
 		known = known_get(message->peers[i].name);
-		known->fresh = true;
+		known->in_new_list = true;
 		/*
 		 * Weave routers take no part in rotations, because they cannot
 		 * change their password without a restart.
 		 */
 		known->listed = message->peers[i].version != 2 && !known->left;
-		known->weave = message->peers[i].version == 2;
+		known->is_weave_net = message->peers[i].version == 2;
 		strlcpy(known->nickname, message->peers[i].nickname,
 		    sizeof(known->nickname));
 	}
@@ -208,9 +210,10 @@ members_end_list(void)
 	for (size_t i = 0; i < members.nknown; i++) {
 		struct known *known = &members.known[i];
 
-		if (!known->fresh)
-			known->listed = known->weave = known->left = false;
-		known->fresh = false;
+		if (!known->in_new_list)
+			known->listed = known->is_weave_net = known->left =
+			    false;
+		known->in_new_list = false;
 	}
 }
 
@@ -220,7 +223,8 @@ members_engine_gone(void)
 	for (size_t i = 0; i < members.nknown; i++) {
 		struct known *known = &members.known[i];
 
-		known->up = known->listed = known->weave = known->fresh = false;
+		known->up = known->listed = known->is_weave_net =
+		    known->in_new_list = false;
 	}
 }
 
@@ -241,12 +245,12 @@ void
 members_left(uint64_t name)
 {
 	struct known *known = known_get(name);
-	const bool saved =
+	const bool is_in_file =
 	    is_remembered(known, time(NULL)) && !known->left_until_return;
 
 	known->left = known->left_until_return = true;
 	known->listed = false;
-	if (saved)
+	if (is_in_file)
 		save_known(false);
 }
 
@@ -335,8 +339,8 @@ members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave)
 	for (size_t i = 0; i < members.nknown; i++) {
 		const struct known *known = &members.known[i];
 
-		if (known->up || known->listed || (weave && known->weave) ||
-		    is_remembered(known, now))
+		if (known->up || known->listed ||
+		    (weave && known->is_weave_net) || is_remembered(known, now))
 			peers[n++] =
 			    (struct rotation_peer){known->name, known->up};
 	}

@@ -5,7 +5,7 @@
 #include "common/log.h"
 #include "weaved/parent/password/keyring_internal.h"
 
-static void leave_start(
+static void end_start_rotation(
     struct keyring *, const struct password *, bool, uint64_t);
 static bool is_ours(const struct keyring *, const struct password *);
 static bool reload_files(struct keyring *, bool, uint64_t, struct reason *);
@@ -16,11 +16,11 @@ static bool commit_installed(
 static bool reload_held(
     struct keyring *, const struct password *, bool, uint64_t, struct reason *);
 static bool may_replace(const struct keyring *, bool, struct reason *);
-static bool replace(
+static bool replace_at_once(
     struct keyring *, const struct password *, uint64_t, struct reason *);
 static bool replace_gracefully(
     struct keyring *, const struct password *, uint64_t, struct reason *);
-static bool adopt(
+static bool adopt_files(
     struct keyring *, const struct found *, uint64_t, struct reason *);
 
 /*
@@ -33,7 +33,7 @@ static bool adopt(
  * the source holds a third password, the daemon revokes A.
  */
 static void
-leave_start(struct keyring *keyring, const struct password *password,
+end_start_rotation(struct keyring *keyring, const struct password *password,
     bool automatic, uint64_t now)
 {
 	bool back = password_equal(password, keyring->password[1]);
@@ -58,7 +58,7 @@ keyring_reload(struct keyring *keyring, const struct password_source *source,
 
 	if (keyring->from_start &&
 	    !password_equal(password, keyring->password[0]))
-		leave_start(keyring, password, automatic, now);
+		end_start_rotation(keyring, password, automatic, now);
 	if (moved && keyring->step != CTL_ROTATION_BEFORE)
 		return fail(why, CAUSE_PASSWORD_MOVED, source->path);
 	keyring->source = *source;
@@ -86,6 +86,10 @@ is_ours(const struct keyring *keyring, const struct password *password)
 	    password_equal(password, keyring->password[1]);
 }
 
+/*
+ * Follows the password files: a commit by hand, the step that another daemon
+ * has reached, or else a password that replaces ours.
+ */
 static bool
 reload_files(
     struct keyring *keyring, bool automatic, uint64_t now, struct reason *why)
@@ -103,11 +107,11 @@ reload_files(
 	else if (is_ours(keyring, found.first) ||
 	    (found.step != CTL_ROTATION_BEFORE &&
 		keyring->step == CTL_ROTATION_BEFORE))
-		done = adopt(keyring, &found, now, why);
+		done = adopt_files(keyring, &found, now, why);
 	else if (!may_replace(keyring, automatic, why))
 		done = false;
 	else if (!automatic)
-		done = replace(keyring, found.first, now, why);
+		done = replace_at_once(keyring, found.first, now, why);
 	else
 		done = password_files_write(
 			   &files, PASSWORD_PREV, keyring->password[0], why) &&
@@ -129,6 +133,7 @@ was_installed(const struct keyring *keyring, const struct password_files *files)
 	    password_equal(files->file[PASSWORD_NEXT], keyring->password[1]);
 }
 
+/* Completes the operator's commit: makes FILE.prev and removes FILE.next. */
 static bool
 commit_installed(
     struct keyring *keyring, struct password_files *files, struct reason *why)
@@ -162,9 +167,10 @@ reload_held(struct keyring *keyring, const struct password *password,
 	if (!may_replace(keyring, automatic, why))
 		return false;
 	return automatic ? replace_gracefully(keyring, password, now, why)
-			 : replace(keyring, password, now, why);
+			 : replace_at_once(keyring, password, now, why);
 }
 
+/* Returns true if an unknown password may replace ours in the current step. */
 static bool
 may_replace(const struct keyring *keyring, bool automatic, struct reason *why)
 {
@@ -182,9 +188,10 @@ may_replace(const struct keyring *keyring, bool automatic, struct reason *why)
 	    keyring->source.path);
 }
 
+/* Makes the password primary, and revokes the one that was. */
 static bool
-replace(struct keyring *keyring, const struct password *password, uint64_t now,
-    struct reason *why)
+replace_at_once(struct keyring *keyring, const struct password *password,
+    uint64_t now, struct reason *why)
 {
 	if (!keyring_set_second(keyring, password, why))
 		return false;
@@ -220,7 +227,7 @@ replace_gracefully(struct keyring *keyring, const struct password *password,
  * their serials.
  */
 static bool
-adopt(struct keyring *keyring, const struct found *found, uint64_t now,
+adopt_files(struct keyring *keyring, const struct found *found, uint64_t now,
     struct reason *why)
 {
 	struct password *copy[2] = {password_copy(found->first),
@@ -294,9 +301,9 @@ bool
 keyring_found_finished(
     const struct keyring *keyring, const struct keyring *next)
 {
-	size_t new = keyring->step == CTL_ROTATION_STAGED ? 1 : 0;
+	size_t new_slot = keyring->step == CTL_ROTATION_STAGED ? 1 : 0;
 
 	return keyring->step != CTL_ROTATION_BEFORE &&
 	    next->step == CTL_ROTATION_BEFORE &&
-	    next->serial[0] == keyring->serial[new];
+	    next->serial[0] == keyring->serial[new_slot];
 }

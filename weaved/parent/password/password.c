@@ -230,6 +230,7 @@ password_load(const struct conf *conf, struct password_source *source,
 
 	error[0] = '\0';
 	for (size_t rank = 0; rank <= 3; rank++) {
+		/* WEAVE_PASSWORD comes between option -o and the credential. */
 		if (rank == 1 && from_environment != NULL)
 			return password_take_environment(source, error);
 		if (!password_candidate(conf, rank, source, &required))
@@ -354,6 +355,9 @@ password_bits(const struct password *password)
 	for (size_t i = 0; i < password->len; i++) {
 		unsigned char c = (unsigned char)password->bytes[i];
 
+		/*
+		 * One bit each for digits, lower case, upper case and others.
+		 */
 		classes |= isdigit(c) ? 1 : islower(c) ? 2 : isupper(c) ? 4 : 8;
 		distinct += !seen[c];
 		seen[c] = true;

@@ -36,7 +36,7 @@ static bool files_lock(struct password_files *, struct reason *);
 static void files_name(
     const struct password_files *, const char *, char[NAME_MAX + 1]);
 static void digest(const struct password *, char[DIGEST_LEN + 1]);
-static bool is_paired(const struct password_files *, enum password_file);
+static bool is_in_pair_file(const struct password_files *, enum password_file);
 static bool write_pair(
     struct password_files *, const struct password *, struct reason *);
 static void tidy_pair(const struct password_files *);
@@ -52,6 +52,7 @@ files_fail(
 	return false;
 }
 
+/* Splits the path into directory and base name. Returns false if too long. */
 static bool
 files_split(struct password_files *files, const char *path)
 {
@@ -160,6 +161,7 @@ password_files_open(
 		    errno == ENOENT)
 			continue;
 		files->file[i] = password_read(name, why->detail);
+		/* An unreadable FILE.pair counts as missing. */
 		if (files->file[i] != NULL || i == PASSWORD_PAIR)
 			continue;
 		password_files_close(files);
@@ -179,8 +181,9 @@ digest(const struct password *password, char text[DIGEST_LEN + 1])
 	sodium_memzero(hash, sizeof(hash));
 }
 
+/* Returns true if FILE.pair has the digest of that file's password. */
 static bool
-is_paired(const struct password_files *files, enum password_file which)
+is_in_pair_file(const struct password_files *files, enum password_file which)
 {
 	const struct password *pair = files->file[PASSWORD_PAIR];
 	char text[DIGEST_LEN + 1];
@@ -191,8 +194,9 @@ is_paired(const struct password_files *files, enum password_file which)
 }
 
 /*
- * Accepts a second file without FILE.pair, as an older release or the operator
- * writes it.
+ * A second file is obsolete if FILE.pair lists it but no longer lists FILE. One
+ * that FILE.pair does not list is accepted, because an older release or the
+ * operator writes no FILE.pair.
  */
 const struct password *
 password_files_second(
@@ -200,7 +204,8 @@ password_files_second(
 {
 	if (files->file[which] == NULL ||
 	    password_equal(files->file[which], files->file[PASSWORD_NOW]) ||
-	    (is_paired(files, which) && !is_paired(files, PASSWORD_NOW)))
+	    (is_in_pair_file(files, which) &&
+		!is_in_pair_file(files, PASSWORD_NOW)))
 		return NULL;
 	return files->file[which];
 }
@@ -321,6 +326,7 @@ password_files_write(struct password_files *files, enum password_file which,
 	bool done;
 	int fd;
 
+	/* Before a second password is written, record it in FILE.pair. */
 	if (which != PASSWORD_PAIR &&
 	    !password_equal(password, files->file[PASSWORD_NOW]) &&
 	    !write_pair(files, password, why))
