@@ -46,8 +46,8 @@ struct scan {
 	char id[CTL_IP_ID_MAX]; /* owner of the addresses that are being read */
 	/* the port whose addresses are being read, or NULL for the bridge */
 	struct port_addresses *port;
-	size_t reported;
-	bool full;
+	size_t nrows; /* reported so far, for all ports */
+	bool incomplete; /* too many addresses, or no memory */
 };
 
 struct digest {
@@ -56,9 +56,9 @@ struct digest {
 };
 
 static void digest_port(void *, const struct netlink_link *);
-static void keep_port(void *, const struct netlink_link *);
+static void collect_port(void *, const struct netlink_link *);
 static bool may_report(struct port_addresses *, bool);
-static void report(struct scan *, uint32_t, uint8_t);
+static void report_if_allowed(struct scan *, uint32_t, uint8_t);
 static void add_row(struct scan *, uint32_t, uint8_t);
 static void report_address(void *, const struct ipnet *);
 static void report_pod_addresses(struct scan *, struct port_addresses *);
@@ -73,7 +73,7 @@ static void report_learned_addresses(struct scan *);
  * pod's port is taken as it is.
  */
 static void
-keep_port(void *arg, const struct netlink_link *cached)
+collect_port(void *arg, const struct netlink_link *cached)
 {
 	struct scan *scan = arg;
 	struct netlink_link link = *cached;
@@ -90,11 +90,12 @@ keep_port(void *arg, const struct netlink_link *cached)
 		cached->index, &link) == -1)
 		link = *cached;
 	if ((port = ARRAY_APPEND(scan->ports, scan->nports, SIZE_MAX)) == NULL)
-		scan->full = true;
+		scan->incomplete = true;
 	else
 		port->link = link;
 }
 
+/* Counts an address of the port. Returns false beyond the port's limit. */
 static bool
 may_report(struct port_addresses *port, bool quiet)
 {
@@ -108,7 +109,7 @@ may_report(struct port_addresses *port, bool quiet)
 }
 
 static void
-report(struct scan *scan, uint32_t addr, uint8_t len)
+report_if_allowed(struct scan *scan, uint32_t addr, uint8_t len)
 {
 	if (subnet_contains(scan->in_use->range, addr) &&
 	    (scan->port == NULL || may_report(scan->port, scan->in_use->quiet)))
@@ -120,15 +121,15 @@ add_row(struct scan *scan, uint32_t addr, uint8_t len)
 {
 	struct imsg_in_use message = {.addr = addr, .len = len};
 
-	if (scan->reported == IN_USE_MAX) {
-		scan->full = true;
+	if (scan->nrows == IN_USE_MAX) {
+		scan->incomplete = true;
 		return;
 	}
 	if (scan->port != NULL) {
 		message.foreign = !pod_is_port(&scan->port->link);
 		message.hidden = scan->port->hidden;
 	}
-	scan->reported++;
+	scan->nrows++;
 	strlcpy(message.id, scan->id, sizeof(message.id));
 	scan->in_use->found(&message);
 }
@@ -142,7 +143,7 @@ report_address(void *arg, const struct ipnet *net)
 	if (scan->in_use->ip6map->only)
 		ip6_unmap(scan->in_use->ip6map, &ipv4);
 	if (ipv4.family == AF_INET)
-		report(scan, ipnet_ipv4(&ipv4), ipv4.len);
+		report_if_allowed(scan, ipnet_ipv4(&ipv4), ipv4.len);
 }
 
 /*
@@ -180,7 +181,7 @@ keep_learned(void *arg, const uint8_t mac[6], int index)
 			continue;
 		learned = ARRAY_APPEND(scan->learned, scan->nlearned, SIZE_MAX);
 		if (learned == NULL) {
-			scan->full = true;
+			scan->incomplete = true;
 			return;
 		}
 		learned->port = &scan->ports[i];
@@ -197,11 +198,15 @@ match_neighbour(void *arg, uint32_t addr, const uint8_t mac[6])
 		if (memcmp(scan->learned[i].mac, mac, 6) == 0) {
 			scan->port = scan->learned[i].port;
 			pod_port_id(&scan->port->link, scan->id);
-			report(scan, addr, scan->in_use->range.len);
+			report_if_allowed(scan, addr, scan->in_use->range.len);
 			return;
 		}
 }
 
+/*
+ * Finds the addresses behind hidden ports: the bridge's FDB gives their MAC
+ * addresses, and the host's ARP table the IP addresses of those.
+ */
 static void
 report_learned_addresses(struct scan *scan)
 {
@@ -222,7 +227,7 @@ in_use_list(const struct in_use *in_use)
 	struct scan scan = {.in_use = in_use};
 	bool hidden = false, complete = true;
 
-	if (link_cache_list(keep_port, &scan) == -1) {
+	if (link_cache_list(collect_port, &scan) == -1) {
 		log_warn_errno("cannot list the ports of the bridge");
 		complete = false;
 	}
@@ -243,13 +248,13 @@ in_use_list(const struct in_use *in_use)
 	if (netlink_list_addresses(in_use->netlink, NETLINK_NSID_NONE,
 		in_use->bridge, report_address, &scan) == -1)
 		log_warn_errno("cannot list the addresses of the bridge");
-	if (scan.full && !in_use->quiet)
+	if (scan.incomplete && !in_use->quiet)
 		log_warn(
 		    "too many addresses are in use behind the bridge; IPAM may "
 		    "assign some of them a second time");
 	free(scan.ports);
 	free(scan.learned);
-	return complete && !scan.full;
+	return complete && !scan.incomplete;
 }
 
 /*

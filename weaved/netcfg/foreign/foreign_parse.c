@@ -30,10 +30,10 @@ struct bytes {
 };
 
 static struct bytes attributes(const struct nlmsghdr *);
-static bool next(struct bytes *, uint16_t *, struct bytes *);
-static struct bytes get(struct bytes, uint16_t);
-static uint32_t number(struct bytes);
-static const char *text(struct bytes);
+static bool next_attribute(struct bytes *, uint16_t *, struct bytes *);
+static struct bytes get_attribute(struct bytes, uint16_t);
+static uint32_t as_number(struct bytes);
+static const char *as_text(struct bytes);
 static enum foreign_link read_link(struct bytes, const char *);
 static bool tests_origin(const char *, struct bytes, struct bytes);
 static bool is_ipv4(struct bytes);
@@ -58,7 +58,7 @@ attributes(const struct nlmsghdr *hdr)
  * Removes the first attribute from the list. Returns false at the list's end.
  */
 static bool
-next(struct bytes *list, uint16_t *type, struct bytes *value)
+next_attribute(struct bytes *list, uint16_t *type, struct bytes *value)
 {
 	const struct nlattr *attr = (const void *)list->at;
 	size_t len;
@@ -74,13 +74,14 @@ next(struct bytes *list, uint16_t *type, struct bytes *value)
 	return true;
 }
 
+/* Returns the value of the first attribute of this type, or an empty one. */
 static struct bytes
-get(struct bytes list, uint16_t wanted)
+get_attribute(struct bytes list, uint16_t wanted)
 {
 	struct bytes value;
 	uint16_t type;
 
-	while (next(&list, &type, &value))
+	while (next_attribute(&list, &type, &value))
 		if (type == wanted)
 			return value;
 	return (struct bytes){0};
@@ -88,7 +89,7 @@ get(struct bytes list, uint16_t wanted)
 
 /* Returns UINT32_MAX if the value is not a 32-bit number. */
 static uint32_t
-number(struct bytes value)
+as_number(struct bytes value)
 {
 	uint32_t n = UINT32_MAX;
 
@@ -99,7 +100,7 @@ number(struct bytes value)
 
 /* Returns "" if the value is not a string. */
 static const char *
-text(struct bytes value)
+as_text(struct bytes value)
 {
 	return value.len > 0 && memchr(value.at, '\0', value.len) != NULL
 	    ? value.at
@@ -116,13 +117,14 @@ foreign_chain_parse(const struct nlmsghdr *hdr, struct foreign_chain *chain)
 	if (list.len == 0)
 		return false;
 	chain->family = head->nfgen_family;
-	strlcpy(chain->table, text(get(list, NFTA_CHAIN_TABLE)),
+	strlcpy(chain->table, as_text(get_attribute(list, NFTA_CHAIN_TABLE)),
 	    sizeof(chain->table));
-	strlcpy(
-	    chain->name, text(get(list, NFTA_CHAIN_NAME)), sizeof(chain->name));
-	chain->hook =
-	    number(get(get(list, NFTA_CHAIN_HOOK), NFTA_HOOK_HOOKNUM));
-	chain->drops = number(get(list, NFTA_CHAIN_POLICY)) == NF_DROP;
+	strlcpy(chain->name, as_text(get_attribute(list, NFTA_CHAIN_NAME)),
+	    sizeof(chain->name));
+	chain->hook = as_number(get_attribute(
+	    get_attribute(list, NFTA_CHAIN_HOOK), NFTA_HOOK_HOOKNUM));
+	chain->drops =
+	    as_number(get_attribute(list, NFTA_CHAIN_POLICY)) == NF_DROP;
 	return chain->table[0] != '\0' && chain->name[0] != '\0';
 }
 
@@ -133,10 +135,11 @@ foreign_chain_parse(const struct nlmsghdr *hdr, struct foreign_chain *chain)
 static enum foreign_link
 read_link(struct bytes cmp, const char *bridge)
 {
-	const struct bytes name = get(get(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
-	const uint32_t op = number(get(cmp, NFTA_CMP_OP));
+	const struct bytes name =
+	    get_attribute(get_attribute(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
+	const uint32_t op = as_number(get_attribute(cmp, NFTA_CMP_OP));
 
-	if (strcmp(text(name), bridge) != 0) {
+	if (strcmp(as_text(name), bridge) != 0) {
 		const bool is_prefix =
 		    name.len > 0 && strncmp(name.at, bridge, name.len) == 0;
 
@@ -157,22 +160,26 @@ read_link(struct bytes cmp, const char *bridge)
 static bool
 tests_origin(const char *kind, struct bytes data, struct bytes rest)
 {
-	const uint32_t offset = number(get(data, NFTA_PAYLOAD_OFFSET)),
+	const uint32_t offset =
+			   as_number(get_attribute(data, NFTA_PAYLOAD_OFFSET)),
 		       loopback = 1;
 	struct bytes value = {0};
 
 	if (strcmp(kind, "payload") == 0)
-		return number(get(data, NFTA_PAYLOAD_BASE)) ==
+		return as_number(get_attribute(data, NFTA_PAYLOAD_BASE)) ==
 		    NFT_PAYLOAD_NETWORK_HEADER &&
 		    (offset == offsetof(struct iphdr, saddr) ||
 			/* At that offset, a single byte is IPv4's TTL. */
 			(offset == offsetof(struct ip6_hdr, ip6_src) &&
-			    number(get(data, NFTA_PAYLOAD_LEN)) > 1));
-	next(&rest, &(uint16_t){0}, &value);
-	value = get(
-	    get(get(value, NFTA_EXPR_DATA), NFTA_CMP_DATA), NFTA_DATA_VALUE);
+			    as_number(get_attribute(data, NFTA_PAYLOAD_LEN)) >
+				1));
+	/* The next expression has the index to compare with. */
+	next_attribute(&rest, &(uint16_t){0}, &value);
+	value = get_attribute(
+	    get_attribute(get_attribute(value, NFTA_EXPR_DATA), NFTA_CMP_DATA),
+	    NFTA_DATA_VALUE);
 	return strcmp(kind, "meta") == 0 &&
-	    number(get(data, NFTA_META_KEY)) == NFT_META_IIF &&
+	    as_number(get_attribute(data, NFTA_META_KEY)) == NFT_META_IIF &&
 	    (value.len != 4 || memcmp(value.at, &loopback, 4) != 0);
 }
 
@@ -180,20 +187,22 @@ static bool
 is_ipv4(struct bytes cmp)
 {
 	const struct bytes family =
-	    get(get(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
+	    get_attribute(get_attribute(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
 
-	return number(get(cmp, NFTA_CMP_OP)) == NFT_CMP_EQ && family.len == 1 &&
-	    family.at[0] == NFPROTO_IPV4;
+	return as_number(get_attribute(cmp, NFTA_CMP_OP)) == NFT_CMP_EQ &&
+	    family.len == 1 && family.at[0] == NFPROTO_IPV4;
 }
 
 static void
 read_verdict(struct bytes immediate, struct foreign_rule *rule)
 {
-	const struct bytes verdict =
-	    get(get(immediate, NFTA_IMMEDIATE_DATA), NFTA_DATA_VERDICT);
-	const uint32_t code = number(get(verdict, NFTA_VERDICT_CODE));
+	const struct bytes verdict = get_attribute(
+	    get_attribute(immediate, NFTA_IMMEDIATE_DATA), NFTA_DATA_VERDICT);
+	const uint32_t code =
+	    as_number(get_attribute(verdict, NFTA_VERDICT_CODE));
 
-	strlcpy(rule->target, text(get(verdict, NFTA_VERDICT_CHAIN)),
+	strlcpy(rule->target,
+	    as_text(get_attribute(verdict, NFTA_VERDICT_CHAIN)),
 	    sizeof(rule->target));
 	if (rule->target[0] != '\0')
 		rule->verdict = VERDICT_JUMP;
@@ -214,7 +223,7 @@ read_verdict(struct bytes immediate, struct foreign_rule *rule)
 static void
 read_states(const char *module, struct bytes match, struct foreign_rule *rule)
 {
-	const struct bytes data = get(match, NFTA_MATCH_INFO);
+	const struct bytes data = get_attribute(match, NFTA_MATCH_INFO);
 	struct xt_conntrack_mtinfo3 info;
 
 	rule->state = rule->replies = true;
@@ -232,10 +241,11 @@ read_states(const char *module, struct bytes match, struct foreign_rule *rule)
 static void
 read_expression(const char *kind, struct bytes data, struct foreign_rule *rule)
 {
-	const char *match =
-	    strcmp(kind, "match") == 0 ? text(get(data, NFTA_MATCH_NAME)) : "";
+	const char *match = strcmp(kind, "match") == 0
+	    ? as_text(get_attribute(data, NFTA_MATCH_NAME))
+	    : "";
 	const char *target = strcmp(kind, "target") == 0
-	    ? text(get(data, NFTA_TARGET_NAME))
+	    ? as_text(get_attribute(data, NFTA_TARGET_NAME))
 	    : "";
 
 	if (strcmp(kind, "immediate") == 0)
@@ -247,7 +257,8 @@ read_expression(const char *kind, struct bytes data, struct foreign_rule *rule)
 	else if (strcmp(kind, "counter") != 0 && strcmp(kind, "log") != 0 &&
 	    strcmp(match, "comment") != 0)
 		rule->more = true;
-	if ((strcmp(kind, "log") == 0 && get(data, NFTA_LOG_GROUP).len > 0) ||
+	if ((strcmp(kind, "log") == 0 &&
+		get_attribute(data, NFTA_LOG_GROUP).len > 0) ||
 	    strcmp(target, "NFLOG") == 0)
 		rule->nflog = true;
 }
@@ -255,10 +266,11 @@ read_expression(const char *kind, struct bytes data, struct foreign_rule *rule)
 static bool
 tests_destination(const char *kind, struct bytes data)
 {
-	const uint32_t offset = number(get(data, NFTA_PAYLOAD_OFFSET));
+	const uint32_t offset =
+	    as_number(get_attribute(data, NFTA_PAYLOAD_OFFSET));
 
 	return strcmp(kind, "payload") == 0 &&
-	    number(get(data, NFTA_PAYLOAD_BASE)) ==
+	    as_number(get_attribute(data, NFTA_PAYLOAD_BASE)) ==
 	    NFT_PAYLOAD_NETWORK_HEADER &&
 	    (offset == offsetof(struct iphdr, daddr) ||
 		offset == offsetof(struct ip6_hdr, ip6_dst));
@@ -267,12 +279,13 @@ tests_destination(const char *kind, struct bytes data)
 static bool
 tests_ports(const char *kind, struct bytes data)
 {
-	const char *match = text(get(data, NFTA_MATCH_NAME));
+	const char *match = as_text(get_attribute(data, NFTA_MATCH_NAME));
 
 	if (strcmp(kind, "payload") == 0)
-		return number(get(data, NFTA_PAYLOAD_BASE)) ==
+		return as_number(get_attribute(data, NFTA_PAYLOAD_BASE)) ==
 		    NFT_PAYLOAD_TRANSPORT_HEADER &&
-		    number(get(data, NFTA_PAYLOAD_OFFSET)) == DEST_PORT_OFFSET;
+		    as_number(get_attribute(data, NFTA_PAYLOAD_OFFSET)) ==
+		    DEST_PORT_OFFSET;
 	return strcmp(kind, "match") == 0 &&
 	    (strcmp(match, "tcp") == 0 || strcmp(match, "udp") == 0 ||
 		strcmp(match, "multiport") == 0);
@@ -285,26 +298,28 @@ tests_ports(const char *kind, struct bytes data)
 static bool
 is_port_53(const char *kind, struct bytes data, struct bytes rest)
 {
-	struct bytes value = get(data, NFTA_MATCH_INFO);
+	struct bytes value = get_attribute(data, NFTA_MATCH_INFO);
 	struct xt_udp udp;
 	uint16_t type;
 
 	if (strcmp(kind, "match") == 0 &&
-	    strcmp(text(get(data, NFTA_MATCH_NAME)), "udp") == 0 &&
+	    strcmp(as_text(get_attribute(data, NFTA_MATCH_NAME)), "udp") == 0 &&
 	    value.len >= sizeof(udp)) {
 		memcpy(&udp, value.at, sizeof(udp));
 		return udp.dpts[0] == 53 && udp.invflags == 0;
 	}
 	if (strcmp(kind, "payload") != 0 ||
-	    number(get(data, NFTA_PAYLOAD_BASE)) !=
+	    as_number(get_attribute(data, NFTA_PAYLOAD_BASE)) !=
 		NFT_PAYLOAD_TRANSPORT_HEADER ||
-	    number(get(data, NFTA_PAYLOAD_OFFSET)) != DEST_PORT_OFFSET ||
-	    !next(&rest, &type, &data))
+	    as_number(get_attribute(data, NFTA_PAYLOAD_OFFSET)) !=
+		DEST_PORT_OFFSET ||
+	    !next_attribute(&rest, &type, &data))
 		return false;
-	data = get(data, NFTA_EXPR_DATA);
-	value = get(get(data, NFTA_CMP_DATA), NFTA_DATA_VALUE);
-	return number(get(data, NFTA_CMP_OP)) == NFT_CMP_EQ && value.len == 2 &&
-	    memcmp(value.at, "\0\x35", 2) == 0;
+	data = get_attribute(data, NFTA_EXPR_DATA);
+	value =
+	    get_attribute(get_attribute(data, NFTA_CMP_DATA), NFTA_DATA_VALUE);
+	return as_number(get_attribute(data, NFTA_CMP_OP)) == NFT_CMP_EQ &&
+	    value.len == 2 && memcmp(value.at, "\0\x35", 2) == 0;
 }
 
 bool
@@ -312,24 +327,24 @@ foreign_rule_parse(
     const struct nlmsghdr *hdr, const char *bridge, struct foreign_rule *rule)
 {
 	const struct bytes list = attributes(hdr);
-	const struct bytes handle = get(list, NFTA_RULE_HANDLE);
-	struct bytes exprs = get(list, NFTA_RULE_EXPRESSIONS), expr;
+	const struct bytes handle = get_attribute(list, NFTA_RULE_HANDLE);
+	struct bytes exprs = get_attribute(list, NFTA_RULE_EXPRESSIONS), expr;
 	/* the link whose name the previous expression has loaded, or NULL */
 	enum foreign_link *loaded = NULL;
 	uint16_t type;
 
 	memset(rule, 0, sizeof(*rule));
-	strlcpy(
-	    rule->chain, text(get(list, NFTA_RULE_CHAIN)), sizeof(rule->chain));
+	strlcpy(rule->chain, as_text(get_attribute(list, NFTA_RULE_CHAIN)),
+	    sizeof(rule->chain));
 	if (rule->chain[0] == '\0' || handle.len != sizeof(rule->handle))
 		return false;
 	memcpy(&rule->handle, handle.at, sizeof(rule->handle));
 	rule->handle = be64toh(rule->handle);
-	while (next(&exprs, &type, &expr)) {
-		const char *kind = text(get(expr, NFTA_EXPR_NAME));
-		const struct bytes data = get(expr, NFTA_EXPR_DATA);
+	while (next_attribute(&exprs, &type, &expr)) {
+		const char *kind = as_text(get_attribute(expr, NFTA_EXPR_NAME));
+		const struct bytes data = get_attribute(expr, NFTA_EXPR_DATA);
 		const uint32_t key = strcmp(kind, "meta") == 0
-		    ? number(get(data, NFTA_META_KEY))
+		    ? as_number(get_attribute(data, NFTA_META_KEY))
 		    : UINT32_MAX;
 
 		if (key == NFT_META_IIFNAME || key == NFT_META_OIFNAME) {
@@ -339,8 +354,10 @@ foreign_rule_parse(
 			continue;
 		}
 		/* nft(8) puts this test before "reject with icmp". */
-		if (key == NFT_META_NFPROTO && next(&exprs, &type, &expr)) {
-			rule->more |= !is_ipv4(get(expr, NFTA_EXPR_DATA));
+		if (key == NFT_META_NFPROTO &&
+		    next_attribute(&exprs, &type, &expr)) {
+			rule->more |=
+			    !is_ipv4(get_attribute(expr, NFTA_EXPR_DATA));
 			continue;
 		}
 		rule->destination |= tests_destination(kind, data);
@@ -348,7 +365,9 @@ foreign_rule_parse(
 		rule->dns |= is_port_53(kind, data, exprs);
 		rule->origin |= tests_origin(kind, data, exprs);
 		rule->by_map |= strcmp(kind, "lookup") == 0 &&
-		    number(get(data, NFTA_LOOKUP_DREG)) == NFT_REG_VERDICT;
+		    as_number(get_attribute(data, NFTA_LOOKUP_DREG)) ==
+			NFT_REG_VERDICT;
+		/* A name that is looked up in a set stays LINK_UNKNOWN. */
 		if (loaded != NULL && strcmp(kind, "cmp") == 0)
 			*loaded = read_link(data, bridge);
 		else if (loaded == NULL || strcmp(kind, "lookup") != 0)

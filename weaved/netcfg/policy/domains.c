@@ -27,7 +27,7 @@ static struct {
 	int socket; /* only the learner reads from it */
 	struct pipe *pipe;
 	bool wanted; /* the table in force needs the learner */
-	bool requested; /* the parent has been notified at least once */
+	bool parent_notified; /* at least once */
 	bool bound; /* the socket is bound to the queue */
 	uint32_t error; /* errno of binding the queue */
 	/*
@@ -75,7 +75,7 @@ set_socket(int fd)
 static void
 notify_parent(void)
 {
-	learner.requested = true;
+	learner.parent_notified = true;
 	child_send(
 	    IMSG_LEARN, 0, &(uint32_t){learner.wanted}, sizeof(uint32_t));
 }
@@ -149,6 +149,7 @@ domains_inherit(struct nft_batch *batch, const struct domain_id *id)
 	if (live == NULL)
 		return;
 	domain_inherit(batch, live, id, id, counts);
+	/* Only a new pattern also inherits from those that it covers. */
 	for (size_t i = 0; i < npatterns; i++)
 		if (memcmp(&patterns[i].id, id, sizeof(*id)) == 0)
 			return;
@@ -279,6 +280,7 @@ handle_lost(void *arg, struct imsg *imsg)
 	learner.lost_until = proc_now() + WARN_MS;
 }
 
+/* Adds the findings, and asks again for a socket or queue that is missing. */
 static void
 collect_findings(struct finding_slot *slot, const char *live)
 {
@@ -329,7 +331,7 @@ domains_check(void)
 	 * Notify the parent once in any case: it may be collecting DNS answers
 	 * that nobody needs.
 	 */
-	if (!learner.requested)
+	if (!learner.parent_notified)
 		notify_parent();
 	learner.other_server = (struct ipaddr){0};
 	if (learner.wanted && ruleset_sync_table() != NULL)

@@ -25,7 +25,7 @@ static struct {
 	bool has_reported; /* the kube process has received an answer */
 	uint32_t exempt; /* see flow_log_exempt() */
 	uint64_t read_at; /* ms */
-	uint64_t lost; /* the kernel's count of lost packets at that time */
+	uint64_t lost_total; /* the kernel's count of lost packets then */
 	/* the answer that is being made */
 	struct pipe *kube;
 	uint64_t losers; /* pairs of pods that have lost packets */
@@ -45,9 +45,9 @@ static void write_family(
     struct nft_batch *, const struct family *, const char *);
 static void write_exempt(struct nft_batch *);
 static bool make_table(const struct ruleset_conf *);
-static void flush(void);
-static bool is_new(const struct policy_denied *);
-static void add(const struct policy_denied *);
+static void send_part(void);
+static bool is_unreported(const struct policy_denied *);
+static void report_if_new(const struct policy_denied *);
 static void count_loser(const struct policy_denied *);
 static void add_loser(const struct policy_denied *);
 static bool read_sets(
@@ -206,7 +206,7 @@ make_table(const struct ruleset_conf *conf)
 }
 
 static void
-flush(void)
+send_part(void)
 {
 	if (flow_log.part.n > 0)
 		pipe_send(flow_log.kube, POLICY_FLOW_LOG, 0, -1, &flow_log.part,
@@ -214,28 +214,31 @@ flush(void)
 	flow_log.part.n = 0;
 }
 
-/* Reads the clock each time, because elements age during a long dump. */
+/*
+ * Returns true if the element has had a packet since the last answer. Reads the
+ * clock each time, because elements age during a long dump.
+ */
 static bool
-is_new(const struct policy_denied *element)
+is_unreported(const struct policy_denied *element)
 {
 	return !flow_log.has_reported ||
 	    element->ago <= (proc_now() - flow_log.read_at) / 1000 + 1;
 }
 
 static void
-add(const struct policy_denied *connection)
+report_if_new(const struct policy_denied *connection)
 {
-	if (!is_new(connection))
+	if (!is_unreported(connection))
 		return;
 	flow_log.part.list[flow_log.part.n++] = *connection;
 	if (flow_log.part.n == POLICY_FLOW_LOG_MAX)
-		flush();
+		send_part();
 }
 
 static void
 count_loser(const struct policy_denied *pair)
 {
-	flow_log.losers += is_new(pair);
+	flow_log.losers += is_unreported(pair);
 }
 
 static void
@@ -244,9 +247,10 @@ add_loser(const struct policy_denied *pair)
 	struct policy_denied counted = *pair;
 
 	counted.packets = flow_log.share;
-	add(&counted);
+	report_if_new(&counted);
 }
 
+/* Reads the IPv4 and the IPv6 form of a set. */
 static bool
 read_sets(const char *table, const char *set,
     void (*found)(const struct policy_denied *))
@@ -274,7 +278,7 @@ report_losses(const char *table, uint64_t lost)
 	flow_log.share = lost / flow_log.losers;
 	flow_log.part.kind = POLICY_FLOW_LOG_LOST;
 	read_sets(table, "losers", add_loser);
-	flush();
+	send_part();
 	return 0;
 }
 
@@ -295,21 +299,22 @@ flow_log_report(
 	table_name(conf->bridge, table);
 	flow_log.kube = kube;
 	flow_log.part.kind = POLICY_FLOW_LOG_PASSED;
-	exists = read_sets(table, "seen", add);
-	read_sets(table, "spare", add);
-	flush();
+	exists = read_sets(table, "seen", report_if_new);
+	read_sets(table, "spare", report_if_new);
+	send_part();
 	flow_log.part.kind = POLICY_FLOW_LOG_REFUSED;
 	if (policies != NULL)
-		denied_list(policies, add);
-	flush();
+		denied_list(policies, report_if_new);
+	send_part();
 	lost = exists ? denied_count(NFPROTO_INET, table, "lost") : 0;
-	end.lost = report_losses(
-	    table, lost - (lost >= flow_log.lost ? flow_log.lost : 0));
+	/* A counter that has decreased has expired, and began again at 0. */
+	end.lost = report_losses(table,
+	    lost - (lost >= flow_log.lost_total ? flow_log.lost_total : 0));
 	/* The table was removed, or its elements have expired unread. */
 	if (flow_log.made &&
 	    (!exists || now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL))
 		end.lost++;
-	flow_log.lost = lost;
+	flow_log.lost_total = lost;
 	flow_log.read_at = now;
 	flow_log.has_reported = true;
 	/* Recreate a table of an earlier process, so that we own it. */
@@ -342,7 +347,7 @@ void
 flow_log_repeat(void)
 {
 	flow_log.has_reported = false;
-	flow_log.lost = 0;
+	flow_log.lost_total = 0;
 }
 
 void
