@@ -103,6 +103,10 @@ check_show(const void *data)
 	return CAUSE_NONE;
 }
 
+/*
+ * Checks that a text is one printable word. Other checks use this for names,
+ * too.
+ */
 static enum cause
 check_target(const void *data)
 {
