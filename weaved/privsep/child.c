@@ -185,6 +185,9 @@ child_handle_file(void *arg, struct imsg *imsg)
 	const struct imsg_file_saved *answer = imsg->data;
 	struct child_file *file = &child.files[imsg->hdr.id % STATE_FILES];
 
+	/*
+	 * IMSG_FILE_SAVED may come only after loading, the others only before.
+	 */
 	if (file->loaded == NULL ||
 	    (file->parts == NULL) != (imsg->hdr.type == IMSG_FILE_SAVED))
 		fatal_bug("the parent process sent an unexpected file");
