@@ -45,6 +45,9 @@ queue_init(void)
 	ctlpipe_init(&ops);
 }
 
+/*
+ * Sends waiting requests while the pipe is free. Leaves expired ones to tick().
+ */
 static void
 send_next(void)
 {
@@ -76,6 +79,7 @@ send_next(void)
 		event_after(queue.timer, TICK_MS);
 }
 
+/* Resumes the paused requests, and fails those whose deadline has passed. */
 static void
 tick(evutil_socket_t fd, short what, void *arg)
 {
