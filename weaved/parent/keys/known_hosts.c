@@ -459,10 +459,10 @@ known_hosts_admit(const struct session *session, const char *nickname)
 	bool keyless = sodium_is_zero(session->key, KX3_KEY_LEN);
 	bool strict = parent.conf->set.strict_keys;
 	struct ctl_host *host = find_host(session->peer);
-	enum ctl_host_state state = known_hosts_proved(session) ? CTL_HOST_SAME
-	    : keyless                                           ? CTL_HOST_NONE
-		      : CTL_HOST_OTHER;
+	enum ctl_host_state state = keyless ? CTL_HOST_NONE : CTL_HOST_OTHER;
 
+	if (known_hosts_proved(session))
+		state = CTL_HOST_SAME;
 	/*
 	 * A handshake with a stolen password can complete after the password's
 	 * mark was removed.

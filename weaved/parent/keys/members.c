@@ -234,8 +234,8 @@ members_peer_up(uint64_t name, bool up)
 	struct known *known = known_get(name);
 
 	known->up = up;
-	known->left &= !up;
-	known->left_until_return &= !up;
+	if (up)
+		known->left = known->left_until_return = false;
 	known->last_peer_time = known->left ? 0 : time(NULL);
 	save_soon();
 }

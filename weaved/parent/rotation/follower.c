@@ -226,7 +226,8 @@ may_join(struct rotation *rotation, const struct session_body *body)
 	/* The new password is in slot 1 while staged, and in slot 0 later. */
 	if (rotation_has_password(rotation, staged, body->password, body->len))
 		return true;
-	rotation->guesses += began_by_hand(rotation);
+	if (began_by_hand(rotation))
+		rotation->guesses++;
 	return false;
 }
 

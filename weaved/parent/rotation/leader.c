@@ -112,7 +112,8 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 		return;
 	if (body->kind == ROTATE_MESH_REFUSE) {
 		/* Refusing a command counts as a changed answer. */
-		member->changes += rotation->phase == PHASE_ACTING;
+		if (rotation->phase == PHASE_ACTING)
+			member->changes++;
 		member->answered = false;
 		member->refused =
 		    body->step > 0 && body->step < ROTATE_MESH_REFUSAL_MAX
@@ -132,8 +133,8 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 	if (!member->answered || member->step != body->step)
 		rotation->ops->progress(
 		    &(struct ctl_rotation_node){peer, body->step, 1});
-	member->changes +=
-	    member->step != body->step || !same(member->id, body->rotation);
+	if (member->step != body->step || !same(member->id, body->rotation))
+		member->changes++;
 	member->answered = true;
 	member->answered_at = now;
 	member->refused = 0;
@@ -345,8 +346,8 @@ rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
 		/*
 		 * A host that was skipped takes part again when it comes back.
 		 */
-		member->skipped =
-		    member->skipped && (member->was_up || !member->up);
+		if (member->up && !member->was_up)
+			member->skipped = false;
 	}
 	rotation_drive(rotation, now);
 }
@@ -708,10 +709,10 @@ on_deadline(struct rotation *rotation, uint64_t now)
 
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		struct member *member = &rotation->members[i];
+		const bool is_late = acting ? must_obey(rotation, member)
+					    : !is_fresh(member, now);
 
-		if (!takes_part(rotation, member) ||
-		    !(acting ? must_obey(rotation, member)
-			     : !is_fresh(member, now)))
+		if (!takes_part(rotation, member) || !is_late)
 			continue;
 		if (rotation->force && i > 0 && member->refused == 0) {
 			member->skipped = true;

@@ -731,9 +731,11 @@ state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 	    clock_gettime(CLOCK_BOOTTIME, &uptime) == 0 &&
 	    st.stx_mtime.tv_sec < now.tv_sec - uptime.tv_sec;
 	conf->had_peers = state_has(state, STATE_HAD_PEERS);
-	conf->copied = exists ? created > st.stx_mtime.tv_sec + 1 ||
-		state_has(state, STATE_RESTORED)
-			      : conf->had_peers;
+	if (exists)
+		conf->copied = created > st.stx_mtime.tv_sec + 1 ||
+		    state_has(state, STATE_RESTORED);
+	else
+		conf->copied = conf->had_peers;
 	conf->damaged = state_has(state, STATE_IPAM_DAMAGED);
 }
 
