@@ -238,7 +238,8 @@ report_if_new(const struct policy_denied *connection)
 static void
 count_loser(const struct policy_denied *pair)
 {
-	flow_log.losers += is_unreported(pair);
+	if (is_unreported(pair))
+		flow_log.losers++;
 }
 
 static void

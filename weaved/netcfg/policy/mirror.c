@@ -188,7 +188,8 @@ add_set(struct mirror *mirror, const struct policy_set *message)
 	sets[i] = (struct mirror_set){.number = message->set,
 	    .kind = message->kind,
 	    .domain = message->domain};
-	mirror->domains += message->kind == POLICY_DOMAIN;
+	if (message->kind == POLICY_DOMAIN)
+		mirror->domains++;
 	return 0;
 }
 
@@ -207,7 +208,8 @@ remove_set(struct mirror *mirror, uint32_t number)
 	if (sets[i].refs > 0)
 		return EINVAL;
 	mirror->members -= sets[i].n;
-	mirror->domains -= sets[i].kind == POLICY_DOMAIN;
+	if (sets[i].kind == POLICY_DOMAIN)
+		mirror->domains--;
 	free(sets[i].members);
 	free(sets[i].ranges);
 	memmove(&sets[i], &sets[i + 1], (--mirror->nsets - i) * sizeof(*sets));
@@ -346,14 +348,16 @@ rule_is_valid(const struct mirror *mirror, const struct policy_rule *rule)
 	    (domain == NULL || domain->kind != POLICY_DOMAIN || peers == NULL ||
 		rule->action != POLICY_ACCEPT))
 		return false;
-	return (rule->except == 0 ||
-		   (peers != NULL && except != NULL &&
-		       except->kind == POLICY_ADDRESSES)) &&
-	    (rule->peers == 0 ||
-		(peers != NULL && peers->kind != POLICY_ADDRESS_PORTS &&
-		    peers->kind != POLICY_DOMAIN)) &&
-	    (rule->servers == 0 ||
-		(servers != NULL && servers->kind == POLICY_ADDRESS_PORTS));
+	if (rule->except != 0 &&
+	    (peers == NULL || except == NULL ||
+		except->kind != POLICY_ADDRESSES))
+		return false;
+	if (rule->peers != 0 &&
+	    (peers == NULL || peers->kind == POLICY_ADDRESS_PORTS ||
+		peers->kind == POLICY_DOMAIN))
+		return false;
+	return rule->servers == 0 ||
+	    (servers != NULL && servers->kind == POLICY_ADDRESS_PORTS);
 }
 
 /* Adds n, 1 or -1, to the number of references to the sets of this rule. */

@@ -200,11 +200,11 @@ static void
 handle_begin(void *arg, struct imsg *imsg)
 {
 	const struct policy_begin *begin = imsg->data;
+	const bool expected = kube.change_state == CHANGE_NONE
+	    ? begin->whole || kube.in_sync
+	    : kube.change_state == CHANGE_RECEIVING && begin->whole;
 
-	if (!check_message(kube.change_state == CHANGE_NONE
-		    ? begin->whole || kube.in_sync
-		    : kube.change_state == CHANGE_RECEIVING && begin->whole,
-		imsg))
+	if (!check_message(expected, imsg))
 		return;
 	forget_change();
 	kube.change_state = CHANGE_RECEIVING;

@@ -249,11 +249,12 @@ set_waiting(uint32_t key, bool block, struct reason *why)
 	const bool outdated =
 	    syncer.building || syncer.problem.cause != CAUSE_NONE;
 	size_t i = find_waiting(key);
+	const bool is_blocked = i < syncer.nwaiting;
 	struct nft_batch batch;
 
 	reason_set(why, CAUSE_NONE);
 	if ((syncer.state == TABLE_NONE && !syncer.building) ||
-	    block == (i < syncer.nwaiting))
+	    block == is_blocked)
 		return true;
 	if (block &&
 	    syncer.nwaiting >=
@@ -262,10 +263,13 @@ set_waiting(uint32_t key, bool block, struct reason *why)
 		return false;
 	}
 	if (syncer.state == TABLE_POLICIES) {
+		const bool has_other_keys = block
+		    ? syncer.nwaiting > 0
+		    : outdated || syncer.nwaiting > 1;
+
 		begin(&batch, syncer.live_slot);
-		ruleset_waiting(&batch, &syncer.live_conf, key, block,
-		    block ? syncer.nwaiting > 0
-			  : outdated || syncer.nwaiting > 1);
+		ruleset_waiting(
+		    &batch, &syncer.live_conf, key, block, has_other_keys);
 		if (!nft_commit(&batch, why))
 			return false;
 	}

@@ -95,13 +95,14 @@ static void
 update_status(bool always)
 {
 	static struct finding_slot slot;
-	struct reason why = scope.table_error.cause != CAUSE_NONE
-	    ? scope.table_error
-	    : scope.links_error.cause != CAUSE_NONE ? scope.links_error
-						    : scope.rules_error;
+	struct reason why = scope.table_error;
 	char text[IPADDR_STRLEN];
 	bool ready;
 
+	if (why.cause == CAUSE_NONE)
+		why = scope.links_error;
+	if (why.cause == CAUSE_NONE)
+		why = scope.rules_error;
 	for (int i = 0; i < 2 && why.cause == CAUSE_NONE; i++)
 		if (ipaddr_is_set(scope.list.own[i]) && !scope.is_local[i])
 			set_failure(&why,
