@@ -178,6 +178,7 @@ static enum cause
 try_passwords(const struct kx2 *keys, const struct exchange *exchange,
     const struct kx2_peer *peer, uint8_t *session, uint32_t *serial)
 {
+	/* Slot i / 2: first as the password was given, then the other way. */
 	for (size_t i = 0; i < 2 * PASSWORD_SLOTS; i++) {
 		const struct password *password = keys->password[i / 2];
 

@@ -15,10 +15,10 @@ static struct penalty_source *source_find(
 static struct penalty_source *source_get(
     struct penalty *, struct ipaddr, bool, uint64_t);
 static bool source_is_known(const struct penalty_source *, uint64_t);
-static bool source_is_older(
+static bool source_evict_first(
     const struct penalty_source *, const struct penalty_source *, uint64_t);
 static uint64_t source_wait(const struct penalty_source *, uint64_t);
-static uint64_t source_used(const struct penalty_source *);
+static uint64_t source_last_used(const struct penalty_source *);
 
 void
 penalty_init(struct penalty *penalty, uint64_t seed)
@@ -28,7 +28,7 @@ penalty_init(struct penalty *penalty, uint64_t seed)
 }
 
 static uint64_t
-source_used(const struct penalty_source *source)
+source_last_used(const struct penalty_source *source)
 {
 	return source->failed > source->success ? source->failed
 						: source->success;
@@ -73,12 +73,12 @@ source_is_known(const struct penalty_source *source, uint64_t now)
  * addresses thus cannot evict authenticated sources.
  */
 static bool
-source_is_older(const struct penalty_source *a, const struct penalty_source *b,
-    uint64_t now)
+source_evict_first(const struct penalty_source *a,
+    const struct penalty_source *b, uint64_t now)
 {
 	if (source_is_known(a, now) != source_is_known(b, now))
 		return source_is_known(b, now);
-	return source_used(a) < source_used(b);
+	return source_last_used(a) < source_last_used(b);
 }
 
 /* Like source_find(), but makes an entry if there is none. */
@@ -93,7 +93,7 @@ source_get(
 		return source;
 	source = &set[0];
 	for (size_t i = 1; i < PENALTY_WAYS; i++)
-		if (source_is_older(&set[i], source, now))
+		if (source_evict_first(&set[i], source, now))
 			source = &set[i];
 	memset(source, 0, sizeof(*source));
 	source->addr = addr;
@@ -129,6 +129,7 @@ penalty_may_start(struct penalty *penalty, bool unknown_src, uint64_t now)
 	return true;
 }
 
+/* Returns how long the source must wait after its last failure, ms. */
 static uint64_t
 source_wait(const struct penalty_source *source, uint64_t now)
 {

@@ -12,12 +12,12 @@
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
-static void report_refusals(void);
+static void log_throttled(void);
 static void session_renewed(const struct session *);
 
 /* Logs, rate-limited, how many key exchanges were throttled. */
 static void
-report_refusals(void)
+log_throttled(void)
 {
 	static struct log_limit limit;
 	static uint64_t logged;
@@ -58,7 +58,7 @@ parent_handle_kx2_start(void *arg, struct imsg *imsg)
 	    parent.kx2, proc_now(), &remote, &answer.handle, answer.key);
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_KX2_STARTED, 0, -1, &answer,
 	    sizeof(answer));
-	report_refusals();
+	log_throttled();
 }
 
 void
@@ -91,7 +91,7 @@ parent_handle_kx2_finish(void *arg, struct imsg *imsg)
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_KX2_FINISHED, 0, -1, &answer,
 	    sizeof(answer));
 	sodium_memzero(&answer, sizeof(answer));
-	report_refusals();
+	log_throttled();
 }
 
 void
@@ -112,7 +112,7 @@ parent_handle_kx3_start(void *arg, struct imsg *imsg)
 	    targets_have_addr(&parent.targets, start->addr), proc_now(),
 	    &started);
 	spawn_send(arg, IMSG_KX3_STARTED, 0, -1, &started, sizeof(started));
-	report_refusals();
+	log_throttled();
 }
 
 void
@@ -135,7 +135,7 @@ parent_handle_kx3_finish(void *arg, struct imsg *imsg)
 	}
 	spawn_send(arg, IMSG_KX3_FINISHED, 0, -1, &finished, sizeof(finished));
 	sodium_memzero(&finished, sizeof(finished));
-	report_refusals();
+	log_throttled();
 }
 
 void
@@ -199,7 +199,7 @@ parent_handle_reauth_start(void *arg, struct imsg *imsg)
 
 	kx3_reauth_start(parent.kx3, imsg->data, proc_now(), &started);
 	spawn_send(arg, IMSG_REAUTH_STARTED, 0, -1, &started, sizeof(started));
-	report_refusals();
+	log_throttled();
 }
 
 /* After a re-authentication the peer may use another password. */
@@ -208,6 +208,7 @@ session_renewed(const struct session *session)
 {
 	if (session == NULL || !session->up)
 		return;
+	/* This finds the same session, without the const. */
 	eviction_on_connect(sessions_find(parent.sessions, session->id));
 	rotation_driver_peer_up(session);
 	parent_renew_esp(session);
@@ -229,7 +230,7 @@ parent_handle_reauth_finish(void *arg, struct imsg *imsg)
 	    arg, IMSG_REAUTH_FINISHED, 0, -1, &finished, sizeof(finished));
 	sodium_memzero(&finished, sizeof(finished));
 	session_renewed(session);
-	report_refusals();
+	log_throttled();
 }
 
 void

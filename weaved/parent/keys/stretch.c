@@ -42,7 +42,7 @@ static void forget_ahead(void);
 static struct stretched stretch(
     const struct password_slot *, const struct stretched *);
 static void stretched_free(struct stretched *);
-static bool work(uint32_t);
+static bool compute_some(uint32_t);
 static void take_results(void);
 static void run_slice(evutil_socket_t, short, void *);
 
@@ -153,13 +153,14 @@ stretch_passwords(
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
 		stretcher.stretched[i] = stretch(&slots[i], before);
 	forget_ahead();
+	/* Free the keys that no slot has taken over. */
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
 		if (before[i].key.kdf != stretcher.stretched[0].key.kdf &&
 		    before[i].key.kdf != stretcher.stretched[1].key.kdf)
 			stretched_free(&before[i]);
 	stretcher.done = done;
 	if (parent.base == NULL) {
-		while (!work(UINT32_MAX))
+		while (!compute_some(UINT32_MAX))
 			;
 		take_results();
 		return;
@@ -174,7 +175,7 @@ stretch_passwords(
  * PBKDF2. Returns true if all keys were ready already.
  */
 static bool
-work(uint32_t rounds)
+compute_some(uint32_t rounds)
 {
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
 		if (stretcher.stretched[i].key.kdf != NULL &&
@@ -185,6 +186,7 @@ work(uint32_t rounds)
 	return true;
 }
 
+/* Saves the finished keys, and gives them to the key exchange. */
 static void
 take_results(void)
 {
@@ -205,7 +207,7 @@ take_results(void)
 static void
 run_slice(evutil_socket_t fd, short what, void *arg)
 {
-	if (!work(KDF_SLICE)) {
+	if (!compute_some(KDF_SLICE)) {
 		stretcher.worked = true;
 		event_after(stretcher.slice, 0);
 		return;
