@@ -58,8 +58,9 @@ attribute(const struct nlmsghdr *hdr, uint16_t type)
 }
 
 /*
- * In the kernel's dump, each rule that updates a set has a timeout, even if
- * that is 0. The kernel accepts such a rule again only if the set supports
+ * Remembers a set for copy_elements(), and adds its flags and id to the message
+ * "to". In the kernel's dump, each rule that updates a set has a timeout, even
+ * if that is 0. The kernel accepts such a rule again only if the set supports
  * timeouts.
  */
 static void
@@ -158,6 +159,7 @@ copy_elements(struct copy *copy, const struct set *set)
 	if (strncmp(set->name, NFT_FRESH, strlen(NFT_FRESH)) == 0)
 		return nft_each_element(
 		    batch->family, batch->table, set->name, copy_fresh, copy);
+	/* Other sets that rules fill begin empty. */
 	if ((set->flags & NFT_SET_EVAL) &&
 	    strncmp(set->name, NFT_KEPT, strlen(NFT_KEPT)) != 0)
 		return true;

@@ -54,9 +54,13 @@ static struct rules list_rules(struct netlink *, bool);
 static struct nl_msg *rule_message(int, int, bool, const struct rule *);
 static bool has_rule(const struct rule *, size_t, const struct rule *);
 static struct nl_msg *route_message(int, int, struct ipaddr);
-static int compare(const void *, const void *);
+static int compare_with_node(const void *, const void *);
 static void find_stale(void *, const struct netlink_route *);
 
+/*
+ * Collects one of our rules. Another program's rule instead lowers
+ * rules->priority, so that ours come before it.
+ */
 static void
 find_rule(struct nlmsghdr *hdr, void *arg)
 {
@@ -193,12 +197,13 @@ scope_route_delete(struct netlink *netlink, struct ipaddr addr)
 }
 
 static int
-compare(const void *addr, const void *node)
+compare_with_node(const void *addr, const void *node)
 {
 	return ipaddr_compare(*(const struct ipaddr *)addr,
 	    ((const struct policy_node *)node)->addr);
 }
 
+/* Collects a route of our table whose address is no longer listed. */
 static void
 find_stale(void *arg, const struct netlink_route *route)
 {
@@ -214,7 +219,7 @@ find_stale(void *arg, const struct netlink_route *route)
 		memcpy(addr.bytes, route->dst.bytes, sizeof(addr.bytes));
 	if (list->n > 0 &&
 	    bsearch(&addr, list->nodes, list->n, sizeof(*list->nodes),
-		compare) != NULL)
+		compare_with_node) != NULL)
 		return;
 	stale = ARRAY_APPEND(sweep->stale, sweep->n, POLICY_TOTAL_NODES_MAX);
 	if (stale != NULL)
