@@ -115,7 +115,8 @@ static int
 print_healthz(const struct report *report, FILE *out)
 {
 	/*
-	 * times of the first and the latest probe that found a silent process
+	 * Times of the first and the latest probe that found a silent process;
+	 * "last" is 0 if the latest probe found none.
 	 */
 	static time_t first, last;
 	const struct ctl_cause *hanging = find_hanging(report);
