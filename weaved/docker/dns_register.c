@@ -57,6 +57,7 @@ collect_label(const json_t *label, uint32_t addr, bool primary)
 	const char *text = json_string_value(label);
 	char name[NAMES_SIZE];
 
+	/* Docker puts a slash before the name of a container. */
 	if (text != NULL && names_complete_label(text + (*text == '/'), name))
 		collect_name(name, addr, primary);
 }
@@ -149,6 +150,7 @@ find_stale(uint32_t type, const void *row)
 	dns_register.stale = *name;
 }
 
+/* Removes one stale name and looks again, until none is left. */
 static void
 names_found(struct request *request, const char *error)
 {
@@ -161,6 +163,7 @@ names_found(struct request *request, const char *error)
 	    request, CTL_NAME_REMOVE, sizeof(struct ctl_name), ask_names);
 }
 
+/* Adds the next name of the current address, or goes on to the next one. */
 static void
 add_next(struct request *request, const char *error)
 {
