@@ -84,8 +84,10 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	 * Skip a byte-order mark, because libyaml counts it as indentation of
 	 * the first line.
 	 */
+	r.data += bom_len;
+	r.len -= bom_len;
 	yaml_parser_set_input_string(
-	    &r.parser, (const unsigned char *)data + bom_len, len - bom_len);
+	    &r.parser, (const unsigned char *)r.data, r.len);
 	status = stream_read(&r);
 	yaml_event_delete(&r.event);
 	yaml_parser_delete(&r.parser);
