@@ -62,7 +62,7 @@ static uint16_t get16(const uint8_t *);
 static uint8_t *put16(uint8_t *, size_t);
 static size_t read_name(const uint8_t *, size_t, char[NAMES_SIZE]);
 static bool read_reverse(char *, uint32_t *);
-static void classify(char *, bool, struct dns_question *);
+static void set_question_kind(char *, bool, struct dns_question *);
 static size_t skip_name(const uint8_t *, size_t, size_t);
 static enum dns_code read_options(
     const uint8_t *, size_t, struct dns_question *);
@@ -114,6 +114,10 @@ read_name(const uint8_t *wire, size_t len, char text[NAMES_SIZE])
 	return at < len ? at + 1 : 0;
 }
 
+/*
+ * Parses "D.C.B.A.in-addr.arpa." as the address A.B.C.D. Cuts the suffix off
+ * "name".
+ */
 static bool
 read_reverse(char *name, uint32_t *addr)
 {
@@ -129,37 +133,38 @@ read_reverse(char *name, uint32_t *addr)
 }
 
 /*
- * A name without dots is a container's if the question is for addresses. For
- * other types it may also be a top-level domain.
+ * Sets the kind of the question, and the name or address to look up. May change
+ * "name". A name without dots is a container's if the question is for
+ * addresses. For other types it may also be a top-level domain.
  */
 static void
-classify(char *name, bool class_in, struct dns_question *question)
+set_question_kind(char *name, bool class_in, struct dns_question *question)
 {
 	const char *dot = strchr(name, '.');
-	bool single = dot != NULL && dot[1] == '\0';
-	bool address = question->type == TYPE_A ||
+	bool one_label = dot != NULL && dot[1] == '\0';
+	bool wants_address = question->type == TYPE_A ||
 	    question->type == TYPE_AAAA || question->type == TYPE_ANY;
 
 	question->in_domain = names_in_zone(name, NAMES_DOMAIN);
 	if (class_in && names_in_zone(name, LOCALHOST))
 		question->kind = DNS_LOCALHOST;
-	else if (question->in_domain || (single && address)) {
-		question->kind = DNS_NAME;
+	else if (question->in_domain || (one_label && wants_address)) {
+		question->kind = DNS_OURS;
 		if (!class_in)
 			question->error = DNS_REFUSED;
-	} else if (single && class_in)
+	} else if (one_label && class_in)
 		question->kind = DNS_SHORT;
 	else if (question->type == TYPE_PTR && class_in &&
 	    read_reverse(name, &question->addr))
 		question->kind = DNS_ADDRESS;
-	else if (dot != NULL && address && class_in) {
+	else if (dot != NULL && wants_address && class_in) {
 		name[strlen(name) - 1] = '\0';
 		if (names_complete_label(name, question->name))
 			question->kind = DNS_DOTTED;
 		else
 			question->name[0] = '\0';
 	}
-	if ((question->kind == DNS_NAME || question->kind == DNS_SHORT) &&
+	if ((question->kind == DNS_OURS || question->kind == DNS_SHORT) &&
 	    !names_complete(name, question->name))
 		question->name[0] = '\0';
 }
@@ -182,21 +187,22 @@ skip_name(const uint8_t *query, size_t len, size_t at)
 static enum dns_code
 read_options(const uint8_t *query, size_t len, struct dns_question *question)
 {
-	const size_t others =
+	const size_t before_additionals =
 	    (size_t)get16(query + AT_ANSWERS) + get16(query + AT_AUTHORITIES);
 	enum dns_code error = DNS_NOERROR;
-	size_t at = DNS_HEADER_LEN, name;
+	size_t at = DNS_HEADER_LEN, name_at;
 	struct opt_fields fields; /* all records have its type and data_len */
 
 	for (size_t i = get16(query + AT_QUESTIONS); i > 0 && at < len; i--)
 		at = skip_name(query, len, at) + 4;
-	for (size_t i = 0; i < others + get16(query + AT_ADDITIONALS); i++) {
-		name = at;
+	for (size_t i = 0;
+	    i < before_additionals + get16(query + AT_ADDITIONALS); i++) {
+		name_at = at;
 		if ((at = skip_name(query, len, at)) + FIELDS_LEN > len)
 			break;
 		memcpy(&fields, query + at, sizeof(fields));
-		if (i >= others && ntohs(fields.type) == TYPE_OPT) {
-			if (question->edns || query[name] != 0)
+		if (i >= before_additionals && ntohs(fields.type) == TYPE_OPT) {
+			if (question->edns || query[name_at] != 0)
 				error = DNS_FORMERR;
 			else if (fields.version != 0)
 				error = DNS_BADVERS;
@@ -217,7 +223,7 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 {
 	const uint8_t *after;
 	char name[NAMES_SIZE];
-	enum dns_code options;
+	enum dns_code options_error;
 	size_t name_len;
 
 	*question = (struct dns_question){
@@ -225,7 +231,7 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 	if (len < DNS_HEADER_LEN ||
 	    (get16(query + AT_FLAGS) & FLAG_ANSWER) != 0)
 		return false;
-	options = read_options(query, len, question);
+	options_error = read_options(query, len, question);
 	name_len =
 	    read_name(query + DNS_HEADER_LEN, len - DNS_HEADER_LEN, name);
 	if ((get16(query + AT_FLAGS) & FLAG_OPCODE) != 0)
@@ -238,9 +244,9 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 	question->end += name_len + 4;
 	after = query + question->end;
 	question->type = get16(after - 4);
-	classify(name, get16(after - 2) == CLASS_IN, question);
-	if (options != DNS_NOERROR)
-		question->error = options;
+	set_question_kind(name, get16(after - 2) == CLASS_IN, question);
+	if (options_error != DNS_NOERROR)
+		question->error = options_error;
 	return true;
 }
 
@@ -330,7 +336,10 @@ put_soa(uint8_t *at, const struct dns_question *question, bool missing)
 	return put_fields(at, TYPE_SOA, data, len);
 }
 
-/* Writes and counts the records that answer the question, and adds flags. */
+/*
+ * Writes the records that answer the question, and counts them in *n. Adds the
+ * response code and the truncation flag to *flags.
+ */
 static uint8_t *
 put_answers(uint8_t *at, size_t capacity, const struct dns_question *question,
     const struct dns_found *found, size_t *n, unsigned *flags)

@@ -30,8 +30,12 @@ enum dns_verdict {
 
 enum dns_kind {
 	DNS_OUTSIDE, /* for the upstream servers */
-	DNS_NAME, /* a name in NAMES_DOMAIN */
-	/* a name without dots, which is ours if a container has it */
+	/*
+	 * never relayed: a name in NAMES_DOMAIN, or a name without dots in an
+	 * address query
+	 */
+	DNS_OURS,
+	/* a name without dots, in another query; ours if a container has it */
 	DNS_SHORT,
 	/*
 	 * a dotted name, in an address query; also ours if a container has it
@@ -60,7 +64,7 @@ struct dns_found {
 	uint32_t addrs[DNS_ADDRS_MAX];
 	size_t naddrs;
 	char name[NAMES_SIZE]; /* the container's preferred name */
-	int rank; /* rank of "name"; higher is better */
+	int rank; /* how well "name" suits a PTR answer; higher is better */
 	bool below; /* names exist below the queried name */
 };
 
