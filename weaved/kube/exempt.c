@@ -28,7 +28,7 @@ static const struct watch_kind kind = {
 	    "metadata.annotations." CTL_GUARD_ANNOTATION, NULL},
     .left_out = "its annotation " CTL_GUARD_ANNOTATION " has no effect",
     .max = NAMESPACES_MAX,
-    .page = 500,
+    .page_size = 500,
     .begin = list_begin,
     .end = list_end,
     .put = list_put,

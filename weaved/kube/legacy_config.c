@@ -5,7 +5,8 @@
 #include "common/log.h"
 #include "weaved/kube/legacy_config.h"
 
-#define KUBE_CONFIG_MAX 4096 /* longest text, bytes */
+/* longest JSON text with Weave Net's settings ("weave-net-config"), bytes */
+#define LEGACY_JSON_MAX 4096
 #define UNUSED_MAX 400 /* size of the list of unused settings, bytes */
 
 static void list_unused(const json_t *, char[UNUSED_MAX]);
@@ -13,9 +14,9 @@ static void list_unused(const json_t *, char[UNUSED_MAX]);
 enum conf_fast_path
 legacy_config_fast_path(int fd)
 {
-	char text[KUBE_CONFIG_MAX + 1];
+	char text[LEGACY_JSON_MAX + 1];
 	ssize_t len = pread(fd, text, sizeof(text), 0);
-	json_t *settings = len <= 0 || len > KUBE_CONFIG_MAX
+	json_t *settings = len <= 0 || len > LEGACY_JSON_MAX
 	    ? NULL
 	    : json_loadb(text, (size_t)len, 0, NULL);
 	const json_t *value = json_object_get(settings, "fastdp");
@@ -37,13 +38,13 @@ list_unused(const json_t *value, char unused[UNUSED_MAX])
 	char quoted[64];
 	const char *key;
 
-	if (json_string_length(value) <= KUBE_CONFIG_MAX)
+	if (json_string_length(value) <= LEGACY_JSON_MAX)
 		settings = json_loadb(json_string_value(value),
 		    json_string_length(value), 0, NULL);
 	if (!json_is_object(settings))
 		snprintf(unused, UNUSED_MAX,
 		    "the text, which is no JSON object of at most %d bytes",
-		    KUBE_CONFIG_MAX);
+		    LEGACY_JSON_MAX);
 	json_object_foreach(settings, key, setting) {
 		if (strcmp(key, "fastdp") == 0 && json_is_boolean(setting))
 			continue;

@@ -45,7 +45,7 @@ enum membership_state {
 	MEMBERSHIP_CREATING,
 	/* the parent gives up our ranges if other peers have taken them */
 	MEMBERSHIP_CLEARING,
-	MEMBERSHIP_ADDING, /* adds a peer to the cluster's list of peers */
+	MEMBERSHIP_ADDING, /* adds a peer to the list, or updates OUTSIDERS */
 	MEMBERSHIP_SNAPSHOTTING,
 	MEMBERSHIP_ANNOTATING, /* writes our takeover annotation */
 	MEMBERSHIP_ASKING, /* asks if the node of the peer in "taking" exists */
@@ -55,8 +55,8 @@ enum membership_state {
 
 struct membership {
 	struct nodes *nodes;
-	uint64_t peer; /* our own peer name */
-	char node[NODE_NAME_MAX];
+	uint64_t own_peer;
+	char own_node[NODE_NAME_MAX];
 	const struct membership_ops *ops;
 	void *arg;
 	enum membership_state state;
@@ -64,7 +64,7 @@ struct membership {
 	uint64_t backoff;
 	uint64_t not_before; /* the server allows no request before this time */
 	struct peers peers;
-	bool complete; /* no node is missing in the list of nodes */
+	bool nodes_complete; /* no node is missing in the list of nodes */
 	bool cleared; /* the parent has answered MEMBERSHIP_CLEARING */
 	/* this process has made sure that this host is in the list of peers */
 	bool joined;
@@ -85,9 +85,9 @@ struct membership {
 	bool taken;
 	uint64_t
 	    orphans_due; /* when to list the orphans that were seen, or 0 */
-	uint64_t not_ready; /* the last delay of wait_not_ready(), or 0 */
+	uint64_t not_ready_delay; /* last delay of wait_not_ready(), or 0 */
 	bool node_deleted; /* a node has gone during this pass */
-	size_t at; /* index in "peers" of the next peer to check */
+	size_t peer_index; /* index in "peers" of the next peer to check */
 	struct log_limit limit;
 };
 
@@ -110,8 +110,9 @@ static void take_peer(struct membership *, uint64_t);
 static bool is_annotated(const struct peers *, uint64_t, uint64_t);
 static bool is_left_to_other(const struct membership *, uint64_t);
 static void ask_node(struct membership *);
-static void handle_nodes(struct membership *, const char *, size_t, uint64_t);
-static bool answer_refused(struct membership *, unsigned, uint64_t);
+static void handle_node_answer(
+    struct membership *, const char *, size_t, uint64_t);
+static bool handle_refusal(struct membership *, unsigned, uint64_t);
 
 struct membership *
 membership_new(struct nodes *nodes, uint64_t own_peer, const char *own_node,
@@ -122,8 +123,8 @@ membership_new(struct nodes *nodes, uint64_t own_peer, const char *own_node,
 	if (membership == NULL)
 		return NULL;
 	membership->nodes = nodes;
-	membership->peer = own_peer;
-	strlcpy(membership->node, own_node, sizeof(membership->node));
+	membership->own_peer = own_peer;
+	strlcpy(membership->own_node, own_node, sizeof(membership->own_node));
 	membership->ops = ops;
 	membership->arg = arg;
 	membership->taking = PEERNAME_UNKNOWN;
@@ -171,12 +172,12 @@ retry_later(struct membership *membership, const char *error, uint64_t now)
 uint64_t
 membership_tick(struct membership *membership, bool complete, uint64_t now)
 {
-	membership->complete = complete;
+	membership->nodes_complete = complete;
 	if (membership->state == MEMBERSHIP_IDLE && membership->due <= now) {
 		membership->snapshot_done = membership->takeover_deferred =
 		    false;
 		membership->node_deleted = false;
-		membership->at = 0;
+		membership->peer_index = 0;
 		read_map(membership);
 	}
 	/*
@@ -205,14 +206,14 @@ read_map(struct membership *membership)
 }
 
 /*
- * Writes our copy of the ConfigMap, and enters "state". "good" is false if the
- * change to that copy has failed for lack of memory.
+ * Writes our copy of the ConfigMap, and enters "state". "edited" is false if
+ * the change to that copy has failed for lack of memory.
  */
 static void
-put_map(struct membership *membership, enum membership_state state, bool good,
+put_map(struct membership *membership, enum membership_state state, bool edited,
     uint64_t now)
 {
-	char *body = good ? peers_format(&membership->peers) : NULL;
+	char *body = edited ? peers_format(&membership->peers) : NULL;
 
 	if (body == NULL) {
 		retry_later(membership, "no memory", now);
@@ -253,29 +254,31 @@ handle_map(struct membership *membership, uint64_t now)
 	struct peers *peers = &membership->peers;
 	char uid[KUBE_LIST_MAX];
 	uint64_t new_owner;
-	bool annotated = peers_new_owner(peers, membership->peer, &new_owner) &&
-	    new_owner != membership->peer;
+	bool being_taken_over =
+	    peers_new_owner(peers, membership->own_peer, &new_owner) &&
+	    new_owner != membership->own_peer;
 
 	peers_uid(peers, uid);
 	if (membership->taking != PEERNAME_UNKNOWN && membership->taken &&
-	    is_annotated(peers, membership->taking, membership->peer)) {
+	    is_annotated(peers, membership->taking, membership->own_peer)) {
 		put_map(membership, MEMBERSHIP_REMOVING,
 		    peers_remove(peers, membership->taking), now);
 		return;
 	}
-	if ((!peers_has_peer(peers, membership->peer) ||
-		(annotated && !membership->joined)) &&
+	if ((!peers_has_peer(peers, membership->own_peer) ||
+		(being_taken_over && !membership->joined)) &&
 	    !membership->cleared) {
 		membership->state = MEMBERSHIP_CLEARING;
 		membership->ops->member(
 		    membership->arg, true, uid, peers_capacity(peers));
 		return;
 	}
-	if (annotated ||
-	    !peers_has(peers, membership->peer, membership->node)) {
+	if (being_taken_over ||
+	    !peers_has(peers, membership->own_peer, membership->own_node)) {
 		put_map(membership, MEMBERSHIP_ADDING,
-		    peers_remove(peers, membership->peer) &&
-			peers_add(peers, membership->peer, membership->node),
+		    peers_remove(peers, membership->own_peer) &&
+			peers_add(
+			    peers, membership->own_peer, membership->own_node),
 		    now);
 		return;
 	}
@@ -303,10 +306,10 @@ membership_cleared(struct membership *membership, uint64_t now)
 static bool
 is_gone(const struct membership *membership, const struct peers_entry *entry)
 {
-	if (entry->peer == membership->peer)
+	if (entry->peer == membership->own_peer)
 		return false;
 	return !nodes_has(membership->nodes, entry->node) ||
-	    strcmp(entry->node, membership->node) == 0;
+	    strcmp(entry->node, membership->own_node) == 0;
 }
 
 /*
@@ -320,7 +323,7 @@ is_left_to_other(const struct membership *membership, uint64_t peer)
 	uint64_t new_owner;
 
 	return peers_new_owner(&membership->peers, peer, &new_owner) &&
-	    new_owner != membership->peer &&
+	    new_owner != membership->own_peer &&
 	    peers_has_peer(&membership->peers, new_owner);
 }
 
@@ -334,24 +337,26 @@ lists_all_nodes(const struct membership *membership)
 	for (size_t i = 0; i < peers_count(&membership->peers); i++)
 		n += peers_get(&membership->peers, i, &entry) &&
 		    nodes_has(membership->nodes, entry.node);
-	return membership->complete && n >= nodes_members(membership->nodes);
+	return membership->nodes_complete &&
+	    n >= nodes_members(membership->nodes);
 }
 
 /*
  * Retries later. The delay grows, because the wait may never end: IPAM may be
- * off, or a node may never run weaved.
+ * off, or a node may never run weaved. But it stays short while a takeover may
+ * be waiting.
  */
 static void
 wait_not_ready(struct membership *membership, uint64_t now)
 {
-	membership->not_ready = membership->not_ready == 0
+	membership->not_ready_delay = membership->not_ready_delay == 0
 	    ? NOT_READY_MS
-	    : MIN(2 * membership->not_ready, PERIOD_MS);
+	    : MIN(2 * membership->not_ready_delay, PERIOD_MS);
 	wait_until(membership,
 	    now +
 		(membership->node_deleted || membership->takeover_deferred
 			? NOT_READY_MS
-			: membership->not_ready));
+			: membership->not_ready_delay));
 }
 
 static json_t *
@@ -465,7 +470,8 @@ reconcile(struct membership *membership, uint64_t now)
 		list_orphan(membership, orphan, now);
 		return;
 	}
-	membership->orphans_due = membership->not_ready = 0;
+	membership->orphans_due = membership->not_ready_delay = 0;
+	/* The random part can double the period, up to SOON_MS. */
 	if (membership->node_deleted)
 		period = SOON_MS / 2;
 	wait_until(membership,
@@ -473,8 +479,9 @@ reconcile(struct membership *membership, uint64_t now)
 }
 
 /*
- * Finds the next peer that is gone. Does nothing if our own node is missing
- * from the list of nodes, because that list must then be wrong.
+ * Starts the takeover of the next peer that is gone, or ends the pass. Takes no
+ * ranges if the list of nodes is incomplete, or if it lacks our own node and so
+ * must be wrong.
  */
 static void
 next_peer(struct membership *membership, uint64_t now)
@@ -484,11 +491,11 @@ next_peer(struct membership *membership, uint64_t now)
 
 	membership->taking = PEERNAME_UNKNOWN;
 	membership->taken = false;
-	for (; membership->complete &&
-	    nodes_has(membership->nodes, membership->node) &&
-	    membership->at < peers_count(peers);
-	    membership->at++) {
-		if (!peers_get(peers, membership->at, &entry) ||
+	for (; membership->nodes_complete &&
+	    nodes_has(membership->nodes, membership->own_node) &&
+	    membership->peer_index < peers_count(peers);
+	    membership->peer_index++) {
+		if (!peers_get(peers, membership->peer_index, &entry) ||
 		    !is_gone(membership, &entry))
 			continue;
 		if (!membership->snapshot_done) {
@@ -504,8 +511,9 @@ next_peer(struct membership *membership, uint64_t now)
 		membership->taking = entry.peer;
 		strlcpy(membership->taking_node, entry.node,
 		    sizeof(membership->taking_node));
+		/* Our own previous peer name needs no ask_node(). */
 		membership->node_is_gone =
-		    strcmp(entry.node, membership->node) == 0;
+		    strcmp(entry.node, membership->own_node) == 0;
 		take_peer(membership, now);
 		return;
 	}
@@ -526,8 +534,12 @@ ask_node(struct membership *membership)
 	membership->ops->request(membership->arg, "GET", path, NULL);
 }
 
+/*
+ * Handles the answer to ask_node(). Continues the takeover if the node is gone,
+ * and otherwise skips its peer in this pass.
+ */
 static void
-handle_nodes(
+handle_node_answer(
     struct membership *membership, const char *data, size_t len, uint64_t now)
 {
 	size_t count;
@@ -543,7 +555,7 @@ handle_nodes(
 		return;
 	}
 	membership->takeover_deferred = true;
-	membership->at++;
+	membership->peer_index++;
 	next_peer(membership, now);
 }
 
@@ -558,10 +570,10 @@ take_peer(struct membership *membership, uint64_t now)
 	struct peers *peers = &membership->peers;
 	char name[PEERNAME_STRLEN];
 
-	if (!is_annotated(peers, membership->taking, membership->peer)) {
+	if (!is_annotated(peers, membership->taking, membership->own_peer)) {
 		put_map(membership, MEMBERSHIP_ANNOTATING,
 		    peers_set_new_owner(
-			peers, membership->taking, membership->peer),
+			peers, membership->taking, membership->own_peer),
 		    now);
 		return;
 	}
@@ -625,7 +637,7 @@ membership_abort(struct membership *membership, uint64_t now)
  * Returns false if the server refused the request for another reason.
  */
 static bool
-answer_refused(struct membership *membership, unsigned status, uint64_t now)
+handle_refusal(struct membership *membership, unsigned status, uint64_t now)
 {
 	if (status == HTTP_CONFLICT) /* another peer changed the ConfigMap */
 		wait_until(membership,
@@ -656,7 +668,7 @@ membership_done(struct membership *membership, unsigned status,
 	if (state == MEMBERSHIP_IDLE)
 		return;
 	if (status != HTTP_OK && status != HTTP_CREATED) {
-		if (!answer_refused(membership, status, now))
+		if (!handle_refusal(membership, status, now))
 			retry_later(membership,
 			    error == NULL ? "no answer from the API server"
 					  : error,
@@ -664,7 +676,7 @@ membership_done(struct membership *membership, unsigned status,
 		return;
 	}
 	if (state == MEMBERSHIP_ASKING) {
-		handle_nodes(membership, data, len, now);
+		handle_node_answer(membership, data, len, now);
 		return;
 	}
 	if (!peers_parse(&membership->peers, data, len)) {
@@ -686,7 +698,7 @@ membership_done(struct membership *membership, unsigned status,
 		/* The list may have peers that are newer than the snapshot. */
 		membership->snapshot_done = false;
 		membership->backoff = 0;
-		membership->at = 0;
+		membership->peer_index = 0;
 		next_peer(membership, now);
 		break;
 	default:

@@ -64,7 +64,7 @@ struct node {
 	uint32_t round; /* last list in which the node was seen */
 	unsigned dialled; /* a bit for each index of node_addr() */
 	bool connected; /* connected since the last nodes_choose() */
-	/* likewise, and at another InternalIP than its first */
+	/* connected at another InternalIP than its first; see rule 4 */
 	bool keep_address;
 	bool same_network; /* has been connected at its first address */
 	uint64_t failing_since; /* since when that address fails, ms, or 0 */
@@ -83,8 +83,8 @@ struct nodes {
 	size_t count;
 	uint32_t round; /* counts the lists read; see nodes_end() */
 	bool listed;
-	bool have_choice;
-	char own[NODE_NAME_MAX];
+	bool have_choice; /* see nodes_have_choice() */
+	char own[NODE_NAME_MAX]; /* name of our node */
 };
 
 static int node_compare(const struct node *, const struct node *);
@@ -96,7 +96,8 @@ static void node_addresses(const json_t *, struct node_info *);
 static const char *node_annotation(const json_t *, const char *);
 static struct ipaddr node_addr(const struct node_info *, size_t);
 static size_t node_index(const struct node_info *, struct ipaddr);
-static void node_others(const json_t *, const char *, struct node_info *);
+static void add_other_addresses(
+    const json_t *, const char *, struct node_info *);
 static void node_families(const json_t *, struct node_info *);
 static bool node_foreign(const json_t *);
 static void node_conditions(const json_t *, struct node_info *);
@@ -125,7 +126,7 @@ const struct watch_kind nodes_watch = {
 	    "status.conditions.status", "status.conditions.message", NULL},
     .left_out = "weaved does not take over the addresses of deleted nodes",
     .max = NODES_MAX,
-    .page = PAGE_NODES,
+    .page_size = PAGE_NODES,
     .begin = store_begin,
     .end = store_end,
     .put = store_put,
@@ -240,6 +241,7 @@ node_preferred(const json_t *status, bool ipv4)
 	    : node_first_last(status, "ExternalIP", ipv4);
 }
 
+/* Index 0 is the first address; the other addresses follow from index 1. */
 static struct ipaddr
 node_addr(const struct node_info *info, size_t index)
 {
@@ -260,23 +262,28 @@ node_index(const struct node_info *info, struct ipaddr addr)
 	return i;
 }
 
-/* Adds the addresses of this type to info->others, until that is full. */
+/*
+ * Adds the addresses of this type to info->others, without duplicates, until
+ * that is full. The search for the unset address finds a free entry.
+ */
 static void
-node_others(const json_t *status, const char *type, struct node_info *info)
+add_other_addresses(
+    const json_t *status, const char *type, struct node_info *info)
 {
 	const json_t *list = json_object_get(status, "addresses");
 	struct ipaddr addr;
-	size_t unused;
+	size_t free_index;
 
 	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
 	    i++) {
 		if (!entry_parse(json_array_get(list, i), type, &addr) ||
 		    node_index(info, addr) != NODE_ADDRS_MAX ||
-		    (unused = node_index(info, (struct ipaddr){0})) ==
+		    (free_index = node_index(info, (struct ipaddr){0})) ==
 			NODE_ADDRS_MAX)
 			continue;
-		info->others[unused - 1] = addr;
-		info->internal[unused - 1] = strcmp(type, "InternalIP") == 0 &&
+		info->others[free_index - 1] = addr;
+		info->internal[free_index - 1] =
+		    strcmp(type, "InternalIP") == 0 &&
 		    ipaddr_is_ipv4(addr) == ipaddr_is_ipv4(info->addr);
 	}
 }
@@ -291,10 +298,14 @@ node_addresses(const json_t *status, struct node_info *info)
 	info->addr6 = ipv6.first;
 	info->last[0] = ipv4.last;
 	info->last[1] = ipv6.last;
-	node_others(status, "ExternalIP", info);
-	node_others(status, "InternalIP", info);
+	add_other_addresses(status, "ExternalIP", info);
+	add_other_addresses(status, "InternalIP", info);
 }
 
+/*
+ * Reads the node's podCIDRs and their address families. A node without podCIDRs
+ * has the families of its InternalIPs.
+ */
 static void
 node_families(const json_t *object, struct node_info *info)
 {
@@ -342,6 +353,9 @@ node_foreign(const json_t *labels)
 	return value != NULL && strcmp(value, "linux") != 0;
 }
 
+/*
+ * Sets "available" and "no_plugin". Both follow from a condition that is False.
+ */
 static void
 node_conditions(const json_t *status, struct node_info *info)
 {
@@ -644,11 +658,12 @@ nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
 	size_t n = 0, kept = 0;
 
 	/* List one address of each node before any further addresses. */
-	for (int more = 0; more < 2; more++)
+	for (int pass = 0; pass < 2; pass++)
 		RB_FOREACH(node, node_tree, &tree) {
-			/* "dialled" without its lowest bit */
-			unsigned rest = node->dialled & (node->dialled - 1);
-			unsigned bits = more ? rest : node->dialled ^ rest;
+			/* x & (x - 1) clears the lowest bit that is set. */
+			unsigned further = node->dialled & (node->dialled - 1);
+			unsigned bits =
+			    pass ? further : node->dialled ^ further;
 
 			if (node->info.foreign ||
 			    strcmp(node->info.name, nodes->own) == 0)
@@ -782,6 +797,7 @@ store_end(void *nodes)
 	nodes_end(nodes);
 }
 
+/* Stores the node with its detail. A change of either counts as a change. */
 static enum watch_result
 store_put(void *nodes, const json_t *object)
 {

@@ -40,8 +40,9 @@ struct node_info {
 	 * address; unset if it has none
 	 */
 	struct ipaddr addr;
-	struct ipaddr addr6; /* the same, but only for IPv6 */
-	struct ipaddr last[2]; /* the last such address of IPv4 and IPv6 */
+	struct ipaddr addr6; /* like "addr", but of its IPv6 addresses only */
+	/* its last InternalIP, or else ExternalIP: [0] IPv4, [1] IPv6 */
+	struct ipaddr last[2];
 	/* its other addresses, external ones first; unused entries are unset */
 	struct ipaddr others[NODE_ADDRS_MAX - 1];
 	/* for each of these: it is an InternalIP of the family of "addr" */

@@ -17,7 +17,7 @@
  * While this many messages wait in the pipe to the netcfg process, the enforcer
  * sends no more.
  */
-#define PENDING_MAX 1000
+#define NETCFG_PENDING_MAX 1000
 
 #define REQUESTS_MAX 64 /* maximum number of pending requests */
 /*
@@ -28,7 +28,7 @@
 #define WARN_MS 50000 /* how long a limit that was reached is reported */
 #define OVER_BUDGET_MAX 4
 /* Rows of a list are dropped while this many messages wait in the pipe. */
-#define LIST_MAX (IMSG_QUEUE_MAX - 512)
+#define SERVICE_PENDING_MAX (IMSG_QUEUE_MAX - 512)
 
 struct request_ids {
 	uint32_t ids[REQUESTS_MAX];
@@ -39,11 +39,9 @@ static struct {
 	const struct nodes *nodes;
 	bool nodes_changed;
 	bool polling; /* netcfg is answering POLICY_DENIED_ASK */
-	/*
-	 * When to ask next; until when to warn that the kernel's table is full,
-	 * ms.
-	 */
-	uint64_t poll_at, full_until;
+	uint64_t poll_at; /* when to send POLICY_DENIED_ASK again, ms */
+	/* until when to warn that the kernel's table of refusals is full, ms */
+	uint64_t table_full_until;
 	struct pipe *learner;
 	/* pods that have exceeded the learner's budget */
 	struct over_budget {
@@ -203,7 +201,7 @@ list_watch(void *arg, const struct watch_kind *kind, void *store,
 static bool
 netcfg_send(void *arg, uint32_t type, const void *data, size_t len)
 {
-	if (netcfgpipe_pending() >= PENDING_MAX)
+	if (netcfgpipe_pending() >= NETCFG_PENDING_MAX)
 		return false;
 	netcfgpipe_send(type, data, len);
 	return true;
@@ -237,12 +235,14 @@ netcfg_answer(uint32_t type, const void *data)
 	else if (type == POLICY_STATE) {
 		const struct policy_state *state = data;
 
+		/* More packets were blocked, so ask now which ones. */
 		if (state->blocked != policies.netcfg.blocked)
 			policies.poll_at = 0;
 		policies.netcfg = *state;
 		update_names_problem();
 		if (policies.netcfg.tiered)
 			enforcer_expect_tiers(policies.enforcer);
+		/* The first state follows the last of the ports. */
 		if (!policies.connected) {
 			enforcer_connected(policies.enforcer, proc_now());
 			recorder_connected(true);
@@ -315,7 +315,7 @@ static void
 list_row(void *arg, uint32_t type, const void *row, size_t len)
 {
 	if (policies.service != NULL &&
-	    pipe_pending(policies.service) < LIST_MAX)
+	    pipe_pending(policies.service) < SERVICE_PENDING_MAX)
 		service_row(arg, type, row, len);
 }
 
@@ -390,7 +390,7 @@ static void
 pod_announce(void *arg, const struct pod_address *pod)
 {
 	if (policies.service != NULL &&
-	    pipe_pending(policies.service) < LIST_MAX)
+	    pipe_pending(policies.service) < SERVICE_PENDING_MAX)
 		pipe_send(policies.service, IMSG_POD_ADDRESS, 0, -1, pod,
 		    sizeof(*pod));
 }
@@ -468,9 +468,13 @@ denied_row(const struct policy_denied *denied)
 		refusals_take(
 		    enforcer_cluster(policies.enforcer), denied, proc_now());
 	if (denied->protocol == 0)
-		policies.full_until = proc_now() + WARN_MS;
+		policies.table_full_until = proc_now() + WARN_MS;
 }
 
+/*
+ * Answers the requests that netcfg was serving. The waiting requests start the
+ * next round, or fail too if netcfg has gone.
+ */
 static void
 denied_end(const struct reason *why)
 {
@@ -594,7 +598,7 @@ warn_of_limits(struct finding_slot *slot)
 		reason_set_detail(&why, CAUSE_DOMAINS_OVER_BUDGET, "%s", pod);
 		finding_add(slot, &why);
 	}
-	if (policies.full_until > proc_now())
+	if (policies.table_full_until > proc_now())
 		finding_add(slot, REASON(REFUSALS_FULL));
 }
 

@@ -56,12 +56,16 @@ struct watcher {
 	 * and send nothing. So first request a list of one item, to learn the
 	 * server's version.
 	 */
-	bool stale;
+	bool must_check_version;
 	/* when the server accepted the present watch, or 0 */
 	uint64_t watch_began;
 	/* HTTP status because of which the list counts as empty, or 0 */
 	unsigned absent_status;
-	bool expected; /* see watcher_expect() */
+	/*
+	 * The kind is known to exist, because a request has succeeded or
+	 * watcher_expect() was called.
+	 */
+	bool expected;
 	/* when the server first answered with such a status, or 0 */
 	uint64_t absent_since;
 	/* time of the next request; while watching, the idle timeout */
@@ -76,13 +80,14 @@ struct watcher {
 	 * page, because even empty pages could follow each other for ever; if
 	 * this gets too high, we stop reading the list
 	 */
-	size_t listed;
+	size_t objects_read;
 	/* resource version to watch from; if empty, the list must be read */
 	char version[VERSION_MAX];
 	/* token of the next page, or empty for the first one */
-	char next[CONTINUE_MAX];
+	char next_page[CONTINUE_MAX];
 	char selector[SELECTOR_MAX]; /* empty if all objects are wanted */
-	bool selected; /* the last complete list was read with a selector */
+	/* the last complete list was read with a selector */
+	bool listed_one_node;
 	struct json_filter filter;
 	bool page_complete; /* the present page of the list is complete */
 	struct log_limit limit;
@@ -215,7 +220,8 @@ watcher_select(struct watcher *watcher, const char *node)
 
 	if (select == (watcher->selector[0] != '\0'))
 		return;
-	watcher->selector[0] = watcher->version[0] = watcher->next[0] = '\0';
+	watcher->selector[0] = watcher->version[0] = watcher->next_page[0] =
+	    '\0';
 	if (select)
 		snprintf(watcher->selector, sizeof(watcher->selector),
 		    "fieldSelector=spec.nodeName%%3D%s&", node);
@@ -228,7 +234,7 @@ watcher_select(struct watcher *watcher, const char *node)
 bool
 watcher_has_one_node(const struct watcher *watcher)
 {
-	return watcher->selected;
+	return watcher->listed_one_node;
 }
 
 uint64_t
@@ -245,7 +251,7 @@ watcher_tick(struct watcher *watcher, uint64_t now)
 	if (watcher->state != WATCH_LISTING && watcher->retry_at <= now) {
 		if (watcher->state == WATCH_WATCHING) {
 			watcher->ops->cancel(watcher->arg);
-			watcher->stale = true;
+			watcher->must_check_version = true;
 		}
 		watcher_get(watcher, now);
 	}
@@ -254,33 +260,34 @@ watcher_tick(struct watcher *watcher, uint64_t now)
 }
 
 /*
- * Starts the next request: a check of the server's version if ours may be
- * stale, else the watch, or the next page if the list is incomplete.
+ * Starts the next request: the next page if the list is incomplete, else a
+ * check of the server's version if that is due, else the watch.
  */
 static void
 watcher_get(struct watcher *watcher, uint64_t now)
 {
 	char path[PATH_MAX_LEN];
-	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
+	bool must_list =
+	    watcher->version[0] == '\0' || watcher->next_page[0] != '\0';
 	const char *start = "";
 	unsigned seconds;
 
-	if (list)
-		watcher->stale = false;
-	json_filter_begin(
-	    &watcher->filter, watcher->kind->fields, list || watcher->stale);
+	if (must_list)
+		watcher->must_check_version = false;
+	json_filter_begin(&watcher->filter, watcher->kind->fields,
+	    must_list || watcher->must_check_version);
 	watcher->page_complete = false;
 	watcher->watch_began = 0;
-	if (watcher->stale) {
+	if (watcher->must_check_version) {
 		watcher->state = WATCH_LISTING;
-		watcher->listed = 0;
+		watcher->objects_read = 0;
 		snprintf(path, sizeof(path), "%s?%slimit=1",
 		    watcher->kind->path,
 		    watcher->kind->only != NULL ? watcher->selector : "");
 		watcher->ops->get(watcher->arg, path, GET_SECONDS);
 		return;
 	}
-	if (!list) {
+	if (!must_list) {
 		watcher->state = WATCH_WATCHING;
 		watcher->retry_at = now + WATCH_QUIET_MS;
 		seconds = WATCH_SECONDS +
@@ -294,23 +301,24 @@ watcher_get(struct watcher *watcher, uint64_t now)
 		return;
 	}
 	watcher->state = WATCH_LISTING;
-	if (watcher->next[0] == '\0') {
+	if (watcher->next_page[0] == '\0') {
 		watcher->kind->begin(watcher->store);
 		watcher->omitting = (struct omission){0};
 		watcher->refill_due = false;
-		watcher->listed = 0;
+		watcher->objects_read = 0;
 	}
 	/*
 	 * With version 0 the server answers from its cache, which has an index
 	 * by node; otherwise it may read every object from etcd. But the cache
 	 * does not paginate, and may be older than what we have already.
 	 */
-	if (watcher->next[0] != '\0')
+	if (watcher->next_page[0] != '\0')
 		start = "&continue=";
 	else if (watcher->selector[0] != '\0' && !watcher->synced)
 		start = "&resourceVersion=0";
 	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
-	    watcher->selector, watcher->kind->page, start, watcher->next);
+	    watcher->selector, watcher->kind->page_size, start,
+	    watcher->next_page);
 	watcher->ops->get(watcher->arg, path, GET_SECONDS);
 }
 
@@ -319,8 +327,8 @@ watcher_get(struct watcher *watcher, uint64_t now)
  * the hosts do not all retry at the same time.
  */
 static void
-watcher_fail(
-    struct watcher *watcher, const char *error, uint64_t max, uint64_t now)
+watcher_fail(struct watcher *watcher, const char *error, uint64_t max_backoff,
+    uint64_t now)
 {
 	uint32_t half, suppressed;
 
@@ -328,8 +336,8 @@ watcher_fail(
 	watcher->expired = false;
 	watcher->backoff =
 	    watcher->backoff == 0 ? BACKOFF_MS : watcher->backoff * 2;
-	if (watcher->backoff > max)
-		watcher->backoff = max;
+	if (watcher->backoff > max_backoff)
+		watcher->backoff = max_backoff;
 	half = (uint32_t)watcher->backoff / 2;
 	watcher->retry_at = now + half;
 	if (watcher->retry_at < watcher->not_before)
@@ -348,7 +356,7 @@ static void
 watcher_reject(struct watcher *watcher, const char *error, uint64_t now)
 {
 	watcher->ops->cancel(watcher->arg);
-	watcher->version[0] = watcher->next[0] = '\0';
+	watcher->version[0] = watcher->next_page[0] = '\0';
 	watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
 }
 
@@ -493,14 +501,14 @@ continue_take(struct watcher *watcher, const json_t *list)
 	    json_object_get(json_object_get(list, "metadata"), "continue"));
 	size_t len = 0;
 
-	watcher->next[0] = '\0';
+	watcher->next_page[0] = '\0';
 	for (; text != NULL && *text != '\0'; text++) {
-		if (len + 4 > sizeof(watcher->next)) {
-			watcher->next[0] = '\0';
+		if (len + 4 > sizeof(watcher->next_page)) {
+			watcher->next_page[0] = '\0';
 			return false;
 		}
-		len += (size_t)snprintf(watcher->next + len,
-		    sizeof(watcher->next) - len,
+		len += (size_t)snprintf(watcher->next_page + len,
+		    sizeof(watcher->next_page) - len,
 		    isascii((unsigned char)*text) &&
 			    isalnum((unsigned char)*text)
 			? "%c"
@@ -524,14 +532,14 @@ list_take(
 	if (json == NULL || watcher->page_complete)
 		return err_no_list;
 	/* A list this long may be endless. */
-	if (++watcher->listed > 4 * watcher->kind->max)
+	if (++watcher->objects_read > 4 * watcher->kind->max)
 		return "the API server's list is far longer than weaved supports";
 	if (part == JSON_FILTER_ITEM) {
-		if (!watcher->stale)
+		if (!watcher->must_check_version)
 			watcher_put(watcher, json);
 		return NULL;
 	}
-	if (watcher->stale)
+	if (watcher->must_check_version)
 		return version_check(watcher, json);
 	if (watcher->kind->optional && !watcher->expected &&
 	    json_is_object(json) && items == NULL)
@@ -542,6 +550,10 @@ list_take(
 	return watcher->page_complete ? NULL : err_no_list;
 }
 
+/*
+ * Handles the end of a page or of a version check. After the last page,
+ * completes the caller's list.
+ */
 static void
 list_done(struct watcher *watcher, uint64_t now)
 {
@@ -549,15 +561,15 @@ list_done(struct watcher *watcher, uint64_t now)
 		watcher_reject(watcher, err_no_list, now);
 		return;
 	}
-	if (watcher->stale)
-		watcher->stale = false;
-	else if (watcher->next[0] == '\0') {
+	if (watcher->must_check_version)
+		watcher->must_check_version = false;
+	else if (watcher->next_page[0] == '\0') {
 		watcher->kind->end(watcher->store);
 		watcher->omitted = watcher->omitting;
 		watcher_note_rx(watcher, now);
 		watcher->backoff = 0;
 		watcher->synced = true;
-		watcher->selected = watcher->selector[0] != '\0';
+		watcher->listed_one_node = watcher->selector[0] != '\0';
 		watcher_notify(watcher, WATCH_LISTED, now);
 	}
 	watcher->state = WATCH_WAITING;
@@ -650,28 +662,31 @@ watcher_hold(struct watcher *watcher, uint64_t until)
 static bool
 watcher_check_absent(struct watcher *watcher, unsigned status, uint64_t now)
 {
-	const bool forbidden = status == HTTP_FORBIDDEN &&
+	const bool never_permitted = status == HTTP_FORBIDDEN &&
 	    (!watcher->synced || !watcher->expected);
 
 	if (!watcher->kind->optional ||
-	    (status != HTTP_NOT_FOUND && !forbidden)) {
+	    (status != HTTP_NOT_FOUND && !never_permitted)) {
 		watcher->absent_since = 0;
 		if (status == HTTP_OK)
 			watcher->absent_status = 0;
 		return false;
 	}
-	watcher->version[0] = watcher->next[0] = '\0';
+	watcher->version[0] = watcher->next_page[0] = '\0';
 	if (watcher->absent_since == 0)
 		watcher->absent_since = now;
+	/* The server may only be starting, so do not believe it yet. */
 	if (watcher->expected && now - watcher->absent_since < WATCH_ABSENT_MS)
 		return false;
 	watcher->absent_status = status;
 	watcher->expected = false;
+	/* A list without objects deletes all stored ones. */
 	watcher->kind->begin(watcher->store);
 	watcher->kind->end(watcher->store);
 	watcher->omitted = (struct omission){0};
 	watcher->synced = true;
 	watcher->last_rx = now;
+	/* Ask again later. The empty text means that this is no error. */
 	watcher_fail(watcher, "", BACKOFF_MAX_MS, now);
 	watcher_notify(watcher, WATCH_LISTED, now);
 	return true;
@@ -726,9 +741,10 @@ watcher_done(
 	 * After a long outage, list again: a restored server's version may have
 	 * overtaken ours, which hides the restore.
 	 */
-	if ((listing && !watcher->stale) || now - watcher->last_rx > RELIST_MS)
-		watcher->version[0] = watcher->next[0] = '\0';
-	watcher->stale = true;
+	if ((listing && !watcher->must_check_version) ||
+	    now - watcher->last_rx > RELIST_MS)
+		watcher->version[0] = watcher->next_page[0] = '\0';
+	watcher->must_check_version = true;
 	watcher_fail(watcher, error,
 	    status == 0 && watcher->filter.seen == 0 ? BACKOFF_UNREACHABLE_MS
 						     : BACKOFF_MAX_MS,

@@ -59,7 +59,7 @@ struct watch_kind {
 	 */
 	bool optional;
 	size_t max; /* most objects that we support in the whole list */
-	unsigned page; /* number of objects to ask for at a time */
+	unsigned page_size; /* number of objects to ask for at a time */
 	/*
 	 * Called before and after a complete list. end() deletes all objects
 	 * that put() has not accepted since begin().

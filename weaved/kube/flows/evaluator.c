@@ -60,9 +60,12 @@ enum sample_verdict {
 	PASSES
 };
 
-/* Counts the samples of a flow. "named" are those that become BY_NAME. */
+/*
+ * Counts the samples of a flow. Of those that are "passing" now, the dry run
+ * makes the "broken" ones REFUSED, and the "by_name" ones BY_NAME.
+ */
 struct tally {
-	size_t evaluated, passing, broken, named;
+	size_t evaluated, passing, broken, by_name;
 	json_t *reasons; /* why the first broken sample is refused */
 };
 
@@ -210,17 +213,17 @@ evaluator_begin(
 {
 	struct interns *interns = flows->cluster->interns;
 	struct namespace namespace;
-	const char *marked = "";
+	const char *last_namespace = "";
 	struct intern *name;
 	struct end *end;
 
 	*evaluator = (struct evaluator){flows, dry_run};
 	RB_FOREACH(end, end_tree, &flows->ends) {
 		end->scratch = NULL;
-		if (strcmp(end->namespace, marked) == 0)
+		if (strcmp(end->namespace, last_namespace) == 0)
 			continue;
-		marked = end->namespace;
-		if ((name = intern_text(interns, marked)) == NULL)
+		last_namespace = end->namespace;
+		if ((name = intern_text(interns, last_namespace)) == NULL)
 			return false;
 		namespace = dry_run_present(flows->cluster, name);
 		mark_namespace(evaluator, &namespace);
@@ -424,13 +427,13 @@ add_reasons(const struct connection *connection, json_t *reasons)
 }
 
 /*
- * Evaluates a sample with the current policies or, if "with_file" is set, with
- * those of the dry run. Unless "reasons" is NULL, adds to it the deciding rules
- * in the first case, and the refusing policies in the second.
+ * Evaluates a sample with the current policies or with those of the dry run.
+ * Unless "reasons" is NULL, adds to it the deciding rules in the first case,
+ * and the refusing policies in the second.
  */
 static enum sample_verdict
 evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
-    bool with_file, json_t *reasons)
+    bool with_dry_run, json_t *reasons)
 {
 	/* A placeholder: the verdict only asks whether a pod has an address. */
 	static struct address claimed;
@@ -439,8 +442,8 @@ evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
 	struct connection connection = {
 	    .protocol = flow->is.protocol, .port = sample->port};
 	struct pod pods[DIRECTIONS];
-	struct decider named = {0};
-	bool good;
+	struct decider domain_rule = {0};
+	bool passes;
 
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		struct conn_end *conn_end =
@@ -449,7 +452,7 @@ evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
 		const enum end_kind kind = flow->ends[i]->kind;
 
 		pods[i] = *sample->pods[i];
-		pods[i].namespace = &stand_in->namespaces[with_file];
+		pods[i].namespace = &stand_in->namespaces[with_dry_run];
 		pods[i].host_network = kind == END_NODE;
 		pods[i].node = kind == END_NODE || flow->is.own_node
 		    ? cluster->node
@@ -467,22 +470,22 @@ evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
 		 */
 		conn_end->bridge = stand_in->addr;
 	}
-	good = verdict_passes(&connection);
-	if (!good && flow->is.passed)
-		named = verdict_side(&connection, EGRESS).named;
-	if (named.rule != NULL) {
-		if (!with_file && reasons != NULL)
+	passes = verdict_passes(&connection);
+	if (!passes && flow->is.passed)
+		domain_rule = verdict_side(&connection, EGRESS).named;
+	if (domain_rule.rule != NULL) {
+		if (!with_dry_run && reasons != NULL)
 			json_object_set_new(reasons, "Egress",
 			    json_sprintf(
 				"domainNames of ClusterNetworkPolicy %s",
-				named.policy->name));
+				domain_rule.policy->name));
 		return BY_NAME;
 	}
-	if (!with_file && reasons != NULL)
-		add_deciders(&connection, good, reasons);
-	else if (!good && reasons != NULL)
+	if (!with_dry_run && reasons != NULL)
+		add_deciders(&connection, passes, reasons);
+	else if (!passes && reasons != NULL)
 		add_reasons(&connection, reasons);
-	return good ? PASSES : REFUSED;
+	return passes ? PASSES : REFUSED;
 }
 
 static void
@@ -501,7 +504,7 @@ try_sample(const struct evaluator *evaluator, const struct sample *sample,
 	    json_object_size(tally->reasons) == 0 ? tally->reasons : NULL);
 	tally->broken += after == REFUSED;
 	/* No NetworkPolicy can refuse what the tier Admin accepts. */
-	tally->named += after == BY_NAME &&
+	tally->by_name += after == BY_NAME &&
 	    (before == PASSES || evaluator->dry_run->has_tiers);
 }
 
@@ -509,14 +512,15 @@ try_sample(const struct evaluator *evaluator, const struct sample *sample,
 static uint32_t
 next_port(const struct evaluator *evaluator, const struct sample *sample)
 {
-	const struct intern *named = sample->pods[INGRESS]->ports;
+	const struct intern *named_ports = sample->pods[INGRESS]->ports;
 	const size_t at = ARRAY_LOWER_BOUND(
 	    evaluator->ports, evaluator->nports, sample->port + 1u);
 	uint32_t next =
 	    at < evaluator->nports ? evaluator->ports[at] : UINT32_MAX;
 
-	for (uint32_t i = 0; i < named->nparts; i++) {
-		const struct pod_port *number = intern_data(named->parts[i]);
+	for (uint32_t i = 0; i < named_ports->nparts; i++) {
+		const struct pod_port *number =
+		    intern_data(named_ports->parts[i]);
 		const uint32_t port =
 		    number->port + (number->port == sample->port);
 
@@ -557,8 +561,10 @@ next_addr(const struct evaluator *evaluator, struct sample *sample)
 }
 
 /*
- * Returns true if the file breaks a connection that was actually observed,
- * rather than one that merely lies within the flow's ranges.
+ * Returns true if the dry run breaks a connection that was actually observed,
+ * rather than one that merely lies within the flow's ranges. "sample" is the
+ * last connection. The bounds of a range were observed too, but if both ports
+ * and addresses are ranges, it is unknown in which combination.
  */
 static bool
 observed_breaks(const struct evaluator *evaluator, struct sample sample)
@@ -588,7 +594,7 @@ try_pods(
 	const struct flow *flow = last.flow;
 	struct sample sample = last;
 
-	tally->passing = tally->broken = tally->named = 0;
+	tally->passing = tally->broken = tally->by_name = 0;
 	for (uint32_t port = flow->port; port <= flow->end_port;
 	    port = next_port(evaluator, &sample)) {
 		sample.port = (uint16_t)port;
@@ -599,7 +605,7 @@ try_pods(
 			try_sample(evaluator, &sample, tally);
 		} while (next_addr(evaluator, &sample));
 	}
-	if (tally->broken == 0 && tally->named > 0)
+	if (tally->broken == 0 && tally->by_name > 0)
 		return OUTCOME_UNCERTAIN;
 	if (tally->broken == 0)
 		return tally->passing > 0 ? OUTCOME_PASSES

@@ -54,6 +54,7 @@ group_compare(const struct flow *a, const struct flow *b)
 	return memcmp(&a->is, &b->is, sizeof(a->is));
 }
 
+/* Sorts by group, then by the lowest port, then by the lowest address. */
 static int
 flow_compare(const struct flow *a, const struct flow *b)
 {
@@ -170,7 +171,7 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 	    .key = end_key(shown),
 	    .shown = dump_limited(shown),
 	    .pod = pod != NULL ? dump_limited(pod) : strdup("{}")};
-	struct end *end = NULL, unused = {0};
+	struct end *end = NULL, to_free = {0};
 
 	strlcpy(new.namespace, namespace != NULL ? namespace : "",
 	    sizeof(new.namespace));
@@ -182,14 +183,14 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 	json_decref(pod);
 	if (new.key == NULL || new.shown == NULL || new.pod == NULL ||
 	    flows->bytes + end_size(&new) > ENDS_MAX) {
-		unused = new;
+		to_free = new;
 	} else if (end != NULL) {
 		if (strcmp(end->shown, new.shown) != 0) {
 			end->changed = true;
 			flows->changes++;
 		}
 		flows->bytes += end_size(&new) - end_size(end);
-		unused = *end;
+		to_free = *end;
 		end->key = new.key;
 		end->shown = new.shown;
 		end->pod = new.pod;
@@ -198,8 +199,8 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 		flows->bytes += end_size(end);
 		RB_INSERT(end_tree, &flows->ends, end);
 	} else
-		unused = new;
-	end_clear(&unused);
+		to_free = new;
+	end_clear(&to_free);
 	if (end != NULL)
 		end->refs++;
 	return end;
@@ -324,6 +325,7 @@ in_group(struct flow *flow, const struct flow *like)
 
 #define GROUP_NEXT(flow) in_group(RB_NEXT(flow_tree, NULL, (flow)), (flow))
 
+/* Returns the first flow in the group of "like", or NULL. */
 static struct flow *
 group_first(struct flows *flows, const struct flow *like)
 {
@@ -376,6 +378,7 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 		wide.delta = FLOW_CHANGED;
 		flows->changes++;
 	}
+	/* The lower bounds are the tree's key, so the flow may have to move. */
 	if (flow_compare(&wide, flow) == 0) {
 		*flow = wide;
 	} else if ((other = RB_FIND(flow_tree, &flows->all, &wide)) != NULL) {
@@ -430,26 +433,27 @@ closest(struct flow *flow, size_t n)
 static struct flow *
 fold_candidate(struct flows *flows, const struct flow *like)
 {
-	struct flow *first = group_first(flows, like), *same = first;
+	struct flow *first = group_first(flows, like), *port_first = first;
 	const size_t divisor = like->is.passed ? 1 : 2;
-	size_t n = 0, nsame = 0;
+	size_t n = 0, nport = 0;
 
 	for (struct flow *flow = first; flow != NULL; flow = GROUP_NEXT(flow)) {
-		if (flow->port != same->port) {
-			same = flow;
-			nsame = 0;
+		if (flow->port != port_first->port) {
+			port_first = flow;
+			nport = 0;
 		}
-		if (++nsame > FLOWS_ADDRESSES_MAX / divisor)
-			return closest(same, nsame);
+		if (++nport > FLOWS_ADDRESSES_MAX / divisor)
+			return closest(port_first, nport);
 		n++;
 	}
 	return n > FLOWS_GROUP_MAX / divisor ? closest(first, n) : NULL;
 }
 
 /*
- * The same connection is never listed both as passed and as refused; the passed
- * flow wins. Returns true if the record already has the passed flow, so that
- * nothing is left to do.
+ * The same ports and addresses are never listed both as passed and as refused;
+ * the passed flow wins. If the record has the passed flow, renews it and
+ * returns true, because nothing is left to do. If the record has the refused
+ * flow, merges its times into "like" and removes it.
  */
 static bool
 merge_opposite_verdict(struct flows *flows, struct flow *like)
@@ -457,6 +461,7 @@ merge_opposite_verdict(struct flows *flows, struct flow *like)
 	struct flow key = *like, *opposite;
 
 	key.is.passed = !like->is.passed;
+	/* The tree compares only the lower bounds, so check the upper ones. */
 	if ((opposite = RB_FIND(flow_tree, &flows->all, &key)) == NULL ||
 	    opposite->end_port != like->end_port ||
 	    !ipaddr_equal(opposite->addr_range.high, like->addr_range.high))

@@ -77,7 +77,7 @@ struct replicas {
 	replicas_send *send;
 	void *arg;
 	struct text ours;
-	size_t first; /* size of the snapshot in "ours" */
+	size_t snapshot_len; /* size of the snapshot in "ours" */
 	uint64_t ours_changes; /* flows->changes when "ours" last grew */
 	/* when "ours" was last compacted and refreshed */
 	int64_t compacted, refreshed;
@@ -98,7 +98,7 @@ struct choice {
 	const char *node;
 };
 
-static uint32_t digest(uint32_t, const void *, size_t);
+static uint32_t fnv1a(uint32_t, const void *, size_t);
 static size_t snapshot_size(const char *, size_t);
 static void send_message(
     struct replicas *, const char *, struct header, const char *, size_t);
@@ -106,7 +106,7 @@ static void text_clear(struct replicas *, struct text *);
 static void copy_forget(struct replicas *, struct copy *);
 static struct copy *copy_get(struct replicas *, const char *);
 static bool make_space(struct replicas *, const char *, size_t, int64_t);
-static void adopt(struct replicas *, struct copy *, int64_t);
+static void adopt_copy(struct replicas *, struct copy *, int64_t);
 static void take_part(struct replicas *, const char *, struct header,
     const uint8_t *, size_t, int64_t);
 static void rank_candidate(const struct node_info *, const char *, void *);
@@ -118,9 +118,9 @@ static void update_ours(struct replicas *, int64_t);
 static void save_text(const char *, int64_t, struct text *, FILE *);
 static bool load_piece(struct replicas *, const struct flows_piece *);
 
-/* FNV-1a */
+/* Continues the FNV-1a hash "hash" with the data. */
 static uint32_t
-digest(uint32_t hash, const void *data, size_t len)
+fnv1a(uint32_t hash, const void *data, size_t len)
 {
 	for (const uint8_t *byte = data; len > 0; len--)
 		hash = (hash ^ *byte++) * 16777619;
@@ -249,8 +249,9 @@ make_space(
 	}
 }
 
+/* Merges the flows of a complete replica into our own record. */
 static void
-adopt(struct replicas *replicas, struct copy *copy, int64_t now)
+adopt_copy(struct replicas *replicas, struct copy *copy, int64_t now)
 {
 	if (copy->complete.bytes != NULL)
 		flows_adopt(replicas->flows, copy->complete.bytes,
@@ -265,7 +266,7 @@ replicas_adopt(struct replicas *replicas, int64_t now)
 		struct copy *copy = &replicas->list[i];
 
 		if (!nodes_has(replicas->nodes, copy->node))
-			adopt(replicas, copy, now);
+			adopt_copy(replicas, copy, now);
 		else if (now - copy->last_rx <= FLOWS_KEEP_SECONDS)
 			continue;
 		copy_forget(replicas, copy);
@@ -288,10 +289,12 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 	    (copy = copy_get(replicas, node)) == NULL)
 		return;
 	copy->last_rx = now;
+	/* A part of a text that we already have is only acknowledged. */
 	text = copy->complete.digest == header.digest &&
 		copy->complete.size == header.size
 	    ? &copy->complete
 	    : &copy->incoming;
+	/* A new transfer begins. If it only appends, keep what we have. */
 	if (text->digest != header.digest || text->size != header.size) {
 		text_clear(replicas, text);
 		if ((text->bytes = malloc(header.size)) == NULL)
@@ -316,20 +319,23 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 	header.kind = KIND_HAVE;
 	header.offset = (uint32_t)text->len;
 	if (text == &copy->incoming && text->len == text->size) {
+		/* The node has begun a new record, so save its old flows. */
 		if (text->id != copy->complete.id)
-			adopt(replicas, copy, now);
+			adopt_copy(replicas, copy, now);
 		text->saved = copy->extends ? copy->complete.saved : 0;
 		text_clear(replicas, &copy->complete);
 		copy->complete = *text;
 		*text = (struct text){0};
 	}
+	/* The extra byte announces support for increments; see KIND_HAVE. */
 	send_message(replicas, node, header, "", 1);
 }
 
 /*
- * Ranks a node as a candidate for a replica. An autoscaler often deletes nodes
- * together that it created together, so the first replica goes to a node
- * created in an earlier hour, if there is one.
+ * Ranks a node as a candidate for a replica, by a hash that changes with each
+ * failure; rank 0 means no candidate. An autoscaler often deletes nodes
+ * together that it created together, so the first replica prefers a node
+ * created in an earlier hour. Every second attempt drops that preference.
  */
 static void
 rank_candidate(const struct node_info *node, const char *detail, void *arg)
@@ -341,8 +347,8 @@ rank_candidate(const struct node_info *node, const char *detail, void *arg)
 	const bool is_first = replica_node == &replica_nodes[0];
 	const struct replica_node *other = &replica_nodes[is_first ? 1 : 0];
 	uint64_t rank =
-	    digest(digest(choice->replicas->flows->id, node->name,
-		       strlen(node->name)),
+	    fnv1a(fnv1a(choice->replicas->flows->id, node->name,
+		      strlen(node->name)),
 		&replica_node->failures, sizeof(replica_node->failures)) +
 	    UINT64_C(1);
 
@@ -397,6 +403,11 @@ send_part(
 		REPLICAS_MESSAGE_MAX - sizeof(struct header)));
 }
 
+/*
+ * Returns true if our text is to be replaced by a snapshot: if it is old or has
+ * doubled, or if it has increments and is very large or goes to weaved 0.6.
+ * BYTES_PER_SECOND limits how often.
+ */
 static bool
 must_compact(const struct replicas *replicas, int64_t now)
 {
@@ -406,11 +417,11 @@ must_compact(const struct replicas *replicas, int64_t now)
 
 	for (size_t i = 0; i < REPLICA_NODES; i++)
 		is_v06 |= replicas->replica_nodes[i].is_v06;
-	if (age < (int64_t)replicas->first / BYTES_PER_SECOND)
+	if (age < (int64_t)replicas->snapshot_len / BYTES_PER_SECOND)
 		return false;
 	return age >= COMPACT_SECONDS ||
-	    size > 2 * replicas->first + SLACK_BYTES ||
-	    (size > replicas->first &&
+	    size > 2 * replicas->snapshot_len + SLACK_BYTES ||
+	    (size > replicas->snapshot_len &&
 		(is_v06 || size > REPLICAS_BYTES_MAX / 2));
 }
 
@@ -458,9 +469,9 @@ update_ours(struct replicas *replicas, int64_t now)
 	    !write_ours(replicas, FLOW_SAVED))
 		return;
 	ours->id = replicas->flows->id;
-	ours->digest = digest(0, ours->bytes, ours->size);
+	ours->digest = fnv1a(0, ours->bytes, ours->size);
 	ours->saved = 0;
-	replicas->first = ours->size;
+	replicas->snapshot_len = ours->size;
 	replicas->compacted = now;
 	for (size_t i = 0; i < REPLICA_NODES; i++) {
 		struct replica_node *replica_node = &replicas->replica_nodes[i];
@@ -533,6 +544,7 @@ replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
 	}
 }
 
+/* Writes the bytes of the text that our file does not have yet. */
 static void
 save_text(const char *node, int64_t last_rx, struct text *text, FILE *file)
 {
@@ -567,8 +579,8 @@ replicas_save(struct replicas *replicas, bool rewrite, int64_t now, FILE *file)
 	if (rewrite) {
 		replicas->file_size = 0;
 		json_object_clear(replicas->forgotten);
-		fwrite(ours->bytes, 1, replicas->first, file);
-		ours->saved = replicas->first;
+		fwrite(ours->bytes, 1, replicas->snapshot_len, file);
+		ours->saved = replicas->snapshot_len;
 	}
 	json_object_foreach(replicas->forgotten, node, value) {
 		strlcpy(empty.node, node, sizeof(empty.node));
@@ -614,7 +626,7 @@ load_piece(struct replicas *replicas, const struct flows_piece *piece)
 	text->id = piece->id;
 	if (piece->offset == 0)
 		text->digest =
-		    digest(0, bytes, snapshot_size(bytes, text->size));
+		    fnv1a(0, bytes, snapshot_size(bytes, text->size));
 	copy->last_rx = piece->last_rx;
 	replicas->bytes += piece->size;
 	return true;
@@ -623,13 +635,13 @@ load_piece(struct replicas *replicas, const struct flows_piece *piece)
 void
 replicas_load(struct replicas *replicas, const char *file, size_t len)
 {
-	const size_t first = snapshot_size(file, len);
+	const size_t snapshot_len = snapshot_size(file, len);
 	struct flows_piece piece;
 
-	if (first == len)
+	if (snapshot_len == len)
 		return;
-	file += first;
-	len -= first;
+	file += snapshot_len;
+	len -= snapshot_len;
 	while (flows_read_piece(&file, &len, &piece) &&
 	    (piece.node[0] == '\0' || load_piece(replicas, &piece)))
 		continue;

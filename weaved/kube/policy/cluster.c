@@ -53,7 +53,7 @@ const struct watch_kind pods_watch = {
     .left_out = "network policies may refuse connections that they should "
 		"allow",
     .max = PODS_MAX,
-    .page = PAGE_PODS,
+    .page_size = PAGE_PODS,
     .begin = pods_begin,
     .end = pods_end,
     .put = pods_put,
@@ -68,7 +68,7 @@ const struct watch_kind namespaces_watch = {
     .left_out = "network policies may refuse connections that they should "
 		"allow",
     .max = NAMESPACES_MAX,
-    .page = PAGE_POLICIES,
+    .page_size = PAGE_POLICIES,
     .begin = namespaces_begin,
     .end = namespaces_end,
     .put = namespaces_put,
@@ -82,7 +82,7 @@ const struct watch_kind policies_watch = {
     .left_out = "all pods of its namespace are isolated",
     .refill = true,
     .max = POLICIES_MAX,
-    .page = PAGE_POLICIES,
+    .page_size = PAGE_POLICIES,
     .begin = policies_begin,
     .end = policies_end,
     .put = policies_put,

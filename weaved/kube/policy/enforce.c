@@ -51,22 +51,22 @@ struct enforcer {
 	void *arg;
 	struct cluster *cluster;
 	struct compiler *compiler;
-	/* one for each list, and a last one for cluster policies */
+	/* one for each list, and a last one for cluster policies ("tiers") */
 	struct watcher *watchers[ENFORCER_LISTS + 1];
 	size_t nwatchers;
-	bool expects_tiers;
+	bool expects_tiers; /* see enforcer_expect_tiers() */
 	TAILQ_HEAD(, message) out;
 	TAILQ_HEAD(, wait) waits;
 	struct scope scope;
-	size_t nodes; /* number of nodes in the cluster */
+	size_t nnodes; /* number of nodes in the cluster */
 	bool synced; /* see enforcer_synced() */
-	bool connected;
+	bool connected; /* netcfg is connected */
 	bool forbidden; /* we have sent POLICY_FORBIDDEN to netcfg */
 	/*
 	 * when the API server first forbade us to read a list, ms, or 0 if it
 	 * has not
 	 */
-	uint64_t refused_since;
+	uint64_t forbidden_since;
 	uint32_t serial; /* serial of the change that netcfg applies, or 0 */
 	uint64_t sent; /* when that change was sent, ms */
 	/* that change takes too long, or netcfg has ended since the last one */
@@ -75,12 +75,14 @@ struct enforcer {
 	uint64_t backoff; /* delay after a refused change, ms, or 0 */
 	size_t isolated; /* isolated pods of our node, after the last change */
 	/* when policies last changed in the kernel, seconds since 1970, or 0 */
-	uint64_t changed;
-	uint64_t outdated_since; /* see struct ctl_netpol */
+	uint64_t applied_at;
+	/* last contact with the API server, seconds since 1970; 0 if current */
+	uint64_t outdated_since;
 	uint64_t last_rx; /* outdated_since as a time of proc_now(), ms */
-	struct log_problem refusal;
-	char refused[CTL_TEXT_MAX]; /* see struct ctl_netpol */
-	uint64_t again_at; /* see ENFORCE_AGAIN_MS, or UINT64_MAX */
+	struct log_problem kernel_refusal;
+	/* the namespaces whose rules do not fit; see compiler_refused() */
+	char no_room_names[CTL_TEXT_MAX];
+	uint64_t resend_at; /* see ENFORCE_AGAIN_MS, or UINT64_MAX */
 	struct log_problem no_room;
 };
 
@@ -94,8 +96,8 @@ static bool wait_ready(const struct enforcer *, const struct wait *);
 static void wait_announce(const struct enforcer *, struct wait *);
 static void wait_end(struct enforcer *, struct wait *, bool);
 static void wait_expire(struct enforcer *, struct wait *);
-static void enforcer_run(struct enforcer *, uint64_t);
-static void enforcer_note_refused(struct enforcer *, uint64_t);
+static void enforcer_send_change(struct enforcer *, uint64_t);
+static void enforcer_note_no_room(struct enforcer *, uint64_t);
 static uint64_t enforcer_select(struct enforcer *, uint64_t);
 static uint64_t enforcer_check_outdated(struct enforcer *, uint64_t);
 
@@ -114,7 +116,7 @@ enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 		return NULL;
 	enforcer->ops = ops;
 	enforcer->arg = arg;
-	enforcer->due = enforcer->again_at = UINT64_MAX;
+	enforcer->due = enforcer->resend_at = UINT64_MAX;
 	TAILQ_INIT(&enforcer->out);
 	TAILQ_INIT(&enforcer->waits);
 	enforcer->cluster = cluster_new(node);
@@ -146,6 +148,7 @@ enforcer_free(struct enforcer *enforcer)
 	free(enforcer);
 }
 
+/* Listens to the watchers, and schedules a change unless one is scheduled. */
 static void
 enforcer_event(void *arg, enum watch_event event, uint64_t now)
 {
@@ -176,9 +179,9 @@ enforcer_forbid(struct enforcer *enforcer, uint64_t now)
 	if (enforcer->forbidden || enforcer->synced || lists_synced(enforcer) ||
 	    !enforcer->connected)
 		return;
-	if (enforcer->refused_since == 0)
-		enforcer->refused_since = now;
-	if (now - enforcer->refused_since < FORBIDDEN_MS)
+	if (enforcer->forbidden_since == 0)
+		enforcer->forbidden_since = now;
+	if (now - enforcer->forbidden_since < FORBIDDEN_MS)
 		return;
 	while (
 	    list < ENFORCER_LISTS && watcher_synced(enforcer->watchers[list]))
@@ -245,7 +248,7 @@ enforcer_select(struct enforcer *enforcer, uint64_t now)
 {
 	uint64_t next = scope_tick(&enforcer->scope, enforcer->cluster,
 	    enforcer->watchers[ENFORCER_PODS],
-	    enforcer->synced ? enforcer->nodes : 0, now);
+	    enforcer->synced ? enforcer->nnodes : 0, now);
 
 	if (enforcer->nwatchers > ENFORCER_LISTS && lists_synced(enforcer) &&
 	    watcher_synced(enforcer->watchers[ENFORCER_LISTS]) &&
@@ -318,7 +321,7 @@ enforcer_connected(struct enforcer *enforcer, uint64_t now)
 	pod_ports_sweep(enforcer->cluster);
 	enforcer->connected = true;
 	enforcer->forbidden = false;
-	enforcer->refused_since = 0;
+	enforcer->forbidden_since = 0;
 	enforcer->due = now;
 }
 
@@ -356,22 +359,22 @@ enforcer_result(
 		TAILQ_FOREACH_SAFE(wait, &enforcer->waits, entry, next)
 			if (wait->serial == result->serial)
 				wait_end(enforcer, wait, true);
-		if (enforcer->changed == 0)
+		if (enforcer->applied_at == 0)
 			log_info(
 			    "network policies are in force and isolate %zu "
 			    "pods of this host",
 			    enforcer->isolated);
 		enforcer->backoff = 0;
 		enforcer->unconfirmed = false;
-		enforcer->changed = (uint64_t)time(NULL);
-		log_solved(&enforcer->refusal);
+		enforcer->applied_at = (uint64_t)time(NULL);
+		log_solved(&enforcer->kernel_refusal);
 		return;
 	}
 	enforcer->backoff =
 	    enforcer->backoff == 0 ? RETRY_MS : enforcer->backoff * 2;
 	if (enforcer->backoff > RETRY_MAX_MS)
 		enforcer->backoff = RETRY_MAX_MS;
-	log_problem(&enforcer->refusal,
+	log_problem(&enforcer->kernel_refusal,
 	    "the kernel refused new rules for network policies: %s; the "
 	    "previous rules stay in force until weaved has tried again",
 	    strerror((int)result->error));
@@ -383,25 +386,29 @@ enforcer_result(
  * Records and logs the namespaces whose rules did not fit in the last change.
  */
 static void
-enforcer_note_refused(struct enforcer *enforcer, uint64_t now)
+enforcer_note_no_room(struct enforcer *enforcer, uint64_t now)
 {
-	compiler_refused(
-	    enforcer->compiler, enforcer->refused, sizeof(enforcer->refused));
-	if (enforcer->refused[0] == '\0') {
+	compiler_refused(enforcer->compiler, enforcer->no_room_names,
+	    sizeof(enforcer->no_room_names));
+	if (enforcer->no_room_names[0] == '\0') {
 		log_solved(&enforcer->no_room);
-		enforcer->again_at = UINT64_MAX;
+		enforcer->resend_at = UINT64_MAX;
 		return;
 	}
 	log_problem(&enforcer->no_room,
 	    "the network policies of these namespaces need too much room, so "
 	    "their isolated pods on this node can have no connections: %s",
-	    enforcer->refused);
-	if (enforcer->again_at == UINT64_MAX)
-		enforcer->again_at = now + ENFORCE_AGAIN_MS;
+	    enforcer->no_room_names);
+	if (enforcer->resend_at == UINT64_MAX)
+		enforcer->resend_at = now + ENFORCE_AGAIN_MS;
 }
 
+/*
+ * Compiles and sends a change, and makes the pods that it covers wait for its
+ * result. If nothing has changed, their policies are already in force.
+ */
 static void
-enforcer_run(struct enforcer *enforcer, uint64_t now)
+enforcer_send_change(struct enforcer *enforcer, uint64_t now)
 {
 	struct wait *wait, *next;
 	bool failed;
@@ -412,7 +419,7 @@ enforcer_run(struct enforcer *enforcer, uint64_t now)
 	if (failed)
 		enforcer->ops->no_memory(enforcer->arg);
 	enforcer->isolated = compiler_isolated(enforcer->compiler);
-	enforcer_note_refused(enforcer, now);
+	enforcer_note_no_room(enforcer, now);
 	TAILQ_FOREACH_SAFE(wait, &enforcer->waits, entry, next) {
 		if (!wait_ready(enforcer, wait))
 			continue;
@@ -510,6 +517,7 @@ wait_end(struct enforcer *enforcer, struct wait *wait, bool done)
 	free(wait);
 }
 
+/* Ends a wait that took too long. Warns if the API server lacks the pod. */
 static void
 wait_expire(struct enforcer *enforcer, struct wait *wait)
 {
@@ -583,15 +591,15 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	}
 	if (enforcer->serial != 0)
 		return next;
-	if (enforcer->again_at <= now) {
-		enforcer->again_at = UINT64_MAX;
+	if (enforcer->resend_at <= now) {
+		enforcer->resend_at = UINT64_MAX;
 		compiler_restart(enforcer->compiler);
 		enforcer->due = now;
 	}
 	if (enforcer->due <= now)
-		enforcer_run(enforcer, now);
-	if (enforcer->again_at < next)
-		next = enforcer->again_at;
+		enforcer_send_change(enforcer, now);
+	if (enforcer->resend_at < next)
+		next = enforcer->resend_at;
 	return enforcer->due < next ? enforcer->due : next;
 }
 
@@ -599,7 +607,7 @@ void
 enforcer_set_nodes(
     struct enforcer *enforcer, const struct nodes *nodes, uint64_t now)
 {
-	enforcer->nodes = nodes_count(nodes);
+	enforcer->nnodes = nodes_count(nodes);
 	if (!node_addresses_set(enforcer->cluster, nodes) ||
 	    !tiers_set_nodes(
 		enforcer->cluster, nodes_listed(nodes) ? nodes : NULL))
@@ -627,15 +635,15 @@ enforcer_describe(const struct enforcer *enforcer,
 		complete &= watcher_complete(enforcer->watchers[i]);
 	if (refused)
 		policies->state = CTL_NETPOL_REFUSED;
-	else if (enforcer->changed == 0 && enforcer->forbidden)
+	else if (enforcer->applied_at == 0 && enforcer->forbidden)
 		policies->state = CTL_NETPOL_FORBIDDEN;
-	else if (enforcer->changed == 0)
+	else if (enforcer->applied_at == 0)
 		policies->state = CTL_NETPOL_READING;
 	else if (enforcer->unconfirmed)
 		policies->state = CTL_NETPOL_UNCONFIRMED;
 	else if (!complete)
 		policies->state = CTL_NETPOL_INCOMPLETE;
-	else if (enforcer->refused[0] != '\0')
+	else if (enforcer->no_room_names[0] != '\0')
 		policies->state = CTL_NETPOL_NO_ROOM;
 	else
 		policies->state = CTL_NETPOL_ENFORCED;
@@ -643,9 +651,9 @@ enforcer_describe(const struct enforcer *enforcer,
 	policies->policies = (uint32_t)cluster->npolicies;
 	policies->pods = (uint32_t)cluster->npods;
 	policies->namespaces = (uint32_t)cluster->nnamespaces;
-	policies->changed = enforcer->changed;
-	strlcpy(
-	    policies->refused, enforcer->refused, sizeof(policies->refused));
+	policies->changed = enforcer->applied_at;
+	strlcpy(policies->refused, enforcer->no_room_names,
+	    sizeof(policies->refused));
 	if (policies->state != CTL_NETPOL_FORBIDDEN)
 		policies->outdated_since = enforcer->outdated_since;
 }
@@ -658,7 +666,7 @@ enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
 
 	for (size_t i = enforcer->nwatchers; i-- > 0;)
 		watcher_warn(enforcer->watchers[i], stuck, ignored);
-	if (pod != NULL && enforcer->changed != 0)
+	if (pod != NULL && enforcer->applied_at != 0)
 		reason_set_detail(unknown, CAUSE_POD_UNKNOWN, "%s", pod);
 }
 

@@ -24,7 +24,7 @@ static const uint32_t capacity[TABLES] = {
 };
 #define SHARE_ALL 65536 /* "share" that allows the whole capacity */
 
-static void begin(struct compiler *);
+static void begin_change(struct compiler *);
 static void emit_number(struct compiler *, uint32_t, uint32_t);
 static bool must_stop(const struct compiler *);
 static bool is_set(const struct intern *);
@@ -51,8 +51,8 @@ static void namespace_drop_rules(struct compiler *, struct namespace *);
 static void remove_unused(struct compiler *);
 static void reset_usage(struct compiler *);
 static void apply_tier_changes(struct compiler *);
-static bool fits(const struct compiler *);
-static uint32_t run(struct compiler *);
+static bool tables_fit(const struct compiler *);
+static uint32_t attempt_change(struct compiler *);
 
 struct compiler *
 compiler_new(struct cluster *cluster, compiler_send *send, void *arg)
@@ -112,7 +112,7 @@ compiler_isolated(const struct compiler *compiler)
 
 /* Sends POLICY_BEGIN, unless it has been sent for this change already. */
 static void
-begin(struct compiler *compiler)
+begin_change(struct compiler *compiler)
 {
 	struct policy_begin message = {.whole = compiler->whole,
 	    .tiered = compiler->whole && compiler->tiered};
@@ -130,7 +130,7 @@ void
 compiler_emit(
     struct compiler *compiler, uint32_t type, const void *data, size_t len)
 {
-	begin(compiler);
+	begin_change(compiler);
 	compiler->send(compiler->arg, type, data, len);
 }
 
@@ -152,6 +152,7 @@ compiler_use(struct compiler *compiler, enum table table, uint32_t n)
 	struct namespace *charged = compiler->charged;
 
 	compiler->used[table] += n;
+	/* This is netcfg's hard limit; tables_fit() checks the capacity. */
 	if (compiler->used[table] > 2 * capacity[table])
 		compiler->full = true;
 	if (charged == NULL)
@@ -229,6 +230,7 @@ static struct intern *
 chain_finish(struct compiler *compiler, struct builder *rows,
     enum direction direction, bool tiered)
 {
+	/* The second byte is only a marker: a tiered chain has one. */
 	const uint8_t data[2] = {direction == EGRESS};
 	struct intern *intern;
 
@@ -307,6 +309,7 @@ row_send(struct compiler *compiler, const struct intern *row)
 {
 	const struct intern *peers = row->parts[0], *ports = row->parts[1];
 	const struct row_action *action = intern_data(row);
+	/* Rows without a struct row_action accept. */
 	struct policy_rule rule = {
 	    .action = row->len > 0 ? action->action : POLICY_ACCEPT,
 	    .lower = row->len > 0 ? action->lower : compiler->rules.tiered};
@@ -318,6 +321,7 @@ row_send(struct compiler *compiler, const struct intern *row)
 		set = peers->made;
 		rule.peers = set->number;
 	}
+	/* An optional third part is a domain, or the set of exceptions. */
 	if (row->nparts > 2) {
 		set = row->parts[2]->made;
 		if (set->intern->kind == INTERN_DOMAIN)
@@ -455,6 +459,7 @@ pod_update(struct compiler *compiler, struct address *address)
 	struct namespace *charged = NULL;
 	bool ours = pod_ports_subject(compiler->cluster, address, &pod);
 
+	/* Usage is counted per namespace only while all rules are sent. */
 	if (ours && pod != NULL && compiler->whole && !pod->namespace->refused)
 		charged = pod->namespace;
 	compiler->charged = charged;
@@ -469,6 +474,7 @@ pod_update(struct compiler *compiler, struct address *address)
 	}
 	if (memcmp(chains, address->chains, sizeof(chains)) != 0)
 		pod_send(compiler, address, chains);
+	/* Count an isolated pod once, at its main address. */
 	compiler->isolated -= address->counted;
 	address->counted = pod != NULL && pod->address == address &&
 	    (chains[INGRESS] != NULL || chains[EGRESS] != NULL);
@@ -480,6 +486,7 @@ pod_update(struct compiler *compiler, struct address *address)
 	address->known = pod;
 }
 
+/* Gives the address these chains, here and in netcfg. */
 static void
 pod_send(struct compiler *compiler, struct address *address,
     struct chain *const chains[DIRECTIONS])
@@ -518,6 +525,7 @@ namespace_drop_rules(struct compiler *compiler, struct namespace *namespace)
 	remove_unused(compiler);
 }
 
+/* Removes the chains that no pod uses, then the sets that no chain uses. */
 static void
 remove_unused(struct compiler *compiler)
 {
@@ -567,7 +575,7 @@ reset_usage(struct compiler *compiler)
 }
 
 static bool
-fits(const struct compiler *compiler)
+tables_fit(const struct compiler *compiler)
 {
 	for (enum table i = 0; i < TABLES; i++)
 		if (compiler->used[i] > capacity[i])
@@ -611,8 +619,8 @@ compiler_run(struct compiler *compiler, bool *failed)
 
 	apply_tier_changes(compiler);
 	compiler->share = SHARE_ALL;
-	while ((serial = run(compiler)) == 0 && !compiler->failed &&
-	    !fits(compiler)) {
+	while ((serial = attempt_change(compiler)) == 0 && !compiler->failed &&
+	    !tables_fit(compiler)) {
 		if (compiler->whole)
 			compiler->share = compiler->share / 4 * 3;
 		compiler_restart(compiler);
@@ -627,7 +635,7 @@ compiler_run(struct compiler *compiler, bool *failed)
  * changed or the change cannot be completed.
  */
 static uint32_t
-run(struct compiler *compiler)
+attempt_change(struct compiler *compiler)
 {
 	struct cluster *cluster = compiler->cluster;
 	struct policy_serial message;
@@ -638,7 +646,7 @@ run(struct compiler *compiler)
 	if (compiler->failed)
 		return 0;
 	if (compiler->whole) {
-		begin(compiler);
+		begin_change(compiler);
 		reset_usage(compiler);
 		cluster_mark_ours_dirty(cluster);
 	}
@@ -666,7 +674,7 @@ run(struct compiler *compiler)
 	if (compiler->failed || compiler->full)
 		return 0;
 	remove_unused(compiler);
-	if (!fits(compiler))
+	if (!tables_fit(compiler))
 		return 0;
 	cluster_clear_dirty(cluster);
 	if (!compiler->begun)
