@@ -30,7 +30,7 @@
 
 /* longest wait until the bridge forwards packets from a new port, ms */
 #define FORWARDS_MS 1000
-#define NAMES_MAX 8 /* names to try for a veth, because some may be in use */
+#define NAME_TRIES 8 /* names to try for a veth, because some may be in use */
 _Static_assert(sizeof(POD_ALIAS_PREFIX) + CTL_IP_ID_MAX <= NETLINK_ALIAS_MAX,
     "an alias has room for an id");
 
@@ -40,10 +40,11 @@ _Static_assert(sizeof(POD_ALIAS_PREFIX) + CTL_IP_ID_MAX <= NETLINK_ALIAS_MAX,
  */
 struct matches {
 	const char *id;
-	int indices[NAMES_MAX];
+	int indices[NAME_TRIES];
 	size_t n;
 };
 
+/* An address or a route that pod_check() looks for. */
 struct wanted {
 	const struct netlink_route *route;
 	const struct ipnet *address;
@@ -59,7 +60,7 @@ static int find_port(struct netlink *, const char *, struct netlink_link *);
 static int remove_ports(struct netlink *, const char *, bool, char *);
 static bool is_weave_net_link(
     struct netlink *, int, const struct netlink_link *, struct netlink_link *);
-static int remove_inside(struct netlink *, int, const char *, char *);
+static int remove_weave_net_link(struct netlink *, int, const char *, char *);
 static bool has_link(struct netlink *, const char *);
 static int make_pair(
     struct netlink *, const struct pod *, const uint8_t[6], char *);
@@ -74,7 +75,7 @@ static int make_port(
 static int make_inside(
     struct netlink *, const struct pod *, struct pod_links *, char *);
 static void write_sysctl(const char *, const char *);
-static void set_inside(
+static void set_pod_sysctl(
     const struct pod *, const char *, const char *, const char *);
 static void wait_forwarding(struct netlink *, struct netlink_link *);
 static int attach(struct netlink *, struct netlink *, const struct pod *,
@@ -163,6 +164,7 @@ port_name(const char *id, uint8_t number, char name[IF_NAMESIZE])
 	name[n] = '\0';
 }
 
+/* Recognises a port by its alias or, if it has none yet, by its name. */
 static bool
 is_port_of(const struct netlink_link *link, const char *id)
 {
@@ -173,7 +175,7 @@ is_port_of(const struct netlink_link *link, const char *id)
 	alias_of(id, alias);
 	if (link->alias[0] != '\0')
 		return strcmp(link->alias, alias) == 0;
-	for (uint8_t i = 0; i < NAMES_MAX; i++) {
+	for (uint8_t i = 0; i < NAME_TRIES; i++) {
 		port_name(id, i, name);
 		if (strcmp(link->name, name) == 0)
 			return true;
@@ -186,34 +188,35 @@ match_port(void *arg, const struct netlink_link *link)
 {
 	struct matches *matches = arg;
 
-	if (matches->n < NAMES_MAX && is_port_of(link, matches->id))
+	if (matches->n < NAME_TRIES && is_port_of(link, matches->id))
 		matches->indices[matches->n++] = link->index;
 }
 
 /*
  * Asks for the ports by name, because listing all links takes long on a host
  * with many pods. Only a port that was adopted from Weave Net has a name that
- * does not follow from the id. So lists all links only if "adopted" is true and
- * no port was found by name.
+ * does not follow from the id. So lists all links only if "maybe_adopted" is
+ * true and no port was found by name.
  */
 static int
-find_ports(struct netlink *host, struct matches *matches, bool adopted)
+find_ports(struct netlink *host, struct matches *matches, bool maybe_adopted)
 {
 	struct netlink_link link;
 	char name[IF_NAMESIZE];
 
-	for (uint8_t i = 0; i < NAMES_MAX; i++) {
+	for (uint8_t i = 0; i < NAME_TRIES; i++) {
 		port_name(matches->id, i, name);
 		if (netlink_get_link(host, name, &link) == 0)
 			match_port(matches, &link);
 		else if (errno != ENODEV)
 			return -1;
 	}
-	return matches->n == 0 && adopted
+	return matches->n == 0 && maybe_adopted
 	    ? netlink_list_links(host, match_port, matches)
 	    : 0;
 }
 
+/* Returns -1 unless the id has exactly one port. */
 static int
 find_port(struct netlink *host, const char *id, struct netlink_link *port)
 {
@@ -227,14 +230,15 @@ find_port(struct netlink *host, const char *id, struct netlink_link *port)
 
 /*
  * Returns the number of ports removed, or -1. See find_ports() for
- * "adopted".
+ * "maybe_adopted".
  */
 static int
-remove_ports(struct netlink *netlink, const char *id, bool adopted, char *error)
+remove_ports(
+    struct netlink *netlink, const char *id, bool maybe_adopted, char *error)
 {
 	struct matches matches = {.id = id};
 
-	if (find_ports(netlink, &matches, adopted) == -1)
+	if (find_ports(netlink, &matches, maybe_adopted) == -1)
 		return pod_fail(error, "cannot list the network interfaces: %s",
 		    strerror(errno));
 	for (size_t i = 0; i < matches.n; i++) {
@@ -277,8 +281,10 @@ is_weave_net_link(struct netlink *host, int ns, const struct netlink_link *link,
 	    nsid != NETLINK_NSID_NONE && nsid == port->nsid;
 }
 
+/* Removes the pod's link "ifname" if Weave Net made it. */
 static int
-remove_inside(struct netlink *host, int ns, const char *ifname, char *error)
+remove_weave_net_link(
+    struct netlink *host, int ns, const char *ifname, char *error)
 {
 	struct netlink *inside = netlink_open(ns);
 	struct netlink_link link, port;
@@ -312,7 +318,7 @@ pod_detach(
 	if ((result = remove_ports(netlink, id, true, error)) == 0)
 		shaper_sweep(netlink);
 	if (result != -1 && ns != -1)
-		result = remove_inside(netlink, ns, ifname, error);
+		result = remove_weave_net_link(netlink, ns, ifname, error);
 	netlink_close(netlink);
 	return result == -1 ? -1 : 0;
 }
@@ -371,7 +377,7 @@ make_pair(struct netlink *host, const struct pod *pod, const uint8_t mac[6],
 	    .mtu = pod->mtu,
 	    .mac = mac};
 
-	for (uint8_t i = 0; i < NAMES_MAX; i++) {
+	for (uint8_t i = 0; i < NAME_TRIES; i++) {
 		port_name(pod->id, i, name);
 		if (netlink_get_link(host, name, &other) == 0)
 			continue;
@@ -400,7 +406,7 @@ write_sysctl(const char *path, const char *value)
 
 /* Changes a setting of the pod's interface. "family" is "ipv4" or "ipv6". */
 static void
-set_inside(const struct pod *pod, const char *family, const char *setting,
+set_pod_sysctl(const struct pod *pod, const char *family, const char *setting,
     const char *value)
 {
 	char path[128];
@@ -464,6 +470,7 @@ ask_guard(const struct pod *pod, int port, char *error)
 	return result;
 }
 
+/* Makes the veth pair, and connects the host's end to the bridge. */
 static int
 make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
     char *error)
@@ -503,18 +510,18 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	 * All networks share one Ethernet segment, so by default each interface
 	 * of a pod would answer ARP for the addresses of the others.
 	 */
-	set_inside(pod, "ipv4", "arp_ignore", "1");
+	set_pod_sysctl(pod, "ipv4", "arp_ignore", "1");
 	/* An unguarded pod could advertise itself as a router. */
 	if (guarded || pod->has_ip6map)
-		set_inside(pod, "ipv6", "accept_ra", "0");
+		set_pod_sysctl(pod, "ipv6", "accept_ra", "0");
 	/*
 	 * The guard allows only the EUI-64 link-local address. That one is
 	 * unique, so skip duplicate address detection, which would be flooded
 	 * through the mesh.
 	 */
 	if (guarded) {
-		set_inside(pod, "ipv6", "addr_gen_mode", "0");
-		set_inside(pod, "ipv6", "dad_transmits", "0");
+		set_pod_sysctl(pod, "ipv6", "addr_gen_mode", "0");
+		set_pod_sysctl(pod, "ipv6", "dad_transmits", "0");
 	}
 	if (netlink_set_up(host, port->index) == -1)
 		return pod_fail(
@@ -522,6 +529,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	return 0;
 }
 
+/* Sets the pod's end up, and gives it its addresses and routes. */
 static int
 make_inside(struct netlink *inside, const struct pod *pod,
     struct pod_links *links, char *error)
@@ -535,7 +543,7 @@ make_inside(struct netlink *inside, const struct pod *pod,
 	for (size_t i = 0; i < pod->naddresses; i++) {
 		/* Docker disables IPv6 in containers without a network. */
 		if (pod->addresses[i].family == AF_INET6)
-			set_inside(pod, "ipv6", "disable_ipv6", "0");
+			set_pod_sysctl(pod, "ipv6", "disable_ipv6", "0");
 		if (netlink_add_address(
 			inside, links->inside.index, &pod->addresses[i]) == -1)
 			return pod_fail(error,
@@ -799,9 +807,10 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 }
 
 /*
- * Adds an address to the port label, or removes it. The label of a pod that an
- * older release attached has no addresses. It stays empty until the guard
- * records all of the pod's addresses.
+ * Adds an address to the port label, or removes it, and restores the label if
+ * that or the guard fails. The label of a pod that an older release attached
+ * has no MAC address ("has_mac") and no addresses. It stays empty until the
+ * guard records all of the pod's addresses.
  */
 static int
 change_label(struct netlink *host, const struct pod *pod,
@@ -851,7 +860,7 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	 * later ones, too.
 	 */
 	if (!add)
-		set_inside(pod, "ipv4", "promote_secondaries", "1");
+		set_pod_sysctl(pod, "ipv4", "promote_secondaries", "1");
 	if (host == NULL || inside == NULL)
 		result = pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));

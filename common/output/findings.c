@@ -29,14 +29,15 @@ struct list {
 	void *arg;
 	/* connection being checked, or NULL */
 	const struct ctl_connection *row;
-	size_t warnings;
+	size_t warnings; /* how many have been passed to take() */
 	bool relayed; /* that connection's failure is only a note */
 };
 
 struct summary {
 	struct list list;
-	bool warnings;
+	bool wants_warnings; /* list the warnings; if false, the notes */
 	size_t counts[CAUSE_MAX]; /* findings about connections, by number */
+	/* for each number, the connection that represents all others */
 	const struct ctl_connection *shown[CAUSE_MAX];
 };
 
@@ -54,7 +55,7 @@ static bool is_deleted_node(
     const struct report *, const struct ctl_connection *);
 static bool check_departed(struct list *);
 static void check_owners(struct list *);
-static void check_missing(struct list *);
+static void check_unestablished(struct list *);
 static void check_connection(struct list *);
 static void check_mesh(struct list *);
 static void check_ipam(struct list *);
@@ -118,14 +119,14 @@ check_host(struct list *list)
 	const struct report *report = list->report;
 	const struct ctl_netpol *policies = report->rows[CTL_NETPOL].data;
 	const struct ctl_guard *guard = report->rows[CTL_GUARD_STATE].data;
-	bool fault = report_fault(report) != NULL;
+	bool has_fault = report_fault(report) != NULL;
 	char clean[TEXT_CLEAN_MAX], sentence[OUTPUT_POLICIES_MAX];
 	const struct ctl_process *process;
 	const struct ctl_cause *row;
 
 	REPORT_FOREACH(row, report, REPORT_WARNINGS)
 		report_daemon_finding(list, true, row);
-	if (fault)
+	if (has_fault)
 		return;
 	if (!report->has_status)
 		add_finding(list, CAUSE_NO_STATUS, "%s", "");
@@ -309,7 +310,7 @@ check_departed(struct list *list)
 
 /* Evaluates a connection that is not established. */
 static void
-check_missing(struct list *list)
+check_unestablished(struct list *list)
 {
 	const struct report *report = list->report;
 	const struct ctl_connection *row = list->row;
@@ -318,6 +319,9 @@ check_missing(struct list *list)
 	bool relayed = findings_relayed(report, path, cause);
 	char clean[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], advice[CAUSE_TEXT_MAX];
 
+	/*
+	 * Skip failures that are harmless or obsolete, or have their own note.
+	 */
 	if (!row->has_peer &&
 	    (cause == CAUSE_OURSELF || cause == CAUSE_DUPLICATE ||
 		cause == CAUSE_NEIGHBOUR || has_reconnected(report, row) ||
@@ -359,7 +363,7 @@ check_connection(struct list *list)
 	char age[TEXT_AGE_MAX];
 
 	if (row->state != CTL_ESTABLISHED) {
-		check_missing(list);
+		check_unestablished(list);
 		return;
 	}
 	if (row->mtu != 0 && row->mtu < pod_mtu && pod_mtu != MTU_WEAVE &&
@@ -401,20 +405,24 @@ check_mesh(struct list *list)
 		    list, CAUSE_NO_PATH, "%zu host%s", n, n == 1 ? "" : "s");
 }
 
+/*
+ * Reports unreachable peers that still own addresses: each departed one by
+ * name, and the others as a number.
+ */
 static void
 check_owners(struct list *list)
 {
 	char name[TEXT_PEER_MAX], advice[TEXT_CLEAN_MAX];
 	const struct ctl_ipam_peer *peer;
 	const char *departure_reason;
-	unsigned gone = 0;
+	unsigned unreachable = 0;
 
 	REPORT_FOREACH(peer, list->report, CTL_IPAM_PEER) {
 		if (peer->self || peer->reachable || peer->addresses == 0)
 			continue;
 		if ((departure_reason = findings_departure_reason(
 			 list->report, peer->peer)) == NULL)
-			gone++;
+			unreachable++;
 		else
 			add_finding(list, CAUSE_DEPARTED_OWNER,
 			    "%.100s\t%s\t%.300s",
@@ -422,9 +430,9 @@ check_owners(struct list *list)
 			    departure_reason,
 			    findings_removal(list->report, peer, advice));
 	}
-	if (gone > 0)
-		add_finding(list, CAUSE_OWNERS_GONE, "%u\t%s", gone,
-		    gone == 1 ? "host owns" : "hosts own");
+	if (unreachable > 0)
+		add_finding(list, CAUSE_OWNERS_GONE, "%u\t%s", unreachable,
+		    unreachable == 1 ? "host owns" : "hosts own");
 }
 
 /*
@@ -439,7 +447,7 @@ check_ipam(struct list *list)
 	const struct ctl_ipam_conflict *conflict;
 	const struct ctl_ring_entry *entry;
 	/* With host-ranges, the daemon itself reports such problems. */
-	bool shared = report->rows[CTL_RANGES].count == 0;
+	bool uses_ring = report->rows[CTL_RANGES].count == 0;
 	char text[TEXT_CLEAN_MAX];
 	uint64_t free = 0;
 
@@ -451,13 +459,14 @@ check_ipam(struct list *list)
 	if (ipam->save_error[0] != '\0')
 		add_finding(list, CAUSE_IPAM_UNSAVED, "%.300s",
 		    text_clean(ipam->save_error, text));
-	else if (shared && report->rows[CTL_RING_ENTRY].count > 0 &&
+	else if (uses_ring && report->rows[CTL_RING_ENTRY].count > 0 &&
 	    free <= RESERVED_ADDRESSES)
 		add_finding(list, CAUSE_RANGE_FULL, "%s",
 		    text_subnet(
 			&(struct ctl_subnet){ipam->range_addr, ipam->range_len},
 			text));
-	else if (shared && report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
+	else if (uses_ring &&
+	    report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
 	    (ipam->state > CTL_IPAM_READY ||
 		(ipam->state != CTL_IPAM_READY && ipam->pending_allocates > 0)))
 		add_finding(list, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
@@ -476,15 +485,16 @@ static void
 check_lanes(struct list *list)
 {
 	size_t lanes = list->report->rows[CTL_LANE].count, full = 0;
-	const struct ctl_lane *row, *busiest = NULL, *worst = NULL;
+	const struct ctl_lane *row, *busiest = NULL, *most_shared = NULL;
 	char others[64] = "", more[64] = "";
 
 	REPORT_FOREACH(row, list->report, CTL_LANE) {
 		full += row->load >= LOAD_LIMIT;
 		if (busiest == NULL || row->load > busiest->load)
 			busiest = row;
-		if (row->shared > (worst == NULL ? 0 : worst->shared))
-			worst = row;
+		if (row->shared >
+		    (most_shared == NULL ? 0 : most_shared->shared))
+			most_shared = row;
 	}
 	if (lanes > 1)
 		snprintf(others, sizeof(others),
@@ -496,10 +506,10 @@ check_lanes(struct list *list)
 	if (full > 0)
 		add_finding(list, CAUSE_LANE_BUSY, "%u\t%u\t%s\t%s",
 		    busiest->number, busiest->load, others, more);
-	if (worst != NULL)
+	if (most_shared != NULL)
 		add_finding(list, CAUSE_LANES_SHARE, "%u\t%u\t%u\t%u",
-		    list->report->status.port, worst->shared, worst->peers,
-		    worst->port);
+		    list->report->status.port, most_shared->shared,
+		    most_shared->peers, most_shared->port);
 }
 
 static const char *
@@ -569,7 +579,8 @@ count_finding(void *arg, const struct finding *finding)
 	struct summary *summary = arg;
 	enum cause number = finding->number;
 
-	if (finding->row != NULL && finding->warning == summary->warnings &&
+	if (finding->row != NULL &&
+	    finding->warning == summary->wants_warnings &&
 	    (summary->counts[number]++ == 0 ||
 		(summary->shown[number]->cause[0] == '\0' &&
 		    finding->row->cause[0] != '\0')))
@@ -587,7 +598,7 @@ merge_finding(void *arg, const struct finding *finding)
 	struct finding merged = *finding;
 	size_t n = row == NULL ? 0 : summary->counts[finding->number];
 
-	if (finding->warning != summary->warnings ||
+	if (finding->warning != summary->wants_warnings ||
 	    (row != NULL && row != summary->shown[finding->number]))
 		return;
 	if (n > 1)
