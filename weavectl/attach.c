@@ -48,12 +48,14 @@ struct request {
 
 /* The addresses that one argument asks for. */
 struct wanted {
-	/* true: any address in the subnet "address"; false: just "address" */
-	bool net;
+	bool any_in_subnet; /* "address" is a subnet, not the address itself */
 	struct ipnet address; /* a "len" of 0 means the default subnet */
 };
 
-/* The addresses that IPAM has assigned to one id. */
+/*
+ * The addresses of one id: those that IPAM has assigned (keep_owned()), or
+ * those on the pod's interface (keep_inside()).
+ */
 struct owned {
 	const char *id;
 	const struct ip6map *ip6map;
@@ -84,7 +86,7 @@ static void keep_namespace(void *, const struct ctl_address *);
 static void drop_attached(void *, const struct pod_row *);
 static void avoid_mac(void *, const struct pod_row *);
 static void release_gone(struct request *);
-static int lock(int, int, int, char *);
+static int lock_namespace(int, int, int, char *);
 static int begin_attachment(struct request *);
 static int adopt(struct request *, char *);
 static int assign(
@@ -197,11 +199,11 @@ parse_wanted(const struct request *request, const char *text,
 
 	memset(wanted, 0, sizeof(*wanted));
 	if (strcmp(text, "net:default") == 0) {
-		wanted->net = true;
+		wanted->any_in_subnet = true;
 		return 0;
 	}
 	if (strncmp(text, "net:", 4) == 0) {
-		wanted->net = true;
+		wanted->any_in_subnet = true;
 		rest += 4;
 	} else if (strncmp(text, "ip:", 3) == 0)
 		rest += 3;
@@ -213,7 +215,7 @@ parse_wanted(const struct request *request, const char *text,
 	    (wanted->address.family != AF_INET &&
 		!ip6_unmap(&request->status.ip6map, &wanted->address)) ||
 	    wanted->address.len == 0 ||
-	    (wanted->net && ipnet_has_host_bits(&wanted->address)))
+	    (wanted->any_in_subnet && ipnet_has_host_bits(&wanted->address)))
 		return ctlclient_fail(error,
 		    "%.64s is not an address; use 10.32.0.1/12, "
 		    "net:10.32.0.0/12 or net:default",
@@ -282,7 +284,7 @@ release_gone(struct request *request)
  * it too, and keep the lock.
  */
 static int
-lock(int ns, int how, int max_tries, char *error)
+lock_namespace(int ns, int how, int max_tries, char *error)
 {
 	for (int tries = 0; flock(ns, how | LOCK_NB) == -1; tries++) {
 		if (errno != EWOULDBLOCK || tries == max_tries)
@@ -312,7 +314,7 @@ begin_attachment(struct request *request)
 	if (host != -1 && flock(host, LOCK_EX | LOCK_NB) == 0)
 		release_gone(request);
 	if (host != -1)
-		lock(host, LOCK_SH, LOCK_TRIES_OPTIONAL, ignored);
+		lock_namespace(host, LOCK_SH, LOCK_TRIES_OPTIONAL, ignored);
 	return host;
 }
 
@@ -360,13 +362,17 @@ adopt(struct request *request, char *error)
 	return 0;
 }
 
+/*
+ * Has IPAM allocate or claim the address. Without IPAM, accepts a fixed
+ * address.
+ */
 static int
 assign(struct request *request, const struct wanted *wanted,
     struct ipnet *address, char *error)
 {
 	struct subnet subnet = {0};
 
-	if (wanted->net) {
+	if (wanted->any_in_subnet) {
 		if (!request->status.has_ipam)
 			return ctlclient_refuse(error, REASON(IPAM_OFF));
 		subnet.len = wanted->address.len;
@@ -411,7 +417,8 @@ obtain(struct request *request, const struct wanted *wanted,
     struct ipnet *address, char *error)
 {
 	if (assign(request, wanted, address, error) == -1 ||
-	    (!wanted->net && check_unused(request, address, error) == -1))
+	    (!wanted->any_in_subnet &&
+		check_unused(request, address, error) == -1))
 		return -1;
 	return request->status.has_ipam
 	    ? ctlip_block(request->client, ipnet_ipv4(address), true, error)
@@ -443,6 +450,7 @@ obtain_all(struct request *request, char *const *arguments, struct ipnet *list,
 	int result = 0;
 
 	*n = 0;
+	/* The last argument is NETNS, and asks for no address. */
 	if (arguments[1] == NULL)
 		arguments = default_args;
 	for (; result == 0 && arguments[1] != NULL; arguments++) {
@@ -556,6 +564,9 @@ configure_interface(
 	if (pod->derive_mac)
 		pod_list(NULL, avoid_mac, pod, error);
 	result = pod_attach(pod, &links, error);
+	/*
+	 * Report the outcome, unless the name was taken or the guard refused.
+	 */
 	if (result == 0 || (errno != EEXIST && errno != EAGAIN))
 		ctlip_attached(request->client, &request->status,
 		    result == 0 ? NULL : error);
@@ -619,6 +630,7 @@ parse_options(struct request *request, char *const *arguments)
 	return arguments;
 }
 
+/* Registers the pod's name in the DNS, for each of its IPv4 addresses. */
 static int
 add_name(struct request *request, struct ctl_name *name,
     const struct ipnet *list, size_t n, char *error)
@@ -658,7 +670,7 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 	 * Without this lock, it could mistake our new addresses for those of an
 	 * earlier namespace with the same number, and release them.
 	 */
-	if (lock(request.pod.ns, LOCK_EX, LOCK_TRIES, error) == -1)
+	if (lock_namespace(request.pod.ns, LOCK_EX, LOCK_TRIES, error) == -1)
 		result = -1;
 	else if (request.status.has_ipam) {
 		host = begin_attachment(&request);
@@ -690,7 +702,7 @@ is_wanted(const struct request *request, const struct wanted *wanted,
 {
 	struct ipnet subnet = wanted->address;
 
-	if (!wanted->net)
+	if (!wanted->any_in_subnet)
 		return ipnet_equal_address(&wanted->address, address);
 	if (subnet.len == 0)
 		subnet = ipnet_from_ipv4(request->status.ipam.subnet_addr,
@@ -720,38 +732,42 @@ keep_inside(void *arg, const struct pod_row *row)
 static int
 detach_some(struct request *request, char *const *arguments, char *error)
 {
-	struct owned owned = {
+	struct owned inside = {
 	    .id = request->id, .ip6map = &request->status.ip6map};
-	struct ipnet gone[POD_ADDRESSES_MAX] = {{0}};
+	struct ipnet removed[POD_ADDRESSES_MAX] = {{0}};
 	struct wanted wanted;
 	size_t n = 0;
 
-	if (pod_list(NULL, keep_inside, &owned, error) == -1)
+	if (pod_list(NULL, keep_inside, &inside, error) == -1)
 		return -1;
 	for (; arguments[1] != NULL; arguments++) {
 		if (parse_wanted(request, arguments[0], &wanted, error) == -1)
 			return -1;
-		for (size_t i = 0; i < owned.n; i++)
-			if (is_wanted(request, &wanted, &owned.list[i]) &&
-			    !is_in(gone, n, &owned.list[i]))
-				gone[n++] = owned.list[i];
+		for (size_t i = 0; i < inside.n; i++)
+			if (is_wanted(request, &wanted, &inside.list[i]) &&
+			    !is_in(removed, n, &inside.list[i]))
+				removed[n++] = inside.list[i];
 	}
 	if (n == 0)
 		return ctlclient_refuse(error, REASON(ADDRESS_NONE));
-	for (size_t i = 0; i < n && n < owned.n; i++)
-		if (change_address(request, &gone[i], false, error) == -1)
+	for (size_t i = 0; i < n && n < inside.n; i++)
+		if (change_address(request, &removed[i], false, error) == -1)
 			return -1;
-	if (n == owned.n && pod_detach(request->id, -1, NULL, error) == -1)
+	if (n == inside.n && pod_detach(request->id, -1, NULL, error) == -1)
 		return -1;
 	for (size_t i = 0; i < n && request->status.has_ipam; i++)
-		if (gone[i].family == AF_INET &&
+		if (removed[i].family == AF_INET &&
 		    ctlip_release(request->client, request->id,
-			ipnet_ipv4(&gone[i]), error) == -1)
+			ipnet_ipv4(&removed[i]), error) == -1)
 			return -1;
-	print_addresses(request, gone, n);
+	print_addresses(request, removed, n);
 	return 0;
 }
 
+/*
+ * Removes the interface and releases all addresses. Returns 0, or -1 on
+ * failure, or 1 with a message in "error" if the pod had no address.
+ */
 static int
 detach_all(struct request *request, char *error)
 {
@@ -790,7 +806,7 @@ pods_detach(struct ctlclient *client, char *const *arguments, bool json,
 	 * Do not wait for long: a process in the namespace can also have locked
 	 * it, and must not prevent the removal.
 	 */
-	lock(request.pod.ns, LOCK_EX, LOCK_TRIES_OPTIONAL, ignored);
+	lock_namespace(request.pod.ns, LOCK_EX, LOCK_TRIES_OPTIONAL, ignored);
 	if (adopt(&request, error) == -1)
 		result = -1;
 	else if (arguments[1] != NULL)

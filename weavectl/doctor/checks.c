@@ -22,7 +22,7 @@
 typedef void examine(const struct doctor *, const struct ctl_connection *,
     struct doctor_check *);
 
-static findings_take adopt;
+static findings_take take_finding;
 static enum cause cause_of(const struct doctor *);
 static bool path_is(const struct doctor *, enum ctl_path_kind);
 static const char *error_text(int);
@@ -63,7 +63,7 @@ _Static_assert(
  * name.
  */
 static void
-adopt(void *arg, const struct finding *finding)
+take_finding(void *arg, const struct finding *finding)
 {
 	struct doctor_check *check = arg;
 
@@ -90,9 +90,12 @@ doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 		    doctor_add(checks, examinations[i].name);
 
 		if (row != NULL)
-			findings_of(doctor->report, row, adopt, check);
+			findings_of(doctor->report, row, take_finding, check);
 		if (row == NULL || check->number == CAUSE_NONE)
 			examinations[i].run(doctor, row, check);
+		/*
+		 * The route claims a larger MTU than the daemon has measured.
+		 */
 		else if (check->number == CAUSE_PATH_NARROW &&
 		    path_needed(doctor) < doctor->probe.path_mtu)
 			strlcat(check->text,
@@ -141,6 +144,7 @@ is_cut_off(const struct doctor *doctor)
 	REPORT_FOREACH(row, report, CTL_IPAM_PEER)
 		absent += !row->reachable &&
 		    findings_departure_reason(report, row->peer) == NULL;
+	/* The peers in the topology, including this host, are reachable. */
 	return doctor->probe.has_header ||
 	    absent >= report->rows[CTL_PEER].count;
 }
@@ -390,7 +394,7 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
 	unsigned port = doctor->at.port;
-	bool silent = cause_of(doctor) == CAUSE_OVERLAY &&
+	bool only_udp_failed = cause_of(doctor) == CAUSE_OVERLAY &&
 	    (!doctor->probe.tried_ports || doctor->probe.tcp_error == 0);
 
 	if (doctor_punched(doctor)) {
@@ -413,7 +417,7 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		doctor_set_result(check, DOCTOR_UNKNOWN, "see the line path");
 		return;
 	}
-	if (!silent && !doctor_pending(doctor) &&
+	if (!only_udp_failed && !doctor_pending(doctor) &&
 	    !path_is(doctor, CTL_PATH_TCP) &&
 	    doctor->probe.udp_error != ECONNREFUSED) {
 		doctor_set_result(check, DOCTOR_UNKNOWN,
@@ -477,6 +481,7 @@ examine_versions(const struct doctor *doctor, const struct ctl_connection *row,
 		    ours);
 }
 
+/* Compares our protocol versions with those that the peer sent to the probe. */
 static void
 examine_offered(
     const struct doctor *doctor, const char *ours, struct doctor_check *check)
@@ -546,13 +551,13 @@ static void
 examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
-	unsigned pods = doctor->report->status.mtu, theirs = pods;
-	unsigned least = findings_least_mtu(doctor->report);
+	unsigned pods = doctor->report->status.mtu, their_mtu = pods;
+	unsigned least_mtu = findings_least_mtu(doctor->report);
 	const struct ctl_peer_mtu *advertised;
 
 	REPORT_FOREACH(advertised, doctor->report, CTL_PEER_MTU)
 		if (row != NULL && advertised->peer == row->peer)
-			theirs = (unsigned)advertised->mtu;
+			their_mtu = (unsigned)advertised->mtu;
 	if (row == NULL || !doctor_established(doctor) || row->mtu == 0) {
 		if (doctor->probe.path_mtu != 0)
 			doctor_set_result(check, DOCTOR_UNKNOWN,
@@ -562,11 +567,11 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
 		else
 			doctor_set_result(check, DOCTOR_UNKNOWN,
 			    "measured only while the peer is connected");
-	} else if (row->mtu >= pods && theirs != pods)
+	} else if (row->mtu >= pods && their_mtu != pods)
 		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u here but %u there, so "
 		    "larger packets are fragmented or refused",
-		    row->mtu, pods, theirs);
+		    row->mtu, pods, their_mtu);
 	else if (row->mtu >= pods)
 		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u, pods use %u", row->mtu, pods);
@@ -579,18 +584,19 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
 		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u, the least that is possible%s, "
 		    "so larger packets are fragmented or refused",
-		    row->mtu, pods, least == IP6_MTU_MIN ? " with IPv6" : "");
+		    row->mtu, pods,
+		    least_mtu == IP6_MTU_MIN ? " with IPv6" : "");
 }
 
 static void
 examine_path(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
-	char overlay[TEXT_CLEAN_MAX], via[OUTPUT_PATH_MAX];
+	char clean[TEXT_CLEAN_MAX], via[OUTPUT_PATH_MAX];
 
 	if (doctor_punched(doctor))
 		doctor_set_result(check, DOCTOR_OK, "direct to %s, MTU %u",
-		    text_clean(doctor->path->address, overlay),
+		    text_clean(doctor->path->address, clean),
 		    doctor->path->mtu);
 	else if (path_is(doctor, CTL_PATH_TCP))
 		doctor_set_result(
@@ -604,10 +610,10 @@ examine_path(const struct doctor *doctor, const struct ctl_connection *row,
 			? DOCTOR_PROBLEM
 			: DOCTOR_OK,
 		    "%s; %s", output_path_summary(doctor->path, via),
-		    text_clean(doctor->path->why, overlay));
+		    text_clean(doctor->path->why, clean));
 	else
 		doctor_set_result(check, DOCTOR_OK, "direct, overlay %s%s",
-		    text_clean(row->overlay, overlay),
+		    text_clean(row->overlay, clean),
 		    row->trusted ? ", not encrypted (trusted-subnets)" : "");
 	doctor_add_rtt(doctor->report, doctor->path, check);
 }
@@ -639,6 +645,7 @@ doctor_add_rtt(const struct report *report, const struct ctl_path *path,
 		}
 }
 
+/* Makes the check "path" for a peer without an established connection. */
 static void
 examine_relay(const struct doctor *doctor, struct doctor_check *check)
 {

@@ -17,12 +17,13 @@ static void find_gone(struct doctor *);
 static void find_address(struct doctor *);
 static bool resolve_target(const char *, struct endpoint *);
 static bool is_target(const struct doctor *);
-static bool row_fits(const struct doctor *, const struct ctl_connection *);
+static bool row_is_about_peer(
+    const struct doctor *, const struct ctl_connection *);
 static int row_rank(const struct ctl_connection *);
 static bool row_better(
     const struct ctl_connection *, const struct ctl_connection *);
 static void find_connection(struct doctor *);
-static bool advertised_address(struct doctor *);
+static bool take_advertised_address(struct doctor *);
 static bool find_peer_at(struct doctor *);
 
 bool
@@ -65,6 +66,9 @@ find_peer(struct doctor *doctor)
 	return cause;
 }
 
+/*
+ * Finds the peer among the owners of addresses, which include departed peers.
+ */
 static void
 find_gone(struct doctor *doctor)
 {
@@ -115,7 +119,7 @@ resolve_target(const char *text, struct endpoint *at)
  * because this host can probably reach it there, too.
  */
 static bool
-advertised_address(struct doctor *doctor)
+take_advertised_address(struct doctor *doctor)
 {
 	const struct ctl_peer_connection *row;
 	struct endpoint at;
@@ -159,6 +163,11 @@ find_peer_at(struct doctor *doctor)
 	return doctor->peer != NULL;
 }
 
+/*
+ * Completes the address to test. Its sources are, in this order: the
+ * connection, the address that is already set, other peers' connections, and a
+ * DNS lookup of the argument. The default port is our own.
+ */
 static void
 find_address(struct doctor *doctor)
 {
@@ -171,12 +180,14 @@ find_address(struct doctor *doctor)
 		if (doctor->connection->outbound && at.port != 0)
 			doctor->at.port = at.port;
 	} else if (!ipaddr_is_set(doctor->at.addr) &&
-	    !advertised_address(doctor) && !peername_parse(doctor->text, &name))
+	    !take_advertised_address(doctor) &&
+	    !peername_parse(doctor->text, &name))
 		resolve_target(doctor->text, &doctor->at);
 	if (doctor->at.port == 0)
 		doctor->at.port = doctor->report->status.port;
 }
 
+/* Returns true if this host was told to dial the examined peer. */
 static bool
 is_target(const struct doctor *doctor)
 {
@@ -192,8 +203,13 @@ is_target(const struct doctor *doctor)
 	return doctor->connection != NULL && doctor->connection->direct;
 }
 
+/*
+ * Returns true if the row concerns the examined peer. Compares peer IDs if both
+ * sides have one, and otherwise mainly addresses. The port counts only if we
+ * dialled, because the source port of an inbound connection is arbitrary.
+ */
 static bool
-row_fits(const struct doctor *doctor, const struct ctl_connection *row)
+row_is_about_peer(const struct doctor *doctor, const struct ctl_connection *row)
 {
 	struct endpoint at;
 
@@ -232,22 +248,28 @@ row_rank(const struct ctl_connection *row)
 static bool
 row_better(const struct ctl_connection *row, const struct ctl_connection *best)
 {
-	int more = best == NULL ? 1 : row_rank(row) - row_rank(best);
+	int rank_gain = best == NULL ? 1 : row_rank(row) - row_rank(best);
 
-	return more > 0 || (more == 0 && row->age < best->age);
+	return rank_gain > 0 || (rank_gain == 0 && row->age < best->age);
 }
 
+/* Chooses the best row for what is known about the peer so far. */
 static void
 find_connection(struct doctor *doctor)
 {
 	const struct ctl_connection *row, *best = NULL;
 
 	REPORT_FOREACH(row, doctor->report, CTL_CONNECTION)
-		if (row_fits(doctor, row) && row_better(row, best))
+		if (row_is_about_peer(doctor, row) && row_better(row, best))
 			best = row;
 	doctor->connection = best;
 }
 
+/*
+ * The argument may be a peer ID, a nickname, an address or a host name. Peer,
+ * address and connection each help to find the others, so the search for the
+ * connection is repeated whenever more is known.
+ */
 enum cause
 doctor_find(
     const struct report *report, const char *text, struct doctor *doctor)
@@ -261,18 +283,21 @@ doctor_find(
 	if ((cause = find_peer(doctor)) != CAUSE_NONE)
 		return cause;
 	if (doctor->peer != NULL)
-		advertised_address(doctor);
+		take_advertised_address(doctor);
 	else if (!endpoint_parse(text, &doctor->at))
 		find_gone(doctor);
 	find_connection(doctor);
 	find_address(doctor);
+	/* Search again, because a host name may have become an address. */
 	if (doctor->connection == NULL && ipaddr_is_set(doctor->at.addr))
 		find_connection(doctor);
+	/* The peer at this address may be connected at another one. */
 	if (doctor->peer == NULL && ipaddr_is_set(doctor->at.addr) &&
 	    (doctor->connection == NULL || !doctor->connection->has_peer) &&
 	    find_peer_at(doctor))
 		find_connection(doctor);
 	doctor->target = is_target(doctor);
+	/* If the peer is still unknown, take it from the connection. */
 	if (doctor->peer == NULL && doctor->connection != NULL &&
 	    doctor->connection->has_peer)
 		REPORT_FOREACH(row, report, CTL_PEER)

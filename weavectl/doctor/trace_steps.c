@@ -15,7 +15,7 @@
 
 typedef void step(struct trace *, struct doctor_check *);
 
-static bool is_on(const char *);
+static bool sysctl_is_on(const char *);
 static int ask_pod(struct trace *, uint8_t[6]);
 static step step_address, step_duplicate, step_link, step_path, step_mtu,
     step_guard, step_firewall, step_answer, step_route, step_forwarding,
@@ -53,7 +53,7 @@ static const struct {
 };
 
 static bool
-is_on(const char *sysctl)
+sysctl_is_on(const char *sysctl)
 {
 	char path[64];
 	FILE *file;
@@ -170,9 +170,9 @@ static void
 step_path(struct trace *trace, struct doctor_check *check)
 {
 	/* A later check is more basic, and so replaces an earlier one. */
-	static const char *const causes[] = {"path", "connection", "peer",
+	static const char *const check_names[] = {"path", "connection", "peer",
 	    "udp", "password", "versions", "tcp", "address"};
-	size_t n = sizeof(causes) / sizeof(causes[0]);
+	size_t n = sizeof(check_names) / sizeof(check_names[0]);
 	struct doctor *host = &trace->host;
 	const struct ctl_path *path;
 	struct doctor_checks all;
@@ -200,7 +200,7 @@ step_path(struct trace *trace, struct doctor_check *check)
 	for (size_t i = 0; i < n; i++)
 		for (size_t j = 0; j < all.count; j++) {
 			if (all.list[j].verdict != DOCTOR_PROBLEM ||
-			    strcmp(all.list[j].name, causes[i]) != 0)
+			    strcmp(all.list[j].name, check_names[i]) != 0)
 				continue;
 			doctor_set_result(check, DOCTOR_PROBLEM,
 			    "none to %s: %s", trace->label, all.list[j].text);
@@ -211,6 +211,10 @@ step_path(struct trace *trace, struct doctor_check *check)
 		}
 }
 
+/*
+ * For a remote pod, checks the MTU of the path to its host. For a local pod,
+ * compares the MTUs of its interface and its port.
+ */
 static void
 step_mtu(struct trace *trace, struct doctor_check *check)
 {
@@ -282,21 +286,24 @@ step_firewall(struct trace *trace, struct doctor_check *check)
 	static const enum cause causes[] = {CAUSE_FIREWALLD, CAUSE_CHAIN_DROPS,
 	    CAUSE_IPTABLES_DROPS, CAUSE_WEAVE_FILTER};
 
-	if (trace->inside && !is_on("net/bridge/bridge-nf-call-iptables"))
+	if (trace->inside &&
+	    !sysctl_is_on("net/bridge/bridge-nf-call-iptables"))
 		return;
 	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
 		doctor_report_finding(trace->report, causes[i], check);
 }
 
 /*
- * Policies always admit traffic from a pod's own node, but may refuse all other
- * nodes.
+ * Probes the pod from this host. Policies always admit traffic from a pod's own
+ * node, but may refuse all other nodes, so silence from a remote pod is not
+ * always a problem.
  */
 static void
 step_answer(struct trace *trace, struct doctor_check *check)
 {
 	bool here = trace->pod.port.index != 0;
-	bool policies = !here && trace->report->rows[CTL_NETPOL].count > 0;
+	bool policies_may_refuse =
+	    !here && trace->report->rows[CTL_NETPOL].count > 0;
 	char text[PEERNAME_STRLEN];
 	const struct ipaddr none = {0};
 	uint8_t mac[6];
@@ -336,7 +343,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 		trace_diagnose(
 		    trace, -1, none, trace_probe_kinds(trace), check);
 	}
-	if (policies && trace->probe.tcp_error == ETIMEDOUT &&
+	if (policies_may_refuse && trace->probe.tcp_error == ETIMEDOUT &&
 	    (found == 1 || trace->probe.no_cap_net_raw) &&
 	    check->verdict == DOCTOR_PROBLEM && !check->has_cause) {
 		check->verdict = DOCTOR_UNKNOWN;
@@ -384,7 +391,8 @@ step_forwarding(struct trace *trace, struct doctor_check *check)
 	snprintf(bridge, sizeof(bridge), "net/ipv4/conf/%s/forwarding",
 	    trace->bridge.name);
 	doctor_set_result(check, DOCTOR_OK, "this host forwards packets");
-	if (is_on(name) || (trace->net.family == AF_INET && is_on(bridge)))
+	if (sysctl_is_on(name) ||
+	    (trace->net.family == AF_INET && sysctl_is_on(bridge)))
 		return;
 	doctor_set_result(
 	    check, DOCTOR_PROBLEM, "this host does not forward packets");
@@ -415,21 +423,21 @@ step_outside(struct trace *trace, struct doctor_check *check)
 static void
 step_masquerade(struct trace *trace, struct doctor_check *check)
 {
-	const struct doctor_checks *tried = trace->call == NULL
+	const struct doctor_checks *pod_checks = trace->call == NULL
 	    ? NULL
 	    : selftest_for_doctor(
 		  trace->call, trace->report, trace_try_from_new_pod, trace);
-	struct doctor_probe found = {0};
+	struct doctor_probe probe = {0};
 
-	if (tried != NULL) {
-		*check = tried->list[tried->count - 1];
+	if (pod_checks != NULL) {
+		*check = pod_checks->list[pod_checks->count - 1];
 		check->name = "masquerade";
 		return;
 	}
 	if (trace->client != NULL || trace->udp)
 		return;
-	trace_probe(trace, trace->gateway, &found);
-	if (doctor_answered(&found)) {
+	trace_probe(trace, trace->gateway, &probe);
+	if (doctor_answered(&probe)) {
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s answers the gateway's address, but no pod has tried",
 		    trace->address);
