@@ -18,6 +18,7 @@
 
 typedef int command(struct call *, json_t **, struct cni_error *);
 
+/* State of GC while it walks the pods. */
 struct garbage {
 	const struct call *call;
 	struct cni_error *error;
@@ -166,6 +167,7 @@ find_gateway(const struct call *call, const struct ipnet *pod,
 		return cni_fail(error, CNI_SETUP, NULL, "%s", why);
 	for (int i = 0; i < n && call->conf.ipam_type == NULL; i++)
 		ip6_unmap(&call->status.ip6map, &list[i]);
+	/* Go backwards, so that the first of equally good addresses wins. */
 	for (int i = n - 1; i >= 0; i--)
 		if (list[i].family == pod->family &&
 		    rate_gateway(pod, &list[i]) >= *rating) {
@@ -226,6 +228,7 @@ choose_gateway(
 	if (rating > 0 || first->address.family != AF_INET ||
 	    !call->status.has_ipam)
 		return 0;
+	/* Only podman (netavark.c) sets a route priority. */
 	if (call->conf.route_priority != 0 && call->conf.subnet.len != 0 &&
 	    !subnet_contains(subnet, ipnet_ipv4(&first->address)) &&
 	    expose_in_subnet(call, &first->gateway))
@@ -273,6 +276,7 @@ complete_routes(
 		struct ipnet gateway = first->gateway;
 
 		gateway.len = (uint8_t)(ipnet_size(&gateway) * 8);
+		/* A gateway outside the pod's subnet needs its own route. */
 		if (!ipnet_contains(&first->address, &gateway) &&
 		    add_route(result, &gateway, NULL, error) == -1)
 			return -1;
@@ -494,7 +498,8 @@ parse_prev(
 
 /*
  * Returns the interface that this plugin made, or NULL, and removes all
- * addresses of other interfaces from prev.
+ * addresses of other interfaces from prev. Keeps the addresses that name no
+ * interface (-1).
  */
 static const struct result_interface *
 keep_own(const struct call *call, struct result *prev)
