@@ -66,6 +66,7 @@ static void set_question_kind(char *, bool, struct dns_question *);
 static size_t skip_name(const uint8_t *, size_t, size_t);
 static enum dns_code read_options(
     const uint8_t *, size_t, struct dns_question *);
+static int name_rank(const struct ctl_name *);
 static size_t write_name(const char *, uint8_t *);
 static uint8_t *put_fields(uint8_t *, uint16_t, const void *, size_t);
 static uint8_t *put_record(uint8_t *, uint16_t, const void *, size_t);
@@ -250,15 +251,25 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 	return true;
 }
 
+/*
+ * Ranks the names of a container; higher is better. The primary name is
+ * preferred. Older hosts mark none, so any other name ranks above the
+ * container's id.
+ */
+static int
+name_rank(const struct ctl_name *row)
+{
+	const bool is_id = strncmp(row->name, row->id, SHORT_ID_DIGITS) == 0;
+
+	if (is_id)
+		return row->primary ? 1 : 0;
+	return row->primary ? 3 : 2;
+}
+
 void
 dns_found_add(struct dns_found *found, const struct ctl_name *row)
 {
-	/*
-	 * Prefer the primary name. Older hosts mark none, so any other name
-	 * ranks above the container's id.
-	 */
-	const int rank = (row->primary != 0) +
-	    2 * (strncmp(row->name, row->id, SHORT_ID_DIGITS) != 0);
+	const int rank = name_rank(row);
 	size_t at;
 
 	if (found->naddrs == 0 || rank > found->rank) {
