@@ -335,8 +335,9 @@ lists_all_nodes(const struct membership *membership)
 	size_t n = 0;
 
 	for (size_t i = 0; i < peers_count(&membership->peers); i++)
-		n += peers_get(&membership->peers, i, &entry) &&
-		    nodes_has(membership->nodes, entry.node);
+		if (peers_get(&membership->peers, i, &entry) &&
+		    nodes_has(membership->nodes, entry.node))
+			n++;
 	return membership->nodes_complete &&
 	    n >= nodes_members(membership->nodes);
 }

@@ -87,6 +87,8 @@ struct nodes {
 	char own[NODE_NAME_MAX]; /* name of our node */
 };
 
+static void node_choose(
+    struct node *, const struct node_info *, const struct nodes_view *);
 static int node_compare(const struct node *, const struct node *);
 static bool address_parse(const json_t *, struct ipaddr *);
 static bool entry_parse(const json_t *, const char *, struct ipaddr *);
@@ -662,8 +664,8 @@ nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
 		RB_FOREACH(node, node_tree, &tree) {
 			/* x & (x - 1) clears the lowest bit that is set. */
 			unsigned further = node->dialled & (node->dialled - 1);
-			unsigned bits =
-			    pass ? further : node->dialled ^ further;
+			unsigned lowest = node->dialled & ~further;
+			unsigned bits = pass == 0 ? lowest : further;
 
 			if (node->info.foreign ||
 			    strcmp(node->info.name, nodes->own) == 0)
@@ -754,6 +756,34 @@ node_is_in_other_network(struct node *node, const struct node_info *own,
 	return result == TCP_PROBE_SILENT || result == TCP_PROBE_OPEN;
 }
 
+/* Applies the rules at the top of this file to one node. */
+static void
+node_choose(struct node *node, const struct node_info *own,
+    const struct nodes_view *view)
+{
+	if (node->keep_address) {
+		/* the exception in rule 4 */
+		node->failing_since = node->tcp_probe_due = 0;
+	} else if (!ipaddr_is_set(node->info.others[0]) ||
+	    address_rank(ADDRESS_FOUND, view->encrypted, node->same_network) ==
+		RANK_FORBIDDEN) {
+		/* rule 2 */
+		node->dialled = DIAL_FIRST;
+	} else if (node->connected) {
+		/* rule 4; nodes_connected() has applied rule 3 */
+		if (node->dialled != DIAL_FIRST &&
+		    node_tcp_probe(node, view) == TCP_PROBE_OPEN)
+			node->dialled = DIAL_FIRST;
+	} else if (node->dialled != DIAL_ALL) {
+		/* rule 5 */
+		const bool elsewhere =
+		    view->stuck(view->arg, node->info.addr) &&
+		    node_is_in_other_network(node, own, view);
+
+		node->dialled |= elsewhere ? DIAL_ALL : DIAL_FIRST;
+	}
+}
+
 void
 nodes_choose(struct nodes *nodes, const struct nodes_view *view)
 {
@@ -761,20 +791,7 @@ nodes_choose(struct nodes *nodes, const struct nodes_view *view)
 	struct node *node;
 
 	RB_FOREACH(node, node_tree, &nodes->tree) {
-		if (node->keep_address)
-			node->failing_since = node->tcp_probe_due = 0;
-		else if (!ipaddr_is_set(node->info.others[0]) ||
-		    address_rank(ADDRESS_FOUND, view->encrypted,
-			node->same_network) == RANK_FORBIDDEN ||
-		    (node->connected && node->dialled != DIAL_FIRST &&
-			node_tcp_probe(node, view) == TCP_PROBE_OPEN))
-			node->dialled = DIAL_FIRST;
-		else if (!node->connected && node->dialled != DIAL_ALL)
-			node->dialled |=
-			    view->stuck(view->arg, node->info.addr) &&
-				node_is_in_other_network(node, own, view)
-			    ? DIAL_ALL
-			    : DIAL_FIRST;
+		node_choose(node, own, view);
 		node->connected = node->keep_address = false;
 	}
 }

@@ -467,6 +467,9 @@ denied_row(const struct policy_denied *denied)
 	if (enforcer_synced(policies.enforcer))
 		refusals_take(
 		    enforcer_cluster(policies.enforcer), denied, proc_now());
+	/*
+	 * Protocol 0 marks the sum of what did not fit in the kernel's table.
+	 */
 	if (denied->protocol == 0)
 		policies.table_full_until = proc_now() + WARN_MS;
 }

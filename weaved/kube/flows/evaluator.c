@@ -452,7 +452,7 @@ evaluate_sample(const struct evaluator *evaluator, const struct sample *sample,
 		const enum end_kind kind = flow->ends[i]->kind;
 
 		pods[i] = *sample->pods[i];
-		pods[i].namespace = &stand_in->namespaces[with_dry_run];
+		pods[i].namespace = &stand_in->namespaces[with_dry_run ? 1 : 0];
 		pods[i].host_network = kind == END_NODE;
 		pods[i].node = kind == END_NODE || flow->is.own_node
 		    ? cluster->node
@@ -502,10 +502,12 @@ try_sample(const struct evaluator *evaluator, const struct sample *sample,
 	tally->passing++;
 	after = evaluate_sample(evaluator, sample, true,
 	    json_object_size(tally->reasons) == 0 ? tally->reasons : NULL);
-	tally->broken += after == REFUSED;
+	if (after == REFUSED)
+		tally->broken++;
 	/* No NetworkPolicy can refuse what the tier Admin accepts. */
-	tally->by_name += after == BY_NAME &&
-	    (before == PASSES || evaluator->dry_run->has_tiers);
+	if (after == BY_NAME &&
+	    (before == PASSES || evaluator->dry_run->has_tiers))
+		tally->by_name++;
 }
 
 /* Returns the next higher port that a policy may treat differently. */
@@ -521,8 +523,10 @@ next_port(const struct evaluator *evaluator, const struct sample *sample)
 	for (uint32_t i = 0; i < named_ports->nparts; i++) {
 		const struct pod_port *number =
 		    intern_data(named_ports->parts[i]);
-		const uint32_t port =
-		    number->port + (number->port == sample->port);
+		/* The verdict may change at a named port, and after it. */
+		const uint32_t port = number->port == sample->port
+		    ? number->port + 1u
+		    : number->port;
 
 		if (port > sample->port && port < next)
 			next = port;

@@ -243,7 +243,8 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
 		strlcpy(key, " ", sizeof(key));
 	}
 	loss = json_object_get(flows->losses, key);
-	flows->changes += loss == NULL;
+	if (loss == NULL)
+		flows->changes++;
 	namespaces = json_array();
 	if (*client != '\0')
 		json_array_append_new(namespaces, json_string(client));

@@ -98,6 +98,8 @@ struct choice {
 	const char *node;
 };
 
+static bool is_awaited_ack(
+    const struct replicas *, const struct replica_node *, struct header);
 static uint32_t fnv1a(uint32_t, const void *, size_t);
 static size_t snapshot_size(const char *, size_t);
 static void send_message(
@@ -507,6 +509,23 @@ replicas_tick(struct replicas *replicas, int64_t now)
 	}
 }
 
+/*
+ * Returns true if a KIND_HAVE answers the present transfer. Duplicates do not,
+ * because answering them would double the traffic.
+ */
+static bool
+is_awaited_ack(const struct replicas *replicas,
+    const struct replica_node *replica_node, struct header header)
+{
+	const bool same_text = header.digest == replicas->ours.digest &&
+	    header.size == replica_node->size;
+	const bool duplicate = header.offset == replica_node->acked &&
+	    header.offset < replica_node->size;
+
+	return replica_node->waiting_since != 0 && same_text &&
+	    header.offset <= replica_node->size && !duplicate;
+}
+
 void
 replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
     size_t len, int64_t now)
@@ -525,17 +544,8 @@ replicas_recv(struct replicas *replicas, const char *node, const uint8_t *data,
 	for (size_t i = 0; header.kind == KIND_HAVE && i < REPLICA_NODES; i++) {
 		struct replica_node *replica_node = &replicas->replica_nodes[i];
 
-		/*
-		 * Ignore duplicate acknowledgements, which would double the
-		 * traffic.
-		 */
-		if (replica_node->waiting_since == 0 ||
-		    strcmp(replica_node->node, node) != 0 ||
-		    header.digest != replicas->ours.digest ||
-		    header.size != replica_node->size ||
-		    header.offset > replica_node->size ||
-		    (header.offset == replica_node->acked &&
-			header.offset < replica_node->size))
+		if (strcmp(replica_node->node, node) != 0 ||
+		    !is_awaited_ack(replicas, replica_node, header))
 			continue;
 		replica_node->waiting_since = 0;
 		replica_node->is_v06 = len == sizeof(header);

@@ -23,6 +23,8 @@
  * the roles.
  */
 #define FORBIDDEN_MS 5000
+/* index of the watcher of cluster policies, which is started last */
+#define TIERS_WATCHER ENFORCER_LISTS
 
 /* A message that is queued because the pipe is full. */
 struct message {
@@ -87,6 +89,7 @@ struct enforcer {
 };
 
 static watch_listener enforcer_event, enforcer_tiers_event;
+static void enforcer_schedule_now(struct enforcer *, uint64_t);
 static void enforcer_forbid(struct enforcer *, uint64_t);
 static bool lists_synced(const struct enforcer *);
 static void enforcer_watch_tiers(struct enforcer *);
@@ -216,7 +219,7 @@ enforcer_watch_tiers(struct enforcer *enforcer)
 {
 	struct watcher *watcher;
 
-	if (enforcer->nwatchers > ENFORCER_LISTS || !enforcer->connected ||
+	if (enforcer->nwatchers > TIERS_WATCHER || !enforcer->connected ||
 	    !lists_synced(enforcer))
 		return;
 	watcher = enforcer->ops->watch(enforcer->arg, &tiers_watch,
@@ -250,8 +253,8 @@ enforcer_select(struct enforcer *enforcer, uint64_t now)
 	    enforcer->watchers[ENFORCER_PODS],
 	    enforcer->synced ? enforcer->nnodes : 0, now);
 
-	if (enforcer->nwatchers > ENFORCER_LISTS && lists_synced(enforcer) &&
-	    watcher_synced(enforcer->watchers[ENFORCER_LISTS]) &&
+	if (enforcer->nwatchers > TIERS_WATCHER && lists_synced(enforcer) &&
+	    watcher_synced(enforcer->watchers[TIERS_WATCHER]) &&
 	    !tiers_await_nodes(enforcer->cluster))
 		enforcer->synced = true;
 	return next;
@@ -335,15 +338,24 @@ enforcer_disconnected(struct enforcer *enforcer)
 	enforcer->unconfirmed = true;
 }
 
+/*
+ * Makes the next change due immediately, unless a change that the kernel
+ * refused waits for its retry, which sends all rules again.
+ */
+static void
+enforcer_schedule_now(struct enforcer *enforcer, uint64_t now)
+{
+	if (enforcer->backoff == 0 || enforcer->due == UINT64_MAX)
+		enforcer->due = now;
+}
+
 void
 enforcer_port(
     struct enforcer *enforcer, const struct policy_port *port, uint64_t now)
 {
 	if (!pod_ports_put(enforcer->cluster, port))
 		enforcer->ops->no_memory(enforcer->arg);
-	/* Send immediately, unless a refused change waits for its retry. */
-	if (enforcer->backoff == 0 || enforcer->due == UINT64_MAX)
-		enforcer->due = now;
+	enforcer_schedule_now(enforcer, now);
 }
 
 void
@@ -455,12 +467,7 @@ enforcer_bind(struct enforcer *enforcer, uint32_t id, const struct ctl_pod *pod,
 	wait->pod = *pod;
 	wait->until = now + ENFORCE_BIND_MS;
 	TAILQ_INSERT_TAIL(&enforcer->waits, wait, entry);
-	/*
-	 * Send the pod's rules at once. But if the kernel refused the last
-	 * change, the pod must wait until all rules are sent again.
-	 */
-	if (enforcer->backoff == 0 || enforcer->due == UINT64_MAX)
-		enforcer->due = now;
+	enforcer_schedule_now(enforcer, now);
 }
 
 /*
@@ -473,9 +480,8 @@ enforcer_announced(
 {
 	if (!announced_take(enforcer->cluster, pod))
 		enforcer->ops->no_memory(enforcer->arg);
-	if (enforcer->cluster->changed != NULL &&
-	    (enforcer->backoff == 0 || enforcer->due == UINT64_MAX))
-		enforcer->due = now;
+	if (enforcer->cluster->changed != NULL)
+		enforcer_schedule_now(enforcer, now);
 }
 
 /*
@@ -680,7 +686,7 @@ enforcer_describe_tiers(const struct enforcer *enforcer,
 
 	if (!enforcer_synced(enforcer))
 		return false;
-	if (watcher_forbidden(enforcer->watchers[ENFORCER_LISTS])) {
+	if (watcher_forbidden(enforcer->watchers[TIERS_WATCHER])) {
 		reason_set(forbidden, CAUSE_TIERS_FORBIDDEN);
 		return false;
 	}

@@ -475,10 +475,12 @@ pod_update(struct compiler *compiler, struct address *address)
 	if (memcmp(chains, address->chains, sizeof(chains)) != 0)
 		pod_send(compiler, address, chains);
 	/* Count an isolated pod once, at its main address. */
-	compiler->isolated -= address->counted;
+	if (address->counted)
+		compiler->isolated--;
 	address->counted = pod != NULL && pod->address == address &&
 	    (chains[INGRESS] != NULL || chains[EGRESS] != NULL);
-	compiler->isolated += address->counted;
+	if (address->counted)
+		compiler->isolated++;
 	if (!ours || pod == NULL || address->known == pod ||
 	    (pod->terminating && address->port == NULL))
 		return;
