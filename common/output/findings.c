@@ -58,6 +58,7 @@ static void check_owners(struct list *);
 static void check_unestablished(struct list *);
 static void check_connection(struct list *);
 static void check_mesh(struct list *);
+static bool pods_must_wait(const struct ctl_ipam *);
 static void check_ipam(struct list *);
 static void check_lanes(struct list *);
 static const char *name_peer(
@@ -69,7 +70,8 @@ static void
 emit_finding(struct list *list, enum cause number, bool warning,
     const char *text, const char *advice)
 {
-	list->warnings += warning;
+	if (warning)
+		list->warnings++;
 	list->take(list->arg,
 	    &(struct finding){number, warning, cause_subject(number), list->row,
 		text, advice});
@@ -200,12 +202,16 @@ has_reconnected(const struct report *report, const struct ctl_connection *row)
 		at.port = 1;
 		len = strlen(endpoint_format(at, host)) - 1;
 	}
-	REPORT_FOREACH(other, report, CTL_CONNECTION)
-		if (other->has_peer && (!mistake || other->age <= row->age) &&
-		    (other->peer == row->peer ||
-			(len > 0 && !(row->outbound && other->outbound) &&
-			    strncmp(other->address, host, len) == 0)))
+	REPORT_FOREACH(other, report, CTL_CONNECTION) {
+		const bool both_dialled = row->outbound && other->outbound;
+		const bool same_address = len > 0 && !both_dialled &&
+		    strncmp(other->address, host, len) == 0;
+
+		if (!other->has_peer || (mistake && other->age > row->age))
+			continue;
+		if (other->peer == row->peer || same_address)
 			return true;
+	}
 	return false;
 }
 
@@ -436,6 +442,17 @@ check_owners(struct list *list)
 }
 
 /*
+ * The states after CTL_IPAM_READY mean that this host has no addresses to give.
+ * Those before it belong to the start, and matter only once a pod has asked.
+ */
+static bool
+pods_must_wait(const struct ctl_ipam *ipam)
+{
+	return ipam->state > CTL_IPAM_READY ||
+	    (ipam->state < CTL_IPAM_READY && ipam->pending_allocates > 0);
+}
+
+/*
  * Checks IPAM. Reports nothing if the ring is lost or in split brain, because
  * all other findings would follow from that.
  */
@@ -467,8 +484,7 @@ check_ipam(struct list *list)
 			text));
 	else if (uses_ring &&
 	    report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
-	    (ipam->state > CTL_IPAM_READY ||
-		(ipam->state != CTL_IPAM_READY && ipam->pending_allocates > 0)))
+	    pods_must_wait(ipam))
 		add_finding(list, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
 	check_owners(list);
 	REPORT_FOREACH(conflict, report, CTL_IPAM_CONFLICT)
@@ -489,7 +505,8 @@ check_lanes(struct list *list)
 	char others[64] = "", more[64] = "";
 
 	REPORT_FOREACH(row, list->report, CTL_LANE) {
-		full += row->load >= LOAD_LIMIT;
+		if (row->load >= LOAD_LIMIT)
+			full++;
 		if (busiest == NULL || row->load > busiest->load)
 			busiest = row;
 		if (row->shared >
@@ -579,11 +596,11 @@ count_finding(void *arg, const struct finding *finding)
 	struct summary *summary = arg;
 	enum cause number = finding->number;
 
-	if (finding->row != NULL &&
-	    finding->warning == summary->wants_warnings &&
-	    (summary->counts[number]++ == 0 ||
-		(summary->shown[number]->cause[0] == '\0' &&
-		    finding->row->cause[0] != '\0')))
+	if (finding->row == NULL || finding->warning != summary->wants_warnings)
+		return;
+	if (summary->counts[number]++ == 0 ||
+	    (summary->shown[number]->cause[0] == '\0' &&
+		finding->row->cause[0] != '\0'))
 		summary->shown[number] = finding->row;
 }
 
