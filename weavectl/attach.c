@@ -78,6 +78,7 @@ static int add_name(
     struct request *, struct ctl_name *, const struct ipnet *, size_t, char *);
 static void boot_suffix(char[BOOT_LEN + 2]);
 static bool wants_hairpin(void);
+static int open_namespace(const char *, char *);
 static int open_request(struct request *, char *const *, char *);
 static int parse_wanted(
     const struct request *, const char *, struct wanted *, char *);
@@ -88,6 +89,7 @@ static void avoid_mac(void *, const struct pod_row *);
 static void release_gone(struct request *);
 static int lock_namespace(int, int, int, char *);
 static int begin_attachment(struct request *);
+static int release_old(struct request *, char *);
 static int adopt(struct request *, char *);
 static int assign(
     struct request *, const struct wanted *, struct ipnet *, char *);
@@ -141,6 +143,26 @@ wants_hairpin(void)
 }
 
 /*
+ * Like pod_open_ns(), but a name that ip(8) does not know may also be that of a
+ * container.
+ */
+static int
+open_namespace(const char *text, char *error)
+{
+	const bool is_pid = strspn(text, "0123456789") == strlen(text);
+	const int ns = pod_open_ns(text, error);
+	char number[24];
+	long pid;
+
+	if (ns != -1 || is_pid)
+		return ns;
+	if ((pid = docker_networks_pid(text)) <= 0)
+		return -1;
+	snprintf(number, sizeof(number), "%ld", pid);
+	return pod_open_ns(number, error);
+}
+
+/*
  * Opens the namespace and makes an id for it. A namespace has no name, only a
  * number that is unique while it exists. The id also names the boot, because
  * the numbers repeat after a reboot.
@@ -148,9 +170,8 @@ wants_hairpin(void)
 static int
 open_request(struct request *request, char *const *arguments, char *error)
 {
-	char boot[BOOT_LEN + 2], number[24];
+	char boot[BOOT_LEN + 2];
 	const char *name;
-	long pid;
 	struct pod *pod = &request->pod;
 	struct stat st;
 
@@ -160,12 +181,7 @@ open_request(struct request *request, char *const *arguments, char *error)
 	if (pods_check_root(error) == -1 ||
 	    ctlip_status(request->client, &request->status, error) == -1)
 		return -1;
-	/* A name that ip(8) does not know may be that of a container. */
-	if ((pod->ns = pod_open_ns(arguments[0], error)) == -1 &&
-	    (strspn(arguments[0], "0123456789") == strlen(arguments[0]) ||
-		(pid = docker_networks_pid(arguments[0])) <= 0 ||
-		snprintf(number, sizeof(number), "%ld", pid) < 0 ||
-		(pod->ns = pod_open_ns(number, error)) == -1))
+	if ((pod->ns = open_namespace(arguments[0], error)) == -1)
 		return -1;
 	if (pod_is_own_ns(pod->ns) || fstat(pod->ns, &st) == -1) {
 		close(pod->ns);
@@ -559,7 +575,8 @@ configure_interface(
 		return ctlclient_fail(error, "too many addresses");
 	memcpy(pod->addresses, all, sizeof(pod->addresses));
 	pod->routes[0] = (struct netlink_route){.dst = multicast, .scope = -1};
-	pod->nroutes = !request->status.ip6map.only;
+	/* An IPv6-only pod does not get this IPv4 route. */
+	pod->nroutes = request->status.ip6map.only ? 0 : 1;
 	pod->derive_mac = request->status.ranges;
 	if (pod->derive_mac)
 		pod_list(NULL, avoid_mac, pod, error);
@@ -750,10 +767,12 @@ detach_some(struct request *request, char *const *arguments, char *error)
 	}
 	if (n == 0)
 		return ctlclient_refuse(error, REASON(ADDRESS_NONE));
-	for (size_t i = 0; i < n && n < inside.n; i++)
-		if (change_address(request, &removed[i], false, error) == -1)
-			return -1;
-	if (n == inside.n && pod_detach(request->id, -1, NULL, error) == -1)
+	if (n < inside.n) {
+		for (size_t i = 0; i < n; i++)
+			if (change_address(
+				request, &removed[i], false, error) == -1)
+				return -1;
+	} else if (pod_detach(request->id, -1, NULL, error) == -1)
 		return -1;
 	for (size_t i = 0; i < n && request->status.has_ipam; i++)
 		if (removed[i].family == AF_INET &&
@@ -787,7 +806,7 @@ detach_all(struct request *request, char *error)
 	if (owned.n == 0)
 		ctlclient_fail(
 		    error, "%s had no address in the mesh", request->pod.name);
-	return owned.n == 0;
+	return owned.n == 0 ? 1 : 0;
 }
 
 int

@@ -142,8 +142,9 @@ is_cut_off(const struct doctor *doctor)
 	size_t absent = 0;
 
 	REPORT_FOREACH(row, report, CTL_IPAM_PEER)
-		absent += !row->reachable &&
-		    findings_departure_reason(report, row->peer) == NULL;
+		if (!row->reachable &&
+		    findings_departure_reason(report, row->peer) == NULL)
+			absent++;
 	/* The peers in the topology, including this host, are reachable. */
 	return doctor->probe.has_header ||
 	    absent >= report->rows[CTL_PEER].count;

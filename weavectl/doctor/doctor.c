@@ -343,19 +343,22 @@ doctor_try(struct doctor *doctor)
 int
 doctor_run(struct call *call, struct report *report)
 {
-	char *const *targets = call->arguments;
+	/* The arguments are "TARGET" or "CLIENT TARGET". */
+	char *const *arguments = call->arguments;
+	const bool has_client = arguments[1] != NULL;
+	const char *text = has_client ? arguments[1] : arguments[0];
 	const bool json = call->json;
-	struct doctor doctor = {
-	    report, targets[1] != NULL ? targets[1] : targets[0]};
+	struct doctor doctor = {report, text};
 	struct doctor_checks checks = {.count = 0};
 	char error[TEXT_CLEAN_MAX];
 	struct reason why;
 
-	if (targets[1] != NULL)
-		doctor_trace_from(call, report, targets, &checks, &doctor.at);
-	else if (!doctor_trace(call, report, *targets, &checks, &doctor.at)) {
-		reason_set_detail(&why, doctor_find(report, *targets, &doctor),
-		    "%s", *targets);
+	if (has_client)
+		doctor_trace_from(call, report, arguments, &checks, &doctor.at);
+	else if (!doctor_trace(call, report, text, &checks, &doctor.at)) {
+		/* It is no pod or outside address, so treat it as a peer. */
+		reason_set_detail(
+		    &why, doctor_find(report, text, &doctor), "%s", text);
 		if (why.cause != CAUSE_NONE) {
 			fprintf(
 			    stderr, "weavectl: %s\n", reason_text(&why, error));
@@ -372,7 +375,7 @@ doctor_run(struct call *call, struct report *report)
 		    !ipaddr_is_set(doctor.at.addr))
 			checks.count = 1;
 	}
-	if (targets[1] != NULL)
+	if (has_client)
 		doctor_group_policies(call, report, doctor.at, &checks);
 	if (json)
 		doctor_json(&doctor, &checks, stdout);

@@ -13,10 +13,16 @@
 
 #define ARP_TRIES 10
 
+enum pod_reply {
+	POD_NOT_ASKED, /* this host can send neither IP nor ARP to it */
+	POD_SILENT,
+	POD_ANSWERS /* at least ARP */
+};
+
 typedef void step(struct trace *, struct doctor_check *);
 
 static bool sysctl_is_on(const char *);
-static int ask_pod(struct trace *, uint8_t[6]);
+static enum pod_reply ask_pod(struct trace *, uint8_t[6]);
 static step step_address, step_duplicate, step_link, step_path, step_mtu,
     step_guard, step_firewall, step_answer, step_route, step_forwarding,
     step_outside, step_masquerade, step_listeners, step_budget;
@@ -68,27 +74,29 @@ sysctl_is_on(const char *sysctl)
 }
 
 /*
- * Returns 1 if the pod answers at least ARP, 0 if not, and -1 if this host
- * cannot ask. Sends IP packets only if the route to the pod leads through the
- * bridge.
+ * Probes the pod by IP, then by ARP; an ARP reply sets "mac". Sends IP packets
+ * only if the route to the pod leads through the bridge.
  */
-static int
+static enum pod_reply
 ask_pod(struct trace *trace, uint8_t mac[6])
 {
 	const struct ctl_status *status = &trace->report->status;
 	struct netlink_route route;
-	int found = -1;
+	int arp = -1; /* result of acd_probe() */
 
 	if (!trace->probe.tried_ports &&
 	    netlink_lookup(trace->netlink, trace->at.addr, &route) == 0 &&
 	    route.index == trace->bridge.index)
 		trace_probe(trace, (struct ipaddr){0}, &trace->probe);
 	if (doctor_answered(&trace->probe))
-		return 1;
+		return POD_ANSWERS;
 	if (trace->net.family == AF_INET)
-		found =
+		arp =
 		    acd_probe(status, ipnet_ipv4(&trace->net), ARP_TRIES, mac);
-	return found == -1 && trace->probe.tried_ports ? 0 : found;
+	if (arp == 1)
+		return POD_ANSWERS;
+	return arp == 0 || trace->probe.tried_ports ? POD_SILENT
+						    : POD_NOT_ASKED;
 }
 
 /*
@@ -115,7 +123,7 @@ step_address(struct trace *trace, struct doctor_check *check)
 	else if (owner == NULL)
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "IPAM does not know which host has %s", trace->address);
-	else if (owner->self && ask_pod(trace, mac) != 1) {
+	else if (owner->self && ask_pod(trace, mac) != POD_ANSWERS) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s belongs to this host, but no pod has it",
 		    trace->address);
@@ -172,11 +180,12 @@ step_path(struct trace *trace, struct doctor_check *check)
 	/* A later check is more basic, and so replaces an earlier one. */
 	static const char *const check_names[] = {"path", "connection", "peer",
 	    "udp", "password", "versions", "tcp", "address"};
-	size_t n = sizeof(check_names) / sizeof(check_names[0]);
+	const size_t n = sizeof(check_names) / sizeof(check_names[0]);
 	struct doctor *host = &trace->host;
 	const struct ctl_path *path;
 	struct doctor_checks all;
 	char text[OUTPUT_PATH_MAX];
+	bool blocked;
 
 	if (trace->owner == NULL || trace->owner->self)
 		return;
@@ -193,22 +202,30 @@ step_path(struct trace *trace, struct doctor_check *check)
 		doctor_add_rtt(trace->report, path, check);
 		return;
 	}
-	if (path != NULL && path->kind == CTL_PATH_BLOCKED)
-		n = 1;
+	/* If sealed-only blocks the path, only the check "path" says so. */
+	blocked = path != NULL && path->kind == CTL_PATH_BLOCKED;
 	doctor_try(host);
 	doctor_examine(host, &all);
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
+		if (blocked && strcmp(check_names[i], "path") != 0)
+			continue;
 		for (size_t j = 0; j < all.count; j++) {
 			if (all.list[j].verdict != DOCTOR_PROBLEM ||
 			    strcmp(all.list[j].name, check_names[i]) != 0)
 				continue;
 			doctor_set_result(check, DOCTOR_PROBLEM,
 			    "none to %s: %s", trace->label, all.list[j].text);
+			/*
+			 * If a rule or route of this host is the cause, the
+			 * diagnosis has completed the line, and no later check
+			 * may replace it.
+			 */
 			if (trace_diagnose_underlay(
 				trace, DOCTOR_TCP | DOCTOR_UDP, check))
 				return;
 			doctor_advise(check, "%s", all.list[j].advice);
 		}
+	}
 }
 
 /*
@@ -307,7 +324,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	char text[PEERNAME_STRLEN];
 	const struct ipaddr none = {0};
 	uint8_t mac[6];
-	int found = ask_pod(trace, mac);
+	enum pod_reply reply = ask_pod(trace, mac);
 
 	if (doctor_answered(&trace->probe))
 		trace_report_answer(trace, -1, check);
@@ -316,17 +333,17 @@ step_answer(struct trace *trace, struct doctor_check *check)
 		    "this host does not route %s to the bridge",
 		    trace->address);
 		trace_diagnose(trace, -1, none, 0, check);
-	} else if (found == 1 && !trace->probe.tried_ports) {
+	} else if (reply == POD_ANSWERS && !trace->probe.tried_ports) {
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s answers ARP, from %s", trace->address,
 		    peername_format(peername_get(mac), text));
 		doctor_advise(check,
 		    "for more tests, name a pod of this host first: weavectl doctor POD TARGET");
-	} else if (found == -1) {
+	} else if (reply == POD_NOT_ASKED) {
 		doctor_set_result(
 		    check, DOCTOR_UNKNOWN, "this host cannot ask the pod");
 		doctor_advise(check, "run as root: weavectl doctor POD TARGET");
-	} else if (found == 1 && here && trace->pod.naddresses > 0 &&
+	} else if (reply == POD_ANSWERS && here && trace->pod.naddresses > 0 &&
 	    ipaddr_is_set(trace->gateway) &&
 	    !ipnet_any_contains(
 		trace->pod.addresses, trace->pod.naddresses, trace->gateway)) {
@@ -338,13 +355,14 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	} else {
 		doctor_set_result(check, DOCTOR_PROBLEM, "%s %s",
 		    trace->address,
-		    found == 1 ? "answers ARP, but neither a ping nor TCP"
-			       : "does not answer");
+		    reply == POD_ANSWERS
+			? "answers ARP, but neither a ping nor TCP"
+			: "does not answer");
 		trace_diagnose(
 		    trace, -1, none, trace_probe_kinds(trace), check);
 	}
 	if (policies_may_refuse && trace->probe.tcp_error == ETIMEDOUT &&
-	    (found == 1 || trace->probe.no_cap_net_raw) &&
+	    (reply == POD_ANSWERS || trace->probe.no_cap_net_raw) &&
 	    check->verdict == DOCTOR_PROBLEM && !check->has_cause) {
 		check->verdict = DOCTOR_UNKNOWN;
 		doctor_advise(check, "a network policy may refuse this host");
@@ -517,18 +535,21 @@ trace_walk(struct trace *trace, const struct doctor_check *result,
 	    i++) {
 		struct doctor_check check = {steps[i].name};
 		unsigned flags = steps[i].flags;
-		bool failed = result == NULL || result->verdict != DOCTOR_OK;
-
+		const bool client_ok =
+		    result != NULL && result->verdict == DOCTOR_OK;
 		/*
-		 * If the client cannot reach an outside address, probes from
-		 * this host show why.
+		 * This host probes if there is no client's result. It also does
+		 * if the client cannot reach an outside address, to show why.
 		 */
+		const bool host_probes =
+		    result == NULL || (!trace->inside && !client_ok);
+
 		if ((flags & target) == 0 ||
-		    ((flags & BY_HOST) && result != NULL &&
-			(trace->inside || !failed)))
+		    ((flags & BY_HOST) && !host_probes))
 			continue;
 		steps[i].run(trace, &check);
-		if (!failed &&
+		/* These faults have not stopped the client. */
+		if (client_ok &&
 		    ((flags & EXPLAINS) || check.number != CAUSE_NONE) &&
 		    check.verdict == DOCTOR_PROBLEM)
 			check.verdict = DOCTOR_NOTE;
