@@ -18,6 +18,13 @@
 
 typedef int command(struct call *, json_t **, struct cni_error *);
 
+/* How well an address of the bridge suits as a pod's gateway, worst first. */
+enum gateway_rating {
+	GATEWAY_ELSEWHERE, /* the pod is outside the bridge's subnet */
+	GATEWAY_COVERS_POD, /* the pod is in that subnet, but not vice versa */
+	GATEWAY_SAME_SUBNET /* each address is in the other's subnet */
+};
+
 /* State of GC while it walks the pods. */
 struct garbage {
 	const struct call *call;
@@ -25,13 +32,15 @@ struct garbage {
 	int result;
 };
 
+static bool must_report(const struct call *, const struct cni_error *);
 static int open_ns(const struct call *, int *, struct cni_error *);
 static void init_pod(struct pod *, const struct call *, int);
 static int add_route(struct result *, const struct ipnet *,
     const struct ipnet *, struct cni_error *);
-static int rate_gateway(const struct ipnet *, const struct ipnet *);
+static enum gateway_rating rate_gateway(
+    const struct ipnet *, const struct ipnet *);
 static int find_gateway(const struct call *, const struct ipnet *,
-    struct ipnet *, int *, struct cni_error *);
+    struct ipnet *, enum gateway_rating *, struct cni_error *);
 static bool expose_in_subnet(const struct call *, struct ipnet *);
 static int choose_gateway(
     const struct call *, struct result *, struct cni_error *);
@@ -136,17 +145,13 @@ add_route(struct result *result, const struct ipnet *dst,
 	return 0;
 }
 
-/*
- * Rates how well an address of the bridge suits as the pod's gateway: 2 if the
- * bridge's and the pod's address are each in the other's subnet, 1 if only the
- * pod's address is in the bridge's subnet, otherwise 0.
- */
-static int
+static enum gateway_rating
 rate_gateway(const struct ipnet *pod, const struct ipnet *address)
 {
 	if (!ipnet_contains(address, pod))
-		return 0;
-	return ipnet_contains(pod, address) ? 2 : 1;
+		return GATEWAY_ELSEWHERE;
+	return ipnet_contains(pod, address) ? GATEWAY_SAME_SUBNET
+					    : GATEWAY_COVERS_POD;
 }
 
 /*
@@ -157,7 +162,7 @@ rate_gateway(const struct ipnet *pod, const struct ipnet *address)
  */
 static int
 find_gateway(const struct call *call, const struct ipnet *pod,
-    struct ipnet *gateway, int *rating, struct cni_error *error)
+    struct ipnet *gateway, enum gateway_rating *rating, struct cni_error *error)
 {
 	struct ipnet list[POD_ADDRESSES_MAX];
 	char why[POD_ERROR_MAX];
@@ -218,14 +223,14 @@ choose_gateway(
 	const struct ctl_expose any = {0};
 	char why[CTLCLIENT_ERROR_MAX];
 	struct ctl_expose got;
-	int rating = 0;
+	enum gateway_rating rating = GATEWAY_ELSEWHERE;
 
 	if (first->gateway.family != 0 || result->nroutes > 0)
 		return 0;
 	if (find_gateway(
 		call, &first->address, &first->gateway, &rating, error) == -1)
 		return -1;
-	if (rating > 0 || first->address.family != AF_INET ||
+	if (rating != GATEWAY_ELSEWHERE || first->address.family != AF_INET ||
 	    !call->status.has_ipam)
 		return 0;
 	/* Only podman (netavark.c) sets a route priority. */
@@ -413,6 +418,20 @@ add(struct call *call, int ns, struct result *result, json_t **held,
 	return status;
 }
 
+/*
+ * Returns true if a failed ADD is reported to the daemon. That is not necessary
+ * for errors that the daemon itself has returned.
+ */
+static bool
+must_report(const struct call *call, const struct cni_error *error)
+{
+	const bool delegated = call->conf.ipam_type != NULL;
+
+	return error->code == CNI_SETUP ||
+	    (delegated && error->code != CNI_EXISTS &&
+		error->code != CNI_AGAIN);
+}
+
 static int
 net_add(struct call *call, json_t **output, struct cni_error *error)
 {
@@ -432,14 +451,7 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
 		if (call->conf.prev != NULL)
 			result_add_prev(*output, call->conf.prev);
 	}
-	/*
-	 * Report the result to the daemon, except errors that the daemon itself
-	 * returned, which it already knows.
-	 */
-	if (call->daemon != NULL &&
-	    (status == 0 || error->code == CNI_SETUP ||
-		(call->conf.ipam_type != NULL && error->code != CNI_EXISTS &&
-		    error->code != CNI_AGAIN)))
+	if (call->daemon != NULL && (status == 0 || must_report(call, error)))
 		ctlip_attached(call->daemon, &call->status,
 		    status == 0 ? NULL : error->msg);
 	json_decref(held);
