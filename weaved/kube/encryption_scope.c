@@ -51,12 +51,12 @@ static struct {
 	struct policy_node *list; /* covered addresses of other nodes, sorted */
 	size_t n;
 	struct ipaddr own[POLICY_OWN_MAX]; /* our covered addresses */
-	bool leaving;
+	bool leaving; /* see encryption_scope_set_leaving() */
 	bool pending; /* netcfg has not answered that list yet */
-	/* netcfg has answered; it has set up the kernel */
-	bool answered, ready;
-	/* number of other nodes; how many of them are covered */
-	uint32_t others, covered;
+	bool answered; /* netcfg has answered a list, with success or not */
+	bool ready; /* it has set up the kernel */
+	uint32_t others; /* number of other nodes */
+	uint32_t covered; /* how many of them are covered */
 	uint32_t lacking; /* nodes that could be covered, but are not */
 	/* names of the first NAMED_MAX lacking nodes */
 	char names[CTL_TEXT_MAX];
@@ -88,7 +88,10 @@ own_scope(void)
 	    : MIN(own->scope, (uint32_t)child_settings()->scope);
 }
 
-/* Returns the scope in force between this node and the given one. */
+/*
+ * Returns the scope in force between this node and the given one. That needs a
+ * bridge address in the pods' range which differs from ours.
+ */
 static uint32_t
 pair_scope(const struct node_info *node)
 {
@@ -112,7 +115,12 @@ pair_covers_first(const struct node_info *node)
 	    !node->rolled_back;
 }
 
-/* The table of host-ranges has no IPv6 addresses but those of pods. */
+/*
+ * Returns the node's address with this index, or an unset one if it cannot be
+ * covered: its family is not in use, it is a last address that equals the
+ * first, or it is in the pods' range. With host-ranges no IPv6 address can,
+ * because that table has no IPv6 addresses but those of pods.
+ */
 struct ipaddr
 encryption_scope_address(const struct node_info *node, size_t index)
 {
@@ -147,6 +155,10 @@ last_index(const struct node_info *node, size_t family)
 								   : family;
 }
 
+/*
+ * Adds the node's address in each family in which we have one too. Skips our
+ * own addresses.
+ */
 static void
 add_candidate(const struct node_info *node, const char *detail, void *arg)
 {

@@ -36,7 +36,7 @@ struct api {
 	struct curl_library curl;
 	struct event_base *base;
 	struct event *timer;
-	void (*stale)(void);
+	void (*stale)(void); /* see api_new() */
 	CURLM *multi;
 	char host[CTL_TEXT_MAX];
 	uint16_t port;
@@ -46,7 +46,7 @@ struct api {
 	char resolved[CTL_TEXT_MAX + 8 + RESOLVE_MAX * IPADDR_STRLEN];
 	char *ca;
 	size_t ca_len;
-	char *header; /* the HTTP header "Authorization: Bearer TOKEN" */
+	char *auth_header; /* "Authorization: Bearer TOKEN" */
 	bool in_callback; /* libcurl is running one of our callbacks */
 };
 
@@ -58,7 +58,7 @@ struct api_call {
 	struct curl_slist *headers;
 	struct curl_slist *resolve;
 	char *body;
-	struct answer refusal;
+	struct answer refusal; /* the body, if the status is not 2xx */
 	char error[CURL_ERROR_SIZE];
 };
 
@@ -184,6 +184,7 @@ api_read_token(struct api *api, int fd, char error[API_ERROR_MAX])
 
 	if (token != NULL) {
 		token[strcspn(token, "\n")] = '\0';
+		/* Reject characters that could break the HTTP header. */
 		for (const char *c = token; *c != '\0'; c++)
 			if (*c <= ' ' || *c > '~')
 				token[0] = '\0';
@@ -198,17 +199,17 @@ api_read_token(struct api *api, int fd, char error[API_ERROR_MAX])
 		    API_ERROR_MAX);
 		return false;
 	}
-	if (api->header != NULL)
-		explicit_bzero(api->header, strlen(api->header));
-	free(api->header);
-	api->header = header;
+	if (api->auth_header != NULL)
+		explicit_bzero(api->auth_header, strlen(api->auth_header));
+	free(api->auth_header);
+	api->auth_header = header;
 	return true;
 }
 
 bool
 api_has_account(const struct api *api)
 {
-	return api->ca != NULL && api->header != NULL;
+	return api->ca != NULL && api->auth_header != NULL;
 }
 
 bool
@@ -324,6 +325,9 @@ call_finish(struct api_call *call, CURLcode result)
 
 	call->api->curl.easy_getinfo(
 	    call->easy, CURLINFO_RESPONSE_CODE, &status);
+	/*
+	 * If write_cb() has cut a long refusal, its HTTP status still counts.
+	 */
 	if (result != CURLE_OK && !call->refusal.cut) {
 		strlcpy(error,
 		    call->error[0] != '\0'
@@ -365,6 +369,10 @@ call_free(struct api_call *call)
 	free(call);
 }
 
+/*
+ * Passes on the body of a success, and stores that of a refusal. Returning 0
+ * makes libcurl abort the transfer.
+ */
 static size_t
 write_cb(char *data, size_t size, size_t n, void *arg)
 {
@@ -394,12 +402,16 @@ header_cb(char *data, size_t size, size_t n, void *arg)
 	return size * n;
 }
 
+/*
+ * "type" is the content type, or NULL. The empty "Expect:" keeps libcurl from
+ * waiting for "100 Continue".
+ */
 static bool
 call_set_headers(struct api_call *call, const char *type)
 {
 	const struct curl_library *curl = &call->api->curl;
 	char line[128];
-	const char *const lines[] = {call->api->header,
+	const char *const lines[] = {call->api->auth_header,
 	    "Accept: application/json", "Expect:", type == NULL ? NULL : line};
 
 	snprintf(line, sizeof(line), "Content-Type: %s", type);
@@ -415,6 +427,7 @@ call_set_headers(struct api_call *call, const char *type)
 		   call->easy, CURLOPT_HTTPHEADER, call->headers) == CURLE_OK;
 }
 
+/* Makes a new TLS context trust the service account's CA. */
 static CURLcode
 trust_cb(CURL *easy, void *context, void *arg)
 {

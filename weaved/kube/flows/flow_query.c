@@ -50,9 +50,10 @@ static void list_flow(struct query *, const struct flow *);
 static void count_passing(struct query *, const char *);
 static void try_flow(struct query *, const struct flow *);
 static bool selects(const struct selection *, const struct pod *);
-static void select_running(struct selection *, struct namespace *);
-static json_t *list_selected(struct query *, const char *, const json_t *);
-static json_t *list_selects(struct query *);
+static void add_running_workloads(struct selection *, struct namespace *);
+static json_t *workloads_of_policy(
+    struct query *, const char *, const json_t *);
+static json_t *workloads_of_policies(struct query *);
 static void add_losses(const struct query *, json_t *);
 static json_t *summary(struct query *);
 static void visit_flow(struct query *, const struct flow *);
@@ -85,8 +86,9 @@ affects_namespace(const struct query *query, const char *namespace)
 }
 
 /*
- * The member Except lists the other zones inside the prefix, because their
- * addresses are not part of the flow.
+ * Describes the addresses at one end of a flow. The member Except lists the
+ * other zones inside the prefix, because their addresses are not part of the
+ * flow.
  */
 static json_t *
 show_addresses(const struct query *query, const struct flow *flow)
@@ -212,6 +214,7 @@ try_flow(struct query *query, const struct flow *flow)
 	json_decref(reasons);
 }
 
+/* Returns true if the policy selects the pod, and the list still has room. */
 static bool
 selects(const struct selection *selection, const struct pod *pod)
 {
@@ -224,18 +227,23 @@ selects(const struct selection *selection, const struct pod *pod)
 		policy_isolates(selection->policy, pod, EGRESS));
 }
 
+/*
+ * Adds the selected workloads of a namespace. Skips further pods of the owner
+ * that was added last.
+ */
 static void
-select_running(struct selection *selection, struct namespace *namespace)
+add_running_workloads(struct selection *selection, struct namespace *namespace)
 {
-	const struct intern *last = NULL;
+	const struct intern *last_owner = NULL;
 	struct pod *pod;
 	json_t *shown;
 
 	RB_FOREACH(pod, pod_tree, &namespace->pods) {
-		if (pod->host_network || (last != NULL && pod->owner == last) ||
+		if (pod->host_network ||
+		    (last_owner != NULL && pod->owner == last_owner) ||
 		    !selects(selection, pod))
 			continue;
-		last = pod->owner;
+		last_owner = pod->owner;
 		shown = workload_describe(pod);
 		json_object_set(selection->names,
 		    json_string_value(json_object_get(shown, "Name")),
@@ -244,9 +252,12 @@ select_running(struct selection *selection, struct namespace *namespace)
 	}
 }
 
-/* Names the running and the recorded workloads that a policy selects. */
+/*
+ * Names the running and the recorded workloads that a policy selects. "key" is
+ * NAMESPACE/NAME for a NetworkPolicy, and only NAME for a cluster policy.
+ */
 static json_t *
-list_selected(struct query *query, const char *key, const json_t *object)
+workloads_of_policy(struct query *query, const char *key, const json_t *object)
 {
 	struct selection selection = {.names = json_object()};
 	json_t *list = json_array(), *value;
@@ -261,15 +272,16 @@ list_selected(struct query *query, const char *key, const json_t *object)
 				break;
 		RB_FOREACH(namespace, namespace_tree,
 		    &query->flows->cluster->namespaces)
-			select_running(&selection, namespace);
+			add_running_workloads(&selection, namespace);
 	} else {
 		namespace = dry_run_namespace(
 		    query->dry_run, object_name(object, "namespace"));
 		RB_FOREACH(policy, policy_tree, &namespace->policies)
 			if (strcmp(policy->name, name + 1) == 0)
 				selection.policy = policy;
-		select_running(&selection, namespace);
+		add_running_workloads(&selection, namespace);
 	}
+	/* Add the recorded workloads that have no running pod. */
 	for (const struct stand_in *stand_in = query->evaluator.stand_ins;
 	    stand_in != NULL; stand_in = stand_in->next)
 		if (stand_in->pods[0] == &stand_in->last &&
@@ -287,7 +299,7 @@ list_selected(struct query *query, const char *key, const json_t *object)
 
 /* Returns the workloads that each policy of the file selects. */
 static json_t *
-list_selects(struct query *query)
+workloads_of_policies(struct query *query)
 {
 	json_t *all = json_object();
 	const json_t *object;
@@ -298,7 +310,7 @@ list_selects(struct query *query)
 			query->omitted++;
 		else if (!dry_run_deletes(object))
 			json_object_set_new(
-			    all, key, list_selected(query, key, object));
+			    all, key, workloads_of_policy(query, key, object));
 	return all;
 }
 
@@ -307,24 +319,24 @@ static void
 add_losses(const struct query *query, json_t *summary)
 {
 	json_t *list = json_array(), *loss, *namespaces, *namespace;
-	json_int_t sum = 0, last = 0, ago;
+	json_int_t sum = 0, least_ago = 0, ago;
 	const char *key;
 	size_t i;
 
 	json_object_foreach(query->flows->losses, key, loss) {
-		bool counts;
+		bool is_relevant;
 
 		namespaces = json_object_get(loss, "Namespaces");
-		counts = json_array_size(namespaces) == 0;
+		is_relevant = json_array_size(namespaces) == 0;
 		json_array_foreach(namespaces, i, namespace)
-			counts |= affects_namespace(
+			is_relevant |= affects_namespace(
 			    query, json_string_value(namespace));
-		if (!counts)
+		if (!is_relevant)
 			continue;
 		ago = query->now -
 		    json_integer_value(json_object_get(loss, "At"));
 		ago = MAX(ago, 0);
-		last = sum == 0 ? ago : MIN(last, ago);
+		least_ago = sum == 0 ? ago : MIN(least_ago, ago);
 		sum += json_integer_value(json_object_get(loss, "Lost"));
 		json_array_append_new(list,
 		    json_pack("{s:O, s:I, s:O, s:O}", "Lost",
@@ -332,7 +344,7 @@ add_losses(const struct query *query, json_t *summary)
 			json_object_get(loss, "By"), "Namespaces", namespaces));
 	}
 	json_object_set_new(summary, "Lost", json_integer(sum));
-	json_object_set_new(summary, "LostSecondsAgo", json_integer(last));
+	json_object_set_new(summary, "LostSecondsAgo", json_integer(least_ago));
 	json_object_set_new(summary, "Losses", list);
 }
 
@@ -341,7 +353,8 @@ static json_t *
 summary(struct query *query)
 {
 	const struct flows *flows = query->flows;
-	json_t *selected = query->dry_run != NULL ? list_selects(query) : NULL;
+	json_t *selected =
+	    query->dry_run != NULL ? workloads_of_policies(query) : NULL;
 	json_t *line = json_pack("{s:I, s:I, s:I, s:I}", "RecordedSeconds",
 	    (json_int_t)MAX(query->now - flows->since, 0), "Passing",
 	    query->passing, "Uncertain", query->uncertain, "Omitted",

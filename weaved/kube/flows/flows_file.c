@@ -34,8 +34,8 @@
 
 struct loaded_end {
 	struct end *end;
-	bool address; /* the end is a single address, as weaved 0.3 wrote it */
-	bool our_node;
+	bool single_address; /* weaved 0.3 wrote an end for each address */
+	bool our_node; /* replaces OWN-NODE in a record of weaved 0.3 */
 };
 
 struct reader {
@@ -68,7 +68,7 @@ static bool load(struct reader *);
 static void
 save_flow(const struct flow *flow, FILE *file)
 {
-	const bool addr_ranges =
+	const bool has_bounds =
 	    flow_outside(flow) != DIRECTIONS && flow->is.zone != ZONE_ANY;
 	char texts[4][IPADDR_STRLEN];
 
@@ -81,8 +81,8 @@ save_flow(const struct flow *flow, FILE *file)
 	    ipaddr_format(flow->last_addrs[EGRESS], texts[0]),
 	    ipaddr_format(flow->last_addrs[INGRESS], texts[1]), flow->end_port,
 	    flow->last_port, flow->is.own_node,
-	    addr_ranges ? ipaddr_format(flow->addr_range.low, texts[2]) : "",
-	    addr_ranges ? ipaddr_format(flow->addr_range.high, texts[3]) : "");
+	    has_bounds ? ipaddr_format(flow->addr_range.low, texts[2]) : "",
+	    has_bounds ? ipaddr_format(flow->addr_range.high, texts[3]) : "");
 }
 
 /*
@@ -283,17 +283,22 @@ load_end(struct reader *reader, json_t *line)
 		return false;
 	loaded->our_node = node != NULL &&
 	    strcmp(node, intern_string(reader->flows->cluster->node)) == 0;
-	loaded->address =
+	loaded->single_address =
 	    node == NULL && json_object_get(shown, "Address") != NULL;
 	loaded->end = flows_end(reader->flows,
-	    loaded->address ? json_pack("{s:s}", "Name", "other addresses")
-			    : json_incref(shown),
+	    loaded->single_address
+		? json_pack("{s:s}", "Name", "other addresses")
+		: json_incref(shown),
 	    json_incref(pod));
 	reader->nends += loaded->end != NULL;
 	return loaded->end != NULL;
 }
 
-/* Sets the address range and zone of a flow that has END_ADDRESSES. */
+/*
+ * Sets the address range and zone of a flow that has END_ADDRESSES. Without
+ * bounds, the range is only the last address if the end was a "single" one, and
+ * otherwise all addresses of the family.
+ */
 static bool
 load_addr_range(const struct reader *reader, struct flow *flow, bool single,
     const char *const *bounds)
@@ -360,7 +365,7 @@ load_flow(struct reader *reader, json_t *line)
 	if (flow.end_port < flow.port ||
 	    ((outside = flow_outside(&flow)) != DIRECTIONS &&
 		!load_addr_range(reader, &flow,
-		    reader->ends[end_index[outside]].address, bounds)))
+		    reader->ends[end_index[outside]].single_address, bounds)))
 		return false;
 	if (last >= reader->now - FLOWS_KEEP_SECONDS)
 		flows_put(reader->flows, &flow,
@@ -383,10 +388,10 @@ load_record(struct reader *reader)
 		good = load_end(reader, line);
 		json_decref(line);
 	}
-	for (bool last = false; good && !last;) {
+	for (bool ended = false; good && !ended;) {
 		line = next_line(reader);
-		last = json_is_object(line); /* "{}" ends the record */
-		good = last || load_flow(reader, line);
+		ended = json_is_object(line); /* "{}" ends the record */
+		good = ended || load_flow(reader, line);
 		json_decref(line);
 	}
 	while (reader->nends > 0)
@@ -397,6 +402,10 @@ load_record(struct reader *reader)
 	return good;
 }
 
+/*
+ * Loads the records that follow each other. A record begins with "{", a piece
+ * with "[".
+ */
 static bool
 load_records(struct reader *reader)
 {
@@ -445,6 +454,7 @@ flows_load(struct flows *flows, const char *text, size_t len)
 void
 flows_adopt(struct flows *flows, const char *text, size_t len, int64_t now)
 {
+	/* Count a damaged replica as a loss, so that dry runs warn of it. */
 	if (!load(&(struct reader){flows, text, len, now}))
 		flows_lose(flows, 1, "", "", "", now);
 	flows->changes++;

@@ -37,14 +37,15 @@ static struct {
 	const struct nodes *nodes;
 	struct flows *flows; /* NULL while the setting is off */
 	struct replicas *replicas; /* NULL while "flows" is NULL */
-	struct evbuffer *saved; /* the parent's file; NULL until it has come */
+	/* the parent's file; NULL until it has come, and emptied after use */
+	struct evbuffer *loaded;
 	struct event *timer;
 	bool connected;
 	bool polling; /* netcfg's answer is pending */
 	bool stopped; /* netcfg knows that the setting is off */
 	bool saving; /* the parent has not confirmed the last write yet */
 	int64_t saved_at;
-	bool intact; /* the file has all that we have sent, so we may append */
+	bool may_append; /* the file has all that we have sent */
 	struct log_problem unsaved;
 	struct query queries[QUERIES_MAX];
 	size_t nqueries;
@@ -56,7 +57,7 @@ static struct {
 } recorder;
 
 static void on_file_loaded(struct evbuffer *);
-static void saved(const char *);
+static void on_file_saved(const char *);
 static void save(int64_t);
 static replicas_send send_copy;
 static void start_record(struct cluster *);
@@ -76,7 +77,7 @@ recorder_init(struct pipe *const *control, void (*reconcile)(void))
 	recorder.reconcile = reconcile;
 	recorder.control = control;
 	recorder.timer = timer_new(child_base(), tick, NULL);
-	child_on_file(STATE_FILE_FLOWS, on_file_loaded, saved);
+	child_on_file(STATE_FILE_FLOWS, on_file_loaded, on_file_saved);
 }
 
 void
@@ -90,14 +91,14 @@ recorder_start(struct enforcer *enforcer, const struct nodes *nodes)
 static void
 on_file_loaded(struct evbuffer *file)
 {
-	if ((recorder.saved = evbuffer_new()) == NULL ||
-	    evbuffer_add_buffer(recorder.saved, file) == -1)
+	if ((recorder.loaded = evbuffer_new()) == NULL ||
+	    evbuffer_add_buffer(recorder.loaded, file) == -1)
 		fatalx("no memory for the record of flows");
 	event_after(recorder.timer, 0);
 }
 
 static void
-saved(const char *error)
+on_file_saved(const char *error)
 {
 	recorder.saving = false;
 	if (error == NULL) {
@@ -106,7 +107,7 @@ saved(const char *error)
 	}
 	log_problem(
 	    &recorder.unsaved, "cannot save the record of flows: %s", error);
-	recorder.intact = false;
+	recorder.may_append = false;
 }
 
 /* Has the parent save what is new, or an empty file if there is no record. */
@@ -121,9 +122,9 @@ save(int64_t now)
 	if (file == NULL)
 		return;
 	rewrite = recorder.flows == NULL ||
-	    replicas_save(recorder.replicas, !recorder.intact, now, file);
-	recorder.intact = fclose(file) == 0;
-	if (recorder.intact && (rewrite || len > 0)) {
+	    replicas_save(recorder.replicas, !recorder.may_append, now, file);
+	recorder.may_append = fclose(file) == 0;
+	if (recorder.may_append && (rewrite || len > 0)) {
 		if (!rewrite)
 			child_send(IMSG_FILE_APPEND, STATE_FILE_FLOWS, NULL, 0);
 		child_save(STATE_FILE_FLOWS, (const uint8_t *)text, len);
@@ -178,8 +179,8 @@ static void
 start_record(struct cluster *cluster)
 {
 	const struct subnet range = child_settings()->ipalloc_range;
-	const size_t len = evbuffer_get_length(recorder.saved);
-	const char *text = (const char *)evbuffer_pullup(recorder.saved, -1);
+	const size_t len = evbuffer_get_length(recorder.loaded);
+	const char *text = (const char *)evbuffer_pullup(recorder.loaded, -1);
 	struct flows *flows = flows_new(cluster, range, time(NULL));
 
 	if (flows != NULL && len > 0 && !flows_load(flows, text, len)) {
@@ -194,7 +195,7 @@ start_record(struct cluster *cluster)
 		fatalx("no memory for the record of flows");
 	if (flows->id == 0)
 		flows->id = 1 + randombytes_uniform(UINT32_MAX);
-	recorder.intact = false;
+	recorder.may_append = false;
 	replicas_load(recorder.replicas, text, len);
 }
 
@@ -203,7 +204,7 @@ static void
 apply_setting(void)
 {
 	struct cluster *cluster = enforcer_cluster(recorder.enforcer);
-	const size_t len = evbuffer_get_length(recorder.saved);
+	const size_t len = evbuffer_get_length(recorder.loaded);
 	const bool on = child_settings()->flows;
 
 	if (!on && !recorder.saving && (recorder.flows != NULL || len > 0)) {
@@ -215,7 +216,7 @@ apply_setting(void)
 	}
 	if (on && recorder.flows == NULL)
 		start_record(cluster);
-	evbuffer_drain(recorder.saved, len);
+	evbuffer_drain(recorder.loaded, len);
 	cluster->on_unclaim = recorder.flows != NULL ? pod_ends : NULL;
 	cluster->loses_node = recorder.flows != NULL ? node_ends : NULL;
 	if (cluster->wants_all != on) {
@@ -231,6 +232,10 @@ knows_pods(void)
 	    !enforcer_cluster(recorder.enforcer)->only_ours;
 }
 
+/*
+ * Asks netcfg for the latest connections or, if the setting is off, makes it
+ * stop logging them.
+ */
 static void
 poll_netcfg(void)
 {
@@ -256,13 +261,14 @@ tick(evutil_socket_t fd, short what, void *arg)
 {
 	const int64_t now = time(NULL);
 
-	if (recorder.enforcer == NULL || recorder.saved == NULL)
+	if (recorder.enforcer == NULL || recorder.loaded == NULL)
 		return;
 	apply_setting();
 	/* Begin to record as soon as the pods are known. */
 	event_after(recorder.timer,
 	    recorder.flows == NULL || knows_pods() ? READ_MS : READ_MS / 50);
 	poll_netcfg();
+	/* Drop an upload that its client has abandoned. */
 	if (recorder.upload_idle) {
 		free(recorder.upload.file);
 		recorder.upload = (struct query){0};
@@ -304,6 +310,7 @@ recorder_recv(uint32_t type, const void *data)
 		return;
 	}
 	recorder.polling = false;
+	/* POLICY_FLOW_LOG_END: netcfg has sent all connections. */
 	if (recorder.flows == NULL || !end->recording) {
 		if (recorder.flows != NULL)
 			flows_lose(recorder.flows, 1, "", "", "", now);
@@ -323,6 +330,10 @@ recorder_recv(uint32_t type, const void *data)
 		poll_netcfg();
 }
 
+/*
+ * Answers a query with its result or with "error", in rows of text, and frees
+ * its file.
+ */
 static void
 answer(struct query *query, const char *error)
 {
@@ -395,7 +406,7 @@ recorder_handle_request(void *arg, struct imsg *imsg)
 	struct query query = {imsg->hdr.id};
 	const char *error = NULL;
 
-	if (recorder.enforcer != NULL && recorder.saved != NULL)
+	if (recorder.enforcer != NULL && recorder.loaded != NULL)
 		apply_setting();
 	if (recorder.enforcer == NULL || !child_settings()->flows)
 		error =

@@ -14,13 +14,13 @@
  * Pods take about 5 KB, the largest up to 100 KB.
  */
 #define PAGE_PODS 250
-#define PAGE_POLICIES 250
+#define PAGE_POLICIES 250 /* also for namespaces */
 
 static int pod_compare(const struct pod *, const struct pod *);
 static int policy_compare(const struct policy *, const struct policy *);
 static int namespace_compare(
     const struct namespace *, const struct namespace *);
-static void mark_ours_dirty(struct cluster *, struct namespace *);
+static void namespace_mark_dirty(struct cluster *, struct namespace *);
 static struct namespace *namespace_get(struct cluster *, const char *);
 static void namespace_release(struct cluster *, struct namespace *);
 static void namespace_set_labels(
@@ -162,8 +162,9 @@ cluster_free(struct cluster *cluster)
 	free(cluster);
 }
 
+/* Marks the addresses of the namespace's pods on our node as changed. */
 static void
-mark_ours_dirty(struct cluster *cluster, struct namespace *namespace)
+namespace_mark_dirty(struct cluster *cluster, struct namespace *namespace)
 {
 	struct pod *pod;
 
@@ -179,7 +180,7 @@ cluster_mark_ours_dirty(struct cluster *cluster)
 	struct namespace *namespace;
 
 	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces)
-		mark_ours_dirty(cluster, namespace);
+		namespace_mark_dirty(cluster, namespace);
 	pod_ports_mark_dirty(cluster, NULL, NULL);
 }
 
@@ -219,7 +220,10 @@ namespace_get(struct cluster *cluster, const char *name)
 	return namespace;
 }
 
-/* Frees the namespace if it has no labels, pods or policies any more. */
+/*
+ * Frees the namespace if it has no labels, pods or policies any more, no policy
+ * of it was left out, and no port holds one of its pods.
+ */
 static void
 namespace_release(struct cluster *cluster, struct namespace *namespace)
 {
@@ -372,20 +376,20 @@ pods_put(void *store, const json_t *object)
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
 	struct pod *pod, parsed;
-	bool good, ended_unseen;
+	bool valid, ended_unseen;
 
 	if (namespace_name == NULL || name == NULL ||
 	    (namespace = namespace_get(cluster, namespace_name)) == NULL)
 		return WATCH_LEFT_OUT;
-	good = pod_parse(cluster, object, &parsed);
+	valid = pod_parse(cluster, object, &parsed);
 	pod = cluster_pod(cluster, namespace_name, name);
 	/* A new pod with this name must not change the rules of the old one. */
-	if (good && pod != NULL && pod->held > 0 &&
+	if (valid && pod != NULL && pod->held > 0 &&
 	    pod->created != parsed.created) {
 		pod_forget(cluster, pod);
 		pod = NULL;
 	}
-	if (!good ||
+	if (!valid ||
 	    (pod == NULL &&
 		(pod = pod_new(cluster, namespace, name)) == NULL)) {
 		pod_clear(cluster->interns, &parsed);
@@ -400,13 +404,16 @@ pods_put(void *store, const json_t *object)
 	if (pod->created != parsed.created)
 		pod_reset_known(pod);
 	/*
-	 * The API server may list a short job's address only after the job
-	 * ended.
+	 * The API server may list the address of another node's short job only
+	 * after the job has ended. Such a pod never claims the address, so
+	 * on_unclaim() is called for it below. Only a pod that was stored
+	 * before has labels.
 	 */
 	ended_unseen = pod->labels != NULL && pod->addr == 0 && parsed.done &&
 	    parsed.addr != 0 && !pod_is_ours(cluster, pod) &&
 	    cluster_pod_at(cluster, parsed.addr) == NULL;
 	pod_unclaim(cluster, pod);
+	/* A new pod or a new address makes the announced address obsolete. */
 	if (pod->created != parsed.created || pod->addr != parsed.addr)
 		pod->announced = 0;
 	pod_clear(cluster->interns, pod);
@@ -549,8 +556,9 @@ policy_new(
 static void
 policy_forget(struct cluster *cluster, struct policy *policy)
 {
+	/* The remaining policies may fit, so let compile.c try again. */
 	policy->namespace->refused = false;
-	mark_ours_dirty(cluster, policy->namespace);
+	namespace_mark_dirty(cluster, policy->namespace);
 	RB_REMOVE(policy_tree, &policy->namespace->policies, policy);
 	cluster->npolicies--;
 	policy->namespace->npolicies--;
@@ -578,10 +586,11 @@ policies_end(void *store)
 		RB_FOREACH_SAFE(policy, policy_tree, &namespace->policies, next)
 			if (policy->round != cluster->policies_round)
 				policy_forget(cluster, policy);
+		/* No policy of the namespace was left out of this list. */
 		if (namespace->incomplete &&
 		    namespace->incomplete_round != cluster->policies_round) {
 			namespace->incomplete = false;
-			mark_ours_dirty(cluster, namespace);
+			namespace_mark_dirty(cluster, namespace);
 		}
 		namespace_release(cluster, namespace);
 	}
@@ -617,7 +626,7 @@ policies_put(void *store, const json_t *object)
 	policy->spec = spec;
 	/* The policies may be smaller now, so let compile.c try again. */
 	namespace->refused = false;
-	mark_ours_dirty(cluster, namespace);
+	namespace_mark_dirty(cluster, namespace);
 	return WATCH_CHANGED;
 }
 
@@ -655,5 +664,5 @@ policies_skipped(void *store, const json_t *object)
 		return;
 	namespace->incomplete = true;
 	namespace->incomplete_round = cluster->policies_round;
-	mark_ours_dirty(cluster, namespace);
+	namespace_mark_dirty(cluster, namespace);
 }

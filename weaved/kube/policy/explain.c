@@ -19,7 +19,7 @@ static const struct pod *pod_of_node(
     const struct cluster *, uint32_t, const struct intern *);
 static bool conn_end_find(const struct cluster *, const char *, bool,
     struct conn_end *, struct reason *);
-static bool conn_end_name(const char *, bool, struct conn_end *);
+static bool conn_end_from_domain(const char *, bool, struct conn_end *);
 static void send_domain_rule(const struct connection *, const struct side *,
     uint32_t, explain_row *, void *);
 static void send_address(
@@ -27,9 +27,9 @@ static void send_address(
 static void send_deciders(const struct side *, uint32_t, explain_row *, void *);
 static bool is_tiered(const struct cluster *, const struct pod *,
     enum direction, const struct side *);
-static void describe(const struct conn_end *, char[CTL_OBJECT_MAX]);
+static void describe_end(const struct conn_end *, char[CTL_OBJECT_MAX]);
 static void describe_policy(const struct policy *, char[CTL_OBJECT_MAX]);
-static struct side evaluate(
+static struct side enforced_verdict(
     const struct cluster *, const struct connection *, enum direction);
 static void explain_side(const struct cluster *, const struct connection *,
     enum direction, const char *, explain_row *, void *);
@@ -128,6 +128,7 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
 	if ((pod = cluster_pod(cluster, namespace, slash + 1)) == NULL) {
 		*conn_end = (struct conn_end){0};
 		reason_set_detail(why, CAUSE_NO_POD, "%s", text);
+		/* If only our node's pods are known, it may run elsewhere. */
 		return cluster->only_ours;
 	}
 	*conn_end = (struct conn_end){pod, pod_addr(pod)};
@@ -150,7 +151,7 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
  * so it gets a placeholder that only the widest networks contain.
  */
 static bool
-conn_end_name(const char *text, bool ipv6, struct conn_end *conn_end)
+conn_end_from_domain(const char *text, bool ipv6, struct conn_end *conn_end)
 {
 	struct domain_id id;
 
@@ -226,7 +227,7 @@ send_deciders(
 }
 
 static void
-describe(const struct conn_end *conn_end, char text[CTL_OBJECT_MAX])
+describe_end(const struct conn_end *conn_end, char text[CTL_OBJECT_MAX])
 {
 	const struct pod *pod = conn_end->pod;
 
@@ -264,8 +265,8 @@ is_tiered(const struct cluster *cluster, const struct pod *pod,
  * force on our node because they exceed netcfg's capacity.
  */
 static struct side
-evaluate(const struct cluster *cluster, const struct connection *connection,
-    enum direction direction)
+enforced_verdict(const struct cluster *cluster,
+    const struct connection *connection, enum direction direction)
 {
 	const struct pod *pod = verdict_conn_end(connection, direction)->pod;
 	struct side side = verdict_side(connection, direction);
@@ -274,6 +275,10 @@ evaluate(const struct cluster *cluster, const struct connection *connection,
 	    side.verdict >= VERDICT_REFUSED || !pod->namespace->refused ||
 	    !pod_is_ours(cluster, pod))
 		return side;
+	/*
+	 * A refused namespace has no rules, so nothing is admitted. A tiered
+	 * chain then refuses more; see chain_intern() in compile.c.
+	 */
 	if (side.verdict == VERDICT_ADMITTED ||
 	    (is_tiered(cluster, pod, direction, &side) &&
 		(direction == EGRESS || side.verdict == VERDICT_NO_POLICY)))
@@ -281,14 +286,17 @@ evaluate(const struct cluster *cluster, const struct connection *connection,
 	return side;
 }
 
-/* "asked" is the name that the request gave for this side. */
+/*
+ * Sends the verdict of one end, and the rules and policies behind it. "asked"
+ * is the name that the request gave for this end.
+ */
 static void
 explain_side(const struct cluster *cluster, const struct connection *connection,
     enum direction direction, const char *asked, explain_row *row, void *arg)
 {
 	const struct conn_end *conn_end =
 	    verdict_conn_end(connection, direction);
-	struct side side = evaluate(cluster, connection, direction);
+	struct side side = enforced_verdict(cluster, connection, direction);
 	struct ctl_end_verdict answer = {
 	    .ingress = direction == INGRESS,
 	    .verdict = verdicts[side.verdict],
@@ -300,7 +308,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	struct policy *policy;
 	size_t n = 0;
 
-	describe(conn_end, answer.object);
+	describe_end(conn_end, answer.object);
 	/* Without policies, the pods of other nodes are not known. */
 	if (conn_end->pod == NULL && cluster->only_ours) {
 		answer.verdict = CTL_VERDICT_NO_POLICY;
@@ -351,16 +359,17 @@ explain_dns(const struct cluster *cluster, const struct connection *connection,
 	const struct dns_answer *answer =
 	    answers_find(conn_end_address(&connection->client),
 		conn_end_address(&connection->server));
-	struct connection learned = *connection;
+	struct connection trial = *connection;
 
-	learned.server.unlearned = false;
+	trial.server.unlearned = false;
 	if (side.named.rule == NULL)
 		return;
 	if (connection->server.name == NULL && answer != NULL)
 		send_note(0, CTL_NOTE_DNS, row, arg,
 		    "the pod got this address for %s", answer->name);
+	/* For a name: would it be allowed if its addresses were learned? */
 	if (connection->server.name == NULL ||
-	    verdict_side(&learned, EGRESS).verdict >= VERDICT_REFUSED)
+	    verdict_side(&trial, EGRESS).verdict >= VERDICT_REFUSED)
 		return;
 	if (side.verdict >= VERDICT_REFUSED) {
 		send_note(0, CTL_NOTE_DNS, row, arg,
@@ -368,8 +377,9 @@ explain_dns(const struct cluster *cluster, const struct connection *connection,
 		    cluster->names_problem);
 		return;
 	}
-	learned.server.unlearned = true;
-	if (verdict_side(&learned, EGRESS).verdict >= VERDICT_REFUSED)
+	/* It is allowed. Would it also be without learned addresses? */
+	trial.server.unlearned = true;
+	if (verdict_side(&trial, EGRESS).verdict >= VERDICT_REFUSED)
 		send_note(0, CTL_NOTE_DNS, row, arg,
 		    "only for addresses outside the cluster that a server of policy-dns has given for this name");
 }
@@ -392,7 +402,8 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	}
 	if (!conn_end_find(
 		cluster, question->client, ipv6, &connection.client, why) ||
-	    (!conn_end_name(question->server, ipv6, &connection.server) &&
+	    (!conn_end_from_domain(
+		 question->server, ipv6, &connection.server) &&
 		!conn_end_find(
 		    cluster, question->server, ipv6, &connection.server, why)))
 		return;
@@ -410,6 +421,7 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	reason_set(why, CAUSE_NONE);
 }
 
+/* Sends a note for each NetworkPolicy that isolates the pod, up to a limit. */
 static void
 send_isolating(const struct connection *connection, enum direction direction,
     explain_row *row, void *arg)
@@ -459,7 +471,7 @@ explain_address(const struct cluster *cluster, struct ipaddr addr,
 {
 	const struct conn_end conn_end = explain_conn_end(cluster, addr);
 
-	describe(&conn_end, text);
+	describe_end(&conn_end, text);
 }
 
 bool
@@ -500,8 +512,10 @@ explain_denial(const struct cluster *cluster,
 	    explain_conn_end(cluster, denied->client),
 	    explain_conn_end(cluster, denied->server), denied->protocol,
 	    denied->protocol != 0 ? denied->port : 0};
-	const struct side egress = evaluate(cluster, &connection, EGRESS);
-	const struct side ingress = evaluate(cluster, &connection, INGRESS);
+	const struct side egress =
+	    enforced_verdict(cluster, &connection, EGRESS);
+	const struct side ingress =
+	    enforced_verdict(cluster, &connection, INGRESS);
 	struct ctl_denial answer = {
 	    .packets = denied->packets,
 	    .client_addr = connection.client.addr,
@@ -511,8 +525,8 @@ explain_denial(const struct cluster *cluster,
 	    .protocol = denied->protocol,
 	};
 
-	describe(&connection.client, answer.client);
-	describe(&connection.server, answer.server);
+	describe_end(&connection.client, answer.client);
+	describe_end(&connection.server, answer.server);
 	if (egress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_EGRESS;
 	if (ingress.verdict >= VERDICT_REFUSED)

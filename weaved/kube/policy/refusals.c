@@ -12,7 +12,7 @@
 
 #define RECORDS_MAX 4096
 /* If the table is full, a client with this many replaces one of its own. */
-#define OWN_MAX 256
+#define CLIENT_RECORDS_MAX 256
 #define ROWS_MAX 16 /* rows stored with one connection */
 #define KEEP_MS 600000 /* a record is listed this long after its last packet */
 /*
@@ -23,7 +23,7 @@
 /* The rate limit of the log: lines in a period, and lines for one client. */
 #define PERIOD_MS 10000
 #define LINES_MAX 100
-#define OWN_LINES_MAX 20
+#define CLIENT_LINES_MAX 20
 
 /* A row that follows a CTL_DENIAL. Each kind begins with its position. */
 struct row {
@@ -61,7 +61,7 @@ static struct ctl_refused counters[CTL_REFUSED_MAX];
 static uint64_t counter_updated[CTL_REFUSED_MAX]; /* 0 for an unused row */
 
 static explain_row keep_row;
-static struct record *find(const struct policy_denied *);
+static struct record *record_find(const struct policy_denied *);
 static struct record *record_alloc(struct ipaddr, uint64_t);
 static void count_namespace(const char *, bool, uint64_t, uint64_t);
 static bool is_listed(const struct record *);
@@ -95,7 +95,7 @@ keep_row(void *arg, uint32_t type, const void *data, size_t len)
 
 /* Returns the newest record of the connection, or NULL. */
 static struct record *
-find(const struct policy_denied *denied)
+record_find(const struct policy_denied *denied)
 {
 	struct record *newest = NULL;
 
@@ -114,21 +114,21 @@ find(const struct policy_denied *denied)
 
 /*
  * Returns an empty record. Reuses an expired one if there is any; in a full
- * table, the oldest one. See OWN_MAX.
+ * table, the oldest one. See CLIENT_RECORDS_MAX.
  */
 static struct record *
 record_alloc(struct ipaddr client, uint64_t now)
 {
-	struct record *oldest = records, *own = records;
-	size_t n = 0;
+	struct record *oldest = records, *client_oldest = records;
+	size_t nclient = 0;
 
 	for (struct record *record = records; record < records + nrecords;
 	    record++) {
 		if (record->last < oldest->last)
 			oldest = record;
 		if (ipaddr_compare(record->denied.client, client) == 0 &&
-		    (n++ == 0 || record->last < own->last))
-			own = record;
+		    (nclient++ == 0 || record->last < client_oldest->last))
+			client_oldest = record;
 	}
 	if (nrecords == 0 || oldest->last + KEEP_MS >= now) {
 		if (nrecords < RECORDS_MAX)
@@ -137,8 +137,9 @@ record_alloc(struct ipaddr client, uint64_t now)
 		 * Spare a recent record, because the kernel would report it
 		 * again.
 		 */
-		if (n >= OWN_MAX && own->last + PAUSE_MS < now)
-			oldest = own;
+		if (nclient >= CLIENT_RECORDS_MAX &&
+		    client_oldest->last + PAUSE_MS < now)
+			oldest = client_oldest;
 	}
 	free(oldest->evaluation);
 	*oldest = (struct record){0};
@@ -255,14 +256,14 @@ refusals_tick(const struct cluster *cluster, uint64_t now)
 static bool
 may_log(struct ipaddr client, uint64_t now)
 {
-	size_t own = 0;
+	size_t client_lines = 0;
 
 	end_period(now);
 	for (size_t i = 0; i < nrecords && period.lines < LINES_MAX; i++)
 		if (records[i].logged >= period.since &&
 		    ipaddr_compare(records[i].denied.client, client) == 0)
-			own++;
-	if (period.lines == LINES_MAX || own >= OWN_LINES_MAX) {
+			client_lines++;
+	if (period.lines == LINES_MAX || client_lines >= CLIENT_LINES_MAX) {
 		period.omitted++;
 		return false;
 	}
@@ -323,6 +324,10 @@ set_evaluation(struct record *record, struct evaluation *copy)
 	record->evaluation = copy;
 }
 
+/*
+ * Counts refused packets, for the namespace of the side that refused them, and
+ * logs a new connection.
+ */
 static void
 add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
 {
@@ -351,7 +356,7 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
     uint64_t now)
 {
 	const uint64_t at = now - MIN(now, UINT64_C(1000) * denied->ago);
-	struct record *const known = find(denied), *record = known;
+	struct record *const known = record_find(denied), *record = known;
 	const bool continues = known != NULL && at < known->last + PAUSE_MS;
 	const bool was_refused =
 	    continues && known->evaluation->denial.refused_by != 0;
@@ -369,6 +374,7 @@ refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
 			return;
 		other_pods =
 		    known != NULL && !has_same_pods(known, &evaluation.denial);
+		/* record_find() must prefer the new record from now on. */
 		if (other_pods)
 			known->last = MIN(known->last, at - 1);
 		if (known == NULL || other_pods)

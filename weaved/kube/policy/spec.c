@@ -200,6 +200,7 @@ spec_peers(
 		bool selects = is_given(item, "podSelector") ||
 		    is_given(item, "namespaceSelector");
 
+		/* An item with both a selector and an ipBlock admits nobody. */
 		if (selects && !is_given(item, "ipBlock"))
 			peer_parse(interns, namespace, item, &peers);
 		else if (!selects)
@@ -297,7 +298,7 @@ struct intern *
 spec_ports(struct interns *interns, const json_t *json)
 {
 	struct builder list = {interns}, numbers[NPROTOCOLS];
-	const struct range *first;
+	const struct range *ranges;
 
 	if (json == NULL || json_is_null(json) ||
 	    (json_is_array(json) && json_array_size(json) == 0))
@@ -315,15 +316,16 @@ spec_ports(struct interns *interns, const json_t *json)
 		 * Skip a protocol without ports; its builder has only the
 		 * protocol's range.
 		 */
-		if (numbers[i].failed || numbers[i].len <= sizeof(*first)) {
+		if (numbers[i].failed || numbers[i].len <= sizeof(*ranges)) {
 			list.failed |= numbers[i].failed;
 			builder_discard(&numbers[i]);
 			continue;
 		}
-		first = (const struct range *)(const void *)numbers[i].data + 1;
+		ranges =
+		    (const struct range *)(const void *)numbers[i].data + 1;
 		/* A single range of all ports is stored as no range. */
-		if (first->first == 0 && first->last == PORT_MAX)
-			numbers[i].len = sizeof(*first);
+		if (ranges->first == 0 && ranges->last == PORT_MAX)
+			numbers[i].len = sizeof(*ranges);
 		builder_add(&list, builder_finish(&numbers[i], INTERN_PORTS));
 	}
 	builder_sort(&list);

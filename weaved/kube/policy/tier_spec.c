@@ -121,6 +121,7 @@ pods_finish(struct peers *peers)
 	return builder_finish(&peers->pods, INTERN_PEERS);
 }
 
+/* Returns the peer for addresses of the pods' range that no known pod has. */
 static struct intern *
 unknown_pods_new(struct interns *interns)
 {
@@ -186,6 +187,7 @@ nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 		const struct intern *node = cluster->node_peers->parts[i];
 		const struct ipaddr *addrs = intern_data(node);
 
+		/* An empty selector matches all nodes, even unknown labels. */
 		if (selector->nparts > 0 &&
 		    !(labels_unknown(node->parts[0])
 			    ? peers->maybe
@@ -200,6 +202,7 @@ nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 	return understood;
 }
 
+/* Adds a list of CIDRs. Returns false if it is empty, or if one is invalid. */
 static bool
 networks_list_parse(json_t *list, struct peers *peers)
 {
@@ -288,19 +291,19 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 	*understood &= json_array_size(list) > 0;
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *item = json_array_get(list, i);
-		bool addresses =
+		bool may_name_addresses =
 		    direction == EGRESS && json_object_size(item) == 1;
 
-		if (addresses &&
+		if (may_name_addresses &&
 		    (value = json_object_get(item, "nodes")) != NULL) {
 			spec->names_nodes = true;
 			*understood &= nodes_parse(cluster, value, &peers);
-		} else if (addresses && action == POLICY_ACCEPT &&
+		} else if (may_name_addresses && action == POLICY_ACCEPT &&
 		    !spec->baseline &&
 		    (value = json_object_get(item, "domainNames")) != NULL) {
 			spec->names_nodes = true;
 			*understood &= domains_parse(cluster, value, &all);
-		} else if (addresses &&
+		} else if (may_name_addresses &&
 		    (value = json_object_get(item, "networks")) != NULL)
 			*understood &= networks_list_parse(value, &peers);
 		else
@@ -416,13 +419,14 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	    interns, json_object_get(json, "protocols"), &understood);
 	struct intern *peers = peer_list_parse(cluster, list, direction,
 	    deny ? POLICY_DENY : POLICY_ACCEPT, spec, &understood);
-	struct tier_rule data = {.row = {POLICY_DENY, spec->baseline},
+	struct tier_rule denial = {.row = {POLICY_DENY, spec->baseline},
 	    .guards = 1,
 	    .uncertain = !understood || pass,
 	    .number = number};
 
 	for (uint32_t i = 0; pass && peers != NULL && i < peers->nparts; i++)
 		understood &= peers->parts[i]->kind != INTERN_DOMAINS;
+	/* First the Accept or Pass itself, for certain matches. */
 	if (understood && !deny) {
 		builder_add(rules,
 		    rule_new(interns, peers, intern_ref(ports), json,
@@ -434,8 +438,10 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 			       : peer_list_parse(cluster, list, direction,
 				     POLICY_PASS, spec, &understood);
 	}
+	/* Then the Deny, or the Deny that follows a Pass. */
 	if (understood && !accept) {
-		builder_add(rules, rule_new(interns, peers, ports, json, data));
+		builder_add(
+		    rules, rule_new(interns, peers, ports, json, denial));
 		return;
 	}
 	intern_unref(interns, peers);
@@ -443,19 +449,21 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	spec->unsupported |= !understood;
 	if (accept)
 		return;
+	/* The rule is unsupported, so deny all peers and ports. */
 	if (direction == INGRESS)
-		data.row.action = POLICY_REFUSE;
+		denial.row.action = POLICY_REFUSE;
 	builder_add(rules,
 	    rule_new(interns, spec_peers(interns, NULL, NULL),
-		spec_ports(interns, NULL), json, data));
+		spec_ports(interns, NULL), json, denial));
 }
 
 /*
- * Parses the subject. "ordered" is false if the tier or priority is unknown.
- * Then no pod counts as certainly selected, so the policy can only deny.
+ * Parses the subject. "certain" is false if the tier or priority is unknown.
+ * Then no pod counts as certainly selected, so the policy can only deny. The
+ * same holds for a subject that is not understood, which may select all pods.
  */
 static void
-subject_parse(struct interns *interns, const json_t *json, bool ordered,
+subject_parse(struct interns *interns, const json_t *json, bool certain,
     struct tier_spec *spec)
 {
 	struct peers sure = {{interns}}, maybe = {{interns}, .maybe = true};
@@ -463,11 +471,11 @@ subject_parse(struct interns *interns, const json_t *json, bool ordered,
 
 	if (!pods_parse(json, &maybe)) {
 		maybe.pods.failed |= !pods_parse(all, &maybe);
-		ordered = false;
+		certain = false;
 	}
-	if (ordered)
+	if (certain)
 		pods_parse(json, &sure);
-	spec->unsupported |= !ordered;
+	spec->unsupported |= !certain;
 	spec->sure = pods_finish(&sure);
 	spec->maybe = pods_finish(&maybe);
 	json_decref(all);
@@ -493,6 +501,7 @@ tier_spec_parse(struct cluster *cluster, json_t *json, struct tier_spec *spec)
 		    json_object_get(json, i == INGRESS ? "ingress" : "egress");
 		struct builder rules = {cluster->interns};
 
+		/* A malformed list counts as one unsupported rule. */
 		if (list != NULL && !json_is_null(list) && !json_is_array(list))
 			rule_parse(cluster, NULL, i, 1, spec, &rules);
 		for (uint32_t j = 0; j < json_array_size(list); j++)

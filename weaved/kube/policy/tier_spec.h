@@ -32,7 +32,7 @@ struct tier_rule {
 struct tier_spec {
 	bool baseline; /* true for the tier Baseline, false for Admin */
 	bool unsupported; /* a part of the policy is unsupported */
-	bool names_nodes;
+	bool names_nodes; /* a rule depends on the nodes' addresses */
 	bool has_unknown_pods; /* a rule has an INTERN_UNKNOWN_PODS */
 	json_int_t priority;
 	/*

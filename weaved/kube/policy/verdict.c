@@ -58,6 +58,9 @@ peer_selects(
 	return may_match(namespaces, namespace->labels, maybe);
 }
 
+/*
+ * Data in an INTERN_PEERS ("len") means that unknown labels match; see spec.h.
+ */
 bool
 peers_select(const struct intern *peers, const struct namespace *namespace)
 {
@@ -95,6 +98,7 @@ domains_have(const struct intern *domains, const char *name)
 {
 	struct domain_id ids[DOMAIN_IDS_MAX];
 
+	/* Parts 0 and 1 are the outside addresses; the patterns follow. */
 	for (size_t n = domain_patterns(name, ids); n-- > 0;)
 		for (uint32_t i = 2; i < domains->nparts; i++)
 			if (memcmp(intern_data(domains->parts[i]), &ids[n],
@@ -163,12 +167,13 @@ has_unknown_pod(const struct intern *list, const struct connection *connection,
 }
 
 /*
- * If "unknown" is true, the server is unknown, so a named port matches any
- * number.
+ * Returns true if the ports include the connection's. A protocol or port of 0
+ * in the connection matches any. For an unknown server, a named port matches
+ * any number.
  */
 static bool
 port_admits(const struct intern *ports, const struct connection *connection,
-    bool unknown)
+    bool unknown_server)
 {
 	const struct range *ranges;
 	uint16_t port;
@@ -179,7 +184,7 @@ port_admits(const struct intern *ports, const struct connection *connection,
 	if (connection->protocol != 0 &&
 	    connection->protocol != ports_protocol(ports))
 		return false;
-	if (ports->kind == INTERN_NAMED_PORT && unknown)
+	if (ports->kind == INTERN_NAMED_PORT && unknown_server)
 		return true;
 	if (ports->kind == INTERN_NAMED_PORT) {
 		port = connection->server.pod == NULL ||
@@ -253,6 +258,9 @@ evaluate_tier(const struct connection *connection, enum direction direction,
 		if (!rule_admits(rule, connection, direction))
 			continue;
 		side->tiers[baseline] = (struct decider){walk.policy, rule};
+		/*
+		 * Without a port, it is unknown whether this rule would match.
+		 */
 		side->needs_port |= connection->port == 0 &&
 		    rule->parts[1]->parts[0]->kind != INTERN_ANY_PORT &&
 		    tier_rule(rule)->row.action != POLICY_ACCEPT;
@@ -320,6 +328,7 @@ verdict_side(const struct connection *connection, enum direction direction)
 		    action == POLICY_ACCEPT ? VERDICT_ADMITTED : VERDICT_DENIED;
 	if (side.verdict != VERDICT_REFUSED && action != POLICY_REFUSE)
 		return side;
+	/* These refusals spare the pod itself and its node. */
 	if (other->addr == own->addr)
 		side.verdict = VERDICT_ITSELF;
 	else if (other->pod != NULL && other->pod->host_network &&
