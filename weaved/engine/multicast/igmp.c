@@ -176,7 +176,8 @@ report_group(const uint8_t *bytes, size_t width, enum igmp_change change,
 }
 
 /*
- * The header of an IGMPv3 or MLDv2 report ends with the number of its records.
+ * Reports the group records of an IGMPv3 or MLDv2 report. Its header ends with
+ * their number. Including no sources means leaving the group.
  */
 static void
 read_records(const struct packet_view *packet, igmp_record *record, void *arg)
@@ -203,6 +204,7 @@ read_records(const struct packet_view *packet, igmp_record *record, void *arg)
 	}
 }
 
+/* Classifies the packet. For a report, calls record(), unless that is NULL. */
 static enum igmp_kind
 read_message(const struct packet_view *packet, igmp_record *record, void *arg)
 {
