@@ -149,6 +149,7 @@ set_ends(const struct xfrm_peer *peer, xfrm_address_t *from, xfrm_address_t *to)
 	to->a4 = htonl(peer->inbound ? peer->local : peer->remote);
 }
 
+/* Selects all packets to the VXLAN port. */
 static struct xfrm_selector
 all_packets(void)
 {
@@ -194,6 +195,7 @@ remove_policy(const struct xfrm_selector *packets, uint8_t direction)
 	return ask(netlink_message(XFRM_MSG_DELPOLICY, 0, &id, sizeof(id)));
 }
 
+/* Blocks all VXLAN packets for which no policy of a peer exists. */
 static int
 install_guard(uint8_t direction)
 {

@@ -19,7 +19,7 @@ typedef json_t *json_row(const struct report *, const void *);
 
 static json_t *json_text(const char *);
 static json_t *json_number(uint64_t);
-static json_t *json_name(uint64_t);
+static json_t *json_peer_id(uint64_t);
 static json_t *json_moment(time_t);
 static json_t *json_list(const struct report *, uint32_t, json_row *);
 static json_t *json_attributes(const struct ctl_connection *);
@@ -37,7 +37,7 @@ static json_t *json_root(const struct report *, json_t *, json_t *);
 static json_t *json_pending(const struct report *, bool);
 static json_t *json_ipam_object(const struct report *, bool);
 static json_t *json_rtt(uint32_t, uint32_t, uint32_t);
-static json_t *json_key(const struct ctl_connection *);
+static json_t *json_session_key(const struct ctl_connection *);
 
 static json_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_STATUS] = json_status,
@@ -76,7 +76,7 @@ json_number(uint64_t number)
 }
 
 static json_t *
-json_name(uint64_t name)
+json_peer_id(uint64_t name)
 {
 	char text[PEERNAME_STRLEN];
 
@@ -99,6 +99,7 @@ output_json_print(json_t *root, FILE *out)
 	json_decref(root);
 }
 
+/* Returns an array with the result of make() for each row of this type. */
 static json_t *
 json_list(const struct report *report, uint32_t type, json_row *make)
 {
@@ -143,7 +144,7 @@ json_connection(const struct report *report, const void *data)
 	    "Address", json_text(row->address), "Outbound", row->outbound,
 	    "State", text_state(row->state), "Info", info, "Attrs",
 	    json_attributes(row), "Name",
-	    row->has_peer ? json_name(row->peer) : json_null(), "NickName",
+	    row->has_peer ? json_peer_id(row->peer) : json_null(), "NickName",
 	    json_text(row->nickname), "Direct", row->direct, "Cause",
 	    json_text(row->cause), "Since",
 	    json_moment(report->now - (time_t)row->age), "RetryAt", retry,
@@ -195,7 +196,7 @@ json_peers(const struct report *report)
 		for (size_t j = 0; j < n; j++)
 			json_array_append_new(connections,
 			    json_pack("{s:o, s:o, s:o, s:b, s:b}", "Name",
-				json_name(rows[j].peer), "NickName",
+				json_peer_id(rows[j].peer), "NickName",
 				json_text(rows[j].nickname), "Address",
 				json_text(rows[j].address), "Outbound",
 				rows[j].outbound, "Established",
@@ -203,7 +204,7 @@ json_peers(const struct report *report)
 		snprintf(uid, sizeof(uid), "%" PRIu64, peer->uid);
 		json_array_append_new(list,
 		    json_pack("{s:o, s:o, s:s, s:o, s:o, s:b, s:o}", "Name",
-			json_name(peer->name), "NickName",
+			json_peer_id(peer->name), "NickName",
 			json_text(peer->nickname), "UID", uid, "ShortID",
 			peer->has_short_id ? json_number(peer->short_id)
 					   : json_null(),
@@ -232,7 +233,10 @@ output_trusted(const struct report *report)
 	return list;
 }
 
-/* "arg" is an array of two JSON lists: the lines, and their numbers. */
+/*
+ * "arg" is an array of two JSON lists: the lines, and their numbers. The second
+ * may be NULL.
+ */
 static void
 add_line(void *arg, const struct finding *finding)
 {
@@ -288,9 +292,10 @@ json_mac(const struct report *report, const void *data)
 	const struct ctl_mac *row = data;
 
 	return json_pack("{s:o, s:o, s:o, s:o}", "Mac",
-	    json_name(peername_get(row->mac)), "Name", json_name(row->peer),
-	    "NickName", json_text(report_nickname(report, row->peer)),
-	    "LastSeen", json_moment(report->now - (time_t)row->age));
+	    json_peer_id(peername_get(row->mac)), "Name",
+	    json_peer_id(row->peer), "NickName",
+	    json_text(report_nickname(report, row->peer)), "LastSeen",
+	    json_moment(report->now - (time_t)row->age));
 }
 
 static json_t *
@@ -316,8 +321,8 @@ json_unicast(const struct report *report, uint32_t kind)
 		if (row->kind == kind)
 			json_array_append_new(list,
 			    json_pack("{s:o, s:o}", "Dest",
-				json_name(row->peer), "Via",
-				json_name(row->via)));
+				json_peer_id(row->peer), "Via",
+				json_peer_id(row->via)));
 	return list;
 }
 
@@ -339,11 +344,11 @@ json_broadcast(const struct report *report, uint32_t kind)
 			source = row->peer;
 			via = json_array();
 			json_array_append_new(list,
-			    json_pack("{s:o, s:o}", "Source", json_name(source),
-				"Via", via));
+			    json_pack("{s:o, s:o}", "Source",
+				json_peer_id(source), "Via", via));
 		}
 		if (row->via != PEERNAME_UNKNOWN)
-			json_array_append_new(via, json_name(row->via));
+			json_array_append_new(via, json_peer_id(row->via));
 	}
 	return list;
 }
@@ -369,7 +374,7 @@ json_router(const struct report *report)
 	    router, "EncryptionScope", output_scope_json(report));
 	json_object_set_new(
 	    router, "PeerDiscovery", json_boolean(status->discovery));
-	json_object_set_new(router, "Name", json_name(status->name));
+	json_object_set_new(router, "Name", json_peer_id(status->name));
 	json_object_set_new(router, "NickName", json_text(status->nickname));
 	json_object_set_new(router, "Port", json_number(status->port));
 	json_object_set_new(router, "Interface", json_string(interface));
@@ -410,9 +415,10 @@ json_policies(const struct report *report)
 }
 
 /*
- * Leaves out counters if they are NULL, IPAM if it is off, and notes if there
- * are none. The key "Ready" means that the daemon has started, as in Weave Net;
- * peers may still be missing.
+ * Builds the top-level object of the status and of the report. Only the report
+ * passes counters, and only it includes IPAM's ring. Leaves out IPAM if it is
+ * off, and notes if there are none. The key "Ready" means that the daemon has
+ * started, as in Weave Net; peers may still be missing.
  */
 static json_t *
 json_root(const struct report *report, json_t *router, json_t *counters)
@@ -500,9 +506,9 @@ json_ipam_peer(const struct report *report, const void *data)
 	const struct ctl_ipam_peer *row = data;
 
 	return json_pack("{s:o, s:o, s:o, s:b, s:b}", "Name",
-	    json_name(row->peer), "NickName", json_text(row->nickname), "IPs",
-	    json_number(row->addresses), "Self", row->self, "IsKnownPeer",
-	    row->reachable);
+	    json_peer_id(row->peer), "NickName", json_text(row->nickname),
+	    "IPs", json_number(row->addresses), "Self", row->self,
+	    "IsKnownPeer", row->reachable);
 }
 
 static json_t *
@@ -511,7 +517,7 @@ json_ipam_conflict(const struct report *report, const void *data)
 	const struct ctl_ipam_conflict *row = data;
 
 	return json_pack("{s:o, s:o, s:o, s:o, s:o}", "Peer",
-	    row->peer == 0 ? json_null() : json_name(row->peer), "Text",
+	    row->peer == 0 ? json_null() : json_peer_id(row->peer), "Text",
 	    json_text(row->text), "Count", json_number(row->count), "First",
 	    json_moment(report->now - (time_t)row->first), "Last",
 	    json_moment(report->now - (time_t)row->last));
@@ -533,7 +539,7 @@ json_ring_entry(const struct report *report, const void *data)
 		}
 	return json_pack("{s:s, s:o, s:o, s:o, s:b, s:o, s:o}", "Token",
 	    ipv4_format(row->token, token), "Size", json_number(row->size),
-	    "Peer", json_name(row->peer), "Nickname", json_text(nickname),
+	    "Peer", json_peer_id(row->peer), "Nickname", json_text(nickname),
 	    "IsKnownPeer", known, "Version", json_number(row->version), "Free",
 	    json_number(row->free));
 }
@@ -646,12 +652,12 @@ json_bench(const struct report *report)
 	if (row == NULL)
 		return json_object();
 	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
-	    "Name", json_name(row->peer), "NickName", json_text(row->nickname),
-	    "Seconds", json_number(row->seconds), "FrameBytes",
-	    json_number(row->frame), "LimitMbits", json_number(row->mbits),
-	    "BitsPerSecond", json_number(row->throughput), "Sent",
-	    json_number(row->sent), "Received", json_number(row->received),
-	    "RestMicroseconds",
+	    "Name", json_peer_id(row->peer), "NickName",
+	    json_text(row->nickname), "Seconds", json_number(row->seconds),
+	    "FrameBytes", json_number(row->frame), "LimitMbits",
+	    json_number(row->mbits), "BitsPerSecond",
+	    json_number(row->throughput), "Sent", json_number(row->sent),
+	    "Received", json_number(row->received), "RestMicroseconds",
 	    json_rtt(row->idle_samples, row->idle_median, row->idle_99),
 	    "LoadMicroseconds",
 	    json_rtt(row->load_samples, row->load_median, row->load_99));
@@ -659,15 +665,15 @@ json_bench(const struct report *report)
 
 /* All ages and delays are in seconds. */
 static json_t *
-json_key(const struct ctl_connection *row)
+json_session_key(const struct ctl_connection *row)
 {
 	bool never = row->rekey_in == CTL_RETRY_NEVER;
 	char cipher[TEXT_CLEAN_MAX];
 	json_t *object;
 
-	object = json_pack("{s:o, s:o, s:o, s:b}", "Name", json_name(row->peer),
-	    "NickName", json_text(row->nickname), "Protocol",
-	    json_number(row->version), "Encrypted",
+	object = json_pack("{s:o, s:o, s:o, s:b}", "Name",
+	    json_peer_id(row->peer), "NickName", json_text(row->nickname),
+	    "Protocol", json_number(row->version), "Encrypted",
 	    row->has_key && !row->trusted);
 	if (object == NULL || !row->has_key)
 		return object;
@@ -694,7 +700,7 @@ json_keys(const struct report *report)
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
 		if (row->has_peer)
-			json_array_append_new(list, json_key(row));
+			json_array_append_new(list, json_session_key(row));
 	return list;
 }
 
@@ -711,8 +717,8 @@ json_rotation_nodes(const struct report *report)
 
 	REPORT_FOREACH(row, report, CTL_ROTATION_NODE)
 		json_array_append_new(array,
-		    json_pack("{s:o, s:o, s:s}", "Name", json_name(row->peer),
-			"NickName",
+		    json_pack("{s:o, s:o, s:s}", "Name",
+			json_peer_id(row->peer), "NickName",
 			json_text(report_nickname(report, row->peer)), "Step",
 			text_node_step(row->step)));
 	return array;

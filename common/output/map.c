@@ -64,6 +64,7 @@ compare_hosts(const void *left, const void *right)
 	return a->name < b->name ? -1 : a->name > b->name;
 }
 
+/* Returns the index of a host of the topology, or MAP_NOBODY. */
 static uint32_t
 find_host(const struct map *map, uint64_t name)
 {
@@ -76,6 +77,10 @@ find_host(const struct map *map, uint64_t name)
 	return found == NULL ? MAP_NOBODY : (uint32_t)(found - map->hosts);
 }
 
+/*
+ * Adds the hosts of the topology, sorted by peer ID for find_host(). Also
+ * allocates room for those of add_gone().
+ */
 static bool
 add_hosts(struct map *map, const struct report *report)
 {
@@ -110,11 +115,11 @@ add_gone(struct map *map, const struct report *report)
 	const struct ctl_ipam_peer *peer;
 
 	REPORT_FOREACH(peer, report, CTL_IPAM_PEER) {
-		uint32_t known = find_host(map, peer->peer);
+		uint32_t index = find_host(map, peer->peer);
 		struct map_host *host;
 
-		if (known != MAP_NOBODY) {
-			map->hosts[known].addresses = peer->addresses;
+		if (index != MAP_NOBODY) {
+			map->hosts[index].addresses = peer->addresses;
 			continue;
 		}
 		host = &map->hosts[map->count++];
@@ -270,8 +275,9 @@ first_bit(size_t w, uint64_t word)
 }
 
 /*
- * Finds the neighbours of "host" that are not in the set "seen" yet, and adds
- * them to the sets "seen" and "level". Returns how many it found.
+ * Finds the neighbours of "host" that are not in the set "seen" yet, adds them
+ * to the sets "seen" and "level", and records their first hop from "from" in
+ * "relays". Returns how many it found.
  */
 static size_t
 expand(const struct matrix *matrix, uint32_t from, uint32_t host,
@@ -323,6 +329,9 @@ find_relays(const struct matrix *matrix, uint32_t from, uint32_t *relays)
 		for (; next < level_end && left > 0; next++)
 			left -= expand(
 			    matrix, from, queue[next], relays, seen, level);
+		/*
+		 * Queue the next level in the order of peer IDs, and empty it.
+		 */
 		for (size_t w = 0; w < matrix->words; w++)
 			for (; level[w] != 0; level[w] &= level[w] - 1)
 				queue[end++] = first_bit(w, level[w]);
@@ -339,7 +348,7 @@ find_relays(const struct matrix *matrix, uint32_t from, uint32_t *relays)
 static bool
 find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
 {
-	uint64_t ends = 0;
+	uint64_t gap_ends = 0;
 
 	if (map->self == MAP_NOBODY)
 		return true;
@@ -365,10 +374,10 @@ find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
 		for (size_t w = 0; w < matrix->words; w++)
 			degree += (uint32_t)__builtin_popcountll(row[w]);
 		map->hosts[i].gaps = (uint32_t)map->reached - 1 - degree;
-		ends += map->hosts[i].gaps;
+		gap_ends += map->hosts[i].gaps;
 	}
 	map->pairs = (uint64_t)map->reached * (map->reached - 1) / 2;
-	map->missing = ends / 2;
+	map->missing = gap_ends / 2;
 	return true;
 }
 
@@ -385,7 +394,11 @@ find_any(const struct map *map, uint64_t name)
 	return i < map->count ? &map->hosts[i] : NULL;
 }
 
-/* If there are several connections to a peer, prefers an established one. */
+/*
+ * Adds connections, round-trip times and the use of addresses to the hosts. If
+ * there are several connections to a peer, prefers the lowest state, so an
+ * established one.
+ */
 static void
 add_figures(struct map *map, const struct report *report)
 {
@@ -469,6 +482,10 @@ add_gaps_of(struct map *map, const struct matrix *matrix, uint32_t host,
 		    sizeof(*map->gaps), compare_gaps, map);
 }
 
+/*
+ * Lists the gaps, each under the one of its two hosts that has more, so that a
+ * badly connected host appears as the cause.
+ */
 static bool
 add_gaps(struct map *map, const struct matrix *matrix, uint32_t *relays)
 {
@@ -477,26 +494,26 @@ add_gaps(struct map *map, const struct matrix *matrix, uint32_t *relays)
 	size_t n = 0,
 	       capacity = map->missing < MAP_GAPS_MAX ? (size_t)map->missing
 						      : MAP_GAPS_MAX;
-	bool done = ranked != NULL && listed != NULL;
+	bool ok = ranked != NULL && listed != NULL;
 
 	map->gaps = calloc(capacity + 1, sizeof(*map->gaps));
-	done = done && map->gaps != NULL;
-	for (uint32_t i = 0; done && i < matrix->hosts; i++)
+	ok = ok && map->gaps != NULL;
+	for (uint32_t i = 0; ok && i < matrix->hosts; i++)
 		if (map->hosts[i].gaps > 0)
 			ranked[n++] = (struct ranked){
 			    i, map->hosts[i].gaps, i == map->self};
 	if (n > 0)
 		qsort(ranked, n, sizeof(*ranked), compare_ranked);
-	for (size_t i = 0; done && i < n && map->ngaps < capacity; i++) {
+	for (size_t i = 0; ok && i < n && map->ngaps < capacity; i++) {
 		set_bit(listed, ranked[i].host);
-		done = find_relays(matrix, ranked[i].host, relays);
-		if (done)
+		ok = find_relays(matrix, ranked[i].host, relays);
+		if (ok)
 			add_gaps_of(
 			    map, matrix, ranked[i].host, relays, listed);
 	}
 	free(ranked);
 	free(listed);
-	return done;
+	return ok;
 }
 
 struct map *
@@ -505,21 +522,21 @@ map_new(const struct report *report)
 	struct map *map = calloc(1, sizeof(*map));
 	struct matrix matrix = {0};
 	uint32_t *relays = NULL;
-	bool done = map != NULL && add_hosts(map, report);
+	bool ok = map != NULL && add_hosts(map, report);
 
-	if (done) {
+	if (ok) {
 		add_gone(map, report);
 		relays = calloc(map->count + 1, sizeof(*relays));
-		done = relays != NULL && add_labels(map) &&
+		ok = relays != NULL && add_labels(map) &&
 		    matrix_fill(&matrix, map, report) &&
 		    find_paths(map, &matrix, relays) &&
 		    add_gaps(map, &matrix, relays);
 	}
-	if (done)
+	if (ok)
 		add_figures(map, report);
 	free(matrix.bits);
 	free(relays);
-	if (done)
+	if (ok)
 		return map;
 	map_free(map);
 	return NULL;
@@ -563,5 +580,6 @@ map_group_end(const struct map *map, size_t first)
 bool
 map_group_is_all(const struct map *map, size_t first)
 {
+	/* The host itself and its relay are the two that have no gap. */
 	return map_group_end(map, first) - first + 2 == map->reached;
 }

@@ -2,6 +2,7 @@
  * Prints the answers of "weavectl policy status", "explain", "denied" and
  * "names", as text and as JSON. Extra rows refer to one end of a connection by
  * its "position": twice the connection's index, plus 1 for the server.
+ * "explain" has only one connection, so its field "ingress" is the position.
  */
 #include <netinet/in.h>
 
@@ -207,6 +208,7 @@ output_policies_json(const struct report *report)
 				"Baseline", (int)tiers->baseline));
 }
 
+/* Returns true if neither end refuses the connection. */
 static bool
 allowed(const struct report *report)
 {
@@ -253,6 +255,7 @@ describe_end(const struct report *report, const struct ctl_end_verdict *row,
 		snprintf(text, size, "%s (%s)", clean, addr);
 }
 
+/* Prints the NetworkPolicies that isolate this end. */
 static void
 print_selecting(const struct report *report,
     const struct ctl_end_verdict *verdict, FILE *out)
@@ -272,6 +275,7 @@ print_selecting(const struct report *report,
 		fputc('\n', out);
 }
 
+/* Names a rule of a cluster policy, without ending the line. */
 static void
 print_decider(const struct ctl_decider *row, FILE *out)
 {
@@ -288,6 +292,10 @@ print_decider(const struct ctl_decider *row, FILE *out)
 			   : "");
 }
 
+/*
+ * Prints the rule with domainNames, between two texts, if the verdict depends
+ * on whether DNS has given the address ("uncertain").
+ */
 static void
 print_domain_rule(const struct report *report, uint32_t position,
     const char *before, const char *after, FILE *out)
@@ -381,7 +389,7 @@ output_verdicts_text(const struct report *report, FILE *out)
 
 	fprintf(out, "%s\n", allowed(report) ? "allowed" : "refused");
 	REPORT_FOREACH(row, report, CTL_END_VERDICT) {
-		bool named = false;
+		bool has_decider = false;
 
 		describe_end(report, row, end, sizeof(end));
 		fprintf(out, "  %s %s: ", row->ingress ? "to" : "from", end);
@@ -396,9 +404,9 @@ output_verdicts_text(const struct report *report, FILE *out)
 			    decider->action != CTL_PASS) {
 				fputs(" by ", out);
 				print_decider(decider, out);
-				named = true;
+				has_decider = true;
 			}
-		if (row->rule != 0 && !named)
+		if (row->rule != 0 && !has_decider)
 			fprintf(out, " by %s rule %u of %s",
 			    row->ingress ? "ingress" : "egress", row->rule,
 			    text_clean(row->policy, clean));
@@ -415,6 +423,7 @@ output_verdicts_text(const struct report *report, FILE *out)
 		    "but allowed while DNS gives this address for",
 		    "; ask with the server's name", out);
 		print_notes(report, row->ingress, CTL_NOTE_DNS, "", out);
+		/* The client is a pod (NAMESPACE/NAME) without an address. */
 		if (!row->ingress && row->addr == 0 &&
 		    strchr(row->object, '/') != NULL && !allowed(report))
 			fputs(
