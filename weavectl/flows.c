@@ -23,9 +23,10 @@
 
 static const char *take_text(void *, uint32_t, const void *, size_t);
 static json_t *parse_answer(char *);
-static json_t *ask(struct call *, const struct ctl_flows *);
+static json_t *query_flows(struct call *, const struct ctl_flows *);
 static json_int_t member_int(const json_t *, const char *);
-static const char *name_of(const json_t *, const char *, char[TEXT_CLEAN_MAX]);
+static const char *member_text(
+    const json_t *, const char *, char[TEXT_CLEAN_MAX]);
 static bool concerns_namespace(const json_t *, const char *);
 static void keep_namespace(json_t *, const char *, const char *);
 static const char *port_of(const json_t *, char[PORT_TEXT_MAX]);
@@ -74,7 +75,7 @@ parse_answer(char *text)
 
 /* Sends a request. On failure, prints an error and returns NULL. */
 static json_t *
-ask(struct call *call, const struct ctl_flows *request)
+query_flows(struct call *call, const struct ctl_flows *request)
 {
 	char why[CTLCLIENT_ERROR_MAX] = "no memory", clean[TEXT_CLEAN_MAX],
 	     *text = NULL;
@@ -82,15 +83,15 @@ ask(struct call *call, const struct ctl_flows *request)
 	json_t *answer = NULL;
 	size_t len;
 	FILE *file;
-	bool done;
+	bool ok;
 
 	if (call_connect(call, ANSWER_MS) == NULL)
 		return NULL;
 	file = open_memstream(&text, &len);
-	done = file != NULL &&
+	ok = file != NULL &&
 	    ctlclient_query(call->link, CTL_FLOWS, request, sizeof(*request),
 		take_text, file, why) == 0;
-	if (file != NULL && fclose(file) == 0 && done &&
+	if (file != NULL && fclose(file) == 0 && ok &&
 	    (answer = parse_answer(text)) != NULL)
 		error = json_string_value(json_object_get(answer, "Error"));
 	free(text);
@@ -112,7 +113,7 @@ member_int(const json_t *object, const char *key)
  * sanitized for printing.
  */
 static const char *
-name_of(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
+member_text(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
 {
 	const json_t *value = json_object_get(flow, key);
 	const char *text = json_string_value(
@@ -121,7 +122,10 @@ name_of(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
 	return text_clean(text != NULL ? text : "", buf);
 }
 
-/* Returns true if a flow, or an entry of "Losses", concerns the namespace. */
+/*
+ * Returns true if a flow, or an entry of "Losses", concerns the namespace. Only
+ * a loss has "Namespaces"; if that is empty, it may concern any.
+ */
 static bool
 concerns_namespace(const json_t *flow, const char *namespace)
 {
@@ -135,14 +139,18 @@ concerns_namespace(const json_t *flow, const char *namespace)
 			return true;
 	if (namespaces != NULL)
 		return json_array_size(namespaces) == 0;
-	return strcmp(
-		   name_of(json_object_get(flow, "Client"), "Namespace", text),
+	return strcmp(member_text(
+			  json_object_get(flow, "Client"), "Namespace", text),
 		   namespace) == 0 ||
-	    strcmp(name_of(json_object_get(flow, "Server"), "Namespace", text),
+	    strcmp(
+		member_text(json_object_get(flow, "Server"), "Namespace", text),
 		namespace) == 0;
 }
 
-/* Removes what concerns only other namespaces from a list of the answer. */
+/*
+ * Removes what concerns only other namespaces from a list of the answer.
+ * Subtracts removed losses from the total "Lost".
+ */
 static void
 keep_namespace(json_t *answer, const char *key, const char *namespace)
 {
@@ -169,7 +177,7 @@ port_of(const json_t *flow, char buf[PORT_TEXT_MAX])
 		    (unsigned)member_int(flow, "EndPort"));
 	snprintf(buf, PORT_TEXT_MAX, "%u%s/%.4s%s",
 	    (unsigned)member_int(flow, "Port"), end,
-	    name_of(flow, "Protocol", protocol),
+	    member_text(flow, "Protocol", protocol),
 	    json_is_true(json_object_get(flow, "IPv6")) ? "6" : "");
 	return buf;
 }
@@ -180,8 +188,8 @@ print_flow(const json_t *flow, FILE *out)
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX],
 	    port[PORT_TEXT_MAX];
 
-	fprintf(out, "%s to %s:%s", name_of(flow, "Client", client),
-	    name_of(flow, "Server", server), port_of(flow, port));
+	fprintf(out, "%s to %s:%s", member_text(flow, "Client", client),
+	    member_text(flow, "Server", server), port_of(flow, port));
 }
 
 /* Prints the deciding rules at the end of a flow's line. */
@@ -191,8 +199,8 @@ print_deciding_rules(const json_t *deciders, const char *before)
 	char text[TEXT_CLEAN_MAX];
 
 	for (int i = 0; i < 2; i++)
-		if (*name_of(deciders, i == 0 ? "Egress" : "Ingress", text) !=
-		    '\0') {
+		if (*member_text(deciders, i == 0 ? "Egress" : "Ingress",
+			text) != '\0') {
 			printf("%s%s %s", before, i == 0 ? "egress" : "ingress",
 			    text);
 			before = " and ";
@@ -210,10 +218,10 @@ print_table(const json_t *flows)
 	size_t i;
 
 	json_array_foreach(flows, i, flow) {
-		widths[0] = MAX(
-		    widths[0], (int)strlen(name_of(flow, "Client", client)));
-		widths[1] = MAX(
-		    widths[1], (int)strlen(name_of(flow, "Server", server)));
+		widths[0] = MAX(widths[0],
+		    (int)strlen(member_text(flow, "Client", client)));
+		widths[1] = MAX(widths[1],
+		    (int)strlen(member_text(flow, "Server", server)));
 		widths[2] = MAX(widths[2], (int)strlen(port_of(flow, port)));
 	}
 	printf("%-*s  %-*s  %-*s  %-10s  NOW\n", widths[0], "CLIENT", widths[1],
@@ -225,8 +233,8 @@ print_table(const json_t *flows)
 		text_age((uint64_t)member_int(flow, "SecondsAgo"), age);
 		strlcat(age, " ago", sizeof(age));
 		printf("%-*s  %-*s  %-*s  %-10s  %s", widths[0],
-		    name_of(flow, "Client", client), widths[1],
-		    name_of(flow, "Server", server), widths[2],
+		    member_text(flow, "Client", client), widths[1],
+		    member_text(flow, "Server", server), widths[2],
 		    port_of(flow, port), age,
 		    depends ? "depends"
 			: json_is_true(json_object_get(flow, "Allowed"))
@@ -253,7 +261,7 @@ print_losses(const json_t *answer, const char *prefix, FILE *out)
 		    text_age(
 			(uint64_t)member_int(answer, "LostSecondsAgo"), age));
 		json_array_foreach(json_object_get(answer, "Losses"), i, loss)
-			if (*name_of(loss, "By", by) != '\0' &&
+			if (*member_text(loss, "By", by) != '\0' &&
 			    json_object_get(culprits, by) == NULL) {
 				fprintf(out, "; %s has too many flows", by);
 				json_object_set(culprits, by, json_true());
@@ -283,7 +291,7 @@ flows_show(struct call *call)
 		    "policy flows: usage: weavectl policy flows [-n NAMESPACE]");
 		return EXIT_USAGE;
 	}
-	if ((answer = ask(call, &request)) == NULL)
+	if ((answer = query_flows(call, &request)) == NULL)
 		return EXIT_FAILED;
 	if (arguments[0] != NULL) {
 		keep_namespace(answer, "Flows", arguments[1]);
@@ -327,7 +335,7 @@ send_file(struct call *call, const char *path)
 		if (feof(file))
 			request.action = CTL_FLOWS_TRY;
 		json_decref(answer);
-		if ((answer = ask(call, &request)) == NULL)
+		if ((answer = query_flows(call, &request)) == NULL)
 			break;
 	}
 	if (file == NULL || ferror(file)) {
@@ -360,6 +368,7 @@ print_refusal(const json_t *flow)
 		    strcmp(side, "Egress") == 0 ? "egress" : "ingress";
 
 		first = json_string_value(json_array_get(names, 0));
+		/* A cluster policy's Deny is named "rule N of ...". */
 		if (first != NULL && strncmp(first, "rule ", 5) == 0) {
 			printf("%14sdenied by %s %s\n", "", direction,
 			    text_clean(first, text));
@@ -375,11 +384,11 @@ print_refusal(const json_t *flow)
 }
 
 /*
- * Prints which workloads each policy selects. Returns true if a policy selects
- * none.
+ * Prints which workloads each policy selects or, with "only_empty", just the
+ * policies that select none. Returns true if a policy selects none.
  */
 static bool
-print_selects(json_t *answer, bool only_uncertain, FILE *out)
+print_selects(json_t *answer, bool only_empty, FILE *out)
 {
 	char text[TEXT_CLEAN_MAX];
 	const json_t *names, *name;
@@ -390,7 +399,7 @@ print_selects(json_t *answer, bool only_uncertain, FILE *out)
 	json_object_foreach(json_object_get(answer, "Selects"), policy, names) {
 		const bool none = json_array_size(names) == 0;
 
-		if (!none && only_uncertain)
+		if (!none && only_empty)
 			continue;
 		fprintf(out, "%-14s%s selects%s",
 		    none ? "cannot tell" : "policy", text_clean(policy, text),
@@ -402,14 +411,17 @@ print_selects(json_t *answer, bool only_uncertain, FILE *out)
 		fputs(i > NAMES_SHOWN ? " and more\n" : "\n", out);
 		any_empty |= none;
 	}
-	if (member_int(answer, "LeftOut") > 0 && !only_uncertain)
+	if (member_int(answer, "LeftOut") > 0 && !only_empty)
 		fprintf(out,
 		    "left out      %lld objects that are no policies\n",
 		    (long long)member_int(answer, "LeftOut"));
 	return any_empty;
 }
 
-/* Prints why the answer may miss refused flows, and returns the exit status. */
+/*
+ * Prints why the answer may miss refused flows, and returns the exit status.
+ * With JSON output, "out" is stderr and gets only the warnings.
+ */
 static int
 conclude(json_t *answer, FILE *out)
 {

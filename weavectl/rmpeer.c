@@ -25,12 +25,13 @@
 
 static bool take_over(struct call *, const char *);
 static void add_host(struct report *, uint64_t, const char *);
-static bool ask_absent(struct call *, struct report *);
+static bool query_absences(struct call *, struct report *);
 static uint64_t absence_of(const struct report *, uint64_t);
 static uint32_t addresses_of(const struct report *, uint64_t);
 static bool can_forget(const struct ctl_host *);
 static bool is_remembered(const struct report *, uint64_t);
-static bool is_absent(const struct report *, const struct ctl_host *, uint64_t);
+static bool is_removable(
+    const struct report *, const struct ctl_host *, uint64_t);
 static size_t list_absent(const struct report *, uint64_t, FILE *);
 static bool remove_host(
     struct call *, const struct report *, const struct ctl_host *);
@@ -42,6 +43,7 @@ static int give_addresses(struct call *, const struct report *);
 static int erase(struct call *, bool);
 static int leave(struct call *, const struct report *);
 
+/* Makes the daemon take over a peer's addresses, and prints how many. */
 static bool
 take_over(struct call *call, const char *peer)
 {
@@ -76,7 +78,7 @@ leave_rmpeer(struct call *call)
 
 		/* The daemon itself finds a peer by ID or nickname. */
 		if ((endpoint_parse(*peer, &at) &&
-			(!ask_absent(call, &report) ||
+			(!query_absences(call, &report) ||
 			    (host = hosts_find(&report, *peer, true)) ==
 				NULL)) ||
 		    !take_over(call,
@@ -88,6 +90,7 @@ leave_rmpeer(struct call *call)
 	return result;
 }
 
+/* Adds a CTL_HOST without a key, unless the peer has one or is unknown (0). */
 static void
 add_host(struct report *report, uint64_t peer, const char *nickname)
 {
@@ -108,7 +111,7 @@ add_host(struct report *report, uint64_t peer, const char *nickname)
  * "peer remove" can drop a host from the address books.
  */
 static bool
-ask_absent(struct call *call, struct report *report)
+query_absences(struct call *call, struct report *report)
 {
 	const struct ctl_show show = {CTL_SHOW_IPAM | CTL_SHOW_RING};
 	const struct ctl_ipam_peer *owner;
@@ -189,7 +192,7 @@ is_remembered(const struct report *report, uint64_t peer)
  * something to remove: its key, its addresses or its address book entry.
  */
 static bool
-is_absent(
+is_removable(
     const struct report *report, const struct ctl_host *host, uint64_t seconds)
 {
 	return host->state != CTL_HOST_OWN &&
@@ -208,10 +211,10 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 	size_t n = 0;
 
 	REPORT_FOREACH(host, report, CTL_HOST) {
-		const bool removed = is_absent(report, host, seconds);
+		const bool removed = is_removable(report, host, seconds);
 
 		n += removed;
-		if (is_absent(report, host, 0))
+		if (is_removable(report, host, 0))
 			fprintf(out,
 			    "%-6s %-30s %u IPs, unreachable for at least %s\n",
 			    removed ? "remove" : "keep",
@@ -230,6 +233,10 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 	return n;
 }
 
+/*
+ * Takes over the host's addresses and forgets its key, where it has any. "peer
+ * remove" (CTL_REMOVAL) also makes the other hosts forget it.
+ */
 static bool
 remove_host(
     struct call *call, const struct report *report, const struct ctl_host *host)
@@ -265,17 +272,17 @@ remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
 	char name[PEERNAME_STRLEN];
 	const struct ctl_host *host;
 	struct report fresh = {0};
-	bool asked, done;
+	bool has_fresh, done;
 
 	/* The daemon may have closed the connection meanwhile. */
 	ctlclient_close(call->link);
 	call->link = NULL;
-	done = asked = ask_absent(call, &fresh);
+	done = has_fresh = query_absences(call, &fresh);
 	REPORT_FOREACH(host, listed, CTL_HOST) {
-		if (!asked || !is_absent(listed, host, seconds))
+		if (!has_fresh || !is_removable(listed, host, seconds))
 			continue;
 		peername_format(host->name, name);
-		if (!is_absent(&fresh, host, seconds))
+		if (!is_removable(&fresh, host, seconds))
 			print_error(
 			    "%s is skipped, because it may have returned",
 			    name);
@@ -307,7 +314,7 @@ remove_unreachable(struct call *call)
 		    call->command->words);
 		return EXIT_USAGE;
 	}
-	done = ask_absent(call, &report) &&
+	done = query_absences(call, &report) &&
 	    (list_absent(&report, seconds, call->json ? stderr : stdout) == 0 ||
 		((yes || hosts_confirm()) &&
 		    remove_absent(call, &report, seconds)));
@@ -336,7 +343,7 @@ leave_remove(struct call *call)
 
 		if (**arg == '-')
 			continue;
-		if (!ask_absent(call, &report) ||
+		if (!query_absences(call, &report) ||
 		    (host = hosts_find(&report, *arg, true)) == NULL)
 			result = EXIT_FAILED;
 		else if (hosts_peer(&report, host->name) != NULL) {
@@ -364,6 +371,10 @@ count_pod(void *arg, const struct pod_row *row)
 	*pods += pod_is_port(&row->port);
 }
 
+/*
+ * Hands this host's addresses to a peer, unless an earlier attempt has done so.
+ * Only warns if no peer has confirmed that.
+ */
 static int
 give_addresses(struct call *call, const struct report *report)
 {
@@ -391,7 +402,7 @@ give_addresses(struct call *call, const struct report *report)
  * not keep addresses that were given away.
  */
 static int
-erase(struct call *call, bool given)
+erase(struct call *call, bool addresses_given)
 {
 	char error[CTLCLIENT_ERROR_MAX];
 	enum cause cause;
@@ -407,7 +418,7 @@ erase(struct call *call, bool given)
 			continue;
 		}
 		print_error("%s", error);
-		if (given)
+		if (addresses_given)
 			print_error(
 			    "other hosts may now assign the addresses of this "
 			    "host's pods; run weavectl leave again");

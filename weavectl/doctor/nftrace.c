@@ -155,6 +155,7 @@ trace_port(
 	end_rule(batch, rule);
 }
 
+/* Adds a chain that traces the probe, its answers and, for IPv4, their ARP. */
 static void
 add_chain(struct batch *batch, uint32_t hook, int priority, const char *device)
 {
@@ -192,7 +193,8 @@ add_ingress(void *batch, const struct netlink_link *link)
 }
 
 /*
- * Returns false if the kernel refuses, which is the only case with an answer.
+ * Creates our table in one family. Returns false if the kernel refuses. The
+ * kernel answers only errors, so any answer is a refusal.
  */
 static bool
 add_table(struct nftrace *trace, uint8_t family, struct netlink *netlink)
@@ -200,7 +202,7 @@ add_table(struct nftrace *trace, uint8_t family, struct netlink *netlink)
 	static struct batch batch;
 	char *data = (char *)batch.data;
 	struct nlmsghdr *hdr;
-	bool done;
+	bool accepted;
 
 	batch = (struct batch){trace, family};
 	batch.len = nftnl_batch_begin(data, 0)->nlmsg_len;
@@ -221,10 +223,10 @@ add_table(struct nftrace *trace, uint8_t family, struct netlink *netlink)
 		add_chain(&batch, NF_INET_POST_ROUTING, LAST, NULL);
 	}
 	batch.len += nftnl_batch_end(data + batch.len, 0)->nlmsg_len;
-	done = send(trace->fd, data, batch.len, 0) != -1;
+	accepted = send(trace->fd, data, batch.len, 0) != -1;
 	while (recv(trace->fd, data, sizeof(batch.data), 0) != -1)
-		done = false;
-	return done;
+		accepted = false;
+	return accepted;
 }
 
 void
@@ -314,7 +316,11 @@ take_packet(
 		trace->out = out;
 }
 
-/* The kernel sends a packet's headers only with its first event in a chain. */
+/*
+ * Handles a trace event, and notes which rule has dropped or accepted the
+ * probe. The kernel sends a packet's headers only with its first event in a
+ * chain, so later events are recognised by their trace id.
+ */
 static void
 take_event(struct nftrace *trace, const struct nlmsghdr *event)
 {
@@ -328,7 +334,7 @@ take_event(struct nftrace *trace, const struct nlmsghdr *event)
 	union ip_header ip = {.v6 = {{{0}}}};
 	struct ports ports = {0};
 	uint32_t id = 0, out = 0;
-	bool own;
+	bool in_our_table;
 
 	get_attribute(
 	    event, NFTA_TRACE_TABLE, rule.table, sizeof(rule.table) - 1);
@@ -345,16 +351,16 @@ take_event(struct nftrace *trace, const struct nlmsghdr *event)
 	get_attribute(
 	    event, NFTA_TRACE_POLICY, &verdict.code, sizeof(verdict.code));
 	rule.handle = be64toh(rule.handle);
-	own = strcmp(rule.table, trace->table) == 0;
-	if ((own && rule.handle != 0) || ports.source == port ||
+	in_our_table = strcmp(rule.table, trace->table) == 0;
+	if ((in_our_table && rule.handle != 0) || ports.source == port ||
 	    ports.destination == port || ports.ping_id == port)
 		trace->id = id;
 	if (id != trace->id)
 		return; /* somebody else traces, too */
-	if (own && ip.v4.version != 0)
+	if (in_our_table && ip.v4.version != 0)
 		take_packet(
 		    trace, &ip, ntohs(ports.destination), (int)ntohl(out));
-	if (own)
+	if (in_our_table)
 		trace->accepted = (struct nftrace_rule){0};
 	else if ((ntohl(verdict.code) & NF_VERDICT_MASK) == NF_DROP) {
 		trace->dropped = rule;

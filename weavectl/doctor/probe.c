@@ -26,7 +26,7 @@
  */
 #define STAMP_LEN 20
 #define DAY_MS 86400000
-#define IDENTIFIER 0x7765
+#define IDENTIFIER 0x7765 /* of our ICMP requests */
 
 enum {
 	WAIT_TCP,
@@ -42,7 +42,7 @@ struct attempt {
 	bool ipv6;
 	bool connected;
 	uint8_t header[HEADER_LEN];
-	size_t got;
+	size_t got; /* bytes of "header" received so far */
 	uint64_t sent; /* when the pings were sent, in microseconds */
 	struct doctor_probe *probe;
 };
@@ -183,6 +183,10 @@ doctor_probe_udp(struct ipaddr from, struct endpoint to)
 	return error;
 }
 
+/*
+ * For a peer without an established connection, notes if there is no route to
+ * it, or if the route leads into our own bridge.
+ */
 void
 doctor_find_route(struct doctor *doctor)
 {
@@ -294,6 +298,9 @@ send_ping(int fd, uint8_t type, size_t len)
 	(void)send(fd, packet, len, 0);
 }
 
+/*
+ * Handles the result of connect(), and then reads the peer's protocol header.
+ */
 static void
 on_tcp(struct attempt *attempt)
 {
@@ -349,6 +356,7 @@ on_udp(struct attempt *attempt)
 	end_test(attempt, WAIT_UDP);
 }
 
+/* Reads one ICMP message, and records an echo or timestamp reply to us. */
 static void
 on_icmp(struct attempt *attempt)
 {

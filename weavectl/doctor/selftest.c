@@ -24,7 +24,7 @@
  */
 #define CONNECT_S 5
 /* free addresses that this host needs for doctor to take two */
-#define SPARE 32
+#define FREE_MIN 32
 
 static bool make_namespace(struct selftest_pod *);
 static bool run_pod_command(struct call *, command_local *, char **, char *);
@@ -32,14 +32,20 @@ static bool detach(struct call *, struct selftest_pod *);
 static bool refresh_report(struct call *, struct selftest *);
 static bool would_seed_ring(const struct report *, const json_t *);
 static bool attach_both(struct call *, struct selftest *);
-static bool is_member(const struct report *, const struct ctl_connection *);
+static bool leads_to_member(
+    const struct report *, const struct ctl_connection *);
 static findings_take report_finding;
 static int run(struct call *, struct selftest *);
 static int run_for_doctor(struct call *, struct selftest *);
 static int supervise(struct call *, struct selftest *);
+static bool is_about_lost_packets(uint32_t);
 static findings_take find_obstacle;
 static bool choose_addresses(struct selftest *, const struct ctl_ipam *);
 
+/*
+ * Counts and outputs a check, unless it has no text. Returns false if it has
+ * output a problem.
+ */
 bool
 selftest_report(struct selftest *test, const struct doctor_check *check)
 {
@@ -151,6 +157,10 @@ would_seed_ring(const struct report *report, const json_t *settings)
 	    strcmp(init, "consensus") == 0;
 }
 
+/*
+ * Attaches the two pods. Their addresses are those that doctor has chosen, or
+ * fixed ones if IPAM cannot be used, or else IPAM's choice.
+ */
 static bool
 attach_both(struct call *call, struct selftest *test)
 {
@@ -158,7 +168,7 @@ attach_both(struct call *call, struct selftest *test)
 	     wanted[32] = "net:default", text[CTLCLIENT_ERROR_MAX];
 	json_t *settings = settings_json(call);
 	const char *dns = json_string_value(json_object_get(settings, "dns"));
-	const char *fixed = test->report.rows[CTL_IPAM].count == 0
+	const char *fixed_reason = test->report.rows[CTL_IPAM].count == 0
 	    ? ", a fixed one, because there is no ipalloc-range"
 	    : would_seed_ring(&test->report, settings)
 	    ? ", a fixed one, because this host has not joined a mesh yet"
@@ -182,7 +192,7 @@ attach_both(struct call *call, struct selftest *test)
 			subnet_format((struct subnet){test->claimed.addr + i,
 					  test->claimed.len},
 			    wanted);
-		else if (fixed[0] != '\0')
+		else if (fixed_reason[0] != '\0')
 			snprintf(wanted, sizeof(wanted), "%d.%d.%u.%u/30",
 			    CTL_TEST_PREFIX >> 8, CTL_TEST_PREFIX & 0xff,
 			    random_bits >> 24, (random_bits & 0xfc) + 1 + i);
@@ -198,7 +208,8 @@ attach_both(struct call *call, struct selftest *test)
 		text[strcspn(text, "\n")] = '\0';
 		if (i == 0)
 			doctor_set_result(&check, DOCTOR_OK,
-			    "a new pod has got the address %s%s", text, fixed);
+			    "a new pod has got the address %s%s", text,
+			    fixed_reason);
 		while (rest != NULL && pod->naddresses < 2 &&
 		    ipnet_parse(
 			strsep(&rest, " "), &pod->addresses[pod->naddresses]))
@@ -209,7 +220,8 @@ attach_both(struct call *call, struct selftest *test)
 
 /* Returns true if the failed connection leads to a host of the mesh. */
 static bool
-is_member(const struct report *report, const struct ctl_connection *failed)
+leads_to_member(
+    const struct report *report, const struct ctl_connection *failed)
 {
 	const struct ctl_connection *row;
 	struct endpoint at, other;
@@ -238,7 +250,7 @@ report_finding(void *arg, const struct finding *finding)
 	bool missing = finding->number == CAUSE_OWNERS_GONE ||
 	    finding->number == CAUSE_PODS_UNREACHABLE ||
 	    (finding->number == CAUSE_NOT_ESTABLISHED && row != NULL &&
-		!is_member(&test->report, row));
+		!leads_to_member(&test->report, row));
 
 	if (!finding->warning)
 		return;
@@ -282,7 +294,7 @@ run_for_doctor(struct call *call, struct selftest *test)
 {
 	bool passed = attach_both(call, test);
 
-	/* That is no fault, because a pod may have one of the addresses. */
+	/* Attaching may fail harmlessly, if a pod has one of the addresses. */
 	if (!passed)
 		test->checks->count = 0;
 	else if (test->visitor != NULL)
@@ -356,7 +368,10 @@ is_about_lost_packets(uint32_t cause)
 	}
 }
 
-/* Any other warning may mean that attaching a pod fails or waits. */
+/*
+ * Looks for a reason not to attach temporary pods: any warning about this host
+ * that is not just about lost packets may mean that attaching fails or waits.
+ */
 static void
 find_obstacle(void *arg, const struct finding *finding)
 {
@@ -383,10 +398,10 @@ choose_addresses(struct selftest *test, const struct ctl_ipam *ipam)
 		uint64_t end = MIN((uint64_t)entry->token + entry->size, last);
 
 		if (entry->peer == test->report.status.name &&
-		    entry->free >= SPARE &&
-		    end >= MAX(entry->token, ipam->subnet_addr) + SPARE)
+		    entry->free >= FREE_MIN &&
+		    end >= MAX(entry->token, ipam->subnet_addr) + FREE_MIN)
 			test->claimed = (struct subnet){(uint32_t)end - 2 -
-				2 * arc4random_uniform(SPARE / 4),
+				2 * arc4random_uniform(FREE_MIN / 4),
 			    ipam->subnet_len};
 	}
 	return test->claimed.addr != 0;

@@ -17,12 +17,13 @@
 #define TRIES 3 /* attempts to send a datagram, 1 s apart */
 /* maximum number of addresses to probe in search of a pod on another host */
 #define CANDIDATES 4
-#define ARP_US 200000
+#define ARP_US 200000 /* time for an ARP reply to arrive, us */
 #define PROBLEMS_MAX 8 /* limit, because each failing host takes seconds */
 
 /* The first pod, while we are in its namespace. */
 struct sender {
 	struct selftest *test;
+	/* addresses of the first and the second pod, in the tested family */
 	const struct ipnet *own, *second;
 	int host_ns;
 	struct netlink *netlink;
@@ -34,17 +35,22 @@ struct sender {
 struct candidates {
 	uint64_t peer;
 	uint32_t addrs[CANDIDATES];
-	bool present[CANDIDATES];
+	bool present[CANDIDATES]; /* a pod has answered ARP for the address */
 	size_t n;
 };
 
-/* Also gives the pod a default route, if this host is its gateway. */
+/*
+ * Enters the namespace of the first pod. "family" is an index into the
+ * addresses of the pods, not an AF_ value. Also gives the pod a default route,
+ * if this host is its gateway.
+ */
 static struct sender
-enter(struct selftest *test, size_t family)
+enter_first_pod(struct selftest *test, size_t family)
 {
-	struct ipnet own[POD_ADDRESSES_MAX];
+	struct ipnet bridge_addrs[POD_ADDRESSES_MAX];
 	char ignored[POD_ERROR_MAX];
-	int n = pod_bridge_addresses(test->report.status.bridge, own, ignored);
+	int n = pod_bridge_addresses(
+	    test->report.status.bridge, bridge_addrs, ignored);
 	struct sender pod = {test, &test->pods[0].addresses[family],
 	    &test->pods[1].addresses[family], netlink_enter(test->pods[0].ns)};
 
@@ -52,8 +58,8 @@ enter(struct selftest *test, size_t family)
 	    netlink_get_link(pod.netlink, PODS_IFNAME, &pod.link) == -1)
 		err(1, "cannot use the temporary pod");
 	while (n-- > 0)
-		if (ipnet_contains(pod.own, &own[n]))
-			pod.gateway = own[n];
+		if (ipnet_contains(pod.own, &bridge_addrs[n]))
+			pod.gateway = bridge_addrs[n];
 	if (pod.gateway.family != 0)
 		netlink_add_route(pod.netlink,
 		    &(struct netlink_route){
@@ -62,7 +68,7 @@ enter(struct selftest *test, size_t family)
 }
 
 static void
-leave(struct sender *pod)
+leave_first_pod(struct sender *pod)
 {
 	netlink_close(pod->netlink);
 	netlink_leave(pod->host_ns);
@@ -83,7 +89,8 @@ diagnose(const struct sender *pod, struct endpoint to, unsigned kinds,
 }
 
 /*
- * Evaluates pings. For doctor, pings alone decide nothing if TCP is answered.
+ * Evaluates pings. If doctor runs the test (test->checks is set), unanswered
+ * pings are no problem as long as TCP is answered.
  */
 static void
 evaluate_pings(const struct sender *pod, const struct doctor_pings *pings,
@@ -117,7 +124,7 @@ deliver(int fd, struct endpoint at, const void *data, size_t len, int receiver)
 }
 
 static int
-serve(int ns, struct endpoint at, int type)
+open_listener(int ns, struct endpoint at, int type)
 {
 	union sockaddr_ip own;
 	socklen_t len = sockaddr_put(at, &own);
@@ -160,13 +167,14 @@ try_ports(const struct sender *pod, struct ipaddr to, int receiver,
 	close(fd);
 }
 
+/* Tests ping, TCP and UDP to the second pod. Returns true if that passes. */
 static bool
 try_neighbour(struct sender *pod)
 {
 	static const char whom[] = "a second pod of this host";
 	const struct endpoint at = {doctor_address(pod->second), CTL_PING_PORT};
-	int tcp = serve(pod->test->pods[1].ns, at, SOCK_STREAM);
-	int udp = serve(pod->test->pods[1].ns, at, SOCK_DGRAM);
+	int tcp = open_listener(pod->test->pods[1].ns, at, SOCK_STREAM);
+	int udp = open_listener(pod->test->pods[1].ns, at, SOCK_DGRAM);
 	struct doctor_check check = {"neighbour"};
 	struct doctor_pings pings = {at.addr};
 
@@ -263,20 +271,20 @@ void
 selftest_visit(struct selftest *test)
 {
 	struct doctor_check check = {"pod"};
-	struct sender pod = enter(test, 0);
+	struct sender pod = enter_first_pod(test, 0);
 
 	/* The second family needs its route, too. */
-	leave(&pod);
-	pod = enter(test, test->pods[0].naddresses - 1);
+	leave_first_pod(&pod);
+	pod = enter_first_pod(test, test->pods[0].naddresses - 1);
 	test->visitor(test->arg, pod.host_ns, &check);
 	selftest_report(test, &check);
-	leave(&pod);
+	leave_first_pod(&pod);
 }
 
 bool
 selftest_local(struct selftest *test, size_t family)
 {
-	struct sender pod = enter(test, family);
+	struct sender pod = enter_first_pod(test, family);
 	const struct ipnet *gateway =
 	    pod.gateway.family != 0 ? &pod.gateway : NULL;
 	bool passed = try_neighbour(&pod);
@@ -285,7 +293,7 @@ selftest_local(struct selftest *test, size_t family)
 		try_gateway(&pod, gateway);
 	if (passed && family == 0 && test->dns.port != 0)
 		try_dns(&pod, gateway);
-	leave(&pod);
+	leave_first_pod(&pod);
 	return passed;
 }
 
@@ -349,7 +357,7 @@ add_candidate(struct sender *pod, struct candidates *list, uint32_t addr)
  * is the peer ID) and its daemon do not count as pods.
  */
 static void
-present_cb(void *arg, uint32_t addr, const uint8_t mac[6])
+mark_present(void *arg, uint32_t addr, const uint8_t mac[6])
 {
 	struct candidates *list = arg;
 
@@ -379,14 +387,15 @@ is_still_there(struct sender *pod, uint64_t peer, uint32_t addr)
 	for (int i = 0; !list.present[0] && i < TRIES * 1000000 / ARP_US; i++) {
 		usleep(ARP_US);
 		netlink_list_neighbours(
-		    pod->netlink, pod->link.index, present_cb, &list);
+		    pod->netlink, pod->link.index, mark_present, &list);
 	}
 	return list.present[0];
 }
 
 /* Returns a check without text if the pod has vanished meanwhile. */
 static struct doctor_check
-try_pod(struct sender *pod, uint64_t peer, uint32_t addr, const char *host)
+try_remote_pod(
+    struct sender *pod, uint64_t peer, uint32_t addr, const char *host)
 {
 	struct doctor_pings pings = {ipaddr_from_ipv4(addr)};
 	struct doctor_probe probe = {.any_service = true};
@@ -419,7 +428,7 @@ try_pod(struct sender *pod, uint64_t peer, uint32_t addr, const char *host)
  * lowest addresses.
  */
 static void
-try_pods(struct sender *pod, uint64_t peer, const char *host)
+search_remote_pods(struct sender *pod, uint64_t peer, const char *host)
 {
 	const struct report *report = &pod->test->report;
 	struct doctor_check check = {"pods", DOCTOR_UNKNOWN}, result;
@@ -447,11 +456,11 @@ try_pods(struct sender *pod, uint64_t peer, const char *host)
 	if (list.n > 0)
 		usleep(ARP_US);
 	netlink_list_neighbours(
-	    pod->netlink, pod->link.index, present_cb, &list);
+	    pod->netlink, pod->link.index, mark_present, &list);
 	for (size_t i = 0; i < list.n && check.verdict != DOCTOR_OK; i++) {
 		if (!list.present[i])
 			continue;
-		result = try_pod(pod, peer, list.addrs[i], host);
+		result = try_remote_pod(pod, peer, list.addrs[i], host);
 		if (result.text[0] != '\0')
 			check = result;
 	}
@@ -475,6 +484,7 @@ may_be_older(const struct report *report, const struct ctl_path *path)
 	return path->kind != CTL_PATH_NONE && path->kind != CTL_PATH_BLOCKED;
 }
 
+/* Tests the path to another host's daemon, then to one of its pods. */
 static void
 try_host(struct sender *pod, const struct ctl_path *path)
 {
@@ -501,13 +511,13 @@ try_host(struct sender *pod, const struct ctl_path *path)
 	/* Skip the pods if network policies might refuse our test pod. */
 	if (selftest_report(pod->test, &check) &&
 	    report->rows[CTL_NETPOL].count == 0)
-		try_pods(pod, path->peer, host);
+		search_remote_pods(pod, path->peer, host);
 }
 
 void
 selftest_hosts(struct selftest *test, size_t family)
 {
-	struct sender pod = enter(test, family);
+	struct sender pod = enter_first_pod(test, family);
 	struct doctor_check check = {"overlay"};
 	struct doctor_pings pings = {0};
 	const struct ctl_path *path;
@@ -523,5 +533,5 @@ selftest_hosts(struct selftest *test, size_t family)
 		selftest_report(test,
 		    &(struct doctor_check){
 			"peer", DOCTOR_NOTE, "no other host is connected"});
-	leave(&pod);
+	leave_first_pod(&pod);
 }

@@ -42,17 +42,21 @@ static void try_udp(
 static void try_from(
     const char *, struct ipaddr, int, struct trace *, struct doctor_check *);
 
+/*
+ * Probes the target from the address "from", which may be unset. Without a port
+ * from the user, tries the discard port of a pod, or else the mesh's port.
+ */
 void
-trace_probe(struct trace *trace, struct ipaddr from, struct doctor_probe *found)
+trace_probe(struct trace *trace, struct ipaddr from, struct doctor_probe *probe)
 {
 	struct endpoint at = trace->at;
 
 	if (at.port == 0)
 		at.port =
 		    trace->inside ? DOCTOR_DISCARD : trace->report->status.port;
-	found->from = from;
-	found->any_service = trace->inside || trace->client != NULL;
-	doctor_probe(at, true, found);
+	probe->from = from;
+	probe->any_service = trace->inside || trace->client != NULL;
+	doctor_probe(at, true, probe);
 }
 
 /* Returns the namespace of a pod of this host, or -1. */
@@ -76,7 +80,8 @@ can_enter(const struct trace *trace)
 }
 
 /*
- * On the pod's host, that command makes try_as_client() send the same packets.
+ * Advises the command to run on the target pod's host. There it makes
+ * try_as_client() send the same packets.
  */
 static void
 advise_other_host(
@@ -165,31 +170,35 @@ trace_probe_kinds(const struct trace *trace)
 				  : DOCTOR_TCP | DOCTOR_PING;
 }
 
+/*
+ * Writes the line for a target that has answered trace->probe, and diagnoses a
+ * port that fails. A UDP port is only probed here.
+ */
 void
 trace_report_answer(
     const struct trace *trace, int host_ns, struct doctor_check *check)
 {
-	const struct doctor_probe *found = &trace->probe;
+	const struct doctor_probe *probe = &trace->probe;
 
 	if (trace->udp)
-		try_udp(trace, host_ns, found->from, check);
-	else if (trace->at.port == 0 || found->tcp_error == 0)
+		try_udp(trace, host_ns, probe->from, check);
+	else if (trace->at.port == 0 || probe->tcp_error == 0)
 		doctor_set_result(check, DOCTOR_OK, "%s %s", trace->address,
 		    trace->at.port != 0   ? "accepts the connection"
-			: found->has_echo ? "answers a ping"
+			: probe->has_echo ? "answers a ping"
 					  : "answers TCP");
-	else if (found->tcp_error == ECONNREFUSED) {
+	else if (probe->tcp_error == ECONNREFUSED) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s refuses TCP port %u", trace->address, trace->at.port);
 		doctor_advise(check,
 		    "check that a program listens there, and not only on localhost, and that no firewall rejects it");
-		trace_diagnose(trace, host_ns, found->from,
+		trace_diagnose(trace, host_ns, probe->from,
 		    DOCTOR_TCP | DOCTOR_REFUSED, check);
 	} else {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s answers a ping, but not at TCP port %u", trace->address,
 		    trace->at.port);
-		trace_diagnose(trace, host_ns, found->from, DOCTOR_TCP, check);
+		trace_diagnose(trace, host_ns, probe->from, DOCTOR_TCP, check);
 	}
 }
 
@@ -218,11 +227,11 @@ try_from(const char *client, struct ipaddr from, int host_ns,
     struct trace *trace, struct doctor_check *check)
 {
 	struct doctor_pings pings = {trace->at.addr, from, !trace->inside};
-	struct doctor_probe *found = &trace->probe;
+	struct doctor_probe *probe = &trace->probe;
 	struct netlink_route route;
 
 	if (netlink_lookup(trace->client, trace->at.addr, &route) == -1) {
-		const bool missing = errno == ENETUNREACH;
+		const bool no_route = errno == ENETUNREACH;
 
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%.64s has no route to %s", client, trace->address);
@@ -230,7 +239,7 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 		    trace->inside
 			? "attach both to one subnet, or give both a route"
 			: "give it a default route");
-		if (!missing)
+		if (!no_route)
 			trace_diagnose(trace, host_ns, from, 0, check);
 		return;
 	}
@@ -248,16 +257,16 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 		    trace, host_ns, from, doctor_failed_pings(&pings), check);
 		return;
 	}
-	*found = (struct doctor_probe){
+	*probe = (struct doctor_probe){
 	    .has_echo = pings.answers, .rejected = pings.error == ECONNREFUSED};
-	trace_probe(trace, from, found);
-	if (!doctor_answered(found) && !trace->udp)
+	trace_probe(trace, from, probe);
+	if (!doctor_answered(probe) && !trace->udp)
 		trace_diagnose(
 		    trace, host_ns, from, trace_probe_kinds(trace), check);
 	else if (trace->at.port != 0 || !trace->inside)
 		trace_report_answer(trace, host_ns, check);
 	else if (!pings.answers ||
-	    (found->tcp_error != 0 && found->tcp_error != ECONNREFUSED)) {
+	    (probe->tcp_error != 0 && probe->tcp_error != ECONNREFUSED)) {
 		doctor_set_result(check, DOCTOR_UNKNOWN, "%s answers %s",
 		    trace->address,
 		    pings.answers ? "a ping, but not TCP" : "TCP, but no ping");
@@ -266,7 +275,8 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 		trace_diagnose(trace, host_ns, from,
 		    pings.answers ? DOCTOR_TCP : DOCTOR_PING, check);
 	}
-	if (trace->inside || check->verdict != DOCTOR_OK || !found->has_echo)
+	/* For an outside target that works, also try large packets. */
+	if (trace->inside || check->verdict != DOCTOR_OK || !probe->has_echo)
 		return;
 	doctor_ping(&pings);
 	if (pings.only_small) {
@@ -361,7 +371,8 @@ send_as_client(void *arg, int host_ns, struct doctor_check *check)
 
 /*
  * Packets of another host's pod pass other rules than those of this host. So a
- * new pod stands in. Returns its line, or NULL if that is impossible.
+ * new pod stands in for such a client, if the target is a pod of this host in
+ * the default subnet. Returns its line, or NULL if that is impossible.
  */
 static const struct doctor_check *
 try_as_client(
@@ -424,7 +435,7 @@ doctor_trace_from(struct call *call, const struct report *report,
 	struct trace from = {report, netlink_open(-1), .sender = ""}, to = from;
 	bool known = trace_open(&from, texts[0], false);
 	int host_ns, ns = open_ns(&from);
-	size_t n;
+	size_t server_first;
 	struct doctor_check result = {"answer"};
 	char name[TEXT_CLEAN_MAX];
 
@@ -449,10 +460,10 @@ doctor_trace_from(struct call *call, const struct report *report,
 		to.probe = (struct doctor_probe){0};
 		trace_walk(&from, &result, checks);
 		checks->list[0].heading = "client:";
-		n = checks->count;
+		server_first = checks->count;
 		trace_walk(&to, group ? NULL : &result, checks);
-		if (n < checks->count)
-			checks->list[n].heading = "server:";
+		if (server_first < checks->count)
+			checks->list[server_first].heading = "server:";
 		if (result.verdict == DOCTOR_PROBLEM &&
 		    doctor_established(&to.host) &&
 		    strstr(result.advice, DOCTOR_LEFT) != NULL)

@@ -71,8 +71,8 @@ static void print_failures(const struct join *);
 static bool await_mesh(struct join *);
 static bool catch_up(struct join *);
 static bool persist_membership(struct join *);
-static bool run(struct join *);
-static void test(struct call *);
+static bool join_mesh(struct join *);
+static void run_selftest(struct call *);
 
 static void
 on_signal(int number)
@@ -97,6 +97,7 @@ now_ms(void)
 	return clock_us(CLOCK_MONOTONIC) / 1000;
 }
 
+/* Sets join->relation. Returns false if our password cannot be read. */
 static bool
 compare_password(struct join *join)
 {
@@ -131,6 +132,7 @@ refresh_report(struct join *join)
 	    join->call, CTL_SHOW, &show, sizeof(show), &join->report);
 }
 
+/* Compares the port only if we dialled, because a source port is arbitrary. */
 static bool
 is_at(const struct ctl_connection *row, struct endpoint wanted)
 {
@@ -141,7 +143,10 @@ is_at(const struct ctl_connection *row, struct endpoint wanted)
 	    (!row->outbound || at.port == wanted.port);
 }
 
-/* Returns a connection that shows that the token has worked, or NULL. */
+/*
+ * Returns a connection that shows that the token has worked, or NULL. While we
+ * catch up, it must use the token's password, which is the secondary one.
+ */
 static const struct ctl_connection *
 find_connection(const struct join *join)
 {
@@ -274,14 +279,15 @@ invite(struct join *join, size_t i)
 }
 
 /*
- * Returns how many addresses are worth another dial. A daemon with two
- * passwords tries the second one without a pause.
+ * Records why dials have failed, and returns how many addresses are worth
+ * another dial. Skips a failure that is retried immediately (retry_in is 0),
+ * because a daemon with two passwords tries the second one without a pause.
  */
 static size_t
 record_failures(struct join *join)
 {
 	const struct ctl_connection *row;
-	size_t nopen = 0;
+	size_t nretry = 0;
 
 	for (size_t i = 0; i < join->token.naddresses; i++) {
 		struct failure *failure = &join->failures[i];
@@ -298,9 +304,9 @@ record_failures(struct join *join)
 			    failure->cause == CAUSE_OURSELF ||
 			    failure->cause == CAUSE_NAME_UNKNOWN;
 		}
-		nopen += !failure->final;
+		nretry += !failure->final;
 	}
-	return nopen;
+	return nretry;
 }
 
 /* Returns true if this host has issued the token itself, and is still alone. */
@@ -433,8 +439,12 @@ persist_membership(struct join *join)
 	    join->call, CTL_CONNECT, &target, sizeof(target), NULL);
 }
 
+/*
+ * Joins, or catches up with a rotation. An address given as argument replaces
+ * those of the token.
+ */
 static bool
-run(struct join *join)
+join_mesh(struct join *join)
 {
 	struct service *service = &join->service;
 	const char *address = join->call->arguments[0];
@@ -463,7 +473,7 @@ run(struct join *join)
 
 /* Runs "weavectl test". A failure only warns, and does not undo the join. */
 static void
-test(struct call *call)
+run_selftest(struct call *call)
 {
 	if (call->terminal)
 		puts("This host has joined the mesh. Testing it:");
@@ -477,17 +487,17 @@ test(struct call *call)
 bool
 setup_refuses_token(char *const *argv)
 {
-	bool joins = false;
+	bool after_join = false;
 
 	for (; *argv != NULL; argv++) {
-		if (joins ? strstr(*argv, TOKEN_PREFIX) != NULL
-			  : token_is_in(*argv)) {
+		if (after_join ? strstr(*argv, TOKEN_PREFIX) != NULL
+			       : token_is_in(*argv)) {
 			print_error("other users can see arguments; run "
 				    "weavectl join without the token, and "
 				    "paste it at the prompt");
 			return true;
 		}
-		joins |= strcmp(*argv, "join") == 0;
+		after_join |= strcmp(*argv, "join") == 0;
 	}
 	return false;
 }
@@ -500,7 +510,7 @@ setup_join(struct call *call)
 
 	done = service_open(&join.service, call);
 	catch_signals(on_signal);
-	done = done && prompt_token(&join.token) && run(&join);
+	done = done && prompt_token(&join.token) && join_mesh(&join);
 	if (!done)
 		service_undo(&join.service);
 	catch_signals(SIG_DFL);
@@ -508,7 +518,7 @@ setup_join(struct call *call)
 	report_free(&join.report);
 	if (done) {
 		service_enable();
-		test(call);
+		run_selftest(call);
 		service_print_next(&join.service);
 	}
 	service_close(&join.service);
