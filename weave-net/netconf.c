@@ -104,6 +104,7 @@ netconf_get(json_t *object, const char *key, json_type type, json_t **value,
 
 	if (item == NULL || json_is_null(item))
 		return 0;
+	/* The type JSON_TRUE stands for both boolean values. */
 	if (json_typeof(item) != type &&
 	    (type != JSON_TRUE || !json_is_false(item)))
 		return invalid_key(error, key, types[type]);
@@ -147,7 +148,7 @@ static int
 parse_route(json_t *item, struct netlink_route *route, struct cni_error *error)
 {
 	const char *dst = NULL, *gw = NULL;
-	uint32_t scope = UINT32_MAX;
+	uint32_t scope = UINT32_MAX; /* stays so if the key is missing */
 
 	memset(route, 0, sizeof(*route));
 	route->scope = -1;
@@ -266,6 +267,7 @@ refuse_unsupported(json_t *root, struct cni_error *error)
 	return 0;
 }
 
+/* Reads the top-level keys: the network's name, and how the pod is attached. */
 static int
 parse_link(struct netconf *conf, struct cni_error *error)
 {
@@ -342,6 +344,7 @@ parse_ipam(struct netconf *conf, struct cni_error *error)
 	return 0;
 }
 
+/* Reads the requested addresses. A "len" of 0 means that none was given. */
 static int
 parse_ips(struct netconf *conf, json_t *list, struct cni_error *error)
 {
@@ -368,9 +371,10 @@ parse_ips(struct netconf *conf, json_t *list, struct cni_error *error)
 }
 
 /*
- * Ignores the case of the keys as Go programs do, because containerd writes
- * "IngressRate". Runtimes send a burst of 2^31 - 1 bits or more if the pod asks
- * for none. That would let it exceed its limit for minutes.
+ * Reads the bandwidth limits. Ignores the case of the keys as Go programs do,
+ * because containerd writes "IngressRate". Runtimes send a burst of 2^31 - 1
+ * bits or more if the pod asks for none. Such a burst counts as not given,
+ * because it would let the pod exceed its limit for minutes.
  */
 static int
 parse_bandwidth(struct netconf *conf, json_t *runtime, struct cni_error *error)
