@@ -160,7 +160,8 @@ list_flow(struct query *query, const struct flow *flow)
 	    evaluate_present(&query->evaluator, flow, deciders);
 	json_t *line = show_flow(query, flow, outcome == OUTCOME_PASSES);
 
-	query->passing += outcome != OUTCOME_REFUSED_NOW && flow->is.passed;
+	if (outcome != OUTCOME_REFUSED_NOW && flow->is.passed)
+		query->passing++;
 	if (outcome == OUTCOME_UNCERTAIN)
 		json_object_set(line, "DependsOnNames", json_true());
 	if (json_object_size(deciders) > 0)
@@ -195,8 +196,8 @@ try_flow(struct query *query, const struct flow *flow)
 	else if (evaluate_present(&query->evaluator, flow, NULL) !=
 	    OUTCOME_REFUSED_NOW)
 		outcome = OUTCOME_PASSES;
-	query->passing += outcome != OUTCOME_REFUSED_NOW;
 	if (outcome != OUTCOME_REFUSED_NOW) {
+		query->passing++;
 		count_passing(query, server);
 		if (strcmp(client, server) != 0)
 			count_passing(query, client);
@@ -369,8 +370,9 @@ summary(struct query *query)
 			const char *namespace =
 			    flows_awaits(flows, &flows->waiting[i]);
 
-			waiting += namespace != NULL &&
-			    affects_namespace(query, namespace);
+			if (namespace != NULL &&
+			    affects_namespace(query, namespace))
+				waiting++;
 		}
 		more = json_pack("{s:o, s:O, s:I, s:I}", "Selects", selected,
 		    "Doubts", query->uncertain_flows, "Waiting", waiting,

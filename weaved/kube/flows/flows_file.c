@@ -54,6 +54,7 @@ static void save_flow(const struct flow *, FILE *);
 static bool has_delta(const struct flow *, enum flow_delta);
 static void save_record(struct flows *, enum flow_delta, json_t *, FILE *);
 static json_t *next_line(struct reader *);
+static bool is_adopting(const struct reader *);
 static bool take_time(const struct reader *, json_int_t *);
 static bool load_losses(struct reader *, json_t *);
 static bool load_header(struct reader *, json_t *, json_int_t *);
@@ -204,6 +205,13 @@ next_line(struct reader *reader)
 	return json_loadb(line, (size_t)(end - line), 0, NULL);
 }
 
+/* Returns true for another node's record, and false for our own file. */
+static bool
+is_adopting(const struct reader *reader)
+{
+	return reader->now != 0;
+}
+
 /*
  * Clamps a timestamp from another node to the current time: its clock may be
  * ahead, but its flows must still expire.
@@ -211,7 +219,7 @@ next_line(struct reader *reader)
 static bool
 take_time(const struct reader *reader, json_int_t *time)
 {
-	if (reader->now != 0)
+	if (is_adopting(reader))
 		*time = MIN(*time, reader->now);
 	return *time > 0 && *time < TIME_MAX;
 }
@@ -259,10 +267,10 @@ load_header(struct reader *reader, json_t *line, json_int_t *nends)
 	 * Expire the flows that the writer had expired, to make room for its
 	 * later ones.
 	 */
-	if (reader->now == 0 && reader->records > 0 && since > flows->since)
+	if (!is_adopting(reader) && reader->records > 0 && since > flows->since)
 		flows_expire(flows, since + FLOWS_KEEP_SECONDS);
-	flows->since = reader->now != 0 ? MIN(flows->since, since) : since;
-	if (reader->now == 0)
+	flows->since = is_adopting(reader) ? MIN(flows->since, since) : since;
+	if (!is_adopting(reader))
 		flows->id = (uint32_t)id;
 	if (losses == NULL)
 		flows_lose(flows, (uint64_t)lost, "", "", "", lost_at);
@@ -290,8 +298,10 @@ load_end(struct reader *reader, json_t *line)
 		? json_pack("{s:s}", "Name", "other addresses")
 		: json_incref(shown),
 	    json_incref(pod));
-	reader->nends += loaded->end != NULL;
-	return loaded->end != NULL;
+	if (loaded->end == NULL)
+		return false;
+	reader->nends++;
+	return true;
 }
 
 /*
@@ -369,7 +379,7 @@ load_flow(struct reader *reader, json_t *line)
 		return false;
 	if (last >= reader->now - FLOWS_KEEP_SECONDS)
 		flows_put(reader->flows, &flow,
-		    reader->now != 0 || reader->records > 0);
+		    is_adopting(reader) || reader->records > 0);
 	return true;
 }
 
@@ -433,8 +443,8 @@ load(struct reader *reader)
 	good = load_records(reader);
 	rest = reader->text;
 	len = reader->len;
-	while (
-	    good && reader->now == 0 && flows_read_piece(&rest, &len, &piece)) {
+	while (good && !is_adopting(reader) &&
+	    flows_read_piece(&rest, &len, &piece)) {
 		reader->text = piece.bytes;
 		reader->len = piece.size;
 		if (piece.node[0] == '\0' && !load_records(reader))

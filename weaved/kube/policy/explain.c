@@ -14,6 +14,9 @@
 
 #define SELECTING_MAX 256 /* maximum number of isolating policies to list */
 #define ISOLATING_MAX 4 /* the same for a refused connection */
+/* the positions of the two ends; see struct ctl_policy_address */
+#define AT_CLIENT 0
+#define AT_SERVER 1
 
 static const struct pod *pod_of_node(
     const struct cluster *, uint32_t, const struct intern *);
@@ -324,7 +327,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	}
 	row(arg, CTL_END_VERDICT, &answer, sizeof(answer));
 	send_address(conn_end, direction == INGRESS, row, arg);
-	send_domain_rule(connection, &side, 0, row, arg);
+	send_domain_rule(connection, &side, AT_CLIENT, row, arg);
 	send_deciders(&side, direction == INGRESS, row, arg);
 	if (conn_end->pod == NULL || side.verdict == VERDICT_NO_POD ||
 	    side.verdict == VERDICT_HOST_NETWORK)
@@ -365,14 +368,14 @@ explain_dns(const struct cluster *cluster, const struct connection *connection,
 	if (side.named.rule == NULL)
 		return;
 	if (connection->server.name == NULL && answer != NULL)
-		send_note(0, CTL_NOTE_DNS, row, arg,
+		send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg,
 		    "the pod got this address for %s", answer->name);
 	/* For a name: would it be allowed if its addresses were learned? */
 	if (connection->server.name == NULL ||
 	    verdict_side(&trial, EGRESS).verdict >= VERDICT_REFUSED)
 		return;
 	if (side.verdict >= VERDICT_REFUSED) {
-		send_note(0, CTL_NOTE_DNS, row, arg,
+		send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg,
 		    "domainNames would allow it, but %s",
 		    cluster->names_problem);
 		return;
@@ -380,7 +383,7 @@ explain_dns(const struct cluster *cluster, const struct connection *connection,
 	/* It is allowed. Would it also be without learned addresses? */
 	trial.server.unlearned = true;
 	if (verdict_side(&trial, EGRESS).verdict >= VERDICT_REFUSED)
-		send_note(0, CTL_NOTE_DNS, row, arg,
+		send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg,
 		    "only for addresses outside the cluster that a server of policy-dns has given for this name");
 }
 
@@ -391,10 +394,10 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	struct connection connection = {
 	    .protocol = question->protocol, .port = question->port};
 	struct ipaddr addr;
-	const bool ipv6 = ipaddr_parse(question->client, &addr) ||
-		ipaddr_parse(question->server, &addr)
-	    ? ipaddr_is_ipv6(addr)
-	    : cluster->ip6map.only;
+	const bool has_address = ipaddr_parse(question->client, &addr) ||
+	    ipaddr_parse(question->server, &addr);
+	const bool ipv6 =
+	    has_address ? ipaddr_is_ipv6(addr) : cluster->ip6map.only;
 
 	if (scope_is_incomplete(cluster)) {
 		reason_set(why, CAUSE_POLICIES_READING);
@@ -462,7 +465,7 @@ send_dns_cause(const struct cluster *cluster, struct connection connection,
 	else if (answer->matched)
 		cause =
 		    "the kernel did not have the address; see weavectl status";
-	send_note(0, CTL_NOTE_DNS, row, arg, "%s", cause);
+	send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg, "%s", cause);
 }
 
 void
@@ -542,17 +545,17 @@ explain_denial(const struct cluster *cluster,
 		    ? CTL_REFUSED_BY_EGRESS
 		    : CTL_REFUSED_BY_INGRESS;
 	row(arg, CTL_DENIAL, &answer, sizeof(answer));
-	send_address(&connection.client, 0, row, arg);
-	send_address(&connection.server, 1, row, arg);
-	send_domain_rule(&connection, &egress, 0, row, arg);
+	send_address(&connection.client, AT_CLIENT, row, arg);
+	send_address(&connection.server, AT_SERVER, row, arg);
+	send_domain_rule(&connection, &egress, AT_CLIENT, row, arg);
 	if (dns != NULL)
-		send_note(1, CTL_NOTE_NAME, row, arg, "%s", dns->name);
+		send_note(AT_SERVER, CTL_NOTE_NAME, row, arg, "%s", dns->name);
 	if (egress.verdict == VERDICT_DENIED)
-		send_deciders(&egress, 0, row, arg);
+		send_deciders(&egress, AT_CLIENT, row, arg);
 	else if (egress.verdict == VERDICT_REFUSED)
 		send_isolating(&connection, EGRESS, row, arg);
 	if (ingress.verdict == VERDICT_DENIED)
-		send_deciders(&ingress, 1, row, arg);
+		send_deciders(&ingress, AT_SERVER, row, arg);
 	else if (ingress.verdict == VERDICT_REFUSED)
 		send_isolating(&connection, INGRESS, row, arg);
 	if (egress.verdict >= VERDICT_REFUSED && egress.named.rule != NULL)

@@ -49,7 +49,8 @@ has_only(const json_t *object, const char *const *keys)
 	size_t n = 0;
 
 	for (; *keys != NULL; keys++)
-		n += json_object_get(object, *keys) != NULL;
+		if (json_object_get(object, *keys) != NULL)
+			n++;
 	return json_is_object(object) && n == json_object_size(object);
 }
 

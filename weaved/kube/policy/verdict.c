@@ -224,6 +224,8 @@ may_match_by_dns(const struct intern *rule, const struct connection *connection)
 {
 	const struct intern *peers = rule->parts[0], *ports = rule->parts[1];
 	const struct ipaddr addr = conn_end_address(&connection->server);
+	/* index of the family's outside addresses in an INTERN_DOMAINS */
+	const size_t family = ipaddr_is_ipv4(addr) ? 0 : 1;
 
 	for (uint32_t i = 0; i < peers->nparts; i++) {
 		if (peers->parts[i]->kind != INTERN_DOMAINS)
@@ -234,9 +236,7 @@ may_match_by_dns(const struct intern *rule, const struct connection *connection)
 			if (port_admits(ports->parts[j], connection, false))
 				return ipaddr_is_dialable(addr) &&
 				    networks_have(
-					peers->parts[i]
-					    ->parts[!ipaddr_is_ipv4(addr)],
-					addr);
+					peers->parts[i]->parts[family], addr);
 	}
 	return false;
 }
