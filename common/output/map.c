@@ -363,7 +363,8 @@ find_paths(struct map *map, const struct matrix *matrix, uint32_t *relays)
 					      : MAP_RELAYED;
 		if (host->reach == MAP_RELAYED)
 			host->relay = relays[i];
-		map->reached += host->reach != MAP_GONE;
+		if (host->reach != MAP_GONE)
+			map->reached++;
 	}
 	for (uint32_t i = 0; i < matrix->hosts; i++) {
 		const uint64_t *row = matrix_row(matrix, i);
@@ -561,7 +562,8 @@ map_count(const struct map *map, enum map_reach reach)
 	size_t n = 0;
 
 	for (size_t i = 0; i < map->count; i++)
-		n += map->hosts[i].reach == reach;
+		if (map->hosts[i].reach == reach)
+			n++;
 	return n;
 }
 

@@ -579,11 +579,13 @@ output_denials_json(const struct report *report)
 	char client[IPADDR_STRLEN], server[IPADDR_STRLEN];
 	const struct ctl_denial *row;
 	json_t *rows = json_array();
-	uint32_t position = 0;
+	uint32_t at_client = 0; /* position of the client */
 
 	REPORT_FOREACH(row, report, CTL_DENIAL) {
-		address_of(report, position++, row->client_addr, client);
-		address_of(report, position++, row->server_addr, server);
+		const uint32_t at_server = at_client + 1;
+
+		address_of(report, at_client, row->client_addr, client);
+		address_of(report, at_server, row->server_addr, server);
 		json_array_append_new(rows,
 		    json_pack(
 			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*, s:o*}",
@@ -596,17 +598,15 @@ output_denials_json(const struct report *report)
 			row->refused_by & CTL_REFUSED_BY_EGRESS,
 			"RefusedByIngress",
 			row->refused_by & CTL_REFUSED_BY_INGRESS,
-			"EgressClusterRules",
-			json_deciders(report, position - 2),
-			"IngressClusterRules",
-			json_deciders(report, position - 1), "DomainRule",
-			json_domain_rule(report, position - 2), "ServerName",
-			json_note(report, position - 1, CTL_NOTE_NAME), "DNS",
-			json_note(report, position - 2, CTL_NOTE_DNS),
-			"ClientIsolatedBy",
-			json_isolating(report, position - 2),
-			"ServerIsolatedBy",
-			json_isolating(report, position - 1)));
+			"EgressClusterRules", json_deciders(report, at_client),
+			"IngressClusterRules", json_deciders(report, at_server),
+			"DomainRule", json_domain_rule(report, at_client),
+			"ServerName",
+			json_note(report, at_server, CTL_NOTE_NAME), "DNS",
+			json_note(report, at_client, CTL_NOTE_DNS),
+			"ClientIsolatedBy", json_isolating(report, at_client),
+			"ServerIsolatedBy", json_isolating(report, at_server)));
+		at_client += 2;
 	}
 	return rows;
 }
