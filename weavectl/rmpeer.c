@@ -213,7 +213,9 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 	REPORT_FOREACH(host, report, CTL_HOST) {
 		const bool removed = is_removable(report, host, seconds);
 
-		n += removed;
+		if (removed)
+			n++;
+		/* Also list the hosts that have not been absent long enough. */
 		if (is_removable(report, host, 0))
 			fprintf(out,
 			    "%-6s %-30s %u IPs, unreachable for at least %s\n",
@@ -326,14 +328,15 @@ int
 leave_remove(struct call *call)
 {
 	const struct ctl_host *host;
-	int result = EXIT_USAGE;
+	bool has_peers = false;
+	int result = EXIT_DONE;
 
 	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (**arg != '-')
-			result = EXIT_DONE;
+			has_peers = true;
 		else if (strcmp(*arg, "--yes") != 0)
 			return remove_unreachable(call);
-	if (result == EXIT_USAGE)
+	if (!has_peers)
 		return remove_unreachable(call);
 	if (!confirm(call,
 		"If such a host still runs, other pods can get the addresses of its pods."))
@@ -368,7 +371,8 @@ count_pod(void *arg, const struct pod_row *row)
 	unsigned *pods = arg;
 
 	/* Count only pod ports: the daemon removes no others. */
-	*pods += pod_is_port(&row->port);
+	if (pod_is_port(&row->port))
+		(*pods)++;
 }
 
 /*

@@ -49,7 +49,8 @@ static bool choose_addresses(struct selftest *, const struct ctl_ipam *);
 bool
 selftest_report(struct selftest *test, const struct doctor_check *check)
 {
-	test->problems += check->verdict == DOCTOR_PROBLEM;
+	if (check->verdict == DOCTOR_PROBLEM)
+		test->problems++;
 	if (check->text[0] == '\0')
 		return true;
 	if (test->checks != NULL)

@@ -446,16 +446,16 @@ doctor_trace_from(struct call *call, const struct report *report,
 		    text_clean(texts[known ? 1 : 0], name));
 	else if (to.client != NULL && (host_ns = netlink_enter(ns)) != -1) {
 		const bool group = ipaddr_is_group(to.at.addr);
+		/* Bind to the client's address only if the user gave it. */
+		const bool binds = from.net.family == to.net.family &&
+		    strcmp(from.name, from.address) == 0;
 
 		if (group)
 			result.name = "route";
 		to.sender = from.address;
 		try_from(trace_name_pod(&from, name),
-		    from.net.family == to.net.family &&
-			    strcmp(from.name, from.address) == 0
-			? from.at.addr
-			: (struct ipaddr){0},
-		    host_ns, &to, &result);
+		    binds ? from.at.addr : (struct ipaddr){0}, host_ns, &to,
+		    &result);
 		netlink_leave(host_ns);
 		to.probe = (struct doctor_probe){0};
 		trace_walk(&from, &result, checks);

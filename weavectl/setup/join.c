@@ -304,7 +304,8 @@ record_failures(struct join *join)
 			    failure->cause == CAUSE_OURSELF ||
 			    failure->cause == CAUSE_NAME_UNKNOWN;
 		}
-		nretry += !failure->final;
+		if (!failure->final)
+			nretry++;
 	}
 	return nretry;
 }
