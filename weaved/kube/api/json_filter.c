@@ -63,7 +63,10 @@ json_filter_is_inside(const struct json_filter *filter)
 	return filter->depth > 0;
 }
 
-/* The path is not empty, and ends with a dot. */
+/*
+ * Compares a path with a list of fields. The path is not empty, and ends with a
+ * dot.
+ */
 static enum match
 match(const char *const *fields, const char *path)
 {
@@ -80,6 +83,10 @@ match(const char *const *fields, const char *path)
 	return MATCH_NONE;
 }
 
+/*
+ * Decides whether the current member is kept: by the envelope's fields outside
+ * an object, and by its identity and the caller's fields inside.
+ */
 static enum match
 json_filter_match(const struct json_filter *filter)
 {
@@ -147,7 +154,7 @@ json_filter_put(struct json_filter *filter, char c)
 static bool
 json_filter_quoted(struct json_filter *filter, char c)
 {
-	bool last = filter->digits == 1;
+	bool ends_escape = filter->digits == 1;
 	char *digits;
 
 	if (filter->digits > 0)
@@ -158,7 +165,7 @@ json_filter_quoted(struct json_filter *filter, char c)
 	filter->escaped = !filter->escaped && c == '\\';
 	if (!json_filter_put(filter, (unsigned char)c > 127 ? '?' : c))
 		return false;
-	if (!last || filter->drop)
+	if (!ends_escape || filter->drop)
 		return true;
 	/*
 	 * Replace the escapes of NUL and of non-ASCII characters with that of

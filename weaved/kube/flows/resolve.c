@@ -119,6 +119,10 @@ find_holder(const struct flows *flows, struct ipaddr addr, int64_t at)
 		return holder;
 	holder.may_be_listed =
 	    holder.pod == NULL && zone_of(&flows->zones, addr) == ZONE_PODS;
+	/*
+	 * A pod that lost the address after "at" still had it then. If no
+	 * running pod has it now, one that lost it shortly before counts, too.
+	 */
 	i = find_ended(flows, ipv4,
 	    holder.pod != NULL && holder.pod->address != NULL
 		? at
@@ -237,6 +241,7 @@ flows_resolve(struct flows *flows, const struct policy_denied *connection,
 	if (ipaddr_equal(connection->client, connection->server) ||
 	    resolve(flows, &logged, connection->ago < FLOWS_WAIT_SECONDS))
 		return;
+	/* Refused connections may fill only half of the queue. */
 	if ((waiting = ARRAY_APPEND(flows->waiting, flows->nwaiting,
 		 passed ? WAITING_MAX : WAITING_MAX / 2)) != NULL)
 		*waiting = logged;

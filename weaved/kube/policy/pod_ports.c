@@ -43,9 +43,9 @@
 #include "weaved/kube/policy/ip_owner.h"
 
 static bool label_has_name(const struct attached_port *);
-static bool label_names(const struct attached_port *, const struct pod *);
-static bool label_lists(const struct attached_port *, uint32_t);
-static bool sandbox_lists(
+static bool label_matches_pod(const struct attached_port *, const struct pod *);
+static bool label_has_address(const struct attached_port *, uint32_t);
+static bool sandbox_has_address(
     const struct cluster *, const struct attached_port *, uint32_t);
 static uint32_t key_at(const struct attached_port *, size_t);
 static void mark_dirty(struct cluster *, const struct attached_port *, bool);
@@ -65,7 +65,7 @@ label_has_name(const struct attached_port *port)
 }
 
 static bool
-label_names(const struct attached_port *port, const struct pod *pod)
+label_matches_pod(const struct attached_port *port, const struct pod *pod)
 {
 	return strcmp(port->reported.namespace,
 		   intern_string(pod->namespace->name)) == 0 &&
@@ -74,7 +74,7 @@ label_names(const struct attached_port *port, const struct pod *pod)
 }
 
 static bool
-label_lists(const struct attached_port *port, uint32_t addr)
+label_has_address(const struct attached_port *port, uint32_t addr)
 {
 	for (size_t i = 0; i < port->reported.n; i++)
 		if (port->reported.addrs[i] == addr)
@@ -86,16 +86,16 @@ label_lists(const struct attached_port *port, uint32_t addr)
  * Returns true if the label of any port into the same sandbox has the address.
  */
 static bool
-sandbox_lists(const struct cluster *cluster, const struct attached_port *port,
-    uint32_t addr)
+sandbox_has_address(const struct cluster *cluster,
+    const struct attached_port *port, uint32_t addr)
 {
 	const struct attached_port *other;
 
 	if (port->reported.sandbox == 0)
-		return label_lists(port, addr);
+		return label_has_address(port, addr);
 	TAILQ_FOREACH(other, &cluster->ports, entry)
 		if (other->reported.sandbox == port->reported.sandbox &&
-		    other->reported.labelled && label_lists(other, addr))
+		    other->reported.labelled && label_has_address(other, addr))
 			return true;
 	return false;
 }
@@ -112,12 +112,12 @@ key_at(const struct attached_port *port, size_t i)
 }
 
 /*
- * Marks the port's keys as changed. If "again" is true, POLICY_KNOWN will be
- * sent again for them.
+ * Marks the port's keys as changed. If "resend_known" is true, POLICY_KNOWN
+ * will be sent again for them.
  */
 static void
-mark_dirty(
-    struct cluster *cluster, const struct attached_port *port, bool again)
+mark_dirty(struct cluster *cluster, const struct attached_port *port,
+    bool resend_known)
 {
 	for (size_t i = 0; key_at(port, i) != 0; i++) {
 		struct address *key = address_find(cluster, key_at(port, i));
@@ -125,7 +125,7 @@ mark_dirty(
 		if (key == NULL || key->port != port)
 			continue;
 		address_mark_dirty(cluster, key);
-		if (again)
+		if (resend_known)
 			key->known = NULL;
 	}
 }
@@ -233,16 +233,16 @@ pod_by_address(const struct cluster *cluster, const struct attached_port *port)
 		    cluster_pod_at(cluster, port->reported.addrs[i]);
 
 		if (pod != NULL && pod_is_ours(cluster, pod) &&
-		    (!label_has_name(port) || label_names(port, pod)))
+		    (!label_has_name(port) || label_matches_pod(port, pod)))
 			return pod;
 	}
 	return NULL;
 }
 
 /*
- * Returns the pod of a port that does not have the address of a running pod.
- * A name alone is the weakest evidence, because a new pod can have the name of
- * one that is ending.
+ * Returns the pod of a port that does not have the address of a running pod, by
+ * rules 5 to 7. A name alone is the weakest evidence, because a new pod can
+ * have the name of one that is ending.
  */
 static struct pod *
 pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
@@ -253,7 +253,8 @@ pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
 	TAILQ_FOREACH(other, &cluster->ports, entry)
 		if (other->found && port->reported.sandbox != 0 &&
 		    other->reported.sandbox == port->reported.sandbox &&
-		    (!label_has_name(port) || label_names(port, other->pod)))
+		    (!label_has_name(port) ||
+			label_matches_pod(port, other->pod)))
 			return other->pod;
 	/* A pod that runs with another address cannot own an unnamed port. */
 	if (!label_has_name(port))
@@ -267,7 +268,7 @@ pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
 	    cluster_pod(cluster, port->reported.namespace, port->reported.name);
 	return pod != NULL && pod_is_ours(cluster, pod) &&
 		((!pod->terminating && !pod->done) ||
-		    sandbox_lists(cluster, port, pod->addr))
+		    sandbox_has_address(cluster, port, pod->addr))
 	    ? pod
 	    : NULL;
 }
@@ -327,8 +328,8 @@ pod_ports_has(
 	const struct attached_port *port;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
-		if (port->reported.labelled && label_lists(port, addr) &&
-		    label_names(port, pod))
+		if (port->reported.labelled && label_has_address(port, addr) &&
+		    label_matches_pod(port, pod))
 			return true;
 	return false;
 }
