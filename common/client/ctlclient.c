@@ -44,7 +44,7 @@ static int ctlclient_send(
 static int ctlclient_hello(struct ctlclient *, uint32_t, bool *, char *);
 static struct ctlclient *ctlclient_try(
     const char *, const char *, int, uint32_t, bool *, char *);
-static int ctlclient_failed(struct ctlclient *, const struct imsg *, char *);
+static int ctlclient_take_end(struct ctlclient *, const struct imsg *, char *);
 static bool ctlclient_take_cause(struct ctlclient *, const struct imsg *);
 static int ctlclient_ask_once(struct ctlclient *, uint32_t, const void *,
     size_t, ctlclient_row, void *, char *);
@@ -67,6 +67,7 @@ ctlclient_refuse(char error[CTLCLIENT_ERROR_MAX], const struct reason *why)
 	return -1;
 }
 
+/* Explains an errno of connect(2). Returns -1. */
 static int
 ctlclient_explain(const char *path, int code, char *error)
 {
@@ -135,6 +136,7 @@ ctlclient_wait(struct ctlclient *client, uint64_t deadline, char *error)
 	for (;;) {
 		uint64_t now = clock_ms(CLOCK_MONOTONIC);
 
+		/* Request 1 is the greeting. */
 		if (now >= deadline)
 			return ctlclient_fail(error, "weaved does not answer%s",
 			    client->id > 1
@@ -211,12 +213,14 @@ ctlclient_send(struct ctlclient *client, uint32_t type, const void *data,
 }
 
 /*
- * Copies the daemon's error text to "error", escaped so that it cannot control
- * a terminal. An old daemon sends no CTL_CAUSE, so the cause is found by the
+ * Handles CTL_END. Returns 0 for a success. Otherwise returns -1, and copies
+ * the daemon's error text to "error", escaped so that it cannot control a
+ * terminal. An old daemon sends no CTL_CAUSE, so the cause is found by the
  * text.
  */
 static int
-ctlclient_failed(struct ctlclient *client, const struct imsg *imsg, char *error)
+ctlclient_take_end(
+    struct ctlclient *client, const struct imsg *imsg, char *error)
 {
 	const struct ctl_end *end = imsg->data;
 	char clean[CTLCLIENT_ERROR_MAX];
@@ -230,10 +234,10 @@ ctlclient_failed(struct ctlclient *client, const struct imsg *imsg, char *error)
 	return ctlclient_fail(error, "%s", clean);
 }
 
-/* Sets *refused if the daemon does not support this version. */
+/* Sets *version_refused if the daemon does not support this version. */
 static int
-ctlclient_hello(
-    struct ctlclient *client, uint32_t version, bool *refused, char *error)
+ctlclient_hello(struct ctlclient *client, uint32_t version,
+    bool *version_refused, char *error)
 {
 	struct ctl_hello hello = {.version = version};
 	struct imsg imsg;
@@ -255,17 +259,18 @@ ctlclient_hello(
 			  "upgrade the older one",
 			  hello.version, client->software, version);
 	} else if (imsg.hdr.type != CTL_END ||
-	    (result = ctlclient_failed(client, &imsg, error)) == 0)
+	    (result = ctlclient_take_end(client, &imsg, error)) == 0)
 		result = ctlclient_fail(error,
 		    "weaved sent no greeting; if it was upgraded, restart it");
-	*refused = imsg.hdr.type == CTL_END;
+	*version_refused = imsg.hdr.type == CTL_END;
 	imsg_free(&imsg);
 	return result;
 }
 
+/* Connects, and greets the daemon with one version of the protocol. */
 static struct ctlclient *
 ctlclient_try(const char *path, const char *software, int timeout_ms,
-    uint32_t version, bool *refused, char *error)
+    uint32_t version, bool *version_refused, char *error)
 {
 	struct ctlclient *client;
 	int fd;
@@ -283,7 +288,7 @@ ctlclient_try(const char *path, const char *software, int timeout_ms,
 	client->timeout = timeout_ms;
 	client->version = version;
 	client->repeat_until = clock_ms(CLOCK_MONOTONIC) + START_MS;
-	if (ctlclient_hello(client, version, refused, error) == -1) {
+	if (ctlclient_hello(client, version, version_refused, error) == -1) {
 		ctlclient_close(client);
 		return NULL;
 	}
@@ -300,13 +305,14 @@ ctlclient_open(const char *path, const char *software, int timeout_ms,
 {
 	uint32_t version = CTL_VERSION;
 	struct ctlclient *client;
-	bool refused;
+	bool version_refused;
 
 	do {
-		refused = false;
-		client = ctlclient_try(
-		    path, software, timeout_ms, version, &refused, error);
-	} while (client == NULL && refused && --version >= CTL_VERSION_OLD);
+		version_refused = false;
+		client = ctlclient_try(path, software, timeout_ms, version,
+		    &version_refused, error);
+	} while (
+	    client == NULL && version_refused && --version >= CTL_VERSION_OLD);
 	return client;
 }
 
@@ -343,7 +349,7 @@ ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
 			return -1;
 		end = imsg.hdr.type == CTL_END && imsg.hdr.id == client->id;
 		if (end)
-			result = ctlclient_failed(client, &imsg, error);
+			result = ctlclient_take_end(client, &imsg, error);
 		else if (imsg.hdr.type >= CTL_TYPE_MAX ||
 		    ctlclient_take_cause(client, &imsg))
 			;

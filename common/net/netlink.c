@@ -45,12 +45,12 @@ struct dump_buffer {
 };
 
 static int connect_in(struct netlink *, int, int);
-static int handle_any(struct nl_msg *, void *);
+static int check_sender(struct nl_msg *, void *);
 static int handle_interrupted(struct nl_msg *, void *);
 static int handle_valid(struct nl_msg *, void *);
 static int handle_done(struct nl_msg *, void *);
 static int handle_error(struct sockaddr_nl *, struct nlmsgerr *, void *);
-static void hold(struct nlmsghdr *, void *);
+static void buffer_message(struct nlmsghdr *, void *);
 static int dump_consistent(struct netlink *, struct nl_msg *, netlink_parse,
     void *, struct dump_buffer *);
 
@@ -163,7 +163,7 @@ netlink_open_protocol(int ns, int protocol)
 	setsockopt(nl_socket_get_fd(netlink->sock), SOL_NETLINK,
 	    NETLINK_CAP_ACK, &on, sizeof(on));
 	nl_cb_set(
-	    netlink->cb, NL_CB_SEQ_CHECK, NL_CB_CUSTOM, handle_any, netlink);
+	    netlink->cb, NL_CB_SEQ_CHECK, NL_CB_CUSTOM, check_sender, netlink);
 	nl_cb_set(netlink->cb, NL_CB_DUMP_INTR, NL_CB_CUSTOM,
 	    handle_interrupted, netlink);
 	nl_cb_set(
@@ -192,7 +192,7 @@ netlink_close(struct netlink *netlink)
  * can send messages to the socket, too.
  */
 static int
-handle_any(struct nl_msg *msg, void *arg)
+check_sender(struct nl_msg *msg, void *arg)
 {
 	const struct netlink *netlink = arg;
 	const struct sockaddr_nl *from = nlmsg_get_src(msg);
@@ -328,8 +328,9 @@ netlink_request(struct netlink *netlink, struct nl_msg *msg)
 	return netlink_query(netlink, msg, NULL, NULL);
 }
 
+/* Appends a message of a dump to the struct dump_buffer. */
 static void
-hold(struct nlmsghdr *hdr, void *arg)
+buffer_message(struct nlmsghdr *hdr, void *arg)
 {
 	size_t len = (size_t)NLMSG_ALIGN(hdr->nlmsg_len);
 	struct dump_buffer *dump_buffer = arg;
@@ -382,8 +383,8 @@ netlink_dump(
     struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
 {
 	struct dump_buffer dump_buffer = {0};
-	int result =
-	    dump_consistent(netlink, msg, hold, &dump_buffer, &dump_buffer);
+	int result = dump_consistent(
+	    netlink, msg, buffer_message, &dump_buffer, &dump_buffer);
 
 	if (result == 0 && dump_buffer.full) {
 		errno = ENOMEM;
