@@ -130,10 +130,11 @@ classify_hosts(struct plan *plan)
 		const struct ctl_host *host = &plan->hosts[i];
 		bool present = hosts_peer(&plan->report, host->name) != NULL;
 		enum fate *fate = &plan->fates[i];
-		bool named = false;
+		bool in_request = false;
 
 		if (*fate == EVICTED || host->state == CTL_HOST_EVICTED)
 			;
+		/* The states from CTL_HOST_UNSEEN on have a pinned key. */
 		else if (host->state < CTL_HOST_UNSEEN)
 			*fate = present ? KEYLESS : ABSENT;
 		else if (hosts_age(host) < plan->known_for)
@@ -144,19 +145,22 @@ classify_hosts(struct plan *plan)
 			request->chosen[host->slot / 8] |=
 			    (uint8_t)(1u << host->slot % 8);
 		for (size_t j = 0; j < request->count; j++)
-			named |= request->names[j] == host->name;
+			in_request |= request->names[j] == host->name;
 		/*
 		 * Evict keyless hosts too: an attacker can hide a key from this
 		 * host and present it to others.
 		 */
 		if ((*fate == EVICTED || *fate == TOO_NEW ||
 			*fate == KEYLESS) &&
-		    !named && request->count < CTL_EVICT_MAX)
+		    !in_request && request->count < CTL_EVICT_MAX)
 			request->names[request->count++] = host->name;
 	}
 }
 
-/* Lists the hosts classified as "first" to "last", if there are any. */
+/*
+ * Lists the hosts classified as "first" to "last", if there are any. Unless
+ * "file" is NULL, the heading asks to copy that file to them.
+ */
 static void
 print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
     const char *heading, const char *file)
@@ -198,6 +202,7 @@ confirm(const struct plan *plan, FILE *out)
 	return plan->yes || hosts_confirm();
 }
 
+/* Notes which hosts have finished the rotation to the new password. */
 static const char *
 take_row(void *arg, uint32_t type, const void *data, size_t len)
 {
@@ -228,12 +233,12 @@ static void
 print_result(struct plan *plan, bool json)
 {
 	char text[TEXT_CLEAN_MAX];
-	size_t count = 1;
+	size_t with_password = 1;
 
 	for (size_t i = 1; i < plan->n; i++) {
 		if (plan->fates[i] == CHOSEN && !plan->finished[i])
 			plan->fates[i] = UNPROVED;
-		count += plan->fates[i] == CHOSEN;
+		with_password += plan->fates[i] == CHOSEN;
 	}
 	if (json) {
 		output_json_print(
@@ -244,11 +249,11 @@ print_result(struct plan *plan, bool json)
 		    stdout);
 		return;
 	}
-	if (count == 1)
+	if (with_password == 1)
 		puts("Only this host has the new password.");
 	else
 		printf("%zu hosts have the new password, this one included.\n",
-		    count);
+		    with_password);
 	print_group(plan, TOO_NEW, UNPROVED, stdout,
 	    "These hosts still have the stolen one; copy",
 	    text_clean(plan->report.status.password_source, text));
@@ -320,36 +325,36 @@ int
 evict_run(struct call *call)
 {
 	struct plan plan = {0};
-	bool done;
+	bool ok;
 
 	if (!parse_options(call->arguments, &plan))
 		return EXIT_USAGE;
 	/* The empty request only asks whether this host can evict. */
-	done = call_query(call, CTL_EVICT, &plan.request, sizeof(plan.request),
-		   NULL) &&
+	ok = call_query(
+		 call, CTL_EVICT, &plan.request, sizeof(plan.request), NULL) &&
 	    hosts_query(call, &plan.report);
 	/*
 	 * Accept an unknown peer ID only if the operator confirms, because a
 	 * mistyped ID would leave the stolen host in the mesh.
 	 */
 	for (char *const *arg = call->arguments;
-	    done && *(arg = next_host(arg)) != NULL; arg++)
-		done = hosts_add_gone(call, &plan.report, *arg, !plan.yes);
+	    ok && *(arg = next_host(arg)) != NULL; arg++)
+		ok = hosts_add_gone(call, &plan.report, *arg, !plan.yes);
 	plan.hosts = plan.report.rows[CTL_HOST].data;
 	plan.n = plan.report.rows[CTL_HOST].count;
 	plan.fates = calloc(plan.n + 1, sizeof(*plan.fates));
 	plan.finished = calloc(plan.n + 1, sizeof(*plan.finished));
 	if (plan.fates == NULL || plan.finished == NULL) {
 		print_error("out of memory");
-		done = false;
+		ok = false;
 	}
-	done = done && mark_evicted(call->arguments, &plan);
-	if (done)
+	ok = ok && mark_evicted(call->arguments, &plan);
+	if (ok)
 		classify_hosts(&plan);
-	done = done && confirm(&plan, call->json ? stderr : stdout) &&
+	ok = ok && confirm(&plan, call->json ? stderr : stdout) &&
 	    execute(call, &plan);
 	free(plan.fates);
 	free(plan.finished);
 	report_free(&plan.report);
-	return done ? EXIT_DONE : EXIT_FAILED;
+	return ok ? EXIT_DONE : EXIT_FAILED;
 }

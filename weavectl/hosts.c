@@ -22,7 +22,7 @@ static const char *const state_names[CTL_HOST_STATES] = {
     [CTL_HOST_NONE] = "no key",
 };
 
-static int compare(const void *, const void *);
+static int compare_names(const void *, const void *);
 static bool is_at(const struct report *, uint64_t, const char *);
 static bool host_matches(
     const struct report *, const struct ctl_host *, const char *);
@@ -32,7 +32,7 @@ static void print_table(const struct report *);
 static json_t *host_json(const struct report *, const struct ctl_host *);
 
 static int
-compare(const void *a, const void *b)
+compare_names(const void *a, const void *b)
 {
 	const struct ctl_host *x = a, *y = b;
 
@@ -74,8 +74,9 @@ hosts_query(struct call *call, struct report *report)
 			return false;
 		}
 	}
+	/* The first row is this host, and stays first. */
 	qsort((struct ctl_host *)rows->data + 1, rows->count - 1, rows->size,
-	    compare);
+	    compare_names);
 	return true;
 }
 
@@ -142,14 +143,14 @@ hosts_add_gone(
 	struct ctl_host row = {.state = CTL_HOST_KEYLESS}, *known;
 	const struct ctl_host *host;
 	struct report gone = {0};
-	bool done;
+	bool ok;
 
 	REPORT_FOREACH(host, report, CTL_HOST)
 		if (host_matches(report, host, text))
 			return true;
 	if (any_id)
 		peername_parse(text, &row.name);
-	done = call_query(call, CTL_HOSTS, &page, sizeof(page), &gone);
+	ok = call_query(call, CTL_HOSTS, &page, sizeof(page), &gone);
 	REPORT_FOREACH(host, &gone, CTL_HOST)
 		if (host_matches(&gone, host, text))
 			row = *host;
@@ -159,11 +160,11 @@ hosts_add_gone(
 	for (size_t i = 0; i < report->rows[CTL_HOST].count; i++)
 		if (known[i].name == row.name) {
 			strlcpy(known[i].nickname, text, CTL_HOST_NICKNAME);
-			return done;
+			return ok;
 		}
 	if (row.name != 0)
 		report_add(report, CTL_HOST, &row, sizeof(row));
-	return done;
+	return ok;
 }
 
 const struct ctl_host *
@@ -290,24 +291,24 @@ int
 hosts_show(struct call *call)
 {
 	struct report report = {0};
-	bool done = hosts_query(call, &report);
-	json_t *list = done && call->json ? json_array() : NULL;
+	bool ok = hosts_query(call, &report);
+	json_t *list = ok && call->json ? json_array() : NULL;
 	const struct ctl_host *host;
 
 	REPORT_FOREACH(host, &report, CTL_HOST)
-		if (done && call->json)
+		if (ok && call->json)
 			json_array_append_new(list, host_json(&report, host));
-		else if (done && !call->terminal) {
+		else if (ok && !call->terminal) {
 			printf("%-10s", state_name(host));
 			hosts_print(&report, host, stdout);
 			putchar('\n');
 		}
-	if (done && call->terminal)
+	if (ok && call->terminal)
 		print_table(&report);
 	if (list != NULL)
 		output_json_print(list, stdout);
 	report_free(&report);
-	return done ? EXIT_DONE : EXIT_FAILED;
+	return ok ? EXIT_DONE : EXIT_FAILED;
 }
 
 int
@@ -318,7 +319,7 @@ hosts_range(struct call *call)
 	struct report report = {0};
 	const struct ctl_host *own;
 	struct subnet subnet;
-	bool done;
+	bool ok;
 
 	for (char *const *arg = call->arguments; *arg != NULL; arg++)
 		if (!subnet_parse(*arg, &subnet)) {
@@ -327,23 +328,23 @@ hosts_range(struct call *call)
 			    *arg);
 			return EXIT_USAGE;
 		}
-	done = hosts_query(call, &report);
+	ok = hosts_query(call, &report);
 	own = report.rows[CTL_HOST].data;
-	if (done && !(done = key_text(own, key) != NULL))
+	if (ok && !(ok = key_text(own, key) != NULL))
 		print_error("this host has no key; it needs a password");
-	for (char *const *arg = call->arguments; done && *arg != NULL; arg++)
+	for (char *const *arg = call->arguments; ok && *arg != NULL; arg++)
 		printf("%s %s %s # %s\n", *arg,
 		    peername_format(own->name, name), key,
 		    text_clean(report.status.nickname, nickname));
 	report_free(&report);
-	return done ? EXIT_DONE : EXIT_FAILED;
+	return ok ? EXIT_DONE : EXIT_FAILED;
 }
 
 int
 hosts_forget(struct call *call)
 {
 	struct report report = {0};
-	bool listed = hosts_query(call, &report), done = listed;
+	bool listed = hosts_query(call, &report), ok = listed;
 	const struct ctl_host *host;
 
 	for (char *const *arg = call->arguments; listed && *arg != NULL; arg++)
@@ -351,7 +352,7 @@ hosts_forget(struct call *call)
 		    !call_query(call, CTL_HOSTS,
 			&(struct ctl_hosts){host->name},
 			sizeof(struct ctl_hosts), NULL))
-			done = false;
+			ok = false;
 		else if (host->state == CTL_HOST_SAME &&
 		    hosts_peer(&report, host->name) != NULL)
 			print_error(
@@ -362,7 +363,7 @@ hosts_forget(struct call *call)
 			    "%s is trusted with the key that it shows next\n",
 			    *arg);
 	report_free(&report);
-	return done ? EXIT_DONE : EXIT_FAILED;
+	return ok ? EXIT_DONE : EXIT_FAILED;
 }
 
 bool

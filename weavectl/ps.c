@@ -35,7 +35,7 @@ static void resolve_pod(void *, const struct pod_row *);
 static void keep_pod(void *, const struct pod_row *);
 static void keep_allocated(void *, const struct ctl_address *);
 static int keep_bridge(struct listing *, const char *, char *);
-static bool has_name(const struct pods_row *, const struct ctl_name *);
+static bool name_belongs_to(const struct pods_row *, const struct ctl_name *);
 static void keep_names(struct listing *, struct ctlclient *);
 static void json_add_names(json_t *, const char *);
 static int compare_rows(const void *, const void *);
@@ -52,6 +52,10 @@ pods_check_root(char error[CTLCLIENT_ERROR_MAX])
 	    error, &(const struct reason){CAUSE_DENIED, "see and change pods"});
 }
 
+/*
+ * Returns true if an argument begins the id or names the namespace, or if there
+ * are no arguments.
+ */
 static bool
 is_asked(char *const *ids, const char *id, const char *netns)
 {
@@ -110,6 +114,7 @@ read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
 	netlink_close(netlink);
 }
 
+/* If "id" is the name of this pod's namespace, replaces it by the pod's id. */
 static void
 resolve_pod(void *id, const struct pod_row *pod)
 {
@@ -168,6 +173,10 @@ keep_allocated(void *arg, const struct ctl_address *from)
 		    from->len, row->addresses + row->naddresses);
 }
 
+/*
+ * Adds a row for the bridge's own addresses, if it has any. Returns -1 on
+ * failure.
+ */
 static int
 keep_bridge(struct listing *rows, const char *bridge, char *error)
 {
@@ -192,7 +201,7 @@ keep_bridge(struct listing *rows, const char *bridge, char *error)
 }
 
 static bool
-has_name(const struct pods_row *row, const struct ctl_name *name)
+name_belongs_to(const struct pods_row *row, const struct ctl_name *name)
 {
 	for (size_t i = 0; i < row->naddresses; i++)
 		if (row->addresses[i].family == AF_INET &&
@@ -220,7 +229,7 @@ keep_names(struct listing *rows, struct ctlclient *client)
 			char *names = rows->list[i].names;
 			const char *last = strrchr(names, ' ');
 
-			if (has_name(&rows->list[i], name) &&
+			if (name_belongs_to(&rows->list[i], name) &&
 			    (last == NULL || strcmp(last, word) != 0) &&
 			    strlen(names) + len < sizeof(rows->list[i].names))
 				strlcat(
@@ -260,6 +269,7 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
 	return result;
 }
 
+/* Sorts by id, with the bridge's row first. */
 static int
 compare_rows(const void *left, const void *right)
 {
@@ -272,6 +282,7 @@ compare_rows(const void *left, const void *right)
 	return strcmp(a->id, b->id);
 }
 
+/* Adds the member "Names". In "names", a space precedes each name. */
 static void
 json_add_names(json_t *object, const char *names)
 {
@@ -331,8 +342,8 @@ print_text(const struct pods_row *row, FILE *out)
 }
 
 /*
- * Omits a row that comes only from IPAM if the row of an interface has the same
- * address.
+ * Prints the table for a terminal. Omits a row that comes only from IPAM if the
+ * row of an interface has the same address.
  */
 static void
 print_table(const struct listing *rows, struct ctlclient *client, FILE *out)

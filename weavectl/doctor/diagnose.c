@@ -44,6 +44,7 @@ struct place {
 struct diagnosis {
 	const struct doctor_failure *failure;
 	struct ipaddr from, to;
+	/* the client, if it is a pod; this host; the server, if it is local */
 	struct place places[3], *host;
 	size_t n;
 	int bridge; /* its index */
@@ -101,6 +102,10 @@ dial(const struct diagnosis *it, int type, int protocol, uint16_t port)
 	return fd;
 }
 
+/*
+ * Sends the probes repeatedly from this port, until a witness is done or the
+ * time is up.
+ */
 static void
 send_probes(struct diagnosis *it, uint16_t port)
 {
@@ -138,6 +143,9 @@ send_probes(struct diagnosis *it, uint16_t port)
 			close(fds[i]);
 }
 
+/*
+ * Reports the first rule that has dropped the probe. Returns false if none has.
+ */
 static bool
 blame_rule(struct diagnosis *it)
 {
@@ -151,7 +159,11 @@ blame_rule(struct diagnosis *it)
 	return false;
 }
 
-/* "wanted" is the link to which the route must lead, or 0 for any. */
+/*
+ * Reports a missing or wrong route in one namespace, and returns true then.
+ * "in" is the link by which the packet arrives, or 0 if it is sent locally.
+ * "wanted" is the link to which the route must lead, or 0 for any.
+ */
 static bool
 blame_route(struct diagnosis *it, const struct place *at, struct ipaddr from,
     struct ipaddr to, int in, int wanted)
@@ -178,6 +190,11 @@ blame_route(struct diagnosis *it, const struct place *at, struct ipaddr from,
 	    at->name, address, link_name(at, in));
 }
 
+/*
+ * Checks the sender's route and the server's route back. If the host routes for
+ * a pod, also checks its own routes to both ends, and its forwarding in both
+ * directions.
+ */
 static bool
 blame_routes(struct diagnosis *it)
 {
@@ -239,9 +256,11 @@ report_evidence(struct diagnosis *it)
 	return explains;
 }
 
-/* Reports how far the probe has come. With "guess", also what may be wrong. */
+/*
+ * Reports how far the probe has come. With "may_guess", also what may be wrong.
+ */
 static void
-report_progress(struct diagnosis *it, bool guess)
+report_progress(struct diagnosis *it, bool may_guess)
 {
 	const struct doctor_failure *failure = it->failure;
 	const struct witness_result *host = &it->host->result;
@@ -259,20 +278,20 @@ report_progress(struct diagnosis *it, bool guess)
 		    "the packet leaves by %s with the source %s, and no answer comes",
 		    link_name(it->host, host->out),
 		    ipaddr_format(host->source, from));
-	else if (guess && host->answered)
+	else if (may_guess && host->answered)
 		append_clause(it,
 		    "answers reach this host, and no rule of nftables drops them");
-	else if (guess && host->seen)
+	else if (may_guess && host->seen)
 		append_clause(it,
 		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh and bridge link");
-	else if (guess) {
+	else if (may_guess) {
 		route_lookup(
 		    it->places->netlink, failure->from, it->to, 0, text);
 		append_clause(it,
 		    "the packet takes %s, and does not enter the bridge; ARP may have failed, see ip neigh",
 		    text_clean(text, (char[TEXT_CLEAN_MAX]){0}));
 	}
-	if (guess && !failure->inside && it->places != it->host &&
+	if (may_guess && !failure->inside && it->places != it->host &&
 	    host->out != 0 && !host->answered &&
 	    ipaddr_equal(host->source, it->from))
 		append_clause(
@@ -282,18 +301,21 @@ report_progress(struct diagnosis *it, bool guess)
 		append_clause(it, "%s", failure->elsewhere);
 }
 
-/* Returns true if a rule or a route is the cause. "guess" may be empty. */
+/*
+ * Writes the advice. Returns true if a rule or a route is the cause. Without
+ * evidence, keeps the check's "prior_advice", unless that is empty.
+ */
 static bool
-explain(struct diagnosis *it, const char *guess)
+explain(struct diagnosis *it, const char *prior_advice)
 {
 	bool evidence;
 
 	if (blame_rule(it) || blame_routes(it))
 		return true;
-	if ((evidence = report_evidence(it)) || guess[0] == '\0')
+	if ((evidence = report_evidence(it)) || prior_advice[0] == '\0')
 		report_progress(it, !evidence);
 	else {
-		append_clause(it, "%s", guess);
+		append_clause(it, "%s", prior_advice);
 		/* A rule of the other host may have caused that, too. */
 		if (it->failure->elsewhere != NULL)
 			append_clause(it, "%s", it->failure->elsewhere);

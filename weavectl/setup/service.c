@@ -129,6 +129,7 @@ service_close(struct service *service)
 		close(service->conf);
 }
 
+/* Returns true if weaved.conf has a line that begins with "key:". */
 static bool
 has_line(const char *key)
 {
@@ -145,6 +146,7 @@ has_line(const char *key)
 	return found;
 }
 
+/* Appends "key: value", with the value quoted if it has special characters. */
 static void
 add_line(char lines[LINES_MAX], const char *key, const char *value)
 {
