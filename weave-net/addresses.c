@@ -12,9 +12,10 @@ struct garbage {
 	const struct call *call;
 	struct ctl_address *rows;
 	size_t n;
-	bool full;
+	bool no_memory;
 };
 
+/* For CHECK: which addresses of prevResult IPAM has under this id. */
 struct owned {
 	const char *id;
 	const struct ip6map *ip6map;
@@ -45,6 +46,7 @@ require_ipam(struct call *call, struct cni_error *error)
 	    error, CNI_IPAM, NULL, "%s", reason_text(REASON(IPAM_OFF), why));
 }
 
+/* Returns false for the subnet's own address and its broadcast address. */
 static bool
 is_host_address(struct ipnet address)
 {
@@ -77,7 +79,7 @@ claim(struct call *call, struct result *result, char *why)
 			    ipnet_format_address(&ip->address, text));
 		/*
 		 * The runtime may request both an IPv4 address and its IPv6
-		 * mapping.
+		 * mapping. The search ends at the latest at "ip" itself.
 		 */
 		while (!ipnet_equal_address(
 		    &result->ips[same].address, &ip->address))
@@ -340,14 +342,14 @@ static void
 collect(void *arg, const struct ctl_address *row)
 {
 	struct garbage *garbage = arg;
-	struct ctl_address *kept;
+	struct ctl_address *copy;
 
 	if (row->kept || addresses_keep(garbage->call, row->id))
 		return;
-	if ((kept = ARRAY_APPEND(garbage->rows, garbage->n, SIZE_MAX)) == NULL)
-		garbage->full = true;
+	if ((copy = ARRAY_APPEND(garbage->rows, garbage->n, SIZE_MAX)) == NULL)
+		garbage->no_memory = true;
 	else
-		*kept = *row;
+		*copy = *row;
 }
 
 int
@@ -365,7 +367,7 @@ addresses_gc(struct call *call, struct cni_error *error)
 		return 0;
 	if (ctlip_list(call->daemon, collect, &garbage, why) == -1)
 		result = cni_fail(error, CNI_AGAIN, NULL, "%s", why);
-	else if (garbage.full)
+	else if (garbage.no_memory)
 		result = cni_fail(error, CNI_IO, NULL, "no memory");
 	for (size_t i = 0; i < garbage.n; i++)
 		if (ctlip_release(call->daemon, garbage.rows[i].id,
