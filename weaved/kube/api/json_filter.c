@@ -251,7 +251,10 @@ json_filter_byte(struct json_filter *filter, char c, json_t **json)
 		filter->string = filter->len;
 	if (!json_filter_put(filter, c))
 		return JSON_FILTER_MALFORMED;
-	filter->depth = filter->depth + opens - closes;
+	if (opens)
+		filter->depth++;
+	else if (closes)
+		filter->depth--;
 	if (filter->member != 0)
 		return JSON_FILTER_MORE;
 	if (filter->depth == JSON_FILTER_DEPTH_MAX ||
@@ -291,7 +294,8 @@ json_filter_skip(struct json_filter *filter, const char *at, const char *end)
 		else if (*at == '}' || *at == ']' || *at == ',') {
 			if (depth == filter->member)
 				break;
-			depth -= *at != ',';
+			if (*at != ',')
+				depth--;
 		}
 	filter->quoted = quoted;
 	filter->escaped = escaped;
