@@ -201,8 +201,9 @@ text_relays(const struct report *report, FILE *out)
 	unsigned end_to_end = 0;
 
 	REPORT_FOREACH(path, report, CTL_PATH)
-		end_to_end += path->kind == CTL_PATH_SEALED ||
-		    (path->kind == CTL_PATH_DIRECT && !path->neighbour);
+		if (path->kind == CTL_PATH_SEALED ||
+		    (path->kind == CTL_PATH_DIRECT && !path->neighbour))
+			end_to_end++;
 	if (count_readable(report) > 0)
 		fprintf(out,
 		    "Packets for %u more hosts pass through peers, which can "
@@ -236,8 +237,11 @@ text_peers(const struct report *report, FILE *out)
 	unsigned clear = 0, all = 0;
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
-		all += row->has_peer;
-		clear += row->has_peer && why_clear(row) != NULL;
+		if (!row->has_peer)
+			continue;
+		all++;
+		if (why_clear(row) != NULL)
+			clear++;
 	}
 	fprintf(out, "\nPeers: %u", all);
 	if (clear > 0)
