@@ -238,7 +238,8 @@ print_result(struct plan *plan, bool json)
 	for (size_t i = 1; i < plan->n; i++) {
 		if (plan->fates[i] == CHOSEN && !plan->finished[i])
 			plan->fates[i] = UNPROVED;
-		with_password += plan->fates[i] == CHOSEN;
+		if (plan->fates[i] == CHOSEN)
+			with_password++;
 	}
 	if (json) {
 		output_json_print(

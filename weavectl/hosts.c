@@ -330,8 +330,10 @@ hosts_range(struct call *call)
 		}
 	ok = hosts_query(call, &report);
 	own = report.rows[CTL_HOST].data;
-	if (ok && !(ok = key_text(own, key) != NULL))
+	if (ok && key_text(own, key) == NULL) {
 		print_error("this host has no key; it needs a password");
+		ok = false;
+	}
 	for (char *const *arg = call->arguments; ok && *arg != NULL; arg++)
 		printf("%s %s %s # %s\n", *arg,
 		    peername_format(own->name, name), key,

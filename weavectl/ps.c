@@ -261,9 +261,12 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
 			print_table(&rows, client, out);
 		else
 			pods_print(rows.list, rows.n, json, out);
-		if ((result = rows.n == 0 && *ids != NULL))
+		result = 0;
+		if (rows.n == 0 && *ids != NULL) {
 			ctlclient_fail(
 			    error, "this host has no pod %.100s", *ids);
+			result = 1;
+		}
 	}
 	free(rows.list);
 	return result;
@@ -278,7 +281,7 @@ compare_rows(const void *left, const void *right)
 	bool exposed_b = strcmp(b->id, CTL_EXPOSE_ID) == 0;
 
 	if (exposed_a != exposed_b)
-		return exposed_b - exposed_a;
+		return exposed_a ? -1 : 1;
 	return strcmp(a->id, b->id);
 }
 
