@@ -84,8 +84,11 @@ api_new(struct event_base *base, void (*stale)(void), char error[API_ERROR_MAX])
 {
 	struct api *api = calloc(1, sizeof(*api));
 
-	if (api == NULL ||
-	    !curl_library_load(&api->curl, error, API_ERROR_MAX)) {
+	if (api == NULL) {
+		strlcpy(error, "out of memory", API_ERROR_MAX);
+		return NULL;
+	}
+	if (!curl_library_load(&api->curl, error, API_ERROR_MAX)) {
 		free(api);
 		return NULL;
 	}
