@@ -3,7 +3,7 @@
  * virtio header and a large frame, as read from the TAP device. Otherwise the
  * rest is a list of frames, and before each frame comes its length. Coalescing
  * the frames and segmenting them again must change neither their number nor
- * their total length, apart from TCP frames without payload.
+ * their total length.
  */
 #include <linux/virtio_net.h>
 #include <stdint.h>
@@ -16,18 +16,13 @@
 #define FRAMES_MAX 256
 #define FRAME_MAX 65600
 
-struct total {
-	size_t acks;
-	size_t frames, bytes; /* without the ACKs */
-};
-
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
 static uint8_t whole[FRAME_MAX], one[FRAME_MAX];
+static size_t bytes_out, frames_out;
 
 static void fuzz_segment(const uint8_t *, size_t);
 static void fuzz_coalesce(const uint8_t *, size_t);
-static void count_frame(struct total *, const uint8_t *, size_t);
 static void on_write(void *, const struct iovec *, int, size_t);
 
 static void
@@ -67,20 +62,6 @@ fuzz_segment(const uint8_t *data, size_t len)
 }
 
 static void
-count_frame(struct total *total, const uint8_t *data, size_t len)
-{
-	struct inet inet;
-
-	if (inet_find_whole(data, len, &inet) && inet.protocol == INET_TCP &&
-	    inet_find_payload(data, len, &inet) && inet.payload == len) {
-		total->acks++;
-	} else {
-		total->frames++;
-		total->bytes += len;
-	}
-}
-
-static void
 on_write(void *arg, const struct iovec *iov, int count, size_t frames)
 {
 	struct virtio_net_hdr header;
@@ -94,10 +75,11 @@ on_write(void *arg, const struct iovec *iov, int count, size_t frames)
 		memcpy(whole + len, iov[i].iov_base, iov[i].iov_len);
 		len += iov[i].iov_len;
 	}
+	frames_out += frames;
 	if (!segment_wanted(&header)) {
 		if (!segment_complete(whole, len, &header))
 			abort();
-		count_frame(arg, whole, len);
+		bytes_out += len;
 		return;
 	}
 	if (!segment_init(&segments, whole, len, &header) ||
@@ -105,22 +87,22 @@ on_write(void *arg, const struct iovec *iov, int count, size_t frames)
 		abort();
 	for (size_t i = 0; i < frames; i++) {
 		segment_write(&segments, i, one);
-		count_frame(arg, one, segment_len(&segments, i));
+		bytes_out += segment_len(&segments, i);
 	}
 }
 
 static void
 fuzz_coalesce(const uint8_t *data, size_t len)
 {
-	struct total in = {0}, out = {0};
 	struct coalesce_conf conf = {
-	    .tcp = true, .udp = true, .write = on_write, .arg = &out};
+	    .tcp = true, .udp = true, .write = on_write};
 	struct coalesce *coalesce = coalesce_new(&conf);
 	uint8_t *frames[FRAMES_MAX];
-	size_t count = 0;
+	size_t count = 0, bytes = 0;
 
 	if (coalesce == NULL)
 		return;
+	bytes_out = frames_out = 0;
 	while (len > 2 && count < FRAMES_MAX) {
 		size_t part = (size_t)data[0] << 8 | data[1];
 
@@ -134,13 +116,12 @@ fuzz_coalesce(const uint8_t *data, size_t len)
 		memcpy(frames[count], data, part);
 		coalesce_put(coalesce, frames[count], part, count % 2 != 0);
 		count++;
-		count_frame(&in, data, part);
+		bytes += part;
 		data += part;
 		len -= part;
 	}
 	coalesce_flush(coalesce);
-	if (out.frames != in.frames || out.bytes != in.bytes ||
-	    out.acks > in.acks || (in.acks > 0 && out.acks == 0))
+	if (bytes_out != bytes || frames_out != count)
 		abort();
 	while (count != 0)
 		free(frames[--count]);

@@ -74,10 +74,8 @@ static uint64_t mix(uint64_t, const uint8_t *, size_t);
 static uint64_t flow_key(const struct candidate *);
 static bool flow_same(const struct flow *, const struct candidate *);
 static bool flow_continues_ipv4(const struct flow *, const uint8_t *);
-static bool same_options(const struct flow *, const struct candidate *);
 static bool flow_continues_tcp(const struct flow *, const struct candidate *);
 static bool flow_continues(const struct flow *, const struct candidate *);
-static bool flow_is_superseded(const struct flow *, const struct candidate *);
 static void flow_start(struct flow *, const struct candidate *);
 static void flow_add(struct flow *, const struct candidate *);
 static void flow_seal(struct flow *);
@@ -163,9 +161,8 @@ candidate_parse(const struct coalesce *coalesce, struct candidate *c)
 }
 
 /*
- * Returns true if the frame may be part of a super-frame, or is a pure ACK. Its
- * checksums must be right, because the kernel does not verify those of a
- * super-frame.
+ * Returns true if the frame may be part of a super-frame. Its checksums must be
+ * right, because the kernel does not verify those of a super-frame.
  */
 static bool
 candidate_is_joinable(const struct candidate *c)
@@ -174,16 +171,15 @@ candidate_is_joinable(const struct candidate *c)
 	const uint8_t *ip = c->data + inet->ip;
 	const uint8_t *transport = c->data + inet->transport;
 	size_t len = c->len - inet->transport;
-	bool empty = candidate_payload(c) == 0;
 	uint64_t sum;
 
+	if (candidate_payload(c) == 0)
+		return false;
 	if (inet->protocol == INET_TCP) {
-		if (transport[INET_TCP_FLAGS] != INET_ACK &&
-		    (transport[INET_TCP_FLAGS] != (INET_ACK | INET_PSH) ||
-			empty))
+		if ((transport[13] & ~INET_PSH) != INET_ACK)
 			return false;
-	} else if (empty || be16dec(transport + INET_UDP_LEN) != len ||
-	    be16dec(transport + INET_UDP_CHECKSUM) == 0) {
+	} else if (be16dec(transport + 4) != len ||
+	    be16dec(transport + 6) == 0) {
 		return false;
 	}
 	if (!inet->ipv6 &&
@@ -203,7 +199,7 @@ candidate_ends(const struct candidate *c, const struct flow *flow)
 	    flow->frames == COALESCE_FRAMES)
 		return true;
 	return c->inet.protocol == INET_TCP &&
-	    (c->data[c->inet.transport + INET_TCP_FLAGS] & INET_PSH) != 0;
+	    (c->data[c->inet.transport + 13] & INET_PSH) != 0;
 }
 
 /*
@@ -245,33 +241,21 @@ flow_continues_ipv4(const struct flow *flow, const uint8_t *ip)
 	    ((be16dec(ip + 6) & IPV4_DF) != 0 || be16dec(ip + 4) == id);
 }
 
-/*
- * Compares TCP's header length, urgent pointer and options. The frame must be
- * at least as long as the flow's headers.
- */
-static bool
-same_options(const struct flow *flow, const struct candidate *c)
-{
-	const size_t offset = flow->inet.transport + INET_TCP_OFFSET;
-	const size_t urgent = flow->inet.transport + INET_TCP_URGENT;
-
-	return c->data[offset] == flow->first[offset] &&
-	    memcmp(c->data + urgent, flow->first + urgent,
-		flow->inet.payload - urgent) == 0;
-}
-
 static bool
 flow_continues_tcp(const struct flow *flow, const struct candidate *c)
 {
 	const uint8_t *tcp = c->data + c->inet.transport;
 	const uint8_t *first = flow->first + c->inet.transport;
-	uint32_t seq = be32dec(first + INET_TCP_SEQ) + (uint32_t)flow->payload;
+	size_t options = (size_t)(c->inet.payload - c->inet.transport);
+	uint32_t seq = be32dec(first + 4) + (uint32_t)flow->payload;
 
-	return be32dec(tcp + INET_TCP_SEQ) == seq &&
-	    be32dec(tcp + INET_TCP_ACK) == be32dec(first + INET_TCP_ACK) &&
-	    be16dec(tcp + INET_TCP_WINDOW) ==
-	    be16dec(first + INET_TCP_WINDOW) &&
-	    same_options(flow, c);
+	/*
+	 * Compare acknowledgement, header length, window, urgent pointer and
+	 * options.
+	 */
+	return be32dec(tcp + 4) == seq && memcmp(tcp + 8, first + 8, 5) == 0 &&
+	    memcmp(tcp + 14, first + 14, 2) == 0 &&
+	    memcmp(tcp + 18, first + 18, options - 18) == 0;
 }
 
 /*
@@ -284,8 +268,7 @@ flow_continues(const struct flow *flow, const struct candidate *c)
 	const uint8_t *ip = c->data + ETHERNET, *first = flow->first + ETHERNET;
 	size_t payload = candidate_payload(c);
 
-	if (payload == 0 || payload > flow->size ||
-	    flow->inet.payload != c->inet.payload ||
+	if (payload > flow->size || flow->inet.payload != c->inet.payload ||
 	    c->inet.payload - ETHERNET + flow->payload + payload > PACKET_MAX ||
 	    memcmp(flow->first, c->data, MACS_LEN) != 0)
 		return false;
@@ -297,27 +280,6 @@ flow_continues(const struct flow *flow, const struct candidate *c)
 		return false;
 	}
 	return c->inet.protocol != INET_TCP || flow_continues_tcp(flow, c);
-}
-
-/*
- * Returns true if the flow holds a pure ACK, and the frame is one that
- * acknowledges more. Only the window may differ besides, so that duplicate
- * ACKs, SACK blocks, timestamps and ECN signals all arrive.
- */
-static bool
-flow_is_superseded(const struct flow *flow, const struct candidate *c)
-{
-	const uint8_t *tcp = c->data + c->inet.transport;
-	const uint8_t *held = flow->first + c->inet.transport;
-	uint32_t more;
-
-	if (flow->size != 0 || c->len != flow->inet.payload ||
-	    !inet_same_headers(flow->first, c->data, c->inet.ipv6))
-		return false;
-	more = be32dec(tcp + INET_TCP_ACK) - be32dec(held + INET_TCP_ACK);
-	return more > 0 && more <= INT32_MAX &&
-	    be32dec(tcp + INET_TCP_SEQ) == be32dec(held + INET_TCP_SEQ) &&
-	    same_options(flow, c);
 }
 
 static void
@@ -345,8 +307,7 @@ flow_add(struct flow *flow, const struct candidate *c)
 	flow->payload += payload;
 	flow->id = be16dec(c->data + ETHERNET + 4);
 	if (c->inet.protocol == INET_TCP)
-		flow->psh =
-		    c->data[c->inet.transport + INET_TCP_FLAGS] & INET_PSH;
+		flow->psh = c->data[c->inet.transport + 13] & INET_PSH;
 }
 
 /* Returns a virtio header that makes the kernel complete the checksum. */
@@ -383,9 +344,9 @@ flow_seal(struct flow *flow)
 	flow->header.gso_size = (uint16_t)flow->size;
 	inet_put_length(flow->headers, inet, len);
 	if (tcp)
-		transport[INET_TCP_FLAGS] |= flow->psh;
+		transport[13] |= flow->psh;
 	else
-		be16enc(transport + INET_UDP_LEN, len);
+		be16enc(transport + 4, len);
 	csum_partial_put(flow->headers, inet->transport + len, inet);
 }
 
@@ -481,10 +442,6 @@ coalesce_put(
 		flow_add(coalesce->active[i], &c);
 		if (candidate_ends(&c, coalesce->active[i]))
 			coalesce_write_flow(coalesce, i);
-		return;
-	}
-	if (known && joins && flow_is_superseded(coalesce->active[i], &c)) {
-		flow_start(coalesce->active[i], &c);
 		return;
 	}
 	if (known)

@@ -7,10 +7,6 @@
  * that the last frame may be shorter. Their checksums must be right or partial,
  * because the kernel does not verify them afterwards.
  *
- * A pure TCP ACK is left out if the next frame of its flow is a pure ACK that
- * acknowledges more. Each write to the TAP passes bridge, firewall and TCP,
- * however short it is. Linux merges such ACKs too, in a socket's backlog.
- *
  * The order within a flow is kept. Joined frames stay in the caller's buffers
  * until coalesce_flush().
  */

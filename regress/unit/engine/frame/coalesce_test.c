@@ -312,26 +312,6 @@ TEST(limits_and_push_end_a_packet)
 	expect("push ends", 2);
 }
 
-/* Makes a frame valid again after a test has changed it. */
-static void
-correct_checksums(uint8_t *data, size_t len, const struct inet_frame *frame)
-{
-	const struct virtio_net_hdr header = {
-	    .flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
-	    .csum_start = 14,
-	    .csum_offset = 10};
-	size_t field = 14 + (frame->ipv6 ? 40 : 20) + (frame->udp ? 6 : 16);
-
-	if (!frame->ipv6) {
-		memset(data + 24, 0, 2);
-		ATF_REQUIRE(segment_complete(data, 34, &header));
-	}
-	for (unsigned word = 1; !inet_frame_valid(data, len); word++) {
-		ATF_REQUIRE(word < 0x10000);
-		be16enc(data + field, word);
-	}
-}
-
 /*
  * Two frames are not coalesced if the second one differs in any of these
  * fields.
@@ -372,7 +352,9 @@ TEST(differing_headers_are_not_joined)
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct inet_frame frame = cases[i].tcp ? tcp : udp;
-		size_t len;
+		size_t ip = cases[i].ipv6 ? 40 : 20, len;
+		size_t field = 14 + ip + (cases[i].tcp ? 16 : 6);
+		struct virtio_net_hdr header;
 
 		frame.ipv6 = cases[i].ipv6;
 		frame.options = 3;
@@ -381,97 +363,26 @@ TEST(differing_headers_are_not_joined)
 		frame = after(&frame);
 		len = inet_frame_make(data, &frame);
 		data[cases[i].offset] ^= cases[i].flip;
-		correct_checksums(data, len, &frame);
+		/* Correct the checksums, so that the changed frame is valid. */
+		if (!cases[i].ipv6) {
+			memset(data + 24, 0, 2);
+			header = (struct virtio_net_hdr){
+			    .flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
+			    .csum_start = 14,
+			    .csum_offset = 10};
+			ATF_REQUIRE(segment_complete(data, 34, &header));
+		}
+		memset(data + field, 0, 2);
+		if (inet_frame_valid(data, len))
+			abort();
+		for (unsigned word = 0; !inet_frame_valid(data, len); word++) {
+			ATF_REQUIRE(word < 0x10000);
+			data[field] = (uint8_t)(word >> 8);
+			data[field + 1] = (uint8_t)word;
+		}
 		put_raw(data, len);
 		expect(cases[i].what, 2);
 	}
-}
-
-/* The acknowledged number wraps around on the way. */
-TEST(newer_ack_supersedes_older)
-{
-	for (int ipv6 = 0; ipv6 < 2; ipv6++) {
-		struct inet_frame ack = tcp;
-
-		ack.ipv6 = ipv6;
-		ack.options = 3;
-		ack.payload = 0;
-		ack.ack = UINT32_MAX - 100000;
-		start(true, true);
-		for (int i = 0; i < 4; i++, ack.id++, ack.ack += 60000)
-			put(&ack);
-		coalesce_flush(world.coalesce);
-		ATF_REQUIRE_EQ(1, world.nout);
-		ATF_REQUIRE_EQ(world.in[3].len, world.out[0].len);
-		ATF_CHECK_EQ(0,
-		    memcmp(
-			world.in[3].data, world.out[0].data, world.in[3].len));
-		stop();
-	}
-}
-
-TEST(ack_that_differs_in_more_supersedes_none)
-{
-	static const struct {
-		const char *what;
-		size_t offset;
-		uint8_t flip;
-	} cases[] = {
-	    {"duplicate", 34 + 11, 1},
-	    {"older", 34 + 8, 0x80},
-	    {"destination", 0, 2},
-	    {"congestion mark", 15, 3},
-	    {"sequence", 34 + 7, 1},
-	    {"accurate ECN", 34 + 12, 1},
-	    {"ECE", 34 + 13, ECE},
-	    {"FIN", 34 + 13, FIN},
-	    {"PSH", 34 + 13, PSH},
-	    {"option", 34 + 20, 1},
-	    {"last option", 34 + 31, 1},
-	};
-	static uint8_t data[INET_FRAME_MAX];
-	struct inet_frame old = tcp, next;
-	size_t len;
-
-	old.options = 3;
-	old.payload = 0;
-	next = old;
-	next.ack++;
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		start(true, true);
-		put(&old);
-		len = inet_frame_make(data, &next);
-		data[cases[i].offset] ^= cases[i].flip;
-		correct_checksums(data, len, &next);
-		put_raw(data, len);
-		expect(cases[i].what, 2);
-	}
-	start(true, true);
-	put(&old);
-	len = inet_frame_make(data, &next);
-	data[34 + 16] ^= 1;
-	put_raw(data, len);
-	expect("wrong checksum", 2);
-}
-
-TEST(acks_and_data_do_not_replace_each_other)
-{
-	struct inet_frame frame = tcp;
-
-	start(true, true);
-	for (int i = 0; i < 2; i++) {
-		put(&frame);
-		frame.seq += (uint32_t)frame.payload;
-		frame.payload = 0;
-		put(&frame);
-		frame.ack++;
-		frame.payload = tcp.payload;
-	}
-	put(&frame);
-	frame.ack++;
-	frame.payload = 0;
-	put(&frame);
-	expect("data and ACKs", 6);
 }
 
 /* Frames that cannot be coalesced are written at once and unchanged. */
@@ -482,7 +393,7 @@ TEST(other_frames_pass_unchanged)
 	size_t len;
 
 	for (int kind = 0; kind < 8; kind++) {
-		frame = kind == 3 || kind == 7 ? udp : tcp;
+		frame = kind == 7 ? udp : tcp;
 		frame.tags = kind == 0;
 		frame.fragment = kind == 1 ? MF : kind == 2 ? 100 : 0;
 		frame.payload = kind == 3 ? 0 : 100;
