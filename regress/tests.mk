@@ -105,7 +105,7 @@ WRAP_health = arc4random child_base child_init child_run pipe_new pipe_send \
 WRAP_legacy = open getsockopt setsockopt
 WRAP_port = netlink_query netlink_request
 WRAP_removal = proc_now mesh_peer_known mesh_targets_of mesh_removal_send \
-	  engine_gone_removed child_send
+	  engine_gone_on_removal child_send
 WRAP_weave_api = connect send
 $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)

@@ -325,7 +325,7 @@ names_status(struct call *call)
 			fprintf(out, "%s\t%s\t%s\t%s\n", name,
 			    ipv4_format(row->addr, addr),
 			    text_pod(&report, row->id, id),
-			    text_label(row->peer,
+			    text_peer_short(row->peer,
 				report_nickname(&report, row->peer), peer));
 		else if (!call->json)
 			printf("%-12s %-15s %-12s %s\n", name,

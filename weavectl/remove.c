@@ -50,7 +50,7 @@ print_tasks(
 			if (row->left & tasks[i].flag)
 				fprintf(out, "%s%s",
 				    n++ == 0 ? "left to do on " : ", ",
-				    text_label(row->host,
+				    text_peer_short(row->host,
 					report_nickname(report, row->host),
 					name));
 		if (n > 0)

@@ -30,7 +30,7 @@ membership_has_id(const char *directory)
 
 /* The address book has a header line, and then one line for each host. */
 bool
-membership_remembers(const char *directory)
+membership_has_saved_hosts(const char *directory)
 {
 	char path[PATH_MAX], line[128];
 	FILE *file = fopen(path_of(directory, "address-book", path), "re");

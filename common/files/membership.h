@@ -11,7 +11,7 @@
 /* Returns true if a daemon has saved its peer ID in the directory. */
 bool membership_has_id(const char *directory);
 /* Returns true if the saved address book has a host. */
-bool membership_remembers(const char *directory);
+bool membership_has_saved_hosts(const char *directory);
 /*
  * Returns true if the host has left a mesh and has joined none since. If "file"
  * is not NULL, that file must also exist, and be older than the departure.

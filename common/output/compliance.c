@@ -12,7 +12,7 @@
 #include "common/output/paths.h"
 #include "common/output/text.h"
 
-static void line(FILE *, const char *, const char *);
+static void print_field(FILE *, const char *, const char *);
 static uint64_t age_of(const struct report *, uint64_t);
 static uint32_t key_bits(const struct report *, const struct ctl_connection *);
 static const char *why_clear(const struct ctl_connection *);
@@ -31,7 +31,7 @@ static json_t *json_protocols(const struct report *);
 static json_t *json_peer(const struct report *, const struct ctl_connection *);
 
 static void
-line(FILE *out, const char *label, const char *value)
+print_field(FILE *out, const char *label, const char *value)
 {
 	fprintf(out, "%16s: %s\n", label, value);
 }
@@ -142,7 +142,7 @@ text_passwords(const struct report *report, FILE *out)
 			    text_age(age_of(report, row->written), age));
 	}
 	if (weak != NULL)
-		line(out, "Note", text_clean(weak->text, clean));
+		print_field(out, "Note", text_clean(weak->text, clean));
 }
 
 static void
@@ -264,18 +264,19 @@ output_compliance_text(const struct report *report, FILE *out)
 	char clean[TEXT_CLEAN_MAX], peer[TEXT_PEER_MAX], when[TEXT_TIME_MAX];
 	char policies[OUTPUT_POLICIES_MAX], guard[OUTPUT_GUARD_MAX];
 
-	line(out, "Host", text_peer(status->name, status->nickname, peer));
-	line(out, "Version", text_clean(status->version, clean));
-	line(out, "Time", text_time(report->now, when));
-	line(out, "Encryption",
+	print_field(
+	    out, "Host", text_peer(status->name, status->nickname, peer));
+	print_field(out, "Version", text_clean(status->version, clean));
+	print_field(out, "Time", text_time(report->now, when));
+	print_field(out, "Encryption",
 	    status->encryption ? "enabled" : "disabled: no password is set");
 	output_scope_line(report, 16, out);
 	output_scope_limits(report, 18, out);
 	text_passwords(report, out);
 	text_trusted_line(report, 16, out);
-	line(out, "NetworkPolicies",
+	print_field(out, "NetworkPolicies",
 	    output_policies_sentence(report->rows[CTL_NETPOL].data, policies));
-	line(out, "Guard", output_guard_sentence(report, guard));
+	print_field(out, "Guard", output_guard_sentence(report, guard));
 	fprintf(out, "%18s%s\n", "", "(only for the pods of this host)");
 	text_ranges(report, out);
 	for (uint32_t version = status->protocol_max;

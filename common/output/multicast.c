@@ -42,7 +42,7 @@ output_multicast_text(const struct report *report, FILE *out)
 
 	REPORT_FOREACH(row, report, CTL_MULTICAST)
 		fprintf(out, "%-24s %-24s %s\n", group_of(row, group),
-		    text_label(
+		    text_peer_short(
 			row->peer, report_nickname(report, row->peer), host),
 		    reasons[state_of(row)].text);
 }

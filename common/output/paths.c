@@ -68,7 +68,8 @@ output_path_summary(const struct ctl_path *path, char buf[OUTPUT_PATH_MAX])
 
 	strlcpy(buf, kinds[known_kind(path->kind)].via, OUTPUT_PATH_MAX);
 	if (path->kind == CTL_PATH_SEALED || path->kind == CTL_PATH_READABLE)
-		strlcat(buf, text_label(path->via, path->via_nickname, via),
+		strlcat(buf,
+		    text_peer_short(path->via, path->via_nickname, via),
 		    OUTPUT_PATH_MAX);
 	if (path->kind == CTL_PATH_READABLE)
 		strlcat(buf, ", which can read", OUTPUT_PATH_MAX);
@@ -89,7 +90,8 @@ output_paths_distant(const struct report *report, FILE *out)
 			    out, "-- %-21s", text_clean(path->address, text));
 		else
 			fprintf(out, "-- by %-18s",
-			    text_label(path->via, path->via_nickname, text));
+			    text_peer_short(
+				path->via, path->via_nickname, text));
 		fprintf(out, " %-11s %s", output_path_word(path->kind),
 		    text_peer(path->peer, path->nickname, peer));
 		if (path->mtu != 0)

@@ -13,7 +13,7 @@
 
 #define CLEAN(text) text_clean((text), (char[TEXT_CLEAN_MAX]){0})
 #define LABEL(name, nickname) \
-	text_label((name), (nickname), (char[TEXT_PEER_MAX]){0})
+	text_peer_short((name), (nickname), (char[TEXT_PEER_MAX]){0})
 #define AGE(seconds) text_age((seconds), (char[TEXT_AGE_MAX]){0})
 
 typedef void terminal_view(const struct report *, FILE *);

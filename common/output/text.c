@@ -38,7 +38,7 @@ text_peer(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
 }
 
 const char *
-text_label(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
+text_peer_short(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
 {
 	return nickname[0] == '\0' ? peername_format(name, buf)
 				   : text_clean(nickname, buf);

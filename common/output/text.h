@@ -34,7 +34,7 @@ const char *text_clean(const char *text, char buf[TEXT_CLEAN_MAX]);
 const char *text_peer(
     uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
 /* Returns the nickname, or the peer ID if the nickname is empty. */
-const char *text_label(
+const char *text_peer_short(
     uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
 /* Copies sanitized text, and shortens each "ID(nickname)" to the nickname. */
 const char *text_nicknames(const char *text, char buf[TEXT_CLEAN_MAX]);

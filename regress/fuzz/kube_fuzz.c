@@ -97,7 +97,7 @@ on_request(void *arg, const char *method, const char *path, const char *body)
 static void
 on_member(void *arg, bool missing, const char *uid, uint32_t capacity)
 {
-	require(strlen(uid) < KUBE_LIST_MAX);
+	require(strlen(uid) < KUBE_LIST_UID_MAX);
 	it.missing = missing;
 }
 

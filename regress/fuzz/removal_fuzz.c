@@ -17,7 +17,7 @@ bool __wrap_mesh_peer_known(const struct mesh *, uint64_t);
 void __wrap_mesh_targets_of(
     const struct mesh *, uint64_t, struct endpoint, uint32_t *, size_t);
 void __wrap_mesh_removal_send(struct mesh *, uint64_t, const uint8_t *, size_t);
-void __wrap_engine_gone_removed(uint64_t);
+void __wrap_engine_gone_on_removal(uint64_t);
 void __wrap_child_send(uint32_t, uint32_t, const void *, size_t);
 
 static uint64_t now, named;
@@ -53,7 +53,7 @@ __wrap_mesh_removal_send(
 }
 
 void
-__wrap_engine_gone_removed(uint64_t peer)
+__wrap_engine_gone_on_removal(uint64_t peer)
 {
 	dropped += peer == named;
 }

@@ -18,7 +18,7 @@
 
 #define OURS UINT64_C(0x0a0000000001)
 #define PEER UINT64_C(0x0a0000000002)
-#define PACKETS 16
+#define POOL_PACKETS 16
 #define FRAMES_MAX 64
 #define FRAME_MAX 65600
 #define PATH_MTU 1500
@@ -191,7 +191,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	if (pool == NULL) {
 		log_set_level(LOGLEVEL_ERROR);
 		if (sodium_init() == -1 ||
-		    (pool = packet_pool_new(PACKETS)) == NULL)
+		    (pool = packet_pool_new(POOL_PACKETS)) == NULL)
 			abort();
 		if (aegis_name(0) != NULL)
 			aegis_use(aegis_name(0));
@@ -226,7 +226,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		abort();
 	sleeve_free(ours);
 	sleeve_free(peer);
-	if (packet_pool_left(pool) != PACKETS)
+	if (packet_pool_left(pool) != POOL_PACKETS)
 		abort();
 	return 0;
 }

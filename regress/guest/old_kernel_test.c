@@ -80,7 +80,7 @@ TEST(fast_path_as_service)
 }
 
 /* Before Linux 5.11, the fast path's tables count as locked memory. */
-TEST(little_locked_memory)
+TEST(low_memlock_blocks_fast_path_only_before_5_11)
 {
 	struct pair pair = start_as_service(64 << 10);
 	struct utsname kernel;

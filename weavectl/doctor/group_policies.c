@@ -160,7 +160,7 @@ refer(const struct stream *stream, const struct report *report)
 		    "no policy refuses it here, but this host cannot see which pods of other hosts listen");
 		doctor_advise(stream->check, "run weavectl doctor %s %s on %s",
 		    stream->from.address, stream->call->arguments[1],
-		    text_label(
+		    text_peer_short(
 			row->peer, report_nickname(report, row->peer), host));
 		return;
 	}

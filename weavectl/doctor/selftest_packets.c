@@ -51,8 +51,10 @@ enter_first_pod(struct selftest *test, size_t family)
 	char ignored[POD_ERROR_MAX];
 	int n = pod_bridge_addresses(
 	    test->report.status.bridge, bridge_addrs, ignored);
-	struct sender pod = {test, &test->pods[0].addresses[family],
-	    &test->pods[1].addresses[family], netlink_enter(test->pods[0].ns)};
+	struct sender pod = {.test = test,
+	    .own = &test->pods[0].addresses[family],
+	    .second = &test->pods[1].addresses[family],
+	    .host_ns = netlink_enter(test->pods[0].ns)};
 
 	if (pod.host_ns == -1 || (pod.netlink = netlink_open(-1)) == NULL ||
 	    netlink_get_link(pod.netlink, PODS_IFNAME, &pod.link) == -1)
@@ -62,8 +64,10 @@ enter_first_pod(struct selftest *test, size_t family)
 			pod.gateway = bridge_addrs[n];
 	if (pod.gateway.family != 0)
 		netlink_add_route(pod.netlink,
-		    &(struct netlink_route){
-			{pod.gateway.family}, pod.gateway, pod.link.index, -1});
+		    &(struct netlink_route){.dst.family = pod.gateway.family,
+			.gw = pod.gateway,
+			.index = pod.link.index,
+			.scope = -1});
 	return pod;
 }
 
@@ -81,9 +85,13 @@ diagnose(const struct sender *pod, struct endpoint to, unsigned kinds,
 {
 	if (check->verdict == DOCTOR_PROBLEM)
 		doctor_diagnose(
-		    &(struct doctor_failure){&pod->test->report.status,
-			pod->host_ns, -1, to, kinds,
-			ipnet_any_contains(pod->own, 1, to.addr),
+		    &(struct doctor_failure){
+			.status = &pod->test->report.status,
+			.host_ns = pod->host_ns,
+			.server_ns = -1,
+			.to = to,
+			.kinds = kinds,
+			.inside = ipnet_any_contains(pod->own, 1, to.addr),
 			.only_certain = only_certain},
 		    check);
 }
@@ -267,14 +275,21 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	selftest_report(test, &check);
 }
 
+static void
+add_default_route(struct selftest *test, size_t family)
+{
+	struct sender pod = enter_first_pod(test, family);
+
+	leave_first_pod(&pod);
+}
+
 void
 selftest_visit(struct selftest *test)
 {
 	struct doctor_check check = {"pod"};
-	struct sender pod = enter_first_pod(test, 0);
+	struct sender pod;
 
-	/* The second family needs its route, too. */
-	leave_first_pod(&pod);
+	add_default_route(test, 0);
 	pod = enter_first_pod(test, test->pods[0].naddresses - 1);
 	test->visitor(test->arg, pod.host_ns, &check);
 	selftest_report(test, &check);
@@ -310,6 +325,7 @@ ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
 	const struct ctl_ring_entry *entry;
 	uint8_t mac[PEERNAME_LEN];
 
+	/* Any address will do, as the neighbour entry leads to the daemon. */
 	if (report->rows[CTL_RANGES].count == 0 || peer == report->status.name)
 		route.dst = *pod->second;
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY) {
@@ -493,7 +509,7 @@ try_host(struct sender *pod, const struct ctl_path *path)
 	struct doctor_check check = {"peer"};
 	struct doctor_pings pings;
 
-	text_label(path->peer, path->nickname, host);
+	text_peer_short(path->peer, path->nickname, host);
 	if (!ping_daemon(pod, path->peer, &pings))
 		return;
 	doctor_evaluate_pings(&pings, host, &check);

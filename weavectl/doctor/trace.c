@@ -99,7 +99,7 @@ advise_other_host(
 	    sender, sender[0] == '\0' ? "" : " ",
 	    ping ? trace->address : endpoint_format(trace->at, target),
 	    !ping && trace->udp ? "/udp" : "",
-	    text_label(peer, report_nickname(trace->report, peer), host));
+	    text_peer_short(peer, report_nickname(trace->report, peer), host));
 }
 
 /*

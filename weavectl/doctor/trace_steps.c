@@ -129,7 +129,7 @@ step_address(struct trace *trace, struct doctor_check *check)
 		    trace->address);
 		doctor_advise(check, "weavectl pod list lists the pods");
 	} else {
-		text_label(owner->peer,
+		text_peer_short(owner->peer,
 		    report_nickname(trace->report, owner->peer), trace->label);
 		trace_name_pod(trace, clean);
 		doctor_set_result(check, DOCTOR_OK, "%.64s%s%s belongs to %s",
@@ -483,7 +483,7 @@ step_listeners(struct trace *trace, struct doctor_check *check)
 		if (hosts++ > 0)
 			strlcat(names, ", ", sizeof(names));
 		if (strlcat(names,
-			text_label(row->peer,
+			text_peer_short(row->peer,
 			    report_nickname(trace->report, row->peer),
 			    trace->label),
 			sizeof(names)) >= sizeof(names))

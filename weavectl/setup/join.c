@@ -430,7 +430,7 @@ persist_membership(struct join *join)
 
 	if (row == NULL)
 		return true;
-	while (!membership_remembers(join->service.state_directory) &&
+	while (!membership_has_saved_hosts(join->service.state_directory) &&
 	    now_ms() < end)
 		usleep(POLL_MS * 1000);
 	if (join->report.status.discovery || !row->outbound)
@@ -450,7 +450,7 @@ join_mesh(struct join *join)
 	struct service *service = &join->service;
 	const char *address = join->call->arguments[0];
 
-	join->member = membership_remembers(service->state_directory);
+	join->member = membership_has_saved_hosts(service->state_directory);
 	if (address != NULL) {
 		join->token.naddresses = 0;
 		if (!token_add_host(&join->token, address)) {

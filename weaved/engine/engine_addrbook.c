@@ -19,7 +19,7 @@ static struct {
 	bool failed;
 	/* what the last save had */
 	uint64_t changes;
-	char key[sizeof(engine.parent_conf.peers_key)];
+	char peers_hash[sizeof(engine.parent_conf.peers_hash)];
 	uint64_t due; /* earliest time of the next save */
 	struct log_problem problem;
 } file;
@@ -36,10 +36,12 @@ engine_addrbook_load(struct evbuffer *data)
 	const char *text = (const char *)evbuffer_pullup(data, -1);
 
 	if (text != NULL)
-		addrbook_parse(book, engine.parent_conf.peers_key, text,
+		addrbook_parse(book, engine.parent_conf.peers_hash, text,
 		    evbuffer_get_length(data));
-	memcpy(file.key, engine.parent_conf.peers_key, sizeof(file.key));
+	memcpy(file.peers_hash, engine.parent_conf.peers_hash,
+	    sizeof(file.peers_hash));
 	file.loaded = true;
+	/* Never remember this host itself. */
 	engine_addrbook_drop(engine.conf.name);
 }
 
@@ -61,26 +63,26 @@ uint64_t
 engine_addrbook_tick(uint64_t now)
 {
 	const struct addrbook *book = mesh_addrbook(engine.mesh);
-	const char *key = engine.parent_conf.peers_key;
+	const char *peers_hash = engine.parent_conf.peers_hash;
 	char *text = NULL;
 	size_t len;
 	FILE *out;
 
 	if (!file.loaded || file.saving ||
 	    (!file.failed && file.changes == book->changes &&
-		strcmp(file.key, key) == 0))
+		strcmp(file.peers_hash, peers_hash) == 0))
 		return UINT64_MAX;
 	if (now < file.due)
 		return file.due;
 	if ((out = open_memstream(&text, &len)) != NULL)
-		addrbook_print(book, key, out);
+		addrbook_print(book, peers_hash, out);
 	if (out == NULL || fclose(out) == EOF)
 		fatalx("no memory for the address book");
 	child_save(STATE_FILE_ADDRBOOK, (uint8_t *)text, len);
 	free(text);
 	file.saving = true;
 	file.changes = book->changes;
-	memcpy(file.key, key, sizeof(file.key));
+	memcpy(file.peers_hash, peers_hash, sizeof(file.peers_hash));
 	return UINT64_MAX;
 }
 
@@ -157,8 +159,10 @@ explain_alone(const struct addrbook *book, struct reason *why)
 	}
 	peername_format(entry->peer, name);
 	endpoint_format(entry->at, at);
+	cause_of(entry, text);
 	/* In a finding, the advice begins after the first semicolon. */
-	text[strcspn(cause_of(entry, text), ";")] = '\0';
+	text[strcspn(text, ";")] = '\0';
+	/* Tabs separate the arguments of the cause's text. */
 	if (refused)
 		reason_set_detail(
 		    why, CAUSE_ALONE_REFUSED, "%s\t%s\t%.200s", name, at, text);

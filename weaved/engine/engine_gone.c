@@ -89,7 +89,7 @@ engine_gone_left(void *arg, struct imsg *imsg)
 }
 
 void
-engine_gone_removed(uint64_t peer)
+engine_gone_on_removal(uint64_t peer)
 {
 	for (size_t i = 0; i < ngone_hosts; i++)
 		if (gone_hosts[i].row.peer == peer)

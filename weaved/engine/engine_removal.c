@@ -80,7 +80,7 @@ handle_notice(uint64_t origin, const struct wire *wire)
 		send_answer(origin, message.id, CTL_REMOVAL_ALIVE);
 		return;
 	}
-	engine_gone_removed(message.peer);
+	engine_gone_on_removal(message.peer);
 	mesh_targets_of(engine.mesh, message.peer, at, message.targets,
 	    REMOVAL_TARGETS_MAX);
 	child_send(IMSG_PEER_REMOVED, 0, &message, sizeof(message));

@@ -201,13 +201,16 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 	const struct ctl_connection *row, *failed = NULL;
 	char clean[TEXT_CLEAN_MAX], address[TEXT_CLEAN_MAX];
 	size_t ourself = 0, others = 0;
+	bool only_target_is_self;
 
 	if (fault != NULL) {
 		strlcpy(why, text_clean(fault, clean), READY_WHY_MAX);
 		return false;
 	}
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
-		if (!row->direct || row->state == CTL_ESTABLISHED)
+		bool is_target = row->direct;
+
+		if (!is_target || row->state == CTL_ESTABLISHED)
 			continue;
 		if (view_is_ourself(report, row)) {
 			ourself++;
@@ -222,8 +225,8 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 		if (failed == NULL && row->cause[0] != '\0')
 			failed = row;
 	}
-	if (status->connections[CTL_ESTABLISHED] > 0 ||
-	    (status->targets <= ourself && others == 0))
+	only_target_is_self = status->targets <= ourself && others == 0;
+	if (status->connections[CTL_ESTABLISHED] > 0 || only_target_is_self)
 		return true;
 	/*
 	 * The chart's ready.sh matches this text, and relies on this check

@@ -103,7 +103,7 @@ static json_t *annotations(const struct membership *);
 static bool is_outsider(const struct membership *, uint64_t);
 static bool update_outsiders(struct membership *);
 static uint64_t find_orphan(const struct membership *);
-static void list_orphan(struct membership *, uint64_t, uint64_t);
+static void add_orphan_to_list(struct membership *, uint64_t, uint64_t);
 static void reconcile(struct membership *, uint64_t);
 static void next_peer(struct membership *, uint64_t);
 static void take_peer(struct membership *, uint64_t);
@@ -252,29 +252,33 @@ static void
 handle_map(struct membership *membership, uint64_t now)
 {
 	struct peers *peers = &membership->peers;
-	char uid[KUBE_LIST_MAX];
+	char uid[KUBE_LIST_UID_MAX];
 	uint64_t new_owner;
 	bool being_taken_over =
 	    peers_new_owner(peers, membership->own_peer, &new_owner) &&
 	    new_owner != membership->own_peer;
+	bool takeover_finished = membership->taking != PEERNAME_UNKNOWN &&
+	    membership->taken &&
+	    is_annotated(peers, membership->taking, membership->own_peer);
+	bool must_give_up_ranges =
+	    !peers_has_peer(peers, membership->own_peer) ||
+	    (being_taken_over && !membership->joined);
+	bool must_add_self = being_taken_over ||
+	    !peers_has(peers, membership->own_peer, membership->own_node);
 
 	peers_uid(peers, uid);
-	if (membership->taking != PEERNAME_UNKNOWN && membership->taken &&
-	    is_annotated(peers, membership->taking, membership->own_peer)) {
+	if (takeover_finished) {
 		put_map(membership, MEMBERSHIP_REMOVING,
 		    peers_remove(peers, membership->taking), now);
 		return;
 	}
-	if ((!peers_has_peer(peers, membership->own_peer) ||
-		(being_taken_over && !membership->joined)) &&
-	    !membership->cleared) {
+	if (must_give_up_ranges && !membership->cleared) {
 		membership->state = MEMBERSHIP_CLEARING;
 		membership->ops->member(
 		    membership->arg, true, uid, peers_capacity(peers));
 		return;
 	}
-	if (being_taken_over ||
-	    !peers_has(peers, membership->own_peer, membership->own_node)) {
+	if (must_add_self) {
 		put_map(membership, MEMBERSHIP_ADDING,
 		    peers_remove(peers, membership->own_peer) &&
 			peers_add(
@@ -437,7 +441,7 @@ find_orphan(const struct membership *membership)
  * list of peers, because the orphan may be that node's peer.
  */
 static void
-list_orphan(struct membership *membership, uint64_t orphan, uint64_t now)
+add_orphan_to_list(struct membership *membership, uint64_t orphan, uint64_t now)
 {
 	if (membership->orphans_due == 0)
 		membership->orphans_due = now + ORPHAN_MS;
@@ -468,11 +472,11 @@ reconcile(struct membership *membership, uint64_t now)
 		return;
 	}
 	if ((orphan = find_orphan(membership)) != PEERNAME_UNKNOWN) {
-		list_orphan(membership, orphan, now);
+		add_orphan_to_list(membership, orphan, now);
 		return;
 	}
 	membership->orphans_due = membership->not_ready_delay = 0;
-	/* The random part can double the period, up to SOON_MS. */
+	/* After a node's deletion, run again within SOON_MS. */
 	if (membership->node_deleted)
 		period = SOON_MS / 2;
 	wait_until(membership,

@@ -79,15 +79,15 @@ peers_clear(struct peers *peers)
 }
 
 void
-peers_uid(const struct peers *peers, char uid[KUBE_LIST_MAX])
+peers_uid(const struct peers *peers, char uid[KUBE_LIST_UID_MAX])
 {
 	const char *text = json_string_value(
 	    json_object_get(json_object_get(peers->map, "metadata"), "uid"));
 
 	uid[0] = '\0';
-	if (text != NULL && strlen(text) < KUBE_LIST_MAX &&
+	if (text != NULL && strlen(text) < KUBE_LIST_UID_MAX &&
 	    strspn(text, "0123456789abcdefABCDEF-") == strlen(text))
-		strlcpy(uid, text, KUBE_LIST_MAX);
+		strlcpy(uid, text, KUBE_LIST_UID_MAX);
 }
 
 size_t

@@ -45,7 +45,7 @@ struct peers_entry {
 bool peers_parse(struct peers *peers, const char *data, size_t len);
 void peers_clear(struct peers *peers);
 /* Returns the ConfigMap's UID, or an empty string if it has no valid one. */
-void peers_uid(const struct peers *peers, char uid[KUBE_LIST_MAX]);
+void peers_uid(const struct peers *peers, char uid[KUBE_LIST_UID_MAX]);
 size_t peers_count(const struct peers *peers);
 /*
  * Returns about how many peers the list can hold in total, but only if it may

@@ -99,7 +99,7 @@ join(uint64_t name, uint8_t key)
 
 	session->peer = NAME(name);
 	session->keys.serial =
-	    keyring_slot(passwords_keyring(passwords_kind3()), 0).serial;
+	    keyring_slot(passwords_keyring(passwords_kind_of_v3()), 0).serial;
 	make_key(key, session->key);
 	parent_handle_session_up(NULL, &(struct imsg){.data = &message});
 	return session;

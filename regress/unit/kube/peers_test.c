@@ -64,7 +64,7 @@ TEST(malformed_config_map_is_refused)
 	    "{\"metadata\":{}} x", "{\"metadata\":\"\"}"};
 	static char deep[1 << 20];
 	struct peers peers = {0};
-	char uid[KUBE_LIST_MAX];
+	char uid[KUBE_LIST_UID_MAX];
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
 		ATF_CHECK_MSG(!parse(&peers, texts[i]), "%s", texts[i]);
@@ -274,7 +274,7 @@ TEST(invalid_uid_is_ignored)
 	static const char *const bad[] = {"", "7", "\"g\"", "\"a b\"",
 	    "\"../x\"", "[]", "\"0123456789012345678901234567890123456789\""};
 	struct peers peers = {0};
-	char text[256], uid[KUBE_LIST_MAX];
+	char text[256], uid[KUBE_LIST_UID_MAX];
 
 	require_list(&peers, "{}");
 	peers_uid(&peers, uid);

@@ -315,7 +315,7 @@ TEST(new_list_uid_is_saved)
 {
 	struct imsg_kube_member message = {.nodes = 3, .list = "abc"};
 	struct spawn *spawn = engine();
-	char list[KUBE_LIST_MAX + 1];
+	char list[KUBE_LIST_UID_MAX + 1];
 
 	kubernetes_handle_member(&message, parent.conf, parent.state);
 	strlcpy(message.list, "def", sizeof(message.list));

@@ -58,7 +58,7 @@ TEST(matches_rfc_5869_case_2)
 	    "cc30c58179ec3e87c14c01d5c1f3434f1d87");
 }
 
-TEST(no_salt_no_info)
+TEST(empty_salt_and_info_match_test_vector)
 {
 	static const char ikm[] =
 	    "0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b";

@@ -98,7 +98,7 @@ mesh_addrbook_tick(struct mesh *mesh, uint64_t now)
 void
 mesh_reset_backoff(struct mesh *mesh, uint64_t now)
 {
-	dialer_restart(mesh->dialer, now);
+	dialer_retry_all(mesh->dialer, now);
 	addrbook_reset_backoff(&mesh->addrbook);
 	mesh_wake(mesh);
 }

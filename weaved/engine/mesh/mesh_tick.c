@@ -23,7 +23,8 @@ static uint64_t tick_collect(struct mesh *mesh, uint64_t now);
 static uint64_t tick_routes(struct mesh *mesh, uint64_t now);
 static uint64_t tick_update(struct mesh *mesh, uint64_t now);
 static uint64_t tick_dialer(struct mesh *mesh, uint64_t now);
-static struct dialer_held *list_held(const struct mesh *mesh, size_t *count);
+static struct dialer_held *list_connections(
+    const struct mesh *mesh, size_t *count);
 
 static uint64_t
 earlier(uint64_t a, uint64_t b)
@@ -233,7 +234,7 @@ tick_update(struct mesh *mesh, uint64_t now)
 
 /* Lists the existing connections for the dialer. The caller frees the list. */
 static struct dialer_held *
-list_held(const struct mesh *mesh, size_t *count)
+list_connections(const struct mesh *mesh, size_t *count)
 {
 	struct connection_tree tree = mesh->connections;
 	struct dialer_held *held;
@@ -271,7 +272,7 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 {
 	struct dialer_view view = {.limit = (uint32_t)discovery_limit(mesh)};
 	struct dialer_held *held;
-	uint64_t list_due;
+	uint64_t discovery_due;
 
 	if (now < mesh->dial_next && !mesh->targets_changed)
 		return mesh->dial_next;
@@ -280,8 +281,8 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 		return earlier(mesh->dial_next, mesh->dial_last + DIAL_PAUSE);
 	mesh->targets_changed = false;
 	mesh->dial_last = now;
-	held = list_held(mesh, &view.nheld);
-	list_due = discovery_list(mesh, now);
+	held = list_connections(mesh, &view.nheld);
+	discovery_due = discovery_list(mesh, now);
 	view.held = held;
 	view.alone = mesh->nneighbours == 0;
 	view.found = mesh->found;
@@ -290,7 +291,7 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	view.full = collision_at_limit(mesh, now);
 	view.may_shed = view.full && collision_find_sheddable(mesh, 0) != NULL;
 	mesh->dial_next =
-	    earlier(dialer_run(mesh->dialer, &view, now), list_due);
+	    earlier(dialer_run(mesh->dialer, &view, now), discovery_due);
 	free(held);
 	return mesh->dial_next;
 }

@@ -7,7 +7,11 @@
 
 #define UDP_PAYLOAD_MAX 65507
 #define PATH_USUAL 1500 /* the MTU of most paths, whatever a host's link has */
-#define PATH_MIN (68 + 58) /* without the headers of IP and UDP */
+/*
+ * Smallest UDP payload that we believe of a path: IPv4's minimum MTU, and 58
+ * bytes for the largest headers that sleeve puts around a packet.
+ */
+#define PATH_MIN (68 + 58)
 #define ASSUMED_GOOD 552 /* MTU that a search accepts without a test */
 #define TICK_TRIES 8 /* unanswered tries until pmtu_tick() gives a size up */
 /*
@@ -153,8 +157,9 @@ pmtu_continue_search(struct pmtu *pmtu, uint64_t now)
 	}
 	pmtu_begin_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
 	/*
-	 * Lower the MTU in use only if a test has failed, because pods remember
-	 * a smaller MTU for minutes.
+	 * Keep the MTU in use while it lies between good and bad, because pods
+	 * remember a smaller one for minutes. Otherwise use the verified size,
+	 * or the candidate if none is verified.
 	 */
 	if (pmtu->mtu <= pmtu->good || pmtu->mtu >= pmtu->bad)
 		pmtu->mtu = pmtu->verified ? pmtu->good : pmtu->candidate;

@@ -90,7 +90,7 @@ struct enforcer {
 
 static watch_listener enforcer_event, enforcer_tiers_event;
 static void enforcer_schedule_now(struct enforcer *, uint64_t);
-static void enforcer_forbid(struct enforcer *, uint64_t);
+static void report_api_forbidden(struct enforcer *, uint64_t);
 static bool lists_synced(const struct enforcer *);
 static void enforcer_watch_tiers(struct enforcer *);
 static void enforcer_send(void *, uint32_t, const void *, size_t);
@@ -101,7 +101,8 @@ static void wait_end(struct enforcer *, struct wait *, bool);
 static void wait_expire(struct enforcer *, struct wait *);
 static void enforcer_send_change(struct enforcer *, uint64_t);
 static void enforcer_note_no_room(struct enforcer *, uint64_t);
-static uint64_t enforcer_select(struct enforcer *, uint64_t);
+static uint64_t update_pod_scope(struct enforcer *, uint64_t);
+static void update_synced(struct enforcer *);
 static uint64_t enforcer_check_outdated(struct enforcer *, uint64_t);
 
 static const struct watch_kind *const kinds[ENFORCER_LISTS] = {
@@ -134,7 +135,7 @@ enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 		enforcer->watchers[i] = ops->watch(
 		    arg, kinds[i], enforcer->cluster, enforcer_event, enforcer);
 	enforcer->nwatchers = ENFORCER_LISTS;
-	enforcer_select(enforcer, 0);
+	update_pod_scope(enforcer, 0);
 	return enforcer;
 }
 
@@ -158,7 +159,7 @@ enforcer_event(void *arg, enum watch_event event, uint64_t now)
 	struct enforcer *enforcer = arg;
 
 	if (event == WATCH_FORBIDDEN)
-		enforcer_forbid(enforcer, now);
+		report_api_forbidden(enforcer, now);
 	else if (enforcer->due == UINT64_MAX)
 		enforcer->due = now + ENFORCE_GATHER_MS;
 }
@@ -175,7 +176,7 @@ enforcer_tiers_event(void *arg, enum watch_event event, uint64_t now)
  * Notifies netcfg if the API server has never permitted us to read the lists.
  */
 static void
-enforcer_forbid(struct enforcer *enforcer, uint64_t now)
+report_api_forbidden(struct enforcer *enforcer, uint64_t now)
 {
 	enum enforcer_list list = 0;
 
@@ -242,22 +243,29 @@ enforcer_synced(const struct enforcer *enforcer)
 }
 
 /*
- * Chooses which pods to watch, and sets "synced". The first rules need all
- * relevant pods and nodes, because they replace the rules of an earlier
- * process, under which our pods have open connections.
+ * Chooses which pods to watch. Returns when to call again. The size of the
+ * cluster counts only after the first rules, which need all relevant pods.
  */
 static uint64_t
-enforcer_select(struct enforcer *enforcer, uint64_t now)
+update_pod_scope(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t next = scope_tick(&enforcer->scope, enforcer->cluster,
+	return scope_tick(&enforcer->scope, enforcer->cluster,
 	    enforcer->watchers[ENFORCER_PODS],
 	    enforcer->synced ? enforcer->nnodes : 0, now);
+}
 
+/*
+ * Sets "synced" once all relevant pods and nodes have been read. The first
+ * rules wait for that, because they replace the rules of an earlier process,
+ * under which our pods have open connections.
+ */
+static void
+update_synced(struct enforcer *enforcer)
+{
 	if (enforcer->nwatchers > TIERS_WATCHER && lists_synced(enforcer) &&
 	    watcher_synced(enforcer->watchers[TIERS_WATCHER]) &&
 	    !tiers_await_nodes(enforcer->cluster))
 		enforcer->synced = true;
-	return next;
 }
 
 struct cluster *
@@ -572,9 +580,10 @@ enforcer_check_outdated(struct enforcer *enforcer, uint64_t now)
 uint64_t
 enforcer_tick(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t next = enforcer_select(enforcer, now), due;
+	uint64_t next = update_pod_scope(enforcer, now), due;
 	struct wait *wait;
 
+	update_synced(enforcer);
 	while ((wait = TAILQ_FIRST(&enforcer->waits)) != NULL &&
 	    wait->until <= now)
 		wait_expire(enforcer, wait);

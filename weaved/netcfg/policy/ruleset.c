@@ -126,7 +126,8 @@ static bool
 has_form(const struct ruleset_conf *conf, enum form form)
 {
 	return form == FORM_IPV4 ||
-	    (form == FORM_IP6 ? conf->ip6map.prefix.family != 0 : !conf->older);
+	    (form == FORM_IP6 ? conf->ip6map.prefix.family != 0
+			      : !conf->lacks_port_rules);
 }
 
 /*

@@ -41,7 +41,7 @@ struct ruleset_conf {
 	struct ip6map ip6map;
 	bool owned; /* see nft_replace_owned_table() */
 	/* an older weaved made the table, without rules for ports */
-	bool older;
+	bool lacks_port_rules;
 	/* the statement that queues a packet; NULL leaves out domainNames */
 	const char *queue;
 };

@@ -358,7 +358,7 @@ take_over(void)
 	nft_each_element(NFPROTO_INET, table, "waiting", record_waiting, table);
 	nft_each_element(
 	    NFPROTO_INET, table, "waiting_to", record_waiting, NULL);
-	live->older = !has_chain(syncer.live_slot, "senders");
+	live->lacks_port_rules = !has_chain(syncer.live_slot, "senders");
 	if (!has_chain(syncer.live_slot, "twins"))
 		live->ip6map = (struct ip6map){0};
 	ports_inherit(live->bridge);
@@ -434,7 +434,7 @@ write_ports(bool whole)
 {
 	const struct reason before = *ports_problem();
 
-	if (syncer.live_conf.older && syncer.state == TABLE_POLICIES)
+	if (syncer.live_conf.lacks_port_rules && syncer.state == TABLE_POLICIES)
 		return;
 	ports_write(&syncer.conf, chains_of, whole);
 	if (memcmp(&before, ports_problem(), sizeof(before)) != 0)

@@ -155,11 +155,11 @@ static bool
 opens_frame(const struct kx2_peer *peer, const uint8_t *session)
 {
 	uint8_t nonce[crypto_secretbox_NONCEBYTES] = {0};
-	uint8_t plain[KX2_FRAME_MAX];
+	uint8_t plain[KX2_FEATURES_MAX];
 	bool opened;
 
 	if (peer->frame_len < crypto_secretbox_MACBYTES ||
-	    peer->frame_len > KX2_FRAME_MAX)
+	    peer->frame_len > KX2_FEATURES_MAX)
 		return false;
 	nonce[0] = peer->outbound ? 0x40 : 0xc0;
 	opened = crypto_secretbox_open_easy(

@@ -294,7 +294,7 @@ static bool
 give_up_others(size_t slot, const struct marks *marks)
 {
 	enum ctl_rotation_step step =
-	    keyring_step(passwords_keyring(passwords_kind3()));
+	    keyring_step(passwords_keyring(passwords_kind_of_v3()));
 
 	if (slot == 1)
 		return step == CTL_ROTATION_STAGED &&
@@ -352,7 +352,7 @@ catch_up(const struct session_body *body, size_t slot)
 	}
 	/* keyring_next() shows that a revoked password has a grace period. */
 	if (!obeyed &&
-	    keyring_next(passwords_keyring(passwords_kind3())) !=
+	    keyring_next(passwords_keyring(passwords_kind_of_v3())) !=
 		KEYRING_NEVER) {
 		log_warn("this host has missed an eviction, so it ends all "
 			 "connections that have proved an earlier password");
@@ -384,7 +384,7 @@ eviction_receive(struct session *from, const struct session_body *body)
 	    (const void *)(body->password + EVICT_MARKS);
 	/* 0 if the sender proved the password that we dial with, else 1 */
 	size_t slot = from->keys.serial !=
-	    keyring_slot(passwords_keyring(passwords_kind3()), 0).serial;
+	    keyring_slot(passwords_keyring(passwords_kind_of_v3()), 0).serial;
 	struct chosen *chosen = find_chosen(from);
 	char name[ROTATION_NAME_MAX];
 	struct reason why;
@@ -580,7 +580,8 @@ eviction_handle(void *arg, struct imsg *imsg)
 
 	reason_set(&why, check_request(request));
 	if (why.cause == CAUSE_NONE &&
-	    keyring_may_generate(passwords_keyring(passwords_kind3()), &why) &&
+	    keyring_may_generate(
+		passwords_keyring(passwords_kind_of_v3()), &why) &&
 	    request->count > 0 && !choose_hosts(request))
 		reason_set(&why, CAUSE_EVICT_MANY);
 	/* A request without names only asks whether we could evict. */

@@ -26,7 +26,7 @@ left_record(void)
 
 	marked = false; /* neighbours are still reported while we stop */
 	if (!parent.conf->set.kubernetes &&
-	    (parent.nneighbours > 0 || membership_remembers(directory)) &&
+	    (parent.nneighbours > 0 || membership_has_saved_hosts(directory)) &&
 	    membership_mark_left(directory) == -1)
 		log_warn_errno("cannot record that this host has left");
 }

@@ -263,7 +263,7 @@ save_for_restart(enum password_kind kind)
 		    keyring_slot(passwords.keyring[kind], 0).password);
 	if ((old = keyring_old_held(keyring)) != NULL) {
 		entries[1].password = password_copy(old);
-		if (keyring_from_start(keyring))
+		if (keyring_accepts_inherited(keyring))
 			entries[1].ends = passwords.old_until[kind];
 	}
 	prev_password_save(passwords.previous[kind], entries);
@@ -363,7 +363,7 @@ passwords_keyring(enum password_kind kind)
 }
 
 enum password_kind
-passwords_kind3(void)
+passwords_kind_of_v3(void)
 {
 	return passwords.keyring[PASSWORD_HARDENED] != NULL ? PASSWORD_HARDENED
 							    : PASSWORD_COMMON;
@@ -372,7 +372,7 @@ passwords_kind3(void)
 static struct keyring *
 version3_keyring(void)
 {
-	return passwords.keyring[passwords_kind3()];
+	return passwords.keyring[passwords_kind_of_v3()];
 }
 
 void
@@ -615,7 +615,7 @@ passwords_answer_row(uint32_t id, enum password_kind kind)
 
 	keyring_describe(passwords.keyring[kind], proc_now(), &row);
 	row.hardened = kind == PASSWORD_HARDENED;
-	if (keyring_from_start(passwords.keyring[kind])) {
+	if (keyring_accepts_inherited(passwords.keyring[kind])) {
 		strlcpy(row.other, prev_password_path(passwords.previous[kind]),
 		    sizeof(row.other));
 		row.expires =

@@ -72,7 +72,7 @@ void passwords_free(void);
 /* Returns NULL if no password of this kind is needed. */
 struct keyring *passwords_keyring(enum password_kind kind);
 /* Returns the kind of password that protocol version 3 uses. */
-enum password_kind passwords_kind3(void);
+enum password_kind passwords_kind_of_v3(void);
 /* Lists the files that a rotation would replace, and then NULL. */
 void passwords_files(const char *paths[PASSWORD_KINDS + 1]);
 /* Returns the source of the first password in use, or an empty string. */

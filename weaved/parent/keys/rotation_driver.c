@@ -39,6 +39,10 @@ static struct {
 } driver;
 
 static bool is_revoked(const struct session *);
+static enum password_kind kind_of(bool);
+static bool is_leader_command(uint8_t);
+static bool request_password(
+    const struct ctl_rotate *, bool, struct password **, struct reason *);
 static void op_send(void *, uint64_t, const struct session_body *);
 static enum ctl_rotation_step op_step(void *);
 static const uint8_t *op_password(void *, size_t, size_t *);
@@ -307,7 +311,7 @@ rotation_driver_step(enum ctl_rotate_action action)
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
 
-	if (change_here(passwords_kind3(), action, NULL, false, &why))
+	if (change_here(passwords_kind_of_v3(), action, NULL, false, &why))
 		return true;
 	log_warn("cannot give up a password that an evicted host may know: %s",
 	    reason_text(&why, text));
@@ -360,7 +364,7 @@ check_old_passwords(evutil_socket_t fd, short what, void *arg)
 	bool any = false;
 
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
-		if (!keyring_from_start(passwords_keyring(i)))
+		if (!keyring_accepts_inherited(passwords_keyring(i)))
 			continue;
 		any = true;
 		if ((left = passwords_old_left(i)) == 0)
@@ -404,7 +408,8 @@ rotation_driver_handle_peers_end(void *arg, struct imsg *imsg)
 {
 	members_end_list();
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
-		if (keyring_from_start(passwords_keyring(i)) && all_have_new(i))
+		if (keyring_accepts_inherited(passwords_keyring(i)) &&
+		    all_have_new(i))
 			give_up_old(i);
 	driver.awaits_peers = false;
 	update_view();
@@ -427,11 +432,24 @@ tick(evutil_socket_t fd, short what, void *arg)
 	event_after(driver.timer, next - now);
 }
 
+static enum password_kind
+kind_of(bool hardened)
+{
+	return hardened ? PASSWORD_HARDENED : PASSWORD_COMMON;
+}
+
+/* The kinds of message that only a rotation's leader sends come first. */
+static bool
+is_leader_command(uint8_t kind)
+{
+	return kind <= ROTATE_MESH_RELEASE;
+}
+
 void
 rotation_driver_receive(struct session *from, struct session_body *body)
 {
 	struct rotation *rotation =
-	    driver.rotation[(body->kind & HARDENED_BIT) != 0];
+	    driver.rotation[kind_of(body->kind & HARDENED_BIT)];
 	const struct session_body refusal = {
 	    .kind = ROTATE_MESH_REFUSE | (body->kind & HARDENED_BIT),
 	    .step = ROTATE_MESH_DISABLED};
@@ -452,7 +470,7 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 		if (!is_revoked(from))
 			members_recv(body);
 		update_view();
-	} else if (body->kind <= ROTATE_MESH_RELEASE && /* from a leader */
+	} else if (is_leader_command(body->kind) &&
 	    !known_hosts_may_lead(from->key))
 		rotation_driver_send(from, &refusal);
 	else if (eviction_may_receive(from, body)) {
@@ -494,7 +512,7 @@ check_request(const struct ctl_rotate *message)
 		return CAUSE_PASSWORD_CHANGING;
 	if (parent.conf->set.encryption == CONF_ENCRYPTION_NONE)
 		return CAUSE_ROTATION_PLAIN;
-	if (passwords_keyring(message->hardened) == NULL)
+	if (passwords_keyring(kind_of(message->hardened)) == NULL)
 		return message->hardened ? CAUSE_NO_HARDENED
 					 : CAUSE_ONLY_HARDENED;
 	if (message->mesh && parent.conf->set.protocol == CONF_PROTOCOL_WEAVE)
@@ -518,7 +536,7 @@ static bool
 lead(uint32_t request, const struct ctl_rotate *message,
     const struct password *password, struct reason *why)
 {
-	enum password_kind kind = message->hardened;
+	enum password_kind kind = kind_of(message->hardened);
 	enum ctl_rotate_action goal = message->action == CTL_ROTATE_RUN
 	    ? CTL_ROTATE_FINISH
 	    : (enum ctl_rotate_action)message->action;
@@ -576,7 +594,8 @@ rotation_driver_take_over(uint32_t request)
 void
 rotation_driver_evict(enum ctl_rotate_action goal, bool generate)
 {
-	const struct ctl_rotate message = {goal, (uint8_t)passwords_kind3()};
+	const struct ctl_rotate message = {
+	    goal, (uint8_t)passwords_kind_of_v3()};
 	struct password *password = NULL;
 	struct reason why;
 
@@ -586,25 +605,44 @@ rotation_driver_evict(enum ctl_rotate_action goal, bool generate)
 	password_free(password);
 }
 
+/*
+ * Sets *password to the one that the request brings or asks us to generate, or
+ * to NULL if it needs none. Returns false and the reason if that fails.
+ */
+static bool
+request_password(const struct ctl_rotate *message, bool generate,
+    struct password **password, struct reason *why)
+{
+	bool given = message->length > 0 &&
+	    (message->mesh || message->action == CTL_ROTATE_STAGE);
+
+	*password = NULL;
+	if (!generate && !given)
+		return true;
+	*password = new_password(
+	    generate ? NULL : message->password, message->length, why);
+	return *password != NULL;
+}
+
 void
 rotation_driver_handle(void *arg, struct imsg *imsg)
 {
 	const struct ctl_rotate *message = imsg->data;
+	enum password_kind kind = kind_of(message->hardened);
 	bool stage = message->action == CTL_ROTATE_STAGE;
 	bool generate =
 	    message->mesh ? message->generate : stage && message->length == 0;
-	bool given = message->length > 0 && (message->mesh || stage);
-	struct password *password = NULL;
+	struct password *password;
 	uint32_t id = imsg->hdr.id;
 	struct reason why;
 
 	reason_set(&why, check_request(message));
 	if (why.cause != CAUSE_NONE ||
-	    ((generate || given) &&
-		(password = new_password(generate ? NULL : message->password,
-		     message->length, &why)) == NULL))
+	    !request_password(message, generate, &password, &why)) {
 		parent_answer_id(id, &why);
-	else if (message->mesh) {
+		return;
+	}
+	if (message->mesh) {
 		if (!lead(id, message, password, &why))
 			parent_answer_id(id, &why);
 	} else if (message->action == CTL_ROTATE_STATUS ||
@@ -613,10 +651,10 @@ rotation_driver_handle(void *arg, struct imsg *imsg)
 			if (passwords_keyring(i) != NULL)
 				passwords_answer_row(id, i);
 		parent_answer_id(id, REASON(NONE));
-	} else if (change_here(message->hardened, message->action, password,
-		       generate, &why)) {
+	} else if (change_here(
+		       kind, message->action, password, generate, &why)) {
 		driver.local_request = id;
-		driver.local_kind = message->hardened;
+		driver.local_kind = kind;
 	} else
 		parent_answer_id(id, &why);
 	password_free(password);

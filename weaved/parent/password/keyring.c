@@ -184,7 +184,7 @@ keyring_accept_old(struct keyring *keyring, const struct password *old)
 }
 
 bool
-keyring_from_start(const struct keyring *keyring)
+keyring_accepts_inherited(const struct keyring *keyring)
 {
 	return keyring != NULL && keyring->from_start;
 }

@@ -32,7 +32,7 @@
 
 /*
  * NULL stands for a password that is not needed. keyring_free(),
- * keyring_step(), keyring_slot() and keyring_from_start() accept it.
+ * keyring_step(), keyring_slot() and keyring_accepts_inherited() accept it.
  */
 struct keyring;
 
@@ -54,7 +54,7 @@ void keyring_free(struct keyring *keyring);
  */
 bool keyring_accept_old(struct keyring *keyring, const struct password *old);
 /* Returns true if keyring_accept_old() began the current rotation. */
-bool keyring_from_start(const struct keyring *keyring);
+bool keyring_accepts_inherited(const struct keyring *keyring);
 /*
  * Returns the old password if the rotation is in the step "committed" and keeps
  * that password only in memory, otherwise NULL.

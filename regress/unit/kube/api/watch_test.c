@@ -503,7 +503,7 @@ TEST(endless_list_is_given_up)
 }
 
 /* A request that fails at once is repeated after the usual pause. */
-TEST(refused_at_once)
+TEST(immediate_failure_is_retried_after_pause)
 {
 	uint64_t next;
 

@@ -391,8 +391,8 @@ TEST(key_needs_proof_by_first_frame)
 
 TEST(listen_first_bad_lengths)
 {
-	static uint8_t frame[KX2_FRAME_MAX + 1];
-	static const size_t lengths[] = {0, 1, 15, KX2_FRAME_MAX + 1};
+	static uint8_t frame[KX2_FEATURES_MAX + 1];
+	static const size_t lengths[] = {0, 1, 15, KX2_FEATURES_MAX + 1};
 
 	for (size_t i = 0; i < sizeof(lengths) / sizeof(lengths[0]); i++) {
 		struct kx2 *keys = keys_of("s3cr3t");

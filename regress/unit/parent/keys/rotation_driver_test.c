@@ -441,10 +441,10 @@ TEST_WITH(old_is_needed, "require.user", "root")
 	notify(parent_handle_session_up, session);
 	notify(parent_handle_session_up, second);
 	list();
-	ATF_CHECK(keyring_from_start(keyring));
+	ATF_CHECK(keyring_accepts_inherited(keyring));
 	second->keys.serial = FIRST;
 	list();
-	ATF_CHECK(!keyring_from_start(keyring));
+	ATF_CHECK(!keyring_accepts_inherited(keyring));
 }
 
 static void
@@ -498,7 +498,7 @@ TEST_WITH(rotation_is_left, "require.user", "root")
 	setup_after("the one of the last daemon", 3600000);
 	notify(parent_handle_session_up, session);
 	list();
-	ATF_REQUIRE(!keyring_from_start(keyring));
+	ATF_REQUIRE(!keyring_accepts_inherited(keyring));
 	ATF_REQUIRE(rename("password", "target") == 0);
 	ATF_REQUIRE(symlink("target", "password") == 0);
 	step(CTL_ROTATE_STAGE);

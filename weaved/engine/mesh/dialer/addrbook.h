@@ -86,7 +86,7 @@ const struct addrbook_entry *addrbook_next(struct addrbook *book, bool alone,
     addrbook_absent *absent, const void *arg, uint64_t now, uint64_t *due);
 
 /*
- * "key" is imsg_conf.peers_key. A host that starts with other configured peers
+ * "key" is imsg_conf.peers_hash. A host that starts with other configured peers
  * may have been moved to another mesh, so it ignores the file. Bad lines are
  * skipped.
  */

@@ -27,11 +27,11 @@
  * 6. An address that turns out to be our own (conn->never) is not retried.
  * 7. If no UDP came on the connection, DIALER_NO_UDP_WAIT is added.
  * 8. While we have no neighbour, the pause of targets at which nobody answered
- *    is capped (DIALER_ALONE). dialer_reset_backoff() ends such pauses.
+ *    is capped (DIALER_ALONE). dialer_retry_unanswered() ends such pauses.
  * 9. If a target's peer is connected at another address, we dial the target
  *    only to identify its present peer: after DIALER_IDENTIFY_FIRST ms, and
  *    then with a pause that doubles up to DIALER_IDENTIFY_LARGEST.
- * 10. A reload ends all pauses (dialer_restart()), and the address book ends
+ * 10. A reload ends all pauses (dialer_retry_all()), and the address book ends
  *    those of absent members (dialer_recall()).
  *
  * A dial that is due counts as failed if the connection limit allows none. It
@@ -205,15 +205,15 @@ dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
 	if (attempt == NULL || attempt_is_self(attempt) ||
 	    (attempt->state != ATTEMPT_WAITING &&
 		attempt->state != ATTEMPT_SUSPENDED) ||
-	    now < attempt->once_next)
+	    now < attempt->redial_next)
 		return;
 	if (attempt->state == ATTEMPT_SUSPENDED)
 		attempt_resume(attempt, now);
 	attempt->state = ATTEMPT_WAITING;
-	attempt->once = true;
+	attempt->redial_pending = true;
 	attempt->recalled = false;
-	attempt->once_peer = peer;
-	attempt->once_next = now + REDIAL_PAUSE;
+	attempt->redial_peer = peer;
+	attempt->redial_next = now + REDIAL_PAUSE;
 	attempt->try_at = now + wait;
 	attempt->interval = DIALER_BACKOFF_RECONNECT;
 }
@@ -232,8 +232,8 @@ dialer_recall(
 			    MIN(attempt->interval, DIALER_BACKOFF_RECALLED);
 		}
 	} else if ((attempt = attempt_get(dialer, at, now)) != NULL) {
-		attempt->once = attempt->recalled = true;
-		attempt->once_peer = peer;
+		attempt->redial_pending = attempt->recalled = true;
+		attempt->redial_peer = peer;
 	}
 }
 
@@ -271,7 +271,7 @@ dialer_is_inviting(const struct dialer *dialer)
 }
 
 void
-dialer_restart(struct dialer *dialer, uint64_t now)
+dialer_retry_all(struct dialer *dialer, uint64_t now)
 {
 	struct dialer_target *target;
 	struct attempt *attempt;
@@ -286,7 +286,7 @@ dialer_restart(struct dialer *dialer, uint64_t now)
 }
 
 void
-dialer_reset_backoff(struct dialer *dialer, uint64_t now)
+dialer_retry_unanswered(struct dialer *dialer, uint64_t now)
 {
 	struct attempt *attempt;
 
@@ -314,9 +314,9 @@ dialer_may_introduce(const struct dialer *dialer, uint32_t dial, uint64_t peer)
 
 	return attempt != NULL &&
 	    (attempt->may_introduce ||
-		(attempt->was_once &&
-		    (attempt->once_peer == PEERNAME_UNKNOWN ||
-			attempt->once_peer == peer)));
+		(attempt->is_redial &&
+		    (attempt->redial_peer == PEERNAME_UNKNOWN ||
+			attempt->redial_peer == peer)));
 }
 
 void
@@ -335,8 +335,8 @@ static void
 attempt_dial_done(struct dialer *dialer, struct attempt *attempt)
 {
 	dialer->dialling--;
-	dialer->seeking -= attempt->sought;
-	attempt->sought = false;
+	dialer->seeking -= attempt->counts_as_seeking;
+	attempt->counts_as_seeking = false;
 }
 
 void
@@ -365,7 +365,7 @@ dialer_is_identifying(const struct dialer *dialer, struct endpoint at)
 static uint64_t
 attempt_time(const struct attempt *attempt)
 {
-	return attempt->identify_at != 0 && !attempt->once
+	return attempt->identify_at != 0 && !attempt->redial_pending
 	    ? attempt->identify_at
 	    : attempt->try_at;
 }
@@ -397,8 +397,9 @@ attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 			attempt->identify_wait = DIALER_IDENTIFY_LARGEST;
 		attempt->identify_at = now + attempt->identify_wait;
 	} else if (attempt->second && attempt->state == ATTEMPT_DIALLING)
-		attempt->try_at =
-		    attempt->retry_at > now ? attempt->retry_at : now;
+		attempt->try_at = attempt->after_second_at > now
+		    ? attempt->after_second_at
+		    : now;
 	else if (attempt->state == ATTEMPT_CONNECTED &&
 	    reason->cause != CAUSE_ROOM &&
 	    now > attempt->try_at + DIALER_RESET_AFTER)
@@ -454,8 +455,8 @@ dialer_refused(struct dialer *dialer, uint32_t dial,
 	if (attempt == NULL || second)
 		return;
 	attempt->second = true;
-	attempt->once = attempt->was_once && !attempt->targeted;
-	attempt->retry_at = attempt->try_at;
+	attempt->redial_pending = attempt->is_redial && !attempt->targeted;
+	attempt->after_second_at = attempt->try_at;
 	attempt->try_at = now;
 }
 
@@ -470,7 +471,7 @@ dialer_defer(struct dialer *dialer, uint32_t dial, const struct reason *reason,
 	if (!second)
 		return;
 	attempt->second = true;
-	attempt->try_at = attempt->retry_at =
+	attempt->try_at = attempt->after_second_at =
 	    dialer_back_off(&attempt->interval, now);
 }
 
@@ -490,8 +491,8 @@ static bool
 attempt_is_resolved(
     struct dialer *dialer, struct attempt *attempt, uint64_t now)
 {
-	if (attempt->known || attempt->once || attempt->owner == NULL ||
-	    now <= attempt->owner->usable_until)
+	if (attempt->not_from_dns || attempt->redial_pending ||
+	    attempt->owner == NULL || now <= attempt->owner->usable_until)
 		return true;
 	dialer_lookup(dialer, attempt->owner, now);
 	return false;
@@ -503,16 +504,16 @@ attempt_dial(struct dialer *dialer, struct attempt *attempt, uint64_t now)
 	attempt->state = ATTEMPT_DIALLING;
 	attempt->may_introduce =
 	    attempt->targeted || (attempt->invited && attempt->invites_anybody);
-	attempt->was_once = attempt->once;
-	attempt->once = false;
+	attempt->is_redial = attempt->redial_pending;
+	attempt->redial_pending = false;
 	attempt->try_at = now;
 	if (++dialer->last_dial == DIALER_IDS)
 		dialer->last_dial = 1;
 	attempt->dial = dialer->last_dial;
 	attempt->yields = 0;
-	attempt->sought = attempt->listed;
+	attempt->counts_as_seeking = attempt->discovered;
 	dialer->dialling++;
-	dialer->seeking += attempt->sought;
+	dialer->seeking += attempt->counts_as_seeking;
 	dialer->ops->dial(
 	    dialer->arg, attempt->dial, attempt->at, attempt->targeted);
 }
@@ -527,7 +528,7 @@ static bool
 attempt_yields(
     struct attempt *attempt, const struct dialer_view *view, uint64_t now)
 {
-	if (!attempt->targeted && !attempt->once &&
+	if (!attempt->targeted && !attempt->redial_pending &&
 	    dialer_connection_of_peer(view, attempt->expected) != NULL) {
 		attempt->try_at = now + DIALER_YIELD;
 		return true;
@@ -558,7 +559,7 @@ attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
 
 	if (view->full && !(view->may_shed && attempt->targeted)) {
 		reason_set_detail(&reason, CAUSE_LIMIT, "%u", view->limit);
-		attempt->once = false;
+		attempt->redial_pending = false;
 		if (attempt->targeted)
 			dialer->ops->full(dialer->arg, now);
 		attempt_fail(attempt, &reason, now);
@@ -586,14 +587,14 @@ dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
 
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
 		if (attempt->targeted != targeted ||
-		    (!attempt->wanted && !attempt->once) ||
+		    (!attempt->wanted && !attempt->redial_pending) ||
 		    attempt->state == ATTEMPT_DIALLING ||
 		    attempt->state == ATTEMPT_CONNECTED)
 			continue;
 		if (attempt->state == ATTEMPT_SUSPENDED)
 			attempt_resume(attempt, now);
 		attempt->state = ATTEMPT_WAITING;
-		if (attempt->listed && !attempt->once &&
+		if (attempt->discovered && !attempt->redial_pending &&
 		    dialer->seeking >= view->seek)
 			continue;
 		if (attempt_time(attempt) <= now &&

@@ -247,9 +247,9 @@ void dialer_invite(
 bool dialer_is_inviting(const struct dialer *dialer);
 
 /* Resets the backoff of all failed dials and look-ups. */
-void dialer_restart(struct dialer *dialer, uint64_t now);
+void dialer_retry_all(struct dialer *dialer, uint64_t now);
 /* Resets the backoff of targets at whose address nobody has answered. */
-void dialer_reset_backoff(struct dialer *dialer, uint64_t now);
+void dialer_retry_unanswered(struct dialer *dialer, uint64_t now);
 
 /*
  * Finds the address of a dial in progress. Returns false if there is no such

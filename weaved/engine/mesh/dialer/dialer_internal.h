@@ -58,7 +58,11 @@ struct attempt {
 	RB_ENTRY(attempt) entry;
 	struct endpoint at;
 	enum attempt_state state;
-	uint64_t try_at; /* time of the next dial; see attempt_is_self() */
+	/*
+	 * time of the next dial, see attempt_is_self(); while dialling or
+	 * connected, when that dial began
+	 */
+	uint64_t try_at;
 	uint64_t interval; /* current backoff interval, ms */
 	uint32_t dial; /* id of the dial, valid while dialling or connected */
 	uint64_t peer; /* the peer that last answered at this address */
@@ -75,7 +79,7 @@ struct attempt {
 	struct ipaddr local;
 	/* accept the peer that answers, even if the topology lacks it */
 	bool may_introduce;
-	bool was_once; /* "once" has caused the current dial */
+	bool is_redial; /* dialer_redial() has caused the current dial */
 	uint64_t invited_until; /* the address is wanted until this time */
 	bool invites_anybody;
 	/* the peer that the address book had here, or PEERNAME_UNKNOWN */
@@ -85,23 +89,23 @@ struct attempt {
 	 * second password
 	 */
 	bool second;
-	uint64_t retry_at; /* when to dial again if both passwords fail */
-	bool once; /* dial the address once, even if "wanted" is false */
+	uint64_t after_second_at; /* when to dial if both passwords fail */
+	bool redial_pending; /* dial once, even if "wanted" is false */
 	bool recalled; /* dialer_recall() or dialer_invite() has added it */
-	uint64_t once_peer; /* the peer that this dial expects, if any */
-	uint64_t once_next; /* ignore dialer_redial() until this time */
+	uint64_t redial_peer; /* the peer that this dial expects, if any */
+	uint64_t redial_next; /* ignore dialer_redial() until this time */
 	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
 	uint64_t expected;
 	/* how often we waited for an inbound connection from this address */
 	unsigned yields;
-	bool listed; /* this address is in view->found */
-	bool sought; /* the current dial counts towards the limit view->seek */
+	bool discovered; /* this address is in view->found */
+	bool counts_as_seeking; /* the current dial counts towards view->seek */
 	/* set by dialer_find_wanted() if this address should be dialled */
 	bool wanted;
 	bool targeted; /* a target has this address */
 	bool added; /* see dialer_target_mark_added() */
 	bool invited; /* invited_until has not passed */
-	bool known; /* the address does not come from looking up a host name */
+	bool not_from_dns; /* no look-up of a host name gave this address */
 	/* the target whose host name resolved to this address */
 	struct dialer_target *owner;
 	/* when the address was added, or when its peer was last connected */

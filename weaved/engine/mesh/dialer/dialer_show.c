@@ -37,7 +37,7 @@ show_attempt(
 	 * Hide discovered addresses whose first dial is still to come, and
 	 * those of a family that this host lacks.
 	 */
-	if (!attempt->targeted && !attempt->once &&
+	if (!attempt->targeted && !attempt->redial_pending &&
 	    attempt->state == ATTEMPT_WAITING &&
 	    attempt->reason.cause == CAUSE_NONE)
 		return;

@@ -66,7 +66,7 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 		attempt->targeted = true;
 		attempt->added |= target->added;
 		if (target->host[0] == '\0')
-			attempt->known = true;
+			attempt->not_from_dns = true;
 		else
 			attempt->owner = target;
 		if ((target->port != 0 ||
@@ -99,7 +99,8 @@ drop_least_reliable(struct dialer *dialer, struct attempt **next)
 
 	while ((attempt = *next) != NULL) {
 		*next = RB_NEXT(attempt_tree, &dialer->attempts, attempt);
-		if (attempt->wanted || attempt->targeted || attempt->once ||
+		if (attempt->wanted || attempt->targeted ||
+		    attempt->redial_pending ||
 		    attempt->state != ATTEMPT_WAITING)
 			continue;
 		attempt_drop(dialer, attempt);
@@ -140,8 +141,8 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 			    DIALER_GROUP;
 	}
 	attempt->wanted = true;
-	attempt->known = true;
-	attempt->listed = true;
+	attempt->not_from_dns = true;
+	attempt->discovered = true;
 	attempt->expected = found->peer;
 }
 
@@ -179,8 +180,9 @@ dialer_find_wanted(
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
 		attempt->invited = now < attempt->invited_until;
 		dialer->invitations += attempt->invited;
-		attempt->wanted = attempt->known = attempt->invited;
-		attempt->targeted = attempt->added = attempt->listed = false;
+		attempt->wanted = attempt->not_from_dns = attempt->invited;
+		attempt->targeted = attempt->added = attempt->discovered =
+		    false;
 		attempt->owner = NULL;
 	}
 	TAILQ_FOREACH(target, &dialer->targets, entry)
@@ -192,7 +194,7 @@ dialer_find_wanted(
 	for (size_t i = 0; i < view->nheld; i++) {
 		held = &view->held[i];
 		if ((attempt = dialer_attempt_at(dialer, held->remote)) != NULL)
-			attempt->wanted = attempt->once = false;
+			attempt->wanted = attempt->redial_pending = false;
 		else if (!held->outbound)
 			attempt = dialer_attempt_at(dialer,
 			    (struct endpoint){held->remote.addr, dialer->port});
@@ -206,9 +208,10 @@ dialer_find_wanted(
 	 * either the new connection or the old one would be ended at once.
 	 */
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
-		if (attempt->once &&
-		    dialer_connection_of_peer(view, attempt->once_peer) != NULL)
-			attempt->once = false;
+		if (attempt->redial_pending &&
+		    dialer_connection_of_peer(view, attempt->redial_peer) !=
+			NULL)
+			attempt->redial_pending = false;
 		if ((held = dialer_connection_of_peer(
 			 view, attempt->established_peer)) != NULL &&
 		    !ipaddr_equal(held->remote.addr, attempt->at.addr))
@@ -230,7 +233,7 @@ dialer_drop_unwanted(struct dialer *dialer)
 	struct attempt *attempt, *next;
 
 	RB_FOREACH_SAFE(attempt, attempt_tree, &dialer->attempts, next) {
-		if (attempt->wanted || attempt->once ||
+		if (attempt->wanted || attempt->redial_pending ||
 		    attempt->state == ATTEMPT_DIALLING ||
 		    attempt->state == ATTEMPT_CONNECTED)
 			continue;

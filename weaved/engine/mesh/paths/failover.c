@@ -164,7 +164,7 @@ failover_alarm(struct paths *paths, uint64_t now)
 	}
 	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
 		failover->due = now;
-	dialer_reset_backoff(paths->dialer, now);
+	dialer_retry_unanswered(paths->dialer, now);
 	paths->calls->wake(paths->mesh);
 }
 

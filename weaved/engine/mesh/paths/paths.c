@@ -63,7 +63,8 @@
 static bool can_relay(const struct connection *, uint64_t);
 static uint64_t propose_relays(struct paths *, struct connection *, uint64_t);
 static void follow_distance(struct paths *, struct connection *, uint64_t);
-static struct connection *connection_of(const struct paths *, uint64_t);
+static struct connection *connection_or_shortcut(
+    const struct paths *, uint64_t);
 static enum cause why_not_direct(
     const struct paths *, struct connection *, const struct shortcut *);
 
@@ -314,7 +315,7 @@ why_not_direct(const struct paths *paths, struct connection *conn,
  * Returns the connection to this peer, or its shortcut if that is up, or NULL.
  */
 static struct connection *
-connection_of(const struct paths *paths, uint64_t peer)
+connection_or_shortcut(const struct paths *paths, uint64_t peer)
 {
 	const struct shortcut *shortcut = shortcut_find(paths, peer);
 	struct connection *conn = connection_to(paths->neighbours, peer);
@@ -329,7 +330,7 @@ void
 path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 {
 	const struct shortcut *shortcut = shortcut_find(paths, peer);
-	struct connection *conn = connection_of(paths, peer);
+	struct connection *conn = connection_or_shortcut(paths, peer);
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
 
@@ -370,7 +371,8 @@ bool
 path_describe_rtt(const struct paths *paths, const struct ctl_path *path,
     struct ctl_rtt *row, uint64_t now)
 {
-	const struct connection *conn = connection_of(paths, path->peer);
+	const struct connection *conn =
+	    connection_or_shortcut(paths, path->peer);
 	const struct estimate *estimate;
 	struct estimates estimates;
 

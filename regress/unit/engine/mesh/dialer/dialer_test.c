@@ -620,7 +620,7 @@ TEST(network_change_resets_backoff)
 		    0, dialer_target_add(dialer, 1, "10.0.0.5", now));
 		run();
 		dialer_ended(dialer, seen.dial, &failures[i], false, now);
-		dialer_reset_backoff(dialer, now);
+		dialer_retry_unanswered(dialer, now);
 		run();
 		ATF_CHECK_EQ(1 + i, seen.count);
 		dialer_free(dialer);
