@@ -79,6 +79,17 @@ ipnet_format_address(const struct ipnet *net, char buf[IPNET_STRLEN])
 	return buf;
 }
 
+struct ipaddr
+ipnet_address(const struct ipnet *net)
+{
+	struct ipaddr addr = {{0}};
+
+	if (net->family == AF_INET)
+		return ipaddr_from_ipv4(ipnet_ipv4(net));
+	memcpy(addr.bytes, net->bytes, sizeof(addr.bytes));
+	return addr;
+}
+
 const char *
 ipnet_format(const struct ipnet *net, char buf[IPNET_STRLEN])
 {

@@ -26,6 +26,8 @@ bool ipnet_parse_address(const char *text, struct ipnet *net);
 /* Convert from and to the addresses of addr.h, in host byte order. */
 struct ipnet ipnet_from_ipv4(uint32_t addr, uint8_t len);
 uint32_t ipnet_ipv4(const struct ipnet *net);
+/* Returns the address without its prefix length. */
+struct ipaddr ipnet_address(const struct ipnet *net);
 /* Writes the address with its prefix length and returns buf. */
 const char *ipnet_format(const struct ipnet *net, char buf[IPNET_STRLEN]);
 const char *ipnet_format_address(

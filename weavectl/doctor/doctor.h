@@ -188,7 +188,6 @@ bool doctor_find_bridge(struct netlink *netlink,
 int doctor_open_ns(struct netlink *netlink, int nsid, const char *hint);
 /* Writes the header of an ICMP request whose payload is all zeros. */
 void doctor_put_icmp(uint8_t *packet, uint8_t type, uint16_t id, uint16_t seq);
-struct ipaddr doctor_address(const struct ipnet *net);
 /*
  * Returns the path MTU to this address, if this host's kernel knows it, or 0.
  */

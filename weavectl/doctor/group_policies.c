@@ -81,7 +81,7 @@ address_for(const struct stream *stream, struct ipnet net)
 	ip6_unmap(map, &net);
 	if (ipaddr_is_ipv6(stream->to.addr) && net.family == AF_INET)
 		net = ip6_embed(map, ipnet_ipv4(&net), 32);
-	return doctor_address(&net);
+	return ipnet_address(&net);
 }
 
 /* Asks for the verdict of one end, and makes the line show a refusal. */

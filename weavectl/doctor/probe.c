@@ -114,17 +114,6 @@ doctor_answered(const struct doctor_probe *probe)
 		    (probe->tcp_error == ECONNREFUSED && !probe->rejected)));
 }
 
-struct ipaddr
-doctor_address(const struct ipnet *net)
-{
-	struct ipaddr addr = {{0}};
-
-	if (net->family == AF_INET)
-		return ipaddr_from_ipv4(ipnet_ipv4(net));
-	memcpy(addr.bytes, net->bytes, sizeof(addr.bytes));
-	return addr;
-}
-
 static void
 begin_tcp(struct attempt *attempt)
 {

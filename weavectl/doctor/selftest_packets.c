@@ -180,7 +180,7 @@ static bool
 try_neighbour(struct sender *pod)
 {
 	static const char whom[] = "a second pod of this host";
-	const struct endpoint at = {doctor_address(pod->second), CTL_PING_PORT};
+	const struct endpoint at = {ipnet_address(pod->second), CTL_PING_PORT};
 	int tcp = open_listener(pod->test->pods[1].ns, at, SOCK_STREAM);
 	int udp = open_listener(pod->test->pods[1].ns, at, SOCK_DGRAM);
 	struct doctor_check check = {"neighbour"};
@@ -202,7 +202,7 @@ try_gateway(struct sender *pod, const struct ipnet *gateway)
 	    "if they need that, see weavectl help ip expose"};
 
 	if (gateway != NULL) {
-		struct doctor_pings pings = {doctor_address(gateway)};
+		struct doctor_pings pings = {ipnet_address(gateway)};
 		char name[IPADDR_STRLEN];
 
 		check.advice[0] = '\0';
@@ -258,7 +258,7 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	bool found;
 
 	if (routed && ipaddr_ipv4(at.addr) == 0)
-		at.addr = doctor_address(gateway);
+		at.addr = ipnet_address(gateway);
 	/* Resolvers repeat a query, too, if a busy server reports a failure. */
 	for (int i = 0; i < TRIES && code == SERVFAIL; i++)
 		code = query_dns(fd, at, packet, (size_t)(end - packet));
@@ -344,7 +344,7 @@ ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
 	    netlink_set_neighbour(pod->netlink, route.index, &route.dst, mac) ==
 		-1)
 		err(1, "cannot configure the temporary pod");
-	*pings = (struct doctor_pings){doctor_address(&route.dst)};
+	*pings = (struct doctor_pings){ipnet_address(&route.dst)};
 	doctor_ping(pings);
 	return true;
 }

@@ -23,7 +23,7 @@ static void
 set_address(struct trace *trace, const struct ipnet *net)
 {
 	trace->net = *net;
-	trace->at.addr = doctor_address(net);
+	trace->at.addr = ipnet_address(net);
 	ipaddr_format(trace->at.addr, trace->address);
 }
 
@@ -128,7 +128,7 @@ find_owner(struct trace *trace)
 		trace->behind_gateway |= ipnet_contains(&own[n], &net);
 		trace->inside |= trace->behind_gateway;
 		if (own[n].family == net.family)
-			trace->gateway = doctor_address(&own[n]);
+			trace->gateway = ipnet_address(&own[n]);
 	}
 	ip6_unmap(report_ip6map(report), &net);
 	if (ipam == NULL || net.family != AF_INET ||

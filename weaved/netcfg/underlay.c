@@ -38,12 +38,8 @@ static void
 add_address(void *arg, const struct ipnet *net)
 {
 	struct addresses *addresses = arg;
-	struct ipaddr addr, *added;
+	struct ipaddr addr = ipnet_address(net), *added;
 
-	if (net->family == AF_INET)
-		addr = ipaddr_from_ipv4(ipnet_ipv4(net));
-	else
-		memcpy(addr.bytes, net->bytes, sizeof(addr.bytes));
 	if (!ipaddr_is_dialable(addr))
 		return;
 	added = ARRAY_APPEND(addresses->list, addresses->n, ADDRESSES_MAX);

@@ -209,14 +209,10 @@ find_stale(void *arg, const struct netlink_route *route)
 {
 	struct sweep *sweep = arg;
 	const struct scope_list *list = sweep->list;
-	struct ipaddr addr, *stale;
+	struct ipaddr addr = ipnet_address(&route->dst), *stale;
 
 	if (route->table != SCOPE_TABLE)
 		return;
-	if (route->dst.family == AF_INET)
-		addr = ipaddr_from_ipv4(ipnet_ipv4(&route->dst));
-	else
-		memcpy(addr.bytes, route->dst.bytes, sizeof(addr.bytes));
 	if (list->n > 0 &&
 	    bsearch(&addr, list->nodes, list->n, sizeof(*list->nodes),
 		compare_with_node) != NULL)
