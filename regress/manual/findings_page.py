@@ -1,5 +1,10 @@
 #!/usr/bin/env python3
-"""Prints docs/findings.md from common/cause_table.h, for "make manual"."""
+"""Prints docs/findings.md, for "make manual".
+
+The rows come from common/cause_table.h, and the prose from findings_page.txt.
+After @ROWS@, that file has lines "NUMBER: when this finding shows and ends".
+"""
+import itertools
 import pathlib
 import re
 
@@ -19,19 +24,26 @@ def fill(number, cells, comment):
     return re.sub("%s", lambda _: names.pop(0), cells)
 
 
-table = (pathlib.Path(__file__).resolve().parents[2] / "common/cause_table.h").read_text()
-rows = re.findall(ROW, table, re.M | re.S)
+def spans(numbers):
+    """Writes ascending numbers as in "1 to 3, 7, 8"."""
+    words = []
+    for _, pairs in itertools.groupby(enumerate(numbers), lambda pair: pair[1] - pair[0]):
+        run = [str(number) for _, number in pairs]
+        words += [f"{run[0]} to {run[-1]}"] if len(run) > 2 else run
+    return ", ".join(words)
+
+
+script = pathlib.Path(__file__).resolve()
+table = (script.parents[2] / "common/cause_table.h").read_text()
+rows = sorted(re.findall(ROW, table, re.M | re.S), key=lambda row: int(row[1]))
 assert len(rows) == table.count("\nFINDING("), "a row has an unknown form"
-print("""# Findings by number
+prose, remarks = script.with_suffix(".txt").read_text().split("@ROWS@\n")
+when = dict(line.split(": ", 1) for line in remarks.splitlines())
 
-<!-- "make manual" writes this page; see regress/manual/findings_page.py. -->
-
-All [warnings and notes](warnings.md), by the number that `weavectl -j status` and the metric `weaved_findings` give.
-Those from "client" follow from the rest of the status; the others come from a process of the daemon, which logs them.
-Words in capitals stand for names and numbers.
-
-| number | severity | from | says | advice |
-|--:|---|---|---|---|""")
-for comment, number, severity, finder, text, advice in sorted(rows, key=lambda row: int(row[1])):
-    cells = fill(number, f"{plain(text)} | {plain(advice)}", comment)
-    print(f"| {number} | {severity.lower()} | {finder.lower()} | {cells} |")
+print(prose.replace("@CLIENT@", spans(int(row[1]) for row in rows if row[3] == "CLIENT")), end="")
+for comment, number, severity, _, text, advice in rows:
+    says, advice = fill(number, f"{plain(text)}\n{plain(advice)}", comment).split("\n")
+    if number in when:
+        says += f"<br>*{when.pop(number)}*"
+    print(f"| {number}{' (note)' if severity == 'NOTE' else ''} | {says} | {advice} |")
+assert not when, f"there are no findings {list(when)}"
