@@ -41,8 +41,11 @@ prose, remarks = script.with_suffix(".txt").read_text().split("@ROWS@\n")
 when = dict(line.split(": ", 1) for line in remarks.splitlines())
 
 print(prose.replace("@CLIENT@", spans(int(row[1]) for row in rows if row[3] == "CLIENT")), end="")
+first_with = {}
 for comment, number, severity, _, text, advice in rows:
     says, advice = fill(number, f"{plain(text)}\n{plain(advice)}", comment).split("\n")
+    if len(advice.split()) > 5 and first_with.setdefault(advice, number) != number:
+        advice = f"as for {first_with[advice]}"
     if number in when:
         says += f"<br>*{when.pop(number)}*"
     print(f"| {number}{' (note)' if severity == 'NOTE' else ''} | {says} | {advice} |")
