@@ -23,7 +23,11 @@ done
 metrics() {
 	echo "$served" | awk '
 	$2 == "HELP" { name = $3; sub(/^# HELP [^ ]* /, ""); help[name] = $0; next }
-	$2 == "TYPE" { type[name] = $4; next }
+	$2 == "TYPE" {
+		if ($4 != (name ~ /_total$/ ? "counter" : "gauge"))
+			type[name] = " (" $4 ")"
+		next
+	}
 	{
 		gsub(/="[^"]*"/, "")
 		if (sub(/^[^{]*\{/, "`") && sub(/\}.*/, "`")) {
@@ -33,7 +37,7 @@ metrics() {
 	}
 	END {
 		for (name in help)
-			printf "| `%s` | %s | %s | %s |\n", name, type[name],
+			printf "| `%s`%s | %s | %s |\n", name, type[name],
 			    labels[name], help[name]
 	}' | tr -s ' ' | sort
 }
@@ -68,9 +72,10 @@ All [metrics](#metrics) that weaved serves at `/metrics`, and all [alerts](#aler
 
 Those that begin with `weave_` or `weavenpc_` have the names of Weave Net's metrics. Those of network policies and of the guard
 appear only while the feature is on. The label `peer` is a peer ID; `weaved_peer_info` has the nickname for it.
+Unless another type is given, those that end in `_total` are counters, and the rest are gauges.
 
-| metric | type | labels | meaning |
-|---|---|---|---|
+| metric | labels | meaning |
+|---|---|---|
 END
 metrics
 cat <<END
