@@ -269,6 +269,37 @@ TEST(dropped_ipv6_without_ipv4_warns)
 	drop_ipv6("fd00:32::/108");
 }
 
+static void
+lose_ipv6_route(const char *range)
+{
+	net = net_new(NET_ENCRYPTED);
+	a = guarded_host(net, 1);
+	host_option(a, "ipalloc-range", "%s", range);
+	net_run(a->ns,
+	    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0 "
+	    "net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1");
+	host_start(a);
+	NET_WAIT(exits_saying(a, "ip expose", 0, ""));
+	guarded_pod(a, "shop", "web", "");
+	net_run(a->ns,
+	    "ip -6 route show dev weave | grep -o '^fd00[^ ]*' | "
+	    "xargs ip -6 route delete");
+	NET_WAIT(
+	    exits_saying(a, "status", 0, "does not reach its pod fd00:32:"));
+	net_run(a->ns, "ip -6 route add fd00:32::/64 dev weave");
+	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
+}
+
+TEST(lost_ipv6_route_in_dual_stack_warns)
+{
+	lose_ipv6_route("10.32.0.0/12,fd00:32::/64");
+}
+
+TEST(lost_ipv6_route_without_ipv4_warns)
+{
+	lose_ipv6_route("fd00:32::/108");
+}
+
 /* Without the health check's verdict, a warning would be a guess. */
 TEST(firewall_for_other_subnet_warns)
 {

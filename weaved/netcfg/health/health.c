@@ -43,7 +43,9 @@
 
 struct search {
 	int bridge;
-	uint32_t pod;
+	/* the bridge's addresses in the pods' subnet: IPv4, then IPv6 */
+	struct ipnet gateways[2];
+	struct ipnet pods[2]; /* a pod's address in each gateway's subnet */
 };
 
 static struct {
@@ -78,7 +80,8 @@ static bool is_enabled(void);
 static void pin_engine(const char *);
 static bool reconcile_port(void);
 static uint32_t find_gateway(void);
-static void find_pod(void *, const struct netlink_link *);
+static void record_gateway(void *, const struct ipnet *);
+static void record_pod(void *, const struct netlink_link *);
 static void check_route(void);
 static unsigned choose_probes(uint32_t);
 static bool begin_round(void);
@@ -208,42 +211,68 @@ find_gateway(void)
 	return 0;
 }
 
-/* Finds the address of one pod in the gateway's subnet. */
 static void
-find_pod(void *arg, const struct netlink_link *link)
+record_gateway(void *arg, const struct ipnet *address)
+{
+	const struct subnet subnet = pod_subnet();
+	struct search *search = arg;
+	struct ipnet ipv4 = *address;
+
+	ip6_unmap(&health.conf.set.ip6map, &ipv4);
+	if (ipv4.family == AF_INET && ipv4.len == subnet.len &&
+	    subnet_contains(subnet, ipnet_ipv4(&ipv4)))
+		search->gateways[address->family == AF_INET ? 0 : 1] = *address;
+}
+
+static void
+record_pod(void *arg, const struct netlink_link *link)
 {
 	struct search *search = arg;
 	struct port_label label;
 
-	if (search->pod == 0 && link->master == search->bridge &&
-	    pod_is_port(link) && link_cache_label(link->index, &label) == 0 &&
-	    label.naddresses > 0 && label.addresses[0].family == AF_INET &&
-	    subnet_contains(pod_subnet(), ipnet_ipv4(label.addresses)))
-		search->pod = ipnet_ipv4(label.addresses);
+	if (search->pods[0].family != 0 || search->pods[1].family != 0 ||
+	    link->master != search->bridge || !pod_is_port(link) ||
+	    link_cache_label(link->index, &label) != 0)
+		return;
+	for (size_t i = 0; i < label.naddresses; i++) {
+		const struct ipnet *address = &label.addresses[i];
+		size_t family = address->family == AF_INET ? 0 : 1;
+
+		if (ipnet_contains(&search->gateways[family], address))
+			search->pods[family] = *address;
+	}
 }
 
 /*
- * Checks that the host routes a pod's address to the bridge. A foreign route
+ * Checks that the host routes a pod's addresses to the bridge. A foreign route
  * for a part of the range can divert pods but miss the probes' addresses.
  */
 static void
 check_route(void)
 {
-	char text[ROUTE_TEXT_MAX], address[IPV4_STRLEN];
+	char text[ROUTE_TEXT_MAX], address[IPNET_STRLEN];
 	struct search search = {0};
 	struct in_use host;
 
 	reason_set(&health.route, CAUSE_NONE);
-	if (!is_enabled() || find_gateway() == 0 || !links_describe(&host))
+	if (!is_enabled() || !links_describe(&host))
 		return;
 	search.bridge = host.bridge;
-	link_cache_list(find_pod, &search);
-	if (search.pod != 0 &&
-	    route_lookup(links_netlink(), (struct ipaddr){0},
-		ipaddr_from_ipv4(search.pod), 0, text) != host.bridge)
+	netlink_list_addresses(links_netlink(), NETLINK_NSID_NONE, host.bridge,
+	    record_gateway, &search);
+	link_cache_list(record_pod, &search);
+	for (size_t i = 0; i < 2; i++) {
+		const struct ipnet *pod = &search.pods[i];
+
+		if (pod->family == 0 ||
+		    route_lookup(links_netlink(), (struct ipaddr){0},
+			ipnet_address(pod), 0, text) == host.bridge)
+			continue;
 		reason_set_detail(&health.route, CAUSE_POD_ROUTE, "%s\t%s",
-		    ipv4_format(search.pod, address),
+		    ipnet_format_address(pod, address),
 		    text[0] == '\0' ? "no route" : text);
+		return;
+	}
 }
 
 static unsigned
