@@ -35,7 +35,7 @@
  * cut from one super-frame. If the first went only to the bridge, so do they.
  */
 struct train {
-	struct frame first; /* its length is 0 if there is no train */
+	struct frame first; /* its data is NULL if there is no train */
 	struct inet inet;
 };
 
@@ -313,7 +313,7 @@ sleeve_pass_frame(struct sleeve *sleeve, struct frame *frame,
 {
 	struct frame *first = &train->first;
 	struct inet *inet = &train->inet;
-	bool follows = frame->len == first->len &&
+	bool follows = first->data != NULL && frame->len == first->len &&
 	    frame->first == first->first && frame->last == first->last &&
 	    inet_same_headers(first->data, frame->data, inet->ipv6);
 
@@ -327,7 +327,7 @@ sleeve_pass_frame(struct sleeve *sleeve, struct frame *frame,
 	    (inet->protocol == INET_TCP || inet->protocol == INET_UDP))
 		*first = *frame;
 	else
-		first->len = 0;
+		first->data = NULL;
 }
 
 static void
