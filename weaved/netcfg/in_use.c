@@ -61,6 +61,7 @@ static bool may_report(struct port_addresses *, bool);
 static void report_if_allowed(struct scan *, uint32_t, uint8_t);
 static void add_row(struct scan *, uint32_t, uint8_t);
 static void report_address(void *, const struct ipnet *);
+static int report_peer_addresses(struct scan *, const struct netlink_link *);
 static void report_pod_addresses(struct scan *, struct port_addresses *);
 static void keep_learned(void *, const uint8_t[6], int);
 static void match_neighbour(void *, uint32_t, const uint8_t[6]);
@@ -146,6 +147,13 @@ report_address(void *arg, const struct ipnet *net)
 		report_if_allowed(scan, ipnet_ipv4(&ipv4), ipv4.len);
 }
 
+static int
+report_peer_addresses(struct scan *scan, const struct netlink_link *veth)
+{
+	return netlink_list_addresses(scan->in_use->netlink, veth->nsid,
+	    veth->peer, report_address, scan);
+}
+
 /*
  * If the port is one end of a veth, reports the addresses of the other end,
  * which is in the pod's namespace.
@@ -154,14 +162,19 @@ static void
 report_pod_addresses(struct scan *scan, struct port_addresses *port)
 {
 	const struct netlink_link *link = &port->link;
+	struct netlink_link current;
 
 	port->hidden = strcmp(link->kind, "veth") != 0 || link->peer == 0;
 	if (port->hidden)
 		return;
 	scan->port = port;
 	pod_port_id(link, scan->id);
-	if (netlink_list_addresses(scan->in_use->netlink, link->nsid,
-		link->peer, report_address, scan) == 0)
+	if (report_peer_addresses(scan, link) == 0)
+		return;
+	/* The kernel reports late, or never, that the other end has moved. */
+	if (netlink_get_link_of(scan->in_use->netlink, NETLINK_NSID_NONE,
+		link->index, &current) == 0 &&
+	    report_peer_addresses(scan, &current) == 0)
 		return;
 	port->hidden = true;
 	if (!scan->in_use->quiet)
