@@ -12,7 +12,7 @@
  * 	for each address: address 4, prefix 1, length of the id 1, id
  *
  * 128 is added to the prefix of an address that must never be reclaimed. Each
- * fixed address (space.h) has a further entry, with the id
+ * fixed address (space.h) has a second entry, with the id
  * "weave/fixed/address". Earlier releases treat such an entry as a container
  * that is gone, and they ignore the port states, so they can read the file,
  * too.

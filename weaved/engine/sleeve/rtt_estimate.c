@@ -71,7 +71,7 @@ estimate_answer(
 	if (age >= estimate->history_len ||
 	    (estimate->answered >> age & 1) != 0)
 		return;
-	/* After an outage, forget all but OUTAGE of its lost pings. */
+	/* However long an outage was, it counts as OUTAGE lost pings. */
 	if (now >= estimate->sampled + STALE &&
 	    (estimate->answered >> age) % (2u << OUTAGE) == 0)
 		estimate->history_len =

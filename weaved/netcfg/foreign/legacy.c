@@ -510,7 +510,7 @@ describe_rule(
 	if (rule->in == LINK_ANY && ip->smsk.s_addr != 0 &&
 	    ip->smsk.s_addr != UINT32_MAX)
 		rule->in = LINK_UNKNOWN;
-	/* Any match but a single comment is a further condition. */
+	/* Matches restrict the rule, unless the only one is a comment. */
 	if (matches > 0 &&
 	    (match->u.match_size != matches ||
 		strcmp(match->u.user.name, "comment") != 0))

@@ -341,7 +341,10 @@ count_failures(void)
 	for (unsigned i = 0; i < HEALTH_PROBES; i++)
 		health.failures[i] = lost & BIT(i) ? health.failures[i] + 1 : 0;
 	health.passed = health.round_is_newer ? health.round.probes & ~lost : 0;
-	/* Repeat at once after a loss; after the first lost ping, with TCP. */
+	/*
+	 * After a loss, the next tick begins a round. Of the pings to the host,
+	 * only the first lost one does that, so that TCP is tried instead.
+	 */
 	if ((lost & ~HOST_PROBES) != 0 || health.failures[PROBE_HOST_PING] == 1)
 		health.ticks_to_round = 0;
 }
