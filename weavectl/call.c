@@ -42,11 +42,11 @@ call_nothing(const struct call *call, const char *fmt, ...)
 }
 
 bool
-call_copy_peer(const char *peer, char *field, size_t size)
+call_copy_argument(const char *argument, char *field, size_t size)
 {
-	if (strlcpy(field, peer, size) < size)
+	if (strlcpy(field, argument, size) < size)
 		return true;
-	print_error("the peer's name or address is too long: %.32s...", peer);
+	print_error("this argument is too long: %.32s...", argument);
 	return false;
 }
 

@@ -42,8 +42,8 @@ void print_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 int call_nothing(const struct call *call, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Copies a peer's name or address. Prints an error if it is too long. */
-bool call_copy_peer(const char *peer, char *field, size_t size);
+/* Copies an argument into a request. Prints an error if it is too long. */
+bool call_copy_argument(const char *argument, char *field, size_t size);
 
 /*
  * Connects to weaved, unless there is a connection already, and sets the

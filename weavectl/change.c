@@ -24,7 +24,8 @@ change_target(struct call *call, const char *text)
 {
 	struct ctl_target target = {0};
 
-	return call_copy_peer(text, target.address, sizeof(target.address)) &&
+	return call_copy_argument(
+		   text, target.address, sizeof(target.address)) &&
 	    call_query(
 		call, call->command->request, &target, sizeof(target), NULL);
 }

@@ -61,9 +61,9 @@ policy_explain(struct call *call)
 	char *port;
 	bool done;
 
-	if (!call_copy_peer(
+	if (!call_copy_argument(
 		call->arguments[0], question.client, sizeof(question.client)) ||
-	    !call_copy_peer(
+	    !call_copy_argument(
 		call->arguments[1], question.server, sizeof(question.server)))
 		return EXIT_USAGE;
 	if ((port = cut_port(question.server)) != NULL &&
@@ -100,7 +100,7 @@ policy_names(struct call *call)
 	bool done;
 
 	if (call->arguments[0] != NULL &&
-	    !call_copy_peer(
+	    !call_copy_argument(
 		call->arguments[0], question.pattern, sizeof(question.pattern)))
 		return EXIT_USAGE;
 	done =

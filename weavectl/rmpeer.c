@@ -51,7 +51,7 @@ take_over(struct call *call, const char *peer)
 	char name[PEERNAME_STRLEN];
 	struct ctl_ip_answer answer;
 
-	if (!call_copy_peer(peer, target.address, sizeof(target.address)) ||
+	if (!call_copy_argument(peer, target.address, sizeof(target.address)) ||
 	    call_connect(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
 		NULL ||
 	    !ip_query(call, CTL_RMPEER, &target, sizeof(target), &answer))

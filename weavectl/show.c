@@ -173,7 +173,7 @@ parse_bench(char *const *arguments, struct ctl_bench *bench)
 
 	bench->seconds = CTL_BENCH_SECONDS;
 	bench->mbits = CTL_BENCH_MBITS_MAX;
-	if (!call_copy_peer(*arguments, bench->peer, sizeof(bench->peer)))
+	if (!call_copy_argument(*arguments, bench->peer, sizeof(bench->peer)))
 		return false;
 	if (*++arguments != NULL)
 		bench->seconds = (uint32_t)strtonum(
