@@ -85,7 +85,7 @@ keep_port(void *arg, const struct netlink_link *link)
 		found->nsids[found->n++] = link->nsid;
 }
 
-/* Rebuilds askers.seen. Returns false if rate-limited, or on failure. */
+/* Rebuilds clients.seen. Returns false if rate-limited, or on failure. */
 static bool
 search(void)
 {
