@@ -107,6 +107,7 @@ pmtu_idle(struct pmtu *pmtu, uint64_t now)
 bool
 pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 {
+	const uint32_t before = pmtu->path;
 	uint32_t mtu;
 
 	if (path == 0 || path > PMTU_UNLIMITED)
@@ -115,6 +116,8 @@ pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 		path = pmtu->outer + PATH_MIN;
 	pmtu->path = path;
 	mtu = path - pmtu->overhead;
+	if (path > before && pmtu->mtu < mtu && pmtu_is_done(pmtu))
+		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
 	if (pmtu->mtu <= mtu)
 		return false;
 	pmtu->good = mtu < ASSUMED_GOOD ? mtu : ASSUMED_GOOD;

@@ -71,7 +71,8 @@ uint32_t pmtu_sure_payload(const struct pmtu *pmtu);
 /*
  * Handles a report of the kernel that a packet was too big. "path" is the path
  * MTU in the report, or 0 if it contains none. Returns true if the report has
- * started a search for a smaller MTU.
+ * started a search for a smaller MTU. If the path MTU has risen, a larger
+ * packet is tested.
  */
 bool pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now);
 /*

@@ -64,6 +64,7 @@ struct pings {
 
 	/* when a large packet with frames was last sent */
 	uint64_t last_large_tx;
+	uint64_t kernel_asked; /* when ask_kernel_for_mtu() last asked */
 	uint64_t large_tested; /* when the large tests last ran */
 	uint64_t bytes_large_tested; /* stats.bytes_sent at that time */
 	uint64_t counted; /* when the next two were copied from "stats" */

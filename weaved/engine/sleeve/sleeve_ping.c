@@ -101,6 +101,7 @@ enum ping_purpose {
 #define LARGE_BYTES 262144
 /* time without large frames after which we stop raising the MTU */
 #define IDLE 300000
+#define KERNEL_PAUSE 45000 /* between two questions for the path MTU */
 #define LOAD_RATE 32 /* rate from which frames may fill a queue, bytes per ms */
 #define LOAD_MEMORY 10000 /* how long the path then counts as loaded */
 
@@ -116,6 +117,7 @@ static unsigned lost_limit(const struct pings *);
 static void probe_by_tcp(struct sleeve *, uint64_t);
 static void evaluate(struct sleeve *, uint64_t);
 static void record_load(struct sleeve *, uint64_t);
+static void ask_kernel_for_mtu(struct sleeve *, uint64_t);
 static void ping_first(struct sleeve *, uint64_t);
 static void ping_retry(struct sleeve *, uint64_t);
 static uint64_t ping_due(const struct sleeve *);
@@ -401,6 +403,24 @@ record_load(struct sleeve *sleeve, uint64_t now)
 }
 
 /*
+ * The kernel tells the path MTU only by refusing a packet. While that MTU is
+ * too small for pods, keep asking, so that the warning about it ends when the
+ * operator raises it. The refused packet costs no traffic.
+ */
+static void
+ask_kernel_for_mtu(struct sleeve *sleeve, uint64_t now)
+{
+	const struct pmtu *pmtu = &sleeve->pmtu;
+	const uint32_t needed = *sleeve->conf.pod_mtu + pmtu->overhead;
+
+	if (pmtu->path >= MIN(needed, SLEEVE_TEST_MAX) ||
+	    now < sleeve->pings.kernel_asked + KERNEL_PAUSE)
+		return;
+	sleeve->pings.kernel_asked = now;
+	sleeve_send_special(sleeve, PATH_DF, NULL, SLEEVE_TEST_MAX, now);
+}
+
+/*
  * Sends a ping while all earlier ones are confirmed, and the tests that are due
  * with it.
  */
@@ -434,6 +454,7 @@ ping_first(struct sleeve *sleeve, uint64_t now)
 	else
 		sleeve_test_used_ports(sleeve, large, now);
 	pings->full_test_wanted = false;
+	ask_kernel_for_mtu(sleeve, now);
 }
 
 /* Repeats an unconfirmed ping (rule 2). */

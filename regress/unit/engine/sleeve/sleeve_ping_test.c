@@ -43,6 +43,7 @@ static struct end {
 } ends[2], *const a = &ends[0], *const b = &ends[1];
 
 static const uint32_t pod_mtu = 1376;
+static uint32_t link_mtu = 1500; /* the kernel refuses larger packets with DF */
 static struct overlay_counters counters;
 static struct packet_pool *pool;
 static uint64_t now = 1000000;
@@ -94,9 +95,9 @@ on_send(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
     uint64_t time)
 {
 	for (; packet->next < packet->count; packet_sent(packet, 1))
-		if (df && packet->lens[packet->next] > 1500 - 28)
+		if (df && packet->lens[packet->next] > link_mtu - 28)
 			*result = (struct sleeve_result){
-			    1, packet->lens[packet->next], EMSGSIZE, 1500};
+			    1, packet->lens[packet->next], EMSGSIZE, link_mtu};
 		else
 			transmit(arg, packet->data, packet->lens[packet->next]);
 	packet_put(pool, packet);
@@ -455,6 +456,18 @@ TEST(mtu_falls_only_in_black_hole)
 	}
 	ATF_CHECK_EQ(WHOLE, b->least_mtu);
 	ATF_CHECK_EQ(0, a->suspicions + b->suspicions);
+}
+
+TEST(idle_path_widens_when_link_mtu_is_raised)
+{
+	link_mtu = 1400;
+	begin();
+	run(400000);
+	ATF_REQUIRE_EQ(1400 - 86, sleeve_mtu(a->sleeve));
+	link_mtu = 1500;
+	run(90000);
+	ATF_CHECK_EQ(WHOLE, sleeve_mtu(a->sleeve));
+	ATF_CHECK_EQ(WHOLE, sleeve_mtu(b->sleeve));
 }
 
 TEST(estimates_follow_the_path)
