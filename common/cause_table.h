@@ -1182,6 +1182,16 @@ FINDING(670, CHAIN_MAY_DROP, NOTE, BY_NETCFG, NONE,
 /* %s: TARGET | CAUSE */
 FINDING(671, HEALTH_TARGET_UNUSED, NOTE, BY_NETCFG, NONE,
     "health-target %s is not checked, because %s", "")
+/* %s: SUBNET | ROUTE */
+FINDING(672, RANGE_DIVERTED, WARNING, BY_NETCFG, NONE,
+    "this host does not reach pods in %s, for which it has %s",
+    "remove it, or use another ipalloc-range, the same on all hosts")
+/* %s: INTERFACE | INTERFACE */
+FINDING(673, UPLINK_NO_FORWARDING, WARNING, BY_NETCFG, NONE,
+    "this host does not forward packets from %s to pods, so they get no "
+    "answers from other networks",
+    "run: echo net/ipv4/conf/%s/forwarding=1 | tee -a "
+    "/etc/sysctl.d/weaved.conf | sysctl -p -")
 
 /* Multicast. */
 /* %s: POD */

@@ -8,6 +8,8 @@
 
 #include "common/net/netlink_message.h"
 
+#define PARTS_MAX 256 /* parts of a subnet that one search looks up */
+
 /* A route or an ip rule. Their messages have the same layout. */
 struct entry {
 	/* RTN_*; for a rule that drops, the action has the same value */
@@ -19,6 +21,14 @@ struct entry {
 struct search {
 	struct ipaddr from, to;
 	struct entry best;
+};
+
+/* The parts of a subnet that have their own route or rule. */
+struct parts {
+	const struct ipnet *subnet;
+	int index; /* routes by this link do not count */
+	struct ipnet list[PARTS_MAX];
+	size_t n, entries_read;
 };
 
 static void
@@ -136,4 +146,68 @@ route_lookup_marked(struct netlink *netlink, struct ipaddr from,
     struct ipaddr to, uint32_t mark, char text[ROUTE_TEXT_MAX])
 {
 	return look_up(netlink, from, to, 0, mark, text);
+}
+
+static void
+collect_part(struct nlmsghdr *hdr, void *arg)
+{
+	struct parts *parts = arg;
+	struct entry entry = {0};
+
+	parse(hdr, &entry);
+	parts->entries_read++;
+	if (entry.dst.len > parts->subnet->len &&
+	    ipnet_contains(parts->subnet, &entry.dst) &&
+	    entry.type != RTN_LOCAL && (int)entry.index != parts->index &&
+	    parts->n < PARTS_MAX)
+		parts->list[parts->n++] = entry.dst;
+}
+
+static struct ipnet
+last_address(struct ipnet net)
+{
+	for (size_t bit = net.len; bit < 8 * ipnet_size(&net); bit++)
+		net.bytes[bit / 8] |= (uint8_t)(0x80 >> bit % 8);
+	return net;
+}
+
+/*
+ * A route may be in a table that no rule selects, so only a lookup shows
+ * whether it counts. If the part's first address is this host's own, its last
+ * one is tried.
+ */
+static bool
+is_diverted(struct netlink *netlink, const struct ipnet *part, int index,
+    char text[ROUTE_TEXT_MAX])
+{
+	const struct ipnet last = last_address(*part);
+	const struct ipaddr any = {0};
+	int out = route_lookup(netlink, any, ipnet_address(part), 0, text);
+
+	if (out == ROUTE_LOCAL)
+		out = route_lookup(netlink, any, ipnet_address(&last), 0, text);
+	return out != ROUTE_LOCAL && out != index;
+}
+
+bool
+route_find_diversion(struct netlink *netlink, const struct ipnet *subnet,
+    int index, struct route_diversion *diversion)
+{
+	const struct rtmsg head = {subnet->family};
+	struct parts parts = {subnet, index};
+
+	netlink_dump_unbuffered(netlink,
+	    NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head), collect_part,
+	    &parts);
+	netlink_dump_unbuffered(netlink,
+	    NETLINK_MESSAGE(RTM_GETRULE, NLM_F_DUMP, head), collect_part,
+	    &parts);
+	diversion->entries_read += parts.entries_read;
+	for (size_t i = 0; i < parts.n; i++) {
+		diversion->part = parts.list[i];
+		if (is_diverted(
+			netlink, &diversion->part, index, diversion->route))
+			return true;
+	}
+	return false;
 }

@@ -21,4 +21,17 @@ int route_lookup(struct netlink *netlink, struct ipaddr from, struct ipaddr to,
 int route_lookup_marked(struct netlink *netlink, struct ipaddr from,
     struct ipaddr to, uint32_t mark, char text[ROUTE_TEXT_MAX]);
 
+struct route_diversion {
+	struct ipnet part; /* the addresses that are diverted */
+	char route[ROUTE_TEXT_MAX]; /* as route_lookup() names it */
+	size_t entries_read; /* each search adds its routes and rules */
+};
+
+/*
+ * Returns true if a route of any table, or an ip rule, keeps this host from
+ * sending to a part of the subnet by the link "index". It reads all routes.
+ */
+bool route_find_diversion(struct netlink *netlink, const struct ipnet *subnet,
+    int index, struct route_diversion *diversion);
+
 #endif

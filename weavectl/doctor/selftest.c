@@ -359,6 +359,8 @@ is_about_lost_packets(uint32_t cause)
 	case CAUSE_HEALTH_DNS:
 	case CAUSE_HEALTH_TARGET:
 	case CAUSE_POD_ROUTE:
+	case CAUSE_RANGE_DIVERTED:
+	case CAUSE_UPLINK_NO_FORWARDING:
 	case CAUSE_MAC_FLAPS:
 	case CAUSE_PEER_FLAPS:
 	case CAUSE_HEALTH_PORT:

@@ -41,6 +41,19 @@ static const struct fault {
     {"route_warning_names_route", CAUSE_POD_ROUTE,
 	"ip route add blackhole 10.32.0.2/31", "ip route delete 10.32.0.2/31",
 	"pod 10.32.0.2, for which it has the route blackhole 10.32.0.2/31 table 254"},
+    {"vpn_route_for_other_pods_warns", CAUSE_RANGE_DIVERTED,
+	"ip route add 10.32.0.128/25 dev u0 table 52 && ip rule add lookup 52",
+	"ip rule delete lookup 52",
+	"in 10.32.0.128/25, for which it has the route 10.32.0.128/25 dev u0 table 52"},
+    {"rule_for_other_pods_warns", CAUSE_RANGE_DIVERTED,
+	"ip rule add pref 9 to 10.32.0.128/26 prohibit && "
+	"ip address add 10.32.0.128/32 dev lo",
+	"ip rule delete pref 9", "the ip rule prohibit 10.32.0.128/26 pref 9"},
+    {"uplink_without_forwarding_warns", CAUSE_UPLINK_NO_FORWARDING,
+	"ip route replace default dev u0 && "
+	"sysctl -qw net.ipv4.conf.u0.forwarding=0",
+	"echo net/ipv4/conf/u0/forwarding=1 | sysctl -p -",
+	"run: echo net/ipv4/conf/u0/forwarding=1 |"},
 };
 
 static void

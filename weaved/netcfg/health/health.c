@@ -17,10 +17,9 @@
 #include "common/finding.h"
 #include "common/log.h"
 #include "common/net/pod.h"
-#include "common/net/route_lookup.h"
 #include "weaved/netcfg/bridge.h"
 #include "weaved/netcfg/health/health.h"
-#include "weaved/netcfg/link_cache.h"
+#include "weaved/netcfg/health/routes.h"
 #include "weaved/netcfg/links.h"
 #include "weaved/netcfg/policy/flow_log.h"
 #include "weaved/privsep/child.h"
@@ -40,13 +39,6 @@
  */
 #define HOST_PROBES (BIT(PROBE_HOST_PING) | BIT(PROBE_HOST_TCP))
 #define BRIDGE_PROBES (BIT(PROBE_TCP) | BIT(PROBE_TCP6) | BIT(PROBE_UDP))
-
-struct search {
-	int bridge;
-	/* the bridge's addresses in the pods' subnet: IPv4, then IPv6 */
-	struct ipnet gateways[2];
-	struct ipnet pods[2]; /* a pod's address in each gateway's subnet */
-};
 
 static struct {
 	struct imsg_conf conf;
@@ -70,7 +62,7 @@ static struct {
 	bool round_is_newer; /* the last round began after that scan */
 	unsigned passed; /* a bit for each answered probe of such a round */
 
-	struct reason route; /* the warning of check_route() */
+	struct route_faults routes; /* of the last round */
 	uint64_t dns_outage_until; /* ms */
 } health;
 
@@ -80,9 +72,7 @@ static bool is_enabled(void);
 static void pin_engine(const char *);
 static bool reconcile_port(void);
 static uint32_t find_gateway(void);
-static void record_gateway(void *, const struct ipnet *);
-static void record_pod(void *, const struct netlink_link *);
-static void check_route(void);
+static void check_routes(void);
 static unsigned choose_probes(uint32_t);
 static bool begin_round(void);
 static void count_failures(void);
@@ -212,67 +202,16 @@ find_gateway(void)
 }
 
 static void
-record_gateway(void *arg, const struct ipnet *address)
+check_routes(void)
 {
-	const struct subnet subnet = pod_subnet();
-	struct search *search = arg;
-	struct ipnet ipv4 = *address;
-
-	ip6_unmap(&health.conf.set.ip6map, &ipv4);
-	if (ipv4.family == AF_INET && ipv4.len == subnet.len &&
-	    subnet_contains(subnet, ipnet_ipv4(&ipv4)))
-		search->gateways[address->family == AF_INET ? 0 : 1] = *address;
-}
-
-static void
-record_pod(void *arg, const struct netlink_link *link)
-{
-	struct search *search = arg;
-	struct port_label label;
-
-	if (search->pods[0].family != 0 || search->pods[1].family != 0 ||
-	    link->master != search->bridge || !pod_is_port(link) ||
-	    link_cache_label(link->index, &label) != 0)
-		return;
-	for (size_t i = 0; i < label.naddresses; i++) {
-		const struct ipnet *address = &label.addresses[i];
-		size_t family = address->family == AF_INET ? 0 : 1;
-
-		if (ipnet_contains(&search->gateways[family], address))
-			search->pods[family] = *address;
-	}
-}
-
-/*
- * Checks that the host routes a pod's addresses to the bridge. A foreign route
- * for a part of the range can divert pods but miss the probes' addresses.
- */
-static void
-check_route(void)
-{
-	char text[ROUTE_TEXT_MAX], address[IPNET_STRLEN];
-	struct search search = {0};
+	static struct finding_slot diverted;
 	struct in_use host;
 
-	reason_set(&health.route, CAUSE_NONE);
-	if (!is_enabled() || !links_describe(&host))
-		return;
-	search.bridge = host.bridge;
-	netlink_list_addresses(links_netlink(), NETLINK_NSID_NONE, host.bridge,
-	    record_gateway, &search);
-	link_cache_list(record_pod, &search);
-	for (size_t i = 0; i < 2; i++) {
-		const struct ipnet *pod = &search.pods[i];
-
-		if (pod->family == 0 ||
-		    route_lookup(links_netlink(), (struct ipaddr){0},
-			ipnet_address(pod), 0, text) == host.bridge)
-			continue;
-		reason_set_detail(&health.route, CAUSE_POD_ROUTE, "%s\t%s",
-		    ipnet_format_address(pod, address),
-		    text[0] == '\0' ? "no route" : text);
-		return;
-	}
+	health.routes = (struct route_faults){0};
+	if (is_enabled() && links_describe(&host))
+		health.routes = health_check_routes(
+		    host.bridge, pod_subnet(), &health.conf.set.ip6map);
+	finding_set(&diverted, &health.routes.part);
 }
 
 static unsigned
@@ -418,7 +357,7 @@ report_failure(void)
 	const bool explained = health.input_drops ||
 	    (health.forward_drops.cause != CAUSE_NONE &&
 		!forwarding_is_proven());
-	struct reason why = health.route;
+	struct reason why = health.routes.pod;
 	char text[ENDPOINT_STRLEN];
 
 	if (health.port_failures >= WARN_AFTER)
@@ -486,7 +425,7 @@ health_tick(void)
 	if (health.ticks_to_round > 0)
 		health.ticks_to_round--;
 	else {
-		check_route();
+		check_routes();
 		if (begin_round()) {
 			health.missed_rounds = 0;
 			health.ticks_to_round = INTERVAL_TICKS - 1;
