@@ -40,7 +40,7 @@
  *	hops	connections that frames pass on their way to another host
  *
  * From the phase "pods" on, costs are counted until the mesh is formed, but
- * for at least a minute. What a host needs while the mesh is at rest is
+ * for at least two minutes. What a host needs while the mesh is at rest is
  * subtracted, except from "busiest".
  */
 #include <err.h>
@@ -56,6 +56,11 @@
 #define TIMEOUT 600000 /* ms until we no longer expect a mesh to form */
 #define STEP 100 /* ms between two looks at the mesh */
 #define MINUTE 60000
+/*
+ * A mesh at rest does the same in any two minutes, but not in any one. So each
+ * phase lasts at least this long.
+ */
+#define PERIOD (2 * MINUTE)
 #define TARGETS 3 /* number of hosts that each host is told to dial */
 #define JOINING 10 /* hosts that join at once */
 #define CUT 90000 /* ms for which the mesh is divided */
@@ -176,10 +181,10 @@ wait_formed(struct bench *bench, uint64_t from)
 }
 
 static void
-finish_minute(struct bench *bench)
+finish_period(struct bench *bench)
 {
-	if (bench->sim.now < bench->began + MINUTE)
-		step(bench, bench->began + MINUTE - bench->sim.now);
+	if (bench->sim.now < bench->began + PERIOD)
+		step(bench, bench->began + PERIOD - bench->sim.now);
 }
 
 static void
@@ -200,7 +205,7 @@ idle(struct bench *bench)
 {
 	step(bench, MINUTE);
 	begin(bench);
-	step(bench, 2 * MINUTE);
+	step(bench, PERIOD);
 	bench->idle = sim_cost(&bench->sim, bench->hosts);
 	bench->idle.cpu /= 2;
 	bench->idle.ticks /= 2;
@@ -220,6 +225,7 @@ pods(struct bench *bench)
 		    bench->sim.hosts[pod.addr % bench->hosts].mesh, &pod);
 		step(bench, MINUTE / STARTS);
 	}
+	finish_period(bench);
 	report(bench, PODS, 0, bench->hosts);
 }
 
@@ -232,7 +238,7 @@ restart(struct bench *bench)
 	step(bench, 1000);
 	sim_start(&bench->sim, bench->hosts - 1);
 	formed = wait_formed(bench, bench->sim.now);
-	finish_minute(bench);
+	finish_period(bench);
 	report(bench, RESTART, formed, bench->hosts - 1);
 }
 
@@ -244,7 +250,7 @@ join(struct bench *bench)
 	for (size_t i = 0; i < JOINING; i++)
 		sim_start(&bench->sim, bench->hosts + i);
 	formed = wait_formed(bench, bench->began);
-	finish_minute(bench);
+	finish_period(bench);
 	report(bench, JOIN, formed, bench->hosts);
 }
 
@@ -258,7 +264,7 @@ heal(struct bench *bench)
 	sim_divide(&bench->sim, 0);
 	begin(bench);
 	formed = wait_formed(bench, bench->began);
-	finish_minute(bench);
+	finish_period(bench);
 	report(bench, HEAL, formed, bench->hosts);
 }
 
@@ -293,7 +299,8 @@ parse_phase(const char *text)
 	for (enum phase phase = FORM; phase < PHASES; phase++)
 		if (strcmp(text, names[phase]) == 0)
 			return phase;
-	errx(2, "%s: no phase; use one of form, rest, restart, join, heal",
+	errx(2,
+	    "%s: no phase; use one of form, rest, pods, restart, join, heal",
 	    text);
 }
 
