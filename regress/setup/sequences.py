@@ -237,7 +237,8 @@ class World:
             self.power_on(host)
 
     def await_absence(self, mesh, id):
-        for host in self.current(mesh):
+        """A host that still knows the peer can mention it to one that has dropped it, so each is asked twice."""
+        for host in self.current(mesh) * 2:
             wait(f'{host} misses {id}', lambda: id not in host.must('weavectl peer topology'))
 
     def dead_host(self):
