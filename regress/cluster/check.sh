@@ -23,7 +23,8 @@ chart=etc/helm/weaved
 image=weaved:$(sed -n 's/^appVersion: //p' $chart/Chart.yaml)
 # The releases from which an upgrade is tested, by manifest and by chart.
 old_manifest=$build/cluster/173ffb0b old_chart=$build/cluster/6bd124bc
-before_hand_over=$build/cluster/cbfe96fc last_release=$build/cluster/c38b17fb
+before_hand_over=$build/cluster/cbfe96fc
+last_release=$build/cluster/$(grep -oE '\b[0-9a-f]{7,8}\b' regress/lib/hosts/releases.h | tail -n 1)
 case $STACK in
 4) range=10.32.0.0/12 dns=10.96.0.10 ;;
 46) range='10.32.0.0/12\,fd00:32::/64' dns=10.96.0.10 ;;
