@@ -143,11 +143,10 @@ hosts_add_gone(
 	struct ctl_host row = {.state = CTL_HOST_KEYLESS}, *known;
 	const struct ctl_host *host;
 	struct report gone = {0};
-	bool ok;
+	bool has_match = false, ok;
 
 	REPORT_FOREACH(host, report, CTL_HOST)
-		if (host_matches(report, host, text))
-			return true;
+		has_match |= host_matches(report, host, text);
 	if (any_id)
 		peername_parse(text, &row.name);
 	ok = call_query(call, CTL_HOSTS, &page, sizeof(page), &gone);
@@ -155,16 +154,35 @@ hosts_add_gone(
 		if (host_matches(&gone, host, text))
 			row = *host;
 	report_free(&gone);
-	/* An earlier eviction has listed the host without its nickname. */
 	known = report->rows[CTL_HOST].data;
-	for (size_t i = 0; i < report->rows[CTL_HOST].count; i++)
-		if (known[i].name == row.name) {
+	for (size_t i = 0; i < report->rows[CTL_HOST].count; i++) {
+		if (known[i].name != row.name)
+			continue;
+		/* An earlier eviction has listed it without its nickname. */
+		if (!has_match)
 			strlcpy(known[i].nickname, text, CTL_HOST_NICKNAME);
-			return ok;
-		}
+		return ok;
+	}
 	if (row.name != 0)
 		report_add(report, CTL_HOST, &row, sizeof(row));
 	return ok;
+}
+
+/* Lists the IDs, because "weavectl peer keys" lacks hosts that have gone. */
+static void
+print_namesakes(const struct report *report, const char *text, size_t n)
+{
+	char name[PEERNAME_STRLEN];
+	const struct ctl_host *host;
+
+	print_error("%zu hosts are called %.100s; give one of these peer IDs:",
+	    n, text);
+	REPORT_FOREACH(host, report, CTL_HOST)
+		if (host_matches(report, host, text))
+			fprintf(stderr, "  %s, which is %s the mesh now\n",
+			    peername_format(host->name, name),
+			    hosts_peer(report, host->name) != NULL ? "in"
+								   : "not in");
 }
 
 const struct ctl_host *
@@ -187,10 +205,7 @@ hosts_find(const struct report *report, const char *text, bool prefer_gone)
 		print_error(
 		    "no host is called %.100s; see weavectl peer keys", text);
 	else if (n > 1)
-		print_error(
-		    "%zu hosts are called %.100s; give the name that "
-		    "weavectl peer keys shows, such as 8a:3e:00:00:00:04",
-		    n, text);
+		print_namesakes(report, text, n);
 	else if (found->state == CTL_HOST_OWN)
 		print_error("%.100s is this host", text);
 	else

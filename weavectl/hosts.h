@@ -23,9 +23,10 @@ const struct ctl_peer *hosts_peer(const struct report *report, uint64_t name);
 const struct ctl_host *hosts_find(
     const struct report *report, const char *text, bool prefer_gone);
 /*
- * If no host in the report matches "text", looks among the hosts that have left
- * or were removed, and adds the latest match to the report. With "any_id", also
- * adds an unknown peer ID. On failure, prints an error and returns false.
+ * Looks for "text" among the hosts that have left or were removed, and adds the
+ * latest match to the report. So a replacement with the same nickname is not
+ * taken for such a host. With "any_id", also adds an unknown peer ID. On
+ * failure, prints an error and returns false.
  */
 bool hosts_add_gone(
     struct call *call, struct report *report, const char *text, bool any_id);
