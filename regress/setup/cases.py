@@ -42,6 +42,37 @@ def join_keeps_a_target_without_discovery(a, b):
     b.must('weavectl peer targets', says=a.address)
 
 
+def join_keeps_a_dns_name(a, b):
+    token = mesh(a)
+    b.power_off()
+    write(f'{b.disk}/top/hosts', f'{a.address} hub.test\n')
+    b.boot()
+    b.must('weavectl join hub.test', token)
+    b.must('weavectl peer targets', says='hub.test')
+    a.must('weavectl leave')
+    wait(lambda: f'host2 is ok: {b.verdict()}', lambda: 'host1' not in b.must('weavectl peer topology') and b.is_ok())
+
+
+def join_of_a_copied_disk_names_the_collision(a, b):
+    token = mesh(a)
+    b.must(f'echo "name: {a.id()}" >>{CONF}')
+    b.must('weavectl -w 3 join', token, 1, 'if one host is a copy')
+
+
+def evict_does_not_take_the_replacement_for_a_removed_host(a, stolen):
+    token, old = mesh(a, stolen), stolen.id()
+    stolen.must('systemctl stop weaved')
+    wait('host2 is missed', lambda: old not in a.must('weavectl peer topology'))
+    a.must('weavectl peer remove --yes host2')
+    stolen.power_off()
+    stolen.install()
+    stolen.boot()
+    stolen.must('weavectl join', token)
+    a.refuses('weavectl peer evict --yes host2', says=f'{old}, which is not in the mesh')
+    a.must(f'weavectl peer evict --yes {old}', says='2 hosts have the new password')
+    await_ok(a, stolen)
+
+
 def warning_names_command_for_target_of_an_earlier_join(a):
     mesh(a)
     a.must('weavectl peer add 10.77.0.2 && systemctl restart weaved')

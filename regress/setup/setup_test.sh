@@ -24,6 +24,15 @@ join_adds_no_target_body() {
 join_keeps_a_target_without_discovery_body() {
 	run cases.py join_keeps_a_target_without_discovery
 }
+join_keeps_a_dns_name_body() {
+	run cases.py join_keeps_a_dns_name
+}
+join_of_a_copied_disk_names_the_collision_body() {
+	run cases.py join_of_a_copied_disk_names_the_collision
+}
+evict_does_not_take_the_replacement_for_a_removed_host_body() {
+	run cases.py evict_does_not_take_the_replacement_for_a_removed_host
+}
 warning_names_command_for_target_of_an_earlier_join_body() {
 	run cases.py warning_names_command_for_target_of_an_earlier_join
 }

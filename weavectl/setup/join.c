@@ -1,8 +1,8 @@
 /*
  * "weavectl join" sets this host up from a token. It writes the settings and
  * the password, starts the daemon, and makes it dial the token's addresses
- * until one is connected. It adds no target, because the daemon keeps the
- * members in its address book.
+ * until one is connected. It adds no address as a target, because the daemon
+ * keeps the members in its address book.
  *
  * A member that has missed a password rotation also uses "join", to catch up.
  * It stages the token's password beside its own, and drops its own only after a
@@ -348,6 +348,12 @@ print_failures(const struct join *join)
 			what = "a host refuses the token's password";
 			advice = "to get the current token, run on a member: "
 				 "weavectl peer token";
+		} else if (failure->cause == CAUSE_NAME ||
+		    failure->cause == CAUSE_NAME_HELLO ||
+		    failure->cause == CAUSE_NAME_PEER ||
+		    failure->cause == CAUSE_NAME_TWICE) {
+			what = "a member has this host's peer ID";
+			advice = cause_advice(CAUSE_NAME);
 		} else if (failure->cause == CAUSE_NAME_UNKNOWN) {
 			what = "this host is in a mesh, and knows no host of "
 			       "the token";
@@ -418,24 +424,30 @@ catch_up(struct join *join)
 
 /*
  * Makes sure that the host finds the mesh after a power cut: waits until the
- * address book is on disk. With "discovery: no" the daemon dials only targets,
- * so also adds the peer as a target.
+ * address book is on disk. Adds a target in the two cases that the address book
+ * does not cover: the operator has given a DNS name, whose address may change,
+ * or the daemon dials only targets, because of "discovery: no".
  */
 static bool
 persist_membership(struct join *join)
 {
 	const struct ctl_connection *row = find_connection(join);
+	const char *given = join->call->arguments[0];
 	const uint64_t end = now_ms() + SETTLE_MS;
 	struct ctl_target target = {0};
+	struct endpoint literal;
 
 	if (row == NULL)
 		return true;
 	while (!membership_has_saved_hosts(join->service.state_directory) &&
 	    now_ms() < end)
 		usleep(POLL_MS * 1000);
-	if (join->report.status.discovery || !row->outbound)
+	if (given != NULL && !endpoint_parse(given, &literal))
+		strlcpy(target.address, given, sizeof(target.address));
+	else if (!join->report.status.discovery && row->outbound)
+		strlcpy(target.address, row->address, sizeof(target.address));
+	else
 		return true;
-	strlcpy(target.address, row->address, sizeof(target.address));
 	return call_query(
 	    join->call, CTL_CONNECT, &target, sizeof(target), NULL);
 }
