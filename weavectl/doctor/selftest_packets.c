@@ -430,7 +430,7 @@ try_remote_pod(
 			doctor_set_result(&check, DOCTOR_UNKNOWN,
 			    "%s answers TCP, but no ping", name);
 		doctor_advise(&check,
-		    "either its host's firewall blocks pods, or its own firewall or routes; run weavectl test on %s",
+		    "either its host's firewall blocks pods, or its own firewall or routes, as with another ipalloc-default-subnet; run weavectl test on %s",
 		    host);
 	}
 	if (check.verdict != DOCTOR_OK && !is_still_there(pod, peer, addr))
