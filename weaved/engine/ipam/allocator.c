@@ -347,18 +347,24 @@ set_nickname(struct ipam *ipam, uint64_t peer, const char *text)
 }
 
 void
-ipam_set_members(struct ipam *ipam, uint32_t count, uint64_t now)
+ipam_set_members(struct ipam *ipam, uint32_t nodes, uint64_t now)
 {
+	const bool shrunk = nodes != 0 && nodes < ipam->conf.nodes;
+
 	ipam->conf.await = false;
-	if (ipam->conf.count == 0)
-		ipam->conf.count = count;
+	if (ipam->conf.nodes == 0 || shrunk)
+		ipam->conf.nodes = nodes;
 	/*
 	 * The only node of a cluster has no peer from which it could recover
 	 * the ring.
 	 */
-	if (ipam->lost && count == 1 && ipam->conf.nseeds == 0) {
+	if (ipam->lost && nodes == 1 && ipam->conf.nseeds == 0) {
 		ipam->lost = false;
 		ipam->conf.init = IPAM_INIT_CONSENSUS;
+	}
+	if (shrunk && ipam->establishing && !ipam_has_ring(ipam)) {
+		ipam->establishing = false;
+		ipam_establish(ipam, now);
 	}
 	requests_try(ipam, now);
 	ipam_commit(ipam, now);
@@ -725,6 +731,8 @@ ipam_establish(struct ipam *ipam, uint64_t now)
 	    ipam_awaits_ring(ipam, now))
 		return;
 	ipam->establishing = true;
+	if (members == 0)
+		members = ipam->conf.nodes;
 	if (members == 0)
 		members = ipam->ops->targets(ipam->arg) + 1;
 	ipam->paxos.quorum = paxos_quorum(members);

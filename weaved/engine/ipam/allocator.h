@@ -64,6 +64,7 @@ struct ipam_conf {
 	 * for IPAM_INIT_CONSENSUS: initial number of peers, or 0 to estimate it
 	 */
 	uint32_t count;
+	uint32_t nodes; /* the cluster's size, which is that estimate; or 0 */
 	bool await; /* assign no addresses before ipam_set_members() */
 	/* no shared ring; ipam_assign() sets each host's ranges */
 	bool host_ranges;
@@ -175,10 +176,11 @@ struct ipam *ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops,
 void ipam_free(struct ipam *ipam);
 void ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now);
 /*
- * Lets IPAM give out addresses, if conf.await made it wait for this call. count
- * is the initial number of peers, used if conf.count is 0.
+ * Lets IPAM give out addresses, if conf.await made it wait for this call. "nodes"
+ * is the cluster's size. If that has fallen, a running election of the first
+ * ring stops waiting for the deleted nodes.
  */
-void ipam_set_members(struct ipam *ipam, uint32_t count, uint64_t now);
+void ipam_set_members(struct ipam *ipam, uint32_t nodes, uint64_t now);
 
 /* Returns true if a peer's ring has come since the start, or none is needed. */
 bool ipam_has_peer_ring(const struct ipam *ipam);

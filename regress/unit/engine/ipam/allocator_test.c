@@ -207,6 +207,22 @@ TEST(quorum_is_majority_of_targets)
 	ipams_free(&net);
 }
 
+TEST(election_stops_waiting_for_deleted_nodes)
+{
+	ipams_init(&net, 1, 1);
+	net.nodes[0].conf.count = 0;
+	net.nodes[0].conf.nodes = 4;
+	ipams_start(&net, 0);
+	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "x"));
+	ipam_set_members(net.nodes[0].ipam, 9, net.now);
+	ATF_CHECK_EQ(3, ipams_status(&net, 0).quorum);
+	ipam_set_members(net.nodes[0].ipam, 2, net.now);
+	ATF_CHECK_EQ(2, ipams_status(&net, 0).quorum);
+	ipam_set_members(net.nodes[0].ipam, 1, net.now);
+	ATF_CHECK(ipams_allocate(&net, 0, "x") != 0);
+	ipams_free(&net);
+}
+
 TEST(seeded_hosts_need_no_contact)
 {
 	ipams_init(&net, 2, 1);
