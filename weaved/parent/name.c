@@ -16,6 +16,8 @@
 #define PRODUCT_UUID "/sys/class/dmi/id/product_uuid"
 #define UUID_LEN 36
 
+static bool name_is_saved;
+
 static bool read_machine(uint8_t[STATE_MACHINE_LEN]);
 static bool is_copied(void);
 static uint64_t make_name(void);
@@ -81,11 +83,33 @@ parent_warn_quarantine(void)
 	finding_set(&slot, &why);
 }
 
+void
+parent_save_name(void)
+{
+	static bool logged;
+	uint8_t machine[STATE_MACHINE_LEN];
+
+	if (name_is_saved)
+		return;
+	if (parent.name != state_load_name(parent.state) &&
+	    state_save_name(parent.state, parent.name) == -1) {
+		if (!logged)
+			log_warn_errno("cannot save the peer name");
+		logged = true;
+		return;
+	}
+	name_is_saved = true;
+	if (read_machine(machine) &&
+	    state_save_machine(parent.state, machine) == -1)
+		log_warn_errno("cannot save a hash of %s, by which weaved "
+			       "recognises copies of this machine",
+		    PRODUCT_UUID);
+}
+
 bool
 parent_choose_name(char error[CONF_ERROR_MAX])
 {
 	uint64_t saved = state_load_name(parent.state), bridge;
-	uint8_t machine[STATE_MACHINE_LEN];
 	char text[PEERNAME_STRLEN];
 	bool copied;
 
@@ -111,14 +135,7 @@ parent_choose_name(char error[CONF_ERROR_MAX])
 		return false;
 	}
 	parent_warn_quarantine();
-	if (parent.name != saved &&
-	    state_save_name(parent.state, parent.name) == -1)
-		log_warn_errno("cannot save the peer name");
-	else if (read_machine(machine) &&
-	    state_save_machine(parent.state, machine) == -1)
-		log_warn_errno("cannot save a hash of %s, by which weaved "
-			       "recognises copies of this machine",
-		    PRODUCT_UUID);
+	parent_save_name();
 	log_info("Our name is %s(%s)", peername_format(parent.name, text),
 	    parent.conf->set.nickname);
 	return true;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/parent_internal.h"
 
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"
@@ -165,6 +166,9 @@ poll_cb(evutil_socket_t fd, short what, void *arg)
 	detect_legacy();
 	if (parent.engine_started)
 		parent_warn_stale(false);
+	/* The disk may have been full at the first start. */
+	parent_save_name();
+	known_hosts_retry_key();
 	if (state_is_read_only(parent.state))
 		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
 		    parent.conf->state_directory);

@@ -152,6 +152,25 @@ TEST(full_disk_only_delays_the_save)
 	NET_WAIT(has_saved(b, late));
 }
 
+TEST(identity_is_saved_when_full_disk_has_room)
+{
+	struct host *late;
+
+	begin(NET_ENCRYPTED, "", NULL);
+	late = net_host(net);
+	net_run(late->ns,
+	    "cd %s && mkdir -p state/name.new state/host-key.new && "
+	    "chmod 700 state",
+	    late->directory);
+	host_start(late);
+	NET_WAIT(host_log_has(late, "this host has no key"));
+	net_run(late->ns, "cd %s/state && rmdir name.new host-key.new",
+	    late->directory);
+	NET_WAIT(host_log_has(late, "Our key is"));
+	net_run(late->ns, "cd %s/state && [ -s name -a -s host-key ]",
+	    late->directory);
+}
+
 /* The restored daemon restarts, after it has saved its ring again. */
 TEST(restored_host_waits_until_advice_is_followed)
 {

@@ -35,6 +35,7 @@ static struct {
 	uint64_t serial; /* serial number of the latest pin */
 	time_t booted; /* time of the boot, by the clock at our last check */
 	struct marks stolen;
+	bool has_own_key;
 	bool changed; /* changed since the last save */
 	bool in_grace; /* STOLEN_GRACE is running */
 	struct event *save, *grace, *clock;
@@ -46,6 +47,7 @@ static struct ctl_host *find_host(uint64_t);
 static void announce_eviction(const struct ctl_host *, bool);
 static struct ctl_host *add_host(uint64_t);
 static void add_gone(const struct ctl_host *);
+static bool load_own_key(bool *);
 static void follow_clock(void);
 static void on_clock(evutil_socket_t, short, void *);
 static void pin(struct ctl_host *, const uint8_t *);
@@ -329,13 +331,44 @@ known_hosts_read(FILE *file)
 	}
 }
 
+/*
+ * A key is used only if it is on disk, because the peers pin it. Returns false
+ * with errno otherwise. state_host_seed() explains *lost.
+ */
+static bool
+load_own_key(bool *lost)
+{
+	char text[CTL_HOST_KEY_STRLEN];
+	uint8_t seed[KX3_KEY_LEN];
+
+	hosts.has_own_key =
+	    state_host_seed(parent.state, parent.name, seed, lost) == 0;
+	if (hosts.has_own_key) {
+		kx3_set_host_key(parent.kx3, seed);
+		log_info("Our key is %s",
+		    sodium_bin2base64(text, sizeof(text),
+			kx3_host_key(parent.kx3), KX3_KEY_LEN,
+			sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
+	}
+	sodium_memzero(seed, sizeof(seed));
+	return hosts.has_own_key;
+}
+
+void
+known_hosts_retry_key(void)
+{
+	bool reported_at_start;
+
+	if (!hosts.has_own_key)
+		load_own_key(&reported_at_start);
+}
+
 void
 known_hosts_start(void)
 {
 	static struct finding_slot new_key;
 	FILE *file = state_read_hosts(parent.state);
-	char text[CTL_HOST_KEY_STRLEN];
-	uint8_t seed[KX3_KEY_LEN];
+	char text[PEERNAME_STRLEN];
 	struct reason warning = {0};
 	bool lost;
 
@@ -344,16 +377,9 @@ known_hosts_start(void)
 	known_hosts_read(file);
 	if (file != NULL)
 		fclose(file);
-	if (state_host_seed(parent.state, parent.name, seed, &lost) == 0) {
-		kx3_set_host_key(parent.kx3, seed);
-		log_info("Our key is %s",
-		    sodium_bin2base64(text, sizeof(text),
-			kx3_host_key(parent.kx3), KX3_KEY_LEN,
-			sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
-	} else
+	if (!load_own_key(&lost))
 		log_warn_errno(
 		    "this host has no key, because it cannot keep one");
-	sodium_memzero(seed, sizeof(seed));
 	if (lost)
 		reason_set_detail(&warning, CAUSE_OWN_KEY_LOST, "%s",
 		    peername_format(parent.name, text));

@@ -18,6 +18,8 @@ struct marks {
 
 /* Loads our key and the pins. Call this before passwords_start(). */
 void known_hosts_start(void);
+/* Makes our key, if a full disk has prevented that so far. */
+void known_hosts_retry_key(void);
 /* Replaces pins and marks by those in the file, without its damaged lines. */
 void known_hosts_read(FILE *file);
 /* Saves pins and marks if they have changed. Returns false with errno. */
