@@ -838,7 +838,7 @@ FINDING(501, PASSWORD_KEPT, WARNING, BY_PARENT, NONE,
 /* %s: DIRECTORY */
 FINDING(502, STATE_READ_ONLY, WARNING, BY_PARENT, NONE,
     "the state-directory %s is read-only, so new pods get no addresses and "
-    "changes are not saved", "repair its file system")
+    "changes are not saved", "repair its file system, and restart weaved")
 FINDING(503, FAST_KERNEL, NOTE, BY_PARENT, FAST,
     "fast path not usable: it needs Linux 5.8 or later", "")
 FINDING(504, FAST_MEMORY, NOTE, BY_PARENT, FAST,
