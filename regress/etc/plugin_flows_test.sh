@@ -211,6 +211,16 @@ has_rules() {		# line...
 	done
 }
 
+dns_rule_has_target_ports_body() {
+	cluster
+	change objects.json '. += [service("kube-dns"; {ports: [{port: 53, protocol: "UDP", targetPort: 8053},
+	    {port: 53, targetPort: "dns-tcp"}, {port: 9153}]}) | .metadata.namespace = "kube-system"]'
+	suggest_rules
+	has_rules 'deployment-db to pods(k8s-app=kube-dns) 8053/UDP' \
+	    'deployment-db to pods(k8s-app=kube-dns) dns-tcp/TCP'
+	atf_check -o inline:'4\n' grep -c kube-dns rules
+}
+
 # A selector has nothing that the next release may change, and no neighbour.
 selectors_survive_next_release_body() {
 	cluster

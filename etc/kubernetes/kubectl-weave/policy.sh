@@ -106,6 +106,9 @@ read_context() {
 		get_objects "$name" pods,deployments.apps,statefulsets.apps,daemonsets.apps,cronjobs.batch
 	done <"$work/namespaces" >"$work/objects"
 	get_objects "$only" "services,networkpolicies.networking.k8s.io,$CALLERS" >>"$work/objects"
+	# Most users may not read this Service, and most have its usual ports.
+	[ "$only" = kube-system ] ||
+	    kube -n kube-system get -o json services </dev/null >>"$work/objects" 2>/dev/null || :
 	jq -c -s "$jq_policy_context" "$work/objects" >"$work/context.json"
 }
 
