@@ -15,6 +15,7 @@
 #include "common/net/in_cksum.h"
 #include "common/net/netcheck.h"
 #include "common/net/netlink_lookup.h"
+#include "common/net/probe_ttl.h"
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
 
@@ -83,11 +84,17 @@ end_test(struct attempt *attempt, int wait)
 int
 doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol)
 {
+	const int ttl = PROBE_TTL;
 	union sockaddr_ip source;
 	socklen_t len = sockaddr_put((struct endpoint){from}, &source);
 	int fd = socket(ipaddr_is_ipv4(to) ? AF_INET : AF_INET6,
 	    type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
 
+	if (ipaddr_is_ipv4(to))
+		setsockopt(fd, IPPROTO_IP, IP_TTL, &ttl, sizeof(ttl));
+	else
+		setsockopt(
+		    fd, IPPROTO_IPV6, IPV6_UNICAST_HOPS, &ttl, sizeof(ttl));
 	if (fd == -1 || !ipaddr_is_set(from) || bind(fd, &source.sa, len) == 0)
 		return fd;
 	close(fd);
@@ -114,14 +121,20 @@ doctor_answered(const struct doctor_probe *probe)
 		    (probe->tcp_error == ECONNREFUSED && !probe->rejected)));
 }
 
+/*
+ * A connection to a service ends with a reset, because the last ACK of an
+ * orderly close would lack PROBE_TTL.
+ */
 static void
 begin_tcp(struct attempt *attempt)
 {
+	const struct linger reset = {.l_onoff = attempt->probe->any_service};
 	struct pollfd *wait = &attempt->waits[WAIT_TCP];
 
 	attempt->probe->tcp_error = ETIMEDOUT;
 	wait->fd = open_socket(attempt, SOCK_STREAM, 0);
 	wait->events = POLLOUT;
+	setsockopt(wait->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
 	if (wait->fd == -1 ||
 	    (connect(wait->fd, &attempt->to.sa, attempt->to_len) == -1 &&
 		errno != EINPROGRESS)) {

@@ -348,6 +348,34 @@ TEST(flows_are_recorded_on_old_kernel)
 	    exits_saying(host, "flows", 0, "shop/p0  10.77.0.1")));
 }
 
+/* The last flow shows that the record has caught up. */
+TEST(probes_of_doctor_are_no_flows)
+{
+	const struct sockaddr_in any = {AF_INET, htons(5432)};
+	char command[128];
+	int fd;
+
+	begin();
+	fd = traffic_socket(host->net, pods[1]->ns, AF_INET, SOCK_STREAM, 0);
+	ATF_REQUIRE(bind(fd, (const struct sockaddr *)&any, sizeof(any)) == 0 &&
+	    listen(fd, 16) == 0);
+	/* Doctor finds the client's namespace by its processes. */
+	if (net_fork() == 0) {
+		net_enter(pods[0]->ns);
+		pause();
+	}
+	snprintf(command, sizeof(command), "doctor %s %s:5432",
+	    pods[0]->address, pods[1]->address);
+	ATF_REQUIRE_MSG(exits_saying(host, command, 0, ""), "%s", printed);
+	snprintf(command, sizeof(command),
+	    "doctor fd00:32::%s [fd00:32::%s]:80/udp", pods[0]->address,
+	    pods[1]->address);
+	weavectl(host, command);
+	NET_WAIT(talks(2, 3, 0, false, true) &&
+	    exits_saying(host, "flows", 0, "shop/p2"));
+	ATF_CHECK_MSG(strstr(printed, "shop/p1") == NULL, "%s", printed);
+}
+
 /*
  * A pod sends to more addresses than the kernel notes. They all belong to the
  * host. The record sums them up, so only the kernel loses something, and only

@@ -39,6 +39,7 @@ const struct field nft_fields[] = {
     {"arp saddr ip", NH, 14, 4, ADDRESS, ETHERTYPE_ARP},
     {"ip id", NH, 4, 2, NUMBER, ETHERTYPE_IP},
     {"ip frag-off", NH, 6, 2, NUMBER, ETHERTYPE_IP},
+    {"ip ttl", NH, 8, 1, NUMBER, ETHERTYPE_IP},
     {"ip protocol", NH, 9, 1, NUMBER, ETHERTYPE_IP, 0, "inet_proto"},
     {"ip saddr", NH, 12, 4, ADDRESS, ETHERTYPE_IP},
     {"ip daddr", NH, 16, 4, ADDRESS, ETHERTYPE_IP},

@@ -1,6 +1,8 @@
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "common/net/probe_ttl.h"
 #include "weaved/privsep/child.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/flow_log.h"
@@ -19,6 +21,7 @@
 #define LOSERS_MAX 4096 /* most elements in "losers", "clients" and "servers" */
 /* lifetime of an element after its last packet; "1m" in the rules */
 #define FLOW_LOG_SECONDS 60
+#define TCP_FLAGS "@th,104,8"
 
 static struct {
 	bool made; /* this process has made the table */
@@ -44,6 +47,7 @@ static void add_set(struct nft_batch *, const char *, const struct family *,
 static void write_family(
     struct nft_batch *, const struct family *, const char *);
 static void write_exempt(struct nft_batch *);
+static void skip_probes(struct nft_batch *);
 static bool make_table(const struct ruleset_conf *);
 static void send_part(void);
 static bool is_unreported(const struct policy_denied *);
@@ -147,6 +151,23 @@ write_exempt(struct nft_batch *batch)
 }
 
 /*
+ * Keeps doctor's probes out of the log. A reset for a closed socket has the
+ * usual TTL, and no connection is known only by its reset.
+ */
+static void
+skip_probes(struct nft_batch *batch)
+{
+	const unsigned bits = PROBE_TTL & PROBE_TTL_MASK;
+
+	nft_add_rule(
+	    batch, "pods", "ip ttl & %u == %u accept", PROBE_TTL_MASK, bits);
+	nft_add_rule(batch, "pods", "ip6 hoplimit & %u == %u accept",
+	    PROBE_TTL_MASK, bits);
+	nft_add_rule(batch, "pods",
+	    "meta l4proto tcp " TCP_FLAGS " & %u != 0 accept", TH_RST);
+}
+
+/*
  * The rules log the same addresses that policies evaluate. TCP counts only once
  * it is established, so that a port scan leaves no entries.
  */
@@ -170,6 +191,7 @@ make_table(const struct ruleset_conf *conf)
 	nft_add_chain(&batch, "exempt");
 	write_exempt(&batch);
 	nft_add_rule(&batch, "pods", "jump exempt");
+	skip_probes(&batch);
 	nft_add_rule(
 	    &batch, "pods", "meta l4proto tcp ct state established goto note");
 	nft_add_rule(&batch, "pods",
