@@ -1,7 +1,8 @@
 /*
  * Shared by the files of the allocator:
  *
- *   allocator.c       gossip, election and disk
+ *   allocator.c       start, election, and the state that peers send
+ *   commit.c          saving, and the gossip that waits for it
  *   request.c         requests from clients of this host
  *   claim.c           their claims of given addresses
  *   release.c         their requests to release addresses
@@ -296,13 +297,6 @@ bool ipam_awaits_ring(const struct ipam *ipam, uint64_t now);
 enum cause ipam_wait_cause(const struct ipam *ipam, uint64_t now);
 /* Removes the record, and frees its address unless that has another owner. */
 void ipam_forget(struct ipam *ipam, struct owner *owner);
-/* Marks the state as changed, so that ipam_commit() saves it. */
-void ipam_changed(struct ipam *ipam);
-/*
- * Call this after every change. It starts to save the state. It also sends the
- * gossip and the answers that had to wait until an earlier change was on disk.
- */
-void ipam_commit(struct ipam *ipam, uint64_t now);
 /*
  * Copies our ranges from ipam->ring to ipam->space. Returns false if out of
  * memory.
@@ -314,14 +308,29 @@ bool ipam_adopt(struct ipam *ipam);
  */
 void ipam_ring_changed(struct ipam *ipam, uint64_t now);
 void ipam_establish(struct ipam *ipam, uint64_t now);
-void ipam_announce(struct ipam *ipam, uint64_t peer, bool broadcast);
-/* Sends a peer the state that is on disk. */
-void ipam_send_state(struct ipam *ipam, uint64_t peer);
+void ipam_send_removed(struct ipam *ipam);
 const char *ipam_nickname(const struct ipam *ipam, uint64_t peer);
 /* Returns "NAME(NICKNAME)", safe to print. */
 const char *ipam_peer_text(
     const struct ipam *ipam, uint64_t peer, char *buf, size_t size);
 #define IPAM_PEER_TEXT 320
+
+/* commit.c */
+/*
+ * Makes the state at the start the one that we gossip. Returns false if it
+ * cannot be encoded.
+ */
+bool ipam_publish_first(struct ipam *ipam);
+/* Marks the state as changed, so that ipam_commit() saves it. */
+void ipam_changed(struct ipam *ipam);
+/*
+ * Call this after every change. It starts to save the state. It also sends the
+ * gossip and the answers that had to wait until an earlier change was on disk.
+ */
+void ipam_commit(struct ipam *ipam, uint64_t now);
+void ipam_announce(struct ipam *ipam, uint64_t peer, bool broadcast);
+/* Sends a peer the state that is on disk. */
+void ipam_send_state(struct ipam *ipam, uint64_t peer);
 
 /* request.c */
 /* Returns NULL if the request was refused; then it has been answered. */
