@@ -246,15 +246,11 @@ TEST(del_removes_partial_attachment)
 	ATF_CHECK_EQ(0, ports(host));
 }
 
-TEST(add_applies_netconf_options)
+static void
+check_options(struct cni_call call, int ns)
 {
-	struct host *host = one_host();
-	int ns = net_namespace(host->net);
-	struct cni_call call = call_of(host, "ADD", ns);
 	const struct cni_answer *got;
-	char conf[512];
 
-	net_run(host->ns, "ip address add 10.32.0.254/24 dev weave");
 	call.conf = conf_of("1.1.0",
 	    "\"bridge\": \"weave\", \"mtu\": 1300, \"hairpinMode\": false, "
 	    "\"isGateway\": false, \"ipMasq\": false, \"ipam\": {"
@@ -278,10 +274,17 @@ TEST(add_applies_netconf_options)
 	    "ip route | grep -q '^default via 10.32.0.126 dev eth0' && "
 	    "ip route | grep -q '^192.168.9.0/24 via 10.32.0.125 dev eth0 "
 	    "metric 7 mtu 1200'");
-	net_run(host->ns,
+	net_run(call.host->ns,
 	    "ip -d -o link | grep vethwepl | "
 	    "grep -q 'hairpin off'");
-	/* The runtime may request addresses, inside the range or outside. */
+}
+
+/* The runtime may request addresses, inside the range or outside. */
+static void
+check_requested_addresses(struct cni_call call)
+{
+	const struct cni_answer *got;
+
 	call.conf = conf_of("1.0.0",
 	    "\"runtimeConfig\": {\"ips\": [\"10.32.0.9\", "
 	    "\"192.168.1.5/24\"]}");
@@ -291,15 +294,27 @@ TEST(add_applies_netconf_options)
 	ATF_CHECK_STREQ("192.168.1.5/24", cni_text(got->root, "ips.1.address"));
 	call.container = "c2";
 	refused(&call, 101, cause_words(CAUSE_ADDRESS_OWNED));
-	/*
-	 * A /31 subnet is too small for pods. Trying again would not help, so
-	 * the error is not "try again later".
-	 */
+}
+
+/*
+ * A /31 subnet is too small for pods. Trying again would not help, so the error
+ * is not "try again later".
+ */
+static void
+check_tiny_subnet(struct cni_call call)
+{
+	call.container = "c2";
 	call.conf =
 	    conf_of("1.0.0", "\"ipam\": {\"subnet\": \"10.32.0.64/31\"}");
 	refused(&call, 101, cause_words(CAUSE_IPAM_SUBNET));
-	call.container = "c1";
-	/* By default the address of the bridge is the gateway. */
+}
+
+/* By default the address of the bridge is the gateway. */
+static void
+check_default_gateway(struct cni_call call, int ns)
+{
+	const struct cni_answer *got;
+
 	call.conf = CNI_CONF;
 	got = cni_run(&call);
 	ATF_CHECK_STREQ("10.32.0.254", cni_text(got->root, "routes.0.gw"));
@@ -317,14 +332,21 @@ TEST(add_applies_netconf_options)
 	    "1.0.0", "\"runtimeConfig\": {\"ips\": [\"192.168.1.5/24\"]}");
 	require_ok(&call);
 	net_run(ns, "ip route | grep -q '^default via 10.32.0.254'");
-	net_run(
-	    host->ns, "test $(ip -o -4 address show dev weave | wc -l) = 1");
-	/*
-	 * The configuration can name the control socket; the environment
-	 * variable takes precedence.
-	 */
+	net_run(call.host->ns,
+	    "test $(ip -o -4 address show dev weave | wc -l) = 1");
+}
+
+/*
+ * The configuration can name the control socket; the environment variable
+ * takes precedence.
+ */
+static void
+check_control_socket(struct cni_call call)
+{
+	char conf[512];
+
 	snprintf(conf, sizeof(conf), "\"controlSocket\": \"%s/ctl\"",
-	    host->directory);
+	    call.host->directory);
 	call.conf = conf_of("1.0.0", conf);
 	call.bare = true;
 	require_ok(&call);
@@ -332,6 +354,20 @@ TEST(add_applies_netconf_options)
 	call.program = "weave-ipam";
 	call.command = "DEL";
 	refused(&call, 11, "weaved is not running (no socket /run/nobody)");
+}
+
+TEST(add_applies_netconf_options)
+{
+	struct host *host = one_host();
+	int ns = net_namespace(host->net);
+	struct cni_call call = call_of(host, "ADD", ns);
+
+	net_run(host->ns, "ip address add 10.32.0.254/24 dev weave");
+	check_options(call, ns);
+	check_requested_addresses(call);
+	check_tiny_subnet(call);
+	check_default_gateway(call, ns);
+	check_control_socket(call);
 }
 
 /* If the bridge has no address, ADD gives it one, which becomes the gateway. */

@@ -114,6 +114,98 @@ draw_command(const struct pod *pod, const char *choice)
 #define NFT(type, rules) \
 	"nft 'table ip t { chain c { type " type "; " rules "; }; }'"
 
+static void
+draw_sysctl(void)
+{
+	snprintf(fault, sizeof(fault), "sysctl -qw net.%s; ip neigh flush all",
+	    PICK("ipv4.ip_forward=0", "ipv4.conf.all.rp_filter=1",
+		"ipv4.conf.all.arp_ignore=8", "ipv4.conf.all.proxy_arp=1",
+		"ipv4.icmp_echo_ignore_all=1", "ipv4.ip_no_pmtu_disc=1",
+		"ipv4.ip_default_ttl=1", "bridge.bridge-nf-call-iptables=0"));
+	sscanf(strrchr(fault, '.') + 1, "%63[^=]", culprit);
+}
+
+/* The command is for the pod's namespace. */
+static void
+draw_pod_fault(const struct pod *pod)
+{
+	draw_command(pod,
+	    PICK("interface is down|ip link set eth0 down",
+		"no route|ip route flush dev eth0",
+		"address|ip address flush eth0",
+		"route|ip route delete default",
+		"prohibit|ip rule add to 10.32.0.0/12 prohibit",
+		"'ip daddr 10.32.0.0/12 drop'|" NFT(
+		    "filter hook output priority 0",
+		    "ip daddr 10.32.0.0/12 drop"),
+		"policy in chain c|" NFT(
+		    "filter hook input priority 0", "policy drop"),
+		TC("eth0", "egress")));
+}
+
+static void
+draw_nat(const struct pod *pod)
+{
+	draw_command(pod,
+	    PICK("dnat to 10.77.0.99|" NFT("nat hook prerouting priority -100",
+		     "iifname weave ip protocol tcp dnat to 10.77.0.99"),
+		"redirect|" NFT("nat hook prerouting priority -100",
+		    "iifname weave ip protocol tcp redirect to 1"),
+		"snat to 192.0.2.1|" NFT("nat hook postrouting priority 0",
+		    "ip saddr 10.32.0.0/12 snat to 192.0.2.1")));
+}
+
+static void
+draw_bad_route(const struct pod *pod)
+{
+	draw_command(pod,
+	    PICK(
+		"blackhole|ip route add blackhole 10.32.0.0/25; ip route add blackhole 10.32.0.128/25",
+		"unreachable|ip route add unreachable $pod",
+		"prohibit|ip rule add to 10.32.0.0/12 prohibit",
+		"table 52|ip route add 10.32.0.0/11 dev u0 table 52; ip rule add lookup 52"));
+}
+
+/* Unusual rules, routes and settings that let all traffic of pods pass. */
+static void
+draw_harmless(const struct pod *pod)
+{
+	draw_command(pod,
+	    PICK("-|" NFT("filter hook forward priority 0",
+		     "policy drop; iifname { lo, weave } accept"),
+		"-|" NFT("filter hook forward priority 0",
+		    "policy drop; ip saddr 10.32.0.0/12 accept"),
+		"-|" NFT("filter hook input priority 0",
+		    "policy drop; iifname vmap { u0 : accept, weave : accept }"),
+		"-|" NFT("filter hook forward priority 0",
+		    "ct state invalid drop; tcp dport 25 reject"),
+		"-|" NFT(
+		    "nat hook postrouting priority 0", "oifname u0 masquerade"),
+		"-|ip route add blackhole 10.0.0.0/8",
+		"-|ip route add 100.64.0.0/10 dev u0 table 52; ip rule add lookup 52",
+		"-|sysctl -qw net.ipv4.conf.all.rp_filter=1 net.ipv4.conf.all.arp_ignore=2"));
+}
+
+static void
+draw_flush(const struct pod *pod)
+{
+	draw_command(pod,
+	    PICK("route|ip route flush dev u0",
+		"route|ip route flush dev weave", "route|ip address flush u0",
+		"weave|ip address flush weave"));
+}
+
+static void
+draw_link_fault(const struct pod *pod)
+{
+	draw_command(pod,
+	    PICK("u0|ip link set u0 down", "weave|ip link set weave down",
+		"weave-tap|ip link set weave-tap down",
+		"weave-tap|ip link set weave-tap nomaster",
+		"mtu|ip link set u0 mtu 1280",
+		"weave-tap|bridge link set dev weave-tap state 0"));
+}
+
 /* Returns true if the draw is meant to be healthy. */
 static bool
 break_host(int which)
@@ -144,68 +236,25 @@ break_host(int which)
 		draw_rule(match, false);
 		break;
 	case 4:
-		snprintf(fault, sizeof(fault),
-		    "sysctl -qw net.%s; ip neigh flush all",
-		    PICK("ipv4.ip_forward=0", "ipv4.conf.all.rp_filter=1",
-			"ipv4.conf.all.arp_ignore=8",
-			"ipv4.conf.all.proxy_arp=1",
-			"ipv4.icmp_echo_ignore_all=1", "ipv4.ip_no_pmtu_disc=1",
-			"ipv4.ip_default_ttl=1",
-			"bridge.bridge-nf-call-iptables=0"));
-		sscanf(strrchr(fault, '.') + 1, "%63[^=]", culprit);
+		draw_sysctl();
 		break;
 	case 5:
-		draw_command(pod,
-		    PICK("route|ip route flush dev u0",
-			"route|ip route flush dev weave",
-			"route|ip address flush u0",
-			"weave|ip address flush weave"));
+		draw_flush(pod);
 		break;
 	case 6:
-		draw_command(pod,
-		    PICK("u0|ip link set u0 down",
-			"weave|ip link set weave down",
-			"weave-tap|ip link set weave-tap down",
-			"weave-tap|ip link set weave-tap nomaster",
-			"mtu|ip link set u0 mtu 1280",
-			"weave-tap|bridge link set dev weave-tap state 0"));
+		draw_link_fault(pod);
 		break;
 	case 7:
 	case 8:
 		ns = pod->ns;
-		draw_command(pod,
-		    PICK("interface is down|ip link set eth0 down",
-			"no route|ip route flush dev eth0",
-			"address|ip address flush eth0",
-			"route|ip route delete default",
-			"prohibit|ip rule add to 10.32.0.0/12 prohibit",
-			"'ip daddr 10.32.0.0/12 drop'|" NFT(
-			    "filter hook output priority 0",
-			    "ip daddr 10.32.0.0/12 drop"),
-			"policy in chain c|" NFT(
-			    "filter hook input priority 0", "policy drop"),
-			TC("eth0", "egress")));
+		draw_pod_fault(pod);
 		break;
 	case 9:
-		draw_command(pod,
-		    PICK(
-			"dnat to 10.77.0.99|" NFT(
-			    "nat hook prerouting priority -100",
-			    "iifname weave ip protocol tcp dnat to 10.77.0.99"),
-			"redirect|" NFT("nat hook prerouting priority -100",
-			    "iifname weave ip protocol tcp redirect to 1"),
-			"snat to 192.0.2.1|" NFT(
-			    "nat hook postrouting priority 0",
-			    "ip saddr 10.32.0.0/12 snat to 192.0.2.1")));
+		draw_nat(pod);
 		break;
 	case 10:
 	case 11:
-		draw_command(pod,
-		    PICK(
-			"blackhole|ip route add blackhole 10.32.0.0/25; ip route add blackhole 10.32.0.128/25",
-			"unreachable|ip route add unreachable $pod",
-			"prohibit|ip rule add to 10.32.0.0/12 prohibit",
-			"table 52|ip route add 10.32.0.0/11 dev u0 table 52; ip rule add lookup 52"));
+		draw_bad_route(pod);
 		break;
 	case 12:
 		draw_command(pod,
@@ -215,20 +264,7 @@ break_host(int which)
 	case 13:
 	case 14:
 		healthy = true;
-		draw_command(pod,
-		    PICK("-|" NFT("filter hook forward priority 0",
-			     "policy drop; iifname { lo, weave } accept"),
-			"-|" NFT("filter hook forward priority 0",
-			    "policy drop; ip saddr 10.32.0.0/12 accept"),
-			"-|" NFT("filter hook input priority 0",
-			    "policy drop; iifname vmap { u0 : accept, weave : accept }"),
-			"-|" NFT("filter hook forward priority 0",
-			    "ct state invalid drop; tcp dport 25 reject"),
-			"-|" NFT("nat hook postrouting priority 0",
-			    "oifname u0 masquerade"),
-			"-|ip route add blackhole 10.0.0.0/8",
-			"-|ip route add 100.64.0.0/10 dev u0 table 52; ip rule add lookup 52",
-			"-|sysctl -qw net.ipv4.conf.all.rp_filter=1 net.ipv4.conf.all.arp_ignore=2"));
+		draw_harmless(pod);
 		break;
 	default:
 		change_setting(&net->hosts[which]);
