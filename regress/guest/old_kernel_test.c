@@ -17,7 +17,7 @@
 
 #define LAST_CALL_OF_5_4 435 /* clone3(2) */
 
-TEST(calls_of_5_4)
+TEST(daemon_runs_with_syscalls_of_5_4)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
@@ -65,7 +65,7 @@ start_as_service(rlim_t locked)
 	return pair;
 }
 
-TEST(fast_path_as_service)
+TEST(service_uses_fast_path)
 {
 	struct pair pair = start_as_service(8 << 20);
 

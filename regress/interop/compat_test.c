@@ -294,7 +294,7 @@ compare(const char *where, const struct results *old, const struct results *now)
 }
 
 static void
-all_commands(const char *release)
+all_commands_answer_as_in(const char *release)
 {
 	struct results old, now;
 	struct net *net;
@@ -309,7 +309,7 @@ all_commands(const char *release)
 	now = run_all(net, NULL, NULL);
 	compare("new weavectl, new weaved", &old, &now);
 }
-RELEASES(RELEASE_CASE, all_commands)
+RELEASES(RELEASE_CASE, all_commands_answer_as_in)
 
 /* Returns the name that the daemon of this host has. */
 static uint64_t
@@ -330,7 +330,7 @@ name_of(struct host *host)
  * the first release never does, and the later ones find none here.
  */
 static void
-upgrade(const char *release)
+upgrade_keeps_id_and_addresses_of(const char *release)
 {
 	char output[1024], address[3][64];
 	uint64_t names[3];
@@ -374,7 +374,7 @@ upgrade(const char *release)
 	}
 	net_check(net);
 }
-RELEASES(RELEASE_CASE, upgrade)
+RELEASES(RELEASE_CASE, upgrade_keeps_id_and_addresses_of)
 
 /*
  * A release that finds its state on another machine moves it to "original".
@@ -423,7 +423,7 @@ RELEASES_SINCE_0_5(RELEASE_CASE, quarantined_state_is_kept)
  * current "weavectl doctor" works with a daemon of the old release.
  */
 static void
-udp_stops(const char *release)
+blocked_udp_is_relayed_by(const char *release)
 {
 	struct host *hosts[3];
 	struct net *net;
@@ -452,7 +452,7 @@ udp_stops(const char *release)
 	}
 	net_check(net);
 }
-RELEASES(RELEASE_CASE, udp_stops)
+RELEASES(RELEASE_CASE, blocked_udp_is_relayed_by)
 
 /*
  * A host that has reached its connection-limit ends the connection to a dead
@@ -493,7 +493,7 @@ TEST(dead_old_peer_makes_room)
  * connections, but still becomes part of the mesh.
  */
 static void
-more_than_limit(const char *release)
+mesh_grows_beyond_limit_with(const char *release)
 {
 	struct net *net;
 
@@ -520,14 +520,14 @@ more_than_limit(const char *release)
 		net_pod(&net->hosts[i], 1376);
 	NET_WAIT(net_pings_all(net));
 }
-RELEASES(RELEASE_CASE, more_than_limit)
+RELEASES(RELEASE_CASE, mesh_grows_beyond_limit_with)
 
 /*
  * A host that was restarted with a new password still accepts the old one, so a
  * host with the old release and the old password can connect to it.
  */
 static void
-new_password(const char *release)
+password_rotates_beside(const char *release)
 {
 	struct host *a, *b;
 	struct net *net;
@@ -558,7 +558,7 @@ new_password(const char *release)
 	ATF_CHECK(net_full_mesh(net));
 	net_check(net);
 }
-RELEASES(RELEASE_CASE, new_password)
+RELEASES(RELEASE_CASE, password_rotates_beside)
 
 static bool
 uses_cipher(struct host *host, const struct host *peer, const char *cipher)

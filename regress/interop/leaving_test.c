@@ -40,7 +40,7 @@ start(const char *release)
 
 /* The older host confirms an rmpeer, and then that it is the heir. */
 static void
-leave(const char *release)
+rmpeer_and_reset_are_confirmed_by(const char *release)
 {
 	struct net *net = start(release);
 	struct host *host = &net->hosts[1];
@@ -51,11 +51,11 @@ leave(const char *release)
 	    says(host, "reset", "32768 IPs given to 5a:00:00:00:00:01"), "%s",
 	    printed);
 }
-RELEASES(RELEASE_CASE, leave)
+RELEASES(RELEASE_CASE, rmpeer_and_reset_are_confirmed_by)
 
 /* A release reads the file that today's daemon has written. */
 static void
-go_back(const char *release)
+saved_addresses_are_read_by(const char *release)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 
@@ -67,12 +67,12 @@ go_back(const char *release)
 	net_set_build(release_build(release));
 	ATF_CHECK(says(host, "ip list", "mine"));
 }
-RELEASES(RELEASE_CASE, go_back)
+RELEASES(RELEASE_CASE, saved_addresses_are_read_by)
 
 TEST(real_router_inherits_addresses)
 {
 	weaver_required();
-	leave(NULL);
+	rmpeer_and_reset_are_confirmed_by(NULL);
 }
 
 TEST(duplicate_of_real_router_is_reported)

@@ -138,7 +138,7 @@ TEST(load_causes_no_decoding_error)
 	load_both_directions(NET_ENCRYPTED);
 }
 
-TEST(both_ways_plain)
+TEST(plain_load_causes_no_decoding_error)
 {
 	load_both_directions(NET_PLAIN);
 }

@@ -61,9 +61,9 @@ line_relays(enum net_cipher cipher, const char *kinds)
 	{                                   \
 		line_relays(cipher, kinds); \
 	}
-LINE_CASE(real_between, NET_ENCRYPTED, "wrw")
-LINE_CASE(real_between_plain, NET_PLAIN, "wrw")
-LINE_CASE(weaved_between, NET_ENCRYPTED, "rwr")
+LINE_CASE(router_relays_encrypted, NET_ENCRYPTED, "wrw")
+LINE_CASE(router_relays_unencrypted, NET_PLAIN, "wrw")
+LINE_CASE(weaved_relays_for_routers, NET_ENCRYPTED, "rwr")
 LINE_CASE(weaved_between_plain, NET_PLAIN, "rwr")
 LINE_CASE(weaved_at_the_end, NET_ENCRYPTED, "wwr")
 LINE_CASE(real_at_the_end, NET_ENCRYPTED, "rrw")

@@ -93,7 +93,7 @@ keeps_lines(struct host *host, const char *options, const char *command)
 
 /* The host has a peer, a pod with a name, and a target that refuses. */
 static void
-kept(const char *release)
+piped_output_keeps_lines_of(const char *release)
 {
 	struct net *net;
 	struct host *a, *b;
@@ -132,4 +132,4 @@ kept(const char *release)
 			net_program("weavectl"), a->directory,
 			verbose ? "-v" : "") != 0);
 }
-RELEASES_SINCE_0_3(RELEASE_CASE, kept)
+RELEASES_SINCE_0_3(RELEASE_CASE, piped_output_keeps_lines_of)

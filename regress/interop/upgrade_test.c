@@ -15,7 +15,7 @@
 #include "regress/lib/traffic/traffic.h"
 
 static void
-names(const char *release)
+names_survive_upgrade_from(const char *release)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = guarded_host(net, 2), *b = guarded_host(net, 2);
@@ -46,10 +46,10 @@ names(const char *release)
 	says(a, command, "");
 	NET_WAIT(dig_finds(b, "db web", "10.32.0.7\n"));
 }
-RELEASES_SINCE_0_2(RELEASE_CASE, names)
+RELEASES_SINCE_0_2(RELEASE_CASE, names_survive_upgrade_from)
 
 static void
-guard(const char *release)
+guard_survives_upgrade_from(const char *release)
 {
 	struct host *host = guarded_host(net_new(NET_ENCRYPTED), 1);
 	struct pod *pod, *router, *other;
@@ -69,7 +69,7 @@ guard(const char *release)
 	pod = guarded_pod(host, "shop", "new", "");
 	ATF_CHECK(!guarded_poses(pod, "10.32.0.99", other));
 }
-RELEASES_SINCE_0_2(RELEASE_CASE, guard)
+RELEASES_SINCE_0_2(RELEASE_CASE, guard_survives_upgrade_from)
 
 static void
 put_pod(struct objects *objects, const struct pod *pod, const char *name)
@@ -118,7 +118,7 @@ start_node(const char *release, struct objects **all, struct pod **web,
  * the release isolates it once the policy is gone.
  */
 static void
-policies(const char *release)
+policies_survive_upgrade_from(const char *release)
 {
 	struct objects *objects;
 	struct pod *web, *db;
@@ -139,11 +139,11 @@ policies(const char *release)
 	objects_delete(objects, "networkpolicies", "shop", "closed");
 	NET_WAIT(pod_sends_udp(web, db, 100));
 }
-RELEASES_SINCE_0_2(RELEASE_CASE, policies)
+RELEASES_SINCE_0_2(RELEASE_CASE, policies_survive_upgrade_from)
 
 /* Only the file "flows" has the record, as after a reboot. */
 static void
-flows(const char *release)
+flows_survive_upgrade_from(const char *release)
 {
 	struct objects *objects;
 	struct pod *web, *db;
@@ -160,7 +160,7 @@ flows(const char *release)
 	host_start(host);
 	NET_WAIT(says(host, "flows", "shop/web  shop/db"));
 }
-RELEASES_SINCE_0_3(RELEASE_CASE, flows)
+RELEASES_SINCE_0_3(RELEASE_CASE, flows_survive_upgrade_from)
 
 /* Returns "Key" and "Pinned" of each entry of "weavectl -j hosts", as text. */
 static char *
@@ -183,7 +183,7 @@ known_keys(struct host *host)
  * that it has pinned.
  */
 static void
-keys(const char *release)
+keys_survive_upgrade_from(const char *release)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
@@ -208,4 +208,4 @@ keys(const char *release)
 	ATF_CHECK_MSG(strstr(printed, cause_words(CAUSE_MESH_FORCE)) != NULL,
 	    "%s", printed);
 }
-RELEASES_SINCE_0_3(RELEASE_CASE, keys)
+RELEASES_SINCE_0_3(RELEASE_CASE, keys_survive_upgrade_from)

@@ -255,7 +255,7 @@ check_core(struct host *host, const char *what, const void *bytes, size_t len,
 }
 
 /* Even if a core dump were written, it would contain no secrets. */
-TEST(core_without_secrets)
+TEST(core_dump_has_no_secrets)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = daemon_start(net);

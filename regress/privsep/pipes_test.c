@@ -191,7 +191,7 @@ TEST(log_message_stays_one_line)
  * The netcfg process is replaced if it sends the parent IMSG_NETCFG_ADOPTED or
  * IMSG_END without having been asked for an answer.
  */
-TEST(netcfg_speaks_unasked)
+TEST(unrequested_answer_replaces_netcfg)
 {
 	const struct ctl_expose address = {.addr = 0x0a200001, .len = 12};
 	const struct imsg_netcfg_link nowhere = {.index = UINT32_MAX};

@@ -211,7 +211,7 @@ TEST(parent_keeps_little)
 }
 
 /* Only the parent has the password in memory. */
-TEST(password_stays)
+TEST(no_child_has_the_password)
 {
 	static const char *const all[] = {"engine", "control", "resolver",
 	    "netcfg", "http", "kube", "dns", "docker", "health"};

@@ -593,7 +593,7 @@ act_crowd(long unused)
 		_exit(1);
 }
 
-TEST_WITH(engine_in_a_crowd, "require.user", "root")
+TEST_WITH(sandbox_lets_engine_merge_large_topology, "require.user", "root")
 {
 	int status;
 

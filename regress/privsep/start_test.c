@@ -98,7 +98,7 @@ TEST(strict_sandbox_needs_landlock)
 	ATF_CHECK(host_log_has(host, "cannot start"));
 }
 
-TEST(required_without_landlock)
+TEST(daemon_starts_without_landlock)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -209,7 +209,7 @@ syslog_has(struct host *host, const char *text)
 }
 
 /* Without -d, syslog says why the daemon did not start. */
-TEST(syslog_at_start)
+TEST(start_failure_goes_to_syslog)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);

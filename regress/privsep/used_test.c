@@ -73,7 +73,7 @@ static const struct {
     /* qsort(3) of older versions of glibc; docker shares its list with http */
     {"http", "sysinfo"},
     {"docker", "sysinfo"},
-    /* only with iptables-legacy, as in host_test:rules_legacy */
+    /* only with iptables-legacy, as in host_firewall_test */
     {"netcfg", "getsockopt"},
     {"netcfg", "setsockopt"},
     /*

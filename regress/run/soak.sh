@@ -38,11 +38,11 @@ networks	net/mesh/networks_test	random_networks_get_best_paths	paths die and ret
 private	net/security/private_network_test	random_outages_leak_no_cleartext	no cleartext leaves a private network that fails while hosts reboot
 verdicts	net/status/verdicts_test	verdicts_match_real_traffic	weavectl test and doctor agree with real traffic after 100 random faults
 healthy		net/status/healthy_test	healthy_hosts_raise_no_alarm	the status has no lasting warning on 200 random healthy hosts
-stalled-connected	net/security/attack_test	stalled_connected	2000 connections that say nothing
-stalled-header	net/security/attack_test	stalled_header	2000 that stop after the header
-stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO
-stalled-share	net/security/attack_test	stalled_share	2000 that stop after their share
-stalled-old	net/security/attack_test	stalled_old	2000 that stop at version 2
+stalled-connected	net/security/attack_test	stalled_silent_callers_keep_no_peer_out	2000 connections that say nothing
+stalled-header	net/security/attack_test	stalled_headers_keep_no_peer_out	2000 that stop after the header
+stalled-hello	net/security/attack_test	stalled_hellos_keep_no_peer_out	2000 that stop after HELLO
+stalled-share	net/security/attack_test	stalled_shares_keep_no_peer_out	2000 that stop after their share
+stalled-old	net/security/attack_test	stalled_version_2_keeps_no_peer_out	2000 that stop at version 2
 stranger-dials	unit/engine/connection/connection_unauthenticated_test	caller_cannot_test_guesses_offline	a stranger dials a node and guesses its password
 stranger-dialled	unit/engine/connection/connection_unauthenticated_test	listener_gets_only_key_share	a node dials a stranger, who guesses its password
 stranger-dials-old	unit/engine/connection/connection_unauthenticated_test	mixed_caller_gets_only_intro	a stranger dials a node in mixed mode with version 2
@@ -62,7 +62,7 @@ memory	net/soak/memory_soak_test	memory_stays_level	no process grows while pods 
 age	net/soak/age_soak_test	usage_follows_what_exists	three nodes use no more as pods, policies and nodes come and go; log and disk stall
 addresses-real	net/pods/ipam_live_test	mesh_with_router_gives_no_address_twice	the same with real routers
 load-real	interop/load_test	load_causes_no_decoding_error	TCP and UDP at full speed with a real router
-load-real-plain	interop/load_test	both_ways_plain	the same without encryption
+load-real-plain	interop/load_test	plain_load_causes_no_decoding_error	the same without encryption
 no-tap	suite	offload-tap=no	the network tests without virtio headers
 no-udp-send	suite	offload-udp-send=no	the same without UDP_SEGMENT
 no-udp-receive	suite	offload-udp-receive=no	the same without UDP_GRO

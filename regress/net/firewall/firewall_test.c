@@ -162,7 +162,7 @@ beside(const char *name, int cures)
 }
 
 #define BESIDE(name, cures)             \
-	TEST(name)                      \
+	TEST(pods_talk_beside_##name)   \
 	{                               \
 		beside(#name, (cures)); \
 	}

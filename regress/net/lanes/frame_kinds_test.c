@@ -13,7 +13,7 @@
 #define OVERHEAD 86 /* bytes, see docs/protocol-weave.md 7.1 */
 
 /* The router between the hosts is a third host, without a daemon. */
-LANES_CASES(falling_mtu)
+LANES_CASES(lanes_follow_falling_mtu)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct host *router = net_host(pair.net);
@@ -60,7 +60,7 @@ set_buffers(struct host *host, int size)
  * are made small, because a daemon with little processor time would need so
  * long to fill them that it would first give up the path.
  */
-LANES_CASES(full_socket)
+LANES_CASES(lanes_recover_from_full_socket)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);
@@ -171,7 +171,7 @@ LANES_CASES(frames_pass_by_tcp)
 }
 
 /* The kernel carries the load, and leaves broadcasts to the lanes. */
-LANES_CASES(fast_path)
+LANES_CASES(lanes_carry_broadcasts_beside_fast_path)
 {
 	struct net *net = line(NET_PLAIN, "auto");
 	struct load *load = load_start(&net->pods[0], &net->pods[1]);

@@ -101,7 +101,7 @@ TEST(nonces_are_unique_across_lanes)
 }
 
 /* Version 2 has one key for the whole connection. */
-TEST(unique_version2)
+TEST(version_2_repeats_no_nonce)
 {
 	require_unique("weave", 1);
 }

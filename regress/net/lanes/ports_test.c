@@ -39,7 +39,7 @@ TEST(one_open_port_is_enough)
 }
 
 /* Each lane tests its port before it sends a frame from there. */
-TEST(blocked_from_start)
+TEST(blocked_lane_port_is_never_used)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;
@@ -139,7 +139,7 @@ TEST(sixteen_lanes_use_own_ports)
  * Host b routes only the packets from its lanes' ports into the overlay. None
  * of them may come out at host a, because the next one could circle.
  */
-TEST(routed_into_overlay)
+TEST(lane_packets_do_not_enter_overlay)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;

@@ -202,7 +202,7 @@ TEST(deleted_tap_is_made_again)
 	delete_tap(false);
 }
 
-TEST(tap_deleted_and_reload)
+TEST(deleted_tap_returns_during_reload)
 {
 	delete_tap(true);
 }

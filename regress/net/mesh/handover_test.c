@@ -283,7 +283,7 @@ TEST(only_root_may_request_handover)
 }
 
 /* The old container restarts, and must not undo the update. */
-TEST(restarts_in_standby)
+TEST(restarted_standby_stays_passive_until_lock_is_free)
 {
 	pid_t children[PROCESS_CHILDREN_MAX];
 	int fd;
@@ -360,10 +360,10 @@ kill_at_each_step(bool kill_old, bool kill_supervisor)
 		kill_at_each_step(kill_old, kill_supervisor); \
 	}
 
-KILL_CASE(kill_old_supervisor, true, true)
-KILL_CASE(kill_old_parent, true, false)
-KILL_CASE(kill_new_supervisor, false, true)
-KILL_CASE(kill_new_parent, false, false)
+KILL_CASE(handover_survives_killed_old_supervisor, true, true)
+KILL_CASE(handover_survives_killed_old_parent, true, false)
+KILL_CASE(old_daemon_outlives_killed_new_supervisor, false, true)
+KILL_CASE(old_daemon_outlives_killed_new_parent, false, false)
 
 TEST(daemon_waits_for_older_release_to_end)
 {
@@ -381,7 +381,7 @@ TEST(daemon_waits_for_older_release_to_end)
 
 /* An update from a release, a failed one, and a rollback. */
 static void
-both_directions(const char *release)
+update_and_rollback_work_with(const char *release)
 {
 	begin(NET_ENCRYPTED);
 	host_stop(old);
@@ -402,4 +402,4 @@ both_directions(const char *release)
 	require_runs(new);
 	net_check(pair.net);
 }
-RELEASES_SINCE_0_4(RELEASE_CASE, both_directions)
+RELEASES_SINCE_0_4(RELEASE_CASE, update_and_rollback_work_with)

@@ -92,7 +92,7 @@ pair_encrypted(void)
 	return pair;
 }
 
-TEST(stopped_and_started)
+TEST(restart_causes_only_short_outage)
 {
 	struct pair pair = pair_encrypted();
 	struct flow *flow = flow_new(pair.x, pair.y);

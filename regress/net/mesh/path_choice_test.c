@@ -167,7 +167,7 @@ TEST(ipv6_replaces_failed_ipv4)
 	ipv4_dies(NULL, false);
 }
 
-TEST(ipv4_dies_old_peer)
+TEST(ipv6_replaces_failed_ipv4_with_old_peer)
 {
 	ipv4_dies("6bd124bc", true);
 }
@@ -205,7 +205,7 @@ TEST(hosts_punch_by_ipv4)
 }
 
 /* A member between the two NATs sees another address than the public one. */
-TEST(direct_path_through_nested_nat)
+TEST(direct_path_crosses_nested_nat)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *relay = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
@@ -230,7 +230,7 @@ TEST(direct_path_through_nested_nat)
 }
 
 /* Two hosts of a LAN know only a public host, and have not talked yet. */
-TEST(lan_without_uplink)
+TEST(lan_hosts_talk_after_hub_stops)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *hub = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
@@ -290,7 +290,7 @@ TEST(lasting_address_is_offered_to_old_peer)
 }
 
 /* IPv6 passes in one direction only, and must not keep IPv4 from being used. */
-TEST(one_way)
+TEST(one_way_ipv6_does_not_displace_ipv4)
 {
 	struct uplink *relay, *a, *b;
 
@@ -310,7 +310,7 @@ TEST(one_way)
 }
 
 /* By IPv4 only TCP passes. */
-TEST(udp_by_ipv6)
+TEST(udp_uses_ipv6_if_ipv4_blocks_it)
 {
 	struct uplink *a, *b;
 

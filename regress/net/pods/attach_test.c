@@ -128,7 +128,7 @@ TEST(reused_inode_inherits_no_address)
  * If "weavectl attach" runs twice at the same time for one namespace, the
  * namespace gets both addresses, and both are recorded.
  */
-TEST(twice_at_once)
+TEST(concurrent_attaches_record_both_addresses)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = start_alone(net);
@@ -157,7 +157,7 @@ TEST(twice_at_once)
  * namespace, the address that attach adds must stay recorded. Otherwise another
  * pod could get it, too.
  */
-TEST(detach_and_attach)
+TEST(concurrent_detach_keeps_new_address_recorded)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = start_alone(net);
@@ -408,7 +408,7 @@ TEST(containers_of_weave_net_are_managed)
 	of_weave_net(true);
 }
 
-TEST(weave_net_without_ipam)
+TEST(containers_of_weave_net_are_adopted_without_ipam)
 {
 	of_weave_net(false);
 }

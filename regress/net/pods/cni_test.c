@@ -628,7 +628,7 @@ TEST(gc_removes_only_invalid_attachments)
 }
 
 /* On a full node, the daemon's next pod waits until a pod has been deleted. */
-TEST(del_without_daemon)
+TEST(del_works_without_daemon)
 {
 	struct host *host = one_host();
 	struct cni_call call = call_of(host, "ADD", net_namespace(host->net));

@@ -155,7 +155,7 @@ TEST(expose_allocates_and_hide_releases)
  * If the configuration is reloaded while "weavectl hide" removes an address
  * from the bridge, the reload must not restore that address.
  */
-TEST(hidden_and_reload)
+TEST(reload_does_not_undo_hide)
 {
 	struct pair pair = start();
 	pid_t netcfg = host_process(pair.a, "netcfg"), client;
@@ -216,13 +216,13 @@ hide_beside(const char *command)
 	}
 }
 
-TEST(hidden_and_exposed)
+TEST(concurrent_hide_and_expose_stay_consistent)
 {
 	hide_beside("expose");
 }
 
 /* Only one of the two calls can release the address. */
-TEST(hidden_twice)
+TEST(two_concurrent_hides_succeed)
 {
 	hide_beside("hide");
 }

@@ -133,7 +133,7 @@ TEST(legacy_rules_of_weave_net_are_removed)
  * need a rule that accepts them. Weave Net has left a rule that drops them. The
  * daemon does not remove that rule, but changes it into one that accepts them.
  */
-TEST(rules_legacy_docker)
+TEST(legacy_drop_rule_of_weave_net_becomes_accept)
 {
 	takes_over("iptables-legacy", true);
 }
@@ -143,7 +143,7 @@ TEST(rules_legacy_docker)
  * together with a command that removes them. "weavectl reset" removes them as
  * well.
  */
-TEST(rules_of_weave_net)
+TEST(rules_of_weave_net_are_reported_and_reset)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

@@ -433,7 +433,7 @@ TEST(reset_leaves_host_as_it_was)
  * On a kernel without nftables, "weavectl reset" has no rules to remove, and
  * succeeds.
  */
-TEST(reset_without_nftables)
+TEST(reset_works_without_nftables)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);

@@ -146,7 +146,7 @@ TEST(ipv6_only_pods_reach_each_other)
 }
 
 /* Commands and the runtime may name a twin in place of its address. */
-TEST(by_ipv6)
+TEST(commands_accept_mapped_ipv6_addresses)
 {
 	struct host *host = one_host(BOTH);
 	int ns = net_namespace(host->net), pod = net_namespace(host->net);

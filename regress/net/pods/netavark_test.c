@@ -132,7 +132,7 @@ TEST(container_joins_two_networks)
 }
 
 /* The host's usual address gives it no route to these networks. */
-TEST(outside_default_subnet)
+TEST(networks_outside_default_subnet_work)
 {
 	two_networks("10.32.0.0/28");
 }

@@ -57,7 +57,7 @@ set_mode(const char *directory, unsigned long mode)
 }
 
 /* The kernel makes a file system read-only after an error of its disk. */
-TEST(read_only_state)
+TEST(read_only_state_warns_and_gives_no_address)
 {
 	const char *warning = cause_words(CAUSE_STATE_READ_ONLY);
 	struct pair pair = pair_new(NET_ENCRYPTED);

@@ -97,8 +97,8 @@ rows(struct host *host)
 	return n;
 }
 
-TEST_WITH(
-    three_hosts, "require.progs", "podman crun conmon busybox unshare nsenter")
+TEST_WITH(containers_on_three_hosts_leave_nothing_behind, "require.progs",
+    "podman crun conmon busybox unshare nsenter")
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	char command[4096] = "";

@@ -322,11 +322,11 @@ stall_at(enum step step, const char *protocol)
 	{                                 \
 		stall_at(step, protocol); \
 	}
-STALL_CASE(stalled_connected, STEP_CONNECTED, "hardened")
-STALL_CASE(stalled_header, STEP_HEADER, "hardened")
-STALL_CASE(stalled_hello, STEP_HELLO, "hardened")
-STALL_CASE(stalled_share, STEP_SHARE, "hardened")
-STALL_CASE(stalled_old, STEP_OLD, "mixed")
+STALL_CASE(stalled_silent_callers_keep_no_peer_out, STEP_CONNECTED, "hardened")
+STALL_CASE(stalled_headers_keep_no_peer_out, STEP_HEADER, "hardened")
+STALL_CASE(stalled_hellos_keep_no_peer_out, STEP_HELLO, "hardened")
+STALL_CASE(stalled_shares_keep_no_peer_out, STEP_SHARE, "hardened")
+STALL_CASE(stalled_version_2_keeps_no_peer_out, STEP_OLD, "mixed")
 
 /*
  * Sends a share from an address that was not used before, and waits until the

@@ -147,7 +147,7 @@ TEST(reinstalled_host_needs_its_key_forgotten)
  * key, so an eviction cuts it off until it gets a copy of the password.
  */
 static void
-release(const char *commit)
+eviction_cuts_off_keyless(const char *commit)
 {
 	release_build(commit);
 	make(3);
@@ -175,15 +175,15 @@ release(const char *commit)
 	host_start_release(&h[2], commit);
 	NET_WAIT(host_connected(&h[1], &h[2]));
 }
-RELEASE_CASE(release, be8d0bc)
-RELEASE_CASE(release, 173ffb0b)
-RELEASE_CASE(release, 6bd124bc)
+RELEASE_CASE(eviction_cuts_off_keyless, be8d0bc)
+RELEASE_CASE(eviction_cuts_off_keyless, 173ffb0b)
+RELEASE_CASE(eviction_cuts_off_keyless, 6bd124bc)
 
 /*
  * The thief, host 4, is the relay between hosts 1 and 2, and stops passing
  * anything on. Host 5 is switched off, and host 6 runs under its name.
  */
-TEST(relay_and_impostor)
+TEST(eviction_shuts_out_relay_and_impostor)
 {
 	struct pod *a, *b;
 
@@ -300,17 +300,17 @@ crash(int victim, int step)
 	{                            \
 		crash(victim, step); \
 	}
-CRASH(leader_marked, 1, 0)
-CRASH(leader_staged, 1, 1)
-CRASH(leader_committed, 1, 2)
-CRASH(leader_finished, 1, 3)
-CRASH(follower_marked, 2, 0)
-CRASH(follower_staged, 2, 1)
-CRASH(follower_committed, 2, 2)
-CRASH(follower_finished, 2, 3)
+CRASH(eviction_survives_leader_crash_at_mark, 1, 0)
+CRASH(eviction_survives_leader_crash_at_stage, 1, 1)
+CRASH(eviction_survives_leader_crash_at_commit, 1, 2)
+CRASH(eviction_survives_leader_crash_at_finish, 1, 3)
+CRASH(eviction_survives_follower_crash_at_mark, 2, 0)
+CRASH(eviction_survives_follower_crash_at_stage, 2, 1)
+CRASH(eviction_survives_follower_crash_at_commit, 2, 2)
+CRASH(eviction_survives_follower_crash_at_finish, 2, 3)
 
 /* The thief knows the new password of a rotation that cannot be aborted. */
-TEST(rotation_under_way)
+TEST(eviction_works_during_rotation)
 {
 	make(3);
 	start_all();
@@ -442,12 +442,12 @@ TEST(absent_host_obeys_after_reload)
 
 /* A release has evicted the thief, and stored that. */
 static void
-upgraded(const char *commit)
+eviction_survives_upgrade_from(const char *commit)
 {
 	net_set_build(release_build(commit));
 	return_and_reload();
 }
-RELEASES_SINCE_0_4(RELEASE_CASE, upgraded)
+RELEASES_SINCE_0_4(RELEASE_CASE, eviction_survives_upgrade_from)
 
 /* Host 3 has gone down with a staged password, which the thief knows. */
 TEST(staged_password_of_absent_host_is_dropped)

@@ -242,7 +242,7 @@ restart_all(const char *ranges)
 }
 
 /* The hosts share a ring first, and again in the end. */
-TEST(on_and_off)
+TEST(switching_on_and_off_keeps_addresses_unique)
 {
 	struct pod *a, *c;
 

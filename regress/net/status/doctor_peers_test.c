@@ -241,7 +241,7 @@ TEST(doctor_names_missing_local_route)
 }
 
 /* The daemon forgets the connections that others dialled. */
-TEST(alone_without_route)
+TEST(missing_default_route_is_named_after_disconnect)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct report report = {

@@ -130,10 +130,10 @@ fail(const char *name, bool dying)
 		NET_WAIT(is_well(host));
 }
 
-#define CASE(name, how, dying)      \
-	TEST(name##_##how)          \
-	{                           \
-		fail(#name, dying); \
+#define CASE(name, how, dying)           \
+	TEST(how##_##name##_is_reported) \
+	{                                \
+		fail(#name, dying);      \
 	}
 #define CASES(name) CASE(name, stopped, false) CASE(name, dying, true)
 

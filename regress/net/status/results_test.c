@@ -146,7 +146,7 @@ TEST(test_notices_outdated_host_ranges)
 	NET_WAIT(exits_saying(a, "status", 0, "1 unreachable host owns"));
 }
 
-TEST(older_73c48ae5)
+TEST(test_reports_too_old_daemon_73c48ae5)
 {
 	begin(2, NULL, NULL, NULL);
 	host_stop(b);

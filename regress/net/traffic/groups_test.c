@@ -27,7 +27,7 @@ requests(int s, const char *address)
  * A third host does not see the request for a pod's address, but the request
  * for an address that is in use away from its owner.
  */
-TEST(arp_to_owner)
+TEST(arp_request_goes_only_to_owner)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct pod *pods[3];

@@ -77,14 +77,14 @@ mtu_underlay(enum net_cipher cipher, int mtu, int pods)
 	{                                        \
 		mtu_underlay(cipher, mtu, pods); \
 	}
-MTU_CASE(mtu_576, NET_ENCRYPTED, 576, 1376)
-MTU_CASE(mtu_576_plain, NET_PLAIN, 576, 1376)
-MTU_CASE(mtu_1280, NET_ENCRYPTED, 1280, 1376)
-MTU_CASE(mtu_1400_plain, NET_PLAIN, 1400, 1376)
-MTU_CASE(mtu_1500, NET_ENCRYPTED, 1500, 1376)
-MTU_CASE(mtu_1500_tight, NET_ENCRYPTED, 1500, 1500)
-MTU_CASE(mtu_9000, NET_ENCRYPTED, 9000, 8914)
-MTU_CASE(mtu_9000_plain, NET_PLAIN, 9000, 9000)
+MTU_CASE(traffic_fits_mtu_576, NET_ENCRYPTED, 576, 1376)
+MTU_CASE(plain_traffic_fits_mtu_576, NET_PLAIN, 576, 1376)
+MTU_CASE(traffic_fits_mtu_1280, NET_ENCRYPTED, 1280, 1376)
+MTU_CASE(plain_traffic_fits_mtu_1400, NET_PLAIN, 1400, 1376)
+MTU_CASE(traffic_fits_mtu_1500, NET_ENCRYPTED, 1500, 1376)
+MTU_CASE(pods_with_mtu_1500_learn_path_mtu, NET_ENCRYPTED, 1500, 1500)
+MTU_CASE(traffic_fits_mtu_9000, NET_ENCRYPTED, 9000, 8914)
+MTU_CASE(plain_traffic_fits_mtu_9000, NET_PLAIN, 9000, 9000)
 
 TEST(black_hole_mtu_is_found)
 {
@@ -256,7 +256,7 @@ TEST(hosts_with_different_mtus_talk)
 	differ(NET_ENCRYPTED);
 }
 
-TEST(hosts_differ_fast)
+TEST(hosts_with_different_mtus_talk_by_fast_path)
 {
 	differ(NET_PLAIN);
 }

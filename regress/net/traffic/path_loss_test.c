@@ -171,18 +171,18 @@ udp_stops(bool both)
 	net_check(net);
 }
 
-TEST(udp_stops_both_ways)
+TEST(relay_takes_over_if_udp_stops_both_ways)
 {
 	udp_stops(true);
 }
 
-TEST(udp_stops_one_way)
+TEST(relay_takes_over_if_udp_stops_one_way)
 {
 	udp_stops(false);
 }
 
 /* If nothing reaches the peer, "weavectl doctor" must not blame UDP. */
-TEST(all_stops)
+TEST(total_loss_is_not_blamed_on_udp)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

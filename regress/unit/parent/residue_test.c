@@ -204,7 +204,7 @@ run_handle_finish(void)
 	parent_handle_kx2_finish(parent.procs[PROC_ENGINE], &imsg);
 }
 
-TEST(keys_of_version_2)
+TEST(version_2_leaves_no_key_in_memory)
 {
 	struct password_slot slots[PASSWORD_SLOTS] = {{NULL, 1}};
 

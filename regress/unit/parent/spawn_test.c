@@ -132,7 +132,7 @@ TEST(protocol_error_counts_once)
  * The log lines of a child are limited, because an attacker who controls it
  * could fill the disk.
  */
-TEST(logs_for_ever)
+TEST(log_lines_of_child_are_limited)
 {
 	uint8_t data[sizeof(uint32_t) + 1] = {LOGLEVEL_ERROR, 0, 0, 0, 'x'};
 	struct imsg imsg = {.data = data, .len = sizeof(data)};
@@ -204,7 +204,7 @@ TEST(repeated_damage_is_logged_twice)
  * If an engine asks the parent to save IPAM's state while the parent has not
  * finished the previous save, the parent restarts the engine.
  */
-TEST(saves_at_once)
+TEST(overlapping_saves_restart_engine)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
@@ -253,7 +253,7 @@ TEST(child_saves_only_its_files)
  * An engine that saves its state again and again is slowed down, even if it
  * waits for the end of each save.
  */
-TEST(saves_for_ever)
+TEST(endless_saves_are_slowed_down)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
@@ -286,7 +286,7 @@ TEST(saves_for_ever)
  * repeats the report, the parent keeps the state that the engine has saved
  * since then.
  */
-TEST(saves_when_cleared)
+TEST(repeated_removal_keeps_new_state)
 {
 	struct imsg_kube_member message = {.missing = 1, .list = "abc"};
 	struct spawn *spawn = engine();

@@ -78,7 +78,7 @@ stop_pretending(void)
 	ATF_REQUIRE(umount("/proc") == 0);
 }
 
-TEST_WITH(half_the_cores, "require.user", "root")
+TEST_WITH(auto_takes_half_the_cores_up_to_four, "require.user", "root")
 {
 	static const struct {
 		int cores;

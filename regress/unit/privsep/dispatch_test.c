@@ -189,7 +189,7 @@ count(evutil_socket_t fd, short what, void *calls)
 }
 
 /* A watch fires from the start, each time. A timer fires once, if set. */
-TEST(timers_and_watches)
+TEST(watch_repeats_and_timer_fires_once)
 {
 	struct event_base *base = event_base_new();
 	int pair[2], ticks = 0, ready = 0;

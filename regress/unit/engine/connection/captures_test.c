@@ -459,7 +459,7 @@ TEST(plain_capture_decodes)
 	capture_test("plain-2peers.pcap", false, 38, 37);
 }
 
-TEST(plain_line_3peers)
+TEST(capture_of_three_peers_decodes)
 {
 	capture_test("plain-line-3peers.pcap", false, 71, 57);
 }

@@ -200,7 +200,7 @@ TEST(second_password_is_dialled_at_once)
  * password, until its handshakes are delayed. It must still be able to try the
  * second password.
  */
-TEST(second_put_off)
+TEST(delayed_node_still_tries_second_password)
 {
 	start("hardened", "hardened");
 	net.nodes[0].second = "newer";

@@ -138,7 +138,7 @@ TEST(bad_transcripts_give_their_causes)
 	}
 }
 
-TEST(reaction_to_raw_bytes)
+TEST(raw_handshakes_end_as_vectors_say)
 {
 	json_t *vectors = vectors_load("handshake.json"), *all, *one;
 	uint8_t *bytes;
@@ -165,7 +165,7 @@ TEST(reaction_to_raw_bytes)
 }
 
 /* The handshake works if each byte arrives separately. */
-TEST(byte_by_byte)
+TEST(handshake_works_byte_by_byte)
 {
 	uint8_t *bytes;
 	size_t i, len;
@@ -234,7 +234,7 @@ TEST(low_order_key_is_refused)
  * it has sent its features. The node must still process these features, so that
  * it reports the right cause.
  */
-TEST(reset_after_its_features)
+TEST(reset_after_features_is_blamed_on_password)
 {
 	int fd;
 
@@ -262,7 +262,7 @@ TEST(reset_after_its_features)
 	teardown(-1);
 }
 
-TEST(closed_without_features)
+TEST(close_before_features_suggests_password)
 {
 	uint8_t *bytes;
 	size_t len;

@@ -590,7 +590,7 @@ TEST(weave_is_weak)
  * With version 3, a node in mixed mode reveals as little as one in hardened
  * mode.
  */
-TEST(dials_mixed_new)
+TEST(mixed_mode_reveals_no_more_with_version_3)
 {
 	dials("mixed", HARDENED_TRIES);
 }

@@ -192,7 +192,7 @@ TEST(failed_reauthentication_is_counted)
 	meshes_free(&net);
 }
 
-TEST(keys_too_old)
+TEST(old_keys_end_connection)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {
@@ -311,7 +311,7 @@ TEST(new_connection_replaces_half_open_one)
  * Two running hosts have the same name, as after cloning a machine. They must
  * not replace each other's connection forever.
  */
-TEST(two_of_one_name)
+TEST(clones_do_not_replace_each_other_for_ever)
 {
 	static const uint8_t heartbeat[] = {0, 0, 0, 1, WIRE_HEARTBEAT};
 	int fds[64];

@@ -94,7 +94,7 @@ check_mute(int fd, enum cause cause)
 	meshes_free(&net);
 }
 
-TEST(silent_before_the_peer)
+TEST(node_is_silent_before_peer_speaks)
 {
 	uint8_t key[32];
 	int fd;
@@ -104,7 +104,7 @@ TEST(silent_before_the_peer)
 	check_mute(fd, CAUSE_NONE);
 }
 
-TEST(speaks_after_the_peer)
+TEST(node_answers_features_of_peer)
 {
 	uint8_t key[32], length[4], box[2048], nonce[24] = {0x40};
 	int fd;
@@ -222,7 +222,7 @@ TEST(mute_gives_way)
 	meshes_free(&net);
 }
 
-TEST(with_one_that_speaks_first)
+TEST(node_connects_to_peer_that_speaks_first)
 {
 	size_t dialler;
 

@@ -463,7 +463,7 @@ TEST(no_frame_overtakes_its_flow)
  * A fragment and a padded datagram keep their place among the others of the
  * same flow.
  */
-TEST(order_of_fragments)
+TEST(fragments_keep_their_place_in_flow)
 {
 	static uint8_t data[INET_FRAME_MAX];
 	struct inet_frame frame = udp;

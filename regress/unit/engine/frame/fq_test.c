@@ -240,7 +240,7 @@ TEST(longest_queue_loses_oldest_frames)
  * Short frames have their own space in the queue, so that too many long frames
  * do not push them out.
  */
-TEST(room_of_its_kind)
+TEST(long_frames_do_not_push_out_short_ones)
 {
 	struct inet_frame bulk = tcp, got;
 	size_t left[2] = {0};

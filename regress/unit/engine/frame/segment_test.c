@@ -222,7 +222,7 @@ TEST(udp_segments_match_reference)
 }
 
 /* In UDP, checksum 0 means "no checksum", so 0xffff is sent instead. */
-TEST(udp_checksum_zero)
+TEST(udp_checksum_is_never_zero)
 {
 	struct inet_frame whole = {.udp = true, .payload = 4};
 	struct virtio_net_hdr header = inet_frame_header(&whole, 2);

@@ -110,7 +110,7 @@ TEST(broadcast_is_saved_before_relayed)
  * has a route to the owner. It asks the owner soon after, not only at the next
  * tick. A claim is not given up sooner for that.
  */
-TEST(route_comes_late)
+TEST(request_is_retried_soon_without_route)
 {
 	struct ipam *ipam;
 	const uint8_t *data;

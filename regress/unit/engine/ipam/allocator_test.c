@@ -456,7 +456,7 @@ TEST(older_disk_yields_to_later_grant)
  * If the owner of a range gets a second claim before it has saved the result of
  * the first, both succeed.
  */
-TEST(two_claims)
+TEST(second_claim_succeeds_before_first_is_saved)
 {
 	ipams_start_seeded(&net, 2);
 	ATF_REQUIRE(ipams_allocate(&net, 1, "x") != 0);
@@ -497,7 +497,7 @@ TEST(allocations_survive_restart)
 }
 
 /* A node that restarts during the election remembers what it has promised. */
-TEST(restart_in_election)
+TEST(election_promise_survives_restart)
 {
 	struct subnet none = {0};
 
@@ -621,7 +621,7 @@ TEST(cancelled_request_frees_address)
  * A container runtime may repeat a request before the first one is answered. If
  * one of the two is cancelled, the other still gets the address.
  */
-TEST(cancelled_of_two)
+TEST(repeated_request_survives_cancelled_one)
 {
 	struct ipam_node *node = &net.nodes[0];
 	struct subnet none = {0};
@@ -695,7 +695,7 @@ TEST(release_before_save_fails_request)
 }
 
 /* Only the owner of an address can deny a claim. */
-TEST(denied_by_another)
+TEST(only_owner_can_deny_claim)
 {
 	struct ipam_unicast denial = {
 	    .kind = IPAM_SPACE_DENIED, .range = {A(0), A(256)}};

@@ -155,7 +155,7 @@ TEST(late_scan_frees_no_reused_address)
 	ipams_free(&net);
 }
 
-TEST(released_by_hand)
+TEST(operator_cannot_release_attached_address)
 {
 	ipams_start_seeded(&net, 1);
 	ipams_pod(&net, 0, "weave/eth0/a");
@@ -169,7 +169,7 @@ TEST(released_by_hand)
 /*
  * On a full disk an operator's release fails, and a runtime's release stands.
  */
-TEST(released_on_full_disk)
+TEST(only_runtime_can_release_on_full_disk)
 {
 	ipams_start_seeded(&net, 1);
 	ipams_allocate(&net, 0, "mine");

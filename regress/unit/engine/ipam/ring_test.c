@@ -228,7 +228,7 @@ TEST(claim_of_used_wrapping_range_is_refused)
  * Other peers may have raised the version of a ring entry to the maximum.
  * Changes that the entry's owner makes later must still win.
  */
-TEST(merge_last_version)
+TEST(owner_overrides_highest_version)
 {
 	static const struct {
 		uint32_t theirs, ours;
@@ -267,7 +267,7 @@ TEST(merge_last_version)
  * Another peer splits our range, which is in use. That is accepted if both
  * parts remain ours.
  */
-TEST(merge_split_for_us)
+TEST(split_of_used_range_must_stay_ours)
 {
 	struct ring ours, theirs;
 	struct space space;
@@ -294,7 +294,7 @@ TEST(merge_split_for_us)
  * Two rings can each be valid and still contradict each other. Merging them
  * must then fail and change nothing.
  */
-TEST(merge_result_checked)
+TEST(contradicting_merge_changes_nothing)
 {
 	struct ring ours, theirs;
 	struct space space;
@@ -390,7 +390,7 @@ TEST(foreign_range_is_not_granted)
  * If a granted range ends in the middle of an entry, the entry is cut in two,
  * and its free addresses are divided between the two new entries.
  */
-TEST(grant_cuts_free)
+TEST(grant_divides_free_count)
 {
 	struct ring ring;
 

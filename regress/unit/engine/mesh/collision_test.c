@@ -259,7 +259,7 @@ getsockopt(int s, int level, int name, void *value, socklen_t *len)
  * send. An acknowledgement can arrive at any time, even while the mesh looks
  * for a peer that is silent.
  */
-TEST(kernel_changes_its_answer)
+TEST(silent_router_is_replaced_despite_late_ack)
 {
 	begin(false);
 	mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.name)

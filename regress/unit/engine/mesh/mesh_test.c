@@ -128,7 +128,7 @@ TEST(simultaneous_dials_leave_one_connection)
  * Both nodes are configured with the other's address and port. They keep one
  * connection and do not dial again.
  */
-TEST(both_dial_by_port)
+TEST(mutual_targets_stop_dialling)
 {
 	unsigned stopped, dials;
 
@@ -217,7 +217,7 @@ TEST(target_of_connected_peer_is_probed_rarely)
  * address and dials node 0 from there. A new host gets the old address and does
  * not dial. Node 0 must connect to the new host and stay connected to the peer.
  */
-TEST(address_taken_over)
+TEST(new_host_at_old_address_is_connected)
 {
 	for (size_t i = 0; i < 5; i++) {
 		start_protocols(protocols[i]);
@@ -240,7 +240,7 @@ TEST(address_taken_over)
  * After a connection is lost, both nodes try to reconnect without delay, no
  * matter which of them dialled before.
  */
-TEST(redial_at_once)
+TEST(lost_connection_is_redialled_immediately)
 {
 	meshes_start(&net, 2, "s3cr3t");
 	node_target(&net, 0, 1);
@@ -258,7 +258,7 @@ TEST(redial_at_once)
  * If a neighbour is lost and returns before the routes are recomputed, the
  * routes through it still work.
  */
-TEST(back_at_once)
+TEST(routes_survive_quick_reconnect)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 4; i++) {
@@ -288,7 +288,7 @@ TEST(back_at_once)
  * A node restarts while the peers behind its neighbour still have its old
  * record. The new record must replace it.
  */
-TEST(restart_behind_relay)
+TEST(new_record_replaces_old_behind_relay)
 {
 	struct mesh_conf conf;
 
@@ -321,7 +321,7 @@ TEST(restart_behind_relay)
 	meshes_free(&net);
 }
 
-TEST(restart_with_other_uid)
+TEST(node_rejoins_with_new_uid)
 {
 	struct endpoint at = {.port = MESHES_PORT};
 
@@ -380,7 +380,7 @@ TEST(own_address_is_dialled_once)
 	}
 }
 
-TEST(wrong_password_on_both_sides)
+TEST(both_sides_report_wrong_password)
 {
 	meshes_init(&net);
 	net.nodes[0].password = "one";
@@ -396,7 +396,7 @@ TEST(wrong_password_on_both_sides)
 	meshes_free(&net);
 }
 
-TEST(password_on_one_side)
+TEST(both_sides_report_missing_password)
 {
 	meshes_init(&net);
 	net.nodes[0].password = "one";

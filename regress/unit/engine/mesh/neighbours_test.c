@@ -56,7 +56,7 @@ TEST(false_record_is_outranked)
  * The records of a peer and of its connections can arrive in separate messages
  * and in any order.
  */
-TEST(peer_before_its_link)
+TEST(unlinked_peer_is_kept_briefly)
 {
 	const uint64_t early = UINT64_C(0x0c0000000000);
 	struct mesh *mesh;
@@ -239,7 +239,7 @@ close_after_key(uint32_t from)
 }
 
 /* With a password, the duplicate may be closed after the key exchange. */
-TEST(closed_duplicate_encrypted)
+TEST(status_omits_closed_encrypted_duplicate)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {
@@ -260,7 +260,7 @@ TEST(closed_duplicate_encrypted)
 }
 
 /* Another host behind the same NAT as a neighbour may still fail. */
-TEST(failure_beside_neighbour)
+TEST(failure_at_neighbours_address_is_shown)
 {
 	for (int connected = 0; connected < 2; connected++) {
 		int fd;
@@ -303,7 +303,7 @@ TEST(dial_to_self_is_one_line)
  * Strangers who connect and then send nothing neither fill the node's table of
  * connections nor keep out an honest peer.
  */
-TEST(half_open_flood)
+TEST(half_open_flood_keeps_no_peer_out)
 {
 	int fds[150];
 	size_t i;
@@ -325,7 +325,7 @@ TEST(half_open_flood)
  * A node keeps a half-open connection from an address where a peer has
  * authenticated before, even if many other half-open connections arrive.
  */
-TEST(half_open_known_source)
+TEST(known_source_survives_half_open_flood)
 {
 	int fds[400], known_src, unknown_src;
 	uint8_t header[7];

@@ -163,7 +163,7 @@ pod_sends(const uint8_t mac[6])
  * An address that found no free slot in the kernel's table is entered when a
  * slot has become free.
  */
-TEST(full_for_a_while)
+TEST(mac_is_entered_when_slot_becomes_free)
 {
 	const uint8_t mac[6] = {2, 0, 0, 0, 0, 1};
 	uint32_t slot = fast_slot(UINT64_C(0x020000000001));
@@ -185,7 +185,7 @@ TEST(full_for_a_while)
  * the address of a new pod. The address must not be forgotten if the host then
  * gets that short id back.
  */
-TEST(short_id_returns)
+TEST(mac_is_entered_when_short_id_returns)
 {
 	const uint8_t mac[6] = {2, 0, 0, 0, 0, 1};
 

@@ -7,7 +7,8 @@
 #include "regress/lib/traffic/inet_frames.h"
 #include "regress/lib/fakes/overlays.h"
 
-OVERLAY_TEST(costly_broadcasts, "a frame for two takes as long as two")
+OVERLAY_TEST(
+    broadcast_counts_for_each_receiver, "a frame for two takes as long as two")
 {
 	uint64_t before, taken[2];
 	int size = 8 << 20;
@@ -33,7 +34,8 @@ OVERLAY_TEST(costly_broadcasts, "a frame for two takes as long as two")
  * A pod that can write raw frames may ask for segments of a single byte. Each
  * of them costs headers and work, so other pods must not wait for many at once.
  */
-OVERLAY_TEST(costly_segments, "the headers of tiny segments count for a turn")
+OVERLAY_TEST(
+    tiny_segments_shorten_turn, "the headers of tiny segments count for a turn")
 {
 	static uint8_t super[INET_FRAME_MAX];
 	struct inet_frame whole = {
@@ -68,7 +70,8 @@ receive_once(void)
  * A datagram can contain dozens of tiny frames. With VLAN tags, they cannot be
  * joined, so each one is written alone.
  */
-OVERLAY_TEST(tiny_frames_in, "many tiny frames are received in small steps")
+OVERLAY_TEST(tiny_frames_are_received_in_small_steps,
+    "many tiny frames are received in small steps")
 {
 	static uint8_t super[INET_FRAME_MAX];
 	struct inet_frame whole = {.flags = 0x10, .tags = 1, .payload = 2000};
@@ -146,7 +149,8 @@ OVERLAY_TEST(no_buffers_left, "frames are sent even if many others wait")
 	ATF_CHECK_EQ(0, counter(1, "overlay.drop.no_buffer"));
 }
 
-OVERLAY_TEST(bounded_turn, "no turn is longer than 100 frames of the TAP")
+OVERLAY_TEST(turn_reads_at_most_100_frames,
+    "no turn is longer than 100 frames of the TAP")
 {
 	uint8_t frame[2000];
 	size_t len;
@@ -166,7 +170,8 @@ OVERLAY_TEST(bounded_turn, "no turn is longer than 100 frames of the TAP")
 	ATF_CHECK_EQ(150 + 1, counter(1, "overlay.tap.frames_in"));
 }
 
-OVERLAY_TEST(brisk_turn, "turns are short while a sparse flow passes others")
+OVERLAY_TEST(sparse_flow_shortens_turns,
+    "turns are short while a sparse flow passes others")
 {
 	int large = 8 << 20;
 	uint8_t bulk[2000], sparse[2000];
@@ -198,7 +203,8 @@ OVERLAY_TEST(brisk_turn, "turns are short while a sparse flow passes others")
 	    counter(1, "overlay.tap.frames_in") > before + 32 * 1024 / len + 1);
 }
 
-OVERLAY_TEST(gives_way, "receivers of many frames get a turn among them")
+OVERLAY_TEST(lane_yields_among_many_frames,
+    "receivers of many frames get a turn among them")
 {
 	struct node *node = &world.nodes[2];
 	uint8_t frame[2000];
@@ -236,7 +242,8 @@ sparse_early(int node, size_t few)
 	return false;
 }
 
-OVERLAY_TEST(sparse_local, "a flow does not wait for another one's window")
+OVERLAY_TEST(sparse_flow_overtakes_at_sender,
+    "a flow does not wait for another one's window")
 {
 	uint8_t frame[2000];
 	size_t len;
@@ -261,7 +268,7 @@ OVERLAY_TEST(sparse_local, "a flow does not wait for another one's window")
 	ATF_CHECK_EQ(181 + 1, counter(2, "overlay.tap.frames_out"));
 }
 
-OVERLAY_TEST(sparse_remote, "nor where the frames arrive")
+OVERLAY_TEST(sparse_flow_overtakes_at_receiver, "nor where the frames arrive")
 {
 	int large = 8 << 20;
 	uint8_t frame[2000];

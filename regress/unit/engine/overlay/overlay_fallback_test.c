@@ -39,7 +39,8 @@ OVERLAY_TEST(floods_by_default, "without the setting, relays get such frames")
 	ATF_CHECK(arrives(1, 3, 3));
 }
 
-OVERLAY_TEST(unknown_mac, "a frame for an unknown MAC address is not flooded")
+OVERLAY_TEST(unknown_mac_is_not_flooded,
+    "a frame for an unknown MAC address is not flooded")
 {
 	begin(true);
 	ATF_CHECK(!arrives(1, 3, 2));
@@ -47,7 +48,8 @@ OVERLAY_TEST(unknown_mac, "a frame for an unknown MAC address is not flooded")
 	ATF_CHECK(arrives(1, 0, 3));
 }
 
-OVERLAY_TEST(cannot_seal, "a connection that cannot seal is as good as none")
+OVERLAY_TEST(connection_that_cannot_seal_is_unused,
+    "a connection that cannot seal is as good as none")
 {
 	begin(true);
 	ATF_REQUIRE(arrives(3, 0, 1));

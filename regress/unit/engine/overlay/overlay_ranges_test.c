@@ -397,7 +397,8 @@ OVERLAY_TEST(distant_host_may_use_only_own_range,
 	play(1, true, false);
 }
 
-OVERLAY_TEST(other_key, "the bad host has a listed name, but not its key")
+OVERLAY_TEST(listed_name_with_other_key_gets_no_frames,
+    "the bad host has a listed name, but not its key")
 {
 	play(2, true, true);
 }
@@ -414,7 +415,8 @@ accepts(int first, int last)
 }
 
 /* The model misses these checks, because the next host makes up for them. */
-OVERLAY_TEST(first_host, "a wrong frame ends at the first honest host")
+OVERLAY_TEST(wrong_frame_ends_at_first_honest_host,
+    "a wrong frame ends at the first honest host")
 {
 	static const uint8_t outer_frame[] = {FORWARD_OUTER_FRAME_MAC};
 

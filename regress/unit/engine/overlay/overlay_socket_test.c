@@ -99,7 +99,8 @@ slow_link_read(int tun)
 	return datagrams;
 }
 
-OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
+OVERLAY_TEST(bounded_queue_waits_for_full_socket,
+    "packets wait for a full socket, in order, bounded")
 {
 	struct mesh_link link = {.peer = NAME(2),
 	    .uid = UID,
@@ -162,7 +163,8 @@ OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
 	close(tun);
 }
 
-OVERLAY_TEST(full_device, "a full queue of the device is not tried again")
+OVERLAY_TEST(
+    full_device_is_not_retried, "a full queue of the device is not tried again")
 {
 	super_start(true, NULL);
 	kernel.no_buffers = true;
@@ -176,7 +178,8 @@ OVERLAY_TEST(full_device, "a full queue of the device is not tried again")
 	ATF_CHECK_EQ(2, kernel.refused);
 }
 
-OVERLAY_TEST(stale_error, "an error of others does not break up a run")
+OVERLAY_TEST(stale_error_does_not_split_batch,
+    "an error of others does not break up a run")
 {
 	super_start(true, NULL);
 	kernel.sends = 0;
@@ -204,7 +207,8 @@ queue_errors(void)
 		    sizeof(closed));
 }
 
-OVERLAY_TEST(many_errors, "a flood of errors makes no packet get lost")
+OVERLAY_TEST(
+    error_flood_loses_no_packet, "a flood of errors makes no packet get lost")
 {
 	uint8_t frame[200];
 
@@ -224,7 +228,8 @@ OVERLAY_TEST(many_errors, "a flood of errors makes no packet get lost")
  * Anybody can send forged ICMP errors, and the kernel reports each one instead
  * of a packet. If enough of them come, there is one in each call.
  */
-OVERLAY_TEST(stale_receive, "packets behind an error are received at once")
+OVERLAY_TEST(packets_behind_errors_are_received,
+    "packets behind an error are received at once")
 {
 	uint8_t frame[200], got[200];
 	size_t len = make_ipv4(frame, 1, 2, 100, true);
@@ -254,7 +259,8 @@ slow_link_next(int tun)
 	return 0;
 }
 
-OVERLAY_TEST(heartbeat_overtakes, "data that waits delays no heartbeat")
+OVERLAY_TEST(
+    heartbeat_overtakes_queued_data, "data that waits delays no heartbeat")
 {
 	struct mesh_link link = {.peer = NAME(2),
 	    .uid = UID,
@@ -323,7 +329,8 @@ on_refused(struct paths *paths, struct endpoint to, uint64_t now)
  * The kernel gives an ICMP error to any socket of the port, by a hash of the
  * addresses. This case uses the parent's sockets and the engine's worker.
  */
-OVERLAY_TEST(every_error, "errors are read, whichever socket gets them")
+OVERLAY_TEST(errors_of_every_socket_are_read,
+    "errors are read, whichever socket gets them")
 {
 	static const struct overlay_ops ops = {.refused = on_refused};
 	static struct conf conf = {.set.port = PORT + 2};

@@ -69,7 +69,8 @@ super_check(const struct inet_frame *whole, uint16_t size, size_t writes)
 	ATF_CHECK_EQ(0, tap_get(3, got, sizeof(got)));
 }
 
-OVERLAY_TEST(super_frames, "cut, sent in a run, received and joined as one")
+OVERLAY_TEST(super_frames_are_cut_and_joined,
+    "cut, sent in a run, received and joined as one")
 {
 	struct inet_frame tcp = {
 	    .flags = 0x10, .fragment = 0x4000, .options = 3, .payload = 40000};
@@ -131,7 +132,8 @@ line_start(bool first, const struct endpoint *through, bool second)
  * Relays TCP frames with partial checksums to a node that does not know them.
  * The middle node's own bridge gets the broadcast, too.
  */
-OVERLAY_TEST(partial_relayed, "a middle node completes partial checksums")
+OVERLAY_TEST(relay_completes_partial_checksums,
+    "a middle node completes partial checksums")
 {
 	static uint8_t super[INET_FRAME_MAX], got[2 * INET_FRAME_MAX];
 	struct inet_frame whole = {.flags = 0x10, .payload = 20000};
@@ -161,8 +163,8 @@ OVERLAY_TEST(partial_relayed, "a middle node completes partial checksums")
  * The relayed frames are too long for the second path, so they are cut into two
  * fragments each. The checksum is in the first fragment, but covers both.
  */
-OVERLAY_TEST(
-    partial_fragmented, "a middle node cuts frames with such checksums")
+OVERLAY_TEST(relay_completes_checksum_before_fragmenting,
+    "a middle node cuts frames with such checksums")
 {
 	static uint8_t super[INET_FRAME_MAX], want[INET_FRAME_MAX],
 	    got[2 * INET_FRAME_MAX];
@@ -190,7 +192,8 @@ OVERLAY_TEST(
 	}
 }
 
-OVERLAY_TEST(super_too_big, "answered with DF, else cut or fragmented")
+OVERLAY_TEST(oversized_segments_get_icmp_or_are_cut,
+    "answered with DF, else cut or fragmented")
 {
 	static uint8_t super[INET_FRAME_MAX], got[2 * INET_FRAME_MAX];
 	struct inet_frame whole = {
@@ -248,7 +251,7 @@ OVERLAY_TEST(super_too_big, "answered with DF, else cut or fragmented")
 	ATF_CHECK_EQ(0, tap_get(1, got, sizeof(got)));
 }
 
-OVERLAY_TEST(super_flood, "a super-frame to everybody")
+OVERLAY_TEST(super_broadcast_reaches_all_nodes, "a super-frame to everybody")
 {
 	static uint8_t super[INET_FRAME_MAX], got[2 * INET_FRAME_MAX];
 	struct inet_frame whole = {.udp = true, .payload = 9000};
@@ -266,7 +269,7 @@ OVERLAY_TEST(super_flood, "a super-frame to everybody")
 	}
 }
 
-OVERLAY_TEST(super_refused, "headers that no kernel writes")
+OVERLAY_TEST(invalid_offload_header_is_dropped, "headers that no kernel writes")
 {
 	uint8_t frame[2000], got[2000];
 	struct virtio_net_hdr header = {.flags = 0xff, .gso_type = 0xff};

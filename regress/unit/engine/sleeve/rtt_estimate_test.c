@@ -46,7 +46,7 @@ measure(struct estimate *path, unsigned pings, uint32_t rtt, unsigned each)
 	}
 }
 
-TEST(relay_only_for_loss)
+TEST(relay_wins_only_over_lossy_path)
 {
 	struct estimate fast = {0}, slow = {0}, lossy = {0};
 

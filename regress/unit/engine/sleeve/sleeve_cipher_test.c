@@ -137,7 +137,7 @@ CIPHERS_TC(packet_layout_is_as_documented)
 	teardown();
 }
 
-CIPHERS_TC(opens_once)
+CIPHERS_TC(datagram_opens_only_once)
 {
 	struct datagram df, plain, back;
 
@@ -352,7 +352,7 @@ CIPHERS_TC(key_is_confirmed_by_first_packet)
  * the keys of epoch 2 have already taken the place of epoch 0's keys in memory.
  * The keys of epoch 2 must not get the short time instead.
  */
-CIPHERS_TC(late_first)
+CIPHERS_TC(late_first_packet_does_not_expire_next_keys)
 {
 	struct datagram late, fresh;
 
@@ -383,7 +383,7 @@ CIPHERS_TC(late_first)
  * The receiver keeps the keys of at most two epochs, and never again accepts
  * packets of older epochs.
  */
-CIPHERS_TC(two_at_most)
+CIPHERS_TC(only_two_epochs_are_accepted)
 {
 	struct datagram packets[300];
 
@@ -411,7 +411,7 @@ CIPHERS_TC(two_at_most)
 	teardown();
 }
 
-CIPHERS_TC(used_up)
+CIPHERS_TC(exhausted_or_held_key_seals_nothing)
 {
 	setup();
 	a.epochs[0].sequence[1] = SLEEVE_COUNTER_MAX - 1;

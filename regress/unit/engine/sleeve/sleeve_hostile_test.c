@@ -75,7 +75,8 @@ send_clear(const uint8_t *frame, size_t len)
 	free(packet);
 }
 
-OVERLAY_TEST(cleartext_refused, "an encrypted connection takes none")
+OVERLAY_TEST(encrypted_connection_refuses_cleartext,
+    "an encrypted connection takes none")
 {
 	uint8_t frame[2000], got[2000];
 	uint64_t bad;
@@ -91,7 +92,8 @@ OVERLAY_TEST(cleartext_refused, "an encrypted connection takes none")
 	ATF_CHECK_EQ(0, counter(2, "overlay.address_changes"));
 }
 
-OVERLAY_TEST(cleartext_trusted, "where it is trusted, only from there")
+OVERLAY_TEST(cleartext_is_accepted_only_from_trusted_address,
+    "where it is trusted, only from there")
 {
 	uint8_t frame[2000], heartbeat[22] = {0}, got[2000];
 	size_t len;

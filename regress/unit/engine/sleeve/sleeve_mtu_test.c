@@ -19,7 +19,8 @@ hole_found(void)
 	return describe(1, 2).mtu == 1238 && describe(2, 1).mtu == 1238;
 }
 
-OVERLAY_TEST(silent_hole, "search to 1238 behind a hole at 1300")
+OVERLAY_TEST(
+    search_finds_mtu_of_black_hole, "search to 1238 behind a hole at 1300")
 {
 	uint8_t frame[2000], got[2000];
 	size_t len, whole = 0;
@@ -79,7 +80,8 @@ OVERLAY_TEST(silent_hole, "search to 1238 behind a hole at 1300")
 	}
 }
 
-OVERLAY_TEST(huge_broadcast, "is dropped if no datagram can hold it")
+OVERLAY_TEST(
+    oversized_broadcast_is_dropped, "is dropped if no datagram can hold it")
 {
 	static uint8_t frame[65500];
 
@@ -111,7 +113,8 @@ fits_hole(void)
 	return describe(1, 2).mtu <= 1214;
 }
 
-OVERLAY_TEST(hole_comes_and_goes, "found in seconds, its end in half a minute")
+OVERLAY_TEST(mtu_falls_and_rises_with_black_hole,
+    "found in seconds, its end in half a minute")
 {
 	uint8_t frame[2000];
 	size_t len = make_ipv4(frame, 1, 0, 1300, true);
@@ -168,7 +171,8 @@ jumbo_start(size_t path)
 	ATF_REQUIRE(run_until(both_established, 400));
 }
 
-OVERLAY_TEST(narrow_path, "frames that fit the path arrive during the search")
+OVERLAY_TEST(fitting_frames_arrive_during_search,
+    "frames that fit the path arrive during the search")
 {
 	uint8_t frame[2000];
 
@@ -187,7 +191,8 @@ OVERLAY_TEST(narrow_path, "frames that fit the path arrive during the search")
 	}
 }
 
-OVERLAY_TEST(narrower_path, "the MTU in use fits after one lost test")
+OVERLAY_TEST(
+    mtu_fits_after_one_lost_probe, "the MTU in use fits after one lost test")
 {
 	jumbo_start(1300);
 	ATF_CHECK(run_until(fits_hole, 2600));
@@ -200,7 +205,8 @@ wide_found(void)
 	return describe(1, 2).mtu == 4000 - 86;
 }
 
-OVERLAY_TEST(path_widens, "also to a size below that of the link")
+OVERLAY_TEST(
+    mtu_rises_when_path_widens, "also to a size below that of the link")
 {
 	jumbo_start(1300);
 	run_for(30000);
@@ -251,7 +257,7 @@ send_too_big(uint16_t mtu)
 	close(fd);
 }
 
-OVERLAY_TEST(false_too_big, "no ICMP error makes the MTU tiny")
+OVERLAY_TEST(icmp_cannot_make_mtu_tiny, "no ICMP error makes the MTU tiny")
 {
 	world_start();
 	world_connect(1, 2, true, NULL);
@@ -352,7 +358,7 @@ TEST(search_tries_sizes_of_weave_net)
  * The search works even if the path MTU is smaller than the packet size that
  * the search assumes to be safe.
  */
-TEST(search_small_path)
+TEST(search_handles_path_below_safe_size)
 {
 	struct pmtu pmtu;
 	bool ended;
@@ -371,7 +377,7 @@ TEST(search_small_path)
  * If packets get lost although they are smaller than the size that the search
  * assumes to be safe, a second search is needed.
  */
-TEST(search_small_hole)
+TEST(second_search_finds_hole_below_safe_size)
 {
 	struct pmtu pmtu;
 	uint64_t now = 0;

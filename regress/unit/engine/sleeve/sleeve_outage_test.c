@@ -17,7 +17,8 @@ trusted_again(void)
 	    world.nodes[2].suspect == CAUSE_NONE;
 }
 
-OVERLAY_TEST(udp_stops, "noticed in seconds where frames are sent")
+OVERLAY_TEST(udp_outage_is_noticed_in_seconds,
+    "noticed in seconds where frames are sent")
 {
 	uint8_t frame[2000];
 	size_t len = make_ipv4(frame, 1, 2, 100, true);
@@ -49,7 +50,8 @@ probed_at(void)
 }
 
 /* The answers to our tests come late, because TCP is late, and UDP works. */
-OVERLAY_TEST(tcp_late, "no reason to avoid a path on which packets arrive")
+OVERLAY_TEST(late_tcp_does_not_make_path_suspect,
+    "no reason to avoid a path on which packets arrive")
 {
 	uint8_t frame[2000];
 
@@ -70,7 +72,8 @@ OVERLAY_TEST(tcp_late, "no reason to avoid a path on which packets arrive")
 }
 
 /* A peer that hangs answers neither UDP nor TCP. */
-OVERLAY_TEST(peer_hangs, "not mistaken for a path that loses UDP packets")
+OVERLAY_TEST(hung_peer_is_reported_as_silent,
+    "not mistaken for a path that loses UDP packets")
 {
 	uint8_t frame[2000];
 
@@ -95,7 +98,8 @@ peer_moved(void)
 	return counter(2, "overlay.address_changes") == 1;
 }
 
-OVERLAY_TEST(nat_change, "a heartbeat from elsewhere moves the address")
+OVERLAY_TEST(heartbeat_moves_peer_address,
+    "a heartbeat from elsewhere moves the address")
 {
 	uint8_t frame[2000], got[2000];
 	size_t len;
@@ -121,7 +125,8 @@ OVERLAY_TEST(nat_change, "a heartbeat from elsewhere moves the address")
  * If more packets arrive than a host can handle, heartbeats get lost like all
  * others. The connection must not end while some packets of the peer arrive.
  */
-OVERLAY_TEST(lost_heartbeats, "other packets show that the peer is alive")
+OVERLAY_TEST(data_makes_up_for_lost_heartbeats,
+    "other packets show that the peer is alive")
 {
 	uint8_t frame[200];
 

@@ -4,7 +4,8 @@
 #include "regress/lib/fakes/overlays.h"
 #include "regress/lib/test.h"
 
-OVERLAY_TEST(establish_encrypted, "heartbeats, establishment, MTU 1414")
+OVERLAY_TEST(
+    encrypted_connection_gets_mtu_1414, "heartbeats, establishment, MTU 1414")
 {
 	world_start();
 	world_connect(1, 2, true, NULL);
@@ -18,7 +19,8 @@ OVERLAY_TEST(establish_encrypted, "heartbeats, establishment, MTU 1414")
 	ATF_CHECK_EQ(0, describe(1, 2).bad_packets);
 }
 
-OVERLAY_TEST(establish_plain, "the same without a key, MTU 1438")
+OVERLAY_TEST(
+    unencrypted_connection_gets_mtu_1438, "the same without a key, MTU 1438")
 {
 	world_start();
 	world_connect(1, 2, false, NULL);
@@ -78,7 +80,8 @@ OVERLAY_TEST(frames_of_all_sizes_arrive,
 	ATF_CHECK_EQ(0, counter(2, "overlay.drop.bad_special"));
 }
 
-OVERLAY_TEST(stack_fragments, "a trusted stack fragments what has no DF")
+OVERLAY_TEST(oversized_frames_arrive_whole_by_ip_fragments,
+    "a trusted stack fragments what has no DF")
 {
 	uint8_t frame[2000], got[2000];
 	size_t len;

@@ -232,7 +232,7 @@ gossip_from_hub(struct topology *hub, struct topology *plain,
 	free(all);
 }
 
-TEST(same_as_gossip)
+TEST(deltas_give_same_topology_as_gossip)
 {
 	struct topology *nodes[NODES], *hub, *plain, *brief;
 	uint64_t uid = 100, name;

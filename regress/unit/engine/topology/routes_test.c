@@ -280,7 +280,7 @@ compare_reached(struct topology *topo, const struct routes *routes)
  * When peers have come, changed or gone, routes_compute() updates the existing
  * routes. The result is the same as if it had computed all routes from nothing.
  */
-TEST(same_as_new)
+TEST(updated_routes_equal_fresh_ones)
 {
 	struct topology *nodes[NODES];
 	struct routes *routes, *fresh;

@@ -211,7 +211,7 @@ TEST(hostile_version_is_ignored)
  * Somebody may invent a record of a peer with a huge version, so that the
  * peer's real records look old. Such a record must be ignored.
  */
-TEST(hostile_version_of_other)
+TEST(huge_version_is_ignored)
 {
 	static const uint64_t versions[] = {
 	    UINT64_MAX, 7, UINT64_MAX, UINT64_C(1) << 63, UINT64_C(1) << 62, 8};
@@ -290,7 +290,7 @@ sent_by(struct topology *topo, uint64_t from, uint64_t version)
  * If the first record that we receive about a peer is false, only that peer
  * itself can correct the record.
  */
-TEST(first_received_lie)
+TEST(only_owner_corrects_false_first_record)
 {
 	const uint64_t owner = UINT64_C(0x0a0000000002), other = owner + 1;
 	const uint64_t lie = UINT64_C(1) << 62;

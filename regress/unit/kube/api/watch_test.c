@@ -157,7 +157,7 @@ why_stuck(void)
 }
 
 /* After a restore of etcd, a watch from our version would stay silent. */
-TEST(version_goes_back)
+TEST(lower_server_version_causes_new_list)
 {
 	for (unsigned i = 0; i < 4; i++) {
 		const bool back = i & 1, silent = i & 2;

@@ -162,7 +162,7 @@ listed(void)
 }
 
 /* The flows move on until the last node has them all. */
-TEST(one_by_one)
+TEST(flows_survive_down_to_last_node)
 {
 	const int64_t since = now;
 
@@ -184,7 +184,7 @@ TEST(one_by_one)
 	end();
 }
 
-TEST(all_young_ones)
+TEST(oldest_node_keeps_flows_of_all_others)
 {
 	size_t before;
 
@@ -203,7 +203,7 @@ TEST(all_young_ones)
 	end();
 }
 
-TEST(silent_replica_nodes)
+TEST(flows_survive_silent_replica_nodes)
 {
 	begin();
 	for (int i = 0; i < NODES - 2; i++)

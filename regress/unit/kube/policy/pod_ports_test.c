@@ -130,7 +130,7 @@ TEST(ending_pod_does_not_lend_rules)
 }
 
 /* When kube starts, a finished pod still has its two interfaces. */
-TEST(finished_at_start)
+TEST(finished_pod_keeps_its_rules_at_start)
 {
 	/*
 	 * Ports 3 and 4 belong to a new pod with the same name, which has given

@@ -260,7 +260,7 @@ TEST(tiers_await_nodes)
 }
 
 /* Once rules are in force, missing nodes must not hold up other changes. */
-TEST(tiers_before_nodes)
+TEST(missing_nodes_do_not_delay_later_tiers)
 {
 	struct nodes *nodes = nodes_new("here");
 

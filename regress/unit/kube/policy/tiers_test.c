@@ -218,7 +218,7 @@ check_each_action(const char *tier, const char *subject, const char *peer)
 	}
 }
 
-TEST(unknown_subjects_and_labels)
+TEST(policy_that_may_apply_accepts_nothing)
 {
 	begin();
 	check_each_action("Admin", "{'serviceAccounts':{}}", ALL);

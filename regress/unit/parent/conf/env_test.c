@@ -86,7 +86,7 @@ TEST(operands_are_added)
  * Each environment variable of Weave Net that sets a key, with the
  * configuration that results.
  */
-TEST(environment_of_weave)
+TEST(variables_of_weave_net_set_keys)
 {
 	static const struct {
 		const char *variable;
@@ -125,7 +125,7 @@ TEST(environment_of_weave)
  * Some shells export HOSTNAME although nobody told them to. So it must not
  * override the nickname in the operator's configuration file.
  */
-TEST(hostname_under_file)
+TEST(file_overrides_hostname_variable)
 {
 	FILE *f = fopen("n.conf", "w");
 
@@ -198,7 +198,7 @@ record_ignored(const char *name)
 	strlcat(idle_names, ";", sizeof(idle_names));
 }
 
-TEST(variables_without_effect)
+TEST(ignored_variables_are_named)
 {
 	const struct conf_source source = {ENVIRONMENT("IPTABLES_BACKEND=nft",
 	    "WEAVE_MTU=1400", "HOST_ROOT=", "HOME=/", "CHECKPOINT_DISABLE=1",
@@ -212,7 +212,7 @@ TEST(variables_without_effect)
 }
 
 /* All flags of Weave Net's router that have no effect in weaved. */
-TEST(flags_without_effect)
+TEST(ignored_flags_are_accepted_and_named)
 {
 	static const char values[] =
 	    "advertise-address bufsz datapath db-prefix dns-domain "

@@ -122,7 +122,7 @@ TEST(session_keys_match_vectors)
 }
 
 /* All points of small order, including non-canonical encodings, are refused. */
-TEST(low_order_keys)
+TEST(low_order_keys_are_refused)
 {
 	static const char *const points[] = {
 	    "0000000000000000000000000000000000000000000000000000000000000000",
@@ -175,7 +175,7 @@ TEST(both_sides_agree)
  * without a newline, so it does not matter whether the router's password ends
  * with one.
  */
-TEST(newline_of_weave)
+TEST(password_matches_with_or_without_newline)
 {
 	const char *const theirs[] = {"s3cr3t", "s3cr3t\n", "s3cr3t\n\n"};
 
@@ -389,7 +389,7 @@ TEST(key_needs_proof_by_first_frame)
 	}
 }
 
-TEST(listen_first_bad_lengths)
+TEST(first_frame_of_bad_length_is_refused)
 {
 	static uint8_t frame[KX2_FEATURES_MAX + 1];
 	static const size_t lengths[] = {0, 1, 15, KX2_FEATURES_MAX + 1};
@@ -488,7 +488,7 @@ TEST(guesses_are_limited)
 }
 
 /* The limit on wrong guesses also applies to peers that we dial. */
-TEST(guesses_of_the_dialled)
+TEST(guesses_of_dialled_peers_are_limited)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	const uint64_t now = 1000000;
@@ -514,7 +514,7 @@ TEST(guesses_of_the_dialled)
  * An address may have two unfinished key exchanges at a time. A cancelled one
  * counts as failed.
  */
-TEST(two_unfinished_exchanges_per_address)
+TEST(address_gets_two_unfinished_exchanges)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint64_t now = 1000000;
@@ -644,7 +644,7 @@ tries(struct handles *handles, const char *from, bool right, uint64_t now)
  * Strangers of one /64 share their guesses. A known host there is not locked
  * out, and its successes give the others no new guesses.
  */
-TEST(guesses_by_64)
+TEST(unknown_hosts_of_a_64_share_guesses)
 {
 	static struct handles handles;
 
@@ -665,7 +665,7 @@ TEST(guesses_by_64)
 }
 
 /* A newcomer's success neither prolongs nor shortens the wait of its /64. */
-TEST(newcomers_of_64)
+TEST(success_does_not_change_wait_of_a_64)
 {
 	static struct handles handles;
 	uint64_t now = 1000;

@@ -415,7 +415,7 @@ TEST(success_is_free)
  * other. So its successes must not clear its earlier failures, or it could
  * guess without a limit.
  */
-TEST(guesses_at_the_other)
+TEST(success_does_not_clear_guesses_at_other_password)
 {
 	struct imsg_kx3_start start = frames(false);
 	struct imsg_kx3_started started;
@@ -726,7 +726,7 @@ TEST(exchanges_prove_host_keys)
 	teardown();
 }
 
-TEST(bad_host_keys)
+TEST(bad_host_keys_are_refused)
 {
 	/* zeros, the neutral point, and no point at all */
 	static const uint8_t invalid[][KX3_KEY_LEN] = {{0}, {1}, {2}};

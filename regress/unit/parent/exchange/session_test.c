@@ -406,7 +406,7 @@ TEST(one_peer_cannot_use_shared_limit)
  * While a reauthentication replaces the keys, messages that were encrypted with
  * the old keys are still accepted.
  */
-TEST(renewed_under_messages)
+TEST(old_keys_work_until_reauthentication_ends)
 {
 	uint8_t late[SESSION_MESSAGE_LEN], old[SESSION_MESSAGE_LEN];
 	struct session_body body = a_body(8), got;

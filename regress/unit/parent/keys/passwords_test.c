@@ -84,7 +84,7 @@ both_are(const char *text)
  * If the second password cannot be reloaded, the first one is not changed
  * either. That holds for both values of password-reload.
  */
-TEST(all_or_none)
+TEST(reload_changes_both_passwords_or_none)
 {
 	const char *texts[] = {"old", "new", "newer"};
 	struct reason why;
@@ -110,7 +110,7 @@ TEST(all_or_none)
 }
 
 /* In a cluster the operator creates a Secret, so the error has to name it. */
-TEST(none_in_a_cluster)
+TEST(missing_password_in_cluster_names_secret)
 {
 	struct conf cluster = {.set.mesh = "weave",
 	    .set.encryption = CONF_ENCRYPTION_REQUIRED,

@@ -60,7 +60,7 @@ TEST(reload_switches_password_immediately)
  * If the operator writes the staged password to the file by hand, a reload
  * commits it. The old password is still accepted.
  */
-TEST(put_in_place)
+TEST(reload_commits_staged_password_in_file)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -242,7 +242,7 @@ TEST(each_revoked_password_expires_once)
  * A failed reload changes neither the password nor the place from which it is
  * read.
  */
-TEST(moved_in_vain)
+TEST(failed_reload_keeps_password_and_source)
 {
 	struct password_source from = {
 	    .origin = PASSWORD_FILE, .path = "elsewhere"};

@@ -548,7 +548,7 @@ restart_at_times(struct keyring *keyring, struct expected *now)
  * was held only in memory. Once the directory is writable again, the password
  * can be changed as usual.
  */
-TEST_WITH(read_only_at_times, "require.user", "root")
+TEST_WITH(rotation_survives_read_only_periods, "require.user", "root")
 {
 	static const char *const texts[] = {OLD, NEW, THIRD};
 	struct expected now = {CTL_ROTATION_BEFORE, {OLD, NULL}}, after;

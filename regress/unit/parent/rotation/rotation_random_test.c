@@ -2,7 +2,7 @@
 #include "regress/unit/parent/rotation/rotation_fixture.h"
 
 /* Kills the leader or a member, after each of its actions in turn. */
-TEST(killed_at_every_step)
+TEST(rotation_recovers_from_kill_at_every_step)
 {
 	int most;
 

@@ -588,7 +588,7 @@ TEST(force_skips_silent_member)
 }
 
 /* After an operator finishes the rotation on one node, no node can abort it. */
-TEST(finished_by_hand)
+TEST(manual_finish_prevents_abort)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
@@ -615,7 +615,7 @@ TEST(finished_by_hand)
  * If a step that the operator takes by hand fails, it never counts as finished,
  * whatever the node does next.
  */
-TEST(refused_by_hand)
+TEST(failed_manual_finish_allows_abort)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
@@ -631,7 +631,7 @@ TEST(refused_by_hand)
 }
 
 /* An abort does not claim success while a node is in another rotation. */
-TEST(abort_beside_other)
+TEST(abort_fails_beside_other_rotation)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
@@ -695,7 +695,7 @@ intercept(int from, int to)
  * has finished answers that question with "before". If a copy of this answer
  * counted for the second question, the others would give up the new password.
  */
-TEST(abort_late_answer)
+TEST(late_answer_does_not_permit_abort)
 {
 	struct session_body ask, late;
 

@@ -209,7 +209,7 @@ TEST(erase_removes_every_file)
  * the directory stays. Nothing can be saved in it any more, because the next
  * daemon would use that.
  */
-TEST(erased_for_good)
+TEST(nothing_is_saved_after_erase)
 {
 	const struct endpoint neighbour = {IPADDR4(0x0a000001), 6783};
 	struct state *state = open_state();

@@ -341,7 +341,7 @@ TEST(departed_host_is_found_by_nickname)
  * Pods that Weave Net attached without its fast path have an MTU that no path
  * allows. That works, so it is no problem.
  */
-TEST(mtu_of_weave_net)
+TEST(huge_mtu_of_weave_net_is_ok)
 {
 	const struct ctl_connection row = established();
 	struct report report = report_of(&row);
@@ -358,7 +358,7 @@ TEST(mtu_of_weave_net)
 }
 
 /* With IPv6 in pods, the daemon refuses an MTU below 1280. */
-TEST(mtu_with_ipv6)
+TEST(advised_mtu_is_1280_with_ipv6)
 {
 	const struct ip6map ip6map = {.prefix.family = AF_INET6};
 	struct ctl_connection row = established();

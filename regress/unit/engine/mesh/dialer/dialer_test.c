@@ -207,7 +207,7 @@ TEST(refusal_tries_second_password_at_once)
 	dialer_free(dialer);
 }
 
-TEST(reset_after_a_minute)
+TEST(lasting_connection_resets_backoff)
 {
 	unsigned i;
 
@@ -269,7 +269,7 @@ TEST(inbound_connection_satisfies_target)
  * The peer is connected from another address. The configured address is still
  * tried from time to time, because another host may have it now.
  */
-TEST(peer_held_elsewhere)
+TEST(old_address_of_connected_peer_is_still_tried)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000002), 40000}, false, 7};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
@@ -688,7 +688,7 @@ TEST(status_shows_time_since_last_connection)
  * connection is lost later, the status shows neither the time nor the cause of
  * the failed dial.
  */
-TEST(age_after_inbound)
+TEST(inbound_connection_clears_dial_failure)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000001), 50000}, false, 7};
 	struct dialer_row row = {.state = CTL_STATE_MAX};

@@ -195,7 +195,7 @@ count_gossip(int fd, int intervals)
 }
 
 /* A neighbour is not told again and again what it already knows. */
-TEST(quiet_at_rest)
+TEST(idle_mesh_rarely_repeats_gossip)
 {
 	int a, b;
 
@@ -241,7 +241,7 @@ TEST(harmful_unicast_dropped)
  * drops the broadcasts of further unknown channels without an error. It always
  * passes on the broadcasts of the channels that Weave Net's router uses.
  */
-TEST(too_many_channels)
+TEST(unknown_channels_are_limited)
 {
 	uint64_t refused;
 	char channel[16];
@@ -292,7 +292,7 @@ TEST(peer_that_reads_nothing_is_closed)
  * neighbour's queue. Further messages are dropped, but our connection to the
  * neighbour must not end.
  */
-TEST(flood_for_another)
+TEST(flood_for_neighbour_ends_no_connection)
 {
 	static uint8_t data[9000000] = {2};
 	struct envelope gossip = {.tag = WIRE_GOSSIP,
@@ -325,7 +325,7 @@ TEST(flood_for_another)
  * them. Each neighbour needs its own encrypted copy, and copies for all of them
  * would take too much memory.
  */
-TEST(flood_for_all)
+TEST(large_broadcast_goes_to_only_some_neighbours)
 {
 	static uint8_t data[9000000] = {3};
 	uint64_t dropped;
@@ -354,7 +354,7 @@ TEST(flood_for_all)
  * Every broadcast is passed on only once. A node's own broadcast that comes
  * back is dropped.
  */
-TEST(broadcast_comes_back)
+TEST(broadcast_is_relayed_only_once)
 {
 	struct envelope env = {.tag = WIRE_GOSSIP_BROADCAST,
 	    .data = (const uint8_t *)"round",

@@ -238,7 +238,7 @@ TEST(lossy_path_is_left)
 }
 
 /* Our own frames cause the delay and the loss. */
-TEST(own_queue)
+TEST(own_load_does_not_move_path)
 {
 	begin(0);
 	loaded = true;
@@ -294,7 +294,7 @@ TEST(flapping_path_is_held_down)
 	meshes_free(&net);
 }
 
-TEST(default_route_moves)
+TEST(path_follows_default_route)
 {
 	begin(0);
 	NODE_RECV(&net, 1, IMSG_UPLINKS,
@@ -323,7 +323,7 @@ TEST(path_may_die_during_evaluation)
 }
 
 /* The better link dies so late in a survey that its loss is still low. */
-TEST(better_link_dies)
+TEST(link_that_dies_while_measured_is_not_chosen)
 {
 	const struct punch *punch;
 

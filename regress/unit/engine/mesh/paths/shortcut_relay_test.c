@@ -190,7 +190,7 @@ give_empty(uint8_t kind, uint32_t offset)
 }
 
 /* A request for more bytes than a node has kept must not read before them. */
-TEST(asks_too_much)
+TEST(request_beyond_kept_bytes_ends_connection)
 {
 	begin();
 	answer_by(2);
