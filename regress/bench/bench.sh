@@ -169,7 +169,8 @@ part_ciphers() {
 part_policies() {
 	(cd "$out" &&
 	    ../regress/net/kube/policy_size_test large_policy_sets_load &&
-	    ../regress/net/kube/policy_cluster_test large_cluster) \
+	    ../regress/net/kube/policy_cluster_test \
+		ten_thousand_pods_sync_within_limits) \
 	    >"$out/policies.txt" 2>&1 && awk '
 	/^policies / {
 		for (i = 3; i < NF; i += 2)

@@ -66,7 +66,7 @@ replace(const char *path, const char *by, const char *text)
  * The name server is silent, as the cluster's is before pods have a network.
  * Later the name is known, then unknown again, and then it moves.
  */
-TEST(server_by_name)
+TEST(api_server_is_followed_by_name)
 {
 	const struct sockaddr_in sin = {
 	    AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}};

@@ -73,7 +73,7 @@ bridge_address(struct host *host)
  * A node without pods reaches the pods of other nodes as soon as Kubernetes
  * knows that the network of this node is available.
  */
-TEST(node_without_pods)
+TEST(node_without_pods_reaches_other_pods)
 {
 	struct kube_net it = kube_net_new(2);
 	struct host *a, *b;

@@ -331,7 +331,7 @@ TEST(pods_pass_docker_forward_chain)
  * The kube process reads the daemon's status, and must accept one that contains
  * a warning about the host.
  */
-TEST(host_has_warnings)
+TEST(kube_accepts_status_with_warning)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -371,7 +371,7 @@ log_ends_with(struct host *host, const char *text)
  * lines of each pod's log. So these lines must contain the state of the mesh,
  * however much is logged.
  */
-TEST(state_is_repeated)
+TEST(last_log_lines_have_mesh_state)
 {
 	struct kube_net it = kube_net_new(2);
 	static const char state[] =
@@ -414,7 +414,7 @@ next_question(struct takeover *control, struct imsg *imsg)
  * While the engine is away, the kube process repeats its request, but at most
  * about once a second.
  */
-TEST(engine_is_away)
+TEST(request_is_repeated_while_engine_is_away)
 {
 	struct kube_net it = kube_net_new(1);
 	const struct ctl_end busy = {.status = 1, .text = "it is starting"};
@@ -507,7 +507,7 @@ TEST(distrusts_control_alone)
  * If expect-npc is set on a host outside the Kubernetes cluster, the daemon
  * warns that it enforces no network policies, but works otherwise.
  */
-TEST(policies_are_missed)
+TEST(host_outside_cluster_warns_of_no_policies)
 {
 	struct kube_net it = kube_net_new(1);
 	const char *text = cause_words(CAUSE_NO_POLICIES);

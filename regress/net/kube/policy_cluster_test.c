@@ -419,7 +419,7 @@ compare_times(const void *a, const void *b)
  * test are far higher than the figures in docs/performance.md, because the
  * machine may be busy.
  */
-TEST(large_cluster)
+TEST(ten_thousand_pods_sync_within_limits)
 {
 	unsigned times[CHANGES];
 	struct pod *web, *db;

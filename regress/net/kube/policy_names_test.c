@@ -546,7 +546,7 @@ TEST(refused_name_rules_leave_others_in_force)
 }
 
 /* 0.4.0 takes over the table, and then allows nothing by name. */
-TEST(back_to_73c48ae5)
+TEST(rollback_to_73c48ae5_closes_names)
 {
 	begin(false);
 	lookup(GOOD, 600, far(1));

@@ -336,7 +336,7 @@ record_port(struct node *from, const struct policy_port *port)
 }
 
 /* While the IPAM plugin "dhcp" asks for a pod's address, no policy holds. */
-TEST(no_address_yet)
+TEST(pod_without_address_is_not_isolated)
 {
 	struct port_label record = {
 	    .has_mac = true, .namespace = "x", .name = "new"};

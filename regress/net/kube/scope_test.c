@@ -100,7 +100,7 @@ TEST(first_policy_isolates_before_list_is_read)
 }
 
 /* Meanwhile the former rules stay, which admit a pod of another node. */
-TEST(ready_after_reading)
+TEST(restart_is_ready_only_after_reading_policies)
 {
 	unsigned asked;
 
