@@ -7,7 +7,7 @@
 #include "common/addr.h"
 
 #define IPV4_OFFSET 12 /* offset of an IPv4 address in struct ipaddr */
-#define SITE_LEN 8 /* bytes of a /64 */
+#define PREFIX64_LEN 8 /* bytes of a /64 */
 
 static int hex_digit(char);
 static int name_group(const char **, uint8_t *);
@@ -258,7 +258,7 @@ bool
 ipaddr_is_dialable(struct ipaddr addr)
 {
 	/* The /64 networks in which clouds serve their metadata. */
-	static const uint8_t clouds[][SITE_LEN] = {
+	static const uint8_t clouds[][PREFIX64_LEN] = {
 	    {0xfd, 0x00, 0x0e, 0xc2}, /* AWS */
 	    {0xfd, 0x20, 0x00, 0xce}, /* Google */
 	    {0xfd, 0x00, 0x00, 0xc1}, /* Oracle */
@@ -272,7 +272,7 @@ ipaddr_is_dialable(struct ipaddr addr)
 
 	addr = nat64_extract(addr);
 	for (size_t i = 0; i < sizeof(clouds) / sizeof(clouds[0]); i++)
-		if (memcmp(addr.bytes, clouds[i], SITE_LEN) == 0)
+		if (memcmp(addr.bytes, clouds[i], PREFIX64_LEN) == 0)
 			return false;
 	/* 0xa9fe is 169.254.0.0/16, the link-local range of IPv4. */
 	return ipaddr_is_unicast(addr) && !ipaddr_is_loopback(addr) &&
@@ -284,7 +284,8 @@ struct ipaddr
 ipaddr_limit_key(struct ipaddr addr)
 {
 	if (!ipaddr_is_ipv4(nat64_extract(addr)))
-		memset(addr.bytes + SITE_LEN, 0, sizeof(addr.bytes) - SITE_LEN);
+		memset(addr.bytes + PREFIX64_LEN, 0,
+		    sizeof(addr.bytes) - PREFIX64_LEN);
 	return addr;
 }
 

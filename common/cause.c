@@ -94,7 +94,7 @@ reason_set_detail(struct reason *reason, enum cause cause, const char *fmt, ...)
 }
 
 const char *
-cause_print(const char *sentence, const char *detail, char buf[CAUSE_TEXT_MAX])
+cause_format(const char *sentence, const char *detail, char buf[CAUSE_TEXT_MAX])
 {
 	const char *pos, *next;
 	size_t used, len;
@@ -121,10 +121,10 @@ reason_join(const struct reason *reason, const char *separator,
 	char both[CAUSE_TEXT_MAX];
 
 	if (row->finder == BY_NOBODY || row->advice[0] == '\0')
-		return cause_print(row->sentence, reason->detail, buf);
+		return cause_format(row->sentence, reason->detail, buf);
 	snprintf(both, sizeof(both), "%s%s%s", row->sentence, separator,
 	    row->advice);
-	return cause_print(both, reason->detail, buf);
+	return cause_format(both, reason->detail, buf);
 }
 
 const char *

@@ -114,7 +114,7 @@ enum cause cause_from_v1_text(const char *text);
 /*
  * Writes the sentence to buf, with detail in place of its %s, and returns buf.
  */
-const char *cause_print(
+const char *cause_format(
     const char *sentence, const char *detail, char buf[CAUSE_TEXT_MAX]);
 
 #endif

@@ -197,7 +197,7 @@ struct ctl_hello {
 #define CTL_SHOW_IPAM 0x80u /* rows CTL_IPAM, _IPAM_PEER, _IPAM_CONFLICT */
 #define CTL_SHOW_RING 0x100u
 #define CTL_SHOW_ADDRESSES 0x200u
-#define CTL_SHOW_ALL 0x3ffu
+#define CTL_SHOW_REPORT 0x3ffu
 /*
  * Asks for the rows CTL_PEER and CTL_NEIGHBOURS, which tell which peers are
  * connected to each other. In a large mesh these rows have far fewer bytes than
@@ -207,8 +207,9 @@ struct ctl_hello {
 /* rows CTL_SECURITY, CTL_PASSWORD, CTL_ALGORITHM */
 #define CTL_SHOW_SECURITY 0x1000u
 #define CTL_SHOW_MULTICAST 0x2000u
-#define CTL_SHOW_PARTS \
-	(CTL_SHOW_ALL | CTL_SHOW_MESH | CTL_SHOW_SECURITY | CTL_SHOW_MULTICAST)
+#define CTL_SHOW_PARTS                                         \
+	(CTL_SHOW_REPORT | CTL_SHOW_MESH | CTL_SHOW_SECURITY | \
+	    CTL_SHOW_MULTICAST)
 /*
  * This flag adds no rows to the answer. It asks weaved to test whether packets
  * pass on all connections, and to answer when the results are known, after

@@ -9,9 +9,9 @@
 
 #define CTL_HOSTS_MAX 4096 /* slots in the daemon's table of hosts */
 #define CTL_HOSTS_PAGE 512 /* slots that one answer covers */
-#define CTL_HOST_KEY 32 /* length of a public key, bytes */
+#define CTL_HOST_KEY_LEN 32 /* length of a public key, bytes */
 #define CTL_HOST_KEY_STRLEN 44 /* the same in base64 without padding, and NUL */
-#define CTL_HOST_NICKNAME 48 /* size of a nickname; longer ones are cut */
+#define CTL_HOST_NICKNAME_MAX 48 /* size of a nickname; longer ones are cut */
 #define CTL_EVICT_MAX 64 /* hosts in one eviction */
 
 struct ctl_hosts {
@@ -49,9 +49,9 @@ struct ctl_host {
 	int64_t since; /* when the key was pinned, seconds since 1970 */
 	uint32_t slot;
 	uint32_t state; /* enum ctl_host_state */
-	uint8_t key[CTL_HOST_KEY]; /* zeros if there is none */
+	uint8_t key[CTL_HOST_KEY_LEN]; /* zeros if there is none */
 	/* the host's nickname when its key was pinned */
-	char nickname[CTL_HOST_NICKNAME];
+	char nickname[CTL_HOST_NICKNAME_MAX];
 };
 
 struct ctl_evict {

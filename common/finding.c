@@ -138,7 +138,7 @@ finding_each(finding_take *take, void *arg)
 }
 
 bool
-finding_changed(void)
+finding_clear_changed(void)
 {
 	bool was = changed;
 

@@ -37,7 +37,7 @@ names_complete(const char *name, char whole[NAMES_SIZE])
 }
 
 bool
-names_complete_label(const char *label, char whole[NAMES_SIZE])
+names_complete_container(const char *label, char whole[NAMES_SIZE])
 {
 	char name[2 * NAMES_SIZE];
 

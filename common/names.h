@@ -53,7 +53,7 @@ struct ctl_name {
  */
 bool names_complete(const char *name, char whole[NAMES_SIZE]);
 /* The same for the name of a container, which may have dots of its own. */
-bool names_complete_label(const char *label, char whole[NAMES_SIZE]);
+bool names_complete_container(const char *label, char whole[NAMES_SIZE]);
 /* Returns true if the fully qualified name is the zone or is in it. */
 bool names_in_zone(const char *whole, const char *zone);
 

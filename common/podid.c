@@ -17,7 +17,7 @@ is_container(const char *id)
 }
 
 bool
-podid_is_container(const char *id)
+podid_is_pod(const char *id)
 {
 	const char *slash = strchr(id, '/');
 

@@ -30,6 +30,6 @@ bool podid_is_of(const char *id, const char *network);
  * Returns true if the id has the form of a container's id, as the CNI plugin or
  * "weavectl pod attach" makes it, or if it names a bridge port (CTL_PORT_ID).
  */
-bool podid_is_container(const char *id);
+bool podid_is_pod(const char *id);
 
 #endif

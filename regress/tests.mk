@@ -98,7 +98,7 @@ $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 
 # These fuzzers replace the functions by which their parser gets its input.
 WRAP_diagnosis = confine_end confine_run fopen netlink_dump \
-	  netlink_dump_unbuffered netlink_get_link_of netlink_query recv
+	  netlink_dump_unbuffered netlink_get_link_by_index netlink_query recv
 WRAP_exempt = watch_loop_new netcfgpipe_send
 WRAP_health = arc4random child_base child_init child_run pipe_new pipe_send \
 	  timer_new writev

@@ -38,7 +38,7 @@ require_ipam(struct call *call, struct cni_error *error)
 {
 	char why[CAUSE_TEXT_MAX];
 
-	if (call_daemon(call, error) == -1)
+	if (call_open(call, error) == -1)
 		return -1;
 	if (call->status.has_ipam)
 		return 0;
@@ -198,7 +198,7 @@ addresses_del(struct call *call, struct cni_error *error)
 
 	if (call->conf.ipam_type != NULL)
 		return delegate(call, COMMAND_DEL, error);
-	if (call_daemon(call, error) == -1)
+	if (call_open(call, error) == -1)
 		return -1;
 	policy_forget(call);
 	/*
@@ -288,7 +288,7 @@ addresses_status(struct call *call, struct cni_error *error)
 }
 
 int
-addresses_check_valid(const struct netconf *conf, struct cni_error *error)
+addresses_check_attachments(const struct netconf *conf, struct cni_error *error)
 {
 	char id[CTL_IP_ID_MAX];
 	json_t *item;
@@ -318,7 +318,7 @@ addresses_check_valid(const struct netconf *conf, struct cni_error *error)
 }
 
 bool
-addresses_keep(const struct call *call, const char *id)
+addresses_must_keep(const struct call *call, const char *id)
 {
 	const struct netconf *conf = &call->conf;
 	char valid[CTL_IP_ID_MAX];
@@ -344,7 +344,7 @@ collect(void *arg, const struct ctl_address *row)
 	struct garbage *garbage = arg;
 	struct ctl_address *copy;
 
-	if (row->kept || addresses_keep(garbage->call, row->id))
+	if (row->kept || addresses_must_keep(garbage->call, row->id))
 		return;
 	if ((copy = ARRAY_APPEND(garbage->rows, garbage->n, SIZE_MAX)) == NULL)
 		garbage->no_memory = true;
@@ -361,7 +361,7 @@ addresses_gc(struct call *call, struct cni_error *error)
 
 	if (call->conf.ipam_type != NULL)
 		return delegate(call, COMMAND_GC, error);
-	if (call_daemon(call, error) == -1)
+	if (call_open(call, error) == -1)
 		return -1;
 	if (!call->status.has_ipam)
 		return 0;

@@ -30,11 +30,12 @@ int addresses_gc(struct call *call, struct cni_error *error);
  * Returns true if the attachment with this id is in conf->valid or belongs to
  * another network.
  */
-bool addresses_keep(const struct call *call, const char *id);
+bool addresses_must_keep(const struct call *call, const char *id);
 /*
  * Returns -1 if conf->valid, the list of attachments to keep, is missing or
  * malformed.
  */
-int addresses_check_valid(const struct netconf *conf, struct cni_error *error);
+int addresses_check_attachments(
+    const struct netconf *conf, struct cni_error *error);
 
 #endif

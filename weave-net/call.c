@@ -16,14 +16,15 @@
 /*
  * How long to wait for a daemon that is starting, ms. At a boot, podman leaves
  * a container down if ADD fails, and Nomad ends a job if CHECK fails. The other
- * commands wait only as long as a restart takes; for STATUS see status_wait().
+ * commands wait only as long as a restart takes; for STATUS see
+ * status_wait_ms().
  */
 #define START_MS 15000
 #define RESTART_MS 1000
 #define PAUSE_MS 50
 #define STATUS_EVERY_MS 5000 /* how often the kubelet causes a STATUS */
 
-static int64_t status_wait(const char *);
+static int64_t status_wait_ms(const char *);
 static void renew_stamp(const char *);
 static int connect_daemon(struct call *, const char *, char *);
 
@@ -35,7 +36,7 @@ static int connect_daemon(struct call *, const char *, char *);
  * shows.
  */
 static int64_t
-status_wait(const char *stamp)
+status_wait_ms(const char *stamp)
 {
 	struct stat st;
 	int64_t age;
@@ -66,7 +67,7 @@ connect_daemon(struct call *call, const char *path, char *why)
 
 	snprintf(stamp, sizeof(stamp), "%s.status", path);
 	if (command == COMMAND_STATUS)
-		end += (uint64_t)status_wait(stamp);
+		end += (uint64_t)status_wait_ms(stamp);
 	else if (command == COMMAND_ADD || command == COMMAND_CHECK)
 		end += START_MS;
 	else
@@ -88,7 +89,7 @@ connect_daemon(struct call *call, const char *path, char *why)
 }
 
 int
-call_daemon(struct call *call, struct cni_error *error)
+call_open(struct call *call, struct cni_error *error)
 {
 	char why[CTLCLIENT_ERROR_MAX];
 	const char *path = CTL_SOCKET_PATH;

@@ -23,7 +23,7 @@ struct call {
  * for a daemon that is starting. On failure returns -1 and sets error; its code
  * is CNI_AGAIN if the daemon does not answer.
  */
-int call_daemon(struct call *call, struct cni_error *error);
+int call_open(struct call *call, struct cni_error *error);
 void call_close(struct call *call);
 
 #endif

@@ -58,7 +58,7 @@ static int configure_pod(const struct call *, struct pod *, struct pod_links *,
 static int add(
     struct call *, int, struct result *, json_t **, struct cni_error *);
 static int parse_prev(const struct call *, struct result *, struct cni_error *);
-static const struct result_interface *keep_own(
+static const struct result_interface *filter_own_ips(
     const struct call *, struct result *);
 static command net_add, net_del, net_check, net_status, net_gc, ipam_add,
     ipam_del, ipam_check, ipam_status, ipam_gc;
@@ -444,7 +444,7 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
 		return -1;
 	if (open_ns(call, &ns, error) == -1)
 		return -1;
-	if ((status = call_daemon(call, error)) == 0 &&
+	if ((status = call_open(call, error)) == 0 &&
 	    (status = add(call, ns, &result, &held, error)) == 0) {
 		policy_await(call, &result);
 		*output = result_build(&result, call->conf.version);
@@ -452,7 +452,7 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
 			result_add_prev(*output, call->conf.prev);
 	}
 	if (call->daemon != NULL && (status == 0 || must_report(call, error)))
-		ctlip_attached(call->daemon, &call->status,
+		ctlip_report_attach(call->daemon, &call->status,
 		    status == 0 ? NULL : error->msg);
 	json_decref(held);
 	close(ns);
@@ -489,7 +489,7 @@ net_del(struct call *call, json_t **output, struct cni_error *error)
 		close(ns);
 	if (status == -1 || delegated)
 		return status;
-	if (call_daemon(call, error) == 0)
+	if (call_open(call, error) == 0)
 		return addresses_del(call, error);
 	if (error->code != CNI_AGAIN)
 		return -1;
@@ -514,7 +514,7 @@ parse_prev(
  * interface (-1).
  */
 static const struct result_interface *
-keep_own(const struct call *call, struct result *prev)
+filter_own_ips(const struct call *call, struct result *prev)
 {
 	int own = -1;
 	size_t n = 0;
@@ -549,7 +549,7 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 	int ns, status;
 
 	if (parse_prev(call, &prev, error) == -1 ||
-	    call_daemon(call, error) == -1 || open_ns(call, &ns, error) == -1)
+	    call_open(call, error) == -1 || open_ns(call, &ns, error) == -1)
 		return -1;
 	init_pod(&pod, call, ns);
 	/*
@@ -557,7 +557,7 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 	 * default MTU may have changed since ADD.
 	 */
 	pod.mtu = call->conf.mtu;
-	inside = keep_own(call, &prev);
+	inside = filter_own_ips(call, &prev);
 	for (size_t i = 0; i < prev.nips; i++)
 		pod.addresses[pod.naddresses++] = prev.ips[i].address;
 	memcpy(pod.routes, prev.routes, sizeof(pod.routes));
@@ -568,7 +568,7 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 	else {
 		pod.has_mac = netconf_parse_mac(inside->mac, pod.mac);
 		status = pod_check(&pod, &links, why) == 0 &&
-			pod_confirm_mac(&pod, &links, why) == 0
+			pod_update_label_mac(&pod, &links, why) == 0
 		    ? addresses_check(call, &prev, error)
 		    : cni_fail(error, CNI_CHECK, NULL, "%s", why);
 	}
@@ -583,7 +583,7 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 static int
 net_status(struct call *call, json_t **output, struct cni_error *error)
 {
-	if (call_daemon(call, error) == -1) {
+	if (call_open(call, error) == -1) {
 		if (error->code == CNI_AGAIN)
 			error->code = CNI_LIMITED;
 		return -1;
@@ -597,7 +597,7 @@ remove_garbage(void *arg, const struct pod_row *row)
 	struct garbage *garbage = arg;
 	char why[POD_ERROR_MAX];
 
-	if (!addresses_keep(garbage->call, row->id) &&
+	if (!addresses_must_keep(garbage->call, row->id) &&
 	    pod_detach(row->id, -1, NULL, why) == -1)
 		garbage->result =
 		    cni_fail(garbage->error, CNI_SETUP, NULL, "%s", why);
@@ -609,7 +609,7 @@ net_gc(struct call *call, json_t **output, struct cni_error *error)
 	struct garbage garbage = {call, error, 0};
 	char why[POD_ERROR_MAX];
 
-	if (addresses_check_valid(&call->conf, error) == -1)
+	if (addresses_check_attachments(&call->conf, error) == -1)
 		return -1;
 	if (pod_list(NULL, remove_garbage, &garbage, why) == -1)
 		return cni_fail(error, CNI_SETUP, NULL, "%s", why);
@@ -656,7 +656,7 @@ ipam_status(struct call *call, json_t **output, struct cni_error *error)
 static int
 ipam_gc(struct call *call, json_t **output, struct cni_error *error)
 {
-	if (addresses_check_valid(&call->conf, error) == -1)
+	if (addresses_check_attachments(&call->conf, error) == -1)
 		return -1;
 	return addresses_gc(call, error);
 }

@@ -38,7 +38,8 @@ static int read_stdout(struct child *);
 static int exchange_io(struct child *);
 static bool wait_until_ended(const struct child *);
 static int finish(struct child *, int);
-static int failed(const struct netconf *, json_t *, int, struct cni_error *);
+static int set_plugin_error(
+    const struct netconf *, json_t *, int, struct cni_error *);
 
 static int
 find(const char *directories, const char *name, char path[PATH_MAX])
@@ -197,7 +198,7 @@ finish(struct child *child, int result)
  * sets "error" to a general one.
  */
 static int
-failed(const struct netconf *conf, json_t *output, int status,
+set_plugin_error(const struct netconf *conf, json_t *output, int status,
     struct cni_error *error)
 {
 	const char *msg = NULL, *details = NULL;
@@ -249,7 +250,7 @@ delegate_run(const struct cni_env *env, const struct netconf *conf,
 	free(child.output);
 	if (status == 0)
 		return 0;
-	failed(conf, *output, status, error);
+	set_plugin_error(conf, *output, status, error);
 	json_decref(*output);
 	*output = NULL;
 	return -1;

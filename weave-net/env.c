@@ -5,7 +5,7 @@
 
 #include "weave-net/env.h"
 
-#define SOCKET_MAX 108 /* size of sun_path in sockaddr_un, bytes */
+#define SOCKET_PATH_MAX 108 /* size of sun_path in sockaddr_un, bytes */
 
 static const char *const names[COMMANDS] = {
     [COMMAND_ADD] = "ADD",
@@ -160,7 +160,8 @@ env_read(struct cni_env *env, struct cni_error *error)
 		return 0;
 	if (get("CNI_PATH", ENV_VALUE_MAX, &env->path, error) == -1 ||
 	    get("CNI_ARGS", ENV_VALUE_MAX, &env->args, error) == -1 ||
-	    get("WEAVED_CONTROL", SOCKET_MAX - 1, &env->control, error) == -1)
+	    get("WEAVED_CONTROL", SOCKET_PATH_MAX - 1, &env->control, error) ==
+		-1)
 		return -1;
 	if (env->args != NULL && !valid_args(env->args))
 		return cni_fail(error, CNI_ENVIRONMENT, NULL,

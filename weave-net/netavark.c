@@ -109,7 +109,7 @@ add_name(struct call *call, const json_t *label, uint32_t addr, bool primary,
 
 	strlcpy(name.id, call->id, sizeof(name.id));
 	if (!json_is_string(label) ||
-	    !names_complete_label(json_string_value(label), name.name) ||
+	    !names_complete_container(json_string_value(label), name.name) ||
 	    ctlclient_query(call->daemon, CTL_NAME_ADD, &name, sizeof(name),
 		NULL, NULL, why) == 0 ||
 	    ctlclient_refusal(call->daemon) == CAUSE_NAMES_OFF)

@@ -22,8 +22,8 @@ static bool within_limits(json_t *, unsigned);
 static int invalid_key(struct cni_error *, const char *, const char *);
 static int parse_version(struct netconf *, struct cni_error *);
 static int refuse_unsupported(json_t *, struct cni_error *);
-static int parse_link(struct netconf *, struct cni_error *);
-static int parse_subnet(struct netconf *, json_t *, struct cni_error *);
+static int parse_top_level(struct netconf *, struct cni_error *);
+static int parse_weave_ipam(struct netconf *, json_t *, struct cni_error *);
 static int parse_ipam(struct netconf *, struct cni_error *);
 static int parse_ips(struct netconf *, json_t *, struct cni_error *);
 static int parse_bandwidth(struct netconf *, json_t *, struct cni_error *);
@@ -269,7 +269,7 @@ refuse_unsupported(json_t *root, struct cni_error *error)
 
 /* Reads the top-level keys: the network's name, and how the pod is attached. */
 static int
-parse_link(struct netconf *conf, struct cni_error *error)
+parse_top_level(struct netconf *conf, struct cni_error *error)
 {
 	json_t *hairpin = NULL, *guard = NULL;
 
@@ -302,7 +302,7 @@ parse_link(struct netconf *conf, struct cni_error *error)
 }
 
 static int
-parse_subnet(struct netconf *conf, json_t *ipam, struct cni_error *error)
+parse_weave_ipam(struct netconf *conf, json_t *ipam, struct cni_error *error)
 {
 	const char *subnet = NULL, *gateway = NULL;
 
@@ -334,7 +334,7 @@ parse_ipam(struct netconf *conf, struct cni_error *error)
 	if (conf->ipam_type == NULL ||
 	    strcmp(conf->ipam_type, "weave-ipam") == 0) {
 		conf->ipam_type = NULL;
-		return parse_subnet(conf, ipam, error);
+		return parse_weave_ipam(conf, ipam, error);
 	}
 	/* Refuse "weave-net", because the plugin would call itself. */
 	if (strcmp(conf->ipam_type, "weave-net") == 0 ||
@@ -489,8 +489,9 @@ netconf_parse(struct netconf *conf, json_t *root, struct cni_error *error)
 	conf->root = root;
 	if (parse_version(conf, error) == -1 ||
 	    refuse_unsupported(root, error) == -1 ||
-	    parse_link(conf, error) == -1 || parse_ipam(conf, error) == -1 ||
-	    parse_runtime(conf, error) == -1 || parse_dns(conf, error) == -1)
+	    parse_top_level(conf, error) == -1 ||
+	    parse_ipam(conf, error) == -1 || parse_runtime(conf, error) == -1 ||
+	    parse_dns(conf, error) == -1)
 		return -1;
 	if (netconf_get(root, "prevResult", JSON_OBJECT, &conf->prev, error) ==
 	    -1)

@@ -18,7 +18,7 @@ struct owned {
 
 static bool get_pod_name(const struct call *, struct ctl_pod *);
 static void notify_daemon(const struct call *, struct ctl_pod *, uint32_t, int);
-static void match_owned(void *, const struct ctl_address *);
+static void collect_owned(void *, const struct ctl_address *);
 
 /*
  * Writes the pod's name and namespace to *pod. Returns false if they are not
@@ -48,7 +48,7 @@ policy_block(const struct call *call, const struct result *result,
 		const struct ipnet *address = &result->ips[i].address;
 
 		if (address->family == AF_INET &&
-		    ctlip_block(
+		    ctlip_set_open(
 			call->daemon, ipnet_ipv4(address), !named, why) == -1)
 			return cni_fail(error, CNI_AGAIN, NULL,
 			    "unable to apply network policies: %s", why);
@@ -115,7 +115,7 @@ policy_await(const struct call *call, const struct result *result)
 }
 
 static void
-match_owned(void *arg, const struct ctl_address *row)
+collect_owned(void *arg, const struct ctl_address *row)
 {
 	struct owned *owned = arg;
 
@@ -132,7 +132,7 @@ policy_forget(const struct call *call)
 
 	if (!get_pod_name(call, &pod))
 		return;
-	ctlip_list(call->daemon, match_owned, &owned, why);
+	ctlip_list(call->daemon, collect_owned, &owned, why);
 	pod.gone = 1;
 	for (size_t i = 0; i < owned.n; i++)
 		notify_daemon(call, &pod, owned.list[i], DEL_MS);

@@ -89,7 +89,7 @@ static void avoid_mac(void *, const struct pod_row *);
 static void release_gone(struct request *);
 static int lock_namespace(int, int, int, char *);
 static int begin_attachment(struct request *);
-static int release_old(struct request *, char *);
+static int release_inherited(struct request *, char *);
 static int adopt(struct request *, char *);
 static int assign(
     struct request *, const struct wanted *, struct ipnet *, char *);
@@ -156,7 +156,7 @@ open_namespace(const char *text, char *error)
 
 	if (ns != -1 || is_pid)
 		return ns;
-	if ((pid = docker_networks_pid(text)) <= 0)
+	if ((pid = docker_container_pid(text)) <= 0)
 		return -1;
 	snprintf(number, sizeof(number), "%ld", pid);
 	return pod_open_ns(number, error);
@@ -198,8 +198,8 @@ open_request(struct request *request, char *const *arguments, char *error)
 	pod->hairpin = wants_hairpin();
 	pod->has_ip6map = request->status.ip6map.prefix.family != 0;
 	name = arguments[0];
-	if (strncmp(name, PODS_NAMED, strlen(PODS_NAMED)) == 0)
-		name += strlen(PODS_NAMED);
+	if (strncmp(name, PODS_NETNS_DIR, strlen(PODS_NETNS_DIR)) == 0)
+		name += strlen(PODS_NETNS_DIR);
 	strlcpy(pod->name, name, sizeof(pod->name));
 	pod->guard = request->status.guard ? ctlip_guard : NULL;
 	pod->daemon = request->client;
@@ -341,7 +341,7 @@ begin_attachment(struct request *request)
  * earlier pod. Releases these addresses.
  */
 static int
-release_old(struct request *request, char *error)
+release_inherited(struct request *request, char *error)
 {
 	struct owned owned = {.id = request->id};
 
@@ -390,7 +390,7 @@ assign(struct request *request, const struct wanted *wanted,
 
 	if (wanted->any_in_subnet) {
 		if (!request->status.has_ipam)
-			return ctlclient_refuse(error, REASON(IPAM_OFF));
+			return ctlclient_fail_reason(error, REASON(IPAM_OFF));
 		subnet.len = wanted->address.len;
 		if (subnet.len != 0)
 			subnet.addr = ipnet_ipv4(&wanted->address);
@@ -418,8 +418,8 @@ check_unused(struct request *request, const struct ipnet *address, char *error)
 		return -1;
 	return address->family == AF_INET &&
 		!is_in(inside.list, inside.n, address) &&
-		acd_find(&request->status.status, ipnet_ipv4(address), error,
-		    CTLCLIENT_ERROR_MAX)
+		acd_detect_conflict(&request->status.status,
+		    ipnet_ipv4(address), error, CTLCLIENT_ERROR_MAX)
 	    ? -1
 	    : 0;
 }
@@ -437,7 +437,7 @@ obtain(struct request *request, const struct wanted *wanted,
 		check_unused(request, address, error) == -1))
 		return -1;
 	return request->status.has_ipam
-	    ? ctlip_block(request->client, ipnet_ipv4(address), true, error)
+	    ? ctlip_set_open(request->client, ipnet_ipv4(address), true, error)
 	    : 0;
 }
 
@@ -585,7 +585,7 @@ configure_interface(
 	 * Report the outcome, unless the name was taken or the guard refused.
 	 */
 	if (result == 0 || (errno != EEXIST && errno != EAGAIN))
-		ctlip_attached(request->client, &request->status,
+		ctlip_report_attach(request->client, &request->status,
 		    result == 0 ? NULL : error);
 	return result;
 }
@@ -691,7 +691,7 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 		result = -1;
 	else if (request.status.has_ipam) {
 		host = begin_attachment(&request);
-		if (release_old(&request, error) == -1 ||
+		if (release_inherited(&request, error) == -1 ||
 		    adopt(&request, error) == -1 ||
 		    ctlip_list(client, keep_owned, &before, error) == -1)
 			result = -1;
@@ -766,7 +766,7 @@ detach_some(struct request *request, char *const *arguments, char *error)
 				removed[n++] = inside.list[i];
 	}
 	if (n == 0)
-		return ctlclient_refuse(error, REASON(ADDRESS_NONE));
+		return ctlclient_fail_reason(error, REASON(ADDRESS_NONE));
 	if (n < inside.n) {
 		for (size_t i = 0; i < n; i++)
 			if (change_address(

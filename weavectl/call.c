@@ -28,7 +28,7 @@ print_error(const char *fmt, ...)
 }
 
 int
-call_nothing(const struct call *call, const char *fmt, ...)
+call_no_match(const struct call *call, const char *fmt, ...)
 {
 	char text[CTLCLIENT_ERROR_MAX];
 	va_list ap;
@@ -36,9 +36,9 @@ call_nothing(const struct call *call, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	if (!call->released || !call->json)
+	if (!call->legacy_syntax || !call->json)
 		print_error("%s", text);
-	return call->released ? EXIT_DONE : EXIT_FAILED;
+	return call->legacy_syntax ? EXIT_DONE : EXIT_FAILED;
 }
 
 bool
@@ -124,7 +124,7 @@ call_local(struct call *call)
 	    call->link, call->arguments, call->json, stdout, error);
 	if (result >= 0)
 		return result == 0 ? EXIT_DONE
-				   : call_nothing(call, "%s", error);
+				   : call_no_match(call, "%s", error);
 	print_error("%s", error);
 	return EXIT_FAILED;
 }
@@ -139,7 +139,7 @@ call_name_pods(struct call *call, struct report *report)
 		ctlclient_query(call->link, CTL_GUARD, &all, sizeof(all),
 		    report_add, report, ignored);
 	if (call->terminal)
-		docker_networks_name_pods(call->link, report);
+		docker_add_pod_names(call->link, report);
 }
 
 uint32_t

@@ -23,7 +23,7 @@ struct call {
 	char *const *arguments; /* the list ends with NULL */
 	const char *path; /* path of the control socket */
 	int seconds; /* how long to wait for an address, s */
-	bool released; /* the user typed the command as 0.5.0 spelled it */
+	bool legacy_syntax; /* the user typed the command as 0.5.0 spelled it */
 	const char *hint; /* advice that belongs to the typed alias, or NULL */
 	bool json;
 	bool terminal; /* the text goes to a terminal */
@@ -39,7 +39,7 @@ void print_error(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
  * is a failure, unless the user typed a command of 0.5.0: scripts may rely on
  * its status 0 and, with -j, on its silence.
  */
-int call_nothing(const struct call *call, const char *fmt, ...)
+int call_no_match(const struct call *call, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Copies an argument into a request. Prints an error if it is too long. */

@@ -123,7 +123,7 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 	if (ctlip_status(link, &status, error) == -1)
 		return -1;
 	if (!status.has_ipam)
-		return ctlclient_refuse(error, REASON(IPAM_OFF));
+		return ctlclient_fail_reason(error, REASON(IPAM_OFF));
 	claim.ip6map = &status.ip6map;
 	claim.range.addr = status.ipam.range_addr;
 	claim.range.len = status.ipam.range_len;

@@ -41,7 +41,7 @@ struct claim {
 	size_t n;
 	const char *problem; /* why "list" is incomplete, or NULL */
 	json_t *owned; /* the addresses that Weave Net has assigned */
-	json_t *done; /* array for JSON output, or NULL for text output */
+	json_t *json_rows; /* array for JSON output, or NULL for text output */
 	struct netlink *netlink;
 };
 
@@ -186,11 +186,11 @@ print(const struct claim *claim, const struct pod_address *pod)
 {
 	char text[IPNET_STRLEN];
 
-	if (claim->done == NULL)
+	if (claim->json_rows == NULL)
 		printf("%s %s\n", pod->container,
 		    ipnet_format_address(&pod->address, text));
 	else
-		json_array_append_new(claim->done,
+		json_array_append_new(claim->json_rows,
 		    json_pack("{s:s, s:s}", "ID", pod->container, "Address",
 			ipnet_format(&pod->address, text)));
 }
@@ -223,14 +223,14 @@ claim_weave(struct call *call)
 		    "an argument");
 	else {
 		result = EXIT_DONE;
-		claim.done = call->json ? json_array() : NULL;
+		claim.json_rows = call->json ? json_array() : NULL;
 		for (size_t i = 0; i < claim.n; i++)
 			if (claim_one(&claim, &claim.list[i]))
 				print(&claim, &claim.list[i]);
 			else
 				result = EXIT_FAILED;
 		if (call->json)
-			output_json_print(claim.done, stdout);
+			output_json_print(claim.json_rows, stdout);
 	}
 	json_decref(claim.owned);
 	free(claim.list);

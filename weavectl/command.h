@@ -41,7 +41,7 @@ struct command {
 	bool removes;
 	command_local *local; /* the function that call_local() runs, or NULL */
 	/* in the first command of a noun: the noun's line in the short help */
-	const char *noun;
+	const char *noun_help;
 };
 
 /* Another name for a command. */
@@ -75,8 +75,8 @@ void help_usage(FILE *out);
 int help_show(char *const *args);
 
 /* show.c: commands that show what weaved knows or measures */
-command_run show_run, show_status, show_doctor, show_bench;
-/* Commands that show_status() runs accept only this argument. */
+command_run show_run, show_view, show_doctor, show_bench;
+/* Commands that show_view() runs accept only this argument. */
 #define WATCH "--watch"
 
 /* settings.c: the settings in force */
@@ -111,7 +111,7 @@ command_run watch_run;
 command_run change_add, change_forget, change_reload, change_log_level;
 
 /* rmpeer.c: commands for hosts that have left the mesh, or that leave it now */
-command_run leave_rmpeer, leave_remove, leave_reset;
+command_run reclaim_run, remove_run, leave_run;
 
 /*
  * ip.c: commands for addresses of containers ("ip allocate", "ip claim", "ip

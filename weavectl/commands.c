@@ -13,8 +13,8 @@
 #define NEW_PASSWORD "[--file FILE | --generate]"
 
 /* A command that only shows something, and accepts --watch. */
-#define VIEW(words, phrase, parts, ...)                                        \
-	{(words), "[" WATCH "]", (phrase), "", show_status, CTL_SHOW, (parts), \
+#define VIEW(words, phrase, parts, ...)                                      \
+	{(words), "[" WATCH "]", (phrase), "", show_view, CTL_SHOW, (parts), \
 	    __VA_ARGS__}
 
 static const struct command commands[] = {
@@ -28,15 +28,15 @@ static const struct command commands[] = {
 	"measure throughput and latency to a peer", "host4 10", show_bench,
 	CTL_BENCH, DOCTOR_PARTS, OUTPUT_BENCH},
     {"report", NULL, "print everything as JSON, for a bug report", "", show_run,
-	CTL_SHOW, CTL_SHOW_ALL, OUTPUT_REPORT},
+	CTL_SHOW, CTL_SHOW_REPORT, OUTPUT_REPORT},
     {"init", "[--address ADDRESS] [RANGE]", "start a new mesh on this host",
 	"10.32.0.0/12", setup_init},
     {"join", "[ADDRESS]", "join a mesh; asks for its token", "", setup_join},
     {"leave", "[--yes]", "leave the mesh, remove the bridge and state", "",
-	leave_reset, CTL_RESET, .removes = true},
+	leave_run, CTL_RESET, .removes = true},
 
     VIEW("peer list", "show path and traffic for each peer", MAP_PARTS,
-	OUTPUT_MESH, .noun = "list, add, remove or evict the other hosts"),
+	OUTPUT_MESH, .noun_help = "list, add, remove or evict the other hosts"),
     VIEW("peer connections", "show connections, and why others failed",
 	CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS, OUTPUT_CONNECTIONS),
     VIEW("peer topology", "show the connections of all peers", CTL_SHOW_PEERS,
@@ -52,7 +52,7 @@ static const struct command commands[] = {
     {"peer add", "PEER...", "dial these hosts",
 	"host4.example.net 192.0.2.7:6790", change_add, CTL_CONNECT},
     {"peer remove", "[--yes] PEER... | --unreachable-for TIME",
-	"remove dead hosts from the whole mesh", "host4", leave_remove,
+	"remove dead hosts from the whole mesh", "host4", remove_run,
 	CTL_REMOVAL, .removes = true},
     {"peer forget", "PEER...", "stop dialling hosts that stay in the mesh",
 	"host4.example.net", change_forget, CTL_FORGET},
@@ -60,11 +60,11 @@ static const struct command commands[] = {
 	"lock peers out with a new password", "--known-for 7d host4", evict_run,
 	CTL_EVICT, .removes = true},
     {"peer trust", "PEER...", "accept a new key from these peers", "host4",
-	hosts_forget, CTL_HOSTS, .removes = true},
+	hosts_forget_key, CTL_HOSTS, .removes = true},
 
     {"pod list", "[POD...]", "show which pods and namespaces are attached", "",
 	call_local, .local = pods_list,
-	.noun = "list, attach or detach containers and namespaces"},
+	.noun_help = "list, attach or detach containers and namespaces"},
     {"pod attach", "[--no-guard] [--name NAME] [ADDRESS...] NETNS",
 	"connect a network namespace to the mesh", "10.32.0.7/12 blue",
 	call_local, .local = pods_attach},
@@ -76,7 +76,7 @@ static const struct command commands[] = {
 
     {"ip list", "[ID]", "show which container has which address here", "",
 	show_run, CTL_SHOW, CTL_SHOW_ADDRESSES, OUTPUT_ADDRESSES,
-	.noun = "list, allocate or release addresses; expose this host"},
+	.noun_help = "list, allocate or release addresses; expose this host"},
     VIEW("ip owners", "show how many addresses each peer owns", CTL_SHOW_IPAM,
 	OUTPUT_IPAM),
     {"ip allocate", "ID [SUBNET]",
@@ -88,7 +88,7 @@ static const struct command commands[] = {
     {"ip release", "ID [ADDRESS]", "release addresses of a container or name",
 	"printer 10.32.0.7", ip_run, CTL_IP_RELEASE, .removes = true},
     {"ip reclaim", "PEER...", "only take over the addresses of dead hosts",
-	"host4", leave_rmpeer, CTL_RMPEER, .removes = true},
+	"host4", reclaim_run, CTL_RMPEER, .removes = true},
     {"ip expose", "[--without-masquerade] [--name NAME] [ADDRESS/LENGTH]",
 	"give this host an address in the pod network", "10.32.0.1/12",
 	ip_expose, CTL_EXPOSE},
@@ -100,8 +100,8 @@ static const struct command commands[] = {
 	"10.32.1.0/24", hosts_range, CTL_HOSTS},
 
     {"dns list", NULL, "show the names of all hosts' containers", "",
-	names_status, CTL_NAME_LIST,
-	.noun = "list, add, remove or look up names"},
+	names_show, CTL_NAME_LIST,
+	.noun_help = "list, add, remove or look up names"},
     {"dns add", "NAME ADDRESS|POD...", "give a container or an address a name",
 	"db 10.32.0.7", names_change, CTL_NAME_ADD},
     {"dns remove", "NAME|ADDRESS|POD...",
@@ -112,11 +112,11 @@ static const struct command commands[] = {
 
     VIEW("multicast list", "show which hosts get which groups",
 	CTL_SHOW_MESH | CTL_SHOW_MULTICAST, OUTPUT_MULTICAST,
-	.noun = "list the multicast groups and their hosts"),
+	.noun_help = "list the multicast groups and their hosts"),
 
     {"policy status", NULL, "show whether network policies are in force", "",
 	show_run, CTL_SHOW, CTL_SHOW_STATUS, OUTPUT_POLICIES,
-	.noun = "explain or try network policies; show flows"},
+	.noun_help = "explain or try network policies; show flows"},
     {"policy explain", "POD POD[:PORT[/PROTOCOL]]",
 	"say what policies allow between two pods", "shop/web shop/db:5432",
 	policy_explain, CTL_EXPLAIN, 0, OUTPUT_VERDICTS},
@@ -133,7 +133,7 @@ static const struct command commands[] = {
     {"password status", "[--mesh] [--hardened]",
 	"show the progress of a password change", "", rotate_run, CTL_ROTATE,
 	CTL_ROTATE_STATUS, OUTPUT_ROTATION,
-	.noun = "rotate the password, in one go or step by step"},
+	.noun_help = "rotate the password, in one go or step by step"},
     {"password rotate", "[--mesh] [--force] [--hardened] " NEW_PASSWORD,
 	"change the password on all hosts", "--generate", rotate_run,
 	CTL_ROTATE, CTL_ROTATE_RUN, OUTPUT_ROTATION, true},
@@ -151,7 +151,8 @@ static const struct command commands[] = {
 	CTL_ROTATE_ABORT, OUTPUT_ROTATION, true},
 
     {"config show", NULL, "show the settings in force", "", settings_show,
-	CTL_SETTINGS, .noun = "show or reload the settings; set the log level"},
+	CTL_SETTINGS,
+	.noun_help = "show or reload the settings; set the log level"},
     {"config reload", NULL, "read the configuration again", "", change_reload,
 	CTL_RELOAD},
     {"config log-level", "LEVEL", "set the level: debug, info, warning, error",
@@ -164,7 +165,7 @@ static const struct command commands[] = {
     {"migrate claim", "[DIRECTORY]",
 	"record which running pod has which address", "", call_local,
 	.local = claim_running,
-	.noun = "keep the pods' addresses in a move from or to Weave Net"},
+	.noun_help = "keep the pods' addresses in a move from or to Weave Net"},
     {"migrate claim --weave-net", "[DIRECTORY]",
 	"tell Weave Net the addresses of the pods", "", claim_weave},
 

@@ -108,7 +108,7 @@ docker_networks_warn(void)
 }
 
 void
-docker_networks_name(struct report *report)
+docker_add_names(struct report *report)
 {
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
 	json_t *list = NULL, *container, *networks, *network;
@@ -127,7 +127,8 @@ docker_networks_name(struct report *report)
 		if (json_unpack(container, "{s:s, s:[s], s:{s:o}}", "Id", &id,
 			"Names", &name, "NetworkSettings", "Networks",
 			&networks) == -1 ||
-		    !names_complete_label(name + (name[0] == '/'), row.name))
+		    !names_complete_container(
+			name + (name[0] == '/'), row.name))
 			continue;
 		strlcpy(row.id, id, sizeof(row.id));
 		json_object_foreach(networks, key, network)
@@ -141,7 +142,7 @@ docker_networks_name(struct report *report)
 }
 
 void
-docker_networks_name_pods(struct ctlclient *link, struct report *report)
+docker_add_pod_names(struct ctlclient *link, struct report *report)
 {
 	const struct ctl_show show = {
 	    CTL_SHOW_STATUS | CTL_SHOW_IPAM | CTL_SHOW_ADDRESSES};
@@ -153,7 +154,7 @@ docker_networks_name_pods(struct ctlclient *link, struct report *report)
 
 	if (ctlclient_query(link, CTL_SHOW, &show, sizeof(show), report_add,
 		&own, ignored) == 0)
-		docker_networks_name(&own);
+		docker_add_names(&own);
 	REPORT_FOREACH(name, &own, CTL_NAME) {
 		snprintf(row.name, sizeof(row.name), "%.*s",
 		    (int)(strlen(name->name) - sizeof(NAMES_DOMAIN)),
@@ -168,7 +169,7 @@ docker_networks_name_pods(struct ctlclient *link, struct report *report)
 }
 
 long
-docker_networks_pid(const char *container)
+docker_container_pid(const char *container)
 {
 	char path[192];
 	json_int_t pid = 0;

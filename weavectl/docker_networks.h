@@ -15,10 +15,10 @@ struct ctlclient;
 struct report;
 
 /* Adds a row CTL_NAME for each address of Docker's containers in the mesh. */
-void docker_networks_name(struct report *report);
+void docker_add_names(struct report *report);
 /* Adds a row CTL_PORT with the container's name for each id of the driver. */
-void docker_networks_name_pods(struct ctlclient *link, struct report *report);
+void docker_add_pod_names(struct ctlclient *link, struct report *report);
 /* Returns the process ID of a running container, or 0 if Docker has none. */
-long docker_networks_pid(const char *container);
+long docker_container_pid(const char *container);
 
 #endif

@@ -66,7 +66,7 @@ parse_options(char *const *arg, struct plan *plan)
 		if (strcmp(*arg, "--yes") == 0)
 			plan->yes = true;
 		else if (strcmp(*arg, "--known-for") == 0) {
-			if (hosts_parse_time(*++arg, &plan->known_for))
+			if (hosts_parse_duration(*++arg, &plan->known_for))
 				continue;
 			print_error(
 			    "peer evict: --known-for needs a time such as 7d, "
@@ -109,7 +109,7 @@ mark_evicted(char *const *arg, struct plan *plan)
 			if (&plan->hosts[i] == host ||
 			    (host->state >= CTL_HOST_UNSEEN &&
 				memcmp(plan->hosts[i].key, host->key,
-				    CTL_HOST_KEY) == 0))
+				    CTL_HOST_KEY_LEN) == 0))
 				plan->fates[i] = EVICTED;
 	}
 	return true;
@@ -137,7 +137,7 @@ classify_hosts(struct plan *plan)
 		/* The states from CTL_HOST_UNSEEN on have a pinned key. */
 		else if (host->state < CTL_HOST_UNSEEN)
 			*fate = present ? KEYLESS : ABSENT;
-		else if (hosts_age(host) < plan->known_for)
+		else if (hosts_key_age(host) < plan->known_for)
 			*fate = TOO_NEW;
 		else
 			*fate = present ? CHOSEN : ABSENT;

@@ -35,11 +35,11 @@ help_usage(FILE *out)
 	for (size_t i = 0; (command = command_at(i)) != NULL; i++) {
 		int len = (int)strcspn(command->words, " ");
 
-		if (command->noun != NULL || command->words[len] == '\0')
+		if (command->noun_help != NULL || command->words[len] == '\0')
 			fprintf(out, "  %-*.*s%s\n", SHORT_COLUMN - 2, len,
 			    command->words,
-			    command->noun != NULL ? command->noun
-						  : command->phrase);
+			    command->noun_help != NULL ? command->noun_help
+						       : command->phrase);
 	}
 	for (size_t i = 0; (alias = alias_at(i)) != NULL; i++)
 		if (alias->flags & FAMILIAR)
@@ -111,7 +111,7 @@ help_show(char *const *args)
 			continue;
 		if (verbs++ == 0)
 			printf("usage: weavectl %s VERB\n%s\n", args[0],
-			    command->noun);
+			    command->noun_help);
 		print_line(command->words, command->argument, command->phrase);
 	}
 	if (verbs > 0)

@@ -160,7 +160,7 @@ hosts_add_gone(
 			continue;
 		/* An earlier eviction has listed it without its nickname. */
 		if (!has_match)
-			strlcpy(known[i].nickname, text, CTL_HOST_NICKNAME);
+			strlcpy(known[i].nickname, text, CTL_HOST_NICKNAME_MAX);
 		return ok;
 	}
 	if (row.name != 0)
@@ -214,7 +214,7 @@ hosts_find(const struct report *report, const char *text, bool prefer_gone)
 }
 
 uint64_t
-hosts_age(const struct ctl_host *host)
+hosts_key_age(const struct ctl_host *host)
 {
 	time_t now = time(NULL);
 
@@ -248,7 +248,8 @@ hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
 	if (key_text(host, key) != NULL)
 		fprintf(out, " %s", key);
 	if (host->state >= CTL_HOST_UNSEEN)
-		fprintf(out, " known for %s", text_age(hosts_age(host), age));
+		fprintf(
+		    out, " known for %s", text_age(hosts_key_age(host), age));
 	if (*current != '\0' &&
 	    strncmp(current, host->nickname, sizeof(host->nickname) - 1) != 0)
 		fprintf(
@@ -273,7 +274,7 @@ print_table(const struct report *report)
 		    text_clean(host->nickname, name),
 		    peername_format(host->name, id), state_name(host),
 		    host->state >= CTL_HOST_UNSEEN
-			? text_age(hosts_age(host), age)
+			? text_age(hosts_key_age(host), age)
 			: "-",
 		    key_text(host, key) != NULL ? key : "-");
 		if (*current != '\0' &&
@@ -358,7 +359,7 @@ hosts_range(struct call *call)
 }
 
 int
-hosts_forget(struct call *call)
+hosts_forget_key(struct call *call)
 {
 	struct report report = {0};
 	bool listed = hosts_query(call, &report), ok = listed;
@@ -384,7 +385,7 @@ hosts_forget(struct call *call)
 }
 
 bool
-hosts_parse_time(const char *text, uint64_t *seconds)
+hosts_parse_duration(const char *text, uint64_t *seconds)
 {
 	static const char units[] = "smhd";
 	static const unsigned factors[] = {1, 60, 3600, 86400};

@@ -5,7 +5,7 @@
 #include "common/ctl_hosts.h"
 #include "weavectl/command.h"
 
-command_run hosts_show, hosts_range, hosts_forget, evict_run;
+command_run hosts_show, hosts_range, hosts_forget_key, evict_run;
 
 /*
  * Fills the report with the status, the peers of the mesh, and a CTL_HOST for
@@ -34,9 +34,9 @@ bool hosts_add_gone(
 void hosts_print(
     const struct report *report, const struct ctl_host *host, FILE *out);
 /* Returns for how many seconds the key has been pinned. */
-uint64_t hosts_age(const struct ctl_host *host);
+uint64_t hosts_key_age(const struct ctl_host *host);
 /* Parses a time like "7d". The text may be NULL. */
-bool hosts_parse_time(const char *text, uint64_t *seconds);
+bool hosts_parse_duration(const char *text, uint64_t *seconds);
 /*
  * Asks the operator to confirm. Prints an error and returns false on refusal.
  */

@@ -18,7 +18,8 @@
 /* The arguments of "expose" and "hide". */
 struct exposure {
 	struct ctl_expose address;
-	bool net; /* any address of this subnet, or of the default subnet */
+	/* any address of this subnet, or of the default subnet */
+	bool any_in_subnet;
 	const char *name; /* for the DNS, or NULL */
 };
 
@@ -166,12 +167,14 @@ parse_exposed(struct call *call, const char *word, struct exposure *wanted)
 	struct ctl_expose *expose = &wanted->address;
 	bool exposes = call->command->request == CTL_EXPOSE;
 
-	if (wanted->net || expose->addr != 0)
+	if (wanted->any_in_subnet || expose->addr != 0)
 		return "is one address too many";
-	wanted->net = exposes && strncmp(word, "net:", 4) == 0;
-	if (wanted->net && strcmp(word, "net:default") == 0)
+	wanted->any_in_subnet = exposes && strncmp(word, "net:", 4) == 0;
+	if (wanted->any_in_subnet && strcmp(word, "net:default") == 0)
 		return NULL;
-	word += wanted->net ? 4 : strncmp(word, "ip:", 3) == 0 ? 3 : 0;
+	word += wanted->any_in_subnet      ? 4
+	    : strncmp(word, "ip:", 3) == 0 ? 3
+					   : 0;
 	if (!address_parse(call, word, &expose->addr, &expose->len) ||
 	    expose->addr == 0)
 		return NOT_ADDRESS;
@@ -221,7 +224,7 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 	if (wanted->name != NULL &&
 	    names_prepare(call->link, wanted->name, &name, error) == -1)
 		return -1;
-	if (address->addr != 0 && wanted->net) {
+	if (address->addr != 0 && wanted->any_in_subnet) {
 		if (ctlip_allocate(call->link, CTL_EXPOSE_ID,
 			CTL_IP_PORT_UNKNOWN,
 			(struct subnet){address->addr, address->len}, &chosen,
@@ -230,7 +233,7 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 		address->addr = ipnet_ipv4(&chosen);
 	} else if (address->addr != 0 &&
 	    (ctlip_status(call->link, &status, error) == -1 ||
-		acd_find(
+		acd_detect_conflict(
 		    &status.status, address->addr, error, CTLCLIENT_ERROR_MAX)))
 		return -1;
 	if (expose_host(call->link, address, (uint32_t)call->seconds * 1000,

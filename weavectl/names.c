@@ -17,7 +17,7 @@ struct change {
 	bool ambiguous; /* several ids begin with "prefix" */
 	uint32_t addrs[POD_ADDRESSES_MAX];
 	size_t naddrs;
-	bool typed; /* the user gave addresses */
+	bool addrs_given; /* the user gave addresses */
 };
 
 static bool looks_like_address(const char *);
@@ -48,7 +48,7 @@ names_prepare(struct ctlclient *client, const char *name,
     struct ctl_name *request, char error[CTLCLIENT_ERROR_MAX])
 {
 	if (!names_complete(name, request->name))
-		return ctlclient_refuse(error, REASON(NAME_SYNTAX));
+		return ctlclient_fail_reason(error, REASON(NAME_SYNTAX));
 	return names_query(
 	    client, CTL_NAME_LOOKUP, &(struct ctl_name){0}, NULL, error);
 }
@@ -68,7 +68,7 @@ parse_change(const struct call *call, struct change *change)
 	const char *problem = NULL;
 	char *const *word;
 	/* if true, only --name can give the name */
-	bool needs_option = call->released;
+	bool needs_option = call->legacy_syntax;
 	uint32_t addr;
 
 	for (word = call->arguments; *word != NULL; word++)
@@ -89,10 +89,10 @@ parse_change(const struct call *call, struct change *change)
 		else
 			problem = "an argument is neither ADDRESS nor POD";
 	}
-	change->typed = change->naddrs > 0;
+	change->addrs_given = change->naddrs > 0;
 	if (problem == NULL && adds && change->name == NULL)
 		problem = "NAME is missing";
-	if (problem == NULL && !change->typed && change->prefix == NULL &&
+	if (problem == NULL && !change->addrs_given && change->prefix == NULL &&
 	    (adds || change->name == NULL))
 		problem = "ADDRESS or POD is missing";
 	if (problem != NULL)
@@ -170,9 +170,9 @@ apply_change(struct call *call, struct change *change, char *error)
 		find_container(call->link, change, error) == -1))
 		return -1;
 	strlcpy(request.id, change->id, sizeof(request.id));
-	if (type == CTL_NAME_REMOVE && !change->typed)
+	if (type == CTL_NAME_REMOVE && !change->addrs_given)
 		return names_query(call->link, type, &request, NULL, error);
-	if (!change->typed &&
+	if (!change->addrs_given &&
 	    ctlip_list(call->link, address_cb, change, error) == -1)
 		return -1;
 	if (change->naddrs == 0)
@@ -224,7 +224,7 @@ names_change(struct call *call)
 	 * A single argument can be a name or a pod. If nothing was removed, try
 	 * the other meaning.
 	 */
-	if (!adds && call->arguments[1] == NULL && !change.typed &&
+	if (!adds && call->arguments[1] == NULL && !change.addrs_given &&
 	    count_names(call) == before) {
 		change = (struct change){change.prefix, change.name};
 		if (apply_change(call, &change, ignored) == 0)
@@ -237,7 +237,7 @@ names_change(struct call *call)
 	if (count_names(call) != before)
 		return EXIT_DONE;
 	if (!adds)
-		return call_nothing(call,
+		return call_no_match(call,
 		    "no such name was added on this host; see weavectl dns list");
 	print_error("nothing changed: this host has that name already");
 	return EXIT_DONE;
@@ -289,7 +289,7 @@ names_find(struct call *call)
 			puts(request.addr != 0 ? text_clean(row->name, clean)
 					       : ipv4_format(row->addr, addr));
 	if (result == EXIT_DONE && report.rows[CTL_NAME].count == 0)
-		result = call_nothing(call,
+		result = call_no_match(call,
 		    "%.256s is not in the DNS of the mesh", call->arguments[0]);
 	report_free(&report);
 	return result;
@@ -297,7 +297,7 @@ names_find(struct call *call)
 
 /* Prints the columns of Weave Net: NAME ADDRESS ID PEER */
 int
-names_status(struct call *call)
+names_show(struct call *call)
 {
 	char name[TEXT_CLEAN_MAX], id[TEXT_CLEAN_MAX], addr[IPV4_STRLEN],
 	    peer[TEXT_PEER_MAX];

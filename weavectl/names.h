@@ -6,7 +6,7 @@
 #include "weavectl/command.h"
 
 /* "dns add" and "dns remove"; "dns lookup"; "dns list" */
-command_run names_change, names_find, names_status;
+command_run names_change, names_find, names_show;
 
 /*
  * Makes a request of common/names.h. Fails with a clear reason if the daemon is

@@ -51,7 +51,7 @@ parse_has_noun(const struct command *command, const char *noun)
 }
 
 const struct command *
-parse_alias(const struct alias *alias)
+parse_resolve_alias(const struct alias *alias)
 {
 	const struct command *command;
 
@@ -79,7 +79,7 @@ row_at(size_t i, struct match *row)
 		row->name = *alias_at(i - n);
 	else
 		return false;
-	row->command = parse_alias(&row->name);
+	row->command = parse_resolve_alias(&row->name);
 	return true;
 }
 
@@ -269,7 +269,7 @@ check(const struct match *row, char *const *args, char *error)
 	for (args += row->words; args[n] != NULL;)
 		n++;
 	missing = count_arguments(command->argument, n, &min_args, &max_args);
-	if (command->run == show_status && n > 0 && strcmp(args[0], WATCH) != 0)
+	if (command->run == show_view && n > 0 && strcmp(args[0], WATCH) != 0)
 		max_args = 0;
 	if (command->removes && !row->exact)
 		snprintf(error, PARSE_ERROR_MAX,
@@ -307,7 +307,7 @@ parse_command(char *const *args, struct call *call, char error[PARSE_ERROR_MAX])
 	}
 	call->command = row.command;
 	call->arguments = args + row.words;
-	call->released = row.name.flags & RELEASED;
+	call->legacy_syntax = row.name.flags & RELEASED;
 	call->hint = row.name.hint;
 	return check(&row, args, error);
 }

@@ -20,6 +20,6 @@ bool parse_command(
 /* Returns true if the command's words are this noun and a verb. */
 bool parse_has_noun(const struct command *command, const char *noun);
 /* Returns the command for which the alias stands, or NULL if there is none. */
-const struct command *parse_alias(const struct alias *alias);
+const struct command *parse_resolve_alias(const struct alias *alias);
 
 #endif

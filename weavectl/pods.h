@@ -13,7 +13,7 @@
 #include "common/net/pod.h"
 
 #define PODS_IFNAME "ethwe" /* interface in the pod, as in Weave Net */
-#define PODS_NAMED "/run/netns/" /* where ip(8) keeps named namespaces */
+#define PODS_NETNS_DIR "/run/netns/" /* where ip(8) keeps named namespaces */
 
 /* A line that "weavectl pod list" prints. */
 struct pods_row {

@@ -48,7 +48,7 @@ pods_check_root(char error[CTLCLIENT_ERROR_MAX])
 {
 	if (geteuid() == 0)
 		return 0;
-	return ctlclient_refuse(
+	return ctlclient_fail_reason(
 	    error, &(const struct reason){CAUSE_DENIED, "see and change pods"});
 }
 
@@ -95,7 +95,7 @@ new_row(struct listing *rows, const char *id, const char *netns)
 static void
 read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
 {
-	char path[sizeof(PODS_NAMED) + PORT_NAME_MAX];
+	char path[sizeof(PODS_NETNS_DIR) + PORT_NAME_MAX];
 	struct port_label label;
 	struct netlink *netlink;
 	struct stat st;
@@ -105,7 +105,7 @@ read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
 	    (netlink = netlink_open(-1)) == NULL)
 		return;
 	if (port_read(netlink, pod->port.index, &label) == 0) {
-		snprintf(path, sizeof(path), PODS_NAMED "%s", label.name);
+		snprintf(path, sizeof(path), PODS_NETNS_DIR "%s", label.name);
 		if (stat(path, &st) == 0 &&
 		    st.st_ino ==
 			strtoull(pod->id + strlen(PODID_NETNS), NULL, 10))

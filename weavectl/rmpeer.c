@@ -1,10 +1,10 @@
 /*
  * Commands for hosts that leave the mesh:
  *
- *   ip reclaim    leave_rmpeer() takes over the addresses of dead hosts
- *   peer remove   leave_remove() does that too, and makes all hosts forget
+ *   ip reclaim    reclaim_run() takes over the addresses of dead hosts
+ *   peer remove   remove_run() does that too, and makes all hosts forget
  *                 them (remove.c)
- *   leave         leave_reset() gives this host's addresses to a peer, and
+ *   leave         leave_run() gives this host's addresses to a peer, and
  *                 erases its bridge and state
  *
  * With --unreachable-for, the first two choose the dead hosts themselves.
@@ -27,7 +27,7 @@ static bool take_over(struct call *, const char *);
 static void add_host(struct report *, uint64_t, const char *);
 static bool query_absences(struct call *, struct report *);
 static uint64_t absence_of(const struct report *, uint64_t);
-static uint32_t addresses_of(const struct report *, uint64_t);
+static uint32_t owned_count(const struct report *, uint64_t);
 static bool can_forget(const struct ctl_host *);
 static bool is_remembered(const struct report *, uint64_t);
 static bool is_removable(
@@ -63,7 +63,7 @@ take_over(struct call *call, const char *peer)
 }
 
 int
-leave_rmpeer(struct call *call)
+reclaim_run(struct call *call)
 {
 	int result = EXIT_DONE;
 
@@ -156,7 +156,7 @@ absence_of(const struct report *report, uint64_t peer)
 
 /* Returns how many addresses rmpeer would take over; 0 with host-ranges. */
 static uint32_t
-addresses_of(const struct report *report, uint64_t peer)
+owned_count(const struct report *report, uint64_t peer)
 {
 	const struct ctl_ipam_peer *owner;
 
@@ -198,7 +198,7 @@ is_removable(
 	return host->state != CTL_HOST_OWN &&
 	    hosts_peer(report, host->name) == NULL &&
 	    absence_of(report, host->name) >= seconds &&
-	    (can_forget(host) || addresses_of(report, host->name) > 0 ||
+	    (can_forget(host) || owned_count(report, host->name) > 0 ||
 		is_remembered(report, host->name));
 }
 
@@ -221,7 +221,7 @@ list_absent(const struct report *report, uint64_t seconds, FILE *out)
 			    "%-6s %-30s %u IPs, unreachable for at least %s\n",
 			    removed ? "remove" : "keep",
 			    text_peer(host->name, host->nickname, peer),
-			    addresses_of(report, host->name),
+			    owned_count(report, host->name),
 			    text_age(absence_of(report, host->name), age));
 	}
 	if (n == 0)
@@ -246,7 +246,7 @@ remove_host(
 	const struct ctl_hosts key = {host->name};
 	char name[PEERNAME_STRLEN];
 
-	return (addresses_of(report, host->name) == 0 ||
+	return (owned_count(report, host->name) == 0 ||
 		   take_over(call, peername_format(host->name, name))) &&
 	    (!can_forget(host) ||
 		call_query(call, CTL_HOSTS, &key, sizeof(key), NULL)) &&
@@ -309,7 +309,7 @@ remove_unreachable(struct call *call)
 			yes = true;
 		else
 			valid = strcmp(*arg, "--unreachable-for") == 0 &&
-			    hosts_parse_time(*++arg, &seconds);
+			    hosts_parse_duration(*++arg, &seconds);
 	if (!valid || seconds == UINT64_MAX) {
 		print_error("%s: give either peers, or --unreachable-for with "
 			    "a time such as 7d, 12h, 30m or 90s",
@@ -325,7 +325,7 @@ remove_unreachable(struct call *call)
 }
 
 int
-leave_remove(struct call *call)
+remove_run(struct call *call)
 {
 	const struct ctl_host *host;
 	bool has_peers = false;
@@ -468,7 +468,7 @@ leave(struct call *call, const struct report *report)
 }
 
 int
-leave_reset(struct call *call)
+leave_run(struct call *call)
 {
 	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_IPAM};
 	const struct ctl_process *process;

@@ -24,7 +24,7 @@ static bool check_password(
 /* Options that set a flag of the request. */
 static const struct {
 	const char *name;
-	size_t flag;
+	size_t offset;
 	bool password; /* the option says where the new password comes from */
 } options[] = {
     {"--hardened", offsetof(struct ctl_rotate, hardened), false},
@@ -108,7 +108,7 @@ take_option(const char *text, bool password, struct ctl_rotate *message,
 		if (strcmp(text, options[i].name) != 0 ||
 		    (options[i].password && !password))
 			continue;
-		*((uint8_t *)message + options[i].flag) = 1;
+		*((uint8_t *)message + options[i].offset) = 1;
 		*sources += options[i].password;
 		return true;
 	}

@@ -27,10 +27,10 @@ ask(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 	int result;
 
 	if (ctlclient_version(call->link) < CTL_VERSION_SETTINGS) {
-		ctlclient_refuse(error, REASON(NO_PART));
+		ctlclient_fail_reason(error, REASON(NO_PART));
 		return NULL;
 	}
-	ctlclient_refuse(error, REASON(NO_MEMORY));
+	ctlclient_fail_reason(error, REASON(NO_MEMORY));
 	if ((out = open_memstream(&text, &len)) == NULL)
 		return NULL;
 	result = ctlclient_query(

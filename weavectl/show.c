@@ -18,7 +18,7 @@
 #define HELLO_MS 5000
 
 static bool ask(struct call *, struct report *);
-static bool is_supported(struct call *);
+static bool require_support(struct call *);
 static void explain_absence(void);
 static bool parse_bench(char *const *, struct ctl_bench *);
 static bool find_peer(struct call *, struct ctl_bench *);
@@ -32,7 +32,7 @@ ask(struct call *call, struct report *report)
 
 	if (call_connect(call, HELLO_MS) == NULL ||
 	    call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL ||
-	    !is_supported(call))
+	    !require_support(call))
 		return false;
 	request.parts = call_parts(call);
 	if (call->command->run == show_doctor &&
@@ -68,9 +68,9 @@ ask(struct call *call, struct report *report)
  * Prints an error and returns false if the daemon is too old for this command.
  */
 static bool
-is_supported(struct call *call)
+require_support(struct call *call)
 {
-	if ((call->command->parts & ~CTL_SHOW_ALL) == 0)
+	if ((call->command->parts & ~CTL_SHOW_REPORT) == 0)
 		return true;
 	if (call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL)
 		return false;
@@ -82,11 +82,11 @@ is_supported(struct call *call)
 }
 
 int
-show_status(struct call *call)
+show_view(struct call *call)
 {
 	if (call->arguments[0] == NULL)
 		return show_run(call);
-	return is_supported(call) ? watch_run(call) : EXIT_FAILED;
+	return require_support(call) ? watch_run(call) : EXIT_FAILED;
 }
 
 int
@@ -110,7 +110,7 @@ show_run(struct call *call)
 		call_print(call, &report, stdout);
 	if (done && call->arguments[0] != NULL &&
 	    report.rows[CTL_ADDRESS].count == 0)
-		call_nothing(call, "that ID has no address on this host");
+		call_no_match(call, "that ID has no address on this host");
 	json_decref(report.settings);
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;
@@ -147,7 +147,7 @@ show_doctor(struct call *call)
 		if (call->arguments[0] != NULL &&
 		    names_query(call->link, CTL_NAME_LIST,
 			&(struct ctl_name){0}, &report, ignored) == -1)
-			docker_networks_name(&report);
+			docker_add_names(&report);
 		report_sort(&report);
 		/* This host's pods can have another MTU than configured. */
 		report.status.mtu =

@@ -13,7 +13,7 @@
 
 #define WATCH_MS 2000 /* pause between two requests to weaved, ms */
 
-static char *poll_status(struct call *, char[CTLCLIENT_ERROR_MAX]);
+static char *poll_view(struct call *, char[CTLCLIENT_ERROR_MAX]);
 static void redraw(const char *, const char *);
 static bool show(const struct call *, const char *);
 
@@ -23,7 +23,7 @@ static bool show(const struct call *, const char *);
  * connects again.
  */
 static char *
-poll_status(struct call *call, char error[CTLCLIENT_ERROR_MAX])
+poll_view(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 {
 	struct report report = {.now = time(NULL)};
 	char *text = NULL;
@@ -34,7 +34,7 @@ poll_status(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 	 * Leave the counters out of a log, or each packet would add the whole
 	 * output to it.
 	 */
-	report.steady = !isatty(STDOUT_FILENO);
+	report.omit_figures = !isatty(STDOUT_FILENO);
 	if (call->link == NULL)
 		call->link = ctlclient_open(call->path, "weavectl " VERSION,
 		    CTLCLIENT_TIMEOUT_MS, error);
@@ -109,7 +109,7 @@ watch_run(struct call *call)
 	bool failed = false;
 
 	for (;; poll(NULL, 0, WATCH_MS)) {
-		if ((text = poll_status(call, error)) == NULL) {
+		if ((text = poll_view(call, error)) == NULL) {
 			if (!failed)
 				print_error("%s", error);
 			if (last == NULL)

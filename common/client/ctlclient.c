@@ -61,7 +61,7 @@ ctlclient_fail(char error[CTLCLIENT_ERROR_MAX], const char *fmt, ...)
 }
 
 int
-ctlclient_refuse(char error[CTLCLIENT_ERROR_MAX], const struct reason *why)
+ctlclient_fail_reason(char error[CTLCLIENT_ERROR_MAX], const struct reason *why)
 {
 	reason_text(why, error);
 	return -1;

@@ -16,7 +16,8 @@ struct ctlclient;
 int ctlclient_fail(char error[CTLCLIENT_ERROR_MAX], const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 /* Writes the reason in "why" to "error", as a sentence. Returns -1. */
-int ctlclient_refuse(char error[CTLCLIENT_ERROR_MAX], const struct reason *why);
+int ctlclient_fail_reason(
+    char error[CTLCLIENT_ERROR_MAX], const struct reason *why);
 
 /*
  * Handles one row of the daemon's answer. "type" is the row's type, from enum

@@ -65,7 +65,7 @@ ctlip_status(struct ctlclient *client, struct ctlip_status *status,
 		return -1;
 	if (status->status.bridge[0] != '\0' && status->status.mtu != 0)
 		return 0;
-	return ctlclient_refuse(error, REASON(STARTING));
+	return ctlclient_fail_reason(error, REASON(STARTING));
 }
 
 static const char *
@@ -135,7 +135,7 @@ ctlip_claim(struct ctlclient *client, const char *id, enum ctl_ip_port port,
 }
 
 int
-ctlip_block(struct ctlclient *client, uint32_t addr, bool open,
+ctlip_set_open(struct ctlclient *client, uint32_t addr, bool open,
     char error[CTLCLIENT_ERROR_MAX])
 {
 	const struct ctl_pod_close message = {addr, open};
@@ -247,7 +247,7 @@ ctlip_list(struct ctlclient *client,
 }
 
 void
-ctlip_attached(struct ctlclient *client, const struct ctlip_status *status,
+ctlip_report_attach(struct ctlclient *client, const struct ctlip_status *status,
     const char *why)
 {
 	char ignored[CTLCLIENT_ERROR_MAX];

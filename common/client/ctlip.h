@@ -58,11 +58,11 @@ int ctlip_claim(struct ctlclient *client, const char *id, enum ctl_ip_port port,
  * select the pod. If "open" is true, unblocks the address instead, because it
  * now belongs to a container outside Kubernetes.
  */
-int ctlip_block(struct ctlclient *client, uint32_t addr, bool open,
+int ctlip_set_open(struct ctlclient *client, uint32_t addr, bool open,
     char error[CTLCLIENT_ERROR_MAX]);
 /* Reports why a pod could not be attached, or a success if "why" is NULL. */
-void ctlip_attached(struct ctlclient *client, const struct ctlip_status *status,
-    const char *why);
+void ctlip_report_attach(struct ctlclient *client,
+    const struct ctlip_status *status, const char *why);
 /*
  * Asks the guard to enforce the label (port_label.h) of the bridge port with
  * this index. "client" is a struct ctlclient. Returns 1 if the port is guarded,

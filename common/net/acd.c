@@ -86,7 +86,7 @@ acd_probe(
 }
 
 bool
-acd_find(
+acd_detect_conflict(
     const struct ctl_status *status, uint32_t addr, char *error, size_t size)
 {
 	char address[IPV4_STRLEN], owner[PEERNAME_STRLEN];

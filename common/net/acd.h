@@ -20,7 +20,7 @@ int acd_probe(
  * false at once if the host has no peer, or if probing is impossible: without
  * CAP_NET_RAW, or outside the daemon's network namespace.
  */
-bool acd_find(
+bool acd_detect_conflict(
     const struct ctl_status *status, uint32_t addr, char *error, size_t size);
 
 #endif

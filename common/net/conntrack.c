@@ -34,9 +34,10 @@ static struct {
 } sockets;
 
 static bool is_from(const struct search *, const struct nlattr *);
-static void check_entry(struct nlmsghdr *, void *);
+static void delete_if_matching(struct nlmsghdr *, void *);
 static void count_cb(struct nlmsghdr *, void *);
-static struct nl_msg *request(int, int, uint8_t, const struct ipnet *, bool);
+static struct nl_msg *build_request(
+    int, int, uint8_t, const struct ipnet *, bool);
 static void dump_and_delete(
     struct search *, uint8_t, const struct ipnet *, bool);
 static bool flush(const struct search *);
@@ -69,7 +70,7 @@ is_from(const struct search *search, const struct nlattr *tuple)
  * the reply tuple, so comparing sources is enough.
  */
 static void
-check_entry(struct nlmsghdr *hdr, void *arg)
+delete_if_matching(struct nlmsghdr *hdr, void *arg)
 {
 	struct search *search = arg;
 	const int head = sizeof(struct nfgenmsg);
@@ -102,7 +103,7 @@ count_cb(struct nlmsghdr *hdr, void *arg)
  * because many kernels invert its result.
  */
 static struct nl_msg *
-request(
+build_request(
     int type, int flags, uint8_t family, const struct ipnet *source, bool reply)
 {
 	const struct nfgenmsg head = {family, NFNETLINK_V0};
@@ -130,16 +131,16 @@ dump_and_delete(struct search *search, uint8_t family,
     const struct ipnet *source, bool reply)
 {
 	netlink_query(sockets.lister,
-	    request(IPCTNL_MSG_CT_GET, NLM_F_DUMP, family, source, reply),
-	    check_entry, search);
+	    build_request(IPCTNL_MSG_CT_GET, NLM_F_DUMP, family, source, reply),
+	    delete_if_matching, search);
 }
 
 static bool
 flush_source(const struct ipnet *address, bool reply)
 {
 	return netlink_request(sockets.deleter,
-		   request(IPCTNL_MSG_CT_DELETE, 0, AF_INET, address, reply)) !=
-	    -1;
+		   build_request(
+		       IPCTNL_MSG_CT_DELETE, 0, AF_INET, address, reply)) != -1;
 }
 
 /*

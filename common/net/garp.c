@@ -34,7 +34,7 @@ send_advertisement(
 	struct sockaddr_in6 to = {
 	    .sin6_family = AF_INET6, .sin6_scope_id = (uint32_t)link->index};
 	const int hops = HOP_LIMIT;
-	int fd = netlink_socket(ns, AF_INET6, SOCK_RAW, IPPROTO_ICMPV6);
+	int fd = netlink_netns_socket(ns, AF_INET6, SOCK_RAW, IPPROTO_ICMPV6);
 
 	if (fd == -1)
 		return;

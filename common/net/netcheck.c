@@ -10,7 +10,7 @@
  * Routes with a shorter prefix are parts of a default route, as 0.0.0.0/1 and
  * 128.0.0.0/1 of a VPN. No real network is that large.
  */
-#define DEFAULT_LEN 8
+#define ROUTE_PREFIX_MIN 8
 
 struct search {
 	struct ipnet range;
@@ -68,7 +68,7 @@ netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
     char *error, size_t size)
 {
 	return is_free(netlink, ipnet_from_ipv4(range.addr, range.len),
-	    DEFAULT_LEN, bridge, error, size);
+	    ROUTE_PREFIX_MIN, bridge, error, size);
 }
 
 bool
@@ -96,7 +96,7 @@ netcheck_configured(struct netlink *netlink, struct subnet range,
  * With systemd-resolved, /etc/resolv.conf names only the local stub resolver.
  */
 uint32_t
-netcheck_name_server(struct subnet subnet)
+netcheck_find_name_server(struct subnet subnet)
 {
 	static const char *const paths[] = {
 	    "/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"};
@@ -122,7 +122,7 @@ bool
 netcheck_name_servers(struct subnet range, char *error, size_t size)
 {
 	char ours[SUBNET_STRLEN], text[IPV4_STRLEN];
-	uint32_t server = netcheck_name_server(range);
+	uint32_t server = netcheck_find_name_server(range);
 
 	if (server != 0)
 		snprintf(error, size,

@@ -29,7 +29,7 @@ bool netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
 bool netcheck_configured(struct netlink *netlink, struct subnet range,
     const struct ip6map *ip6map, const char *bridge, char *error, size_t size);
 /* Returns a name server of this host that is in the subnet, or 0. */
-uint32_t netcheck_name_server(struct subnet subnet);
+uint32_t netcheck_find_name_server(struct subnet subnet);
 /* Returns false, with the reason in error, if there is such a server. */
 bool netcheck_name_servers(struct subnet range, char *error, size_t size);
 

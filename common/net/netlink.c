@@ -92,7 +92,7 @@ netlink_leave(int host_ns)
  * to the namespace in which it was made.
  */
 int
-netlink_socket(int ns, int domain, int type, int protocol)
+netlink_netns_socket(int ns, int domain, int type, int protocol)
 {
 	int host_ns, fd;
 
@@ -112,7 +112,8 @@ connect_in(struct netlink *netlink, int ns, int protocol)
 	const struct sockaddr_nl any = {.nl_family = AF_NETLINK};
 	int fd;
 
-	if ((fd = netlink_socket(ns, AF_NETLINK, SOCK_RAW, protocol)) == -1)
+	if ((fd = netlink_netns_socket(ns, AF_NETLINK, SOCK_RAW, protocol)) ==
+	    -1)
 		return errno;
 	if (bind(fd, (const struct sockaddr *)&any, sizeof(any)) == -1) {
 		int error = errno;

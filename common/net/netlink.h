@@ -87,7 +87,7 @@ void netlink_leave(int host_ns);
  * Makes a socket in the namespace ns, or in the caller's if ns is -1. type is
  * SOCK_RAW or the like.
  */
-int netlink_socket(int ns, int domain, int type, int protocol);
+int netlink_netns_socket(int ns, int domain, int type, int protocol);
 
 /*
  * Sends a request that none of the functions below can make. Frees msg, which
@@ -102,7 +102,7 @@ int netlink_get_link(
  * Finds a link in another namespace. nsid is the id by which our namespace
  * knows the other one.
  */
-int netlink_get_link_of(
+int netlink_get_link_by_index(
     struct netlink *netlink, int nsid, int index, struct netlink_link *link);
 /*
  * Finds the id by which the netlink socket's namespace knows another namespace,

@@ -125,7 +125,7 @@ netlink_get_link(
 }
 
 int
-netlink_get_link_of(
+netlink_get_link_by_index(
     struct netlink *netlink, int nsid, int index, struct netlink_link *link)
 {
 	struct nl_msg *msg =
@@ -173,7 +173,7 @@ netlink_list_links(struct netlink *netlink,
 }
 
 struct nl_msg *
-netlink_new_link(const char *name, unsigned flags)
+netlink_new_link_message(const char *name, unsigned flags)
 {
 	const struct ifinfomsg head = {.ifi_flags = flags, .ifi_change = flags};
 	struct nl_msg *msg =
@@ -187,7 +187,7 @@ int
 netlink_make_bridge(
     struct netlink *netlink, const char *name, const uint8_t mac[6])
 {
-	struct nl_msg *msg = netlink_new_link(name, 0);
+	struct nl_msg *msg = netlink_new_link_message(name, 0);
 	struct nlattr *info;
 
 	netlink_put(msg, IFLA_ADDRESS, mac, 6);
@@ -201,7 +201,7 @@ int
 netlink_make_veth(struct netlink *netlink, const struct netlink_veth *veth)
 {
 	struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
-	struct nl_msg *msg = netlink_new_link(veth->name, 0);
+	struct nl_msg *msg = netlink_new_link_message(veth->name, 0);
 	struct nlattr *info, *data, *peer;
 
 	NETLINK_PUT(msg, IFLA_MTU, uint32_t, veth->mtu);

@@ -18,7 +18,7 @@ struct nl_msg *netlink_message(
 #define NETLINK_MESSAGE(type, flags, head) \
 	netlink_message((type), (flags), &(head), sizeof(head))
 struct nl_msg *netlink_link_message(int type, uint8_t family, int index);
-struct nl_msg *netlink_new_link(const char *name, unsigned flags);
+struct nl_msg *netlink_new_link_message(const char *name, unsigned flags);
 
 /*
  * These add attributes to a message, which may be NULL. If one of them fails,

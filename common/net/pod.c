@@ -5,7 +5,7 @@
  *
  * attach() first removes old ports of the same id. make_port() then creates the
  * pair, and labels and guards the port before it sets the port up. Last,
- * make_inside() gives the pod its addresses and routes.
+ * configure_inside() gives the pod its addresses and routes.
  */
 #include <sys/ioctl.h>
 #include <sys/stat.h>
@@ -72,7 +72,7 @@ static int change_label(
     struct netlink *, const struct pod *, const struct ipnet *, bool, char *);
 static int make_port(
     struct netlink *, const struct pod *, struct pod_links *, char *);
-static int make_inside(
+static int configure_inside(
     struct netlink *, const struct pod *, struct pod_links *, char *);
 static void write_sysctl(const char *, const char *);
 static void set_pod_sysctl(
@@ -224,7 +224,7 @@ find_port(struct netlink *host, const char *id, struct netlink_link *port)
 
 	if (find_ports(host, &matches, true) == -1 || matches.n != 1)
 		return -1;
-	return netlink_get_link_of(
+	return netlink_get_link_by_index(
 	    host, NETLINK_NSID_NONE, matches.indices[0], port);
 }
 
@@ -272,8 +272,8 @@ is_weave_net_link(struct netlink *host, int ns, const struct netlink_link *link,
 	int nsid;
 
 	return strcmp(link->kind, "veth") == 0 &&
-	    netlink_get_link_of(host, NETLINK_NSID_NONE, link->peer, port) ==
-	    0 &&
+	    netlink_get_link_by_index(
+		host, NETLINK_NSID_NONE, link->peer, port) == 0 &&
 	    port->peer == link->index && port->alias[0] == '\0' &&
 	    strncmp(port->name, POD_PORT_PREFIX, sizeof(POD_PORT_PREFIX) - 1) ==
 	    0 &&
@@ -531,7 +531,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 
 /* Sets the pod's end up, and gives it its addresses and routes. */
 static int
-make_inside(struct netlink *inside, const struct pod *pod,
+configure_inside(struct netlink *inside, const struct pod *pod,
     struct pod_links *links, char *error)
 {
 	char text[IPNET_STRLEN];
@@ -574,7 +574,7 @@ wait_forwarding(struct netlink *host, struct netlink_link *port)
 
 	for (unsigned ms = 0; !port->forwards && ms < FORWARDS_MS; ms++) {
 		nanosleep(&pause, NULL);
-		if (netlink_get_link_of(
+		if (netlink_get_link_by_index(
 			host, NETLINK_NSID_NONE, port->index, port) == -1)
 			return;
 	}
@@ -597,7 +597,7 @@ pod_configure(
 	else if (write_label(host, pod, links->port.index, &label,
 		     PORT_ADDRESSES, error) == 0 &&
 	    ask_guard(pod, links->port.index, error) != -1 &&
-	    (result = make_inside(inside, pod, links, error)) == 0)
+	    (result = configure_inside(inside, pod, links, error)) == 0)
 		garp_send(inside, pod->ns, &links->inside, pod->addresses,
 		    pod->naddresses);
 	netlink_close(host);
@@ -627,7 +627,7 @@ attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
 	 */
 	conntrack_forget(pod->addresses, pod->naddresses);
 	if (make_port(host, pod, links, error) == -1 ||
-	    make_inside(inside, pod, links, error) == -1)
+	    configure_inside(inside, pod, links, error) == -1)
 		return -1;
 	wait_forwarding(host, &links->port);
 	garp_send(
@@ -763,7 +763,7 @@ pod_check(
 }
 
 int
-pod_confirm_mac(const struct pod *pod, const struct pod_links *links,
+pod_update_label_mac(const struct pod *pod, const struct pod_links *links,
     char error[POD_ERROR_MAX])
 {
 	struct netlink *host = netlink_open(-1);

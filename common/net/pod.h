@@ -124,7 +124,7 @@ int pod_check(
  * Updates the guard with the pod's MAC address, pod->mac, which another CNI
  * plugin may have changed. On failure returns -1 with the reason in error.
  */
-int pod_confirm_mac(const struct pod *pod, const struct pod_links *links,
+int pod_update_label_mac(const struct pod *pod, const struct pod_links *links,
     char error[POD_ERROR_MAX]);
 /*
  * If Weave Net made the pod's link pod->ifname, gives the link's port the alias

@@ -15,7 +15,7 @@ struct ports {
 	int bridge; /* index of a bridge whose ports are all listed, or 0 */
 	struct netlink_link *links;
 	size_t n;
-	bool full;
+	bool no_memory;
 };
 
 struct addresses {
@@ -83,7 +83,7 @@ keep_port(void *arg, const struct netlink_link *link)
 		    link->nsid == NETLINK_NSID_NONE)))
 		return;
 	if ((kept = ARRAY_APPEND(ports->links, ports->n, SIZE_MAX)) == NULL)
-		ports->full = true;
+		ports->no_memory = true;
 	else
 		*kept = *link;
 }
@@ -107,7 +107,7 @@ pod_read(struct netlink *netlink, const struct netlink_link *port,
 
 	*row = (struct pod_row){.port = *port};
 	pod_port_id(port, row->id);
-	if (netlink_get_link_of(
+	if (netlink_get_link_by_index(
 		netlink, port->nsid, port->peer, &row->inside) == 0)
 		netlink_list_addresses(
 		    netlink, port->nsid, port->peer, keep_address, &addresses);
@@ -132,7 +132,7 @@ pod_list(const char *bridge, void (*found)(void *, const struct pod_row *),
 	if (netlink_list_links(netlink, keep_port, &ports) == -1)
 		result = pod_fail(error,
 		    "cannot list the network interfaces: %s", strerror(errno));
-	else if (ports.full)
+	else if (ports.no_memory)
 		result = pod_fail(error, "no memory");
 	for (size_t i = 0; result == 0 && i < ports.n; i++) {
 		pod_read(netlink, &ports.links[i], &row);

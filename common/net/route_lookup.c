@@ -126,7 +126,7 @@ look_up(struct netlink *netlink, struct ipaddr from, struct ipaddr to, int in,
 		return ROUTE_NONE;
 	}
 	if (text != NULL) {
-		netlink_get_link_of(
+		netlink_get_link_by_index(
 		    netlink, NETLINK_NSID_NONE, (int)route.index, &link);
 		snprintf(text, ROUTE_TEXT_MAX, "the route %s dev %s table %u",
 		    ipnet_format(&route.dst, dst), link.name, route.table);

@@ -82,7 +82,7 @@ shaper_limit_ingress(struct netlink *netlink, const struct netlink_link *port,
 static int
 make_ifb(struct netlink *netlink, const char *name)
 {
-	struct nl_msg *msg = netlink_new_link(name, IFF_UP);
+	struct nl_msg *msg = netlink_new_link_message(name, IFF_UP);
 	struct nlattr *info = netlink_nest(msg, IFLA_LINKINFO);
 
 	netlink_put_string(msg, IFLA_INFO_KIND, "ifb");
@@ -164,8 +164,8 @@ sweep_link(void *netlink, const struct netlink_link *link)
 		return;
 	index = (int)strtonum(link->name + strlen(PREFIX), 1, INT32_MAX, NULL);
 	if (index != 0 &&
-	    netlink_get_link_of(netlink, NETLINK_NSID_NONE, index, &port) ==
-		-1 &&
+	    netlink_get_link_by_index(
+		netlink, NETLINK_NSID_NONE, index, &port) == -1 &&
 	    errno == ENODEV)
 		netlink_delete_link(netlink, link->index);
 }

@@ -70,7 +70,8 @@ xfrm_open(void)
 {
 	xfrm_close();
 	xfrm.requests = netlink_open_protocol(-1, NETLINK_XFRM);
-	xfrm.lists = netlink_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_XFRM);
+	xfrm.lists =
+	    netlink_netns_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_XFRM);
 	return xfrm.requests != NULL && xfrm.lists != -1;
 }
 

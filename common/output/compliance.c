@@ -395,7 +395,7 @@ output_compliance_json(const struct report *report)
 	    (json_int_t)output_path_count(report, CTL_PATH_SEALED),
 	    "ReadableHosts", (json_int_t)count_readable(report), "BlockedHosts",
 	    (json_int_t)output_path_count(report, CTL_PATH_BLOCKED), "Guard",
-	    output_guard_state(report), "HostRanges",
+	    output_guard_state_json(report), "HostRanges",
 	    ranges == NULL ? NULL
 			   : json_pack("{s:s, s:I, s:I}", "Source",
 				 text_clean(ranges->source, source), "Ranges",

@@ -14,7 +14,7 @@
 #include "common/output/paths.h"
 #include "common/output/policy.h"
 
-#define CONFLICT_NEW 60 /* older IPAM conflicts count as resolved, s */
+#define CONFLICT_AGE_MAX 60 /* older IPAM conflicts count as resolved, s */
 #define RESERVED_ADDRESSES 2 /* no pod gets the first and the last address */
 #define LOAD_LIMIT 85 /* load at which a lane is at its limit, per cent */
 /* a key of this age no longer encrypts frames (docs/protocol.md 6), s */
@@ -151,7 +151,7 @@ check_host(struct list *list)
 }
 
 bool
-findings_idle(const struct ctl_path *path)
+findings_path_idle(const struct ctl_path *path)
 {
 	return path->cause == CAUSE_PATH_UNUSED ||
 	    path->cause == CAUSE_PATH_TRYING;
@@ -178,7 +178,7 @@ findings_relayed(
 		return false;
 	if (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_TCP)
 		return !path->neighbour;
-	return path->kind == CTL_PATH_SEALED || findings_idle(path) ||
+	return path->kind == CTL_PATH_SEALED || findings_path_idle(path) ||
 	    !report->status.encryption;
 }
 
@@ -236,7 +236,7 @@ findings_advice(
 	char source[TEXT_CLEAN_MAX];
 
 	text_clean(report->status.password_source, source);
-	return cause_print(
+	return cause_format(
 	    cause_advice(cause), source[0] == '\0' ? "none" : source, buf);
 }
 
@@ -253,8 +253,8 @@ findings_departure_reason(const struct report *report, uint64_t peer)
 }
 
 const char *
-findings_removal(const struct report *report, const struct ctl_ipam_peer *owner,
-    char buf[TEXT_CLEAN_MAX])
+findings_removal_advice(const struct report *report,
+    const struct ctl_ipam_peer *owner, char buf[TEXT_CLEAN_MAX])
 {
 	const struct ctl_ranges *ranges = report->rows[CTL_RANGES].data;
 	const char *word = owner->nickname;
@@ -339,7 +339,8 @@ check_unestablished(struct list *list)
 	 */
 	if (!row->has_peer && !row->direct &&
 	    cause_topic(cause) == TOPIC_NONE &&
-	    (row->peer == PEERNAME_UNKNOWN || (relayed && findings_idle(path))))
+	    (row->peer == PEERNAME_UNKNOWN ||
+		(relayed && findings_path_idle(path))))
 		return;
 	if (relayed && path->kind == CTL_PATH_DIRECT)
 		return;
@@ -434,7 +435,8 @@ check_owners(struct list *list)
 			    "%.100s\t%s\t%.300s",
 			    text_peer(peer->peer, peer->nickname, name),
 			    departure_reason,
-			    findings_removal(list->report, peer, advice));
+			    findings_removal_advice(
+				list->report, peer, advice));
 	}
 	if (unreachable > 0)
 		add_finding(list, CAUSE_OWNERS_GONE, "%u\t%s", unreachable,
@@ -488,7 +490,7 @@ check_ipam(struct list *list)
 		add_finding(list, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
 	check_owners(list);
 	REPORT_FOREACH(conflict, report, CTL_IPAM_CONFLICT)
-		if (conflict->last < CONFLICT_NEW)
+		if (conflict->last < CONFLICT_AGE_MAX)
 			add_finding(list, CAUSE_IPAM_CONFLICT, "%.400s",
 			    text_clean(conflict->text, text));
 }
@@ -655,7 +657,7 @@ findings_summary(
 }
 
 const char *
-findings_ok(const struct report *report, char buf[TEXT_TIME_MAX])
+findings_ok_text(const struct report *report, char buf[TEXT_TIME_MAX])
 {
 	uint32_t n = report->status.connections[CTL_ESTABLISHED];
 

@@ -44,7 +44,8 @@ void findings_of(const struct report *report, const struct ctl_connection *row,
 size_t findings_summary(
     const struct report *report, bool warnings, findings_take *take, void *arg);
 /* Returns the verdict if there is no warning: "2 peers are connected". */
-const char *findings_ok(const struct report *report, char buf[TEXT_TIME_MAX]);
+const char *findings_ok_text(
+    const struct report *report, char buf[TEXT_TIME_MAX]);
 /* Returns text and advice as one line. */
 const char *findings_line(
     const struct finding *finding, char buf[TEXT_CLEAN_MAX]);
@@ -55,7 +56,7 @@ const char *findings_line(
 bool findings_relayed(
     const struct report *report, const struct ctl_path *path, enum cause cause);
 /* Returns true if weaved has not searched for a direct path yet. */
-bool findings_idle(const struct ctl_path *path);
+bool findings_path_idle(const struct ctl_path *path);
 /* Returns what to do about a failed connection, or an empty string. */
 const char *findings_advice(
     const struct report *report, enum cause cause, char buf[CAUSE_TEXT_MAX]);
@@ -63,7 +64,7 @@ const char *findings_advice(
 const char *findings_departure_reason(
     const struct report *report, uint64_t peer);
 /* Returns how to free the addresses of a host that is gone. */
-const char *findings_removal(const struct report *report,
+const char *findings_removal_advice(const struct report *report,
     const struct ctl_ipam_peer *owner, char buf[TEXT_CLEAN_MAX]);
 /* Returns the smallest MTU that pods can have. */
 unsigned findings_least_mtu(const struct report *report);

@@ -140,7 +140,7 @@ json_port(const struct ctl_port *row)
 }
 
 json_t *
-output_guard_state(const struct report *report)
+output_guard_state_json(const struct report *report)
 {
 	const struct ctl_guard *state = state_of(report);
 
@@ -153,7 +153,7 @@ output_guard_state(const struct report *report)
 json_t *
 output_guard_json(const struct report *report)
 {
-	json_t *root = output_guard_state(report), *ports = json_array();
+	json_t *root = output_guard_state_json(report), *ports = json_array();
 	const struct ctl_port *row;
 
 	REPORT_FOREACH(row, report, CTL_PORT)

@@ -15,7 +15,7 @@ struct json_t;
 #define OUTPUT_GUARD_MAX 160
 const char *output_guard_sentence(
     const struct report *report, char buf[OUTPUT_GUARD_MAX]);
-struct json_t *output_guard_state(const struct report *report);
+struct json_t *output_guard_state_json(const struct report *report);
 
 /* These show the state and the answer to CTL_GUARD. */
 struct json_t *output_guard_json(const struct report *report);

@@ -401,7 +401,7 @@ static json_t *
 json_guard(const struct report *report)
 {
 	return report->rows[CTL_GUARD_STATE].count > 0
-	    ? output_guard_state(report)
+	    ? output_guard_state_json(report)
 	    : NULL;
 }
 

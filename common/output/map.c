@@ -37,7 +37,7 @@ static int compare_ranked(const void *, const void *);
 static int compare_gaps(const void *, const void *, void *);
 static uint32_t find_host(const struct map *, uint64_t);
 static bool add_hosts(struct map *, const struct report *);
-static void add_gone(struct map *, const struct report *);
+static void add_ipam_peers(struct map *, const struct report *);
 static bool add_labels(struct map *);
 static bool matrix_fill(
     struct matrix *, const struct map *, const struct report *);
@@ -79,7 +79,7 @@ find_host(const struct map *map, uint64_t name)
 
 /*
  * Adds the hosts of the topology, sorted by peer ID for find_host(). Also
- * allocates room for those of add_gone().
+ * allocates room for those of add_ipam_peers().
  */
 static bool
 add_hosts(struct map *map, const struct report *report)
@@ -110,7 +110,7 @@ add_hosts(struct map *map, const struct report *report)
  * away. Only IPAM still knows them.
  */
 static void
-add_gone(struct map *map, const struct report *report)
+add_ipam_peers(struct map *map, const struct report *report)
 {
 	const struct ctl_ipam_peer *peer;
 
@@ -526,7 +526,7 @@ map_new(const struct report *report)
 	bool ok = map != NULL && add_hosts(map, report);
 
 	if (ok) {
-		add_gone(map, report);
+		add_ipam_peers(map, report);
 		relays = calloc(map->count + 1, sizeof(*relays));
 		ok = relays != NULL && add_labels(map) &&
 		    matrix_fill(&matrix, map, report) &&

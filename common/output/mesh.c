@@ -246,7 +246,7 @@ output_mesh_text(const struct report *report, FILE *out)
 	struct map *map = output_mesh_summary(report, out);
 
 	if (map != NULL)
-		text_peers(map, report->steady, out);
+		text_peers(map, report->omit_figures, out);
 	map_free(map);
 }
 

@@ -150,7 +150,7 @@ text_status(const struct report *report, FILE *out)
 	char ok[TEXT_TIME_MAX];
 
 	if (findings_summary(report, true, text_finding, out) == 0)
-		fprintf(out, "ok: %s\n", findings_ok(report, ok));
+		fprintf(out, "ok: %s\n", findings_ok_text(report, ok));
 	output_details(report, true, out);
 }
 

@@ -168,7 +168,7 @@ report_add(void *arg, uint32_t type, const void *row, size_t len)
 }
 
 bool
-report_has(const struct report *report, uint32_t type, const void *row)
+report_in_bounds(const struct report *report, uint32_t type, const void *row)
 {
 	const struct rows *rows = &report->rows[type];
 

@@ -31,7 +31,7 @@ struct report {
 	time_t now; /* when the report was made, to convert ages to times */
 	bool has_status;
 	/* "peer list" omits the figures that change all the time */
-	bool steady;
+	bool omit_figures;
 	bool verbose; /* the status on a terminal has all details */
 	struct ctl_status status;
 	struct rows rows[REPORT_TYPES]; /* indexed by enum ctl_type */
@@ -85,9 +85,10 @@ void report_free(struct report *report);
  */
 #define REPORT_FOREACH(row, report, type)         \
 	for ((row) = (report)->rows[(type)].data; \
-	    report_has((report), (type), (row)); (row)++)
+	    report_in_bounds((report), (type), (row)); (row)++)
 /* Returns false if "row" points past the last row. */
-bool report_has(const struct report *report, uint32_t type, const void *row);
+bool report_in_bounds(
+    const struct report *report, uint32_t type, const void *row);
 /* Returns a peer's nickname if the report lists the peer, otherwise "". */
 const char *report_nickname(const struct report *report, uint64_t peer);
 

@@ -98,7 +98,7 @@ show_status(const struct report *report, FILE *out)
 
 	if (findings_summary(report, true, show_finding, out) == 0) {
 		table_paint(TABLE_GREEN, "ok:", out);
-		fprintf(out, " %s\n", findings_ok(report, ok));
+		fprintf(out, " %s\n", findings_ok_text(report, ok));
 	}
 	findings_summary(report, false, show_finding, out);
 	if (report->has_status) {

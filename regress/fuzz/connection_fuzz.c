@@ -169,7 +169,7 @@ drive(struct fake *fake, uint64_t now)
 		next = mesh_tick(fake->mesh, now);
 		now = next > now && next < now + 2000 ? next : now + 500;
 	}
-	mesh_show(fake->mesh, CTL_SHOW_ALL, drop_row, NULL, now);
+	mesh_show(fake->mesh, CTL_SHOW_REPORT, drop_row, NULL, now);
 }
 
 int

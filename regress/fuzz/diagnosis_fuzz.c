@@ -141,7 +141,7 @@ __wrap_netlink_query(
 }
 
 int
-__wrap_netlink_get_link_of(
+__wrap_netlink_get_link_by_index(
     struct netlink *netlink, int nsid, int index, struct netlink_link *link)
 {
 	return -1;
@@ -151,7 +151,7 @@ static void
 count_drops(void)
 {
 	drops_open(&drops);
-	drops_count(&drops, NULL);
+	drops_sample(&drops, NULL);
 	fclose(drops.snmp);
 	fclose(drops.netstat);
 	fclose(drops.ipsec);
@@ -193,7 +193,7 @@ take(const struct step *step)
 	if (step->kind == COUNTERS)
 		count_drops();
 	else if (step->kind == RESOLV_CONF) {
-		server = netcheck_name_server(RANGE);
+		server = netcheck_find_name_server(RANGE);
 		require(server == 0 || subnet_contains(RANGE, server));
 	} else {
 		take_for_family(&traces[0]);

@@ -32,7 +32,8 @@ cut_ipv6(const struct frame *frame, uint32_t mtu)
 	size_t offset = 0, before = 0, len;
 	uint64_t ratelimit = 0;
 
-	if (ipv6_too_big(frame, mtu, 2, &ratelimit, 0, answer) > sizeof(answer))
+	if (ipv6_make_too_big(frame, mtu, 2, &ratelimit, 0, answer) >
+	    sizeof(answer))
 		abort();
 	if (out == NULL)
 		return;
@@ -72,7 +73,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	if (frame.class != FRAME_IPV4)
 		return 0;
 	if (frame_answerable(&frame) &&
-	    frame_too_big(&frame, mtu, answer) > sizeof(answer))
+	    frame_make_too_big(&frame, mtu, answer) > sizeof(answer))
 		abort();
 	out = malloc(FRAME_ETHERNET + mtu);
 	if (out == NULL)

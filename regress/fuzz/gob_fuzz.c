@@ -37,7 +37,7 @@ read_value(struct gob_decoder *dec, const struct gob_ref *ref)
 	case GOB_SLICE:
 		if (!gob_decode_count(dec, &n))
 			break;
-		part = gob_decode_elem(dec, ref);
+		part = gob_elem_ref(dec, ref);
 		while (n-- > 0 && dec->error == NULL) {
 			if (ref->schema->kind == GOB_MAP)
 				gob_decode_bytes(dec, &bytes, &len);

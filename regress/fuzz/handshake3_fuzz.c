@@ -31,13 +31,13 @@ check(const struct handshake3 *hs, unsigned todo)
 	if (((todo & HANDSHAKE3_CLOSE) != 0) !=
 		(hs->state == HANDSHAKE3_CLOSED && todo != 0) ||
 	    (hs->state == HANDSHAKE3_CLOSED) !=
-		(hs->reason != HANDSHAKE3_OPENED) ||
+		(hs->reason != HANDSHAKE3_NO_REASON) ||
 	    hs->out_len > sizeof(hs->out) ||
 	    (handshake3_cause(hs->reason) == CAUSE_NONE) !=
-		(hs->reason == HANDSHAKE3_OPENED))
+		(hs->reason == HANDSHAKE3_NO_REASON))
 		abort();
 	if (todo & HANDSHAKE3_ASK_START)
-		handshake3_start(hs, &start);
+		handshake3_fill_start(hs, &start);
 }
 
 static unsigned

@@ -123,7 +123,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	known_hosts_evict(PEER + 1 + randombytes_random(), true);
 	before = digest();
 	if (!known_hosts_save() ||
-	    (file = state_read_hosts(parent.state)) == NULL)
+	    (file = state_open_hosts(parent.state)) == NULL)
 		abort();
 	known_hosts_read(file);
 	fclose(file);

@@ -154,7 +154,7 @@ check(struct ipam *ipam, uint64_t now)
 	size_t len;
 
 	written(ipam, now);
-	ipam_show(ipam, CTL_SHOW_ALL, count_row, NULL, now);
+	ipam_show(ipam, CTL_SHOW_REPORT, count_row, NULL, now);
 	require(fake.addresses == GIVEN);
 	data = ipam_gossip(ipam, &len);
 	require(ipam_state_decode(&state, data, len) == NULL);

@@ -76,13 +76,13 @@ change_ring(struct ring *ring, struct space *space)
 
 	if (!adopt(ring, space))
 		return;
-	ring_count_free(ring, space);
+	ring_update_free(ring, space);
 	require(ring_check(ring) == NULL);
 	if (space_donate(space, all, &given) &&
 	    ring->nentries + 2 <= RING_ENTRIES_MAX) {
 		require(ring_grant(ring, given, PEER2) == NULL);
 		require(ring_check(ring) == NULL);
-		ring_count_free(ring, space);
+		ring_update_free(ring, space);
 		require(ring_check(ring) == NULL);
 	}
 	ring_transfer(ring, PEER2, PEER1);

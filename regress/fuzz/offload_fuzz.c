@@ -57,7 +57,7 @@ fuzz_segment(const uint8_t *data, size_t len)
 		if (payload != len - segments.inet.payload)
 			abort();
 	}
-	segment_complete(frame, len, &header);
+	segment_complete_csum(frame, len, &header);
 	free(frame);
 }
 
@@ -77,7 +77,7 @@ on_write(void *arg, const struct iovec *iov, int count, size_t frames)
 	}
 	frames_out += frames;
 	if (!segment_wanted(&header)) {
-		if (!segment_complete(whole, len, &header))
+		if (!segment_complete_csum(whole, len, &header))
 			abort();
 		bytes_out += len;
 		return;

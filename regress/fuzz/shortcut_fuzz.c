@@ -147,7 +147,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			offer_recv_reflexive(
 			    &mesh->paths, done.conn, data + 2, data[1]);
 		else if (data[0] % 9 == 6)
-			path_relays(&mesh->paths, done.conn, data + 2, data[1]);
+			path_recv_relays(
+			    &mesh->paths, done.conn, data + 2, data[1]);
 		else if (data[0] % 9 == 7)
 			done.conn->features.pings = done.conn->overlay_up =
 			    data[1] == 0;

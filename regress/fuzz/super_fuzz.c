@@ -73,7 +73,8 @@ on_send(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
 		memcpy(copies[i], p, packet->lens[i]);
 		datagrams[i] = (struct sleeve_datagram){
 		    .data = copies[i], .len = packet->lens[i]};
-		if (!sleeve_datagram_name(&datagrams[i], &name) || name != OURS)
+		if (!sleeve_datagram_pull_name(&datagrams[i], &name) ||
+		    name != OURS)
 			abort();
 	}
 	sleeve_choose_keys(peer, datagrams, packet->count, &opening);
@@ -171,7 +172,7 @@ send_frame(uint8_t *data, size_t len, const struct virtio_net_hdr *header)
 		if (!segment_init(&segments, data, len, header))
 			return;
 		frame.segments = &segments;
-	} else if (!segment_complete(data, len, header)) {
+	} else if (!segment_complete_csum(data, len, header)) {
 		return;
 	}
 	frame_decode(&frame);

@@ -45,7 +45,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	    bytes + len, crypto_generichash_BYTES_MIN, data, len, NULL, 0);
 	memcpy(text, TOKEN_PREFIX, prefix);
 	sodium_bin2base64(text + prefix, sizeof(text) - prefix, bytes,
-	    len + TOKEN_CHECK, sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+	    len + TOKEN_CHECKSUM_LEN, sodium_base64_VARIANT_URLSAFE_NO_PADDING);
 	parse(text);
 	return 0;
 }

@@ -29,8 +29,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	if ((copy = malloc(n + 1)) == NULL)
 		return 0;
 	memcpy(copy, data, n);
-	wire_open(
-	    key, false, n, n < WIRE_TAG ? copy : copy + WIRE_TAG, copy, n);
+	wire_open(key, false, n, n < WIRE_TAG_LEN ? copy : copy + WIRE_TAG_LEN,
+	    copy, n);
 	free(copy);
 	return 0;
 }

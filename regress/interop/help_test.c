@@ -22,7 +22,7 @@ parse(const char *text, size_t len)
 		args[n++] = word;
 	if (n > 0 && strlen(args[0]) > len)
 		args[0][len] = '\0';
-	return n > 0 && parse_command(args, &call, error) && call.released
+	return n > 0 && parse_command(args, &call, error) && call.legacy_syntax
 	    ? call.command
 	    : NULL;
 }

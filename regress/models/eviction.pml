@@ -74,7 +74,7 @@ inline begin(l, g, fresh) {
 	skipped[M(l, 2)] = !up[2]
 }
 
-/* eviction_continues(): what follows when the leader has decided to stop */
+/* eviction_advance(): what follows when the leader has decided to stop */
 inline proceed(l) {
 	if
 	:: goal[l] || !phase

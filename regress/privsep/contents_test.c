@@ -123,7 +123,7 @@ static const struct {
     {PROC_KUBE, POLICY_STATE, "it has only booleans and counters"},
     {PROC_KUBE, POLICY_DENIED, "any addresses, port and counters are valid"},
     {PROC_KUBE, POLICY_FLOW_LOG_END, "it has a counter and a boolean"},
-    {PROC_KUBE, IMSG_LEARN_OVER,
+    {PROC_KUBE, IMSG_LEARN_OVER_BUDGET,
 	"any address is valid, and the list is bounded"},
     {PROC_CONTROL, IMSG_FLOWS_COPY, "it is passed on unread"},
     {PROC_DNS, IMSG_DNS_NETWORKS,

@@ -34,7 +34,7 @@ static void examine_offered(
 static bool is_cut_off(const struct doctor *);
 static bool relays_suffice(const struct doctor *);
 static bool family_is_missing(const struct doctor *);
-static unsigned path_needed(const struct doctor *);
+static unsigned needed_path_mtu(const struct doctor *);
 static void examine_relay(const struct doctor *, struct doctor_check *);
 
 /* The checks, in the order in which an operator would make them. */
@@ -97,7 +97,7 @@ doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 		 * The route claims a larger MTU than the daemon has measured.
 		 */
 		else if (check->number == CAUSE_PATH_NARROW &&
-		    path_needed(doctor) < doctor->probe.path_mtu)
+		    needed_path_mtu(doctor) < doctor->probe.path_mtu)
 			strlcat(check->text,
 			    ", and the network drops them without an ICMP message",
 			    sizeof(check->text));
@@ -180,7 +180,7 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 			    "either it is down, or this host is cut off from it; check the connection first");
 		else
 			doctor_advise(check, "if it will never return, %s",
-			    findings_removal(
+			    findings_removal_advice(
 				doctor->report, doctor->gone, clean));
 	} else if (doctor->target)
 		doctor_set_result(
@@ -295,10 +295,10 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 	char at[IPADDR_STRLEN], route[IPNET_STRLEN];
 
 	ipaddr_format(doctor->at.addr, at);
-	if (probe->bridged.family != 0) {
+	if (probe->overlay_route.family != 0) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "the route %s leads to %s through the overlay itself",
-		    ipnet_format(&probe->bridged, route), at);
+		    ipnet_format(&probe->overlay_route, route), at);
 		doctor_advise(check, "%s", cause_advice(CAUSE_THROUGH_OVERLAY));
 		return;
 	}
@@ -315,8 +315,8 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 		    at);
 	} else if (probe->has_echo)
 		doctor_set_result(check, DOCTOR_OK,
-		    "%s answers a ping in %u.%u ms", at, probe->echo / 1000,
-		    probe->echo % 1000 / 100);
+		    "%s answers a ping in %u.%u ms", at, probe->echo_us / 1000,
+		    probe->echo_us % 1000 / 100);
 	else if (cause_of(doctor) == CAUSE_SILENT)
 		doctor_set_result(
 		    check, DOCTOR_PROBLEM, "%s no longer answers", at);
@@ -536,7 +536,7 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
  * use another family than TCP.
  */
 static unsigned
-path_needed(const struct doctor *doctor)
+needed_path_mtu(const struct doctor *doctor)
 {
 	const struct ctl_connection *row = doctor->connection;
 	const char *address =
@@ -673,7 +673,8 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	text_peer(via, report_nickname(doctor->report, via), relay);
 	if (relays_suffice(doctor) || family_is_missing(doctor))
 		verdict = DOCTOR_OK;
-	else if (doctor_is_on_demand(doctor) && findings_idle(doctor->path))
+	else if (doctor_is_on_demand(doctor) &&
+	    findings_path_idle(doctor->path))
 		verdict = DOCTOR_UNKNOWN;
 	if (path_is(doctor, CTL_PATH_BLOCKED))
 		verdict = DOCTOR_PROBLEM;
@@ -704,7 +705,7 @@ static void
 examine_clock(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
-	int32_t clock = doctor->probe.clock;
+	int32_t clock = doctor->probe.clock_offset;
 	int32_t apart = clock < 0 ? -clock : clock;
 
 	if (!doctor->probe.tried_icmp)

@@ -76,7 +76,7 @@ link_name(const struct place *place, int index)
 	struct netlink_link link = {0};
 
 	if (index != 0)
-		netlink_get_link_of(
+		netlink_get_link_by_index(
 		    place->netlink, NETLINK_NSID_NONE, index, &link);
 	return text_clean(link.name, clean);
 }

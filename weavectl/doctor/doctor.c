@@ -326,7 +326,7 @@ doctor_is_on_demand(const struct doctor *doctor)
 	return path != NULL && !path->neighbour && !doctor->target &&
 	    topic == TOPIC_NONE &&
 	    (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_SEALED ||
-		(path->kind == CTL_PATH_READABLE && findings_idle(path)));
+		(path->kind == CTL_PATH_READABLE && findings_path_idle(path)));
 }
 
 void

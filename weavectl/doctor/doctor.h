@@ -60,11 +60,11 @@ struct doctor_probe {
 	bool no_cap_net_raw;
 	bool rejected; /* a firewall has refused the ping */
 	bool has_echo;
-	uint32_t echo; /* time until the ping was answered, us */
+	uint32_t echo_us; /* time until the ping was answered, us */
 	bool has_clock;
-	int32_t clock; /* how far the peer's clock is ahead, ms */
+	int32_t clock_offset; /* how far the peer's clock is ahead, ms */
 	/* the route to the peer if it uses our bridge; otherwise family is 0 */
-	struct ipnet bridged;
+	struct ipnet overlay_route;
 	bool no_route; /* this host has no route to the peer */
 	uint32_t path_mtu; /* path MTU that this host's kernel knows, or 0 */
 };
@@ -151,7 +151,7 @@ struct call;
 bool doctor_diagnose(
     const struct doctor_failure *failure, struct doctor_check *check);
 /* Returns the kinds of probes that show why these pings have failed. */
-unsigned doctor_failed_pings(const struct doctor_pings *pings);
+unsigned doctor_ping_probe_kinds(const struct doctor_pings *pings);
 /* Sends a datagram. Returns 0 if it is answered, otherwise an errno. */
 int doctor_probe_udp(struct ipaddr from, struct endpoint to);
 
@@ -192,7 +192,7 @@ void doctor_put_icmp(uint8_t *packet, uint8_t type, uint16_t id, uint16_t seq);
  * Returns the path MTU to this address, if this host's kernel knows it, or 0.
  */
 uint32_t doctor_path_mtu(struct endpoint at);
-/* Sets doctor->probe.bridged and .no_route. */
+/* Sets doctor->probe.overlay_route and .no_route. */
 void doctor_find_route(struct doctor *doctor);
 /* Returns true if the daemon's host has no default route of either family. */
 bool doctor_no_default_route(const struct report *report);
@@ -251,7 +251,7 @@ void doctor_set_finding(
 /*
  * Like doctor_set_finding(), for the finding with this number, if there is one.
  */
-void doctor_report_finding(
+void doctor_apply_warning(
     const struct report *report, enum cause number, struct doctor_check *check);
 /* "peer" is the peer that the line is about. JSON leaves it out if NULL. */
 void doctor_line(const char *peer, const struct doctor_check *check, FILE *out);

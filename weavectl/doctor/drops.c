@@ -33,7 +33,7 @@ take_counter(struct drops *drops, int index, const char *name, uint64_t value)
 	struct drop_counter *counter = find(drops, index, name);
 
 	if (counter == NULL) {
-		if (drops->second ||
+		if (drops->has_baseline ||
 		    (counter = ARRAY_APPEND(
 			 drops->list, drops->n, COUNTERS_MAX)) == NULL)
 			return;
@@ -41,7 +41,7 @@ take_counter(struct drops *drops, int index, const char *name, uint64_t value)
 		strlcpy(counter->name, name, sizeof(counter->name));
 	}
 	counter->rise = (int64_t)((uint64_t)counter->rise +
-	    (drops->second ? value : -value));
+	    (drops->has_baseline ? value : -value));
 }
 
 static void
@@ -186,7 +186,7 @@ drops_has_legacy(const struct drops *drops)
 }
 
 void
-drops_count(struct drops *drops, struct netlink *netlink)
+drops_sample(struct drops *drops, struct netlink *netlink)
 {
 	const struct ifinfomsg links = {0};
 	const struct tcmsg qdiscs = {0};
@@ -201,8 +201,8 @@ drops_count(struct drops *drops, struct netlink *netlink)
 	    take_link, drops);
 	take_snmp(drops, drops->snmp);
 	take_snmp(drops, drops->netstat);
-	for (size_t i = 0; drops->second && i < drops->n; i++)
+	for (size_t i = 0; drops->has_baseline && i < drops->n; i++)
 		if (drops->list[i].rise > drops->most.rise)
 			drops->most = drops->list[i];
-	drops->second = true;
+	drops->has_baseline = true;
 }

@@ -15,7 +15,7 @@ struct drops {
 		char name[DROPS_NAME_MAX];
 	} *list, most;
 	size_t n;
-	bool second; /* the first values have been read */
+	bool has_baseline; /* the first values have been read */
 
 	FILE *snmp, *netstat, *ipsec; /* each may be NULL */
 	/* tables of iptables-legacy for IPv4 and IPv6, one in each line */
@@ -26,6 +26,6 @@ struct drops {
 void drops_open(struct drops *drops);
 bool drops_has_legacy(const struct drops *drops);
 /* The first call records the counters, and the second one sets drops->most. */
-void drops_count(struct drops *drops, struct netlink *netlink);
+void drops_sample(struct drops *drops, struct netlink *netlink);
 
 #endif

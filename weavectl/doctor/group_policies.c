@@ -37,7 +37,7 @@ static int has_joined(const struct stream *, const struct netlink_link *);
 static struct ipaddr address_for(const struct stream *, struct ipnet);
 static void ask(const struct stream *, struct ipaddr, enum role);
 static void ask_listener(void *, const struct pod_row *);
-static void refer(const struct stream *, const struct report *);
+static void advise_listener_host(const struct stream *, const struct report *);
 
 static void
 find_group(struct nlmsghdr *hdr, void *arg)
@@ -146,7 +146,7 @@ ask_listener(void *arg, const struct pod_row *pod)
 
 /* Names the first other host that has a listener. */
 static void
-refer(const struct stream *stream, const struct report *report)
+advise_listener_host(const struct stream *stream, const struct report *report)
 {
 	char host[TEXT_PEER_MAX];
 	const struct ctl_multicast *row;
@@ -177,14 +177,14 @@ doctor_group_policies(struct call *call, const struct report *report,
 	if (ipaddr_is_group(to.addr) && report->rows[CTL_NETPOL].count > 0 &&
 	    (ipaddr_is_ipv4(to.addr) ||
 		report_ip6map(report)->prefix.family != 0) &&
-	    trace_open(&stream.from, call->arguments[0], false)) {
+	    trace_resolve(&stream.from, call->arguments[0], false)) {
 		stream.check = doctor_add(checks, "policy");
 		doctor_set_result(stream.check, DOCTOR_OK,
 		    "no policy refuses the sender, or a listener on this host");
 		ask(&stream, to.addr, SENDER);
 		pod_list(report->status.bridge, ask_listener, &stream, ignored);
 		if (stream.check->verdict == DOCTOR_OK)
-			refer(&stream, report);
+			advise_listener_host(&stream, report);
 	}
 	netlink_close(stream.from.netlink);
 }

@@ -173,7 +173,7 @@ doctor_host(
 		if (tried->list[i].verdict == DOCTOR_PROBLEM)
 			add_line(&host, "", &tried->list[i]);
 	doctor_set_result(&all_ok, DOCTOR_OK, "no problem found; %s",
-	    findings_ok(report, (char[TEXT_TIME_MAX]){0}));
+	    findings_ok_text(report, (char[TEXT_TIME_MAX]){0}));
 	if (json)
 		output_json_print(json_pack("{s:n, s:s, s:o}", "Peer", "Result",
 				      host.problems > 0 ? "problem" : "ok",

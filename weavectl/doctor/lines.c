@@ -69,7 +69,7 @@ adopt_wanted(void *arg, const struct finding *finding)
 }
 
 void
-doctor_report_finding(
+doctor_apply_warning(
     const struct report *report, enum cause number, struct doctor_check *check)
 {
 	struct doctor_check found = {check->name, .number = number};

@@ -17,7 +17,7 @@ doctor_find_bridge(struct netlink *netlink, const struct ctl_status *status,
 }
 
 static int
-open_if(struct netlink *netlink, const char *name, int wanted)
+open_ns_with_id(struct netlink *netlink, const char *name, int wanted)
 {
 	char ignored[POD_ERROR_MAX];
 	int nsid, ns = pod_open_ns(name, ignored);
@@ -42,12 +42,12 @@ doctor_open_ns(struct netlink *netlink, int nsid, const char *hint)
 	strlcpy(path, hint, sizeof(path));
 	for (char *at = path; hint[0] == '_' && (at = strchr(at, '_')) != NULL;)
 		*at = '/';
-	if ((ns = open_if(netlink, path, nsid)) != -1 ||
+	if ((ns = open_ns_with_id(netlink, path, nsid)) != -1 ||
 	    glob("{/run/netns/?*,/proc/[0-9]*/ns/net}",
 		GLOB_BRACE | GLOB_NOSORT, NULL, &paths) != 0)
 		return ns;
 	for (size_t i = 0; i < paths.gl_pathc && ns == -1; i++)
-		ns = open_if(netlink, paths.gl_pathv[i], nsid);
+		ns = open_ns_with_id(netlink, paths.gl_pathv[i], nsid);
 	globfree(&paths);
 	return ns;
 }

@@ -234,7 +234,7 @@ nftrace_begin(struct nftrace *trace, struct netlink *netlink)
 {
 	snprintf(trace->table, sizeof(trace->table), "weaved-trace-%08x",
 	    arc4random());
-	trace->fd = netlink_socket(
+	trace->fd = netlink_netns_socket(
 	    -1, AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK, NETLINK_NETFILTER);
 	if (trace->fd != -1 && !add_table(trace, NFPROTO_INET, netlink)) {
 		close(trace->fd);

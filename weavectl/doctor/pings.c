@@ -16,7 +16,7 @@
 #include "weavectl/doctor/doctor.h"
 
 #define ECHO_LEN 8
-#define ROUND 100 /* pings in one round, so a count is a percentage */
+#define ROUND_PINGS 100 /* pings in one round, so a count is a percentage */
 /* minimum number of lost pings in a round that is a problem */
 #define LOSS_MIN 4
 #define FEW (2 * LOSS_MIN) /* pings in a round that only tries the full size */
@@ -35,7 +35,7 @@ struct series {
 	int fd;
 	bool ipv6;
 	uint16_t id;
-	bool answered[ROUND];
+	bool answered[ROUND_PINGS];
 	unsigned answers;
 	struct doctor_pings *result;
 };
@@ -103,7 +103,7 @@ take_reply(struct series *series)
 	number = ntohs(echo.icmp_seq);
 	if (echo.icmp_type !=
 		(series->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) ||
-	    ntohs(echo.icmp_id) != series->id || number >= ROUND ||
+	    ntohs(echo.icmp_id) != series->id || number >= ROUND_PINGS ||
 	    series->answered[number])
 		return;
 	series->answered[number] = true;
@@ -131,7 +131,7 @@ doctor_ping(struct doctor_pings *result)
 	struct series series = {.ipv6 = !ipaddr_is_ipv4(result->to),
 	    .id = (uint16_t)arc4random(),
 	    .result = result};
-	const unsigned n = result->few ? FEW : ROUND;
+	const unsigned n = result->few ? FEW : ROUND_PINGS;
 	union sockaddr_ip to;
 	socklen_t len = sockaddr_put((struct endpoint){result->to}, &to);
 
@@ -189,7 +189,7 @@ doctor_is_resolved(struct netlink *netlink, struct ipaddr addr)
 }
 
 unsigned
-doctor_failed_pings(const struct doctor_pings *pings)
+doctor_ping_probe_kinds(const struct doctor_pings *pings)
 {
 	return DOCTOR_PING | (pings->answers ? DOCTOR_FULL : 0);
 }

@@ -54,7 +54,7 @@ static void begin_tcp(struct attempt *);
 static void begin_udp(struct attempt *);
 static void find_default(void *, const struct netlink_route *);
 static void begin_icmp(struct attempt *);
-static void send_ping(int, uint8_t, size_t);
+static void send_icmp(int, uint8_t, size_t);
 static void on_tcp(struct attempt *);
 static void on_header(struct attempt *);
 static void on_udp(struct attempt *);
@@ -203,7 +203,7 @@ doctor_find_route(struct doctor *doctor)
 		if (netlink_lookup(netlink, doctor->at.addr, &route) == -1)
 			doctor->probe.no_route = errno == ENETUNREACH;
 		else if (route.index == link.index)
-			doctor->probe.bridged = route.dst;
+			doctor->probe.overlay_route = route.dst;
 	}
 	netlink_close(netlink);
 }
@@ -284,14 +284,14 @@ begin_icmp(struct attempt *attempt)
 		return;
 	}
 	attempt->sent = clock_us(CLOCK_MONOTONIC);
-	send_ping(
+	send_icmp(
 	    wait->fd, attempt->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO, ECHO_LEN);
 	if (!attempt->ipv6)
-		send_ping(wait->fd, ICMP_TSTAMP, STAMP_LEN);
+		send_icmp(wait->fd, ICMP_TSTAMP, STAMP_LEN);
 }
 
 static void
-send_ping(int fd, uint8_t type, size_t len)
+send_icmp(int fd, uint8_t type, size_t len)
 {
 	uint8_t packet[STAMP_LEN] = {0};
 
@@ -381,7 +381,7 @@ on_icmp(struct attempt *attempt)
 		(attempt->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) &&
 	    !probe->has_echo) {
 		probe->has_echo = true;
-		probe->echo =
+		probe->echo_us =
 		    (uint32_t)(clock_us(CLOCK_MONOTONIC) - attempt->sent);
 	} else if (icmp.icmp_type == ICMP_TSTAMPREPLY &&
 	    (size_t)n >= header + STAMP_LEN)
@@ -406,12 +406,12 @@ take_stamp(struct doctor_probe *probe, uint32_t theirs)
 	if (theirs >= DAY_MS)
 		return;
 	probe->has_clock = true;
-	probe->clock =
+	probe->clock_offset =
 	    (int32_t)theirs - (int32_t)(clock_ms(CLOCK_REALTIME) % DAY_MS);
-	if (probe->clock > DAY_MS / 2)
-		probe->clock -= DAY_MS;
-	else if (probe->clock < -DAY_MS / 2)
-		probe->clock += DAY_MS;
+	if (probe->clock_offset > DAY_MS / 2)
+		probe->clock_offset -= DAY_MS;
+	else if (probe->clock_offset < -DAY_MS / 2)
+		probe->clock_offset += DAY_MS;
 }
 
 /*

@@ -91,7 +91,7 @@ run_pod_command(
 	int result;
 
 	if (out == NULL) {
-		ctlclient_refuse(text, REASON(NO_MEMORY));
+		ctlclient_fail_reason(text, REASON(NO_MEMORY));
 		return false;
 	}
 	result = command(call->link, arguments, false, out, text);

@@ -113,7 +113,7 @@ evaluate_pings(const struct sender *pod, const struct doctor_pings *pings,
 		if (doctor_answered(&probe))
 			check->verdict = DOCTOR_OK;
 	}
-	diagnose(pod, at, doctor_failed_pings(pings), false, check);
+	diagnose(pod, at, doctor_ping_probe_kinds(pings), false, check);
 }
 
 /* Resends a datagram on "fd" until "receiver" is readable. */
@@ -136,7 +136,7 @@ open_listener(int ns, struct endpoint at, int type)
 {
 	union sockaddr_ip own;
 	socklen_t len = sockaddr_put(at, &own);
-	int fd = netlink_socket(ns, own.sa.sa_family, type, 0);
+	int fd = netlink_netns_socket(ns, own.sa.sa_family, type, 0);
 
 	if (fd == -1 || bind(fd, &own.sa, len) == -1 ||
 	    (type == SOCK_STREAM && listen(fd, 1) == -1))
@@ -249,8 +249,8 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	    rest, sizeof(rest) - 1);
 	bool routed = gateway != NULL && gateway->family == AF_INET &&
 	    !ipaddr_is_loopback(test->dns.addr);
-	int fd =
-	    netlink_socket(routed ? -1 : pod->host_ns, AF_INET, SOCK_DGRAM, 0);
+	int fd = netlink_netns_socket(
+	    routed ? -1 : pod->host_ns, AF_INET, SOCK_DGRAM, 0);
 	struct doctor_check check = {"dns"};
 	struct endpoint at = test->dns;
 	char text[ENDPOINT_STRLEN];
@@ -522,7 +522,7 @@ try_host(struct sender *pod, const struct ctl_path *path)
 		    "either it runs Weave Net or a weaved before 0.5, or the packets are dropped");
 	}
 	diagnose(pod, (struct endpoint){pings.to, DOCTOR_DISCARD},
-	    doctor_failed_pings(&pings), true, &check);
+	    doctor_ping_probe_kinds(&pings), true, &check);
 	try_ports(pod, pings.to, -1, host, &check);
 	/* Skip the pods if network policies might refuse our test pod. */
 	if (selftest_report(pod->test, &check) &&

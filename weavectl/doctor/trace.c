@@ -55,7 +55,7 @@ trace_probe(struct trace *trace, struct ipaddr from, struct doctor_probe *probe)
 		at.port =
 		    trace->inside ? DOCTOR_DISCARD : trace->report->status.port;
 	probe->from = from;
-	probe->any_service = trace->inside || trace->client != NULL;
+	probe->any_service = trace->inside || trace->client_netlink != NULL;
 	doctor_probe(at, true, probe);
 }
 
@@ -208,7 +208,7 @@ doctor_trace(struct call *call, const struct report *report, const char *text,
 {
 	struct trace trace = {
 	    report, netlink_open(-1), .call = call, .sender = ""};
-	bool found = trace_open(&trace, text, true);
+	bool found = trace_resolve(&trace, text, true);
 
 	if (found)
 		trace_walk(&trace, NULL, checks);
@@ -230,7 +230,8 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 	struct doctor_probe *probe = &trace->probe;
 	struct netlink_route route;
 
-	if (netlink_lookup(trace->client, trace->at.addr, &route) == -1) {
+	if (netlink_lookup(trace->client_netlink, trace->at.addr, &route) ==
+	    -1) {
 		const bool no_route = errno == ENETUNREACH;
 
 		doctor_set_result(check, DOCTOR_PROBLEM,
@@ -253,8 +254,8 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 		doctor_ping(&pings);
 	doctor_evaluate_pings(&pings, trace->address, check);
 	if (pings.answers && check->verdict != DOCTOR_OK) {
-		trace_diagnose(
-		    trace, host_ns, from, doctor_failed_pings(&pings), check);
+		trace_diagnose(trace, host_ns, from,
+		    doctor_ping_probe_kinds(&pings), check);
 		return;
 	}
 	*probe = (struct doctor_probe){
@@ -282,7 +283,7 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 	if (pings.only_small) {
 		doctor_evaluate_pings(&pings, trace->address, check);
 		if (!trace_diagnose(trace, host_ns, from,
-			doctor_failed_pings(&pings), check))
+			doctor_ping_probe_kinds(&pings), check))
 			check->verdict = DOCTOR_UNKNOWN;
 	}
 }
@@ -292,7 +293,7 @@ trace_try_from_new_pod(void *arg, int host_ns, struct doctor_check *check)
 {
 	struct trace *trace = arg;
 
-	if ((trace->client = netlink_open(-1)) != NULL)
+	if ((trace->client_netlink = netlink_open(-1)) != NULL)
 		try_from(
 		    "a new pod", (struct ipaddr){0}, host_ns, trace, check);
 	strlcat(check->text, ", tried from a new pod", sizeof(check->text));
@@ -317,10 +318,10 @@ blame_neighbour(const struct trace *trace, struct doctor_check *check)
 	uint8_t mac[6];
 
 	if (trace->net.family != AF_INET ||
-	    netlink_lookup(trace->client, trace->at.addr, &route) == -1)
+	    netlink_lookup(trace->client_netlink, trace->at.addr, &route) == -1)
 		return;
 	netlink_list_neighbours(
-	    trace->client, route.index, find_neighbour, &entry);
+	    trace->client_netlink, route.index, find_neighbour, &entry);
 	if (entry.mac != 0 &&
 	    acd_probe(&trace->report->status, entry.addr, 3, mac) == 1 &&
 	    peername_get(mac) != entry.mac)
@@ -433,18 +434,19 @@ doctor_trace_from(struct call *call, const struct report *report,
     char *const texts[2], struct doctor_checks *checks, struct endpoint *at)
 {
 	struct trace from = {report, netlink_open(-1), .sender = ""}, to = from;
-	bool known = trace_open(&from, texts[0], false);
+	bool known = trace_resolve(&from, texts[0], false);
 	int host_ns, ns = open_ns(&from);
 	size_t server_first;
 	struct doctor_check result = {"answer"};
 	char name[TEXT_CLEAN_MAX];
 
-	to.client = ns == -1 ? NULL : netlink_open(ns);
-	if (!known || !trace_open(&to, texts[1], false))
+	to.client_netlink = ns == -1 ? NULL : netlink_open(ns);
+	if (!known || !trace_resolve(&to, texts[1], false))
 		doctor_set_result(doctor_add(checks, "address"), DOCTOR_PROBLEM,
 		    "%s is neither an address nor a pod that this host knows now",
 		    text_clean(texts[known ? 1 : 0], name));
-	else if (to.client != NULL && (host_ns = netlink_enter(ns)) != -1) {
+	else if (to.client_netlink != NULL &&
+	    (host_ns = netlink_enter(ns)) != -1) {
 		const bool group = ipaddr_is_group(to.at.addr);
 		/* Bind to the client's address only if the user gave it. */
 		const bool binds = from.net.family == to.net.family &&
@@ -479,6 +481,6 @@ doctor_trace_from(struct call *call, const struct report *report,
 	*at = to.at;
 	if (ns != -1)
 		close(ns);
-	netlink_close(to.client);
+	netlink_close(to.client_netlink);
 	netlink_close(from.netlink);
 }

@@ -66,6 +66,6 @@ trace_pod_encryption(struct trace *trace, struct doctor_check *check)
 void
 trace_node_encryption(struct trace *trace, struct doctor_check *check)
 {
-	if (trace->client == NULL)
+	if (trace->client_netlink == NULL)
 		examine(trace, SCOPE_NODE_TO_NODE, "this node's", check);
 }

@@ -8,7 +8,7 @@
 struct trace {
 	const struct report *report;
 	struct netlink *netlink;
-	struct netlink *client; /* in the client's namespace, or NULL */
+	struct netlink *client_netlink; /* in the client's namespace, or NULL */
 	struct call *call; /* for making a temporary pod, or NULL */
 	struct netlink_link bridge;
 	char name[CTL_TEXT_MAX]; /* the argument without its port */
@@ -21,20 +21,22 @@ struct trace {
 	bool inside; /* the address is in the pods' network */
 	/* this host's address in that network, or unset */
 	struct ipaddr gateway;
-	bool behind_gateway; /* the bridge has an address in the same subnet */
+	/* the bridge has an address in the same subnet */
+	bool in_bridge_subnet;
 	struct pod_row pod; /* port.index is 0 unless the pod is on this host */
 	struct port_label port_label;
 	/* owner of the address in IPAM, or NULL */
 	const struct ctl_ipam_peer *owner;
 	struct doctor host; /* the pod's host, if that is another one */
-	char label[TEXT_PEER_MAX]; /* name of the pod's host, for messages */
+	char
+	    host_name[TEXT_PEER_MAX]; /* name of the pod's host, for messages */
 	char peer[PEERNAME_STRLEN];
 	struct doctor_probe probe;
 };
 
 /* trace_target.c */
 const char *trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX]);
-bool trace_open(struct trace *trace, const char *text, bool peers);
+bool trace_resolve(struct trace *trace, const char *text, bool peers);
 
 /* trace.c */
 void trace_probe(

@@ -110,7 +110,7 @@ step_address(struct trace *trace, struct doctor_check *check)
 	char clean[TEXT_CLEAN_MAX];
 	uint8_t mac[6];
 
-	strlcpy(trace->label, "its host", sizeof(trace->label));
+	strlcpy(trace->host_name, "its host", sizeof(trace->host_name));
 	if (!trace->inside)
 		doctor_set_result(check, DOCTOR_OK,
 		    "%s is outside the mesh (to examine it as a peer, add the "
@@ -130,11 +130,12 @@ step_address(struct trace *trace, struct doctor_check *check)
 		doctor_advise(check, "weavectl pod list lists the pods");
 	} else {
 		text_peer_short(owner->peer,
-		    report_nickname(trace->report, owner->peer), trace->label);
+		    report_nickname(trace->report, owner->peer),
+		    trace->host_name);
 		trace_name_pod(trace, clean);
 		doctor_set_result(check, DOCTOR_OK, "%.64s%s%s belongs to %s",
 		    clean, clean[0] == '\0' ? "" : " at ", trace->address,
-		    owner->self ? "this host" : trace->label);
+		    owner->self ? "this host" : trace->host_name);
 	}
 }
 
@@ -196,7 +197,8 @@ step_path(struct trace *trace, struct doctor_check *check)
 	    (path == NULL || doctor_established(host) ||
 		path->kind == CTL_PATH_READABLE ||
 		findings_relayed(trace->report, path, CAUSE_NONE))) {
-		doctor_set_result(check, DOCTOR_OK, "to %s: %s", trace->label,
+		doctor_set_result(check, DOCTOR_OK, "to %s: %s",
+		    trace->host_name,
 		    path == NULL ? "it is in the mesh"
 				 : output_path_summary(path, text));
 		doctor_add_rtt(trace->report, path, check);
@@ -214,7 +216,8 @@ step_path(struct trace *trace, struct doctor_check *check)
 			    strcmp(all.list[j].name, check_names[i]) != 0)
 				continue;
 			doctor_set_result(check, DOCTOR_PROBLEM,
-			    "none to %s: %s", trace->label, all.list[j].text);
+			    "none to %s: %s", trace->host_name,
+			    all.list[j].text);
 			/*
 			 * If a rule or route of this host is the cause, the
 			 * diagnosis has completed the line, and no later check
@@ -258,7 +261,7 @@ step_mtu(struct trace *trace, struct doctor_check *check)
 		doctor_set_result(
 		    check, DOCTOR_OK, "the pod uses %u", pod->port.mtu);
 		if (pod->port.mtu < trace->bridge.mtu)
-			doctor_report_finding(
+			doctor_apply_warning(
 			    trace->report, CAUSE_MTU_MIXED, check);
 	}
 }
@@ -307,7 +310,7 @@ step_firewall(struct trace *trace, struct doctor_check *check)
 	    !sysctl_is_on("net/bridge/bridge-nf-call-iptables"))
 		return;
 	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
-		doctor_report_finding(trace->report, causes[i], check);
+		doctor_apply_warning(trace->report, causes[i], check);
 }
 
 /*
@@ -328,7 +331,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 
 	if (doctor_answered(&trace->probe))
 		trace_report_answer(trace, -1, check);
-	else if (trace->behind_gateway && !trace->probe.tried_ports) {
+	else if (trace->in_bridge_subnet && !trace->probe.tried_ports) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "this host does not route %s to the bridge",
 		    trace->address);
@@ -452,7 +455,7 @@ step_masquerade(struct trace *trace, struct doctor_check *check)
 		check->name = "masquerade";
 		return;
 	}
-	if (trace->client != NULL || trace->udp)
+	if (trace->client_netlink != NULL || trace->udp)
 		return;
 	trace_probe(trace, trace->gateway, &probe);
 	if (doctor_answered(&probe)) {
@@ -485,7 +488,7 @@ step_listeners(struct trace *trace, struct doctor_check *check)
 		if (strlcat(names,
 			text_peer_short(row->peer,
 			    report_nickname(trace->report, row->peer),
-			    trace->label),
+			    trace->host_name),
 			sizeof(names)) >= sizeof(names))
 			strlcpy(names + sizeof(names) - 4, "...", 4);
 	}
@@ -516,8 +519,8 @@ step_budget(struct trace *trace, struct doctor_check *check)
 {
 	doctor_set_result(
 	    check, DOCTOR_OK, "no pod of this host is over its budget");
-	doctor_report_finding(trace->report, CAUSE_GUARD_BROADCASTS, check);
-	doctor_report_finding(trace->report, CAUSE_GUARD_MULTICAST, check);
+	doctor_apply_warning(trace->report, CAUSE_GUARD_BROADCASTS, check);
+	doctor_apply_warning(trace->report, CAUSE_GUARD_MULTICAST, check);
 }
 
 /* Runs the steps. "result" is the outcome of the client's probes, or NULL. */

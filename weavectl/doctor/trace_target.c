@@ -17,7 +17,7 @@ static void match_pod(void *, const struct pod_row *);
 static void match_name(struct trace *);
 static void find_owner(struct trace *);
 static bool locate(struct trace *, const char *, bool);
-static bool is_meant_as_peer(struct trace *);
+static bool probe_for_peer(struct trace *);
 
 static void
 set_address(struct trace *trace, const struct ipnet *net)
@@ -37,8 +37,9 @@ is_conclusive(const struct trace *trace)
 	struct netlink_route route;
 
 	return trace->net.family != 0 &&
-	    (trace->client == NULL ||
-		(netlink_lookup(trace->client, trace->at.addr, &route) == 0 &&
+	    (trace->client_netlink == NULL ||
+		(netlink_lookup(
+		     trace->client_netlink, trace->at.addr, &route) == 0 &&
 		    route.dst.len > 0));
 }
 
@@ -125,8 +126,8 @@ find_owner(struct trace *trace)
 
 	pod_list(report->status.bridge, match_pod, trace, ignored);
 	while (n-- > 0) {
-		trace->behind_gateway |= ipnet_contains(&own[n], &net);
-		trace->inside |= trace->behind_gateway;
+		trace->in_bridge_subnet |= ipnet_contains(&own[n], &net);
+		trace->inside |= trace->in_bridge_subnet;
 		if (own[n].family == net.family)
 			trace->gateway = ipnet_address(&own[n]);
 	}
@@ -189,7 +190,7 @@ locate(struct trace *trace, const char *text, bool peers)
 	    (!host.target && host.gone == NULL &&
 		(trace->inside ||
 		    (host.peer == NULL && host.connection == NULL &&
-			!is_meant_as_peer(trace))));
+			!probe_for_peer(trace))));
 }
 
 /* Returns the best name that the pod has, or an empty string. */
@@ -225,7 +226,7 @@ trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX])
  * network.
  */
 static bool
-is_meant_as_peer(struct trace *trace)
+probe_for_peer(struct trace *trace)
 {
 	if (trace->at.port == trace->report->status.port ||
 	    (trace->report->rows[CTL_IPAM].count == 0 &&
@@ -237,7 +238,7 @@ is_meant_as_peer(struct trace *trace)
 
 /* Resolves the target. Fails outside the daemon's network namespace. */
 bool
-trace_open(struct trace *trace, const char *text, bool peers)
+trace_resolve(struct trace *trace, const char *text, bool peers)
 {
 	return doctor_find_bridge(
 		   trace->netlink, &trace->report->status, &trace->bridge) &&

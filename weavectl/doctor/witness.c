@@ -61,9 +61,9 @@ witness_main(struct nftrace trace)
 	    (netlink = netlink_open(-1)) == NULL)
 		return;
 	nftrace_begin(&trace, netlink);
-	drops_count(&drops, netlink);
+	drops_sample(&drops, netlink);
 	watch(&trace);
-	drops_count(&drops, netlink);
+	drops_sample(&drops, netlink);
 	close(trace.fd);
 	result = (struct witness_result){trace.fd != -1, trace.seen,
 	    trace.answered, trace.dropped_answer, trace.out, trace.source,

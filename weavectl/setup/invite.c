@@ -42,7 +42,8 @@ static const char *choose_range(const char *);
 static bool generate_password(struct service *);
 static bool choose_password(struct service *);
 static bool start_mesh(struct service *, const char *);
-static void add_own(struct token *, const struct report *, const char *, int);
+static void add_own_addresses(
+    struct token *, const struct report *, const char *, int);
 static const char *password_path(const struct report *, const json_t *);
 static bool fill_token(
     struct token *, const struct report *, const json_t *, const char *);
@@ -82,7 +83,7 @@ choose_range(const char *bridge)
 		if (subnet_parse(ranges[i], &range) &&
 		    netcheck(
 			netlink, range, bridge, ignored, sizeof(ignored)) &&
-		    netcheck_name_server(range) == 0)
+		    netcheck_find_name_server(range) == 0)
 			found = ranges[i];
 	netlink_close(netlink);
 	if (found == NULL)
@@ -140,7 +141,7 @@ start_mesh(struct service *service, const char *range)
 	const char *key = "ipalloc-range", *state = service->state_directory;
 	const bool left = membership_has_left(state, NULL);
 
-	if (range == NULL && !service->ran &&
+	if (range == NULL && !service->was_running &&
 	    service_get(service->settings, key)[0] == '\0' &&
 	    (range = choose_range(service_get(service->settings, "bridge"))) ==
 		NULL)
@@ -184,8 +185,8 @@ setup_init(struct call *call)
  * names one, otherwise the interfaces' addresses of this family.
  */
 static void
-add_own(struct token *token, const struct report *report, const char *listen,
-    int family)
+add_own_addresses(struct token *token, const struct report *report,
+    const char *listen, int family)
 {
 	struct endpoint at = {.port = report->status.port};
 	union sockaddr_ip own;
@@ -258,8 +259,8 @@ fill_token(struct token *token, const struct report *report,
 		    "%.100s is no address that other hosts can dial", address);
 		return false;
 	}
-	add_own(token, report, listen, AF_INET);
-	add_own(token, report, listen, AF_INET6);
+	add_own_addresses(token, report, listen, AF_INET);
+	add_own_addresses(token, report, listen, AF_INET6);
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
 		if (row->state == CTL_ESTABLISHED &&
 		    endpoint_parse(row->address, &at) &&

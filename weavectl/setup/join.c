@@ -63,7 +63,7 @@ static bool reaches_issuer(const struct join *);
 static bool may_catch_up(const struct join *);
 static bool configure(struct join *);
 static bool take_step(struct join *, enum ctl_rotate_action, char *);
-static bool has_caught_up(struct join *);
+static bool recheck_caught_up(struct join *);
 static bool invite(struct join *, size_t);
 static size_t record_failures(struct join *);
 static bool is_own_token(const struct join *);
@@ -221,8 +221,8 @@ configure(struct join *join)
 
 	for (size_t i = 0; i < TOKEN_KEYS; i++)
 		values[i] = join->token.values[i];
-	if (values[TOKEN_SUBNET][0] == '\0')
-		values[TOKEN_SUBNET] = NULL;
+	if (values[TOKEN_KEY_SUBNET][0] == '\0')
+		values[TOKEN_KEY_SUBNET] = NULL;
 	return (join->member ||
 		   service_set(
 		       &join->service, token_keys, values, TOKEN_KEYS)) &&
@@ -255,7 +255,7 @@ take_step(struct join *join, enum ctl_rotate_action action, char *error)
  * eviction, the daemon completes the rotation by itself.
  */
 static bool
-has_caught_up(struct join *join)
+recheck_caught_up(struct join *join)
 {
 	return join->relation == PASSWORD_OTHER && compare_password(join) &&
 	    join->relation == PASSWORD_SAME;
@@ -381,7 +381,7 @@ await_mesh(struct join *join)
 		usleep(POLL_MS * 1000);
 		if (!refresh_report(join))
 			return false;
-		if (find_connection(join) != NULL || has_caught_up(join) ||
+		if (find_connection(join) != NULL || recheck_caught_up(join) ||
 		    is_own_token(join))
 			return true;
 		if (age >= (uint64_t)join->call->seconds * 1000 ||
@@ -415,7 +415,7 @@ catch_up(struct join *join)
 	    usleep(POLL_MS * 1000)) {
 		take_step(join, CTL_ROTATE_COMMIT, error);
 		take_step(join, CTL_ROTATE_FINISH, error);
-		if (join->relation == PASSWORD_SAME || has_caught_up(join))
+		if (join->relation == PASSWORD_SAME || recheck_caught_up(join))
 			return true;
 	}
 	print_error("%s", error);
@@ -471,7 +471,8 @@ join_mesh(struct join *join)
 			return false;
 		}
 	}
-	if (!compare_password(join) || (service->ran && !refresh_report(join)))
+	if (!compare_password(join) ||
+	    (service->was_running && !refresh_report(join)))
 		return false;
 	if (join->relation == PASSWORD_OUTDATED)
 		print_error("the token has an earlier password of this mesh; "

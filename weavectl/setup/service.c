@@ -26,7 +26,7 @@
 /* Bytes of the lines for weaved.conf. Quoting can double a value. */
 #define LINES_MAX (TOKEN_KEYS * 2 * OPTION_MAX)
 
-static bool check_daemon(struct service *, const struct call *);
+static bool probe_daemon(struct service *, const struct call *);
 static bool has_line(const char *);
 static void add_line(char[LINES_MAX], const char *, const char *);
 static bool append(struct service *, const char *, const json_t *);
@@ -48,11 +48,11 @@ service_password_file(const json_t *settings)
 }
 
 /*
- * Sets service->ran. Fails if a running daemon has its password from another
- * source than the configured file.
+ * Sets service->was_running. Fails if a running daemon has its password from
+ * another source than the configured file.
  */
 static bool
-check_daemon(struct service *service, const struct call *call)
+probe_daemon(struct service *service, const struct call *call)
 {
 	const struct ctl_show show = {CTL_SHOW_STATUS};
 	char ignored[CTLCLIENT_ERROR_MAX];
@@ -63,10 +63,10 @@ check_daemon(struct service *service, const struct call *call)
 		  CTLCLIENT_TIMEOUT_MS, ignored);
 	bool ok;
 
-	service->ran = link != NULL &&
+	service->was_running = link != NULL &&
 	    ctlclient_query(link, CTL_SHOW, &show, sizeof(show), report_add,
 		&report, ignored) == 0;
-	ok = !service->ran ||
+	ok = !service->was_running ||
 	    (strcmp(report.status.password_source, service->password_file) ==
 		    0 &&
 		service_has_password(service));
@@ -117,7 +117,7 @@ service_open(struct service *service, struct call *call)
 		    "%s needs a password, but %s has \"encryption: none\"",
 		    call->command->words, SERVICE_CONF);
 	else
-		return check_daemon(service, call);
+		return probe_daemon(service, call);
 	return false;
 }
 
@@ -296,7 +296,8 @@ service_start(struct service *service, bool restart)
 
 	if (!programs_check())
 		return false;
-	service->started = restart || service->conf_changed || !service->ran;
+	service->started =
+	    restart || service->conf_changed || !service->was_running;
 	ctlclient_close(call->link);
 	call->link = NULL;
 	if ((!service->started || programs_control("restart")) &&
@@ -322,7 +323,7 @@ service_undo(struct service *service)
 
 	if (service->started && service->pristine && link != NULL)
 		ctlclient_query(link, CTL_ERASE, NULL, 0, NULL, NULL, ignored);
-	if (service->started && !service->ran)
+	if (service->started && !service->was_running)
 		programs_control("stop");
 	if (service->password_written) {
 		unlink(service->password_file);
@@ -331,7 +332,7 @@ service_undo(struct service *service)
 	if (service->conf_changed &&
 	    ftruncate(service->conf, service->conf_size) == -1)
 		print_error("%s: %s", SERVICE_CONF, strerror(errno));
-	if (service->started && service->ran)
+	if (service->started && service->was_running)
 		programs_control("restart");
 }
 

@@ -25,7 +25,7 @@ struct service {
 	off_t conf_size; /* its size before the first change */
 	bool conf_changed;
 	bool password_written;
-	bool ran; /* the daemon was running before any change */
+	bool was_running; /* the daemon was running before any change */
 	bool pristine; /* there was neither a peer ID nor a bridge */
 	bool started; /* service_start() has started or restarted the daemon */
 };

@@ -16,7 +16,7 @@
 #define SECRET_FROM 48
 #define BYTES_MAX                                                           \
 	(TOKEN_ADDRESSES * ENDPOINT_STRLEN + TOKEN_KEYS * TOKEN_VALUE_MAX + \
-	    TOKEN_PASSWORD_MAX + 2 + TOKEN_CHECK)
+	    TOKEN_PASSWORD_MAX + 2 + TOKEN_CHECKSUM_LEN)
 
 _Static_assert(
     sizeof(TOKEN_PREFIX) + sodium_base64_ENCODED_LEN(BYTES_MAX, BASE64) <=
@@ -26,7 +26,7 @@ _Static_assert(
 const char *const token_keys[TOKEN_KEYS] = {"port", "ipalloc-range",
     "ipalloc-default-subnet", "mesh", "protocol", "mtu"};
 
-static void checksum(const char *, size_t, char[TOKEN_CHECK]);
+static void checksum(const char *, size_t, char[TOKEN_CHECKSUM_LEN]);
 static bool take(const char **, const char *, char *, size_t);
 static bool is_printable(const char *);
 static bool parse_fields(struct token *, const char *, const char *);
@@ -65,7 +65,7 @@ token_add_host(struct token *token, const char *text)
 	}
 	if (at.port == 0)
 		at.port = (uint16_t)strtonum(
-		    token->values[TOKEN_PORT], 1, UINT16_MAX, NULL);
+		    token->values[TOKEN_KEY_PORT], 1, UINT16_MAX, NULL);
 	if (getaddrinfo(host, NULL, &hints, &found) != 0)
 		return false;
 	for (const struct addrinfo *row = found; row != NULL;
@@ -80,13 +80,13 @@ token_add_host(struct token *token, const char *text)
 }
 
 static void
-checksum(const char *bytes, size_t len, char check[TOKEN_CHECK])
+checksum(const char *bytes, size_t len, char check[TOKEN_CHECKSUM_LEN])
 {
 	uint8_t hash[crypto_generichash_BYTES_MIN];
 
 	crypto_generichash(
 	    hash, sizeof(hash), (const uint8_t *)bytes, len, NULL, 0);
-	memcpy(check, hash, TOKEN_CHECK);
+	memcpy(check, hash, TOKEN_CHECKSUM_LEN);
 }
 
 void
@@ -103,7 +103,7 @@ token_format(const struct token *token, char text[TOKEN_MAX])
 	end = stpcpy(end + 1, token->password) + 1;
 	checksum(bytes, (size_t)(end - bytes), end);
 	sodium_bin2base64(text + prefix, TOKEN_MAX - prefix, (uint8_t *)bytes,
-	    (size_t)(end - bytes) + TOKEN_CHECK, BASE64);
+	    (size_t)(end - bytes) + TOKEN_CHECKSUM_LEN, BASE64);
 	sodium_memzero(bytes, sizeof(bytes));
 }
 
@@ -161,17 +161,17 @@ token_is_in(const char *text)
 static bool
 decode(struct token *token, const char *base64, size_t letters)
 {
-	char bytes[BYTES_MAX], check[TOKEN_CHECK];
+	char bytes[BYTES_MAX], check[TOKEN_CHECKSUM_LEN];
 	bool done = false;
 	size_t len;
 
 	*token = (struct token){0};
 	if (sodium_base642bin((uint8_t *)bytes, sizeof(bytes), base64, letters,
 		NULL, &len, NULL, BASE64) == 0 &&
-	    len > TOKEN_CHECK) {
-		len -= TOKEN_CHECK;
+	    len > TOKEN_CHECKSUM_LEN) {
+		len -= TOKEN_CHECKSUM_LEN;
 		checksum(bytes, len, check);
-		done = memcmp(check, bytes + len, TOKEN_CHECK) == 0 &&
+		done = memcmp(check, bytes + len, TOKEN_CHECKSUM_LEN) == 0 &&
 		    parse_fields(token, bytes, bytes + len);
 	}
 	sodium_memzero(bytes, sizeof(bytes));

@@ -1,7 +1,7 @@
 /*
  * The join token: all that a new host needs, as one word that survives copy and
  * paste. It is TOKEN_PREFIX and, in URL-safe base64, these strings, each ending
- * in NUL, and then TOKEN_CHECK bytes of their BLAKE2b hash:
+ * in NUL, and then TOKEN_CHECKSUM_LEN bytes of their BLAKE2b hash:
  *
  *   the addresses of some members, separated by blanks
  *   the value of each of token_keys
@@ -15,11 +15,11 @@
 #include "common/addr.h"
 
 #define TOKEN_PREFIX "weaved1_"
-#define TOKEN_CHECK 4 /* length of the checksum, bytes */
+#define TOKEN_CHECKSUM_LEN 4 /* length of the checksum, bytes */
 #define TOKEN_ADDRESSES 6 /* maximum number of addresses */
 #define TOKEN_KEYS 6
-#define TOKEN_PORT 0 /* index of the key "port" */
-#define TOKEN_SUBNET 2 /* index of the key "ipalloc-default-subnet" */
+#define TOKEN_KEY_PORT 0 /* index of the key "port" */
+#define TOKEN_KEY_SUBNET 2 /* index of the key "ipalloc-default-subnet" */
 #define TOKEN_VALUE_MAX 128 /* bytes, with NUL */
 #define TOKEN_PASSWORD_MAX 1024 /* bytes, as in the daemon */
 #define TOKEN_MAX 4000 /* bytes of the text; a terminal's line has 4095 */

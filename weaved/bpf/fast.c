@@ -35,7 +35,7 @@ struct key {
 	__u32 local_ipv4, local_rest[3];
 };
 
-#define KEY_OLD offsetof(struct key, local_ipv4) /* its size before 6.0 */
+#define KEY_OLD_SIZE offsetof(struct key, local_ipv4) /* its size before 6.0 */
 #define KEY_FLAGS (BPF_F_ZERO_CSUM_TX | BPF_F_DONT_FRAGMENT)
 #define KEY_TTL 64
 #define ID_BITS 12
@@ -210,7 +210,8 @@ fast_out(struct __sk_buff *skb)
 	key.local_ipv4 = (__u32)hop;
 	if (bpf_skb_set_tunnel_key(skb, (void *)&key, sizeof(key), KEY_FLAGS) !=
 		0 &&
-	    bpf_skb_set_tunnel_key(skb, (void *)&key, KEY_OLD, KEY_FLAGS) != 0)
+	    bpf_skb_set_tunnel_key(
+		skb, (void *)&key, KEY_OLD_SIZE, KEY_FLAGS) != 0)
 		return TC_ACT_OK;
 	count(skb, source, &peer->packets_out, &peer->bytes_out);
 	/* The host's rules and routes for this mark are not meant for VXLAN. */
@@ -236,7 +237,7 @@ fast_in(struct __sk_buff *skb)
 	 * bpf_skb_get_tunnel_key() fails for them.
 	 */
 	if (to == NULL ||
-	    bpf_skb_get_tunnel_key(skb, (void *)&key, KEY_OLD, 0) != 0 ||
+	    bpf_skb_get_tunnel_key(skb, (void *)&key, KEY_OLD_SIZE, 0) != 0 ||
 	    bpf_skb_load_bytes(skb, 0, data, sizeof(data)) != 0)
 		return TC_ACT_SHOT;
 	id = key.tunnel_id & (FAST_IDS - 1);

@@ -312,7 +312,7 @@ control_ask(void *arg, enum clients_server server, uint32_t type, uint32_t id,
 		return true;
 	}
 	if (pipe == NULL ||
-	    (type != IMSG_SHOW_CANCEL && pipe_pending(pipe) > PENDING_MAX))
+	    (type != IMSG_ENGINE_CANCEL && pipe_pending(pipe) > PENDING_MAX))
 		return false;
 	/*
 	 * Send the parent a copy, so that it knows that the operator asked for

@@ -2,7 +2,7 @@
 #include "common/log.h"
 #include "common/names.h"
 
-static request_check check_show, check_target, check_log_level, check_ip,
+static request_check check_show, check_word, check_log_level, check_ip,
     check_claim, check_bench, check_expose, check_hide, check_rotate,
     check_explain, check_pod, check_name_add, check_name_remove,
     check_docker_ip, check_docker_claim, check_endpoint;
@@ -16,13 +16,13 @@ static const struct request_kind kinds[] = {
 	CLIENTS_ROOT | CLIENTS_OTHERS | CLIENTS_HTTP | CLIENTS_KUBE |
 	    CLIENTS_DOCKER,
 	CLIENTS_ENGINE, IMSG_SHOW, check_show, "show"},
-    {CTL_CONNECT, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_CONNECT, check_target,
+    {CTL_CONNECT, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_CONNECT, check_word,
 	"connect peers"},
-    {CTL_FORGET, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_FORGET, check_target,
+    {CTL_FORGET, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_FORGET, check_word,
 	"forget peers"},
-    {CTL_CONNECT, CLIENTS_KUBE, CLIENTS_PARENT, IMSG_NODE_ADD, check_target,
+    {CTL_CONNECT, CLIENTS_KUBE, CLIENTS_PARENT, IMSG_NODE_ADD, check_word,
 	"report nodes"},
-    {CTL_FORGET, CLIENTS_KUBE, CLIENTS_PARENT, IMSG_NODE_REMOVE, check_target,
+    {CTL_FORGET, CLIENTS_KUBE, CLIENTS_PARENT, IMSG_NODE_REMOVE, check_word,
 	"report nodes"},
     {CTL_RELOAD, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_RELOAD, NULL,
 	"reload the configuration"},
@@ -43,7 +43,7 @@ static const struct request_kind kinds[] = {
     {CTL_ENDPOINT, CLIENTS_DOCKER, CLIENTS_NETCFG, IMSG_ENDPOINT,
 	check_endpoint, "make interfaces for Docker"},
     {CTL_RMPEER, CLIENTS_ROOT | CLIENTS_KUBE, CLIENTS_ENGINE, IMSG_RMPEER,
-	check_target, "remove peers"},
+	check_word, "remove peers"},
     {CTL_REMOVAL, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_REMOVAL, NULL,
 	"remove peers"},
     {CTL_INVITE, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_INVITE, NULL,
@@ -108,7 +108,7 @@ check_show(const void *data)
  * too.
  */
 static enum cause
-check_target(const void *data)
+check_word(const void *data)
 {
 	const char *address = data;
 
@@ -189,7 +189,7 @@ static enum cause
 check_bench(const void *data)
 {
 	const struct ctl_bench *message = data;
-	enum cause cause = check_target(data);
+	enum cause cause = check_word(data);
 
 	if (cause != CAUSE_NONE)
 		return cause;
@@ -234,8 +234,8 @@ check_explain(const void *data)
 {
 	const struct ctl_explain *message = data;
 
-	return check_target(message->client) != CAUSE_NONE ||
-		check_target(message->server) != CAUSE_NONE ||
+	return check_word(message->client) != CAUSE_NONE ||
+		check_word(message->server) != CAUSE_NONE ||
 		(message->port != 0 && message->protocol == 0)
 	    ? CAUSE_POD_SYNTAX
 	    : CAUSE_NONE;
@@ -247,8 +247,8 @@ check_pod(const void *data)
 	const struct ctl_pod *message = data;
 
 	return message->addr == 0 || message->gone > 1 ||
-		check_target(message->namespace) != CAUSE_NONE ||
-		check_target(message->name) != CAUSE_NONE
+		check_word(message->namespace) != CAUSE_NONE ||
+		check_word(message->name) != CAUSE_NONE
 	    ? CAUSE_POD_SYNTAX
 	    : CAUSE_NONE;
 }
@@ -265,7 +265,7 @@ check_name_add(const void *data)
 	/*
 	 * Reject an ID of the maximum length: peers would drop it as truncated.
 	 */
-	return check_target(message->id) != CAUSE_NONE ||
+	return check_word(message->id) != CAUSE_NONE ||
 		strlen(message->id) == sizeof(message->id) - 1
 	    ? CAUSE_ID_CHARACTERS
 	    : CAUSE_NONE;

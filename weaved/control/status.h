@@ -45,7 +45,7 @@ typedef void status_emit(void *arg, uint32_t type, const void *row, size_t len);
 void status_query(struct status *status, const struct clients_ops *ops,
     void *arg, uint64_t now);
 /* Returns the deadline of the pending answers, or 0 if there are none. */
-uint64_t status_wait(const struct status *status);
+uint64_t status_deadline(const struct status *status);
 
 /* These store the answers. */
 void status_add_finding(struct status *status, enum clients_server server,

@@ -17,13 +17,13 @@
 #define AT_ADDITIONALS 10
 
 #define FLAG_ANSWER 0x8000
-#define FLAG_OPCODE 0x7800
+#define OPCODE_MASK 0x7800
 #define FLAG_AUTHORITY 0x0400
 #define FLAG_TRUNCATED 0x0200
 #define FLAG_RECURSE 0x0100
 #define FLAG_CAN_RECURSE 0x0080
 #define FLAG_UNCHECKED 0x0010
-#define FLAG_CODE 0x000f
+#define RCODE_MASK 0x000f
 #define OPT_DNSSEC 0x8000 /* the flag DO, RFC 3225 */
 
 #define TYPE_A 1
@@ -157,10 +157,10 @@ set_question_kind(char *name, bool class_in, struct dns_question *question)
 		question->kind = DNS_SHORT;
 	else if (question->type == TYPE_PTR && class_in &&
 	    read_reverse(name, &question->addr))
-		question->kind = DNS_ADDRESS;
+		question->kind = DNS_REVERSE;
 	else if (dot != NULL && wants_address && class_in) {
 		name[strlen(name) - 1] = '\0';
-		if (names_complete_label(name, question->name))
+		if (names_complete_container(name, question->name))
 			question->kind = DNS_DOTTED;
 		else
 			question->name[0] = '\0';
@@ -235,7 +235,7 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 	options_error = read_options(query, len, question);
 	name_len =
 	    read_name(query + DNS_HEADER_LEN, len - DNS_HEADER_LEN, name);
-	if ((get16(query + AT_FLAGS) & FLAG_OPCODE) != 0)
+	if ((get16(query + AT_FLAGS) & OPCODE_MASK) != 0)
 		question->error = DNS_NOTIMP;
 	else if (get16(query + AT_QUESTIONS) != 1 || name_len == 0 ||
 	    DNS_HEADER_LEN + name_len + 4 > len)
@@ -380,7 +380,7 @@ put_answers(uint8_t *at, size_t capacity, const struct dns_question *question,
 		/* NXDOMAIN also denies all names below (RFC 8020). */
 		if (!is_domain && !found->below)
 			*flags |= DNS_NXDOMAIN;
-	} else if (question->kind == DNS_ADDRESS) {
+	} else if (question->kind == DNS_REVERSE) {
 		/* A PTR question is short, so even the longest name fits. */
 		if ((len = write_name(found->name, name)) > 0) {
 			at = put_record(at, TYPE_PTR, name, len);
@@ -407,21 +407,22 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	    question->end - (question->edns ? OPT_LEN : 0);
 	unsigned flags = FLAG_ANSWER | FLAG_CAN_RECURSE |
 	    (get16(query + AT_FLAGS) &
-		(FLAG_OPCODE | FLAG_RECURSE | FLAG_UNCHECKED));
+		(OPCODE_MASK | FLAG_RECURSE | FLAG_UNCHECKED));
 	uint8_t *at = out + question->end;
 	bool negative = false;
 	size_t n = 0;
 
 	memcpy(out, query, question->end);
 	if (found == NULL)
-		flags |= code & FLAG_CODE;
+		flags |= code & RCODE_MASK;
 	else {
 		flags |= FLAG_AUTHORITY;
 		at = put_answers(at, capacity, question, found, &n, &flags);
-		negative = n == 0 && (flags & FLAG_CODE) != DNS_SERVFAIL;
+		negative = n == 0 && (flags & RCODE_MASK) != DNS_SERVFAIL;
 	}
 	if (negative)
-		at = put_soa(at, question, (flags & FLAG_CODE) == DNS_NXDOMAIN);
+		at =
+		    put_soa(at, question, (flags & RCODE_MASK) == DNS_NXDOMAIN);
 	put16(out + AT_FLAGS, flags);
 	put16(out + AT_QUESTIONS, question->end > DNS_HEADER_LEN ? 1 : 0);
 	put16(out + AT_ANSWERS, n);
@@ -455,7 +456,7 @@ dns_classify(
 	if (len < DNS_HEADER_LEN || get16(answer) != get16(query) ||
 	    (get16(answer + AT_FLAGS) & FLAG_ANSWER) == 0)
 		return DNS_UNRELATED;
-	code = get16(answer + AT_FLAGS) & FLAG_CODE;
+	code = get16(answer + AT_FLAGS) & RCODE_MASK;
 	if (code == DNS_SERVFAIL || code == DNS_NOTIMP || code == DNS_REFUSED)
 		verdict = DNS_TRY_NEXT;
 	if (get16(answer + AT_QUESTIONS) == 0 &&

@@ -42,7 +42,7 @@ enum dns_kind {
 	 */
 	DNS_DOTTED,
 	DNS_LOCALHOST, /* "localhost" or a name below it (RFC 6761 6.3) */
-	DNS_ADDRESS /* reverse name of an IPv4 address, maybe a pod's */
+	DNS_REVERSE /* reverse name of an IPv4 address, maybe a pod's */
 };
 
 struct dns_question {
@@ -50,7 +50,7 @@ struct dns_question {
 	enum dns_kind kind;
 	/* the whole name in NAMES_DOMAIN, or "" if no container can have it */
 	char name[NAMES_SIZE];
-	uint32_t addr; /* for DNS_ADDRESS */
+	uint32_t addr; /* for DNS_REVERSE */
 	uint16_t type;
 	uint16_t udp_max; /* maximum UDP answer size, bytes */
 	bool in_domain; /* the query itself names NAMES_DOMAIN */

@@ -51,11 +51,11 @@ pick(struct servers *servers, unsigned *tried, bool also_silent, uint64_t now)
 		struct server *server = &servers->list[i];
 
 		if ((*tried & 1u << i) != 0 ||
-		    (now < server->retry && !also_silent))
+		    (now < server->retry_at && !also_silent))
 			continue;
 		/* One query tests whether a silent server is back. */
-		if (server->retry != 0)
-			server->retry = now + SERVERS_RETRY;
+		if (server->retry_at != 0)
+			server->retry_at = now + SERVERS_RETRY;
 		*tried |= 1u << i;
 		return server;
 	}
@@ -73,8 +73,8 @@ servers_next(struct servers *servers, unsigned *tried, uint64_t now)
 void
 server_answered(struct server *server, uint64_t now)
 {
-	server->answered = now;
-	server->retry = 0;
+	server->answered_at = now;
+	server->retry_at = 0;
 }
 
 /*
@@ -84,6 +84,6 @@ server_answered(struct server *server, uint64_t now)
 void
 server_failed(struct server *server, uint64_t asked, uint64_t now)
 {
-	if (server->answered <= asked)
-		server->retry = now + SERVERS_RETRY;
+	if (server->answered_at <= asked)
+		server->retry_at = now + SERVERS_RETRY;
 }

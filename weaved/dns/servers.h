@@ -15,8 +15,8 @@
 struct server {
 	struct endpoint at;
 	char zone[IF_NAMESIZE]; /* interface of a link-local address, or "" */
-	uint64_t answered; /* time of the last answer */
-	uint64_t retry; /* when a silent server regains its rank, or 0 */
+	uint64_t answered_at; /* time of the last answer */
+	uint64_t retry_at; /* when a silent server regains its rank, or 0 */
 };
 
 struct servers {

@@ -26,7 +26,7 @@ struct upstream {
 	bool tcp;
 	unsigned tried; /* see servers_next() */
 	struct server *server; /* of the present attempt */
-	uint64_t asked; /* when that attempt began, ms */
+	uint64_t asked_at; /* when that attempt began, ms */
 	struct event *timer;
 	struct event *datagram;
 	struct bufferevent *stream;
@@ -36,7 +36,7 @@ struct upstream {
 
 static struct servers servers;
 static struct endpoint own; /* the address at which this process answers */
-static uint64_t read_at; /* when to read RESOLV_CONF again, ms */
+static uint64_t reread_at; /* when to read RESOLV_CONF again, ms */
 
 static void read_servers(void);
 static void close_socket(struct upstream *);
@@ -80,7 +80,7 @@ upstream_init(struct endpoint fixed, struct endpoint self)
 		return;
 	servers.list[0].at = fixed;
 	servers.n = endpoint_equal(fixed, self) ? 0 : 1;
-	read_at = UINT64_MAX;
+	reread_at = UINT64_MAX;
 }
 
 bool
@@ -100,7 +100,7 @@ read_servers(void)
 	if (fd != -1)
 		close(fd);
 	text[len < 0 ? 0 : len] = '\0';
-	read_at = proc_now() + REREAD_MS;
+	reread_at = proc_now() + REREAD_MS;
 	servers_parse(&servers, text, own);
 	if (servers.n > 0)
 		log_solved(&problem);
@@ -182,9 +182,9 @@ has_tried_all(const struct upstream *upstream)
 static bool
 ask_next(struct upstream *upstream)
 {
-	upstream->asked = proc_now();
+	upstream->asked_at = proc_now();
 	while ((upstream->server = servers_next(
-		    &servers, &upstream->tried, upstream->asked)) != NULL) {
+		    &servers, &upstream->tried, upstream->asked_at)) != NULL) {
 		close_socket(upstream);
 		if (send_query(upstream))
 			return event_after(upstream->timer,
@@ -199,7 +199,7 @@ failed(evutil_socket_t fd, short what, void *arg)
 {
 	struct upstream *upstream = arg;
 
-	server_failed(upstream->server, upstream->asked, proc_now());
+	server_failed(upstream->server, upstream->asked_at, proc_now());
 	if (!ask_next(upstream))
 		upstream->done(upstream->arg, NULL, 0);
 }
@@ -264,7 +264,7 @@ upstream_query(
 
 	if (upstream == NULL)
 		return NULL;
-	if (proc_now() >= read_at)
+	if (proc_now() >= reread_at)
 		read_servers();
 	*upstream = (struct upstream){query, len, tcp, .done = done, .arg = arg,
 	    .timer = timer_new(child_base(), failed, upstream)};

@@ -32,7 +32,7 @@ static struct {
 } dns_register;
 
 static void collect_name(const char *, uint32_t, bool);
-static void collect_label(const json_t *, uint32_t, bool);
+static void collect_relative_name(const json_t *, uint32_t, bool);
 static void collect_network(const json_t *, const json_t *);
 static void find_stale(uint32_t, const void *);
 static request_done next_address, owner_found, ask_names, names_found, add_next;
@@ -52,13 +52,14 @@ collect_name(const char *name, uint32_t addr, bool primary)
  * Adds a name to the list, and appends the domain unless the name ends in it.
  */
 static void
-collect_label(const json_t *label, uint32_t addr, bool primary)
+collect_relative_name(const json_t *label, uint32_t addr, bool primary)
 {
 	const char *text = json_string_value(label);
 	char name[NAMES_SIZE];
 
 	/* Docker puts a slash before the name of a container. */
-	if (text != NULL && names_complete_label(text + (*text == '/'), name))
+	if (text != NULL &&
+	    names_complete_container(text + (*text == '/'), name))
 		collect_name(name, addr, primary);
 }
 
@@ -78,14 +79,14 @@ collect_network(const json_t *description, const json_t *network)
 
 	if (address == NULL || !ipv4_parse(address, &addr) || addr == 0)
 		return;
-	collect_label(json_object_get(description, "Name"), addr, true);
-	collect_label(json_object_get(config, "Hostname"), addr, false);
+	collect_relative_name(json_object_get(description, "Name"), addr, true);
+	collect_relative_name(json_object_get(config, "Hostname"), addr, false);
 	if (host != NULL && domain != NULL && *domain != '\0') {
 		snprintf(name, sizeof(name), "%s.%s", host, domain);
 		collect_name(name, addr, false);
 	}
 	json_array_foreach(json_object_get(network, "Aliases"), i, alias) {
-		collect_label(alias, addr, false);
+		collect_relative_name(alias, addr, false);
 	}
 }
 

@@ -223,7 +223,7 @@ queue_release(struct request *request, const char *owner, request_done *done)
 
 	*endpoint = (struct ctl_endpoint){0};
 	strlcpy(endpoint->owner, owner, sizeof(endpoint->owner));
-	request->released = done;
+	request->on_released = done;
 	queue_send(request, CTL_ENDPOINT, sizeof(*endpoint), pair_removed);
 }
 
@@ -233,10 +233,10 @@ pair_removed(struct request *request, const char *error)
 	struct ctl_ip ip = {0};
 
 	if (error != NULL) {
-		request->released(request, error);
+		request->on_released(request, error);
 		return;
 	}
 	strlcpy(ip.id, request->data.endpoint.owner, sizeof(ip.id));
 	request->data.ip = ip;
-	queue_send(request, CTL_IP_RELEASE, sizeof(ip), request->released);
+	queue_send(request, CTL_IP_RELEASE, sizeof(ip), request->on_released);
 }

@@ -30,7 +30,7 @@ struct request {
 	/* The request fails if it has not been sent by this time, ms. */
 	uint64_t deadline;
 	request_done *done;
-	request_done *released; /* done() of queue_release() */
+	request_done *on_released; /* done() of queue_release() */
 	/* If not NULL, this function gets each row of the answers. */
 	void (*row)(uint32_t type, const void *row);
 

@@ -50,7 +50,7 @@ static json_t *parse_json(char *, size_t);
 static void handle_event(char *, size_t);
 static void request_ended(struct question *, const char *);
 static void answer_readable(struct bufferevent *, void *);
-static void answer_event(struct bufferevent *, short, void *);
+static void answer_ended(struct bufferevent *, short, void *);
 static struct question *question_of(const struct imsg *);
 
 void
@@ -254,7 +254,7 @@ answer_readable(struct bufferevent *answer, void *arg)
 }
 
 static void
-answer_event(struct bufferevent *answer, short what, void *arg)
+answer_ended(struct bufferevent *answer, short what, void *arg)
 {
 	request_ended(arg,
 	    what & BEV_EVENT_EOF           ? NULL
@@ -283,7 +283,7 @@ watcher_handle_answer(void *arg, struct imsg *imsg)
 	if (question->answer == NULL)
 		fatal("no memory for Docker's answer");
 	bufferevent_setcb(
-	    question->answer, answer_readable, NULL, answer_event, question);
+	    question->answer, answer_readable, NULL, answer_ended, question);
 	if (imsg->hdr.id == DOCKER_INSPECT)
 		bufferevent_set_timeouts(question->answer, &limit, NULL);
 	bufferevent_enable(question->answer, EV_READ);

@@ -100,7 +100,7 @@ engine_addrbook_handle_invite(void *arg, struct imsg *imsg)
 
 	memcpy(at.addr.bytes, request->addr, sizeof(request->addr));
 	mesh_invite(engine_mesh(), at, request->anybody != 0, proc_now());
-	engine_end(imsg->hdr.id, NULL);
+	engine_reply_end(imsg->hdr.id, NULL);
 	engine_tick();
 }
 

@@ -106,14 +106,14 @@ engine_handle_bench(void *arg, struct imsg *imsg)
 	bench->peer[sizeof(bench->peer) - 1] = '\0';
 	reason_set_detail(&why, start_measuring(bench), "%s", bench->peer);
 	if (why.cause != CAUSE_NONE)
-		engine_end(imsg->hdr.id, &why);
+		engine_reply_end(imsg->hdr.id, &why);
 	else
 		engine.bench_id = imsg->hdr.id;
 	engine_tick();
 }
 
 void
-engine_bench_finish(void)
+engine_bench_poll(void)
 {
 	uint32_t id = engine.bench_id;
 	struct ctl_bench_result row;
@@ -122,13 +122,13 @@ engine_bench_finish(void)
 		return;
 	engine.bench_id = 0;
 	if (row.sent == 0) {
-		engine_end(id, REASON(BENCH_SILENT));
+		engine_reply_end(id, REASON(BENCH_SILENT));
 		return;
 	}
 	memcpy(row.nickname, engine.bench_nickname, sizeof(row.nickname));
-	engine.show_id = id;
+	engine.reply_id = id;
 	engine_emit(NULL, CTL_BENCH_RESULT, &row, sizeof(row));
-	engine_end(id, NULL);
+	engine_reply_end(id, NULL);
 }
 
 void

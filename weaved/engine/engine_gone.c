@@ -28,7 +28,7 @@ static size_t ngone_hosts;
  * a host that has left or was evicted. Returns NULL if there is none.
  */
 static struct gone_host *
-find(uint64_t peer)
+find_or_add(uint64_t peer)
 {
 	struct gone_host *host;
 
@@ -63,7 +63,7 @@ void
 engine_gone_evicted(void *arg, struct imsg *imsg)
 {
 	const struct imsg_evicted *message = imsg->data;
-	struct gone_host *host = find(message->peer);
+	struct gone_host *host = find_or_add(message->peer);
 
 	if (host != NULL) {
 		host->row.evicted = message->evicted;
@@ -80,7 +80,7 @@ void
 engine_gone_left(void *arg, struct imsg *imsg)
 {
 	const uint64_t peer = *(const uint64_t *)imsg->data;
-	struct gone_host *host = find(peer);
+	struct gone_host *host = find_or_add(peer);
 
 	if (host != NULL)
 		host->left = proc_now();
@@ -101,7 +101,7 @@ engine_gone_on_removal(uint64_t peer)
 void
 engine_gone_record_pod(uint64_t peer)
 {
-	struct gone_host *host = find(peer);
+	struct gone_host *host = find_or_add(peer);
 
 	if (host != NULL)
 		host->present = proc_now();

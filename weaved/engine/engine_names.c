@@ -212,7 +212,7 @@ engine_names_saved(const char *error)
 	}
 	for (size_t i = 0; i < state.nwaiting; i++)
 		if (state.waiting[i].changes <= state.saving)
-			engine_end(state.waiting[i].id, &why);
+			engine_reply_end(state.waiting[i].id, &why);
 		else
 			state.waiting[kept++] = state.waiting[i];
 	state.nwaiting = kept;
@@ -270,7 +270,7 @@ engine_names_handle_request(void *arg, struct imsg *imsg)
 	bool changes = type == IMSG_NAME_ADD || type == IMSG_NAME_REMOVE;
 	struct reason why = {0};
 
-	engine.show_id = imsg->hdr.id;
+	engine.reply_id = imsg->hdr.id;
 	engine.rows_lost = false;
 	if (state.table == NULL)
 		why.cause = CAUSE_NAMES_OFF;
@@ -281,7 +281,7 @@ engine_names_handle_request(void *arg, struct imsg *imsg)
 		why.cause = run_request(type, imsg->data);
 	if (why.cause != CAUSE_NONE || !changes ||
 	    state.saved == names_changes(state.table)) {
-		engine_end(imsg->hdr.id, &why);
+		engine_reply_end(imsg->hdr.id, &why);
 		return;
 	}
 	state.waiting[state.nwaiting].id = imsg->hdr.id;
@@ -307,10 +307,10 @@ engine_names_release_pods(uint32_t addr)
 }
 
 void
-engine_names_check_pods(bool (*has_port)(const char *, uint32_t))
+engine_names_prune_pods(bool (*has_port)(const char *, uint32_t))
 {
 	if (state.table != NULL)
-		names_check_pods(state.table, has_port, time(NULL));
+		names_sweep_pods(state.table, has_port, time(NULL));
 }
 
 void
@@ -336,7 +336,7 @@ engine_names_tick(uint64_t now)
 	if (now >= state.scan_at) {
 		state.scan_at = now + PORTS_MS;
 		if (names_has_pods(state.table))
-			/* engine_names_check_pods() gets the result. */
+			/* engine_names_prune_pods() gets the result. */
 			child_send(IMSG_IPAM_SCAN, 0, NULL, 0);
 	}
 	if (now >= state.sweep_at) {

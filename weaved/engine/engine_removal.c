@@ -145,10 +145,10 @@ engine_removal_handle_request(void *arg, struct imsg *imsg)
 	peername_put(request->peer, notice.peer);
 	memcpy(notice.addr, request->addr, sizeof(notice.addr));
 	be16enc(notice.port, (uint16_t)request->port);
-	engine.show_id = imsg->hdr.id;
+	engine.reply_id = imsg->hdr.id;
 	engine.rows_lost = false;
 	notify_host(NULL, engine.conf.name, "", 0);
 	mesh_each_peer(engine.mesh, notify_host, NULL);
-	engine_end(imsg->hdr.id, NULL);
+	engine_reply_end(imsg->hdr.id, NULL);
 	engine_tick();
 }

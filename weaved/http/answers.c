@@ -156,7 +156,7 @@ answers_complete(
 		fatal("no memory for an answer");
 	answer->status = status;
 	answer->content_type = content_type;
-	answer->until = proc_now() + views[i].fresh;
+	answer->until = proc_now() + views[i].cache_ms;
 	report_free(&state.report);
 	state.row_error = NULL;
 	state.asked = VIEWS;

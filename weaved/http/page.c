@@ -606,7 +606,7 @@ page_print(const struct report *report, FILE *out)
 	fputs("</h1>\n", out);
 	if (findings_summary(report, true, put_finding, out) == 0)
 		fprintf(out, "<p class=\"ok\"><strong>ok:</strong> %s\n",
-		    findings_ok(report, ok));
+		    findings_ok_text(report, ok));
 	findings_summary(report, false, put_finding, out);
 	fputs("<p>", out);
 	output_mesh_head(map, out);

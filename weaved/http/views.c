@@ -59,7 +59,7 @@ const struct view views[VIEWS] = {
     {"/status/mesh", MAP_PARTS, LIKE_WEAVECTL(OUTPUT_MESH)},
     {"/status/mesh.json", MAP_PARTS, CACHE_MS, false, JSON, output_json,
 	OUTPUT_MESH, NULL},
-    {"/report", CTL_SHOW_ALL, REPORT_CACHE_MS, false, JSON, output_json,
+    {"/report", CTL_SHOW_REPORT, REPORT_CACHE_MS, false, JSON, output_json,
 	OUTPUT_REPORT, NULL},
 };
 

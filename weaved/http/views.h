@@ -15,7 +15,7 @@
 struct view {
 	const char *path;
 	uint32_t parts; /* CTL_SHOW_* flags: rows that the page needs */
-	uint32_t fresh; /* how long an answer is cached, ms */
+	uint32_t cache_ms; /* how long an answer is cached, ms */
 	/*
 	 * true if the metrics endpoint has this page, too; the status endpoint
 	 * has all pages

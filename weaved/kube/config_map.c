@@ -18,7 +18,7 @@ static void map_answer_done(void *, unsigned, unsigned, const char *);
 static const struct api_ops map_answer = {map_answer_data, map_answer_done};
 
 void
-config_map_start(
+config_map_init(
     struct api *api, struct membership *membership, void (*reconcile)(void))
 {
 	map.api = api;

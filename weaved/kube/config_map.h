@@ -6,7 +6,7 @@
 #include "weaved/kube/membership.h"
 
 /* reconcile() is called after each answer. */
-void config_map_start(
+void config_map_init(
     struct api *api, struct membership *membership, void (*reconcile)(void));
 bool config_map_is_busy(void);
 /* Implements request() of struct membership_ops. */

@@ -288,7 +288,7 @@ send_list(void)
 }
 
 void
-encryption_scope_start(const struct nodes *nodes, void (*reconcile)(void))
+encryption_scope_init(const struct nodes *nodes, void (*reconcile)(void))
 {
 	scope.nodes = nodes;
 	scope.reconcile = reconcile;

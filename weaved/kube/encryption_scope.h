@@ -6,7 +6,7 @@
 #include "weaved/kube/nodes.h"
 
 /* reconcile() is called when netcfg has answered. */
-void encryption_scope_start(const struct nodes *nodes, void (*reconcile)(void));
+void encryption_scope_init(const struct nodes *nodes, void (*reconcile)(void));
 void encryption_scope_nodes_changed(void);
 /*
  * While the node is leaving the mesh, it covers no address and publishes no

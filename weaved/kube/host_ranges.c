@@ -63,8 +63,8 @@ host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
 	table.name = conf->name;
 	snprintf(table.identity, sizeof(table.identity), "%s %s",
 	    peername_format(conf->name, name),
-	    sodium_bin2base64(key, sizeof(key), conf->host_key, CTL_HOST_KEY,
-		sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
+	    sodium_bin2base64(key, sizeof(key), conf->host_key,
+		CTL_HOST_KEY_LEN, sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
 	child_on_file(STATE_FILE_RANGES, on_file_loaded, saved);
 }
 
@@ -88,7 +88,7 @@ write_node(const struct node_info *node, const char *detail, void *out)
 	const char *key = node->host + PEERNAME_STRLEN;
 	char net[IPNET_STRLEN], name[PEERNAME_STRLEN];
 	char owner[NODE_HOST_MAX + 1] = "";
-	uint8_t bytes[CTL_HOST_KEY] = {0};
+	uint8_t bytes[CTL_HOST_KEY_LEN] = {0};
 	uint64_t peer;
 	size_t len;
 

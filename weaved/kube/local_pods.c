@@ -30,7 +30,7 @@ struct local_pods {
 };
 
 static bool pod_name(const json_t *, char[NAME_LEN]);
-static bool pod_runs_at(const json_t *, const char *);
+static bool pod_needs_port(const json_t *, const char *);
 static struct local_pod *find(const struct local_pods *, const char *);
 static void store_begin(void *);
 static void store_end(void *);
@@ -91,7 +91,7 @@ pod_name(const json_t *pod, char text[NAME_LEN])
  * containers must be running, too.
  */
 static bool
-pod_runs_at(const json_t *pod, const char *own)
+pod_needs_port(const json_t *pod, const char *own)
 {
 	const json_t *spec = json_object_get(pod, "spec");
 	const json_t *status = json_object_get(pod, "status");
@@ -147,7 +147,7 @@ store_put(void *store, const json_t *pod)
 	struct local_pods *local_pods = store;
 	struct local_pod new = {0}, *known;
 
-	if (!pod_runs_at(pod, local_pods->node)) {
+	if (!pod_needs_port(pod, local_pods->node)) {
 		store_remove(store, pod);
 		return WATCH_SAME;
 	}

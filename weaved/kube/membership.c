@@ -27,7 +27,7 @@
 /* first delay of the next try if it is not known who owns which addresses */
 #define NOT_READY_MS 15000
 #define ORPHAN_MS 60000 /* how long an orphan may take to connect */
-#define OLD_NODE "former-cluster.invalid" /* the node of an orphan */
+#define ORPHAN_NODE "former-cluster.invalid" /* the node of an orphan */
 /* the annotation with the IDs of members that are not nodes of the cluster */
 #define OUTSIDERS "weaved/outside-peers"
 #define OUTSIDERS_MAX 1000
@@ -343,7 +343,7 @@ lists_all_nodes(const struct membership *membership)
 		    nodes_has(membership->nodes, entry.node))
 			n++;
 	return membership->nodes_complete &&
-	    n >= nodes_members(membership->nodes);
+	    n >= nodes_count_members(membership->nodes);
 }
 
 /*
@@ -452,7 +452,7 @@ add_orphan_to_list(struct membership *membership, uint64_t orphan, uint64_t now)
 		wait_not_ready(membership, now);
 	else
 		put_map(membership, MEMBERSHIP_ADDING,
-		    peers_add(&membership->peers, orphan, OLD_NODE), now);
+		    peers_add(&membership->peers, orphan, ORPHAN_NODE), now);
 }
 
 /* Ends a pass by comparing the owners of addresses with the list. */

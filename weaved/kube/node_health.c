@@ -15,8 +15,8 @@ static struct {
 	struct finding_slot no_plugin, no_address;
 } node_health = {.no_plugin.expected = true, .no_address.expected = true};
 
-static void find_family(const struct node_info *, struct reason *);
-static void find_pod_cidr(const struct node_info *, struct reason *);
+static void check_families(const struct node_info *, struct reason *);
+static void check_pod_cidr(const struct node_info *, struct reason *);
 
 struct local_pods *
 node_health_start(const char *node, void (*reconcile)(void))
@@ -38,7 +38,7 @@ node_health_start(const char *node, void (*reconcile)(void))
 
 /* Finds an address family that the node has, but pods do not get. */
 static void
-find_family(const struct node_info *own, struct reason *why)
+check_families(const struct node_info *own, struct reason *why)
 {
 	const struct settings *set = child_settings();
 	char range4[SUBNET_STRLEN], prefix6[IPNET_STRLEN];
@@ -60,7 +60,7 @@ find_family(const struct node_info *own, struct reason *why)
  * counts as near.
  */
 static void
-find_pod_cidr(const struct node_info *own, struct reason *why)
+check_pod_cidr(const struct node_info *own, struct reason *why)
 {
 	const struct settings *set = child_settings();
 	char theirs[IPNET_STRLEN], text[IPNET_STRLEN];
@@ -91,8 +91,8 @@ node_health_update(const struct node_info *own, bool up)
 	struct reason family = {0}, cidr = {0}, pods = {0};
 
 	if (own != NULL && child_settings()->ipalloc_range.len != 0) {
-		find_family(own, &family);
-		find_pod_cidr(own, &cidr);
+		check_families(own, &family);
+		check_pod_cidr(own, &cidr);
 	}
 	if (node_health.local_pods != NULL)
 		local_pods_warn(node_health.local_pods, &pods);

@@ -97,7 +97,7 @@ static struct first_last node_preferred(const json_t *, bool);
 static void node_addresses(const json_t *, struct node_info *);
 static const char *node_annotation(const json_t *, const char *);
 static struct ipaddr node_addr(const struct node_info *, size_t);
-static size_t node_index(const struct node_info *, struct ipaddr);
+static size_t node_addr_index(const struct node_info *, struct ipaddr);
 static void add_other_addresses(
     const json_t *, const char *, struct node_info *);
 static void node_families(const json_t *, struct node_info *);
@@ -255,7 +255,7 @@ node_addr(const struct node_info *info, size_t index)
  * have it.
  */
 static size_t
-node_index(const struct node_info *info, struct ipaddr addr)
+node_addr_index(const struct node_info *info, struct ipaddr addr)
 {
 	size_t i = 0;
 
@@ -279,8 +279,8 @@ add_other_addresses(
 	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
 	    i++) {
 		if (!entry_parse(json_array_get(list, i), type, &addr) ||
-		    node_index(info, addr) != NODE_ADDRS_MAX ||
-		    (free_index = node_index(info, (struct ipaddr){0})) ==
+		    node_addr_index(info, addr) != NODE_ADDRS_MAX ||
+		    (free_index = node_addr_index(info, (struct ipaddr){0})) ==
 			NODE_ADDRS_MAX)
 			continue;
 		info->others[free_index - 1] = addr;
@@ -594,7 +594,7 @@ nodes_count(const struct nodes *nodes)
 }
 
 size_t
-nodes_members(const struct nodes *nodes)
+nodes_count_members(const struct nodes *nodes)
 {
 	struct node_tree tree = nodes->tree;
 	struct node *node;
@@ -639,7 +639,7 @@ nodes_own(const struct nodes *nodes)
 }
 
 bool
-nodes_own_available(const struct nodes *nodes)
+nodes_own_network_available(const struct nodes *nodes)
 {
 	const struct node_info *own = nodes_own(nodes);
 
@@ -690,7 +690,7 @@ nodes_connected(struct nodes *nodes, const char *name, struct ipaddr addr)
 
 	if (node == NULL)
 		return;
-	index = node_index(&node->info, addr);
+	index = node_addr_index(&node->info, addr);
 	node->dialled = index < NODE_ADDRS_MAX ? 1u << index : DIAL_FIRST;
 	node->connected = true;
 	if (index == 0) {

@@ -99,7 +99,7 @@ bool nodes_has(const struct nodes *nodes, const char *name);
 const struct node_info *nodes_get(const struct nodes *nodes, const char *name);
 size_t nodes_count(const struct nodes *nodes);
 /* Counts our own node, and those that are not foreign. */
-size_t nodes_members(const struct nodes *nodes);
+size_t nodes_count_members(const struct nodes *nodes);
 /*
  * Calls found() for each node. The text is a JSON object with the node's
  * "labels", or false if they are too long, and all its IP "addresses". It is
@@ -115,7 +115,7 @@ const struct node_info *nodes_own(const struct nodes *nodes);
  * Returns true if the condition NetworkUnavailable of our own node is False, or
  * if nodes_put() has not added our own node yet.
  */
-bool nodes_own_available(const struct nodes *nodes);
+bool nodes_own_network_available(const struct nodes *nodes);
 /*
  * Writes the sorted addresses at which to dial the other nodes that are not
  * foreign, without duplicates. Returns their number, at most max.

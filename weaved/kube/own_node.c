@@ -133,8 +133,8 @@ scope_is_due(void)
 static bool
 write_is_due(void)
 {
-	return !nodes_own_available(own_node.nodes) || bridge_is_due() ||
-	    identity_is_due() || scope_is_due();
+	return !nodes_own_network_available(own_node.nodes) ||
+	    bridge_is_due() || identity_is_due() || scope_is_due();
 }
 
 /* The value NULL removes the annotation. */

@@ -68,7 +68,7 @@ static dispatch_handler handle_status, handle_explain, handle_pod,
     handle_pod_address;
 
 static void policies_reconcile(void);
-static void policies_check(void);
+static void policies_update_findings(void);
 static finding_take send_finding;
 static void policies_timer(evutil_socket_t, short, void *);
 static struct watcher *list_watch(
@@ -113,7 +113,7 @@ static const struct dispatch_entry service_table[] = {
 
 static const struct dispatch_entry learner_table[] = {
     DISPATCH(IMSG_LEARNED, struct learned, handle_learned),
-    DISPATCH(IMSG_LEARN_OVER, struct ipaddr, handle_over_budget),
+    DISPATCH(IMSG_LEARN_OVER_BUDGET, struct ipaddr, handle_over_budget),
 };
 
 static const struct netcfgpipe_ops netcfgpipe_ops = {
@@ -126,7 +126,7 @@ void
 policies_init(void (*warn)(struct reason *, struct reason *))
 {
 	policies.warn = warn;
-	child_at_ping(policies_check);
+	child_at_ping(policies_update_findings);
 	policies.timer = timer_new(child_base(), policies_timer, NULL);
 	netcfgpipe_init(&netcfgpipe_ops);
 	recorder_init(&policies.service, policies_reconcile);
@@ -335,10 +335,10 @@ handle_status(void *arg, struct imsg *imsg)
 	policies_reconcile();
 	if (policies.enforcer != NULL)
 		enforcer_describe(policies.enforcer, netcfg, &status.policies);
-	policies_check();
+	policies_update_findings();
 	status.has_tiers = policies.has_tiers;
 	status.tiers = policies.tiers;
-	refusals_count(status.refused);
+	refusals_get_counters(status.refused);
 	encryption_scope_describe(&status.scope);
 	finding_each(send_finding, NULL);
 	if ((*state == CTL_NETPOL_ENFORCED || *state == CTL_NETPOL_INCOMPLETE ||
@@ -607,7 +607,7 @@ warn_of_limits(struct finding_slot *slot)
 
 /* Updates the findings. Runs at each ping of the parent. */
 static void
-policies_check(void)
+policies_update_findings(void)
 {
 	static struct finding_slot slot;
 	struct reason forbidden = {0}, unsupported = {0};

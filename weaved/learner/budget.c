@@ -11,11 +11,11 @@ static struct account {
 	uint64_t full_at; /* when the budget is refilled, ms * BUDGET_RATE */
 } accounts[BUCKETS][BUCKET_SIZE];
 
-static struct account *find(struct ipaddr);
+static struct account *account_get(struct ipaddr);
 
 /* A new client replaces the one that has spent the least. */
 static struct account *
-find(struct ipaddr client)
+account_get(struct ipaddr client)
 {
 	const uint16_t last_bits =
 	    be16dec(client.bytes + sizeof(client.bytes) - 2);
@@ -35,13 +35,14 @@ find(struct ipaddr client)
 bool
 budget_is_spent(struct ipaddr client, uint64_t now)
 {
-	return find(client)->full_at > (now + BUDGET_BURST_MS) * BUDGET_RATE;
+	return account_get(client)->full_at >
+	    (now + BUDGET_BURST_MS) * BUDGET_RATE;
 }
 
 void
 budget_charge(struct ipaddr client, uint64_t now, size_t work)
 {
-	struct account *account = find(client);
+	struct account *account = account_get(client);
 
 	account->full_at =
 	    MAX(account->full_at, now * BUDGET_RATE) + MAX(work, BUDGET_ANSWER);

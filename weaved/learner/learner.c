@@ -63,8 +63,8 @@ static void
 send_over_budget(struct ipaddr client)
 {
 	if (kube != NULL && pipe_pending(kube) < KUBE_PENDING_MAX)
-		pipe_send(
-		    kube, IMSG_LEARN_OVER, 0, -1, &client, sizeof(client));
+		pipe_send(kube, IMSG_LEARN_OVER_BUDGET, 0, -1, &client,
+		    sizeof(client));
 }
 
 static void

@@ -22,7 +22,7 @@ static struct alias {
 } aliases[BUCKETS][BUCKET_SIZE];
 
 static int compare(const void *, const void *);
-static void add(struct matches *, const struct domain_id *, uint64_t);
+static void add_if_wanted(struct matches *, const struct domain_id *, uint64_t);
 static void remember(const struct alias *, uint64_t);
 
 static int
@@ -46,7 +46,8 @@ patterns_take(const struct domain_list *part)
 }
 
 static void
-add(struct matches *matches, const struct domain_id *id, uint64_t until)
+add_if_wanted(
+    struct matches *matches, const struct domain_id *id, uint64_t until)
 {
 	size_t i = 0;
 
@@ -72,11 +73,11 @@ patterns_match(const char *name, uint64_t now, struct matches *matches)
 	if (n == 0)
 		return 0;
 	for (size_t i = 0; i < n; i++)
-		add(matches, &ids[i], UINT64_MAX);
+		add_if_wanted(matches, &ids[i], UINT64_MAX);
 	bucket = aliases[be16dec(ids[0].bytes) % BUCKETS];
 	for (const struct alias *it = bucket; it < bucket + BUCKET_SIZE; it++)
 		if (it->until > now && compare(&it->target, &ids[0]) == 0)
-			add(matches, &it->pattern, it->until);
+			add_if_wanted(matches, &it->pattern, it->until);
 	return n;
 }
 

@@ -33,7 +33,7 @@ static struct stream {
 } streams[STREAMS_MAX];
 
 static void stream_clear(struct stream *);
-static struct stream *stream_find(const struct ends *);
+static struct stream *stream_slot_for(const struct ends *);
 static bool grow(uint8_t **, size_t, size_t);
 static bool stream_add(struct stream *, uint32_t, const uint8_t *, size_t);
 static void stream_read(struct stream *, struct reader *);
@@ -51,7 +51,7 @@ stream_clear(struct stream *stream)
 
 /* Returns the stream with these endpoints, or else the one to evict. */
 static struct stream *
-stream_find(const struct ends *ends)
+stream_slot_for(const struct ends *ends)
 {
 	struct stream *oldest = streams, *own = NULL;
 	size_t n = 0;
@@ -148,7 +148,7 @@ read_segment(struct ends *ends, const uint8_t *segment, size_t len,
 	seq = ntohl(tcp.th_seq);
 	ends->server_port = tcp.th_sport;
 	ends->client_port = tcp.th_dport;
-	stream = stream_find(ends);
+	stream = stream_slot_for(ends);
 	if (tcp.th_flags & TH_SYN) {
 		stream_clear(stream);
 		*stream = (struct stream){*ends, .seq = ++seq};

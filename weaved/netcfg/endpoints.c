@@ -105,7 +105,7 @@ remove_unused(const char *owner)
 		return false;
 	if (search.port.index == 0)
 		return true;
-	if (netlink_get_link_of(links_netlink(), NETLINK_NSID_NONE,
+	if (netlink_get_link_by_index(links_netlink(), NETLINK_NSID_NONE,
 		search.port.index, &search.port) == -1 &&
 	    errno != ENODEV)
 		return false;

@@ -61,7 +61,7 @@ remove_keys(
 
 /* Allows cleartext with this peer, in both directions. */
 void
-esp_handle_clear(void *arg, struct imsg *imsg)
+esp_handle_cleartext(void *arg, struct imsg *imsg)
 {
 	for (int inbound = 0; inbound < 2; inbound++) {
 		struct xfrm_peer peer = xfrm_peer_of(imsg->data, inbound != 0);

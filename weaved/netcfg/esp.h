@@ -7,6 +7,6 @@
 
 #include "weaved/privsep/dispatch.h"
 
-dispatch_handler esp_handle_key, esp_handle_clear, esp_handle_remove;
+dispatch_handler esp_handle_key, esp_handle_cleartext, esp_handle_remove;
 
 #endif

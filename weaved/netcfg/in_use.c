@@ -25,7 +25,7 @@
 struct port_addresses {
 	struct netlink_link link;
 	bool hidden; /* the addresses at the link's other end cannot be read */
-	size_t reported;
+	size_t naddresses;
 };
 
 /*
@@ -57,7 +57,7 @@ struct digest {
 
 static void digest_port(void *, const struct netlink_link *);
 static void collect_port(void *, const struct netlink_link *);
-static bool may_report(struct port_addresses *, bool);
+static bool charge_address(struct port_addresses *, bool);
 static void report_if_allowed(struct scan *, uint32_t, uint8_t);
 static void add_row(struct scan *, uint32_t, uint8_t);
 static void report_address(void *, const struct ipnet *);
@@ -87,7 +87,7 @@ collect_port(void *arg, const struct netlink_link *cached)
 	    strcmp(link.name, scan->in_use->tap) == 0 || health_is_port(&link))
 		return;
 	if ((!pod_is_port(&link) || (link.flags & IFF_RUNNING) == 0) &&
-	    netlink_get_link_of(scan->in_use->netlink, NETLINK_NSID_NONE,
+	    netlink_get_link_by_index(scan->in_use->netlink, NETLINK_NSID_NONE,
 		cached->index, &link) == -1)
 		link = *cached;
 	if ((port = ARRAY_APPEND(scan->ports, scan->nports, SIZE_MAX)) == NULL)
@@ -98,22 +98,23 @@ collect_port(void *arg, const struct netlink_link *cached)
 
 /* Counts an address of the port. Returns false beyond the port's limit. */
 static bool
-may_report(struct port_addresses *port, bool quiet)
+charge_address(struct port_addresses *port, bool quiet)
 {
 	size_t most = port->hidden ? HIDDEN_ADDRESSES_MAX : PORT_ADDRESSES_MAX;
 
-	if (++port->reported == most + 1 && !quiet)
+	if (++port->naddresses == most + 1 && !quiet)
 		log_warn("more than %zu addresses are in use behind interface "
 			 "%s; IPAM may assign some of them a second time",
 		    most, port->link.name);
-	return port->reported <= most;
+	return port->naddresses <= most;
 }
 
 static void
 report_if_allowed(struct scan *scan, uint32_t addr, uint8_t len)
 {
 	if (subnet_contains(scan->in_use->range, addr) &&
-	    (scan->port == NULL || may_report(scan->port, scan->in_use->quiet)))
+	    (scan->port == NULL ||
+		charge_address(scan->port, scan->in_use->quiet)))
 		add_row(scan, addr, len);
 }
 
@@ -172,7 +173,7 @@ report_pod_addresses(struct scan *scan, struct port_addresses *port)
 	if (report_peer_addresses(scan, link) == 0)
 		return;
 	/* The kernel reports late, or never, that the other end has moved. */
-	if (netlink_get_link_of(scan->in_use->netlink, NETLINK_NSID_NONE,
+	if (netlink_get_link_by_index(scan->in_use->netlink, NETLINK_NSID_NONE,
 		link->index, &current) == 0 &&
 	    report_peer_addresses(scan, &current) == 0)
 		return;
@@ -251,7 +252,7 @@ in_use_list(const struct in_use *in_use)
 	if (hidden)
 		report_learned_addresses(&scan);
 	for (size_t i = 0; i < scan.nports; i++)
-		if (scan.ports[i].reported == 0) {
+		if (scan.ports[i].naddresses == 0) {
 			scan.port = &scan.ports[i];
 			pod_port_id(&scan.port->link, scan.id);
 			add_row(&scan, 0, 0);

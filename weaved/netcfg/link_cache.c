@@ -39,7 +39,7 @@ link_cache_open(struct netlink *netlink)
 {
 	const struct sockaddr_nl links = {AF_NETLINK, .nl_groups = RTMGRP_LINK};
 	const int size = MONITOR_SIZE;
-	int fd = netlink_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
+	int fd = netlink_netns_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
 
 	cache.netlink = netlink;
 	cache.monitor = fd;
@@ -129,7 +129,7 @@ read_stale(void)
 		if (entry->stale ||
 		    ((entry->link.flags & IFF_UP) == 0 &&
 			entry->link.master != 0)) {
-			if (netlink_get_link_of(cache.netlink,
+			if (netlink_get_link_by_index(cache.netlink,
 				NETLINK_NSID_NONE, entry->link.index,
 				&link) == 0)
 				*entry = (struct entry){.link = link};

@@ -65,13 +65,13 @@ static bool fail(char *, const char *, ...)
     __attribute__((format(printf, 2, 3)));
 static bool get_link(const char *, struct netlink_link *, char *);
 static bool is_bridge(const struct netlink_link *, char *);
-static bool adopt_bridge(char *);
+static bool ensure_bridge(char *);
 static bool is_still_up(const struct netlink_link *);
 static bool is_orphan(const struct netlink_link *);
 static void collect_orphan(void *, const struct netlink_link *);
 static void collect_detached(void *, const struct netlink_link *);
 static void attach_ports(const struct ports *);
-static bool has_mac(const struct netlink_link *);
+static bool mac_is_peer_id(const struct netlink_link *);
 static bool set_mac(const struct netlink_link *, char *);
 static bool set_mtu_and_up(const struct netlink_link *, uint32_t, char *);
 static bool attach_tap(char *);
@@ -252,7 +252,7 @@ attach_ports(const struct ports *ports)
 	for (size_t i = 0; i < ports->n; i++) {
 		const struct bridge_port *port = &ports->list[i];
 
-		if (netlink_get_link_of(links.netlink, NETLINK_NSID_NONE,
+		if (netlink_get_link_by_index(links.netlink, NETLINK_NSID_NONE,
 			port->index, &link) == -1 ||
 		    link.master != 0)
 			continue;
@@ -346,7 +346,7 @@ links_mtu(struct reason *warning)
  * anything is attached to it.
  */
 static bool
-adopt_bridge(char *error)
+ensure_bridge(char *error)
 {
 	const char *name = links.conf.bridge;
 	struct netlink_link bridge;
@@ -385,7 +385,7 @@ adopt_bridge(char *error)
 		    "cannot switch off multicast snooping on %s", name);
 	scan_ports();
 	choose_mtu();
-	intact = !is_new && is_still_up(&bridge) && has_mac(&bridge) &&
+	intact = !is_new && is_still_up(&bridge) && mac_is_peer_id(&bridge) &&
 	    bridge.mtu == bridge_mtu();
 	done = intact ||
 	    (set_mac(&bridge, error) && set_bridge_mtu(&bridge, error));
@@ -397,7 +397,7 @@ adopt_bridge(char *error)
 
 /* Returns true if the bridge's MAC address equals this host's peer name. */
 static bool
-has_mac(const struct netlink_link *bridge)
+mac_is_peer_id(const struct netlink_link *bridge)
 {
 	return peername_get(bridge->mac) == links.conf.name;
 }
@@ -407,7 +407,7 @@ set_mac(const struct netlink_link *bridge, char *error)
 {
 	uint8_t mac[PEERNAME_LEN];
 
-	if (has_mac(bridge))
+	if (mac_is_peer_id(bridge))
 		return true;
 	if (links.setup_done)
 		log_warn(
@@ -816,7 +816,7 @@ links_setup(char error[CTL_CAUSE_MAX])
 		!netcheck_configured(links.netlink, links.conf.range,
 		    &links.conf.ip6map, links.conf.bridge, error,
 		    CTL_CAUSE_MAX)) ||
-	    !adopt_bridge(error))
+	    !ensure_bridge(error))
 		return false;
 	remove_weave_net_links();
 	/* Scan again, because ports have been attached and removed. */
@@ -845,7 +845,7 @@ links_describe(struct in_use *in_use)
 }
 
 bool
-links_in_use(
+links_list_in_use(
     struct subnet range, bool quiet, void (*found)(const struct imsg_in_use *))
 {
 	const struct in_use in_use = {links.netlink, links.bridge,
@@ -877,7 +877,7 @@ collect_pod_link(void *arg, const struct netlink_link *link)
 
 /* Subtracts the bridge itself, which is in the list, too. */
 uint32_t
-links_ports(void)
+links_count_ports(void)
 {
 	return links.ports.n == 0 ? 0 : (uint32_t)links.ports.n - 1;
 }
@@ -916,7 +916,7 @@ links_repair(void)
 
 	if (!links.setup_done)
 		return;
-	if (!adopt_bridge(error) || !attach_tap(error) ||
+	if (!ensure_bridge(error) || !attach_tap(error) ||
 	    !restore_addresses(error))
 		log_error("%s", error);
 }

@@ -87,7 +87,7 @@ bool links_find_exposed(
  */
 const struct ctl_expose *links_exposed(size_t *n);
 /* Returns the number of the bridge's ports. */
-uint32_t links_ports(void);
+uint32_t links_count_ports(void);
 /*
  * Fills in the members that describe the bridge, and zeroes the others. Returns
  * false if the bridge is not set up.
@@ -97,7 +97,7 @@ bool links_describe(struct in_use *in_use);
  * Reports the addresses of the range that are in use behind the bridge; see
  * in_use.h.
  */
-bool links_in_use(struct subnet range, bool quiet,
+bool links_list_in_use(struct subnet range, bool quiet,
     void (*found)(const struct imsg_in_use *address));
 /* See in_use_foreign_changed(). */
 bool links_foreign_changed(void);

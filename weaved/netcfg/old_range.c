@@ -7,7 +7,7 @@
  *     that IPAM assigned gets the origin CTL_ORIGIN_PREVIOUS if it is outside
  *     the pods' subnet or has another prefix length. It stays on the bridge.
  *  2. IPAM assigns the host an address of the new range, which is added.
- *  3. netcfg calls old_range_check() whenever it updates its findings, at
+ *  3. netcfg calls old_range_retire() whenever it updates its findings, at
  *     least every LIMITS_POLL_MS. It warns (CAUSE_OLD_RANGE) while a pod
  *     has an address in an old subnet, with that subnet's prefix length. It
  *     also warns if the pods cannot be listed, so an error removes nothing.
@@ -48,7 +48,7 @@ static void pod_cb(const struct imsg_in_use *);
 static bool has_pods(struct in_use, struct subnet);
 static struct ip6map ip6map_around(const struct ipnet *, uint8_t);
 static void ip6_cb(void *, const struct ipnet *);
-static void check_ip6(
+static void retire_ip6(
     struct in_use, const struct ctl_expose *, struct reason *);
 
 /*
@@ -113,7 +113,7 @@ ip6_cb(void *arg, const struct ipnet *address)
  * addresses, so it must be searched for on the bridge.
  */
 static void
-check_ip6(
+retire_ip6(
     struct in_use bridge, const struct ctl_expose *ipv4, struct reason *warning)
 {
 	struct old_ip6 old = {
@@ -138,7 +138,7 @@ check_ip6(
 }
 
 void
-old_range_check(struct reason *warning)
+old_range_retire(struct reason *warning)
 {
 	char text[IPNET_STRLEN];
 	struct in_use bridge;
@@ -151,7 +151,7 @@ old_range_check(struct reason *warning)
 		struct ipnet net = ipnet_from_ipv4(list[i].addr, list[i].len);
 
 		if (set_up && list[i].origin != CTL_ORIGIN_OPERATOR)
-			check_ip6(bridge, &list[i], warning);
+			retire_ip6(bridge, &list[i], warning);
 		if (list[i].origin != CTL_ORIGIN_PREVIOUS)
 			continue;
 		ipnet_format(&net, text);

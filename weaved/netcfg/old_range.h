@@ -9,6 +9,6 @@
  * that range may need it as their gateway. Otherwise clears the warning.
  * Removes an IPv6 address that no pod needs; the parent removes the IPv4 one.
  */
-void old_range_check(struct reason *warning);
+void old_range_retire(struct reason *warning);
 
 #endif

@@ -98,7 +98,7 @@ underlay_mtu(
 	for (size_t i = 0; i < 3 && search.payload_mtu == 0; i++)
 		if (ipaddr_is_dialable(destinations[i]) &&
 		    netlink_lookup(netlink, destinations[i], &route) == 0 &&
-		    netlink_get_link_of(
+		    netlink_get_link_by_index(
 			netlink, NETLINK_NSID_NONE, route.index, &link) == 0)
 			link_cb(&search, &link);
 	if (search.payload_mtu == 0)
@@ -125,7 +125,8 @@ has(const struct addresses *addresses, const struct ipaddr *addr)
 }
 
 bool
-underlay_compare(struct netlink *netlink, void (*changed)(struct ipaddr, bool))
+underlay_report_changes(
+    struct netlink *netlink, void (*changed)(struct ipaddr, bool))
 {
 	struct addresses current = {0};
 

@@ -21,7 +21,7 @@ uint32_t underlay_mtu(
  * Calls changed() for each address that the host has lost since the last call,
  * and then for each that it has gained. Returns false if it cannot list them.
  */
-bool underlay_compare(
+bool underlay_report_changes(
     struct netlink *netlink, void (*changed)(struct ipaddr addr, bool gone));
 
 #endif

@@ -67,8 +67,8 @@ add_links(struct search *search)
 	for (size_t i = 0; i < 2; i++)
 		if (netlink_lookup(search->netlink, documentation[i], &route) ==
 			0 &&
-		    netlink_get_link_of(search->netlink, NETLINK_NSID_NONE,
-			route.index, &link) == 0)
+		    netlink_get_link_by_index(search->netlink,
+			NETLINK_NSID_NONE, route.index, &link) == 0)
 			add_link(search, &link);
 	search->routed = false;
 	link_cache_list(add_link, search);

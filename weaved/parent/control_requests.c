@@ -66,7 +66,7 @@ parent_remove_target(struct target *target)
 {
 	parent_send_target_end(target->id);
 	targets_remove(&parent.targets, target);
-	parent.removed_target = true;
+	parent.discard_neighbours = true;
 }
 
 /*

@@ -83,7 +83,7 @@ int descriptors_make_root(char error[CONF_ERROR_MAX]);
  * Returns the MAC address of this bridge, or PEERNAME_UNKNOWN if it does not
  * exist.
  */
-uint64_t descriptors_bridge_name(const char *bridge);
+uint64_t descriptors_bridge_mac(const char *bridge);
 
 /* Sets the options that the engine needs on a TCP socket. */
 void descriptors_setup_stream(int fd);

@@ -29,11 +29,11 @@
 static int health_tap = -1;
 
 static void descriptors_offload_tap(struct descriptors *, const struct conf *);
-static void descriptors_set_queue(const char *);
+static void descriptors_set_txqlen(const char *);
 static int descriptors_open_queue(const char *, int, char *);
 
 uint64_t
-descriptors_bridge_name(const char *bridge)
+descriptors_bridge_mac(const char *bridge)
 {
 	struct ifreq ifr = {0};
 	uint64_t name = PEERNAME_UNKNOWN;
@@ -74,7 +74,7 @@ descriptors_offload_tap(struct descriptors *fds, const struct conf *conf)
  * 500 frames while the engine waits a few milliseconds for a CPU.
  */
 static void
-descriptors_set_queue(const char *name)
+descriptors_set_txqlen(const char *name)
 {
 	struct ifreq ifr = {.ifr_qlen = TAP_QUEUE};
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
@@ -136,7 +136,7 @@ descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
 				error)) == -1)
 			return -1;
 	descriptors_offload_tap(fds, conf);
-	descriptors_set_queue(fds->tap_name);
+	descriptors_set_txqlen(fds->tap_name);
 	if (!several)
 		return 0;
 	if ((out = descriptors_open_queue(fds->tap_name, flags, error)) == -1)

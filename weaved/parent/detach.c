@@ -55,7 +55,7 @@ detach_done(void)
 }
 
 int
-detach_notify(void)
+detach_notify_systemd(void)
 {
 	static const char ready[] = "READY=1";
 	struct sockaddr_un to = {.sun_family = AF_UNIX};

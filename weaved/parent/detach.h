@@ -23,6 +23,6 @@ void detach_done(void);
  * Notifies systemd that the daemon has started, if systemd waits for that
  * (sd_notify(3)). Returns -1 with errno on failure.
  */
-int detach_notify(void);
+int detach_notify_systemd(void);
 
 #endif

@@ -362,9 +362,10 @@ subnet_of(const struct ctl_expose *address)
 }
 
 bool
-exposed_hides_name_server(const struct ctl_expose *address, struct reason *why)
+exposed_shadows_name_server(
+    const struct ctl_expose *address, struct reason *why)
 {
-	uint32_t server = netcheck_name_server(subnet_of(address));
+	uint32_t server = netcheck_find_name_server(subnet_of(address));
 	char text[IPV4_STRLEN];
 
 	if (server == 0 || server == address->addr ||

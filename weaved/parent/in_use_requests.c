@@ -143,7 +143,7 @@ parent_handle_netcfg_scanned(void *arg, struct imsg *imsg)
 	request.quiet = true;
 	if (--request.pending == 0 && request.wanted) {
 		request.wanted = false;
-		parent_start_engine();
+		parent_activate_engine();
 	} else if (request.pending == 0 && message->complete &&
 	    parent.engine_started) {
 		in_use_send(engine);

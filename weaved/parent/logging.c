@@ -44,7 +44,7 @@ static void write_line(struct writer_job *);
 static void free_line(struct writer_job *);
 static bool has_room(void);
 static void put_line(enum log_level, const char *);
-static void count_dropped(void);
+static void report_dropped(void);
 static void take_line(void *, enum log_level, const char *);
 static void flush(void);
 
@@ -116,7 +116,7 @@ put_line(enum log_level level, const char *text)
 }
 
 static void
-count_dropped(void)
+report_dropped(void)
 {
 	char text[128];
 
@@ -135,7 +135,7 @@ take_line(void *arg, enum log_level level, const char *text)
 	const int error = errno;
 
 	if (has_room()) {
-		count_dropped();
+		report_dropped();
 		put_line(level, text);
 	} else
 		logging.dropped++;
@@ -178,5 +178,5 @@ logging_start(void)
 bool
 logging_is_stalled(void)
 {
-	return writer_stalled(logging.writer) >= STALLED_MS;
+	return writer_job_age(logging.writer) >= STALLED_MS;
 }

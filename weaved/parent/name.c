@@ -119,7 +119,7 @@ parent_choose_name(char error[CONF_ERROR_MAX])
 	if (parent.name == PEERNAME_UNKNOWN && !copied)
 		parent.name = saved;
 	if (parent.name == PEERNAME_UNKNOWN) {
-		bridge = descriptors_bridge_name(parent.conf->set.bridge);
+		bridge = descriptors_bridge_mac(parent.conf->set.bridge);
 		parent.name =
 		    copied && bridge == saved ? PEERNAME_UNKNOWN : bridge;
 	}

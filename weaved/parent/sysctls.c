@@ -48,7 +48,7 @@ static struct {
 static bool is_on(const char *, bool);
 static bool switch_on(const char *);
 static bool forwards_ipv4(void);
-static void detect_bypass(void);
+static void enable_bridge_nf(void);
 static void detect_legacy(void);
 static void poll_cb(evutil_socket_t, short, void *);
 
@@ -105,7 +105,7 @@ forwards_ipv4(void)
  * packets between two pods of this host.
  */
 static void
-detect_bypass(void)
+enable_bridge_nf(void)
 {
 	static struct finding_slot bypass;
 	bool wanted = settings_want_policies(&parent.conf->set);
@@ -162,7 +162,7 @@ poll_cb(evutil_socket_t fd, short what, void *arg)
 	struct reason warning = {0};
 
 	evtimer_add(sysctls.timer, &later);
-	detect_bypass();
+	enable_bridge_nf();
 	detect_legacy();
 	if (parent.engine_started)
 		parent_warn_stale(false);

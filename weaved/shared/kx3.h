@@ -164,7 +164,8 @@ struct imsg_reauth_verdict {
  */
 struct imsg_session {
 	uint32_t session;
-	char nickname[CTL_HOST_NICKNAME]; /* the peer's, with IMSG_SESSION_UP */
+	char nickname
+	    [CTL_HOST_NICKNAME_MAX]; /* the peer's, with IMSG_SESSION_UP */
 };
 
 #define KX3_MESSAGE_MAX 1024

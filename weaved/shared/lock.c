@@ -50,7 +50,7 @@ lock_call(struct lock_call *call)
 }
 
 bool
-lock_calls_wait(void)
+lock_calls_pending(void)
 {
 	return !SLIST_EMPTY(&calls);
 }

@@ -34,6 +34,6 @@ void lock_release(void);
  */
 void lock_call(struct lock_call *call);
 /* Returns true if calls are queued, so that the loop's thread must be woken. */
-bool lock_calls_wait(void);
+bool lock_calls_pending(void);
 
 #endif

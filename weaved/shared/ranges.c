@@ -43,10 +43,10 @@ parse_owner(const char *name, const char *key, struct range *range)
 {
 	size_t len;
 
-	return sodium_base642bin(range->key, CTL_HOST_KEY, key, strlen(key),
+	return sodium_base642bin(range->key, CTL_HOST_KEY_LEN, key, strlen(key),
 		   "=", &len, NULL,
 		   sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0 &&
-	    len == CTL_HOST_KEY && !sodium_is_zero(range->key, len) &&
+	    len == CTL_HOST_KEY_LEN && !sodium_is_zero(range->key, len) &&
 	    peername_parse(name, &range->peer) &&
 	    range->peer != PEERNAME_UNKNOWN;
 }
@@ -215,5 +215,5 @@ bool
 range_is_of(const struct range *range, uint64_t peer, const uint8_t *key)
 {
 	return range != NULL && range->peer == peer &&
-	    memcmp(range->key, key, CTL_HOST_KEY) == 0;
+	    memcmp(range->key, key, CTL_HOST_KEY_LEN) == 0;
 }

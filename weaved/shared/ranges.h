@@ -18,7 +18,7 @@
 struct range {
 	uint32_t first, last;
 	uint64_t peer;
-	uint8_t key[CTL_HOST_KEY];
+	uint8_t key[CTL_HOST_KEY_LEN];
 	uint32_t line; /* counted from 1 */
 };
 

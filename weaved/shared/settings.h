@@ -81,7 +81,7 @@ struct settings {
 	uint32_t reauth_interval; /* 1 to 3600 s */
 	bool mesh_rotation;
 	/* keys of the hosts that may lead a rotation; if none, all may */
-	uint8_t leaders[CONF_LEADERS_MAX][CTL_HOST_KEY];
+	uint8_t leaders[CONF_LEADERS_MAX][CTL_HOST_KEY_LEN];
 	size_t nleaders;
 	bool strict_keys;
 	bool sealed_only;

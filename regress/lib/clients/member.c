@@ -302,11 +302,11 @@ member_features(struct member *member)
 	len = features_encode(&features, text, sizeof(text));
 	ATF_REQUIRE(len > 0);
 	record_seal(&member->record, body, text, len);
-	member_put(member, body, len + WIRE_TAG);
+	member_put(member, body, len + WIRE_TAG_LEN);
 	len = member_body(member, body, sizeof(body));
-	ATF_REQUIRE(len > WIRE_TAG &&
-	    record_open(&member->record, body + WIRE_TAG, body, len));
-	ATF_REQUIRE_MSG(features_decode(body + WIRE_TAG, len - WIRE_TAG,
+	ATF_REQUIRE(len > WIRE_TAG_LEN &&
+	    record_open(&member->record, body + WIRE_TAG_LEN, body, len));
+	ATF_REQUIRE_MSG(features_decode(body + WIRE_TAG_LEN, len - WIRE_TAG_LEN,
 			    &features, cause, sizeof(cause)),
 	    "%s", cause);
 }
@@ -358,13 +358,13 @@ member_end(struct member *member, uint8_t *reason)
 static void
 member_send(struct member *member, uint8_t tag, const uint8_t *data, size_t len)
 {
-	uint8_t text[256], box[sizeof(text) + WIRE_TAG];
+	uint8_t text[256], box[sizeof(text) + WIRE_TAG_LEN];
 
 	ATF_REQUIRE(len < sizeof(text));
 	text[0] = tag;
 	memcpy(text + 1, data, len);
 	record_seal(&member->record, box, text, 1 + len);
-	member_put(member, box, 1 + len + WIRE_TAG);
+	member_put(member, box, 1 + len + WIRE_TAG_LEN);
 }
 
 /* Reads messages until one has this tag, and returns the length of its data. */
@@ -376,11 +376,12 @@ member_receive(struct member *member, uint8_t tag, uint8_t *data)
 
 	do {
 		len = member_body(member, body, sizeof(body));
-		ATF_REQUIRE(len > WIRE_TAG &&
-		    record_open(&member->record, body + WIRE_TAG, body, len));
-	} while (body[WIRE_TAG] != tag);
-	len -= WIRE_TAG + 1;
-	memcpy(data, body + WIRE_TAG + 1, len);
+		ATF_REQUIRE(len > WIRE_TAG_LEN &&
+		    record_open(
+			&member->record, body + WIRE_TAG_LEN, body, len));
+	} while (body[WIRE_TAG_LEN] != tag);
+	len -= WIRE_TAG_LEN + 1;
+	memcpy(data, body + WIRE_TAG_LEN + 1, len);
 	return len;
 }
 
@@ -400,7 +401,7 @@ member_rekey(struct member *member)
 	record_next_epoch(&member->record.send, rekey->next.tcp[0]);
 	member->keys = rekey->next;
 	memcpy(member->chain, rekey->chain, sizeof(member->chain));
-	rekey_used(rekey);
+	rekey_advance_epoch(rekey);
 }
 
 void

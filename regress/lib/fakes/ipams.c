@@ -495,7 +495,8 @@ ask(struct ipams *ipams, size_t i, uint64_t peer, const char *name)
 {
 	struct count count = {.peer = peer, .name = name};
 
-	ipam_show(ipams->nodes[i].ipam, CTL_SHOW_ALL, emit, &count, ipams->now);
+	ipam_show(
+	    ipams->nodes[i].ipam, CTL_SHOW_REPORT, emit, &count, ipams->now);
 	return count;
 }
 

@@ -197,7 +197,7 @@ static const struct mesh_ops ops = {
     .overlay_control = op_control,
     .overlay_stop = op_stop,
     .services.overlay_rekey = op_rekey,
-    .services.overlay_switch = op_switch,
+    .services.overlay_switch_keys = op_switch,
     .services.overlay_hold = op_hold,
     .services.overlay_volume = op_volume,
     .services.overlay_key_confirmed = op_key_confirmed,
@@ -627,8 +627,8 @@ node_has_cause(const struct meshes *meshes, size_t index, enum cause cause)
 {
 	struct search search = {.cause = cause, .state = CTL_STATE_MAX};
 
-	mesh_show(meshes->nodes[index].mesh, CTL_SHOW_ALL, search_row, &search,
-	    meshes->now);
+	mesh_show(meshes->nodes[index].mesh, CTL_SHOW_REPORT, search_row,
+	    &search, meshes->now);
 	mesh_findings(
 	    meshes->nodes[index].mesh, search_finding, &search, meshes->now);
 	return search.found;
@@ -640,8 +640,8 @@ node_rows(
 {
 	struct search search = {.state = state};
 
-	mesh_show(meshes->nodes[index].mesh, CTL_SHOW_ALL, search_row, &search,
-	    meshes->now);
+	mesh_show(meshes->nodes[index].mesh, CTL_SHOW_REPORT, search_row,
+	    &search, meshes->now);
 	return search.rows;
 }
 

@@ -158,8 +158,8 @@ TEST(pod_stays_blocked_during_rebuild)
 	daemon = ctlclient_open(path, "test", 60000, why);
 	ATF_REQUIRE_MSG(daemon != NULL &&
 		ctlip_status(daemon, &status, why) == 0 &&
-		ctlip_block(daemon, addr, false, why) == 0 &&
-		ctlip_block(daemon, other, false, why) == 0,
+		ctlip_set_open(daemon, addr, false, why) == 0 &&
+		ctlip_set_open(daemon, other, false, why) == 0,
 	    "%s", why);
 	owner = table_own(host->net, host->ns,
 	    net_try(host->ns, "nft list tables | grep -q policy-1") == 0
@@ -170,7 +170,7 @@ TEST(pod_stays_blocked_during_rebuild)
 	node_isolate(&node, addr, 1, 0);
 	node_known(&node, addr);
 	ATF_REQUIRE(node_commit(&node) != 0);
-	ATF_REQUIRE_EQ(0, ctlip_block(daemon, other, true, why));
+	ATF_REQUIRE_EQ(0, ctlip_set_open(daemon, other, true, why));
 	ATF_CHECK(!pod_pings(y, x, 56));
 	pclose(owner);
 	ctlclient_close(daemon);
@@ -197,11 +197,11 @@ TEST(block_ends_when_policies_are_forbidden)
 	daemon = ctlclient_open(path, "test", 60000, why);
 	ATF_REQUIRE_MSG(daemon != NULL &&
 		ctlip_status(daemon, &status, why) == 0 &&
-		ctlip_block(daemon, addr, false, why) == 0,
+		ctlip_set_open(daemon, addr, false, why) == 0,
 	    "%s", why);
 	node_send(&node, POLICY_FORBIDDEN, NULL, 0);
 	NET_WAIT(pod_pings(y, x, 56));
-	ATF_REQUIRE_EQ(0, ctlip_block(daemon, addr, true, why));
+	ATF_REQUIRE_EQ(0, ctlip_set_open(daemon, addr, true, why));
 	node_begin(&node, true);
 	ATF_REQUIRE_EQ(0, node_commit(&node));
 	ATF_CHECK(pod_pings(y, x, 56));

@@ -77,9 +77,9 @@ TEST(tabs_separate_details)
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
 
-	ATF_CHECK_STREQ("2 of 1", cause_print("%s of %s", "2\t1", text));
-	ATF_CHECK_STREQ("2 of 1\tx", cause_print("%s of %s", "2\t1\tx", text));
-	ATF_CHECK_STREQ("2 of ", cause_print("%s of %s", "2", text));
+	ATF_CHECK_STREQ("2 of 1", cause_format("%s of %s", "2\t1", text));
+	ATF_CHECK_STREQ("2 of 1\tx", cause_format("%s of %s", "2\t1\tx", text));
+	ATF_CHECK_STREQ("2 of ", cause_format("%s of %s", "2", text));
 	reason_set(&reason, CAUSE_IPAM_CONSENSUS);
 	memset(reason.detail, 'x', sizeof(reason.detail));
 	ATF_CHECK(!reason_valid(&reason));

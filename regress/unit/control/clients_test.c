@@ -130,7 +130,7 @@ TEST(disconnect_cancels_request)
 	imsgbuf_free(peer.buf);
 	world_run(&world);
 	ATF_REQUIRE_EQ(2, world.nasked);
-	ATF_CHECK_EQ(IMSG_SHOW_CANCEL, world.asked[1].type);
+	ATF_CHECK_EQ(IMSG_ENGINE_CANCEL, world.asked[1].type);
 	ATF_CHECK_EQ(world.asked[0].id, world.asked[1].id);
 	ATF_CHECK_EQ(0, world_watched(&world));
 	/* A row that still arrives is dropped, because the client is gone. */
@@ -314,7 +314,7 @@ TEST(too_many_requests_close_client)
 	peer_send(&peer, CTL_SHOW, 99, &show, sizeof(show));
 	world_run(&world);
 	ATF_CHECK(peer_closed(&peer));
-	ATF_CHECK_EQ(IMSG_SHOW_CANCEL, world.asked[1].type);
+	ATF_CHECK_EQ(IMSG_ENGINE_CANCEL, world.asked[1].type);
 	imsgbuf_free(peer.buf);
 	clients_free(world.clients);
 }
@@ -382,7 +382,7 @@ TEST(client_that_never_reads_is_dropped)
 	}
 	ATF_CHECK(rows > 4096 && rows < limit);
 	ATF_REQUIRE_EQ(2, world.nasked);
-	ATF_CHECK_EQ(IMSG_SHOW_CANCEL, world.asked[1].type);
+	ATF_CHECK_EQ(IMSG_ENGINE_CANCEL, world.asked[1].type);
 	imsgbuf_free(peer.buf);
 
 	/* A client that keeps reading can get more rows than can be queued. */

@@ -60,7 +60,7 @@ TEST(only_root_may_change_state)
 
 TEST(invalid_contents_are_refused)
 {
-	const struct ctl_show no_part = {0}, bad_part = {CTL_SHOW_ALL + 1};
+	const struct ctl_show no_part = {0}, bad_part = {CTL_SHOW_REPORT + 1};
 	const struct ctl_log_level level = {LOGLEVEL_ERROR + 1};
 	const struct ctl_expose loopback = {.addr = 0x7f000001, .len = 8};
 	const struct ctl_bench long_bench = {"host2", 31, 1};

@@ -157,7 +157,7 @@ TEST(bad_names_of_peers_are_bounded)
 		dns_found_add(&found, &(struct ctl_name){.addr = addr});
 	ATF_REQUIRE_EQ(DNS_ADDRS_MAX, found.naddrs);
 	ATF_REQUIRE(dns_parse(BYTES(query), &question));
-	ATF_REQUIRE_EQ(DNS_ADDRESS, question.kind);
+	ATF_REQUIRE_EQ(DNS_REVERSE, question.kind);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		strlcpy(found.name, names[i], sizeof(found.name));
 		dns_answer((const uint8_t *)query, &question, DNS_NOERROR,

@@ -157,13 +157,13 @@ TEST(set_follows_changes)
 
 	ATF_REQUIRE(nodes != NULL);
 	/* our own node counts as available until the server says otherwise */
-	ATF_CHECK(nodes_own_available(nodes));
+	ATF_CHECK(nodes_own_network_available(nodes));
 	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
 	ATF_CHECK_EQ(WATCH_SAME, nodes_put(nodes, &info));
-	ATF_CHECK(!nodes_own_available(nodes));
+	ATF_CHECK(!nodes_own_network_available(nodes));
 	info.available = true;
 	ATF_CHECK_EQ(WATCH_CHANGED, nodes_put(nodes, &info));
-	ATF_CHECK(nodes_own_available(nodes));
+	ATF_CHECK(nodes_own_network_available(nodes));
 	ATF_CHECK_EQ(1, nodes_count(nodes));
 	/*
 	 * This node itself is not a target. Two nodes with the same address are

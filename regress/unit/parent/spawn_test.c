@@ -293,10 +293,10 @@ TEST(repeated_removal_keeps_new_state)
 	struct imsg imsg = {0};
 
 	parent.conf->set.ipalloc_range.len = 12;
-	ATF_REQUIRE_EQ(0, state_save_list(parent.state, "abc"));
+	ATF_REQUIRE_EQ(0, state_save_list_uid(parent.state, "abc"));
 	ATF_CHECK(
 	    kubernetes_handle_member(&message, parent.conf, parent.state));
-	files_start_engine(spawn);
+	files_setup_engine(spawn);
 	ATF_CHECK(
 	    !kubernetes_handle_member(&message, parent.conf, parent.state));
 	ATF_REQUIRE(access("state/ipam", F_OK) == -1);
@@ -320,7 +320,7 @@ TEST(new_list_uid_is_saved)
 	kubernetes_handle_member(&message, parent.conf, parent.state);
 	strlcpy(message.list, "def", sizeof(message.list));
 	kubernetes_handle_member(&message, parent.conf, parent.state);
-	state_load_list(parent.state, list, sizeof(list));
+	state_load_list_uid(parent.state, list, sizeof(list));
 	ATF_CHECK_STREQ("def", list);
 	spawn_kill(spawn);
 	reap(spawn);
@@ -337,7 +337,7 @@ TEST(repeated_removal_is_bounded)
 	struct spawn *spawn = engine();
 
 	parent.conf->set.ipalloc_range.len = 12;
-	ATF_REQUIRE_EQ(0, state_save_list(parent.state, "abc"));
+	ATF_REQUIRE_EQ(0, state_save_list_uid(parent.state, "abc"));
 	for (int i = 0; i < FLOOD; i++)
 		kubernetes_handle_member(&message, parent.conf, parent.state);
 	ATF_CHECK_EQ(1, lines);

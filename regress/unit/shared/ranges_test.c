@@ -41,7 +41,7 @@ TEST(common_file_styles_parse)
 	    "# hosts\n\n \t10.32.1.0/24\t" HOST(1) "=  # with padding\n",
 	    "10.32.1.0/24" HOST(1) "\n10.32.2.0/24\n10.32.1.0/24" HOST(1) "#\n",
 	};
-	uint8_t key[CTL_HOST_KEY] = {16};
+	uint8_t key[CTL_HOST_KEY_LEN] = {16};
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
 		parse(texts[i]);
@@ -53,7 +53,7 @@ TEST(common_file_styles_parse)
 	}
 	ATF_CHECK(range_is_of(table.list, 1, key));
 	ATF_CHECK(!range_is_of(table.list, 2, key));
-	key[CTL_HOST_KEY - 1] = 1;
+	key[CTL_HOST_KEY_LEN - 1] = 1;
 	ATF_CHECK(!range_is_of(table.list, 1, key));
 	parse("");
 	ATF_CHECK_EQ(0, owner("10.32.1.0"));

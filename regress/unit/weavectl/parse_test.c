@@ -192,7 +192,7 @@ TEST(every_alias_names_a_command)
 	for (size_t i = 0; (alias = alias_at(i)) != NULL; i++)
 		ATF_CHECK_MSG(alias->command == NULL
 			? alias->hint != NULL
-			: parse_alias(alias) != NULL,
+			: parse_resolve_alias(alias) != NULL,
 		    "%s", alias->words);
 }
 

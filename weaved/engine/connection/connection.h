@@ -168,22 +168,22 @@ struct connection {
 	/*
 	 * deadline for the peer's answer to our probe, or 0 if none is awaited
 	 */
-	uint64_t probed;
+	uint64_t probe_deadline;
 	/*
 	 * how many of our UDP packets had reached the peer when it last
 	 * answered a probe, or 0 if it did not say so
 	 */
-	uint64_t reached;
+	uint64_t peer_rx_count;
 	/* total time that this host has been suspended, ms */
 	uint64_t slept;
 	/*
 	 * when the peer last authenticated, on the clock of
 	 * connection_key_time()
 	 */
-	uint64_t authenticated;
+	uint64_t authenticated_at;
 	struct buffer in;
 	struct buffer out;
-	int broken; /* errno of a failed write, or 0 */
+	int write_errno; /* errno of a failed write, or 0 */
 	/* whether the owner watches the socket for input, and for output */
 	bool watch_read;
 	bool watch_write;
@@ -200,7 +200,7 @@ struct connection {
 	uint8_t peer_key[WIRE_KEY_LEN];
 	/* version 3: handshake, kept until the peer's features have arrived */
 	struct handshake3 *shake;
-	uint64_t again; /* when to ask a busy parent again, or 0 */
+	uint64_t kx_retry_at; /* when to ask a busy parent again, or 0 */
 	/* version 3: we can encrypt packets with AEGIS-256 */
 	bool offers_aegis;
 	uint8_t host_key[KX3_KEY_LEN]; /* version 3: our public key, or zeros */
@@ -227,8 +227,9 @@ struct connection {
 	 */
 	uint64_t messages_ratelimit;
 	/* bytes that the overlay carried before it got the current keys */
-	uint64_t volume;
-	bool held; /* the overlay sends nothing, because its keys are too old */
+	uint64_t volume_at_rekey;
+	/* the overlay sends nothing, because its keys are too old */
+	bool tx_held;
 	/* bytes that the peer sent after we ended the connection; ignored */
 	size_t discarded;
 
@@ -239,7 +240,7 @@ struct connection {
 	 * this cause
 	 */
 	enum cause close_cause;
-	bool never; /* do not dial this address again */
+	bool no_redial; /* do not dial this address again */
 
 	/*
 	 * The mesh sets the fields below when the peer's features have arrived.
@@ -260,14 +261,14 @@ struct connection {
 	/* why the overlay reports the path as suspect, or CAUSE_NONE */
 	enum cause suspicion;
 	/* value of "suspicion" when we last announced this connection */
-	enum cause suspended;
+	enum cause announced_suspicion;
 	bool moved; /* the peer is also connected from another address */
 	uint64_t looped_until; /* see CONNECTION_LOOPED */
 	/* the peer's topology record, valid while "added" is set */
-	const struct topology_peer *record_of;
+	const struct topology_peer *peer_record;
 	/*
-	 * value of record_of->edited when neighbour_update_from_peer() was last
-	 * called
+	 * value of peer_record->edited when neighbour_update_from_peer() was
+	 * last called
 	 */
 	uint64_t peer_edits_applied;
 	enum peer_view peer_view;
@@ -415,7 +416,7 @@ void connection_reauth_finished(struct connection *conn,
  */
 uint64_t connection_key_time(const struct connection *conn, uint64_t now);
 /* Makes text from a peer printable, for the log and status reports. */
-void connection_print(char *out, size_t size, const char *text);
+void connection_escape(char *out, size_t size, const char *text);
 /* Returns "->[1.2.3.4:6783|name(nick)]" for the log. */
 const char *connection_format(
     const struct connection *conn, char buf[CONNECTION_STRLEN]);

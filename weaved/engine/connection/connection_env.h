@@ -49,13 +49,13 @@ struct connection_env {
 
 	/*
 	 * For version 3. overlay_rekey() makes the overlay receive with these
-	 * keys from now on, and overlay_switch() makes it send with them.
+	 * keys from now on, and overlay_switch_keys() makes it send with them.
 	 * overlay_hold() stops it from sending, because the keys are too old.
 	 * overlay_volume() returns the number of bytes carried so far.
 	 */
 	void (*overlay_rekey)(struct overlay *overlay, uint32_t conn,
 	    const uint8_t keys[2][WIRE_KEY_LEN], uint64_t now);
-	void (*overlay_switch)(
+	void (*overlay_switch_keys)(
 	    struct overlay *overlay, uint32_t conn, uint64_t now);
 	void (*overlay_hold)(struct overlay *overlay, uint32_t conn);
 	uint64_t (*overlay_volume)(struct overlay *overlay, uint32_t conn);

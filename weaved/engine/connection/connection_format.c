@@ -6,7 +6,7 @@
 #include "weaved/engine/connection/connection.h"
 
 void
-connection_print(char *out, size_t size, const char *text)
+connection_escape(char *out, size_t size, const char *text)
 {
 	encode_text(
 	    out, size, text, VIS_NL | VIS_TAB | VIS_NOSLASH | VIS_CSTYLE);
@@ -25,7 +25,7 @@ connection_format(const struct connection *conn, char buf[CONNECTION_STRLEN])
 		snprintf(buf, CONNECTION_STRLEN, "->[%s]", at);
 		return buf;
 	}
-	connection_print(nick, sizeof(nick), conn->features.nickname);
+	connection_escape(nick, sizeof(nick), conn->features.nickname);
 	snprintf(buf, CONNECTION_STRLEN, "->[%s|%s(%s)]", at,
 	    peername_format(conn->features.name, name), nick);
 	return buf;

@@ -11,11 +11,11 @@ static bool is_unacknowledged(const struct connection *);
 void
 connection_probe(struct connection *conn, uint64_t now)
 {
-	if (conn->probed != 0 &&
-	    (conn->features.answers || now < conn->probed ||
+	if (conn->probe_deadline != 0 &&
+	    (conn->features.answers || now < conn->probe_deadline ||
 		is_unacknowledged(conn)))
 		return;
-	conn->probed = now + CONNECTION_PROBE;
+	conn->probe_deadline = now + CONNECTION_PROBE;
 	connection_send(conn,
 	    conn->features.answers ? WIRE_PROBE : WIRE_HEARTBEAT, NULL, 0);
 }
@@ -37,7 +37,7 @@ is_unacknowledged(const struct connection *conn)
 bool
 connection_silent(const struct connection *conn, uint64_t now)
 {
-	return conn->probed != 0 && conn->probed <= now &&
+	return conn->probe_deadline != 0 && conn->probe_deadline <= now &&
 	    (conn->features.answers || is_unacknowledged(conn));
 }
 

@@ -3,11 +3,11 @@
 #include "weaved/engine/connection/connection_internal.h"
 
 #define VOLUME_POLL 5000 /* ms between two checks of the traffic volume */
-#define CONFIRM_POLL 10 /* ms between two calls of may_change() */
+#define CONFIRM_POLL 10 /* ms between two calls of await_key_confirm() */
 
 static bool answer(struct connection *, uint64_t);
 static void receive_with_next(struct connection *, uint64_t);
-static bool may_change(struct connection *, uint64_t);
+static bool await_key_confirm(struct connection *, uint64_t);
 static bool take_rekey(struct connection *, const uint8_t *, size_t, uint64_t);
 static bool take_ok(struct connection *, const uint8_t *, size_t, uint64_t);
 static bool take_done(struct connection *, const uint8_t *, size_t, uint64_t);
@@ -40,16 +40,16 @@ connection_rekey_message(
  * ms at most.
  */
 static bool
-may_change(struct connection *conn, uint64_t now)
+await_key_confirm(struct connection *conn, uint64_t now)
 {
 	uint64_t at = connection_key_time(conn, now);
 
-	if (conn->rekey.waits == 0)
-		conn->rekey.waits = at;
-	if (at < conn->rekey.waits + REKEY_CONFIRM &&
+	if (conn->rekey.wait_since == 0)
+		conn->rekey.wait_since = at;
+	if (at < conn->rekey.wait_since + REKEY_CONFIRM &&
 	    !conn->services->overlay_key_confirmed(conn->overlay, conn->id))
 		return false;
-	conn->rekey.waits = 0;
+	conn->rekey.wait_since = 0;
 	return true;
 }
 
@@ -60,7 +60,7 @@ take_rekey(
 	if (reauth_running(&conn->reauth) ||
 	    !rekey_recv(&conn->rekey, body, len))
 		return false;
-	return !may_change(conn, now) || answer(conn, now);
+	return !await_key_confirm(conn, now) || answer(conn, now);
 }
 
 /* Lets the overlay receive with the keys of the next epoch from now on. */
@@ -101,12 +101,13 @@ take_ok(struct connection *conn, const uint8_t *body, size_t len, uint64_t now)
 		return false;
 	record_next_epoch(&conn->record.receive, rekey->next.tcp[THEIRS(conn)]);
 	receive_with_next(conn, now);
-	conn->services->overlay_switch(conn->overlay, conn->id, now);
+	conn->services->overlay_switch_keys(conn->overlay, conn->id, now);
 	connection_send(conn, WIRE_REKEY_DONE, done, sizeof(done));
 	record_next_epoch(&conn->record.send, rekey->next.tcp[OURS(conn)]);
-	rekey_used(rekey);
-	conn->held = false;
-	conn->volume = conn->services->overlay_volume(conn->overlay, conn->id);
+	rekey_advance_epoch(rekey);
+	conn->tx_held = false;
+	conn->volume_at_rekey =
+	    conn->services->overlay_volume(conn->overlay, conn->id);
 	return true;
 }
 
@@ -119,9 +120,9 @@ take_done(
 	if (!rekey_done(rekey, body, len))
 		return false;
 	record_next_epoch(&conn->record.receive, rekey->next.tcp[THEIRS(conn)]);
-	conn->services->overlay_switch(conn->overlay, conn->id, now);
-	rekey_used(rekey);
-	conn->held = false;
+	conn->services->overlay_switch_keys(conn->overlay, conn->id, now);
+	rekey_advance_epoch(rekey);
+	conn->tx_held = false;
 	return true;
 }
 
@@ -130,7 +131,7 @@ is_due(const struct connection *conn, uint64_t now)
 {
 	return connection_key_time(conn, now) >= conn->rekey.due ||
 	    conn->services->overlay_volume(conn->overlay, conn->id) -
-		conn->volume >=
+		conn->volume_at_rekey >=
 	    REKEY_VOLUME;
 }
 
@@ -160,17 +161,17 @@ connection_rekey_tick(struct connection *conn, uint64_t now)
 		connection_close_later(conn, CAUSE_REKEY);
 		return now;
 	}
-	if (age >= REKEY_HOLD && !conn->held) {
-		conn->held = true;
+	if (age >= REKEY_HOLD && !conn->tx_held) {
+		conn->tx_held = true;
 		log_warn("%s: stopped sending, because the keys are too old "
 			 "and the peer does not renew them",
 		    connection_format(conn, buf));
 		conn->services->overlay_hold(conn->overlay, conn->id);
 	}
-	if (!conn->held)
+	if (!conn->tx_held)
 		next = earlier(next, now + REKEY_HOLD - age);
 	if (rekey->state == REKEY_RECEIVED) {
-		if (!may_change(conn, now))
+		if (!await_key_confirm(conn, now))
 			return earlier(next, now + CONFIRM_POLL);
 		if (!answer(conn, now))
 			connection_close_later(conn, CAUSE_KEY_REKEY);
@@ -182,7 +183,7 @@ connection_rekey_tick(struct connection *conn, uint64_t now)
 	if (is_due(conn, now)) {
 		uint8_t body[REKEY_BODY_LEN];
 
-		if (!may_change(conn, now))
+		if (!await_key_confirm(conn, now))
 			return earlier(next, now + CONFIRM_POLL);
 		rekey_request(rekey, body);
 		connection_send(conn, WIRE_REKEY, body, sizeof(body));

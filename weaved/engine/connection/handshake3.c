@@ -70,7 +70,7 @@ static handshake3_action
 };
 
 static const enum cause causes[HANDSHAKE3_REASON_MAX] = {
-    [HANDSHAKE3_OPENED] = CAUSE_NONE,
+    [HANDSHAKE3_NO_REASON] = CAUSE_NONE,
     [HANDSHAKE3_PASSWORD] = CAUSE_PASSWORD_MESH,
     [HANDSHAKE3_FAILURES] = CAUSE_REFUSED_A_WHILE,
     [HANDSHAKE3_BUSY] = CAUSE_BUSY,
@@ -168,7 +168,7 @@ handshake3_event(struct handshake3 *hs, enum handshake3_event event,
 }
 
 void
-handshake3_start(const struct handshake3 *hs, struct imsg_kx3_start *start)
+handshake3_fill_start(const struct handshake3 *hs, struct imsg_kx3_start *start)
 {
 	memset(start, 0, sizeof(*start));
 	start->outbound = hs->outbound;

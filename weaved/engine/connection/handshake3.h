@@ -88,7 +88,7 @@ enum handshake3_event {
  * only our protocol header is sent without that field
  */
 #define HANDSHAKE3_SEND 0x01u
-/* send the parent the request from handshake3_start() */
+/* send the parent the request from handshake3_fill_start() */
 #define HANDSHAKE3_ASK_START 0x02u
 /* send the parent the received body, to finish the key exchange */
 #define HANDSHAKE3_ASK_FINISH 0x04u
@@ -98,7 +98,7 @@ enum handshake3_event {
 #define HANDSHAKE3_CLOSE 0x20u /* close the connection; hs->reason says why */
 
 enum handshake3_reason {
-	HANDSHAKE3_OPENED, /* not a reason: the connection stays open */
+	HANDSHAKE3_NO_REASON, /* not a reason: the connection stays open */
 	/* our parent process found that the passwords differ */
 	HANDSHAKE3_PASSWORD,
 	/* we refuse this address for a while, because it failed too often */
@@ -176,7 +176,7 @@ unsigned handshake3_event(struct handshake3 *hs, enum handshake3_event event,
  * Fills in the request to the parent, except conn, addr and secondary, which
  * the caller sets.
  */
-void handshake3_start(
+void handshake3_fill_start(
     const struct handshake3 *hs, struct imsg_kx3_start *start);
 /* Returns the length of the longest body that is allowed now. */
 size_t handshake3_limit(const struct handshake3 *hs);

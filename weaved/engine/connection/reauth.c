@@ -83,7 +83,7 @@ send_step(struct reauth *reauth, enum step step, const uint8_t *data,
 	be32enc(reauth->body + 1, reauth->count);
 	memcpy(reauth->body + REAUTH_HEAD_LEN, data, len);
 	reauth->len = REAUTH_HEAD_LEN + len;
-	reauth->silent = now + REAUTH_SILENCE;
+	reauth->answer_deadline = now + REAUTH_SILENCE;
 	return REAUTH_SEND;
 }
 
@@ -93,7 +93,7 @@ fail(struct reauth *reauth, uint8_t result, bool by_peer, uint64_t now)
 {
 	sodium_memzero(reauth->key, sizeof(reauth->key));
 	reauth->state = REAUTH_IDLE;
-	reauth->silent = 0;
+	reauth->answer_deadline = 0;
 	reauth->due = now + REAUTH_RETRY;
 	reauth->result = result;
 	reauth->by_peer = by_peer;
@@ -127,7 +127,7 @@ pass_to_parent(struct reauth *reauth, const uint8_t *data, size_t len)
 {
 	memcpy(reauth->body, data, len);
 	reauth->len = len;
-	reauth->silent = 0;
+	reauth->answer_deadline = 0;
 	reauth->state = REAUTH_CHECKING;
 	return REAUTH_ASK_FINISH;
 }
@@ -224,7 +224,7 @@ take_result(
 	if (data[0] != KX3_DONE)
 		return REAUTH_NOTIFY | fail(reauth, data[0], true, now);
 	reauth->state = REAUTH_IDLE;
-	reauth->silent = 0;
+	reauth->answer_deadline = 0;
 	reauth->result = KX3_DONE;
 	reauth->due = due +
 	    randombytes_uniform(reauth->interval < REAUTH_JITTER
@@ -289,7 +289,7 @@ reauth_finished(struct reauth *reauth,
 	if (result != KX3_DONE)
 		return todo | fail(reauth, result, false, now);
 	reauth->state = REAUTH_IDLE;
-	reauth->silent = 0;
+	reauth->answer_deadline = 0;
 	reauth->result = KX3_DONE;
 	return todo | REAUTH_DONE;
 }

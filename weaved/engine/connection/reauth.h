@@ -82,7 +82,7 @@ struct reauth {
 	 * when the connection ends unless the peer has answered; 0 if no answer
 	 * is awaited
 	 */
-	uint64_t silent;
+	uint64_t answer_deadline;
 	uint32_t serial; /* serial number of our password that matched */
 	/* result of the last re-authentication, an enum kx3_result */
 	uint8_t result;

@@ -61,7 +61,7 @@ record_wipe(struct record *record)
 size_t
 record_overhead(const struct record *record)
 {
-	return record->version == 0 ? 0 : WIRE_TAG;
+	return record->version == 0 ? 0 : WIRE_TAG_LEN;
 }
 
 /* from_initiator is true if the sender opened the connection. */
@@ -86,7 +86,7 @@ record_seal(
 	if (record->version == 3) {
 		nonce3_put(nonce, flow, record->outbound);
 		crypto_secretbox_detached(
-		    box + WIRE_TAG, box, text, len, nonce, flow->key);
+		    box + WIRE_TAG_LEN, box, text, len, nonce, flow->key);
 	} else if (record->version == 2)
 		wire_seal(
 		    flow->key, record->outbound, flow->counter, box, text, len);
@@ -103,9 +103,9 @@ record_open(
 
 	if (record->version == 3) {
 		nonce3_put(nonce, flow, !record->outbound);
-		ok = len >= WIRE_TAG &&
-		    crypto_secretbox_open_detached(text, box + WIRE_TAG, box,
-			len - WIRE_TAG, nonce, flow->key) == 0;
+		ok = len >= WIRE_TAG_LEN &&
+		    crypto_secretbox_open_detached(text, box + WIRE_TAG_LEN,
+			box, len - WIRE_TAG_LEN, nonce, flow->key) == 0;
 	} else if (record->version == 2)
 		ok = wire_open(flow->key, !record->outbound, flow->counter,
 		    text, box, len);

@@ -38,7 +38,10 @@ void record_next_epoch(
     struct record_flow *flow, const uint8_t key[WIRE_KEY_LEN]);
 void record_wipe(struct record *record);
 
-/* Returns the number of bytes that encryption adds to a body: 0 or WIRE_TAG. */
+/*
+ * Returns the number of bytes that encryption adds to a body: 0 or
+ * WIRE_TAG_LEN.
+ */
 size_t record_overhead(const struct record *record);
 /*
  * Like wire_seal() and wire_open(). Without encryption, record_seal() and

@@ -182,7 +182,7 @@ rekey_strengthen(
 }
 
 void
-rekey_used(struct rekey *rekey)
+rekey_advance_epoch(struct rekey *rekey)
 {
 	sodium_memzero(&rekey->next, sizeof(rekey->next));
 	rekey->epoch++;

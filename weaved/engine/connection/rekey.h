@@ -79,7 +79,7 @@ struct rekey {
 	 * A rekeying waits until we have read all packets with old keys. This
 	 * is the time when it began to wait, or 0 if no rekeying waits.
 	 */
-	uint64_t waits;
+	uint64_t wait_since;
 };
 
 /*
@@ -122,6 +122,6 @@ void rekey_strengthen(
  * Call this when the new keys have been copied from rekey->next and this side
  * sends and receives with them. Wipes rekey->next and advances the epoch.
  */
-void rekey_used(struct rekey *rekey);
+void rekey_advance_epoch(struct rekey *rekey);
 
 #endif

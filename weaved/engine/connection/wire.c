@@ -8,7 +8,7 @@
 
 _Static_assert(WIRE_KEY_LEN == crypto_secretbox_KEYBYTES, "key");
 _Static_assert(WIRE_NONCE_LEN == crypto_secretbox_NONCEBYTES, "nonce");
-_Static_assert(WIRE_TAG == crypto_secretbox_MACBYTES, "tag");
+_Static_assert(WIRE_TAG_LEN == crypto_secretbox_MACBYTES, "tag");
 
 #define MAGIC_LEN 5
 
@@ -66,7 +66,8 @@ wire_seal(const uint8_t key[WIRE_KEY_LEN], bool outbound, uint64_t counter,
 	uint8_t nonce[WIRE_NONCE_LEN];
 
 	wire_nonce_put(outbound, counter, nonce);
-	crypto_secretbox_detached(box + WIRE_TAG, box, text, len, nonce, key);
+	crypto_secretbox_detached(
+	    box + WIRE_TAG_LEN, box, text, len, nonce, key);
 }
 
 bool
@@ -75,9 +76,9 @@ wire_open(const uint8_t key[WIRE_KEY_LEN], bool outbound, uint64_t counter,
 {
 	uint8_t nonce[WIRE_NONCE_LEN];
 
-	if (len < WIRE_TAG)
+	if (len < WIRE_TAG_LEN)
 		return false;
 	wire_nonce_put(outbound, counter, nonce);
-	return crypto_secretbox_open_detached(
-		   text, box + WIRE_TAG, box, len - WIRE_TAG, nonce, key) == 0;
+	return crypto_secretbox_open_detached(text, box + WIRE_TAG_LEN, box,
+		   len - WIRE_TAG_LEN, nonce, key) == 0;
 }

@@ -15,7 +15,7 @@
 #define WIRE_KEY_LEN 32 /* bytes of a session key */
 #define WIRE_NONCE_LEN 24
 /* bytes that encryption adds before a body */
-#define WIRE_TAG 16
+#define WIRE_TAG_LEN 16
 /* length of the length field before each body, bytes */
 #define WIRE_LENGTH_LEN 4
 /* longest body on the wire, including its tag, bytes */
@@ -106,17 +106,17 @@ size_t wire_length_get(const uint8_t bytes[WIRE_LENGTH_LEN]);
 void wire_nonce_put(
     bool outbound, uint64_t counter, uint8_t nonce[WIRE_NONCE_LEN]);
 /*
- * Encrypts the len bytes in "text", and writes WIRE_TAG + len bytes to "box".
- * "text" may be at box + WIRE_TAG; otherwise the two must not overlap.
- * "counter" is the number of message bodies sent before this one in the same
- * direction.
+ * Encrypts the len bytes in "text", and writes WIRE_TAG_LEN + len bytes to
+ * "box". "text" may be at box + WIRE_TAG_LEN; otherwise the two must not
+ * overlap. "counter" is the number of message bodies sent before this one in
+ * the same direction.
  */
 void wire_seal(const uint8_t key[WIRE_KEY_LEN], bool outbound, uint64_t counter,
     uint8_t *box, const uint8_t *text, size_t len);
 /*
- * Decrypts the len bytes in "box", and writes len - WIRE_TAG bytes to "text",
- * which may be at box + WIRE_TAG. Returns false if "box" does not contain the
- * body that must come next under this key.
+ * Decrypts the len bytes in "box", and writes len - WIRE_TAG_LEN bytes to
+ * "text", which may be at box + WIRE_TAG_LEN. Returns false if "box" does not
+ * contain the body that must come next under this key.
  */
 bool wire_open(const uint8_t key[WIRE_KEY_LEN], bool outbound, uint64_t counter,
     uint8_t *text, const uint8_t *box, size_t len);

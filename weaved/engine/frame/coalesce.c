@@ -78,13 +78,13 @@ static bool flow_continues_tcp(const struct flow *, const struct candidate *);
 static bool flow_continues(const struct flow *, const struct candidate *);
 static void flow_start(struct flow *, const struct candidate *);
 static void flow_add(struct flow *, const struct candidate *);
-static void flow_seal(struct flow *);
+static void flow_build_headers(struct flow *);
 static size_t candidate_payload(const struct candidate *);
 static bool candidate_parse(const struct coalesce *, struct candidate *);
 static bool candidate_is_joinable(const struct candidate *);
 static bool candidate_ends(const struct candidate *, const struct flow *);
 static size_t coalesce_find(const struct coalesce *, const struct candidate *);
-static struct virtio_net_hdr needs_checksum(const struct inet *);
+static struct virtio_net_hdr partial_csum_header(const struct inet *);
 static void coalesce_write_one(struct coalesce *, const struct candidate *);
 static void coalesce_write_flow(struct coalesce *, size_t);
 static void coalesce_write_hosts(struct coalesce *, const uint8_t *, size_t);
@@ -312,7 +312,7 @@ flow_add(struct flow *flow, const struct candidate *c)
 
 /* Returns a virtio header that makes the kernel complete the checksum. */
 static struct virtio_net_hdr
-needs_checksum(const struct inet *inet)
+partial_csum_header(const struct inet *inet)
 {
 	return (struct virtio_net_hdr){.flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
 	    .csum_start = inet->transport,
@@ -324,7 +324,7 @@ needs_checksum(const struct inet *inet)
  * kernel how to cut it.
  */
 static void
-flow_seal(struct flow *flow)
+flow_build_headers(struct flow *flow)
 {
 	const struct inet *inet = &flow->inet;
 	uint8_t *transport = flow->headers + inet->transport;
@@ -334,7 +334,7 @@ flow_seal(struct flow *flow)
 	memset(&flow->header, 0, sizeof(flow->header));
 	memcpy(flow->headers, flow->first, inet->payload);
 	if (flow->frames > 1 || flow->partial)
-		flow->header = needs_checksum(inet);
+		flow->header = partial_csum_header(inet);
 	if (flow->frames == 1)
 		return;
 	flow->header.gso_type = !tcp ? VIRTIO_NET_HDR_GSO_UDP_L4
@@ -373,7 +373,7 @@ coalesce_write_one(struct coalesce *coalesce, const struct candidate *c)
 	    {&header, sizeof(header)}, {(uint8_t *)(uintptr_t)c->data, c->len}};
 
 	if (c->partial)
-		header = needs_checksum(&c->inet);
+		header = partial_csum_header(&c->inet);
 	coalesce->conf.write(coalesce->conf.arg, iov, 2, 1);
 }
 
@@ -382,7 +382,7 @@ coalesce_write_flow(struct coalesce *coalesce, size_t i)
 {
 	struct flow *flow = coalesce->active[i];
 
-	flow_seal(flow);
+	flow_build_headers(flow);
 	flow->iov[0] = (struct iovec){&flow->header, sizeof(flow->header)};
 	flow->iov[1] = (struct iovec){flow->headers, flow->inet.payload};
 	coalesce->conf.write(

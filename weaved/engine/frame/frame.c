@@ -138,7 +138,7 @@ frame_answerable(const struct frame *frame)
 }
 
 size_t
-frame_too_big(
+frame_make_too_big(
     const struct frame *frame, uint32_t mtu, uint8_t out[FRAME_TOO_BIG_MAX])
 {
 	const uint8_t *from = frame->data + FRAME_ETHERNET;

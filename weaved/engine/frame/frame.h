@@ -82,7 +82,7 @@ bool frame_answerable(const struct frame *frame);
  * "fragmentation needed" (type 3, code 4; docs/protocol-weave.md 7.7). Writes
  * the answer to "out" and returns its length, at most FRAME_TOO_BIG_MAX.
  */
-size_t frame_too_big(
+size_t frame_make_too_big(
     const struct frame *frame, uint32_t mtu, uint8_t out[FRAME_TOO_BIG_MAX]);
 
 /* Clears DF in a FRAME_IPV4 and sets its identification. */

@@ -4,7 +4,7 @@
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/frame.h"
 
-#define ETHERTYPE 12
+#define ETHERTYPE_OFFSET 12
 #define ETHERTYPE_QINQ 0x88a8
 #define VLAN_TAG 4
 #define VLAN_TAGS 2
@@ -14,7 +14,7 @@ static bool find_ip(const uint8_t *, size_t, int, struct inet *);
 static inline bool
 find_ip(const uint8_t *data, size_t len, int most_tags, struct inet *inet)
 {
-	size_t at = ETHERTYPE, header;
+	size_t at = ETHERTYPE_OFFSET, header;
 	uint16_t type = 0;
 
 	for (int tags = 0; at + 2 <= len; tags++, at += VLAN_TAG) {

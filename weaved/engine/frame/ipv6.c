@@ -110,7 +110,7 @@ ipv6_is_multicast(const struct frame *frame)
 }
 
 size_t
-ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
+ipv6_make_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
     uint64_t *ratelimit, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX])
 {
 	const uint8_t *from = find_ip(frame);

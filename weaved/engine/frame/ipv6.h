@@ -21,7 +21,7 @@ bool ipv6_is_multicast(const struct frame *frame);
  * forbids an answer, or if the rate limit *paid (common/ratelimit.h) is used
  * up.
  */
-size_t ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
+size_t ipv6_make_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
     uint64_t *ratelimit, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX]);
 
 /*

@@ -81,7 +81,7 @@ packet_reset(struct packet *packet)
 	packet->data = packet->buf + PACKET_HEADROOM;
 	packet->len = 0;
 	packet->count = packet->next = 0;
-	packet->ended = 0;
+	packet->ended_len = 0;
 	packet->ecn = 0;
 	packet->urgent = false;
 	packet->ttl = packet->lane = 0;
@@ -91,12 +91,12 @@ packet_reset(struct packet *packet)
 bool
 packet_end_datagram(struct packet *packet)
 {
-	size_t len = packet->len - packet->ended;
+	size_t len = packet->len - packet->ended_len;
 
 	if (len == 0 || packet->count == PACKET_DATAGRAMS)
 		return false;
 	packet->lens[packet->count++] = (uint16_t)len;
-	packet->ended += len;
+	packet->ended_len += len;
 	return true;
 }
 
@@ -117,7 +117,7 @@ void
 packet_sent(struct packet *packet, unsigned count)
 {
 	for (; count != 0 && packet->next < packet->count; count--) {
-		packet->ended -= packet->lens[packet->next];
+		packet->ended_len -= packet->lens[packet->next];
 		packet_pull(packet, packet->lens[packet->next++]);
 	}
 }

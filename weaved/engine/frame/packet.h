@@ -31,7 +31,8 @@ struct packet {
 	unsigned count;
 	/* Index of the first datagram not yet sent; "data" points to it. */
 	unsigned next;
-	size_t ended; /* bytes of complete datagrams that are not yet sent */
+	/* bytes of complete datagrams that are not yet sent */
+	size_t ended_len;
 	/*
 	 * In a packet to encrypt: where the rest of each datagram's text lies,
 	 * after "head" bytes, or NULL if the datagram has the whole text.

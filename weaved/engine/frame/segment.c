@@ -20,7 +20,7 @@
 /* Longest IP header with its extensions, bytes; longer ones are refused. */
 #define IP_HEADER_MAX 256
 
-static bool segment_type(struct inet *, uint8_t);
+static bool segment_set_protocol(struct inet *, uint8_t);
 static void segment_tcp(const struct segments *, size_t, uint8_t *);
 static uint64_t common_ipv4_sum(const struct segments *);
 static uint64_t common_pseudo_sum(const struct segments *);
@@ -37,7 +37,7 @@ segment_wanted(const struct virtio_net_hdr *header)
  * does not fit the IP header that was found.
  */
 static bool
-segment_type(struct inet *inet, uint8_t type)
+segment_set_protocol(struct inet *inet, uint8_t type)
 {
 	switch (type & ~VIRTIO_NET_HDR_GSO_ECN) {
 	case VIRTIO_NET_HDR_GSO_TCPV4:
@@ -100,7 +100,8 @@ segment_init(struct segments *segments, const uint8_t *data, size_t len,
 	segments->len = len;
 	segments->size = header->gso_size;
 	if (!inet_find_ip(data, len, inet) ||
-	    !segment_type(inet, header->gso_type) || segments->size == 0 ||
+	    !segment_set_protocol(inet, header->gso_type) ||
+	    segments->size == 0 ||
 	    (header->flags & VIRTIO_NET_HDR_F_NEEDS_CSUM) == 0)
 		return false;
 	shortest = inet->ip + (inet->ipv6 ? INET_IPV6 : INET_IPV4);
@@ -223,7 +224,8 @@ segment_write(const struct segments *segments, size_t i, uint8_t *out)
 }
 
 bool
-segment_complete(uint8_t *data, size_t len, const struct virtio_net_hdr *header)
+segment_complete_csum(
+    uint8_t *data, size_t len, const struct virtio_net_hdr *header)
 {
 	size_t start = header->csum_start;
 	size_t at = start + header->csum_offset;

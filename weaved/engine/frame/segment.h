@@ -56,7 +56,7 @@ const uint8_t *segment_write_headers(
  * Completes the checksum if the header says that it is missing. Returns false,
  * and changes nothing, if the checksum field is outside the frame.
  */
-bool segment_complete(
+bool segment_complete_csum(
     uint8_t *data, size_t len, const struct virtio_net_hdr *header);
 
 #endif

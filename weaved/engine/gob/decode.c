@@ -509,7 +509,7 @@ gob_decode_count(struct gob_decoder *dec, uint64_t *count)
 }
 
 struct gob_ref
-gob_decode_key(struct gob_decoder *dec, const struct gob_ref *ref)
+gob_key_ref(struct gob_decoder *dec, const struct gob_ref *ref)
 {
 	const struct gob_type *type = type_find(dec, ref->id);
 
@@ -517,7 +517,7 @@ gob_decode_key(struct gob_decoder *dec, const struct gob_ref *ref)
 }
 
 struct gob_ref
-gob_decode_elem(struct gob_decoder *dec, const struct gob_ref *ref)
+gob_elem_ref(struct gob_decoder *dec, const struct gob_ref *ref)
 {
 	const struct gob_type *type = type_find(dec, ref->id);
 

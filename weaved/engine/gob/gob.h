@@ -176,10 +176,8 @@ bool gob_decode_bytes(
  * left.
  */
 bool gob_decode_count(struct gob_decoder *dec, uint64_t *count);
-struct gob_ref gob_decode_key(
-    struct gob_decoder *dec, const struct gob_ref *ref);
-struct gob_ref gob_decode_elem(
-    struct gob_decoder *dec, const struct gob_ref *ref);
+struct gob_ref gob_key_ref(struct gob_decoder *dec, const struct gob_ref *ref);
+struct gob_ref gob_elem_ref(struct gob_decoder *dec, const struct gob_ref *ref);
 
 /*
  * To read a structure, call gob_decode_struct(), then gob_decode_field() for

@@ -276,7 +276,7 @@ restore(struct ipam *ipam, struct store *store)
 		ring_free(&ipam->ring);
 		ipam->ring = state->ring;
 		memset(&state->ring, 0, sizeof(state->ring));
-		return ipam_adopt(ipam);
+		return ipam_sync_space(ipam);
 	}
 	/*
 	 * Keep the UID, because the promises that we made under it in the
@@ -445,7 +445,7 @@ ipam_send_removed(struct ipam *ipam)
 }
 
 bool
-ipam_adopt(struct ipam *ipam)
+ipam_sync_space(struct ipam *ipam)
 {
 	size_t max = ipam->ring.nentries + 1;
 	struct ip_range *ranges = calloc(max, sizeof(*ranges));
@@ -476,7 +476,7 @@ ipam_ring_changed(struct ipam *ipam, uint64_t now)
 	ipam->changed_at = now;
 	paxos_free(&ipam->paxos);
 	paxos_init(&ipam->paxos, ipam->conf.name, ipam->paxos.self.uid);
-	if (!ipam_adopt(ipam))
+	if (!ipam_sync_space(ipam))
 		log_error("IPAM: no memory for the addresses of this host");
 	prune_nicknames(ipam);
 	ipam_changed(ipam);

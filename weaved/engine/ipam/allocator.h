@@ -176,9 +176,9 @@ struct ipam *ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops,
 void ipam_free(struct ipam *ipam);
 void ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now);
 /*
- * Lets IPAM give out addresses, if conf.await made it wait for this call. "nodes"
- * is the cluster's size. If that has fallen, a running election of the first
- * ring stops waiting for the deleted nodes.
+ * Lets IPAM give out addresses, if conf.await made it wait for this call.
+ * "nodes" is the cluster's size. If that has fallen, a running election of the
+ * first ring stops waiting for the deleted nodes.
  */
 void ipam_set_members(struct ipam *ipam, uint32_t nodes, uint64_t now);
 
@@ -231,7 +231,7 @@ void ipam_set_in_use(
 void ipam_set_ports(struct ipam *ipam, uint32_t number,
     const struct ipam_in_use *list, size_t n, uint64_t now);
 /* Call this if a foreign port has joined or left the bridge. */
-void ipam_foreign_ports(struct ipam *ipam, uint64_t now);
+void ipam_foreign_ports_changed(struct ipam *ipam, uint64_t now);
 /*
  * Call this if the MAC address "mac" at "peer", which may be this one, has
  * answered ops->probe. Call it with "answer" false for other ARP messages of

@@ -71,7 +71,7 @@ struct request {
 	 * for a claim: since when there is no route to the owner of the
 	 * address, or 0
 	 */
-	uint64_t lost;
+	uint64_t unreachable_since;
 	uint64_t deadline;
 	struct reason reason; /* why the request waits */
 	/*
@@ -188,12 +188,13 @@ struct ipam {
 		uint64_t reachable; /* free addresses of peers at that time */
 		uint64_t deadline;
 	} failed;
-	uint64_t free_when_full; /* see ipam_subnet_is_full() */
+	uint64_t offered_when_full; /* see ipam_subnet_is_full() */
 	uint64_t next_tick;
 	uint64_t hold_until; /* when conf.hold_time has passed */
 	/* when requests_retry() is due; UINT64_MAX if it has nothing to do */
 	uint64_t retry_at;
-	uint32_t reclaim; /* index of the next address for conflict_reclaim() */
+	/* index of the next address for conflict_reclaim() */
+	uint32_t reclaim_index;
 	/* when conflict_reclaim_new() is due, or UINT64_MAX */
 	uint64_t reclaim_at;
 	uint64_t changed_at; /* when the ring last changed, ms */
@@ -301,7 +302,7 @@ void ipam_forget(struct ipam *ipam, struct owner *owner);
  * Copies our ranges from ipam->ring to ipam->space. Returns false if out of
  * memory.
  */
-bool ipam_adopt(struct ipam *ipam);
+bool ipam_sync_space(struct ipam *ipam);
 /*
  * Call this after the ring has changed. It updates our ranges and tries waiting
  * requests again.
@@ -380,7 +381,7 @@ void requests_free(struct ipam *ipam);
 /* Returns true if an allocation has failed, and nothing has improved since. */
 bool requests_would_fail(const struct ipam *ipam, uint64_t now);
 void request_await_ring(struct ipam *ipam, struct request *request);
-bool request_blocked_by_ring(struct ipam *ipam, struct request *request,
+bool request_block_on_ring(struct ipam *ipam, struct request *request,
     const struct owner *owner, uint64_t now);
 
 /* claim.c */

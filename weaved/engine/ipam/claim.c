@@ -13,7 +13,8 @@
 #include "common/podid.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
-static bool rename_port(struct ipam *, struct request *, struct owner *);
+static bool take_over_port_address(
+    struct ipam *, struct request *, struct owner *);
 static void record_claim(struct ipam *, struct request *, bool, uint64_t);
 static void claim_from_peer(
     struct ipam *, struct request *, uint64_t, uint64_t);
@@ -41,7 +42,8 @@ ipam_claim(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
  * because the address stays in use.
  */
 static bool
-rename_port(struct ipam *ipam, struct request *request, struct owner *owner)
+take_over_port_address(
+    struct ipam *ipam, struct request *request, struct owner *owner)
 {
 	if ((request->asker != IPAM_RUNNING &&
 		request->asker != IPAM_BY_HAND) ||
@@ -66,8 +68,8 @@ record_claim(
 	}
 	/* A container that asks for a fixed address will want it again. */
 	if (in_space && request->asker < IPAM_RUNNING &&
-	    podid_is_container(request->owner))
-		space_fix(&ipam->space, request->addr);
+	    podid_is_pod(request->owner))
+		space_mark_fixed(&ipam->space, request->addr);
 	ipam->counters.claims++;
 	request_decide(ipam, request, request->addr, request->len, true, now);
 }
@@ -83,7 +85,7 @@ claim_try(struct ipam *ipam, struct request *request, uint64_t now)
 
 	owner = inside ? owners_find_addr(&ipam->owners, addr)
 		       : owners_find(&ipam->owners, request->owner, addr);
-	if (inside && request_blocked_by_ring(ipam, request, owner, now))
+	if (inside && request_block_on_ring(ipam, request, owner, now))
 		return;
 	/*
 	 * Rescan first: the recorded owner may be gone, or a foreign port may
@@ -96,7 +98,7 @@ claim_try(struct ipam *ipam, struct request *request, uint64_t now)
 		return;
 	if (owner != NULL &&
 	    (strcmp(owner->id, request->owner) == 0 ||
-		rename_port(ipam, request, owner)))
+		take_over_port_address(ipam, request, owner)))
 		request_decide(ipam, request, addr, request->len, false, now);
 	else if (owner != NULL) {
 		reason_set_detail(&why, CAUSE_ADDRESS_OWNED, "%s", owner->id);
@@ -126,15 +128,15 @@ claim_from_peer(
 	}
 	ipam_peer_text(ipam, peer, text, sizeof(text));
 	if (ipam_request_space(ipam, peer, range)) {
-		request->lost = 0;
+		request->unreachable_since = 0;
 		reason_set_detail(
 		    &request->reason, CAUSE_ADDRESS_ASKED, "%s", text);
 		return;
 	}
 	reason_set_detail(
 	    &request->reason, CAUSE_ADDRESS_UNREACHABLE, "%s", text);
-	if (request->lost == 0)
-		request->lost = now;
-	else if (now - request->lost >= CLAIM_ROUTE_MS)
+	if (request->unreachable_since == 0)
+		request->unreachable_since = now;
+	else if (now - request->unreachable_since >= CLAIM_ROUTE_MS)
 		request_fail(ipam, request, &request->reason);
 }

@@ -178,7 +178,7 @@ ipam_commit(struct ipam *ipam, uint64_t now)
 	 * which we have given addresses since.
 	 */
 	if (ipam_has_ring(ipam) && !ipam_awaits_ring(ipam, now) &&
-	    ring_count_free(&ipam->ring, &ipam->space))
+	    ring_update_free(&ipam->ring, &ipam->space))
 		ipam_changed(ipam);
 	/*
 	 * Announce that a full entry has free addresses again; peers would not

@@ -33,7 +33,7 @@ static struct conflict *conflict_slot(struct ipam *, const char *, uint64_t);
 static bool merge_yielding(struct ipam *, const struct ring *, bool *);
 static bool break_ties(struct ring *, const struct ring *);
 static bool restore_last_range(struct ring *, const struct ring *);
-static void drop_last_range(const struct ring *, struct ring *);
+static void drop_last_range_splits(const struct ring *, struct ring *);
 static const char *range_text(const struct ring *, char[RANGE_TEXT]);
 static void record_ring_conflict(
     struct ipam *, uint64_t, const struct ring *, const char *, uint64_t);
@@ -160,7 +160,7 @@ restore_last_range(struct ring *ours, const struct ring *theirs)
  * only we may divide it.
  */
 static void
-drop_last_range(const struct ring *ours, struct ring *theirs)
+drop_last_range_splits(const struct ring *ours, struct ring *theirs)
 {
 	const struct ring_entry *last = &ours->entries[ours->nentries - 1];
 
@@ -192,7 +192,7 @@ merge_yielding(struct ipam *ipam, const struct ring *theirs, bool *changed)
 	n = ours.nentries;
 	done = restore_last_range(&ours, &other);
 	restored = ours.nentries != n;
-	drop_last_range(&ours, &other);
+	drop_last_range_splits(&ours, &other);
 	/*
 	 * With an empty space, no address counts as in use, so the merge
 	 * yields.
@@ -306,15 +306,16 @@ conflict_reclaim(struct ipam *ipam)
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
 	    owner = owners_next(owner, NULL), index++) {
-		if (index < ipam->reclaim || !conflict_contested(ipam, owner))
+		if (index < ipam->reclaim_index ||
+		    !conflict_contested(ipam, owner))
 			continue;
 		if (asked++ == RECLAIMS_AT_ONCE) {
-			ipam->reclaim = index;
+			ipam->reclaim_index = index;
 			return;
 		}
 		request_back(ipam, owner);
 	}
-	ipam->reclaim = 0;
+	ipam->reclaim_index = 0;
 }
 
 /*
@@ -343,7 +344,7 @@ conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 		 * Do not reclaim the address of a container that seems to be
 		 * gone; rescan instead.
 		 */
-		if (owner->attached != ipam->ports.answered &&
+		if (owner->attached_scan != ipam->ports.answered &&
 		    !ports_has(ipam, owner) &&
 		    ports_may_free(owner, true, now)) {
 			ipam->ports.next =

@@ -71,11 +71,11 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 		return false;
 	if ((error = ring_grant(&ipam->ring, given, to)) != NULL) {
 		log_warn("IPAM: cannot give addresses to a peer: %s", error);
-		ipam_adopt(ipam);
+		ipam_sync_space(ipam);
 		return false;
 	}
 	ipam->counters.donations++;
-	ring_count_free(&ipam->ring, &ipam->space);
+	ring_update_free(&ipam->ring, &ipam->space);
 	ipam_changed(ipam);
 	ipam_announce(ipam, to, false);
 	if ((announcement = unsaved_for(ipam, to)) != NULL)

@@ -62,7 +62,8 @@ duplicates_scanned(struct ipam *ipam)
 		 * Count consecutive scans, because an address that is moving
 		 * may be on two ports during one scan.
 		 */
-		owner->twice = has && owner->holders > 1 ? owner->twice + 1 : 0;
+		owner->duplicate_scans =
+		    has && owner->holders > 1 ? owner->duplicate_scans + 1 : 0;
 	}
 }
 
@@ -167,7 +168,7 @@ duplicates_list(const struct ipam *ipam, struct reason *list, size_t max)
 			describe(ipam, &ipam->suspects[i], &list[n++]);
 	for (owner = owners_first(&ipam->owners, NULL);
 	    owner != NULL && n < max; owner = owners_next(owner, NULL))
-		if (owner->twice > 1)
+		if (owner->duplicate_scans > 1)
 			reason_set_detail(&list[n++], CAUSE_ADDRESS_TWICE_HERE,
 			    "%s", ipv4_format(owner->addr, addr));
 	return n;

@@ -164,7 +164,7 @@ read_seeds(struct gob_decoder *dec, const struct gob_ref *ref, void *ring)
 static bool
 read_entries(struct gob_decoder *dec, const struct gob_ref *ref, void *ring)
 {
-	struct gob_ref elem = gob_decode_elem(dec, ref);
+	struct gob_ref elem = gob_elem_ref(dec, ref);
 	uint64_t count;
 
 	if (!gob_decode_count(dec, &count))
@@ -218,8 +218,8 @@ read_nicknames(struct gob_decoder *dec, const struct gob_ref *ref, void *state)
 static bool
 read_paxos(struct gob_decoder *dec, const struct gob_ref *ref, void *record)
 {
-	struct gob_ref key = gob_decode_key(dec, ref);
-	struct gob_ref elem = gob_decode_elem(dec, ref);
+	struct gob_ref key = gob_key_ref(dec, ref);
+	struct gob_ref elem = gob_elem_ref(dec, ref);
 	struct ipam_state *state = record;
 	struct paxos_claims *claims;
 	uint64_t count;

@@ -46,12 +46,13 @@ struct owner {
 	 */
 	uint64_t until; /* the address is kept without a port until then, ms */
 	/* last scan that began before the address was assigned */
-	uint32_t assigned;
-	uint32_t attached; /* last scan that found the owner's port */
-	uint32_t listed; /* last scan that found the address on any port */
+	uint32_t assigned_scan;
+	uint32_t attached_scan; /* last scan that found the owner's port */
+	uint32_t listed_scan; /* last scan that found the address on any port */
 	uint32_t holders; /* on how many ports that scan found it */
 	uint32_t holder; /* index of the last such port in that scan */
-	uint32_t twice; /* consecutive scans that found it on several ports */
+	/* consecutive scans that found it on several ports */
+	uint32_t duplicate_scans;
 	/* If another peer's range has the address: */
 	uint64_t asked; /* the peer that we have asked for it, or 0 */
 	bool denied; /* that peer has refused, and its ring is on the way */

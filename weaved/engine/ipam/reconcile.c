@@ -83,7 +83,7 @@ ports_expect(
 		ipam_changed(ipam);
 	owner->port = port;
 	ipam->ports.any |= port == OWNER_PORT_COMING;
-	owner->assigned = ipam->ports.asked;
+	owner->assigned_scan = ipam->ports.asked;
 	owner->until = now + ATTACH_MS;
 	if (ipam->ports.next > now + SCAN_SOON_MS)
 		ipam->ports.next = now + SCAN_SOON_MS;
@@ -93,7 +93,7 @@ bool
 ports_may_free(const struct owner *owner, bool wanted, uint64_t now)
 {
 	if (owner->kept ||
-	    (owner->port != OWNER_PORT_FOUND && !podid_is_container(owner->id)))
+	    (owner->port != OWNER_PORT_FOUND && !podid_is_pod(owner->id)))
 		return false;
 	switch (owner->port) {
 	case OWNER_PORT_NEVER:
@@ -110,7 +110,7 @@ ports_may_free(const struct owner *owner, bool wanted, uint64_t now)
 bool
 ports_has(const struct ipam *ipam, const struct owner *owner)
 {
-	return owner->listed == ipam->ports.answered && owner->holders > 0;
+	return owner->listed_scan == ipam->ports.answered && owner->holders > 0;
 }
 
 static void
@@ -131,7 +131,7 @@ ipam_scan_ports(struct ipam *ipam, uint64_t now)
 }
 
 void
-ipam_foreign_ports(struct ipam *ipam, uint64_t now)
+ipam_foreign_ports_changed(struct ipam *ipam, uint64_t now)
 {
 	ipam->ports.foreign = true;
 	ipam_scan_ports(ipam, now);
@@ -176,7 +176,7 @@ record_is_outdated(const struct owner *owner, const char *id)
 
 	if (owner->port == OWNER_PORT_FOUND)
 		return true;
-	if (owner->kept || !podid_is_container(owner->id))
+	if (owner->kept || !podid_is_pod(owner->id))
 		return false;
 	if (!is_port_id(id))
 		return true;
@@ -204,8 +204,8 @@ confirm_records(
 		if (owner->port == OWNER_PORT_FOUND && !row->hidden &&
 		    owner->addr != row->addr)
 			continue;
-		owner->attached = number;
-		if (owner->assigned >= number || !podid_is_container(owner->id))
+		owner->attached_scan = number;
+		if (owner->assigned_scan >= number || !podid_is_pod(owner->id))
 			continue;
 		/* A change from OWNER_PORT_COMING can be saved later. */
 		if (owner->port == OWNER_PORT_UNKNOWN)
@@ -226,7 +226,7 @@ record_address(struct ipam *ipam, const struct ipam_in_use *row,
 	struct owner *owner = owners_find_addr(&ipam->owners, row->addr);
 
 	if (owner != NULL &&
-	    (owner->attached == number || owner->assigned >= number ||
+	    (owner->attached_scan == number || owner->assigned_scan >= number ||
 		!record_is_outdated(owner, row->id)))
 		return false;
 	/* The container may have been detached while the scan was running. */
@@ -243,7 +243,7 @@ record_address(struct ipam *ipam, const struct ipam_in_use *row,
 	owner = owners_find(&ipam->owners, row->id, row->addr);
 	owner->port = OWNER_PORT_FOUND;
 	owner->until = now + GONE_MS;
-	owner->attached = number;
+	owner->attached_scan = number;
 	space_claim(&ipam->space, row->addr);
 	return true;
 }
@@ -278,11 +278,11 @@ apply_scan(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 		    NULL)
 			continue;
 		/* The neighbour table may list an address that has moved. */
-		if (owner->listed != number)
+		if (owner->listed_scan != number)
 			owner->holders = 1;
 		else if (!row->hidden && owner->holder != port)
 			owner->holders++;
-		owner->listed = number;
+		owner->listed_scan = number;
 		owner->holder = port;
 	}
 	if (recorded == 0)
@@ -349,10 +349,11 @@ free_gone(struct ipam *ipam, uint64_t now)
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
 	    owner = next) {
 		next = owners_next(owner, NULL);
-		if (owner->attached == number || owner->listed == number) {
+		if (owner->attached_scan == number ||
+		    owner->listed_scan == number) {
 			if (owner->port >= OWNER_PORT_SEEN)
 				owner->until = now + GONE_MS;
-		} else if (owner->assigned < number &&
+		} else if (owner->assigned_scan < number &&
 		    ports_may_free(
 			owner, exhausted || is_wanted(ipam, owner), now)) {
 			ipam_forget(ipam, owner);

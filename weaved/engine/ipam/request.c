@@ -75,12 +75,12 @@ static void finish(struct ipam *, struct request *, const struct reason *);
 static struct ip_range subnet_range(struct subnet);
 static const struct owner *owned_in(
     const struct ipam *, const char *, struct ip_range);
-static bool find_address(
+static bool take_address(
     struct ipam *, struct request *, struct round *, uint32_t *);
 static void try_allocate(struct ipam *, struct request *, struct round *);
 static void ask_once_per_round(struct ipam *, struct request *, struct round *);
 static void ask_owners(struct ipam *, struct subnet, struct reason *);
-static bool covers(const struct ring *, size_t, struct ip_range);
+static bool entry_overlaps(const struct ring *, size_t, struct ip_range);
 static uint64_t count_reachable(const struct ipam *, struct subnet);
 static void record_failure(
     struct ipam *, const struct request *, const struct reason *);
@@ -214,7 +214,7 @@ request_decide(struct ipam *ipam, struct request *request, uint32_t addr,
 							   : OWNER_PORT_UNKNOWN,
 		    now);
 		if (request->asker == IPAM_BY_HAND && !owner->kept &&
-		    podid_is_container(owner->id)) {
+		    podid_is_pod(owner->id)) {
 			owner->kept = true;
 			ipam_changed(ipam);
 		}
@@ -481,7 +481,7 @@ request_await_ring(struct ipam *ipam, struct request *request)
  * has been refused and freed. "owner" is the record of the address, or NULL.
  */
 bool
-request_blocked_by_ring(struct ipam *ipam, struct request *request,
+request_block_on_ring(struct ipam *ipam, struct request *request,
     const struct owner *owner, uint64_t now)
 {
 	struct reason why;
@@ -545,7 +545,7 @@ owned_in(const struct ipam *ipam, const char *id, struct ip_range range)
  * the fixed address of a stopped container only if no peer has a free address.
  */
 static bool
-find_address(struct ipam *ipam, struct request *request, struct round *round,
+take_address(struct ipam *ipam, struct request *request, struct round *round,
     uint32_t *addr)
 {
 	struct ip_range range = ipam_host_addresses(request->subnet);
@@ -563,7 +563,7 @@ find_address(struct ipam *ipam, struct request *request, struct round *round,
 	ask_once_per_round(ipam, request, round);
 	if (request->reason.cause == CAUSE_IPAM_FULL &&
 	    is_default_subnet(ipam, request->subnet))
-		ipam->free_when_full = count_offered(ipam);
+		ipam->offered_when_full = count_offered(ipam);
 	return request->reason.cause == CAUSE_IPAM_FULL &&
 	    space_allocate_fixed(&ipam->space, range, addr);
 }
@@ -576,7 +576,7 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 	const struct owner *owner = owned_in(ipam, request->owner, range);
 	uint32_t addr;
 
-	if (request_blocked_by_ring(ipam, request, owner, round->now))
+	if (request_block_on_ring(ipam, request, owner, round->now))
 		return;
 	/*
 	 * Our record may be stale, and the address is now in a peer's range.
@@ -590,7 +590,7 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 		    false, round->now);
 	else if (!ipam_has_ring(ipam) || round->now < ipam->hold_until)
 		request_await_ring(ipam, request);
-	else if (!find_address(ipam, request, round, &addr))
+	else if (!take_address(ipam, request, round, &addr))
 		return;
 	else if (!owners_add(&ipam->owners, request->owner, addr,
 		     request->subnet.len)) {
@@ -642,7 +642,7 @@ candidate_compare(const void *a, const void *b)
  * addresses of the last entry may continue at the start of the ring.
  */
 static bool
-covers(const struct ring *ring, size_t i, struct ip_range range)
+entry_overlaps(const struct ring *ring, size_t i, struct ip_range range)
 {
 	uint64_t from = ring->entries[i].token;
 	uint64_t to = from + ring_entry_size(ring, i);
@@ -659,7 +659,8 @@ count_offered(const struct ipam *ipam)
 
 	for (size_t i = 0; i < ipam->ring.nentries; i++)
 		if (ipam->ring.entries[i].peer != ipam->conf.name &&
-		    covers(&ipam->ring, i, subnet_range(ipam->conf.subnet)))
+		    entry_overlaps(
+			&ipam->ring, i, subnet_range(ipam->conf.subnet)))
 			sum += ipam->ring.entries[i].free;
 	return sum;
 }
@@ -675,7 +676,7 @@ ipam_subnet_is_full(const struct ipam *ipam)
 	uint64_t offered = count_offered(ipam);
 
 	return ipam_has_ring(ipam) &&
-	    (offered == 0 || offered == ipam->free_when_full) &&
+	    (offered == 0 || offered == ipam->offered_when_full) &&
 	    space_count_free(
 		&ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
 }
@@ -690,7 +691,7 @@ count_reachable(const struct ipam *ipam, struct subnet subnet)
 		const struct ring_entry *entry = &ipam->ring.entries[i];
 
 		if (entry->peer != ipam->conf.name &&
-		    covers(&ipam->ring, i, subnet_range(subnet)) &&
+		    entry_overlaps(&ipam->ring, i, subnet_range(subnet)) &&
 		    ipam->ops->known(ipam->arg, entry->peer))
 			sum += entry->free;
 	}
@@ -767,7 +768,7 @@ list_candidates(
 		const struct ring_entry *entry = &ipam->ring.entries[i];
 
 		if (entry->free == 0 || entry->peer == ipam->conf.name ||
-		    !covers(&ipam->ring, i, range) ||
+		    !entry_overlaps(&ipam->ring, i, range) ||
 		    has_denied(ipam, entry->peer, range))
 			continue;
 		list[n].peer = entry->peer;

@@ -11,9 +11,9 @@
 #include "weaved/engine/ipam/ring.h"
 
 /* added to the version of transferred ranges (docs/protocol-weave.md 10.7) */
-#define TRANSFER_VERSION 100
+#define TRANSFER_VERSION_STEP 100
 /* Versions from this one on may soon wrap around to 0. */
-#define VERSION_LAST (UINT32_MAX - 65535)
+#define VERSION_NEAR_WRAP (UINT32_MAX - 65535)
 
 /* State of merging two rings, token by token (docs/protocol-weave.md 10.5) */
 struct merge {
@@ -67,8 +67,8 @@ static void grant_end(struct ring *, uint32_t);
 static bool
 version_newer(uint32_t a, uint32_t b)
 {
-	if ((a >= VERSION_LAST && b <= INT32_MAX) ||
-	    (b >= VERSION_LAST && a <= INT32_MAX))
+	if ((a >= VERSION_NEAR_WRAP && b <= INT32_MAX) ||
+	    (b >= VERSION_NEAR_WRAP && a <= INT32_MAX))
 		return a < b;
 	return a > b;
 }
@@ -576,14 +576,14 @@ ring_transfer(struct ring *ring, uint64_t from, uint64_t to)
 		if (entry->peer != from)
 			continue;
 		entry->peer = to;
-		entry->version += TRANSFER_VERSION;
+		entry->version += TRANSFER_VERSION_STEP;
 		n++;
 	}
 	return n;
 }
 
 bool
-ring_count_free(struct ring *ring, const struct space *space)
+ring_update_free(struct ring *ring, const struct space *space)
 {
 	uint32_t count;
 	bool changed = false;

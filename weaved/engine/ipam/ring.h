@@ -87,7 +87,7 @@ size_t ring_transfer(struct ring *ring, uint64_t from, uint64_t to);
  * Updates the number of free addresses in each of our own entries. Returns true
  * if one of these numbers has changed.
  */
-bool ring_count_free(struct ring *ring, const struct space *space);
+bool ring_update_free(struct ring *ring, const struct space *space);
 /*
  * Returns the owner of addr, or PEERNAME_UNKNOWN if addr is outside the ring's
  * range or the ring is empty.

@@ -281,7 +281,7 @@ space_allocate_fixed(struct space *space, struct ip_range range, uint32_t *addr)
 }
 
 void
-space_fix(struct space *space, uint32_t addr)
+space_mark_fixed(struct space *space, uint32_t addr)
 {
 	if (addr != UINT32_MAX &&
 	    list_count(&space->fixed, (struct ip_range){0, UINT32_MAX}) <

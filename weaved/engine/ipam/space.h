@@ -78,7 +78,7 @@ bool space_allocate(struct space *space, struct ip_range range,
 bool space_allocate_fixed(
     struct space *space, struct ip_range range, uint32_t *addr);
 /* Marks addr as fixed, unless there are too many such addresses. */
-void space_fix(struct space *space, uint32_t addr);
+void space_mark_fixed(struct space *space, uint32_t addr);
 /* Marks addr as used. Returns false if it is not ours or already in use. */
 bool space_claim(struct space *space, uint32_t addr);
 /*

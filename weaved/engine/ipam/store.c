@@ -101,7 +101,7 @@ read_owners(struct store *store, struct reading *in)
 		memcpy(id, text, len);
 		id[len] = '\0';
 		if (strcmp(id, FIXED_ID) == 0) {
-			space_fix(&store->space, addr);
+			space_mark_fixed(&store->space, addr);
 			continue;
 		}
 		if (!owners_valid_id(id) ||

@@ -4,7 +4,7 @@
 #include "weaved/engine/mesh/accept_limit.h"
 
 static size_t set_of(const struct accept_limit *, struct ipaddr);
-static struct accept_limit_source *source_find(
+static struct accept_limit_source *source_find_or_add(
     struct accept_limit *, struct ipaddr);
 static uint64_t decayed_attempts(const struct accept_limit_source *, uint64_t);
 
@@ -26,7 +26,7 @@ set_of(const struct accept_limit *accept_limit, struct ipaddr addr)
  * that has been idle for the longest time in the set to which addr belongs.
  */
 static struct accept_limit_source *
-source_find(struct accept_limit *accept_limit, struct ipaddr addr)
+source_find_or_add(struct accept_limit *accept_limit, struct ipaddr addr)
 {
 	struct accept_limit_source *set, *oldest;
 
@@ -35,7 +35,7 @@ source_find(struct accept_limit *accept_limit, struct ipaddr addr)
 	for (size_t i = 0; i < ACCEPT_LIMIT_WAYS; i++) {
 		if (ipaddr_equal(set[i].addr, addr))
 			return &set[i];
-		if (set[i].busy < oldest->busy)
+		if (set[i].busy_until < oldest->busy_until)
 			oldest = &set[i];
 	}
 	memset(oldest, 0, sizeof(*oldest));
@@ -68,19 +68,20 @@ bool
 accept_limit_allow(
     struct accept_limit *accept_limit, struct ipaddr addr, uint64_t now)
 {
-	struct accept_limit_source *source = source_find(accept_limit, addr);
+	struct accept_limit_source *source =
+	    source_find_or_add(accept_limit, addr);
 
 	if (now - source->at >= ACCEPT_LIMIT_HALF_LIFE) {
 		source->attempts = decayed_attempts(source, now);
 		source->at = now;
 	}
 	source->attempts++;
-	if (source->busy < now)
-		source->busy = now;
-	if (source->busy - now >
+	if (source->busy_until < now)
+		source->busy_until = now;
+	if (source->busy_until - now >
 	    (ACCEPT_LIMIT_BURST - 1) * ACCEPT_LIMIT_INTERVAL)
 		return false;
-	source->busy += ACCEPT_LIMIT_INTERVAL;
+	source->busy_until += ACCEPT_LIMIT_INTERVAL;
 	return true;
 }
 
@@ -109,6 +110,6 @@ accept_limit_is_known_src(
 	for (size_t i = 0; i < ACCEPT_LIMIT_KNOWN_SRCS; i++)
 		if (ipaddr_equal(accept_limit->known_srcs[i].addr, addr))
 			return now - accept_limit->known_srcs[i].seen <=
-			    ACCEPT_LIMIT_KNOWN_SRC;
+			    ACCEPT_LIMIT_KNOWN_MS;
 	return false;
 }

@@ -20,7 +20,7 @@
 /* maximum number of remembered addresses of authenticated peers */
 #define ACCEPT_LIMIT_KNOWN_SRCS 512
 /* ms for which accept_limit_is_known_src() remembers an address */
-#define ACCEPT_LIMIT_KNOWN_SRC 86400000
+#define ACCEPT_LIMIT_KNOWN_MS 86400000
 
 struct accept_limit {
 	/*
@@ -35,7 +35,7 @@ struct accept_limit {
 		 * ACCEPT_LIMIT_INTERVAL. While it is too far ahead of the
 		 * clock, we refuse connections from this address.
 		 */
-		uint64_t busy;
+		uint64_t busy_until;
 		/*
 		 * number of connection attempts; older ones count less, see
 		 * ACCEPT_LIMIT_HALF_LIFE
@@ -70,7 +70,7 @@ void accept_limit_add_known(
     struct accept_limit *accept_limit, struct ipaddr addr, uint64_t now);
 /*
  * Returns true if a peer at addr has authenticated in the last
- * ACCEPT_LIMIT_KNOWN_SRC ms. Hosts that have not authenticated cannot change
+ * ACCEPT_LIMIT_KNOWN_MS ms. Hosts that have not authenticated cannot change
  * the result.
  */
 bool accept_limit_is_known_src(

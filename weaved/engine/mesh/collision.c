@@ -76,8 +76,8 @@ collision_replace(struct mesh *mesh, struct connection *conn,
 	conn->moved = conn->features.uid == old->features.uid &&
 	    (!ipaddr_equal(conn->remote.addr, old->remote.addr) ||
 		!ipaddr_equal(conn->local.addr, old->local.addr));
-	if (conn->moved && old->probed > now + CONNECTION_PROBE_MOVED)
-		old->probed = now + CONNECTION_PROBE_MOVED;
+	if (conn->moved && old->probe_deadline > now + CONNECTION_PROBE_MOVED)
+		old->probe_deadline = now + CONNECTION_PROBE_MOVED;
 	/* Rule 6: the old connection is dead. */
 	if (connection_silent(old, now) ||
 	    (conn->features.uid == old->features.uid &&
@@ -86,7 +86,7 @@ collision_replace(struct mesh *mesh, struct connection *conn,
 		return true;
 	}
 	/* The probe is still unanswered, so the new connection waits. */
-	if (old->probed != 0 && must_wait(conn, now)) {
+	if (old->probe_deadline != 0 && must_wait(conn, now)) {
 		reason_set(reason, CAUSE_NONE);
 		return false;
 	}
@@ -242,7 +242,7 @@ collision_duplicate_id(struct mesh *mesh, struct connection *conn,
 		return false;
 	}
 	set_collision(mesh, conn->local.addr, other, reason, now);
-	neighbour_refused(mesh, other, PEERNAME_UNKNOWN, reason, now);
+	neighbour_record_failure(mesh, other, PEERNAME_UNKNOWN, reason, now);
 	return true;
 }
 
@@ -291,7 +291,7 @@ collision_find_sheddable(const struct mesh *mesh, size_t count)
 		RB_FOREACH(conn, neighbour_tree, &tree) {
 			if (!conn->established || !connection_live(conn))
 				continue;
-			nconns = conn->record_of->nconns;
+			nconns = conn->peer_record->nconns;
 			if (nconns >= most_conns && nconns < below) {
 				best = conn;
 				most_conns = nconns;
@@ -350,7 +350,7 @@ any_probed(const struct mesh *mesh)
 	struct connection *conn;
 
 	RB_FOREACH(conn, neighbour_tree, &tree)
-		if (conn->probed != 0)
+		if (conn->probe_deadline != 0)
 			return true;
 	return false;
 }
@@ -394,7 +394,7 @@ collision_make_room(struct mesh *mesh, struct connection *conn,
 }
 
 bool
-collision_refused(const struct connection *conn, const uint8_t *body,
+collision_recv_full(const struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason)
 {
 	uint32_t limit;

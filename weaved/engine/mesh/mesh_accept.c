@@ -98,7 +98,7 @@ half_open_displace(struct mesh *mesh, uint64_t now)
 	connection_end(victim, CAUSE_HALF_OPEN, now);
 	victim->state = CONNECTION_DEAD;
 	mesh_connection_changed(mesh, victim);
-	mesh->evicted++;
+	mesh->displaced++;
 }
 
 bool

@@ -58,7 +58,7 @@ mesh_is_outsider(struct mesh *mesh, struct connection *conn, uint64_t peer,
 
 	if (!conn->outbound || conn->shortcut ||
 	    dialer_may_introduce(mesh->dialer, conn->dial, peer) ||
-	    path_of(conn)->successor == peer ||
+	    path_of(conn)->replaces_peer == peer ||
 	    topology_find(mesh->topology, peer) != NULL ||
 	    addrbook_find(&mesh->addrbook, peer) != NULL)
 		return false;
@@ -91,7 +91,7 @@ mesh_addrbook_tick(struct mesh *mesh, uint64_t now)
 		    &mesh->addrbook, entry->peer, (struct endpoint){0});
 	else
 		dialer_recall(mesh->dialer, entry->at, entry->peer, now);
-	mesh->targets_changed = true;
+	mesh->dialer_dirty = true;
 	return due;
 }
 

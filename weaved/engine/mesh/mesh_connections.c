@@ -281,7 +281,7 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		offer_recv(&mesh->paths, conn, body + 1, len - 1);
 		return true;
 	case WIRE_RELAYS:
-		path_relays(&mesh->paths, conn, body + 1, len - 1);
+		path_recv_relays(&mesh->paths, conn, body + 1, len - 1);
 		return true;
 	case WIRE_REVOKED:
 		if (conn->reauth.revoked < REAUTH_REVOKED_MAX) {
@@ -309,14 +309,14 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	case WIRE_PROBE_ANSWER:
 		if (len - 1 == sizeof(received)) {
 			memcpy(&received, body + 1, sizeof(received));
-			conn->reached = be64toh(received);
+			conn->peer_rx_count = be64toh(received);
 		}
 		return true;
 	case WIRE_COLLISION:
 		return collision_duplicate_id(
 		    mesh, conn, body + 1, len - 1, reason, now);
 	case WIRE_FULL:
-		return collision_refused(conn, body + 1, len - 1, reason);
+		return collision_recv_full(conn, body + 1, len - 1, reason);
 	default:
 		return true;
 	}

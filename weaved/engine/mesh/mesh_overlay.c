@@ -62,16 +62,16 @@ mesh_overlay_suspect(
 }
 
 bool
-mesh_overlay_silent(
+mesh_overlay_probe(
     struct mesh *mesh, uint32_t conn, uint64_t *reached, uint64_t now)
 {
 	struct connection *found = mesh_connection_mark_dirty(mesh, conn);
 
 	if (found == NULL)
 		return false;
-	*reached = found->reached;
+	*reached = found->peer_rx_count;
 	/* Clear the count, or the next answer would look like progress. */
-	found->reached = 0;
+	found->peer_rx_count = 0;
 	connection_probe(found, now);
 	if (found->shortcut)
 		path_probe(&mesh->paths, found->features.name, now);
@@ -83,7 +83,7 @@ mesh_overlay_paused(const struct mesh *mesh, uint32_t conn)
 {
 	struct connection *found = connection_find(&mesh->connections, conn);
 
-	return found != NULL && found->probed != 0 &&
+	return found != NULL && found->probe_deadline != 0 &&
 	    found->suspicion != CAUSE_UDP_SENT &&
 	    !connection_retransmits(found);
 }
@@ -105,7 +105,7 @@ mesh_peer_known(const struct mesh *mesh, uint64_t peer)
 }
 
 bool
-mesh_has_fallback(const struct mesh *mesh, uint64_t peer)
+mesh_peer_is_member(const struct mesh *mesh, uint64_t peer)
 {
 	return mesh_peer_known(mesh, peer) &&
 	    !nameset_has(&mesh->evicted_peers, peer);

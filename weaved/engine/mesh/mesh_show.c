@@ -114,7 +114,7 @@ mesh_show_status(
 	status->protocol_min = mesh->conf.version_min;
 	status->protocol_max = mesh->conf.version_max;
 	status->name = mesh->conf.name;
-	connection_print(
+	connection_escape(
 	    status->nickname, sizeof(status->nickname), mesh->conf.nickname);
 	status->port = mesh->conf.port;
 	status->encryption = mesh->conf.encrypted;
@@ -185,7 +185,7 @@ describe_keys(const struct show *show, const struct connection *conn,
 	if (!conn->encrypted)
 		return;
 	row->slot = slot_of(show->mesh, conn);
-	row->auth_age = age_of(conn, conn->authenticated, now);
+	row->auth_age = age_of(conn, conn->authenticated_at, now);
 	row->key_age = row->auth_age;
 	row->rekey_in = CTL_RETRY_NEVER;
 	strlcpy(
@@ -214,7 +214,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	row.has_peer = 1;
 	endpoint_format(conn->remote, row.address);
 	row.peer = conn->features.name;
-	connection_print(
+	connection_escape(
 	    row.nickname, sizeof(row.nickname), conn->features.nickname);
 	row.version = conn->version;
 	row.age = (uint32_t)((show->now - conn->since) / 1000);
@@ -224,7 +224,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	show->mesh->ops->overlay_describe(show->mesh->overlay, conn->id, &row);
 	reason_set(&reason, neighbour_suspicion(conn, show->now));
 	emit_connection(show, &row, &reason);
-	connection_print(software.version, sizeof(software.version),
+	connection_escape(software.version, sizeof(software.version),
 	    conn->features.software);
 	show->emit(show->arg, CTL_SOFTWARE, &software, sizeof(software));
 }
@@ -237,12 +237,12 @@ emit_connection(const struct show *show, struct ctl_connection *row,
 	struct ctl_cause cause = {.cause = reason->cause, .of = CTL_CONNECTION};
 	char text[CAUSE_TEXT_MAX];
 
-	connection_print(
+	connection_escape(
 	    row->cause, sizeof(row->cause), reason_text(reason, text));
 	show->emit(show->arg, CTL_CONNECTION, row, sizeof(*row));
 	if (reason->cause == CAUSE_NONE)
 		return;
-	connection_print(
+	connection_escape(
 	    cause.text, sizeof(cause.text), reason_text(reason, text));
 	show->emit(show->arg, CTL_CAUSE, &cause, sizeof(cause));
 }
@@ -349,7 +349,7 @@ show_peer(const struct show *show, const struct topology_peer *peer)
 
 	memset(&row, 0, sizeof(row));
 	row.name = peer->name;
-	connection_print(row.nickname, sizeof(row.nickname), peer->nickname);
+	connection_escape(row.nickname, sizeof(row.nickname), peer->nickname);
 	row.uid = peer->uid;
 	row.version = peer->version;
 	row.short_id = peer->short_id;
@@ -370,9 +370,9 @@ show_peer_connections(const struct show *show, const struct topology_peer *peer)
 
 		memset(&link, 0, sizeof(link));
 		link.peer = conn->peer;
-		connection_print(link.nickname, sizeof(link.nickname),
+		connection_escape(link.nickname, sizeof(link.nickname),
 		    far == NULL ? "" : far->nickname);
-		connection_print(
+		connection_escape(
 		    link.address, sizeof(link.address), conn->addr);
 		link.outbound = conn->outbound;
 		link.established = conn->established;
@@ -498,7 +498,7 @@ show_causes(const struct show *show)
 	for (unsigned i = CAUSE_PASSWORD; i < CAUSE_HANDSHAKE_END; i++) {
 		snprintf(name, sizeof(name), "mesh.handshake.failed.%s",
 		    cause_word((enum cause)i));
-		show_counter(show, name, mesh->refused_by[i]);
+		show_counter(show, name, mesh->failed_by[i]);
 	}
 	for (unsigned i = CAUSE_UP_BEGIN; i < CAUSE_KINDS_END; i++) {
 		snprintf(name, sizeof(name), "mesh.ended.%s",
@@ -526,7 +526,7 @@ show_counters(const struct show *show)
 	show_counter(show, "mesh.reauths", mesh->reauths);
 	show_counter(show, "mesh.reauths.failed", mesh->reauths_failed);
 	show_counter(show, "mesh.accept.refused", mesh->refused);
-	show_counter(show, "mesh.accept.evicted", mesh->evicted);
+	show_counter(show, "mesh.accept.evicted", mesh->displaced);
 	show_counter(show, "mesh.gossip.left_out", mesh->left_out);
 	show_counter(show, "mesh.gossip.hostile_versions", mesh->hostile);
 	show_counter(show, "mesh.gossip.dropped", mesh->gossip_dropped);
@@ -665,7 +665,7 @@ has_other_password(const struct mesh *mesh, const struct connection *conn,
 	if (!conn->added || (conn->reauth.result != KX3_PASSWORD && !revoked) ||
 	    slot_of(mesh, conn) == CTL_SLOT_PREVIOUS)
 		return false;
-	connection_print(nickname, sizeof(nickname), conn->features.nickname);
+	connection_escape(nickname, sizeof(nickname), conn->features.nickname);
 	reason_set_detail(warning, CAUSE_REAUTH_REFUSED, "%s", nickname);
 	return true;
 }

@@ -101,8 +101,9 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (conn->established && !conn->overlay_up && !conn->by_tcp)
 		conn->suspicion = CAUSE_UDP_SENT;
 	if (conn->established &&
-	    (conn->suspicion != CAUSE_NONE || conn->suspended != CAUSE_NONE))
-		neighbour_suspend(mesh, conn, now);
+	    (conn->suspicion != CAUSE_NONE ||
+		conn->announced_suspicion != CAUSE_NONE))
+		neighbour_update_suspended(mesh, conn, now);
 	/*
 	 * Report traffic to the parent, so that after a restart we dial the
 	 * active neighbours first.
@@ -207,7 +208,7 @@ tick_routes(struct mesh *mesh, uint64_t now)
 	routes_prefer_near(mesh->routes, path_distance, &mesh->paths);
 	mesh->routes_version++;
 	mesh->paths.offer.stale = mesh->urgent = true;
-	gossip_routed(mesh);
+	gossip_flush_deferred(mesh);
 	shortcuts_routed(&mesh->paths);
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
 		neighbour_update_from_peer(mesh, conn, now);
@@ -227,7 +228,7 @@ tick_update(struct mesh *mesh, uint64_t now)
 		return mesh->update_due;
 	mesh->update_due = 0;
 	ratelimit_spend(&mesh->update_ratelimit, MESH_UPDATE_PAUSE, now);
-	gossip_send_names(mesh, &mesh->update, PEERNAME_UNKNOWN);
+	gossip_send_records(mesh, &mesh->update, PEERNAME_UNKNOWN);
 	nameset_free(&mesh->update);
 	return UINT64_MAX;
 }
@@ -274,12 +275,12 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	struct dialer_held *held;
 	uint64_t discovery_due;
 
-	if (now < mesh->dial_next && !mesh->targets_changed)
+	if (now < mesh->dial_next && !mesh->dialer_dirty)
 		return mesh->dial_next;
 	if (mesh->dial_last != 0 && now < mesh->dial_last + DIAL_PAUSE &&
 	    now < mesh->dial_next)
 		return earlier(mesh->dial_next, mesh->dial_last + DIAL_PAUSE);
-	mesh->targets_changed = false;
+	mesh->dialer_dirty = false;
 	mesh->dial_last = now;
 	held = list_connections(mesh, &view.nheld);
 	discovery_due = discovery_list(mesh, now);
@@ -287,7 +288,7 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	view.alone = mesh->nneighbours == 0;
 	view.found = mesh->found;
 	view.nfound = mesh->nfound;
-	view.seek = discovery_seek(mesh);
+	view.seek = discovery_conns_wanted(mesh);
 	view.full = collision_at_limit(mesh, now);
 	view.may_shed = view.full && collision_find_sheddable(mesh, 0) != NULL;
 	mesh->dial_next =

@@ -95,7 +95,7 @@ restart_recv(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
 	if (body[0] == DELTA_STOP) {
-		neighbour_of(conn)->stops_until =
+		neighbour_of(conn)->grace_until =
 		    now + GRACE + discovery_spread(mesh);
 		return;
 	}
@@ -119,10 +119,10 @@ restart_recv(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 static bool
 may_keep(const struct mesh *mesh, const struct connection *conn)
 {
-	const struct topology_peer *peer = conn->record_of;
+	const struct topology_peer *peer = conn->peer_record;
 
 	if (discovery_spread(mesh) == 0 || conn->by_tcp ||
-	    conn->suspended != CAUSE_NONE ||
+	    conn->announced_suspicion != CAUSE_NONE ||
 	    mesh_next_hop(mesh, peer->name) != peer->name)
 		return false;
 	for (size_t i = 0; i < peer->nconns; i++) {
@@ -138,7 +138,7 @@ bool
 restart_left(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
 	const uint64_t peer = conn->features.name;
-	const uint64_t until = neighbour_of(conn)->stops_until;
+	const uint64_t until = neighbour_of(conn)->grace_until;
 	struct awaited *awaited = find(mesh, peer);
 	bool kept = restart_keeps(mesh, peer);
 
@@ -289,7 +289,7 @@ restart_tick(struct mesh *mesh, uint64_t now)
 		if (now >= awaited->until ||
 		    nameset_has(&mesh->evicted_peers, awaited->peer) ||
 		    (conn != NULL && conn->established &&
-			conn->record_of->uid != awaited->uid)) {
+			conn->peer_record->uid != awaited->uid)) {
 			withdraw(mesh, awaited, now);
 			*awaited = restarts->awaited[--restarts->count];
 		} else

@@ -51,7 +51,7 @@ static void
 read_entries(struct gob_decoder *dec, const struct gob_ref *at,
     entries_take *take, void *arg)
 {
-	struct gob_ref elem = gob_decode_elem(dec, at);
+	struct gob_ref elem = gob_elem_ref(dec, at);
 	uint64_t count = 0;
 
 	gob_decode_count(dec, &count);

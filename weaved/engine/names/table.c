@@ -305,7 +305,7 @@ names_remove_pods(struct names *names, uint32_t addr, int64_t wall)
 }
 
 void
-names_check_pods(
+names_sweep_pods(
     struct names *names, bool (*has_port)(const char *, uint32_t), int64_t wall)
 {
 	struct node *node;

@@ -49,9 +49,9 @@ void names_remove_pods(struct names *names, uint32_t addr, int64_t wall);
  * in the last call. One miss is not enough, because the list of ports may be
  * older than the name.
  */
-void names_check_pods(struct names *names,
+void names_sweep_pods(struct names *names,
     bool (*has_port)(const char *id, uint32_t addr), int64_t wall);
-/* Returns true if names_check_pods() has anything to check. */
+/* Returns true if names_sweep_pods() has anything to check. */
 bool names_has_pods(const struct names *names);
 /* Returns how many names this host has given. */
 size_t names_own(const struct names *names);

@@ -27,7 +27,7 @@ arp_decode(const struct frame *frame, struct arp_request *request)
 }
 
 bool
-arp_is_first(
+arp_history_add(
     struct arp_history *history, struct arp_request request, uint64_t now)
 {
 	uint64_t both = (uint64_t)request.sender << 32 | request.target;

@@ -38,7 +38,7 @@ bool arp_decode(const struct frame *frame, struct arp_request *request);
  * Remembers the request. Returns false if the request is a repetition, or if
  * its slot in the table is taken.
  */
-bool arp_is_first(
+bool arp_history_add(
     struct arp_history *history, struct arp_request request, uint64_t now);
 /*
  * Returns the address that the sender of an ARP message uses or, for a probe,

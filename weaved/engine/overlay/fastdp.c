@@ -94,7 +94,7 @@ fastdp_tick(struct fastdp *fastdp, uint64_t now, uint64_t *due)
 }
 
 bool
-fastdp_is_idle(struct fastdp *fastdp, uint64_t bytes, uint64_t now)
+fastdp_update_idle(struct fastdp *fastdp, uint64_t bytes, uint64_t now)
 {
 	if (bytes - fastdp->bytes > IDLE_BYTES || fastdp->unreported > 1 ||
 	    !fastdp_works(fastdp, now))

@@ -44,7 +44,7 @@ struct fastdp {
 	 * no heartbeat has come
 	 */
 	uint64_t rx_valid_until;
-	uint64_t bytes; /* see fastdp_is_idle() */
+	uint64_t bytes; /* see fastdp_update_idle() */
 	unsigned rested; /* heartbeats since the last large frames */
 	uint64_t answer_due; /* earliest time of our next report, ms */
 };
@@ -69,7 +69,7 @@ bool fastdp_tick(struct fastdp *fastdp, uint64_t now, uint64_t *due);
  * Returns true if a small heartbeat is enough, because the path works and no
  * large frame has been sent for minutes.
  */
-bool fastdp_is_idle(struct fastdp *fastdp, uint64_t bytes, uint64_t now);
+bool fastdp_update_idle(struct fastdp *fastdp, uint64_t bytes, uint64_t now);
 /* Returns true while frames of all sizes pass in both directions. */
 bool fastdp_works(const struct fastdp *fastdp, uint64_t now);
 /*

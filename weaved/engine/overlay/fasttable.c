@@ -11,7 +11,7 @@
 #define MAC_SHIFT 16 /* position of the MAC address in fast_mac.entry */
 
 static uint64_t mac_number(const uint8_t *);
-static struct fast_mac *mac_find(struct fast *, uint64_t);
+static struct fast_mac *slot_for_mac(struct fast *, uint64_t);
 static uint64_t take(__u64 *);
 
 struct fast *
@@ -46,7 +46,7 @@ mac_number(const uint8_t *mac)
  * NULL if no slot is free.
  */
 static struct fast_mac *
-mac_find(struct fast *fast, uint64_t mac)
+slot_for_mac(struct fast *fast, uint64_t mac)
 {
 	struct fast_mac *free = NULL;
 	uint32_t slot = fast_slot(mac);
@@ -67,7 +67,7 @@ bool
 fasttable_put(struct fast *fast, const uint8_t mac[6], uint32_t id)
 {
 	uint64_t number = mac_number(mac);
-	struct fast_mac *m = mac_find(fast, number);
+	struct fast_mac *m = slot_for_mac(fast, number);
 
 	if (m == NULL || number == 0)
 		return false;
@@ -80,7 +80,7 @@ fasttable_put(struct fast *fast, const uint8_t mac[6], uint32_t id)
 void
 fasttable_remove(struct fast *fast, const uint8_t mac[6])
 {
-	struct fast_mac *m = mac_find(fast, mac_number(mac));
+	struct fast_mac *m = slot_for_mac(fast, mac_number(mac));
 
 	if (m != NULL)
 		__atomic_store_n(&m->entry, 0, __ATOMIC_RELAXED);
@@ -90,7 +90,7 @@ uint64_t
 fasttable_used(const struct fast *fast, const uint8_t mac[6])
 {
 	const struct fast_mac *m =
-	    mac_find((struct fast *)(uintptr_t)fast, mac_number(mac));
+	    slot_for_mac((struct fast *)(uintptr_t)fast, mac_number(mac));
 
 	if (m == NULL || m->entry == 0)
 		return 0;

@@ -215,10 +215,10 @@ forward_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
 		return false;
 	owner = forward->ops->address_owner(forward->arg, request.target);
 	if (owner == forward->ours)
-		return arp_is_first(&forward->asked, request, now);
+		return arp_history_add(&forward->asked, request, now);
 	if (owner == PEERNAME_UNKNOWN || frame->first != forward->ours ||
 	    forward->ops->next_hop(forward->arg, owner) == PEERNAME_UNKNOWN ||
-	    !arp_is_first(&forward->asked, request, now))
+	    !arp_history_add(&forward->asked, request, now))
 		return false;
 	frame->last = owner;
 	forward_towards(forward, PEERNAME_UNKNOWN, frame, now);
@@ -241,7 +241,7 @@ forward_may_flood(
 	count =
 	    forward->ops->broadcast_hops(forward->arg, forward->ours, &hops);
 	return count <= 1 ||
-	    mactable_spend(forward->macs, frame->data + FRAME_MAC,
+	    mactable_spend_flood_credit(forward->macs, frame->data + FRAME_MAC,
 		(count - 1) * (1000000 / FORWARD_UNKNOWN_RATE), now);
 }
 

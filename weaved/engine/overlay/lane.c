@@ -155,7 +155,7 @@ leave(struct lane *lane, uint64_t now)
 	 * timer.
 	 */
 	if (lane->number != 0 &&
-	    (overlay->due < overlay->promised || lock_calls_wait() ||
+	    (overlay->due < overlay->promised || lock_calls_pending() ||
 		overlay->ops->urgent(overlay->mesh)))
 		overlay->ops->wake(overlay->mesh);
 	lane->deferring = false;
@@ -204,13 +204,13 @@ handle_local(struct overlay *overlay, struct fq_frame *local, uint64_t now)
 			bytes = segment_total(&segments);
 		frame.segments = &segments;
 	} else {
-		good = segment_complete(local->data, local->len, header);
+		good = segment_complete_csum(local->data, local->len, header);
 	}
 	if (!good) {
 		overlay_drop(overlay, DROP_LOCAL_BAD);
 		return bytes;
 	}
-	if (overlay_is_own(overlay, &frame, now)) {
+	if (overlay_catch_loop(overlay, &frame, now)) {
 		overlay_drop(overlay, DROP_LOCAL_MESH);
 		return bytes;
 	}

@@ -22,7 +22,7 @@ struct mac_entry {
 	uint8_t mac[6];
 	uint64_t peer;
 	uint64_t last_seen;
-	uint64_t credit_full_at; /* us; see mactable_spend() */
+	uint64_t credit_full_at; /* us; see mactable_spend_flood_credit() */
 	bool left_out; /* the mirror could not take the MAC */
 };
 
@@ -274,7 +274,7 @@ mactable_learn(
 }
 
 bool
-mactable_spend(
+mactable_spend_flood_credit(
     struct mactable *table, const uint8_t mac[6], uint64_t us, uint64_t now)
 {
 	struct mac_entry *entry = mac_find(table, mac);

@@ -59,7 +59,7 @@ uint64_t mactable_learn(
  * at most one second, which refills as time passes. Takes "us" microseconds
  * from that credit, or returns false if the credit is too small.
  */
-bool mactable_spend(
+bool mactable_spend_flood_credit(
     struct mactable *table, const uint8_t mac[6], uint64_t us, uint64_t now);
 /* Returns PEERNAME_UNKNOWN if mac is not known. */
 uint64_t mactable_lookup(

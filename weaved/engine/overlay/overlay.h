@@ -45,7 +45,7 @@ struct overlay_conf {
 	bool sealed_only; /* give relays no unicast frame that they can read */
 	struct ip6map ip6map;
 	bool ranged; /* see overlay_set_ranges(); needs sealed_only */
-	uint8_t host_key[CTL_HOST_KEY]; /* this host's public key */
+	uint8_t host_key[CTL_HOST_KEY_LEN]; /* this host's public key */
 	struct paths *paths; /* for the functions of overlay_ops that take it */
 };
 
@@ -57,7 +57,7 @@ struct overlay_ops {
 	/*
 	 * What the overlay reports to the mesh layer: see mesh_overlay_send(),
 	 * mesh_overlay_established(), mesh_overlay_suspect(),
-	 * mesh_overlay_silent() and mesh_overlay_failed().
+	 * mesh_overlay_probe() and mesh_overlay_failed().
 	 */
 	void (*control)(struct mesh *mesh, uint32_t conn, uint8_t tag,
 	    const uint8_t *body, size_t len, uint64_t now);
@@ -98,7 +98,7 @@ struct overlay_ops {
 	void (*want)(struct paths *paths, uint64_t peer, uint64_t now);
 	bool (*may_answer)(
 	    const struct paths *paths, uint64_t peer, struct endpoint from);
-	/* See paths_relay(). */
+	/* See paths_next_relay(). */
 	uint64_t (*relay)(struct paths *paths, uint64_t peer, uint64_t after);
 	/* See punch_checked() and punch_refused(). Both may be NULL. */
 	void (*checked)(struct paths *paths, uint32_t conn, struct ipaddr local,
@@ -183,7 +183,7 @@ void overlay_control(struct overlay *overlay, uint32_t conn, uint8_t tag,
 void overlay_stop(struct overlay *overlay, uint32_t conn);
 void overlay_rekey(struct overlay *overlay, uint32_t conn,
     const uint8_t keys[2][WIRE_KEY_LEN], uint64_t now);
-void overlay_switch(struct overlay *overlay, uint32_t conn, uint64_t now);
+void overlay_switch_keys(struct overlay *overlay, uint32_t conn, uint64_t now);
 void overlay_hold(struct overlay *overlay, uint32_t conn);
 uint64_t overlay_volume(struct overlay *overlay, uint32_t conn);
 bool overlay_key_confirmed(struct overlay *overlay, uint32_t conn);

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct conn_list *id_list(struct overlay *, uint32_t);
-static struct conn_list *peer_list(struct overlay *, uint64_t);
+static struct conn_list *id_bucket(struct overlay *, uint32_t);
+static struct conn_list *peer_bucket(struct overlay *, uint64_t);
 static void on_control(void *, uint8_t, const uint8_t *, size_t, uint64_t);
 static void on_established(void *, uint64_t);
 static void on_suspect(void *, enum cause, uint64_t);
@@ -38,13 +38,13 @@ const struct sleeve_ops overlay_sleeve_ops = {
 };
 
 static struct conn_list *
-id_list(struct overlay *overlay, uint32_t id)
+id_bucket(struct overlay *overlay, uint32_t id)
 {
 	return &overlay->by_id[id % OVERLAY_BUCKETS];
 }
 
 static struct conn_list *
-peer_list(struct overlay *overlay, uint64_t peer)
+peer_bucket(struct overlay *overlay, uint64_t peer)
 {
 	return &overlay->by_peer[(peer ^ peer >> 8 ^ peer >> 16) %
 	    OVERLAY_BUCKETS];
@@ -55,7 +55,7 @@ overlay_conn_find(struct overlay *overlay, uint32_t id)
 {
 	struct overlay_conn *conn;
 
-	LIST_FOREACH(conn, id_list(overlay, id), by_id) {
+	LIST_FOREACH(conn, id_bucket(overlay, id), by_id) {
 		if (conn->id == id)
 			return conn;
 	}
@@ -67,7 +67,7 @@ overlay_conn_of_peer(struct overlay *overlay, uint64_t peer)
 {
 	struct overlay_conn *conn;
 
-	LIST_FOREACH(conn, peer_list(overlay, peer), by_peer) {
+	LIST_FOREACH(conn, peer_bucket(overlay, peer), by_peer) {
 		if (conn->peer == peer)
 			return conn;
 	}
@@ -171,9 +171,9 @@ overlay_prepare(
 	 * send as its owner.
 	 */
 	if (link->has_key)
-		memcpy(conn->holder.key, link->host_key, CTL_HOST_KEY);
+		memcpy(conn->holder.key, link->host_key, CTL_HOST_KEY_LEN);
 	ranged_bind(overlay, &conn->holder);
-	LIST_INSERT_HEAD(id_list(overlay, id), conn, by_id);
+	LIST_INSERT_HEAD(id_bucket(overlay, id), conn, by_id);
 	overlay_fast_prepare(conn, link);
 	return CAUSE_NONE;
 }
@@ -186,7 +186,7 @@ overlay_confirm(struct overlay *overlay, uint32_t id, uint64_t now)
 	if (conn == NULL || conn->confirmed)
 		return;
 	conn->confirmed = true;
-	LIST_INSERT_HEAD(peer_list(overlay, conn->peer), conn, by_peer);
+	LIST_INSERT_HEAD(peer_bucket(overlay, conn->peer), conn, by_peer);
 	sleeve_confirm(conn->sleeve, now);
 	if (conn->offers)
 		overlay->ops->control(
@@ -241,7 +241,7 @@ overlay_rekey(struct overlay *overlay, uint32_t id,
 }
 
 void
-overlay_switch(struct overlay *overlay, uint32_t id, uint64_t now)
+overlay_switch_keys(struct overlay *overlay, uint32_t id, uint64_t now)
 {
 	struct overlay_conn *conn = overlay_conn_find(overlay, id);
 

@@ -260,7 +260,7 @@ receive(
 	    .data = (uint8_t *)(uintptr_t)data, .len = len};
 	uint64_t name;
 
-	if (sleeve_datagram_name(&datagram, &name) && name == conn->peer)
+	if (sleeve_datagram_pull_name(&datagram, &name) && name == conn->peer)
 		sleeve_receive_fallback(conn->sleeve, &datagram, now);
 	else
 		overlay_drop(conn->overlay, DROP_UNKNOWN_NAME);

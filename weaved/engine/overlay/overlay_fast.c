@@ -324,7 +324,7 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	struct packet *packet;
 	uint8_t *frame;
 	uint32_t mtu = conn->pings &&
-		fastdp_is_idle(
+		fastdp_update_idle(
 		    &conn->fastdp, overlay_fast_counts(conn)->bytes_sent, now)
 	    ? VXLAN_MTU_MIN
 	    : overlay->conf.mtu;

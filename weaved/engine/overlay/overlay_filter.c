@@ -34,7 +34,8 @@ is_lane_port(const struct overlay *overlay, uint16_t port)
  * recognises these VXLAN packets.
  */
 bool
-overlay_is_own(struct overlay *overlay, const struct frame *frame, uint64_t now)
+overlay_catch_loop(
+    struct overlay *overlay, const struct frame *frame, uint64_t now)
 {
 	uint16_t port = overlay->conf.port;
 	struct endpoint from, to;
@@ -84,9 +85,9 @@ refuse(struct overlay *overlay, const struct frame *frame, uint64_t now)
 	    mactable_lookup(overlay->macs, frame->data, now) != error.first)
 		return false;
 	if (frame->df && frame_answerable(frame))
-		error.len = frame_too_big(frame, mtu, out);
+		error.len = frame_make_too_big(frame, mtu, out);
 	else
-		error.len = ipv6_too_big(frame, mtu, error.first,
+		error.len = ipv6_make_too_big(frame, mtu, error.first,
 		    &overlay->too_big_ratelimit, now, out);
 	if (error.len == 0)
 		return false;
@@ -119,7 +120,7 @@ write_fragments(
 }
 
 bool
-overlay_too_large(
+overlay_handle_oversize(
     struct overlay *overlay, const struct frame *frame, uint64_t now)
 {
 	struct packet *copy, *out;

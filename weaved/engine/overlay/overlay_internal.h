@@ -66,7 +66,8 @@ struct range_drop {
 /* This host or a peer, as the table of host-ranges has it. */
 struct range_holder {
 	uint64_t name;
-	uint8_t key[CTL_HOST_KEY]; /* the key that it has proved, or zeros */
+	uint8_t
+	    key[CTL_HOST_KEY_LEN]; /* the key that it has proved, or zeros */
 	/* the range that it has used last, or NULL if it has none */
 	const struct range *range;
 	bool listed; /* the table has its name, perhaps with another key */
@@ -355,14 +356,14 @@ const struct fasttable_counts *overlay_fast_counts(struct overlay_conn *conn);
 
 /* overlay_filter.c */
 /* Returns true if this frame from the TAP has a packet of our own mesh. */
-bool overlay_is_own(
+bool overlay_catch_loop(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
 /*
  * Handles a received frame that is too large for this host's pods: sends an
  * ICMP error, or writes it in fragments. Returns false if the frame must be
  * written as it is.
  */
-bool overlay_too_large(
+bool overlay_handle_oversize(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
 
 /* overlay_ranges.c */

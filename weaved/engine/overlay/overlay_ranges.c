@@ -161,7 +161,8 @@ overlay_set_ranges(struct overlay *overlay, const struct ranges *table)
 	free(overlay->ranged.table.list);
 	overlay->ranged.table = *table;
 	overlay->ranged.own.name = overlay->conf.name;
-	memcpy(overlay->ranged.own.key, overlay->conf.host_key, CTL_HOST_KEY);
+	memcpy(
+	    overlay->ranged.own.key, overlay->conf.host_key, CTL_HOST_KEY_LEN);
 	ranged_bind(overlay, &overlay->ranged.own);
 	OVERLAY_FOREACH(conn, overlay, by_id)
 		ranged_bind(overlay, &conn->holder);

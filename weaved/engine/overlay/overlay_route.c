@@ -116,7 +116,7 @@ route_inject(void *arg, const struct frame *frame, uint64_t now)
 	struct overlay *overlay = arg;
 
 	if (frame->len <= overlay->conf.mtu + FRAME_ETHERNET ||
-	    !overlay_too_large(overlay, frame, now))
+	    !overlay_handle_oversize(overlay, frame, now))
 		lane_inject(overlay->lane, frame);
 	/*
 	 * Flush now, because frames that we generate are not part of a received

@@ -23,7 +23,7 @@ static struct overlay_socket *socket_for(
 static bool socket_may_wait(
     struct overlay *, const struct overlay_socket *, const struct packet *);
 static void socket_count_waiting(struct overlay *, const struct packet *, int);
-static void socket_wait(struct overlay *, struct overlay_socket *,
+static void socket_enqueue(struct overlay *, struct overlay_socket *,
     struct packet *, struct sleeve_result *);
 static void socket_path_mtu(struct overlay *, struct udp_error, uint64_t);
 static int socket_try_twice(int, const struct packet *, unsigned, size_t);
@@ -116,7 +116,7 @@ socket_count_waiting(
  * Queues the packet until the socket is writable, or drops it if too many wait.
  */
 static void
-socket_wait(struct overlay *overlay, struct overlay_socket *sock,
+socket_enqueue(struct overlay *overlay, struct overlay_socket *sock,
     struct packet *packet, struct sleeve_result *result)
 {
 	if (!socket_may_wait(overlay, sock, packet)) {
@@ -353,7 +353,7 @@ socket_submit(struct overlay *overlay, struct overlay_socket *sock,
 	    socket_push(overlay, sock, packet, result, now))
 		packet_put(overlay->pool, packet);
 	else
-		socket_wait(overlay, sock, packet, result);
+		socket_enqueue(overlay, sock, packet, result);
 }
 
 void

@@ -25,14 +25,14 @@
  */
 #define LOST_MUTE 12
 /* After this many answered tests, our packets no longer count as lost. */
-#define BACK 3
+#define RECOVER_TESTS 3
 /*
  * If we send this many heartbeats and get no packet from the peer meanwhile, we
  * assume that the peer's packets get lost.
  */
 #define SILENT 2
 /* The same after this many ms in which frames have come only by a fallback. */
-#define FALLBACK 2500
+#define FALLBACK_MS 2500
 
 static void liveness_tcp_answered(struct liveness *);
 static void liveness_evaluate(struct liveness *, uint64_t, bool);
@@ -48,11 +48,12 @@ liveness_start(struct liveness *liveness, uint64_t now)
 void
 liveness_heartbeat(struct liveness *liveness, uint64_t received, uint64_t now)
 {
-	liveness->silent =
-	    received == liveness->received ? liveness->silent + 1 : 0;
+	liveness->silent_heartbeats = received == liveness->received
+	    ? liveness->silent_heartbeats + 1
+	    : 0;
 	liveness->received = received;
 	if (liveness->due == UINT64_MAX &&
-	    (liveness->silent > 0 ||
+	    (liveness->silent_heartbeats > 0 ||
 		liveness->heartbeats++ % IDLE_HEARTBEATS == 0))
 		liveness->due = now;
 }
@@ -66,14 +67,14 @@ static void
 liveness_tcp_answered(struct liveness *liveness)
 {
 	if (liveness->mute)
-		liveness->silent = 0;
+		liveness->silent_heartbeats = 0;
 	if (liveness->mute && liveness->small >= LOST)
 		liveness->small = LOST - 1;
 	liveness->mute = false;
 }
 
 void
-liveness_small_acked(struct liveness *liveness, bool mute, uint64_t reached)
+liveness_small_sent(struct liveness *liveness, bool mute, uint64_t reached)
 {
 	if (mute) {
 		liveness->mute = true;
@@ -102,11 +103,12 @@ liveness_small_acked(struct liveness *liveness, bool mute, uint64_t reached)
 void
 liveness_fallback(struct liveness *liveness, uint64_t received, uint64_t now)
 {
-	if (liveness->fallback == 0 || received != liveness->before_fallback) {
+	if (liveness->fallback_since == 0 ||
+	    received != liveness->before_fallback) {
 		liveness->before_fallback = received;
-		liveness->fallback = now;
-	} else if (now >= liveness->fallback + FALLBACK) {
-		liveness->silent = SILENT;
+		liveness->fallback_since = now;
+	} else if (now >= liveness->fallback_since + FALLBACK_MS) {
+		liveness->silent_heartbeats = SILENT;
 		liveness->received = received;
 	}
 }
@@ -150,8 +152,8 @@ liveness_has_result(const struct liveness *liveness, uint64_t received)
 static void
 liveness_evaluate(struct liveness *liveness, uint64_t received, bool timed_out)
 {
-	bool silent =
-	    liveness->silent >= SILENT && received == liveness->received;
+	bool silent = liveness->silent_heartbeats >= SILENT &&
+	    received == liveness->received;
 	bool late = liveness->mute && received != liveness->rx_at_test;
 
 	if (timed_out && liveness->small >= (late ? LOST_MUTE : LOST)) {
@@ -159,7 +161,7 @@ liveness_evaluate(struct liveness *liveness, uint64_t received, bool timed_out)
 		liveness->answers = 0;
 		liveness->cause =
 		    liveness->mute ? CAUSE_SILENT : CAUSE_UDP_SENT;
-	} else if (!liveness->lost || liveness->answers >= BACK) {
+	} else if (!liveness->lost || liveness->answers >= RECOVER_TESTS) {
 		liveness->lost = false;
 		liveness->cause = CAUSE_NONE;
 		if (silent)

@@ -34,9 +34,9 @@ struct liveness {
 	 */
 	enum cause cause;
 	bool lost; /* our packets count as lost */
-	bool mute; /* see liveness_small_acked() */
+	bool mute; /* see liveness_small_sent() */
 	/*
-	 * value of "reached" in the last call of liveness_small_acked(), or 0
+	 * value of "reached" in the last call of liveness_small_sent(), or 0
 	 * if it is too old
 	 */
 	uint64_t reached;
@@ -52,7 +52,7 @@ struct liveness {
 	uint64_t tested; /* time of the last test, ms */
 	uint64_t due; /* time of the next test, ms */
 	/* heartbeats that we sent since the last packet arrived */
-	unsigned silent;
+	unsigned silent_heartbeats;
 	unsigned heartbeats; /* number of heartbeats that we have sent */
 	/* number of packets received up to our last heartbeat */
 	uint64_t received;
@@ -60,7 +60,7 @@ struct liveness {
 	 * since when frames have come only by a fallback, and the value of
 	 * "received" at that time
 	 */
-	uint64_t fallback, before_fallback;
+	uint64_t fallback_since, before_fallback;
 	uint64_t
 	    rx_at_test; /* number of packets received up to the last test */
 	/*
@@ -101,7 +101,7 @@ void liveness_answered(struct liveness *liveness, bool large, uint64_t now);
  * answered anything over TCP for a while. "reached" is how many of our packets
  * had reached the peer if it has said so since the last call, else 0.
  */
-void liveness_small_acked(
+void liveness_small_sent(
     struct liveness *liveness, bool mute, uint64_t reached);
 /*
  * Sends a large and a small test now. If the peer runs weaved, the small test

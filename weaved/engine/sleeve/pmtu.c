@@ -11,7 +11,7 @@
  * Smallest UDP payload that we believe of a path: IPv4's minimum MTU, and 58
  * bytes for the largest headers that sleeve puts around a packet.
  */
-#define PATH_MIN (68 + 58)
+#define UDP_PAYLOAD_MIN (68 + 58)
 #define ASSUMED_GOOD 552 /* MTU that a search accepts without a test */
 #define TICK_TRIES 8 /* unanswered tries until pmtu_tick() gives a size up */
 /*
@@ -112,8 +112,8 @@ pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 
 	if (path == 0 || path > PMTU_UNLIMITED)
 		path = PATH_USUAL;
-	if (path < pmtu->outer + PATH_MIN)
-		path = pmtu->outer + PATH_MIN;
+	if (path < pmtu->outer + UDP_PAYLOAD_MIN)
+		path = pmtu->outer + UDP_PAYLOAD_MIN;
 	pmtu->path = path;
 	mtu = path - pmtu->overhead;
 	if (path > before && pmtu->mtu < mtu && pmtu_is_done(pmtu))
@@ -248,7 +248,7 @@ pmtu_is_done(const struct pmtu *pmtu)
 }
 
 void
-pmtu_check(struct pmtu *pmtu, uint64_t now)
+pmtu_start_check(struct pmtu *pmtu, uint64_t now)
 {
 	if (pmtu_is_done(pmtu))
 		pmtu_begin_test(pmtu, PMTU_CHECK, pmtu->mtu, now);
@@ -295,7 +295,7 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 	 * to be good.
 	 */
 	if (try.ended && !pmtu->verified)
-		pmtu_check(pmtu, now);
+		pmtu_start_check(pmtu, now);
 	if (pmtu->state == PMTU_IDLE)
 		return try;
 	try.mtu = pmtu->candidate;

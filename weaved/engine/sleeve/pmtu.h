@@ -83,7 +83,7 @@ bool pmtu_acknowledged(struct pmtu *pmtu, uint32_t mtu, uint64_t now);
 /* Returns true if an MTU has been found and no test is running. */
 bool pmtu_is_done(const struct pmtu *pmtu);
 /* Starts a test of the MTU in use, and then of a larger one. */
-void pmtu_check(struct pmtu *pmtu, uint64_t now);
+void pmtu_start_check(struct pmtu *pmtu, uint64_t now);
 /*
  * Call this when packets as large as the current MTU get lost, but smaller ones
  * arrive. Returns true if the search for a smaller MTU has begun.

@@ -11,7 +11,7 @@
 
 static bool replay_slide(struct replay *, uint64_t);
 static bool bits_mark(uint64_t *, uint64_t);
-static bool bits_empty(uint64_t **);
+static bool bits_reset(uint64_t **);
 static void bits_free(uint64_t *);
 
 /*
@@ -20,7 +20,7 @@ static void bits_free(uint64_t *);
  * no memory until a bit in it is set.
  */
 static bool
-bits_empty(uint64_t **bits)
+bits_reset(uint64_t **bits)
 {
 	void *pages;
 
@@ -66,7 +66,7 @@ replay_slide(struct replay *replay, uint64_t window)
 {
 	uint64_t *old;
 
-	if (!bits_empty(&replay->previous))
+	if (!bits_reset(&replay->previous))
 		return false;
 	if (window == replay->window + 1) {
 		old = replay->current;
@@ -80,11 +80,11 @@ replay_slide(struct replay *replay, uint64_t window)
 }
 
 bool
-replay_check(struct replay *replay, uint64_t seq)
+replay_accept(struct replay *replay, uint64_t seq)
 {
 	uint64_t window = seq >> REPLAY_HALF_BITS;
 
-	if (replay->current == NULL && !bits_empty(&replay->current))
+	if (replay->current == NULL && !bits_reset(&replay->current))
 		return false;
 	if (window > replay->window && !replay_slide(replay, window))
 		return false;

@@ -26,8 +26,8 @@ struct replay {
  * seen, is too old, or memory is short. seq must be below 2^63 and come from a
  * packet that has been authenticated.
  */
-bool replay_check(struct replay *replay, uint64_t seq);
-/* Returns true if replay_check() would refuse seq. Changes nothing. */
+bool replay_accept(struct replay *replay, uint64_t seq);
+/* Returns true if replay_accept() would refuse seq. Changes nothing. */
 bool replay_seen(const struct replay *replay, uint64_t seq);
 /* Forgets all numbers and frees the memory. */
 void replay_clear(struct replay *replay);

@@ -67,7 +67,7 @@ sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr)
 {
 	pmtu_init(&sleeve->pmtu,
 	    ipaddr_is_ipv6(addr) ? SLEEVE_UDP_IP6_HEADER : SLEEVE_UDP_IP_HEADER,
-	    (uint32_t)(sleeve_header(sleeve) + SLEEVE_FRAME_HEADER +
+	    (uint32_t)(sleeve_header_len(sleeve) + SLEEVE_FRAME_HEADER +
 		FRAME_ETHERNET));
 }
 
@@ -181,7 +181,7 @@ sleeve_probe(struct sleeve *sleeve, uint64_t now)
 	sleeve->probe_due = now + PROBE_INTERVAL;
 	if (sleeve->conf.pings || sleeve->busy || now >= sleeve->ports_due)
 		sleeve_test_ports(sleeve, now);
-	pmtu_check(&sleeve->pmtu, now);
+	pmtu_start_check(&sleeve->pmtu, now);
 	sleeve_send_special(sleeve, PATH_DF, NULL, SLEEVE_TEST_MAX, now);
 	sleeve_fragment_test(sleeve, now);
 }
@@ -253,7 +253,7 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		sleeve_heartbeat_received(sleeve, frame, datagram, now);
 	} else if (frame->len == SLEEVE_CHECK_LEN &&
 	    datagram->size ==
-		sleeve_header(sleeve) + SLEEVE_FRAME_HEADER + frame->len) {
+		sleeve_header_len(sleeve) + SLEEVE_FRAME_HEADER + frame->len) {
 		/*
 		 * A check may come on any pair of addresses, so do not count it
 		 * as received on the path in use.
@@ -470,7 +470,7 @@ sleeve_suspect(struct sleeve *sleeve, enum cause cause, uint64_t now)
  * because the reaction sends large test packets.
  */
 void
-sleeve_peer_receives(struct sleeve *sleeve, uint64_t now)
+sleeve_set_established(struct sleeve *sleeve, uint64_t now)
 {
 	if (sleeve->established)
 		return;
@@ -491,7 +491,7 @@ sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 	if (!sleeve->confirmed || sleeve->failed) {
 		sleeve_drop(sleeve, DROP_BAD_CONTROL);
 	} else if (tag == SLEEVE_ESTABLISHED) {
-		sleeve_peer_receives(sleeve, now);
+		sleeve_set_established(sleeve, now);
 	} else if (tag == SLEEVE_FRAGMENTED) {
 		sleeve->stack_fragments = true;
 	} else if (tag == SLEEVE_POD_MTU && len >= 2) {
@@ -583,7 +583,7 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 		sleeve_send_special(sleeve, PATH_DF, NULL,
 		    LIVENESS_SMALL + FRAME_ETHERNET, now);
 		mute = sleeve->ops->silent(sleeve->arg, &reached, now);
-		liveness_small_acked(&sleeve->liveness, mute, reached);
+		liveness_small_sent(&sleeve->liveness, mute, reached);
 	}
 	if (work.large || work.small) {
 		/*

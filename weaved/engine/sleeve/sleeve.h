@@ -174,7 +174,7 @@ void sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
     size_t len, uint64_t now);
 /*
  * Handles at most PACKET_DATAGRAMS received datagrams, from which
- * sleeve_datagram_name() has removed the sender's name. If there is a key,
+ * sleeve_datagram_pull_name() has removed the sender's name. If there is a key,
  * call sleeve_choose_keys() and sleeve_cipher_open() first. ops->frame() gets
  * pointers into the datagrams.
  */

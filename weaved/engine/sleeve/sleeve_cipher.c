@@ -276,7 +276,7 @@ accept_one(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
 	if (epoch == NULL ||
 	    epoch->number != opening->numbers[epoch->number & 1])
 		return SLEEVE_BAD;
-	if (!replay_check(&epoch->replay[df], counter))
+	if (!replay_accept(&epoch->replay[df], counter))
 		return SLEEVE_REPLAYED;
 	epoch_received(cipher, epoch, now);
 	return SLEEVE_OPENED;
@@ -299,8 +299,8 @@ epoch_received(
 	if (epoch->number != cipher->newest)
 		return;
 	sleeve_cipher_switch(cipher);
-	if (old->receives && old->expires > now + SLEEVE_EPOCH_RECEIVED)
-		old->expires = now + SLEEVE_EPOCH_RECEIVED;
+	if (old->receives && old->expires > now + SLEEVE_EPOCH_GRACE)
+		old->expires = now + SLEEVE_EPOCH_GRACE;
 }
 
 void
@@ -316,7 +316,7 @@ sleeve_cipher_expect(struct sleeve_cipher *cipher,
 	 */
 	cipher->sending = cipher->newest;
 	epoch_wipe(epoch);
-	old->expires = now + SLEEVE_EPOCH_MOST;
+	old->expires = now + SLEEVE_EPOCH_GRACE_MAX;
 	cipher->newest++;
 	epoch->number = cipher->newest;
 	epoch_set_keys(cipher, epoch, keys);

@@ -19,11 +19,11 @@
 #include "weaved/engine/sleeve/sleeve_packet.h"
 
 /*
- * Old keys expire SLEEVE_EPOCH_RECEIVED ms after the first packet under new
- * keys, and at the latest SLEEVE_EPOCH_MOST ms after the new keys were set.
+ * Old keys expire SLEEVE_EPOCH_GRACE ms after the first packet under new keys,
+ * and at the latest SLEEVE_EPOCH_GRACE_MAX ms after the new keys were set.
  */
-#define SLEEVE_EPOCH_RECEIVED 10000
-#define SLEEVE_EPOCH_MOST 60000
+#define SLEEVE_EPOCH_GRACE 10000
+#define SLEEVE_EPOCH_GRACE_MAX 60000
 /* maximum number of packets under one key */
 #define SLEEVE_COUNTER_MAX (UINT64_C(1) << 40)
 

@@ -138,7 +138,7 @@ void sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr);
 void sleeve_send_heartbeat(
     struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now);
 void sleeve_heartbeat(struct sleeve *sleeve, uint64_t now);
-void sleeve_peer_receives(struct sleeve *sleeve, uint64_t now);
+void sleeve_set_established(struct sleeve *sleeve, uint64_t now);
 void sleeve_probe(struct sleeve *sleeve, uint64_t now);
 void sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now);
 /* Sets sleeve->suspicion, and reports a change. */
@@ -166,7 +166,7 @@ bool sleeve_follow(struct sleeve *sleeve, struct ipaddr to,
 
 /* sleeve_send.c */
 /* Returns the length of the header of a packet. */
-size_t sleeve_header(const struct sleeve *sleeve);
+size_t sleeve_header_len(const struct sleeve *sleeve);
 /*
  * Sends a special frame (docs/protocol-weave.md 7.3) in a packet of its own.
  * data may be NULL for zeros. The payload limit does not apply, because such

@@ -18,7 +18,7 @@ static uint8_t *datagram_pull(struct sleeve_datagram *, size_t);
 static struct cipher_packet
 packet_text(const struct packet *packet)
 {
-	size_t start = packet->ended + SLEEVE_SEALED_HEADER;
+	size_t start = packet->ended_len + SLEEVE_SEALED_HEADER;
 
 	return (struct cipher_packet){.text = packet->data + start,
 	    .len = packet->len - start,
@@ -112,7 +112,7 @@ datagram_pull(struct sleeve_datagram *datagram, size_t len)
 }
 
 bool
-sleeve_datagram_name(struct sleeve_datagram *datagram, uint64_t *name)
+sleeve_datagram_pull_name(struct sleeve_datagram *datagram, uint64_t *name)
 {
 	const uint8_t *p = datagram_pull(datagram, PEERNAME_LEN);
 

@@ -42,7 +42,8 @@ struct sleeve_datagram {
 	struct endpoint from;
 	struct ipaddr to; /* our address at which it arrived */
 	uint8_t ecn;
-	size_t size; /* "len" before sleeve_datagram_name(), which sets it */
+	/* "len" before sleeve_datagram_pull_name(), which sets it */
+	size_t size;
 	/* The fields below are set by sleeve_datagrams_open(). */
 	uint64_t seqdf;
 	bool ok;
@@ -81,12 +82,13 @@ void sleeve_packet_seal(struct packet *packet, uint64_t name,
  * Removes the sender's name from the front. Returns false if the datagram is
  * too short.
  */
-bool sleeve_datagram_name(struct sleeve_datagram *datagram, uint64_t *name);
+bool sleeve_datagram_pull_name(
+    struct sleeve_datagram *datagram, uint64_t *name);
 /*
  * Decrypts at most PACKET_DATAGRAMS datagrams in place. Before that,
- * sleeve_datagram_name() must have removed the sender's name from each of them.
- * key is the sender's key. Sets the field "ok" of each datagram: to false if
- * the datagram is too short, was tampered with or is encrypted with another
+ * sleeve_datagram_pull_name() must have removed the sender's name from each of
+ * them. key is the sender's key. Sets the field "ok" of each datagram: to false
+ * if the datagram is too short, was tampered with or is encrypted with another
  * key, otherwise to true.
  */
 void sleeve_datagrams_open(const struct cipher_key *key,

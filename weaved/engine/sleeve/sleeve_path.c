@@ -106,7 +106,7 @@ sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
 	sleeve->established = false;
 	sleeve_keep(sleeve, now);
 	sleeve_heartbeat(sleeve, now);
-	sleeve_peer_receives(sleeve, now);
+	sleeve_set_established(sleeve, now);
 	if (suspected)
 		sleeve->ops->suspect(sleeve->arg, CAUSE_NONE, now);
 }

@@ -445,7 +445,7 @@ ping_first(struct sleeve *sleeve, uint64_t now)
 	if (large || pings->full_test_wanted) {
 		pings->large_tested = now;
 		pings->bytes_large_tested = sleeve->stats.bytes_sent;
-		pmtu_check(&sleeve->pmtu, now);
+		pmtu_start_check(&sleeve->pmtu, now);
 	}
 	if (pings->full_test_wanted)
 		sleeve_test_ports(sleeve, now);

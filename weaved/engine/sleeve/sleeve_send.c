@@ -53,7 +53,7 @@ static void sleeve_send_without_df(
 static void sleeve_refuse_too_big(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_large(struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_send_completed(
+static void sleeve_send_checksummed(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_fragments(
     struct sleeve *, const struct frame *, uint64_t);
@@ -108,7 +108,7 @@ sleeve_kernel_may_fragment(
 }
 
 size_t
-sleeve_header(const struct sleeve *sleeve)
+sleeve_header_len(const struct sleeve *sleeve)
 {
 	return sleeve->conf.has_key ? SLEEVE_SEALED_HEADER
 				    : SLEEVE_PLAIN_HEADER;
@@ -144,7 +144,7 @@ sleeve_begin_datagram(
 	if (packet == NULL)
 		return false;
 	sleeve->path[path].packet = packet;
-	sleeve->path[path].filled = sleeve_header(sleeve);
+	sleeve->path[path].filled = sleeve_header_len(sleeve);
 	sleeve->path[path].frames = 0;
 	sleeve->busy = true;
 	return sleeve_packet_begin(packet, sleeve->conf.has_key);
@@ -161,7 +161,7 @@ sleeve_layout(const struct sleeve *sleeve, enum sleeve_path path,
 	struct layout layout = {.path = path, .ecn = ECN_NONE};
 
 	if (sleeve->fallback_mtu != 0) {
-		layout.most = layout.shared = sleeve_header(sleeve) +
+		layout.most = layout.shared = sleeve_header_len(sleeve) +
 		    SLEEVE_FRAME_HEADER + FRAME_ETHERNET + sleeve->fallback_mtu;
 	} else {
 		layout.most = pmtu_payload(&sleeve->pmtu);
@@ -185,7 +185,7 @@ sleeve_reserve(struct sleeve *sleeve, const struct layout *layout,
 {
 	enum sleeve_path path = layout->path;
 	size_t need = SLEEVE_FRAME_HEADER + len;
-	size_t alone = sleeve_header(sleeve) + need;
+	size_t alone = sleeve_header_len(sleeve) + need;
 
 	if (sleeve->path[path].packet != NULL &&
 	    sleeve->path[path].packet->ecn != layout->ecn)
@@ -468,7 +468,8 @@ sleeve_refuse_too_big(
 		return;
 	}
 	sleeve_drop(sleeve, DROP_TOO_BIG_ANSWERED);
-	answer.len = frame_too_big(frame, sleeve_limit(sleeve, frame), out);
+	answer.len =
+	    frame_make_too_big(frame, sleeve_limit(sleeve, frame), out);
 	frame_decode(&answer);
 	sleeve->ops->answer(sleeve->arg, &answer, now);
 }
@@ -494,7 +495,7 @@ sleeve_send_large(
 	 * frame->last.
 	 */
 	if (group || !frame->broadcast)
-		answer.len = ipv6_too_big(frame, sleeve_mtu(sleeve),
+		answer.len = ipv6_make_too_big(frame, sleeve_mtu(sleeve),
 		    frame->last, &sleeve->too_big_ratelimit, now, out);
 	if (answer.len != 0) {
 		frame_decode(&answer);
@@ -540,7 +541,7 @@ sleeve_send_singly(struct sleeve *sleeve, const struct frame *frame,
  * host does not know partial checksums, or if the frame is cut into fragments.
  */
 static void
-sleeve_send_completed(
+sleeve_send_checksummed(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
 	struct packet *packet = packet_get(*sleeve->pool);
@@ -653,7 +654,7 @@ sleeve_send(struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 	    frame->len > sleeve_limit(sleeve, frame) + FRAME_ETHERNET;
 
 	if (frame->partial && (too_big || !sleeve->conf.partial)) {
-		sleeve_send_completed(sleeve, frame, now);
+		sleeve_send_checksummed(sleeve, frame, now);
 		return;
 	}
 	sleeve_keep_order(sleeve, frame, now);

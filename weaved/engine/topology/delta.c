@@ -77,7 +77,7 @@ struct merging {
 };
 
 static void put_name(struct gob_encoder *, uint64_t);
-static const uint8_t *check_of(struct topology *, const struct topology_peer *);
+static const uint8_t *hash_of(struct topology *, const struct topology_peer *);
 static void put_entry(
     struct topology *, const struct topology_peer *, struct gob_encoder *);
 static void put_conn(struct gob_encoder *, const struct topology_conn *);
@@ -125,9 +125,10 @@ put_name(struct gob_encoder *enc, uint64_t name)
 }
 
 static const uint8_t *
-check_of(struct topology *topo, const struct topology_peer *peer)
+hash_of(struct topology *topo, const struct topology_peer *peer)
 {
-	return peer->checked ? peer->check : topology_check(topo, peer->name);
+	return peer->checked ? peer->check
+			     : topology_peer_hash(topo, peer->name);
 }
 
 static void
@@ -137,7 +138,7 @@ put_entry(struct topology *topo, const struct topology_peer *peer,
 	put_name(enc, peer->name);
 	bytes_put_uint(enc, peer->uid, 8);
 	bytes_put_uint(enc, peer->version, 8);
-	gob_encode_raw(enc, check_of(topo, peer), TOPOLOGY_CHECK_LEN);
+	gob_encode_raw(enc, hash_of(topo, peer), TOPOLOGY_CHECK_LEN);
 }
 
 static void
@@ -373,7 +374,7 @@ is_same(struct topology *topo, const struct topology_peer *peer,
     const struct delta_entry *entry)
 {
 	return peer->version == entry->version && peer->uid == entry->uid &&
-	    memcmp(check_of(topo, peer), entry->check, TOPOLOGY_CHECK_LEN) == 0;
+	    memcmp(hash_of(topo, peer), entry->check, TOPOLOGY_CHECK_LEN) == 0;
 }
 
 /*

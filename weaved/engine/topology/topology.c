@@ -180,7 +180,7 @@ topology_tick(struct topology *topo, uint64_t now)
 }
 
 void
-topology_record_changes(struct topology *topo, struct topology_peer *peer)
+topology_begin_change(struct topology *topo, struct topology_peer *peer)
 {
 	peer->edited = ++topo->changes;
 	peer->checked = false;
@@ -200,7 +200,7 @@ topology_record_changes(struct topology *topo, struct topology_peer *peer)
 void
 topology_raise_version(struct topology *topo)
 {
-	topology_record_changes(topo, topo->self);
+	topology_begin_change(topo, topo->self);
 	topo->self->version++;
 }
 
@@ -321,7 +321,7 @@ topology_add(struct topology *topo, uint64_t name, const char *nickname,
 		peer = topology_peer_new(topo, name);
 	if (peer == NULL || peer == topo->self || peer->uid != 0)
 		return peer;
-	topology_record_changes(topo, peer);
+	topology_begin_change(topo, peer);
 	had_short_id = peer->has_short_id;
 	peer->uid = uid;
 	peer->has_short_id = has_short_id;
@@ -442,7 +442,7 @@ topology_hash(uint64_t uid, bool has_short_id,
 }
 
 const uint8_t *
-topology_check(struct topology *topo, uint64_t name)
+topology_peer_hash(struct topology *topo, uint64_t name)
 {
 	struct topology_peer *peer = topology_peer_find(topo, name);
 

@@ -100,7 +100,9 @@ struct topology_peer {
 	uint64_t stable;
 	uint64_t next_stable;
 	uint64_t stable_at;
-	/* hash of the record, perhaps outdated; topology_check() updates it */
+	/*
+	 * hash of the record, perhaps outdated; topology_peer_hash() updates it
+	 */
 	uint8_t check[TOPOLOGY_CHECK_LEN];
 	bool checked; /* the field "check" is up to date */
 	/*
@@ -225,7 +227,7 @@ void topology_hash(uint64_t uid, bool has_short_id,
     const struct topology_conn *conns, size_t nconns,
     uint8_t check[TOPOLOGY_CHECK_LEN]);
 /* Returns the hash of a known peer's record. */
-const uint8_t *topology_check(struct topology *topo, uint64_t name);
+const uint8_t *topology_peer_hash(struct topology *topo, uint64_t name);
 /*
  * Marks our record of this peer as possibly wrong. We then leave it out of the
  * list of records that we send to neighbours, so that they send us the whole

@@ -61,7 +61,7 @@ decode_conns(struct reading *reading, const struct gob_ref *ref,
     struct topology_record *record)
 {
 	struct gob_decoder *dec = &reading->dec;
-	struct gob_ref elem = gob_decode_elem(dec, ref);
+	struct gob_ref elem = gob_elem_ref(dec, ref);
 	uint64_t count;
 
 	if (!gob_decode_count(dec, &count) || count == 0)

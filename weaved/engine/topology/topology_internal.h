@@ -45,7 +45,7 @@ struct topology_conn *topology_peer_conn(
     const struct topology_peer *peer, uint64_t name);
 
 /* Call this before the peer's record changes. */
-void topology_record_changes(struct topology *topo, struct topology_peer *peer);
+void topology_begin_change(struct topology *topo, struct topology_peer *peer);
 /* Records a change of our own record and raises its version. */
 void topology_raise_version(struct topology *topo);
 /*

@@ -8,13 +8,13 @@
 
 /*
  * A peer raises its version by one with each change, so a real version never
- * reaches VERSION_SANE, and never grows by VERSION_JUMP at once. We refuse a
+ * reaches VERSION_LIMIT, and never grows by VERSION_JUMP at once. We refuse a
  * record whose version breaks one of these rules. If we accepted such a record
  * about this host, we would have to raise our own version above it, which could
  * overflow. If we accepted one about another peer, we would then ignore that
  * peer's true records, because their versions are lower.
  */
-#define VERSION_SANE (UINT64_C(1) << 63)
+#define VERSION_LIMIT (UINT64_C(1) << 63)
 #define VERSION_JUMP (UINT64_C(1) << 32)
 
 /* An update that is being merged. */
@@ -150,7 +150,7 @@ static bool
 record_hostile(const struct merge *merge, const struct topology_peer *peer,
     const struct topology_record *record)
 {
-	return record->version >= VERSION_SANE ||
+	return record->version >= VERSION_LIMIT ||
 	    (peer != NULL && (peer->uid != 0 || peer->version != 0) &&
 		record->name != merge->from &&
 		far_ahead(record->version, peer->version));
@@ -292,7 +292,7 @@ static void
 track_changes(struct topology *topo, struct topology_peer *peer,
     struct topology_record *record)
 {
-	topology_record_changes(topo, peer);
+	topology_begin_change(topo, peer);
 	if (!peer->accept_next && record->uid == peer->uid &&
 	    record->version > peer->version &&
 	    strcmp(record->nickname, peer->nickname) == 0) {

@@ -38,7 +38,7 @@ static bool json_filter_quoted(struct json_filter *, char);
 static bool json_filter_member(struct json_filter *);
 static const char *json_filter_skip(
     struct json_filter *, const char *, const char *);
-static enum json_filter_result json_filter_close(
+static enum json_filter_result json_filter_after_bracket(
     struct json_filter *, json_t **);
 static enum json_filter_result json_filter_byte(
     struct json_filter *, char, json_t **);
@@ -118,7 +118,7 @@ static bool
 json_filter_drop(struct json_filter *filter, size_t start, size_t depth)
 {
 	filter->len = start + strlen(DROPPED);
-	filter->member = depth;
+	filter->member_depth = depth;
 	filter->drop = true;
 	if (!ARRAY_RESERVE(
 		filter->text, filter->capacity, filter->len, TEXT_MAX))
@@ -196,7 +196,7 @@ json_filter_member(struct json_filter *filter)
 	if (filter->depth == field_depth(filter))
 		filter->field = filter->string;
 	if (found == MATCH_FIELD)
-		filter->member = filter->depth;
+		filter->member_depth = filter->depth;
 	if (found != MATCH_NONE)
 		return true;
 	/* Merge consecutive DROPPED members, to leave less to parse. */
@@ -214,7 +214,7 @@ json_filter_member(struct json_filter *filter)
  * an event, parses its text into *json.
  */
 static enum json_filter_result
-json_filter_close(struct json_filter *filter, json_t **json)
+json_filter_after_bracket(struct json_filter *filter, json_t **json)
 {
 	size_t start = filter->depth == 0 ? 0 : filter->item;
 
@@ -239,8 +239,8 @@ json_filter_byte(struct json_filter *filter, char c, json_t **json)
 	if (filter->depth == 0 && c != '{')
 		return JSON_FILTER_MALFORMED;
 	if (closes || c == ',') {
-		if (filter->depth == filter->member) {
-			filter->member = 0;
+		if (filter->depth == filter->member_depth) {
+			filter->member_depth = 0;
 			filter->drop = false;
 		}
 		if (filter->depth == field_depth(filter))
@@ -255,7 +255,7 @@ json_filter_byte(struct json_filter *filter, char c, json_t **json)
 		filter->depth++;
 	else if (closes)
 		filter->depth--;
-	if (filter->member != 0)
+	if (filter->member_depth != 0)
 		return JSON_FILTER_MORE;
 	if (filter->depth == JSON_FILTER_DEPTH_MAX ||
 	    (c == ':' && !json_filter_member(filter)))
@@ -266,7 +266,8 @@ json_filter_byte(struct json_filter *filter, char c, json_t **json)
 			filter->item = filter->len - 1;
 	} else if (closes || c == ',')
 		filter->path[filter->ends[filter->depth]] = '\0';
-	return closes ? json_filter_close(filter, json) : JSON_FILTER_MORE;
+	return closes ? json_filter_after_bracket(filter, json)
+		      : JSON_FILTER_MORE;
 }
 
 /*
@@ -292,7 +293,7 @@ json_filter_skip(struct json_filter *filter, const char *at, const char *end)
 		else if (*at == '{' || *at == '[')
 			depth++;
 		else if (*at == '}' || *at == ']' || *at == ',') {
-			if (depth == filter->member)
+			if (depth == filter->member_depth)
 				break;
 			if (*at != ',')
 				depth--;

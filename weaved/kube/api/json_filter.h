@@ -43,7 +43,7 @@ struct json_filter {
 	size_t seen; /* bytes since the last item or event */
 	size_t depth;
 	/* depth of the member that is dropped or kept as a whole, or 0 */
-	size_t member;
+	size_t member_depth;
 	bool drop; /* that member is being dropped */
 	bool quoted; /* inside a string */
 	bool escaped; /* the previous byte was a backslash in a string */

@@ -110,7 +110,7 @@ static bool continue_take(struct watcher *, const json_t *);
 static const char *list_take(
     struct watcher *, enum json_filter_result, const json_t *);
 static void list_done(struct watcher *, uint64_t);
-static bool watcher_check_absent(struct watcher *, unsigned, uint64_t);
+static bool watcher_handle_absent(struct watcher *, unsigned, uint64_t);
 static const char *event_take(struct watcher *, const json_t *, uint64_t);
 
 static const char err_no_list[] = "the API server's answer is not a list";
@@ -639,7 +639,7 @@ watcher_data(
 		watcher_expire(watcher, error, now);
 	else if (error == err_other_kind) {
 		watcher->ops->cancel(watcher->arg);
-		watcher_check_absent(watcher, HTTP_NOT_FOUND, now);
+		watcher_handle_absent(watcher, HTTP_NOT_FOUND, now);
 	} else if (error != NULL)
 		watcher_reject(watcher, error, now);
 	else if (!listing && watcher->version[0] == '\0')
@@ -660,7 +660,7 @@ watcher_hold(struct watcher *watcher, uint64_t until)
  * emptied the list.
  */
 static bool
-watcher_check_absent(struct watcher *watcher, unsigned status, uint64_t now)
+watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
 {
 	const bool never_permitted = status == HTTP_FORBIDDEN &&
 	    (!watcher->synced || !watcher->expected);
@@ -705,7 +705,7 @@ watcher_done(
 		return;
 	if (steady)
 		watcher->backoff = 0;
-	if (watcher_check_absent(watcher, status, now))
+	if (watcher_handle_absent(watcher, status, now))
 		return;
 	if (status == HTTP_OK && error == NULL) {
 		watcher->expected = true;

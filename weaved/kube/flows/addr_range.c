@@ -67,7 +67,7 @@ zone_of(const struct zones *zones, struct ipaddr addr)
 }
 
 int
-addr_range_length(struct addr_range addr_range)
+addr_range_prefix_len(struct addr_range addr_range)
 {
 	for (int i = 0; i < ADDR_RANGE_BITS / 8; i++) {
 		const unsigned bits =
@@ -82,7 +82,8 @@ addr_range_length(struct addr_range addr_range)
 struct addr_range
 addr_range_prefix(struct addr_range addr_range)
 {
-	return addr_range_around(addr_range.low, addr_range_length(addr_range));
+	return addr_range_around(
+	    addr_range.low, addr_range_prefix_len(addr_range));
 }
 
 const char *
@@ -92,7 +93,7 @@ addr_range_format(struct addr_range addr_range, char buf[IPNET_STRLEN])
 	char text[IPADDR_STRLEN];
 
 	snprintf(buf, IPNET_STRLEN, "%s/%d", ipaddr_format(first, text),
-	    addr_range_length(addr_range) -
+	    addr_range_prefix_len(addr_range) -
 		(ipaddr_is_ipv4(first) ? IPV4_MAPPED_BITS : 0));
 	return buf;
 }

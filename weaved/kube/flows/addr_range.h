@@ -30,7 +30,7 @@ void zones_init(
 uint8_t zone_of(const struct zones *zones, struct ipaddr addr);
 
 /* Returns how many leading bits all addresses of the range share. */
-int addr_range_length(struct addr_range addr_range);
+int addr_range_prefix_len(struct addr_range addr_range);
 /* Returns all addresses of the longest prefix that covers the range. */
 struct addr_range addr_range_prefix(struct addr_range addr_range);
 /* Writes that prefix as "10.1.0.0/16", and returns buf. */

@@ -13,7 +13,8 @@ static const char *add_policy(struct dry_run *, const json_t *);
 static bool add_present(struct dry_run *, struct namespace *);
 static const char *add_tiers(struct dry_run *);
 
-struct namespace dry_run_present(struct cluster *real, struct intern *name)
+struct namespace dry_run_real_namespace(
+    struct cluster *real, struct intern *name)
 {
 	struct namespace key = {.cluster = real, .name = name};
 	const struct namespace *found =
@@ -105,7 +106,7 @@ add_policy(struct dry_run *dry_run, const json_t *object)
 		    (intern = intern_text(interns, namespace_name)) == NULL)
 			return "the file has policies of more than 100 namespaces";
 		namespace = &dry_run->namespaces[dry_run->nnamespaces++];
-		*namespace = dry_run_present(dry_run->real, intern);
+		*namespace = dry_run_real_namespace(dry_run->real, intern);
 		namespace->cluster = &dry_run->cluster;
 		RB_INIT(&namespace->policies);
 	}
@@ -127,7 +128,7 @@ static bool
 add_present(struct dry_run *dry_run, struct namespace *namespace)
 {
 	struct namespace present =
-	    dry_run_present(dry_run->real, namespace->name);
+	    dry_run_real_namespace(dry_run->real, namespace->name);
 	struct policy *policy, *copy;
 	char key[2 * NODE_NAME_MAX];
 

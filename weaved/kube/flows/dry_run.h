@@ -36,6 +36,7 @@ struct namespace *dry_run_namespace(struct dry_run *dry_run, const char *name);
  * Returns a shallow copy of the real cluster's namespace, or an empty namespace
  * if the cluster has none of this name.
  */
-struct namespace dry_run_present(struct cluster *real, struct intern *name);
+struct namespace dry_run_real_namespace(
+    struct cluster *real, struct intern *name);
 
 #endif

@@ -69,7 +69,7 @@ struct tally {
 	json_t *reasons; /* why the first broken sample is refused */
 };
 
-static int compare_texts(const void *, const void *);
+static int compare_pointers(const void *, const void *);
 static int compare_ports(const void *, const void *);
 static int compare_addrs(const void *, const void *);
 static void sort_marks(
@@ -81,7 +81,7 @@ static void mark_tiers(struct evaluator *, const struct cluster *);
 static bool is_marked(const struct evaluator *, const struct intern *);
 static struct intern *pod_signature(
     const struct evaluator *, const struct pod *);
-static void find_pods(const struct evaluator *, struct stand_in *);
+static void collect_pods(const struct evaluator *, struct stand_in *);
 static json_t *name_decider(const struct side *);
 static void add_deciders(const struct connection *, bool, json_t *);
 static void add_reasons(const struct connection *, json_t *);
@@ -111,7 +111,7 @@ static struct sample last_sample(const struct flow *);
 	} while (0)
 
 static int
-compare_texts(const void *left, const void *right)
+compare_pointers(const void *left, const void *right)
 {
 	const uint64_t *a = left, *b = right;
 
@@ -225,7 +225,7 @@ evaluator_begin(
 		last_namespace = end->namespace;
 		if ((name = intern_text(interns, last_namespace)) == NULL)
 			return false;
-		namespace = dry_run_present(flows->cluster, name);
+		namespace = dry_run_real_namespace(flows->cluster, name);
 		mark_namespace(evaluator, &namespace);
 		intern_unref(interns, name);
 	}
@@ -237,7 +237,7 @@ evaluator_begin(
 	for (size_t i = 0; i < ZONE_NETWORKS; i++)
 		mark_addr_range(evaluator, flows->zones.networks[i]);
 	sort_marks(evaluator->texts, &evaluator->ntexts,
-	    sizeof(*evaluator->texts), compare_texts);
+	    sizeof(*evaluator->texts), compare_pointers);
 	sort_marks(evaluator->ports, &evaluator->nports,
 	    sizeof(*evaluator->ports), compare_ports);
 	sort_marks(evaluator->addrs, &evaluator->naddrs,
@@ -299,7 +299,7 @@ pod_signature(const struct evaluator *evaluator, const struct pod *pod)
 
 /* Gives the stand-in one running pod of its workload for each signature. */
 static void
-find_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
+collect_pods(const struct evaluator *evaluator, struct stand_in *stand_in)
 {
 	struct interns *interns = evaluator->flows->cluster->interns;
 	struct intern *known[EVALUATOR_PODS_MAX], *signature;
@@ -350,7 +350,7 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	namespaces[0].name = intern_text(cluster->interns, end->namespace);
 	if (!good || stand_in->shown == NULL || namespaces[0].name == NULL)
 		return NULL;
-	namespaces[0] = dry_run_present(cluster, namespaces[0].name);
+	namespaces[0] = dry_run_real_namespace(cluster, namespaces[0].name);
 	stand_in->last.namespace = &namespaces[0];
 	if (evaluator->dry_run != NULL) {
 		dry_run = dry_run_namespace(evaluator->dry_run, end->namespace);
@@ -360,7 +360,7 @@ evaluator_stand_in(struct evaluator *evaluator, struct end *end)
 	addr = json_string_value(json_object_get(stand_in->shown, "Address"));
 	if (addr != NULL)
 		ipaddr_parse(addr, &stand_in->addr);
-	find_pods(evaluator, stand_in);
+	collect_pods(evaluator, stand_in);
 	if (stand_in->npods == 0)
 		stand_in->pods[stand_in->npods++] = &stand_in->last;
 	end->scratch = stand_in;

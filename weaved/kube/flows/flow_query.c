@@ -107,8 +107,8 @@ show_addresses(const struct query *query, const struct flow *flow)
 	for (size_t i = 0; !single && i < ZONE_NETWORKS; i++)
 		if (ipaddr_is_set(zones->networks[i].high) &&
 		    zone_of(zones, zones->networks[i].high) != flow->is.zone &&
-		    addr_range_length(zones->networks[i]) >
-			addr_range_length(flow->addr_range) &&
+		    addr_range_prefix_len(zones->networks[i]) >
+			addr_range_prefix_len(flow->addr_range) &&
 		    addr_range_covers(addr_range_prefix(flow->addr_range),
 			zones->networks[i]))
 			json_array_append_new(except,
@@ -368,7 +368,7 @@ summary(struct query *query)
 	if (query->dry_run != NULL) {
 		for (size_t i = 0; i < flows->nwaiting; i++) {
 			const char *namespace =
-			    flows_awaits(flows, &flows->waiting[i]);
+			    flows_waiting_namespace(flows, &flows->waiting[i]);
 
 			if (namespace != NULL &&
 			    affects_namespace(query, namespace))

@@ -7,8 +7,8 @@
 #include "weaved/kube/flows/flows.h"
 #include "weaved/kube/flows/workload.h"
 
-#define END_MAX 8192 /* longest text of an end, bytes */
-#define ENDS_MAX (8u << 20) /* total length of these texts, bytes */
+#define END_BYTES_MAX 8192 /* longest text of an end, bytes */
+#define ENDS_BYTES_MAX (8u << 20) /* total length of these texts, bytes */
 /* most pairs of namespaces whose losses are counted separately */
 #define LOSSES_MAX 1024
 
@@ -92,7 +92,7 @@ flows_free(struct flows *flows)
 	while (!RB_EMPTY(&flows->all))
 		flow_free(flows, RB_ROOT(&flows->all));
 	for (size_t i = 0; i < FLOWS_ENDED_MAX; i++)
-		flows_drop(flows, flows->ended[i].end);
+		flows_unref_end(flows, flows->ended[i].end);
 	for (size_t i = 0; i < MIN(flows->next_deleted, FLOWS_DELETED_MAX); i++)
 		intern_unref(
 		    flows->cluster->interns, flows->deleted[i].node.node);
@@ -110,7 +110,7 @@ dump_limited(const json_t *object)
 {
 	char *text = json_dumps(object, JSON_COMPACT | JSON_SORT_KEYS);
 
-	if (text == NULL || strlen(text) <= END_MAX)
+	if (text == NULL || strlen(text) <= END_BYTES_MAX)
 		return text;
 	free(text);
 	return NULL;
@@ -161,7 +161,7 @@ keep_shared_labels(struct end *end, json_t *shown, const struct end *known)
 }
 
 struct end *
-flows_end(struct flows *flows, json_t *shown, json_t *pod)
+flows_ref_end(struct flows *flows, json_t *shown, json_t *pod)
 {
 	const char *namespace =
 	    json_string_value(json_object_get(shown, "Namespace"));
@@ -182,7 +182,7 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 	json_decref(shown);
 	json_decref(pod);
 	if (new.key == NULL || new.shown == NULL || new.pod == NULL ||
-	    flows->bytes + end_size(&new) > ENDS_MAX) {
+	    flows->bytes + end_size(&new) > ENDS_BYTES_MAX) {
 		to_free = new;
 	} else if (end != NULL) {
 		if (strcmp(end->shown, new.shown) != 0) {
@@ -207,7 +207,7 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 }
 
 void
-flows_drop(struct flows *flows, struct end *end)
+flows_unref_end(struct flows *flows, struct end *end)
 {
 	if (end == NULL || --end->refs > 0)
 		return;
@@ -340,9 +340,9 @@ flow_free(struct flows *flows, struct flow *flow)
 {
 	RB_REMOVE(flow_tree, &flows->all, flow);
 	flows->n--;
-	charge_quota(flows, flow, -1, FLOWS_EACH_MAX);
-	flows_drop(flows, flow->ends[EGRESS]);
-	flows_drop(flows, flow->ends[INGRESS]);
+	charge_quota(flows, flow, -1, FLOWS_PER_NAMESPACE);
+	flows_unref_end(flows, flow->ends[EGRESS]);
+	flows_unref_end(flows, flow->ends[INGRESS]);
 	free(flow);
 }
 
@@ -405,7 +405,8 @@ static int
 distance(const struct flow *a, const struct flow *b)
 {
 	const int bits = ADDR_RANGE_BITS -
-	    addr_range_length(addr_range_join(a->addr_range, b->addr_range));
+	    addr_range_prefix_len(
+		addr_range_join(a->addr_range, b->addr_range));
 
 	if (b->port <= a->end_port)
 		return bits;
@@ -487,8 +488,8 @@ find_covering(struct flows *flows, const struct flow *like)
 
 		if (flow->port <= like->port &&
 		    flow->end_port >= like->end_port &&
-		    addr_range_length(joined) >=
-			addr_range_length(flow->addr_range))
+		    addr_range_prefix_len(joined) >=
+			addr_range_prefix_len(flow->addr_range))
 			return flow;
 	}
 	return NULL;
@@ -514,7 +515,7 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 	}
 	if (flows->n >= (size_t)(FLOWS_MAX / divisor) ||
 	    (flow = malloc(sizeof(*flow))) == NULL ||
-	    !charge_quota(flows, &like, 1, FLOWS_EACH_MAX / divisor)) {
+	    !charge_quota(flows, &like, 1, FLOWS_PER_NAMESPACE / divisor)) {
 		free(flow);
 		if (like.is.passed)
 			lose_flow(flows, &like);

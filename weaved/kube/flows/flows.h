@@ -19,7 +19,7 @@
 #include "weaved/shared/policy.h"
 
 #define FLOWS_MAX 16384
-#define FLOWS_EACH_MAX 4096 /* most flows charged to one namespace */
+#define FLOWS_PER_NAMESPACE 4096 /* most flows charged to one namespace */
 /* Beyond these limits, flows are folded. A group is defined in struct flow. */
 #define FLOWS_GROUP_MAX 64
 #define FLOWS_ADDRESSES_MAX 16 /* flows of a group with the same port */
@@ -139,9 +139,9 @@ void flows_free(struct flows *flows);
  * Finds or adds an end, and takes a reference to it. Frees "shown" and "pod";
  * "pod" may be NULL. Returns NULL if a limit is reached.
  */
-struct end *flows_end(struct flows *flows, json_t *shown, json_t *pod);
-/* Releases a reference from flows_end(). "end" may be NULL. */
-void flows_drop(struct flows *flows, struct end *end);
+struct end *flows_ref_end(struct flows *flows, json_t *shown, json_t *pod);
+/* Releases a reference from flows_ref_end(). "end" may be NULL. */
+void flows_unref_end(struct flows *flows, struct end *end);
 /*
  * Adds the flow, or renews one that covers it. With "fold", also merges flows
  * of its group that exceed the limits. Counts a loss if the record is full.
@@ -174,7 +174,7 @@ void flows_retry(struct flows *flows, int64_t now);
  * Returns the namespace whose record may still gain this waiting connection, or
  * NULL.
  */
-const char *flows_awaits(
+const char *flows_waiting_namespace(
     const struct flows *flows, const struct waiting *waiting);
 /* Call this before a pod loses its address. */
 void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);

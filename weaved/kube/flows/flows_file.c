@@ -293,7 +293,7 @@ load_end(struct reader *reader, json_t *line)
 	    strcmp(node, intern_string(reader->flows->cluster->node)) == 0;
 	loaded->single_address =
 	    node == NULL && json_object_get(shown, "Address") != NULL;
-	loaded->end = flows_end(reader->flows,
+	loaded->end = flows_ref_end(reader->flows,
 	    loaded->single_address
 		? json_pack("{s:s}", "Name", "other addresses")
 		: json_incref(shown),
@@ -405,7 +405,8 @@ load_record(struct reader *reader)
 		json_decref(line);
 	}
 	while (reader->nends > 0)
-		flows_drop(reader->flows, reader->ends[--reader->nends].end);
+		flows_unref_end(
+		    reader->flows, reader->ends[--reader->nends].end);
 	free(reader->ends);
 	reader->ends = NULL;
 	reader->records++;

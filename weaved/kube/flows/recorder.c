@@ -218,7 +218,7 @@ apply_setting(void)
 		start_record(cluster);
 	evbuffer_drain(recorder.loaded, len);
 	cluster->on_unclaim = recorder.flows != NULL ? pod_ends : NULL;
-	cluster->loses_node = recorder.flows != NULL ? node_ends : NULL;
+	cluster->on_node_gone = recorder.flows != NULL ? node_ends : NULL;
 	if (cluster->wants_all != on) {
 		cluster->wants_all = on;
 		recorder.reconcile();

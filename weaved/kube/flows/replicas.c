@@ -106,7 +106,7 @@ static void send_message(
     struct replicas *, const char *, struct header, const char *, size_t);
 static void text_clear(struct replicas *, struct text *);
 static void copy_forget(struct replicas *, struct copy *);
-static struct copy *copy_get(struct replicas *, const char *);
+static struct copy *copy_find_or_add(struct replicas *, const char *);
 static bool make_space(struct replicas *, const char *, size_t, int64_t);
 static void adopt_copy(struct replicas *, struct copy *, int64_t);
 static void take_part(struct replicas *, const char *, struct header,
@@ -200,7 +200,7 @@ copy_forget(struct replicas *replicas, struct copy *copy)
 
 /* Finds or adds a node's replica. Returns NULL if the table is full. */
 static struct copy *
-copy_get(struct replicas *replicas, const char *node)
+copy_find_or_add(struct replicas *replicas, const char *node)
 {
 	struct copy *copy = replicas->list;
 
@@ -288,7 +288,7 @@ take_part(struct replicas *replicas, const char *node, struct header header,
 
 	if (header.size == 0 || !nodes_has(replicas->nodes, node) ||
 	    !make_space(replicas, node, header.size, now) ||
-	    (copy = copy_get(replicas, node)) == NULL)
+	    (copy = copy_find_or_add(replicas, node)) == NULL)
 		return;
 	copy->last_rx = now;
 	/* A part of a text that we already have is only acknowledged. */
@@ -612,7 +612,7 @@ replicas_save(struct replicas *replicas, bool rewrite, int64_t now, FILE *file)
 static bool
 load_piece(struct replicas *replicas, const struct flows_piece *piece)
 {
-	struct copy *copy = copy_get(replicas, piece->node);
+	struct copy *copy = copy_find_or_add(replicas, piece->node);
 	struct text *text;
 	char *bytes;
 

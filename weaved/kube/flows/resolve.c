@@ -43,12 +43,12 @@ flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now)
 {
 	const size_t i = flows->next_ended++ % FLOWS_ENDED_MAX;
 
-	flows_drop(flows, flows->ended[i].end);
+	flows_unref_end(flows, flows->ended[i].end);
 	flows->ended[i].addr = pod_addr(pod);
 	flows->ended[i].ours = pod_is_ours(flows->cluster, pod);
 	flows->ended[i].at = now;
 	flows->ended[i].end =
-	    flows_end(flows, workload_describe(pod), workload_sample(pod));
+	    flows_ref_end(flows, workload_describe(pod), workload_sample(pod));
 }
 
 void
@@ -159,18 +159,18 @@ holder_end(struct flows *flows, const struct holder *holder, struct ipaddr addr,
 		return holder->ended;
 	}
 	if (holder->pod != NULL)
-		return flows_end(flows, workload_describe(holder->pod),
+		return flows_ref_end(flows, workload_describe(holder->pod),
 		    workload_sample(holder->pod));
 	if (node == NULL)
-		return flows_end(
+		return flows_ref_end(
 		    flows, json_pack("{s:s}", "Name", "other addresses"), NULL);
 	/* Each kubelet probes its own pods, so one end stands for all nodes. */
 	if (side == EGRESS && node->node == flows->cluster->node)
-		return flows_end(flows,
+		return flows_ref_end(flows,
 		    json_pack("{s:s, s:s}", "Name", "own node", "Node", ""),
 		    NULL);
 	/* An ipBlock with a node's address admits the node's bridge, too. */
-	return flows_end(flows,
+	return flows_ref_end(flows,
 	    json_pack("{s:s+, s:s, s:s}", "Name", "node ",
 		intern_string(node->node), "Node", intern_string(node->node),
 		"Address",
@@ -226,8 +226,8 @@ resolve(struct flows *flows, const struct waiting *logged, bool may_wait)
 	else if (logged->passed)
 		flows_lose(flows, 1, namespace_of(&holders[EGRESS]),
 		    namespace_of(&holders[INGRESS]), "", flow.last);
-	flows_drop(flows, flow.ends[EGRESS]);
-	flows_drop(flows, flow.ends[INGRESS]);
+	flows_unref_end(flows, flow.ends[EGRESS]);
+	flows_unref_end(flows, flow.ends[INGRESS]);
 	return true;
 }
 
@@ -293,7 +293,8 @@ flows_retry(struct flows *flows, int64_t now)
  * for an address that has timed out before without becoming a pod's.
  */
 const char *
-flows_awaits(const struct flows *flows, const struct waiting *waiting)
+flows_waiting_namespace(
+    const struct flows *flows, const struct waiting *waiting)
 {
 	const struct policy_denied *connection = &waiting->connection;
 	const char *namespace = NULL;

@@ -64,7 +64,8 @@ name_by_labels(const struct pod *pod, json_t *stable, const char *job)
 		if (first == NULL || strcmp(key, first) < 0)
 			first = key;
 	if (first == NULL && job != NULL)
-		return json_sprintf("%s/%.*s", namespace, job_stem(job), job);
+		return json_sprintf(
+		    "%s/%.*s", namespace, job_stem_len(job), job);
 	return first == NULL
 	    ? json_sprintf("%s/%s", namespace, pod->name)
 	    : json_sprintf("%s/%s=%s", namespace, first,

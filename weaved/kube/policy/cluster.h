@@ -141,7 +141,7 @@ struct binding {
 	TAILQ_ENTRY(binding) entry;
 	uint32_t addr;
 	bool gone;
-	bool unlisted; /* see cluster_miss() */
+	bool unlisted; /* see cluster_mark_unlisted() */
 	char pod[]; /* the pod as "NAMESPACE/NAME" */
 };
 
@@ -201,7 +201,7 @@ struct cluster {
 	/* called when a pod loses its address, unless NULL */
 	void (*on_unclaim)(const struct pod *);
 	/* if not NULL, is called for each address of a node that has gone */
-	void (*loses_node)(const struct bridge *);
+	void (*on_node_gone)(const struct bridge *);
 	size_t nnamespaces;
 	size_t npolicies;
 	/*
@@ -240,10 +240,10 @@ bool cluster_bind(struct cluster *cluster, const char *namespace,
  * not listed the pod, records that and returns its "NAMESPACE/NAME", otherwise
  * NULL.
  */
-const char *cluster_miss(
+const char *cluster_mark_unlisted(
     struct cluster *cluster, const char *namespace, const char *name);
 /* Returns the name of a pod that is still attached but not listed, or NULL. */
-const char *cluster_missed(const struct cluster *cluster);
+const char *cluster_unlisted_pod(const struct cluster *cluster);
 struct pod *address_owner(const struct address *address);
 /* Returns the number of the port with this name and protocol, or 0. */
 uint16_t pod_port(const struct pod *pod, const struct intern *named_port);

@@ -103,7 +103,7 @@ static void enforcer_send_change(struct enforcer *, uint64_t);
 static void enforcer_note_no_room(struct enforcer *, uint64_t);
 static uint64_t update_pod_scope(struct enforcer *, uint64_t);
 static void update_synced(struct enforcer *);
-static uint64_t enforcer_check_outdated(struct enforcer *, uint64_t);
+static uint64_t enforcer_update_outdated(struct enforcer *, uint64_t);
 
 static const struct watch_kind *const kinds[ENFORCER_LISTS] = {
     [ENFORCER_PODS] = &pods_watch,
@@ -535,7 +535,7 @@ wait_end(struct enforcer *enforcer, struct wait *wait, bool done)
 static void
 wait_expire(struct enforcer *enforcer, struct wait *wait)
 {
-	const char *pod = cluster_miss(
+	const char *pod = cluster_mark_unlisted(
 	    enforcer->cluster, wait->pod.namespace, wait->pod.name);
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
@@ -553,7 +553,7 @@ wait_expire(struct enforcer *enforcer, struct wait *wait)
  * UINT64_MAX if that is not necessary before the next event.
  */
 static uint64_t
-enforcer_check_outdated(struct enforcer *enforcer, uint64_t now)
+enforcer_update_outdated(struct enforcer *enforcer, uint64_t now)
 {
 	uint64_t last_rx = now;
 	bool stuck = false;
@@ -592,7 +592,7 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	TAILQ_FOREACH(wait, &enforcer->waits, entry)
 		wait_announce(enforcer, wait);
 	enforcer_watch_tiers(enforcer);
-	if ((due = enforcer_check_outdated(enforcer, now)) < next)
+	if ((due = enforcer_update_outdated(enforcer, now)) < next)
 		next = due;
 	if (enforcer->serial != 0 && now - enforcer->sent >= ENFORCE_CONFIRM_MS)
 		enforcer->unconfirmed = true;
@@ -677,7 +677,7 @@ void
 enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
     struct reason *ignored, struct reason *unknown)
 {
-	const char *pod = cluster_missed(enforcer->cluster);
+	const char *pod = cluster_unlisted_pod(enforcer->cluster);
 
 	for (size_t i = enforcer->nwatchers; i-- > 0;)
 		watcher_warn(enforcer->watchers[i], stuck, ignored);

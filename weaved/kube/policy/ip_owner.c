@@ -152,7 +152,8 @@ cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
 }
 
 const char *
-cluster_miss(struct cluster *cluster, const char *namespace, const char *name)
+cluster_mark_unlisted(
+    struct cluster *cluster, const char *namespace, const char *name)
 {
 	struct binding *binding = binding_find(cluster, namespace, name);
 
@@ -164,7 +165,7 @@ cluster_miss(struct cluster *cluster, const char *namespace, const char *name)
 }
 
 const char *
-cluster_missed(const struct cluster *cluster)
+cluster_unlisted_pod(const struct cluster *cluster)
 {
 	static char name[sizeof(struct policy_port)];
 	const struct binding *binding;
@@ -180,7 +181,7 @@ cluster_missed(const struct cluster *cluster)
 	 */
 	TAILQ_FOREACH(port, &cluster->ports, entry)
 		if (port->pod == NULL && port->reported.namespace[0] != '\0' &&
-		    port->old) {
+		    port->preexisting) {
 			snprintf(name, sizeof(name), "%s/%s",
 			    port->reported.namespace, port->reported.name);
 			return name;

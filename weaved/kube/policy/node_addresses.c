@@ -111,9 +111,9 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 	}
 	cluster->bridges = new.list;
 	cluster->nbridges = new.n;
-	for (size_t i = 0; cluster->loses_node != NULL && i < nold; i++)
+	for (size_t i = 0; cluster->on_node_gone != NULL && i < nold; i++)
 		if (node_addresses_find(cluster, old[i].addr) == NULL)
-			cluster->loses_node(&old[i]);
+			cluster->on_node_gone(&old[i]);
 	free_list(cluster, old, nold);
 	for (int i = 0; i < 2; i++)
 		new.failed |= !set_for_pods(
@@ -152,7 +152,7 @@ is_missing(const struct bridge *entry, const struct intern *networks)
 }
 
 bool
-node_addresses_are_missing(
+node_addresses_lack_bridge(
     const struct cluster *cluster, const struct intern *networks)
 {
 	size_t n, low = 0, high = cluster->nbridges;
@@ -177,7 +177,7 @@ node_addresses_are_missing(
 }
 
 struct intern *
-node_addresses_missing(
+node_addresses_missing_bridges(
     const struct cluster *cluster, const struct intern *networks)
 {
 	struct builder builder = {cluster->interns};

@@ -20,13 +20,13 @@ const struct bridge *node_addresses_find(
 const struct bridge *node_addresses_find_node(
     const struct cluster *cluster, const struct intern *node, bool ipv6);
 /* Returns true if these networks have a node, but not its bridge. */
-bool node_addresses_are_missing(
+bool node_addresses_lack_bridge(
     const struct cluster *cluster, const struct intern *networks);
 /*
  * Returns networks of the same kind that consist of these missing bridges, or
  * NULL if there is no memory.
  */
-struct intern *node_addresses_missing(
+struct intern *node_addresses_missing_bridges(
     const struct cluster *cluster, const struct intern *networks);
 
 #endif

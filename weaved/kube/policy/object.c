@@ -125,7 +125,7 @@ add_named_ports(struct interns *interns, const json_t *containers, bool init,
 }
 
 int
-job_stem(const char *job)
+job_stem_len(const char *job)
 {
 	const char *dash = strrchr(job, '-');
 	const size_t digits = dash == NULL ? 0 : strspn(dash + 1, "0123456789");
@@ -180,7 +180,7 @@ owner_parse(struct interns *interns, const json_t *meta)
 	    strcmp(kind, "Node") == 0)
 		return NULL;
 	if (strcmp(kind, "Job") == 0) {
-		len = job_stem(name);
+		len = job_stem_len(name);
 		if (name[len] == '\0')
 			return NULL;
 		kind = "CronJob";

@@ -12,7 +12,7 @@
 const char *object_name(const json_t *object, const char *field);
 
 /* Returns the length of a Job's name without the time that CronJobs append. */
-int job_stem(const char *job);
+int job_stem_len(const char *job);
 
 /* The fields that are read of each kind; see json_filter_begin(). */
 extern const char *const pod_fields[], *const namespace_fields[],

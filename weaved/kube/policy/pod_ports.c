@@ -217,7 +217,7 @@ pod_ports_sweep(struct cluster *cluster)
 		if (port->stale)
 			port_free(cluster, port);
 		else
-			port->old = true;
+			port->preexisting = true;
 }
 
 /*
@@ -251,7 +251,7 @@ pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
 	struct pod *pod = port->pod;
 
 	TAILQ_FOREACH(other, &cluster->ports, entry)
-		if (other->found && port->reported.sandbox != 0 &&
+		if (other->by_address && port->reported.sandbox != 0 &&
 		    other->reported.sandbox == port->reported.sandbox &&
 		    (!label_has_name(port) ||
 			label_matches_pod(port, other->pod)))
@@ -283,12 +283,12 @@ pod_ports_bind(struct cluster *cluster)
 
 	TAILQ_FOREACH(port, &cluster->ports, entry) {
 		pod = pod_by_address(cluster, port);
-		port->found = pod != NULL;
-		if (port->found)
+		port->by_address = pod != NULL;
+		if (port->by_address)
 			port_set_pod(cluster, port, pod);
 	}
 	TAILQ_FOREACH(port, &cluster->ports, entry) {
-		if (!port->found)
+		if (!port->by_address)
 			port_set_pod(
 			    cluster, port, pod_by_fallback(cluster, port));
 		for (size_t i = 0; key_at(port, i) != 0; i++) {

@@ -16,9 +16,9 @@ struct attached_port {
 	struct policy_port reported;
 	struct pod *pod; /* NULL while no pod is known */
 	bool stale; /* not reported since pod_ports_mark_stale() */
-	bool old; /* it was there at the last pod_ports_sweep() */
+	bool preexisting; /* it was there at the last pod_ports_sweep() */
 	/* the API server lists "pod" with one of the port's addresses */
-	bool found;
+	bool by_address;
 };
 
 /* Handles a POLICY_PORT message. Returns false if there is no memory. */

@@ -70,7 +70,7 @@ static void append(char[LOG_LINE_MAX], const char *, ...)
 static void log_record(const struct record *);
 static int newest_first(const void *, const void *);
 static void end_period(uint64_t);
-static bool may_log(struct ipaddr, uint64_t);
+static bool charge_log_line(struct ipaddr, uint64_t);
 static uint64_t new_packets(
     const struct record *, const struct policy_denied *);
 static bool has_same_pods(const struct record *, const struct ctl_denial *);
@@ -254,7 +254,7 @@ refusals_tick(const struct cluster *cluster, uint64_t now)
 }
 
 static bool
-may_log(struct ipaddr client, uint64_t now)
+charge_log_line(struct ipaddr client, uint64_t now)
 {
 	size_t client_lines = 0;
 
@@ -340,7 +340,7 @@ add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
 		count_namespace(denial->server, true, packets, now);
 	if (record->denied.protocol == 0)
 		period.excess += packets;
-	else if (is_new && may_log(record->denied.client, now)) {
+	else if (is_new && charge_log_line(record->denied.client, now)) {
 		record->logged = now;
 		log_record(record);
 	}
@@ -422,7 +422,7 @@ refusals_list(uint64_t now, explain_row *send, void *arg)
 }
 
 void
-refusals_count(struct ctl_refused counts[CTL_REFUSED_MAX])
+refusals_get_counters(struct ctl_refused counts[CTL_REFUSED_MAX])
 {
 	memcpy(counts, counters, sizeof(counters));
 }

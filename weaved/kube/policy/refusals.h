@@ -27,6 +27,6 @@ void refusals_take(const struct cluster *cluster,
 void refusals_tick(const struct cluster *cluster, uint64_t now);
 /* Answers CTL_DENIED, with the newest connection first. */
 void refusals_list(uint64_t now, explain_row *row, void *arg);
-void refusals_count(struct ctl_refused counts[CTL_REFUSED_MAX]);
+void refusals_get_counters(struct ctl_refused counts[CTL_REFUSED_MAX]);
 
 #endif

@@ -41,7 +41,7 @@ list_peers(const struct cluster *cluster, const struct intern *list,
 			continue;
 		builder_add(peers, intern_ref(part));
 		if (direction == EGRESS || !intern_is_networks(part) ||
-		    !node_addresses_are_missing(cluster, part))
+		    !node_addresses_lack_bridge(cluster, part))
 			continue;
 		builder_add(&bridges, intern_ref(part));
 		builder_add_data(&bridges, &cluster->node_addresses_version,

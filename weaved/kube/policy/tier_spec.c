@@ -297,12 +297,12 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 
 		if (may_name_addresses &&
 		    (value = json_object_get(item, "nodes")) != NULL) {
-			spec->names_nodes = true;
+			spec->needs_nodes = true;
 			*understood &= nodes_parse(cluster, value, &peers);
 		} else if (may_name_addresses && action == POLICY_ACCEPT &&
 		    !spec->baseline &&
 		    (value = json_object_get(item, "domainNames")) != NULL) {
-			spec->names_nodes = true;
+			spec->needs_nodes = true;
 			*understood &= domains_parse(cluster, value, &all);
 		} else if (may_name_addresses &&
 		    (value = json_object_get(item, "networks")) != NULL)
@@ -421,7 +421,7 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	struct intern *peers = peer_list_parse(cluster, list, direction,
 	    deny ? POLICY_DENY : POLICY_ACCEPT, spec, &understood);
 	struct tier_rule denial = {.row = {POLICY_DENY, spec->baseline},
-	    .guards = 1,
+	    .fail_closed = 1,
 	    .uncertain = !understood || pass,
 	    .number = number};
 

@@ -23,7 +23,7 @@ struct tier_rule {
 	/*
 	 * 1 if the rule also applies to pods that the subject only may select
 	 */
-	uint8_t guards;
+	uint8_t fail_closed;
 	uint8_t
 	    uncertain; /* 1 if the rule denies only because a fact is unknown */
 	uint32_t number; /* number of the policy's rule, counted from 1 */
@@ -32,7 +32,7 @@ struct tier_rule {
 struct tier_spec {
 	bool baseline; /* true for the tier Baseline, false for Admin */
 	bool unsupported; /* a part of the policy is unsupported */
-	bool names_nodes; /* a rule depends on the nodes' addresses */
+	bool needs_nodes; /* a rule depends on the nodes' addresses */
 	bool has_unknown_pods; /* a rule has an INTERN_UNKNOWN_PODS */
 	json_int_t priority;
 	/*

@@ -115,7 +115,7 @@ tiers_put(void *store, const json_t *object)
 		return WATCH_LEFT_OUT;
 	}
 	memcpy(policy->name, name, strlen(name));
-	policy->json = policy->spec.names_nodes ? json_incref(json) : NULL;
+	policy->json = policy->spec.needs_nodes ? json_incref(json) : NULL;
 	policy->round = cluster->tiers_round;
 	if (known != NULL)
 		forget(cluster, known);
@@ -202,7 +202,7 @@ tiers_next(struct tier_walk *walk)
 		}
 		while (walk->next < rules->nparts) {
 			rule = rules->parts[walk->next++];
-			if (walk->sure || tier_rule(rule)->guards)
+			if (walk->sure || tier_rule(rule)->fail_closed)
 				return rule;
 		}
 	}

@@ -12,8 +12,9 @@ static bool domains_have(const struct intern *, const char *);
 static bool may_match_by_dns(const struct intern *, const struct connection *);
 static bool has_unknown_pod(
     const struct intern *, const struct connection *, enum direction);
-static bool port_admits(const struct intern *, const struct connection *, bool);
-static bool rule_admits(
+static bool port_matches(
+    const struct intern *, const struct connection *, bool);
+static bool rule_matches(
     const struct intern *, const struct connection *, enum direction);
 static enum policy_action evaluate_tier(
     const struct connection *, enum direction, bool, struct side *);
@@ -172,7 +173,7 @@ has_unknown_pod(const struct intern *list, const struct connection *connection,
  * any number.
  */
 static bool
-port_admits(const struct intern *ports, const struct connection *connection,
+port_matches(const struct intern *ports, const struct connection *connection,
     bool unknown_server)
 {
 	const struct range *ranges;
@@ -200,7 +201,7 @@ port_admits(const struct intern *ports, const struct connection *connection,
 }
 
 static bool
-rule_admits(const struct intern *rule, const struct connection *connection,
+rule_matches(const struct intern *rule, const struct connection *connection,
     enum direction direction)
 {
 	const struct intern *ports = rule->parts[1];
@@ -212,7 +213,7 @@ rule_admits(const struct intern *rule, const struct connection *connection,
 		verdict_conn_end(connection, !direction), direction))
 		return false;
 	for (uint32_t i = 0; i < ports->nparts; i++)
-		if (port_admits(ports->parts[i], connection,
+		if (port_matches(ports->parts[i], connection,
 			unknown_pod && direction == EGRESS))
 			return true;
 	return false;
@@ -233,7 +234,7 @@ may_match_by_dns(const struct intern *rule, const struct connection *connection)
 		if (connection->server.name != NULL)
 			return true;
 		for (uint32_t j = 0; j < ports->nparts; j++)
-			if (port_admits(ports->parts[j], connection, false))
+			if (port_matches(ports->parts[j], connection, false))
 				return ipaddr_is_dialable(addr) &&
 				    networks_have(
 					peers->parts[i]->parts[family], addr);
@@ -255,7 +256,7 @@ evaluate_tier(const struct connection *connection, enum direction direction,
 		if (side->named.rule == NULL &&
 		    may_match_by_dns(rule, connection))
 			side->named = (struct decider){walk.policy, rule};
-		if (!rule_admits(rule, connection, direction))
+		if (!rule_matches(rule, connection, direction))
 			continue;
 		side->tiers[baseline] = (struct decider){walk.policy, rule};
 		/*
@@ -286,7 +287,7 @@ evaluate_namespace(const struct connection *connection,
 			continue;
 		side->verdict = VERDICT_REFUSED;
 		for (uint32_t i = 0; i < rules->nparts; i++) {
-			if (!rule_admits(
+			if (!rule_matches(
 				rules->parts[i], connection, direction))
 				continue;
 			side->verdict = VERDICT_ADMITTED;

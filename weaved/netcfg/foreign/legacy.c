@@ -64,7 +64,7 @@ static bool is_jump(const struct table *, struct ipt_entry *, unsigned);
 static bool drops_by_default(const struct table *, unsigned);
 static bool names_bridge(const struct table *, const struct ipt_entry *);
 static bool has_only_output(const struct table *, const struct ipt_entry *);
-static bool must_remove(const struct table *, const struct rule *);
+static bool rewrite_or_must_remove(const struct table *, const struct rule *);
 static bool read_table(struct table *, const char *);
 static bool list_rules(struct table *);
 static bool mark_rules(struct table *);
@@ -215,7 +215,7 @@ has_only_output(const struct table *table, const struct ipt_entry *entry)
  * dropping rule instead, and returns false.
  */
 static bool
-must_remove(const struct table *table, const struct rule *rule)
+rewrite_or_must_remove(const struct table *table, const struct rule *rule)
 {
 	struct ipt_entry *entry = entry_at(table, rule->offset);
 	bool forward = is_in_hook(table, rule, NF_INET_FORWARD);
@@ -309,7 +309,7 @@ mark_rules(struct table *table)
 	}
 	for (size_t i = 0; (found || table->all) && i < table->nrules; i++) {
 		table->rules[i].gone = table->rules[i].in_weave_chain ||
-		    must_remove(table, &table->rules[i]);
+		    rewrite_or_must_remove(table, &table->rules[i]);
 		marked |= table->rules[i].gone;
 	}
 	return marked;

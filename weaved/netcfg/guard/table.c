@@ -68,7 +68,7 @@ struct budget {
 
 static void add_refusal(
     struct nft_batch *, const char *, const char *, enum ctl_refusal);
-static void record_claim(
+static void add_claim_rule(
     struct nft_batch *, const char *, const char *, const char *, const char *);
 static void add_ipv4(struct nft_batch *);
 static void add_arp(struct nft_batch *);
@@ -146,8 +146,8 @@ add_refusal(struct nft_batch *batch, const char *chain, const char *condition,
  * keeps a single pod from filling the set.
  */
 static void
-record_claim(struct nft_batch *batch, const char *chain, const char *condition,
-    const char *set, const char *field)
+add_claim_rule(struct nft_batch *batch, const char *chain,
+    const char *condition, const char *set, const char *field)
 {
 	nft_add_rule(batch, chain,
 	    "%s%supdate @noting { iif " RECORD_TIMEOUT
@@ -170,7 +170,7 @@ add_ipv4(struct nft_batch *batch)
 	nft_add_rule(batch, "from_ipv4",
 	    "ip saddr 0.0.0.0 ip frag-off & 0x3fff == 0 ip protocol 17 "
 	    "th sport 68 th dport 67 iif . @th,288,48 @macs accept");
-	record_claim(batch, "from_ipv4", "", "claimed4", "ip saddr");
+	add_claim_rule(batch, "from_ipv4", "", "claimed4", "ip saddr");
 	add_refusal(batch, "from_ipv4", "", CTL_REFUSED_ADDRESS);
 }
 
@@ -188,7 +188,7 @@ add_arp(struct nft_batch *batch)
 	    "%s arp operation 1 arp saddr ip 0.0.0.0 "
 	    "iif . arp saddr ether @macs accept",
 	    ethernet);
-	record_claim(batch, "from_arp", "", "claimed4", "arp saddr ip");
+	add_claim_rule(batch, "from_arp", "", "claimed4", "arp saddr ip");
 	add_refusal(batch, "from_arp", "", CTL_REFUSED_NEIGHBOUR);
 }
 
@@ -213,7 +213,7 @@ add_discovery(struct nft_batch *batch)
 	nft_add_rule(batch, chain, "%s ip6 length 24 accept", duplicate);
 	nft_add_rule(batch, chain, "%s ip6 length 32 " OPTION " 0x0e01 accept",
 	    duplicate);
-	record_claim(batch, chain, false_target, "claimed6", TARGET);
+	add_claim_rule(batch, chain, false_target, "claimed6", TARGET);
 	add_refusal(batch, chain, false_target, CTL_REFUSED_NEIGHBOUR);
 	add_refusal(batch, chain, "iif . ether saddr . ip6 saddr != @ipv6",
 	    CTL_REFUSED_NEIGHBOUR);
@@ -273,7 +273,7 @@ add_ipv6(struct nft_batch *batch)
 	nft_add_rule(
 	    batch, chain, "icmpv6 type { 133, 135, 136 } goto discovery");
 	nft_add_rule(batch, chain, OWN_IPV6 " accept");
-	record_claim(batch, chain, "", "claimed6", "ip6 saddr");
+	add_claim_rule(batch, chain, "", "claimed6", "ip6 saddr");
 	add_refusal(batch, chain, "", CTL_REFUSED_ADDRESS);
 }
 

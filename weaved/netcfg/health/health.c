@@ -137,12 +137,12 @@ reconcile_port(void)
 	struct in_use host;
 
 	if (health.port != 0)
-		netlink_get_link_of(
+		netlink_get_link_by_index(
 		    netlink, NETLINK_NSID_NONE, health.port, &link);
 	if (!is_enabled() || health.pipe == NULL || !links_describe(&host))
 		return false;
 	/* Give way to pods. Our own port does not count. */
-	if (links_ports() > PORTS_MAX + (link.index != 0)) {
+	if (links_count_ports() > PORTS_MAX + (link.index != 0)) {
 		if (link.index != 0)
 			netlink_delete_link(netlink, link.index);
 		return false;

@@ -148,7 +148,8 @@ find_closed_uplink(const struct search *search, struct reason *why)
 	if (uplink == ROUTE_NONE || uplink == ROUTE_LOCAL)
 		return;
 	if (route_lookup(netlink, outside, pod, uplink, NULL) == ROUTE_NONE &&
-	    netlink_get_link_of(netlink, NETLINK_NSID_NONE, uplink, &link) == 0)
+	    netlink_get_link_by_index(
+		netlink, NETLINK_NSID_NONE, uplink, &link) == 0)
 		reason_set_detail(why, CAUSE_UPLINK_NO_FORWARDING, "%s\t%s",
 		    link.name, link.name);
 }

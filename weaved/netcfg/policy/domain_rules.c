@@ -160,7 +160,7 @@ domain_probe(struct reason *why)
  * without connection tracking.
  */
 void
-domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf)
+domain_write_base(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	const struct settings *set = child_settings();
 	const int nfamilies = conf->ip6map.prefix.family != 0 ? 2 : 1;
@@ -376,7 +376,7 @@ domain_other_server(const char *table)
  * kept set now and then.
  */
 void
-domain_learn(struct nft_batch *batch, const char *chain)
+domain_write_learn(struct nft_batch *batch, const char *chain)
 {
 	char name[NAME_SIZE], set[NAME_SIZE], text[80];
 
@@ -402,7 +402,7 @@ domain_learn(struct nft_batch *batch, const char *chain)
 }
 
 void
-domain_forget(struct nft_batch *batch, const char *chain)
+domain_delete_learn(struct nft_batch *batch, const char *chain)
 {
 	char name[NAME_SIZE];
 
@@ -419,7 +419,7 @@ domain_forget(struct nft_batch *batch, const char *chain)
  * the kept set is full, a connection is refused rather than cut later.
  */
 void
-domain_accept(struct nft_batch *batch, const char *chain,
+domain_write_accept(struct nft_batch *batch, const char *chain,
     const struct domain_id *id, bool ipv6, const char *match)
 {
 	char fresh[NAME_SIZE], kept[NAME_SIZE], keep[128];

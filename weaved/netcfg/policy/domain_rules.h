@@ -34,7 +34,8 @@
 /* Returns the value for ruleset_conf.queue, or NULL and the reason. */
 const char *domain_probe(struct reason *why);
 /* Adds what all patterns share to the table of ruleset_table(). */
-void domain_frame(struct nft_batch *batch, const struct ruleset_conf *conf);
+void domain_write_base(
+    struct nft_batch *batch, const struct ruleset_conf *conf);
 /* Adds the hooks. They must exist only in the table that is in force. */
 void domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf);
 /* Adds or deletes the sets of one pattern. */
@@ -49,10 +50,12 @@ void domain_inherit(struct nft_batch *batch, const char *table,
     size_t counts[DOMAIN_SETS]);
 /* Calls "found" for each pattern that the table has. */
 void domain_each(const char *table, void (*found)(const struct domain_id *));
-/* Writes the rules for POLICY_LEARN, which must precede domain_accept(). */
-void domain_learn(struct nft_batch *batch, const char *chain);
-/* Removes what domain_learn() has made, after the chain itself. */
-void domain_forget(struct nft_batch *batch, const char *chain);
+/*
+ * Writes the rules for POLICY_LEARN, which must precede domain_write_accept().
+ */
+void domain_write_learn(struct nft_batch *batch, const char *chain);
+/* Removes what domain_write_learn() has made, after the chain itself. */
+void domain_delete_learn(struct nft_batch *batch, const char *chain);
 /*
  * Returns a name server that has answered pods in the last minute while no
  * server of policy-dns has. Otherwise the address is unset.
@@ -61,7 +64,7 @@ struct ipaddr domain_other_server(const char *table);
 /* Takes the socket of descriptors_open_loopback() for domain_admit(), or -1. */
 void domain_set_socket(int fd);
 /* Accepts the pattern's addresses, if "match" holds, too. */
-void domain_accept(struct nft_batch *batch, const char *chain,
+void domain_write_accept(struct nft_batch *batch, const char *chain,
     const struct domain_id *id, bool ipv6, const char *match);
 /*
  * Admits the addresses for at least "ms", if the table has the pattern. Returns

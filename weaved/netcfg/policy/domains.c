@@ -323,7 +323,7 @@ collect_findings(struct finding_slot *slot, const char *live)
 }
 
 void
-domains_check(void)
+domains_poll(void)
 {
 	static struct finding_slot slot;
 

@@ -28,6 +28,6 @@ void domains_state(struct policy_state *state);
 void domains_connect(int fd);
 dispatch_handler domains_handle_socket;
 /* Updates the findings, and retries what has failed. */
-void domains_check(void);
+void domains_poll(void);
 
 #endif

@@ -53,7 +53,7 @@ static void send_part(void);
 static bool is_unreported(const struct policy_denied *);
 static void report_if_new(const struct policy_denied *);
 static void count_loser(const struct policy_denied *);
-static void add_loser(const struct policy_denied *);
+static void report_loser(const struct policy_denied *);
 static bool read_sets(
     const char *, const char *, void (*)(const struct policy_denied *));
 static uint64_t report_losses(const char *, uint64_t);
@@ -265,7 +265,7 @@ count_loser(const struct policy_denied *pair)
 }
 
 static void
-add_loser(const struct policy_denied *pair)
+report_loser(const struct policy_denied *pair)
 {
 	struct policy_denied counted = *pair;
 
@@ -300,7 +300,7 @@ report_losses(const char *table, uint64_t lost)
 		return lost;
 	flow_log.share = lost / flow_log.losers;
 	flow_log.part.kind = POLICY_FLOW_LOG_LOST;
-	read_sets(table, "losers", add_loser);
+	read_sets(table, "losers", report_loser);
 	send_part();
 	return 0;
 }

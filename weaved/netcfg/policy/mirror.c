@@ -19,7 +19,7 @@ static int remove_members(
 static int change_members(struct mirror *, const struct policy_members *);
 static int add_ranges(struct mirror *, const struct policy_ranges *);
 static bool rule_is_valid(const struct mirror *, const struct policy_rule *);
-static void count_refs(struct mirror *, const struct policy_rule *, int);
+static void adjust_refs(struct mirror *, const struct policy_rule *, int);
 static int add_rules(struct mirror *, const struct policy_rules *);
 static int remove_chain(struct mirror *, uint32_t);
 static bool is_chain_for(const struct mirror *, uint32_t, uint32_t);
@@ -362,7 +362,7 @@ rule_is_valid(const struct mirror *mirror, const struct policy_rule *rule)
 
 /* Adds n, 1 or -1, to the number of references to the sets of this rule. */
 static void
-count_refs(struct mirror *mirror, const struct policy_rule *rule, int n)
+adjust_refs(struct mirror *mirror, const struct policy_rule *rule, int n)
 {
 	const uint32_t sets[] = {
 	    rule->peers, rule->servers, rule->except, rule->domain};
@@ -417,7 +417,7 @@ add_rules(struct mirror *mirror, const struct policy_rules *message)
 	    &rules[chains[i].n], message->rules, message->n * sizeof(*rules));
 	chains[i].n += message->n;
 	for (size_t j = 0; j < message->n; j++)
-		count_refs(mirror, &message->rules[j], 1);
+		adjust_refs(mirror, &message->rules[j], 1);
 	mirror->rules += message->n;
 	return 0;
 }
@@ -440,7 +440,7 @@ remove_chain(struct mirror *mirror, uint32_t number)
 		    mirror->pods[j].egress == number)
 			return EINVAL;
 	for (size_t j = 0; j < chains[i].n; j++)
-		count_refs(mirror, &chains[i].rules[j], -1);
+		adjust_refs(mirror, &chains[i].rules[j], -1);
 	mirror->rules -= chains[i].n;
 	free(chains[i].rules);
 	memmove(&chains[i], &chains[i + 1],

@@ -67,7 +67,8 @@ static void write_entry(struct nft_batch *, const struct ruleset_conf *,
     const struct entry *, bool);
 static void write_differing(struct nft_batch *, const struct ruleset_conf *,
     const struct entry *, size_t, const struct entry *, size_t, bool);
-static void add_own(struct entry *, struct policy_pod, struct policy_pod);
+static void add_port_address(
+    struct entry *, struct policy_pod, struct policy_pod);
 static void fill_entry(
     struct entry *, const struct veth_port *, ports_chains *);
 
@@ -370,7 +371,8 @@ write_differing(struct nft_batch *batch, const struct ruleset_conf *conf,
  * Adds the address to the entry if it is known and has the chains of the port.
  */
 static void
-add_own(struct entry *entry, struct policy_pod port, struct policy_pod address)
+add_port_address(
+    struct entry *entry, struct policy_pod port, struct policy_pod address)
 {
 	for (size_t i = 0; i < entry->nown; i++)
 		if (entry->own[i] == address.addr)
@@ -397,7 +399,8 @@ fill_entry(
 	entry->egress = pod.egress != 0;
 	do {
 		for (size_t i = 0; i < from->reported.n; i++)
-			add_own(entry, pod, chains(from->reported.addrs[i]));
+			add_port_address(
+			    entry, pod, chains(from->reported.addrs[i]));
 	} while ((from = &table.last.ports[from->sibling]) != port);
 }
 

@@ -420,7 +420,7 @@ static void
 handle_forbidden(void *arg, struct imsg *imsg)
 {
 	if (check_message(true, imsg))
-		ruleset_sync_open();
+		ruleset_sync_fail_open();
 }
 
 static void

@@ -622,9 +622,9 @@ write_rule(struct nft_batch *batch, const struct mirror *mirror,
 	else
 		chain_name(chain->number, name);
 	if (rule->action == POLICY_LEARN)
-		domain_learn(batch, name);
+		domain_write_learn(batch, name);
 	else if (domain != NULL)
-		domain_accept(
+		domain_write_accept(
 		    batch, name, &domain->domain.id, form == FORM_IP6, match);
 	else if (chain->tiered)
 		nft_add_rule(batch, name, "%s%s", match, verdict);
@@ -866,7 +866,7 @@ ruleset_change(struct nft_batch *batch, const struct ruleset_conf *conf,
 		for (size_t i = 0;
 		    gone != NULL && conf->queue != NULL && i < gone->n; i++)
 			if (gone->rules[i].action == POLICY_LEARN)
-				domain_forget(
+				domain_delete_learn(
 				    batch, chain_name(number->number, name));
 		break;
 	default: /* the message is a struct policy_pod */

@@ -11,8 +11,8 @@
  *
  *  1. ruleset_sync_start() keeps an earlier process's table, or else installs
  *     block-all. So no pod is open while the policies are unknown.
- *  2. ruleset_sync_open() removes block-all, but never a table with policies,
- *     if the API server does not let us read the policies ("forbidden").
+ *  2. ruleset_sync_fail_open() removes block-all, but never a table with
+ *     policies, if the API server forbids us to read the policies.
  *  3. ruleset_sync_replace() builds a table in the other slot, one transaction
  *     per step(). "building" is set meanwhile, and the caller must wait.
  *  4. ruleset_sync_change() commits a small change to the table in force. It
@@ -510,7 +510,7 @@ ruleset_sync_stop(const char *bridge)
 }
 
 void
-ruleset_sync_open(void)
+ruleset_sync_fail_open(void)
 {
 	syncer.forbidden = syncer.mirror == NULL;
 	if (syncer.state != TABLE_BLOCK_ALL || !remove_table(syncer.live_slot))
@@ -616,7 +616,7 @@ ruleset_sync_add_domain(struct nft_batch *batch, const struct policy_set *set)
 	if (!syncer.has_domains) {
 		prepare_domains(true);
 		if (syncer.conf.queue != NULL) {
-			domain_frame(batch, &syncer.conf);
+			domain_write_base(batch, &syncer.conf);
 			domain_hooks(batch, &syncer.conf);
 		}
 	}
@@ -654,7 +654,7 @@ write_slice(struct nft_batch *batch)
 		prepare_domains(mirror->domains > 0);
 		ruleset_table(batch, &syncer.conf);
 		if (syncer.conf.queue != NULL)
-			domain_frame(batch, &syncer.conf);
+			domain_write_base(batch, &syncer.conf);
 		if (mirror->tiered)
 			ruleset_exempt_node(batch);
 		cursor->at++;

@@ -63,7 +63,7 @@ void ruleset_sync_stop(const char *bridge);
  * Removes the block that ruleset_sync_start() has put on new connections of
  * pods. Does nothing if policies have come into force since then.
  */
-void ruleset_sync_open(void);
+void ruleset_sync_fail_open(void);
 
 /*
  * Returns true while a table is being built. The caller must not make changes
@@ -94,7 +94,7 @@ void ruleset_sync_add_domain(
  * Blocks the address of a new pod until the kube process has decided which
  * policies apply to the pod. On failure, returns false with the reason in
  * "why". Does nothing and returns true if policies are off, or if
- * ruleset_sync_open() has left no table and none is being built.
+ * ruleset_sync_fail_open() has left no table and none is being built.
  */
 bool ruleset_sync_block_pod(uint32_t addr, struct reason *why);
 

@@ -66,7 +66,7 @@ static struct {
 
 static void set_failure(struct reason *, const char *, const char *);
 static void update_status(bool);
-static void find_own(void *, const struct ipnet *);
+static void mark_if_local(void *, const struct ipnet *);
 static void set_up_links(void);
 static void set_up_rules(void);
 static bool add_route(const struct policy_node *, bool);
@@ -75,7 +75,7 @@ static void commit(struct nft_batch *);
 static void write_all(void);
 static void write_changes(const struct scope_list *);
 static void trace_route(void);
-static void check(evutil_socket_t, short, void *);
+static void repair_tick(evutil_socket_t, short, void *);
 static bool is_wanted(void);
 static void remove_all(void);
 static void apply(void);
@@ -126,7 +126,7 @@ update_status(bool always)
 
 /* Sets scope.is_local if this address of the host is the listed one. */
 static void
-find_own(void *arg, const struct ipnet *net)
+mark_if_local(void *arg, const struct ipnet *net)
 {
 	const bool ipv6 = net->family == AF_INET6;
 	const size_t len = ipnet_size(net);
@@ -147,7 +147,8 @@ set_up_links(void)
 	struct netlink_link bridge, tap;
 
 	scope.is_local[0] = scope.is_local[1] = false;
-	netlink_list_addresses(netlink, NETLINK_NSID_NONE, 0, find_own, NULL);
+	netlink_list_addresses(
+	    netlink, NETLINK_NSID_NONE, 0, mark_if_local, NULL);
 	reason_set(&scope.links_error, CAUSE_NONE);
 	if (netlink_get_link(netlink, scope.conf.set.bridge, &bridge) == -1 ||
 	    netlink_get_link(netlink, scope.conf.tap, &tap) == -1) {
@@ -313,7 +314,7 @@ trace_route(void)
  * a notification, and a host that speaks BGP would send very many.
  */
 static void
-check(evutil_socket_t fd, short what, void *arg)
+repair_tick(evutil_socket_t fd, short what, void *arg)
 {
 	bool missing = false;
 
@@ -409,7 +410,7 @@ scope_init(void (*changed)(void), void (*report_ready)(bool))
 {
 	scope.changed = changed;
 	scope.report_ready = report_ready;
-	scope.timer = timer_new(child_base(), check, NULL);
+	scope.timer = timer_new(child_base(), repair_tick, NULL);
 }
 
 void

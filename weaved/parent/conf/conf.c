@@ -119,9 +119,9 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 	char cause[CONF_CAUSE_MAX], host[NICKNAME_MAX];
 
 	if (conf_ipalloc_check(conf, error) == -1 ||
-	    conf_ranges_check(conf, error) == -1 ||
+	    conf_ranges_apply(conf, error) == -1 ||
 	    conf_scope_check(conf, error) == -1 ||
-	    conf_kubernetes_check(conf, source, error) == -1)
+	    conf_kubernetes_default(conf, source, error) == -1)
 		return -1;
 	if (conf->set.dns.port != 0 &&
 	    (!ipaddr_is_ipv4(conf->set.dns.addr) ||

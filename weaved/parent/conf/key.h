@@ -169,14 +169,14 @@ int conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX]);
  * If the configuration needs an API server, finds the server's address. If the
  * address is missing or invalid, returns -1 with the reason in "error".
  */
-int conf_kubernetes_check(struct conf *conf, const struct conf_source *source,
+int conf_kubernetes_default(struct conf *conf, const struct conf_source *source,
     char error[CONF_ERROR_MAX]);
 bool conf_text_check_server(const char *text, char cause[CONF_CAUSE_MAX]);
 /*
  * Derives the settings that host-ranges implies, and refuses those that
  * conflict with it.
  */
-int conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX]);
+int conf_ranges_apply(struct conf *conf, char error[CONF_ERROR_MAX]);
 /* Refuses settings with which encryption-scope could not keep its promise. */
 int conf_scope_check(const struct conf *conf, char error[CONF_ERROR_MAX]);
 

@@ -23,7 +23,7 @@ static bool
 leaders_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	uint8_t bytes[CTL_HOST_KEY];
+	uint8_t bytes[CTL_HOST_KEY_LEN];
 	size_t len;
 
 	if (sodium_base642bin(bytes, sizeof(bytes), text, strlen(text), NULL,
@@ -58,5 +58,5 @@ leaders_print(
 
 	fprintf(out, "\"%s\"",
 	    sodium_bin2base64(text, sizeof(text), conf->set.leaders[item],
-		CTL_HOST_KEY, BASE64));
+		CTL_HOST_KEY_LEN, BASE64));
 }

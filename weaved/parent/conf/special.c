@@ -328,7 +328,7 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 
 /* Also forces the settings that host-ranges depends on. */
 int
-conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX])
+conf_ranges_apply(struct conf *conf, char error[CONF_ERROR_MAX])
 {
 	struct settings *set = &conf->set;
 	const char *need = NULL;
@@ -430,7 +430,7 @@ conf_text_check_server(const char *text, char cause[CONF_CAUSE_MAX])
  * environment variables that Kubernetes sets in each pod.
  */
 int
-conf_kubernetes_check(struct conf *conf, const struct conf_source *source,
+conf_kubernetes_default(struct conf *conf, const struct conf_source *source,
     char error[CONF_ERROR_MAX])
 {
 	const struct conf_key *key = conf_key_find("kubernetes-api");

@@ -180,7 +180,7 @@ begin_peer(struct esp_peers *peers, struct esp_peer *peer)
 	const struct imsg_esp_peer clear = imsg_peer_of(peers, peer);
 
 	if (peer->trusted) {
-		peers->ops->netcfg(IMSG_ESP_CLEAR, &clear, sizeof(clear));
+		peers->ops->netcfg(IMSG_ESP_CLEARTEXT, &clear, sizeof(clear));
 		peers->ops->engine(IMSG_ESP_READY, &ready, sizeof(ready));
 		return;
 	}

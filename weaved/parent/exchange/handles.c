@@ -7,7 +7,8 @@ static struct handle *handle_by_id(const struct handles *, uint32_t);
 static void handle_wipe(const struct handles *, struct handle *);
 static void handles_expire(struct handles *, uint64_t);
 static size_t handles_unfinished(const struct handles *, struct ipaddr);
-static struct handle *handles_slot(struct handles *, const struct handle *);
+static struct handle *handles_claim_slot(
+    struct handles *, const struct handle *);
 
 bool
 handles_init(struct handles *handles, size_t size)
@@ -88,7 +89,7 @@ handles_unfinished(const struct handles *handles, struct ipaddr addr)
  * sources evict only unknown sources, and known ones only known ones.
  */
 static struct handle *
-handles_slot(struct handles *handles, const struct handle *wanted)
+handles_claim_slot(struct handles *handles, const struct handle *wanted)
 {
 	size_t first, end;
 	struct handle *victim;
@@ -142,7 +143,7 @@ handles_start(struct handles *handles, const struct kx_remote *remote,
 		*refused = verdict;
 		return NULL;
 	}
-	if ((slot = handles_slot(handles, &wanted)) == NULL)
+	if ((slot = handles_claim_slot(handles, &wanted)) == NULL)
 		return NULL;
 	do
 		wanted.id = randombytes_random();

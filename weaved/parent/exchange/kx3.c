@@ -197,7 +197,7 @@ kx3_throttled(const struct kx3 *kx3)
  * "session" is true, or else a handshake.
  */
 struct exchange *
-kx3_exchange(struct kx3 *kx3, uint32_t id, bool session, uint64_t now)
+kx3_find_exchange(struct kx3 *kx3, uint32_t id, bool session, uint64_t now)
 {
 	struct exchange *exchange = handles_find(&kx3->handles, id, now);
 
@@ -589,7 +589,7 @@ kx3_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish, uint64_t now,
     struct imsg_kx3_finished *finished)
 {
 	struct exchange *exchange =
-	    kx3_exchange(kx3, finish->handle, false, now);
+	    kx3_find_exchange(kx3, finish->handle, false, now);
 	struct outcome outcome;
 
 	memset(finished, 0, sizeof(*finished));

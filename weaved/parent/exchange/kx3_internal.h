@@ -125,7 +125,7 @@ enum kx3_result kx3_run_begin(struct kx3 *kx3, const struct run *run,
  * is over. If "session" is true, finds only re-authentications, otherwise only
  * handshakes.
  */
-struct exchange *kx3_exchange(
+struct exchange *kx3_find_exchange(
     struct kx3 *kx3, uint32_t id, bool session, uint64_t now);
 /*
  * Checks the peer's tag and frees the exchange. If we dialled, writes our

@@ -9,7 +9,7 @@
 static void count_put(uint32_t, uint8_t[COUNT_LEN]);
 static void hash_begin(
     crypto_hash_sha512_state *, const char *, const struct session *, uint32_t);
-static void reauth_run(struct kx3 *, const struct session *, uint32_t,
+static void reauth_fill_run(struct kx3 *, const struct session *, uint32_t,
     const uint8_t *, struct run *);
 
 static void
@@ -38,7 +38,7 @@ hash_begin(crypto_hash_sha512_state *state, const char *label,
 
 /* Fills in *run for a re-authentication with the primary password. */
 static void
-reauth_run(struct kx3 *kx3, const struct session *session, uint32_t count,
+reauth_fill_run(struct kx3 *kx3, const struct session *session, uint32_t count,
     const uint8_t *share, struct run *run)
 {
 	uint8_t hash[crypto_hash_sha512_BYTES];
@@ -88,7 +88,7 @@ kx3_reauth_start(struct kx3 *kx3, const struct imsg_reauth_start *start,
 		return;
 	}
 	session->last_attempt = started->count = count;
-	reauth_run(kx3, session, count, start->share, &run);
+	reauth_fill_run(kx3, session, count, start->share, &run);
 	run.slot = start->secondary != 0 && kx3->secrets->has[1];
 	started->result = kx3_run_begin(kx3, &run, now, &opening);
 	started->handle = opening.handle;
@@ -101,7 +101,7 @@ kx3_reauth_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish,
     uint64_t now, struct imsg_reauth_finished *finished)
 {
 	struct exchange *exchange =
-	    kx3_exchange(kx3, finish->handle, true, now);
+	    kx3_find_exchange(kx3, finish->handle, true, now);
 	struct session *session;
 	struct session_keys keys;
 	struct outcome outcome;

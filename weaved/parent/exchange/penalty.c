@@ -2,20 +2,21 @@
 
 #include "weaved/parent/exchange/penalty.h"
 
-#define INTERVAL (1000 / PENALTY_RATE) /* ms that each failure adds to "busy" */
+#define INTERVAL (1000 / PENALTY_RATE) /* ms per failure, in busy_until */
 /*
- * how far into the future failures may move the field "busy", ms; this is far
+ * how far into the future failures may move busy_until, ms; this is far
  * enough for PENALTY_RATE failures at once
  */
 #define BURST (PENALTY_RATE * INTERVAL)
 
-static struct penalty_source *source_set(struct penalty *, struct ipaddr, bool);
+static struct penalty_source *source_bucket(
+    struct penalty *, struct ipaddr, bool);
 static struct penalty_source *source_find(
     struct penalty *, struct ipaddr, bool);
 static struct penalty_source *source_get(
     struct penalty *, struct ipaddr, bool, uint64_t);
 static bool source_is_known(const struct penalty_source *, uint64_t);
-static bool source_evict_first(
+static bool source_is_better_victim(
     const struct penalty_source *, const struct penalty_source *, uint64_t);
 static uint64_t source_wait(const struct penalty_source *, uint64_t);
 static uint64_t source_last_used(const struct penalty_source *);
@@ -30,13 +31,13 @@ penalty_init(struct penalty *penalty, uint64_t seed)
 static uint64_t
 source_last_used(const struct penalty_source *source)
 {
-	return source->failed > source->success ? source->failed
-						: source->success;
+	return source->failed_at > source->succeeded_at ? source->failed_at
+							: source->succeeded_at;
 }
 
 /* Returns the cache set (PENALTY_WAYS entries) to which this address hashes. */
 static struct penalty_source *
-source_set(struct penalty *penalty, struct ipaddr addr, bool outbound)
+source_bucket(struct penalty *penalty, struct ipaddr addr, bool outbound)
 {
 	uint32_t hash = ipaddr_hash(addr, penalty->seed) + outbound;
 
@@ -47,7 +48,7 @@ source_set(struct penalty *penalty, struct ipaddr addr, bool outbound)
 static struct penalty_source *
 source_find(struct penalty *penalty, struct ipaddr addr, bool outbound)
 {
-	struct penalty_source *set = source_set(penalty, addr, outbound);
+	struct penalty_source *set = source_bucket(penalty, addr, outbound);
 
 	for (size_t i = 0; i < PENALTY_WAYS; i++)
 		if (ipaddr_equal(set[i].addr, addr) &&
@@ -57,14 +58,14 @@ source_find(struct penalty *penalty, struct ipaddr addr, bool outbound)
 }
 
 /*
- * Returns true if this address has proved in the last PENALTY_KNOWN_SRC ms that
- * it has a password.
+ * Returns true if this address has proved in the last PENALTY_KNOWN_SRC_MS ms
+ * that it has a password.
  */
 static bool
 source_is_known(const struct penalty_source *source, uint64_t now)
 {
-	return source->success != 0 &&
-	    now - source->success <= PENALTY_KNOWN_SRC;
+	return source->succeeded_at != 0 &&
+	    now - source->succeeded_at <= PENALTY_KNOWN_SRC_MS;
 }
 
 /*
@@ -73,7 +74,7 @@ source_is_known(const struct penalty_source *source, uint64_t now)
  * addresses thus cannot evict authenticated sources.
  */
 static bool
-source_evict_first(const struct penalty_source *a,
+source_is_better_victim(const struct penalty_source *a,
     const struct penalty_source *b, uint64_t now)
 {
 	if (source_is_known(a, now) != source_is_known(b, now))
@@ -87,13 +88,13 @@ source_get(
     struct penalty *penalty, struct ipaddr addr, bool outbound, uint64_t now)
 {
 	struct penalty_source *source = source_find(penalty, addr, outbound);
-	struct penalty_source *set = source_set(penalty, addr, outbound);
+	struct penalty_source *set = source_bucket(penalty, addr, outbound);
 
 	if (source != NULL)
 		return source;
 	source = &set[0];
 	for (size_t i = 1; i < PENALTY_WAYS; i++)
-		if (source_evict_first(&set[i], source, now))
+		if (source_is_better_victim(&set[i], source, now))
 			source = &set[i];
 	memset(source, 0, sizeof(*source));
 	source->addr = addr;
@@ -155,7 +156,7 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 	    source_get(penalty, addr, outbound, now);
 	uint64_t most = BURST;
 
-	if (source->failures > 0 && now - source->failed > PENALTY_FORGET)
+	if (source->failures > 0 && now - source->failed_at > PENALTY_FORGET)
 		source->failures = 0;
 	/*
 	 * Unknown sources that keep failing must leave part of PENALTY_RATE to
@@ -164,17 +165,17 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 	if (unknown_src)
 		most = source->failures > 0 ? BURST / 4 : BURST / 2;
 	if (source->failures > 0 &&
-	    now - source->failed < source_wait(source, now))
+	    now - source->failed_at < source_wait(source, now))
 		return PENALTY_SOURCE;
-	if (penalty->busy < now)
-		penalty->busy = now;
-	if (penalty->busy - now + INTERVAL > most) {
+	if (penalty->busy_until < now)
+		penalty->busy_until = now;
+	if (penalty->busy_until - now + INTERVAL > most) {
 		penalty->throttled++;
 		return PENALTY_ALL;
 	}
-	penalty->busy += INTERVAL;
-	source->before = source->failed;
-	source->failed = now;
+	penalty->busy_until += INTERVAL;
+	source->before = source->failed_at;
+	source->failed_at = now;
 	if (source->failures < UINT32_MAX)
 		source->failures++;
 	return PENALTY_NONE;
@@ -191,10 +192,10 @@ penalty_refund(struct penalty *penalty, struct ipaddr charged,
 
 	source->failures =
 	    keep_earlier && source->failures > 0 ? source->failures - 1 : 0;
-	source->failed = source->before;
-	source_get(penalty, addr, outbound, now)->success = now;
-	if (penalty->busy >= INTERVAL)
-		penalty->busy -= INTERVAL;
+	source->failed_at = source->before;
+	source_get(penalty, addr, outbound, now)->succeeded_at = now;
+	if (penalty->busy_until >= INTERVAL)
+		penalty->busy_until -= INTERVAL;
 }
 
 void

@@ -37,7 +37,7 @@
 #define PENALTY_MOST 600000 /* longest time that an address has to wait, ms */
 /*
  * longest time to wait, ms, for an address that has completed a key exchange in
- * the last PENALTY_KNOWN_SRC ms
+ * the last PENALTY_KNOWN_SRC_MS ms
  */
 #define PENALTY_KNOWN_SRC_MOST 60000
 /* an address's failures are forgotten this many ms after the last failure */
@@ -46,7 +46,7 @@
  * how long an address counts as a known source after a successful key exchange,
  * ms
  */
-#define PENALTY_KNOWN_SRC 86400000
+#define PENALTY_KNOWN_SRC_MS 86400000
 /*
  * how many key exchanges may begin in a second; at most half of them may be
  * with unknown sources
@@ -71,7 +71,7 @@ struct penalty {
 	 * this time, in ms, forward. While it is too far in the future, nobody
 	 * may begin a key exchange.
 	 */
-	uint64_t busy;
+	uint64_t busy_until;
 	/*
 	 * "starts" is the number of key exchanges that have begun since the
 	 * time "window". "unknown_src_starts" is how many of them were with
@@ -90,9 +90,9 @@ struct penalty {
 		struct ipaddr addr;
 		bool outbound;
 		uint32_t failures;
-		uint64_t failed; /* time of the last failure */
-		uint64_t before; /* previous value of "failed" */
-		uint64_t success; /* time of the last success, or 0 */
+		uint64_t failed_at; /* time of the last failure */
+		uint64_t before; /* previous value of failed_at */
+		uint64_t succeeded_at; /* time of the last success, or 0 */
 	} sources[PENALTY_SETS][PENALTY_WAYS];
 };
 
@@ -105,9 +105,9 @@ enum penalty_verdict {
 void penalty_init(struct penalty *penalty, uint64_t seed);
 /*
  * Returns true if addr is an unknown source: not one of our targets ("known" is
- * false), and without a successful key exchange in the last PENALTY_KNOWN_SRC
- * ms. If "outbound" is true, only key exchanges for which we dialled addr
- * count, otherwise only those for which addr dialled us.
+ * false), and without a successful key exchange in the last
+ * PENALTY_KNOWN_SRC_MS ms. If "outbound" is true, only key exchanges for which
+ * we dialled addr count, otherwise only those for which addr dialled us.
  */
 bool penalty_is_unknown_src(struct penalty *penalty, struct ipaddr addr,
     bool outbound, bool known, uint64_t now);

@@ -170,7 +170,7 @@ stored_eviction(size_t index)
 void
 eviction_start(void)
 {
-	FILE *file = state_read_evictions(parent.state);
+	FILE *file = state_open_evictions(parent.state);
 	struct session_body body;
 	size_t n = 0;
 
@@ -350,9 +350,12 @@ catch_up(const struct session_body *body, size_t slot)
 		known_hosts_sweep();
 		return false;
 	}
-	/* keyring_next() shows that a revoked password has a grace period. */
+	/*
+	 * keyring_next_expiry() shows that a revoked password has a grace
+	 * period.
+	 */
 	if (!obeyed &&
-	    keyring_next(passwords_keyring(passwords_kind_of_v3())) !=
+	    keyring_next_expiry(passwords_keyring(passwords_kind_of_v3())) !=
 		KEYRING_NEVER) {
 		log_warn("this host has missed an eviction, so it ends all "
 			 "connections that have proved an earlier password");
@@ -460,7 +463,7 @@ eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX])
 }
 
 bool
-eviction_may_send(struct session *to, const struct session_body *body)
+eviction_prepare_send(struct session *to, const struct session_body *body)
 {
 	if (!eviction_leading())
 		return true;
@@ -487,7 +490,7 @@ eviction_may_receive(
 }
 
 bool
-eviction_continues(enum cause cause)
+eviction_advance(enum cause cause)
 {
 	if (eviction.phase == ABORTING && cause == CAUSE_MESH_NO_ABORT)
 		eviction.phase = FINISHING;
@@ -509,7 +512,7 @@ lead(evutil_socket_t fd, short what, void *arg)
 	if (passwords_changing())
 		event_after(eviction.timer, BUSY_MS);
 	else
-		rotation_driver_evict(eviction.phase == ABORTING
+		rotation_driver_lead(eviction.phase == ABORTING
 			? CTL_ROTATE_ABORT
 			: CTL_ROTATE_FINISH,
 		    eviction.phase == ROTATING);
@@ -533,7 +536,7 @@ check_request(const struct ctl_evict *request)
 		return CAUSE_EVICT_LEADERS;
 	if (request->count > CTL_EVICT_MAX)
 		return CAUSE_ROTATION_MALFORMED;
-	if (request->count > 0 && !known_hosts_listed(request->serial))
+	if (request->count > 0 && !known_hosts_serial_valid(request->serial))
 		return CAUSE_EVICT_STALE;
 	if (eviction_leading())
 		return CAUSE_MESH_LEADING;

@@ -45,10 +45,10 @@ bool eviction_prepares(void);
 /* Lists the hosts that the eviction's rotations have to reach. */
 size_t eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX]);
 /* These two return false if an eviction forbids this message of a rotation. */
-bool eviction_may_send(struct session *to, const struct session_body *body);
+bool eviction_prepare_send(struct session *to, const struct session_body *body);
 bool eviction_may_receive(
     const struct session *from, const struct session_body *body);
 /* Call this when we stop leading. Returns true if the eviction goes on. */
-bool eviction_continues(enum cause cause);
+bool eviction_advance(enum cause cause);
 
 #endif

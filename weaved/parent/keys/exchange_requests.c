@@ -87,7 +87,7 @@ parent_handle_kx2_finish(void *arg, struct imsg *imsg)
 		answer = (struct imsg_kx2_finished){
 		    .conn = message->conn, .refusal = CAUSE_HOST_KEY};
 	if (answer.refusal == CAUSE_NONE && peer.frame != NULL)
-		passwords_accepted(answer.serial);
+		passwords_mark_accepted(answer.serial);
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_KX2_FINISHED, 0, -1, &answer,
 	    sizeof(answer));
 	sodium_memzero(&answer, sizeof(answer));
@@ -171,7 +171,7 @@ parent_handle_session_up(void *arg, struct imsg *imsg)
 		return;
 	}
 	eviction_on_connect(session);
-	rotation_driver_peer_up(session);
+	rotation_driver_peer_changed(session);
 	members_on_connect(session);
 }
 
@@ -188,7 +188,7 @@ parent_handle_session_end(void *arg, struct imsg *imsg)
 	up = session->up;
 	session->up = false;
 	if (up)
-		rotation_driver_peer_up(session);
+		rotation_driver_peer_changed(session);
 	session_end(session);
 }
 
@@ -210,7 +210,7 @@ session_renewed(const struct session *session)
 		return;
 	/* This finds the same session, without the const. */
 	eviction_on_connect(sessions_find(parent.sessions, session->id));
-	rotation_driver_peer_up(session);
+	rotation_driver_peer_changed(session);
 	parent_renew_esp(session);
 }
 

@@ -367,7 +367,7 @@ void
 known_hosts_start(void)
 {
 	static struct finding_slot new_key;
-	FILE *file = state_read_hosts(parent.state);
+	FILE *file = state_open_hosts(parent.state);
 	char text[PEERNAME_STRLEN];
 	struct reason warning = {0};
 	bool lost;
@@ -441,7 +441,7 @@ known_hosts_at(size_t slot)
 }
 
 bool
-known_hosts_listed(uint64_t serial)
+known_hosts_serial_valid(uint64_t serial)
 {
 	return serial >> 32 == hosts.serial >> 32;
 }
@@ -520,7 +520,8 @@ known_hosts_admit(const struct session *session, const char *nickname)
 	/* Keep the first nickname, made safe for the file. */
 	if (nickname == NULL || *nickname == '\0' || *host->nickname != '\0')
 		return true;
-	for (size_t i = 0; i + 1 < CTL_HOST_NICKNAME && nickname[i] != 0; i++) {
+	for (size_t i = 0; i + 1 < CTL_HOST_NICKNAME_MAX && nickname[i] != 0;
+	    i++) {
 		host->nickname[i] =
 		    nickname[i] > ' ' && nickname[i] <= '~' ? nickname[i] : '?';
 		host->nickname[i + 1] = '\0';
@@ -543,7 +544,7 @@ refuse_session(struct session *session)
 	if (session == NULL)
 		return;
 	session->up = false;
-	rotation_driver_peer_up(session);
+	rotation_driver_peer_changed(session);
 	session_end(session);
 }
 

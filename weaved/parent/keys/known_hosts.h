@@ -32,7 +32,7 @@ const struct ctl_host *known_hosts_at(size_t slot);
  * Returns false if this serial (struct ctl_host) is from an earlier run of the
  * daemon.
  */
-bool known_hosts_listed(uint64_t serial);
+bool known_hosts_serial_valid(uint64_t serial);
 
 /*
  * Decides on a session after its handshake, and again when it comes up. May pin

@@ -67,7 +67,7 @@ static struct {
 } members;
 
 static bool known_matters_less(const struct known *, const struct known *);
-static struct known *known_get(uint64_t);
+static struct known *known_find_or_add(uint64_t);
 static bool is_remembered(const struct known *, time_t);
 static void save_known(bool);
 static void on_save_timer(evutil_socket_t, short, void *);
@@ -80,7 +80,7 @@ members_start(void)
 	size_t n = state_load_members(parent.state, saved);
 
 	for (size_t i = 0; i < n; i++)
-		known_get(saved[i].name)->last_peer_time =
+		known_find_or_add(saved[i].name)->last_peer_time =
 		    saved[i].last_peer_time;
 	members.save_timer = timer_new(parent.base, on_save_timer, NULL);
 }
@@ -110,7 +110,7 @@ known_matters_less(const struct known *a, const struct known *b)
 
 /* Finds or adds a peer. In a full list, replaces the least important one. */
 static struct known *
-known_get(uint64_t name)
+known_find_or_add(uint64_t name)
 {
 	struct known *least = &members.known[0], *known;
 
@@ -191,7 +191,7 @@ members_handle_part(void *arg, struct imsg *imsg)
 		if (message->peers[i].name == parent.name)
 			continue;
 		message->peers[i].nickname[IMSG_NICKNAME_MAX - 1] = '\0';
-		known = known_get(message->peers[i].name);
+		known = known_find_or_add(message->peers[i].name);
 		known->in_new_list = true;
 		/*
 		 * Weave routers take no part in rotations, because they cannot
@@ -231,7 +231,7 @@ members_engine_gone(void)
 void
 members_peer_up(uint64_t name, bool up)
 {
-	struct known *known = known_get(name);
+	struct known *known = known_find_or_add(name);
 
 	known->up = up;
 	if (up)
@@ -244,7 +244,7 @@ members_peer_up(uint64_t name, bool up)
 void
 members_left(uint64_t name)
 {
-	struct known *known = known_get(name);
+	struct known *known = known_find_or_add(name);
 	const bool is_in_file =
 	    is_remembered(known, time(NULL)) && !known->left_until_return;
 
@@ -260,7 +260,7 @@ members_left(uint64_t name)
 void
 members_on_connect(struct session *session)
 {
-	known_get(session->peer)->via_shortcut =
+	known_find_or_add(session->peer)->via_shortcut =
 	    be16dec(session->addr.bytes) == 0x0100;
 	members_send(session);
 }
@@ -311,7 +311,7 @@ members_recv(const struct session_body *missing)
 
 		if (name == 0 || name == parent.name ||
 		    age >= REMEMBER_SECONDS ||
-		    (known = known_get(name))->left_until_return ||
+		    (known = known_find_or_add(name))->left_until_return ||
 		    known->last_peer_time >= time(NULL) - age ||
 		    !known_hosts_record(name))
 			continue;

@@ -106,7 +106,7 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 	read->password[PASSWORD_HARDENED] = password_read(source->path, error);
 	if (read->password[PASSWORD_HARDENED] != NULL)
 		return true;
-	passwords_unread(read);
+	passwords_free_read(read);
 	return false;
 }
 
@@ -123,7 +123,7 @@ check_password(const struct password *password,
 	if ((advice = password_is_placeholder(password)) != NULL)
 		reason_set_detail(warning, CAUSE_PASSWORD_PUBLIC, "%.80s\t%s",
 		    source->path, advice);
-	else if (password_has_whitespace(password, source, text))
+	else if (password_has_stray_text(password, source, text))
 		reason_set_detail(warning, CAUSE_PASSWORD_STRAY, "%s", text);
 }
 
@@ -165,7 +165,7 @@ passwords_check(struct reason *warning)
 }
 
 void
-passwords_unread(struct passwords_read *read)
+passwords_free_read(struct passwords_read *read)
 {
 	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		password_free(read->password[i]);
@@ -272,7 +272,7 @@ save_for_restart(enum password_kind kind)
 }
 
 void
-passwords_accepted(uint32_t serial)
+passwords_mark_accepted(uint32_t serial)
 {
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		if (serial != 0 && serial != passwords.accepted[i] &&
@@ -333,7 +333,7 @@ passwords_reload(
 		if (keyring_take_over(&passwords.keyring[i], next[i]))
 			changed = true;
 	}
-	passwords_unread(read);
+	passwords_free_read(read);
 	if (done && memcmp(&kept, &passwords.not_used, sizeof(kept)) != 0) {
 		passwords.not_used = kept;
 		parent_passwords_changed();
@@ -530,8 +530,8 @@ watch_expiry(void)
 
 	for (size_t i = 0; i < PASSWORD_KINDS; i++)
 		if (passwords.keyring[i] != NULL &&
-		    keyring_next(passwords.keyring[i]) < next)
-			next = keyring_next(passwords.keyring[i]);
+		    keyring_next_expiry(passwords.keyring[i]) < next)
+			next = keyring_next_expiry(passwords.keyring[i]);
 	if (next == KEYRING_NEVER)
 		return;
 	if (passwords.expiry == NULL)

@@ -44,7 +44,7 @@ bool passwords_read(const struct conf *conf, struct passwords_read *read,
 void passwords_check_read(
     const struct passwords_read *read, struct reason *warning);
 void passwords_check(struct reason *warning);
-void passwords_unread(struct passwords_read *read);
+void passwords_free_read(struct passwords_read *read);
 
 /*
  * If the configuration says so, passwords_keep() makes the daemon save its
@@ -83,7 +83,7 @@ void passwords_describe(enum password_kind kind, struct ctl_password *row);
 void passwords_announce(void);
 
 /* Call this when a peer has proved to have the password with this serial. */
-void passwords_accepted(uint32_t serial);
+void passwords_mark_accepted(uint32_t serial);
 /* Returns true if peers of version 3 may use the password with this serial. */
 bool passwords_accepts(uint32_t serial);
 /*

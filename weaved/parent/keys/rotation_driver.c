@@ -38,10 +38,10 @@ static struct {
 	enum password_kind mesh_kind, local_kind;
 } driver;
 
-static bool is_revoked(const struct session *);
+static bool reauth_if_revoked(const struct session *);
 static enum password_kind kind_of(bool);
 static bool is_leader_command(uint8_t);
-static bool request_password(
+static bool password_from_request(
     const struct ctl_rotate *, bool, struct password **, struct reason *);
 static void op_send(void *, uint64_t, const struct session_body *);
 static enum ctl_rotation_step op_step(void *);
@@ -57,7 +57,7 @@ static bool change_here(enum password_kind, enum ctl_rotate_action,
 static bool is_moot_finish(const struct ctl_rotate *);
 static void give_up_old(enum password_kind);
 static bool all_have_new(enum password_kind);
-static void check_old_passwords(evutil_socket_t, short, void *);
+static void expire_old_passwords(evutil_socket_t, short, void *);
 static void update_view(void);
 static void tick(evutil_socket_t, short, void *);
 static enum cause check_request(const struct ctl_rotate *);
@@ -84,7 +84,7 @@ static const struct rotation_ops ops = {
  * So this function also asks the engine to re-authenticate.
  */
 static bool
-is_revoked(const struct session *session)
+reauth_if_revoked(const struct session *session)
 {
 	uint64_t now = proc_now();
 
@@ -115,8 +115,8 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 	struct session *session = sessions_of_peer(parent.sessions, peer);
 	struct session_body copy;
 
-	if (session == NULL || !eviction_may_send(session, body) ||
-	    (body->kind == ROTATE_MESH_STAGE && is_revoked(session)))
+	if (session == NULL || !eviction_prepare_send(session, body) ||
+	    (body->kind == ROTATE_MESH_STAGE && reauth_if_revoked(session)))
 		return;
 	copy = *body;
 	if (KIND(arg) == PASSWORD_HARDENED)
@@ -210,7 +210,7 @@ op_ended(void *arg, const struct reason *why, const char *step)
 {
 	char text[CAUSE_TEXT_MAX];
 
-	if (eviction_continues(why->cause))
+	if (eviction_advance(why->cause))
 		return;
 	if (why->cause == CAUSE_NONE)
 		log_info(LOG_PREFIX "%s", step);
@@ -237,11 +237,11 @@ rotation_driver_start(void)
 			fatalx("no memory for rotations");
 	}
 	driver.timer = timer_new(parent.base, tick, NULL);
-	driver.old_timer = timer_new(parent.base, check_old_passwords, NULL);
+	driver.old_timer = timer_new(parent.base, expire_old_passwords, NULL);
 	members_start();
 	eviction_start();
 	rotation_driver_configure();
-	check_old_passwords(-1, 0, NULL);
+	expire_old_passwords(-1, 0, NULL);
 }
 
 void
@@ -270,7 +270,7 @@ rotation_driver_engine_gone(void)
 	members_engine_gone();
 	driver.peers_asked_at = 0;
 	driver.awaits_peers = true;
-	rotation_wait_view(driver.rotation[driver.mesh_kind]);
+	rotation_expect_view(driver.rotation[driver.mesh_kind]);
 }
 
 void
@@ -282,7 +282,7 @@ rotation_driver_control_gone(void)
 void
 rotation_driver_finishing(enum password_kind kind)
 {
-	rotation_finishing(driver.rotation[kind], true);
+	rotation_set_finishing(driver.rotation[kind], true);
 }
 
 /*
@@ -297,11 +297,11 @@ change_here(enum password_kind kind, enum ctl_rotate_action action,
 	    keyring_step(passwords_keyring(kind)) == CTL_ROTATION_COMMITTED;
 
 	if (finish)
-		rotation_finishing(driver.rotation[kind], true);
+		rotation_set_finishing(driver.rotation[kind], true);
 	if (passwords_change(kind, action, password, generated, why))
 		return true;
 	if (finish)
-		rotation_finishing(driver.rotation[kind], false);
+		rotation_set_finishing(driver.rotation[kind], false);
 	return false;
 }
 
@@ -320,7 +320,7 @@ rotation_driver_step(enum ctl_rotate_action action)
 
 /*
  * Revokes the previous daemon's password. While an earlier change is not in use
- * yet, this is left to the next check_old_passwords().
+ * yet, this is left to the next expire_old_passwords().
  */
 static void
 give_up_old(enum password_kind kind)
@@ -358,7 +358,7 @@ all_have_new(enum password_kind kind)
  * also given up when all of them have the new password.
  */
 static void
-check_old_passwords(evutil_socket_t fd, short what, void *arg)
+expire_old_passwords(evutil_socket_t fd, short what, void *arg)
 {
 	uint64_t wait = OLD_CHECK_MS, left;
 	bool any = false;
@@ -395,11 +395,11 @@ update_view(void)
 }
 
 void
-rotation_driver_peer_up(const struct session *session)
+rotation_driver_peer_changed(const struct session *session)
 {
 	members_peer_up(session->peer, session->up);
 	if (session->up)
-		passwords_accepted(session->keys.serial);
+		passwords_mark_accepted(session->keys.serial);
 	update_view();
 }
 
@@ -461,13 +461,13 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 		spawn_send(parent.procs[PROC_ENGINE], IMSG_LEFT, 0, -1,
 		    &from->peer, sizeof(from->peer));
 	} else if (body->kind == ROTATE_MESH_EVICT) {
-		if (!is_revoked(from))
+		if (!reauth_if_revoked(from))
 			eviction_receive(from, body);
 	} else if (body->kind == ROTATE_MESH_REMOVED) {
-		if (!is_revoked(from))
+		if (!reauth_if_revoked(from))
 			removal_receive(from, body);
 	} else if (body->kind == ROTATE_MESH_MISSING) {
-		if (!is_revoked(from))
+		if (!reauth_if_revoked(from))
 			members_recv(body);
 		update_view();
 	} else if (is_leader_command(body->kind) &&
@@ -480,8 +480,8 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 		 */
 		if (body->kind == ROTATE_MESH_ASK)
 			members_send(from);
-		rotation_receive(
-		    rotation, from->peer, is_revoked(from), body, proc_now());
+		rotation_receive(rotation, from->peer, reauth_if_revoked(from),
+		    body, proc_now());
 	}
 }
 
@@ -553,7 +553,7 @@ lead(uint32_t request, const struct ctl_rotate *message,
 	/* Wait for the engine's list of peers, so that none is overlooked. */
 	driver.peers_asked_at = 0;
 	driver.awaits_peers = true;
-	rotation_wait_view(driver.rotation[kind]);
+	rotation_expect_view(driver.rotation[kind]);
 	tick(-1, 0, NULL);
 	return true;
 }
@@ -592,7 +592,7 @@ rotation_driver_take_over(uint32_t request)
 }
 
 void
-rotation_driver_evict(enum ctl_rotate_action goal, bool generate)
+rotation_driver_lead(enum ctl_rotate_action goal, bool generate)
 {
 	const struct ctl_rotate message = {
 	    goal, (uint8_t)passwords_kind_of_v3()};
@@ -610,7 +610,7 @@ rotation_driver_evict(enum ctl_rotate_action goal, bool generate)
  * to NULL if it needs none. Returns false and the reason if that fails.
  */
 static bool
-request_password(const struct ctl_rotate *message, bool generate,
+password_from_request(const struct ctl_rotate *message, bool generate,
     struct password **password, struct reason *why)
 {
 	bool given = message->length > 0 &&
@@ -638,7 +638,7 @@ rotation_driver_handle(void *arg, struct imsg *imsg)
 
 	reason_set(&why, check_request(message));
 	if (why.cause != CAUSE_NONE ||
-	    !request_password(message, generate, &password, &why)) {
+	    !password_from_request(message, generate, &password, &why)) {
 		parent_answer_id(id, &why);
 		return;
 	}

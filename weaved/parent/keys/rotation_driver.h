@@ -18,7 +18,7 @@ void rotation_driver_configure(void);
 void rotation_driver_engine_gone(void);
 void rotation_driver_control_gone(void);
 /* Called when a session has come up, was re-authenticated, or is to end. */
-void rotation_driver_peer_up(const struct session *session);
+void rotation_driver_peer_changed(const struct session *session);
 /* Handles a message from the peer's parent. */
 void rotation_driver_receive(struct session *from, struct session_body *body);
 /*
@@ -32,12 +32,12 @@ void rotation_driver_send(
 /*
  * For evictions. rotation_driver_yield() stops leading in favour of a peer's
  * eviction. rotation_driver_take_over() does so for our own eviction, whose
- * result answers this control request. rotation_driver_evict() leads one of the
+ * result answers this control request. rotation_driver_lead() leads one of the
  * eviction's rotations.
  */
 void rotation_driver_yield(uint64_t peer, const struct reason *why);
 void rotation_driver_take_over(uint32_t request);
-void rotation_driver_evict(enum ctl_rotate_action goal, bool generate);
+void rotation_driver_lead(enum ctl_rotate_action goal, bool generate);
 /* Takes a step on this host alone. Logs a failure, and returns false. */
 bool rotation_driver_step(enum ctl_rotate_action action);
 /*

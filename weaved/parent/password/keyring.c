@@ -53,7 +53,7 @@ make_mark(const struct password *password, uint8_t mark[crypto_shorthash_BYTES])
  * old one. The password's sessions then continue.
  */
 uint32_t
-keyring_serial_of(struct keyring *keyring, const struct password *password)
+keyring_assign_serial(struct keyring *keyring, const struct password *password)
 {
 	uint8_t mark[crypto_shorthash_BYTES];
 
@@ -263,7 +263,7 @@ keyring_set_second(struct keyring *keyring, const struct password *password,
 	keyring->password[1] = password_copy(password);
 	if (keyring->password[1] == NULL)
 		return fail(why, CAUSE_ROTATION_MEMORY, "");
-	keyring->serial[1] = keyring_serial_of(keyring, password);
+	keyring->serial[1] = keyring_assign_serial(keyring, password);
 	return true;
 }
 
@@ -558,7 +558,7 @@ keyring_expire(struct keyring *keyring, uint64_t now)
 }
 
 uint64_t
-keyring_next(const struct keyring *keyring)
+keyring_next_expiry(const struct keyring *keyring)
 {
 	uint64_t next = KEYRING_NEVER;
 
@@ -573,7 +573,7 @@ void
 keyring_describe(
     const struct keyring *keyring, uint64_t now, struct ctl_rotation *row)
 {
-	uint64_t next = keyring_next(keyring);
+	uint64_t next = keyring_next_expiry(keyring);
 	char path[PATH_MAX + PASSWORD_FILES_SUFFIX_MAX];
 
 	memset(row, 0, sizeof(*row));

@@ -135,7 +135,7 @@ uint32_t keyring_expire(struct keyring *keyring, uint64_t now);
  * Returns the time when keyring_expire() must be called again, or
  * KEYRING_NEVER.
  */
-uint64_t keyring_next(const struct keyring *keyring);
+uint64_t keyring_next_expiry(const struct keyring *keyring);
 
 /* Fills in *row, but leaves the field "hardened" to the caller. */
 void keyring_describe(

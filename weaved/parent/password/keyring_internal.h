@@ -51,7 +51,7 @@ struct found {
 	const struct password *second; /* NULL if there is none */
 };
 
-uint32_t keyring_serial_of(
+uint32_t keyring_assign_serial(
     struct keyring *keyring, const struct password *password);
 bool keyring_is_read_only(const struct password_source *source);
 struct found keyring_files_state(const struct password_files *files);

@@ -216,7 +216,7 @@ replace_gracefully(struct keyring *keyring, const struct password *password,
 	if (keyring->step == CTL_ROTATION_COMMITTED)
 		keyring_revoke(keyring, 1, now);
 	keyring->password[1] = copy;
-	keyring->serial[1] = keyring_serial_of(keyring, copy);
+	keyring->serial[1] = keyring_assign_serial(keyring, copy);
 	swap(keyring);
 	keyring->step = CTL_ROTATION_COMMITTED;
 	return true;
@@ -246,7 +246,7 @@ adopt_files(struct keyring *keyring, const struct found *found, uint64_t now,
 			if (password_equal(copy[i], keyring->password[j]))
 				serial[i] = keyring->serial[j];
 		if (serial[i] == 0)
-			serial[i] = keyring_serial_of(keyring, copy[i]);
+			serial[i] = keyring_assign_serial(keyring, copy[i]);
 	}
 	for (size_t j = 0; j < 2; j++) {
 		uint32_t old = keyring->serial[j];

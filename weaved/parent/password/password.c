@@ -310,7 +310,7 @@ stray_text(const struct password *password)
 }
 
 bool
-password_has_whitespace(const struct password *password,
+password_has_stray_text(const struct password *password,
     const struct password_source *source, char warning[PASSWORD_WARNING_MAX])
 {
 	const char *first = whitespace_first(password);

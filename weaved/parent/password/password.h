@@ -90,7 +90,7 @@ bool password_equal(const struct password *a, const struct password *b);
  * an editor may have left there, such as a carriage return, or if it has a
  * second line, a no-break space or the name of the variable.
  */
-bool password_has_whitespace(const struct password *password,
+bool password_has_stray_text(const struct password *password,
     const struct password_source *source, char warning[PASSWORD_WARNING_MAX]);
 /* Returns a rough upper estimate of the password's strength, in bits. */
 unsigned int password_bits(const struct password *password);

@@ -68,7 +68,7 @@ rotation_free(struct rotation *rotation)
 }
 
 void
-rotation_finishing(struct rotation *rotation, bool finishing)
+rotation_set_finishing(struct rotation *rotation, bool finishing)
 {
 	if (same(rotation->record.id, none) ||
 	    rotation->record.finishing == finishing)

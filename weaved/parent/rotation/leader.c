@@ -73,10 +73,10 @@ static void drive_asking(struct rotation *, uint64_t);
 static void drive_acting(struct rotation *, uint64_t);
 static void decide(struct rotation *, uint64_t);
 static void decide_forward(struct rotation *, enum ctl_rotation_step, uint64_t);
-static bool all_may_finish(struct rotation *);
+static bool prepare_finish(struct rotation *);
 static const struct member *find_in_other_rotation(const struct rotation *);
 static void decide_abort(struct rotation *, enum ctl_rotation_step, uint64_t);
-static bool know_abort_target(struct rotation *);
+static bool choose_abort_target(struct rotation *);
 static bool choose_rotation(struct rotation *);
 static void begin_acting(struct rotation *, enum rotation_kind, uint64_t);
 static void on_deadline(struct rotation *, uint64_t);
@@ -308,7 +308,7 @@ rotation_yield(
 }
 
 void
-rotation_wait_view(struct rotation *rotation)
+rotation_expect_view(struct rotation *rotation)
 {
 	rotation->awaits_view = true;
 }
@@ -507,7 +507,7 @@ decide(struct rotation *rotation, uint64_t now)
 		return;
 	}
 	rotation->granted = true;
-	if (rotation->goal == CTL_ROTATE_ABORT ? !know_abort_target(rotation)
+	if (rotation->goal == CTL_ROTATE_ABORT ? !choose_abort_target(rotation)
 					       : !choose_rotation(rotation))
 		return;
 	for (size_t i = 0; i < rotation->nmembers; i++) {
@@ -534,7 +534,7 @@ decide(struct rotation *rotation, uint64_t now)
  * which of them have finished it and which never began it.
  */
 static bool
-know_abort_target(struct rotation *rotation)
+choose_abort_target(struct rotation *rotation)
 {
 	if (!same(rotation->id, none))
 		return true;
@@ -621,7 +621,7 @@ decide_forward(
 		begin_acting(rotation, ROTATE_MESH_COMMIT, now);
 	else if (low == CTL_ROTATION_COMMITTED &&
 	    rotation->goal > CTL_ROTATE_COMMIT) {
-		if (all_may_finish(rotation))
+		if (prepare_finish(rotation))
 			begin_acting(rotation, ROTATE_MESH_FINISH, now);
 	} else if (rotation->finished && !rotation->acted)
 		stop_leading(rotation, REASON(MESH_ALL_FINISHED), "");
@@ -635,7 +635,7 @@ decide_forward(
  * password.
  */
 static bool
-all_may_finish(struct rotation *rotation)
+prepare_finish(struct rotation *rotation)
 {
 	for (size_t i = 0; i < rotation->nmembers; i++) {
 		struct member *member = &rotation->members[i];

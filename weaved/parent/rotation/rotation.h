@@ -163,7 +163,7 @@ void rotation_free(struct rotation *rotation);
  * told that this host has already finished it. Call this with false if the old
  * password was kept after all.
  */
-void rotation_finishing(struct rotation *rotation, bool finishing);
+void rotation_set_finishing(struct rotation *rotation, bool finishing);
 /*
  * If disabled is true, as with "mesh-rotation: no", this host refuses all
  * commands and requests of other hosts.
@@ -190,7 +190,7 @@ bool rotation_leading(const struct rotation *rotation);
  * Call this after rotation_lead() to delay the first step until the
  * next rotation_view().
  */
-void rotation_wait_view(struct rotation *rotation);
+void rotation_expect_view(struct rotation *rotation);
 /*
  * If this host leads a rotation, adds "peers" to the hosts that the rotation
  * has to reach, and records which hosts are up.

@@ -65,7 +65,7 @@ docker_open(char error[CONF_ERROR_MAX])
  * Docker.
  */
 void
-docker_start(struct spawn *docker)
+docker_send_sockets(struct spawn *docker)
 {
 	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
 

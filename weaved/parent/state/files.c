@@ -224,7 +224,7 @@ quarantine_ipam(void)
 }
 
 void
-files_start_engine(struct spawn *engine)
+files_setup_engine(struct spawn *engine)
 {
 	const struct settings *set = &parent.conf->set;
 
@@ -232,7 +232,7 @@ files_start_engine(struct spawn *engine)
 	if (set->ipalloc_range.len != 0) {
 		in_use_send(engine);
 		if (!settings_have_ranges(set) &&
-		    state_keep_restored(parent.state) == -1)
+		    state_mark_restored(parent.state) == -1)
 			log_warn_errno(
 			    "cannot note that this host is restored");
 		if (!files_load(engine, STATE_FILE_IPAM))

@@ -23,7 +23,7 @@ bool files_start(void);
  */
 bool files_load(struct spawn *child, enum state_file which);
 /* Sends a new engine its saved files. Call it after IMSG_CONF. */
-void files_start_engine(struct spawn *engine);
+void files_setup_engine(struct spawn *engine);
 /*
  * Reads the host-ranges file at startup. Unlike in a reload, a bad line then
  * affects only the host that it names.

@@ -200,7 +200,7 @@ state_start(struct state *state)
 bool
 state_is_stalled(const struct state *state)
 {
-	return writer_stalled(state->writer) >= STATE_WAIT_MS;
+	return writer_job_age(state->writer) >= STATE_WAIT_MS;
 }
 
 static int
@@ -376,7 +376,7 @@ state_host_seed(const struct state *state, uint64_t name,
 }
 
 FILE *
-state_read_hosts(const struct state *state)
+state_open_hosts(const struct state *state)
 {
 	return state_fopen(state, STATE_HOSTS);
 }
@@ -391,7 +391,7 @@ state_save_hosts(const struct state *state, const char *text, size_t len)
 }
 
 FILE *
-state_read_evictions(const struct state *state)
+state_open_evictions(const struct state *state)
 {
 	return state_fopen(state, STATE_EVICTIONS);
 }
@@ -740,7 +740,7 @@ state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 }
 
 int
-state_keep_restored(const struct state *state)
+state_mark_restored(const struct state *state)
 {
 	struct imsg_conf conf;
 
@@ -781,7 +781,7 @@ state_save_file_later(const struct state *state, enum state_file which,
 }
 
 void
-state_load_list(const struct state *state, char *uid, size_t size)
+state_load_list_uid(const struct state *state, char *uid, size_t size)
 {
 	FILE *file = state_fopen(state, STATE_LIST);
 
@@ -795,7 +795,7 @@ state_load_list(const struct state *state, char *uid, size_t size)
 }
 
 int
-state_save_list(const struct state *state, const char *uid)
+state_save_list_uid(const struct state *state, const char *uid)
 {
 	char text[CTL_TEXT_MAX];
 

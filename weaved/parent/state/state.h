@@ -80,10 +80,10 @@ int state_secret(const struct state *state, uint8_t *secret, size_t size);
 int state_host_seed(const struct state *state, uint64_t name,
     uint8_t seed[KX3_KEY_LEN], bool *lost);
 /* Opens the file with the keys of the peers. Returns NULL with errno. */
-FILE *state_read_hosts(const struct state *state);
+FILE *state_open_hosts(const struct state *state);
 int state_save_hosts(const struct state *state, const char *text, size_t len);
 /* The same for the file with the latest evictions (keys/eviction.c). */
-FILE *state_read_evictions(const struct state *state);
+FILE *state_open_evictions(const struct state *state);
 int state_save_evictions(
     const struct state *state, const void *data, size_t len);
 
@@ -162,7 +162,7 @@ void state_describe_ipam(const struct state *state, struct imsg_conf *conf);
  * next save erases the evidence. state_save_had_peers() removes the marker.
  * Returns 0, or -1 with errno.
  */
-int state_keep_restored(const struct state *state);
+int state_mark_restored(const struct state *state);
 /* Records that this host has had peers. Returns 0, or -1 with errno. */
 int state_save_had_peers(const struct state *state);
 /*
@@ -178,10 +178,10 @@ void state_save_file_later(const struct state *state, enum state_file which,
 /*
  * Load and save the UID of the Kubernetes peer list in which this host was last
  * seen. The UID is empty if this host has never been in such a list.
- * state_save_list() returns 0, or -1 with errno.
+ * state_save_list_uid() returns 0, or -1 with errno.
  */
-void state_load_list(const struct state *state, char *uid, size_t size);
-int state_save_list(const struct state *state, const char *uid);
+void state_load_list_uid(const struct state *state, char *uid, size_t size);
+int state_save_list_uid(const struct state *state, const char *uid);
 /* Renames the file with IPAM's state to ipam.damaged. */
 int state_quarantine_ipam(const struct state *state);
 

@@ -154,7 +154,7 @@ writer_reap(struct writer *writer)
 }
 
 uint64_t
-writer_stalled(struct writer *writer)
+writer_job_age(struct writer *writer)
 {
 	uint64_t ms;
 

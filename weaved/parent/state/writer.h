@@ -42,6 +42,6 @@ bool writer_wait(struct writer *writer, uint64_t ms);
 int writer_fd(const struct writer *writer);
 void writer_reap(struct writer *writer);
 /* Returns for how many ms the present job has run, or 0 if there is none. */
-uint64_t writer_stalled(struct writer *writer);
+uint64_t writer_job_age(struct writer *writer);
 
 #endif

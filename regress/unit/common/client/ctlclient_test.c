@@ -336,7 +336,7 @@ check_open(serve function, int timeout, const char *text)
 static void
 check_ask(serve function, int timeout, const char *text)
 {
-	const struct ctl_show show = {CTL_SHOW_ALL};
+	const struct ctl_show show = {CTL_SHOW_REPORT};
 	struct report report = {.now = 0};
 	char error[CTLCLIENT_ERROR_MAX] = "";
 	pid_t pid = daemon_start(function);
@@ -431,7 +431,7 @@ TEST(version_mismatch_is_explained)
 
 TEST(answers_of_older_daemon_are_read)
 {
-	const struct ctl_show show = {CTL_SHOW_ALL};
+	const struct ctl_show show = {CTL_SHOW_REPORT};
 	char error[CTLCLIENT_ERROR_MAX] = "";
 	struct report report = {.now = 0};
 	pid_t pid = daemon_start(serve_old);

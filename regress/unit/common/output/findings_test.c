@@ -297,13 +297,13 @@ TEST(removal_advice_uses_only_a_safe_and_unique_nickname)
 		sample_add(&report, CTL_IPAM_PEER, &row, sizeof(row));
 		ADD(CTL_IPAM_PEER, ctl_ipam_peer, SAMPLE_NAME(3), "other");
 		owner = report.rows[CTL_IPAM_PEER].data;
-		findings_removal(&report, owner, text);
+		findings_removal_advice(&report, owner, text);
 		ATF_CHECK_EQ_MSG(
 		    i == 0, strstr(text, nicknames[i]) != NULL, "%s", text);
 	}
 	ADD(CTL_RANGES, ctl_ranges, .source = "kubernetes");
 	ATF_CHECK_STREQ(
-	    "delete its Node", findings_removal(&report, owner, text));
+	    "delete its Node", findings_removal_advice(&report, owner, text));
 }
 
 /* A host that has left may be back with a wrong password. */

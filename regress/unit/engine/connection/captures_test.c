@@ -363,7 +363,7 @@ flow_decode(struct capture *c, struct flow *flow)
 		ATF_REQUIRE((size_t)(end - p) >= len);
 		body = p;
 		if (flow->public != NULL) {
-			body = p + WIRE_TAG;
+			body = p + WIRE_TAG_LEN;
 			ATF_REQUIRE(wire_open(
 			    flow->key, flow->outbound, counter, body, p, len));
 		}
@@ -395,7 +395,7 @@ capture_udp(struct capture *c, const uint8_t *ip, size_t len)
 	data = malloc(len - header);
 	memcpy(data, ip + header, len - header);
 	datagram = (struct sleeve_datagram){.data = data, .len = len - header};
-	ATF_REQUIRE(sleeve_datagram_name(&datagram, &name));
+	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
 	ATF_CHECK_EQ(0x0a0000000000 + ip[15], name);
 	for (size_t i = 0; i < c->nflows; i++) {
 		const struct flow *flow = &c->flows[i];

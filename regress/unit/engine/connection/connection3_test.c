@@ -558,7 +558,7 @@ old_member(uint8_t key[32])
 	    .has_overlays = true,
 	    .overlays = "sleeve"};
 	uint8_t intro[40] = "weave\2\2\1", got[40], text[FEATURES_MAX];
-	uint8_t secret[32], box[WIRE_LENGTH_LEN + WIRE_TAG + FEATURES_MAX];
+	uint8_t secret[32], box[WIRE_LENGTH_LEN + WIRE_TAG_LEN + FEATURES_MAX];
 	crypto_hash_sha256_state hash;
 	int fd = node_raw(&net, 1, UNKNOWN_SRC);
 	size_t len;
@@ -573,9 +573,9 @@ old_member(uint8_t key[32])
 	crypto_hash_sha256_update(&hash, (const uint8_t *)"s3cr3t", 6);
 	crypto_hash_sha256_final(&hash, key);
 	len = features_encode(&features, text, sizeof(text));
-	wire_length_put(len + WIRE_TAG, box);
+	wire_length_put(len + WIRE_TAG_LEN, box);
 	wire_seal(key, true, 0, box + WIRE_LENGTH_LEN, text, len);
-	raw_write(fd, box, WIRE_LENGTH_LEN + WIRE_TAG + len);
+	raw_write(fd, box, WIRE_LENGTH_LEN + WIRE_TAG_LEN + len);
 	meshes_run(&net, 100);
 	return fd;
 }

@@ -167,17 +167,17 @@ TEST(peer_is_asked_before_loss_is_reported)
 	connect_two("s3cr3t");
 	mesh = net.nodes[0].mesh;
 	net.nodes[1].received = UINT64_C(0x123456789a);
-	ATF_CHECK(!mesh_overlay_silent(mesh, 1, &reached, net.now));
+	ATF_CHECK(!mesh_overlay_probe(mesh, 1, &reached, net.now));
 	meshes_run(&net, 500);
-	ATF_CHECK(!mesh_overlay_silent(mesh, 1, &reached, net.now));
+	ATF_CHECK(!mesh_overlay_probe(mesh, 1, &reached, net.now));
 	ATF_CHECK_EQ(UINT64_C(0x123456789a), reached);
 	meshes_run(&net, 500);
 	net.silent[0][1] = net.silent[1][0] = true;
-	ATF_CHECK(!mesh_overlay_silent(mesh, 1, &reached, net.now));
+	ATF_CHECK(!mesh_overlay_probe(mesh, 1, &reached, net.now));
 	meshes_run(&net, 900);
-	ATF_CHECK(!mesh_overlay_silent(mesh, 1, &reached, net.now));
+	ATF_CHECK(!mesh_overlay_probe(mesh, 1, &reached, net.now));
 	meshes_run(&net, 100);
-	ATF_CHECK(mesh_overlay_silent(mesh, 1, &reached, net.now));
+	ATF_CHECK(mesh_overlay_probe(mesh, 1, &reached, net.now));
 	meshes_free(&net);
 }
 

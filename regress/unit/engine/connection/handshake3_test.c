@@ -187,7 +187,7 @@ TEST(ends_are_final)
 			    handshake3_event(&hs, (enum handshake3_event)event,
 				input.data, input.len));
 			ATF_CHECK_EQ(from, (int)hs.state);
-			ATF_CHECK_EQ(HANDSHAKE3_OPENED, hs.reason);
+			ATF_CHECK_EQ(HANDSHAKE3_NO_REASON, hs.reason);
 		}
 }
 
@@ -256,7 +256,7 @@ TEST(hello_with_own_role_or_id_is_refused)
 	ATF_CHECK_EQ(HANDSHAKE3_ASK_START,
 	    handshake3_event(&hs, HANDSHAKE3_GOT_HELLO, hello, sizeof(hello)));
 	ATF_CHECK_EQ(THEIRS, hs.peer);
-	handshake3_start(&hs, &start);
+	handshake3_fill_start(&hs, &start);
 	ATF_CHECK_EQ(HELLO_LEN, start.hello_len[0]);
 	ATF_CHECK_EQ(HELLO_MAX, start.hello_len[1]);
 	ATF_CHECK(memcmp(hello, start.hello[1], sizeof(hello)) == 0);

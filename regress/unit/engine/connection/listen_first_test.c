@@ -52,9 +52,9 @@ send_sealed(int fd, const uint8_t key[32], const uint8_t *text, size_t len)
 {
 	static uint8_t box[4096];
 
-	wire_length_put(len + WIRE_TAG, box);
+	wire_length_put(len + WIRE_TAG_LEN, box);
 	wire_seal(key, true, 0, box + 4, text, len);
-	raw_write(fd, box, 4 + WIRE_TAG + len);
+	raw_write(fd, box, 4 + WIRE_TAG_LEN + len);
 }
 
 static void

@@ -161,7 +161,7 @@ TEST(each_state_handles_each_input)
 				 */
 				if (todo == REAUTH_SEND)
 					ATF_CHECK_EQ(2000 + REAUTH_SILENCE,
-					    reauth.silent);
+					    reauth.answer_deadline);
 				ATF_CHECK(reauth_text(&reauth) != NULL);
 			}
 }

@@ -74,8 +74,8 @@ rounds(bool aegis)
 		ATF_CHECK(memcmp(&a.next, &b.next, sizeof(a.next)) == 0);
 		ATF_CHECK(memcmp(a.chain, b.chain, sizeof(a.chain)) == 0);
 		ATF_CHECK(sodium_is_zero(a.secret, sizeof(a.secret)));
-		rekey_used(&a);
-		rekey_used(&b);
+		rekey_advance_epoch(&a);
+		rekey_advance_epoch(&b);
 		ATF_CHECK(
 		    sodium_is_zero((const uint8_t *)&a.next, sizeof(a.next)));
 		ATF_CHECK_EQ(epoch, a.epoch);
@@ -155,7 +155,7 @@ TEST(interval_has_jitter)
 TEST(old_epoch_records_are_refused)
 {
 	static const uint8_t keys[2][32] = {{1}, {2}}, next[32] = {3};
-	uint8_t box[4][WIRE_TAG + 5], text[5];
+	uint8_t box[4][WIRE_TAG_LEN + 5], text[5];
 	struct record from, to;
 
 	ATF_REQUIRE(sodium_init() != -1);
@@ -181,7 +181,7 @@ TEST(old_epoch_records_are_refused)
 	ATF_CHECK(!record_open(&to, text, box[1], sizeof(box[1])));
 	record_key3(&to, true, keys);
 	ATF_CHECK(!record_open(&to, text, box[0], sizeof(box[0])));
-	ATF_CHECK(!record_open(&to, text, box[0], WIRE_TAG - 1));
+	ATF_CHECK(!record_open(&to, text, box[0], WIRE_TAG_LEN - 1));
 	/* Check the nonce against the specification. */
 	memset(text, 0, sizeof(text));
 	{

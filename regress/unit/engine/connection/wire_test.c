@@ -32,18 +32,19 @@ check_sealed(const json_t *c, const uint8_t key[WIRE_KEY_LEN], bool outbound)
 
 	wire_nonce_put(outbound, index, nonce);
 	ATF_CHECK(memcmp(nonce, want, sizeof(nonce)) == 0);
-	ATF_REQUIRE_EQ(boxlen, len + WIRE_TAG);
+	ATF_REQUIRE_EQ(boxlen, len + WIRE_TAG_LEN);
 	ATF_REQUIRE_EQ(wirelen, WIRE_LENGTH_LEN + boxlen);
 	out = calloc(1, wirelen);
 	ATF_REQUIRE(out != NULL);
 	wire_length_put(boxlen, out);
-	memcpy(out + WIRE_LENGTH_LEN + WIRE_TAG, text, len);
+	memcpy(out + WIRE_LENGTH_LEN + WIRE_TAG_LEN, text, len);
 	wire_seal(key, outbound, index, out + WIRE_LENGTH_LEN,
-	    out + WIRE_LENGTH_LEN + WIRE_TAG, len);
+	    out + WIRE_LENGTH_LEN + WIRE_TAG_LEN, len);
 	ATF_CHECK(memcmp(out, wire, wirelen) == 0);
 	ATF_CHECK_EQ(wire_length_get(out), boxlen);
-	ATF_CHECK(wire_open(key, outbound, index, box + WIRE_TAG, box, boxlen));
-	ATF_CHECK(memcmp(box + WIRE_TAG, text, len) == 0);
+	ATF_CHECK(
+	    wire_open(key, outbound, index, box + WIRE_TAG_LEN, box, boxlen));
+	ATF_CHECK(memcmp(box + WIRE_TAG_LEN, text, len) == 0);
 	free(text);
 	free(box);
 	free(wire);

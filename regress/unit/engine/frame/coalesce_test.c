@@ -79,7 +79,7 @@ on_write(void *arg, const struct iovec *iov, int count, size_t frames)
 	}
 	if (!segment_wanted(&header)) {
 		world.completed += header.flags != 0;
-		ATF_REQUIRE(segment_complete(whole, len, &header));
+		ATF_REQUIRE(segment_complete_csum(whole, len, &header));
 		ATF_CHECK_EQ(1, frames);
 		out_add(whole, len, 1);
 	} else {
@@ -370,7 +370,7 @@ TEST(differing_headers_are_not_joined)
 			    .flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
 			    .csum_start = 14,
 			    .csum_offset = 10};
-			ATF_REQUIRE(segment_complete(data, 34, &header));
+			ATF_REQUIRE(segment_complete_csum(data, 34, &header));
 		}
 		memset(data + field, 0, 2);
 		if (inet_frame_valid(data, len))

@@ -111,7 +111,7 @@ TEST(fragmentation_needed_matches_vectors)
 
 		want = vectors_bytes(c, "reply", &len);
 		ATF_REQUIRE_EQ(len,
-		    frame_too_big(
+		    frame_make_too_big(
 			&frame, (uint32_t)vectors_u64(c, "mtu"), out));
 		ATF_CHECK_EQ(0, memcmp(want, out, len));
 		free(want);
@@ -174,7 +174,7 @@ TEST(bad_header_lengths_are_refused)
 	ATF_REQUIRE_EQ(FRAME_IPV4, frame.class);
 	ATF_CHECK_EQ(60, frame.ip_header);
 	ATF_CHECK_EQ(
-	    FRAME_ETHERNET + 28 + 60, frame_too_big(&frame, 1000, out));
+	    FRAME_ETHERNET + 28 + 60, frame_make_too_big(&frame, 1000, out));
 	ATF_CHECK(checksum_right(out + FRAME_ETHERNET, 20));
 	ATF_CHECK(checksum_right(out + FRAME_ETHERNET + 20, 8 + 60));
 	ATF_CHECK_EQ(

@@ -34,7 +34,8 @@ make(uint8_t next, const char *headers, size_t len)
 static bool
 answered(void)
 {
-	return ipv6_too_big(&frame, 1300, NAME, &(uint64_t){0}, 0, out) != 0;
+	return ipv6_make_too_big(&frame, 1300, NAME, &(uint64_t){0}, 0, out) !=
+	    0;
 }
 
 static void
@@ -54,9 +55,9 @@ TEST(packet_too_big_is_sent_only_where_allowed)
 {
 	MAKE(IPPROTO_UDP, "");
 	ATF_CHECK_EQ(
-	    0, ipv6_too_big(&frame, 1279, NAME, &(uint64_t){0}, 0, out));
+	    0, ipv6_make_too_big(&frame, 1279, NAME, &(uint64_t){0}, 0, out));
 	ATF_REQUIRE_EQ(sizeof(out),
-	    ipv6_too_big(&frame, 1300, NAME, &(uint64_t){0}, 0, out));
+	    ipv6_make_too_big(&frame, 1300, NAME, &(uint64_t){0}, 0, out));
 	ATF_CHECK_EQ(0, memcmp(out, "\2\0\0\0\0\1\2\0\0\0\0\2\x86\xdd", 14));
 	ATF_CHECK_EQ(0, memcmp(made + 8, ip + 24, 16));
 	check_error();
@@ -125,7 +126,7 @@ TEST(errors_are_rate_limited)
 
 	MAKE(IPPROTO_UDP, "");
 	for (uint64_t us = 0; us < 1000000; us += 100)
-		count += ipv6_too_big(&frame, 1300, NAME, &ratelimit,
+		count += ipv6_make_too_big(&frame, 1300, NAME, &ratelimit,
 			     5000 + us / 1000, out) != 0;
 	ATF_CHECK_EQ_MSG(
 	    IPV6_ERROR_BURST + 999 / IPV6_ERROR_PAUSE, count, "%zu", count);

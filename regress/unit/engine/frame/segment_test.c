@@ -320,15 +320,15 @@ TEST(partial_checksums_are_completed)
 		memcpy(
 		    got + header.csum_start + header.csum_offset, &folded, 2);
 		ATF_CHECK(memcmp(got, want, len) != 0);
-		ATF_REQUIRE(segment_complete(got, len, &header));
+		ATF_REQUIRE(segment_complete_csum(got, len, &header));
 		ATF_CHECK_EQ(0, memcmp(got, want, len));
 
 		header.csum_start = (uint16_t)(len - header.csum_offset - 1);
-		ATF_CHECK(!segment_complete(got, len, &header));
+		ATF_CHECK(!segment_complete_csum(got, len, &header));
 		header.csum_start = (uint16_t)(len + 1);
-		ATF_CHECK(!segment_complete(got, len, &header));
+		ATF_CHECK(!segment_complete_csum(got, len, &header));
 		header.flags = 0;
-		ATF_CHECK(segment_complete(got, len, &header));
+		ATF_CHECK(segment_complete_csum(got, len, &header));
 		ATF_CHECK_EQ(0, memcmp(got, want, len));
 	}
 }

@@ -43,7 +43,7 @@ TEST(late_addresses_of_foreign_port_are_found)
 {
 	ipams_start_seeded(&net, 2);
 	ipams_plug(&net, 0, "port:lxc", 0);
-	ipam_foreign_ports(net.nodes[0].ipam, net.now);
+	ipam_foreign_ports_changed(net.nodes[0].ipam, net.now);
 	ipams_converge(&net);
 	net.nodes[0].ports[0].addr = A(1);
 	ATF_CHECK_EQ(A(2), ipams_allocate(&net, 0, "x"));

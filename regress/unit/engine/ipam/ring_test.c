@@ -461,15 +461,15 @@ TEST(free_count_changes_only_our_entries)
 	add(&ring, 0x1000, PEER2, 3, 9);
 	add(&ring, 0x8000, PEER1, 3, 0x9000);
 	own(&space, &ring);
-	ATF_CHECK(!ring_count_free(&ring, &space));
+	ATF_CHECK(!ring_update_free(&ring, &space));
 	ATF_CHECK_EQ(3, ring.entries[1].version);
 	ATF_REQUIRE(space_claim(&space, START));
 	ATF_REQUIRE(space_claim(&space, END - 1));
-	ATF_CHECK(ring_count_free(&ring, &space));
+	ATF_CHECK(ring_update_free(&ring, &space));
 	ATF_CHECK_EQ(0x8ffe, ring.entries[1].free);
 	ATF_CHECK_EQ(4, ring.entries[1].version);
 	ATF_CHECK_EQ(9, ring.entries[0].free);
-	ATF_CHECK(!ring_count_free(&ring, &space));
+	ATF_CHECK(!ring_update_free(&ring, &space));
 	ring_free(&ring);
 	space_free(&space);
 }

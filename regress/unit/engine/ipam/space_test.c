@@ -344,7 +344,7 @@ TEST(spare_addresses_are_ordinary_and_stay_free)
 	struct space space;
 
 	own_one(&space, 240, 512);
-	space_fix(&space, 250);
+	space_mark_fixed(&space, 250);
 	space_find_spare(&space, all, spare);
 	/* 250, 255 and 256 do not count. */
 	ATF_CHECK(spare[0] == 274 && spare[1] == 273);

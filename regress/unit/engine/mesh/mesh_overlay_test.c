@@ -37,19 +37,19 @@ TEST(tcp_fallback_probes_connection)
 		paths_want(&mesh->paths, conn->features.name, net.now);
 		mesh_overlay_send(mesh, conn->id, WIRE_DATAGRAM, datagram,
 		    sizeof(datagram), net.now);
-		ATF_CHECK(conn->probed != 0);
+		ATF_CHECK(conn->probe_deadline != 0);
 		meshes_run(&net, 1000);
 	}
 	/* While frames go by UDP, a rare probe is enough. */
 	paths_want(&mesh->paths, conn->features.name, net.now);
-	ATF_CHECK_EQ(0, conn->probed);
+	ATF_CHECK_EQ(0, conn->probe_deadline);
 	meshes_run(&net, 6000);
 	/* A single frame causes none. */
 	paths_want(&mesh->paths, conn->features.name, net.now);
-	ATF_CHECK_EQ(0, conn->probed);
+	ATF_CHECK_EQ(0, conn->probe_deadline);
 	meshes_run(&net, 1000);
 	paths_want(&mesh->paths, conn->features.name, net.now);
-	ATF_CHECK(conn->probed != 0);
+	ATF_CHECK(conn->probe_deadline != 0);
 	meshes_free(&net);
 }
 

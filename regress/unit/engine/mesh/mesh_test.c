@@ -375,7 +375,7 @@ TEST(own_address_is_dialled_once)
 		ATF_CHECK(node_has_cause(&net, 0, CAUSE_OURSELF));
 		ATF_CHECK_EQ(1, net.nodes[0].dials);
 		/* IPAM must not wait for a target that is this host itself. */
-		ATF_CHECK_EQ(0, mesh_targets_tried(net.nodes[0].mesh));
+		ATF_CHECK_EQ(0, mesh_expected_peers(net.nodes[0].mesh));
 		meshes_free(&net);
 	}
 }

@@ -362,7 +362,7 @@ TEST(idle_path_sends_small_heartbeats)
 	for (unsigned i = 0; i < 300; i++, now += 10000) {
 		ATF_REQUIRE(fastdp_tick(&path, now, &due));
 		bytes += i == 100 ? 1400 : 100;
-		large += !fastdp_is_idle(&path, bytes, now);
+		large += !fastdp_update_idle(&path, bytes, now);
 		fastdp_recv_heartbeat(&path, now);
 		if (i != 200)
 			fastdp_reported(&path, now);

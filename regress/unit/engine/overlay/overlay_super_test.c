@@ -25,7 +25,7 @@ tap_get_cut(int node, uint8_t *out, size_t lens[64], size_t *writes)
 		n -= sizeof(header);
 		++*writes;
 		if (!segment_wanted(&header)) {
-			ATF_REQUIRE(segment_complete(frame, n, &header));
+			ATF_REQUIRE(segment_complete_csum(frame, n, &header));
 			memcpy(out, frame, n);
 			lens[count++] = n;
 			out += n;

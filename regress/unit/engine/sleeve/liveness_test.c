@@ -65,7 +65,7 @@ path_run(uint64_t time)
 		    path.liveness.cause == CAUSE_UDP_SENT ||
 		    path.liveness.cause == CAUSE_UDP_RECEIVED;
 		if (work.small)
-			liveness_small_acked(&path.liveness,
+			liveness_small_sent(&path.liveness,
 			    path.mute != 0 && path.now - path.mute >= 1000,
 			    path.reached);
 		if (work.large && path.most >= 2 && path.mute == 0)

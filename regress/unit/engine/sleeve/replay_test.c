@@ -22,7 +22,7 @@ TEST(window_matches_vectors)
 
 	json_array_foreach(vectors_get(root, "replay_window"), i, c) {
 		ATF_CHECK_EQ_MSG(json_is_true(vectors_get(c, "accepted")),
-		    replay_check(&replay, vectors_u64(c, "seq")), "step %zu",
+		    replay_accept(&replay, vectors_u64(c, "seq")), "step %zu",
 		    i);
 		ATF_CHECK_EQ(vectors_u64(c, "window_after"), replay.window);
 	}
@@ -48,7 +48,7 @@ TEST(no_number_is_accepted_twice)
 		seq = base - (uint64_t)random() % (base + 1);
 		if (random() % 2 == 0)
 			seq = base;
-		if (!replay_check(&replay, seq))
+		if (!replay_accept(&replay, seq))
 			continue;
 		ATF_REQUIRE_EQ_MSG(0, last_seen[seq], "%d", i);
 		last_seen[seq] = 1;
@@ -65,12 +65,12 @@ TEST(late_numbers_are_accepted_once)
 {
 	struct replay replay = {0};
 
-	ATF_REQUIRE(replay_check(&replay, 3 * HALF));
+	ATF_REQUIRE(replay_accept(&replay, 3 * HALF));
 	for (uint64_t seq = 3 * HALF - 1; seq >= 2 * HALF; seq--)
-		ATF_REQUIRE(replay_check(&replay, seq));
+		ATF_REQUIRE(replay_accept(&replay, seq));
 	for (uint64_t seq = 2 * HALF; seq <= 3 * HALF; seq++)
-		ATF_REQUIRE(!replay_check(&replay, seq));
-	ATF_CHECK(!replay_check(&replay, 2 * HALF - 1));
+		ATF_REQUIRE(!replay_accept(&replay, seq));
+	ATF_CHECK(!replay_accept(&replay, 2 * HALF - 1));
 	replay_clear(&replay);
 	ATF_CHECK(replay.current == NULL && replay.window == 0);
 }
@@ -87,7 +87,7 @@ TEST(idle_windows_need_little_memory)
 	for (int keys = 0; keys < 3; keys++) {
 		for (int i = 0; i < PEERS; i++) {
 			replay_clear(&replay[i]);
-			ATF_REQUIRE(replay_check(&replay[i], 1));
+			ATF_REQUIRE(replay_accept(&replay[i], 1));
 		}
 		ATF_CHECK(process_rss(getpid()) < before + 16 * PEERS);
 	}

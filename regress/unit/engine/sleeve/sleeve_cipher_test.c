@@ -90,7 +90,7 @@ open_at(struct sleeve_cipher *to, const struct datagram *in, uint64_t now)
 	struct sleeve_opening opening;
 	uint64_t name;
 
-	ATF_REQUIRE(sleeve_datagram_name(&datagram, &name));
+	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
 	sleeve_cipher_choose(to, &datagram, 1, &opening);
 	sleeve_cipher_open(&opening, &datagram, 1);
 	sleeve_cipher_accept(to, &datagram, 1, &opening, now);
@@ -254,7 +254,7 @@ CIPHERS_TC(mixed_batch_is_checked_per_packet)
 	for (int i = 0; i < 8; i++) {
 		batch[i].data = in[i].data;
 		batch[i].len = in[i].len;
-		ATF_REQUIRE(sleeve_datagram_name(&batch[i], &name));
+		ATF_REQUIRE(sleeve_datagram_pull_name(&batch[i], &name));
 	}
 	sleeve_cipher_choose(&b, batch, 8, &opening);
 	sleeve_cipher_open(&opening, batch, 8);
@@ -281,7 +281,7 @@ CIPHERS_TC(concurrent_changes_cause_no_replay)
 		setup();
 		in = copy = seal(&a, true);
 		datagram.len = copy.len;
-		ATF_REQUIRE(sleeve_datagram_name(&datagram, &name));
+		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
 		sleeve_cipher_choose(&b, &datagram, 1, &opening);
 		ATF_CHECK_EQ(SLEEVE_OPENED, open_at(&b, &in, 0));
 		for (int n = 0; n < changes[i]; n++) {

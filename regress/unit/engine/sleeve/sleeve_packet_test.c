@@ -129,7 +129,7 @@ TEST(plain_packets_match_vectors)
 		ATF_CHECK_EQ(0, memcmp(want, packet->data, len));
 		free(want);
 		datagram = (struct sleeve_datagram){packet->data, packet->len};
-		ATF_REQUIRE(sleeve_datagram_name(&datagram, &name));
+		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
 		ATF_CHECK_EQ(OURS, name);
 		expect_frames(&datagram, vectors_get(c, "frames"), false);
 		free(packet);
@@ -182,7 +182,7 @@ TEST(encrypted_packets_match_vectors)
 		ATF_CHECK_EQ(0, memcmp(want, packet->data, len));
 
 		datagram = (struct sleeve_datagram){packet->data, packet->len};
-		ATF_REQUIRE(sleeve_datagram_name(&datagram, &name));
+		ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
 		sleeve_datagrams_open(&cipher, &datagram, 1);
 		ATF_REQUIRE(datagram.ok);
 		ATF_CHECK_EQ(seqdf, datagram.seqdf);
@@ -211,11 +211,11 @@ receive(const uint8_t *key, bool sender_outbound, struct replay replay[2],
 	struct cipher_key cipher;
 
 	cipher_key_init(&cipher, key, sender_outbound);
-	if (sleeve_datagram_name(&datagram, &name))
+	if (sleeve_datagram_pull_name(&datagram, &name))
 		sleeve_datagrams_open(&cipher, &datagram, 1);
 	*error = !datagram.ok;
 	if (!*error &&
-	    replay_check(
+	    replay_accept(
 		&replay[datagram.seqdf >> 63], datagram.seqdf & ~SLEEVE_DF)) {
 		while (sleeve_datagram_next(&datagram, &frame) == 1)
 			frames++;
@@ -363,7 +363,7 @@ TEST(batch_equals_single_packets)
 	for (unsigned i = 0; i < PACKET_DATAGRAMS; p += packet->lens[i++]) {
 		datagrams[i].data = p;
 		datagrams[i].len = packet->lens[i];
-		ATF_REQUIRE(sleeve_datagram_name(&datagrams[i], &name));
+		ATF_REQUIRE(sleeve_datagram_pull_name(&datagrams[i], &name));
 		ATF_CHECK_EQ(OURS, name);
 	}
 	datagrams[3].len = 23; /* shorter than its header */

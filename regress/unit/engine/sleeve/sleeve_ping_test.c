@@ -183,7 +183,7 @@ deliver(struct end *to, uint8_t *data, size_t len)
 	struct sleeve_opening opening;
 	uint64_t name;
 
-	ATF_REQUIRE(sleeve_datagram_name(&datagram, &name));
+	ATF_REQUIRE(sleeve_datagram_pull_name(&datagram, &name));
 	if (has_key) {
 		sleeve_choose_keys(to->sleeve, &datagram, 1, &opening);
 		sleeve_cipher_open(&opening, &datagram, 1);

@@ -79,7 +79,7 @@ begin(void)
 	ATF_REQUIRE((cluster = cluster_new("here")) != NULL);
 	ATF_REQUIRE((flows = flows_new(cluster, RANGE, NOW - 100)) != NULL);
 	cluster->on_unclaim = pod_ends;
-	cluster->loses_node = node_ends;
+	cluster->on_node_gone = node_ends;
 	put_pod("x", "web-1", "web", 1);
 	put_pod("x", "db-1", "db", 2);
 }
@@ -88,7 +88,7 @@ static void
 end(void)
 {
 	cluster->on_unclaim = NULL;
-	cluster->loses_node = NULL;
+	cluster->on_node_gone = NULL;
 	flows_free(flows);
 	cluster_free(cluster);
 	free(text);
@@ -605,13 +605,13 @@ TEST(scan_fills_only_own_namespace)
 	put_pod("a", "quiet", "quiet", 4);
 	put_pod("c", "far", "far", 5);
 	remember(ADDR(1), ADDR(2), 80, true, NOW);
-	for (unsigned i = 0; i < FLOWS_EACH_MAX / FLOWS_GROUP_MAX; i++) {
+	for (unsigned i = 0; i < FLOWS_PER_NAMESPACE / FLOWS_GROUP_MAX; i++) {
 		snprintf(name, sizeof(name), "w%u", i);
 		put_pod("b", name, name, 10 + i);
 		for (unsigned port = 1; port <= FLOWS_GROUP_MAX; port++)
 			remember(ADDR(3), ADDR(10 + i), port, true, NOW);
 	}
-	ATF_CHECK_EQ(1 + FLOWS_EACH_MAX, flows->n);
+	ATF_CHECK_EQ(1 + FLOWS_PER_NAMESPACE, flows->n);
 	remember(ADDR(4), ADDR(2), 80, false, NOW);
 	ATF_CHECK_EQ(0, json_object_size(flows->losses));
 	remember(ADDR(4), ADDR(5), 80, true, NOW);

@@ -133,13 +133,13 @@ record(struct member *it, unsigned n)
 		char space[16];
 
 		snprintf(space, sizeof(space), "x%u", it->recorded++ / 1000);
-		flow.ends[0] = flow.ends[1] = flows_end(it->flows,
+		flow.ends[0] = flow.ends[1] = flows_ref_end(it->flows,
 		    json_pack("{s:o, s:s}", "Name",
 			json_sprintf("x/%s-%u", it->name, it->recorded),
 			"Namespace", space),
 		    NULL);
 		flows_put(it->flows, &flow, true);
-		flows_drop(it->flows, flow.ends[0]);
+		flows_unref_end(it->flows, flow.ends[0]);
 	}
 }
 

@@ -66,7 +66,7 @@ counted(const char *namespace)
 {
 	struct ctl_refused rows[CTL_REFUSED_MAX];
 
-	refusals_count(rows);
+	refusals_get_counters(rows);
 	for (size_t i = 0; i < CTL_REFUSED_MAX; i++)
 		if (strcmp(rows[i].namespace, namespace) == 0)
 			return rows[i].packets[1];

@@ -49,7 +49,7 @@ to_netcfg(enum imsg_type type, const void *data, size_t len)
 	if (type == IMSG_ESP_REMOVE) {
 		memcpy(&current->removed, data, sizeof(current->removed));
 		current->removals++;
-	} else if (type == IMSG_ESP_CLEAR)
+	} else if (type == IMSG_ESP_CLEARTEXT)
 		current->clear++;
 	else {
 		ATF_REQUIRE_EQ(IMSG_ESP_KEY, type);

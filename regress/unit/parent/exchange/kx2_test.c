@@ -327,7 +327,7 @@ TEST(unknown_sources_displace_no_known_one)
 	}
 	ATF_CHECK(!penalty_is_unknown_src(
 	    &penalty, ipaddr_from_ipv4(1), false, false, now));
-	now += PENALTY_KNOWN_SRC;
+	now += PENALTY_KNOWN_SRC_MS;
 	ATF_CHECK(penalty_is_unknown_src(
 	    &penalty, ipaddr_from_ipv4(1), false, false, now));
 }
@@ -593,7 +593,7 @@ TEST(interrupted_exchanges_lock_nobody_out)
 	 * For a day after a success, a peer never has to wait longer than a
 	 * minute. When that day is over, failures can make it wait longer.
 	 */
-	now += PENALTY_KNOWN_SRC;
+	now += PENALTY_KNOWN_SRC_MS;
 	for (int i = 0; i < 12; i++, now += PENALTY_KNOWN_SRC_MOST)
 		if (admit(keys, now, 1, &handle, ours) != CAUSE_NONE)
 			break;

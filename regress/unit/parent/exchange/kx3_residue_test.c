@@ -124,7 +124,7 @@ begin(void)
 static void
 end(void)
 {
-	struct exchange *exchange = kx3_exchange(
+	struct exchange *exchange = kx3_find_exchange(
 	    parent.kx3, it.finish.handle, it.run.session != 0, proc_now());
 
 	it.result = kx3_run_end(parent.kx3, exchange, &it.finish, proc_now(),
@@ -277,5 +277,6 @@ TEST(host_key_leaves_no_residue)
 	ATF_REQUIRE_EQ(KX3_DONE, it.result);
 	residue_check("the private key", parent.kx3->secrets->x25519 + 1);
 	residue_check("ss",
-	    kx3_exchange(parent.kx3, it.opening.handle, false, proc_now())->ss);
+	    kx3_find_exchange(parent.kx3, it.opening.handle, false, proc_now())
+		->ss);
 }

@@ -241,10 +241,10 @@ TEST(only_chosen_hosts_get_new_password)
 	ATF_CHECK_EQ_MSG(2, good->sent, "EVICT and ASK");
 	impostor = *good;
 	impostor.key[0] ^= 1;
-	ATF_CHECK(eviction_may_send(good, &stage));
-	ATF_CHECK(!eviction_may_send(&impostor, &stage));
-	ATF_CHECK(!eviction_may_send(spared, &stage));
-	ATF_CHECK(!eviction_may_send(late, &stage));
+	ATF_CHECK(eviction_prepare_send(good, &stage));
+	ATF_CHECK(!eviction_prepare_send(&impostor, &stage));
+	ATF_CHECK(!eviction_prepare_send(spared, &stage));
+	ATF_CHECK(!eviction_prepare_send(late, &stage));
 	/* A host's answers count only after it has obeyed. */
 	ATF_CHECK(!eviction_may_receive(good, &state));
 }

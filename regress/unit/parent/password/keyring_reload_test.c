@@ -23,7 +23,7 @@ TEST(reload_follows_rotation_of_shared_file)
 	require_finish(a);
 	ATF_CHECK(reload(b, true, &why));
 	check_state(b, CTL_ROTATION_BEFORE, NEW, NULL);
-	ATF_CHECK(keyring_next(b) == KEYRING_GRACE);
+	ATF_CHECK(keyring_next_expiry(b) == KEYRING_GRACE);
 	keyring_free(a);
 	keyring_free(b);
 }
@@ -44,7 +44,7 @@ TEST(reload_switches_password_immediately)
 	 * Peers that have only the old password are disconnected KEYRING_GRACE
 	 * ms after the reload.
 	 */
-	ATF_CHECK_EQ(KEYRING_GRACE, keyring_next(keyring));
+	ATF_CHECK_EQ(KEYRING_GRACE, keyring_next_expiry(keyring));
 	ATF_CHECK_EQ(serial, keyring_expire(keyring, KEYRING_GRACE));
 	check_files(NEW, NULL, NULL);
 	require_stage(keyring, OLD);
@@ -125,7 +125,7 @@ TEST(changed_file_rotates_by_itself)
 	ATF_CHECK_MSG(reload(keyring, true, &why), "%s", said(&why));
 	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 	check_files(NEW, NULL, OLD);
-	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	ATF_CHECK(keyring_next_expiry(keyring) == KEYRING_NEVER);
 	keyring = restart(keyring);
 	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 	serial = keyring_slot(keyring, 1).serial;
@@ -157,15 +157,15 @@ TEST(revoked_password_expires_after_grace)
 	require_commit(keyring);
 	ATF_CHECK_EQ(new, keyring_slot(keyring, 0).serial);
 	ATF_CHECK_EQ(old, keyring_slot(keyring, 1).serial);
-	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	ATF_CHECK(keyring_next_expiry(keyring) == KEYRING_NEVER);
 	ATF_CHECK(keyring_finish(keyring, 5000, &why));
-	ATF_CHECK_EQ(5000 + KEYRING_GRACE, keyring_next(keyring));
+	ATF_CHECK_EQ(5000 + KEYRING_GRACE, keyring_next_expiry(keyring));
 	keyring_describe(keyring, 5000, &row);
 	ATF_CHECK_EQ(600, row.expires);
 	ATF_CHECK_EQ(0, keyring_expire(keyring, 4999 + KEYRING_GRACE));
 	ATF_CHECK_EQ(old, keyring_expire(keyring, 5000 + KEYRING_GRACE));
 	ATF_CHECK_EQ(0, keyring_expire(keyring, 5000 + KEYRING_GRACE));
-	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	ATF_CHECK(keyring_next_expiry(keyring) == KEYRING_NEVER);
 	/*
 	 * A password that was staged and then revoked also expires at the end
 	 * of the grace period.
@@ -198,7 +198,7 @@ TEST(restored_password_keeps_its_serial)
 	ATF_CHECK_EQ(old, keyring_slot(keyring, 0).serial);
 	require_stage(keyring, NEW);
 	ATF_CHECK_EQ(new, keyring_slot(keyring, 1).serial);
-	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	ATF_CHECK(keyring_next_expiry(keyring) == KEYRING_NEVER);
 	require_abort(keyring);
 	ATF_CHECK_EQ(new, keyring_expire(keyring, KEYRING_GRACE));
 	require_stage(keyring, NEW);

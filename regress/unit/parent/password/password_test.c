@@ -171,14 +171,14 @@ TEST(stray_characters_are_named)
 
 		strlcpy(from.path, path, sizeof(from.path));
 		ATF_REQUIRE_MSG(password != NULL, "%s", error);
-		ATF_REQUIRE(password_has_whitespace(password, &from, warning));
+		ATF_REQUIRE(password_has_stray_text(password, &from, warning));
 		ATF_CHECK_MSG(strstr(warning, cases[i].named) != NULL,
 		    "\"%s\" lacks \"%s\"", warning, cases[i].named);
 		ATF_CHECK(strstr(warning, "s3cr3t") == NULL);
 		password_free(password);
 		ATF_REQUIRE_EQ(0, system(strstr(warning, "sed -i")));
 		ATF_REQUIRE((password = password_read(path, error)) != NULL);
-		ATF_CHECK(!password_has_whitespace(password, &from, warning));
+		ATF_CHECK(!password_has_stray_text(password, &from, warning));
 		ATF_CHECK_EQ(6, password->len);
 		password_free(password);
 		free(path);
@@ -305,7 +305,7 @@ TEST(stray_text_is_named)
 		struct password *password =
 		    password_of(cases[i][0], strlen(cases[i][0]));
 
-		ATF_REQUIRE(password_has_whitespace(password, &from, warning));
+		ATF_REQUIRE(password_has_stray_text(password, &from, warning));
 		ATF_CHECK(strstr(warning, cases[i][1]) != NULL);
 		ATF_CHECK(strstr(warning, "s3cr3t") == NULL);
 		password_free(password);

@@ -508,12 +508,12 @@ step_by_hand(int i, unsigned which, uint8_t password)
 	if (which == 1 && node->files.step == CTL_ROTATION_STAGED)
 		return op_change(node, CTL_ROTATE_COMMIT, NULL, 0);
 	if (which == 2) {
-		rotation_finishing(node->rotation, true);
+		rotation_set_finishing(node->rotation, true);
 		if (!node->held && node->files.step == CTL_ROTATION_COMMITTED &&
 		    op_change(node, CTL_ROTATE_FINISH, NULL, 0))
 			return true;
 		if (node->crash != -1)
-			rotation_finishing(node->rotation, false);
+			rotation_set_finishing(node->rotation, false);
 		return false;
 	}
 	return which == 3 && op_change(node, CTL_ROTATE_ABORT, NULL, 0);

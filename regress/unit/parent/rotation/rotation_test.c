@@ -513,7 +513,7 @@ TEST(missing_topology_fails_rotation)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
-	rotation_wait_view(nodes[0].rotation);
+	rotation_expect_view(nodes[0].rotation);
 	run_forced();
 	ATF_CHECK(nodes[0].ended && !nodes[0].good);
 	check_why(0, CAUSE_MESH_BLIND, "");
@@ -705,7 +705,7 @@ TEST(late_answer_does_not_permit_abort)
 		link_set(i, 4, false);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 2, false));
 	ATF_REQUIRE(finish_leading(0, 1));
-	rotation_finishing(nodes[0].rotation, true);
+	rotation_set_finishing(nodes[0].rotation, true);
 	ATF_REQUIRE(op_change(&nodes[0], CTL_ROTATE_FINISH, NULL, 0));
 	for (int i = 0; i < ROTATION_LEASE / STEP; i++)
 		run_step(1);

@@ -194,7 +194,7 @@ TEST(erase_removes_every_file)
 	ATF_REQUIRE(state_save_exposed(state, &address, 1) == 0);
 	ATF_REQUIRE(state_save_rotation(state, false, &record) == 0);
 	ATF_REQUIRE(state_save_rotation(state, true, &record) == 0);
-	ATF_REQUIRE(state_save_list(state, "1") == 0);
+	ATF_REQUIRE(state_save_list_uid(state, "1") == 0);
 	ATF_REQUIRE(state_save_file(
 			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
 	ATF_REQUIRE(state_quarantine_ipam(state) == 0);
@@ -272,7 +272,7 @@ TEST(only_an_older_mtime_shows_a_restore)
 
 	/* The mark outlives a save, until a peer has answered. */
 	ATF_REQUIRE(system("touch -d '-1 hour' s/ipam") == 0);
-	ATF_REQUIRE(state_keep_restored(state) == 0);
+	ATF_REQUIRE(state_mark_restored(state) == 0);
 	ATF_REQUIRE(state_save_file(
 			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
 	state_describe_ipam(state, &conf);

@@ -145,9 +145,9 @@ TEST(healthy_peer_has_no_problem)
 
 	doctor.probe.tried_icmp = true;
 	doctor.probe.has_echo = true;
-	doctor.probe.echo = 1234;
+	doctor.probe.echo_us = 1234;
 	doctor.probe.has_clock = true;
-	doctor.probe.clock = -3999;
+	doctor.probe.clock_offset = -3999;
 	examine(&doctor, "well");
 	report_free(&report);
 }
@@ -170,7 +170,7 @@ TEST(every_problem_is_reported)
 	doctor = find(&report, "192.168.77.12");
 	doctor.probe.tried_icmp = true;
 	doctor.probe.has_clock = true;
-	doctor.probe.clock = 3600000;
+	doctor.probe.clock_offset = 3600000;
 	examine(&doctor, "poorly");
 	report_free(&report);
 }

@@ -10,7 +10,7 @@
  * Each dialer_run() recomputes which addresses are wanted (dialer_wanted.c). An
  * unwanted address that is idle and has no redial pending is suspended if it
  * belongs to a target, and forgotten otherwise. Targets are dialled first, with
- * at most DIALER_ATTEMPTS_MAX dials in progress. A failed dial or an ended
+ * at most DIALER_DIALS_MAX dials in progress. A failed dial or an ended
  * connection leads back to WAITING:
  *
  * 1. The pause is random, from 0.5 to 1.5 intervals. The interval starts at
@@ -24,7 +24,7 @@
  * 4. If our first password is refused, the second is tried immediately. The
  *    two dials count as one for the backoff.
  * 5. A name collision causes no backoff; see attempt_await_name().
- * 6. An address that turns out to be our own (conn->never) is not retried.
+ * 6. An address that turns out to be our own (conn->no_redial) is not retried.
  * 7. If no UDP came on the connection, DIALER_NO_UDP_WAIT is added.
  * 8. While we have no neighbour, the pause of targets at which nobody answered
  *    is capped (DIALER_ALONE). dialer_retry_unanswered() ends such pauses.
@@ -55,9 +55,9 @@
 static struct attempt *attempt_by_dial(
     const struct dialer *dialer, uint32_t dial);
 static void attempt_dial_done(struct dialer *dialer, struct attempt *attempt);
-static bool attempt_yields(
+static bool attempt_try_yield(
     struct attempt *attempt, const struct dialer_view *view, uint64_t now);
-static bool attempt_is_resolved(
+static bool attempt_ensure_resolved(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static void attempt_dial(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
@@ -69,8 +69,8 @@ static void attempt_await_name(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static bool attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
     const struct dialer_view *view, uint64_t now);
-static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
-    bool targeted, uint64_t now);
+static uint64_t run_due_dials(struct dialer *dialer,
+    const struct dialer_view *view, bool targeted, uint64_t now);
 static void cap_backoff(struct dialer *dialer, uint64_t now);
 
 RB_GENERATE(attempt_tree, attempt, entry, attempt_compare)
@@ -158,7 +158,7 @@ attempt_restart(struct attempt *attempt, uint64_t now)
 }
 
 void
-attempt_resume(struct attempt *attempt, uint64_t now)
+attempt_clear_failure(struct attempt *attempt, uint64_t now)
 {
 	attempt->since = now;
 	reason_set(&attempt->reason, CAUSE_NONE);
@@ -208,7 +208,7 @@ dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
 	    now < attempt->redial_next)
 		return;
 	if (attempt->state == ATTEMPT_SUSPENDED)
-		attempt_resume(attempt, now);
+		attempt_clear_failure(attempt, now);
 	attempt->state = ATTEMPT_WAITING;
 	attempt->redial_pending = true;
 	attempt->recalled = false;
@@ -257,7 +257,7 @@ dialer_invite(
 	if (now >= attempt->invited_until &&
 	    attempt->state == ATTEMPT_WAITING && !attempt_is_self(attempt)) {
 		attempt_restart(attempt, now);
-		attempt_resume(attempt, now);
+		attempt_clear_failure(attempt, now);
 	}
 	attempt->invited_until = now + CTL_INVITE_MS;
 	attempt->invites_anybody = anybody;
@@ -420,11 +420,11 @@ attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 static void
 attempt_await_name(struct dialer *dialer, struct attempt *attempt, uint64_t now)
 {
-	if (dialer->name_at < now)
-		dialer->name_at = now;
-	dialer->name_at +=
+	if (dialer->name_retry_at < now)
+		dialer->name_retry_at = now;
+	dialer->name_retry_at +=
 	    DIALER_NAME_WAIT + randombytes_uniform(DIALER_NAME_WAIT);
-	attempt_restart(attempt, dialer->name_at);
+	attempt_restart(attempt, dialer->name_retry_at);
 }
 
 void
@@ -488,7 +488,7 @@ dialer_is_second(const struct dialer *dialer, uint32_t dial)
  * of the host name from which the address came.
  */
 static bool
-attempt_is_resolved(
+attempt_ensure_resolved(
     struct dialer *dialer, struct attempt *attempt, uint64_t now)
 {
 	if (attempt->not_from_dns || attempt->redial_pending ||
@@ -525,7 +525,7 @@ attempt_dial(struct dialer *dialer, struct attempt *attempt, uint64_t now)
  * IP address is connecting to us: it is probably the peer that we would dial.
  */
 static bool
-attempt_yields(
+attempt_try_yield(
     struct attempt *attempt, const struct dialer_view *view, uint64_t now)
 {
 	if (!attempt->targeted && !attempt->redial_pending &&
@@ -565,11 +565,11 @@ attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
 		attempt_fail(attempt, &reason, now);
 		return true;
 	}
-	if (dialer->dialling >= DIALER_ATTEMPTS_MAX)
+	if (dialer->dialling >= DIALER_DIALS_MAX)
 		return false;
-	if (attempt_yields(attempt, view, now))
+	if (attempt_try_yield(attempt, view, now))
 		return true;
-	if (attempt_is_resolved(dialer, attempt, now))
+	if (attempt_ensure_resolved(dialer, attempt, now))
 		attempt_dial(dialer, attempt, now);
 	return true;
 }
@@ -579,8 +579,8 @@ attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
  * otherwise all others. Returns the time of the next dial.
  */
 static uint64_t
-dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
-    uint64_t now)
+run_due_dials(struct dialer *dialer, const struct dialer_view *view,
+    bool targeted, uint64_t now)
 {
 	struct attempt *attempt;
 	uint64_t at, next = DIALER_NEVER;
@@ -592,7 +592,7 @@ dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
 		    attempt->state == ATTEMPT_CONNECTED)
 			continue;
 		if (attempt->state == ATTEMPT_SUSPENDED)
-			attempt_resume(attempt, now);
+			attempt_clear_failure(attempt, now);
 		attempt->state = ATTEMPT_WAITING;
 		if (attempt->discovered && !attempt->redial_pending &&
 		    dialer->seeking >= view->seek)
@@ -642,17 +642,17 @@ dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 {
 	uint64_t at, next;
 
-	dialer_find_wanted(dialer, view, now);
+	dialer_mark_wanted(dialer, view, now);
 	dialer_drop_unwanted(dialer);
 	if (view->alone)
 		cap_backoff(dialer, now);
 	next = dialer_lookup_new(dialer, now);
 	if (dialer->invitations > 0)
 		next = MIN(next, now + CTL_INVITE_MS);
-	at = dial_due(dialer, view, true, now);
+	at = run_due_dials(dialer, view, true, now);
 	if (at < next)
 		next = at;
-	at = dial_due(dialer, view, false, now);
+	at = run_due_dials(dialer, view, false, now);
 	return at < next ? at : next;
 }
 

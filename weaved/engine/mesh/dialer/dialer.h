@@ -77,7 +77,7 @@
  * with one to two times this many ms between two dials.
  */
 #define DIALER_NAME_WAIT 1000
-#define DIALER_ATTEMPTS_MAX 64 /* maximum number of simultaneous dials */
+#define DIALER_DIALS_MAX 64 /* maximum number of simultaneous dials */
 /* maximum number of addresses that the dialer knows */
 #define DIALER_ADDRS_MAX 4096
 /*

@@ -100,7 +100,7 @@ struct attempt {
 	unsigned yields;
 	bool discovered; /* this address is in view->found */
 	bool counts_as_seeking; /* the current dial counts towards view->seek */
-	/* set by dialer_find_wanted() if this address should be dialled */
+	/* set by dialer_mark_wanted() if this address should be dialled */
 	bool wanted;
 	bool targeted; /* a target has this address */
 	bool added; /* see dialer_target_mark_added() */
@@ -131,7 +131,7 @@ struct dialer {
 	uint32_t last_dial;
 	size_t invitations; /* attempts that are "invited" */
 	/* time of the last dial that attempt_await_name() has planned */
-	uint64_t name_at;
+	uint64_t name_retry_at;
 };
 
 int attempt_compare(const struct attempt *a, const struct attempt *b);
@@ -157,7 +157,7 @@ void attempt_restart(struct attempt *attempt, uint64_t now);
  * Called when the peer of this address has lost its other connection to us.
  * Clears the time and cause of the last failure, which are stale by then.
  */
-void attempt_resume(struct attempt *attempt, uint64_t now);
+void attempt_clear_failure(struct attempt *attempt, uint64_t now);
 /*
  * Returns a random time, half to one and a half intervals from now, and makes
  * the next interval longer.
@@ -168,7 +168,7 @@ uint64_t dialer_back_off(uint64_t *interval, uint64_t now);
 const struct dialer_held *dialer_connection_of_peer(
     const struct dialer_view *view, uint64_t peer);
 /* Recomputes which addresses should be dialled. */
-void dialer_find_wanted(
+void dialer_mark_wanted(
     struct dialer *dialer, const struct dialer_view *view, uint64_t now);
 /* Forgets idle addresses that are not wanted, or suspends those of targets. */
 void dialer_drop_unwanted(struct dialer *dialer);

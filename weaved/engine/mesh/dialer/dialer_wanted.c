@@ -11,7 +11,7 @@ static void want_target(struct dialer *dialer, struct dialer_target *target,
 static bool drop_least_reliable(struct dialer *dialer, struct attempt **next);
 static void want_found(struct dialer *dialer, const struct dialer_found *found,
     struct attempt **next, uint64_t now);
-static void attempt_identify(
+static void attempt_plan_identify(
     struct attempt *attempt, const struct dialer_held *held, uint64_t now);
 
 const struct dialer_held *
@@ -152,7 +152,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
  * address now.
  */
 static void
-attempt_identify(
+attempt_plan_identify(
     struct attempt *attempt, const struct dialer_held *held, uint64_t now)
 {
 	if (attempt->state == ATTEMPT_DIALLING)
@@ -169,7 +169,7 @@ attempt_identify(
 }
 
 void
-dialer_find_wanted(
+dialer_mark_wanted(
     struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 {
 	const struct dialer_held *held;
@@ -219,10 +219,10 @@ dialer_find_wanted(
 			attempt->established_peer = PEERNAME_UNKNOWN;
 		held = dialer_connection_of_peer(view, attempt->peer);
 		if (held != NULL)
-			attempt_identify(attempt, held, now);
+			attempt_plan_identify(attempt, held, now);
 		else if (attempt->identify_at != 0) {
 			attempt->identify_at = 0;
-			attempt_resume(attempt, now);
+			attempt_clear_failure(attempt, now);
 		}
 	}
 }

@@ -51,7 +51,7 @@ static bool dials_first(uint64_t, uint64_t);
 static bool has_enough(const struct mesh *);
 static bool is_far(const struct mesh *, const struct topology_peer *);
 static bool any_far(struct mesh *);
-static uint32_t wait_for(const struct mesh *, const struct topology_peer *);
+static uint32_t dial_delay(const struct mesh *, const struct topology_peer *);
 static void add_address(struct mesh *, const struct topology_conn *, uint32_t);
 static void add_peer(struct mesh *, const struct topology_peer *, bool);
 static void add_placeholder(struct mesh *, const struct topology_peer *);
@@ -113,12 +113,12 @@ dials_first(uint64_t self, uint64_t peer)
  * DIALER_IDLE if we need no connection to it.
  */
 static uint32_t
-wait_for(const struct mesh *mesh, const struct topology_peer *peer)
+dial_delay(const struct mesh *mesh, const struct topology_peer *peer)
 {
 	uint32_t spread = discovery_spread(mesh);
 	uint32_t wait = spread > 0 ? randombytes_uniform(spread) : 0;
 
-	if (discovery_seek(mesh) == 0 ||
+	if (discovery_conns_wanted(mesh) == 0 ||
 	    (has_enough(mesh) && !is_far(mesh, peer)))
 		return DIALER_IDLE;
 	if (discovery_is_crowded(mesh))
@@ -166,7 +166,7 @@ add_peer(
 {
 	bool crowded = discovery_is_crowded(mesh);
 	size_t most = crowded ? CONNS_SCANNED : peer->nconns;
-	uint32_t wait = wait_for(mesh, peer);
+	uint32_t wait = dial_delay(mesh, peer);
 
 	for (size_t i = 0; i < peer->nconns && i < most; i++) {
 		const struct topology_peer *other =
@@ -199,7 +199,7 @@ add_placeholder(struct mesh *mesh, const struct topology_peer *peer)
 
 		if (conn == NULL)
 			continue;
-		add_address(mesh, conn, wait_for(mesh, peer));
+		add_address(mesh, conn, dial_delay(mesh, peer));
 		return;
 	}
 }
@@ -259,7 +259,7 @@ any_far(struct mesh *mesh)
 }
 
 size_t
-discovery_seek(const struct mesh *mesh)
+discovery_conns_wanted(const struct mesh *mesh)
 {
 	size_t held = topology_self(mesh->topology)->nconns;
 
@@ -293,7 +293,7 @@ discovery_list(struct mesh *mesh, uint64_t now)
 	mesh->far = mesh->conf.discovery && has_enough(mesh) && any_far(mesh);
 	if (!mesh->conf.discovery ||
 	    topology_count(mesh->topology) == self->nconns + 1 ||
-	    (discovery_seek(mesh) == 0 &&
+	    (discovery_conns_wanted(mesh) == 0 &&
 		dialer_target_count(mesh->dialer) == 0))
 		return UINT64_MAX;
 	for (peer = topology_first(mesh->topology); peer != NULL;

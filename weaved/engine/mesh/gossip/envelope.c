@@ -25,7 +25,7 @@ next_name(struct gob_decoder *dec, uint64_t *name, struct envelope *env)
 {
 	if (!next_value(dec, &gob_uint) || !gob_decode_uint(dec, name))
 		return false;
-	env->odd |= *name > PEERNAME_MAX;
+	env->invalid |= *name > PEERNAME_MAX;
 	return true;
 }
 
@@ -39,7 +39,7 @@ next_channel(struct gob_decoder *dec, struct envelope *env)
 	    !gob_decode_bytes(dec, &text, &len))
 		return false;
 	if (len >= ENVELOPE_CHANNEL_MAX || memchr(text, '\0', len) != NULL)
-		env->odd = true;
+		env->invalid = true;
 	else
 		memcpy(env->channel, text, len);
 	return true;
@@ -87,7 +87,7 @@ envelope_parse_data(const uint8_t *message, size_t len, struct envelope *env)
 bool
 envelope_encode(struct gob_encoder *enc, const struct envelope *env)
 {
-	gob_encode_init(enc, WIRE_BODY_MAX - WIRE_TAG);
+	gob_encode_init(enc, WIRE_BODY_MAX - WIRE_TAG_LEN);
 	gob_encode_raw(enc, &env->tag, sizeof(env->tag));
 	gob_encode_value_text(enc, env->channel);
 	gob_encode_value_uint(enc, env->source);

@@ -21,7 +21,7 @@ struct envelope {
 	/*
 	 * the message has an impossible peer or channel name, so do not use it
 	 */
-	bool odd;
+	bool invalid;
 	char channel[ENVELOPE_CHANNEL_MAX];
 	uint64_t source;
 	uint64_t destination; /* peer that a unicast is for, otherwise 0 */
@@ -46,7 +46,7 @@ bool envelope_parse_data(
 /*
  * Writes the message, which begins with its tag, to enc. The caller must free
  * enc. Returns false if there is no memory or the message is longer than
- * WIRE_BODY_MAX - WIRE_TAG.
+ * WIRE_BODY_MAX - WIRE_TAG_LEN.
  */
 bool envelope_encode(struct gob_encoder *enc, const struct envelope *env);
 

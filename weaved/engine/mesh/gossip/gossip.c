@@ -12,7 +12,8 @@
 #include "common/ratelimit.h"
 #include "weaved/engine/mesh/gossip/gossip_internal.h"
 
-#define HOPS_MAX 64 /* maximum number of random neighbours to send gossip to */
+#define FANOUT_MAX \
+	64 /* maximum number of random neighbours to send gossip to */
 /* bytes; GOSSIP_PASS_TOTAL does not limit messages shorter than this */
 #define GOSSIP_SMALL 65536
 
@@ -37,7 +38,7 @@ static bool send_envelope(struct connection *, const struct gossip_item *,
 static void encoded_forget(struct gossip_encoded *);
 static const struct gossip_encoded *encode_topology(
     struct mesh *, const struct nameset *, bool);
-static bool send_names(
+static bool send_records(
     struct mesh *, struct connection *, struct gossip_item *);
 static bool send_blob(struct mesh *, struct connection *, struct gossip_item *);
 static bool send_state(
@@ -195,7 +196,7 @@ gossip_queue_free(struct connection *conn)
  * NULL if there are too many channels to add one.
  */
 struct channel *
-gossip_find_channel(struct mesh *mesh, const char *name)
+gossip_find_or_add_channel(struct mesh *mesh, const char *name)
 {
 	struct gossip *gossip = &mesh->gossip;
 	struct channel *channel;
@@ -290,11 +291,11 @@ static void
 pass_gossip(struct mesh *mesh, struct channel *channel, uint64_t except,
     const struct payload *payload)
 {
-	uint64_t hops[HOPS_MAX];
+	uint64_t hops[FANOUT_MAX];
 	size_t i, n;
 
 	n = routes_random_neighbours(
-	    mesh->routes, except, random_below, NULL, hops, HOPS_MAX);
+	    mesh->routes, except, random_below, NULL, hops, FANOUT_MAX);
 	mesh->gossip.passing = true;
 	for (i = 0; i < n; i++)
 		enqueue_to(mesh, hops[i], channel, WIRE_GOSSIP, 0, payload);
@@ -335,8 +336,8 @@ gossip_pass_on(struct mesh *mesh, struct channel *channel, uint8_t tag,
 }
 
 /*
- * Keeps a message until gossip_routed(). If too much waits, sends it all by the
- * old routes.
+ * Keeps a message until gossip_flush_deferred(). If too much waits, sends it
+ * all by the old routes.
  */
 static void
 defer(struct mesh *mesh, struct channel *channel, uint8_t tag, uint64_t source,
@@ -359,11 +360,11 @@ defer(struct mesh *mesh, struct channel *channel, uint8_t tag, uint64_t source,
 	gossip->deferred_bytes += item_add(item, payload);
 	if (gossip->ndeferred > GOSSIP_DEFERRED_MAX ||
 	    gossip->deferred_bytes > GOSSIP_DEFERRED_BYTES)
-		gossip_routed(mesh);
+		gossip_flush_deferred(mesh);
 }
 
 void
-gossip_routed(struct mesh *mesh)
+gossip_flush_deferred(struct mesh *mesh)
 {
 	struct payload payload;
 	struct gossip_item *item;
@@ -394,7 +395,7 @@ gossip_routed(struct mesh *mesh)
 }
 
 void
-gossip_send_names(
+gossip_send_records(
     struct mesh *mesh, const struct nameset *names, uint64_t except)
 {
 	struct payload payload = {
@@ -447,7 +448,7 @@ send_to_neighbours(struct mesh *mesh, uint64_t now)
 {
 	uint64_t changes = topology_changes(mesh->topology);
 	struct payload payload;
-	uint64_t hops[HOPS_MAX], *names;
+	uint64_t hops[FANOUT_MAX], *names;
 	size_t n;
 
 	names = topology_names(mesh->topology, &payload.nnames);
@@ -456,7 +457,7 @@ send_to_neighbours(struct mesh *mesh, uint64_t now)
 	payload.names = names;
 	payload.blob = NULL;
 	n = routes_random_neighbours(
-	    mesh->routes, 0, random_below, NULL, hops, HOPS_MAX);
+	    mesh->routes, 0, random_below, NULL, hops, FANOUT_MAX);
 	while (n-- > 0) {
 		struct connection *conn = mesh_connection_to(mesh, hops[n]);
 
@@ -588,7 +589,7 @@ gossip_drain(void *mesh, struct connection *conn)
 	    connection_pending(conn) < CONNECTION_OUTPUT_LOW &&
 	    (item = next_item(conn)) != NULL) {
 		if (item->channel->topology)
-			done = send_names(mesh, conn, item);
+			done = send_records(mesh, conn, item);
 		else if (item->channel->local)
 			done = send_state(mesh, conn, item);
 		else
@@ -668,7 +669,8 @@ encode_topology(struct mesh *mesh, const struct nameset *names, bool delta)
  * left.
  */
 static bool
-send_names(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
+send_records(
+    struct mesh *mesh, struct connection *conn, struct gossip_item *item)
 {
 	bool delta = conn->has_delta && item->tag == WIRE_GOSSIP;
 	const struct gossip_encoded *encoded =

@@ -188,7 +188,7 @@ bool gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
  * Sends these records of the topology to random neighbours, but not to the peer
  * "except".
  */
-void gossip_send_names(
+void gossip_send_records(
     struct mesh *mesh, const struct nameset *names, uint64_t except);
 /* Sends our own topology record to this peer. */
 void gossip_send_self(struct mesh *mesh, struct connection *conn);
@@ -200,7 +200,7 @@ void gossip_send_self(struct mesh *mesh, struct connection *conn);
 void gossip_learnt(
     struct mesh *mesh, const struct topology_update *update, uint64_t now);
 /* Sends the gossip that waited for new routes. */
-void gossip_routed(struct mesh *mesh);
+void gossip_flush_deferred(struct mesh *mesh);
 /* Sends periodic gossip when it is due. Returns when the next is due. */
 uint64_t gossip_tick(struct mesh *mesh, uint64_t now);
 /* Encodes as much of the connection's queue as fits into its output buffer. */

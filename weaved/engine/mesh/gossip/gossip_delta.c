@@ -149,7 +149,7 @@ knows_more(struct mesh *mesh, struct connection *conn)
 	 */
 	if (restart_keeps(mesh, conn->features.name) ||
 	    (mesh->restarts.quiet && neighbour_of(conn)->kept_us &&
-		conn->record_of->nconns > 0))
+		conn->peer_record->nconns > 0))
 		neighbour_of(conn)->has_digest = false;
 	if (neighbour_of(conn)->has_digest && update_digest(mesh) &&
 	    memcmp(neighbour_of(conn)->digest, mesh->gossip.digest,
@@ -208,7 +208,7 @@ recv_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
 	names.names = update.fresh;
 	names.count = update.nfresh;
 	if (names.count > 0)
-		gossip_send_names(mesh, &names, conn->features.name);
+		gossip_send_records(mesh, &names, conn->features.name);
 	topology_update_free(&update);
 	return true;
 }

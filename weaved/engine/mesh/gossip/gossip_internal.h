@@ -22,7 +22,7 @@ struct payload {
 
 struct blob *gossip_blob_new(const uint8_t *data, size_t len);
 void gossip_blob_release(struct blob *blob);
-struct channel *gossip_find_channel(struct mesh *mesh, const char *name);
+struct channel *gossip_find_or_add_channel(struct mesh *mesh, const char *name);
 /*
  * Sends WIRE_GOSSIP to random neighbours other than "except", or
  * WIRE_GOSSIP_BROADCAST along the broadcast tree of "source".

@@ -26,7 +26,7 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		reason_set(reason, CAUSE_BAD_GOSSIP);
 		return false;
 	}
-	if (env.odd) {
+	if (env.invalid) {
 		mesh->channels_refused++;
 		return true;
 	}
@@ -40,7 +40,7 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	 */
 	if (env.tag == WIRE_GOSSIP_BROADCAST && env.source == mesh->conf.name)
 		return true;
-	channel = gossip_find_channel(mesh, env.channel);
+	channel = gossip_find_or_add_channel(mesh, env.channel);
 	if (channel == NULL)
 		return true;
 	if (channel->topology)
@@ -80,7 +80,7 @@ gossip_learnt(
 		    update->left_out);
 	if (update->nfresh > 0) {
 		mesh_routes_changed(mesh, now);
-		mesh->targets_changed |=
+		mesh->dialer_dirty |=
 		    mesh->nneighbours + 1 < topology_count(mesh->topology);
 	}
 	if (topology_resolve_short_id(mesh->topology) || update->self_raised)

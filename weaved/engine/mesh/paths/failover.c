@@ -76,7 +76,7 @@ struct failover {
 	 */
 	uint64_t not_before[ADDRESSES_MAX];
 	uint32_t pause[ADDRESSES_MAX];
-	uint16_t round; /* bit n: this round dials the n-th address */
+	uint16_t round_mask; /* bit n: this round dials the n-th address */
 	size_t next; /* the pair to dial next, see next_pair() */
 	uint32_t conn; /* the connection that we made last */
 };
@@ -188,7 +188,8 @@ must_end(const struct paths *paths, struct connection *conn, uint64_t now)
 
 	if (!peer->has_fallback)
 		return false;
-	return topology_conn_find(conn->record_of, paths->conf->name) == NULL ||
+	return topology_conn_find(conn->peer_record, paths->conf->name) ==
+	    NULL ||
 	    (conn->by_tcp && connection_silent(conn, now)) ||
 	    (peer->sends_addresses && now >= peer->stalled + STALL_MAX &&
 		is_relayed(paths, conn->features.name));
@@ -204,7 +205,7 @@ is_lossy_not_dead(
 	return path_measure(paths, conn, &path, now) && path.lively &&
 	    ipaddr_equal(path.local, conn->local.addr) &&
 	    ipaddr_equal(path.remote.addr, conn->remote.addr) &&
-	    now + CONNECTION_PROBE < conn->probed + STALL_LOSSY;
+	    now + CONNECTION_PROBE < conn->probe_deadline + STALL_LOSSY;
 }
 
 uint64_t
@@ -214,13 +215,13 @@ failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 	bool stalled;
 
 	/*
-	 * conn->probed is the probe's deadline, CONNECTION_PROBE after it was
+	 * The probe's deadline is CONNECTION_PROBE after it was
 	 * sent. Wait until the probe is STALL ms old.
 	 */
-	if (conn->probed != 0 && peer->stalled == 0 &&
-	    now + CONNECTION_PROBE < conn->probed + STALL)
-		return conn->probed + STALL - CONNECTION_PROBE;
-	stalled = conn->probed != 0 && connection_retransmits(conn) &&
+	if (conn->probe_deadline != 0 && peer->stalled == 0 &&
+	    now + CONNECTION_PROBE < conn->probe_deadline + STALL)
+		return conn->probe_deadline + STALL - CONNECTION_PROBE;
+	stalled = conn->probe_deadline != 0 && connection_retransmits(conn) &&
 	    !is_lossy_not_dead(paths, conn, now);
 	if (stalled != (peer->stalled != 0))
 		paths->calls->wake(paths->mesh);
@@ -234,10 +235,10 @@ failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 		paths->calls->stalled(paths->mesh);
 	} else if (must_end(paths, conn, now))
 		connection_close_later(conn, CAUSE_SILENT);
-	if (conn->probed == 0)
+	if (conn->probe_deadline == 0)
 		return UINT64_MAX;
 	/* Check less often once the probe has timed out. */
-	return now + (now < conn->probed ? 1 : 5) * WATCH_PAUSE;
+	return now + (now < conn->probe_deadline ? 1 : 5) * WATCH_PAUSE;
 }
 
 /* Returns true if the peer has a working connection again, or if we give up. */
@@ -279,11 +280,11 @@ is_alternative(
 static void
 begin_round(struct failover *failover, uint64_t now)
 {
-	failover->round = 0;
+	failover->round_mask = 0;
 	for (size_t i = 0; i < failover->to.count; i++) {
 		if (now < failover->not_before[i])
 			continue;
-		failover->round |= (uint16_t)(1u << i);
+		failover->round_mask |= (uint16_t)(1u << i);
 		failover->not_before[i] = now + failover->pause[i];
 		if (failover->pause[i] < PAUSE_AMBIGUOUS_MAX)
 			failover->pause[i] *= 3;
@@ -312,7 +313,7 @@ next_pair(const struct paths *paths, struct failover *failover,
 		    failover->to.at[to], .brief = 1};
 		if (from > 0)
 			dial->from = own->at[from - 1].addr;
-		if ((failover->round >> to & 1) != 0 &&
+		if ((failover->round_mask >> to & 1) != 0 &&
 		    (to == 0 || offer_allows(paths, dial->to)) &&
 		    ratelimit_wait(
 			failover->ratelimit[to], HANDSHAKE_CREDIT, now) == 0 &&
@@ -408,7 +409,7 @@ failover_dialled(struct paths *paths, uint32_t dial, int fd,
 		return true;
 	failover->conn = conn->id;
 	ratelimit_spend(&failover->ratelimit[to], HANDSHAKE_PAUSE, now);
-	path_of(conn)->successor = failover->peer;
+	path_of(conn)->replaces_peer = failover->peer;
 	connection_start(conn, now);
 	return true;
 }

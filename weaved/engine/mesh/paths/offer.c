@@ -75,7 +75,7 @@ offer_is_ambiguous(
 		return false;
 	for (size_t i = 0; i < peer->addresses.count; i++)
 		if (ipaddr_equal(peer->addresses.at[i].addr, at.addr))
-			return (peer->reached >> i & 1) == 0;
+			return (peer->reached_mask >> i & 1) == 0;
 	return false;
 }
 
@@ -145,7 +145,7 @@ static struct endpoint
 guess_reflexive(const struct paths *paths, const struct connection *conn)
 {
 	const struct topology_conn *back =
-	    topology_conn_find(conn->record_of, paths->conf->name);
+	    topology_conn_find(conn->peer_record, paths->conf->name);
 	struct endpoint at = {0};
 
 	if (back != NULL && endpoint_parse(back->addr, &at))
@@ -324,6 +324,6 @@ offer_recv(struct paths *paths, struct connection *conn, const uint8_t *body,
 	if (!offer_read(paths, &peer->addresses, ADDRESSES_OWN, body, len))
 		return;
 	peer->sends_addresses = true;
-	peer->reached = 0;
+	peer->reached_mask = 0;
 	punch_reset(conn);
 }

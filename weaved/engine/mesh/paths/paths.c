@@ -115,7 +115,7 @@ static bool
 can_relay(const struct connection *conn, uint64_t peer)
 {
 	const struct topology_conn *link =
-	    topology_conn_find(conn->record_of, peer);
+	    topology_conn_find(conn->peer_record, peer);
 
 	return conn->overlay_up && conn->suspicion == CAUSE_NONE &&
 	    conn->peer_view != PEER_VIEW_WITHDRAWN && link != NULL &&
@@ -123,7 +123,7 @@ can_relay(const struct connection *conn, uint64_t peer)
 }
 
 uint64_t
-paths_relay(struct paths *paths, uint64_t peer, uint64_t after)
+paths_next_relay(struct paths *paths, uint64_t peer, uint64_t after)
 {
 	uint64_t first = PEERNAME_UNKNOWN;
 	struct connection *relay;
@@ -195,8 +195,8 @@ propose_relays(struct paths *paths, struct connection *conn, uint64_t now)
 }
 
 void
-path_relays(struct paths *paths, struct connection *conn, const uint8_t *body,
-    size_t len)
+path_recv_relays(struct paths *paths, struct connection *conn,
+    const uint8_t *body, size_t len)
 {
 	const struct connection *relay;
 
@@ -211,8 +211,8 @@ path_relays(struct paths *paths, struct connection *conn, const uint8_t *body,
 uint64_t
 path_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	bool had_path = conn->established || path_of(conn)->successor != 0 ||
-	    path_of(conn)->was_tcp;
+	bool had_path = conn->established ||
+	    path_of(conn)->replaces_peer != 0 || path_of(conn)->was_tcp;
 	uint64_t due =
 	    conn->since + (had_path ? TCP_WAIT_BROKEN : TCP_WAIT_NEW);
 	uint64_t hop = paths->calls->next_hop(paths->mesh, conn->features.name);
@@ -266,7 +266,7 @@ path_next_hop_conn(
 	if (conn == NULL || conn == from)
 		return shortest;
 	if (from == NULL || shortest == NULL || shortest == from ||
-	    topology_conn_find(conn->record_of, peer) != NULL)
+	    topology_conn_find(conn->peer_record, peer) != NULL)
 		return conn;
 	return randombytes_uniform(DETOUR_ODDS) == 0 ? shortest : conn;
 }
@@ -308,7 +308,7 @@ why_not_direct(const struct paths *paths, struct connection *conn,
 		return shortcut->ended;
 	if (conn != NULL && path_of(conn)->punch.missed != CAUSE_NONE)
 		return path_of(conn)->punch.missed;
-	return shortcut->frames ? CAUSE_PATH_TRYING : CAUSE_PATH_UNUSED;
+	return shortcut->has_frames ? CAUSE_PATH_TRYING : CAUSE_PATH_UNUSED;
 }
 
 /*
@@ -404,5 +404,5 @@ path_print_nickname(
 	const struct topology_peer *known =
 	    topology_find(paths->topology, peer);
 
-	connection_print(out, size, known == NULL ? "" : known->nickname);
+	connection_escape(out, size, known == NULL ? "" : known->nickname);
 }

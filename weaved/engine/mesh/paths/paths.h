@@ -96,7 +96,7 @@ struct punch {
 	struct endpoint chosen; /* port 0 while UDP uses the addresses of TCP */
 	uint64_t due; /* time of the next round, or of the next attempt */
 	/* when to check an older peer for a path without NAT */
-	uint64_t improve;
+	uint64_t improve_due;
 	/* NULL unless this attempt is a path evaluation */
 	struct path_eval *path_eval;
 	enum punch_state before; /* state to restore after the evaluation */
@@ -147,7 +147,8 @@ struct path {
 	struct endpoint reflexive;
 	bool sends_addresses; /* the peer has sent WIRE_ADDRESSES */
 	struct addresses addresses; /* the peer's addresses that we may use */
-	uint8_t reached; /* bit n: a check has arrived from addresses.at[n] */
+	/* bit n: a check has arrived from addresses.at[n] */
+	uint8_t reached_mask;
 	struct punch punch;
 	struct preferred_src preferred_src;
 	uint64_t probe_due; /* when frames that go by TCP next cause a probe */
@@ -157,7 +158,7 @@ struct path {
 	/* since when the peer's kernel has not acknowledged, or 0 */
 	uint64_t stalled;
 	/* the peer's ID if this connection is to replace another, or 0 */
-	uint64_t successor;
+	uint64_t replaces_peer;
 	bool was_tcp; /* frames went by TCP before one end restarted */
 	struct shortcut *shortcut; /* NULL unless this is a live shortcut */
 };
@@ -354,9 +355,9 @@ struct endpoint path_dial_address(
  * PEERNAME_UNKNOWN. To iterate over all of them, pass the last result as
  * "after".
  */
-uint64_t paths_relay(struct paths *paths, uint64_t peer, uint64_t after);
+uint64_t paths_next_relay(struct paths *paths, uint64_t peer, uint64_t after);
 /* Handles WIRE_RELAYS. */
-void path_relays(struct paths *paths, struct connection *conn,
+void path_recv_relays(struct paths *paths, struct connection *conn,
     const uint8_t *body, size_t len);
 /*
  * Returns the next-hop connection for a gossip unicast to this peer, or NULL.

@@ -145,7 +145,7 @@ preferred_src_save(struct paths *paths, struct connection *conn)
 	    connection_to(paths->neighbours, preferred_src->peer);
 
 	if (preferred_src->peer != PEERNAME_UNKNOWN &&
-	    ((conn->shortcut && next != NULL) || conn->probed != 0 ||
+	    ((conn->shortcut && next != NULL) || conn->probe_deadline != 0 ||
 		conn->suspicion != CAUSE_NONE || conn->lost ||
 		conn->reason.cause == CAUSE_ADDRESS_LOST ||
 		conn->reason.cause == CAUSE_DUPLICATE ||

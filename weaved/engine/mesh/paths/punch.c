@@ -174,7 +174,7 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 	punch = &peer->punch;
 	for (size_t j = 0; j < peer->addresses.count; j++)
 		if (ipaddr_equal(peer->addresses.at[j].addr, from.addr))
-			peer->reached |= (uint8_t)(1u << j);
+			peer->reached_mask |= (uint8_t)(1u << j);
 	if (number >= ADDRESSES_ASK) {
 		endpoint_put(from, reflexive);
 		reflexive[ENDPOINT_LEN] = number - ADDRESSES_ASK;
@@ -541,7 +541,7 @@ punch_reset(struct connection *conn)
 	struct punch *punch = &path_of(conn)->punch;
 
 	punch->misses = 0;
-	punch->improve = punch->path_eval_ended = 0;
+	punch->improve_due = punch->path_eval_ended = 0;
 	if (!is_running(punch))
 		punch->due = 0;
 }
@@ -559,13 +559,13 @@ try_without_nat(struct paths *paths, struct connection *conn, uint64_t now)
 	if (!conn->outbound || !punch_has_checks(conn) ||
 	    !punch_is_between_nats(paths, conn))
 		return UINT64_MAX;
-	if (now < peer->punch.improve)
-		return peer->punch.improve;
+	if (now < peer->punch.improve_due)
+		return peer->punch.improve_due;
 	if (ratelimit_take(
 		&peer->punch.ratelimit, ATTEMPT_PAUSE / 5, ATTEMPT_CREDIT, now))
 		for (size_t i = 0; i < peer->addresses.count; i++)
 			send_checks(paths, conn, peer->addresses.at[i], 0, now);
-	return peer->punch.improve = now + IMPROVE_PAUSE;
+	return peer->punch.improve_due = now + IMPROVE_PAUSE;
 }
 
 /*

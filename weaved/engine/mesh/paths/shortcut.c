@@ -130,7 +130,7 @@ paths_want(struct paths *paths, uint64_t peer, uint64_t now)
 	struct connection *conn = connection_to(paths->neighbours, peer);
 
 	if (shortcut != NULL) {
-		shortcut->frames = true;
+		shortcut->has_frames = true;
 		conn = shortcut->conn;
 	}
 	if (conn != NULL)
@@ -195,7 +195,7 @@ shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
 		return;
 	path_of(conn)->shortcut = shortcut;
 	path_of(conn)->punch.ratelimit = shortcut->punch_ratelimit;
-	path_of(conn)->punch.wanted = shortcut->frames ? now : 0;
+	path_of(conn)->punch.wanted = shortcut->has_frames ? now : 0;
 	conn->version_min = WIRE_VERSION_NEW;
 	conn->second = shortcut->second && paths->passwords->version3[1] != 0;
 	shortcut->conn = conn;
@@ -354,7 +354,7 @@ shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 	if (conn->reason.cause != CAUSE_PATH_CLOSED)
 		shortcut_send_close(paths, shortcut->peer, shortcut->stream);
 	if (!connection_in_handshake(conn))
-		shortcut->frames = false;
+		shortcut->has_frames = false;
 	else if (conn->reason.cause != CAUSE_PATH_REPLACED)
 		shortcut_failed(shortcut, now);
 	shortcut->punch_ratelimit = path_of(conn)->punch.ratelimit;
@@ -408,7 +408,7 @@ shortcut_tick(struct paths *paths, struct connection *conn, uint64_t now)
 }
 
 void
-shortcut_replace(struct paths *paths, uint64_t peer, uint64_t now)
+shortcut_close(struct paths *paths, uint64_t peer, uint64_t now)
 {
 	const struct shortcut *shortcut = shortcut_find(paths, peer);
 

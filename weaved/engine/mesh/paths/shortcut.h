@@ -36,7 +36,7 @@ struct shortcut {
 	uint64_t dial_due; /* earliest next TCP dial over the direct path */
 	bool brief; /* needed only to give the parent a session with the peer */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
-	bool frames; /* frames have used the connection, so punch for it */
+	bool has_frames; /* frames have used the connection, so punch for it */
 	bool second; /* open it with our second password */
 	uint64_t opened; /* when the last handshake began */
 	uint64_t retry; /* do not open it before this time */
@@ -76,7 +76,7 @@ bool shortcuts_reach_all(struct paths *paths, uint64_t now);
  */
 void paths_want(struct paths *paths, uint64_t peer, uint64_t now);
 /* Ends the shortcut to a peer that has become a neighbour. */
-void shortcut_replace(struct paths *paths, uint64_t peer, uint64_t now);
+void shortcut_close(struct paths *paths, uint64_t peer, uint64_t now);
 /* Forgets a peer that has left the topology. */
 void shortcut_forget(struct paths *paths, uint64_t peer);
 /* Call this after the topology has changed; notices restarted peers. */

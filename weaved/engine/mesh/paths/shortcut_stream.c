@@ -194,7 +194,7 @@ shortcut_request_resend(
 	struct connection *conn = shortcut->conn;
 	const struct path *peer = path_of(conn);
 
-	if (!connection_in_handshake(conn) && conn->probed == 0 &&
+	if (!connection_in_handshake(conn) && conn->probe_deadline == 0 &&
 	    !(peer->sends_addresses && peer->punch.state == PUNCH_CLIMBING)) {
 		shortcut->resend_at = 0;
 		return UINT64_MAX;

@@ -187,7 +187,8 @@ set_fill(struct compiler *compiler, struct set *set)
 	compiler->added.set = set->number;
 	if (intern_is_networks(set->intern)) {
 		networks = set->intern->kind == INTERN_BRIDGES
-		    ? node_addresses_missing(cluster, set->intern->parts[0])
+		    ? node_addresses_missing_bridges(
+			  cluster, set->intern->parts[0])
 		    : intern_ref(set->intern);
 		if (networks != NULL)
 			send_networks(compiler, set, networks);

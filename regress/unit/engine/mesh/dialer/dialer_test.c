@@ -438,10 +438,10 @@ TEST(concurrent_attempts_are_limited)
 	view.found = found;
 	view.nfound = 200;
 	run();
-	ATF_CHECK_EQ(DIALER_ATTEMPTS_MAX, seen.count);
+	ATF_CHECK_EQ(DIALER_DIALS_MAX, seen.count);
 	dialer_ended(dialer, seen.dial, &ended, false, now);
 	run();
-	ATF_CHECK_EQ(DIALER_ATTEMPTS_MAX + 1, seen.count);
+	ATF_CHECK_EQ(DIALER_DIALS_MAX + 1, seen.count);
 	dialer_free(dialer);
 
 	setup();

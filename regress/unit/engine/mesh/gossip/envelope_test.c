@@ -129,7 +129,8 @@ TEST(overlong_names_are_flagged)
 		gob_encode_end(&enc);
 		gob_encode_value_uint(&enc, i == 2 ? PEERNAME_MAX + 1 : 1);
 		gob_encode_value_bytes(&enc, "", 0);
-		ATF_CHECK(envelope_parse(enc.data, enc.len, &env) && env.odd);
+		ATF_CHECK(
+		    envelope_parse(enc.data, enc.len, &env) && env.invalid);
 		gob_encode_free(&enc);
 	}
 }

@@ -145,7 +145,7 @@ dials_for(
 	struct path peer = {.conn.features.name = 9,
 	    .conn.remote = {ipaddr_from_ipv4(from), 40000},
 	    .addresses = {1, {{ipaddr_from_ipv4(own), MESHES_PORT}}},
-	    .reached = reached};
+	    .reached_mask = reached};
 	struct mesh *mesh;
 	unsigned dials;
 

@@ -179,10 +179,10 @@ TEST(lost_bytes_are_resent)
 		meshes_run(&net, 1);
 		RB_INSERT(
 		    neighbour_tree, &net.nodes[loser].mesh->neighbours, relay);
-		ATF_REQUIRE(conn->probed != 0);
+		ATF_REQUIRE(conn->probe_deadline != 0);
 		meshes_run(&net, 1000);
 		ATF_REQUIRE(is_up(1) && shortcut(1)->stream == stream);
-		ATF_CHECK_EQ(0, conn->probed);
+		ATF_CHECK_EQ(0, conn->probe_deadline);
 	}
 	/* Nobody can ask for more than was kept. */
 	inject(net.nodes[2].conf.name, 3, stream, shortcut(1)->sent + 1);
