@@ -180,7 +180,6 @@ spawn_start(struct spawn *spawn)
 	spawn->pipe = pipe_new(spawn->base, pair[0], spawn->ops->table,
 	    spawn->ops->entries, spawn_pipe_ended, spawn);
 	if (spawn->pipe == NULL) {
-		close(pair[0]);
 		spawn_kill(spawn);
 		return 0;
 	}

@@ -1,6 +1,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/log.h"
 #include "weaved/privsep/dispatch.h"
@@ -37,18 +38,21 @@ pipe_new(struct event_base *base, int fd, const struct dispatch_entry *table,
 {
 	struct pipe *pipe;
 
-	if ((pipe = calloc(1, sizeof(*pipe))) == NULL)
+	if ((pipe = calloc(1, sizeof(*pipe))) == NULL ||
+	    (pipe->buf = imsgbuf_new(fd)) == NULL) {
+		close(fd);
+		free(pipe);
 		return NULL;
+	}
 	pipe->table = table;
 	pipe->entries = entries;
 	pipe->ended = ended;
 	pipe->arg = arg;
 	pipe->wake = (struct lock_call){pipe_wake, pipe};
-	pipe->buf = imsgbuf_new(fd);
 	pipe->read =
 	    event_new(base, fd, EV_READ | EV_PERSIST, pipe_event, pipe);
 	pipe->write = event_new(base, fd, EV_WRITE, pipe_event, pipe);
-	if (pipe->buf == NULL || pipe->read == NULL || pipe->write == NULL ||
+	if (pipe->read == NULL || pipe->write == NULL ||
 	    event_add(pipe->read, NULL) == -1) {
 		pipe_destroy(pipe);
 		return NULL;

@@ -38,10 +38,10 @@ enum pipe_end {
 struct pipe;
 
 /*
- * Takes over fd. The array "table" belongs to the caller and must outlive the
- * pipe. The callback ended() is called once, from the event loop. After that
- * the pipe calls no handler, and its owner must free it, which ended() itself
- * may do. Returns NULL and sets errno on failure.
+ * Takes over fd, also on failure. The array "table" belongs to the caller and
+ * must outlive the pipe. The callback ended() is called once, from the event
+ * loop. After that the pipe calls no handler, and its owner must free it, which
+ * ended() itself may do. Returns NULL and sets errno on failure.
  */
 struct pipe *pipe_new(struct event_base *base, int fd,
     const struct dispatch_entry *table, size_t entries,
