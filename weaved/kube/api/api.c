@@ -417,7 +417,8 @@ call_set_headers(struct api_call *call, const char *type)
 	const char *const lines[] = {call->api->auth_header,
 	    "Accept: application/json", "Expect:", type == NULL ? NULL : line};
 
-	snprintf(line, sizeof(line), "Content-Type: %s", type);
+	if (type != NULL)
+		snprintf(line, sizeof(line), "Content-Type: %s", type);
 	for (size_t i = 0; i < 4 && lines[i] != NULL; i++) {
 		struct curl_slist *more =
 		    curl->slist_append(call->headers, lines[i]);

@@ -703,7 +703,7 @@ on_deadline(struct rotation *rotation, uint64_t now)
 {
 	bool acting = rotation->phase == PHASE_ACTING,
 	     force_helps = !rotation->force;
-	char text[MISSING_MAX];
+	char text[MISSING_MAX] = "";
 	size_t count = 0, len = 0;
 	struct reason why;
 
