@@ -41,14 +41,16 @@ parse_port(const char *text, struct ctl_explain *question)
 	} protocols[] = {
 	    {"tcp", IPPROTO_TCP}, {"udp", IPPROTO_UDP}, {"sctp", IPPROTO_SCTP}};
 	const char *slash = strchr(text, '/'), *error;
+	const int digits = (int)strcspn(text, "/");
 	char port[8];
 
 	question->protocol = slash == NULL ? IPPROTO_TCP : 0;
 	for (size_t i = 0; slash != NULL && i < 3; i++)
 		if (strcasecmp(slash + 1, protocols[i].name) == 0)
 			question->protocol = protocols[i].number;
-	strlcpy(port, text, sizeof(port));
-	port[strcspn(port, "/")] = '\0';
+	if (digits >= (int)sizeof(port))
+		return false;
+	snprintf(port, sizeof(port), "%.*s", digits, text);
 	question->port = (uint16_t)strtonum(port, 1, UINT16_MAX, &error);
 	return error == NULL && question->protocol != 0;
 }
