@@ -33,7 +33,7 @@ struct map_host {
 	uint64_t name;
 	/*
 	 * the nickname if no other host has the same one, otherwise
-	 * "name(nickname)"; "name()" if the host has no nickname
+	 * "name(nickname)"; the name alone if the host has no nickname
 	 */
 	char *label;
 	const char *nickname;

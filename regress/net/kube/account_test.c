@@ -19,7 +19,7 @@
  * still open. The token is read again at once. In a minute each would try
  * six times.
  */
-TEST(namespaces_renew_token)
+TEST(refused_namespace_watch_rereads_token)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct kubeapi *api = kubeapi_new(net_host(net));

@@ -55,7 +55,7 @@ scan(const char *name, const char *address)
 	return warning();
 }
 
-TEST(need_no_port)
+TEST(only_running_local_pods_need_a_port)
 {
 	static const char *const pods[] = {
 	    "{\"spec\":{\"hostNetwork\":true}}",

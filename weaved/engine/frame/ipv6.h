@@ -18,8 +18,8 @@ bool ipv6_is_multicast(const struct frame *frame);
  * Writes a frame with the error "packet too big", and returns its length. The
  * error comes from the frame's receiver or, for a multicast, from the bridge of
  * the peer "name". Returns 0 if the MTU is below IPV6_MTU_MIN, if RFC 4443, 2.4
- * forbids an answer, or if the rate limit *paid (common/ratelimit.h) is used
- * up.
+ * forbids an answer, or if the rate limit *ratelimit (common/ratelimit.h) is
+ * used up.
  */
 size_t ipv6_make_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
     uint64_t *ratelimit, uint64_t now, uint8_t out[IPV6_TOO_BIG_MAX]);

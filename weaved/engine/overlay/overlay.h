@@ -209,13 +209,13 @@ void overlay_peers_gone(
  */
 void overlay_set_ranges(struct overlay *overlay, const struct ranges *table);
 /*
- * Calls send_parent() for each host that does not fit that table, and for
+ * Calls report() for each host that does not fit that table, and for
  * addresses whose frames were dropped lately. "addr" is 0 if no address is
  * concerned.
  */
 typedef void overlay_ranges_cb(enum cause cause, uint64_t host, uint32_t addr);
 void overlay_ranges_problems(
-    struct overlay *overlay, overlay_ranges_cb *send_parent, uint64_t now);
+    struct overlay *overlay, overlay_ranges_cb *report, uint64_t now);
 
 /* Changes conf.mtu, also for present connections. */
 void overlay_set_mtu(struct overlay *overlay, uint32_t mtu);

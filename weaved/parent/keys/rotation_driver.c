@@ -445,6 +445,10 @@ is_leader_command(uint8_t kind)
 	return kind <= ROTATE_MESH_RELEASE;
 }
 
+/*
+ * Hands a peer's authenticated message to its module. Leaving, evictions,
+ * removals and lists of absent hosts use the same channel as rotations.
+ */
 void
 rotation_driver_receive(struct session *from, struct session_body *body)
 {

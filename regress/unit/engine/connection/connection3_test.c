@@ -585,7 +585,7 @@ old_member(uint8_t key[32])
  * version 3, the one with version 2 ends. The UIDs of the connections decide
  * only if both have the same version.
  */
-TEST(old_gives_way)
+TEST(version_2_connection_yields_to_version_3)
 {
 	uint8_t key[32];
 

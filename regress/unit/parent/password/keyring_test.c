@@ -640,7 +640,7 @@ TEST_WITH(immutable_file_rotates_in_memory, "require.user", "root")
 	keyring_free(keyring);
 }
 
-TEST(credential_cannot_be_finished)
+TEST(rotation_of_credential_cannot_be_finished)
 {
 	struct reason why;
 	struct keyring *keyring;

@@ -10,6 +10,7 @@ static struct ipaddr preferred_address(
     const struct paths *, const struct preferred_src *);
 static bool restore_preference(
     struct paths *, struct connection *, struct ipaddr);
+static bool ends_by_fault(const struct connection *);
 
 /*
  * Returns the default route's source address in the family of "like", or "like"
@@ -72,12 +73,11 @@ restore_preference(
 }
 
 /*
- * Passes to address_rank() whether the connection has left the configured
- * network, which is the network of an earlier connection to a target. Normally
- * it has left if our local address differs from that connection's; a peer whose
- * own address has changed still arrives at the same local address. In
- * Kubernetes the targets follow each change of a node's address, so there the
- * local address is not compared.
+ * Ranks the connection's remote address. That depends on whether the connection
+ * has left the configured network, which is the network of an earlier
+ * connection to a target. It has if our local address differs from that
+ * connection's. In Kubernetes the targets follow each change of a node's
+ * address, so there the local address is not compared.
  */
 enum address_rank
 preferred_src_rank(const struct paths *paths, const struct connection *conn)
@@ -86,16 +86,18 @@ preferred_src_rank(const struct paths *paths, const struct connection *conn)
 	    dialer_local_address(paths->dialer, conn->features.name);
 	bool given =
 	    dialer_is_target(paths->dialer, path_dial_address(paths, conn));
+	bool has_left = ipaddr_is_set(local) &&
+	    (paths->conf->nodes || !ipaddr_equal(local, conn->local.addr));
 
-	return address_rank(given ? ADDRESS_GIVEN : ADDRESS_FOUND,
-	    conn->encrypted,
-	    ipaddr_is_set(local) &&
-		(paths->conf->nodes || !ipaddr_equal(local, conn->local.addr)));
+	return address_rank(
+	    given ? ADDRESS_GIVEN : ADDRESS_FOUND, conn->encrypted, has_left);
 }
 
 /*
- * A connection at a configured target's address replaces a preference that came
- * from discovery.
+ * Records that frames to the peer now leave from "local". If the peer has no
+ * preference yet, it gets the source address with which the connection began.
+ * A connection at a configured target's address also replaces a preference that
+ * came from discovery.
  */
 void
 preferred_src_record(
@@ -118,6 +120,9 @@ preferred_src_record(
 	preferred_src->used = local;
 }
 
+/*
+ * Returns true if "local" stands in for a preferred address that we still have.
+ */
 bool
 preferred_src_is_backup(
     const struct paths *paths, struct connection *conn, struct ipaddr local)
@@ -128,6 +133,13 @@ preferred_src_is_backup(
 
 	return preferred_src->peer != PEERNAME_UNKNOWN &&
 	    !ipaddr_equal(local, addr) && offer_has(&paths->offer.own, addr);
+}
+
+static bool
+ends_by_fault(const struct connection *conn)
+{
+	return conn->probe_deadline != 0 || conn->suspicion != CAUSE_NONE ||
+	    conn->lost || conn->reason.cause == CAUSE_ADDRESS_LOST;
 }
 
 /*
@@ -143,14 +155,13 @@ preferred_src_save(struct paths *paths, struct connection *conn)
 	    &path_of(conn)->preferred_src;
 	const struct connection *next =
 	    connection_to(paths->neighbours, preferred_src->peer);
+	const bool has_successor = (conn->shortcut && next != NULL) ||
+	    conn->reason.cause == CAUSE_DUPLICATE;
+	const bool on_backup = !ipaddr_equal(
+	    preferred_src->used, preferred_address(paths, preferred_src));
 
 	if (preferred_src->peer != PEERNAME_UNKNOWN &&
-	    ((conn->shortcut && next != NULL) || conn->probe_deadline != 0 ||
-		conn->suspicion != CAUSE_NONE || conn->lost ||
-		conn->reason.cause == CAUSE_ADDRESS_LOST ||
-		conn->reason.cause == CAUSE_DUPLICATE ||
-		!ipaddr_equal(preferred_src->used,
-		    preferred_address(paths, preferred_src))))
+	    (ends_by_fault(conn) || on_backup || has_successor))
 		paths->saved_srcs
 		    .list[paths->saved_srcs.next++ % SAVED_SRCS_MAX] =
 		    *preferred_src;
