@@ -656,6 +656,8 @@ def resolved: . + {Client: .Client | workload, Server: .Server | workload};
 	index_by([.spec.selector | to_entries[] | tojson] | min_by($sharing[.] | length) // empty)) as $by_rarest_label |
 ($near | map(select(.kind == "NetworkPolicy" and (.suggested | not))) | index_by(.name)) as $taken |
 [$context[0][].calls[]?] as $calls |
+[$context[0][] | select(.kind == "Service" and .namespace == "kube-system" and .name == "kube-dns") |
+	.spec.ports[]? | select(.port == 53) | {port: (.targetPort // 53), protocol: (.protocol // "TCP")}] as $dns_targets |
 ([$cluster[0].nodes[].internal[], ($flows[].Client | select(.Node).Address)] |
 	[networks_around]) as $node_networks |
 
@@ -683,6 +685,8 @@ def peers($six):
 def port_of: {port: .Port, protocol: .Protocol | ascii_upcase} +
 	if .EndPort then {endPort: .EndPort} else {} end;
 def dns_ports: {port: 53, protocol: ("TCP", "UDP")};
+# Policies see the ports behind the Service, which need not be 53.
+def cluster_dns_ports: if $dns_targets == [] then dns_ports else $dns_targets[] end;
 
 # These take a workload. A port of a Service or probe may be a name.
 def numbers($port): if $port | type == "number" then $port
@@ -709,19 +713,23 @@ def from_outside($flow): published($flow) as $services |
 def from_own_node: . as $self | ($from_own_node[.id] // [])[] | . as $flow |
 	select($self.pods != [] and all($self | numbers(.pods[].probes[]); . != $flow.Port)) |
 	{port: port_of} + (nodes(.IPv6), ($self | select(published($flow) != []) | from_outside($flow)));
+def all_pods: {peer: {namespaceSelector: {}},
+	note: "All pods may ask this name server, also those that have not done so yet."};
 def ingress: . as $self | webhooks, from_own_node,
 	(($to[.id] // [])[] | . as $flow |
-		if .Port == 53 and .Client.Namespace and
-			($self.Labels["k8s-app"] == "kube-dns" or .Client.Namespace != $only)
-		then {port: dns_ports, peer: {namespaceSelector: {}},
-			note: "All pods may ask this name server, also those that have not done so yet."}
+		if .Client.Namespace and $self.Labels["k8s-app"] == "kube-dns" and
+			any($self | numbers(cluster_dns_ports.port); . == $flow.Port)
+		then {port: cluster_dns_ports} + all_pods
+		elif .Port == 53 and .Client.Namespace and .Client.Namespace != $only
+		then {port: dns_ports} + all_pods
 		else {port: port_of} + ((.Client | peers($flow.IPv6)),
 			(select(.Client.Namespace | not) | $self | from_outside($flow))) end);
-def name_servers: {Namespace: "kube-system", selector: {matchLabels: {"k8s-app": "kube-dns"}}},
-	($flows[] | select(.Port == 53 and .Client.Namespace == $only).Server |
-		select(.Namespace or (.Address // "" | startswith("169.254."))));
+def cluster_dns: {Namespace: "kube-system", selector: {matchLabels: {"k8s-app": "kube-dns"}}};
+def name_servers: $flows[] | select(.Port == 53 and .Client.Namespace == $only).Server |
+	select(.Namespace or (.Address // "" | startswith("169.254.")));
 def is_cluster_dns: .Namespace == "kube-system" and .Labels["k8s-app"] == "kube-dns";
-def egress($name_servers): . as $self | ($name_servers[] | {port: dns_ports} + peers(false)),
+def egress($name_servers): . as $self | {port: cluster_dns_ports} + (cluster_dns | peers(false)),
+	($name_servers[] | {port: dns_ports} + peers(false)),
 	(($from[.id] // [])[] | select(.Port == 53 and (.Server | is_cluster_dns) | not) |
 		. as $flow | {port: port_of} + (.Server | peers($flow.IPv6)));
 
@@ -2242,6 +2250,9 @@ read_context() {
 		get_objects "$name" pods,deployments.apps,statefulsets.apps,daemonsets.apps,cronjobs.batch
 	done <"$work/namespaces" >"$work/objects"
 	get_objects "$only" "services,networkpolicies.networking.k8s.io,$CALLERS" >>"$work/objects"
+	# Most users may not read this Service, and most have its usual ports.
+	[ "$only" = kube-system ] ||
+	    kube -n kube-system get -o json services </dev/null >>"$work/objects" 2>/dev/null || :
 	jq -c -s "$jq_policy_context" "$work/objects" >"$work/context.json"
 }
 
