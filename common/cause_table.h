@@ -563,11 +563,10 @@ FINDING(397, SUBNET_FULL, WARNING, BY_ENGINE, IPAM,
     "all addresses of the default subnet %s are in use",
     "remove containers, or set a larger ipalloc-default-subnet")
 
-/* %s: SYSCTL */
+/* %s: SYSCTL | NAME */
 FINDING(400, NO_FORWARDING, WARNING, BY_PARENT, NONE,
     "%s is 0, so pods cannot reach other networks through this host",
-    "run: echo net.ipv4.ip_forward=1 | tee -a /etc/sysctl.d/weaved.conf | "
-    "sysctl -p -")
+    "run: echo %s=1 | tee -a /etc/sysctl.d/weaved.conf | sysctl -p -")
 /* %s: SYSCTL */
 FINDING(401, NOT_BRIDGED, WARNING, BY_PARENT, NONE,
     "%s is not 1, so pods get no answers from services",
@@ -1185,7 +1184,8 @@ FINDING(671, HEALTH_TARGET_UNUSED, NOTE, BY_NETCFG, NONE,
 /* %s: SUBNET | ROUTE */
 FINDING(672, RANGE_DIVERTED, WARNING, BY_NETCFG, NONE,
     "this host does not reach pods in %s, for which it has %s",
-    "remove it, or use another ipalloc-range, the same on all hosts")
+    "change ip rule or ip route so that these addresses go to the bridge, or "
+    "use another ipalloc-range, the same on all hosts")
 /* %s: INTERFACE | INTERFACE */
 FINDING(673, UPLINK_NO_FORWARDING, WARNING, BY_NETCFG, NONE,
     "this host does not forward packets from %s to pods, so they get no "

@@ -27,7 +27,7 @@ struct search {
 struct parts {
 	const struct ipnet *subnet;
 	int index; /* routes by this link do not count */
-	struct ipnet list[PARTS_MAX];
+	struct ipnet list[PARTS_MAX + 1]; /* one more for the whole subnet */
 	size_t n, entries_read;
 };
 
@@ -203,6 +203,9 @@ route_find_diversion(struct netlink *netlink, const struct ipnet *subnet,
 	    NETLINK_MESSAGE(RTM_GETRULE, NLM_F_DUMP, head), collect_part,
 	    &parts);
 	diversion->entries_read += parts.entries_read;
+	/* A shorter route in another table can take the whole subnet. */
+	parts.list[parts.n] = *subnet;
+	ipnet_clear_host_bits(&parts.list[parts.n++]);
 	for (size_t i = 0; i < parts.n; i++) {
 		diversion->part = parts.list[i];
 		if (is_diverted(

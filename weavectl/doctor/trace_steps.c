@@ -400,26 +400,26 @@ step_route(struct trace *trace, struct doctor_check *check)
 	}
 }
 
+/* For IPv4 the bridge's own setting decides. For IPv6 either one is enough. */
 static void
 step_forwarding(struct trace *trace, struct doctor_check *check)
 {
-	const char *name = trace->net.family == AF_INET
-	    ? "net/ipv4/ip_forward"
-	    : "net/ipv6/conf/all/forwarding";
+	const bool ipv4 = trace->net.family == AF_INET;
+	const char *global =
+	    ipv4 ? "net/ipv4/ip_forward" : "net/ipv6/conf/all/forwarding";
 	char bridge[64];
 
-	/* IPv4 can also be forwarded for single interfaces. */
-	snprintf(bridge, sizeof(bridge), "net/ipv4/conf/%s/forwarding",
-	    trace->bridge.name);
+	snprintf(bridge, sizeof(bridge), "net/%s/conf/%s/%s",
+	    ipv4 ? "ipv4" : "ipv6", trace->bridge.name,
+	    ipv4 ? "forwarding" : "force_forwarding");
 	doctor_set_result(check, DOCTOR_OK, "this host forwards packets");
-	if (sysctl_is_on(name) ||
-	    (trace->net.family == AF_INET && sysctl_is_on(bridge)))
+	if (sysctl_is_on(bridge) || (!ipv4 && sysctl_is_on(global)))
 		return;
 	doctor_set_result(
 	    check, DOCTOR_PROBLEM, "this host does not forward packets");
 	doctor_advise(check,
 	    "run: echo %s=1 | tee -a /etc/sysctl.d/weaved.conf | sysctl -p -",
-	    name);
+	    sysctl_is_on(global) ? bridge : global);
 }
 
 static void

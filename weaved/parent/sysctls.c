@@ -15,6 +15,7 @@
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/parent_internal.h"
 
+#define PROC_SYS "/proc/sys/"
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"
 #define FORWARDING6 "/proc/sys/net/ipv6/conf/all/forwarding"
 /*
@@ -47,7 +48,8 @@ static struct {
 
 static bool is_on(const char *, bool);
 static bool switch_on(const char *);
-static bool forwards_ipv4(void);
+static void check_forwarding(struct reason *);
+static bool forwards_ipv6(void);
 static void enable_bridge_nf(void);
 static void detect_legacy(void);
 static void poll_cb(evutil_socket_t, short, void *);
@@ -89,15 +91,37 @@ switch_on(const char *path)
 	return done;
 }
 
-/* Forwarding can also be switched on for single interfaces. */
-static bool
-forwards_ipv4(void)
+/*
+ * The bridge's own setting decides. Writing the global one sets it, but only if
+ * the global one changes.
+ */
+static void
+check_forwarding(struct reason *why)
 {
 	char path[64];
 
-	snprintf(path, sizeof(path), "/proc/sys/net/ipv4/conf/%s/forwarding",
+	snprintf(path, sizeof(path), PROC_SYS "net/ipv4/conf/%s/forwarding",
 	    parent.conf->set.bridge);
-	return is_on(FORWARDING, true) || is_on(path, false);
+	if (is_on(path, is_on(FORWARDING, true)))
+		return;
+	if (is_on(FORWARDING, false))
+		reason_set_detail(why, CAUSE_NO_FORWARDING, "%s\t%s", path,
+		    path + strlen(PROC_SYS));
+	else
+		reason_set_detail(why, CAUSE_NO_FORWARDING, "%s\t%s",
+		    FORWARDING, "net.ipv4.ip_forward");
+}
+
+/* Since Linux 6.17, IPv6 can also be forwarded for single interfaces. */
+static bool
+forwards_ipv6(void)
+{
+	char path[64];
+
+	snprintf(path, sizeof(path),
+	    PROC_SYS "net/ipv6/conf/%s/force_forwarding",
+	    parent.conf->set.bridge);
+	return is_on(FORWARDING6, true) || is_on(path, false);
 }
 
 /*
@@ -174,12 +198,11 @@ poll_cb(evutil_socket_t fd, short what, void *arg)
 		    parent.conf->state_directory);
 	finding_set(&read_only, &warning);
 	reason_set(&warning, CAUSE_NONE);
-	if (sysctls.exposed && !ip6map->only && !forwards_ipv4())
-		reason_set_detail(&warning, CAUSE_NO_FORWARDING, FORWARDING);
+	if (sysctls.exposed && !ip6map->only)
+		check_forwarding(&warning);
 	finding_set(&forwarding, &warning);
 	finding_set(&forwarding6,
-	    sysctls.exposed && ip6map->prefix.family != 0 &&
-		    !is_on(FORWARDING6, true)
+	    sysctls.exposed && ip6map->prefix.family != 0 && !forwards_ipv6()
 		? REASON(NO_FORWARDING6)
 		: REASON(NONE));
 	reason_set(&warning, CAUSE_NONE);

@@ -49,6 +49,15 @@ static const struct fault {
 	"ip rule add pref 9 to 10.32.0.128/26 prohibit && "
 	"ip address add 10.32.0.128/32 dev lo",
 	"ip rule delete pref 9", "the ip rule prohibit 10.32.0.128/26 pref 9"},
+    {"diverted_subnet_without_local_pod_warns", CAUSE_RANGE_DIVERTED,
+	"ip link show master weave | grep -o 'vethwe[^@]*' | xargs -n 1 ip link delete && "
+	"ip route add 10.32.0.0/16 dev u0 table 52 && ip rule add lookup 52",
+	"ip rule delete lookup 52",
+	"in 10.32.0.0/24, for which it has the route"},
+    {"bridge_without_forwarding_warns", CAUSE_NO_FORWARDING,
+	"sysctl -qw net.ipv4.conf.weave.forwarding=0",
+	"echo net/ipv4/conf/weave/forwarding=1 | sysctl -p -",
+	"run: echo net/ipv4/conf/weave/forwarding=1 |"},
     {"uplink_without_forwarding_warns", CAUSE_UPLINK_NO_FORWARDING,
 	"ip route replace default dev u0 && "
 	"sysctl -qw net.ipv4.conf.u0.forwarding=0",

@@ -209,8 +209,8 @@ check_routes(void)
 
 	health.routes = (struct route_faults){0};
 	if (is_enabled() && links_describe(&host))
-		health.routes = health_check_routes(
-		    host.bridge, pod_subnet(), &health.conf.set.ip6map);
+		health.routes =
+		    health_check_routes(host.bridge, &health.conf.set);
 	finding_set(&diverted, &health.routes.part);
 }
 

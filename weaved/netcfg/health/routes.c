@@ -1,4 +1,4 @@
-/* Checks the host's routes to and from its pods' subnet; see routes.h. */
+/* Checks the host's routes to and from its pods' subnets; see routes.h. */
 #include "weaved/netcfg/health/routes.h"
 
 #include <sys/socket.h>
@@ -16,33 +16,25 @@
 /* stands for any host beyond the default route: 203.0.113.1 (RFC 5737) */
 #define OUTSIDE_ADDRESS 0xcb007101
 
-enum family {
-	IPV4,
-	IPV6,
-	FAMILIES
+/* A subnet of the pods' range in which the bridge has an address. */
+struct pod_subnet {
+	struct ipnet gateway; /* that address */
+	struct ipnet pod; /* one of a pod of this host; family 0 if none */
 };
 
-/* Addresses to look up. Those that are missing have the family 0. */
 struct search {
 	int bridge;
-	struct subnet subnet;
-	const struct ip6map *ip6map;
-	struct ipnet gateways[FAMILIES]; /* the bridge's, in the pods' subnet */
-	struct ipnet pods[FAMILIES]; /* those of one pod of this host */
+	const struct settings *set;
+	struct pod_subnet subnets[SUBNETS_MAX];
+	size_t n;
 };
 
-static enum family family_of(const struct ipnet *);
 static void record_gateway(void *, const struct ipnet *);
 static void record_pod(void *, const struct netlink_link *);
 static bool find_unreachable_pod(const struct search *, struct reason *);
 static void find_diverted_part(const struct search *, struct reason *);
+static struct ipaddr choose_client(const struct search *);
 static void find_closed_uplink(const struct search *, struct reason *);
-
-static enum family
-family_of(const struct ipnet *address)
-{
-	return address->family == AF_INET ? IPV4 : IPV6;
-}
 
 static void
 record_gateway(void *arg, const struct ipnet *address)
@@ -50,40 +42,41 @@ record_gateway(void *arg, const struct ipnet *address)
 	struct search *search = arg;
 	struct ipnet ipv4 = *address;
 
-	ip6_unmap(search->ip6map, &ipv4);
-	if (ipv4.family == AF_INET && ipv4.len == search->subnet.len &&
-	    subnet_contains(search->subnet, ipnet_ipv4(&ipv4)))
-		search->gateways[family_of(address)] = *address;
+	ip6_unmap(&search->set->ip6map, &ipv4);
+	if (ipv4.family == AF_INET && search->n < SUBNETS_MAX &&
+	    subnet_contains(search->set->ipalloc_range, ipnet_ipv4(&ipv4)))
+		search->subnets[search->n++].gateway = *address;
 }
 
-/* Keeps the addresses of the first pod that has one in a gateway's subnet. */
+/* Gives each subnet the first pod that has an address in it. */
 static void
 record_pod(void *arg, const struct netlink_link *link)
 {
 	struct search *search = arg;
 	struct port_label label;
 
-	if (search->pods[IPV4].family != 0 || search->pods[IPV6].family != 0 ||
-	    link->master != search->bridge || !pod_is_port(link) ||
-	    link_cache_label(link->index, &label) != 0)
+	if (search->n == 0 || link->master != search->bridge ||
+	    !pod_is_port(link) || link_cache_label(link->index, &label) != 0)
 		return;
-	for (size_t i = 0; i < label.naddresses; i++) {
-		const struct ipnet *address = &label.addresses[i];
-		const enum family family = family_of(address);
+	for (size_t i = 0; i < search->n; i++) {
+		struct pod_subnet *subnet = &search->subnets[i];
 
-		if (ipnet_contains(&search->gateways[family], address))
-			search->pods[family] = *address;
+		for (size_t j = 0; j < label.naddresses; j++)
+			if (subnet->pod.family == 0 &&
+			    ipnet_contains(
+				&subnet->gateway, &label.addresses[j]))
+				subnet->pod = label.addresses[j];
 	}
 }
 
-/* Returns true, and says why, if the route to the pod misses the bridge. */
+/* Returns true, and says why, if the route to such a pod misses the bridge. */
 static bool
 find_unreachable_pod(const struct search *search, struct reason *why)
 {
 	char route[ROUTE_TEXT_MAX], address[IPNET_STRLEN];
 
-	for (size_t i = 0; i < FAMILIES; i++) {
-		const struct ipnet *pod = &search->pods[i];
+	for (size_t i = 0; i < search->n; i++) {
+		const struct ipnet *pod = &search->subnets[i].pod;
 
 		if (pod->family == 0 ||
 		    route_lookup(links_netlink(), (struct ipaddr){0},
@@ -98,8 +91,8 @@ find_unreachable_pod(const struct search *search, struct reason *why)
 }
 
 /*
- * Looks for a more specific route that leads a part of the subnet away from the
- * bridge. Pods of other hosts may have these addresses.
+ * Looks for a route that leads a subnet, or a part of it, away from the bridge.
+ * Pods of other hosts may have these addresses.
  */
 static void
 find_diverted_part(const struct search *search, struct reason *why)
@@ -111,39 +104,59 @@ find_diverted_part(const struct search *search, struct reason *why)
 
 	if (rounds_to_skip > 0) {
 		rounds_to_skip--;
-	} else {
-		reason_set(&found, CAUSE_NONE);
-		for (size_t i = 0; i < FAMILIES; i++)
-			if (search->gateways[i].family != 0 &&
-			    route_find_diversion(links_netlink(),
-				&search->gateways[i], search->bridge,
-				&diversion))
-				reason_set_detail(&found, CAUSE_RANGE_DIVERTED,
-				    "%s\t%s",
-				    ipnet_format(&diversion.part, part),
-				    diversion.route);
-		rounds_to_skip = diversion.entries_read / ROUTES_PER_ROUND;
+		*why = found;
+		return;
 	}
+	reason_set(&found, CAUSE_NONE);
+	for (size_t i = 0; i < search->n && found.cause == CAUSE_NONE; i++)
+		if (route_find_diversion(links_netlink(),
+			&search->subnets[i].gateway, search->bridge,
+			&diversion))
+			reason_set_detail(&found, CAUSE_RANGE_DIVERTED,
+			    "%s\t%s", ipnet_format(&diversion.part, part),
+			    diversion.route[0] == '\0' ? "no route"
+						       : diversion.route);
+	rounds_to_skip = diversion.entries_read / ROUTES_PER_ROUND;
 	*why = found;
 }
 
 /*
+ * Returns an IPv4 address that a pod could have, or an unset one. A gateway
+ * also serves other hosts' pods, so it takes an address beside its own.
+ */
+static struct ipaddr
+choose_client(const struct search *search)
+{
+	for (size_t i = 0; i < search->n; i++) {
+		const struct ipnet *gateway = &search->subnets[i].gateway;
+		struct ipaddr beside;
+
+		if (gateway->family != AF_INET)
+			continue;
+		beside = ipaddr_from_ipv4(ipnet_ipv4(gateway) ^ 3);
+		if (route_lookup(links_netlink(), (struct ipaddr){0}, beside, 0,
+			NULL) == search->bridge)
+			return beside;
+	}
+	return (struct ipaddr){0};
+}
+
+/*
  * IPv4 forwarding is a setting of the interface by which a packet arrives. If
- * it is off for the uplink alone, the pod's packets leave, but the answers are
+ * it is off for the uplink alone, a pod's packets leave, but the answers are
  * dropped.
  */
 static void
 find_closed_uplink(const struct search *search, struct reason *why)
 {
 	const struct ipaddr outside = ipaddr_from_ipv4(OUTSIDE_ADDRESS);
+	const struct ipaddr pod = choose_client(search);
 	struct netlink *netlink = links_netlink();
 	struct netlink_link link;
-	struct ipaddr pod;
 	int uplink;
 
-	if (search->pods[IPV4].family == 0)
+	if (!ipaddr_is_set(pod))
 		return;
-	pod = ipnet_address(&search->pods[IPV4]);
 	uplink = route_lookup(netlink, pod, outside, search->bridge, NULL);
 	if (uplink == ROUTE_NONE || uplink == ROUTE_LOCAL)
 		return;
@@ -155,10 +168,9 @@ find_closed_uplink(const struct search *search, struct reason *why)
 }
 
 struct route_faults
-health_check_routes(
-    int bridge, struct subnet subnet, const struct ip6map *ip6map)
+health_check_routes(int bridge, const struct settings *set)
 {
-	struct search search = {bridge, subnet, ip6map};
+	struct search search = {bridge, set};
 	struct route_faults faults = {0};
 
 	netlink_list_addresses(links_netlink(), NETLINK_NSID_NONE, bridge,

@@ -6,20 +6,18 @@
 #ifndef NETCFG_HEALTH_ROUTES_H
 #define NETCFG_HEALTH_ROUTES_H
 
-#include "common/addr.h"
 #include "common/cause.h"
-#include "common/ip6map.h"
+#include "weaved/shared/settings.h"
 
 struct route_faults {
-	struct reason pod; /* a pod of this host misses a route */
-	struct reason part; /* a part of the subnet is routed elsewhere */
+	struct reason pod; /* a route to or from pods is missing */
+	struct reason part; /* a subnet or a part of it is routed elsewhere */
 };
 
 /*
- * Checks the routes for the pods' subnet. Only a host with an address of that
- * subnet on its bridge needs them. Call this once for each round.
+ * Checks the routes for each subnet of the pods' range in which the bridge has
+ * an address. Call this once for each round.
  */
-struct route_faults health_check_routes(
-    int bridge, struct subnet subnet, const struct ip6map *ip6map);
+struct route_faults health_check_routes(int bridge, const struct settings *set);
 
 #endif
