@@ -582,18 +582,18 @@ advice_for_weak_password_works_body() {
 }
 advice_for_weak_password_works_cleanup() { end; }
 
-weak_without_mesh_rotation_head() {
+advice_for_weak_password_works_without_mesh_rotation_head() {
 	atf_set descr "the advice for a short password works where rotation is refused"
 	requirements
 }
-weak_without_mesh_rotation_body() {
+advice_for_weak_password_works_without_mesh_rotation_body() {
 	begin
 	echo 'mesh-rotation: no' | tee -a host?/etc/weaved/weaved.conf
 	holds host1 'umask 077; echo Xk7#pq2 >/etc/weaved/password'
 	follow hosts 'Connect hosts by files'
 	holds host1 'weavectl status | sed -n "s/.* weak.*run: //p" | grep . >advice && sh advice'
 }
-weak_without_mesh_rotation_cleanup() { end; }
+advice_for_weak_password_works_without_mesh_rotation_cleanup() { end; }
 
 faq_answers_are_true_head() {
 	atf_set descr "the answers of docs/faq.md are true"

@@ -123,7 +123,7 @@ try_reports_broken_flows_body() {
 }
 
 # unit/weavectl/flows_test expects the same of weavectl.
-same_as_weavectl_body() {
+trial_is_printed_as_by_weavectl_body() {
 	cluster
 	cp "$WEAVED_SRCDIR/regress/golden/trial.json" a.flows
 	cp a.flows b.flows
@@ -298,7 +298,7 @@ try_fails_only_for_relevant_changes_body() {
 }
 
 # Runs are one workload. Databases with their own clients are not.
-runs_are_one_workload_body() {
+runs_of_a_job_are_one_workload_body() {
 	cluster
 	change objects.json '. += [range(2) as $i | object("Pod"; "pg\($i)-1") |
 	    .metadata.labels = {cluster: "pg\($i)"}]'

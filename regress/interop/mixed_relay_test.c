@@ -64,9 +64,9 @@ line_relays(enum net_cipher cipher, const char *kinds)
 LINE_CASE(router_relays_encrypted, NET_ENCRYPTED, "wrw")
 LINE_CASE(router_relays_unencrypted, NET_PLAIN, "wrw")
 LINE_CASE(weaved_relays_for_routers, NET_ENCRYPTED, "rwr")
-LINE_CASE(weaved_between_plain, NET_PLAIN, "rwr")
-LINE_CASE(weaved_at_the_end, NET_ENCRYPTED, "wwr")
-LINE_CASE(real_at_the_end, NET_ENCRYPTED, "rrw")
+LINE_CASE(weaved_relays_for_routers_unencrypted, NET_PLAIN, "rwr")
+LINE_CASE(weaved_relays_between_weaved_and_router, NET_ENCRYPTED, "wwr")
+LINE_CASE(router_relays_between_router_and_weaved, NET_ENCRYPTED, "rrw")
 
 /*
  * Our packets do not reach the router, and no other host can relay. The router

@@ -61,7 +61,7 @@ TEST(lanes_work_towards_dialled_router)
 	dials(NULL);
 }
 
-TEST(dialled_by_router)
+TEST(lanes_work_when_router_dials)
 {
 	dialled_by(NULL);
 }

@@ -238,7 +238,7 @@ TEST(engine_exposes_only_on_kubernetes)
  * A message of the maximum size is refused, whatever its type, because the
  * control process is not allowed to send any message that long.
  */
-TEST(no_type_of_any_size)
+TEST(huge_message_of_any_type_is_refused)
 {
 	static const uint8_t zeros[IMSG_DATA_MAX - 3];
 	struct pair pair = pair_new(NET_ENCRYPTED);

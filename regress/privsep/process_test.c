@@ -189,7 +189,7 @@ TEST(roots_are_empty)
 	process_empty_root(host_process(pair.a, "netcfg"));
 }
 
-TEST(parent_keeps_little)
+TEST(parent_keeps_only_listed_capabilities)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	static char value[65536];

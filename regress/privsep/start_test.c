@@ -67,7 +67,7 @@ parent_unconfined(const char *measure)
 	host_start(host);
 }
 
-TEST(parent_landlock_fails)
+TEST(landlock_failure_in_parent_stops_start)
 {
 	if (landlock_version() == 0)
 		atf_tc_skip("this kernel has no Landlock");
@@ -75,7 +75,7 @@ TEST(parent_landlock_fails)
 	parent_unconfined("missing: landlock");
 }
 
-TEST(parent_seccomp_fails)
+TEST(seccomp_failure_in_parent_stops_start)
 {
 	/* libseccomp takes this error for a sign that the call exists. */
 	fail_call(SCMP_SYS(seccomp), EINVAL);

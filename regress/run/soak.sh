@@ -53,13 +53,13 @@ rekey-lossy	net/soak/rekey_soak_test	rekeying_survives_lost_control_messages	the
 grace	net/security/rotate_test	revoked_password_ends_connection_after_grace	a session with a revoked password ends after ten minutes
 flood	net/security/flood_test	traffic_survives_udp_flood	garbage at the UDP port beside an honest flow
 garbage	net/security/garbage_test	mutated_udp_packets_are_harmless	ten million malformed packets at the UDP port
-policies	net/kube/policy_cluster_test	nothing_is_lost	allowed connections notice nothing while the API server is away
-chaos	chaos/chaos_test	random	operators, disks and networks do their worst to five hosts
-membership	setup/setup_test	random	a hundred random sequences of init, join, leave and removal in two meshes
+policies	net/kube/policy_cluster_test	allowed_connections_lose_no_packet	allowed connections notice nothing while the API server is away
+chaos	chaos/chaos_test	random_faults_violate_no_invariant	operators, disks and networks do their worst to five hosts
+membership	setup/setup_test	random_sequences_keep_membership_consistent	a hundred random sequences of init, join, leave and removal in two meshes
 addresses	net/pods/ipam_live_test	restarting_hosts_give_no_address_twice	random requests for addresses
 cni	net/soak/cni_soak_test	add_and_del_leak_nothing	pods come and go while plugins and daemons are killed
 memory	net/soak/memory_soak_test	memory_stays_level	no process grows while pods come and go for hours, by quick clocks
-age	net/soak/age_soak_test	usage_follows_what_exists	three nodes use no more as pods, policies and nodes come and go; log and disk stall
+age	net/soak/age_soak_test	resource_use_does_not_grow_with_churn	three nodes use no more as pods, policies and nodes come and go; log and disk stall
 addresses-real	net/pods/ipam_live_test	mesh_with_router_gives_no_address_twice	the same with real routers
 load-real	interop/load_test	load_causes_no_decoding_error	TCP and UDP at full speed with a real router
 load-real-plain	interop/load_test	plain_load_causes_no_decoding_error	the same without encryption

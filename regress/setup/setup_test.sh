@@ -1,6 +1,6 @@
 # init, join and leave on hosts as the package leaves them. cases.py has the single
-# cases. "random" runs SOAK_SEQUENCES sequences of sequences.py from SOAK_SEED on:
-# one in "make check-slow", and a hundred in "make soak".
+# cases. The random case runs SOAK_SEQUENCES sequences of sequences.py from
+# SOAK_SEED on: one in "make check-slow", and a hundred in "make soak".
 
 run() {			# script arguments...
 	BUILD=$WEAVED_BUILDDIR "$WEAVED_SRCDIR/regress/setup/run.sh" "$@" ||
@@ -11,7 +11,7 @@ printed_commands_are_valid_body() {
 	run printed.py
 }
 
-random_body() {
+random_sequences_keep_membership_consistent_body() {
 	seed=1 count=1
 	[ -z "${SOAK_SECONDS:-}" ] || seed=$(shuf -i 2-1000000 -n 1) count=100
 	echo "SOAK_SEED=${SOAK_SEED:=$seed}"

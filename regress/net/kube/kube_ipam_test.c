@@ -185,7 +185,7 @@ TEST(one_node_reclaims_addresses)
  * when it comes back. It does not use its former addresses, neither for pods
  * nor for its bridge.
  */
-TEST(taken_out_begins_anew)
+TEST(removed_node_returns_without_its_addresses)
 {
 	struct kube_net it = kube_net_new(2);
 	struct host *a, *b;
@@ -296,7 +296,7 @@ TEST(takeover_by_weave_net_is_respected)
  * Kubernetes limits the size of the peer list. The daemon warns before the list
  * has no room for new nodes.
  */
-TEST(list_is_nearly_full)
+TEST(nearly_full_peer_list_is_reported)
 {
 	struct kube_net it = kube_net_new(1);
 	const char *text = cause_words(CAUSE_PEERS_FULL);

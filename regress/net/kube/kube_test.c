@@ -83,7 +83,7 @@ TEST(operators_targets_stay)
  * If a node changes while one of the daemon's processes is down, the change is
  * noticed after the restart.
  */
-TEST(children_come_back)
+TEST(node_change_is_noticed_after_child_restarts)
 {
 	struct kube_net it = kube_net_new(1);
 	static const char *const names[] = {"kube", "control", "engine"};
@@ -275,7 +275,7 @@ TEST(wrong_name_is_refused)
 	ATF_CHECK_EQ(0, kubeapi_get(it.api, KUBEAPI_CONNECTIONS));
 }
 
-TEST(condition_is_set)
+TEST(network_unavailable_condition_is_cleared)
 {
 	struct kube_net it = kube_net_new(2);
 
@@ -480,7 +480,7 @@ TEST(refused_target_is_sent_again)
  * restarts that process. But if the kube process has no pipe to that process,
  * the report must be false, so the parent restarts the kube process itself.
  */
-TEST(distrusts_control_alone)
+TEST(false_accusation_restarts_kube_itself)
 {
 	struct kube_net it = kube_net_new(1);
 	static const enum proc_id procs[] = {PROC_ENGINE, PROC_HTTP, PROC_KUBE};

@@ -492,7 +492,7 @@ stream_main(void *arg)
  * daemon restarts, another program removes the rules, or the API server does
  * not answer.
  */
-TEST(nothing_is_lost)
+TEST(allowed_connections_lose_no_packet)
 {
 	/* The API server does not answer for at least this many seconds. */
 	const char *away = getenv("SOAK_SECONDS");

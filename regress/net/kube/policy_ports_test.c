@@ -133,7 +133,7 @@ TEST(policies_apply_to_routed_packets)
 }
 
 /* If the kernel claims to be old, the rules do without incoming interfaces. */
-TEST(routed_on_old_kernel)
+TEST(policies_apply_to_routed_packets_on_old_kernel)
 {
 	ATF_REQUIRE(personality(UNAME26) != -1);
 	check_routed();

@@ -234,7 +234,7 @@ crash_verdict(bool of_engine, int signal)
 }
 
 /* Every test of a network fails if a process of a daemon has crashed. */
-TEST(fails_the_test)
+TEST(crashed_process_fails_the_test)
 {
 	ATF_CHECK_EQ(0, crash_verdict(true, SIGKILL));
 	ATF_CHECK_EQ(0, crash_verdict(false, SIGKILL));

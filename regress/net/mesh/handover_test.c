@@ -189,7 +189,7 @@ TEST(unconnected_daemon_gives_host_back)
 }
 
 /* One of two former neighbours is not enough. */
-TEST(half_cannot_connect)
+TEST(successor_missing_half_its_peers_gives_host_back)
 {
 	struct host *third;
 

@@ -145,7 +145,7 @@ TEST(weave_net_router_is_not_dialled_by_ipv6)
 }
 
 /* The daemons inherit a filter that answers like a kernel without IPv6. */
-TEST(no_kernel_support)
+TEST(mesh_works_on_kernel_without_ipv6)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);

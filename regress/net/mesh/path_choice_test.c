@@ -419,7 +419,7 @@ TEST(dead_tcp_connection_is_replaced)
 }
 
 /* No new connection can be made, but a shortcut finds a way by IPv6. */
-TEST(only_udp_is_left)
+TEST(shortcut_finds_ipv6_path_if_no_dial_succeeds)
 {
 	struct uplink *relay, *a, *b;
 
@@ -493,14 +493,14 @@ old_relay(struct host *old, const char *protocol, bool probes)
 }
 
 static void
-release(const char *commit)
+sealed_path_is_relayed_by(const char *commit)
 {
 	struct host *old = net_host(sites_new(NET_ENCRYPTED)->net);
 
 	host_start_release(old, commit);
 	old_relay(old, "hardened", strcmp(commit, "be8d0bc") != 0);
 }
-RELEASES(RELEASE_CASE, release)
+RELEASES(RELEASE_CASE, sealed_path_is_relayed_by)
 
 TEST(weave_net_router_relays)
 {

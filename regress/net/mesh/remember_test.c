@@ -196,7 +196,7 @@ TEST(restored_host_waits_until_advice_is_followed)
 
 /* The release also starts on the new state, and the other way round. */
 static void
-removal_beside(const char *release)
+peer_removal_works_beside(const char *release)
 {
 	begin(NET_ENCRYPTED, "10.32.0.0/24", release);
 	SAYS(first, "ip allocate x", 0, "10.32.");
@@ -217,7 +217,7 @@ removal_beside(const char *release)
 	SAYS(b, "ip list x", 0, "10.32.");
 	SAYS(c, "ip list y", 0, "10.32.0.200");
 }
-RELEASE_CASE(removal_beside, c38b17fb)
+RELEASE_CASE(peer_removal_works_beside, c38b17fb)
 
 /* After the third failure b must wait 5 s, and then 10, 20 and 40 s. */
 TEST(reload_ends_backoff_and_penalty)

@@ -71,7 +71,7 @@ TEST(one_command_removes_dead_host_everywhere)
 }
 
 /* After its restart, b does not know who had the address. */
-TEST(address_suffices_without_password)
+TEST(unencrypted_host_is_removed_by_address)
 {
 	char command[64];
 
@@ -207,7 +207,7 @@ TEST(leave_asks_at_terminal)
 }
 
 /* A mock of Docker has one container, whose process is in its own namespace. */
-TEST(containers_go_by_their_names)
+TEST(commands_take_and_show_container_names)
 {
 	struct sockaddr_un at = {AF_UNIX};
 	int ns, client, fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);

@@ -200,7 +200,7 @@ TEST(starting_daemon_gives_no_used_address)
  * A request for an address in use is refused. The address becomes free when its
  * pod ends.
  */
-TEST(until_it_ends)
+TEST(used_address_is_refused_until_its_pod_ends)
 {
 	struct host *host = new_host();
 	const struct cni_answer *answer;

@@ -8,7 +8,7 @@
  * Debian's plugin "bridge" can use weave-ipam, and weave-net can use
  * host-local.
  */
-TEST(works_with_bridge_and_host_local)
+TEST(plugins_work_with_bridge_and_host_local)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -115,7 +115,7 @@ TEST(bad_ipam_result_is_deleted)
  * whenever that plugin runs, because the "dhcp" plugin needs it. If ADD fails,
  * the IPAM plugin is also called with DEL.
  */
-TEST(others_find_interface)
+TEST(other_ipam_plugin_finds_interface_up)
 {
 	static const char *const answers[] = {
 	    "echo \"{\\\"ips\\\": [{\\\"address\\\": \\\"10.32.0.99/24\\\"}]}\"",

@@ -346,7 +346,7 @@ TEST(outside_traffic_is_masqueraded)
  * address of host a instead of the client's. Otherwise the pod's answers would
  * not return through host a.
  */
-TEST(no_masq_local)
+TEST(no_masq_local_shows_client_to_local_pods)
 {
 	struct pair pair = start();
 	struct host *outside = net_host(pair.net);
@@ -696,7 +696,7 @@ TEST(first_request_divides_range)
 }
 
 /* The outside host accepts each address only from the expected source. */
-TEST(no_masq_subnets)
+TEST(no_masq_subnets_see_address_of_pod)
 {
 	struct pair pair = start();
 	struct host *outside = net_host(pair.net);

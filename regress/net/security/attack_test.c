@@ -355,7 +355,7 @@ tcp_probe(uint32_t number)
  * A slow disk can stop the parent for a while. The engine must not exit because
  * too many messages to the parent wait meanwhile.
  */
-TEST(parent_is_slow)
+TEST(engine_survives_stopped_parent)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net);

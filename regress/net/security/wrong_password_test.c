@@ -63,7 +63,7 @@ TEST(carriage_return_is_reported)
 	password_apart(&pair);
 }
 
-TEST(dialler_has_none)
+TEST(missing_password_of_dialler_is_named)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -75,7 +75,7 @@ TEST(dialler_has_none)
 	password_apart(&pair);
 }
 
-TEST(listener_has_none)
+TEST(missing_password_of_listener_is_named)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 

@@ -296,7 +296,7 @@ evaluate(const struct usage usage[PARTS], long pods, long guests)
 	    last->gossip - middle->gossip <= first->gossip * 3 / 2 + slack);
 }
 
-TEST_WITH(usage_follows_what_exists, "timeout", "900")
+TEST_WITH(resource_use_does_not_grow_with_churn, "timeout", "900")
 {
 	const char *given = getenv("SOAK_SECONDS");
 	const unsigned part =

@@ -172,7 +172,7 @@ TEST(kube_process_has_only_its_requests)
  * If the kube process adds a target, the control process tells the parent that
  * the target is a Kubernetes node, and was not added by the operator.
  */
-TEST(kube_names_nodes)
+TEST(targets_from_kube_are_marked_as_nodes)
 {
 	const struct ctl_target target = {"10.0.0.1"};
 	struct world world;

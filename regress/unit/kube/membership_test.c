@@ -605,7 +605,7 @@ TEST(ranges_are_taken_over_once)
  * The kube process waits as long as the server's Retry-After says, even if a
  * node is removed meanwhile.
  */
-TEST(server_asks_to_wait)
+TEST(retry_after_is_obeyed)
 {
 	struct member *m = &w.members[0];
 	uint64_t due;

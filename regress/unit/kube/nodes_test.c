@@ -149,7 +149,7 @@ info_of(unsigned i, uint32_t addr)
 	return info;
 }
 
-TEST(set_follows_changes)
+TEST(node_set_follows_changes)
 {
 	struct nodes *nodes = nodes_new("n0");
 	struct node_info info = info_of(0, ADDR(10, 0, 0, 1));
@@ -199,7 +199,7 @@ TEST(set_follows_changes)
 	nodes_free(nodes);
 }
 
-TEST(set_is_bounded)
+TEST(node_set_is_bounded)
 {
 	struct nodes *nodes = nodes_new("own");
 	struct node_info info;
@@ -272,7 +272,7 @@ TEST(targets_follow_node_addresses)
  * However many targets the daemon reports, the kube process handles only a
  * limited number of them.
  */
-TEST(announce_is_bounded)
+TEST(reported_targets_are_bounded)
 {
 	static struct sync_targets sync_targets;
 	struct nodes *nodes = nodes_new("own");
@@ -471,7 +471,7 @@ TEST(silent_private_address_is_kept_for_a_while)
 }
 
 /* The nodes may share a LAN that is late, or be in two LANs with one subnet. */
-TEST(waits_and_returns)
+TEST(outer_address_is_used_only_while_inner_stays_silent)
 {
 	struct nodes *nodes = two_nodes(ADDR(10, 0, 0, 2), false);
 

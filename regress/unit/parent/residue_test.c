@@ -43,7 +43,7 @@ leave_something(void)
 	memcpy(out, hash, sizeof(out));
 }
 
-TEST(what_is_left_is_found)
+TEST(search_finds_planted_secret)
 {
 	residue_init();
 	residue_run(leave_something);

@@ -221,7 +221,7 @@ TEST(overlapping_saves_restart_engine)
  * A save that waits for its turn ends with its child. The next child would take
  * the answer for a bug, because it has not asked.
  */
-TEST(saves_after_end)
+TEST(waiting_save_ends_with_its_child)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
@@ -364,7 +364,7 @@ live(struct spawn *spawn, time_t seconds, void (*end)(struct spawn *))
 }
 
 /* Only early deaths in a row count, and only until a child lives longer. */
-TEST(only_early_deaths_count)
+TEST(only_early_deaths_in_a_row_are_a_fault)
 {
 	struct spawn *spawn = child();
 

@@ -109,7 +109,7 @@ TEST(descriptor_must_match_table)
 	check(TYPE_FIXED, 4, true, false);
 }
 
-TEST(handler_frees_pipe)
+TEST(handler_may_free_its_pipe)
 {
 	static const uint8_t data[4];
 	struct seen seen = {.ended = -1};

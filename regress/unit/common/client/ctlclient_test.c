@@ -451,7 +451,7 @@ TEST(answers_of_older_daemon_are_read)
 }
 
 /* weavectl says what to do if the daemon does not know a new command. */
-TEST(old_daemon_refuses)
+TEST(refusal_by_older_daemon_is_explained)
 {
 	static const char *const commands[] = {
 	    "status mesh", "status mesh --watch", "compliance"};

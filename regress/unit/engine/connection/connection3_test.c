@@ -380,7 +380,7 @@ TEST(edited_versions_are_noticed)
 }
 
 /* If an attacker forwards everything unchanged, the connection works. */
-TEST(unchanged_forwarding_connects)
+TEST(handshake_forwarded_unchanged_succeeds)
 {
 	struct man man = man_between("hardened", "mixed");
 
@@ -516,7 +516,7 @@ TEST(aegis_needs_both_sides)
  * checksums: if the attacker clears the flag by which a node offers one of
  * them, the handshake ends.
  */
-TEST(cleared_offer_is_noticed)
+TEST(cleared_feature_flag_fails_handshake)
 {
 	uint8_t frame[8192], *flag = frame + WIRE_LENGTH_LEN + HELLO_LEN - 1;
 
@@ -839,7 +839,7 @@ asks_on(struct mesh *mesh, struct connection *conn, uint64_t after, size_t len)
  * If an answer was too long for one message, a node sends its whole list again
  * to get the rest. A neighbour must not cause this with a few bytes.
  */
-TEST(short_answer_is_complete)
+TEST(short_delta_answer_causes_no_new_request)
 {
 	struct connection *conn;
 	struct mesh *mesh;

@@ -564,7 +564,7 @@ TEST(listener_gets_only_intro)
  * A node with protocol "weave" is as weak as Weave Net's router: any stranger
  * can find its password.
  */
-TEST(weave_is_weak)
+TEST(weave_protocol_allows_offline_guesses)
 {
 	uint8_t buf[8192], secret[32];
 	size_t len;

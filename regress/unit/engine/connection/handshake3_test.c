@@ -173,7 +173,7 @@ TEST(each_state_handles_each_event)
 }
 
 /* After the handshake has ended, no event has any effect. */
-TEST(ends_are_final)
+TEST(ended_handshake_ignores_every_event)
 {
 	for (int from = HANDSHAKE3_UP; from < HANDSHAKE3_STATE_MAX; from++)
 		for (int event = 0; event < HANDSHAKE3_EVENT_MAX; event++) {

@@ -127,7 +127,7 @@ TEST(node_answers_features_of_peer)
  * If the parent is too busy for a key exchange, the node asks it again, and the
  * dialling peer waits.
  */
-TEST(waits_for_its_turn)
+TEST(handshake_waits_for_busy_parent)
 {
 	uint8_t intro[INTRO] = "weave\2\2\1", got[INTRO];
 	int fd;
@@ -144,7 +144,7 @@ TEST(waits_for_its_turn)
 }
 
 /* If the parent stays busy, the peer gets only our header. */
-TEST(turn_never_comes)
+TEST(peer_gets_only_header_if_parent_stays_busy)
 {
 	uint8_t intro[INTRO] = "weave\2\2\1", got[INTRO];
 	int fd;
@@ -200,7 +200,7 @@ TEST(listener_stays_silent_on_long_frame)
  * After an error a connection stays open and silent, to tell a stranger
  * nothing. It can be closed at any time to make room for others.
  */
-TEST(mute_gives_way)
+TEST(silenced_connections_make_room_for_new_ones)
 {
 	uint8_t intro[INTRO + WIRE_LENGTH_LEN] = "weave\2\2\1";
 	size_t closed = 0;
@@ -237,7 +237,7 @@ TEST(node_connects_to_peer_that_speaks_first)
 	}
 }
 
-TEST(two_that_listen_time_out)
+TEST(two_nodes_that_listen_first_time_out)
 {
 	setup();
 	net.nodes[1].password = "s3cr3t";

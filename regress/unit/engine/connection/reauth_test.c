@@ -419,7 +419,7 @@ TEST(failed_attempt_keeps_keys)
  * If the parent process answers too late, the re-authentication fails and is
  * repeated. If the parent never answers, the connection ends.
  */
-TEST(slow_parent_repeats_and_silent_one_ends)
+TEST(slow_parent_causes_retry_and_silent_one_ends_connection)
 {
 	connect_pair(REKEY_INTERVAL);
 	net.nodes[1].kx_slow = true;
@@ -441,7 +441,7 @@ TEST(slow_parent_repeats_and_silent_one_ends)
 }
 
 /* There is no rekeying during a reauthentication. */
-TEST(holds_rekey_back)
+TEST(rekeying_waits_for_reauthentication)
 {
 	connect_pair(1000);
 	net.nodes[1].kx_slow = true;

@@ -320,7 +320,7 @@ TEST(listener_waits_for_old_keys_to_drain)
  * If the peer never rekeys, we send nothing after 180 s and end the connection
  * after 240 s.
  */
-TEST(peer_never_asks)
+TEST(connection_ends_if_peer_never_rekeys)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {

@@ -299,7 +299,7 @@ TEST(one_host_can_use_whole_range)
  * A request that waits for a free address is answered when another client
  * releases one.
  */
-TEST(waits_for_release)
+TEST(waiting_request_gets_released_address)
 {
 	struct subnet small;
 	uint32_t request;

@@ -139,7 +139,7 @@ send_state(const struct paxos *from, struct paxos *to)
 }
 
 /* A value that a quorum may have accepted is kept in all later proposals. */
-TEST(value_is_kept)
+TEST(later_proposals_keep_accepted_value)
 {
 	const struct paxos_claims *agreed;
 	struct paxos paxos[NODES];

@@ -86,7 +86,7 @@ TEST(largest_block_matches_vectors)
  * space_block() returns a block that lies inside the chunk and is aligned to
  * its own size. No larger such block exists.
  */
-TEST(block_is_largest)
+TEST(block_is_largest_aligned_one_in_chunk)
 {
 	struct ip_range got;
 	uint32_t size, best;

@@ -78,7 +78,7 @@ until_replaced(void)
  * must report that the name is used twice, and the connection between nodes 0
  * and 1 must never end.
  */
-TEST(copy_is_refused)
+TEST(second_host_with_same_name_is_refused)
 {
 	begin(true);
 	node_target(&net, 2, 0);
@@ -97,7 +97,7 @@ TEST(copy_is_refused)
  * connects to the original. The clone must still give way, because more other
  * peers are connected to the original than to the clone.
  */
-TEST(copy_gives_way)
+TEST(clone_yields_to_better_connected_original)
 {
 	begin(false);
 	node_target(&net, 1, 3);
@@ -125,7 +125,7 @@ TEST(copy_gives_way)
  * Node 2 must dial at most once a second, however many peers refuse it, and
  * must be in the mesh 2 s after node 1 has stopped.
  */
-TEST(name_becomes_free)
+TEST(refused_clone_joins_when_original_stops)
 {
 	begin(true);
 	node_target(&net, 1, 3);
@@ -150,7 +150,7 @@ TEST(name_becomes_free)
  * Node 2 is refused as a copy of node 1, and gets the name while node 1
  * reboots. It must give the name back, and the two must not take turns.
  */
-TEST(copy_gives_name_back)
+TEST(clone_gives_name_back_to_rebooted_original)
 {
 	uint64_t ended;
 
@@ -180,7 +180,7 @@ TEST(copy_gives_name_back)
  * Node 1 is connected to node 0, and its copy to node 3. Each is refused by the
  * other's peer. That makes neither the copy, so no connection may end.
  */
-TEST(member_keeps_name)
+TEST(mutual_refusal_of_clones_ends_no_connection)
 {
 	begin(false);
 	node_target(&net, 2, 3);
@@ -311,7 +311,7 @@ begin_full(void)
  * host ends one of its connections to make room for the newcomer. Afterwards,
  * no host dials or ends a connection any more.
  */
-TEST(newcomer_gets_in)
+TEST(host_at_limit_makes_room_for_newcomer)
 {
 	uint64_t ended;
 	unsigned dials = 0;
@@ -341,7 +341,7 @@ TEST(newcomer_gets_in)
  * A host that has reached its connection limit still dials a peer that the
  * operator has just added, if this peer is not in the mesh yet.
  */
-TEST(full_host_dials)
+TEST(host_at_limit_dials_target_outside_mesh)
 {
 	begin_full();
 	node_target(&net, 0, MESHES_MAX - 1);

@@ -189,7 +189,7 @@ TEST(invented_connections_are_bounded)
 	topology_free(topo);
 }
 
-TEST(half_is_cut_off)
+TEST(halves_of_split_mesh_stay_meshed_and_rejoin)
 {
 	struct sim sim;
 

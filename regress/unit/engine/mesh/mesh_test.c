@@ -28,7 +28,7 @@ TEST(three_nodes_form_full_mesh)
 	meshes_free(&net);
 }
 
-TEST(stays_up_for_an_hour)
+TEST(connection_stays_up_for_an_hour)
 {
 	unsigned dials;
 
@@ -499,7 +499,7 @@ TEST(withdrawn_trust_encrypts_connections)
 }
 
 /* Frames go in clear only if each end trusts the address of the other one. */
-TEST(trust_needs_both)
+TEST(cleartext_needs_trust_of_both_ends)
 {
 	for (uint32_t trusting = 0; trusting < 4; trusting++) {
 		meshes_init(&net);

@@ -66,7 +66,7 @@ TEST(large_or_slow_packets_are_not_polled)
 }
 
 /* A large packet or a backlog of small ones ends the rest soon. */
-TEST(load_ends_the_rest)
+TEST(large_packet_or_backlog_ends_idle_state)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 

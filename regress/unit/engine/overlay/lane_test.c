@@ -124,7 +124,8 @@ fill_remote(void)
 	}
 }
 
-OVERLAY_TEST(no_buffers_left, "frames are sent even if many others wait")
+OVERLAY_TEST(backlog_leaves_buffers_for_sending,
+    "frames are sent even if many others wait")
 {
 	static uint8_t super[INET_FRAME_MAX];
 	struct inet_frame whole = {

@@ -31,7 +31,8 @@ arrives(int a, int b, int node)
 	return tap_get(node, got, sizeof(got)) == len;
 }
 
-OVERLAY_TEST(floods_by_default, "without the setting, relays get such frames")
+OVERLAY_TEST(relays_get_flooded_frames_by_default,
+    "without the setting, relays get such frames")
 {
 	begin(false);
 	ATF_CHECK(arrives(1, 3, 2));

@@ -78,7 +78,8 @@ require_end_to_end(void)
 	ATF_CHECK(!takes(NAME(1), NAME(3)));
 }
 
-OVERLAY_TEST(end_to_end, "shortcuts and carriers bring only the peer's frames")
+OVERLAY_TEST(shortcuts_and_carriers_bring_only_frames_of_peer,
+    "shortcuts and carriers bring only the peer's frames")
 {
 	static struct overlay_ops ops;
 
@@ -111,7 +112,8 @@ replace_connection(struct mesh *mesh)
 	}
 }
 
-OVERLAY_TEST(ends_while_decrypting, "the packets are dropped, not handled")
+OVERLAY_TEST(packet_is_dropped_if_connection_ends_during_decryption,
+    "the packets are dropped, not handled")
 {
 	const struct overlay_conf conf = {NAME(4), PORT, 1500, .threads = 1};
 	static const struct overlay_ops ops = {

@@ -88,7 +88,7 @@ path_until(enum cause cause, uint64_t limit)
 	return false;
 }
 
-TEST(healthy_path_raises_nothing)
+TEST(healthy_path_raises_no_alarm)
 {
 	path_start();
 	path_run(100000);

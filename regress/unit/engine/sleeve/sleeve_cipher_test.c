@@ -181,7 +181,7 @@ CIPHERS_TC(any_flipped_bit_is_refused)
  * Changes the keys of both ends step by step, as the protocol does. No packet
  * is lost.
  */
-CIPHERS_TC(make_before_break)
+CIPHERS_TC(key_change_loses_no_packet)
 {
 	struct datagram old_a, old_b, late, new_a, new_b;
 
@@ -300,7 +300,7 @@ CIPHERS_TC(concurrent_changes_cause_no_replay)
 }
 
 /* Even without any traffic, the old keys are deleted after 60 s. */
-CIPHERS_TC(old_keys_go)
+CIPHERS_TC(old_keys_expire_without_traffic)
 {
 	struct datagram late;
 

@@ -229,7 +229,7 @@ OVERLAY_TEST(
 	ATF_CHECK_EQ(0, counter(2, "overlay.drop.loop"));
 }
 
-OVERLAY_TEST(no_overlay_in_common, "refused with a cause")
+OVERLAY_TEST(peer_without_common_overlay_is_refused, "refused with a cause")
 {
 	struct mesh_link link = {
 	    .peer = NAME(2), .has_overlays = true, .overlays = "awsvpc"};

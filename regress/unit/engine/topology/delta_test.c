@@ -304,7 +304,7 @@ TEST(large_record_needs_only_short_messages)
 }
 
 /* An answer that does not fit into one message continues in the next one. */
-TEST(long_answer_continues)
+TEST(long_answer_continues_in_next_message)
 {
 	struct topology *hub = node_new(1, "hub", 1), *node;
 	struct topology *other = node_new(2, "", 2);

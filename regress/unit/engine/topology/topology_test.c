@@ -238,7 +238,7 @@ TEST(huge_version_is_ignored)
  * No real record has the UID 0. Even after an invented one, the peer's version
  * must not grow by any amount.
  */
-TEST(hostile_version_after_no_uid)
+TEST(hostile_version_is_ignored_after_uid_0)
 {
 	static const struct {
 		uint64_t uid, version;

@@ -565,7 +565,7 @@ TEST(nodes_within_limit_stay_correct)
  * After an error, the kube process waits as long as the header Retry-After of
  * the server's answer says, unless the process would wait longer anyway.
  */
-TEST(server_asks_to_wait)
+TEST(retry_after_is_obeyed)
 {
 	begin();
 	wait_get();

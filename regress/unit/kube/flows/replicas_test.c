@@ -315,7 +315,7 @@ TEST(writes_and_gossip_follow_the_changes)
 	end();
 }
 
-TEST(file_follows_what_exists)
+TEST(file_stays_bounded_and_shrinks_as_flows_expire)
 {
 	size_t largest = 0;
 

@@ -159,7 +159,7 @@ TEST(new_netcfg_gets_all_policies)
  * If the kube process has no right to read the policies, it tells the netcfg
  * process so only once, however often the API server refuses.
  */
-TEST(forbidden_is_sent_once)
+TEST(netcfg_is_told_once_that_policies_are_forbidden)
 {
 	const struct ctl_pod pod = {
 	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
@@ -205,7 +205,7 @@ TEST(forbidden_is_sent_once)
  * When a new pod is reported to the enforcer, the enforcer answers only once
  * the pod's policies are in force.
  */
-TEST(pod_is_awaited)
+TEST(new_pod_is_confirmed_once_its_rules_are_in_force)
 {
 	struct ctl_pod pod = {
 	    .addr = 0x0a200009, .namespace = "x", .name = "new"};

@@ -70,7 +70,7 @@ TEST(all_pods_are_read_only_with_policies)
 }
 
 /* Rules made from our own pods would end the connections with other nodes. */
-TEST(first_rules_wait)
+TEST(first_rules_wait_for_pods_of_all_nodes)
 {
 	rig_begin();
 	rig_answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
@@ -102,7 +102,7 @@ delay_after(const char *policy)
 	return at == UINT64_MAX ? 0 : at - 1;
 }
 
-TEST(not_all_at_once)
+TEST(nodes_list_all_pods_at_different_times)
 {
 	size_t late = 0, late_concerned = 0;
 	uint64_t ms;
@@ -163,7 +163,7 @@ answer_tiers(unsigned status, const char *text)
 }
 
 /* The kind comes later, a server denies it by mistake, and then it goes. */
-TEST(tiers_come_and_go)
+TEST(tiers_are_dropped_only_if_their_kind_stays_absent)
 {
 	uint64_t since;
 
@@ -204,7 +204,7 @@ TEST(expected_tiers_need_second_answer)
 }
 
 /* Another object in place of the list removes no policy that is in force. */
-TEST(tiers_no_list)
+TEST(answer_that_is_no_list_removes_no_tier)
 {
 	static const char other[] = "{\"kind\":\"ConfigMap\"}";
 

@@ -224,7 +224,7 @@ put_pod_like(
 	    name, meta, spec, status);
 }
 
-TEST(what_is_a_pod)
+TEST(host_network_and_finished_pods_are_not_isolated)
 {
 	begin();
 	make_world();

@@ -303,7 +303,7 @@ TEST(cleartext_needs_trusted_subnet)
 /*
  * Until netcfg is ready, ESP does not begin, and messages from peers are kept.
  */
-TEST(netcfg_is_late)
+TEST(esp_waits_for_netcfg)
 {
 	set_up(true);
 	esp_peers_enable(sides[0].peers, false);

@@ -543,7 +543,7 @@ TEST(address_gets_two_unfinished_exchanges)
 }
 
 /* A peer that has the right password may connect any number of times. */
-TEST(success_is_free)
+TEST(right_password_is_never_throttled)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint64_t now = 1000000;

@@ -397,7 +397,7 @@ TEST(wrong_guesses_back_off)
 	teardown();
 }
 
-TEST(success_is_free)
+TEST(right_password_is_never_throttled)
 {
 	struct run run;
 

@@ -645,7 +645,7 @@ TEST(rotation_needs_version_3)
 }
 
 /* A plain rotation would give the new password to hosts that nobody chose. */
-TEST(no_rotation_while_unfinished)
+TEST(unfinished_eviction_blocks_plain_rotation)
 {
 	struct session *leader;
 

@@ -430,7 +430,8 @@ TEST_WITH(old_password_expires_although_in_use, "require.user", "root")
 }
 
 /* The old password is accepted until all peers have the new one. */
-TEST_WITH(old_is_needed, "require.user", "root")
+TEST_WITH(old_password_is_accepted_until_all_peers_have_new_one, "require.user",
+    "root")
 {
 	struct session *second;
 
@@ -487,7 +488,8 @@ is_left(size_t i, const char *text)
  * may have (see previous.h): the new password as soon as a peer has accepted
  * it, and the old one until the rotation is finished.
  */
-TEST_WITH(rotation_is_left, "require.user", "root")
+TEST_WITH(
+    passwords_are_saved_if_file_cannot_be_replaced, "require.user", "root")
 {
 	const char *old = "the password that all have now";
 	struct session_keys keys = {0};

@@ -189,7 +189,7 @@ TEST(stray_characters_are_named)
  * A newline at the end of WEAVE_PASSWORD is not part of the password, except in
  * version 2 of the protocol.
  */
-TEST(environment_equals_file)
+TEST(environment_and_file_give_same_password)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX];
 	char *path = make_file("file", "s3cr3t\n", 7, 0600);

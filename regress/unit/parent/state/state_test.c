@@ -34,7 +34,7 @@ write_file(const char *path, const char *text)
 	close(fd);
 }
 
-TEST(name_is_kept)
+TEST(peer_name_is_saved_privately)
 {
 	struct state *state = open_state();
 	struct stat st;
@@ -50,7 +50,7 @@ TEST(name_is_kept)
 	ATF_CHECK_EQ(st.st_mode & 07777, 0600);
 }
 
-TEST(damaged_name_is_none)
+TEST(damaged_peer_name_is_ignored)
 {
 	struct state *state = open_state();
 
@@ -85,7 +85,7 @@ TEST(targets_are_kept)
  * The saved neighbours can be read only once, because they are for the next
  * start only.
  */
-TEST(neighbours_are_taken)
+TEST(saved_neighbours_are_read_only_once)
 {
 	const struct timespec old[2] = {{time(NULL) - 700}, {time(NULL) - 700}};
 	struct endpoint list[3] = {
@@ -164,7 +164,7 @@ TEST(second_daemon_is_refused)
 	ATF_CHECK_STREQ(error, "state-directory file: Not a directory");
 }
 
-TEST(others_may_not_write)
+TEST(directory_writable_by_others_is_refused)
 {
 	char error[CONF_ERROR_MAX];
 

@@ -378,7 +378,7 @@ TEST(advised_mtu_is_1280_with_ipv6)
 	report_free(&report);
 }
 
-TEST(discovery_is_on)
+TEST(discovery_is_advised_only_if_off)
 {
 	const struct ctl_path path = {.peer = NAME3,
 	    .via = NAME2,

@@ -225,7 +225,7 @@ TEST(lasting_connection_resets_backoff)
 	dialer_free(dialer);
 }
 
-TEST(never_until_asked)
+TEST(abandoned_target_is_dialled_only_if_added_again)
 {
 	setup();
 	add(1, "10.0.0.1");
@@ -303,7 +303,7 @@ TEST(old_address_of_connected_peer_is_still_tried)
 	dialer_free(dialer);
 }
 
-TEST(held_is_not_dialled)
+TEST(connected_address_is_not_dialled)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000001), PORT}, true, 7};
 
@@ -468,7 +468,7 @@ TEST(concurrent_attempts_are_limited)
  * However many addresses come from gossip, they must not crowd out the
  * operator's peers.
  */
-TEST(found_leave_room)
+TEST(discovered_addresses_leave_room_for_targets)
 {
 	static struct dialer_found found[DIALER_ADDRS_MAX];
 	size_t i;
@@ -564,7 +564,7 @@ TEST(name_is_resolved_before_each_dial)
 	dialer_free(dialer);
 }
 
-TEST(unresolved_backs_off)
+TEST(failed_lookup_is_retried_after_backoff)
 {
 	uint64_t next;
 

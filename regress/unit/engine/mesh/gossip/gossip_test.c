@@ -154,7 +154,7 @@ TEST(new_peer_gets_topology)
 	meshes_free(&net);
 }
 
-TEST(unknown_channel_relayed)
+TEST(unknown_channel_is_relayed)
 {
 	int a, b;
 
@@ -216,7 +216,7 @@ TEST(idle_mesh_rarely_repeats_gossip)
  * Unicasts that crash the original Weave router are not passed on
  * (docs/protocol-weave.md 13).
  */
-TEST(harmful_unicast_dropped)
+TEST(unicast_that_crashes_weave_net_is_dropped)
 {
 	int a, b;
 

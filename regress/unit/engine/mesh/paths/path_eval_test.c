@@ -344,7 +344,7 @@ TEST(link_that_dies_while_measured_is_not_chosen)
 }
 
 /* A survey in which the peer takes no part ends, and does not harm the path. */
-TEST(peer_stays_out)
+TEST(evaluation_ignored_by_peer_ends_harmlessly)
 {
 	const struct punch *punch;
 
@@ -363,7 +363,7 @@ TEST(peer_stays_out)
 }
 
 /* After a fault both hosts dial, and either connection may stay. */
-TEST(duplicate_keeps_home)
+TEST(replaced_connection_returns_to_preferred_uplink)
 {
 	struct reason reason;
 
