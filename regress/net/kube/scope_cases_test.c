@@ -240,6 +240,22 @@ TEST(pods_get_no_exempt_source_port)
 	    "nft list ruleset | grep -q 'snat ip to 10.77.0.2:20001-49999 '");
 }
 
+/* An NFS server refuses other ports by default. */
+TEST(privileged_source_port_stays_privileged)
+{
+	struct sockaddr_in client;
+	socklen_t len = sizeof(client);
+	int ends[2];
+
+	start_covered("pod-to-node");
+	source_port = 800;
+	NET_WAIT(connects(pa->ns, b->address, 2049, b->ns, 2049, ends));
+	ATF_REQUIRE(
+	    getpeername(ends[1], (struct sockaddr *)&client, &len) == 0);
+	ATF_CHECK(ntohs(client.sin_port) < 1024);
+	ATF_CHECK_EQ(HIDDEN, exchange(ends));
+}
+
 /* Each hook of a and b gets these statements for all packets. */
 static void
 walk_beside(const char *scope, enum way of_nodes, const char *statements)

@@ -68,7 +68,9 @@
 
 #define PROTO_VRRP 112
 #define TEST_PORT 6785 /* the port of "kubectl weave test" */
-#define FIRST_SOURCE_PORT 1024
+/* Source ports for SNAT. As in masquerading, a privileged one stays so. */
+#define PRIVILEGED_PORTS ((struct ports){600, 1023})
+#define OTHER_PORTS ((struct ports){1024, UINT16_MAX})
 
 /* UDP has no start that conntrack could miss, so we remember its flows. */
 #define UDP_TIMEOUT "timeout 10m"
@@ -102,7 +104,7 @@ static struct ipnet pods_of(const struct settings *, bool);
 static void make_side(
     struct side *, const struct settings *, const struct scope_list *, size_t);
 static bool is_reserved(const struct settings *, unsigned);
-static struct ports source_ports(const struct settings *);
+static struct ports source_ports(const struct settings *, struct ports);
 static void write_common(struct nft_batch *, const struct settings *);
 static void write_sets(struct nft_batch *, const struct side *);
 static void write_replies(struct nft_batch *, const struct side *);
@@ -186,14 +188,14 @@ is_reserved(const struct settings *set, unsigned port)
 	return port == set->port || port == set->port + 1U || port == TEST_PORT;
 }
 
-/* Returns the longest range of ports in which none is reserved. */
+/* Returns the longest part of "range" in which no port is reserved. */
 static struct ports
-source_ports(const struct settings *set)
+source_ports(const struct settings *set, struct ports range)
 {
 	struct ports best = {0};
-	unsigned first = FIRST_SOURCE_PORT;
+	unsigned first = range.first;
 
-	for (unsigned port = first; port <= UINT16_MAX; port++)
+	for (unsigned port = first; port <= range.last; port++)
 		if (is_reserved(set, port))
 			first = port + 1;
 		else if (port - first > best.last - best.first)
@@ -407,7 +409,8 @@ static void
 write_snat(struct nft_batch *batch, const struct settings *set,
     const struct side *side)
 {
-	const struct ports ports = source_ports(set);
+	const struct ports privileged = source_ports(set, PRIVILEGED_PORTS);
+	const struct ports ports = source_ports(set, OTHER_PORTS);
 	const char *ip = side->ip;
 	char to[IPNET_STRLEN];
 
@@ -419,6 +422,11 @@ write_snat(struct nft_batch *batch, const struct settings *set,
 	if (side->ipv6 && !set->masquerade_ipv6)
 		nft_add_rule(
 		    batch, "source", "ip6 saddr %s return", side->pods);
+	nft_add_rule(batch, "source",
+	    "%s daddr @%s %s saddr != %s " WITH_PORTS
+	    " th sport 1-1023 snat %s to %s : %u-%u fully-random",
+	    ip, side->nodes, ip, side->own, ip, side->own, privileged.first,
+	    privileged.last);
 	nft_add_rule(batch, "source",
 	    "%s daddr @%s %s saddr != %s " WITH_PORTS
 	    " snat %s to %s : %u-%u fully-random",
