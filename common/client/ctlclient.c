@@ -296,8 +296,8 @@ ctlclient_try(const char *path, const char *software, int timeout_ms,
 }
 
 /*
- * Falls back to older protocol versions if the daemon closes the connection,
- * which an older daemon does on a version that it does not know.
+ * Falls back to older protocol versions if the daemon answers the greeting with
+ * CTL_END, as an older daemon does for a version that it does not know.
  */
 struct ctlclient *
 ctlclient_open(const char *path, const char *software, int timeout_ms,

@@ -1,8 +1,11 @@
 /*
  * Derives the list of findings (findings.h) from a report. Each check_*()
  * function examines one area and calls add_finding(), which takes the text and
- * the advice from cause_table.h. findings_summary() walks the list twice: first
- * to count equal findings about connections, then to print one line for each.
+ * the advice from cause_table.h.
+ *
+ * A connection that is not established gives no finding, a note or a warning;
+ * check_unestablished() decides which. findings_summary() walks the list twice:
+ * first to count equal findings about connections, then to pass on one of each.
  */
 #include <sys/param.h>
 
@@ -29,7 +32,8 @@ struct list {
 	void *arg;
 	/* connection being checked, or NULL */
 	const struct ctl_connection *row;
-	size_t warnings; /* how many have been passed to take() */
+	/* warnings passed to take(); in a summary of notes, the notes */
+	size_t warnings;
 	bool relayed; /* that connection's failure is only a note */
 };
 
@@ -112,8 +116,9 @@ report_daemon_finding(
 }
 
 /*
- * Reports the host's findings, except those that only follow from one of the
- * daemon's warnings.
+ * Reports the daemon's warnings, then the findings about the host that do not
+ * just follow from one of them. A silent or dying process (report_fault())
+ * explains all of those findings.
  */
 static void
 check_host(struct list *list)
@@ -159,7 +164,8 @@ findings_path_idle(const struct ctl_path *path)
 
 /*
  * Returns true if the cause is a wrong setting, which is a fault even if
- * another path works.
+ * another path works. Most causes with a topic, the line of "weavectl doctor"
+ * that explains them, are such settings.
  */
 static bool
 is_misconfiguration(enum cause cause)
@@ -176,8 +182,13 @@ findings_relayed(
 	if (path == NULL || path->kind == CTL_PATH_NONE ||
 	    is_misconfiguration(cause))
 		return false;
+	/* Such a path helps only if it does not depend on a connection. */
 	if (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_TCP)
 		return !path->neighbour;
+	/*
+	 * Other paths through relays count only while weaved has not finished
+	 * its search for a direct one, or if frames are not encrypted anyway.
+	 */
 	return path->kind == CTL_PATH_SEALED || findings_path_idle(path) ||
 	    !report->status.encryption;
 }
@@ -191,23 +202,25 @@ findings_relayed(
 static bool
 has_reconnected(const struct report *report, const struct ctl_connection *row)
 {
-	bool mistake = is_misconfiguration(report_cause(report, row));
+	bool misconfigured = is_misconfiguration(report_cause(report, row));
 	const struct ctl_connection *other;
-	char host[ENDPOINT_STRLEN];
+	char prefix[ENDPOINT_STRLEN];
 	struct endpoint at;
 	size_t len = 0;
 
 	/* Make the prefix "ADDRESS:", which matches any port. */
 	if (endpoint_parse(row->address, &at)) {
 		at.port = 1;
-		len = strlen(endpoint_format(at, host)) - 1;
+		len = strlen(endpoint_format(at, prefix)) - 1;
 	}
 	REPORT_FOREACH(other, report, CTL_CONNECTION) {
+		/* Two dialled addresses are separate targets. */
 		const bool both_dialled = row->outbound && other->outbound;
 		const bool same_address = len > 0 && !both_dialled &&
-		    strncmp(other->address, host, len) == 0;
+		    strncmp(other->address, prefix, len) == 0;
 
-		if (!other->has_peer || (mistake && other->age > row->age))
+		if (!other->has_peer ||
+		    (misconfigured && other->age > row->age))
 			continue;
 		if (other->peer == row->peer || same_address)
 			return true;
@@ -265,6 +278,7 @@ findings_removal_advice(const struct report *report,
 		return ranges->source[0] == '/'
 		    ? "remove its lines from host-ranges on all hosts, and reload"
 		    : "delete its Node";
+	/* A nickname that two hosts share cannot name this one. */
 	REPORT_FOREACH(other, report, CTL_IPAM_PEER)
 		if (other != owner && strcmp(other->nickname, word) == 0)
 			word = "";
@@ -301,6 +315,7 @@ check_departed(struct list *list)
 		    ? memcmp(gone->addr, at.addr.bytes, sizeof(gone->addr)) == 0
 		    : gone->peer == row->peer;
 
+		/* A host that left may be trying to return, and failing. */
 		if (!matches || (!gone->evicted && is_misconfiguration(cause)))
 			continue;
 		add_finding(list, CAUSE_DEPARTED, "%.100s\t%s\t%s",
@@ -314,7 +329,17 @@ check_departed(struct list *list)
 	return false;
 }
 
-/* Evaluates a connection that is not established. */
+/*
+ * Reports list->row, a connection that is not established. The first line that
+ * applies decides:
+ *
+ *   the failure is harmless or obsolete          nothing
+ *   the peer has left or was evicted             a note about that
+ *   nobody needs the connection                  nothing
+ *   frames take a direct path without it         nothing
+ *   relays replace it (findings_relayed())       a note
+ *   otherwise                                    a warning
+ */
 static void
 check_unestablished(struct list *list)
 {
@@ -325,17 +350,15 @@ check_unestablished(struct list *list)
 	bool relayed = findings_relayed(report, path, cause);
 	char clean[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], advice[CAUSE_TEXT_MAX];
 
-	/*
-	 * Skip failures that are harmless or obsolete, or have their own note.
-	 */
 	if (!row->has_peer &&
 	    (cause == CAUSE_OURSELF || cause == CAUSE_DUPLICATE ||
 		cause == CAUSE_NEIGHBOUR || has_reconnected(report, row) ||
 		is_deleted_node(report, row) || check_departed(list)))
 		return;
 	/*
-	 * No finding for an unknown source, or for an idle peer that has a
-	 * relay.
+	 * Nobody needs the connection if the operator has not given the address
+	 * ("direct"), and the peer is unknown, or is idle and has a relay. A
+	 * cause with a topic is still reported.
 	 */
 	if (!row->has_peer && !row->direct &&
 	    cause_topic(cause) == TOPIC_NONE &&
@@ -361,6 +384,7 @@ findings_least_mtu(const struct report *report)
 							 : MTU_MIN;
 }
 
+/* Reports the findings about list->row. */
 static void
 check_connection(struct list *list)
 {
@@ -373,6 +397,7 @@ check_connection(struct list *list)
 		check_unestablished(list);
 		return;
 	}
+	/* The advice to lower the MTU is useless if it is the lowest. */
 	if (row->mtu != 0 && row->mtu < pod_mtu && pod_mtu != MTU_WEAVE &&
 	    pod_mtu > least)
 		add_finding(list, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu,
@@ -395,8 +420,8 @@ findings_of(const struct report *report, const struct ctl_connection *row,
 }
 
 /*
- * Reports missing paths only if no connection has a warning, because that
- * warning would be their cause.
+ * Checks each connection. Reports missing paths only if no connection has a
+ * warning, because that warning would be their cause.
  */
 static void
 check_mesh(struct list *list)
@@ -502,13 +527,13 @@ check_ipam(struct list *list)
 static void
 check_lanes(struct list *list)
 {
-	size_t lanes = list->report->rows[CTL_LANE].count, full = 0;
+	size_t lanes = list->report->rows[CTL_LANE].count, at_limit = 0;
 	const struct ctl_lane *row, *busiest = NULL, *most_shared = NULL;
-	char others[64] = "", more[64] = "";
+	char tally[64] = "", advice[64] = "";
 
 	REPORT_FOREACH(row, list->report, CTL_LANE) {
 		if (row->load >= LOAD_LIMIT)
-			full++;
+			at_limit++;
 		if (busiest == NULL || row->load > busiest->load)
 			busiest = row;
 		if (row->shared >
@@ -516,15 +541,15 @@ check_lanes(struct list *list)
 			most_shared = row;
 	}
 	if (lanes > 1)
-		snprintf(others, sizeof(others),
-		    " (lanes at their limit: %zu of %zu)", full, lanes);
+		snprintf(tally, sizeof(tally),
+		    " (lanes at their limit: %zu of %zu)", at_limit, lanes);
 	if (lanes < CTL_LANES_MAX)
-		snprintf(more, sizeof(more),
+		snprintf(advice, sizeof(advice),
 		    "; if cores are idle, set workers above %zu and restart",
 		    lanes);
-	if (full > 0)
+	if (at_limit > 0)
 		add_finding(list, CAUSE_LANE_BUSY, "%u\t%u\t%s\t%s",
-		    busiest->number, busiest->load, others, more);
+		    busiest->number, busiest->load, tally, advice);
 	if (most_shared != NULL)
 		add_finding(list, CAUSE_LANES_SHARE, "%u\t%u\t%u\t%u",
 		    list->report->status.port, most_shared->shared,
@@ -546,7 +571,7 @@ name_peer(const struct report *report, uint64_t peer, char buf[TEXT_PEER_MAX])
 static void
 check_mtu(struct list *list)
 {
-	uint32_t pod_mtu = list->report->status.mtu, least = pod_mtu;
+	uint32_t pod_mtu = list->report->status.mtu, smallest_mtu = pod_mtu;
 	const struct ctl_peer_mtu *advertised, *other = NULL;
 	const struct ctl_connection *row;
 	char name[TEXT_PEER_MAX];
@@ -556,13 +581,13 @@ check_mtu(struct list *list)
 	REPORT_FOREACH(advertised, list->report, CTL_PEER_MTU) {
 		if (advertised->mtu != pod_mtu && differ++ == 0)
 			other = advertised;
-		least = (uint32_t)MIN(least, advertised->mtu);
+		smallest_mtu = (uint32_t)MIN(smallest_mtu, advertised->mtu);
 	}
 	if (other != NULL && pod_mtu != MTU_WEAVE)
 		add_finding(list, CAUSE_MTU_DIFFERS, "%u\t%u\t%.300s%s\t%u",
 		    pod_mtu, (unsigned)other->mtu,
 		    name_peer(list->report, other->peer, name),
-		    differ > 1 ? ", and more hosts differ" : "", least);
+		    differ > 1 ? ", and more hosts differ" : "", smallest_mtu);
 	REPORT_FOREACH(row, list->report, CTL_CONNECTION)
 		if (row->state == CTL_ESTABLISHED)
 			path_mtu = MIN(path_mtu, row->mtu);
@@ -606,12 +631,16 @@ count_finding(void *arg, const struct finding *finding)
 		summary->shown[number] = finding->row;
 }
 
-/* Passes on one finding for each group that count_finding() has found. */
+/*
+ * Passes on a finding of the wanted severity. Of equal findings about
+ * connections, passes on only the one that count_finding() has chosen, and adds
+ * its connection and the number of the others to the text.
+ */
 static void
 merge_finding(void *arg, const struct finding *finding)
 {
 	const struct ctl_connection *row = finding->row;
-	char text[TEXT_CLEAN_MAX], whole[TEXT_CLEAN_MAX], more[32] = "";
+	char clean[TEXT_CLEAN_MAX], raw[TEXT_CLEAN_MAX], more[32] = "";
 	char forget[TEXT_CLEAN_MAX + 128];
 	struct summary *summary = arg;
 	struct finding merged = *finding;
@@ -623,7 +652,7 @@ merge_finding(void *arg, const struct finding *finding)
 	if (n > 1)
 		snprintf(more, sizeof(more), " and %zu more", n - 1);
 	if (row != NULL && finding->number == CAUSE_NOT_ESTABLISHED) {
-		snprintf(whole, sizeof(whole),
+		snprintf(raw, sizeof(raw),
 		    "%zu connection%s not established (%s: %s)%s", n,
 		    n == 1 ? " is" : "s are", row->address,
 		    row->cause[0] != '\0' ? row->cause : text_state(row->state),
@@ -631,16 +660,16 @@ merge_finding(void *arg, const struct finding *finding)
 		snprintf(forget, sizeof(forget),
 		    "run weavectl doctor; if no member has that address any "
 		    "more, run weavectl peer forget %s",
-		    text_clean(row->address, text));
+		    text_clean(row->address, clean));
 		merged.advice = row->direct == CTL_DIRECT_ADDED
 		    ? forget
 		    : "run weavectl doctor";
 	} else if (row != NULL)
-		snprintf(whole, sizeof(whole), "%s%s: %s",
+		snprintf(raw, sizeof(raw), "%s%s: %s",
 		    row->nickname[0] != '\0' ? row->nickname : row->address,
 		    more, finding->text);
 	if (row != NULL)
-		merged.text = text_clean(whole, text);
+		merged.text = text_clean(raw, clean);
 	summary->list.warnings++;
 	summary->list.take(summary->list.arg, &merged);
 }
