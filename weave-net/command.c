@@ -2,6 +2,13 @@
  * The CNI commands ADD, DEL, CHECK, STATUS and GC. The net_*() functions
  * implement them for the plugin weave-net, which creates the pod's interface,
  * and the ipam_*() functions for weave-ipam, which only assigns addresses.
+ *
+ * ADD of weave-net has these steps:
+ *
+ *   addresses_add()     gets addresses from weaved or another IPAM plugin
+ *   policy_block()      blocks them until the pod's network policies are known
+ *   configure_pod()     chooses gateway and routes, and sets up the interface
+ *   policy_await()      waits for the policies
  */
 #include <sys/socket.h>
 
@@ -146,12 +153,13 @@ add_route(struct result *result, const struct ipnet *dst,
 }
 
 static enum gateway_rating
-rate_gateway(const struct ipnet *pod, const struct ipnet *address)
+rate_gateway(
+    const struct ipnet *pod_address, const struct ipnet *bridge_address)
 {
-	if (!ipnet_contains(address, pod))
+	if (!ipnet_contains(bridge_address, pod_address))
 		return GATEWAY_ELSEWHERE;
-	return ipnet_contains(pod, address) ? GATEWAY_SAME_SUBNET
-					    : GATEWAY_COVERS_POD;
+	return ipnet_contains(pod_address, bridge_address) ? GATEWAY_SAME_SUBNET
+							   : GATEWAY_COVERS_POD;
 }
 
 /*
@@ -161,7 +169,7 @@ rate_gateway(const struct ipnet *pod, const struct ipnet *address)
  * accepts; if no address reaches it, nothing changes.
  */
 static int
-find_gateway(const struct call *call, const struct ipnet *pod,
+find_gateway(const struct call *call, const struct ipnet *pod_address,
     struct ipnet *gateway, enum gateway_rating *rating, struct cni_error *error)
 {
 	struct ipnet list[POD_ADDRESSES_MAX];
@@ -170,14 +178,15 @@ find_gateway(const struct call *call, const struct ipnet *pod,
 
 	if (n == -1)
 		return cni_fail(error, CNI_SETUP, NULL, "%s", why);
+	/* weaved's IPAM gives IPv4 addresses, also to an IPv6-only pod. */
 	for (int i = 0; i < n && call->conf.ipam_type == NULL; i++)
 		ip6_unmap(&call->status.ip6map, &list[i]);
 	/* Go backwards, so that the first of equally good addresses wins. */
 	for (int i = n - 1; i >= 0; i--)
-		if (list[i].family == pod->family &&
-		    rate_gateway(pod, &list[i]) >= *rating) {
+		if (list[i].family == pod_address->family &&
+		    rate_gateway(pod_address, &list[i]) >= *rating) {
 			*gateway = list[i];
-			*rating = rate_gateway(pod, &list[i]);
+			*rating = rate_gateway(pod_address, &list[i]);
 		}
 	return 0;
 }
@@ -209,15 +218,22 @@ expose_in_subnet(const struct call *call, struct ipnet *gateway)
 }
 
 /*
- * If the configuration has neither gateway nor routes, makes the bridge the
- * pod's gateway, as Weave Net does. The bridge gets an address if it has none
- * in the pod's subnet.
+ * If the result has neither gateway nor routes, makes the bridge the gateway of
+ * the pod's first address, as Weave Net does. Takes the first of these:
+ *
+ *   1. an address of the bridge whose subnet contains the pod
+ *   2. for podman, a new address in its network's own subnet
+ *   3. for a pod outside the default subnet, any address of the bridge
+ *   4. a new address in the default subnet
+ *
+ * New addresses need IPv4 and weaved's IPAM. Without those, the pod gets any
+ * address of the bridge, or no gateway.
  */
 static int
 choose_gateway(
     const struct call *call, struct result *result, struct cni_error *error)
 {
-	const struct subnet subnet = {
+	const struct subnet default_subnet = {
 	    call->status.ipam.subnet_addr, call->status.ipam.subnet_len};
 	struct result_ip *first = &result->ips[0];
 	const struct ctl_expose any = {0};
@@ -235,7 +251,7 @@ choose_gateway(
 		return 0;
 	/* Only podman (netavark.c) sets a route priority. */
 	if (call->conf.route_priority != 0 && call->conf.subnet.len != 0 &&
-	    !subnet_contains(subnet, ipnet_ipv4(&first->address)) &&
+	    !subnet_contains(default_subnet, ipnet_ipv4(&first->address)) &&
 	    expose_in_subnet(call, &first->gateway))
 		return 0;
 	/*
@@ -244,7 +260,7 @@ choose_gateway(
 	 * find_gateway() has chosen.
 	 */
 	if (first->gateway.family != 0 &&
-	    !subnet_contains(subnet, ipnet_ipv4(&first->address)))
+	    !subnet_contains(default_subnet, ipnet_ipv4(&first->address)))
 		return 0;
 	if (expose_host(call->daemon, &any, CTLIP_WAIT_MS, &got, why) == -1)
 		return cni_fail(error, CNI_AGAIN, NULL,
@@ -388,7 +404,8 @@ configure_pod(const struct call *call, struct pod *pod, struct pod_links *links,
  * steps as far as possible. With weaved's IPAM, creates the interface as the
  * last step, so that it never has an address that was not assigned. With
  * another IPAM plugin, creates the interface first, because some plugins need
- * it: "dhcp" sends its requests through the interface.
+ * it: "dhcp" sends its requests through the interface. For "held", see
+ * addresses_add().
  */
 static int
 add(struct call *call, int ns, struct result *result, json_t **held,
@@ -439,6 +456,7 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
 	json_t *held = NULL;
 	int ns, status;
 
+	/* This only checks prevResult; add() overwrites "result". */
 	if (call->conf.prev != NULL &&
 	    result_parse(&result, call->conf.prev, error) == -1)
 		return -1;
