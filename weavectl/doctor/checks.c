@@ -1,4 +1,15 @@
-/* The checks of "weavectl doctor PEER", each with its finding and advice. */
+/*
+ * The checks of "weavectl doctor PEER". Each examine_*() function in the table
+ * below writes one line, from the daemon's report and from the probes in
+ * doctor->probe. Its "row" is doctor->connection, and so may be NULL.
+ *
+ * A peer without an established connection is not always a problem:
+ *
+ *   doctor_punched()        frames take a direct path without a connection
+ *   doctor_is_on_demand()   the peer is no target, and has a path
+ *   relays_suffice()        the mesh is larger than connection-limit
+ *   family_is_missing()     the hosts have no common address family
+ */
 #include <errno.h>
 #include <string.h>
 
@@ -73,8 +84,10 @@ take_finding(void *arg, const struct finding *finding)
 }
 
 /*
- * If relaying works, a fault of the direct path is reported as a note, not as a
- * problem.
+ * Replaces "checks" with one line for each check. If findings_of() has a
+ * finding with the check's name, the line shows that finding, and the check
+ * does not run. If relaying works, a problem becomes a note, except a wrong
+ * clock or packet loss, which relaying does not help.
  */
 void
 doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
@@ -94,7 +107,8 @@ doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 		if (row == NULL || check->number == CAUSE_NONE)
 			examinations[i].run(doctor, row, check);
 		/*
-		 * The route claims a larger MTU than the daemon has measured.
+		 * The route claims a larger MTU than the daemon has measured,
+		 * so no ICMP message has told the kernel of the limit.
 		 */
 		else if (check->number == CAUSE_PATH_NARROW &&
 		    needed_path_mtu(doctor) < doctor->probe.path_mtu)
@@ -150,6 +164,10 @@ is_cut_off(const struct doctor *doctor)
 	    absent >= report->rows[CTL_PEER].count;
 }
 
+/*
+ * Says what the argument names: a peer of the mesh, an absent owner of
+ * addresses, a target, or nothing that this host knows.
+ */
 static void
 examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
@@ -231,6 +249,7 @@ family_is_missing(const struct doctor *doctor)
 	return true;
 }
 
+/* Says why no connection is needed, or else shows its state. */
 static void
 examine_connection(const struct doctor *doctor,
     const struct ctl_connection *row, struct doctor_check *check)
@@ -287,6 +306,7 @@ examine_connection(const struct doctor *doctor,
 		    check, "next try in %s", text_age(row->retry_in, retry));
 }
 
+/* Says whether the peer's machine can be reached, by any protocol. */
 static void
 examine_address(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
@@ -425,6 +445,7 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		    "port %u can be tested only after TCP connects", port);
 		return;
 	}
+	/* UDP is known to fail. Say in which direction, if possible. */
 	if (path_is(doctor, CTL_PATH_TCP))
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "UDP packets do not pass, so frames go by TCP");
@@ -548,17 +569,22 @@ needed_path_mtu(const struct doctor *doctor)
 	    (row->encrypted ? OVERHEAD_ENCRYPTED : OVERHEAD_PLAIN);
 }
 
+/*
+ * Describes the MTUs, and never reports a problem. If the path is too narrow
+ * and the operator can fix that, the finding CAUSE_PATH_NARROW has replaced
+ * this check.
+ */
 static void
 examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
-	unsigned pods = doctor->report->status.mtu, their_mtu = pods;
+	unsigned pod_mtu = doctor->report->status.mtu, peer_pod_mtu = pod_mtu;
 	unsigned least_mtu = findings_least_mtu(doctor->report);
 	const struct ctl_peer_mtu *advertised;
 
 	REPORT_FOREACH(advertised, doctor->report, CTL_PEER_MTU)
 		if (row != NULL && advertised->peer == row->peer)
-			their_mtu = (unsigned)advertised->mtu;
+			peer_pod_mtu = (unsigned)advertised->mtu;
 	if (row == NULL || !doctor_established(doctor) || row->mtu == 0) {
 		if (doctor->probe.path_mtu != 0)
 			doctor_set_result(check, DOCTOR_UNKNOWN,
@@ -568,24 +594,24 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
 		else
 			doctor_set_result(check, DOCTOR_UNKNOWN,
 			    "measured only while the peer is connected");
-	} else if (row->mtu >= pods && their_mtu != pods)
+	} else if (row->mtu >= pod_mtu && peer_pod_mtu != pod_mtu)
 		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u here but %u there, so "
 		    "larger packets are fragmented or refused",
-		    row->mtu, pods, their_mtu);
-	else if (row->mtu >= pods)
+		    row->mtu, pod_mtu, peer_pod_mtu);
+	else if (row->mtu >= pod_mtu)
 		doctor_set_result(check, DOCTOR_OK,
-		    "the path allows %u, pods use %u", row->mtu, pods);
-	else if (pods == POD_MTU_WEAVE)
+		    "the path allows %u, pods use %u", row->mtu, pod_mtu);
+	else if (pod_mtu == POD_MTU_WEAVE)
 		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u, as Weave Net has set it, "
 		    "so larger packets are fragmented or refused",
-		    row->mtu, pods);
+		    row->mtu, pod_mtu);
 	else
 		doctor_set_result(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u, the least that is possible%s, "
 		    "so larger packets are fragmented or refused",
-		    row->mtu, pods,
+		    row->mtu, pod_mtu,
 		    least_mtu == IP6_MTU_MIN ? " with IPv6" : "");
 }
 
@@ -646,7 +672,11 @@ doctor_add_rtt(const struct report *report, const struct ctl_path *path,
 		}
 }
 
-/* Makes the check "path" for a peer without an established connection. */
+/*
+ * Makes the check "path" for a peer without an established connection. A
+ * relayed path is a problem, unless it is expected, or weaved has not finished
+ * its search for a direct one. A missing or blocked path always is.
+ */
 static void
 examine_relay(const struct doctor *doctor, struct doctor_check *check)
 {

@@ -1,9 +1,13 @@
 /*
- * Finds out where a failed probe is lost. Sends it again, and asks the kernel
- * in the sender's namespace, the host's, and that of a local server: which rule
- * dropped or translated it (nftrace.c), where the routes of both directions
- * lead, and which drop counter rose (drops.c). A witness (witness.h) reads the
- * rules and counters of each namespace.
+ * Finds out where a failed probe is lost. Sends it again, while a witness
+ * (witness.h) watches each network namespace of this host on its path: that of
+ * a client pod, the host's, and that of a server pod. Then explain() writes the
+ * advice from the first of these that applies:
+ *
+ *   blame_rule()        a rule has dropped the probe (nftrace.c)
+ *   blame_routes()      a route of either direction is missing or wrong
+ *   report_evidence()   a drop counter has risen (drops.c), or NAT was applied
+ *   report_progress()   how far the probe has come; also follows the evidence
  */
 #include <sys/endian.h>
 #include <sys/param.h>
@@ -43,12 +47,15 @@ struct place {
 
 struct diagnosis {
 	const struct doctor_failure *failure;
-	struct ipaddr from, to;
-	/* the client, if it is a pod; this host; the server, if it is local */
+	struct ipaddr from, to; /* addresses of the probe, before any NAT */
+	/*
+	 * the client, if it is a pod; this host; the server, if it is local. So
+	 * the first is the sender, and "places == host" if this host sends.
+	 */
 	struct place places[3], *host;
-	size_t n;
+	size_t n; /* number of places */
 	int bridge; /* its index */
-	char text[DOCTOR_TEXT_MAX];
+	char text[DOCTOR_TEXT_MAX]; /* the advice so far */
 };
 
 static bool append_clause(struct diagnosis *, const char *, ...)
@@ -69,6 +76,7 @@ append_clause(struct diagnosis *it, const char *fmt, ...)
 	return true;
 }
 
+/* Returns the sanitized name, or "", in a static buffer. */
 static const char *
 link_name(const struct place *place, int index)
 {
@@ -103,8 +111,9 @@ dial(const struct diagnosis *it, int type, int protocol, uint16_t port)
 }
 
 /*
- * Sends the probes repeatedly from this port, until a witness is done or the
- * time is up.
+ * Sends the probes from this port, which is also the identifier of the pings,
+ * until a witness has seen a drop or the time is up. The TCP probe is the SYN
+ * of connect(). A datagram is repeated only if it has the full size.
  */
 static void
 send_probes(struct diagnosis *it, uint16_t port)
@@ -113,10 +122,10 @@ send_probes(struct diagnosis *it, uint16_t port)
 	const bool ipv4 = ipaddr_is_ipv4(it->to);
 	uint8_t data[9000] = {0};
 	const size_t mtu = MIN(doctor_path_mtu(it->failure->to), sizeof(data));
-	const size_t header =
+	const size_t ip_header =
 	    ipv4 ? sizeof(struct iphdr) : sizeof(struct ip6_hdr);
-	const size_t len =
-	    kinds & DOCTOR_FULL ? MAX(mtu, 64) - header : ICMP_MINLEN;
+	const size_t ip_payload =
+	    kinds & DOCTOR_FULL ? MAX(mtu, 64) - ip_header : ICMP_MINLEN;
 	const int icmp = ipv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6;
 	int fds[SOCKETS] = {-1, -1, -1};
 	bool dropped = false;
@@ -130,13 +139,13 @@ send_probes(struct diagnosis *it, uint16_t port)
 	doctor_put_icmp(data, ipv4 ? ICMP_ECHO : ICMP6_ECHO_REQUEST, port, 0);
 	for (int i = 0; i < REPEATS && !dropped; i++) {
 		if (i == 0 || (kinds & DOCTOR_FULL))
-			(void)send(
-			    fds[UDP], data, len - sizeof(struct udphdr), 0);
-		(void)send(fds[PING], data, len, 0);
+			(void)send(fds[UDP], data,
+			    ip_payload - sizeof(struct udphdr), 0);
+		(void)send(fds[PING], data, ip_payload, 0);
 		usleep(PAUSE_US);
-		for (struct place *at = it->places; at < it->places + it->n;
-		    at++)
-			dropped |= witness_is_done(&at->witness);
+		for (struct place *place = it->places;
+		    place < it->places + it->n; place++)
+			dropped |= witness_is_done(&place->witness);
 	}
 	for (size_t i = 0; i < SOCKETS; i++)
 		if (fds[i] != -1)
@@ -151,11 +160,13 @@ blame_rule(struct diagnosis *it)
 {
 	char rule[TEXT_CLEAN_MAX];
 
-	for (struct place *at = it->places; at < it->places + it->n; at++)
-		if (at->result.dropped[0] != '\0')
+	for (struct place *place = it->places; place < it->places + it->n;
+	    place++)
+		if (place->result.dropped[0] != '\0')
 			return append_clause(it, "%s, %s drops the %s",
-			    at->name, text_clean(at->result.dropped, rule),
-			    at->result.dropped_answer ? "answer" : "packet");
+			    place->name,
+			    text_clean(place->result.dropped, rule),
+			    place->result.dropped_answer ? "answer" : "packet");
 	return false;
 }
 
@@ -165,12 +176,12 @@ blame_rule(struct diagnosis *it)
  * "wanted" is the link to which the route must lead, or 0 for any.
  */
 static bool
-blame_route(struct diagnosis *it, const struct place *at, struct ipaddr from,
+blame_route(struct diagnosis *it, const struct place *place, struct ipaddr from,
     struct ipaddr to, int in, int wanted)
 {
 	char route[ROUTE_TEXT_MAX], address[IPADDR_STRLEN],
 	    clean[TEXT_CLEAN_MAX];
-	int out = route_lookup(at->netlink, from, to, in, route);
+	int out = route_lookup(place->netlink, from, to, in, route);
 
 	ipaddr_format(to, address);
 	if (out == ROUTE_LOCAL ||
@@ -178,44 +189,46 @@ blame_route(struct diagnosis *it, const struct place *at, struct ipaddr from,
 		return false;
 	if (route[0] != '\0')
 		return append_clause(it, "%s, packets for %s take %s%s",
-		    at->name, address, text_clean(route, clean),
+		    place->name, address, text_clean(route, clean),
 		    out == ROUTE_NONE ? ""
 				      : ", which does not lead to the bridge");
 	if (in == 0)
 		return append_clause(
-		    it, "%s, there is no route to %s", at->name, address);
+		    it, "%s, there is no route to %s", place->name, address);
 	return append_clause(it,
 	    "%s, the kernel does not route packets for %s that arrive by %s; see "
 	    "its sysctls forwarding and rp_filter",
-	    at->name, address, link_name(at, in));
+	    place->name, address, link_name(place, in));
 }
 
 /*
- * Checks the sender's route and the server's route back. If the host routes for
- * a pod, also checks its own routes to both ends, and its forwarding in both
- * directions.
+ * Reports the first missing or wrong route, and returns true then. Checks the
+ * sender's route and the server's route back. If the host routes for a pod,
+ * also checks, in this order: its own routes to the client and to the target,
+ * its forwarding of the probe, and its forwarding of the answer.
  */
 static bool
 blame_routes(struct diagnosis *it)
 {
-	const struct place *host = it->host, *server = &it->places[it->n - 1];
+	const struct place *host = it->host, *last = &it->places[it->n - 1];
 	const int bridge = it->bridge;
 	const struct ipaddr none = {0};
-	int out = route_lookup(host->netlink, none, it->to, 0, NULL);
+	int out_link = route_lookup(host->netlink, none, it->to, 0, NULL);
 
 	if (blame_route(it, it->places, it->failure->from, it->to, 0,
 		it->places == host && it->failure->inside ? bridge : 0) ||
-	    (server != host && blame_route(it, server, none, it->from, 0, 0)))
+	    (last != host && blame_route(it, last, none, it->from, 0, 0)))
 		return true;
 	/* Between pods, the host only bridges. */
-	if (it->places == host || (it->failure->inside && out != ROUTE_LOCAL))
+	if (it->places == host ||
+	    (it->failure->inside && out_link != ROUTE_LOCAL))
 		return false;
 	return blame_route(it, host, none, it->from, 0, bridge) ||
 	    blame_route(it, host, none, it->to, 0, 0) ||
 	    blame_route(it, host, it->from, it->to, bridge, 0) ||
-	    ((out = route_lookup(
+	    ((out_link = route_lookup(
 		  host->netlink, it->from, it->to, bridge, NULL)) > 0 &&
-		blame_route(it, host, it->to, it->from, out, bridge));
+		blame_route(it, host, it->to, it->from, out_link, bridge));
 }
 
 /*
@@ -229,22 +242,24 @@ report_evidence(struct diagnosis *it)
 	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN], to[ENDPOINT_STRLEN];
 	bool explains = false;
 
-	for (struct place *at = it->places; at < it->places + it->n; at++) {
-		const struct witness_result *result = &at->result;
+	for (struct place *place = it->places; place < it->places + it->n;
+	    place++) {
+		const struct witness_result *result = &place->result;
 		const struct endpoint new_to = result->destination;
 
+		/* Only a REJECT rule can explain a refusal. */
 		if (result->counter[0] != '\0' &&
 		    (!(failure->kinds & DOCTOR_REFUSED) ||
 			strstr(result->counter, " -j REJECT") != NULL))
 			explains = append_clause(it,
 			    "%s, the counter '%s'%s%s has risen meanwhile",
-			    at->name, text_clean(result->counter, text),
+			    place->name, text_clean(result->counter, text),
 			    result->counter_link == 0 ? "" : " at ",
-			    link_name(at, result->counter_link));
+			    link_name(place, result->counter_link));
 		if (result->translated[0] == '\0')
 			continue;
 		append_clause(it, "%s, %s translates the packet to %s > %s",
-		    at->name, text_clean(result->translated, text),
+		    place->name, text_clean(result->translated, text),
 		    ipaddr_format(result->source, from),
 		    new_to.port == failure->to.port
 			? ipaddr_format(new_to.addr, to)
@@ -263,25 +278,26 @@ static void
 report_progress(struct diagnosis *it, bool may_guess)
 {
 	const struct doctor_failure *failure = it->failure;
-	const struct witness_result *host = &it->host->result;
+	const struct witness_result *on_host = &it->host->result;
 	char text[TEXT_CLEAN_MAX], from[IPADDR_STRLEN];
-	const bool left = !host->answered &&
-	    strcmp(link_name(it->host, host->out), failure->status->tap) == 0;
+	const bool entered_overlay = !on_host->answered &&
+	    strcmp(link_name(it->host, on_host->out), failure->status->tap) ==
+		0;
 
-	if (!host->traced)
+	if (!on_host->traced)
 		append_clause(it,
 		    "to trace the packet, doctor needs root and Linux 5.13");
-	else if (left)
+	else if (entered_overlay)
 		append_clause(it, DOCTOR_LEFT);
-	else if (!host->answered && host->out != 0)
+	else if (!on_host->answered && on_host->out != 0)
 		append_clause(it,
 		    "the packet leaves by %s with the source %s, and no answer comes",
-		    link_name(it->host, host->out),
-		    ipaddr_format(host->source, from));
-	else if (may_guess && host->answered)
+		    link_name(it->host, on_host->out),
+		    ipaddr_format(on_host->source, from));
+	else if (may_guess && on_host->answered)
 		append_clause(it,
 		    "answers reach this host, and no rule of nftables drops them");
-	else if (may_guess && host->seen)
+	else if (may_guess && on_host->seen)
 		append_clause(it,
 		    "the packet gets to no link of this host, and no rule of nftables drops it; see ip neigh and bridge link");
 	else if (may_guess) {
@@ -291,19 +307,21 @@ report_progress(struct diagnosis *it, bool may_guess)
 		    "the packet takes %s, and does not enter the bridge; ARP may have failed, see ip neigh",
 		    text_clean(text, (char[TEXT_CLEAN_MAX]){0}));
 	}
+	/* A pod's packet has left for the outside without masquerading. */
 	if (may_guess && !failure->inside && it->places != it->host &&
-	    host->out != 0 && !host->answered &&
-	    ipaddr_equal(host->source, it->from))
+	    on_host->out != 0 && !on_host->answered &&
+	    ipaddr_equal(on_host->source, it->from))
 		append_clause(
 		    it, "look for a notrack rule, or " DOCTOR_MASQUERADE);
 	/* An ARP request may have left, if no packet was seen. */
-	if (failure->elsewhere != NULL && (left || !host->seen))
+	if (failure->elsewhere != NULL && (entered_overlay || !on_host->seen))
 		append_clause(it, "%s", failure->elsewhere);
 }
 
 /*
  * Writes the advice. Returns true if a rule or a route is the cause. Without
- * evidence, keeps the check's "prior_advice", unless that is empty.
+ * evidence, the check's "prior_advice" takes the place of report_progress(),
+ * unless it is empty.
  */
 static bool
 explain(struct diagnosis *it, const char *prior_advice)
@@ -329,13 +347,15 @@ doctor_diagnose(
     const struct doctor_failure *failure, struct doctor_check *check)
 {
 	struct diagnosis it = {failure, failure->from, failure->to.addr};
+	/* The port identifies the probe, so avoid Linux's ephemeral ports. */
 	const uint16_t port = (uint16_t)(61000 + arc4random_uniform(4000));
 	int fd = dial(&it, SOCK_DGRAM, 0, 0);
 	union sockaddr_ip own = {0};
 	struct netlink_link bridge;
 	bool certain = false, usable = true;
-	struct place *at;
+	struct place *place;
 
+	/* The connected socket shows which source address the probe gets. */
 	if (getsockname(fd, &own.sa, &(socklen_t){sizeof(own)}) == 0)
 		it.from = sockaddr_get(&own).addr;
 	close(fd);
@@ -348,25 +368,25 @@ doctor_diagnose(
 	if (failure->server_ns != -1)
 		it.places[it.n++] =
 		    (struct place){"in the server", failure->server_ns};
-	for (at = it.places; at < it.places + it.n; at++)
-		usable &= (at->netlink = netlink_open(at->ns)) != NULL;
+	for (place = it.places; place < it.places + it.n; place++)
+		usable &= (place->netlink = netlink_open(place->ns)) != NULL;
 	if (usable &&
 	    doctor_find_bridge(it.host->netlink, failure->status, &bridge)) {
 		it.bridge = bridge.index;
-		for (at = it.places; at < it.places + it.n; at++)
-			witness_start(&at->witness, at->ns,
+		for (place = it.places; place < it.places + it.n; place++)
+			witness_start(&place->witness, place->ns,
 			    &(struct nftrace){it.from, it.to, port,
 				failure->to.port,
-				at == it.host ? bridge.index : 0});
+				place == it.host ? bridge.index : 0});
 		send_probes(&it, port);
-		for (at = it.places; at < it.places + it.n; at++)
-			witness_finish(&at->witness, &at->result);
+		for (place = it.places; place < it.places + it.n; place++)
+			witness_finish(&place->witness, &place->result);
 		certain = explain(&it, check->advice);
 		if (certain || !failure->only_certain)
 			doctor_advise(check, "%s", it.text);
 		check->has_cause = certain;
 	}
-	for (at = it.places; at < it.places + it.n; at++)
-		netlink_close(at->netlink);
+	for (place = it.places; place < it.places + it.n; place++)
+		netlink_close(place->netlink);
 	return certain;
 }

@@ -1,8 +1,20 @@
 /*
  * Temporary tables set "meta nftrace" on the probe and on its answers. The
- * kernel then reports each rule that these packets match. Further chains of
- * ours, behind NAT and at the exit, show what has become of the packet. The
- * tables belong to our socket (Linux 5.13), so they vanish however we end.
+ * kernel then reports each rule that these packets match. The tables belong to
+ * our socket (Linux 5.13), so they vanish however we end.
+ *
+ * Our chains mark the packets, and also show what has become of them:
+ *
+ *   hook                   priority     shows the packet
+ *   ingress of each link   FIRST        as it arrives
+ *   prerouting, output     FIRST        before other programs' rules
+ *   prerouting, output     AFTER_DNAT   with its new destination
+ *   input                  FIRST        when it is for this namespace
+ *   postrouting            LAST         with its new source, and its link
+ *
+ * No event says that a rule has done NAT. But such a rule accepts the packet,
+ * so if addresses or port have changed between two of our chains, the last rule
+ * that accepted the packet between them is blamed.
  */
 #include <sys/socket.h>
 
@@ -30,7 +42,7 @@
 
 #define TABLE_OWNER 2 /* NFT_TABLE_F_OWNER, which older headers lack */
 #define FIRST (-100000) /* priorities of our chains */
-#define AFTER_DNAT (-99)
+#define AFTER_DNAT (-99) /* DNAT has -100 */
 #define LAST 100000
 #define LINKS_MAX 32 /* links whose ingress hook is traced */
 
@@ -45,11 +57,12 @@ struct ports {
 	uint16_t ping_id;
 };
 
+/* The netlink messages that create our table in one family. */
 struct batch {
 	struct nftrace *trace;
 	uint8_t family;
-	unsigned chains;
-	size_t len;
+	unsigned chains; /* how many have been added */
+	size_t len; /* bytes used in "data" */
 	uint64_t data[(LINKS_MAX + 1) * 512];
 };
 
@@ -60,6 +73,7 @@ begin_message(struct batch *batch, uint16_t type)
 	    batch->family, NLM_F_CREATE, 0);
 }
 
+/* Appends an expression that reads or writes register 1. */
 static struct nftnl_expr *
 add_expression(
     struct nftnl_rule *rule, const char *kind, uint16_t register_attribute)
@@ -136,7 +150,10 @@ trace_arp(struct batch *batch, const char *chain, struct ipaddr from,
 	end_rule(batch, rule);
 }
 
-/* Traces packets that have the probe's port at this offset of struct ports. */
+/*
+ * Traces packets to the address "to" that have the probe's port at the offset
+ * "port_at" of struct ports.
+ */
 static void
 trace_port(
     struct batch *batch, const char *chain, struct ipaddr to, uint32_t port_at)
@@ -229,6 +246,7 @@ add_table(struct nftrace *trace, uint8_t family, struct netlink *netlink)
 	return accepted;
 }
 
+/* Only the table of the inet family is required. */
 void
 nftrace_begin(struct nftrace *trace, struct netlink *netlink)
 {
@@ -274,7 +292,10 @@ is_as_sent(const struct nftrace *trace, struct ipaddr source,
 	    ipaddr_equal(destination, trace->to) && port == trace->to_port;
 }
 
-/* Notes the state in which a packet has reached a chain of ours. */
+/*
+ * Notes the state in which a packet has reached a chain of ours. "port" is its
+ * destination port, and "out" the link by which it leaves, or 0.
+ */
 static void
 take_packet(
     struct nftrace *trace, const union ip_header *ip, uint16_t port, int out)
@@ -326,7 +347,8 @@ take_event(struct nftrace *trace, const struct nlmsghdr *event)
 {
 	const struct nfgenmsg *head = mnl_nlmsg_get_payload(event);
 	struct nftrace_rule rule = {head->nfgen_family};
-	const uint16_t port = htons(trace->port);
+	const uint16_t probe_port = htons(trace->port);
+	/* NFTA_TRACE_VERDICT nests the code. UINT32_MAX means no verdict. */
 	struct {
 		struct nlattr nested;
 		uint32_t code;
@@ -352,8 +374,11 @@ take_event(struct nftrace *trace, const struct nlmsghdr *event)
 	    event, NFTA_TRACE_POLICY, &verdict.code, sizeof(verdict.code));
 	rule.handle = be64toh(rule.handle);
 	in_our_table = strcmp(rule.table, trace->table) == 0;
-	if ((in_our_table && rule.handle != 0) || ports.source == port ||
-	    ports.destination == port || ports.ping_id == port)
+	/*
+	 * The packet is ours if a rule of ours matched, or if it has our port.
+	 */
+	if ((in_our_table && rule.handle != 0) || ports.source == probe_port ||
+	    ports.destination == probe_port || ports.ping_id == probe_port)
 		trace->id = id;
 	if (id != trace->id)
 		return; /* somebody else traces, too */
@@ -366,7 +391,7 @@ take_event(struct nftrace *trace, const struct nlmsghdr *event)
 		trace->dropped = rule;
 		/* "reject" sends its answer before this event. */
 		trace->dropped_answer =
-		    trace->answering && ports.source != port;
+		    trace->answering && ports.source != probe_port;
 	} else if (ntohl(verdict.code) == NF_ACCEPT && rule.handle != 0)
 		trace->accepted = rule;
 }
@@ -408,7 +433,7 @@ nftrace_describe(const struct nftrace_rule *rule, char text[NFTRACE_TEXT_MAX])
 	    [NFPROTO_NETDEV] = "netdev",
 	    [NFPROTO_ARP] = "arp"};
 	const char *family = families[rule->family % NFPROTO_NUMPROTO];
-	char line[1024], end[48], what[256] = "the policy", *found;
+	char line[1024], suffix[48], what[256] = "the policy", *found;
 	FILE *list = NULL;
 
 	if (rule->handle != 0) {
@@ -416,9 +441,10 @@ nftrace_describe(const struct nftrace_rule *rule, char text[NFTRACE_TEXT_MAX])
 		    rule->handle);
 		list = list_chain(rule, family);
 	}
-	snprintf(end, sizeof(end), " # handle %" PRIu64 "\n", rule->handle);
+	snprintf(
+	    suffix, sizeof(suffix), " # handle %" PRIu64 "\n", rule->handle);
 	while (list != NULL && fgets(line, sizeof(line), list) != NULL)
-		if ((found = strstr(line, end)) != NULL) {
+		if ((found = strstr(line, suffix)) != NULL) {
 			*found = '\0';
 			snprintf(what, sizeof(what), "the rule '%.200s'",
 			    line + strspn(line, "\t"));

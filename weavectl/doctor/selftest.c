@@ -1,4 +1,16 @@
-/* The pods of "weavectl test", and its verdict. */
+/*
+ * Makes two temporary pods, runs a test with them, and removes them. The test
+ * runs in a child process (supervise()), and selftest_packets.c sends its
+ * packets. There are three modes:
+ *
+ *   caller                   test->checks   test->visitor   what is tested
+ *   weavectl test            NULL           NULL            all hosts
+ *   doctor without a target  set            NULL            this host
+ *   doctor with a target     set            set             the visitor decides
+ *
+ * "weavectl test" prints its lines; doctor gets them in test->checks. Doctor
+ * skips the test if temporary pods could do harm.
+ */
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
@@ -35,7 +47,7 @@ static bool attach_both(struct call *, struct selftest *);
 static bool leads_to_member(
     const struct report *, const struct ctl_connection *);
 static findings_take report_finding;
-static int run(struct call *, struct selftest *);
+static int run_full_test(struct call *, struct selftest *);
 static int run_for_doctor(struct call *, struct selftest *);
 static int supervise(struct call *, struct selftest *);
 static bool is_about_lost_packets(uint32_t);
@@ -113,7 +125,10 @@ detach(struct call *call, struct selftest_pod *pod)
 	return false;
 }
 
-/* Refreshes the report, after the daemon has tested its connections. */
+/*
+ * Refreshes the report, after the daemon has tested its connections. Waits for
+ * connections that are being made, and adds the DNS names.
+ */
 static bool
 refresh_report(struct call *call, struct selftest *test)
 {
@@ -159,8 +174,9 @@ would_seed_ring(const struct report *report, const json_t *settings)
 }
 
 /*
- * Attaches the two pods. Their addresses are those that doctor has chosen, or
- * fixed ones if IPAM cannot be used, or else IPAM's choice.
+ * Attaches the two pods, and reports the line "address". Returns false if that
+ * fails. Their addresses are those that doctor has chosen, or else those of a
+ * random /30 in CTL_TEST_PREFIX if IPAM cannot be used, or else IPAM's choice.
  */
 static bool
 attach_both(struct call *call, struct selftest *test)
@@ -206,6 +222,9 @@ attach_both(struct call *call, struct selftest *test)
 			    "cannot attach a pod: %s", text);
 			break;
 		}
+		/*
+		 * "pod attach" has printed the addresses, separated by spaces.
+		 */
 		text[strcspn(text, "\n")] = '\0';
 		if (i == 0)
 			doctor_set_result(&check, DOCTOR_OK,
@@ -265,8 +284,9 @@ report_finding(void *arg, const struct finding *finding)
 	selftest_report(test, &check);
 }
 
+/* Runs "weavectl test" in the child. Returns the exit status. */
 static int
-run(struct call *call, struct selftest *test)
+run_full_test(struct call *call, struct selftest *test)
 {
 	bool passed;
 
@@ -276,6 +296,7 @@ run(struct call *call, struct selftest *test)
 	passed = attach_both(call, test);
 	for (size_t i = 0; passed && i < test->pods[0].naddresses; i++)
 		passed = selftest_local(test, i);
+	/* selftest_hosts() needs the second pod's address to be unused. */
 	if (passed && !detach(call, &test->pods[1]))
 		test->problems++;
 	for (size_t i = 0; passed && i < test->pods[0].naddresses; i++)
@@ -308,40 +329,43 @@ run_for_doctor(struct call *call, struct selftest *test)
 
 /*
  * Runs the test in a child process, so that the parent can clean up however the
- * test ends. Returns -1 with errno if it cannot make the namespaces.
+ * test ends. Returns EXIT_DONE or EXIT_FAILED, or -1 with errno if it cannot
+ * make the namespaces or the child.
  */
 static int
 supervise(struct call *call, struct selftest *test)
 {
-	static const int ends[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
-	int status = -1, got = SIGCHLD;
-	sigset_t signals, before;
-	bool clean;
+	static const int awaited[] = {
+	    SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+	int status = -1, signo = SIGCHLD;
+	sigset_t signals, old_mask;
+	bool detached;
 	pid_t child;
 
 	if (!make_namespace(&test->pods[0]) || !make_namespace(&test->pods[1]))
 		return -1;
 	sigemptyset(&signals);
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
-		sigaddset(&signals, ends[i]);
-	sigprocmask(SIG_BLOCK, &signals, &before);
+	for (size_t i = 0; i < sizeof(awaited) / sizeof(awaited[0]); i++)
+		sigaddset(&signals, awaited[i]);
+	sigprocmask(SIG_BLOCK, &signals, &old_mask);
 	signal(SIGCHLD, SIG_DFL);
 	if ((child = fork()) == -1)
 		return -1;
 	if (child == 0) {
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 		_exit(test->checks != NULL ? run_for_doctor(call, test)
-					   : run(call, test));
+					   : run_full_test(call, test));
 	}
+	/* The child uses this connection, and may die in a request. */
 	ctlclient_close(call->link);
 	call->link = NULL;
 	while (waitpid(child, &status, WNOHANG) == 0)
-		if (sigwait(&signals, &got) == 0 && got != SIGCHLD)
+		if (sigwait(&signals, &signo) == 0 && signo != SIGCHLD)
 			kill(child, SIGKILL);
-	clean = call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
+	detached = call_connect(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
 	    detach(call, &test->pods[0]) && detach(call, &test->pods[1]);
-	sigprocmask(SIG_SETMASK, &before, NULL);
-	return clean && status == 0 ? EXIT_DONE : EXIT_FAILED;
+	sigprocmask(SIG_SETMASK, &old_mask, NULL);
+	return detached && status == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
 static bool
@@ -386,19 +410,23 @@ find_obstacle(void *arg, const struct finding *finding)
 }
 
 /*
+ * Sets test->claimed to the first of two adjacent addresses, one of the
+ * FREE_MIN / 4 highest pairs that a range of this host has in the default
+ * subnet. Returns false if no range has enough free addresses.
+ *
  * IPAM gives pods the lowest addresses, and skips those that were just
- * released. So doctor takes two near the top, which changes nothing for the
- * next pod.
+ * released. So taking two near the top changes nothing for the next pod.
  */
 static bool
 choose_addresses(struct selftest *test, const struct ctl_ipam *ipam)
 {
-	const uint64_t last =
+	const uint64_t broadcast =
 	    ipam->subnet_addr | UINT32_MAX >> ipam->subnet_len;
 	const struct ctl_ring_entry *entry;
 
 	REPORT_FOREACH(entry, &test->report, CTL_RING_ENTRY) {
-		uint64_t end = MIN((uint64_t)entry->token + entry->size, last);
+		uint64_t end =
+		    MIN((uint64_t)entry->token + entry->size, broadcast);
 
 		if (entry->peer == test->report.status.name &&
 		    entry->free >= FREE_MIN &&

@@ -1,4 +1,14 @@
-/* The packets of "weavectl test". All come from its first pod. */
+/*
+ * The packets of "weavectl test". They come from the first of its two temporary
+ * pods. Each target gives a line of output:
+ *
+ *   selftest_local()   neighbour   the second pod
+ *                      gateway     the bridge's address
+ *                      dns         the name server
+ *   selftest_hosts()   overlay     the daemon of this host
+ *                      peer        the daemon of each other host
+ *                      pods        a pod of that host, if one can be found
+ */
 #include <sys/ioctl.h>
 
 #include <arpa/nameser.h>
@@ -97,8 +107,9 @@ diagnose(const struct sender *pod, struct endpoint to, unsigned kinds,
 }
 
 /*
- * Evaluates pings. If doctor runs the test (test->checks is set), unanswered
- * pings are no problem as long as TCP is answered.
+ * Evaluates pings, and diagnoses a failure. If doctor runs the test
+ * (test->checks is set), unanswered pings are no problem as long as TCP is
+ * answered.
  */
 static void
 evaluate_pings(const struct sender *pod, const struct doctor_pings *pings,
@@ -116,9 +127,13 @@ evaluate_pings(const struct sender *pod, const struct doctor_pings *pings,
 	diagnose(pod, at, doctor_ping_probe_kinds(pings), false, check);
 }
 
-/* Resends a datagram on "fd" until "receiver" is readable. */
+/*
+ * Sends a datagram on "fd" until the socket "receiver" is readable. Returns
+ * false if TRIES attempts fail.
+ */
 static bool
-deliver(int fd, struct endpoint at, const void *data, size_t len, int receiver)
+send_until_readable(
+    int fd, struct endpoint at, const void *data, size_t len, int receiver)
 {
 	struct pollfd wait = {receiver, POLLIN};
 	union sockaddr_ip to;
@@ -162,7 +177,8 @@ try_ports(const struct sender *pod, struct ipaddr to, int receiver,
 	doctor_probe(at, true, &probe);
 	fd = doctor_socket((struct ipaddr){0}, to, SOCK_DGRAM, 0);
 	if (probe.tcp_error != 0 ||
-	    !deliver(fd, at, "", 1, receiver == -1 ? fd : receiver)) {
+	    !send_until_readable(
+		fd, at, "", 1, receiver == -1 ? fd : receiver)) {
 		doctor_set_result(check, DOCTOR_PROBLEM,
 		    "%s to port %d of %s fails: %s",
 		    probe.tcp_error != 0 ? "TCP" : "UDP", CTL_PING_PORT, whom,
@@ -177,7 +193,7 @@ try_ports(const struct sender *pod, struct ipaddr to, int receiver,
 
 /* Tests ping, TCP and UDP to the second pod. Returns true if that passes. */
 static bool
-try_neighbour(struct sender *pod)
+try_second_pod(struct sender *pod)
 {
 	static const char whom[] = "a second pod of this host";
 	const struct endpoint at = {ipnet_address(pod->second), CTL_PING_PORT};
@@ -194,6 +210,7 @@ try_neighbour(struct sender *pod)
 	return selftest_report(pod->test, &check);
 }
 
+/* Pings the gateway, or reports a note if "gateway" is NULL. */
 static void
 try_gateway(struct sender *pod, const struct ipnet *gateway)
 {
@@ -224,7 +241,7 @@ query_dns(int fd, struct endpoint server, const uint8_t *query, size_t len)
 {
 	HEADER answer;
 
-	if (!deliver(fd, server, query, len, fd) ||
+	if (!send_until_readable(fd, server, query, len, fd) ||
 	    recv(fd, &answer, sizeof(answer), MSG_DONTWAIT) != sizeof(answer))
 		return -1;
 	return answer.rcode;
@@ -275,6 +292,7 @@ try_dns(struct sender *pod, const struct ipnet *gateway)
 	selftest_report(test, &check);
 }
 
+/* Entering the pod adds the route. */
 static void
 add_default_route(struct selftest *test, size_t family)
 {
@@ -283,6 +301,10 @@ add_default_route(struct selftest *test, size_t family)
 	leave_first_pod(&pod);
 }
 
+/*
+ * Runs test->visitor in the first pod, which gets a default route for each of
+ * its one or two families: the first here, the last by entering.
+ */
 void
 selftest_visit(struct selftest *test)
 {
@@ -302,7 +324,7 @@ selftest_local(struct selftest *test, size_t family)
 	struct sender pod = enter_first_pod(test, family);
 	const struct ipnet *gateway =
 	    pod.gateway.family != 0 ? &pod.gateway : NULL;
-	bool passed = try_neighbour(&pod);
+	bool passed = try_second_pod(&pod);
 
 	if (passed)
 		try_gateway(&pod, gateway);
@@ -408,7 +430,10 @@ is_still_there(struct sender *pod, uint64_t peer, uint32_t addr)
 	return list.present[0];
 }
 
-/* Returns a check without text if the pod has vanished meanwhile. */
+/*
+ * Pings a pod of another host. Returns a check without text if the pod has
+ * vanished meanwhile.
+ */
 static struct doctor_check
 try_remote_pod(
     struct sender *pod, uint64_t peer, uint32_t addr, const char *host)
@@ -458,6 +483,7 @@ search_remote_pods(struct sender *pod, uint64_t peer, const char *host)
 		    strncmp(row->name, SELFTEST_NAME, strlen(SELFTEST_NAME)) !=
 			0)
 			add_candidate(pod, &list, row->addr);
+	/* This result stands unless a candidate answers ARP below. */
 	if (list.n > 0) {
 		doctor_set_result(&check, DOCTOR_UNKNOWN,
 		    "%s has named pods, such as %s, but none answers ARP", host,
@@ -530,6 +556,7 @@ try_host(struct sender *pod, const struct ctl_path *path)
 		search_remote_pods(pod, path->peer, host);
 }
 
+/* Tests the other hosts only if this host's own daemon passes. */
 void
 selftest_hosts(struct selftest *test, size_t family)
 {

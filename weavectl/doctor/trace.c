@@ -8,9 +8,17 @@
  *                            masquerade (tried from a temporary pod)
  *    a multicast group:      listeners, budget
  *
- * If the client is a pod of this host, probes from its namespace decide the
- * result, and the steps only explain a failure. diagnose.c finds out where a
- * failed probe is lost.
+ * A struct trace describes one end, client or target. trace_target.c fills it
+ * in from an argument, and trace_walk() in trace_steps.c runs its steps.
+ * diagnose.c finds out where a failed probe is lost. The sender of the probes
+ * depends on the client:
+ *
+ *    none was named:         this host; see doctor_trace()
+ *    a pod of this host:     that pod. Its probes decide the result, and the
+ *                            steps only explain a failure
+ *    a pod of another host:  a "stand-in", a temporary pod that sends with the
+ *                            client's address, and also this host
+ *    if that is impossible:  this host
  */
 #include <errno.h>
 #include <string.h>
@@ -29,17 +37,17 @@ static void advise_other_host(
     const struct trace *, unsigned, char[DOCTOR_TEXT_MAX]);
 static int open_ns(const struct trace *);
 static bool can_enter(const struct trace *);
-static selftest_visitor send_as_client;
-static const struct doctor_check *try_as_client(
+static selftest_visitor send_as_stand_in;
+static const struct doctor_check *try_stand_in(
     struct call *, const struct trace *, const struct trace *);
-static void walk_for_client(
+static void walk_from_host(
     struct call *, struct trace *, struct trace *, struct doctor_checks *);
 static void find_neighbour(void *, uint32_t, const uint8_t[6]);
 static void blame_neighbour(const struct trace *, struct doctor_check *);
 static void note_lookup(const struct trace *, struct doctor_checks *);
 static void try_udp(
     const struct trace *, int, struct ipaddr, struct doctor_check *);
-static void try_from(
+static void probe_from_pod(
     const char *, struct ipaddr, int, struct trace *, struct doctor_check *);
 
 /*
@@ -81,7 +89,7 @@ can_enter(const struct trace *trace)
 
 /*
  * Advises the command to run on the target pod's host. There it makes
- * try_as_client() send the same packets.
+ * try_stand_in() send the same packets.
  */
 static void
 advise_other_host(
@@ -218,12 +226,14 @@ doctor_trace(struct call *call, const struct report *report, const char *text,
 }
 
 /*
- * Probes the target from the namespace of a client, which the caller has
- * entered. An outside target gets only a few pings, which decide nothing unless
- * this host drops them.
+ * Probes the target from the namespace of a pod, which the caller has entered,
+ * and writes the result to "check". The steps are: the pod's route, pings of
+ * both sizes, then TCP or UDP. An outside target gets its few large pings last,
+ * and they decide nothing unless this host drops them. "client" names the pod
+ * in messages.
  */
 static void
-try_from(const char *client, struct ipaddr from, int host_ns,
+probe_from_pod(const char *client, struct ipaddr from, int host_ns,
     struct trace *trace, struct doctor_check *check)
 {
 	struct doctor_pings pings = {trace->at.addr, from, !trace->inside};
@@ -240,6 +250,7 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 		    trace->inside
 			? "attach both to one subnet, or give both a route"
 			: "give it a default route");
+		/* Other errors come from a route or an ip rule that drops. */
 		if (!no_route)
 			trace_diagnose(trace, host_ns, from, 0, check);
 		return;
@@ -252,6 +263,9 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 	}
 	if (trace->inside)
 		doctor_ping(&pings);
+	/*
+	 * Without pings this says "does not answer", until a probe is answered.
+	 */
 	doctor_evaluate_pings(&pings, trace->address, check);
 	if (pings.answers && check->verdict != DOCTOR_OK) {
 		trace_diagnose(trace, host_ns, from,
@@ -266,6 +280,7 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 		    trace, host_ns, from, trace_probe_kinds(trace), check);
 	else if (trace->at.port != 0 || !trace->inside)
 		trace_report_answer(trace, host_ns, check);
+	/* A pod, and no port was given: both ping and TCP should work. */
 	else if (!pings.answers ||
 	    (probe->tcp_error != 0 && probe->tcp_error != ECONNREFUSED)) {
 		doctor_set_result(check, DOCTOR_UNKNOWN, "%s answers %s",
@@ -288,13 +303,14 @@ try_from(const char *client, struct ipaddr from, int host_ns,
 	}
 }
 
+/* A selftest_visitor: probes the target from a temporary pod. */
 void
 trace_try_from_new_pod(void *arg, int host_ns, struct doctor_check *check)
 {
 	struct trace *trace = arg;
 
 	if ((trace->client_netlink = netlink_open(-1)) != NULL)
-		try_from(
+		probe_from_pod(
 		    "a new pod", (struct ipaddr){0}, host_ns, trace, check);
 	strlcat(check->text, ", tried from a new pod", sizeof(check->text));
 }
@@ -331,7 +347,10 @@ blame_neighbour(const struct trace *trace, struct doctor_check *check)
 		    peername_format(peername_get(mac), right));
 }
 
-/* A client may have another name server, or be unable to reach its own. */
+/*
+ * Adds a line if an outside target was given by name. The client may have
+ * another name server than this host, or be unable to reach its own.
+ */
 static void
 note_lookup(const struct trace *trace, struct doctor_checks *checks)
 {
@@ -352,7 +371,7 @@ note_lookup(const struct trace *trace, struct doctor_checks *checks)
  * so only the trace shows what becomes of them.
  */
 static void
-send_as_client(void *arg, int host_ns, struct doctor_check *check)
+send_as_stand_in(void *arg, int host_ns, struct doctor_check *check)
 {
 	const struct trace *trace = arg;
 
@@ -376,111 +395,125 @@ send_as_client(void *arg, int host_ns, struct doctor_check *check)
  * the default subnet. Returns its line, or NULL if that is impossible.
  */
 static const struct doctor_check *
-try_as_client(
-    struct call *call, const struct trace *from, const struct trace *to)
+try_stand_in(
+    struct call *call, const struct trace *client, const struct trace *server)
 {
-	const struct ctl_ipam *ipam = to->report->rows[CTL_IPAM].data;
+	const struct ctl_ipam *ipam = server->report->rows[CTL_IPAM].data;
 	const struct doctor_checks *tried;
-	struct trace target = *to;
-	struct ipnet server = to->net;
+	struct trace target = *server;
+	struct ipnet server_ipv4 = server->net;
 
-	ip6_unmap(report_ip6map(to->report), &server);
-	if (from->owner == NULL || from->owner->self ||
-	    to->pod.port.index == 0 || from->net.family != to->net.family ||
-	    server.family != AF_INET ||
+	ip6_unmap(report_ip6map(server->report), &server_ipv4);
+	if (client->owner == NULL || client->owner->self ||
+	    server->pod.port.index == 0 ||
+	    client->net.family != server->net.family ||
+	    server_ipv4.family != AF_INET ||
 	    !subnet_contains(
 		(struct subnet){ipam->subnet_addr, ipam->subnet_len},
-		ipnet_ipv4(&server)))
+		ipnet_ipv4(&server_ipv4)))
 		return NULL;
-	target.sender = from->address;
-	target.spoofed = from->at.addr;
-	tried = selftest_for_doctor(call, to->report, send_as_client, &target);
+	target.sender = client->address;
+	target.spoofed = client->at.addr;
+	tried = selftest_for_doctor(
+	    call, server->report, send_as_stand_in, &target);
 	return tried == NULL ? NULL : &tried->list[tried->count - 1];
 }
 
 /* Examines both ends if we cannot send from the client's namespace. */
 static void
-walk_for_client(struct call *call, struct trace *from, struct trace *to,
+walk_from_host(struct call *call, struct trace *client, struct trace *server,
     struct doctor_checks *checks)
 {
-	const struct doctor_check *tried = try_as_client(call, from, to);
-	struct doctor_check client = {"client"};
+	const struct doctor_check *tried = try_stand_in(call, client, server);
+	struct doctor_check line = {"client"};
 	char name[TEXT_CLEAN_MAX];
 
 	if (tried != NULL) {
-		client = *tried;
-		client.name = "client";
+		line = *tried;
+		line.name = "client";
 	} else {
-		doctor_set_result(&client, DOCTOR_UNKNOWN,
+		doctor_set_result(&line, DOCTOR_UNKNOWN,
 		    "this host sends in place of %s, %s",
-		    text_clean(from->name, name),
-		    from->pod.port.index == 0
+		    text_clean(client->name, name),
+		    client->pod.port.index == 0
 			? "which is no pod of this host"
 			: "whose namespace it cannot enter");
-		if (from->inside && from->pod.port.index == 0 && can_enter(to))
-			doctor_advise(&client,
+		if (client->inside && client->pod.port.index == 0 &&
+		    can_enter(server))
+			doctor_advise(&line,
 			    "to find a rule about that address, run: weavectl doctor %s %s",
-			    to->address, from->address);
+			    server->address, client->address);
 	}
-	if (client.verdict != DOCTOR_PROBLEM)
-		trace_walk(from, NULL, checks);
-	if (!doctor_has_problem(checks) && !ipaddr_is_group(to->at.addr))
-		*doctor_add(checks, client.name) = client;
-	trace_walk(to, NULL, checks);
+	if (line.verdict != DOCTOR_PROBLEM)
+		trace_walk(client, NULL, checks);
+	if (!doctor_has_problem(checks) && !ipaddr_is_group(server->at.addr))
+		*doctor_add(checks, line.name) = line;
+	trace_walk(server, NULL, checks);
 }
 
+/*
+ * Probes from the client first. The lines then come in this order: the client's
+ * steps, the server's steps, and the result of the probes.
+ */
 void
 doctor_trace_from(struct call *call, const struct report *report,
     char *const texts[2], struct doctor_checks *checks, struct endpoint *at)
 {
-	struct trace from = {report, netlink_open(-1), .sender = ""}, to = from;
-	bool known = trace_resolve(&from, texts[0], false);
-	int host_ns, ns = open_ns(&from);
+	struct trace client = {report, netlink_open(-1), .sender = ""},
+		     server = client;
+	bool client_known = trace_resolve(&client, texts[0], false);
+	int host_ns, client_ns = open_ns(&client);
 	size_t server_first;
 	struct doctor_check result = {"answer"};
 	char name[TEXT_CLEAN_MAX];
 
-	to.client_netlink = ns == -1 ? NULL : netlink_open(ns);
-	if (!known || !trace_resolve(&to, texts[1], false))
+	server.client_netlink =
+	    client_ns == -1 ? NULL : netlink_open(client_ns);
+	if (!client_known || !trace_resolve(&server, texts[1], false))
 		doctor_set_result(doctor_add(checks, "address"), DOCTOR_PROBLEM,
 		    "%s is neither an address nor a pod that this host knows now",
-		    text_clean(texts[known ? 1 : 0], name));
-	else if (to.client_netlink != NULL &&
-	    (host_ns = netlink_enter(ns)) != -1) {
-		const bool group = ipaddr_is_group(to.at.addr);
+		    text_clean(texts[client_known ? 1 : 0], name));
+	else if (server.client_netlink != NULL &&
+	    (host_ns = netlink_enter(client_ns)) != -1) {
+		const bool group = ipaddr_is_group(server.at.addr);
 		/* Bind to the client's address only if the user gave it. */
-		const bool binds = from.net.family == to.net.family &&
-		    strcmp(from.name, from.address) == 0;
+		const bool binds = client.net.family == server.net.family &&
+		    strcmp(client.name, client.address) == 0;
 
 		if (group)
 			result.name = "route";
-		to.sender = from.address;
-		try_from(trace_name_pod(&from, name),
-		    binds ? from.at.addr : (struct ipaddr){0}, host_ns, &to,
-		    &result);
+		server.sender = client.address;
+		probe_from_pod(trace_name_pod(&client, name),
+		    binds ? client.at.addr : (struct ipaddr){0}, host_ns,
+		    &server, &result);
 		netlink_leave(host_ns);
-		to.probe = (struct doctor_probe){0};
-		trace_walk(&from, &result, checks);
+		/* The steps make their own probes, from this host. */
+		server.probe = (struct doctor_probe){0};
+		trace_walk(&client, &result, checks);
 		checks->list[0].heading = "client:";
 		server_first = checks->count;
-		trace_walk(&to, group ? NULL : &result, checks);
+		trace_walk(&server, group ? NULL : &result, checks);
 		if (server_first < checks->count)
 			checks->list[server_first].heading = "server:";
+		/*
+		 * If the probe entered the overlay, a rule of this host may
+		 * still drop the datagrams that carry it.
+		 */
 		if (result.verdict == DOCTOR_PROBLEM &&
-		    doctor_established(&to.host) &&
+		    doctor_established(&server.host) &&
 		    strstr(result.advice, DOCTOR_LEFT) != NULL)
 			trace_diagnose_underlay(
-			    &to, DOCTOR_UDP | DOCTOR_FULL, &result);
-		if (result.verdict == DOCTOR_PROBLEM && to.inside)
-			blame_neighbour(&to, &result);
-		note_lookup(&to, checks);
+			    &server, DOCTOR_UDP | DOCTOR_FULL, &result);
+		if (result.verdict == DOCTOR_PROBLEM && server.inside)
+			blame_neighbour(&server, &result);
+		note_lookup(&server, checks);
 		result.heading = "from client to server:";
 		*doctor_add(checks, result.name) = result;
 	} else
-		walk_for_client(call, &from, &to, checks);
-	*at = to.at;
-	if (ns != -1)
-		close(ns);
-	netlink_close(to.client_netlink);
-	netlink_close(from.netlink);
+		walk_from_host(call, &client, &server, checks);
+	*at = server.at;
+	if (client_ns != -1)
+		close(client_ns);
+	netlink_close(server.client_netlink);
+	netlink_close(client.netlink);
 }

@@ -36,7 +36,7 @@ struct trace {
 
 /* trace_target.c */
 const char *trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX]);
-bool trace_resolve(struct trace *trace, const char *text, bool peers);
+bool trace_resolve(struct trace *trace, const char *text, bool refuse_peers);
 
 /* trace.c */
 void trace_probe(
@@ -55,7 +55,7 @@ void trace_pod_encryption(struct trace *trace, struct doctor_check *check);
 void trace_node_encryption(struct trace *trace, struct doctor_check *check);
 
 /* trace_steps.c */
-void trace_walk(struct trace *trace, const struct doctor_check *result,
+void trace_walk(struct trace *trace, const struct doctor_check *client_result,
     struct doctor_checks *checks);
 
 #endif

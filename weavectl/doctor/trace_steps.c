@@ -1,4 +1,12 @@
-/* The steps of a trace, each of which gives one line of doctor's output. */
+/*
+ * The steps of a trace (trace.c). Each gives one line of doctor's output, or
+ * none if it leaves the text empty. trace_walk() runs those rows of the table
+ * "steps" that apply to the kind of target.
+ *
+ * The order matters: step_address() sets trace->host_name, and step_path() sets
+ * trace->host, for later steps. trace->probe keeps the answers of the first
+ * probe, so that later steps need not repeat it.
+ */
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -29,10 +37,10 @@ static step step_address, step_duplicate, step_link, step_path, step_mtu,
 
 #define LOCAL_POD 1u /* step applies to pods of this host */
 #define REMOTE_POD 2u
-#define OUTSIDE 4u
+#define OUTSIDE 4u /* step applies to addresses outside the pods' network */
 #define BY_HOST 8u /* step probes from the host, not the client */
 #define EXPLAINS 16u /* only a note if the client's probes succeed */
-#define GROUP 32u
+#define GROUP 32u /* step applies to multicast groups */
 
 static const struct {
 	const char *name;
@@ -100,8 +108,8 @@ ask_pod(struct trace *trace, uint8_t mac[6])
 }
 
 /*
- * A device other than a pod may have the address, so probe it before reporting
- * a problem.
+ * Says which pod and host have the address. If it belongs to this host but to
+ * no pod, another device may have it, so probes it before reporting a problem.
  */
 static void
 step_address(struct trace *trace, struct doctor_check *check)
@@ -174,7 +182,10 @@ step_link(struct trace *trace, struct doctor_check *check)
 	doctor_advise(check, "undo that, or replace the pod");
 }
 
-/* If there is no path, names the most basic fault that a probe finds. */
+/*
+ * Shows the path to the pod's host. If there is none, examines that host as
+ * "weavectl doctor PEER" does, and names the most basic fault.
+ */
 static void
 step_path(struct trace *trace, struct doctor_check *check)
 {
@@ -184,7 +195,7 @@ step_path(struct trace *trace, struct doctor_check *check)
 	const size_t n = sizeof(check_names) / sizeof(check_names[0]);
 	struct doctor *host = &trace->host;
 	const struct ctl_path *path;
-	struct doctor_checks all;
+	struct doctor_checks host_checks;
 	char text[OUTPUT_PATH_MAX];
 	bool blocked;
 
@@ -207,17 +218,18 @@ step_path(struct trace *trace, struct doctor_check *check)
 	/* If sealed-only blocks the path, only the check "path" says so. */
 	blocked = path != NULL && path->kind == CTL_PATH_BLOCKED;
 	doctor_try(host);
-	doctor_examine(host, &all);
+	doctor_examine(host, &host_checks);
 	for (size_t i = 0; i < n; i++) {
 		if (blocked && strcmp(check_names[i], "path") != 0)
 			continue;
-		for (size_t j = 0; j < all.count; j++) {
-			if (all.list[j].verdict != DOCTOR_PROBLEM ||
-			    strcmp(all.list[j].name, check_names[i]) != 0)
+		for (size_t j = 0; j < host_checks.count; j++) {
+			if (host_checks.list[j].verdict != DOCTOR_PROBLEM ||
+			    strcmp(host_checks.list[j].name, check_names[i]) !=
+				0)
 				continue;
 			doctor_set_result(check, DOCTOR_PROBLEM,
 			    "none to %s: %s", trace->host_name,
-			    all.list[j].text);
+			    host_checks.list[j].text);
 			/*
 			 * If a rule or route of this host is the cause, the
 			 * diagnosis has completed the line, and no later check
@@ -226,7 +238,7 @@ step_path(struct trace *trace, struct doctor_check *check)
 			if (trace_diagnose_underlay(
 				trace, DOCTOR_TCP | DOCTOR_UDP, check))
 				return;
-			doctor_advise(check, "%s", all.list[j].advice);
+			doctor_advise(check, "%s", host_checks.list[j].advice);
 		}
 	}
 }
@@ -239,15 +251,15 @@ static void
 step_mtu(struct trace *trace, struct doctor_check *check)
 {
 	const struct pod_row *pod = &trace->pod;
-	struct doctor_checks all;
+	struct doctor_checks host_checks;
 
 	if (pod->port.index == 0) {
 		if (trace->host.peer == NULL)
 			return;
-		doctor_examine(&trace->host, &all);
-		for (size_t i = 0; i < all.count; i++)
-			if (strcmp(all.list[i].name, "mtu") == 0)
-				*check = all.list[i];
+		doctor_examine(&trace->host, &host_checks);
+		for (size_t i = 0; i < host_checks.count; i++)
+			if (strcmp(host_checks.list[i].name, "mtu") == 0)
+				*check = host_checks.list[i];
 		if (check->verdict == DOCTOR_UNKNOWN &&
 		    trace->host.path != NULL && trace->host.path->mtu != 0)
 			doctor_set_result(check, DOCTOR_OK,
@@ -266,6 +278,7 @@ step_mtu(struct trace *trace, struct doctor_check *check)
 	}
 }
 
+/* Checks that the pod has the IP and MAC addresses of its port label. */
 static void
 step_guard(struct trace *trace, struct doctor_check *check)
 {
@@ -314,9 +327,9 @@ step_firewall(struct trace *trace, struct doctor_check *check)
 }
 
 /*
- * Probes the pod from this host. Policies always admit traffic from a pod's own
- * node, but may refuse all other nodes, so silence from a remote pod is not
- * always a problem.
+ * Probes the pod from this host. trace->probe.tried_ports is false if the host
+ * has no route to the pod by the bridge, so that only ARP could be tried. A pod
+ * that answers only ARP is no problem if this host is outside its subnet.
  */
 static void
 step_answer(struct trace *trace, struct doctor_check *check)
@@ -364,6 +377,10 @@ step_answer(struct trace *trace, struct doctor_check *check)
 		trace_diagnose(
 		    trace, -1, none, trace_probe_kinds(trace), check);
 	}
+	/*
+	 * Policies always admit a pod's own node, but may refuse all other
+	 * nodes. So a timeout at a remote pod proves no fault.
+	 */
 	if (policies_may_refuse && trace->probe.tcp_error == ETIMEDOUT &&
 	    (reply == POD_ANSWERS || trace->probe.no_cap_net_raw) &&
 	    check->verdict == DOCTOR_PROBLEM && !check->has_cause) {
@@ -372,6 +389,7 @@ step_answer(struct trace *trace, struct doctor_check *check)
 	}
 }
 
+/* Checks that this host can be the pods' gateway to an outside address. */
 static void
 step_route(struct trace *trace, struct doctor_check *check)
 {
@@ -422,6 +440,7 @@ step_forwarding(struct trace *trace, struct doctor_check *check)
 	    sysctl_is_on(global) ? bridge : global);
 }
 
+/* Probes an outside address from this host itself. */
 static void
 step_outside(struct trace *trace, struct doctor_check *check)
 {
@@ -438,8 +457,10 @@ step_outside(struct trace *trace, struct doctor_check *check)
 }
 
 /*
- * Packets from the gateway's address are masqueraded like those of pods, but
- * are not forwarded. So this step only stands in for a temporary pod.
+ * Checks that the outside address also answers pods, if possible from a
+ * temporary pod. Otherwise, unless a client has tried or the port is UDP, sends
+ * from the gateway's address. Such packets are masqueraded like those of pods,
+ * but are not forwarded, so an answer does not prove success.
  */
 static void
 step_masquerade(struct trace *trace, struct doctor_check *check)
@@ -471,15 +492,16 @@ step_masquerade(struct trace *trace, struct doctor_check *check)
 	doctor_advise(check, DOCTOR_MASQUERADE);
 }
 
+/* Names the hosts that have joined the multicast group. */
 static void
 step_listeners(struct trace *trace, struct doctor_check *check)
 {
 	const struct ctl_multicast *row;
-	size_t hosts = 0, flooded = 0;
+	size_t hosts = 0, get_all = 0;
 	char names[128] = "";
 
 	REPORT_FOREACH(row, trace->report, CTL_MULTICAST) {
-		flooded += row->state != CTL_SNOOPING_ON;
+		get_all += row->state != CTL_SNOOPING_ON;
 		if (memcmp(row->group, &trace->at.addr, sizeof(row->group)) !=
 		    0)
 			continue;
@@ -499,7 +521,7 @@ step_listeners(struct trace *trace, struct doctor_check *check)
 	else if (hosts > 0)
 		doctor_set_result(check, DOCTOR_OK, "%s has listeners on %s",
 		    trace->address, names);
-	else if (flooded > 0) {
+	else if (get_all > 0) {
 		doctor_set_result(check, DOCTOR_UNKNOWN,
 		    "%s has no known listener, and goes only to the hosts that "
 		    "get all multicast",
@@ -514,6 +536,7 @@ step_listeners(struct trace *trace, struct doctor_check *check)
 	}
 }
 
+/* Shows whether the guard drops broadcasts or multicast for their rate. */
 static void
 step_budget(struct trace *trace, struct doctor_check *check)
 {
@@ -523,31 +546,34 @@ step_budget(struct trace *trace, struct doctor_check *check)
 	doctor_apply_warning(trace->report, CAUSE_GUARD_MULTICAST, check);
 }
 
-/* Runs the steps. "result" is the outcome of the client's probes, or NULL. */
+/*
+ * Appends a line for each step that applies, until "checks" has a problem.
+ * "client_result" is the outcome of the client's probes, or NULL.
+ */
 void
-trace_walk(struct trace *trace, const struct doctor_check *result,
+trace_walk(struct trace *trace, const struct doctor_check *client_result,
     struct doctor_checks *checks)
 {
-	unsigned target = ipaddr_is_group(trace->at.addr) ? GROUP
-	    : !trace->inside                              ? OUTSIDE
-	    : trace->pod.port.index != 0                  ? LOCAL_POD
-							  : REMOTE_POD;
+	unsigned target_kind = ipaddr_is_group(trace->at.addr) ? GROUP
+	    : !trace->inside                                   ? OUTSIDE
+	    : trace->pod.port.index != 0                       ? LOCAL_POD
+							       : REMOTE_POD;
 
 	for (size_t i = 0;
 	    i < sizeof(steps) / sizeof(steps[0]) && !doctor_has_problem(checks);
 	    i++) {
 		struct doctor_check check = {steps[i].name};
 		unsigned flags = steps[i].flags;
-		const bool client_ok =
-		    result != NULL && result->verdict == DOCTOR_OK;
+		const bool client_ok = client_result != NULL &&
+		    client_result->verdict == DOCTOR_OK;
 		/*
 		 * This host probes if there is no client's result. It also does
 		 * if the client cannot reach an outside address, to show why.
 		 */
 		const bool host_probes =
-		    result == NULL || (!trace->inside && !client_ok);
+		    client_result == NULL || (!trace->inside && !client_ok);
 
-		if ((flags & target) == 0 ||
+		if ((flags & target_kind) == 0 ||
 		    ((flags & BY_HOST) && !host_probes))
 			continue;
 		steps[i].run(trace, &check);

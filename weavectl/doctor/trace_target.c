@@ -1,4 +1,15 @@
-/* Finds out what an argument of doctor names: a pod, an address or a peer. */
+/*
+ * Finds out what an argument of doctor names: a pod, an address or a peer. A
+ * name, with or without ":PORT" and "/udp" or "/tcp", is looked up in this
+ * order:
+ *
+ *   match_pod()     name, NAMESPACE/NAME or container id of a pod of this host
+ *   match_name()    name or container id in the mesh's DNS
+ *   doctor_find()   a peer's nickname, or a host name
+ *
+ * In the first two, the first match wins, except that a later one replaces an
+ * address that is outside the client's subnets; see is_conclusive().
+ */
 #include <sys/socket.h>
 
 #include <stdlib.h>
@@ -12,12 +23,12 @@
 
 static void set_address(struct trace *, const struct ipnet *);
 static bool is_conclusive(const struct trace *);
-static bool is_named(const struct trace *, const char *, const char *);
+static bool is_better_match(const struct trace *, const char *, const char *);
 static void match_pod(void *, const struct pod_row *);
 static void match_name(struct trace *);
 static void find_owner(struct trace *);
 static bool locate(struct trace *, const char *, bool);
-static bool probe_for_peer(struct trace *);
+static bool looks_like_peer(struct trace *);
 
 static void
 set_address(struct trace *trace, const struct ipnet *net)
@@ -28,8 +39,8 @@ set_address(struct trace *trace, const struct ipnet *net)
 }
 
 /*
- * Returns true if no better address can be found for the name. An address in
- * one of the client's subnets is preferred.
+ * Returns true if the search can stop at the present address. With a client,
+ * that address must have a route there other than the default route.
  */
 static bool
 is_conclusive(const struct trace *trace)
@@ -43,8 +54,12 @@ is_conclusive(const struct trace *trace)
 		    route.dst.len > 0));
 }
 
+/*
+ * Returns true if the argument is this name, this container id or a prefix of
+ * the id, and the search has no conclusive address yet.
+ */
 static bool
-is_named(const struct trace *trace, const char *id, const char *name)
+is_better_match(const struct trace *trace, const char *id, const char *name)
 {
 	const size_t len = strlen(trace->name);
 	const bool may_be_prefix = len >= ID_SHORT;
@@ -59,13 +74,14 @@ is_named(const struct trace *trace, const char *id, const char *name)
 }
 
 /*
- * Matches a pod by name or address. If we cannot enter the pod's namespace,
- * takes its addresses from the port label.
+ * Takes the pod's address if the argument names the pod. Then, if the pod has
+ * the trace's address, however that was found, stores the pod in the trace. If
+ * we cannot enter the pod's namespace, takes its addresses from the port label.
  */
 static void
 match_pod(void *arg, const struct pod_row *pod)
 {
-	char whole[PORT_NAMESPACE_MAX + PORT_NAME_MAX];
+	char qualified[PORT_NAMESPACE_MAX + PORT_NAME_MAX];
 	struct trace *trace = arg;
 	struct port_label port_label = {0};
 	const struct ipnet *nets = pod->addresses;
@@ -76,11 +92,11 @@ match_pod(void *arg, const struct pod_row *pod)
 		nets = port_label.addresses;
 		n = port_label.naddresses;
 	}
-	snprintf(whole, sizeof(whole), "%s/%s", port_label.namespace,
+	snprintf(qualified, sizeof(qualified), "%s/%s", port_label.namespace,
 	    port_label.name);
 	for (size_t i = 0; i < n; i++)
-		if (is_named(trace, pod->id, port_label.name) ||
-		    is_named(trace, "", whole))
+		if (is_better_match(trace, pod->id, port_label.name) ||
+		    is_better_match(trace, "", qualified))
 			set_address(trace, &nets[i]);
 	for (size_t i = 0; i < n && trace->net.family != 0; i++) {
 		trace->inside |= ipnet_contains(&nets[i], &trace->net);
@@ -94,14 +110,15 @@ match_pod(void *arg, const struct pod_row *pod)
 static void
 match_name(struct trace *trace)
 {
-	char whole[NAMES_SIZE] = "";
+	char qualified[NAMES_SIZE] = "";
 	const struct ctl_name *row;
 	struct ipnet net;
 
-	names_complete(trace->name, whole);
+	names_complete(trace->name, qualified);
 	REPORT_FOREACH(row, trace->report, CTL_NAME) {
-		if (!is_named(trace, row->id, "") &&
-		    (strcasecmp(row->name, whole) != 0 || is_conclusive(trace)))
+		if (!is_better_match(trace, row->id, "") &&
+		    (strcasecmp(row->name, qualified) != 0 ||
+			is_conclusive(trace)))
 			continue;
 		net = ip6map_display_addr(
 		    report_ip6map(trace->report), row->addr, 32);
@@ -118,24 +135,27 @@ find_owner(struct trace *trace)
 {
 	const struct report *report = trace->report;
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
-	struct ipnet net = trace->net, own[POD_ADDRESSES_MAX];
+	struct ipnet net = trace->net, bridge_addrs[POD_ADDRESSES_MAX];
 	char ignored[POD_ERROR_MAX];
 	const struct ctl_ring_entry *entry;
 	const struct ctl_ipam_peer *peer;
-	int n = pod_bridge_addresses(report->status.bridge, own, ignored);
+	int n =
+	    pod_bridge_addresses(report->status.bridge, bridge_addrs, ignored);
 
 	pod_list(report->status.bridge, match_pod, trace, ignored);
 	while (n-- > 0) {
-		trace->in_bridge_subnet |= ipnet_contains(&own[n], &net);
+		trace->in_bridge_subnet |=
+		    ipnet_contains(&bridge_addrs[n], &net);
 		trace->inside |= trace->in_bridge_subnet;
-		if (own[n].family == net.family)
-			trace->gateway = ipnet_address(&own[n]);
+		if (bridge_addrs[n].family == net.family)
+			trace->gateway = ipnet_address(&bridge_addrs[n]);
 	}
 	ip6_unmap(report_ip6map(report), &net);
 	if (ipam == NULL || net.family != AF_INET ||
 	    ipnet_ipv4(&net) - ipam->range_addr >= ipam->total)
 		return;
 	trace->inside = true;
+	/* An entry of the ring may wrap around the end of the range. */
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		if ((ipnet_ipv4(&net) - entry->token) % ipam->total <
 		    entry->size)
@@ -144,18 +164,22 @@ find_owner(struct trace *trace)
 					trace->owner = peer;
 }
 
-/* Returns false if the argument names a peer, or has no address. */
+/*
+ * Fills in the trace from the argument. Returns false if that has no address,
+ * or is a peer ID. With "refuse_peers", also returns false if it names a host
+ * in another way, so that the caller examines it as a peer.
+ */
 static bool
-locate(struct trace *trace, const char *text, bool peers)
+locate(struct trace *trace, const char *text, bool refuse_peers)
 {
-	char *colon, *slash, whole[CTL_TEXT_MAX], ignored[POD_ERROR_MAX];
+	char *colon, *slash, with_port[CTL_TEXT_MAX], ignored[POD_ERROR_MAX];
 	const struct ctl_peer *peer;
 	struct doctor host = {0};
 	struct ipnet net;
-	uint64_t name;
+	uint64_t peer_id;
 
 	REPORT_FOREACH(peer, trace->report, CTL_PEER)
-		if (peers && strcmp(peer->nickname, text) == 0)
+		if (refuse_peers && strcmp(peer->nickname, text) == 0)
 			return false;
 	strlcpy(trace->name, text, sizeof(trace->name));
 	if ((colon = strrchr(trace->name, ':')) != NULL &&
@@ -163,9 +187,9 @@ locate(struct trace *trace, const char *text, bool peers)
 	    ((trace->udp = strcasecmp(slash, "/udp") == 0) ||
 		strcasecmp(slash, "/tcp") == 0))
 		*slash = '\0';
-	strlcpy(whole, trace->name, sizeof(whole));
-	text = whole;
-	if (peername_parse(text, &name))
+	strlcpy(with_port, trace->name, sizeof(with_port));
+	text = with_port;
+	if (peername_parse(text, &peer_id))
 		return false;
 	if (!endpoint_parse(text, &trace->at)) {
 		if ((colon = strrchr(trace->name, ':')) != NULL &&
@@ -176,6 +200,7 @@ locate(struct trace *trace, const char *text, bool peers)
 		    trace->report->status.bridge, match_pod, trace, ignored);
 		match_name(trace);
 	}
+	/* An address, or a name that is no pod's. */
 	if (trace->net.family == 0) {
 		doctor_find(trace->report, text, &host);
 		if (!ipaddr_is_set(host.at.addr))
@@ -186,11 +211,15 @@ locate(struct trace *trace, const char *text, bool peers)
 	if (ipaddr_is_group(trace->at.addr))
 		return true;
 	find_owner(trace);
-	return !peers ||
+	/*
+	 * A host that weaved was told to dial, or that has departed, is always
+	 * a peer. Any other address can be one only outside the pods' network.
+	 */
+	return !refuse_peers ||
 	    (!host.target && host.gone == NULL &&
 		(trace->inside ||
 		    (host.peer == NULL && host.connection == NULL &&
-			!probe_for_peer(trace))));
+			!looks_like_peer(trace))));
 }
 
 /* Returns the best name that the pod has, or an empty string. */
@@ -226,7 +255,7 @@ trace_name_pod(const struct trace *trace, char buf[TEXT_CLEAN_MAX])
  * network.
  */
 static bool
-probe_for_peer(struct trace *trace)
+looks_like_peer(struct trace *trace)
 {
 	if (trace->at.port == trace->report->status.port ||
 	    (trace->report->rows[CTL_IPAM].count == 0 &&
@@ -238,9 +267,9 @@ probe_for_peer(struct trace *trace)
 
 /* Resolves the target. Fails outside the daemon's network namespace. */
 bool
-trace_resolve(struct trace *trace, const char *text, bool peers)
+trace_resolve(struct trace *trace, const char *text, bool refuse_peers)
 {
 	return doctor_find_bridge(
 		   trace->netlink, &trace->report->status, &trace->bridge) &&
-	    locate(trace, text, peers);
+	    locate(trace, text, refuse_peers);
 }
