@@ -4,9 +4,17 @@
  * and asks the daemon only for addresses. The namespace's id in IPAM is made of
  * its inode number and the boot id.
  *
- * Attaching has three steps: release the addresses that dead namespaces have
- * left, obtain the new addresses, and configure the interface. If that fails,
- * the new addresses are released again.
+ * Attaching has these steps. If one of the last two fails, the new addresses
+ * are released again.
+ *
+ *   begin_attachment()      releases the addresses of dead namespaces
+ *   release_inherited()     releases those of an earlier namespace with this id
+ *   adopt()                 takes over an interface that Weave Net has made
+ *   obtain_all()            gets the new addresses
+ *   configure_interface()   puts them on the interface
+ *
+ * Lists of addresses hold the IPv4 form, as IPAM does, even if the interface
+ * has the mapped IPv6 address. expand() converts a list for the interface.
  */
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -53,8 +61,8 @@ struct wanted {
 };
 
 /*
- * The addresses of one id: those that IPAM has assigned (keep_owned()), or
- * those on the pod's interface (keep_inside()).
+ * The addresses of one id: those that IPAM has assigned (collect_assigned()),
+ * or those on the pod's interface (collect_configured()).
  */
 struct owned {
 	const char *id;
@@ -82,9 +90,9 @@ static int open_namespace(const char *, char *);
 static int open_request(struct request *, char *const *, char *);
 static int parse_wanted(
     const struct request *, const char *, struct wanted *, char *);
-static void keep_owned(void *, const struct ctl_address *);
-static void keep_namespace(void *, const struct ctl_address *);
-static void drop_attached(void *, const struct pod_row *);
+static void collect_assigned(void *, const struct ctl_address *);
+static void collect_namespace(void *, const struct ctl_address *);
+static void strike_attached(void *, const struct pod_row *);
 static void avoid_mac(void *, const struct pod_row *);
 static void release_gone(struct request *);
 static int lock_namespace(int, int, int, char *);
@@ -108,7 +116,7 @@ static int obtain_all(
     struct request *, char *const *, struct ipnet *, size_t *, char *);
 static bool is_wanted(
     const struct request *, const struct wanted *, const struct ipnet *);
-static void keep_inside(void *, const struct pod_row *);
+static void collect_configured(void *, const struct pod_row *);
 static int detach_some(struct request *, char *const *, char *);
 static int detach_all(struct request *, char *);
 static void print_addresses(
@@ -163,9 +171,10 @@ open_namespace(const char *text, char *error)
 }
 
 /*
- * Opens the namespace and makes an id for it. A namespace has no name, only a
- * number that is unique while it exists. The id also names the boot, because
- * the numbers repeat after a reboot.
+ * Opens the namespace, which the caller closes, and fills in the request with
+ * the daemon's status, the id and the pod's settings. A namespace has no name,
+ * only a number that is unique while it exists. The id also names the boot,
+ * because the numbers repeat after a reboot.
  */
 static int
 open_request(struct request *request, char *const *arguments, char *error)
@@ -240,7 +249,7 @@ parse_wanted(const struct request *request, const char *text,
 }
 
 static void
-keep_owned(void *arg, const struct ctl_address *row)
+collect_assigned(void *arg, const struct ctl_address *row)
 {
 	struct owned *owned = arg;
 
@@ -253,7 +262,7 @@ keep_owned(void *arg, const struct ctl_address *row)
  * each other, so it is enough to compare with the id stored last.
  */
 static void
-keep_namespace(void *arg, const struct ctl_address *row)
+collect_namespace(void *arg, const struct ctl_address *row)
 {
 	struct gone *gone = arg;
 
@@ -265,7 +274,7 @@ keep_namespace(void *arg, const struct ctl_address *row)
 }
 
 static void
-drop_attached(void *arg, const struct pod_row *row)
+strike_attached(void *arg, const struct pod_row *row)
 {
 	struct gone *gone = arg;
 
@@ -286,8 +295,9 @@ release_gone(struct request *request)
 	char ignored[CTLCLIENT_ERROR_MAX];
 	struct gone gone = {0};
 
-	if (ctlip_list(request->client, keep_namespace, &gone, ignored) == 0 &&
-	    pod_list(NULL, drop_attached, &gone, ignored) == 0)
+	if (ctlip_list(request->client, collect_namespace, &gone, ignored) ==
+		0 &&
+	    pod_list(NULL, strike_attached, &gone, ignored) == 0)
 		for (size_t i = 0; i < gone.n; i++)
 			if (gone.ids[i][0] != '\0')
 				ctlip_release(
@@ -324,14 +334,15 @@ lock_namespace(int ns, int how, int max_tries, char *error)
 static int
 begin_attachment(struct request *request)
 {
-	int host = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
+	int host_lock = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 	char ignored[CTLCLIENT_ERROR_MAX];
 
-	if (host != -1 && flock(host, LOCK_EX | LOCK_NB) == 0)
+	if (host_lock != -1 && flock(host_lock, LOCK_EX | LOCK_NB) == 0)
 		release_gone(request);
-	if (host != -1)
-		lock_namespace(host, LOCK_SH, LOCK_TRIES_OPTIONAL, ignored);
-	return host;
+	if (host_lock != -1)
+		lock_namespace(
+		    host_lock, LOCK_SH, LOCK_TRIES_OPTIONAL, ignored);
+	return host_lock;
 }
 
 /*
@@ -347,7 +358,7 @@ release_inherited(struct request *request, char *error)
 
 	if (pod_attached(request->id, request->pod.ns, request->pod.ifname))
 		return 0;
-	if (ctlip_list(request->client, keep_owned, &owned, error) == -1)
+	if (ctlip_list(request->client, collect_assigned, &owned, error) == -1)
 		return -1;
 	return owned.n == 0
 	    ? 0
@@ -369,7 +380,7 @@ adopt(struct request *request, char *error)
 
 	if ((result = pod_adopt(&request->pod, error)) <= 0)
 		return result;
-	if (pod_list(NULL, keep_inside, &inside, error) == -1)
+	if (pod_list(NULL, collect_configured, &inside, error) == -1)
 		return -1;
 	for (size_t i = 0; i < inside.n && request->status.has_ipam; i++)
 		if (inside.list[i].family == AF_INET)
@@ -414,7 +425,7 @@ check_unused(struct request *request, const struct ipnet *address, char *error)
 	struct owned inside = {
 	    .id = request->id, .ip6map = &request->status.ip6map};
 
-	if (pod_list(NULL, keep_inside, &inside, error) == -1)
+	if (pod_list(NULL, collect_configured, &inside, error) == -1)
 		return -1;
 	return address->family == AF_INET &&
 		!is_in(inside.list, inside.n, address) &&
@@ -484,9 +495,8 @@ obtain_all(struct request *request, char *const *arguments, struct ipnet *list,
 }
 
 /*
- * The lists in this file hold only IPv4 addresses, also where the interface has
- * the IPv6 address that embeds one. Writes the addresses as they are configured
- * on the interface, and returns their number.
+ * Writes the addresses of "list" as they are configured on the interface: as
+ * IPv4, as mapped IPv6 addresses, or both. Returns their number.
  */
 static size_t
 expand(const struct request *request, const struct ipnet *list, size_t n,
@@ -564,7 +574,7 @@ configure_interface(
 			return -1;
 	}
 	if (request->status.has_ipam &&
-	    ctlip_list(request->client, keep_owned, &owned, error) == -1)
+	    ctlip_list(request->client, collect_assigned, &owned, error) == -1)
 		return -1;
 	for (i = 0; i < n; i++)
 		if (owned.n < POD_ADDRESSES_MAX &&
@@ -673,7 +683,7 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 	struct owned before = {.id = request.id};
 	struct ipnet list[POD_ADDRESSES_MAX] = {{0}};
 	struct ctl_name name = {.pod = 1};
-	int result = 0, host = -1;
+	int result = 0, host_lock = -1;
 	size_t n = 0;
 
 	if (*(arguments = parse_options(&request, arguments)) == NULL)
@@ -690,10 +700,10 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 	if (lock_namespace(request.pod.ns, LOCK_EX, LOCK_TRIES, error) == -1)
 		result = -1;
 	else if (request.status.has_ipam) {
-		host = begin_attachment(&request);
+		host_lock = begin_attachment(&request);
 		if (release_inherited(&request, error) == -1 ||
 		    adopt(&request, error) == -1 ||
-		    ctlip_list(client, keep_owned, &before, error) == -1)
+		    ctlip_list(client, collect_assigned, &before, error) == -1)
 			result = -1;
 	} else
 		result = adopt(&request, error);
@@ -705,14 +715,15 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 	}
 	if (result == 0 && request.name != NULL)
 		result = add_name(&request, &name, list, n, error);
-	if (host != -1)
-		close(host);
+	if (host_lock != -1)
+		close(host_lock);
 	close(request.pod.ns);
 	if (result == 0)
 		print_addresses(&request, list, n);
 	return result;
 }
 
+/* Returns true if the address is the wanted one, or in the wanted subnet. */
 static bool
 is_wanted(const struct request *request, const struct wanted *wanted,
     const struct ipnet *address)
@@ -729,7 +740,7 @@ is_wanted(const struct request *request, const struct wanted *wanted,
 
 /* Collects the addresses that are configured on the pod's interface. */
 static void
-keep_inside(void *arg, const struct pod_row *row)
+collect_configured(void *arg, const struct pod_row *row)
 {
 	struct owned *owned = arg;
 
@@ -755,7 +766,7 @@ detach_some(struct request *request, char *const *arguments, char *error)
 	struct wanted wanted;
 	size_t n = 0;
 
-	if (pod_list(NULL, keep_inside, &inside, error) == -1)
+	if (pod_list(NULL, collect_configured, &inside, error) == -1)
 		return -1;
 	for (; arguments[1] != NULL; arguments++) {
 		if (parse_wanted(request, arguments[0], &wanted, error) == -1)
@@ -794,9 +805,9 @@ detach_all(struct request *request, char *error)
 	    .id = request->id, .ip6map = &request->status.ip6map};
 
 	if (request->status.has_ipam &&
-	    ctlip_list(request->client, keep_owned, &owned, error) == -1)
+	    ctlip_list(request->client, collect_assigned, &owned, error) == -1)
 		return -1;
-	if (pod_list(NULL, keep_inside, &owned, error) == -1 ||
+	if (pod_list(NULL, collect_configured, &owned, error) == -1 ||
 	    pod_detach(request->id, -1, NULL, error) == -1)
 		return -1;
 	if (request->status.has_ipam &&

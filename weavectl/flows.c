@@ -1,7 +1,22 @@
 /*
  * "weavectl policy flows" lists recorded flows; "weavectl policy try" is a dry
  * run of policies against them. The daemon evaluates the flows and answers in
- * JSON, so this file only filters and formats that answer.
+ * JSON, so this file only filters and formats that answer. Its main members are
+ * (weavectl(8) has all):
+ *
+ *   Flows           all flows; for "try", those that would be refused
+ *   Lost, Losses    packets or connections that were not recorded: sum and list
+ *   Omitted         number of flows that the answer leaves out
+ *
+ * and for "try":
+ *
+ *   Selects         for each policy, the workloads that it selects
+ *   Passing         number of flows that pass now
+ *   Namespaces      the same, for each policy's namespace
+ *   Waiting         number of connections whose pods are not listed yet
+ *   Uncertain       number of flows without a sure verdict
+ *   Doubts          the first of those flows
+ *   LeftOut         number of objects in the file that are no policies
  */
 #include <sys/param.h>
 
@@ -109,13 +124,13 @@ member_int(const json_t *object, const char *key)
 }
 
 /*
- * Returns a string member of the flow, or the name of its client or server,
- * sanitized for printing.
+ * Returns a string member, sanitized for printing, or "" if it is missing. For
+ * a member that is an object, such as "Client", returns its "Name".
  */
 static const char *
-member_text(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
+member_text(const json_t *object, const char *key, char buf[TEXT_CLEAN_MAX])
 {
-	const json_t *value = json_object_get(flow, key);
+	const json_t *value = json_object_get(object, key);
 	const char *text = json_string_value(
 	    json_is_object(value) ? json_object_get(value, "Name") : value);
 
@@ -213,6 +228,7 @@ print_table(const json_t *flows)
 {
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX],
 	    port[PORT_TEXT_MAX], age[TEXT_AGE_MAX];
+	/* minimum widths of the columns CLIENT, SERVER and PORT */
 	int widths[3] = {6, 6, 11};
 	const json_t *flow;
 	size_t i;
@@ -316,8 +332,9 @@ flows_show(struct call *call)
 }
 
 /*
- * Sends the file to weaved; weavectl does not parse it. On failure, prints an
- * error and returns NULL.
+ * Sends the file to weaved in parts; weavectl does not parse it. Returns the
+ * answer to the last part, which is the result of the dry run. On failure,
+ * prints an error and returns NULL.
  */
 static json_t *
 send_file(struct call *call, const char *path)
@@ -348,6 +365,7 @@ send_file(struct call *call, const char *path)
 	return answer;
 }
 
+/* Prints a flow that would be refused, and the policies that cause that. */
 static void
 print_refusal(const json_t *flow)
 {
@@ -428,7 +446,7 @@ conclude(json_t *answer, FILE *out)
 	bool uncertain = print_selects(answer, out == stderr, out);
 	char clean[TEXT_CLEAN_MAX];
 	const char *namespace;
-	const json_t *flows, *flow;
+	const json_t *count, *flow;
 	size_t i;
 
 	uncertain |= print_losses(answer, "cannot tell   ", out);
@@ -438,8 +456,8 @@ conclude(json_t *answer, FILE *out)
 		uncertain = true;
 	}
 	json_object_foreach(
-	    json_object_get(answer, "Namespaces"), namespace, flows)
-		if (json_integer_value(flows) == 0) {
+	    json_object_get(answer, "Namespaces"), namespace, count)
+		if (json_integer_value(count) == 0) {
 			fprintf(out,
 			    "cannot tell   no flow of the namespace %s has been recorded\n",
 			    text_clean(namespace, clean));
