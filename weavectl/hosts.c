@@ -2,6 +2,13 @@
  * "weavectl peer keys", "peer trust" and "ip range", which work with the host
  * keys that this host has pinned. Also finds hosts by ID, address or nickname
  * for "peer evict" and "peer remove".
+ *
+ * The field "name" of a row is the peer ID. The states from CTL_HOST_UNSEEN on
+ * are those with a pinned key. The request CTL_HOSTS has three forms:
+ *
+ *   .from < CTL_HOSTS_MAX   lists one page of the daemon's table of hosts
+ *   .from = CTL_HOSTS_MAX   lists the hosts that have left or were removed
+ *   .forget = a peer ID     forgets the key of that host
  */
 #include <jansson.h>
 #include <sodium.h>
@@ -65,7 +72,7 @@ hosts_query(struct call *call, struct report *report)
 
 		REPORT_FOREACH(host, report, CTL_HOST)
 			if (host->name == peer->name)
-				row.name = 0;
+				row.name = 0; /* it is listed already */
 		strlcpy(row.nickname, peer->nickname, sizeof(row.nickname));
 		if (row.name != 0 &&
 		    (error = report_add(report, CTL_HOST, &row, sizeof(row))) !=
@@ -115,9 +122,10 @@ is_at(const struct report *report, uint64_t peer, const char *text)
 }
 
 /*
- * Returns true if "text" names this host. Text that parses as a peer ID or an
- * address is never matched as a nickname, because a peer could choose another
- * one's ID or address as its nickname.
+ * Returns true if "text" is the peer ID, the address, or the first or current
+ * nickname of "host". Text that parses as a peer ID or an address is never
+ * matched as a nickname, because a peer could choose another one's ID or
+ * address as its nickname.
  */
 static bool
 host_matches(
@@ -140,31 +148,32 @@ hosts_add_gone(
     struct call *call, struct report *report, const char *text, bool any_id)
 {
 	const struct ctl_hosts page = {.from = CTL_HOSTS_MAX};
-	struct ctl_host row = {.state = CTL_HOST_KEYLESS}, *known;
+	struct ctl_host found = {.state = CTL_HOST_KEYLESS}, *known;
 	const struct ctl_host *host;
 	struct report gone = {0};
 	bool has_match = false, ok;
 
 	REPORT_FOREACH(host, report, CTL_HOST)
 		has_match |= host_matches(report, host, text);
+	/* found.name stays 0 if there is no host to add. */
 	if (any_id)
-		peername_parse(text, &row.name);
+		peername_parse(text, &found.name);
 	ok = call_query(call, CTL_HOSTS, &page, sizeof(page), &gone);
 	REPORT_FOREACH(host, &gone, CTL_HOST)
 		if (host_matches(&gone, host, text))
-			row = *host;
+			found = *host;
 	report_free(&gone);
 	known = report->rows[CTL_HOST].data;
 	for (size_t i = 0; i < report->rows[CTL_HOST].count; i++) {
-		if (known[i].name != row.name)
+		if (known[i].name != found.name)
 			continue;
 		/* An earlier eviction has listed it without its nickname. */
 		if (!has_match)
 			strlcpy(known[i].nickname, text, CTL_HOST_NICKNAME_MAX);
 		return ok;
 	}
-	if (row.name != 0)
-		report_add(report, CTL_HOST, &row, sizeof(row));
+	if (found.name != 0)
+		report_add(report, CTL_HOST, &found, sizeof(found));
 	return ok;
 }
 
@@ -303,6 +312,7 @@ host_json(const struct report *report, const struct ctl_host *host)
 	    hosts_peer(report, host->name) != NULL);
 }
 
+/* "peer keys": prints JSON, a table on a terminal, or else plain lines. */
 int
 hosts_show(struct call *call)
 {
@@ -327,6 +337,10 @@ hosts_show(struct call *call)
 	return ok ? EXIT_DONE : EXIT_FAILED;
 }
 
+/*
+ * "ip range": prints a line of host-ranges for each subnet, with this host as
+ * its owner. Changes nothing.
+ */
 int
 hosts_range(struct call *call)
 {
@@ -358,6 +372,11 @@ hosts_range(struct call *call)
 	return ok ? EXIT_DONE : EXIT_FAILED;
 }
 
+/*
+ * "peer trust": forgets the pinned key of each named host, so that the daemon
+ * pins the next key that it sees. Warns if the host is in the mesh with the
+ * forgotten key, because that same key will be pinned again.
+ */
 int
 hosts_forget_key(struct call *call)
 {

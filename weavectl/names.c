@@ -11,9 +11,9 @@
 
 /* The arguments of "dns add" or "dns remove". */
 struct change {
-	const char *name;
-	const char *prefix; /* the id as typed, or NULL */
-	char id[CTL_IP_ID_MAX];
+	const char *name; /* the DNS name as typed, or NULL */
+	const char *prefix; /* the argument POD as typed, or NULL */
+	char id[CTL_IP_ID_MAX]; /* the whole id of that pod */
 	bool ambiguous; /* several ids begin with "prefix" */
 	uint32_t addrs[POD_ADDRESSES_MAX];
 	size_t naddrs;
@@ -23,12 +23,12 @@ struct change {
 static bool looks_like_address(const char *);
 static bool parse_change(const struct call *, struct change *);
 static void match_id(struct change *, const char *);
-static void owner_cb(void *, const struct ctl_address *);
-static void address_cb(void *, const struct ctl_address *);
+static void match_owner(void *, const struct ctl_address *);
+static void collect_address(void *, const struct ctl_address *);
 static int find_container(struct ctlclient *, struct change *, char *);
 static int apply_change(struct call *, struct change *, char *);
 static size_t count_names(struct call *);
-static int ask_rows(struct call *, const struct ctl_name *, struct report *);
+static int query_rows(struct call *, const struct ctl_name *, struct report *);
 
 int
 names_query(struct ctlclient *client, uint32_t type,
@@ -49,6 +49,7 @@ names_prepare(struct ctlclient *client, const char *name,
 {
 	if (!names_complete(name, request->name))
 		return ctlclient_fail_reason(error, REASON(NAME_SYNTAX));
+	/* An empty lookup tests whether the daemon serves names. */
 	return names_query(
 	    client, CTL_NAME_LOOKUP, &(struct ctl_name){0}, NULL, error);
 }
@@ -60,7 +61,12 @@ looks_like_address(const char *word)
 	    word[strspn(word, "0123456789./")] == '\0';
 }
 
-/* Prints an error and returns false if the arguments are invalid. */
+/*
+ * Sorts the arguments into name, addresses and pod. The first word that is no
+ * address is the name, and the next one the pod. With --name, or in the syntax
+ * of 0.5.0, that first word is the pod. Prints an error and returns false if
+ * the arguments are invalid.
+ */
 static bool
 parse_change(const struct call *call, struct change *change)
 {
@@ -118,13 +124,14 @@ match_id(struct change *change, const char *id)
 }
 
 static void
-owner_cb(void *change, const struct ctl_address *row)
+match_owner(void *change, const struct ctl_address *row)
 {
 	match_id(change, row->id);
 }
 
+/* Adds the address to change->addrs if it belongs to change->id. */
 static void
-address_cb(void *arg, const struct ctl_address *row)
+collect_address(void *arg, const struct ctl_address *row)
 {
 	struct change *change = arg;
 
@@ -133,6 +140,15 @@ address_cb(void *arg, const struct ctl_address *row)
 		change->addrs[change->naddrs++] = row->addr;
 }
 
+/*
+ * Sets change->id from change->prefix, to the first of these that exists:
+ *
+ *  1. the container whose id begins so, among those with a name or an address
+ *  2. the pod whose network namespace has that name
+ *  3. the text as typed
+ *
+ * Returns -1 if a query fails or several containers match.
+ */
 static int
 find_container(struct ctlclient *client, struct change *change, char *error)
 {
@@ -144,7 +160,8 @@ find_container(struct ctlclient *client, struct change *change, char *error)
 	for (size_t i = 0; i < report.rows[CTL_NAME].count; i++)
 		match_id(change, rows[i].id);
 	report_free(&report);
-	if (result == -1 || ctlip_list(client, owner_cb, change, error) == -1)
+	if (result == -1 ||
+	    ctlip_list(client, match_owner, change, error) == -1)
 		return -1;
 	if (change->ambiguous)
 		return ctlclient_fail(error,
@@ -157,6 +174,11 @@ find_container(struct ctlclient *client, struct change *change, char *error)
 	return 0;
 }
 
+/*
+ * Sends the requests that add or remove the name, one for each address. If the
+ * user gave no address, "add" takes those that IPAM has for the pod, and
+ * "remove" sends one request that matches any address. Returns -1 on failure.
+ */
 static int
 apply_change(struct call *call, struct change *change, char *error)
 {
@@ -173,7 +195,7 @@ apply_change(struct call *call, struct change *change, char *error)
 	if (type == CTL_NAME_REMOVE && !change->addrs_given)
 		return names_query(call->link, type, &request, NULL, error);
 	if (!change->addrs_given &&
-	    ctlip_list(call->link, address_cb, change, error) == -1)
+	    ctlip_list(call->link, collect_address, change, error) == -1)
 		return -1;
 	if (change->naddrs == 0)
 		return ctlclient_fail(error,
@@ -205,6 +227,10 @@ count_names(struct call *call)
 	return n;
 }
 
+/*
+ * The daemon does not report whether a request has changed anything, so this
+ * function counts the names before and after.
+ */
 int
 names_change(struct call *call)
 {
@@ -222,7 +248,7 @@ names_change(struct call *call)
 	result = apply_change(call, &change, error);
 	/*
 	 * A single argument can be a name or a pod. If nothing was removed, try
-	 * the other meaning.
+	 * the other meaning, by swapping "name" and "prefix".
 	 */
 	if (!adds && call->arguments[1] == NULL && !change.addrs_given &&
 	    count_names(call) == before) {
@@ -243,9 +269,12 @@ names_change(struct call *call)
 	return EXIT_DONE;
 }
 
-/* Makes the command's request. With -j, prints the rows. */
+/*
+ * Adds the rows of the command's request to the report and, with -j, prints
+ * them. Returns the exit status.
+ */
 static int
-ask_rows(
+query_rows(
     struct call *call, const struct ctl_name *request, struct report *report)
 {
 	char error[CTLCLIENT_ERROR_MAX], addr[IPV4_STRLEN],
@@ -283,7 +312,7 @@ names_find(struct call *call)
 
 	if (!ipv4_parse(call->arguments[0], &request.addr))
 		strlcpy(request.name, call->arguments[0], sizeof(request.name));
-	result = ask_rows(call, &request, &report);
+	result = query_rows(call, &request, &report);
 	REPORT_FOREACH(row, &report, CTL_NAME)
 		if (!call->json)
 			puts(request.addr != 0 ? text_clean(row->name, clean)
@@ -295,7 +324,10 @@ names_find(struct call *call)
 	return result;
 }
 
-/* Prints the columns of Weave Net: NAME ADDRESS ID PEER */
+/*
+ * Prints a table on a terminal, and otherwise the columns of Weave Net: NAME
+ * ADDRESS ID PEER. Both omit NAMES_DOMAIN from the names.
+ */
 int
 names_show(struct call *call)
 {
@@ -303,7 +335,7 @@ names_show(struct call *call)
 	    peer[TEXT_PEER_MAX];
 	struct report report = {0};
 	const struct ctl_name *row;
-	int result = ask_rows(call, &(struct ctl_name){0}, &report);
+	int result = query_rows(call, &(struct ctl_name){0}, &report);
 	const struct ctl_show show = {CTL_SHOW_MESH};
 	struct table table;
 	FILE *out = NULL;

@@ -1,4 +1,11 @@
-/* Commands that show what weaved knows or measures. */
+/*
+ * Commands that show what weaved knows or measures:
+ *
+ *   show_run()     fetches the command's parts of CTL_SHOW, and prints them
+ *   show_view()    does the same or, with --watch, keeps doing it
+ *   show_doctor()  "doctor": checks this host, or the path to a target
+ *   show_bench()   "bench": measures the path to a peer
+ */
 #include <sys/wait.h>
 
 #include <jansson.h>
@@ -17,19 +24,23 @@
 /* handshake timeout; short, to detect a failing control process quickly */
 #define HELLO_MS 5000
 
-static bool ask(struct call *, struct report *);
+static bool fetch_report(struct call *, struct report *);
 static bool require_support(struct call *);
 static void explain_absence(void);
 static bool parse_bench(char *const *, struct ctl_bench *);
 static bool find_peer(struct call *, struct ctl_bench *);
 
-/* Fetches the rows that the command shows. Prints an error on failure. */
+/*
+ * Fetches the rows that the command shows. On failure, prints an error and
+ * returns false; the report keeps the rows that have arrived.
+ */
 static bool
-ask(struct call *call, struct report *report)
+fetch_report(struct call *call, struct report *report)
 {
 	struct ctl_show request;
 	struct endpoint at;
 
+	/* The second call only sets the timeout for the requests. */
 	if (call_connect(call, HELLO_MS) == NULL ||
 	    call_connect(call, CTLCLIENT_TIMEOUT_MS) == NULL ||
 	    !require_support(call))
@@ -38,6 +49,7 @@ ask(struct call *call, struct report *report)
 	if (call->command->run == show_doctor &&
 	    ctlclient_version(call->link) != CTL_VERSION_OLD)
 		request.parts |= CTL_SHOW_TEST;
+	/* For a multicast target, "doctor" also needs the groups. */
 	if (call->command->run == show_doctor)
 		for (char *const *arg = call->arguments; *arg != NULL; arg++) {
 			char text[ENDPOINT_STRLEN];
@@ -51,6 +63,9 @@ ask(struct call *call, struct report *report)
 		}
 	if (!call_query(call, CTL_SHOW, &request, sizeof(request), report))
 		return false;
+	/*
+	 * Addresses need the IPv6 prefix, which normally comes with the status.
+	 */
 	if ((request.parts & (CTL_SHOW_STATUS | CTL_SHOW_ADDRESSES)) ==
 	    CTL_SHOW_ADDRESSES) {
 		const struct ip6map ip6map = call_ip6map(call);
@@ -66,6 +81,7 @@ ask(struct call *call, struct report *report)
 
 /*
  * Prints an error and returns false if the daemon is too old for this command.
+ * Every daemon knows the parts in CTL_SHOW_REPORT.
  */
 static bool
 require_support(struct call *call)
@@ -89,11 +105,12 @@ show_view(struct call *call)
 	return require_support(call) ? watch_run(call) : EXIT_FAILED;
 }
 
+/* Only "ip list" has an argument here: the ID whose addresses it shows. */
 int
 show_run(struct call *call)
 {
 	struct report report = {.now = time(NULL)};
-	bool done = ask(call, &report);
+	bool done = fetch_report(call, &report);
 
 	if (done && call->arguments[0] != NULL)
 		report_keep_addresses(&report, call->arguments[0]);
@@ -136,6 +153,11 @@ explain_absence(void)
 		    "ended, see its log");
 }
 
+/*
+ * Without arguments checks this host, and otherwise the path to a target. If
+ * the report is incomplete, the command fails, but still diagnoses a faulty
+ * process or a daemon that does not run.
+ */
 int
 show_doctor(struct call *call)
 {
@@ -143,7 +165,7 @@ show_doctor(struct call *call)
 	char ignored[CTLCLIENT_ERROR_MAX];
 	int result = EXIT_FAILED;
 
-	if (ask(call, &report)) {
+	if (fetch_report(call, &report)) {
 		if (call->arguments[0] != NULL &&
 		    names_query(call->link, CTL_NAME_LIST,
 			&(struct ctl_name){0}, &report, ignored) == -1)
@@ -199,7 +221,7 @@ find_peer(struct call *call, struct ctl_bench *bench)
 {
 	struct report report = {.now = time(NULL)};
 	struct doctor doctor;
-	bool done = ask(call, &report);
+	bool done = fetch_report(call, &report);
 
 	if (done &&
 	    doctor_find(&report, call->arguments[0], &doctor) == CAUSE_NONE &&
