@@ -1,3 +1,16 @@
+/*
+ * Finds the containers whose DNS names must be registered; see watcher.h. There
+ * are three "questions", which are requests to Docker's API:
+ *
+ *   DOCKER_EVENTS   lasts while Docker runs; each event queues its container
+ *   DOCKER_LIST     is asked once the events flow, and queues all containers
+ *   DOCKER_INSPECT  describes one queued container, whose names
+ *                   dns_register_container() then registers
+ *
+ * ask() makes the parent send the request. The parent passes back the socket
+ * (watcher_handle_answer()), and Docker closes it after the answer
+ * (request_ended()).
+ */
 #include <errno.h>
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
@@ -27,8 +40,8 @@ struct container {
 
 /* A request to Docker's API. Only one of each kind is pending at a time. */
 struct question {
-	bool asked;
-	struct bufferevent *answer;
+	bool asked; /* the request is pending */
+	struct bufferevent *answer; /* NULL until the parent sends the socket */
 	int status; /* 200, 404, -1 for others; 0 until the headers end */
 };
 
@@ -69,6 +82,7 @@ log_failure(const char *what, const char *why)
 		log_warn("containers may lack names: cannot %s: %s", what, why);
 }
 
+/* Does nothing if a question of this kind is pending. */
 static void
 ask(enum docker_question kind, const char *container)
 {
@@ -87,6 +101,7 @@ watcher_start(void)
 	ask(DOCKER_EVENTS, "");
 }
 
+/* Queues a container for inspection. "tries" counts its failures so far. */
 static void
 enqueue(const char *id, unsigned tries)
 {
@@ -180,7 +195,7 @@ handle_event(char *line, size_t len)
 /*
  * Completes a request: registers the inspected container, or queues all listed
  * ones. "error" is NULL if Docker has closed the connection. For an inspection,
- * 404 is no error, because the container may be gone.
+ * 404 is no error, because the container may be gone; "root" then stays NULL.
  */
 static void
 request_ended(struct question *question, const char *error)
@@ -238,6 +253,7 @@ answer_readable(struct bufferevent *answer, void *arg)
 	    (end = evbuffer_search(input, "\r\n\r\n", 4, NULL)).pos != -1) {
 		evbuffer_copyout(input, head, sizeof(head) - 1);
 		evbuffer_drain(input, (size_t)end.pos + 4);
+		/* The status follows the 8 bytes of "HTTP/1.0". */
 		question->status = strcmp(head + 8, " 200") == 0 ? 200
 		    : strcmp(head + 8, " 404") == 0              ? 404
 								 : -1;
