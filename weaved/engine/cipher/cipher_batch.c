@@ -2,6 +2,19 @@
  * Distributes the blocks of a batch over vector slots. Block 0 of a packet's
  * key stream gives the key of Poly1305 and the stream for the first 32 bytes of
  * text. Block i > 0 gives the stream for the 64 bytes from 64 * i - 32 on.
+ *
+ * A slot is one element of the CPU's vectors, and computes one block of any
+ * packet (cipher_code.h). A batch is handled in groups of up to GROUP packets,
+ * with these steps:
+ *
+ *   group_add_first()  puts block 0 of all packets into slots
+ *   group_add_rest()   puts the other blocks of one packet into slots
+ *   group_flush()      computes the blocks that still wait in slots
+ *   group_xor_first()  applies the second half of block 0 to one packet
+ *   group_auth()       computes the tags of the encrypted texts
+ *
+ * group_seal() encrypts first. group_open() checks the tags first, and decrypts
+ * only the authentic packets.
  */
 #include <sodium.h>
 #include <string.h>
@@ -27,16 +40,20 @@ struct group {
 	size_t filled; /* number of slots in use */
 	struct cipher_slots slots;
 	struct cipher_auth auth[GROUP];
+	/*
+	 * block 0 of each packet; it starts as zeros, so that the XOR leaves
+	 * the key stream itself
+	 */
 	uint8_t first[GROUP][CIPHER_BLOCK];
 };
 
 static void group_start(struct group *, struct cipher_packet *, size_t);
-static void group_slot(
+static void group_add_block(
     struct group *, const struct cipher_packet *, size_t, uint8_t *, size_t);
 static void group_flush(struct group *);
-static void group_first(struct group *);
-static void group_rest(struct group *, size_t);
-static void group_mix_first(struct group *, size_t);
+static void group_add_first(struct group *);
+static void group_add_rest(struct group *, size_t);
+static void group_xor_first(struct group *, size_t);
 static void group_auth(struct group *);
 static void group_seal(struct group *);
 static void group_open(struct group *);
@@ -64,8 +81,12 @@ group_flush(struct group *group)
 	group->filled = 0;
 }
 
+/*
+ * Fills the next slot, so that this block of the packet's key stream is XORed
+ * into "text". That happens when all slots are full, or in group_flush().
+ */
 static void
-group_slot(struct group *group, const struct cipher_packet *packet,
+group_add_block(struct group *group, const struct cipher_packet *packet,
     size_t block, uint8_t *text, size_t len)
 {
 	struct cipher_slots *slots = &group->slots;
@@ -81,21 +102,16 @@ group_slot(struct group *group, const struct cipher_packet *packet,
 		group_flush(group);
 }
 
-/*
- * Puts the first block of each packet into a slot. Whenever all slots are full,
- * their blocks are computed. Blocks that are left over wait in their slots for
- * more blocks or for group_flush().
- */
 static void
-group_first(struct group *group)
+group_add_first(struct group *group)
 {
 	for (size_t i = 0; i < group->n; i++)
-		group_slot(group, &group->packets[i], 0, group->first[i],
+		group_add_block(group, &group->packets[i], 0, group->first[i],
 		    CIPHER_BLOCK);
 }
 
 static void
-group_rest(struct group *group, size_t i)
+group_add_rest(struct group *group, size_t i)
 {
 	const struct cipher_packet *packet = &group->packets[i];
 	size_t at = CIPHER_BLOCK - AUTH_KEY;
@@ -105,13 +121,13 @@ group_rest(struct group *group, size_t i)
 
 		if (len > CIPHER_BLOCK)
 			len = CIPHER_BLOCK;
-		group_slot(group, packet, block, packet->text + at, len);
+		group_add_block(group, packet, block, packet->text + at, len);
 		at += len;
 	}
 }
 
 static void
-group_mix_first(struct group *group, size_t i)
+group_xor_first(struct group *group, size_t i)
 {
 	const uint8_t *stream = group->first[i] + AUTH_KEY;
 	struct cipher_packet *packet = &group->packets[i];
@@ -124,6 +140,10 @@ group_mix_first(struct group *group, size_t i)
 	memcpy(packet->text, head, len);
 }
 
+/*
+ * Sets group->auth[i].tag for each packet. The vector code takes the longest
+ * packets, while at least auth_min are left; libsodium takes the others.
+ */
 static void
 group_auth(struct group *group)
 {
@@ -161,12 +181,12 @@ group_auth(struct group *group)
 static void
 group_seal(struct group *group)
 {
-	group_first(group);
+	group_add_first(group);
 	for (size_t i = 0; i < group->n; i++)
-		group_rest(group, i);
+		group_add_rest(group, i);
 	group_flush(group);
 	for (size_t i = 0; i < group->n; i++)
-		group_mix_first(group, i);
+		group_xor_first(group, i);
 	group_auth(group);
 	for (size_t i = 0; i < group->n; i++)
 		memcpy(
@@ -178,7 +198,7 @@ group_open(struct group *group)
 {
 	struct cipher_packet *packet;
 
-	group_first(group);
+	group_add_first(group);
 	group_flush(group);
 	group_auth(group);
 	for (size_t i = 0; i < group->n; i++) {
@@ -187,12 +207,13 @@ group_open(struct group *group)
 		    crypto_verify_16(packet->tag, group->auth[i].tag) == 0;
 		if (!packet->ok)
 			continue;
-		group_mix_first(group, i);
-		group_rest(group, i);
+		group_xor_first(group, i);
+		group_add_rest(group, i);
 	}
 	group_flush(group);
 }
 
+/* Calls run() for each group of the batch, then wipes the key stream. */
 static void
 batch_run(struct group *group, struct cipher_packet *packets, size_t n,
     void (*run)(struct group *))
