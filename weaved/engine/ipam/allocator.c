@@ -2,6 +2,25 @@
  * The core of IPAM (allocator.h): restores the saved state, elects the first
  * ring, and merges the state that peers gossip. allocator_internal.h lists the
  * other files.
+ *
+ * A host gets its ring in one of these ways:
+ *
+ *   from disk        load(). The ring may be outdated, so the host then waits
+ *                    for a peer's ring; see ipam_wait_cause().
+ *   from a peer      merge_state()
+ *   from the seeds   with IPAM_INIT_SEED, ipam_new() divides the range among
+ *                    the configured peers
+ *   by election      with IPAM_INIT_CONSENSUS, ipam_establish() starts Paxos
+ *                    once a ring is needed, and create_agreed_ring() divides
+ *                    the range among the elected peers
+ *   by host-ranges   ipam_assign(); that ring is not shared
+ *
+ * An observer (IPAM_INIT_OBSERVER) does not vote, and waits for a peer's ring.
+ * A host that has lost its copy of a shared ring becomes an observer.
+ *
+ * ipam->universe is the whole range, and ipam->space is our part of it.
+ * ipam->owners has the containers that use addresses on this host, whereas
+ * ipam->owning lists the peers that own parts of the ring.
  */
 #include <sys/param.h>
 
@@ -14,7 +33,7 @@
 #include "common/array.h"
 #include "weaved/engine/ipam/store.h"
 
-static bool restore(struct ipam *, struct store *);
+static bool adopt_store(struct ipam *, struct store *);
 static void load(struct ipam *, const uint8_t *, size_t, const char **);
 static bool is_shared(const struct ring *);
 static void propose(struct ipam *, uint64_t);
@@ -24,7 +43,7 @@ static void set_nickname(struct ipam *, uint64_t, const char *);
 static int name_compare(const void *, const void *);
 static void prune_nicknames(struct ipam *);
 static void end_ring_wait(struct ipam *, uint64_t);
-static bool receive(
+static bool merge_state(
     struct ipam *, uint64_t, const struct ipam_state *, uint64_t);
 static void receive_paxos(struct ipam *, const struct paxos_table *, uint64_t);
 static void bad_message(struct ipam *, uint64_t, const char *, uint64_t);
@@ -145,6 +164,12 @@ may_share_ring(const struct ipam *ipam)
 
 /*
  * Returns why we still wait for a peer's ring after the start, or CAUSE_NONE.
+ * There is no wait once such a ring has come, or if no peer can have a newer
+ * one. Otherwise the first of these applies:
+ *
+ *   CAUSE_IPAM_SHUT_OUT   a peer runs, but refuses our password
+ *   CAUSE_IPAM_LISTENING  the time conf.listen has not passed yet
+ *   CAUSE_IPAM_RESTORED   our ring is from a backup, and we know of other hosts
  */
 enum cause
 ipam_wait_cause(const struct ipam *ipam, uint64_t now)
@@ -203,7 +228,8 @@ end_ring_wait(struct ipam *ipam, uint64_t now)
 /*
  * Decodes the saved state, and uses it if it is of this peer and this range.
  * Sets *damaged to the reason if the state is unusable, and not merely
- * obsolete.
+ * obsolete. conf.damaged is about the file of an earlier run; it is cleared if
+ * this file has our ring, or shows that the range has changed.
  */
 static void
 load(struct ipam *ipam, const uint8_t *data, size_t len, const char **damaged)
@@ -219,7 +245,7 @@ load(struct ipam *ipam, const uint8_t *data, size_t len, const char **damaged)
 		    "another ipalloc-range");
 		ipam->conf.damaged = false;
 	} else if (store.name == ipam->conf.name) {
-		if (!restore(ipam, &store))
+		if (!adopt_store(ipam, &store))
 			*damaged =
 			    "it belongs to another peer or range of addresses";
 		else if (ipam_has_ring(ipam))
@@ -254,7 +280,7 @@ ipam_forget(struct ipam *ipam, struct owner *owner)
  * belongs to another peer, or if there is no memory.
  */
 static bool
-restore(struct ipam *ipam, struct store *store)
+adopt_store(struct ipam *ipam, struct store *store)
 {
 	struct ipam_state *state = &store->state;
 
@@ -381,21 +407,21 @@ static void
 prune_nicknames(struct ipam *ipam)
 {
 	size_t kept = 0, n;
-	uint64_t *owners = ring_owners(&ipam->ring, &n);
+	uint64_t *owning = ring_owners(&ipam->ring, &n);
 
-	if (owners == NULL)
+	if (owning == NULL)
 		return;
 	for (size_t i = 0; i < ipam->nnicknames; i++) {
 		uint64_t peer = ipam->nicknames[i].peer;
 
 		if (peer == ipam->conf.name ||
 		    ipam->ops->known(ipam->arg, peer) ||
-		    bsearch(&peer, owners, n, sizeof(peer), name_compare) !=
+		    bsearch(&peer, owning, n, sizeof(peer), name_compare) !=
 			NULL)
 			ipam->nicknames[kept++] = ipam->nicknames[i];
 	}
 	ipam->nnicknames = kept;
-	free(owners);
+	free(owning);
 }
 
 void
@@ -426,21 +452,21 @@ void
 ipam_send_removed(struct ipam *ipam)
 {
 	size_t n;
-	uint64_t *owners = ring_owners(&ipam->ring, &n);
+	uint64_t *owning = ring_owners(&ipam->ring, &n);
 
-	if (owners == NULL)
+	if (owning == NULL)
 		return;
 	for (size_t i = 0; i < ipam->nowning; i++) {
 		uint64_t peer = ipam->owning[i];
 
 		if (peer != ipam->conf.name && peer != PEERNAME_UNKNOWN &&
-		    bsearch(&peer, owners, n, sizeof(peer), name_compare) ==
+		    bsearch(&peer, owning, n, sizeof(peer), name_compare) ==
 			NULL &&
 		    !ipam->ops->known(ipam->arg, peer))
 			ipam->ops->removed(ipam->arg, peer);
 	}
 	free(ipam->owning);
-	ipam->owning = owners;
+	ipam->owning = owning;
 	ipam->nowning = n;
 }
 
@@ -467,7 +493,11 @@ ipam_sync_space(struct ipam *ipam)
 void
 ipam_ring_changed(struct ipam *ipam, uint64_t now)
 {
-	/* After the first division, tick at once to claim what we use. */
+	/*
+	 * If other hosts took part in the election, this is the first ring,
+	 * because the votes are freed below. Tick immediately to claim what we
+	 * use, and give the peers time to do the same.
+	 */
 	if (ipam->paxos.known.n > 1 && ipam->conf.hold_time > 0) {
 		ipam->next_tick = now;
 		ipam->hold_until = now + ipam->conf.hold_time;
@@ -509,6 +539,10 @@ ipam_establish(struct ipam *ipam, uint64_t now)
 	propose(ipam, now);
 }
 
+/*
+ * Starts a new round of the election, and broadcasts our state. An observer
+ * only broadcasts, which makes the voting peers start the election.
+ */
 static void
 propose(struct ipam *ipam, uint64_t now)
 {
@@ -583,7 +617,7 @@ ipam_receive(struct ipam *ipam, uint64_t source, const uint8_t *data,
 		bad_message(ipam, source, error, now);
 		return;
 	}
-	receive(ipam, source, &state, now);
+	merge_state(ipam, source, &state, now);
 	ipam_state_free(&state);
 	/*
 	 * Relay our merged state, not the received message
@@ -612,7 +646,7 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 		donor_receive(ipam, source, unicast.range, now);
 		break;
 	case IPAM_RING_UPDATE:
-		if (receive(ipam, source, &unicast.state, now)) {
+		if (merge_state(ipam, source, &unicast.state, now)) {
 			transfer_received(ipam, source, &unicast.state.ring);
 			conflict_evaluate(ipam, source, now);
 		}
@@ -629,10 +663,16 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 
 /*
  * Merges a peer's state into ours (docs/protocol-weave.md 10.3). Returns true
- * if the state has a ring that fits ours.
+ * if the state has a ring that fits ours. "source" is PEERNAME_UNKNOWN for
+ * gossip. The first of these cases applies:
+ *
+ *   the peer has a ring      merge it
+ *   only we have a ring      send it to the peer, except after gossip
+ *   the peer votes           merge its votes
+ *   the peer is an observer  start the election for it, except after gossip
  */
 static bool
-receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
+merge_state(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
     uint64_t now)
 {
 	for (size_t i = 0; i < state->nnicknames; i++)

@@ -10,6 +10,19 @@
  * to give us these addresses, one by one. If the new owner has already assigned
  * one of them to another pod, two pods use the same address, and the status
  * says so.
+ *
+ * conflict_merge() handles the rings. An address that is in use here, but lies
+ * in another peer's range, is "contested", and is reclaimed in these steps:
+ *
+ *   conflict_reclaim_new()  asks that peer after a change of the ring
+ *   conflict_reclaim()      asks again, for a few addresses in each tick
+ *   conflict_denied()       notes a refusal
+ *   conflict_evaluate()     reports the conflict if the peer's ring, which
+ *                           follows the refusal, still has the address
+ *
+ * A struct owner is the record of an address in use here (owners.h), whereas
+ * ring_owner() returns a peer. A token is the first address of a range
+ * (ring.h).
  */
 #include <sys/param.h>
 
@@ -173,7 +186,8 @@ drop_last_range_splits(const struct ring *ours, struct ring *theirs)
 
 /*
  * Merges another peer's ring into ours, even if we lose addresses that are in
- * use on this host.
+ * use on this host. Returns false, and leaves our ring unchanged, if the rings
+ * still do not merge or memory is short.
  */
 static bool
 merge_yielding(struct ipam *ipam, const struct ring *theirs, bool *changed)
@@ -235,6 +249,15 @@ record_ring_conflict(struct ipam *ipam, uint64_t sender,
 		conflict_record(ipam, sender, now, "%s, says %s", why, peer);
 }
 
+/*
+ * Returns true if the peer's ring was merged into ours. Breaks ties, and tries
+ * the ordinary ring_merge(). If that fails, records the conflict, and then:
+ *
+ *   - ignores a ring that is invalid, or divides another range
+ *   - leaves a ring with other seeds, which are the peers of its first
+ *     division, to split_brain.c
+ *   - merges any other ring with merge_yielding()
+ */
 bool
 conflict_merge(
     struct ipam *ipam, uint64_t source, const struct ring *theirs, uint64_t now)
@@ -244,11 +267,12 @@ conflict_merge(
 	 * because a relay sends its own ring under the original source.
 	 */
 	const uint64_t sender = theirs->peer & PEERNAME_MAX;
-	const bool fits = theirs->start == ipam->ring.start &&
+	const bool comparable = theirs->start == ipam->ring.start &&
 	    theirs->end == ipam->ring.end && ring_check(theirs) == NULL;
-	const bool split_brain = fits && ring_seeds_differ(&ipam->ring, theirs);
+	const bool split_brain =
+	    comparable && ring_seeds_differ(&ipam->ring, theirs);
 	const bool tied =
-	    fits && !split_brain && break_ties(&ipam->ring, theirs);
+	    comparable && !split_brain && break_ties(&ipam->ring, theirs);
 	bool changed;
 	const char *error =
 	    ring_merge(&ipam->ring, theirs, &ipam->space, &changed);
@@ -260,10 +284,11 @@ conflict_merge(
 		    now);
 	if (split_brain)
 		split_brain_record(ipam, sender, theirs, now);
-	else if (!merged && fits && ipam_has_ring(ipam)) {
+	else if (!merged && comparable && ipam_has_ring(ipam)) {
 		merged = merge_yielding(ipam, theirs, &changed);
 		ipam->counters.repairs += changed;
 	}
+	/* The peer that had the other ring of a split brain now has ours. */
 	if (merged && sender == ipam->split_brain.peer)
 		ring_free(&ipam->split_brain.ring);
 	if (changed || tied)
@@ -298,6 +323,7 @@ request_back(struct ipam *ipam, struct owner *owner)
 	    (struct ip_range){owner->addr, owner->addr + 1});
 }
 
+/* Continues at reclaim_index, so that every contested address gets its turn. */
 void
 conflict_reclaim(struct ipam *ipam)
 {
@@ -383,6 +409,7 @@ drop_bridge_address(struct ipam *ipam, struct owner *owner)
 	    (ipam->ports.any && !ipam->conf.host_ranges) ||
 	    !ipam->ops->hide(ipam->arg, owner->addr))
 		return false;
+	/* A scan in progress must not record the address again. */
 	ipam->ports.released = ipam->ports.asked;
 	ipam_forget(ipam, owner);
 	return true;
