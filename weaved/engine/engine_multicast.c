@@ -1,4 +1,19 @@
-/* Connects multicast snooping (multicast/snoop.h) to overlay and mesh. */
+/*
+ * Connects multicast snooping (multicast/snoop.h) to overlay and mesh.
+ *
+ * state.snoop has the groups of this host. It learns them from the reports that
+ * engine_multicast_snoop() sees, in answer to send_query(). announce()
+ * broadcasts them to all peers. state.listeners has the groups that the peers
+ * have announced, and engine_multicast_wanted() drops the copies of a frame
+ * that no peer needs.
+ *
+ * An announcement is due, subject to a rate limit:
+ *
+ *   - immediately, when state.snoop has changed
+ *   - soon after routes have changed
+ *   - once more after either of these (state.repeat)
+ *   - otherwise every LISTENERS_INTERVAL, unless snooping is off
+ */
 #include <sys/endian.h>
 #include <sys/param.h>
 
@@ -44,7 +59,7 @@ static struct {
 	} last;
 } state = {.snoop.state = CTL_SNOOPING_OFF, .announce_due = UINT64_MAX};
 
-static bool wants(void *, uint64_t);
+static bool peer_wants(void *, uint64_t);
 static bool is_path_uncertain(uint64_t, uint64_t, struct ipaddr);
 static uint64_t uid_of(uint64_t);
 static uint32_t query_source(void);
@@ -53,6 +68,10 @@ static void announce(uint64_t);
 static void show_row(uint64_t, enum ctl_snooping, struct ipaddr);
 static void show_peer(void *, uint64_t, const char *, uint32_t);
 
+/*
+ * Learns from a frame to a group. Returns false if the frame must not pass
+ * between bridge and mesh.
+ */
 bool
 engine_multicast_snoop(const struct frame *frame, uint64_t now)
 {
@@ -69,14 +88,19 @@ engine_multicast_snoop(const struct frame *frame, uint64_t now)
 	    be16dec(frame->data + FRAME_ETHERNET - 2) == ETHERTYPE_REVARP)
 		snoop_probe(snoop, now);
 	pass = snoop_frame(snoop, frame, local, now);
+	/* This may be a worker, and the main thread runs the tick. */
 	if (engine.lanes > 1 &&
 	    (snoop->changed != changed || snoop->step_due != due))
 		workers_wake(engine.mesh);
 	return pass;
 }
 
+/*
+ * Returns true if the peer has announced the group, or gets all groups because
+ * it is not known to be in CTL_SNOOPING_ON.
+ */
 static bool
-wants(void *group, uint64_t peer)
+peer_wants(void *group, uint64_t peer)
 {
 	return listeners_want(&state.listeners, peer, *(struct ipaddr *)group);
 }
@@ -95,22 +119,33 @@ is_path_uncertain(uint64_t source, uint64_t hop, struct ipaddr group)
 	if (state.last.source != source ||
 	    !ipaddr_equal(state.last.group, group))
 		state.last.uncertain =
-		    mesh_any_relayed(engine.mesh, source, wants, &group);
+		    mesh_any_relayed(engine.mesh, source, peer_wants, &group);
 	state.last.source = source;
 	state.last.group = group;
 	return state.last.uncertain;
 }
 
+/*
+ * Returns true if the next hop, frame->last, must get its copy of a flooded
+ * frame. frame->first is the host at which the frame entered the mesh. The copy
+ * is needed in each of these cases:
+ *
+ *   - the frame is no data for a group that snooping tracks
+ *   - the hop itself wants the group
+ *   - the hop "relays" the frame, and a peer behind it wants the group, or may
+ *     want it (is_path_uncertain())
+ */
 bool
 engine_multicast_wanted(const struct frame *frame, bool relays)
 {
 	struct ipaddr group;
 
-	if (!igmp_data_group(frame, &group) || wants(&group, frame->last) ||
+	if (!igmp_data_group(frame, &group) ||
+	    peer_wants(&group, frame->last) ||
 	    (relays && is_path_uncertain(frame->first, frame->last, group)) ||
 	    (relays &&
-		mesh_any_behind(
-		    engine.mesh, frame->first, frame->last, wants, &group)))
+		mesh_any_behind(engine.mesh, frame->first, frame->last,
+		    peer_wants, &group)))
 		return true;
 	state.pruned++;
 	return false;
@@ -225,6 +260,7 @@ engine_multicast_tick(uint64_t now)
 		listeners_sweep(&state.listeners, uid_of, now);
 		state.sweep_due = now + LISTENERS_INTERVAL;
 	}
+	/* The delay grows with the mesh, because all hosts announce now. */
 	if (version != state.routes_version && on) {
 		state.repeat = true;
 		state.announce_due = MIN(state.announce_due,
@@ -242,6 +278,7 @@ engine_multicast_tick(uint64_t now)
 		    now + ratelimit_wait(state.ratelimit, ANNOUNCE_CREDIT, now);
 	if (now >= state.announce_due)
 		announce(now);
+	/* Empty the cache of is_path_uncertain(). */
 	state.last.source = PEERNAME_UNKNOWN;
 	state.unsettled = now < mesh_routes_settled(engine.mesh);
 	if (state.unsettled)
@@ -249,6 +286,7 @@ engine_multicast_tick(uint64_t now)
 	return MIN(next, state.announce_due);
 }
 
+/* Unless the state is CTL_SNOOPING_ON, the zero group stands for all groups. */
 static void
 show_row(uint64_t peer, enum ctl_snooping snooping, struct ipaddr group)
 {
@@ -258,15 +296,20 @@ show_row(uint64_t peer, enum ctl_snooping snooping, struct ipaddr group)
 	engine_emit(NULL, CTL_MULTICAST, &row, sizeof(row));
 }
 
+/*
+ * Counts the peer in state.flooded if it gets all groups. Emits its rows only
+ * if the bool at "with_rows" is true.
+ */
 static void
-show_peer(void *rows, uint64_t peer, const char *nickname, uint32_t version)
+show_peer(
+    void *with_rows, uint64_t peer, const char *nickname, uint32_t version)
 {
 	const struct listener *entry = listeners_find(&state.listeners, peer);
 	enum ctl_snooping snooping =
 	    entry == NULL ? CTL_SNOOPING_OFF : entry->state;
 
 	state.flooded += snooping != CTL_SNOOPING_ON;
-	if (!*(bool *)rows)
+	if (!*(bool *)with_rows)
 		return;
 	if (snooping != CTL_SNOOPING_ON)
 		show_row(peer, snooping, (struct ipaddr){0});
@@ -278,17 +321,17 @@ void
 engine_multicast_show(uint32_t parts)
 {
 	const struct snoop *snoop = &state.snoop;
-	bool rows = (parts & CTL_SHOW_MULTICAST) != 0;
+	bool with_rows = (parts & CTL_SHOW_MULTICAST) != 0;
 
-	if (!rows && (parts & CTL_SHOW_COUNTERS) == 0)
+	if (!with_rows && (parts & CTL_SHOW_COUNTERS) == 0)
 		return;
 	state.flooded = snoop->state != CTL_SNOOPING_ON;
-	if (rows && state.flooded)
+	if (with_rows && state.flooded)
 		show_row(engine.conf.name, snoop->state, (struct ipaddr){0});
-	for (size_t i = 0; rows && i < snoop->n; i++)
+	for (size_t i = 0; with_rows && i < snoop->n; i++)
 		show_row(
 		    engine.conf.name, CTL_SNOOPING_ON, snoop->groups[i].addr);
-	mesh_each_peer(engine.mesh, show_peer, &rows);
+	mesh_each_peer(engine.mesh, show_peer, &with_rows);
 	if (parts & CTL_SHOW_COUNTERS) {
 		const struct ctl_counter counters[] = {
 		    {"multicast.groups", snoop->n},

@@ -3,7 +3,13 @@
  * parent stores, and to the clients of the control process.
  *
  * The file has a line "ADDRESS pod|kept NAME ID" for each name of this host.
- * The word "primary" follows if it is the container's own name.
+ * The word "primary" follows if it is the container's own name. A "pod"
+ * name is removed when its pod has no bridge port any more; a "kept" one stays.
+ *
+ * A request to add or remove a name changes the table immediately, but its
+ * answer waits until the change is on disk. names_changes() numbers the
+ * versions of the table. engine_names_tick() starts one save at a time, and
+ * engine_names_saved() answers the requests that the saved version covers.
  */
 #include <sys/param.h>
 
@@ -88,6 +94,10 @@ channel_send(names_send *send, void *arg)
 	names_send_all(state.table, send, arg, time(NULL));
 }
 
+/*
+ * Merges a peer's names into the table, and passes the news on. Returns false
+ * only if the sender's clock differs too much from ours.
+ */
 static bool
 channel_receive(uint64_t source, uint64_t neighbour, const uint8_t *data,
     size_t len, uint64_t now)
@@ -202,7 +212,10 @@ engine_names_saved(const char *error)
 		reason_set_detail(&why, CAUSE_NAMES_UNSAVED, "%s", error);
 		log_warn("cannot save the names: %s", why.detail);
 		evbuffer_free(state.being_saved);
-		/* The waiting requests fail, so undo their changes. */
+		/*
+		 * The waiting requests fail, so undo their changes. load()
+		 * raises state.saving, so the loop below ends all of them.
+		 */
 		if (state.nwaiting > 0)
 			load();
 	} else {
@@ -226,17 +239,23 @@ emit_row(void *found, const struct ctl_name *row)
 	engine_emit(NULL, CTL_NAME, row, sizeof(*row));
 }
 
+/*
+ * Runs a client's request on the table, and emits the rows of the answer.
+ * Returns why it has failed, or CAUSE_NONE. Only a lookup has an "asker", the
+ * address of the pod that asks; the pods of other hosts are refused.
+ */
 static enum cause
 run_request(uint32_t type, struct ctl_name *request)
 {
-	uint64_t owner = engine_ipam_owner(request->asker);
-	char whole[NAMES_SIZE] = "";
+	uint64_t asker_host = engine_ipam_owner(request->asker);
+	char full_name[NAMES_SIZE] = "";
 	bool found = false;
 
 	request->id[sizeof(request->id) - 1] = '\0';
-	if (request->name[0] != '\0' && !names_complete(request->name, whole))
+	if (request->name[0] != '\0' &&
+	    !names_complete(request->name, full_name))
 		return CAUSE_NAME_SYNTAX;
-	memcpy(request->name, whole, sizeof(whole));
+	memcpy(request->name, full_name, sizeof(full_name));
 	switch (type) {
 	case IMSG_NAME_ADD:
 		return names_add(state.table, request, time(NULL))
@@ -246,18 +265,19 @@ run_request(uint32_t type, struct ctl_name *request)
 		names_remove(state.table, request, time(NULL));
 		break;
 	case IMSG_NAME_LOOKUP:
-		if (owner != PEERNAME_UNKNOWN && owner != engine.conf.name)
+		if (asker_host != PEERNAME_UNKNOWN &&
+		    asker_host != engine.conf.name)
 			return CAUSE_NAME_ASKER;
 		names_lookup(
-		    state.table, whole, request->addr, emit_row, &found);
-		if (request->below && whole[0] != '\0')
+		    state.table, full_name, request->addr, emit_row, &found);
+		if (request->below && full_name[0] != '\0')
 			names_lookup_below(
-			    state.table, whole, emit_row, &found);
+			    state.table, full_name, emit_row, &found);
 		/* Do not deny a name that a peer may be about to send us. */
 		if (!found && mesh_is_rejoining(engine.mesh, proc_now()))
 			return CAUSE_STARTING;
 		break;
-	default:
+	default: /* IMSG_NAME_LIST */
 		names_list(state.table, request->local, emit_row, &found);
 	}
 	return engine.rows_lost ? CAUSE_ANSWER_SIZE : CAUSE_NONE;
