@@ -4,6 +4,19 @@
  * file said, and the address of a container that is gone is freed. One reading
  * of the ports is called a scan. Scans are numbered, because the result of a
  * scan says nothing about addresses that were assigned after it began.
+ *
+ * A record (struct owner) gives an address to an id. A scan has one row for
+ * each address of each port. If a scan finds neither a record's port nor its
+ * address, owner->port decides when the address is freed:
+ *
+ *   OWNER_PORT_COMING   ATTACH_MS after it was assigned
+ *   OWNER_PORT_UNKNOWN  likewise, but only if it is wanted
+ *   OWNER_PORT_SEEN,    GONE_MS after a scan last found it, or immediately
+ *   OWNER_PORT_FOUND    if it is wanted
+ *   OWNER_PORT_NEVER    never
+ *
+ * An address is wanted if is_wanted() or is_exhausted() is true. Scans never
+ * free an address that was allocated by hand, or to an id that is not a pod's.
  */
 #include <string.h>
 
@@ -39,6 +52,7 @@ static bool is_exhausted(const struct ipam *);
 static bool is_wanted(const struct ipam *, const struct owner *);
 static void free_gone(struct ipam *, uint64_t);
 
+/* Returns true if the id names a port that another program has made. */
 static bool
 is_port_id(const char *id)
 {
@@ -160,16 +174,16 @@ ports_await(struct ipam *ipam, struct request *request, uint64_t now)
 }
 
 /*
- * "id" names the port that has the owner's address, and the owner's own port
- * does not have it. Returns true if the record is outdated, for example because
- * the state file was restored from a backup.
+ * Returns true if the record is outdated, for example because the state file
+ * was restored from a backup. "port_id" names the port that has the owner's
+ * address, and the owner's own port does not have it.
  *
  * A port that weaved has not made has no container's id. It may still belong to
  * the owner: Weave Net names a port "vethwepl" plus a prefix of the container's
  * id.
  */
 static bool
-record_is_outdated(const struct owner *owner, const char *id)
+record_is_outdated(const struct owner *owner, const char *port_id)
 {
 	static const char prefix[] = CTL_PORT_ID "vethwepl";
 	const size_t len = sizeof(prefix) - 1;
@@ -178,13 +192,19 @@ record_is_outdated(const struct owner *owner, const char *id)
 		return true;
 	if (owner->kept || !podid_is_pod(owner->id))
 		return false;
-	if (!is_port_id(id))
+	/* Another container's port has the address. */
+	if (!is_port_id(port_id))
 		return true;
-	if (strncmp(id, prefix, len) != 0 || id[len] == '\0')
+	/*
+	 * A port of unknown origin may be the owner's, unless we have seen the
+	 * owner with a port of its own.
+	 */
+	if (strncmp(port_id, prefix, len) != 0 || port_id[len] == '\0')
 		return owner->port == OWNER_PORT_SEEN;
+	/* Weave Net's port: outdated if it names another container. */
 	return strchr(owner->id, '/') == NULL &&
 	    podid_is_of(owner->id, "weave") &&
-	    strncmp(owner->id, id + len, strlen(id + len)) != 0;
+	    strncmp(owner->id, port_id + len, strlen(port_id + len)) != 0;
 }
 
 /*
@@ -194,8 +214,7 @@ record_is_outdated(const struct owner *owner, const char *id)
  * router, lasts as long as the port has it.
  */
 static void
-confirm_records(
-    struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
+confirm_records(struct ipam *ipam, const struct ipam_in_use *row, uint32_t scan)
 {
 	struct owner *owner;
 
@@ -204,8 +223,8 @@ confirm_records(
 		if (owner->port == OWNER_PORT_FOUND && !row->hidden &&
 		    owner->addr != row->addr)
 			continue;
-		owner->attached_scan = number;
-		if (owner->assigned_scan >= number || !podid_is_pod(owner->id))
+		owner->attached_scan = scan;
+		if (owner->assigned_scan >= scan || !podid_is_pod(owner->id))
 			continue;
 		/* A change from OWNER_PORT_COMING can be saved later. */
 		if (owner->port == OWNER_PORT_UNKNOWN)
@@ -220,17 +239,20 @@ confirm_records(
  * record was added.
  */
 static bool
-record_address(struct ipam *ipam, const struct ipam_in_use *row,
-    uint32_t number, uint64_t now)
+record_address(struct ipam *ipam, const struct ipam_in_use *row, uint32_t scan,
+    uint64_t now)
 {
 	struct owner *owner = owners_find_addr(&ipam->owners, row->addr);
 
+	/*
+	 * Keep a record that the scan confirms, or that is newer than the scan.
+	 */
 	if (owner != NULL &&
-	    (owner->attached_scan == number || owner->assigned_scan >= number ||
+	    (owner->attached_scan == scan || owner->assigned_scan >= scan ||
 		!record_is_outdated(owner, row->id)))
 		return false;
 	/* The container may have been detached while the scan was running. */
-	if (owner == NULL && ipam->ports.released >= number && !row->foreign)
+	if (owner == NULL && ipam->ports.released >= scan && !row->foreign)
 		return false;
 	if (owner != NULL)
 		owners_remove(&ipam->owners, owner);
@@ -243,7 +265,7 @@ record_address(struct ipam *ipam, const struct ipam_in_use *row,
 	owner = owners_find(&ipam->owners, row->id, row->addr);
 	owner->port = OWNER_PORT_FOUND;
 	owner->until = now + GONE_MS;
-	owner->attached_scan = number;
+	owner->attached_scan = scan;
 	space_claim(&ipam->space, row->addr);
 	return true;
 }
@@ -254,16 +276,16 @@ record_address(struct ipam *ipam, const struct ipam_in_use *row,
  */
 static void
 apply_scan(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
-    uint32_t number, uint64_t now)
+    uint32_t scan, uint64_t now)
 {
 	size_t recorded = 0;
 	uint32_t port = 0;
 	struct owner *owner;
 
-	ipam->ports.answered = number;
+	ipam->ports.answered = scan;
 	ipam->ports.foreign = ipam->ports.any = false;
 	for (size_t i = 0; i < n; i++)
-		confirm_records(ipam, &list[i], number);
+		confirm_records(ipam, &list[i], scan);
 	for (const struct ipam_in_use *row = list; row < list + n; row++) {
 		/* The rows of one port follow each other; number the ports. */
 		if (row > list && strcmp(row->id, row[-1].id) != 0)
@@ -273,16 +295,20 @@ apply_scan(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 		if (row->addr < ipam->universe.start ||
 		    row->addr >= ipam->universe.end)
 			continue;
-		recorded += record_address(ipam, row, number, now);
+		recorded += record_address(ipam, row, scan, now);
 		if ((owner = owners_find_addr(&ipam->owners, row->addr)) ==
 		    NULL)
 			continue;
-		/* The neighbour table may list an address that has moved. */
-		if (owner->listed_scan != number)
+		/*
+		 * The row of a hidden port does not count as a second holder:
+		 * it comes from the ARP table, which may list an address that
+		 * has moved.
+		 */
+		if (owner->listed_scan != scan)
 			owner->holders = 1;
 		else if (!row->hidden && owner->holder != port)
 			owner->holders++;
-		owner->listed_scan = number;
+		owner->listed_scan = scan;
 		owner->holder = port;
 	}
 	if (recorded == 0)
@@ -341,7 +367,7 @@ is_wanted(const struct ipam *ipam, const struct owner *owner)
 static void
 free_gone(struct ipam *ipam, uint64_t now)
 {
-	const uint32_t number = ipam->ports.answered;
+	const uint32_t scan = ipam->ports.answered;
 	const bool exhausted = is_exhausted(ipam);
 	struct owner *owner, *next;
 	uint32_t count = 0;
@@ -349,11 +375,11 @@ free_gone(struct ipam *ipam, uint64_t now)
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
 	    owner = next) {
 		next = owners_next(owner, NULL);
-		if (owner->attached_scan == number ||
-		    owner->listed_scan == number) {
+		if (owner->attached_scan == scan ||
+		    owner->listed_scan == scan) {
 			if (owner->port >= OWNER_PORT_SEEN)
 				owner->until = now + GONE_MS;
-		} else if (owner->assigned_scan < number &&
+		} else if (owner->assigned_scan < scan &&
 		    ports_may_free(
 			owner, exhausted || is_wanted(ipam, owner), now)) {
 			ipam_forget(ipam, owner);
@@ -371,6 +397,7 @@ void
 ipam_set_ports(struct ipam *ipam, uint32_t number,
     const struct ipam_in_use *list, size_t n, uint64_t now)
 {
+	/* Ignore a scan that is outdated, or that we have not requested. */
 	if (number <= ipam->ports.answered || number > ipam->ports.asked)
 		return;
 	apply_scan(ipam, list, n, number, now);

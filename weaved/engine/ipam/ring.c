@@ -1,7 +1,17 @@
 /*
- * The ring (ring.h), as an array of entries sorted by token. Most of this file
- * is ring_merge(), which walks two rings in step and keeps the newer entry for
- * each token. It fails if the result would take away addresses that we use.
+ * The ring (ring.h), as an array of entries sorted by token. The seeds are the
+ * peers among which the range was first divided; rings with different seeds
+ * cannot be merged.
+ *
+ * Most of this file is ring_merge(), which walks two rings in step. For each
+ * token it keeps:
+ *
+ *   only in one ring                that entry
+ *   different versions              the newer entry; see merge_theirs_newer()
+ *   same version and owner          our entry
+ *   same version, different owners  the entry with more free addresses
+ *
+ * The merge fails if the result would take away addresses that we use.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -285,6 +295,10 @@ check_same_division(const struct ring *ours, const struct ring *theirs)
 	return NULL;
 }
 
+/*
+ * Fills merge->result. Like the other merge_*() functions, returns NULL on
+ * success, otherwise an error text.
+ */
 static const char *
 merge_walk(struct merge *merge)
 {
@@ -344,7 +358,8 @@ take_theirs(struct merge *merge)
 
 /*
  * Merges a token that only the peer's ring has. It must not take from a range
- * of ours any addresses that we use.
+ * of ours any addresses that we use. If our last entry is a range of ours,
+ * another owner's token after it is always refused.
  */
 static const char *
 merge_only_theirs(struct merge *merge)
@@ -440,6 +455,7 @@ merge_finish(struct merge *merge, struct ring *ours)
 	ring.entries = merge->result;
 	ring.nentries = merge->n;
 	ring.size = ours->nentries + merge->theirs->nentries + 1;
+	/* A new token may have shortened a range of ours. */
 	for (size_t i = 0; i < ring.nentries; i++) {
 		uint32_t room = distance(
 		    &ring, ring.entries[i].token, next_token(&ring, i));
@@ -454,6 +470,7 @@ merge_finish(struct merge *merge, struct ring *ours)
 		for (size_t i = 0; i < merge->theirs->nseeds; i++)
 			if (!ring_append_seed(&ring, merge->theirs->seeds[i]))
 				error = "no memory";
+	/* Appending may have moved the array of seeds. */
 	if (error != NULL) {
 		ours->seeds = ring.seeds;
 		ours->seeds_size = ring.seeds_size;
