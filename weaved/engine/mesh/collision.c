@@ -3,6 +3,15 @@
  * one for a peer's name (rules 6 to 8 in neighbours.c), or for a slot below the
  * connection limit. The new connection waits while the old one's peer is
  * probed. If that peer stays silent, the old connection ends.
+ *
+ * At the limit, we may also shed a connection: end one that works, but whose
+ * peer stays reachable through others, in favour of a peer with few
+ * connections.
+ *
+ * If two live hosts have one name, both get WIRE_COLLISION. This file also
+ * handles that message. A host that peers keep refusing considers itself a
+ * clone, and the other host the original. If the clone gets in while the
+ * original is offline, it yields the name when the original returns.
  */
 
 #include <endian.h>
@@ -67,6 +76,10 @@ collision_changed(void *arg)
 			mesh_connection_changed(mesh, conn);
 }
 
+/*
+ * Is called again while conn waits in CONNECTION_HELD; only the first call
+ * sends a probe. Equal features.uid means the same process at the other end.
+ */
 bool
 collision_replace(struct mesh *mesh, struct connection *conn,
     struct connection *old, struct reason *reason, uint64_t now)
@@ -136,7 +149,10 @@ count_witnesses(const struct mesh *mesh, const struct connection *conn)
 	return n;
 }
 
-/* Sends WIRE_COLLISION, if the peer understands it. */
+/*
+ * Sends WIRE_COLLISION, if the peer understands it. An IPv4 address is the last
+ * four bytes of a struct ipaddr.
+ */
 static void
 send_collision(struct connection *to, bool stays, struct ipaddr other)
 {
@@ -151,16 +167,16 @@ send_collision(struct connection *to, bool stays, struct ipaddr other)
 
 /*
  * Sets *reason to say that two hosts have the same name, and logs this at most
- * once in LOG_PAUSE.
+ * once in LOG_PAUSE. "winner" is the address of the host that keeps the name.
  */
 static void
-set_collision(struct mesh *mesh, struct ipaddr first, struct ipaddr second,
+set_collision(struct mesh *mesh, struct ipaddr winner, struct ipaddr loser,
     struct reason *reason, uint64_t now)
 {
 	char a[IPADDR_STRLEN], b[IPADDR_STRLEN], text[CAUSE_TEXT_MAX];
 
 	reason_set_detail(reason, CAUSE_NAME_TWICE, "%s and %s",
-	    ipaddr_format(first, a), ipaddr_format(second, b));
+	    ipaddr_format(winner, a), ipaddr_format(loser, b));
 	if (now < mesh->collision_due)
 		return;
 	mesh->collision_due = now + LOG_PAUSE;
@@ -266,10 +282,10 @@ find_silent(const struct mesh *mesh, uint64_t now)
 bool
 collision_at_limit(const struct mesh *mesh, uint64_t now)
 {
-	size_t held = mesh->nneighbours, limit = discovery_limit(mesh);
+	size_t nneighbours = mesh->nneighbours, limit = discovery_limit(mesh);
 
-	return held >= limit &&
-	    (held > limit || find_silent(mesh, now) == NULL);
+	return nneighbours >= limit &&
+	    (nneighbours > limit || find_silent(mesh, now) == NULL);
 }
 
 /*
@@ -355,18 +371,27 @@ any_probed(const struct mesh *mesh)
 	return false;
 }
 
+/*
+ * At the limit, tries in this order:
+ *
+ * 1. End a connection whose peer has already missed a probe.
+ * 2. Shed a connection.
+ * 3. Probe all neighbours, and let conn wait. Each later call repeats step 1.
+ * 4. After the wait, try step 2 again.
+ * 5. Refuse conn with WIRE_FULL.
+ */
 bool
 collision_make_room(struct mesh *mesh, struct connection *conn,
     struct reason *reason, uint64_t now)
 {
-	size_t held = mesh->nneighbours, limit = discovery_limit(mesh);
+	size_t nneighbours = mesh->nneighbours, limit = discovery_limit(mesh);
 	uint32_t wire_limit = htobe32((uint32_t)limit);
 	bool waited = conn->state == CONNECTION_HELD;
 	struct connection *silent;
 
-	if (held < limit)
+	if (nneighbours < limit)
 		return true;
-	if (held == limit && (silent = find_silent(mesh, now)) != NULL) {
+	if (nneighbours == limit && (silent = find_silent(mesh, now)) != NULL) {
 		connection_end(silent, CAUSE_NO_ANSWER, now);
 		return true;
 	}
@@ -401,6 +426,7 @@ collision_recv_full(const struct connection *conn, const uint8_t *body,
 
 	if (len != sizeof(limit))
 		return true;
+	/* The peer sheds an established connection, and refuses a new one. */
 	if (conn->established) {
 		reason_set(reason, CAUSE_ROOM);
 		return false;

@@ -1,16 +1,27 @@
 /*
- * Decides which addresses the dialer should dial: those of targets, invitations
- * and discovery, unless their peer is connected. The result is in the flags of
+ * Decides which addresses the dialer should dial. The result is in the flags of
  * each struct attempt, above all "wanted". dialer.c decides when to dial.
+ *
+ * The input is the view, a snapshot of the mesh: view->held lists our
+ * connections, and view->found the addresses from discovery.c.
+ * dialer_mark_wanted() starts afresh each time, and a later step overrides an
+ * earlier one:
+ *
+ * 1. Invited addresses are wanted (dialer_invite()).
+ * 2. The addresses of targets are wanted; see want_target().
+ * 3. Discovered addresses are wanted, or unwanted if they have DIALER_IDLE.
+ * 4. An address that has a connection is unwanted.
+ * 5. So is an address whose last peer is connected, except for the rare dials
+ *    of attempt_plan_identify().
  */
 #include "weaved/engine/mesh/dialer/dialer_internal.h"
 
 static bool is_connected_at(const struct dialer_view *, struct ipaddr, bool);
 static void want_target(struct dialer *dialer, struct dialer_target *target,
     const struct dialer_view *view, uint64_t now);
-static bool drop_least_reliable(struct dialer *dialer, struct attempt **next);
+static bool drop_least_reliable(struct dialer *dialer, struct attempt **cursor);
 static void want_found(struct dialer *dialer, const struct dialer_found *found,
-    struct attempt **next, uint64_t now);
+    struct attempt **cursor, uint64_t now);
 static void attempt_plan_identify(
     struct attempt *attempt, const struct dialer_held *held, uint64_t now);
 
@@ -76,6 +87,7 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 		if (target->restart && attempt->state != ATTEMPT_DIALLING &&
 		    attempt->state != ATTEMPT_CONNECTED)
 			attempt_restart(attempt, now);
+		/* Give IPv4 a head start. */
 		if (ipv6 && attempt->state == ATTEMPT_WAITING &&
 		    attempt->try_at < target->ipv6_at)
 			attempt->try_at = target->ipv6_at;
@@ -85,20 +97,19 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 }
 
 /*
- * Evicts an address in favour of a new one from the list of discovered
- * addresses. The caller goes through that list, beginning with the most
- * reliable address, and sets "wanted" for each address that it keeps. An
- * address whose "wanted" is still false is therefore less reliable than the new
- * one, or not in the list, and can be dropped. The search for such an address
- * begins at *next.
+ * Evicts an address in favour of a newly discovered one. Returns false if none
+ * can be evicted. view->found begins with the most reliable address, so an
+ * address whose "wanted" is still false is less reliable than the new one, or
+ * not listed. The search begins at *cursor and advances it, so that all calls
+ * together walk the attempts only once.
  */
 static bool
-drop_least_reliable(struct dialer *dialer, struct attempt **next)
+drop_least_reliable(struct dialer *dialer, struct attempt **cursor)
 {
 	struct attempt *attempt;
 
-	while ((attempt = *next) != NULL) {
-		*next = RB_NEXT(attempt_tree, &dialer->attempts, attempt);
+	while ((attempt = *cursor) != NULL) {
+		*cursor = RB_NEXT(attempt_tree, &dialer->attempts, attempt);
 		if (attempt->wanted || attempt->targeted ||
 		    attempt->redial_pending ||
 		    attempt->state != ATTEMPT_WAITING)
@@ -116,7 +127,7 @@ drop_least_reliable(struct dialer *dialer, struct attempt **next)
  */
 static void
 want_found(struct dialer *dialer, const struct dialer_found *found,
-    struct attempt **next, uint64_t now)
+    struct attempt **cursor, uint64_t now)
 {
 	struct attempt *attempt = dialer_attempt_at(dialer, found->at);
 
@@ -129,7 +140,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 	}
 	if (attempt == NULL) {
 		if (dialer->nattempts >= DIALER_FOUND_MAX &&
-		    !drop_least_reliable(dialer, next))
+		    !drop_least_reliable(dialer, cursor))
 			return;
 		attempt = attempt_get(dialer, found->at, now);
 		if (attempt == NULL)
@@ -187,10 +198,15 @@ dialer_mark_wanted(
 	}
 	TAILQ_FOREACH(target, &dialer->targets, entry)
 		want_target(dialer, target, view, now);
+	/* Here, "attempt" is the cursor of drop_least_reliable(). */
 	attempt = RB_MIN(attempt_tree, &dialer->attempts);
 	for (size_t i = 0; i < view->nfound; i++)
 		want_found(dialer, &view->found[i], &attempt, now);
-	/* An address with a connection needs no dial. Note its peer, too. */
+	/*
+	 * An address with a connection needs no dial. Note its peer, too. An
+	 * inbound connection has a random port, so its peer is noted at the
+	 * default port.
+	 */
 	for (size_t i = 0; i < view->nheld; i++) {
 		held = &view->held[i];
 		if ((attempt = dialer_attempt_at(dialer, held->remote)) != NULL)

@@ -9,9 +9,14 @@
  * for a random time, which grows with the size of the mesh.
  *
  * A host tries to connect to all others. If there are more of them than
- * connection-limit allows, it only looks for half as many connections as the
- * limit allows. The other half is for hosts that join later, and for links
- * to peers that are many hops away, as after two meshes have become one.
+ * connection-limit allows, the mesh is "crowded". The host then only looks for
+ * half as many connections as the limit allows, its "goal". The other half is
+ * for hosts that join later, and for links to "far" peers, which are many hops
+ * away, as after two meshes have become one.
+ *
+ * The result is mesh->found: addresses, each with the wait before its first
+ * dial. In the topology, "held" is above 0 for our neighbours, also while we
+ * keep the connection of one that restarts.
  */
 #include <endian.h>
 #include <limits.h>
@@ -129,7 +134,11 @@ dial_delay(const struct mesh *mesh, const struct topology_peer *peer)
 	    : spread + HEAD_START + wait;
 }
 
-/* Adds the remote address of a gossiped connection to mesh->found. */
+/*
+ * Adds the remote address of a gossiped connection to mesh->found. Skips one in
+ * the pods' IPv6 range, one that a failover avoids, and a repetition of the
+ * last entry.
+ */
 static void
 add_address(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 {
@@ -141,6 +150,7 @@ add_address(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 	    ipnet_any_contains(&mesh->paths.pods[1], 1, at.addr) ||
 	    failover_avoids(&mesh->paths, conn->peer, at.addr))
 		return;
+	/* The source port of an inbound connection cannot be dialled. */
 	if (!conn->outbound || at.port == 0)
 		at.port = mesh->conf.port;
 	if (mesh->nfound > 0 && ipaddr_equal(found[-1].at.addr, at.addr) &&
@@ -238,6 +248,10 @@ is_far(const struct mesh *mesh, const struct topology_peer *peer)
 	size_t reached = 1, goal = discovery_goal(mesh);
 	unsigned hops = 1;
 
+	/*
+	 * Assume that each hop reaches "goal" times as many peers, and allow
+	 * one hop more than that needs.
+	 */
 	while (goal > 1 && reached < topology_count(mesh->topology)) {
 		reached *= goal;
 		hops++;
@@ -261,13 +275,13 @@ any_far(struct mesh *mesh)
 size_t
 discovery_conns_wanted(const struct mesh *mesh)
 {
-	size_t held = topology_self(mesh->topology)->nconns;
+	size_t nconns = topology_self(mesh->topology)->nconns;
 
 	if (!discovery_is_crowded(mesh))
 		return SIZE_MAX;
 	if (!has_enough(mesh))
-		return discovery_goal(mesh) - held;
-	return mesh->far && held < discovery_limit(mesh) ? 1 : 0;
+		return discovery_goal(mesh) - nconns;
+	return mesh->far && nconns < discovery_limit(mesh) ? 1 : 0;
 }
 
 /*
@@ -291,6 +305,11 @@ discovery_list(struct mesh *mesh, uint64_t now)
 	mesh->found_changes = changes;
 	mesh->nfound = 0;
 	mesh->far = mesh->conf.discovery && has_enough(mesh) && any_far(mesh);
+	/*
+	 * The list stays empty if all peers are neighbours, or if we have
+	 * enough connections. With targets, the dialer still needs its
+	 * DIALER_IDLE entries.
+	 */
 	if (!mesh->conf.discovery ||
 	    topology_count(mesh->topology) == self->nconns + 1 ||
 	    (discovery_conns_wanted(mesh) == 0 &&

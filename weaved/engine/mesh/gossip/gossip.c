@@ -3,6 +3,15 @@
  * chooses the neighbours, enqueue() merges the data into the queue of each, and
  * gossip_drain() encodes queued items as the connection's output buffer
  * empties. While the routes are out of date, messages wait in a deferred queue.
+ *
+ * What an item holds and sends depends on its channel:
+ *
+ *   topology    names of peers; send_records() encodes their records
+ *   local       nothing; send_state() fetches the present data of this
+ *               channel, "our own", from struct mesh_channel
+ *   all others  blobs, the bytes of whole messages; send_blob() sends them
+ *
+ * A "source" or "except" of 0 is PEERNAME_UNKNOWN, and means none.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,21 @@
 /*
  * Exchanges topology deltas with the neighbours that understand them
- * (docs/protocol.md 10). gossip.c decides what is sent to whom. If a neighbour
- * knows more than we do, we request the difference, from only one neighbour at
- * a time: after a restart all neighbours know the same, and one answer is
- * enough.
+ * (docs/protocol.md 10). gossip.c decides what is sent to whom. We catch up
+ * with a neighbour like this:
+ *
+ * 1. The neighbour sends DELTA_DIGEST, the hash of its list of records. Or its
+ *    DELTA_RECORDS refers to records that we lack, our "wants". Either puts the
+ *    neighbour into the queue mesh->ahead.
+ * 2. gossip_delta_tick() takes the first queued neighbour that still knows
+ *    more than we do, and sends it DELTA_REQUEST with our list of records.
+ * 3. The neighbour answers with DELTA_REPLY, which has its newer records.
+ *
+ * We ask only one neighbour at a time: after a restart all neighbours know the
+ * same, and one answer is enough.
+ *
+ * Request and reply begin with a peer ID, "after", for answers that need
+ * several messages. A request asks only about higher IDs. A reply gives the
+ * last ID that it covers, or PEERNAME_UNKNOWN (0) if it is complete.
  */
 #include <string.h>
 
@@ -170,6 +182,7 @@ gossip_delta_tick(struct mesh *mesh, uint64_t now)
 
 	if (TAILQ_EMPTY(&mesh->ahead))
 		return UINT64_MAX;
+	/* Wait after a request, unless its connection is gone. */
 	if (now < gossip->ask_again &&
 	    connection_find(&mesh->connections, gossip->asked) != NULL)
 		return gossip->ask_again;
@@ -190,6 +203,10 @@ gossip_delta_tick(struct mesh *mesh, uint64_t now)
 	return gossip->ask_again;
 }
 
+/*
+ * Merges a neighbour's records, and passes on those that were new. Returns
+ * false if the connection must end.
+ */
 static bool
 recv_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
     size_t len, struct reason *reason, uint64_t now)
@@ -226,7 +243,8 @@ recv_digest(struct mesh *mesh, struct connection *conn, const uint8_t *digest,
 
 /*
  * Answers the neighbour's message DELTA_REQUEST. Ignores it if the neighbour
- * asks too often or does not read the answers.
+ * asks too often or does not read the answers. Returns false if the request is
+ * malformed or memory is short.
  */
 static bool
 send_reply(struct mesh *mesh, struct connection *conn, const uint8_t *body,

@@ -1,8 +1,16 @@
 /*
- * Replaces connections whose path has died. As soon as the peer's kernel stops
- * acknowledging, dials each of the peer's addresses from each of ours, one pair
- * after the other. The old connection stays until a new one replaces it
- * (collision.c), because the old path may come back.
+ * Replaces TCP connections whose path has died, in two parts.
+ *
+ * failover_watch() watches a connection that has an unanswered probe. The
+ * connection is "stalled" if the probe is STALL ms old and our kernel is
+ * retransmitting, unless UDP shows that the path is only lossy.
+ *
+ * A stall begins a failover (struct failover), which failovers_tick() runs. In
+ * each round, it dials each of the peer's addresses from each of ours, one pair
+ * after the other. It ends when the peer has a connection that is not stalled,
+ * or when is_over() gives up. The old connection stays until a new one replaces
+ * it (collision.c), because the old path may come back; must_end() has
+ * exceptions.
  */
 #include <stdlib.h>
 #include <unistd.h>
@@ -177,58 +185,67 @@ is_relayed(const struct paths *paths, uint64_t peer)
 }
 
 /*
- * Returns true if a stalled connection must end. If the peer has ended its
- * side, it no longer has the keys for our sealed frames. If frames use the TCP
- * fallback, no UDP test would take the connection out of the routes.
+ * Returns true if a stalled connection must end. That needs a peer that accepts
+ * fallback datagrams, and one of these cases:
+ *
+ * 1. The peer's record no longer lists us. It has ended its side, so it no
+ *    longer has the keys for our sealed frames.
+ * 2. Frames use the TCP fallback and the probe has timed out. No UDP test would
+ *    take this connection out of the routes.
+ * 3. The stall has lasted STALL_MAX, and other hosts reach the peer.
  */
 static bool
 must_end(const struct paths *paths, struct connection *conn, uint64_t now)
 {
-	const struct path *peer = path_of(conn);
+	const struct path *path = path_of(conn);
 
-	if (!peer->has_fallback)
+	if (!path->has_fallback)
 		return false;
 	return topology_conn_find(conn->peer_record, paths->conf->name) ==
 	    NULL ||
 	    (conn->by_tcp && connection_silent(conn, now)) ||
-	    (peer->sends_addresses && now >= peer->stalled + STALL_MAX &&
+	    (path->sends_addresses && now >= path->stalled + STALL_MAX &&
 		is_relayed(paths, conn->features.name));
 }
 
-/* Returns true if the link loses or delays packets, but is not dead. */
+/*
+ * Returns true if UDP still passes between the addresses of the connection, and
+ * the unanswered probe was sent less than STALL_LOSSY ms ago.
+ */
 static bool
 is_lossy_not_dead(
     const struct paths *paths, const struct connection *conn, uint64_t now)
 {
-	struct estimates path;
+	struct estimates estimates;
 
-	return path_measure(paths, conn, &path, now) && path.lively &&
-	    ipaddr_equal(path.local, conn->local.addr) &&
-	    ipaddr_equal(path.remote.addr, conn->remote.addr) &&
+	return path_measure(paths, conn, &estimates, now) && estimates.lively &&
+	    ipaddr_equal(estimates.local, conn->local.addr) &&
+	    ipaddr_equal(estimates.remote.addr, conn->remote.addr) &&
 	    now + CONNECTION_PROBE < conn->probe_deadline + STALL_LOSSY;
 }
 
+/* Updates "stalled", and begins a failover when a stall begins. */
 uint64_t
 failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct path *peer = path_of(conn);
+	struct path *path = path_of(conn);
 	bool stalled;
 
 	/*
 	 * The probe's deadline is CONNECTION_PROBE after it was
 	 * sent. Wait until the probe is STALL ms old.
 	 */
-	if (conn->probe_deadline != 0 && peer->stalled == 0 &&
+	if (conn->probe_deadline != 0 && path->stalled == 0 &&
 	    now + CONNECTION_PROBE < conn->probe_deadline + STALL)
 		return conn->probe_deadline + STALL - CONNECTION_PROBE;
 	stalled = conn->probe_deadline != 0 && connection_retransmits(conn) &&
 	    !is_lossy_not_dead(paths, conn, now);
-	if (stalled != (peer->stalled != 0))
+	if (stalled != (path->stalled != 0))
 		paths->calls->wake(paths->mesh);
 	if (!stalled) {
-		peer->stalled = 0;
-	} else if (peer->stalled == 0) {
-		peer->stalled = now;
+		path->stalled = 0;
+	} else if (path->stalled == 0) {
+		path->stalled = now;
 		paths->ops->overlay_test(paths->overlay, conn->id, now);
 		failover_begin(paths, conn, now);
 		failover_alarm(paths, now);
@@ -264,7 +281,10 @@ in_handshake(const struct paths *paths, const struct failover *failover)
 	return conn != NULL && connection_in_handshake(conn);
 }
 
-/* Returns true if the kernel might not choose "from" to reach "to". */
+/*
+ * Returns true if a dial from our address "from" is worth a try: it has the
+ * family of "to", and the kernel might choose another address of that family.
+ */
 static bool
 is_alternative(
     const struct addresses *own, struct ipaddr from, struct ipaddr to)
@@ -292,10 +312,13 @@ begin_round(struct failover *failover, uint64_t now)
 }
 
 /*
- * A round dials the peer's addresses first from the source that the kernel
- * chooses, then from each of ours. Returns false at the end of a round. The
- * addresses after the first come from the peer, so they are checked again: a
- * reload may have forbidden them.
+ * Writes the round's next pair of addresses to *dial. Returns false at the end
+ * of a round.
+ *
+ * failover->next is from * failover->to.count + to. "to" is the index of the
+ * peer's address. "from" is 0 for the source that the kernel chooses, and n + 1
+ * for our n-th address. The peer's addresses after the first come from the
+ * peer, so they are checked again: a reload may have forbidden them.
  */
 static bool
 next_pair(const struct paths *paths, struct failover *failover,
@@ -373,6 +396,7 @@ failovers_tick(struct paths *paths, uint64_t now)
 		if (failover->due < due)
 			due = failover->due;
 	}
+	/* A dial that is still due waits for the limits. */
 	return due > now ? due : now + STAGGER;
 }
 

@@ -4,6 +4,17 @@
  * end that dialled then measures the RTT of checks on all of them in parallel.
  * It moves to a pair that is much better, or back to the preferred one
  * (preferred_src.c) once that has worked for a while.
+ *
+ * A check is a small UDP packet with a number (paths.h), and a round is one
+ * check on each pair. The end that dialled goes through these steps:
+ *
+ * 1. path_eval_add() collects the pairs that the attempt has opened.
+ * 2. path_eval_tick() sends ESTIMATE_PINGS rounds. The peer answers each
+ *    check, and says whether its address in the pair is preferred or a backup.
+ * 3. choose() compares each pair with the one in use. A pair that is much
+ *    better wins immediately.
+ * 4. A pair that is only preferred enters the hold-down: HOLD_DOWN_ROUNDS more
+ *    rounds on it and on the pair in use. Then choose() decides again.
  */
 #include <stdlib.h>
 
@@ -54,43 +65,55 @@ static const struct candidate *choose(
     const struct paths *, struct connection *, const struct estimates *);
 static void send_round(struct paths *, struct connection *, uint64_t);
 
+/*
+ * Only a working path is evaluated. In these cases, the first evaluation is due
+ * immediately, and the first case that applies gives the pause until the next:
+ *
+ *   we use a backup address      PAUSE_BACKUP; without frames, PAUSE_LONG
+ *   frames flow on a poor path   PAUSE_POOR, if either end has several
+ *                                addresses
+ *   we dialled, between NATs     PAUSE_LONG, while frames flow
+ *
+ * Any other path is evaluated only once, when frames flow and either end has
+ * several addresses. Returns UINT64_MAX if no evaluation is planned.
+ */
 uint64_t
 path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	const struct path *peer = path_of(conn);
-	const struct punch *punch = &peer->punch;
+	const struct path *path = path_of(conn);
+	const struct punch *punch = &path->punch;
 	bool has_frames = punch->wanted != 0 && now < punch->wanted + FLOWING;
-	struct estimates path;
+	struct estimates estimates;
 	uint64_t pause;
 
-	if (!path_measure(paths, conn, &path, now) || !conn->overlay_up ||
+	if (!path_measure(paths, conn, &estimates, now) || !conn->overlay_up ||
 	    conn->suspicion != CAUSE_NONE)
 		return UINT64_MAX;
-	preferred_src_record(paths, conn, path.local);
+	preferred_src_record(paths, conn, estimates.local);
 	if (!punch_has_checks(conn) || paths->offer.own.count == 0 ||
-	    peer->addresses.count == 0)
+	    path->addresses.count == 0)
 		return UINT64_MAX;
 	/*
 	 * Choose the pause; UINT64_MAX means that we have no reason to
 	 * evaluate.
 	 */
-	if (preferred_src_is_backup(paths, conn, path.local)) {
+	if (preferred_src_is_backup(paths, conn, estimates.local)) {
 		/*
 		 * Incoming frames do not trigger a call, so poll again later.
 		 */
 		if (now >= punch->path_eval_ended + PAUSE_BACKUP &&
-		    now >= path.active + FLOWING &&
+		    now >= estimates.active + FLOWING &&
 		    now < punch->path_eval_ended + PAUSE_LONG)
 			return now + PAUSE_BACKUP;
 		pause = PAUSE_BACKUP;
-	} else if (paths->offer.own.count + peer->addresses.count == 2)
+	} else if (paths->offer.own.count + path->addresses.count == 2)
 		/* Each end has one address, so only a NAT offers a choice. */
 		pause = conn->outbound && punch_is_between_nats(paths, conn)
 		    ? PAUSE_LONG
 		    : UINT64_MAX;
-	else if (has_frames && now < path.active + FLOWING &&
-	    (estimate_floor(&path.direct) > ESTIMATE_NEAR ||
-		estimate_lossy(&path.direct)))
+	else if (has_frames && now < estimates.active + FLOWING &&
+	    (estimate_floor(&estimates.direct) > ESTIMATE_NEAR ||
+		estimate_lossy(&estimates.direct)))
 		pause = PAUSE_POOR;
 	else if (conn->outbound && punch_is_between_nats(paths, conn))
 		pause = PAUSE_LONG;
@@ -107,14 +130,14 @@ path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 struct path_eval *
 path_eval_new(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct estimates path;
+	struct estimates estimates;
 	struct path_eval *path_eval;
 
-	if (!path_measure(paths, conn, &path, now) ||
+	if (!path_measure(paths, conn, &estimates, now) ||
 	    (path_eval = calloc(1, sizeof(*path_eval))) == NULL)
 		return NULL;
 	path_eval->pairs[path_eval->count++].pair =
-	    (struct punch_pair){path.local, path.remote};
+	    (struct punch_pair){estimates.local, estimates.remote};
 	path_eval->max_rounds = ESTIMATE_PINGS;
 	return path_eval;
 }
@@ -162,6 +185,10 @@ path_eval_checked(struct paths *paths, struct connection *conn,
 	}
 	if ((candidate = find(path_eval, pair)) == NULL)
 		return;
+	/*
+	 * This is an answer. "round" is modulo PATH_EVAL_NUMBERS, and "age"
+	 * says how many rounds we have sent since.
+	 */
 	age = (path_eval->rounds - 1 - round) % PATH_EVAL_NUMBERS;
 	candidate->peer_backup = number >= PATH_EVAL_BACKUP;
 	estimate_answer(&candidate->estimate,
@@ -188,6 +215,10 @@ rank(const struct paths *paths, struct connection *conn,
 	return through_nat ? 1 : 0;
 }
 
+/*
+ * Returns true if frames should move from the pair "used" to "other". A better
+ * rank lowers the bar; see estimate_better().
+ */
 static bool
 is_better(const struct paths *paths, struct connection *conn,
     const struct candidate *other, const struct candidate *used, bool loaded)
@@ -199,25 +230,29 @@ is_better(const struct paths *paths, struct connection *conn,
 }
 
 /*
- * Returns the pair to move to, or NULL. A pair whose last check has no answer
- * may have just failed.
+ * Returns the pair to move to, or NULL. Skips a pair whose last check has no
+ * answer, because it may have just failed.
  */
 static const struct candidate *
 choose(const struct paths *paths, struct connection *conn,
-    const struct estimates *path)
+    const struct estimates *estimates)
 {
 	struct path_eval *path_eval = path_of(conn)->punch.path_eval;
 	struct candidate *used = path_eval->pairs;
 	const struct candidate *best = NULL, *other;
 
-	if (path->direct.samples > 0 &&
-	    path->direct.lowest < used->estimate.lowest)
-		used->estimate.lowest = path->direct.lowest;
+	/*
+	 * Under load the lowest RTT counts, so include the samples from before
+	 * this evaluation.
+	 */
+	if (estimates->direct.samples > 0 &&
+	    estimates->direct.lowest < used->estimate.lowest)
+		used->estimate.lowest = estimates->direct.lowest;
 	for (other = used + 1; other < used + path_eval->count; other++)
 		if ((path_eval->hold_down == NULL ||
 			other == path_eval->hold_down) &&
 		    estimate_missing(&other->estimate) == 0 &&
-		    is_better(paths, conn, other, used, path->loaded) &&
+		    is_better(paths, conn, other, used, estimates->loaded) &&
 		    (best == NULL ||
 			is_better(paths, conn, other, best, false)))
 			best = other;
@@ -254,19 +289,20 @@ path_eval_tick(struct paths *paths, struct connection *conn,
 {
 	struct path_eval *path_eval = path_of(conn)->punch.path_eval;
 	const struct candidate *best;
-	struct estimates path;
+	struct estimates estimates;
 
 	*number = 0;
 	if (now < path_eval->due)
 		return path_eval->due;
+	/* End if there is no other pair, or if the hold-down has failed. */
 	if (path_eval->count == 1 ||
 	    (path_eval->hold_down != NULL &&
 		estimate_missing(&path_eval->hold_down->estimate) >=
 		    HOLD_DOWN_MISSING))
 		return 0;
 	if (path_eval->rounds == path_eval->max_rounds) {
-		if (!path_measure(paths, conn, &path, now) ||
-		    (best = choose(paths, conn, &path)) == NULL)
+		if (!path_measure(paths, conn, &estimates, now) ||
+		    (best = choose(paths, conn, &estimates)) == NULL)
 			return 0;
 		/*
 		 * A pair that is only preferred, not much better, must pass the
@@ -274,7 +310,7 @@ path_eval_tick(struct paths *paths, struct connection *conn,
 		 */
 		if (path_eval->hold_down != NULL ||
 		    estimate_better(&best->estimate, OTHER_PAIR,
-			&path_eval->pairs[0].estimate, path.loaded)) {
+			&path_eval->pairs[0].estimate, estimates.loaded)) {
 			*pair = best->pair;
 			*number = best->number;
 			return 0;

@@ -78,10 +78,11 @@ path_udp_is_down(struct connection *conn)
 
 bool
 path_measure(const struct paths *paths, const struct connection *conn,
-    struct estimates *path, uint64_t now)
+    struct estimates *estimates, uint64_t now)
 {
 	return paths->ops->overlay_measure != NULL &&
-	    paths->ops->overlay_measure(paths->overlay, conn->id, path, now);
+	    paths->ops->overlay_measure(
+		paths->overlay, conn->id, estimates, now);
 }
 
 /*
@@ -92,13 +93,13 @@ path_measure(const struct paths *paths, const struct connection *conn,
 void
 path_used(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct path *peer = path_of(conn);
-	bool check_due = conn->features.pings && now >= peer->check_due;
-	bool flows = now < peer->punch.wanted + ESTIMATE_GAP;
+	struct path *path = path_of(conn);
+	bool check_due = conn->features.pings && now >= path->check_due;
+	bool flows = now < path->punch.wanted + ESTIMATE_GAP;
 
-	peer->punch.wanted = now;
+	path->punch.wanted = now;
 	if (check_due && flows)
-		peer->check_due = now + CHECK_PAUSE;
+		path->check_due = now + CHECK_PAUSE;
 	/* Probe only if TCP has been idle for CHECK_PAUSE. */
 	if (check_due && flows && conn->added &&
 	    now + CONNECTION_SILENCE >= conn->deadline + CHECK_PAUSE)
@@ -154,17 +155,18 @@ path_set_distance(struct connection *conn, uint32_t rtt)
 static void
 follow_distance(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct path *peer = path_of(conn);
-	uint8_t before = peer->distance;
-	struct estimates path;
+	struct path *path = path_of(conn);
+	uint8_t before = path->distance;
+	struct estimates estimates;
 
-	if (!path_measure(paths, conn, &path, now) ||
-	    path.direct.samples < ESTIMATE_RECENT / 2)
+	if (!path_measure(paths, conn, &estimates, now) ||
+	    estimates.direct.samples < ESTIMATE_RECENT / 2)
 		return;
 	path_set_distance(conn,
-	    path.loaded ? path.direct.lowest : estimate_floor(&path.direct));
-	if (abs(peer->distance - before) < 2)
-		peer->distance = before;
+	    estimates.loaded ? estimates.direct.lowest
+			     : estimate_floor(&estimates.direct));
+	if (abs(path->distance - before) < 2)
+		path->distance = before;
 	else
 		paths->calls->reroute(paths->mesh, now);
 }

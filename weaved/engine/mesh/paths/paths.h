@@ -344,7 +344,7 @@ bool path_udp_is_down(struct connection *conn);
 uint64_t path_tick(struct paths *paths, struct connection *conn, uint64_t now);
 /* Returns false if the peer is too old, so that nothing is measured. */
 bool path_measure(const struct paths *paths, const struct connection *conn,
-    struct estimates *path, uint64_t now);
+    struct estimates *estimates, uint64_t now);
 /* Call this about once a second while our pods send frames to the peer. */
 void path_used(struct paths *paths, struct connection *conn, uint64_t now);
 /* Returns the address at which to dial this neighbour. */

@@ -11,9 +11,23 @@
  * opens both NATs before any packet arrives at them from outside. It also finds
  * the shortest path first.
  *
+ * A check is a small UDP packet with a number. WIRE_PUNCH and WIRE_CHOICE are
+ * control messages on the connection or shortcut. One attempt:
+ *
+ * 1. Each end reports round 0 by WIRE_PUNCH, with its candidate addresses, and
+ *    is PUNCH_CLIMBING. The peer's candidates become punch->targets.
+ * 2. When the peer has reported round n, we send the checks of round n, and
+ *    report round n + 1. After ROUNDS rounds we are PUNCH_REPEATING.
+ * 3. The accepting end numbers each pair on which a check arrives, and answers
+ *    on that pair with the number.
+ * 4. The dialling end returns the first such number in WIRE_CHOICE. Both ends
+ *    use that pair, and are PUNCH_DIRECT.
+ * 5. Without a result, an end reports ROUND_FAILED, and both are PUNCH_QUIET
+ *    until the next attempt.
+ *
  * An attempt is a path evaluation (path_eval.c) as long as both ends report
- * that their path works. An evaluation that finds nothing does not give up that
- * path.
+ * that their path works. It then chooses only after the last repetition, in
+ * PUNCH_MEASURING. An evaluation that finds nothing does not give up that path.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -148,12 +162,14 @@ punch_may_answer(const struct paths *paths, uint64_t peer, struct endpoint from)
 }
 
 /*
- * Handles a check that has arrived. The end that dialled sends checks with the
- * number 0. The other end answers with its number for the pair, which shows
- * that both directions work. Its own checks with the number 0 show the end that
- * dialled which port a NAT has given the sender. Numbers from PATH_EVAL_ASK on
- * belong to path evaluation, and those from ADDRESSES_ASK on ask for the
- * sender's reflexive address.
+ * Handles a check that has arrived, according to its number:
+ *
+ *   0                 opens the pair. The accepting end answers with its
+ *                     number for the pair. The dialling end answers with 0,
+ *                     at the port that a NAT has given the sender.
+ *   1 to PUNCH_PAIRS  is that number, so both directions work
+ *   PATH_EVAL_ASK...  belongs to a path evaluation
+ *   ADDRESSES_ASK...  asks which source address we see
  */
 void
 punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
@@ -162,7 +178,7 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 	struct connection *conn = connection_find(paths->connections, id);
 	const struct punch_pair pair = {local, from};
 	uint8_t reflexive[ENDPOINT_LEN + 1];
-	struct path *peer;
+	struct path *path;
 	struct punch *punch;
 	size_t i = 0;
 
@@ -170,11 +186,11 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 	    !offer_allows(paths, from))
 		return;
 	paths->calls->changed(paths->mesh, conn);
-	peer = path_of(conn);
-	punch = &peer->punch;
-	for (size_t j = 0; j < peer->addresses.count; j++)
-		if (ipaddr_equal(peer->addresses.at[j].addr, from.addr))
-			peer->reached_mask |= (uint8_t)(1u << j);
+	path = path_of(conn);
+	punch = &path->punch;
+	for (size_t j = 0; j < path->addresses.count; j++)
+		if (ipaddr_equal(path->addresses.at[j].addr, from.addr))
+			path->reached_mask |= (uint8_t)(1u << j);
 	if (number >= ADDRESSES_ASK) {
 		endpoint_put(from, reflexive);
 		reflexive[ENDPOINT_LEN] = number - ADDRESSES_ASK;
@@ -195,7 +211,10 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 		punch->number = number;
 		return;
 	}
-	/* Find or add the pair. Its number is its index plus 1. */
+	/*
+	 * Make "i" the number to answer with: 0 at the dialling end, otherwise
+	 * the pair's index plus 1. A new pair is added.
+	 */
 	if (!conn->outbound) {
 		while (i < punch->npairs &&
 		    !punch_pair_equal(punch->pairs[i], pair))
@@ -241,7 +260,10 @@ report_round(
 	connection_send(conn, WIRE_PUNCH, body, MESSAGE_HEADER + len);
 }
 
-/* Sends a check to this address from each of our addresses. */
+/*
+ * Sends a check with the number 0 to this address from each of our addresses. A
+ * peer that is too old for checks gets heartbeats instead (-1).
+ */
 static void
 send_checks(struct paths *paths, struct connection *conn, struct endpoint to,
     uint8_t ttl, uint64_t now)
@@ -305,6 +327,10 @@ diagnose(const struct paths *paths, const struct punch *punch)
 	enum nat_rating there =
 	    rate_nat(&punch->targets, punch->targets.at[0].port);
 
+	/*
+	 * Keep the earlier reason if this attempt has left out the NATs, or is
+	 * the first after a working path broke.
+	 */
 	if (punch->skips_nats ||
 	    (punch->misses == 0 && punch->missed == CAUSE_PATH_BROKEN))
 		return punch->missed;
@@ -464,7 +490,9 @@ begin_attempt(struct paths *paths, struct connection *conn, bool is_path_eval,
 }
 
 /*
- * Handles WIRE_PUNCH, in which the peer reports a round or the attempt's end.
+ * Handles WIRE_PUNCH, in which the peer reports a round or the end of the
+ * attempt. A round is only counted here; punch_tick() sends our next round, or
+ * joins an attempt that the peer has begun.
  */
 static void
 recv_round(struct paths *paths, struct connection *conn, const uint8_t *body,
@@ -500,10 +528,12 @@ recv_round(struct paths *paths, struct connection *conn, const uint8_t *body,
 	} else if ((round == 0 || round == ROUND_PATH_EVAL) &&
 	    punch->reports == 0) {
 		punch->peer_evaluates = round == ROUND_PATH_EVAL;
+		/* The peer has no path, so this is no longer an evaluation. */
 		if (!punch->peer_evaluates) {
 			free(punch->path_eval);
 			punch->path_eval = NULL;
 		}
+		/* A valid list counts as the first report. */
 		punch->reports = offer_read(paths, &punch->targets,
 		    ADDRESSES_MAX, body + MESSAGE_HEADER, len - MESSAGE_HEADER);
 		/*
@@ -554,18 +584,18 @@ punch_reset(struct connection *conn)
 static uint64_t
 try_without_nat(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct path *peer = path_of(conn);
+	struct path *path = path_of(conn);
 
 	if (!conn->outbound || !punch_has_checks(conn) ||
 	    !punch_is_between_nats(paths, conn))
 		return UINT64_MAX;
-	if (now < peer->punch.improve_due)
-		return peer->punch.improve_due;
+	if (now < path->punch.improve_due)
+		return path->punch.improve_due;
 	if (ratelimit_take(
-		&peer->punch.ratelimit, ATTEMPT_PAUSE / 5, ATTEMPT_CREDIT, now))
-		for (size_t i = 0; i < peer->addresses.count; i++)
-			send_checks(paths, conn, peer->addresses.at[i], 0, now);
-	return peer->punch.improve_due = now + IMPROVE_PAUSE;
+		&path->punch.ratelimit, ATTEMPT_PAUSE / 5, ATTEMPT_CREDIT, now))
+		for (size_t i = 0; i < path->addresses.count; i++)
+			send_checks(paths, conn, path->addresses.at[i], 0, now);
+	return path->punch.improve_due = now + IMPROVE_PAUSE;
 }
 
 /*
@@ -626,9 +656,11 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	}
 	if (!peer_began && !is_needed(paths, conn, now))
 		return UINT64_MAX;
+	/* A new connection gets FIRST_WAIT, unless the peer has no path. */
 	if ((!peer_began || punch->peer_evaluates) && !conn->shortcut &&
 	    !conn->established && due < conn->since + FIRST_WAIT)
 		due = conn->since + FIRST_WAIT;
+	/* Pause after a failure, unless a peer with checks has begun. */
 	if ((!peer_began || !punch_has_checks(conn)) && due < punch->due)
 		due = punch->due;
 	if (due > now)
@@ -663,6 +695,12 @@ tick_path_eval(struct paths *paths, struct connection *conn, uint64_t now)
 	return now;
 }
 
+/*
+ * Advances the attempt; one call can take several steps. In this order, it
+ * continues or abandons an evaluation, begins an attempt, sends the rounds that
+ * the peer has reported, chooses a pair, and handles timeouts. Setting "why"
+ * makes the attempt fail.
+ */
 uint64_t
 punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
@@ -692,7 +730,10 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	 */
 	if (conn->outbound && punch->npairs > 0 && punch->path_eval == NULL &&
 	    (!is_running(punch) || punch->round > 0)) {
-		/* Late answers of an attempt must not undo its choice. */
+		/*
+		 * Late answers of an attempt must not undo its choice. Outside
+		 * an attempt, accept only an answer to try_without_nat().
+		 */
 		if (is_running(punch) ||
 		    (!conn->features.pings &&
 			punch_is_between_nats(paths, conn) &&
@@ -702,6 +743,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 		}
 		punch->npairs = 0;
 	}
+	/* With a peer that is too old for checks, heartbeats show success. */
 	if (punch->state == PUNCH_REPEATING && !punch_has_checks(conn) &&
 	    conn->overlay_up)
 		succeed(paths, conn, now);
