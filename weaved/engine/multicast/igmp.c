@@ -1,3 +1,12 @@
+/*
+ * Reads IGMP and MLD messages, and writes queries; see igmp.h. view_packet()
+ * first reduces a frame to a "view": the destination, protocol and payload of
+ * its IPv4 or IPv6 packet. The two protocols differ mainly in the width of an
+ * address, so read_message() then handles both.
+ *
+ * A group is "wide" if its scope is wider than the link. Only wide groups are
+ * snooped; frames for link-local ones go to all hosts.
+ */
 #include "weaved/engine/multicast/igmp.h"
 
 #include <net/ethernet.h>
@@ -88,13 +97,14 @@ static struct ipaddr address_at(const uint8_t *, size_t);
 static void view_ipv4(const uint8_t *, struct packet_view *);
 static size_t view_ipv6(const uint8_t *, size_t, struct packet_view *);
 static bool view_packet(const struct frame *, struct packet_view *);
-static void report_group(
+static void notify_group(
     const uint8_t *, size_t, enum igmp_change, igmp_record *, void *);
 static void read_records(const struct packet_view *, igmp_record *, void *);
 static enum igmp_kind read_message(
     const struct packet_view *, igmp_record *, void *);
 static uint8_t *put_ethernet(uint8_t *, uint64_t, uint64_t, uint16_t);
 
+/* Reads an IPv4 address if width is 4, or an IPv6 address if it is 16. */
 static struct ipaddr
 address_at(const uint8_t *bytes, size_t width)
 {
@@ -134,7 +144,8 @@ view_ipv6(const uint8_t *ip, size_t len, struct packet_view *packet)
 }
 
 /*
- * Returns false unless the frame has an IP packet for a multicast MAC address.
+ * Fills *packet. Returns false unless the frame has an IP packet for a
+ * multicast MAC address.
  */
 static bool
 view_packet(const struct frame *frame, struct packet_view *packet)
@@ -165,50 +176,57 @@ view_packet(const struct frame *frame, struct packet_view *packet)
 	return true;
 }
 
+/* Calls on_group() for the address at "bytes", if that is a wide group. */
 static void
-report_group(const uint8_t *bytes, size_t width, enum igmp_change change,
-    igmp_record *record, void *arg)
+notify_group(const uint8_t *bytes, size_t width, enum igmp_change change,
+    igmp_record *on_group, void *arg)
 {
 	struct ipaddr group = address_at(bytes, width);
 
-	if (record != NULL && ipaddr_is_wide_group(group))
-		record(arg, group, change);
+	if (on_group != NULL && ipaddr_is_wide_group(group))
+		on_group(arg, group, change);
 }
 
 /*
- * Reports the group records of an IGMPv3 or MLDv2 report. Its header ends with
- * their number. Including no sources means leaving the group.
+ * Calls on_group() for the group records of an IGMPv3 or MLDv2 report. The last
+ * two bytes of the report's header give their number. Including no sources
+ * means leaving the group, and blocking sources may mean it.
  */
 static void
-read_records(const struct packet_view *packet, igmp_record *record, void *arg)
+read_records(const struct packet_view *packet, igmp_record *on_group, void *arg)
 {
-	struct group_record head;
+	struct group_record record;
 	size_t at = MESSAGE_HEADER;
 
 	for (size_t n = be16dec(packet->payload + MESSAGE_HEADER - 2);
-	    n > 0 && at + sizeof(head) + packet->width <= packet->len; n--) {
+	    n > 0 && at + sizeof(record) + packet->width <= packet->len; n--) {
 		enum igmp_change change = IGMP_JOINED;
 		size_t sources;
 
-		memcpy(&head, packet->payload + at, sizeof(head));
-		at += sizeof(head);
-		sources = ntohs(head.sources);
-		if (head.type == BLOCK_SOURCES ||
+		memcpy(&record, packet->payload + at, sizeof(record));
+		at += sizeof(record);
+		sources = ntohs(record.sources);
+		if (record.type == BLOCK_SOURCES ||
 		    (sources == 0 &&
-			(head.type == IS_INCLUDE || head.type == TO_INCLUDE)))
+			(record.type == IS_INCLUDE ||
+			    record.type == TO_INCLUDE)))
 			change = IGMP_LEFT;
-		report_group(
-		    packet->payload + at, packet->width, change, record, arg);
-		at +=
-		    (1 + sources) * packet->width + (size_t)head.aux_words * 4;
+		notify_group(
+		    packet->payload + at, packet->width, change, on_group, arg);
+		/* Skip the group, the sources and the aux data. */
+		at += (1 + sources) * packet->width +
+		    (size_t)record.aux_words * 4;
 	}
 }
 
-/* Classifies the packet. For a report, calls record(), unless that is NULL. */
+/*
+ * Classifies the packet. For a report, calls on_group(), unless that is NULL.
+ */
 static enum igmp_kind
-read_message(const struct packet_view *packet, igmp_record *record, void *arg)
+read_message(const struct packet_view *packet, igmp_record *on_group, void *arg)
 {
 	const bool ipv4 = packet->width == 4;
+	/* offset of the only group in a report before IGMPv3 and MLDv2 */
 	const size_t group_at = ipv4 ? 4 : MESSAGE_HEADER;
 	enum igmp_change change = ipv4 ? IGMP_JOINED_OLD : IGMP_JOINED;
 	uint8_t type;
@@ -237,12 +255,12 @@ read_message(const struct packet_view *packet, igmp_record *record, void *arg)
 		if (type == IGMP2_LEAVE || type == MLD1_DONE)
 			change = IGMP_LEFT;
 		if (packet->len >= group_at + packet->width)
-			report_group(packet->payload + group_at, packet->width,
-			    change, record, arg);
+			notify_group(packet->payload + group_at, packet->width,
+			    change, on_group, arg);
 		return IGMP_REPORT;
 	case IGMP3_REPORT:
 	case MLD2_REPORT:
-		read_records(packet, record, arg);
+		read_records(packet, on_group, arg);
 		return IGMP_REPORT;
 	default:
 		return IGMP_OTHER;
@@ -250,12 +268,13 @@ read_message(const struct packet_view *packet, igmp_record *record, void *arg)
 }
 
 enum igmp_kind
-igmp_read(const struct frame *frame, igmp_record *record, void *arg)
+igmp_read(const struct frame *frame, igmp_record *on_group, void *arg)
 {
 	struct packet_view packet;
 
-	return view_packet(frame, &packet) ? read_message(&packet, record, arg)
-					   : IGMP_OTHER;
+	return view_packet(frame, &packet)
+	    ? read_message(&packet, on_group, arg)
+	    : IGMP_OTHER;
 }
 
 bool

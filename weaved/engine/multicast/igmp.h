@@ -26,11 +26,11 @@ enum igmp_change {
 typedef void igmp_record(void *arg, struct ipaddr group, enum igmp_change);
 
 /*
- * Classifies a frame that frame_decode() has seen. For a report, calls record()
- * for each group that is not link-local.
+ * Classifies a frame that frame_decode() has seen. For a report, calls
+ * on_group() for each group that is not link-local.
  */
 enum igmp_kind igmp_read(
-    const struct frame *frame, igmp_record *record, void *arg);
+    const struct frame *frame, igmp_record *on_group, void *arg);
 /*
  * Finds the group to which a frame goes. Returns false for the frames that all
  * hosts must get (RFC 4541, 2.1.2): link-local groups, IGMP and MLD, and

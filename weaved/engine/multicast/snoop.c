@@ -1,3 +1,20 @@
+/*
+ * Learns which multicast groups have listeners on this host's bridge; snoop.h
+ * has the reasons. Two timers run:
+ *
+ *   periodic  every SNOOP_INTERVAL: one query for each IP version
+ *   step      every SNOOP_STEP during a probe: sends the probe's queries, and
+ *             counts down snoop->learning and each probed group's "steps"
+ *
+ * A probe of all groups lasts until "learning" is 0. A probe of one group
+ * removes the group when its "steps" is 0, unless a report comes first.
+ * snoop_tick() derives the state; the first that applies wins:
+ *
+ *   ROUTER    a router queries our bridge, so we neither query nor learn
+ *   FULL      the table has recently refused a group
+ *   LEARNING  a probe of all groups is running
+ *   ON        the table is complete
+ */
 #include "weaved/engine/multicast/snoop.h"
 
 #include <sys/param.h>
@@ -54,6 +71,10 @@ snoop_probe(struct snoop *snoop, uint64_t now)
 	start_queries(snoop, true, now);
 }
 
+/*
+ * Starts a probe of one group, unless one is running. The step after the last
+ * query leaves time for its answer.
+ */
 static void
 probe_group(struct snoop *snoop, struct snoop_group *group, uint64_t now)
 {
@@ -80,6 +101,7 @@ find_position(const struct snoop *snoop, struct ipaddr addr)
 	return low;
 }
 
+/* Applies one group of a pod's report to the table. */
 static void
 take_record(void *arg, struct ipaddr addr, enum igmp_change change)
 {
@@ -106,6 +128,7 @@ take_record(void *arg, struct ipaddr addr, enum igmp_change change)
 		snoop->n++;
 		snoop->changed = true;
 	}
+	/* This also clears "silent", and ends a probe of the group. */
 	*group = (struct snoop_group){
 	    addr, .slow = change == IGMP_JOINED_OLD || (known && group->slow)};
 }
@@ -123,6 +146,7 @@ snoop_frame(
 
 	switch (igmp_read(frame, learns ? take_record : NULL, &reading)) {
 	case IGMP_REPORT:
+		/* Pass a report only if a router may be where it is going. */
 		return now <
 		    (local ? snoop->any_router_until : snoop->router_until);
 	case IGMP_ROUTER:
@@ -152,8 +176,9 @@ snoop_router_rumour(struct snoop *snoop, uint64_t now)
 }
 
 /*
- * During a probe, its next query stands for the periodic one, whose long
- * response time would delay the answers.
+ * Sends the periodic queries, and probes the groups that have not answered the
+ * last ones. During a probe, its next query stands for the periodic one, whose
+ * long response time would delay the answers.
  */
 static void
 query_periodically(struct snoop *snoop, snoop_query *query, uint64_t now)
