@@ -1,6 +1,22 @@
 /*
- * Decides where a frame goes; see forward.h. forward_local() handles frames
- * from the TAP, and forward_remote() those from neighbours.
+ * Decides where a frame goes; see forward.h. frame->first is the peer where the
+ * frame entered the mesh, frame->last the peer where it will leave, and "from"
+ * the neighbour that has sent it to us, if any.
+ *
+ * forward_local() handles a frame from the TAP. It drops bad frames and echoes,
+ * answers pings to the daemon, and learns the source MAC. With host-ranges,
+ * forward->choose() does the rest. Otherwise the first rule that applies wins:
+ *
+ * 1. The destination MAC is known, or is that of a pinged daemon: send the
+ *    frame towards that peer, or drop it if the MAC is on this host.
+ * 2. The source floods too many unicast frames: drop the frame.
+ * 3. It is the first ARP request for an address: send it to the owner.
+ * 4. Flood it along the broadcast tree.
+ *
+ * forward_remote() handles a frame from a neighbour. It relays the frame if
+ * frame->last is another peer, and otherwise calls forward_deliver(). Each copy
+ * of a flooded frame has the next hop as frame->last, so every host on the way
+ * delivers the frame and floods it on.
  */
 #include "weaved/engine/overlay/forward.h"
 
@@ -91,6 +107,7 @@ forward_guess_owner(struct forward *forward, const struct frame *frame)
 	uint16_t type = be16dec(packet - 2);
 	uint32_t addr = 0;
 
+	/* The offsets are those of the IP destination, or of ARP's target. */
 	if (frame->class == FRAME_IPV4)
 		addr = be32dec(packet + 16);
 	else if (type == ETHERTYPE_ARP && frame->len >= FRAME_ETHERNET + 28)
@@ -144,7 +161,9 @@ forward_flood(
 		forward->ops->send_unrouted(forward->arg, frame, now);
 }
 
-/* Learns that the frame's source is at the peer frame->first. */
+/*
+ * Learns that the frame's source is at the peer frame->first, and counts moves.
+ */
 static void
 forward_learn(struct forward *forward, const struct frame *frame, uint64_t now)
 {
@@ -226,8 +245,9 @@ forward_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
 }
 
 /*
- * Limits the flooding of unicast frames to unknown addresses. Each copy after
- * the first is charged to the source MAC.
+ * Returns false if a unicast frame to an unknown address exceeds its source
+ * MAC's limit. Each copy after the first costs 1 / FORWARD_UNKNOWN_RATE seconds
+ * of that MAC's credit.
  */
 static bool
 forward_may_flood(
@@ -383,6 +403,7 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	forward_learn(forward, frame, now);
 	if (forward_recv_arp(forward, frame))
 		return;
+	/* Spanning tree and needless multicast reports stay on this host. */
 	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0 ||
 	    joins_solicited_node(frame) ||
 	    !forward_snoop(forward, frame, now)) {
@@ -454,6 +475,7 @@ forward_deliver(
 		frame->for_bridge = true;
 		return;
 	}
+	/* Remember the frame for forward_is_echo(). */
 	digest = frame_digest(frame);
 	forward->echoes[digest % FORWARD_ECHOES] =
 	    (struct forward_echo){digest, now + FORWARD_ECHO_TIME};

@@ -1,4 +1,23 @@
-/* A lane's receive path, from its UDP socket to the TAP. */
+/*
+ * A lane's receive path, from its UDP socket to the TAP. A packet is one buffer
+ * that was read from the socket. With UDP_GRO it holds several datagrams, and
+ * each datagram holds frames. lane_udp_readable() takes them through these
+ * steps:
+ *
+ * 1. read_packets() fills lane->in.
+ * 2. split_packet() cuts each packet into datagrams. Consecutive datagrams of
+ *    one peer collect in lane->batch.
+ * 3. process_batch() decrypts them, and gives them to the peer's sleeve.
+ *    forward.c then relays each frame, or has it passed to lane_inject().
+ * 4. With several lanes, the frame waits in lane->incoming until the lane has
+ *    released the lock.
+ * 5. Under load (lane->queueing), the frame waits in the fair queue
+ *    lane->remote until lane_deliver() takes it out.
+ * 6. lane->coalesce joins frames into super-frames, and lane_write() writes
+ *    them to the TAP.
+ *
+ * In steps 4 and 5, a frame stays in its packet's buffer.
+ */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <sys/param.h>
@@ -22,15 +41,15 @@
 #define YIELD_BUFFERS 32
 
 static size_t buffers_of(const struct virtio_net_hdr *, size_t);
-static void inject(struct lane *, const struct lane_incoming *);
-static void receive_batch(struct lane *, uint64_t);
-static void receive_datagram(
+static void queue_or_coalesce(struct lane *, const struct lane_incoming *);
+static void process_batch(struct lane *, uint64_t);
+static void add_to_batch(
     struct lane *, struct packet *, size_t, const struct endpoint *, uint64_t);
-static void receive_packet(
+static void split_packet(
     struct lane *, struct packet *, const struct endpoint *, uint64_t);
-static bool receive_all(struct lane *, size_t *, size_t *);
-static void limit_packets(struct lane *, size_t);
-static void renew(struct lane *, struct packet **);
+static bool read_packets(struct lane *, size_t *, size_t *);
+static void adapt_rx_budget(struct lane *, size_t);
+static void renew_buffer(struct lane *, struct packet **);
 
 /*
  * Frames to the TAP.
@@ -87,8 +106,12 @@ lane_deliver(struct lane *lane)
 	fq_done(lane->remote);
 }
 
+/*
+ * Puts the frame into lane->remote, making room if that is full, or passes it
+ * straight to lane->coalesce.
+ */
 static void
-inject(struct lane *lane, const struct lane_incoming *frame)
+queue_or_coalesce(struct lane *lane, const struct lane_incoming *frame)
 {
 	if (!lane->queueing || frame->packet == NULL) {
 		coalesce_put(
@@ -105,7 +128,7 @@ void
 lane_inject_deferred(struct lane *lane)
 {
 	for (size_t i = 0; i < lane->nincoming; i++)
-		inject(lane, &lane->incoming[i]);
+		queue_or_coalesce(lane, &lane->incoming[i]);
 	lane->nincoming = 0;
 }
 
@@ -121,7 +144,7 @@ lane_inject(struct lane *lane, const struct frame *frame)
 	    (uint32_t)frame->len, frame->partial};
 
 	if (!lane->deferring || incoming.packet == NULL) {
-		inject(lane, &incoming);
+		queue_or_coalesce(lane, &incoming);
 		return;
 	}
 	if (lane->nincoming == LANE_INCOMING)
@@ -133,8 +156,12 @@ lane_inject(struct lane *lane, const struct frame *frame)
  * Packets from the socket.
  */
 
+/*
+ * Handles and empties lane->batch. The lock is released during the decryption,
+ * so that other lanes can work.
+ */
 static void
-receive_batch(struct lane *lane, uint64_t now)
+process_batch(struct lane *lane, uint64_t now)
 {
 	struct overlay *overlay = lane->overlay;
 	struct overlay_conn *conn;
@@ -168,9 +195,13 @@ receive_batch(struct lane *lane, uint64_t now)
 	lane_unlock(lane, now);
 }
 
-/* Moves the first len bytes of the packet into the batch, as a datagram. */
+/*
+ * Moves the first len bytes of the packet into the batch, as a datagram.
+ * Processes the batch first if it is full or from another peer. A datagram
+ * begins with its sender's peer ID.
+ */
 static void
-receive_datagram(struct lane *lane, struct packet *packet, size_t len,
+add_to_batch(struct lane *lane, struct packet *packet, size_t len,
     const struct endpoint *from, uint64_t now)
 {
 	uint8_t *data = packet_pull(packet, len);
@@ -183,7 +214,7 @@ receive_datagram(struct lane *lane, struct packet *packet, size_t len,
 	}
 	name = peername_get(data);
 	if (lane->nbatch == PACKET_DATAGRAMS || name != lane->batch_name)
-		receive_batch(lane, now);
+		process_batch(lane, now);
 	lane->batch_name = name;
 	datagram = &lane->batch[lane->nbatch++];
 	*datagram = (struct sleeve_datagram){.data = data + PEERNAME_LEN,
@@ -195,17 +226,18 @@ receive_datagram(struct lane *lane, struct packet *packet, size_t len,
 }
 
 static void
-receive_packet(struct lane *lane, struct packet *packet,
+split_packet(struct lane *lane, struct packet *packet,
     const struct endpoint *from, uint64_t now)
 {
 	size_t segment = packet->segment != 0 ? packet->segment : packet->len;
 
+	/* A packet that fills its buffer may have been cut off. */
 	if (packet->len >= PACKET_DATA_MAX) {
 		lane->drop[DROP_TRUNCATED]++;
 		return;
 	}
 	do
-		receive_datagram(
+		add_to_batch(
 		    lane, packet, MIN(segment, packet->len), from, now);
 	while (packet->len != 0);
 }
@@ -218,18 +250,18 @@ receive_packet(struct lane *lane, struct packet *packet,
  * up all packets.
  */
 static bool
-receive_all(struct lane *lane, size_t *count, size_t *bytes)
+read_packets(struct lane *lane, size_t *count, size_t *bytes)
 {
 	size_t errors = 0;
-	int more;
+	int result;
 
 	*bytes = *count = 0;
 	while (*count < lane->rx_budget && errors < ERRORS_IN) {
-		more = udp_receive(lane->sockets[LANE_DF].fd, lane->in[*count],
-		    &lane->from[*count]);
-		if (more == 0)
+		result = udp_receive(lane->sockets[LANE_DF].fd,
+		    lane->in[*count], &lane->from[*count]);
+		if (result == 0)
 			break;
-		if (more == -1) {
+		if (result == -1) {
 			errors++;
 			continue;
 		}
@@ -247,7 +279,7 @@ receive_all(struct lane *lane, size_t *count, size_t *bytes)
  * So if the last packets were much work, receives fewer next time.
  */
 static void
-limit_packets(struct lane *lane, size_t count)
+adapt_rx_budget(struct lane *lane, size_t count)
 {
 	if (lane->frames_in > FRAMES_IN)
 		lane->rx_budget = 1 + count * FRAMES_IN / lane->frames_in;
@@ -261,7 +293,7 @@ limit_packets(struct lane *lane, size_t count)
  * packet.
  */
 static void
-renew(struct lane *lane, struct packet **packet)
+renew_buffer(struct lane *lane, struct packet **packet)
 {
 	while ((*packet)->holders > 1 &&
 	    packet_pool_left(lane->pool) < PACKETS_REMOTE_LOW)
@@ -281,7 +313,7 @@ lane_received(struct lane *lane, size_t count)
 		coalesce_flush(lane->coalesce);
 	lane->queueing = false;
 	for (size_t i = 0; i < count; i++)
-		renew(lane, &lane->in[i]);
+		renew_buffer(lane, &lane->in[i]);
 }
 
 /*
@@ -292,21 +324,21 @@ size_t
 lane_udp_readable(struct lane *lane, uint64_t now)
 {
 	size_t count, bytes;
-	bool failed = receive_all(lane, &count, &bytes);
+	bool had_errors = read_packets(lane, &count, &bytes);
 
 	lane->queueing = bytes > LANE_BATCH_BYTES || !fq_empty(lane->remote);
 	lane->frames_in = 0;
 	for (size_t i = 0; i < count; i++)
-		receive_packet(lane, lane->in[i], &lane->from[i], now);
-	receive_batch(lane, now);
-	limit_packets(lane, count);
+		split_packet(lane, lane->in[i], &lane->from[i], now);
+	process_batch(lane, now);
+	adapt_rx_budget(lane, count);
 	lane_received(lane, count);
 	now = lane_lock(lane, now);
 	/*
 	 * Read the error queue: its entries make receiving fail, or wake us
 	 * when there is no packet.
 	 */
-	if (failed || count == 0)
+	if (had_errors || count == 0)
 		overlay_read_errors(lane->overlay, lane->sockets[LANE_DF].fd,
 		    (struct ipaddr){0}, now);
 	overlay_end_batch(lane->overlay, now);

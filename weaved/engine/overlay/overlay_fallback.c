@@ -4,6 +4,16 @@
  * peers relay, or inside a message of the TCP connection. A relay is also used
  * while UDP is lossy. The top of mesh/paths/paths.c has the rules for the
  * choice.
+ *
+ * Sealing puts a datagram that only its peer can decrypt into an outer frame. A
+ * detour is the use of a relay although UDP works. Here "conn" is the
+ * connection or shortcut to the peer at the far end, and "hop" that to the next
+ * neighbour on the way; they are the same if there is no relay.
+ *
+ * For each frame, fallback_choose() selects a sleeve and calls
+ * sleeve_set_fallback(), where an MTU of 0 means plain UDP. Otherwise that
+ * sleeve gives its encrypted packets to fallback_send(). They arrive in
+ * fallback_receive_frame() by a relay, or in fallback_receive_message() by TCP.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -36,7 +46,8 @@ static void compare_paths(struct overlay_conn *, uint64_t);
 static void record_use(struct overlay_conn *, uint64_t);
 static void send_sealed(
     struct overlay_conn *, struct overlay_conn *, struct packet *, uint64_t);
-static void receive(struct overlay_conn *, const uint8_t *, size_t, uint64_t);
+static void receive_datagram(
+    struct overlay_conn *, const uint8_t *, size_t, uint64_t);
 
 /*
  * Returns true if datagrams to this neighbour should use the TCP fallback. They
@@ -164,6 +175,15 @@ record_use(struct overlay_conn *conn, uint64_t now)
 	compare_paths(conn, now);
 }
 
+/*
+ * A frame is "own" if it comes from this host and is for one peer. The cases:
+ *
+ *   not own, or own and for "hop"  the sleeve of "hop", by UDP or TCP; an own
+ *                                  frame takes the detour if there is one
+ *   own, no keys for its peer      the same, so relays can read the frame
+ *   own, with such keys            the sleeve of that peer, sealed, or by UDP
+ *                                  if that is a shortcut that works
+ */
 struct overlay_conn *
 fallback_choose(
     struct overlay_conn *hop, const struct frame *frame, uint64_t now)
@@ -176,6 +196,7 @@ fallback_choose(
 
 	if (own && frame->last == hop->peer) {
 		record_use(hop, now);
+		/* Only here, "conn" is the relay of the detour. */
 		if (hop->detour && (conn = fallback_hop(hop)) != hop &&
 		    conn != NULL) {
 			sleeve_set_fallback(
@@ -253,7 +274,7 @@ fallback_send(void *arg, struct packet *packet, uint64_t now)
 
 /* Decrypts in place; "data" lies in a buffer that the engine has read into. */
 static void
-receive(
+receive_datagram(
     struct overlay_conn *conn, const uint8_t *data, size_t len, uint64_t now)
 {
 	struct sleeve_datagram datagram = {
@@ -277,6 +298,7 @@ fallback_receive_frame(
 	/* The peer has a shortcut that we have lost; a new one replaces it. */
 	if (conn == NULL && overlay->ops->want != NULL)
 		overlay->ops->want(overlay->conf.paths, frame->first, now);
+	/* "unsealing" refuses an outer frame inside another one. */
 	if (conn == NULL || !conn->has_key || overlay->unsealing) {
 		overlay_drop(overlay, DROP_UNKNOWN_NAME);
 		return;
@@ -284,8 +306,8 @@ fallback_receive_frame(
 	conn->peer_mtu = mtu < MTU_LEAST ? MTU_LEAST : mtu;
 	overlay->came_by = neighbour;
 	overlay->unsealing = true;
-	receive(conn, frame->data + FRAME_ETHERNET, frame->len - FRAME_ETHERNET,
-	    now);
+	receive_datagram(conn, frame->data + FRAME_ETHERNET,
+	    frame->len - FRAME_ETHERNET, now);
 	overlay->unsealing = false;
 	overlay->came_by = PEERNAME_UNKNOWN;
 }
@@ -294,10 +316,11 @@ void
 fallback_receive_message(
     struct overlay_conn *conn, const uint8_t *body, size_t len, uint64_t now)
 {
+	/* An empty message announces that the peer accepts datagrams. */
 	if (len == 0)
 		conn->accepts_fallback = true;
 	else if (!conn->shortcut && len <= UINT16_MAX) {
-		receive(conn, body, len, now);
+		receive_datagram(conn, body, len, now);
 		coalesce_flush(conn->overlay->lane->coalesce);
 	}
 }
@@ -308,6 +331,7 @@ fallback_accepts(
 {
 	if (!conn->shortcut && !conn->overlay->unsealing)
 		return true;
+	/* The datagram holds a frame, so no ping needs the relay. */
 	conn->overlay->came_by = PEERNAME_UNKNOWN;
 	record_use(conn, now);
 	return frame->first == conn->peer &&
@@ -341,6 +365,10 @@ fallback_tick(struct overlay_conn *conn, uint64_t now)
 	 * would keep showing the fallback's MTU.
 	 */
 	sleeve_set_fallback(conn->sleeve, 0, now);
+	/*
+	 * The peer's UDP address is new. For a shortcut, report that it works.
+	 * Otherwise notify the peer of the address that we see.
+	 */
 	if (!endpoint_equal(remote, conn->last_reported)) {
 		conn->last_reported = remote;
 		endpoint_put(remote, reflexive);

@@ -6,6 +6,16 @@
  * The kernel forwards only frames between this host and its neighbours. The
  * engine sends all others by sleeve: broadcasts, frames that another peer must
  * relay, and frames to unknown addresses.
+ *
+ * The kernel knows each peer by its short id, a 12-bit number from the
+ * topology. The VNI of a VXLAN packet has the short ids of the frame's first
+ * and last peer. FAST_IDS stands for no id. A "miss" is a received frame that
+ * the kernel leaves to us. A connection passes these stages, named after its
+ * fields:
+ *
+ *   fast_ready  the parent has set up ESP, or none is needed; heartbeats begin
+ *   fast_works  heartbeats pass in both directions
+ *   fast_id     the kernel forwards frames to the peer; see update_hop()
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -103,6 +113,10 @@ overlay_fast_changed(struct overlay *overlay)
  * The kernel's copy of our table of MAC addresses.
  */
 
+/*
+ * Enters the MAC address under its peer's short id. Returns false if it does
+ * not fit, or if update_table() has not seen the peer own that id.
+ */
 static bool
 mirror_put(void *arg, const uint8_t *mac, uint64_t peer)
 {
@@ -194,6 +208,7 @@ overlay_fast_prepare(struct overlay_conn *conn, const struct mesh_link *link)
 {
 	struct overlay *overlay = conn->overlay;
 
+	/* Two weaved hosts encrypt by sleeve, unless fast_always is set. */
 	if (overlay->fast == NULL || !switch_has(&conn->sw, OVERLAY_FASTDP) ||
 	    (link->has_key && link->weaved && !overlay->conf.fast_always))
 		return;
@@ -317,8 +332,8 @@ static void
 send_heartbeat(struct overlay_conn *conn, uint64_t now)
 {
 	struct overlay *overlay = conn->overlay;
-	uint32_t to = overlay->ops->short_id(overlay->mesh, conn->peer);
-	uint32_t from =
+	uint32_t to_id = overlay->ops->short_id(overlay->mesh, conn->peer);
+	uint32_t from_id =
 	    overlay->ops->short_id(overlay->mesh, overlay->conf.name);
 	struct sleeve_result result = {0};
 	struct packet *packet;
@@ -337,11 +352,12 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	if (conn->fastdp.unreported == 2)
 		sleeve_probe_small(conn->sleeve, now);
 	conn->fastdp.mtu_exceeded = VXLAN_HEADER_LEN + len > UDP_DATA_MAX;
-	if (conn->fastdp.mtu_exceeded || to >= FAST_IDS || from >= FAST_IDS ||
-	    !overlay->fast->on || (packet = packet_get(overlay->pool)) == NULL)
+	if (conn->fastdp.mtu_exceeded || to_id >= FAST_IDS ||
+	    from_id >= FAST_IDS || !overlay->fast->on ||
+	    (packet = packet_get(overlay->pool)) == NULL)
 		return;
 	vxlan_put_header(packet_append(packet, VXLAN_HEADER_LEN),
-	    vxlan_vni((uint16_t)to, (uint16_t)from));
+	    vxlan_vni((uint16_t)to_id, (uint16_t)from_id));
 	frame = packet_append(packet, len);
 	vxlan_build_heartbeat(frame, len, conn->uid, mtu);
 	packet_end_datagram(packet);
@@ -496,7 +512,7 @@ conn_at(struct overlay *overlay, uint32_t addr, uint64_t first)
  */
 static void
 recv_heartbeat(struct overlay_conn *conn, const struct packet *packet,
-    uint32_t from, uint64_t now)
+    uint32_t from_addr, uint64_t now)
 {
 	const struct overlay_message report = {OVERLAY_FASTDP, FASTDP_RECEIVED};
 
@@ -504,8 +520,9 @@ recv_heartbeat(struct overlay_conn *conn, const struct packet *packet,
 		overlay_drop(conn->overlay, DROP_BAD_SPECIAL);
 		return;
 	}
-	if (ipaddr_ipv4(conn->fast_remote.addr) != from) {
-		conn->fast_remote.addr = ipaddr_from_ipv4(from);
+	if (ipaddr_ipv4(conn->fast_remote.addr) != from_addr) {
+		conn->fast_remote.addr = ipaddr_from_ipv4(from_addr);
+		/* This makes overlay_fast_tick() call update_hop(). */
 		conn->fast_works = false;
 	}
 	if (fastdp_recv_heartbeat(&conn->fastdp, now))
@@ -524,8 +541,8 @@ recv_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 	struct overlay_conn *conn;
 	struct fast_miss miss;
 	struct frame frame = {0};
-	uint16_t last, first;
-	uint32_t from;
+	uint16_t last_id, first_id;
+	uint32_t from_addr;
 
 	/*
 	 * A struct fast_miss precedes each frame that the kernel did not pass.
@@ -537,12 +554,12 @@ recv_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 		return;
 	memcpy(&miss, packet->data, sizeof(miss));
 	packet_pull(packet, sizeof(miss));
-	vxlan_vni_split(ntohl(miss.vni), &last, &first);
-	from = ntohl(miss.from);
+	vxlan_vni_split(ntohl(miss.vni), &last_id, &first_id);
+	from_addr = ntohl(miss.from);
 	frame.data = packet->data;
 	frame.len = packet->len;
-	frame.first = fast->owners[first];
-	frame.last = fast->owners[last];
+	frame.first = fast->owners[first_id];
+	frame.last = fast->owners[last_id];
 	if (frame.first == PEERNAME_UNKNOWN || frame.last == PEERNAME_UNKNOWN) {
 		overlay_drop(overlay, DROP_UNKNOWN_PEER);
 		return;
@@ -550,12 +567,12 @@ recv_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 	if (vxlan_is_special(packet->data, packet->len)) {
 		conn = overlay_conn_of_peer(overlay, frame.first);
 		if (conn != NULL && conn->fastdp.on)
-			recv_heartbeat(conn, packet, from, now);
+			recv_heartbeat(conn, packet, from_addr, now);
 		else
 			overlay_drop(overlay, DROP_BAD_SPECIAL);
 		return;
 	}
-	conn = conn_at(overlay, from, frame.first);
+	conn = conn_at(overlay, from_addr, frame.first);
 	frame_decode(&frame);
 	if (conn == NULL) {
 		overlay_drop(overlay, DROP_UNKNOWN_NAME);

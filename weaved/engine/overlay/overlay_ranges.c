@@ -3,6 +3,12 @@
  * whether it is accepted (docs/security.md). A frame is accepted only if it is
  * encrypted with the session keys of its first sender, so relays forward only
  * the outer frames of sealed datagrams.
+ *
+ * read_ends() finds a frame's source and destination IP address, its "ends",
+ * and the kind of its receiver. ranged_send() uses them for frames from the
+ * TAP, and ranged_accepts() for frames from peers. Both require that the
+ * sending host owns the source address. A host (struct range_holder) owns a
+ * range if the table gives the range to its peer ID and its host key.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -24,7 +30,7 @@
 
 /* The kind of receiver that a frame has. */
 enum dest {
-	DEST_NONE,
+	DEST_NONE, /* the frame must not pass */
 	DEST_OWNER, /* the owner of the address "to" */
 	DEST_ALL,
 	/* the host of the MAC address, for a link-local destination */
@@ -71,6 +77,7 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 
 	ends->from = ip6_extract(&overlay->conf.ip6map, source);
 	ends->to = ip6_extract(&overlay->conf.ip6map, destination);
+	/* ip[6] is the next header, and ip[7] the hop limit. */
 	if (ip[7] != DISCOVERY_HOPS || ip[6] == IPPROTO_TCP ||
 	    ip[6] == IPPROTO_UDP)
 		return dest;
@@ -87,6 +94,10 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 		ends->to = target;
 		return DEST_OWNER;
 	}
+	/*
+	 * An advertisement must come from its target or from a link-local
+	 * address. The target then counts as its source.
+	 */
 	if (icmp[0] != ND_NEIGHBOR_ADVERT ||
 	    (ends->from != target && !is_link_local(source)))
 		return DEST_NONE;
@@ -95,9 +106,9 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 }
 
 /*
- * Decides by IP address who gets a frame. A broadcast MAC address is never
- * enough to send it to all hosts; otherwise one false entry in a pod's
- * neighbour table would expose that pod's packets to all hosts.
+ * Fills *ends, and decides by IP address who gets a frame. A broadcast MAC
+ * address is never enough to send it to all hosts; otherwise one false entry in
+ * a pod's neighbour table would expose that pod's packets to all hosts.
  */
 static inline enum dest
 read_ends(
@@ -118,13 +129,14 @@ read_ends(
 		return read_ipv6(overlay, packet, len, ends);
 	if (frame->len < ARP_LEN || memcmp(packet - 2, arp, sizeof(arp)) != 0)
 		return DEST_NONE;
+	/* ARP's sender and target address */
 	ends->from = be32dec(packet + 14);
 	ends->to = be32dec(packet + 24);
 	/* Gratuitous ARP concerns all hosts. */
 	return ends->from == ends->to ? DEST_ALL : DEST_OWNER;
 }
 
-/* Returns true if the address is in a range of this host. Caches that range. */
+/* Returns true if the address is in a range of "host". Caches that range. */
 static inline bool
 owns(const struct overlay *overlay, struct range_holder *host, uint32_t addr)
 {
@@ -168,6 +180,13 @@ overlay_set_ranges(struct overlay *overlay, const struct ranges *table)
 		ranged_bind(overlay, &conn->holder);
 }
 
+/*
+ * Outer frames pass, because their contents are checked when they are unsealed.
+ * Any other frame must go from this peer to this host. Unless it is a test
+ * frame, the peer must own its source, and we must own a DEST_OWNER
+ * destination. For a sourceless frame, it is enough that the peer has any
+ * range.
+ */
 bool
 ranged_accepts(
     struct overlay_conn *conn, const struct frame *frame, uint64_t now)

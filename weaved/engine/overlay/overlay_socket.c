@@ -1,4 +1,22 @@
-/* Sends packets, queues them while a socket is full, and reads its errors. */
+/*
+ * Sends packets, queues them while a socket is full, and reads its errors. A
+ * packet holds one or more datagrams for one peer. A run is the datagrams that
+ * one UDP_SEGMENT call sends. socket_for() chooses among a lane's sockets
+ * (weaved/shared/lanes.h): with or without DF, and on the mesh's port or the
+ * lane's own.
+ *
+ * A packet is sent in one of two modes:
+ *
+ *   now       overlay_socket_send() calls socket_submit(), with the lock
+ *   deferred  overlay_socket_defer() keeps it in lane->outgoing, and
+ *             overlay_socket_send_deferred() encrypts and sends it without the
+ *             lock. overlay_socket_finish() gives what is left to
+ *             socket_submit().
+ *
+ * socket_submit() calls socket_push(), which handles all errors. If the socket
+ * is full, the packet waits in sock->waiting for lane_udp_writable(). An
+ * "error" is 0 or an errno value.
+ */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <errno.h>
@@ -226,8 +244,9 @@ socket_try_twice(
 
 /*
  * A send may be refused because of an error that an earlier packet, perhaps to
- * another peer, left on the socket. So send the packet once more, unless the
- * error queue confirms that it is too big.
+ * another peer, left on the socket. So this function sends the datagram once
+ * more, unless the error queue confirms that it is too big. Returns the final
+ * error, and sets *path_mtu to the path MTU in the error queue, or 0.
  */
 static int
 socket_retry_datagram(struct overlay *overlay, int fd,
@@ -369,7 +388,10 @@ overlay_socket_send(void *arg, bool df, struct packet *packet,
 		    overlay, socket_for(conn, df, packet), packet, result, now);
 		return;
 	}
-	/* Ignore errors, because the missing answer fails the port's test. */
+	/*
+	 * The packet tests the own port of the lane packet->lane. Ignore
+	 * errors, because the missing answer fails the test.
+	 */
 	udp_send(overlay->lanes[packet->lane]->sockets[LANE_OWN_DF].fd, packet,
 	    1, packet->len);
 	packet_put(overlay->pool, packet);
