@@ -1,4 +1,26 @@
-/* Finds the path MTU by a search with test packets; see pmtu.h. */
+/*
+ * Finds the path MTU by a search with test packets; see pmtu.h. Sizes are
+ * overlay MTUs, except pmtu->path. A search narrows the gap between "good", the
+ * largest size known or assumed to pass, and "bad", the smallest size that
+ * fails.
+ *
+ *   state   tests      if the test passes           if it fails
+ *   SEARCH  candidate  raises "good"                lowers "bad"
+ *   CHECK   mtu        GROW if pmtu->path allows    SEARCH below mtu
+ *   GROW    mtu + 1    SEARCH above mtu             IDLE
+ *
+ * A search begins, too, when the kernel reports a smaller path MTU, and ends in
+ * IDLE when the gap is closed. While the kernel allows more, IDLE goes to GROW
+ * every GROW_INTERVAL.
+ *
+ * A test of one size consists of tries, each one packet. It passes with the
+ * first acknowledgement. When it fails depends on the caller:
+ *
+ *   pmtu_tick()  after TICK_TRIES unanswered tries
+ *   pmtu_try()   after STRIKES strikes, or in GROW after GROW_TRIES tries. A
+ *                strike is a lost try whose control probes, the small packets
+ *                behind it, have all arrived.
+ */
 #include "weaved/engine/sleeve/pmtu.h"
 
 #include <sys/param.h>
@@ -107,23 +129,24 @@ pmtu_idle(struct pmtu *pmtu, uint64_t now)
 bool
 pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 {
-	const uint32_t before = pmtu->path;
-	uint32_t mtu;
+	const uint32_t old_path = pmtu->path;
+	uint32_t allowed;
 
 	if (path == 0 || path > PMTU_UNLIMITED)
 		path = PATH_USUAL;
 	if (path < pmtu->outer + UDP_PAYLOAD_MIN)
 		path = pmtu->outer + UDP_PAYLOAD_MIN;
 	pmtu->path = path;
-	mtu = path - pmtu->overhead;
-	if (path > before && pmtu->mtu < mtu && pmtu_is_done(pmtu))
+	allowed = path - pmtu->overhead;
+	if (path > old_path && pmtu->mtu < allowed && pmtu_is_done(pmtu))
 		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
-	if (pmtu->mtu <= mtu)
+	if (pmtu->mtu <= allowed)
 		return false;
-	pmtu->good = mtu < ASSUMED_GOOD ? mtu : ASSUMED_GOOD;
-	pmtu->bad = mtu + 1;
+	/* The MTU in use is too large. Use the allowed one while we search. */
+	pmtu->good = allowed < ASSUMED_GOOD ? allowed : ASSUMED_GOOD;
+	pmtu->bad = allowed + 1;
 	pmtu->verified = false;
-	pmtu->mtu = mtu;
+	pmtu->mtu = allowed;
 	pmtu_begin_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
 	return true;
 }
@@ -137,12 +160,12 @@ static uint32_t
 pmtu_next(const struct pmtu *pmtu)
 {
 	uint32_t usual = PATH_USUAL - pmtu->overhead;
-	uint32_t most = pmtu->path - pmtu->overhead;
+	uint32_t allowed = pmtu->path - pmtu->overhead;
 
-	if (pmtu->good < usual && usual < pmtu->bad && usual < most)
+	if (pmtu->good < usual && usual < pmtu->bad && usual < allowed)
 		return usual;
-	if (pmtu->good <= most && most < pmtu->bad)
-		return most;
+	if (pmtu->good <= allowed && allowed < pmtu->bad)
+		return allowed;
 	if (pmtu->good == usual)
 		return usual + 1;
 	return (pmtu->good + pmtu->bad) / 2;
@@ -198,23 +221,23 @@ pmtu_check_failed(struct pmtu *pmtu, uint64_t now)
 }
 
 /*
- * Handles the result of a test. "good" says that a packet of the tested size
+ * Handles the result of a test. "passed" says that a packet of the tested size
  * got through. Returns true if this result has ended the search for an MTU.
  */
 static bool
-pmtu_verdict(struct pmtu *pmtu, bool good, uint64_t now)
+pmtu_verdict(struct pmtu *pmtu, bool passed, uint64_t now)
 {
 	switch (pmtu->state) {
 	case PMTU_IDLE:
 		return false;
 	case PMTU_CHECK:
-		if (good)
+		if (passed)
 			pmtu_check_passed(pmtu, now);
 		else
 			pmtu_check_failed(pmtu, now);
 		return false;
 	case PMTU_GROW:
-		if (!good) {
+		if (!passed) {
 			pmtu_idle(pmtu, now);
 			return false;
 		}
@@ -223,7 +246,7 @@ pmtu_verdict(struct pmtu *pmtu, bool good, uint64_t now)
 	case PMTU_SEARCH:
 		break;
 	}
-	if (good) {
+	if (passed) {
 		pmtu->good = pmtu->candidate;
 		pmtu->verified = true;
 	} else {
@@ -299,11 +322,13 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 	if (pmtu->state == PMTU_IDLE)
 		return try;
 	try.mtu = pmtu->candidate;
+	/* Only repeated tries have control probes. */
 	if (pmtu->tries++ > 0 && pmtu->state != PMTU_GROW)
 		try.control_probe =
 		    MIN(try.mtu / PMTU_CONTROL_PROBES + 1, CONTROL_PROBE_MAX);
 	try.number = ++pmtu->number;
 	pmtu->control_probes = 0;
+	/* Wait one timeout longer for each try since the last strike. */
 	pmtu->undecided = MIN(pmtu->undecided + 1, BACK_OFF_MAX);
 	pmtu->due = now + (uint64_t)MAX(timeout, TIMEOUT_MIN) * pmtu->undecided;
 	return try;

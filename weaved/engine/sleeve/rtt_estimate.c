@@ -68,10 +68,14 @@ estimate_answer(
 {
 	uint16_t age = (uint16_t)(estimate->pings - 1 - number);
 
+	/* Ignore an answer that is too old, or a duplicate. */
 	if (age >= estimate->history_len ||
 	    (estimate->answered >> age & 1) != 0)
 		return;
-	/* However long an outage was, it counts as OUTAGE lost pings. */
+	/*
+	 * However long an outage was, it counts as OUTAGE lost pings. The
+	 * modulo selects the bits of this ping and the OUTAGE pings before it.
+	 */
 	if (now >= estimate->sampled + STALE &&
 	    (estimate->answered >> age) % (2u << OUTAGE) == 0)
 		estimate->history_len =
@@ -142,11 +146,12 @@ estimate_missing(const struct estimate *estimate)
 unsigned
 estimate_loss(const struct estimate *estimate)
 {
-	unsigned first = estimate_missing(estimate), lost = 0;
+	unsigned missing = estimate_missing(estimate), lost = 0;
 
-	for (unsigned i = first; i < estimate->history_len; i++)
+	for (unsigned i = missing; i < estimate->history_len; i++)
 		lost += (estimate->answered >> i & 1) == 0;
-	return lost * 1000 / MAX(estimate->history_len - first, ESTIMATE_PINGS);
+	return lost * 1000 /
+	    MAX(estimate->history_len - missing, ESTIMATE_PINGS);
 }
 
 bool
@@ -190,29 +195,43 @@ estimate_impaired(const struct estimate *estimate)
 static bool
 is_clean_beside(const struct estimate *relay, const struct estimate *direct)
 {
-	unsigned first = estimate_missing(relay), end = first;
+	unsigned missing = estimate_missing(relay), end = missing;
 
 	while (end < relay->history_len && (relay->answered >> end & 1) != 0)
 		end++;
 	return loses(direct, IMPAIRED) && estimate_keeps_losing(direct) &&
-	    (end - first) * estimate_loss(direct) >= CLEAN_RUN * 1000;
+	    (end - missing) * estimate_loss(direct) >= CLEAN_RUN * 1000;
 }
 
 /*
+ * The other path needs ESTIMATE_PINGS pings, and must still answer. It wins if
+ * the path in use is LOSSY, not by our own congestion, and the other has at
+ * most a quarter of that loss. Otherwise "standing" decides:
+ *
+ *   OTHER_RELAY      the same with the loss IMPAIRED, if the relay's RTT is
+ *                    similar and is_clean_beside() holds
+ *   OTHER_PREFERRED  a similar RTT, and at most LOSS_SLACK more loss
+ *   OTHER_PAIR       less than half the RTT, and no more loss
+ *
+ * OTHER_DETOUR has only one rule: the relay stays while it has at most half the
+ * loss, and the direct path still loses half of what made us leave it. Such
+ * hysteresis keeps a choice from being undone immediately. Likewise, a
+ * "similar" RTT is a tenth below that at which OTHER_PAIR would move the frames
+ * back.
+ *
  * Pings show neither bandwidth nor slight loss, so a relay is never chosen for
  * its latency. Under load, queueing delay is ignored, because our frames would
- * fill the other path's queues, too. The thresholds for leaving and returning
- * differ (hysteresis), so that no choice is undone immediately.
+ * fill the other path's queues, too.
  */
 bool
 estimate_better(const struct estimate *other, enum standing standing,
     const struct estimate *used, bool loaded)
 {
 	uint64_t latest = other->recent[(other->samples - 1) % ESTIMATE_RECENT];
-	uint64_t rtt = loaded ? used->lowest : estimate_floor(used);
+	uint64_t used_rtt = loaded ? used->lowest : estimate_floor(used);
 	unsigned loss = estimate_loss(other), used_loss = estimate_loss(used);
 	bool similar_rtt =
-	    estimate_floor(other) <= (2 * rtt + ESTIMATE_NEAR) * 9 / 10;
+	    estimate_floor(other) <= (2 * used_rtt + ESTIMATE_NEAR) * 9 / 10;
 
 	if (other->history_len < ESTIMATE_PINGS || used->samples == 0 ||
 	    estimate_missing(other) >= ESTIMATE_MISSING)
@@ -228,7 +247,7 @@ estimate_better(const struct estimate *other, enum standing standing,
 	if (standing == OTHER_PREFERRED)
 		return loss <= used_loss + LOSS_SLACK && similar_rtt;
 	return standing == OTHER_PAIR && loss <= used_loss &&
-	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < rtt;
+	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < used_rtt;
 }
 
 bool
@@ -243,6 +262,10 @@ estimate_keeps_losing(const struct estimate *estimate)
 	return gaps >= GAPS;
 }
 
+/*
+ * Ends the interval if it is FRAMES_INTERVAL old, and otherwise ignores the
+ * report. "count" is the peer's running total.
+ */
 void
 frame_loss_report(struct frame_loss *frames, uint32_t count, uint64_t now)
 {
