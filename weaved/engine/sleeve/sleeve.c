@@ -1,6 +1,22 @@
 /*
  * Receives the datagrams of one connection, sends its heartbeats, and keeps its
- * state; see sleeve.h.
+ * state; see sleeve.h. The state is four flags:
+ *
+ *   confirmed    sleeve_confirm() has started the connection. Before that,
+ *                frames, datagrams and control messages are dropped.
+ *   has_rx       The peer's heartbeat has arrived, so UDP works towards us.
+ *                We report that to the peer by SLEEVE_ESTABLISHED.
+ *   established  The peer has reported the same, so UDP works towards it.
+ *   failed       The peer was silent for SILENCE_MAX ms.
+ *
+ * sleeve_use_path() sets has_rx and established without waiting for heartbeats.
+ * Once established, the path is watched by sleeve_ping.c if conf.pings is set,
+ * otherwise by liveness.c.
+ *
+ * A received datagram passes sleeve_receive(), which drops forgeries and
+ * replays, and sleeve_receive_one(), which splits it into frames. Special
+ * frames (heartbeats, pings and tests) end in sleeve_special(). Pods' frames go
+ * to ops->frame().
  */
 #include <sys/endian.h>
 
@@ -330,6 +346,7 @@ sleeve_pass_frame(struct sleeve *sleeve, struct frame *frame,
 		first->data = NULL;
 }
 
+/* Handles the frames of a datagram that has been accepted. */
 static void
 sleeve_receive_one(struct sleeve *sleeve, struct sleeve_datagram *datagram,
     struct train *train, uint64_t now)
@@ -345,6 +362,7 @@ sleeve_receive_one(struct sleeve *sleeve, struct sleeve_datagram *datagram,
 		    .partial = sleeve->conf.partial};
 
 		frame_decode(&frame);
+		/* "datagram->data - in.len" is in.data, but writable. */
 		if (frame.class == FRAME_SPECIAL)
 			sleeve_special(sleeve, &in, datagram, now);
 		else if (!ecn_decapsulate(
@@ -352,7 +370,7 @@ sleeve_receive_one(struct sleeve *sleeve, struct sleeve_datagram *datagram,
 			sleeve_drop(sleeve, DROP_CONGESTED);
 		else if (frame.class != FRAME_BAD)
 			sleeve_pass_frame(sleeve, &frame, train, now);
-		else if (frame.len != 0)
+		else if (frame.len != 0) /* empty frames are only padding */
 			sleeve_drop(sleeve, DROP_SHORT_FRAME);
 	}
 	if (more == -1)
@@ -478,6 +496,7 @@ sleeve_set_established(struct sleeve *sleeve, uint64_t now)
 	sleeve->heartbeat_due = now + SLEEVE_HEARTBEAT;
 	sleeve_start_tests(sleeve, now);
 	sleeve->ops->established(sleeve->arg, now);
+	/* Without an address, sleeve_tick() probes as soon as there is one. */
 	if (!ipaddr_is_set(sleeve->conf.remote.addr))
 		sleeve->probe_due = now;
 	else
@@ -570,7 +589,7 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 	    liveness_tick(&sleeve->liveness, sleeve->busy,
 		pmtu_is_done(&sleeve->pmtu), sleeve_received(sleeve), now);
 	uint64_t reached = 0;
-	bool mute;
+	bool tcp_silent;
 
 	if (work.hole && pmtu_hole(&sleeve->pmtu, now)) {
 		sleeve->counters->mtu_searches++;
@@ -582,8 +601,8 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 	if (work.small) {
 		sleeve_send_special(sleeve, PATH_DF, NULL,
 		    LIVENESS_SMALL + FRAME_ETHERNET, now);
-		mute = sleeve->ops->silent(sleeve->arg, &reached, now);
-		liveness_small_sent(&sleeve->liveness, mute, reached);
+		tcp_silent = sleeve->ops->silent(sleeve->arg, &reached, now);
+		liveness_small_sent(&sleeve->liveness, tcp_silent, reached);
 	}
 	if (work.large || work.small) {
 		/*
@@ -653,6 +672,10 @@ sleeve_key_confirmed(const struct sleeve *sleeve)
 	    sleeve_cipher_confirmed(&sleeve->cipher);
 }
 
+/*
+ * Checks for silence and expired keys first. Heartbeats and tests follow only
+ * if the peer's address is known.
+ */
 uint64_t
 sleeve_tick(struct sleeve *sleeve, uint64_t now)
 {
@@ -667,6 +690,7 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 	}
 	due = min_time(
 	    sleeve->silence_due, sleeve_cipher_tick(&sleeve->cipher, now));
+	/* Frames may already flow by a fallback while UDP does not work. */
 	if (sleeve->established || sleeve->stats.fallback > 0)
 		sleeve_advertise_mtu(sleeve, now);
 	if (!ipaddr_is_set(sleeve->conf.remote.addr))

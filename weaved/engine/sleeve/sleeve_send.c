@@ -1,5 +1,18 @@
 /*
  * Frames and packets to the peer (docs/protocol-weave.md 7.1 and 7.6 to 7.8).
+ *
+ * Frames are collected in datagrams, and datagrams in a struct packet, which is
+ * encrypted and sent as a whole. A "path" variable here is no route: it selects
+ * one of two such packets. PATH_DF is sent with the flag DF, and PATH_NODF
+ * without it, so that our kernel may fragment its datagrams. A pod's frame
+ * passes:
+ *
+ *   sleeve_send()        chooses the path, and handles frames that are too big
+ *   sleeve_put_frame()   copies the frame into the open datagram, or a new one
+ *   sleeve_flush_path()  encrypts and sends, when the packet is full or flushed
+ *
+ * A special frame (a heartbeat, ping or test) is sent immediately, in a packet
+ * of its own that is marked "urgent".
  */
 #include <sys/param.h>
 
@@ -151,8 +164,9 @@ sleeve_begin_datagram(
 }
 
 /*
- * The datagram gets the frame's ECN field, unless the peer would lose the marks
- * that routers then set (RFC 6040, 4.1).
+ * Returns the size limits and the ECN field of datagrams that carry this frame.
+ * They get the frame's ECN field, unless the peer would lose the marks that
+ * routers then set (RFC 6040, 4.1).
  */
 static struct layout
 sleeve_layout(const struct sleeve *sleeve, enum sleeve_path path,
@@ -224,6 +238,10 @@ sleeve_put_frame(struct sleeve *sleeve, enum sleeve_path path,
 		memcpy(out, frame->data, frame->len);
 }
 
+/*
+ * Queues each frame of a super-frame. With partial checksums, only the headers
+ * are written here; see sleeve_packet_defer().
+ */
 static void
 sleeve_put_segments(struct sleeve *sleeve, enum sleeve_path path,
     const struct frame *frame, uint64_t now)
@@ -600,14 +618,14 @@ sleeve_send_segments(
 {
 	struct segments segments = *frame->segments;
 	struct frame recut = *frame;
-	size_t most = sleeve_limit(sleeve, frame) + (size_t)FRAME_ETHERNET;
-	size_t first = segment_len(&segments, 0);
-	bool too_big = first > most;
+	size_t max_len = sleeve_limit(sleeve, frame) + (size_t)FRAME_ETHERNET;
+	size_t first_len = segment_len(&segments, 0);
+	bool too_big = first_len > max_len;
 	enum sleeve_path path =
 	    frame->class == FRAME_IPV4 ? PATH_DF : PATH_NODF;
 
 	recut.segments = &segments;
-	if (sleeve_kernel_may_fragment(sleeve, frame, first) &&
+	if (sleeve_kernel_may_fragment(sleeve, frame, first_len) &&
 	    (!too_big || frame->class == FRAME_IPV4)) {
 		sleeve_put_segments(sleeve, PATH_NODF, frame, now);
 	} else if (!too_big) {
@@ -616,8 +634,8 @@ sleeve_send_segments(
 		/* One ICMP error is enough; the rest is dropped. */
 		sleeve_send_singly(sleeve, frame, 1, now);
 	} else if (segments.inet.protocol == INET_TCP &&
-	    segments.inet.payload < most) {
-		segments.size = most - segments.inet.payload;
+	    segments.inet.payload < max_len) {
+		segments.size = max_len - segments.inet.payload;
 		sleeve_put_segments(sleeve, path, &recut, now);
 	} else {
 		sleeve_send_singly(
@@ -647,6 +665,18 @@ sleeve_keep_order(
 	sleeve->last_ipv4_path = path;
 }
 
+/*
+ * Queues the frame, or drops and counts it. "Too big" means that it exceeds
+ * sleeve_limit(). The kind of frame decides how it goes:
+ *
+ *   super-frame      see sleeve_send_segments()
+ *   not IPv4         PATH_NODF; sleeve_send_large() if it exceeds sleeve_mtu()
+ *   IPv4 with DF     PATH_DF; sleeve_refuse_too_big() if it is too big
+ *   IPv4 without DF  PATH_NODF if sleeve_kernel_may_fragment(); otherwise
+ *                    PATH_DF, in fragments that we cut if it is too big
+ *
+ * Helpers that change a frame call this function again with the changed copy.
+ */
 void
 sleeve_send(struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
