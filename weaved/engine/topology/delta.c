@@ -1,7 +1,13 @@
 /*
- * Encodes and merges topology deltas (delta.h). The put_*() functions encode,
- * the take_*() functions parse, and the merge_*() functions rebuild whole
- * records for topology_merge_records().
+ * Encodes and merges topology deltas (delta.h). Records go from host A to B:
+ *
+ *   delta_encode()  A announces changed records, each in one enum form.
+ *   delta_merge()   B applies them, and notes in "wants" those that it cannot.
+ *   delta_list()    B asks for these by listing all records that it has.
+ *   delta_answer()  A sends what is newer than in that list, and B merges it.
+ *
+ * The put_*() functions encode, the take_*() functions parse, and the merge_*()
+ * functions rebuild whole records for topology_merge_records().
  */
 #include <endian.h>
 #include <stdio.h>
@@ -67,9 +73,9 @@ enum form {
 
 /* Records that are being merged. */
 struct merging {
-	struct reading in;
+	struct reading in; /* the whole message; an error here ends the merge */
 	struct topology *topo;
-	uint64_t from;
+	uint64_t from; /* the neighbour that sent the message */
 	struct topology_record *records;
 	size_t count;
 	size_t nconns; /* number of connections in all records */
@@ -257,8 +263,9 @@ put_record(struct topology *topo, const struct topology_peer *peer,
 
 /*
  * Returns in which form to send the record to a host that has the version
- * "since" of it. We send only the changes if they are known and much shorter
- * than the whole record.
+ * "since" of it. We send only the changes if we know them all, and if they
+ * concern at most half as many connections as the record has, plus one. So a
+ * single change qualifies even in the smallest record.
  */
 static enum form
 form_of(const struct topology_peer *peer, uint64_t since)
@@ -284,6 +291,10 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
 		if (peer == NULL || !is_known(peer))
 			continue;
 		before = enc->len;
+		/*
+		 * Start from the version that nearly all peers have, or else
+		 * from the oldest one since which we know all changes.
+		 */
 		since =
 		    peer->stable > peer->oldest ? peer->stable : peer->oldest;
 		form = whole ? FORM_WHOLE : form_of(peer, since);
@@ -313,7 +324,11 @@ take_next_name(struct reading *reading, uint64_t last)
 	return name;
 }
 
-/* Reads the next entry of a list or record. Returns false at the end. */
+/*
+ * Reads the next entry of a list or record. *entry must hold the previous
+ * entry, or zeros, so that the order of names can be checked. Returns false at
+ * the end, and after an error.
+ */
 static bool
 take_entry(struct reading *reading, struct delta_entry *entry)
 {
@@ -405,6 +420,7 @@ want(struct merging *merging, const struct delta_entry *entry)
 		wants->more = true;
 }
 
+/* Also forgets the wanted records at the end of the list that have arrived. */
 bool
 delta_wants_any(struct topology *topo, struct delta_wants *wants)
 {
@@ -443,9 +459,10 @@ add_record(struct merging *merging, struct topology_record *record)
 
 /*
  * Allocates the record's connections. "received" is their number in the
- * neighbour's message, "old" their number in our own copy of the record. Leaves
- * all of them out if there are more than we can keep, as topology_decode()
- * does.
+ * neighbour's message, "old" their number in our own copy of the record.
+ * Returns false if there are none, if there is no memory, or if there are more
+ * than we can keep. In the last case sets record->left_out, as
+ * topology_decode() does.
  */
 static bool
 conns_new(struct merging *merging, struct topology_record *record,
@@ -465,43 +482,48 @@ conns_new(struct merging *merging, struct topology_record *record,
 }
 
 static void
-merge_whole(
-    struct merging *merging, struct reading *in, struct topology_record *record)
+merge_whole(struct merging *merging, struct reading *contents,
+    struct topology_record *record)
 {
-	size_t len = bytes_take_uint(in, 1), count;
-	const uint8_t *nickname = bytes_take(in, len);
+	size_t nickname_len = bytes_take_uint(contents, 1), count;
+	const uint8_t *nickname = bytes_take(contents, nickname_len);
 	uint64_t last = 0;
 
 	if (nickname != NULL)
-		memcpy(record->nickname, nickname, len);
-	count = bytes_take_uint(in, 2);
-	if (in->error == NULL && conns_new(merging, record, count, 0))
-		for (; record->nconns < count && in->error == NULL;
+		memcpy(record->nickname, nickname, nickname_len);
+	count = bytes_take_uint(contents, 2);
+	if (contents->error == NULL && conns_new(merging, record, count, 0))
+		for (; record->nconns < count && contents->error == NULL;
 		    last = record->conns[record->nconns++].peer)
-			take_conn(in, last, &record->conns[record->nconns]);
-	if (in->error == NULL)
+			take_conn(
+			    contents, last, &record->conns[record->nconns]);
+	if (contents->error == NULL)
 		add_record(merging, record);
 }
 
 /*
- * Copies connections from "peer", our old record, to the new record. Begins at
- * index *i and goes on while they lead to peers with names up to "end". Leaves
- * out the connection to "end" itself, and those to the peers named in "gone".
- * Both lists are sorted by these names. *name is the last name that was read
- * from "gone".
+ * Appends to "record" the unchanged connections of our old record, up to the
+ * peer named "limit". Skips the connection to "limit" itself, which the caller
+ * replaces, and those to the peers named in "gone".
+ *
+ * Both lists are sorted by name, and each call continues where the last one
+ * stopped: *old_index is the next index in old->conns, and *last_gone is the
+ * last name read from "gone", or 0.
  */
 static void
-copy_conns(struct topology_record *record, const struct topology_peer *peer,
-    struct reading *gone, uint64_t *name, size_t *i, uint64_t end)
+copy_conns(struct topology_record *record, const struct topology_peer *old,
+    struct reading *gone, uint64_t *last_gone, size_t *old_index,
+    uint64_t limit)
 {
 	const struct topology_conn *conn;
 
-	for (; *i < peer->nconns && peer->conns[*i].peer <= end; (*i)++) {
-		conn = &peer->conns[*i];
-		while (*name < conn->peer && gone->p < gone->end &&
+	for (; *old_index < old->nconns && old->conns[*old_index].peer <= limit;
+	    (*old_index)++) {
+		conn = &old->conns[*old_index];
+		while (*last_gone < conn->peer && gone->p < gone->end &&
 		    gone->error == NULL)
-			*name = take_next_name(gone, *name);
-		if (conn->peer != end && conn->peer != *name)
+			*last_gone = take_next_name(gone, *last_gone);
+		if (conn->peer != limit && conn->peer != *last_gone)
 			record->conns[record->nconns++] = *conn;
 	}
 }
@@ -512,46 +534,51 @@ copy_conns(struct topology_record *record, const struct topology_peer *peer,
  * the wrong hash, asks for the whole record.
  */
 static void
-merge_changes(struct merging *merging, struct reading *in,
+merge_changes(struct merging *merging, struct reading *contents,
     const struct delta_entry *entry, struct topology_record *record)
 {
-	const struct topology_peer *peer =
+	const struct topology_peer *old =
 	    topology_find(merging->topo, record->name);
-	uint64_t since = bytes_take_uint(in, 8), name = 0;
-	size_t len = bytes_take_uint(in, 1) * PEERNAME_LEN, count, i = 0;
-	struct reading gone = {.p = bytes_take(in, len)};
+	uint64_t since = bytes_take_uint(contents, 8), last_gone = 0;
+	size_t gone_len = bytes_take_uint(contents, 1) * PEERNAME_LEN, nchanged,
+	       old_index = 0;
+	struct reading gone = {.p = bytes_take(contents, gone_len)};
 	struct topology_conn conn = {0};
 
-	count = bytes_take_uint(in, 2);
-	if (in->error != NULL)
+	nchanged = bytes_take_uint(contents, 2);
+	if (contents->error != NULL)
 		return;
-	if (peer == NULL || !is_known(peer) || peer->uid != record->uid ||
-	    peer->version < since || peer->version >= record->version) {
+	if (old == NULL || !is_known(old) || old->uid != record->uid ||
+	    old->version < since || old->version >= record->version) {
 		want(merging, entry);
 		return;
 	}
-	gone.end = gone.p + len;
-	if (conns_new(merging, record, count, peer->nconns)) {
-		for (; count > 0 && in->error == NULL; count--) {
-			take_conn(in, conn.peer, &conn);
-			copy_conns(record, peer, &gone, &name, &i, conn.peer);
+	gone.end = gone.p + gone_len;
+	/* Interleave the old and the changed connections, sorted by name. */
+	if (conns_new(merging, record, nchanged, old->nconns)) {
+		for (; nchanged > 0 && contents->error == NULL; nchanged--) {
+			take_conn(contents, conn.peer, &conn);
+			copy_conns(record, old, &gone, &last_gone, &old_index,
+			    conn.peer);
 			conn.version = record->version;
 			record->conns[record->nconns++] = conn;
 		}
-		copy_conns(record, peer, &gone, &name, &i, UINT64_MAX);
+		copy_conns(
+		    record, old, &gone, &last_gone, &old_index, UINT64_MAX);
 	}
-	if (in->error == NULL)
-		in->error = gone.error;
-	if (in->error != NULL || merging->in.error != NULL)
+	if (contents->error == NULL)
+		contents->error = gone.error;
+	if (contents->error != NULL || merging->in.error != NULL)
 		return;
 	if (record->nconns > TOPOLOGY_CONNS_MAX) {
 		record->left_out = true;
 		record->nconns = 0;
 	}
-	memcpy(record->nickname, peer->nickname, sizeof(record->nickname));
+	memcpy(record->nickname, old->nickname, sizeof(record->nickname));
 	record->from_delta = true;
 	topology_hash(record->uid, record->has_short_id, record->conns,
 	    record->nconns, record->check);
+	/* Without its connections, a record cannot match the hash. */
 	if (record->left_out ||
 	    memcmp(record->check, entry->check, TOPOLOGY_CHECK_LEN) == 0) {
 		add_record(merging, record);
@@ -561,29 +588,37 @@ merge_changes(struct merging *merging, struct reading *in,
 	want(merging, entry);
 }
 
+/* Parses the contents of a record, which are whole or only changes. */
 static void
-merge_contents(struct merging *merging, struct reading *in,
+merge_contents(struct merging *merging, struct reading *contents,
     const struct delta_entry *entry)
 {
 	struct topology_record record = {
 	    .name = entry->name, .uid = entry->uid, .version = entry->version};
-	uint64_t flags = bytes_take_uint(in, 1);
+	uint64_t flags = bytes_take_uint(contents, 1);
 
 	record.has_short_id = (flags & FLAG_SHORT_ID) != 0;
-	record.short_id = (uint16_t)bytes_take_uint(in, 2);
+	record.short_id = (uint16_t)bytes_take_uint(contents, 2);
 	if (flags & FLAG_CHANGES)
-		merge_changes(merging, in, entry, &record);
+		merge_changes(merging, contents, entry, &record);
 	else
-		merge_whole(merging, in, &record);
+		merge_whole(merging, contents, &record);
 	free(record.conns);
 	if (merging->in.error == NULL)
-		merging->in.error = in->error;
+		merging->in.error = contents->error;
 }
 
 /*
- * Handles a record that a neighbour sent. Several neighbours send us the same
- * record, so we usually have it already. If "entry", which describes the
- * record, shows this, we need not read the record's contents.
+ * Handles a record that a neighbour sent; "entry" describes it. The first rule
+ * that applies decides:
+ *
+ *   1. It is about this host, with another version or UID: merge its header.
+ *   2. It may be newer than our copy: merge its contents, or else want them.
+ *   3. It is the neighbour's own whole record: merge its contents.
+ *   4. It has another UID than our copy: merge its header.
+ *   5. Skip it. This is usual, because several neighbours send the same record.
+ *
+ * A header is a record with only the name, UID and version.
  */
 static void
 merge_record(struct merging *merging, const struct delta_entry *entry)
@@ -671,6 +706,7 @@ delta_list(struct topology *topo, struct gob_encoder *enc)
  * "entry" describes the neighbour's record of "peer", or is NULL if the
  * neighbour has none. If "peer" is this host, we send our record even if the
  * neighbour's record looks newer, because somebody may have invented that one.
+ * Returns false if there is no memory.
  */
 static bool
 answer_peer(struct topology *topo, const struct topology_peer *peer,
@@ -703,26 +739,27 @@ delta_answer(struct topology *topo, const uint8_t *list, size_t len,
 	const struct topology_peer *peer;
 	struct delta_entry entry = {0};
 	size_t start = enc->len, before;
-	uint64_t last = *after;
-	bool more = take_entry(&in, &entry);
+	uint64_t last_done = *after;
+	bool has_entry = take_entry(&in, &entry);
 
 	*after = 0;
 	for (peer = topology_first(topo); peer != NULL;
 	    peer = topology_next(peer)) {
-		while (more && entry.name < peer->name)
-			more = take_entry(&in, &entry);
-		if (peer->name <= last)
+		while (has_entry && entry.name < peer->name)
+			has_entry = take_entry(&in, &entry);
+		if (peer->name <= last_done)
 			continue;
 		before = enc->len;
 		if (!answer_peer(topo, peer,
-			more && entry.name == peer->name ? &entry : NULL, enc))
+			has_entry && entry.name == peer->name ? &entry : NULL,
+			enc))
 			return false;
 		if (enc->len - start > TOPOLOGY_UPDATE_MAX) {
 			enc->len = before;
-			*after = last;
+			*after = last_done;
 			break;
 		}
-		last = peer->name;
+		last_done = peer->name;
 	}
 	return in.error == NULL;
 }

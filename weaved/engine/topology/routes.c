@@ -1,19 +1,30 @@
 /*
- * Computes routes by breadth-first search; see routes.h. Unicast routes need
- * one search from this host. Broadcast routes need one from each source, so
- * they are computed on first use, and cached until the topology changes.
+ * Computes routes by breadth-first search; see routes.h. routes_compute() makes
+ * a struct table, a snapshot of the topology with one struct graph for each
+ * enum routes_graph. Three kinds of search run on a graph:
+ *
+ *   unicast_fill()    from this host, when the table is made: the next hop to
+ *                     each peer
+ *   broadcast_fill()  from a source, on first use: the neighbours to which we
+ *                     pass its broadcasts
+ *   chain_new()       from a source, on first use: the peers that get its
+ *                     broadcasts through each of these neighbours
+ *
+ * The results last as long as the table. Each level of a search is visited in
+ * the order of names, so all hosts with the same topology find the same
+ * broadcast tree.
+ *
+ * Peers are numbered in ascending order of their names, so that peers sorted by
+ * number are also sorted by name. A set of peers has a bit for each number. The
+ * edges of a graph are stored as one set for each peer: the peers to which it
+ * has an edge.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "weaved/engine/topology/routes.h"
 
-/*
- * Peers are numbered in ascending order of their names, so that peers sorted by
- * number are also sorted by name. A set of peers has a bit for each number. The
- * edges of a graph are stored as one set for each peer: the peers to which it
- * has an edge.
- */
+/* The routes for the broadcasts of one source. */
 struct hops {
 	uint64_t *names; /* our next hops for the broadcasts of one source */
 	size_t count;
@@ -27,7 +38,7 @@ struct hops {
 };
 
 struct graph {
-	uint64_t *edges;
+	uint64_t *edges; /* one set for each peer */
 	uint64_t *reached; /* set of the peers that can be reached */
 	uint32_t *next; /* next hop to each peer, or NOBODY */
 	/* next hops of broadcasts, one entry for each source */
@@ -35,10 +46,10 @@ struct graph {
 };
 
 struct table {
-	uint64_t *names;
+	uint64_t *names; /* name of the peer with each number */
 	size_t npeers;
 	size_t words; /* length of each set of peers, in 64-bit words */
-	uint32_t self;
+	uint32_t self; /* number of this host */
 	/*
 	 * for each peer, the value that "edited" in struct topology_peer had
 	 * when this table was made
@@ -296,18 +307,18 @@ fill_edges(
 	uint64_t *all = table->graphs[ROUTES_ALL].edges + at;
 	uint64_t *claims = table->claims + at;
 	const struct topology_conn *conn;
-	uint32_t far, next = 0;
+	uint32_t far, low = 0;
 
 	memset(all, 0, table->words * sizeof(uint64_t));
 	memset(claims, 0, table->words * sizeof(uint64_t));
 	for (size_t i = 0; i < peer->nconns; i++) {
 		conn = &peer->conns[i];
-		far = next < table->npeers && table->names[next] == conn->peer
-		    ? next
-		    : find_from(table, conn->peer, next);
+		far = low < table->npeers && table->names[low] == conn->peer
+		    ? low
+		    : find_from(table, conn->peer, low);
 		if (far == NOBODY)
 			continue;
-		next = far + 1;
+		low = far + 1;
 		set_add(all, far);
 		if (conn->established)
 			set_add(claims, far);
@@ -377,6 +388,10 @@ set_next(const uint64_t *set, size_t words, uint32_t peer)
 	return (uint32_t)(i * WORD_BITS) + (uint32_t)__builtin_ctzll(word);
 }
 
+/*
+ * Starts a search whose first level is the peer "from". One allocation holds
+ * its three sets. Returns false if there is no memory.
+ */
 static bool
 search_begin(struct search *search, const struct table *table,
     const struct graph *graph, uint32_t from)
@@ -462,6 +477,11 @@ unicast_fill(const struct table *table, struct graph *graph)
 	return true;
 }
 
+/*
+ * A peer's possible relays are the neighbours that it shares with this host.
+ * Skips peers without a route, our neighbours, and routes whose relay has the
+ * distance 0 already.
+ */
 void
 routes_prefer_near(
     struct routes *routes, uint8_t (*distance)(void *, uint64_t), void *arg)
@@ -470,24 +490,24 @@ routes_prefer_near(
 	struct graph *graph = &table->graphs[ROUTES_ESTABLISHED];
 	const uint64_t *own = graph->edges + table->self * table->words;
 	uint8_t distances[TOPOLOGY_PEERS_MAX] = {0};
-	uint32_t peer, relay, *next;
-	uint64_t both;
+	uint32_t peer, relay, *hop;
+	uint64_t relays;
 
 	for (peer = set_next(own, table->words, 0); peer != NOBODY;
 	    peer = set_next(own, table->words, peer + 1))
 		distances[peer] = distance(arg, table->names[peer]);
 	for (peer = 0; peer < table->npeers; peer++) {
-		next = &graph->next[peer];
-		if (*next == NOBODY || *next == peer || distances[*next] == 0)
+		hop = &graph->next[peer];
+		if (*hop == NOBODY || *hop == peer || distances[*hop] == 0)
 			continue;
 		for (size_t i = 0; i < table->words; i++)
-			for (both =
+			for (relays =
 				 own[i] & graph->edges[peer * table->words + i];
-			    both != 0; both &= both - 1) {
+			    relays != 0; relays &= relays - 1) {
 				relay = (uint32_t)(i * WORD_BITS) +
-				    (uint32_t)__builtin_ctzll(both);
-				if (distances[relay] < distances[*next])
-					*next = relay;
+				    (uint32_t)__builtin_ctzll(relays);
+				if (distances[relay] < distances[*hop])
+					*hop = relay;
 			}
 	}
 }
@@ -547,6 +567,9 @@ broadcast_fill(struct routes *routes, const struct graph *graph,
 		return false;
 	hops->computed = true;
 	if (search_until(&search, table->self)) {
+		/*
+		 * The search is over, so reuse its set "next" for the result.
+		 */
 		for (size_t i = 0; i < table->words; i++) {
 			search.next[i] = edges[i] & ~search.seen[i];
 			hops->count +=
@@ -615,7 +638,9 @@ expand_chain(struct search *search, uint32_t peer, uint16_t *chain, bool link)
 
 /*
  * Builds hops->chain, by the same search order that each peer uses to find its
- * next hops. Returns NULL if searches are over their limit, or memory is short.
+ * next hops. Our own next hops are not linked to each other, so that each
+ * begins a separate list. Returns NULL if memory is short, or if searches have
+ * used half of their limit; the other half is left for routes_broadcast().
  */
 static uint16_t *
 chain_new(struct routes *routes, uint32_t source)
@@ -640,6 +665,7 @@ chain_new(struct routes *routes, uint32_t source)
 				    &search, peer, chain, peer != table->self);
 		} while (search_next_level(&search));
 	}
+	/* expand_chain() reads each set of edges twice. */
 	routes->searched += 2 * search.scanned;
 	search_end(&search);
 	return chain;
@@ -718,7 +744,10 @@ routes_unicast(const struct routes *routes, enum routes_graph g, uint64_t name)
 	return table->names[peer];
 }
 
-/* Returns floor(2 log2 n), which is floor(log2 n^2). */
+/*
+ * Returns how many neighbours get gossip in a mesh of n peers: floor(2 log2 n),
+ * which is floor(log2 n^2).
+ */
 static size_t
 neighbours_wanted(size_t n)
 {

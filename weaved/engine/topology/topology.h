@@ -2,6 +2,11 @@
  * The peers and connections of the mesh, as learnt from gossip: the database,
  * its merge rules, short ids and garbage collection (docs/protocol-weave.md
  * 2.2, 2.3, 4.5). routes.h computes routes from it.
+ *
+ * A peer's "record" is what it announces about itself: UID, version, nickname,
+ * short id and connections. A "placeholder" is a peer of which we know only the
+ * name. A "short id" is a 12-bit number that stands for a peer in the VXLAN
+ * header of the fast path.
  */
 #ifndef ENGINE_TOPOLOGY_TOPOLOGY_H
 #define ENGINE_TOPOLOGY_TOPOLOGY_H

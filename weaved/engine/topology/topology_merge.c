@@ -1,4 +1,16 @@
-/* Merges the records that gossip brings into the topology. */
+/*
+ * Merges the records that gossip brings into the topology, in two steps, so
+ * that a failure changes no record. merge_prepare() adds a placeholder for each
+ * new name, and may fail. merge_apply() then replaces our records by the newer
+ * ones.
+ *
+ * Four tests judge a received record:
+ *
+ *   record_newer()    it sorts after our record of the same peer
+ *   record_wanted()   it is newer, or that peer has "accept_next" set
+ *   record_hostile()  its version must be invented
+ *   record_usable()   it is not hostile, has a name, and is not about this host
+ */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -251,6 +263,9 @@ merge_prepare(struct merge *merge)
 /*
  * Sets, for each connection in the new record, the version in which it last
  * changed. Also remembers the connections that the new record no longer has.
+ * Both lists are sorted by name, and are walked side by side. In a record from
+ * a delta, the connections that both lists have keep the version that delta.c
+ * gave them.
  */
 static void
 set_conn_versions(struct topology_peer *peer,
@@ -337,7 +352,14 @@ merge_record(struct topology *topo, struct topology_peer *peer,
 
 /*
  * Takes over the records that we want, and notes in "update" what became of
- * each record.
+ * each record. The first rule that applies decides:
+ *
+ *   1. A hostile record is only counted.
+ *   2. A record for which merge_prepare() has made no peer is skipped.
+ *   3. A record of this host may raise our version.
+ *   4. A record with more connections than we can keep is left out.
+ *   5. A wanted record replaces ours, and is "fresh".
+ *   6. A record with another UID is "outdone", unless its peer is held.
  */
 static void
 merge_apply(struct merge *merge, struct topology_update *update)
@@ -387,7 +409,10 @@ merge_apply(struct merge *merge, struct topology_update *update)
 		topology_short_ids_update(merge->topo);
 }
 
-/* If the preparation fails, removes its placeholders again. */
+/*
+ * Returns NULL, or an error. If the preparation fails, removes its placeholders
+ * again.
+ */
 static const char *
 prepare_and_apply(struct merge *merge, struct topology_update *update)
 {
