@@ -1,3 +1,18 @@
+/*
+ * The work described in membership.h is done in "passes". A pass has four
+ * steps, which wait for answers in these states (MEMBERSHIP_*):
+ *
+ *   1. read_map()    reads the ConfigMap: READING; CREATING if it is missing
+ *   2. handle_map()  puts this host into the list: CLEARING, ADDING
+ *   3. next_peer()   finds each listed peer that is gone: SNAPSHOTTING
+ *      take_peer()   takes over its ranges: ANNOTATING, ASKING, TAKING
+ *      handle_map()  removes it from the list: READING, REMOVING
+ *   4. reconcile()   records outsiders and orphans: SNAPSHOTTING, ADDING
+ *
+ * The server answers each write with the new ConfigMap. After CREATING and
+ * ADDING, the pass goes on at step 2. A pass ends in IDLE, by wait_until(); so
+ * does any failure, and the next pass begins at step 1.
+ */
 #include <sys/param.h>
 
 #include <stdlib.h>
@@ -238,7 +253,9 @@ is_annotated(const struct peers *peers, uint64_t peer, uint64_t new_owner)
 
 /*
  * Does the next step after the server has sent the ConfigMap, which holds the
- * list of peers.
+ * list of peers. That is the first of these that is due: remove the peer whose
+ * ranges we have taken, have the parent give up our own ranges, add this host
+ * to the list, or go on with next_peer().
  *
  * The ConfigMap may have an annotation that another peer takes over our address
  * ranges, because our node seemed to have left the cluster. If this process

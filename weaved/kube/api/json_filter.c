@@ -1,7 +1,23 @@
 /*
  * The filter recognizes only strings, brackets, commas and colons, and leaves
- * the rest of the syntax to the JSON library. A member that is dropped becomes
- * DROPPED, so the commas around it can stay.
+ * the rest of the syntax to the JSON library. It copies what it keeps to
+ * "text". A member that is dropped becomes DROPPED, so the commas around it can
+ * stay. An item of a list is parsed as soon as it ends, and leaves a 0 in the
+ * text. The page
+ *
+ *   {"kind":"PodList","items":[{"metadata":{"name":"a","uid":"1"}}]}
+ *
+ * yields the item {"metadata":{"name":"a","":0}} and then the "envelope", which
+ * is all that surrounds the objects: {"":0,"items":[0]}.
+ *
+ * At each colon, the path of keys that leads there decides about the member:
+ *
+ *   MATCH_PREFIX  keep the key, and decide again about each member inside
+ *   MATCH_FIELD   keep the whole member
+ *   MATCH_NONE    drop the whole member
+ *
+ * In the last two cases, "member_depth" is set until the member ends, and keys
+ * inside it are not examined.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -112,7 +128,7 @@ field_depth(const struct json_filter *filter)
 
 /*
  * Drops the member that begins at offset "start", including its bytes that have
- * not arrived yet.
+ * not arrived yet. Returns false if there is no room for DROPPED.
  */
 static bool
 json_filter_drop(struct json_filter *filter, size_t start, size_t depth)
@@ -128,8 +144,9 @@ json_filter_drop(struct json_filter *filter, size_t start, size_t depth)
 }
 
 /*
- * Appends a byte. If the buffer is full, drops the current field, so that the
- * object's name and version can still be read.
+ * Appends a byte, unless its member is being dropped. If the buffer is full,
+ * drops the current field, so that the object's name and version can still be
+ * read. Returns false if there is no room even so.
  */
 static bool
 json_filter_put(struct json_filter *filter, char c)
@@ -150,7 +167,10 @@ json_filter_put(struct json_filter *filter, char c)
 	return true;
 }
 
-/* Handles a byte of a string, after the opening quote. */
+/*
+ * Handles a byte of a string, after the opening quote. Returns false if there
+ * is no room for it.
+ */
 static bool
 json_filter_quoted(struct json_filter *filter, char c)
 {
@@ -177,7 +197,11 @@ json_filter_quoted(struct json_filter *filter, char c)
 	return true;
 }
 
-/* Keeps or drops the member whose key and colon are at the end of the text. */
+/*
+ * Keeps or drops the member whose key and colon are at the end of the text. A
+ * member whose path is too long to store is dropped. Returns false if there is
+ * no key, or no room.
+ */
 static bool
 json_filter_member(struct json_filter *filter)
 {
@@ -199,7 +223,10 @@ json_filter_member(struct json_filter *filter)
 		filter->member_depth = filter->depth;
 	if (found != MATCH_NONE)
 		return true;
-	/* Merge consecutive DROPPED members, to leave less to parse. */
+	/*
+	 * Merge consecutive DROPPED members, to leave less to parse.
+	 * sizeof(DROPPED) is the length of such a member with its comma.
+	 */
 	at = filter->string;
 	if (at > sizeof(DROPPED) &&
 	    memcmp(filter->text + at - sizeof(DROPPED), DROPPED ",",
@@ -230,7 +257,11 @@ json_filter_after_bracket(struct json_filter *filter, json_t **json)
 	return JSON_FILTER_ITEM;
 }
 
-/* Handles a byte that is neither white space nor part of a string. */
+/*
+ * Handles a byte outside a string, other than white space: copies it, tracks
+ * the depth and the path, and decides about a member at its colon. Returns what
+ * json_filter_read() does.
+ */
 static enum json_filter_result
 json_filter_byte(struct json_filter *filter, char c, json_t **json)
 {
@@ -238,6 +269,7 @@ json_filter_byte(struct json_filter *filter, char c, json_t **json)
 
 	if (filter->depth == 0 && c != '{')
 		return JSON_FILTER_MALFORMED;
+	/* These bytes end the current member of this depth. */
 	if (closes || c == ',') {
 		if (filter->depth == filter->member_depth) {
 			filter->member_depth = 0;
@@ -255,6 +287,7 @@ json_filter_byte(struct json_filter *filter, char c, json_t **json)
 		filter->depth++;
 	else if (closes)
 		filter->depth--;
+	/* Inside a member that is kept or dropped whole, no path is needed. */
 	if (filter->member_depth != 0)
 		return JSON_FILTER_MORE;
 	if (filter->depth == JSON_FILTER_DEPTH_MAX ||

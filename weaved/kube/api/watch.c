@@ -1,3 +1,21 @@
+/*
+ * A watcher (watch.h) has at most one request running. In WATCH_WAITING it has
+ * none, and at "retry_at" watcher_get() starts the first of these that applies:
+ *
+ *   request  state           if
+ *   page     WATCH_LISTING   "version" is empty, or "next_page" is set
+ *   check    WATCH_LISTING   "must_check_version" is set
+ *   watch    WATCH_WATCHING  otherwise
+ *
+ * So clearing "version" and "next_page" makes the watcher read the whole list
+ * again. watcher_data() passes a page or check to list_take(), and a watch's
+ * events to event_take(). Each request ends in WATCH_WAITING, except that
+ * watcher_tick() replaces a silent watch directly. Failures are handled by:
+ *
+ *   watcher_fail()    retry after a growing delay
+ *   watcher_reject()  the same, but read the whole list again
+ *   watcher_expire()  the same as watcher_reject(), with the shortest delay
+ */
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,7 +65,7 @@ struct watcher {
 	bool synced; /* a complete list has been read at least once */
 	struct omission omitted; /* objects missing from the caller's list */
 	struct omission omitting; /* the same for the list being read */
-	/* an object was deleted while the list was incomplete */
+	/* list again when the watch ends; omitted objects may fit now */
 	bool refill_due;
 	bool expired; /* the last failure was only an outdated version */
 	/*
@@ -459,8 +477,8 @@ watcher_put(struct watcher *watcher, const json_t *object)
 }
 
 /*
- * Stores the resource version, which is opaque to clients. Accepts only letters
- * and digits, because it becomes part of a URL.
+ * Stores the resource version, which is opaque to clients. Returns false unless
+ * it has only letters and digits, because it becomes part of a URL.
  */
 static bool
 version_take(struct watcher *watcher, const json_t *object)
@@ -492,7 +510,8 @@ version_check(struct watcher *watcher, const json_t *list)
 
 /*
  * Stores the token that requests the next page of the list, escaped for use in
- * a URL. After the last page, the token is empty.
+ * a URL. After the last page, the token is empty. Returns false if it is too
+ * long.
  */
 static bool
 continue_take(struct watcher *watcher, const json_t *list)
@@ -576,7 +595,10 @@ list_done(struct watcher *watcher, uint64_t now)
 	watcher->retry_at = now;
 }
 
-/* Returns NULL, or the reason why the watch cannot go on. */
+/*
+ * Applies one event of a watch to the caller's list. Returns NULL, or the
+ * reason why the watch cannot go on.
+ */
 static const char *
 event_take(struct watcher *watcher, const json_t *event, uint64_t now)
 {
@@ -692,6 +714,16 @@ watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
 	return true;
 }
 
+/*
+ * Plans the next request. The first case that applies decides:
+ *
+ *   1. The watcher has cancelled the request itself: nothing is left to do.
+ *   2. An optional kind is absent: its list counts as empty.
+ *   3. Success: go on with the next page or the next watch.
+ *   4. A watch gets 410 Gone: list again.
+ *   5. Any other failure: back off. Then list again if a page has failed or the
+ *      outage is long; otherwise check the version and resume the watch.
+ */
 void
 watcher_done(
     struct watcher *watcher, unsigned status, const char *error, uint64_t now)
