@@ -1,3 +1,14 @@
+/*
+ * The record of flows (flows.h): a tree of ends, which flows share by
+ * reference, and a tree of flows. A "group" is all flows with the same ends and
+ * traits. They differ only in their ports and addresses, and are adjacent in
+ * the tree. There are three ways to merge a flow, called "like", into a stored
+ * one:
+ *
+ *   renew  take over only its times and its last connection
+ *   widen  also extend the ranges of ports and addresses to cover it
+ *   fold   widen a flow by its successor in the group, and delete the successor
+ */
 #include <sys/param.h>
 
 #include <limits.h>
@@ -160,6 +171,11 @@ keep_shared_labels(struct end *end, json_t *shown, const struct end *known)
 	end->shown = dump_limited(shown);
 }
 
+/*
+ * A known end is updated: it gets the new pod, and keeps only the labels that
+ * the old and the new description share. If the new texts exceed a limit, a
+ * known end is returned unchanged.
+ */
 struct end *
 flows_ref_end(struct flows *flows, json_t *shown, json_t *pod)
 {
@@ -368,38 +384,42 @@ renew(struct flow *flow, const struct flow *like)
 static void
 widen(struct flows *flows, struct flow *flow, const struct flow *like)
 {
-	struct flow wide = *flow, *other;
+	struct flow widened = *flow, *other;
 
-	wide.port = MIN(flow->port, like->port);
-	wide.end_port = MAX(flow->end_port, like->end_port);
-	wide.addr_range = addr_range_join(flow->addr_range, like->addr_range);
-	renew(&wide, like);
-	if (wide.port != flow->port || wide.end_port != flow->end_port ||
-	    !addr_range_covers(flow->addr_range, wide.addr_range)) {
-		wide.delta = FLOW_CHANGED;
+	widened.port = MIN(flow->port, like->port);
+	widened.end_port = MAX(flow->end_port, like->end_port);
+	widened.addr_range =
+	    addr_range_join(flow->addr_range, like->addr_range);
+	renew(&widened, like);
+	if (widened.port != flow->port || widened.end_port != flow->end_port ||
+	    !addr_range_covers(flow->addr_range, widened.addr_range)) {
+		widened.delta = FLOW_CHANGED;
 		flows->changes++;
 	}
 	/* The lower bounds are the tree's key, so the flow may have to move. */
-	if (flow_compare(&wide, flow) == 0) {
-		*flow = wide;
-	} else if ((other = RB_FIND(flow_tree, &flows->all, &wide)) != NULL) {
-		other->end_port = MAX(other->end_port, wide.end_port);
+	if (flow_compare(&widened, flow) == 0) {
+		*flow = widened;
+	} else if ((other = RB_FIND(flow_tree, &flows->all, &widened)) !=
+	    NULL) {
+		other->end_port = MAX(other->end_port, widened.end_port);
 		other->addr_range =
-		    addr_range_join(other->addr_range, wide.addr_range);
-		renew(other, &wide);
+		    addr_range_join(other->addr_range, widened.addr_range);
+		renew(other, &widened);
 		other->delta = FLOW_CHANGED;
 		flow_free(flows, flow);
 	} else {
 		RB_REMOVE(flow_tree, &flows->all, flow);
-		*flow = wide;
+		*flow = widened;
 		RB_INSERT(flow_tree, &flows->all, flow);
 	}
 }
 
 /*
- * Rates how much precision is lost by folding two neighbouring flows. The gap
- * between ports counts in proportion to their numbers, so that 80 and 443 are
- * further apart than two ports that a program has chosen at random.
+ * Rates how much precision is lost by folding "a" with its successor "b": the
+ * number of address bits outside their common prefix, plus 1 to 256 if their
+ * ports do not overlap. The gap between ports counts in proportion to their
+ * numbers, so that 80 and 443 are further apart than two ports that a program
+ * has chosen at random.
  */
 static int
 distance(const struct flow *a, const struct flow *b)
@@ -437,15 +457,15 @@ fold_candidate(struct flows *flows, const struct flow *like)
 {
 	struct flow *first = group_first(flows, like), *port_first = first;
 	const size_t divisor = like->is.passed ? 1 : 2;
-	size_t n = 0, nport = 0;
+	size_t n = 0, nsame_port = 0;
 
 	for (struct flow *flow = first; flow != NULL; flow = GROUP_NEXT(flow)) {
 		if (flow->port != port_first->port) {
 			port_first = flow;
-			nport = 0;
+			nsame_port = 0;
 		}
-		if (++nport > FLOWS_ADDRESSES_MAX / divisor)
-			return closest(port_first, nport);
+		if (++nsame_port > FLOWS_ADDRESSES_MAX / divisor)
+			return closest(port_first, nsame_port);
 		n++;
 	}
 	return n > FLOWS_GROUP_MAX / divisor ? closest(first, n) : NULL;
@@ -496,6 +516,15 @@ find_covering(struct flows *flows, const struct flow *like)
 }
 
 /*
+ * The first rule that applies decides:
+ *
+ *   1. The flow was refused, but is recorded as passed: renew that one.
+ *   2. A flow of the group begins at the same port and address or, with "fold",
+ *      covers the new one: widen it.
+ *   3. The record or the namespace is full: drop the flow, and count a loss if
+ *      it has passed.
+ *   4. Add the flow. With "fold", then fold its group down to the limits.
+ *
  * Refused flows may use only half of the capacity, so that a port scan cannot
  * crowd out real flows.
  */

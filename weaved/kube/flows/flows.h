@@ -61,7 +61,10 @@ struct flow {
 	struct flow_traits {
 		uint8_t protocol;
 		bool ipv6;
-		/* the pod has used an address that selectors do not admit */
+		/*
+		 * the pod has used another address than its primary one;
+		 * selectors admit only the primary one
+		 */
 		bool further[DIRECTIONS];
 		bool own_node; /* the END_NODE is the node of the pod */
 		uint8_t zone; /* zone of the END_ADDRESSES */

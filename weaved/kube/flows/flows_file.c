@@ -10,17 +10,18 @@
  *	{}
  *
  * CLIENT and SERVER count the ends from 0. LOW and HIGH are empty unless the
- * flow has a span of one zone. weaved 0.3 neither writes nor reads the fields
- * from "Id" on, and from END-PORT on. It has an end for each address, and only
- * that version needs Lost and LostAt, which sum up Losses.
+ * flow has a range of addresses in one zone. weaved 0.3 neither writes nor
+ * reads the fields from "Id" on, and from END-PORT on. It has an end for each
+ * address, and only that version needs Lost and LostAt, which sum up Losses.
  *
  * A node's text is such a record, followed by further ones with only the flows
  * and losses that have changed since. So the text grows only at its end.
  *
  * The file begins with our first record. Pieces follow, each a line
  * [NODE, ID, HEARD, SIZE, OFFSET] and SIZE bytes, which replace that node's
- * text from OFFSET on. Our own NODE is empty. weaved 0.6 has no OFFSET; it
- * reads only first records, and stops at the first piece that extends a text.
+ * text from OFFSET on. HEARD is when that node last sent a part of its text.
+ * Our own NODE is empty. weaved 0.6 has no OFFSET; it reads only first records,
+ * and stops at the first piece that extends a text.
  */
 #include <sys/param.h>
 

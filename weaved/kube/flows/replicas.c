@@ -1,3 +1,20 @@
+/*
+ * Replicates the record of flows; see replicas.h. Each node has two roles.
+ *
+ * As an owner, it sends its text, "ours", to each struct replica_node, one part
+ * at a time. send_part() sends the bytes from "acked" on, and the answer
+ * KIND_HAVE sets "acked" and triggers the next part. replicas_tick() starts a
+ * transfer when the text has changed, retransmits, and replaces a silent
+ * replica node.
+ *
+ * As a replica node, it keeps a struct copy of each owner's text. take_part()
+ * collects the parts in "incoming", which replaces "complete" once it is whole.
+ *
+ * The digest and the size identify a transfer. A new snapshot has a new digest,
+ * and is sent from the start. An increment changes only the size, so only the
+ * new bytes are sent. replicas_save() writes our text and the complete copies
+ * to one file.
+ */
 #include <sys/param.h>
 
 #include <endian.h>
@@ -392,6 +409,7 @@ send_part(
 {
 	const struct text *ours = &replicas->ours;
 
+	/* After a complete transfer, go on with the increments added since. */
 	if (replica_node->acked == replica_node->size && !replica_node->is_v06)
 		replica_node->size = ours->size;
 	replica_node->last_tx = now;
@@ -429,8 +447,8 @@ must_compact(const struct replicas *replicas, int64_t now)
 
 /*
  * Appends an increment to our text, or with FLOW_SAVED replaces the text by a
- * snapshot. If memory runs out, empties the text, because the increment is
- * lost.
+ * snapshot. Returns false if memory runs out. If the increment is lost by that,
+ * also empties the text, so that a snapshot follows.
  */
 static bool
 write_ours(struct replicas *replicas, enum flow_delta least)
@@ -470,6 +488,7 @@ update_ours(struct replicas *replicas, int64_t now)
 	if ((ours->bytes != NULL && !must_compact(replicas, now)) ||
 	    !write_ours(replicas, FLOW_SAVED))
 		return;
+	/* The text is a new snapshot, so saving and all transfers restart. */
 	ours->id = replicas->flows->id;
 	ours->digest = fnv1a(0, ours->bytes, ours->size);
 	ours->saved = 0;
@@ -570,7 +589,9 @@ save_text(const char *node, int64_t last_rx, struct text *text, FILE *file)
 }
 
 /*
- * Our own piece comes last, because weaved 0.6 stops reading at an increment.
+ * Also rewrites the file if our text is a new snapshot, or if more than about
+ * half of the file is obsolete. An empty piece cancels a forgotten copy. Our
+ * own piece comes last, because weaved 0.6 stops reading at an increment.
  */
 bool
 replicas_save(struct replicas *replicas, bool rewrite, int64_t now, FILE *file)
