@@ -1,3 +1,23 @@
+/*
+ * Compiles policies for netcfg; see compile.h, and weaved/shared/policy.h for
+ * keys, sets and tiered chains. A change handles only the keys (struct address)
+ * in cluster->changed. For each key of a pod of our node:
+ *
+ *   chain_intern()  expands the pod's policies into "rows", one for each
+ *                   combination of peers and ports, and interns the list
+ *   chain_get()     finds the chain of that list, or sends it as a new one; so
+ *                   pods with equal rows share a chain
+ *   row_send()      turns a row of a new chain into netcfg's rules
+ *   pod_send()      gives the key its chains for ingress and egress
+ *
+ * Three flags stop the adding of rules:
+ *
+ *   compiler->failed    There is no memory. compiler_run() fails.
+ *   compiler->full      netcfg's limits are exceeded. compiler_run() retries.
+ *   namespace->refused  The namespace exceeds its "share" of a table, or one of
+ *                       its pods has too many rows. Its pods get chains that
+ *                       admit nobody, and the change goes on.
+ */
 #include <sys/queue.h>
 
 #include <stdlib.h>
@@ -241,10 +261,18 @@ chain_finish(struct compiler *compiler, struct builder *rows,
 }
 
 /*
- * Returns the pod's INTERN_CHAIN, or NULL if the pod is not isolated in this
- * direction. If the namespace is refused for exceeding its share, a pod under a
- * cluster policy cannot even reach its own node, because it could otherwise
- * escape a Deny of that node.
+ * Returns the pod's INTERN_CHAIN. Returns NULL if no policy restricts the pod
+ * in this direction, or if there is no memory. Under a cluster policy the chain
+ * is tiered, and its rows form two lists:
+ *
+ *   Admin list  the rules of the tier Admin, then a row that passes the rest on
+ *   lower list  if NetworkPolicies isolate the pod, their rules, then a row
+ *               that refuses the rest; otherwise the rules of the tier
+ *               Baseline, then a row that accepts the rest
+ *
+ * If the namespace is refused for exceeding its share, a pod under a cluster
+ * policy cannot even reach its own node, because it could otherwise escape a
+ * Deny of that node.
  */
 static struct intern *
 chain_intern(
@@ -266,6 +294,9 @@ chain_intern(
 			add_rule(
 			    compiler, pod, rules->parts[i], direction, &rows);
 	}
+	/*
+	 * These rows only accept, so sort them: more pods then share a chain.
+	 */
 	builder_sort(&rows);
 	tiered = add_tier(compiler, pod, direction, false, &rows);
 	if (!isolated)
@@ -411,7 +442,7 @@ chain_get(
 		return chain;
 	compiler->rules.chain = chain->number;
 	compiler->rules.egress = direction == EGRESS;
-	compiler->rules.tiered = intern->len > 1;
+	compiler->rules.tiered = intern->len > 1; /* see chain_finish() */
 	rules_before = compiler->used[TABLE_RULES];
 	if (has_domains(intern))
 		rules_add(
@@ -452,12 +483,12 @@ chain_free(struct compiler *compiler, struct chain *chain)
  * its pod is being deleted, because a new pod may already have it.
  */
 static void
-pod_update(struct compiler *compiler, struct address *address)
+pod_update(struct compiler *compiler, struct address *key)
 {
 	const struct pod *pod;
 	struct chain *chains[DIRECTIONS] = {0};
 	struct namespace *charged = NULL;
-	bool ours = pod_ports_subject(compiler->cluster, address, &pod);
+	bool ours = pod_ports_subject(compiler->cluster, key, &pod);
 
 	/* Usage is counted per namespace only while all rules are sent. */
 	if (ours && pod != NULL && compiler->whole && !pod->namespace->refused)
@@ -472,35 +503,35 @@ pod_update(struct compiler *compiler, struct address *address)
 		namespace_drop_rules(compiler, charged);
 		return;
 	}
-	if (memcmp(chains, address->chains, sizeof(chains)) != 0)
-		pod_send(compiler, address, chains);
+	if (memcmp(chains, key->chains, sizeof(chains)) != 0)
+		pod_send(compiler, key, chains);
 	/* Count an isolated pod once, at its main address. */
-	if (address->counted)
+	if (key->counted)
 		compiler->isolated--;
-	address->counted = pod != NULL && pod->address == address &&
+	key->counted = pod != NULL && pod->address == key &&
 	    (chains[INGRESS] != NULL || chains[EGRESS] != NULL);
-	if (address->counted)
+	if (key->counted)
 		compiler->isolated++;
-	if (!ours || pod == NULL || address->known == pod ||
-	    (pod->terminating && address->port == NULL))
+	if (!ours || pod == NULL || key->known == pod ||
+	    (pod->terminating && key->port == NULL))
 		return;
-	emit_number(compiler, POLICY_KNOWN, address->addr);
-	address->known = pod;
+	emit_number(compiler, POLICY_KNOWN, key->addr);
+	key->known = pod;
 }
 
-/* Gives the address these chains, here and in netcfg. */
+/* Gives the key these chains, here and in netcfg. */
 static void
-pod_send(struct compiler *compiler, struct address *address,
+pod_send(struct compiler *compiler, struct address *key,
     struct chain *const chains[DIRECTIONS])
 {
-	struct policy_pod message = {.addr = address->addr};
+	struct policy_pod message = {.addr = key->addr};
 
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		if (address->chains[i] != NULL)
-			address->chains[i]->refs--;
+		if (key->chains[i] != NULL)
+			key->chains[i]->refs--;
 		if (chains[i] != NULL)
 			chains[i]->refs++;
-		address->chains[i] = chains[i];
+		key->chains[i] = chains[i];
 	}
 	if (chains[INGRESS] != NULL)
 		message.ingress = chains[INGRESS]->number;
