@@ -1,3 +1,20 @@
+/*
+ * Runs the enforcer in the kube process, and serves three pipes:
+ *
+ *   netcfg    gets the enforcer's changes; sends results, ports, its state, and
+ *             refused connections (netcfg_answer())
+ *   service   requests of the control process; also carries the pods'
+ *             addresses that nodes announce
+ *   learner   DNS answers, which here only give names to addresses
+ *
+ * policies_reconcile() runs enforcer_tick() after each event that may give it
+ * work. A "finding" is a warning for "weavectl status".
+ *
+ * Refused connections are read in rounds, one at a time: denied_ask() asks
+ * netcfg, denied_row() records each entry, and denied_end() answers the clients
+ * in "asked". A client that comes during a round is in "waiting" until the next
+ * one, so that its answer is not older than its request.
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -266,11 +283,7 @@ netcfg_drained(void)
 		enforcer_drained(policies.enforcer);
 }
 
-/*
- * Serves the requests that the control process sends on this pipe. Their sizes
- * and strings need no checks here, because the control process has checked
- * them.
- */
+/* Serves the requests that the control process sends on this pipe. */
 void
 policies_serve(int fd)
 {

@@ -1,3 +1,23 @@
+/*
+ * The enforcer's phases; enforcer_tick() advances them:
+ *
+ *  1. Read the "lists": pods, namespaces and NetworkPolicies.
+ *  2. When they are read and netcfg is connected, read the "tiers": the
+ *     ClusterNetworkPolicies. Once these are read, "synced" is set for good.
+ *  3. Send "changes" (weaved/shared/policy.h), one at a time:
+ *
+ *       idle        serial is 0, and due is UINT64_MAX
+ *       scheduled   an event has set "due"; enforcer_send_change() runs then
+ *       in flight   "serial" is set until enforcer_result(). Further events
+ *                   only set "due".
+ *
+ * A change has only the differences, except after compiler_restart(): when
+ * netcfg connects, after it has refused a change, and at resend_at.
+ *
+ * A "wait" is the plugin's request to report when a pod's rules are in force
+ * (enforcer_bind()). It succeeds with the first change that is compiled while
+ * the pod is known or gone, and fails after ENFORCE_BIND_MS.
+ */
 #include <sys/queue.h>
 
 #include <stdlib.h>
@@ -57,8 +77,8 @@ struct enforcer {
 	struct watcher *watchers[ENFORCER_LISTS + 1];
 	size_t nwatchers;
 	bool expects_tiers; /* see enforcer_expect_tiers() */
-	TAILQ_HEAD(, message) out;
-	TAILQ_HEAD(, wait) waits;
+	TAILQ_HEAD(, message) out; /* not sent to netcfg yet */
+	TAILQ_HEAD(, wait) waits; /* oldest first */
 	struct scope scope;
 	size_t nnodes; /* number of nodes in the cluster */
 	bool synced; /* see enforcer_synced() */
@@ -201,6 +221,7 @@ report_api_forbidden(struct enforcer *enforcer, uint64_t now)
 	enforcer_send(enforcer, POLICY_FORBIDDEN, NULL, 0);
 }
 
+/* Returns true if the lists are read, with all pods that are needed. */
 static bool
 lists_synced(const struct enforcer *enforcer)
 {
@@ -211,9 +232,10 @@ lists_synced(const struct enforcer *enforcer)
 }
 
 /*
- * A server that is starting refuses every request. So ask for the cluster
- * policies only when it has sent the other lists. Its first answer can then be
- * trusted, and a cluster without such policies need not wait for a retry.
+ * Starts the watcher of cluster policies, once. A server that is starting
+ * refuses every request, so ask only when it has sent the other lists. Its
+ * first answer can then be trusted, and a cluster without such policies need
+ * not wait for a retry.
  */
 static void
 enforcer_watch_tiers(struct enforcer *enforcer)
@@ -311,7 +333,7 @@ enforcer_drained(struct enforcer *enforcer)
 	}
 }
 
-/* Forgets the messages that have not been sent. */
+/* Forgets the messages that have not been sent, and the change in flight. */
 static void
 enforcer_clear_queue(struct enforcer *enforcer)
 {
@@ -372,6 +394,7 @@ enforcer_result(
 {
 	struct wait *wait, *next;
 
+	/* Ignore a result that is not for the change in flight. */
 	if (result->serial != enforcer->serial || enforcer->serial == 0)
 		return;
 	enforcer->serial = 0;
@@ -523,6 +546,7 @@ wait_announce(const struct enforcer *enforcer, struct wait *wait)
 	enforcer->ops->announce(enforcer->arg, &pod);
 }
 
+/* Answers and frees a wait. "done" is true if the rules are in force. */
 static void
 wait_end(struct enforcer *enforcer, struct wait *wait, bool done)
 {
@@ -580,7 +604,7 @@ enforcer_update_outdated(struct enforcer *enforcer, uint64_t now)
 uint64_t
 enforcer_tick(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t next = update_pod_scope(enforcer, now), due;
+	uint64_t next = update_pod_scope(enforcer, now), outdated_at;
 	struct wait *wait;
 
 	update_synced(enforcer);
@@ -592,8 +616,8 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	TAILQ_FOREACH(wait, &enforcer->waits, entry)
 		wait_announce(enforcer, wait);
 	enforcer_watch_tiers(enforcer);
-	if ((due = enforcer_update_outdated(enforcer, now)) < next)
-		next = due;
+	if ((outdated_at = enforcer_update_outdated(enforcer, now)) < next)
+		next = outdated_at;
 	if (enforcer->serial != 0 && now - enforcer->sent >= ENFORCE_CONFIRM_MS)
 		enforcer->unconfirmed = true;
 	/*
@@ -604,6 +628,7 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 		cluster_clear_dirty(enforcer->cluster);
 		return next;
 	}
+	/* The next change waits for the result of the one in flight. */
 	if (enforcer->serial != 0)
 		return next;
 	if (enforcer->resend_at <= now) {

@@ -1,3 +1,21 @@
+/*
+ * Turns the verdicts of verdict.c into rows for weavectl. A connection has two
+ * "sides": the client's egress policies, and the server's ingress policies. A
+ * verdict of VERDICT_REFUSED or above refuses; the lower ones allow.
+ *
+ * explain() sends these rows for the client, then for the server, and last a
+ * CTL_POLICY_NOTE if DNS answers matter:
+ *
+ *   CTL_END_VERDICT     the verdict, and the policy and rule that decide
+ *   CTL_POLICY_ADDRESS  the end's address, if it is of IPv6
+ *   CTL_DOMAIN_RULE     the rule whose domainNames may allow the connection
+ *   CTL_DECIDER         the matching rule of each tier of cluster policies
+ *   CTL_SELECTING       each NetworkPolicy that isolates the pod
+ *
+ * explain_denial() sends one CTL_DENIAL for both ends, then such details and
+ * notes. A detail's "position" names its end: AT_CLIENT or AT_SERVER, which is
+ * the value of "direction == INGRESS".
+ */
 #include <sys/socket.h>
 
 #include <stdarg.h>
@@ -100,7 +118,8 @@ explain_conn_end(const struct cluster *cluster, struct ipaddr addr)
 /*
  * Fills in *conn_end from "text", which names a pod as "NAMESPACE/NAME" or
  * gives an address. An address need not belong to a pod, but must be of the
- * family that "ipv6" says.
+ * family that "ipv6" says. Returns false with the reason in *why if the text is
+ * invalid or the pod certainly does not exist.
  */
 static bool
 conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
@@ -150,8 +169,9 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
 }
 
 /*
- * Accepts a DNS name for a server outside the cluster. Its address is unknown,
- * so it gets a placeholder that only the widest networks contain.
+ * Returns true if "text" is a DNS name, which stands for a server outside the
+ * cluster. Its address is unknown, so *conn_end gets a placeholder that only
+ * the widest networks contain: 0.0.0.0 or 2000::.
  */
 static bool
 conn_end_from_domain(const char *text, bool ipv6, struct conn_end *conn_end)
@@ -165,7 +185,11 @@ conn_end_from_domain(const char *text, bool ipv6, struct conn_end *conn_end)
 	    domain_parse(text, &id);
 }
 
-/* Sends the rule whose domainNames may allow the connection, if it matters. */
+/*
+ * Sends the rule whose domainNames may allow the connection. For a server that
+ * is given by its address, does so only if the connection is refused, and marks
+ * the rule as uncertain. parts[2] is the rule's name.
+ */
 static void
 send_domain_rule(const struct connection *connection, const struct side *side,
     uint32_t position, explain_row *row, void *arg)
@@ -186,7 +210,7 @@ send_domain_rule(const struct connection *connection, const struct side *side,
 	row(arg, CTL_DOMAIN_RULE, &decider, sizeof(decider));
 }
 
-/* "position" is explained in struct ctl_policy_address. */
+/* Sends the IPv6 address of an end, unless it has none or a placeholder. */
 static void
 send_address(const struct conn_end *conn_end, uint32_t position,
     explain_row *row, void *arg)
@@ -250,7 +274,10 @@ describe_policy(const struct policy *policy, char text[CTL_OBJECT_MAX])
 	    intern_string(policy->namespace->name), policy->name);
 }
 
-/* Returns true if compile.c gives the pod a tiered chain. */
+/*
+ * Returns true if compile.c gives the pod a tiered chain: if an Admin rule
+ * applies to it, or a Baseline rule and no NetworkPolicy.
+ */
 static bool
 is_tiered(const struct cluster *cluster, const struct pod *pod,
     enum direction direction, const struct side *side)
@@ -274,6 +301,10 @@ enforced_verdict(const struct cluster *cluster,
 	const struct pod *pod = verdict_conn_end(connection, direction)->pod;
 	struct side side = verdict_side(connection, direction);
 
+	/*
+	 * Only an allowed connection can change, and only for a pod of our node
+	 * whose namespace is "refused": its rules did not fit.
+	 */
 	if (pod == NULL || side.verdict < VERDICT_NO_POLICY ||
 	    side.verdict >= VERDICT_REFUSED || !pod->namespace->refused ||
 	    !pod_is_ours(cluster, pod))
@@ -306,7 +337,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	    .rule = side.rule,
 	    .addr = conn_end->addr,
 	};
-	const struct decider *last = verdict_decider(&side);
+	const struct decider *deciding = verdict_decider(&side);
 	struct ctl_selecting selecting = {.ingress = direction == INGRESS};
 	struct policy *policy;
 	size_t n = 0;
@@ -320,10 +351,10 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	}
 	if (side.policy != NULL)
 		describe_policy(side.policy, answer.policy);
-	else if (last != NULL) {
-		strlcpy(
-		    answer.policy, last->policy->name, sizeof(answer.policy));
-		answer.rule = tier_rule(last->rule)->number;
+	else if (deciding != NULL) {
+		strlcpy(answer.policy, deciding->policy->name,
+		    sizeof(answer.policy));
+		answer.rule = tier_rule(deciding->rule)->number;
 	}
 	row(arg, CTL_END_VERDICT, &answer, sizeof(answer));
 	send_address(conn_end, direction == INGRESS, row, arg);
@@ -353,7 +384,12 @@ send_note(uint32_t position, enum ctl_note kind, explain_row *row, void *arg,
 	row(arg, CTL_POLICY_NOTE, &note, sizeof(note));
 }
 
-/* Sends a note if DNS answers decide the verdict for a name or an address. */
+/*
+ * Sends a note if a rule has domainNames that may allow the connection. For an
+ * address, the note gives the name for which the client got it. For a name, it
+ * says whether the verdict depends on "learned" addresses: those that DNS
+ * answers have put into the kernel.
+ */
 static void
 explain_dns(const struct cluster *cluster, const struct connection *connection,
     explain_row *row, void *arg)
@@ -410,6 +446,7 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 		!conn_end_find(
 		    cluster, question->server, ipv6, &connection.server, why)))
 		return;
+	/* A problem with domainNames is known only for our own node. */
 	connection.server.unlearned = cluster->names_problem[0] != '\0' &&
 	    connection.client.pod != NULL &&
 	    pod_is_ours(cluster, connection.client.pod);
@@ -443,7 +480,11 @@ send_isolating(const struct connection *connection, enum direction direction,
 		}
 }
 
-/* Says why no domainNames allowed a connection. "answer" may be NULL. */
+/*
+ * Says why no domainNames allowed a connection. "answer" is the last DNS answer
+ * that gave the client this address, or NULL. The default cause applies if the
+ * name would be allowed now, but matched no pattern when it was looked up.
+ */
 static void
 send_dns_cause(const struct cluster *cluster, struct connection connection,
     const struct dns_answer *answer, uint64_t now, explain_row *row, void *arg)
@@ -489,6 +530,9 @@ explain_answers(const struct cluster *cluster, const char *pattern,
 	    (entry = answers_next(entry)) != NULL;) {
 		struct ctl_answer answer = {.matched = entry->matched};
 
+		/*
+		 * Skip it if expired, or if "wanted" is not among its patterns.
+		 */
 		if (entry->until <= now ||
 		    (pattern[0] != '\0' &&
 			memmem(ids,

@@ -1,8 +1,17 @@
 /*
  * Tracks which pods claim an address, and which of them owns it. The rules are
  * at the top of pod_ports.c.
+ *
+ *   binding  the plugin's report that a pod of our node has got an address, or
+ *            has lost it ("gone"). It is stored by the pod's name, because it
+ *            can come before the API server lists the pod.
+ *   claim    a pod's entry in the list of the address that it seems to have.
+ *            Each pod has at most one; address_owner() picks the best.
+ *   slot     an address's index in the bitmaps of compile_sets.c
+ *   dirty    in the list cluster->changed, for the compiler to read. An unused
+ *            address is freed only by cluster_clear_dirty(), so that the
+ *            compiler can first remove it from its sets.
  */
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +63,7 @@ cluster_clear_dirty(struct cluster *cluster)
 	}
 }
 
-/* Assigns the first free slot to the address. */
+/* Assigns the first free slot to the address. Fails without memory. */
 static bool
 slot_take(struct cluster *cluster, struct address *address)
 {
@@ -118,8 +127,9 @@ binding_forget(struct cluster *cluster, struct binding *binding)
 }
 
 /*
- * If there are too many entries in cluster->bindings, the oldest one is
- * removed, because its pod has most likely gone.
+ * Replaces the pod's binding, and renews its claim if the pod is known. If
+ * there are too many bindings, the oldest one is removed, because its pod has
+ * most likely gone.
  */
 bool
 cluster_bind(struct cluster *cluster, const char *namespace, const char *name,
@@ -190,10 +200,14 @@ cluster_unlisted_pod(const struct cluster *cluster)
 }
 
 /*
- * Returns the pod's address, or 0 if it has none. What cluster_bind() has
- * recorded overrides the API server, which learns only later that a pod has got
- * or lost an address. But if the pod has several addresses, the one that the
- * API server lists counts, as it does on other nodes.
+ * Returns the pod's address, or 0 if it has none, and sets pod->bound. The
+ * first of these applies:
+ *
+ *  1. The address that the pod's node has announced.
+ *  2. That of its binding, because the API server learns it only later. But if
+ *     the pod has several addresses, the one that the API server lists counts,
+ *     as it does on other nodes.
+ *  3. That of the API server, unless the binding says that the pod has lost it.
  */
 static uint32_t
 addr_to_claim(struct cluster *cluster, struct pod *pod)
@@ -257,6 +271,10 @@ pod_forget_binding(struct cluster *cluster, const struct pod *pod)
 		return;
 	binding = binding_find(
 	    cluster, intern_string(pod->namespace->name), pod->name);
+	/*
+	 * Keep the binding unless the API server has confirmed the address,
+	 * because it may be for the next pod with this name.
+	 */
 	if (binding != NULL && pod->addr != 0 && pod_addr(pod) == pod->addr)
 		binding_forget(cluster, binding);
 }

@@ -78,6 +78,7 @@ static struct evaluation *copy_evaluation(const struct evaluation *);
 static void set_evaluation(struct record *, struct evaluation *);
 static void add_packets(struct record *, uint64_t, bool, uint64_t);
 
+/* Stores a row of explain_denial() in a struct evaluation. */
 static void
 keep_row(void *arg, uint32_t type, const void *data, size_t len)
 {
@@ -253,6 +254,7 @@ refusals_tick(const struct cluster *cluster, uint64_t now)
 		}
 }
 
+/* Counts a line of the log. Returns false if a rate limit forbids it. */
 static bool
 charge_log_line(struct ipaddr client, uint64_t now)
 {
@@ -347,9 +349,13 @@ add_packets(struct record *record, uint64_t packets, bool is_new, uint64_t now)
 }
 
 /*
- * If the policies do not refuse the connection any more, its earlier evaluation
- * stands. A connection is logged again after a pause, or if other pods now have
- * its addresses.
+ * Updates the connection's record, or makes one. A report "continues" the
+ * record if it follows within PAUSE_MS; only its additional packets then count.
+ *
+ * The connection is evaluated again each time. But if it continues a refused
+ * one and the policies now allow it, the earlier evaluation stands. If other
+ * pods now have its addresses, it gets a second record. It is logged when it is
+ * first refused, after a pause, and for other pods.
  */
 void
 refusals_take(const struct cluster *cluster, const struct policy_denied *denied,
@@ -417,6 +423,7 @@ refusals_list(uint64_t now, explain_row *send, void *arg)
 			row.position += position;
 			send(arg, row.type, &row.position, row.len);
 		}
+		/* Each connection has two positions: client and server. */
 		position += 2;
 	}
 }

@@ -1,3 +1,20 @@
+/*
+ * Parses a ClusterNetworkPolicy. rule_parse() turns each of its rules into
+ * these INTERN_RULEs; tier_spec.h gives the reason:
+ *
+ *   action   if understood                        otherwise
+ *   Accept   Accept for certain matches           nothing
+ *   Deny     Deny for possible matches            Deny for everything
+ *   Pass     Pass for certain matches, then       Deny for everything
+ *            Deny for possible ones
+ *   other                                         Deny for everything
+ *
+ * "Possible" matches include those whose labels are unknown; see peers.maybe.
+ *
+ * There are two kinds of failure. A parser that does not understand its JSON
+ * returns false or clears *understood, and the policy is kept. Lack of memory
+ * sets a builder's "failed" or gives NULL, and tier_spec_parse() fails.
+ */
 #include <sys/socket.h>
 
 #include <string.h>
@@ -9,7 +26,7 @@
 
 #define RULE_NAME_MAX 101 /* with NUL, bytes */
 
-/* The peers of a rule, or the subject. */
+/* The peers of a rule, or the "subject": the pods to which a policy applies. */
 struct peers {
 	struct builder pods, ipv4, ipv6;
 	bool maybe; /* include those whose labels are unknown */
@@ -77,7 +94,12 @@ strict_selector(struct interns *interns, json_t *json)
 							      : json_false());
 }
 
-/* Adds an item with "namespaces" or "pods". Returns false if it is unknown. */
+/*
+ * Adds an INTERN_PEER for an item with "namespaces" or "pods". Returns false if
+ * the item is not understood. selector_parse() of NULL selects everything: all
+ * pods for "namespaces", and all namespaces for "pods" without a selector of
+ * these.
+ */
 static bool
 pods_parse(const json_t *item, struct peers *peers)
 {
@@ -137,8 +159,9 @@ unknown_pods_new(struct interns *interns)
 }
 
 /*
- * Adds an INTERN_NODE. The node's address in the overlay counts, too, because
- * pods can reach the node's programs there.
+ * Adds an INTERN_NODE: its only part is the node's labels, and its data is an
+ * array of struct ipaddr. The node's address in the overlay counts, too,
+ * because pods can reach the node's programs there.
  */
 static void
 add_node(const struct node_info *info, const char *detail, void *arg)
@@ -176,6 +199,7 @@ nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 	struct node_list list = {cluster, {cluster->interns}};
 	const bool understood = selector == NULL || !labels_unknown(selector);
 
+	/* Intern the nodes once, for all policies. */
 	if (cluster->node_peers == NULL) {
 		if (cluster->nodes != NULL)
 			nodes_each(cluster->nodes, add_node, &list);
@@ -234,21 +258,24 @@ outside_new(struct cluster *cluster, bool ipv6)
 	    ? ip6map_subnet(&cluster->ip6map)
 	    : ipnet_from_ipv4(cluster->range.addr, cluster->range.len);
 	struct peers nodes = {{interns}, {interns}, {interns}};
-	struct builder rest = {interns},
+	struct builder outside = {interns},
 		       *inside = ipv6 ? &nodes.ipv6 : &nodes.ipv4;
 	json_t *all = json_object();
 
-	rest.failed = !nodes_parse(cluster, all, &nodes);
+	/*
+	 * "inside" gets all nodes, by an empty selector, and the pods' range.
+	 */
+	outside.failed = !nodes_parse(cluster, all, &nodes);
 	if (pods.family != 0 && cluster->range.len != 0)
 		networks_add_except(inside, &pods, &(struct builder){interns});
-	rest.failed |= nodes.ipv4.failed || nodes.ipv6.failed;
+	outside.failed |= nodes.ipv4.failed || nodes.ipv6.failed;
 	networks_add_except(
-	    &rest, &(struct ipnet){ipv6 ? AF_INET6 : AF_INET}, inside);
+	    &outside, &(struct ipnet){ipv6 ? AF_INET6 : AF_INET}, inside);
 	builder_discard(&nodes.ipv4);
 	builder_discard(&nodes.ipv6);
 	json_decref(all);
 	return networks_finish(
-	    &rest, ipv6 ? INTERN_NETWORKS6 : INTERN_NETWORKS);
+	    &outside, ipv6 ? INTERN_NETWORKS6 : INTERN_NETWORKS);
 }
 
 /* Adds an INTERN_DOMAINS. Returns false unless all patterns are understood. */
@@ -256,27 +283,32 @@ static bool
 domains_parse(
     struct cluster *cluster, const json_t *list, struct builder *peers)
 {
-	struct builder domains = {cluster->interns}, one = {cluster->interns};
-	struct domain_pattern id;
+	struct builder domains = {cluster->interns},
+		       domain = {cluster->interns};
+	struct domain_pattern pattern;
 	size_t i;
 
 	builder_add(&domains, outside_new(cluster, false));
 	builder_add(&domains, outside_new(cluster, true));
 	for (i = 0; domain_parse_pattern(
-		 json_string_value(json_array_get(list, i)), &id);
+		 json_string_value(json_array_get(list, i)), &pattern);
 	    i++) {
-		builder_add_data(&one, &id, sizeof(id));
-		builder_add(&domains, builder_finish(&one, INTERN_DOMAIN));
+		builder_add_data(&domain, &pattern, sizeof(pattern));
+		builder_add(&domains, builder_finish(&domain, INTERN_DOMAIN));
 	}
 	builder_add(peers, builder_finish(&domains, INTERN_DOMAINS));
 	return i > 0 && i == json_array_size(list);
 }
 
 /*
- * Reads "from" or "to" for an Accept, a Deny, or the Deny that follows a Pass.
- * Clears *understood unless all of it is understood. On ingress no later rule
- * of the tier can accept an unknown pod, so a Pass need not deny unknown pods
- * there.
+ * Returns the INTERN_PEER_LIST for "from" or "to", and clears *understood
+ * unless all of it is understood. "action" says which peers count:
+ *
+ *   POLICY_ACCEPT  certain matches, for an Accept or for the Pass itself
+ *   POLICY_DENY    possible matches, and unknown pods if the list selects pods
+ *   POLICY_PASS    the same, for the Deny that follows a Pass. On ingress it
+ *                  omits unknown pods, because no later rule of the tier can
+ *                  accept them there.
  */
 static struct intern *
 peer_list_parse(struct cluster *cluster, const json_t *list,
@@ -365,6 +397,7 @@ protocol_translate(json_t *item, json_t *ports)
 	return json_array_size(ports) > before;
 }
 
+/* Returns the INTERN_PORT_LIST for "protocols". May clear *understood. */
 static struct intern *
 protocols_parse(struct interns *interns, json_t *list, bool *understood)
 {
@@ -425,6 +458,7 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	    .uncertain = !understood || pass,
 	    .number = number};
 
+	/* Only an Accept may have domainNames. */
 	for (uint32_t i = 0; pass && peers != NULL && i < peers->nparts; i++)
 		understood &= peers->parts[i]->kind != INTERN_DOMAINS;
 	/* First the Accept or Pass itself, for certain matches. */
