@@ -1,3 +1,20 @@
+/*
+ * Sets up and repairs the bridge. links_setup() and links_repair() take the
+ * same three steps, each of which changes only what differs:
+ *
+ *  1. ensure_bridge(): the bridge, its MAC address and MTU, and the pods' ports
+ *     that have lost it.
+ *  2. attach_tap(): the TAP, through which the engine gets frames.
+ *  3. restore_addresses(): the "exposed" addresses, which are this host's own
+ *     on the bridge. Each has an IPv4 form, a mapped IPv6 form, or both.
+ *
+ * Running pods keep their MTU when the setting changes, so there are several:
+ *
+ *   new pods  conf.mtu; see choose_mtu()
+ *   TAP       the largest of conf.mtu and the ports' MTUs (up to MTU_MAX)
+ *   bridge    the same, but POD_MTU_WEAVE while a pod of Weave Net has that
+ *   routes    conf.mtu while a port has more, except with POD_MTU_WEAVE
+ */
 #include <sys/param.h>
 #include <sys/socket.h>
 
@@ -32,6 +49,7 @@ struct bridge_port {
 	bool hairpin;
 };
 
+/* A list of links. Only scan_ports() fills in more than "list" and "n". */
 struct ports {
 	int master; /* interface index of the bridge */
 	struct bridge_port *list; /* the ports, and the bridge itself */
@@ -76,7 +94,7 @@ static bool set_mac(const struct netlink_link *, char *);
 static bool set_mtu_and_up(const struct netlink_link *, uint32_t, char *);
 static bool attach_tap(char *);
 static bool set_bridge_mtu(struct netlink_link *, char *);
-static bool add_port(struct ports *, const struct netlink_link *);
+static bool ports_append(struct ports *, const struct netlink_link *);
 static void scan_port(void *, const struct netlink_link *);
 static void scan_ports(void);
 static struct ctl_expose *find_exposed(const struct ctl_expose *);
@@ -216,13 +234,13 @@ collect_orphan(void *arg, const struct netlink_link *link)
 
 	orphan.hairpin = true;
 	if (is_orphan(link) && !ports_have(arg, link->index))
-		add_port(arg, &orphan);
+		ports_append(arg, &orphan);
 }
 
 /*
- * Lists a pod's link that somebody, such as a network manager, took out of the
- * bridge. The caller adds it again. Ports that an operator added are not
- * listed: if they are taken out, they stay out.
+ * Lists a pod's link that was a port at the last scan, and that somebody, such
+ * as a network manager, took out of the bridge. The caller adds it again. Ports
+ * that an operator added are not listed: if they are taken out, they stay out.
  */
 static void
 collect_detached(void *detached, const struct netlink_link *listed)
@@ -237,7 +255,7 @@ collect_detached(void *detached, const struct netlink_link *listed)
 	    links.conf.bridge);
 	link = *listed;
 	link.hairpin = port->hairpin;
-	add_port(detached, &link);
+	ports_append(detached, &link);
 }
 
 /*
@@ -287,8 +305,9 @@ set_bridge_mtu(struct netlink_link *bridge, char *error)
 	/*
 	 * Until somebody changes the bridge's MTU, the kernel keeps it equal to
 	 * the smallest MTU of the bridge's ports. Setting the value that the
-	 * bridge already has is no change, so set another one first. Below
-	 * 1280, the bridge would lose its IPv6 addresses.
+	 * bridge already has is no change, so set another one first. "mtu ^ 1"
+	 * differs by one, but does not fall below 1280, where the bridge would
+	 * lose its IPv6 addresses.
 	 */
 	if (bridge->mtu == mtu &&
 	    netlink_set_mtu(links.netlink, bridge->index, mtu ^ 1) == 0)
@@ -297,8 +316,9 @@ set_bridge_mtu(struct netlink_link *bridge, char *error)
 }
 
 /*
- * While older pods keep the bridge's MTU large, the host's routes must keep its
- * packets small enough for new pods.
+ * Sets or removes the MTU on the routes of the exposed addresses. While older
+ * pods keep the bridge's MTU large, these routes must keep the host's packets
+ * small enough for new pods.
  */
 static void
 set_route_mtu(void)
@@ -342,8 +362,9 @@ links_mtu(struct reason *warning)
 }
 
 /*
- * Makes the bridge if necessary. A new bridge is configured completely before
- * anything is attached to it.
+ * Makes or adopts the bridge, corrects its MAC address and MTU, sets it up, and
+ * attaches the ports that have lost it. A new bridge is configured completely
+ * before anything is attached to it. Returns false with a message in "error".
  */
 static bool
 ensure_bridge(char *error)
@@ -371,7 +392,12 @@ ensure_bridge(char *error)
 		return false;
 	is_new = bridge.index != links.bridge;
 	links.bridge = bridge.index;
-	/* Collect the ports that have lost their bridge. */
+	/*
+	 * Collect the ports to attach: all ports of a previous bridge, or else
+	 * the pods' ports that were taken out of this one. During
+	 * links_setup(), also take pods' links that we have never seen as
+	 * ports.
+	 */
 	if (is_new) {
 		to_attach = links.ports;
 		links.ports = (struct ports){0};
@@ -484,8 +510,9 @@ find_port(const struct ports *ports, int index)
 	    : NULL;
 }
 
+/* Appends the link to the list, not to the bridge. Fails without memory. */
 static bool
-add_port(struct ports *ports, const struct netlink_link *link)
+ports_append(struct ports *ports, const struct netlink_link *link)
 {
 	struct bridge_port *port =
 	    ARRAY_APPEND(ports->list, ports->n, SIZE_MAX);
@@ -506,7 +533,7 @@ scan_port(void *arg, const struct netlink_link *link)
 
 	if ((link->index != current->master &&
 		link->master != current->master) ||
-	    !add_port(current, link))
+	    !ports_append(current, link))
 		return;
 	if (link->master == current->master && !health_is_port(link) &&
 	    strcmp(link->name, links.conf.tap) != 0) {
@@ -872,7 +899,7 @@ collect_pod_link(void *arg, const struct netlink_link *link)
 	if (link->master == links.bridge && strcmp(link->kind, "veth") == 0 &&
 	    (pod_is_port(link) ||
 		strncmp(link->name, "vethwe", strlen("vethwe")) == 0))
-		add_port(arg, link);
+		ports_append(arg, link);
 }
 
 /* Subtracts the bridge itself, which is in the list, too. */

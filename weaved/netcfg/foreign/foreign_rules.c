@@ -1,3 +1,18 @@
+/*
+ * Three independent jobs on other programs' nftables rules:
+ *
+ *   foreign_rules_accept()        appends accept rules to iptables' FORWARD
+ *   foreign_rules_scan()          only warns, of chains that drop pods' packets
+ *   foreign_rules_remove_weave()  deletes the rules of Weave Net
+ *
+ * Rules are read in two ways. A "scan" (scan_chain()) looks for known rules in
+ * one chain. A "walk" (foreign_walk.h) follows pods' packets from a "hook",
+ * which here means a base chain at the forward or input hook, through its
+ * jumps.
+ *
+ * A walk cannot evaluate tests of addresses. It assumes that pods pass them,
+ * unless listing.blocked is set; see walk_rule().
+ */
 #include <stdio.h>
 #include <string.h>
 
@@ -27,8 +42,8 @@ struct scan {
 	bool to_weave; /* a rule jumps to a chain of Weave Net */
 	/* firewalld: the chain of the bridge's zone, or of the default zone */
 	char zone[FOREIGN_NAME_MAX];
-	bool source_zone; /* a zone has source addresses */
-	bool own_zone; /* the bridge was added to that zone */
+	bool source_zone; /* some zone has source addresses */
+	bool own_zone; /* "zone" is the bridge's, not the default one */
 };
 
 /* Where foreign_walk() gets its rules from. */
@@ -47,8 +62,9 @@ struct listing {
 struct removal {
 	struct nft_batch batch;
 	const char *table, *bridge;
-	bool all;
-	bool found;
+	bool all; /* see foreign_rules_remove_weave() */
+	bool found; /* the batch removes something */
+	/* what remove_chain() does: flush or delete */
 	void (*each_chain)(struct nft_batch *, const char *);
 };
 
@@ -67,8 +83,8 @@ static void detect_weave(const char *, struct reason[FOREIGN_KINDS]);
 static void find_hooks(struct hooks *);
 static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
-static void check_dns(const struct foreign_chain *, struct reason *);
-static void check_origin(const struct foreign_needs *,
+static void check_docker_dns(const struct foreign_chain *, struct reason *);
+static void note_if_uncertain(const struct foreign_needs *,
     const struct foreign_chain *, struct reason *);
 static bool must_remove(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
@@ -238,6 +254,10 @@ needs_input(const struct foreign_needs *needs,
 }
 
 /*
+ * Sets found[FOREIGN_DROP] for a forward chain, or found[FOREIGN_INPUT] for an
+ * input chain, if the chain drops by default or by a rule and does not accept
+ * all that is needed. An earlier warning of that kind stays.
+ *
  * No rule in our own table can help: a packet that one table drops is lost,
  * even if another accepts it. Operators paste the command into a shell, so
  * there is no warning about a chain whose names a shell would interpret.
@@ -292,10 +312,13 @@ foreign_rules_warn(const struct foreign_needs *needs,
 }
 
 /*
- * firewalld rejects packets from the bridge if the bridge was not added to a
- * zone, and the default zone is not "trusted". A zone for some sources may be
- * that of the pods, so the health check decides then. Returns false if none of
- * the zone dispatch chains of firewalld 0, 1 or 2 is found.
+ * Warns if firewalld rejects packets from the bridge. Returns true if it has
+ * found a zone dispatch chain of firewalld 0, 1 or 2, with or without a
+ * warning.
+ *
+ * firewalld rejects them if the bridge was not added to a zone, and the default
+ * zone is not "trusted". A zone for some sources may be that of the pods, so
+ * the health check decides then; without the check, there is only a note.
  */
 static bool
 detect_firewalld(
@@ -354,9 +377,10 @@ detect_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 }
 
 /*
- * kube-proxy has tens of thousands of chains, but few with a hook. So all are
- * listed only if such a chain is new or has changed. Otherwise it is enough to
- * check that the known ones still exist.
+ * Lists the hooks that collect_hook() keeps. kube-proxy has tens of thousands
+ * of chains, but few with a hook. So all are listed only if such a chain is new
+ * or has changed. Otherwise it is enough to check that the known ones still
+ * exist.
  */
 static void
 find_hooks(struct hooks *hooks)
@@ -376,6 +400,10 @@ find_hooks(struct hooks *hooks)
 	}
 }
 
+/*
+ * Passes a rule to the walk. If pods may pass its test of an address, first
+ * sets its input to LINK_UNKNOWN, which the walk treats as the bridge.
+ */
 static void
 walk_rule(const struct nlmsghdr *hdr, void *arg)
 {
@@ -401,6 +429,7 @@ walk_rule(const struct nlmsghdr *hdr, void *arg)
 	foreign_walk_rule(listing->walk, &rule);
 }
 
+/* Implements foreign_lister; "table" is a struct listing. */
 static void
 list_chain(const void *table, const char *chain, struct foreign_walk *walk)
 {
@@ -413,7 +442,7 @@ list_chain(const void *table, const char *chain, struct foreign_walk *walk)
 
 /* Warns if this input chain drops the queries of Docker's containers. */
 static void
-check_dns(const struct foreign_chain *chain, struct reason *warning)
+check_docker_dns(const struct foreign_chain *chain, struct reason *warning)
 {
 	const struct listing listing = {chain, DOCKER_BRIDGE, true};
 	const unsigned passes = foreign_walk(list_chain, &listing, chain->name);
@@ -444,11 +473,11 @@ check_dns(const struct foreign_chain *chain, struct reason *warning)
 }
 
 /*
- * Without the health check, nothing shows whether pods pass a test of their
- * origin. So a chain that depends on one gets only a note.
+ * Sets *note if the chain would get a warning, were pods to fail its tests of
+ * addresses. Without the health check, nothing shows whether they do.
  */
 static void
-check_origin(const struct foreign_needs *needs,
+note_if_uncertain(const struct foreign_needs *needs,
     const struct foreign_chain *chain, struct reason *note)
 {
 	const struct listing listing = {chain, needs->bridge, true};
@@ -493,10 +522,11 @@ foreign_rules_scan(
 		if (!needs->checked &&
 		    found[FOREIGN_DROP].cause == CAUSE_NONE &&
 		    found[FOREIGN_INPUT].cause == CAUSE_NONE)
-			check_origin(needs, chain, &found[FOREIGN_MAY_DROP]);
+			note_if_uncertain(
+			    needs, chain, &found[FOREIGN_MAY_DROP]);
 		if (needs->docker_dns && chain->hook == NF_INET_LOCAL_IN &&
 		    chain->family != NFPROTO_IPV6)
-			check_dns(chain, &found[FOREIGN_DNS]);
+			check_docker_dns(chain, &found[FOREIGN_DNS]);
 	}
 	detect_weave(needs->bridge, found);
 }

@@ -9,6 +9,15 @@
  *    health   sends the probes, and reads the answers
  *
  * The bridge floods nothing to the port.
+ *
+ * A "round" sends each chosen probe, and its result names the lost ones. Each
+ * tick (health_tick()) counts the last result. A round begins every
+ * INTERVAL_TICKS, or at the next tick after a loss.
+ *
+ * The probes and the scan of other programs' rules (foreign_rules.h) correct
+ * each other. Lost probes make the scan stricter, by health_describe(). If the
+ * scan then finds a rule, its warning replaces ours. Probes that pass after
+ * the scan cancel its warning about forwarding, by health_overrule().
  */
 #include <sys/param.h>
 
@@ -30,7 +39,8 @@
 
 #define WARN_AFTER 3 /* failed rounds in a row that are a warning */
 #define INTERVAL_TICKS 4 /* ticks between rounds while no probe fails */
-#define PORTS_MAX (POD_PORTS_MAX - 23) /* leave the last ports to pods */
+/* Above 1,000 other ports the check pauses, to leave the rest to pods. */
+#define PORTS_MAX (POD_PORTS_MAX - 23)
 
 #define BIT(probe) (1u << (probe))
 /*
@@ -38,6 +48,7 @@
  * rules match pods.
  */
 #define HOST_PROBES (BIT(PROBE_HOST_PING) | BIT(PROBE_HOST_TCP))
+/* These cross the bridge to the engine, like packets between pods. */
 #define BRIDGE_PROBES (BIT(PROBE_TCP) | BIT(PROBE_TCP6) | BIT(PROBE_UDP))
 
 static struct {
@@ -46,13 +57,13 @@ static struct {
 	struct imsg_spare spare; /* the two free addresses for the probes */
 
 	int port; /* interface index; 0 until the parent has made the device */
-	unsigned port_failures;
-	int port_error;
+	unsigned port_failures; /* failures in a row to make the device */
+	int port_error; /* errno of the last attempt */
 
 	unsigned ticks_to_round; /* ticks until the next round */
 	unsigned missed_rounds; /* rounds in a row that could not begin */
 	struct imsg_health_round round; /* the last one */
-	bool has_result;
+	bool has_result; /* "result" has not been counted yet */
 	struct imsg_health_result result;
 	unsigned failures[HEALTH_PROBES]; /* consecutive losses of each probe */
 
@@ -214,6 +225,7 @@ check_routes(void)
 	finding_set(&diverted, &health.routes.part);
 }
 
+/* Returns a bit for each probe of the next round. "gateway" may be 0. */
 static unsigned
 choose_probes(uint32_t gateway)
 {
@@ -272,6 +284,7 @@ handle_result(void *arg, struct imsg *imsg)
 	health.has_result = true;
 }
 
+/* Updates "failures" and "passed" from the result of the last round. */
 static void
 count_failures(void)
 {

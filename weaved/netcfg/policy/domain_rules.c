@@ -1,3 +1,34 @@
+/*
+ * The chains and sets for domainNames; domain_rules.h gives the reasons. Below,
+ * "cN" is a pod's egress chain and ID is a pattern's hash. A pattern's "fresh"
+ * set is name_ID, and its "kept" set is kept_ID. IPv6 sets end in "_6".
+ *
+ * From a DNS answer to a fresh set:
+ *
+ *   cN        sends each reply from port 53 to "answers"
+ *   answers   passes those of policy-dns to "copies"; notes other servers
+ *   cached    the same for untracked replies of this host
+ *   copies    logs the reply for the learner, which reports its addresses
+ *             to netcfg. domain_admit() sends a struct fill for each.
+ *   filling   output hook; the map "fill" leads that datagram to fill_ID
+ *   fill_ID   adds the address to the fresh set, and drops the datagram
+ *
+ * A connection to such an address:
+ *
+ *   cN        if the server is in the fresh set, or in the kept set for an
+ *             open connection, updates the kept set and goes to cN_open.
+ *             Otherwise labels a first packet MAY_MATCH, and continues.
+ *   cN_open   caches the server for a second, and so accepts
+ *
+ * A first packet that is faster than the learner:
+ *
+ *   deny      (ruleset.c) sends it to "hold" if it has MAY_MATCH, but only once
+ *   hold      labels it WAS_HELD, notes a UDP flow in "holding", and queues it
+ *   following prerouting hook; sends later datagrams of that flow to "follow"
+ *   follow    queues them behind the first
+ *
+ * domains.c releases queued packets, and the rules then evaluate them again.
+ */
 #include <sys/param.h>
 #include <sys/socket.h>
 
@@ -19,12 +50,14 @@
 #define ADDRESSES_MAX 65536 /* elements in each set */
 #define PODS_MAX 4096
 #define KEPT_MINUTES 7200 /* as long as conntrack keeps an idle connection */
+/* flags of a set that rules fill, and whose elements expire */
 #define DYNAMIC (NFT_SET_EVAL | NFT_SET_TIMEOUT)
 /*
  * Rate limit per pod, for copied answers and for queued packets. It is above
  * the learner's budget, so that the learner notices the pod.
  */
 #define POD_BUDGET "timeout 1m limit rate over 1200/second burst 6000 packets"
+/* the element for DOMAIN_FULL and DOMAIN_FLOOD: one counter for each family */
 #define COUNT_PACKET "{ meta protocol timeout 1m counter }"
 /* matches a connection's first packet */
 #define FIRST_PACKET "ct status & confirmed == 0"
@@ -36,7 +69,7 @@
 #define WAS_HELD "0x40"
 #define WAITED "0x6783" /* priority of a datagram that has been queued */
 #define FILL "fill_" /* prefix of the chains that fill the fresh sets */
-#define FILL_MARK 0x67830000u
+#define FILL_MARK 0x67830000u /* socket mark of a struct fill */
 #define FILL_PRIORITY (-500) /* before other programs can set that mark */
 #define LIFETIME_BITS_MAX 20 /* 2^20 s is more than any TTL and grace */
 /* The set of name servers that pods use although they are not in policy-dns. */
@@ -55,8 +88,8 @@ static int fill_socket = -1;
 /* The set into which copy_element() copies elements. */
 struct successor {
 	struct nft_batch *batch;
-	bool kept;
-	size_t *count;
+	bool kept; /* a kept set, not a fresh one */
+	size_t *count; /* elements offered to it so far */
 	char set[NAME_SIZE];
 };
 
@@ -73,9 +106,12 @@ static void write_fill(
     struct nft_batch *, const struct domain_id *, bool, bool);
 static void copy_element(const struct nft_element *, void *);
 static void report_set(const struct nlmsghdr *, void *);
-static void take_address(const struct nft_element *, void *);
+static void store_address(const struct nft_element *, void *);
 static bool send_fill(const struct domain_id *, struct ipaddr, uint64_t);
 
+/*
+ * Writes the name of a pattern's set or fill chain to "name", and returns it.
+ */
 static const char *
 set_name(const struct domain_id *id, const char *prefix, bool ipv6,
     char name[NAME_SIZE])
@@ -87,7 +123,11 @@ set_name(const struct domain_id *id, const char *prefix, bool ipv6,
 	return name;
 }
 
-/* Makes a chain that ends early for pods that exceed their budget. */
+/*
+ * Makes a chain whose first rules apply "over_action" to the packets of a pod
+ * that exceeds POD_BUDGET. "pod_field" says which address is the pod's: "saddr"
+ * or "daddr". The pods' budgets are in the set CHAIN_budget.
+ */
 static void
 write_limited(struct nft_batch *batch, const char *chain, const char *pod_field,
     const char *over_action)
@@ -117,6 +157,7 @@ write_shared(struct nft_batch *batch, const char *queue)
 	nft_add_set(batch, DOMAIN_FLOOD, "ether_type", DYNAMIC, 8);
 	write_limited(batch, "copies", "daddr",
 	    "update @" DOMAIN_FLOOD " " COUNT_PACKET " return");
+	/* In a hand-over, the old and the new daemon each have one group. */
 	for (int i = 0; i < 2; i++)
 		nft_add_rule(batch, "copies", "log group %d", DOMAIN_GROUP + i);
 	write_limited(batch, "hold", "saddr", "return");
@@ -136,6 +177,7 @@ write_shared(struct nft_batch *batch, const char *queue)
 	nft_add_rule(batch, "hold", "%s num %d", queue, DOMAIN_GROUP);
 }
 
+/* Tries the shared rules with each queue statement, in a temporary table. */
 const char *
 domain_probe(struct reason *why)
 {
@@ -172,6 +214,7 @@ domain_write_base(struct nft_batch *batch, const struct ruleset_conf *conf)
 	    " == 0 " FIRST_PACKET " jump hold");
 	nft_add_chain(batch, DOMAIN_CHAIN);
 	nft_add_chain(batch, "cached");
+	/* The key is not an address; the type only gives its size. */
 	nft_add_set(batch, "fill", "ipv6_addr : verdict", 0, 0);
 	nft_insert_rule(batch, "stateless",
 	    "th sport 53 ct state untracked iif 0 fib saddr type local jump cached");
@@ -203,15 +246,19 @@ domain_write_base(struct nft_batch *batch, const struct ruleset_conf *conf)
 }
 
 /*
+ * Adds the hooks "filling" and "following".
+ *
  * A held packet has no conntrack entry yet. Further datagrams of its flow would
- * each get their own entry, and so their own port from masquerading. So they
- * wait behind it, before conntrack sees them.
+ * each get their own entry, and so their own port from masquerading. So
+ * "following" makes them wait behind it, before conntrack sees them. WAITED
+ * keeps a released datagram from being queued again.
  */
 void
 domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 {
 	nft_add_hook(
 	    batch, "filling", "filter", NF_INET_LOCAL_OUT, FILL_PRIORITY);
+	/* "@th,64,128" is the 16 bytes after the UDP header: the map's key. */
 	nft_add_rule(batch, "filling",
 	    "meta mark %u ip daddr 127.0.0.1 meta l4proto udp @th,64,128 vmap @fill",
 	    FILL_MARK);
@@ -232,9 +279,10 @@ domain_hooks(struct nft_batch *batch, const struct ruleset_conf *conf)
 }
 
 /*
- * Adds or removes the chain that reads a struct fill behind a UDP header. The
- * offsets count bits from that header: 192 is "bits", 224 is "addr", and 320 is
- * the IPv4 part of "addr".
+ * Adds or removes a pattern's chain fill_ID, and its entry in the map "fill".
+ * The chain has a rule for each lifetime. It reads a struct fill behind a UDP
+ * header, and the offsets count bits from that header: 192 is "bits", 224 is
+ * "addr", and 320 is the IPv4 part of "addr".
  */
 static void
 write_fill(
@@ -256,6 +304,7 @@ write_fill(
 		    "@th,192,8 %d update @%s { %s timeout %ds } drop", bits,
 		    set_name(id, NFT_FRESH, ipv6, set),
 		    ipv6 ? "@th,224,128" : "@th,320,32", 1 << bits);
+	/* A datagram gets here if the update has failed: the set is full. */
 	nft_add_rule(batch, chain, "update @" DOMAIN_FULL " " COUNT_PACKET);
 	nft_add_rule(batch, chain, "drop");
 	nft_add_element(batch, "fill", &entry);
@@ -343,8 +392,9 @@ domain_each(const char *table, void (*found)(const struct domain_id *))
 	nft_dump(NFT_MSG_GETSET, NFPROTO_INET, table, NULL, report_set, &found);
 }
 
+/* Stores the element's key, an IPv4 or IPv6 address. The last one stays. */
 static void
-take_address(const struct nft_element *element, void *arg)
+store_address(const struct nft_element *element, void *arg)
 {
 	struct ipaddr *addr = arg;
 	const size_t len = MIN(element->key.len, sizeof(*addr));
@@ -359,18 +409,22 @@ domain_other_server(const char *table)
 	struct ipaddr other = {0}, pod_answered = {0};
 
 	nft_each_element(
-	    NFPROTO_INET, table, OTHER_SERVERS "_6", take_address, &other);
+	    NFPROTO_INET, table, OTHER_SERVERS "_6", store_address, &other);
 	nft_each_element(
-	    NFPROTO_INET, table, OTHER_SERVERS, take_address, &other);
+	    NFPROTO_INET, table, OTHER_SERVERS, store_address, &other);
 	/* A pod has a budget only if a server of policy-dns has answered it. */
 	nft_each_element(
-	    NFPROTO_INET, table, "copies_budget", take_address, &pod_answered);
-	nft_each_element(NFPROTO_INET, table, "copies_budget_6", take_address,
+	    NFPROTO_INET, table, "copies_budget", store_address, &pod_answered);
+	nft_each_element(NFPROTO_INET, table, "copies_budget_6", store_address,
 	    &pod_answered);
 	return ipaddr_is_set(pod_answered) ? (struct ipaddr){0} : other;
 }
 
 /*
+ * Begins a pod's chain: sends DNS replies to "answers", and accepts the open
+ * connections whose server, protocol and port are in the set CHAIN_open. Also
+ * makes the chain CHAIN_open, which fills that set.
+ *
  * A chain's rules never change, so its verdict for a server outside the cluster
  * can be cached. A hit does not renew the entry, so that a packet renews the
  * kept set now and then.
@@ -378,12 +432,12 @@ domain_other_server(const char *table)
 void
 domain_write_learn(struct nft_batch *batch, const char *chain)
 {
-	char name[NAME_SIZE], set[NAME_SIZE], text[80];
+	char open_chain[NAME_SIZE], set[NAME_SIZE], text[80];
 
 	nft_add_rule(batch, chain,
 	    "ct direction != original meta l4proto { tcp, udp } ct original proto-dst 53 jump " DOMAIN_CHAIN);
-	snprintf(name, sizeof(name), "%s_open", chain);
-	nft_add_chain(batch, name);
+	snprintf(open_chain, sizeof(open_chain), "%s_open", chain);
+	nft_add_chain(batch, open_chain);
 	for (int i = 0; i < 2; i++) {
 		snprintf(
 		    set, sizeof(set), "%s_open%s", chain, families[i].suffix);
@@ -393,7 +447,7 @@ domain_write_learn(struct nft_batch *batch, const char *chain)
 		snprintf(text, sizeof(text),
 		    "ct reply %s saddr . meta l4proto . ct reply proto-src",
 		    families[i].ip);
-		nft_add_rule(batch, name,
+		nft_add_rule(batch, open_chain,
 		    "meta nfproto ipv%d update @%s { %s timeout 1s }",
 		    i ? 6 : 4, set, text);
 		nft_add_rule(batch, chain, "ct status confirmed %s @%s return",
@@ -414,25 +468,31 @@ domain_delete_learn(struct nft_batch *batch, const char *chain)
 }
 
 /*
- * Writes three rules: for open connections to a kept address, for connections
- * to a fresh one, and one that labels other first packets as worth holding. If
- * the kept set is full, a connection is refused rather than cut later.
+ * Writes three rules for the packets that satisfy "match":
+ *
+ *  1. Accept an open connection to a kept address, and renew that address.
+ *  2. Accept any connection to a fresh address, and keep that address.
+ *  3. Label any other first packet MAY_MATCH. If its address is fresh, rule 2
+ *     has found the kept set full; count that. The connection is then refused
+ *     now, rather than cut later.
+ *
+ * Rules 2 and 3 skip packets to this host.
  */
 void
 domain_write_accept(struct nft_batch *batch, const char *chain,
     const struct domain_id *id, bool ipv6, const char *match)
 {
-	char fresh[NAME_SIZE], kept[NAME_SIZE], keep[128];
+	char fresh[NAME_SIZE], kept[NAME_SIZE], keep_and_accept[128];
 	const char *server = ipv6 ? "ct reply ip6 saddr" : "ct reply ip saddr";
 
 	set_name(id, NFT_FRESH, ipv6, fresh);
-	snprintf(keep, sizeof(keep),
+	snprintf(keep_and_accept, sizeof(keep_and_accept),
 	    "update @%s { %s timeout %dm } goto %s_open",
 	    set_name(id, NFT_KEPT, ipv6, kept), server, KEPT_MINUTES, chain);
 	nft_add_rule(batch, chain, "ct status confirmed %s @%s %s%s", server,
-	    kept, match, keep);
+	    kept, match, keep_and_accept);
 	nft_add_rule(batch, chain, "%s @%s %sfib daddr type != local %s",
-	    server, fresh, match, keep);
+	    server, fresh, match, keep_and_accept);
 	nft_add_rule(batch, chain,
 	    FIRST_PACKET " %sfib daddr type != local ct label set " MAY_MATCH
 			 " %s @%s update @" DOMAIN_FULL " " COUNT_PACKET,
@@ -453,7 +513,11 @@ domain_set_socket(int fd)
 	}
 }
 
-/* Returns true if a rule has dropped the datagram, as ours do. */
+/*
+ * Adds the address to the pattern's fresh set for "ms", rounded up to a power
+ * of two seconds. Returns true if a rule has dropped the datagram, as ours do;
+ * send() then fails with EPERM.
+ */
 static bool
 send_fill(const struct domain_id *id, struct ipaddr addr, uint64_t ms)
 {
@@ -468,8 +532,10 @@ send_fill(const struct domain_id *id, struct ipaddr addr, uint64_t ms)
 }
 
 /*
- * An update would also shorten a lifetime, so read that first. A transaction is
- * needed only for the table of weaved 0.5, or if the datagram cannot be sent.
+ * Adds each address by send_fill(), or else by a transaction. That is needed
+ * only for the table of weaved 0.5, which has no fill chains, or if the
+ * datagram cannot be sent. An update would also shorten a lifetime, so read
+ * that first.
  */
 bool
 domain_admit(const char *table, const struct domain_id *id,
@@ -481,6 +547,7 @@ domain_admit(const char *table, const struct domain_id *id,
 	struct nft_batch batch;
 	struct reason why;
 
+	/* The table does not have this pattern. */
 	if (!has_fill_chain &&
 	    !nft_has_set(
 		NFPROTO_INET, table, set_name(id, NFT_FRESH, false, set)))

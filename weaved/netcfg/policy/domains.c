@@ -1,3 +1,16 @@
+/*
+ * netcfg's side of the learner. One netlink socket carries both the copies of
+ * DNS answers (nflog) and the held packets (nfqueue), so the learner sees them
+ * in the kernel's order. netcfg shares that socket, but only writes to it.
+ *
+ *   to the parent     IMSG_LEARN           start or stop the learner
+ *   from the parent   IMSG_LEARN_SOCKET    the socket; bind it to the queue
+ *   to the learner    IMSG_LEARN_PATTERNS  the patterns of the table in force
+ *   from the learner  IMSG_LEARN_BOUND     the kernel's answer to the binding
+ *                     IMSG_LEARNED         admit these addresses
+ *                     IMSG_LEARN_HELD      release the packets up to this one
+ *                     IMSG_LEARN_LOST      the socket has overflowed
+ */
 #include <sys/param.h>
 #include <sys/socket.h>
 
@@ -102,6 +115,7 @@ add_pattern(const struct domain_id *id)
 	*pattern = (struct domain_pattern){*id};
 }
 
+/* Sends the whole list in parts; an empty list is one empty part. */
 static void
 send_patterns(void)
 {
@@ -119,11 +133,15 @@ send_patterns(void)
 	}
 }
 
+/*
+ * Rebuilds "patterns", and sends them if they differ. A table shows only the
+ * patterns' hashes, so without a mirror their field "wider" stays zero.
+ */
 void
 domains_changed(const struct mirror *mirror)
 {
 	struct domain_pattern *before = patterns;
-	const size_t n = npatterns;
+	const size_t nbefore = npatterns;
 
 	patterns = NULL;
 	npatterns = 0;
@@ -134,8 +152,9 @@ domains_changed(const struct mirror *mirror)
 			add_pattern(&mirror->sets[i].domain.id);
 			patterns[npatterns - 1] = mirror->sets[i].domain;
 		}
-	if (n != npatterns ||
-	    (n > 0 && memcmp(before, patterns, n * sizeof(*before)) != 0))
+	if (nbefore != npatterns ||
+	    (nbefore > 0 &&
+		memcmp(before, patterns, nbefore * sizeof(*before)) != 0))
 		send_patterns();
 	free(before);
 }
@@ -149,7 +168,10 @@ domains_inherit(struct nft_batch *batch, const struct domain_id *id)
 	if (live == NULL)
 		return;
 	domain_inherit(batch, live, id, id, counts);
-	/* Only a new pattern also inherits from those that it covers. */
+	/*
+	 * Only a new pattern also inherits from those that it covers, as
+	 * "*.a.org" covers "b.a.org". "patterns" is still the old list.
+	 */
 	for (size_t i = 0; i < npatterns; i++)
 		if (memcmp(&patterns[i].id, id, sizeof(*id)) == 0)
 			return;
@@ -169,6 +191,7 @@ domains_state(struct policy_state *state)
 		ruleset_sync_mirror() != NULL);
 }
 
+/* Begins a request about our nfqueue, in a static buffer. */
 static struct nlmsghdr *
 begin_request(uint16_t type)
 {
@@ -182,6 +205,7 @@ begin_request(uint16_t type)
 	return hdr;
 }
 
+/* Binds the socket to the queue. The answer comes to handle_bound(). */
 static void
 bind_queue(void)
 {
@@ -280,7 +304,11 @@ handle_lost(void *arg, struct imsg *imsg)
 	learner.lost_until = proc_now() + WARN_MS;
 }
 
-/* Adds the findings, and asks again for a socket or queue that is missing. */
+/*
+ * Adds the findings about the table "live", and asks again for a socket or
+ * queue that is missing. A recent overflow of the socket counts as one lost
+ * answer, because the real number is unknown.
+ */
 static void
 collect_findings(struct finding_slot *slot, const char *live)
 {

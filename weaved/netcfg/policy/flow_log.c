@@ -1,3 +1,20 @@
+/*
+ * The flow log's table, and its reading. The hooks "passing" (postrouting) and
+ * "arriving" (input) send the pods' packets through these chains. The first
+ * chain that can record a packet accepts it.
+ *
+ *   chain  set       contents
+ *   pods             skips replies, probes, and TCP before it is established
+ *   note   seen      client, server, protocol and port of each flow
+ *   full   spare     the same while "seen" is full, at a limited rate for each
+ *                    address; the limits are in "clients" and "servers"
+ *   lose   lost      counts the packets that fit in neither set
+ *          losers    the pods of these packets
+ *          unnamed   counts the lost packets that "losers" did not take
+ *
+ * Elements expire a minute after their last packet. They have the layout of
+ * refused connections, so denied_read() reads them as struct policy_denied.
+ */
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
@@ -27,8 +44,8 @@ static struct {
 	bool made; /* this process has made the table */
 	bool has_reported; /* the kube process has received an answer */
 	uint32_t exempt; /* see flow_log_exempt() */
-	uint64_t read_at; /* ms */
-	uint64_t lost_total; /* the kernel's count of lost packets then */
+	uint64_t read_at; /* time of the last answer, ms */
+	uint64_t lost_total; /* the counter "lost" at read_at */
 	/* the answer that is being made */
 	struct pipe *kube;
 	uint64_t losers; /* pairs of pods that have lost packets */
@@ -83,10 +100,10 @@ add_set(struct nft_batch *batch, const char *set, const struct family *family,
 }
 
 /*
- * A packet passes only the first rule, unless the set "seen" is full. Then each
- * address gets a share of the set "spare", so that one pod cannot hide the
- * flows of all others. The set "losers" has the pods whose packets could not be
- * logged. It does not name other addresses, because these would fill it.
+ * Adds one family's sets, and its rules in "note", "full" and "lose". "range"
+ * is the pods' subnet. Each address gets only a share of "spare", so that one
+ * pod cannot hide the flows of all others. "losers" names only pods, because
+ * other addresses would fill it.
  */
 static void
 write_family(
@@ -119,8 +136,9 @@ write_family(
 	nft_add_rule(batch, "full", "update @spare%s { %s timeout 1m } accept",
 	    suffix, key);
 	/*
-	 * Three rules: both ends are pods, only the server is, only the client
-	 * is.
+	 * Three rules: both ends are pods (0), only the server is (1), only the
+	 * client is (2). The pod's address replaces that of an end that is no
+	 * pod, and the protocol is repeated in place of the port.
 	 */
 	for (int i = 0; i < 3; i++)
 		nft_add_rule(batch, "lose",
@@ -129,11 +147,13 @@ write_family(
 		    client, i == 1 ? "!=" : "==", range, server,
 		    i == 2 ? "!=" : "==", range, suffix,
 		    i == 1 ? server : client, i == 2 ? client : server);
+	/* Without the incoming interface, recognize pods by their address. */
 	if (!ruleset_knows_iif())
 		nft_add_rule(
 		    batch, "passing", "%s %s goto pods", client, range);
 }
 
+/* Fills the chain "exempt", which skips the health check's packets. */
 static void
 write_exempt(struct nft_batch *batch)
 {
@@ -218,6 +238,7 @@ make_table(const struct ruleset_conf *conf)
 	nft_add_rule(&batch, "lose",
 	    "update @lost { meta protocol timeout 1m counter }");
 	write_family(&batch, &families[0], subnet_format(range, text));
+	/* If pods have no IPv6 addresses, "::/128" is a range without pods. */
 	write_family(&batch, &families[1],
 	    ip6map.family != 0 ? ipnet_format(&ip6map, text) : "::/128");
 	nft_add_rule(&batch, "note", "goto full");
@@ -237,8 +258,9 @@ send_part(void)
 }
 
 /*
- * Returns true if the element has had a packet since the last answer. Reads the
- * clock each time, because elements age during a long dump.
+ * Returns true if the element has had a packet since the last answer, with a
+ * second to spare for rounding. Reads the clock each time, because elements age
+ * during a long dump.
  */
 static bool
 is_unreported(const struct policy_denied *element)
@@ -286,8 +308,9 @@ read_sets(const char *table, const char *set,
 }
 
 /*
- * Divides the lost packets among the pods that have lost some, and reports
- * them. If those pods are not known, returns the number of packets instead.
+ * Divides the lost packets equally among the pairs in "losers", reports these,
+ * and returns 0. If some of the pods are not known, reports nothing and returns
+ * "lost".
  */
 static uint64_t
 report_losses(const char *table, uint64_t lost)
@@ -306,9 +329,10 @@ report_losses(const char *table, uint64_t lost)
 }
 
 /*
- * The sets are never emptied, so nothing is lost between two readings. After a
- * restart, the losses of the last minute are reported again, because they may
- * not have been saved.
+ * Sends the flows that passed, then the refused ones, then the losses, and last
+ * POLICY_FLOW_LOG_END. The sets are never emptied, so nothing is lost between
+ * two readings. After a restart, the losses of the last minute are reported
+ * again, because they may not have been saved.
  */
 void
 flow_log_report(
@@ -333,7 +357,10 @@ flow_log_report(
 	/* A counter that has decreased has expired, and began again at 0. */
 	end.lost = report_losses(table,
 	    lost - (lost >= flow_log.lost_total ? flow_log.lost_total : 0));
-	/* The table was removed, or its elements have expired unread. */
+	/*
+	 * The table was removed, or its elements have expired unread. The size
+	 * of that loss is unknown, so count one packet.
+	 */
 	if (flow_log.made &&
 	    (!exists || now - flow_log.read_at > FLOW_LOG_SECONDS * 1000ULL))
 		end.lost++;

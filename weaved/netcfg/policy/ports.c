@@ -1,3 +1,24 @@
+/*
+ * ports_scan() reads the bridge's veth ports into table.last. ports_write()
+ * makes a struct entry of each, and writes the entries that differ to these
+ * sets:
+ *
+ *   ports             all of these ports
+ *   ingress, egress   those that are isolated in that direction
+ *   own, own6         each port with its "own" addresses: those for which
+ *                     ruleset.c has the same chains as for the port
+ *   sender, receiver  maps from an isolated port to the priority that marks a
+ *                     packet from it or to it; see RULESET_FROM
+ *
+ * A packet with an own address needs no mark. The hooks treat the others:
+ *
+ *   senders  prerouting  marks a packet by its input port
+ *   frames   forward     marks a packet by its output port
+ *   routed   output      drops a RULESET_ROUTED packet to a port in "ingress"
+ *
+ * The head of ruleset.c follows a packet through both tables. A "sandbox" is a
+ * pod's network namespace, which can have several ports.
+ */
 #include <net/if.h>
 #include <netinet/in.h>
 
@@ -46,7 +67,7 @@ struct scan {
 
 static struct {
 	struct scan last;
-	bool scanned;
+	bool scanned; /* "last" is valid */
 	struct entry *entries; /* by ascending index */
 	size_t n;
 	bool in_sync; /* the kernel's table has these entries */
@@ -119,8 +140,9 @@ collect_address(void *arg, const struct ipnet *address)
  * Fills in port->reported. A pod with NET_ADMIN can choose the addresses of its
  * end, so they are read only if the port label has none, and only once.
  *
- * Returns false for a new port whose pod has no address yet: it must be able to
- * ask for one by DHCP, and no container runs in it yet.
+ * Returns false to leave a new port out of this scan: if its label is
+ * unreadable, or if it is that of a Kubernetes pod without an address yet. Such
+ * a pod must be able to ask for one by DHCP, and no container runs in it yet.
  */
 static bool
 read_port(struct netlink *netlink, struct scan *scan, struct veth_port *port)
@@ -135,7 +157,7 @@ read_port(struct netlink *netlink, struct scan *scan, struct veth_port *port)
 		return known != NULL;
 	}
 	reported->key = POLICY_PORT_KEY(port->index);
-	/* 0 stands for no namespace. */
+	/* NETLINK_NSID_NONE is -1, so this is nsid + 1, or 0 for none. */
 	reported->sandbox = (uint32_t)(port->nsid - NETLINK_NSID_NONE);
 	reported->labelled = label.naddresses > 0;
 	strlcpy(
@@ -171,6 +193,7 @@ link_siblings(struct scan *scan)
 	for (size_t i = 0; i < scan->n; i++) {
 		const uint32_t sandbox = scan->ports[i].reported.sandbox;
 		uint16_t *slot = &last[sandbox % (POD_PORTS_MAX + 1)];
+		/* 1 + the index of the previous sibling, or 0 for none */
 		size_t j = sandbox == 0 ? 0 : *slot;
 
 		/* Sandboxes can share a slot, so search backwards from it. */
@@ -240,17 +263,17 @@ ports_have(uint32_t key)
 }
 
 /*
- * Accepts the packets for which ruleset.c finds the port's chains by their
- * address.
+ * Accepts the packets with an own address of their port. "port_field" is "iif"
+ * or "oif", and "addr_field" is "saddr" or "daddr".
  */
 static void
-write_own(struct nft_batch *batch, const char *chain, const char *port,
-    const char *address)
+write_own(struct nft_batch *batch, const char *chain, const char *port_field,
+    const char *addr_field)
 {
-	nft_add_rule(batch, chain, "ether type ip %s . ip %s @own accept", port,
-	    address);
+	nft_add_rule(batch, chain, "ether type ip %s . ip %s @own accept",
+	    port_field, addr_field);
 	nft_add_rule(batch, chain, "ether type ip6 %s . ip6 %s @own6 accept",
-	    port, address);
+	    port_field, addr_field);
 }
 
 /*
@@ -271,6 +294,10 @@ write_rules(struct nft_batch *batch, const struct ruleset_conf *conf)
 
 	nft_add_hook(batch, "senders", "filter", NF_BR_PRE_ROUTING, PRIORITY);
 	write_own(batch, "senders", "iif", "saddr");
+	/*
+	 * Mark the frame of an isolated port. If it is not IP, remove the mark
+	 * again. If it is not ARP either, drop it under egress isolation.
+	 */
 	nft_add_rule(batch, "senders",
 	    "meta priority set iif map @sender ether type != { ip, ip6 } "
 	    "meta priority set 0 " NOT_IP " iif @egress drop");
@@ -317,6 +344,7 @@ write_element(struct nft_batch *batch, const char *set,
 		nft_delete_element(batch, set, &element.key);
 }
 
+/* Adds or deletes all elements of one port. */
 static void
 write_entry(struct nft_batch *batch, const struct ruleset_conf *conf,
     const struct entry *entry, bool add)
@@ -368,7 +396,8 @@ write_differing(struct nft_batch *batch, const struct ruleset_conf *conf,
 }
 
 /*
- * Adds the address to the entry if it is known and has the chains of the port.
+ * Adds an own address to the entry. "port" and "address" are what ports_chains
+ * returns for the two keys; their chains must be known and equal.
  */
 static void
 add_port_address(
