@@ -1,3 +1,20 @@
+/*
+ * Writes the bridge's nftables table, one for both IPv4 and IPv6. Its chains:
+ *
+ *    chain         exists         purpose
+ *    input         always         drops the pods' router advertisements, and
+ *                                 their packets to this host's VXLAN port
+ *    forward       always         drops their packets to other hosts' VXLAN
+ *                                 port, and invalid ones, which cannot be
+ *                                 masqueraded
+ *    sources       "protected"    drops packets with a forged pod address
+ *    prerouting,   "fast"         exempt VXLAN from conntrack
+ *    output
+ *    postrouting   masquerades()  masquerades between the subnets of the
+ *                                 exposed addresses and all other addresses
+ *
+ * An "exposed" address is one that the host itself has on the bridge.
+ */
 #include <sys/utsname.h>
 
 #include <stdio.h>
@@ -10,7 +27,10 @@
 #define PRIORITY_RAW (-300) /* before conntrack */
 #define PRIORITY_SOURCES (-90) /* after DNAT */
 #define PRIORITY_SRCNAT 100
-/* a UDP packet to the given port that has the header of VXLAN */
+/*
+ * A UDP packet to the given port that has the header of VXLAN. "@th,64,32" is
+ * the 32 bits after the UDP header, in which VXLAN sets only the flag I.
+ */
 #define VXLAN "udp dport %u @th,64,32 0x08000000"
 
 static void write_exempt(struct nft_batch *, const struct rules *, const char *,
@@ -115,6 +135,10 @@ write_sources(struct nft_batch *batch, const struct rules *rules)
 		    masquerades(rules) && (!ipv6 || rules->masquerade6);
 
 		ipnet_clear_host_bits(&nets[i]);
+		/*
+		 * "fib saddr . iif oif 0": no route to the source leads through
+		 * the interface on which the packet came in.
+		 */
 		nft_add_rule(batch, "sources",
 		    "iifname != \"%s\" %s saddr %s %sfib saddr . iif oif 0 "
 		    "counter drop",
@@ -245,11 +269,15 @@ write_postrouting(struct nft_batch *batch, const struct rules *rules)
 	nft_add_hook(
 	    batch, "postrouting", "nat", NF_INET_POST_ROUTING, PRIORITY_SRCNAT);
 	write_bridged(batch, rules->bridge);
-	/* Replies may come by another host, so exempt both directions. */
 	snprintf(outward, sizeof(outward), "oifname != \"%s\"", rules->bridge);
 	snprintf(inward, sizeof(inward),
 	    "oifname \"%s\" fib saddr type != local", rules->bridge);
+	/* What is not masqueraded need not be dropped as invalid. */
 	write_exempt(batch, rules, "forward", "daddr", "");
+	/*
+	 * Replies may come by another host, so exempt both directions. With
+	 * to_nodes, packets for other nodes leave through the bridge, too.
+	 */
 	write_exempt(batch, rules, "postrouting", "daddr",
 	    rules->to_nodes ? "" : outward);
 	write_exempt(batch, rules, "postrouting", "saddr", inward);
