@@ -12,6 +12,18 @@
  * The answer is a count, followed by a share and a tag for each of the
  * responder's passwords. The confirmation is the index of the matching slot,
  * followed by the initiator's tag.
+ *
+ * A "share" is one side's public value in CPace. A "tag" is a MAC of th, and
+ * proves that its sender has derived the same prk. A "slot" is the place of a
+ * password: in this host, 0 is the primary and 1 the secondary one; in an
+ * answer, it is one pair of share and tag.
+ *
+ * Handshakes and re-authentications (kx3_reauth.c) take the same two steps,
+ * with the structures of kx3_internal.h:
+ *
+ *    kx3_run_begin()   struct run (the inputs)  -> struct opening (our frame),
+ *                                                  struct exchange (kept)
+ *    kx3_run_end()     exchange, peer's frame   -> struct outcome (prk, th)
  */
 #include <sodium.h>
 
@@ -283,6 +295,7 @@ make_sid(struct run *run, const struct imsg_kx3_start *start)
 	memcpy(run->sid, hash, sizeof(run->sid));
 }
 
+/* Writes CPace's channel identifier, with the initiator's peer ID first. */
 void
 kx3_run_channel(const struct kx3 *kx3, struct run *run)
 {
@@ -394,6 +407,7 @@ kx3_start(struct kx3 *kx3, const struct imsg_kx3_start *start, bool known,
 	memcpy(started->frame, opening.frame, sizeof(started->frame));
 }
 
+/* Makes our share, with the password in run->slot, and keeps its scalar. */
 static enum kx3_result
 start_outbound(struct kx3 *kx3, const struct run *run,
     struct exchange *exchange, struct opening *opening)
@@ -444,6 +458,10 @@ make_shares(const struct kx3 *kx3, const struct run *run,
 	return n;
 }
 
+/*
+ * Writes the answer. Keeps a prk for each slot, because only the confirmation
+ * says which password the peer has.
+ */
 static enum kx3_result
 start_inbound(struct kx3 *kx3, const struct run *run, struct exchange *exchange,
     struct opening *opening)
@@ -499,6 +517,10 @@ make_prk(const struct exchange *exchange, const uint8_t *scalar,
 	return ok;
 }
 
+/*
+ * Makes the tag that the initiator, or else the responder, sends for the slot
+ * "index" of the answer.
+ */
 static void
 make_tag(uint8_t tag[KX3_TAG_LEN], const uint8_t prk[HKDF_KEY_LEN],
     const uint8_t th[KX3_HASH_LEN], bool initiator, uint8_t index)
@@ -516,6 +538,7 @@ make_tag(uint8_t tag[KX3_TAG_LEN], const uint8_t prk[HKDF_KEY_LEN],
 	sodium_memzero(&state, sizeof(state));
 }
 
+/* Derives the keys that the engine gets. */
 static void
 make_keys(struct kx3_keys *keys, const struct outcome *outcome)
 {
@@ -528,6 +551,7 @@ make_keys(struct kx3_keys *keys, const struct outcome *outcome)
 	memcpy(keys->th, th, KX3_HASH_LEN);
 }
 
+/* Derives the keys that stay in the parent. */
 void
 kx3_session_keys(struct session_keys *keys, const struct outcome *outcome)
 {
@@ -614,9 +638,10 @@ kx3_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish, uint64_t now,
 }
 
 /*
- * The peer's answer has one slot for each password that the peer accepts.
- * Computes the tags of all slots even after one has matched, so that timing
- * does not reveal which slot matched.
+ * Looks for the slot of the peer's answer that has our password. If there is
+ * one, completes *outcome, writes our confirmation to "out" and returns
+ * KX3_DONE. Computes the tags of all slots even after one has matched, so that
+ * timing does not reveal which slot matched.
  */
 static enum kx3_result
 finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
@@ -624,8 +649,8 @@ finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
 {
 	uint8_t prk[HKDF_KEY_LEN], tag[KX3_TAG_LEN], *th = outcome->th;
 	const uint8_t *answer = finish->frame;
-	uint8_t slots = answer[0], match = KX3_SLOTS_MAX;
-	bool ok = true;
+	uint8_t slots = answer[0], match = KX3_SLOTS_MAX; /* none yet */
+	bool shares_valid = true;
 
 	if (finish->len < 1 || slots < 1 || slots > KX3_SLOTS_MAX ||
 	    finish->len != 1u + slots * (KX3_SHARE_LEN + KX3_TAG_LEN))
@@ -634,9 +659,9 @@ finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
 	for (uint8_t i = 0; i < slots; i++) {
 		struct slot slot = slot_at(answer, i);
 
-		ok = make_prk(
-			 exchange, exchange->scalar, slot.share, &slot, prk) &&
-		    ok;
+		shares_valid = make_prk(exchange, exchange->scalar, slot.share,
+				   &slot, prk) &&
+		    shares_valid;
 		make_tag(tag, prk, th, false, i);
 		if (sodium_memcmp(tag, slot.tag, sizeof(tag)) == 0 &&
 		    match == KX3_SLOTS_MAX) {
@@ -644,7 +669,7 @@ finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
 			memcpy(outcome->prk, prk, sizeof(prk));
 		}
 	}
-	if (ok && match < slots) {
+	if (shares_valid && match < slots) {
 		outcome->slot = match;
 		outcome->serial = exchange->serial[0];
 		out[0] = match;
@@ -652,11 +677,12 @@ finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
 	}
 	sodium_memzero(prk, sizeof(prk));
 	sodium_memzero(tag, sizeof(tag));
-	if (!ok)
+	if (!shares_valid)
 		return KX3_SHARE;
 	return match < slots ? KX3_DONE : KX3_PASSWORD;
 }
 
+/* Checks the peer's confirmation and, if it is right, completes *outcome. */
 static enum kx3_result
 finish_inbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,
     struct outcome *outcome)

@@ -286,9 +286,16 @@ warn_of_other_password(void)
 }
 
 /*
- * Ends our rotation, so that only the password in this slot is left. A staged
- * password stays unless it is marked, because the operator may have staged it
- * in order to exclude the sender. Returns false on failure.
+ * Ends our rotation, so that only the password in this slot is left. Returns
+ * false on failure.
+ *
+ *    slot 1, staged      commit and finish, if mesh-rotation allows it
+ *    slot 1, committed   fails, because that would go back to the old password
+ *    slot 0, committed   finish
+ *    slot 0, staged      abort, but only if one of our passwords is marked
+ *
+ * An unmarked staged password stays, because the operator may have staged it in
+ * order to exclude the sender.
  */
 static bool
 give_up_others(size_t slot, const struct marks *marks)
@@ -379,6 +386,9 @@ catch_up(const struct session_body *body, size_t slot)
 	return true;
 }
 
+/*
+ * Follows the rules at the top of this file. The leader also notes EVICT_DONE.
+ */
 void
 eviction_receive(struct session *from, const struct session_body *body)
 {
@@ -443,6 +453,10 @@ eviction_prepares(void)
 	return eviction.phase == ABORTING || eviction.phase == FINISHING;
 }
 
+/*
+ * Leaves out a chosen host that was last seen with another key, or with none,
+ * until it connects with the chosen key.
+ */
 size_t
 eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX])
 {
@@ -462,6 +476,10 @@ eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX])
 	return n;
 }
 
+/*
+ * While we lead, sends our EVICT before each ASK, so that the host can answer
+ * EVICT_DONE.
+ */
 bool
 eviction_prepare_send(struct session *to, const struct session_body *body)
 {
@@ -555,8 +573,9 @@ choose_hosts(const struct ctl_evict *request)
 
 	for (size_t slot = 0; slot < CTL_HOSTS_MAX; slot++) {
 		const struct ctl_host *host = known_hosts_at(slot);
+		/* "chosen" has a bit for each slot of known_hosts_at(). */
 		bool wanted = (request->chosen[slot / 8] >> slot % 8 & 1) &&
-		    host->state >= CTL_HOST_UNSEEN &&
+		    host->state >= CTL_HOST_UNSEEN && /* it has a pin */
 		    host->serial <= request->serial;
 
 		for (size_t i = 0; i < request->count; i++)

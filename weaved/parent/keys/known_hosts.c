@@ -1,4 +1,20 @@
 /*
+ * A host's "pin" is the first key that it has proved. Each known host has one
+ * of these states (CTL_HOST_*), and comparisons rely on their order:
+ *
+ *    state     pin   meaning
+ *    OWN       no    0; in hosts.all, a free entry
+ *    KEYLESS   no    it has shown no key, or we know it only from reports
+ *    EVICTED   no    an eviction has removed its pin
+ *    UNSEEN    yes   loaded from the file, and not connected since
+ *    SAME      yes   it last proved the pinned key
+ *    OTHER     yes   it last proved another key
+ *    NONE      yes   it last connected without a key
+ *
+ * A "mark" is a hash that identifies a password (kx3_mark()). hosts.stolen has
+ * the marks of those of our passwords that an eviction calls stolen; eviction.c
+ * describes the states "stolen" and "grace".
+ *
  * The file "hosts" has a line "NAME KEY SINCE NICKNAME" for each peer, where
  * KEY is hexadecimal, "none" or "evicted", and a line "stolen MARKS". A line
  * "gone NAME NICKNAME" lets the operator evict a forgotten host by nickname.
@@ -38,7 +54,7 @@ static struct {
 	bool has_own_key;
 	bool changed; /* changed since the last save */
 	bool in_grace; /* STOLEN_GRACE is running */
-	struct event *save, *grace, *clock;
+	struct event *save, *grace, *clock; /* timers */
 } hosts;
 static const uint8_t no_key[KX3_KEY_LEN];
 
@@ -109,19 +125,19 @@ known_hosts_announce(void)
 static struct ctl_host *
 add_host(uint64_t name)
 {
-	struct ctl_host *slot = find_host(0);
-	bool full = slot == NULL;
+	struct ctl_host *entry = find_host(0);
+	bool full = entry == NULL;
 
 	for (size_t i = 0; full && i < CTL_HOSTS_MAX; i++)
-		if ((slot == NULL || hosts.all[i].since < slot->since) &&
+		if ((entry == NULL || hosts.all[i].since < entry->since) &&
 		    !(parent.conf->set.strict_keys && has_pin(&hosts.all[i])) &&
 		    !members_has(hosts.all[i].name))
-			slot = &hosts.all[i];
-	if (slot == NULL)
+			entry = &hosts.all[i];
+	if (entry == NULL)
 		return NULL;
-	announce_eviction(slot, false);
-	*slot = (struct ctl_host){.name = name};
-	return slot;
+	announce_eviction(entry, false);
+	*entry = (struct ctl_host){.name = name};
+	return entry;
 }
 
 /*
@@ -190,7 +206,10 @@ on_clock(evutil_socket_t fd, short what, void *arg)
 	event_after(hosts.clock, CLOCK_MS);
 }
 
-/* A key of zeros leaves the host without a pin. */
+/*
+ * Pins the key, with a new serial and date. A key of zeros leaves the host
+ * without a pin.
+ */
 static void
 pin(struct ctl_host *host, const uint8_t *key)
 {
@@ -248,6 +267,7 @@ begin_grace(void)
 	event_after(hosts.grace, STOLEN_GRACE);
 }
 
+/* Ends the sessions whose password we no longer accept. */
 static void
 refuse_revoked(void)
 {
@@ -479,6 +499,17 @@ known_hosts_proved(const struct session *session)
 	    memcmp(host->key, session->key, KX3_KEY_LEN) == 0;
 }
 
+/*
+ * The first rule that applies decides:
+ *
+ *  1. A peer that has proved its pinned key is admitted.
+ *  2. Any other is refused while a password is marked as stolen or, during the
+ *     grace period, if its password is revoked.
+ *  3. A peer that has a pin but proves another key or none, or for which the
+ *     table has no room, is admitted only without strict-keys.
+ *  4. A peer without a pin, even an evicted one, is admitted. Its key, if it
+ *     has one, is pinned.
+ */
 bool
 known_hosts_admit(const struct session *session, const char *nickname)
 {
@@ -588,6 +619,7 @@ known_hosts_record(uint64_t name)
 
 	if (host != NULL)
 		return host->state != CTL_HOST_EVICTED;
+	/* Use only a free entry, so that a report displaces no host. */
 	if (find_host(0) != NULL)
 		pin(add_host(name), no_key);
 	return true;
@@ -648,6 +680,7 @@ known_hosts_accept_any(const struct marks *marks)
 	return false;
 }
 
+/* An empty slot counts as stolen. */
 bool
 known_hosts_is_stolen(size_t slot, const struct marks *marks)
 {
@@ -657,6 +690,10 @@ known_hosts_is_stolen(size_t slot, const struct marks *marks)
 	    has_mark(&hosts.stolen, mark);
 }
 
+/*
+ * Rebuilds hosts.stolen from the passwords that we accept now, so the marks of
+ * all others are dropped.
+ */
 bool
 known_hosts_mark(const struct marks *marks)
 {
@@ -678,6 +715,7 @@ known_hosts_mark(const struct marks *marks)
 	return changed;
 }
 
+/* Returns true while one of our passwords is marked as stolen. */
 bool
 known_hosts_pinned_only(void)
 {

@@ -1,3 +1,19 @@
+/*
+ * Each kind of password has a keyring with two slots: 0 has the password that
+ * this host dials with, and 1 a second one that it accepts during a rotation. A
+ * "serial" is the number that stands for a password, for example in a session.
+ *
+ * The start, a reload and each step of a rotation change a keyring, and then
+ * take the same path:
+ *
+ *    apply()        saves the passwords for a restart, gives them to the key
+ *                   exchange of version 2, and begins to stretch them
+ *    on_applied()   runs when version 3 has the stretched keys: notifies the
+ *                   engine, re-authenticates sessions if necessary, and sets
+ *                   the timer that ends the sessions of revoked passwords
+ *
+ * passwords_changing() is true between the two.
+ */
 #include <sys/stat.h>
 
 #include <string.h>
@@ -17,7 +33,10 @@ static struct {
 	struct keyring *keyring[PASSWORD_KINDS];
 	/* saves passwords for the next daemon, or NULL if none are saved */
 	struct prev_password_file *previous[PASSWORD_KINDS];
-	/* serial of the last password that a peer has accepted, or 0 */
+	/*
+	 * Serial of the latest password in slot 0 that a peer is known to have,
+	 * too, or 0. Unlike in passwords_accepts(), the peer has accepted it.
+	 */
 	uint32_t accepted[PASSWORD_KINDS];
 	/*
 	 * when this daemon stops accepting the old password that the previous
@@ -180,6 +199,7 @@ passwords_keep(const struct conf *conf, const struct state *state)
 	    conf->set.password_reload == CONF_PASSWORD_ROTATE;
 	uint8_t secret[MEMFILE_SECRET_LEN];
 
+	/* Also needed if not wanted, to remove what an earlier run saved. */
 	if (state_secret(state, secret, sizeof(secret)) == 0) {
 		stretch_keep(conf->control_socket, secret);
 		for (size_t i = 0; i < PASSWORD_KINDS; i++)
@@ -219,9 +239,10 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 	struct prev_password_entry entries[PREV_PASSWORDS_MAX];
 	const struct password *old, *last;
 	struct password **password = &read->password[kind];
-	bool known;
+	bool peer_accepted;
 
 	prev_password_load(passwords.previous[kind], entries);
+	/* The password that was last in use; see save_for_restart(). */
 	last = entries[0].password != NULL ? entries[0].password
 					   : entries[1].password;
 	/* Go on with the last password instead of a placeholder. */
@@ -231,8 +252,8 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 	if (passwords.keyring[kind] == NULL)
 		fatalx("no memory for the password");
 	old = prev_password_choose(entries, *password, prev_password_now(),
-	    &passwords.old_until[kind], &known);
-	if (known)
+	    &passwords.old_until[kind], &peer_accepted);
+	if (peer_accepted)
 		passwords.accepted[kind] =
 		    keyring_slot(passwords.keyring[kind], 0).serial;
 	if (old != NULL && keyring_accept_old(passwords.keyring[kind], old))
@@ -246,8 +267,9 @@ load_keyring(struct passwords_read *read, enum password_kind kind)
 
 /*
  * Saves the passwords of this kind, which load_keyring() reads after a restart.
- * Leaves out a new password that no peer has accepted, because it may be a
- * mistake.
+ * Entry 0 is the password that we dial with, but only if a peer has accepted
+ * it, because a new one may be a mistake. Entry 1 is the old password of a
+ * committed rotation, if only our memory has it.
  */
 static void
 save_for_restart(enum password_kind kind)
@@ -307,7 +329,7 @@ passwords_reload(
 	bool automatic = conf->set.password_reload == CONF_PASSWORD_ROTATE;
 	struct keyring *next[PASSWORD_KINDS] = {NULL};
 	bool done = true, changed = false;
-	struct reason kept = {0};
+	struct reason not_used = {0};
 
 	if (rotation_driver_waits()) {
 		reason_set(why, CAUSE_ROTATION_RUNNING);
@@ -316,7 +338,8 @@ passwords_reload(
 	for (size_t i = 0; done && i < PASSWORD_KINDS; i++) {
 		if (passwords.keyring[i] == NULL ||
 		    is_placeholder_downgrade(read, i,
-			keyring_slot(passwords.keyring[i], 0).password, &kept))
+			keyring_slot(passwords.keyring[i], 0).password,
+			&not_used))
 			continue;
 		next[i] = keyring_copy(passwords.keyring[i], why);
 		done = next[i] != NULL &&
@@ -334,8 +357,9 @@ passwords_reload(
 			changed = true;
 	}
 	passwords_free_read(read);
-	if (done && memcmp(&kept, &passwords.not_used, sizeof(kept)) != 0) {
-		passwords.not_used = kept;
+	if (done &&
+	    memcmp(&not_used, &passwords.not_used, sizeof(not_used)) != 0) {
+		passwords.not_used = not_used;
 		parent_passwords_changed();
 	}
 	if (changed)
@@ -475,6 +499,7 @@ on_applied(void)
 	known_hosts_passwords_changed();
 	passwords_announce();
 	reauthenticate();
+	/* At the start, the event loop does not exist yet. */
 	if (parent.base == NULL)
 		return;
 	watch_expiry();

@@ -1,3 +1,23 @@
+/*
+ * Connects the rotation protocol (rotation.h, through the op_*() callbacks) to
+ * this host's keyrings, sessions and control requests. A step of a rotation has
+ * one of five origins:
+ *
+ *    operator, this host only  change_here(); rotation_driver_applied() answers
+ *    operator, whole mesh      lead(), op_change(); op_ended() answers
+ *    a peer that leads         rotation_driver_receive(), op_change()
+ *    an eviction               rotation_driver_lead(), rotation_driver_step()
+ *    the end of the previous   give_up_old()
+ *    daemon's password
+ *
+ * While this host leads, the rotation needs a "view": the list of hosts that it
+ * must reach, and which of them are up. tick() keeps asking the engine for its
+ * peers, members.c merges them with the absent ones, and update_view() passes
+ * the result on.
+ *
+ * "kind" is the kind of a password (passwords.h), except in body->kind, which
+ * is the type of a message (enum rotation_kind).
+ */
 #include <sodium.h>
 #include <string.h>
 
@@ -109,6 +129,10 @@ rotation_driver_send(struct session *session, const struct session_body *body)
 		    -1, &message, sizeof(message));
 }
 
+/*
+ * Drops the message if the peer has no session, if an eviction excludes the
+ * peer, or if it would give the new password to a session with a revoked one.
+ */
 static void
 op_send(void *arg, uint64_t peer, const struct session_body *body)
 {
@@ -143,7 +167,10 @@ op_password(void *arg, size_t slot, size_t *len)
 	return (const uint8_t *)password->bytes;
 }
 
-/* Returns a password with these bytes, or a random one if bytes is NULL. */
+/*
+ * Returns a password with these bytes, or a random one if bytes is NULL.
+ * Returns NULL on failure; only then does *why mean anything.
+ */
 static struct password *
 new_password(const uint8_t *bytes, size_t len, struct reason *why)
 {
@@ -210,6 +237,7 @@ op_ended(void *arg, const struct reason *why, const char *step)
 {
 	char text[CAUSE_TEXT_MAX];
 
+	/* An eviction has several rotations; answer only after the last. */
 	if (eviction_advance(why->cause))
 		return;
 	if (why->cause == CAUSE_NONE)
@@ -438,11 +466,11 @@ kind_of(bool hardened)
 	return hardened ? PASSWORD_HARDENED : PASSWORD_COMMON;
 }
 
-/* The kinds of message that only a rotation's leader sends come first. */
+/* The types of message that only a rotation's leader sends come first. */
 static bool
-is_leader_command(uint8_t kind)
+is_leader_command(uint8_t type)
 {
-	return kind <= ROTATE_MESH_RELEASE;
+	return type <= ROTATE_MESH_RELEASE;
 }
 
 /*
@@ -598,6 +626,7 @@ rotation_driver_take_over(uint32_t request)
 void
 rotation_driver_lead(enum ctl_rotate_action goal, bool generate)
 {
+	/* The request that the operator would send: action and "hardened". */
 	const struct ctl_rotate message = {
 	    goal, (uint8_t)passwords_kind_of_v3()};
 	struct password *password = NULL;
@@ -628,12 +657,18 @@ password_from_request(const struct ctl_rotate *message, bool generate,
 	return *password != NULL;
 }
 
+/*
+ * Handles the operator's request. A refusal and this host's status are answered
+ * immediately, all else when the change is in use or the mesh's rotation has
+ * ended.
+ */
 void
 rotation_driver_handle(void *arg, struct imsg *imsg)
 {
 	const struct ctl_rotate *message = imsg->data;
 	enum password_kind kind = kind_of(message->hardened);
 	bool stage = message->action == CTL_ROTATE_STAGE;
+	/* On this host alone, "stage" without a password generates one. */
 	bool generate =
 	    message->mesh ? message->generate : stage && message->length == 0;
 	struct password *password;

@@ -1,6 +1,21 @@
 /*
  * The follower's side of a mesh-wide password rotation, which runs on every
  * host, including the leader. The tables are at the top of leader.c.
+ *
+ * The keyring knows this host's step (step_of()). The "record" (struct
+ * rotation_saved) is kept on disk, and says to which rotation that step
+ * belongs:
+ *
+ *    step                record.id   meaning
+ *    before              none        idle; record.finished is the last rotation
+ *    staged, committed   none        begun on this host alone (began_by_hand())
+ *    staged, committed   set         part of that rotation of the mesh
+ *    before              set         just ended: finished if record.finishing,
+ *                                    else aborted (rotation_reconcile())
+ *
+ * The "lease" is the right of one host, rotation->leader, to command this one.
+ * A message's field "password" holds a password only in STAGE. In the others it
+ * begins with the leader's nonce (rotation.h).
  */
 #include <sodium.h>
 #include <stdlib.h>
@@ -181,7 +196,8 @@ keeps_lead(const struct rotation *rotation, uint64_t peer)
 
 /*
  * Adds the name of our leader to a refusal. If we lead and do not yield to the
- * peer, adds our own name, which makes the peer stop trying to lead.
+ * peer, adds our own name, which makes the peer stop trying to lead. Otherwise
+ * a lease that we hold ourselves is reported as 0, which names nobody.
  */
 static void
 name_leader(const struct rotation *rotation, uint64_t peer,
@@ -258,8 +274,10 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 		rotation_reconcile(rotation);
 		return done ? 0 : ROTATE_MESH_FAILED;
 	}
+	/* A repeated command: we have finished this rotation, or are in it. */
 	if (step == CTL_ROTATION_BEFORE || same(body->rotation, record->id))
 		return 0;
+	/* Only a rotation that has no id yet can join the leader's. */
 	if (!same(record->id, none) || !may_join(rotation, body))
 		return ROTATE_MESH_OTHER;
 	memcpy(record->id, body->rotation, sizeof(record->id));
@@ -317,7 +335,11 @@ obey(struct rotation *rotation, const struct session_body *body)
 	return done ? 0 : ROTATE_MESH_FAILED;
 }
 
-/* Writes REFUSE, or our STATE if "refusal" is 0. */
+/*
+ * Writes REFUSE, or our STATE if "refusal" is 0. In the step "before", STATE
+ * has the generation of the last finished rotation, and says "finished" if that
+ * is the rotation in the leader's message.
+ */
 static void
 make_answer(struct rotation *rotation, const struct session_body *body,
     uint8_t refusal, struct session_body *out)
