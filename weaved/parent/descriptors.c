@@ -1,4 +1,18 @@
-/* The sockets for TCP and UDP (descriptors.h). */
+/*
+ * The sockets for TCP and UDP (descriptors.h). With n lanes, the engine gets
+ * these UDP sockets (shared/lanes.h); DF is IP's "don't fragment" bit:
+ *
+ *    socket          how many        bound to             receives packets
+ *    LANE_DF         n               the mesh's port      yes
+ *    LANE_NODF       one for all     the mesh's port      no
+ *    LANE_OWN_DF,    a pair for each that lane's own      no
+ *    LANE_OWN_NODF   lane except 0   source port
+ *
+ * The sockets of the mesh's port form one SO_REUSEPORT group, in which the
+ * kernel numbers them in the order of bind(2). So lane k's LANE_DF is bound as
+ * number k and LANE_NODF last, and descriptors_steer() picks one of the first n
+ * by the packet's source address and port.
+ */
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
@@ -206,9 +220,9 @@ descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
 }
 
 /*
- * "tcp" is 1 or 0, and also the value of SO_REUSEADDR: for UDP that option
- * would let another program bind the same port. Returns -1 with errno on
- * failure.
+ * Returns a bound socket for the DNS server, or -1 with errno. "tcp" is 1 or 0,
+ * and also the value of SO_REUSEADDR: for UDP that option would let another
+ * program bind the same port.
  */
 static int
 descriptors_open_dns_socket(struct endpoint at, int tcp)
@@ -455,6 +469,7 @@ descriptors_open_lanes(
 
 	memset(fds->lanes, -1, sizeof(fds->lanes));
 	for (uint32_t i = 0; i < fds->nlanes; i++) {
+		/* Only own.port modulo CTL_LANES_MAX matters. */
 		const struct endpoint own = {at.addr, (uint16_t)(at.port + i)};
 		int *lane = fds->lanes[i];
 

@@ -1,6 +1,21 @@
 /*
  * This host's own addresses on the bridge: those of the key "expose" and of
  * weavectl ip expose, and the one that IPAM assigns to a node of Kubernetes.
+ *
+ * To "expose" an address is to add it to the bridge, and to "hide" it is to
+ * remove it. netcfg does both, and a request changes host.current only when
+ * netcfg has answered (exposed_answered()). Besides the operator's requests,
+ * the parent makes its own:
+ *
+ *    function                    request
+ *    expose_assigned()           exposes the address from IPAM
+ *    hide_old()                  hides those from an earlier ipalloc-range
+ *                                (CTL_ORIGIN_PREVIOUS), once no pod needs them
+ *    hide_lost()                 hides those in IPAM's range, after other peers
+ *                                have taken over this host's share of it
+ *    parent_handle_ipam_hide()   hides one that a peer uses, too
+ *
+ * The last two never hide the address of the key "expose".
  */
 #include <errno.h>
 #include <string.h>
@@ -29,7 +44,8 @@ static struct {
 	bool must_hide_lost;
 	/* address from IPAM for this host; its addr is 0 if there is none */
 	struct ctl_expose assigned;
-	bool assigned_hidden; /* the operator has removed that address */
+	/* the operator has removed that address, so ignore those from IPAM */
+	bool assigned_hidden;
 	bool old_unused; /* no pod needs an address of the old range */
 } host;
 
@@ -42,6 +58,7 @@ static void hide_old(void);
 static void hide_lost(void);
 static struct subnet subnet_of(const struct ctl_expose *);
 
+/* Loads the saved addresses, and adds that of the key "expose". */
 void
 exposed_load(void)
 {
@@ -225,6 +242,7 @@ parent_handle_ipam_hide(void *arg, struct imsg *imsg)
 		parent_request_netcfg(IMSG_HIDE, &address);
 }
 
+/* Records the address that IPAM has assigned to this host, and exposes it. */
 void
 parent_handle_ipam_host(void *arg, struct imsg *imsg)
 {
@@ -314,7 +332,8 @@ exposed_configured(void)
 
 /*
  * Handles netcfg's answer to a request to add or remove an address. The
- * request's id is 0 if the parent itself made it, and not the operator.
+ * request's id is 0 if the parent itself made it, and not the operator. Hiding
+ * the address 0 hides all addresses.
  */
 void
 exposed_answered(const struct netcfg_request *request, struct reason *why)

@@ -1,3 +1,20 @@
+/*
+ * This file has two jobs.
+ *
+ * It keeps files for the children, which cannot write to the disk. files_load()
+ * sends a file and makes the child its owner. Each save then takes these steps,
+ * and the owner must wait for the last before it begins another:
+ *
+ *    files_handle()   collects the parts; IMSG_FILE_END sets "complete"
+ *    start_saves()    after the rate limit's delay, passes the data to the
+ *                     writer thread, and sets "saving"
+ *    finish_save()    sends the owner IMSG_FILE_SAVED
+ *
+ * It also holds the list of host ranges, as text, and sends it to the engine
+ * (set_ranges()). That text comes from the file that host-ranges names, which
+ * is read at the start and at each reload, or from kube, which saves it as
+ * STATE_FILE_RANGES.
+ */
 #include <sys/param.h>
 
 #include <errno.h>
@@ -55,9 +72,9 @@ static bool ipam_quarantined; /* IPAM's file was quarantined as damaged */
 static struct {
 	uint8_t *data;
 	size_t len;
-	char *next; /* the text that files_check_ranges() has read */
+	char *next; /* checked, and waits for files_commit_ranges(); or NULL */
 	size_t next_len;
-	unsigned malformed; /* its first bad line, or 0 */
+	unsigned malformed; /* first bad line in the last check, or 0 */
 	struct finding_slot unusable;
 } ranges;
 
@@ -82,7 +99,10 @@ send_parts(
 		    MIN(len - at, IMSG_DATA_MAX));
 }
 
-/* Takes over the data, and sends it to the engine. */
+/*
+ * Takes over the data, and sends it to the engine. A call with ranges.data
+ * itself only sends it again.
+ */
 static void
 set_ranges(uint8_t *data, size_t len)
 {
@@ -128,6 +148,7 @@ files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 	free(ranges.next);
 	ranges.next = NULL;
 	ranges.malformed = 0;
+	/* The values "no" and "kubernetes" name no file. */
 	if (file[0] != '/')
 		return true;
 	if (conf_file_read(
@@ -371,6 +392,10 @@ save_ranges(struct file *file)
 	finish_save(STATE_FILE_RANGES, error);
 }
 
+/*
+ * Hands the collected data to the writer thread; write_done() gets the result.
+ * Answers immediately if the file is discarded or there is no memory.
+ */
 static void
 begin_saving(enum state_file which)
 {

@@ -1,3 +1,20 @@
+/*
+ * The supervisor (supervisor.h) has up to two parent processes: "running" runs
+ * the daemon, and "backup" is forked and waits for SUPERVISOR_START. Every
+ * parent begins as the backup, even the first one.
+ *
+ * The "record" is the file that WEAVED_HANDOVER names. It holds our role:
+ *
+ *    role       lock   meaning
+ *    STARTING   no     asks the running supervisor to hand over
+ *    WAITING    no     cannot reach that supervisor, and keeps trying
+ *    ACTIVE     yes    runs the daemon, and listens for a successor
+ *    STANDBY    no     has handed over, and runs again if the successor ends
+ *    FAILED     no     was active before its restart, so it does not ask
+ *
+ * Each role becomes ACTIVE when it gets the lock of the state directory. From
+ * then on supervisor_run() alternates between ACTIVE and STANDBY.
+ */
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -216,9 +233,9 @@ handle_signal(void)
 }
 
 /*
- * Waits until one of two descriptors is readable, and returns it. Returns -1
- * after "ms" or a signal. Exits if the parent process that the current role
- * needs has died.
+ * Waits until one of two descriptors is readable, and returns it. Either may be
+ * -1. Returns -1 after a signal, or after "ms" unless that is -1. Exits if the
+ * parent process that the current role needs has died.
  */
 static int
 await(int a, int b, int ms)
@@ -277,6 +294,10 @@ prepare_backup(void)
 		await(supervisor.backup.fd, -1, -1);
 }
 
+/*
+ * Sends SUPERVISOR_REQUEST and sets "predecessor". If that fails, changes to
+ * ROLE_WAITING.
+ */
 static void
 request_handover(void)
 {
@@ -299,7 +320,11 @@ request_handover(void)
 	set_role(ROLE_WAITING);
 }
 
-/* Waits for the lock, with a prepared parent. */
+/*
+ * Waits for the lock, with a prepared parent. Only a supervisor that enters as
+ * ROLE_STARTING requests a hand-over; the others wait until the lock is
+ * released.
+ */
 static void
 acquire_lock(void)
 {
@@ -313,7 +338,10 @@ acquire_lock(void)
 		if (may_request && supervisor.predecessor == -1 &&
 		    supervisor.backup.pid != 0)
 			request_handover();
-		/* It sends nothing, so a readable socket has been closed. */
+		/*
+		 * The predecessor sends nothing, so a readable socket has been
+		 * closed.
+		 */
 		if (await(supervisor.predecessor, -1, LOCK_MS) != -1)
 			close_fd(&supervisor.predecessor);
 	} while (!state_lock(supervisor.state));
@@ -396,6 +424,11 @@ serve(void)
 		if (!has_worked)
 			set_role(ROLE_ACTIVE);
 		now = clock_ms(CLOCK_MONOTONIC);
+		/*
+		 * An unhealthy parent does not answer. SUPERVISOR_CONNECTS
+		 * counts as healthy only in the first CONNECT_MS, and only
+		 * until the daemon has worked.
+		 */
 		while ((answer = recv_byte(supervisor.running.fd)) != -1) {
 			has_worked |= answer == SUPERVISOR_WORKS;
 			if (answer == SUPERVISOR_WORKS ||
@@ -442,6 +475,7 @@ supervisor_run(const char *record, const struct conf *conf, struct state *state,
 	supervisor.run = run;
 	snprintf(supervisor.path, sizeof(supervisor.path),
 	    "%s" SUPERVISOR_SOCKET, conf->control_socket);
+	/* Half of the buffer is the size of sun_path. */
 	if (strlen(supervisor.path) >= sizeof(supervisor.path) / 2)
 		fatalx("control-socket: the path is too long for a hand-over");
 	set_role(open_record(record));
