@@ -186,7 +186,8 @@ hide_old(void)
 	const struct ctl_expose *assigned = list_find(host.assigned.addr);
 
 	if (!host.old_unused || assigned == NULL ||
-	    assigned->origin == CTL_ORIGIN_PREVIOUS)
+	    assigned->origin == CTL_ORIGIN_PREVIOUS ||
+	    spawn_pipe(parent.procs[PROC_NETCFG]) == NULL)
 		return;
 	host.old_unused = false;
 	for (size_t i = 0; i < host.current.n; i++)
@@ -258,6 +259,7 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
 		    .len = address->len,
 		    .origin = CTL_ORIGIN_IPAM};
 	expose_assigned();
+	hide_old();
 	exposed_notify_kube();
 }
 

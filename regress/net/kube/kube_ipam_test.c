@@ -438,3 +438,31 @@ TEST(running_pods_are_claimed)
 	ATF_CHECK(host_ctl(host, output, sizeof(output), line) != 0);
 	ATF_CHECK(strstr(output, "too many files for weavectl") != NULL);
 }
+
+static bool
+bridge_has(const struct host *host, const char *prefix)
+{
+	return net_try(host->ns, "ip address show weave | grep -qF 'inet %s'",
+		   prefix) == 0;
+}
+
+/* A pod keeps the first address on the bridge, so the rollback adds none. */
+TEST(rollback_of_range_removes_abandoned_address)
+{
+	struct kube_net it = kube_net_new(1);
+	struct host *host = &it.net->hosts[1];
+
+	kube_net_start(&it);
+	NET_WAIT(bridge_has(host, "10.32.0."));
+	net_run(host->ns, "%s -s %s/ctl pod attach %s", net_program("weavectl"),
+	    host->directory, net_path(net_namespace(it.net)));
+	host_stop(host);
+	host_option(host, "ipalloc-range", "10.200.0.0/16");
+	host_start(host);
+	NET_WAIT(bridge_has(host, "10.200."));
+	host_stop(host);
+	host_option(host, "ipalloc-range", "10.32.0.0/24");
+	host_start(host);
+	NET_WAIT(!bridge_has(host, "10.200."));
+	ATF_CHECK(bridge_has(host, "10.32.0."));
+}
