@@ -396,6 +396,8 @@ missing_chained_plugin_is_named_body() {
 	done
 	chmod +x b.bin/portmap c.bin/portmap
 	weave_says 1 '^warning: a, b: no pod can start, because the CNI plugin portmap' status
+	rm a.bin/weave-net
+	weave_says 1 'plugin weave-net is missing or too old; delete the pod of weaved' status
 }
 
 # The pods of the test get what the cluster demands of pods, and nothing more.

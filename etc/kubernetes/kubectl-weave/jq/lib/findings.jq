@@ -62,7 +62,8 @@ def pods_network: select(.status) |
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
 	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
-		"update it, or remove it from 10-weave.conflist"),
+		if startswith("weave-") then "delete the pod of weaved on that node, whose successor installs it"
+		else "update it, or remove it from 10-weave.conflist" end),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it");
 # What only the cluster shows, after "own", the list of the node itself.
