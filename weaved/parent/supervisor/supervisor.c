@@ -259,11 +259,13 @@ static void
 fork_backup(void)
 {
 	sigset_t none;
-	int pair[2];
+	int pair[2] = {-1, -1};
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == -1 ||
 	    (supervisor.backup.pid = fork()) == -1) {
 		log_warn_errno("cannot start a parent process");
+		close_fd(&pair[0]);
+		close_fd(&pair[1]);
 		supervisor.backup = (struct supervised){.fd = -1, .status = 1};
 		return;
 	}
