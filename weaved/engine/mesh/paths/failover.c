@@ -42,7 +42,7 @@
  * pause triples each time, so that the dials do not look like a port scan.
  */
 #define PAUSE_AMBIGUOUS 1000
-#define PAUSE_AMBIGUOUS_MAX 600000
+#define PAUSE_AMBIGUOUS_MAX 729000 /* tripled six times */
 /*
  * While UDP passes between the same addresses, we assume packet loss rather
  * than a dead path for this long.
