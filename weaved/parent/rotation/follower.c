@@ -14,8 +14,13 @@
  *                                    else aborted (rotation_reconcile())
  *
  * The "lease" is the right of one host, rotation->leader, to command this one.
- * A message's field "password" holds a password only in STAGE. In the others it
- * begins with the leader's nonce (rotation.h).
+ *
+ * What a message's field "password" holds depends on its kind (rotation.h):
+ *
+ *    STAGE                   the new password
+ *    ASK, other commands     the leader's nonce, then a byte of 0
+ *    STATE                   the nonce, then perhaps the flag "cannot finish"
+ *    REFUSE                  the nonce, then perhaps the peer ID of a leader
  */
 #include <sodium.h>
 #include <stdlib.h>
@@ -37,7 +42,17 @@
  * none for later rotations.
  */
 #define GENERATION_JUMP (UINT64_C(1) << 20)
+/* The slots of ops->password(). */
+#define SLOT_DIALLING 0
+#define SLOT_SECOND 1
 
+static const uint8_t *nonce_of(const struct session_body *);
+static void put_nonce(struct session_body *, const uint8_t *);
+static void append_leader(struct session_body *, uint64_t);
+static bool accepts_flag(const struct session_body *);
+static void append_cannot_finish(struct session_body *);
+static bool is_command(enum rotation_kind);
+static bool is_leader_kind(enum rotation_kind);
 static void save_record(struct rotation *);
 static bool change(struct rotation *, enum ctl_rotate_action);
 static void raise_finished_generation(struct rotation_saved *);
@@ -52,6 +67,67 @@ static uint8_t obey_stage(struct rotation *, const struct session_body *);
 static uint8_t obey_finish(struct rotation *);
 static void make_answer(struct rotation *, const struct session_body *, uint8_t,
     struct session_body *);
+static uint8_t serve_ask(
+    struct rotation *, uint64_t, bool, const struct session_body *, uint64_t);
+static uint8_t serve_command(
+    struct rotation *, uint64_t, bool, const struct session_body *, uint64_t);
+
+static const uint8_t *
+nonce_of(const struct session_body *body)
+{
+	return body->password;
+}
+
+/* Makes the nonce the only content of the answer's field "password". */
+static void
+put_nonce(struct session_body *out, const uint8_t *nonce)
+{
+	memcpy(out->password, nonce, NONCE_LEN);
+	out->len = NONCE_LEN;
+}
+
+/* Adds a leader's peer ID after the nonce of a REFUSE. */
+static void
+append_leader(struct session_body *out, uint64_t leader)
+{
+	peername_put(leader, out->password + NONCE_LEN);
+	out->len = REFUSAL_LEN;
+}
+
+/*
+ * Returns true if the leader has sent a byte after its nonce. Only then may our
+ * answer have a flag in that place.
+ */
+static bool
+accepts_flag(const struct session_body *body)
+{
+	return body->kind != ROTATE_MESH_STAGE && body->len == NONCE_LEN + 1;
+}
+
+/* Adds the flag "cannot finish yet" after the nonce of a STATE. */
+static void
+append_cannot_finish(struct session_body *out)
+{
+	out->password[NONCE_LEN] = 1;
+	out->len = NONCE_LEN + 1;
+}
+
+/* Returns true if the message tells a host to take a step, or to undo one. */
+static bool
+is_command(enum rotation_kind kind)
+{
+	return kind == ROTATE_MESH_STAGE || kind == ROTATE_MESH_COMMIT ||
+	    kind == ROTATE_MESH_FINISH || kind == ROTATE_MESH_UNCOMMIT ||
+	    kind == ROTATE_MESH_UNSTAGE;
+}
+
+/* Returns true for the kinds of message that rotation_serve() handles. */
+static bool
+is_leader_kind(enum rotation_kind kind)
+{
+	return kind == ROTATE_MESH_ASK || is_command(kind) ||
+	    kind == ROTATE_MESH_RELEASE;
+}
 
 struct rotation *
 rotation_new(uint64_t name, const struct rotation_saved *record,
@@ -206,10 +282,9 @@ name_leader(const struct rotation *rotation, uint64_t peer,
 	uint64_t leader =
 	    rotation->leader == rotation->name ? 0 : rotation->leader;
 
-	memcpy(out->password, body->password, NONCE_LEN);
-	peername_put(keeps_lead(rotation, peer) ? rotation->name : leader,
-	    out->password + NONCE_LEN);
-	out->len = REFUSAL_LEN;
+	put_nonce(out, nonce_of(body));
+	append_leader(
+	    out, keeps_lead(rotation, peer) ? rotation->name : leader);
 }
 
 /*
@@ -235,12 +310,13 @@ began_by_hand(const struct rotation *rotation)
 static bool
 may_join(struct rotation *rotation, const struct session_body *body)
 {
-	bool staged = step_of(rotation) == CTL_ROTATION_STAGED;
+	/* The new password is the second one until we commit to it. */
+	size_t slot = step_of(rotation) == CTL_ROTATION_STAGED ? SLOT_SECOND
+							       : SLOT_DIALLING;
 
 	if (began_by_hand(rotation) && rotation->guesses == GUESSES_MAX)
 		return false;
-	/* The new password is in slot 1 while staged, and in slot 0 later. */
-	if (rotation_has_password(rotation, staged, body->password, body->len))
+	if (rotation_has_password(rotation, slot, body->password, body->len))
 		return true;
 	if (began_by_hand(rotation))
 		rotation->guesses++;
@@ -266,7 +342,7 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 		record->generation = body->generation;
 		/* If we use that password already, we have finished. */
 		record->finishing = rotation_has_password(
-		    rotation, 0, body->password, body->len);
+		    rotation, SLOT_DIALLING, body->password, body->len);
 		save_record(rotation);
 		done = record->finishing ||
 		    rotation->ops->change(rotation->arg, CTL_ROTATE_STAGE,
@@ -349,21 +425,15 @@ make_answer(struct rotation *rotation, const struct session_body *body,
 	memset(out, 0, sizeof(*out));
 	out->kind = refusal != 0 ? ROTATE_MESH_REFUSE : ROTATE_MESH_STATE;
 	out->step = refusal;
-	out->len = NONCE_LEN;
-	memcpy(out->password, rotation->leader_nonce, NONCE_LEN);
+	put_nonce(out, rotation->leader_nonce);
 	memcpy(out->rotation, record->id, sizeof(out->rotation));
 	out->generation = record->generation;
 	if (refusal != 0)
 		return;
 	out->step = (uint8_t)step_of(rotation);
-	/*
-	 * If the leader has sent a byte after its nonce, we may add one, too.
-	 * It means that we cannot finish yet.
-	 */
-	if (out->step == CTL_ROTATION_COMMITTED &&
-	    body->kind != ROTATE_MESH_STAGE && body->len == NONCE_LEN + 1 &&
+	if (out->step == CTL_ROTATION_COMMITTED && accepts_flag(body) &&
 	    !rotation->ops->may_finish(rotation->arg))
-		out->password[out->len++] = 1;
+		append_cannot_finish(out);
 	if (out->step != CTL_ROTATION_BEFORE)
 		return;
 	out->generation = record->finished_generation;
@@ -374,11 +444,41 @@ make_answer(struct rotation *rotation, const struct session_body *body,
 	}
 }
 
+/*
+ * Serves an ASK, by which a peer can become our leader. Returns 0, or
+ * ROTATE_MESH_LED if this host or another one keeps the lead.
+ */
+static uint8_t
+serve_ask(struct rotation *rotation, uint64_t peer, bool revoked,
+    const struct session_body *body, uint64_t now)
+{
+	if (keeps_lead(rotation, peer) ||
+	    !grant_lease(rotation, peer, revoked, now))
+		return ROTATE_MESH_LED;
+	memcpy(rotation->leader_nonce, nonce_of(body), NONCE_LEN);
+	return 0;
+}
+
+/*
+ * Obeys a command only if its sender is our leader already. Returns 0 or an
+ * enum rotation_refusal.
+ */
+static uint8_t
+serve_command(struct rotation *rotation, uint64_t peer, bool revoked,
+    const struct session_body *body, uint64_t now)
+{
+	if (rotation->leader != peer ||
+	    !grant_lease(rotation, peer, revoked, now))
+		return ROTATE_MESH_LED;
+	return obey(rotation, body);
+}
+
 bool
 rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
     const struct session_body *body, uint64_t now, struct session_body *out)
 {
-	uint8_t refusal = 0;
+	const bool asks = body->kind == ROTATE_MESH_ASK;
+	uint8_t refusal;
 
 	if (rotation->disabled && peer != rotation->name) {
 		make_answer(rotation, body, ROTATE_MESH_DISABLED, out);
@@ -392,26 +492,18 @@ rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
 	if (step_of(rotation) == ROTATION_CHANGING)
 		return false;
 	rotation_reconcile(rotation);
-	/*
-	 * A peer can become our leader by sending ROTATE_MESH_ASK. All other
-	 * messages here are commands, which we obey only if their sender is our
-	 * leader already.
-	 */
-	if (body->kind != ROTATE_MESH_ASK && rotation->leader != peer)
-		refusal = ROTATE_MESH_LED;
-	else if ((body->kind == ROTATE_MESH_ASK &&
-		     keeps_lead(rotation, peer)) ||
-	    !grant_lease(rotation, peer, revoked, now))
-		refusal = ROTATE_MESH_LED;
-	else if (body->kind != ROTATE_MESH_ASK)
-		refusal = obey(rotation, body);
+	if (asks)
+		refusal = serve_ask(rotation, peer, revoked, body, now);
 	else
-		memcpy(rotation->leader_nonce, body->password, NONCE_LEN);
-	/* Answer the repeated command, when the change is in use. */
+		refusal = serve_command(rotation, peer, revoked, body, now);
+	/*
+	 * Do not answer while the step that the command began is still running.
+	 * The leader repeats its command, so we can answer afterwards.
+	 */
 	if (refusal == 0 && step_of(rotation) == ROTATION_CHANGING)
 		return false;
 	make_answer(rotation, body, refusal, out);
-	if (refusal == ROTATE_MESH_LED && body->kind == ROTATE_MESH_ASK)
+	if (asks && refusal == ROTATE_MESH_LED)
 		name_leader(rotation, peer, body, out);
 	return true;
 }
@@ -434,15 +526,13 @@ rotation_receive(struct rotation *rotation, uint64_t peer, bool revoked,
 	 * but need an answer: the last command may have revoked the session's
 	 * own password, and the leader repeats it until we answer.
 	 */
-	if (revoked && body->kind >= ROTATE_MESH_STAGE &&
-	    body->kind <= ROTATE_MESH_UNSTAGE &&
+	if (revoked && is_command(body->kind) &&
 	    (body->kind == ROTATE_MESH_STAGE ||
 		step_of(rotation) != CTL_ROTATION_BEFORE))
 		return;
 	if (body->kind == ROTATE_MESH_STATE || body->kind == ROTATE_MESH_REFUSE)
 		rotation_take_answer(rotation, peer, body, now);
-	else if (body->kind >= ROTATE_MESH_ASK &&
-	    body->kind <= ROTATE_MESH_RELEASE &&
+	else if (is_leader_kind(body->kind) &&
 	    rotation_serve(rotation, peer, revoked, body, now, &out))
 		rotation->ops->send(rotation->arg, peer, &out);
 	if (rotation->phase != PHASE_NONE)
