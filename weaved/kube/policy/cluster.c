@@ -31,6 +31,13 @@ static struct policy *policy_new(
     struct cluster *, struct namespace *, const char *);
 static void policy_forget(struct cluster *, struct policy *);
 static struct pod *pod_new(struct cluster *, struct namespace *, const char *);
+static bool pod_is_replaced(const struct pod *, const struct pod *);
+static struct pod *pod_get(
+    struct cluster *, struct namespace *, const char *, const struct pod *);
+static bool pod_ended_unseen(
+    const struct cluster *, const struct pod *, const struct pod *);
+static void pod_take_fields(struct cluster *, struct pod *, const struct pod *);
+static bool pod_store(struct cluster *, struct pod *, const struct pod *);
 static void pods_begin(void *);
 static void pods_end(void *);
 static enum watch_result pods_put(void *, const json_t *);
@@ -344,6 +351,94 @@ pod_release(struct cluster *cluster, struct pod *pod)
 	namespace_release(cluster, namespace);
 }
 
+/* Returns true if "parsed" is another pod that only has the same name. */
+static bool
+pod_is_replaced(const struct pod *pod, const struct pod *parsed)
+{
+	return pod->created != parsed->created;
+}
+
+/*
+ * Finds or adds the entry in which to store "parsed". Returns NULL if a limit
+ * is reached.
+ */
+static struct pod *
+pod_get(struct cluster *cluster, struct namespace *namespace, const char *name,
+    const struct pod *parsed)
+{
+	struct pod *pod =
+	    cluster_pod(cluster, intern_string(namespace->name), name);
+
+	/* A new pod with this name must not change the rules of the old one. */
+	if (pod != NULL && pod->held > 0 && pod_is_replaced(pod, parsed)) {
+		pod_forget(cluster, pod);
+		pod = NULL;
+	}
+	return pod != NULL ? pod : pod_new(cluster, namespace, name);
+}
+
+/*
+ * The API server may list the address of another node's short job only after
+ * the job has ended. Returns true if "parsed" is such an update of "pod", and
+ * no pod has that address now.
+ */
+static bool
+pod_ended_unseen(const struct cluster *cluster, const struct pod *pod,
+    const struct pod *parsed)
+{
+	/* Only an entry that comes straight from pod_new() lacks labels. */
+	const bool stored_before = pod->labels != NULL;
+	const bool gets_address =
+	    pod->addr == 0 && parsed->addr != 0 && !parsed->host_network;
+
+	return stored_before && gets_address && parsed->done &&
+	    !pod_is_ours(cluster, pod) &&
+	    cluster_pod_at(cluster, parsed->addr) == NULL;
+}
+
+/* Copies the fields that pod_parse() sets, and takes over their references. */
+static void
+pod_take_fields(
+    struct cluster *cluster, struct pod *pod, const struct pod *parsed)
+{
+	pod_clear(cluster->interns, pod);
+	pod->labels = parsed->labels;
+	pod->ports = parsed->ports;
+	pod->node = parsed->node;
+	pod->owner = parsed->owner;
+	pod->addr = parsed->addr;
+	pod->created = parsed->created;
+	pod->host_network = parsed->host_network;
+	pod->done = parsed->done;
+	pod->terminating = parsed->terminating;
+}
+
+/*
+ * Stores "parsed" in the pod, and renews the pod's claim to an address. Takes
+ * over the references of "parsed". Returns false if pod_claim() fails.
+ */
+static bool
+pod_store(struct cluster *cluster, struct pod *pod, const struct pod *parsed)
+{
+	const bool replaced = pod_is_replaced(pod, parsed);
+	const bool ended_unseen = pod_ended_unseen(cluster, pod, parsed);
+
+	if (replaced)
+		pod_reset_known(pod);
+	pod_unclaim(cluster, pod);
+	/* A new pod or a new address makes the announced address obsolete. */
+	if (replaced || pod->addr != parsed->addr)
+		pod->announced = 0;
+	pod_take_fields(cluster, pod, parsed);
+	announced_catch_up(cluster, pod);
+	/* An ended pod claims nothing, so pod_unclaim() will not report it. */
+	if (ended_unseen && cluster->on_unclaim != NULL)
+		cluster->on_unclaim(pod);
+	if (pod->held > 0)
+		pod_ports_mark_dirty(cluster, pod->namespace, pod);
+	return pod_claim(cluster, pod);
+}
+
 static void
 pods_begin(void *store)
 {
@@ -376,22 +471,12 @@ pods_put(void *store, const json_t *object)
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
 	struct pod *pod, parsed;
-	bool valid, ended_unseen;
 
 	if (namespace_name == NULL || name == NULL ||
 	    (namespace = namespace_get(cluster, namespace_name)) == NULL)
 		return WATCH_LEFT_OUT;
-	valid = pod_parse(cluster, object, &parsed);
-	pod = cluster_pod(cluster, namespace_name, name);
-	/* A new pod with this name must not change the rules of the old one. */
-	if (valid && pod != NULL && pod->held > 0 &&
-	    pod->created != parsed.created) {
-		pod_forget(cluster, pod);
-		pod = NULL;
-	}
-	if (!valid ||
-	    (pod == NULL &&
-		(pod = pod_new(cluster, namespace, name)) == NULL)) {
+	if (!pod_parse(cluster, object, &parsed) ||
+	    (pod = pod_get(cluster, namespace, name, &parsed)) == NULL) {
 		pod_clear(cluster->interns, &parsed);
 		namespace_release(cluster, namespace);
 		return WATCH_LEFT_OUT;
@@ -401,37 +486,8 @@ pods_put(void *store, const json_t *object)
 		pod_clear(cluster->interns, &parsed);
 		return WATCH_SAME;
 	}
-	if (pod->created != parsed.created)
-		pod_reset_known(pod);
-	/*
-	 * The API server may list the address of another node's short job only
-	 * after the job has ended. Such a pod never claims the address, so
-	 * on_unclaim() is called for it below. Only a pod that was stored
-	 * before has labels.
-	 */
-	ended_unseen = pod->labels != NULL && pod->addr == 0 && parsed.done &&
-	    parsed.addr != 0 && !pod_is_ours(cluster, pod) &&
-	    cluster_pod_at(cluster, parsed.addr) == NULL;
-	pod_unclaim(cluster, pod);
-	/* A new pod or a new address makes the announced address obsolete. */
-	if (pod->created != parsed.created || pod->addr != parsed.addr)
-		pod->announced = 0;
-	pod_clear(cluster->interns, pod);
-	pod->labels = parsed.labels;
-	pod->ports = parsed.ports;
-	pod->node = parsed.node;
-	pod->owner = parsed.owner;
-	pod->addr = parsed.addr;
-	pod->created = parsed.created;
-	pod->host_network = parsed.host_network;
-	pod->done = parsed.done;
-	pod->terminating = parsed.terminating;
-	announced_catch_up(cluster, pod);
-	if (ended_unseen && !pod->host_network && cluster->on_unclaim != NULL)
-		cluster->on_unclaim(pod);
-	if (pod->held > 0)
-		pod_ports_mark_dirty(cluster, namespace, pod);
-	return pod_claim(cluster, pod) ? WATCH_CHANGED : WATCH_LEFT_OUT;
+	return pod_store(cluster, pod, &parsed) ? WATCH_CHANGED
+						: WATCH_LEFT_OUT;
 }
 
 static bool
@@ -457,9 +513,11 @@ static void
 pods_skipped(void *store, const json_t *object)
 {
 	json_t *copy = json_deep_copy(object);
+	json_t *metadata = json_object_get(copy, "metadata");
+	/* Labels must be an object, so labels_parse() reads this as unknown. */
+	json_t *unknown_labels = json_false();
 
-	if (json_object_set_new(
-		json_object_get(copy, "metadata"), "labels", json_false()) == 0)
+	if (json_object_set_new(metadata, "labels", unknown_labels) == 0)
 		pods_put(store, copy);
 	json_decref(copy);
 }

@@ -76,6 +76,10 @@ struct namespace
 	bool refused;
 };
 
+/*
+ * The top of ip_owner.c explains claimed, bound and announced addresses, and
+ * the slots of struct address.
+ */
 struct pod {
 	RB_ENTRY(pod) entry;
 	struct namespace *namespace;

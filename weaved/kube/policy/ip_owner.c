@@ -5,6 +5,8 @@
  *   binding  the plugin's report that a pod of our node has got an address, or
  *            has lost it ("gone"). It is stored by the pod's name, because it
  *            can come before the API server lists the pod.
+ *   bound    said of a pod whose address comes from a binding, or from another
+ *            node that has "announced" the address (announced.h)
  *   claim    a pod's entry in the list of the address that it seems to have.
  *            Each pod has at most one; address_owner() picks the best.
  *   slot     an address's index in the bitmaps of compile_sets.c
