@@ -5,7 +5,6 @@
 #include "weaved/kube/flows/addr_range.h"
 
 #define IPV4_MAPPED_BITS (ADDR_RANGE_BITS - 32)
-#define POD_NETWORKS 2 /* the first of zones->networks: IPv4 and IPv6 */
 
 static struct addr_range addr_range_around(struct ipaddr, int);
 static struct addr_range addr_range_of(struct ipnet);

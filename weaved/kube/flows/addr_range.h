@@ -9,6 +9,7 @@
 
 #define ADDR_RANGE_BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
 #define ZONE_NETWORKS 12
+#define POD_NETWORKS 2 /* how many of those are the pods' ranges: IPv4, IPv6 */
 
 struct addr_range {
 	struct ipaddr low, high; /* inclusive */

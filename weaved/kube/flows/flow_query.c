@@ -1,3 +1,8 @@
+/*
+ * The record names each end of a flow, such as a workload, but policies select
+ * pods. So each end has a "stand-in" (evaluator.h), which holds the pods that
+ * are evaluated in its place, and the end's description for the answer.
+ */
 #include <sys/param.h>
 
 #include <netinet/in.h>
@@ -43,18 +48,25 @@ struct selection {
 static void print_line(json_t *, FILE *);
 static bool past_deadline(const struct query *);
 static bool affects_namespace(const struct query *, const char *);
+static bool is_other_zone_inside(
+    const struct zones *, struct addr_range, const struct flow *);
 static json_t *show_addresses(const struct query *, const struct flow *);
 static json_t *show_end(const struct query *, const struct flow *, int);
 static json_t *show_flow(const struct query *, const struct flow *, bool);
 static void list_flow(struct query *, const struct flow *);
 static void count_passing(struct query *, const char *);
+static enum outcome dry_run_outcome(
+    const struct query *, const struct flow *, json_t *);
 static void try_flow(struct query *, const struct flow *);
 static bool selects(const struct selection *, const struct pod *);
 static void add_running_workloads(struct selection *, struct namespace *);
+static bool has_running_pod(const struct stand_in *);
 static json_t *workloads_of_policy(
     struct query *, const char *, const json_t *);
 static json_t *workloads_of_policies(struct query *);
 static void add_losses(const struct query *, json_t *);
+static json_t *dry_run_summary(struct query *);
+static json_t *list_summary(const struct query *);
 static json_t *summary(struct query *);
 static void visit_flow(struct query *, const struct flow *);
 static void answer(struct flows *, struct dry_run *, int64_t, FILE *);
@@ -86,6 +98,22 @@ affects_namespace(const struct query *query, const char *namespace)
 }
 
 /*
+ * Returns true if "network" belongs to another zone than the flow, and is a
+ * smaller part of the prefix around the flow's addresses.
+ */
+static bool
+is_other_zone_inside(const struct zones *zones, struct addr_range network,
+    const struct flow *flow)
+{
+	if (!ipaddr_is_set(network.high) ||
+	    zone_of(zones, network.high) == flow->is.zone)
+		return false;
+	return addr_range_prefix_len(network) >
+	    addr_range_prefix_len(flow->addr_range) &&
+	    addr_range_covers(addr_range_prefix(flow->addr_range), network);
+}
+
+/*
  * Describes the addresses at one end of a flow. The member Except lists the
  * other zones inside the prefix, because their addresses are not part of the
  * flow.
@@ -105,12 +133,7 @@ show_addresses(const struct query *query, const struct flow *flow)
 	else
 		addr_range_format(flow->addr_range, text);
 	for (size_t i = 0; !single && i < ZONE_NETWORKS; i++)
-		if (ipaddr_is_set(zones->networks[i].high) &&
-		    zone_of(zones, zones->networks[i].high) != flow->is.zone &&
-		    addr_range_prefix_len(zones->networks[i]) >
-			addr_range_prefix_len(flow->addr_range) &&
-		    addr_range_covers(addr_range_prefix(flow->addr_range),
-			zones->networks[i]))
+		if (is_other_zone_inside(zones, zones->networks[i], flow))
 			json_array_append_new(except,
 			    json_string(
 				addr_range_format(zones->networks[i], other)));
@@ -124,6 +147,7 @@ show_addresses(const struct query *query, const struct flow *flow)
 	    unlisted ? json_true() : NULL);
 }
 
+/* Describes one end of a flow. visit_flow() has made its stand-in. */
 static json_t *
 show_end(const struct query *query, const struct flow *flow, int side)
 {
@@ -180,6 +204,23 @@ count_passing(struct query *query, const char *namespace)
 }
 
 /*
+ * Returns what the dry run does to a flow. In namespaces that the dry run does
+ * not affect, a flow passes unless the current policies refuse it.
+ */
+static enum outcome
+dry_run_outcome(
+    const struct query *query, const struct flow *flow, json_t *reasons)
+{
+	if (affects_namespace(query, flow->ends[EGRESS]->namespace) ||
+	    affects_namespace(query, flow->ends[INGRESS]->namespace))
+		return evaluate_dry_run(&query->evaluator, flow, reasons);
+	if (evaluate_present(&query->evaluator, flow, NULL) ==
+	    OUTCOME_REFUSED_NOW)
+		return OUTCOME_REFUSED_NOW;
+	return OUTCOME_PASSES;
+}
+
+/*
  * Evaluates a flow with the dry run's policies, and prints it if they break it.
  */
 static void
@@ -188,14 +229,8 @@ try_flow(struct query *query, const struct flow *flow)
 	const char *client = flow->ends[EGRESS]->namespace,
 		   *server = flow->ends[INGRESS]->namespace;
 	json_t *reasons = json_object(), *line;
-	enum outcome outcome = OUTCOME_REFUSED_NOW;
+	const enum outcome outcome = dry_run_outcome(query, flow, reasons);
 
-	if (affects_namespace(query, client) ||
-	    affects_namespace(query, server))
-		outcome = evaluate_dry_run(&query->evaluator, flow, reasons);
-	else if (evaluate_present(&query->evaluator, flow, NULL) !=
-	    OUTCOME_REFUSED_NOW)
-		outcome = OUTCOME_PASSES;
 	if (outcome != OUTCOME_REFUSED_NOW) {
 		query->passing++;
 		count_passing(query, server);
@@ -205,7 +240,7 @@ try_flow(struct query *query, const struct flow *flow)
 	if (outcome == OUTCOME_UNCERTAIN && query->uncertain++ < NAMES_MAX)
 		json_array_append_new(
 		    query->uncertain_flows, show_flow(query, flow, true));
-	if (outcome >= OUTCOME_BREAKS_SOME) {
+	if (outcome == OUTCOME_BREAKS || outcome == OUTCOME_BREAKS_SOME) {
 		line = show_flow(query, flow, true);
 		json_object_set(line, "IsolatedBy", reasons);
 		if (outcome == OUTCOME_BREAKS_SOME)
@@ -253,6 +288,13 @@ add_running_workloads(struct selection *selection, struct namespace *namespace)
 	}
 }
 
+/* If no pod of an end runs, its stand-in has only the last recorded pod. */
+static bool
+has_running_pod(const struct stand_in *stand_in)
+{
+	return stand_in->pods[0] != &stand_in->last;
+}
+
 /*
  * Names the running and the recorded workloads that a policy selects. "key" is
  * NAMESPACE/NAME for a NetworkPolicy, and only NAME for a cluster policy.
@@ -285,7 +327,7 @@ workloads_of_policy(struct query *query, const char *key, const json_t *object)
 	/* Add the recorded workloads that have no running pod. */
 	for (const struct stand_in *stand_in = query->evaluator.stand_ins;
 	    stand_in != NULL; stand_in = stand_in->next)
-		if (stand_in->pods[0] == &stand_in->last &&
+		if (!has_running_pod(stand_in) &&
 		    json_object_get(stand_in->shown, "Namespace") != NULL &&
 		    selects(&selection, &stand_in->last))
 			json_object_set(selection.names,
@@ -349,47 +391,64 @@ add_losses(const struct query *query, json_t *summary)
 	json_object_set_new(summary, "Losses", list);
 }
 
-/* Returns the last line of the answer. */
+/*
+ * Returns the members of the summary that only a dry run has. Adds to
+ * query->omitted if the deadline passes.
+ */
+static json_t *
+dry_run_summary(struct query *query)
+{
+	const struct flows *flows = query->flows;
+	json_t *selected = workloads_of_policies(query);
+	json_int_t waiting = 0;
+
+	for (size_t i = 0; i < flows->nwaiting; i++) {
+		const char *namespace =
+		    flows_waiting_namespace(flows, &flows->waiting[i]);
+
+		if (namespace != NULL && affects_namespace(query, namespace))
+			waiting++;
+	}
+	return json_pack("{s:o, s:O, s:I, s:I}", "Selects", selected, "Doubts",
+	    query->uncertain_flows, "Waiting", waiting, "LeftOut",
+	    (json_int_t)query->dry_run->left_out);
+}
+
+/* Returns the members of the summary that only a list of flows has. */
+static json_t *
+list_summary(const struct query *query)
+{
+	const struct addr_range *networks = query->flows->zones.networks;
+	json_t *ranges = json_array();
+	char text[IPNET_STRLEN];
+
+	for (size_t i = 0; i < POD_NETWORKS; i++)
+		if (ipaddr_is_set(networks[i].high))
+			json_array_append_new(ranges,
+			    json_string(addr_range_format(networks[i], text)));
+	return json_pack("{s:O, s:o}", "FromOwnNode", query->from_own_node,
+	    "PodRanges", ranges);
+}
+
+/*
+ * Returns the last line of the answer: the members that both modes have, then
+ * those of a dry run or a list.
+ */
 static json_t *
 summary(struct query *query)
 {
-	const struct flows *flows = query->flows;
-	json_t *selected =
-	    query->dry_run != NULL ? workloads_of_policies(query) : NULL;
+	/* This comes first, because it can raise query->omitted. */
+	json_t *of_mode = query->dry_run != NULL ? dry_run_summary(query)
+						 : list_summary(query);
 	json_t *line = json_pack("{s:I, s:I, s:I, s:I}", "RecordedSeconds",
-	    (json_int_t)MAX(query->now - flows->since, 0), "Passing",
+	    (json_int_t)MAX(query->now - query->flows->since, 0), "Passing",
 	    query->passing, "Uncertain", query->uncertain, "Omitted",
 	    query->omitted);
-	json_t *more, *ranges;
-	json_int_t waiting = 0;
-	char text[IPNET_STRLEN];
 
 	add_losses(query, line);
-	if (query->dry_run != NULL) {
-		for (size_t i = 0; i < flows->nwaiting; i++) {
-			const char *namespace =
-			    flows_waiting_namespace(flows, &flows->waiting[i]);
-
-			if (namespace != NULL &&
-			    affects_namespace(query, namespace))
-				waiting++;
-		}
-		more = json_pack("{s:o, s:O, s:I, s:I}", "Selects", selected,
-		    "Doubts", query->uncertain_flows, "Waiting", waiting,
-		    "LeftOut", (json_int_t)query->dry_run->left_out);
-	} else {
-		ranges = json_array();
-		for (size_t i = 0; i < 2; i++)
-			if (ipaddr_is_set(flows->zones.networks[i].high))
-				json_array_append_new(ranges,
-				    json_string(addr_range_format(
-					flows->zones.networks[i], text)));
-		more = json_pack("{s:O, s:o}", "FromOwnNode",
-		    query->from_own_node, "PodRanges", ranges);
-	}
 	json_object_set(line, "Namespaces", query->namespaces);
-	json_object_update(line, more);
-	json_decref(more);
+	json_object_update(line, of_mode);
+	json_decref(of_mode);
 	return line;
 }
 
