@@ -2,6 +2,15 @@
  * Computes 8 blocks of Salsa20, or Poly1305 for 4 packets, at a time. PRODUCT()
  * needs an intrinsic, because compilers do not turn its multiplication into a
  * single instruction if it is written in plain C.
+ *
+ * This file fills in two template headers:
+ *
+ *   cipher_salsa.h  needs SLOTS and TARGET. It defines salsa_stream(), INLINE
+ *                   and "pairs", here a vector of four 64-bit numbers, one for
+ *                   each packet in Poly1305.
+ *   cipher_poly.h   needs LIMBS, and poly_key(), poly_block() and poly_limbs()
+ *                   below. It defines poly_auth(), PACKETS, BITS(), struct poly
+ *                   and struct poly_words.
  */
 #ifdef __x86_64__
 
@@ -50,6 +59,9 @@ poly_key(struct poly *poly, struct poly_words key)
  * Adds a block to h, then multiplies h by r. The limbs of h are below 2^28, and
  * those of r are below 2^26. s is 5 times r, so its limbs are below 2^29. The
  * sums of five products therefore stay below 2^60.
+ *
+ * "whole" has one number for each packet: POLY_WHOLE (1 << 40) if the packet's
+ * block has all 16 bytes, otherwise 0.
  */
 INLINE void
 poly_block(struct poly *poly, struct poly_words block, pairs whole)
@@ -60,7 +72,7 @@ poly_block(struct poly *poly, struct poly_words block, pairs whole)
 	split(block, m);
 	/*
 	 * Poly1305 sets bit 128 of each whole block. This is bit 24 of the limb
-	 * that starts at bit 104.
+	 * that starts at bit 104, so move bit 40 of "whole" down by 16.
 	 */
 	m[4] |= whole >> 16;
 #pragma GCC unroll 5
@@ -94,6 +106,11 @@ poly_block(struct poly *poly, struct poly_words block, pairs whole)
 	h[3] &= BITS(26);
 }
 
+/*
+ * Converts h from five limbs of 26 bits, which suit the 32-bit factors of
+ * PRODUCT(), to three limbs that start at bits 0, 44 and 88. poly_finish() is
+ * shared with other implementations and needs that form. It does the carries.
+ */
 INLINE void
 poly_limbs(const struct poly *poly, pairs limbs[3])
 {
