@@ -29,7 +29,8 @@ struct route_diversion {
 
 /*
  * Returns true if a route of any table, or an ip rule, keeps this host from
- * sending to the subnet, or a part of it, by the link "index". It reads all routes.
+ * sending to the subnet, or a part of it, by the link "index". It reads all
+ * routes.
  */
 bool route_find_diversion(struct netlink *netlink, const struct ipnet *subnet,
     int index, struct route_diversion *diversion);

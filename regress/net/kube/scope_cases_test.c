@@ -220,12 +220,12 @@ walk_table(const char *scope, enum way of_nodes)
 	walk_floating_address();
 }
 
-TEST(table_holds_for_pod_to_node)
+TEST(pod_to_node_encrypts_the_listed_traffic)
 {
 	walk_table("pod-to-node", CLEAR);
 }
 
-TEST(table_holds_for_node_to_node)
+TEST(node_to_node_encrypts_the_listed_traffic)
 {
 	walk_table("node-to-node", HIDDEN);
 }

@@ -133,11 +133,6 @@ TEST(tcp_segments_match_reference)
 }
 
 /*
- * With a source route, the IP header contains the address of the first hop, but
- * the TCP checksum covers the address of the final destination. The frames that
- * a super-frame is cut into must still have the right checksum.
- */
-/*
  * csum_partial_complete() changes nothing but a partial TCP checksum: not the
  * fields of other frames that look like one, nor bytes after a truncated
  * header.
@@ -174,6 +169,11 @@ TEST(only_partial_tcp_checksum_is_completed)
 	}
 }
 
+/*
+ * With a source route, the IP header contains the address of the first hop, but
+ * the TCP checksum covers the address of the final destination. The frames that
+ * a super-frame is cut into must still have the right checksum.
+ */
 TEST(checksum_uses_end_of_source_route)
 {
 	const struct inet_frame whole = {.flags = ACK, .payload = 10000};

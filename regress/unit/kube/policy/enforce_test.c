@@ -159,7 +159,7 @@ TEST(new_netcfg_gets_all_policies)
  * If the kube process has no right to read the policies, it tells the netcfg
  * process so only once, however often the API server refuses.
  */
-TEST(netcfg_is_told_once_that_policies_are_forbidden)
+TEST(forbidden_policies_are_reported_to_netcfg_once)
 {
 	const struct ctl_pod pod = {
 	    .addr = 0x0a200009, .namespace = "x", .name = "new"};

@@ -198,7 +198,7 @@ TEST(no_move_without_clear_gain)
 }
 
 /* A fast path is surveyed once, and one without frames never. */
-TEST(fast_or_idle_path_is_not_reevaluated)
+TEST(near_or_idle_path_is_not_reevaluated)
 {
 	begin(0);
 	ATF_CHECK(links[BACKUP].checks > 0);
