@@ -143,37 +143,49 @@ host_matches(
 		strcmp(report_nickname(report, host->name), text) == 0);
 }
 
+/* Returns the row of the host with this peer ID, or NULL. */
+static struct ctl_host *
+find_row(struct report *report, uint64_t name)
+{
+	struct ctl_host *rows = report->rows[CTL_HOST].data;
+
+	for (size_t i = 0; i < report->rows[CTL_HOST].count; i++)
+		if (rows[i].name == name)
+			return &rows[i];
+	return NULL;
+}
+
 bool
 hosts_add_gone(
     struct call *call, struct report *report, const char *text, bool any_id)
 {
 	const struct ctl_hosts page = {.from = CTL_HOSTS_MAX};
-	struct ctl_host found = {.state = CTL_HOST_KEYLESS}, *known;
+	struct ctl_host latest = {.state = CTL_HOST_KEYLESS}, *row;
 	const struct ctl_host *host;
 	struct report gone = {0};
 	bool has_match = false, ok;
 
 	REPORT_FOREACH(host, report, CTL_HOST)
 		has_match |= host_matches(report, host, text);
-	/* found.name stays 0 if there is no host to add. */
+	/* latest.name stays 0 if there is no host to add. */
 	if (any_id)
-		peername_parse(text, &found.name);
+		peername_parse(text, &latest.name);
 	ok = call_query(call, CTL_HOSTS, &page, sizeof(page), &gone);
-	REPORT_FOREACH(host, &gone, CTL_HOST)
-		if (host_matches(&gone, host, text))
-			found = *host;
-	report_free(&gone);
-	known = report->rows[CTL_HOST].data;
-	for (size_t i = 0; i < report->rows[CTL_HOST].count; i++) {
-		if (known[i].name != found.name)
+	REPORT_FOREACH(host, &gone, CTL_HOST) {
+		if (!host_matches(&gone, host, text))
 			continue;
-		/* An earlier eviction has listed it without its nickname. */
-		if (!has_match)
-			strlcpy(known[i].nickname, text, CTL_HOST_NICKNAME_MAX);
-		return ok;
+		latest = *host;
+		if (has_match && find_row(report, host->name) == NULL)
+			report_add(report, CTL_HOST, host, sizeof(*host));
 	}
-	if (found.name != 0)
-		report_add(report, CTL_HOST, &found, sizeof(found));
+	report_free(&gone);
+	if (has_match || latest.name == 0)
+		return ok;
+	/* An earlier eviction may have listed it without its nickname. */
+	if ((row = find_row(report, latest.name)) != NULL)
+		strlcpy(row->nickname, text, CTL_HOST_NICKNAME_MAX);
+	else
+		report_add(report, CTL_HOST, &latest, sizeof(latest));
 	return ok;
 }
 

@@ -24,9 +24,9 @@ const struct ctl_host *hosts_find(
     const struct report *report, const char *text, bool prefer_gone);
 /*
  * Looks for "text" among the hosts that have left or were removed, and adds the
- * latest match to the report. So a replacement with the same nickname is not
- * taken for such a host. With "any_id", also adds an unknown peer ID. On
- * failure, prints an error and returns false.
+ * latest match to the report. If the report has a match already, adds all of
+ * them, so that a replacement is not taken for its predecessor. With "any_id",
+ * also adds an unknown peer ID. On failure, prints an error and returns false.
  */
 bool hosts_add_gone(
     struct call *call, struct report *report, const char *text, bool any_id);
