@@ -659,7 +659,7 @@ merge_finding(void *arg, const struct finding *finding)
 		    finding->warning ? "" : ", but other hosts relay");
 		snprintf(forget, sizeof(forget),
 		    "run weavectl doctor; if no member has that address any "
-		    "more, run weavectl peer forget %s",
+		    "more, nor the DNS name that led to it, run weavectl peer forget %s",
 		    text_clean(row->address, clean));
 		merged.advice = row->direct == CTL_DIRECT_ADDED
 		    ? forget

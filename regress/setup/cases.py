@@ -45,10 +45,16 @@ def join_keeps_a_target_without_discovery(a, b):
 def join_keeps_a_dns_name(a, b):
     token = mesh(a)
     b.power_off()
-    write(f'{b.disk}/top/hosts', f'{a.address} hub.test\n')
+    write(f'{b.disk}/top/hosts', f'{a.address} hub.test\n10.77.0.99 typo.test\n')
     b.boot()
     b.must('weavectl join hub.test', token)
     b.must('weavectl peer targets', says='hub.test')
+    # A member keeps the name, too, but not one that leads nowhere.
+    b.must('weavectl peer forget hub.test')
+    wait('the connection', lambda: b.verdict().startswith('ok: 1 peer'))
+    b.must('weavectl join hub.test', token)
+    b.must('weavectl join typo.test', token)
+    check(b.must('weavectl peer targets').split() == ['hub.test'], 'the targets differ')
     a.must('weavectl leave')
     wait(lambda: f'host2 is ok: {b.verdict()}', lambda: 'host1' not in b.must('weavectl peer topology') and b.is_ok())
 

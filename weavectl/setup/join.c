@@ -70,7 +70,9 @@ static bool is_own_token(const struct join *);
 static void print_failures(const struct join *);
 static bool await_mesh(struct join *);
 static bool catch_up(struct join *);
+static bool add_target(struct join *, const char *);
 static bool persist_membership(struct join *);
+static bool keep_dns_name(struct join *);
 static bool join_mesh(struct join *);
 static void run_selftest(struct call *);
 
@@ -422,34 +424,55 @@ catch_up(struct join *join)
 	return false;
 }
 
+static bool
+add_target(struct join *join, const char *text)
+{
+	struct ctl_target target = {0};
+
+	return call_copy_argument(
+		   text, target.address, sizeof(target.address)) &&
+	    call_query(join->call, CTL_CONNECT, &target, sizeof(target), NULL);
+}
+
 /*
  * Makes sure that the host finds the mesh after a power cut: waits until the
- * address book is on disk. Adds a target in the two cases that the address book
- * does not cover: the operator has given a DNS name, whose address may change,
- * or the daemon dials only targets, because of "discovery: no".
+ * address book is on disk. With "discovery: no" the daemon dials only targets,
+ * so also adds the peer as a target.
  */
 static bool
 persist_membership(struct join *join)
 {
 	const struct ctl_connection *row = find_connection(join);
-	const char *given = join->call->arguments[0];
 	const uint64_t end = now_ms() + SETTLE_MS;
-	struct ctl_target target = {0};
-	struct endpoint literal;
 
 	if (row == NULL)
 		return true;
 	while (!membership_has_saved_hosts(join->service.state_directory) &&
 	    now_ms() < end)
 		usleep(POLL_MS * 1000);
-	if (given != NULL && !endpoint_parse(given, &literal))
-		strlcpy(target.address, given, sizeof(target.address));
-	else if (!join->report.status.discovery && row->outbound)
-		strlcpy(target.address, row->address, sizeof(target.address));
-	else
+	return join->report.status.discovery || !row->outbound ||
+	    add_target(join, row->address);
+}
+
+/*
+ * The address book has only addresses, and that of a DNS name may change. So a
+ * name that the operator has given becomes a target, if it leads to a member.
+ */
+static bool
+keep_dns_name(struct join *join)
+{
+	const char *given = join->call->arguments[0];
+	const struct ctl_connection *row;
+	struct endpoint literal;
+
+	if (given == NULL || endpoint_parse(given, &literal))
 		return true;
-	return call_query(
-	    join->call, CTL_CONNECT, &target, sizeof(target), NULL);
+	REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
+		for (size_t i = 0; i < join->token.naddresses; i++)
+			if (row->state == CTL_ESTABLISHED &&
+			    is_at(row, join->token.addresses[i]))
+				return add_target(join, given);
+	return true;
 }
 
 /*
@@ -524,7 +547,8 @@ setup_join(struct call *call)
 
 	done = service_open(&join.service, call);
 	catch_signals(on_signal);
-	done = done && prompt_token(&join.token) && join_mesh(&join);
+	done = done && prompt_token(&join.token) && join_mesh(&join) &&
+	    keep_dns_name(&join);
 	if (!done)
 		service_undo(&join.service);
 	catch_signals(SIG_DFL);
