@@ -258,7 +258,8 @@ selects(const struct selection *selection, const struct pod *pod)
 		return false;
 	if (selection->tiered != NULL)
 		return peers_have(selection->tiered->spec.maybe, pod);
-	return pod->namespace->name == selection->policy->namespace->name &&
+	return selection->policy != NULL &&
+	    pod->namespace->name == selection->policy->namespace->name &&
 	    (policy_isolates(selection->policy, pod, INGRESS) ||
 		policy_isolates(selection->policy, pod, EGRESS));
 }
