@@ -243,7 +243,7 @@ TEST(pods_get_no_exempt_source_port)
 /* An NFS server refuses other ports by default. */
 TEST(privileged_source_port_stays_privileged)
 {
-	struct sockaddr_in client;
+	struct sockaddr_in client = {0};
 	socklen_t len = sizeof(client);
 	int ends[2];
 
