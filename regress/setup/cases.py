@@ -52,6 +52,10 @@ def join_keeps_a_dns_name(a, b):
     # A member keeps the name, too, but not one that leads nowhere.
     b.must('weavectl peer forget hub.test')
     wait('the connection', lambda: b.verdict().startswith('ok: 1 peer'))
+    # The exit status says that the host is in the mesh, even if the name cannot be saved.
+    b.must('mkdir /var/lib/weaved/targets.new')
+    b.must('weavectl join hub.test', token)
+    b.must('rmdir /var/lib/weaved/targets.new')
     b.must('weavectl join hub.test', token)
     b.must('weavectl join typo.test', token)
     check(b.must('weavectl peer targets').split() == ['hub.test'], 'the targets differ')

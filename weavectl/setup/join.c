@@ -72,7 +72,7 @@ static bool await_mesh(struct join *);
 static bool catch_up(struct join *);
 static bool add_target(struct join *, const char *);
 static bool persist_membership(struct join *);
-static bool keep_dns_name(struct join *);
+static void keep_dns_name(struct join *);
 static bool join_mesh(struct join *);
 static void run_selftest(struct call *);
 
@@ -456,9 +456,10 @@ persist_membership(struct join *join)
 
 /*
  * The address book has only addresses, and that of a DNS name may change. So a
- * name that the operator has given becomes a target, if it leads to a member.
+ * name that the operator has given becomes a target, if it leads to a member. A
+ * failure is only printed, because the host has joined.
  */
-static bool
+static void
 keep_dns_name(struct join *join)
 {
 	const char *given = join->call->arguments[0];
@@ -466,13 +467,14 @@ keep_dns_name(struct join *join)
 	struct endpoint literal;
 
 	if (given == NULL || endpoint_parse(given, &literal))
-		return true;
+		return;
 	REPORT_FOREACH(row, &join->report, CTL_CONNECTION)
 		for (size_t i = 0; i < join->token.naddresses; i++)
 			if (row->state == CTL_ESTABLISHED &&
-			    is_at(row, join->token.addresses[i]))
-				return add_target(join, given);
-	return true;
+			    is_at(row, join->token.addresses[i])) {
+				add_target(join, given);
+				return;
+			}
 }
 
 /*
@@ -547,9 +549,10 @@ setup_join(struct call *call)
 
 	done = service_open(&join.service, call);
 	catch_signals(on_signal);
-	done = done && prompt_token(&join.token) && join_mesh(&join) &&
-	    keep_dns_name(&join);
-	if (!done)
+	done = done && prompt_token(&join.token) && join_mesh(&join);
+	if (done)
+		keep_dns_name(&join);
+	else
 		service_undo(&join.service);
 	catch_signals(SIG_DFL);
 	sodium_memzero(&join.token, sizeof(join.token));
