@@ -547,9 +547,9 @@ FINDING(393, IPAM_LOST, WARNING, BY_ENGINE, IPAM,
 FINDING(394, IPAM_SPLIT_BRAIN, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because this host's part of the mesh has "
     "divided the addresses apart from that of %s",
-    "run weavectl leave on this host, set \"ipalloc-init: observer\", then "
-    "start weaved, or run weavectl join if the password is gone, and start "
-    "the containers again")
+    "in Kubernetes, reboot this node; elsewhere run weavectl leave, set "
+    "\"ipalloc-init: observer\", then start weaved, or run weavectl join if "
+    "the password is gone, and start the containers again")
 /* %s: ADDRESS | POD | MAC | HOST */
 FINDING(395, ADDRESS_TWICE, WARNING, BY_ENGINE, IPAM,
     "the address %s is in use twice: here by %s, and by the MAC address %s on "

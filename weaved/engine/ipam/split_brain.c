@@ -2,9 +2,9 @@
  * Handles a split brain: two rings of the same range with different seeds. It
  * arises if a host assigns an address before its first contact with the mesh.
  * Two such rings cannot be merged, so all hosts choose the same winner. A host
- * of the losing ring adopts the winner if no other host depends on it;
- * conflict.c then claims the addresses of its pods. Otherwise that host stops
- * assigning addresses.
+ * of the losing ring adopts the winner if may_adopt() allows that; conflict.c
+ * then claims the addresses of its pods. Otherwise that host stops assigning
+ * addresses.
  */
 #include <stdlib.h>
 
@@ -24,6 +24,7 @@ enum {
 static bool is_used(const struct ring *);
 static void score(const struct ipam *, const struct ring *, size_t[SCORES]);
 static bool seeds_before(const struct ring *, const struct ring *);
+static bool may_adopt(const struct ipam *);
 
 static bool
 is_used(const struct ring *ring)
@@ -86,17 +87,30 @@ split_brain_lost(const struct ipam *ipam, struct reason *why, uint64_t now)
 	return true;
 }
 
+/*
+ * Returns true if no other host depends on our ring, or if this is a node of
+ * Kubernetes without pods. Such nodes return from an outage in which new nodes
+ * have divided the range again. Plain hosts keep their ring, because two meshes
+ * that were joined by mistake can then be separated.
+ */
+static bool
+may_adopt(const struct ipam *ipam)
+{
+	const uint32_t owned = ring_count_owned(&ipam->ring, ipam->conf.name);
+	const bool is_node = ipam->conf.nodes != 0;
+
+	if (owned == 0 || owned == ipam->universe.end - ipam->universe.start)
+		return true;
+	return is_node && !ipam->ports.any;
+}
+
 void
 split_brain_evaluate(struct ipam *ipam, uint64_t now)
 {
 	struct reason why;
-	uint32_t owned;
 
 	if (ipam->transfer.step != TRANSFER_IDLE || ipam->left ||
-	    !split_brain_lost(ipam, &why, now))
-		return;
-	owned = ring_count_owned(&ipam->ring, ipam->conf.name);
-	if (owned != 0 && owned != ipam->universe.end - ipam->universe.start)
+	    !split_brain_lost(ipam, &why, now) || !may_adopt(ipam))
 		return;
 	log_warn("IPAM: this host had divided the addresses apart from the "
 		 "mesh, and now uses the mesh's division");

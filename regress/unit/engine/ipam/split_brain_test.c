@@ -71,6 +71,35 @@ TEST(smaller_side_stops_allocating)
 	ipams_free(&net);
 }
 
+/* Nodes 0 and 1 were down while the three others divided the range anew. */
+TEST(node_without_pods_joins_larger_ring)
+{
+	peer_up(5, 2);
+	for (size_t i = 0; i < 5; i++)
+		ipam_set_members(net.nodes[i].ipam, 5, net.now);
+	ipams_run(&net, 40000);
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_IPAM_SPLIT_BRAIN));
+	for (size_t i = 0; i < 2; i++) {
+		net.nodes[i].nports = 0;
+		ipams_run(&net, 40000);
+		ATF_CHECK_EQ(
+		    0, ipams_warnings(&net, i, CAUSE_IPAM_SPLIT_BRAIN));
+		ATF_CHECK_EQ(i == 1, ipams_agree(&net));
+	}
+	ATF_CHECK(ipams_allocate(&net, 0, "x") > A(2));
+	ipams_free(&net);
+}
+
+/* Their meshes may have been joined by mistake, and will be separated again. */
+TEST(plain_hosts_without_pods_keep_their_ring)
+{
+	peer_up(5, 2);
+	net.nodes[0].nports = net.nodes[1].nports = 0;
+	ipams_run(&net, 60000);
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_IPAM_SPLIT_BRAIN));
+	ipams_free(&net);
+}
+
 TEST(losing_half_warns_of_split_brain)
 {
 	peer_up(4, 2);
