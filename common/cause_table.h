@@ -1192,6 +1192,10 @@ FINDING(673, UPLINK_NO_FORWARDING, WARNING, BY_NETCFG, NONE,
     "answers from other networks",
     "run: echo net/ipv4/conf/%s/forwarding=1 | tee -a "
     "/etc/sysctl.d/weaved.conf | sysctl -p -")
+/* %s: INTERFACE | ROUTE */
+FINDING(674, ANSWERS_DIVERTED, WARNING, BY_NETCFG, NONE,
+    "answers from %s do not reach pods, because they take %s",
+    "change ip rule or ip route so that they go to the bridge")
 
 /* Multicast. */
 /* %s: POD */

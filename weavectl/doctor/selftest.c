@@ -385,6 +385,7 @@ is_about_lost_packets(uint32_t cause)
 	case CAUSE_POD_ROUTE:
 	case CAUSE_RANGE_DIVERTED:
 	case CAUSE_UPLINK_NO_FORWARDING:
+	case CAUSE_ANSWERS_DIVERTED:
 	case CAUSE_MAC_FLAPS:
 	case CAUSE_PEER_FLAPS:
 	case CAUSE_HEALTH_PORT:

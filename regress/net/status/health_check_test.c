@@ -7,6 +7,9 @@
 static char scratch[16384];
 
 #define UNDO "nft delete table ip t"
+#define ADD_LAN                                             \
+	"ip link add lan up type veth peer name switch && " \
+	"ip link set switch up && ip address add 192.168.5.1/24 dev lan"
 
 static const struct fault {
 	const char *name;
@@ -63,6 +66,15 @@ static const struct fault {
 	"sysctl -qw net.ipv4.conf.u0.forwarding=0",
 	"echo net/ipv4/conf/u0/forwarding=1 | sysctl -p -",
 	"run: echo net/ipv4/conf/u0/forwarding=1 |"},
+    {"lan_without_forwarding_warns", CAUSE_UPLINK_NO_FORWARDING,
+	ADD_LAN " && sysctl -qw net.ipv4.conf.lan.forwarding=0",
+	"ip rule add iif weave to 192.168.5.0/24 prohibit",
+	"run: echo net/ipv4/conf/lan/forwarding=1 |"},
+    {"rule_for_answers_warns", CAUSE_ANSWERS_DIVERTED,
+	ADD_LAN " && ip route add default dev lan table 100 && "
+		"ip rule add iif lan lookup 100",
+	"ip rule delete lookup 100",
+	"from lan do not reach pods, because they take the route 0.0.0.0/0 dev lan table 100"},
 };
 
 static void
@@ -108,7 +120,8 @@ TEST(unusual_but_healthy_host_stays_ok)
 TEST(forwarding_for_each_interface_is_enough)
 {
 	begin(false);
-	net_run(a->ns, "sysctl -qw net.ipv4.ip_forward=0");
+	/* That LAN stays closed on purpose. */
+	net_run(a->ns, ADD_LAN " && sysctl -qw net.ipv4.ip_forward=0");
 	NET_WAIT(
 	    exits_saying(a, "status", 0, cause_words(CAUSE_NO_FORWARDING)));
 	net_run(a->ns,
@@ -292,7 +305,7 @@ TEST(dropped_ipv6_without_ipv4_warns)
 }
 
 static void
-lose_ipv6_route(const char *range)
+start_with_ipv6_pod(const char *range)
 {
 	net = net_new(NET_ENCRYPTED);
 	a = guarded_host(net, 1);
@@ -303,6 +316,12 @@ lose_ipv6_route(const char *range)
 	host_start(a);
 	NET_WAIT(exits_saying(a, "ip expose", 0, ""));
 	guarded_pod(a, "shop", "web", "");
+}
+
+static void
+lose_ipv6_route(const char *range)
+{
+	start_with_ipv6_pod(range);
 	net_run(a->ns,
 	    "ip -6 route show dev weave | grep -o '^fd00[^ ]*' | "
 	    "xargs ip -6 route delete");
@@ -320,6 +339,16 @@ TEST(lost_ipv6_route_in_dual_stack_warns)
 TEST(lost_ipv6_route_without_ipv4_warns)
 {
 	lose_ipv6_route("fd00:32::/108");
+}
+
+TEST(ipv6_switched_off_on_bridge_warns)
+{
+	start_with_ipv6_pod("10.32.0.0/12,fd00:32::/64");
+	net_run(a->ns, "sysctl -qw net.ipv6.conf.weave.disable_ipv6=1");
+	NET_WAIT(
+	    exits_saying(a, "status", 0, "does not reach its pod fd00:32:"));
+	net_run(a->ns, "sysctl -qw net.ipv6.conf.weave.disable_ipv6=0");
+	NET_WAIT(exits_saying(a, "status", 0, "ok: "));
 }
 
 /* Without the health check's verdict, a warning would be a guess. */

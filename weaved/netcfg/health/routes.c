@@ -3,6 +3,10 @@
 
 #include <sys/socket.h>
 
+#include <linux/netconf.h>
+#include <linux/rtnetlink.h>
+
+#include "common/net/netlink_message.h"
 #include "common/net/pod.h"
 #include "common/net/route_lookup.h"
 #include "weaved/netcfg/link_cache.h"
@@ -15,6 +19,8 @@
 #define ROUTES_PER_ROUND 10000
 /* stands for any host beyond the default route: 203.0.113.1 (RFC 5737) */
 #define OUTSIDE_ADDRESS 0xcb007101
+#define SERVERS_MAX 64
+#define SHARED_LEN_MAX 30 /* longest prefix with two addresses for hosts */
 
 /* A subnet of the pods' range in which the bridge has an address. */
 struct pod_subnet {
@@ -29,23 +35,45 @@ struct search {
 	size_t n;
 };
 
-static void record_gateway(void *, const struct ipnet *);
+/* Addresses outside the mesh, from which answers must reach the pods. */
+struct servers {
+	struct ipaddr list[SERVERS_MAX];
+	size_t n;
+};
+
+static void record_gateways(struct search *);
 static void record_pod(void *, const struct netlink_link *);
 static bool find_unreachable_pod(const struct search *, struct reason *);
 static void find_diverted_part(const struct search *, struct reason *);
+static struct ipaddr neighbour_of(const struct ipnet *);
 static struct ipaddr choose_client(const struct search *);
-static void find_closed_uplink(const struct search *, struct reason *);
+static void read_forwarding(struct nlmsghdr *, void *);
+static bool host_forwards(void);
+static void record_server(void *, const struct ipnet *);
+static void check_answer(int, struct ipaddr, struct ipaddr, struct reason *);
+static void find_lost_answers(const struct search *, struct reason *);
 
+/*
+ * Takes the addresses that the bridge should have. It may lack some, as when
+ * IPv6 has been switched off.
+ */
 static void
-record_gateway(void *arg, const struct ipnet *address)
+record_gateways(struct search *search)
 {
-	struct search *search = arg;
-	struct ipnet ipv4 = *address;
+	size_t nexposed;
+	const struct ctl_expose *exposed = links_exposed(&nexposed);
 
-	ip6_unmap(&search->set->ip6map, &ipv4);
-	if (ipv4.family == AF_INET && search->n < SUBNETS_MAX &&
-	    subnet_contains(search->set->ipalloc_range, ipnet_ipv4(&ipv4)))
-		search->subnets[search->n++].gateway = *address;
+	for (size_t i = 0; i < nexposed; i++) {
+		struct ipnet forms[2];
+		const size_t n = ip6map_expand(&search->set->ip6map,
+		    exposed[i].addr, exposed[i].len, forms);
+
+		if (!subnet_contains(
+			search->set->ipalloc_range, exposed[i].addr))
+			continue;
+		for (size_t j = 0; j < n && search->n < SUBNETS_MAX; j++)
+			search->subnets[search->n++].gateway = forms[j];
+	}
 }
 
 /* Gives each subnet the first pod that has an address in it. */
@@ -120,51 +148,120 @@ find_diverted_part(const struct search *search, struct reason *why)
 	*why = found;
 }
 
+/* Returns the lowest address of an IPv4 subnet that is not the given one. */
+static struct ipaddr
+neighbour_of(const struct ipnet *address)
+{
+	struct ipnet subnet = *address;
+	uint32_t first;
+
+	ipnet_clear_host_bits(&subnet);
+	first = ipnet_ipv4(&subnet) + 1;
+	return ipaddr_from_ipv4(
+	    first == ipnet_ipv4(address) ? first + 1 : first);
+}
+
 /*
  * Returns an IPv4 address that a pod could have, or an unset one. A gateway
- * also serves other hosts' pods, so it takes an address beside its own.
+ * also serves other hosts' pods, so this need not be a local pod.
  */
 static struct ipaddr
 choose_client(const struct search *search)
 {
 	for (size_t i = 0; i < search->n; i++) {
 		const struct ipnet *gateway = &search->subnets[i].gateway;
-		struct ipaddr beside;
 
-		if (gateway->family != AF_INET)
-			continue;
-		beside = ipaddr_from_ipv4(ipnet_ipv4(gateway) ^ 3);
-		if (route_lookup(links_netlink(), (struct ipaddr){0}, beside, 0,
-			NULL) == search->bridge)
-			return beside;
+		if (gateway->family == AF_INET &&
+		    route_lookup(links_netlink(), (struct ipaddr){0},
+			neighbour_of(gateway), 0, NULL) == search->bridge)
+			return neighbour_of(gateway);
 	}
 	return (struct ipaddr){0};
 }
 
+static void
+read_forwarding(struct nlmsghdr *hdr, void *arg)
+{
+	nla_memcpy(arg,
+	    nlmsg_find_attr(
+		hdr, sizeof(struct netconfmsg), NETCONFA_FORWARDING),
+	    sizeof(int32_t));
+}
+
+/* Returns true if the sysctl ip_forward is on. */
+static bool
+host_forwards(void)
+{
+	const struct netconfmsg head = {AF_INET};
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETNETCONF, 0, head);
+	int32_t forwarding = 0;
+
+	NETLINK_PUT(msg, NETCONFA_IFINDEX, int32_t, NETCONFA_IFINDEX_ALL);
+	netlink_query(links_netlink(), msg, read_forwarding, &forwarding);
+	return forwarding != 0;
+}
+
+/* Adds a neighbour of one of the host's addresses. */
+static void
+record_server(void *arg, const struct ipnet *address)
+{
+	struct servers *servers = arg;
+
+	if (address->family == AF_INET && address->len <= SHARED_LEN_MAX &&
+	    servers->n < SERVERS_MAX)
+		servers->list[servers->n++] = neighbour_of(address);
+}
+
 /*
- * IPv4 forwarding is a setting of the interface by which a packet arrives. If
- * it is off for the uplink alone, a pod's packets leave, but the answers are
- * dropped.
+ * Sets "why" if a pod's packets to the server leave, but the answers do not get
+ * to the bridge. Both IPv4 forwarding and ip rules can depend on the interface
+ * by which a packet arrives.
  */
 static void
-find_closed_uplink(const struct search *search, struct reason *why)
+check_answer(
+    int bridge, struct ipaddr pod, struct ipaddr server, struct reason *why)
 {
-	const struct ipaddr outside = ipaddr_from_ipv4(OUTSIDE_ADDRESS);
-	const struct ipaddr pod = choose_client(search);
 	struct netlink *netlink = links_netlink();
+	const int out = route_lookup(netlink, pod, server, bridge, NULL);
+	char route[ROUTE_TEXT_MAX];
 	struct netlink_link link;
-	int uplink;
+	int back;
+
+	if (out == ROUTE_NONE || out == ROUTE_LOCAL || out == bridge)
+		return;
+	back = route_lookup(netlink, server, pod, out, NULL);
+	if (back == bridge ||
+	    netlink_get_link_by_index(netlink, NETLINK_NSID_NONE, out, &link) ==
+		-1)
+		return;
+	if (back == ROUTE_NONE) {
+		reason_set_detail(why, CAUSE_UPLINK_NO_FORWARDING, "%s\t%s",
+		    link.name, link.name);
+		return;
+	}
+	route_lookup(netlink, server, pod, out, route);
+	reason_set_detail(
+	    why, CAUSE_ANSWERS_DIVERTED, "%s\t%s", link.name, route);
+}
+
+/*
+ * Checks the default route, and each network that the host is in. Without
+ * ip_forward, the operator has chosen the interfaces that forward, so the other
+ * networks are left out.
+ */
+static void
+find_lost_answers(const struct search *search, struct reason *why)
+{
+	const struct ipaddr pod = choose_client(search);
+	struct servers servers = {{ipaddr_from_ipv4(OUTSIDE_ADDRESS)}, 1};
 
 	if (!ipaddr_is_set(pod))
 		return;
-	uplink = route_lookup(netlink, pod, outside, search->bridge, NULL);
-	if (uplink == ROUTE_NONE || uplink == ROUTE_LOCAL)
-		return;
-	if (route_lookup(netlink, outside, pod, uplink, NULL) == ROUTE_NONE &&
-	    netlink_get_link_by_index(
-		netlink, NETLINK_NSID_NONE, uplink, &link) == 0)
-		reason_set_detail(why, CAUSE_UPLINK_NO_FORWARDING, "%s\t%s",
-		    link.name, link.name);
+	if (host_forwards())
+		netlink_list_addresses(links_netlink(), NETLINK_NSID_NONE, 0,
+		    record_server, &servers);
+	for (size_t i = 0; i < servers.n && why->cause == CAUSE_NONE; i++)
+		check_answer(search->bridge, pod, servers.list[i], why);
 }
 
 struct route_faults
@@ -173,11 +270,10 @@ health_check_routes(int bridge, const struct settings *set)
 	struct search search = {bridge, set};
 	struct route_faults faults = {0};
 
-	netlink_list_addresses(links_netlink(), NETLINK_NSID_NONE, bridge,
-	    record_gateway, &search);
+	record_gateways(&search);
 	link_cache_list(record_pod, &search);
 	if (!find_unreachable_pod(&search, &faults.pod)) {
-		find_closed_uplink(&search, &faults.pod);
+		find_lost_answers(&search, &faults.pod);
 		find_diverted_part(&search, &faults.part);
 	}
 	return faults;
