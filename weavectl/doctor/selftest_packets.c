@@ -69,8 +69,10 @@ enter_first_pod(struct selftest *test, size_t family)
 	if (pod.host_ns == -1 || (pod.netlink = netlink_open(-1)) == NULL ||
 	    netlink_get_link(pod.netlink, PODS_IFNAME, &pod.link) == -1)
 		err(1, "cannot use the temporary pod");
+	/* A gateway in a smaller subnet may have no route back to the pod. */
 	while (n-- > 0)
-		if (ipnet_contains(pod.own, &bridge_addrs[n]))
+		if (ipnet_contains(pod.own, &bridge_addrs[n]) &&
+		    ipnet_contains(&bridge_addrs[n], pod.own))
 			pod.gateway = bridge_addrs[n];
 	if (pod.gateway.family != 0)
 		netlink_add_route(pod.netlink,

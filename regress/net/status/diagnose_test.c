@@ -254,6 +254,17 @@ TEST(test_repeats_query_that_has_failed)
 	net_run(a->ns, "nft list table ip t | grep -q 'packets 1 '");
 }
 
+/* The temporary pods are in the default subnet, outside that of the gateway. */
+TEST(gateway_in_smaller_subnet_is_no_problem)
+{
+	begin(false);
+	ATF_REQUIRE(exits_saying(a, "ip hide", 0, ""));
+	ATF_REQUIRE(exits_saying(a, "ip expose 10.32.0.249/29", 0, ""));
+	ATF_CHECK_MSG(
+	    exits_saying(a, "test", 0, "second pod's name for this host"), "%s",
+	    printed);
+}
+
 TEST(killed_doctor_leaves_no_trace)
 {
 	begin(false);
