@@ -43,7 +43,12 @@ def join_keeps_a_target_without_discovery(a, b):
 
 
 def join_keeps_a_dns_name(a, b):
+    a.power_off()
+    write(f'{a.disk}/top/hosts', f'{a.address} hub.test\n')
+    a.boot()
     token = mesh(a)
+    a.must('weavectl peer token --address hub.test', says='weavectl join hub.test')
+    check('weavectl join' not in a.must(f'weavectl peer token --address {a.address} 2>&1'), 'advice without a name')
     b.power_off()
     write(f'{b.disk}/top/hosts', f'{a.address} hub.test\n10.77.0.99 typo.test\n')
     b.boot()

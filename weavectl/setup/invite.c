@@ -282,6 +282,7 @@ print_token(struct call *call, const char *address)
 	struct report report = {0};
 	struct token token = {0};
 	json_t *settings = NULL;
+	struct endpoint literal;
 	char text[TOKEN_MAX];
 	bool done = call_query(call, CTL_SHOW, &show, sizeof(show), &report);
 
@@ -297,6 +298,11 @@ print_token(struct call *call, const char *address)
 			    "keep it secret.\n\n");
 		printf(call->json ? "{\"Token\": \"%s\"}\n" : "%s\n", text);
 	}
+	if (done && address != NULL && !endpoint_parse(address, &literal))
+		print_error(
+		    "the token has only the present addresses of that "
+		    "name; if they can change, join with: weavectl join %s",
+		    address);
 	sodium_memzero(&token, sizeof(token));
 	sodium_memzero(text, sizeof(text));
 	json_decref(settings);
