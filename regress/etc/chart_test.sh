@@ -361,6 +361,19 @@ new_release_gets_pod_to_node_body() {
 	done
 }
 
+# Argo CD replaces the command, but keeps a variable that its own text lacks.
+chosen_options_outlive_an_adoption_body() {
+	find_helm
+	render
+	says null 'variable("WEAVED_DEFAULTS")'
+	in_cluster '.podToNode = true | .snooping = true | .dns = ["10.43.0.10/32"]'
+	render
+	says '-o encryption-scope=pod-to-node -o policy-dns=10.43.0.10/32 -o multicast-snooping=yes' \
+	    'variable("WEAVED_DEFAULTS").value'
+	render --set encryptionScope=pod-to-node,settings.multicast-snooping=yes,policies=false
+	says null 'variable("WEAVED_DEFAULTS")'
+}
+
 advised_rollback_strands_no_scope_body() {
 	find_helm
 	advice='.DaemonSet.metadata.annotations["weaved/rollback"]'

@@ -319,6 +319,8 @@ conf_environment_read(struct conf *conf, const struct conf_source *source,
 	struct arguments args = {.conf = conf};
 	char cause[CONF_CAUSE_MAX];
 
+	if (!arguments_read(&args, source, "WEAVED_DEFAULTS"))
+		return conf_error(error, "WEAVED_DEFAULTS: %s", args.cause);
 	for (size_t i = 0; i < COUNT(variables); i++) {
 		const char *text =
 		    conf_environment_get(source, variables[i].name);

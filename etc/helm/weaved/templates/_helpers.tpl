@@ -74,6 +74,24 @@
 {{- end }}
 {{- end }}
 
+{{/*
+Repeats the options that the chart has chosen because it sees the cluster. When
+Argo CD adopts the release, it replaces the command, but leaves a variable alone
+that it does not have itself. An option of the command overrides the variable.
+*/}}
+{{- define "weaved.chosen" -}}
+{{- $chosen := list }}
+{{- range include "weaved.options" . | fromYamlArray }}
+{{- $key := splitList "=" . | first }}
+{{- $given := or (has (print "settings." $key) $.Values.given)
+  (and (eq $key "encryption-scope") (has "encryptionScope" $.Values.given)) }}
+{{- if and (has $key (list "encryption-scope" "multicast-snooping" "policy-dns")) (not $given) }}
+{{- $chosen = append $chosen (print "-o " .) }}
+{{- end }}
+{{- end }}
+{{- join " " $chosen }}
+{{- end }}
+
 {{- define "weaved.variables" -}}
 {{- $range := include "weaved.range" . }}
 - name: IPALLOC_RANGE
@@ -158,7 +176,7 @@ labels:
 {{- end }}
 
 {{- define "weaved.ownVariables" -}}
-HOSTNAME WEAVE_PASSWORD IPALLOC_RANGE WEAVE_MTU WEAVE_METRICS_ADDR WEAVE_STATUS_ADDR NO_MASQ_LOCAL EXPECT_NPC WEAVE_NET_CONFIG WEAVED_HANDOVER
+HOSTNAME WEAVE_PASSWORD IPALLOC_RANGE WEAVE_MTU WEAVE_METRICS_ADDR WEAVE_STATUS_ADDR NO_MASQ_LOCAL EXPECT_NPC WEAVE_NET_CONFIG WEAVED_DEFAULTS WEAVED_HANDOVER
 {{- end }}
 
 {{/*

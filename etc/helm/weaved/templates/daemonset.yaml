@@ -120,6 +120,10 @@ spec:
                   optional: true # the daemon reports a missing password
             {{- end }}
             {{- include "weaved.variables" . | trim | nindent 12 }}
+            {{- with include "weaved.chosen" . }}
+            - name: WEAVED_DEFAULTS
+              value: {{ quote . }}
+            {{- end }}
             - name: WEAVE_NET_CONFIG
               value: /etc/weave-net/weave-net-config
             {{- if $handOver }}

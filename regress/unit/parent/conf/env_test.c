@@ -155,6 +155,7 @@ TEST(extra_args_become_settings)
 	    {"EXTRA_ARGS=--no-discovery", "discovery: no\n"},
 	    {"EXTRA_ARGS=--no-discovery=false", "discovery: yes\n"},
 	    {"EXTRA_ARGS=-o protocol=mixed", "protocol: mixed\n"},
+	    {"WEAVED_DEFAULTS=-o mtu=1400 -o port=7000", "port: 7000\n"},
 	    {"EXTRA_ARGS=10.0.1.1 10.0.1.2",
 		"peers:\n  - \"10.0.1.1\"\n  - \"10.0.1.2\"\n"},
 	};
