@@ -13,6 +13,10 @@
  * with hostNetwork. Version 0.6 covers the last. So a second annotation says
  * that a node covers the first, and two nodes use their last addresses until
  * both have it.
+ *
+ * With node-to-node, a node drops TCP that comes in clear to a port that it
+ * does not exempt. So a third annotation has its exempt ports, and a port stays
+ * outside the overlay only between two nodes that both list it.
  */
 #include <sys/param.h>
 
@@ -30,6 +34,8 @@
 #define NAMED_MAX 5 /* most nodes that a warning names */
 
 _Static_assert(POLICY_TOTAL_NODES_MAX >= 2 * NODES_MAX, "room for all nodes");
+_Static_assert(NODE_EXEMPT_MAX >= (CTL_EXEMPT_PORTS_MAX + 1) * sizeof("65535"),
+    "room for all ports");
 
 /* An address of another node that may become covered. */
 struct candidate {
@@ -71,6 +77,7 @@ static int compare_candidates(const void *, const void *);
 static int compare_listed(const void *, const void *);
 static void count_node(const struct node_info *, const char *, void *);
 static void count_nodes(void);
+static uint32_t disputed_ports(const struct node_info *);
 static size_t make_list(struct policy_node *);
 static void send_list(void);
 
@@ -238,6 +245,26 @@ count_nodes(void)
 	nodes_each(scope.nodes, count_node, NULL);
 }
 
+/* Returns the value for the field "disputed" of struct policy_node. */
+static uint32_t
+disputed_ports(const struct node_info *node)
+{
+	const struct ctl_ports *ours = &child_settings()->exempt_ports;
+	char theirs[NODE_EXEMPT_MAX + 2], port[sizeof(",65535,")];
+	uint32_t disputed = 0;
+
+	/* Version 0.6 does not publish its ports. */
+	if (pair_scope(node) != SCOPE_NODE_TO_NODE || node->exempt[0] == '\0')
+		return 0;
+	snprintf(theirs, sizeof(theirs), ",%s,", node->exempt);
+	for (size_t i = 0; i < ours->n; i++) {
+		snprintf(port, sizeof(port), ",%u,", ours->list[i]);
+		if (strstr(theirs, port) == NULL)
+			disputed |= UINT32_C(1) << i;
+	}
+	return disputed;
+}
+
 /*
  * Fills "list" with the covered addresses, each once, and returns their number.
  * "list" has room for two addresses of each node.
@@ -262,7 +289,8 @@ make_list(struct policy_node *list)
 			!ipaddr_equal(candidate[-1].addr, candidate->addr)))
 			list[n++] = (struct policy_node){candidate->addr,
 			    candidate->node->bridge, pair == SCOPE_NODE_TO_NODE,
-			    (uint32_t)candidate->own};
+			    (uint32_t)candidate->own,
+			    disputed_ports(candidate->node)};
 	}
 	free(all.list);
 	return n;
@@ -378,6 +406,26 @@ encryption_scope_covers_first(void)
 
 	return encryption_scope_to_publish() != SCOPE_POD_TO_POD &&
 	    (scope.ready || own->covers_first);
+}
+
+/* With the port of the mesh, the list is never empty. */
+const char *
+encryption_scope_exempt_ports(void)
+{
+	static char text[NODE_EXEMPT_MAX];
+	const struct settings *set = child_settings();
+	char *end = text;
+
+	if (encryption_scope_to_publish() != SCOPE_NODE_TO_NODE)
+		return "";
+	/* Until netcfg is ready, the kernel has the last daemon's ports. */
+	if (!scope.ready)
+		return nodes_own(scope.nodes)->exempt;
+	for (size_t i = 0; i < set->exempt_ports.n; i++)
+		end += snprintf(
+		    end, sizeof("65535,"), "%u,", set->exempt_ports.list[i]);
+	snprintf(end, sizeof("65535"), "%u", (uint16_t)set->port);
+	return text;
 }
 
 void

@@ -25,6 +25,8 @@ bool encryption_scope_is_settled(void);
 uint32_t encryption_scope_to_publish(void);
 /* Returns true if NODE_COVERS_ANNOTATION belongs into our Node, too. */
 bool encryption_scope_covers_first(void);
+/* Returns the text for NODE_EXEMPT_ANNOTATION, or "" for none. */
+const char *encryption_scope_exempt_ports(void);
 /*
  * Returns one of the node's addresses, by an index of "own" in struct
  * policy_nodes. It is unset if the overlay cannot carry it under our settings,

@@ -123,6 +123,7 @@ const struct watch_kind nodes_watch = {
 	    ("metadata.annotations." NODE_HOST_ANNOTATION),
 	    ("metadata.annotations." NODE_SCOPE_ANNOTATION),
 	    ("metadata.annotations." NODE_COVERS_ANNOTATION),
+	    ("metadata.annotations." NODE_EXEMPT_ANNOTATION),
 	    "metadata.creationTimestamp", "metadata.labels", "spec.podCIDRs",
 	    "status.addresses", "status.conditions.type",
 	    "status.conditions.status", "status.conditions.message", NULL},
@@ -419,6 +420,8 @@ node_parse(const json_t *object, struct node_info *info)
 	info->covers_first =
 	    strcmp(node_annotation(meta, NODE_COVERS_ANNOTATION),
 		NODE_COVERS_FIRST) == 0;
+	strlcpy(info->exempt, node_annotation(meta, NODE_EXEMPT_ANNOTATION),
+	    sizeof(info->exempt));
 	if (strlen(host) == NODE_HOST_MAX - 1)
 		strlcpy(info->host, host, sizeof(info->host));
 	strlcpy(info->created, created != NULL ? created : "",
@@ -525,6 +528,7 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 	    memcmp(node->info.last, info->last, sizeof(info->last)) == 0 &&
 	    node->info.scope == info->scope &&
 	    node->info.covers_first == info->covers_first &&
+	    strcmp(node->info.exempt, info->exempt) == 0 &&
 	    strcmp(node->info.host, info->host) == 0 &&
 	    node->info.ipv4 == info->ipv4 && node->info.ipv6 == info->ipv6 &&
 	    memcmp(node->info.cidrs, info->cidrs, sizeof(info->cidrs)) == 0 &&

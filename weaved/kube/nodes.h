@@ -28,6 +28,9 @@
 /* has NODE_COVERS_FIRST; without it, the scope covers the last address */
 #define NODE_COVERS_ANNOTATION "weaved/encryption-address"
 #define NODE_COVERS_FIRST "first"
+/* with node-to-node: the node's exempt ports and that of the mesh, "22,6783" */
+#define NODE_EXEMPT_ANNOTATION "weaved/encryption-exempt-ports"
+#define NODE_EXEMPT_MAX 200 /* size of that text with NUL, bytes */
 /* has "NAME KEY" of the node's daemon, for the setting host-ranges */
 #define NODE_HOST_ANNOTATION "weaved/host"
 #define NODE_HOST_MAX 62 /* size of that text with NUL, bytes */
@@ -50,6 +53,8 @@ struct node_info {
 	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
 	uint32_t scope; /* enum encryption_scope, from NODE_SCOPE_ANNOTATION */
 	bool covers_first; /* from NODE_COVERS_ANNOTATION */
+	char
+	    exempt[NODE_EXEMPT_MAX]; /* from NODE_EXEMPT_ANNOTATION, or empty */
 	bool rolled_back; /* it runs 0.6 again; see nodes_set_version() */
 	char host[NODE_HOST_MAX]; /* from NODE_HOST_ANNOTATION, or empty */
 	/* families of its podCIDRs or, without any, of its InternalIPs */

@@ -17,7 +17,7 @@
 #define WRITE_MS 15000
 /* shorter delay if our published scope has been removed */
 #define SCOPE_AGAIN_MS 1000
-#define ANNOTATIONS_MAX 320 /* size of our annotations as JSON, bytes */
+#define ANNOTATIONS_MAX 576 /* size of our annotations as JSON, bytes */
 
 static struct {
 	struct api *api;
@@ -127,7 +127,8 @@ scope_is_due(void)
 
 	return own != NULL &&
 	    (own->scope != encryption_scope_to_publish() ||
-		own->covers_first != encryption_scope_covers_first());
+		own->covers_first != encryption_scope_covers_first() ||
+		strcmp(own->exempt, encryption_scope_exempt_ports()) != 0);
 }
 
 static bool
@@ -153,11 +154,14 @@ static void
 add_scope(char list[ANNOTATIONS_MAX])
 {
 	const uint32_t scope = encryption_scope_to_publish();
+	const char *exempt = encryption_scope_exempt_ports();
 
 	add_annotation(list, NODE_SCOPE_ANNOTATION,
 	    scope == SCOPE_POD_TO_POD ? NULL : ctl_scope_name(scope));
 	add_annotation(list, NODE_COVERS_ANNOTATION,
 	    encryption_scope_covers_first() ? NODE_COVERS_FIRST : NULL);
+	add_annotation(
+	    list, NODE_EXEMPT_ANNOTATION, exempt[0] == '\0' ? NULL : exempt);
 }
 
 /*
@@ -168,7 +172,8 @@ add_scope(char list[ANNOTATIONS_MAX])
 void
 own_node_write(uint64_t now)
 {
-	char body[704], path[NODE_NAME_MAX + 64], error[API_ERROR_MAX];
+	char body[ANNOTATIONS_MAX + 384], path[NODE_NAME_MAX + 64],
+	    error[API_ERROR_MAX];
 	char at[TEXT_TIME_MAX], addr[IPV4_STRLEN];
 	char list[ANNOTATIONS_MAX] = "", metadata[ANNOTATIONS_MAX + 32] = "";
 

@@ -299,6 +299,8 @@ struct policy_node {
 	uint32_t bridge; /* the IPv4 address of that node's bridge */
 	uint32_t all; /* 1 for all traffic, 0 only for that of pods */
 	uint32_t own; /* index of our address that this node covers */
+	/* a bit for each of our exempt ports, in order, that the node lacks */
+	uint32_t disputed;
 };
 
 /* A part of the list of all such addresses, which is in ascending order. */

@@ -13,7 +13,8 @@
 struct node {
 	char name[64];
 	char address[16];
-	char bridge[16], host[64], scope[16], covers[8]; /* its annotations */
+	/* its annotations */
+	char bridge[16], host[64], scope[16], covers[8], exempt[200];
 	const char *more; /* see kubeapi_node_has(), or NULL */
 	bool available;
 	bool gone;

@@ -366,6 +366,26 @@ TEST(node_that_sends_in_clear_is_named)
 	ATF_CHECK(says(b, "status", "node 10.77.0.2 are dropped"));
 }
 
+/* Node a gets the new list first, and later loses it first. */
+TEST(exempt_port_works_while_the_lists_differ)
+{
+	start_covered("node-to-node");
+	for (int step = 0; step < 4; step++) {
+		struct host *host = step % 2 == 0 ? a : b;
+
+		host_stop(host);
+		host_option(host, "encryption-exempt-ports", "%s",
+		    step < 2 ? "6443,5000,5001" : "6443,5001");
+		host_start(host);
+		await_covered();
+		NET_WAIT(way_to(a->ns, b->address, 5000, b->ns, 5000) ==
+		    (step == 1 ? CLEAR : HIDDEN));
+		NET_WAIT(way_to(b->ns, a->address, 5000, a->ns, 5000) ==
+		    (step == 1 ? CLEAR : HIDDEN));
+		EXPECT(CLEAR, a->ns, b->address, 6443, b->ns, 6443);
+	}
+}
+
 static void
 prepare_two_addresses(void)
 {

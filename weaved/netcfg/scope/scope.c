@@ -270,12 +270,12 @@ write_changes(const struct scope_list *old)
 			continue;
 		changes++;
 		if (order <= 0)
-			scope_table_delete(&batch, removed);
+			scope_table_delete(&batch, &scope.conf.set, removed);
 		if (order < 0)
 			scope_route_delete(links_netlink(), removed->addr);
 		else {
 			add_route(added, true);
-			scope_table_add(&batch, added);
+			scope_table_add(&batch, &scope.conf.set, added);
 		}
 	}
 	if (changes > 0)

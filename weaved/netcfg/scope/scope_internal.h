@@ -22,9 +22,10 @@ struct scope_list {
 /* table.c: these only add to the transaction. */
 void scope_table_write(struct nft_batch *batch, const struct settings *set,
     const struct scope_list *list);
-void scope_table_add(struct nft_batch *batch, const struct policy_node *node);
-void scope_table_delete(
-    struct nft_batch *batch, const struct policy_node *node);
+void scope_table_add(struct nft_batch *batch, const struct settings *set,
+    const struct policy_node *node);
+void scope_table_delete(struct nft_batch *batch, const struct settings *set,
+    const struct policy_node *node);
 
 /* drops.c: writes the chains "misrouted" and "cleartext", which drop. */
 void scope_drops_write(struct nft_batch *batch);

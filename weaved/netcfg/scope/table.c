@@ -25,7 +25,8 @@
  * net/kube/scope_cases_test walks through these rows.
  *
  * The set "nodes" has the addresses that pods reach through the overlay, and
- * "hosts" those that everything does.
+ * "hosts" those that everything does. "disputed" has the exempt ports that one
+ * of these hosts does not exempt, as during an update that changes the list.
  *
  *    prerouting   "arrive"    before DNAT: note what came by the overlay, and
  *                             drop what should have
@@ -89,6 +90,7 @@ struct side {
 	const char *ip;
 	char own[IPADDR_STRLEN], pods[IPNET_STRLEN];
 	char nodes[NAME_MAX_LEN], hosts[NAME_MAX_LEN], udp_flows[NAME_MAX_LEN];
+	char disputed[NAME_MAX_LEN];
 	char select[NAME_MAX_LEN], replies[NAME_MAX_LEN], arrive[NAME_MAX_LEN];
 };
 
@@ -100,6 +102,9 @@ static const char *name_of(const char *, size_t, char[NAME_MAX_LEN]);
 static struct nft_key key_of(struct ipaddr);
 static void add_element(
     struct nft_batch *, const char *, const struct policy_node *);
+static struct nft_key port_key_of(struct ipaddr, uint16_t);
+static void add_disputed(
+    struct nft_batch *, const struct settings *, const struct policy_node *);
 static struct ipnet pods_of(const struct settings *, bool);
 static void make_side(
     struct side *, const struct settings *, const struct scope_list *, size_t);
@@ -152,6 +157,30 @@ add_element(
 	    &(struct nft_element){key_of(node->addr)});
 }
 
+static struct nft_key
+port_key_of(struct ipaddr addr, uint16_t port)
+{
+	const uint16_t bytes = htons(port);
+	struct nft_key key = key_of(addr);
+
+	nft_key_add(&key, &bytes, sizeof(bytes));
+	return key;
+}
+
+static void
+add_disputed(struct nft_batch *batch, const struct settings *set,
+    const struct policy_node *node)
+{
+	char name[NAME_MAX_LEN];
+
+	name_of("disputed", node->own, name);
+	for (size_t i = 0; i < set->exempt_ports.n; i++)
+		if (node->disputed & UINT32_C(1) << i)
+			nft_add_element(batch, name,
+			    &(struct nft_element){port_key_of(
+				node->addr, set->exempt_ports.list[i])});
+}
+
 static struct ipnet
 pods_of(const struct settings *set, bool ipv6)
 {
@@ -172,6 +201,7 @@ make_side(struct side *side, const struct settings *set,
 	ipnet_format(&pods, side->pods);
 	name_of("nodes", own, side->nodes);
 	name_of("hosts", own, side->hosts);
+	name_of("disputed", own, side->disputed);
 	name_of("flows", own, side->udp_flows);
 	name_of("select", own, side->select);
 	name_of("replies", own, side->replies);
@@ -260,10 +290,12 @@ static void
 write_sets(struct nft_batch *batch, const struct side *side)
 {
 	const char *type = side->ipv6 ? "ipv6_addr" : "ipv4_addr";
-	char flow[64];
+	char service[64], flow[64];
 
 	nft_add_set(batch, side->nodes, type, 0, 0);
 	nft_add_set(batch, side->hosts, type, 0, 0);
+	snprintf(service, sizeof(service), "%s . inet_service", type);
+	nft_add_set(batch, side->disputed, service, 0, 0);
 	/* the other node's address and port, and our port */
 	snprintf(flow, sizeof(flow), "%s . inet_service . inet_service", type);
 	nft_add_set(batch, side->udp_flows, flow,
@@ -329,6 +361,9 @@ write_select(struct nft_batch *batch, const struct settings *set,
 	    "meta l4proto udp %s daddr . th dport . th sport @%s goto cover",
 	    ip, side->udp_flows);
 
+	nft_add_rule(batch, chain,
+	    WITH_PORTS " %s daddr . th dport @%s goto cover", ip,
+	    side->disputed);
 	nft_add_rule(batch, chain, WITH_PORTS " th dport @exempt return");
 	nft_add_rule(
 	    batch, chain, "ct state related ct reply proto-src @exempt return");
@@ -513,18 +548,23 @@ scope_table_write(struct nft_batch *batch, const struct settings *set,
 	for (size_t i = 0; i < list->n; i++)
 		if (list->nodes[i].all)
 			add_element(batch, "hosts", &list->nodes[i]);
+	for (size_t i = 0; i < list->n; i++)
+		add_disputed(batch, set, &list->nodes[i]);
 }
 
 void
-scope_table_add(struct nft_batch *batch, const struct policy_node *node)
+scope_table_add(struct nft_batch *batch, const struct settings *set,
+    const struct policy_node *node)
 {
 	add_element(batch, "nodes", node);
 	if (node->all)
 		add_element(batch, "hosts", node);
+	add_disputed(batch, set, node);
 }
 
 void
-scope_table_delete(struct nft_batch *batch, const struct policy_node *node)
+scope_table_delete(struct nft_batch *batch, const struct settings *set,
+    const struct policy_node *node)
 {
 	const struct nft_key key = key_of(node->addr);
 	char name[NAME_MAX_LEN];
@@ -533,4 +573,12 @@ scope_table_delete(struct nft_batch *batch, const struct policy_node *node)
 	if (node->all)
 		nft_delete_element(
 		    batch, name_of("hosts", node->own, name), &key);
+	name_of("disputed", node->own, name);
+	for (size_t i = 0; i < set->exempt_ports.n; i++) {
+		const struct nft_key service =
+		    port_key_of(node->addr, set->exempt_ports.list[i]);
+
+		if (node->disputed & UINT32_C(1) << i)
+			nft_delete_element(batch, name, &service);
+	}
 }
