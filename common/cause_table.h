@@ -1110,6 +1110,10 @@ FINDING(615, SCOPE_CLEARTEXT, WARNING, BY_NETCFG, NONE,
     "packets from the node %s are dropped, because they come in clear although "
     "encryption-scope covers them",
     "check that weaved runs there, with the same encryption-exempt-ports")
+/* %s: CHAIN | INTERFACE | BRIDGE | RULES */
+FINDING(616, SCOPE_FIREWALL, WARNING, BY_NETCFG, NONE,
+    "chain %s admits other nodes by %s, but their encrypted traffic arrives "
+    "by %s", "add this to your saved firewall rules, and run: nft '%s'")
 
 /* Plain hosts. */
 /* %s: PEER-ID | ADDRESS | */

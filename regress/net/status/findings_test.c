@@ -906,7 +906,7 @@ static const enum cause exempt[] = {
     CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST, CAUSE_DOMAINS_OTHER_SERVER,
     CAUSE_DOMAINS_OVER_BUDGET, CAUSE_REFUSALS_FULL,
     /* net/kube/scope_cases_test has these. */
-    CAUSE_SCOPE_DIVERTED, CAUSE_SCOPE_MISROUTED, CAUSE_SCOPE_CLEARTEXT,
+    CAUSE_SCOPE_DIVERTED, CAUSE_SCOPE_MISROUTED, CAUSE_SCOPE_CLEARTEXT, CAUSE_SCOPE_FIREWALL,
     /* net/traffic/multicast_test has these. */
     CAUSE_GUARD_BROADCASTS, CAUSE_GUARD_MULTICAST,
     /* net/mesh/remember_test and net/firewall/firewall_test have these. */

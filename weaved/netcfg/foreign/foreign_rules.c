@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/netcfg/foreign/foreign_nodes.h"
 #include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
@@ -75,6 +76,7 @@ static bool scan_chain(
     struct scan *, const char *, uint8_t, const char *, const char *);
 static void add_accept_rules(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
+static const char *family_name(const struct foreign_chain *);
 static bool needs_input(
     const struct foreign_needs *, const struct foreign_chain *, unsigned);
 static bool detect_firewalld(
@@ -84,6 +86,8 @@ static void find_hooks(struct hooks *);
 static void walk_rule(const struct nlmsghdr *, void *);
 static foreign_lister list_chain;
 static void check_docker_dns(const struct foreign_chain *, struct reason *);
+static void check_nodes(const struct foreign_needs *,
+    const struct foreign_chain *, struct reason *);
 static void note_if_uncertain(const struct foreign_needs *,
     const struct foreign_chain *, struct reason *);
 static bool must_remove(const struct foreign_rule *, bool);
@@ -239,6 +243,15 @@ program_for(const struct foreign_chain *chain)
 	return chain->family == NFPROTO_IPV4 ? "iptables-nft" : "ip6tables-nft";
 }
 
+/* Returns the word of nft(8) for the family of the chain's table. */
+static const char *
+family_name(const struct foreign_chain *chain)
+{
+	if (chain->family == NFPROTO_INET)
+		return "inet";
+	return chain->family == NFPROTO_IPV4 ? "ip" : "ip6";
+}
+
 /*
  * Returns true if an input chain with these PASSES_ bits lacks something that
  * pods need. Outside Kubernetes they need only their host's name server, and
@@ -275,9 +288,7 @@ foreign_rules_warn(const struct foreign_needs *needs,
 	    (needs->exposed ? PASSES_OUTWARD : 0);
 	struct reason *warning = &found[forward ? FOREIGN_DROP : FOREIGN_INPUT];
 	const char *bridge = needs->bridge;
-	const char *family = chain->family == NFPROTO_INET ? "inet"
-	    : chain->family == NFPROTO_IPV4                ? "ip"
-							   : "ip6";
+	const char *family = family_name(chain);
 	char where[160], insert[160];
 
 	if (!(chain->drops || by_rule) || (passes & needed) == needed ||
@@ -446,7 +457,7 @@ check_docker_dns(const struct foreign_chain *chain, struct reason *warning)
 {
 	const struct listing listing = {chain, DOCKER_BRIDGE, true};
 	const unsigned passes = foreign_walk(list_chain, &listing, chain->name);
-	const char *family = chain->family == NFPROTO_INET ? "inet" : "ip";
+	const char *family = family_name(chain);
 	const char *table = chain->table, *name = chain->name;
 	struct hooks none = {&(struct foreign_needs){0}};
 	char rule[200];
@@ -470,6 +481,23 @@ check_docker_dns(const struct foreign_chain *chain, struct reason *warning)
 		    "rules, and run: nft '%s udp dport 53 accept; %s tcp dport "
 		    "53 accept'",
 		    name, family, table, rule, rule);
+}
+
+/* Warns if this input chain drops what other nodes send by the overlay. */
+static void
+check_nodes(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, struct reason *warning)
+{
+	const char *table = chain->table, *name = chain->name;
+	struct netlink_link uplink;
+
+	if (is_shell_safe(table) && is_shell_safe(name) &&
+	    foreign_nodes_are_dropped(needs, chain, &uplink))
+		reason_set_detail(warning, CAUSE_SCOPE_FIREWALL,
+		    "%.64s of table %s %.64s\t%s\t%s\t"
+		    "insert rule %s %.64s %.64s iifname \"%s\" accept",
+		    name, family_name(chain), table, uplink.name, needs->bridge,
+		    family_name(chain), table, name, needs->bridge);
 }
 
 /*
@@ -524,6 +552,10 @@ foreign_rules_scan(
 		    found[FOREIGN_INPUT].cause == CAUSE_NONE)
 			note_if_uncertain(
 			    needs, chain, &found[FOREIGN_MAY_DROP]);
+		/* The warning about pods has the same remedy. */
+		if (chain->hook == NF_INET_LOCAL_IN &&
+		    found[FOREIGN_INPUT].cause == CAUSE_NONE)
+			check_nodes(needs, chain, &found[FOREIGN_NODES]);
 		if (needs->docker_dns && chain->hook == NF_INET_LOCAL_IN &&
 		    chain->family != NFPROTO_IPV6)
 			check_docker_dns(chain, &found[FOREIGN_DNS]);

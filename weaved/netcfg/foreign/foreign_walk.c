@@ -5,6 +5,7 @@
 /* Further jumps are not followed. ufw makes about ten. */
 #define JUMPS_MAX 32 /* jumps from one chain */
 #define CHAINS_MAX 64 /* chains from one hook */
+#define DNS_PORT 53
 
 /*
  * One chain. Its jumps are followed afterwards, because the kernel lists only
@@ -65,8 +66,9 @@ foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
 		return;
 	switch (rule->verdict) {
 	case VERDICT_ACCEPT:
-		walk->passes |=
-		    accepted(rule, from_bridge) | (rule->dns ? PASSES_DNS : 0);
+		walk->passes |= accepted(rule, from_bridge);
+		if (rule->port == DNS_PORT)
+			walk->passes |= PASSES_DNS;
 		break;
 	case VERDICT_DROP:
 	case VERDICT_REJECT:
