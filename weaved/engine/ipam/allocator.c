@@ -48,6 +48,10 @@ static bool merge_state(
 static void receive_paxos(struct ipam *, const struct paxos_table *, uint64_t);
 static void bad_message(struct ipam *, uint64_t, const char *, uint64_t);
 static bool may_share_ring(const struct ipam *);
+static void init_empty(struct ipam *, const struct ipam_conf *, uint64_t);
+static bool has_lost_shared_ring(const struct ipam *);
+static bool is_listed(const uint64_t *, size_t, uint64_t);
+static bool is_other_peer(const struct ipam *, uint64_t);
 
 bool
 ipam_has_ring(const struct ipam *ipam)
@@ -61,18 +65,10 @@ ipam_owner(const struct ipam *ipam, uint32_t addr)
 	return ring_owner(&ipam->ring, addr);
 }
 
-struct ipam *
-ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
-    const uint8_t *stored, size_t len, const char **damaged, uint64_t now)
+/* Initialises the timers and the empty tables. */
+static void
+init_empty(struct ipam *ipam, const struct ipam_conf *conf, uint64_t now)
 {
-	struct ipam *ipam = calloc(1, sizeof(*ipam));
-
-	*damaged = NULL;
-	if (ipam == NULL)
-		return NULL;
-	ipam->conf = *conf;
-	ipam->ops = ops;
-	ipam->arg = arg;
 	ipam->universe.start = conf->range.addr;
 	ipam->universe.end =
 	    conf->range.addr + (UINT32_C(1) << (32 - conf->range.len));
@@ -87,16 +83,38 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 	TAILQ_INIT(&ipam->decided);
 	gob_encode_init(&ipam->published, MESSAGE_MAX);
 	gob_encode_init(&ipam->unpublished, MESSAGE_MAX);
+}
+
+/* Returns true if a damaged file has cost us a ring that peers may share. */
+static bool
+has_lost_shared_ring(const struct ipam *ipam)
+{
+	return ipam->conf.damaged && !ipam_has_ring(ipam) &&
+	    (ipam->conf.had_peers || ipam->conf.nseeds > 1);
+}
+
+struct ipam *
+ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
+    const uint8_t *stored, size_t len, const char **damaged, uint64_t now)
+{
+	struct ipam *ipam = calloc(1, sizeof(*ipam));
+
+	*damaged = NULL;
+	if (ipam == NULL)
+		return NULL;
+	ipam->conf = *conf;
+	ipam->ops = ops;
+	ipam->arg = arg;
+	init_empty(ipam, conf, now);
 	if (len > 0)
 		load(ipam, stored, len, damaged);
-	ipam->conf.damaged |= *damaged != NULL;
-	ipam->conf.restored &= ipam_has_ring(ipam);
-	/*
-	 * If we have lost a ring that peers may share, we must get it from
-	 * them, and not elect a new one.
-	 */
-	ipam->lost |= ipam->conf.damaged && !ipam_has_ring(ipam) &&
-	    (conf->had_peers || conf->nseeds > 1);
+	if (*damaged != NULL)
+		ipam->conf.damaged = true;
+	if (!ipam_has_ring(ipam))
+		ipam->conf.restored = false;
+	if (has_lost_shared_ring(ipam))
+		ipam->lost = true;
+	/* We must get a lost ring from the peers, and not elect a new one. */
 	if (ipam->lost)
 		ipam->conf.init = IPAM_INIT_OBSERVER;
 	ipam->owning = ring_owners(&ipam->ring, &ipam->nowning);
@@ -180,10 +198,9 @@ ipam_wait_cause(const struct ipam *ipam, uint64_t now)
 		return CAUSE_IPAM_SHUT_OUT;
 	if (now < ipam->started + ipam->conf.listen)
 		return CAUSE_IPAM_LISTENING;
-	return ipam->conf.restored &&
-		(is_shared(&ipam->ring) || ipam->remembers)
-	    ? CAUSE_IPAM_RESTORED
-	    : CAUSE_NONE;
+	if (ipam->conf.restored && (is_shared(&ipam->ring) || ipam->remembers))
+		return CAUSE_IPAM_RESTORED;
+	return CAUSE_NONE;
 }
 
 bool
@@ -283,8 +300,9 @@ static bool
 adopt_store(struct ipam *ipam, struct store *store)
 {
 	struct ipam_state *state = &store->state;
+	const bool has_ring = state->has_ring && state->ring.nentries > 0;
 
-	if (state->has_ring && state->ring.nentries > 0 &&
+	if (has_ring &&
 	    (state->ring.start != ipam->universe.start ||
 		state->ring.end != ipam->universe.end ||
 		state->ring.peer != ipam->conf.name))
@@ -298,7 +316,7 @@ adopt_store(struct ipam *ipam, struct store *store)
 	owners_init(&store->owners);
 	ipam->space.fixed = store->space.fixed;
 	space_init(&store->space);
-	if (state->has_ring && state->ring.nentries > 0) {
+	if (has_ring) {
 		ring_free(&ipam->ring);
 		ipam->ring = state->ring;
 		memset(&state->ring, 0, sizeof(state->ring));
@@ -400,6 +418,19 @@ name_compare(const void *a, const void *b)
 	return (*x > *y) - (*x < *y);
 }
 
+/* Returns true if the peer is among the n sorted names. */
+static bool
+is_listed(const uint64_t *names, size_t n, uint64_t peer)
+{
+	return bsearch(&peer, names, n, sizeof(peer), name_compare) != NULL;
+}
+
+static bool
+is_other_peer(const struct ipam *ipam, uint64_t peer)
+{
+	return peer != PEERNAME_UNKNOWN && peer != ipam->conf.name;
+}
+
 /*
  * Removes the nicknames of peers that own nothing and have left the topology.
  */
@@ -416,8 +447,7 @@ prune_nicknames(struct ipam *ipam)
 
 		if (peer == ipam->conf.name ||
 		    ipam->ops->known(ipam->arg, peer) ||
-		    bsearch(&peer, owning, n, sizeof(peer), name_compare) !=
-			NULL)
+		    is_listed(owning, n, peer))
 			ipam->nicknames[kept++] = ipam->nicknames[i];
 	}
 	ipam->nnicknames = kept;
@@ -430,17 +460,20 @@ ipam_peer_gone(struct ipam *ipam, uint64_t peer)
 	size_t i =
 	    ARRAY_LOWER_BOUND_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 
-	/*
-	 * Reset the baseline, so that the owner's return ends the warning about
-	 * a failed allocation (requests_would_fail()).
-	 */
-	if (ring_count_owned(&ipam->ring, peer) > 0)
+	if (ring_count_owned(&ipam->ring, peer) > 0) {
+		/*
+		 * Reset the baseline, so that the peer's return ends the
+		 * warning about a failed allocation (requests_would_fail()).
+		 */
 		ipam->failed.reachable = 0;
-	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer ||
-	    peer == ipam->conf.name || ring_count_owned(&ipam->ring, peer) > 0)
 		return;
+	}
+	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer ||
+	    peer == ipam->conf.name)
+		return;
+	ipam->nnicknames--;
 	memmove(ipam->nicknames + i, ipam->nicknames + i + 1,
-	    (--ipam->nnicknames - i) * sizeof(*ipam->nicknames));
+	    (ipam->nnicknames - i) * sizeof(*ipam->nicknames));
 }
 
 /*
@@ -459,9 +492,7 @@ ipam_send_removed(struct ipam *ipam)
 	for (size_t i = 0; i < ipam->nowning; i++) {
 		uint64_t peer = ipam->owning[i];
 
-		if (peer != ipam->conf.name && peer != PEERNAME_UNKNOWN &&
-		    bsearch(&peer, owning, n, sizeof(peer), name_compare) ==
-			NULL &&
+		if (is_other_peer(ipam, peer) && !is_listed(owning, n, peer) &&
 		    !ipam->ops->known(ipam->arg, peer))
 			ipam->ops->removed(ipam->arg, peer);
 	}
@@ -623,7 +654,7 @@ ipam_receive(struct ipam *ipam, uint64_t source, const uint8_t *data,
 	 * Relay our merged state, not the received message
 	 * (docs/protocol-weave.md 4.2).
 	 */
-	if (source != PEERNAME_UNKNOWN && source != ipam->conf.name)
+	if (is_other_peer(ipam, source))
 		ipam_announce(ipam, source, true);
 	ipam_commit(ipam, now);
 }
@@ -686,7 +717,7 @@ merge_state(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 		return conflict_merge(ipam, source, &state->ring, now);
 	}
 	if (ipam_has_ring(ipam)) {
-		if (source != PEERNAME_UNKNOWN && source != ipam->conf.name)
+		if (is_other_peer(ipam, source))
 			ipam_announce(ipam, source, false);
 	} else if (state->has_paxos) {
 		/*

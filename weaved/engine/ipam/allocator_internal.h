@@ -414,6 +414,8 @@ void donor_unsaved(struct ipam *ipam);
 /* Starts the next transfer, or takes the step that is due. */
 void transfer_advance(struct ipam *ipam, uint64_t now);
 uint64_t transfer_due(const struct ipam *ipam);
+/* Returns true while a transfer is being saved or confirmed. */
+bool transfer_is_committing(const struct ipam *ipam);
 /*
  * Call this with each ring of our mesh that a peer has sent to us by unicast.
  */

@@ -18,6 +18,12 @@ static bool take_over_port_address(
 static void record_claim(struct ipam *, struct request *, bool, uint64_t);
 static void claim_from_peer(
     struct ipam *, struct request *, uint64_t, uint64_t);
+static bool is_starting(enum ipam_asker);
+static bool block_claim(
+    struct ipam *, struct request *, const struct owner *, uint64_t);
+static void claim_recorded(
+    struct ipam *, struct request *, struct owner *, uint64_t);
+static void claim_unrecorded(struct ipam *, struct request *, uint64_t);
 
 void
 ipam_claim(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
@@ -55,6 +61,14 @@ take_over_port_address(
 	return true;
 }
 
+/* Returns true if the client is a pod that does not use the address yet. */
+static bool
+is_starting(enum ipam_asker asker)
+{
+	return asker == IPAM_POD || asker == IPAM_BRIDGED ||
+	    asker == IPAM_UNBRIDGED;
+}
+
 static void
 record_claim(
     struct ipam *ipam, struct request *request, bool in_space, uint64_t now)
@@ -67,11 +81,67 @@ record_claim(
 		return;
 	}
 	/* A container that asks for a fixed address will want it again. */
-	if (in_space && request->asker < IPAM_RUNNING &&
+	if (in_space && is_starting(request->asker) &&
 	    podid_is_pod(request->owner))
 		space_mark_fixed(&ipam->space, request->addr);
 	ipam->counters.claims++;
 	request_decide(ipam, request, request->addr, request->len, true, now);
+}
+
+/*
+ * Returns true if the claim has to wait for a trusted ring or for a scan, or
+ * has been refused and freed. "owner" is the record of the address, or NULL.
+ */
+static bool
+block_claim(struct ipam *ipam, struct request *request,
+    const struct owner *owner, uint64_t now)
+{
+	bool needs_scan;
+
+	if (request_block_on_ring(ipam, request, owner, now))
+		return true;
+	/*
+	 * Rescan first: the recorded owner may be gone, or a foreign port may
+	 * have taken the address since the last scan.
+	 */
+	if (owner != NULL)
+		needs_scan = ports_may_free(owner, true, now);
+	else
+		needs_scan = ipam->ports.foreign;
+	return needs_scan && ports_await(ipam, request, now);
+}
+
+/* Decides the claim of an address that has a record on this host. */
+static void
+claim_recorded(struct ipam *ipam, struct request *request, struct owner *owner,
+    uint64_t now)
+{
+	struct reason why;
+
+	if (strcmp(owner->id, request->owner) == 0 ||
+	    take_over_port_address(ipam, request, owner)) {
+		request_decide(
+		    ipam, request, request->addr, request->len, false, now);
+		return;
+	}
+	reason_set_detail(&why, CAUSE_ADDRESS_OWNED, "%s", owner->id);
+	request_fail(ipam, request, &why);
+}
+
+/* Claims an address of the allocation range that has no record here. */
+static void
+claim_unrecorded(struct ipam *ipam, struct request *request, uint64_t now)
+{
+	const uint64_t peer = ring_owner(&ipam->ring, request->addr);
+
+	if (!ipam_has_ring(ipam))
+		request_await_ring(ipam, request);
+	else if (peer != ipam->conf.name)
+		claim_from_peer(ipam, request, peer, now);
+	else if (space_claim(&ipam->space, request->addr))
+		record_claim(ipam, request, true, now);
+	else
+		request_fail(ipam, request, REASON(ADDRESS_USED));
 }
 
 void
@@ -80,39 +150,17 @@ claim_try(struct ipam *ipam, struct request *request, uint64_t now)
 	uint32_t addr = request->addr;
 	bool inside = addr >= ipam->universe.start && addr < ipam->universe.end;
 	struct owner *owner;
-	struct reason why;
-	uint64_t peer;
 
 	owner = inside ? owners_find_addr(&ipam->owners, addr)
 		       : owners_find(&ipam->owners, request->owner, addr);
-	if (inside && request_block_on_ring(ipam, request, owner, now))
+	if (inside && block_claim(ipam, request, owner, now))
 		return;
-	/*
-	 * Rescan first: the recorded owner may be gone, or a foreign port may
-	 * have taken the address since the last scan.
-	 */
-	if (inside &&
-	    (owner == NULL ? ipam->ports.foreign
-			   : ports_may_free(owner, true, now)) &&
-	    ports_await(ipam, request, now))
-		return;
-	if (owner != NULL &&
-	    (strcmp(owner->id, request->owner) == 0 ||
-		take_over_port_address(ipam, request, owner)))
-		request_decide(ipam, request, addr, request->len, false, now);
-	else if (owner != NULL) {
-		reason_set_detail(&why, CAUSE_ADDRESS_OWNED, "%s", owner->id);
-		request_fail(ipam, request, &why);
-	} else if (!inside)
-		record_claim(ipam, request, false, now);
-	else if (!ipam_has_ring(ipam))
-		request_await_ring(ipam, request);
-	else if ((peer = ring_owner(&ipam->ring, addr)) != ipam->conf.name)
-		claim_from_peer(ipam, request, peer, now);
-	else if (space_claim(&ipam->space, addr))
-		record_claim(ipam, request, true, now);
+	if (owner != NULL)
+		claim_recorded(ipam, request, owner, now);
+	else if (inside)
+		claim_unrecorded(ipam, request, now);
 	else
-		request_fail(ipam, request, REASON(ADDRESS_USED));
+		record_claim(ipam, request, false, now);
 }
 
 static void

@@ -52,6 +52,7 @@ static void record_ring_conflict(
     struct ipam *, uint64_t, const struct ring *, const char *, uint64_t);
 static bool request_back(struct ipam *, struct owner *);
 static bool drop_bridge_address(struct ipam *, struct owner *);
+static bool seems_gone(const struct ipam *, const struct owner *, uint64_t);
 
 /*
  * Returns the entry of a recent conflict with this text, or else reuses the
@@ -271,13 +272,13 @@ conflict_merge(
 	    theirs->end == ipam->ring.end && ring_check(theirs) == NULL;
 	const bool split_brain =
 	    comparable && ring_seeds_differ(&ipam->ring, theirs);
-	const bool tied =
-	    comparable && !split_brain && break_ties(&ipam->ring, theirs);
-	bool changed;
-	const char *error =
-	    ring_merge(&ipam->ring, theirs, &ipam->space, &changed);
-	bool merged = error == NULL;
+	bool tied = false, changed, merged;
+	const char *error;
 
+	if (comparable && !split_brain)
+		tied = break_ties(&ipam->ring, theirs);
+	error = ring_merge(&ipam->ring, theirs, &ipam->space, &changed);
+	merged = error == NULL;
 	if (!merged)
 		record_ring_conflict(ipam,
 		    source == PEERNAME_UNKNOWN ? sender : source, theirs, error,
@@ -286,7 +287,8 @@ conflict_merge(
 		split_brain_record(ipam, sender, theirs, now);
 	else if (!merged && comparable && ipam_has_ring(ipam)) {
 		merged = merge_yielding(ipam, theirs, &changed);
-		ipam->counters.repairs += changed;
+		if (changed)
+			ipam->counters.repairs++;
 	}
 	/* The peer that had the other ring of a split brain now has ours. */
 	if (merged && sender == ipam->split_brain.peer)
@@ -344,6 +346,14 @@ conflict_reclaim(struct ipam *ipam)
 	ipam->reclaim_index = 0;
 }
 
+/* Returns true if the last scan missed the owner, and a scan may free it. */
+static bool
+seems_gone(const struct ipam *ipam, const struct owner *owner, uint64_t now)
+{
+	return owner->attached_scan != ipam->ports.answered &&
+	    !ports_has(ipam, owner) && ports_may_free(owner, true, now);
+}
+
 /*
  * Requests contested addresses immediately, because their new owner may assign
  * them until our request arrives. Retries soon, because the owner's ring often
@@ -370,9 +380,7 @@ conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 		 * Do not reclaim the address of a container that seems to be
 		 * gone; rescan instead.
 		 */
-		if (owner->attached_scan != ipam->ports.answered &&
-		    !ports_has(ipam, owner) &&
-		    ports_may_free(owner, true, now)) {
+		if (seems_gone(ipam, owner, now)) {
 			ipam->ports.next =
 			    MIN(ipam->ports.next, now + RETRY_MS);
 			continue;
@@ -417,9 +425,7 @@ drop_bridge_address(struct ipam *ipam, struct owner *owner)
 
 /*
  * Reports a conflict for each address in use here that "from" has refused to
- * give us. An address that was only found on a port may be that of a virtual
- * router or machine, which the operator has reserved on the other host. That is
- * a conflict only if ARP probes show a duplicate.
+ * give us.
  */
 void
 conflict_evaluate(struct ipam *ipam, uint64_t from, uint64_t now)
@@ -433,10 +439,18 @@ conflict_evaluate(struct ipam *ipam, uint64_t from, uint64_t now)
 		if (!owner->denied || owner->asked != from)
 			continue;
 		owner->denied = false;
-		if (ring_owner(&ipam->ring, owner->addr) != from ||
-		    drop_bridge_address(ipam, owner) ||
-		    (owner->port == OWNER_PORT_FOUND && !ipam->conf.no_arp &&
-			!duplicates_has(ipam, owner->addr)))
+		if (ring_owner(&ipam->ring, owner->addr) != from)
+			continue;
+		if (drop_bridge_address(ipam, owner))
+			continue;
+		/*
+		 * An address that was only found on a port may be that of a
+		 * virtual router or machine, which the operator has reserved on
+		 * the other host. That is a conflict only if ARP probes show a
+		 * duplicate.
+		 */
+		if (owner->port == OWNER_PORT_FOUND && !ipam->conf.no_arp &&
+		    !duplicates_has(ipam, owner->addr))
 			continue;
 		conflict_record(ipam, from, now,
 		    "%s is in use here by %s and belongs to %s",

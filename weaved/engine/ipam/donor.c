@@ -14,6 +14,7 @@ static struct announcement *unsaved_for(const struct ipam *, uint64_t);
 static void deny(struct ipam *, uint64_t, struct ip_range);
 static bool donate(struct ipam *, uint64_t, struct ip_range);
 static void answer(struct ipam *, uint64_t, struct ip_range, uint64_t);
+static bool answer_needs_scan(struct ipam *, struct ip_range, uint64_t);
 
 static bool
 send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
@@ -88,8 +89,8 @@ donate(struct ipam *ipam, uint64_t to, struct ip_range range)
 static void
 answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 {
-	const bool ring_unsettled = ipam_awaits_ring(ipam, now) ||
-	    ipam->transfer.step > TRANSFER_ASKING;
+	const bool ring_unsettled =
+	    ipam_awaits_ring(ipam, now) || transfer_is_committing(ipam);
 	const bool disk_works = ipam->save_error[0] == '\0';
 	const struct announcement *unsaved = unsaved_for(ipam, peer);
 
@@ -117,19 +118,30 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 }
 
 /*
- * Handles a peer's request for addresses. Scans the ports first if the
- * container that had the wanted address may be gone, or if a foreign port may
- * have taken an address that seems free. A request that is repeated after half
- * a tick is answered without waiting for the scan.
+ * Returns true if the container that had the one wanted address may be gone, or
+ * if a foreign port may have taken an address that seems free.
+ */
+static bool
+answer_needs_scan(struct ipam *ipam, struct ip_range range, uint64_t now)
+{
+	const struct owner *owner =
+	    owners_find_addr(&ipam->owners, range.start);
+
+	if (range.end - range.start == 1 && owner != NULL)
+		return ports_may_free(owner, true, now);
+	return ipam->ports.foreign && space_count_free(&ipam->space, range) > 0;
+}
+
+/*
+ * Handles a peer's request for addresses, if necessary after a scan of the
+ * ports. A request that is repeated after half a tick is answered without
+ * waiting for the scan.
  */
 void
 donor_receive(
     struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 {
-	struct owner *owner = owners_find_addr(&ipam->owners, range.start);
-	bool needs_scan = range.end - range.start == 1 && owner != NULL
-	    ? ports_may_free(owner, true, now)
-	    : ipam->ports.foreign && space_count_free(&ipam->space, range) > 0;
+	bool needs_scan = answer_needs_scan(ipam, range, now);
 
 	ipam->counters.space_requests_received++;
 	if (!ipam_has_ring(ipam))

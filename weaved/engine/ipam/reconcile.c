@@ -51,12 +51,22 @@ static void apply_scan(
 static bool is_exhausted(const struct ipam *);
 static bool is_wanted(const struct ipam *, const struct owner *);
 static void free_gone(struct ipam *, uint64_t);
+static bool port_was_seen(const struct owner *);
+static void count_holder(
+    struct ipam *, const struct ipam_in_use *, uint32_t, uint32_t);
 
 /* Returns true if the id names a port that another program has made. */
 static bool
 is_port_id(const char *id)
 {
 	return strncmp(id, CTL_PORT_ID, strlen(CTL_PORT_ID)) == 0;
+}
+
+static bool
+port_was_seen(const struct owner *owner)
+{
+	return owner->port == OWNER_PORT_SEEN ||
+	    owner->port == OWNER_PORT_FOUND;
 }
 
 /*
@@ -75,17 +85,18 @@ ports_start(struct ipam *ipam, uint64_t now)
 		owner->until = now + GONE_MS;
 		if (owner->port == OWNER_PORT_UNKNOWN)
 			owner->until = now + ATTACH_MS;
-		if (!ipam->conf.rebooted || owner->port >= OWNER_PORT_SEEN)
+		if (!ipam->conf.rebooted || port_was_seen(owner))
 			continue;
 		/*
 		 * The host has rebooted, so no container is still being
 		 * attached.
 		 */
-		owner->port = owner->port == OWNER_PORT_COMING
-		    ? OWNER_PORT_SEEN
-		    : OWNER_PORT_UNKNOWN;
-		if (owner->port == OWNER_PORT_UNKNOWN)
+		if (owner->port == OWNER_PORT_COMING) {
+			owner->port = OWNER_PORT_SEEN;
+		} else {
+			owner->port = OWNER_PORT_UNKNOWN;
 			owner->until = 0;
+		}
 	}
 }
 
@@ -270,6 +281,27 @@ record_address(struct ipam *ipam, const struct ipam_in_use *row, uint32_t scan,
 	return true;
 }
 
+/* Counts the row's port, number "port", as a holder of the row's address. */
+static void
+count_holder(struct ipam *ipam, const struct ipam_in_use *row, uint32_t port,
+    uint32_t scan)
+{
+	struct owner *owner = owners_find_addr(&ipam->owners, row->addr);
+
+	if (owner == NULL)
+		return;
+	/*
+	 * The row of a hidden port does not count as a second holder: it comes
+	 * from the ARP table, which may list an address that has moved.
+	 */
+	if (owner->listed_scan != scan)
+		owner->holders = 1;
+	else if (!row->hidden && owner->holder != port)
+		owner->holders++;
+	owner->listed_scan = scan;
+	owner->holder = port;
+}
+
 /*
  * Updates the records from the result of a scan, and counts on how many ports
  * each address was found.
@@ -280,7 +312,6 @@ apply_scan(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 {
 	size_t recorded = 0;
 	uint32_t port = 0;
-	struct owner *owner;
 
 	ipam->ports.answered = scan;
 	ipam->ports.foreign = ipam->ports.any = false;
@@ -295,21 +326,9 @@ apply_scan(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 		if (row->addr < ipam->universe.start ||
 		    row->addr >= ipam->universe.end)
 			continue;
-		recorded += record_address(ipam, row, scan, now);
-		if ((owner = owners_find_addr(&ipam->owners, row->addr)) ==
-		    NULL)
-			continue;
-		/*
-		 * The row of a hidden port does not count as a second holder:
-		 * it comes from the ARP table, which may list an address that
-		 * has moved.
-		 */
-		if (owner->listed_scan != scan)
-			owner->holders = 1;
-		else if (!row->hidden && owner->holder != port)
-			owner->holders++;
-		owner->listed_scan = scan;
-		owner->holder = port;
+		if (record_address(ipam, row, scan, now))
+			recorded++;
+		count_holder(ipam, row, port, scan);
 	}
 	if (recorded == 0)
 		return;
@@ -377,7 +396,7 @@ free_gone(struct ipam *ipam, uint64_t now)
 		next = owners_next(owner, NULL);
 		if (owner->attached_scan == scan ||
 		    owner->listed_scan == scan) {
-			if (owner->port >= OWNER_PORT_SEEN)
+			if (port_was_seen(owner))
 				owner->until = now + GONE_MS;
 		} else if (owner->assigned_scan < scan &&
 		    ports_may_free(

@@ -79,9 +79,9 @@ static bool take_address(
     struct ipam *, struct request *, struct round *, uint32_t *);
 static void try_allocate(struct ipam *, struct request *, struct round *);
 static void ask_once_per_round(struct ipam *, struct request *, struct round *);
-static void ask_owners(struct ipam *, struct subnet, struct reason *);
+static void ask_peers(struct ipam *, struct subnet, struct reason *);
 static bool entry_overlaps(const struct ring *, size_t, struct ip_range);
-static uint64_t count_reachable(const struct ipam *, struct subnet);
+static uint64_t count_reachable_free(const struct ipam *, struct subnet);
 static void record_failure(
     struct ipam *, const struct request *, const struct reason *);
 static uint64_t count_offered(const struct ipam *);
@@ -92,6 +92,10 @@ static int candidate_compare(const void *, const void *);
 static bool hand_over_address(struct ipam *, const struct request *);
 static void take_back_address(struct ipam *, const struct request *);
 static bool is_default_subnet(const struct ipam *, struct subnet);
+static enum owner_port expected_port(enum ipam_asker);
+static bool promises(const struct request *, const char *, uint32_t);
+static bool needs_retry(const struct request *);
+static void allocate_new(struct ipam *, struct request *, struct round *);
 
 static struct ip_range
 subnet_range(struct subnet subnet)
@@ -201,6 +205,17 @@ requests_fail_others(struct ipam *ipam, const struct reason *why)
 			request_fail(ipam, request, why);
 }
 
+/* Returns what a client of this kind implies about its bridge port. */
+static enum owner_port
+expected_port(enum ipam_asker asker)
+{
+	if (asker == IPAM_BRIDGED)
+		return OWNER_PORT_COMING;
+	if (asker == IPAM_UNBRIDGED)
+		return OWNER_PORT_NEVER;
+	return OWNER_PORT_UNKNOWN;
+}
+
 void
 request_decide(struct ipam *ipam, struct request *request, uint32_t addr,
     uint8_t len, bool fresh, uint64_t now)
@@ -208,11 +223,7 @@ request_decide(struct ipam *ipam, struct request *request, uint32_t addr,
 	struct owner *owner = owners_find(&ipam->owners, request->owner, addr);
 
 	if (owner != NULL) {
-		ports_expect(ipam, owner,
-		    request->asker == IPAM_BRIDGED         ? OWNER_PORT_COMING
-			: request->asker == IPAM_UNBRIDGED ? OWNER_PORT_NEVER
-							   : OWNER_PORT_UNKNOWN,
-		    now);
+		ports_expect(ipam, owner, expected_port(request->asker), now);
 		if (request->asker == IPAM_BY_HAND && !owner->kept &&
 		    podid_is_pod(owner->id)) {
 			owner->kept = true;
@@ -239,10 +250,10 @@ finish(struct ipam *ipam, struct request *request, const struct reason *why)
 	const struct ipam_answer answer = {.addr = request->addr,
 	    .len = request->len,
 	    .count = request->count};
+	const bool container_gone =
+	    request->kind == REQUEST_RELEASE && request->asker != IPAM_BY_HAND;
 
-	if (why != NULL &&
-	    (request->kind != REQUEST_RELEASE ||
-		request->asker == IPAM_BY_HAND)) {
+	if (why != NULL && !container_gone) {
 		release_undo(ipam, request);
 		take_back_address(ipam, request);
 		request_refuse(ipam, request->id, why);
@@ -263,6 +274,14 @@ requests_saved(struct ipam *ipam)
 			finish(ipam, request, NULL);
 }
 
+/* Returns true if the decided request gives this address to this id. */
+static bool
+promises(const struct request *request, const char *id, uint32_t addr)
+{
+	return request->kind != REQUEST_RELEASE && request->addr == addr &&
+	    strcmp(request->owner, id) == 0;
+}
+
 /*
  * The address promised to this request is about to be taken back. If the same
  * address is also promised to another request, leaves it to that request and
@@ -274,9 +293,8 @@ hand_over_address(struct ipam *ipam, const struct request *request)
 	struct request *other;
 
 	TAILQ_FOREACH(other, &ipam->decided, entry) {
-		if (other == request || other->kind == REQUEST_RELEASE ||
-		    other->addr != request->addr ||
-		    strcmp(other->owner, request->owner) != 0)
+		if (other == request ||
+		    !promises(other, request->owner, request->addr))
 			continue;
 		other->fresh = true;
 		return true;
@@ -296,7 +314,9 @@ take_back_address(struct ipam *ipam, const struct request *request)
 	release_done(ipam, request);
 	owner = owners_find(&ipam->owners, request->owner, request->addr);
 	if (!request->fresh || request->kind == REQUEST_RELEASE ||
-	    owner == NULL || hand_over_address(ipam, request))
+	    owner == NULL)
+		return;
+	if (hand_over_address(ipam, request))
 		return;
 	owners_remove(&ipam->owners, owner);
 	if (owners_find_addr(&ipam->owners, request->addr) == NULL)
@@ -311,10 +331,9 @@ requests_fail_promised(
 	struct request *request, *next;
 
 	TAILQ_FOREACH_SAFE(request, &ipam->decided, entry, next) {
-		if (request->kind == REQUEST_RELEASE ||
-		    (owner != NULL &&
-			(request->addr != owner->addr ||
-			    strcmp(request->owner, owner->id) != 0)))
+		if (request->kind == REQUEST_RELEASE)
+			continue;
+		if (owner != NULL && !promises(request, owner->id, owner->addr))
 			continue;
 		request_refuse(ipam, request->id, why);
 		request_free(ipam, &ipam->decided, request);
@@ -403,7 +422,7 @@ requests_try(struct ipam *ipam, uint64_t now)
 {
 	struct request *request, *next;
 	struct round round;
-	bool needed = false;
+	bool address_wanted = false;
 
 	if (TAILQ_EMPTY(&ipam->waiting))
 		return;
@@ -414,11 +433,11 @@ requests_try(struct ipam *ipam, uint64_t now)
 		if (request->kind != REQUEST_ALLOCATE &&
 		    request->kind != REQUEST_CLAIM)
 			continue;
-		needed = true;
+		address_wanted = true;
 		if (ipam->conf.await)
 			reason_set(&request->reason, CAUSE_IPAM_MEMBERS);
 	}
-	if (!needed || ipam->conf.await)
+	if (!address_wanted || ipam->conf.await)
 		return;
 	ipam_establish(ipam, now);
 	round.n = 0;
@@ -431,6 +450,23 @@ requests_try(struct ipam *ipam, uint64_t now)
 			try_allocate(ipam, request, &round);
 }
 
+/* Returns true if the request waits for a route, a scan or a peer's ring. */
+static bool
+needs_retry(const struct request *request)
+{
+	switch (request->reason.cause) {
+	case CAUSE_ADDRESS_UNREACHABLE:
+	case CAUSE_IPAM_UNREACHABLE:
+	case CAUSE_IPAM_RECLAIM:
+	case CAUSE_IPAM_SHUT_OUT:
+	case CAUSE_IPAM_RESTORED:
+	case CAUSE_IPAM_LISTENING:
+		return true;
+	default:
+		return false;
+	}
+}
+
 uint64_t
 requests_retry(struct ipam *ipam, uint64_t now)
 {
@@ -441,14 +477,7 @@ requests_retry(struct ipam *ipam, uint64_t now)
 	if (due)
 		ipam->retry_at = UINT64_MAX;
 	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next) {
-		enum cause cause = request->reason.cause;
-
-		if (cause != CAUSE_ADDRESS_UNREACHABLE &&
-		    cause != CAUSE_IPAM_UNREACHABLE &&
-		    cause != CAUSE_IPAM_RECLAIM &&
-		    cause != CAUSE_IPAM_SHUT_OUT &&
-		    cause != CAUSE_IPAM_RESTORED &&
-		    cause != CAUSE_IPAM_LISTENING)
+		if (!needs_retry(request))
 			continue;
 		if (ipam->retry_at == UINT64_MAX)
 			ipam->retry_at = now + RETRY_MS;
@@ -492,7 +521,7 @@ request_block_on_ring(struct ipam *ipam, struct request *request,
 		request_fail(ipam, request, &why);
 	else if (!ipam->lost && ipam_awaits_ring(ipam, now))
 		reason_set(&request->reason, ipam_wait_cause(ipam, now));
-	else if (ipam->transfer.step > TRANSFER_ASKING)
+	else if (transfer_is_committing(ipam))
 		reason_set(&request->reason, CAUSE_IPAM_TURN);
 	else
 		return false;
@@ -561,11 +590,31 @@ take_address(struct ipam *ipam, struct request *request, struct round *round,
 	if (ipam->owners.n > 0 && ports_await(ipam, request, round->now))
 		return false;
 	ask_once_per_round(ipam, request, round);
-	if (request->reason.cause == CAUSE_IPAM_FULL &&
-	    is_default_subnet(ipam, request->subnet))
+	if (request->reason.cause != CAUSE_IPAM_FULL)
+		return false;
+	if (is_default_subnet(ipam, request->subnet))
 		ipam->offered_when_full = count_offered(ipam);
-	return request->reason.cause == CAUSE_IPAM_FULL &&
-	    space_allocate_fixed(&ipam->space, range, addr);
+	return space_allocate_fixed(&ipam->space, range, addr);
+}
+
+/* Gives the request a new address, unless the request must wait or fails. */
+static void
+allocate_new(struct ipam *ipam, struct request *request, struct round *round)
+{
+	const uint8_t len = request->subnet.len;
+	uint32_t addr;
+
+	if (!take_address(ipam, request, round, &addr))
+		return;
+	if (!owners_add(&ipam->owners, request->owner, addr, len)) {
+		space_release(&ipam->space, addr, NULL);
+		request_fail(ipam, request, REASON(IPAM_ADDRESSES));
+		return;
+	}
+	ipam->counters.allocations++;
+	if (subnet_contains(ipam->failed.subnet, addr))
+		ipam->failed.why.cause = CAUSE_NONE;
+	request_decide(ipam, request, addr, len, true, round->now);
 }
 
 /* Takes an allocation through the steps at the top of this file. */
@@ -574,7 +623,6 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 {
 	struct ip_range range = ipam_host_addresses(request->subnet);
 	const struct owner *owner = owned_in(ipam, request->owner, range);
-	uint32_t addr;
 
 	if (request_block_on_ring(ipam, request, owner, round->now))
 		return;
@@ -590,19 +638,8 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 		    false, round->now);
 	else if (!ipam_has_ring(ipam) || round->now < ipam->hold_until)
 		request_await_ring(ipam, request);
-	else if (!take_address(ipam, request, round, &addr))
-		return;
-	else if (!owners_add(&ipam->owners, request->owner, addr,
-		     request->subnet.len)) {
-		space_release(&ipam->space, addr, NULL);
-		request_fail(ipam, request, REASON(IPAM_ADDRESSES));
-	} else {
-		ipam->counters.allocations++;
-		if (subnet_contains(ipam->failed.subnet, addr))
-			ipam->failed.why.cause = CAUSE_NONE;
-		request_decide(
-		    ipam, request, addr, request->subnet.len, true, round->now);
-	}
+	else
+		allocate_new(ipam, request, round);
 }
 
 /*
@@ -624,7 +661,7 @@ ask_once_per_round(
 	if (asked == NULL) {
 		asked = &round->asked[round->n++];
 		asked->subnet = request->subnet;
-		ask_owners(ipam, request->subnet, &asked->reason);
+		ask_peers(ipam, request->subnet, &asked->reason);
 	}
 	request->reason = asked->reason;
 }
@@ -647,8 +684,10 @@ entry_overlaps(const struct ring *ring, size_t i, struct ip_range range)
 	uint64_t from = ring->entries[i].token;
 	uint64_t to = from + ring_entry_size(ring, i);
 
-	return (from < range.end && to > range.start) ||
-	    (to > ring->end && range.start < ring->start + (to - ring->end));
+	if (from < range.end && to > range.start)
+		return true;
+	/* Check the part that has wrapped around. */
+	return to > ring->end && range.start < ring->start + (to - ring->end);
 }
 
 /* Adds up the free addresses of the peers' entries in the default subnet. */
@@ -683,7 +722,7 @@ ipam_subnet_is_full(const struct ipam *ipam)
 
 /* Adds up the free addresses of reachable peers' entries in the subnet. */
 static uint64_t
-count_reachable(const struct ipam *ipam, struct subnet subnet)
+count_reachable_free(const struct ipam *ipam, struct subnet subnet)
 {
 	uint64_t sum = 0;
 
@@ -707,34 +746,40 @@ record_failure(
 		return;
 	ipam->failed.why = *why;
 	ipam->failed.subnet = request->subnet;
-	ipam->failed.reachable = count_reachable(ipam, request->subnet);
+	ipam->failed.reachable = count_reachable_free(ipam, request->subnet);
 	ipam->failed.deadline = request->deadline;
 }
 
 /*
- * A failure in a subnet other than the default one expires after FAILED_MS,
- * because that subnet may never be requested again. If reachable peers have
- * free addresses, they were only silent or busy, and nothing shows when that
- * ends. So such a failure expires after UNANSWERED_MS. That does not apply if
- * they denied a subnet smaller than the whole range, because their free
- * addresses may lie outside that subnet.
+ * Returns true if the last failed allocation would probably fail again: we have
+ * no free address in its subnet, and reachable peers have no more than they had
+ * at the time.
  */
 bool
 requests_would_fail(const struct ipam *ipam, uint64_t now)
 {
 	const struct subnet subnet = ipam->failed.subnet;
-	const bool denied = ipam->failed.why.cause == CAUSE_IPAM_FULL &&
+	const bool smaller_subnet_denied =
+	    ipam->failed.why.cause == CAUSE_IPAM_FULL &&
 	    subnet.len > ipam->conf.range.len;
 	uint64_t reachable;
 
-	if (ipam->failed.why.cause == CAUSE_NONE ||
-	    (!is_default_subnet(ipam, subnet) &&
-		now > ipam->failed.deadline + FAILED_MS))
+	if (ipam->failed.why.cause == CAUSE_NONE)
+		return false;
+	/* A subnet other than the default one may never be requested again. */
+	if (!is_default_subnet(ipam, subnet) &&
+	    now > ipam->failed.deadline + FAILED_MS)
 		return false;
 	if (ipam->conf.await || ipam_awaits_ring(ipam, now))
 		return true;
-	reachable = count_reachable(ipam, subnet);
-	if (reachable > 0 && !denied &&
+	/*
+	 * Reachable peers that have free addresses were only silent or busy.
+	 * Nothing shows when that ends, so such a failure expires. The denial
+	 * of a subnet smaller than the whole range stays valid, because the
+	 * peers' free addresses may lie outside that subnet.
+	 */
+	reachable = count_reachable_free(ipam, subnet);
+	if (reachable > 0 && !smaller_subnet_denied &&
 	    now > ipam->failed.deadline + UNANSWERED_MS)
 		return false;
 	return reachable <= ipam->failed.reachable &&
@@ -781,11 +826,11 @@ list_candidates(
 }
 
 /*
- * Asks for addresses of the subnet, from the first owner that can be reached.
+ * Asks for addresses of the subnet, from the first peer that can be reached.
  * Writes to *reason what the clients' requests wait for.
  */
 static void
-ask_owners(struct ipam *ipam, struct subnet subnet, struct reason *reason)
+ask_peers(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 {
 	char text[SUBNET_STRLEN], peer[IPAM_PEER_TEXT];
 	struct candidate *list;

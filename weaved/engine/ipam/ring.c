@@ -31,7 +31,8 @@ struct merge {
 	const struct ring *theirs;
 	const struct space *space;
 	struct ring_entry *result;
-	size_t n, i, j; /* next index in "result", "ours" and "theirs" */
+	/* next index in "result", "ours" and "theirs" */
+	size_t n, our_index, their_index;
 	/*
 	 * true if the last entry in "result" was taken from "ours" and names us
 	 * as the owner
@@ -68,6 +69,10 @@ static void insert(struct ring *, size_t, uint32_t, uint64_t);
 static void grant_start(struct ring *, struct ip_range, uint64_t);
 static void grant_inside(struct ring *, struct ip_range, uint64_t);
 static void grant_end(struct ring *, uint32_t);
+static bool has_token_at(const struct ring *, size_t, uint32_t);
+static size_t previous_index(const struct ring *, size_t);
+static bool our_entry_in_use(const struct merge *);
+static void limit_own_free(struct ring *);
 
 /*
  * Returns true if version a is newer than b. The highest version is followed by
@@ -181,6 +186,20 @@ find_entry(const struct ring *ring, uint32_t token)
 	    ring->entries, ring->nentries, token, token);
 }
 
+/* Returns true if entry i exists and begins at this token. */
+static bool
+has_token_at(const struct ring *ring, size_t i, uint32_t token)
+{
+	return i < ring->nentries && ring->entries[i].token == token;
+}
+
+/* Returns the index before i. The last entry precedes the first one. */
+static size_t
+previous_index(const struct ring *ring, size_t i)
+{
+	return i == 0 ? ring->nentries - 1 : i - 1;
+}
+
 static int
 peer_compare(const void *a, const void *b)
 {
@@ -238,13 +257,12 @@ divide(
 	uint32_t middle = range.start + size / 2;
 	const char *error;
 
-	if (n == 1 || size == 1)
-		return ring_append(ring,
-			   &(struct ring_entry){.peer = peers[0],
-			       .token = range.start,
-			       .free = size})
-		    ? NULL
-		    : "no memory";
+	if (n == 1 || size == 1) {
+		const struct ring_entry entry = {
+		    .peer = peers[0], .token = range.start, .free = size};
+
+		return ring_append(ring, &entry) ? NULL : "no memory";
+	}
 	error =
 	    divide(ring, (struct ip_range){range.start, middle}, peers, n / 2);
 	if (error != NULL)
@@ -305,22 +323,20 @@ merge_walk(struct merge *merge)
 	const struct ring *ours = merge->ours, *theirs = merge->theirs;
 	const char *error = NULL;
 
-	while (error == NULL) {
-		if (merge->j == theirs->nentries) {
-			if (merge->i == ours->nentries)
-				break;
+	while (error == NULL && merge->their_index < theirs->nentries) {
+		const uint32_t token =
+		    theirs->entries[merge->their_index].token;
+
+		while (merge->our_index < ours->nentries &&
+		    ours->entries[merge->our_index].token < token)
 			keep_ours(merge);
-		} else if (merge->i == ours->nentries ||
-		    ours->entries[merge->i].token >
-			theirs->entries[merge->j].token) {
-			error = merge_only_theirs(merge);
-		} else if (ours->entries[merge->i].token <
-		    theirs->entries[merge->j].token) {
-			keep_ours(merge);
-		} else {
+		if (has_token_at(ours, merge->our_index, token))
 			error = merge_same_token(merge);
-		}
+		else
+			error = merge_only_theirs(merge);
 	}
+	while (error == NULL && merge->our_index < ours->nentries)
+		keep_ours(merge);
 	return error;
 }
 
@@ -340,18 +356,32 @@ tokens_in_use(const struct merge *merge, uint32_t from, uint32_t to)
 	    (head.start < head.end && space_in_use(merge->space, head));
 }
 
+/* Returns true if we own our ring's next entry, and use addresses of it. */
+static bool
+our_entry_in_use(const struct merge *merge)
+{
+	const struct ring *ours = merge->ours;
+	const size_t i = merge->our_index;
+
+	return ours->entries[i].peer == ours->peer &&
+	    tokens_in_use(merge, ours->entries[i].token, next_token(ours, i));
+}
+
 static void
 keep_ours(struct merge *merge)
 {
-	merge->result[merge->n] = merge->ours->entries[merge->i++];
-	merge->in_our_range =
-	    merge->result[merge->n++].peer == merge->ours->peer;
+	const struct ring_entry *our =
+	    &merge->ours->entries[merge->our_index++];
+
+	merge->result[merge->n++] = *our;
+	merge->in_our_range = our->peer == merge->ours->peer;
 }
 
 static void
 take_theirs(struct merge *merge)
 {
-	merge->result[merge->n++] = merge->theirs->entries[merge->j++];
+	merge->result[merge->n++] =
+	    merge->theirs->entries[merge->their_index++];
 	merge->in_our_range = false;
 	merge->changed = true;
 }
@@ -365,12 +395,13 @@ static const char *
 merge_only_theirs(struct merge *merge)
 {
 	const struct ring *ours = merge->ours;
-	const struct ring_entry *their = &merge->theirs->entries[merge->j];
+	const struct ring_entry *their =
+	    &merge->theirs->entries[merge->their_index];
 
 	if (merge->in_our_range && their->peer != ours->peer &&
-	    (merge->i == ours->nentries ||
-		tokens_in_use(
-		    merge, their->token, ours->entries[merge->i].token)))
+	    (merge->our_index == ours->nentries ||
+		tokens_in_use(merge, their->token,
+		    ours->entries[merge->our_index].token)))
 		return "another peer claims addresses inside a range of ours";
 	take_theirs(merge);
 	return NULL;
@@ -379,15 +410,16 @@ merge_only_theirs(struct merge *merge)
 static const char *
 merge_same_token(struct merge *merge)
 {
-	const struct ring_entry *our = &merge->ours->entries[merge->i];
-	const struct ring_entry *their = &merge->theirs->entries[merge->j];
+	const struct ring_entry *our = &merge->ours->entries[merge->our_index];
+	const struct ring_entry *their =
+	    &merge->theirs->entries[merge->their_index];
 
 	if (version_newer(their->version, our->version))
 		return merge_theirs_newer(merge);
 	if (their->version == our->version && their->peer != our->peer)
 		return merge_same_version(merge);
 	keep_ours(merge);
-	merge->j++;
+	merge->their_index++;
 	return NULL;
 }
 
@@ -398,18 +430,18 @@ merge_same_token(struct merge *merge)
 static const char *
 merge_same_version(struct merge *merge)
 {
-	const struct ring_entry *our = &merge->ours->entries[merge->i];
-	const struct ring_entry *their = &merge->theirs->entries[merge->j];
+	const struct ring_entry *our = &merge->ours->entries[merge->our_index];
+	const struct ring_entry *their =
+	    &merge->theirs->entries[merge->their_index];
 
-	if (our->peer == merge->ours->peer &&
-	    tokens_in_use(merge, our->token, next_token(merge->ours, merge->i)))
+	if (our_entry_in_use(merge))
 		return "another peer claims a range of ours in the same version";
 	if (their->free > our->free) {
 		take_theirs(merge);
-		merge->i++;
+		merge->our_index++;
 	} else {
 		keep_ours(merge);
-		merge->j++;
+		merge->their_index++;
 	}
 	return NULL;
 }
@@ -423,21 +455,34 @@ merge_same_version(struct merge *merge)
 static const char *
 merge_theirs_newer(struct merge *merge)
 {
-	const struct ring_entry *our = &merge->ours->entries[merge->i];
-	const struct ring_entry *their = &merge->theirs->entries[merge->j];
+	const struct ring_entry *our = &merge->ours->entries[merge->our_index];
+	const struct ring_entry *their =
+	    &merge->theirs->entries[merge->their_index];
 
 	if (our->peer == merge->ours->peer && their->peer == our->peer) {
 		keep_ours(merge);
 		merge->result[merge->n - 1].version = their->version + 1;
-		merge->j++;
+		merge->their_index++;
 		return NULL;
 	}
-	if (our->peer == merge->ours->peer &&
-	    tokens_in_use(merge, our->token, next_token(merge->ours, merge->i)))
+	if (our_entry_in_use(merge))
 		return "another peer claims a range of ours";
 	take_theirs(merge);
-	merge->i++;
+	merge->our_index++;
 	return NULL;
+}
+
+/* Corrects the free counts of our ranges that a new token has shortened. */
+static void
+limit_own_free(struct ring *ring)
+{
+	for (size_t i = 0; i < ring->nentries; i++) {
+		struct ring_entry *entry = &ring->entries[i];
+		const uint32_t size = ring_entry_size(ring, i);
+
+		if (entry->peer == ring->peer && entry->free > size)
+			entry->free = size;
+	}
 }
 
 /*
@@ -455,15 +500,7 @@ merge_finish(struct merge *merge, struct ring *ours)
 	ring.entries = merge->result;
 	ring.nentries = merge->n;
 	ring.size = ours->nentries + merge->theirs->nentries + 1;
-	/* A new token may have shortened a range of ours. */
-	for (size_t i = 0; i < ring.nentries; i++) {
-		uint32_t room = distance(
-		    &ring, ring.entries[i].token, next_token(&ring, i));
-
-		if (ring.entries[i].peer == ring.peer &&
-		    ring.entries[i].free > room)
-			ring.entries[i].free = room;
-	}
+	limit_own_free(&ring);
 	if ((error = ring_check(&ring)) != NULL)
 		return error;
 	if (ours->nseeds == 0)
@@ -504,9 +541,8 @@ owns(const struct ring *ring, struct ip_range range)
 	    range.start < ring->start || range.end > ring->end)
 		return false;
 	i = find_entry(ring, range.start);
-	if ((i == ring->nentries || ring->entries[i].token != range.start) &&
-	    ring->entries[i == 0 ? ring->nentries - 1 : i - 1].peer !=
-		ring->peer)
+	if (!has_token_at(ring, i, range.start) &&
+	    ring->entries[previous_index(ring, i)].peer != ring->peer)
 		return false;
 	for (; i < ring->nentries && ring->entries[i].token < range.end; i++)
 		if (ring->entries[i].peer != ring->peer)
@@ -532,14 +568,14 @@ grant_start(struct ring *ring, struct ip_range range, uint64_t to)
 	size_t i = find_entry(ring, range.start);
 	uint32_t room;
 
-	if (i < ring->nentries && ring->entries[i].token == range.start) {
+	if (has_token_at(ring, i, range.start)) {
 		entry = &ring->entries[i];
 		entry->peer = to;
 		entry->version++;
 	} else {
 		insert(ring, i, range.start, to);
 		entry = &ring->entries[i];
-		before = &ring->entries[i == 0 ? ring->nentries - 1 : i - 1];
+		before = &ring->entries[previous_index(ring, i)];
 		before->version++;
 		before->free = distance(ring, before->token, range.start);
 	}
@@ -576,7 +612,7 @@ grant_end(struct ring *ring, uint32_t token)
 {
 	size_t i = find_entry(ring, token);
 
-	if (i < ring->nentries && ring->entries[i].token == token)
+	if (has_token_at(ring, i, token))
 		return;
 	insert(ring, i, token, ring->peer);
 	ring->entries[i].free = distance(ring, token, next_token(ring, i));
@@ -638,12 +674,13 @@ ring_owned(
 {
 	const struct ring_entry *entries = ring->entries;
 	struct ip_range range;
-	size_t n = 0, last = ring->nentries;
+	size_t n = 0, last;
 
-	if (last == 0)
+	if (ring->nentries == 0)
 		return 0;
+	last = ring->nentries - 1;
 	/* The last entry wraps around to the start of the ring. */
-	if (entries[--last].peer == peer && entries[0].token > ring->start) {
+	if (entries[last].peer == peer && entries[0].token > ring->start) {
 		if (n < max)
 			ranges[n] =
 			    (struct ip_range){ring->start, entries[0].token};
@@ -669,8 +706,8 @@ ring_owner(const struct ring *ring, uint32_t addr)
 	if (ring->nentries == 0 || addr < ring->start || addr >= ring->end)
 		return PEERNAME_UNKNOWN;
 	i = find_entry(ring, addr);
-	if (i == ring->nentries || ring->entries[i].token != addr)
-		i = i == 0 ? ring->nentries - 1 : i - 1;
+	if (!has_token_at(ring, i, addr))
+		i = previous_index(ring, i);
 	return ring->entries[i].peer;
 }
 

@@ -28,6 +28,9 @@ static size_t find_released(const struct space *, uint32_t);
 static bool is_spare(const struct space *, uint32_t);
 static bool choose_block(
     const struct range_list *, struct ip_range, struct ip_range *);
+static void remember_released(struct space *, uint32_t, const char *);
+static bool choose_donation(
+    const struct space *, struct ip_range, struct ip_range *);
 
 static bool
 list_reserve(struct range_list *list, size_t want)
@@ -259,13 +262,17 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 			if (list_contains(&space->fixed, next))
 				continue;
 			if (at == space->nreleased ||
-			    space->released[at].owner == owner_hash)
-				return space_claim(space, *addr = next);
+			    space->released[at].owner == owner_hash) {
+				*addr = next;
+				return space_claim(space, next);
+			}
 			oldest = MIN(oldest, at);
 		}
 	}
-	return oldest < space->nreleased &&
-	    space_claim(space, *addr = space->released[oldest].addr);
+	if (oldest == space->nreleased)
+		return false;
+	*addr = space->released[oldest].addr;
+	return space_claim(space, *addr);
 }
 
 bool
@@ -296,28 +303,37 @@ space_claim(struct space *space, uint32_t addr)
 	    list_remove(&space->free, (struct ip_range){addr, addr + 1});
 }
 
-bool
-space_release(struct space *space, uint32_t addr, const char *owner)
+/*
+ * Appends the address to "released". First removes the address's earlier entry
+ * or, if the list is full, the oldest entry.
+ */
+static void
+remember_released(struct space *space, uint32_t addr, const char *owner)
 {
 	size_t at = find_released(space, addr);
 
-	if (!list_contains(&space->owned, addr) ||
-	    list_contains(&space->free, addr) ||
-	    !list_add(&space->free, (struct ip_range){addr, addr + 1}))
-		return false;
-	if (owner == NULL)
-		return true;
-	/*
-	 * Remove the address's earlier entry or, if the list is full, the
-	 * oldest entry.
-	 */
-	if (at == SPACE_RELEASED_MAX)
+	if (at == SPACE_RELEASED_MAX) /* absent from a full list */
 		at = 0;
-	if (at < space->nreleased)
+	if (at < space->nreleased) {
+		space->nreleased--;
 		memmove(&space->released[at], &space->released[at + 1],
-		    (--space->nreleased - at) * sizeof(space->released[0]));
+		    (space->nreleased - at) * sizeof(space->released[0]));
+	}
 	space->released[space->nreleased].addr = addr;
-	space->released[space->nreleased++].owner = hash(owner);
+	space->released[space->nreleased].owner = hash(owner);
+	space->nreleased++;
+}
+
+bool
+space_release(struct space *space, uint32_t addr, const char *owner)
+{
+	if (!list_contains(&space->owned, addr) ||
+	    list_contains(&space->free, addr))
+		return false;
+	if (!list_add(&space->free, (struct ip_range){addr, addr + 1}))
+		return false;
+	if (owner != NULL)
+		remember_released(space, addr, owner);
 	return true;
 }
 
@@ -378,14 +394,14 @@ space_block(uint32_t start, uint32_t size)
 {
 	uint32_t block = UINT32_C(1) << (31 - __builtin_clz(size));
 	uint32_t half = block / 2, misalign = start & (block - 1);
+	uint32_t gap = misalign == 0 ? 0 : block - misalign;
 
-	if (misalign != 0 && block - misalign <= size - block) {
-		start += block - misalign;
-	} else if (misalign != 0) {
-		start += half >= misalign ? half - misalign : block - misalign;
-		block = half;
-	}
-	return (struct ip_range){start, start + block};
+	/* "block" is the largest power of two <= size. Align it, if it fits. */
+	if (gap <= size - block)
+		return (struct ip_range){start + gap, start + gap + block};
+	/* Half a block always fits, at the next multiple of its size. */
+	start += misalign <= half ? half - misalign : gap;
+	return (struct ip_range){start, start + half};
 }
 
 /*
@@ -414,19 +430,25 @@ choose_block(const struct range_list *chunks, struct ip_range range,
 	return found;
 }
 
+/* Chooses a block to donate. Takes fixed addresses only as a last resort. */
+static bool
+choose_donation(
+    const struct space *space, struct ip_range range, struct ip_range *block)
+{
+	struct range_list unfixed = {0};
+	bool found = list_subtract(&unfixed, &space->free, &space->fixed) &&
+	    choose_block(&unfixed, range, block);
+
+	free(unfixed.items);
+	return found || choose_block(&space->free, range, block);
+}
+
 bool
 space_donate(struct space *space, struct ip_range range, struct ip_range *given)
 {
-	struct range_list ordinary = {0};
 	uint32_t size;
-	/* Give fixed addresses only if no others are free. */
-	bool found = range.start < range.end &&
-	    ((list_subtract(&ordinary, &space->free, &space->fixed) &&
-		 choose_block(&ordinary, range, given)) ||
-		choose_block(&space->free, range, given));
 
-	free(ordinary.items);
-	if (!found)
+	if (range.start >= range.end || !choose_donation(space, range, given))
 		return false;
 	size = given->end - given->start;
 	/* Give only the upper half of a block that is most of what we have. */

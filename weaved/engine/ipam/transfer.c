@@ -34,7 +34,9 @@ static uint64_t waits_until(const struct transfer *);
 static void finish(struct ipam *, uint64_t, uint32_t);
 static void leave(struct ipam *);
 static void begin_saving(struct ipam *);
-static void conclude(struct ipam *);
+static void end_confirming(struct ipam *);
+static bool is_unwritten(const struct transfer *);
+static void begin_asking(struct ipam *, enum cause, uint64_t);
 
 /*
  * Finds a peer by peer ID or nickname. A reinstalled host often has its old
@@ -200,7 +202,8 @@ waits_until(const struct transfer *transfer)
 	size_t answered = 0;
 
 	for (size_t i = 0; i < transfer->npeers; i++)
-		answered += transfer->peers[i].answered;
+		if (transfer->peers[i].answered)
+			answered++;
 	if (answered == transfer->npeers)
 		return 0;
 	return transfer->asked + (answered > 0 ? WAIT_ALL_MS : WAIT_ONE_MS);
@@ -237,11 +240,11 @@ begin_saving(struct ipam *ipam)
 	transfer->count = ring_count_owned(&ipam->ring, transfer->from);
 	if (leaves &&
 	    (transfer->to == PEERNAME_UNKNOWN || transfer->count == 0)) {
+		bool shared;
+
 		leave(ipam);
-		finish(ipam, PEERNAME_UNKNOWN,
-		    ipam_has_peers(ipam) && !ipam->conf.host_ranges
-			? transfer->count
-			: 0);
+		shared = ipam_has_peers(ipam) && !ipam->conf.host_ranges;
+		finish(ipam, PEERNAME_UNKNOWN, shared ? transfer->count : 0);
 	} else if (transfer->count == 0)
 		finish(ipam, transfer->from, 0);
 	else if (!leaves && ipam->ops->runs(ipam->arg, transfer->from))
@@ -300,41 +303,50 @@ transfer_commit(struct ipam *ipam, uint64_t now)
 
 /* Ends the step "confirming", and answers the client. */
 static void
-conclude(struct ipam *ipam)
+end_confirming(struct ipam *ipam)
 {
 	const struct transfer *transfer = &ipam->transfer;
 	const uint32_t owned = ring_count_owned(&ipam->ring, ipam->conf.name);
+	uint64_t successor = PEERNAME_UNKNOWN;
+	uint32_t gained = 0;
 
-	if (transfer->from == ipam->conf.name)
-		finish(ipam,
-		    owned == 0 ? choose_successor(ipam) : PEERNAME_UNKNOWN,
-		    transfer->count);
-	else
-		finish(ipam, transfer->from,
-		    owned <= transfer->before
-			? 0
-			: MIN(owned - transfer->before, transfer->count));
+	if (transfer->from == ipam->conf.name) {
+		if (owned == 0)
+			successor = choose_successor(ipam);
+		finish(ipam, successor, transfer->count);
+		return;
+	}
+	if (owned > transfer->before)
+		gained = MIN(owned - transfer->before, transfer->count);
+	finish(ipam, transfer->from, gained);
 }
 
-void
-transfer_advance(struct ipam *ipam, uint64_t now)
+bool
+transfer_is_committing(const struct ipam *ipam)
+{
+	return ipam->transfer.step != TRANSFER_IDLE &&
+	    ipam->transfer.step != TRANSFER_ASKING;
+}
+
+/* Returns true if the write of the new ring has not begun yet. */
+static bool
+is_unwritten(const struct transfer *transfer)
+{
+	return transfer->step == TRANSFER_IDLE ||
+	    transfer->step == TRANSFER_ASKING ||
+	    transfer->step == TRANSFER_SAVING;
+}
+
+/*
+ * Unless a transfer is running, starts the first one that need not wait.
+ * "wait" is the result of ipam_wait_cause().
+ */
+static void
+begin_asking(struct ipam *ipam, enum cause wait, uint64_t now)
 {
 	struct transfer *transfer = &ipam->transfer;
-	const bool was_committing = transfer->step > TRANSFER_ASKING;
-	const enum cause wait = ipam_wait_cause(ipam, now);
 	struct request *request;
 
-	if (transfer->step == TRANSFER_CONFIRMING &&
-	    now >= waits_until(transfer))
-		conclude(ipam);
-	/*
-	 * If the request has ended before anything was written, drop the
-	 * transfer.
-	 */
-	if (transfer->request == NULL && transfer->step <= TRANSFER_SAVING)
-		memset(transfer, 0, sizeof(*transfer));
-	if (was_committing && transfer->step == TRANSFER_IDLE)
-		requests_try(ipam, now);
 	TAILQ_FOREACH(request, &ipam->waiting, entry) {
 		if (transfer->step != TRANSFER_IDLE)
 			break;
@@ -356,10 +368,28 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 		transfer->step = TRANSFER_ASKING;
 		ask_all(ipam, now);
 	}
+}
+
+void
+transfer_advance(struct ipam *ipam, uint64_t now)
+{
+	struct transfer *transfer = &ipam->transfer;
+	const bool was_committing = transfer_is_committing(ipam);
+	const enum cause wait = ipam_wait_cause(ipam, now);
+
+	if (transfer->step == TRANSFER_CONFIRMING &&
+	    now >= waits_until(transfer))
+		end_confirming(ipam);
+	/* Drop a transfer whose request has ended before the write. */
+	if (transfer->request == NULL && is_unwritten(transfer))
+		memset(transfer, 0, sizeof(*transfer));
+	if (was_committing && transfer->step == TRANSFER_IDLE)
+		requests_try(ipam, now);
+	begin_asking(ipam, wait, now);
 	if (transfer->step != TRANSFER_ASKING || now < waits_until(transfer))
 		return;
 	begin_saving(ipam);
-	/* That may have ended the request; then begin the next one. */
+	/* If begin_saving() has ended the request, begin the next transfer. */
 	if (transfer->request == NULL)
 		transfer_advance(ipam, now);
 }
