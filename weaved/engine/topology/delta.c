@@ -82,6 +82,14 @@ struct merging {
 	struct delta_wants *wants;
 };
 
+/* Progress through our old record while changes are applied to it. */
+struct patching {
+	const struct topology_peer *old;
+	size_t old_index; /* next index in old->conns */
+	struct reading gone; /* sorted names of the removed connections */
+	uint64_t last_gone; /* last name read from "gone", or 0 */
+};
+
 static void put_name(struct gob_encoder *, uint64_t);
 static const uint8_t *hash_of(struct topology *, const struct topology_peer *);
 static void put_entry(
@@ -114,8 +122,7 @@ static bool conns_new(
     struct merging *, struct topology_record *, size_t, size_t);
 static void merge_whole(
     struct merging *, struct reading *, struct topology_record *);
-static void copy_conns(struct topology_record *, const struct topology_peer *,
-    struct reading *, uint64_t *, size_t *, uint64_t);
+static void copy_conns(struct topology_record *, struct patching *, uint64_t);
 static void merge_changes(struct merging *, struct reading *,
     const struct delta_entry *, struct topology_record *);
 static void merge_contents(
@@ -123,6 +130,14 @@ static void merge_contents(
 static void merge_record(struct merging *, const struct delta_entry *);
 static bool answer_peer(struct topology *, const struct topology_peer *,
     const struct delta_entry *, struct gob_encoder *);
+static enum form announced_form(const struct topology_peer *, uint64_t);
+static void interleave_conns(
+    struct topology_record *, struct patching *, struct reading *, size_t);
+static bool changes_apply_to(
+    const struct topology_peer *, uint64_t, const struct topology_record *);
+static void add_patched(struct merging *, const struct delta_entry *,
+    const struct topology_peer *, struct topology_record *);
+static bool is_ahead(const struct delta_entry *, const struct topology_peer *);
 
 static void
 put_name(struct gob_encoder *enc, uint64_t name)
@@ -167,7 +182,8 @@ count_changed(const struct topology_peer *peer, uint64_t since)
 	size_t n = 0;
 
 	for (size_t i = 0; i < peer->nconns; i++)
-		n += peer->conns[i].version > since;
+		if (peer->conns[i].version > since)
+			n++;
 	return n;
 }
 
@@ -177,7 +193,8 @@ count_gone(const struct topology_peer *peer, uint64_t since)
 	size_t n = 0;
 
 	for (size_t i = 0; i < peer->ngone; i++)
-		n += peer->gone[i].version > since;
+		if (peer->gone[i].version > since)
+			n++;
 	return n;
 }
 
@@ -270,11 +287,23 @@ put_record(struct topology *topo, const struct topology_peer *peer,
 static enum form
 form_of(const struct topology_peer *peer, uint64_t since)
 {
-	return since >= peer->oldest && since < peer->version &&
-		count_changed(peer, since) + count_gone(peer, since) <
-		    peer->nconns / 2 + 2
-	    ? FORM_CHANGES
-	    : FORM_WHOLE;
+	size_t nchanges;
+
+	if (since < peer->oldest || since >= peer->version)
+		return FORM_WHOLE;
+	nchanges = count_changed(peer, since) + count_gone(peer, since);
+	return nchanges <= peer->nconns / 2 + 1 ? FORM_CHANGES : FORM_WHOLE;
+}
+
+/* Like form_of(), but chooses a notice for more than CHANGES_MAX changes. */
+static enum form
+announced_form(const struct topology_peer *peer, uint64_t since)
+{
+	const enum form form = form_of(peer, since);
+	const size_t nconns =
+	    form == FORM_WHOLE ? peer->nconns : count_changed(peer, since);
+
+	return nconns > CHANGES_MAX ? FORM_NOTICE : form;
 }
 
 bool
@@ -282,7 +311,7 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
     size_t *from, bool whole, struct gob_encoder *enc)
 {
 	const struct topology_peer *peer;
-	size_t start = enc->len, before, nconns;
+	size_t start = enc->len, before;
 	enum form form;
 	uint64_t since;
 
@@ -297,11 +326,7 @@ delta_encode(struct topology *topo, const uint64_t *names, size_t count,
 		 */
 		since =
 		    peer->stable > peer->oldest ? peer->stable : peer->oldest;
-		form = whole ? FORM_WHOLE : form_of(peer, since);
-		nconns = form == FORM_WHOLE ? peer->nconns
-					    : count_changed(peer, since);
-		if (!whole && nconns > CHANGES_MAX)
-			form = FORM_NOTICE;
+		form = whole ? FORM_WHOLE : announced_form(peer, since);
 		put_record(topo, peer, since, form, enc);
 		if (enc->failed)
 			return false;
@@ -492,11 +517,17 @@ merge_whole(struct merging *merging, struct reading *contents,
 	if (nickname != NULL)
 		memcpy(record->nickname, nickname, nickname_len);
 	count = bytes_take_uint(contents, 2);
-	if (contents->error == NULL && conns_new(merging, record, count, 0))
-		for (; record->nconns < count && contents->error == NULL;
-		    last = record->conns[record->nconns++].peer)
-			take_conn(
-			    contents, last, &record->conns[record->nconns]);
+	if (contents->error != NULL)
+		return;
+	if (conns_new(merging, record, count, 0)) {
+		while (record->nconns < count && contents->error == NULL) {
+			struct topology_conn *conn =
+			    &record->conns[record->nconns++];
+
+			take_conn(contents, last, conn);
+			last = conn->peer;
+		}
+	}
 	if (contents->error == NULL)
 		add_record(merging, record);
 }
@@ -504,72 +535,65 @@ merge_whole(struct merging *merging, struct reading *contents,
 /*
  * Appends to "record" the unchanged connections of our old record, up to the
  * peer named "limit". Skips the connection to "limit" itself, which the caller
- * replaces, and those to the peers named in "gone".
- *
- * Both lists are sorted by name, and each call continues where the last one
- * stopped: *old_index is the next index in old->conns, and *last_gone is the
- * last name read from "gone", or 0.
+ * replaces, and the removed connections. Each call continues where the last
+ * one stopped.
  */
 static void
-copy_conns(struct topology_record *record, const struct topology_peer *old,
-    struct reading *gone, uint64_t *last_gone, size_t *old_index,
-    uint64_t limit)
+copy_conns(
+    struct topology_record *record, struct patching *patch, uint64_t limit)
 {
-	const struct topology_conn *conn;
+	struct reading *gone = &patch->gone;
 
-	for (; *old_index < old->nconns && old->conns[*old_index].peer <= limit;
-	    (*old_index)++) {
-		conn = &old->conns[*old_index];
-		while (*last_gone < conn->peer && gone->p < gone->end &&
+	for (; patch->old_index < patch->old->nconns; patch->old_index++) {
+		const struct topology_conn *conn =
+		    &patch->old->conns[patch->old_index];
+
+		if (conn->peer > limit)
+			break;
+		while (patch->last_gone < conn->peer && gone->p < gone->end &&
 		    gone->error == NULL)
-			*last_gone = take_next_name(gone, *last_gone);
-		if (conn->peer != limit && conn->peer != *last_gone)
+			patch->last_gone =
+			    take_next_name(gone, patch->last_gone);
+		if (conn->peer != limit && conn->peer != patch->last_gone)
 			record->conns[record->nconns++] = *conn;
 	}
 }
 
-/*
- * Makes the whole record from the one that we have and the changes that the
- * neighbour sent. If they cannot be applied to our record, or the result has
- * the wrong hash, asks for the whole record.
- */
+/* Fills the record with the old and the changed connections, sorted by name. */
 static void
-merge_changes(struct merging *merging, struct reading *contents,
-    const struct delta_entry *entry, struct topology_record *record)
+interleave_conns(struct topology_record *record, struct patching *patch,
+    struct reading *contents, size_t nchanged)
 {
-	const struct topology_peer *old =
-	    topology_find(merging->topo, record->name);
-	uint64_t since = bytes_take_uint(contents, 8), last_gone = 0;
-	size_t gone_len = bytes_take_uint(contents, 1) * PEERNAME_LEN, nchanged,
-	       old_index = 0;
-	struct reading gone = {.p = bytes_take(contents, gone_len)};
 	struct topology_conn conn = {0};
 
-	nchanged = bytes_take_uint(contents, 2);
-	if (contents->error != NULL)
-		return;
-	if (old == NULL || !is_known(old) || old->uid != record->uid ||
-	    old->version < since || old->version >= record->version) {
-		want(merging, entry);
-		return;
+	for (; nchanged > 0 && contents->error == NULL; nchanged--) {
+		take_conn(contents, conn.peer, &conn);
+		copy_conns(record, patch, conn.peer);
+		conn.version = record->version;
+		record->conns[record->nconns++] = conn;
 	}
-	gone.end = gone.p + gone_len;
-	/* Interleave the old and the changed connections, sorted by name. */
-	if (conns_new(merging, record, nchanged, old->nconns)) {
-		for (; nchanged > 0 && contents->error == NULL; nchanged--) {
-			take_conn(contents, conn.peer, &conn);
-			copy_conns(record, old, &gone, &last_gone, &old_index,
-			    conn.peer);
-			conn.version = record->version;
-			record->conns[record->nconns++] = conn;
-		}
-		copy_conns(
-		    record, old, &gone, &last_gone, &old_index, UINT64_MAX);
-	}
+	copy_conns(record, patch, UINT64_MAX);
 	if (contents->error == NULL)
-		contents->error = gone.error;
-	if (contents->error != NULL || merging->in.error != NULL)
-		return;
+		contents->error = patch->gone.error;
+}
+
+/* Returns true if the changes since "since" can turn "old" into "record". */
+static bool
+changes_apply_to(const struct topology_peer *old, uint64_t since,
+    const struct topology_record *record)
+{
+	return old != NULL && is_known(old) && old->uid == record->uid &&
+	    old->version >= since && old->version < record->version;
+}
+
+/*
+ * Completes a record that was made from changes, and adds it if it has the hash
+ * that "entry" announces. Otherwise asks for the whole record.
+ */
+static void
+add_patched(struct merging *merging, const struct delta_entry *entry,
+    const struct topology_peer *old, struct topology_record *record)
+{
 	if (record->nconns > TOPOLOGY_CONNS_MAX) {
 		record->left_out = true;
 		record->nconns = 0;
@@ -586,6 +610,37 @@ merge_changes(struct merging *merging, struct reading *contents,
 	}
 	topology_mark_stale(merging->topo, record->name);
 	want(merging, entry);
+}
+
+/*
+ * Makes the whole record from the one that we have and the changes that the
+ * neighbour sent. If they do not apply to our record, asks for the whole one.
+ */
+static void
+merge_changes(struct merging *merging, struct reading *contents,
+    const struct delta_entry *entry, struct topology_record *record)
+{
+	const struct topology_peer *old =
+	    topology_find(merging->topo, record->name);
+	struct patching patch = {.old = old};
+	size_t gone_len, nchanged;
+	uint64_t since;
+
+	since = bytes_take_uint(contents, 8);
+	gone_len = bytes_take_uint(contents, 1) * PEERNAME_LEN;
+	patch.gone.p = bytes_take(contents, gone_len);
+	nchanged = bytes_take_uint(contents, 2);
+	if (contents->error != NULL)
+		return;
+	if (!changes_apply_to(old, since, record)) {
+		want(merging, entry);
+		return;
+	}
+	patch.gone.end = patch.gone.p + gone_len;
+	if (conns_new(merging, record, nchanged, old->nconns))
+		interleave_conns(record, &patch, contents, nchanged);
+	if (contents->error == NULL && merging->in.error == NULL)
+		add_patched(merging, entry, old, record);
 }
 
 /* Parses the contents of a record, which are whole or only changes. */
@@ -701,6 +756,15 @@ delta_list(struct topology *topo, struct gob_encoder *enc)
 	return !enc->failed;
 }
 
+/* Returns true if "entry" sorts after our record, by version and then UID. */
+static bool
+is_ahead(const struct delta_entry *entry, const struct topology_peer *peer)
+{
+	if (entry->version != peer->version)
+		return entry->version > peer->version;
+	return entry->uid > peer->uid;
+}
+
 /*
  * Appends the parts of our record of "peer" that the asking neighbour lacks.
  * "entry" describes the neighbour's record of "peer", or is NULL if the
@@ -719,10 +783,7 @@ answer_peer(struct topology *topo, const struct topology_peer *peer,
 	if (entry != NULL) {
 		if (is_same(topo, peer, entry))
 			return true;
-		if (peer != topology_self(topo) &&
-		    (entry->version > peer->version ||
-			(entry->version == peer->version &&
-			    entry->uid > peer->uid)))
+		if (peer != topology_self(topo) && is_ahead(entry, peer))
 			return true;
 		if (entry->uid == peer->uid)
 			form = form_of(peer, entry->version);

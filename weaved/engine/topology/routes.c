@@ -123,13 +123,22 @@ static void expand_unicast(
     const struct table *, struct graph *, struct search *, uint32_t);
 static bool broadcast_fill(
     struct routes *, const struct graph *, uint32_t, struct hops *);
-static void expand_chain(struct search *, uint32_t, uint16_t *, bool);
 static uint16_t *chain_new(struct routes *, uint32_t);
 static size_t neighbours_wanted(size_t);
 static uint32_t hop_weights(
     const struct table *, uint64_t, uint32_t *, size_t *);
 static uint64_t hop_draw(
     const struct table *, uint32_t *, uint32_t *, uint32_t);
+static bool same_peers(const struct table *, const struct table *);
+static void graphs_build(struct table *, const struct topology *);
+static void graphs_update(
+    struct table *, const struct table *, const struct topology *);
+static uint32_t lowest_peer(size_t, uint64_t);
+static uint32_t nearest_relay(
+    const struct table *, uint32_t, uint32_t, const uint8_t *);
+static bool hops_store(struct hops *, const struct table *, const uint64_t *);
+static void chain_link(const struct search *, uint32_t, uint16_t *);
+static void chain_fill(const struct table *, struct search *, uint16_t *);
 
 struct routes *
 routes_new(void)
@@ -223,44 +232,65 @@ table_alloc(struct table *table)
 	return true;
 }
 
-/*
- * Builds the graphs and their unicast routes. If the old table has the same
- * peers, and so the same numbers, copies its edges and redoes only those of
- * peers whose records have changed.
- */
+/* Returns true if both tables have the same peers, and so the same numbers. */
 static bool
-table_fill(
+same_peers(const struct table *a, const struct table *b)
+{
+	return a->npeers == b->npeers &&
+	    memcmp(a->names, b->names, a->npeers * sizeof(uint64_t)) == 0;
+}
+
+/* Sets the edges of all peers. */
+static void
+graphs_build(struct table *table, const struct topology *topo)
+{
+	const struct topology_peer *peer = topology_first(topo);
+
+	for (uint32_t i = 0; i < table->npeers; i++) {
+		table->edited[i] = peer->edited;
+		fill_edges(table, i, peer);
+		peer = topology_next(peer);
+	}
+	for (uint32_t i = 0; i < table->npeers; i++)
+		fill_established(table, i, i);
+}
+
+/* Copies the old edges, and redoes those of peers whose records changed. */
+static void
+graphs_update(
     struct table *table, const struct table *old, const struct topology *topo)
 {
 	const struct topology_peer *peer = topology_first(topo);
-	size_t size;
+	const size_t size = table->npeers * table->words * sizeof(uint64_t);
 
-	table->names = topology_names(topo, &table->npeers);
-	table->words = (table->npeers + WORD_BITS - 1) / WORD_BITS;
-	size = table->npeers * table->words * sizeof(uint64_t);
-	if (table->names == NULL || !table_alloc(table))
-		return false;
-	table->self = table_find(table, topology_self(topo)->name);
-	if (old != NULL &&
-	    (old->npeers != table->npeers ||
-		memcmp(old->names, table->names,
-		    table->npeers * sizeof(uint64_t)) != 0))
-		old = NULL;
-	if (old != NULL) {
-		for (int g = 0; g < ROUTES_GRAPHS; g++)
-			memcpy(
-			    table->graphs[g].edges, old->graphs[g].edges, size);
-		memcpy(table->claims, old->claims, size);
-	}
+	for (int g = 0; g < ROUTES_GRAPHS; g++)
+		memcpy(table->graphs[g].edges, old->graphs[g].edges, size);
+	memcpy(table->claims, old->claims, size);
 	for (uint32_t i = 0; i < table->npeers; i++) {
 		table->edited[i] = peer->edited;
-		if (old == NULL || old->edited[i] != peer->edited)
+		if (old->edited[i] != peer->edited)
 			fill_edges(table, i, peer);
 		peer = topology_next(peer);
 	}
 	for (uint32_t i = 0; i < table->npeers; i++)
-		if (old == NULL || old->edited[i] != table->edited[i])
-			fill_established(table, i, old == NULL ? i : 0);
+		if (old->edited[i] != table->edited[i])
+			fill_established(table, i, 0);
+}
+
+/* Builds the graphs and their unicast routes. */
+static bool
+table_fill(
+    struct table *table, const struct table *old, const struct topology *topo)
+{
+	table->names = topology_names(topo, &table->npeers);
+	table->words = (table->npeers + WORD_BITS - 1) / WORD_BITS;
+	if (table->names == NULL || !table_alloc(table))
+		return false;
+	table->self = table_find(table, topology_self(topo)->name);
+	if (old != NULL && same_peers(old, table))
+		graphs_update(table, old, topo);
+	else
+		graphs_build(table, topo);
 	for (int g = 0; g < ROUTES_GRAPHS; g++)
 		if (!unicast_fill(table, &table->graphs[g]))
 			return false;
@@ -371,6 +401,13 @@ set_remove(uint64_t *set, uint32_t peer)
 	set[peer / WORD_BITS] &= ~(UINT64_C(1) << peer % WORD_BITS);
 }
 
+/* Returns the lowest peer in "bits", a nonzero part of word i of a set. */
+static uint32_t
+lowest_peer(size_t i, uint64_t bits)
+{
+	return (uint32_t)(i * WORD_BITS) + (uint32_t)__builtin_ctzll(bits);
+}
+
 /* Returns the lowest number >= "peer" that is in the set, or NOBODY. */
 static uint32_t
 set_next(const uint64_t *set, size_t words, uint32_t peer)
@@ -380,12 +417,13 @@ set_next(const uint64_t *set, size_t words, uint32_t peer)
 
 	if (i >= words)
 		return NOBODY;
-	word = set[i] >> peer % WORD_BITS << peer % WORD_BITS;
+	/* Ignore the bits of lower numbers. */
+	word = set[i] & (UINT64_MAX << (peer % WORD_BITS));
 	while (word == 0 && ++i < words)
 		word = set[i];
 	if (word == 0)
 		return NOBODY;
-	return (uint32_t)(i * WORD_BITS) + (uint32_t)__builtin_ctzll(word);
+	return lowest_peer(i, word);
 }
 
 /*
@@ -448,8 +486,7 @@ expand_unicast(const struct table *table, struct graph *graph,
 		search->seen[i] |= unseen;
 		search->next[i] |= unseen;
 		for (; unseen != 0; unseen &= unseen - 1) {
-			far = (uint32_t)(i * WORD_BITS) +
-			    (uint32_t)__builtin_ctzll(unseen);
+			far = lowest_peer(i, unseen);
 			graph->next[far] =
 			    peer == table->self ? far : graph->next[peer];
 		}
@@ -478,7 +515,31 @@ unicast_fill(const struct table *table, struct graph *graph)
 }
 
 /*
- * A peer's possible relays are the neighbours that it shares with this host.
+ * Returns the nearest of the neighbours that the peer shares with this host, or
+ * the present relay "best" if none of them is nearer.
+ */
+static uint32_t
+nearest_relay(const struct table *table, uint32_t peer, uint32_t best,
+    const uint8_t *distances)
+{
+	const uint64_t *edges = table->graphs[ROUTES_ESTABLISHED].edges;
+	const uint64_t *ours = edges + table->self * table->words;
+	const uint64_t *theirs = edges + peer * table->words;
+
+	for (size_t i = 0; i < table->words; i++) {
+		uint64_t shared = ours[i] & theirs[i];
+
+		for (; shared != 0; shared &= shared - 1) {
+			uint32_t relay = lowest_peer(i, shared);
+
+			if (distances[relay] < distances[best])
+				best = relay;
+		}
+	}
+	return best;
+}
+
+/*
  * Skips peers without a route, our neighbours, and routes whose relay has the
  * distance 0 already.
  */
@@ -490,8 +551,7 @@ routes_prefer_near(
 	struct graph *graph = &table->graphs[ROUTES_ESTABLISHED];
 	const uint64_t *own = graph->edges + table->self * table->words;
 	uint8_t distances[TOPOLOGY_PEERS_MAX] = {0};
-	uint32_t peer, relay, *hop;
-	uint64_t relays;
+	uint32_t peer, *hop;
 
 	for (peer = set_next(own, table->words, 0); peer != NOBODY;
 	    peer = set_next(own, table->words, peer + 1))
@@ -500,15 +560,7 @@ routes_prefer_near(
 		hop = &graph->next[peer];
 		if (*hop == NOBODY || *hop == peer || distances[*hop] == 0)
 			continue;
-		for (size_t i = 0; i < table->words; i++)
-			for (relays =
-				 own[i] & graph->edges[peer * table->words + i];
-			    relays != 0; relays &= relays - 1) {
-				relay = (uint32_t)(i * WORD_BITS) +
-				    (uint32_t)__builtin_ctzll(relays);
-				if (distances[relay] < distances[*hop])
-					*hop = relay;
-			}
+		*hop = nearest_relay(table, peer, *hop, distances);
 	}
 }
 
@@ -549,6 +601,24 @@ search_until(struct search *search, uint32_t last)
 	return false;
 }
 
+/* Stores the names of the peers in the set. Returns false without memory. */
+static bool
+hops_store(struct hops *hops, const struct table *table, const uint64_t *set)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < table->words; i++)
+		count += (size_t)__builtin_popcountll(set[i]);
+	hops->names = calloc(count + 1, sizeof(uint64_t));
+	hops->count = 0;
+	if (hops->names == NULL)
+		return false;
+	for (uint32_t peer = set_next(set, table->words, 0); peer != NOBODY;
+	    peer = set_next(set, table->words, peer + 1))
+		hops->names[hops->count++] = table->names[peer];
+	return true;
+}
+
 /*
  * Finds our next hops for a broadcast from "source": our neighbours that a
  * search from the source has not seen yet when it comes to this host. Returns
@@ -561,7 +631,6 @@ broadcast_fill(struct routes *routes, const struct graph *graph,
 	const struct table *table = routes->table;
 	const uint64_t *edges = graph->edges + table->self * table->words;
 	struct search search;
-	uint32_t far;
 
 	if (!search_begin(&search, table, graph, source))
 		return false;
@@ -570,18 +639,9 @@ broadcast_fill(struct routes *routes, const struct graph *graph,
 		/*
 		 * The search is over, so reuse its set "next" for the result.
 		 */
-		for (size_t i = 0; i < table->words; i++) {
+		for (size_t i = 0; i < table->words; i++)
 			search.next[i] = edges[i] & ~search.seen[i];
-			hops->count +=
-			    (size_t)__builtin_popcountll(search.next[i]);
-		}
-		hops->names = calloc(hops->count + 1, sizeof(uint64_t));
-		hops->computed = hops->names != NULL;
-		hops->count = 0;
-		for (far = set_next(search.next, table->words, 0);
-		    far != NOBODY && hops->computed;
-		    far = set_next(search.next, table->words, far + 1))
-			hops->names[hops->count++] = table->names[far];
+		hops->computed = hops_store(hops, table, search.next);
 	}
 	routes->searched += search.scanned;
 	search_end(&search);
@@ -610,30 +670,51 @@ routes_broadcast(struct routes *routes, enum routes_graph g, uint64_t source,
 	if (table == NULL || (peer = table_find(table, source)) == NOBODY)
 		return 0;
 	cached = &table->graphs[g].broadcasts[peer];
-	if (!cached->computed &&
-	    (routes->searched > SEARCH_MAX ||
-		!broadcast_fill(routes, &table->graphs[g], peer, cached)))
-		return 0;
+	if (!cached->computed) {
+		if (routes->searched > SEARCH_MAX)
+			return 0;
+		if (!broadcast_fill(routes, &table->graphs[g], peer, cached))
+			return 0;
+	}
 	*hops = cached->names;
 	return cached->count;
 }
 
-/* Like search_expand(). If "link" is set, lists the new peers after "peer". */
+/* Inserts the peer's unseen neighbours into its list, right after the peer. */
 static void
-expand_chain(struct search *search, uint32_t peer, uint16_t *chain, bool link)
+chain_link(const struct search *search, uint32_t peer, uint16_t *chain)
 {
 	const uint64_t *edges = search->edges + peer * search->words;
-	uint64_t unseen;
-	size_t far;
 
-	for (size_t i = 0; link && i < search->words; i++)
-		for (unseen = edges[i] & ~search->seen[i]; unseen != 0;
-		    unseen &= unseen - 1) {
-			far = i * WORD_BITS + (size_t)__builtin_ctzll(unseen);
+	for (size_t i = 0; i < search->words; i++) {
+		uint64_t unseen = edges[i] & ~search->seen[i];
+
+		for (; unseen != 0; unseen &= unseen - 1) {
+			uint32_t far = lowest_peer(i, unseen);
+
 			chain[far] = chain[peer];
 			chain[peer] = (uint16_t)far;
 		}
-	search_expand(search, peer);
+	}
+}
+
+/* Runs the search to its end, and links the peers that it finds. */
+static void
+chain_fill(const struct table *table, struct search *search, uint16_t *chain)
+{
+	uint32_t peer;
+
+	/* Set all entries to CHAIN_END. */
+	memset(chain, 0xff, table->npeers * sizeof(*chain));
+	do {
+		for (peer = set_next(search->level, search->words, 0);
+		    peer != NOBODY;
+		    peer = set_next(search->level, search->words, peer + 1)) {
+			if (peer != table->self)
+				chain_link(search, peer, chain);
+			search_expand(search, peer);
+		}
+	} while (search_next_level(search));
 }
 
 /*
@@ -648,24 +729,14 @@ chain_new(struct routes *routes, uint32_t source)
 	const struct table *table = routes->table;
 	struct search search;
 	uint16_t *chain;
-	uint32_t peer;
 
 	if (routes->searched > SEARCH_MAX / 2 ||
 	    !search_begin(
 		&search, table, &table->graphs[ROUTES_ESTABLISHED], source))
 		return NULL;
-	if ((chain = calloc(table->npeers, sizeof(*chain))) != NULL) {
-		/* Set all entries to CHAIN_END. */
-		memset(chain, 0xff, table->npeers * sizeof(*chain));
-		do {
-			for (peer = set_next(search.level, search.words, 0);
-			    peer != NOBODY; peer = set_next(search.level,
-						search.words, peer + 1))
-				expand_chain(
-				    &search, peer, chain, peer != table->self);
-		} while (search_next_level(&search));
-	}
-	/* expand_chain() reads each set of edges twice. */
+	if ((chain = calloc(table->npeers, sizeof(*chain))) != NULL)
+		chain_fill(table, &search, chain);
+	/* chain_fill() reads each set of edges twice. */
 	routes->searched += 2 * search.scanned;
 	search_end(&search);
 	return chain;
@@ -736,12 +807,12 @@ uint64_t
 routes_unicast(const struct routes *routes, enum routes_graph g, uint64_t name)
 {
 	const struct table *table = routes->table;
-	uint32_t peer;
+	uint32_t peer, hop;
 
-	if (table == NULL || (peer = table_find(table, name)) == NOBODY ||
-	    (peer = table->graphs[g].next[peer]) == NOBODY)
+	if (table == NULL || (peer = table_find(table, name)) == NOBODY)
 		return PEERNAME_UNKNOWN;
-	return table->names[peer];
+	hop = table->graphs[g].next[peer];
+	return hop == NOBODY ? PEERNAME_UNKNOWN : table->names[hop];
 }
 
 /*
@@ -775,7 +846,8 @@ hop_weights(const struct table *table, uint64_t except, uint32_t *weights,
 
 	*reached = 0;
 	for (uint32_t i = 0; i < table->npeers; i++) {
-		*reached += set_has(graph->reached, i);
+		if (set_has(graph->reached, i))
+			(*reached)++;
 		if (graph->next[i] == NOBODY ||
 		    table->names[graph->next[i]] == except)
 			continue;

@@ -73,6 +73,12 @@ static void merge_record(
     struct topology *, struct topology_peer *, struct topology_record *);
 static void merge_apply(struct merge *, struct topology_update *);
 static const char *prepare_and_apply(struct merge *, struct topology_update *);
+static bool conn_unchanged(
+    const struct topology_conn *, const struct topology_conn *);
+static bool record_fits(const struct topology *, const struct topology_peer *,
+    const struct topology_record *);
+static void accept_record(
+    struct merge *, struct topology_peer *, struct topology_record *);
 
 /*
  * If gossip has a newer record of this host than our own, raises our version
@@ -162,10 +168,15 @@ static bool
 record_hostile(const struct merge *merge, const struct topology_peer *peer,
     const struct topology_record *record)
 {
-	return record->version >= VERSION_LIMIT ||
-	    (peer != NULL && (peer->uid != 0 || peer->version != 0) &&
-		record->name != merge->from &&
-		far_ahead(record->version, peer->version));
+	if (record->version >= VERSION_LIMIT)
+		return true;
+	/* Without an earlier record, there is no version to compare with. */
+	if (peer == NULL || (peer->uid == 0 && peer->version == 0))
+		return false;
+	/* A neighbour is trusted about itself. */
+	if (record->name == merge->from)
+		return false;
+	return far_ahead(record->version, peer->version);
 }
 
 /* Returns true if the record is believable and does not describe this host. */
@@ -260,6 +271,15 @@ merge_prepare(struct merge *merge)
 	return error;
 }
 
+static bool
+conn_unchanged(
+    const struct topology_conn *conn, const struct topology_conn *old)
+{
+	return conn->established == old->established &&
+	    conn->outbound == old->outbound &&
+	    strcmp(conn->addr, old->addr) == 0;
+}
+
 /*
  * Sets, for each connection in the new record, the version in which it last
  * changed. Also remembers the connections that the new record no longer has.
@@ -287,11 +307,8 @@ set_conn_versions(struct topology_peer *peer,
 		}
 		conn = &record->conns[at++];
 		if (!record->from_delta)
-			conn->version = conn->established == old->established &&
-				conn->outbound == old->outbound &&
-				strcmp(conn->addr, old->addr) == 0
-			    ? old->version
-			    : version;
+			conn->version =
+			    conn_unchanged(conn, old) ? old->version : version;
 	}
 	while (at < record->nconns)
 		record->conns[at++].version = version;
@@ -350,6 +367,30 @@ merge_record(struct topology *topo, struct topology_peer *peer,
 	memcpy(peer->check, record->check, sizeof(peer->check));
 }
 
+/* Returns true if we have room for all connections of the record. */
+static bool
+record_fits(const struct topology *topo, const struct topology_peer *peer,
+    const struct topology_record *record)
+{
+	return !record->left_out &&
+	    topo->nedges - peer->nconns + record->nconns <= TOPOLOGY_EDGES_MAX;
+}
+
+/* Replaces our record of the peer, and keeps track of its short id. */
+static void
+accept_record(struct merge *merge, struct topology_peer *peer,
+    struct topology_record *record)
+{
+	const bool had_short_id = peer->has_short_id;
+
+	if (had_short_id &&
+	    (!record->has_short_id || peer->short_id != record->short_id))
+		merge->short_ids_changed = true;
+	merge_record(merge->topo, peer, record);
+	if (!had_short_id)
+		topology_short_id_claim(merge->topo, peer);
+}
+
 /*
  * Takes over the records that we want, and notes in "update" what became of
  * each record. The first rule that applies decides:
@@ -364,8 +405,6 @@ merge_record(struct topology *topo, struct topology_peer *peer,
 static void
 merge_apply(struct merge *merge, struct topology_update *update)
 {
-	bool had_short_id;
-
 	for (size_t i = 0; i < merge->count; i++) {
 		struct topology_record *record = &merge->records[i];
 		struct topology_peer *peer =
@@ -386,18 +425,10 @@ merge_apply(struct merge *merge, struct topology_update *update)
 			merge->contested = true;
 		if (peer == merge->topo->self) {
 			handle_own_record(merge->topo, record, update);
-		} else if (record->left_out ||
-		    merge->topo->nedges - peer->nconns + record->nconns >
-			TOPOLOGY_EDGES_MAX) {
+		} else if (!record_fits(merge->topo, peer, record)) {
 			merge->left_out++;
 		} else if (record_wanted(peer, record)) {
-			had_short_id = peer->has_short_id;
-			merge->short_ids_changed |= had_short_id &&
-			    (!record->has_short_id ||
-				peer->short_id != record->short_id);
-			merge_record(merge->topo, peer, record);
-			if (!had_short_id)
-				topology_short_id_claim(merge->topo, peer);
+			accept_record(merge, peer, record);
 			update->fresh[update->nfresh++] = record->name;
 		} else if (record->uid != 0 && record->uid != peer->uid &&
 		    peer->held == 0) {
