@@ -15,6 +15,8 @@
 
 #include "weaved/engine/names/table.h"
 
+/* time of deletion for an entry that is just being added or freed */
+#define DELETED_LONG_AGO 1
 #define TOMBSTONE_S 1800 /* how long a deleted entry is kept */
 /*
  * How far a version may be ahead of the time. The limit grows with the time, so
@@ -79,13 +81,19 @@ static void forget(struct names *, struct node *);
 static void set_tombstone(struct names *, struct node *, int64_t);
 static void enqueue(struct queue *, struct node *);
 static void change_own(struct names *, struct node *, int64_t);
-static bool is_known(const struct names *, const struct node *);
+static bool origin_is_known(const struct names *, const struct node *);
 static bool show(
     const struct names *, const struct node *, names_row *, void *);
 static void batch_flush(struct batch *);
 static void batch_add(struct batch *, const struct node *);
 static void send_queue(struct queue *, names_send *, void *, int64_t);
 static void merge_own(struct merge *, const struct name_entry *);
+static bool marks_primary(int64_t);
+static void lookup_addr(struct names *, uint32_t, names_row *, void *);
+static void lookup_name(struct names *, const char *, names_row *, void *);
+static bool outranks(const struct name_entry *, const struct name_entry *);
+static bool tombstone_expired(const struct name_entry *, int64_t);
+static void merge_other(struct merge *, const struct name_entry *);
 static entries_take merge_entry;
 
 RB_GENERATE_INTERNAL(
@@ -175,7 +183,7 @@ insert(struct names *names, const struct name_entry *entry)
 	if (node == NULL)
 		return NULL;
 	node->entry = *entry;
-	node->entry.tombstone = 1;
+	node->entry.tombstone = DELETED_LONG_AGO;
 	RB_INSERT(name_tree, &names->by_name, node);
 	if (entry->origin == names->self) {
 		LIST_INSERT_HEAD(&names->own, node, own);
@@ -188,7 +196,7 @@ insert(struct names *names, const struct name_entry *entry)
 static void
 forget(struct names *names, struct node *node)
 {
-	set_tombstone(names, node, 1);
+	set_tombstone(names, node, DELETED_LONG_AGO);
 	RB_REMOVE(name_tree, &names->by_name, node);
 	if (node->entry.origin == names->self) {
 		LIST_REMOVE(node, own);
@@ -210,13 +218,17 @@ set_tombstone(struct names *names, struct node *node, int64_t tombstone)
 	if (node->entry.tombstone != 0 && tombstone == 0) {
 		RB_INSERT(addr_tree, &names->by_addr, node);
 		RB_INSERT(ending_tree, &names->by_ending, node);
-		names->nlive += own;
-		names->changes += own;
+		if (own) {
+			names->nlive++;
+			names->changes++;
+		}
 	} else if (node->entry.tombstone == 0 && tombstone != 0) {
 		RB_REMOVE(addr_tree, &names->by_addr, node);
 		RB_REMOVE(ending_tree, &names->by_ending, node);
-		names->nlive -= own;
-		names->changes += own;
+		if (own) {
+			names->nlive--;
+			names->changes++;
+		}
 	}
 	node->entry.tombstone = tombstone;
 }
@@ -230,16 +242,23 @@ enqueue(struct queue *queue, struct node *node)
 }
 
 /*
- * Raises the version of one of our entries, and queues it for broadcast. Weave
- * Net's entries have no field that distinguishes a container's own name from
- * its aliases, so an odd version marks that name.
+ * Weave Net's entries have no field that distinguishes a container's own name
+ * from its aliases, so an odd version marks that name.
  */
+static bool
+marks_primary(int64_t version)
+{
+	return (version & 1) != 0;
+}
+
+/* Raises the version of one of our entries, and queues it for broadcast. */
 static void
 change_own(struct names *names, struct node *node, int64_t tombstone)
 {
 	set_tombstone(names, node, tombstone);
-	node->entry.version +=
-	    (node->entry.version & 1) == node->primary ? 2 : 1;
+	node->entry.version++;
+	if (marks_primary(node->entry.version) != node->primary)
+		node->entry.version++;
 	enqueue(&names->dirty, node);
 }
 
@@ -258,8 +277,9 @@ names_add(struct names *names, const struct ctl_name *name, int64_t wall)
 	strlcpy(entry.name, name->name, sizeof(entry.name));
 	node = find(names, &entry);
 	if (node == NULL || node->entry.tombstone != 0) {
-		if (names->nlive == NAMES_OWN_MAX ||
-		    (node == NULL && (node = insert(names, &entry)) == NULL))
+		if (names->nlive == NAMES_OWN_MAX)
+			return false;
+		if (node == NULL && (node = insert(names, &entry)) == NULL)
 			return false;
 		node->primary = name->primary != 0;
 		change_own(names, node, 0);
@@ -345,7 +365,7 @@ names_changes(const struct names *names)
 }
 
 static bool
-is_known(const struct names *names, const struct node *node)
+origin_is_known(const struct names *names, const struct node *node)
 {
 	return node->entry.origin == names->self ||
 	    names->known(node->entry.origin);
@@ -362,10 +382,10 @@ show(const struct names *names, const struct node *node, names_row *emit,
 	struct ctl_name row = {.peer = entry->origin,
 	    .addr = entry->addr,
 	    .pod = node->pod,
-	    .primary = (uint8_t)(entry->version & 1),
+	    .primary = marks_primary(entry->version),
 	    .local = entry->origin == names->self};
 
-	if (entry->tombstone != 0 || !is_known(names, node))
+	if (entry->tombstone != 0 || !origin_is_known(names, node))
 		return false;
 	strlcpy(row.id, entry->id, sizeof(row.id));
 	strlcpy(row.name, entry->name, sizeof(row.name));
@@ -373,27 +393,45 @@ show(const struct names *names, const struct node *node, names_row *emit,
 	return true;
 }
 
-void
-names_lookup(struct names *names, const char *name, uint32_t addr,
-    names_row *row, void *arg)
+static void
+lookup_addr(struct names *names, uint32_t addr, names_row *row, void *arg)
+{
+	struct node key = {.entry.addr = addr};
+	struct node *node = RB_NFIND(addr_tree, &names->by_addr, &key);
+	size_t n = 0;
+
+	while (
+	    node != NULL && node->entry.addr == addr && n < NAMES_FOUND_MAX) {
+		if (show(names, node, row, arg))
+			n++;
+		node = RB_NEXT(addr_tree, &names->by_addr, node);
+	}
+}
+
+static void
+lookup_name(struct names *names, const char *name, names_row *row, void *arg)
 {
 	struct node key = {0}, *node;
 	size_t n = 0;
 
-	if (name[0] == '\0') {
-		key.entry.addr = addr;
-		for (node = RB_NFIND(addr_tree, &names->by_addr, &key);
-		    node != NULL && addr != 0 && node->entry.addr == addr &&
-		    n < NAMES_FOUND_MAX;
-		    node = RB_NEXT(addr_tree, &names->by_addr, node))
-			n += show(names, node, row, arg);
-		return;
-	}
 	strlcpy(key.entry.name, name, sizeof(key.entry.name));
-	for (node = RB_NFIND(name_tree, &names->by_name, &key); node != NULL &&
-	    strcasecmp(node->entry.name, name) == 0 && n < NAMES_FOUND_MAX;
-	    node = RB_NEXT(name_tree, &names->by_name, node))
-		n += show(names, node, row, arg);
+	node = RB_NFIND(name_tree, &names->by_name, &key);
+	while (node != NULL && strcasecmp(node->entry.name, name) == 0 &&
+	    n < NAMES_FOUND_MAX) {
+		if (show(names, node, row, arg))
+			n++;
+		node = RB_NEXT(name_tree, &names->by_name, node);
+	}
+}
+
+void
+names_lookup(struct names *names, const char *name, uint32_t addr,
+    names_row *row, void *arg)
+{
+	if (name[0] != '\0')
+		lookup_name(names, name, row, arg);
+	else if (addr != 0)
+		lookup_addr(names, addr, row, arg);
 }
 
 void
@@ -413,8 +451,10 @@ names_lookup_below(
 
 		if (whole < len ||
 		    strcasecmp(
-			node->entry.name + whole - len, key.entry.name) != 0 ||
-		    show(names, node, row, arg))
+			node->entry.name + whole - len, key.entry.name) != 0)
+			return;
+		/* Only the first visible name is emitted. */
+		if (show(names, node, row, arg))
 			return;
 	}
 }
@@ -490,43 +530,57 @@ merge_own(struct merge *merge, const struct name_entry *theirs)
 	}
 }
 
-/*
- * Merges one received entry. For another host's name, the higher version wins,
- * and then the later deletion.
- */
+/* The higher version wins, and then the later deletion. */
+static bool
+outranks(const struct name_entry *a, const struct name_entry *b)
+{
+	if (a->version != b->version)
+		return a->version > b->version;
+	return a->tombstone > b->tombstone;
+}
+
+static bool
+tombstone_expired(const struct name_entry *entry, int64_t wall)
+{
+	return entry->tombstone != 0 && entry->tombstone < wall - TOMBSTONE_S;
+}
+
+/* Merges a received entry for another host's name. */
+static void
+merge_other(struct merge *merge, const struct name_entry *theirs)
+{
+	struct names *names = merge->names;
+	struct node *node;
+
+	if (theirs->tombstone > merge->wall + NAMES_CLOCK_S)
+		return;
+	node = find(names, theirs);
+	if (node == NULL) {
+		if (tombstone_expired(theirs, merge->wall))
+			return;
+		if (names->nothers == NAMES_OTHERS_MAX ||
+		    (node = insert(names, theirs)) == NULL) {
+			merge->full = true;
+			return;
+		}
+	} else if (!outranks(theirs, &node->entry))
+		return;
+	node->entry.version = theirs->version;
+	set_tombstone(names, node, theirs->tombstone);
+	enqueue(&merge->to_relay, node);
+}
+
 static void
 merge_entry(void *arg, const struct name_entry *theirs)
 {
 	struct merge *merge = arg;
-	struct names *names = merge->names;
-	struct node *node;
-	int order = 1; /* positive if their entry wins, as a new one does */
 
 	if (theirs->version > merge->wall + VERSION_AHEAD)
 		return;
-	if (theirs->origin == names->self) {
+	if (theirs->origin == merge->names->self)
 		merge_own(merge, theirs);
-		return;
-	}
-	if (theirs->tombstone > merge->wall + NAMES_CLOCK_S)
-		return;
-	if ((node = find(names, theirs)) != NULL)
-		order = theirs->version != node->entry.version
-		    ? ORDER(theirs->version, node->entry.version)
-		    : ORDER(theirs->tombstone, node->entry.tombstone);
-	else if (theirs->tombstone != 0 &&
-	    theirs->tombstone < merge->wall - TOMBSTONE_S)
-		return;
-	else if (names->nothers == NAMES_OTHERS_MAX ||
-	    (node = insert(names, theirs)) == NULL) {
-		merge->full = true;
-		return;
-	}
-	if (order > 0) {
-		node->entry.version = theirs->version;
-		set_tombstone(names, node, theirs->tombstone);
-		enqueue(&merge->to_relay, node);
-	}
+	else
+		merge_other(merge, theirs);
 }
 
 enum names_verdict
@@ -565,7 +619,7 @@ names_send_all(struct names *names, names_send *send, void *arg, int64_t wall)
 	struct node *node;
 
 	RB_FOREACH(node, name_tree, &names->by_name)
-		if (is_known(names, node))
+		if (origin_is_known(names, node))
 			batch_add(&batch, node);
 	batch_flush(&batch);
 }
@@ -577,16 +631,20 @@ names_sweep(struct names *names, int64_t wall)
 	struct node *node, *next;
 
 	RB_FOREACH_SAFE(node, name_tree, &names->by_name, next) {
-		bool own = node->entry.origin == names->self;
-		bool gone = node->entry.tombstone != 0 &&
-		    (node->entry.tombstone < wall - TOMBSTONE_S ||
-			(own && names->nown - names->nlive > NAMES_OWN_MAX));
+		bool gone = tombstone_expired(&node->entry, wall);
 
-		if (!own) {
+		if (node->entry.origin == names->self) {
+			size_t ndeleted = names->nown - names->nlive;
+
+			if (node->entry.tombstone != 0 &&
+			    ndeleted > NAMES_OWN_MAX)
+				gone = true;
+		} else {
 			bool missed_before = node->missed;
 
-			node->missed = !is_known(names, node);
-			gone = gone || (missed_before && node->missed);
+			node->missed = !origin_is_known(names, node);
+			if (missed_before && node->missed)
+				gone = true;
 		}
 		if (gone && !node->queued)
 			forget(names, node);
