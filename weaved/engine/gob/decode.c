@@ -24,7 +24,18 @@
 #define WIRE_ENCODER 5
 #define WIRE_FIELDS 7
 
-#define USER_ID_MIN 64
+/* Field numbers in the structure that defines one kind of type. */
+#define DEF_COMMON 1 /* CommonType, in all kinds */
+#define DEF_ELEM 2 /* element type of an array or slice */
+#define DEF_KEY 2 /* key type of a map */
+#define DEF_MEMBERS 2 /* fields of a structure */
+#define DEF_FIELDS 3 /* last: length of an array, or element type of a map */
+
+/* Field numbers in CommonType and in fieldType: a name, then a type id. */
+#define NAMED_NAME 1
+#define NAMED_FIELDS 2
+
+#define USER_ID_MIN 64 /* lower type ids are reserved for built-in types */
 
 static bool read_uint(struct gob_decoder *, uint64_t *);
 static bool read_int(struct gob_decoder *, int64_t *);
@@ -49,6 +60,8 @@ static bool skip_struct(
     struct gob_decoder *, const struct gob_type *, unsigned);
 static bool skip_elems(struct gob_decoder *, const struct gob_type *, unsigned);
 static bool skip_interface(struct gob_decoder *);
+static bool begin_value(
+    struct gob_decoder *, const struct gob_schema *, int64_t, struct gob_ref *);
 
 const struct gob_schema gob_bool = {.kind = GOB_BOOL};
 const struct gob_schema gob_int = {.kind = GOB_INT};
@@ -177,10 +190,7 @@ define(struct gob_decoder *dec, int64_t id)
 	return true;
 }
 
-/*
- * Reads the structure for one kind of type. It has at most 3 fields: field 1 is
- * always CommonType, and define_part() reads the others.
- */
+/* Reads the structure that defines one kind of type. */
 static bool
 define_as(struct gob_decoder *dec, struct gob_type *type, uint64_t kind)
 {
@@ -192,34 +202,33 @@ define_as(struct gob_decoder *dec, struct gob_type *type, uint64_t kind)
 	    [WIRE_ENCODER + 1] = GOB_OPAQUE,
 	    [WIRE_ENCODER + 2] = GOB_OPAQUE};
 	uint64_t number = 0;
+	bool ok;
 
 	type->kind = kinds[kind];
 	for (;;) {
-		if (!read_delta(dec, &number, 3))
+		if (!read_delta(dec, &number, DEF_FIELDS))
 			return false;
 		if (number == 0)
 			return true;
-		if (number == 1 ? !define_common(dec)
-				: !define_part(dec, type, number))
+		if (number == DEF_COMMON)
+			ok = define_common(dec);
+		else
+			ok = define_part(dec, type, number);
+		if (!ok)
 			return false;
 	}
 }
 
-/* Skips CommonType: a name that is not needed, and the id, which is known. */
+/*
+ * Skips CommonType, which has the same layout as a member: a name that is not
+ * needed, and the id, which is known.
+ */
 static bool
 define_common(struct gob_decoder *dec)
 {
-	uint64_t number = 0;
-	int64_t id;
+	struct gob_member ignored;
 
-	for (;;) {
-		if (!read_delta(dec, &number, 2))
-			return false;
-		if (number == 0)
-			return true;
-		if (number == 1 ? !skip_bytes(dec) : !read_int(dec, &id))
-			return false;
-	}
+	return define_member(dec, &ignored);
 }
 
 /*
@@ -233,17 +242,18 @@ define_part(struct gob_decoder *dec, struct gob_type *type, uint64_t number)
 
 	switch (type->kind) {
 	case GOB_ARRAY:
-		if (number == 2)
+		if (number == DEF_ELEM)
 			return read_int(dec, &type->elem);
 		return read_int(dec, &len);
 	case GOB_SLICE:
-		if (number == 2)
+		if (number == DEF_ELEM)
 			return read_int(dec, &type->elem);
 		break;
 	case GOB_MAP:
-		return read_int(dec, number == 2 ? &type->key : &type->elem);
+		return read_int(
+		    dec, number == DEF_KEY ? &type->key : &type->elem);
 	case GOB_STRUCT:
-		if (number == 2)
+		if (number == DEF_MEMBERS)
 			return define_members(dec, type);
 		break;
 	default:
@@ -269,21 +279,24 @@ define_members(struct gob_decoder *dec, struct gob_type *type)
 	return true;
 }
 
-/* Reads one field of a structure's definition: 1 is its name, 2 its type id. */
+/* Reads one field of a structure's definition: its name and its type id. */
 static bool
 define_member(struct gob_decoder *dec, struct gob_member *member)
 {
 	uint64_t number = 0;
+	bool ok;
 
 	memset(member, 0, sizeof(*member));
 	for (;;) {
-		if (!read_delta(dec, &number, 2))
+		if (!read_delta(dec, &number, NAMED_FIELDS))
 			return false;
 		if (number == 0)
 			return true;
-		if (number == 1
-			? !gob_decode_bytes(dec, &member->name, &member->len)
-			: !read_int(dec, &member->id))
+		if (number == NAMED_NAME)
+			ok = gob_decode_bytes(dec, &member->name, &member->len);
+		else
+			ok = read_int(dec, &member->id);
+		if (!ok)
 			return false;
 	}
 }
@@ -402,6 +415,24 @@ gob_decode_init(struct gob_decoder *dec, const uint8_t *data, size_t len)
 	dec->ntypes = dec->nfields = 0;
 }
 
+/* Checks the type of a top-level value, and sets *ref for reading the value. */
+static bool
+begin_value(struct gob_decoder *dec, const struct gob_schema *schema,
+    int64_t id, struct gob_ref *ref)
+{
+	uint64_t zero = 0;
+
+	if (!check_top(dec, schema, id))
+		return false;
+	/* A value that is not a structure begins with a 0. */
+	if (schema->kind != GOB_STRUCT)
+		read_uint(dec, &zero);
+	if (zero != 0)
+		gob_decode_refuse(dec, "corrupt value");
+	*ref = (struct gob_ref){.id = id, .schema = schema};
+	return dec->error == NULL;
+}
+
 /*
  * A message of length 0 ends the stream. So does the end of the data, except
  * directly after a definition, where it is an error.
@@ -410,13 +441,14 @@ int
 gob_decode_next(struct gob_decoder *dec, const struct gob_schema *schema,
     struct gob_ref *ref)
 {
-	uint64_t len, zero = 0;
-	int64_t id = 0;
+	bool after_definition = false;
+	uint64_t len;
+	int64_t id;
 
 	while (dec->error == NULL) {
 		dec->p = dec->limit;
 		dec->limit = dec->end;
-		if (dec->p == dec->end && id == 0)
+		if (dec->p == dec->end && !after_definition)
 			return 0;
 		if (!read_uint(dec, &len))
 			break;
@@ -431,24 +463,14 @@ gob_decode_next(struct gob_decoder *dec, const struct gob_schema *schema,
 		dec->limit = dec->p + len;
 		if (!read_int(dec, &id))
 			break;
-		/*
-		 * A positive id begins a value, a negative one a definition. A
-		 * value that is not a structure begins with a 0.
-		 */
-		if (id > 0) {
-			if (!check_top(dec, schema, id))
-				break;
-			if (schema->kind != GOB_STRUCT)
-				read_uint(dec, &zero);
-			if (zero != 0)
-				gob_decode_refuse(dec, "corrupt value");
-			*ref = (struct gob_ref){.id = id, .schema = schema};
-			return dec->error == NULL ? 1 : -1;
-		}
+		/* A positive id begins a value, a negative one a definition. */
+		if (id > 0)
+			return begin_value(dec, schema, id, ref) ? 1 : -1;
 		if (id == INT64_MIN || !define(dec, -id))
 			gob_decode_refuse(dec, "bad type id");
 		else if (dec->p != dec->limit)
 			gob_decode_refuse(dec, "extra data in a definition");
+		after_definition = true;
 	}
 	return -1;
 }
