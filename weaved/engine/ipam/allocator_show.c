@@ -29,6 +29,7 @@ static void show_pending(const struct ipam *, ipam_emit, void *);
 static void show_addresses(const struct ipam *, ipam_emit, void *);
 static void show_counters(const struct ipam *, ipam_emit, void *);
 static void escape(char *, size_t, const char *);
+static bool smaller_subnet_is_full(const struct ipam *);
 
 /* Makes text from the network safe to print. */
 static void
@@ -81,7 +82,8 @@ count_waiting(const struct ipam *ipam, enum request_kind kind)
 	size_t n = 0;
 
 	TAILQ_FOREACH(request, &ipam->waiting, entry)
-		n += request->kind == kind;
+		if (request->kind == kind)
+			n++;
 	return n;
 }
 
@@ -139,6 +141,16 @@ show_ipam(const struct ipam *ipam, ipam_emit emit, void *arg)
 	emit(arg, CTL_IPAM, &row, sizeof(row));
 }
 
+/* Returns true if the default subnet is full, and only a part of the range. */
+static bool
+smaller_subnet_is_full(const struct ipam *ipam)
+{
+	if (ipam->left || ipam->conf.host_ranges)
+		return false;
+	return ipam->conf.subnet.len > ipam->conf.range.len &&
+	    ipam_subnet_is_full(ipam);
+}
+
 void
 ipam_findings(
     const struct ipam *ipam, finding_take *take, void *arg, uint64_t now)
@@ -155,9 +167,7 @@ ipam_findings(
 		reason_set(&list[n++], wait);
 	else if (!ipam->left && split_brain_lost(ipam, &list[n], now))
 		n++;
-	else if (!ipam->left && !ipam->conf.host_ranges &&
-	    ipam->conf.subnet.len > ipam->conf.range.len &&
-	    ipam_subnet_is_full(ipam))
+	else if (smaller_subnet_is_full(ipam))
 		reason_set_detail(&list[n++], CAUSE_SUBNET_FULL, "%s",
 		    subnet_format(ipam->conf.subnet, subnet));
 	if (n == 0 && requests_would_fail(ipam, now))

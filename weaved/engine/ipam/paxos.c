@@ -24,7 +24,7 @@ static bool accept_value(struct paxos_claims *, const struct paxos_claims *);
 static int claims_update(struct paxos_claims *, const struct paxos_claims *);
 static bool claims_copy(struct paxos_table *, const struct paxos_claims *);
 static int promise_highest(struct paxos *);
-static bool decide(struct paxos *, struct paxos_claims *);
+static bool accept_own_proposal(struct paxos *, struct paxos_claims *);
 static bool propose_members(const struct paxos *, struct paxos_claims *);
 static const struct paxos_claims *promised_best(
     const struct paxos *, const struct paxos_proposal *, size_t *);
@@ -287,7 +287,7 @@ paxos_think(struct paxos *paxos)
 	before = own->accepted;
 	if (proposal_equal(&own->accepted, &own->promise))
 		return changed;
-	if (!decide(paxos, own))
+	if (!accept_own_proposal(paxos, own))
 		return -1;
 	other = accepted_as(paxos, &own->promise);
 	if (other != NULL && other != own) {
@@ -295,7 +295,7 @@ paxos_think(struct paxos *paxos)
 			return -1;
 		own->accepted = own->promise;
 	}
-	return changed || !proposal_equal(&own->accepted, &before);
+	return proposal_equal(&own->accepted, &before) ? changed : 1;
 }
 
 /*
@@ -329,10 +329,11 @@ promise_highest(struct paxos *paxos)
  * and accepts the proposal on this host. Returns false if memory is short.
  */
 static bool
-decide(struct paxos *paxos, struct paxos_claims *own)
+accept_own_proposal(struct paxos *paxos, struct paxos_claims *own)
 {
 	const struct paxos_claims *best;
 	size_t promised;
+	bool ok;
 
 	if (paxos->quorum == 0 ||
 	    node_compare(&own->promise.proposer, &paxos->self) != 0)
@@ -340,8 +341,11 @@ decide(struct paxos *paxos, struct paxos_claims *own)
 	best = promised_best(paxos, &own->promise, &promised);
 	if (promised < paxos->quorum)
 		return true;
-	if (best != NULL ? !accept_value(own, best)
-			 : !propose_members(paxos, own))
+	if (best != NULL)
+		ok = accept_value(own, best);
+	else
+		ok = propose_members(paxos, own);
+	if (!ok)
 		return false;
 	own->accepted = own->promise;
 	return true;
@@ -383,10 +387,10 @@ promised_best(const struct paxos *paxos, const struct paxos_proposal *promise,
 		if (!proposal_equal(&claims->promise, promise))
 			continue;
 		(*promised)++;
-		if (claims->accepted.round != 0 &&
-		    (best == NULL ||
-			proposal_compare(&claims->accepted, &best->accepted) >
-			    0))
+		if (claims->accepted.round == 0)
+			continue;
+		if (best == NULL ||
+		    proposal_compare(&claims->accepted, &best->accepted) > 0)
 			best = claims;
 	}
 	return best;
