@@ -36,6 +36,7 @@ static size_t find_position(const struct snoop *, struct ipaddr);
 static igmp_record take_record;
 static void query_periodically(struct snoop *, snoop_query *, uint64_t);
 static void step(struct snoop *, snoop_query *, uint64_t);
+static void set_state(struct snoop *, enum ctl_snooping);
 
 void
 snoop_start(struct snoop *snoop, uint64_t now)
@@ -141,17 +142,20 @@ bool
 snoop_frame(
     struct snoop *snoop, const struct frame *frame, bool local, uint64_t now)
 {
-	const bool learns = local && now >= snoop->router_until;
+	const bool router_here = now < snoop->router_until;
+	const bool router_anywhere = now < snoop->any_router_until;
+	const bool learns = local && !router_here;
 	struct reading reading = {snoop, now};
 
 	switch (igmp_read(frame, learns ? take_record : NULL, &reading)) {
 	case IGMP_REPORT:
 		/* Pass a report only if a router may be where it is going. */
-		return now <
-		    (local ? snoop->any_router_until : snoop->router_until);
+		return local ? router_anywhere : router_here;
 	case IGMP_ROUTER:
-		snoop->changed |= now >=
-		    (local ? snoop->router_until : snoop->any_router_until);
+		if (local && !router_here)
+			snoop->changed = true;
+		if (!local && !router_anywhere)
+			snoop->changed = true;
 		snoop->any_router_until = now + SNOOP_ROUTER_TIME;
 		if (local)
 			snoop->router_until = snoop->any_router_until;
@@ -170,7 +174,8 @@ snoop_router_rumour(struct snoop *snoop, uint64_t now)
 {
 	uint64_t until = snoop->started + SNOOP_ROUTER_TIME;
 
-	snoop->changed |= now < until && now >= snoop->router_until;
+	if (now < until && now >= snoop->router_until)
+		snoop->changed = true;
 	snoop->router_until = MAX(snoop->router_until, until);
 	snoop->any_router_until = MAX(snoop->any_router_until, until);
 }
@@ -213,9 +218,12 @@ step(struct snoop *snoop, snoop_query *query, uint64_t now)
 	for (size_t i = 0; i < snoop->n; i++) {
 		struct snoop_group group = snoop->groups[i];
 
-		if (group.steps > 0 && --group.steps == 0)
+		if (group.steps == 1) /* its probe ends without an answer */
 			continue;
-		unfinished |= group.steps > 0;
+		if (group.steps > 0) {
+			group.steps--;
+			unfinished = true;
+		}
 		snoop->groups[kept++] = group;
 	}
 	snoop->changed |= kept < snoop->n;
@@ -229,15 +237,20 @@ step(struct snoop *snoop, snoop_query *query, uint64_t now)
 	snoop->step_due = unfinished ? now + SNOOP_STEP : UINT64_MAX;
 }
 
+static void
+set_state(struct snoop *snoop, enum ctl_snooping state)
+{
+	if (snoop->state != state)
+		snoop->changed = true;
+	snoop->state = state;
+}
+
 uint64_t
 snoop_tick(struct snoop *snoop, snoop_query *query, uint64_t now)
 {
-	enum ctl_snooping state = CTL_SNOOPING_ON;
-
 	/* Send no queries, because some routers would then stop theirs. */
 	if (now < snoop->router_until) {
-		snoop->changed |= snoop->state != CTL_SNOOPING_ROUTER;
-		snoop->state = CTL_SNOOPING_ROUTER;
+		set_state(snoop, CTL_SNOOPING_ROUTER);
 		snoop->n = 0;
 		return snoop->router_until;
 	}
@@ -249,10 +262,10 @@ snoop_tick(struct snoop *snoop, snoop_query *query, uint64_t now)
 	if (now >= snoop->step_due)
 		step(snoop, query, now);
 	if (now < snoop->full_until)
-		state = CTL_SNOOPING_FULL;
+		set_state(snoop, CTL_SNOOPING_FULL);
 	else if (snoop->learning > 0)
-		state = CTL_SNOOPING_LEARNING;
-	snoop->changed |= state != snoop->state;
-	snoop->state = state;
+		set_state(snoop, CTL_SNOOPING_LEARNING);
+	else
+		set_state(snoop, CTL_SNOOPING_ON);
 	return MIN(snoop->periodic_due, snoop->step_due);
 }
