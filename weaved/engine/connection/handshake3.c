@@ -2,8 +2,7 @@
  * The state machine of the version 3 handshake (handshake3.h).
  *
  * hs->header and hs->hello are indexed by role: 0 for the side that dialled, 1
- * for the side that accepted. So [!hs->outbound] is what we send, and
- * [hs->outbound] is what the peer sent.
+ * for the side that accepted. own_role() and peer_role() return the indices.
  */
 #include <string.h>
 
@@ -30,6 +29,8 @@ typedef unsigned handshake3_action(
 
 static unsigned close_with(struct handshake3 *, enum handshake3_reason);
 static unsigned reject_with(struct handshake3 *, enum handshake3_reason);
+static size_t own_role(const struct handshake3 *);
+static size_t peer_role(const struct handshake3 *);
 static handshake3_action do_begin, do_header, do_hello, do_share, do_answer,
     do_confirm, do_started, do_finished, do_refused, do_sealed, do_joined,
     do_reject, do_timeout, do_hangup, do_hangup_late;
@@ -91,6 +92,18 @@ static const enum cause causes[HANDSHAKE3_REASON_MAX] = {
     [HANDSHAKE3_HUNG_UP_LATE] = CAUSE_CLOSED_FEATURES,
 };
 
+static size_t
+own_role(const struct handshake3 *hs)
+{
+	return hs->outbound ? HELLO_INITIATOR : HELLO_RESPONDER;
+}
+
+static size_t
+peer_role(const struct handshake3 *hs)
+{
+	return hs->outbound ? HELLO_RESPONDER : HELLO_INITIATOR;
+}
+
 void
 handshake3_init(struct handshake3 *hs, bool outbound, uint64_t name,
     const uint8_t header[KX3_HEADER_LEN], const uint8_t nonce[HELLO_NONCE_LEN])
@@ -108,7 +121,7 @@ handshake3_init(struct handshake3 *hs, bool outbound, uint64_t name,
 void
 handshake3_offer(struct handshake3 *hs, uint32_t flag)
 {
-	hello_offer(hs->hello[!hs->outbound], flag);
+	hello_offer(hs->hello[own_role(hs)], flag);
 }
 
 void
@@ -117,8 +130,8 @@ handshake3_offer_key(struct handshake3 *hs, const uint8_t key[HELLO_KEY_LEN])
 	if (sodium_is_zero(key, HELLO_KEY_LEN))
 		return;
 	handshake3_offer(hs, HELLO_KEY);
-	memcpy(hs->hello[!hs->outbound] + HELLO_LEN, key, HELLO_KEY_LEN);
-	hs->hello_len[!hs->outbound] = HELLO_LEN + HELLO_KEY_LEN;
+	memcpy(hs->hello[own_role(hs)] + HELLO_LEN, key, HELLO_KEY_LEN);
+	hs->hello_len[own_role(hs)] = HELLO_LEN + HELLO_KEY_LEN;
 }
 
 bool
@@ -199,7 +212,7 @@ reject_with(struct handshake3 *hs, enum handshake3_reason reason)
 static unsigned
 do_begin(struct handshake3 *hs, const uint8_t *data, size_t len)
 {
-	memcpy(hs->out, hs->header[!hs->outbound], KX3_HEADER_LEN);
+	memcpy(hs->out, hs->header[own_role(hs)], KX3_HEADER_LEN);
 	hs->out_len = KX3_HEADER_LEN;
 	hs->state = HANDSHAKE3_HEADER;
 	return HANDSHAKE3_SEND;
@@ -210,9 +223,9 @@ do_header(struct handshake3 *hs, const uint8_t *data, size_t len)
 {
 	if (len != KX3_HEADER_LEN)
 		return close_with(hs, HANDSHAKE3_MALFORMED);
-	memcpy(hs->header[hs->outbound], data, KX3_HEADER_LEN);
-	hs->out_len = hs->hello_len[!hs->outbound];
-	memcpy(hs->out, hs->hello[!hs->outbound], hs->out_len);
+	memcpy(hs->header[peer_role(hs)], data, KX3_HEADER_LEN);
+	hs->out_len = hs->hello_len[own_role(hs)];
+	memcpy(hs->out, hs->hello[own_role(hs)], hs->out_len);
 	hs->state = HANDSHAKE3_HELLO;
 	return HANDSHAKE3_SEND;
 }
@@ -220,7 +233,7 @@ do_header(struct handshake3 *hs, const uint8_t *data, size_t len)
 static unsigned
 do_hello(struct handshake3 *hs, const uint8_t *data, size_t len)
 {
-	size_t theirs = hs->outbound ? HELLO_RESPONDER : HELLO_INITIATOR;
+	size_t theirs = peer_role(hs);
 	struct hello hello;
 
 	if (!hello_get(data, len, &hello) || hello.role != theirs)
