@@ -21,6 +21,7 @@
 /* All times are in ms. */
 #define STALL 600 /* a probe unanswered for this long suggests a dead path */
 #define WATCH_PAUSE 200 /* between later checks of the kernel's state */
+#define WATCH_PAUSE_LATE 1000 /* the same, once the probe has timed out */
 #define ALARM_PAUSE 5000 /* rate limit of failover_alarm() */
 /*
  * A connection that has stalled for this long ends if other hosts reach its
@@ -85,7 +86,11 @@ struct failover {
 	uint64_t not_before[ADDRESSES_MAX];
 	uint32_t pause[ADDRESSES_MAX];
 	uint16_t round_mask; /* bit n: this round dials the n-th address */
-	size_t next; /* the pair to dial next, see next_pair() */
+	/*
+	 * The pair to dial next. next_from is 0 for the source that the kernel
+	 * chooses, and n + 1 for our n-th address. next_to is an index of "to".
+	 */
+	size_t next_from, next_to;
 	uint32_t conn; /* the connection that we made last */
 };
 
@@ -102,6 +107,8 @@ static bool is_alternative(
 static bool next_pair(
     const struct paths *, struct failover *, struct imsg_dial *, uint64_t);
 static void dial_next(struct paths *, struct failover *, uint64_t);
+static bool may_dial(
+    const struct paths *, const struct failover *, size_t, uint64_t);
 
 static void
 failover_free(struct paths *paths, struct failover *failover)
@@ -201,11 +208,12 @@ must_end(const struct paths *paths, struct connection *conn, uint64_t now)
 
 	if (!path->has_fallback)
 		return false;
-	return topology_conn_find(conn->peer_record, paths->conf->name) ==
-	    NULL ||
-	    (conn->by_tcp && connection_silent(conn, now)) ||
-	    (path->sends_addresses && now >= path->stalled + STALL_MAX &&
-		is_relayed(paths, conn->features.name));
+	if (topology_conn_find(conn->peer_record, paths->conf->name) == NULL)
+		return true;
+	if (conn->by_tcp && connection_silent(conn, now))
+		return true;
+	return path->sends_addresses && now >= path->stalled + STALL_MAX &&
+	    is_relayed(paths, conn->features.name);
 }
 
 /*
@@ -254,8 +262,8 @@ failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 		connection_close_later(conn, CAUSE_SILENT);
 	if (conn->probe_deadline == 0)
 		return UINT64_MAX;
-	/* Check less often once the probe has timed out. */
-	return now + (now < conn->probe_deadline ? 1 : 5) * WATCH_PAUSE;
+	return now +
+	    (now < conn->probe_deadline ? WATCH_PAUSE : WATCH_PAUSE_LATE);
 }
 
 /* Returns true if the peer has a working connection again, or if we give up. */
@@ -292,7 +300,8 @@ is_alternative(
 	size_t count = 0;
 
 	for (size_t i = 0; i < own->count; i++)
-		count += ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(to);
+		if (ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(to))
+			count++;
 	return count > 1 && ipaddr_is_ipv4(from) == ipaddr_is_ipv4(to);
 }
 
@@ -311,40 +320,53 @@ begin_round(struct failover *failover, uint64_t now)
 	}
 }
 
+/* Returns true if this round may dial the peer's address with this index. */
+static bool
+may_dial(const struct paths *paths, const struct failover *failover, size_t to,
+    uint64_t now)
+{
+	if ((failover->round_mask & (1u << to)) == 0)
+		return false;
+	/*
+	 * The addresses after the first come from the peer. Check them again,
+	 * because a reload may have forbidden them.
+	 */
+	if (to > 0 && !offer_allows(paths, failover->to.at[to]))
+		return false;
+	return ratelimit_wait(failover->ratelimit[to], HANDSHAKE_CREDIT, now) ==
+	    0;
+}
+
 /*
  * Writes the round's next pair of addresses to *dial. Returns false at the end
  * of a round.
- *
- * failover->next is from * failover->to.count + to. "to" is the index of the
- * peer's address. "from" is 0 for the source that the kernel chooses, and n + 1
- * for our n-th address. The peer's addresses after the first come from the
- * peer, so they are checked again: a reload may have forbidden them.
  */
 static bool
 next_pair(const struct paths *paths, struct failover *failover,
     struct imsg_dial *dial, uint64_t now)
 {
 	const struct addresses *own = &paths->offer.own;
-	size_t from, to;
 
-	if (failover->next == 0)
+	if (failover->next_from == 0 && failover->next_to == 0)
 		begin_round(failover, now);
-	while ((from = failover->next / failover->to.count) <= own->count) {
-		to = failover->next++ % failover->to.count;
+	while (failover->next_from <= own->count) {
+		const size_t from = failover->next_from, to = failover->next_to;
+
+		if (++failover->next_to == failover->to.count) {
+			failover->next_to = 0;
+			failover->next_from++;
+		}
 		*dial = (struct imsg_dial){
 		    DIALER_IDS + ADDRESSES_MAX * failover->id + (uint32_t)to,
 		    failover->to.at[to], .brief = 1};
 		if (from > 0)
 			dial->from = own->at[from - 1].addr;
-		if ((failover->round_mask >> to & 1) != 0 &&
-		    (to == 0 || offer_allows(paths, dial->to)) &&
-		    ratelimit_wait(
-			failover->ratelimit[to], HANDSHAKE_CREDIT, now) == 0 &&
-		    (from == 0 ||
-			is_alternative(own, dial->from, dial->to.addr)))
+		if (!may_dial(paths, failover, to, now))
+			continue;
+		if (from == 0 || is_alternative(own, dial->from, dial->to.addr))
 			return true;
 	}
-	failover->next = 0;
+	failover->next_from = failover->next_to = 0;
 	return false;
 }
 
@@ -365,10 +387,10 @@ dial_next(struct paths *paths, struct failover *failover, uint64_t now)
 	} else if (is_relayed(paths, failover->peer) &&
 	    now >= failover->began + STALL_MAX)
 		failover->due = now + PAUSE_RELAYED;
+	else if (now < failover->began + FAST_RETRY_AGE)
+		failover->due = now + PAUSE_FIRST;
 	else
-		failover->due = now +
-		    (now < failover->began + FAST_RETRY_AGE ? PAUSE_FIRST
-							    : PAUSE_LATER);
+		failover->due = now + PAUSE_LATER;
 }
 
 uint64_t

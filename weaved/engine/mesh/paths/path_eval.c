@@ -38,6 +38,14 @@
 /* consecutive lost checks that fail the hold-down */
 #define HOLD_DOWN_MISSING 4
 
+/* The rank of a pair of addresses; lower is better. */
+enum pair_rank {
+	PAIR_PREFERRED, /* both ends prefer their address, and no NAT is used */
+	PAIR_THROUGH_NAT, /* both ends prefer their address */
+	PAIR_ONE_BACKUP, /* one end uses a backup address */
+	PAIR_TWO_BACKUPS
+};
+
 struct candidate {
 	struct punch_pair pair;
 	uint8_t number; /* the peer's number for the pair */
@@ -57,13 +65,55 @@ struct path_eval {
 };
 
 static struct candidate *find(struct path_eval *, struct punch_pair);
-static unsigned rank(
+static enum pair_rank rank(
     const struct paths *, struct connection *, const struct candidate *);
 static bool is_better(const struct paths *, struct connection *,
     const struct candidate *, const struct candidate *, bool);
 static const struct candidate *choose(
     const struct paths *, struct connection *, const struct estimates *);
 static void send_round(struct paths *, struct connection *, uint64_t);
+static uint64_t due_after(const struct punch *, uint64_t, uint64_t);
+static uint64_t due_on_backup(
+    const struct punch *, const struct estimates *, uint64_t);
+static bool is_active_and_poor(const struct estimates *, uint64_t);
+static bool competes(const struct path_eval *, const struct candidate *);
+
+/*
+ * Returns the end of this pause after the last evaluation, or "now" if there
+ * has been no evaluation yet.
+ */
+static uint64_t
+due_after(const struct punch *punch, uint64_t pause, uint64_t now)
+{
+	return punch->path_eval_ended == 0 ? now
+					   : punch->path_eval_ended + pause;
+}
+
+/* Does the work of path_eval_due() while we use a backup address. */
+static uint64_t
+due_on_backup(
+    const struct punch *punch, const struct estimates *estimates, uint64_t now)
+{
+	const bool idle = now >= estimates->active + FLOWING;
+
+	/*
+	 * An idle path waits for PAUSE_LONG. Poll meanwhile, because incoming
+	 * frames do not trigger a call.
+	 */
+	if (idle && now >= punch->path_eval_ended + PAUSE_BACKUP &&
+	    now < punch->path_eval_ended + PAUSE_LONG)
+		return now + PAUSE_BACKUP;
+	return due_after(punch, PAUSE_BACKUP, now);
+}
+
+/* Returns true if frames flow on a path that is slow or lossy. */
+static bool
+is_active_and_poor(const struct estimates *estimates, uint64_t now)
+{
+	return now < estimates->active + FLOWING &&
+	    (estimate_floor(&estimates->direct) > ESTIMATE_NEAR ||
+		estimate_lossy(&estimates->direct));
+}
 
 /*
  * Only a working path is evaluated. In these cases, the first evaluation is due
@@ -83,8 +133,10 @@ path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 	const struct path *path = path_of(conn);
 	const struct punch *punch = &path->punch;
 	bool has_frames = punch->wanted != 0 && now < punch->wanted + FLOWING;
+	bool is_first = punch->path_eval_ended == 0;
+	bool one_address_each =
+	    paths->offer.own.count == 1 && path->addresses.count == 1;
 	struct estimates estimates;
-	uint64_t pause;
 
 	if (!path_measure(paths, conn, &estimates, now) || !conn->overlay_up ||
 	    conn->suspicion != CAUSE_NONE)
@@ -93,38 +145,16 @@ path_eval_due(struct paths *paths, struct connection *conn, uint64_t now)
 	if (!punch_has_checks(conn) || paths->offer.own.count == 0 ||
 	    path->addresses.count == 0)
 		return UINT64_MAX;
-	/*
-	 * Choose the pause; UINT64_MAX means that we have no reason to
-	 * evaluate.
-	 */
-	if (preferred_src_is_backup(paths, conn, estimates.local)) {
-		/*
-		 * Incoming frames do not trigger a call, so poll again later.
-		 */
-		if (now >= punch->path_eval_ended + PAUSE_BACKUP &&
-		    now >= estimates.active + FLOWING &&
-		    now < punch->path_eval_ended + PAUSE_LONG)
-			return now + PAUSE_BACKUP;
-		pause = PAUSE_BACKUP;
-	} else if (paths->offer.own.count + path->addresses.count == 2)
-		/* Each end has one address, so only a NAT offers a choice. */
-		pause = conn->outbound && punch_is_between_nats(paths, conn)
-		    ? PAUSE_LONG
+	if (preferred_src_is_backup(paths, conn, estimates.local))
+		return due_on_backup(punch, &estimates, now);
+	if (!one_address_each && has_frames &&
+	    is_active_and_poor(&estimates, now))
+		return due_after(punch, PAUSE_POOR, now);
+	if (conn->outbound && punch_is_between_nats(paths, conn))
+		return has_frames || is_first
+		    ? due_after(punch, PAUSE_LONG, now)
 		    : UINT64_MAX;
-	else if (has_frames && now < estimates.active + FLOWING &&
-	    (estimate_floor(&estimates.direct) > ESTIMATE_NEAR ||
-		estimate_lossy(&estimates.direct)))
-		pause = PAUSE_POOR;
-	else if (conn->outbound && punch_is_between_nats(paths, conn))
-		pause = PAUSE_LONG;
-	else
-		pause =
-		    has_frames && punch->path_eval_ended == 0 ? 0 : UINT64_MAX;
-	if (pause == UINT64_MAX ||
-	    (pause == PAUSE_LONG && !has_frames && punch->path_eval_ended != 0))
-		return UINT64_MAX;
-	return punch->path_eval_ended == 0 ? now
-					   : punch->path_eval_ended + pause;
+	return !one_address_each && has_frames && is_first ? now : UINT64_MAX;
 }
 
 struct path_eval *
@@ -176,11 +206,13 @@ path_eval_checked(struct paths *paths, struct connection *conn,
 	 * pair.
 	 */
 	if (number < PATH_EVAL_PREFERRED) {
-		round += preferred_src_is_backup(paths, conn, pair.local)
+		const unsigned base =
+		    preferred_src_is_backup(paths, conn, pair.local)
 		    ? PATH_EVAL_BACKUP
 		    : PATH_EVAL_PREFERRED;
+
 		paths->ops->overlay_punch(paths->overlay, conn->id, pair.local,
-		    pair.remote, 0, (int)round, now);
+		    pair.remote, 0, (int)(base + round), now);
 		return;
 	}
 	if ((candidate = find(path_eval, pair)) == NULL)
@@ -196,23 +228,20 @@ path_eval_checked(struct paths *paths, struct connection *conn,
 	    (uint32_t)(now - path_eval->sent[round]) * 1000, now);
 }
 
-/*
- * Ranks a pair of addresses; lower is better. The rank is 0 for a preferred
- * pair without NAT, 1 for a preferred pair through a NAT, and 2 or 3 if one or
- * both ends use a backup address.
- */
-static unsigned
+static enum pair_rank
 rank(const struct paths *paths, struct connection *conn,
     const struct candidate *candidate)
 {
-	unsigned backup_ends = (unsigned)candidate->peer_backup +
+	bool own_backup =
 	    preferred_src_is_backup(paths, conn, candidate->pair.local);
 	bool through_nat =
 	    !offer_has(&path_of(conn)->addresses, candidate->pair.remote.addr);
 
-	if (backup_ends > 0)
-		return 1 + backup_ends;
-	return through_nat ? 1 : 0;
+	if (own_backup && candidate->peer_backup)
+		return PAIR_TWO_BACKUPS;
+	if (own_backup || candidate->peer_backup)
+		return PAIR_ONE_BACKUP;
+	return through_nat ? PAIR_THROUGH_NAT : PAIR_PREFERRED;
 }
 
 /*
@@ -227,6 +256,14 @@ is_better(const struct paths *paths, struct connection *conn,
 	    rank(paths, conn, other) < rank(paths, conn, used) ? OTHER_PREFERRED
 							       : OTHER_PAIR,
 	    &used->estimate, loaded);
+}
+
+/* During a hold-down, only the preferred pair competes with the pair in use. */
+static bool
+competes(const struct path_eval *path_eval, const struct candidate *candidate)
+{
+	return path_eval->hold_down == NULL ||
+	    candidate == path_eval->hold_down;
 }
 
 /*
@@ -248,14 +285,16 @@ choose(const struct paths *paths, struct connection *conn,
 	if (estimates->direct.samples > 0 &&
 	    estimates->direct.lowest < used->estimate.lowest)
 		used->estimate.lowest = estimates->direct.lowest;
-	for (other = used + 1; other < used + path_eval->count; other++)
-		if ((path_eval->hold_down == NULL ||
-			other == path_eval->hold_down) &&
-		    estimate_missing(&other->estimate) == 0 &&
-		    is_better(paths, conn, other, used, estimates->loaded) &&
-		    (best == NULL ||
-			is_better(paths, conn, other, best, false)))
+	for (size_t i = 1; i < path_eval->count; i++) {
+		other = &path_eval->pairs[i];
+		if (!competes(path_eval, other) ||
+		    estimate_missing(&other->estimate) != 0)
+			continue;
+		if (!is_better(paths, conn, other, used, estimates->loaded))
+			continue;
+		if (best == NULL || is_better(paths, conn, other, best, false))
 			best = other;
+	}
 	return best;
 }
 
@@ -269,18 +308,19 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 	path_eval->sent[round] = now;
 	for (size_t i = 0; i < path_eval->count; i++) {
 		candidate = &path_eval->pairs[i];
-		if (i > 0 && path_eval->hold_down != NULL &&
-		    candidate != path_eval->hold_down)
+		if (i > 0 && !competes(path_eval, candidate))
 			continue;
 		estimate_ping(&candidate->estimate, now);
 		paths->ops->overlay_punch(paths->overlay, conn->id,
 		    candidate->pair.local, candidate->pair.remote, 0,
 		    (int)(PATH_EVAL_ASK + round), now);
 	}
-	path_eval->due = now +
-	    (path_eval->rounds == path_eval->max_rounds ? ANSWER_WAIT
-		    : path_eval->hold_down != NULL      ? HOLD_DOWN_PAUSE
-							: ROUND_PAUSE);
+	if (path_eval->rounds == path_eval->max_rounds)
+		path_eval->due = now + ANSWER_WAIT;
+	else if (path_eval->hold_down != NULL)
+		path_eval->due = now + HOLD_DOWN_PAUSE;
+	else
+		path_eval->due = now + ROUND_PAUSE;
 }
 
 uint64_t

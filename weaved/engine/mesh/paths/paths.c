@@ -67,6 +67,7 @@ static struct connection *connection_or_shortcut(
     const struct paths *, uint64_t);
 static enum cause why_not_direct(
     const struct paths *, struct connection *, const struct shortcut *);
+static bool will_reopen(const struct shortcut *);
 
 bool
 path_udp_is_down(struct connection *conn)
@@ -328,6 +329,17 @@ connection_or_shortcut(const struct paths *paths, uint64_t peer)
 	return conn;
 }
 
+/*
+ * Returns true if a closed shortcut has worked and has not failed since. It
+ * ended because it was idle, so the next frame opens it again.
+ */
+static bool
+will_reopen(const struct shortcut *shortcut)
+{
+	return shortcut != NULL && shortcut->visit != 0 &&
+	    shortcut->ended == CAUSE_NONE;
+}
+
 void
 path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 {
@@ -340,22 +352,20 @@ path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 	row->peer = peer;
 	row->via = paths->calls->next_hop(paths->mesh, peer);
 	row->neighbour = conn != NULL && !conn->shortcut;
-	row->kind = row->via == peer ? CTL_PATH_DIRECT
-	    : row->via != 0          ? CTL_PATH_READABLE
-				     : CTL_PATH_NONE;
+	if (row->via == peer)
+		row->kind = CTL_PATH_DIRECT;
+	else if (row->via != PEERNAME_UNKNOWN)
+		row->kind = CTL_PATH_READABLE;
+	else
+		row->kind = CTL_PATH_NONE;
 	if (conn != NULL && path_of(conn)->has_fallback)
 		paths->ops->overlay_describe_path(
 		    paths->overlay, conn->id, row);
 	/* Show TCP even if only the peer's frames need it. */
 	if (conn != NULL && conn->by_tcp && row->via == peer)
 		row->kind = CTL_PATH_TCP;
-	/*
-	 * A shortcut that has ended because it was idle is opened again by the
-	 * next frame.
-	 */
 	if (row->kind == CTL_PATH_READABLE && paths->conf->sealed_only)
-		row->kind = conn == NULL && shortcut != NULL &&
-			shortcut->visit != 0 && shortcut->ended == CAUSE_NONE
+		row->kind = conn == NULL && will_reopen(shortcut)
 		    ? CTL_PATH_SEALED
 		    : CTL_PATH_BLOCKED;
 	if (row->kind == CTL_PATH_DIRECT || row->via == peer)

@@ -43,6 +43,9 @@
 /* maximum number of addresses that a peer without checks accepts */
 #define OLD_CANDIDATES 4
 
+#define CHECK_OPEN 0 /* number of a check that only opens a pair */
+#define CHECK_HEARTBEAT (-1) /* makes the overlay send a heartbeat instead */
+
 #define ROUNDS 5
 #define REPEATS 2 /* how often the last round is sent again */
 /*
@@ -57,11 +60,10 @@
 #define RETRY_PAUSE 14000 /* ms from a failure to the next attempt */
 /*
  * A packet that arrives too early leaves a blocking conntrack entry in the NAT.
- * Linux keeps it until no packet has used it for 30 s, and refuses these
- * packets by ICMP. So the next attempt, but not the one after it, skips the
- * NATs' addresses. A firewall may drop the ICMP error. So every
- * SKIP_NAT_EVERY-th attempt skips them too, and so does a neighbour's second
- * one, because its first heartbeats create such an entry.
+ * Linux keeps the entry until no packet has used it for 30 s, and refuses these
+ * packets by ICMP. To let the entry expire, attempts skip the NATs' addresses
+ * for SKIP_NAT_MS after such an error, which covers exactly one attempt.
+ * must_skip_nats() has further cases.
  */
 #define SKIP_NAT_MS (3 * RETRY_PAUSE / 2)
 #define SKIP_NAT_EVERY 16
@@ -110,6 +112,18 @@ static uint64_t try_without_nat(struct paths *, struct connection *, uint64_t);
 static bool is_needed(const struct paths *, struct connection *, uint64_t);
 static uint64_t tick_path_eval(struct paths *, struct connection *, uint64_t);
 static uint64_t begin_when_due(struct paths *, struct connection *, uint64_t);
+static void send_reflexive(struct connection *, struct endpoint, uint8_t);
+static void record_answer(struct punch *, struct punch_pair, uint8_t);
+static bool assign_number(struct punch *, struct punch_pair, int *);
+static bool must_skip_nats(const struct paths *, struct connection *, uint64_t);
+static void recv_failure(struct paths *, struct connection *, uint64_t);
+static void recv_decline(struct paths *, struct connection *, uint64_t);
+static void recv_candidates(
+    struct paths *, struct connection *, const uint8_t *, size_t);
+static bool may_share_lan(const struct paths *, struct connection *);
+static bool avoids_nats(
+    const struct paths *, struct connection *, struct punch_pair);
+static void choose_pair(struct paths *, struct connection *, uint64_t);
 
 /*
  * A peer that does not announce its addresses is too old for checks. It punches
@@ -161,6 +175,49 @@ punch_may_answer(const struct paths *paths, uint64_t peer, struct endpoint from)
 	    offer_allows(paths, from);
 }
 
+/* Reports to the peer from which address its query has come. */
+static void
+send_reflexive(struct connection *conn, struct endpoint from, uint8_t query)
+{
+	uint8_t body[ENDPOINT_LEN + 1];
+
+	endpoint_put(from, body);
+	body[ENDPOINT_LEN] = query;
+	connection_send(conn, WIRE_REFLEXIVE, body, sizeof(body));
+}
+
+/* Dialling end: records a pair that works. The first pair is the candidate. */
+static void
+record_answer(struct punch *punch, struct punch_pair pair, uint8_t number)
+{
+	if (punch->path_eval != NULL)
+		path_eval_add(punch->path_eval, pair, number);
+	if (punch->npairs > 0)
+		return;
+	punch->pairs[punch->npairs++] = pair;
+	punch->number = number;
+}
+
+/*
+ * Accepting end: adds the pair if it is new, and sets *number to its index
+ * plus 1. Returns false if the table is full.
+ */
+static bool
+assign_number(struct punch *punch, struct punch_pair pair, int *number)
+{
+	size_t i = 0;
+
+	while (i < punch->npairs && !punch_pair_equal(punch->pairs[i], pair))
+		i++;
+	if (i == PUNCH_PAIRS)
+		return false;
+	if (i == punch->npairs)
+		punch->npairs++;
+	punch->pairs[i] = pair;
+	*number = (int)i + 1;
+	return true;
+}
+
 /*
  * Handles a check that has arrived, according to its number:
  *
@@ -177,56 +234,33 @@ punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
 {
 	struct connection *conn = connection_find(paths->connections, id);
 	const struct punch_pair pair = {local, from};
-	uint8_t reflexive[ENDPOINT_LEN + 1];
 	struct path *path;
-	struct punch *punch;
-	size_t i = 0;
+	int answer = CHECK_OPEN;
 
 	if (conn == NULL || !punch_has_checks(conn) ||
 	    !offer_allows(paths, from))
 		return;
 	paths->calls->changed(paths->mesh, conn);
 	path = path_of(conn);
-	punch = &path->punch;
 	for (size_t j = 0; j < path->addresses.count; j++)
 		if (ipaddr_equal(path->addresses.at[j].addr, from.addr))
 			path->reached_mask |= (uint8_t)(1u << j);
 	if (number >= ADDRESSES_ASK) {
-		endpoint_put(from, reflexive);
-		reflexive[ENDPOINT_LEN] = number - ADDRESSES_ASK;
-		connection_send(
-		    conn, WIRE_REFLEXIVE, reflexive, sizeof(reflexive));
+		send_reflexive(conn, from, number - ADDRESSES_ASK);
 		return;
 	}
 	if (number >= PATH_EVAL_ASK) {
 		path_eval_checked(paths, conn, pair, number, now);
 		return;
 	}
-	if (conn->outbound && number != 0) {
-		if (punch->path_eval != NULL)
-			path_eval_add(punch->path_eval, pair, number);
-		if (punch->npairs > 0)
-			return;
-		punch->pairs[punch->npairs++] = pair;
-		punch->number = number;
+	if (conn->outbound && number != CHECK_OPEN) {
+		record_answer(&path->punch, pair, number);
 		return;
 	}
-	/*
-	 * Make "i" the number to answer with: 0 at the dialling end, otherwise
-	 * the pair's index plus 1. A new pair is added.
-	 */
-	if (!conn->outbound) {
-		while (i < punch->npairs &&
-		    !punch_pair_equal(punch->pairs[i], pair))
-			i++;
-		if (i == PUNCH_PAIRS)
-			return;
-		if (i == punch->npairs)
-			punch->npairs++;
-		punch->pairs[i++] = pair;
-	}
+	if (!conn->outbound && !assign_number(&path->punch, pair, &answer))
+		return;
 	paths->ops->overlay_punch(
-	    paths->overlay, id, local, from, 0, (int)i, now);
+	    paths->overlay, id, local, from, 0, answer, now);
 }
 
 void
@@ -262,7 +296,7 @@ report_round(
 
 /*
  * Sends a check with the number 0 to this address from each of our addresses. A
- * peer that is too old for checks gets heartbeats instead (-1).
+ * peer that is too old for checks gets heartbeats instead.
  */
 static void
 send_checks(struct paths *paths, struct connection *conn, struct endpoint to,
@@ -274,7 +308,9 @@ send_checks(struct paths *paths, struct connection *conn, struct endpoint to,
 		if (ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(to.addr))
 			paths->ops->overlay_punch(paths->overlay, conn->id,
 			    own->at[i].addr, to, ttl,
-			    punch_has_checks(conn) ? 0 : -1, now);
+			    punch_has_checks(conn) ? CHECK_OPEN
+						   : CHECK_HEARTBEAT,
+			    now);
 }
 
 /* Sends one round of checks to all of the peer's candidate addresses. */
@@ -287,10 +323,12 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 	for (size_t i = 0; i < punch->targets.count; i++) {
 		struct endpoint to = punch->targets.at[i];
 
-		if (!(punch->skips_nats && is_nat_address(conn, to)) &&
-		    !(punch->path_eval != NULL &&
-			offer_is_hidden(paths, conn, to)))
-			send_checks(paths, conn, to, ttl, now);
+		if (punch->skips_nats && is_nat_address(conn, to))
+			continue;
+		if (punch->path_eval != NULL &&
+		    offer_is_hidden(paths, conn, to))
+			continue;
+		send_checks(paths, conn, to, ttl, now);
 	}
 	if (++punch->round < ROUNDS) {
 		report_round(conn, punch->round, NULL);
@@ -448,6 +486,28 @@ use_pair(struct paths *paths, struct connection *conn, struct punch_pair pair,
 	    paths->overlay, conn->id, pair.local, pair.remote, now);
 }
 
+/*
+ * Returns true if the attempt that begins now must leave out the NATs'
+ * addresses, so that blocking conntrack entries expire (see SKIP_NAT_MS).
+ */
+static bool
+must_skip_nats(const struct paths *paths, struct connection *conn, uint64_t now)
+{
+	const struct punch *punch = &path_of(conn)->punch;
+	const bool refused_by_icmp = now < punch->skip_nat_until;
+
+	if (punch->path_eval != NULL)
+		return refused_by_icmp;
+	if (!punch_has_checks(conn) || punch->misses == 0)
+		return false;
+	/* A firewall may drop the ICMP error, so also skip them regularly. */
+	if (refused_by_icmp || punch->misses % SKIP_NAT_EVERY == 0)
+		return true;
+	/* A neighbour's first heartbeats have created a blocking entry. */
+	return !conn->shortcut && punch->misses == 1 &&
+	    punch_is_between_nats(paths, conn);
+}
+
 /* Starts an attempt: sends the peer round 0, with our candidate addresses. */
 static void
 begin_attempt(struct paths *paths, struct connection *conn, bool is_path_eval,
@@ -466,13 +526,8 @@ begin_attempt(struct paths *paths, struct connection *conn, bool is_path_eval,
 	punch->due = punch_has_checks(conn) ? now + CLIMB_MAX : UINT64_MAX;
 	punch->round = 0;
 	punch->npairs = 0;
-	punch->skips_nats = punch_has_checks(conn) && punch->misses > 0 &&
-	    (now < punch->skip_nat_until ||
-		punch->misses % SKIP_NAT_EVERY == 0 ||
-		(!conn->shortcut && punch->misses == 1 &&
-		    punch_is_between_nats(paths, conn)));
+	punch->skips_nats = must_skip_nats(paths, conn, now);
 	if (punch->path_eval != NULL) {
-		punch->skips_nats = now < punch->skip_nat_until;
 		/* Query our reflexive addresses again. */
 		paths->offer.stale = true;
 		paths->calls->wake(paths->mesh);
@@ -489,6 +544,58 @@ begin_attempt(struct paths *paths, struct connection *conn, bool is_path_eval,
 		give_up(paths, conn, CAUSE_PATH_OFF_HERE, now);
 }
 
+/* Handles ROUND_FAILED: the peer has given up the attempt or the path. */
+static void
+recv_failure(struct paths *paths, struct connection *conn, uint64_t now)
+{
+	struct punch *punch = &path_of(conn)->punch;
+
+	end_path_eval(punch, now);
+	if (punch->state == PUNCH_QUIET)
+		punch->reports = 0;
+	else if (punch->state == PUNCH_DIRECT)
+		give_up(paths, conn, CAUSE_PATH_BROKEN, now);
+	else
+		give_up(paths, conn, diagnose(paths, punch), now);
+}
+
+/* Handles round 0 without addresses: the peer does not punch. */
+static void
+recv_decline(struct paths *paths, struct connection *conn, uint64_t now)
+{
+	struct punch *punch = &path_of(conn)->punch;
+
+	end_path_eval(punch, now);
+	if (punch->state != PUNCH_QUIET)
+		give_up(paths, conn, CAUSE_PATH_OFF_THERE, now);
+	else if (paths->conf->discovery)
+		punch->missed = CAUSE_PATH_OFF_THERE;
+}
+
+/* Handles the peer's first round, which lists its candidate addresses. */
+static void
+recv_candidates(struct paths *paths, struct connection *conn,
+    const uint8_t *list, size_t len)
+{
+	struct punch *punch = &path_of(conn)->punch;
+
+	/* The peer has no path, so this is no longer an evaluation. */
+	if (!punch->peer_evaluates) {
+		free(punch->path_eval);
+		punch->path_eval = NULL;
+	}
+	/* A valid list counts as the first report. */
+	punch->reports =
+	    offer_read(paths, &punch->targets, ADDRESSES_MAX, list, len) ? 1
+									 : 0;
+	/*
+	 * Also try the address that we dialled: the peer does not know of a
+	 * port that is forwarded to it.
+	 */
+	if (conn->outbound && !conn->shortcut)
+		offer_add(&punch->targets, ADDRESSES_MAX, conn->remote);
+}
+
 /*
  * Handles WIRE_PUNCH, in which the peer reports a round or the end of the
  * attempt. A round is only counted here; punch_tick() sends our next round, or
@@ -499,49 +606,26 @@ recv_round(struct paths *paths, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
 	struct punch *punch = &path_of(conn)->punch;
-	uint8_t round;
-	bool declines;
+	uint8_t round, naddresses;
 
 	if (len < MESSAGE_HEADER ||
 	    len != MESSAGE_HEADER + (size_t)body[1] * ENDPOINT_LEN)
 		return;
 	round = body[0];
-	/* Round 0 without addresses: the peer does not punch. */
-	declines = round == 0 && body[1] == 0;
-	if (round == ROUND_PATH_EVAL_DONE && !is_running(punch) &&
-	    punch->peer_evaluates)
-		punch->reports = 0;
-	if (round == ROUND_PATH_EVAL_DONE || round == ROUND_FAILED || declines)
+	naddresses = body[1];
+	if (round == ROUND_PATH_EVAL_DONE) {
+		if (!is_running(punch) && punch->peer_evaluates)
+			punch->reports = 0;
 		end_path_eval(punch, now);
-	if (round == ROUND_FAILED && punch->state == PUNCH_QUIET) {
-		punch->reports = 0;
 	} else if (round == ROUND_FAILED) {
-		give_up(paths, conn,
-		    punch->state == PUNCH_DIRECT ? CAUSE_PATH_BROKEN
-						 : diagnose(paths, punch),
-		    now);
-	} else if (declines) {
-		if (punch->state != PUNCH_QUIET)
-			give_up(paths, conn, CAUSE_PATH_OFF_THERE, now);
-		else if (paths->conf->discovery)
-			punch->missed = CAUSE_PATH_OFF_THERE;
+		recv_failure(paths, conn, now);
+	} else if (round == 0 && naddresses == 0) {
+		recv_decline(paths, conn, now);
 	} else if ((round == 0 || round == ROUND_PATH_EVAL) &&
 	    punch->reports == 0) {
 		punch->peer_evaluates = round == ROUND_PATH_EVAL;
-		/* The peer has no path, so this is no longer an evaluation. */
-		if (!punch->peer_evaluates) {
-			free(punch->path_eval);
-			punch->path_eval = NULL;
-		}
-		/* A valid list counts as the first report. */
-		punch->reports = offer_read(paths, &punch->targets,
-		    ADDRESSES_MAX, body + MESSAGE_HEADER, len - MESSAGE_HEADER);
-		/*
-		 * Also try the address that we dialled: the peer does not know
-		 * of a port that is forwarded to it.
-		 */
-		if (conn->outbound && !conn->shortcut)
-			offer_add(&punch->targets, ADDRESSES_MAX, conn->remote);
+		recv_candidates(
+		    paths, conn, body + MESSAGE_HEADER, len - MESSAGE_HEADER);
 	} else if (round == punch->reports && round < ROUNDS)
 		punch->reports++;
 }
@@ -598,6 +682,21 @@ try_without_nat(struct paths *paths, struct connection *conn, uint64_t now)
 	return path->punch.improve_due = now + IMPROVE_PAUSE;
 }
 
+/* Returns true if one of the peer's addresses is near one of ours. */
+static bool
+may_share_lan(const struct paths *paths, struct connection *conn)
+{
+	const struct addresses *ours = &paths->offer.own;
+	const struct addresses *theirs = &path_of(conn)->addresses;
+
+	for (size_t i = 0; i < ours->count; i++)
+		for (size_t j = 0; j < theirs->count; j++)
+			if (address_is_near(
+				ours->at[i].addr, theirs->at[j].addr))
+				return true;
+	return false;
+}
+
 /*
  * Returns true if we should search for the missing path. Most attempts wait for
  * frames, so that an idle mesh sends nothing. Between NATs, a neighbour's
@@ -607,16 +706,13 @@ static bool
 is_needed(const struct paths *paths, struct connection *conn, uint64_t now)
 {
 	const struct punch *punch = &path_of(conn)->punch;
-	bool wanted = punch->wanted != 0 && now < punch->wanted + RETRY_PAUSE;
-	const struct addresses *theirs = &path_of(conn)->addresses;
-
+	const bool has_frames =
+	    punch->wanted != 0 && now < punch->wanted + RETRY_PAUSE;
 	/* Hosts of one LAN must find each other before their uplink fails. */
-	for (size_t i = 0; i < paths->offer.own.count; i++)
-		for (size_t j = 0; j < theirs->count; j++)
-			wanted |= punch->misses == 0 &&
-			    paths->offer.outer.count > 0 &&
-			    address_is_near(paths->offer.own.at[i].addr,
-				theirs->at[j].addr);
+	const bool try_lan = punch->misses == 0 &&
+	    paths->offer.outer.count > 0 && may_share_lan(paths, conn);
+	const bool wanted = has_frames || try_lan;
+
 	if (conn->shortcut)
 		return path_of(conn)->has_fallback &&
 		    (wanted || punch->state == PUNCH_DIRECT);
@@ -636,6 +732,7 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	uint64_t due =
 	    now + ratelimit_wait(punch->ratelimit, ATTEMPT_CREDIT, now);
 	const bool peer_began = punch->reports != 0;
+	const bool peer_lacks_path = peer_began && !punch->peer_evaluates;
 
 	if (!peer_began && !has_no_path(conn)) {
 		punch->due = punch->misses = 0;
@@ -647,7 +744,7 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	/*
 	 * Evaluations have their own rate limit, so that they delay no repair.
 	 */
-	if (!has_no_path(conn) && (!peer_began || punch->peer_evaluates)) {
+	if (!has_no_path(conn) && !peer_lacks_path) {
 		if (!ratelimit_take(
 			&punch->path_evals_ratelimit, ATTEMPT_PAUSE, 0, now))
 			return punch->path_evals_ratelimit;
@@ -657,8 +754,8 @@ begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 	if (!peer_began && !is_needed(paths, conn, now))
 		return UINT64_MAX;
 	/* A new connection gets FIRST_WAIT, unless the peer has no path. */
-	if ((!peer_began || punch->peer_evaluates) && !conn->shortcut &&
-	    !conn->established && due < conn->since + FIRST_WAIT)
+	if (!peer_lacks_path && !conn->shortcut && !conn->established &&
+	    due < conn->since + FIRST_WAIT)
 		due = conn->since + FIRST_WAIT;
 	/* Pause after a failure, unless a peer with checks has begun. */
 	if ((!peer_began || !punch_has_checks(conn)) && due < punch->due)
@@ -695,6 +792,40 @@ tick_path_eval(struct paths *paths, struct connection *conn, uint64_t now)
 	return now;
 }
 
+/* Returns true if this pair is what try_without_nat() searches for. */
+static bool
+avoids_nats(
+    const struct paths *paths, struct connection *conn, struct punch_pair pair)
+{
+	return !conn->features.pings && punch_is_between_nats(paths, conn) &&
+	    !is_nat_address(conn, pair.remote);
+}
+
+/* Dialling end: switches both ends to the first pair that has answered. */
+static void
+choose_pair(struct paths *paths, struct connection *conn, uint64_t now)
+{
+	struct punch *punch = &path_of(conn)->punch;
+
+	if (!conn->outbound || punch->npairs == 0 || punch->path_eval != NULL)
+		return;
+	/*
+	 * Checks can overtake the peer's round 0. If we chose a pair before
+	 * that round arrived, we would mistake the round for a new attempt.
+	 */
+	if (is_running(punch) && punch->round == 0)
+		return;
+	/*
+	 * Late answers of an attempt must not undo its choice. Outside an
+	 * attempt, accept only an answer to try_without_nat().
+	 */
+	if (is_running(punch) || avoids_nats(paths, conn, punch->pairs[0])) {
+		connection_send(conn, WIRE_CHOICE, &punch->number, 1);
+		use_pair(paths, conn, punch->pairs[0], now);
+	}
+	punch->npairs = 0;
+}
+
 /*
  * Advances the attempt; one call can take several steps. In this order, it
  * continues or abandons an evaluation, begins an attempt, sends the rounds that
@@ -714,9 +845,11 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 		report_round(conn, ROUND_PATH_EVAL_DONE, NULL);
 		end_path_eval(punch, now);
 	}
-	if (punch->state == PUNCH_MEASURING &&
-	    (due = tick_path_eval(paths, conn, now)) > now)
-		return due;
+	if (punch->state == PUNCH_MEASURING) {
+		due = tick_path_eval(paths, conn, now);
+		if (due > now)
+			return due;
+	}
 	if (conn->shortcut && punch->state == PUNCH_DIRECT &&
 	    !punch_has_checks(conn) && has_no_path(conn))
 		why = CAUSE_PATH_BROKEN;
@@ -724,25 +857,7 @@ punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 		due = begin_when_due(paths, conn, now);
 	while (punch->state == PUNCH_CLIMBING && punch->reports > punch->round)
 		send_round(paths, conn, now);
-	/*
-	 * Checks can overtake the peer's round 0. If we chose a pair before
-	 * that round arrived, we would mistake the round for a new attempt.
-	 */
-	if (conn->outbound && punch->npairs > 0 && punch->path_eval == NULL &&
-	    (!is_running(punch) || punch->round > 0)) {
-		/*
-		 * Late answers of an attempt must not undo its choice. Outside
-		 * an attempt, accept only an answer to try_without_nat().
-		 */
-		if (is_running(punch) ||
-		    (!conn->features.pings &&
-			punch_is_between_nats(paths, conn) &&
-			!is_nat_address(conn, punch->pairs[0].remote))) {
-			connection_send(conn, WIRE_CHOICE, &punch->number, 1);
-			use_pair(paths, conn, punch->pairs[0], now);
-		}
-		punch->npairs = 0;
-	}
+	choose_pair(paths, conn, now);
 	/* With a peer that is too old for checks, heartbeats show success. */
 	if (punch->state == PUNCH_REPEATING && !punch_has_checks(conn) &&
 	    conn->overlay_up)

@@ -113,20 +113,22 @@ recv_bytes(struct paths *paths, struct shortcut *shortcut, uint32_t offset,
     const uint8_t *data, size_t len, uint64_t now)
 {
 	struct connection *conn = shortcut->conn;
-	/*
-	 * Above INT32_MAX, this is negative: bytes before the piece are lost.
-	 */
 	uint32_t overlap = shortcut->received - offset;
+	/* The subtraction wraps if bytes before the piece are lost. */
+	bool has_gap = overlap > INT32_MAX;
 
 	if (overlap < len) {
 		shortcut->received += (uint32_t)len - overlap;
 		shortcut->resend_at = 0;
 		connection_input(conn, data + overlap, len - overlap, now);
-	} else if (overlap > INT32_MAX &&
-	    (path_of(conn)->sends_addresses || connection_in_handshake(conn)))
+		return;
+	}
+	if (!has_gap)
+		return;
+	if (path_of(conn)->sends_addresses || connection_in_handshake(conn))
 		send_piece(
 		    paths, shortcut, PIECE_RESEND, shortcut->received, NULL, 0);
-	else if (overlap > INT32_MAX)
+	else
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 }
 
