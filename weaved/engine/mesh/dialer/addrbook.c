@@ -10,6 +10,7 @@
 static size_t index_of(const struct addrbook *, uint64_t);
 static void drop_at(struct addrbook *, size_t);
 static void parse_line(struct addrbook *, char *);
+static void drop_oldest(struct addrbook *, addrbook_absent *, const void *);
 
 /* Returns book->count if the peer has no entry. */
 static size_t
@@ -27,8 +28,21 @@ drop_at(struct addrbook *book, size_t i)
 {
 	memmove(book->entries + i, book->entries + i + 1,
 	    (--book->count - i) * sizeof(book->entries[0]));
-	book->next -= i < book->next;
+	if (i < book->next)
+		book->next--;
 	book->changes++;
+}
+
+/* Drops the oldest absent host, or else the oldest host. */
+static void
+drop_oldest(struct addrbook *book, addrbook_absent *absent, const void *arg)
+{
+	for (size_t i = book->count; i-- > 0;)
+		if (absent(arg, book->entries[i].peer)) {
+			drop_at(book, i);
+			return;
+		}
+	drop_at(book, book->count - 1);
 }
 
 void
@@ -48,15 +62,13 @@ addrbook_record(struct addrbook *book, uint64_t peer, struct endpoint at,
 		}
 		drop_at(book, i);
 	} else if (book->count == ADDRBOOK_MAX) {
-		/* Drop the oldest absent host, or else the oldest host. */
-		while (i > 0 && !absent(arg, book->entries[i - 1].peer))
-			i--;
-		drop_at(book, (i > 0 ? i : book->count) - 1);
+		drop_oldest(book, absent, arg);
 	}
 	memmove(book->entries + 1, book->entries,
 	    book->count++ * sizeof(book->entries[0]));
 	book->entries[0] = (struct addrbook_entry){peer, at};
-	book->next += book->next > 0;
+	if (book->next > 0)
+		book->next++;
 	book->changes++;
 }
 
@@ -105,7 +117,8 @@ addrbook_failed(struct addrbook *book, struct endpoint at, uint64_t peer,
 		entry->cause = why->cause;
 		strlcpy(entry->detail, why->detail, sizeof(entry->detail));
 		entry->answered = addrbook_find(book, peer) != NULL;
-		entry->refusals += refused && peer == PEERNAME_UNKNOWN;
+		if (refused && peer == PEERNAME_UNKNOWN)
+			entry->refusals++;
 		if (why->cause == CAUSE_NAME_UNKNOWN ||
 		    entry->refusals >= ADDRBOOK_REFUSALS_MAX)
 			entry->paused_until = UINT64_MAX;

@@ -72,6 +72,7 @@ static bool attempt_try_dial(struct dialer *dialer, struct attempt *attempt,
 static uint64_t run_due_dials(struct dialer *dialer,
     const struct dialer_view *view, bool targeted, uint64_t now);
 static void cap_backoff(struct dialer *dialer, uint64_t now);
+static void attempt_schedule_retry(struct attempt *attempt, uint64_t now);
 
 RB_GENERATE(attempt_tree, attempt, entry, attempt_compare)
 
@@ -312,11 +313,13 @@ dialer_may_introduce(const struct dialer *dialer, uint32_t dial, uint64_t peer)
 {
 	const struct attempt *attempt = attempt_by_dial(dialer, dial);
 
-	return attempt != NULL &&
-	    (attempt->may_introduce ||
-		(attempt->is_redial &&
-		    (attempt->redial_peer == PEERNAME_UNKNOWN ||
-			attempt->redial_peer == peer)));
+	if (attempt == NULL)
+		return false;
+	if (attempt->may_introduce)
+		return true;
+	return attempt->is_redial &&
+	    (attempt->redial_peer == PEERNAME_UNKNOWN ||
+		attempt->redial_peer == peer);
 }
 
 void
@@ -335,7 +338,8 @@ static void
 attempt_dial_done(struct dialer *dialer, struct attempt *attempt)
 {
 	dialer->dialling--;
-	dialer->seeking -= attempt->counts_as_seeking;
+	if (attempt->counts_as_seeking)
+		dialer->seeking--;
 	attempt->counts_as_seeking = false;
 }
 
@@ -381,6 +385,31 @@ nobody_answered(const struct reason *reason)
 	    reason->cause == CAUSE_LOST || reason->cause == CAUSE_CLOSED_HEADER;
 }
 
+/*
+ * Sets the time of the next dial. attempt->reason is the new failure, and
+ * attempt->state is still the state in which it happened.
+ */
+static void
+attempt_schedule_retry(struct attempt *attempt, uint64_t now)
+{
+	const bool second_password_failed =
+	    attempt->second && attempt->state == ATTEMPT_DIALLING;
+	const bool was_stable = attempt->state == ATTEMPT_CONNECTED &&
+	    now > attempt->try_at + DIALER_RESET_AFTER;
+
+	if (attempt->identify_at != 0) { /* rule 9 */
+		attempt->identify_wait *= 2;
+		if (attempt->identify_wait > DIALER_IDENTIFY_LARGEST)
+			attempt->identify_wait = DIALER_IDENTIFY_LARGEST;
+		attempt->identify_at = now + attempt->identify_wait;
+	} else if (second_password_failed) /* rule 4 */
+		attempt->try_at = MAX(attempt->after_second_at, now);
+	else if (was_stable && attempt->reason.cause != CAUSE_ROOM) /* rule 2 */
+		attempt_restart(attempt, now);
+	else /* rule 1 */
+		attempt->try_at = dialer_back_off(&attempt->interval, now);
+}
+
 /* Records the failure, and schedules the next dial by the rules at the top. */
 static void
 attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
@@ -391,21 +420,7 @@ attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 	if (attempt->state == ATTEMPT_CONNECTED)
 		attempt->since = now;
 	attempt->reason = *reason;
-	if (attempt->identify_at != 0) {
-		attempt->identify_wait *= 2;
-		if (attempt->identify_wait > DIALER_IDENTIFY_LARGEST)
-			attempt->identify_wait = DIALER_IDENTIFY_LARGEST;
-		attempt->identify_at = now + attempt->identify_wait;
-	} else if (attempt->second && attempt->state == ATTEMPT_DIALLING)
-		attempt->try_at = attempt->after_second_at > now
-		    ? attempt->after_second_at
-		    : now;
-	else if (attempt->state == ATTEMPT_CONNECTED &&
-	    reason->cause != CAUSE_ROOM &&
-	    now > attempt->try_at + DIALER_RESET_AFTER)
-		attempt_restart(attempt, now);
-	else
-		attempt->try_at = dialer_back_off(&attempt->interval, now);
+	attempt_schedule_retry(attempt, now);
 	if (reason->cause == CAUSE_OVERLAY)
 		attempt->try_at += DIALER_NO_UDP_WAIT;
 	attempt->second = false;
@@ -513,7 +528,8 @@ attempt_dial(struct dialer *dialer, struct attempt *attempt, uint64_t now)
 	attempt->yields = 0;
 	attempt->counts_as_seeking = attempt->discovered;
 	dialer->dialling++;
-	dialer->seeking += attempt->counts_as_seeking;
+	if (attempt->counts_as_seeking)
+		dialer->seeking++;
 	dialer->ops->dial(
 	    dialer->arg, attempt->dial, attempt->at, attempt->targeted);
 }

@@ -24,6 +24,10 @@ static void want_found(struct dialer *dialer, const struct dialer_found *found,
     struct attempt **cursor, uint64_t now);
 static void attempt_plan_identify(
     struct attempt *attempt, const struct dialer_held *held, uint64_t now);
+static void reset_to_invited(struct dialer *, uint64_t);
+static void skip_connected_address(struct dialer *, const struct dialer_held *);
+static void skip_connected_peer(
+    struct attempt *, const struct dialer_view *, uint64_t);
 
 const struct dialer_held *
 dialer_connection_of_peer(const struct dialer_view *view, uint64_t peer)
@@ -179,68 +183,88 @@ attempt_plan_identify(
 	}
 }
 
-void
-dialer_mark_wanted(
-    struct dialer *dialer, const struct dialer_view *view, uint64_t now)
+/* Clears the marks of the last run, and wants only the invited addresses. */
+static void
+reset_to_invited(struct dialer *dialer, uint64_t now)
 {
-	const struct dialer_held *held;
 	struct attempt *attempt;
-	struct dialer_target *target;
 
 	dialer->invitations = 0;
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
 		attempt->invited = now < attempt->invited_until;
-		dialer->invitations += attempt->invited;
+		if (attempt->invited)
+			dialer->invitations++;
 		attempt->wanted = attempt->not_from_dns = attempt->invited;
 		attempt->targeted = attempt->added = attempt->discovered =
 		    false;
 		attempt->owner = NULL;
 	}
+}
+
+/*
+ * Cancels the dials of an address that has a connection, and records its peer.
+ * An inbound connection has a random port, so its peer is recorded at the
+ * default port.
+ */
+static void
+skip_connected_address(struct dialer *dialer, const struct dialer_held *held)
+{
+	struct attempt *attempt = dialer_attempt_at(dialer, held->remote);
+
+	if (attempt != NULL)
+		attempt->wanted = attempt->redial_pending = false;
+	else if (!held->outbound)
+		attempt = dialer_attempt_at(
+		    dialer, (struct endpoint){held->remote.addr, dialer->port});
+	if (attempt != NULL && ipaddr_is_set(held->local)) {
+		attempt->established_peer = held->peer;
+		attempt->local = held->local;
+	}
+}
+
+/*
+ * Stops dialling a peer that is already connected, because each dial would
+ * immediately end either the new connection or the old one.
+ */
+static void
+skip_connected_peer(
+    struct attempt *attempt, const struct dialer_view *view, uint64_t now)
+{
+	const struct dialer_held *held;
+
+	if (attempt->redial_pending &&
+	    dialer_connection_of_peer(view, attempt->redial_peer) != NULL)
+		attempt->redial_pending = false;
+	/* Forget a peer that has moved to another address. */
+	held = dialer_connection_of_peer(view, attempt->established_peer);
+	if (held != NULL && !ipaddr_equal(held->remote.addr, attempt->at.addr))
+		attempt->established_peer = PEERNAME_UNKNOWN;
+	held = dialer_connection_of_peer(view, attempt->peer);
+	if (held != NULL)
+		attempt_plan_identify(attempt, held, now);
+	else if (attempt->identify_at != 0) {
+		attempt->identify_at = 0;
+		attempt_clear_failure(attempt, now);
+	}
+}
+
+void
+dialer_mark_wanted(
+    struct dialer *dialer, const struct dialer_view *view, uint64_t now)
+{
+	struct attempt *attempt, *cursor;
+	struct dialer_target *target;
+
+	reset_to_invited(dialer, now);
 	TAILQ_FOREACH(target, &dialer->targets, entry)
 		want_target(dialer, target, view, now);
-	/* Here, "attempt" is the cursor of drop_least_reliable(). */
-	attempt = RB_MIN(attempt_tree, &dialer->attempts);
+	cursor = RB_MIN(attempt_tree, &dialer->attempts);
 	for (size_t i = 0; i < view->nfound; i++)
-		want_found(dialer, &view->found[i], &attempt, now);
-	/*
-	 * An address with a connection needs no dial. Note its peer, too. An
-	 * inbound connection has a random port, so its peer is noted at the
-	 * default port.
-	 */
-	for (size_t i = 0; i < view->nheld; i++) {
-		held = &view->held[i];
-		if ((attempt = dialer_attempt_at(dialer, held->remote)) != NULL)
-			attempt->wanted = attempt->redial_pending = false;
-		else if (!held->outbound)
-			attempt = dialer_attempt_at(dialer,
-			    (struct endpoint){held->remote.addr, dialer->port});
-		if (attempt != NULL && ipaddr_is_set(held->local)) {
-			attempt->established_peer = held->peer;
-			attempt->local = held->local;
-		}
-	}
-	/*
-	 * Do not keep dialling a peer that is already connected: each time,
-	 * either the new connection or the old one would be ended at once.
-	 */
-	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
-		if (attempt->redial_pending &&
-		    dialer_connection_of_peer(view, attempt->redial_peer) !=
-			NULL)
-			attempt->redial_pending = false;
-		if ((held = dialer_connection_of_peer(
-			 view, attempt->established_peer)) != NULL &&
-		    !ipaddr_equal(held->remote.addr, attempt->at.addr))
-			/* the peer has moved */
-			attempt->established_peer = PEERNAME_UNKNOWN;
-		held = dialer_connection_of_peer(view, attempt->peer);
-		if (held != NULL)
-			attempt_plan_identify(attempt, held, now);
-		else if (attempt->identify_at != 0) {
-			attempt->identify_at = 0;
-			attempt_clear_failure(attempt, now);
-		}
-	}
+		want_found(dialer, &view->found[i], &cursor, now);
+	for (size_t i = 0; i < view->nheld; i++)
+		skip_connected_address(dialer, &view->held[i]);
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
+		skip_connected_peer(attempt, view, now);
 }
 
 void
