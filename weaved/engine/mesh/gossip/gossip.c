@@ -54,6 +54,9 @@ static bool send_state(
     struct mesh *, struct connection *, const struct gossip_item *);
 static struct gossip_item *next_item(const struct connection *);
 static uint32_t random_below(void *, uint32_t);
+static void pass_now(struct mesh *, struct channel *, uint8_t, uint64_t,
+    uint64_t, const struct payload *);
+static void pass_deferred(struct mesh *, struct gossip_item *);
 
 static uint32_t
 random_below(void *arg, uint32_t bound)
@@ -328,6 +331,17 @@ pass_broadcast(struct mesh *mesh, struct channel *channel, uint64_t source,
 	mesh->gossip.state = NULL;
 }
 
+/* Passes the payload on by the present routes, even if they are out of date. */
+static void
+pass_now(struct mesh *mesh, struct channel *channel, uint8_t tag,
+    uint64_t source, uint64_t except, const struct payload *payload)
+{
+	if (tag == WIRE_GOSSIP)
+		pass_gossip(mesh, channel, except, payload);
+	else
+		pass_broadcast(mesh, channel, source, payload);
+}
+
 /*
  * Gossip and broadcasts need up-to-date routes (docs/protocol-weave.md 4.2), so
  * they are deferred if the routes must first be computed again.
@@ -338,10 +352,8 @@ gossip_pass_on(struct mesh *mesh, struct channel *channel, uint8_t tag,
 {
 	if (mesh->routes_due != 0)
 		defer(mesh, channel, tag, source, except, payload);
-	else if (tag == WIRE_GOSSIP)
-		pass_gossip(mesh, channel, except, payload);
 	else
-		pass_broadcast(mesh, channel, source, payload);
+		pass_now(mesh, channel, tag, source, except, payload);
 }
 
 /*
@@ -372,31 +384,34 @@ defer(struct mesh *mesh, struct channel *channel, uint8_t tag, uint64_t source,
 		gossip_flush_deferred(mesh);
 }
 
+/* Passes on each blob of the item, or passes on once if the item has none. */
+static void
+pass_deferred(struct mesh *mesh, struct gossip_item *item)
+{
+	struct payload payload = {
+	    .names = item->names.names, .nnames = item->names.count};
+	struct gossip_blob *link;
+
+	if (TAILQ_EMPTY(&item->blobs)) {
+		pass_now(mesh, item->channel, item->tag, item->source,
+		    item->except, &payload);
+		return;
+	}
+	TAILQ_FOREACH(link, &item->blobs, entry) {
+		payload.blob = link->blob;
+		pass_now(mesh, item->channel, item->tag, item->source,
+		    item->except, &payload);
+	}
+}
+
 void
 gossip_flush_deferred(struct mesh *mesh)
 {
-	struct payload payload;
 	struct gossip_item *item;
-	struct gossip_blob *link;
 
 	mesh->gossip.deferred_bytes = 0;
 	while ((item = TAILQ_FIRST(&mesh->gossip.deferred)) != NULL) {
-		payload.names = item->names.names;
-		payload.nnames = item->names.count;
-		payload.blob = NULL;
-		/* Pass on each blob, or pass on once if the item has none. */
-		link = TAILQ_FIRST(&item->blobs);
-		do {
-			if (link != NULL)
-				payload.blob = link->blob;
-			if (item->tag == WIRE_GOSSIP)
-				pass_gossip(mesh, item->channel, item->except,
-				    &payload);
-			else
-				pass_broadcast(mesh, item->channel,
-				    item->source, &payload);
-		} while (
-		    link != NULL && (link = TAILQ_NEXT(link, entry)) != NULL);
+		pass_deferred(mesh, item);
 		TAILQ_REMOVE(&mesh->gossip.deferred, item, entry);
 		mesh->gossip.ndeferred--;
 		item_free(item);

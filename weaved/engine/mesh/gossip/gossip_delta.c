@@ -48,7 +48,7 @@ static uint64_t ask_pause(const struct mesh *);
 static void send_request(
     struct mesh *, struct connection *, uint64_t, uint64_t);
 static void set_ahead(struct mesh *, struct connection *);
-static bool knows_more(struct mesh *, struct connection *);
+static bool recheck_ahead(struct mesh *, struct connection *);
 static bool recv_records(struct mesh *, struct connection *, const uint8_t *,
     size_t, struct reason *, uint64_t);
 static void recv_digest(
@@ -57,6 +57,7 @@ static bool send_reply(
     struct mesh *, struct connection *, const uint8_t *, size_t, uint64_t);
 static bool recv_reply(struct mesh *, struct connection *, const uint8_t *,
     size_t, struct reason *, uint64_t);
+static bool restart_changes_digest(struct mesh *, struct connection *);
 
 /*
  * Recomputes the hash of our records if the topology has changed. Returns false
@@ -147,30 +148,40 @@ set_ahead(struct mesh *mesh, struct connection *conn)
 }
 
 /*
- * Returns true if the neighbour still seems to know more than we do: its last
- * digest differs from ours, or it has announced records that we lack.
+ * Returns true during a graceful restart of the neighbour or of this host. The
+ * two digests then always differ by the record that is held back.
  */
 static bool
-knows_more(struct mesh *mesh, struct connection *conn)
+restart_changes_digest(struct mesh *mesh, struct connection *conn)
 {
+	if (restart_keeps(mesh, conn->features.name))
+		return true;
+	return mesh->restarts.quiet && neighbour_of(conn)->kept_us &&
+	    conn->peer_record->nconns > 0;
+}
+
+/*
+ * Forgets the neighbour's digest if it equals ours, and its wanted records if
+ * we have them all. Returns true if the neighbour still seems to know more than
+ * we do.
+ */
+static bool
+recheck_ahead(struct mesh *mesh, struct connection *conn)
+{
+	struct neighbour *neighbour = neighbour_of(conn);
+
 	if (conn->state != CONNECTION_UP || conn->close_cause != CAUSE_NONE)
 		return false;
-	/*
-	 * During a graceful restart, the digests always differ by the record
-	 * that is held back. Ignore that.
-	 */
-	if (restart_keeps(mesh, conn->features.name) ||
-	    (mesh->restarts.quiet && neighbour_of(conn)->kept_us &&
-		conn->peer_record->nconns > 0))
-		neighbour_of(conn)->has_digest = false;
-	if (neighbour_of(conn)->has_digest && update_digest(mesh) &&
-	    memcmp(neighbour_of(conn)->digest, mesh->gossip.digest,
-		DELTA_DIGEST_LEN) == 0)
-		neighbour_of(conn)->has_digest = false;
-	if (neighbour_of(conn)->has_digest ||
-	    delta_wants_any(mesh->topology, &neighbour_of(conn)->wants))
+	if (restart_changes_digest(mesh, conn))
+		neighbour->has_digest = false;
+	if (neighbour->has_digest && update_digest(mesh) &&
+	    memcmp(neighbour->digest, mesh->gossip.digest, DELTA_DIGEST_LEN) ==
+		0)
+		neighbour->has_digest = false;
+	if (neighbour->has_digest ||
+	    delta_wants_any(mesh->topology, &neighbour->wants))
 		return true;
-	delta_wants_free(&neighbour_of(conn)->wants);
+	delta_wants_free(&neighbour->wants);
 	return false;
 }
 
@@ -189,7 +200,7 @@ gossip_delta_tick(struct mesh *mesh, uint64_t now)
 	while ((conn = TAILQ_FIRST(&mesh->ahead)) != NULL) {
 		TAILQ_REMOVE(&mesh->ahead, conn, ahead);
 		conn->is_ahead = false;
-		if (knows_more(mesh, conn))
+		if (recheck_ahead(mesh, conn))
 			break;
 	}
 	if (conn == NULL)

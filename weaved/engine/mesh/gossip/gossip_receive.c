@@ -14,6 +14,9 @@ static void receive_other(struct mesh *, struct connection *, struct channel *,
 static bool unicast_harmful(const uint8_t *, size_t, struct envelope *);
 static void receive_unicast(struct mesh *, struct connection *,
     struct envelope *, const uint8_t *, size_t, uint64_t);
+static void relay(struct mesh *, struct channel *, const struct envelope *,
+    const struct payload *);
+static void deliver_unicast(struct mesh *, const struct envelope *, uint64_t);
 
 bool
 gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
@@ -94,6 +97,22 @@ gossip_learnt(
 		mesh_announce(mesh, update->outdone[i], now);
 }
 
+/*
+ * Passes a received message on. A broadcast follows the routes of its source,
+ * and gossip goes to random neighbours other than its sender.
+ */
+static void
+relay(struct mesh *mesh, struct channel *channel, const struct envelope *env,
+    const struct payload *payload)
+{
+	if (env->tag == WIRE_GOSSIP_BROADCAST)
+		gossip_pass_on(mesh, channel, env->tag, env->source,
+		    PEERNAME_UNKNOWN, payload);
+	else
+		gossip_pass_on(mesh, channel, env->tag, PEERNAME_UNKNOWN,
+		    env->source, payload);
+}
+
 static bool
 receive_topology(struct mesh *mesh, const struct connection *conn,
     const struct envelope *env, struct reason *reason, uint64_t now)
@@ -112,9 +131,7 @@ receive_topology(struct mesh *mesh, const struct connection *conn,
 	payload.names = broadcast ? update.named : update.fresh;
 	payload.nnames = broadcast ? update.nnamed : update.nfresh;
 	if (payload.nnames > 0)
-		gossip_pass_on(mesh, &mesh->gossip.topology, env->tag,
-		    broadcast ? env->source : 0, broadcast ? 0 : env->source,
-		    &payload);
+		relay(mesh, &mesh->gossip.topology, env, &payload);
 	topology_update_free(&update);
 	return true;
 }
@@ -143,8 +160,7 @@ receive_other(struct mesh *mesh, struct connection *conn,
 	payload.blob = gossip_blob_new(env->data, env->len);
 	if (payload.blob == NULL)
 		return;
-	gossip_pass_on(mesh, channel, env->tag, broadcast ? env->source : 0,
-	    broadcast ? 0 : env->source, &payload);
+	relay(mesh, channel, env, &payload);
 	gossip_blob_release(payload.blob);
 }
 
@@ -163,6 +179,26 @@ unicast_harmful(const uint8_t *body, size_t len, struct envelope *env)
 	    (env->len == 0 || env->data[0] > IPAM_KIND_LAST);
 }
 
+/* Hands a unicast that is addressed to this host to its channel. */
+static void
+deliver_unicast(struct mesh *mesh, const struct envelope *env, uint64_t now)
+{
+	const struct gossip *gossip = &mesh->gossip;
+
+	if (strcmp(env->channel, SHORTCUT_CHANNEL) == 0)
+		shortcut_receive(
+		    &mesh->paths, env->source, env->data, env->len, now);
+	else if (strcmp(env->channel, REMOVAL_CHANNEL) == 0 &&
+	    mesh->ops->removal != NULL)
+		mesh->ops->removal(env->source, env->data, env->len);
+	else if (strcmp(env->channel, FLOWS_CHANNEL) == 0)
+		mesh_flows_receive(mesh, env->source, env->data, env->len);
+	else if (gossip->local.local &&
+	    strcmp(env->channel, gossip->local.name) == 0)
+		gossip->ops->unicast(
+		    gossip->arg, env->source, env->data, env->len, now);
+}
+
 /*
  * A bad unicast is dropped but does not end the connection, because the
  * neighbour may only have passed it on.
@@ -171,7 +207,6 @@ static void
 receive_unicast(struct mesh *mesh, struct connection *conn,
     struct envelope *env, const uint8_t *body, size_t len, uint64_t now)
 {
-	const struct gossip *gossip = &mesh->gossip;
 	struct connection *next =
 	    path_next_hop_conn(&mesh->paths, env->destination, conn);
 	const char *why = "this host has no route to that peer";
@@ -185,19 +220,7 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 	if (unicast_harmful(body, len, env)) {
 		why = "malformed";
 	} else if (env->destination == mesh->conf.name) {
-		if (strcmp(env->channel, SHORTCUT_CHANNEL) == 0)
-			shortcut_receive(&mesh->paths, env->source, env->data,
-			    env->len, now);
-		else if (strcmp(env->channel, REMOVAL_CHANNEL) == 0 &&
-		    mesh->ops->removal != NULL)
-			mesh->ops->removal(env->source, env->data, env->len);
-		else if (strcmp(env->channel, FLOWS_CHANNEL) == 0)
-			mesh_flows_receive(
-			    mesh, env->source, env->data, env->len);
-		else if (gossip->local.local &&
-		    strcmp(env->channel, gossip->local.name) == 0)
-			gossip->ops->unicast(
-			    gossip->arg, env->source, env->data, env->len, now);
+		deliver_unicast(mesh, env, now);
 		return;
 	} else if (next != NULL &&
 	    connection_pending(next) > GOSSIP_PASS_OUTPUT) {
