@@ -39,6 +39,11 @@ static void handle_dialling(
     struct mesh *, uint32_t, const union parent_msg *, uint64_t);
 static void handle_exchange(
     struct mesh *, uint32_t, const union parent_msg *, uint64_t);
+static void redial_previous(struct mesh *, struct endpoint, uint64_t);
+static void finish_kx3(struct mesh *, struct connection *,
+    const struct imsg_kx3_finished *, uint64_t);
+static bool is_of_session(
+    const struct connection *, const struct imsg_session *);
 
 /*
  * Notifies a peer that has dialled us that we have revoked the connection's
@@ -87,12 +92,31 @@ mesh_each_peer(const struct mesh *mesh,
 	}
 }
 
+/* Dials a host that was our neighbour before this daemon started. */
+static void
+redial_previous(struct mesh *mesh, struct endpoint at, uint64_t now)
+{
+	const struct addrbook_entry *entry;
+	uint32_t wait = 0;
+
+	if (mesh->conf.encrypted)
+		accept_limit_add_known(&mesh->accept_limit, at.addr, now);
+	entry = addrbook_find_at(&mesh->addrbook, at);
+	if (mesh->redials >= REDIALS_FREE)
+		wait = (mesh->redials - REDIALS_FREE) * REDIALS_PAUSE;
+	dialer_redial(mesh->dialer, at,
+	    entry != NULL ? entry->peer : PEERNAME_UNKNOWN, wait, now);
+	mesh->redials++;
+	mesh->restarts.begun = now;
+	/* Pod traffic is interrupted, so dial immediately. */
+	mesh->dial_last = 0;
+}
+
 static void
 handle_dialling(struct mesh *mesh, uint32_t type,
     const union parent_msg *parent_msg, uint64_t now)
 {
 	const struct imsg_resolved *found = &parent_msg->resolved;
-	const struct addrbook_entry *entry;
 	struct endpoint at;
 
 	mesh_wake(mesh);
@@ -122,22 +146,26 @@ handle_dialling(struct mesh *mesh, uint32_t type,
 		    found->error[0] == '\0' ? NULL : found->error, now);
 		break;
 	default: /* IMSG_REDIAL */
-		if (mesh->conf.encrypted)
-			accept_limit_add_known(&mesh->accept_limit,
-			    parent_msg->redial.at.addr, now);
-		entry =
-		    addrbook_find_at(&mesh->addrbook, parent_msg->redial.at);
-		dialer_redial(mesh->dialer, parent_msg->redial.at,
-		    entry != NULL ? entry->peer : PEERNAME_UNKNOWN,
-		    mesh->redials < REDIALS_FREE
-			? 0
-			: (mesh->redials - REDIALS_FREE) * REDIALS_PAUSE,
-		    now);
-		mesh->redials++;
-		mesh->restarts.begun = now;
-		/* pod traffic is interrupted, so dial immediately */
-		mesh->dial_last = 0;
+		redial_previous(mesh, parent_msg->redial.at, now);
 	}
+}
+
+/*
+ * Completes the key exchange of conn, which is NULL if the connection is gone.
+ * Asks the parent to end a session that no connection takes.
+ */
+static void
+finish_kx3(struct mesh *mesh, struct connection *conn,
+    const struct imsg_kx3_finished *finished, uint64_t now)
+{
+	if (conn != NULL) {
+		conn->serial = finished->serial;
+		if (connection_kx3_finished(conn, finished, now))
+			return;
+	}
+	if (finished->session != 0)
+		MESH_SEND_PARENT(mesh, IMSG_SESSION_END,
+		    (struct imsg_session){finished->session});
 }
 
 /*
@@ -184,15 +212,7 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 			unwanted_handle = parent_msg->started3.handle;
 		break;
 	case IMSG_KX3_FINISHED:
-		if (conn != NULL)
-			conn->serial = parent_msg->finished3.serial;
-		if ((conn == NULL ||
-			!connection_kx3_finished(
-			    conn, &parent_msg->finished3, now)) &&
-		    parent_msg->finished3.session != 0)
-			MESH_SEND_PARENT(mesh, IMSG_SESSION_END,
-			    (struct imsg_session){
-				parent_msg->finished3.session});
+		finish_kx3(mesh, conn, &parent_msg->finished3, now);
 		break;
 	case IMSG_REAUTH_STARTED:
 		if (conn == NULL ||
@@ -208,6 +228,15 @@ handle_exchange(struct mesh *mesh, uint32_t type,
 	if (unwanted_handle != 0)
 		MESH_SEND_PARENT(mesh, IMSG_KX3_CANCEL,
 		    (struct imsg_kx3_cancel){unwanted_handle});
+}
+
+/* Session 0 stands for all connections of version 2. */
+static bool
+is_of_session(const struct connection *conn, const struct imsg_session *which)
+{
+	if (which->session == 0)
+		return conn->version == WIRE_VERSION_OLD;
+	return conn->session == which->session;
 }
 
 void
@@ -249,11 +278,8 @@ mesh_handle_parent(
 		mesh->urgent = true;
 		break;
 	case IMSG_SESSION_REFUSED:
-		/* Session 0 stands for all connections of version 2. */
 		RB_FOREACH(conn, connection_tree, &mesh->connections)
-			if (parent_msg->refused.session != 0
-				? conn->session == parent_msg->refused.session
-				: conn->version == WIRE_VERSION_OLD)
+			if (is_of_session(conn, &parent_msg->refused))
 				connection_close_later(conn, CAUSE_HOST_KEY);
 		mesh->urgent = true;
 		break;

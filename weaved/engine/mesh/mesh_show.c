@@ -63,6 +63,7 @@ static void show_counters(const struct show *);
 
 static void emit_connection(
     const struct show *, struct ctl_connection *, const struct reason *);
+static const char *protocol_name(const struct mesh_conf *);
 
 static enum ctl_connection_state
 state_of(const struct connection *conn, uint64_t now)
@@ -98,6 +99,15 @@ count_row(void *arg, const struct dialer_row *row)
 		counting->status->connections[row->state]++;
 }
 
+/* Returns the value of the setting "protocol". */
+static const char *
+protocol_name(const struct mesh_conf *conf)
+{
+	if (conf->version_max == WIRE_VERSION_OLD)
+		return "weave";
+	return conf->version_min == WIRE_VERSION_OLD ? "mixed" : "hardened";
+}
+
 void
 mesh_show_status(
     const struct mesh *mesh, struct ctl_status *status, uint64_t now)
@@ -106,10 +116,7 @@ mesh_show_status(
 	const struct topology_peer *peer;
 	struct connection *conn;
 
-	strlcpy(status->protocol,
-	    mesh->conf.version_max == WIRE_VERSION_OLD       ? "weave"
-		: mesh->conf.version_min == WIRE_VERSION_OLD ? "mixed"
-							     : "hardened",
+	strlcpy(status->protocol, protocol_name(&mesh->conf),
 	    sizeof(status->protocol));
 	status->protocol_min = mesh->conf.version_min;
 	status->protocol_max = mesh->conf.version_max;
@@ -588,8 +595,9 @@ show_losses(const struct show *show)
 		/* Loss at a full queue is congestion, not a fault. */
 		if (estimate_queues(used))
 			continue;
-		if (!lossy || n++ >= WARNINGS_MAX)
+		if (!lossy || n == WARNINGS_MAX)
 			continue;
+		n++;
 		reason_set_detail(&warning, CAUSE_PATH_LOSES, "%s(%s)",
 		    peername_format(path.peer, name), path.nickname);
 		show->found(show->arg, &warning);
@@ -629,8 +637,9 @@ show_blocked(const struct show *show)
 	struct reason warning;
 	struct ctl_path path;
 
-	for (size_t n = 0;
-	    show->mesh->conf.sealed_only && peer != NULL && n < WARNINGS_MAX;
+	if (!show->mesh->conf.sealed_only)
+		return;
+	for (size_t n = 0; peer != NULL && n < WARNINGS_MAX;
 	    peer = topology_next(peer)) {
 		if (peer->name == show->mesh->conf.name)
 			continue;
