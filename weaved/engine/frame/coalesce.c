@@ -27,7 +27,9 @@
 #define MACS_LEN 12
 #define IPV6_FRAGMENT 44 /* type of IPv6's extension header for fragments */
 #define IPV4_DF 0x4000
-#define HEADER_MAX (ETHERNET + INET_IPV6 + 60)
+#define TCP_HEADER_MAX 60
+#define HEADER_MAX (ETHERNET + INET_IPV6 + TCP_HEADER_MAX)
+#define IOV_HEADERS 2 /* entries of flow.iov before the payloads */
 #define PACKET_MAX 65535
 
 struct flow {
@@ -45,7 +47,7 @@ struct flow {
 	/*
 	 * parts of the super-frame: virtio header, protocol headers, payloads
 	 */
-	struct iovec iov[2 + COALESCE_FRAMES];
+	struct iovec iov[IOV_HEADERS + COALESCE_FRAMES];
 };
 
 struct coalesce {
@@ -89,6 +91,10 @@ static void coalesce_write_one(struct coalesce *, const struct candidate *);
 static void coalesce_write_flow(struct coalesce *, size_t);
 static void coalesce_write_hosts(struct coalesce *, const uint8_t *, size_t);
 static void coalesce_begin(struct coalesce *, const struct candidate *);
+static inline bool same_field(const uint8_t *, const uint8_t *, size_t, size_t);
+static bool flow_same_hosts(
+    const struct flow *, const uint8_t *, const struct inet *);
+static bool flow_continues_ipv6(const struct flow *, const uint8_t *);
 
 struct coalesce *
 coalesce_new(const struct coalesce_conf *conf)
@@ -129,10 +135,13 @@ static uint64_t
 flow_key(const struct candidate *c)
 {
 	const uint8_t *ip = c->data + c->inet.ip;
-	uint64_t key = c->inet.ipv6 ? mix(c->inet.protocol, ip + 8, 32)
-				    : mix(c->inet.protocol, ip + 12, 8);
+	uint64_t key = c->inet.protocol;
 
-	return mix(key, c->data + c->inet.transport, 4);
+	if (c->inet.ipv6)
+		key = mix(key, ip + INET_IPV6_SOURCE, INET_IPV6_ADDRS);
+	else
+		key = mix(key, ip + INET_IPV4_SOURCE, INET_IPV4_ADDRS);
+	return mix(key, c->data + c->inet.transport, INET_PORTS);
 }
 
 static size_t
@@ -176,10 +185,10 @@ candidate_is_joinable(const struct candidate *c)
 	if (candidate_payload(c) == 0)
 		return false;
 	if (inet->protocol == INET_TCP) {
-		if ((transport[13] & ~INET_PSH) != INET_ACK)
+		if ((transport[INET_TCP_FLAGS] & ~INET_PSH) != INET_ACK)
 			return false;
-	} else if (be16dec(transport + 4) != len ||
-	    be16dec(transport + 6) == 0) {
+	} else if (be16dec(transport + INET_UDP_LEN) != len ||
+	    be16dec(transport + INET_UDP_CHECKSUM) == 0) {
 		return false;
 	}
 	if (!inet->ipv6 &&
@@ -199,12 +208,19 @@ candidate_ends(const struct candidate *c, const struct flow *flow)
 	    flow->frames == COALESCE_FRAMES)
 		return true;
 	return c->inet.protocol == INET_TCP &&
-	    (c->data[c->inet.transport + 13] & INET_PSH) != 0;
+	    (c->data[c->inet.transport + INET_TCP_FLAGS] & INET_PSH) != 0;
 }
 
 /*
  * Flows.
  */
+
+/* Returns true if two headers agree in len bytes from the offset "at". */
+static inline bool
+same_field(const uint8_t *a, const uint8_t *b, size_t at, size_t len)
+{
+	return memcmp(a + at, b + at, len) == 0;
+}
 
 static bool
 flow_same_hosts(
@@ -212,9 +228,11 @@ flow_same_hosts(
 {
 	const uint8_t *ip = data + ETHERNET, *first = flow->first + ETHERNET;
 
-	return flow->inet.ipv6 == inet->ipv6 &&
-	    (inet->ipv6 ? memcmp(first + 8, ip + 8, 32) == 0
-			: memcmp(first + 12, ip + 12, 8) == 0);
+	if (flow->inet.ipv6 != inet->ipv6)
+		return false;
+	if (inet->ipv6)
+		return same_field(first, ip, INET_IPV6_SOURCE, INET_IPV6_ADDRS);
+	return same_field(first, ip, INET_IPV4_SOURCE, INET_IPV4_ADDRS);
 }
 
 static bool
@@ -222,8 +240,7 @@ flow_same(const struct flow *flow, const struct candidate *c)
 {
 	return flow->key == c->key && flow->inet.protocol == c->inet.protocol &&
 	    flow_same_hosts(flow, c->data, &c->inet) &&
-	    memcmp(flow->first + c->inet.transport, c->data + c->inet.transport,
-		4) == 0;
+	    same_field(flow->first, c->data, c->inet.transport, INET_PORTS);
 }
 
 /*
@@ -234,11 +251,23 @@ static bool
 flow_continues_ipv4(const struct flow *flow, const uint8_t *ip)
 {
 	const uint8_t *first = flow->first + ETHERNET;
-	uint16_t id = (uint16_t)(flow->id + 1);
+	uint16_t next_id = (uint16_t)(flow->id + 1);
+	bool df = (be16dec(ip + INET_IPV4_FLAGS) & IPV4_DF) != 0;
 
-	return ip[1] == first[1] && ip[8] == first[8] &&
-	    memcmp(ip + 6, first + 6, 2) == 0 &&
-	    ((be16dec(ip + 6) & IPV4_DF) != 0 || be16dec(ip + 4) == id);
+	return ip[INET_IPV4_TOS] == first[INET_IPV4_TOS] &&
+	    ip[INET_IPV4_TTL] == first[INET_IPV4_TTL] &&
+	    same_field(ip, first, INET_IPV4_FLAGS, sizeof(uint16_t)) &&
+	    (df || be16dec(ip + INET_IPV4_ID) == next_id);
+}
+
+/* Compares traffic class, flow label and hop limit. */
+static bool
+flow_continues_ipv6(const struct flow *flow, const uint8_t *ip)
+{
+	const uint8_t *first = flow->first + ETHERNET;
+
+	return same_field(ip, first, 0, sizeof(uint32_t)) &&
+	    ip[INET_IPV6_HOPS] == first[INET_IPV6_HOPS];
 }
 
 static bool
@@ -246,16 +275,19 @@ flow_continues_tcp(const struct flow *flow, const struct candidate *c)
 {
 	const uint8_t *tcp = c->data + c->inet.transport;
 	const uint8_t *first = flow->first + c->inet.transport;
-	size_t options = (size_t)(c->inet.payload - c->inet.transport);
-	uint32_t seq = be32dec(first + 4) + (uint32_t)flow->payload;
+	size_t header_len = (size_t)(c->inet.payload - c->inet.transport);
+	uint32_t seq = be32dec(first + INET_TCP_SEQ) + (uint32_t)flow->payload;
 
 	/*
 	 * Compare acknowledgement, header length, window, urgent pointer and
 	 * options.
 	 */
-	return be32dec(tcp + 4) == seq && memcmp(tcp + 8, first + 8, 5) == 0 &&
-	    memcmp(tcp + 14, first + 14, 2) == 0 &&
-	    memcmp(tcp + 18, first + 18, options - 18) == 0;
+	return be32dec(tcp + INET_TCP_SEQ) == seq &&
+	    same_field(
+		tcp, first, INET_TCP_ACK, INET_TCP_FLAGS - INET_TCP_ACK) &&
+	    same_field(tcp, first, INET_TCP_WINDOW, sizeof(uint16_t)) &&
+	    same_field(
+		tcp, first, INET_TCP_URGENT, header_len - INET_TCP_URGENT);
 }
 
 /*
@@ -265,20 +297,20 @@ flow_continues_tcp(const struct flow *flow, const struct candidate *c)
 static bool
 flow_continues(const struct flow *flow, const struct candidate *c)
 {
-	const uint8_t *ip = c->data + ETHERNET, *first = flow->first + ETHERNET;
+	const uint8_t *ip = c->data + ETHERNET;
 	size_t payload = candidate_payload(c);
+	size_t joined_len =
+	    c->inet.payload - ETHERNET + flow->payload + payload;
 
-	if (payload > flow->size || flow->inet.payload != c->inet.payload ||
-	    c->inet.payload - ETHERNET + flow->payload + payload > PACKET_MAX ||
+	if (payload > flow->size || joined_len > PACKET_MAX)
+		return false;
+	if (flow->inet.payload != c->inet.payload ||
 	    memcmp(flow->first, c->data, MACS_LEN) != 0)
 		return false;
-	if (!c->inet.ipv6) {
-		if (!flow_continues_ipv4(flow, ip))
-			return false;
-	} else if (memcmp(ip, first, 4) != 0 || ip[7] != first[7]) {
-		/* Traffic class, flow label or hop limit differ. */
+	if (c->inet.ipv6 && !flow_continues_ipv6(flow, ip))
 		return false;
-	}
+	if (!c->inet.ipv6 && !flow_continues_ipv4(flow, ip))
+		return false;
 	return c->inet.protocol != INET_TCP || flow_continues_tcp(flow, c);
 }
 
@@ -301,13 +333,14 @@ flow_add(struct flow *flow, const struct candidate *c)
 	size_t payload = candidate_payload(c);
 
 	/* The frame is never written to, but struct iovec has no const. */
-	flow->iov[2 + flow->frames] = (struct iovec){
+	flow->iov[IOV_HEADERS + flow->frames] = (struct iovec){
 	    (uint8_t *)(uintptr_t)c->data + c->inet.payload, payload};
 	flow->frames++;
 	flow->payload += payload;
-	flow->id = be16dec(c->data + ETHERNET + 4);
+	flow->id = be16dec(c->data + ETHERNET + INET_IPV4_ID);
 	if (c->inet.protocol == INET_TCP)
-		flow->psh = c->data[c->inet.transport + 13] & INET_PSH;
+		flow->psh =
+		    c->data[c->inet.transport + INET_TCP_FLAGS] & INET_PSH;
 }
 
 /* Returns a virtio header that makes the kernel complete the checksum. */
@@ -337,16 +370,19 @@ flow_build_headers(struct flow *flow)
 		flow->header = partial_csum_header(inet);
 	if (flow->frames == 1)
 		return;
-	flow->header.gso_type = !tcp ? VIRTIO_NET_HDR_GSO_UDP_L4
-	    : inet->ipv6             ? VIRTIO_NET_HDR_GSO_TCPV6
-				     : VIRTIO_NET_HDR_GSO_TCPV4;
+	if (!tcp)
+		flow->header.gso_type = VIRTIO_NET_HDR_GSO_UDP_L4;
+	else if (inet->ipv6)
+		flow->header.gso_type = VIRTIO_NET_HDR_GSO_TCPV6;
+	else
+		flow->header.gso_type = VIRTIO_NET_HDR_GSO_TCPV4;
 	flow->header.hdr_len = inet->payload;
 	flow->header.gso_size = (uint16_t)flow->size;
 	inet_put_length(flow->headers, inet, len);
 	if (tcp)
-		transport[13] |= flow->psh;
+		transport[INET_TCP_FLAGS] |= flow->psh;
 	else
-		be16enc(transport + 4, len);
+		be16enc(transport + INET_UDP_LEN, len);
 	csum_partial_put(flow->headers, inet->transport + len, inet);
 }
 
@@ -385,8 +421,8 @@ coalesce_write_flow(struct coalesce *coalesce, size_t i)
 	flow_build_headers(flow);
 	flow->iov[0] = (struct iovec){&flow->header, sizeof(flow->header)};
 	flow->iov[1] = (struct iovec){flow->headers, flow->inet.payload};
-	coalesce->conf.write(
-	    coalesce->conf.arg, flow->iov, 2 + (int)flow->frames, flow->frames);
+	coalesce->conf.write(coalesce->conf.arg, flow->iov,
+	    IOV_HEADERS + (int)flow->frames, flow->frames);
 	coalesce->active[i] = coalesce->active[--coalesce->used];
 	coalesce->active[coalesce->used] = flow;
 }
@@ -401,10 +437,12 @@ static void
 coalesce_write_hosts(struct coalesce *coalesce, const uint8_t *data, size_t len)
 {
 	struct inet inet;
+	bool whole;
 
-	if (!inet_find_ip(data, len, &inet) || inet.ip != ETHERNET ||
-	    (inet_find_whole(data, len, &inet) &&
-		!(inet.ipv6 && inet.protocol == IPV6_FRAGMENT)))
+	if (!inet_find_ip(data, len, &inet) || inet.ip != ETHERNET)
+		return;
+	whole = inet_find_whole(data, len, &inet);
+	if (whole && !(inet.ipv6 && inet.protocol == IPV6_FRAGMENT))
 		return;
 	for (size_t i = coalesce->used; i > 0; i--)
 		if (flow_same_hosts(coalesce->active[i - 1], data, &inet))

@@ -17,6 +17,13 @@
 #define FRAME_COST 1024
 #define ADDRESSES 12 /* bytes of both MAC addresses */
 
+/* Where a waiting frame is stored. Each kind has its own limit. */
+enum kind {
+	KIND_COPY, /* in a buffer of the queue */
+	KIND_PART, /* in the packet in which the frame came */
+	KINDS
+};
+
 struct waiting {
 	TAILQ_ENTRY(waiting) entry;
 	struct virtio_net_hdr header;
@@ -37,12 +44,7 @@ TAILQ_HEAD(waiting_queue, waiting);
 struct flow {
 	TAILQ_ENTRY(flow) entry; /* linked only while "active" is true */
 	struct waiting_queue frames;
-	/*
-	 * Total cost of the waiting frames (see FRAME_COST): cost[0] for the
-	 * frames that were copied, cost[1] for those that stay in the packet in
-	 * which they came.
-	 */
-	size_t cost[2];
+	size_t cost[KINDS]; /* of all waiting frames; see FRAME_COST */
 	long deficit;
 	bool active;
 };
@@ -74,10 +76,11 @@ static struct flow *flow_of(struct fq *, const uint8_t *, size_t);
 static struct waiting *flow_take(struct fq *, struct flow *);
 static void flow_add(struct fq *, struct waiting *);
 static void fq_release(struct fq *, struct waiting *);
-static struct flow *fq_longest(struct fq *, bool);
-static size_t fq_drop_longest(struct fq *, bool);
-static struct waiting *fq_get(struct fq *, bool, uint64_t *);
+static struct flow *fq_longest(struct fq *, enum kind);
+static size_t fq_drop_longest(struct fq *, enum kind);
+static struct waiting *fq_get(struct fq *, enum kind, uint64_t *);
 static void fq_move(struct flow *, struct flow_queue *, struct flow_queue *);
+static enum kind kind_of(const struct waiting *);
 
 struct fq *
 fq_new(struct packet_pool *pool, size_t copies, size_t parts, uint64_t seed)
@@ -149,20 +152,25 @@ hash_ip(uint64_t key, const uint8_t *data, size_t len, const struct inet *inet)
 {
 	const uint8_t *ip = data + inet->ip;
 	size_t header = INET_IPV6;
-	uint8_t protocol = inet->ipv6 ? ip[6] : ip[9];
+	bool use_ports;
 
-	if (inet->ipv6 && protocol != INET_TCP)
-		protocol = 0;
-	key = inet->ipv6 ? mix(key ^ protocol, ip + 8, 32)
-			 : mix(key ^ protocol, ip + 12, 8);
-	if (protocol != INET_TCP)
-		return key;
-	if (!inet->ipv6) {
+	if (inet->ipv6) {
+		use_ports = ip[INET_IPV6_NEXT] == INET_TCP;
+		if (use_ports)
+			key ^= INET_TCP;
+		key = mix(key, ip + INET_IPV6_SOURCE, INET_IPV6_ADDRS);
+	} else {
+		bool fragment =
+		    (be16dec(ip + INET_IPV4_FLAGS) & INET_FRAGMENT) != 0;
+
+		use_ports = ip[INET_IPV4_PROTOCOL] == INET_TCP && !fragment;
 		header = (size_t)(ip[0] & 0x0f) * 4;
-		if ((be16dec(ip + 6) & INET_FRAGMENT) != 0)
-			return key;
+		key ^= ip[INET_IPV4_PROTOCOL];
+		key = mix(key, ip + INET_IPV4_SOURCE, INET_IPV4_ADDRS);
 	}
-	return inet->ip + header + 4 <= len ? mix(key, ip + header, 4) : key;
+	if (use_ports && inet->ip + header + INET_PORTS <= len)
+		key = mix(key, ip + header, INET_PORTS);
+	return key;
 }
 
 static struct flow *
@@ -178,13 +186,19 @@ flow_of(struct fq *fq, const uint8_t *data, size_t len)
 	return &fq->flows[key % FLOWS];
 }
 
+static enum kind
+kind_of(const struct waiting *waiting)
+{
+	return waiting->copy != NULL ? KIND_COPY : KIND_PART;
+}
+
 static void
 flow_add(struct fq *fq, struct waiting *waiting)
 {
 	struct flow *flow = flow_of(fq, waiting->data, waiting->len);
 
 	TAILQ_INSERT_TAIL(&flow->frames, waiting, entry);
-	flow->cost[waiting->copy == NULL] += waiting->len + FRAME_COST;
+	flow->cost[kind_of(waiting)] += waiting->len + FRAME_COST;
 	fq->count++;
 	if (flow->active)
 		return;
@@ -200,7 +214,7 @@ flow_take(struct fq *fq, struct flow *flow)
 	struct waiting *waiting = TAILQ_FIRST(&flow->frames);
 
 	TAILQ_REMOVE(&flow->frames, waiting, entry);
-	flow->cost[waiting->copy == NULL] -= waiting->len + FRAME_COST;
+	flow->cost[kind_of(waiting)] -= waiting->len + FRAME_COST;
 	fq->count--;
 	return waiting;
 }
@@ -223,35 +237,34 @@ fq_release(struct fq *fq, struct waiting *waiting)
 
 /* Returns the active flow with the highest cost of this kind of frames. */
 static struct flow *
-fq_longest(struct fq *fq, bool parts)
+fq_longest(struct fq *fq, enum kind kind)
 {
 	struct flow *flow, *longest = NULL;
 
 	TAILQ_FOREACH(flow, &fq->fresh, entry)
-		if (longest == NULL || flow->cost[parts] > longest->cost[parts])
+		if (longest == NULL || flow->cost[kind] > longest->cost[kind])
 			longest = flow;
 	TAILQ_FOREACH(flow, &fq->old, entry)
-		if (longest == NULL || flow->cost[parts] > longest->cost[parts])
+		if (longest == NULL || flow->cost[kind] > longest->cost[kind])
 			longest = flow;
 	return longest;
 }
 
 /*
- * Drops queued frames to free entries for new ones. Copied frames and frames
- * that stay in their packet have separate limits; "parts" selects the second
- * kind. Finds the flow with the longest queue of that kind and drops an eighth
- * of it, so that one search frees several entries. Drops from the head of the
- * queue, because TCP notices a loss there soonest. Frames of the other kind
- * between the dropped ones are dropped, too.
+ * Frees entries of this kind, and returns the number of dropped frames. Finds
+ * the flow with the longest queue of that kind and drops an eighth of it, so
+ * that one search frees several entries. Drops from the head of the queue,
+ * because TCP notices a loss there soonest. Frames of the other kind between
+ * the dropped ones are dropped, too.
  */
 static size_t
-fq_drop_longest(struct fq *fq, bool parts)
+fq_drop_longest(struct fq *fq, enum kind kind)
 {
-	struct flow *flow = fq_longest(fq, parts);
-	size_t most = flow->cost[parts] - flow->cost[parts] / 8 - 1;
+	struct flow *flow = fq_longest(fq, kind);
+	size_t most = flow->cost[kind] - flow->cost[kind] / 8 - 1;
 	size_t dropped = 0;
 
-	while (flow->cost[parts] > most) {
+	while (flow->cost[kind] > most) {
 		fq_release(fq, flow_take(fq, flow));
 		dropped++;
 	}
@@ -263,14 +276,14 @@ fq_drop_longest(struct fq *fq, bool parts)
  * their number to *dropped.
  */
 static struct waiting *
-fq_get(struct fq *fq, bool parts, uint64_t *dropped)
+fq_get(struct fq *fq, enum kind kind, uint64_t *dropped)
 {
 	struct waiting_queue *queue =
-	    parts ? &fq->free_parts : &fq->free_copies;
+	    kind == KIND_PART ? &fq->free_parts : &fq->free_copies;
 	struct waiting *waiting;
 
 	while ((waiting = TAILQ_FIRST(queue)) == NULL)
-		*dropped += fq_drop_longest(fq, parts);
+		*dropped += fq_drop_longest(fq, kind);
 	TAILQ_REMOVE(queue, waiting, entry);
 	return waiting;
 }
@@ -280,7 +293,8 @@ fq_put(struct fq *fq, struct packet *packet,
     const struct virtio_net_hdr *header, uint64_t *dropped)
 {
 	bool copied = packet->len <= FQ_COPY_MAX;
-	struct waiting *waiting = fq_get(fq, !copied, dropped);
+	struct waiting *waiting =
+	    fq_get(fq, copied ? KIND_COPY : KIND_PART, dropped);
 
 	waiting->header = *header;
 	waiting->partial = false;

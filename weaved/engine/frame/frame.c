@@ -1,17 +1,24 @@
 /* Classifies frames, and makes ICMP errors and IPv4 fragments; see frame.h. */
 #include "weaved/engine/frame/frame.h"
 
+#include <netinet/ip_icmp.h>
 #include <string.h>
 
+#include "weaved/engine/frame/inet.h"
+
 #define ETHERTYPE_IPV4 0x0800
+#define AT_ETHERTYPE 12 /* offset in the frame */
 /* minimum length of a frame, bytes; shorter ones are padded */
 #define ETHERNET_MIN 60
 #define IP_MIN 20
+#define IP_ADDR_LEN 4
 #define IP_FLAG_DF 0x4000
 #define IP_FLAG_MF 0x2000
 #define IP_OFFSET 0x1fff
 #define PROTOCOL_ICMP 1
 #define ICMP_HEADER 8
+#define AT_ICMP_CHECKSUM 2 /* offsets in the ICMP header */
+#define AT_ICMP_MTU 6
 /*
  * An ICMP error quotes the IP header of the rejected packet and this many bytes
  * after it.
@@ -83,7 +90,7 @@ frame_decode_ipv4(struct frame *frame)
 	if (len < IP_MIN)
 		return;
 	header = (size_t)(ip[0] & 0x0f) * 4;
-	total = get16(ip + 2);
+	total = get16(ip + INET_IPV4_LENGTH);
 	if (header < IP_MIN || header > len || header > total)
 		return;
 	if (!ip_options_valid(ip + IP_MIN, header - IP_MIN))
@@ -91,7 +98,7 @@ frame_decode_ipv4(struct frame *frame)
 	frame->class = FRAME_IPV4;
 	frame->ip_header = header;
 	frame->ip_total = total;
-	frame->df = (get16(ip + 6) & IP_FLAG_DF) != 0;
+	frame->df = (get16(ip + INET_IPV4_FLAGS) & IP_FLAG_DF) != 0;
 }
 
 void
@@ -107,7 +114,7 @@ frame_decode(struct frame *frame)
 	frame->class = FRAME_OTHER;
 	if (memcmp(frame->data, zeros, sizeof(zeros)) == 0)
 		frame->class = FRAME_SPECIAL;
-	else if (get16(frame->data + 12) == ETHERTYPE_IPV4)
+	else if (get16(frame->data + AT_ETHERTYPE) == ETHERTYPE_IPV4)
 		frame_decode_ipv4(frame);
 }
 
@@ -122,7 +129,9 @@ ip_is_host(const uint8_t *p)
 static bool
 icmp_is_error(uint8_t type)
 {
-	return (type >= 3 && type <= 5) || type == 11 || type == 12;
+	return type == ICMP_UNREACH || type == ICMP_SOURCEQUENCH ||
+	    type == ICMP_REDIRECT || type == ICMP_TIMXCEED ||
+	    type == ICMP_PARAMPROB;
 }
 
 bool
@@ -130,11 +139,14 @@ frame_answerable(const struct frame *frame)
 {
 	const uint8_t *ip = frame->data + FRAME_ETHERNET;
 	size_t icmp = FRAME_ETHERNET + frame->ip_header;
+	bool first_fragment = (get16(ip + INET_IPV4_FLAGS) & IP_OFFSET) == 0;
 
-	return (get16(ip + 6) & IP_OFFSET) == 0 && ip_is_host(ip + 12) &&
-	    ip_is_host(ip + 16) &&
-	    (ip[9] != PROTOCOL_ICMP || icmp >= frame->len ||
-		!icmp_is_error(frame->data[icmp]));
+	if (!first_fragment || !ip_is_host(ip + INET_IPV4_SOURCE) ||
+	    !ip_is_host(ip + INET_IPV4_DEST))
+		return false;
+	if (ip[INET_IPV4_PROTOCOL] == PROTOCOL_ICMP && icmp < frame->len)
+		return !icmp_is_error(frame->data[icmp]);
+	return true;
 }
 
 size_t
@@ -152,23 +164,23 @@ frame_make_too_big(
 
 	memcpy(out, frame->data + FRAME_MAC, FRAME_MAC);
 	memcpy(out + FRAME_MAC, frame->data, FRAME_MAC);
-	memcpy(out + 12, frame->data + 12, 2);
+	memcpy(out + AT_ETHERTYPE, frame->data + AT_ETHERTYPE, ETHER_TYPE_LEN);
 
 	memset(ip, 0, IP_MIN + ICMP_HEADER);
-	ip[0] = 0x45;
-	ip[1] = from[1];
-	put16(ip + 2, IP_MIN + icmp_len);
-	ip[8] = 64;
-	ip[9] = PROTOCOL_ICMP;
-	memcpy(ip + 12, from + 16, 4);
-	memcpy(ip + 16, from + 12, 4);
-	put_checksum(ip, IP_MIN, 10);
+	ip[0] = 0x45; /* version 4, and a header of 5 words */
+	ip[INET_IPV4_TOS] = from[INET_IPV4_TOS];
+	put16(ip + INET_IPV4_LENGTH, IP_MIN + icmp_len);
+	ip[INET_IPV4_TTL] = IPDEFTTL;
+	ip[INET_IPV4_PROTOCOL] = PROTOCOL_ICMP;
+	memcpy(ip + INET_IPV4_SOURCE, from + INET_IPV4_DEST, IP_ADDR_LEN);
+	memcpy(ip + INET_IPV4_DEST, from + INET_IPV4_SOURCE, IP_ADDR_LEN);
+	put_checksum(ip, IP_MIN, INET_IPV4_CHECKSUM);
 
-	icmp[0] = 3; /* destination unreachable */
-	icmp[1] = 4; /* fragmentation needed */
-	put16(icmp + 6, mtu);
+	icmp[0] = ICMP_UNREACH;
+	icmp[1] = ICMP_UNREACH_NEEDFRAG;
+	put16(icmp + AT_ICMP_MTU, mtu);
 	memcpy(icmp + ICMP_HEADER, from, quoted);
-	put_checksum(icmp, icmp_len, 2);
+	put_checksum(icmp, icmp_len, AT_ICMP_CHECKSUM);
 	return FRAME_ETHERNET + IP_MIN + icmp_len;
 }
 
@@ -177,9 +189,9 @@ frame_clear_df(uint8_t *data, uint16_t id)
 {
 	uint8_t *ip = data + FRAME_ETHERNET;
 
-	put16(ip + 4, id);
-	put16(ip + 6, get16(ip + 6) & ~IP_FLAG_DF);
-	put_checksum(ip, (size_t)(ip[0] & 0x0f) * 4, 10);
+	put16(ip + INET_IPV4_ID, id);
+	put16(ip + INET_IPV4_FLAGS, get16(ip + INET_IPV4_FLAGS) & ~IP_FLAG_DF);
+	put_checksum(ip, (size_t)(ip[0] & 0x0f) * 4, INET_IPV4_CHECKSUM);
 }
 
 size_t
@@ -189,7 +201,7 @@ frame_fragment(
 	const uint8_t *from = frame->data + FRAME_ETHERNET;
 	uint8_t *ip = out + FRAME_ETHERNET;
 	size_t total = frame->ip_total, payload, part, len;
-	uint16_t flags = get16(from + 6);
+	uint16_t flags = get16(from + INET_IPV4_FLAGS);
 
 	if (total > frame->len - FRAME_ETHERNET)
 		total = frame->len - FRAME_ETHERNET;
@@ -204,10 +216,10 @@ frame_fragment(
 
 	memcpy(out, frame->data, FRAME_ETHERNET + frame->ip_header);
 	memcpy(ip + frame->ip_header, from + frame->ip_header + *offset, part);
-	put16(ip + 2, frame->ip_header + part);
-	put16(
-	    ip + 6, (flags & ~IP_OFFSET) | ((flags + *offset / 8) & IP_OFFSET));
-	put_checksum(ip, frame->ip_header, 10);
+	put16(ip + INET_IPV4_LENGTH, frame->ip_header + part);
+	put16(ip + INET_IPV4_FLAGS,
+	    (flags & ~IP_OFFSET) | ((flags + *offset / 8) & IP_OFFSET));
+	put_checksum(ip, frame->ip_header, INET_IPV4_CHECKSUM);
 	*offset += part;
 
 	len = FRAME_ETHERNET + frame->ip_header + part;

@@ -24,6 +24,27 @@
 #define INET_TCP_MIN 20
 #define INET_UDP_HEADER 8
 
+/* Offsets of fields in the headers of IPv4 and IPv6. */
+#define INET_IPV4_TOS 1
+#define INET_IPV4_LENGTH 2
+#define INET_IPV4_ID 4
+#define INET_IPV4_FLAGS 6 /* shares 16 bits with the offset of a fragment */
+#define INET_IPV4_TTL 8
+#define INET_IPV4_PROTOCOL 9
+#define INET_IPV4_CHECKSUM 10
+#define INET_IPV4_SOURCE 12
+#define INET_IPV4_DEST 16
+#define INET_IPV6_LENGTH 4
+#define INET_IPV6_NEXT 6
+#define INET_IPV6_HOPS 7
+#define INET_IPV6_SOURCE 8
+#define INET_IPV6_DEST 24
+
+/* Lengths of source and destination together, bytes. */
+#define INET_IPV4_ADDRS 8
+#define INET_IPV6_ADDRS 32
+#define INET_PORTS 4
+
 /* Offsets of fields in the headers of TCP and UDP. */
 #define INET_TCP_SEQ 4
 #define INET_TCP_ACK 8

@@ -12,11 +12,13 @@
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/inet.h"
 
-/* Offsets in the fixed header. */
-#define LENGTH 4
-#define NEXT 6
-#define SOURCE 8
-#define DESTINATION 24
+#define ADDR_LEN 16
+#define VERSION_6 0x60 /* first byte of the fixed header */
+#define HOP_LIMIT 64
+
+/* Offsets in a fragment header. The flags share 16 bits with the position. */
+#define FRAGMENT_FLAGS 2
+#define FRAGMENT_ID 4
 
 #define FRAGMENT_HEADER 8
 #define FRAGMENT_OFFSET 0xfff8
@@ -39,6 +41,10 @@ static const uint8_t *find_ip(const struct frame *);
 static bool read_chain(const struct frame *, struct chain *);
 static bool is_host(const uint8_t *);
 static bool may_cut(const struct frame *, uint32_t, struct chain *);
+static bool may_answer(const struct frame *, const struct chain *);
+static void put_link_local(uint8_t *, const uint8_t *);
+static void put_answer_headers(
+    const struct frame *, uint64_t, size_t, uint8_t *);
 
 /* Returns the fixed header, or NULL if the frame has no IPv6 or a VLAN tag. */
 static const uint8_t *
@@ -46,22 +52,28 @@ find_ip(const struct frame *frame)
 {
 	struct inet inet;
 
-	return inet_find_ip(frame->data, frame->len, &inet) && inet.ipv6 &&
-		inet.ip == FRAME_ETHERNET
-	    ? frame->data + FRAME_ETHERNET
-	    : NULL;
+	if (!inet_find_ip(frame->data, frame->len, &inet) || !inet.ipv6 ||
+	    inet.ip != FRAME_ETHERNET)
+		return NULL;
+	return frame->data + FRAME_ETHERNET;
 }
 
-/* Returns false if the frame has no complete IPv6 packet. */
+/*
+ * Walks the extension headers. "at" is the offset of the current header, and
+ * "link" that of the field which gives its type. Returns false if the frame has
+ * no complete IPv6 packet.
+ */
 static bool
 read_chain(const struct frame *frame, struct chain *chain)
 {
 	const uint8_t *ip = find_ip(frame);
-	size_t link = NEXT, at = INET_IPV6;
+	size_t link = INET_IPV6_NEXT, at = INET_IPV6;
 
 	if (ip == NULL)
 		return false;
-	*chain = (struct chain){at + be16dec(ip + LENGTH), at, link};
+	*chain = (struct chain){.len = at + be16dec(ip + INET_IPV6_LENGTH),
+	    .repeated = at,
+	    .link = link};
 	if (chain->len > frame->len - FRAME_ETHERNET)
 		return false;
 	while (at + FRAGMENT_HEADER <= chain->len) {
@@ -69,14 +81,18 @@ read_chain(const struct frame *frame, struct chain *chain)
 		size_t len = 8 * ((size_t)ip[at + 1] + 1);
 
 		if (type == IPPROTO_FRAGMENT && !chain->fragment) {
-			*chain = (struct chain){chain->len, at, link, true};
-			if ((be16dec(ip + at + 2) & FRAGMENT_OFFSET) != 0)
+			chain->repeated = at;
+			chain->link = link;
+			chain->fragment = true;
+			if ((be16dec(ip + at + FRAGMENT_FLAGS) &
+				FRAGMENT_OFFSET) != 0)
 				break; /* no headers follow */
 			len = FRAGMENT_HEADER;
 		} else if (type == IPPROTO_HOPOPTS || type == IPPROTO_ROUTING) {
-			if (!chain->fragment)
-				*chain =
-				    (struct chain){chain->len, at + len, at};
+			if (!chain->fragment) {
+				chain->repeated = at + len;
+				chain->link = at;
+			}
 		} else if (type == IPPROTO_AH) {
 			len = 4 * ((size_t)ip[at + 1] + 2);
 		} else if (type != IPPROTO_DSTOPTS) {
@@ -106,7 +122,62 @@ ipv6_is_multicast(const struct frame *frame)
 {
 	const uint8_t *ip = find_ip(frame);
 
-	return ip != NULL && ip[DESTINATION] == 0xff;
+	return ip != NULL && ip[INET_IPV6_DEST] == 0xff;
+}
+
+/*
+ * Returns true if an ICMPv6 error may answer the packet: it is no error itself,
+ * comes from one host, and goes to a group or to one host with a unicast MAC.
+ */
+static bool
+may_answer(const struct frame *frame, const struct chain *chain)
+{
+	const uint8_t *ip = frame->data + FRAME_ETHERNET;
+	bool unicast_mac = (frame->data[0] & 1) == 0;
+
+	if (chain->error || !is_host(ip + INET_IPV6_SOURCE))
+		return false;
+	return ipv6_is_multicast(frame) ||
+	    (is_host(ip + INET_IPV6_DEST) && unicast_mac);
+}
+
+/* Writes the link-local address of a MAC (RFC 4291, appendix A). */
+static void
+put_link_local(uint8_t *out, const uint8_t *mac)
+{
+	const uint8_t addr[ADDR_LEN] = {0xfe, 0x80, [8] = mac[0] ^ 2, mac[1],
+	    mac[2], 0xff, 0xfe, mac[3], mac[4], mac[5]};
+
+	memcpy(out, addr, sizeof(addr));
+}
+
+/*
+ * Writes the Ethernet and IPv6 headers of an ICMPv6 answer of len bytes. A
+ * group cannot be a source, so the answer to a multicast comes from the MAC
+ * "name".
+ */
+static void
+put_answer_headers(
+    const struct frame *frame, uint64_t name, size_t len, uint8_t *out)
+{
+	const uint8_t *from = frame->data + FRAME_ETHERNET;
+	uint8_t *ip = out + FRAME_ETHERNET, *mac = out + FRAME_MAC;
+
+	memcpy(out, frame->data + FRAME_MAC, FRAME_MAC);
+	memcpy(mac, frame->data, FRAME_MAC);
+	memcpy(ip - ETHER_TYPE_LEN, from - ETHER_TYPE_LEN, ETHER_TYPE_LEN);
+
+	memset(ip, 0, INET_IPV6);
+	ip[0] = VERSION_6;
+	be16enc(ip + INET_IPV6_LENGTH, len);
+	ip[INET_IPV6_NEXT] = IPPROTO_ICMPV6;
+	ip[INET_IPV6_HOPS] = HOP_LIMIT;
+	memcpy(ip + INET_IPV6_SOURCE, from + INET_IPV6_DEST, ADDR_LEN);
+	memcpy(ip + INET_IPV6_DEST, from + INET_IPV6_SOURCE, ADDR_LEN);
+	if (ipv6_is_multicast(frame)) {
+		peername_put(name, mac);
+		put_link_local(ip + INET_IPV6_SOURCE, mac);
+	}
 }
 
 size_t
@@ -115,42 +186,22 @@ ipv6_make_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
 {
 	const uint8_t *from = find_ip(frame);
 	uint8_t *ip = out + FRAME_ETHERNET, *icmp = ip + INET_IPV6;
-	uint8_t *mac = out + FRAME_MAC;
-	bool group = ipv6_is_multicast(frame);
 	struct chain chain;
 	size_t len;
 
-	if (mtu < IPV6_MTU_MIN || !read_chain(frame, &chain) || chain.error ||
-	    !is_host(from + SOURCE) ||
-	    !(group ||
-		(is_host(from + DESTINATION) && (frame->data[0] & 1) == 0)) ||
-	    !ratelimit_take(ratelimit, IPV6_ERROR_PAUSE,
+	if (mtu < IPV6_MTU_MIN || !read_chain(frame, &chain) ||
+	    !may_answer(frame, &chain))
+		return 0;
+	if (!ratelimit_take(ratelimit, IPV6_ERROR_PAUSE,
 		(uint64_t)(IPV6_ERROR_BURST - 1) * IPV6_ERROR_PAUSE, now))
 		return 0;
 	len = MIN(ICMP_HEADER + chain.len, IPV6_MTU_MIN - INET_IPV6);
-	memcpy(out, frame->data + FRAME_MAC, FRAME_MAC);
-	memcpy(mac, frame->data, FRAME_MAC);
-	memcpy(out + 12, frame->data + 12, 2);
-
-	memset(ip, 0, INET_IPV6 + ICMP_HEADER);
-	ip[0] = 0x60;
-	be16enc(ip + LENGTH, len);
-	ip[NEXT] = IPPROTO_ICMPV6;
-	ip[7] = 64;
-	memcpy(ip + SOURCE, from + DESTINATION, 16);
-	memcpy(ip + DESTINATION, from + SOURCE, 16);
-	if (group) { /* the link-local address of RFC 4291, appendix A */
-		peername_put(name, mac);
-		memcpy(ip + SOURCE,
-		    (const uint8_t[16]){0xfe, 0x80, [8] = mac[0] ^ 2, mac[1],
-			mac[2], 0xff, 0xfe, mac[3], mac[4], mac[5]},
-		    16);
-	}
-
+	put_answer_headers(frame, name, len, out);
+	memset(icmp, 0, ICMP_HEADER);
 	icmp[0] = ICMP6_PACKET_TOO_BIG;
-	be32enc(icmp + 4, mtu);
+	be32enc(icmp + offsetof(struct icmp6_hdr, icmp6_mtu), mtu);
 	memcpy(icmp + ICMP_HEADER, from, len - ICMP_HEADER);
-	checksum_put(icmp + 2,
+	checksum_put(icmp + offsetof(struct icmp6_hdr, icmp6_cksum),
 	    checksum_add(
 		checksum_pseudo(ip, true, IPPROTO_ICMPV6, len), icmp, len),
 	    false);
@@ -166,13 +217,17 @@ static bool
 may_cut(const struct frame *frame, uint32_t mtu, struct chain *chain)
 {
 	const uint8_t *ip = find_ip(frame);
+	size_t begin, end;
 
-	return read_chain(frame, chain) && chain->len > mtu &&
-	    chain->repeated <= mtu / 2 &&
-	    (!chain->fragment ||
-		be16dec(ip + chain->repeated + 2) + chain->len -
-			chain->repeated - FRAGMENT_HEADER <=
-		    UINT16_MAX);
+	if (!read_chain(frame, chain) || chain->len <= mtu ||
+	    chain->repeated > mtu / 2)
+		return false;
+	if (!chain->fragment)
+		return true;
+	/* The position of this fragment in the original packet, with flags. */
+	begin = be16dec(ip + chain->repeated + FRAGMENT_FLAGS);
+	end = begin + chain->len - chain->repeated - FRAGMENT_HEADER;
+	return end <= UINT16_MAX;
 }
 
 bool
@@ -187,7 +242,7 @@ ipv6_fragment(const struct frame *frame, uint32_t mtu, uint32_t id,
 {
 	const uint8_t *from = find_ip(frame);
 	uint8_t *ip = out + FRAME_ETHERNET, *header;
-	size_t start, part, flags;
+	size_t start, left, part, flags, len;
 	struct chain chain;
 
 	if (!may_cut(frame, mtu, &chain))
@@ -198,20 +253,22 @@ ipv6_fragment(const struct frame *frame, uint32_t mtu, uint32_t id,
 	memcpy(out, frame->data, FRAME_ETHERNET + start);
 	header = ip + chain.repeated;
 	if (!chain.fragment) {
-		be32enc(header, (uint32_t)ip[chain.link] << 24);
-		be32enc(header + 4, id);
+		memset(header, 0, FRAGMENT_HEADER);
+		header[0] = ip[chain.link];
+		be32enc(header + FRAGMENT_ID, id);
 		ip[chain.link] = IPPROTO_FRAGMENT;
 	}
-	flags = be16dec(header + 2) + *offset;
+	flags = be16dec(header + FRAGMENT_FLAGS) + *offset;
 	part = (mtu - chain.repeated - FRAGMENT_HEADER) & ~(size_t)7;
-	if (part < chain.len - start - *offset)
+	left = chain.len - start - *offset;
+	if (part < left)
 		flags |= FRAGMENT_MORE;
 	else
-		part = chain.len - start - *offset;
-	be16enc(header + 2, flags);
+		part = left;
+	be16enc(header + FRAGMENT_FLAGS, flags);
 	memcpy(header + FRAGMENT_HEADER, from + start + *offset, part);
 	*offset += part;
-	part += chain.repeated + FRAGMENT_HEADER;
-	be16enc(ip + LENGTH, part - INET_IPV6);
-	return FRAME_ETHERNET + part;
+	len = chain.repeated + FRAGMENT_HEADER + part;
+	be16enc(ip + INET_IPV6_LENGTH, len - INET_IPV6);
+	return FRAME_ETHERNET + len;
 }

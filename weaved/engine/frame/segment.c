@@ -25,6 +25,7 @@ static void segment_tcp(const struct segments *, size_t, uint8_t *);
 static uint64_t common_ipv4_sum(const struct segments *);
 static uint64_t common_pseudo_sum(const struct segments *);
 static void segment_ipv4(const struct segments *, size_t, size_t, uint8_t *);
+static bool may_start_transport(const uint8_t *, const struct inet *, size_t);
 
 bool
 segment_wanted(const struct virtio_net_hdr *header)
@@ -89,12 +90,23 @@ common_pseudo_sum(const struct segments *segments)
 	return (uint64_t)sum + (uint16_t)~htons((uint16_t)len);
 }
 
+/* Returns true if the IP header, with its extensions, may end at "at". */
+static bool
+may_start_transport(const uint8_t *data, const struct inet *inet, size_t at)
+{
+	size_t ip = inet->ip;
+	size_t shortest = inet->ipv6 ? INET_IPV6 : INET_IPV4;
+
+	if (at < ip + shortest || at > ip + IP_HEADER_MAX)
+		return false;
+	return inet->ipv6 || at == ip + (size_t)(data[ip] & 0x0f) * 4;
+}
+
 bool
 segment_init(struct segments *segments, const uint8_t *data, size_t len,
     const struct virtio_net_hdr *header)
 {
 	struct inet *inet = &segments->inet;
-	size_t shortest;
 
 	segments->data = data;
 	segments->len = len;
@@ -104,12 +116,7 @@ segment_init(struct segments *segments, const uint8_t *data, size_t len,
 	    segments->size == 0 ||
 	    (header->flags & VIRTIO_NET_HDR_F_NEEDS_CSUM) == 0)
 		return false;
-	shortest = inet->ip + (inet->ipv6 ? INET_IPV6 : INET_IPV4);
-	if (header->csum_start < shortest ||
-	    header->csum_start > inet->ip + IP_HEADER_MAX ||
-	    (!inet->ipv6 &&
-		header->csum_start !=
-		    inet->ip + (size_t)(data[inet->ip] & 0x0f) * 4))
+	if (!may_start_transport(data, inet, header->csum_start))
 		return false;
 	inet->transport = header->csum_start;
 	if (!inet_find_payload(data, len, inet) ||
