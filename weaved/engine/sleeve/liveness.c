@@ -171,14 +171,14 @@ liveness_evaluate(struct liveness *liveness, uint64_t received, bool timed_out)
 }
 
 struct liveness_work
-liveness_tick(struct liveness *liveness, bool busy, bool large,
+liveness_tick(struct liveness *liveness, bool busy, bool mtu_known,
     uint64_t received, uint64_t now)
 {
 	struct liveness_work work = {0};
 
 	if (busy && liveness->due > liveness->tested + BUSY_INTERVAL)
 		liveness->due = liveness->tested + BUSY_INTERVAL;
-	if (!large)
+	if (!mtu_known)
 		liveness->large = 0;
 	liveness_evaluate(liveness, received, now >= liveness->due);
 	if (now < liveness->due)
@@ -187,14 +187,16 @@ liveness_tick(struct liveness *liveness, bool busy, bool large,
 	work.hole = liveness->large >= HOLE && liveness->small == 0;
 	if (work.hole)
 		liveness->large = 0;
-	work.large = large && !work.hole;
+	work.large = mtu_known && !work.hole;
 	/*
 	 * If the last large test got no answer, also send a small one, to see
 	 * whether only large packets get lost.
 	 */
 	work.small = !work.large || liveness->large > 0 || liveness->asked;
-	liveness->small += work.small;
-	liveness->large += work.large;
+	if (work.small)
+		liveness->small++;
+	if (work.large)
+		liveness->large++;
 	liveness->tested = now;
 	liveness->due = now + ANSWER_WAIT;
 	return work;

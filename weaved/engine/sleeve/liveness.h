@@ -113,10 +113,10 @@ void liveness_probe_now(
 bool liveness_has_result(const struct liveness *liveness, uint64_t received);
 /*
  * Returns the tests to send now. "busy" must be true if we have sent frames
- * since the last test. "large" must be true if a test packet can be as large as
- * the MTU in use. Call this function again at liveness->due.
+ * since the last test. "mtu_known" must be true if a test packet can be as
+ * large as the MTU in use. Call this function again at liveness->due.
  */
 struct liveness_work liveness_tick(struct liveness *liveness, bool busy,
-    bool large, uint64_t received, uint64_t now);
+    bool mtu_known, uint64_t received, uint64_t now);
 
 #endif

@@ -71,6 +71,8 @@ static bool pmtu_continue_search(struct pmtu *, uint64_t);
 static void pmtu_check_passed(struct pmtu *, uint64_t);
 static bool pmtu_check_failed(struct pmtu *, uint64_t);
 static bool pmtu_verdict(struct pmtu *, bool, uint64_t);
+static void pmtu_begin_grow(struct pmtu *, uint64_t);
+static bool pmtu_may_grow(const struct pmtu *);
 
 void
 pmtu_init(struct pmtu *pmtu, uint32_t outer, uint32_t inner)
@@ -114,6 +116,19 @@ pmtu_begin_test(
 	pmtu->due = now;
 }
 
+static void
+pmtu_begin_grow(struct pmtu *pmtu, uint64_t now)
+{
+	pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+}
+
+/* Returns true if the kernel's path MTU allows more than the MTU in use. */
+static bool
+pmtu_may_grow(const struct pmtu *pmtu)
+{
+	return pmtu->path > pmtu->mtu + pmtu->overhead;
+}
+
 /*
  * Stops testing. If the kernel's path MTU allows more, plans to try that later.
  */
@@ -121,9 +136,7 @@ static void
 pmtu_idle(struct pmtu *pmtu, uint64_t now)
 {
 	pmtu->state = PMTU_IDLE;
-	pmtu->due = pmtu->path > pmtu->mtu + pmtu->overhead
-	    ? now + GROW_INTERVAL
-	    : UINT64_MAX;
+	pmtu->due = pmtu_may_grow(pmtu) ? now + GROW_INTERVAL : UINT64_MAX;
 }
 
 bool
@@ -139,7 +152,7 @@ pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 	pmtu->path = path;
 	allowed = path - pmtu->overhead;
 	if (path > old_path && pmtu->mtu < allowed && pmtu_is_done(pmtu))
-		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+		pmtu_begin_grow(pmtu, now);
 	if (pmtu->mtu <= allowed)
 		return false;
 	/* The MTU in use is too large. Use the allowed one while we search. */
@@ -196,8 +209,8 @@ static void
 pmtu_check_passed(struct pmtu *pmtu, uint64_t now)
 {
 	pmtu_idle(pmtu, now);
-	if (pmtu->path > pmtu->mtu + pmtu->overhead)
-		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+	if (pmtu_may_grow(pmtu))
+		pmtu_begin_grow(pmtu, now);
 }
 
 /*
@@ -290,7 +303,7 @@ pmtu_tick(struct pmtu *pmtu, uint64_t now, bool *ended)
 	if (now < pmtu->due)
 		return 0;
 	if (pmtu->state == PMTU_IDLE)
-		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+		pmtu_begin_grow(pmtu, now);
 	if (pmtu->tries == TICK_TRIES) {
 		*ended = pmtu_verdict(pmtu, false, now);
 		if (pmtu->state == PMTU_IDLE)
@@ -309,7 +322,7 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 	if (now < pmtu->due)
 		return try;
 	if (pmtu->state == PMTU_IDLE)
-		pmtu_begin_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+		pmtu_begin_grow(pmtu, now);
 	if (pmtu->strikes == STRIKES ||
 	    (pmtu->state == PMTU_GROW && pmtu->tries == GROW_TRIES))
 		try.ended = pmtu_verdict(pmtu, false, now);
@@ -323,9 +336,10 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 		return try;
 	try.mtu = pmtu->candidate;
 	/* Only repeated tries have control probes. */
-	if (pmtu->tries++ > 0 && pmtu->state != PMTU_GROW)
+	if (pmtu->tries > 0 && pmtu->state != PMTU_GROW)
 		try.control_probe =
 		    MIN(try.mtu / PMTU_CONTROL_PROBES + 1, CONTROL_PROBE_MAX);
+	pmtu->tries++;
 	try.number = ++pmtu->number;
 	pmtu->control_probes = 0;
 	/* Wait one timeout longer for each try since the last strike. */
@@ -342,10 +356,13 @@ pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
 void
 pmtu_control_probe_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now)
 {
-	if (pmtu->state == PMTU_IDLE || number != pmtu->number ||
-	    ++pmtu->control_probes != PMTU_CONTROL_PROBES)
+	if (pmtu->state == PMTU_IDLE || number != pmtu->number)
+		return;
+	pmtu->control_probes++;
+	if (pmtu->control_probes != PMTU_CONTROL_PROBES)
 		return;
 	pmtu->undecided = 0;
-	if (++pmtu->strikes < STRIKES)
+	pmtu->strikes++;
+	if (pmtu->strikes < STRIKES)
 		pmtu->due = now + STRIKE_PAUSE;
 }

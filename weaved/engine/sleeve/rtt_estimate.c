@@ -52,6 +52,22 @@
 
 static bool loses(const struct estimate *, unsigned);
 static bool is_clean_beside(const struct estimate *, const struct estimate *);
+static bool is_answered(const struct estimate *, unsigned);
+static uint64_t low_bits(unsigned);
+
+/* "age" is 0 for the last ping, 1 for the ping before it, and so on. */
+static bool
+is_answered(const struct estimate *estimate, unsigned age)
+{
+	return (estimate->answered >> age & 1) != 0;
+}
+
+/* Returns a mask with this many low bits set. */
+static uint64_t
+low_bits(unsigned count)
+{
+	return (UINT64_C(1) << count) - 1;
+}
 
 uint16_t
 estimate_ping(struct estimate *estimate, uint64_t now)
@@ -69,15 +85,14 @@ estimate_answer(
 	uint16_t age = (uint16_t)(estimate->pings - 1 - number);
 
 	/* Ignore an answer that is too old, or a duplicate. */
-	if (age >= estimate->history_len ||
-	    (estimate->answered >> age & 1) != 0)
+	if (age >= estimate->history_len || is_answered(estimate, age))
 		return;
 	/*
 	 * However long an outage was, it counts as OUTAGE lost pings. The
-	 * modulo selects the bits of this ping and the OUTAGE pings before it.
+	 * mask selects the bits of this ping and the OUTAGE pings before it.
 	 */
 	if (now >= estimate->sampled + STALE &&
-	    (estimate->answered >> age) % (2u << OUTAGE) == 0)
+	    ((estimate->answered >> age) & low_bits(OUTAGE + 1)) == 0)
 		estimate->history_len =
 		    (uint8_t)MIN(estimate->history_len, age + 1 + OUTAGE);
 	estimate->answered |= UINT64_C(1) << age;
@@ -133,8 +148,7 @@ estimate_missing(const struct estimate *estimate)
 {
 	unsigned count = 0;
 
-	while (count < estimate->history_len &&
-	    (estimate->answered >> count & 1) == 0)
+	while (count < estimate->history_len && !is_answered(estimate, count))
 		count++;
 	return count;
 }
@@ -149,7 +163,8 @@ estimate_loss(const struct estimate *estimate)
 	unsigned missing = estimate_missing(estimate), lost = 0;
 
 	for (unsigned i = missing; i < estimate->history_len; i++)
-		lost += (estimate->answered >> i & 1) == 0;
+		if (!is_answered(estimate, i))
+			lost++;
 	return lost * 1000 /
 	    MAX(estimate->history_len - missing, ESTIMATE_PINGS);
 }
@@ -175,8 +190,9 @@ estimate_congested(const struct estimate *estimate, bool loaded)
 static bool
 loses(const struct estimate *estimate, unsigned limit)
 {
-	return estimate_loss(estimate) >= limit &&
-	    (~estimate->answered >> 1) % (1u << RECOVERED) != 0;
+	uint64_t lost_lately = (~estimate->answered >> 1) & low_bits(RECOVERED);
+
+	return estimate_loss(estimate) >= limit && lost_lately != 0;
 }
 
 bool
@@ -197,7 +213,7 @@ is_clean_beside(const struct estimate *relay, const struct estimate *direct)
 {
 	unsigned missing = estimate_missing(relay), end = missing;
 
-	while (end < relay->history_len && (relay->answered >> end & 1) != 0)
+	while (end < relay->history_len && is_answered(relay, end))
 		end++;
 	return loses(direct, IMPAIRED) && estimate_keeps_losing(direct) &&
 	    (end - missing) * estimate_loss(direct) >= CLEAN_RUN * 1000;
@@ -232,6 +248,10 @@ estimate_better(const struct estimate *other, enum standing standing,
 	unsigned loss = estimate_loss(other), used_loss = estimate_loss(used);
 	bool similar_rtt =
 	    estimate_floor(other) <= (2 * used_rtt + ESTIMATE_NEAR) * 9 / 10;
+	bool much_faster =
+	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < used_rtt;
+	bool much_cleaner =
+	    loss <= used_loss / 4 && !estimate_congested(used, loaded);
 
 	if (other->history_len < ESTIMATE_PINGS || used->samples == 0 ||
 	    estimate_missing(other) >= ESTIMATE_MISSING)
@@ -239,15 +259,14 @@ estimate_better(const struct estimate *other, enum standing standing,
 	if (standing == OTHER_DETOUR)
 		return loss <= used_loss / 2 &&
 		    loses(used, (similar_rtt ? IMPAIRED : LOSSY) / 2);
-	if (loss <= used_loss / 4 && !estimate_congested(used, loaded) &&
-	    (estimate_lossy(used) ||
-		(standing == OTHER_RELAY && similar_rtt &&
-		    is_clean_beside(other, used))))
+	if (much_cleaner && estimate_lossy(used))
 		return true;
+	if (standing == OTHER_RELAY)
+		return much_cleaner && similar_rtt &&
+		    is_clean_beside(other, used);
 	if (standing == OTHER_PREFERRED)
 		return loss <= used_loss + LOSS_SLACK && similar_rtt;
-	return standing == OTHER_PAIR && loss <= used_loss &&
-	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < used_rtt;
+	return standing == OTHER_PAIR && loss <= used_loss && much_faster;
 }
 
 bool
@@ -256,9 +275,12 @@ estimate_keeps_losing(const struct estimate *estimate)
 	unsigned gaps = 0;
 
 	/* A gap is a lost ping that an answered one follows. */
-	for (unsigned i = 1;
-	    i < estimate->history_len && (gaps > 0 || i < LATELY); i++)
-		gaps += (estimate->answered >> (i - 1) & 3) == 1;
+	for (unsigned i = 1; i < estimate->history_len; i++) {
+		if (gaps == 0 && i >= LATELY)
+			return false;
+		if (!is_answered(estimate, i) && is_answered(estimate, i - 1))
+			gaps++;
+	}
 	return gaps >= GAPS;
 }
 
@@ -276,15 +298,17 @@ frame_loss_report(struct frame_loss *frames, uint32_t count, uint64_t now)
 	    frames->began != 0 && lost >= FRAMES_LOST && loss >= FRAMES_LOSSY;
 
 	if (now >= frames->began + FRAMES_INTERVAL)
-		*frames = (struct frame_loss){
-		    0, count, now, lossy ? frames->intervals + 1 : 0, loss};
+		*frames = (struct frame_loss){.reported = count,
+		    .began = now,
+		    .intervals = lossy ? frames->intervals + 1 : 0,
+		    .loss = loss};
 }
 
 unsigned
 frame_loss_get(const struct frame_loss *frames, uint64_t now)
 {
-	return frames->intervals >= FRAMES_LASTING &&
-		now < frames->began + FRAMES_STALE
-	    ? frames->loss
-	    : 0;
+	if (frames->intervals < FRAMES_LASTING ||
+	    now >= frames->began + FRAMES_STALE)
+		return 0;
+	return frames->loss;
 }

@@ -14,7 +14,7 @@
  * otherwise by liveness.c.
  *
  * A received datagram passes sleeve_receive(), which drops forgeries and
- * replays, and sleeve_receive_one(), which splits it into frames. Special
+ * replays, and sleeve_receive_frames(), which splits it into frames. Special
  * frames (heartbeats, pings and tests) end in sleeve_special(). Pods' frames go
  * to ops->frame().
  */
@@ -48,7 +48,8 @@
 
 /*
  * Consecutive frames of a batch mostly have the same headers, because they were
- * cut from one super-frame. If the first went only to the bridge, so do they.
+ * cut from one super-frame. We call them a train. If the first frame of a train
+ * went only to the bridge, the others go there without a routing decision.
  */
 struct train {
 	struct frame first; /* its data is NULL if there is no train */
@@ -66,13 +67,21 @@ static void sleeve_heartbeat_received(struct sleeve *,
 static bool sleeve_accept(struct sleeve *, enum sleeve_opened);
 static void sleeve_pass_frame(
     struct sleeve *, struct frame *, struct train *, uint64_t);
-static void sleeve_receive_one(
+static void sleeve_receive_frames(
     struct sleeve *, struct sleeve_datagram *, struct train *, uint64_t);
 static void sleeve_test_answered(struct sleeve *, uint32_t, uint64_t);
 static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
 static void sleeve_tick_liveness(struct sleeve *, uint64_t);
 static void sleeve_advertise_mtu(struct sleeve *, uint64_t);
 static uint64_t min_time(uint64_t, uint64_t);
+static bool sleeve_is_running(const struct sleeve *);
+static bool sleeve_is_check(const struct sleeve *, const struct sleeve_frame *,
+    const struct sleeve_datagram *);
+static void sleeve_check_received(struct sleeve *, const struct sleeve_frame *,
+    const struct sleeve_datagram *, uint64_t);
+static void sleeve_mtu_test_received(struct sleeve *, size_t, uint64_t);
+static void sleeve_reject_untrusted(struct sleeve *,
+    const struct sleeve_datagram *, size_t, enum sleeve_opened *);
 
 /*
  * Forgets the MTU. "addr" selects the address family, and so the header
@@ -131,6 +140,12 @@ sleeve_drop(struct sleeve *sleeve, enum overlay_drop drop)
 	sleeve->counters->drop[drop]++;
 	sleeve->stats.drops++;
 	sleeve->stats.drop[drop]++;
+}
+
+static bool
+sleeve_is_running(const struct sleeve *sleeve)
+{
+	return sleeve->confirmed && !sleeve->failed;
 }
 
 static void
@@ -243,6 +258,56 @@ sleeve_heartbeat_received(struct sleeve *sleeve,
 	sleeve->ops->control(sleeve->arg, SLEEVE_ESTABLISHED, NULL, 0, now);
 }
 
+/* Returns true if the frame is a check, which is alone in its datagram. */
+static bool
+sleeve_is_check(const struct sleeve *sleeve, const struct sleeve_frame *frame,
+    const struct sleeve_datagram *datagram)
+{
+	size_t headers = sleeve_header_len(sleeve) + SLEEVE_FRAME_HEADER;
+
+	return frame->len == SLEEVE_CHECK_LEN &&
+	    datagram->size == headers + frame->len;
+}
+
+/* Handles the peer's check of a pair of addresses; see sleeve_punch(). */
+static void
+sleeve_check_received(struct sleeve *sleeve, const struct sleeve_frame *frame,
+    const struct sleeve_datagram *datagram, uint64_t now)
+{
+	bool on_used_path =
+	    endpoint_equal(datagram->from, sleeve->conf.remote) &&
+	    ipaddr_equal(datagram->to, sleeve->conf.local);
+
+	/*
+	 * A check may come on any pair of addresses. Count it like a fallback
+	 * packet, so that sleeve_received() leaves it out.
+	 */
+	sleeve->stats.fallback++;
+	/*
+	 * Ignore checks on a path that passes only tiny packets. Checks are
+	 * tiny too, and would make the path look usable.
+	 */
+	if (on_used_path && sleeve->pings.tiny >= SLEEVE_TINY)
+		return;
+	sleeve->ops->checked(sleeve->arg, datagram->to, datagram->from,
+	    frame->data[FRAME_ETHERNET], now);
+}
+
+static void
+sleeve_mtu_test_received(struct sleeve *sleeve, size_t len, uint64_t now)
+{
+	uint8_t mtu[2];
+
+	be16enc(mtu, (uint32_t)(len - FRAME_ETHERNET));
+	/*
+	 * A peer sends a test of this small size when it suspects that the path
+	 * is broken. So test the path from this end soon, too.
+	 */
+	if (len == LIVENESS_SMALL + FRAME_ETHERNET)
+		sleeve->busy = true;
+	sleeve_answer(sleeve, SLEEVE_MTU_VERIFIED, mtu, sizeof(mtu), now);
+}
+
 /*
  * Handles a frame that is meant for the sleeve itself. Apart from pings, its
  * length tells what it is: a heartbeat, a check of a pair of addresses, a
@@ -259,7 +324,6 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 	 * not count as proof that UDP works.
 	 */
 	bool fallback = datagram->from.port == 0;
-	uint8_t mtu[2];
 
 	if (ours && sleeve_ping_receive(sleeve, frame, fallback, now))
 		return;
@@ -267,38 +331,15 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 	} else if (frame->len == HEARTBEAT_LEN) {
 		sleeve_heartbeat_received(sleeve, frame, datagram, now);
-	} else if (frame->len == SLEEVE_CHECK_LEN &&
-	    datagram->size ==
-		sleeve_header_len(sleeve) + SLEEVE_FRAME_HEADER + frame->len) {
-		/*
-		 * A check may come on any pair of addresses, so do not count it
-		 * as received on the path in use.
-		 */
-		sleeve->stats.fallback++;
-		/*
-		 * Ignore checks on a path that passes only tiny packets. They
-		 * are tiny too, and would make the path look usable.
-		 */
-		if (sleeve->pings.tiny < SLEEVE_TINY ||
-		    !endpoint_equal(datagram->from, sleeve->conf.remote) ||
-		    !ipaddr_equal(datagram->to, sleeve->conf.local))
-			sleeve->ops->checked(sleeve->arg, datagram->to,
-			    datagram->from, frame->data[FRAME_ETHERNET], now);
+	} else if (sleeve_is_check(sleeve, frame, datagram)) {
+		sleeve_check_received(sleeve, frame, datagram, now);
 	} else if (frame->len == FRAGMENT_TEST_LEN) {
 		if (sodium_is_zero(frame->data, frame->len))
 			sleeve_answer(sleeve, SLEEVE_FRAGMENTED, NULL, 0, now);
 		else
 			sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 	} else {
-		be16enc(mtu, (uint32_t)(frame->len - FRAME_ETHERNET));
-		/*
-		 * A peer sends a test of this small size when it suspects that
-		 * the path is broken. So test the path from this end soon, too.
-		 */
-		if (frame->len == LIVENESS_SMALL + FRAME_ETHERNET)
-			sleeve->busy = true;
-		sleeve_answer(
-		    sleeve, SLEEVE_MTU_VERIFIED, mtu, sizeof(mtu), now);
+		sleeve_mtu_test_received(sleeve, frame->len, now);
 	}
 }
 
@@ -348,7 +389,7 @@ sleeve_pass_frame(struct sleeve *sleeve, struct frame *frame,
 
 /* Handles the frames of a datagram that has been accepted. */
 static void
-sleeve_receive_one(struct sleeve *sleeve, struct sleeve_datagram *datagram,
+sleeve_receive_frames(struct sleeve *sleeve, struct sleeve_datagram *datagram,
     struct train *train, uint64_t now)
 {
 	struct sleeve_frame in;
@@ -360,13 +401,12 @@ sleeve_receive_one(struct sleeve *sleeve, struct sleeve_datagram *datagram,
 		    .first = in.first,
 		    .last = in.last,
 		    .partial = sleeve->conf.partial};
+		uint8_t *writable = datagram->data - in.len; /* as in.data */
 
 		frame_decode(&frame);
-		/* "datagram->data - in.len" is in.data, but writable. */
 		if (frame.class == FRAME_SPECIAL)
 			sleeve_special(sleeve, &in, datagram, now);
-		else if (!ecn_decapsulate(
-			     datagram->data - in.len, in.len, datagram->ecn))
+		else if (!ecn_decapsulate(writable, in.len, datagram->ecn))
 			sleeve_drop(sleeve, DROP_CONGESTED);
 		else if (frame.class != FRAME_BAD)
 			sleeve_pass_frame(sleeve, &frame, train, now);
@@ -385,6 +425,17 @@ sleeve_choose_keys(struct sleeve *sleeve,
 	sleeve_cipher_choose(&sleeve->cipher, datagrams, count, opening);
 }
 
+/* Marks the datagrams from untrusted addresses as SLEEVE_BAD. */
+static void
+sleeve_reject_untrusted(struct sleeve *sleeve,
+    const struct sleeve_datagram *datagrams, size_t count,
+    enum sleeve_opened *opened)
+{
+	for (size_t i = 0; i < count; i++)
+		if (!sleeve->ops->trusts(sleeve->arg, datagrams[i].from.addr))
+			opened[i] = SLEEVE_BAD;
+}
+
 void
 sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
     size_t count, struct sleeve_opening *opening, uint64_t now)
@@ -392,7 +443,7 @@ sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
 	enum sleeve_opened *opened = opening->opened;
 	struct train train = {0};
 
-	if (!sleeve->confirmed || sleeve->failed)
+	if (!sleeve_is_running(sleeve))
 		return;
 	for (size_t i = 0; i < count; i++) {
 		sleeve->stats.bytes_received += datagrams[i].size;
@@ -403,9 +454,8 @@ sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
 	if (sleeve->conf.has_key)
 		sleeve_cipher_accept(
 		    &sleeve->cipher, datagrams, count, opening, now);
-	for (size_t i = 0; i < count && sleeve->conf.trusted; i++)
-		if (!sleeve->ops->trusts(sleeve->arg, datagrams[i].from.addr))
-			opened[i] = SLEEVE_BAD;
+	if (sleeve->conf.trusted)
+		sleeve_reject_untrusted(sleeve, datagrams, count, opened);
 	for (size_t i = 0; i < count; i++) {
 		if (!sleeve_accept(sleeve, opened[i]))
 			continue;
@@ -415,7 +465,7 @@ sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
 		 */
 		if (sleeve->conf.has_key && sleeve->has_rx)
 			sleeve->silence_due = now + SILENCE_MAX;
-		sleeve_receive_one(sleeve, &datagrams[i], &train, now);
+		sleeve_receive_frames(sleeve, &datagrams[i], &train, now);
 	}
 }
 
@@ -426,7 +476,7 @@ sleeve_receive_fallback(
 	uint64_t by_udp = sleeve_received(sleeve);
 	struct sleeve_opening opening = {.opened = {SLEEVE_OPENED}};
 
-	if (!sleeve->confirmed || sleeve->failed)
+	if (!sleeve_is_running(sleeve))
 		return;
 	sleeve->stats.bytes_received += datagram->size;
 	sleeve->stats.packets_received++;
@@ -439,8 +489,11 @@ sleeve_receive_fallback(
 	if (!sleeve_accept(sleeve, opening.opened[0]))
 		return;
 	datagram->from = (struct endpoint){0};
-	sleeve_receive_one(sleeve, datagram, &(struct train){0}, now);
-	/* A malformed datagram has been counted as bad instead. */
+	sleeve_receive_frames(sleeve, datagram, &(struct train){0}, now);
+	/*
+	 * sleeve_received() must count only UDP, so move its increase to the
+	 * fallback counter. A malformed datagram causes no increase.
+	 */
 	sleeve->stats.fallback += sleeve_received(sleeve) - by_udp;
 	liveness_fallback(&sleeve->liveness, by_udp, now);
 }
@@ -507,7 +560,7 @@ void
 sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	if (!sleeve->confirmed || sleeve->failed) {
+	if (!sleeve_is_running(sleeve)) {
 		sleeve_drop(sleeve, DROP_BAD_CONTROL);
 	} else if (tag == SLEEVE_ESTABLISHED) {
 		sleeve_set_established(sleeve, now);
@@ -679,9 +732,9 @@ sleeve_key_confirmed(const struct sleeve *sleeve)
 uint64_t
 sleeve_tick(struct sleeve *sleeve, uint64_t now)
 {
-	uint64_t due;
+	uint64_t due, slack;
 
-	if (!sleeve->confirmed || sleeve->failed)
+	if (!sleeve_is_running(sleeve))
 		return UINT64_MAX;
 	if (now >= sleeve->silence_due) {
 		sleeve->failed = true;
@@ -695,8 +748,8 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 		sleeve_advertise_mtu(sleeve, now);
 	if (!ipaddr_is_set(sleeve->conf.remote.addr))
 		return due;
-	if (sleeve->heartbeat_due <=
-	    now + (sleeve->established ? SLEEVE_SLACK : 0))
+	slack = sleeve->established ? SLEEVE_SLACK : 0;
+	if (sleeve->heartbeat_due <= now + slack)
 		sleeve_heartbeat(sleeve, now);
 	due = min_time(due, sleeve->heartbeat_due);
 	/* With pings, only large frames cause a probe of a known path. */

@@ -2,6 +2,8 @@
  * The keys, sequence numbers and replay windows of a connection's epochs; see
  * sleeve_cipher.h.
  */
+#include <sys/endian.h>
+
 #include <endian.h>
 #include <sodium.h>
 #include <string.h>
@@ -20,6 +22,7 @@
  */
 #define NONCE_XSALSA20 0x55
 #define NONCE_AEGIS 0x56
+#define NONCE_EPOCH 4 /* offset */
 #define SEQ_LEN 8
 #define EPOCH_SHIFT 56
 #define EPOCH_MASK 0x7f
@@ -66,8 +69,7 @@ make_key(struct cipher_key *key, const uint8_t raw[CIPHER_KEY_LEN], bool aegis,
 	uint8_t prefix[CIPHER_AEGIS_PREFIX_LEN] = {
 	    aegis ? NONCE_AEGIS : NONCE_XSALSA20, dialled ? 0 : 1, df};
 
-	for (size_t i = 8; i > 4; i--, number >>= 8)
-		prefix[i - 1] = (uint8_t)number;
+	be32enc(prefix + NONCE_EPOCH, number);
 	if (aegis)
 		cipher_key_aegis(key, raw, prefix);
 	else
@@ -82,11 +84,13 @@ epoch_set_keys(const struct sleeve_cipher *cipher, struct sleeve_epoch *epoch,
     const uint8_t keys[2][CIPHER_KEY_LEN])
 {
 	bool outbound = cipher->outbound, aegis = cipher->aegis;
+	const uint8_t *send_key = outbound ? keys[0] : keys[1];
+	const uint8_t *receive_key = outbound ? keys[1] : keys[0];
 
 	for (int df = 0; df < 2; df++) {
-		make_key(&epoch->send_keys[df], keys[!outbound], aegis,
-		    epoch->number, outbound, df);
-		make_key(&epoch->receive_keys[df], keys[outbound], aegis,
+		make_key(&epoch->send_keys[df], send_key, aegis, epoch->number,
+		    outbound, df);
+		make_key(&epoch->receive_keys[df], receive_key, aegis,
 		    epoch->number, !outbound, df);
 	}
 	epoch->sends = epoch->receives = true;

@@ -1,12 +1,15 @@
 /* Builds, encrypts, decrypts and parses datagrams; see sleeve_packet.h. */
 #include "weaved/engine/sleeve/sleeve_packet.h"
 
+#include <sys/endian.h>
+
 #include <endian.h>
 #include <string.h>
 
 #include "weaved/engine/cipher/cipher_attribute.h"
 
 #define SEQ_LEN 8
+#define AT_FRAME_LEN (2 * PEERNAME_LEN) /* offset in the header of a frame */
 
 _Static_assert(SLEEVE_SEALED_HEADER == PEERNAME_LEN + SEQ_LEN + CIPHER_TAG_LEN,
     "header of an encrypted packet");
@@ -45,8 +48,7 @@ sleeve_packet_add(
 		return NULL;
 	peername_put(first, p);
 	peername_put(last, p + PEERNAME_LEN);
-	p[12] = (uint8_t)(len >> 8);
-	p[13] = (uint8_t)len;
+	be16enc(p + AT_FRAME_LEN, (uint16_t)len);
 	return p + SLEEVE_FRAME_HEADER;
 }
 
@@ -167,7 +169,7 @@ sleeve_datagram_next(
 		return -1;
 	frame->first = peername_get(p);
 	frame->last = peername_get(p + PEERNAME_LEN);
-	frame->len = (size_t)p[12] << 8 | p[13];
+	frame->len = be16dec(p + AT_FRAME_LEN);
 	frame->data = datagram_pull(datagram, frame->len);
 	return frame->data == NULL ? -1 : 1;
 }

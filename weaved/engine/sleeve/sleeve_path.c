@@ -6,6 +6,7 @@
 
 static void sleeve_set_path(
     struct sleeve *, struct ipaddr, struct endpoint, uint64_t);
+static bool sleeve_may_follow(struct sleeve *, struct ipaddr, struct endpoint);
 
 /* Forgets the MTU if our address changes, because the route may differ. */
 static void
@@ -41,25 +42,30 @@ sleeve_set_path(struct sleeve *sleeve, struct ipaddr local,
  * Heartbeats move a path only within its family. The exception is a shortcut to
  * a peer without checks: there IPv6 wins, so that both ends choose the same.
  */
+static bool
+sleeve_may_follow(struct sleeve *sleeve, struct ipaddr to, struct endpoint from)
+{
+	const struct sleeve_conf *conf = &sleeve->conf;
+	bool ipv6 = ipaddr_is_ipv6(from.addr);
+
+	if (conf->shortcut && !sleeve->ops->may_answer(sleeve->arg, from))
+		return false;
+	if (conf->chosen)
+		return ipaddr_equal(to, conf->local);
+	if (conf->shortcut)
+		return ipv6 || !ipaddr_is_ipv6(conf->remote.addr);
+	return ipv6 == ipaddr_is_ipv6(conf->local);
+}
+
 bool
 sleeve_follow(
     struct sleeve *sleeve, struct ipaddr to, struct endpoint from, uint64_t now)
 {
 	struct ipaddr local = sleeve->conf.shortcut ? to : sleeve->conf.local;
-	bool ipv6 = ipaddr_is_ipv6(from.addr), is_new;
+	bool is_new;
 
-	if (sleeve->conf.shortcut &&
-	    !sleeve->ops->may_answer(sleeve->arg, from))
+	if (!sleeve_may_follow(sleeve, to, from))
 		return false;
-	if (sleeve->conf.chosen) {
-		if (!ipaddr_equal(to, sleeve->conf.local))
-			return false;
-	} else if (sleeve->conf.shortcut) {
-		if (!ipv6 && ipaddr_is_ipv6(sleeve->conf.remote.addr))
-			return false;
-	} else if (ipv6 != ipaddr_is_ipv6(local)) {
-		return false;
-	}
 	if (endpoint_equal(sleeve->conf.remote, from))
 		return true;
 	is_new = !ipaddr_is_set(sleeve->conf.remote.addr) ||

@@ -70,15 +70,20 @@ enum ping_purpose {
 #define BUSY_PAUSE 1000 /* between two pings while frames pass */
 /* after this pause, a ping accompanies the next heartbeat */
 #define IDLE_PAUSE 25000
+/* Frames count as a flow after they have passed for this long. */
+#define STREAMING_AFTER (BUSY_PAUSE * 3 / 4)
 #define LOST_PAUSE 500 /* between two pings while the path is suspect */
 #define ANSWER_WAIT 250 /* minimum wait for the first missing answer */
 #define RETRY_PAUSE 150 /* minimum wait for each further one */
 #define RTT_MAX 60000
 /* Unconfirmed pings until a path without loss counts as suspect. */
 #define LOST 12
+#define LOSS_PER_PING 40 /* loss, per thousand, that adds one ping to LOST */
+/* This many reports without a new count show that our packets get lost. */
+#define STALE_REPORTS 2
 /*
- * The same while the peer's packets arrive, but none of them reports on our
- * packets. Either the link is overloaded, or such a report will come soon.
+ * Replaces LOST while the peer's packets arrive, but none of them reports on
+ * our packets. Either the link is overloaded, or such a report will come soon.
  */
 #define LOST_UNREPORTED 100
 /*
@@ -87,10 +92,10 @@ enum ping_purpose {
  */
 #define LOST_LONG 120
 /*
- * After more retries of MTU tests, a test of the minimum MTU precedes each
- * ping.
+ * If MTU tests have been repeated more often than this, a test of the minimum
+ * MTU precedes each ping.
  */
-#define RETRIES 2
+#define MTU_RETRIES_MAX 2
 #define RECOVER_PINGS 3 /* confirmed pings until the path is up again */
 /*
  * Large tests run only while large frames are sent: after LARGE_PAUSE, or with
@@ -118,10 +123,16 @@ static void probe_by_tcp(struct sleeve *, uint64_t);
 static void evaluate(struct sleeve *, uint64_t);
 static void record_load(struct sleeve *, uint64_t);
 static void ask_kernel_for_mtu(struct sleeve *, uint64_t);
-static void ping_first(struct sleeve *, uint64_t);
+static void ping_regular(struct sleeve *, uint64_t);
 static void ping_retry(struct sleeve *, uint64_t);
 static uint64_t ping_due(const struct sleeve *);
 static uint64_t tick_mtu(struct sleeve *, uint64_t);
+static void detect_tiny_path(struct sleeve *, uint64_t);
+static void recv_report(struct sleeve *, uint32_t, uint64_t);
+static bool large_tests_due(const struct sleeve *, uint64_t);
+static void record_frames(struct sleeve *, uint64_t);
+static void record_traffic(struct sleeve *, uint64_t);
+static bool is_lively(const struct sleeve *, uint64_t);
 
 static uint32_t
 microseconds(struct sleeve *sleeve, uint64_t now)
@@ -207,16 +218,42 @@ static void
 confirm(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
+	bool may_recover = sleeve->suspicion != CAUSE_NONE &&
+	    pings->unanswered > 0 && pings->tiny < SLEEVE_TINY;
 
-	if (sleeve->suspicion != CAUSE_NONE && pings->unanswered > 0 &&
-	    pings->tiny < SLEEVE_TINY && ++pings->recovered == RECOVER_PINGS) {
-		/* Do not count the outage as loss. */
-		pings->direct.history_len = 0;
-		sleeve_suspect(sleeve, CAUSE_NONE, now);
+	if (may_recover) {
+		pings->recovered++;
+		if (pings->recovered == RECOVER_PINGS) {
+			/* Do not count the outage as loss. */
+			pings->direct.history_len = 0;
+			sleeve_suspect(sleeve, CAUSE_NONE, now);
+		}
 	}
 	pings->unanswered = pings->stale_reports = 0;
 	pings->reached = 0;
 	pings->reaching = pings->tcp_silent = false;
+}
+
+/*
+ * Applies rule 5 after a small ping has passed. The ping counts if the tests of
+ * the MTU keep failing, and congestion does not explain that.
+ */
+static void
+detect_tiny_path(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	bool loaded = now < pings->loaded_until;
+
+	if (pings->retries <= MTU_RETRIES_MAX ||
+	    estimate_congested(&pings->direct, loaded))
+		return;
+	pings->tiny++;
+	if (pings->tiny < SLEEVE_TINY) {
+		pings->asked = true;
+		return;
+	}
+	pings->recovered = 0;
+	sleeve_suspect(sleeve, CAUSE_UDP_SENT, now);
 }
 
 /*
@@ -228,33 +265,24 @@ recv_answer(
 {
 	struct pings *pings = &sleeve->pings;
 	uint32_t rtt = microseconds(sleeve, now) - be32dec(answer + AT_TIME);
+	uint32_t rtt_ms = rtt / 1000;
 	uint16_t number = be16dec(answer + AT_NUMBER);
 
-	if (rtt / 1000 > RTT_MAX)
+	if (rtt_ms > RTT_MAX)
 		return;
 	if (fallback) {
 		estimate_answer(&pings->fallback, number, rtt, now);
 		return;
 	}
 	/* Ignore the answer to a ping that was sent on the previous path. */
-	if (!sleeve->established || rtt / 1000 > now - pings->began + 1)
+	if (!sleeve->established || rtt_ms > now - pings->began + 1)
 		return;
 	confirm(sleeve, now);
 	sleeve->mesh_port_silent = false;
 	switch (answer[AT_PURPOSE]) {
 	case FOR_ESTIMATE:
 		estimate_answer(&pings->direct, number, rtt, now);
-		if (pings->retries <= RETRIES ||
-		    estimate_congested(
-			&pings->direct, now < pings->loaded_until))
-			break;
-		/* Rule 5: small pings pass, but no test of the MTU does. */
-		if (++pings->tiny < SLEEVE_TINY) {
-			pings->asked = true;
-		} else {
-			pings->recovered = 0;
-			sleeve_suspect(sleeve, CAUSE_UDP_SENT, now);
-		}
+		detect_tiny_path(sleeve, now);
 		break;
 	case FOR_PROBE:
 		estimate_sample(&pings->direct, rtt, now);
@@ -270,6 +298,21 @@ recv_answer(
 	case FOR_FRAGMENTS:
 		sleeve->stack_fragments = true;
 		break;
+	}
+}
+
+/* Handles the peer's count of our packets, which came by UDP. */
+static void
+recv_report(struct sleeve *sleeve, uint32_t count, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+
+	if (count != pings->reported) {
+		pings->reported = count;
+		frame_loss_report(&pings->frames, count, now);
+		confirm(sleeve, now);
+	} else if (pings->unanswered > 0) {
+		pings->stale_reports++;
 	}
 }
 
@@ -293,12 +336,8 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 		return true;
 	}
-	if (!fallback && be32dec(in + AT_RECEIVED) != pings->reported) {
-		pings->reported = be32dec(in + AT_RECEIVED);
-		frame_loss_report(&pings->frames, pings->reported, now);
-		confirm(sleeve, now);
-	} else if (!fallback && pings->unanswered > 0)
-		pings->stale_reports++;
+	if (!fallback)
+		recv_report(sleeve, be32dec(in + AT_RECEIVED), now);
 	if (in[AT_KIND] == KIND_ANSWER) {
 		recv_answer(sleeve, in, fallback, now);
 		return true;
@@ -311,6 +350,7 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 	    sleeve->suspicion == CAUSE_NONE &&
 	    now >= pings->pinged + BUSY_PAUSE)
 		pings->asked = true;
+	/* The answer repeats the purpose, number and time of the ping. */
 	memcpy(answer + AT_PURPOSE, in + AT_PURPOSE, AT_RECEIVED - AT_PURPOSE);
 	send_message(sleeve, PATH_DF, fallback, answer, PING_LEN, now);
 	return true;
@@ -325,7 +365,9 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 static bool
 is_rx_silent(const struct pings *pings, uint64_t now)
 {
-	return 2 * pings->last_rx <= pings->unanswered_since + now;
+	uint64_t halfway = (pings->unanswered_since + now) / 2;
+
+	return pings->last_rx <= halfway;
 }
 
 /*
@@ -335,7 +377,7 @@ is_rx_silent(const struct pings *pings, uint64_t now)
 static unsigned
 lost_limit(const struct pings *pings)
 {
-	return LOST + estimate_loss(&pings->direct) / 40;
+	return LOST + estimate_loss(&pings->direct) / LOSS_PER_PING;
 }
 
 /*
@@ -371,17 +413,20 @@ static void
 evaluate(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
+	bool report_may_come =
+	    pings->stale_reports < STALE_REPORTS && !is_rx_silent(pings, now);
 
-	if (pings->unanswered < lost_limit(pings) ||
-	    (pings->unanswered < LOST_UNREPORTED && pings->stale_reports < 2 &&
-		!is_rx_silent(pings, now)))
+	if (pings->unanswered < lost_limit(pings))
+		return;
+	if (report_may_come && pings->unanswered < LOST_UNREPORTED)
 		return;
 	pings->recovered = 0;
-	sleeve_suspect(sleeve,
-	    pings->tcp_silent     ? CAUSE_SILENT
-		: pings->reaching ? CAUSE_UDP_RECEIVED
-				  : CAUSE_UDP_SENT,
-	    now);
+	if (pings->tcp_silent)
+		sleeve_suspect(sleeve, CAUSE_SILENT, now);
+	else if (pings->reaching)
+		sleeve_suspect(sleeve, CAUSE_UDP_RECEIVED, now);
+	else
+		sleeve_suspect(sleeve, CAUSE_UDP_SENT, now);
 }
 
 /* Records whether our own traffic is enough to fill a queue on the path. */
@@ -420,26 +465,34 @@ ask_kernel_for_mtu(struct sleeve *sleeve, uint64_t now)
 	sleeve_send_special(sleeve, PATH_DF, NULL, SLEEVE_TEST_MAX, now);
 }
 
+static bool
+large_tests_due(const struct sleeve *sleeve, uint64_t now)
+{
+	const struct pings *pings = &sleeve->pings;
+	uint64_t bytes = sleeve->stats.bytes_sent - pings->bytes_large_tested;
+
+	if (pings->last_large_tx <= pings->large_tested)
+		return false;
+	return now >= pings->large_tested + LARGE_PAUSE || bytes >= LARGE_BYTES;
+}
+
 /*
  * Sends a ping while all earlier ones are confirmed, and the tests that are due
  * with it.
  */
 static void
-ping_first(struct sleeve *sleeve, uint64_t now)
+ping_regular(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
-	uint64_t bytes = sleeve->stats.bytes_sent - pings->bytes_large_tested;
-	bool large = pings->last_large_tx > pings->large_tested &&
-	    (now >= pings->large_tested + LARGE_PAUSE || bytes >= LARGE_BYTES);
+	bool large = large_tests_due(sleeve, now);
+	uint32_t least_mtu =
+	    MIN(sleeve->pmtu.mtu, PATH_SURE - sleeve->pmtu.overhead);
 
 	record_load(sleeve, now);
 	pings->unanswered_since = now;
-	if (pings->retries > RETRIES)
-		send_ping(sleeve, false, FOR_MTU, 0,
-		    FRAME_ETHERNET +
-			MIN(sleeve->pmtu.mtu,
-			    PATH_SURE - sleeve->pmtu.overhead),
-		    now);
+	if (pings->retries > MTU_RETRIES_MAX)
+		send_ping(
+		    sleeve, false, FOR_MTU, 0, FRAME_ETHERNET + least_mtu, now);
 	send_ping(sleeve, false, FOR_ESTIMATE,
 	    estimate_ping(&pings->direct, now), 0, now);
 	if (large || pings->full_test_wanted) {
@@ -489,18 +542,18 @@ ping_due(const struct sleeve *sleeve)
 	if (sleeve->suspicion != CAUSE_NONE)
 		return pings->pinged +
 		    (long_outage && idle ? SLEEVE_HEARTBEAT : LOST_PAUSE);
-	if (pings->unanswered == 0 && (pings->asked || pings->full_test_wanted))
+	if (pings->unanswered == 1)
+		return pings->pinged + MAX(timeout, ANSWER_WAIT);
+	if (pings->unanswered > 1)
+		return pings->pinged + MAX(timeout / 4, RETRY_PAUSE);
+	if (pings->asked || pings->full_test_wanted)
 		return pings->pinged + LOST_PAUSE;
-	if (pings->unanswered == 0 && pings->streaming > pings->pinged)
+	if (pings->streaming > pings->pinged)
 		return pings->pinged + BUSY_PAUSE;
 	/* A single frame needs a ping only if no frame comes back. */
-	if (pings->unanswered == 0)
-		return pings->frame_received || pings->burst <= pings->pinged
-		    ? UINT64_MAX
-		    : pings->burst + MAX(timeout, RETRY_PAUSE);
-	return pings->pinged +
-	    (pings->unanswered == 1 ? MAX(timeout, ANSWER_WAIT)
-				    : MAX(timeout / 4, RETRY_PAUSE));
+	if (pings->burst > pings->pinged && !pings->frame_received)
+		return pings->burst + MAX(timeout, RETRY_PAUSE);
+	return UINT64_MAX;
 }
 
 /* The peer sends heartbeats as often as we do, so ping if they stop. */
@@ -509,8 +562,9 @@ sleeve_ping_idle(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
 
-	pings->asked |= now >= pings->pinged + IDLE_PAUSE ||
-	    now > pings->last_rx + SLEEVE_HEARTBEAT;
+	if (now >= pings->pinged + IDLE_PAUSE ||
+	    now > pings->last_rx + SLEEVE_HEARTBEAT)
+		pings->asked = true;
 }
 
 /* Sends the tests that pmtu.c wants. Returns when to call again. */
@@ -532,46 +586,69 @@ tick_mtu(struct sleeve *sleeve, uint64_t now)
 		sleeve->counters->mtu_searches++;
 		sleeve->stack_fragments = false;
 	}
-	pings->retries += try.control_probe != 0;
+	/* Only a repeated try has control probes. */
+	if (try.control_probe != 0)
+		pings->retries++;
 	if (try.ended)
 		sleeve_mtu_changed(sleeve, now);
 	if (try.mtu != 0)
 		send_ping(sleeve, false, FOR_MTU, try.mtu,
 		    try.mtu + FRAME_ETHERNET, now);
-	for (unsigned i = 0; i < PMTU_CONTROL_PROBES && try.control_probe != 0;
-	    i++)
+	if (try.control_probe == 0)
+		return pmtu->due;
+	for (unsigned i = 0; i < PMTU_CONTROL_PROBES; i++)
 		send_ping(sleeve, false, FOR_CONTROL_PROBE, try.number,
 		    try.control_probe + FRAME_ETHERNET, now);
 	return pmtu->due;
+}
+
+/* For rule 1, distinguishes a flow of frames from a lone frame. */
+static void
+record_frames(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+
+	if (now >= pings->active + ESTIMATE_GAP) {
+		pings->burst = now;
+		pings->frame_received = false;
+	} else if (now >= pings->burst + STREAMING_AFTER) {
+		pings->streaming = now;
+	}
+	if (sleeve->frame_received)
+		pings->frame_received = true;
+	pings->active = now;
+}
+
+/* Records what has passed since the last tick, and clears those flags. */
+static void
+record_traffic(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	uint64_t received = sleeve_received(sleeve);
+
+	if (received != pings->received)
+		pings->last_rx = now;
+	if (sleeve->busy || sleeve->frame_received)
+		record_frames(sleeve, now);
+	if (sleeve->sent_large)
+		pings->last_large_tx = now;
+	pings->received = received;
+	sleeve->busy = sleeve->frame_received = sleeve->sent_large = false;
 }
 
 uint64_t
 sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 {
 	struct pings *pings = &sleeve->pings;
-	uint64_t received = sleeve_received(sleeve), due, mtu_due;
+	uint64_t due, mtu_due;
 
-	if (received != pings->received)
-		pings->last_rx = now;
-	/* For rule 1, tell a flow of frames from a lone frame after a pause. */
-	if (sleeve->busy || sleeve->frame_received) {
-		if (now >= pings->active + ESTIMATE_GAP) {
-			pings->burst = now;
-			pings->frame_received = false;
-		} else if (now >= pings->burst + BUSY_PAUSE * 3 / 4)
-			pings->streaming = now;
-		pings->frame_received |= sleeve->frame_received;
-		pings->active = now;
-	}
-	if (sleeve->sent_large)
-		pings->last_large_tx = now;
-	pings->received = received;
-	sleeve->busy = sleeve->frame_received = sleeve->sent_large = false;
+	record_traffic(sleeve, now);
 	if (!sleeve->established)
 		return UINT64_MAX;
-	if (now >= (due = ping_due(sleeve))) {
+	due = ping_due(sleeve);
+	if (now >= due) {
 		if (pings->unanswered == 0)
-			ping_first(sleeve, now);
+			ping_regular(sleeve, now);
 		else
 			ping_retry(sleeve, now);
 		pings->unanswered++;
@@ -592,6 +669,17 @@ sleeve_ping_tested(const struct sleeve *sleeve)
 		pmtu_is_done(&sleeve->pmtu));
 }
 
+/* Returns true if the path works, and no packet of the peer is overdue. */
+static bool
+is_lively(const struct sleeve *sleeve, uint64_t now)
+{
+	const struct pings *pings = &sleeve->pings;
+	uint64_t wait = MAX(estimate_timeout(&pings->direct), ANSWER_WAIT);
+
+	return sleeve_works(sleeve) && pings->stale_reports < STALE_REPORTS &&
+	    now < pings->last_rx + BUSY_PAUSE + wait;
+}
+
 bool
 sleeve_estimates(
     const struct sleeve *sleeve, struct estimates *estimates, uint64_t now)
@@ -605,8 +693,6 @@ sleeve_estimates(
 	    .active = pings->streaming,
 	    .frame_loss = frame_loss_get(&pings->frames, now),
 	    .loaded = now < pings->loaded_until,
-	    .lively = sleeve_works(sleeve) && pings->stale_reports < 2 &&
-		now < pings->last_rx + BUSY_PAUSE +
-			MAX(estimate_timeout(&pings->direct), ANSWER_WAIT)};
+	    .lively = is_lively(sleeve, now)};
 	return sleeve->conf.pings;
 }

@@ -32,8 +32,8 @@
 /* How a frame, or all frames of a super-frame, go into datagrams. */
 struct layout {
 	enum sleeve_path path;
-	size_t most; /* longest datagram, bytes */
-	size_t shared; /* longest datagram with several frames, bytes */
+	size_t max_len; /* longest datagram, bytes */
+	size_t max_shared; /* longest datagram with several frames, bytes */
 	uint8_t ecn;
 };
 
@@ -65,12 +65,19 @@ static void sleeve_send_without_df(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_refuse_too_big(
     struct sleeve *, const struct frame *, uint64_t);
-static void sleeve_send_large(struct sleeve *, const struct frame *, uint64_t);
+static void sleeve_send_large_other(
+    struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_checksummed(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_fragments(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_keep_order(struct sleeve *, const struct frame *, uint64_t);
+static void sleeve_transmit(
+    struct sleeve *, bool, struct packet *, struct sleeve_sealing *, uint64_t);
+static enum overlay_drop drop_reason(int);
+static bool sleeve_can_send(const struct sleeve *);
+static void sleeve_send_ipv4(
+    struct sleeve *, const struct frame *, bool, uint64_t);
 
 /*
  * Returns true if fragments are known to arrive on the path that frames take.
@@ -103,10 +110,11 @@ sleeve_fits_pods(
 static uint32_t
 sleeve_limit(const struct sleeve *sleeve, const struct frame *frame)
 {
-	return sleeve_fits_pods(
-		   sleeve, frame, sleeve_mtu(sleeve) + (size_t)FRAME_ETHERNET)
-	    ? sleeve_mtu(sleeve)
-	    : *sleeve->conf.pod_mtu;
+	uint32_t path_mtu = sleeve_mtu(sleeve);
+
+	if (sleeve_fits_pods(sleeve, frame, path_mtu + (size_t)FRAME_ETHERNET))
+		return path_mtu;
+	return *sleeve->conf.pod_mtu;
 }
 
 /*
@@ -175,14 +183,14 @@ sleeve_layout(const struct sleeve *sleeve, enum sleeve_path path,
 	struct layout layout = {.path = path, .ecn = ECN_NONE};
 
 	if (sleeve->fallback_mtu != 0) {
-		layout.most = layout.shared = sleeve_header_len(sleeve) +
+		layout.max_len = layout.max_shared = sleeve_header_len(sleeve) +
 		    SLEEVE_FRAME_HEADER + FRAME_ETHERNET + sleeve->fallback_mtu;
 	} else {
-		layout.most = pmtu_payload(&sleeve->pmtu);
-		layout.shared = pmtu_sure_payload(&sleeve->pmtu);
+		layout.max_len = pmtu_payload(&sleeve->pmtu);
+		layout.max_shared = pmtu_sure_payload(&sleeve->pmtu);
 	}
 	if (path == PATH_NODF)
-		layout.most = NONDF_PAYLOAD_MAX;
+		layout.max_len = NONDF_PAYLOAD_MAX;
 	if (sleeve->conf.extended)
 		layout.ecn = ecn_get(frame->data, frame->len);
 	return layout;
@@ -204,18 +212,18 @@ sleeve_reserve(struct sleeve *sleeve, const struct layout *layout,
 	if (sleeve->path[path].packet != NULL &&
 	    sleeve->path[path].packet->ecn != layout->ecn)
 		sleeve_flush_path(sleeve, path, now);
-	if (sleeve->path[path].filled + need > layout->shared ||
+	if (sleeve->path[path].filled + need > layout->max_shared ||
 	    sleeve->path[path].frames >= AGGREGATE_MAX)
 		sleeve_close_datagram(sleeve, path);
 	if (sleeve->path[path].filled == 0) {
-		if (alone > layout->most) {
+		if (alone > layout->max_len) {
 			sleeve_drop(sleeve,
 			    frame->broadcast ? DROP_TOO_BIG_BROADCAST
 					     : DROP_TOO_BIG);
 			return NULL;
 		}
 		if (!sleeve_begin_datagram(
-			sleeve, path, MAX(alone, layout->shared), now)) {
+			sleeve, path, MAX(alone, layout->max_shared), now)) {
 			sleeve_drop(sleeve, DROP_NO_BUFFER);
 			return NULL;
 		}
@@ -268,6 +276,43 @@ sleeve_put_segments(struct sleeve *sleeve, enum sleeve_path path,
 }
 
 /*
+ * Encrypts the packet and sends it by UDP or by the fallback. A lane may defer
+ * both steps for pods' frames that go by UDP. "sealing" is NULL if the
+ * connection has no key.
+ */
+static void
+sleeve_transmit(struct sleeve *sleeve, bool df, struct packet *packet,
+    struct sleeve_sealing *sealing, uint64_t now)
+{
+	struct sleeve_result result = {0};
+	unsigned count = packet->count;
+	size_t len = packet->len;
+	/*
+	 * An urgent packet has one special frame, whose sender chose the
+	 * address; no port means the fallback.
+	 */
+	bool fallback =
+	    packet->urgent ? packet->to.port == 0 : sleeve->fallback_mtu != 0;
+
+	if (!fallback && !packet->urgent) {
+		sleeve->pings.frames.sent += count;
+		if (sleeve->ops->defer != NULL &&
+		    sleeve->ops->defer(sleeve->arg, df, packet, sealing, now)) {
+			if (sealing != NULL)
+				cipher_key_wipe(&sealing->key);
+			return;
+		}
+	}
+	if (sealing != NULL)
+		sleeve_cipher_seal(sealing, packet, sleeve->conf.ours);
+	if (fallback)
+		sleeve->ops->send_fallback(sleeve->arg, packet, now);
+	else
+		sleeve->ops->send(sleeve->arg, df, packet, &result, now);
+	sleeve_sent(sleeve, df, count, len, &result, now);
+}
+
+/*
  * Sends the waiting datagrams. If the kernel refuses them, their sequence
  * numbers are not used again: each number is part of a nonce, and no nonce may
  * encrypt two different datagrams (docs/protocol-weave.md 7.1).
@@ -276,51 +321,38 @@ static void
 sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 {
 	struct packet *packet = sleeve->path[path].packet;
-	struct sleeve_result result = {0};
 	struct sleeve_sealing sealing;
-	bool df = path == PATH_DF, has_key = sleeve->conf.has_key, fallback;
-	unsigned count;
-	size_t len;
+	bool df = path == PATH_DF, has_key = sleeve->conf.has_key;
 
 	if (packet == NULL)
 		return;
 	sleeve_close_datagram(sleeve, path);
 	sleeve->path[path].packet = NULL;
-	count = packet->count;
-	len = packet->len;
 	if (!has_key)
 		sleeve_packet_plain(packet, sleeve->conf.ours);
-	else if (!sleeve_cipher_reserve(&sleeve->cipher, count, df, &sealing)) {
+	else if (!sleeve_cipher_reserve(
+		     &sleeve->cipher, packet->count, df, &sealing)) {
 		packet_put(*sleeve->pool, packet);
 		sleeve_drop(sleeve, DROP_SEND_ERROR);
 		return;
 	}
 	if (!packet->urgent) {
 		packet->to = sleeve->conf.remote;
-		sleeve->sent_large |= len > LARGE_PACKET;
+		if (packet->len > LARGE_PACKET)
+			sleeve->sent_large = true;
 	}
 	packet->local = sleeve->conf.local;
-	/*
-	 * An urgent packet has one special frame, whose sender chose the
-	 * address; no port means the fallback.
-	 */
-	fallback =
-	    packet->urgent ? packet->to.port == 0 : sleeve->fallback_mtu != 0;
-	if (!fallback && !packet->urgent)
-		sleeve->pings.frames.sent += count;
-	if (!fallback && !packet->urgent && sleeve->ops->defer != NULL &&
-	    sleeve->ops->defer(
-		sleeve->arg, df, packet, has_key ? &sealing : NULL, now)) {
-		cipher_key_wipe(&sealing.key);
-		return;
-	}
-	if (has_key)
-		sleeve_cipher_seal(&sealing, packet, sleeve->conf.ours);
-	if (fallback)
-		sleeve->ops->send_fallback(sleeve->arg, packet, now);
-	else
-		sleeve->ops->send(sleeve->arg, df, packet, &result, now);
-	sleeve_sent(sleeve, df, count, len, &result, now);
+	sleeve_transmit(sleeve, df, packet, has_key ? &sealing : NULL, now);
+}
+
+static enum overlay_drop
+drop_reason(int error)
+{
+	if (error == EMSGSIZE)
+		return DROP_EMSGSIZE;
+	if (error == ENOBUFS)
+		return DROP_SOCKET_FULL;
+	return DROP_SEND_ERROR;
 }
 
 void
@@ -330,10 +362,7 @@ sleeve_sent(struct sleeve *sleeve, bool df, unsigned count, size_t len,
 	sleeve->stats.packets_sent += count - result->failed;
 	sleeve->stats.bytes_sent += len - result->lost;
 	for (unsigned i = 0; i < result->failed; i++)
-		sleeve_drop(sleeve,
-		    result->error == EMSGSIZE      ? DROP_EMSGSIZE
-			: result->error == ENOBUFS ? DROP_SOCKET_FULL
-						   : DROP_SEND_ERROR);
+		sleeve_drop(sleeve, drop_reason(result->error));
 	if (result->error == EMSGSIZE && df)
 		sleeve_path_mtu(sleeve, result->path_mtu, now);
 }
@@ -399,8 +428,10 @@ sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
 {
 	struct packet *packet;
 
-	if (to.port == 0 ||
-	    (packet = sleeve_put_special(sleeve, path, data, len, now)) == NULL)
+	if (to.port == 0)
+		return;
+	packet = sleeve_put_special(sleeve, path, data, len, now);
+	if (packet == NULL)
 		return;
 	packet->to = to;
 	packet->ttl = ttl;
@@ -413,8 +444,10 @@ sleeve_send_padded(struct sleeve *sleeve, enum sleeve_path path, bool fallback,
 {
 	struct packet *packet;
 
-	if ((!fallback && sleeve->conf.remote.port == 0) ||
-	    (packet = sleeve_put_special(sleeve, path, NULL, len, now)) == NULL)
+	if (!fallback && sleeve->conf.remote.port == 0)
+		return;
+	packet = sleeve_put_special(sleeve, path, NULL, len, now);
+	if (packet == NULL)
 		return;
 	memcpy(packet->data + packet->len - len, head, head_len);
 	packet->to = fallback ? (struct endpoint){0} : sleeve->conf.remote;
@@ -427,9 +460,10 @@ sleeve_send_special_from(struct sleeve *sleeve, unsigned lane, size_t len,
 {
 	struct packet *packet;
 
-	if (sleeve->conf.remote.port == 0 ||
-	    (packet = sleeve_put_special(sleeve, PATH_DF, NULL, len, now)) ==
-		NULL)
+	if (sleeve->conf.remote.port == 0)
+		return;
+	packet = sleeve_put_special(sleeve, PATH_DF, NULL, len, now);
+	if (packet == NULL)
 		return;
 	while (empty-- > 0)
 		sleeve_packet_add(
@@ -500,7 +534,7 @@ sleeve_refuse_too_big(
  * ourselves.
  */
 static void
-sleeve_send_large(
+sleeve_send_large_other(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
 	uint8_t out[IPV6_TOO_BIG_MAX];
@@ -607,10 +641,10 @@ sleeve_send_fragments(
 }
 
 /*
- * Sends the frames of a super-frame. If TCP frames without DF are too big, and
- * are IPv6 or the kernel must not fragment the packets that carry them, cuts
- * the data into smaller frames. UDP datagrams keep the length that their sender
- * chose.
+ * Sends the frames of a super-frame. Frames that are too big are fragmented by
+ * the kernel if they are IPv4 and it may do so. Otherwise, a unicast with DF
+ * gets an ICMP error, and TCP data are cut into smaller frames. UDP datagrams
+ * must keep the length that their sender chose, so they go one by one.
  */
 static void
 sleeve_send_segments(
@@ -665,12 +699,35 @@ sleeve_keep_order(
 	sleeve->last_ipv4_path = path;
 }
 
+/* Returns true if the connection has started, and can reach the peer. */
+static bool
+sleeve_can_send(const struct sleeve *sleeve)
+{
+	return sleeve->confirmed &&
+	    (sleeve->fallback_mtu != 0 ||
+		ipaddr_is_set(sleeve->conf.remote.addr));
+}
+
+static void
+sleeve_send_ipv4(struct sleeve *sleeve, const struct frame *frame, bool too_big,
+    uint64_t now)
+{
+	if (sleeve_kernel_may_fragment(sleeve, frame, frame->len))
+		sleeve_put_frame(sleeve, PATH_NODF, frame, now);
+	else if (!too_big)
+		sleeve_put_frame(sleeve, PATH_DF, frame, now);
+	else if (frame->df)
+		sleeve_refuse_too_big(sleeve, frame, now);
+	else
+		sleeve_send_fragments(sleeve, frame, now);
+}
+
 /*
  * Queues the frame, or drops and counts it. "Too big" means that it exceeds
  * sleeve_limit(). The kind of frame decides how it goes:
  *
  *   super-frame      see sleeve_send_segments()
- *   not IPv4         PATH_NODF; sleeve_send_large() if it exceeds sleeve_mtu()
+ *   not IPv4         PATH_NODF; sleeve_send_large_other() above sleeve_mtu()
  *   IPv4 with DF     PATH_DF; sleeve_refuse_too_big() if it is too big
  *   IPv4 without DF  PATH_NODF if sleeve_kernel_may_fragment(); otherwise
  *                    PATH_DF, in fragments that we cut if it is too big
@@ -688,25 +745,14 @@ sleeve_send(struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 		return;
 	}
 	sleeve_keep_order(sleeve, frame, now);
-	if (!sleeve->confirmed ||
-	    (sleeve->fallback_mtu == 0 &&
-		!ipaddr_is_set(sleeve->conf.remote.addr)))
+	if (!sleeve_can_send(sleeve))
 		sleeve_drop(sleeve, DROP_NO_ADDRESS);
 	else if (frame->segments != NULL)
 		sleeve_send_segments(sleeve, frame, now);
-	else if (frame->class != FRAME_IPV4 &&
-	    frame->len > sleeve_mtu(sleeve) + FRAME_ETHERNET)
-		sleeve_send_large(sleeve, frame, now);
-	else if (frame->class != FRAME_IPV4)
-		sleeve_put_frame(sleeve, PATH_NODF, frame, now);
-	else if (frame->df && too_big)
-		sleeve_refuse_too_big(sleeve, frame, now);
-	else if (frame->df)
-		sleeve_put_frame(sleeve, PATH_DF, frame, now);
-	else if (sleeve_kernel_may_fragment(sleeve, frame, frame->len))
-		sleeve_put_frame(sleeve, PATH_NODF, frame, now);
-	else if (too_big)
-		sleeve_send_fragments(sleeve, frame, now);
+	else if (frame->class == FRAME_IPV4)
+		sleeve_send_ipv4(sleeve, frame, too_big, now);
+	else if (frame->len > sleeve_mtu(sleeve) + FRAME_ETHERNET)
+		sleeve_send_large_other(sleeve, frame, now);
 	else
-		sleeve_put_frame(sleeve, PATH_DF, frame, now);
+		sleeve_put_frame(sleeve, PATH_NODF, frame, now);
 }
