@@ -15,6 +15,9 @@
 #define ARP_REPEAT 5000
 #define ARP_BITS 12 /* 2^ARP_BITS requests are remembered */
 #define ARP_LEN 42 /* length of a frame with an ARP message */
+/* Offsets of the IPv4 addresses in an ARP message. */
+#define ARP_SENDER_IP 14
+#define ARP_TARGET_IP 24
 
 struct arp_request {
 	uint32_t sender;

@@ -2,12 +2,25 @@
 #include "weaved/engine/overlay/bench.h"
 
 #include <endian.h>
+#include <net/ethernet.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/sort.h"
 
-#define HEADER 30 /* bytes of a test frame before the session number */
+/* Offsets in a test frame, after the constant header; see bench.h. */
+enum {
+	AT_KIND = 18,
+	AT_ASKS = 19,
+	AT_SESSION = 30,
+	AT_SEQUENCE = 38,
+	AT_STAMP = 46,
+	AT_FRAMES = 54,
+	AT_BYTES = 62
+};
+
+#define BYTES_PER_MBIT UINT64_C(125000)
+#define LOSS_RATIO 200 /* losing one frame in this many is tolerated */
 #define DRAIN_MS 300 /* ms to wait for the last echoes */
 #define PING_MS 10 /* ms between frames while there is no load */
 #define ASK_US 2500 /* under load: microseconds between requests for an echo */
@@ -97,7 +110,7 @@ struct bench {
 
 static const uint8_t header[] = {0x02, 'W', 'e', 'a', 'v', 'e', 0x02, 'W', 'e',
     'a', 'v', 'd', 0x88, 0xb5, 'w', 'b', 'c', 'h'};
-_Static_assert(sizeof(header) + 12 == HEADER, "kind, asks and zeros");
+_Static_assert(sizeof(header) == AT_KIND, "the kind follows the header");
 
 static void put64(uint8_t *, uint64_t);
 static uint64_t get64(const uint8_t *);
@@ -105,13 +118,17 @@ static void bench_send(struct bench *, size_t, bool, uint64_t);
 static void bench_load(struct bench *, uint64_t);
 static void bench_decide(struct bench *, uint64_t);
 static void bench_echoed(struct bench *, const struct bench_frame *, uint64_t);
-static bool bench_may_echo(struct bench *, uint64_t);
+static bool bench_take_echo_credit(struct bench *, uint64_t);
 static struct bench_session *bench_session(
     struct bench *, uint64_t, uint64_t, uint64_t);
 static void bench_data(
     struct bench *, uint64_t, const struct bench_frame *, size_t, uint64_t);
 static int samples_compare(const void *, const void *);
 static uint32_t samples_percentile(struct bench_samples *, unsigned);
+static bool echo_is_possible(
+    const struct bench *, const struct bench_frame *, uint64_t);
+static bool echo_is_overtaken(
+    const struct bench_frame *, const struct bench_mark *);
 
 static void
 put64(uint8_t *out, uint64_t value)
@@ -150,7 +167,8 @@ bench_free(struct bench *bench)
 bool
 bench_is_frame(const uint8_t *data, size_t len)
 {
-	return len >= 14 && memcmp(data, header, 6) == 0;
+	return len >= ETHER_HDR_LEN &&
+	    memcmp(data, header, ETHER_ADDR_LEN) == 0;
 }
 
 void
@@ -158,31 +176,30 @@ bench_encode(const struct bench_frame *frame, uint8_t out[BENCH_FRAME_MIN])
 {
 	memset(out, 0, BENCH_FRAME_MIN);
 	memcpy(out, header, sizeof(header));
-	out[sizeof(header)] = frame->kind;
-	out[sizeof(header) + 1] = frame->asks;
-	put64(out + HEADER, frame->session);
-	put64(out + HEADER + 8, frame->sequence);
-	put64(out + HEADER + 16, frame->stamp);
-	put64(out + HEADER + 24, frame->frames);
-	put64(out + HEADER + 32, frame->bytes);
+	out[AT_KIND] = frame->kind;
+	out[AT_ASKS] = frame->asks;
+	put64(out + AT_SESSION, frame->session);
+	put64(out + AT_SEQUENCE, frame->sequence);
+	put64(out + AT_STAMP, frame->stamp);
+	put64(out + AT_FRAMES, frame->frames);
+	put64(out + AT_BYTES, frame->bytes);
 }
 
 bool
 bench_decode(const uint8_t *data, size_t len, struct bench_frame *frame)
 {
-	const uint8_t *kind = data + sizeof(header);
-
 	if (len < BENCH_FRAME_MIN || memcmp(data, header, sizeof(header)) != 0)
 		return false;
-	if ((kind[0] != BENCH_DATA && kind[0] != BENCH_ECHO) || kind[1] > 1)
+	if ((data[AT_KIND] != BENCH_DATA && data[AT_KIND] != BENCH_ECHO) ||
+	    data[AT_ASKS] > 1)
 		return false;
-	*frame = (struct bench_frame){.kind = kind[0],
-	    .asks = kind[1],
-	    .session = get64(data + HEADER),
-	    .sequence = get64(data + HEADER + 8),
-	    .stamp = get64(data + HEADER + 16),
-	    .frames = get64(data + HEADER + 24),
-	    .bytes = get64(data + HEADER + 32)};
+	*frame = (struct bench_frame){.kind = data[AT_KIND],
+	    .asks = data[AT_ASKS],
+	    .session = get64(data + AT_SESSION),
+	    .sequence = get64(data + AT_SEQUENCE),
+	    .stamp = get64(data + AT_STAMP),
+	    .frames = get64(data + AT_FRAMES),
+	    .bytes = get64(data + AT_BYTES)};
 	return true;
 }
 
@@ -210,7 +227,7 @@ bench_start(struct bench *bench, uint64_t peer, uint64_t session, size_t len,
 	bench->stop_at = now + seconds * 1000;
 	bench->end_at = bench->stop_at + DRAIN_MS;
 	bench->sequence = 0;
-	bench->rate_max = mbits * UINT64_C(125000);
+	bench->rate_max = mbits * BYTES_PER_MBIT;
 	bench->rate =
 	    RATE_FIRST < bench->rate_max ? RATE_FIRST : bench->rate_max;
 	bench->tokens = 0;
@@ -260,13 +277,14 @@ bench_decide(struct bench *bench, uint64_t now)
 {
 	uint64_t sent = bench->last.sent - bench->decided.sent;
 	uint64_t frames = bench->last.frames - bench->decided.frames;
-	bool lost = sent > frames && (sent - frames) * 200 > sent;
+	bool lost = sent > frames && (sent - frames) * LOSS_RATIO > sent;
+	bool queueing =
+	    bench->worst_rtt > (uint64_t)bench->idle_rtt * 2 + QUEUE_US;
 
 	if (now < bench->next_decision)
 		return;
 	bench->next_decision = now + DECIDE_MS;
-	if (lost || sent == 0 ||
-	    bench->worst_rtt > (uint64_t)bench->idle_rtt * 2 + QUEUE_US)
+	if (lost || sent == 0 || queueing)
 		bench->rate = bench->rate * 7 / 10;
 	else
 		bench->rate = bench->rate * 3 / 2;
@@ -327,6 +345,26 @@ bench_tick(struct bench *bench, uint64_t now)
 	return bench->next_ping;
 }
 
+/* Returns true if the echo's numbers agree with what we have sent. */
+static bool
+echo_is_possible(
+    const struct bench *bench, const struct bench_frame *echo, uint64_t clock)
+{
+	uint64_t sent = bench->sequence;
+
+	if (echo->stamp > clock || clock - echo->stamp > UINT32_MAX)
+		return false;
+	return echo->sequence < sent && echo->frames <= sent &&
+	    echo->bytes <= sent * bench->len;
+}
+
+static bool
+echo_is_overtaken(const struct bench_frame *echo, const struct bench_mark *last)
+{
+	return echo->sequence < last->sent || echo->frames < last->frames ||
+	    echo->bytes < last->bytes;
+}
+
 /*
  * Updates the results from an echo of a test frame. Ignores echoes with
  * impossible numbers, and those that a later echo has overtaken, because their
@@ -340,13 +378,10 @@ bench_echoed(struct bench *bench, const struct bench_frame *frame, uint64_t now)
 	struct bench_samples *samples =
 	    now < bench->load_at ? &bench->idle : &bench->loaded;
 
-	if (!bench->running || frame->session != bench->session ||
-	    frame->sequence >= bench->sequence ||
-	    frame->frames > bench->sequence || frame->stamp > clock ||
-	    us > UINT32_MAX || frame->sequence < bench->last.sent ||
-	    frame->frames < bench->last.frames ||
-	    frame->bytes < bench->last.bytes ||
-	    frame->bytes > bench->sequence * bench->len)
+	if (!bench->running || frame->session != bench->session)
+		return;
+	if (!echo_is_possible(bench, frame, clock) ||
+	    echo_is_overtaken(frame, &bench->last))
 		return;
 	bench->last = (struct bench_mark){
 	    clock, frame->sequence + 1, frame->frames, frame->bytes};
@@ -366,7 +401,7 @@ bench_echoed(struct bench *bench, const struct bench_frame *frame, uint64_t now)
  */
 
 static bool
-bench_may_echo(struct bench *bench, uint64_t now)
+bench_take_echo_credit(struct bench *bench, uint64_t now)
 {
 	if (now / 1000 != bench->echo_second) {
 		bench->echo_second = now / 1000;
@@ -414,7 +449,7 @@ bench_data(struct bench *bench, uint64_t peer, const struct bench_frame *frame,
 	session->last_seen = now;
 	session->frames++;
 	session->bytes += len;
-	if (!frame->asks || !bench_may_echo(bench, now))
+	if (!frame->asks || !bench_take_echo_credit(bench, now))
 		return;
 	echo.kind = BENCH_ECHO;
 	echo.asks = false;
@@ -474,7 +509,7 @@ bench_result(struct bench *bench, struct ctl_bench_result *row)
 	row->peer = bench->peer;
 	row->frame = (uint32_t)bench->len;
 	row->seconds = (uint32_t)((bench->stop_at - bench->start_at) / 1000);
-	row->mbits = (uint32_t)(bench->rate_max / 125000);
+	row->mbits = (uint32_t)(bench->rate_max / BYTES_PER_MBIT);
 	row->sent = all->sent;
 	row->received = all->frames < all->sent ? all->frames : all->sent;
 	if (to->at > from->at)

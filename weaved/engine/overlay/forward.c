@@ -28,6 +28,7 @@
 #include <string.h>
 
 #include "common/ctl.h"
+#include "weaved/engine/frame/inet.h"
 #include "weaved/engine/frame/ping.h"
 #include "weaved/engine/overlay/bench.h"
 
@@ -45,8 +46,9 @@ static void forward_flood(struct forward *, uint64_t, struct frame *, uint64_t);
 static void forward_learn(struct forward *, const struct frame *, uint64_t);
 static uint64_t frame_digest(const struct frame *);
 static bool forward_is_echo(struct forward *, const struct frame *, uint64_t);
-static bool forward_to_owner(struct forward *, struct frame *, uint64_t);
-static bool forward_may_flood(struct forward *, const struct frame *, uint64_t);
+static bool forward_arp_to_owner(struct forward *, struct frame *, uint64_t);
+static bool forward_take_flood_credit(
+    struct forward *, const struct frame *, uint64_t);
 static void forward_deliver(
     struct forward *, uint64_t, struct frame *, uint64_t);
 static bool forward_knows(struct forward *, uint64_t);
@@ -57,6 +59,10 @@ static bool forward_recv_arp(struct forward *, const struct frame *);
 static bool mac_is_group(const uint8_t *);
 static bool forward_snoop(struct forward *, const struct frame *, uint64_t);
 static bool joins_solicited_node(const struct frame *);
+static void forward_to_likely_owner(
+    struct forward *, uint64_t, struct frame *, uint64_t);
+static void flap_count_move(struct forward_flap *, uint64_t, uint64_t);
+static void forward_by_mac(struct forward *, struct frame *, uint64_t);
 
 static void
 forward_drop(struct forward *forward, enum overlay_drop drop)
@@ -104,19 +110,36 @@ static uint64_t
 forward_guess_owner(struct forward *forward, const struct frame *frame)
 {
 	const uint8_t *packet = frame->data + FRAME_ETHERNET;
-	uint16_t type = be16dec(packet - 2);
+	uint16_t type = be16dec(packet - ETHER_TYPE_LEN);
 	uint32_t addr = 0;
 
-	/* The offsets are those of the IP destination, or of ARP's target. */
 	if (frame->class == FRAME_IPV4)
-		addr = be32dec(packet + 16);
-	else if (type == ETHERTYPE_ARP && frame->len >= FRAME_ETHERNET + 28)
-		addr = be32dec(packet + 24);
-	else if (type == ETHERTYPE_IPV6 && frame->len >= FRAME_ETHERNET + 40)
-		addr = ip6_extract(&forward->ip6map, packet + 24);
+		addr = be32dec(packet + INET_IPV4_DEST);
+	else if (type == ETHERTYPE_ARP && frame->len >= ARP_LEN)
+		addr = be32dec(packet + ARP_TARGET_IP);
+	else if (type == ETHERTYPE_IPV6 &&
+	    frame->len >= FRAME_ETHERNET + INET_IPV6)
+		addr = ip6_extract(&forward->ip6map, packet + INET_IPV6_DEST);
 	if (addr == 0)
 		return PEERNAME_UNKNOWN;
 	return forward->ops->address_owner(forward->arg, addr);
+}
+
+/*
+ * Replaces the flooding of a unicast frame, which would expose the frame to
+ * relays. The answer of the likely owner teaches us where the MAC is.
+ */
+static void
+forward_to_likely_owner(
+    struct forward *forward, uint64_t from, struct frame *frame, uint64_t now)
+{
+	frame->last = PEERNAME_UNKNOWN;
+	if (frame->first == forward->ours)
+		frame->last = forward_guess_owner(forward, frame);
+	if (frame->last == PEERNAME_UNKNOWN || frame->last == forward->ours)
+		forward_drop(forward, DROP_READABLE);
+	else
+		forward_towards(forward, from, frame, now);
 }
 
 /*
@@ -134,18 +157,7 @@ forward_flood(
 	size_t sent = 0;
 
 	if (forward->sealed_only && !mac_is_group(frame->data)) {
-		/*
-		 * Flooding would expose the frame to relays. Send it only to
-		 * the likely owner; its answer teaches us the MAC.
-		 */
-		frame->last = frame->first == forward->ours
-		    ? forward_guess_owner(forward, frame)
-		    : PEERNAME_UNKNOWN;
-		if (frame->last == PEERNAME_UNKNOWN ||
-		    frame->last == forward->ours)
-			forward_drop(forward, DROP_READABLE);
-		else
-			forward_towards(forward, from, frame, now);
+		forward_to_likely_owner(forward, from, frame, now);
 		return;
 	}
 	frame->broadcast = true;
@@ -162,6 +174,24 @@ forward_flood(
 }
 
 /*
+ * Tracks the MAC that moves most. This is a majority vote: a move of another
+ * MAC only takes one vote away, so that single moves do not hide a flapping
+ * MAC.
+ */
+static void
+flap_count_move(struct forward_flap *flap, uint64_t mac, uint64_t now)
+{
+	if (flap->moves == 0 || now >= flap->until)
+		*flap = (struct forward_flap){.mac = mac};
+	if (flap->mac == mac) {
+		flap->moves++;
+		flap->until = now + FORWARD_FLAP_TIME;
+	} else {
+		flap->moves--;
+	}
+}
+
+/*
  * Learns that the frame's source is at the peer frame->first, and counts moves.
  */
 static void
@@ -169,22 +199,14 @@ forward_learn(struct forward *forward, const struct frame *frame, uint64_t now)
 {
 	uint64_t before = mactable_learn(
 	    forward->macs, frame->data + FRAME_MAC, frame->first, now);
-	const uint64_t mac = peername_get(frame->data + FRAME_MAC);
-	struct forward_flap *flap = &forward->flap;
 
 	if (before == PEERNAME_UNKNOWN || before == frame->first)
 		return;
 	forward->counters->mac_moves++;
 	if (before == forward->ours)
 		forward->counters->local_mac_moves++;
-	/* A majority vote, so that single moves do not hide a flapping MAC. */
-	if (flap->moves == 0 || now >= flap->until)
-		*flap = (struct forward_flap){mac};
-	if (flap->mac != mac)
-		flap->moves--;
-	else
-		*flap = (struct forward_flap){
-		    mac, flap->moves + 1, now + FORWARD_FLAP_TIME};
+	flap_count_move(
+	    &forward->flap, peername_get(frame->data + FRAME_MAC), now);
 }
 
 /* FNV-1a. A collision does no harm, so the hash needs no key. */
@@ -225,7 +247,7 @@ forward_is_echo(
  * the frame must be flooded instead.
  */
 static bool
-forward_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
+forward_arp_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
 {
 	struct arp_request request;
 	uint64_t owner;
@@ -250,7 +272,7 @@ forward_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
  * of that MAC's credit.
  */
 static bool
-forward_may_flood(
+forward_take_flood_credit(
     struct forward *forward, const struct frame *frame, uint64_t now)
 {
 	const uint64_t *hops;
@@ -347,7 +369,7 @@ joins_solicited_node(const struct frame *frame)
 	static const uint8_t join[] = {4, 0, 0, 0, 0xff, 2, [15] = 1, 0xff};
 	/* Offsets in the frame, and the size of a record. */
 	enum {
-		OPTIONS = FRAME_ETHERNET + 40,
+		OPTIONS = FRAME_ETHERNET + INET_IPV6,
 		REPORT = OPTIONS + 8,
 		RECORDS = REPORT + 8,
 		RECORD_LEN = 20
@@ -357,8 +379,8 @@ joins_solicited_node(const struct frame *frame)
 
 	if (frame->len <= RECORDS ||
 	    memcmp(data, routers, sizeof(routers)) != 0 ||
-	    be16dec(data + FRAME_ETHERNET - 2) != ETHERTYPE_IPV6 ||
-	    data[FRAME_ETHERNET + 6] != IPPROTO_HOPOPTS ||
+	    be16dec(data + FRAME_ETHERNET - ETHER_TYPE_LEN) != ETHERTYPE_IPV6 ||
+	    data[FRAME_ETHERNET + INET_IPV6_NEXT] != IPPROTO_HOPOPTS ||
 	    data[OPTIONS] != IPPROTO_ICMPV6 || data[OPTIONS + 1] != 0 ||
 	    data[REPORT] != MLD2_REPORT)
 		return false;
@@ -366,6 +388,26 @@ joins_solicited_node(const struct frame *frame)
 	    memcmp(data + at, join, sizeof(join)) == 0)
 		at += RECORD_LEN;
 	return at == frame->len;
+}
+
+/* Applies the four rules at the top of this file to a frame from the TAP. */
+static void
+forward_by_mac(struct forward *forward, struct frame *frame, uint64_t now)
+{
+	uint64_t peer = mactable_lookup(forward->macs, frame->data, now);
+
+	if (peer == PEERNAME_UNKNOWN)
+		peer = forward_pinged_peer(forward, frame);
+	if (peer == forward->ours) {
+		forward_drop(forward, DROP_LOCAL_LOCAL);
+	} else if (peer != PEERNAME_UNKNOWN) {
+		frame->last = peer;
+		forward_towards(forward, PEERNAME_UNKNOWN, frame, now);
+	} else if (!forward_take_flood_credit(forward, frame, now)) {
+		forward_drop(forward, DROP_LOCAL_FLOOD);
+	} else if (!forward_arp_to_owner(forward, frame, now)) {
+		forward_flood(forward, PEERNAME_UNKNOWN, frame, now);
+	}
 }
 
 /*
@@ -378,7 +420,6 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 {
 	static const uint8_t bridge_control[] = {0x01, 0x80, 0xc2, 0, 0, 0};
 	const uint8_t *dst = frame->data, *src = frame->data + FRAME_MAC;
-	uint64_t peer;
 
 	/*
 	 * Only peers may send special frames, test frames and outer frames. If
@@ -397,7 +438,7 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 		return;
 	}
 	frame->first = forward->ours;
-	/* This comes first, so that the health check stays out of the table. */
+	/* Answer before learning, to keep the health check out of the table. */
 	if (forward_answer_ping(forward, frame, now))
 		return;
 	forward_learn(forward, frame, now);
@@ -411,23 +452,10 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 		return;
 	}
 	frame->broadcast = false;
-	if (forward->choose != NULL) {
+	if (forward->choose != NULL)
 		forward->choose(forward->arg, frame, now);
-		return;
-	}
-	peer = mactable_lookup(forward->macs, dst, now);
-	if (peer == PEERNAME_UNKNOWN)
-		peer = forward_pinged_peer(forward, frame);
-	if (peer == forward->ours) {
-		forward_drop(forward, DROP_LOCAL_LOCAL);
-	} else if (peer != PEERNAME_UNKNOWN) {
-		frame->last = peer;
-		forward_towards(forward, PEERNAME_UNKNOWN, frame, now);
-	} else if (!forward_may_flood(forward, frame, now)) {
-		forward_drop(forward, DROP_LOCAL_FLOOD);
-	} else if (!forward_to_owner(forward, frame, now)) {
-		forward_flood(forward, PEERNAME_UNKNOWN, frame, now);
-	}
+	else
+		forward_by_mac(forward, frame, now);
 }
 
 /*
@@ -479,7 +507,7 @@ forward_deliver(
 	digest = frame_digest(frame);
 	forward->echoes[digest % FORWARD_ECHOES] =
 	    (struct forward_echo){digest, now + FORWARD_ECHO_TIME};
-	if (!forward_to_owner(forward, frame, now))
+	if (!forward_arp_to_owner(forward, frame, now))
 		forward_flood(forward, from, frame, now);
 }
 

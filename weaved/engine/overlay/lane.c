@@ -46,6 +46,25 @@ static void leave(struct lane *, uint64_t);
 static size_t handle_local(struct overlay *, struct fq_frame *, uint64_t);
 static size_t read_tap(struct lane *);
 static void serve_local(struct lane *, uint64_t);
+static bool make_queues(struct lane *, const struct coalesce_conf *, uint64_t);
+
+/* Returns false if out of memory; lane_free() then frees what was made. */
+static bool
+make_queues(
+    struct lane *lane, const struct coalesce_conf *joining, uint64_t seed)
+{
+	lane->pool = packet_pool_new(PACKETS);
+	if (lane->pool == NULL)
+		return false;
+	lane->local = fq_new(lane->pool, LOCAL_COPIES, LOCAL_PARTS, seed);
+	if (lane->local == NULL)
+		return false;
+	lane->remote = fq_new(lane->pool, 0, REMOTE_PARTS, seed);
+	if (lane->remote == NULL)
+		return false;
+	lane->coalesce = coalesce_new(joining);
+	return lane->coalesce != NULL;
+}
 
 struct lane *
 lane_new(struct overlay *overlay, unsigned number)
@@ -69,12 +88,7 @@ lane_new(struct overlay *overlay, unsigned number)
 	for (int i = 0; i < LANE_SOCKETS; i++)
 		overlay_socket_init(&lane->sockets[i], (enum lane_fd)i);
 	randombytes_buf(&seed, sizeof(seed));
-	if ((lane->pool = packet_pool_new(PACKETS)) == NULL ||
-	    (lane->local = fq_new(
-		 lane->pool, LOCAL_COPIES, LOCAL_PARTS, seed)) == NULL ||
-	    (lane->remote = fq_new(lane->pool, 0, REMOTE_PARTS, seed)) ==
-		NULL ||
-	    (lane->coalesce = coalesce_new(&joining)) == NULL) {
+	if (!make_queues(lane, &joining, seed)) {
 		lane_free(lane);
 		return NULL;
 	}
@@ -113,12 +127,13 @@ void
 lane_worked(struct lane *lane, uint64_t start, uint64_t end)
 {
 	uint64_t period = end / LANE_PERIOD;
+	size_t slot = period % 2; /* the other slot keeps the last period */
 
-	if (lane->periods[period & 1].number != period) {
-		lane->periods[period & 1].busy = 0;
-		lane->periods[period & 1].number = period;
+	if (lane->periods[slot].number != period) {
+		lane->periods[slot].busy = 0;
+		lane->periods[slot].number = period;
 	}
-	lane->periods[period & 1].busy += end - start;
+	lane->periods[slot].busy += end - start;
 	lane->busy += end - start;
 }
 
@@ -260,9 +275,9 @@ read_tap(struct lane *lane)
 static void
 serve_local(struct lane *lane, uint64_t now)
 {
-	size_t bytes = 0, made,
-	       most = now < lane->low_latency_until ? BATCH_BYTES_LOW_LATENCY
-						    : LANE_BATCH_BYTES;
+	bool low_latency = now < lane->low_latency_until;
+	size_t most = low_latency ? BATCH_BYTES_LOW_LATENCY : LANE_BATCH_BYTES;
+	size_t bytes = 0, made;
 	struct fq_frame frame;
 
 	now = lane_lock(lane, now);

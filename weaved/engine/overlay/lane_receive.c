@@ -63,10 +63,10 @@ static void renew_buffer(struct lane *, struct packet **);
 static size_t
 buffers_of(const struct virtio_net_hdr *header, size_t frames)
 {
-	return header->gso_type == VIRTIO_NET_HDR_GSO_TCPV4 ||
-		header->gso_type == VIRTIO_NET_HDR_GSO_TCPV6
-	    ? 1
-	    : frames;
+	bool tcp = header->gso_type == VIRTIO_NET_HDR_GSO_TCPV4 ||
+	    header->gso_type == VIRTIO_NET_HDR_GSO_TCPV6;
+
+	return tcp ? 1 : frames;
 }
 
 void

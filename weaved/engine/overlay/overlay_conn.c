@@ -19,6 +19,8 @@ static bool on_may_answer(void *, struct endpoint);
 static void on_checked(
     void *, struct ipaddr, struct endpoint, uint8_t, uint64_t);
 static void on_answer(void *, struct frame *, uint64_t);
+static struct sleeve *make_sleeve(
+    struct overlay *, struct overlay_conn *, const struct mesh_link *);
 
 const struct sleeve_ops overlay_sleeve_ops = {
     .send = overlay_socket_send,
@@ -112,9 +114,10 @@ overlay_conn_control(struct overlay_conn *conn,
 		    overlay->mesh, conn->id, outer, payload, len, now);
 }
 
-enum cause
-overlay_prepare(
-    struct overlay *overlay, uint32_t id, const struct mesh_link *link)
+/* Returns NULL if out of memory. */
+static struct sleeve *
+make_sleeve(struct overlay *overlay, struct overlay_conn *conn,
+    const struct mesh_link *link)
 {
 	struct sleeve_conf conf = {.ours = overlay->conf.name,
 	    .peer = link->peer,
@@ -128,6 +131,26 @@ overlay_prepare(
 	    .ports = overlay->conf.threads,
 	    .pod_mtu = &overlay->conf.mtu,
 	    .local = link->local.addr};
+	struct sleeve *sleeve;
+
+	if (link->outbound && !link->shortcut)
+		conf.remote = link->remote;
+	if (link->has_key)
+		memcpy(conf.key, link->keys[0], sizeof(conf.key));
+	memcpy(conf.keys, link->keys, sizeof(conf.keys));
+	conf.version = link->version;
+	conf.aegis = link->aegis;
+	conf.partial = link->has_key && link->partial;
+	sleeve = sleeve_new(&conf, &overlay_sleeve_ops, conn, &overlay->pool,
+	    &overlay->counters);
+	explicit_bzero(&conf, sizeof(conf));
+	return sleeve;
+}
+
+enum cause
+overlay_prepare(
+    struct overlay *overlay, uint32_t id, const struct mesh_link *link)
+{
 	struct overlay_conn *conn = calloc(1, sizeof(*conn));
 
 	if (conn == NULL)
@@ -137,17 +160,7 @@ overlay_prepare(
 		free(conn);
 		return CAUSE_NO_OVERLAY;
 	}
-	if (link->outbound && !link->shortcut)
-		conf.remote = link->remote;
-	if (link->has_key)
-		memcpy(conf.key, link->keys[0], sizeof(conf.key));
-	memcpy(conf.keys, link->keys, sizeof(conf.keys));
-	conf.version = link->version;
-	conf.aegis = link->aegis;
-	conf.partial = link->has_key && link->partial;
-	conn->sleeve = sleeve_new(&conf, &overlay_sleeve_ops, conn,
-	    &overlay->pool, &overlay->counters);
-	explicit_bzero(&conf, sizeof(conf));
+	conn->sleeve = make_sleeve(overlay, conn, link);
 	if (conn->sleeve == NULL) {
 		free(conn);
 		return CAUSE_MEMORY;

@@ -48,6 +48,13 @@ static void send_sealed(
     struct overlay_conn *, struct overlay_conn *, struct packet *, uint64_t);
 static void receive_datagram(
     struct overlay_conn *, const uint8_t *, size_t, uint64_t);
+static bool relay_is_better(struct overlay_conn *, const struct estimates *);
+static bool relay_has_failed(struct overlay_conn *, const struct estimates *);
+static void use_udp_or_tcp(struct overlay_conn *, uint64_t);
+static void choose_for_neighbour(struct overlay_conn *, uint64_t);
+static bool relays_may_read(const struct overlay *, const struct frame *);
+static struct overlay_conn *choose_for_distant(
+    struct overlay_conn *, const struct frame *, uint64_t);
 
 /*
  * Returns true if datagrams to this neighbour should use the TCP fallback. They
@@ -121,6 +128,28 @@ fallback_hop(struct overlay_conn *conn)
 	return relay != NULL && sleeve_works(relay->sleeve) ? relay : hop;
 }
 
+/* Returns true if there is a relay, and frames should take it. */
+static bool
+relay_is_better(struct overlay_conn *conn, const struct estimates *measured)
+{
+	enum standing standing = conn->detour ? OTHER_DETOUR : OTHER_RELAY;
+
+	return fallback_hop(conn) != conn &&
+	    estimate_better(&measured->fallback, standing, &measured->direct,
+		measured->loaded);
+}
+
+/* Returns true if the relay under test is gone, silent, or too lossy. */
+static bool
+relay_has_failed(struct overlay_conn *conn, const struct estimates *measured)
+{
+	const struct estimate *relay = &measured->fallback;
+
+	return fallback_hop(conn) == conn ||
+	    estimate_missing(relay) >= ESTIMATE_MISSING ||
+	    estimate_loss(relay) > estimate_loss(&measured->direct) / 4;
+}
+
 /*
  * Decides whether frames take a detour. Measures the relayed path while frames
  * take it, and one relay after the other while UDP is lossy. Only pods' frames
@@ -140,26 +169,24 @@ compare_paths(struct overlay_conn *conn, uint64_t now)
 		return;
 	lossy = works && conn->has_key && conn->fast_id == FAST_IDS &&
 	    estimate_impaired(&measured.direct);
-	conn->detour = lossy && fallback_hop(conn) != conn &&
-	    estimate_better(&measured.fallback,
-		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &measured.direct,
-		measured.loaded);
+	conn->detour = lossy && relay_is_better(conn, &measured);
 	/* Give up the relay under test if it is needless, or no better. */
 	if (works && !conn->detour &&
-	    (!lossy || fallback_hop(conn) == conn ||
-		estimate_missing(&measured.fallback) >= ESTIMATE_MISSING ||
-		estimate_loss(&measured.fallback) >
-		    estimate_loss(&measured.direct) / 4)) {
+	    (!lossy || relay_has_failed(conn, &measured))) {
 		sleeve_forget_fallback(conn->sleeve);
 		if (!lossy)
 			return;
 		conn->relay = overlay->ops->relay(
 		    overlay->conf.paths, conn->peer, conn->relay);
 	}
-	if ((hop = fallback_hop(conn)) == NULL || (works && hop == conn))
+	hop = fallback_hop(conn);
+	if (hop == NULL || (works && hop == conn))
 		return;
 	sleeve_ping_fallback(conn->sleeve, now);
-	/* Beside slight loss, only many pings show that a relay is cleaner. */
+	/*
+	 * If UDP loses only a little, it takes many pings to show that a relay
+	 * is cleaner. So send a second one.
+	 */
 	if (works && !conn->detour && !estimate_lossy(&measured.direct))
 		sleeve_ping_fallback(conn->sleeve, now);
 }
@@ -173,6 +200,64 @@ record_use(struct overlay_conn *conn, uint64_t now)
 	conn->want_due = now + WANT_PAUSE;
 	conn->overlay->ops->want(conn->overlay->conf.paths, conn->peer, now);
 	compare_paths(conn, now);
+}
+
+/* Makes the sleeve to a neighbour send without a relay. */
+static void
+use_udp_or_tcp(struct overlay_conn *hop, uint64_t now)
+{
+	sleeve_set_fallback(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
+}
+
+/* Prepares the sleeve of a neighbour for our own frame to that neighbour. */
+static void
+choose_for_neighbour(struct overlay_conn *conn, uint64_t now)
+{
+	struct overlay_conn *relay;
+
+	record_use(conn, now);
+	relay = conn->detour ? fallback_hop(conn) : NULL;
+	if (relay != NULL && relay != conn)
+		sleeve_set_fallback(conn->sleeve, sealed_mtu(conn, relay), now);
+	else
+		use_udp_or_tcp(conn, now);
+}
+
+/*
+ * Returns true if relays may read this frame. Without host-ranges, sealed-only
+ * allows that for a broadcast or multicast MAC, which includes an ARP request
+ * that is routed to one owner.
+ */
+static bool
+relays_may_read(const struct overlay *overlay, const struct frame *frame)
+{
+	bool group_mac = (frame->data[0] & 1) != 0;
+
+	return !overlay->conf.sealed_only ||
+	    (group_mac && !overlay->conf.ranged);
+}
+
+/*
+ * Returns the connection for our own frame to a peer behind the relay "hop", or
+ * NULL if the frame must be dropped.
+ */
+static struct overlay_conn *
+choose_for_distant(
+    struct overlay_conn *hop, const struct frame *frame, uint64_t now)
+{
+	struct overlay *overlay = hop->overlay;
+	struct overlay_conn *conn = overlay_conn_of_peer(overlay, frame->last);
+	bool direct;
+
+	if (conn == NULL && overlay->ops->want != NULL)
+		overlay->ops->want(overlay->conf.paths, frame->last, now);
+	if (!may_seal(conn))
+		return relays_may_read(overlay, frame) ? hop : NULL;
+	record_use(conn, now);
+	direct = conn->shortcut && !conn->detour && sleeve_works(conn->sleeve);
+	sleeve_set_fallback(
+	    conn->sleeve, direct ? 0 : sealed_mtu(conn, hop), now);
+	return conn;
 }
 
 /*
@@ -189,45 +274,16 @@ fallback_choose(
     struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = hop->overlay;
-	struct overlay_conn *conn;
 	/* With host-ranges, each copy of a broadcast is for one host only. */
 	bool own = frame->first == overlay->conf.name &&
 	    (!frame->broadcast || overlay->conf.ranged);
 
 	if (own && frame->last == hop->peer) {
-		record_use(hop, now);
-		/* Only here, "conn" is the relay of the detour. */
-		if (hop->detour && (conn = fallback_hop(hop)) != hop &&
-		    conn != NULL) {
-			sleeve_set_fallback(
-			    hop->sleeve, sealed_mtu(hop, conn), now);
-			return hop;
-		}
-	}
-	sleeve_set_fallback(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
-	if (!own || frame->last == hop->peer)
+		choose_for_neighbour(hop, now);
 		return hop;
-	/* Our own frame goes through a relay, so seal it for its last peer. */
-	conn = overlay_conn_of_peer(overlay, frame->last);
-	if (conn == NULL && overlay->ops->want != NULL)
-		overlay->ops->want(overlay->conf.paths, frame->last, now);
-	/*
-	 * Relays could read this frame. Without host-ranges, sealed-only allows
-	 * that for a broadcast or multicast MAC, which includes an ARP request
-	 * that is routed to one owner.
-	 */
-	if (!may_seal(conn))
-		return overlay->conf.sealed_only &&
-			((frame->data[0] & 1) == 0 || overlay->conf.ranged)
-		    ? NULL
-		    : hop;
-	record_use(conn, now);
-	sleeve_set_fallback(conn->sleeve,
-	    conn->shortcut && !conn->detour && sleeve_works(conn->sleeve)
-		? 0
-		: sealed_mtu(conn, hop),
-	    now);
-	return conn;
+	}
+	use_udp_or_tcp(hop, now);
+	return own ? choose_for_distant(hop, frame, now) : hop;
 }
 
 /*
@@ -244,7 +300,7 @@ send_sealed(struct overlay_conn *conn, struct overlay_conn *hop,
 	    .first = conn->overlay->conf.name,
 	    .last = conn->peer};
 
-	sleeve_set_fallback(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
+	use_udp_or_tcp(hop, now);
 	memcpy(data, header, sizeof(header));
 	be16enc(data + MTU_OFFSET, (uint16_t)hop_mtu(hop));
 	frame_decode(&frame);
@@ -418,8 +474,8 @@ void
 overlay_describe_path(
     struct overlay *overlay, uint32_t id, struct ctl_path *row)
 {
-	struct overlay_conn *conn = overlay_conn_find(overlay, id), *hop,
-			    *relay;
+	struct overlay_conn *conn = overlay_conn_find(overlay, id);
+	struct overlay_conn *hop, *relay;
 
 	if (conn == NULL)
 		return;

@@ -59,6 +59,9 @@ static struct overlay_conn *conn_at(struct overlay *, uint32_t, uint64_t);
 static void recv_heartbeat(
     struct overlay_conn *, const struct packet *, uint32_t, uint64_t);
 static void recv_miss(struct overlay *, struct packet *, uint64_t);
+static uint32_t choose_heartbeat_mtu(struct overlay_conn *, uint64_t);
+static bool has_fast_address(const struct overlay_conn *, uint32_t);
+static void recv_frame(struct overlay *, struct frame *, uint32_t, uint64_t);
 
 static const struct mactable_mirror mirror = {
     .put = mirror_put,
@@ -279,12 +282,12 @@ update_hop(struct overlay_conn *conn, uint64_t now)
 {
 	struct overlay *overlay = conn->overlay;
 	uint32_t id = FAST_IDS;
-	bool usable;
+	bool usable, was_in_use = conn->fast_id != FAST_IDS;
 
 	conn->fast_works = conn->fastdp.on && fastdp_works(&conn->fastdp, now);
 	usable = conn->fast_works &&
 	    overlay_route_next_hop(overlay, conn->peer) == conn->peer;
-	conn->fast_kept = !usable && conn->fast_id != FAST_IDS && conn->pings &&
+	conn->fast_kept = !usable && was_in_use && conn->pings &&
 	    overlay->ops->paused(overlay->mesh, conn->id);
 	if ((usable || conn->fast_kept) && overlay->fast->on &&
 	    overlay_conn_of_peer(overlay, conn->peer) == conn)
@@ -325,9 +328,24 @@ overlay_fast_counts(struct overlay_conn *conn)
 }
 
 /*
- * Sends a heartbeat by VXLAN. It is as large as the MTU, so that it also tests
- * the MTU; but it is small on an idle path to a peer that answers pings.
+ * Updates whether the path is idle, and returns the size of the next heartbeat.
+ * A heartbeat is as large as the MTU, so that it also tests the MTU. It is
+ * small on an idle path to a peer that answers pings.
  */
+static uint32_t
+choose_heartbeat_mtu(struct overlay_conn *conn, uint64_t now)
+{
+	uint64_t bytes_sent;
+	bool idle;
+
+	if (!conn->pings)
+		return conn->overlay->conf.mtu;
+	bytes_sent = overlay_fast_counts(conn)->bytes_sent;
+	idle = fastdp_update_idle(&conn->fastdp, bytes_sent, now);
+	return idle ? VXLAN_MTU_MIN : conn->overlay->conf.mtu;
+}
+
+/* Sends a heartbeat by VXLAN. */
 static void
 send_heartbeat(struct overlay_conn *conn, uint64_t now)
 {
@@ -338,11 +356,7 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	struct sleeve_result result = {0};
 	struct packet *packet;
 	uint8_t *frame;
-	uint32_t mtu = conn->pings &&
-		fastdp_update_idle(
-		    &conn->fastdp, overlay_fast_counts(conn)->bytes_sent, now)
-	    ? VXLAN_MTU_MIN
-	    : overlay->conf.mtu;
+	uint32_t mtu = choose_heartbeat_mtu(conn, now);
 	size_t len = FRAME_ETHERNET + (size_t)mtu;
 
 	/*
@@ -353,8 +367,10 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 		sleeve_probe_small(conn->sleeve, now);
 	conn->fastdp.mtu_exceeded = VXLAN_HEADER_LEN + len > UDP_DATA_MAX;
 	if (conn->fastdp.mtu_exceeded || to_id >= FAST_IDS ||
-	    from_id >= FAST_IDS || !overlay->fast->on ||
-	    (packet = packet_get(overlay->pool)) == NULL)
+	    from_id >= FAST_IDS || !overlay->fast->on)
+		return;
+	packet = packet_get(overlay->pool);
+	if (packet == NULL)
 		return;
 	vxlan_put_header(packet_append(packet, VXLAN_HEADER_LEN),
 	    vxlan_vni((uint16_t)to_id, (uint16_t)from_id));
@@ -485,6 +501,12 @@ overlay_fast_control(struct overlay_conn *conn,
  * Frames that the kernel did not pass on itself, but left to the engine.
  */
 
+static bool
+has_fast_address(const struct overlay_conn *conn, uint32_t addr)
+{
+	return conn->fastdp.on && ipaddr_ipv4(conn->fast_remote.addr) == addr;
+}
+
 /*
  * Finds the neighbour that sent us a packet from this address. Mostly this is
  * "first", the peer where the packet's frame entered the mesh. Otherwise it is
@@ -495,12 +517,10 @@ conn_at(struct overlay *overlay, uint32_t addr, uint64_t first)
 {
 	struct overlay_conn *conn = overlay_conn_of_peer(overlay, first);
 
-	if (conn != NULL && conn->fastdp.on &&
-	    ipaddr_ipv4(conn->fast_remote.addr) == addr)
+	if (conn != NULL && has_fast_address(conn, addr))
 		return conn;
 	OVERLAY_FOREACH(conn, overlay, by_peer)
-		if (conn->fastdp.on &&
-		    ipaddr_ipv4(conn->fast_remote.addr) == addr)
+		if (has_fast_address(conn, addr))
 			return conn;
 	return NULL;
 }
@@ -528,6 +548,25 @@ recv_heartbeat(struct overlay_conn *conn, const struct packet *packet,
 	if (fastdp_recv_heartbeat(&conn->fastdp, now))
 		overlay_conn_control(conn, &report, now);
 	overlay_conn_mark_dirty(conn);
+}
+
+/* Forwards a pod's frame that came by VXLAN from this address. */
+static void
+recv_frame(struct overlay *overlay, struct frame *frame, uint32_t from_addr,
+    uint64_t now)
+{
+	struct overlay_conn *conn = conn_at(overlay, from_addr, frame->first);
+
+	frame_decode(frame);
+	if (conn == NULL) {
+		overlay_drop(overlay, DROP_UNKNOWN_NAME);
+	} else if (frame->class == FRAME_BAD) {
+		overlay_drop(overlay, DROP_SHORT_FRAME);
+	} else {
+		conn->fast_counts.packets_received++;
+		conn->fast_counts.bytes_received += frame->len;
+		forward_remote(&overlay->forward, conn->peer, frame, now);
+	}
 }
 
 /*
@@ -564,25 +603,15 @@ recv_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 		overlay_drop(overlay, DROP_UNKNOWN_PEER);
 		return;
 	}
-	if (vxlan_is_special(packet->data, packet->len)) {
-		conn = overlay_conn_of_peer(overlay, frame.first);
-		if (conn != NULL && conn->fastdp.on)
-			recv_heartbeat(conn, packet, from_addr, now);
-		else
-			overlay_drop(overlay, DROP_BAD_SPECIAL);
+	if (!vxlan_is_special(packet->data, packet->len)) {
+		recv_frame(overlay, &frame, from_addr, now);
 		return;
 	}
-	conn = conn_at(overlay, from_addr, frame.first);
-	frame_decode(&frame);
-	if (conn == NULL) {
-		overlay_drop(overlay, DROP_UNKNOWN_NAME);
-	} else if (frame.class == FRAME_BAD) {
-		overlay_drop(overlay, DROP_SHORT_FRAME);
-	} else {
-		conn->fast_counts.packets_received++;
-		conn->fast_counts.bytes_received += frame.len;
-		forward_remote(&overlay->forward, conn->peer, &frame, now);
-	}
+	conn = overlay_conn_of_peer(overlay, frame.first);
+	if (conn != NULL && conn->fastdp.on)
+		recv_heartbeat(conn, packet, from_addr, now);
+	else
+		overlay_drop(overlay, DROP_BAD_SPECIAL);
 }
 
 void

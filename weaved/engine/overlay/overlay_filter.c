@@ -8,6 +8,15 @@
 #include "weaved/engine/frame/csum_partial.h"
 #include "weaved/engine/overlay/overlay_internal.h"
 
+static bool is_lane_port(const struct overlay *, uint16_t);
+static struct endpoint endpoint_at(const uint8_t *, bool, const uint8_t *);
+static bool read_endpoints(
+    const struct frame *, uint8_t *, struct endpoint *, struct endpoint *);
+static bool has_mesh_ports(const struct overlay *, bool, uint16_t, uint16_t);
+static bool refuse(struct overlay *, const struct frame *, uint64_t);
+static void write_fragments(
+    struct overlay *, struct frame, uint8_t *, uint8_t *);
+
 static struct endpoint
 endpoint_at(const uint8_t *addr, bool ipv6, const uint8_t *port)
 {
@@ -28,6 +37,52 @@ is_lane_port(const struct overlay *overlay, uint16_t port)
 }
 
 /*
+ * Reads the protocol, source and destination of a frame. Returns false unless
+ * the frame has TCP or UDP.
+ */
+static bool
+read_endpoints(const struct frame *frame, uint8_t *protocol,
+    struct endpoint *from, struct endpoint *to)
+{
+	const uint8_t *ip, *source, *dest;
+	struct inet inet;
+	size_t header;
+
+	if (!inet_find_ip(frame->data, frame->len, &inet))
+		return false;
+	ip = frame->data + inet.ip;
+	if (inet.ipv6) {
+		*protocol = ip[INET_IPV6_NEXT];
+		header = INET_IPV6;
+		source = ip + INET_IPV6_SOURCE;
+		dest = ip + INET_IPV6_DEST;
+	} else {
+		*protocol = ip[INET_IPV4_PROTOCOL];
+		header = (size_t)(ip[0] & 0xf) * 4;
+		source = ip + INET_IPV4_SOURCE;
+		dest = ip + INET_IPV4_DEST;
+	}
+	if ((*protocol != INET_TCP && *protocol != INET_UDP) ||
+	    inet.ip + header + INET_PORTS > frame->len)
+		return false;
+	*from = endpoint_at(source, inet.ipv6, ip + header);
+	*to = endpoint_at(dest, inet.ipv6, ip + header + sizeof(uint16_t));
+	return true;
+}
+
+/* Returns true if the mesh's own packets may have these ports. */
+static bool
+has_mesh_ports(
+    const struct overlay *overlay, bool tcp, uint16_t from, uint16_t to)
+{
+	int port = overlay->conf.port, vxlan_port = port + 1;
+
+	if (tcp)
+		return from == port || to == port;
+	return from == port || is_lane_port(overlay, from) || to == vxlan_port;
+}
+
+/*
  * The fast path recognises the same packets, and leaves them to the engine
  * (weaved/bpf/fast.c). It does not know the lanes' own ports, so it wraps
  * packets from these ports in VXLAN. They still cannot circle, because it
@@ -37,32 +92,20 @@ bool
 overlay_catch_loop(
     struct overlay *overlay, const struct frame *frame, uint64_t now)
 {
-	uint16_t port = overlay->conf.port;
 	struct endpoint from, to;
-	const uint8_t *ip;
-	struct inet inet;
 	uint8_t protocol;
-	size_t header;
+	bool tcp;
 
 	if (frame->len < FRAME_ETHERNET ||
-	    peername_get(frame->data + FRAME_MAC) != overlay->conf.name ||
-	    !inet_find_ip(frame->data, frame->len, &inet))
+	    peername_get(frame->data + FRAME_MAC) != overlay->conf.name)
 		return false;
-	ip = frame->data + inet.ip;
-	protocol = inet.ipv6 ? ip[6] : ip[9];
-	header = inet.ipv6 ? INET_IPV6 : (size_t)(ip[0] & 0xf) * 4;
-	if ((protocol != INET_TCP && protocol != INET_UDP) ||
-	    inet.ip + header + 4 > frame->len)
+	if (!read_endpoints(frame, &protocol, &from, &to))
 		return false;
-	from = endpoint_at(ip + (inet.ipv6 ? 8 : 12), inet.ipv6, ip + header);
-	to =
-	    endpoint_at(ip + (inet.ipv6 ? 24 : 16), inet.ipv6, ip + header + 2);
-	return (from.port == port ||
-		   (protocol == INET_UDP && is_lane_port(overlay, from.port)) ||
-		   to.port == (protocol == INET_TCP ? port : port + 1)) &&
-	    overlay->ops->own_packet != NULL &&
-	    overlay->ops->own_packet(
-		overlay->mesh, protocol == INET_TCP, from, to, now);
+	tcp = protocol == INET_TCP;
+	if (!has_mesh_ports(overlay, tcp, from.port, to.port) ||
+	    overlay->ops->own_packet == NULL)
+		return false;
+	return overlay->ops->own_packet(overlay->mesh, tcp, from, to, now);
 }
 
 /*
@@ -82,12 +125,13 @@ refuse(struct overlay *overlay, const struct frame *frame, uint64_t now)
 	bool group = ipv6_is_multicast(frame);
 
 	if (!group &&
-	    mactable_lookup(overlay->macs, frame->data, now) != error.first)
+	    mactable_lookup(overlay->macs, frame->data, now) !=
+		overlay->conf.name)
 		return false;
 	if (frame->df && frame_answerable(frame))
 		error.len = frame_make_too_big(frame, mtu, out);
 	else
-		error.len = ipv6_make_too_big(frame, mtu, error.first,
+		error.len = ipv6_make_too_big(frame, mtu, overlay->conf.name,
 		    &overlay->too_big_ratelimit, now, out);
 	if (error.len == 0)
 		return false;
@@ -111,9 +155,13 @@ write_fragments(
 		csum_partial_complete(copy, frame.len);
 	if (frame.df)
 		frame_clear_df(copy, (uint16_t)id);
-	while ((len = frame.class == FRAME_IPV4
-		       ? frame_fragment(&frame, mtu, &offset, out)
-		       : ipv6_fragment(&frame, mtu, id, &offset, out)) != 0) {
+	for (;;) {
+		if (frame.class == FRAME_IPV4)
+			len = frame_fragment(&frame, mtu, &offset, out);
+		else
+			len = ipv6_fragment(&frame, mtu, id, &offset, out);
+		if (len == 0)
+			break;
 		coalesce_put(overlay->lane->coalesce, out, len, false);
 		coalesce_flush(overlay->lane->coalesce);
 	}

@@ -56,6 +56,8 @@ static bool owns(const struct overlay *, struct range_holder *, uint32_t);
 static void send_to(struct overlay_conn *, struct frame *, uint64_t);
 static void send_to_all(struct overlay *, struct frame *, uint64_t);
 static void drop_ownerless(struct overlay *, uint32_t, uint64_t);
+static void send_to_peer(
+    struct overlay *, uint64_t, const struct range *, struct frame *, uint64_t);
 
 static bool
 is_link_local(const uint8_t *addr)
@@ -71,24 +73,27 @@ static enum dest
 read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
     struct ends *ends)
 {
-	const uint8_t *source = ip + 8, *destination = ip + 24, *icmp = ip + 40;
+	const uint8_t *source = ip + INET_IPV6_SOURCE;
+	const uint8_t *destination = ip + INET_IPV6_DEST;
+	const uint8_t *icmp = ip + INET_IPV6;
 	enum dest dest = destination[0] == 0xff ? DEST_ALL : DEST_OWNER;
+	uint8_t next = ip[INET_IPV6_NEXT];
 	uint32_t target;
 
 	ends->from = ip6_extract(&overlay->conf.ip6map, source);
 	ends->to = ip6_extract(&overlay->conf.ip6map, destination);
-	/* ip[6] is the next header, and ip[7] the hop limit. */
-	if (ip[7] != DISCOVERY_HOPS || ip[6] == IPPROTO_TCP ||
-	    ip[6] == IPPROTO_UDP)
+	if (ip[INET_IPV6_HOPS] != DISCOVERY_HOPS || next == IPPROTO_TCP ||
+	    next == IPPROTO_UDP)
 		return dest;
 	/* Other headers could hide neighbour discovery. */
-	if (ip[6] != IPPROTO_ICMPV6 || len == INET_IPV6)
+	if (next != IPPROTO_ICMPV6 || len == INET_IPV6)
 		return DEST_NONE;
 	if (icmp[0] < ND_ROUTER_SOLICIT || icmp[0] > ND_REDIRECT)
 		return dest;
 	if (len < INET_IPV6 + DISCOVERY_LEN)
 		return DEST_NONE;
-	target = ip6_extract(&overlay->conf.ip6map, icmp + 8);
+	target = ip6_extract(&overlay->conf.ip6map,
+	    icmp + offsetof(struct nd_neighbor_solicit, nd_ns_target));
 	if (icmp[0] == ND_NEIGHBOR_SOLICIT) {
 		ends->sourceless = is_link_local(source);
 		ends->to = target;
@@ -117,21 +122,21 @@ read_ends(
 	/* Ethernet type, and kinds and lengths of the addresses */
 	static const uint8_t arp[] = {8, 6, 0, 1, 8, 0, 6, 4};
 	const uint8_t *packet = frame->data + FRAME_ETHERNET;
+	const uint8_t *type = packet - ETHER_TYPE_LEN;
 	size_t len = frame->len - FRAME_ETHERNET;
 
 	if (frame->class == FRAME_IPV4) {
-		ends->from = be32dec(packet + 12);
-		ends->to = be32dec(packet + 16);
+		ends->from = be32dec(packet + INET_IPV4_SOURCE);
+		ends->to = be32dec(packet + INET_IPV4_DEST);
 		/* From 224.0.0.0 on, addresses are multicast or broadcast. */
 		return ends->to >= INADDR_UNSPEC_GROUP ? DEST_ALL : DEST_OWNER;
 	}
-	if (len >= INET_IPV6 && be16dec(packet - 2) == ETHERTYPE_IPV6)
+	if (len >= INET_IPV6 && be16dec(type) == ETHERTYPE_IPV6)
 		return read_ipv6(overlay, packet, len, ends);
-	if (frame->len < ARP_LEN || memcmp(packet - 2, arp, sizeof(arp)) != 0)
+	if (frame->len < ARP_LEN || memcmp(type, arp, sizeof(arp)) != 0)
 		return DEST_NONE;
-	/* ARP's sender and target address */
-	ends->from = be32dec(packet + 14);
-	ends->to = be32dec(packet + 24);
+	ends->from = be32dec(packet + ARP_SENDER_IP);
+	ends->to = be32dec(packet + ARP_TARGET_IP);
 	/* Gratuitous ARP concerns all hosts. */
 	return ends->from == ends->to ? DEST_ALL : DEST_OWNER;
 }
@@ -194,6 +199,7 @@ ranged_accepts(
 	struct overlay *overlay = conn->overlay;
 	struct ends ends = {0};
 	enum dest dest;
+	bool source_valid;
 
 	/*
 	 * A frame with our peer ID as its source is forged; if we relayed it,
@@ -205,10 +211,14 @@ ranged_accepts(
 		return true;
 	if (frame->first != conn->peer || frame->last != overlay->conf.name)
 		return false;
-	if ((dest = read_ends(overlay, frame, &ends)) == DEST_NONE)
+	dest = read_ends(overlay, frame, &ends);
+	if (dest == DEST_NONE)
 		return bench_is_frame(frame->data, frame->len);
-	if (ends.sourceless ? conn->holder.range != NULL
-			    : owns(overlay, &conn->holder, ends.from))
+	if (ends.sourceless)
+		source_valid = conn->holder.range != NULL;
+	else
+		source_valid = owns(overlay, &conn->holder, ends.from);
+	if (source_valid)
 		return dest != DEST_OWNER ||
 		    owns(overlay, &overlay->ranged.own, ends.to);
 	if (ends.from != 0)
@@ -261,6 +271,28 @@ drop_ownerless(struct overlay *overlay, uint32_t addr, uint64_t now)
 		    (struct range_drop){addr, now + REPORT_MS};
 }
 
+/*
+ * Sends a unicast frame to a peer. If "range" has selected the peer, the
+ * connection must have the host key of that range.
+ */
+static void
+send_to_peer(struct overlay *overlay, uint64_t peer, const struct range *range,
+    struct frame *frame, uint64_t now)
+{
+	struct overlay_conn *conn = overlay_conn_of_peer(overlay, peer);
+
+	if (conn == NULL) {
+		if (overlay->ops->want != NULL)
+			overlay->ops->want(overlay->conf.paths, peer, now);
+		overlay_drop(overlay, DROP_NO_CONNECTION);
+	} else if (range == NULL ||
+	    range_is_of(range, peer, conn->holder.key)) {
+		send_to(conn, frame, now);
+	} else {
+		overlay_drop(overlay, DROP_NO_OWNER);
+	}
+}
+
 void
 ranged_send(void *arg, struct frame *frame, uint64_t now)
 {
@@ -268,12 +300,12 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 	struct range_holder *own = &overlay->ranged.own;
 	const struct range *range = NULL;
 	uint64_t peer = PEERNAME_UNKNOWN;
-	struct overlay_conn *conn;
 	struct ends ends = {0};
 	enum dest dest = read_ends(overlay, frame, &ends);
 
 	/*
-	 * Other hosts would drop such frames, and report us as misconfigured.
+	 * Drop a frame with a source that we do not own. Other hosts would drop
+	 * it, and report us as misconfigured.
 	 */
 	if (dest == DEST_NONE ||
 	    !(ends.sourceless || owns(overlay, own, ends.from))) {
@@ -289,20 +321,16 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 	}
 	if (dest == DEST_MAC)
 		peer = mactable_lookup(overlay->macs, frame->data, now);
-	else if ((range = ranges_find(&overlay->ranged.table, ends.to)) != NULL)
+	else
+		range = ranges_find(&overlay->ranged.table, ends.to);
+	if (range != NULL)
 		peer = range->peer;
 	if (peer == PEERNAME_UNKNOWN)
 		drop_ownerless(overlay, ends.to, now);
 	else if (peer == overlay->conf.name)
 		overlay_drop(overlay, DROP_LOCAL_LOCAL);
-	else if ((conn = overlay_conn_of_peer(overlay, peer)) == NULL) {
-		if (overlay->ops->want != NULL)
-			overlay->ops->want(overlay->conf.paths, peer, now);
-		overlay_drop(overlay, DROP_NO_CONNECTION);
-	} else if (range == NULL || range_is_of(range, peer, conn->holder.key))
-		send_to(conn, frame, now);
 	else
-		overlay_drop(overlay, DROP_NO_OWNER);
+		send_to_peer(overlay, peer, range, frame, now);
 }
 
 void

@@ -19,6 +19,9 @@ static void count_flow(void *, const uint8_t[6], uint64_t, uint64_t);
 static void show_mac(void *, const uint8_t[6], uint64_t, uint64_t);
 static void show_counter(const struct show_arg *, const char *, uint64_t);
 static void show_counters(const struct overlay *, const struct show_arg *);
+static void show_drops(const struct overlay_conn *, const struct show_arg *);
+static void show_connections(const struct overlay *, const struct show_arg *);
+static void show_lane(const struct lane *, const struct show_arg *);
 
 static void
 show_mac(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen)
@@ -37,7 +40,8 @@ count_flow(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t last_seen)
 {
 	struct flows *flows = arg;
 
-	flows->count += peer != flows->ours;
+	if (peer != flows->ours)
+		flows->count++;
 }
 
 static void
@@ -135,8 +139,9 @@ show_lane(const struct lane *lane, const struct show_arg *show)
 		if (!sleeve_established(conn->sleeve))
 			continue;
 		row.peers++;
-		row.shared += lane->number != 0 &&
-		    !sleeve_port_works(conn->sleeve, lane->number);
+		if (lane->number != 0 &&
+		    !sleeve_port_works(conn->sleeve, lane->number))
+			row.shared++;
 	}
 	show->emit(show->arg, CTL_LANE, &row, sizeof(row));
 }

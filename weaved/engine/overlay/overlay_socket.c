@@ -54,6 +54,11 @@ static bool socket_push(struct overlay *, const struct overlay_socket *,
 static void socket_submit(struct overlay *, struct overlay_socket *,
     struct packet *, struct sleeve_result *, uint64_t);
 static bool socket_send_outgoing(const struct lane_outgoing *);
+static int socket_retry_run(struct overlay *, int, const struct packet *,
+    unsigned, size_t, int, uint64_t);
+static bool is_refusal(int);
+static void socket_advance(
+    struct packet *, unsigned, size_t, int, struct sleeve_result *);
 
 void
 overlay_socket_init(struct overlay_socket *sock, enum lane_fd kind)
@@ -301,6 +306,33 @@ socket_run_max(const struct overlay *overlay)
 	    : 1;
 }
 
+/* Returns true for any error except a full socket. */
+static bool
+is_refusal(int error)
+{
+	return error != 0 && error != EAGAIN;
+}
+
+/*
+ * Moves past the datagrams of one send call, and counts them if the call has
+ * failed. After ENOBUFS, the rest of the packet is lost with them.
+ */
+static void
+socket_advance(struct packet *packet, unsigned count, size_t len, int error,
+    struct sleeve_result *result)
+{
+	if (error == ENOBUFS) {
+		count = packet->count - packet->next;
+		len = packet->len;
+	}
+	if (error != 0) {
+		result->failed += count;
+		result->lost += len;
+		result->error = error;
+	}
+	packet_sent(packet, count);
+}
+
 /*
  * Sends the remaining datagrams of a packet, as many at once as packet_run()
  * allows. If the kernel refuses such a run, its datagrams are sent one by one.
@@ -323,20 +355,21 @@ socket_push(struct overlay *overlay, const struct overlay_socket *sock,
 		count = packet_run(
 		    packet, singly == 0 ? socket_run_max(overlay) : 1, &len);
 		error = udp_send(fd, packet, count, len);
-		if (error != 0 && error != EAGAIN && own) {
+		if (is_refusal(error) && own) {
 			fd = sockets[sock->df ? LANE_DF : LANE_NODF].fd;
 			own = false;
 			continue;
 		}
-		if (error != 0 && error != EAGAIN && count > 1)
+		if (is_refusal(error) && count > 1)
 			error = socket_retry_run(
 			    overlay, fd, packet, count, len, error, now);
-		if (error != 0 && error != EAGAIN && count > 1) {
+		/* The retry has failed too, so send the run singly. */
+		if (is_refusal(error) && count > 1) {
 			socket_run_refused(overlay, error);
 			singly = count;
 			continue;
 		}
-		if (error != 0 && error != EAGAIN && error != ENOBUFS)
+		if (is_refusal(error) && error != ENOBUFS)
 			error = socket_retry_datagram(
 			    overlay, fd, packet, error, &result->path_mtu, now);
 		/* A packet can wait only in the queue of its own socket. */
@@ -344,18 +377,9 @@ socket_push(struct overlay *overlay, const struct overlay_socket *sock,
 			error = ENOBUFS;
 		if (error == EAGAIN)
 			return false;
-		if (error == ENOBUFS) {
-			count = packet->count - packet->next;
-			len = packet->len;
-		}
-		if (error != 0) {
-			result->failed += count;
-			result->lost += len;
-			result->error = error;
-		}
 		if (singly != 0)
 			singly--;
-		packet_sent(packet, count);
+		socket_advance(packet, count, len, error, result);
 	}
 	return true;
 }
@@ -448,7 +472,7 @@ socket_send_outgoing(const struct lane_outgoing *out)
 void
 overlay_socket_send_deferred(struct lane *lane)
 {
-	bool passes = true;
+	bool all_sent = true;
 
 	for (size_t i = 0; i < lane->noutgoing; i++) {
 		struct lane_outgoing *out = &lane->outgoing[i];
@@ -457,7 +481,8 @@ overlay_socket_send_deferred(struct lane *lane)
 			sleeve_cipher_seal(&out->sealing, out->packet,
 			    lane->overlay->conf.name);
 		/* After a failure, later packets wait, to keep the order. */
-		passes = passes && socket_send_outgoing(out);
+		if (all_sent)
+			all_sent = socket_send_outgoing(out);
 	}
 }
 

@@ -35,6 +35,8 @@
 static void control_add(struct msghdr *, int, int, const void *, size_t);
 static void control_source(struct msghdr *, struct ipaddr);
 static void control_read(struct msghdr *, struct packet *);
+static bool control_is(const struct cmsghdr *, int, int);
+static int control_int(struct cmsghdr *);
 
 /* Appends a control message to msg, whose buffer must be large enough. */
 static void
@@ -99,6 +101,25 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 	return sendmsg(fd, &msg, MSG_DONTWAIT) == -1 ? errno : 0;
 }
 
+static bool
+control_is(const struct cmsghdr *c, int level, int type)
+{
+	return c->cmsg_level == level && c->cmsg_type == type;
+}
+
+/* Returns the value of a message that holds an int or a byte, otherwise 0. */
+static int
+control_int(struct cmsghdr *c)
+{
+	int value = 0;
+
+	if (c->cmsg_len == CMSG_LEN(sizeof(value)))
+		memcpy(&value, CMSG_DATA(c), sizeof(value));
+	else if (c->cmsg_len == CMSG_LEN(1))
+		value = *CMSG_DATA(c);
+	return value;
+}
+
 /*
  * Sets packet->local, ->segment and ->ecn from the control messages, if
  * present.
@@ -109,29 +130,23 @@ control_read(struct msghdr *msg, struct packet *packet)
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(msg); c != NULL;
 	    c = CMSG_NXTHDR(msg, c)) {
 		struct in_pktinfo four;
-		int value = 0;
+		int value = control_int(c);
 
-		if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO &&
+		if (control_is(c, IPPROTO_IP, IP_PKTINFO) &&
 		    c->cmsg_len == CMSG_LEN(sizeof(four))) {
 			memcpy(&four, CMSG_DATA(c), sizeof(four));
 			packet->local =
 			    ipaddr_from_ipv4(ntohl(four.ipi_spec_dst.s_addr));
-		} else if (c->cmsg_level == IPPROTO_IPV6 &&
-		    c->cmsg_type == IPV6_PKTINFO &&
-		    c->cmsg_len == CMSG_LEN(sizeof(struct in6_pktinfo)))
+		} else if (control_is(c, IPPROTO_IPV6, IPV6_PKTINFO) &&
+		    c->cmsg_len == CMSG_LEN(sizeof(struct in6_pktinfo))) {
 			memcpy(&packet->local, CMSG_DATA(c),
 			    sizeof(packet->local));
-		if (c->cmsg_len == CMSG_LEN(sizeof(value)))
-			memcpy(&value, CMSG_DATA(c), sizeof(value));
-		else if (c->cmsg_len == CMSG_LEN(1))
-			value = *CMSG_DATA(c);
-		if (c->cmsg_level == IPPROTO_UDP && c->cmsg_type == UDP_GRO &&
-		    value > 0)
+		} else if (control_is(c, IPPROTO_UDP, UDP_GRO) && value > 0) {
 			packet->segment = (size_t)value;
-		if ((c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_TOS) ||
-		    (c->cmsg_level == IPPROTO_IPV6 &&
-			c->cmsg_type == IPV6_TCLASS))
+		} else if (control_is(c, IPPROTO_IP, IP_TOS) ||
+		    control_is(c, IPPROTO_IPV6, IPV6_TCLASS)) {
 			packet->ecn = (uint8_t)(value & ECN_MASK);
+		}
 	}
 }
 
@@ -200,9 +215,10 @@ udp_receive_error(int fd, struct udp_error *error)
 	least = ipaddr_is_ipv6(error->to.addr) ? ICMP6_PATH_MIN : ICMP_PATH_MIN;
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&msg); c != NULL;
 	    c = CMSG_NXTHDR(&msg, c)) {
-		if (c->cmsg_type !=
-			(c->cmsg_level == IPPROTO_IP ? IP_RECVERR
-						     : IPV6_RECVERR) ||
+		int error_type =
+		    c->cmsg_level == IPPROTO_IP ? IP_RECVERR : IPV6_RECVERR;
+
+		if (c->cmsg_type != error_type ||
 		    c->cmsg_len < CMSG_LEN(sizeof(ee)))
 			continue;
 		memcpy(&ee, CMSG_DATA(c), sizeof(ee));

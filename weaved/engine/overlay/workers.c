@@ -95,7 +95,7 @@ worker_serve(const struct epoll_event *ready, int n)
 		else if ((ready[i].events & EPOLLERR) != 0 &&
 		    ready[i].data.fd == lane->sockets[LANE_NODF].fd)
 			lane_udp_errors(lane, ready[i].data.fd, now);
-		else if (self == workers && ready[i].data.fd == miss_fd)
+		else if (self == &workers[0] && ready[i].data.fd == miss_fd)
 			miss = true;
 	}
 	if (udp)
@@ -182,7 +182,7 @@ workers_start(unsigned count, bool poll, workers_watch *watch_in_loop)
 {
 	loop_watch = watch_in_loop;
 	may_poll = poll;
-	self = workers;
+	self = &workers[0];
 	self->inner = epoll_create1(EPOLL_CLOEXEC);
 	if (self->inner == -1 || count == 1)
 		return self->inner;
@@ -217,14 +217,15 @@ workers_attach_lane(struct overlay *overlay, unsigned number)
 {
 	struct worker *worker = &workers[number];
 	struct lane *lane = worker->lane = overlay_lane(overlay, number);
+	int inner = worker->inner;
 
-	return watch(worker->inner, EPOLL_CTL_ADD, lane->sockets[LANE_DF].fd,
-		   EPOLLIN) &&
-	    watch(worker->inner, EPOLL_CTL_ADD, lane->tap.fd, EPOLLIN) &&
-	    (number == 0 ? watch(worker->inner, EPOLL_CTL_ADD,
-			       lane->sockets[LANE_NODF].fd, EPOLLET)
-			 : watch(worker->outer, EPOLL_CTL_ADD, worker->inner,
-			       EPOLLIN));
+	if (!watch(inner, EPOLL_CTL_ADD, lane->sockets[LANE_DF].fd, EPOLLIN) ||
+	    !watch(inner, EPOLL_CTL_ADD, lane->tap.fd, EPOLLIN))
+		return false;
+	if (number == 0)
+		return watch(
+		    inner, EPOLL_CTL_ADD, lane->sockets[LANE_NODF].fd, EPOLLET);
+	return watch(worker->outer, EPOLL_CTL_ADD, inner, EPOLLIN);
 }
 
 bool
@@ -257,12 +258,14 @@ void
 workers_run_batch(int fd)
 {
 	struct epoll_event ready[READY_MAX] = {{EPOLLIN, {.fd = fd}}};
+	int n = 1;
 
 	if (self->lane == NULL)
 		return;
 	lock_release();
-	serve_and_poll(
-	    ready, fd != -1 ? 1 : epoll_wait(self->inner, ready, READY_MAX, 0));
+	if (fd == -1)
+		n = epoll_wait(self->inner, ready, READY_MAX, 0);
+	serve_and_poll(ready, n);
 	lock_take();
 	woken = false;
 	if (self->in_loop != self->lane->idle)
@@ -284,7 +287,7 @@ workers_watch_write(struct mesh *mesh, int fd, bool on)
 	if (self->lane != NULL && fd == self->lane->sockets[LANE_DF].fd) {
 		self->writing = on;
 		watch_socket();
-	} else if (self == workers && self->lane != NULL &&
+	} else if (self == &workers[0] && self->lane != NULL &&
 	    fd == self->lane->sockets[LANE_NODF].fd)
 		watch(self->inner, EPOLL_CTL_MOD, fd, on ? EPOLLOUT : EPOLLET);
 	else
