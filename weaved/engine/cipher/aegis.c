@@ -2,6 +2,8 @@
  * Selects an implementation of AEGIS-256, feeds it batches of packets, and
  * tests it; see aegis.h.
  */
+#include <sys/param.h>
+
 #include <sodium.h>
 #include <string.h>
 
@@ -112,6 +114,7 @@ static void
 gather(struct cipher_packet *const *packets, size_t n)
 {
 	const struct cipher_packet *first = packets[0];
+	/* bytes from the end of the head to the next block boundary */
 	size_t part = -first->head % AEGIS_BLOCK;
 	bool alike = first->len >= first->head + part + AEGIS_BLOCK;
 
@@ -156,9 +159,7 @@ aegis_seal_batch(
 		count = n < GROUP ? n : GROUP;
 		sort(packets, count, order);
 		for (size_t i = 0; i < count; i += selected->width)
-			gather(order + i,
-			    count - i < selected->width ? count - i
-							: selected->width);
+			gather(order + i, MIN(count - i, selected->width));
 		run(selected->seal, key, order, count, tags);
 		for (size_t i = 0; i < count; i++)
 			memcpy(order[i]->tag, tags[i], CIPHER_TAG_LEN);
