@@ -30,6 +30,8 @@
 #define TEXT_MAX (JSON_FILTER_KEPT_MAX + (1u << 20))
 /* A field up to this size is always kept: it may be a pod's node or address. */
 #define SMALL_FIELD_MAX 4096
+#define ESCAPE_DIGITS 4 /* hex digits of an escape with "u" */
+#define ASCII_MAX 127
 #define ITEM_DEPTH 3 /* {"items":[{ */
 #define OBJECT_DEPTH 2 /* {"object":{ */
 
@@ -58,6 +60,8 @@ static enum json_filter_result json_filter_after_bracket(
     struct json_filter *, json_t **);
 static enum json_filter_result json_filter_byte(
     struct json_filter *, char, json_t **);
+static void sanitize_escape(char *);
+static bool follows_dropped(const char *, size_t);
 
 void
 json_filter_begin(
@@ -167,6 +171,19 @@ json_filter_put(struct json_filter *filter, char c)
 	return true;
 }
 
+/* Turns an escape of NUL or of a non-ASCII character into that of "?". */
+static void
+sanitize_escape(char *digits)
+{
+	const bool is_nul = memcmp(digits, "0000", ESCAPE_DIGITS) == 0;
+	/* Any hex number above 007f sorts after "007g". */
+	const bool above_ascii = memcmp(digits, "007g", ESCAPE_DIGITS) > 0;
+
+	if (is_nul || above_ascii)
+		memcpy(
+		    digits, (const char[]){'0', '0', '3', 'f'}, ESCAPE_DIGITS);
+}
+
 /*
  * Handles a byte of a string, after the opening quote. Returns false if there
  * is no room for it.
@@ -175,26 +192,28 @@ static bool
 json_filter_quoted(struct json_filter *filter, char c)
 {
 	bool ends_escape = filter->digits == 1;
-	char *digits;
 
 	if (filter->digits > 0)
 		filter->digits--;
 	else if (filter->escaped && c == 'u')
-		filter->digits = 4;
+		filter->digits = ESCAPE_DIGITS;
 	filter->quoted = filter->escaped || c != '"';
 	filter->escaped = !filter->escaped && c == '\\';
-	if (!json_filter_put(filter, (unsigned char)c > 127 ? '?' : c))
+	if (!json_filter_put(filter, (unsigned char)c > ASCII_MAX ? '?' : c))
 		return false;
-	if (!ends_escape || filter->drop)
-		return true;
-	/*
-	 * Replace the escapes of NUL and of non-ASCII characters with that of
-	 * "?". Any hex number above 007f sorts after "007g".
-	 */
-	digits = filter->text + filter->len - 4;
-	if (memcmp(digits, "0000", 4) == 0 || memcmp(digits, "007g", 4) > 0)
-		memcpy(digits, (const char[]){'0', '0', '3', 'f'}, 4);
+	if (ends_escape && !filter->drop)
+		sanitize_escape(filter->text + filter->len - ESCAPE_DIGITS);
 	return true;
+}
+
+/* Returns true if the member at offset "at" follows a DROPPED member. */
+static bool
+follows_dropped(const char *text, size_t at)
+{
+	const size_t len = strlen(DROPPED ",");
+
+	return at > len && memcmp(text + at - len, DROPPED ",", len) == 0 &&
+	    strchr("{,", text[at - len - 1]) != NULL;
 }
 
 /*
@@ -211,10 +230,10 @@ json_filter_member(struct json_filter *filter)
 	if (filter->len < filter->string + strlen("\"\":"))
 		return false;
 	len = filter->len - filter->string - strlen("\"\":");
-	if (at + len + 2 <= sizeof(filter->path)) {
+	if (at + len + sizeof(".") <= sizeof(filter->path)) {
 		memcpy(
 		    filter->path + at, filter->text + filter->string + 1, len);
-		memcpy(filter->path + at + len, ".", 2);
+		memcpy(filter->path + at + len, ".", sizeof("."));
 		found = json_filter_match(filter);
 	}
 	if (filter->depth == field_depth(filter))
@@ -223,16 +242,9 @@ json_filter_member(struct json_filter *filter)
 		filter->member_depth = filter->depth;
 	if (found != MATCH_NONE)
 		return true;
-	/*
-	 * Merge consecutive DROPPED members, to leave less to parse.
-	 * sizeof(DROPPED) is the length of such a member with its comma.
-	 */
-	at = filter->string;
-	if (at > sizeof(DROPPED) &&
-	    memcmp(filter->text + at - sizeof(DROPPED), DROPPED ",",
-		sizeof(DROPPED)) == 0 &&
-	    strchr("{,", filter->text[at - sizeof(DROPPED) - 1]) != NULL)
-		filter->string -= sizeof(DROPPED);
+	/* Merge consecutive DROPPED members, to leave less to parse. */
+	if (follows_dropped(filter->text, filter->string))
+		filter->string -= strlen(DROPPED ",");
 	return json_filter_drop(filter, filter->string, filter->depth);
 }
 
@@ -243,15 +255,17 @@ json_filter_member(struct json_filter *filter)
 static enum json_filter_result
 json_filter_after_bracket(struct json_filter *filter, json_t **json)
 {
-	size_t start = filter->depth == 0 ? 0 : filter->item;
+	const bool ends_whole = filter->depth == 0;
+	const bool ends_item =
+	    filter->depth == ITEM_DEPTH - 1 && filter->item != 0;
+	const size_t start = ends_whole ? 0 : filter->item;
 
-	if (filter->depth > 0 &&
-	    (filter->depth != ITEM_DEPTH - 1 || start == 0))
+	if (!ends_whole && !ends_item)
 		return JSON_FILTER_MORE;
 	*json = json_loadb(filter->text + start, filter->len - start, 0, NULL);
 	filter->len = filter->string = start;
 	filter->item = filter->seen = 0;
-	if (filter->depth == 0)
+	if (ends_whole)
 		return JSON_FILTER_WHOLE;
 	filter->text[filter->len++] = '0'; /* placeholder for the item */
 	return JSON_FILTER_ITEM;
@@ -279,7 +293,8 @@ json_filter_byte(struct json_filter *filter, char c, json_t **json)
 			filter->field = 0;
 	}
 	filter->digits = 0;
-	if ((filter->quoted = c == '"') && !filter->drop)
+	filter->quoted = c == '"';
+	if (filter->quoted && !filter->drop)
 		filter->string = filter->len;
 	if (!json_filter_put(filter, c))
 		return JSON_FILTER_MALFORMED;
@@ -290,8 +305,9 @@ json_filter_byte(struct json_filter *filter, char c, json_t **json)
 	/* Inside a member that is kept or dropped whole, no path is needed. */
 	if (filter->member_depth != 0)
 		return JSON_FILTER_MORE;
-	if (filter->depth == JSON_FILTER_DEPTH_MAX ||
-	    (c == ':' && !json_filter_member(filter)))
+	if (filter->depth == JSON_FILTER_DEPTH_MAX)
+		return JSON_FILTER_MALFORMED;
+	if (c == ':' && !json_filter_member(filter))
 		return JSON_FILTER_MALFORMED;
 	if (opens) {
 		filter->ends[filter->depth] = strlen(filter->path);

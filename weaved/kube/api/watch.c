@@ -7,10 +7,11 @@
  *   check    WATCH_LISTING   "must_check_version" is set
  *   watch    WATCH_WATCHING  otherwise
  *
- * So clearing "version" and "next_page" makes the watcher read the whole list
- * again. watcher_data() passes a page or check to list_take(), and a watch's
- * events to event_take(). Each request ends in WATCH_WAITING, except that
- * watcher_tick() replaces a silent watch directly. Failures are handled by:
+ * watcher_forget_position() clears "version" and "next_page", so that the whole
+ * list is read again. watcher_data() passes a page or check to list_take(), and
+ * a watch's events to event_take(). Each request ends in WATCH_WAITING, except
+ * that watcher_tick() replaces a silent watch directly. Failures are handled
+ * by:
  *
  *   watcher_fail()    retry after a growing delay
  *   watcher_reject()  the same, but read the whole list again
@@ -37,6 +38,8 @@
 #define SELECTOR_MAX 320 /* size of the part of a URL that names a node */
 #define PATH_MAX_LEN (CONTINUE_MAX + 512)
 #define GET_SECONDS 30 /* time limit for one page of a list, s */
+/* A list with this many times the objects that we can store may be endless. */
+#define ENDLESS_FACTOR 4
 #define HTTP_OK 200
 #define HTTP_FORBIDDEN 403
 #define HTTP_NOT_FOUND 404
@@ -88,8 +91,8 @@ struct watcher {
 	uint64_t absent_since;
 	/* time of the next request; while watching, the idle timeout */
 	uint64_t retry_at;
-	uint64_t
-	    last_rx; /* see watcher_last_rx(), or 0 before the first tick */
+	/* see watcher_last_rx(), or 0 before the first tick */
+	uint64_t last_rx;
 	uint64_t not_before; /* the server allows no request before this time */
 	/* last delay after a failure, ms, or 0 after a success */
 	uint64_t backoff;
@@ -130,6 +133,15 @@ static const char *list_take(
 static void list_done(struct watcher *, uint64_t);
 static bool watcher_handle_absent(struct watcher *, unsigned, uint64_t);
 static const char *event_take(struct watcher *, const json_t *, uint64_t);
+static void watcher_forget_position(struct watcher *);
+static void request_version(struct watcher *);
+static void request_watch(struct watcher *, uint64_t);
+static void request_page(struct watcher *);
+static bool is_ascii_alnum(char);
+static const char *objects_take(
+    struct watcher *, const char *, size_t, uint64_t);
+static void watch_done(struct watcher *, bool, uint64_t);
+static void request_failed(struct watcher *, unsigned, const char *, uint64_t);
 
 static const char err_no_list[] = "the API server's answer is not a list";
 /* Only compared by address; users never see this text. */
@@ -229,17 +241,26 @@ watcher_warn(
 		    kind->plural, watcher->omitted.first, kind->left_out);
 }
 
+/* Makes the next request read the whole list again, from its first page. */
+static void
+watcher_forget_position(struct watcher *watcher)
+{
+	watcher->version[0] = '\0';
+	watcher->next_page[0] = '\0';
+}
+
 /* Valid node names need no URL escaping; any other name selects all objects. */
 void
 watcher_select(struct watcher *watcher, const char *node)
 {
 	static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789.-";
 	bool select = node != NULL && node[strspn(node, plain)] == '\0';
+	bool selected_before = watcher->selector[0] != '\0';
 
-	if (select == (watcher->selector[0] != '\0'))
+	if (select == selected_before)
 		return;
-	watcher->selector[0] = watcher->version[0] = watcher->next_page[0] =
-	    '\0';
+	watcher->selector[0] = '\0';
+	watcher_forget_position(watcher);
 	if (select)
 		snprintf(watcher->selector, sizeof(watcher->selector),
 		    "fieldSelector=spec.nodeName%%3D%s&", node);
@@ -284,11 +305,8 @@ watcher_tick(struct watcher *watcher, uint64_t now)
 static void
 watcher_get(struct watcher *watcher, uint64_t now)
 {
-	char path[PATH_MAX_LEN];
 	bool must_list =
 	    watcher->version[0] == '\0' || watcher->next_page[0] != '\0';
-	const char *start = "";
-	unsigned seconds;
 
 	if (must_list)
 		watcher->must_check_version = false;
@@ -296,28 +314,50 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	    must_list || watcher->must_check_version);
 	watcher->page_complete = false;
 	watcher->watch_began = 0;
-	if (watcher->must_check_version) {
-		watcher->state = WATCH_LISTING;
-		watcher->objects_read = 0;
-		snprintf(path, sizeof(path), "%s?%slimit=1",
-		    watcher->kind->path,
-		    watcher->kind->only != NULL ? watcher->selector : "");
-		watcher->ops->get(watcher->arg, path, GET_SECONDS);
-		return;
-	}
-	if (!must_list) {
-		watcher->state = WATCH_WATCHING;
-		watcher->retry_at = now + WATCH_QUIET_MS;
-		seconds = WATCH_SECONDS +
-		    watcher->ops->random(watcher->arg, WATCH_SECONDS);
-		snprintf(path, sizeof(path),
-		    "%s?%swatch=1&allowWatchBookmarks=true"
-		    "&timeoutSeconds=%u&resourceVersion=%s",
-		    watcher->kind->path, watcher->selector, seconds,
-		    watcher->version);
-		watcher->ops->get(watcher->arg, path, seconds + GET_SECONDS);
-		return;
-	}
+	if (must_list)
+		request_page(watcher);
+	else if (watcher->must_check_version)
+		request_version(watcher);
+	else
+		request_watch(watcher, now);
+}
+
+/* Requests a list of one item, whose envelope has the server's version. */
+static void
+request_version(struct watcher *watcher)
+{
+	char path[PATH_MAX_LEN];
+
+	watcher->state = WATCH_LISTING;
+	watcher->objects_read = 0;
+	snprintf(path, sizeof(path), "%s?%slimit=1", watcher->kind->path,
+	    watcher->kind->only != NULL ? watcher->selector : "");
+	watcher->ops->get(watcher->arg, path, GET_SECONDS);
+}
+
+static void
+request_watch(struct watcher *watcher, uint64_t now)
+{
+	char path[PATH_MAX_LEN];
+	unsigned seconds;
+
+	watcher->state = WATCH_WATCHING;
+	watcher->retry_at = now + WATCH_QUIET_MS;
+	seconds =
+	    WATCH_SECONDS + watcher->ops->random(watcher->arg, WATCH_SECONDS);
+	snprintf(path, sizeof(path),
+	    "%s?%swatch=1&allowWatchBookmarks=true"
+	    "&timeoutSeconds=%u&resourceVersion=%s",
+	    watcher->kind->path, watcher->selector, seconds, watcher->version);
+	watcher->ops->get(watcher->arg, path, seconds + GET_SECONDS);
+}
+
+static void
+request_page(struct watcher *watcher)
+{
+	char path[PATH_MAX_LEN];
+	const char *start = "";
+
 	watcher->state = WATCH_LISTING;
 	if (watcher->next_page[0] == '\0') {
 		watcher->kind->begin(watcher->store);
@@ -374,7 +414,7 @@ static void
 watcher_reject(struct watcher *watcher, const char *error, uint64_t now)
 {
 	watcher->ops->cancel(watcher->arg);
-	watcher->version[0] = watcher->next_page[0] = '\0';
+	watcher_forget_position(watcher);
 	watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
 }
 
@@ -476,6 +516,12 @@ watcher_put(struct watcher *watcher, const json_t *object)
 	return true;
 }
 
+static bool
+is_ascii_alnum(char c)
+{
+	return isascii((unsigned char)c) && isalnum((unsigned char)c);
+}
+
 /*
  * Stores the resource version, which is opaque to clients. Returns false unless
  * it has only letters and digits, because it becomes part of a URL.
@@ -489,7 +535,7 @@ version_take(struct watcher *watcher, const json_t *object)
 	if (text == NULL || text[0] == '\0' || strlen(text) >= VERSION_MAX)
 		return false;
 	for (const char *c = text; *c != '\0'; c++)
-		if (!isascii((unsigned char)*c) || !isalnum((unsigned char)*c))
+		if (!is_ascii_alnum(*c))
 			return false;
 	strlcpy(watcher->version, text, sizeof(watcher->version));
 	return true;
@@ -522,16 +568,13 @@ continue_take(struct watcher *watcher, const json_t *list)
 
 	watcher->next_page[0] = '\0';
 	for (; text != NULL && *text != '\0'; text++) {
-		if (len + 4 > sizeof(watcher->next_page)) {
+		if (len + sizeof("%XX") > sizeof(watcher->next_page)) {
 			watcher->next_page[0] = '\0';
 			return false;
 		}
 		len += (size_t)snprintf(watcher->next_page + len,
 		    sizeof(watcher->next_page) - len,
-		    isascii((unsigned char)*text) &&
-			    isalnum((unsigned char)*text)
-			? "%c"
-			: "%%%02X",
+		    is_ascii_alnum(*text) ? "%c" : "%%%02X",
 		    (unsigned char)*text);
 	}
 	return true;
@@ -550,8 +593,7 @@ list_take(
 
 	if (json == NULL || watcher->page_complete)
 		return err_no_list;
-	/* A list this long may be endless. */
-	if (++watcher->objects_read > 4 * watcher->kind->max)
+	if (++watcher->objects_read > ENDLESS_FACTOR * watcher->kind->max)
 		return "the API server's list is far longer than weaved supports";
 	if (part == JSON_FILTER_ITEM) {
 		if (!watcher->must_check_version)
@@ -607,45 +649,47 @@ event_take(struct watcher *watcher, const json_t *event, uint64_t now)
 
 	if (type == NULL || !json_is_object(object))
 		return err_bad_event;
-	if (strcmp(type, "ERROR") == 0)
-		return json_integer_value(json_object_get(object, "code")) ==
-			HTTP_GONE
-		    ? err_discarded
-		    : "the API server reported an error instead of a change";
+	if (strcmp(type, "ERROR") == 0) {
+		if (json_integer_value(json_object_get(object, "code")) ==
+		    HTTP_GONE)
+			return err_discarded;
+		return "the API server reported an error instead of a change";
+	}
 	if (!version_take(watcher, object))
 		return "the API server sent a change without a resourceVersion";
 	if (strcmp(type, "DELETED") == 0) {
-		watcher->refill_due |=
-		    !watcher_complete(watcher) && watcher->kind->refill;
+		if (!watcher_complete(watcher) && watcher->kind->refill)
+			watcher->refill_due = true;
 		watcher_clear_omitted(watcher, object);
 		if (watcher->kind->remove(watcher->store, object))
 			watcher_notify(watcher, WATCH_DELETED, now);
-	} else if ((strcmp(type, "ADDED") == 0 ||
-		       strcmp(type, "MODIFIED") == 0) &&
-	    watcher_put(watcher, object))
-		watcher_notify(watcher, WATCH_PUT, now);
+	} else if (strcmp(type, "ADDED") == 0 ||
+	    strcmp(type, "MODIFIED") == 0) {
+		if (watcher_put(watcher, object))
+			watcher_notify(watcher, WATCH_PUT, now);
+	}
 	watcher->backoff = 0;
 	return NULL; /* A BOOKMARK changes only the version. */
 }
 
-void
-watcher_data(
-    struct watcher *watcher, const void *data, size_t len, uint64_t now)
+/*
+ * Parses a part of an answer, and handles each object that it completes.
+ * Returns NULL, or the reason why the answer cannot be used.
+ */
+static const char *
+objects_take(
+    struct watcher *watcher, const char *next, size_t len, uint64_t now)
 {
-	bool listing = watcher->state == WATCH_LISTING;
-	const char *next = data, *end = next + len, *error = NULL;
+	const bool listing = watcher->state == WATCH_LISTING;
+	const char *end = next + len, *error;
 	enum json_filter_result part;
 	json_t *json;
 
-	if (watcher->state == WATCH_WAITING)
-		return;
-	if (!listing && watcher->watch_began == 0) {
-		watcher->watch_began = now;
-		watcher_note_rx(watcher, now);
-	}
-	while (error == NULL && (listing || watcher->version[0] != '\0') &&
-	    (part = json_filter_read(&watcher->filter, &next, end, &json)) !=
-		JSON_FILTER_MORE) {
+	/* An event may clear the version, which ends the watch. */
+	while (listing || watcher->version[0] != '\0') {
+		part = json_filter_read(&watcher->filter, &next, end, &json);
+		if (part == JSON_FILTER_MORE)
+			break;
 		if (part == JSON_FILTER_ENDLESS)
 			error =
 			    "the API server sent an object larger than 64 MiB";
@@ -654,9 +698,28 @@ watcher_data(
 		else
 			error = event_take(watcher, json, now);
 		json_decref(json);
-		if (!listing && error == NULL)
+		if (error != NULL)
+			return error;
+		if (!listing)
 			watcher_note_rx(watcher, now);
 	}
+	return NULL;
+}
+
+void
+watcher_data(
+    struct watcher *watcher, const void *data, size_t len, uint64_t now)
+{
+	bool listing = watcher->state == WATCH_LISTING;
+	const char *error;
+
+	if (watcher->state == WATCH_WAITING)
+		return;
+	if (!listing && watcher->watch_began == 0) {
+		watcher->watch_began = now;
+		watcher_note_rx(watcher, now);
+	}
+	error = objects_take(watcher, data, len, now);
 	if (error == err_discarded || error == err_version_back)
 		watcher_expire(watcher, error, now);
 	else if (error == err_other_kind) {
@@ -686,15 +749,16 @@ watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
 {
 	const bool never_permitted = status == HTTP_FORBIDDEN &&
 	    (!watcher->synced || !watcher->expected);
+	const bool absent = watcher->kind->optional &&
+	    (status == HTTP_NOT_FOUND || never_permitted);
 
-	if (!watcher->kind->optional ||
-	    (status != HTTP_NOT_FOUND && !never_permitted)) {
+	if (!absent) {
 		watcher->absent_since = 0;
 		if (status == HTTP_OK)
 			watcher->absent_status = 0;
 		return false;
 	}
-	watcher->version[0] = watcher->next_page[0] = '\0';
+	watcher_forget_position(watcher);
 	if (watcher->absent_since == 0)
 		watcher->absent_since = now;
 	/* The server may only be starting, so do not believe it yet. */
@@ -712,6 +776,47 @@ watcher_handle_absent(struct watcher *watcher, unsigned status, uint64_t now)
 	watcher_fail(watcher, "", BACKOFF_MAX_MS, now);
 	watcher_notify(watcher, WATCH_LISTED, now);
 	return true;
+}
+
+/* Handles the normal end of a watch. After a short one, delays the next one. */
+static void
+watch_done(struct watcher *watcher, bool steady, uint64_t now)
+{
+	if (json_filter_is_inside(&watcher->filter)) {
+		watcher_reject(watcher, err_bad_event, now);
+		return;
+	}
+	if (watcher->refill_due)
+		watcher->version[0] = '\0';
+	watcher_note_rx(watcher, now);
+	watcher->state = WATCH_WAITING;
+	if (steady)
+		watcher->retry_at = now;
+	else
+		watcher->retry_at = now + BACKOFF_MS +
+		    watcher->ops->random(watcher->arg, BACKOFF_MS);
+}
+
+/* Backs off after a failure. "status" is 0 if there is no HTTP status. */
+static void
+request_failed(
+    struct watcher *watcher, unsigned status, const char *error, uint64_t now)
+{
+	const bool page_failed =
+	    watcher->state == WATCH_LISTING && !watcher->must_check_version;
+	const bool unreachable = status == 0 && watcher->filter.seen == 0;
+
+	/*
+	 * After a long outage, list again: a restored server's version may have
+	 * overtaken ours, which hides the restore.
+	 */
+	if (page_failed || now - watcher->last_rx > RELIST_MS)
+		watcher_forget_position(watcher);
+	watcher->must_check_version = true;
+	watcher_fail(watcher, error,
+	    unreachable ? BACKOFF_UNREACHABLE_MS : BACKOFF_MAX_MS, now);
+	if (status == HTTP_FORBIDDEN)
+		watcher_notify(watcher, WATCH_FORBIDDEN, now);
 }
 
 /*
@@ -743,21 +848,8 @@ watcher_done(
 		watcher->expected = true;
 		if (listing)
 			list_done(watcher, now);
-		else if (json_filter_is_inside(&watcher->filter))
-			watcher_reject(watcher, err_bad_event, now);
-		else {
-			/*
-			 * The watch ended normally. If it was short, delay the
-			 * next one.
-			 */
-			if (watcher->refill_due)
-				watcher->version[0] = '\0';
-			watcher_note_rx(watcher, now);
-			watcher->state = WATCH_WAITING;
-			watcher->retry_at = steady ? now
-						   : now + BACKOFF_MS +
-				watcher->ops->random(watcher->arg, BACKOFF_MS);
-		}
+		else
+			watch_done(watcher, steady, now);
 		return;
 	}
 	if (error == NULL) {
@@ -765,22 +857,8 @@ watcher_done(
 		    text, sizeof(text), "the API server answered %u", status);
 		error = text;
 	}
-	if (status == HTTP_GONE && !listing) {
+	if (status == HTTP_GONE && !listing)
 		watcher_expire(watcher, error, now);
-		return;
-	}
-	/*
-	 * After a long outage, list again: a restored server's version may have
-	 * overtaken ours, which hides the restore.
-	 */
-	if ((listing && !watcher->must_check_version) ||
-	    now - watcher->last_rx > RELIST_MS)
-		watcher->version[0] = watcher->next_page[0] = '\0';
-	watcher->must_check_version = true;
-	watcher_fail(watcher, error,
-	    status == 0 && watcher->filter.seen == 0 ? BACKOFF_UNREACHABLE_MS
-						     : BACKOFF_MAX_MS,
-	    now);
-	if (status == HTTP_FORBIDDEN)
-		watcher_notify(watcher, WATCH_FORBIDDEN, now);
+	else
+		request_failed(watcher, status, error, now);
 }
