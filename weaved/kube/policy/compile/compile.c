@@ -44,6 +44,15 @@ static const uint32_t capacity[TABLES] = {
 };
 #define SHARE_ALL 65536 /* "share" that allows the whole capacity */
 
+/* The parts of an INTERN_ROW; see struct chain. */
+#define ROW_PEERS 0
+#define ROW_PORTS 1
+#define ROW_EXTRA 2 /* optional: a domain, or the set of exceptions */
+
+/* Length of an INTERN_CHAIN's data: its direction, and a marker if tiered. */
+#define CHAIN_LEN_PLAIN 1
+#define CHAIN_LEN_TIERED 2
+
 static void begin_change(struct compiler *);
 static void emit_number(struct compiler *, uint32_t, uint32_t);
 static bool must_stop(const struct compiler *);
@@ -73,6 +82,15 @@ static void reset_usage(struct compiler *);
 static void apply_tier_changes(struct compiler *);
 static bool tables_fit(const struct compiler *);
 static uint32_t attempt_change(struct compiler *);
+static bool add_policies(
+    struct compiler *, const struct pod *, enum direction, struct builder *);
+static void chain_ref_sets(struct compiler *, const struct intern *);
+static void chain_send(struct compiler *, struct chain *, enum direction);
+static void count_isolated(
+    struct compiler *, struct address *, const struct pod *);
+static void unblock_key(
+    struct compiler *, struct address *, const struct pod *);
+static void update_members(struct compiler *);
 
 struct compiler *
 compiler_new(struct cluster *cluster, compiler_send *send, void *arg)
@@ -204,8 +222,9 @@ static void
 add_rule(struct compiler *compiler, const struct pod *pod,
     const struct intern *rule, enum direction direction, struct builder *rows)
 {
-	if (must_stop(compiler) ||
-	    rows_add(compiler->cluster, pod, rule, direction, rows))
+	if (must_stop(compiler))
+		return;
+	if (rows_add(compiler->cluster, pod, rule, direction, rows))
 		return;
 	if (compiler->charged != NULL)
 		compiler->charged->refused = true;
@@ -250,14 +269,42 @@ static struct intern *
 chain_finish(struct compiler *compiler, struct builder *rows,
     enum direction direction, bool tiered)
 {
-	/* The second byte is only a marker: a tiered chain has one. */
-	const uint8_t data[2] = {direction == EGRESS};
+	const uint8_t data[CHAIN_LEN_TIERED] = {direction == EGRESS};
 	struct intern *intern;
 
-	builder_add_data(rows, data, tiered ? 2 : 1);
+	builder_add_data(
+	    rows, data, tiered ? CHAIN_LEN_TIERED : CHAIN_LEN_PLAIN);
 	intern = builder_finish(rows, INTERN_CHAIN);
 	compiler->failed |= intern == NULL;
 	return intern;
+}
+
+/*
+ * Adds the rows of the pod's NetworkPolicies. Returns true if the pod is
+ * isolated in this direction.
+ */
+static bool
+add_policies(struct compiler *compiler, const struct pod *pod,
+    enum direction direction, struct builder *rows)
+{
+	bool isolated = pod->namespace->incomplete;
+	struct policy *policy;
+
+	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
+		const struct intern *rules = policy->spec.rules[direction];
+
+		if (!policy_isolates(policy, pod, direction))
+			continue;
+		isolated = true;
+		if (pod->namespace->refused)
+			break;
+		for (uint32_t i = 0; i < rules->nparts; i++)
+			add_rule(
+			    compiler, pod, rules->parts[i], direction, rows);
+	}
+	/* These rows only accept, so sort them to let pods share chains. */
+	builder_sort(rows);
+	return isolated;
 }
 
 /*
@@ -279,25 +326,9 @@ chain_intern(
     struct compiler *compiler, const struct pod *pod, enum direction direction)
 {
 	struct builder rows = {compiler->cluster->interns};
-	bool isolated = pod->namespace->incomplete, tiered;
-	struct policy *policy;
+	bool isolated, tiered;
 
-	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
-		const struct intern *rules = policy->spec.rules[direction];
-
-		if (!policy_isolates(policy, pod, direction))
-			continue;
-		isolated = true;
-		if (pod->namespace->refused)
-			break;
-		for (uint32_t i = 0; i < rules->nparts; i++)
-			add_rule(
-			    compiler, pod, rules->parts[i], direction, &rows);
-	}
-	/*
-	 * These rows only accept, so sort them: more pods then share a chain.
-	 */
-	builder_sort(&rows);
+	isolated = add_policies(compiler, pod, direction, &rows);
 	tiered = add_tier(compiler, pod, direction, false, &rows);
 	if (!isolated)
 		tiered |= add_tier(compiler, pod, direction, true, &rows);
@@ -338,7 +369,8 @@ rules_add(struct compiler *compiler, const struct policy_rule *rule)
 static void
 row_send(struct compiler *compiler, const struct intern *row)
 {
-	const struct intern *peers = row->parts[0], *ports = row->parts[1];
+	const struct intern *peers = row->parts[ROW_PEERS];
+	const struct intern *ports = row->parts[ROW_PORTS];
 	const struct row_action *action = intern_data(row);
 	/* Rows without a struct row_action accept. */
 	struct policy_rule rule = {
@@ -352,9 +384,8 @@ row_send(struct compiler *compiler, const struct intern *row)
 		set = peers->made;
 		rule.peers = set->number;
 	}
-	/* An optional third part is a domain, or the set of exceptions. */
-	if (row->nparts > 2) {
-		set = row->parts[2]->made;
+	if (row->nparts > ROW_EXTRA) {
+		set = row->parts[ROW_EXTRA]->made;
 		if (set->intern->kind == INTERN_DOMAIN)
 			rule.domain = set->number;
 		else
@@ -384,10 +415,51 @@ static bool
 has_domains(const struct intern *chain)
 {
 	for (uint32_t i = 0; i < chain->nparts; i++)
-		if (chain->parts[i]->nparts > 2 &&
-		    chain->parts[i]->parts[2]->kind == INTERN_DOMAIN)
+		if (chain->parts[i]->nparts > ROW_EXTRA &&
+		    chain->parts[i]->parts[ROW_EXTRA]->kind == INTERN_DOMAIN)
 			return true;
 	return false;
+}
+
+/*
+ * Takes a reference to each set that the chain's rows use, and sends the new
+ * sets. Existing sets are counted even if the chain is given up, because
+ * chain_free() drops a reference to each of them.
+ */
+static void
+chain_ref_sets(struct compiler *compiler, const struct intern *chain)
+{
+	for (uint32_t i = 0; i < chain->nparts; i++)
+		for (uint32_t j = 0; j < chain->parts[i]->nparts; j++) {
+			struct intern *part = chain->parts[i]->parts[j];
+
+			if (!is_set(part))
+				continue;
+			if (part->made == NULL && must_stop(compiler))
+				continue;
+			if (compiler_set_get(compiler, part) == NULL)
+				compiler->failed = true;
+		}
+}
+
+/* Sends netcfg the rules of a new chain. */
+static void
+chain_send(
+    struct compiler *compiler, struct chain *chain, enum direction direction)
+{
+	const struct intern *intern = chain->intern;
+	const uint32_t rules_before = compiler->used[TABLE_RULES];
+
+	compiler->rules.chain = chain->number;
+	compiler->rules.egress = direction == EGRESS;
+	compiler->rules.tiered = intern->len == CHAIN_LEN_TIERED;
+	if (has_domains(intern))
+		rules_add(
+		    compiler, &(struct policy_rule){.action = POLICY_LEARN});
+	for (uint32_t i = 0; i < intern->nparts && !must_stop(compiler); i++)
+		row_send(compiler, intern->parts[i]);
+	chain->n = compiler->used[TABLE_RULES] - rules_before;
+	rules_flush(compiler);
 }
 
 /*
@@ -401,13 +473,14 @@ chain_get(
     struct compiler *compiler, const struct pod *pod, enum direction direction)
 {
 	struct interns *interns = compiler->cluster->interns;
-	struct intern *intern = pod != NULL
-	    ? chain_intern(compiler, pod, direction)
-	    : chain_finish(
-		  compiler, &(struct builder){interns}, direction, false);
+	struct builder no_rows = {interns};
+	struct intern *intern;
 	struct chain *chain;
-	uint32_t rules_before;
 
+	if (pod != NULL)
+		intern = chain_intern(compiler, pod, direction);
+	else
+		intern = chain_finish(compiler, &no_rows, direction, false);
 	if (intern == NULL)
 		return NULL;
 	if (intern->made != NULL) {
@@ -425,32 +498,9 @@ chain_get(
 	intern->made = chain;
 	TAILQ_INSERT_TAIL(&compiler->chains, chain, entry);
 	compiler_use(compiler, TABLE_CHAINS, 1);
-	/*
-	 * chain_free() drops a reference to each set that exists, so count them
-	 * even if the chain is given up.
-	 */
-	for (uint32_t i = 0; i < intern->nparts; i++)
-		for (uint32_t j = 0; j < intern->parts[i]->nparts; j++) {
-			struct intern *part = intern->parts[i]->parts[j];
-
-			if (is_set(part) &&
-			    (part->made != NULL || !must_stop(compiler)) &&
-			    compiler_set_get(compiler, part) == NULL)
-				compiler->failed = true;
-		}
-	if (compiler->failed)
-		return chain;
-	compiler->rules.chain = chain->number;
-	compiler->rules.egress = direction == EGRESS;
-	compiler->rules.tiered = intern->len > 1; /* see chain_finish() */
-	rules_before = compiler->used[TABLE_RULES];
-	if (has_domains(intern))
-		rules_add(
-		    compiler, &(struct policy_rule){.action = POLICY_LEARN});
-	for (uint32_t i = 0; i < intern->nparts && !must_stop(compiler); i++)
-		row_send(compiler, intern->parts[i]);
-	chain->n = compiler->used[TABLE_RULES] - rules_before;
-	rules_flush(compiler);
+	chain_ref_sets(compiler, intern);
+	if (!compiler->failed)
+		chain_send(compiler, chain, direction);
 	return chain;
 }
 
@@ -477,10 +527,37 @@ chain_free(struct compiler *compiler, struct chain *chain)
 	free(chain);
 }
 
+/* Updates compiler->isolated. A pod counts once, at its main address. */
+static void
+count_isolated(
+    struct compiler *compiler, struct address *key, const struct pod *pod)
+{
+	if (key->counted)
+		compiler->isolated--;
+	key->counted = pod != NULL && pod->address == key &&
+	    (key->chains[INGRESS] != NULL || key->chains[EGRESS] != NULL);
+	if (key->counted)
+		compiler->isolated++;
+}
+
+/*
+ * Makes netcfg unblock the key, once for each pod. An address without a port
+ * stays blocked if its pod is being deleted, because a new pod may already have
+ * the address.
+ */
+static void
+unblock_key(
+    struct compiler *compiler, struct address *key, const struct pod *pod)
+{
+	if (key->known == pod || (pod->terminating && key->port == NULL))
+		return;
+	emit_number(compiler, POLICY_KNOWN, key->addr);
+	key->known = pod;
+}
+
 /*
  * If this key belongs to a pod of our node, gives the key the pod's chains, and
- * then makes netcfg unblock the key. An address without a port stays blocked if
- * its pod is being deleted, because a new pod may already have it.
+ * then makes netcfg unblock the key.
  */
 static void
 pod_update(struct compiler *compiler, struct address *key)
@@ -505,18 +582,9 @@ pod_update(struct compiler *compiler, struct address *key)
 	}
 	if (memcmp(chains, key->chains, sizeof(chains)) != 0)
 		pod_send(compiler, key, chains);
-	/* Count an isolated pod once, at its main address. */
-	if (key->counted)
-		compiler->isolated--;
-	key->counted = pod != NULL && pod->address == key &&
-	    (chains[INGRESS] != NULL || chains[EGRESS] != NULL);
-	if (key->counted)
-		compiler->isolated++;
-	if (!ours || pod == NULL || key->known == pod ||
-	    (pod->terminating && key->port == NULL))
-		return;
-	emit_number(compiler, POLICY_KNOWN, key->addr);
-	key->known = pod;
+	count_isolated(compiler, key, pod);
+	if (ours && pod != NULL)
+		unblock_key(compiler, key, pod);
 }
 
 /* Gives the key these chains, here and in netcfg. */
@@ -652,14 +720,43 @@ compiler_run(struct compiler *compiler, bool *failed)
 
 	apply_tier_changes(compiler);
 	compiler->share = SHARE_ALL;
-	while ((serial = attempt_change(compiler)) == 0 && !compiler->failed &&
-	    !tables_fit(compiler)) {
+	for (;;) {
+		serial = attempt_change(compiler);
+		if (serial != 0 || compiler->failed || tables_fit(compiler))
+			break;
 		if (compiler->whole)
 			compiler->share = compiler->share / 4 * 3;
 		compiler_restart(compiler);
 	}
 	*failed = compiler->failed;
 	return serial;
+}
+
+/* Updates the membership of each changed address in the sets of pods. */
+static void
+update_members(struct compiler *compiler)
+{
+	const struct cluster *cluster = compiler->cluster;
+	struct set *set;
+
+	compiler->removed.gone = 1;
+	if (cluster->changed == NULL)
+		return;
+	TAILQ_FOREACH(set, &compiler->sets, entry) {
+		if (intern_is_networks(set->intern) ||
+		    set->intern->kind == INTERN_DOMAIN)
+			continue;
+		if (!compiler_set_grow(set, cluster->nslots)) {
+			compiler->failed = true;
+			return;
+		}
+		compiler->added.set = compiler->removed.set = set->number;
+		for (struct address *address = cluster->changed;
+		    address != NULL; address = address->next_changed)
+			compiler_set_update(compiler, set, address);
+		compiler_members_flush(compiler, &compiler->removed);
+		compiler_members_flush(compiler, &compiler->added);
+	}
 }
 
 /*
@@ -673,7 +770,6 @@ attempt_change(struct compiler *compiler)
 	struct cluster *cluster = compiler->cluster;
 	struct policy_serial message;
 	struct address *address;
-	struct set *set;
 
 	compiler->failed = !pod_ports_bind(cluster);
 	if (compiler->failed)
@@ -683,23 +779,7 @@ attempt_change(struct compiler *compiler)
 		reset_usage(compiler);
 		cluster_mark_ours_dirty(cluster);
 	}
-	compiler->removed.gone = 1;
-	TAILQ_FOREACH(set, &compiler->sets, entry) {
-		if (cluster->changed == NULL ||
-		    intern_is_networks(set->intern) ||
-		    set->intern->kind == INTERN_DOMAIN)
-			continue;
-		if (!compiler_set_grow(set, cluster->nslots)) {
-			compiler->failed = true;
-			break;
-		}
-		compiler->added.set = compiler->removed.set = set->number;
-		for (address = cluster->changed; address != NULL;
-		    address = address->next_changed)
-			compiler_set_update(compiler, set, address);
-		compiler_members_flush(compiler, &compiler->removed);
-		compiler_members_flush(compiler, &compiler->added);
-	}
+	update_members(compiler);
 	for (address = cluster->changed;
 	    address != NULL && !compiler->failed && !compiler->full;
 	    address = address->next_changed)

@@ -18,6 +18,8 @@ static void send_networks(
     struct compiler *, struct set *, const struct intern *);
 static void set_add_pods(struct compiler *, struct set *);
 static void set_fill(struct compiler *, struct set *);
+static void send_ipv6_ranges(
+    struct compiler *, const struct set *, const struct policy_range *, size_t);
 
 void
 compiler_members_flush(
@@ -127,23 +129,14 @@ compiler_set_update(
 	set_record(set, address->slot, want);
 }
 
+/* Sends the ranges in as many messages as they need. */
 static void
-send_networks(
-    struct compiler *compiler, struct set *set, const struct intern *networks)
+send_ipv6_ranges(struct compiler *compiler, const struct set *set,
+    const struct policy_range *ranges, size_t n)
 {
-	const bool ipv4 = networks->kind == INTERN_NETWORKS;
-	const struct policy_set message = {
-	    set->number, ipv4 ? POLICY_NETWORKS : POLICY_NETWORKS6};
 	struct policy_ranges *part = &compiler->ranges;
-	size_t n;
-	const struct policy_range *ranges = networks_ranges(networks, &n);
 
-	compiler_emit(compiler, POLICY_SET, &message, sizeof(message));
-	for (size_t i = 0; ipv4 && i < n; i++)
-		members_add(compiler, &compiler->added,
-		    ipaddr_ipv4(ranges[i].first), ipaddr_ipv4(ranges[i].last),
-		    0);
-	for (size_t i = 0; !ipv4 && i < n; i += part->n) {
+	for (size_t i = 0; i < n; i += part->n) {
 		part->set = set->number;
 		part->n = n - i < POLICY_RANGES_MAX ? (uint32_t)(n - i)
 						    : POLICY_RANGES_MAX;
@@ -151,6 +144,26 @@ send_networks(
 		compiler_emit(
 		    compiler, POLICY_RANGES, part, policy_ranges_len(part->n));
 	}
+}
+
+static void
+send_networks(
+    struct compiler *compiler, struct set *set, const struct intern *networks)
+{
+	const bool ipv4 = networks->kind == INTERN_NETWORKS;
+	const struct policy_set message = {
+	    set->number, ipv4 ? POLICY_NETWORKS : POLICY_NETWORKS6};
+	size_t n;
+	const struct policy_range *ranges = networks_ranges(networks, &n);
+
+	compiler_emit(compiler, POLICY_SET, &message, sizeof(message));
+	if (ipv4)
+		for (size_t i = 0; i < n; i++)
+			members_add(compiler, &compiler->added,
+			    ipaddr_ipv4(ranges[i].first),
+			    ipaddr_ipv4(ranges[i].last), 0);
+	else
+		send_ipv6_ranges(compiler, set, ranges, n);
 	set->n = (uint32_t)n;
 	compiler_use(compiler, TABLE_MEMBERS, set->n);
 }
