@@ -1,7 +1,6 @@
 /*
  * Turns the verdicts of verdict.c into rows for weavectl. A connection has two
- * "sides": the client's egress policies, and the server's ingress policies. A
- * verdict of VERDICT_REFUSED or above refuses; the lower ones allow.
+ * "sides": the client's egress policies, and the server's ingress policies.
  *
  * explain() sends these rows for the client, then for the server, and last a
  * CTL_POLICY_NOTE if DNS answers matter:
@@ -13,8 +12,7 @@
  *   CTL_SELECTING       each NetworkPolicy that isolates the pod
  *
  * explain_denial() sends one CTL_DENIAL for both ends, then such details and
- * notes. A detail's "position" names its end: AT_CLIENT or AT_SERVER, which is
- * the value of "direction == INGRESS".
+ * notes. A detail's "position" names its end: AT_CLIENT or AT_SERVER.
  */
 #include <sys/socket.h>
 
@@ -32,6 +30,7 @@
 
 #define SELECTING_MAX 256 /* maximum number of isolating policies to list */
 #define ISOLATING_MAX 4 /* the same for a refused connection */
+#define GLOBAL_UNICAST_BYTE 0x20 /* first byte of the IPv6 address 2000:: */
 /* the positions of the two ends; see struct ctl_policy_address */
 #define AT_CLIENT 0
 #define AT_SERVER 1
@@ -60,8 +59,20 @@ static void explain_dns(
     const struct cluster *, const struct connection *, explain_row *, void *);
 static void send_isolating(
     const struct connection *, enum direction, explain_row *, void *);
-static void send_dns_cause(const struct cluster *, struct connection,
-    const struct dns_answer *, uint64_t, explain_row *, void *);
+static uint32_t position_of(enum direction);
+static bool conn_end_from_address(const struct cluster *, const char *, bool,
+    struct conn_end *, struct reason *);
+static uint8_t action_for_ctl(enum policy_action);
+static void send_selecting(
+    const struct pod *, enum direction, explain_row *, void *);
+static bool egress_refuses(const struct connection *);
+static const char *dns_cause(const struct cluster *, struct connection,
+    const struct dns_answer *, uint64_t);
+static bool name_matches(const char *, const struct domain_id *);
+static uint8_t refusing_sides(
+    const struct policy_denied *, const struct side *, const struct side *);
+static void send_refusers(const struct connection *, enum direction,
+    const struct side *, explain_row *, void *);
 
 static const enum ctl_verdict verdicts[] = {
     [VERDICT_NO_POD] = CTL_VERDICT_NO_POD,
@@ -74,6 +85,13 @@ static const enum ctl_verdict verdicts[] = {
     [VERDICT_NO_ROOM] = CTL_VERDICT_NO_ROOM,
     [VERDICT_DENIED] = CTL_VERDICT_DENIED,
 };
+
+/* Returns the position of the end whose policies apply in this direction. */
+static uint32_t
+position_of(enum direction direction)
+{
+	return direction == INGRESS ? AT_SERVER : AT_CLIENT;
+}
 
 /*
  * Returns a pod that uses its node's network, and so has this IPv4 address or
@@ -115,6 +133,28 @@ explain_conn_end(const struct cluster *cluster, struct ipaddr addr)
 	return conn_end;
 }
 
+/* Does the work of conn_end_find() for an address. */
+static bool
+conn_end_from_address(const struct cluster *cluster, const char *text,
+    bool ipv6, struct conn_end *conn_end, struct reason *why)
+{
+	const bool cluster_has_ipv6 = cluster->ip6map.prefix.family != 0;
+	const struct bridge *node;
+	struct ipaddr addr;
+
+	if (!ipaddr_parse(text, &addr) || ipaddr_is_ipv4(addr) == ipv6 ||
+	    (ipv6 && !cluster_has_ipv6)) {
+		reason_set(why, CAUSE_POD_SYNTAX);
+		return false;
+	}
+	*conn_end = explain_conn_end(cluster, addr);
+	node = node_addresses_find(cluster, addr);
+	if (conn_end->pod == NULL)
+		conn_end->pod = pod_of_node(
+		    cluster, conn_end->addr, node != NULL ? node->node : NULL);
+	return true;
+}
+
 /*
  * Fills in *conn_end from "text", which names a pod as "NAMESPACE/NAME" or
  * gives an address. An address need not belong to a pod, but must be of the
@@ -129,22 +169,10 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
 	char namespace[CTL_OBJECT_MAX];
 	const struct bridge *node;
 	const struct pod *pod;
-	struct ipaddr addr;
 
-	if (slash == NULL) {
-		if (!ipaddr_parse(text, &addr) ||
-		    ipaddr_is_ipv4(addr) == ipv6 ||
-		    (ipv6 && cluster->ip6map.prefix.family == 0)) {
-			reason_set(why, CAUSE_POD_SYNTAX);
-			return false;
-		}
-		*conn_end = explain_conn_end(cluster, addr);
-		node = node_addresses_find(cluster, addr);
-		if (conn_end->pod == NULL)
-			conn_end->pod = pod_of_node(cluster, conn_end->addr,
-			    node != NULL ? node->node : NULL);
-		return true;
-	}
+	if (slash == NULL)
+		return conn_end_from_address(
+		    cluster, text, ipv6, conn_end, why);
 	snprintf(
 	    namespace, sizeof(namespace), "%.*s", (int)(slash - text), text);
 	if ((pod = cluster_pod(cluster, namespace, slash + 1)) == NULL) {
@@ -176,13 +204,14 @@ conn_end_find(const struct cluster *cluster, const char *text, bool ipv6,
 static bool
 conn_end_from_domain(const char *text, bool ipv6, struct conn_end *conn_end)
 {
+	const bool has_dot = strchr(text, '.') != NULL;
+	const bool is_numeric = text[strspn(text, "0123456789.")] == '\0';
 	struct domain_id id;
 
-	*conn_end =
-	    (struct conn_end){.ipv6 = {{ipv6 ? 0x20 : 0}}, .name = text};
-	return strchr(text, '.') != NULL &&
-	    text[strspn(text, "0123456789.")] != '\0' &&
-	    domain_parse(text, &id);
+	*conn_end = (struct conn_end){.name = text};
+	if (ipv6)
+		conn_end->ipv6.bytes[0] = GLOBAL_UNICAST_BYTE;
+	return has_dot && !is_numeric && domain_parse(text, &id);
 }
 
 /*
@@ -199,7 +228,7 @@ send_domain_rule(const struct connection *connection, const struct side *side,
 
 	if (rule == NULL ||
 	    (connection->server.name == NULL &&
-		side->verdict < VERDICT_REFUSED))
+		!verdict_refuses(side->verdict)))
 		return;
 	decider.rule = tier_rule(rule)->number;
 	decider.uncertain = connection->server.name == NULL;
@@ -222,6 +251,14 @@ send_address(const struct conn_end *conn_end, uint32_t position,
 		row(arg, CTL_POLICY_ADDRESS, &address, sizeof(address));
 }
 
+static uint8_t
+action_for_ctl(enum policy_action action)
+{
+	if (action == POLICY_ACCEPT)
+		return CTL_ACCEPT;
+	return action == POLICY_PASS ? CTL_PASS : CTL_DENY;
+}
+
 /* Sends the matching rules of the tiers Admin and Baseline. */
 static void
 send_deciders(
@@ -235,10 +272,7 @@ send_deciders(
 			continue;
 		decider.rule = tier_rule(rule)->number;
 		decider.uncertain = tier_rule(rule)->uncertain;
-		decider.action = tier_rule(rule)->row.action == POLICY_ACCEPT
-		    ? CTL_ACCEPT
-		    : tier_rule(rule)->row.action == POLICY_PASS ? CTL_PASS
-								 : CTL_DENY;
+		decider.action = action_for_ctl(tier_rule(rule)->row.action);
 		strlcpy(decider.policy, side->tiers[i].policy->name,
 		    sizeof(decider.policy));
 		strlcpy(decider.name, intern_string(rule->parts[2]),
@@ -305,19 +339,38 @@ enforced_verdict(const struct cluster *cluster,
 	 * Only an allowed connection can change, and only for a pod of our node
 	 * whose namespace is "refused": its rules did not fit.
 	 */
-	if (pod == NULL || side.verdict < VERDICT_NO_POLICY ||
-	    side.verdict >= VERDICT_REFUSED || !pod->namespace->refused ||
-	    !pod_is_ours(cluster, pod))
+	if (pod == NULL || !verdict_is_of_pod(side.verdict) ||
+	    verdict_refuses(side.verdict))
+		return side;
+	if (!pod->namespace->refused || !pod_is_ours(cluster, pod))
 		return side;
 	/*
 	 * A refused namespace has no rules, so nothing is admitted. A tiered
 	 * chain then refuses more; see chain_intern() in compile.c.
 	 */
-	if (side.verdict == VERDICT_ADMITTED ||
-	    (is_tiered(cluster, pod, direction, &side) &&
-		(direction == EGRESS || side.verdict == VERDICT_NO_POLICY)))
+	if (side.verdict == VERDICT_ADMITTED)
+		return (struct side){VERDICT_NO_ROOM};
+	if (is_tiered(cluster, pod, direction, &side) &&
+	    (direction == EGRESS || side.verdict == VERDICT_NO_POLICY))
 		return (struct side){VERDICT_NO_ROOM};
 	return side;
+}
+
+/* Sends a row for each NetworkPolicy that isolates the pod, up to a limit. */
+static void
+send_selecting(const struct pod *pod, enum direction direction,
+    explain_row *row, void *arg)
+{
+	struct ctl_selecting selecting = {.ingress = direction == INGRESS};
+	struct policy *policy;
+	size_t n = 0;
+
+	RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
+		if (policy_isolates(policy, pod, direction) &&
+		    n++ < SELECTING_MAX) {
+			describe_policy(policy, selecting.policy);
+			row(arg, CTL_SELECTING, &selecting, sizeof(selecting));
+		}
 }
 
 /*
@@ -338,9 +391,6 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	    .addr = conn_end->addr,
 	};
 	const struct decider *deciding = verdict_decider(&side);
-	struct ctl_selecting selecting = {.ingress = direction == INGRESS};
-	struct policy *policy;
-	size_t n = 0;
 
 	describe_end(conn_end, answer.object);
 	/* Without policies, the pods of other nodes are not known. */
@@ -357,18 +407,11 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 		answer.rule = tier_rule(deciding->rule)->number;
 	}
 	row(arg, CTL_END_VERDICT, &answer, sizeof(answer));
-	send_address(conn_end, direction == INGRESS, row, arg);
+	send_address(conn_end, position_of(direction), row, arg);
 	send_domain_rule(connection, &side, AT_CLIENT, row, arg);
-	send_deciders(&side, direction == INGRESS, row, arg);
-	if (conn_end->pod == NULL || side.verdict == VERDICT_NO_POD ||
-	    side.verdict == VERDICT_HOST_NETWORK)
-		return;
-	RB_FOREACH(policy, policy_tree, &conn_end->pod->namespace->policies)
-		if (policy_isolates(policy, conn_end->pod, direction) &&
-		    n++ < SELECTING_MAX) {
-			describe_policy(policy, selecting.policy);
-			row(arg, CTL_SELECTING, &selecting, sizeof(selecting));
-		}
+	send_deciders(&side, position_of(direction), row, arg);
+	if (conn_end->pod != NULL && verdict_is_of_pod(side.verdict))
+		send_selecting(conn_end->pod, direction, row, arg);
 }
 
 static void
@@ -382,6 +425,12 @@ send_note(uint32_t position, enum ctl_note kind, explain_row *row, void *arg,
 	vsnprintf(note.text, sizeof(note.text), format, ap);
 	va_end(ap);
 	row(arg, CTL_POLICY_NOTE, &note, sizeof(note));
+}
+
+static bool
+egress_refuses(const struct connection *connection)
+{
+	return verdict_refuses(verdict_side(connection, EGRESS).verdict);
 }
 
 /*
@@ -398,27 +447,25 @@ explain_dns(const struct cluster *cluster, const struct connection *connection,
 	const struct dns_answer *answer =
 	    answers_find(conn_end_address(&connection->client),
 		conn_end_address(&connection->server));
-	struct connection trial = *connection;
+	struct connection learned = *connection, unlearned = *connection;
 
-	trial.server.unlearned = false;
 	if (side.named.rule == NULL)
 		return;
-	if (connection->server.name == NULL && answer != NULL)
-		send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg,
-		    "the pod got this address for %s", answer->name);
-	/* For a name: would it be allowed if its addresses were learned? */
-	if (connection->server.name == NULL ||
-	    verdict_side(&trial, EGRESS).verdict >= VERDICT_REFUSED)
+	if (connection->server.name == NULL) {
+		if (answer != NULL)
+			send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg,
+			    "the pod got this address for %s", answer->name);
 		return;
-	if (side.verdict >= VERDICT_REFUSED) {
+	}
+	learned.server.unlearned = false;
+	unlearned.server.unlearned = true;
+	if (egress_refuses(&learned))
+		return;
+	if (verdict_refuses(side.verdict))
 		send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg,
 		    "domainNames would allow it, but %s",
 		    cluster->names_problem);
-		return;
-	}
-	/* It is allowed. Would it also be without learned addresses? */
-	trial.server.unlearned = true;
-	if (verdict_side(&trial, EGRESS).verdict >= VERDICT_REFUSED)
+	else if (egress_refuses(&unlearned))
 		send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg,
 		    "only for addresses outside the cluster that a server of policy-dns has given for this name");
 }
@@ -440,11 +487,11 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 		return;
 	}
 	if (!conn_end_find(
-		cluster, question->client, ipv6, &connection.client, why) ||
-	    (!conn_end_from_domain(
-		 question->server, ipv6, &connection.server) &&
-		!conn_end_find(
-		    cluster, question->server, ipv6, &connection.server, why)))
+		cluster, question->client, ipv6, &connection.client, why))
+		return;
+	if (!conn_end_from_domain(question->server, ipv6, &connection.server) &&
+	    !conn_end_find(
+		cluster, question->server, ipv6, &connection.server, why))
 		return;
 	/* A problem with domainNames is known only for our own node. */
 	connection.server.unlearned = cluster->names_problem[0] != '\0' &&
@@ -475,38 +522,35 @@ send_isolating(const struct connection *connection, enum direction direction,
 		if (policy_isolates(policy, pod, direction) &&
 		    n++ < ISOLATING_MAX) {
 			describe_policy(policy, name);
-			send_note(direction == INGRESS, CTL_NOTE_ISOLATED, row,
-			    arg, "%s", name);
+			send_note(position_of(direction), CTL_NOTE_ISOLATED,
+			    row, arg, "%s", name);
 		}
 }
 
 /*
- * Says why no domainNames allowed a connection. "answer" is the last DNS answer
- * that gave the client this address, or NULL. The default cause applies if the
- * name would be allowed now, but matched no pattern when it was looked up.
+ * Returns why no domainNames allowed a connection. "answer" is the last DNS
+ * answer that gave the client this address, or NULL.
  */
-static void
-send_dns_cause(const struct cluster *cluster, struct connection connection,
-    const struct dns_answer *answer, uint64_t now, explain_row *row, void *arg)
+static const char *
+dns_cause(const struct cluster *cluster, struct connection connection,
+    const struct dns_answer *answer, uint64_t now)
 {
-	const char *cause = "the lookup is older than the policy";
+	bool expired;
 
-	if (answer != NULL)
-		connection.server.name = answer->name;
+	if (answer == NULL && cluster->names_problem[0] != '\0')
+		return cluster->names_problem;
 	if (answer == NULL)
-		cause = cluster->names_problem[0] != '\0'
-		    ? cluster->names_problem
-		    : "no recent answer of policy-dns gave the pod this address; if it caches addresses, raise policy-dns-grace";
-	else if (verdict_side(&connection, EGRESS).verdict >= VERDICT_REFUSED &&
-	    !(answer->matched && answer->until < now))
-		cause = "the name is in no domainNames for this pod and port";
-	else if (answer->until < now)
-		cause =
-		    "the answer has expired; if the pod caches addresses, raise policy-dns-grace";
-	else if (answer->matched)
-		cause =
-		    "the kernel did not have the address; see weavectl status";
-	send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg, "%s", cause);
+		return "no recent answer of policy-dns gave the pod this address; if it caches addresses, raise policy-dns-grace";
+	connection.server.name = answer->name;
+	expired = answer->until < now;
+	if (egress_refuses(&connection) && !(answer->matched && expired))
+		return "the name is in no domainNames for this pod and port";
+	if (expired)
+		return "the answer has expired; if the pod caches addresses, raise policy-dns-grace";
+	if (answer->matched)
+		return "the kernel did not have the address; see weavectl status";
+	/* The name is allowed now, but matched no pattern at its lookup. */
+	return "the lookup is older than the policy";
 }
 
 void
@@ -518,11 +562,20 @@ explain_address(const struct cluster *cluster, struct ipaddr addr,
 	describe_end(&conn_end, text);
 }
 
+static bool
+name_matches(const char *name, const struct domain_id *pattern)
+{
+	struct domain_id ids[DOMAIN_IDS_MAX];
+	const size_t n = domain_patterns(name, ids);
+
+	return memmem(ids, n * sizeof(*ids), pattern, sizeof(*pattern)) != NULL;
+}
+
 bool
 explain_answers(const struct cluster *cluster, const char *pattern,
     uint64_t now, explain_row *row, void *arg)
 {
-	struct domain_id wanted, ids[DOMAIN_IDS_MAX];
+	struct domain_id wanted;
 
 	if (pattern[0] != '\0' && !domain_parse(pattern, &wanted))
 		return false;
@@ -530,14 +583,9 @@ explain_answers(const struct cluster *cluster, const char *pattern,
 	    (entry = answers_next(entry)) != NULL;) {
 		struct ctl_answer answer = {.matched = entry->matched};
 
-		/*
-		 * Skip it if expired, or if "wanted" is not among its patterns.
-		 */
-		if (entry->until <= now ||
-		    (pattern[0] != '\0' &&
-			memmem(ids,
-			    domain_patterns(entry->name, ids) * sizeof(wanted),
-			    &wanted, sizeof(wanted)) == NULL))
+		if (entry->until <= now)
+			continue;
+		if (pattern[0] != '\0' && !name_matches(entry->name, &wanted))
 			continue;
 		answer.left = (uint32_t)((entry->until - now) / 1000);
 		memcpy(answer.addr, entry->addr.bytes, sizeof(answer.addr));
@@ -546,6 +594,44 @@ explain_answers(const struct cluster *cluster, const char *pattern,
 		row(arg, CTL_ANSWER, &answer, sizeof(answer));
 	}
 	return true;
+}
+
+/* Returns the CTL_REFUSED_BY_* flags for a refused connection. */
+static uint8_t
+refusing_sides(const struct policy_denied *denied, const struct side *egress,
+    const struct side *ingress)
+{
+	uint8_t sides = 0;
+
+	/*
+	 * A summary entry has no protocol or port, so policies cannot be
+	 * evaluated for it. If it has only one address, that end has refused.
+	 */
+	if (denied->protocol == 0) {
+		if (!ipaddr_is_set(denied->server))
+			return CTL_REFUSED_BY_EGRESS;
+		if (!ipaddr_is_set(denied->client))
+			return CTL_REFUSED_BY_INGRESS;
+		return verdict_refuses(egress->verdict)
+		    ? CTL_REFUSED_BY_EGRESS
+		    : CTL_REFUSED_BY_INGRESS;
+	}
+	if (verdict_refuses(egress->verdict))
+		sides |= CTL_REFUSED_BY_EGRESS;
+	if (verdict_refuses(ingress->verdict))
+		sides |= CTL_REFUSED_BY_INGRESS;
+	return sides;
+}
+
+/* Sends the rules or policies because of which this side refuses, if any. */
+static void
+send_refusers(const struct connection *connection, enum direction direction,
+    const struct side *side, explain_row *row, void *arg)
+{
+	if (side->verdict == VERDICT_DENIED)
+		send_deciders(side, position_of(direction), row, arg);
+	else if (side->verdict == VERDICT_REFUSED)
+		send_isolating(connection, direction, row, arg);
 }
 
 void
@@ -574,34 +660,16 @@ explain_denial(const struct cluster *cluster,
 
 	describe_end(&connection.client, answer.client);
 	describe_end(&connection.server, answer.server);
-	if (egress.verdict >= VERDICT_REFUSED)
-		answer.refused_by |= CTL_REFUSED_BY_EGRESS;
-	if (ingress.verdict >= VERDICT_REFUSED)
-		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
-	/*
-	 * A summary entry has no protocol or port, so policies cannot be
-	 * evaluated for it. If it has only one address, that end has refused.
-	 */
-	if (denied->protocol == 0)
-		answer.refused_by = !ipaddr_is_set(denied->server) ||
-			(ipaddr_is_set(denied->client) &&
-			    egress.verdict >= VERDICT_REFUSED)
-		    ? CTL_REFUSED_BY_EGRESS
-		    : CTL_REFUSED_BY_INGRESS;
+	answer.refused_by = refusing_sides(denied, &egress, &ingress);
 	row(arg, CTL_DENIAL, &answer, sizeof(answer));
 	send_address(&connection.client, AT_CLIENT, row, arg);
 	send_address(&connection.server, AT_SERVER, row, arg);
 	send_domain_rule(&connection, &egress, AT_CLIENT, row, arg);
 	if (dns != NULL)
 		send_note(AT_SERVER, CTL_NOTE_NAME, row, arg, "%s", dns->name);
-	if (egress.verdict == VERDICT_DENIED)
-		send_deciders(&egress, AT_CLIENT, row, arg);
-	else if (egress.verdict == VERDICT_REFUSED)
-		send_isolating(&connection, EGRESS, row, arg);
-	if (ingress.verdict == VERDICT_DENIED)
-		send_deciders(&ingress, AT_SERVER, row, arg);
-	else if (ingress.verdict == VERDICT_REFUSED)
-		send_isolating(&connection, INGRESS, row, arg);
-	if (egress.verdict >= VERDICT_REFUSED && egress.named.rule != NULL)
-		send_dns_cause(cluster, connection, dns, now, row, arg);
+	send_refusers(&connection, EGRESS, &egress, row, arg);
+	send_refusers(&connection, INGRESS, &ingress, row, arg);
+	if (verdict_refuses(egress.verdict) && egress.named.rule != NULL)
+		send_note(AT_CLIENT, CTL_NOTE_DNS, row, arg, "%s",
+		    dns_cause(cluster, connection, dns, now));
 }

@@ -77,6 +77,11 @@ static bool has_same_pods(const struct record *, const struct ctl_denial *);
 static struct evaluation *copy_evaluation(const struct evaluation *);
 static void set_evaluation(struct record *, struct evaluation *);
 static void add_packets(struct record *, uint64_t, bool, uint64_t);
+static bool is_same_connection(
+    const struct policy_denied *, const struct policy_denied *);
+static struct record *record_reset(struct record *);
+static void append_refuser(char[LOG_LINE_MAX], const struct row *);
+static const char *protocol_name(unsigned);
 
 /* Stores a row of explain_denial() in a struct evaluation. */
 static void
@@ -94,6 +99,14 @@ keep_row(void *arg, uint32_t type, const void *data, size_t len)
 	}
 }
 
+static bool
+is_same_connection(const struct policy_denied *a, const struct policy_denied *b)
+{
+	return a->port == b->port && a->protocol == b->protocol &&
+	    ipaddr_compare(a->server, b->server) == 0 &&
+	    ipaddr_compare(a->client, b->client) == 0;
+}
+
 /* Returns the newest record of the connection, or NULL. */
 static struct record *
 record_find(const struct policy_denied *denied)
@@ -102,15 +115,19 @@ record_find(const struct policy_denied *denied)
 
 	for (struct record *record = records; record < records + nrecords;
 	    record++)
-		if (record->denied.port == denied->port &&
-		    record->denied.protocol == denied->protocol &&
-		    ipaddr_compare(record->denied.server, denied->server) ==
-			0 &&
-		    ipaddr_compare(record->denied.client, denied->client) ==
-			0 &&
+		if (is_same_connection(&record->denied, denied) &&
 		    (newest == NULL || record->last > newest->last))
 			newest = record;
 	return newest;
+}
+
+/* Empties a record for reuse, and returns it. */
+static struct record *
+record_reset(struct record *record)
+{
+	free(record->evaluation);
+	*record = (struct record){0};
+	return record;
 }
 
 /*
@@ -127,24 +144,21 @@ record_alloc(struct ipaddr client, uint64_t now)
 	    record++) {
 		if (record->last < oldest->last)
 			oldest = record;
-		if (ipaddr_compare(record->denied.client, client) == 0 &&
-		    (nclient++ == 0 || record->last < client_oldest->last))
+		if (ipaddr_compare(record->denied.client, client) != 0)
+			continue;
+		if (nclient == 0 || record->last < client_oldest->last)
 			client_oldest = record;
+		nclient++;
 	}
-	if (nrecords == 0 || oldest->last + KEEP_MS >= now) {
-		if (nrecords < RECORDS_MAX)
-			return &records[nrecords++];
-		/*
-		 * Spare a recent record, because the kernel would report it
-		 * again.
-		 */
-		if (nclient >= CLIENT_RECORDS_MAX &&
-		    client_oldest->last + PAUSE_MS < now)
-			oldest = client_oldest;
-	}
-	free(oldest->evaluation);
-	*oldest = (struct record){0};
-	return oldest;
+	if (nrecords > 0 && oldest->last + KEEP_MS < now)
+		return record_reset(oldest);
+	if (nrecords < RECORDS_MAX)
+		return &records[nrecords++];
+	/* Spare a recent record, because the kernel would report it again. */
+	if (nclient >= CLIENT_RECORDS_MAX &&
+	    client_oldest->last + PAUSE_MS < now)
+		return record_reset(client_oldest);
+	return record_reset(oldest);
 }
 
 /*
@@ -185,45 +199,56 @@ append(char line[LOG_LINE_MAX], const char *format, ...)
 	va_end(ap);
 }
 
+/* Appends the rule or policy that the row names as refusing, if any. */
+static void
+append_refuser(char by[LOG_LINE_MAX], const struct row *row)
+{
+	const char *lead = by[0] == '\0' ? " by" : " and";
+	const char *direction = row->position ? "ingress" : "egress";
+
+	if (row->type == CTL_DECIDER && row->decider.action == CTL_DENY) {
+		append(by, "%s %s rule %u", lead, direction, row->decider.rule);
+		if (row->decider.name[0] != '\0')
+			append(by, " (%s)", row->decider.name);
+		append(by, " of the cluster policy %s", row->decider.policy);
+	} else if (row->type == CTL_POLICY_NOTE &&
+	    row->note.kind == CTL_NOTE_ISOLATED)
+		append(
+		    by, "%s the %s policy %s", lead, direction, row->note.text);
+}
+
+static const char *
+protocol_name(unsigned protocol)
+{
+	if (protocol == IPPROTO_TCP)
+		return "tcp";
+	return protocol == IPPROTO_UDP ? "udp" : "sctp";
+}
+
 static void
 log_record(const struct record *record)
 {
 	const struct evaluation *evaluation = record->evaluation;
 	const struct ctl_denial *denial = &evaluation->denial;
+	const bool server_is_pod = strchr(denial->server, '/') != NULL;
 	const char *server = denial->server, *cause = NULL;
 	char by[LOG_LINE_MAX] = "", addr[IPADDR_STRLEN];
 
 	for (const struct row *row = evaluation->rows;
 	    row < evaluation->rows + evaluation->n; row++) {
-		const char *lead = by[0] == '\0' ? " by" : " and";
-		const char *direction = row->position ? "ingress" : "egress";
-
-		if (row->type == CTL_DECIDER &&
-		    row->decider.action == CTL_DENY) {
-			append(by, "%s %s rule %u", lead, direction,
-			    row->decider.rule);
-			if (row->decider.name[0] != '\0')
-				append(by, " (%s)", row->decider.name);
-			append(by, " of the cluster policy %s",
-			    row->decider.policy);
-		} else if (row->type != CTL_POLICY_NOTE)
+		append_refuser(by, row);
+		if (row->type != CTL_POLICY_NOTE)
 			continue;
-		else if (row->note.kind == CTL_NOTE_ISOLATED)
-			append(by, "%s the %s policy %s", lead, direction,
-			    row->note.text);
-		else if (row->note.kind == CTL_NOTE_DNS)
+		if (row->note.kind == CTL_NOTE_DNS)
 			cause = row->note.text;
-		else if (strchr(denial->server, '/') == NULL)
+		else if (row->note.kind == CTL_NOTE_NAME && !server_is_pod)
 			server = row->note.text;
 	}
 	if (cause != NULL)
 		append(by, ": %s", cause);
 	log_info("refused %s to %s (%s) port %u/%s%s", denial->client, server,
 	    ipaddr_format(record->denied.server, addr), denial->port,
-	    denial->protocol == IPPROTO_TCP       ? "tcp"
-		: denial->protocol == IPPROTO_UDP ? "udp"
-						  : "sctp",
-	    by);
+	    protocol_name(denial->protocol), by);
 }
 
 static void

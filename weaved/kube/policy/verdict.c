@@ -3,6 +3,11 @@
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
+/* An INTERN_DOMAINS has the outside IPv4 and IPv6 addresses, then patterns. */
+#define DOMAINS_OUTSIDE_IPV4 0
+#define DOMAINS_OUTSIDE_IPV6 1
+#define DOMAINS_FIRST_PATTERN 2
+
 static bool may_match(const struct intern *, const struct intern *, bool);
 static bool peer_selects(const struct intern *, const struct namespace *, bool);
 static bool peer_has_pod(const struct intern *, const struct pod *, bool);
@@ -20,6 +25,11 @@ static enum policy_action evaluate_tier(
     const struct connection *, enum direction, bool, struct side *);
 static void evaluate_namespace(
     const struct connection *, enum direction, struct side *);
+static bool matches_unknown_labels(const struct intern *);
+static bool peer_item_has(
+    const struct intern *, const struct conn_end *, enum direction);
+static const struct conn_end *other_end(
+    const struct connection *, enum direction);
 
 /*
  * A policy whose selector is not understood isolates all pods of its namespace.
@@ -59,14 +69,19 @@ peer_selects(
 	return may_match(namespaces, namespace->labels, maybe);
 }
 
-/*
- * Data in an INTERN_PEERS ("len") means that unknown labels match; see spec.h.
- */
+/* An INTERN_PEERS has data only as a marker for this case; see spec.h. */
+static bool
+matches_unknown_labels(const struct intern *peers)
+{
+	return peers->len > 0;
+}
+
 bool
 peers_select(const struct intern *peers, const struct namespace *namespace)
 {
 	for (uint32_t i = 0; i < peers->nparts; i++)
-		if (peer_selects(peers->parts[i], namespace, peers->len > 0))
+		if (peer_selects(peers->parts[i], namespace,
+			matches_unknown_labels(peers)))
 			return true;
 	return false;
 }
@@ -82,7 +97,8 @@ bool
 peers_have(const struct intern *peers, const struct pod *pod)
 {
 	for (uint32_t i = 0; i < peers->nparts; i++)
-		if (peer_has_pod(peers->parts[i], pod, peers->len > 0))
+		if (peer_has_pod(
+			peers->parts[i], pod, matches_unknown_labels(peers)))
 			return true;
 	return false;
 }
@@ -99,46 +115,56 @@ domains_have(const struct intern *domains, const char *name)
 {
 	struct domain_id ids[DOMAIN_IDS_MAX];
 
-	/* Parts 0 and 1 are the outside addresses; the patterns follow. */
 	for (size_t n = domain_patterns(name, ids); n-- > 0;)
-		for (uint32_t i = 2; i < domains->nparts; i++)
+		for (uint32_t i = DOMAINS_FIRST_PATTERN; i < domains->nparts;
+		    i++)
 			if (memcmp(intern_data(domains->parts[i]), &ids[n],
 				sizeof(*ids)) == 0)
 				return true;
 	return false;
 }
 
-/*
- * Returns true if the list admits this end. has_unknown_pod() handles the rest.
- */
+/* Returns true if one item of an INTERN_PEER_LIST admits this end. */
+static bool
+peer_item_has(const struct intern *item, const struct conn_end *conn_end,
+    enum direction direction)
+{
+	switch (item->kind) {
+	case INTERN_EVERYBODY:
+		return true;
+	case INTERN_DOMAINS:
+		return conn_end->name != NULL && !conn_end->unlearned &&
+		    domains_have(item, conn_end->name);
+	case INTERN_UNKNOWN_PODS:
+		return false; /* see has_unknown_pod() */
+	case INTERN_PEERS:
+		return conn_end->pod != NULL &&
+		    conn_end->pod->address != NULL &&
+		    peers_have(item, conn_end->pod);
+	default:
+		if (networks_have(item, conn_end_address(conn_end)))
+			return true;
+		return direction == INGRESS &&
+		    ipaddr_is_set(conn_end->bridge) &&
+		    networks_have(item, conn_end->bridge);
+	}
+}
+
 static bool
 peer_list_has(const struct intern *list, const struct conn_end *conn_end,
     enum direction direction)
 {
-	for (uint32_t i = 0; i < list->nparts; i++) {
-		const struct intern *part = list->parts[i];
-
-		if (part->kind == INTERN_EVERYBODY)
+	for (uint32_t i = 0; i < list->nparts; i++)
+		if (peer_item_has(list->parts[i], conn_end, direction))
 			return true;
-		if (part->kind == INTERN_DOMAINS && conn_end->name != NULL &&
-		    !conn_end->unlearned && domains_have(part, conn_end->name))
-			return true;
-		if (part->kind == INTERN_UNKNOWN_PODS ||
-		    part->kind == INTERN_DOMAINS)
-			continue;
-		if (part->kind == INTERN_PEERS) {
-			if (conn_end->pod != NULL &&
-			    conn_end->pod->address != NULL &&
-			    peers_have(part, conn_end->pod))
-				return true;
-			continue;
-		}
-		if (networks_have(part, conn_end_address(conn_end)) ||
-		    (direction == INGRESS && ipaddr_is_set(conn_end->bridge) &&
-			networks_have(part, conn_end->bridge)))
-			return true;
-	}
 	return false;
+}
+
+/* Returns the end opposite to the one that verdict_conn_end() returns. */
+static const struct conn_end *
+other_end(const struct connection *connection, enum direction direction)
+{
+	return direction == INGRESS ? &connection->client : &connection->server;
 }
 
 /*
@@ -149,21 +175,18 @@ static bool
 has_unknown_pod(const struct intern *list, const struct connection *connection,
     enum direction direction)
 {
-	const struct conn_end *conn_end =
-	    verdict_conn_end(connection, !direction);
-	const struct intern *range =
-	    verdict_conn_end(connection, direction)
-		->pod->namespace->cluster
-		->for_pods[ipaddr_is_set(conn_end->ipv6)];
+	const struct pod *own = verdict_conn_end(connection, direction)->pod;
+	const struct conn_end *other = other_end(connection, direction);
+	const bool is_ipv6 = ipaddr_is_set(other->ipv6);
+	const struct intern *range = own->namespace->cluster->for_pods[is_ipv6];
+	const bool is_known = other->pod != NULL &&
+	    (other->pod->address != NULL || other->pod->host_network);
 
-	if (range == NULL ||
-	    (conn_end->pod != NULL &&
-		(conn_end->pod->address != NULL ||
-		    conn_end->pod->host_network)))
+	if (range == NULL || is_known)
 		return false;
 	for (uint32_t i = 0; i < list->nparts; i++)
 		if (list->parts[i]->kind == INTERN_UNKNOWN_PODS)
-			return networks_have(range, conn_end_address(conn_end));
+			return networks_have(range, conn_end_address(other));
 	return false;
 }
 
@@ -176,6 +199,7 @@ static bool
 port_matches(const struct intern *ports, const struct connection *connection,
     bool unknown_server)
 {
+	const struct pod *server = connection->server.pod;
 	const struct range *ranges;
 	uint16_t port;
 	size_t n;
@@ -188,10 +212,9 @@ port_matches(const struct intern *ports, const struct connection *connection,
 	if (ports->kind == INTERN_NAMED_PORT && unknown_server)
 		return true;
 	if (ports->kind == INTERN_NAMED_PORT) {
-		port = connection->server.pod == NULL ||
-			connection->server.pod->host_network
-		    ? 0
-		    : pod_port(connection->server.pod, ports);
+		if (server == NULL || server->host_network)
+			return false;
+		port = pod_port(server, ports);
 		return port != 0 &&
 		    (connection->port == 0 || connection->port == port);
 	}
@@ -209,8 +232,8 @@ rule_matches(const struct intern *rule, const struct connection *connection,
 	    has_unknown_pod(rule->parts[0], connection, direction);
 
 	if (!unknown_pod &&
-	    !peer_list_has(rule->parts[0],
-		verdict_conn_end(connection, !direction), direction))
+	    !peer_list_has(
+		rule->parts[0], other_end(connection, direction), direction))
 		return false;
 	for (uint32_t i = 0; i < ports->nparts; i++)
 		if (port_matches(ports->parts[i], connection,
@@ -225,8 +248,8 @@ may_match_by_dns(const struct intern *rule, const struct connection *connection)
 {
 	const struct intern *peers = rule->parts[0], *ports = rule->parts[1];
 	const struct ipaddr addr = conn_end_address(&connection->server);
-	/* index of the family's outside addresses in an INTERN_DOMAINS */
-	const size_t family = ipaddr_is_ipv4(addr) ? 0 : 1;
+	const size_t outside =
+	    ipaddr_is_ipv4(addr) ? DOMAINS_OUTSIDE_IPV4 : DOMAINS_OUTSIDE_IPV6;
 
 	for (uint32_t i = 0; i < peers->nparts; i++) {
 		if (peers->parts[i]->kind != INTERN_DOMAINS)
@@ -237,7 +260,7 @@ may_match_by_dns(const struct intern *rule, const struct connection *connection)
 			if (port_matches(ports->parts[j], connection, false))
 				return ipaddr_is_dialable(addr) &&
 				    networks_have(
-					peers->parts[i]->parts[family], addr);
+					peers->parts[i]->parts[outside], addr);
 	}
 	return false;
 }
@@ -307,7 +330,7 @@ struct side
 verdict_side(const struct connection *connection, enum direction direction)
 {
 	const struct conn_end *own = verdict_conn_end(connection, direction);
-	const struct conn_end *other = verdict_conn_end(connection, !direction);
+	const struct conn_end *other = other_end(connection, direction);
 	const struct pod *pod = own->pod;
 	struct side side = {VERDICT_NO_POLICY};
 	enum policy_action action;
@@ -317,8 +340,8 @@ verdict_side(const struct connection *connection, enum direction direction)
 		return (struct side){VERDICT_NO_POD};
 	if (pod->host_network)
 		return (struct side){VERDICT_HOST_NETWORK};
-	if ((action = evaluate_tier(connection, direction, false, &side)) ==
-	    POLICY_PASS) {
+	action = evaluate_tier(connection, direction, false, &side);
+	if (action == POLICY_PASS) {
 		evaluate_namespace(connection, direction, &side);
 		if (side.verdict == VERDICT_NO_POLICY)
 			action =
@@ -341,8 +364,8 @@ verdict_side(const struct connection *connection, enum direction direction)
 bool
 verdict_passes(const struct connection *connection)
 {
-	return verdict_side(connection, EGRESS).verdict < VERDICT_REFUSED &&
-	    verdict_side(connection, INGRESS).verdict < VERDICT_REFUSED;
+	return !verdict_refuses(verdict_side(connection, EGRESS).verdict) &&
+	    !verdict_refuses(verdict_side(connection, INGRESS).verdict);
 }
 
 const struct decider *
@@ -352,9 +375,10 @@ verdict_decider(const struct side *side)
 	const struct decider *baseline = &side->tiers[1];
 	const struct decider *last = baseline->rule != NULL ? baseline : admin;
 
-	return last->rule != NULL && side->policy == NULL &&
-		(side->verdict == VERDICT_ADMITTED ||
-		    side->verdict == VERDICT_DENIED)
-	    ? last
-	    : NULL;
+	if (last->rule == NULL || side->policy != NULL)
+		return NULL;
+	if (side->verdict != VERDICT_ADMITTED &&
+	    side->verdict != VERDICT_DENIED)
+		return NULL;
+	return last;
 }

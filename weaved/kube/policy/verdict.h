@@ -75,6 +75,20 @@ struct side {
 	struct decider named;
 };
 
+static inline bool
+verdict_refuses(enum verdict verdict)
+{
+	return verdict == VERDICT_REFUSED || verdict == VERDICT_NO_ROOM ||
+	    verdict == VERDICT_DENIED;
+}
+
+/* Returns true if the end is a pod to which policies can apply at all. */
+static inline bool
+verdict_is_of_pod(enum verdict verdict)
+{
+	return verdict != VERDICT_NO_POD && verdict != VERDICT_HOST_NETWORK;
+}
+
 /* Returns the end whose policies for this direction apply to the connection. */
 static inline const struct conn_end *
 verdict_conn_end(const struct connection *connection, enum direction direction)
