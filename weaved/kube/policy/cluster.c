@@ -52,6 +52,8 @@ static void policies_end(void *);
 static enum watch_result policies_put(void *, const json_t *);
 static bool policies_remove(void *, const json_t *);
 static void policies_skipped(void *, const json_t *);
+static struct policy *policy_get(
+    struct cluster *, struct namespace *, const char *);
 
 const struct watch_kind pods_watch = {
     .path = "/api/v1/pods",
@@ -611,6 +613,16 @@ policy_new(
 	return policy;
 }
 
+/* Finds or adds a policy. Returns NULL if a limit is reached. */
+static struct policy *
+policy_get(
+    struct cluster *cluster, struct namespace *namespace, const char *name)
+{
+	struct policy *policy = policy_find(namespace, name);
+
+	return policy != NULL ? policy : policy_new(cluster, namespace, name);
+}
+
 static void
 policy_forget(struct cluster *cluster, struct policy *policy)
 {
@@ -669,8 +681,7 @@ policies_put(void *store, const json_t *object)
 		return WATCH_LEFT_OUT;
 	if (!spec_parse(cluster->interns, namespace->name,
 		json_object_get(object, "spec"), &spec) ||
-	    ((policy = policy_find(namespace, name)) == NULL &&
-		(policy = policy_new(cluster, namespace, name)) == NULL)) {
+	    (policy = policy_get(cluster, namespace, name)) == NULL) {
 		spec_clear(cluster->interns, &spec);
 		policies_skipped(store, object);
 		return WATCH_LEFT_OUT;

@@ -18,6 +18,7 @@
  * (enforcer_bind()). It succeeds with the first change that is compiled while
  * the pod is known or gone, and fails after ENFORCE_BIND_MS.
  */
+#include <sys/param.h>
 #include <sys/queue.h>
 
 #include <stdlib.h>
@@ -124,6 +125,11 @@ static void enforcer_note_no_room(struct enforcer *, uint64_t);
 static uint64_t update_pod_scope(struct enforcer *, uint64_t);
 static void update_synced(struct enforcer *);
 static uint64_t enforcer_update_outdated(struct enforcer *, uint64_t);
+static bool watches_tiers(const struct enforcer *);
+static void change_applied(struct enforcer *, uint32_t);
+static void change_refused(struct enforcer *, int, uint64_t);
+static uint64_t waits_tick(struct enforcer *, uint64_t);
+static uint64_t changes_tick(struct enforcer *, uint64_t);
 
 static const struct watch_kind *const kinds[ENFORCER_LISTS] = {
     [ENFORCER_PODS] = &pods_watch,
@@ -231,6 +237,12 @@ lists_synced(const struct enforcer *enforcer)
 	return !scope_is_incomplete(enforcer->cluster);
 }
 
+static bool
+watches_tiers(const struct enforcer *enforcer)
+{
+	return enforcer->nwatchers > TIERS_WATCHER;
+}
+
 /*
  * Starts the watcher of cluster policies, once. A server that is starting
  * refuses every request, so ask only when it has sent the other lists. Its
@@ -242,7 +254,7 @@ enforcer_watch_tiers(struct enforcer *enforcer)
 {
 	struct watcher *watcher;
 
-	if (enforcer->nwatchers > TIERS_WATCHER || !enforcer->connected ||
+	if (watches_tiers(enforcer) || !enforcer->connected ||
 	    !lists_synced(enforcer))
 		return;
 	watcher = enforcer->ops->watch(enforcer->arg, &tiers_watch,
@@ -284,7 +296,7 @@ update_pod_scope(struct enforcer *enforcer, uint64_t now)
 static void
 update_synced(struct enforcer *enforcer)
 {
-	if (enforcer->nwatchers > TIERS_WATCHER && lists_synced(enforcer) &&
+	if (watches_tiers(enforcer) && lists_synced(enforcer) &&
 	    watcher_synced(enforcer->watchers[TIERS_WATCHER]) &&
 	    !tiers_await_nodes(enforcer->cluster))
 		enforcer->synced = true;
@@ -392,27 +404,39 @@ void
 enforcer_result(
     struct enforcer *enforcer, const struct policy_result *result, uint64_t now)
 {
-	struct wait *wait, *next;
-
 	/* Ignore a result that is not for the change in flight. */
 	if (result->serial != enforcer->serial || enforcer->serial == 0)
 		return;
 	enforcer->serial = 0;
-	if (result->error == 0) {
-		TAILQ_FOREACH_SAFE(wait, &enforcer->waits, entry, next)
-			if (wait->serial == result->serial)
-				wait_end(enforcer, wait, true);
-		if (enforcer->applied_at == 0)
-			log_info(
-			    "network policies are in force and isolate %zu "
-			    "pods of this host",
-			    enforcer->isolated);
-		enforcer->backoff = 0;
-		enforcer->unconfirmed = false;
-		enforcer->applied_at = (uint64_t)time(NULL);
-		log_solved(&enforcer->kernel_refusal);
-		return;
-	}
+	if (result->error == 0)
+		change_applied(enforcer, result->serial);
+	else
+		change_refused(enforcer, (int)result->error, now);
+}
+
+/* Ends the waits for this change, whose rules are now in force. */
+static void
+change_applied(struct enforcer *enforcer, uint32_t serial)
+{
+	struct wait *wait, *next;
+
+	TAILQ_FOREACH_SAFE(wait, &enforcer->waits, entry, next)
+		if (wait->serial == serial)
+			wait_end(enforcer, wait, true);
+	if (enforcer->applied_at == 0)
+		log_info("network policies are in force and isolate %zu "
+			 "pods of this host",
+		    enforcer->isolated);
+	enforcer->backoff = 0;
+	enforcer->unconfirmed = false;
+	enforcer->applied_at = (uint64_t)time(NULL);
+	log_solved(&enforcer->kernel_refusal);
+}
+
+/* Schedules a change with all rules, after a growing delay. */
+static void
+change_refused(struct enforcer *enforcer, int error, uint64_t now)
+{
 	enforcer->backoff =
 	    enforcer->backoff == 0 ? RETRY_MS : enforcer->backoff * 2;
 	if (enforcer->backoff > RETRY_MAX_MS)
@@ -420,7 +444,7 @@ enforcer_result(
 	log_problem(&enforcer->kernel_refusal,
 	    "the kernel refused new rules for network policies: %s; the "
 	    "previous rules stay in force until weaved has tried again",
-	    strerror((int)result->error));
+	    strerror(error));
 	compiler_restart(enforcer->compiler);
 	enforcer->due = now + enforcer->backoff;
 }
@@ -601,23 +625,26 @@ enforcer_update_outdated(struct enforcer *enforcer, uint64_t now)
 	return UINT64_MAX;
 }
 
-uint64_t
-enforcer_tick(struct enforcer *enforcer, uint64_t now)
+/* Expires and announces waits. Returns the next deadline, or UINT64_MAX. */
+static uint64_t
+waits_tick(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t next = update_pod_scope(enforcer, now), outdated_at;
 	struct wait *wait;
+	uint64_t deadline;
 
-	update_synced(enforcer);
 	while ((wait = TAILQ_FIRST(&enforcer->waits)) != NULL &&
 	    wait->until <= now)
 		wait_expire(enforcer, wait);
-	if (wait != NULL && wait->until < next)
-		next = wait->until;
+	deadline = wait != NULL ? wait->until : UINT64_MAX;
 	TAILQ_FOREACH(wait, &enforcer->waits, entry)
 		wait_announce(enforcer, wait);
-	enforcer_watch_tiers(enforcer);
-	if ((outdated_at = enforcer_update_outdated(enforcer, now)) < next)
-		next = outdated_at;
+	return deadline;
+}
+
+/* Sends a change if one is due. Returns when to call again, or UINT64_MAX. */
+static uint64_t
+changes_tick(struct enforcer *enforcer, uint64_t now)
+{
 	if (enforcer->serial != 0 && now - enforcer->sent >= ENFORCE_CONFIRM_MS)
 		enforcer->unconfirmed = true;
 	/*
@@ -626,11 +653,11 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	 */
 	if (!enforcer->connected || !enforcer_synced(enforcer)) {
 		cluster_clear_dirty(enforcer->cluster);
-		return next;
+		return UINT64_MAX;
 	}
 	/* The next change waits for the result of the one in flight. */
 	if (enforcer->serial != 0)
-		return next;
+		return UINT64_MAX;
 	if (enforcer->resend_at <= now) {
 		enforcer->resend_at = UINT64_MAX;
 		compiler_restart(enforcer->compiler);
@@ -638,9 +665,21 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	}
 	if (enforcer->due <= now)
 		enforcer_send_change(enforcer, now);
-	if (enforcer->resend_at < next)
-		next = enforcer->resend_at;
-	return enforcer->due < next ? enforcer->due : next;
+	return MIN(enforcer->resend_at, enforcer->due);
+}
+
+uint64_t
+enforcer_tick(struct enforcer *enforcer, uint64_t now)
+{
+	uint64_t scope_at, waits_at, outdated_at, change_at;
+
+	scope_at = update_pod_scope(enforcer, now);
+	update_synced(enforcer);
+	waits_at = waits_tick(enforcer, now);
+	enforcer_watch_tiers(enforcer);
+	outdated_at = enforcer_update_outdated(enforcer, now);
+	change_at = changes_tick(enforcer, now);
+	return MIN(MIN(scope_at, waits_at), MIN(outdated_at, change_at));
 }
 
 void

@@ -20,6 +20,7 @@ static uint32_t content_hash(const struct interns *, const struct intern *);
 static void interns_grow(struct interns *);
 static struct intern *interns_enter(struct interns *, struct intern *);
 static int compare_parts(const void *, const void *);
+static bool is_equal(const struct intern *, const struct intern *);
 
 struct interns *
 interns_new(void)
@@ -90,36 +91,40 @@ interns_grow(struct interns *interns)
 	interns->nbuckets = n;
 }
 
+static bool
+is_equal(const struct intern *a, const struct intern *b)
+{
+	return a->hash == b->hash && a->kind == b->kind &&
+	    a->nparts == b->nparts && a->len == b->len &&
+	    memcmp(a->parts, b->parts, content_len(b)) == 0;
+}
+
 /*
  * If the table already has a value that is equal to the new one, frees the new
  * one and returns the other. Otherwise adds the new one and returns it.
  */
 static struct intern *
-interns_enter(struct interns *interns, struct intern *new)
+interns_enter(struct interns *interns, struct intern *fresh)
 {
 	struct intern **bucket, *intern;
 
-	new->hash = content_hash(interns, new);
-	bucket = &interns->buckets[new->hash &(interns->nbuckets - 1)];
+	fresh->hash = content_hash(interns, fresh);
+	bucket = &interns->buckets[fresh->hash & (interns->nbuckets - 1)];
 	for (intern = *bucket; intern != NULL; intern = intern->next)
-		if (intern->hash == new->hash && intern->kind == new->kind &&
-		    intern->nparts == new->nparts &&
-		    intern->len ==
-			new->len &&memcmp(
-			    intern->parts, new->parts, content_len(new)) == 0)
+		if (is_equal(intern, fresh))
 			break;
 	if (intern != NULL) {
-		for (uint32_t i = 0; i < new->nparts; i++)
-			intern_unref(interns, new->parts[i]);
-		free(new);
+		for (uint32_t i = 0; i < fresh->nparts; i++)
+			intern_unref(interns, fresh->parts[i]);
+		free(fresh);
 		return intern_ref(intern);
 	}
-	new->refs = 1;
-	new->next = *bucket;
-	*bucket = new;
+	fresh->refs = 1;
+	fresh->next = *bucket;
+	*bucket = fresh;
 	if (++interns->count > interns->nbuckets)
 		interns_grow(interns);
-	return new;
+	return fresh;
 }
 
 struct intern *

@@ -106,11 +106,13 @@ expression_parse(struct interns *interns, const json_t *json, bool *known)
 	const json_t *list = json_object_get(json, "values");
 	struct builder values = {interns};
 	uint8_t relation = 0;
+	bool needs_values;
 
 	while (relation < RELATIONS &&
 	    (name == NULL || strcmp(name, relations[relation]) != 0))
 		relation++;
-	if (relation == IN || relation == NOT_IN)
+	needs_values = relation == IN || relation == NOT_IN;
+	if (needs_values)
 		for (size_t i = 0; i < json_array_size(list); i++)
 			builder_add(&values,
 			    text_new(interns,
@@ -119,7 +121,7 @@ expression_parse(struct interns *interns, const json_t *json, bool *known)
 	 * The API server refuses the operators "In" and "NotIn" without values.
 	 * If they come nevertheless, we do not know what they mean.
 	 */
-	if (relation == RELATIONS || (relation <= NOT_IN && values.nparts == 0))
+	if (relation == RELATIONS || (needs_values && values.nparts == 0))
 		*known = false;
 	builder_sort(&values);
 	return requirement_new(interns,

@@ -9,6 +9,7 @@
 #include "weaved/kube/policy/networks.h"
 
 #define BITS 128 /* bits of struct ipaddr; IPv4 uses the last 32 */
+#define IPV4_PREFIX_BITS (BITS - 32) /* bits before an IPv4 address */
 
 static struct ipaddr addr_step(struct ipaddr, int);
 static int compare_ranges(const void *, const void *);
@@ -17,6 +18,7 @@ static const struct policy_range *merge(struct builder *, size_t *);
 static void widen(struct policy_range *, int);
 static void subtract(struct builder *, struct policy_range, struct builder *);
 static bool cidr_parse(const json_t *, struct policy_range *);
+static bool has_gap(const struct policy_range *, const struct policy_range *);
 
 /* Returns the next address if "by" is 1, or the previous one if it is -1. */
 static struct ipaddr
@@ -46,6 +48,14 @@ networks_add(struct builder *builder, struct ipaddr first, struct ipaddr last)
 	builder_add_data(builder, &range, sizeof(range));
 }
 
+/* Returns true if there are addresses between a range and a later one. */
+static bool
+has_gap(const struct policy_range *range, const struct policy_range *later)
+{
+	return ipaddr_compare(later->first, range->last) > 0 &&
+	    !ipaddr_equal(later->first, addr_step(range->last, 1));
+}
+
 /* Sorts the builder's ranges, and joins overlapping or adjacent ones. */
 static const struct policy_range *
 merge(struct builder *builder, size_t *kept)
@@ -56,10 +66,7 @@ merge(struct builder *builder, size_t *kept)
 	sort_array(ranges, n, sizeof(*ranges), compare_ranges);
 	*kept = 0;
 	for (size_t i = 0; i < n; i++)
-		if (last == NULL ||
-		    (ipaddr_compare(ranges[i].first, last->last) > 0 &&
-			!ipaddr_equal(
-			    ranges[i].first, addr_step(last->last, 1)))) {
+		if (last == NULL || has_gap(last, &ranges[i])) {
 			last = &ranges[(*kept)++];
 			*last = ranges[i];
 		} else if (ipaddr_compare(ranges[i].last, last->last) > 0)
@@ -130,10 +137,11 @@ cidr_parse(const json_t *json, struct policy_range *range)
 	else if (slash - text >= IPADDR_STRLEN ||
 	    !ipaddr_parse(address, &range->first))
 		return false;
-	mapped_bits = strchr(text, ':') == NULL ? BITS - 32 : 0;
+	mapped_bits = strchr(text, ':') == NULL ? IPV4_PREFIX_BITS : 0;
 	len = mapped_bits +
 	    (int)strtonum(slash + 1, 0, BITS - mapped_bits, &error);
-	if (error != NULL || (ipaddr_is_ipv4(range->first) && len < BITS - 32))
+	if (error != NULL ||
+	    (ipaddr_is_ipv4(range->first) && len < IPV4_PREFIX_BITS))
 		return false;
 	widen(range, len);
 	return true;
@@ -176,7 +184,7 @@ networks_add_except(
 
 	if (net->family == AF_INET) {
 		range.first = ipaddr_from_ipv4(ipnet_ipv4(net));
-		len += BITS - 32;
+		len += IPV4_PREFIX_BITS;
 	} else
 		memcpy(
 		    range.first.bytes, net->bytes, sizeof(range.first.bytes));

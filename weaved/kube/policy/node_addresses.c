@@ -10,7 +10,7 @@ struct node_table {
 	struct cluster *cluster;
 	struct bridge *list;
 	size_t n;
-	struct builder taken[2]; /* the nodes' addresses, by IPv4 and IPv6 */
+	struct builder taken_ipv4, taken_ipv6; /* the nodes' addresses */
 	bool failed;
 };
 
@@ -19,6 +19,23 @@ static int compare_bridges(const void *, const void *);
 static void free_list(struct cluster *, struct bridge *, size_t);
 static bool set_for_pods(struct cluster *, struct builder *, bool, bool);
 static bool is_missing(const struct bridge *, const struct intern *);
+static void add_taken(struct builder *, const struct bridge *);
+static void add_entry(struct node_table *, struct bridge *, const char *);
+
+static void
+add_taken(struct builder *taken, const struct bridge *entry)
+{
+	networks_add(taken, entry->addr, entry->addr);
+	networks_add(taken, entry->bridge, entry->bridge);
+}
+
+static void
+add_entry(struct node_table *node_table, struct bridge *entry, const char *name)
+{
+	entry->node = intern_text(node_table->cluster->interns, name);
+	node_table->failed |= entry->node == NULL;
+	node_table->list[node_table->n++] = *entry;
+}
 
 /* Adds an entry for each family in which the node has an address. */
 static void
@@ -28,21 +45,16 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 	struct cluster *cluster = node_table->cluster;
 	const struct ipnet addr6 =
 	    ip6_embed(&cluster->ip6map, info->bridge, 32);
-	struct bridge both[] = {
-	    {info->addr, ipaddr_from_ipv4(info->bridge)}, {info->addr6}};
+	struct bridge ipv4 = {info->addr, ipaddr_from_ipv4(info->bridge)};
+	struct bridge ipv6 = {info->addr6};
 
-	memcpy(both[1].bridge.bytes, addr6.bytes, sizeof(addr6.bytes));
-	for (int i = 0; i < 2; i++) {
-		networks_add(&node_table->taken[i], both[i].addr, both[i].addr);
-		networks_add(
-		    &node_table->taken[i], both[i].bridge, both[i].bridge);
-		if (i == 0 ? !ipaddr_is_ipv4(info->addr)
-			   : !ipaddr_is_set(info->addr6))
-			continue;
-		both[i].node = intern_text(cluster->interns, info->name);
-		node_table->failed |= both[i].node == NULL;
-		node_table->list[node_table->n++] = both[i];
-	}
+	memcpy(ipv6.bridge.bytes, addr6.bytes, sizeof(addr6.bytes));
+	add_taken(&node_table->taken_ipv4, &ipv4);
+	if (ipaddr_is_ipv4(ipv4.addr))
+		add_entry(node_table, &ipv4, info->name);
+	add_taken(&node_table->taken_ipv6, &ipv6);
+	if (ipaddr_is_set(ipv6.addr))
+		add_entry(node_table, &ipv6, info->name);
 }
 
 static int
@@ -90,8 +102,8 @@ set_for_pods(
 bool
 node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 {
-	struct node_table new = {
-	    cluster, .taken = {{cluster->interns}, {cluster->interns}}};
+	struct node_table new = {cluster, .taken_ipv4 = {cluster->interns},
+	    .taken_ipv6 = {cluster->interns}};
 	struct bridge *old = cluster->bridges;
 	const size_t nold = cluster->nbridges;
 
@@ -115,9 +127,10 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 		if (node_addresses_find(cluster, old[i].addr) == NULL)
 			cluster->on_node_gone(&old[i]);
 	free_list(cluster, old, nold);
-	for (int i = 0; i < 2; i++)
-		new.failed |= !set_for_pods(
-		    cluster, &new.taken[i], i == 1, nodes != NULL);
+	new.failed |=
+	    !set_for_pods(cluster, &new.taken_ipv4, false, nodes != NULL);
+	new.failed |=
+	    !set_for_pods(cluster, &new.taken_ipv6, true, nodes != NULL);
 	return !new.failed;
 }
 

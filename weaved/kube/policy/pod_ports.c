@@ -57,6 +57,13 @@ static struct pod *pod_by_address(
     const struct cluster *, const struct attached_port *);
 static struct pod *pod_by_fallback(
     const struct cluster *, const struct attached_port *);
+static bool label_admits_pod(const struct attached_port *, const struct pod *);
+static struct pod *pod_by_sandbox(
+    const struct cluster *, const struct attached_port *);
+static bool port_keeps_pod(const struct attached_port *);
+static struct pod *pod_by_name(
+    const struct cluster *, const struct attached_port *);
+static bool port_take_keys(struct cluster *, struct attached_port *);
 
 static bool
 label_has_name(const struct attached_port *port)
@@ -71,6 +78,13 @@ label_matches_pod(const struct attached_port *port, const struct pod *pod)
 		   intern_string(pod->namespace->name)) == 0 &&
 	    strncmp(port->reported.name, pod->name,
 		sizeof(port->reported.name) - 1) == 0;
+}
+
+/* A label without a name admits any pod. */
+static bool
+label_admits_pod(const struct attached_port *port, const struct pod *pod)
+{
+	return !label_has_name(port) || label_matches_pod(port, pod);
 }
 
 static bool
@@ -233,10 +247,58 @@ pod_by_address(const struct cluster *cluster, const struct attached_port *port)
 		    cluster_pod_at(cluster, port->reported.addrs[i]);
 
 		if (pod != NULL && pod_is_ours(cluster, pod) &&
-		    (!label_has_name(port) || label_matches_pod(port, pod)))
+		    label_admits_pod(port, pod))
 			return pod;
 	}
 	return NULL;
+}
+
+/* Rule 5: returns the pod of another port into the same sandbox, or NULL. */
+static struct pod *
+pod_by_sandbox(const struct cluster *cluster, const struct attached_port *port)
+{
+	const struct attached_port *other;
+
+	if (port->reported.sandbox == 0)
+		return NULL;
+	TAILQ_FOREACH(other, &cluster->ports, entry)
+		if (other->by_address &&
+		    other->reported.sandbox == port->reported.sandbox &&
+		    label_admits_pod(port, other->pod))
+			return other->pod;
+	return NULL;
+}
+
+/* Rule 6: returns true if the port has a previous pod, and may keep it. */
+static bool
+port_keeps_pod(const struct attached_port *port)
+{
+	const struct pod *pod = port->pod;
+
+	if (pod == NULL)
+		return false;
+	if (label_has_name(port))
+		return true;
+	/* A pod that runs with another address cannot own an unnamed port. */
+	return pod->address == NULL && (pod->done || pod->deleted);
+}
+
+/* Rule 7: returns the pod of our node that the label names, or NULL. */
+static struct pod *
+pod_by_name(const struct cluster *cluster, const struct attached_port *port)
+{
+	struct pod *pod;
+
+	if (!label_has_name(port))
+		return NULL;
+	pod =
+	    cluster_pod(cluster, port->reported.namespace, port->reported.name);
+	if (pod == NULL || !pod_is_ours(cluster, pod))
+		return NULL;
+	if ((pod->terminating || pod->done) &&
+	    !sandbox_has_address(cluster, port, pod->addr))
+		return NULL;
+	return pod;
 }
 
 /*
@@ -247,37 +309,38 @@ pod_by_address(const struct cluster *cluster, const struct attached_port *port)
 static struct pod *
 pod_by_fallback(const struct cluster *cluster, const struct attached_port *port)
 {
-	const struct attached_port *other;
-	struct pod *pod = port->pod;
+	struct pod *pod = pod_by_sandbox(cluster, port);
 
-	TAILQ_FOREACH(other, &cluster->ports, entry)
-		if (other->by_address && port->reported.sandbox != 0 &&
-		    other->reported.sandbox == port->reported.sandbox &&
-		    (!label_has_name(port) ||
-			label_matches_pod(port, other->pod)))
-			return other->pod;
-	/* A pod that runs with another address cannot own an unnamed port. */
-	if (!label_has_name(port))
-		return pod != NULL && pod->address == NULL &&
-			(pod->done || pod->deleted)
-		    ? pod
-		    : NULL;
 	if (pod != NULL)
 		return pod;
-	pod =
-	    cluster_pod(cluster, port->reported.namespace, port->reported.name);
-	return pod != NULL && pod_is_ours(cluster, pod) &&
-		((!pod->terminating && !pod->done) ||
-		    sandbox_has_address(cluster, port, pod->addr))
-	    ? pod
-	    : NULL;
+	return port_keeps_pod(port) ? port->pod : pod_by_name(cluster, port);
 }
 
-/* If two port labels have the same address, the newer port owns it. */
+/*
+ * Binds the port's keys to it. If two port labels have the same address, the
+ * newer port owns it. Returns false if there is no memory.
+ */
+static bool
+port_take_keys(struct cluster *cluster, struct attached_port *port)
+{
+	for (size_t i = 0; key_at(port, i) != 0; i++) {
+		struct address *key = address_get(cluster, key_at(port, i));
+
+		if (key == NULL)
+			return false;
+		if (key->port != NULL &&
+		    key->port->reported.key >= port->reported.key)
+			continue;
+		key->port = port;
+		key->known = NULL;
+		address_mark_dirty(cluster, key);
+	}
+	return true;
+}
+
 bool
 pod_ports_bind(struct cluster *cluster)
 {
-	struct address *key;
 	struct attached_port *port;
 	struct pod *pod;
 
@@ -291,17 +354,8 @@ pod_ports_bind(struct cluster *cluster)
 		if (!port->by_address)
 			port_set_pod(
 			    cluster, port, pod_by_fallback(cluster, port));
-		for (size_t i = 0; key_at(port, i) != 0; i++) {
-			if ((key = address_get(cluster, key_at(port, i))) ==
-			    NULL)
-				return false;
-			if (key->port != NULL &&
-			    key->port->reported.key >= port->reported.key)
-				continue;
-			key->port = port;
-			key->known = NULL;
-			address_mark_dirty(cluster, key);
-		}
+		if (!port_take_keys(cluster, port))
+			return false;
 	}
 	return true;
 }

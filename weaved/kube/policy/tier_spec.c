@@ -58,6 +58,12 @@ static void rule_parse(struct cluster *, json_t *, enum direction, uint32_t,
     struct tier_spec *, struct builder *);
 static void subject_parse(
     struct interns *, const json_t *, bool, struct tier_spec *);
+static struct intern *select_all(struct interns *);
+static bool node_matches(const struct intern *, const struct intern *, bool);
+static json_t *address_peer(const json_t *, const char *, enum direction);
+static bool port_range_parse(
+    json_t *, const char *, json_int_t *, json_int_t *);
+static bool has_domains(const struct intern *);
 
 /* Returns true for an object with no other keys than these. */
 static bool
@@ -82,6 +88,13 @@ is_word(const json_t *object, const char *key, const char *word)
 	return text != NULL && strcmp(text, word) == 0;
 }
 
+/* Returns the selector that matches everything. */
+static struct intern *
+select_all(struct interns *interns)
+{
+	return selector_parse(interns, NULL);
+}
+
 /*
  * Like selector_parse(), but treats a missing selector, or one with an
  * unexpected key, as unknown.
@@ -96,33 +109,35 @@ strict_selector(struct interns *interns, json_t *json)
 
 /*
  * Adds an INTERN_PEER for an item with "namespaces" or "pods". Returns false if
- * the item is not understood. selector_parse() of NULL selects everything: all
- * pods for "namespaces", and all namespaces for "pods" without a selector of
- * these.
+ * the item is not understood.
  */
 static bool
 pods_parse(const json_t *item, struct peers *peers)
 {
 	json_t *pods = json_object_get(item, "pods");
-	json_t *namespaces = json_object_get(pods, "namespaceSelector");
 	struct interns *interns = peers->pods.interns;
 	struct builder builder = {interns};
-	struct intern *peer;
+	struct intern *peer, *namespace_selector, *pod_selector;
 
-	if (json_object_size(item) != 1 ||
-	    (pods != NULL &&
-		!HAS_ONLY(pods, "namespaceSelector", "podSelector")))
+	if (json_object_size(item) != 1)
 		return false;
-	if (pods == NULL)
-		namespaces = json_object_get(item, "namespaces");
-	builder_add(&builder,
-	    pods != NULL && namespaces == NULL
-		? selector_parse(interns, NULL)
-		: strict_selector(interns, namespaces));
-	builder_add(&builder,
-	    pods == NULL ? selector_parse(interns, NULL)
-			 : strict_selector(
-			       interns, json_object_get(pods, "podSelector")));
+	if (pods == NULL) {
+		namespace_selector = strict_selector(
+		    interns, json_object_get(item, "namespaces"));
+		pod_selector = select_all(interns);
+	} else {
+		json_t *namespaces = json_object_get(pods, "namespaceSelector");
+
+		if (!HAS_ONLY(pods, "namespaceSelector", "podSelector"))
+			return false;
+		namespace_selector = namespaces == NULL
+		    ? select_all(interns)
+		    : strict_selector(interns, namespaces);
+		pod_selector = strict_selector(
+		    interns, json_object_get(pods, "podSelector"));
+	}
+	builder_add(&builder, namespace_selector);
+	builder_add(&builder, pod_selector);
 	peer = builder_finish(&builder, INTERN_PEER);
 	if (peer != NULL &&
 	    (labels_unknown(peer->parts[0]) ||
@@ -151,8 +166,8 @@ unknown_pods_new(struct interns *interns)
 	struct peers all = {{interns}, .maybe = true};
 	struct builder peer = {interns}, unknown_pods = {interns};
 
-	builder_add(&peer, selector_parse(interns, NULL));
-	builder_add(&peer, selector_parse(interns, NULL));
+	builder_add(&peer, select_all(interns));
+	builder_add(&peer, select_all(interns));
 	builder_add(&all.pods, builder_finish(&peer, INTERN_PEER));
 	builder_add(&unknown_pods, pods_finish(&all));
 	return builder_finish(&unknown_pods, INTERN_UNKNOWN_PODS);
@@ -188,6 +203,20 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 	json_decref(json);
 }
 
+/* Returns true if the selector matches an INTERN_NODE; see peers.maybe. */
+static bool
+node_matches(
+    const struct intern *selector, const struct intern *node, bool maybe)
+{
+	const struct intern *labels = node->parts[0];
+
+	/* An empty selector matches all nodes, even unknown labels. */
+	if (selector->nparts == 0)
+		return true;
+	return labels_unknown(labels) ? maybe
+				      : selector_matches(selector, labels);
+}
+
 /*
  * Adds the addresses of the nodes that the selector matches. Returns false if
  * the selector is not understood.
@@ -212,11 +241,7 @@ nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 		const struct intern *node = cluster->node_peers->parts[i];
 		const struct ipaddr *addrs = intern_data(node);
 
-		/* An empty selector matches all nodes, even unknown labels. */
-		if (selector->nparts > 0 &&
-		    !(labels_unknown(node->parts[0])
-			    ? peers->maybe
-			    : selector_matches(selector, node->parts[0])))
+		if (!node_matches(selector, node, peers->maybe))
 			continue;
 		for (size_t j = 0; j < node->len / sizeof(*addrs); j++)
 			networks_add(ipaddr_is_ipv4(addrs[j]) ? &peers->ipv4
@@ -301,6 +326,18 @@ domains_parse(
 }
 
 /*
+ * Returns the value of "key" if that is the item's only key, otherwise NULL.
+ * Only egress rules may have peers that stand for addresses.
+ */
+static json_t *
+address_peer(const json_t *item, const char *key, enum direction direction)
+{
+	if (direction != EGRESS || json_object_size(item) != 1)
+		return NULL;
+	return json_object_get(item, key);
+}
+
+/*
  * Returns the INTERN_PEER_LIST for "from" or "to", and clears *understood
  * unless all of it is understood. "action" says which peers count:
  *
@@ -319,32 +356,30 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 	struct peers peers = {
 	    {interns}, {interns}, {interns}, action != POLICY_ACCEPT};
 	struct builder all = {interns};
-	json_t *value;
+	const bool may_have_domains =
+	    action == POLICY_ACCEPT && !spec->baseline;
+	const bool wants_unknown_pods = action == POLICY_DENY ||
+	    (action == POLICY_PASS && direction == EGRESS);
 
 	*understood &= json_array_size(list) > 0;
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *item = json_array_get(list, i);
-		bool may_name_addresses =
-		    direction == EGRESS && json_object_size(item) == 1;
+		json_t *nodes = address_peer(item, "nodes", direction);
+		json_t *domains = address_peer(item, "domainNames", direction);
+		json_t *networks = address_peer(item, "networks", direction);
 
-		if (may_name_addresses &&
-		    (value = json_object_get(item, "nodes")) != NULL) {
+		if (nodes != NULL) {
 			spec->needs_nodes = true;
-			*understood &= nodes_parse(cluster, value, &peers);
-		} else if (may_name_addresses && action == POLICY_ACCEPT &&
-		    !spec->baseline &&
-		    (value = json_object_get(item, "domainNames")) != NULL) {
+			*understood &= nodes_parse(cluster, nodes, &peers);
+		} else if (domains != NULL && may_have_domains) {
 			spec->needs_nodes = true;
-			*understood &= domains_parse(cluster, value, &all);
-		} else if (may_name_addresses &&
-		    (value = json_object_get(item, "networks")) != NULL)
-			*understood &= networks_list_parse(value, &peers);
+			*understood &= domains_parse(cluster, domains, &all);
+		} else if (networks != NULL)
+			*understood &= networks_list_parse(networks, &peers);
 		else
 			*understood &= pods_parse(item, &peers);
 	}
-	if (peers.pods.nparts > 0 &&
-	    (action == POLICY_DENY ||
-		(action == POLICY_PASS && direction == EGRESS))) {
+	if (peers.pods.nparts > 0 && wants_unknown_pods) {
 		builder_add(&all, unknown_pods_new(interns));
 		spec->has_unknown_pods = true;
 	}
@@ -360,39 +395,52 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 }
 
 /*
+ * Reads the port number or range that an item of "protocols" gives under
+ * "key", such as "tcp". Returns false if there is none, or if it is invalid.
+ */
+static bool
+port_range_parse(
+    json_t *item, const char *key, json_int_t *first, json_int_t *last)
+{
+	if (json_unpack_ex(item, NULL, JSON_STRICT, "{s:{s:{s:I}}}", key,
+		"destinationPort", "number", first) == 0)
+		*last = *first;
+	else if (json_unpack_ex(item, NULL, JSON_STRICT,
+		     "{s:{s:{s:{s:I, s:I}}}}", key, "destinationPort", "range",
+		     "start", first, "end", last) != 0)
+		return false;
+	return *first > 0 && *first <= *last && *last <= UINT16_MAX;
+}
+
+/*
  * Appends an item of "protocols" as the "ports" of a NetworkPolicy. Returns
  * false if it is not understood.
  */
 static bool
 protocol_translate(json_t *item, json_t *ports)
 {
-	static const char *const names[][2] = {
-	    {"tcp", "TCP"}, {"udp", "UDP"}, {"sctp", "SCTP"}};
+	static const struct {
+		const char *key; /* in a ClusterNetworkPolicy */
+		const char *name; /* in a NetworkPolicy */
+	} protocols[] = {{"tcp", "TCP"}, {"udp", "UDP"}, {"sctp", "SCTP"}};
 	const size_t before = json_array_size(ports);
+	const char *port_name;
+	const bool is_named = json_unpack_ex(item, NULL, JSON_STRICT, "{s:s}",
+				  "destinationNamedPort", &port_name) == 0 &&
+	    strlen(port_name) < PORT_NAME_MAX;
 	json_int_t first, last;
-	const char *name;
 
-	for (size_t i = 0; i < 3; i++) {
-		if (json_unpack_ex(item, NULL, JSON_STRICT, "{s:s}",
-			"destinationNamedPort", &name) == 0 &&
-		    strlen(name) < PORT_NAME_MAX) {
+	for (size_t i = 0; i < sizeof(protocols) / sizeof(*protocols); i++) {
+		if (is_named)
 			json_array_append_new(ports,
-			    json_pack("{s:s, s:s}", "protocol", names[i][1],
-				"port", name));
-			continue;
-		}
-		if (json_unpack_ex(item, NULL, JSON_STRICT, "{s:{s:{s:I}}}",
-			names[i][0], "destinationPort", "number", &first) == 0)
-			last = first;
-		else if (json_unpack_ex(item, NULL, JSON_STRICT,
-			     "{s:{s:{s:{s:I, s:I}}}}", names[i][0],
-			     "destinationPort", "range", "start", &first, "end",
-			     &last) != 0)
-			continue;
-		if (first > 0 && first <= last && last <= UINT16_MAX)
+			    json_pack("{s:s, s:s}", "protocol",
+				protocols[i].name, "port", port_name));
+		else if (port_range_parse(
+			     item, protocols[i].key, &first, &last))
 			json_array_append_new(ports,
 			    json_pack("{s:s, s:I, s:I}", "protocol",
-				names[i][1], "port", first, "endPort", last));
+				protocols[i].name, "port", first, "endPort",
+				last));
 	}
 	return json_array_size(ports) > before;
 }
@@ -431,6 +479,15 @@ rule_new(struct interns *interns, struct intern *peers, struct intern *ports,
 	return builder_finish(&rule, INTERN_RULE);
 }
 
+static bool
+has_domains(const struct intern *peer_list)
+{
+	for (uint32_t i = 0; i < peer_list->nparts; i++)
+		if (peer_list->parts[i]->kind == INTERN_DOMAINS)
+			return true;
+	return false;
+}
+
 /*
  * Adds the INTERN_RULEs for one rule of the policy; see tier_spec.h. An
  * unsupported Accept is omitted. An unsupported Deny or Pass denies everything,
@@ -459,16 +516,17 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	    .number = number};
 
 	/* Only an Accept may have domainNames. */
-	for (uint32_t i = 0; pass && peers != NULL && i < peers->nparts; i++)
-		understood &= peers->parts[i]->kind != INTERN_DOMAINS;
+	if (pass && peers != NULL && has_domains(peers))
+		understood = false;
 	/* First the Accept or Pass itself, for certain matches. */
 	if (understood && !deny) {
+		const struct tier_rule certain = {
+		    .row = {accept ? POLICY_ACCEPT : POLICY_PASS,
+			spec->baseline},
+		    .number = number};
+
 		builder_add(rules,
-		    rule_new(interns, peers, intern_ref(ports), json,
-			(struct tier_rule){
-			    {accept ? POLICY_ACCEPT : POLICY_PASS,
-				spec->baseline},
-			    .number = number}));
+		    rule_new(interns, peers, intern_ref(ports), json, certain));
 		peers = accept ? NULL
 			       : peer_list_parse(cluster, list, direction,
 				     POLICY_PASS, spec, &understood);
